@@ -5,10 +5,10 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 /// Returns a random number generator for a test, and prints its seed with the test's name.
-pub fn chance(story: &str) -> Result<StdRng> {
+pub fn rng_for_test(story: &str) -> Result<StdRng> {
     let seed = seed()?;
     eprintln!("{story}: SOJOURN_SEED={seed}");
-    Ok(of(seed))
+    Ok(rng_from_seed(seed))
 }
 
 /// Returns `SOJOURN_SEED`, or a random seed if that is not set.
@@ -19,6 +19,6 @@ pub fn seed() -> Result<u64> {
     }
 }
 
-pub fn of(seed: u64) -> StdRng {
+pub fn rng_from_seed(seed: u64) -> StdRng {
     StdRng::seed_from_u64(seed)
 }

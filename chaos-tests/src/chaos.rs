@@ -14,24 +14,24 @@ mod watch;
 use crate::cluster::Cluster;
 use crate::history::History;
 use crate::hook::Hook;
-use crate::invariants::history::{self, Checked, one_owner, works_again};
+use crate::invariants::history::{self, InvariantResult, one_owner, works_again};
 use crate::process::Setup;
 use crate::wait::until;
 use anyhow::{Context, Result};
-use clients::{Clients, Load, PATIENT};
-use nemesis::{About, CLOCK_STEP, Finding, Injected, Nemesis, brief};
-use plan::{Kind, Schedule};
+use clients::{Clients, Load, POST_FAULT_DEADLINE};
+use nemesis::{Finding, InjectedFault, MAX_CLOCK_STEP, Nemesis, ViolationKind, error_without_logs};
+use plan::{FaultKind, Schedule};
 use sojourn_client::Client;
 use sojourn_client::wire::Endpoint;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use watch::Watch;
+use watch::MetricsSampler;
 
 /// How long the clients continue after the faults have ended.
-const CALM: Duration = Duration::from_secs(8);
+const FAULT_FREE_PERIOD: Duration = Duration::from_secs(8);
 /// The timeout for pending actions and timers after recovery. It allows for clocks that were ahead.
-const SETTLED: Duration = Duration::from_secs(120);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Debug)]
 pub struct Plan {
@@ -45,7 +45,7 @@ pub struct Plan {
     pub clients: usize,
     pub load: Load,
     /// The kinds of fault to inject.
-    pub kinds: Vec<Kind>,
+    pub kinds: Vec<FaultKind>,
     /// Whether it is a violation for a replica to ignore a deposed owner's decision after the
     /// faults have ended. Debug builds turn this off, because on a busy machine their shards can
     /// change owners without any fault.
@@ -56,11 +56,11 @@ pub struct Plan {
 
 #[derive(Debug)]
 pub struct Outcome {
-    pub injected: Vec<Injected>,
+    pub injected: Vec<InjectedFault>,
     /// Problems that were found outside the invariant checkers.
     pub findings: Vec<Finding>,
-    pub safety: Vec<Checked>,
-    pub liveness: Vec<Checked>,
+    pub safety: Vec<InvariantResult>,
+    pub liveness: Vec<InvariantResult>,
     pub history: History,
     /// The number of decisions by deposed owners that were ignored, over all processes.
     pub ignored: u64,
@@ -72,10 +72,10 @@ pub struct Outcome {
 
 impl Outcome {
     /// The most serious kind of violation, if there was any.
-    pub fn worst(&self) -> Option<About> {
-        let broken = |checked: &[Checked]| checked.iter().any(|c| !c.broken.is_empty());
-        let safety = broken(&self.safety).then_some(About::Safety);
-        let liveness = broken(&self.liveness).then_some(About::Liveness);
+    pub fn worst_violation(&self) -> Option<ViolationKind> {
+        let broken = |checked: &[InvariantResult]| checked.iter().any(|c| !c.broken.is_empty());
+        let safety = broken(&self.safety).then_some(ViolationKind::Safety);
+        let liveness = broken(&self.liveness).then_some(ViolationKind::Liveness);
         let found = self.findings.iter().map(|f| f.about).max();
         safety.max(liveness).max(found)
     }
@@ -94,7 +94,7 @@ pub async fn run(plan: &Plan) -> Result<Outcome> {
 
     let cluster = Cluster::with_links(plan.nodes, setup).await?;
     let hook = Arc::new(Hook::listen(b"none").await?);
-    prepare(&cluster.client()?.with_deadline(PATIENT), &hook).await?;
+    prepare(&cluster.client()?.with_deadline(POST_FAULT_DEADLINE), &hook).await?;
 
     let urls: Vec<String> = cluster.running().iter().map(|p| cluster.node(*p).url()).collect();
     let servers: Vec<String> = (0..plan.clients.max(1))
@@ -105,18 +105,18 @@ pub async fn run(plan: &Plan) -> Result<Outcome> {
         })
         .collect();
     let clients = Clients::start(&servers, plan.load, plan.seed, hook.clone())?;
-    let watch = Watch::start(clients.begun());
-    let mut nemesis = Nemesis::of(cluster, watch, clients.begun(), plan.verbose)?;
+    let watch = MetricsSampler::start(clients.started_at());
+    let mut nemesis = Nemesis::new(cluster, watch, clients.started_at(), plan.verbose)?;
 
     let until = Instant::now() + plan.duration;
-    for (taken, step) in Schedule::of(plan.seed, &plan.kinds).enumerate() {
+    for (taken, step) in Schedule::new(plan.seed, &plan.kinds).enumerate() {
         // Inject at least three faults, however short the run or slow the machine.
         if taken >= 3 && Instant::now() + step.pause >= until {
             break;
         }
         if let Err(error) = nemesis.step(&step).await {
-            let text = brief(&error);
-            nemesis.finds(about(&text), text);
+            let text = error_without_logs(&error);
+            nemesis.record_violation(classify_failure(&text), text);
             // Later steps would only repeat this failure.
             break;
         }
@@ -129,8 +129,8 @@ pub async fn run(plan: &Plan) -> Result<Outcome> {
 }
 
 /// Classifies a failed step: diverged replicas violate safety, and anything else violates liveness.
-fn about(error: &str) -> About {
-    if error.contains(" differ: ") { About::Safety } else { About::Liveness }
+fn classify_failure(error: &str) -> ViolationKind {
+    if error.contains(" differ: ") { ViolationKind::Safety } else { ViolationKind::Liveness }
 }
 
 async fn prepare(client: &Client, hook: &Hook) -> Result<()> {
@@ -160,28 +160,37 @@ async fn check_recovery(
     hook: &Hook,
 ) -> Result<Outcome> {
     let healing = Instant::now();
-    let whole = nemesis.whole().await;
+    let whole = nemesis.wait_until_healthy().await;
     let healed = whole.is_ok().then(|| healing.elapsed());
     if let Err(error) = whole {
-        nemesis.finds(About::Liveness, format!("after the faults: {}", brief(&error)));
+        nemesis.record_violation(
+            ViolationKind::Liveness,
+            format!("after the faults: {}", error_without_logs(&error)),
+        );
     }
-    at_home(&nemesis).await;
-    nemesis.watch.look().await;
+    wait_for_preferred_owners(&nemesis).await;
+    nemesis.watch.sample_now().await;
 
     let calm = clients.now();
-    clients.calm();
-    if let Err(error) = nemesis.publish_for_sure().await {
-        nemesis.finds(About::Liveness, format!("after the faults: {}", brief(&error)));
+    clients.use_long_deadline();
+    if let Err(error) = nemesis.publish_and_require_live().await {
+        nemesis.record_violation(
+            ViolationKind::Liveness,
+            format!("after the faults: {}", error_without_logs(&error)),
+        );
     }
 
-    let before = clients.answered();
+    let before = clients.successful_calls();
     // The clients run for at least this long without faults.
-    tokio::time::sleep(CALM).await;
-    let answered = until("the clients are answered", PATIENT, async || {
-        Ok((clients.answered() >= before + 20).then_some(()))
+    tokio::time::sleep(FAULT_FREE_PERIOD).await;
+    let answered = until("the clients are answered", POST_FAULT_DEADLINE, async || {
+        Ok((clients.successful_calls() >= before + 20).then_some(()))
     });
     if let Err(error) = answered.await {
-        nemesis.finds(About::Liveness, format!("after the faults: {}", brief(&error)));
+        nemesis.record_violation(
+            ViolationKind::Liveness,
+            format!("after the faults: {}", error_without_logs(&error)),
+        );
     }
 
     let history = clients.finish().await?;
@@ -192,33 +201,37 @@ async fn check_recovery(
         .into_iter()
         .map(|p| {
             let client = cluster.node(p).client()?;
-            anyhow::Ok(client.with_deadline(PATIENT))
+            anyhow::Ok(client.with_deadline(POST_FAULT_DEADLINE))
         })
         .collect::<Result<_>>()?;
     if let Err(error) = cluster.verify().await {
-        let text = brief(&error);
-        find(about(&text), format!("after the faults: {text}"));
+        let text = error_without_logs(&error);
+        find(classify_failure(&text), format!("after the faults: {text}"));
     }
 
-    watch.look().await;
-    let samples = watch.seen();
+    watch.sample_now().await;
+    let samples = watch.samples();
     drop(watch);
-    let mut safety = match finals::read(&readers, &history, hook, CLOCK_STEP, SETTLED).await {
-        Ok(finals) => history::all(&history, &finals),
-        Err(error) => {
-            find(About::Liveness, format!("what is there in the end cannot be read: {error:#}"));
-            Vec::new()
-        }
-    };
+    let mut safety =
+        match finals::read(&readers, &history, hook, MAX_CLOCK_STEP, SETTLE_TIMEOUT).await {
+            Ok(finals) => history::check_all(&history, &finals),
+            Err(error) => {
+                find(
+                    ViolationKind::Liveness,
+                    format!("what is there in the end cannot be read: {error:#}"),
+                );
+                Vec::new()
+            }
+        };
 
     let audit = auditor.finish();
     if let Err(error) = &audit {
-        find(About::Safety, format!("{error:#}"));
+        find(ViolationKind::Safety, format!("{error:#}"));
     }
     let strictly = if plan.strict { calm } else { u64::MAX };
-    safety.push(Checked {
-        promise: "a shard has one owner",
-        looked_at: match audit {
+    safety.push(InvariantResult {
+        invariant: "a shard has one owner",
+        coverage: match audit {
             Ok(audit) => format!(
                 "{} samples, {} answers, {} terms",
                 samples.len(),
@@ -231,9 +244,9 @@ async fn check_recovery(
     });
 
     let calls = history.attempts.iter().filter(|a| a.begun >= calm).count();
-    let liveness = vec![Checked {
-        promise: "everything works again after the faults",
-        looked_at: format!("{calls} signals"),
+    let liveness = vec![InvariantResult {
+        invariant: "everything works again after the faults",
+        coverage: format!("{calls} signals"),
         broken: works_again::check(&history, calm),
     }];
 
@@ -252,8 +265,8 @@ async fn check_recovery(
         evidence: Vec::new(),
     };
 
-    if outcome.worst().is_some() {
-        outcome.evidence = cluster.keep();
+    if outcome.worst_violation().is_some() {
+        outcome.evidence = cluster.keep_directories();
         if let Some(first) = outcome.evidence.first() {
             let file = first.join("history.txt");
             report::write_history(&file, &outcome.history).context("writing the history")?;
@@ -264,9 +277,9 @@ async fn check_recovery(
 
 /// Waits until every shard has its preferred owner. That can be slow after many moves, so a timeout
 /// is not a violation.
-async fn at_home(nemesis: &Nemesis) {
-    let wait = until("all shards are at home", PATIENT * 2, async || {
-        let Ok(status) = nemesis.cluster.view().await else {
+async fn wait_for_preferred_owners(nemesis: &Nemesis) {
+    let wait = until("all shards are at home", POST_FAULT_DEADLINE * 2, async || {
+        let Ok(status) = nemesis.cluster.any_status().await else {
             return Ok(None);
         };
         let at_home = status.shards.iter().all(|s| s.layout.first() == Some(&s.owner));

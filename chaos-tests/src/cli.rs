@@ -14,7 +14,7 @@ pub struct Cli {
 
 impl Cli {
     /// Takes a comma-separated list of addresses.
-    pub fn of(servers: impl Into<String>) -> Cli {
+    pub fn new(servers: impl Into<String>) -> Cli {
         Cli { servers: servers.into(), token: None }
     }
 
@@ -42,7 +42,7 @@ impl Cli {
 
     /// Runs a command, and fails unless it exits with `code`. Returns its stdout followed by its
     /// stderr.
-    pub async fn ends(&self, code: i32, args: &[&str]) -> Result<String> {
+    pub async fn expect_exit(&self, code: i32, args: &[&str]) -> Result<String> {
         let output = self.run(args).await?;
         let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         anyhow::ensure!(

@@ -10,7 +10,7 @@ use crate::cli::Cli;
 use crate::links::{self, Links};
 use crate::process::{Server, Setup};
 use crate::wait::until;
-use crate::whole::{missing, unlike_layout};
+use crate::whole::{layout_mismatches, unhealthy_reason};
 use anyhow::{Context, Result, bail, ensure};
 use sojourn_client::Client;
 use sojourn_client::wire;
@@ -23,13 +23,13 @@ use std::time::{Duration, Instant};
 use tonic::transport::{Channel, Endpoint};
 
 /// The timeout for a cluster to become healthy. It allows for debug builds on two busy cores.
-pub const WHOLE: Duration = Duration::from_secs(120);
+pub const HEALTHY_TIMEOUT: Duration = Duration::from_secs(120);
 /// The timeout for a node to hand over its shards and exit.
-pub const LEAVE: Duration = Duration::from_secs(60);
+pub const LEAVE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout of one request to the cluster service.
-const ASK: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout of one comparison of replicas.
-const VERIFY: Duration = Duration::from_secs(30);
+const VERIFY_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub struct Cluster {
     setup: Setup,
@@ -54,7 +54,7 @@ impl Cluster {
         for _ in 1..count {
             cluster.add().await?;
         }
-        cluster.whole(count).await?;
+        cluster.wait_until_healthy(count).await?;
         Ok(cluster)
     }
 
@@ -69,9 +69,9 @@ impl Cluster {
             cluster.launch().await?;
         }
         for place in 0..count {
-            cluster.started(place).await?;
+            cluster.wait_until_started(place).await?;
         }
-        cluster.whole(count).await?;
+        cluster.wait_until_healthy(count).await?;
         Ok(cluster)
     }
 
@@ -88,48 +88,48 @@ impl Cluster {
         server.launch()?;
         self.nodes.push(server);
         if place == 0 {
-            self.started(place).await?;
+            self.wait_until_started(place).await?;
         }
-        self.linked(place);
+        self.register_with_links(place);
         Ok(place)
     }
 
     /// Waits until a launched node is ready.
-    async fn started(&mut self, place: usize) -> Result<()> {
+    async fn wait_until_started(&mut self, place: usize) -> Result<()> {
         let node = &mut self.nodes[place];
         let started = async {
-            node.listening().await?;
-            node.ready().await
+            node.wait_until_listening().await?;
+            node.wait_until_ready().await
         };
         let started = started.await;
         // The other nodes' logs may explain why it did not start.
         started.with_context(|| format!("place {place}; the output of all nodes:{}", self.stderr()))
     }
 
-    fn linked(&self, place: usize) {
+    fn register_with_links(&self, place: usize) {
         if let Some(process) = self.nodes[place].process()
             && let Some(links) = &self.links
         {
-            links.is_process(place, process);
+            links.register_process(place, process);
         }
     }
 
-    /// Adds a node, and returns its index once it is ready. Use [`Cluster::whole`] to wait for its
-    /// replicas too.
+    /// Adds a node, and returns its index once it is ready. Use [`Cluster::wait_until_healthy`] to
+    /// wait for its replicas too.
     pub async fn add(&mut self) -> Result<usize> {
         let place = self.launch().await?;
-        self.started(place).await?;
+        self.wait_until_started(place).await?;
         Ok(place)
     }
 
     /// The number of nodes, including stopped and removed ones.
-    pub fn places(&self) -> usize {
+    pub fn node_count(&self) -> usize {
         self.nodes.len()
     }
 
     /// The indexes of the running nodes.
     pub fn running(&self) -> Vec<usize> {
-        (0..self.nodes.len()).filter(|p| self.nodes[*p].runs()).collect()
+        (0..self.nodes.len()).filter(|p| self.nodes[*p].is_started()).collect()
     }
 
     pub fn node(&self, place: usize) -> &Server {
@@ -141,7 +141,7 @@ impl Cluster {
     }
 
     /// The index of the node with this ID.
-    pub fn place_of(&self, id: u64) -> Result<usize> {
+    pub fn index_of(&self, id: u64) -> Result<usize> {
         self.nodes
             .iter()
             .position(|n| n.node() == id)
@@ -162,7 +162,7 @@ impl Cluster {
     pub async fn stop(&mut self, place: usize) -> Result<ExitStatus> {
         let node = &mut self.nodes[place];
         node.terminate()?;
-        let status = node.ended(LEAVE).await?;
+        let status = node.wait_for_exit(LEAVE_TIMEOUT).await?;
         ensure!(
             status.code() == Some(0),
             "node {} ended with {status}; its output:\n{}",
@@ -173,10 +173,10 @@ impl Cluster {
     }
 
     /// Restarts a node with the same data and ports, and waits until it is ready.
-    pub async fn again(&mut self, place: usize) -> Result<()> {
+    pub async fn restart(&mut self, place: usize) -> Result<()> {
         self.nodes[place].launch()?;
-        self.linked(place);
-        self.started(place).await
+        self.register_with_links(place);
+        self.wait_until_started(place).await
     }
 
     /// Sets the binary for a node's next start. `None` means the build of the working tree.
@@ -185,9 +185,9 @@ impl Cluster {
     }
 
     /// Waits until a removed node exits, and checks that it gives the reason.
-    pub async fn gone(&mut self, place: usize) -> Result<()> {
+    pub async fn wait_for_removed_node_exit(&mut self, place: usize) -> Result<()> {
         let node = &mut self.nodes[place];
-        let status = node.ended(LEAVE).await?;
+        let status = node.wait_for_exit(LEAVE_TIMEOUT).await?;
         let says = format!("node {} was removed from the cluster", node.node());
         ensure!(
             node.stderr().contains(&says) && status.code() == Some(1),
@@ -199,10 +199,10 @@ impl Cluster {
 
     /// Launches a node that must refuse to start, and returns its stderr. Fails unless it exits
     /// with an error.
-    pub async fn comes_back_not(&mut self, place: usize) -> Result<String> {
+    pub async fn expect_restart_refused(&mut self, place: usize) -> Result<String> {
         let node = &mut self.nodes[place];
         node.launch()?;
-        let status = node.ended(LEAVE).await?;
+        let status = node.wait_for_exit(LEAVE_TIMEOUT).await?;
         ensure!(
             status.code().is_some_and(|code| code != 0),
             "it ended with {status}; its output:\n{}",
@@ -221,7 +221,7 @@ impl Cluster {
     fn seeds_for_nodes(&self) -> Vec<String> {
         self.nodes
             .iter()
-            .filter(|n| n.runs() && n.addresses().peer.port() != 0)
+            .filter(|n| n.is_started() && n.addresses().peer.port() != 0)
             .map(|n| {
                 let mut peer = n.addresses().peer;
                 if self.links.is_some() {
@@ -234,7 +234,8 @@ impl Cluster {
 
     /// The client addresses of the running nodes, separated by commas.
     pub fn seeds(&self) -> String {
-        let urls: Vec<String> = self.nodes.iter().filter(|n| n.runs()).map(Server::url).collect();
+        let urls: Vec<String> =
+            self.nodes.iter().filter(|n| n.is_started()).map(Server::url).collect();
         urls.join(",")
     }
 
@@ -245,13 +246,13 @@ impl Cluster {
 
     /// A CLI that connects to the running nodes.
     pub fn commands(&self) -> Cli {
-        Cli::of(self.seeds())
+        Cli::new(self.seeds())
     }
 
     /// How many receipts the running nodes have issued since they started.
     pub async fn receipts(&self) -> Result<u64> {
         let mut sum = 0;
-        for node in self.nodes.iter().filter(|n| n.runs()) {
+        for node in self.nodes.iter().filter(|n| n.is_started()) {
             sum += node.receipts().await?;
         }
         Ok(sum)
@@ -269,11 +270,11 @@ impl Cluster {
 
     /// The names with which the node at `place` refers to nodes in its messages.
     pub async fn names(&self, place: usize) -> Result<NodeNames> {
-        Ok(NodeNames::of(&self.status(place).await?))
+        Ok(NodeNames::from_status(&self.status(place).await?))
     }
 
     /// The cluster's status according to the first node that responds.
-    pub async fn view(&self) -> Result<wire::ClusterStatus> {
+    pub async fn any_status(&self) -> Result<wire::ClusterStatus> {
         let mut last = anyhow::anyhow!("no node runs");
         for place in self.running() {
             match self.status(place).await {
@@ -287,9 +288,9 @@ impl Cluster {
     /// Waits until every running node reports a healthy cluster, and returns the last status.
     /// Exactly `active` nodes must be active, reachable and hold replicas, every shard must have an
     /// owner and its planned voters, and no change may be in progress.
-    pub async fn whole(&self, active: usize) -> Result<wire::ClusterStatus> {
+    pub async fn wait_until_healthy(&self, active: usize) -> Result<wire::ClusterStatus> {
         let mut lacks = String::new();
-        let asked = until("the cluster is whole", WHOLE, async || {
+        let asked = until("the cluster is whole", HEALTHY_TIMEOUT, async || {
             let mut last = None;
             for place in self.running() {
                 let status = match self.status(place).await {
@@ -299,7 +300,7 @@ impl Cluster {
                         return Ok(None);
                     }
                 };
-                if let Some(missing) = missing(&status, active) {
+                if let Some(missing) = unhealthy_reason(&status, active) {
                     lacks = format!("as node {} sees it: {missing}", status.node);
                     return Ok(None);
                 }
@@ -313,11 +314,11 @@ impl Cluster {
     /// Compares the state hashes of each shard's replicas at the same log position. Retries until
     /// all replicas respond, but fails immediately if two differ.
     pub async fn verify(&self) -> Result<wire::VerifyResponse> {
-        let deadline = Instant::now() + WHOLE;
+        let deadline = Instant::now() + HEALTHY_TIMEOUT;
         loop {
             let place = *self.running().first().context("no node runs")?;
             let mut request = tonic::Request::new(wire::VerifyRequest::default());
-            request.set_timeout(VERIFY);
+            request.set_timeout(VERIFY_TIMEOUT);
             let verdict = match self.service(place)?.verify(request).await {
                 Ok(answer) => {
                     let answer = answer.into_inner();
@@ -352,8 +353,8 @@ impl Cluster {
 
     /// The index of each shard's owner, if it has one.
     pub async fn owners(&self) -> Result<Vec<Option<usize>>> {
-        let status = self.view().await?;
-        Ok(status.shards.iter().map(|s| self.place_of(s.owner).ok()).collect())
+        let status = self.any_status().await?;
+        Ok(status.shards.iter().map(|s| self.index_of(s.owner).ok()).collect())
     }
 
     /// The index of the node that owns the most shards.
@@ -367,10 +368,10 @@ impl Cluster {
     pub async fn apply(&self, wishes: Vec<wire::Wish>) -> Result<wire::Change> {
         let request = wire::ApplyRequest { wishes, actor: "story".into(), ..Default::default() };
         let mut last = String::new();
-        let begun = until("a change begins", WHOLE, async || {
+        let begun = until("a change begins", HEALTHY_TIMEOUT, async || {
             let place = *self.running().first().context("no node runs")?;
             let mut asked = tonic::Request::new(request.clone());
-            asked.set_timeout(ASK);
+            asked.set_timeout(REQUEST_TIMEOUT);
             match self.service(place)?.apply(asked).await {
                 Ok(answer) => Ok(Some(answer.into_inner().change.unwrap_or_default())),
                 Err(status)
@@ -379,14 +380,14 @@ impl Cluster {
                         // A node that has just joined is listed before it can respond.
                         || status.message().contains("this node is starting") =>
                 {
-                    let change = self.view().await.ok().and_then(|s| s.change);
+                    let change = self.any_status().await.ok().and_then(|s| s.change);
                     last = format!("{}; the change is {change:?}", status.message());
                     Ok(None)
                 }
                 // The change may have started despite the timeout.
                 Err(status) if status.code() == tonic::Code::DeadlineExceeded => {
                     last = status.message().to_owned();
-                    let change = self.view().await.ok().and_then(|s| s.change);
+                    let change = self.any_status().await.ok().and_then(|s| s.change);
                     let this = |c: &wire::Change| c.wishes == request.wishes && c.ended_at == 0;
                     Ok(change.filter(this))
                 }
@@ -398,14 +399,14 @@ impl Cluster {
 
     /// Waits until a change has finished, and fails if it is cancelled. A change without an ID had
     /// nothing to do.
-    pub async fn done(&self, change: &wire::Change) -> Result<()> {
+    pub async fn wait_for_change(&self, change: &wire::Change) -> Result<()> {
         if change.id.is_empty() {
             return Ok(());
         }
 
         let mut last = None;
-        let waited = until("the change has ended", WHOLE, async || {
-            let Ok(status) = self.view().await else {
+        let waited = until("the change has ended", HEALTHY_TIMEOUT, async || {
+            let Ok(status) = self.any_status().await else {
                 return Ok(None);
             };
             // Changes run one at a time, so a different ID means that ours has ended.
@@ -425,7 +426,7 @@ impl Cluster {
         let mut stuck = String::new();
         for place in self.running() {
             let seen = match self.status(place).await {
-                Ok(status) => unlike_layout(&status),
+                Ok(status) => layout_mismatches(&status),
                 Err(error) => vec![format!("{error:#}")],
             };
             let node = self.id(place);
@@ -437,19 +438,19 @@ impl Cluster {
     /// Drains a node, and waits for the change to finish.
     pub async fn drain(&self, place: usize) -> Result<()> {
         let change = self.apply(vec![drain(self.id(place))]).await?;
-        self.done(&change).await
+        self.wait_for_change(&change).await
     }
 
     /// Removes a node, and waits for the change to finish.
     pub async fn remove(&self, place: usize) -> Result<()> {
         let change = self.apply(vec![remove(self.id(place))]).await?;
-        self.done(&change).await
+        self.wait_for_change(&change).await
     }
 
     /// The stderr of all nodes, for failure messages.
     pub fn stderr(&self) -> String {
         let all = self.nodes.iter().enumerate().map(|(place, node)| {
-            let runs = if node.runs() { "" } else { ", which does not run" };
+            let runs = if node.is_started() { "" } else { ", which does not run" };
             format!("\nplace {place}, node {}{runs}:\n{}", node.node(), node.stderr())
         });
         all.collect()
@@ -458,14 +459,14 @@ impl Cluster {
 
 /// A client of the cluster service at this address, without failover.
 pub fn service(url: &str) -> Result<ClusterClient<Channel>> {
-    let endpoint = Endpoint::from_shared(url.to_owned())?.connect_timeout(ASK);
+    let endpoint = Endpoint::from_shared(url.to_owned())?.connect_timeout(REQUEST_TIMEOUT);
     Ok(ClusterClient::new(endpoint.connect_lazy()).max_decoding_message_size(64 << 20))
 }
 
 /// Requests a node's view of the cluster, with a timeout.
 pub async fn status(service: &mut ClusterClient<Channel>) -> Result<wire::ClusterStatus> {
     let asked = service.get_status(wire::GetClusterStatusRequest {});
-    let answer = tokio::time::timeout(ASK, asked).await;
+    let answer = tokio::time::timeout(REQUEST_TIMEOUT, asked).await;
     Ok(answer.context("it did not return the status of the cluster in time")??.into_inner())
 }
 

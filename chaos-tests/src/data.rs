@@ -73,17 +73,17 @@ impl Log {
 
     /// Samples about one in `parts` of the bank's loan applications, with all their events. The
     /// sample is always the same.
-    pub fn part_of_loan(parts: u64) -> Result<Log> {
+    pub fn sample_loan_file(parts: u64) -> Result<Log> {
         let file = find_loan_file()?.context(
             "the loan file is absent: put the shared folder beside the work tree, or name it with SOJOURN_SHARED",
         )?;
         let mut log = Log::read(&file)?;
-        log.rows.retain(|row| spread(&row.application).is_multiple_of(parts));
+        log.rows.retain(|row| stable_hash(&row.application).is_multiple_of(parts));
         Ok(log)
     }
 
     /// Returns the rows sorted by time. Ties keep their order.
-    pub fn by_time(&self) -> Result<Log> {
+    pub fn sorted_by_time(&self) -> Result<Log> {
         let mut timed = self
             .rows
             .iter()
@@ -112,7 +112,7 @@ impl Log {
 }
 
 /// A hash that is the same on every machine (FNV-1a).
-fn spread(text: &str) -> u64 {
+fn stable_hash(text: &str) -> u64 {
     struct Fnv(u64);
     impl Hasher for Fnv {
         fn finish(&self) -> u64 {

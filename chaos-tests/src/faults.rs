@@ -15,7 +15,7 @@ use std::time::Duration;
 
 const SOURCE: &str = include_str!("faults.c");
 /// The environment variable that names the control file.
-const NAMED_BY: &str = "SOJOURN_CHAOS_FAULTS";
+const CONTROL_FILE_ENV: &str = "SOJOURN_CHAOS_FAULTS";
 
 /// Returns the library, which is compiled once per process.
 fn library() -> Result<&'static [u8]> {
@@ -60,17 +60,17 @@ impl Faults {
         std::fs::write(&path, library()?)?;
         let file = File::create_new(&control)?;
         let faults = Faults { library: path, control, file };
-        faults.clock(0)?;
-        faults.room(None)?;
-        faults.sync_fails(false)?;
-        faults.sync_takes(Duration::ZERO)?;
+        faults.set_clock_ahead(0)?;
+        faults.limit_disk_space(None)?;
+        faults.set_sync_failure(false)?;
+        faults.set_sync_delay(Duration::ZERO)?;
         Ok(faults)
     }
 
     /// Makes a command preload the library.
     pub fn preload(&self, command: &mut Command) {
         command.env("LD_PRELOAD", &self.library);
-        command.env(NAMED_BY, &self.control);
+        command.env(CONTROL_FILE_ENV, &self.control);
     }
 
     fn set(&self, place: u64, value: i64) -> Result<()> {
@@ -79,9 +79,9 @@ impl Faults {
 
     /// Advances the clocks as if the machine had slept, to `ahead` microseconds past real time. A
     /// node accepts this immediately.
-    pub fn clock(&self, ahead: i64) -> Result<()> {
+    pub fn set_clock_ahead(&self, ahead: i64) -> Result<()> {
         self.set(4, ahead.max(0))?;
-        self.wrong_clock(ahead)
+        self.offset_wall_clock(ahead)
     }
 
     /// Returns the time on the process's wall clock, in microseconds.
@@ -100,7 +100,7 @@ impl Faults {
     /// If that time has passed, or the control file cannot be used.
     pub fn skip_to(&self, time: i64) -> Result<()> {
         ensure!(time > self.now()?, "cannot skip to a time that has passed");
-        self.clock(time - Timestamp::now().as_microsecond())
+        self.set_clock_ahead(time - Timestamp::now().as_microsecond())
     }
 
     /// Moves the clock forward by `span`.
@@ -116,23 +116,23 @@ impl Faults {
 
     /// Offsets only the wall clock, by `ahead` microseconds, which may be negative. A node sees
     /// this as a jump.
-    pub fn wrong_clock(&self, ahead: i64) -> Result<()> {
+    pub fn offset_wall_clock(&self, ahead: i64) -> Result<()> {
         self.set(0, ahead)
     }
 
     /// Limits further writes to this many bytes over all files. `None` removes the limit.
-    pub fn room(&self, bytes: Option<u32>) -> Result<()> {
+    pub fn limit_disk_space(&self, bytes: Option<u32>) -> Result<()> {
         self.set(1, bytes.map_or(-1, i64::from))
     }
 
     /// Delays every fsync, including the running ones. `Duration::MAX` stalls the disk, and zero
     /// releases it.
-    pub fn sync_takes(&self, delay: Duration) -> Result<()> {
+    pub fn set_sync_delay(&self, delay: Duration) -> Result<()> {
         self.set(3, micros(delay) / 1_000)
     }
 
     /// Sets whether every fsync fails.
-    pub fn sync_fails(&self, fails: bool) -> Result<()> {
+    pub fn set_sync_failure(&self, fails: bool) -> Result<()> {
         self.set(2, i64::from(fails))
     }
 }
@@ -146,7 +146,7 @@ pub fn micros(span: Duration) -> i64 {
 mod tests {
     use super::*;
 
-    fn runs(faults: &Faults, words: &str) -> Result<(bool, String)> {
+    fn run_with_faults(faults: &Faults, words: &str) -> Result<(bool, String)> {
         let mut command = Command::new("sh");
         command.args(["-c", words]);
         faults.preload(&mut command);
@@ -164,18 +164,18 @@ mod tests {
         let file = path.display();
         let write = format!("dd if=/dev/zero of={file} bs=3000 count=3");
         let sync = format!("dd if=/dev/zero of={file} bs=10 count=1 conv=fsync");
-        assert!(runs(&faults, &write)?.0 && runs(&faults, &sync)?.0);
-        faults.room(Some(5_000))?;
-        assert!(!runs(&faults, &write)?.0, "there was room");
-        faults.room(None)?;
-        assert!(runs(&faults, &write)?.0);
-        faults.sync_fails(true)?;
-        assert!(!runs(&faults, &sync)?.0, "it was synced");
-        faults.sync_fails(false)?;
-        assert!(runs(&faults, &sync)?.0);
+        assert!(run_with_faults(&faults, &write)?.0 && run_with_faults(&faults, &sync)?.0);
+        faults.limit_disk_space(Some(5_000))?;
+        assert!(!run_with_faults(&faults, &write)?.0, "there was room");
+        faults.limit_disk_space(None)?;
+        assert!(run_with_faults(&faults, &write)?.0);
+        faults.set_sync_failure(true)?;
+        assert!(!run_with_faults(&faults, &sync)?.0, "it was synced");
+        faults.set_sync_failure(false)?;
+        assert!(run_with_faults(&faults, &sync)?.0);
         for ahead in [Duration::from_secs(3_600), Duration::ZERO] {
-            faults.wrong_clock(-micros(ahead))?;
-            let (_, text) = runs(&faults, "date +%s")?;
+            faults.offset_wall_clock(-micros(ahead))?;
+            let (_, text) = run_with_faults(&faults, "date +%s")?;
             let behind = Timestamp::now().as_second() - text.parse::<i64>()?;
             let wanted = i64::try_from(ahead.as_secs())?;
             assert!((behind - wanted).abs() < 60, "{behind} s behind");

@@ -3,7 +3,7 @@
 //!
 //! Unless noted, times are microseconds since the start of the run, on a monotonic clock.
 
-use crate::hook::Got;
+use crate::hook::ReceivedWebhook;
 use sojourn_client::wire::TimelineEntry;
 use sojourn_client::wire::timeline_entry::cause::Cause;
 use sojourn_client::{Error, Identifier, Outcome, Receipt};
@@ -27,7 +27,7 @@ pub enum Answer {
 
 impl Answer {
     /// Classifies a result from the SDK.
-    pub fn of(answer: Result<Outcome, Error>) -> Answer {
+    pub fn from_result(answer: Result<Outcome, Error>) -> Answer {
         match answer {
             Ok(Outcome::Done(receipt)) => Answer::Receipt(Box::new(receipt)),
             Ok(Outcome::Refused(error)) => Answer::Refused(error.to_string()),
@@ -38,7 +38,7 @@ impl Answer {
     }
 
     /// The receipt, unless the signal matched no customer and was therefore not stored.
-    pub fn recorded(&self) -> Option<&Receipt> {
+    pub fn stored_receipt(&self) -> Option<&Receipt> {
         match self {
             Answer::Receipt(receipt) if !receipt.no_match => Some(receipt),
             _ => None,
@@ -95,7 +95,7 @@ pub struct History {
     /// Every attempt to send a signal, in order of completion.
     pub attempts: Vec<Attempt>,
     /// Every read, in order of completion.
-    pub looks: Vec<CustomerRead>,
+    pub reads: Vec<CustomerRead>,
 }
 
 impl History {
@@ -119,25 +119,25 @@ impl History {
 
 /// The state at the end of a run.
 #[derive(Clone, Debug, Default)]
-pub struct Finals {
+pub struct FinalState {
     /// Each customer's timeline, oldest entry first.
     pub timelines: BTreeMap<usize, Vec<TimelineEntry>>,
     /// The webhooks that were received.
-    pub got: Vec<Got>,
+    pub got: Vec<ReceivedWebhook>,
     /// When the state was read, in microseconds since 1970.
     pub read_at: i64,
     /// How far ahead a node's clock may have been, in microseconds.
     pub ahead: i64,
 }
 
-impl Finals {
+impl FinalState {
     /// A customer's timeline.
-    pub fn of(&self, customer: usize) -> &[TimelineEntry] {
+    pub fn timeline_of(&self, customer: usize) -> &[TimelineEntry] {
         self.timelines.get(&customer).map_or(&[], Vec::as_slice)
     }
 
     /// Every index at which each signal occurs in its customer's timeline.
-    pub fn places(&self) -> BTreeMap<(usize, &str), Vec<usize>> {
+    pub fn signal_indexes(&self) -> BTreeMap<(usize, &str), Vec<usize>> {
         let mut places: BTreeMap<(usize, &str), Vec<usize>> = BTreeMap::new();
         for (customer, entries) in &self.timelines {
             for (place, entry) in entries.iter().enumerate() {
@@ -152,7 +152,7 @@ impl Finals {
     /// Splits a customer's timeline by execution.
     pub fn executions(&self, customer: usize) -> BTreeMap<&str, Vec<TimelineEntry>> {
         let mut executions: BTreeMap<&str, Vec<TimelineEntry>> = BTreeMap::new();
-        for entry in self.of(customer) {
+        for entry in self.timeline_of(customer) {
             for part in entry.parts.iter().filter(|p| !p.execution.is_empty()) {
                 let mut only = entry.clone();
                 only.parts = vec![part.clone()];
@@ -172,7 +172,7 @@ pub fn signal_of(entry: &TimelineEntry) -> Option<&str> {
 }
 
 /// The execution's run and event count after an entry, or `None` if the entry has no events.
-pub fn place_after(entry: &TimelineEntry) -> Option<ExecutionRead> {
+pub fn execution_state_after(entry: &TimelineEntry) -> Option<ExecutionRead> {
     let last = |part: &sojourn_client::wire::ExecutionEvents| {
         let run = part.execution.rsplit('-').next()?.parse().ok()?;
         // Events are numbered from 0.

@@ -15,7 +15,7 @@ use tokio::task::JoinHandle;
 
 /// A received request.
 #[derive(Clone, Debug)]
-pub struct Got {
+pub struct ReceivedWebhook {
     /// `webhook-id`: the idempotency key.
     pub key: String,
     /// `webhook-timestamp`, in seconds.
@@ -33,7 +33,7 @@ pub struct Got {
 
 #[derive(Default)]
 struct Inner {
-    got: Vec<Got>,
+    got: Vec<ReceivedWebhook>,
     /// The status codes for the next requests, after which `always` applies.
     next: VecDeque<u16>,
     always: Option<u16>,
@@ -61,7 +61,7 @@ impl Hook {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
         let url = format!("http://{}/hook", listener.local_addr()?);
         let inner = Arc::new(Mutex::new(Inner { secret: secret.to_vec(), ..Inner::default() }));
-        let routes = Router::new().fallback(take).with_state(inner.clone());
+        let routes = Router::new().fallback(handle_request).with_state(inner.clone());
         let task = tokio::spawn(async move {
             // This runs until the task is aborted.
             let _ = axum::serve(listener, routes).await;
@@ -98,12 +98,12 @@ impl Hook {
     }
 
     /// The requests so far, in order of arrival.
-    pub fn got(&self) -> Vec<Got> {
+    pub fn received(&self) -> Vec<ReceivedWebhook> {
         self.inner().got.clone()
     }
 }
 
-async fn take(
+async fn handle_request(
     State(inner): State<Arc<Mutex<Inner>>>,
     uri: axum::http::Uri,
     headers: HeaderMap,
@@ -123,7 +123,7 @@ async fn take(
     });
 
     let answered = inner.next.pop_front().or(inner.always).unwrap_or(200);
-    let got = Got {
+    let got = ReceivedWebhook {
         key,
         timestamp: timestamp.parse().unwrap_or_default(),
         path: uri.path().to_owned(),

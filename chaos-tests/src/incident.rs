@@ -3,7 +3,8 @@
 
 use crate::cluster::Cluster;
 use crate::loan::{
-    self, Importing, Part, check_again, check_fates, check_places, check_receipts, check_report,
+    self, LoanSample, RunningImport, check_executions, check_fates, check_receipts,
+    check_repeated_import, check_report,
 };
 use anyhow::{Context, Result};
 use rand::RngExt;
@@ -29,13 +30,13 @@ pub enum Incident {
 /// The sampling intervals of the final checks: 1 checks everything, and 20 checks every twentieth
 /// item.
 #[derive(Clone, Copy, Debug)]
-pub struct Closeness {
+pub struct SamplingIntervals {
     pub timelines: usize,
     pub receipts: usize,
 }
 
 impl Incident {
-    pub fn words(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
             Incident::Calm => "calm",
             Incident::Kill(_) => "a node killed at a random row, started again after a while",
@@ -49,69 +50,72 @@ impl Incident {
     }
 
     /// Causes the incident, and returns the number of active nodes afterwards.
-    async fn happen(self, cluster: &mut Cluster, chance: &mut StdRng) -> Result<usize> {
-        let place = chance.random_range(0..cluster.places());
+    async fn inject(self, cluster: &mut Cluster, chance: &mut StdRng) -> Result<usize> {
+        let place = chance.random_range(0..cluster.node_count());
         match self {
             Incident::Calm => {}
             Incident::Kill(pause) => {
                 cluster.kill(place)?;
                 // The downtime is part of the scenario.
                 tokio::time::sleep(pause).await;
-                cluster.again(place).await?;
+                cluster.restart(place).await?;
             }
             Incident::Drain => {
                 cluster.drain(place).await?;
-                return Ok(cluster.places() - 1);
+                return Ok(cluster.node_count() - 1);
             }
             Incident::Join => {
                 cluster.add().await?;
-                return Ok(cluster.places());
+                return Ok(cluster.node_count());
             }
             Incident::Replace => {
-                let first = cluster.places();
+                let first = cluster.node_count();
                 for place in 0..first {
                     cluster.add().await?;
-                    cluster.whole(first + 1).await?;
+                    cluster.wait_until_healthy(first + 1).await?;
                     cluster.remove(place).await?;
-                    cluster.gone(place).await?;
-                    cluster.whole(first).await?;
+                    cluster.wait_for_removed_node_exit(place).await?;
+                    cluster.wait_until_healthy(first).await?;
                 }
                 return Ok(first);
             }
-            Incident::Upgrade => crate::upgrade::roll(cluster).await?,
+            Incident::Upgrade => crate::upgrade::run_rolling_upgrade(cluster).await?,
         }
-        Ok(cluster.places())
+        Ok(cluster.node_count())
     }
 }
 
 /// Imports into a new cluster, and causes the incident at a random row, whose number it returns.
 /// Then checks that the replicas agree, and that every node's report, the timelines and the
 /// receipts match the oracle.
-pub async fn import_under(
+pub async fn import_during_incident(
     incident: Incident,
     cluster: &mut Cluster,
-    part: &Part,
+    part: &LoanSample,
     chance: &mut StdRng,
-    look: Closeness,
+    look: SamplingIntervals,
 ) -> Result<u64> {
     let cli = cluster.commands();
     loan::publish(&cli).await?;
 
-    let mut row = part.somewhere(chance);
+    let mut row = part.random_row(chance);
     if incident == Incident::Upgrade {
         // Start the upgrade early, so that most of the import runs during it.
         row = (row / 8).max(50);
     }
 
-    let mut importing = Importing::start(loan::import(&cli, &part.file, "60s")?)?;
+    let mut importing = RunningImport::start(loan::import(&cli, &part.file, "60s")?)?;
     let active = if incident == Incident::Calm {
-        cluster.places()
+        cluster.node_count()
     } else {
-        importing.reached(row, || cluster.receipts()).await.with_context(|| cluster.stderr())?;
-        incident
-            .happen(cluster, chance)
+        importing
+            .wait_for_receipts(row, || cluster.receipts())
             .await
-            .with_context(|| format!("{}, at receipt {row}", incident.words()))?
+            .with_context(|| cluster.stderr())?;
+        incident
+            .inject(cluster, chance)
+            .await
+            .with_context(|| format!("{}, at receipt {row}", incident.description()))?
     };
 
     let imported = importing.output().await?;
@@ -121,7 +125,7 @@ pub async fn import_under(
     check_fates(&summary, "first_fates", &part.expected)
         .with_context(|| String::from_utf8_lossy(&imported.stderr).into_owned())?;
 
-    cluster.whole(active).await?;
+    cluster.wait_until_healthy(active).await?;
     cluster.verify().await?;
     for place in cluster.running() {
         let report = loan::report(&cluster.node(place).commands()).await?;
@@ -137,16 +141,16 @@ pub async fn import_under(
     }
 
     let client = cluster.client()?;
-    check_places(&client, &part.expected, look.timelines).await?;
+    check_executions(&client, &part.expected, look.timelines).await?;
     check_receipts(&client, part, look.receipts).await?;
     Ok(row)
 }
 
 /// Repeats the import, and checks that the rows get their original receipts as duplicates and
 /// change nothing.
-pub async fn import_again(cluster: &Cluster, part: &Part) -> Result<()> {
+pub async fn import_again(cluster: &Cluster, part: &LoanSample) -> Result<()> {
     let cli = cluster.commands();
     let again = loan::import_whole(&cli, &part.file).await?;
-    check_again(&again, &part.expected)?;
+    check_repeated_import(&again, &part.expected)?;
     check_report(&loan::report(&cli).await?, &part.expected)
 }

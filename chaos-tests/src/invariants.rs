@@ -13,7 +13,7 @@ pub(crate) mod timers;
 pub use acknowledged::acknowledged_is_never_lost;
 pub use commit_then_act::commit_then_act;
 pub use duplicates::duplicates_get_the_first_answer;
-pub use figures::{Figures, figures};
+pub use figures::{JourneySnapshot, journey_snapshot};
 pub use once::applied_at_most_once;
 pub use receipts::receipts_tell_the_truth;
 pub use timers::timers_are_neither_lost_nor_early;

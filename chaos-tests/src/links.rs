@@ -20,9 +20,9 @@ use tokio::task::JoinSet;
 /// use the same port as its node.
 pub const HOST: [u8; 4] = [127, 0, 0, 2];
 /// How often to try to find a port that is free on both hosts.
-const TRIES: u32 = 50;
+const MAX_BIND_ATTEMPTS: u32 = 50;
 /// The bytes that a proxy buffers per direction, in addition to the kernel's buffers.
-const BUFFER: usize = 64 << 10;
+const BUFFER_BYTES: usize = 64 << 10;
 
 /// The indexes of the sending and the receiving node.
 pub type Direction = (usize, usize);
@@ -70,7 +70,7 @@ impl Links {
     }
 
     async fn open(&mut self, place: usize, host: IpAddr) -> Result<SocketAddr> {
-        for _ in 0..TRIES {
+        for _ in 0..MAX_BIND_ATTEMPTS {
             let listener = TcpListener::bind((std::net::Ipv4Addr::from(HOST), 0)).await?;
             let behind = SocketAddr::from((host, listener.local_addr()?.port()));
             if std::net::TcpListener::bind(behind).is_err() {
@@ -81,11 +81,11 @@ impl Links {
             self.proxies.spawn(serve(listener, behind, place, cut, processes));
             return Ok(behind);
         }
-        bail!("no port is free at both addresses after {TRIES} tries")
+        bail!("no port is free at both addresses after {MAX_BIND_ATTEMPTS} tries")
     }
 
     /// Registers a node's current process ID.
-    pub fn is_process(&self, place: usize, process: u32) {
+    pub fn register_process(&self, place: usize, process: u32) {
         let mut processes = self.processes.lock().unwrap_or_else(PoisonError::into_inner);
         processes.insert(place, process);
     }
@@ -102,7 +102,7 @@ impl Links {
     }
 
     /// Cuts every link between the nodes of one side and those of the other.
-    pub fn part(&self, one: &[usize], other: &[usize]) {
+    pub fn partition(&self, one: &[usize], other: &[usize]) {
         let both = one.iter().flat_map(|a| other.iter().flat_map(|b| [(*a, *b), (*b, *a)]));
         self.cut(both);
     }
@@ -129,7 +129,7 @@ async fn serve(
                 let processes = processes.clone();
                 connections.spawn(async move {
                     // Both ends notice a broken connection, so it need not be reported.
-                    let _ = join(stream, behind, to, processes, cut).await;
+                    let _ = forward_connection(stream, behind, to, processes, cut).await;
                 });
             }
             Some(_) = connections.join_next() => {}
@@ -138,7 +138,7 @@ async fn serve(
 }
 
 /// Forwards a connection to the node until it closes.
-async fn join(
+async fn forward_connection(
     stream: TcpStream,
     behind: SocketAddr,
     to: usize,
@@ -152,11 +152,11 @@ async fn join(
     let node = if nothing_is_cut { Some(TcpStream::connect(behind).await?) } else { None };
 
     let (from, stream) =
-        tokio::task::spawn_blocking(move || (speaker(&stream, &processes), stream)).await?;
+        tokio::task::spawn_blocking(move || (identify_caller(&stream, &processes), stream)).await?;
     let direction = from.map(|from| [Cut::Calls((from, to)), Cut::Bytes((from, to))]);
     let back = from.map(|from| [Cut::Calls((from, to)), Cut::Bytes((to, from))]);
-    open(&mut cut, direction).await?;
-    open(&mut cut, back).await?;
+    wait_until_uncut(&mut cut, direction).await?;
+    wait_until_uncut(&mut cut, back).await?;
 
     let node = match node {
         Some(node) => node,
@@ -168,31 +168,34 @@ async fn join(
 
     let (read, write) = stream.into_split();
     let (node_read, node_write) = node.into_split();
-    let there = carry(read, node_write, direction, cut.clone());
-    let here = carry(node_read, write, back, cut);
+    let there = forward_bytes(read, node_write, direction, cut.clone());
+    let here = forward_bytes(node_read, write, back, cut);
     // An error in one direction closes both.
     tokio::try_join!(there, here).map(drop)
 }
 
 /// Waits until a direction is not cut.
-async fn open(cut: &mut watch::Receiver<HashSet<Cut>>, direction: Option<[Cut; 2]>) -> Result<()> {
+async fn wait_until_uncut(
+    cut: &mut watch::Receiver<HashSet<Cut>>,
+    direction: Option<[Cut; 2]>,
+) -> Result<()> {
     if let Some(direction) = direction {
         cut.wait_for(|cut| direction.iter().all(|obstacle| !cut.contains(obstacle))).await?;
     }
     Ok(())
 }
 
-async fn carry(
+async fn forward_bytes(
     mut from: OwnedReadHalf,
     mut to: OwnedWriteHalf,
     direction: Option<[Cut; 2]>,
     mut cut: watch::Receiver<HashSet<Cut>>,
 ) -> Result<()> {
-    let mut buffer = vec![0; BUFFER];
+    let mut buffer = vec![0; BUFFER_BYTES];
     loop {
         let read = from.read(&mut buffer).await;
         // A cut also delays the end of the stream.
-        open(&mut cut, direction).await?;
+        wait_until_uncut(&mut cut, direction).await?;
         match read? {
             0 => return Ok(to.shutdown().await?),
             count => to.write_all(&buffer[..count]).await?,
@@ -201,7 +204,7 @@ async fn carry(
 }
 
 /// Finds the node that opened a connection.
-fn speaker(stream: &TcpStream, processes: &Processes) -> Option<usize> {
+fn identify_caller(stream: &TcpStream, processes: &Processes) -> Option<usize> {
     let processes = processes.lock().unwrap_or_else(PoisonError::into_inner).clone();
     let SocketAddr::V4(theirs) = stream.peer_addr().ok()? else {
         return None;
@@ -218,7 +221,7 @@ fn speaker(stream: &TcpStream, processes: &Processes) -> Option<usize> {
     let socket = format!("socket:[{inode}]");
     processes
         .into_iter()
-        .find(|(_, process)| holds(*process, &socket).unwrap_or(false))
+        .find(|(_, process)| process_owns_socket(*process, &socket).unwrap_or(false))
         .map(|(place, _)| place)
 }
 
@@ -238,7 +241,7 @@ fn inode(table: &str, local: SocketAddrV4, remote: SocketAddrV4) -> Option<u64> 
     })
 }
 
-fn holds(process: u32, socket: &str) -> Result<bool> {
+fn process_owns_socket(process: u32, socket: &str) -> Result<bool> {
     let folder = format!("/proc/{process}/fd");
     for entry in std::fs::read_dir(&folder).with_context(|| folder.clone())? {
         // The descriptor may have been closed since it was listed.
@@ -279,7 +282,7 @@ mod tests {
         let behind = links.proxy(1).await?.grpc;
         let _echo = echo(behind).await?;
         // The test process acts as node 0.
-        links.is_process(0, std::process::id());
+        links.register_process(0, std::process::id());
 
         let advertised = SocketAddr::from((HOST, behind.port()));
         let mut stream = TcpStream::connect(advertised).await?;
@@ -299,7 +302,7 @@ mod tests {
         }
 
         // Cutting other links does not affect this one.
-        links.part(&[2], &[0, 1]);
+        links.partition(&[2], &[0, 1]);
         stream.write_all(b"c").await?;
         stream.read_exact(&mut answer).await?;
         assert_eq!(&answer, b"c");

@@ -56,7 +56,7 @@ pub struct Ack {
 
 /// The results of a load.
 #[derive(Debug, Default)]
-pub struct Books {
+pub struct LoadResults {
     /// In order of arrival.
     pub acks: Vec<Ack>,
     /// Empty unless [`Plan::keep`] is set.
@@ -64,12 +64,12 @@ pub struct Books {
     /// A description of each signal that got no receipt.
     pub failed: Vec<String>,
     /// The number of acknowledged signals per customer.
-    pub of: BTreeMap<usize, u64>,
+    pub acks_per_customer: BTreeMap<usize, u64>,
 }
 
 /// A load that runs until it is finished or dropped.
 pub struct Load {
-    books: Arc<Mutex<Books>>,
+    books: Arc<Mutex<LoadResults>>,
     stop: watch::Sender<bool>,
     running: JoinHandle<Result<()>>,
 }
@@ -92,8 +92,8 @@ fn signal(plan: &Plan, number: usize, count: u64) -> Signal {
         .customer(&who.name, &who.value)
 }
 
-impl Books {
-    fn enter(&mut self, number: usize, due: Instant, keep: bool, outcome: Answer) {
+impl LoadResults {
+    fn record(&mut self, number: usize, due: Instant, keep: bool, outcome: Answer) {
         match outcome {
             Ok(Outcome::Done(receipt)) => {
                 self.acks.push(Ack {
@@ -101,7 +101,7 @@ impl Books {
                     due,
                     at: Instant::now(),
                 });
-                *self.of.entry(number).or_default() += 1;
+                *self.acks_per_customer.entry(number).or_default() += 1;
                 if keep {
                     self.receipts.push(receipt);
                 }
@@ -157,41 +157,43 @@ type Answer = Result<Outcome, sojourn_client::Error>;
 
 impl Load {
     pub fn start(client: Client, plan: Plan) -> Load {
-        let books = Arc::new(Mutex::new(Books::default()));
+        let books = Arc::new(Mutex::new(LoadResults::default()));
         let (stop, stopped) = watch::channel(false);
         let kept = books.clone();
         let running = tokio::spawn(async move {
             match plan.pace {
-                Pace::Rate(rate) => open(&client, &plan, rate, &kept, stopped).await,
-                Pace::InFlight(count) => closed(&client, &plan, count, &kept, stopped).await,
+                Pace::Rate(rate) => run_open_loop(&client, &plan, rate, &kept, stopped).await,
+                Pace::InFlight(count) => {
+                    run_closed_loop(&client, &plan, count, &kept, stopped).await
+                }
             }
         });
         Load { books, stop, running }
     }
 
     /// Inspects the results so far.
-    pub fn look<T>(&self, look: impl FnOnce(&Books) -> T) -> T {
+    pub fn inspect<T>(&self, look: impl FnOnce(&LoadResults) -> T) -> T {
         look(&self.books.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// The number of acknowledged signals so far.
-    pub fn answered(&self) -> usize {
-        self.look(|books| books.acks.len())
+    pub fn acknowledged_count(&self) -> usize {
+        self.inspect(|books| books.acks.len())
     }
 
     /// Stops sending, waits for the signals in flight and returns the results.
-    pub async fn finish(mut self) -> Result<Books> {
+    pub async fn finish(mut self) -> Result<LoadResults> {
         self.stop.send_replace(true);
         (&mut self.running).await.context("the load's task")??;
         Ok(std::mem::take(&mut *self.books.lock().unwrap_or_else(PoisonError::into_inner)))
     }
 }
 
-async fn open(
+async fn run_open_loop(
     client: &Client,
     plan: &Plan,
     rate: f64,
-    books: &Arc<Mutex<Books>>,
+    books: &Arc<Mutex<LoadResults>>,
     stopped: watch::Receiver<bool>,
 ) -> Result<()> {
     ensure!(rate > 0.0 && plan.customers > 0, "nothing is to be sent");
@@ -214,7 +216,7 @@ async fn open(
                 Err(error) => Err(error),
             };
             let mut books = books.lock().unwrap_or_else(PoisonError::into_inner);
-            books.enter(number, due, keep, answer);
+            books.record(number, due, keep, answer);
         });
 
         while let Some(done) = waiting.try_join_next() {
@@ -229,11 +231,11 @@ async fn open(
     Ok(())
 }
 
-async fn closed(
+async fn run_closed_loop(
     client: &Client,
     plan: &Plan,
     in_flight: usize,
-    books: &Arc<Mutex<Books>>,
+    books: &Arc<Mutex<LoadResults>>,
     stopped: watch::Receiver<bool>,
 ) -> Result<()> {
     ensure!(
@@ -258,7 +260,7 @@ async fn closed(
                     let due = Instant::now();
                     let answer = client.send(signal(&plan, number, round)).await;
                     let mut books = books.lock().unwrap_or_else(PoisonError::into_inner);
-                    books.enter(number, due, plan.keep, answer);
+                    books.record(number, due, plan.keep, answer);
                 }
             }
         });
@@ -281,7 +283,8 @@ mod tests {
         let ack =
             |(shard, ms): (u32, u64)| Ack { shard, due: at(ms.saturating_sub(5)), at: at(ms) };
         let acks = [(0, 10), (1, 10), (0, 20), (1, 20), (0, 400), (1, 900), (0, 950)];
-        let books = Books { acks: acks.into_iter().map(ack).collect(), ..Books::default() };
+        let books =
+            LoadResults { acks: acks.into_iter().map(ack).collect(), ..LoadResults::default() };
         let gap = |from, until| {
             let longest = books.longest_gap(at(from), at(until));
             longest.map(|(gap, shard)| (gap.as_millis() as u64, shard))

@@ -3,8 +3,8 @@
 
 use crate::cli::{Cli, json, output};
 use crate::data::{Log, Row, synthetic};
-use crate::invariants::{applied_at_most_once, figures, stages, timeline};
-use crate::oracle::Expected;
+use crate::invariants::{applied_at_most_once, journey_snapshot, stages, timeline};
+use crate::oracle::ExpectedResults;
 use crate::scale::scaled;
 use crate::wait::until_promptly;
 use anyhow::{Context, Result, bail, ensure};
@@ -20,7 +20,7 @@ use std::time::Duration;
 
 pub const JOURNEY: &str = "examples/loan/journey.yaml";
 /// The mapping from rows to signals.
-pub const MAP: &str = "examples/loan/map.toml";
+pub const MAPPING_FILE: &str = "examples/loan/map.toml";
 /// The path definition of the example.
 const PATHS: &str = "examples/loan/paths.yaml";
 /// The signal source that the mapping sets.
@@ -28,42 +28,47 @@ const SOURCE: &str = "bank";
 /// The seed of the synthetic log.
 const SEED: u64 = 2012;
 /// Longer than any import takes on a slow machine.
-const IMPORT: Duration = Duration::from_secs(400);
+const IMPORT_TIMEOUT: Duration = Duration::from_secs(400);
 /// How many customers are read concurrently.
-const READERS: usize = 16;
+const CONCURRENT_READERS: usize = 16;
 
 /// A temporary file of applications, with its expected results.
-pub struct Part {
+pub struct LoanSample {
     pub rows: Vec<Row>,
     /// The file that is imported.
     pub file: PathBuf,
     /// The oracle's results.
-    pub expected: Expected,
+    pub expected: ExpectedResults,
     _folder: tempfile::TempDir,
 }
 
-impl Part {
+impl LoanSample {
     /// Samples one in every `parts` of the bank's applications. Fails if the loan file is missing.
-    pub fn of_bank(parts: u64) -> Result<Part> {
-        Part::of(Log::part_of_loan(parts)?)
+    pub fn from_bank_log(parts: u64) -> Result<LoanSample> {
+        LoanSample::from_log(Log::sample_loan_file(parts)?)
     }
 
     /// A fixed set of synthetic applications, of about six rows each. `SOJOURN_LOAD` multiplies
     /// their number.
-    pub fn synthetic(applications: u32) -> Result<Part> {
-        Part::of(synthetic::log(SEED, scaled(applications as usize) as u32))
+    pub fn synthetic(applications: u32) -> Result<LoanSample> {
+        LoanSample::from_log(synthetic::log(SEED, scaled(applications as usize) as u32))
     }
 
     /// Writes the log to a temporary file, and computes its expected results.
-    pub fn of(log: Log) -> Result<Part> {
+    pub fn from_log(log: Log) -> Result<LoanSample> {
         let folder = tempfile::tempdir()?;
         let file = folder.path().join("part.csv");
         log.write(&file)?;
-        Ok(Part { expected: Expected::of(&log.rows)?, rows: log.rows, file, _folder: folder })
+        Ok(LoanSample {
+            expected: ExpectedResults::from_rows(&log.rows)?,
+            rows: log.rows,
+            file,
+            _folder: folder,
+        })
     }
 
     /// Picks a random row in the first two thirds of the file.
-    pub fn somewhere(&self, chance: &mut rand::rngs::StdRng) -> u64 {
+    pub fn random_row(&self, chance: &mut rand::rngs::StdRng) -> u64 {
         chance.random_range(50..self.rows.len() as u64 * 2 / 3)
     }
 }
@@ -78,7 +83,10 @@ pub async fn publish(cli: &Cli) -> Result<()> {
 /// Builds the command that imports the rows in file order.
 pub fn import(cli: &Cli, file: &Path, patience: &str) -> Result<Command> {
     let mut command = cli.command(["--json", "signal", "import"])?;
-    command.arg(file).args(["--map", MAP, "--patience", patience]).args(["--order", "file"]);
+    command
+        .arg(file)
+        .args(["--map", MAPPING_FILE, "--patience", patience])
+        .args(["--order", "file"]);
     Ok(command)
 }
 
@@ -91,7 +99,11 @@ pub async fn import_whole(cli: &Cli, file: &Path) -> Result<serde_json::Value> {
 
 /// Checks an import summary against the oracle. `of` is `fates`, or `first_fates`, in which a
 /// duplicate counts as its original outcome.
-pub fn check_fates(summary: &serde_json::Value, of: &str, expected: &Expected) -> Result<()> {
+pub fn check_fates(
+    summary: &serde_json::Value,
+    of: &str,
+    expected: &ExpectedResults,
+) -> Result<()> {
     ensure!(summary["failed"] == 0, "rows failed: {}", summary["failures"]);
     let table = match of {
         "fates" => &expected.fates,
@@ -115,8 +127,11 @@ pub fn check_fates(summary: &serde_json::Value, of: &str, expected: &Expected) -
 
 /// Checks the summary of a repeated import: every row that matched a customer is a duplicate with
 /// its original outcome.
-pub fn check_again(summary: &serde_json::Value, expected: &Expected) -> Result<()> {
-    let kept = expected.rows.len() as u64 - expected.fate("no_match");
+pub fn check_repeated_import(
+    summary: &serde_json::Value,
+    expected: &ExpectedResults,
+) -> Result<()> {
+    let kept = expected.rows.len() as u64 - expected.rows_with_fate("no_match");
     ensure!(
         summary["fates"]["duplicate"] == kept,
         "not all {kept} are duplicates: {}",
@@ -127,10 +142,14 @@ pub fn check_again(summary: &serde_json::Value, expected: &Expected) -> Result<(
 
 /// Checks a report against the oracle. Counts must be exact, means within 1 ms and medians within
 /// 1%.
-pub fn check_report(report: &serde_json::Value, expected: &Expected) -> Result<()> {
+pub fn check_report(report: &serde_json::Value, expected: &ExpectedResults) -> Result<()> {
     ensure!(report["journey"] == "loan", "the report is of {}", report["journey"]);
-    ensure!(report["started"] == expected.fate("started"), "started: {}", report["started"]);
-    ensure!(report["moves"] == expected.fate("moved"), "moves: {}", report["moves"]);
+    ensure!(
+        report["started"] == expected.rows_with_fate("started"),
+        "started: {}",
+        report["started"]
+    );
+    ensure!(report["moves"] == expected.rows_with_fate("moved"), "moves: {}", report["moves"]);
     let ended: u64 = expected.outcomes.values().sum();
     ensure!(
         report["active"] == expected.applications.len() as u64 - ended,
@@ -163,11 +182,11 @@ pub fn check_report(report: &serde_json::Value, expected: &Expected) -> Result<(
 }
 
 /// Compares each stage's counts and durations with the oracle's.
-fn check_stages(report: &serde_json::Value, expected: &Expected) -> Result<()> {
+fn check_stages(report: &serde_json::Value, expected: &ExpectedResults) -> Result<()> {
     let stages = report["stages"].as_array().context("a report has stages")?;
     let mut names: Vec<&str> = stages.iter().filter_map(|s| s["stage"].as_str()).collect();
     names.sort_unstable();
-    ensure!(names == Expected::stages(), "the stages are {names:?}");
+    ensure!(names == ExpectedResults::stages(), "the stages are {names:?}");
     for stage in stages {
         let name = stage["stage"].as_str().unwrap_or_default();
         let count = |map: &std::collections::BTreeMap<String, u64>| {
@@ -223,7 +242,7 @@ pub async fn check_paths(cli: &Cli, file: &Path) -> Result<()> {
     for flags in [&[][..], &["--definition", PATHS]] {
         let asked = [&["path", "report"][..], flags].concat();
         let mut offline = cli.command(&asked)?;
-        offline.args(["--map", MAP]).arg(known.path());
+        offline.args(["--map", MAPPING_FILE]).arg(known.path());
         let expected = json(&output(offline).await?)?;
         let found = json(&cli.run(&asked).await?)?;
         let expected = expected.as_object().context("reports by name")?;
@@ -240,7 +259,7 @@ pub async fn check_paths(cli: &Cli, file: &Path) -> Result<()> {
 }
 
 /// Checks the journey's stage paths against the oracle.
-pub async fn check_stage_paths(cli: &Cli, expected: &Expected) -> Result<()> {
+pub async fn check_stage_paths(cli: &Cli, expected: &ExpectedResults) -> Result<()> {
     let found = json(&cli.run(["path", "report", "--stages-of", "loan"]).await?)?;
     let counted = |report: &serde_json::Value| -> BTreeMap<String, u64> {
         let rows = report.as_object().into_iter().flatten().map(|(name, value)| {
@@ -298,8 +317,12 @@ pub async fn check_stage_paths(cli: &Cli, expected: &Expected) -> Result<()> {
 
 /// Checks the number of executions in each stage against the oracle, and a sample of timelines.
 /// `every` is the sampling interval.
-pub async fn check_places(client: &Client, expected: &Expected, every: usize) -> Result<()> {
-    let found = figures(client, "loan").await?;
+pub async fn check_executions(
+    client: &Client,
+    expected: &ExpectedResults,
+    every: usize,
+) -> Result<()> {
+    let found = journey_snapshot(client, "loan").await?;
     ensure!(
         found.executions.len() == expected.applications.len(),
         "{} executions, the table gives {}",
@@ -318,7 +341,7 @@ pub async fn check_places(client: &Client, expected: &Expected, every: usize) ->
             applied_at_most_once(client, std::slice::from_ref(&who)).await?;
             Ok(who)
         })
-        .buffer_unordered(READERS)
+        .buffer_unordered(CONCURRENT_READERS)
         .try_collect()
         .await?;
     ensure!(!customers.is_empty(), "no customer was looked at");
@@ -335,7 +358,7 @@ pub async fn check_places(client: &Client, expected: &Expected, every: usize) ->
 
 /// Checks that a sample of rows still have receipts with the expected outcomes. `every` is the
 /// sampling interval.
-pub async fn check_receipts(client: &Client, part: &Part, every: usize) -> Result<()> {
+pub async fn check_receipts(client: &Client, part: &LoanSample, every: usize) -> Result<()> {
     let rows = part.rows.iter().zip(&part.expected.rows).step_by(every);
     futures::stream::iter(rows)
         .map(|(row, fate)| async move {
@@ -357,28 +380,28 @@ pub async fn check_receipts(client: &Client, part: &Part, every: usize) -> Resul
             );
             Ok(())
         })
-        .buffer_unordered(READERS)
+        .buffer_unordered(CONCURRENT_READERS)
         .try_collect()
         .await
 }
 
 /// A background import, which is killed when dropped.
-pub struct Importing(tokio::process::Child);
+pub struct RunningImport(tokio::process::Child);
 
-impl Importing {
-    pub fn start(mut command: Command) -> Result<Importing> {
+impl RunningImport {
+    pub fn start(mut command: Command) -> Result<RunningImport> {
         command.stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut command = tokio::process::Command::from(command);
-        Ok(Importing(command.kill_on_drop(true).spawn()?))
+        Ok(RunningImport(command.kill_on_drop(true).spawn()?))
     }
 
     /// Waits until `given` reports this many receipts. Fails if the import ends first.
-    pub async fn reached(
+    pub async fn wait_for_receipts(
         &mut self,
         receipts: u64,
         given: impl AsyncFn() -> Result<u64>,
     ) -> Result<()> {
-        until_promptly(&format!("{receipts} receipts"), IMPORT, async || {
+        until_promptly(&format!("{receipts} receipts"), IMPORT_TIMEOUT, async || {
             let given = given().await?;
             if let Some(status) = self.0.try_wait()? {
                 bail!("the import ended with {status} after {given} receipts");
@@ -389,7 +412,7 @@ impl Importing {
     }
 
     /// Fails if the import has already ended.
-    pub fn goes_on(&mut self) -> Result<()> {
+    pub fn ensure_running(&mut self) -> Result<()> {
         match self.0.try_wait()? {
             None => Ok(()),
             Some(status) => bail!("the import has ended with {status}: there are too few rows"),
@@ -398,6 +421,6 @@ impl Importing {
 
     /// Waits for the import to finish.
     pub async fn output(self) -> Result<Output> {
-        Ok(tokio::time::timeout(IMPORT, self.0.wait_with_output()).await??)
+        Ok(tokio::time::timeout(IMPORT_TIMEOUT, self.0.wait_with_output()).await??)
     }
 }

@@ -96,7 +96,7 @@ impl MailRelay {
         let task = tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 // Errors from clients that disconnect are ignored.
-                tokio::spawn(talk(stream, shared.clone()));
+                tokio::spawn(serve_smtp_session(stream, shared.clone()));
             }
         });
         Ok(MailRelay { address, inner, task })
@@ -158,7 +158,7 @@ impl MailRelay {
     }
 
     /// The address in every `RCPT TO` command so far, whether or not it was accepted.
-    pub fn asked(&self) -> Vec<String> {
+    pub fn attempted_recipients(&self) -> Vec<String> {
         self.inner().asked.clone()
     }
 
@@ -173,12 +173,12 @@ impl MailRelay {
     }
 
     /// The accepted messages, in order of arrival.
-    pub fn got(&self) -> Vec<Mail> {
+    pub fn received(&self) -> Vec<Mail> {
         self.inner().got.clone()
     }
 }
 
-async fn talk(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> Result<()> {
+async fn serve_smtp_session(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> Result<()> {
     let lock = || inner.lock().unwrap_or_else(PoisonError::into_inner);
     let refusal = async |step: Step, recipient: &str| {
         let mut stalled = lock().stalled.subscribe();

@@ -13,7 +13,7 @@ use sojourn_client::{BatchSpec, Client, Command, Error, Identifier, Outcome, Sig
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-const FIRST: &str = "
+const JOURNEY_V1: &str = "
 journey: trial
 entry: [{ on: t.started }]
 stages:
@@ -25,7 +25,7 @@ stages:
 
 /// Version 2 renames the stage, inserts a new timer before the existing one, lengthens the existing
 /// timer, and counts signals.
-const SECOND: &str = "
+const JOURNEY_V2: &str = "
 journey: trial
 entry: [{ on: t.started }]
 variables:
@@ -40,8 +40,8 @@ stages:
   - { stage: lost, end: lost }
 ";
 
-const IN_FLIGHT: usize = 64;
-const PATIENCE: Duration = Duration::from_secs(1_800);
+const MAX_IN_FLIGHT: usize = 64;
+const WAIT_TIMEOUT: Duration = Duration::from_secs(1_800);
 
 /// The size of the scenario.
 #[derive(Clone, Copy, Debug)]
@@ -79,7 +79,7 @@ async fn deliver(client: &Client, kind: &str, id: &str, number: usize) -> Result
     loop {
         match client.send(signal.clone()).await {
             Ok(Outcome::Done(_)) => return Ok(()),
-            failure if begun.elapsed() > PATIENCE => bail!("{signal:?}: {failure:?}"),
+            failure if begun.elapsed() > WAIT_TIMEOUT => bail!("{signal:?}: {failure:?}"),
             _ => tokio::time::sleep(Duration::from_millis(50)).await,
         }
     }
@@ -93,11 +93,11 @@ async fn publish(client: &Client, text: &str) -> Result<()> {
 
 async fn for_all(count: usize, each: impl AsyncFn(usize) -> Result<()>) -> Result<()> {
     let numbers = stream::iter((0..count).map(Ok));
-    numbers.try_for_each_concurrent(IN_FLIGHT, |number| each(number)).await
+    numbers.try_for_each_concurrent(MAX_IN_FLIGHT, |number| each(number)).await
 }
 
 fn p99(load: &Load, from: Instant, to: Instant) -> Duration {
-    load.look(|books| {
+    load.inspect(|books| {
         let mut times: Vec<Duration> = books
             .acks
             .iter()
@@ -119,10 +119,10 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
     let client = cluster.client()?;
     let count = scenario.executions;
     publish(&client, load::JOURNEY).await?;
-    publish(&client, FIRST).await?;
+    publish(&client, JOURNEY_V1).await?;
     let enter = async |number| deliver(&client, "t.started", "start", number).await;
     for_all(count, enter).await?;
-    publish(&client, SECOND).await?;
+    publish(&client, JOURNEY_V2).await?;
 
     let plan = Plan {
         pace: Pace::Rate(scenario.signals),
@@ -158,7 +158,7 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
     };
 
     let ([quiet_from, begun, killed, ended], pings) = tokio::try_join!(migrated, pinged)?;
-    cluster.whole(3).await?;
+    cluster.wait_until_healthy(3).await?;
 
     let timings = Timings {
         duration: ended - begun,
@@ -206,7 +206,7 @@ async fn migrate(
     let number = started.batch.context("no batch was started")?.number;
 
     let all = scenario.executions as u64;
-    let done = until("the batch is under way", PATIENCE, async || {
+    let done = until("the batch is under way", WAIT_TIMEOUT, async || {
         tokio::time::sleep(Duration::from_millis(50)).await;
         let done = client.batch(number).await?.counts.unwrap_or_default().done;
         Ok((done * 5 >= all * 2).then_some(done))
@@ -217,10 +217,10 @@ async fn migrate(
     let killed = Instant::now();
     cluster.kill(victim)?;
     let ended = async {
-        let batch = tokio::time::timeout(PATIENCE, client.wait_for_batch(number)).await??;
+        let batch = tokio::time::timeout(WAIT_TIMEOUT, client.wait_for_batch(number)).await??;
         anyhow::Ok((batch, Instant::now()))
     };
-    let ((batch, ended), ()) = tokio::try_join!(ended, cluster.again(victim))?;
+    let ((batch, ended), ()) = tokio::try_join!(ended, cluster.restart(victim))?;
 
     let done = batch.counts.unwrap_or_default().done;
     ensure!(batch.state() == BatchState::Completed && done == all, "{batch:?}");
@@ -229,7 +229,7 @@ async fn migrate(
 
 async fn check(client: &Client, number: usize, pings: usize) -> Result<()> {
     // The restarted node may still be taking back its shards.
-    let entries = until("the timeline is read", PATIENCE, async || {
+    let entries = until("the timeline is read", WAIT_TIMEOUT, async || {
         match timeline(client, &customer(number), "trial").await {
             Err(error) if error.downcast_ref::<Error>().is_some_and(Error::is_retryable) => {
                 Ok(None)

@@ -28,7 +28,7 @@ const TRANSITIONS: &[(&str, &str, &str)] = &[
     ("offer_returned", "A_CANCELLED", "cancelled"),
 ];
 /// The end stages and their outcomes.
-const ENDS: &[(&str, &str)] =
+const END_STAGES: &[(&str, &str)] =
     &[("approved", "converted"), ("declined", "lost"), ("cancelled", "lost")];
 /// The entry event and the first stage.
 const ENTRY: (&str, &str) = ("A_SUBMITTED", "submitted");
@@ -38,7 +38,7 @@ pub type Stay = (String, i64);
 
 /// The expected results of importing a log.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Expected {
+pub struct ExpectedResults {
     /// The number of rows per outcome. A repeated row is a `duplicate`.
     pub fates: BTreeMap<String, u64>,
     /// Like `fates`, but a repeated row counts as its original outcome.
@@ -59,17 +59,17 @@ pub struct Expected {
     pub rows: Vec<&'static str>,
 }
 
-impl Expected {
+impl ExpectedResults {
     /// Replays the rows in file order.
-    pub fn of(rows: &[Row]) -> Result<Expected> {
-        let mut all = Expected::default();
+    pub fn from_rows(rows: &[Row]) -> Result<ExpectedResults> {
+        let mut all = ExpectedResults::default();
         let mut known: HashMap<(&str, &str), &'static str> = HashMap::new();
         for row in rows {
             let event = (row.application.as_str(), row.event.as_str());
             let (first, fate) = match known.get(&event) {
                 Some(first) => (*first, "duplicate"),
                 None => {
-                    let fate = all.row(row)?;
+                    let fate = all.apply_row(row)?;
                     // A signal that matches no customer is not stored, so a repeat is processed
                     // again.
                     if fate != "no_match" {
@@ -97,7 +97,7 @@ impl Expected {
         Ok(all)
     }
 
-    fn row(&mut self, row: &Row) -> Result<&'static str> {
+    fn apply_row(&mut self, row: &Row) -> Result<&'static str> {
         let time: jiff::Timestamp = row
             .time
             .parse()
@@ -139,7 +139,7 @@ impl Expected {
     }
 
     /// The number of rows with this outcome. Repeats count only as `duplicate`.
-    pub fn fate(&self, fate: &str) -> u64 {
+    pub fn rows_with_fate(&self, fate: &str) -> u64 {
         self.fates.get(fate).copied().unwrap_or_default()
     }
 
@@ -153,7 +153,7 @@ impl Expected {
     }
 
     /// The event and target of each transition from a stage, in order of precedence.
-    pub fn ways_out(stage: &str) -> Vec<(&'static str, &'static str)> {
+    pub fn transitions_from(stage: &str) -> Vec<(&'static str, &'static str)> {
         TRANSITIONS
             .iter()
             .filter(|(from, _, _)| *from == stage)
@@ -193,5 +193,5 @@ impl Expected {
 }
 
 fn outcome_of(stage: &str) -> Option<&'static str> {
-    ENDS.iter().find(|(s, _)| *s == stage).map(|(_, o)| *o)
+    END_STAGES.iter().find(|(s, _)| *s == stage).map(|(_, o)| *o)
 }

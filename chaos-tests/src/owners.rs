@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
 /// The polling interval. A term lasts for at least one lease, which is 400 ms.
-const AGAIN: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// When a node first claimed to own a shard in a term.
 type Claims = BTreeMap<(u32, u64), BTreeMap<u64, Instant>>;
@@ -43,16 +43,16 @@ pub struct Auditor {
 
 impl Auditor {
     /// Starts polling the nodes at these addresses, whether or not they respond.
-    pub fn of(urls: impl IntoIterator<Item = String>) -> Result<Auditor> {
-        let mut auditor = Auditor::every(AGAIN);
+    pub fn start(urls: impl IntoIterator<Item = String>) -> Result<Auditor> {
+        let mut auditor = Auditor::with_interval(POLL_INTERVAL);
         for url in urls {
-            auditor.also(&url)?;
+            auditor.add_node(&url)?;
         }
         Ok(auditor)
     }
 
     /// Creates an auditor with this polling interval and no nodes.
-    pub fn every(pause: Duration) -> Auditor {
+    pub fn with_interval(pause: Duration) -> Auditor {
         Auditor {
             seen: Arc::new(Mutex::new(OwnerObservations::default())),
             asking: JoinSet::new(),
@@ -61,7 +61,7 @@ impl Auditor {
     }
 
     /// Starts polling another node.
-    pub fn also(&mut self, url: &str) -> Result<()> {
+    pub fn add_node(&mut self, url: &str) -> Result<()> {
         let mut node = service(url)?;
         let seen = self.seen.clone();
         let pause = self.pause;
@@ -75,7 +75,7 @@ impl Auditor {
                         // A node is authoritative only about its own role.
                         let itself = shard.replicas.iter().find(|r| r.node == answer.node);
                         if itself.is_some_and(|r| r.role == "owner") {
-                            seen.claims((shard.shard, shard.term), answer.node, asked);
+                            seen.record_claim((shard.shard, shard.term), answer.node, asked);
                         }
                     }
                 }
@@ -101,7 +101,7 @@ impl Auditor {
 
 impl OwnerObservations {
     /// Records a claim to a shard and term, from a request that was sent at `asked`.
-    fn claims(&mut self, of: (u32, u64), node: u64, asked: Instant) {
+    fn record_claim(&mut self, of: (u32, u64), node: u64, asked: Instant) {
         let claims = self.claims.entry(of).or_default();
         let higher = claims.iter().find(|(other, first)| **other > node && **first < asked);
         if let Some((other, _)) = higher {
@@ -121,12 +121,12 @@ mod tests {
     #[test]
     fn two_owners_in_one_term_conflict_unless_the_higher_node_id_claims_last() {
         let mut seen = OwnerObservations::default();
-        seen.claims((0, 1), 1, Instant::now());
-        seen.claims((0, 1), 2, Instant::now());
-        seen.claims((0, 2), 1, Instant::now());
-        seen.claims((1, 1), 1, Instant::now());
+        seen.record_claim((0, 1), 1, Instant::now());
+        seen.record_claim((0, 1), 2, Instant::now());
+        seen.record_claim((0, 2), 1, Instant::now());
+        seen.record_claim((1, 1), 1, Instant::now());
         assert!(seen.wrong.is_empty(), "{:?}", seen.wrong);
-        seen.claims((0, 1), 1, Instant::now());
+        seen.record_claim((0, 1), 1, Instant::now());
         assert_eq!(seen.wrong.len(), 1, "{:?}", seen.wrong);
     }
 }

@@ -6,11 +6,11 @@ mod startup;
 use crate::binary;
 use crate::cli::Cli;
 use crate::faults::Faults;
-use crate::http::ask;
+use crate::http::get;
 use crate::wait::until;
 use anyhow::{Context, Result, bail};
 use sojourn_client::Client;
-use startup::{identity, listeners};
+use startup::{parse_identity, parse_listeners};
 use std::collections::VecDeque;
 use std::ffi::OsStr;
 use std::io::{BufRead, BufReader, Write};
@@ -22,13 +22,13 @@ use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
 /// The start-up timeout, which allows for recovery in a debug build.
-const START: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// The shutdown timeout, which allows for requests in flight and a final checkpoint.
-pub const STOP: Duration = Duration::from_secs(20);
+pub const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// How many lines of stderr are kept for failure messages.
-const LINES: usize = 400;
+const MAX_STDERR_LINES: usize = 400;
 /// The file next to the data directory that receives all of stderr.
-const STDERR: &str = "stderr.log";
+const STDERR_FILE: &str = "stderr.log";
 
 /// Where a server listens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,7 +123,7 @@ struct Stderr(Arc<Mutex<VecDeque<String>>>);
 impl Stderr {
     fn add(&self, line: String) {
         let mut lines = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if lines.len() == LINES {
+        if lines.len() == MAX_STDERR_LINES {
             lines.pop_front();
         }
         lines.push_back(line);
@@ -150,7 +150,7 @@ pub struct Server {
 
 struct LiveProcess {
     child: Child,
-    /// Receives the node's ID and addresses. [`Server::listening`] takes it.
+    /// Receives the node's ID and addresses. [`Server::wait_until_listening`] takes it.
     startup: Option<oneshot::Receiver<Startup>>,
 }
 
@@ -181,17 +181,17 @@ impl Server {
     /// Starts a server with an empty data directory, and waits until it is ready.
     pub async fn start(setup: Setup) -> Result<Server> {
         let mut server = Server::new(setup)?;
-        server.again().await?;
+        server.restart().await?;
         Ok(server)
     }
 
     /// Starts a stopped server with the same data and ports. Returns how long it took to become
     /// ready.
-    pub async fn again(&mut self) -> Result<Duration> {
+    pub async fn restart(&mut self) -> Result<Duration> {
         let begun = Instant::now();
         self.launch()?;
-        self.listening().await?;
-        self.ready().await?;
+        self.wait_until_listening().await?;
+        self.wait_until_ready().await?;
         Ok(begun.elapsed())
     }
 
@@ -207,13 +207,13 @@ impl Server {
 
     /// Waits until the server has printed its ID and addresses. After an error, it is no longer
     /// running.
-    pub async fn listening(&mut self) -> Result<()> {
+    pub async fn wait_until_listening(&mut self) -> Result<()> {
         let running = self.running.as_mut().context("the server does not run")?;
         let Some(startup) = running.startup.take() else {
             return Ok(());
         };
 
-        match tokio::time::timeout(START, startup).await {
+        match tokio::time::timeout(START_TIMEOUT, startup).await {
             Ok(Ok(startup)) => {
                 self.addresses = startup.addresses;
                 self.node = startup.node;
@@ -230,7 +230,7 @@ impl Server {
             Err(_) => {
                 self.running = None;
                 bail!(
-                    "the server did not say within {START:?} where it listens; its output:\n{}",
+                    "the server did not say within {START_TIMEOUT:?} where it listens; its output:\n{}",
                     self.stderr.text()
                 )
             }
@@ -238,9 +238,9 @@ impl Server {
     }
 
     /// Waits until `/ready` succeeds.
-    pub async fn ready(&self) -> Result<()> {
+    pub async fn wait_until_ready(&self) -> Result<()> {
         let mut last = String::new();
-        until("the server is ready", START, async || {
+        until("the server is ready", START_TIMEOUT, async || {
             Ok(match self.http("/ready").await {
                 Ok((200, _)) => Some(()),
                 Ok((code, body)) => {
@@ -301,9 +301,9 @@ impl Server {
             let mut sender = Some(sender);
             let mut found = None;
             for line in BufReader::new(stderr).lines().map_while(Result::ok) {
-                found = found.or_else(|| listeners(&line));
+                found = found.or_else(|| parse_listeners(&line));
                 if let Some((grpc, http)) = found
-                    && let Some((node, peer)) = identity(&line)
+                    && let Some((node, peer)) = parse_identity(&line)
                     && let Some(sender) = sender.take()
                 {
                     let addresses = Addresses { grpc, http, peer };
@@ -328,7 +328,7 @@ impl Server {
     }
 
     pub fn stderr_file(&self) -> PathBuf {
-        self.folder.path().join(STDERR)
+        self.folder.path().join(STDERR_FILE)
     }
 
     /// The server's fault injector. Fails unless the setup enables faults.
@@ -337,7 +337,7 @@ impl Server {
     }
 
     /// Keeps the server's directory for debugging, and returns its path.
-    pub fn keep(&mut self) -> PathBuf {
+    pub fn keep_directory(&mut self) -> PathBuf {
         self.folder.disable_cleanup(true);
         self.folder.path().to_owned()
     }
@@ -362,9 +362,9 @@ impl Server {
         self.running.as_ref().map(|r| r.child.id())
     }
 
-    /// Whether the test has started the server and not stopped it. Unlike [`Server::lives`], this
-    /// does not notice a crash.
-    pub fn runs(&self) -> bool {
+    /// Whether the test has started the server and not stopped it. Unlike [`Server::is_alive`],
+    /// this does not notice a crash.
+    pub fn is_started(&self) -> bool {
         self.running.is_some()
     }
 
@@ -403,7 +403,7 @@ impl Server {
         if self.running.is_none() {
             bail!("the server does not run");
         }
-        ask(self.addresses.http, path).await
+        get(self.addresses.http, path).await
     }
 
     /// How many receipts the server has issued since it started.
@@ -424,7 +424,7 @@ impl Server {
     }
 
     /// Waits until at most this many customers are still in memory.
-    pub async fn evicts_all_but(&self, active: u64) -> Result<()> {
+    pub async fn wait_for_eviction(&self, active: u64) -> Result<()> {
         until("the eviction", Duration::from_secs(120), async || {
             let evicted = self.gauge("sojourn_customers_evicted").await?;
             Ok((evicted + active >= self.gauge("sojourn_customers").await?).then_some(()))
@@ -433,7 +433,7 @@ impl Server {
     }
 
     /// Whether the process is still alive.
-    pub fn lives(&mut self) -> bool {
+    pub fn is_alive(&mut self) -> bool {
         self.running.as_mut().is_some_and(|r| matches!(r.child.try_wait(), Ok(None)))
     }
 
@@ -472,7 +472,7 @@ impl Server {
     }
 
     /// Waits up to `within` for the process to exit.
-    pub async fn ended(&mut self, within: Duration) -> Result<ExitStatus> {
+    pub async fn wait_for_exit(&mut self, within: Duration) -> Result<ExitStatus> {
         let running = self.running.as_mut().context("the server does not run")?;
         let status = until("the server ends", within, async || Ok(running.child.try_wait()?))
             .await
@@ -484,17 +484,17 @@ impl Server {
     /// Sends SIGTERM, and waits for the process to exit.
     pub async fn stop(&mut self) -> Result<ExitStatus> {
         self.terminate()?;
-        self.ended(STOP).await
+        self.wait_for_exit(STOP_TIMEOUT).await
     }
 
     /// Kills the server with SIGKILL and restarts it.
-    pub async fn crash(&mut self) -> Result<()> {
+    pub async fn kill_and_restart(&mut self) -> Result<()> {
         self.kill()?;
-        self.again().await.map(drop)
+        self.restart().await.map(drop)
     }
 
     pub fn commands(&self) -> Cli {
-        Cli::of(self.url())
+        Cli::new(self.url())
     }
 
     /// See [`Cli::command`].

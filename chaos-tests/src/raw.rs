@@ -9,24 +9,24 @@ use tonic::{Request, Response, Status, Streaming};
 
 /// A codec that passes bytes through unchanged.
 #[derive(Clone, Copy, Debug, Default)]
-struct AsIs;
+struct PassthroughCodec;
 
-impl Codec for AsIs {
+impl Codec for PassthroughCodec {
     type Encode = Bytes;
     type Decode = Bytes;
-    type Encoder = AsIs;
-    type Decoder = AsIs;
+    type Encoder = PassthroughCodec;
+    type Decoder = PassthroughCodec;
 
-    fn encoder(&mut self) -> AsIs {
-        AsIs
+    fn encoder(&mut self) -> PassthroughCodec {
+        PassthroughCodec
     }
 
-    fn decoder(&mut self) -> AsIs {
-        AsIs
+    fn decoder(&mut self) -> PassthroughCodec {
+        PassthroughCodec
     }
 }
 
-impl Encoder for AsIs {
+impl Encoder for PassthroughCodec {
     type Item = Bytes;
     type Error = Status;
 
@@ -36,7 +36,7 @@ impl Encoder for AsIs {
     }
 }
 
-impl Decoder for AsIs {
+impl Decoder for PassthroughCodec {
     type Item = Bytes;
     type Error = Status;
 
@@ -55,7 +55,7 @@ pub async fn unary(
     let mut grpc = tonic::client::Grpc::new(channel).max_decoding_message_size(64 << 20);
     grpc.ready().await.map_err(|e| Status::unavailable(e.to_string()))?;
     let path = PathAndQuery::from_static(method);
-    grpc.unary(Request::new(message), path, AsIs).await
+    grpc.unary(Request::new(message), path, PassthroughCodec).await
 }
 
 /// Sends one message to a unary or streaming method, with a bearer token unless `token` is empty.
@@ -75,7 +75,7 @@ pub async fn call_as(
             .map_err(|e| Status::from_error(e.into()))?;
         request.metadata_mut().insert("authorization", header);
     }
-    Ok(grpc.streaming(request, path, AsIs).await?.into_inner())
+    Ok(grpc.streaming(request, path, PassthroughCodec).await?.into_inner())
 }
 
 /// Makes a bidirectional streaming call.
@@ -87,6 +87,6 @@ pub async fn stream(
     let mut grpc = tonic::client::Grpc::new(channel);
     grpc.ready().await.map_err(|e| Status::unavailable(e.to_string()))?;
     let path = PathAndQuery::from_static(method);
-    let answer = grpc.streaming(Request::new(messages), path, AsIs).await?;
+    let answer = grpc.streaming(Request::new(messages), path, PassthroughCodec).await?;
     Ok(answer.into_inner())
 }

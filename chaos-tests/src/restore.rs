@@ -5,19 +5,19 @@ use anyhow::{Result, ensure};
 use serde_json::Value;
 
 /// Restores and starts a server, which stays suspended. Also returns the output of `restore`.
-pub async fn restored(from: &str, setup: Setup) -> Result<(Server, Value)> {
+pub async fn restore_server(from: &str, setup: Setup) -> Result<(Server, Value)> {
     let mut server = Server::new(setup)?;
     let summary = server
         .commands()
         .json(&["restore", from, "--data", &server.data().display().to_string()])
         .await?;
     server.launch()?;
-    server.listening().await?;
+    server.wait_until_listening().await?;
     Ok((server, summary))
 }
 
 /// Checks that the restored shards have the hashes that `backup now` reported.
-pub async fn has_hashes_of(server: &Server, backup: &Value) -> Result<()> {
+pub async fn check_hashes_match(server: &Server, backup: &Value) -> Result<()> {
     let verdict = server.client()?.cluster_verify(&[]).await?;
     let found: Vec<&str> = verdict
         .shards

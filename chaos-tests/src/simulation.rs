@@ -23,14 +23,14 @@ pub mod shards;
 pub mod shrink;
 mod verdict;
 
-pub use verdict::{Ended, SimulationCounts, Verdict};
+pub use verdict::{SimulationCounts, SimulationResult, Verdict};
 
 use anyhow::Result;
 use clients::Client;
-use net::{Net, Wires};
-use node::{Node, Part};
+use net::{LinkQuality, Net};
+use node::{Node, Participation};
 use record::Record;
-use seed::{Of, Plan};
+use seed::{MachineKind, Plan};
 use sojourn_cluster::runtime::seed_thread;
 use sojourn_cluster::sim::Dice;
 use sojourn_cluster::{GroupId, NodeId};
@@ -39,15 +39,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The length of a step, in microseconds. A message arrives in the next step at the earliest.
-const STEP: u64 = 5_000;
+const STEP_MICROS: u64 = 5_000;
 /// The timeout of a client's call.
-const PATIENCE: Duration = Duration::from_millis(1_500);
+const CALL_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// The error with which openraft 0.9 stops a group if its leader is deposed while reading a
 /// snapshot. The data is intact, so a node reopens the replica, unless it is the catalog's.
-const RACE: &str = "when Read Snapshot(None): replication channel closed";
+const SNAPSHOT_RACE_ERROR: &str = "when Read Snapshot(None): replication channel closed";
 /// The minimum time between two reopenings of a replica, in microseconds, as in
 /// `node/runtime/src/membership/replica_manager.rs`.
-const REOPEN_AFTER: u64 = 10_000_000;
+const MIN_REOPEN_INTERVAL_MICROS: u64 = 10_000_000;
 
 pub(crate) struct Simulation {
     plan: Plan,
@@ -66,7 +66,7 @@ pub(crate) struct Simulation {
     reopened: BTreeMap<(NodeId, GroupId), u64>,
     moves: moves::Moves,
     nemesis: nemesis::Nemesis,
-    publishing: shards::Publishing,
+    publishing: shards::Publisher,
     linking: shards::merges::Clients,
     batching: shards::batches::Operator,
     segmenting: shards::audiences::Clients,
@@ -74,33 +74,33 @@ pub(crate) struct Simulation {
     /// How many resume commands remain to be sent after the faults.
     resumes: u64,
     /// Present only when simulating shards.
-    common: Option<shards::Common>,
+    common: Option<shards::SharedSimulationState>,
 }
 
 /// Runs a simulation. An error means that a node or its runtime could not start, so there is no
 /// verdict.
-pub fn run(plan: &Plan) -> Result<Ended> {
+pub fn run(plan: &Plan) -> Result<SimulationResult> {
     // Seed the thread-local randomness that the code under test uses.
     seed_thread(plan.seed);
     let mut simulation = Simulation::begin(plan)?;
     let fault_phase = plan.fault_phase * 1_000;
     while simulation.now < fault_phase {
-        simulation.go_wrong()?;
+        simulation.inject_faults()?;
         simulation.step();
-        if !simulation.record.broken().is_empty() {
+        if !simulation.record.violations().is_empty() {
             return Ok(simulation.end(Vec::new()));
         }
     }
     simulation.end_faults()?;
     let mut waits = simulation.settle()?;
-    if waits.is_empty() && plan.of == Of::Lists && plan.cuts > 0 {
+    if waits.is_empty() && plan.of == MachineKind::Lists && plan.cuts > 0 {
         waits = match simulation.partition_one_way()? {
             Some(complaint) => vec![complaint],
             None => simulation.settle()?,
         };
     }
     let mut ended = simulation.end(waits);
-    if ended.verdict == Verdict::Clean && plan.of == Of::Lists && plan.slow_disks > 0 {
+    if ended.verdict == Verdict::Clean && plan.of == MachineKind::Lists && plan.slow_disks > 0 {
         ended.verdict = elections::check(plan)?;
         ended.seen.faults.insert("election rule checked", 1);
     }
@@ -115,8 +115,8 @@ impl Simulation {
         net.set_wires(plan.wires.clone());
         let groups: Vec<GroupId> = (0..=plan.shards).map(GroupId).collect();
         let common = match plan.of {
-            Of::Lists => None,
-            Of::Shards => Some(shards::Common::new(plan)?),
+            MachineKind::Lists => None,
+            MachineKind::Shards => Some(shards::SharedSimulationState::new(plan)?),
         };
 
         let mut skews = Dice::new(plan.seed ^ 0xc10c);
@@ -133,7 +133,7 @@ impl Simulation {
             let voters: Vec<NodeId> = (0..3).map(|n| (group.0 + n) % plan.nodes + 1).collect();
             for voter in &voters {
                 if let Some(node) = nodes.get_mut(voter) {
-                    let part = Part::Begins(voters.clone());
+                    let part = Participation::Begins(voters.clone());
                     node.parts.insert(*group, part);
                 }
             }
@@ -142,7 +142,7 @@ impl Simulation {
         let mut simulation = Simulation {
             plan: plan.clone(),
             dice,
-            operators: Dice::new(plan.seed ^ shards::OPERATORS.rotate_left(7)),
+            operators: Dice::new(plan.seed ^ shards::OPERATOR_SEED_SALT.rotate_left(7)),
             now: 0,
             net,
             record,
@@ -154,7 +154,7 @@ impl Simulation {
             reopened: BTreeMap::new(),
             moves: moves::Moves::default(),
             nemesis: nemesis::Nemesis::default(),
-            publishing: shards::Publishing::new(plan.seed),
+            publishing: shards::Publisher::new(plan.seed),
             linking: shards::merges::Clients::new(plan.seed),
             batching: shards::batches::Operator::new(plan.seed),
             segmenting: shards::audiences::Clients::new(plan.seed),
@@ -173,7 +173,7 @@ impl Simulation {
         let takes = self.plan.write_takes;
         let peers = self.nodes.keys().copied().filter(|other| *other != id).collect();
         match self.nodes.get_mut(&id) {
-            Some(node) if !node.runs() => {
+            Some(node) if !node.is_running() => {
                 if self.plan.clock_jumps > 0 {
                     node.clocks.restart(self.now, &mut self.dice);
                 }
@@ -189,7 +189,7 @@ impl Simulation {
         *self.faults.entry(fault).or_default() += 1;
     }
 
-    /// Delivers messages, makes client calls, and runs each node for one [`STEP`].
+    /// Delivers messages, makes client calls, and runs each node for one [`STEP_MICROS`].
     fn step(&mut self) {
         let paused: BTreeSet<NodeId> = self
             .nodes
@@ -200,14 +200,14 @@ impl Simulation {
 
         self.net.deliver(self.now, &paused);
         self.compare_clocks();
-        self.call();
+        self.start_client_calls();
         self.moves_step();
         self.merges_step();
         self.batches_step();
         self.audiences_step();
-        self.learn();
+        self.deliver_catalog_changes();
 
-        let to = self.now + STEP;
+        let to = self.now + STEP_MICROS;
         for node in self.nodes.values_mut() {
             if !paused.contains(&node.id) {
                 node.step(to);
@@ -224,18 +224,21 @@ impl Simulation {
         for (node, group, reason) in self.record.take_closed() {
             let expected = self.nodes.get(&node).is_none_or(|n| {
                 n.has_failed()
-                    || !matches!(n.parts.get(&group), Some(Part::Begins(_) | Part::Joins))
+                    || !matches!(
+                        n.parts.get(&group),
+                        Some(Participation::Begins(_) | Participation::Joins)
+                    )
             });
             if expected {
                 continue;
             }
 
             let last = self.reopened.insert((node, group), self.now);
-            let rare = last.is_none_or(|last| self.now - last >= REOPEN_AFTER);
-            if reason.contains(RACE) && group != GroupId::CATALOG && rare {
+            let rare = last.is_none_or(|last| self.now - last >= MIN_REOPEN_INTERVAL_MICROS);
+            if reason.contains(SNAPSHOT_RACE_ERROR) && group != GroupId::CATALOG && rare {
                 self.count("closed itself, opened again");
                 if let Some(node) = self.nodes.get_mut(&node) {
-                    node.open_again(group);
+                    node.reopen_replica(group);
                 }
             } else {
                 let what = format!("node {node} closed {group} by itself: {reason}");
@@ -271,7 +274,7 @@ impl Simulation {
 
     /// Repairs the network and the disks, and starts every node.
     fn end_faults(&mut self) -> Result<()> {
-        self.net.set_wires(Wires::GOOD);
+        self.net.set_wires(LinkQuality::GOOD);
         self.reconnect_all();
         for node in self.nodes.values() {
             node.fail_checkpoints(None);
@@ -282,7 +285,8 @@ impl Simulation {
             common.calm.store(true, std::sync::atomic::Ordering::Relaxed);
         }
         if self.plan.commands > 0 {
-            self.resumes = shards::RESUMES * self.plan.shards * self.customers(self.now);
+            self.resumes =
+                shards::RESUMES_PER_CUSTOMER * self.plan.shards * self.customers(self.now);
         }
         self.restart_failed()?;
         for id in 1..=self.plan.nodes {

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 /// A second journey for the load's signals, so that both releases have to replicate actions, action
 /// results and timers.
-const ACTIONS: &str = "
+const ACTIONS_JOURNEY: &str = "
 journey: actions
 entry: [{ on: l.tick }]
 reentry: { mode: after_exit }
@@ -37,13 +37,13 @@ stages:
 /// # Errors
 /// A step fails, replicas differ, a signal is lost or applied twice, or the old binary still opens
 /// a folder at the end.
-pub async fn roll(cluster: &mut Cluster) -> Result<()> {
+pub async fn run_rolling_upgrade(cluster: &mut Cluster) -> Result<()> {
     let old = cluster.initial_binary().context("no binary to upgrade from")?.to_owned();
     let cli = cluster.commands();
-    cli.ends(0, &["cluster", "upgrade", "--check"]).await?;
+    cli.expect_exit(0, &["cluster", "upgrade", "--check"]).await?;
     let client =
         Client::builder(cluster.seeds()).deadline(Duration::from_secs(60)).connect_lazy()?;
-    for journey in [load::JOURNEY, ACTIONS] {
+    for journey in [load::JOURNEY, ACTIONS_JOURNEY] {
         client.publish(journey, "upgrade").await?;
     }
     let plan = Plan {
@@ -55,10 +55,10 @@ pub async fn roll(cluster: &mut Cluster) -> Result<()> {
     };
     let load = Load::start(client.clone(), plan);
 
-    for place in 0..cluster.places() {
+    for place in 0..cluster.node_count() {
         // Every node must refuse to finish the upgrade early. Ask each, because old and new nodes
         // handle the request differently, and either kind may own the catalog.
-        for asked in 0..cluster.places() {
+        for asked in 0..cluster.node_count() {
             finish_is_refused(&cluster.node(asked).commands()).await?;
         }
         restart(cluster, place, None).await?;
@@ -70,22 +70,22 @@ pub async fn roll(cluster: &mut Cluster) -> Result<()> {
     let rolled_back = restart(cluster, place, Some(&old)).await;
     rolled_back.context("the rollback")?;
     use_released_features(&cli, "rolled_back").await?;
-    finish_is_refused(&cluster.node((place + 1) % cluster.places()).commands()).await?;
+    finish_is_refused(&cluster.node((place + 1) % cluster.node_count()).commands()).await?;
     restart(cluster, place, None).await?;
 
     let finished = cli.json(&["cluster", "upgrade", "--finish"]).await?;
     ensure!(finished["level"] == NEWEST_LEVEL && finished["changed"] == true, "{finished}");
-    for place in 0..cluster.places() {
+    for place in 0..cluster.node_count() {
         cluster.stop(place).await?;
         cluster.set_binary(place, Some(&old));
-        let stderr = cluster.comes_back_not(place).await?;
+        let stderr = cluster.expect_restart_refused(place).await?;
         ensure!(
             stderr.contains(&format!("it is at feature level {NEWEST_LEVEL},")),
             "the old binary did not refuse the folder:\n{stderr}"
         );
         cluster.set_binary(place, None);
-        cluster.again(place).await?;
-        cluster.whole(cluster.places()).await?;
+        cluster.restart(place).await?;
+        cluster.wait_until_healthy(cluster.node_count()).await?;
     }
     check_load(&client, load).await
 }
@@ -93,13 +93,13 @@ pub async fn roll(cluster: &mut Cluster) -> Result<()> {
 async fn restart(cluster: &mut Cluster, place: usize, binary: Option<&Path>) -> Result<()> {
     cluster.stop(place).await?;
     cluster.set_binary(place, binary);
-    cluster.again(place).await?;
-    cluster.whole(cluster.places()).await?;
+    cluster.restart(place).await?;
+    cluster.wait_until_healthy(cluster.node_count()).await?;
     cluster.verify().await.map(drop)
 }
 
 async fn finish_is_refused(cli: &Cli) -> Result<()> {
-    let text = cli.ends(1, &["cluster", "upgrade", "--finish"]).await?;
+    let text = cli.expect_exit(1, &["cluster", "upgrade", "--finish"]).await?;
     ensure!(text.contains("runs an earlier version"), "{text}");
     Ok(())
 }
@@ -108,8 +108,8 @@ async fn finish_is_refused(cli: &Cli) -> Result<()> {
 async fn use_released_features(cli: &Cli, name: &str) -> Result<()> {
     let mapping = ["--type", "web.signup", "--customer", "email=/email"];
     let put: Vec<&str> = ["hook", "put", name].into_iter().chain(mapping).collect();
-    cli.ends(0, &put).await?;
-    cli.ends(0, &["hook", "renew", name, "--now"]).await?;
+    cli.expect_exit(0, &put).await?;
+    cli.expect_exit(0, &["hook", "renew", name, "--now"]).await?;
     Ok(())
 }
 
@@ -119,7 +119,7 @@ async fn old_binary_restores_a_backup(cluster: &Cluster, old: &Path) -> Result<(
     let scratch = tempfile::tempdir()?;
     let backups = scratch.path().join("backups").display().to_string();
     let cli = cluster.commands();
-    cli.ends(0, &["backup", "now", "--to", &backups]).await?;
+    cli.expect_exit(0, &["backup", "now", "--to", &backups]).await?;
     let mut restore = Command::new(old);
     restore.args(["restore", &backups, "--data"]);
     restore.arg(scratch.path().join("data"));
@@ -136,7 +136,7 @@ async fn old_binary_restores_a_backup(cluster: &Cluster, old: &Path) -> Result<(
 async fn check_load(client: &Client, load: Load) -> Result<()> {
     let books = load.finish().await?;
     ensure!(books.failed.is_empty(), "signals failed: {:?}", books.failed);
-    for (number, acknowledged) in books.of {
+    for (number, acknowledged) in books.acks_per_customer {
         let customer = load::customer("upgrade", number);
         let found = client.get(&latest(&customer, "load"), Read::default()).await?;
         let execution = found.execution.context("the response has no execution")?;

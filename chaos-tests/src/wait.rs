@@ -4,11 +4,11 @@ use anyhow::{Result, bail};
 use std::time::{Duration, Instant};
 
 /// The initial polling interval.
-const AGAIN: Duration = Duration::from_millis(20);
+const INITIAL_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The maximum polling interval. At 50 polls per second, a debug build spends more time responding
 /// than making progress.
-const AGAIN_AT_MOST: Duration = Duration::from_millis(160);
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(160);
 
 /// Polls until `ask` returns a value or an error. After `within`, it fails with a message that
 /// names `what`.
@@ -17,7 +17,7 @@ pub async fn until<T>(
     within: Duration,
     ask: impl AsyncFnMut() -> Result<Option<T>>,
 ) -> Result<T> {
-    poll(what, within, AGAIN_AT_MOST, ask).await
+    poll(what, within, MAX_POLL_INTERVAL, ask).await
 }
 
 /// Like [`until`], but without backing off, for a short-lived state.
@@ -26,7 +26,7 @@ pub(crate) async fn until_promptly<T>(
     within: Duration,
     ask: impl AsyncFnMut() -> Result<Option<T>>,
 ) -> Result<T> {
-    poll(what, within, AGAIN, ask).await
+    poll(what, within, INITIAL_POLL_INTERVAL, ask).await
 }
 
 async fn poll<T>(
@@ -43,6 +43,6 @@ async fn poll<T>(
         if begun.elapsed() >= within {
             bail!("{what}: not within {within:?}");
         }
-        tokio::time::sleep((begun.elapsed() / 6).clamp(AGAIN, longest)).await;
+        tokio::time::sleep((begun.elapsed() / 6).clamp(INITIAL_POLL_INTERVAL, longest)).await;
     }
 }

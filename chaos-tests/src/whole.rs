@@ -4,10 +4,10 @@ use sojourn_client::wire;
 use std::collections::BTreeSet;
 
 /// The number of voters per shard, given enough nodes.
-const VOTERS: usize = 3;
+const VOTERS_PER_SHARD: usize = 3;
 
 /// Describes the shards that have no owner, or whose members differ from the layout.
-pub fn unlike_layout(status: &wire::ClusterStatus) -> Vec<String> {
+pub fn layout_mismatches(status: &wire::ClusterStatus) -> Vec<String> {
     let unlike = status.shards.iter().filter(|s| {
         let mut layout = s.layout.clone();
         let mut voters = s.voters.clone();
@@ -19,7 +19,7 @@ pub fn unlike_layout(status: &wire::ClusterStatus) -> Vec<String> {
 }
 
 /// Returns the first reason why the cluster is not healthy with `active` nodes, if there is one.
-pub fn missing(status: &wire::ClusterStatus, active: usize) -> Option<String> {
+pub fn unhealthy_reason(status: &wire::ClusterStatus, active: usize) -> Option<String> {
     let change = status
         .change
         .as_ref()
@@ -38,7 +38,7 @@ pub fn missing(status: &wire::ClusterStatus, active: usize) -> Option<String> {
         return Some(format!("not there, or without its part: {node:?}"));
     }
 
-    let voters = active.min(VOTERS);
+    let voters = active.min(VOTERS_PER_SHARD);
     if status.catalog_voters.len() < voters {
         return Some(format!("only nodes {:?} vote in the catalog", status.catalog_voters));
     }

@@ -1,7 +1,7 @@
 //! Tests the requests, output and exit codes of `sojourn cluster …` against a server with scripted
 //! responses.
 
-use crate::world::{Server, World};
+use crate::world::{MockCluster, Server};
 use sojourn_client::cli::{Exit, Output, Standalone};
 use sojourn_client::wire as v1;
 
@@ -39,7 +39,7 @@ fn change(state: v1::ChangeState, moved: u32) -> v1::Change {
 
 #[tokio::test]
 async fn the_status_nodes_and_shards_commands_name_the_reporting_node() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     world.state().admin.status = v1::ClusterStatus {
         cluster: "c1".into(),
         node: 2,
@@ -84,7 +84,7 @@ async fn the_status_nodes_and_shards_commands_name_the_reporting_node() {
 
 #[tokio::test]
 async fn cluster_commands_send_their_arguments_to_the_server() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
     let cases = [
         ("plan --remove 4 --drain 2 --drain 3", "plan drain(2), drain(3), removeunused(4)"),
@@ -128,7 +128,7 @@ async fn cluster_commands_send_their_arguments_to_the_server() {
 async fn waiting_follows_a_layout_change_until_it_ends() {
     use v1::ChangeState as S;
     for (last, exit) in [(S::Done, Exit::Done), (S::Cancelled, Exit::No)] {
-        let world = World::faultless();
+        let world = MockCluster::faultless();
         world.state().admin.changes =
             [change(S::Running, 0), change(S::Running, 3), change(last, 4)].into();
         let server = Server::start(&world);
@@ -146,7 +146,7 @@ async fn waiting_follows_a_layout_change_until_it_ends() {
 
 #[tokio::test]
 async fn waiting_for_a_superseded_change_reports_an_unknown_outcome() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let later = v1::Change {
         id: "ch-2".into(),
         begun_at: 6_000_000,
@@ -164,7 +164,7 @@ async fn waiting_for_a_superseded_change_reports_an_unknown_outcome() {
 
 #[tokio::test]
 async fn a_refusal_exits_with_code_1_and_an_unknown_outcome_with_code_3() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
     let refusals = [
         (tonic::Status::failed_precondition("node 2 holds the last replica of shard 4"), Exit::No),
@@ -185,7 +185,7 @@ async fn a_refusal_exits_with_code_1_and_an_unknown_outcome_with_code_3() {
 
 #[tokio::test]
 async fn verify_exits_with_code_1_if_replicas_differ_and_0_if_they_match() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
     let hash = |node, hash: &str| v1::ReplicaHash { node, hash: hash.into(), why: String::new() };
     for (other, equal, exit) in [("aa", true, Exit::Done), ("bb", false, Exit::No)] {
@@ -208,7 +208,7 @@ async fn verify_exits_with_code_1_if_replicas_differ_and_0_if_they_match() {
 
 #[tokio::test]
 async fn watch_prints_the_full_status_and_then_only_changes() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let mut status = v1::ClusterStatus { node: 1, at: 1_795_348_803_000_000, ..Default::default() };
     world.state().admin.status = status.clone();
     let server = Server::start(&world);

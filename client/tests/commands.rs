@@ -5,7 +5,7 @@ mod offline_audiences;
 mod paths;
 mod strict;
 
-use crate::world::{Fault, Server, World};
+use crate::world::{Fault, MockCluster, Server};
 use sojourn_client::cli::{Exit, Output, Standalone};
 use std::collections::HashMap;
 use std::io::Write as _;
@@ -48,7 +48,7 @@ impl Folder {
 }
 
 /// Returns each customer's signal IDs in the order in which [`csv`] writes them.
-fn order(rows: usize, customers: usize) -> HashMap<String, Vec<String>> {
+fn expected_order(rows: usize, customers: usize) -> HashMap<String, Vec<String>> {
     let mut order: HashMap<String, Vec<String>> = HashMap::new();
     for row in 0..rows {
         let customer = order.entry(format!("c{}", row % customers)).or_default();
@@ -90,7 +90,7 @@ async fn import(server: &str, file: &Path, more: &[&str]) -> (Exit, String, Stri
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_import_counts_every_row_and_a_repeat_finds_only_duplicates() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
     let folder = Folder::new();
     let file = folder.file("a.csv", csv(3_000, 100));
@@ -100,7 +100,7 @@ async fn an_import_counts_every_row_and_a_repeat_finds_only_duplicates() {
     assert_eq!(report["rows"], 3_000);
     assert_eq!(report["fates"]["started"], 100);
     assert_eq!(report["fates"]["moved"], 2_900);
-    assert_eq!(world.state().applied, order(3_000, 100));
+    assert_eq!(world.state().applied, expected_order(3_000, 100));
     let (exit, data, _) = import(&server.url(), &file, &[]).await;
     let report = json(&data);
     assert_eq!(exit, Exit::Done);
@@ -112,7 +112,7 @@ async fn an_import_counts_every_row_and_a_repeat_finds_only_duplicates() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn an_import_exits_with_code_4_when_the_server_dies_and_resumes_later() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     world.state().admin.status.cluster = "one".to_owned();
     let server = Server::start(&world);
     let address = server.address;
@@ -125,7 +125,7 @@ async fn an_import_exits_with_code_4_when_the_server_dies_and_resumes_later() {
         async move { import(&url, &file, &["--patience", "4s"]).await }
     });
     let deadline = std::time::Instant::now() + std::time::Duration::from_secs(30);
-    while world.applied() < 3_000 {
+    while world.applied_count() < 3_000 {
         assert!(std::time::Instant::now() < deadline, "nothing arrives");
         tokio::time::sleep(std::time::Duration::from_millis(1)).await;
     }
@@ -140,7 +140,7 @@ async fn an_import_exits_with_code_4_when_the_server_dies_and_resumes_later() {
     // The import must not resume with a different mapping.
     let (exit, _, talk) = import(&url, &file, &["--type-prefix", "x."]).await;
     assert_eq!(exit, Exit::Unreachable, "no server is there yet: {talk}");
-    let _again = Server::at(&world, address);
+    let _again = Server::start_at(&world, address);
     let (exit, _, talk) = import(&url, &file, &["--type-prefix", "x."]).await;
     assert_eq!(exit, Exit::No);
     assert!(talk.contains("belongs to another mapping"), "{talk}");
@@ -159,7 +159,7 @@ async fn an_import_exits_with_code_4_when_the_server_dies_and_resumes_later() {
     assert_eq!(report["rows"], 30_000);
     assert_eq!(report["first_fates"]["started"], 1_000);
     assert_eq!(report["first_fates"]["moved"], 29_000);
-    assert_eq!(world.state().applied, order(30_000, 1_000));
+    assert_eq!(world.state().applied, expected_order(30_000, 1_000));
     assert_eq!(folder.names(), ["a.csv"]);
 }
 
@@ -167,7 +167,7 @@ async fn an_import_exits_with_code_4_when_the_server_dies_and_resumes_later() {
 #[ignore = "slow"]
 async fn an_interrupted_import_keeps_each_customers_signals_in_order() {
     // With few customers, many rows are always queued behind an earlier row of the same customer.
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
     let folder = Folder::new();
     let file = folder.file("a.csv", csv(20_000, 50));
@@ -178,7 +178,7 @@ async fn an_interrupted_import_keeps_each_customers_signals_in_order() {
             async move { import(&url, &file, &[]).await }
         });
         let deadline = std::time::Instant::now() + std::time::Duration::from_secs(30);
-        while world.applied() < part * 2_000 {
+        while world.applied_count() < part * 2_000 {
             assert!(std::time::Instant::now() < deadline, "nothing arrives");
             tokio::time::sleep(std::time::Duration::from_millis(1)).await;
         }
@@ -187,12 +187,12 @@ async fn an_interrupted_import_keeps_each_customers_signals_in_order() {
     }
     let (exit, _, talk) = import(&server.url(), &file, &[]).await;
     assert_eq!(exit, Exit::Done, "{talk}");
-    assert_eq!(world.state().applied, order(20_000, 50));
+    assert_eq!(world.state().applied, expected_order(20_000, 50));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_import_reports_invalid_rows_and_continues_unless_strict() {
-    let world = World::new(|_, s| if s.id == "e2" { Fault::Invalid } else { Fault::None });
+    let world = MockCluster::new(|_, s| if s.id == "e2" { Fault::Invalid } else { Fault::None });
     let server = Server::start(&world);
     let folder = Folder::new();
     let file = folder.file("a.csv", "id,app,act\ne1,c1,A\ne2,c1,A\n,c1,A\ne4,c1,A\n");
@@ -222,7 +222,7 @@ async fn an_import_reports_invalid_rows_and_continues_unless_strict() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn importing_gzipped_cloudevents_prints_a_readable_summary() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
     let folder = Folder::new();
     let mut gz = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
@@ -248,7 +248,7 @@ async fn importing_gzipped_cloudevents_prints_a_readable_summary() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_signal_is_sent_and_its_receipt_shown() {
-    let world = World::new(|_, s| match s.id.as_str() {
+    let world = MockCluster::new(|_, s| match s.id.as_str() {
         "bad" => Fault::Invalid,
         "lost" => Fault::Silent,
         _ => Fault::None,
@@ -287,7 +287,7 @@ async fn one_signal_is_sent_and_its_receipt_shown() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn journeys_are_listed_in_a_table_and_as_json() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
     let (exit, data, talk) = run(&["journey", "list", "--server", &server.url()]).await;
     assert_eq!((exit, data.as_str()), (Exit::Done, ""));
@@ -417,7 +417,7 @@ async fn a_simulation_gives_the_same_report_each_time() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bench_measures_calls_and_streams_in_closed_and_open_loop() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
     let url = server.url();
 
@@ -480,10 +480,10 @@ async fn a_bench_measures_calls_and_streams_in_closed_and_open_loop() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_cluster_benchmark_sends_to_each_shard_owner() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     world.state().topology.forwards = true;
     let servers: Vec<Server> = (1..=2).map(|id| world.join(id)).collect();
-    world.owners(&[1, 2]);
+    world.set_owners(&[1, 2]);
     let urls = format!("{},{}", servers[0].url(), servers[1].url());
     for more in [vec![], vec!["--stream"], vec!["--open", "500", "--stream"]] {
         let mut words = vec!["bench", "signals", "--server", &urls];
@@ -496,7 +496,7 @@ async fn a_cluster_benchmark_sends_to_each_shard_owner() {
             assert!(run["server"]["answers"].as_u64() > Some(50), "{more:?}: {run}");
         }
     }
-    let (straight, astray) = world.ways();
+    let (straight, astray) = world.take_routing_counts();
     // The signals that start the executions may reach the wrong node, because the topology is not
     // known yet.
     assert!(straight > 0 && astray <= 3 * 400, "{straight} straight, {astray} astray");

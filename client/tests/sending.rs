@@ -1,6 +1,6 @@
 //! Tests that signals are applied exactly once, in order for each customer, when the server fails.
 
-use crate::world::{Fault, Server, World};
+use crate::world::{Fault, MockCluster, Server};
 use sojourn_client::{Client, Code, Outcome, Signal};
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -14,7 +14,7 @@ async fn client(server: &Server, deadline: Duration) -> Client {
 }
 
 /// Returns a deterministic pseudo-random number.
-fn mixed(seed: u64, number: u64) -> u64 {
+fn pseudo_random(seed: u64, number: u64) -> u64 {
     let mut x = seed ^ number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     x = (x ^ (x >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     x = (x ^ (x >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -46,7 +46,7 @@ async fn send_many(
 #[tokio::test(flavor = "multi_thread")]
 async fn signals_apply_once_and_in_order_despite_broken_streams_and_overload() {
     for seed in 1..=4 {
-        let world = World::new(move |number, _| match mixed(seed, number) % 60 {
+        let world = MockCluster::new(move |number, _| match pseudo_random(seed, number) % 60 {
             0 => Fault::BreakBefore,
             1 => Fault::BreakAfter,
             2..=8 => Fault::Overload,
@@ -64,7 +64,7 @@ async fn signals_apply_once_and_in_order_despite_broken_streams_and_overload() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sending_resumes_after_the_server_restarts() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
     let address = server.address;
     let client = client(&server, Duration::from_secs(60)).await;
@@ -73,19 +73,19 @@ async fn sending_resumes_after_the_server_restarts() {
         async move { send_many(&client, 20_000, 500).await }
     });
     let deadline = Instant::now() + Duration::from_secs(30);
-    while world.applied() < 2_000 {
+    while world.applied_count() < 2_000 {
         assert!(Instant::now() < deadline, "nothing arrives");
         tokio::task::yield_now().await;
     }
     drop(server);
-    let _again = Server::at(&world, address);
+    let _again = Server::start_at(&world, address);
     let sent = sending.await.expect("it ends");
     assert_eq!(world.state().applied, sent);
 }
 
 #[tokio::test]
 async fn a_lost_response_gives_an_unknown_outcome_and_a_resend_gets_the_original_receipt() {
-    let world = World::new(|number, _| if number == 0 { Fault::Silent } else { Fault::None });
+    let world = MockCluster::new(|number, _| if number == 0 { Fault::Silent } else { Fault::None });
     let server = Server::start(&world);
     let client = client(&server, Duration::from_secs(3)).await;
     let outcome = client.send(signal("ada", "1")).await.expect("it was sent");
@@ -97,12 +97,12 @@ async fn a_lost_response_gives_an_unknown_outcome_and_a_resend_gets_the_original
     let receipt = outcome.receipt().expect("it has a receipt");
     assert!(receipt.duplicate);
     assert_eq!((receipt.word(), receipt.first_word()), ("duplicate", "started"));
-    assert_eq!(world.applied(), 1);
+    assert_eq!(world.applied_count(), 1);
 }
 
 #[tokio::test]
 async fn an_invalid_signal_is_refused_with_its_field_and_the_stream_continues() {
-    let world = World::new(|_, s| if s.id == "bad" { Fault::Invalid } else { Fault::None });
+    let world = MockCluster::new(|_, s| if s.id == "bad" { Fault::Invalid } else { Fault::None });
     let server = Server::start(&world);
     let client = client(&server, Duration::from_secs(30)).await;
     match client.send(signal("ada", "bad")).await.expect("it was sent") {
@@ -119,7 +119,7 @@ async fn an_invalid_signal_is_refused_with_its_field_and_the_stream_continues() 
 #[tokio::test]
 async fn overload_until_the_deadline_returns_an_error_and_applies_nothing() {
     // No attempt may be in flight at the deadline, because its outcome would be unknown.
-    let world = World::new(|number, _| match number {
+    let world = MockCluster::new(|number, _| match number {
         ..2 => Fault::Overload,
         _ => Fault::LongOverload,
     });
@@ -129,7 +129,7 @@ async fn overload_until_the_deadline_returns_an_error_and_applies_nothing() {
     assert_eq!(error.code(), Code::Overloaded);
     assert_eq!(error.cause(), "overloaded_shard");
     assert!(world.state().arrived > 1, "it was tried again");
-    assert_eq!(world.applied(), 0);
+    assert_eq!(world.applied_count(), 0);
 }
 
 #[tokio::test]
@@ -154,7 +154,7 @@ async fn a_missing_server_is_reported_as_unreachable_within_the_deadline() {
 
 #[tokio::test]
 async fn a_service_that_the_server_does_not_have_is_unsupported_at_once() {
-    let server = Server::start(&World::faultless());
+    let server = Server::start(&MockCluster::faultless());
     let client = client(&server, Duration::from_secs(30)).await;
     let began = Instant::now();
     let execution = sojourn_client::ExecutionRef::Id("0-0-1".into());
@@ -168,7 +168,7 @@ async fn a_service_that_the_server_does_not_have_is_unsupported_at_once() {
 
 #[tokio::test]
 async fn queued_signals_get_their_receipts_after_the_last_client_is_dropped() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
     let client = client(&server, Duration::from_secs(30)).await;
     let pending = client.enqueue(signal("ada", "1")).await.expect("there is room");
@@ -181,7 +181,7 @@ async fn queued_signals_get_their_receipts_after_the_last_client_is_dropped() {
 async fn the_futures_of_queries_and_commands_can_be_spawned() {
     use futures::StreamExt as _;
     use sojourn_client::{Command, Deactivation, ExecutionRef, Filter, Read};
-    let server = Server::start(&World::faultless());
+    let server = Server::start(&MockCluster::faultless());
     let client = client(&server, Duration::from_secs(30)).await;
     let reference = ExecutionRef::Id("0-0-1".into());
 

@@ -6,7 +6,7 @@ mod admin;
 pub mod cluster;
 mod executions;
 
-use admin::Admin;
+use admin::AdminScript;
 use cluster::{Node, Topology};
 use prost::Message as _;
 use sojourn_client::wire::{
@@ -43,55 +43,55 @@ pub enum Fault {
     Unknown,
 }
 
-type Plan = Box<dyn Fn(u64, &v1::Signal) -> Fault + Send>;
+type FaultPlan = Box<dyn Fn(u64, &v1::Signal) -> Fault + Send>;
 
 /// The state that the mock servers share. It survives their restarts.
 #[derive(Clone)]
-pub struct World(Arc<Mutex<State>>, Arc<tokio::sync::watch::Sender<u64>>);
+pub struct MockCluster(Arc<Mutex<MockState>>, Arc<tokio::sync::watch::Sender<u64>>);
 
-pub struct State {
+pub struct MockState {
     /// Each customer's signal IDs, in the order in which they were applied.
     pub applied: HashMap<String, Vec<String>>,
     receipts: HashMap<(String, String), v1::Receipt>,
     /// The number of signals received, including retries.
     pub arrived: u64,
-    plan: Plan,
+    plan: FaultPlan,
     pub published: HashMap<String, String>,
     /// The executions that a list request returns.
     pub executions: Vec<v1::Execution>,
-    pub admin: Admin,
+    pub admin: AdminScript,
     pub topology: Topology,
 }
 
-impl World {
-    pub fn new(plan: impl Fn(u64, &v1::Signal) -> Fault + Send + 'static) -> World {
-        let state = State {
+impl MockCluster {
+    pub fn new(plan: impl Fn(u64, &v1::Signal) -> Fault + Send + 'static) -> MockCluster {
+        let state = MockState {
             applied: HashMap::new(),
             receipts: HashMap::new(),
             arrived: 0,
             plan: Box::new(plan),
             published: HashMap::new(),
             executions: Vec::new(),
-            admin: Admin::default(),
+            admin: AdminScript::default(),
             topology: Topology::default(),
         };
-        World(Arc::new(Mutex::new(state)), Arc::default())
+        MockCluster(Arc::new(Mutex::new(state)), Arc::default())
     }
 
-    pub fn faultless() -> World {
-        World::new(|_, _| Fault::None)
+    pub fn faultless() -> MockCluster {
+        MockCluster::new(|_, _| Fault::None)
     }
 
-    pub fn state(&self) -> MutexGuard<'_, State> {
+    pub fn state(&self) -> MutexGuard<'_, MockState> {
         self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
     /// The number of distinct signals that were applied.
-    pub fn applied(&self) -> usize {
+    pub fn applied_count(&self) -> usize {
         self.state().applied.values().map(Vec::len).sum()
     }
 
-    fn take(&self, signal: &v1::Signal) -> (Fault, Option<v1::item_result::Result>) {
+    fn receive_signal(&self, signal: &v1::Signal) -> (Fault, Option<v1::item_result::Result>) {
         let mut state = self.state();
         let number = state.arrived;
         state.arrived += 1;
@@ -135,7 +135,7 @@ impl World {
     }
 }
 
-impl State {
+impl MockState {
     /// Returns the original receipt of a signal that was applied.
     pub fn receipt(&self, source: &str, id: &str) -> Option<v1::Receipt> {
         let key = (source.to_owned(), id.to_owned());
@@ -188,7 +188,7 @@ impl signals_server::Signals for Node {
         request: Request<v1::SendRequest>,
     ) -> Result<Response<v1::SendResponse>, Status> {
         let v1::SendRequest { workspace, signal } = request.into_inner();
-        match self.take(&workspace, &signal.unwrap_or_default()).1 {
+        match self.receive_signal(&workspace, &signal.unwrap_or_default()).1 {
             Some(v1::item_result::Result::Receipt(receipt)) => {
                 Ok(Response::new(v1::SendResponse { receipt: Some(receipt) }))
             }
@@ -245,7 +245,7 @@ impl signals_server::Signals for Node {
         tokio::spawn(async move {
             while let Ok(Some(request)) = signals.message().await {
                 let signal = v1::Signal::decode(request.signal).unwrap_or_default();
-                let (fault, result) = node.take(&request.workspace, &signal);
+                let (fault, result) = node.receive_signal(&request.workspace, &signal);
                 match fault {
                     Fault::BreakBefore | Fault::BreakAfter => return,
                     Fault::Silent => continue,
@@ -262,20 +262,20 @@ impl signals_server::Signals for Node {
     }
 }
 
-/// A mock server backed by a [`World`]. Dropping it breaks all connections at once.
+/// A mock server backed by a [`MockCluster`]. Dropping it breaks all connections at once.
 pub struct Server {
     pub address: SocketAddr,
     runtime: Option<tokio::runtime::Runtime>,
 }
 
 impl Server {
-    pub fn start(world: &World) -> Server {
-        Server::at(world, Server::anywhere())
+    pub fn start(world: &MockCluster) -> Server {
+        Server::start_at(world, Server::fresh_address())
     }
 
     /// Returns a fresh loopback address with port 0, so that no other test takes over the port
     /// after the server stops.
-    pub fn anywhere() -> SocketAddr {
+    pub fn fresh_address() -> SocketAddr {
         static COUNT: AtomicU8 = AtomicU8::new(1);
         let [.., a, b] = std::process::id().to_be_bytes();
         let c = COUNT.fetch_add(1, Ordering::Relaxed);
@@ -283,12 +283,12 @@ impl Server {
     }
 
     /// Starts a standalone server at this address, for example to restart one that was stopped.
-    pub fn at(world: &World, address: SocketAddr) -> Server {
-        Server::of_node(world, 0, address)
+    pub fn start_at(world: &MockCluster, address: SocketAddr) -> Server {
+        Server::start_as_node(world, 0, address)
     }
 
     /// Starts a server as cluster node `id`, or as a standalone server if `id` is 0.
-    pub fn of_node(world: &World, id: u64, address: SocketAddr) -> Server {
+    pub fn start_as_node(world: &MockCluster, id: u64, address: SocketAddr) -> Server {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .enable_all()
@@ -336,25 +336,25 @@ impl Drop for Server {
     }
 }
 
-fn absent<T>() -> Result<Response<T>, Status> {
+fn unimplemented_response<T>() -> Result<Response<T>, Status> {
     Err(Status::unimplemented("not part of this world"))
 }
 
 /// Implements only enough of the service to publish a journey and check that it exists.
 #[tonic::async_trait]
-impl journeys_server::Journeys for World {
+impl journeys_server::Journeys for MockCluster {
     async fn get_daily_counts(
         &self,
         _: Request<v1::GetDailyCountsRequest>,
     ) -> Result<Response<v1::GetDailyCountsResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn validate(
         &self,
         _: Request<v1::ValidateRequest>,
     ) -> Result<Response<v1::ValidateResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn publish(
@@ -413,108 +413,108 @@ impl journeys_server::Journeys for World {
         &self,
         _: Request<v1::ActivateRequest>,
     ) -> Result<Response<v1::ActivateResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn deactivate(
         &self,
         _: Request<v1::DeactivateRequest>,
     ) -> Result<Response<v1::DeactivateResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn report(
         &self,
         _: Request<v1::ReportRequest>,
     ) -> Result<Response<v1::ReportResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn put_endpoint(
         &self,
         _: Request<v1::PutEndpointRequest>,
     ) -> Result<Response<v1::PutEndpointResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn list_endpoints(
         &self,
         _: Request<v1::ListEndpointsRequest>,
     ) -> Result<Response<v1::ListEndpointsResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn delete_endpoint(
         &self,
         _: Request<v1::DeleteEndpointRequest>,
     ) -> Result<Response<v1::DeleteEndpointResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn r#try(&self, _: Request<v1::TryRequest>) -> Result<Response<v1::TryResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn plan_publish(
         &self,
         _: Request<v1::PlanPublishRequest>,
     ) -> Result<Response<v1::PlanPublishResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn plan_migration(
         &self,
         _: Request<v1::PlanMigrationRequest>,
     ) -> Result<Response<v1::PlanMigrationResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn replay(
         &self,
         _: Request<v1::ReplayRequest>,
     ) -> Result<Response<v1::ReplayResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn put_draft(
         &self,
         _: Request<v1::PutDraftRequest>,
     ) -> Result<Response<v1::PutDraftResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn get_draft(
         &self,
         _: Request<v1::GetDraftRequest>,
     ) -> Result<Response<v1::GetDraftResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn list_drafts(
         &self,
         _: Request<v1::ListDraftsRequest>,
     ) -> Result<Response<v1::ListDraftsResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn delete(
         &self,
         _: Request<v1::DeleteJourneyRequest>,
     ) -> Result<Response<v1::DeleteJourneyResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn copy_journey(
         &self,
         _: Request<v1::CopyJourneyRequest>,
     ) -> Result<Response<v1::CopyJourneyResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn delete_draft(
         &self,
         _: Request<v1::DeleteDraftRequest>,
     ) -> Result<Response<v1::DeleteDraftResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 }

@@ -7,7 +7,7 @@
 mod common;
 
 use bytes::Bytes;
-use common::{config, own, own_shard, soon};
+use common::{config, default_deadline, open_owned_group, open_owned_shard};
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use futures::future::join_all;
 use prost::Message;
@@ -28,7 +28,7 @@ const BODY_BYTES: usize = 256;
 const SHARDS: u16 = 32;
 
 /// A configuration that never triggers a checkpoint.
-fn undisturbed(dir: &Path) -> HostConfig {
+fn config_without_checkpoints(dir: &Path) -> HostConfig {
     HostConfig {
         checkpoint_log_bytes: u64::MAX,
         checkpoint_waiting_bytes: u64::MAX,
@@ -57,7 +57,7 @@ fn body() -> Bytes {
 }
 
 /// Writes the appends of several groups as one record with one fsync, as the log writer does.
-fn write(c: &mut Criterion) {
+fn bench_log_writes(c: &mut Criterion) {
     let mut benches = c.benchmark_group("log/write");
     for gathered in [1, 8, 64_u64] {
         let dir = tempfile::tempdir().expect("a folder");
@@ -86,16 +86,16 @@ fn write(c: &mut Criterion) {
 
 /// Times concurrent proposals until they are applied, and prints how many shared an fsync. openraft
 /// syncs a group's entries one at a time, so only entries of different groups are batched.
-fn propose(c: &mut Criterion) {
+fn bench_proposals(c: &mut Criterion) {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let mut benches = c.benchmark_group("group/propose");
     let mut run = |name: &str, groups: u64, at_once: usize| {
         let dir = tempfile::tempdir().expect("a folder");
         let (host, groups) = runtime.block_on(async {
-            let (host, first, _) = own_shard(undisturbed(dir.path())).await;
+            let (host, first, _) = open_owned_shard(config_without_checkpoints(dir.path())).await;
             let mut all = vec![first];
             for id in 2..=groups {
-                all.push(own(&host, GroupId(id)).await);
+                all.push(open_owned_group(&host, GroupId(id)).await);
             }
             (host, all)
         });
@@ -105,8 +105,9 @@ fn propose(c: &mut Criterion) {
         benches.throughput(Throughput::Elements(at_once as u64));
         benches.bench_function(BenchmarkId::new(name, at_once), |b| {
             b.iter(|| {
-                let all =
-                    asked.iter().map(|group| group.propose(EntryKind::Decisions, body(), soon()));
+                let all = asked
+                    .iter()
+                    .map(|group| group.propose(EntryKind::Decisions, body(), default_deadline()));
                 for done in runtime.block_on(join_all(all)) {
                     done.expect("applied");
                 }
@@ -127,7 +128,7 @@ fn propose(c: &mut Criterion) {
     benches.finish();
 }
 
-fn stored(c: &mut Criterion) {
+fn bench_stored_format(c: &mut Criterion) {
     let bytes = entry(1 << 20);
     let decoded = format::decode_entry(&bytes).expect("an entry");
     c.bench_function("entry/encode", |b| {
@@ -139,7 +140,7 @@ fn stored(c: &mut Criterion) {
 }
 
 /// Looks up a key's shard, owner and voters, and computes a whole cluster's placement.
-fn place(c: &mut Criterion) {
+fn bench_placement(c: &mut Criterion) {
     let nodes: Vec<RingNode> =
         (1..=5).map(|id| RingNode { id, zone: format!("z{}", id % 3) }).collect();
     let ring = Ring::new(&nodes, VIRTUAL_NODES);
@@ -159,5 +160,5 @@ fn place(c: &mut Criterion) {
     });
 }
 
-criterion_group!(benches, write, propose, stored, place);
+criterion_group!(benches, bench_log_writes, bench_proposals, bench_stored_format, bench_placement);
 criterion_main!(benches);

@@ -19,18 +19,18 @@ use crate::machine::Cut;
 use std::cell::RefCell;
 
 /// Chunks are written this many at a time: sled's memory grows with the size of a batch.
-const BATCH_CHUNKS: usize = 16;
+const CHUNKS_PER_WRITE: usize = 16;
 /// Old chunks are removed this many at a time.
-const DELETE_CHUNKS: u32 = 100;
+const CHUNKS_PER_DELETE: u32 = 100;
 /// A checkpoint with this many generations (its base plus its deltas) is replaced by a full one,
 /// however small the deltas are.
 const MAX_GENERATIONS: usize = 64;
 /// The header holds a CRC-32C of the rest (4 bytes), a compression flag (1) and the uncompressed
 /// length (4).
-const CHUNK_HEADER: usize = 9;
-const PACKED: u8 = 1;
+const CHUNK_HEADER_BYTES: usize = 9;
+const COMPRESSED_FLAG: u8 = 1;
 /// Chunks are normally 4 to 16 KiB, so a stored length above this limit indicates corruption.
-const MAX_CHUNK: usize = 64 << 20;
+const MAX_CHUNK_BYTES: usize = 64 << 20;
 
 // A failed checkpoint's chunks remain until a later checkpoint succeeds, even if the disk is nearly
 // full.
@@ -129,12 +129,12 @@ pub trait CheckpointStore: Send + Sync + 'static {
 
 /// Compresses a chunk and prepends its header.
 fn pack(packer: &mut zstd::bulk::Compressor<'_>, raw: &[u8]) -> Vec<u8> {
-    let mut stored = vec![0; CHUNK_HEADER];
+    let mut stored = vec![0; CHUNK_HEADER_BYTES];
     let length = u32::try_from(raw.len()).unwrap_or(u32::MAX);
     stored[5..9].copy_from_slice(&length.to_le_bytes());
     match packer.compress(raw) {
         Ok(packed) if packed.len() < raw.len() => {
-            stored[4] = PACKED;
+            stored[4] = COMPRESSED_FLAG;
             stored.extend_from_slice(&packed);
         }
         // Incompressible chunks are stored uncompressed.
@@ -155,7 +155,7 @@ thread_local! {
 pub(crate) fn unpack(stored: &[u8]) -> Result<Vec<u8>, String> {
     let Some((sum, rest)) = stored.split_at_checked(4) else {
         return Err(format!(
-            "a chunk has {} bytes, expected at least {CHUNK_HEADER}",
+            "a chunk has {} bytes, expected at least {CHUNK_HEADER_BYTES}",
             stored.len()
         ));
     };
@@ -170,11 +170,11 @@ pub(crate) fn unpack(stored: &[u8]) -> Result<Vec<u8>, String> {
     let length = length.iter().rev().fold(0_usize, |n, b| n << 8 | usize::from(*b));
     let raw = match *how {
         0 => body.to_vec(),
-        PACKED if length <= MAX_CHUNK => UNPACKER
+        COMPRESSED_FLAG if length <= MAX_CHUNK_BYTES => UNPACKER
             .with_borrow_mut(|unpacker| unpacker.decompress(body, length))
             .map_err(|e| format!("cannot decompress a chunk: {e}"))?,
-        PACKED => {
-            return Err(format!("a chunk claims {length} bytes, the limit is {MAX_CHUNK}"));
+        COMPRESSED_FLAG => {
+            return Err(format!("a chunk claims {length} bytes, the limit is {MAX_CHUNK_BYTES}"));
         }
         other => {
             return Err(format!(
@@ -195,7 +195,7 @@ fn fault(what: String) -> StoreFault {
 
 /// Whether the next checkpoint should be a full one (a base) instead of a delta. It should if there
 /// are too many deltas, or if together they exceed half the size of the current base.
-pub(crate) fn wants_base(last: Option<&Manifest>) -> bool {
+pub(crate) fn needs_full_checkpoint(last: Option<&Manifest>) -> bool {
     let Some((base, deltas)) = last.and_then(|m| m.generations.split_first()) else {
         return true;
     };
@@ -252,14 +252,14 @@ impl<'a> ChunkWriter<'a> {
             group,
             packer,
             generation: Generation { number, ..Generation::default() },
-            batch: Vec::with_capacity(BATCH_CHUNKS),
+            batch: Vec::with_capacity(CHUNKS_PER_WRITE),
         })
     }
 
     fn push(&mut self, raw: &[u8]) -> Result<(), CheckpointError> {
-        if raw.len() > MAX_CHUNK {
+        if raw.len() > MAX_CHUNK_BYTES {
             return Err(CheckpointError::Machine(format!(
-                "a chunk has {} bytes, the limit is {MAX_CHUNK}",
+                "a chunk has {} bytes, the limit is {MAX_CHUNK_BYTES}",
                 raw.len()
             )));
         }
@@ -269,13 +269,13 @@ impl<'a> ChunkWriter<'a> {
         generation.stored_bytes += stored.len() as u64;
         generation.crc = crc32c::crc32c_append(generation.crc, &stored);
         self.batch.push(stored);
-        if self.batch.len() == BATCH_CHUNKS {
-            self.put()?;
+        if self.batch.len() == CHUNKS_PER_WRITE {
+            self.write_batch()?;
         }
         Ok(())
     }
 
-    fn put(&mut self) -> Result<(), CheckpointError> {
+    fn write_batch(&mut self) -> Result<(), CheckpointError> {
         let number = self.generation.number;
         let first = self.generation.chunks;
         self.store.put_chunks(self.group, number, first, &self.batch)?;
@@ -286,7 +286,7 @@ impl<'a> ChunkWriter<'a> {
 
     fn end(mut self) -> Result<Generation, CheckpointError> {
         if !self.batch.is_empty() {
-            self.put()?;
+            self.write_batch()?;
         }
         Ok(self.generation)
     }
@@ -306,7 +306,7 @@ pub(crate) fn finish(
 
 /// Deletes the generations that are neither in `manifest` nor pinned. No flush is needed: at worst,
 /// a crash brings them back.
-pub(crate) fn delete_old(
+pub(crate) fn delete_unused_generations(
     store: &dyn CheckpointStore,
     pins: &Pins,
     group: GroupId,
@@ -314,7 +314,7 @@ pub(crate) fn delete_old(
 ) -> Result<(), CheckpointError> {
     for number in store.generations(group)? {
         if manifest.generations.iter().all(|g| g.number != number) && !pins.is_held(number) {
-            while store.delete_chunks(group, number, DELETE_CHUNKS)? == DELETE_CHUNKS {}
+            while store.delete_chunks(group, number, CHUNKS_PER_DELETE)? == CHUNKS_PER_DELETE {}
         }
     }
     Ok(())
@@ -322,11 +322,11 @@ pub(crate) fn delete_old(
 
 /// Durably deletes a group's checkpoints. The manifest goes first, because chunks are ignored
 /// without it.
-pub(crate) fn forget(store: &dyn CheckpointStore, group: GroupId) -> Result<(), StoreFault> {
+pub(crate) fn delete_all(store: &dyn CheckpointStore, group: GroupId) -> Result<(), StoreFault> {
     store.delete_manifest(group)?;
     store.flush(group)?;
     for number in store.generations(group)? {
-        while store.delete_chunks(group, number, DELETE_CHUNKS)? == DELETE_CHUNKS {}
+        while store.delete_chunks(group, number, CHUNKS_PER_DELETE)? == CHUNKS_PER_DELETE {}
     }
     store.flush(group)
 }
@@ -426,7 +426,10 @@ mod tests {
         assert_eq!(unpack(&stored).as_deref(), Ok(&b"abc"[..]));
         let long = vec![b'x'; 4096];
         let stored = pack(&mut packer, &long);
-        assert!(stored.len() < 100 && stored[4] == PACKED, "a chunk that packs well is packed");
+        assert!(
+            stored.len() < 100 && stored[4] == COMPRESSED_FLAG,
+            "a chunk that packs well is packed"
+        );
         assert_eq!(unpack(&stored), Ok(long));
     }
 
@@ -451,10 +454,10 @@ mod tests {
             cover: None,
             generations: sizes.iter().map(|s| generation(*s)).collect(),
         };
-        assert!(wants_base(None));
-        assert!(!wants_base(Some(&manifest(&[100]))));
-        assert!(!wants_base(Some(&manifest(&[100, 30, 20]))));
-        assert!(wants_base(Some(&manifest(&[100, 30, 21]))));
-        assert!(wants_base(Some(&manifest(&[0; 64]))));
+        assert!(needs_full_checkpoint(None));
+        assert!(!needs_full_checkpoint(Some(&manifest(&[100]))));
+        assert!(!needs_full_checkpoint(Some(&manifest(&[100, 30, 20]))));
+        assert!(needs_full_checkpoint(Some(&manifest(&[100, 30, 21]))));
+        assert!(needs_full_checkpoint(Some(&manifest(&[0; 64]))));
     }
 }

@@ -19,21 +19,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// How often a node probes its peers and checks its disk.
-pub(crate) const ROUND: Duration = Duration::from_millis(500);
+pub(crate) const PROBE_INTERVAL: Duration = Duration::from_millis(500);
 /// A node reports that it cannot call a peer after this many failed probes in a row.
-const FAILURES: u32 = 2;
+const FAILED_PROBES_BEFORE_REPORT: u32 = 2;
 /// A failing link counts as one-way once this many consecutive probes have succeeded in the
 /// opposite direction.
-const CONFIRMATIONS: u32 = 4;
+const PROBES_TO_CONFIRM_ONE_WAY: u32 = 4;
 /// A peer's health report expires after this many probe rounds.
-const REPORT_ROUNDS: u32 = 5;
+const REPORT_EXPIRY_ROUNDS: u32 = 5;
 /// A node that has recovered is offered no ownership for this many rounds. Each relapse doubles the
 /// number.
 const PROBATION_ROUNDS: u32 = 4;
 /// The longest probation, in rounds.
 const PROBATION_ROUNDS_MAX: u32 = 64;
 /// Earlier faults are forgotten after this many healthy rounds.
-const FORGET_ROUNDS: u32 = 120;
+const HEALTHY_ROUNDS_TO_FORGET_FAULTS: u32 = 120;
 
 /// A node's ability to serve as an owner.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -83,7 +83,7 @@ pub(crate) struct Assessment {
     me: NodeId,
     peers: BTreeMap<NodeId, Peer>,
     fitness: Fitness,
-    pace: pace::Pace,
+    pace: pace::SlownessTracker,
     healthy_rounds: u32,
     probation_rounds: u32,
     /// The peers that this node reaches only through a third node.
@@ -102,7 +102,7 @@ impl Assessment {
     }
 
     /// Records the mean time of a round's writes, and how late the round started.
-    pub fn measure(&mut self, write: Option<Duration>, late: Duration) {
+    pub fn record_timings(&mut self, write: Option<Duration>, late: Duration) {
         let peers: Vec<_> = self.peers.keys().map(|node| self.delay_of(*node)).collect();
         self.pace.observe(write, late, &peers);
     }
@@ -114,7 +114,7 @@ impl Assessment {
     }
 
     /// How long a write takes on the slower of this node and `node`.
-    pub fn delay_with(&self, node: NodeId) -> Duration {
+    pub fn max_write_delay_with(&self, node: NodeId) -> Duration {
         self.delay_of(node).unwrap_or_default().max(self.pace.delay)
     }
 
@@ -133,7 +133,7 @@ impl Assessment {
         for node in members.iter().filter(|node| **node != self.me) {
             let peer = self.peers.entry(*node).or_default();
             peer.age = peer.age.saturating_add(1);
-            if peer.age > REPORT_ROUNDS {
+            if peer.age > REPORT_EXPIRY_ROUNDS {
                 peer.report = None;
                 peer.only_inbound = 0;
                 peer.only_outbound = 0;
@@ -147,7 +147,7 @@ impl Assessment {
     }
 
     fn update_fitness(&mut self, disk_stalled: bool) {
-        let cut_off = self.is_cut_off(CONFIRMATIONS);
+        let cut_off = self.is_cut_off(PROBES_TO_CONFIRM_ONE_WAY);
         let lagging = self.pace.lagging.holds;
         let is_impaired = cut_off || disk_stalled || lagging;
         if is_impaired {
@@ -156,7 +156,7 @@ impl Assessment {
                     (self.probation_rounds * 2).clamp(PROBATION_ROUNDS, PROBATION_ROUNDS_MAX);
             }
             self.healthy_rounds = 0;
-        } else if self.healthy_rounds < FORGET_ROUNDS {
+        } else if self.healthy_rounds < HEALTHY_ROUNDS_TO_FORGET_FAULTS {
             self.healthy_rounds += 1;
         } else {
             self.probation_rounds = 0;
@@ -181,7 +181,7 @@ impl Assessment {
     }
 
     /// Records the response to a probe, or that there was none.
-    pub fn probed(&mut self, node: NodeId, response: Option<Probe>) {
+    pub fn record_probe_response(&mut self, node: NodeId, response: Option<Probe>) {
         let Some(peer) = self.peers.get_mut(&node) else {
             return;
         };
@@ -201,7 +201,7 @@ impl Assessment {
     }
 
     /// Records a probe from a peer.
-    pub fn probed_by(&mut self, node: NodeId, report: Probe) {
+    pub fn record_incoming_probe(&mut self, node: NodeId, report: Probe) {
         let Some(peer) = self.peers.get_mut(&node) else {
             return;
         };
@@ -210,7 +210,9 @@ impl Assessment {
         }
         // A peer with a stalled disk can stop reading its streams, which says nothing about the
         // link.
-        if (peer.failures >= FAILURES && !report.disk_stalled) || self.detours.contains(&node) {
+        if (peer.failures >= FAILED_PROBES_BEFORE_REPORT && !report.disk_stalled)
+            || self.detours.contains(&node)
+        {
             peer.only_inbound = peer.only_inbound.saturating_add(1);
         }
         peer.report = Some(report);
@@ -223,9 +225,9 @@ impl Assessment {
             self.peers.iter().filter(|(_, peer)| is(peer)).map(|(node, _)| *node).collect()
         };
         Probe {
-            cannot_call: peers_where(|peer| peer.failures >= FAILURES),
+            cannot_call: peers_where(|peer| peer.failures >= FAILED_PROBES_BEFORE_REPORT),
             detours: self.detours.clone(),
-            not_called_by: peers_where(|peer| peer.only_outbound >= CONFIRMATIONS),
+            not_called_by: peers_where(|peer| peer.only_outbound >= PROBES_TO_CONFIRM_ONE_WAY),
             cut_off: self.fitness.cut_off,
             disk_stalled: self.fitness.disk_stalled,
             cannot_lead: self.cannot_lead.clone(),
@@ -251,7 +253,7 @@ impl Assessment {
 
     /// Whether `node` has repeatedly reported that it cannot call this one.
     pub fn is_not_called_by(&self, node: NodeId) -> bool {
-        self.peers.get(&node).is_some_and(|peer| peer.only_outbound >= CONFIRMATIONS)
+        self.peers.get(&node).is_some_and(|peer| peer.only_outbound >= PROBES_TO_CONFIRM_ONE_WAY)
     }
 
     /// Whether `node` could win an election and commit entries.
@@ -277,7 +279,7 @@ impl Assessment {
     /// has stalled, and another voter could lead. One probe that shows it to be cut off is enough.
     /// Otherwise a node whose address its peers cannot resolve yet could win an election just after
     /// it starts.
-    pub fn yields(&self, group: GroupId, voters: &BTreeSet<NodeId>) -> bool {
+    pub fn should_yield(&self, group: GroupId, voters: &BTreeSet<NodeId>) -> bool {
         (self.fitness.disk_stalled || self.is_cut_off(1))
             && voters.iter().any(|voter| self.could_lead(*voter, group, voters))
     }

@@ -177,14 +177,14 @@ pub(crate) struct Tombstone {
     pub(crate) last: Option<LogId>,
 }
 
-pub(crate) fn encode_left(left: &Tombstone) -> Vec<u8> {
+pub(crate) fn encode_tombstone(left: &Tombstone) -> Vec<u8> {
     encode(&LeftRecord {
         vote: left.vote.as_ref().map(vote_record),
         last: left.last.as_ref().map(position),
     })
 }
 
-pub(crate) fn decode_left(bytes: &[u8]) -> Result<Tombstone, FormatError> {
+pub(crate) fn decode_tombstone(bytes: &[u8]) -> Result<Tombstone, FormatError> {
     let record: LeftRecord = decode("the record of a deleted replica", bytes)?;
     Ok(Tombstone { vote: record.vote.as_ref().map(vote), last: record.last.as_ref().map(log_id) })
 }
@@ -322,9 +322,9 @@ mod tests {
         assert_eq!(decode_log_id(b"\x01\x08\x05\x10\x01\x18\x09"), Ok(id));
         let left = Tombstone { vote: Some(vote), last: Some(id) };
         let bytes = b"\x01\x0a\x06\x08\x05\x10\x01\x18\x01\x12\x06\x08\x05\x10\x01\x18\x09";
-        assert_eq!(encode_left(&left), bytes);
-        assert_eq!(decode_left(bytes), Ok(left));
-        assert_eq!(decode_left(b"\x01"), Ok(Tombstone::default()));
+        assert_eq!(encode_tombstone(&left), bytes);
+        assert_eq!(decode_tombstone(bytes), Ok(left));
+        assert_eq!(decode_tombstone(b"\x01"), Ok(Tombstone::default()));
     }
 
     #[test]

@@ -42,16 +42,16 @@ use tokio::time::Instant;
 
 /// How long to wait for openraft to register a checkpoint. On timeout, purging is left to the next
 /// checkpoint.
-const SETTLE_WITHIN: Duration = Duration::from_secs(10);
+const CHECKPOINT_REGISTRATION_TIMEOUT: Duration = Duration::from_secs(10);
 /// The delay before retrying a leadership check that reached no majority.
-const CONFIRM_RETRY: Duration = Duration::from_millis(20);
+const LEADERSHIP_CHECK_RETRY_DELAY: Duration = Duration::from_millis(20);
 /// One round of confirming leadership for reads takes at most this long. It may wait for several
 /// slow writes.
-const CONFIRM_WITHIN: Duration = Duration::from_secs(5);
+const LEADERSHIP_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 /// A replica counts as stale after this long without contact from a leader.
-const SILENCE: Duration = Duration::from_secs(2);
+const STALENESS_THRESHOLD: Duration = Duration::from_secs(2);
 /// How long `close` waits for openraft's tasks to release the files.
-const LET_GO_WITHIN: Duration = Duration::from_secs(5);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An entry that was applied on this node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,12 +65,12 @@ type ReadAnswer = oneshot::Sender<Result<Position, ProposeError>>;
 
 /// Pending reads. One leadership check serves all reads that arrived before it started.
 #[derive(Default)]
-struct Reads {
+struct PendingReads {
     waiting: Vec<ReadAnswer>,
-    under_way: bool,
+    in_progress: bool,
 }
 
-impl Reads {
+impl PendingReads {
     fn add(&mut self, reader: ReadAnswer) {
         if self.waiting.len() == self.waiting.capacity() {
             // Drop the readers that have timed out before growing the vector.
@@ -81,16 +81,16 @@ impl Reads {
 }
 
 /// Counts a proposal as in flight until it is dropped.
-struct Proposing<'a>(&'a watch::Sender<usize>);
+struct ProposalGuard<'a>(&'a watch::Sender<usize>);
 
-impl Proposing<'_> {
-    fn begin(count: &watch::Sender<usize>) -> Proposing<'_> {
+impl ProposalGuard<'_> {
+    fn begin(count: &watch::Sender<usize>) -> ProposalGuard<'_> {
         count.send_modify(|n| *n += 1);
-        Proposing(count)
+        ProposalGuard(count)
     }
 }
 
-impl Drop for Proposing<'_> {
+impl Drop for ProposalGuard<'_> {
     fn drop(&mut self) {
         self.0.send_modify(|n| *n = n.saturating_sub(1));
     }
@@ -124,7 +124,7 @@ pub(crate) struct GroupInner {
     replica: Arc<Replica>,
     log: GroupLog,
     role: watch::Sender<Role>,
-    reads: Mutex<Reads>,
+    reads: Mutex<PendingReads>,
     requests: mpsc::UnboundedSender<CheckpointRequest>,
     /// Why the host has stopped, once it has.
     failed: watch::Receiver<Option<Failure>>,
@@ -141,8 +141,8 @@ pub(crate) struct GroupInner {
     transferring: watch::Sender<Option<NodeId>>,
     /// The number of proposals in flight.
     proposing: watch::Sender<usize>,
-    /// The number of live `HeldBack` guards. This replica does not stand for election while any
-    /// exist.
+    /// The number of live `CandidacyBlock` guards. This replica does not stand for election while
+    /// any exist.
     held_back: AtomicUsize,
     /// Whether this replica may stand for election.
     campaigns: Mutex<bool>,
@@ -156,7 +156,7 @@ pub(crate) struct GroupInner {
     /// The commit index when contact with a leader resumed. The replica is stale until it has
     /// applied this index.
     missed: AtomicU64,
-    yielding: yielding::Yielding,
+    yielding: yielding::YieldState,
     recovery: recovery::Recovery,
 }
 
@@ -216,10 +216,10 @@ impl Group {
             led_since: Mutex::new(Instant::now()),
             heard: Mutex::new(None),
             missed: AtomicU64::new(0),
-            yielding: yielding::Yielding::default(),
+            yielding: yielding::YieldState::default(),
             recovery,
         });
-        inner.campaign_if_whole();
+        inner.update_candidacy();
 
         let watched = inner.clone();
         tokio::spawn(async move {
@@ -260,14 +260,14 @@ impl Group {
     /// caught up after any outage.
     pub fn is_current(&self) -> bool {
         let applied = self.inner.replica.applied().borrow().map_or(0, |at| at.index);
-        self.age().is_some_and(|age| age < SILENCE)
+        self.age().is_some_and(|age| age < STALENESS_THRESHOLD)
             && applied >= self.inner.missed.load(Ordering::Acquire)
     }
 
     /// Whether this replica may stand for election when there is no leader. It may not while its
     /// history has gaps, while it receives a snapshot, while it defers to a healthier voter, or
     /// after a restart until it has confirmed its log and listened for a leader.
-    pub fn campaigns(&self) -> bool {
+    pub fn may_campaign(&self) -> bool {
         *self.inner.campaigns.lock()
     }
 
@@ -295,8 +295,8 @@ impl Group {
         let inner = &*self.inner;
         // Count the proposal before checking for a transfer. A transfer must wait for every
         // admitted proposal, which could otherwise be truncated from the old leader's log.
-        let _proposing = Proposing::begin(&inner.proposing);
-        inner.must_own()?;
+        let _proposing = ProposalGuard::begin(&inner.proposing);
+        inner.require_ownership()?;
         let limit = inner.settings.max_entry_bytes;
         if body.len() > limit {
             return Err(ProposeError::TooLarge { bytes: body.len(), limit });
@@ -321,7 +321,7 @@ impl Group {
     /// # Errors
     /// `NotOwner`, `Closed`; `Unknown` when leadership could not be confirmed before `deadline`.
     pub async fn read_index(&self, deadline: Instant) -> Result<Position, ProposeError> {
-        self.inner.must_own()?;
+        self.inner.require_ownership()?;
         if bugs::has(Bug::StaleRead)
             && let Some(at) = *self.inner.replica.applied().borrow()
         {
@@ -331,7 +331,7 @@ impl Group {
         let begin = {
             let mut reads = self.inner.reads.lock();
             reads.add(tx);
-            !std::mem::replace(&mut reads.under_way, true)
+            !std::mem::replace(&mut reads.in_progress, true)
         };
         if begin {
             tokio::spawn(confirm_reads(self.inner.clone()));
@@ -359,7 +359,7 @@ impl Group {
     }
 
     pub fn figures(&self) -> GroupFigures {
-        let replica = self.inner.replica.figures();
+        let replica = self.inner.replica.metrics();
         GroupFigures {
             group: self.inner.id,
             first_index: self.inner.log.purged().map(|id| id.index + 1),
@@ -380,15 +380,15 @@ impl Group {
     /// another call on the group is in progress, because it then waits for up to several seconds.
     pub async fn close(&self) {
         self.inner.closing.store(true, Ordering::Release);
-        self.inner.replica.end();
+        self.inner.replica.begin_closing();
         if let Err(error) = self.inner.raft.shutdown().await {
             tracing::warn!(group = %self.inner.id, %error, "a group did not shut down cleanly");
         }
         self.closed().await;
         // openraft's tasks release the log and the replica shortly after shutdown. They send no
         // notification, so poll.
-        let until = Instant::now() + LET_GO_WITHIN;
-        while (Arc::strong_count(&self.inner.replica) > 1 || !self.inner.log.is_let_go())
+        let until = Instant::now() + RELEASE_TIMEOUT;
+        while (Arc::strong_count(&self.inner.replica) > 1 || !self.inner.log.is_released())
             && Instant::now() < until
         {
             tokio::time::sleep(Duration::from_millis(1)).await;
@@ -403,11 +403,11 @@ impl Group {
     }
 
     /// Returns the reason why a closed group is still in use, if it is.
-    pub(crate) fn in_use(&self) -> Option<&'static str> {
-        if Arc::strong_count(&self.inner.replica) > 1 || !self.inner.log.is_let_go() {
+    pub(crate) fn in_use_reason(&self) -> Option<&'static str> {
+        if Arc::strong_count(&self.inner.replica) > 1 || !self.inner.log.is_released() {
             return Some("its tasks are still running");
         }
-        self.inner.replica.let_go_of_store()
+        self.inner.replica.release_store()
     }
 
     pub(crate) fn replica(&self) -> &Arc<Replica> {
@@ -418,7 +418,7 @@ impl Group {
         &self.inner.log
     }
 
-    pub(crate) fn asked(&self) -> &AtomicBool {
+    pub(crate) fn checkpoint_requested(&self) -> &AtomicBool {
         &self.inner.asked
     }
 
@@ -443,7 +443,7 @@ impl Group {
 }
 
 impl GroupInner {
-    fn must_own(&self) -> Result<(), ProposeError> {
+    fn require_ownership(&self) -> Result<(), ProposeError> {
         if let Some(failure) = &*self.failed.borrow() {
             return Err(ProposeError::Closed { reason: failure.to_string() });
         }
@@ -462,7 +462,7 @@ impl GroupInner {
         let metrics = self.raft.metrics();
         let alone = metrics.borrow().membership_config.nodes().count() <= 1;
         let keep = if alone { self.settings.keep_log_bytes_alone } else { keep };
-        let upto = self.log.purge_upto(covered.index, keep);
+        let upto = self.log.last_index_to_purge(covered.index, keep);
         if self.log.purged().is_some_and(|purged| purged.index >= upto) || (upto == 0 && keep > 0) {
             return;
         }
@@ -474,7 +474,7 @@ impl GroupInner {
             while metrics.borrow_and_update().snapshot < Some(covered) {
                 // Trigger only once. The metrics change for many reasons, and each trigger would
                 // write another checkpoint.
-                if !asked && self.replica.reported() < Some(covered) {
+                if !asked && self.replica.last_reported_checkpoint() < Some(covered) {
                     asked = true;
                     self.raft.trigger().snapshot().await.map_err(|e| e.to_string())?;
                 }
@@ -483,7 +483,7 @@ impl GroupInner {
             self.raft.trigger().purge_log(upto).await.map_err(|e| e.to_string())
         };
 
-        match tokio::time::timeout(SETTLE_WITHIN, known).await {
+        match tokio::time::timeout(CHECKPOINT_REGISTRATION_TIMEOUT, known).await {
             Ok(Ok(())) => {}
             // The log will be purged after the group is reopened.
             Ok(Err(_)) if self.closing.load(Ordering::Acquire) => {}
@@ -494,7 +494,7 @@ impl GroupInner {
         }
     }
 
-    async fn confirm(&self) -> Result<Position, ProposeError> {
+    async fn confirm_leadership(&self) -> Result<Position, ProposeError> {
         let unknown = |why: String| ProposeError::Unknown { why };
         let confirmed = loop {
             match self.raft.ensure_linearizable().await {
@@ -505,8 +505,8 @@ impl GroupInner {
                 // No majority answered this round of heartbeats. Retry, since the next round may
                 // succeed.
                 Err(RaftError::APIError(CheckIsLeaderError::QuorumNotEnough(_))) => {
-                    tokio::time::sleep(CONFIRM_RETRY).await;
-                    self.must_own()?;
+                    tokio::time::sleep(LEADERSHIP_CHECK_RETRY_DELAY).await;
+                    self.require_ownership()?;
                 }
                 Err(RaftError::Fatal(error)) => return Err(unknown(error.to_string())),
             }
@@ -525,13 +525,14 @@ async fn confirm_reads(inner: Arc<GroupInner>) {
         let waiting = {
             let mut reads = inner.reads.lock();
             if reads.waiting.is_empty() {
-                reads.under_way = false;
+                reads.in_progress = false;
                 return;
             }
             std::mem::take(&mut reads.waiting)
         };
-        let answer =
-            tokio::time::timeout(CONFIRM_WITHIN, inner.confirm()).await.unwrap_or_else(|_| {
+        let answer = tokio::time::timeout(LEADERSHIP_CHECK_TIMEOUT, inner.confirm_leadership())
+            .await
+            .unwrap_or_else(|_| {
                 Err(ProposeError::Unknown {
                     why: "leadership was not confirmed in time".to_owned(),
                 })
@@ -549,7 +550,7 @@ mod tests {
 
     #[test]
     fn cancelled_reads_do_not_accumulate() {
-        let mut reads = Reads::default();
+        let mut reads = PendingReads::default();
         let staying: Vec<_> = (0..10_000)
             .filter_map(|n| {
                 let (tx, rx) = oneshot::channel();

@@ -23,7 +23,7 @@ use crate::log::engine::{EngineLog, LogFiles};
 use crate::log::scan::TornTail;
 use crate::log::writer::{LogWriter, WriterGuard};
 use crate::stats::{HostStats, LogStats};
-use crate::transport::{Serve, Transport, Unconnected};
+use crate::transport::{NoPeersTransport, Serve, Transport};
 use parking_lot::Mutex;
 use raft_engine::env::{DefaultFileSystem, FileSystem};
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +35,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 
 /// An upper bound on the bytes that a frame adds to an entry.
-const FRAME_OVERHEAD: usize = 4096;
+const FRAME_OVERHEAD_BYTES: usize = 4096;
 
 /// A host's settings. Sizes are in bytes.
 #[derive(Debug, Clone)]
@@ -104,7 +104,7 @@ impl Default for HostConfig {
 }
 
 impl HostConfig {
-    fn check(&self) -> Result<(), OpenError> {
+    fn validate(&self) -> Result<(), OpenError> {
         let bad = |name: &str, why: String| Err(OpenError::Config { name: name.to_owned(), why });
         for (name, bytes) in [
             ("checkpoint_log_bytes", self.checkpoint_log_bytes),
@@ -131,8 +131,8 @@ impl HostConfig {
     }
 
     /// An entry that the transport cannot carry would hold up its group forever.
-    fn check_with(&self, transport: &dyn Transport) -> Result<(), OpenError> {
-        let room = transport.frame_bytes().saturating_sub(FRAME_OVERHEAD);
+    fn validate_for_transport(&self, transport: &dyn Transport) -> Result<(), OpenError> {
+        let room = transport.frame_bytes().saturating_sub(FRAME_OVERHEAD_BYTES);
         if self.max_entry_bytes > room {
             return Err(OpenError::Config {
                 name: "max_entry_bytes".to_owned(),
@@ -208,7 +208,7 @@ struct GroupLock {
 
 impl GroupLock {
     /// Acquires the lock for group `id`, or returns `None` if it is already held.
-    fn of(shared: &Arc<HostShared>, id: GroupId) -> Option<GroupLock> {
+    fn try_acquire(shared: &Arc<HostShared>, id: GroupId) -> Option<GroupLock> {
         shared.opening.lock().insert(id).then(|| GroupLock { shared: shared.clone(), id })
     }
 }
@@ -256,24 +256,24 @@ impl Host {
     /// The directory is locked, the settings are invalid, an I/O error occurs, or the log is
     /// corrupt. A corrupt log is left unchanged.
     pub async fn open(cfg: HostConfig) -> Result<Host, OpenError> {
-        Host::open_among(cfg, Arc::new(Unconnected)).await
+        Host::open_with_transport(cfg, Arc::new(NoPeersTransport)).await
     }
 
     /// Like [`Host::open`], and starts serving other nodes over `transport`.
-    pub async fn open_among(
+    pub async fn open_with_transport(
         cfg: HostConfig,
         transport: Arc<dyn Transport>,
     ) -> Result<Host, OpenError> {
         Host::open_with_log(cfg, None, transport).await
     }
 
-    /// Like [`Host::open_among`], for a caller that may already have called [`open_log`].
+    /// Like [`Host::open_with_transport`], for a caller that may already have called [`open_log`].
     pub async fn open_with_log(
         cfg: HostConfig,
         log: Option<OpenLog>,
         transport: Arc<dyn Transport>,
     ) -> Result<Host, OpenError> {
-        cfg.check()?;
+        cfg.validate()?;
 
         let dir = cfg.dir.clone();
         let opening = tokio::task::spawn_blocking(move || {
@@ -293,24 +293,24 @@ impl Host {
         let (cfg, env, report) =
             opening.await.map_err(|e| OpenError::io("opening the data directory", dir, e))??;
 
-        let mut host = Host::open_with_among(cfg, env, transport).await?;
+        let mut host = Host::open_with_env_and_transport(cfg, env, transport).await?;
         host.report = report;
         Ok(host)
     }
 
     /// Opens a host on the storage in `env`, ignoring `cfg.dir`.
-    pub async fn open_with(cfg: HostConfig, env: Env) -> Result<Host, OpenError> {
-        Host::open_with_among(cfg, env, Arc::new(Unconnected)).await
+    pub async fn open_with_env(cfg: HostConfig, env: Env) -> Result<Host, OpenError> {
+        Host::open_with_env_and_transport(cfg, env, Arc::new(NoPeersTransport)).await
     }
 
-    /// Like [`Host::open_with`], and starts serving other nodes over `transport`.
-    pub async fn open_with_among(
+    /// Like [`Host::open_with_env`], and starts serving other nodes over `transport`.
+    pub async fn open_with_env_and_transport(
         cfg: HostConfig,
         env: Env,
         transport: Arc<dyn Transport>,
     ) -> Result<Host, OpenError> {
-        cfg.check()?;
-        cfg.check_with(&*transport)?;
+        cfg.validate()?;
+        cfg.validate_for_transport(&*transport)?;
 
         let stats = Arc::new(LogStats::default());
         let failed = watch::Sender::new(None);
@@ -341,7 +341,7 @@ impl Host {
         let serving: Weak<dyn Serve> = Arc::<HostShared>::downgrade(&shared);
         shared.transport.serve(serving);
         tokio::spawn(upkeep::make_checkpoints(Arc::downgrade(&shared), requested));
-        tokio::spawn(upkeep::look_after(Arc::downgrade(&shared)));
+        tokio::spawn(upkeep::run_periodic_upkeep(Arc::downgrade(&shared)));
         tokio::spawn(probing::run(Arc::downgrade(&shared)));
         let purging = Mutex::new(upkeep::start_purging(&shared)?);
         Ok(Host { shared, report: OpenReport::default(), purging, _writer: guard })
@@ -420,7 +420,7 @@ impl Host {
 }
 
 impl HostShared {
-    fn damaged(&self, group: GroupId, why: &str) -> OpenError {
+    fn damage_error(&self, group: GroupId, why: &str) -> OpenError {
         OpenError::Damaged {
             what: format!("the log of {group} cannot be replayed: {why}"),
             where_: self.env.log.place(),
@@ -442,21 +442,21 @@ impl HostShared {
         self.cfg.keep_log_bytes.min(share)
     }
 
-    fn ask(&self, group: &Group) {
-        if !group.asked().swap(true, Ordering::AcqRel) {
+    fn request_checkpoint(&self, group: &Group) {
+        if !group.checkpoint_requested().swap(true, Ordering::AcqRel) {
             // Fails only when the host is gone.
             drop(self.requests.send(CheckpointRequest::Due(group.id())));
         }
     }
 
-    fn look(&self) {
+    fn request_due_checkpoints(&self) {
         let groups: Vec<Group> = self.groups.lock().values().cloned().collect();
         let mut total_bytes = 0;
 
         // Stagger periodic checkpoints across their interval. Running them all at once would delay
         // signals for seconds.
         let polls_per_interval =
-            self.cfg.checkpoint_every.as_millis() / upkeep::LOOK_EVERY.as_millis();
+            self.cfg.checkpoint_every.as_millis() / upkeep::CHECKPOINT_POLL_INTERVAL.as_millis();
         let mut turns = (groups.len() as u128).div_ceil(polls_per_interval.max(1));
         let mut largest: Option<(u64, &Group)> = None;
         for group in &groups {
@@ -467,25 +467,25 @@ impl HostShared {
             }
 
             let every = self.cfg.checkpoint_every.saturating_mul(if turns > 0 { 1 } else { 2 });
-            if group.replica().is_due(every) {
+            if group.replica().is_checkpoint_due(every) {
                 turns = turns.saturating_sub(1);
-                self.ask(group);
+                self.request_checkpoint(group);
             }
-            group.campaign_if_whole();
+            group.update_candidacy();
         }
 
         if let Some((_, group)) = largest
             && total_bytes > self.cfg.replay_bytes
         {
             // Force the checkpoint, because the group may be below its own threshold.
-            self.ask_now(group);
+            self.force_checkpoint(group);
         }
     }
 
     /// Asks for a checkpoint, due or not.
-    fn ask_now(&self, group: &Group) {
+    fn force_checkpoint(&self, group: &Group) {
         let (tx, _) = tokio::sync::oneshot::channel();
-        if !group.asked().swap(true, Ordering::AcqRel) {
+        if !group.checkpoint_requested().swap(true, Ordering::AcqRel) {
             drop(self.requests.send(CheckpointRequest::Now(group.id(), tx)));
         }
     }

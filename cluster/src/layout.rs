@@ -61,14 +61,14 @@ impl Layout {
     ///
     /// # Errors
     /// `shards` is not a power of two.
-    pub fn alone(shards: u16, node: NodeId) -> Result<Layout, LayoutError> {
+    pub fn single_node(shards: u16, node: NodeId) -> Result<Layout, LayoutError> {
         Layout::new(1, vec![vec![node]; usize::from(shards)])
     }
 
     /// Creates this layout's successor, which must have the next version and the same number of
     /// shards. All of a shard's voters may change at once: the new ones catch up as learners and
     /// take over by joint consensus, so no committed entry is lost.
-    pub fn follow(&self, version: u64, shards: Vec<Vec<NodeId>>) -> Result<Layout, LayoutError> {
+    pub fn successor(&self, version: u64, shards: Vec<Vec<NodeId>>) -> Result<Layout, LayoutError> {
         if version != self.version + 1 {
             return Err(LayoutError::Version { found: version, current: self.version });
         }
@@ -137,7 +137,8 @@ mod tests {
     #[test]
     fn a_successor_layout_needs_the_next_version_and_the_same_shard_count() {
         let first = Layout::new(1, vec![vec![1, 2, 3], vec![2, 3, 1]]).expect("a layout");
-        let next = first.follow(2, vec![vec![1, 2, 4], vec![2, 3, 1]]).expect("one voter changed");
+        let next =
+            first.successor(2, vec![vec![1, 2, 4], vec![2, 3, 1]]).expect("one voter changed");
         assert_eq!(
             (next.version(), next.owner(ShardId(0)), next.owner(ShardId(9))),
             (2, Some(1), None)
@@ -145,7 +146,7 @@ mod tests {
         assert_eq!(next.shards_of(4).collect::<Vec<_>>(), [ShardId(0)]);
         assert_eq!(next.nodes(), BTreeSet::from([1, 2, 3, 4]));
         let why = |version, shards| {
-            first.follow(version, shards).expect_err("does not follow").to_string()
+            first.successor(version, shards).expect_err("does not follow").to_string()
         };
         assert_eq!(why(3, vec![]), "layout version 3 cannot follow version 1, expected 2");
         assert_eq!(
@@ -156,8 +157,8 @@ mod tests {
             why(2, vec![vec![1, 4, 4], vec![2, 3, 1]]),
             "shard 0 names node 4 twice, expected each voter once"
         );
-        let alone = Layout::alone(2, 1).expect("a layout");
-        let moved = alone.follow(2, vec![vec![2], vec![3, 4, 5]]).expect("every voter changed");
+        let alone = Layout::single_node(2, 1).expect("a layout");
+        let moved = alone.successor(2, vec![vec![2], vec![3, 4, 5]]).expect("every voter changed");
         assert_eq!(moved.nodes(), BTreeSet::from([2, 3, 4, 5]));
     }
 

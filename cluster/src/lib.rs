@@ -60,4 +60,4 @@ pub use raft_engine::env as log_env;
 pub use replica::{Opened, Source};
 pub use stats::{GroupFigures, HostStats, LogFigures, SYNC_BUCKETS_US};
 #[doc(hidden)] // for fuzzing
-pub use wire::understand;
+pub use wire::validate_frame;

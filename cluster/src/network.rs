@@ -4,12 +4,12 @@ pub(crate) mod commit_notice;
 
 use crate::group::SharedContact;
 use crate::id::{GroupId, NodeId};
-use crate::runtime::patience;
+use crate::runtime::extend_raft_timeout;
 use crate::snapshot;
 use crate::transport::{FrameBody, Transport, TransportError};
 use crate::types::{LogId, TypeConfig, Vote};
 use crate::wire;
-use commit_notice::{CommitNotices, Confirmed};
+use commit_notice::{CommitNotices, ConfirmedAppend};
 use futures::future::BoxFuture;
 use openraft::error::{
     Fatal, NetworkError, RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable,
@@ -27,10 +27,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The backoff after a failed append, which equals the heartbeat interval.
-const PAUSE: Duration = Duration::from_millis(100);
+const APPEND_BACKOFF: Duration = Duration::from_millis(100);
 /// The approximate size limit of an append. openraft sends the remaining entries once it is
 /// acknowledged.
-const APPEND_BYTES: usize = 1 << 20;
+const MAX_APPEND_BYTES: usize = 1 << 20;
 
 /// The connections to the other members of one group.
 #[derive(Clone)]
@@ -43,19 +43,19 @@ pub(crate) struct Network {
 
 /// How long to wait for an append's response in total. openraft retries every second, but its
 /// retries wait for the original request.
-const APPENDED_WITHIN: Duration = Duration::from_secs(5);
+const APPEND_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The connection to one member of a group.
 pub(crate) struct Peer {
     network: Network,
     target: NodeId,
-    appending: Option<Appending>,
+    appending: Option<InFlightAppend>,
     notices: CommitNotices,
 }
 
 /// An append in flight. openraft times out after a second and retries, so a large entry or a slow
 /// disk would cause endless resending. A retry therefore keeps waiting for the original response.
-struct Appending {
+struct InFlightAppend {
     vote: Vote,
     prev: Option<LogId>,
     last: Option<LogId>,
@@ -64,7 +64,7 @@ struct Appending {
     answer: Mutex<PendingAnswer>,
 }
 
-impl Appending {
+impl InFlightAppend {
     /// Whether this append carries a prefix of the entries in `rpc`, so that its response applies
     /// to both.
     fn covers(&self, rpc: &AppendEntriesRequest<TypeConfig>) -> bool {
@@ -74,9 +74,9 @@ impl Appending {
     }
 }
 
-type AskError = RPCError<NodeId, EmptyNode, RaftError<NodeId>>;
+type RequestError = RPCError<NodeId, EmptyNode, RaftError<NodeId>>;
 
-fn unreachable(why: &(impl std::error::Error + 'static)) -> AskError {
+fn unreachable(why: &(impl std::error::Error + 'static)) -> RequestError {
     RPCError::Unreachable(Unreachable::new(why))
 }
 
@@ -89,21 +89,28 @@ struct BadResponse {
 }
 
 impl Peer {
-    fn odd(&self, why: impl Into<String>) -> AskError {
+    fn bad_response_error(&self, why: impl Into<String>) -> RequestError {
         unreachable(&BadResponse { node: self.target, why: why.into() })
     }
 
-    async fn ask(&self, body: FrameBody, option: &RPCOption) -> Result<FrameBody, AskError> {
+    async fn send_request(
+        &self,
+        body: FrameBody,
+        option: &RPCOption,
+    ) -> Result<FrameBody, RequestError> {
         let network = &self.network;
-        let within = patience(option.hard_ttl());
+        let within = extend_raft_timeout(option.hard_ttl());
         let asked = network.transport.ask(self.target, network.group, body, within);
-        self.answer(asked.await)
+        self.check_response(asked.await)
     }
 
     #[allow(clippy::result_large_err)] // openraft's own error
-    fn answer(&self, asked: Result<FrameBody, TransportError>) -> Result<FrameBody, AskError> {
+    fn check_response(
+        &self,
+        asked: Result<FrameBody, TransportError>,
+    ) -> Result<FrameBody, RequestError> {
         match asked {
-            Ok(FrameBody::Refused(refused)) => Err(self.odd(refused.why)),
+            Ok(FrameBody::Refused(refused)) => Err(self.bad_response_error(refused.why)),
             Ok(answer) => Ok(answer),
             // The peer may just be slow. Retry without backoff, since the timeout already limits
             // the rate.
@@ -119,7 +126,7 @@ type PendingAnswer = BoxFuture<'static, Result<FrameBody, TransportError>>;
 
 /// Waits for an append's response, but returns early if a concurrent heartbeat reveals a higher
 /// vote.
-async fn disputed(
+async fn wait_for_response_or_higher_vote(
     beat: Option<PendingAnswer>,
     answer: &mut PendingAnswer,
 ) -> Result<FrameBody, TransportError> {
@@ -150,9 +157,9 @@ impl RaftNetwork<TypeConfig> for Peer {
         &mut self,
         rpc: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<NodeId>, AskError> {
+    ) -> Result<AppendEntriesResponse<NodeId>, RequestError> {
         if self.notices.may_defer(&rpc) {
-            let (frame, _) = wire::append(&rpc, APPEND_BYTES);
+            let (frame, _) = wire::encode_append(&rpc, MAX_APPEND_BYTES);
             let transport = self.network.transport.clone();
             let target = self.target;
             let group = self.network.group;
@@ -172,9 +179,9 @@ impl RaftNetwork<TypeConfig> for Peer {
 
         let (answer, last) = if rpc.entries.is_empty() {
             // A heartbeat proves that the leader is alive now, so it is always sent afresh.
-            let (frame, _) = wire::append(&rpc, APPEND_BYTES);
+            let (frame, _) = wire::encode_append(&rpc, MAX_APPEND_BYTES);
             drop(rpc);
-            (self.ask(frame, &option).await?, end)
+            (self.send_request(frame, &option).await?, end)
         } else {
             let network = &self.network;
             let send_frame =
@@ -183,36 +190,39 @@ impl RaftNetwork<TypeConfig> for Peer {
             if self.appending.as_ref().is_some_and(|a| a.covers(&rpc)) {
                 // openraft counts the retry as a heartbeat, so the follower must receive one.
                 let rpc = AppendEntriesRequest { entries: Vec::new(), ..rpc };
-                let (frame, _) = wire::append(&rpc, APPEND_BYTES);
+                let (frame, _) = wire::encode_append(&rpc, MAX_APPEND_BYTES);
                 heartbeat = Some(send_frame(frame, option.hard_ttl()));
             } else {
-                let (frame, cut) = wire::append(&rpc, APPEND_BYTES);
+                let (frame, cut) = wire::encode_append(&rpc, MAX_APPEND_BYTES);
                 drop(rpc);
-                self.appending = Some(Appending {
+                self.appending = Some(InFlightAppend {
                     vote,
                     prev,
                     last: cut.or(end),
                     sent,
-                    answer: Mutex::new(send_frame(frame, APPENDED_WITHIN)),
+                    answer: Mutex::new(send_frame(frame, APPEND_TIMEOUT)),
                 });
             }
 
             let Some(appending) = &mut self.appending else {
-                return Err(self.odd("the append was cancelled"));
+                return Err(self.bad_response_error("the append was cancelled"));
             };
             let last = appending.last;
             sent = appending.sent;
             // If openraft cancels the call here, its retry resumes the wait.
-            let response = disputed(heartbeat, appending.answer.get_mut()).await;
+            let response =
+                wait_for_response_or_higher_vote(heartbeat, appending.answer.get_mut()).await;
             self.appending = None;
-            (self.answer(response)?, last)
+            (self.check_response(response)?, last)
         };
 
         let FrameBody::AppendAnswer(answer) = answer else {
-            return Err(self.odd("it sent the wrong kind of response to an append request"));
+            return Err(
+                self.bad_response_error("it sent the wrong kind of response to an append request")
+            );
         };
-        let answer =
-            wire::append_answer_from(&answer, &vote, prev, last).map_err(|why| self.odd(why))?;
+        let answer = wire::decode_append_response(&answer, &vote, prev, last)
+            .map_err(|why| self.bad_response_error(why))?;
         if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
             self.network.contact.lock().confirm(self.target, sent);
         }
@@ -223,7 +233,7 @@ impl RaftNetwork<TypeConfig> for Peer {
             }
             AppendEntriesResponse::Success => {
                 if has_entries {
-                    self.notices.confirm(Confirmed { vote, last, committed, sent });
+                    self.notices.confirm(ConfirmedAppend { vote, last, committed, sent });
                 }
                 Ok(AppendEntriesResponse::Success)
             }
@@ -235,10 +245,11 @@ impl RaftNetwork<TypeConfig> for Peer {
         &mut self,
         rpc: VoteRequest<NodeId>,
         option: RPCOption,
-    ) -> Result<VoteResponse<NodeId>, AskError> {
-        match self.ask(wire::vote(&rpc), &option).await? {
+    ) -> Result<VoteResponse<NodeId>, RequestError> {
+        match self.send_request(wire::encode_vote_request(&rpc), &option).await? {
             FrameBody::VoteAnswer(answer) => {
-                let response = wire::vote_answer_from(&answer).map_err(|why| self.odd(why))?;
+                let response = wire::decode_vote_response(&answer)
+                    .map_err(|why| self.bad_response_error(why))?;
                 let mut contact = self.network.contact.lock();
                 let vote = response.vote;
                 let is_rival = !vote.committed && vote.leader_id.node_id == self.target;
@@ -251,7 +262,9 @@ impl RaftNetwork<TypeConfig> for Peer {
                 }
                 Ok(response)
             }
-            _ => Err(self.odd("it sent the wrong kind of response to a vote request")),
+            _ => {
+                Err(self.bad_response_error("it sent the wrong kind of response to a vote request"))
+            }
         }
     }
 
@@ -288,6 +301,6 @@ impl RaftNetwork<TypeConfig> for Peer {
     }
 
     fn backoff(&self) -> Backoff {
-        Backoff::new(std::iter::repeat(PAUSE))
+        Backoff::new(std::iter::repeat(APPEND_BACKOFF))
     }
 }

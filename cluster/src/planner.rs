@@ -91,7 +91,7 @@ impl Plan {
     }
 
     /// Returns the plan, or `MajorityLost` if any shard is stuck.
-    pub fn whole(self) -> Result<Plan, PlanError> {
+    pub fn require_no_stuck_shards(self) -> Result<Plan, PlanError> {
         match self.stuck.first() {
             None => Ok(self),
             Some(stuck) => Err(PlanError::MajorityLost {
@@ -151,7 +151,7 @@ pub enum PlanError {
 ///
 /// # Errors
 /// See [`PlanError`]. A shard that has lost its majority is not an error: see [`Plan::stuck`] and
-/// [`Plan::whole`].
+/// [`Plan::require_no_stuck_shards`].
 pub fn plan(
     current: &Layout,
     nodes: &[PlanNode],
@@ -194,24 +194,25 @@ pub fn plan(
 
     let replicas = wishes.replicas.min(active.len());
     let dead: BTreeSet<NodeId> = nodes_with(Standing::Dead).into_iter().collect();
-    let stuck: Vec<Stuck> =
-        shards().filter_map(|shard| stuck(shard, current.voters(shard), &dead)).collect();
+    let stuck: Vec<Stuck> = shards()
+        .filter_map(|shard| detect_stuck_shard(shard, current.voters(shard), &dead))
+        .collect();
     let fixed: BTreeSet<ShardId> = stuck.iter().map(|stuck| stuck.shard).collect();
 
     let on_ring = |id: &NodeId| RingNode { id: *id, zone: known[id].zone.clone() };
     let ring = Ring::new(&active.iter().map(on_ring).collect::<Vec<_>>(), VIRTUAL_NODES);
     let voters = places::assign(current, &ring, replicas, &fixed);
-    let moves = order::moves(current, &voters, &dead, &active, replicas);
+    let moves = order::ordered_moves(current, &voters, &dead, &active, replicas);
     let target = if moves.is_empty() {
         current.clone()
     } else {
-        current.follow(current.version() + 1, voters).map_err(PlanError::Layout)?
+        current.successor(current.version() + 1, voters).map_err(PlanError::Layout)?
     };
     Ok(Plan { target, moves, replicas, stuck })
 }
 
 /// Reports the shard as stuck if it has no live majority.
-fn stuck(shard: ShardId, voters: &[NodeId], dead: &BTreeSet<NodeId>) -> Option<Stuck> {
+fn detect_stuck_shard(shard: ShardId, voters: &[NodeId], dead: &BTreeSet<NodeId>) -> Option<Stuck> {
     let gone: Vec<NodeId> = voters.iter().filter(|v| dead.contains(v)).copied().collect();
     (gone.len() * 2 >= voters.len()).then(|| Stuck { shard, voters: voters.to_vec(), dead: gone })
 }

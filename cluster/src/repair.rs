@@ -85,8 +85,8 @@ pub fn inspect(dir: &Path) -> Result<Report, OpenError> {
     let log = dir.join("log");
     check_lock(&log)?;
     let mut files = Vec::new();
-    for (row, number, path) in scan::files(&log)? {
-        files.push(scan::file(row, number, &path)?);
+    for (row, number, path) in scan::list_log_files(&log)? {
+        files.push(scan::scan_file(row, number, &path)?);
     }
     let found = first_damage(&files);
     let losses = match &found {
@@ -191,12 +191,12 @@ pub fn apply(dir: &Path) -> Result<Repaired, OpenError> {
     // Work from newest to oldest and truncate last, so that the damage is still detected if the
     // repair is interrupted.
     for (place, file) in append.iter().enumerate().skip(first).rev() {
-        let aside = free_name(&file.path);
+        let aside = unused_file_name(&file.path);
         if place == first && damage.offset > 0 {
             std::fs::copy(&file.path, &aside)
                 .map_err(|e| OpenError::io("copying a damaged log file", &file.path, e))?;
             scan::sync(&aside)?;
-            scan::cut(&file.path, file.good_bytes)?;
+            scan::truncate_file(&file.path, file.good_bytes)?;
         } else {
             std::fs::rename(&file.path, &aside)
                 .map_err(|e| OpenError::io("setting a log file aside", &file.path, e))?;
@@ -209,7 +209,7 @@ pub fn apply(dir: &Path) -> Result<Repaired, OpenError> {
     Ok(Repaired { set_aside })
 }
 
-fn free_name(path: &Path) -> PathBuf {
+fn unused_file_name(path: &Path) -> PathBuf {
     let name = path.file_name().and_then(|n| n.to_str()).unwrap_or("log");
     let named = |n: u32| path.with_file_name(format!("{name}.damaged-{n}"));
     // The range is unbounded, so a free name is always found.

@@ -23,12 +23,12 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 /// The approximate size of a log entry, excluding its body.
-const ENTRY_OVERHEAD: u64 = 32;
+const ENTRY_OVERHEAD_BYTES: u64 = 32;
 /// The delay before a blocked replica retries a failed checkpoint.
-const RETRY_AFTER: Duration = Duration::from_millis(500);
+const CHECKPOINT_RETRY_DELAY: Duration = Duration::from_millis(500);
 /// A checkpoint that takes longer than this is considered hung. sled's flush can block forever, and
 /// only a restart helps.
-const HANGS_AFTER: Duration = Duration::from_secs(600);
+const CHECKPOINT_HANG_TIMEOUT: Duration = Duration::from_secs(600);
 
 // A node's groups share one checkpoint store. One bad chunk causes the whole store to be set aside
 // at the next start, and every group is then rebuilt from its history.
@@ -87,14 +87,14 @@ pub(crate) struct Replica {
     applied: watch::Sender<Option<Position>>,
     /// Counts finished checkpoint attempts, including failures.
     attempts: watch::Sender<u64>,
-    one_checkpoint: tokio::sync::Mutex<()>,
+    checkpoint_lock: tokio::sync::Mutex<()>,
     /// Held while a snapshot is being received.
-    one_snapshot: tokio::sync::Mutex<()>,
+    snapshot_lock: tokio::sync::Mutex<()>,
     pins: Pins,
     /// Asks the host for a checkpoint.
-    ask: Box<dyn Fn() + Send + Sync>,
+    request_checkpoint: Box<dyn Fn() + Send + Sync>,
     /// Stops the host.
-    give_up: Box<dyn Fn(&str) + Send + Sync>,
+    fail_host: Box<dyn Fn(&str) + Send + Sync>,
     /// Set once replay has finished. Only then may applying entries block on a checkpoint.
     live: AtomicBool,
     held_back: AtomicBool,
@@ -105,7 +105,7 @@ pub(crate) struct Replica {
     closed: AtomicBool,
 }
 
-pub(crate) struct ReplicaFigures {
+pub(crate) struct ReplicaMetrics {
     pub applied: Option<LogId>,
     pub checkpoint: Option<LogId>,
     pub checkpoint_bytes: u64,
@@ -147,11 +147,11 @@ impl Replica {
             }),
             applied: watch::Sender::new(None),
             attempts: watch::Sender::new(0),
-            one_checkpoint: tokio::sync::Mutex::new(()),
-            one_snapshot: tokio::sync::Mutex::new(()),
+            checkpoint_lock: tokio::sync::Mutex::new(()),
+            snapshot_lock: tokio::sync::Mutex::new(()),
             pins: Pins::default(),
-            ask,
-            give_up,
+            request_checkpoint: ask,
+            fail_host: give_up,
             live: AtomicBool::new(false),
             held_back: AtomicBool::new(false),
             broken: Mutex::new(None),
@@ -161,21 +161,21 @@ impl Replica {
     }
 
     /// Stops the retry loops, because the group is closing.
-    pub(crate) fn end(&self) {
+    pub(crate) fn begin_closing(&self) {
         self.ending.send_replace(true);
     }
 
     /// Watches whether the replica is closing or has failed.
-    pub(crate) fn ending(&self) -> watch::Receiver<bool> {
+    pub(crate) fn watch_closing(&self) -> watch::Receiver<bool> {
         self.ending.subscribe()
     }
 
     /// Prevents new checkpoints. Returns the reason why the store is still in use, if it is.
-    pub(crate) fn let_go_of_store(&self) -> Option<&'static str> {
+    pub(crate) fn release_store(&self) -> Option<&'static str> {
         self.closed.store(true, Ordering::Release);
-        if self.one_checkpoint.try_lock().is_err() {
+        if self.checkpoint_lock.try_lock().is_err() {
             Some("its checkpoint is being written")
-        } else if self.one_snapshot.try_lock().is_err() {
+        } else if self.snapshot_lock.try_lock().is_err() {
             Some("it is receiving a snapshot")
         } else if !self.pins.is_free() {
             Some("it is sending a snapshot")
@@ -205,34 +205,37 @@ impl Replica {
         // Keep the damaged checkpoint until a new base replaces it, in case the state cannot be
         // rebuilt.
         self.state.lock().full_next = damage.is_some();
-        if log.is_whole() {
-            let begun = self.guard(|machine| {
+        if log.starts_at_first_entry() {
+            let begun = self.call_machine(|machine| {
                 machine.restore_begin();
                 machine.restore_end(None)
             });
-            begun.map_err(|why| self.broken(why))?;
+            begun.map_err(|why| self.machine_error(why))?;
             return Ok(Opened { source: Source::Log, damage });
         }
 
         let rebuilt = self
-            .guard(|machine| {
+            .call_machine(|machine| {
                 machine.restore_begin();
                 machine.rebuild()
             })
-            .map_err(|why| self.unusable(damage.as_deref(), &why))?;
+            .map_err(|why| self.unrecoverable_state_error(damage.as_deref(), &why))?;
         let Some(rebuilt) = rebuilt else {
-            return Err(self.unusable(damage.as_deref(), "there is no history to rebuild it from"));
+            return Err(self.unrecoverable_state_error(
+                damage.as_deref(),
+                "there is no history to rebuild it from",
+            ));
         };
 
         let cover = format::decode_cover(&rebuilt.manifest)
-            .map_err(|e| self.unusable(damage.as_deref(), &e.to_string()))?;
+            .map_err(|e| self.unrecoverable_state_error(damage.as_deref(), &e.to_string()))?;
         if cover.group != self.group.0 || cover.log_id() < log.purged() {
-            return Err(self.unusable(
+            return Err(self.unrecoverable_state_error(
                 damage.as_deref(),
                 &format!(
                     "the history is complete up to {}, but the log starts after {}",
-                    shown(cover.log_id()),
-                    shown(log.purged())
+                    describe_position(cover.log_id()),
+                    describe_position(log.purged())
                 ),
             ));
         }
@@ -255,8 +258,8 @@ impl Replica {
         if at < log.purged() {
             let what = format!(
                 "the checkpoint covers entries up to {}, but the log starts after {}",
-                shown(at),
-                shown(log.purged())
+                describe_position(at),
+                describe_position(log.purged())
             );
             return Err(StoreFault { what, damaged: true });
         }
@@ -274,23 +277,23 @@ impl Replica {
     fn restore(&self, manifest: &Manifest) -> Result<(), StoreFault> {
         let fault = |what: String| StoreFault { what, damaged: true };
         let at = manifest.log_id().map(Position::from);
-        self.guard(|machine| {
+        self.call_machine(|machine| {
             machine.restore_begin();
             Ok(())
         })
         .map_err(fault)?;
         checkpoint::read(&*self.store, self.group, manifest, &mut |raw| {
-            self.guard(|machine| machine.restore_chunk(raw))
+            self.call_machine(|machine| machine.restore_chunk(raw))
         })?;
-        self.guard(|machine| machine.restore_end(at)).map_err(fault)
+        self.call_machine(|machine| machine.restore_end(at)).map_err(fault)
     }
 
     /// Calls the machine; its panics become errors.
-    pub(crate) fn guard<T>(
+    pub(crate) fn call_machine<T>(
         &self,
         call: impl FnOnce(&dyn Machine) -> Result<T, String>,
     ) -> Result<T, String> {
-        guarded(&*self.machine, call)
+        catch_machine_panic(&*self.machine, call)
     }
 
     pub(crate) fn machine(&self) -> Arc<dyn Machine> {
@@ -311,36 +314,39 @@ impl Replica {
 
     /// Acquires the lock for receiving a snapshot, or returns `None` if one is already being
     /// received.
-    pub(crate) fn try_receive(&self) -> Option<tokio::sync::MutexGuard<'_, ()>> {
-        self.one_snapshot.try_lock().ok()
+    pub(crate) fn try_lock_for_snapshot(&self) -> Option<tokio::sync::MutexGuard<'_, ()>> {
+        self.snapshot_lock.try_lock().ok()
     }
 
     /// Starts receiving a checkpoint from another node.
-    pub(crate) async fn begin_received(
+    pub(crate) async fn begin_incoming_checkpoint(
         self: Arc<Self>,
     ) -> Result<IncomingCheckpoint, CheckpointError> {
         let replica = self.clone();
-        self.on_store("starting to receive a snapshot", move || replica.begin_received_now()).await
+        self.run_store_operation("starting to receive a snapshot", move || {
+            replica.begin_incoming_checkpoint_blocking()
+        })
+        .await
     }
 
-    fn begin_received_now(&self) -> Result<IncomingCheckpoint, CheckpointError> {
+    fn begin_incoming_checkpoint_blocking(&self) -> Result<IncomingCheckpoint, CheckpointError> {
         // Delete the chunks left by interrupted snapshots. The next checkpoint normally does this,
         // but a joining replica writes none. Skip it during a checkpoint, whose chunks are not in a
         // manifest yet.
-        if let Ok(_one) = self.one_checkpoint.try_lock()
+        if let Ok(_one) = self.checkpoint_lock.try_lock()
             && let Ok(named) = checkpoint::manifest(&*self.store, self.group)
         {
             let named = named.unwrap_or_default();
-            checkpoint::delete_old(&*self.store, &self.pins, self.group, &named)?;
+            checkpoint::delete_unused_generations(&*self.store, &self.pins, self.group, &named)?;
         }
         IncomingCheckpoint::begin(self.store.clone(), &self.pins, self.group)
     }
 
-    fn broken(&self, why: String) -> OpenError {
+    fn machine_error(&self, why: String) -> OpenError {
         OpenError::Machine { group: self.group, why }
     }
 
-    fn unusable(&self, damage: Option<&str>, why: &str) -> OpenError {
+    fn unrecoverable_state_error(&self, damage: Option<&str>, why: &str) -> OpenError {
         OpenError::Damaged {
             what: format!(
                 "no readable checkpoint ({}), and {why}",
@@ -353,10 +359,10 @@ impl Replica {
     }
 
     /// Marks the end of replay, and requests a checkpoint if one is due.
-    pub(crate) fn go_live(&self) {
+    pub(crate) fn finish_replay(&self) {
         self.live.store(true, Ordering::Release);
-        if self.is_due(Duration::MAX) {
-            (self.ask)();
+        if self.is_checkpoint_due(Duration::MAX) {
+            (self.request_checkpoint)();
         }
     }
 
@@ -372,7 +378,7 @@ impl Replica {
 
     /// Whether a checkpoint is due, by size or because the state has changed and `every` has
     /// elapsed since the last attempt.
-    pub(crate) fn is_due(&self, every: Duration) -> bool {
+    pub(crate) fn is_checkpoint_due(&self, every: Duration) -> bool {
         let every = every.saturating_mul(self.machine.checkpoint_intervals());
         let waiting = self.machine.waiting_bytes();
         let state = self.state.lock();
@@ -386,7 +392,7 @@ impl Replica {
     }
 
     /// The newest checkpoint that openraft was handed.
-    pub(crate) fn reported(&self) -> Option<LogId> {
+    pub(crate) fn last_reported_checkpoint(&self) -> Option<LogId> {
         self.state.lock().reported
     }
 
@@ -395,7 +401,7 @@ impl Replica {
         self.state.lock().replay_bytes
     }
 
-    fn is_over(&self) -> bool {
+    fn is_over_hard_limit(&self) -> bool {
         let waiting = self.machine.waiting_bytes();
         let state = self.state.lock();
         // If everything is already checkpointed, another checkpoint would free nothing and the wait
@@ -409,14 +415,14 @@ impl Replica {
     /// Applies backpressure: at the hard limit, waits until a checkpoint completes or the group
     /// closes.
     async fn wait_for_room(&self) {
-        if !self.live.load(Ordering::Acquire) || !self.is_over() {
+        if !self.live.load(Ordering::Acquire) || !self.is_over_hard_limit() {
             return;
         }
         self.held_back.store(true, Ordering::Relaxed);
         let mut attempts = self.attempts.subscribe();
-        let mut ending = self.ending();
-        while self.is_over() {
-            (self.ask)();
+        let mut ending = self.watch_closing();
+        while self.is_over_hard_limit() {
+            (self.request_checkpoint)();
             // A closing group makes no further attempts, and cannot be reopened or deleted until
             // this wait has ended.
             tokio::select! {
@@ -425,7 +431,7 @@ impl Replica {
                 _ = attempts.changed() => {}
             }
             if self.state.lock().failed.is_some() {
-                tokio::time::sleep(RETRY_AFTER).await;
+                tokio::time::sleep(CHECKPOINT_RETRY_DELAY).await;
             }
         }
         self.held_back.store(false, Ordering::Relaxed);
@@ -445,14 +451,14 @@ impl Replica {
                     EntryKind::Barrier | EntryKind::NoOp => Reply::default(),
                     kind @ (EntryKind::Decisions | EntryKind::CatalogAt | EntryKind::Verify) => {
                         let at = entry.log_id.into();
-                        let applied =
-                            self.guard(|machine| Ok(machine.apply(at, kind, &proposal.body)));
+                        let applied = self
+                            .call_machine(|machine| Ok(machine.apply(at, kind, &proposal.body)));
                         Reply(applied.map_err(|why| self.stop(entry.log_id, why))?)
                     }
                 }
             }
         };
-        state.replay_bytes += ENTRY_OVERHEAD;
+        state.replay_bytes += ENTRY_OVERHEAD_BYTES;
         state.applied = Some(entry.log_id);
         Ok(reply)
     }
@@ -465,10 +471,10 @@ impl Replica {
         StorageIoError::apply(at, AnyError::error(reason)).into()
     }
 
-    pub(crate) fn figures(&self) -> ReplicaFigures {
+    pub(crate) fn metrics(&self) -> ReplicaMetrics {
         let waiting_bytes = self.machine.waiting_bytes();
         let state = self.state.lock();
-        ReplicaFigures {
+        ReplicaMetrics {
             applied: state.applied,
             checkpoint: state.manifest.as_ref().and_then(Covering::log_id),
             checkpoint_bytes: state
@@ -488,7 +494,7 @@ impl Replica {
 }
 
 /// Calls a machine; its panics become errors.
-pub(crate) fn guarded<T>(
+pub(crate) fn catch_machine_panic<T>(
     machine: &dyn Machine,
     call: impl FnOnce(&dyn Machine) -> Result<T, String>,
 ) -> Result<T, String> {
@@ -496,6 +502,6 @@ pub(crate) fn guarded<T>(
         .unwrap_or_else(|panic| Err(format!("the state machine panicked: {}", panic_text(&*panic))))
 }
 
-fn shown(at: Option<LogId>) -> String {
+fn describe_position(at: Option<LogId>) -> String {
     at.map_or_else(|| "nothing".to_owned(), |id| Position::from(id).to_string())
 }

@@ -27,7 +27,7 @@ pub fn shard_of(hash: u64, shards: u16) -> ShardId {
 }
 
 /// The acceptable loads when `nodes` share `total` replicas or ownerships.
-pub(crate) fn tolerated(total: usize, nodes: usize) -> RangeInclusive<usize> {
+pub(crate) fn tolerated_load_range(total: usize, nodes: usize) -> RangeInclusive<usize> {
     let divisor = nodes.max(1) * 100;
     let least = total * (100 - TOLERANCE_PERCENT) / divisor;
     least..=(total * (100 + TOLERANCE_PERCENT)).div_ceil(divisor)
@@ -122,8 +122,8 @@ impl Ring {
     pub fn propose(&self, shards: u16, replicas: usize) -> Vec<Vec<NodeId>> {
         let nodes = self.zones.len();
         let replicas = replicas.min(nodes);
-        let most_owned = *tolerated(usize::from(shards), nodes).end();
-        let most_held = *tolerated(usize::from(shards) * replicas, nodes).end();
+        let most_owned = *tolerated_load_range(usize::from(shards), nodes).end();
+        let most_held = *tolerated_load_range(usize::from(shards) * replicas, nodes).end();
         let mut held: BTreeMap<NodeId, usize> = self.nodes().map(|node| (node, 0)).collect();
         let mut owned = held.clone();
         let place = |shard| {

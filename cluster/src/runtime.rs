@@ -28,20 +28,20 @@ pub fn seed_thread(seed: u64) {
 
 /// Ticks are aligned to multiples of this. It is shorter than the tick interval, so that a node's
 /// groups do not all consider an election at the same moment.
-const GRID: Duration = Duration::from_millis(50);
+const TICK_ALIGNMENT: Duration = Duration::from_millis(50);
 
 /// Aligns this thread's ticks to `start`, for simulations in which each node has its own clock.
-pub fn tick_from(start: Instant) {
+pub fn set_tick_origin(start: Instant) {
     START.with(|own| own.set(Some(start)));
 }
 
-/// Rounds `deadline` to the nearest multiple of [`GRID`] so that a node's groups share one timer
-/// wake-up, since waking costs more than the work of a tick. Always rounding up would cause drift,
-/// because each tick is scheduled from the previous one.
-pub(crate) fn together(deadline: Instant) -> Instant {
-    static PROCESS: OnceLock<Instant> = OnceLock::new();
-    let start = START.with(Cell::get).unwrap_or_else(|| *PROCESS.get_or_init(Instant::now));
-    let grid = GRID.as_micros() as u64;
+/// Rounds `deadline` to the nearest multiple of [`TICK_ALIGNMENT`] so that a node's groups share
+/// one timer wake-up, since waking costs more than the work of a tick. Always rounding up would
+/// cause drift, because each tick is scheduled from the previous one.
+pub(crate) fn align_to_tick(deadline: Instant) -> Instant {
+    static PROCESS_ORIGIN: OnceLock<Instant> = OnceLock::new();
+    let start = START.with(Cell::get).unwrap_or_else(|| *PROCESS_ORIGIN.get_or_init(Instant::now));
+    let grid = TICK_ALIGNMENT.as_micros() as u64;
     let after = deadline.saturating_duration_since(start).as_micros() as u64;
     start + Duration::from_micros((after + grid / 2) / grid * grid)
 }
@@ -52,13 +52,13 @@ pub(crate) fn together(deadline: Instant) -> Instant {
 /// openraft 0.9 gives an append one heartbeat interval and a vote one election timeout, and has no
 /// separate settings. Both wait for the other node's disk, so with slow syncs no read would be
 /// confirmed and no election won. In 0.9.25, these are its only timeouts below a second.
-pub(crate) fn patience(timeout: Duration) -> Duration {
-    const APPEND: Duration = Duration::from_secs(1);
-    const VOTE: Duration = Duration::from_secs(10);
+pub(crate) fn extend_raft_timeout(timeout: Duration) -> Duration {
+    const APPEND_TIMEOUT: Duration = Duration::from_secs(1);
+    const VOTE_TIMEOUT: Duration = Duration::from_secs(10);
     if timeout <= Duration::from_millis(HEARTBEAT_MS) {
-        APPEND
+        APPEND_TIMEOUT
     } else if timeout <= Duration::from_millis(LEASE_MS) {
-        VOTE
+        VOTE_TIMEOUT
     } else {
         timeout
     }
@@ -138,14 +138,14 @@ impl AsyncRuntime for Runtime {
 
     /// openraft calls this only to wait for its next tick.
     fn sleep_until(deadline: Self::Instant) -> Self::Sleep {
-        TokioRuntime::sleep_until(together(deadline))
+        TokioRuntime::sleep_until(align_to_tick(deadline))
     }
 
     fn timeout<R, F: Future<Output = R> + OptionalSend>(
         duration: Duration,
         future: F,
     ) -> Self::Timeout<R, F> {
-        TokioRuntime::timeout(patience(duration), future)
+        TokioRuntime::timeout(extend_raft_timeout(duration), future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(
@@ -175,12 +175,12 @@ mod tests {
     #[test]
     fn nearby_deadlines_round_to_the_same_tick() {
         let start = Instant::now();
-        tick_from(start);
+        set_tick_origin(start);
         let after = |ms| start + Duration::from_millis(ms);
         // Deadlines at, just after and shortly before 150 ms all round to 150 ms.
-        assert_eq!(together(after(150)), after(150));
-        assert_eq!(together(after(150) + Duration::from_micros(900)), after(150));
-        assert_eq!(together(after(126)), after(150));
+        assert_eq!(align_to_tick(after(150)), after(150));
+        assert_eq!(align_to_tick(after(150) + Duration::from_micros(900)), after(150));
+        assert_eq!(align_to_tick(after(126)), after(150));
     }
 
     #[test]

@@ -25,7 +25,7 @@ pub(crate) struct LogStats {
 }
 
 impl LogStats {
-    pub(crate) fn wrote(&self, ops: &[Op], took: Duration) {
+    pub(crate) fn record_write(&self, ops: &[Op], took: Duration) {
         let mut appends = 0;
         let mut count = 0;
         let mut bytes = 0;

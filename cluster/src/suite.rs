@@ -20,11 +20,11 @@ use tempfile::TempDir;
 use tokio::sync::watch;
 
 /// A stateless machine, since the suite only tests this crate's storage.
-struct Nothing;
+struct StatelessMachine;
 
-struct NoCut(Option<Vec<u8>>);
+struct EmptyCut(Option<Vec<u8>>);
 
-impl Cut for NoCut {
+impl Cut for EmptyCut {
     fn before(&mut self, _manifest: &[u8]) -> Result<(), String> {
         Ok(())
     }
@@ -36,13 +36,13 @@ impl Cut for NoCut {
     fn done(self: Box<Self>, _ok: bool) {}
 }
 
-impl Machine for Nothing {
+impl Machine for StatelessMachine {
     fn apply(&self, _at: Position, _kind: EntryKind, body: &Bytes) -> Bytes {
         body.clone()
     }
 
     fn cut(&self, at: Position, _full: bool) -> Box<dyn Cut> {
-        Box::new(NoCut(Some(at.to_string().into_bytes())))
+        Box::new(EmptyCut(Some(at.to_string().into_bytes())))
     }
 
     fn waiting_bytes(&self) -> u64 {
@@ -68,7 +68,10 @@ impl Machine for Nothing {
     }
 }
 
-fn parts(dir: &TempDir, cache_bytes: usize) -> (WriterGuard, LogWriter, GroupLog, StateMachine) {
+fn open_storage(
+    dir: &TempDir,
+    cache_bytes: usize,
+) -> (WriterGuard, LogWriter, GroupLog, StateMachine) {
     let cfg = HostConfig::default();
     let (log, torn) =
         EngineLog::open(&dir.path().join("log"), &cfg.log_files, Arc::new(DefaultFileSystem))
@@ -84,7 +87,7 @@ fn parts(dir: &TempDir, cache_bytes: usize) -> (WriterGuard, LogWriter, GroupLog
     let bounds = CheckpointLimits { log_bytes: 1 << 20, waiting_bytes: 1 << 20 };
     let replica = Replica::new(
         GroupId(1),
-        Arc::new(Nothing),
+        Arc::new(StatelessMachine),
         Arc::new(store),
         Executor::Threads,
         bounds,
@@ -103,7 +106,7 @@ impl StoreBuilder<TypeConfig, GroupLog, StateMachine, (WriterGuard, TempDir)> fo
         &self,
     ) -> Result<((WriterGuard, TempDir), GroupLog, StateMachine), StorageError> {
         let dir = tempfile::tempdir().expect("a folder");
-        let (guard, _, log, sm) = parts(&dir, self.cache_bytes);
+        let (guard, _, log, sm) = open_storage(&dir, self.cache_bytes);
         Ok(((guard, dir), log, sm))
     }
 }
@@ -118,7 +121,7 @@ fn openrafts_suite_passes_without_a_cache() {
     Suite::test_all(Builder { cache_bytes: 0 }).expect("the suite passes");
 }
 
-fn at(term: u64, index: u64) -> Position {
+fn position_at(term: u64, index: u64) -> Position {
     Position { term, node: 1, index }
 }
 
@@ -127,7 +130,7 @@ fn entry(term: u64, index: u64, text: &'static str) -> crate::types::Entry {
     let proposal =
         Proposal { kind: EntryKind::Decisions, body: Bytes::from_static(text.as_bytes()) };
     crate::types::Entry {
-        log_id: at(term, index).into(),
+        log_id: position_at(term, index).into(),
         payload: openraft::EntryPayload::Normal(proposal),
     }
 }
@@ -139,16 +142,16 @@ async fn truncated_entries_stay_hidden_across_restarts_and_later_appends() {
 
     let dir = tempfile::tempdir().expect("a folder");
     {
-        let (_guard, writer, mut log, _sm) = parts(&dir, 0);
+        let (_guard, writer, mut log, _sm) = open_storage(&dir, 0);
         log.blocking_append((0..10).map(|n| entry(1, n, "old"))).await.expect("appends");
-        log.truncate(at(1, 6).into()).await.expect("truncates");
+        log.truncate(position_at(1, 6).into()).await.expect("truncates");
         assert_eq!(log.try_get_log_entries(..).await.expect("reads").len(), 6);
         writer.close().await;
     }
 
     {
         // The truncated entries are still in the store, but `MetaKey::End` hides them.
-        let (_guard, writer, mut log, _sm) = parts(&dir, 0);
+        let (_guard, writer, mut log, _sm) = open_storage(&dir, 0);
         assert_eq!(log.last().map(Position::from), Some(Position { term: 1, node: 1, index: 5 }));
         assert_eq!(log.try_get_log_entries(5..9).await.expect("reads").len(), 1);
         log.blocking_append([entry(2, 6, "new")]).await.expect("appends");
@@ -156,7 +159,7 @@ async fn truncated_entries_stay_hidden_across_restarts_and_later_appends() {
     }
 
     {
-        let (_guard, writer, mut log, _sm) = parts(&dir, 0);
+        let (_guard, writer, mut log, _sm) = open_storage(&dir, 0);
         assert_eq!(log.last().map(Position::from), Some(Position { term: 2, node: 1, index: 6 }));
         let all = log.try_get_log_entries(..).await.expect("reads");
         assert_eq!(
@@ -165,12 +168,12 @@ async fn truncated_entries_stay_hidden_across_restarts_and_later_appends() {
         );
 
         // Truncate the whole log.
-        log.truncate(at(1, 0).into()).await.expect("truncates");
+        log.truncate(position_at(1, 0).into()).await.expect("truncates");
         assert_eq!(log.last(), None);
         writer.close().await;
     }
 
-    let (_guard, _writer, log, _sm) = parts(&dir, 0);
+    let (_guard, _writer, log, _sm) = open_storage(&dir, 0);
     assert_eq!(log.last(), None);
 }
 
@@ -181,7 +184,7 @@ async fn a_bounded_read_is_never_empty() {
 
     let dir = tempfile::tempdir().expect("a folder");
     for cache_bytes in [0, 600 << 10, 64 << 20] {
-        let (_guard, writer, mut log, _sm) = parts(&dir, cache_bytes);
+        let (_guard, writer, mut log, _sm) = open_storage(&dir, cache_bytes);
         let first = log.last().map_or(0, |id| id.index + 1);
         let large: &'static str = Box::leak("x".repeat(400 << 10).into_boxed_str());
         for n in 0..6 {
@@ -210,17 +213,21 @@ async fn a_bounded_read_is_never_empty() {
 async fn purging_retains_the_requested_number_of_bytes() {
     use openraft::storage::RaftLogStorageExt;
     let dir = tempfile::tempdir().expect("a folder");
-    let (_guard, _writer, mut log, _sm) = parts(&dir, 1 << 20);
+    let (_guard, _writer, mut log, _sm) = open_storage(&dir, 1 << 20);
     let text: &'static str = Box::leak("x".repeat(10 << 10).into_boxed_str());
     for n in 0..100 {
         log.blocking_append([entry(1, n, text)]).await.expect("appends");
     }
-    assert_eq!(log.purge_upto(99, 0), 99);
-    assert_eq!(log.purge_upto(50, 0), 50);
-    let upto = log.purge_upto(99, 500 << 10);
+    assert_eq!(log.last_index_to_purge(99, 0), 99);
+    assert_eq!(log.last_index_to_purge(50, 0), 50);
+    let upto = log.last_index_to_purge(99, 500 << 10);
     let kept = (99 - upto) * (10 << 10);
     assert!((500 << 10..=640 << 10).contains(&kept), "{kept} bytes stay behind {upto}");
-    assert_eq!(log.purge_upto(99, 10 << 20), 0, "less than what is to be kept was written");
+    assert_eq!(
+        log.last_index_to_purge(99, 10 << 20),
+        0,
+        "less than what is to be kept was written"
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -238,7 +245,7 @@ async fn entries_replaced_after_a_truncation_are_never_read_again() {
     // Start the truncation while the append is still being written.
     let (appended, cut) = tokio::join!(
         log.blocking_append((0..10).map(|n| entry(1, n, "old"))),
-        same.truncate(at(1, 7).into())
+        same.truncate(position_at(1, 7).into())
     );
     appended.and(cut).expect("both are written");
     // Read the entry before it is durable, with a cache size of zero.
@@ -268,8 +275,8 @@ async fn a_rejoining_replica_recovers_its_vote_and_last_position_from_the_tombst
     log.save_vote(&vote).await.expect("is written");
     log.blocking_append((0..10).map(|n| entry(2, n, "old"))).await.expect("is written");
 
-    let left = log.leave();
-    let value = crate::format::encode_left(&left);
+    let left = log.to_tombstone();
+    let value = crate::format::encode_tombstone(&left);
     let put = Op::Put { group: GroupId(1), key: MetaKey::Left, value };
     store.write(&[Op::Clean { group: GroupId(1) }, put]).expect("is written");
 
@@ -277,14 +284,14 @@ async fn a_rejoining_replica_recovers_its_vote_and_last_position_from_the_tombst
     assert_eq!((log.last(), log.is_new()), (None, false));
     // The vote is kept, but as uncommitted.
     assert_eq!(log.read_vote().await, Ok(Some(Vote::new(2, 1))));
-    assert_eq!(log.behind_left(), Some(at(2, 9).into()));
+    assert_eq!(log.catch_up_target(), Some(position_at(2, 9).into()));
 
     log.blocking_append((0..10).map(|n| entry(1, n, "of an earlier leader")))
         .await
         .expect("is written");
-    assert_eq!(log.behind_left(), Some(at(2, 9).into()));
-    assert_eq!(log.leave(), left, "forgotten again before it had caught up");
+    assert_eq!(log.catch_up_target(), Some(position_at(2, 9).into()));
+    assert_eq!(log.to_tombstone(), left, "forgotten again before it had caught up");
 
     log.blocking_append([entry(3, 10, "of a later leader")]).await.expect("is written");
-    assert_eq!(log.behind_left(), None);
+    assert_eq!(log.catch_up_target(), None);
 }

@@ -27,7 +27,7 @@ pub use sojourn_proto::cluster::snapshot_answer::Answer as SnapshotAnswer;
 pub use sojourn_proto::cluster::snapshot_part::Part as SnapshotPart;
 
 /// The capacity of a snapshot channel, in parts of about 256 KiB.
-pub(crate) const SNAPSHOT_PARTS: usize = 4;
+pub(crate) const SNAPSHOT_CHANNEL_CAPACITY: usize = 4;
 
 /// The reason why a request got no response. The peer may or may not have acted on the request.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -169,9 +169,9 @@ pub struct PeerFigures {
 
 /// The transport of a node that has no peers.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Unconnected;
+pub(crate) struct NoPeersTransport;
 
-impl Transport for Unconnected {
+impl Transport for NoPeersTransport {
     fn serve(&self, _node: Weak<dyn Serve>) {}
 
     fn ask(
@@ -181,11 +181,11 @@ impl Transport for Unconnected {
         _body: FrameBody,
         _within: Duration,
     ) -> BoxFuture<'static, Result<FrameBody, TransportError>> {
-        Box::pin(std::future::ready(Err(alone(to))))
+        Box::pin(std::future::ready(Err(no_peers_error(to))))
     }
 
     fn open_snapshot(&self, to: NodeId) -> BoxFuture<'static, Result<SnapshotOut, TransportError>> {
-        Box::pin(std::future::ready(Err(alone(to))))
+        Box::pin(std::future::ready(Err(no_peers_error(to))))
     }
 
     fn frame_bytes(&self) -> usize {
@@ -199,6 +199,6 @@ impl Transport for Unconnected {
     fn stop(&self) {}
 }
 
-fn alone(node: NodeId) -> TransportError {
+fn no_peers_error(node: NodeId) -> TransportError {
     TransportError::Unreachable { node, why: "this host was opened without a transport".to_owned() }
 }

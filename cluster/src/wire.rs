@@ -21,12 +21,12 @@ const MAX_INDEX: u64 = 1 << 60;
 const MAX_MEMBERS: usize = 1024;
 
 /// Rejects a request, with a reason for the logs of both nodes.
-pub(crate) fn refused(why: impl Into<String>) -> FrameBody {
+pub(crate) fn refusal_frame(why: impl Into<String>) -> FrameBody {
     FrameBody::Refused(proto::Refused { why: why.into(), behind: false })
 }
 
 /// Rejects a request that can be retried once this node has caught up.
-pub(crate) fn behind(why: impl Into<String>) -> FrameBody {
+pub(crate) fn retry_later_frame(why: impl Into<String>) -> FrameBody {
     FrameBody::Refused(proto::Refused { why: why.into(), behind: true })
 }
 
@@ -44,7 +44,7 @@ fn log_id(what: &str, at: Option<&proto::LogPosition>) -> Result<Option<LogId>, 
 }
 
 /// Decodes a vote without checking which node it is for.
-fn any_vote(record: Option<&proto::VoteRecord>) -> Result<Vote, String> {
+fn decode_any_vote(record: Option<&proto::VoteRecord>) -> Result<Vote, String> {
     let record = record.ok_or("the vote is missing")?;
     if record.term > MAX_TERM {
         return Err(format!("the vote is for term {}, which is impossible", record.term));
@@ -54,12 +54,12 @@ fn any_vote(record: Option<&proto::VoteRecord>) -> Result<Vote, String> {
 
 /// Decodes the sender's own vote, which must be committed for a leader and uncommitted for a
 /// candidate.
-pub(crate) fn vote_of(
+pub(crate) fn decode_sender_vote(
     from: NodeId,
     leads: bool,
     record: Option<&proto::VoteRecord>,
 ) -> Result<Vote, String> {
-    let vote = any_vote(record)?;
+    let vote = decode_any_vote(record)?;
     if vote.leader_id.node_id != from {
         return Err(format!(
             "node {from} sent the vote of node {}, expected its own",
@@ -90,7 +90,7 @@ fn check_membership(membership: &Membership) -> Result<(), String> {
 }
 
 /// Validates a snapshot's group, log position and membership, and returns the position.
-pub(crate) fn cover(group: u64, cover: Option<&Cover>) -> Result<LogId, String> {
+pub(crate) fn validate_cover(group: u64, cover: Option<&Cover>) -> Result<LogId, String> {
     let cover = cover.ok_or("the snapshot's log position is missing")?;
     if cover.group != group {
         return Err(format!("the snapshot belongs to group {}, expected {group}", cover.group));
@@ -103,7 +103,7 @@ pub(crate) fn cover(group: u64, cover: Option<&Cover>) -> Result<LogId, String> 
 
 /// Encodes an append of up to about `limit` bytes. If some entries did not fit, also returns the
 /// last one that did.
-pub(crate) fn append(
+pub(crate) fn encode_append(
     rpc: &AppendEntriesRequest<TypeConfig>,
     limit: usize,
 ) -> (FrameBody, Option<LogId>) {
@@ -129,11 +129,11 @@ pub(crate) fn append(
 }
 
 /// Decodes and validates an append.
-pub(crate) fn append_from(
+pub(crate) fn decode_append(
     from: NodeId,
     frame: &proto::Append,
 ) -> Result<AppendEntriesRequest<TypeConfig>, String> {
-    let vote = vote_of(from, true, frame.vote.as_ref())?;
+    let vote = decode_sender_vote(from, true, frame.vote.as_ref())?;
     let prev_log_id = log_id("the entry before the first", frame.after.as_ref())?;
     let leader_commit = log_id("the last committed entry", frame.committed.as_ref())?;
 
@@ -165,7 +165,7 @@ pub(crate) fn append_from(
     Ok(AppendEntriesRequest { vote, prev_log_id, entries, leader_commit })
 }
 
-pub(crate) fn append_answer(answer: &AppendEntriesResponse<NodeId>) -> FrameBody {
+pub(crate) fn encode_append_response(answer: &AppendEntriesResponse<NodeId>) -> FrameBody {
     let (outcome, at, vote) = match answer {
         AppendEntriesResponse::Success => (Outcome::Taken, None, None),
         AppendEntriesResponse::PartialSuccess(at) => (Outcome::TakenUpTo, position(*at), None),
@@ -179,7 +179,7 @@ pub(crate) fn append_answer(answer: &AppendEntriesResponse<NodeId>) -> FrameBody
 
 /// Decodes a follower's response, and checks that it is possible for an append of the entries after
 /// `prev` up to `last`.
-pub(crate) fn append_answer_from(
+pub(crate) fn decode_append_response(
     frame: &proto::AppendAnswer,
     vote: &Vote,
     prev: Option<LogId>,
@@ -199,7 +199,7 @@ pub(crate) fn append_answer_from(
         }
         Ok(Outcome::Conflict) => Ok(AppendEntriesResponse::Conflict),
         Ok(Outcome::HigherVote) => {
-            let higher = any_vote(frame.vote.as_ref())?;
+            let higher = decode_any_vote(frame.vote.as_ref())?;
             if higher.partial_cmp(vote) == Some(std::cmp::Ordering::Greater) {
                 Ok(AppendEntriesResponse::HigherVote(higher))
             } else {
@@ -212,21 +212,24 @@ pub(crate) fn append_answer_from(
     }
 }
 
-pub(crate) fn vote(rpc: &VoteRequest<NodeId>) -> FrameBody {
+pub(crate) fn encode_vote_request(rpc: &VoteRequest<NodeId>) -> FrameBody {
     FrameBody::Vote(proto::Vote {
         vote: Some(format::vote_record(&rpc.vote)),
         last: position(rpc.last_log_id),
     })
 }
 
-pub(crate) fn vote_from(from: NodeId, frame: &proto::Vote) -> Result<VoteRequest<NodeId>, String> {
+pub(crate) fn decode_vote_request(
+    from: NodeId,
+    frame: &proto::Vote,
+) -> Result<VoteRequest<NodeId>, String> {
     Ok(VoteRequest {
-        vote: vote_of(from, false, frame.vote.as_ref())?,
+        vote: decode_sender_vote(from, false, frame.vote.as_ref())?,
         last_log_id: log_id("the candidate's last entry", frame.last.as_ref())?,
     })
 }
 
-pub(crate) fn vote_answer(answer: &VoteResponse<NodeId>) -> FrameBody {
+pub(crate) fn encode_vote_response(answer: &VoteResponse<NodeId>) -> FrameBody {
     FrameBody::VoteAnswer(proto::VoteAnswer {
         vote: Some(format::vote_record(&answer.vote)),
         granted: answer.vote_granted,
@@ -234,23 +237,25 @@ pub(crate) fn vote_answer(answer: &VoteResponse<NodeId>) -> FrameBody {
     })
 }
 
-pub(crate) fn vote_answer_from(frame: &proto::VoteAnswer) -> Result<VoteResponse<NodeId>, String> {
+pub(crate) fn decode_vote_response(
+    frame: &proto::VoteAnswer,
+) -> Result<VoteResponse<NodeId>, String> {
     let last = log_id("the voter's last entry", frame.last.as_ref())?;
-    Ok(VoteResponse::new(any_vote(frame.vote.as_ref())?, last, frame.granted))
+    Ok(VoteResponse::new(decode_any_vote(frame.vote.as_ref())?, last, frame.granted))
 }
 
 /// Encodes a leader's request that the recipient stand for election.
-pub(crate) fn elect(vote: &Vote, last: Option<LogId>) -> FrameBody {
+pub(crate) fn encode_election_request(vote: &Vote, last: Option<LogId>) -> FrameBody {
     FrameBody::Elect(proto::Elect { vote: Some(format::vote_record(vote)), last: position(last) })
 }
 
 /// Decodes the leader's vote and last log position from an election request.
-pub(crate) fn elect_from(
+pub(crate) fn decode_election_request(
     from: NodeId,
     frame: &proto::Elect,
 ) -> Result<(Vote, Option<LogId>), String> {
     let last = log_id("the leader's last entry", frame.last.as_ref())?;
-    Ok((vote_of(from, true, frame.vote.as_ref())?, last))
+    Ok((decode_sender_vote(from, true, frame.vote.as_ref())?, last))
 }
 
 /// A replica's answer to a roll call; see [`proto::Presence`].
@@ -279,7 +284,7 @@ impl VoteCondition {
 }
 
 /// Encodes an answer to a roll call. `None` means that the replica cannot take part.
-pub(crate) fn presence(presence: Option<Presence>) -> FrameBody {
+pub(crate) fn encode_presence(presence: Option<Presence>) -> FrameBody {
     let frame = presence.map(|presence| proto::Presence {
         vote: Some(format::vote_record(&presence.vote)),
         last: position(presence.last),
@@ -298,18 +303,18 @@ pub(crate) fn presence(presence: Option<Presence>) -> FrameBody {
 }
 
 /// Encodes the answer to a roll call for a replica that this node is about to open.
-pub(crate) fn still_opening() -> FrameBody {
+pub(crate) fn still_opening_frame() -> FrameBody {
     FrameBody::Presence(proto::Presence { undecided: true, ..proto::Presence::default() })
 }
 
 /// Encodes the answer to a roll call for a group that this node does not store.
-pub(crate) fn no_replica() -> FrameBody {
+pub(crate) fn no_replica_frame() -> FrameBody {
     FrameBody::Presence(proto::Presence { no_replica: true, ..proto::Presence::default() })
 }
 
-pub(crate) fn presence_from(frame: &proto::Presence) -> Result<Presence, String> {
+pub(crate) fn decode_presence(frame: &proto::Presence) -> Result<Presence, String> {
     Ok(Presence {
-        vote: any_vote(frame.vote.as_ref())?,
+        vote: decode_any_vote(frame.vote.as_ref())?,
         last: log_id("the replica's last entry", frame.last.as_ref())?,
         leads: frame.leads,
         wants_election: frame.wants_election,
@@ -324,17 +329,17 @@ pub(crate) fn presence_from(frame: &proto::Presence) -> Result<Presence, String>
 }
 
 /// Validates a frame like any incoming one, without acting on it.
-pub fn understand(from: NodeId, frame: &proto::Frame) -> Result<(), String> {
+pub fn validate_frame(from: NodeId, frame: &proto::Frame) -> Result<(), String> {
     match frame.body.as_ref().ok_or("a frame without a body")? {
-        FrameBody::Append(append) => append_from(from, append).map(drop),
-        FrameBody::Vote(vote) => vote_from(from, vote).map(drop),
-        FrameBody::Elect(elect) => elect_from(from, elect).map(drop),
-        FrameBody::VoteAnswer(answer) => vote_answer_from(answer).map(drop),
+        FrameBody::Append(append) => decode_append(from, append).map(drop),
+        FrameBody::Vote(vote) => decode_vote_request(from, vote).map(drop),
+        FrameBody::Elect(elect) => decode_election_request(from, elect).map(drop),
+        FrameBody::VoteAnswer(answer) => decode_vote_response(answer).map(drop),
         FrameBody::AppendAnswer(answer) => {
             let vote = Vote::new(0, from);
-            append_answer_from(answer, &vote, None, None).map(drop)
+            decode_append_response(answer, &vote, None, None).map(drop)
         }
-        FrameBody::Presence(presence) => presence_from(presence).map(drop),
+        FrameBody::Presence(presence) => decode_presence(presence).map(drop),
         FrameBody::RollCall(_)
         | FrameBody::ElectAnswer(_)
         | FrameBody::Probe(_)

@@ -15,11 +15,11 @@ fn small_files(dir: &Path) -> HostConfig {
 }
 
 /// Writes `lines` entries of about 1 KiB and closes, so that the files end with their last record.
-fn fill(dir: &Path, lines: usize) {
-    killed(async {
-        let (host, group, _) = own_shard(small_files(dir)).await;
+fn fill_log(dir: &Path, lines: usize) {
+    run_then_kill(async {
+        let (host, group, _) = open_owned_shard(small_files(dir)).await;
         for n in 0..lines {
-            say(&group, &line(n)).await;
+            propose_text(&group, &line(n)).await;
         }
         host.close().await;
     });
@@ -40,20 +40,20 @@ fn files(dir: &Path) -> Vec<(PathBuf, u64)> {
         .collect()
 }
 
-fn flip(path: &Path, offset: u64) {
+fn flip_bit_at(path: &Path, offset: u64) {
     let mut bytes = std::fs::read(path).expect("reads");
     bytes[offset as usize] ^= 0x10;
     std::fs::write(path, bytes).expect("writes");
 }
 
 fn reopen(dir: &Path) -> Result<(usize, sojourn_cluster::OpenReport), OpenError> {
-    killed(async {
+    run_then_kill(async {
         let host = Host::open(small_files(dir)).await?;
         let ledger = Ledger::new();
         let group = host.open_group(SHARD, machine(&ledger), vec![1]).await?;
-        owned(&group).await;
+        wait_until_owned(&group).await;
         let count = ledger.len();
-        say(&group, "on we go").await;
+        propose_text(&group, "on we go").await;
         Ok((count, host.report().clone()))
     })
 }
@@ -61,7 +61,7 @@ fn reopen(dir: &Path) -> Result<(usize, sojourn_cluster::OpenReport), OpenError>
 #[test]
 fn a_torn_record_at_the_end_is_cut_and_reported() {
     let dir = tempfile::tempdir().expect("a folder");
-    fill(dir.path(), 10);
+    fill_log(dir.path(), 10);
     let (last, bytes) = files(dir.path()).pop().expect("a file");
     // Simulate a partial write.
     let torn: Vec<u8> =
@@ -84,7 +84,7 @@ fn a_torn_record_at_the_end_is_cut_and_reported() {
 fn a_log_cut_short_anywhere_in_its_last_record_opens_without_it() {
     for cut in [1, 5, 300, 900] {
         let dir = tempfile::tempdir().expect("a folder");
-        fill(dir.path(), 10);
+        fill_log(dir.path(), 10);
         let (last, bytes) = files(dir.path()).pop().expect("a file");
         let file = std::fs::OpenOptions::new().write(true).open(&last).expect("opens");
         file.set_len(bytes - cut).expect("cuts");
@@ -99,9 +99,9 @@ fn a_log_cut_short_anywhere_in_its_last_record_opens_without_it() {
 #[test]
 fn a_flipped_bit_in_the_last_log_file_is_detected_and_can_be_truncated() {
     let dir = tempfile::tempdir().expect("a folder");
-    fill(dir.path(), 20);
+    fill_log(dir.path(), 20);
     let (last, bytes) = files(dir.path()).pop().expect("a file");
-    flip(&last, bytes / 2);
+    flip_bit_at(&last, bytes / 2);
     let before = std::fs::read(&last).expect("reads");
     let error = reopen(dir.path()).expect_err("damaged");
     let OpenError::Damaged { what, where_, todo, .. } = &error else { panic!("{error}") };
@@ -133,17 +133,17 @@ fn a_flipped_bit_in_the_last_log_file_is_detected_and_can_be_truncated() {
 #[test]
 fn damage_in_an_older_file_is_found_and_named() {
     let dir = tempfile::tempdir().expect("a folder");
-    fill(dir.path(), 200);
+    fill_log(dir.path(), 200);
     let all = files(dir.path());
     assert!(all.len() >= 3, "{} files", all.len());
     let (second, bytes) = &all[1];
     for offset in [bytes / 2, 60] {
-        flip(second, offset);
+        flip_bit_at(second, offset);
         let error = reopen(dir.path()).expect_err("damaged").to_string();
         assert!(error.contains("repair"), "{error}");
         let report = repair::inspect(dir.path()).expect("inspects");
         assert_eq!(report.damage.as_ref().map(|d| &d.file), Some(second), "{report}");
-        flip(second, offset);
+        flip_bit_at(second, offset);
     }
     // The log is intact again.
     assert_eq!(reopen(dir.path()).expect("opens").0, 200);
@@ -152,7 +152,7 @@ fn damage_in_an_older_file_is_found_and_named() {
 #[test]
 fn a_missing_log_file_is_reported_as_damage() {
     let dir = tempfile::tempdir().expect("a folder");
-    fill(dir.path(), 200);
+    fill_log(dir.path(), 200);
     let all = files(dir.path());
     std::fs::remove_file(&all[1].0).expect("removes");
     let error = reopen(dir.path()).expect_err("damaged").to_string();
@@ -169,18 +169,18 @@ fn a_missing_log_file_is_reported_as_damage() {
 fn fill_and_lose_checkpoint(dir: &Path, purge: bool) -> Arc<Mutex<History>> {
     let history = Arc::default();
     let ledger = Ledger::with_history(Arc::clone(&history));
-    killed(async {
+    run_then_kill(async {
         let cfg =
             HostConfig { keep_log_bytes_alone: if purge { 0 } else { u64::MAX }, ..config(dir) };
         let host = Host::open(cfg).await.expect("opens");
-        let group = join(&host, SHARD, &ledger).await;
-        owned(&group).await;
+        let group = open_as_sole_voter(&host, SHARD, &ledger).await;
+        wait_until_owned(&group).await;
         for n in 0..300 {
-            say(&group, &line(n)).await;
+            propose_text(&group, &line(n)).await;
         }
         checkpoint(&group).await;
         for n in 0..5 {
-            say(&group, &format!("after {n}")).await;
+            propose_text(&group, &format!("after {n}")).await;
         }
         host.close().await;
     });
@@ -209,23 +209,23 @@ fn corrupt_checkpoints(dir: &Path) {
 fn corrupt_checkpoints_are_rebuilt_from_history() {
     let dir = tempfile::tempdir().expect("a folder");
     let history = fill_and_lose_checkpoint(dir.path(), true);
-    killed(async {
+    run_then_kill(async {
         let host = open(dir.path()).await;
         let ledger = Ledger::with_history(history.clone());
-        let group = join(&host, SHARD, &ledger).await;
+        let group = open_as_sole_voter(&host, SHARD, &ledger).await;
         assert!(
             matches!(group.opened().source, Source::History { at: Some(_) }),
             "{:?}",
             group.opened()
         );
-        owned(&group).await;
+        wait_until_owned(&group).await;
         assert_eq!(ledger.len(), 305);
         // A rebuild triggers a full checkpoint. Wait for it, then restart from it.
         let at = checkpoint(&group).await;
         assert_eq!(host.stats().groups[0].checkpoint_index, Some(at.index));
         host.close().await;
     });
-    killed(async {
+    run_then_kill(async {
         let (_host, group, ledger) = open_shard(config(dir.path())).await;
         assert!(matches!(group.opened().source, Source::Checkpoint { .. }), "{:?}", group.opened());
         assert_eq!(ledger.len(), 305);
@@ -236,10 +236,10 @@ fn corrupt_checkpoints_are_rebuilt_from_history() {
 fn corrupt_checkpoints_are_rebuilt_from_a_whole_log() {
     let dir = tempfile::tempdir().expect("a folder");
     fill_and_lose_checkpoint(dir.path(), false);
-    killed(async {
+    run_then_kill(async {
         let (_host, group, ledger) = open_shard(config(dir.path())).await;
         assert_eq!(group.opened().source, Source::Log);
-        owned(&group).await;
+        wait_until_owned(&group).await;
         assert_eq!(ledger.len(), 305);
     });
 }
@@ -248,7 +248,7 @@ fn corrupt_checkpoints_are_rebuilt_from_a_whole_log() {
 fn without_checkpoint_history_or_whole_log_the_group_stays_closed() {
     let dir = tempfile::tempdir().expect("a folder");
     fill_and_lose_checkpoint(dir.path(), true);
-    killed(async {
+    run_then_kill(async {
         let host = open(dir.path()).await;
         let error = host
             .open_group(SHARD, machine(&Ledger::new()), vec![1])
@@ -257,8 +257,8 @@ fn without_checkpoint_history_or_whole_log_the_group_stays_closed() {
         let OpenError::Damaged { what, todo, .. } = &error else { panic!("{error}") };
         assert!(what.contains("no history") && todo.contains("copy"), "{error}");
         // Other groups are unaffected.
-        let other = own(&host, GroupId(2)).await;
-        say(&other, "fine").await;
+        let other = open_owned_group(&host, GroupId(2)).await;
+        propose_text(&other, "fine").await;
     });
 }
 
@@ -269,10 +269,10 @@ fn a_damaged_checkpoint_is_kept_if_the_state_cannot_be_rebuilt() {
     let env =
         || Env { log: log.clone(), checkpoints: checkpoints.clone(), executor: Executor::Threads };
 
-    killed(async {
-        let host = Host::open_with(HostConfig::default(), env()).await.expect("opens");
-        let group = own(&host, SHARD).await;
-        say(&group, "once").await;
+    run_then_kill(async {
+        let host = Host::open_with_env(HostConfig::default(), env()).await.expect("opens");
+        let group = open_owned_group(&host, SHARD).await;
+        propose_text(&group, "once").await;
         checkpoint(&group).await;
         until("the log is purged", || log.bounds(SHARD).is_none_or(|(first, _)| first > 0)).await;
         host.close().await;
@@ -280,8 +280,8 @@ fn a_damaged_checkpoint_is_kept_if_the_state_cannot_be_rebuilt() {
 
     assert!(checkpoints.flip_bit(SHARD, &mut Dice::new(1)));
     for round in 0..2 {
-        killed(async {
-            let host = Host::open_with(HostConfig::default(), env()).await.expect("opens");
+        run_then_kill(async {
+            let host = Host::open_with_env(HostConfig::default(), env()).await.expect("opens");
             let error = host
                 .open_group(SHARD, machine(&Ledger::new()), vec![1])
                 .await

@@ -11,11 +11,11 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
-async fn on_disk(dir: &Path, disk: &FaultyDisk) -> Host {
+async fn open_on_faulty_disk(dir: &Path, disk: &FaultyDisk) -> Host {
     let cfg = config(dir);
     let (log, _) = open_log(&cfg, Arc::new(disk.clone())).expect("a log");
     let (checkpoints, _) = open_checkpoints(&cfg).expect("checkpoints");
-    Host::open_with(cfg, Env { log, checkpoints, executor: Executor::Threads })
+    Host::open_with_env(cfg, Env { log, checkpoints, executor: Executor::Threads })
         .await
         .expect("opens")
 }
@@ -25,7 +25,9 @@ async fn propose_many(group: Group, name: &'static str) -> Vec<String> {
         let group = group.clone();
         async move {
             let text = format!("{name} {n}");
-            let done = group.propose(EntryKind::Decisions, Bytes::from(text.clone()), soon()).await;
+            let done = group
+                .propose(EntryKind::Decisions, Bytes::from(text.clone()), default_deadline())
+                .await;
             done.map(|_| text)
         }
     });
@@ -42,16 +44,16 @@ async fn propose_many(group: Group, name: &'static str) -> Vec<String> {
     acknowledged
 }
 
-fn a_failing_disk(fault: Fault, word: &str) {
+fn check_disk_fault_stops_host(fault: Fault, word: &str) {
     let dir = tempfile::tempdir().expect("a folder");
-    let acknowledged = killed(async {
+    let acknowledged = run_then_kill(async {
         let disk = FaultyDisk::new();
-        let host = on_disk(dir.path(), &disk).await;
+        let host = open_on_faulty_disk(dir.path(), &disk).await;
         let ledger = Ledger::new();
         let mut groups = Vec::new();
         for n in 1..=3 {
-            let group = join(&host, GroupId(n), &ledger).await;
-            owned(&group).await;
+            let group = open_as_sole_voter(&host, GroupId(n), &ledger).await;
+            wait_until_owned(&group).await;
             groups.push(group);
         }
 
@@ -64,7 +66,7 @@ fn a_failing_disk(fault: Fault, word: &str) {
             assert_eq!(none, Vec::<String>::new(), "nothing is acknowledged that is not on disk");
         }
 
-        let failure = failure(&host).await;
+        let failure = wait_for_failure(&host).await;
         assert!(failure.what.contains(word), "{failure}");
         assert!(
             failure.todo.contains("start the node again") && failure.where_.contains("log"),
@@ -83,50 +85,51 @@ fn a_failing_disk(fault: Fault, word: &str) {
 
         // The host stays stopped after the disk recovers, because the disk's contents are unknown.
         disk.set(Fault::None);
-        let after =
-            groups[0].propose(EntryKind::Decisions, Bytes::from_static(b"after"), soon()).await;
+        let after = groups[0]
+            .propose(EntryKind::Decisions, Bytes::from_static(b"after"), default_deadline())
+            .await;
         assert!(matches!(after, Err(ProposeError::Closed { .. })), "{after:?}");
         acknowledged
     });
 
-    killed(async {
-        let (_host, group, ledger) = own_shard(config(dir.path())).await;
+    run_then_kill(async {
+        let (_host, group, ledger) = open_owned_shard(config(dir.path())).await;
         let there: BTreeSet<String> = ledger.lines().into_keys().collect();
         assert!(
             acknowledged.iter().all(|text| there.contains(text)),
             "what was acknowledged is there"
         );
         assert!(ledger.lines().values().all(|line| line.times == 1));
-        say(&group, "on we go").await;
+        propose_text(&group, "on we go").await;
     });
 }
 
 #[test]
 fn a_failed_fsync_stops_the_host() {
-    a_failing_disk(Fault::Sync, "fsync");
+    check_disk_fault_stops_host(Fault::Sync, "fsync");
 }
 
 #[test]
 fn a_full_disk_stops_the_host() {
-    a_failing_disk(Fault::Full, "nospace");
+    check_disk_fault_stops_host(Fault::Full, "nospace");
 }
 
 #[test]
 fn groups_share_fsyncs() {
     let dir = tempfile::tempdir().expect("a folder");
-    killed(async {
+    run_then_kill(async {
         let disk = FaultyDisk::new();
-        let host = on_disk(dir.path(), &disk).await;
+        let host = open_on_faulty_disk(dir.path(), &disk).await;
         let mut groups = Vec::new();
         for n in 0..33 {
-            groups.push(own(&host, GroupId(n)).await);
+            groups.push(open_owned_group(&host, GroupId(n)).await);
         }
         // Slow the syncs down so that appends queue up and are batched.
         disk.set(Fault::SlowSync(std::time::Duration::from_millis(2)));
         let before = host.stats().log;
         let all = groups.iter().map(|group| async move {
             for n in 0..20 {
-                say(group, &format!("line {n}")).await;
+                propose_text(group, &format!("line {n}")).await;
             }
         });
         futures::future::join_all(all).await;

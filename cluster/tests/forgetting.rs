@@ -13,38 +13,38 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
-const OTHER: GroupId = GroupId(2);
+const OTHER_GROUP: GroupId = GroupId(2);
 
 #[test]
 fn a_group_can_be_closed_and_reopened_without_affecting_another() {
     let dir = tempfile::tempdir().expect("a folder");
-    killed(async {
-        let (host, group, ledger) = own_shard(config(dir.path())).await;
-        let other = own(&host, OTHER).await;
+    run_then_kill(async {
+        let (host, group, ledger) = open_owned_shard(config(dir.path())).await;
+        let other = open_owned_group(&host, OTHER_GROUP).await;
         for n in 0..100 {
-            say(&group, &format!("line {n}")).await;
+            propose_text(&group, &format!("line {n}")).await;
         }
         let covered = checkpoint(&group).await;
-        say(&group, "after it").await;
+        propose_text(&group, "after it").await;
 
         // Closing succeeds even though the test still holds a handle to the group.
         host.close_group(SHARD).await.expect("closed");
         assert!(matches!(&*group.role().borrow(), Role::Closed { .. }));
         assert!(host.group(SHARD).is_none());
-        say(&other, "meanwhile").await;
+        propose_text(&other, "meanwhile").await;
         host.close_group(SHARD).await.expect("closed already");
 
         let again = Ledger::new();
-        let opened = join(&host, SHARD, &again).await;
+        let opened = open_as_sole_voter(&host, SHARD, &again).await;
         let source = Source::Checkpoint { at: Some(covered) };
         assert_eq!(opened.opened().source, source);
         assert_eq!(again.lines(), ledger.lines());
-        owned(&opened).await;
-        assert_eq!(say(&opened, "after it").await, 2);
+        wait_until_owned(&opened).await;
+        assert_eq!(propose_text(&opened, "after it").await, 2);
 
         // Requesting a checkpoint through the old handle still works after the group is reopened.
         assert!(group.checkpoint_now().await.expect("done").is_ok());
-        assert_eq!(say(&other, "meanwhile").await, 2);
+        assert_eq!(propose_text(&other, "meanwhile").await, 2);
         host.close().await;
     });
 }
@@ -56,16 +56,16 @@ fn a_deleted_replica_reopens_empty_and_waits_to_be_added() {
     let mut last = None;
 
     for life in 0..3 {
-        killed(async {
+        run_then_kill(async {
             let host = Host::open(cfg()).await.expect("opens");
-            let other = own(&host, OTHER).await;
+            let other = open_owned_group(&host, OTHER_GROUP).await;
             let ledger = Ledger::new();
             // Only the first of these identical calls creates the group.
-            let group = join(&host, SHARD, &ledger).await;
+            let group = open_as_sole_voter(&host, SHARD, &ledger).await;
             if life == 0 {
-                owned(&group).await;
+                wait_until_owned(&group).await;
                 for n in 0..300 {
-                    say(&group, &format!("line {n}")).await;
+                    propose_text(&group, &format!("line {n}")).await;
                 }
                 checkpoint(&group).await;
                 last = group.figures().last_index;
@@ -75,12 +75,12 @@ fn a_deleted_replica_reopens_empty_and_waits_to_be_added() {
                 assert_eq!(group.figures().last_index, None);
                 assert_eq!(group.members().voters, BTreeSet::new());
             }
-            say(&other, "meanwhile").await;
+            propose_text(&other, "meanwhile").await;
 
             drop(group);
             host.forget_group(SHARD).await.expect("forgotten");
             host.forget_group(SHARD).await.expect("nothing to forget");
-            assert_eq!(host.stored_groups(), [OTHER]);
+            assert_eq!(host.stored_groups(), [OTHER_GROUP]);
         });
     }
 
@@ -108,14 +108,14 @@ fn deleting_a_group_frees_its_log_but_keeps_its_tombstone() {
         for n in 0..300 {
             let entries = vec![entry(n, life, 2000)];
             let append = Op::Append { group: SHARD, first: n, entries };
-            log.write(&[append, put(OTHER, MetaKey::Vote, "of another")]).expect("written");
+            log.write(&[append, put(OTHER_GROUP, MetaKey::Vote, "of another")]).expect("written");
         }
         log.purge_expired().expect("freed");
 
         let left = format!("life {life}");
         log.write(&[Op::Clean { group: SHARD }, put(SHARD, MetaKey::Left, &left)])
             .expect("written");
-        assert_eq!(log.groups(), [OTHER]);
+        assert_eq!(log.groups(), [OTHER_GROUP]);
 
         // Recreate the group, first in the same process and then after a restart.
         let append = Op::Append {
@@ -139,18 +139,18 @@ fn deleting_a_group_frees_its_log_but_keeps_its_tombstone() {
 
         let (log, _) =
             open_log(&cfg(), Arc::new(sojourn_cluster::log_env::DefaultFileSystem)).expect("a log");
-        assert_eq!((log.groups(), log.bounds(SHARD)), (vec![OTHER], None));
+        assert_eq!((log.groups(), log.bounds(SHARD)), (vec![OTHER_GROUP], None));
         assert_eq!(log.meta(SHARD, MetaKey::Left), Some(left.into_bytes()));
         assert_eq!(log.meta(SHARD, MetaKey::Vote), None);
     }
 }
 
-async fn on(dir: &Path, checkpoints: &Arc<SimCheckpoints>) -> Host {
+async fn open_with_checkpoints(dir: &Path, checkpoints: &Arc<SimCheckpoints>) -> Host {
     let cfg = config(dir);
     let (log, _) =
         open_log(&cfg, Arc::new(sojourn_cluster::log_env::DefaultFileSystem)).expect("a log");
     let env = Env { log, checkpoints: checkpoints.clone(), executor: Executor::Threads };
-    Host::open_with(cfg, env).await.expect("opens")
+    Host::open_with_env(cfg, env).await.expect("opens")
 }
 
 #[test]
@@ -160,11 +160,11 @@ fn a_partly_deleted_group_cannot_be_opened() {
         let dir = tempfile::tempdir().expect("a folder");
         let checkpoints = Arc::new(SimCheckpoints::new());
         let mut dice = Dice::new(calls);
-        let forgotten = killed(async {
-            let host = on(dir.path(), &checkpoints).await;
-            let group = own(&host, SHARD).await;
+        let forgotten = run_then_kill(async {
+            let host = open_with_checkpoints(dir.path(), &checkpoints).await;
+            let group = open_owned_group(&host, SHARD).await;
             for n in 0..300 {
-                say(&group, &format!("line {n}")).await;
+                propose_text(&group, &format!("line {n}")).await;
             }
             checkpoint(&group).await;
             until("the log begins at the checkpoint", || group.figures().first_index.is_some())
@@ -185,8 +185,8 @@ fn a_partly_deleted_group_cannot_be_opened() {
         });
 
         checkpoints.crash(&mut dice);
-        killed(async {
-            let host = on(dir.path(), &checkpoints).await;
+        run_then_kill(async {
+            let host = open_with_checkpoints(dir.path(), &checkpoints).await;
             if forgotten.is_err() {
                 halves += 1;
                 assert_eq!(host.stored_groups(), [SHARD]);
@@ -201,7 +201,7 @@ fn a_partly_deleted_group_cannot_be_opened() {
             assert!(host.stored_groups().is_empty());
             assert_eq!(checkpoints.chunks(SHARD), 0);
             let ledger = Ledger::new();
-            let group = join(&host, SHARD, &ledger).await;
+            let group = open_as_sole_voter(&host, SHARD, &ledger).await;
             assert_eq!((&group.opened().source, ledger.len()), (&Source::Log, 0));
             host.close().await;
         });

@@ -5,7 +5,7 @@ use prost::Message;
 use sojourn_cluster::transport::{FrameBody, SnapshotAnswer, SnapshotPart};
 use sojourn_proto::cluster as proto;
 
-fn at(term: u64, node: u64, index: u64) -> Option<proto::LogPosition> {
+fn position_at(term: u64, node: u64, index: u64) -> Option<proto::LogPosition> {
     Some(proto::LogPosition { term, node, index })
 }
 
@@ -39,18 +39,18 @@ fn answer(answer: SnapshotAnswer) -> Vec<u8> {
     message.encode_to_vec()
 }
 
-fn all() -> Vec<(&'static str, Vec<u8>)> {
+fn sample_frames() -> Vec<(&'static str, Vec<u8>)> {
     let greeting = proto::PeerMessage { hello: hello(), frames: Vec::new() };
     let taken =
         |outcome, at, vote| FrameBody::AppendAnswer(proto::AppendAnswer { outcome, at, vote });
     let cover = proto::Cover {
         group: 7,
-        at: at(5, 2, 40),
+        at: position_at(5, 2, 40),
         membership: Some(proto::MembershipRecord {
             voters: vec![proto::VoterSet { nodes: vec![1, 2, 3] }],
             members: vec![1, 2, 3, 4],
         }),
-        membership_at: at(4, 1, 9),
+        membership_at: position_at(4, 1, 9),
     };
 
     vec![
@@ -59,30 +59,36 @@ fn all() -> Vec<(&'static str, Vec<u8>)> {
             "append",
             message(FrameBody::Append(proto::Append {
                 vote: vote(5, 2, true),
-                after: at(4, 1, 9),
-                committed: at(4, 1, 8),
+                after: position_at(4, 1, 9),
+                committed: position_at(4, 1, 8),
                 entries: vec![b"\x01ab".as_slice().into(), b"\x01c".as_slice().into()],
             })),
         ),
         ("append-taken", message(taken(1, None, None))),
-        ("append-taken-up-to", message(taken(2, at(5, 2, 10), None))),
+        ("append-taken-up-to", message(taken(2, position_at(5, 2, 10), None))),
         ("append-conflict", message(taken(3, None, None))),
         ("append-higher-vote", message(taken(4, None, vote(6, 3, false)))),
         (
             "vote",
-            message(FrameBody::Vote(proto::Vote { vote: vote(6, 3, false), last: at(5, 2, 10) })),
+            message(FrameBody::Vote(proto::Vote {
+                vote: vote(6, 3, false),
+                last: position_at(5, 2, 10),
+            })),
         ),
         (
             "vote-answer",
             message(FrameBody::VoteAnswer(proto::VoteAnswer {
                 vote: vote(6, 3, false),
                 granted: true,
-                last: at(5, 2, 10),
+                last: position_at(5, 2, 10),
             })),
         ),
         (
             "elect",
-            message(FrameBody::Elect(proto::Elect { vote: vote(5, 2, true), last: at(5, 2, 10) })),
+            message(FrameBody::Elect(proto::Elect {
+                vote: vote(5, 2, true),
+                last: position_at(5, 2, 10),
+            })),
         ),
         ("elect-answer", message(FrameBody::ElectAnswer(proto::ElectAnswer {}))),
         (
@@ -115,7 +121,9 @@ fn all() -> Vec<(&'static str, Vec<u8>)> {
         ),
         (
             "snapshot-wanted",
-            answer(SnapshotAnswer::Wanted(proto::SnapshotWanted { history_upto: at(4, 1, 9) })),
+            answer(SnapshotAnswer::Wanted(proto::SnapshotWanted {
+                history_upto: position_at(4, 1, 9),
+            })),
         ),
         ("snapshot-taken", answer(SnapshotAnswer::TakenBytes(300))),
         (
@@ -137,13 +145,13 @@ fn hex(bytes: &[u8]) -> String {
 fn the_wire_format_is_stable() {
     let kept = include_str!("fixtures/frames.txt");
     let now: String =
-        all().iter().map(|(name, bytes)| format!("{name} {}\n", hex(bytes))).collect();
+        sample_frames().iter().map(|(name, bytes)| format!("{name} {}\n", hex(bytes))).collect();
     assert_eq!(now, kept, "formats are added to, never edited");
 }
 
 #[test]
 fn the_recorded_frames_decode() {
-    for (name, bytes) in all() {
+    for (name, bytes) in sample_frames() {
         let again = if name.starts_with("snapshot") {
             let part = proto::SnapshotPart::decode(bytes.as_slice());
             let answer = proto::SnapshotAnswer::decode(bytes.as_slice());

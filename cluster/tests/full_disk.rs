@@ -63,26 +63,26 @@ fn a_full_log_disk_stops_the_host_and_loses_nothing() {
         return;
     };
 
-    let acknowledged = killed(async {
-        let (host, group, _) = own_shard(config(&disk.dir)).await;
+    let acknowledged = run_then_kill(async {
+        let (host, group, _) = open_owned_shard(config(&disk.dir)).await;
         let mut acknowledged = 0;
         for n in 0..2000 {
             let body = Bytes::from(line(n));
-            match group.propose(EntryKind::Decisions, body, soon()).await {
+            match group.propose(EntryKind::Decisions, body, default_deadline()).await {
                 Ok(_) => acknowledged += 1,
                 Err(_) => break,
             }
         }
 
-        let failure = failure(&host).await;
+        let failure = wait_for_failure(&host).await;
         assert!(failure.todo.contains("the disk is full"), "{failure}");
         acknowledged
     });
     assert!((50..2000).contains(&acknowledged), "{acknowledged} lines fit");
 
     disk.grow("64m");
-    killed(async {
-        let (_host, group, ledger) = own_shard(config(&disk.dir)).await;
+    run_then_kill(async {
+        let (_host, group, ledger) = open_owned_shard(config(&disk.dir)).await;
         for n in 0..acknowledged {
             assert_eq!(
                 ledger.get(&line(n)).map(|l| l.times),
@@ -90,7 +90,7 @@ fn a_full_log_disk_stops_the_host_and_loses_nothing() {
                 "line {n} of {acknowledged}"
             );
         }
-        say(&group, "on we go").await;
+        propose_text(&group, "on we go").await;
     });
 }
 
@@ -102,14 +102,15 @@ fn a_full_checkpoint_disk_keeps_the_log_and_heals() {
     let dir = tempfile::tempdir().expect("a folder");
     std::os::unix::fs::symlink(&disk.dir, dir.path().join("checkpoints")).expect("a link");
 
-    let count = killed(async {
+    let count = run_then_kill(async {
         let (host, group, ledger) =
-            own_shard(HostConfig { checkpoint_log_bytes: 1 << 30, ..config(dir.path()) }).await;
+            open_owned_shard(HostConfig { checkpoint_log_bytes: 1 << 30, ..config(dir.path()) })
+                .await;
         let mut dice = sojourn_cluster::sim::Dice::new(1);
         for n in 0..900 {
             // Random text compresses poorly.
             let text: String = (0..1000).map(|_| format!("{:016x}", dice.roll())).collect();
-            say(&group, &format!("{n} {text}")).await;
+            propose_text(&group, &format!("{n} {text}")).await;
         }
 
         let error = group
@@ -119,10 +120,10 @@ fn a_full_checkpoint_disk_keeps_the_log_and_heals() {
             .expect_err("7 MB do not fit beside the reserve");
         assert!(error.to_string().contains("free some space"), "{error}");
         assert!(group.figures().checkpoint_failed.is_some());
-        assert_eq!(say(&group, "the log goes on").await, 1);
+        assert_eq!(propose_text(&group, "the log goes on").await, 1);
 
         disk.grow("128m");
-        let deadline = soon();
+        let deadline = default_deadline();
         while group.checkpoint_now().await.expect("done").is_err() {
             assert!(
                 tokio::time::Instant::now() < deadline,
@@ -135,7 +136,7 @@ fn a_full_checkpoint_disk_keeps_the_log_and_heals() {
         ledger.len()
     });
 
-    killed(async {
+    run_then_kill(async {
         let (_host, group, ledger) = open_shard(config(dir.path())).await;
         assert!(
             matches!(group.opened().source, sojourn_cluster::Source::Checkpoint { .. }),

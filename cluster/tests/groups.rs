@@ -1,7 +1,7 @@
 //! Many groups on the same nodes share one stream for each pair and direction, and their owners are
 //! spread by rank.
 
-use crate::common::{Ledger, machine, soon, until};
+use crate::common::{Ledger, default_deadline, machine, until};
 use crate::harness::*;
 use sojourn_cluster::transport::Transport;
 use sojourn_cluster::{EntryKind, Group, GroupId, NodeId, Role};
@@ -22,8 +22,8 @@ fn owns(replica: &Replica) -> bool {
 
 #[test]
 fn many_groups_share_the_connections_between_their_nodes() {
-    world(async |world| {
-        *world = World::of_three().await;
+    run_with_cluster(async |world| {
+        *world = TestCluster::with_three_voters().await;
         let mut groups: BTreeMap<u64, Vec<Replica>> = BTreeMap::new();
         for number in 0..GROUPS {
             let id = GroupId(100 + number);
@@ -55,7 +55,7 @@ fn many_groups_share_the_connections_between_their_nodes() {
             let owner = replicas.iter().find(|r| owns(r)).expect("owned");
             (0..20).map(move |n| {
                 let text = format!("group {number}, line {n}");
-                owner.group.propose(EntryKind::Decisions, text.into(), soon())
+                owner.group.propose(EntryKind::Decisions, text.into(), default_deadline())
             })
         });
         for done in futures::future::join_all(proposals).await {

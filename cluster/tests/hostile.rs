@@ -1,6 +1,6 @@
 //! The peer port rejects invalid clients with a reason, and the node keeps running.
 
-use crate::common::{Ledger, machine, owned, say, until};
+use crate::common::{Ledger, machine, propose_text, until, wait_until_owned};
 use crate::harness::peer_config;
 use futures::StreamExt;
 use sojourn_cluster::transport::peers::{PeerConfig, PeerTransport};
@@ -17,31 +17,31 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status, Streaming};
 
 /// A node that is alone in its group, with its peer port open.
-struct Alone {
+struct SingleNode {
     transport: Arc<PeerTransport>,
     group: Group,
     host: Host,
     _dir: tempfile::TempDir,
 }
 
-async fn alone(cfg: PeerConfig) -> Alone {
+async fn start_single_node(cfg: PeerConfig) -> SingleNode {
     let dir = tempfile::tempdir().expect("a folder");
     let host_config = HostConfig { dir: dir.path().to_owned(), ..HostConfig::default() };
     let transport = PeerTransport::bind(cfg).await.expect("it listens");
-    let host = Host::open_among(host_config, transport.clone()).await.expect("it opens");
+    let host = Host::open_with_transport(host_config, transport.clone()).await.expect("it opens");
     let ledger = machine(&Ledger::new());
     let group = host.open_group(crate::common::SHARD, ledger, vec![1]).await.expect("it opens");
-    owned(&group).await;
-    Alone { transport, group, host, _dir: dir }
+    wait_until_owned(&group).await;
+    SingleNode { transport, group, host, _dir: dir }
 }
 
 fn hello() -> proto::Hello {
     proto::Hello { start: 0, protocol: 1, cluster: peer_config(1).cluster, from: 2, to: 1 }
 }
 
-type Opened = (mpsc::Sender<proto::PeerMessage>, Streaming<proto::PeerMessage>);
+type PeerStream = (mpsc::Sender<proto::PeerMessage>, Streaming<proto::PeerMessage>);
 
-async fn open(node: &Alone, hello: Option<proto::Hello>) -> Result<Opened, Status> {
+async fn open(node: &SingleNode, hello: Option<proto::Hello>) -> Result<PeerStream, Status> {
     let address = format!("http://{}", node.transport.local_addr());
     let client = PeersClient::connect(address).await.expect("it connects");
     let (tx, rx) = mpsc::channel(4);
@@ -54,7 +54,7 @@ async fn open(node: &Alone, hello: Option<proto::Hello>) -> Result<Opened, Statu
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn invalid_peer_greetings_are_rejected_with_a_reason() {
-    let node = alone(peer_config(1)).await;
+    let node = start_single_node(peer_config(1)).await;
     let cases = [
         (None, "does not identify its sender"),
         (
@@ -108,7 +108,7 @@ fn entry(index: u64, term: u64, voters: Option<Vec<proto::VoterSet>>) -> bytes::
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn invalid_requests_are_rejected_without_stopping_the_group() {
-    let node = alone(peer_config(1)).await;
+    let node = start_single_node(peer_config(1)).await;
     let (tx, mut answers) = open(&node, Some(hello())).await.expect("welcome");
     answers.message().await.expect("open").expect("a greeting");
 
@@ -177,14 +177,14 @@ async fn invalid_requests_are_rejected_without_stopping_the_group() {
         }
     }
 
-    assert_eq!(say(&node.group, "still here").await, 1);
+    assert_eq!(propose_text(&node.group, "still here").await, 1);
     assert!(node.host.failed().borrow().is_none());
     node.host.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn garbage_huge_messages_and_too_many_connections_do_not_stop_the_node() {
-    let node = alone(PeerConfig {
+    let node = start_single_node(PeerConfig {
         connections: 8,
         connect_within: Duration::from_secs(3),
         ..peer_config(1)
@@ -230,7 +230,7 @@ async fn garbage_huge_messages_and_too_many_connections_do_not_stop_the_node() {
     until("the places are free", || node.transport.figures().incoming == 0).await;
     let (_tx, mut welcome) = open(&node, Some(hello())).await.expect("welcome");
     assert!(welcome.message().await.expect("open").is_some());
-    assert_eq!(say(&node.group, "still here").await, 1);
+    assert_eq!(propose_text(&node.group, "still here").await, 1);
     node.host.close().await;
 }
 
@@ -288,7 +288,7 @@ async fn the_send_queue_is_bounded_and_reports_failures() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn tunnels_lead_only_from_members_to_members() {
-    let node = alone(peer_config(1)).await;
+    let node = start_single_node(peer_config(1)).await;
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("bound").to_string();
     let url = format!("http://{}", node.transport.local_addr());

@@ -1,6 +1,6 @@
 //! One of three replicas restarts with a log that has lost writes which it had confirmed.
 
-use crate::common::{failure, until};
+use crate::common::{until, wait_for_failure};
 use crate::harness::*;
 use sojourn_cluster::{LogTrust, NodeId};
 use std::fs;
@@ -11,7 +11,7 @@ use std::time::Duration;
 struct LogCopy(Vec<(PathBuf, Vec<u8>)>);
 
 impl LogCopy {
-    fn of(folder: &Path) -> LogCopy {
+    fn from_folder(folder: &Path) -> LogCopy {
         let files = fs::read_dir(folder.join("log")).expect("a log").map(|file| {
             let path = file.expect("a file").path();
             let bytes = fs::read(&path).expect("it can be read");
@@ -20,7 +20,7 @@ impl LogCopy {
         LogCopy(files.collect())
     }
 
-    fn put_back(&self) {
+    fn restore(&self) {
         for (path, bytes) in &self.0 {
             fs::write(path, bytes).expect("it can be written");
         }
@@ -36,17 +36,17 @@ struct Roles {
 
 /// Commits "precious" on the owner and one follower only, stops every node, and takes the entry out
 /// of the owner's log.
-async fn lose_entry_on_owner(world: &mut World) -> Roles {
-    *world = World::of_three().await;
-    world.say("before").await;
-    world.agree().await;
+async fn lose_entry_on_owner(world: &mut TestCluster) -> Roles {
+    *world = TestCluster::with_three_voters().await;
+    world.propose_text("before").await;
+    world.wait_for_agreement().await;
     let damaged = world.owner().await;
     let holder = damaged % 3 + 1;
     let lagging = holder % 3 + 1;
 
-    let earlier = LogCopy::of(world.folder(damaged));
+    let earlier = LogCopy::from_folder(world.folder(damaged));
     world.kill(lagging).await;
-    world.say("precious").await;
+    world.propose_text("precious").await;
     until("the holder has applied it", || world.node(holder).ledger.get("precious").is_some())
         .await;
     // A checkpoint makes the holder remember that it has applied the entry.
@@ -54,13 +54,13 @@ async fn lose_entry_on_owner(world: &mut World) -> Roles {
 
     world.kill(damaged).await;
     world.kill(holder).await;
-    earlier.put_back();
+    earlier.restore();
     Roles { damaged, holder, lagging }
 }
 
 #[test]
 fn an_entry_that_the_owner_lost_survives_although_its_last_holder_starts_late() {
-    world(async |world| {
+    run_with_cluster(async |world| {
         let Roles { damaged, holder, lagging } = lose_entry_on_owner(world).await;
 
         world.restart(damaged).await;
@@ -68,8 +68,8 @@ fn an_entry_that_the_owner_lost_survives_although_its_last_holder_starts_late() 
         // This is longer than the two would need for an election.
         tokio::time::sleep(Duration::from_millis(2_500)).await;
         world.restart(holder).await;
-        world.say("after").await;
-        world.agree().await;
+        world.propose_text("after").await;
+        world.wait_for_agreement().await;
 
         assert!(world.node(damaged).ledger.get("precious").is_some());
         let group = &world.node(damaged).group;
@@ -79,56 +79,56 @@ fn an_entry_that_the_owner_lost_survives_although_its_last_holder_starts_late() 
 
 #[test]
 fn a_replica_whose_applied_entry_was_lost_in_a_double_fault_stops_its_node() {
-    world(async |world| {
+    run_with_cluster(async |world| {
         let Roles { damaged, holder, lagging } = lose_entry_on_owner(world).await;
 
         // These two cannot tell this from a restart while one peer is down, and so must continue.
         world.restart(damaged).await;
         world.restart(lagging).await;
-        world.say("after").await;
+        world.propose_text("after").await;
         world.restart(holder).await;
 
-        let failure = failure(world.node(holder).host.as_ref().expect("it runs")).await;
+        let failure = wait_for_failure(world.node(holder).host.as_ref().expect("it runs")).await;
         assert!(failure.is_damage && failure.what.contains("diverged"), "{failure}");
     });
 }
 
 #[test]
 fn a_follower_that_lost_entries_is_rebuilt_by_a_leader_that_has_purged_them() {
-    world(async |world| {
-        *world = World::with(|cfg| cfg.keep_log_bytes = 0).await;
+    run_with_cluster(async |world| {
+        *world = TestCluster::with_settings(|cfg| cfg.keep_log_bytes = 0).await;
         let owner = world.owner().await;
         let damaged = owner % 3 + 1;
-        world.agree().await;
-        let earlier = LogCopy::of(world.folder(damaged));
+        world.wait_for_agreement().await;
+        let earlier = LogCopy::from_folder(world.folder(damaged));
         for number in 0..20 {
-            world.say(&format!("line {number}")).await;
+            world.propose_text(&format!("line {number}")).await;
         }
-        world.agree().await;
+        world.wait_for_agreement().await;
         world.node(owner).checkpoint_and_purge().await;
 
         world.kill(damaged).await;
-        earlier.put_back();
+        earlier.restore();
         world.restart(damaged).await;
 
         let group = &world.node(damaged).group;
         until("it is rebuilt", || group.log_trust() == LogTrust::Rebuilt).await;
-        world.agree().await;
+        world.wait_for_agreement().await;
         assert_eq!(world.node(damaged).ledger.len(), 20);
     });
 }
 
 #[test]
 fn a_restarted_owner_does_not_resume_its_term() {
-    world(async |world| {
-        *world = World::of_three().await;
+    run_with_cluster(async |world| {
+        *world = TestCluster::with_three_voters().await;
         let owner = world.owner().await;
-        let before = world.say("before").await.at;
+        let before = world.propose_text("before").await.at;
 
         world.kill(owner).await;
         world.restart(owner).await;
 
-        let after = world.say("after").await.at;
+        let after = world.propose_text("after").await.at;
         assert!(after.term > before.term, "{before} and {after} are of one term");
     });
 }

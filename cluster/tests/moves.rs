@@ -1,6 +1,6 @@
 //! Membership changes, and catching up through snapshots.
 
-use crate::common::{Ledger, SHARD, machine, soon, until};
+use crate::common::{Ledger, SHARD, default_deadline, machine, until};
 use crate::harness::*;
 use sojourn_cluster::MemberError;
 use sojourn_cluster::transport::peers::PeerTransport;
@@ -12,31 +12,31 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// Purges the whole log at each checkpoint, so that a node that was down needs a snapshot.
-fn forgetful() -> fn(&mut sojourn_cluster::HostConfig) {
+fn keep_no_log() -> fn(&mut sojourn_cluster::HostConfig) {
     |cfg| cfg.keep_log_bytes = 0
 }
 
-async fn say_many(world: &World, what: &str, count: usize) {
+async fn propose_lines(world: &TestCluster, what: &str, count: usize) {
     let mut open: Vec<String> = (0..count).map(|n| format!("{what} {n}")).collect();
-    let deadline = soon();
+    let deadline = default_deadline();
     while !open.is_empty() {
         assert!(Instant::now() < deadline, "not applied: {open:?}");
         let owner = world.owner().await;
-        let proposals = open.iter().map(|line| world.node(owner).try_say(line, deadline));
+        let proposals = open.iter().map(|line| world.node(owner).try_propose_text(line, deadline));
         let proposed = futures::future::join_all(proposals).await;
         if proposed.iter().all(Result::is_ok) {
             return;
         }
         // On a busy machine the leader may change. Once the replicas agree, retry the lines that
         // are missing.
-        world.agree().await;
+        world.wait_for_agreement().await;
         let ledger = &world.node(owner).ledger;
         open.retain(|line| ledger.get(line).is_none());
     }
 }
 
 /// Asserts that all nodes have the same history up to `at`.
-fn same_history(world: &World, at: sojourn_cluster::Position) {
+fn assert_same_history(world: &TestCluster, at: sojourn_cluster::Position) {
     let histories = world.nodes.values().map(|node| {
         let chronicle = node.keeper.chronicle.lock();
         assert!(chronicle.upto >= Some(at), "node {} has {:?}", node.id, chronicle.upto);
@@ -50,10 +50,10 @@ fn same_history(world: &World, at: sojourn_cluster::Position) {
 
 #[test]
 fn a_follower_that_was_down_catches_up_from_a_snapshot_and_history() {
-    world(async |world| {
-        *world = World::with(forgetful()).await;
-        say_many(world, "first", 300).await;
-        world.agree().await;
+    run_with_cluster(async |world| {
+        *world = TestCluster::with_settings(keep_no_log()).await;
+        propose_lines(world, "first", 300).await;
+        world.wait_for_agreement().await;
         let first = {
             let mut first = Vec::new();
             for node in world.nodes.values() {
@@ -65,14 +65,14 @@ fn a_follower_that_was_down_catches_up_from_a_snapshot_and_history() {
         let owner = world.owner().await;
         let away = owner % 3 + 1;
         world.kill(away).await;
-        say_many(world, "while away", 500).await;
+        propose_lines(world, "while away", 500).await;
         let owner = world.owner().await;
         let covered = world.node(owner).checkpoint_and_purge().await;
         assert!(covered > first);
-        say_many(world, "behind it", 20).await;
+        propose_lines(world, "behind it", 20).await;
 
         world.restart(away).await;
-        world.agree().await;
+        world.wait_for_agreement().await;
         let back = world.node(away);
         assert_eq!(back.ledger.len(), 820);
         assert!(
@@ -87,30 +87,30 @@ fn a_follower_that_was_down_catches_up_from_a_snapshot_and_history() {
         for id in (1..=3).filter(|id| *id != owner) {
             crate::common::checkpoint(&world.node(id).group).await;
         }
-        same_history(world, covered);
+        assert_same_history(world, covered);
 
         // The node can restart from the installed snapshot, as from any checkpoint.
         world.kill(away).await;
         world.restart(away).await;
-        world.agree().await;
+        world.wait_for_agreement().await;
         assert!(world.node(away).group.opened().damage.is_none());
     });
 }
 
 #[test]
 fn an_interrupted_snapshot_is_retried_and_its_history_resumes() {
-    world(async |world| {
-        *world = World::with(forgetful()).await;
-        say_many(world, "first", 20).await;
+    run_with_cluster(async |world| {
+        *world = TestCluster::with_settings(keep_no_log()).await;
+        propose_lines(world, "first", 20).await;
         let owner = world.owner().await;
         let away = owner % 3 + 1;
         world.kill(away).await;
-        say_many(world, "while away", 1000).await;
+        propose_lines(world, "while away", 1000).await;
         let owner = world.owner().await;
         world.node(owner).checkpoint_and_purge().await;
         world.refuse = 7;
         world.restart(away).await;
-        world.agree().await;
+        world.wait_for_agreement().await;
         let back = world.node(away);
         assert_eq!(back.keeper.refuse.load(Ordering::Relaxed), u64::MAX, "it was refused once");
         let pieces = back.keeper.taken.load(Ordering::Relaxed);
@@ -123,8 +123,8 @@ fn an_interrupted_snapshot_is_retried_and_its_history_resumes() {
 
 #[test]
 fn a_snapshot_survives_broken_connections_and_respects_its_rate_limit() {
-    world(async |world| {
-        *world = World::with(|cfg| {
+    run_with_cluster(async |world| {
+        *world = TestCluster::with_settings(|cfg| {
             cfg.keep_log_bytes = 0;
             cfg.snapshot_bytes_per_second = 8 << 20;
         })
@@ -142,7 +142,7 @@ fn a_snapshot_survives_broken_connections_and_respects_its_rate_limit() {
                 seed = seed.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
                 text.push_str(&format!("{seed:016x}"));
             }
-            world.say(&text).await;
+            world.propose_text(&text).await;
         }
 
         let owner = world.owner().await;
@@ -166,7 +166,7 @@ fn a_snapshot_survives_broken_connections_and_respects_its_rate_limit() {
             until("it is reached again", || connects() > before).await;
         }
 
-        world.agree().await;
+        world.wait_for_agreement().await;
         let least = Duration::from_secs_f64(packed as f64 / f64::from(8 << 20));
         assert!(begun.elapsed() >= least.mul_f64(0.9), "{:?}", begun.elapsed());
     });
@@ -174,10 +174,10 @@ fn a_snapshot_survives_broken_connections_and_respects_its_rate_limit() {
 
 #[test]
 fn a_new_node_takes_the_place_of_a_voter() {
-    world(async |world| {
-        *world = World::with(forgetful()).await;
-        say_many(world, "first", 400).await;
-        world.agree().await;
+    run_with_cluster(async |world| {
+        *world = TestCluster::with_settings(keep_no_log()).await;
+        propose_lines(world, "first", 400).await;
+        world.wait_for_agreement().await;
         for node in world.nodes.values() {
             node.checkpoint_and_purge().await;
         }
@@ -185,34 +185,39 @@ fn a_new_node_takes_the_place_of_a_voter() {
         // Each of the first three is replaced in turn.
         for (gone, comes) in [(1, 4), (2, 5), (3, 6)] {
             let rank = (gone - 1) as usize;
-            world.start(comes, Part::Joins(rank)).await;
+            world.start(comes, Participation::Joins(rank)).await;
             let owner = world.owner().await;
             let owner = if owner == gone {
                 let other =
                     *world.nodes.keys().find(|id| **id != gone && **id != comes).expect("one");
-                world.node(gone).group.transfer_to(other, soon()).await.expect("transferred");
+                world
+                    .node(gone)
+                    .group
+                    .transfer_to(other, default_deadline())
+                    .await
+                    .expect("transferred");
                 world.owner_among(|id| id == other).await
             } else {
                 owner
             };
 
             let group = world.node(owner).group.clone();
-            group.add_learner(comes, soon()).await.expect("added");
+            group.add_learner(comes, default_deadline()).await.expect("added");
             assert!(group.members().learners.contains(&comes));
-            group.caught_up(comes, soon()).await.expect("it catches up");
+            group.wait_until_caught_up(comes, default_deadline()).await.expect("it catches up");
 
             let mut voters = group.members().voters;
             voters.remove(&gone);
             voters.insert(comes);
-            group.change_voters(voters.clone(), soon()).await.expect("changed");
+            group.change_voters(voters.clone(), default_deadline()).await.expect("changed");
             let members = group.members();
             assert_eq!(members.voters, voters);
             assert!(members.learners.is_empty() && !members.changing, "{members:?}");
 
-            say_many(world, &format!("without {gone}"), 50).await;
+            propose_lines(world, &format!("without {gone}"), 50).await;
             world.kill(gone).await;
-            say_many(world, &format!("{gone} is off"), 50).await;
-            world.agree().await;
+            propose_lines(world, &format!("{gone} is off"), 50).await;
+            world.wait_for_agreement().await;
             assert_eq!(world.node(comes).ledger.len() % 100, 0);
         }
 
@@ -229,38 +234,38 @@ fn a_new_node_takes_the_place_of_a_voter() {
             assert!(chronicle.upto >= Some(at));
             assert_eq!(chronicle.lines.len(), 700, "every timeline is still there");
         }
-        same_history(world, at);
+        assert_same_history(world, at);
     });
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_new_voter_can_be_elected_by_a_voter_that_missed_the_membership_change() {
-    world(async |world| {
+    run_with_cluster(async |world| {
         // Node 4 stands first and wins ties. Node 3, the new voter, stands last.
         for id in [1, 2, 4] {
-            world.start(id, Part::Voter(vec![4, 1, 2])).await;
+            world.start(id, Participation::Voter(vec![4, 1, 2])).await;
         }
-        world.say("first").await;
+        world.propose_text("first").await;
 
         // Node 4 is about to be partitioned and must be a follower, because a partitioned leader
         // would stay in its term.
         if world.owner().await == 4 {
-            world.node(4).group.transfer_to(1, soon()).await.expect("transferred");
+            world.node(4).group.transfer_to(1, default_deadline()).await.expect("transferred");
         }
-        world.settled().await;
+        world.wait_until_settled().await;
 
-        world.start(3, Part::Joins(4)).await;
+        world.start(3, Participation::Joins(4)).await;
         for other in [1, 2, 3] {
-            world.wires.part(4, other, true);
+            world.wires.set_partitioned(4, other, true);
         }
 
         let owner = world.owner_among(|id| id != 4).await;
         let group = world.node(owner).group.clone();
-        group.add_learner(3, soon()).await.expect("added");
-        group.caught_up(3, soon()).await.expect("it catches up");
+        group.add_learner(3, default_deadline()).await.expect("added");
+        group.wait_until_caught_up(3, default_deadline()).await.expect("it catches up");
         let voters = BTreeSet::from([owner, 3, 4]);
-        group.change_voters(voters, soon()).await.expect("changed");
+        group.change_voters(voters, default_deadline()).await.expect("changed");
         drop(group);
 
         world.kill(1).await;
@@ -271,7 +276,7 @@ fn a_new_voter_can_be_elected_by_a_voter_that_missed_the_membership_change() {
         let candidate = PeerTransport::bind(peer_config(2)).await.expect("bound");
         candidate.set_address(4, Some(world.node(4).transport.local_addr().to_string()));
         let term = world.node(3).group.term() + 3;
-        let deadline = soon();
+        let deadline = default_deadline();
         let request = FrameBody::Vote(proto::Vote {
             vote: Some(proto::VoteRecord { term, node: 2, committed: false }),
             last: Some(proto::LogPosition { term: term - 1, node: 2, index: 1_000 }),
@@ -282,19 +287,19 @@ fn a_new_voter_can_be_elected_by_a_voter_that_missed_the_membership_change() {
             drop(candidate.ask(4, SHARD, request.clone(), Duration::from_secs(1)).await);
         }
 
-        world.wires.part(4, 3, false);
+        world.wires.set_partitioned(4, 3, false);
         world.owner_among(|id| id == 3).await;
-        world.say("second").await;
-        world.agree().await;
+        world.propose_text("second").await;
+        world.wait_for_agreement().await;
     });
 }
 
 #[test]
 fn a_removed_node_deletes_its_replica_and_can_rejoin() {
-    world(async |world| {
-        *world = World::with(forgetful()).await;
-        say_many(world, "first", 200).await;
-        world.agree().await;
+    run_with_cluster(async |world| {
+        *world = TestCluster::with_settings(keep_no_log()).await;
+        propose_lines(world, "first", 200).await;
+        world.wait_for_agreement().await;
         for node in world.nodes.values() {
             node.checkpoint_and_purge().await;
         }
@@ -304,34 +309,34 @@ fn a_removed_node_deletes_its_replica_and_can_rejoin() {
             let leaver = owner % 3 + 1;
             let group = world.node(owner).group.clone();
             let rest: BTreeSet<_> = (1..=3).filter(|id| *id != leaver).collect();
-            group.change_voters(rest, soon()).await.expect("changed");
+            group.change_voters(rest, default_deadline()).await.expect("changed");
 
             let host = world.node(leaver).host.as_ref().expect("open");
             host.forget_group(SHARD).await.expect("forgotten");
             assert!(host.stored_groups().is_empty());
 
-            say_many(world, &format!("without it, {round}"), 50).await;
+            propose_lines(world, &format!("without it, {round}"), 50).await;
             let owner = world.owner().await;
             world.node(owner).checkpoint_and_purge().await;
 
             // The node rejoins with its history but no state.
             let node = world.nodes.get_mut(&leaver).expect("it runs");
             node.ledger = Ledger::new();
-            node.keeper = Keeper::new(machine(&node.ledger), node.keeper.chronicle.clone());
+            node.keeper = HistoryMachine::new(machine(&node.ledger), node.keeper.chronicle.clone());
             let host = node.host.as_ref().expect("open");
             let joined = host.join_group(SHARD, node.keeper.clone(), 2).await;
             node.group = joined.expect("joined again");
             assert_eq!(node.group.members().voters, BTreeSet::new());
 
             let group = world.node(owner).group.clone();
-            group.add_learner(leaver, soon()).await.expect("added");
-            group.caught_up(leaver, soon()).await.expect("caught up");
+            group.add_learner(leaver, default_deadline()).await.expect("added");
+            group.wait_until_caught_up(leaver, default_deadline()).await.expect("caught up");
             let all = BTreeSet::from([1, 2, 3]);
-            group.change_voters(all, soon()).await.expect("changed");
-            world.settled().await;
+            group.change_voters(all, default_deadline()).await.expect("changed");
+            world.wait_until_settled().await;
 
-            say_many(world, &format!("with it, {round}"), 50).await;
-            world.agree().await;
+            propose_lines(world, &format!("with it, {round}"), 50).await;
+            world.wait_for_agreement().await;
             assert_eq!(world.node(leaver).ledger.len(), 300 + round * 100);
         }
     });
@@ -345,26 +350,26 @@ fn retention_for_slow_followers_does_not_keep_the_log_above_its_limit() {
         cfg.purge_every = Duration::from_millis(20);
         cfg.checkpoint_log_bytes = 128 << 10;
     };
-    world(async |world| {
-        *world = World::with(small).await;
+    run_with_cluster(async |world| {
+        *world = TestCluster::with_settings(small).await;
         for round in 0..10 {
             // Each round writes about 200 KiB.
-            say_many(world, &format!("{round} {}", "x".repeat(2_000)), 100).await;
+            propose_lines(world, &format!("{round} {}", "x".repeat(2_000)), 100).await;
         }
-        world.agree().await;
+        world.wait_for_agreement().await;
         until("the log is as small as it may be", || {
             let used = |n: &Node| n.host.as_ref().map(|h| h.stats().log.used_bytes);
             world.nodes.values().filter_map(used).all(|bytes| bytes < 640 << 10)
         })
         .await;
-        world.say("still here").await;
+        world.propose_text("still here").await;
     });
 }
 
 #[test]
 fn invalid_membership_changes_are_rejected_with_a_reason() {
-    world(async |world| {
-        *world = World::of_three().await;
+    run_with_cluster(async |world| {
+        *world = TestCluster::with_three_voters().await;
         let owner = world.owner().await;
         let group = &world.node(owner).group;
         let refused = |error: MemberError| match error {
@@ -372,56 +377,56 @@ fn invalid_membership_changes_are_rejected_with_a_reason() {
             other => panic!("{other:?}"),
         };
 
-        let none = group.change_voters(BTreeSet::new(), soon()).await;
+        let none = group.change_voters(BTreeSet::new(), default_deadline()).await;
         assert!(refused(none.expect_err("no voters")).contains("at least one"));
 
-        let stranger = group.change_voters(BTreeSet::from([1, 2, 9]), soon()).await;
+        let stranger = group.change_voters(BTreeSet::from([1, 2, 9]), default_deadline()).await;
         let why = refused(stranger.expect_err("node 9 is unknown"));
         assert!(why.contains("[9]") && why.contains("add them as learners"), "{why}");
 
-        let votes = group.remove_learner(owner, soon()).await;
+        let votes = group.remove_learner(owner, default_deadline()).await;
         assert!(refused(votes.expect_err("it votes")).contains("is a voter"));
 
-        let unknown = group.remove_learner(9, soon()).await;
+        let unknown = group.remove_learner(9, default_deadline()).await;
         assert!(refused(unknown.expect_err("node 9 is unknown")).contains("node 9"));
 
         let follower = owner % 3 + 1;
-        let elsewhere = world.node(follower).group.add_learner(4, soon()).await;
+        let elsewhere = world.node(follower).group.add_learner(4, default_deadline()).await;
         assert_eq!(elsewhere, Err(MemberError::NotOwner { leader: Some(owner) }));
 
         // A learner that does not exist can be added and removed, but does not catch up.
-        group.add_learner(9, soon()).await.expect("added");
+        group.add_learner(9, default_deadline()).await.expect("added");
         let deadline = Instant::now() + Duration::from_millis(500);
-        let late = group.caught_up(9, deadline).await;
+        let late = group.wait_until_caught_up(9, deadline).await;
         assert!(matches!(late, Err(MemberError::Unknown { .. })), "{late:?}");
 
-        group.remove_learner(9, soon()).await.expect("removed");
+        group.remove_learner(9, default_deadline()).await.expect("removed");
         until("it is gone everywhere", || {
             world.nodes.values().all(|n| n.group.members().learners.is_empty())
         })
         .await;
-        world.say("still here").await;
+        world.propose_text("still here").await;
     });
 }
 
 #[test]
 fn a_node_is_reachable_after_its_address_changes() {
-    world(async |world| {
-        *world = World::of_three().await;
-        world.say("before").await;
+    run_with_cluster(async |world| {
+        *world = TestCluster::with_three_voters().await;
+        world.propose_text("before").await;
         let owner = world.owner().await;
         let other = owner % 3 + 1;
         // Remove the follower's address from the owner, and then restore it.
         let address = world.node(owner).transport.addresses()[&other].clone();
         world.node(owner).transport.set_address(other, None);
-        world.say("without it").await;
+        world.propose_text("without it").await;
         until("it is unreachable", || {
             let figures = world.node(owner).transport.figures();
             figures.peers.iter().any(|p| p.node == other && !p.up)
         })
         .await;
         world.node(owner).transport.set_address(other, Some(address));
-        world.agree().await;
+        world.wait_for_agreement().await;
         let figures = world.node(owner).transport.figures();
         let peer = figures.peers.iter().find(|p| p.node == other).expect("a connection");
         assert!(peer.up && peer.connects == 2, "{peer:?}");

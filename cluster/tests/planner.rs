@@ -17,7 +17,7 @@ fn nodes(count: u64) -> Vec<PlanNode> {
     (1..=count).map(|id| node(id, &format!("z{id}"), Standing::Active)).collect()
 }
 
-fn planned(layout: &Layout, nodes: &[PlanNode]) -> Plan {
+fn expect_plan(layout: &Layout, nodes: &[PlanNode]) -> Plan {
     plan(layout, nodes, PlacementPolicy::default()).expect("a plan")
 }
 
@@ -43,12 +43,12 @@ fn is_even(loads: &BTreeMap<NodeId, usize>) -> bool {
     loads.values().all(|load| (least..=most).contains(load))
 }
 
-fn added(plan: &Plan) -> usize {
+fn added_replica_count(plan: &Plan) -> usize {
     plan.moves.iter().map(|m| m.add.len()).sum()
 }
 
 /// Checks the invariants of every plan. `evenly` says whether the zones allow an even load.
-fn check(
+fn check_plan_invariants(
     before: &Layout,
     nodes: &[PlanNode],
     made: &Plan,
@@ -95,8 +95,8 @@ fn check(
     prop_assert_eq!(&Layout::new(version, now).expect("a layout"), &made.target);
 
     // Planning is deterministic, and planning again from the target gives no moves.
-    prop_assert_eq!(&planned(before, nodes), made);
-    let again = planned(&made.target, nodes);
+    prop_assert_eq!(&expect_plan(before, nodes), made);
+    let again = expect_plan(&made.target, nodes);
     prop_assert!(again.is_empty(), "{:?}", again.moves);
     prop_assert_eq!(&again.target, &made.target);
     Ok(())
@@ -104,24 +104,24 @@ fn check(
 
 /// A change to the cluster's nodes.
 #[derive(Debug, Clone)]
-enum Happens {
-    Comes(u64),
+enum NodeChange {
+    Joins(u64),
     Drains(prop::sample::Index),
     Dies(prop::sample::Index),
     Stays(prop::sample::Index),
 }
 
-fn happens() -> impl Strategy<Value = Happens> {
+fn any_node_change() -> impl Strategy<Value = NodeChange> {
     prop_oneof![
-        3 => (0_u64..4).prop_map(Happens::Comes),
-        1 => any::<prop::sample::Index>().prop_map(Happens::Drains),
-        1 => any::<prop::sample::Index>().prop_map(Happens::Dies),
-        1 => any::<prop::sample::Index>().prop_map(Happens::Stays),
+        3 => (0_u64..4).prop_map(NodeChange::Joins),
+        1 => any::<prop::sample::Index>().prop_map(NodeChange::Drains),
+        1 => any::<prop::sample::Index>().prop_map(NodeChange::Dies),
+        1 => any::<prop::sample::Index>().prop_map(NodeChange::Stays),
     ]
 }
 
 /// The number of replicas that each active node holds in `before`.
-fn kept(before: &Layout, nodes: &[PlanNode]) -> BTreeMap<NodeId, usize> {
+fn replicas_per_active_node(before: &Layout, nodes: &[PlanNode]) -> BTreeMap<NodeId, usize> {
     let [held, _] = loads(before, nodes);
     held
 }
@@ -133,22 +133,22 @@ proptest! {
     fn bounds_hold_whatever_happens(
         bits in 0_u32..7,
         zones in 1_u64..5,
-        story in prop::collection::vec(happens(), 1..14),
+        story in prop::collection::vec(any_node_change(), 1..14),
     ) {
         let mut all = vec![node(1, "z0", Standing::Active)];
-        let mut layout = Layout::alone(1 << bits, 1).expect("a layout");
+        let mut layout = Layout::single_node(1 << bits, 1).expect("a layout");
         let mut next = 2;
         for event in story {
             let before = all.clone();
             match event {
-                Happens::Comes(zone) if all.len() < 9 => {
+                NodeChange::Joins(zone) if all.len() < 9 => {
                     all.push(node(next, &format!("z{}", zone % zones), Standing::Active));
                     next += 1;
                 }
-                Happens::Comes(_) => {}
-                Happens::Drains(which) => which.get_mut(&mut all).standing = Standing::Draining,
-                Happens::Dies(which) => which.get_mut(&mut all).standing = Standing::Dead,
-                Happens::Stays(which) => which.get_mut(&mut all).standing = Standing::Active,
+                NodeChange::Joins(_) => {}
+                NodeChange::Drains(which) => which.get_mut(&mut all).standing = Standing::Draining,
+                NodeChange::Dies(which) => which.get_mut(&mut all).standing = Standing::Dead,
+                NodeChange::Stays(which) => which.get_mut(&mut all).standing = Standing::Active,
             }
             if all.iter().all(|n| n.standing != Standing::Active) {
                 let why = plan(&layout, &all, PlacementPolicy::default()).expect_err("no node is left");
@@ -156,17 +156,17 @@ proptest! {
                 all = before;
                 continue;
             }
-            let made = planned(&layout, &all);
-            check(&layout, &all, &made, zones == 1)?;
+            let made = expect_plan(&layout, &all);
+            check_plan_invariants(&layout, &all, &made, zones == 1)?;
             if zones == 1 && made.stuck.is_empty() {
                 // At most one move per missing replica, and one per replica above a node's even
                 // share.
-                let held = kept(&layout, &all);
+                let held = replicas_per_active_node(&layout, &all);
                 let each = usize::from(layout.shards()) * made.replicas;
                 let lacking = each.saturating_sub(held.values().sum());
                 let even = each / held.len();
                 let above: usize = held.values().map(|n| n.saturating_sub(even)).sum();
-                prop_assert!(added(&made) <= lacking + above, "{} added, {} lacked, {} above", added(&made), lacking, above);
+                prop_assert!(added_replica_count(&made) <= lacking + above, "{} added, {} lacked, {} above", added_replica_count(&made), lacking, above);
             }
             layout = made.target;
             // Remove the inactive nodes that hold no replicas.
@@ -176,34 +176,34 @@ proptest! {
 
     #[test]
     fn another_node_takes_its_share_and_no_more(count in 3_u64..9, bits in 3_u32..7) {
-        let alone = Layout::alone(1 << bits, 1).expect("a layout");
-        let first = planned(&alone, &nodes(count)).target;
-        let made = planned(&first, &nodes(count + 1));
-        check(&first, &nodes(count + 1), &made, true)?;
+        let alone = Layout::single_node(1 << bits, 1).expect("a layout");
+        let first = expect_plan(&alone, &nodes(count)).target;
+        let made = expect_plan(&first, &nodes(count + 1));
+        check_plan_invariants(&first, &nodes(count + 1), &made, true)?;
         let share = (usize::from(first.shards()) * 3).div_ceil(count as usize + 1);
-        prop_assert!(added(&made) <= share, "{} moved, the share is {}", added(&made), share);
+        prop_assert!(added_replica_count(&made) <= share, "{} moved, the share is {}", added_replica_count(&made), share);
         for step in &made.moves {
             prop_assert!(step.add.is_empty() || step.add == [count + 1], "{:?}", step);
         }
         // When the node leaves again, only its replicas move.
         let mut without = nodes(count + 1);
         without[count as usize].standing = Standing::Draining;
-        let back = planned(&made.target, &without);
-        check(&made.target, &without, &back, true)?;
-        prop_assert_eq!(added(&back), added(&made));
+        let back = expect_plan(&made.target, &without);
+        check_plan_invariants(&made.target, &without, &back, true)?;
+        prop_assert_eq!(added_replica_count(&back), added_replica_count(&made));
     }
 
     #[test]
     fn nodes_stay_evenly_loaded_on_the_way(count in 3_u64..9, bits in 3_u32..7) {
-        let alone = Layout::alone(1 << bits, 1).expect("a layout");
-        let mut layout = planned(&alone, &nodes(count)).target;
+        let alone = Layout::single_node(1 << bits, 1).expect("a layout");
+        let mut layout = expect_plan(&alone, &nodes(count)).target;
         let all = nodes(count + 1);
-        let made = planned(&layout, &all);
+        let made = expect_plan(&layout, &all);
         let most = |layout: &Layout| loads(layout, &all)[0].values().copied().max().unwrap_or(0);
         let before = most(&layout);
         for step in &made.moves {
             let now = shards(&layout).map(|s| if s == step.shard { step.voters.clone() } else { layout.voters(s).to_vec() });
-            layout = layout.follow(layout.version() + 1, now.collect()).expect("follows");
+            layout = layout.successor(layout.version() + 1, now.collect()).expect("follows");
             prop_assert!(most(&layout) <= before);
         }
     }
@@ -216,34 +216,34 @@ fn replicas_are_spread_across_zones_with_only_unavoidable_imbalance() {
     for node in &mut all {
         node.zone = ["a", "b", "b", "b", "c", "c", "c"][node.id as usize - 1].to_owned();
     }
-    let layout = Layout::alone(32, 4).expect("a layout");
-    let made = planned(&layout, &all);
-    check(&layout, &all, &made, false).expect("holds");
+    let layout = Layout::single_node(32, 4).expect("a layout");
+    let made = expect_plan(&layout, &all);
+    check_plan_invariants(&layout, &all, &made, false).expect("holds");
     let [held, owned] = loads(&made.target, &all);
     assert_eq!(held[&1], 32);
     assert!(held.iter().all(|(id, n)| *id == 1 || (10..=11).contains(n)), "{held:?}");
     assert!(is_even(&owned), "{owned:?}");
     // With a fourth zone, node 1 no longer has to hold every shard.
     all.extend([8, 9, 10].map(|id| node(id, "d", Standing::Active)));
-    let next = planned(&made.target, &all);
-    check(&made.target, &all, &next, false).expect("holds");
+    let next = expect_plan(&made.target, &all);
+    check_plan_invariants(&made.target, &all, &next, false).expect("holds");
     let [held, _] = loads(&next.target, &all);
     assert!(held[&1] < 32, "{held:?}");
     // With two zones, every shard has at least one replica in each.
     let two: Vec<PlanNode> =
         all.iter().filter(|n| n.zone == "a" || n.zone == "b").cloned().collect();
-    let layout = Layout::alone(16, 2).expect("a layout");
-    check(&layout, &two, &planned(&layout, &two), false).expect("holds");
+    let layout = Layout::single_node(16, 2).expect("a layout");
+    check_plan_invariants(&layout, &two, &expect_plan(&layout, &two), false).expect("holds");
 }
 
 #[test]
 fn missing_replicas_are_restored_before_nodes_are_drained() {
-    let layout = Layout::alone(32, 1).expect("a layout");
-    let layout = planned(&layout, &nodes(5)).target;
+    let layout = Layout::single_node(32, 1).expect("a layout");
+    let layout = expect_plan(&layout, &nodes(5)).target;
     let mut all = nodes(6);
     all[1].standing = Standing::Dead;
     all[2].standing = Standing::Draining;
-    let made = planned(&layout, &all);
+    let made = expect_plan(&layout, &all);
     assert!(made.stuck.is_empty());
     let kind = |step: &sojourn_cluster::planner::Move| {
         if step.remove.contains(&2) {
@@ -265,11 +265,11 @@ fn a_shard_without_a_majority_is_left_unchanged_and_reported() {
     let mut all = nodes(6);
     all[1].standing = Standing::Dead;
     all[2].standing = Standing::Dead;
-    let made = planned(&layout, &all);
-    check(&layout, &all, &made, false).expect("holds");
+    let made = expect_plan(&layout, &all);
+    check_plan_invariants(&layout, &all, &made, false).expect("holds");
     assert_eq!(made.stuck.len(), 1);
     assert_eq!(made.target.voters(ShardId(0)), [1, 2, 3]);
-    let why = made.whole().expect_err("not whole").to_string();
+    let why = made.require_no_stuck_shards().expect_err("not whole").to_string();
     assert!(
         why.starts_with(
             "nodes [2, 3] of the voters [1, 2, 3] of shard 0 are dead, and its members cannot be changed without a majority"
@@ -312,7 +312,7 @@ fn the_replica_count_is_limited_by_the_node_count() {
     let layout = Layout::new(1, vec![vec![1, 2, 3], vec![3, 2, 1]]).expect("a layout");
     let mut all = nodes(3);
     all[0].standing = Standing::Draining;
-    let made = planned(&layout, &all);
+    let made = expect_plan(&layout, &all);
     assert_eq!(made.replicas, 2);
     assert_eq!(made.target.voters(ShardId(0)), [2, 3]);
     assert_eq!(made.target.voters(ShardId(1)), [3, 2]);

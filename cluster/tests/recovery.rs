@@ -8,15 +8,15 @@ use std::sync::atomic::Ordering;
 #[test]
 fn a_restart_replays_the_log() {
     let dir = tempfile::tempdir().expect("a folder");
-    killed(async {
-        let (host, group, _) = own_shard(config(dir.path())).await;
+    run_then_kill(async {
+        let (host, group, _) = open_owned_shard(config(dir.path())).await;
         for n in 0..50 {
-            assert_eq!(say(&group, &format!("line {n}")).await, 1);
+            assert_eq!(propose_text(&group, &format!("line {n}")).await, 1);
         }
-        assert_eq!(say(&group, "line 7").await, 2);
+        assert_eq!(propose_text(&group, "line 7").await, 2);
         host.close().await;
     });
-    killed(async {
+    run_then_kill(async {
         let (_host, group, ledger) = open_shard(config(dir.path())).await;
         assert_eq!(
             ledger.len(),
@@ -24,8 +24,8 @@ fn a_restart_replays_the_log() {
             "everything known to be committed is applied when the group is open"
         );
         assert_eq!(group.opened().source, Source::Log);
-        owned(&group).await;
-        assert_eq!(say(&group, "line 7").await, 3);
+        wait_until_owned(&group).await;
+        assert_eq!(propose_text(&group, "line 7").await, 3);
     });
 }
 
@@ -33,11 +33,11 @@ fn a_restart_replays_the_log() {
 fn a_killed_host_keeps_what_it_acknowledged() {
     let dir = tempfile::tempdir().expect("a folder");
     for round in 0..4 {
-        killed(async {
-            let (_host, group, ledger) = own_shard(config(dir.path())).await;
+        run_then_kill(async {
+            let (_host, group, ledger) = open_owned_shard(config(dir.path())).await;
             assert_eq!(ledger.len(), round * 10, "round {round}");
             for n in 0..10 {
-                assert_eq!(say(&group, &format!("{round}/{n}")).await, 1);
+                assert_eq!(propose_text(&group, &format!("{round}/{n}")).await, 1);
             }
             // Drop the runtime without closing the host.
         });
@@ -47,10 +47,10 @@ fn a_killed_host_keeps_what_it_acknowledged() {
 #[test]
 fn a_restart_resumes_from_the_checkpoint_after_a_purge() {
     let dir = tempfile::tempdir().expect("a folder");
-    let first = killed(async {
-        let (host, group, ledger) = own_shard(config(dir.path())).await;
+    let first = run_then_kill(async {
+        let (host, group, ledger) = open_owned_shard(config(dir.path())).await;
         for n in 0..1000 {
-            say(&group, &format!("line {n}")).await;
+            propose_text(&group, &format!("line {n}")).await;
         }
         let covered = checkpoint(&group).await;
 
@@ -58,7 +58,7 @@ fn a_restart_resumes_from_the_checkpoint_after_a_purge() {
         assert_eq!(group.checkpoint_now().await.expect("done"), Ok(Some(covered)));
 
         for n in 0..10 {
-            say(&group, &format!("later {n}")).await;
+            propose_text(&group, &format!("later {n}")).await;
         }
         let second = checkpoint(&group).await;
         assert!(second.index > covered.index);
@@ -67,12 +67,12 @@ fn a_restart_resumes_from_the_checkpoint_after_a_purge() {
             (2, 1)
         );
 
-        say(&group, "after both").await;
+        propose_text(&group, "after both").await;
         host.close().await;
         second
     });
 
-    killed(async {
+    run_then_kill(async {
         let (_host, group, ledger) = open_shard(config(dir.path())).await;
         assert_eq!(group.opened().source, Source::Checkpoint { at: Some(first) });
         assert_eq!(ledger.len(), 1011);
@@ -80,26 +80,28 @@ fn a_restart_resumes_from_the_checkpoint_after_a_purge() {
             ledger.applied_entries.load(Ordering::Relaxed) <= 1,
             "only what is behind the checkpoint is replayed"
         );
-        owned(&group).await;
-        assert_eq!(say(&group, "line 3").await, 2);
+        wait_until_owned(&group).await;
+        assert_eq!(propose_text(&group, "line 3").await, 2);
     });
 }
 
 #[test]
 fn a_state_machine_panic_closes_only_its_own_group() {
     let dir = tempfile::tempdir().expect("a folder");
-    killed(async {
+    run_then_kill(async {
         let host = open(dir.path()).await;
         let bad = Ledger::new();
         let good = Ledger::new();
         *bad.panic_on.lock() = Some("bomb".to_owned());
-        let one = join(&host, SHARD, &bad).await;
-        let two = join(&host, GroupId(2), &good).await;
-        owned(&one).await;
-        owned(&two).await;
-        say(&one, "fine").await;
+        let one = open_as_sole_voter(&host, SHARD, &bad).await;
+        let two = open_as_sole_voter(&host, GroupId(2), &good).await;
+        wait_until_owned(&one).await;
+        wait_until_owned(&two).await;
+        propose_text(&one, "fine").await;
 
-        let died = one.propose(EntryKind::Decisions, Bytes::from_static(b"bomb"), soon()).await;
+        let died = one
+            .propose(EntryKind::Decisions, Bytes::from_static(b"bomb"), default_deadline())
+            .await;
         assert!(matches!(died, Err(ProposeError::Unknown { .. })), "{died:?}");
 
         let mut role = one.role();
@@ -113,12 +115,14 @@ fn a_state_machine_panic_closes_only_its_own_group() {
         };
         assert!(reason.contains("shard 0") && reason.contains("an impossible entry"), "{reason}");
 
-        let after = one.propose(EntryKind::Decisions, Bytes::from_static(b"more"), soon()).await;
+        let after = one
+            .propose(EntryKind::Decisions, Bytes::from_static(b"more"), default_deadline())
+            .await;
         assert!(matches!(after, Err(ProposeError::Closed { .. })), "{after:?}");
-        assert_eq!(say(&two, "still here").await, 1);
+        assert_eq!(propose_text(&two, "still here").await, 1);
     });
 
-    killed(async {
+    run_then_kill(async {
         let host = open(dir.path()).await;
         let bad = Ledger::new();
         *bad.panic_on.lock() = Some("bomb".to_owned());
@@ -140,19 +144,21 @@ fn a_state_machine_panic_closes_only_its_own_group() {
             Err(other) => panic!("{other}"),
         }
 
-        let good = join(&host, GroupId(2), &healed).await;
-        owned(&good).await;
-        assert_eq!(say(&good, "still here").await, 2);
+        let good = open_as_sole_voter(&host, GroupId(2), &healed).await;
+        wait_until_owned(&good).await;
+        assert_eq!(propose_text(&good, "still here").await, 2);
     });
 }
 
 #[test]
 fn oversized_entries_and_invalid_open_requests_are_rejected() {
     let dir = tempfile::tempdir().expect("a folder");
-    killed(async {
+    run_then_kill(async {
         let (host, group, _) =
-            own_shard(HostConfig { max_entry_bytes: 100, ..config(dir.path()) }).await;
-        let large = group.propose(EntryKind::Decisions, Bytes::from(vec![0; 101]), soon()).await;
+            open_owned_shard(HostConfig { max_entry_bytes: 100, ..config(dir.path()) }).await;
+        let large = group
+            .propose(EntryKind::Decisions, Bytes::from(vec![0; 101]), default_deadline())
+            .await;
         assert_eq!(large, Err(ProposeError::TooLarge { bytes: 101, limit: 100 }));
         let again =
             host.open_group(SHARD, machine(&Ledger::new()), vec![1]).await.expect_err("is open");
@@ -165,7 +171,7 @@ fn oversized_entries_and_invalid_open_requests_are_rejected() {
         let locked = Host::open(config(dir.path())).await.expect_err("is in use");
         assert!(matches!(locked, OpenError::Locked { .. }), "{locked}");
         group.close().await;
-        let closed = group.propose(EntryKind::Decisions, Bytes::new(), soon()).await;
+        let closed = group.propose(EntryKind::Decisions, Bytes::new(), default_deadline()).await;
         assert_eq!(closed, Err(ProposeError::Closed { reason: "closed".to_owned() }));
     });
 }
@@ -173,13 +179,18 @@ fn oversized_entries_and_invalid_open_requests_are_rejected() {
 #[test]
 fn a_confirmed_read_sees_everything_acknowledged_before() {
     let dir = tempfile::tempdir().expect("a folder");
-    killed(async {
-        let (_host, group, ledger) = own_shard(config(dir.path())).await;
+    run_then_kill(async {
+        let (_host, group, ledger) = open_owned_shard(config(dir.path())).await;
         for n in 0..20 {
             let text = format!("line {n}");
             let body = Bytes::from(text.clone());
-            let done = group.propose(EntryKind::Decisions, body, soon()).await.expect("applied");
-            let reads = futures::future::join_all((0..8).map(|_| group.read_index(soon()))).await;
+            let done = group
+                .propose(EntryKind::Decisions, body, default_deadline())
+                .await
+                .expect("applied");
+            let reads =
+                futures::future::join_all((0..8).map(|_| group.read_index(default_deadline())))
+                    .await;
             for read in reads {
                 let at = read.expect("confirmed");
                 assert!(at.index >= done.at.index);
@@ -195,7 +206,7 @@ fn a_confirmed_read_sees_everything_acknowledged_before() {
 #[test]
 fn a_group_without_a_majority_has_no_owner() {
     let dir = tempfile::tempdir().expect("a folder");
-    killed(async {
+    run_then_kill(async {
         let host = open(dir.path()).await;
         let group =
             host.open_group(SHARD, machine(&Ledger::new()), vec![1, 2, 3]).await.expect("opens");
@@ -203,23 +214,27 @@ fn a_group_without_a_majority_has_no_owner() {
         let owned = role.wait_for(|r| matches!(r, sojourn_cluster::Role::Owner { .. }));
         let owned = tokio::time::timeout(std::time::Duration::from_secs(2), owned).await;
         assert!(owned.is_err(), "one of three is no majority");
-        let refused = group.propose(EntryKind::Decisions, Bytes::from_static(b"x"), soon()).await;
+        let refused =
+            group.propose(EntryKind::Decisions, Bytes::from_static(b"x"), default_deadline()).await;
         assert!(matches!(refused, Err(ProposeError::NotOwner { .. })), "{refused:?}");
-        assert!(matches!(group.read_index(soon()).await, Err(ProposeError::NotOwner { .. })));
+        assert!(matches!(
+            group.read_index(default_deadline()).await,
+            Err(ProposeError::NotOwner { .. })
+        ));
     });
 }
 
 #[test]
 fn a_cancelled_open_can_be_retried() {
     let dir = tempfile::tempdir().expect("a folder");
-    killed(async {
+    run_then_kill(async {
         let host = open(dir.path()).await;
         {
             let opening = host.open_group(SHARD, machine(&Ledger::new()), vec![1]);
             let mut opening = std::pin::pin!(opening);
             assert!(futures::poll!(&mut opening).is_pending());
         }
-        let group = own(&host, SHARD).await;
-        assert_eq!(say(&group, "once").await, 1);
+        let group = open_owned_group(&host, SHARD).await;
+        assert_eq!(propose_text(&group, "once").await, 1);
     });
 }

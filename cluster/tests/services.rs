@@ -26,7 +26,7 @@ struct Node {
 async fn node(id: NodeId, also: bool) -> Node {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a socket");
     let port = listener.local_addr().expect("an address").port();
-    let transport = PeerTransport::on(peer_config(id), listener).expect("it listens");
+    let transport = PeerTransport::from_listener(peer_config(id), listener).expect("it listens");
     assert_eq!(transport.local_addr().port(), port);
     if also {
         let (reporter, service) = tonic_health::server::health_reporter();
@@ -35,11 +35,11 @@ async fn node(id: NodeId, also: bool) -> Node {
     }
     let dir = tempfile::tempdir().expect("a folder");
     let cfg = crate::common::config(dir.path());
-    let host = Host::open_among(cfg, transport.clone()).await;
+    let host = Host::open_with_transport(cfg, transport.clone()).await;
     Node { transport, host: host.expect("it opens"), _dir: dir }
 }
 
-async fn is_there(channel: Channel, service: NodeId) -> Result<bool, tonic::Status> {
+async fn is_serving(channel: Channel, service: NodeId) -> Result<bool, tonic::Status> {
     let request = HealthCheckRequest { service: service.to_string() };
     let answer = HealthClient::new(channel).check(request).await?;
     Ok(answer.into_inner().status == ServingStatus::Serving as i32)
@@ -59,14 +59,14 @@ async fn other_services_are_reached_by_node_and_by_address() {
     let address = |node: &Node| Some(node.transport.local_addr().to_string());
     one.transport.set_address(2, address(&two));
     let channel = one.transport.channel(2).expect("an address is known");
-    assert!(is_there(channel, 2).await.expect("answered"));
+    assert!(is_serving(channel, 2).await.expect("answered"));
 
     // Raft traffic still works on the same port.
     until("it is reached", || one.transport.figures().peers[0].up).await;
 
     // All calls share one connection, so the peer sees two in total: this one and the one for Raft
     // traffic.
-    let calls = (0..100).map(|_| is_there(one.transport.channel(2).expect("known"), 2));
+    let calls = (0..100).map(|_| is_serving(one.transport.channel(2).expect("known"), 2));
     for answer in futures::future::join_all(calls).await {
         assert!(answer.expect("answered"));
     }
@@ -74,7 +74,7 @@ async fn other_services_are_reached_by_node_and_by_address() {
 
     // A node that has moved is found at its new address.
     one.transport.set_address(2, address(&three));
-    let refused = is_there(one.transport.channel(2).expect("known"), 2).await;
+    let refused = is_serving(one.transport.channel(2).expect("known"), 2).await;
     assert_eq!(refused.expect_err("no such service").code(), Code::Unimplemented);
 
     one.transport.set_address(2, None);
@@ -84,7 +84,7 @@ async fn other_services_are_reached_by_node_and_by_address() {
     let dialer = Dialer::new(&PeerConfig::default()).expect("settings");
     let there = address(&two).expect("an address");
     let channel = dialer.channel_to(&there).expect("an address");
-    assert!(is_there(channel, 2).await.expect("answered"));
+    assert!(is_serving(channel, 2).await.expect("answered"));
 
     for node in [one, two, three] {
         node.host.close().await;
@@ -108,6 +108,6 @@ async fn invalid_and_unreachable_addresses_are_reported() {
     let address = listener.local_addr().expect("an address").to_string();
     drop(listener);
     let channel = dialer.channel_to(&address).expect("an address");
-    let refused = is_there(channel, 1).await.expect_err("nothing listens");
+    let refused = is_serving(channel, 1).await.expect_err("nothing listens");
     assert_eq!(refused.code(), Code::Unavailable);
 }

@@ -7,7 +7,7 @@ mod scale;
 use crate::common::*;
 use bytes::Bytes;
 use parking_lot::Mutex;
-use sojourn_cluster::runtime::{seed_thread, tick_from};
+use sojourn_cluster::runtime::{seed_thread, set_tick_origin};
 use sojourn_cluster::sim::{Dice, SimCheckpoints, SimLog};
 use sojourn_cluster::{
     EntryKind, Env, Executor, Group, GroupId, Host, HostConfig, Position, Role, Source,
@@ -31,7 +31,7 @@ struct Observations {
     purged: usize,
 }
 
-struct World {
+struct CrashSimulation {
     seed: u64,
     dice: Dice,
     log: Arc<SimLog>,
@@ -41,9 +41,9 @@ struct World {
     seen: Observations,
 }
 
-impl World {
-    fn new(seed: u64) -> World {
-        World {
+impl CrashSimulation {
+    fn new(seed: u64) -> CrashSimulation {
+        CrashSimulation {
             seed,
             dice: Dice::new(seed),
             log: Arc::new(SimLog::new()),
@@ -54,12 +54,12 @@ impl World {
         }
     }
 
-    fn round(&mut self, round: u64) {
+    fn run_round(&mut self, round: u64) {
         seed_thread(self.dice.roll());
         let runtime =
             tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
         let runtime = runtime.expect("a runtime");
-        runtime.block_on(self.live(round));
+        runtime.block_on(self.run_until_crash(round));
         // Simulate a power failure, which stops every task abruptly.
         drop(runtime);
         self.log.crash(&mut self.dice);
@@ -70,8 +70,8 @@ impl World {
         }
     }
 
-    async fn live(&mut self, round: u64) {
-        tick_from(Instant::now());
+    async fn run_until_crash(&mut self, round: u64) {
+        set_tick_origin(Instant::now());
         let writes = Mutex::new(Dice::new(self.dice.roll()));
         let write_takes = Arc::new(move || Duration::from_micros(50 + writes.lock().below(3000)));
         let env = Env {
@@ -86,7 +86,7 @@ impl World {
             keep_log_bytes_alone: if self.dice.once_in(3) { 100 << 10 } else { 0 },
             ..HostConfig::default()
         };
-        let host = Host::open_with(cfg, env).await.expect("opens");
+        let host = Host::open_with_env(cfg, env).await.expect("opens");
 
         let mut groups = Vec::new();
         for (id, history) in &self.histories {
@@ -108,7 +108,7 @@ impl World {
         }
 
         for (group, ledger) in &groups {
-            owned(group).await;
+            wait_until_owned(group).await;
             self.check(group.id(), ledger);
         }
 
@@ -202,9 +202,9 @@ async fn propose(
 }
 
 fn crash_often(seed: u64, rounds: u64) -> Observations {
-    let mut world = World::new(seed);
+    let mut world = CrashSimulation::new(seed);
     for round in 0..rounds {
-        world.round(round);
+        world.run_round(round);
     }
     world.seen
 }

@@ -1,6 +1,6 @@
 //! A sender can abandon a snapshot at any point without leaking resources on the receiver.
 
-use crate::common::{SHARD, soon, until};
+use crate::common::{SHARD, default_deadline, until};
 use crate::harness::*;
 use bytes::Bytes;
 use sojourn_cluster::open_checkpoints;
@@ -10,7 +10,7 @@ use sojourn_proto::cluster as proto;
 use std::sync::Arc;
 
 /// A bare transport that acts as node 2 and connects to node 1.
-async fn giver(world: &World) -> Arc<PeerTransport> {
+async fn sender_transport(world: &TestCluster) -> Arc<PeerTransport> {
     let transport = PeerTransport::bind(peer_config(2)).await.expect("it listens");
     let address = world.node(1).transport.local_addr().to_string();
     transport.set_address(1, Some(address));
@@ -18,7 +18,7 @@ async fn giver(world: &World) -> Arc<PeerTransport> {
 }
 
 /// Begins a snapshot that is ahead of whatever node 1 has.
-async fn begun(giver: &PeerTransport) -> (SnapshotOut, SnapshotAnswer) {
+async fn begin_snapshot(giver: &PeerTransport) -> (SnapshotOut, SnapshotAnswer) {
     let mut out = giver.open_snapshot(1).await.expect("it is opened");
     let vote = proto::VoteRecord { term: 900, node: 2, committed: true };
     let at = proto::LogPosition { term: 899, node: 2, index: 10_000 };
@@ -35,16 +35,16 @@ async fn begun(giver: &PeerTransport) -> (SnapshotOut, SnapshotAnswer) {
     let begin =
         proto::SnapshotBegin { vote: Some(vote), cover: Some(cover), id: "from afar".to_owned() };
     out.parts.send(SnapshotPart::Begin(begin)).await.expect("there is room");
-    let received = tokio::time::timeout_at(soon(), out.answers.recv()).await;
+    let received = tokio::time::timeout_at(default_deadline(), out.answers.recv()).await;
     let answer = received.expect("in time").expect("an answer");
     (out, answer.expect("no error"))
 }
 
 /// Retries until node 1 accepts a new snapshot.
-async fn taken_again(giver: &PeerTransport) -> SnapshotOut {
-    let deadline = soon();
+async fn retry_until_snapshot_accepted(giver: &PeerTransport) -> SnapshotOut {
+    let deadline = default_deadline();
     loop {
-        match begun(giver).await {
+        match begin_snapshot(giver).await {
             (out, SnapshotAnswer::Wanted(_)) => return out,
             (_, answer) => assert!(tokio::time::Instant::now() < deadline, "{answer:?}"),
         }
@@ -53,34 +53,34 @@ async fn taken_again(giver: &PeerTransport) -> SnapshotOut {
 
 #[test]
 fn an_abandoned_snapshot_does_not_block_the_next() {
-    world(async |world| {
-        world.start(1, Part::Voter(vec![1])).await;
-        world.say("before").await;
-        let giver = giver(world).await;
+    run_with_cluster(async |world| {
+        world.start(1, Participation::Voter(vec![1])).await;
+        world.propose_text("before").await;
+        let giver = sender_transport(world).await;
         // Drop the transfer, as openraft does when the membership changes.
-        let (given_up, answer) = begun(&giver).await;
+        let (given_up, answer) = begin_snapshot(&giver).await;
         assert!(matches!(answer, SnapshotAnswer::Wanted(_)), "{answer:?}");
-        let (second, answer) = begun(&giver).await;
+        let (second, answer) = begin_snapshot(&giver).await;
         let SnapshotAnswer::Refused(refused) = answer else {
             panic!("two at once: {answer:?}");
         };
         assert!(refused.why.contains("another snapshot is being received"));
         drop((given_up, second));
-        taken_again(&giver).await;
-        world.say("after").await;
+        retry_until_snapshot_accepted(&giver).await;
+        world.propose_text("after").await;
     });
 }
 
 #[test]
 fn snapshots_do_not_leak_connections() {
-    world(async |world| {
-        world.start(1, Part::Voter(vec![1])).await;
+    run_with_cluster(async |world| {
+        world.start(1, Participation::Voter(vec![1])).await;
         world.owner().await;
-        let giver = giver(world).await;
+        let giver = sender_transport(world).await;
         let transport = world.node(1).transport.clone();
         until("node 2 is connected", || transport.figures().incoming == 1).await;
         for _ in 0..20 {
-            let (mut refused, answer) = begun(&giver).await;
+            let (mut refused, answer) = begin_snapshot(&giver).await;
             if matches!(answer, SnapshotAnswer::Wanted(_)) {
                 // Provoke a rejection by ending the snapshot without first ending its history.
                 let end = SnapshotPart::End(proto::SnapshotEnd::default());
@@ -89,7 +89,7 @@ fn snapshots_do_not_leak_connections() {
                 assert!(matches!(last, Ok(SnapshotAnswer::Refused(_))), "{last:?}");
             }
             // The receiver closes the stream even though the sender keeps it open.
-            let end = tokio::time::timeout_at(soon(), refused.answers.recv()).await;
+            let end = tokio::time::timeout_at(default_deadline(), refused.answers.recv()).await;
             assert!(end.expect("it ends").is_none_or(|last| last.is_err()));
         }
         until("only the link is left", || transport.figures().incoming == 1).await;
@@ -98,11 +98,11 @@ fn snapshots_do_not_leak_connections() {
 
 #[test]
 fn an_abandoned_snapshot_with_queued_parts_does_not_block_the_next() {
-    world(async |world| {
-        world.start(1, Part::Voter(vec![1])).await;
+    run_with_cluster(async |world| {
+        world.start(1, Participation::Voter(vec![1])).await;
         world.owner().await;
-        let giver = giver(world).await;
-        let (out, answer) = begun(&giver).await;
+        let giver = sender_transport(world).await;
+        let (out, answer) = begin_snapshot(&giver).await;
         assert!(matches!(answer, SnapshotAnswer::Wanted(_)), "{answer:?}");
 
         // Simulate a slow disk on the receiver, so that all parts arrive before the first is
@@ -126,7 +126,7 @@ fn an_abandoned_snapshot_with_queued_parts_does_not_block_the_next() {
 
         go.send(()).expect("it waits");
         slow.await.expect("it ends");
-        taken_again(&giver).await;
+        retry_until_snapshot_accepted(&giver).await;
     });
 }
 
@@ -139,12 +139,12 @@ fn chunk(body: &[u8]) -> Bytes {
 
 #[test]
 fn the_next_snapshot_deletes_the_chunks_of_an_interrupted_one() {
-    world(async |world| {
-        world.start(1, Part::Voter(vec![1])).await;
+    run_with_cluster(async |world| {
+        world.start(1, Participation::Voter(vec![1])).await;
         world.owner().await;
-        let giver = giver(world).await;
+        let giver = sender_transport(world).await;
         for _ in 0..5 {
-            let mut out = taken_again(&giver).await;
+            let mut out = retry_until_snapshot_accepted(&giver).await;
             let end = proto::SnapshotHistoryEnd { kept: false };
             let chunks = proto::SnapshotChunks {
                 first: 0,

@@ -1,7 +1,7 @@
 //! Mutual TLS on the peer port. A peer that fails to authenticate is rejected with a reason.
 
 use crate::common::until;
-use crate::harness::{Part, World, peer_config, world};
+use crate::harness::{Participation, TestCluster, peer_config, run_with_cluster};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -25,11 +25,11 @@ struct Authority(CertifiedIssuer<'static, KeyPair>);
 
 impl Authority {
     fn new(name: &str) -> Authority {
-        Authority::until(name, 2100)
+        Authority::expiring_in(name, 2100)
     }
 
     /// An authority whose own certificate expires at the start of `year`.
-    fn until(name: &str, year: i32) -> Authority {
+    fn expiring_in(name: &str, year: i32) -> Authority {
         let mut params = CertificateParams::new(Vec::new()).expect("names");
         params.not_after = rcgen::date_time_ymd(year, 1, 1);
         params.distinguished_name.push(DnType::CommonName, name);
@@ -78,7 +78,8 @@ impl Node {
         let (_, service) = tonic_health::server::health_reporter();
         transport.serve_also(Routes::new(service));
         let dir = folder();
-        let host = Host::open_among(crate::common::config(dir.path()), transport.clone()).await;
+        let host =
+            Host::open_with_transport(crate::common::config(dir.path()), transport.clone()).await;
         Node { transport, host: host.expect("it opens"), _dir: dir }
     }
 
@@ -88,8 +89,8 @@ impl Node {
 
     /// Waits until this node reports its only peer as unreachable, with a reason that contains
     /// `words`.
-    async fn cannot_reach(&self, words: &str) {
-        let deadline = crate::common::soon();
+    async fn wait_until_unreachable(&self, words: &str) {
+        let deadline = crate::common::default_deadline();
         let mut reasons = std::collections::BTreeSet::new();
         while !reasons.iter().any(|why: &String| why.contains(words)) {
             assert!(
@@ -101,18 +102,18 @@ impl Node {
         }
     }
 
-    async fn reaches(&self) {
+    async fn wait_until_connected(&self) {
         until("the other node is reached", || self.transport.figures().peers[0].up).await;
     }
 
-    async fn asks(&self, node: NodeId) {
+    async fn check_service_call(&self, node: NodeId) {
         let channel = self.transport.channel(node).expect("an address is known");
         HealthClient::new(channel).check(HealthCheckRequest::default()).await.expect("answered");
     }
 }
 
 /// Connects over TLS without a client certificate, and returns the result of the first read.
-async fn without_certificate(to: &Node, authority: &Authority) -> std::io::Result<usize> {
+async fn connect_without_certificate(to: &Node, authority: &Authority) -> std::io::Result<usize> {
     let mut roots = RootCertStore::empty();
     let root = CertificateDer::from_pem_slice(authority.0.pem().as_bytes()).expect("a certificate");
     roots.add(root).expect("trusted");
@@ -135,22 +136,22 @@ fn replication_and_snapshots_work_over_tls() {
     let dir = folder();
     let tls = authority.issue(dir.path(), "127.0.0.1");
 
-    world(async |world| {
-        *world = World::new();
+    run_with_cluster(async |world| {
+        *world = TestCluster::new();
         world.tls = Some(tls);
         world.settings = |cfg| cfg.keep_log_bytes = 0;
         for id in 1..=3 {
-            world.start(id, Part::Voter(vec![1, 2, 3])).await;
+            world.start(id, Participation::Voter(vec![1, 2, 3])).await;
         }
-        world.settled().await;
+        world.wait_until_settled().await;
 
         let owner = world.owner().await;
         let away = owner % 3 + 1;
-        world.say("before").await;
-        world.agree().await;
+        world.propose_text("before").await;
+        world.wait_for_agreement().await;
         world.kill(away).await;
         for n in 0..50 {
-            world.say(&format!("line {n}")).await;
+            world.propose_text(&format!("line {n}")).await;
         }
         for node in world.nodes.values() {
             node.checkpoint_and_purge().await;
@@ -158,7 +159,7 @@ fn replication_and_snapshots_work_over_tls() {
 
         // The missing entries have been purged, so the node needs a snapshot.
         world.restart(away).await;
-        world.agree().await;
+        world.wait_for_agreement().await;
         assert_eq!(world.node(away).ledger.len(), 51);
     });
 }
@@ -173,14 +174,14 @@ async fn a_peer_without_a_valid_certificate_is_rejected_with_a_reason() {
     let named = folder();
     let one = Node::open(1, Some(authority.issue(here.path(), "127.0.0.1"))).await;
 
-    let none = without_certificate(&one, &authority).await.expect_err("refused");
+    let none = connect_without_certificate(&one, &authority).await.expect_err("refused");
     assert!(none.to_string().contains("CertificateRequired"), "{none}");
     until("it is counted", || one.transport.figures().strangers == 1).await;
 
     // With different authorities, neither side trusts the other.
     let two = Node::open(2, Some(other.issue(there.path(), "127.0.0.1"))).await;
     two.transport.set_address(1, Some(one.address()));
-    two.cannot_reach("the other side's certificate is not accepted: UnknownIssuer").await;
+    two.wait_until_unreachable("the other side's certificate is not accepted: UnknownIssuer").await;
 
     // This node trusts both authorities, but node 1 does not trust its certificate.
     let tls = other.issue(mixed.path(), "127.0.0.1");
@@ -188,18 +189,20 @@ async fn a_peer_without_a_valid_certificate_is_rejected_with_a_reason() {
     let three = Node::open(3, Some(tls)).await;
     three.transport.set_address(1, Some(one.address()));
     three
-        .cannot_reach("the other side rejected this node's certificate or TLS settings: UnknownCA")
+        .wait_until_unreachable(
+            "the other side rejected this node's certificate or TLS settings: UnknownCA",
+        )
         .await;
 
     // A certificate for another host.
     let four = Node::open(4, Some(authority.issue(named.path(), "elsewhere.example"))).await;
     one.transport.set_address(4, Some(four.address()));
-    one.cannot_reach("NotValidForName").await;
+    one.wait_until_unreachable("NotValidForName").await;
 
     // The other direction works, for both Raft traffic and additional services.
     four.transport.set_address(1, Some(one.address()));
-    four.reaches().await;
-    four.asks(1).await;
+    four.wait_until_connected().await;
+    four.check_service_call(1).await;
 
     for node in [one, two, three, four] {
         node.host.close().await;
@@ -213,10 +216,10 @@ async fn both_sides_report_a_tls_mismatch() {
     let with = Node::open(1, Some(authority.issue(dir.path(), "127.0.0.1"))).await;
     let without = Node::open(2, None).await;
     without.transport.set_address(1, Some(with.address()));
-    without.cannot_reach("this peer port wants TLS").await;
+    without.wait_until_unreachable("this peer port wants TLS").await;
     until("it is counted", || with.transport.figures().strangers > 0).await;
     with.transport.set_address(2, Some(without.address()));
-    with.cannot_reach("the other side does not use TLS").await;
+    with.wait_until_unreachable("the other side does not use TLS").await;
     // Calls to the port's other services report the mismatch too.
     let dialer = Dialer::new(&PeerConfig::default()).expect("settings");
     let channel = dialer.channel_to(&with.address()).expect("an address");
@@ -244,7 +247,7 @@ async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothi
     let one = Node::open(1, Some(old.issue(here.path(), "127.0.0.1"))).await;
     let two = Node::open(2, Some(old.issue(there.path(), "127.0.0.1"))).await;
     two.transport.set_address(1, Some(one.address()));
-    two.reaches().await;
+    two.wait_until_connected().await;
     let figures = |node: &Node| node.transport.figures().tls.expect("with TLS");
 
     // Install a certificate that does not match the key. A failed handshake triggers an immediate
@@ -252,15 +255,15 @@ async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothi
     let cert = here.path().join("cert.pem");
     let good = std::fs::read(&cert).expect("read");
     std::fs::copy(there.path().join("cert.pem"), &cert).expect("written");
-    without_certificate(&one, &old).await.expect_err("refused");
+    connect_without_certificate(&one, &old).await.expect_err("refused");
     until("the broken file is noticed", || figures(&one).refused.is_some()).await;
     let why = figures(&one).refused.expect("a reason");
     assert!(why.contains("cert.pem") && why.contains("key.pem"), "{why}");
     assert_eq!(figures(&one).reloads, 0);
-    two.asks(1).await;
+    two.check_service_call(1).await;
 
     std::fs::write(&cert, good).expect("written");
-    without_certificate(&one, &old).await.expect_err("refused");
+    connect_without_certificate(&one, &old).await.expect_err("refused");
     until("it is whole again", || figures(&one).refused.is_none()).await;
 
     // Replace all the files, including the authority's. Existing connections stay open.
@@ -268,15 +271,15 @@ async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothi
     new.issue(there.path(), "127.0.0.1");
     until("both have looked", || figures(&one).reloads == 1 && figures(&two).reloads == 1).await;
     assert_eq!(two.transport.figures().peers[0].connects, 1);
-    let now = without_certificate(&one, &new).await.expect_err("refused");
+    let now = connect_without_certificate(&one, &new).await.expect_err("refused");
     assert!(now.to_string().contains("CertificateRequired"), "{now}");
-    let before = without_certificate(&one, &old).await.expect_err("refused");
+    let before = connect_without_certificate(&one, &old).await.expect_err("refused");
     assert!(before.to_string().contains("UnknownIssuer"), "{before}");
 
     // New connections use the new files.
     one.transport.set_address(2, Some(two.address()));
-    one.reaches().await;
-    one.asks(2).await;
+    one.wait_until_connected().await;
+    one.check_service_call(2).await;
 
     for node in [one, two] {
         node.host.close().await;
@@ -320,18 +323,18 @@ async fn certificate_expiry_appears_in_metrics_and_handshake_errors() {
     let expires = |node: &Node| node.transport.figures().tls.and_then(|tls| tls.expires);
     assert_eq!([expires(&old), expires(&good)], [Some(1_577_836_800), Some(4_102_444_800)]);
     good.transport.set_address(1, Some(old.address()));
-    good.cannot_reach("expired on 2020-01-01, 00:00 UTC").await;
+    good.wait_until_unreachable("expired on 2020-01-01, 00:00 UTC").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn among_several_authorities_the_expiry_of_the_nodes_issuer_is_reported() {
     const START_OF_2040: u64 = 2_208_988_800;
-    let issuer = Authority::until("current", 2040);
+    let issuer = Authority::expiring_in("current", 2040);
     let bundle = [
-        Authority::until("retired", 2020).0.pem(),
-        Authority::until("current", 2030).0.pem(),
+        Authority::expiring_in("retired", 2020).0.pem(),
+        Authority::expiring_in("current", 2030).0.pem(),
         issuer.0.pem(),
-        Authority::until("next", 2060).0.pem(),
+        Authority::expiring_in("next", 2060).0.pem(),
     ];
     let dir = folder();
     let files = issuer.issue(dir.path(), "127.0.0.1");

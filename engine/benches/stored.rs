@@ -3,7 +3,7 @@
 //! Deciding and logging have their own benchmarks, in `journey` and `cluster`.
 
 use criterion::{Criterion, criterion_group, criterion_main};
-use sojourn_engine::convert::signal::signal_to;
+use sojourn_engine::convert::signal::signal_to_proto;
 use sojourn_engine::shard::decision::{Decision, DecisionPart, id_hash_of};
 use sojourn_engine::shard::replica::customer::DecisionId;
 use sojourn_journey::customers::customer::{Customer, CustomerChange};
@@ -11,10 +11,10 @@ use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::executions::decide::{Input, Moment, decide};
+use sojourn_journey::executions::decide::{ExecutionInput, Moment, decide_events};
 use sojourn_journey::executions::enter::enter;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_proto::stored::cause::Cause;
 use std::collections::BTreeMap;
 use std::hint::black_box;
@@ -40,7 +40,7 @@ fn signal(kind: &str) -> Signal {
 
 /// The decision on an application's second signal.
 fn decision() -> Decision {
-    let loan = Journey::compile(LOAN, &Known::default()).expect("a good journey").compiled;
+    let loan = Journey::compile(LOAN, &CompileContext::default()).expect("a good journey").compiled;
     let start = signal("bank.A_SUBMITTED");
     let customer = Customer::new(start.identifiers[0].clone());
     let begun = enter(&loan, 1, &customer, &start, None, 1, Moment::now(Time(0)));
@@ -48,11 +48,12 @@ fn decision() -> Decision {
 
     let moves = signal("bank.A_PARTLYSUBMITTED");
     let now = Moment::now(Time(1));
-    let events = decide(&loan, &state, &customer, Input::Signal(&moves), now).expect("it moves");
+    let events = decide_events(&loan, &state, &customer, ExecutionInput::Signal(&moves), now)
+        .expect("it moves");
 
     let customer = moves.identifiers[0].clone();
     let hash = customer_hash(WORKSPACE, &customer);
-    let cause = Cause::Signal(signal_to(&moves));
+    let cause = Cause::Signal(signal_to_proto(&moves));
     let id = |counter| DecisionId { term: 3, node: 1, epoch: 1_795_000_000_000_000, counter };
     Decision {
         id: id(1_001),

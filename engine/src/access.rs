@@ -10,8 +10,8 @@ mod state;
 pub mod token;
 
 pub use permission::{Permission, Permissions};
-pub use profile::{BUILT_IN, BuiltIn, EXTERNAL, SUPER_ADMIN, built_in};
-pub use state::{AccessState, Rejection, expiry};
+pub use profile::{BUILT_IN_PROFILES, BuiltInProfile, EXTERNAL, SUPER_ADMIN, built_in_permissions};
+pub use state::{AccessState, TokenRejection, expiry};
 
 /// The scope of a grant that applies to every workspace and to the cluster itself.
-pub const EVERYWHERE: &str = "*";
+pub const ALL_WORKSPACES: &str = "*";

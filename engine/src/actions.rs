@@ -35,4 +35,4 @@ mod tokens;
 mod webhook;
 pub mod work_board;
 
-pub use webhook::{Notice, NoticeError, Trial};
+pub use webhook::{EndpointTestCall, Notice, NoticeError};

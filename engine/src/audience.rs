@@ -5,12 +5,12 @@
 //! changes, [`crate::shard::replica::audiences`] counts them, and `owner` re-evaluates records when
 //! a definition changes or time affects their memberships.
 
-use crate::past::Reading;
+use crate::past::PastSignalScan;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
-use crate::shard::queries::scan::{self, Detail};
+use crate::shard::queries::scan::{self, RecordDetail};
 use crate::shard::replica::customer::CustomerState;
-use sojourn_journey::customers::audience::{Audiences, Fill, Key};
+use sojourn_journey::customers::audience::{AudienceKey, Audiences, TallyBackfill};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ShardSummary {
     /// The number of members of each audience that has any.
-    pub members: BTreeMap<Key, u64>,
+    pub members: BTreeMap<AudienceKey, u64>,
     /// An audience is ready on this shard if its revision is no higher than this.
     pub computed: u64,
     /// How many audience entry, exit and date triggers were dropped because they would have fired
@@ -38,7 +38,7 @@ pub fn summary(context: &ShardContext, workspace: &str) -> ShardSummary {
     };
     let members = stored.members.iter();
     ShardSummary {
-        members: members.map(|(key, count)| (Key(*key), *count)).collect(),
+        members: members.map(|(key, count)| (AudienceKey(*key), *count)).collect(),
         computed: if audiences.is_upgraded_at(stored.computed) { stored.computed } else { 0 },
         dropped: stored.dropped,
         dropped_at: (stored.dropped > 0).then_some(Time(stored.dropped_at)),
@@ -84,7 +84,7 @@ pub(crate) fn scan_records(
 ) -> Result<Option<u64>, ReadError> {
     let (_, next) = scan::slots(context, from..=u64::MAX, buckets);
     let last = next.map_or(u64::MAX, |next| next.saturating_sub(1));
-    for found in scan::buckets(context, from..=last, Detail::Whole) {
+    for found in scan::buckets(context, from..=last, RecordDetail::Whole) {
         let (hash, bucket) = found?;
         for record in bucket.iter() {
             if !record.is_tombstone() {
@@ -100,7 +100,7 @@ pub(crate) fn scan_records(
 ///
 /// # Errors
 /// The customer's history cannot be read.
-pub fn caught_up(
+pub fn with_current_memberships(
     context: &ShardContext,
     audiences: &Audiences,
     hash: u64,
@@ -108,7 +108,7 @@ pub fn caught_up(
     now: Time,
 ) -> Result<Customer, ReadError> {
     let mut customer = Customer::clone(&record.customer);
-    let mut reading = Reading::for_audiences(context, audiences, record);
+    let mut reading = PastSignalScan::for_audiences(context, audiences, record);
     if !audiences.is_empty() && !audiences.is_current(&customer) {
         reading.read_all(context, hash, record)?;
     }
@@ -121,13 +121,13 @@ pub fn caught_up(
 ///
 /// # Errors
 /// The customer's history cannot be read.
-pub fn filled(
+pub fn fill_from_history(
     context: &ShardContext,
-    fill: Fill,
+    fill: TallyBackfill,
     hash: u64,
     record: &CustomerState,
-) -> Result<Fill, ReadError> {
-    let mut reading = Reading::for_fill(context, fill, record);
+) -> Result<TallyBackfill, ReadError> {
+    let mut reading = PastSignalScan::for_fill(context, fill, record);
     reading.read_all(context, hash, record)?;
     Ok(reading.into_fill(context, record))
 }

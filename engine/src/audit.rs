@@ -1,8 +1,8 @@
 //! The audit trail. The catalog and each shard keep a hash chain of rows, and a row travels in the
 //! same log entry as the change that it describes.
 //!
-//! The API runs each handler [`within`] an [`Operation`]. Every change that the handler proposes is
-//! attributed to that operation automatically, so handlers contain no audit code.
+//! The API runs each handler [`with_operation`] an [`Operation`]. Every change that the handler
+//! proposes is attributed to that operation automatically, so handlers contain no audit code.
 //! `docs/decisions/0014-audit-trail.md` explains the design.
 
 mod access;
@@ -10,7 +10,7 @@ pub(crate) mod catalog;
 pub mod query;
 pub(crate) mod shard;
 
-use crate::catalog::hooks::keyed;
+use crate::catalog::hooks::keyed_hash;
 use crate::history::Store;
 use sha2::{Digest, Sha256};
 use sojourn_journey::data::signal::Identifier;
@@ -20,14 +20,14 @@ use sojourn_proto::v1::AuditRow;
 use std::sync::Arc;
 
 /// How many days rows are kept unless `audit.keep_days` is set.
-pub const KEEP_DAYS: u32 = 400;
+pub const DEFAULT_RETENTION_DAYS: u32 = 400;
 /// The outcome of an operation that was carried out.
 pub const OK: &str = "ok";
 /// The object type of people. Rows store their IDs, and their names are looked up when a row is
 /// read.
 pub const USER: &str = "user";
 /// The most bytes in a row's object or detail.
-const TEXT_BYTES: usize = 512;
+const MAX_TEXT_BYTES: usize = 512;
 const DAY_MICROS: i64 = 86_400_000_000;
 
 /// A request that is being handled.
@@ -44,7 +44,7 @@ tokio::task_local! {
 }
 
 /// Runs a future so that the changes it proposes are attributed to an operation.
-pub fn within<F: Future>(
+pub fn with_operation<F: Future>(
     operation: Option<Arc<Operation>>,
     future: F,
 ) -> impl Future<Output = F::Output> {
@@ -52,12 +52,12 @@ pub fn within<F: Future>(
 }
 
 /// Keeps the current operation for a future that will run in another task.
-pub fn inherit<F: Future>(future: F) -> impl Future<Output = F::Output> {
-    within(current(), future)
+pub fn inherit_operation<F: Future>(future: F) -> impl Future<Output = F::Output> {
+    with_operation(current_operation(), future)
 }
 
 /// The operation that this task is handling.
-pub fn current() -> Option<Arc<Operation>> {
+pub fn current_operation() -> Option<Arc<Operation>> {
     CURRENT.try_with(Clone::clone).ok().flatten()
 }
 
@@ -65,7 +65,7 @@ pub fn current() -> Option<Arc<Operation>> {
 /// cluster's key.
 pub fn pseudonym(key: &[u8], workspace: &str, customer: &Identifier) -> [u8; 16] {
     let words = ["customer pseudonym", workspace, customer.name.as_str(), customer.value.as_str()];
-    let mac = keyed(key, &words);
+    let mac = keyed_hash(key, &words);
     std::array::from_fn(|index| mac[index])
 }
 
@@ -84,12 +84,12 @@ pub(crate) fn stamp(row: &mut AuditRow, at: i64, history: &Store) {
         row.outcome = OK.to_owned();
     }
     for text in [&mut row.object, &mut row.detail] {
-        text.truncate(text.floor_char_boundary(TEXT_BYTES));
+        text.truncate(text.floor_char_boundary(MAX_TEXT_BYTES));
     }
 }
 
 /// Adds a row to the end of a chain, as part of applying the entry at `index`.
-pub(crate) fn link(
+pub(crate) fn append_to_chain(
     chain: &mut AuditChain,
     shard: Option<u16>,
     index: u64,

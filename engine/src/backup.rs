@@ -16,7 +16,7 @@ use sojourn_proto::stored::backup_part::Part;
 use std::io::{BufRead, BufReader, Read};
 
 /// The maximum size of one encoded `BackupPart`. Checkpoint chunks are the largest parts.
-const PART_MAX: usize = 65 << 20;
+const MAX_PART_BYTES: usize = 65 << 20;
 
 fn push_part(page: &mut Vec<u8>, part: Part) {
     let part = BackupPart { part: Some(part) }.encode_to_vec();
@@ -32,8 +32,8 @@ fn each_part(pages: &[u8], mut each: impl FnMut(Part) -> Result<(), String>) -> 
         let mut length = [0; 4];
         reader.read_exact(&mut length).map_err(unreadable)?;
         let length = u32::from_le_bytes(length) as usize;
-        if length > PART_MAX {
-            return Err(format!("a part has {length} bytes, the limit is {PART_MAX}"));
+        if length > MAX_PART_BYTES {
+            return Err(format!("a part has {length} bytes, the limit is {MAX_PART_BYTES}"));
         }
         let mut bytes = vec![0; length];
         reader.read_exact(&mut bytes).map_err(unreadable)?;

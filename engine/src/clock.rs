@@ -1,8 +1,8 @@
 //! The node's time, and the only place where it reads the system clock.
 //!
 //! [`wall`] adds an offset to the *steady* clock, which is monotonic and includes time spent
-//! suspended. Only the node's [`trust::Trust`] changes that offset, so setting the system clock has
-//! no effect until a majority confirms it. See `docs/decisions/0023-confirmed-time.md`.
+//! suspended. Only the node's [`trust::ClockTrust`] changes that offset, so setting the system
+//! clock has no effect until a majority confirms it. See `docs/decisions/0023-confirmed-time.md`.
 
 pub mod trust;
 
@@ -12,10 +12,10 @@ use std::fmt;
 use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering::SeqCst};
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
-use trust::{LEASE, NEGLIGIBLE, Reading, TOLERANCE, Trust};
+use trust::{ClockReading, ClockTrust, LEASE, NEGLIGIBLE_DRIFT, TOLERANCE};
 
 /// Reading both clocks takes less than this, unless the thread is interrupted.
-const UNINTERRUPTED: Duration = Duration::from_millis(5);
+const MAX_CLOCK_READ_TIME: Duration = Duration::from_millis(5);
 
 /// The clocks of this process. All numbers are microseconds.
 struct Clocks {
@@ -24,22 +24,22 @@ struct Clocks {
     base: AtomicI64,
     /// The system clock minus the time since `origin`, as of the last check for sleep.
     checked: AtomicI64,
-    setting: RwLock<Setting>,
+    setting: RwLock<TimeSetting>,
 }
 
 /// The node's time, as set by the last comparison with its peers' clocks.
 #[derive(Clone, Copy)]
-struct Setting {
+struct TimeSetting {
     /// The node's time minus the steady clock.
     offset: i64,
     is_confirmed: bool,
     leased_at: Option<Span>,
 }
 
-impl Setting {
+impl TimeSetting {
     /// The time of the last comparison with peers, if that was more than [`LEASE`] ago. The node's
     /// time stays frozen there until the next comparison.
-    fn lapsed(self, now: Reading) -> Option<Time> {
+    fn frozen_time(self, now: ClockReading) -> Option<Time> {
         let at = self.leased_at.filter(|at| now.steady.0 - at.0 > LEASE.0)?;
         Some(Time(self.offset).plus(at))
     }
@@ -50,7 +50,7 @@ static CLOCKS: LazyLock<Clocks> = LazyLock::new(|| {
         origin: Instant::now(),
         base: AtomicI64::new(0),
         checked: AtomicI64::new(0),
-        setting: RwLock::new(Setting { offset: 0, is_confirmed: true, leased_at: None }),
+        setting: RwLock::new(TimeSetting { offset: 0, is_confirmed: true, leased_at: None }),
     };
     clocks.count_sleep();
     clocks.setting.write().offset = clocks.read().offset();
@@ -62,22 +62,22 @@ pub(crate) fn micros(duration: Duration) -> i64 {
 }
 
 impl Clocks {
-    fn read(&self) -> Reading {
+    fn read(&self) -> ClockReading {
         let (system, elapsed) = loop {
             let before = self.origin.elapsed();
             let system = system();
             let after = self.origin.elapsed();
-            if after.saturating_sub(before) < UNINTERRUPTED {
+            if after.saturating_sub(before) < MAX_CLOCK_READ_TIME {
                 break (system, micros(after));
             }
         };
         let difference = system.0 - elapsed;
-        if (difference - self.checked.load(SeqCst)).abs() > NEGLIGIBLE.0 {
+        if (difference - self.checked.load(SeqCst)).abs() > NEGLIGIBLE_DRIFT.0 {
             self.count_sleep();
             self.checked.store(difference, SeqCst);
         }
         let steady = Span(elapsed + self.base.load(SeqCst));
-        Reading { system, steady }
+        ClockReading { system, steady }
     }
 
     /// Adds time spent suspended to the steady clock, using Linux's uptime, because `Instant` stops
@@ -99,28 +99,28 @@ pub fn system() -> Time {
 }
 
 /// Reads the system clock and the steady clock together.
-pub fn read() -> Reading {
+pub fn read() -> ClockReading {
     CLOCKS.read()
 }
 
-fn setting() -> Setting {
+fn setting() -> TimeSetting {
     *CLOCKS.setting.read()
 }
 
-/// The node's time. Until it is [`confirmed`], it is only an estimate, and the node neither owns
-/// shards nor changes the catalog.
+/// The node's time. Until it is [`confirmed_now`], it is only an estimate, and the node neither
+/// owns shards nor changes the catalog.
 pub fn wall() -> Time {
     let setting = setting();
     let now = read();
-    setting.lapsed(now).unwrap_or(now.time(setting.offset))
+    setting.frozen_time(now).unwrap_or(now.time(setting.offset))
 }
 
 /// The node's time, or `None` until enough clocks agree on it. Code that deletes data by age must
 /// use this, unless it runs on a shard's owner, whose time is always confirmed.
-pub fn confirmed() -> Option<Time> {
+pub fn confirmed_now() -> Option<Time> {
     let setting = setting();
     let now = read();
-    (setting.is_confirmed && setting.lapsed(now).is_none()).then(|| now.time(setting.offset))
+    (setting.is_confirmed && setting.frozen_time(now).is_none()).then(|| now.time(setting.offset))
 }
 
 /// Whether a recorded time is still to come, which means that a wrong clock recorded it. Nothing
@@ -136,24 +136,24 @@ pub fn system_error() -> Span {
 }
 
 /// How many nodes run in this process.
-static NODES: AtomicUsize = AtomicUsize::new(0);
+static NODE_COUNT: AtomicUsize = AtomicUsize::new(0);
 
 /// The handle through which a node sets the process-wide time.
-pub struct Control(());
+pub struct ClockControl(());
 
-impl Control {
+impl ClockControl {
     /// Registers a node until the result is dropped.
-    pub fn acquire() -> Control {
-        NODES.fetch_add(1, SeqCst);
-        Control(())
+    pub fn acquire() -> ClockControl {
+        NODE_COUNT.fetch_add(1, SeqCst);
+        ClockControl(())
     }
 
     /// Sets the process-wide time from `trust`. If several nodes share the process, as in tests,
     /// the time always stays confirmed, so that a starting node cannot stall the others.
-    pub fn follow(&self, trust: &Trust) {
+    pub fn follow(&self, trust: &ClockTrust) {
         let mut setting = CLOCKS.setting.write();
-        let is_alone = NODES.load(SeqCst) == 1;
-        *setting = Setting {
+        let is_alone = NODE_COUNT.load(SeqCst) == 1;
+        *setting = TimeSetting {
             offset: if is_alone || trust.is_confirmed() { trust.offset() } else { setting.offset },
             is_confirmed: trust.is_confirmed() || !is_alone,
             leased_at: trust.leased_at().filter(|_| is_alone),
@@ -161,9 +161,9 @@ impl Control {
     }
 }
 
-impl Drop for Control {
+impl Drop for ClockControl {
     fn drop(&mut self) {
-        NODES.fetch_sub(1, SeqCst);
+        NODE_COUNT.fetch_sub(1, SeqCst);
         CLOCKS.setting.write().leased_at = None;
     }
 }
@@ -192,18 +192,18 @@ impl Clock {
         let setting = setting();
         matches!(self, Clock::Wall)
             && setting.leased_at.is_some()
-            && setting.lapsed(read()).is_some()
+            && setting.frozen_time(read()).is_some()
     }
 
     /// Like [`is_future`], by this clock.
     pub fn is_future(&self, recorded: Time) -> bool {
-        self.confirmed().is_some_and(|now| recorded > now.plus(TOLERANCE))
+        self.confirmed_now().is_some_and(|now| recorded > now.plus(TOLERANCE))
     }
 
     /// The current time, unless it is only an estimate.
-    pub fn confirmed(&self) -> Option<Time> {
+    pub fn confirmed_now(&self) -> Option<Time> {
         match self {
-            Clock::Wall => confirmed(),
+            Clock::Wall => confirmed_now(),
             Clock::Given(clock) => {
                 let (now, is_confirmed) = clock();
                 is_confirmed.then_some(now)

@@ -30,7 +30,7 @@ pub struct Unreadable {
 }
 
 /// A required field of a message.
-pub(crate) fn need<T>(field: Option<T>, what: &'static str) -> Result<T, Unreadable> {
+pub(crate) fn require_field<T>(field: Option<T>, what: &'static str) -> Result<T, Unreadable> {
     field.ok_or_else(|| Unreadable {
         what,
         why: "the field is missing or of a kind that this version does not know".into(),

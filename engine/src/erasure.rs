@@ -35,8 +35,8 @@ pub struct RecordId {
 
 impl RecordId {
     /// The ID of the record with this key, which may be [anonymous](RecordId::key).
-    pub fn of(workspace: &str, key: &Identifier) -> RecordId {
-        RecordId::of_anonymous(key).unwrap_or_else(|| {
+    pub fn from_key(workspace: &str, key: &Identifier) -> RecordId {
+        RecordId::from_anonymous_key(key).unwrap_or_else(|| {
             let digest = digest(&[workspace, &key.name, &key.value]);
             RecordId {
                 hash: customer_hash(workspace, key),
@@ -45,14 +45,14 @@ impl RecordId {
         })
     }
 
-    /// Like [`RecordId::of`], for a key in its stored form.
-    pub fn of_stored(workspace: &str, key: Option<&v1::Identifier>) -> RecordId {
-        let key = crate::convert::value::identifier_from(key.cloned().unwrap_or_default());
-        RecordId::of(workspace, &key)
+    /// Like [`RecordId::from_key`], for a key in its stored form.
+    pub fn from_stored_key(workspace: &str, key: Option<&v1::Identifier>) -> RecordId {
+        let key = crate::convert::value::identifier_from_proto(key.cloned().unwrap_or_default());
+        RecordId::from_key(workspace, &key)
     }
 
     /// The inverse of [`RecordId::key`]. Returns `None` for a real identifier.
-    pub fn of_anonymous(key: &Identifier) -> Option<RecordId> {
+    pub fn from_anonymous_key(key: &Identifier) -> Option<RecordId> {
         key.name.is_empty().then(|| RecordId::parse(&key.value))?
     }
 
@@ -80,20 +80,20 @@ impl fmt::Display for RecordId {
 
 /// The customer hash of a key, which may be anonymous.
 pub fn hash_of(workspace: &str, key: &Identifier) -> u64 {
-    RecordId::of_anonymous(key).map_or_else(|| customer_hash(workspace, key), |id| id.hash)
+    RecordId::from_anonymous_key(key).map_or_else(|| customer_hash(workspace, key), |id| id.hash)
 }
 
-pub(crate) const HASHED: &str = "sha256:";
+pub(crate) const HASHED_ADDRESS_PREFIX: &str = "sha256:";
 
 /// The form in which the suppression list keeps an erased customer's normalised address.
 pub fn hashed_address(workspace: &str, address: &str) -> String {
     let digest = digest(&["address", workspace, address]);
-    format!("{HASHED}{}", hex::encode(&digest[..16]))
+    format!("{HASHED_ADDRESS_PREFIX}{}", hex::encode(&digest[..16]))
 }
 
 /// Whether an address is the result of [`hashed_address`].
 pub fn is_hashed(address: &str) -> bool {
-    let digits = address.strip_prefix(HASHED);
+    let digits = address.strip_prefix(HASHED_ADDRESS_PREFIX);
     digits.is_some_and(|digits| digits.len() == 32 && digits.bytes().all(|b| b.is_ascii_hexdigit()))
 }
 

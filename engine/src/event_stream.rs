@@ -16,7 +16,7 @@ pub(crate) use messages::consent_change;
 pub use messages::{MESSAGE_TYPES, has_message_types};
 
 use crate::history::stream_index::{StreamPosition, workspace_hash};
-use crate::limits::{STREAM_KEPT, STREAM_PAGE_BYTES};
+use crate::limits::{STREAM_PAGE_BYTES, STREAM_RETENTION};
 use crate::messages::{may_have_events, replay};
 use crate::shard::decision::Decision;
 use crate::shard::leader::context::ShardContext;
@@ -61,7 +61,7 @@ fn complete_since(shard: &ShardContext) -> i64 {
     let kept = shard
         .retention
         .map(|kept| kept.0.max(shard.dedup_window.0))
-        .map_or(STREAM_KEPT.0, |kept| kept.min(STREAM_KEPT.0));
+        .map_or(STREAM_RETENTION.0, |kept| kept.min(STREAM_RETENTION.0));
     shard.env.clock.now().0.saturating_sub(kept)
 }
 
@@ -77,9 +77,9 @@ fn entries(
     // Memory is read first, so that a checkpoint in between cannot hide an entry.
     let (applied, mut found): (u64, BTreeMap<_, _>) = {
         let state = shard.state().lock();
-        (state.applied, state.waiting.streamed(workspace, from, limit))
+        (state.applied, state.history_buffer.stream_entries(workspace, from, limit))
     };
-    found.extend(shard.history.streamed(shard.shard, workspace, from, limit)?);
+    found.extend(shard.history.stream_entries(shard.shard, workspace, from, limit)?);
     let found = found.into_iter().filter(|((index, _), _)| *index <= applied);
     Ok((found.take(limit).collect(), applied))
 }
@@ -185,14 +185,14 @@ fn change(
     for decision in &decisions {
         change.merges.extend(events::merge(decision));
         if has_message_types(stream) {
-            let events = if messages::asks_for(stream, "message.") {
+            let events = if messages::lists_type_prefix(stream, "message.") {
                 page_messages.take(shard, decision)?
             } else {
                 Vec::new()
             };
-            change.events.extend(messages::selected(stream, decision, &events));
+            change.events.extend(messages::select_events(stream, decision, &events));
         }
-        change.events.extend(events::selected(stream, decision));
+        change.events.extend(events::select_events(stream, decision));
     }
     Ok(change)
 }

@@ -7,21 +7,21 @@
 
 mod trim;
 
-pub(crate) use trim::Trim;
+pub(crate) use trim::HistoryTrim;
 
 use crate::convert::Unreadable;
-use crate::convert::activity::{activity_from, activity_to};
-use crate::convert::linking::packed_from;
-use crate::limits::{STREAM_KEPT, TRACE_EVENTS};
-use crate::messages::{Follower, SENT_SIGNAL};
-use crate::past::AllTypes;
+use crate::convert::activity::{activity_from_proto, activity_to_proto};
+use crate::convert::linking::unpack_merged;
+use crate::limits::{MAX_EVENTS_PER_TRACE, STREAM_RETENTION};
+use crate::messages::{MessageTracker, SENT_SIGNAL};
+use crate::past::ActivityCollector;
 use crate::shard::decision::Decision;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{ReadError, records_while};
 use crate::shard::replica::customer::CustomerState;
 use crate::shard::replica::state::ShardState;
-use crate::table::decision::Outline;
-use sojourn_journey::customers::activity::Collector;
+use crate::table::decision::DecisionOutline;
+use sojourn_journey::customers::activity::HistoryCollector;
 use sojourn_journey::customers::broadcast::ENROLLED;
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::data::identifier::ExecutionId;
@@ -36,7 +36,7 @@ pub fn period(context: &ShardContext, workspace: &str, days: u32) -> Span {
     let needed = [
         Some(context.dedup_window),
         context.remote.longest_cap(workspace),
-        has_streams.then_some(STREAM_KEPT),
+        has_streams.then_some(STREAM_RETENTION),
     ];
     needed.into_iter().flatten().fold(Span::from_seconds(i64::from(days) * 86_400), Span::max)
 }
@@ -46,7 +46,7 @@ pub fn period(context: &ShardContext, workspace: &str, days: u32) -> Span {
 pub(crate) fn cutoff(context: &ShardContext, workspace: &str) -> Option<(Span, Time)> {
     let days = context.view().workspace(workspace)?.history_days?;
     let period = period(context, workspace, days);
-    Some((period, context.env.clock.confirmed()?.plus(Span(-period.0))))
+    Some((period, context.env.clock.confirmed_now()?.plus(Span(-period.0))))
 }
 
 /// Finds where a record's expired history ends: the log index just after its last decision before
@@ -58,8 +58,8 @@ pub(crate) fn boundary(
     cutoff: Time,
 ) -> Result<Option<u64>, ReadError> {
     let mut found = None;
-    records_while(context, hash, record.complete_from(), |stored| {
-        let at = Time(Outline::read(&stored.bytes)?.at);
+    records_while(context, hash, record.history_complete_from(), |stored| {
+        let at = Time(DecisionOutline::read(&stored.bytes)?.at);
         if at < cutoff && !stored.expires_by_age() {
             found = Some(stored.index + 1);
         }
@@ -71,7 +71,7 @@ pub(crate) fn boundary(
 }
 
 /// The effect of an expiry on one record.
-pub struct Plan {
+pub struct ExpiryPlan {
     /// The record afterwards.
     pub record: CustomerState,
     /// How many signals expire.
@@ -95,8 +95,8 @@ pub fn plan(
     record: &CustomerState,
     cutoff: Time,
     released: &[ExecutionId],
-) -> Result<Option<Plan>, ReadError> {
-    let earlier = Trim::new(record);
+) -> Result<Option<ExpiryPlan>, ReadError> {
+    let earlier = HistoryTrim::new(record);
     let before = match boundary(context, hash, record, cutoff)? {
         Some(before) => before,
         None if released.iter().any(|id| earlier.kept.contains(id)) => earlier.before,
@@ -109,10 +109,12 @@ pub fn plan(
         BTreeSet::from_iter(moved.filter(|id| !released.contains(id)).chain(unsettled));
 
     let mut after = record.without_trace();
-    let mut seen = AllTypes(activity_from(after.expired.take().and_then(|expired| expired.seen)));
+    let mut seen = ActivityCollector(activity_from_proto(
+        after.expired.take().and_then(|expired| expired.seen),
+    ));
     let mut old = earlier.kept;
     let mut signals = 0;
-    let mut messages = Follower::new(context);
+    let mut messages = MessageTracker::new(context);
 
     records_while(context, hash, record.first_index, |stored| {
         let decision = Decision::decode(&stored.bytes)?;
@@ -133,7 +135,7 @@ pub fn plan(
             }
             Cause::Signal(signal) if !is_old && decision.traced => {
                 let number = context.state.lock().traces.known_number(&signal.r#type);
-                after.trace.insert(number, decision.occurred.0, TRACE_EVENTS);
+                after.trace.insert(number, decision.occurred.0, MAX_EVENTS_PER_TRACE);
             }
             _ => {}
         }
@@ -145,9 +147,13 @@ pub fn plan(
         before,
         cutoff: cutoff.0,
         kept: old.intersection(&needed).map(ToString::to_string).collect(),
-        seen: activity_to(&seen.0),
+        seen: activity_to_proto(&seen.0),
     }));
-    Ok(Some(Plan { record: after, signals, executions: old.difference(&needed).count() as u64 }))
+    Ok(Some(ExpiryPlan {
+        record: after,
+        signals,
+        executions: old.difference(&needed).count() as u64,
+    }))
 }
 
 /// Collects the IDs of the executions that a decision changes or takes over in a merge.
@@ -157,7 +163,9 @@ fn add_executions(decision: &Decision, to: &mut BTreeSet<ExecutionId>) -> Result
     if let Cause::Link(link) = &decision.cause
         && let Some(Step::Adopt(adopt)) = &link.step
     {
-        to.extend(packed_from(&adopt.packed)?.executions.iter().map(|e| e.id(&decision.workspace)));
+        to.extend(
+            unpack_merged(&adopt.packed)?.executions.iter().map(|e| e.id(&decision.workspace)),
+        );
     }
     Ok(())
 }
@@ -171,7 +179,7 @@ pub(crate) fn apply(
 ) -> Result<(), Unreadable> {
     let after = trim::record_after(decision)?;
     if index > state.history_up_to {
-        state.waiting.trimmed(decision.hash, Trim::new(&after));
+        state.history_buffer.record_trim(decision.hash, HistoryTrim::new(&after));
     }
     let record = &mut state.bucket_mut(decision.hash)?[place];
     record.trace = after.trace;

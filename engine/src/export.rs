@@ -121,7 +121,7 @@ impl Page<'_> {
         hash: u64,
         slot: &Slot,
     ) -> Result<(), ReadError> {
-        if !self.has_news(replica, hash, slot)? {
+        if !self.may_have_new_decisions(replica, hash, slot)? {
             return Ok(());
         }
         if let ExportTable::Visits | ExportTable::Executions = self.selection.table() {
@@ -157,7 +157,7 @@ impl Page<'_> {
             if decision.workspace == self.request.workspace {
                 self.begin(record.index, record.sub);
                 let id = format!("{}:{}:{}", replica.shard(), record.index, record.sub);
-                for row in rows::of_decision(self.selection, &id, &decision)? {
+                for row in rows::from_decision(self.selection, &id, &decision)? {
                     self.push(row, None);
                 }
             }
@@ -167,7 +167,12 @@ impl Page<'_> {
 
     /// Whether a customer with this hash may have decisions in the exported workspace and log
     /// range.
-    fn has_news(&self, replica: &impl Replica, hash: u64, slot: &Slot) -> Result<bool, ReadError> {
+    fn may_have_new_decisions(
+        &self,
+        replica: &impl Replica,
+        hash: u64,
+        slot: &Slot,
+    ) -> Result<bool, ReadError> {
         let workspace = &self.request.workspace;
         // Only a full export unpacks the customer. An incremental export checks history instead,
         // where most customers have no new records to read.

@@ -33,17 +33,17 @@ pub mod waiting;
 
 use sojourn_journey::data::time::{Span, Time};
 
-pub use engine::Memory;
-pub use fault::Damaged;
+pub use engine::SimulatedDisk;
+pub use fault::HistoryError;
 pub use store::Store;
 pub use unmatched::UnmatchedRows;
-pub use waiting::{Note, Receipts, RunKey, Waiting};
+pub use waiting::{HistoryBuffer, IndexRow, Receipts, RunKey};
 #[doc(hidden)] // the names in earlier releases
 pub use {receive as take, send as give};
 
 /// Retention limits. The receipt index is bounded by both age and size.
 #[derive(Clone, Copy, Debug)]
-pub struct Keep {
+pub struct RetentionLimits {
     /// The deduplication window.
     pub window: Span,
     /// The maximum size of the receipt index on disk, for all shards together.
@@ -52,7 +52,7 @@ pub struct Keep {
     pub ended: Option<Span>,
 }
 
-impl Keep {
+impl RetentionLimits {
     /// The days whose receipts are kept. Tomorrow is included, to allow for clock skew.
     pub fn days(&self, now: Time) -> std::ops::RangeInclusive<u32> {
         let window = u32::try_from(self.window.0 / DAY.0).unwrap_or(u32::MAX);

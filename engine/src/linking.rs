@@ -14,7 +14,7 @@ pub mod progress;
 pub mod record;
 pub mod route;
 
-use crate::request::{CustomerKey, Input, Reply};
+use crate::request::{CustomerInput, CustomerKey, Reply};
 use futures::future::BoxFuture;
 use sojourn_cluster::runtime::Rng;
 use sojourn_journey::data::signal::Identifier;
@@ -29,13 +29,18 @@ use tokio::time::Instant;
 pub use sojourn_proto::stored::record_request::Step;
 
 /// The reply to a signal that cannot be decided until a merge has finished. Nothing was recorded.
-pub const MERGING: Reply =
+pub const MERGE_IN_PROGRESS: Reply =
     Reply::Overloaded { cause: "merging", retry_after: Duration::from_millis(100) };
 
 /// Delivers signals and steps to records, on whichever node owns them.
 pub trait Records: Send + Sync {
     /// Sends an input to exactly this record and waits for the reply, at most until `until`.
-    fn ask(&self, record: CustomerKey, input: Arc<Input>, until: Instant) -> BoxFuture<'_, Reply>;
+    fn ask(
+        &self,
+        record: CustomerKey,
+        input: Arc<CustomerInput>,
+        until: Instant,
+    ) -> BoxFuture<'_, Reply>;
 
     /// Reads a page of the timeline of `request.record`, which is empty if that record does not
     /// exist. Returns `None` if it cannot be read now.
@@ -69,10 +74,10 @@ pub enum Answer {
     /// The customer or execution was merged into the record with this key. Ask there instead.
     Pointer(Identifier),
     /// The record is a customer. An identifier without a record is an empty customer at revision 0.
-    Customer(route::Resolved),
+    Customer(route::ResolvedCustomer),
     /// The customer does not own all of the signal's identifiers. If the customer's state is
     /// included, the router may claim the missing identifiers.
-    Unlinked(Option<route::Resolved>),
+    Unlinked(Option<route::ResolvedCustomer>),
     /// The step is not possible, for this reason.
     Refused(String),
     /// A batch does not apply to the execution, for this reason.
@@ -86,31 +91,31 @@ pub enum Answer {
 }
 
 /// Exponential backoff with jitter, so that competing merges stop colliding.
-pub struct Pauses {
+pub struct JitteredBackoff {
     next: Duration,
-    longest: Duration,
+    max_delay: Duration,
 }
 
-impl Pauses {
+impl JitteredBackoff {
     /// Creates a backoff that starts at one millisecond and doubles up to `longest`.
-    pub fn up_to(longest: Duration) -> Pauses {
+    pub fn up_to(longest: Duration) -> JitteredBackoff {
         let next = Duration::from_millis(1);
-        Pauses { next, longest }
+        JitteredBackoff { next, max_delay: longest }
     }
 
     /// Sleeps for the current delay, and doubles it.
     pub async fn wait(&mut self) {
         let percent = 50 + (Rng.draw() % 100) as u32;
         tokio::time::sleep(self.next * percent / 100).await;
-        self.next = self.longest.min(self.next * 2);
+        self.next = self.max_delay.min(self.next * 2);
     }
 }
 
 /// Sends a step once. Steps are safe to repeat, so every failure counts as [`Answer::Busy`].
-async fn ask(
+async fn send_step(
     records: &dyn Records,
     record: CustomerKey,
-    step: &Arc<Input>,
+    step: &Arc<CustomerInput>,
     until: Instant,
 ) -> Answer {
     match records.ask(record, step.clone(), until).await {
@@ -123,6 +128,6 @@ async fn ask(
     }
 }
 
-fn input(step: Step) -> Arc<Input> {
-    Arc::new(Input::from(step))
+fn input(step: Step) -> Arc<CustomerInput> {
+    Arc::new(CustomerInput::from(step))
 }

@@ -1,31 +1,31 @@
 //! Message records, which show what happened to each outgoing message; see
 //! `docs/messages/messages.md`.
 //!
-//! They are derived from history rather than stored. A `Follower` derives events from the decisions
-//! of one customer record, and [`fold`] combines the events from all records that were merged into
-//! a customer. Audiences, email reports, streams, exports and `Customers.ListMessages` all read
-//! messages this way.
+//! They are derived from history rather than stored. A `MessageTracker` derives events from the
+//! decisions of one customer record, and [`fold`] combines the events from all records that were
+//! merged into a customer. Audiences, email reports, streams, exports and `Customers.ListMessages`
+//! all read messages this way.
 
 pub(crate) mod delivery;
 mod follow;
 
-pub(crate) use follow::{Follower, decode, may_have_events, replay};
+pub(crate) use follow::{MessageTracker, decode, may_have_events, replay};
 
 use crate::catalog::WorkspaceView;
-use crate::convert::value::identifier_to;
+use crate::convert::value::identifier_to_proto;
 use crate::limits;
 use crate::linking::{Answer, Records};
-use crate::request::{CustomerKey, Input, Reply};
+use crate::request::{CustomerInput, CustomerKey, Reply};
 use crate::shard::decision::Decision;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use prost::Message;
 use serde_json::{Value, json};
-use sojourn_journey::customers::broadcast::{journey_name, of_journey};
+use sojourn_journey::customers::broadcast::{broadcast_of_journey, journey_name};
 use sojourn_journey::customers::contact::EMAIL;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::message::action_at;
-use sojourn_journey::customers::contact::reader::bare;
+use sojourn_journey::customers::contact::reader::strip_display_name;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::identifier::ExecutionId;
@@ -43,10 +43,10 @@ pub const SENT_SIGNAL: &str = "email.sent";
 /// The class of an email to a computed address that is not the customer's. It is never tracked, so
 /// email reports leave it out. Unlike staff email, it follows the customer's consent and caps, and
 /// raises signals.
-pub const OTHER_READER: &str = "other";
+pub const OTHER_RECIPIENT_CLASS: &str = "other";
 /// Stored as the `delivery` of a webhook's or call's result to show that the action counted as a
 /// message to the customer at the time, even if the contact policy changes later.
-pub const ON_CHANNEL: &str = "{}";
+pub const CHANNEL_DELIVERY_MARKER: &str = "{}";
 /// The `source` field of the signals that Sojourn raises about an email, such as `email.sent`.
 pub(crate) const OWN_SOURCE: &str = "sojourn";
 
@@ -72,22 +72,27 @@ pub(crate) fn event_id(decision: &Decision, event: &MessageEvent) -> String {
     format!("evt_{:032x}", xxh3_128(identity.as_bytes()))
 }
 
-/// The ID of the execution that a message belongs to; empty for a member who was [`left_out`].
+/// The ID of the execution that a message belongs to; empty for a member who was
+/// [`exclusion_cause`].
 pub(crate) fn execution_of(event: &MessageEvent) -> &str {
     event.id.split_once('.').unwrap_or_default().0
 }
 
 /// The ID of the skipped message that is recorded when a broadcast leaves out one of its audience's
 /// members.
-pub fn left_out_id(broadcast: &CatalogBroadcast, key: &Identifier) -> String {
+pub fn exclusion_message_id(broadcast: &CatalogBroadcast, key: &Identifier) -> String {
     let record = crate::erasure::hash_of(&broadcast.workspace, key);
     format!("{record:016x}-{}", broadcast.name)
 }
 
 /// Builds the cause for a decision that records why a broadcast left out this customer. The
 /// decision does not count as customer activity.
-pub(crate) fn left_out(broadcast: &CatalogBroadcast, customer: &Customer, why: &str) -> Cause {
-    let id = left_out_id(broadcast, &customer.key);
+pub(crate) fn exclusion_cause(
+    broadcast: &CatalogBroadcast,
+    customer: &Customer,
+    why: &str,
+) -> Cause {
+    let id = exclusion_message_id(broadcast, &customer.key);
     let event = MessageEvent {
         kind: Kind::Skipped.into(),
         email: xxh3_64(id.as_bytes()),
@@ -110,7 +115,7 @@ pub(crate) fn left_out(broadcast: &CatalogBroadcast, customer: &Customer, why: &
 
 /// The `Skipped` message event in a decision that records a broadcast leaving out the customer;
 /// `None` for other decisions.
-pub fn left_out_event(decision: &Decision) -> Option<MessageEvent> {
+pub fn exclusion_event(decision: &Decision) -> Option<MessageEvent> {
     match &decision.cause {
         Cause::Sweep(sweep) if !sweep.left_out.is_empty() => Some(MessageEvent {
             time: decision.at.0,
@@ -158,7 +163,7 @@ pub fn signal_about(
         id: format!("{}.{kind}", event.id),
         source: OWN_SOURCE.to_owned(),
         r#type: kind.to_owned(),
-        identifiers: vec![identifier_to(customer)],
+        identifiers: vec![identifier_to_proto(customer)],
         data: data.to_string().into(),
         ..v1::Signal::default()
     }
@@ -167,7 +172,7 @@ pub fn signal_about(
 /// Whether a signal is Sojourn's own, and is about a broadcast's email.
 pub(crate) fn is_about_broadcast(signal: &v1::Signal) -> bool {
     let data: Value = serde_json::from_slice(&signal.data).unwrap_or_default();
-    signal.source == OWN_SOURCE && data["journey"].as_str().and_then(of_journey).is_some()
+    signal.source == OWN_SOURCE && data["journey"].as_str().and_then(broadcast_of_journey).is_some()
 }
 
 /// Reads the events of all of a customer's records, from whichever nodes own them.
@@ -197,12 +202,12 @@ pub async fn past_of(
     until: Instant,
 ) -> Result<PastPage, ReadError> {
     let mut all = PastPage::default();
-    let keys = Vec::from_iter(customer.owned().cloned());
+    let keys = Vec::from_iter(customer.owned_identifiers().cloned());
     for key in keys {
         let mut next = Some(0);
         while let Some(from) = next {
             let request = PastRequest { from, ..request.clone() };
-            let input = Arc::new(Input::ReadPast(Box::new(request)));
+            let input = Arc::new(CustomerInput::ReadPast(Box::new(request)));
             let record = CustomerKey::new(workspace, key.clone());
             let Reply::Link(Answer::Past(page)) = records.ask(record, input, until).await else {
                 return Err(ReadError::Elsewhere);
@@ -222,7 +227,7 @@ pub(crate) async fn all_events(
     customer: &Customer,
 ) -> Result<Vec<MessageEvent>, ReadError> {
     let records = shard.remote.records().ok_or(ReadError::Elsewhere)?;
-    let until = Instant::now() + limits::DEADLINE;
+    let until = Instant::now() + limits::DEFAULT_REQUEST_DEADLINE;
     events_of(&*records, workspace, customer, until).await
 }
 
@@ -284,7 +289,7 @@ fn apply(record: &mut MessageRecord, event: MessageEvent) {
     if kind == Kind::Sent || record.journey.is_empty() {
         *record = MessageRecord {
             execution: execution_of(&event).to_owned(),
-            address: bare(&event.to).to_owned(),
+            address: strip_display_name(&event.to).to_owned(),
             id: event.id,
             journey: event.journey,
             version: event.version,

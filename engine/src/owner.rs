@@ -10,15 +10,15 @@ mod retention;
 mod time_repair;
 mod waiting;
 
-pub use handover::{RECORD_LEASES_WITHIN, SendingHold};
+pub use handover::{LEASE_COMMIT_TIMEOUT, SendingHold};
 
 use crate::actions::attempt::ActionRunner;
-use crate::actions::scheduler::{self, LetGo};
+use crate::actions::scheduler::{self, UnblockedWork};
 use crate::actions::work_board::WorkBoard;
 use crate::actors::active_customers::ActiveCustomers;
 use crate::actors::decision_loop;
 use crate::actors::node::Supervisor;
-use crate::actors::session::Session;
+use crate::actors::session::LeaderSession;
 use crate::actors::shard::{ShardActor, ShardArgs};
 use crate::catalog::View;
 use crate::history::Store;
@@ -26,14 +26,14 @@ use crate::level::ClusterLevel;
 use crate::request::Request;
 use crate::shard::leader::confirm;
 use crate::shard::leader::context::ShardContext;
-use crate::shard::leader::pace::Pace;
+use crate::shard::leader::pace::AdaptiveLimit;
 use crate::shard::leader::proposer;
 use crate::shard::leader::transition_counts;
 use crate::shard::queries::read::Replica;
 use crate::shard::replica::apply::panic_text;
 use crate::shard::replica::customer::DecisionId;
 use crate::shard::replica::machine::ShardMachine;
-use crate::shard::replica::state::Shared;
+use crate::shard::replica::state::SharedState;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
@@ -83,7 +83,7 @@ impl Replica for Shard {
     fn shard(&self) -> u16 {
         self.number
     }
-    fn state(&self) -> &Shared {
+    fn state(&self) -> &SharedState {
         &self.context.state
     }
     fn history(&self) -> &Arc<Store> {
@@ -142,7 +142,7 @@ impl Shard {
     }
 
     /// Watches whether this node owns the shard and accepts requests.
-    pub fn open(&self) -> watch::Receiver<bool> {
+    pub fn watch_open(&self) -> watch::Receiver<bool> {
         self.open.subscribe()
     }
 
@@ -152,8 +152,8 @@ impl Shard {
     }
 
     /// The number of signals that matched nothing.
-    pub fn no_matches(&self) -> u64 {
-        self.context.no_matches()
+    pub fn no_match_count(&self) -> u64 {
+        self.context.no_match_count()
     }
 
     /// The catalog view for queries: the one that decisions use on the owner, and the newest one
@@ -164,12 +164,12 @@ impl Shard {
 
     /// Waits until decisions use the catalog at `position`. On a timeout, returns the reason.
     pub async fn await_catalog(&self, position: u64, until: Instant) -> Option<String> {
-        let mut applied = self.context.decides_with();
+        let mut applied = self.context.watch_catalog_position();
         let reached = applied.wait_for(|at| *at >= position);
         if let Ok(Ok(_)) = tokio::time::timeout_at(until, reached).await {
             return None;
         }
-        let at = *self.context.decides_with().borrow();
+        let at = *self.context.watch_catalog_position().borrow();
         Some(if *self.open.borrow() {
             format!("it is using catalog {at} and has not applied {position} yet")
         } else {
@@ -273,8 +273,8 @@ impl Shard {
             customers: self.customers.clone(),
             context: self.context.clone(),
             failures: self.supervisor.failures.clone(),
-            keep,
-            looked: std::ops::Bound::Unbounded,
+            max_awake: keep,
+            eviction_cursor: std::ops::Bound::Unbounded,
         };
         let spawned =
             Actor::spawn_linked(None, ShardActor, args, self.supervisor.actor.clone()).await;
@@ -288,13 +288,13 @@ impl Shard {
         let _stop_actor = StopOnDrop(actor.get_cell());
 
         let epoch = self.next_epoch();
-        let session = Arc::new(Session::new(
+        let session = Arc::new(LeaderSession::new(
             (term, node, epoch),
             (proposals, confirm),
             self.context.clone(),
             actor.get_cell(),
         ));
-        self.context.pending.decide_again_by(again_tx);
+        self.context.pending.set_retry_channel(again_tx);
         *self.machine.actions.lock() = Some(actions_tx);
         self.customers.set_session(Some(session.clone()));
         self.open.send_replace(true);
@@ -306,7 +306,7 @@ impl Shard {
             epoch,
             proposed,
             stale_tx,
-            (Pace::new(self.customers.in_flight()), self.deadline),
+            (AdaptiveLimit::new(self.customers.in_flight()), self.deadline),
         );
         let confirmed = confirm::run(self.group.clone(), (term, node), decided);
         let scheduler = scheduler::run(
@@ -323,7 +323,7 @@ impl Shard {
                     Some((hash, decided)) = stale.recv() => self.customers.invalidate(hash, decided),
                     Some((ignored, request)) = again.recv() => {
                         self.customers.invalidate(request.customer.hash, ignored);
-                        self.customers.again(request);
+                        self.customers.requeue(request);
                     }
                     else => return,
                 }
@@ -354,7 +354,7 @@ impl Shard {
         parts.push(Box::pin(restart));
         parts.push(Box::pin(actor_ended.map(drop)));
 
-        inner_wakes::absorb(parts.next()).await;
+        inner_wakes::repoll_on_wake(parts.next()).await;
         actor.get_status() >= ActorStatus::Stopping
     }
 
@@ -371,7 +371,7 @@ impl Shard {
     }
 
     /// Keeps the shard's decisions on the newest catalog.
-    async fn follow_catalog(&self, reopened: mpsc::UnboundedSender<LetGo>) {
+    async fn follow_catalog(&self, reopened: mpsc::UnboundedSender<UnblockedWork>) {
         let mut views = self.catalog.clone();
         loop {
             // Mark the view as seen before reading it, so that a change in between is not missed.
@@ -386,7 +386,7 @@ impl Shard {
                 tokio::time::sleep(Duration::from_millis(100)).await;
                 continue;
             }
-            for let_go in let_go(&before, &self.context.view()) {
+            for let_go in unblocked_work(&before, &self.context.view()) {
                 // The scheduler may have stopped with the leadership.
                 let _ = reopened.send(let_go);
             }
@@ -410,14 +410,14 @@ impl Shard {
             };
             proposer::commit(&self.group, entry).await?;
         }
-        self.context.decide_with(view);
+        self.context.set_view(view);
         Ok(())
     }
 }
 
 /// The catalog changes that unblock waiting work: reactivated journeys, and enabled endpoints that
 /// have changed.
-fn let_go(before: &View, now: &View) -> Vec<LetGo> {
+fn unblocked_work(before: &View, now: &View) -> Vec<UnblockedWork> {
     let still = |s: JourneyState| matches!(s, JourneyState::Held | JourneyState::Dropped);
     let mut out = Vec::new();
     for (workspace, view) in &now.workspaces {
@@ -425,13 +425,19 @@ fn let_go(before: &View, now: &View) -> Vec<LetGo> {
         for (name, journey) in &view.journeys {
             let was = old.and_then(|w| w.journeys.get(name)).map(|j| j.state);
             if was.is_some_and(still) && !still(journey.state) {
-                out.push(LetGo::Journey { workspace: workspace.clone(), journey: name.clone() });
+                out.push(UnblockedWork::Journey {
+                    workspace: workspace.clone(),
+                    journey: name.clone(),
+                });
             }
         }
         for (name, endpoint) in &view.endpoints {
             let was = old.and_then(|w| w.endpoints.get(name));
             if was != Some(endpoint) && endpoint.disabled.is_none() {
-                out.push(LetGo::Endpoint { workspace: workspace.clone(), name: name.clone() });
+                out.push(UnblockedWork::Endpoint {
+                    workspace: workspace.clone(),
+                    name: name.clone(),
+                });
             }
         }
     }

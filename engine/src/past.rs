@@ -12,15 +12,15 @@ use crate::convert::signal::signal_from_stored;
 use crate::limits;
 use crate::linking::{Answer, Step};
 use crate::messages::SENT_SIGNAL;
-use crate::request::{CustomerKey, Input, Reply};
+use crate::request::{CustomerInput, CustomerKey, Reply};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_cluster::Executor;
 use sojourn_journey::customers::activity::{
-    Activity, Collector, NO_DATA, Occurrences, Summary, Watchers,
+    Activity, ActivityRebuilder, HistoryCollector, Occurrences, TIMES_ONLY, Watchers,
 };
-use sojourn_journey::customers::audience::{Audiences, Fill};
+use sojourn_journey::customers::audience::{Audiences, TallyBackfill};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::{Span, Time};
@@ -32,7 +32,7 @@ use tokio::runtime::Handle;
 use tokio::time::Instant;
 
 /// One pass over a customer's signals.
-pub(crate) struct Reading<C> {
+pub(crate) struct PastSignalScan<C> {
     pub collector: C,
     request: PastRequest,
     /// The other records that are still to be read.
@@ -44,7 +44,7 @@ pub(crate) struct Reading<C> {
     expired_at: Option<Time>,
 }
 
-impl<C: Collector> Reading<C> {
+impl<C: HistoryCollector> PastSignalScan<C> {
     pub fn new(
         context: &ShardContext,
         collector: C,
@@ -57,7 +57,7 @@ impl<C: Collector> Reading<C> {
         let needs_merged = collector.needs_merged(customer) || types.contains_key(SENT_SIGNAL);
         let reads_others = (with_expiry || needs_merged) && context.has(Feature::WholeHistory);
         let links = customer.links.linked.iter().filter(|_| reads_others);
-        Reading {
+        PastSignalScan {
             collector,
             request: PastRequest {
                 types: types.into_iter().map(|(kind, from)| (kind, from.0)).collect(),
@@ -91,7 +91,7 @@ impl<C: Collector> Reading<C> {
         let (page, is_complete) = page::from_trace(context, record, &self.request);
         let is_enough = self.trace_only || (is_complete && !self.request.with_expiry);
         if is_enough {
-            self.take(page)?;
+            self.add_page(page)?;
         }
         Ok(is_enough)
     }
@@ -106,7 +106,7 @@ impl<C: Collector> Reading<C> {
         if self.trace_only {
             return self.read_trace(context, record).map(drop);
         }
-        while self.take(page::read(context, hash, record, &self.request)?)? {}
+        while self.add_page(page::read(context, hash, record, &self.request)?)? {}
         Ok(())
     }
 
@@ -118,10 +118,10 @@ impl<C: Collector> Reading<C> {
     ) -> Result<(), ReadError> {
         while let Some(key) = self.others.last() {
             let step = Step::Past(self.request.clone());
-            let Answer::Past(page) = ask(context, workspace, key, step).await? else {
+            let Answer::Past(page) = query_record(context, workspace, key, step).await? else {
                 return Err(ReadError::Elsewhere);
             };
-            if !self.take(page)? {
+            if !self.add_page(page)? {
                 self.others.pop();
             }
         }
@@ -148,7 +148,7 @@ impl<C: Collector> Reading<C> {
     }
 
     /// Adds a page, and returns whether its record has more.
-    fn take(&mut self, page: PastPage) -> Result<bool, ReadError> {
+    fn add_page(&mut self, page: PastPage) -> Result<bool, ReadError> {
         for past in page.signals {
             if past.expired {
                 self.collector.add_expired(&past.r#type, Time(past.occurred));
@@ -164,39 +164,39 @@ impl<C: Collector> Reading<C> {
     }
 }
 
-impl Reading<Fill> {
+impl PastSignalScan<TallyBackfill> {
     /// Prepares to read the signals that a record needs to compute `audiences`.
     pub fn for_audiences(
         context: &ShardContext,
         audiences: &Audiences,
         record: &CustomerState,
     ) -> Self {
-        Reading::for_fill(context, audiences.fill(&record.customer), record)
+        PastSignalScan::for_fill(context, audiences.start_backfill(&record.customer), record)
     }
 
-    pub fn for_fill(context: &ShardContext, fill: Fill, record: &CustomerState) -> Self {
+    pub fn for_fill(context: &ShardContext, fill: TallyBackfill, record: &CustomerState) -> Self {
         let expirable = deleted_until(context, context.env.clock.now());
         let with_expiry = expirable.is_some_and(|time| fill.reaches_back_to(time));
-        let mut reading = Reading::new(context, fill, &record.customer, with_expiry);
+        let mut reading = PastSignalScan::new(context, fill, &record.customer, with_expiry);
         if !context.has(Feature::WholeHistory) {
-            reading.collector.lacks_merged(&record.customer);
+            reading.collector.mark_merged_history_missing(&record.customer);
         }
         reading
     }
 
     /// Finishes the read, and adds to the result when the customer was first seen and which signals
     /// may be missing.
-    pub fn into_fill(self, context: &ShardContext, record: &CustomerState) -> Fill {
+    pub fn into_fill(self, context: &ShardContext, record: &CustomerState) -> TallyBackfill {
         let mut fill = self.collector;
         match self.earliest {
-            Some(earliest) => fill.has_signal_at(earliest),
-            None => fill.known_at(record.last_at),
+            Some(earliest) => fill.note_signal_at(earliest),
+            None => fill.note_known_at(record.last_at),
         }
         if let Some(time) = self.expired_at.and_then(|at| deleted_until(context, at)) {
-            fill.cut_at(time);
+            fill.mark_truncated_at(time);
         }
         if !self.others.is_empty() {
-            fill.lacks_merged(&record.customer);
+            fill.mark_merged_history_missing(&record.customer);
             fill.is_partial = true;
         }
         fill
@@ -209,7 +209,7 @@ fn deleted_until(context: &ShardContext, at: Time) -> Option<Time> {
     context.retention.map(|period| at.plus(Span(-period.0)))
 }
 
-impl Reading<Summary> {
+impl PastSignalScan<ActivityRebuilder> {
     /// Prepares to read the earlier signals that journeys now watch for (`watchers`), but that the
     /// customer's activity summary does not cover yet.
     pub fn for_activity(
@@ -217,12 +217,12 @@ impl Reading<Summary> {
         watchers: &Arc<Watchers>,
         customer: &Customer,
     ) -> Self {
-        let summary = Summary::new(watchers.clone(), &customer.activity, context.level());
-        Reading {
+        let summary = ActivityRebuilder::new(watchers.clone(), &customer.activity, context.level());
+        PastSignalScan {
             // Below feature level 10, a record cannot store that its history has been read. The
             // read repeats whenever it wakes, so only the trace is used.
             trace_only: summary.activity.watchers == 0,
-            ..Reading::new(context, summary, customer, false)
+            ..PastSignalScan::new(context, summary, customer, false)
         }
     }
 }
@@ -241,7 +241,7 @@ pub fn with_activity(
     let view = context.view();
     let watchers = &view.workspace_or_empty(&record.workspace).watchers;
     if !watchers.is_current(&customer.activity) {
-        let mut reading = Reading::for_activity(context, watchers, &customer);
+        let mut reading = PastSignalScan::for_activity(context, watchers, &customer);
         reading.read_all(context, hash, record)?;
         Arc::make_mut(&mut customer).activity.merge(&reading.collector.activity);
     }
@@ -250,12 +250,12 @@ pub fn with_activity(
 
 /// The first and last time of each signal type in a record's own history. A merge passes this
 /// summary to the surviving customer. Blocks.
-pub(crate) fn all_types(
+pub(crate) fn activity_by_type(
     context: &ShardContext,
     hash: u64,
     record: &CustomerState,
 ) -> Result<Activity, ReadError> {
-    let mut types = AllTypes::default();
+    let mut types = ActivityCollector::default();
     let mut next = Some(0);
     while let Some(from) = next {
         let request = PastRequest { all_types: true, from, ..PastRequest::default() };
@@ -268,9 +268,10 @@ pub(crate) fn all_types(
     Ok(types.0)
 }
 
-impl Reading<AllTypes> {
+impl PastSignalScan<ActivityCollector> {
     pub fn for_types(context: &ShardContext, customer: &Customer) -> Self {
-        let mut reading = Reading::new(context, AllTypes::default(), customer, false);
+        let mut reading =
+            PastSignalScan::new(context, ActivityCollector::default(), customer, false);
         reading.request.all_types = true;
         reading
     }
@@ -278,12 +279,12 @@ impl Reading<AllTypes> {
 
 /// Collects the first and last time of each signal type.
 #[derive(Default)]
-pub(crate) struct AllTypes(pub Activity);
+pub(crate) struct ActivityCollector(pub Activity);
 
-impl Collector for AllTypes {
+impl HistoryCollector for ActivityCollector {
     fn wanted(&self) -> BTreeMap<String, Time> {
         // Request `email.sent` by name, because sent emails are not read otherwise.
-        BTreeMap::from([(SENT_SIGNAL.to_owned(), NO_DATA)])
+        BTreeMap::from([(SENT_SIGNAL.to_owned(), TIMES_ONLY)])
     }
 
     fn needs_merged(&self, _: &Customer) -> bool {
@@ -291,14 +292,16 @@ impl Collector for AllTypes {
     }
 
     fn add(&mut self, kind: &str, time: Time, _: Option<&Signal>) {
-        if self.0.signals.len() < limits::TRACE_TYPES || self.0.signals.contains_key(kind) {
+        if self.0.signals.len() < limits::MAX_TRACED_SIGNAL_TYPES
+            || self.0.signals.contains_key(kind)
+        {
             self.0.record(kind, Occurrences::at(time));
         }
     }
 }
 
 /// Sends a read request to another record, on whichever node owns it.
-pub(crate) async fn ask(
+pub(crate) async fn query_record(
     context: &ShardContext,
     workspace: &str,
     key: &Identifier,
@@ -306,8 +309,11 @@ pub(crate) async fn ask(
 ) -> Result<Answer, ReadError> {
     let records = context.remote.records().ok_or(ReadError::Elsewhere)?;
     let record = CustomerKey::new(workspace, key.clone());
-    let input = Input::from(step);
-    match records.ask(record, Arc::new(input), Instant::now() + limits::DEADLINE).await {
+    let input = CustomerInput::from(step);
+    match records
+        .ask(record, Arc::new(input), Instant::now() + limits::DEFAULT_REQUEST_DEADLINE)
+        .await
+    {
         Reply::Link(answer) => Ok(answer),
         _ => Err(ReadError::Elsewhere),
     }

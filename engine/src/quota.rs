@@ -8,15 +8,15 @@ mod meter;
 #[cfg(test)]
 mod tests;
 
-pub use meter::{Meter, Meters, Used};
+pub use meter::{Meter, Meters, QuotaUsage};
 
 use crate::catalog::workspaces::is_closed;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use sojourn_journey::data::time::{Span, Time};
-use sojourn_journey::executions::execution::{Execution, Owed};
-use sojourn_journey::executions::owed::{owes_release, ready};
+use sojourn_journey::executions::execution::{Execution, PendingAction};
+use sojourn_journey::executions::owed::{needs_release, ready_actions};
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use std::time::Duration;
 
 /// A quota that resets at midnight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Daily {
+pub enum DailyQuota {
     /// Transitions to another stage.
     Moves,
     /// Actions, except for tasks and log lines.
@@ -60,7 +60,7 @@ impl Allowance {
             zone: sojourn_journey::data::reading::zone(&record.time_zone).unwrap_or(TimeZone::UTC),
             quotas: record.quotas.unwrap_or_default(),
             closed: is_closed(record),
-            meter: meters.of(&record.name),
+            meter: meters.for_workspace(&record.name),
         }
     }
 
@@ -75,20 +75,20 @@ impl Allowance {
     }
 
     /// The cluster's usage, as far as this node knows it.
-    pub fn used(&self, now: Time) -> Used {
-        self.meter.used(self.today(now))
+    pub fn usage(&self, now: Time) -> QuotaUsage {
+        self.meter.usage(self.today(now))
     }
 
     /// Whether work under a daily quota has to wait. Work also waits after a restart, until the
     /// day's usage is known.
-    pub fn is_exhausted(&self, quota: Daily, now: Time) -> bool {
+    pub fn is_exhausted(&self, quota: DailyQuota, now: Time) -> bool {
         let limit = match quota {
-            Daily::Moves => self.quotas.moves_per_day,
-            Daily::Actions => self.quotas.actions_per_day,
+            DailyQuota::Moves => self.quotas.moves_per_day,
+            DailyQuota::Actions => self.quotas.actions_per_day,
         };
         let used = || match quota {
-            Daily::Moves => self.used(now).moves,
-            Daily::Actions => self.used(now).actions,
+            DailyQuota::Moves => self.usage(now).moves,
+            DailyQuota::Actions => self.usage(now).actions,
         };
         limit > 0 && (!self.meter.is_synced() || used() >= limit)
     }
@@ -101,7 +101,7 @@ impl Allowance {
     }
 
     /// Counts moves that were decided or actions that were started.
-    pub fn count(&self, quota: Daily, count: u64, now: Time) {
+    pub fn count(&self, quota: DailyQuota, count: u64, now: Time) {
         if count > 0 && self.has_daily_quota() {
             self.meter.count(self.today(now), quota, count);
         }
@@ -125,10 +125,12 @@ impl Allowance {
     }
 
     /// Explains that a daily quota is used up; `None` if it is not.
-    pub fn explain(&self, quota: Daily, now: Time) -> Option<String> {
+    pub fn explain(&self, quota: DailyQuota, now: Time) -> Option<String> {
         let (limit, used, unit) = match quota {
-            Daily::Moves => (self.quotas.moves_per_day, self.used(now).moves, "moves"),
-            Daily::Actions => (self.quotas.actions_per_day, self.used(now).actions, "actions"),
+            DailyQuota::Moves => (self.quotas.moves_per_day, self.usage(now).moves, "moves"),
+            DailyQuota::Actions => {
+                (self.quotas.actions_per_day, self.usage(now).actions, "actions")
+            }
         };
         (limit > 0 && used >= limit).then(|| {
             format!(
@@ -141,12 +143,12 @@ impl Allowance {
     }
 
     /// Explains which quota an execution is waiting for, if any.
-    pub fn delays(&self, execution: &Execution, now: Time) -> Option<String> {
-        let moves = self.explain(Daily::Moves, now);
-        let actions = self.explain(Daily::Actions, now);
+    pub fn delay_reason(&self, execution: &Execution, now: Time) -> Option<String> {
+        let moves = self.explain(DailyQuota::Moves, now);
+        let actions = self.explain(DailyQuota::Actions, now);
         moves
-            .filter(|_| owes_release(execution))
-            .or(actions.filter(|_| ready(execution).any(is_counted)))
+            .filter(|_| needs_release(execution))
+            .or(actions.filter(|_| ready_actions(execution).any(is_counted)))
     }
 
     fn today(&self, now: Time) -> u32 {
@@ -170,7 +172,7 @@ pub(crate) fn is_future_day(day: u32, now: Time) -> bool {
 }
 
 /// Whether starting this attempt uses the quota of actions. Retries, tasks and log lines do not.
-pub(crate) fn is_counted(owed: &Owed) -> bool {
+pub(crate) fn is_counted(owed: &PendingAction) -> bool {
     let kind = owed.action.kind;
     let is_free = kind.goes_to(Destination::Person) || kind.goes_to(Destination::Log);
     owed.attempts == 0 && owed.next.is_none() && !is_free

@@ -5,12 +5,12 @@ use crate::hashing::HashMap;
 
 /// A value for each of the most recently inserted customer hashes.
 #[derive(Default)]
-pub(crate) struct Recently<V> {
+pub(crate) struct RecentMap<V> {
     newer: HashMap<u64, V>,
     older: HashMap<u64, V>,
 }
 
-impl<V> Recently<V> {
+impl<V> RecentMap<V> {
     /// Remembers a hash for at least `capacity` further insertions, and for at most twice as many.
     pub(crate) fn insert(&mut self, hash: u64, value: V, capacity: usize) {
         if self.newer.len() >= capacity {

@@ -6,14 +6,14 @@ mod permit;
 mod record;
 mod share;
 
-pub use permit::{InFlight, Permit};
+pub use permit::{InFlightCounter, Permit};
 pub use record::MergeStep;
-pub(crate) use share::Share;
+pub(crate) use share::SharedSchedulerPermit;
 pub use sojourn_journey::customers::turn::ExecutionKey;
 
-use crate::convert::signal::{Checked, Violation, signal_from};
+use crate::convert::signal::{ValidatedSignal, Violation, validate_signal};
 use crate::linking::{Answer, Routing};
-use sojourn_journey::customers::turn::{self, Delivery};
+use sojourn_journey::customers::turn::{self, SignalDelivery};
 use sojourn_journey::data::identifier::{ExecutionId, Origin};
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::executions::decide::{AttemptResult, Command};
@@ -26,21 +26,21 @@ use tokio::time::Instant;
 /// An input for one customer, and the destination of its reply.
 pub struct Request {
     pub customer: CustomerKey,
-    pub input: Arc<Input>,
+    pub input: Arc<CustomerInput>,
     pub responder: Responder,
     /// Held until the reply is sent.
     pub permit: Option<Permit>,
     /// Whether a decision may have been proposed. If so, dropping the request reports an unknown
     /// outcome.
-    pub decided: bool,
+    pub may_be_proposed: bool,
 }
 
 impl Drop for Request {
     fn drop(&mut self) {
         // An undecided request can be retried, unless it caused a panic that would recur.
-        let nothing_done = !self.decided && !std::thread::panicking();
-        if nothing_done && self.responder.to.is_some() && !self.go_back() {
-            self.responder.give_once(Reply::NotOwner);
+        let nothing_done = !self.may_be_proposed && !std::thread::panicking();
+        if nothing_done && self.responder.recipient.is_some() && !self.return_to_queue() {
+            self.responder.send_once(Reply::NotOwner);
         }
     }
 }
@@ -72,7 +72,7 @@ impl CustomerKey {
     /// The ID of one of the customer's executions. If a merge moved the execution here, `origin`
     /// gives its original key and run, from which the ID derives.
     pub fn execution_id(&self, execution: &ExecutionKey, origin: Option<&Origin>) -> ExecutionId {
-        let (key, run) = Origin::or(origin, &self.key, execution.run);
+        let (key, run) = Origin::key_and_run(origin, &self.key, execution.run);
         let instance = execution.instance.as_deref();
         ExecutionId::new(&self.workspace, key, &execution.journey, instance, run)
     }
@@ -80,7 +80,7 @@ impl CustomerKey {
 
 /// A request to a customer, in the form in which it is routed and recorded.
 #[derive(Clone, Debug)]
-pub enum Input {
+pub enum CustomerInput {
     Signal {
         /// The parsed form, which the rules use.
         signal: Box<Signal>,
@@ -151,7 +151,7 @@ pub enum Input {
     Expire(Vec<ExecutionId>),
 }
 
-impl Input {
+impl CustomerInput {
     /// Validates a signal, and returns it with its customer's key.
     ///
     /// # Errors
@@ -159,8 +159,8 @@ impl Input {
     pub fn signal(
         workspace: &str,
         signal: v1::Signal,
-    ) -> Result<(CustomerKey, Input), Vec<Violation>> {
-        let Checked { signal, sent, content } = signal_from(signal)?;
+    ) -> Result<(CustomerKey, CustomerInput), Vec<Violation>> {
+        let ValidatedSignal { signal, sent, content } = validate_signal(signal)?;
         let Some(key) = signal.identifiers.first().cloned() else {
             return Err(vec![Violation {
                 field: "signal.identifiers".into(),
@@ -168,7 +168,7 @@ impl Input {
             }]);
         };
 
-        let input = Input::Signal {
+        let input = CustomerInput::Signal {
             signal: Box::new(signal),
             sent: Box::new(sent),
             content,
@@ -178,36 +178,43 @@ impl Input {
     }
 
     /// Converts the input for the journey rules. Returns `None` for record steps and housekeeping.
-    pub fn for_turn(&self) -> Option<turn::Input<'_>> {
+    pub fn for_turn(&self) -> Option<turn::TurnInput<'_>> {
         Some(match self {
-            Input::Signal { signal, sent, routing, .. } => match sent.history() {
-                v1::History::End => turn::Input::EndHistory,
-                v1::History::Wake => turn::Input::Wake,
-                _ => turn::Input::Signal(Delivery {
+            CustomerInput::Signal { signal, sent, routing, .. } => match sent.history() {
+                v1::History::End => turn::TurnInput::EndHistory,
+                v1::History::Wake => turn::TurnInput::Wake,
+                _ => turn::TurnInput::Signal(SignalDelivery {
                     conflicts: routing.as_ref().map(|routing| &routing.conflicts[..]),
-                    ..Delivery::of(signal)
+                    ..SignalDelivery::unrestricted(signal)
                 }),
             },
-            Input::Command { execution, command, .. } => turn::Input::Command(execution, command),
-            Input::Timer { execution, visit, place, round } => {
-                turn::Input::Timer { execution, visit: *visit, place, round: *round }
+            CustomerInput::Command { execution, command, .. } => {
+                turn::TurnInput::Command(execution, command)
             }
-            Input::ActionResult { execution, action, attempt, result } => {
-                turn::Input::ActionResult { execution, action: *action, attempt: *attempt, result }
+            CustomerInput::Timer { execution, visit, place, round } => {
+                turn::TurnInput::Timer { execution, visit: *visit, place, round: *round }
             }
-            Input::Release { execution } => turn::Input::Release(execution),
-            Input::Audiences => turn::Input::Audiences,
-            Input::Link(_)
-            | Input::ForwardedResult(_)
-            | Input::BatchItem(_)
-            | Input::Erase(_)
-            | Input::ForgetConflicts(_)
-            | Input::ReadPast(_)
-            | Input::FindFirstCopy(_)
-            | Input::Expire(_)
-            | Input::Evict
-            | Input::RepairTime
-            | Input::BackdateConsent => {
+            CustomerInput::ActionResult { execution, action, attempt, result } => {
+                turn::TurnInput::ActionResult {
+                    execution,
+                    action: *action,
+                    attempt: *attempt,
+                    result,
+                }
+            }
+            CustomerInput::Release { execution } => turn::TurnInput::Release(execution),
+            CustomerInput::Audiences => turn::TurnInput::Audiences,
+            CustomerInput::Link(_)
+            | CustomerInput::ForwardedResult(_)
+            | CustomerInput::BatchItem(_)
+            | CustomerInput::Erase(_)
+            | CustomerInput::ForgetConflicts(_)
+            | CustomerInput::ReadPast(_)
+            | CustomerInput::FindFirstCopy(_)
+            | CustomerInput::Expire(_)
+            | CustomerInput::Evict
+            | CustomerInput::RepairTime
+            | CustomerInput::BackdateConsent => {
                 return None;
             }
         })
@@ -216,32 +223,34 @@ impl Input {
     /// Whether an external caller is waiting for the reply, which must therefore not be stale.
     pub fn is_from_outside(&self) -> bool {
         match self {
-            Input::Signal { .. }
-            | Input::Command { .. }
-            | Input::ForwardedResult(_)
-            | Input::BatchItem(_)
-            | Input::ReadPast(_)
-            | Input::FindFirstCopy(_) => true,
+            CustomerInput::Signal { .. }
+            | CustomerInput::Command { .. }
+            | CustomerInput::ForwardedResult(_)
+            | CustomerInput::BatchItem(_)
+            | CustomerInput::ReadPast(_)
+            | CustomerInput::FindFirstCopy(_) => true,
             // Other merge steps need no leadership check, because their answers can never become
             // stale.
-            Input::Link(step) => matches!(**step, MergeStep::Read(_)),
-            Input::Erase(_)
-            | Input::ForgetConflicts(_)
-            | Input::Timer { .. }
-            | Input::ActionResult { .. }
-            | Input::Release { .. }
-            | Input::RepairTime
-            | Input::Audiences
-            | Input::BackdateConsent
-            | Input::Expire(_)
-            | Input::Evict => false,
+            CustomerInput::Link(step) => matches!(**step, MergeStep::Read(_)),
+            CustomerInput::Erase(_)
+            | CustomerInput::ForgetConflicts(_)
+            | CustomerInput::Timer { .. }
+            | CustomerInput::ActionResult { .. }
+            | CustomerInput::Release { .. }
+            | CustomerInput::RepairTime
+            | CustomerInput::Audiences
+            | CustomerInput::BackdateConsent
+            | CustomerInput::Expire(_)
+            | CustomerInput::Evict => false,
         }
     }
 
     /// A hash of the content, which detects an ID that is reused for different content.
-    pub fn content(&self) -> u64 {
+    pub fn content_hash(&self) -> u64 {
         match self {
-            Input::Signal { content, .. } | Input::Command { content, .. } => *content,
+            CustomerInput::Signal { content, .. } | CustomerInput::Command { content, .. } => {
+                *content
+            }
             _ => 0,
         }
     }
@@ -293,18 +302,18 @@ impl Reply {
 }
 
 /// A rejected request, for which nothing was proposed.
-pub struct Undelivered {
+pub struct RejectedRequest {
     pub customer: CustomerKey,
-    pub input: Arc<Input>,
+    pub input: Arc<CustomerInput>,
     pub responder: Responder,
     /// The reason for the rejection.
     pub reply: Reply,
 }
 
 /// Reroutes requests that were accepted, but not proposed before their shard changed owner.
-pub trait TakeBack: Send + Sync {
+pub trait Requeue: Send + Sync {
     /// `number` and `until` are the values that the request was submitted with.
-    fn take_back(&self, request: Undelivered, number: u64, until: Instant);
+    fn take_back(&self, request: RejectedRequest, number: u64, until: Instant);
 }
 
 /// Where to return a request if its shard changes owner.
@@ -312,7 +321,7 @@ pub trait TakeBack: Send + Sync {
 pub struct ReturnPath {
     /// The queue to return the request to. The reference is weak, so that a waiting request cannot
     /// keep a stopped node's files open.
-    pub to: Weak<dyn TakeBack>,
+    pub queue: Weak<dyn Requeue>,
     /// The request's position in the order of arrival at the API.
     pub number: u64,
     /// The deadline for finding an owner.
@@ -324,7 +333,7 @@ pub use ReturnPath as Back;
 
 /// A signal and its receipt.
 #[derive(Clone, Copy)]
-pub struct Receipted<'a> {
+pub struct SignalWithReceipt<'a> {
     pub workspace: &'a Arc<str>,
     /// The parsed signal.
     pub signal: &'a Signal,
@@ -340,27 +349,27 @@ pub struct Receipted<'a> {
 /// Learns of each signal that is about to get its receipt from this node. It runs while entries are
 /// applied, so it must be quick.
 pub trait ReceiptObserver: Send + Sync {
-    fn observe(&self, receipted: Receipted<'_>);
+    fn observe(&self, receipted: SignalWithReceipt<'_>);
 }
 
 /// The destination of a reply. If it is dropped without one, as when an actor stops, it reports an
 /// unknown outcome.
 pub struct Responder {
-    to: Option<Recipient>,
-    back: Option<ReturnPath>,
+    recipient: Option<Recipient>,
+    return_path: Option<ReturnPath>,
     observer: Option<Arc<dyn ReceiptObserver>>,
     /// The audited operation that waits for the answer.
     pub(crate) operation: Option<Arc<crate::audit::Operation>>,
     /// For a scheduled input, holds the scheduler's concurrency permit until the input has been
     /// decided.
-    pub(crate) share: Option<Arc<Share>>,
+    pub(crate) share: Option<Arc<SharedSchedulerPermit>>,
 }
 
 enum Recipient {
     Once(oneshot::Sender<Reply>),
     Callback(Box<dyn FnOnce(Reply) + Send + Sync>),
     /// Like `Callback`, but under overload the request waits instead of being rejected.
-    InTurn(Box<dyn FnOnce(Reply) + Send + Sync>),
+    WaitingCallback(Box<dyn FnOnce(Reply) + Send + Sync>),
     /// One of several requests: its sequence number and the reply channel.
     Stream(u64, mpsc::UnboundedSender<(u64, Reply)>),
 }
@@ -369,39 +378,51 @@ impl Responder {
     /// Replies to a waiting caller. The decision is attributed to the audited operation that the
     /// current task is handling.
     pub fn once(tx: oneshot::Sender<Reply>) -> Responder {
-        let mut responder = Responder::to(Recipient::Once(tx));
-        responder.operation = crate::audit::current();
+        let mut responder = Responder::for_recipient(Recipient::Once(tx));
+        responder.operation = crate::audit::current_operation();
         responder
     }
 
     /// Replies by calling a function. It may run while entries are applied or customers are locked,
     /// so it must be quick and must not submit a request itself.
     pub fn callback(take: impl FnOnce(Reply) + Send + Sync + 'static) -> Responder {
-        Responder::to(Recipient::Callback(Box::new(take)))
+        Responder::for_recipient(Recipient::Callback(Box::new(take)))
     }
 
     /// Like [`Self::callback`], but the request waits for capacity instead of being rejected.
-    pub fn in_turn(take: impl FnOnce(Reply) + Send + Sync + 'static) -> Responder {
-        Responder::to(Recipient::InTurn(Box::new(take)))
+    pub fn waiting_callback(take: impl FnOnce(Reply) + Send + Sync + 'static) -> Responder {
+        Responder::for_recipient(Recipient::WaitingCallback(Box::new(take)))
     }
 
-    fn to(to: Recipient) -> Responder {
-        Responder { to: Some(to), back: None, observer: None, operation: None, share: None }
+    fn for_recipient(to: Recipient) -> Responder {
+        Responder {
+            recipient: Some(to),
+            return_path: None,
+            observer: None,
+            operation: None,
+            share: None,
+        }
     }
 
     /// Replies on a channel that several requests share, with this request's number.
     pub fn stream(number: u64, tx: mpsc::UnboundedSender<(u64, Reply)>) -> Responder {
-        Responder::to(Recipient::Stream(number, tx))
+        Responder::for_recipient(Recipient::Stream(number, tx))
     }
 
     /// Discards the reply.
     pub fn none() -> Responder {
-        Responder { to: None, back: None, observer: None, operation: None, share: None }
+        Responder {
+            recipient: None,
+            return_path: None,
+            observer: None,
+            operation: None,
+            share: None,
+        }
     }
 
     /// Reroutes the request through `back`, instead of rejecting it, if the shard's owner changes.
-    pub fn returning(mut self, back: Option<ReturnPath>) -> Responder {
-        self.back = back;
+    pub fn with_return_path(mut self, back: Option<ReturnPath>) -> Responder {
+        self.return_path = back;
         self
     }
 
@@ -418,25 +439,25 @@ impl Responder {
     }
 
     /// Whether the request should wait for capacity instead of being rejected.
-    pub fn waits_its_turn(&self) -> bool {
-        matches!(self.to, Some(Recipient::Stream(..) | Recipient::InTurn(_)))
+    pub fn waits_for_capacity(&self) -> bool {
+        matches!(self.recipient, Some(Recipient::Stream(..) | Recipient::WaitingCallback(_)))
     }
 
     /// Drops this responder without a reply, because another one will send it.
     pub fn withdraw(mut self) {
-        self.to = None;
+        self.recipient = None;
     }
 
     /// Replies to a request that was not accepted.
-    pub fn give(mut self, reply: Reply) {
-        self.give_once(reply);
+    pub fn send(mut self, reply: Reply) {
+        self.send_once(reply);
     }
 
-    fn give_once(&mut self, reply: Reply) {
-        match self.to.take() {
+    fn send_once(&mut self, reply: Reply) {
+        match self.recipient.take() {
             // The caller may have given up.
             Some(Recipient::Once(tx)) => drop(tx.send(reply)),
-            Some(Recipient::Callback(take) | Recipient::InTurn(take)) => take(reply),
+            Some(Recipient::Callback(take) | Recipient::WaitingCallback(take)) => take(reply),
             Some(Recipient::Stream(number, tx)) => drop(tx.send((number, reply))),
             None => {}
         }
@@ -445,9 +466,9 @@ impl Responder {
 
 impl Drop for Responder {
     fn drop(&mut self) {
-        if self.to.is_some() {
+        if self.recipient.is_some() {
             let why = "the actor that was processing it stopped; send the same id again";
-            self.give_once(Reply::Unknown(why.into()));
+            self.send_once(Reply::Unknown(why.into()));
         }
     }
 }
@@ -458,14 +479,14 @@ impl Request {
         self.reply_with_record(reply, None);
     }
 
-    /// Like [`Self::reply`], but also passes the [encoded decision](Receipted::record) to the
-    /// observer.
+    /// Like [`Self::reply`], but also passes the [encoded decision](SignalWithReceipt::record) to
+    /// the observer.
     pub(crate) fn reply_with_record(mut self, reply: Reply, record: Option<&[u8]>) {
         if let Some(observer) = &self.responder.observer
-            && let Input::Signal { signal, sent, .. } = &*self.input
+            && let CustomerInput::Signal { signal, sent, .. } = &*self.input
             && let Reply::Receipt(receipt) = &reply
         {
-            observer.observe(Receipted {
+            observer.observe(SignalWithReceipt {
                 workspace: &self.customer.workspace,
                 signal,
                 sent,
@@ -474,15 +495,16 @@ impl Request {
             });
         }
 
-        if !matches!(reply, Reply::NotOwner) || !self.go_back() {
-            self.responder.give_once(reply);
+        if !matches!(reply, Reply::NotOwner) || !self.return_to_queue() {
+            self.responder.send_once(reply);
         }
     }
 
     /// Returns the request to the queue in which it can wait for an owner. Returns false if it has
     /// none.
-    fn go_back(&mut self) -> bool {
-        let Some(ReturnPath { to, number, until }) = self.responder.back.take() else {
+    fn return_to_queue(&mut self) -> bool {
+        let Some(ReturnPath { queue: to, number, until }) = self.responder.return_path.take()
+        else {
             return false;
         };
         let Some(to) = to.upgrade() else {
@@ -492,7 +514,7 @@ impl Request {
         // Keep the permit until the request is requeued, so that the customer's later requests
         // cannot overtake it.
         let permit = self.permit.take();
-        let request = Undelivered {
+        let request = RejectedRequest {
             customer: self.customer.clone(),
             input: self.input.clone(),
             responder: std::mem::replace(&mut self.responder, Responder::none()),
@@ -503,7 +525,7 @@ impl Request {
         true
     }
 
-    pub fn content(&self) -> u64 {
-        self.input.content()
+    pub fn content_hash(&self) -> u64 {
+        self.input.content_hash()
     }
 }

@@ -12,7 +12,7 @@ mod keys;
 
 pub use keys::{KeySource, Keyring, generate_key, key_id_of};
 
-use crate::access::EVERYWHERE;
+use crate::access::ALL_WORKSPACES;
 use crate::catalog::CatalogState;
 use crate::catalog::secrets::StoredSecrets;
 use sojourn_proto::v1;
@@ -23,9 +23,9 @@ use std::path::Path;
 /// A file setting that starts with this prefix names a stored secret instead of a path.
 const STORED_PREFIX: &str = "secret:";
 /// The maximum number of bytes read from a secret's file.
-const FILE_BYTES: u64 = 64 * 1024;
+const MAX_FILE_BYTES: u64 = 64 * 1024;
 /// The maximum length of a stored secret's name.
-const NAME_BYTES: usize = 128;
+const MAX_NAME_BYTES: usize = 128;
 
 /// Extracts `NAME` from `secret:NAME`; `None` for an ordinary file path.
 pub fn stored_name(file: &str) -> Option<&str> {
@@ -39,14 +39,14 @@ pub fn stored_name(file: &str) -> Option<&str> {
 /// by mistake.
 pub fn validate_name(name: &str) -> Result<(), String> {
     let is_allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_' || b == b'-';
-    if name.len() <= NAME_BYTES
+    if name.len() <= MAX_NAME_BYTES
         && name.starts_with(|c: char| c.is_ascii_lowercase())
         && name.bytes().all(is_allowed)
     {
         return Ok(());
     }
     Err(format!(
-        "expected a secret's name of up to {NAME_BYTES} lowercase letters, digits, `_` and `-`, starting with a letter"
+        "expected a secret's name of up to {MAX_NAME_BYTES} lowercase letters, digits, `_` and `-`, starting with a letter"
     ))
 }
 
@@ -101,7 +101,7 @@ impl SecretReader {
     pub fn decrypt(&self, name: &str) -> Result<String, String> {
         let Some(secret) = self.stored.get(&self.workspace, name) else {
             let flag = match self.workspace.as_str() {
-                EVERYWHERE => " --cluster",
+                ALL_WORKSPACES => " --cluster",
                 _ => "",
             };
             return Err(format!(
@@ -141,7 +141,7 @@ pub(crate) fn is_special_file(path: impl AsRef<Path>) -> bool {
 fn read_file(path: &Path) -> std::io::Result<String> {
     let mut text = String::new();
     let file = std::fs::File::open(path)?;
-    file.take(FILE_BYTES).read_to_string(&mut text)?;
+    file.take(MAX_FILE_BYTES).read_to_string(&mut text)?;
     Ok(text)
 }
 

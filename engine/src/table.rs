@@ -11,23 +11,23 @@ mod signals;
 mod state;
 
 use crate::convert::Unreadable;
-use crate::limits::WHOLE_TRACE;
+use crate::limits::MIN_TRUNCATED_TRACE_EVENTS;
 use crate::shard::queries::read::{ReadError, Replica};
-use crate::shard::queries::read_pages::{Page, Pass, Taken, page};
-use crate::shard::queries::remembered::Names;
+use crate::shard::queries::read_pages::{BatchReader, BucketSnapshot, Page, page};
+use crate::shard::queries::remembered::NameInterner;
 use crate::shard::replica::customer::{Slot, messages as packed_states};
 use crate::wire;
 use bytes::Bytes;
 use columns::Columns;
-use decision::Outline;
-use executions::{Decided, Executions};
+use decision::DecisionOutline;
+use executions::{EncodedDecision, Executions};
 use messages::Messages;
 use prost::Message;
-use rows::{Row, SHARED, Values, put_value};
+use rows::{Row, SHARED_SIGNAL_COLUMN, Values, put_value};
 use signals::Signals;
-use sojourn_journey::customers::broadcast::{ENROLLED, of_journey};
+use sojourn_journey::customers::broadcast::{ENROLLED, broadcast_of_journey};
 use sojourn_proto::v1::{self, table_column::Kind};
-use state::{Record, States};
+use state::{HeaderWriter, Record};
 use std::time::Instant;
 
 /// Reads one page of rows, which ends when it is full or at `until`. Without `until`, reads all of
@@ -48,7 +48,7 @@ pub fn table(
     // Create the reader lazily. Compiling its expressions is slow, and most requests are
     // incremental and find no changed customers.
     let mut reader: Option<Reader<'_>> = None;
-    let read = |taken: &Taken, pass: &mut Pass<'_>| {
+    let read = |taken: &BucketSnapshot, pass: &mut BatchReader<'_>| {
         let reader = match &mut reader {
             Some(reader) => reader,
             none => none.insert(Reader::new(request, wanted, with_history)?),
@@ -73,8 +73,8 @@ struct Reader<'a> {
     /// in each customer's record, unless that is incomplete.
     with_history: bool,
     columns: Columns<'a>,
-    states: States<'a>,
-    names: Names,
+    states: HeaderWriter<'a>,
+    names: NameInterner,
     signals: Signals,
     executions: Executions,
     /// The encoded column values of the signal being read.
@@ -93,12 +93,12 @@ impl<'a> Reader<'a> {
             wanted,
             with_history,
             columns: Columns::compile(&wanted.columns)?,
-            states: States {
+            states: HeaderWriter {
                 workspace: &request.workspace,
                 with_links: request.paging.as_ref().is_some_and(|paging| paging.links),
                 values: Vec::new(),
             },
-            names: Names::default(),
+            names: NameInterner::default(),
             signals: Signals::default(),
             executions: Executions::default(),
             values: Vec::new(),
@@ -109,8 +109,8 @@ impl<'a> Reader<'a> {
     fn read(
         &mut self,
         replica: &impl Replica,
-        taken: &Taken,
-        pass: &mut Pass<'_>,
+        taken: &BucketSnapshot,
+        pass: &mut BatchReader<'_>,
     ) -> Result<(), ReadError> {
         self.rows.clear();
         let evicted;
@@ -118,14 +118,14 @@ impl<'a> Reader<'a> {
             Slot::Awake(bucket) => {
                 for state in bucket.iter() {
                     let start = self.rows.len();
-                    let record = self.states.awake(state, &self.columns, &mut self.rows);
-                    self.events(record, start, taken, pass)?;
+                    let record = self.states.write_awake(state, &self.columns, &mut self.rows);
+                    self.write_events(record, start, taken, pass)?;
                 }
                 return Ok(());
             }
             Slot::Packed(packed) => packed,
             Slot::Evicted(chain, _) => {
-                evicted = taken.evicted(replica, *chain)?;
+                evicted = taken.read_evicted(replica, *chain)?;
                 &evicted
             }
         };
@@ -137,20 +137,20 @@ impl<'a> Reader<'a> {
                 why: "it is cut short".to_owned(),
             })?;
             let start = self.rows.len();
-            let record = self.states.packed(state, &self.columns, &mut self.rows)?;
-            self.events(record, start, taken, pass)?;
+            let record = self.states.write_packed(state, &self.columns, &mut self.rows)?;
+            self.write_events(record, start, taken, pass)?;
         }
         Ok(())
     }
 
     /// Appends a customer's event rows after their header rows, which begin at `start`. Removes the
     /// header rows again if the customer has neither events nor links.
-    fn events(
+    fn write_events(
         &mut self,
         record: Option<Record<'_>>,
         start: usize,
-        taken: &Taken,
-        pass: &mut Pass<'_>,
+        taken: &BucketSnapshot,
+        pass: &mut BatchReader<'_>,
     ) -> Result<(), ReadError> {
         let Some(record) = record else {
             return Ok(());
@@ -164,14 +164,16 @@ impl<'a> Reader<'a> {
             pass.types.get((activity as usize).wrapping_sub(1)).is_none_or(|kind| kind == ENROLLED)
         };
         if self.with_history
-            || traced.any(|(step, count)| needs_history(step.activity) || count >= WHOLE_TRACE)
+            || traced.any(|(step, count)| {
+                needs_history(step.activity) || count >= MIN_TRUNCATED_TRACE_EVENTS
+            })
         {
-            self.history(&record, taken, pass)?;
+            self.read_history(&record, taken, pass)?;
         } else {
             for step in sojourn_paths::steps(record.trace) {
                 let kind = pass.types.get((step.activity as usize).wrapping_sub(1));
                 let row = Row::Signal {
-                    name: kind.map_or(0, |kind| self.names.number(kind)),
+                    name: kind.map_or(0, |kind| self.names.intern(kind)),
                     time: step.time,
                     values: Values::default(),
                 };
@@ -185,11 +187,11 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    fn history(
+    fn read_history(
         &mut self,
         record: &Record<'_>,
-        taken: &Taken,
-        pass: &mut Pass<'_>,
+        taken: &BucketSnapshot,
+        pass: &mut BatchReader<'_>,
     ) -> Result<(), ReadError> {
         self.signals.clear();
         self.executions.clear();
@@ -197,7 +199,7 @@ impl<'a> Reader<'a> {
 
         let key = (record.identifier.as_bytes(), record.name.as_bytes());
         pass.decisions(taken, |decision| {
-            let outline = Outline::read(decision)?;
+            let outline = DecisionOutline::read(decision)?;
             // Ignore the decisions before an expiry. They remain on disk only until the next
             // checkpoint.
             if outline.is_expiry {
@@ -211,7 +213,7 @@ impl<'a> Reader<'a> {
             if self.wanted.messages {
                 messages.add(decision, outline.signal)?;
             }
-            Ok(self.decision(taken.hash, decision, &outline)?)
+            Ok(self.add_decision(taken.hash, decision, &outline)?)
         })?;
 
         self.signals.write(&mut self.rows);
@@ -222,17 +224,17 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    fn decision(
+    fn add_decision(
         &mut self,
         hash: u64,
         bytes: &[u8],
-        outline: &Outline<'_>,
+        outline: &DecisionOutline<'_>,
     ) -> Result<(), Unreadable> {
         self.values.clear();
         if let Some(signal) = outline.signal {
-            self.columns.of_signal(signal, &mut self.values)?;
+            self.columns.evaluate_signal(signal, &mut self.values)?;
             if outline.is_traced && !enters_broadcast(bytes, signal)? {
-                let name = self.names.number(wire::field(signal, 3)?.text()?);
+                let name = self.names.intern(wire::field(signal, 3)?.text()?);
                 self.executions.mark_splits(outline.occurred, &mut self.values);
                 self.signals.add(name, outline.occurred, &self.values);
             }
@@ -246,10 +248,10 @@ impl<'a> Reader<'a> {
             && repeats_journey(bytes)?
         {
             let id = xxhash_rust::xxh3::xxh3_64_with_seed(signal, outline.at.cast_unsigned());
-            put_value(&mut self.values, SHARED, &format!("{id:x}"));
+            put_value(&mut self.values, SHARED_SIGNAL_COLUMN, &format!("{id:x}"));
         }
 
-        let decided = Decided {
+        let decided = EncodedDecision {
             workspace: self.states.workspace,
             hash,
             bytes,
@@ -284,5 +286,5 @@ fn repeats_journey(decision: &[u8]) -> Result<bool, Unreadable> {
 /// Whether a decision's signal enters its customer in a broadcast.
 fn enters_broadcast(decision: &[u8], signal: &[u8]) -> Result<bool, Unreadable> {
     Ok(wire::field(signal, 3)?.bytes == ENROLLED.as_bytes()
-        && of_journey(wire::field(wire::field(decision, 9)?.bytes, 1)?.text()?).is_some())
+        && broadcast_of_journey(wire::field(wire::field(decision, 9)?.bytes, 1)?.text()?).is_some())
 }

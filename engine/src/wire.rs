@@ -52,7 +52,7 @@ pub fn field(message: &[u8], number: u32) -> Result<Field<'_>, Unreadable> {
 
 /// Copies a message without some fields, so that decoding it costs less. Anything from the first
 /// malformed field on is copied unchanged, for the decoder to report.
-pub(crate) fn without(
+pub(crate) fn without_fields(
     mut message: &[u8],
     mut skips: impl FnMut(Field<'_>) -> bool,
 ) -> bytes::Bytes {

@@ -7,13 +7,13 @@ use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::{MAX_JSON_DEPTH, Value};
-use sojourn_journey::executions::decide::{Input, Moment, decide};
+use sojourn_journey::executions::decide::{ExecutionInput, Moment, decide_events};
 use sojourn_journey::executions::enter::enter;
 use sojourn_journey::executions::event::{Event, EventKind};
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::language::compile::{Journey, Known};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::limits::VALUE_DEPTH;
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeMap;
@@ -36,16 +36,16 @@ stages:
     end: done
 "#;
 
-fn lists(levels: usize) -> Value {
+fn nested_lists(levels: usize) -> Value {
     (0..levels).fold(Value::Int(7), |inner, _| Value::List(vec![inner]))
 }
 
-fn maps(levels: usize) -> Value {
+fn nested_maps(levels: usize) -> Value {
     (0..levels)
         .fold(Value::Int(7), |inner, _| Value::Map(BTreeMap::from([("m".to_owned(), inner)])))
 }
 
-fn at() -> Time {
+fn fixed_time() -> Time {
     Time::parse("2026-01-05T09:00:00Z").expect("a time")
 }
 
@@ -53,8 +53,8 @@ fn key() -> Identifier {
     Identifier::new("id", "c1").expect("an identifier")
 }
 
-fn journey() -> Compiled {
-    match Journey::compile(JOURNEY, &Known::default()) {
+fn journey() -> CompiledJourney {
+    match Journey::compile(JOURNEY, &CompileContext::default()) {
         Ok(checked) => checked.compiled,
         Err(problems) => panic!("{problems:#?}"),
     }
@@ -65,7 +65,7 @@ fn new_signal(id: &str, kind: &str, data: BTreeMap<String, Value>) -> Signal {
         id: id.to_owned(),
         source: "test".to_owned(),
         kind: kind.to_owned(),
-        time: Some(at()),
+        time: Some(fixed_time()),
         identifiers: vec![key()],
         data,
         attributes: BTreeMap::new(),
@@ -80,36 +80,36 @@ fn named(value: &Value) -> BTreeMap<String, Value> {
 }
 
 /// The result of using one value as a fact, a variable, a kept value and an attribute.
-struct Made {
+struct ValueFixture {
     customer: Customer,
     change: CustomerChange,
     state: Execution,
     events: Vec<Event>,
 }
 
-fn make(journey: &Compiled, value: &Value) -> Made {
+fn build_fixture(journey: &CompiledJourney, value: &Value) -> ValueFixture {
     let mut customer = Customer::new(key());
     let start = new_signal("s1", "a.start", BTreeMap::new());
-    let moment = Moment::of(&start, at());
+    let moment = Moment::of(&start, fixed_time());
     let mut events = enter(journey, 1, &customer, &start, None, 1, moment);
     let mut state = Execution::replay(&events).expect("it started");
     let mut signal = new_signal("s2", "Deep.Thing.updated", named(value));
     signal.attributes = named(value);
-    let change = customer.change(&signal, at());
+    let change = customer.compute_change(&signal, fixed_time());
     customer.apply(&change);
-    let moment = Moment::of(&signal, at());
-    let more = decide(journey, &state, &customer, Input::Signal(&signal), moment)
+    let moment = Moment::of(&signal, fixed_time());
+    let more = decide_events(journey, &state, &customer, ExecutionInput::Signal(&signal), moment)
         .expect("a signal is never refused");
     for event in &more {
         evolve(&mut state, event);
     }
     events.extend(more);
-    Made { customer, change, state, events }
+    ValueFixture { customer, change, state, events }
 }
 
-impl Made {
+impl ValueFixture {
     /// The decision, after encoding and decoding it.
-    fn decided(&self) -> Decision {
+    fn round_trip_decision(&self) -> Decision {
         let hash = customer_hash("default", &key());
         let cause = stored::cause::Cause::Signal(v1::Signal {
             id: "s2".to_owned(),
@@ -123,8 +123,8 @@ impl Made {
             workspace: "default".to_owned(),
             customer: key(),
             hash,
-            at: at(),
-            occurred: at(),
+            at: fixed_time(),
+            occurred: fixed_time(),
             id_hash: id_hash_of(hash, &cause),
             cause,
             change: self.change.clone(),
@@ -150,7 +150,7 @@ impl Made {
     }
 
     /// Checks that packing and unpacking preserves the customer and the execution.
-    fn packs(self) {
+    fn assert_survives_packing(self) {
         let mut state = CustomerState::new("default".to_owned(), self.customer, 1);
         state.executions.push(Arc::new(self.state));
         let bucket = vec![state];
@@ -162,25 +162,25 @@ impl Made {
 #[test]
 fn values_at_the_limit_are_written_and_read_again() {
     let journey = journey();
-    for value in [lists(VALUE_DEPTH), maps(VALUE_DEPTH)] {
-        let mut made = make(&journey, &value);
+    for value in [nested_lists(VALUE_DEPTH), nested_maps(VALUE_DEPTH)] {
+        let mut made = build_fixture(&journey, &value);
         assert_eq!(made.state.facts["Deep.Thing.x"].value, value);
         assert_eq!(made.state.vars["v"], value);
         assert_eq!(made.state.kept["k"], value);
         assert_eq!(made.customer.attributes["x"].value, value);
-        let read = made.decided();
+        let read = made.round_trip_decision();
         assert_eq!(read.change, made.change);
         assert_eq!(read.parts[0].events, made.events);
         made.customer.forgotten = 3;
-        made.packs();
+        made.assert_survives_packing();
     }
 }
 
 #[test]
 fn values_beyond_the_depth_limit_are_refused_everywhere() {
     let journey = journey();
-    for value in [lists(VALUE_DEPTH + 1), maps(VALUE_DEPTH + 1), maps(60)] {
-        let made = make(&journey, &value);
+    for value in [nested_lists(VALUE_DEPTH + 1), nested_maps(VALUE_DEPTH + 1), nested_maps(60)] {
+        let made = build_fixture(&journey, &value);
         assert!(made.state.facts.is_empty(), "{:?}", made.state.facts);
         assert!(made.state.vars.is_empty(), "{:?}", made.state.vars);
         assert!(made.state.kept.is_empty(), "{:?}", made.state.kept);
@@ -197,25 +197,25 @@ fn values_beyond_the_depth_limit_are_refused_everywhere() {
         let places = ["facts", "variable/v", "stage/one/transition/0/keep/k"];
         assert_eq!(incidents, places);
         assert_eq!(made.state.visit.stage, "two", "it moves all the same");
-        assert_eq!(made.decided().parts[0].events, made.events);
-        made.packs();
+        assert_eq!(made.round_trip_decision().parts[0].events, made.events);
+        made.assert_survives_packing();
     }
 }
 
 /// A queued signal keeps its data as JSON, which may be nested more deeply than the rules' values.
 #[test]
 fn a_queued_signals_data_may_exceed_the_depth_limit() {
-    let mut made = make(&journey(), &Value::Int(1));
+    let mut made = build_fixture(&journey(), &Value::Int(1));
     // The enclosing object brings this to the maximum depth.
-    let data = named(&maps(MAX_JSON_DEPTH - 1));
+    let data = named(&nested_maps(MAX_JSON_DEPTH - 1));
     let waits = Event {
         number: made.state.next,
-        at: at(),
-        occurred: at(),
+        at: fixed_time(),
+        occurred: fixed_time(),
         what: EventKind::SignalWaits(Box::new(new_signal("s3", "Deep.Thing.updated", data))),
     };
     evolve(&mut made.state, &waits);
     made.events.push(waits);
-    assert_eq!(made.decided().parts[0].events, made.events);
-    made.packs();
+    assert_eq!(made.round_trip_decision().parts[0].events, made.events);
+    made.assert_survives_packing();
 }

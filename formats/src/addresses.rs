@@ -10,7 +10,7 @@ use sojourn_proto::v1::{Suppression, SuppressionReason};
 use std::path::Path;
 
 /// The most entries that an [`AddressList`] holds in memory.
-const ENTRIES: usize = 500_000;
+const MAX_ENTRIES: usize = 500_000;
 pub(super) const EMAIL_COLUMNS: [&str; 7] =
     ["email", "emails", "emailaddress", "emailaddresses", "mail", "recipient", "contactemail"];
 
@@ -57,10 +57,10 @@ fn options(column: &str, reason: SuppressionReason) -> SuppressionOptions {
 }
 
 fn collect(mut file: SuppressionFile) -> Result<AddressList, String> {
-    let all = file.next_batch(ENTRIES)?.unwrap_or_default();
+    let all = file.next_batch(MAX_ENTRIES)?.unwrap_or_default();
     if file.next_batch(1)?.is_some() {
         return Err(format!(
-            "the file has more than {ENTRIES} addresses; read it with `SuppressionFile`"
+            "the file has more than {MAX_ENTRIES} addresses; read it with `SuppressionFile`"
         ));
     }
     let mut notes = file.notes();

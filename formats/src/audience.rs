@@ -19,9 +19,9 @@ pub(crate) use propose::snake_case;
 use crate::consent::{Channel, ConsentAnswers, ConsentReader, FileKind};
 use crate::mapping::DateOrder;
 use crate::number_columns::is_code;
-use crate::table::list::Input;
+use crate::table::list::ListFile;
 use bytes::Bytes;
-use profile::Profile;
+use profile::ColumnProfile;
 use sojourn_proto::v1::{
     AudienceColumn, AudienceRow, ColumnFormat, ColumnRole, ConsentColumn, ListPurpose,
 };
@@ -30,13 +30,13 @@ use std::path::Path;
 use table::Table;
 
 /// The length of a sample value, in characters.
-const SAMPLE_LENGTH: usize = 80;
+const MAX_SAMPLE_CHARS: usize = 80;
 
 /// A file of people whose columns have been surveyed. Its rows are read again when they are needed.
 pub struct AudienceFile {
     table: Table,
     rows: usize,
-    profiles: Vec<Profile>,
+    profiles: Vec<ColumnProfile>,
     /// Whether the decimal separator is a comma; `None` unless the file's numeric columns agree.
     decimal_comma: Option<bool>,
     consent: ConsentReader,
@@ -134,7 +134,7 @@ impl AudienceFile {
     /// # Errors
     /// As for [`AudienceFile::from_bytes`].
     pub fn from_upload(bytes: Bytes, options: ListOptions) -> Result<AudienceFile, String> {
-        AudienceFile::survey(table::upload(bytes), options)
+        AudienceFile::survey(table::upload_input(bytes), options)
     }
 
     /// Opens a local file of up to 10 million rows; `-` is the standard input.
@@ -142,25 +142,25 @@ impl AudienceFile {
     /// # Errors
     /// As for [`AudienceFile::from_bytes`].
     pub fn open(path: &Path, options: ListOptions) -> Result<AudienceFile, String> {
-        AudienceFile::survey(Input::of_path(path)?, options)
+        AudienceFile::survey(ListFile::from_path(path)?, options)
     }
 
-    fn survey(input: Input, mut options: ListOptions) -> Result<AudienceFile, String> {
+    fn survey(input: ListFile, mut options: ListOptions) -> Result<AudienceFile, String> {
         let mut input = table::with_encoding(input, &options.encoding)?;
         input.options.sheet.clone_from(&options.sheet);
         input.options.decimal_comma = options.decimal_comma == Some(true);
 
         let mut table = match options.purpose {
             // Clients written for earlier releases send no file name, and do not expect the status
-            // column that `of_export` can add.
-            ListPurpose::Unspecified if options.name.is_empty() => Table::of_people(input)?,
-            _ => Table::of_export(input, &options.name)?,
+            // column that `open_contact_export` can add.
+            ListPurpose::Unspecified if options.name.is_empty() => Table::open_people_list(input)?,
+            _ => Table::open_contact_export(input, &options.name)?,
         };
         table.strips_apostrophes = options.purpose == ListPurpose::Import;
 
         let mut consent =
             ConsentReader::new(FileKind::Audience, &table.headings, &[], &options.consent);
-        let mut profiles = Vec::from_iter(table.headings.iter().map(|_| Profile::default()));
+        let mut profiles = Vec::from_iter(table.headings.iter().map(|_| ColumnProfile::default()));
         let rows = table.each_row(|_, row| {
             if !row.is_shifted {
                 consent.observe(row.line, |column| row.cell(column));
@@ -168,7 +168,7 @@ impl AudienceFile {
                     profiles.iter_mut().zip(&table.headings).zip(&row.cells)
                 {
                     if table.is_value(cell) {
-                        profile.see(heading, cell, row.line, table.separator == b';');
+                        profile.observe(heading, cell, row.line, table.separator == b';');
                     }
                 }
             }
@@ -277,7 +277,7 @@ impl AudienceFile {
         if attributes >= propose::attribute_limit(self) && !unused.is_empty() {
             notes.push(format!(
                 "a customer has limited room for attributes, so these columns are not imported: {}",
-                crate::unpack::listed(&unused)
+                crate::unpack::format_names(&unused)
             ));
         }
 
@@ -324,7 +324,7 @@ impl AudienceFile {
         zone: &str,
         take: impl FnMut(AudienceRow) -> Result<(), String>,
     ) -> Result<(), String> {
-        members::Converter::new(self, columns, zone)?.each_row(take)
+        members::RowConverter::new(self, columns, zone)?.each_row(take)
     }
 
     /// Checks that the rows can be read with these columns.
@@ -332,7 +332,7 @@ impl AudienceFile {
     /// # Errors
     /// As for [`AudienceFile::each_row`].
     pub fn check(&self, columns: &[AudienceColumn], zone: &str) -> Result<(), String> {
-        members::Converter::new(self, columns, zone).map(drop)
+        members::RowConverter::new(self, columns, zone).map(drop)
     }
 
     fn is_import(&self) -> bool {
@@ -346,8 +346,8 @@ impl AudienceFile {
     }
 }
 
-pub(crate) fn sample(text: &str) -> String {
-    text.chars().take(SAMPLE_LENGTH).collect()
+pub(crate) fn truncate_sample(text: &str) -> String {
+    text.chars().take(MAX_SAMPLE_CHARS).collect()
 }
 
 /// The address in a cell such as `ann@example.org`, `Ann <ann@example.org>` or

@@ -11,7 +11,7 @@ use std::io::{BufRead, Read};
 
 const VERSION: u32 = 1;
 /// The longest line that is read. A row has a few hundred bytes.
-const LINE_BYTES: u64 = 64 << 10;
+const MAX_LINE_BYTES: u64 = 64 << 10;
 
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename_all = "lowercase")]
@@ -212,7 +212,7 @@ pub fn verify(mut file: impl BufRead, mut visit: impl FnMut(AuditRow)) -> Result
     for number in 1_u64.. {
         let at_line = |why: String| format!("line {number}: {why}");
         text.clear();
-        let read = file.by_ref().take(LINE_BYTES).read_line(&mut text);
+        let read = file.by_ref().take(MAX_LINE_BYTES).read_line(&mut text);
         if read.map_err(|error| at_line(error.to_string()))? == 0 {
             break;
         }

@@ -1,7 +1,7 @@
 //! Reads the cells of delimited text as spreadsheets and databases write them.
 
-use super::header::{separator_name, unquoted};
-use super::values::composed;
+use super::header::{separator_name, strip_quotes};
+use super::values::to_nfc;
 use std::borrow::Cow;
 
 /// Checks a row against the width of the header. Empty cells at its end may be left out, unless a
@@ -39,7 +39,7 @@ pub(super) fn text(cell: &[u8]) -> Result<Cow<'_, str>, &'static str> {
     )?;
     let mut trimmed = text.trim();
     if text.starts_with([' ', '\t']) && trimmed.starts_with('"') {
-        trimmed = unquoted(trimmed).ok_or(
+        trimmed = strip_quotes(trimmed).ok_or(
             "a space before the opening quote makes the quote part of the value; remove the space",
         )?;
     }
@@ -51,24 +51,24 @@ pub(super) fn text(cell: &[u8]) -> Result<Cow<'_, str>, &'static str> {
     let inner = trimmed.strip_prefix("=\"").and_then(|text| text.strip_suffix('"'));
     Ok(match inner.filter(|inner| !inner.replace("\"\"", "").contains('"')) {
         Some(inner) if inner.contains('"') => {
-            Cow::Owned(composed(inner.trim()).replace("\"\"", "\""))
+            Cow::Owned(to_nfc(inner.trim()).replace("\"\"", "\""))
         }
-        Some(inner) => composed(inner.trim()),
-        None => composed(trimmed),
+        Some(inner) => to_nfc(inner.trim()),
+        None => to_nfc(trimmed),
     })
 }
 
 /// The marker that replaces a workbook formula with no saved result.
 pub(super) const UNCALCULATED: &str = "#UNCALCULATED";
-/// The marker for any workbook error that has no entry of its own in [`ERRORS`].
+/// The marker for any workbook error that has no entry of its own in [`WORKBOOK_ERRORS`].
 pub(super) const OTHER_ERROR: &str = "#ERROR!";
 #[rustfmt::skip]
-const ERRORS: [&str; 10] = [
+const WORKBOOK_ERRORS: [&str; 10] = [
     "#N/A", "#DIV/0!", "#NAME?", "#NULL!", "#NUM!", "#REF!", "#VALUE!", "#SPILL!", "#CALC!", OTHER_ERROR,
 ];
 
 pub(super) fn is_error(cell: &str) -> bool {
-    cell.starts_with('#') && ERRORS.contains(&cell)
+    cell.starts_with('#') && WORKBOOK_ERRORS.contains(&cell)
 }
 
 /// Whether a workbook's cell has an error or an uncalculated formula instead of a value. Such cells
@@ -108,4 +108,4 @@ pub(super) fn check_digits(text: &str) -> Result<(), String> {
 }
 
 /// 2^53. From here on, a double cannot hold every whole number.
-pub(super) const LOSSY_DOUBLE: f64 = 9_007_199_254_740_992.0;
+pub(super) const MIN_LOSSY_DOUBLE: f64 = 9_007_199_254_740_992.0;

@@ -1,8 +1,8 @@
 //! Reads CloudEvents 1.0 in the JSON event format.
 
-use super::events::Events;
+use super::events::JsonValueReader;
 use super::mapping::Mapping;
-use super::names::{self, Types};
+use super::names::{self, FileTypeNames};
 use super::notes::Notes;
 use super::{ReadSettings, Row, RowError, json, numbers};
 use base64::Engine as _;
@@ -16,11 +16,11 @@ use std::io::BufRead;
 use unicode_normalization::{UnicodeNormalization as _, is_nfc};
 
 pub(super) struct EventRows {
-    events: Events,
+    events: JsonValueReader,
     mapping: Mapping,
     number: u64,
     notes: Notes,
-    pub(super) types: Types,
+    pub(super) types: FileTypeNames,
     /// The first `source` in the file. Tracked only if the mapping overrides the events' sources.
     first: Option<String>,
 }
@@ -33,10 +33,10 @@ impl EventRows {
     ) -> Result<EventRows, String> {
         check_mapping(mapping)?;
         Ok(EventRows {
-            events: Events::new(reader),
+            events: JsonValueReader::new(reader),
             mapping: mapping.mapping.clone(),
             number: 0,
-            types: Types::new(notes.clone(), mapping),
+            types: FileTypeNames::new(notes.clone(), mapping),
             notes,
             first: None,
         })
@@ -64,7 +64,7 @@ impl EventRows {
     /// mapping overrides the source, events from any source but the file's first get a hash of
     /// their original source appended.
     fn id(&self, event: &Map<String, Value>) -> Result<String, RowError> {
-        let id = text(event, "id")?;
+        let id = required_text(event, "id")?;
         let own = event.get("source").and_then(Value::as_str);
         Ok(match own {
             Some(own) if self.mapping.source.is_some() && self.first.as_deref() != Some(own) => {
@@ -75,7 +75,7 @@ impl EventRows {
     }
 
     fn signal(&mut self) -> Result<Signal, RowError> {
-        let what = self.events.what();
+        let what = self.events.value_noun();
         let text_of = numbers::keep_digits(self.events.text());
         if let Cow::Owned(_) = &text_of {
             self.notes.add(
@@ -83,7 +83,7 @@ impl EventRows {
             );
         }
 
-        let text_of = composed(text_of);
+        let text_of = to_nfc(text_of);
         let event: Value = serde_json::from_slice(&text_of)
             .map_err(|e| RowError::new("", format!("the {what} is not json: {e}")))?;
         let Value::Object(mut event) = event else {
@@ -94,7 +94,7 @@ impl EventRows {
         };
         // The CloudEvents specification treats a null attribute as absent.
         event.retain(|_, value| !value.is_null());
-        unpack(&mut event)?;
+        decode_data(&mut event)?;
 
         if !event.contains_key("specversion") {
             self.notes.add("to read JSON that is not CloudEvents, name its fields with --type, --customer and --time");
@@ -103,7 +103,7 @@ impl EventRows {
                 "it is missing, expected a CloudEvent 1.0 in structured form",
             ));
         }
-        let version = text(&event, "specversion")?;
+        let version = required_text(&event, "specversion")?;
         if version != "1.0" {
             return Err(RowError::new(
                 "specversion",
@@ -111,33 +111,33 @@ impl EventRows {
             ));
         }
 
-        let kind = format!("{}{}", self.mapping.prefix, text(&event, "type")?);
+        let kind = format!("{}{}", self.mapping.prefix, required_text(&event, "type")?);
         if !self.mapping.keep_types {
             names::refuse_reserved("type", &kind)?;
         }
-        let kind = self.types.name(kind);
+        let kind = self.types.signal_type(kind);
         let source = match &self.mapping.source {
             Some(source) => source.clone(),
-            None => names::source(text(&event, "source")?),
+            None => names::source(required_text(&event, "source")?),
         };
         let id = names::signal_id(self.id(&event)?);
         let mut signal = Signal::with_id(kind, id).source(source);
 
         if event.contains_key("time") {
-            signal = signal.time(self.mapping.time("time", text(&event, "time")?)?);
+            signal = signal.time(self.mapping.time("time", required_text(&event, "time")?)?);
         }
-        signal.wire.identifiers = crate::identifiers::filled(
+        signal.wire.identifiers = crate::identifiers::read_non_blank(
             self.mapping.customer.iter().map(|i| (i.name.as_str(), i)),
             |i| crate::identifiers::is_blank(value_at(&event, &i.value)),
-            |i| at_path(&event, &i.value),
+            |i| text_at_path(&event, &i.value),
         )?;
         if self.mapping.customer.is_empty() {
-            signal = signal.customer("subject", text(&event, "subject")?);
+            signal = signal.customer("subject", required_text(&event, "subject")?);
         }
         if let Some(data) = event.get("data") {
             signal = signal.data_bytes(json::signal_data(data));
         }
-        if let Some(attributes) = event.get(ATTRIBUTES) {
+        if let Some(attributes) = event.get(ATTRIBUTES_EXTENSION) {
             signal.wire.attributes = customer_attributes(attributes)?.into();
         }
         if let Some(trace) = event.get("traceparent").and_then(Value::as_str) {
@@ -170,7 +170,7 @@ pub(super) fn check_mapping(mapping: &Mapping) -> Result<(), String> {
 }
 
 /// The extension attribute that sets attributes of the customer.
-const ATTRIBUTES: &str = "customerattributes";
+const ATTRIBUTES_EXTENSION: &str = "customerattributes";
 
 /// Accepts an object, or its JSON text, because CloudEvents libraries allow only scalar extension
 /// attributes.
@@ -178,9 +178,10 @@ fn customer_attributes(value: &Value) -> Result<String, RowError> {
     let parsed = value.as_str().map(|text| json::parse(text.as_bytes()));
     match parsed.as_ref().map_or(Some(value), |parsed| parsed.as_ref().ok()) {
         Some(object @ Value::Object(_)) => Ok(object.to_string()),
-        _ => {
-            Err(RowError::new(ATTRIBUTES, "expected a JSON object, or a string that contains one"))
-        }
+        _ => Err(RowError::new(
+            ATTRIBUTES_EXTENSION,
+            "expected a JSON object, or a string that contains one",
+        )),
     }
 }
 
@@ -197,7 +198,7 @@ fn is_json_media_type(media: &str) -> bool {
 
 /// Checks that the data is JSON or text, and decodes `data_base64`, which some libraries always
 /// use, into `data`.
-fn unpack(event: &mut Map<String, Value>) -> Result<(), RowError> {
+fn decode_data(event: &mut Map<String, Value>) -> Result<(), RowError> {
     let media = event
         .get("datacontenttype")
         .and_then(Value::as_str)
@@ -249,7 +250,7 @@ fn is_json_object(text: &str) -> bool {
 
 /// Normalises text to Unicode NFC, so that a letter followed by a combining accent equals the
 /// precomposed letter.
-pub(super) fn composed(json: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
+pub(super) fn to_nfc(json: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
     match std::str::from_utf8(&json) {
         Ok(text) if !text.is_ascii() && !is_nfc(text) => {
             Cow::Owned(text.nfc().collect::<String>().into_bytes())
@@ -258,7 +259,7 @@ pub(super) fn composed(json: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
     }
 }
 
-fn text<'a>(event: &'a Map<String, Value>, key: &str) -> Result<&'a str, RowError> {
+fn required_text<'a>(event: &'a Map<String, Value>, key: &str) -> Result<&'a str, RowError> {
     match event.get(key) {
         Some(Value::String(text)) if !text.trim().is_empty() => Ok(text.trim()),
         Some(Value::String(_)) => Err(RowError::new(key, "it is empty, expected a string")),
@@ -277,7 +278,7 @@ fn value_at<'e>(event: &'e Map<String, Value>, path: &str) -> Option<&'e Value> 
 }
 
 /// The text or number at a path such as `data.application.id`.
-fn at_path(event: &Map<String, Value>, path: &str) -> Result<String, RowError> {
+fn text_at_path(event: &Map<String, Value>, path: &str) -> Result<String, RowError> {
     match value_at(event, path) {
         Some(Value::String(text)) if !text.is_empty() => Ok(text.clone()),
         Some(Value::Number(number)) => Ok(number.to_string()),

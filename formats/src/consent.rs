@@ -1,7 +1,7 @@
 //! Reads who may be contacted from the columns of a file, for enrolment and all imports.
 //!
 //! A [`ConsentReader`] first observes every row, because the value that reveals a consent column
-//! may come last. If it then has no questions, it gives a [`Verdict`] for each row.
+//! may come last. If it then has no questions, it gives a [`ConsentVerdict`] for each row.
 
 mod answers;
 mod column;
@@ -12,13 +12,13 @@ mod value;
 pub use answers::ConsentAnswers;
 pub(crate) use heading::{address_channel, suggests_consent};
 pub use signals::SignalConsent;
-pub(crate) use signals::{FileConsent, Mark};
+pub(crate) use signals::{FileConsent, OptOutMark};
 pub(crate) use value::latest_time;
 
-use column::{Column, Statement};
-use heading::Kind;
+use column::{Column, ConsentStatement};
+use heading::ColumnKind;
 use sojourn_proto::v1::{ConsentColumn, SuppressionReason};
-use value::Word;
+use value::Meaning;
 
 /// What the rows of a file are. The same heading can mean consent in a list of people, but not in
 /// an event log.
@@ -45,12 +45,12 @@ pub(crate) struct ConsentReader {
 }
 
 /// What the consent columns of one row say.
-pub(crate) struct Verdict(Vec<Finding>);
+pub(crate) struct ConsentVerdict(Vec<ConsentFinding>);
 
-pub(crate) struct Finding {
+pub(crate) struct ConsentFinding {
     pub column: usize,
     pub channel: Channel,
-    statement: Statement,
+    statement: ConsentStatement,
 }
 
 impl ConsentReader {
@@ -62,7 +62,7 @@ impl ConsentReader {
         answers: &ConsentAnswers,
     ) -> ConsentReader {
         let columns = headings.iter().enumerate().map(|(index, heading)| {
-            let role = addresses.contains(&index).then_some(Kind::Unrelated);
+            let role = addresses.contains(&index).then_some(ColumnKind::Unrelated);
             match heading.as_str() {
                 "" => Column::new(&format!("Column {}", index + 1), role, file, answers),
                 heading => Column::new(heading, role, file, answers),
@@ -87,10 +87,10 @@ impl ConsentReader {
         for column in self
             .columns
             .iter_mut()
-            .filter(|column| column.kind == Kind::Secondary && column.reading.is_none())
+            .filter(|column| column.kind == ColumnKind::Secondary && column.reading.is_none())
         {
-            if column.has(&[Word::No, Word::Pending])
-                || (is_list && column.is_filled() && column.has(&[Word::Blank]))
+            if column.has_any_of(&[Meaning::No, Meaning::Pending])
+                || (is_list && column.is_filled() && column.has_any_of(&[Meaning::Blank]))
             {
                 column.doubt =
                     Some("it is not clear whether people without it may be contacted".to_owned());
@@ -118,22 +118,22 @@ impl ConsentReader {
             .columns
             .iter()
             .flat_map(Column::statements)
-            .any(|statement| statement != Statement::Nothing && !statement.permits());
+            .any(|statement| statement != ConsentStatement::Nothing && !statement.permits());
         let is_convincing = |column: &Column| match column.reading {
             _ if column.is_answered => true,
             _ if column.channel == Channel::Phone => false,
-            Some(Kind::OptOut(reason)) => {
+            Some(ColumnKind::OptOut(reason)) => {
                 reason == SuppressionReason::Unsubscribed && column.is_filled()
             }
-            _ => refuses_anyone || !(has_reasons || column.has(&[Word::Date])),
+            _ => refuses_anyone || !(has_reasons || column.has_any_of(&[Meaning::Date])),
         };
-        if self.columns.iter().any(|column| column.can_permit() && is_convincing(column)) {
+        if self.columns.iter().any(|column| column.can_grant_consent() && is_convincing(column)) {
             return;
         }
         for column in &mut self.columns {
-            if column.can_permit()
+            if column.can_grant_consent()
                 && column.doubt.is_none()
-                && column.statements().any(Statement::permits)
+                && column.statements().any(ConsentStatement::permits)
             {
                 column.needs_confirmation = true;
                 column.doubt = Some("it is not clear whether to list everyone in the file, or only those whom this column rules out".to_owned());
@@ -156,18 +156,18 @@ impl ConsentReader {
         let names = Vec::from_iter(columns.map(|column| column.name.clone()));
         (names.len() > 1).then(|| format!(
             "a refusal in any of {} stops all messages to that phone number; ignore the consent columns of channels that you do not use",
-            crate::unpack::listed(&names)
+            crate::unpack::format_names(&names)
         ))
     }
 
     /// Whether any column can mark a row as subscribed.
-    pub fn can_permit(&self) -> bool {
-        self.columns.iter().any(Column::can_permit)
+    pub fn can_grant_consent(&self) -> bool {
+        self.columns.iter().any(Column::can_grant_consent)
     }
 
     /// Whether a column gives the reason for an entry of a suppression list.
     pub fn is_reason(&self, column: usize) -> bool {
-        self.columns[column].kind == Kind::Reason
+        self.columns[column].kind == ColumnKind::Reason
     }
 
     /// The columns that are read as consent, that raise a question, or that the user has explained.
@@ -213,27 +213,27 @@ impl ConsentReader {
         } else {
             ""
         };
-        let column = |meaning: &str| flag(&format!("{name}={meaning}"));
+        let column = |meaning: &str| answer_as_flag(&format!("{name}={meaning}"));
 
         let mut ways = Vec::new();
         if let Some(value) = first.unknown_values().first() {
-            let answer = flag(&format!("{name}:{value}=unsubscribed"));
+            let answer = answer_as_flag(&format!("{name}:{value}=unsubscribed"));
             ways.push(format!("{answer} or =subscribed, for each such value"));
         }
         match (first.reading, &first.doubt) {
             (reading, _) if first.needs_confirmation => {
-                let way = if matches!(reading, Some(Kind::OptOut(_))) { "out" } else { "in" };
+                let way = if matches!(reading, Some(ColumnKind::OptOut(_))) { "out" } else { "in" };
                 ways.push(format!(
                     "{} to list only those whom it rules out",
                     column(&format!("{sms}opt-{way}"))
                 ));
             }
-            (Some(Kind::OptIn | Kind::OptOut(_)), None) => {}
-            (Some(Kind::Status), None) => ways.push(format!(
+            (Some(ColumnKind::OptIn | ColumnKind::OptOut(_)), None) => {}
+            (Some(ColumnKind::Status), None) => ways.push(format!(
                 "{} to count only values such as \"unsubscribed\"",
                 column("labels")
             )),
-            (Some(Kind::OptOut(_)), _) => {
+            (Some(ColumnKind::OptOut(_)), _) => {
                 ways.push(format!("{} to apply it to all messages", column("opt-out")))
             }
             _ => ways.push(format!(
@@ -253,38 +253,38 @@ impl ConsentReader {
     pub fn notes(&self) -> impl Iterator<Item = String> {
         self.columns.iter().filter_map(|column| {
             let event = column.unread_opt_out()?;
-            let answer = flag(&format!("{}:{event}=unsubscribed", column.name));
+            let answer = answer_as_flag(&format!("{}:{event}=unsubscribed", column.name));
             Some(format!(
                 "the event {event:?} is not read as an opt-out; if it is one, add {answer}"
             ))
         })
     }
 
-    pub fn verdict<'a>(&self, cell: impl Fn(usize) -> &'a str) -> Verdict {
+    pub fn verdict<'a>(&self, cell: impl Fn(usize) -> &'a str) -> ConsentVerdict {
         let read = self.columns.iter().enumerate().filter(|(_, column)| column.reading.is_some());
         let findings = read.filter_map(|(index, column)| {
             // A value that cannot be read is never permission.
-            let fallback = (!column.is_validated).then_some(Statement::Pending);
+            let fallback = (!column.is_validated).then_some(ConsentStatement::Pending);
             let statement = column.read(cell(index)).or(fallback)?;
-            let finding = Finding { column: index, channel: column.channel, statement };
-            (statement != Statement::Nothing).then_some(finding)
+            let finding = ConsentFinding { column: index, channel: column.channel, statement };
+            (statement != ConsentStatement::Nothing).then_some(finding)
         });
-        Verdict(findings.collect())
+        ConsentVerdict(findings.collect())
     }
 }
 
 /// An answer as it is typed in a shell.
-fn flag(answer: &str) -> String {
+fn answer_as_flag(answer: &str) -> String {
     format!("--consent '{}'", answer.replace(char::is_control, " ").replace('\'', r"'\''"))
 }
 
-impl Verdict {
+impl ConsentVerdict {
     /// Whether the row says nothing about consent.
-    pub fn is_silent(&self) -> bool {
+    pub fn has_no_findings(&self) -> bool {
         self.0.is_empty()
     }
 
-    fn about(&self, channel: Channel) -> impl Iterator<Item = &Finding> {
+    fn findings_for(&self, channel: Channel) -> impl Iterator<Item = &ConsentFinding> {
         self.0
             .iter()
             .filter(move |finding| finding.channel == channel || finding.channel == Channel::All)
@@ -292,51 +292,53 @@ impl Verdict {
 
     /// Whether a column for exactly this channel gives consent.
     pub fn consents_to(&self, channel: Channel) -> bool {
-        self.0
-            .iter()
-            .any(|finding| finding.channel == channel && finding.statement == Statement::Consent)
+        self.0.iter().any(|finding| {
+            finding.channel == channel && finding.statement == ConsentStatement::Consent
+        })
     }
 
     /// The cells that forbid messages on a channel. A refusal outweighs consent in any other
     /// column.
-    pub fn refusals(&self, channel: Channel) -> impl Iterator<Item = &Finding> {
-        self.about(channel).filter(move |finding| match finding.statement {
-            Statement::Nothing | Statement::Consent | Statement::NoRefusal => false,
-            Statement::Unanswered => {
+    pub fn refusals(&self, channel: Channel) -> impl Iterator<Item = &ConsentFinding> {
+        self.findings_for(channel).filter(move |finding| match finding.statement {
+            ConsentStatement::Nothing | ConsentStatement::Consent | ConsentStatement::NoRefusal => {
+                false
+            }
+            ConsentStatement::Unanswered => {
                 !self.consents_to(channel) && !self.consents_to(finding.channel)
             }
             // Next to an SMS column, a column such as "Accepts Marketing" is about email.
-            Statement::NoConsent | Statement::Pending => {
+            ConsentStatement::NoConsent | ConsentStatement::Pending => {
                 !(channel == Channel::Phone
                     && finding.channel == Channel::All
                     && self.consents_to(channel))
             }
-            Statement::Flagged(_) | Statement::Named(_) => true,
+            ConsentStatement::Flagged(_) | ConsentStatement::Named(_) => true,
         })
     }
 }
 
-impl Finding {
+impl ConsentFinding {
     /// Whether the cell records an opt-out, bounce or complaint, rather than a lack of consent.
     pub fn is_explicit(&self) -> bool {
-        matches!(self.statement, Statement::Flagged(_) | Statement::Named(_))
+        matches!(self.statement, ConsentStatement::Flagged(_) | ConsentStatement::Named(_))
     }
 
     /// Whether the cell is blank or pending.
     pub fn is_undecided(&self) -> bool {
-        matches!(self.statement, Statement::Unanswered | Statement::Pending)
+        matches!(self.statement, ConsentStatement::Unanswered | ConsentStatement::Pending)
     }
 
     pub fn reason(&self) -> SuppressionReason {
         match self.statement {
-            Statement::Flagged(reason) | Statement::Named(reason) => reason,
+            ConsentStatement::Flagged(reason) | ConsentStatement::Named(reason) => reason,
             _ => SuppressionReason::Unsubscribed,
         }
     }
 
     /// Whether the file gives a reason, rather than just yes or no.
     pub fn has_reason(&self) -> bool {
-        matches!(self.statement, Statement::Named(_))
+        matches!(self.statement, ConsentStatement::Named(_))
             || self.reason() != SuppressionReason::Unsubscribed
     }
 

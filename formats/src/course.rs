@@ -13,18 +13,18 @@ use unicode_normalization::UnicodeNormalization as _;
 #[doc(hidden)]
 pub struct Course {
     /// Each customer's previous row, by a hash of their key that ignores case and trailing dots.
-    last: HashMap<u64, Last>,
+    last: HashMap<u64, PreviousRow>,
     forward: u64,
     backward: u64,
     ties: u64,
     /// The first key found to differ from another only in case, Unicode form or trailing dots.
-    alike: Option<Identifier>,
+    first_near_duplicate_key: Option<Identifier>,
     people: Option<Arc<People>>,
     /// The time of the last row of each group of `people`.
     last_in_group: HashMap<u64, i64>,
 }
 
-struct Last {
+struct PreviousRow {
     time: Option<i64>,
     /// A hash of the key's exact spelling.
     key: u64,
@@ -73,14 +73,14 @@ impl Course {
         let time = signal.wire.time;
         let last = match self.last.entry(hash(name, folded.trim_end_matches('.'))) {
             Entry::Vacant(entry) => {
-                entry.insert(Last { time, key });
+                entry.insert(PreviousRow { time, key });
                 return None;
             }
             Entry::Occupied(entry) => entry.into_mut(),
         };
         if last.key != key {
-            self.alike.get_or_insert_with(|| Identifier::new(name, value));
-            *last = Last { time, key };
+            self.first_near_duplicate_key.get_or_insert_with(|| Identifier::new(name, value));
+            *last = PreviousRow { time, key };
             return None;
         }
 
@@ -108,7 +108,7 @@ impl Course {
 
     /// A warning if two customer keys look like different spellings of the same key.
     pub fn note(&self) -> Option<String> {
-        let alike = self.alike.as_ref()?;
+        let alike = self.first_near_duplicate_key.as_ref()?;
         Some(format!(
             "the customer {alike} also appears with different capitalisation or a trailing dot, and these count as \
              different customers"

@@ -3,15 +3,15 @@
 
 mod survey;
 
-use super::consent::{FileConsent, Mark};
-use super::header::{Columns, Field, Form, Header, take_id_forms, unreadable};
+use super::consent::{FileConsent, OptOutMark};
+use super::header::{CellType, Columns, Field, Header, take_id_types, unreadable_error};
 use super::ids::RowIds;
-use super::names::{self, Types};
+use super::names::{self, FileTypeNames};
 use super::notes::Notes;
-use super::open::Opened;
+use super::open::OpenedFile;
 use super::order_items::OrderItems;
 use super::table::{Preamble, Rows};
-use super::values::{self, shortened};
+use super::values::{self, excerpt_for_error};
 use super::whole_numbers::whole_number;
 use super::{OpenError, ReadSettings, Row, RowError, cells, numbers};
 use jiff::Timestamp;
@@ -21,17 +21,17 @@ use std::borrow::Cow;
 use std::collections::VecDeque;
 
 /// The source of rows whose mapping names none.
-const SOURCE: &str = "import";
+const DEFAULT_SOURCE: &str = "import";
 
 /// If rows have neither an ID nor a time, this many bytes after the header are hashed into their
 /// IDs to distinguish files.
-const BEGIN: u64 = 64 << 10;
+const ID_SEED_BYTES: u64 = 64 << 10;
 
 pub(super) struct CsvRows {
     rows: Rows,
     mapping: ReadSettings,
     columns: Columns,
-    pub(super) types: Types,
+    pub(super) types: FileTypeNames,
     /// Generates row IDs if the mapping has no ID column.
     ids: Option<RowIds>,
     /// The generated ID of the current row.
@@ -50,8 +50,12 @@ pub(super) struct CsvRows {
 
 impl CsvRows {
     /// Finds the header and prepares to read the rows. `name` is the file's name.
-    pub fn new(opened: Opened, mapping: &ReadSettings, name: &str) -> Result<CsvRows, OpenError> {
-        let Opened { reader, notes, contents, .. } = opened;
+    pub fn new(
+        opened: OpenedFile,
+        mapping: &ReadSettings,
+        name: &str,
+    ) -> Result<CsvRows, OpenError> {
+        let OpenedFile { reader, notes, contents, .. } = opened;
         let mut mapping = mapping.clone();
         if contents.is_table {
             mapping.separator = Some(b',');
@@ -68,11 +72,11 @@ impl CsvRows {
 
         let mut preamble = Preamble::new(reader, mapping.escape);
         let mut header = Header::find(&mut preamble, &mapping)?;
-        take_id_forms(&mut mapping, &header.columns.names);
+        take_id_types(&mut mapping, &header.columns.names);
         if let Some(forms) = contents.forms.get() {
             let fields = header.columns.data.iter_mut().chain(&mut header.columns.attributes);
             for field in fields.filter(|field| !field.is_typed) {
-                field.form = forms.get(field.column).copied().unwrap_or(Form::Text);
+                field.form = forms.get(field.column).copied().unwrap_or(CellType::Text);
             }
         }
 
@@ -85,7 +89,7 @@ impl CsvRows {
             (None, None) if has_stages => Some(RowIds::new(&[])),
             (None, None) => {
                 let start = preamble
-                    .peek(BEGIN)
+                    .peek(ID_SEED_BYTES)
                     .map_err(|e| OpenError::File(format!("it cannot be read: {e}")))?;
                 Some(RowIds::new(&[name.as_bytes(), start]))
             }
@@ -100,14 +104,14 @@ impl CsvRows {
         }
 
         let mut rows = preamble.rows_from(header.index, header.separator);
-        rows.advance().map_err(unreadable)?;
+        rows.advance().map_err(unreadable_error)?;
         Ok(CsvRows {
             rows,
-            types: Types::new(notes.clone(), &mapping),
-            consent: FileConsent::of(&mapping, name),
+            types: FileTypeNames::new(notes.clone(), &mapping),
+            consent: FileConsent::for_file(&mapping, name),
             mapping,
             is_workbook: contents.is_workbook,
-            orders: survey::orders(&header.columns),
+            orders: survey::track_order_column(&header.columns),
             columns: header.columns,
             ids,
             id: String::new(),
@@ -145,7 +149,7 @@ impl CsvRows {
         // row's customer key.
         let key = self.columns.customer[0];
         let whole = match self.columns.ids[0].form {
-            Some(Form::Number) => self.text(key).ok().and_then(|text| whole_number(&text)),
+            Some(CellType::Number) => self.text(key).ok().and_then(|text| whole_number(&text)),
             _ => None,
         };
 
@@ -168,7 +172,7 @@ impl CsvRows {
 
     /// Whether rows have neither an ID nor a time, so that a repeat in another file cannot be told
     /// from a new event.
-    pub fn are_alike(&self) -> bool {
+    pub fn lacks_ids_and_times(&self) -> bool {
         self.mapping.id.is_none() && self.mapping.time.is_none() && self.columns.stages.is_empty()
     }
 
@@ -177,8 +181,8 @@ impl CsvRows {
         self.columns
             .data
             .iter()
-            .filter(|field| field.form == Form::Time)
-            .any(|field| field.key.strip_suffix(':') == Some(values::quoted(name).as_str()))
+            .filter(|field| field.form == CellType::Time)
+            .any(|field| field.key.strip_suffix(':') == Some(values::json_string(name).as_str()))
     }
 
     pub fn next_row(&mut self) -> Result<Option<Row>, String> {
@@ -199,12 +203,12 @@ impl CsvRows {
             let mark = self.read_consent()?;
             if self.columns.stages.is_empty() {
                 let signal = self.signal().map(|signal| mark.apply(signal));
-                self.see_order(signal.as_ref().ok());
+                self.observe_order(signal.as_ref().ok());
                 return Ok(Some(Row { number: self.number, line: self.line(), signal }));
             }
 
             let events = self.stage_events(mark).unwrap_or_else(|error| vec![Err(error)]);
-            self.see_order(events.iter().flatten().next());
+            self.observe_order(events.iter().flatten().next());
             self.events = events.into();
             if self.events.is_empty() {
                 let line = format!("line {}", self.line());
@@ -214,9 +218,9 @@ impl CsvRows {
         }
     }
 
-    fn read_consent(&self) -> Result<Mark, String> {
+    fn read_consent(&self) -> Result<OptOutMark, String> {
         let Some(consent) = self.consent.as_ref().filter(|_| self.check_width().is_ok()) else {
-            return Ok(Mark::Unchanged);
+            return Ok(OptOutMark::Unchanged);
         };
         let names = &self.columns.names;
         let lossy =
@@ -227,10 +231,10 @@ impl CsvRows {
         let named = names.iter().zip(&cells).map(|(name, text)| (name.as_str(), &**text));
         consent.read(&self.mapping, self.line(), named, || v1::Signal {
             id: match self.columns.id {
-                Some(column) => self.name(column).unwrap_or_else(|_| cells[column].to_string()),
+                Some(column) => self.id_text(column).unwrap_or_else(|_| cells[column].to_string()),
                 None => self.id.clone(),
             },
-            source: self.mapping.source.as_deref().unwrap_or(SOURCE).to_owned(),
+            source: self.mapping.source.as_deref().unwrap_or(DEFAULT_SOURCE).to_owned(),
             identifiers: self.identifiers().unwrap_or_default(),
             time: self.time().ok().flatten().map(|time| time.as_microsecond()),
             ..v1::Signal::default()
@@ -239,10 +243,10 @@ impl CsvRows {
 
     fn identifiers(&self) -> Result<Vec<v1::Identifier>, RowError> {
         let names = self.mapping.customer.iter().map(|i| i.name.as_str());
-        crate::identifiers::filled(
+        crate::identifiers::read_non_blank(
             names.zip(self.columns.customer.iter().copied()),
             |column| self.text(column).is_ok_and(|text| text.is_empty()),
-            |column| self.name(column),
+            |column| self.id_text(column),
         )
     }
 
@@ -250,9 +254,9 @@ impl CsvRows {
         let Some(column) = self.columns.time else {
             return Ok(None);
         };
-        let mut text = self.filled(column)?;
+        let mut text = self.required_text(column)?;
         if let Some(column) = self.columns.time_of_day {
-            text = Cow::Owned(format!("{text} {}", self.filled(column)?));
+            text = Cow::Owned(format!("{text} {}", self.required_text(column)?));
         }
         self.mapping.time(&self.columns.names[column], &text).map(Some)
     }
@@ -268,10 +272,13 @@ impl CsvRows {
 
     /// An event for each stage column that has a date, in time order and then in the order of the
     /// stages.
-    fn stage_events(&mut self, mark: Mark) -> Result<Vec<Result<Signal, RowError>>, RowError> {
+    fn stage_events(
+        &mut self,
+        mark: OptOutMark,
+    ) -> Result<Vec<Result<Signal, RowError>>, RowError> {
         self.check_width()?;
-        let row_id = self.columns.id.map(|column| self.name(column)).transpose()?;
-        let common = mark.apply(self.complete(Signal::with_id("", ""))?);
+        let row_id = self.columns.id.map(|column| self.id_text(column)).transpose()?;
+        let common = mark.apply(self.complete_signal(Signal::with_id("", ""))?);
 
         let mut events = Vec::new();
         for stage in &self.columns.stages {
@@ -295,7 +302,7 @@ impl CsvRows {
                 };
                 let mut signal = common.clone().id(id).time(time);
                 let activity = format!("{}{}", self.mapping.prefix, stage.activity);
-                signal.wire.r#type = self.types.name(activity.replace('\u{a0}', " "));
+                signal.wire.r#type = self.types.signal_type(activity.replace('\u{a0}', " "));
                 signal
             }));
         }
@@ -307,36 +314,36 @@ impl CsvRows {
     fn signal(&mut self) -> Result<Signal, RowError> {
         self.check_width()?;
         let id = match self.columns.id {
-            Some(column) => self.name(column)?,
+            Some(column) => self.id_text(column)?,
             None => self.id.clone(),
         };
         let kind = match (&self.mapping.constant, self.columns.kind) {
             (Some(constant), _) => constant.clone(),
             (None, Some(column)) => {
-                let kind = format!("{}{}", self.mapping.prefix, self.filled(column)?);
+                let kind = format!("{}{}", self.mapping.prefix, self.required_text(column)?);
                 // Text copied from web pages and word processors often has non-breaking spaces.
-                self.types.name(kind.replace('\u{a0}', " "))
+                self.types.signal_type(kind.replace('\u{a0}', " "))
             }
             // Unreachable: `Columns::new` requires a type column or a constant type.
             (None, None) => String::new(),
         };
-        self.complete(Signal::with_id(kind, id))
+        self.complete_signal(Signal::with_id(kind, id))
     }
 
     /// Adds everything but the type and the ID.
-    fn complete(&self, signal: Signal) -> Result<Signal, RowError> {
+    fn complete_signal(&self, signal: Signal) -> Result<Signal, RowError> {
         if self.mapping.activities_only {
             return Ok(signal);
         }
-        let mut signal = signal.source(self.mapping.source.as_deref().unwrap_or(SOURCE));
+        let mut signal = signal.source(self.mapping.source.as_deref().unwrap_or(DEFAULT_SOURCE));
         signal.wire.identifiers = self.identifiers()?;
         if let Some(time) = self.time()? {
             signal = signal.time(time);
         }
-        if let Some(data) = self.object(&self.columns.data)? {
+        if let Some(data) = self.json_object(&self.columns.data)? {
             signal = signal.data_bytes(data);
         }
-        if let Some(attributes) = self.object(&self.columns.attributes)? {
+        if let Some(attributes) = self.json_object(&self.columns.attributes)? {
             signal.wire.attributes = attributes.into();
         }
         Ok(signal)
@@ -362,8 +369,8 @@ impl CsvRows {
     }
 
     /// The text of a cell that holds an ID or an identifier.
-    fn name(&self, column: usize) -> Result<String, RowError> {
-        let text = self.filled(column)?;
+    fn id_text(&self, column: usize) -> Result<String, RowError> {
+        let text = self.required_text(column)?;
         let heading = &self.columns.names[column];
         match self.columns.ids.iter().find(|id| id.index == column) {
             Some(id) => {
@@ -373,7 +380,7 @@ impl CsvRows {
         }
     }
 
-    fn filled(&self, column: usize) -> Result<Cow<'_, str>, RowError> {
+    fn required_text(&self, column: usize) -> Result<Cow<'_, str>, RowError> {
         let text = self.text(column)?;
         if text.is_empty() {
             let why = match &*self.cell(column)? {
@@ -387,7 +394,7 @@ impl CsvRows {
 
     /// Builds a JSON object from these columns, omitting empty cells. Returns `None` if no cell has
     /// a value.
-    fn object(&self, fields: &[Field]) -> Result<Option<Vec<u8>>, RowError> {
+    fn json_object(&self, fields: &[Field]) -> Result<Option<Vec<u8>>, RowError> {
         let mut json: Vec<u8> = Vec::new();
         for field in fields {
             let text = self.text(field.column)?;
@@ -405,7 +412,7 @@ impl CsvRows {
                     format!(
                         "column {} has the value {}, but no name in the header",
                         field.column + 1,
-                        shortened(&text)
+                        excerpt_for_error(&text)
                     ),
                 ));
             }
@@ -415,8 +422,8 @@ impl CsvRows {
             let value = match field.decimal_comma {
                 // Detection has checked the column, so this fails only for placeholders such as
                 // n/a.
-                Some(comma) => numbers::json(&text, Some(comma), semicolons).ok(),
-                None => values::json(&self.mapping, name, &text, field.form, semicolons)?,
+                Some(comma) => numbers::to_json(&text, Some(comma), semicolons).ok(),
+                None => values::to_json(&self.mapping, name, &text, field.form, semicolons)?,
             };
             let Some(value) = value else {
                 continue;

@@ -8,7 +8,7 @@ use crate::audience::snake_case;
 use crate::dates;
 use crate::mapping::{DateOrder, Mapping};
 use crate::notes::Notes;
-use crate::values::{is_unknown_number, shortened};
+use crate::values::{excerpt_for_error, is_unknown_number};
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime, Time};
 use jiff::fmt::temporal::Pieces;
@@ -20,20 +20,20 @@ use sojourn_journey::data::value::Value as JourneyValue;
 /// A year with a 29 February, which stands in for a missing one.
 const LEAP_YEAR: i16 = 2000;
 /// Longer cells are not dates.
-const DATE_BYTES: usize = 100;
-/// [`TextDates`] examines at most this many rows that have attributes.
-const EXAMINED_ROWS: usize = 1_000;
+const MAX_DATE_BYTES: usize = 100;
+/// [`TextDateDetector`] examines at most this many rows that have attributes.
+const MAX_EXAMINED_ROWS: usize = 1_000;
 #[rustfmt::skip]
 const BIRTH_WORDS: [&str; 8] = ["birth", "born", "dob", "bday", "geburt", "geboorte", "naissance", "nacimiento"];
 #[rustfmt::skip]
 const DATE_WORDS: [&str; 9] = ["at", "on", "date", "datum", "timestamp", "since", "until", "expires", "anniversary"];
 
-fn names_birth(heading: &str) -> bool {
+fn is_birth_heading(heading: &str) -> bool {
     snake_case(heading).split('_').any(|word| BIRTH_WORDS.iter().any(|stem| word.starts_with(stem)))
 }
 
-pub(crate) fn names_date(heading: &str) -> bool {
-    names_birth(heading)
+pub(crate) fn is_date_heading(heading: &str) -> bool {
+    is_birth_heading(heading)
         || snake_case(heading).rsplit('_').next().is_some_and(|word| DATE_WORDS.contains(&word))
 }
 
@@ -65,10 +65,12 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
         return Ok(None);
     }
 
-    let explain = |why: &str| format!("{} {why}", shortened(text));
+    let explain = |why: &str| format!("{} {why}", excerpt_for_error(text));
     let invalid = || explain("is not a valid date");
     let usual = |text: &str| {
-        dates::usual(text, mapping.date_order).map_err(|why| explain(&why))?.ok_or_else(invalid)
+        dates::to_iso_time(text, mapping.date_order)
+            .map_err(|why| explain(&why))?
+            .ok_or_else(invalid)
     };
 
     if let Some((first, second, mark, "" | ".")) = leading_numbers(text) {
@@ -98,7 +100,7 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
     // Two digits do not give the century, but nobody is born in the future.
     if !text.contains(&day.year().to_string())
         && day > TimeZone::UTC.to_datetime(Timestamp::now()).date()
-        && names_birth(heading)
+        && is_birth_heading(heading)
     {
         day = day.with().year(day.year() - 100).build().map_err(|_| invalid())?;
     }
@@ -129,7 +131,7 @@ fn stored_form(text: &str) -> Option<String> {
 
 /// Whether a cell could be a date. A number, or a day without a year, needs a heading that says so.
 pub(crate) fn looks_like_date(heading: &str, text: &str) -> bool {
-    if text.len() > DATE_BYTES || !text.contains(|c: char| c.is_ascii_digit()) {
+    if text.len() > MAX_DATE_BYTES || !text.contains(|c: char| c.is_ascii_digit()) {
         return false;
     }
     let is_date = [DateOrder::Day, DateOrder::Month].into_iter().any(|order| {
@@ -139,15 +141,15 @@ pub(crate) fn looks_like_date(heading: &str, text: &str) -> bool {
     // 1.2.30 may be a version, and 10-11-12 a bank's sort code.
     let is_short =
         leading_numbers(text).is_some_and(|(_, _, mark, rest)| mark != '/' && rest.len() < 5);
-    is_date && (!(is_numeric(text) || lacks_year(text) || is_short) || names_date(heading))
+    is_date && (!(is_numeric(text) || lacks_year(text) || is_short) || is_date_heading(heading))
 }
 
 /// Whether a cell has a time of day other than midnight.
 pub(crate) fn has_time(text: &str) -> bool {
     let time = || {
         Pieces::parse(
-            &dates::usual(text, Some(DateOrder::Day))
-                .or_else(|_| dates::usual(text, Some(DateOrder::Month)))
+            &dates::to_iso_time(text, Some(DateOrder::Day))
+                .or_else(|_| dates::to_iso_time(text, Some(DateOrder::Month)))
                 .ok()??
                 .text,
         )
@@ -160,14 +162,14 @@ pub(crate) fn has_time(text: &str) -> bool {
 /// What the dates of a column reveal about the order of day and month. Each field has its first
 /// example.
 #[derive(Default)]
-pub(crate) struct Orders {
+pub(crate) struct DateOrderEvidence {
     day: Option<String>,
     month: Option<String>,
     either: Option<String>,
 }
 
-impl Orders {
-    pub fn see(&mut self, text: &str, line: u64) {
+impl DateOrderEvidence {
+    pub fn observe(&mut self, text: &str, line: u64) {
         let example = match leading_numbers(text) {
             Some((13.., ..=12, ..)) => &mut self.day,
             Some((..=12, 13.., ..)) => &mut self.month,
@@ -175,7 +177,7 @@ impl Orders {
             Some((first @ ..=12, second, '/' | '-', _)) if first != second => &mut self.either,
             _ => return,
         };
-        example.get_or_insert_with(|| format!("{} on line {line}", shortened(text)));
+        example.get_or_insert_with(|| format!("{} on line {line}", excerpt_for_error(text)));
     }
 
     /// The order, or why the user has to choose it.
@@ -195,22 +197,22 @@ impl Orders {
 
 /// Warns of attributes that a signal import stores as text, although they are dates that journeys
 /// cannot read.
-pub(crate) struct TextDates {
+pub(crate) struct TextDateDetector {
     /// The mapped attributes that have no type and no warning yet.
     columns: Vec<String>,
     rows: usize,
 }
 
-impl TextDates {
-    pub fn new(columns: &[String]) -> TextDates {
-        let untyped = columns
-            .iter()
-            .filter(|name| !crate::header::FORMS.iter().any(|(ending, _)| name.ends_with(ending)));
-        TextDates { columns: untyped.cloned().collect(), rows: 0 }
+impl TextDateDetector {
+    pub fn new(columns: &[String]) -> TextDateDetector {
+        let untyped = columns.iter().filter(|name| {
+            !crate::header::TYPE_SUFFIXES.iter().any(|(ending, _)| name.ends_with(ending))
+        });
+        TextDateDetector { columns: untyped.cloned().collect(), rows: 0 }
     }
 
-    pub fn see(&mut self, attributes: &[u8], notes: &Notes) {
-        if self.columns.is_empty() || attributes.is_empty() || self.rows == EXAMINED_ROWS {
+    pub fn observe(&mut self, attributes: &[u8], notes: &Notes) {
+        if self.columns.is_empty() || attributes.is_empty() || self.rows == MAX_EXAMINED_ROWS {
             return;
         }
         self.rows += 1;
@@ -223,7 +225,7 @@ impl TextDates {
             };
             notes.add(&format!(
                 "{} is stored as text that journeys cannot read as a date; use --attributes '{column}:date'",
-                shortened(text)
+                excerpt_for_error(text)
             ));
             false
         });

@@ -7,23 +7,23 @@ use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8, UTF_16BE, UTF_16LE, W
 use std::io::{self, BufRead, Read};
 
 /// Reads text as UTF-8.
-pub(super) struct Decoded<R> {
+pub(super) struct Utf8Reader<R> {
     raw: R,
-    form: Form,
+    form: DecodeMode,
     /// The single-byte encoding named in an XML declaration, if any.
     declared: Option<&'static Encoding>,
     notes: Notes,
 }
 
-enum Form {
+enum DecodeMode {
     /// Only ASCII so far, which is the same in UTF-8 and Windows-1252. Holds the number of upcoming
     /// bytes known to be ASCII.
     Ascii(usize),
     Utf8,
-    Other(Box<Other>),
+    Other(Box<Transcoder>),
 }
 
-struct Other {
+struct Transcoder {
     encoding: &'static Encoding,
     decoder: Decoder,
     text: String,
@@ -33,7 +33,7 @@ struct Other {
     broken: bool,
 }
 
-impl<R: BufRead> Decoded<R> {
+impl<R: BufRead> Utf8Reader<R> {
     /// Chooses the encoding. A byte order mark takes precedence over the user's `encoding`, and
     /// both over an XML declaration. A declared single-byte encoding is also ignored if the text
     /// looks like UTF-8, because editors re-encode files without updating the declaration.
@@ -41,7 +41,7 @@ impl<R: BufRead> Decoded<R> {
         mut raw: R,
         encoding: Option<&'static Encoding>,
         notes: Notes,
-    ) -> io::Result<Decoded<R>> {
+    ) -> io::Result<Utf8Reader<R>> {
         let start = raw.fill_buf()?;
         let marked = Encoding::for_bom(start);
         let found = marked.map(|(encoding, _)| encoding).or(encoding).or(match start {
@@ -51,16 +51,16 @@ impl<R: BufRead> Decoded<R> {
         });
         let declared = match found {
             Some(_) => None,
-            None => declared(start)?,
+            None => declared_xml_encoding(start)?,
         };
 
         raw.consume(marked.map_or(0, |(_, length)| length));
         let form = match found.or(declared.filter(|encoding| !encoding.is_single_byte())) {
-            None => Form::Ascii(0),
-            Some(encoding) if encoding == UTF_8 => Form::Utf8,
-            Some(encoding) => Form::other(encoding),
+            None => DecodeMode::Ascii(0),
+            Some(encoding) if encoding == UTF_8 => DecodeMode::Utf8,
+            Some(encoding) => DecodeMode::transcoding(encoding),
         };
-        Ok(Decoded {
+        Ok(Utf8Reader {
             raw,
             form,
             declared: declared.filter(|encoding| encoding.is_single_byte()),
@@ -69,9 +69,9 @@ impl<R: BufRead> Decoded<R> {
     }
 }
 
-impl Form {
-    fn other(encoding: &'static Encoding) -> Form {
-        Form::Other(Box::new(Other {
+impl DecodeMode {
+    fn transcoding(encoding: &'static Encoding) -> DecodeMode {
+        DecodeMode::Other(Box::new(Transcoder {
             encoding,
             decoder: encoding.new_decoder_without_bom_handling(),
             text: String::new(),
@@ -84,7 +84,7 @@ impl Form {
 
 /// The encoding named in an XML declaration. Returns `None` if there is none, or if it is UTF-8 or
 /// evidently wrong.
-fn declared(start: &[u8]) -> io::Result<Option<&'static Encoding>> {
+fn declared_xml_encoding(start: &[u8]) -> io::Result<Option<&'static Encoding>> {
     let name = || {
         let text =
             start.trim_ascii_start().strip_prefix(b"<?xml")?.split(|byte| *byte == b'>').next()?;
@@ -128,7 +128,7 @@ fn is_utf8(start: &[u8]) -> bool {
 /// Whether text that is not UTF-8 is plausibly Windows-1252. Runs of non-ASCII bytes suggest
 /// Cyrillic, Greek or an Asian script instead. Symbols or capitals inside words suggest a Central
 /// European, DOS or classic Mac encoding.
-fn is_western(text: &[u8]) -> bool {
+fn looks_like_windows_1252(text: &[u8]) -> bool {
     let letter = |byte: u8| byte.is_ascii_alphabetic() || byte >= 0xc0;
     let mut beyond = 0;
     let mut pairs = 0;
@@ -167,7 +167,7 @@ fn is_western(text: &[u8]) -> bool {
     2 * pairs <= beyond
 }
 
-impl Other {
+impl Transcoder {
     fn fill(&mut self, raw: &mut impl BufRead) -> io::Result<()> {
         while self.taken == self.text.len() && !self.ended {
             if self.broken {
@@ -202,18 +202,18 @@ impl Other {
     }
 }
 
-impl<R: BufRead> BufRead for Decoded<R> {
+impl<R: BufRead> BufRead for Utf8Reader<R> {
     fn fill_buf(&mut self) -> io::Result<&[u8]> {
-        if let Form::Ascii(known) = self.form {
+        if let DecodeMode::Ascii(known) = self.form {
             let bytes = self.raw.fill_buf()?;
             if bytes.len() > known {
                 self.form = if bytes.is_ascii() {
-                    Form::Ascii(bytes.len())
+                    DecodeMode::Ascii(bytes.len())
                 } else if is_utf8(bytes) {
-                    Form::Utf8
+                    DecodeMode::Utf8
                 } else if let Some(declared) = self.declared {
-                    Form::other(declared)
-                } else if !is_western(bytes) {
+                    DecodeMode::transcoding(declared)
+                } else if !looks_like_windows_1252(bytes) {
                     return Err(io::Error::new(
                         io::ErrorKind::InvalidData,
                         "the text is not utf-8, and its encoding cannot be detected; specify it with --encoding, for \
@@ -224,14 +224,14 @@ impl<R: BufRead> BufRead for Decoded<R> {
                         "the text is not utf-8 and was read as windows-1252; if characters look wrong, specify its \
                          encoding with --encoding",
                     );
-                    Form::other(WINDOWS_1252)
+                    DecodeMode::transcoding(WINDOWS_1252)
                 };
             }
         }
 
         match &mut self.form {
-            Form::Ascii(_) | Form::Utf8 => self.raw.fill_buf(),
-            Form::Other(other) => {
+            DecodeMode::Ascii(_) | DecodeMode::Utf8 => self.raw.fill_buf(),
+            DecodeMode::Other(other) => {
                 other.fill(&mut self.raw)?;
                 Ok(&other.text.as_bytes()[other.taken..])
             }
@@ -240,17 +240,17 @@ impl<R: BufRead> BufRead for Decoded<R> {
 
     fn consume(&mut self, count: usize) {
         match &mut self.form {
-            Form::Ascii(known) => {
+            DecodeMode::Ascii(known) => {
                 *known = known.saturating_sub(count);
                 self.raw.consume(count);
             }
-            Form::Utf8 => self.raw.consume(count),
-            Form::Other(other) => other.taken += count,
+            DecodeMode::Utf8 => self.raw.consume(count),
+            DecodeMode::Other(other) => other.taken += count,
         }
     }
 }
 
-impl<R: BufRead> Read for Decoded<R> {
+impl<R: BufRead> Read for Utf8Reader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut bytes = self.fill_buf()?;
         let count = bytes.read(buffer)?;

@@ -8,29 +8,29 @@ use std::io::{BufRead, Read as _};
 
 /// The maximum size of a value in bytes. It is far above the server's limit, so that an oversized
 /// event normally fails on its own instead of stopping the import.
-const LONGEST: u64 = 16 << 20;
+const MAX_VALUE_BYTES: u64 = 16 << 20;
 
-pub(super) struct Events {
+pub(super) struct JsonValueReader {
     reader: Box<dyn BufRead + Send>,
-    form: Option<Form>,
+    form: Option<JsonLayout>,
     /// The current value, including surrounding whitespace.
     buffer: Vec<u8>,
     /// The line on which the current value starts.
-    begin: u64,
+    start_line: u64,
     /// The number of newlines read so far.
-    ends: u64,
+    newlines_read: u64,
 }
 
 #[derive(Clone, Copy, PartialEq)]
-enum Form {
+enum JsonLayout {
     Lines,
     /// Values may span lines. Holds the line on which the enclosing array starts, if there is one.
     Values(Option<u64>),
 }
 
-impl Events {
-    pub fn new(reader: Box<dyn BufRead + Send>) -> Events {
-        Events { reader, form: None, buffer: Vec::new(), begin: 0, ends: 0 }
+impl JsonValueReader {
+    pub fn new(reader: Box<dyn BufRead + Send>) -> JsonValueReader {
+        JsonValueReader { reader, form: None, buffer: Vec::new(), start_line: 0, newlines_read: 0 }
     }
 
     /// The value that was read last.
@@ -42,13 +42,13 @@ impl Events {
 
     /// The 1-based line on which the current value starts.
     pub fn line(&self) -> u64 {
-        self.begin
+        self.start_line
     }
 
     /// The word for a value in error messages.
-    pub fn what(&self) -> &'static str {
+    pub fn value_noun(&self) -> &'static str {
         match self.form {
-            Some(Form::Values(_)) => "event",
+            Some(JsonLayout::Values(_)) => "event",
             _ => "line",
         }
     }
@@ -58,20 +58,20 @@ impl Events {
         let form = match self.form {
             Some(form) => form,
             None => {
-                let form = self.look()?;
+                let form = self.detect_layout()?;
                 self.form = Some(form);
                 form
             }
         };
         self.buffer.clear();
         match form {
-            Form::Lines => self.next_line(),
-            Form::Values(array) => self.next_value(array),
+            JsonLayout::Lines => self.next_line(),
+            JsonLayout::Values(array) => self.next_value(array),
         }
     }
 
     fn fill(&mut self) -> Result<&[u8], String> {
-        let ends = self.ends;
+        let ends = self.newlines_read;
         self.reader
             .fill_buf()
             .map_err(|e| format!("after line {ends}: cannot continue reading: {e}"))
@@ -87,14 +87,14 @@ impl Events {
             if !first.is_ascii_whitespace() {
                 return Ok(Some(first));
             }
-            self.ends += u64::from(first == b'\n');
+            self.newlines_read += u64::from(first == b'\n');
             self.reader.consume(1);
         }
     }
 
     /// Detects the layout. A file is JSON Lines unless it starts with an array or a multi-line
     /// object.
-    fn look(&mut self) -> Result<Form, String> {
+    fn detect_layout(&mut self) -> Result<JsonLayout, String> {
         let first = self.peek()?;
         let text = self.fill()?;
         let goes_on = || {
@@ -104,11 +104,13 @@ impl Events {
             Some(line.is_err_and(|e| e.is_eof()) && next != Some(&b'{'))
         };
         Ok(match first {
-            Some(b'[') => Form::Values(None),
-            Some(b'{') if goes_on() == Some(true) => Form::Values(None),
+            Some(b'[') => JsonLayout::Values(None),
+            Some(b'{') if goes_on() == Some(true) => JsonLayout::Values(None),
             // `next_line` cannot split on the lone carriage returns of classic Mac OS.
-            Some(b'{') if text.contains(&b'\r') && !text.contains(&b'\n') => Form::Values(None),
-            _ => Form::Lines,
+            Some(b'{') if text.contains(&b'\r') && !text.contains(&b'\n') => {
+                JsonLayout::Values(None)
+            }
+            _ => JsonLayout::Lines,
         })
     }
 
@@ -116,16 +118,18 @@ impl Events {
         loop {
             self.buffer.clear();
             let read = (&mut self.reader)
-                .take(LONGEST)
+                .take(MAX_VALUE_BYTES)
                 .read_until(b'\n', &mut self.buffer)
-                .map_err(|e| format!("after line {}: cannot continue reading: {e}", self.ends))?;
+                .map_err(|e| {
+                    format!("after line {}: cannot continue reading: {e}", self.newlines_read)
+                })?;
             if read == 0 {
                 return Ok(false);
             }
-            self.ends += 1;
-            self.begin = self.ends;
-            if read as u64 == LONGEST && !self.buffer.ends_with(b"\n") {
-                return Err(format!("line {}: the line is longer than 16 MiB", self.begin));
+            self.newlines_read += 1;
+            self.start_line = self.newlines_read;
+            if read as u64 == MAX_VALUE_BYTES && !self.buffer.ends_with(b"\n") {
+                return Err(format!("line {}: the line is longer than 16 MiB", self.start_line));
             }
             if !self.text().is_empty() {
                 return Ok(true);
@@ -142,7 +146,7 @@ impl Events {
                         "the array that starts on line {line} is never closed; is the file complete?"
                     ));
                 }
-                (Some(b'['), None) => array = Some(self.ends + 1),
+                (Some(b'['), None) => array = Some(self.newlines_read + 1),
                 (Some(b']'), Some(_)) => array = None,
                 (Some(b','), _) => {}
                 (Some(_), _) => break,
@@ -150,8 +154,8 @@ impl Events {
             self.reader.consume(1);
         }
 
-        self.form = Some(Form::Values(array));
-        self.begin = self.ends + 1;
+        self.form = Some(JsonLayout::Values(array));
+        self.start_line = self.newlines_read + 1;
         self.buffer_value()?;
         Ok(true)
     }
@@ -163,7 +167,7 @@ impl Events {
         let mut escaped = false;
 
         loop {
-            let begin = self.begin;
+            let begin = self.start_line;
             let bytes = self
                 .reader
                 .fill_buf()
@@ -212,12 +216,12 @@ impl Events {
             let ends = chunk.iter().filter(|byte| **byte == b'\n').count() as u64;
             self.buffer.extend_from_slice(chunk);
             self.reader.consume(taken);
-            self.ends += ends;
+            self.newlines_read += ends;
 
             if ended {
                 return Ok(());
             }
-            if self.buffer.len() as u64 > LONGEST {
+            if self.buffer.len() as u64 > MAX_VALUE_BYTES {
                 return Err(format!("line {begin}: the event is longer than 16 MiB"));
             }
         }

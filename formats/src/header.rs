@@ -39,7 +39,7 @@ pub(super) struct Field {
     pub column: usize,
     /// `"name":`, as it is written into the data.
     pub key: String,
-    pub form: Form,
+    pub form: CellType,
     /// Whether the mapping sets the type explicitly, as in `amount:number`.
     pub is_typed: bool,
     /// For a column that was detected to hold numbers: whether its decimals follow a comma.
@@ -48,7 +48,7 @@ pub(super) struct Field {
 
 /// The data type that a cell is parsed as.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Form {
+pub(super) enum CellType {
     Text,
     Number,
     Time,
@@ -57,14 +57,14 @@ pub(super) enum Form {
 }
 
 /// The type suffixes that a column name can have in a mapping.
-pub(super) const FORMS: [(&str, Form); 4] = [
-    (":text", Form::Text),
-    (":number", Form::Number),
-    (":time", Form::Time),
-    (":date", Form::Date),
+pub(super) const TYPE_SUFFIXES: [(&str, CellType); 4] = [
+    (":text", CellType::Text),
+    (":number", CellType::Number),
+    (":time", CellType::Time),
+    (":date", CellType::Date),
 ];
 
-pub(super) fn unreadable(why: impl std::fmt::Display) -> OpenError {
+pub(super) fn unreadable_error(why: impl std::fmt::Display) -> OpenError {
     OpenError::File(format!("the header line cannot be read: {why}"))
 }
 
@@ -76,11 +76,11 @@ impl Header {
         let filled = |found: &Option<(usize, OpenError)>| found.as_ref().map_or(0, |f| f.0);
         let mut index = 0;
 
-        while preamble.has_row(index).map_err(unreadable)? {
+        while preamble.has_row(index).map_err(unreadable_error)? {
             let mut best = None;
             for separator in mapping.separator.map_or(preamble.separators(), |given| vec![given]) {
-                let record = preamble.split(index, separator).map_err(unreadable);
-                let names = match record.and_then(|record| names(&record)) {
+                let record = preamble.split(index, separator).map_err(unreadable_error);
+                let names = match record.and_then(|record| column_names(&record)) {
                     Ok(names) => names,
                     Err(wrong) => {
                         best.get_or_insert((0, wrong));
@@ -112,7 +112,7 @@ impl Header {
 }
 
 /// The trimmed cells of a header.
-fn names(record: &csv::ByteRecord) -> Result<Vec<String>, OpenError> {
+fn column_names(record: &csv::ByteRecord) -> Result<Vec<String>, OpenError> {
     let mut names = Vec::with_capacity(record.len());
     for (index, cell) in record.iter().enumerate() {
         let name = std::str::from_utf8(cell).map_err(|_| {
@@ -122,13 +122,13 @@ fn names(record: &csv::ByteRecord) -> Result<Vec<String>, OpenError> {
             ))
         })?;
         let name = name.trim();
-        names.push(unquoted(name).unwrap_or(name).nfc().collect());
+        names.push(strip_quotes(name).unwrap_or(name).nfc().collect());
     }
     Ok(names)
 }
 
 /// Strips the quotes that the CSV parser leaves in a cell when a space precedes the opening quote.
-pub(super) fn unquoted(text: &str) -> Option<&str> {
+pub(super) fn strip_quotes(text: &str) -> Option<&str> {
     let inner = text.strip_prefix('"')?.strip_suffix('"')?;
     (!inner.contains('"')).then(|| inner.trim())
 }
@@ -177,13 +177,13 @@ pub(super) fn find(names: &[String], key: &str, name: &str) -> Result<usize, Str
 
 /// Removes `:text` or `:number` from the names of a mapping's customer and ID columns, and returns
 /// them in that order.
-pub(super) fn take_id_forms(mapping: &mut Mapping, names: &[String]) -> Vec<Option<Form>> {
+pub(super) fn take_id_types(mapping: &mut Mapping, names: &[String]) -> Vec<Option<CellType>> {
     let customer = mapping.customer.iter_mut().map(|i| &mut i.value);
     let take = |name: &mut String| {
-        let is_its = |(ending, form): &&(&str, Form)| {
-            matches!(form, Form::Text | Form::Number) && name.ends_with(ending)
+        let is_its = |(ending, form): &&(&str, CellType)| {
+            matches!(form, CellType::Text | CellType::Number) && name.ends_with(ending)
         };
-        let (ending, form) = FORMS.iter().find(is_its)?;
+        let (ending, form) = TYPE_SUFFIXES.iter().find(is_its)?;
         find(names, "", name).is_err().then(|| {
             name.truncate(name.len() - ending.len());
             *form
@@ -195,7 +195,7 @@ pub(super) fn take_id_forms(mapping: &mut Mapping, names: &[String]) -> Vec<Opti
 impl Columns {
     fn new(names: Vec<String>, mapping: &ReadSettings) -> Result<Columns, String> {
         let mut mapping = mapping.clone();
-        let id_forms = take_id_forms(&mut mapping, &names);
+        let id_forms = take_id_types(&mut mapping, &names);
         let mapping = &mapping;
 
         let one = |key: &str, name: &Option<String>| {
@@ -234,15 +234,15 @@ impl Columns {
 
         // If the file and the mapping capitalise names differently, unlisted columns follow the
         // mapping too, as journeys will expect.
-        let case =
-            Case::of(mapping).filter(|_| !mapping.columns().all(|c| names.iter().any(|n| n == c)));
+        let case = LetterCase::shared_by(mapping)
+            .filter(|_| !mapping.columns().all(|c| names.iter().any(|n| n == c)));
         let spelled = |name: &str| case.map_or(name.to_owned(), |case| case.apply(name));
 
-        let attributes = listed_fields(&names, "attributes", &mapping.attributes, Form::Text)?;
-        let mut data = listed_fields(&names, "data-json", &mapping.data_json, Form::Json)?;
+        let attributes = listed_fields(&names, "attributes", &mapping.attributes, CellType::Text)?;
+        let mut data = listed_fields(&names, "data-json", &mapping.data_json, CellType::Json)?;
         let has = |fields: &[Field], column: usize| fields.iter().any(|f| f.column == column);
         let texts = match &mapping.data {
-            Some(list) => listed_fields(&names, "data", list, Form::Text)?,
+            Some(list) => listed_fields(&names, "data", list, CellType::Text)?,
             None => (0..names.len())
                 .filter(|c| {
                     id != Some(*c)
@@ -253,7 +253,7 @@ impl Columns {
                         && !stages.iter().any(|stage| stage.column == *c)
                         && !has(&attributes, *c)
                 })
-                .map(|c| field(c, &spelled(&names[c]), Form::Text))
+                .map(|c| field(c, &spelled(&names[c]), CellType::Text))
                 .collect(),
         };
         let texts: Vec<Field> = texts.into_iter().filter(|f| !has(&data, f.column)).collect();
@@ -287,15 +287,15 @@ fn listed_fields(
     names: &[String],
     key: &str,
     list: &[String],
-    form: Form,
+    form: CellType,
 ) -> Result<Vec<Field>, String> {
     list.iter()
         .map(|name| {
-            let typed = FORMS
+            let typed = TYPE_SUFFIXES
                 .iter()
                 .find_map(|(ending, form)| Some((name.strip_suffix(ending)?, *form)))
-                .filter(|_| form == Form::Text && !names.contains(name));
-            let is_typed = typed.is_some() || form != Form::Text;
+                .filter(|_| form == CellType::Text && !names.contains(name));
+            let is_typed = typed.is_some() || form != CellType::Text;
             let (name, form) = typed.unwrap_or((name, form));
             find(names, key, name).map(|column| Field { is_typed, ..field(column, name, form) })
         })
@@ -323,28 +323,28 @@ fn check_distinct_keys(data: &[Field], names: &[String]) -> Result<(), String> {
 
 /// The capitalisation style of column names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Case {
+enum LetterCase {
     /// `town`
-    Small,
+    Lower,
     /// `TOWN`
-    Capitals,
+    Upper,
     /// `Town`
-    First,
+    Capitalised,
 }
 
-impl Case {
+impl LetterCase {
     /// The style that all of the mapping's column names share, if any.
-    fn of(mapping: &Mapping) -> Option<Case> {
-        [Case::Small, Case::Capitals, Case::First]
+    fn shared_by(mapping: &Mapping) -> Option<LetterCase> {
+        [LetterCase::Lower, LetterCase::Upper, LetterCase::Capitalised]
             .into_iter()
             .find(|case| mapping.columns().all(|name| case.apply(name) == name))
     }
 
     fn apply(self, name: &str) -> String {
         match self {
-            Case::Small => name.to_lowercase(),
-            Case::Capitals => name.to_uppercase(),
-            Case::First => {
+            LetterCase::Lower => name.to_lowercase(),
+            LetterCase::Upper => name.to_uppercase(),
+            LetterCase::Capitalised => {
                 let mut signs = name.chars();
                 signs.next().into_iter().flat_map(char::to_uppercase).chain(signs).collect()
             }
@@ -352,7 +352,7 @@ impl Case {
     }
 }
 
-fn field(column: usize, name: &str, form: Form) -> Field {
+fn field(column: usize, name: &str, form: CellType) -> Field {
     Field {
         column,
         key: format!("{}:", serde_json::Value::from(name)),

@@ -39,9 +39,9 @@ use sojourn_proto::v1;
 pub const EVENTS: usize = 10_000;
 /// The maximum total size of a request's mapped events and errors. Limiting the body is not enough,
 /// because a mapping can copy one large value into every event.
-const SIGNAL_BYTES: usize = 16 << 20;
+const MAX_MAPPED_BYTES: usize = 16 << 20;
 /// Bytes of an event that are kept to show what went wrong.
-const EXCERPT_BYTES: usize = 1 << 10;
+const MAX_EXCERPT_BYTES: usize = 1 << 10;
 
 /// Why a request as a whole cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -181,14 +181,14 @@ impl Items {
             // These messages quote only the hook's settings, so a sender cannot inflate them.
             Err(Skip::Ignored(_) | Skip::Erased(_) | Skip::NoCustomer(_)) => 0,
         };
-        if self.bytes > SIGNAL_BYTES {
+        if self.bytes > MAX_MAPPED_BYTES {
             return Err(Unreadable::TooLarge(format!(
                 "the request's signals would have more than {} MiB of data; send smaller batches, or map less data",
-                SIGNAL_BYTES >> 20
+                MAX_MAPPED_BYTES >> 20
             )));
         }
 
-        let excerpt = json[..json.floor_char_boundary(EXCERPT_BYTES)].to_owned();
+        let excerpt = json[..json.floor_char_boundary(MAX_EXCERPT_BYTES)].to_owned();
         self.items.push(Item { event, opt_outs, exceeded: None, excerpt });
         Ok(())
     }

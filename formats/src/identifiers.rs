@@ -5,7 +5,7 @@ use sojourn_proto::v1;
 
 /// Reads the identifiers that `is_blank` does not reject. If all are blank, `read` reports why the
 /// first is unusable.
-pub(crate) fn filled<'m, P: Copy, E>(
+pub(crate) fn read_non_blank<'m, P: Copy, E>(
     mapped: impl Iterator<Item = (&'m str, P)> + Clone,
     is_blank: impl Fn(P) -> bool,
     read: impl Fn(P) -> Result<String, E>,

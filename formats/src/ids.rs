@@ -7,7 +7,7 @@ use std::collections::hash_map::Entry;
 
 pub(super) struct RowIds {
     /// The initial hash state for every row, seeded with the file's identity.
-    begin: sha2::Sha256,
+    seed: sha2::Sha256,
     /// How many times each row has appeared, by its hash.
     seen: HashMap<u64, u32>,
 }
@@ -18,14 +18,14 @@ impl RowIds {
     pub fn new(file: &[&[u8]]) -> RowIds {
         let mut begin = sha2::Sha256::new();
         for part in file {
-            write(&mut begin, part);
+            hash_part(&mut begin, part);
         }
-        RowIds { begin, seen: HashMap::new() }
+        RowIds { seed: begin, seen: HashMap::new() }
     }
 
     /// The id of the next row with these cells.
     pub fn next<'a>(&mut self, cells: impl Iterator<Item = &'a [u8]>) -> String {
-        let mut hash = self.begin.clone();
+        let mut hash = self.seed.clone();
         // Ignore trailing empty cells, so that a row has the same ID with or without them.
         let mut empty = 0;
         for cell in cells.map(<[u8]>::trim_ascii) {
@@ -33,9 +33,9 @@ impl RowIds {
                 empty += 1;
                 continue;
             }
-            (0..empty).for_each(|_| write(&mut hash, b""));
+            (0..empty).for_each(|_| hash_part(&mut hash, b""));
             empty = 0;
-            write(&mut hash, cell);
+            hash_part(&mut hash, cell);
         }
         let hash = hash.finalize();
         let mut short = [0; 8];
@@ -58,7 +58,7 @@ pub(super) fn is_derived(id: &str) -> bool {
     hash.is_some_and(|hash| hash.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
-fn write(hash: &mut sha2::Sha256, part: &[u8]) {
+fn hash_part(hash: &mut sha2::Sha256, part: &[u8]) {
     hash.update((part.len() as u64).to_be_bytes());
     hash.update(part);
 }

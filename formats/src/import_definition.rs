@@ -24,7 +24,7 @@ pub fn import_definition(
         let generated = generate(name, &known.touchpoints.iter().collect());
         // Earlier releases wrote the same text without its last line.
         if text != generated && Some(text) != generated.strip_suffix(KEEP_REPEATS) {
-            return match types.iter().find(|kind| !known.names(kind)) {
+            return match types.iter().find(|kind| !known.uses_type(kind)) {
                 Some(kind) => Err(format!(
                     "the path definition {name} does not include the signal type {kind}: add it, or choose another name"
                 )),

@@ -60,16 +60,16 @@ pub(super) fn pointer<'a>(json: &'a RawValue, pointer: &str) -> Option<&'a RawVa
     }
     let mut tokens = pointer.strip_prefix('/')?.split('/');
     tokens.try_fold(json, |parent, token| {
-        let child = Child(token.replace("~1", "/").replace("~0", "~"));
+        let child = ChildSelector(token.replace("~1", "/").replace("~0", "~"));
         let mut parent = serde_json::Deserializer::from_str(parent.get());
         parent.deserialize_any(child).ok()?
     })
 }
 
 /// Picks one member of an object, or one element of an array.
-struct Child(String);
+struct ChildSelector(String);
 
-impl<'de> Visitor<'de> for Child {
+impl<'de> Visitor<'de> for ChildSelector {
     type Value = Option<&'de RawValue>;
 
     fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {

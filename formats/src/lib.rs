@@ -130,7 +130,7 @@ pub struct Reader {
     size: Option<u64>,
     notes: notes::Notes,
     placeholders: placeholders::Placeholders,
-    text_dates: days::TextDates,
+    text_dates: days::TextDateDetector,
     consent: Option<SignalConsent>,
 }
 
@@ -153,7 +153,7 @@ pub enum OpenError {
 }
 
 impl OpenError {
-    fn of(self, path: &Path) -> OpenError {
+    fn with_path(self, path: &Path) -> OpenError {
         let named = |text: String| format!("{}: {text}", path.display());
         match self {
             OpenError::File(text) => OpenError::File(named(text)),
@@ -176,12 +176,12 @@ impl Reader {
     }
 
     /// `reopen` opens the file a second time, if that is possible.
-    fn of(
-        opened: open::Opened,
+    fn from_opened(
+        opened: open::OpenedFile,
         format: Format,
         settings: &ReadSettings,
         name: &str,
-        reopen: Option<&dyn Fn() -> std::io::Result<open::Opened>>,
+        reopen: Option<&dyn Fn() -> std::io::Result<open::OpenedFile>>,
     ) -> Result<Reader, OpenError> {
         if settings.object_type.is_some() && format != Format::Ocel {
             let text = "--object-type applies only to ocel; other formats have no objects";
@@ -228,7 +228,7 @@ impl Reader {
             size,
             notes,
             placeholders,
-            text_dates: days::TextDates::new(&settings.attributes),
+            text_dates: days::TextDateDetector::new(&settings.attributes),
             consent: settings.consent.clone(),
         })
     }
@@ -273,7 +273,7 @@ impl Reader {
             );
         }
         if let Some(Row { signal: Ok(signal), .. }) = &row {
-            self.text_dates.see(&signal.wire.attributes, &self.notes);
+            self.text_dates.observe(&signal.wire.attributes, &self.notes);
         }
 
         Ok(row.map(|row| Row {
@@ -345,8 +345,8 @@ impl Reader {
     /// from a new event.
     pub fn are_rows_alike(&self) -> bool {
         match &self.rows {
-            Rows::Csv(rows) => rows.are_alike(),
-            Rows::Records(rows) => rows.are_alike(),
+            Rows::Csv(rows) => rows.lacks_ids_and_times(),
+            Rows::Records(rows) => rows.lacks_ids_and_times(),
             Rows::CloudEvents(_) | Rows::Log(_) => false,
         }
     }

@@ -5,12 +5,12 @@ mod fields;
 mod objects;
 
 use super::ids::RowIds;
-use super::names::{self, Types};
+use super::names::{self, FileTypeNames};
 use super::notes::Notes;
-use super::open::Opened;
-use super::values::composed;
+use super::open::OpenedFile;
+use super::values::to_nfc;
 use super::{OpenError, ReadSettings, Row, RowError};
-use fields::Fields;
+use fields::FieldSelection;
 use sojourn_paths::read::{Event, Kind, ObjectTypeError, Ocel, Xes, key};
 use sojourn_types::{Identifier, Signal};
 use std::borrow::Cow;
@@ -18,18 +18,18 @@ use std::collections::HashSet;
 use std::io::{self, BufRead};
 
 /// The source of events whose mapping names none.
-const SOURCE: &str = "import";
+const DEFAULT_SOURCE: &str = "import";
 /// The name of the customer's identifier, where the mapping has none.
-const CASE: &str = "case";
+const DEFAULT_IDENTIFIER_NAME: &str = "case";
 
 pub(super) struct LogRows {
-    events: Events,
+    events: LogReader,
     /// The first event, which is read in advance to check that the file is an event log.
     first: Option<Event>,
     mapping: ReadSettings,
-    data: Fields,
-    attributes: Fields,
-    pub(super) types: Types,
+    data: FieldSelection,
+    attributes: FieldSelection,
+    pub(super) types: FileTypeNames,
     /// Generates event IDs if the mapping has no ID attribute.
     ids: Option<RowIds>,
     number: u64,
@@ -38,23 +38,23 @@ pub(super) struct LogRows {
     pub(super) time_fields: HashSet<String>,
 }
 
-enum Events {
+enum LogReader {
     Xes(Xes<Box<dyn BufRead + Send>>),
     Ocel(Ocel<Box<dyn BufRead + Send>>),
 }
 
-impl Events {
+impl LogReader {
     fn next(&mut self) -> Result<Option<Event>, String> {
         match self {
-            Events::Xes(log) => log.next_event(),
-            Events::Ocel(log) => log.next_event(),
+            LogReader::Xes(log) => log.next_event(),
+            LogReader::Ocel(log) => log.next_event(),
         }
         .map_err(|e| e.to_string())
     }
 
     /// Adds the warnings that are known only once the whole log has been read.
-    fn note(&self, notes: &Notes) {
-        if let Events::Ocel(log) = self
+    fn add_final_notes(&self, notes: &Notes) {
+        if let LogReader::Ocel(log) = self
             && log.unknown_objects() > 0
         {
             notes.add(&format!(
@@ -71,30 +71,35 @@ impl LogRows {
         mapping: &ReadSettings,
         notes: Notes,
     ) -> Result<LogRows, OpenError> {
-        LogRows::new(Events::Xes(Xes::new(reader)), mapping, notes)
+        LogRows::new(LogReader::Xes(Xes::new(reader)), mapping, notes)
     }
 
     /// Reads the log's objects, and starts a second pass for its events, using `reopen` if
-    /// available. The returned [`Opened`] has the byte counter, size and notes of the second pass.
+    /// available. The returned [`OpenedFile`] has the byte counter, size and notes of the second
+    /// pass.
     pub fn ocel(
-        opened: Opened,
-        reopen: Option<&dyn Fn() -> io::Result<Opened>>,
+        opened: OpenedFile,
+        reopen: Option<&dyn Fn() -> io::Result<OpenedFile>>,
         mapping: &ReadSettings,
-    ) -> Result<(LogRows, Opened), OpenError> {
-        let (mut objects, mut opened) = objects::objects(opened, reopen)?;
-        objects.choose(mapping.object_type.as_deref()).map_err(|e| {
+    ) -> Result<(LogRows, OpenedFile), OpenError> {
+        let (mut objects, mut opened) = objects::read_objects(opened, reopen)?;
+        objects.select_case_type(mapping.object_type.as_deref()).map_err(|e| {
             OpenError::Mapping(match e {
                 ObjectTypeError::None => e.to_string(),
                 _ => format!("{e}; choose one with --object-type"),
             })
         })?;
         let reader = std::mem::replace(&mut opened.reader, Box::new(std::io::empty()));
-        let events = Events::Ocel(Ocel::new(reader, objects));
+        let events = LogReader::Ocel(Ocel::new(reader, objects));
         let rows = LogRows::new(events, mapping, opened.notes.clone())?;
         Ok((rows, opened))
     }
 
-    fn new(mut events: Events, mapping: &ReadSettings, notes: Notes) -> Result<LogRows, OpenError> {
+    fn new(
+        mut events: LogReader,
+        mapping: &ReadSettings,
+        notes: Notes,
+    ) -> Result<LogRows, OpenError> {
         for (key, set) in
             [("separator", mapping.separator.is_some()), ("escape", mapping.escape.is_some())]
         {
@@ -110,16 +115,16 @@ impl LogRows {
         }
         mapping.time.get_or_insert_with(|| key::TIME.to_owned());
         if mapping.customer.is_empty() {
-            mapping.customer = vec![Identifier::new(CASE, key::CASE)];
+            mapping.customer = vec![Identifier::new(DEFAULT_IDENTIFIER_NAME, key::CASE)];
         }
 
         let ids = mapping.id.is_none() && !mapping.without_ids;
         Ok(LogRows {
             first: events.next().map_err(OpenError::File)?,
             events,
-            data: Fields::data(&mapping),
-            attributes: Fields::attributes(&mapping),
-            types: Types::new(notes.clone(), &mapping),
+            data: FieldSelection::data(&mapping),
+            attributes: FieldSelection::attributes(&mapping),
+            types: FileTypeNames::new(notes.clone(), &mapping),
             ids: ids.then(|| RowIds::new(&[])),
             mapping,
             number: 0,
@@ -138,7 +143,7 @@ impl LogRows {
                 None => {
                     self.data.note_missing(&self.notes);
                     self.attributes.note_missing(&self.notes);
-                    self.events.note(&self.notes);
+                    self.events.add_final_notes(&self.notes);
                     return Ok(None);
                 }
             },
@@ -172,17 +177,17 @@ impl LogRows {
         // or normalised.
         let exact = |key: &str| {
             if mapping.keep_types {
-                filled(event, key).map(Cow::Borrowed)
+                required_text(event, key).map(Cow::Borrowed)
             } else {
-                name(event, key)
+                normalised_text(event, key)
             }
         };
 
         let id = match &mapping.id {
-            Some(key) => match (name(event, key)?, event.get(key::CASE), &self.events) {
+            Some(key) => match (normalised_text(event, key)?, event.get(key::CASE), &self.events) {
                 // An OCEL event is repeated for each case that it relates to, so each copy needs
                 // its own ID.
-                (id, Some(case), Events::Ocel(_)) => format!("{id}-{}", names::hash(&case.text)),
+                (id, Some(case), LogReader::Ocel(_)) => format!("{id}-{}", names::hash(&case.text)),
                 (id, _, _) => id.into_owned(),
             },
             None => made,
@@ -192,7 +197,7 @@ impl LogRows {
             (None, key) => {
                 let key = key.as_deref().unwrap_or(key::ACTIVITY);
                 let kind = format!("{}{}", mapping.prefix, exact(key)?);
-                self.types.name(kind)
+                self.types.signal_type(kind)
             }
         };
         if mapping.activities_only {
@@ -203,31 +208,31 @@ impl LogRows {
             let own = event.attributes.iter().map(|attribute| ("", attribute));
             let of_case = event.case.iter().flat_map(|case| &case.attributes);
             let times = own
-                .chain(of_case.map(|attribute| (key::OF_CASE, attribute)))
+                .chain(of_case.map(|attribute| (key::CASE_PREFIX, attribute)))
                 .filter(|(_, attribute)| attribute.value.kind == Kind::Time);
             self.time_fields
                 .extend(times.map(|(prefix, attribute)| format!("{prefix}{}", attribute.key)));
         }
 
-        let source = mapping.source.as_deref().unwrap_or(SOURCE);
+        let source = mapping.source.as_deref().unwrap_or(DEFAULT_SOURCE);
         let mut signal = Signal::with_id(kind, id).source(source);
-        signal.wire.identifiers = crate::identifiers::filled(
+        signal.wire.identifiers = crate::identifiers::read_non_blank(
             mapping.customer.iter().map(|i| (i.name.as_str(), i)),
-            |i| filled(event, &i.value).is_err(),
+            |i| required_text(event, &i.value).is_err(),
             |i| exact(&i.value).map(Cow::into_owned),
         )?;
 
         let key = mapping.time.as_deref().unwrap_or(key::TIME);
-        let mut time = name(event, key)?;
+        let mut time = normalised_text(event, key)?;
         if let Some(key) = &mapping.time_of_day {
-            time = Cow::Owned(format!("{time} {}", name(event, key)?));
+            time = Cow::Owned(format!("{time} {}", normalised_text(event, key)?));
         }
         signal = signal.time(mapping.time(key, &time)?);
 
-        if let Some(data) = self.data.object(event, mapping)? {
+        if let Some(data) = self.data.json_object(event, mapping)? {
             signal = signal.data_bytes(data);
         }
-        if let Some(attributes) = self.attributes.object(event, mapping)? {
+        if let Some(attributes) = self.attributes.json_object(event, mapping)? {
             signal.wire.attributes = attributes.into();
         }
         Ok(signal)
@@ -235,10 +240,10 @@ impl LogRows {
 }
 
 /// The text of an attribute that an event must have.
-fn filled<'a>(event: &'a Event, key: &str) -> Result<&'a str, RowError> {
+fn required_text<'a>(event: &'a Event, key: &str) -> Result<&'a str, RowError> {
     let wrong = |message: &str| Err(RowError::new(key, message));
     match event.get(key) {
-        None if key.starts_with(key::OF_CASE) && event.case.is_none() => {
+        None if key.starts_with(key::CASE_PREFIX) && event.case.is_none() => {
             wrong("it is missing, so the event belongs to no case")
         }
         None => wrong("it is missing"),
@@ -247,7 +252,7 @@ fn filled<'a>(event: &'a Event, key: &str) -> Result<&'a str, RowError> {
     }
 }
 
-/// Like [`filled`], but trims the text and normalises it to NFC.
-fn name<'a>(event: &'a Event, key: &str) -> Result<Cow<'a, str>, RowError> {
-    filled(event, key).map(|text| composed(text.trim()))
+/// Like [`required_text`], but trims the text and normalises it to NFC.
+fn normalised_text<'a>(event: &'a Event, key: &str) -> Result<Cow<'a, str>, RowError> {
+    required_text(event, key).map(|text| to_nfc(text.trim()))
 }

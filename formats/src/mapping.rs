@@ -253,7 +253,7 @@ impl Mapping {
                 "is not a valid time, expected one such as 2011-10-01T00:38:44.546+02:00 ({wrong})"
             )
         };
-        let usual = dates::usual(text, self.date_order)?.ok_or_else(none)?;
+        let usual = dates::to_iso_time(text, self.date_order)?.ok_or_else(none)?;
         match usual.text.parse::<Timestamp>() {
             Ok(time) => Ok(time),
             Err(_) => {

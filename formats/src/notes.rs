@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// The maximum number of examples in a note.
-const EXAMPLES: usize = 10;
+const MAX_EXAMPLES_PER_NOTE: usize = 10;
 
 /// A deduplicated list of notes. Clones share the same list.
 #[derive(Clone, Debug, Default)]
@@ -13,20 +13,20 @@ pub(super) struct Notes(Arc<Mutex<Vec<Note>>>);
 struct Note {
     text: String,
     examples: Vec<String>,
-    /// The number of examples beyond [`EXAMPLES`].
+    /// The number of examples beyond [`MAX_EXAMPLES_PER_NOTE`].
     more: usize,
     is_routine: bool,
 }
 
 impl Notes {
     pub fn add(&self, text: &str) {
-        self.change(text, |_| ());
+        self.update_note(text, |_| ());
     }
 
     /// Adds an example to the note with this text. The caller must avoid duplicate examples.
     pub fn add_example(&self, text: &str, example: String) {
-        self.change(text, |note| {
-            if note.examples.len() < EXAMPLES {
+        self.update_note(text, |note| {
+            if note.examples.len() < MAX_EXAMPLES_PER_NOTE {
                 note.examples.push(example);
             } else {
                 note.more += 1;
@@ -37,10 +37,10 @@ impl Notes {
     /// Adds a note that only describes the result, and needs no attention.
     pub fn add_routine(&self, text: &str, example: String) {
         self.add_example(text, example);
-        self.change(text, |note| note.is_routine = true);
+        self.update_note(text, |note| note.is_routine = true);
     }
 
-    fn change(&self, text: &str, change: impl FnOnce(&mut Note)) {
+    fn update_note(&self, text: &str, change: impl FnOnce(&mut Note)) {
         let mut notes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let at = notes.iter().position(|note| note.text == text).unwrap_or_else(|| {
             notes.push(Note {

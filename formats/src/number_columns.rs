@@ -4,7 +4,7 @@
 use crate::audience::snake_case;
 use crate::header::Field;
 use crate::numbers;
-use crate::values::{is_unknown_number, shortened};
+use crate::values::{excerpt_for_error, is_unknown_number};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -20,7 +20,7 @@ const CODE_ENDINGS: [&str; 7] =
 /// Words that mark a column as an amount when they end its heading. Numeric values alone are not
 /// enough, because they could be codes, versions or lists.
 #[rustfmt::skip]
-const MEASURES: [&str; 54] = [
+const MEASURE_WORDS: [&str; 54] = [
     "amount", "total", "subtotal", "sum", "price", "cost", "revenue", "sales", "value", "spend", "spent", "paid", "fee",
     "discount", "refund", "balance", "profit", "margin", "budget", "mrr", "arr", "ltv", "cents", "quantity", "qty", "count",
     "units", "seats", "points", "score", "rating", "weight", "duration", "days", "hours", "minutes", "seconds", "betrag",
@@ -48,15 +48,15 @@ fn is_measure(name: &str) -> bool {
     let name = name.split_once("_per_").map_or(name, |(measure, _)| measure);
     let first = name.split('_').next();
     let last = name.rsplit('_').next();
-    last.is_some_and(|word| MEASURES.contains(&word))
+    last.is_some_and(|word| MEASURE_WORDS.contains(&word))
         || matches!(first, Some("amount" | "total" | "revenue" | "quantity"))
 }
 
 /// Whether spaces, apostrophes or underscores separate anything but thousands, as in `5'30`.
-fn has_odd_groups(cell: &str) -> bool {
-    let groups = cell.trim_start_matches(['-', '\u{2212}']).split(numbers::BLANKS);
+fn has_irregular_digit_groups(cell: &str) -> bool {
+    let groups = cell.trim_start_matches(['-', '\u{2212}']).split(numbers::GROUP_SEPARATORS);
     let mut lengths = groups.map(|group| group.bytes().take_while(u8::is_ascii_digit).count());
-    cell.contains(numbers::BLANKS)
+    cell.contains(numbers::GROUP_SEPARATORS)
         && (lengths.next() > Some(3) || lengths.any(|length| length != 3))
 }
 
@@ -78,9 +78,9 @@ pub(crate) struct NumberColumns {
 
 /// The results by file, since an import opens each file several times.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Detected(Arc<Mutex<HashMap<String, Arc<NumberColumns>>>>);
+pub(crate) struct DetectionCache(Arc<Mutex<HashMap<String, Arc<NumberColumns>>>>);
 
-impl Detected {
+impl DetectionCache {
     pub fn get_or_detect<E>(
         &self,
         file: &str,
@@ -97,7 +97,7 @@ impl Detected {
 }
 
 /// Statistics about a column that may hold amounts, collected row by row.
-pub(crate) struct Candidate {
+pub(crate) struct CandidateColumn {
     pub index: usize,
     name: String,
     is_measure: bool,
@@ -114,9 +114,9 @@ pub(crate) struct Candidate {
 /// A line and its value.
 type Example = (u64, String);
 
-impl Candidate {
+impl CandidateColumn {
     /// `None` for a column whose heading names a code and no amount.
-    pub fn new(field: &Field, heading: &str) -> Option<Candidate> {
+    pub fn new(field: &Field, heading: &str) -> Option<CandidateColumn> {
         let name = snake_case(heading);
         let is_id = name.ends_with("id")
             && !name.ends_with("paid")
@@ -125,7 +125,7 @@ impl Candidate {
         if name.is_empty() || (names_code && !is_measure(&name)) {
             return None;
         }
-        Some(Candidate {
+        Some(CandidateColumn {
             index: field.column,
             name: heading.to_owned(),
             is_measure: is_measure(&name) && !names_code,
@@ -137,7 +137,7 @@ impl Candidate {
         })
     }
 
-    pub fn see(&mut self, cell: &str, line: u64) {
+    pub fn observe(&mut self, cell: &str, line: u64) {
         if cell.is_empty() || is_unknown_number(cell) {
             return;
         }
@@ -147,10 +147,10 @@ impl Candidate {
         let is_code = matches!(bare.as_bytes(), [b'0', b'0'..=b'9', ..] | [b'+', ..])
             || !bare.ends_with(|c: char| c.is_ascii_digit())
             || (bare.contains(['e', 'E']) && !bare.contains(['.', ',', '-']))
-            || has_odd_groups(bare)
+            || has_irregular_digit_groups(bare)
             || is_rounded(bare);
-        let mut fits =
-            [false, true].map(|comma| !is_code && numbers::json(bare, Some(comma), false).is_ok());
+        let mut fits = [false, true]
+            .map(|comma| !is_code && numbers::to_json(bare, Some(comma), false).is_ok());
         if fits == [true, true] {
             // In `0,125` or `0.125`, the separator must be decimal, because a thousands separator
             // never follows a lone 0.
@@ -159,7 +159,7 @@ impl Candidate {
         }
 
         self.numeric += u64::from(fits.contains(&true));
-        let example = || (line, shortened(cell));
+        let example = || (line, excerpt_for_error(cell));
         for (misfit, fits) in self.misfits.iter_mut().zip(fits) {
             if !fits || bare != cell {
                 misfit.get_or_insert_with(example);
@@ -178,7 +178,7 @@ impl Candidate {
 
     /// Returns `true` if the column uses a decimal comma and `false` for a point. The error is an
     /// invalid or ambiguous value.
-    fn mark(&self, given: Option<bool>, is_workbook: bool) -> Result<bool, &Example> {
+    fn uses_decimal_comma(&self, given: Option<bool>, is_workbook: bool) -> Result<bool, &Example> {
         match (given, &self.misfits, &self.ambiguous) {
             (Some(comma), misfits, _) => {
                 misfits[usize::from(comma)].as_ref().map_or(Ok(comma), Err)
@@ -195,7 +195,7 @@ impl Candidate {
 
 /// Chooses among columns whose values have all been seen. `decimal_comma` is the user's choice.
 pub(crate) fn choose(
-    candidates: &[Candidate],
+    candidates: &[CandidateColumn],
     decimal_comma: Option<bool>,
     is_workbook: bool,
 ) -> NumberColumns {
@@ -203,7 +203,7 @@ pub(crate) fn choose(
     let mut names = Vec::new();
     for column in candidates {
         let name = &column.name;
-        let why = match column.mark(decimal_comma, is_workbook) {
+        let why = match column.uses_decimal_comma(decimal_comma, is_workbook) {
             Ok(comma) if column.is_amount() => {
                 found.columns.push((column.index, comma));
                 names.push(name.clone());
@@ -220,6 +220,6 @@ pub(crate) fn choose(
         found.notes.push(format!("column {name:?} looks like numbers but is read as text: {why}"));
     }
 
-    found.names = (!names.is_empty()).then(|| crate::unpack::listed(&names));
+    found.names = (!names.is_empty()).then(|| crate::unpack::format_names(&names));
     found
 }

@@ -4,22 +4,23 @@
 use std::borrow::Cow;
 
 /// Digit group separators that are ignored, as in `1 234` or `1'234`.
-pub(super) const BLANKS: [char; 7] = [' ', '\u{a0}', '\u{202f}', '\u{2009}', '\'', '\u{2019}', '_'];
+pub(super) const GROUP_SEPARATORS: [char; 7] =
+    [' ', '\u{a0}', '\u{202f}', '\u{2009}', '\'', '\u{2019}', '_'];
 
-const AMBIGUOUS: &str = "could have a thousands separator or three decimals; use --decimal-comma if the decimal \
+const AMBIGUOUS_NUMBER_ERROR: &str = "could have a thousands separator or three decimals; use --decimal-comma if the decimal \
                          separator is a comma, or --decimal-comma=false if it is a point";
 
 /// Converts a number to JSON. `comma` says whether the decimal separator is a comma, if known.
 /// `semicolons` says that the file is semicolon-separated, which suggests a decimal comma and so
 /// makes `1.250` ambiguous.
-pub(super) fn json(
+pub(super) fn to_json(
     text: &str,
     comma: Option<bool>,
     semicolons: bool,
 ) -> Result<String, &'static str> {
-    const WRONG: &str = "is not a number; omit :number to import the column as text, or remove the other characters";
+    const NOT_A_NUMBER_ERROR: &str = "is not a number; omit :number to import the column as text, or remove the other characters";
 
-    let plain: String = text.chars().filter(|c| !BLANKS.contains(c)).collect();
+    let plain: String = text.chars().filter(|c| !GROUP_SEPARATORS.contains(c)).collect();
     let (sign, plain) = match plain.strip_prefix(['-', '\u{2212}']) {
         Some(rest) => ("-", rest),
         None => ("", plain.strip_prefix('+').unwrap_or(&plain)),
@@ -31,7 +32,7 @@ pub(super) fn json(
     };
 
     let groups: Vec<&str> = whole.split(group).collect();
-    if !are_groups(&groups) {
+    if !are_valid_digit_groups(&groups) {
         return Err(match comma {
             Some(true) => "is not a number with a decimal comma, which --decimal-comma requires",
             Some(false) => {
@@ -47,7 +48,7 @@ pub(super) fn json(
         && !whole.starts_with('0')
         && decimals.is_some_and(|d| d.len() == 3 && digits(d));
     if comma.is_none() && (groups.len() == 2 && decimals.is_none() || point) {
-        return Err(AMBIGUOUS);
+        return Err(AMBIGUOUS_NUMBER_ERROR);
     }
 
     let whole = groups.concat();
@@ -57,7 +58,7 @@ pub(super) fn json(
         let json = format!("{sign}{}", plain.replace(mark, "."));
         return match serde_json::from_str::<f64>(&json) {
             Ok(_) => Ok(json),
-            Err(_) => Err(WRONG),
+            Err(_) => Err(NOT_A_NUMBER_ERROR),
         };
     }
 
@@ -81,7 +82,7 @@ pub(super) fn json(
 
 /// Whether the digits are grouped validly: in thousands (`1,234,567`) or in the Indian style
 /// (`12,34,567`).
-fn are_groups(groups: &[&str]) -> bool {
+fn are_valid_digit_groups(groups: &[&str]) -> bool {
     let [first, middle @ .., last] = groups else {
         return true;
     };

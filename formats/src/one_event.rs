@@ -9,7 +9,7 @@ use sojourn_types::internal::kind_of;
 
 /// The extension attribute that identifies the customer, as in `email=ada@example.com`. Without it,
 /// `subject` is used.
-const CUSTOMER: &str = "customer";
+const CUSTOMER_EXTENSION: &str = "customer";
 
 /// Converts the JSON text of a CloudEvent 1.0 to a signal. Whole numbers beyond 64 bits become
 /// strings.
@@ -33,19 +33,19 @@ pub fn cloud_event(mut event: Value) -> Result<v1::Signal, RowError> {
     }
 
     let mut mapping = Mapping { keep_types: true, ..Mapping::default() };
-    if let Some(customer) = event.get_mut(CUSTOMER)
+    if let Some(customer) = event.get_mut(CUSTOMER_EXTENSION)
         && !customer.is_null()
     {
         let named = customer.as_str().and_then(|text| text.split_once('='));
         let Some((name, value)) = named else {
             return Err(RowError::new(
-                CUSTOMER,
+                CUSTOMER_EXTENSION,
                 "expected NAME=VALUE, for example email=ada@example.com",
             ));
         };
         let name = name.trim().to_owned();
         let value = value.trim().to_owned();
-        mapping.customer = vec![Identifier::new(name, CUSTOMER)];
+        mapping.customer = vec![Identifier::new(name, CUSTOMER_EXTENSION)];
         *customer = value.into();
     }
 
@@ -56,6 +56,6 @@ pub fn cloud_event(mut event: Value) -> Result<v1::Signal, RowError> {
     let mut signal =
         reader.next_row().map_err(wrong)?.ok_or_else(|| wrong("it is empty".to_owned()))?.signal?;
 
-    signal.wire.r#type = names::live_type("type", signal.wire.r#type)?;
+    signal.wire.r#type = names::http_event_signal_type("type", signal.wire.r#type)?;
     Ok(signal.wire)
 }

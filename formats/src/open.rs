@@ -1,9 +1,11 @@
 //! Opens a file as a UTF-8 stream, counting the bytes read, unpacking it and decoding other
 //! encodings.
 
-use super::encoding::Decoded;
+use super::encoding::Utf8Reader;
 use super::notes::Notes;
-use super::unpack::{BUFFER, Contents, Limit, Options, Source, Stream, Unpacker};
+use super::unpack::{
+    BUFFER_BYTES, ContentInfo, ExpansionLimit, SeekableSource, Stream, UnpackOptions, Unpacker,
+};
 use bytes::Bytes;
 use encoding_rs::{Encoding, UTF_8};
 use std::io::{self, BufReader, Cursor, Read, Seek};
@@ -13,24 +15,24 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The most bytes in a file that is read whole, before and after unpacking. No request to a server
 /// can be larger.
-const TEXT_BYTES: u64 = 16 << 20;
+const MAX_TEXT_BYTES: u64 = 16 << 20;
 
 /// An opened file.
-pub(super) struct Opened {
+pub(super) struct OpenedFile {
     pub reader: Stream,
     pub read: Arc<AtomicU64>,
     pub size: Option<u64>,
     /// Notes for the user about how the file is read.
     pub notes: Notes,
-    pub contents: Contents,
+    pub contents: ContentInfo,
 }
 
 /// Opens a file, or the standard input for `-`.
 pub(super) fn open_with(
     path: &Path,
     encoding: Option<&'static Encoding>,
-    options: &Options,
-) -> io::Result<Opened> {
+    options: &UnpackOptions,
+) -> io::Result<OpenedFile> {
     if path.as_os_str() == "-" {
         return from_stream(io::stdin(), encoding, options);
     }
@@ -56,8 +58,8 @@ pub(super) fn open_file(path: &Path) -> io::Result<(std::fs::File, Option<u64>)>
 pub(super) fn from_bytes(
     bytes: Bytes,
     encoding: Option<&'static Encoding>,
-    options: &Options,
-) -> io::Result<Opened> {
+    options: &UnpackOptions,
+) -> io::Result<OpenedFile> {
     let size = bytes.len() as u64;
     from_seekable(Cursor::new(bytes), size, encoding, options)
 }
@@ -66,46 +68,46 @@ pub(super) fn from_seekable(
     raw: impl Read + Seek + Send + 'static,
     size: u64,
     encoding: Option<&'static Encoding>,
-    options: &Options,
-) -> io::Result<Opened> {
+    options: &UnpackOptions,
+) -> io::Result<OpenedFile> {
     let read = Arc::new(AtomicU64::new(0));
-    let source = Source::new(raw, size, read.clone());
+    let source = SeekableSource::new(raw, size, read.clone());
     decode(source.clone(), Some(source), read, encoding, options)
 }
 
 fn from_stream(
     raw: impl Read + Send + 'static,
     encoding: Option<&'static Encoding>,
-    options: &Options,
-) -> io::Result<Opened> {
+    options: &UnpackOptions,
+) -> io::Result<OpenedFile> {
     let read = Arc::new(AtomicU64::new(0));
-    let counted = Counted { raw, read: read.clone() };
+    let counted = CountingReader { raw, read: read.clone() };
     decode(counted, None, read, encoding, options)
 }
 
 fn decode(
     raw: impl Read + Send + 'static,
-    source: Option<Source>,
+    source: Option<SeekableSource>,
     read: Arc<AtomicU64>,
     encoding: Option<&'static Encoding>,
-    options: &Options,
-) -> io::Result<Opened> {
-    let size = source.as_ref().map(Source::size);
+    options: &UnpackOptions,
+) -> io::Result<OpenedFile> {
+    let size = source.as_ref().map(SeekableSource::size);
     let mut unpacker = Unpacker {
         options: options.clone(),
-        limit: Limit { read: read.clone(), size, max_bytes: options.max_bytes },
+        limit: ExpansionLimit { read: read.clone(), size, max_bytes: options.max_bytes },
         notes: Notes::default(),
-        contents: Contents::default(),
+        contents: ContentInfo::default(),
     };
-    let text = unpacker.unpack(Box::new(BufReader::with_capacity(BUFFER, raw)), source)?;
+    let text = unpacker.unpack(Box::new(BufReader::with_capacity(BUFFER_BYTES, raw)), source)?;
     let Unpacker { options, notes, contents, .. } = unpacker;
     if let Some(sheet) = options.sheet {
         let text = format!("it has no sheet or entry called {sheet:?}");
         return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
     }
     let encoding = if contents.is_table { Some(UTF_8) } else { encoding };
-    let reader = Box::new(Decoded::new(text, encoding, notes.clone())?);
-    Ok(Opened { reader, read, size, notes, contents })
+    let reader = Box::new(Utf8Reader::new(text, encoding, notes.clone())?);
+    Ok(OpenedFile { reader, read, size, notes, contents })
 }
 
 /// Reads a whole text file, such as a mapping or a journey. It must be UTF-8, or UTF-16 with a byte
@@ -120,7 +122,7 @@ pub fn read_text(path: &Path) -> io::Result<String> {
     } else {
         open_file(path).and_then(|(file, size)| read_whole(file, size))?
     };
-    let options = Options { max_bytes: Some(TEXT_BYTES), ..Options::default() };
+    let options = UnpackOptions { max_bytes: Some(MAX_TEXT_BYTES), ..UnpackOptions::default() };
     let mut bytes = read_whole(from_bytes(raw.into(), Some(UTF_8), &options)?.reader, None)?;
     if !bytes.contains(&b'\n') {
         // Classic Mac OS ends lines with a lone carriage return.
@@ -138,24 +140,24 @@ pub fn read_text(path: &Path) -> io::Result<String> {
 
 fn read_whole(reader: impl Read, size: Option<u64>) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    if size > Some(TEXT_BYTES)
-        || reader.take(TEXT_BYTES + 1).read_to_end(&mut bytes)? as u64 > TEXT_BYTES
+    if size > Some(MAX_TEXT_BYTES)
+        || reader.take(MAX_TEXT_BYTES + 1).read_to_end(&mut bytes)? as u64 > MAX_TEXT_BYTES
     {
         let text = format!(
             "it is too large: the limit is {} MiB; check that it is the right file",
-            TEXT_BYTES >> 20
+            MAX_TEXT_BYTES >> 20
         );
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, text));
     }
     Ok(bytes)
 }
 
-struct Counted<R> {
+struct CountingReader<R> {
     raw: R,
     read: Arc<AtomicU64>,
 }
 
-impl<R: Read> Read for Counted<R> {
+impl<R: Read> Read for CountingReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.raw.read(buffer)?;
         self.read.fetch_add(count as u64, Ordering::Relaxed);

@@ -7,23 +7,24 @@ use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 
 /// The most orders that are remembered.
-const ORDERS: usize = 500_000;
+const MAX_TRACKED_ORDERS: usize = 500_000;
 #[rustfmt::skip]
-const DOCUMENTS: [&str; 11] = [
+const ORDER_WORDS: [&str; 11] = [
     "order", "salesorder", "invoice", "transaction", "receipt", "purchase", "bestell", "rechnungs", "commande", "pedido",
     "amazonorder",
 ];
-const NUMBERS: [&str; 9] = ["", "id", "number", "no", "nr", "nummer", "name", "ref", "reference"];
+const NUMBER_SUFFIXES: [&str; 9] =
+    ["", "id", "number", "no", "nr", "nummer", "name", "ref", "reference"];
 
 /// The position of the heading that numbers orders or invoices, among those that `is_free` accepts.
 pub(crate) fn order_column(headings: &[String], is_free: impl Fn(usize) -> bool) -> Option<usize> {
     let squashed = |heading: &String| squash(&fold(heading.rsplit('.').next().unwrap_or_default()));
     let names = Vec::from_iter(headings.iter().map(squashed));
     let is_order = |name: &str| {
-        DOCUMENTS
+        ORDER_WORDS
             .iter()
             .filter_map(|word| name.strip_prefix(word))
-            .any(|rest| NUMBERS.contains(&rest))
+            .any(|rest| NUMBER_SUFFIXES.contains(&rest))
     };
     let find =
         |test: &dyn Fn(&str) -> bool| (0..names.len()).find(|n| is_free(*n) && test(&names[*n]));
@@ -56,7 +57,7 @@ impl OrderItems {
         &self.column
     }
 
-    pub fn see(&mut self, order: &[u8], signal: &Signal, line: u64) {
+    pub fn observe(&mut self, order: &[u8], signal: &Signal, line: u64) {
         let Some(customer) = signal.wire.identifiers.first().filter(|_| !order.is_empty()) else {
             return;
         };
@@ -67,7 +68,7 @@ impl OrderItems {
                 self.first_line = line;
             }
             self.repeated += 1;
-        } else if self.events.len() < ORDERS {
+        } else if self.events.len() < MAX_TRACKED_ORDERS {
             self.events.insert(event);
             self.orders.insert(order);
         }

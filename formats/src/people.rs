@@ -16,11 +16,11 @@ use std::collections::HashMap;
 pub struct People {
     settings: Settings,
     /// A disjoint-set forest over hashes of identifiers.
-    nodes: HashMap<u64, Node>,
+    nodes: HashMap<u64, UnionFindNode>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Node {
+struct UnionFindNode {
     parent: u64,
     size: u64,
 }
@@ -63,15 +63,15 @@ impl People {
     pub fn connect(&mut self, one: &Identifier, other: &Identifier) {
         let mut roots = [one, other].map(|identifier| {
             let root = self.group_of(identifier);
-            let alone = Node { parent: root, size: 1 };
+            let alone = UnionFindNode { parent: root, size: 1 };
             (self.nodes.entry(root).or_insert(alone).size, root)
         });
         roots.sort_unstable();
         let [(few, smaller), (many, parent)] = roots;
         if smaller != parent {
-            self.nodes.insert(smaller, Node { parent, size: few });
+            self.nodes.insert(smaller, UnionFindNode { parent, size: few });
             let size = few + many;
-            self.nodes.insert(parent, Node { parent, size });
+            self.nodes.insert(parent, UnionFindNode { parent, size });
         }
     }
 

@@ -4,7 +4,7 @@
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::data::identifier::is_name;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::language::document;
@@ -14,25 +14,25 @@ use std::path::Path;
 /// The maximum size of one file of a preset, in bytes.
 pub const FILE_BYTES: usize = 64 * 1024;
 /// The maximum length of a setting's value, in bytes.
-const VALUE_BYTES: usize = 512;
-const SETTINGS: usize = 32;
+const MAX_VALUE_BYTES: usize = 512;
+const MAX_SETTINGS: usize = 32;
 /// The placeholder for the integration's base URL.
-const URL: &str = "url";
+const URL_PLACEHOLDER: &str = "url";
 /// The comment after which a built-in file has only rules that need feature level 9.
-const LEVEL_9: &str = "# The rest needs feature level 9.";
-/// Like [`LEVEL_9`], for feature level 10.
-const LEVEL_10: &str = "# The rest needs feature level 10.";
+const LEVEL_9_SECTION_MARKER: &str = "# The rest needs feature level 9.";
+/// Like [`LEVEL_9_SECTION_MARKER`], for feature level 10.
+const LEVEL_10_SECTION_MARKER: &str = "# The rest needs feature level 10.";
 /// The comment at the end of a single line that needs feature level 9.
-const LEVEL_9_LINE: &str = "# This line needs feature level 9.";
-/// Like [`LEVEL_9_LINE`], for feature level 10.
-const LEVEL_10_LINE: &str = "# This line needs feature level 10.";
+const LEVEL_9_LINE_MARKER: &str = "# This line needs feature level 9.";
+/// Like [`LEVEL_9_LINE_MARKER`], for feature level 10.
+const LEVEL_10_LINE_MARKER: &str = "# This line needs feature level 10.";
 /// The start of a comment whose text applies only below feature level 9.
-const BELOW_LEVEL_9: &str = "# Below feature level 9: ";
+const BELOW_LEVEL_9_MARKER: &str = "# Below feature level 9: ";
 /// The rule for Twilio's `phone` up to 0.3.0, which keeps prefixes such as `whatsapp:`.
-const PREFIXED_PHONE: &str =
+const PREFIXED_PHONE_RULE: &str =
     r#"phone: 'has(body.SmsStatus) && body.SmsStatus == "received" ? body.From : body.To'"#;
-/// The rule that replaces [`PREFIXED_PHONE`] in new integrations.
-const BARE_PHONE: &str = r#"phone: >-
+/// The rule that replaces [`PREFIXED_PHONE_RULE`] in new integrations.
+const BARE_PHONE_RULE: &str = r#"phone: >-
     (has(body.SmsStatus) && body.SmsStatus == "received" ? body.From : body.To).replace("whatsapp:", "").replace("rcs:", "")"#;
 const FILE_NAMES: [&str; 4] = ["preset.yaml", "endpoint.yaml", "hook.yaml", "signals.yaml"];
 
@@ -142,25 +142,28 @@ impl Files {
     /// Keeps the installed version's rule for identifying customers when a built-in preset is
     /// updated, because existing executions are keyed by those identifiers.
     pub fn keep_identifiers(&mut self, installed: &Files) {
-        if installed.hook.contains(PREFIXED_PHONE) {
-            self.hook = self.hook.replace(BARE_PHONE, PREFIXED_PHONE);
+        if installed.hook.contains(PREFIXED_PHONE_RULE) {
+            self.hook = self.hook.replace(BARE_PHONE_RULE, PREFIXED_PHONE_RULE);
         }
     }
 
     /// Removes the rules of a built-in preset that a node at feature level 9 cannot read.
     pub fn restrict_to_level_9(&mut self) {
-        let lines = self.hook.split_inclusive('\n').take_while(|line| !line.starts_with(LEVEL_10));
-        self.hook = lines.filter(|line| !line.contains(LEVEL_10_LINE)).collect();
+        let lines = self
+            .hook
+            .split_inclusive('\n')
+            .take_while(|line| !line.starts_with(LEVEL_10_SECTION_MARKER));
+        self.hook = lines.filter(|line| !line.contains(LEVEL_10_LINE_MARKER)).collect();
     }
 
     /// Removes the rules of a built-in preset that a node at feature level 8 cannot read.
     pub fn restrict_to_level_8(&mut self) {
         self.restrict_to_level_9();
         for text in [&mut self.hook, &mut self.endpoint] {
-            text.truncate(text.find(LEVEL_9).unwrap_or(text.len()));
+            text.truncate(text.find(LEVEL_9_SECTION_MARKER).unwrap_or(text.len()));
             let lines = text.split_inclusive('\n');
-            let kept: String = lines.filter(|line| !line.contains(LEVEL_9_LINE)).collect();
-            *text = kept.replace(BELOW_LEVEL_9, "");
+            let kept: String = lines.filter(|line| !line.contains(LEVEL_9_LINE_MARKER)).collect();
+            *text = kept.replace(BELOW_LEVEL_9_MARKER, "");
         }
     }
 
@@ -204,10 +207,11 @@ impl Preset {
         if files.endpoint.is_empty() && files.hook.is_empty() {
             return Err("a preset needs endpoint.yaml, hook.yaml or both".to_owned());
         }
-        if manifest.settings.len() > SETTINGS {
-            return Err(format!("preset.yaml: a preset can have at most {SETTINGS} settings"));
+        if manifest.settings.len() > MAX_SETTINGS {
+            return Err(format!("preset.yaml: a preset can have at most {MAX_SETTINGS} settings"));
         }
-        let is_invalid = |s: &&Setting| s.name == URL || Identifier::new(&s.name, "x").is_err();
+        let is_invalid =
+            |s: &&Setting| s.name == URL_PLACEHOLDER || Identifier::new(&s.name, "x").is_err();
         if let Some(setting) = manifest.settings.iter().find(is_invalid) {
             return Err(format!("preset.yaml: {:?} cannot be the name of a setting", setting.name));
         }
@@ -242,7 +246,7 @@ impl Preset {
             }
             check_value(name, value)?;
         }
-        check_value(URL, url)?;
+        check_value(URL_PLACEHOLDER, url)?;
 
         let mut values = Values::default();
         for Setting { name, description, default, .. } in settings {
@@ -262,7 +266,7 @@ impl Preset {
             "" => values.fill(&self.manifest.url),
             given => Ok(given.trim_end_matches('/').to_owned()),
         };
-        values.0.insert(URL.to_owned(), url);
+        values.0.insert(URL_PLACEHOLDER.to_owned(), url);
         Ok(values)
     }
 
@@ -274,7 +278,7 @@ impl Preset {
             .filter(|names| names.iter().any(|name| name == "email"))
             .flatten()
             .map(String::as_str)
-            .filter(|name| !ADDRESSES.contains(name))
+            .filter(|name| !ADDRESS_NAMES.contains(name))
             .collect()
     }
 
@@ -302,9 +306,9 @@ impl Preset {
 /// meaning there.
 fn check_value(name: &str, value: &str) -> Result<(), String> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-:/@+=".contains(c);
-    if value.len() > VALUE_BYTES || !value.chars().all(is_allowed) {
+    if value.len() > MAX_VALUE_BYTES || !value.chars().all(is_allowed) {
         return Err(format!(
-            "`{name}` must be at most {VALUE_BYTES} ASCII letters, digits and the characters . _ - : / @ + ="
+            "`{name}` must be at most {MAX_VALUE_BYTES} ASCII letters, digits and the characters . _ - : / @ + ="
         ));
     }
     Ok(())
@@ -391,12 +395,12 @@ mod tests {
     fn only_existing_twilio_integrations_keep_phone_number_prefixes() {
         let mut files = built_in("twilio").files;
         files.keep_identifiers(&Files::default());
-        assert!(files.hook.contains(BARE_PHONE));
+        assert!(files.hook.contains(BARE_PHONE_RULE));
         files.keep_identifiers(&Files {
-            hook: format!("customer:\n  {PREFIXED_PHONE}\n"),
+            hook: format!("customer:\n  {PREFIXED_PHONE_RULE}\n"),
             ..Files::default()
         });
-        assert!(files.hook.contains(PREFIXED_PHONE) && !files.hook.contains(BARE_PHONE));
+        assert!(files.hook.contains(PREFIXED_PHONE_RULE) && !files.hook.contains(BARE_PHONE_RULE));
     }
 
     #[test]

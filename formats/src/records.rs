@@ -4,16 +4,16 @@
 pub(super) mod path;
 pub(super) mod table;
 
-use super::cells::LOSSY_DOUBLE;
-use super::consent::{FileConsent, Mark};
-use super::events::Events;
-use super::header::{FORMS, Form};
+use super::cells::MIN_LOSSY_DOUBLE;
+use super::consent::{FileConsent, OptOutMark};
+use super::events::JsonValueReader;
+use super::header::{CellType, TYPE_SUFFIXES};
 use super::ids::RowIds;
-use super::names::{self, Types};
+use super::names::{self, FileTypeNames};
 use super::notes::Notes;
 use super::order_items::{OrderItems, order_column};
-use super::unpack::{Stream, listed};
-use super::values::{self, composed};
+use super::unpack::{Stream, format_names};
+use super::values::{self, to_nfc};
 use super::{OpenError, ReadSettings, Row, RowError, cloudevents, json};
 use jiff::Timestamp;
 use serde_json::value::RawValue;
@@ -25,9 +25,9 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 
 /// The source of records whose mapping names none.
-const SOURCE: &str = "import";
+const DEFAULT_SOURCE: &str = "import";
 /// How deep in a wrapper such as `{"data": {"events": […]}}` the records may be.
-const WRAPPER_DEPTH: usize = 3;
+const MAX_WRAPPER_DEPTH: usize = 3;
 
 /// A record, or why the text is not one.
 type Record = Result<Value, String>;
@@ -35,7 +35,7 @@ type Record = Result<Value, String>;
 /// The objects of a file. An object that only wraps a list of records, as API responses do, yields
 /// those records.
 pub(super) struct Records {
-    events: Events,
+    events: JsonValueReader,
     /// A field that every record has, if one is known.
     field: Option<String>,
     unwrapped: VecDeque<Box<RawValue>>,
@@ -43,7 +43,7 @@ pub(super) struct Records {
 
 impl Records {
     pub fn new(reader: Stream, field: Option<String>) -> Records {
-        Records { events: Events::new(reader), field, unwrapped: VecDeque::new() }
+        Records { events: JsonValueReader::new(reader), field, unwrapped: VecDeque::new() }
     }
 
     pub fn next_record(&mut self) -> Result<Option<Record>, String> {
@@ -56,7 +56,7 @@ impl Records {
             if record.as_ref().is_ok_and(|record| self.has_field(record)) {
                 return Ok(Some(record));
             }
-            match self.wrapped(text, WRAPPER_DEPTH) {
+            match self.unwrap_records(text, MAX_WRAPPER_DEPTH) {
                 Some(records) => self.unwrapped = records,
                 None => return Ok(Some(record)),
             }
@@ -69,11 +69,11 @@ impl Records {
     }
 
     /// The list of records inside an object, if there is one.
-    fn wrapped(&self, text: &[u8], depth: usize) -> Option<VecDeque<Box<RawValue>>> {
+    fn unwrap_records(&self, text: &[u8], depth: usize) -> Option<VecDeque<Box<RawValue>>> {
         let members: BTreeMap<String, &RawValue> = serde_json::from_slice(text).ok()?;
         members.into_values().map(RawValue::get).find_map(|member| {
             if member.starts_with('{') && depth > 1 {
-                return self.wrapped(member.as_bytes(), depth - 1);
+                return self.unwrap_records(member.as_bytes(), depth - 1);
             }
             let items: VecDeque<Box<RawValue>> = serde_json::from_str(member).ok()?;
             let mut first =
@@ -93,7 +93,7 @@ impl Records {
 }
 
 fn parse(text: &[u8]) -> Record {
-    match json::parse(&cloudevents::composed(Cow::Borrowed(text))) {
+    match json::parse(&cloudevents::to_nfc(Cow::Borrowed(text))) {
         Ok(record) if record.is_object() => Ok(record),
         Ok(other) => Err(format!("the record is {}, expected an object", kind_of(&other))),
         Err(why) => Err(format!("the record is {why}")),
@@ -109,7 +109,7 @@ pub(super) struct RecordRows {
     /// Read in advance, to check that the file does not hold CloudEvents.
     first: Option<Record>,
     settings: ReadSettings,
-    pub(super) types: Types,
+    pub(super) types: FileTypeNames,
     /// Used if no field has the ID.
     ids: Option<RowIds>,
     number: u64,
@@ -135,13 +135,13 @@ impl RecordRows {
         if let Some(Ok(first)) = &first {
             // Truncate the paths to bound memory: thousands of fields can share one huge parent
             // key.
-            path::leaves(first, "", &mut |path, _| {
+            path::for_each_leaf(first, "", &mut |path, _| {
                 fields.push(String::from_iter(path.chars().take(200)));
             });
             if settings.columns().any(|field| path::get(first, field).is_none()) {
                 notes.add(&format!(
                     "the first record lacks a mapped field; its fields are {}",
-                    listed(&fields)
+                    format_names(&fields)
                 ));
             }
         }
@@ -149,7 +149,7 @@ impl RecordRows {
         if settings.customer.is_empty() {
             return Err(OpenError::Mapping(format!(
                 "the customer is not mapped; add --customer NAME=FIELD (the fields are {})",
-                listed(&fields)
+                format_names(&fields)
             )));
         }
         if settings.separator.is_some() || settings.escape.is_some() {
@@ -163,17 +163,17 @@ impl RecordRows {
             orders: order_column(&fields, is_free).map(|n| OrderItems::new(&fields[n])),
             records,
             first,
-            types: Types::new(notes, settings),
+            types: FileTypeNames::new(notes, settings),
             ids: (settings.id.is_none() && !settings.without_ids).then(|| RowIds::new(&[])),
             settings: settings.clone(),
             number: 0,
-            consent: FileConsent::of(settings, name),
+            consent: FileConsent::for_file(settings, name),
         })
     }
 
     /// Whether records have neither an ID nor a time, so that a repeat in another file cannot be
     /// told from a new event.
-    pub fn are_alike(&self) -> bool {
+    pub fn lacks_ids_and_times(&self) -> bool {
         self.settings.id.is_none() && self.settings.time.is_none()
     }
 
@@ -189,27 +189,27 @@ impl RecordRows {
         let record = record.map_err(|why| RowError::new("", why));
         let mark = match &record {
             Ok(record) => self.read_consent(record)?,
-            Err(_) => Mark::Unchanged,
+            Err(_) => OptOutMark::Unchanged,
         };
         let order = self
             .orders
             .as_ref()
             .zip(record.as_ref().ok())
-            .and_then(|(orders, record)| scalar(path::get(record, orders.column())?));
+            .and_then(|(orders, record)| scalar_text(path::get(record, orders.column())?));
         let signal = record.and_then(|record| Ok(mark.apply(self.signal(record)?)));
         let line = self.records.events.line();
         if let Some(orders) = &mut self.orders
             && let Some(order) = order
             && let Ok(signal) = &signal
         {
-            orders.see(order.as_bytes(), signal, line);
+            orders.observe(order.as_bytes(), signal, line);
         }
         Ok(Some(Row { number: self.number, line, signal }))
     }
 
-    fn read_consent(&self, record: &Value) -> Result<Mark, String> {
+    fn read_consent(&self, record: &Value) -> Result<OptOutMark, String> {
         let Some(consent) = &self.consent else {
-            return Ok(Mark::Unchanged);
+            return Ok(OptOutMark::Unchanged);
         };
         let settings = &self.settings;
         let fields = table::fields(record);
@@ -222,7 +222,7 @@ impl RecordRows {
                 .as_ref()
                 .and_then(|field| text(settings, record, field).ok())
                 .unwrap_or_else(|| record.to_string()),
-            source: settings.source.as_deref().unwrap_or(SOURCE).to_owned(),
+            source: settings.source.as_deref().unwrap_or(DEFAULT_SOURCE).to_owned(),
             identifiers: identifiers(settings, record).unwrap_or_default(),
             time: time(settings, record).ok().flatten().map(|time| time.as_microsecond()),
             ..v1::Signal::default()
@@ -239,11 +239,11 @@ impl RecordRows {
             (None, None) => String::new(),
         };
         let kind = match &settings.kind {
-            Some(field) => self.types.name(format!("{}{}", settings.prefix, text(field)?)),
+            Some(field) => self.types.signal_type(format!("{}{}", settings.prefix, text(field)?)),
             None => settings.constant.clone().unwrap_or_default(),
         };
         let mut signal =
-            Signal::with_id(kind, id).source(settings.source.as_deref().unwrap_or(SOURCE));
+            Signal::with_id(kind, id).source(settings.source.as_deref().unwrap_or(DEFAULT_SOURCE));
         if settings.activities_only {
             return Ok(signal);
         }
@@ -266,12 +266,13 @@ impl RecordRows {
 }
 
 fn identifiers(settings: &ReadSettings, record: &Value) -> Result<Vec<v1::Identifier>, RowError> {
-    crate::identifiers::filled(
+    crate::identifiers::read_non_blank(
         settings.customer.iter().map(|i| (i.name.as_str(), i.value.as_str())),
-        |field| present(settings, record, field).is_none(),
-        |field| match present(settings, record, field) {
+        |field| non_missing_value(settings, record, field).is_none(),
+        |field| match non_missing_value(settings, record, field) {
             Some(number)
-                if number.is_f64() && number.as_f64().is_some_and(|n| n.abs() >= LOSSY_DOUBLE) =>
+                if number.is_f64()
+                    && number.as_f64().is_some_and(|n| n.abs() >= MIN_LOSSY_DOUBLE) =>
             {
                 Err(RowError::new(
                     field,
@@ -295,15 +296,19 @@ fn time(settings: &ReadSettings, record: &Value) -> Result<Option<Timestamp>, Ro
 }
 
 /// A field's value, unless it is null, blank or one of the missing values.
-fn present<'a>(settings: &ReadSettings, record: &'a Value, field: &str) -> Option<&'a Value> {
+fn non_missing_value<'a>(
+    settings: &ReadSettings,
+    record: &'a Value,
+    field: &str,
+) -> Option<&'a Value> {
     path::get(record, field)
         .filter(|value| !value.as_str().is_some_and(|text| settings.is_missing(text.trim())))
 }
 
 /// The text of a string, number or boolean.
-pub(super) fn scalar(value: &Value) -> Option<String> {
+pub(super) fn scalar_text(value: &Value) -> Option<String> {
     match value {
-        Value::String(text) => Some(composed(text.trim()).into_owned()),
+        Value::String(text) => Some(to_nfc(text.trim()).into_owned()),
         // pandas writes whole numbers as 7.0 when their column has gaps.
         Value::Number(number) => Some(number.to_string().trim_end_matches(".0").to_owned()),
         Value::Bool(value) => Some(value.to_string()),
@@ -312,44 +317,45 @@ pub(super) fn scalar(value: &Value) -> Option<String> {
 }
 
 fn text(settings: &ReadSettings, record: &Value, field: &str) -> Result<String, RowError> {
-    let value = present(settings, record, field)
+    let value = non_missing_value(settings, record, field)
         .ok_or_else(|| RowError::new(field, "it is missing or empty"))?;
-    scalar(value).ok_or_else(|| {
+    scalar_text(value).ok_or_else(|| {
         RowError::new(field, format!("it is {}, expected a string or a number", kind_of(value)))
     })
 }
 
 /// Splits `amount:number` into the field and its type.
-fn typed(name: &str) -> (&str, Option<Form>) {
-    let found =
-        FORMS.iter().find_map(|(ending, form)| Some((name.strip_suffix(ending)?, Some(*form))));
+fn split_type_suffix(name: &str) -> (&str, Option<CellType>) {
+    let found = TYPE_SUFFIXES
+        .iter()
+        .find_map(|(ending, form)| Some((name.strip_suffix(ending)?, Some(*form))));
     found.unwrap_or((name, None))
 }
 
-fn convert(
+fn convert_field(
     settings: &ReadSettings,
     record: &Value,
     field: &str,
-    form: Option<Form>,
+    form: Option<CellType>,
 ) -> Result<Option<Value>, RowError> {
-    let Some(value) = present(settings, record, field) else {
+    let Some(value) = non_missing_value(settings, record, field) else {
         return Ok(None);
     };
     let form = match (form, value) {
-        (None, _) | (Some(Form::Number), Value::Number(_)) => return Ok(Some(value.clone())),
-        (Some(Form::Json), value) if !value.is_string() => return Ok(Some(value.clone())),
+        (None, _) | (Some(CellType::Number), Value::Number(_)) => return Ok(Some(value.clone())),
+        (Some(CellType::Json), value) if !value.is_string() => return Ok(Some(value.clone())),
         (Some(form), _) => form,
     };
-    let text = scalar(value).unwrap_or_else(|| value.to_string());
-    let json = values::json(settings, field, &text, form, false)?;
+    let text = scalar_text(value).unwrap_or_else(|| value.to_string());
+    let json = values::to_json(settings, field, &text, form, false)?;
     Ok(json.and_then(|json| serde_json::from_str(&json).ok()))
 }
 
 /// Attributes are named after the last part of their paths.
 fn attributes(settings: &ReadSettings, record: &Value) -> Result<Map<String, Value>, RowError> {
     let mut attributes = Map::new();
-    for (field, form) in settings.attributes.iter().map(|name| typed(name)) {
-        if let Some(value) = convert(settings, record, field, form)?
+    for (field, form) in settings.attributes.iter().map(|name| split_type_suffix(name)) {
+        if let Some(value) = convert_field(settings, record, field, form)?
             && let Some(name) = path::keys(record, field).pop()
             && attributes.insert(name, value).is_some()
         {
@@ -366,17 +372,17 @@ fn attributes(settings: &ReadSettings, record: &Value) -> Result<Map<String, Val
 /// else.
 fn data(settings: &ReadSettings, mut record: Value) -> Result<Map<String, Value>, RowError> {
     let listed = settings.data.iter().flatten().filter(|name| !settings.data_json.contains(name));
-    let json = settings.data_json.iter().map(|name| (name.as_str(), Some(Form::Json)));
+    let json = settings.data_json.iter().map(|name| (name.as_str(), Some(CellType::Json)));
     let mut chosen = Vec::new();
-    for (field, form) in listed.map(|name| typed(name)).chain(json) {
-        if let Some(value) = convert(settings, &record, field, form)? {
+    for (field, form) in listed.map(|name| split_type_suffix(name)).chain(json) {
+        if let Some(value) = convert_field(settings, &record, field, form)? {
             chosen.push((field, path::keys(&record, field), value));
         }
     }
 
     let mut data = Map::new();
     if settings.data.is_none() {
-        let attributes = settings.attributes.iter().map(|name| typed(name).0);
+        let attributes = settings.attributes.iter().map(|name| split_type_suffix(name).0);
         let json = settings.data_json.iter().map(String::as_str);
         for field in settings.columns().chain(attributes).chain(json) {
             path::remove(&mut record, field);

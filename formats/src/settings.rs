@@ -2,10 +2,10 @@
 
 use super::mapping::{Format, Mapping, MappingFile, format_by_extension};
 use super::names::TypeNames;
-use super::number_columns::{Detected, NumberColumns};
-use super::open::{self, Opened};
+use super::number_columns::{DetectionCache, NumberColumns};
+use super::open::{self, OpenedFile};
 use super::records::{self, Records};
-use super::unpack::{self, Options};
+use super::unpack::{self, UnpackOptions};
 use super::{OpenError, Reader, Rows, SignalConsent};
 use bytes::Bytes;
 use sha2::Digest as _;
@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The most sheets that are searched for the mapped columns.
-pub(super) const SHEETS_TRIED: usize = 20;
+pub(super) const MAX_SHEETS_TRIED: usize = 20;
 
 /// Everything that determines how a file is read. It dereferences to its [`Mapping`].
 ///
@@ -56,7 +56,7 @@ pub struct ReadSettings {
     pub detect_numbers: bool,
     /// The columns that `detect_numbers` leaves as text.
     pub text_columns: Vec<String>,
-    pub(crate) detected: Detected,
+    pub(crate) detected: DetectionCache,
     /// Set by [`ReadSettings::read_consent`]. Without it, consent columns are ordinary data.
     pub(crate) consent: Option<SignalConsent>,
     /// The path of the file being read, since files in different folders can have the same name.
@@ -155,10 +155,10 @@ impl ReadSettings {
             check_not_directory(path).map_err(OpenError::File)?;
         }
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let open = |options: &Options| open::open_with(path, self.encoding, options);
+        let open = |options: &UnpackOptions| open::open_with(path, self.encoding, options);
         let mut settings = self.clone();
         settings.path = Some(path.to_string_lossy().into_owned());
-        settings.read(&name, file.is_some(), &open).map_err(|e| e.of(path))
+        settings.read(&name, file.is_some(), &open).map_err(|e| e.with_path(path))
     }
 
     /// Reads a file that is in memory. Its name may tell its format.
@@ -173,7 +173,7 @@ impl ReadSettings {
         &self,
         name: &str,
         can_reopen: bool,
-        open: &dyn Fn(&Options) -> io::Result<Opened>,
+        open: &dyn Fn(&UnpackOptions) -> io::Result<OpenedFile>,
     ) -> Result<Reader, OpenError> {
         let mut reader = self.read_sheet(name, can_reopen, open)?;
         if self.detect_numbers
@@ -209,37 +209,37 @@ impl ReadSettings {
         &self,
         name: &str,
         can_reopen: bool,
-        open: &dyn Fn(&Options) -> io::Result<Opened>,
+        open: &dyn Fn(&UnpackOptions) -> io::Result<OpenedFile>,
     ) -> Result<Reader, OpenError> {
         let mut options = self.options();
         let mut opened = open(&options).map_err(|e| OpenError::File(e.to_string()))?;
         let format = self
-            .detect(name, &mut opened)
+            .detect_format(name, &mut opened)
             .ok_or_else(|| OpenError::Mapping(UNKNOWN_FORMAT.to_owned()))?;
         let sheets = std::mem::take(&mut opened.contents.sheets);
 
         let again = || open(&options);
-        let again: Option<&dyn Fn() -> io::Result<Opened>> =
+        let again: Option<&dyn Fn() -> io::Result<OpenedFile>> =
             if can_reopen { Some(&again) } else { None };
-        let first = Reader::of(opened, format, self, name, again);
+        let first = Reader::from_opened(opened, format, self, name, again);
         if first.is_ok() || self.sheet.is_some() || !can_reopen {
             return first;
         }
 
         // The first sheet is often a cover or a summary.
-        for sheet in sheets.iter().take(SHEETS_TRIED).skip(1) {
+        for sheet in sheets.iter().take(MAX_SHEETS_TRIED).skip(1) {
             options.sheet = Some(sheet.clone());
             let opened = open(&options).map_err(|e| OpenError::File(e.to_string()))?;
             opened.notes.add(&unpack::sheet_note(sheet, &sheets));
-            if let Ok(reader) = Reader::of(opened, format, self, name, None) {
+            if let Ok(reader) = Reader::from_opened(opened, format, self, name, None) {
                 return Ok(reader);
             }
         }
         first
     }
 
-    pub(crate) fn options(&self) -> Options {
-        Options {
+    pub(crate) fn options(&self) -> UnpackOptions {
+        UnpackOptions {
             sheet: self.sheet.clone(),
             decimal_comma: self.decimal_comma == Some(true),
             max_bytes: self.max_bytes,
@@ -256,7 +256,7 @@ impl ReadSettings {
         // Anything other than a regular file can be read only once.
         let format =
             match path.is_file().then(|| open::open_with(path, self.encoding, &self.options())) {
-                Some(Ok(mut opened)) => self.detect(&name, &mut opened),
+                Some(Ok(mut opened)) => self.detect_format(&name, &mut opened),
                 // Any format will do, since the caller gets the real error when it opens the file.
                 Some(Err(_)) => by_name.or(Some(Format::Csv)),
                 None if by_name.is_none() => check_not_directory(path).map(|()| None)?,
@@ -265,7 +265,7 @@ impl ReadSettings {
         format.ok_or_else(|| format!("{}: {UNKNOWN_FORMAT}", path.display()))
     }
 
-    pub(crate) fn detect(&self, name: &str, opened: &mut Opened) -> Option<Format> {
+    pub(crate) fn detect_format(&self, name: &str, opened: &mut OpenedFile) -> Option<Format> {
         if opened.contents.is_table {
             return Some(Format::Csv);
         }
@@ -335,7 +335,7 @@ impl ReadSettings {
         let mut activities = Vec::new();
         for mut reader in readers {
             while let Ok(Some(row)) = reader.next_row() {
-                if self.max_bytes.is_some() && seen.len() > UPLOAD_ACTIVITIES {
+                if self.max_bytes.is_some() && seen.len() > MAX_UPLOAD_ACTIVITIES {
                     break;
                 }
                 if let Ok(signal) = row.signal
@@ -393,16 +393,16 @@ fn check_not_directory(path: &Path) -> Result<(), String> {
 }
 
 /// The survey of an upload stops after this many activities, which is more than a server accepts.
-const UPLOAD_ACTIVITIES: usize = 8_192;
+const MAX_UPLOAD_ACTIVITIES: usize = 8_192;
 
 /// Many APIs wrap their records in `{"events": […]}` too, so JSON must also have a key that is
 /// particular to OCEL.
 fn is_ocel(start: &[u8]) -> bool {
-    const KEYS: [&str; 5] =
+    const OCEL_KEYS: [&str; 5] =
         ["\"objects\"", "\"objectTypes\"", "\"eventTypes\"", "\"relationships\"", "\"ocel:"];
     let text = String::from_utf8_lossy(start);
     sojourn_paths::read::is_ocel(start)
-        && (text.trim_start().starts_with('<') || KEYS.iter().any(|key| text.contains(*key)))
+        && (text.trim_start().starts_with('<') || OCEL_KEYS.iter().any(|key| text.contains(*key)))
 }
 
 const UNKNOWN_FORMAT: &str =

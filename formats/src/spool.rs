@@ -16,11 +16,11 @@ use std::io::{self, BufRead as _, BufReader, BufWriter, Read as _, Seek as _, Wr
 use std::sync::Arc;
 
 /// Rows spill to a temporary file once they take this many bytes of memory.
-const MEMORY: usize = 48 << 20;
+const MAX_MEMORY_BYTES: usize = 48 << 20;
 
-/// A bit set in [`RowPlace::order`] if a row repeats an earlier row's ID. The repeat then sorts
+/// A bit set in [`SortKey::order`] if a row repeats an earlier row's ID. The repeat then sorts
 /// after the original, even when rows with equal times are reversed.
-const REPEAT: u64 = 1 << 63;
+const REPEATED_ID_BIT: u64 = 1 << 63;
 
 /// An external merge sort for rows. Add them with [`Spool::push`], and read them back with
 /// [`Spool::rows`].
@@ -29,7 +29,7 @@ pub struct Spool {
     by_time: bool,
     by_customer: bool,
     people: Option<Arc<People>>,
-    course: Course,
+    order_stats: Course,
     /// The sort time of the previous row. When keeping file order, this is the latest time seen so
     /// far.
     time: i64,
@@ -37,12 +37,12 @@ pub struct Spool {
     count: u64,
     /// The encoded rows that are still in memory, concatenated.
     text: Vec<u8>,
-    places: Vec<(RowPlace, Range)>,
+    places: Vec<(SortKey, ByteRange)>,
     /// The sorted runs that have spilled to disk.
-    parts: Vec<File>,
+    spilled_runs: Vec<File>,
     /// Whether to reverse rows with equal times, because the file is newest first. Fixed by the
     /// first sort, so that all runs agree.
-    turned: Option<bool>,
+    reverses_ties: Option<bool>,
     /// The time of the first row with each ID. Repeats are sorted at that time too, so that
     /// deduplication still keeps the row that came first in the file.
     first_times: HashMap<u64, i64>,
@@ -51,7 +51,7 @@ pub struct Spool {
 
 /// A row's sort key.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct RowPlace {
+struct SortKey {
     /// A hash of the customer, or 0 if rows are not grouped by customer.
     customer: u64,
     time: i64,
@@ -59,7 +59,7 @@ struct RowPlace {
 }
 
 /// The start and end offsets of an encoded row in [`Spool::text`].
-type Range = (usize, usize);
+type ByteRange = (usize, usize);
 
 /// A row returned by [`Spooled::next_row`].
 #[doc(hidden)]
@@ -81,16 +81,16 @@ impl Spool {
             by_time,
             by_customer: false,
             people: None,
-            course: Course::default(),
+            order_stats: Course::default(),
             time: i64::MIN,
             latest: i64::MIN,
             count: 0,
             text: Vec::new(),
             places: Vec::new(),
-            parts: Vec::new(),
-            turned: None,
+            spilled_runs: Vec::new(),
+            reverses_ties: None,
             first_times: HashMap::new(),
-            memory: MEMORY,
+            memory: MAX_MEMORY_BYTES,
         }
     }
 
@@ -104,14 +104,14 @@ impl Spool {
     /// columns give their order.
     pub fn with_stage_columns(mut self, columns: &[String]) -> Spool {
         if !columns.is_empty() {
-            self.turned = Some(false);
+            self.reverses_ties = Some(false);
         }
         self
     }
 
     /// Treats rows whose identifiers are linked in `people` as one customer's.
     pub fn linked(mut self, people: Option<Arc<People>>) -> Spool {
-        self.course = Course::of(people.clone());
+        self.order_stats = Course::of(people.clone());
         self.people = people;
         self
     }
@@ -124,29 +124,29 @@ impl Spool {
         let mut customer = 0;
         let mut order = self.count;
         if let Ok(signal) = &row.signal {
-            self.course.see(signal);
+            self.order_stats.see(signal);
             let mut time = signal.wire.time.unwrap_or(self.time);
             if let Some(id) = self.id_of(signal) {
                 if self.first_times.contains_key(&id) {
-                    order |= REPEAT;
+                    order |= REPEATED_ID_BIT;
                 }
                 time = *self.first_times.entry(id).or_insert(time);
             }
             self.latest = self.latest.max(time);
             self.time = if self.by_time { time } else { self.latest };
             if self.by_customer {
-                customer = self.customer(signal);
+                customer = self.customer_hash(signal);
             }
         }
 
-        let place = RowPlace { customer, time: self.time, order };
+        let place = SortKey { customer, time: self.time, order };
         let begin = self.text.len();
-        write(file, row, &mut self.text);
+        encode_row(file, row, &mut self.text);
         self.places.push((place, (begin, self.text.len())));
         self.count += 1;
 
-        if self.text.len() + self.places.len() * size_of::<(RowPlace, Range)>() > self.memory {
-            self.put_aside().map_err(of_temporary_files)?;
+        if self.text.len() + self.places.len() * size_of::<(SortKey, ByteRange)>() > self.memory {
+            self.spill_to_file().map_err(temporary_file_error)?;
         }
         Ok(())
     }
@@ -164,11 +164,11 @@ impl Spool {
             return None;
         }
         let mut hasher = DefaultHasher::new();
-        (self.customer(signal), signal.source_name(), id).hash(&mut hasher);
+        (self.customer_hash(signal), signal.source_name(), id).hash(&mut hasher);
         Some(hasher.finish())
     }
 
-    fn customer(&self, signal: &Signal) -> u64 {
+    fn customer_hash(&self, signal: &Signal) -> u64 {
         self.people
             .as_ref()
             .and_then(|people| people.group(signal))
@@ -177,7 +177,7 @@ impl Spool {
 
     /// Statistics about the order and customer keys of the rows so far.
     pub fn course(&self) -> &Course {
-        &self.course
+        &self.order_stats
     }
 
     /// The latest time of a row.
@@ -186,18 +186,19 @@ impl Spool {
     }
 
     fn sort(&mut self) {
-        let turned =
-            *self.turned.get_or_insert_with(|| self.by_time && self.course.is_newest_first());
+        let turned = *self
+            .reverses_ties
+            .get_or_insert_with(|| self.by_time && self.order_stats.is_newest_first());
         if turned {
             for (place, _) in &mut self.places {
-                place.order ^= !REPEAT;
+                place.order ^= !REPEATED_ID_BIT;
             }
         }
         self.places.sort_unstable();
     }
 
     /// Sorts the rows in memory, and spills them to a temporary file.
-    fn put_aside(&mut self) -> io::Result<()> {
+    fn spill_to_file(&mut self) -> io::Result<()> {
         self.sort();
         let mut file = BufWriter::new(tempfile::tempfile()?);
         for (place, (begin, end)) in self.places.drain(..) {
@@ -210,7 +211,7 @@ impl Spool {
         self.text.clear();
         let mut file = file.into_inner().map_err(io::IntoInnerError::into_error)?;
         file.rewind()?;
-        self.parts.push(file);
+        self.spilled_runs.push(file);
         Ok(())
     }
 
@@ -220,18 +221,18 @@ impl Spool {
     /// When a temporary file cannot be written.
     pub fn rows(mut self) -> io::Result<Spooled> {
         let count = self.count;
-        if self.parts.is_empty() {
+        if self.spilled_runs.is_empty() {
             self.sort();
             let rows = Rows::Memory { text: self.text, places: self.places.into_iter() };
             return Ok(Spooled { count, rows });
         }
-        self.put_aside().map_err(of_temporary_files)?;
+        self.spill_to_file().map_err(temporary_file_error)?;
         let mut files = Vec::new();
         let mut next = BinaryHeap::new();
-        for file in self.parts {
+        for file in self.spilled_runs {
             let mut part =
-                Part { file: BufReader::with_capacity(64 << 10, file), text: Vec::new() };
-            if let Some(place) = part.advance().map_err(of_temporary_files)? {
+                SortedRun { file: BufReader::with_capacity(64 << 10, file), text: Vec::new() };
+            if let Some(place) = part.advance().map_err(temporary_file_error)? {
                 next.push(Reverse((place, files.len())));
             }
             files.push(part);
@@ -251,25 +252,25 @@ pub struct Spooled {
 enum Rows {
     Memory {
         text: Vec<u8>,
-        places: std::vec::IntoIter<(RowPlace, Range)>,
+        places: std::vec::IntoIter<(SortKey, ByteRange)>,
     },
     Files {
-        files: Vec<Part>,
+        files: Vec<SortedRun>,
         /// A min-heap of each file's next sort key and its index in `files`.
-        next: BinaryHeap<Reverse<(RowPlace, usize)>>,
+        next: BinaryHeap<Reverse<(SortKey, usize)>>,
     },
 }
 
 /// A sorted run in a temporary file.
-struct Part {
+struct SortedRun {
     file: BufReader<File>,
     /// The row that was read last.
     text: Vec<u8>,
 }
 
-impl Part {
+impl SortedRun {
     /// Reads the next row into `text`, and returns its sort key.
-    fn advance(&mut self) -> io::Result<Option<RowPlace>> {
+    fn advance(&mut self) -> io::Result<Option<SortKey>> {
         if self.file.fill_buf()?.is_empty() {
             return Ok(None);
         }
@@ -277,7 +278,7 @@ impl Part {
             let mut bytes = [0; 8];
             self.file.read_exact(&mut bytes).map(|()| bytes)
         };
-        let place = RowPlace {
+        let place = SortKey {
             customer: u64::from_le_bytes(number()?),
             time: i64::from_le_bytes(number()?),
             order: u64::from_le_bytes(number()?),
@@ -316,14 +317,14 @@ impl Spooled {
                 let Some((place, (begin, end))) = places.next() else {
                     return Ok(None);
                 };
-                (place, read(&text[begin..end])?)
+                (place, decode_row(&text[begin..end])?)
             }
             Rows::Files { files, next } => {
                 let Some(Reverse((place, at))) = next.pop() else {
                     return Ok(None);
                 };
-                let row = read(&files[at].text)?;
-                if let Some(place) = files[at].advance().map_err(of_temporary_files)? {
+                let row = decode_row(&files[at].text)?;
+                if let Some(place) = files[at].advance().map_err(temporary_file_error)? {
                     next.push(Reverse((place, at)));
                 }
                 (place, row)
@@ -344,7 +345,7 @@ fn customer_of(signal: &Signal) -> u64 {
     key.map_or(0, |key| customer_hash("", &key))
 }
 
-fn of_temporary_files(e: io::Error) -> io::Error {
+fn temporary_file_error(e: io::Error) -> io::Error {
     let folder = std::env::temp_dir();
     io::Error::new(
         e.kind(),
@@ -358,7 +359,7 @@ fn of_temporary_files(e: io::Error) -> io::Error {
 
 /// Encodes a row as its file index, number, line and a validity byte. A valid row continues with
 /// its signal, and an invalid one with the length-prefixed column name and the error message.
-fn write(file: u32, row: &Row, text: &mut Vec<u8>) {
+fn encode_row(file: u32, row: &Row, text: &mut Vec<u8>) {
     text.extend_from_slice(&u64::from(file).to_le_bytes());
     text.extend_from_slice(&row.number.to_le_bytes());
     text.extend_from_slice(&row.line.to_le_bytes());
@@ -376,7 +377,7 @@ fn write(file: u32, row: &Row, text: &mut Vec<u8>) {
     }
 }
 
-fn read(text: &[u8]) -> io::Result<(u32, Row)> {
+fn decode_row(text: &[u8]) -> io::Result<(u32, Row)> {
     let broken = || io::Error::new(io::ErrorKind::InvalidData, "a temporary file was changed");
     let number = |at: usize| {
         text.get(at..at + 8)
@@ -410,7 +411,7 @@ mod tests {
     }
 
     /// Sorts the rows both in memory and with spilling, and returns each row's number and clock.
-    fn order(spool: impl Fn() -> Spool, rows: &[Row]) -> Vec<(u64, Option<i64>)> {
+    fn sorted_rows(spool: impl Fn() -> Spool, rows: &[Row]) -> Vec<(u64, Option<i64>)> {
         let run = |memory: usize| {
             let mut spool = spool();
             spool.memory = memory;
@@ -428,7 +429,7 @@ mod tests {
             }
             order
         };
-        let found = run(MEMORY);
+        let found = run(MAX_MEMORY_BYTES);
         assert_eq!(found, run(300), "with files");
         found
     }
@@ -438,7 +439,7 @@ mod tests {
         let numbers = |times: &[Option<i64>], by_time: bool| -> Vec<u64> {
             let rows: Vec<Row> =
                 (1..).zip(times).map(|(number, time)| row(number, "a", *time)).collect();
-            let order = order(|| Spool::new(by_time), &rows);
+            let order = sorted_rows(|| Spool::new(by_time), &rows);
             order.into_iter().map(|(number, _)| number).collect()
         };
         let at = |times: &[i64]| times.iter().copied().map(Some).collect::<Vec<_>>();
@@ -460,7 +461,7 @@ mod tests {
             .map(|(number, (customer, time))| row(number, customer, Some(time)))
             .collect();
         let find = |by_time: bool, first: u64| {
-            let mut found = order(|| Spool::new(by_time).by_customer(), &rows);
+            let mut found = sorted_rows(|| Spool::new(by_time).by_customer(), &rows);
             // The order of customers depends on their hashes.
             if found[0].0 != first {
                 let end = found.iter().position(|(number, _)| *number == first);

@@ -13,7 +13,7 @@ pub(super) struct Stage {
 pub(super) fn resolve(names: &[String], wanted: &[String]) -> Result<Vec<Stage>, String> {
     let mut stages: Vec<Stage> = Vec::new();
     for text in wanted {
-        for stage in matching(names, text)? {
+        for stage in matching_stages(names, text)? {
             if !stages.iter().any(|known| known.column == stage.column) {
                 stages.push(stage);
             }
@@ -22,11 +22,11 @@ pub(super) fn resolve(names: &[String], wanted: &[String]) -> Result<Vec<Stage>,
     Ok(stages)
 }
 
-fn matching(names: &[String], text: &str) -> Result<Vec<Stage>, String> {
-    const KEY: &str = "stage-column";
+fn matching_stages(names: &[String], text: &str) -> Result<Vec<Stage>, String> {
+    const FLAG_NAME: &str = "stage-column";
     let stage = |column, activity: &str| Stage { column, activity: activity.trim().to_owned() };
 
-    let missing = match find(names, KEY, text) {
+    let missing = match find(names, FLAG_NAME, text) {
         Ok(column) => return Ok(vec![stage(column, text)]),
         Err(missing) => missing,
     };
@@ -34,7 +34,7 @@ fn matching(names: &[String], text: &str) -> Result<Vec<Stage>, String> {
     if let Some((activity, name)) =
         text.split_once('=').filter(|(activity, _)| !activity.trim().is_empty())
     {
-        return Ok(vec![stage(find(names, KEY, name)?, activity)]);
+        return Ok(vec![stage(find(names, FLAG_NAME, name)?, activity)]);
     }
 
     let Some((before, after)) = text.split_once('*') else {
@@ -43,11 +43,11 @@ fn matching(names: &[String], text: &str) -> Result<Vec<Stage>, String> {
     let found: Vec<Stage> = names
         .iter()
         .enumerate()
-        .filter_map(|(column, name)| Some(stage(column, between(name, before, after)?)))
+        .filter_map(|(column, name)| Some(stage(column, text_between(name, before, after)?)))
         .collect();
     if found.is_empty() {
         return Err(format!(
-            "--{KEY} {text:?} matches no column; the columns are {}",
+            "--{FLAG_NAME} {text:?} matches no column; the columns are {}",
             names.join(", ")
         ));
     }
@@ -55,7 +55,7 @@ fn matching(names: &[String], text: &str) -> Result<Vec<Stage>, String> {
 }
 
 /// The part of `name` between a prefix and a suffix, without quotes around it.
-pub(super) fn between<'a>(name: &'a str, before: &str, after: &str) -> Option<&'a str> {
+pub(super) fn text_between<'a>(name: &'a str, before: &str, after: &str) -> Option<&'a str> {
     let (start, rest) = name.split_at_checked(before.len())?;
     let (middle, end) = rest.split_at_checked(rest.len().checked_sub(after.len())?)?;
     let fits =

@@ -7,18 +7,18 @@ mod quotes;
 
 use crate::unpack::Stream;
 use csv::ByteRecord;
-use quotes::Quotes;
+use quotes::QuoteChecker;
 use std::io::{self, BufRead as _, Cursor, Read};
 use std::ops::Range;
 
 /// The separators that are detected, in order of preference.
 pub(crate) const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
 /// The number of non-blank rows that are searched for a header.
-pub(crate) const PREAMBLE: usize = 20;
+pub(crate) const MAX_PREAMBLE_ROWS: usize = 20;
 /// The maximum number of bytes that are searched for a header.
-const PREAMBLE_BYTES: usize = 2 << 20;
+const MAX_PREAMBLE_BYTES: usize = 2 << 20;
 /// The number of cells per row that are used to score a candidate separator.
-const SAMPLE_CELLS: usize = 1_000;
+const SAMPLE_CELLS_PER_ROW: usize = 1_000;
 
 /// The start of a table. Rows are read on demand, so that a pipe need not supply more than its
 /// header.
@@ -29,18 +29,25 @@ pub(crate) struct Preamble {
     rows: Vec<(u64, Range<usize>)>,
     next_line: u64,
     /// The separator that a first line such as `sep=;` names.
-    named: Option<u8>,
+    declared_separator: Option<u8>,
     escape: Option<u8>,
 }
 
 impl Preamble {
     pub fn new(text: Stream, escape: Option<u8>) -> Preamble {
-        Preamble { text, bytes: Vec::new(), rows: Vec::new(), next_line: 1, named: None, escape }
+        Preamble {
+            text,
+            bytes: Vec::new(),
+            rows: Vec::new(),
+            next_line: 1,
+            declared_separator: None,
+            escape,
+        }
     }
 
     /// Reads ahead to row `index`, and returns whether the preamble has that row.
     pub fn has_row(&mut self, index: usize) -> io::Result<bool> {
-        while self.rows.len() <= index && index < PREAMBLE {
+        while self.rows.len() <= index && index < MAX_PREAMBLE_ROWS {
             let start = self.bytes.len();
             let line = self.next_line;
             self.read_row()?;
@@ -52,7 +59,7 @@ impl Preamble {
             self.next_line += (ends - row.windows(2).filter(|two| two == b"\r\n").count()) as u64;
             let is_filler = |byte: &u8| byte.is_ascii_whitespace() || SEPARATORS.contains(byte);
             match named_separator(row).filter(|_| line == 1) {
-                Some(named) => self.named = Some(named),
+                Some(named) => self.declared_separator = Some(named),
                 None if row.iter().all(is_filler) => {}
                 None => self.rows.push((line, start..self.bytes.len())),
             }
@@ -62,7 +69,7 @@ impl Preamble {
 
     /// The separators to try, once the first row has been read.
     pub fn separators(&self) -> Vec<u8> {
-        self.named.map_or(SEPARATORS.to_vec(), |named| vec![named])
+        self.declared_separator.map_or(SEPARATORS.to_vec(), |named| vec![named])
     }
 
     /// Splits a row that has been read.
@@ -79,7 +86,7 @@ impl Preamble {
         let rows = self.rows.iter().filter_map(|(_, range)| {
             let reader = reader(&self.bytes[range.clone()], separator, self.escape);
             let mut record = reader.into_byte_records().next()?.ok()?;
-            record.truncate(SAMPLE_CELLS);
+            record.truncate(SAMPLE_CELLS_PER_ROW);
             Some(record)
         });
         rows.collect()
@@ -106,7 +113,7 @@ impl Preamble {
     fn read_row(&mut self) -> io::Result<()> {
         let mut is_quoted = false;
         let mut may_open = true;
-        while self.bytes.len() < PREAMBLE_BYTES {
+        while self.bytes.len() < MAX_PREAMBLE_BYTES {
             let bytes = self.text.fill_buf()?;
             let end = bytes.iter().position(|byte| {
                 if *byte == b'"' {
@@ -152,7 +159,7 @@ fn reader<R: Read>(text: R, separator: u8, escape: Option<u8>) -> csv::Reader<R>
 
 /// Streams the rows of a table, skipping empty lines.
 pub(crate) struct Rows<R = Stream> {
-    reader: csv::Reader<Quotes<R>>,
+    reader: csv::Reader<QuoteChecker<R>>,
     pub separator: u8,
     /// The current row.
     pub record: ByteRecord,
@@ -162,7 +169,7 @@ pub(crate) struct Rows<R = Stream> {
 
 impl<R: Read> Rows<R> {
     fn new(text: R, separator: u8, escape: Option<u8>, line: u64) -> Rows<R> {
-        let reader = reader(Quotes::new(text, separator, escape, line), separator, escape);
+        let reader = reader(QuoteChecker::new(text, separator, escape, line), separator, escape);
         Rows { reader, separator, record: ByteRecord::new(), line }
     }
 

@@ -17,7 +17,7 @@ fn mapping(toml: &str) -> Mapping {
     Mapping::from_file(file).expect("the mapping of a test is valid")
 }
 
-const CSV: &str = r#"
+const CSV_MAPPING: &str = r#"
 id = "id"
 time = "time"
 type = "act"
@@ -70,11 +70,11 @@ fn gz(bytes: &[u8]) -> Vec<u8> {
     encoder.finish().expect("memory can be written")
 }
 
-const TWO: &str = "id,time,app,act,amount\n\
+const TWO_ROW_CSV: &str = "id,time,app,act,amount\n\
                    e1,2011-10-01T00:38:44.546+02:00,173,A_SENT,20000\n\
                    e2,2011-10-01T00:38:44Z,174,A_BACK,\n";
 
-fn two() -> Vec<String> {
+fn expected_two_rows() -> Vec<String> {
     vec![
         r#"1/2 bank/e1 bank.A_SENT app=173 2011-09-30T22:38:44.546Z {"amount":"20000"}"#.to_owned(),
         "2/3 bank/e2 bank.A_BACK app=174 2011-10-01T00:38:44Z ".to_owned(),
@@ -83,25 +83,25 @@ fn two() -> Vec<String> {
 
 #[test]
 fn csv_is_read_however_it_was_saved() {
-    let mapping = mapping(CSV);
+    let mapping = mapping(CSV_MAPPING);
     let cases: [(&str, Vec<u8>); 6] = [
-        ("plain", TWO.into()),
-        ("no newline at the end", TWO.trim_end().into()),
-        ("carriage returns", TWO.replace('\n', "\r\n").into()),
-        ("byte order mark", format!("\u{feff}{TWO}").into()),
-        ("gzip", gz(TWO.as_bytes())),
-        ("gzip of a byte order mark", gz(format!("\u{feff}{TWO}").as_bytes())),
+        ("plain", TWO_ROW_CSV.into()),
+        ("no newline at the end", TWO_ROW_CSV.trim_end().into()),
+        ("carriage returns", TWO_ROW_CSV.replace('\n', "\r\n").into()),
+        ("byte order mark", format!("\u{feff}{TWO_ROW_CSV}").into()),
+        ("gzip", gz(TWO_ROW_CSV.as_bytes())),
+        ("gzip of a byte order mark", gz(format!("\u{feff}{TWO_ROW_CSV}").as_bytes())),
     ];
     for (name, bytes) in cases {
-        assert_eq!(read_all(bytes, Format::Csv, &mapping), two(), "{name}");
+        assert_eq!(read_all(bytes, Format::Csv, &mapping), expected_two_rows(), "{name}");
     }
 }
 
 #[test]
 fn several_gzip_members_are_one_file() {
-    let (head, tail) = TWO.split_at(40);
+    let (head, tail) = TWO_ROW_CSV.split_at(40);
     let bytes = [gz(head.as_bytes()), gz(tail.as_bytes())].concat();
-    assert_eq!(read_all(bytes, Format::Csv, &mapping(CSV)), two());
+    assert_eq!(read_all(bytes, Format::Csv, &mapping(CSV_MAPPING)), expected_two_rows());
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn quotes_newlines_and_unicode_stay_as_they_are() {
                e1,2026-01-01T00:00:00Z,Ünï-1,A,\"two\nlines, \"\"quoted\"\"\"\n\
                e2,2026-01-01T00:00:00Z,日本,A,x\n";
     assert_eq!(
-        read_all(csv, Format::Csv, &mapping(CSV)),
+        read_all(csv, Format::Csv, &mapping(CSV_MAPPING)),
         [
             r#"1/2 bank/e1 bank.A app=Ünï-1 2026-01-01T00:00:00Z {"note":"two\nlines, \"quoted\""}"#,
             r#"2/4 bank/e2 bank.A app=日本 2026-01-01T00:00:00Z {"note":"x"}"#,
@@ -122,7 +122,7 @@ fn quotes_newlines_and_unicode_stay_as_they_are() {
 fn an_unclosed_quote_is_reported_instead_of_swallowing_rows() {
     let read = |rows: &str| {
         let csv = format!("id,time,app,act,note\ne1,2026-01-01T00:00:00Z,1,A,\n{rows}");
-        let found = read_all(csv, Format::Csv, &mapping(CSV));
+        let found = read_all(csv, Format::Csv, &mapping(CSV_MAPPING));
         assert!(found[0].starts_with("1/2 bank/e1 "), "{found:?}");
         found[1..].join("\n")
     };
@@ -177,7 +177,7 @@ fn a_bad_row_names_its_column_and_the_next_is_read() {
         e6,2026-01-01T00:00:00Z,\xff,A\n"
         .to_vec();
     csv.extend_from_slice(b"e7,2026-01-01T00:00:00Z,173,A\n");
-    let found = read_all(csv, Format::Csv, &mapping(&format!("{CSV}encoding = \"utf-8\"")));
+    let found = read_all(csv, Format::Csv, &mapping(&format!("{CSV_MAPPING}encoding = \"utf-8\"")));
     let expected = [
         "1/2 error: column time: \"yesterday\" is not a valid time, expected one such as",
         "2/3 error: column time: \"2026-01-01T00:00:00\" has no offset; add one",
@@ -195,7 +195,7 @@ fn a_bad_row_names_its_column_and_the_next_is_read() {
 
 #[test]
 fn local_times_are_read_in_the_zone_of_the_mapping() {
-    let mapping = mapping(&format!("{CSV}\ntime_zone = \"Europe/Amsterdam\""));
+    let mapping = mapping(&format!("{CSV_MAPPING}\ntime_zone = \"Europe/Amsterdam\""));
     let csv = "id,time,app,act\ne1,2026-07-01 12:00:00,1,A\ne2,2026-01-01T12:00:00,1,A\n";
     assert_eq!(
         read_all(csv, Format::Csv, &mapping),
@@ -208,7 +208,7 @@ fn local_times_are_read_in_the_zone_of_the_mapping() {
 
 #[test]
 fn an_empty_file_has_no_rows_but_csv_needs_a_header() {
-    let mapping = mapping(CSV);
+    let mapping = mapping(CSV_MAPPING);
     let cases: [(&str, &[&str]); 3] = [
         ("", &["cannot open: the file is empty, expected a header line with the column names"]),
         (
@@ -227,9 +227,9 @@ fn an_empty_file_has_no_rows_but_csv_needs_a_header() {
 
 #[test]
 fn a_truncated_gzip_file_ends_with_an_error() {
-    let mut bytes = gz(TWO.repeat(50).as_bytes());
+    let mut bytes = gz(TWO_ROW_CSV.repeat(50).as_bytes());
     bytes.truncate(bytes.len() - 12);
-    let found = read_all(bytes, Format::Csv, &mapping(CSV));
+    let found = read_all(bytes, Format::Csv, &mapping(CSV_MAPPING));
     assert!(found.last().is_some_and(|l| l.starts_with("cannot read: after row")), "{found:?}");
 }
 
@@ -249,8 +249,8 @@ fn the_error_for_a_missing_column_lists_the_existing_ones() {
         assert!(found[0].contains(expected), "{found:?}\n{expected}");
         assert!(!found[0].contains("is missing its header"), "{found:?}");
     }
-    let headless = TWO.split_once('\n').expect("a header").1;
-    let found = read_all(headless, Format::Csv, &mapping(CSV));
+    let headless = TWO_ROW_CSV.split_once('\n').expect("a header").1;
+    let found = read_all(headless, Format::Csv, &mapping(CSV_MAPPING));
     assert!(found[0].ends_with("the file is missing its header line"), "{found:?}");
 }
 
@@ -417,7 +417,8 @@ fn the_format_is_detected_from_the_file_name_unless_given() {
 #[test]
 fn skipped_rows_are_not_validated() {
     let csv = "id,time,app,act\ne1,bad,1,A\ne2,2026-01-01T00:00:00Z,1,A\n";
-    let mut reader = Reader::from_bytes(csv.into(), Format::Csv, &mapping(CSV)).expect("it opens");
+    let mut reader =
+        Reader::from_bytes(csv.into(), Format::Csv, &mapping(CSV_MAPPING)).expect("it opens");
     assert_eq!(reader.skip_rows(1), Ok(1));
     let row = reader.next_row().expect("memory can be read").expect("there is a row");
     assert_eq!((row.number, row.line), (2, 3));
@@ -428,7 +429,7 @@ fn skipped_rows_are_not_validated() {
 #[test]
 fn a_local_time_in_a_daylight_saving_gap_moves_forward() {
     let csv = |time: &str| format!("id,time,app,act\ne1,{time},1,A\n");
-    let zoned = mapping(&format!("{CSV}time_zone = \"America/New_York\""));
+    let zoned = mapping(&format!("{CSV_MAPPING}time_zone = \"America/New_York\""));
     // Clocks go from 02:00 to 03:00 on 2027-03-14, and back from 02:00 to 01:00 on 2027-11-07.
     for (local, expected) in [
         ("2027-03-14T01:59:59", "2027-03-14T06:59:59Z"),
@@ -468,16 +469,16 @@ fn a_mapping_that_does_not_fit_is_distinguished_from_a_file_that_cannot_be_read(
     };
     let wrong = |error: Option<OpenError>| matches!(error, Some(OpenError::Mapping(_)));
     let csv = b"id,time,app,act\n";
-    assert!(open(csv, Format::Csv, CSV).is_none());
-    assert!(wrong(open(csv, Format::Csv, &CSV.replace("\"id\"", "\"ident\""))));
+    assert!(open(csv, Format::Csv, CSV_MAPPING).is_none());
+    assert!(wrong(open(csv, Format::Csv, &CSV_MAPPING.replace("\"id\"", "\"ident\""))));
     assert!(wrong(open(csv, Format::Csv, "customer = [\"app=app\"]")));
     assert!(wrong(open(b"{}", Format::Cloudevents, "id = \"x\"")));
-    assert!(matches!(open(b"", Format::Csv, CSV), Some(OpenError::File(_))));
+    assert!(matches!(open(b"", Format::Csv, CSV_MAPPING), Some(OpenError::File(_))));
     assert!(matches!(
-        Reader::open(Path::new("nowhere.csv"), &mapping(CSV)).err(),
+        Reader::open(Path::new("nowhere.csv"), &mapping(CSV_MAPPING)).err(),
         Some(OpenError::File(_))
     ));
-    assert!(wrong(Reader::open(Path::new("nowhere.txt"), &mapping(CSV)).err()));
+    assert!(wrong(Reader::open(Path::new("nowhere.txt"), &mapping(CSV_MAPPING)).err()));
 }
 
 #[test]

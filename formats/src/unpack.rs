@@ -12,12 +12,12 @@ mod table;
 mod workbook;
 mod workbook_limits;
 
-pub(super) use archive::CHOOSE_ENTRY;
+pub(super) use archive::CHOOSE_ENTRY_ADVICE;
 pub use deadline::{ReadTimeout, read_until};
-pub(super) use source::Source;
+pub(super) use source::SeekableSource;
 pub(super) use workbook::sheet_note;
 
-use super::header::Form;
+use super::header::CellType;
 use super::notes::Notes;
 use deadline::Deadline;
 use std::io::{self, BufRead, BufReader, Read};
@@ -25,25 +25,25 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 /// Bytes read at once.
-pub(super) const BUFFER: usize = 256 << 10;
+pub(super) const BUFFER_BYTES: usize = 256 << 10;
 /// How many archives and compressions may be nested.
-const LAYERS: usize = 3;
-/// A file may expand to this many bytes, plus [`EXPANSION`] times its size. Gzip alone cannot
-/// exceed that.
-const FREE_BYTES: u64 = 64 << 20;
-const EXPANSION: u64 = 2_000;
+const MAX_COMPRESSION_LAYERS: usize = 3;
+/// A file may expand to this many bytes, plus [`MAX_EXPANSION_RATIO`] times its size. Gzip alone
+/// cannot exceed that.
+const BASE_ALLOWANCE_BYTES: u64 = 64 << 20;
+const MAX_EXPANSION_RATIO: u64 = 2_000;
 /// The most bytes that an upload may expand to.
-const UPLOAD_BYTES: u64 = 256 << 20;
+const MAX_UNPACKED_UPLOAD_BYTES: u64 = 256 << 20;
 /// The memory that an xz decoder may use, in KiB. `xz -9` needs 65 MiB.
-const XZ_MEMORY_KIB: u32 = 129 << 10;
+const MAX_XZ_MEMORY_KIB: u32 = 129 << 10;
 
-const GZIP: &[u8] = b"\x1f\x8b";
-const XZ: &[u8] = b"\xfd7zXZ\0";
-const ZIP: [&[u8]; 2] = [b"PK\x03\x04", b"PK\x05\x06"];
+const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
+const XZ_MAGIC: &[u8] = b"\xfd7zXZ\0";
+const ZIP_MAGIC: [&[u8]; 2] = [b"PK\x03\x04", b"PK\x05\x06"];
 /// The last byte starts a page header or the footer, which sets the file apart from text that
 /// starts with `PAR1`.
-const PARQUET: &[u8] = b"PAR1\x15";
-const UNSUPPORTED: [(&[u8], &str); 5] = [
+const PARQUET_MAGIC: &[u8] = b"PAR1\x15";
+const UNSUPPORTED_FORMATS: [(&[u8], &str); 5] = [
     (
         b"\xd0\xcf\x11\xe0",
         "it is an Excel 97-2003 (.xls) or password-protected workbook; save it as .xlsx without a password, or as CSV",
@@ -61,7 +61,7 @@ pub(super) type Stream = Box<dyn BufRead + Send>;
 
 /// The caller's choices for opening a file.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Options {
+pub(super) struct UnpackOptions {
     /// A workbook's sheet, or a file in an archive.
     pub sheet: Option<String>,
     /// Write a workbook's numbers with a decimal comma, like the text in its other cells.
@@ -70,16 +70,16 @@ pub(super) struct Options {
     pub max_bytes: Option<u64>,
 }
 
-impl Options {
+impl UnpackOptions {
     /// The options for a file that someone has sent to a server.
-    pub fn upload() -> Options {
-        Options { max_bytes: Some(UPLOAD_BYTES), ..Options::default() }
+    pub fn upload() -> UnpackOptions {
+        UnpackOptions { max_bytes: Some(MAX_UNPACKED_UPLOAD_BYTES), ..UnpackOptions::default() }
     }
 }
 
 /// What unpacking has found out about a file.
 #[derive(Default)]
-pub(super) struct Contents {
+pub(super) struct ContentInfo {
     /// The name of the file that was taken from an archive.
     pub entry: Option<String>,
     /// Whether the text is CSV that was converted from a workbook or Parquet.
@@ -88,35 +88,38 @@ pub(super) struct Contents {
     /// value](crate::cells::is_unavailable).
     pub is_workbook: bool,
     /// The column types of a Parquet file. They are set before its first byte is returned.
-    pub forms: Arc<OnceLock<Vec<Form>>>,
+    pub forms: Arc<OnceLock<Vec<CellType>>>,
     /// A workbook's visible sheets.
     pub sheets: Vec<String>,
 }
 
 pub(super) struct Unpacker {
-    pub options: Options,
-    pub limit: Limit,
+    pub options: UnpackOptions,
+    pub limit: ExpansionLimit,
     pub notes: Notes,
-    pub contents: Contents,
+    pub contents: ContentInfo,
 }
 
 /// How far a file may expand.
 #[derive(Clone)]
-pub(super) struct Limit {
+pub(super) struct ExpansionLimit {
     pub read: Arc<AtomicU64>,
     pub size: Option<u64>,
     pub max_bytes: Option<u64>,
 }
 
-impl Limit {
+impl ExpansionLimit {
     /// Checks a number of expanded bytes against an allowance of `ratio` times the file's size.
     fn check(&self, bytes: u64, ratio: u64) -> io::Result<()> {
         if let Some(max) = self.max_bytes.filter(|max| bytes > *max) {
-            return Err(invalid(format!("it expands to more than {} MiB; split it", max >> 20)));
+            return Err(invalid_file(format!(
+                "it expands to more than {} MiB; split it",
+                max >> 20
+            )));
         }
         let size = self.size.unwrap_or_else(|| self.read.load(Ordering::Relaxed));
-        if bytes > size.saturating_mul(ratio).saturating_add(FREE_BYTES) {
-            return Err(invalid(format!(
+        if bytes > size.saturating_mul(ratio).saturating_add(BASE_ALLOWANCE_BYTES) {
+            return Err(invalid_file(format!(
                 "it expands to more than {ratio} times its size; if you trust it, extract it or save it as CSV first"
             )));
         }
@@ -126,25 +129,25 @@ impl Limit {
     pub fn apply(&self, raw: impl Read + Send + 'static) -> Stream {
         let limit = self.clone();
         Box::new(BufReader::with_capacity(
-            BUFFER,
-            Limited { raw, limit, count: 0, deadline: Deadline::current() },
+            BUFFER_BYTES,
+            LimitedReader { raw, limit, count: 0, deadline: Deadline::current() },
         ))
     }
 }
 
-struct Limited<R> {
+struct LimitedReader<R> {
     raw: R,
-    limit: Limit,
+    limit: ExpansionLimit,
     count: u64,
     deadline: Deadline,
 }
 
-impl<R: Read> Read for Limited<R> {
+impl<R: Read> Read for LimitedReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.deadline.check()?;
         let count = self.raw.read(buffer)?;
         self.count += count as u64;
-        self.limit.check(self.count, EXPANSION)?;
+        self.limit.check(self.count, MAX_EXPANSION_RATIO)?;
         Ok(count)
     }
 }
@@ -152,30 +155,37 @@ impl<R: Read> Read for Limited<R> {
 impl Unpacker {
     /// Removes all layers of compression and archiving from `stream`. `source` gives random access
     /// to the same bytes, if available.
-    pub fn unpack(&mut self, mut stream: Stream, mut source: Option<Source>) -> io::Result<Stream> {
-        for _ in 0..=LAYERS {
+    pub fn unpack(
+        &mut self,
+        mut stream: Stream,
+        mut source: Option<SeekableSource>,
+    ) -> io::Result<Stream> {
+        for _ in 0..=MAX_COMPRESSION_LAYERS {
             let start = stream.fill_buf()?;
-            if let Some((_, why)) = UNSUPPORTED.iter().find(|(magic, _)| start.starts_with(magic)) {
-                return Err(invalid(*why));
+            if let Some((_, why)) =
+                UNSUPPORTED_FORMATS.iter().find(|(magic, _)| start.starts_with(magic))
+            {
+                return Err(invalid_file(*why));
             }
 
-            let is_gzip = start.starts_with(GZIP);
-            let is_xz = start.starts_with(XZ);
-            let is_zip = ZIP.iter().any(|magic| start.starts_with(magic));
-            let is_parquet = start.starts_with(PARQUET);
+            let is_gzip = start.starts_with(GZIP_MAGIC);
+            let is_xz = start.starts_with(XZ_MAGIC);
+            let is_zip = ZIP_MAGIC.iter().any(|magic| start.starts_with(magic));
+            let is_parquet = start.starts_with(PARQUET_MAGIC);
             let source = source.take();
             stream = if is_gzip {
                 self.limit.apply(flate2::bufread::MultiGzDecoder::new(stream))
             } else if is_xz {
                 self.limit.apply(pipe::spawn("xz file", move |out| {
-                    let mut xz = lzma_rust2::XzReader::new_mem_limit(stream, true, XZ_MEMORY_KIB);
-                    io::copy(&mut xz, out).map(drop).map_err(|e| damaged("xz file", e))
+                    let mut xz =
+                        lzma_rust2::XzReader::new_mem_limit(stream, true, MAX_XZ_MEMORY_KIB);
+                    io::copy(&mut xz, out).map(drop).map_err(|e| damaged_file("xz file", e))
                 })?)
             } else if is_zip {
-                let source = source.map_or_else(|| Source::copy_of(stream), Ok)?;
+                let source = source.map_or_else(|| SeekableSource::copy_of(stream), Ok)?;
                 archive::open(source, self)?
             } else if is_parquet {
-                let source = source.map_or_else(|| Source::copy_of(stream), Ok)?;
+                let source = source.map_or_else(|| SeekableSource::copy_of(stream), Ok)?;
                 self.contents.is_table = true;
                 self.limit.apply(parquet::open(
                     source,
@@ -190,12 +200,14 @@ impl Unpacker {
             }
         }
 
-        Err(invalid(format!("it has more than {LAYERS} layers of compression; extract it first")))
+        Err(invalid_file(format!(
+            "it has more than {MAX_COMPRESSION_LAYERS} layers of compression; extract it first"
+        )))
     }
 }
 
 /// The sheets of a workbook, or the data files in a ZIP archive. Other files have none.
-pub(super) fn parts(source: Source, limit: &Limit) -> Vec<String> {
+pub(super) fn parts(source: SeekableSource, limit: &ExpansionLimit) -> Vec<String> {
     archive::parts(source, limit).unwrap_or_default()
 }
 
@@ -207,27 +219,28 @@ pub(super) fn bare_name(name: &str) -> String {
 }
 
 /// Finds a name exactly, or else ignoring case.
-fn named<'a>(names: &'a [String], wanted: &str) -> Option<&'a String> {
+fn find_name<'a>(names: &'a [String], wanted: &str) -> Option<&'a String> {
     let exact = names.iter().find(|name| *name == wanted);
     exact.or_else(|| names.iter().find(|name| name.to_lowercase() == wanted.to_lowercase()))
 }
 
 /// The first few names, for a message.
-pub(super) fn listed(names: &[String]) -> String {
-    const SHOWN: usize = 20;
-    let shown: Vec<String> = names.iter().take(SHOWN).map(|name| format!("{name:?}")).collect();
-    match names.len().saturating_sub(SHOWN) {
+pub(super) fn format_names(names: &[String]) -> String {
+    const MAX_NAMES_SHOWN: usize = 20;
+    let shown: Vec<String> =
+        names.iter().take(MAX_NAMES_SHOWN).map(|name| format!("{name:?}")).collect();
+    match names.len().saturating_sub(MAX_NAMES_SHOWN) {
         0 => shown.join(", "),
         more => format!("{} and {more} more", shown.join(", ")),
     }
 }
 
-fn invalid(message: impl Into<String>) -> io::Error {
+fn invalid_file(message: impl Into<String>) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, message.into())
 }
 
-fn damaged(what: &str, cause: impl std::fmt::Display) -> io::Error {
-    invalid(format!(
+fn damaged_file(what: &str, cause: impl std::fmt::Display) -> io::Error {
+    invalid_file(format!(
         "the {what} cannot be read ({cause}); check that it is complete, or export it again"
     ))
 }

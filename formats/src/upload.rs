@@ -5,7 +5,7 @@ mod columns;
 mod propose;
 
 use super::mapping::{DateOrder, Format, Mapping, MappingFile, format_by_extension};
-use super::unpack::{self, Limit, Options, Source};
+use super::unpack::{self, ExpansionLimit, SeekableSource, UnpackOptions};
 use super::{ReadSettings, Reader, Rows, SignalConsent, TypeNames, open};
 use bytes::Bytes;
 use columns::Layout;
@@ -14,7 +14,7 @@ use std::io::Cursor;
 use std::sync::Arc;
 
 /// Values shown for each column.
-const SAMPLES: usize = 3;
+const SAMPLES_PER_COLUMN: usize = 3;
 
 /// An uploaded event log in any format that [`Reader`] reads.
 #[doc(hidden)]
@@ -42,13 +42,13 @@ impl LogUpload {
         preview: &mut EventLogPreview,
     ) -> Result<Reader, String> {
         let size = self.bytes.len() as u64;
-        let limit = Limit {
+        let limit = ExpansionLimit {
             read: Arc::default(),
             size: Some(size),
-            max_bytes: Options::upload().max_bytes,
+            max_bytes: UnpackOptions::upload().max_bytes,
         };
         preview.sheets = unpack::parts(
-            Source::new(Cursor::new(self.bytes.clone()), size, Arc::default()),
+            SeekableSource::new(Cursor::new(self.bytes.clone()), size, Arc::default()),
             &limit,
         );
 
@@ -58,7 +58,7 @@ impl LogUpload {
             // The first sheet is often a cover or a summary.
             let has_dates =
                 |layout: &Result<Layout, String>| layout.as_ref().is_ok_and(Layout::has_dates);
-            for sheet in preview.sheets.iter().take(super::settings::SHEETS_TRIED) {
+            for sheet in preview.sheets.iter().take(super::settings::MAX_SHEETS_TRIED) {
                 if has_dates(&layout) {
                     break;
                 }
@@ -72,13 +72,13 @@ impl LogUpload {
         }
 
         let layout = layout?;
-        layout.name().clone_into(&mut preview.format);
+        layout.format_name().clone_into(&mut preview.format);
         let stages = propose::stages(&layout);
         for (column, stage) in layout.columns.iter().zip(&stages) {
-            let samples = column.values.iter().take(SAMPLES);
+            let samples = column.values.iter().take(SAMPLES_PER_COLUMN);
             preview.columns.push(EventLogColumn {
                 name: column.name.clone(),
-                samples: samples.map(|value| super::audience::sample(value)).collect(),
+                samples: samples.map(|value| super::audience::truncate_sample(value)).collect(),
                 stage: stage.clone().unwrap_or_default(),
                 is_number: false,
             });
@@ -118,19 +118,19 @@ impl LogUpload {
             open::from_bytes(self.bytes.clone(), settings.encoding, &settings.options())
                 .map_err(|error| error.to_string())?;
         let by_name = || format_by_extension(&unpack::bare_name(&self.name));
-        let format = settings.detect(&self.name, &mut opened).or_else(by_name);
+        let format = settings.detect_format(&self.name, &mut opened).or_else(by_name);
         Layout::read(opened.reader, format.unwrap_or(Format::Csv))
     }
 }
 
-fn given(text: &str) -> Option<String> {
+fn non_empty(text: &str) -> Option<String> {
     Some(text.to_owned()).filter(|text| !text.is_empty())
 }
 
 /// The settings that do not depend on the columns.
 fn base_settings(mapping: &EventLogMapping, mut file: MappingFile) -> Result<ReadSettings, String> {
-    file.encoding = given(&mapping.encoding);
-    file.time_zone = given(&mapping.time_zone);
+    file.encoding = non_empty(&mapping.encoding);
+    file.time_zone = non_empty(&mapping.time_zone);
     file.date_order = match mapping.date_order.as_str() {
         "" => None,
         "day" => Some(DateOrder::Day),
@@ -138,9 +138,9 @@ fn base_settings(mapping: &EventLogMapping, mut file: MappingFile) -> Result<Rea
         _ => return Err("the date order must be day or month".to_owned()),
     };
     let mut settings = ReadSettings::from(Mapping::from_file(file)?);
-    settings.sheet = given(&mapping.sheet);
+    settings.sheet = non_empty(&mapping.sheet);
     settings.missing.clone_from(&mapping.missing);
-    settings.max_bytes = Options::upload().max_bytes;
+    settings.max_bytes = UnpackOptions::upload().max_bytes;
     Ok(settings)
 }
 
@@ -161,14 +161,14 @@ fn settings(mapping: &EventLogMapping, layout: &Layout) -> Result<ReadSettings, 
     sojourn_journey::data::signal::Identifier::new(&mapping.identifier, "x")?;
     file.customer = vec![format!("{}={}", mapping.identifier, mapping.customer)];
     if needs_columns {
-        file.r#type = given(&mapping.activity);
-        file.time = given(&mapping.time);
-        file.time_of_day = given(&mapping.time_of_day);
+        file.r#type = non_empty(&mapping.activity);
+        file.time = non_empty(&mapping.time);
+        file.time_of_day = non_empty(&mapping.time_of_day);
     }
     if !layout.is_cloud_events {
-        file.id = given(&mapping.id);
+        file.id = non_empty(&mapping.id);
     }
-    file.object_type = given(&mapping.object_type);
+    file.object_type = non_empty(&mapping.object_type);
 
     let mut settings = base_settings(mapping, file)?;
     settings.stage_columns.clone_from(&mapping.stage_columns);

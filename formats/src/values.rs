@@ -1,6 +1,6 @@
 //! Converts the text of a cell or attribute to the JSON type that the mapping specifies.
 
-use super::header::Form;
+use super::header::CellType;
 use super::mapping::Mapping;
 use super::{RowError, days, numbers};
 use std::borrow::Cow;
@@ -8,37 +8,37 @@ use unicode_normalization::char::is_combining_mark;
 use unicode_normalization::{UnicodeNormalization as _, is_nfc};
 
 /// Common placeholders for a missing number.
-const NOT_A_NUMBER: [&str; 6] = ["n/a", "#n/a", "na", "nan", "null", "none"];
+const MISSING_NUMBER_PLACEHOLDERS: [&str; 6] = ["n/a", "#n/a", "na", "nan", "null", "none"];
 
 pub(super) fn is_unknown_number(text: &str) -> bool {
-    NOT_A_NUMBER.iter().any(|word| word.eq_ignore_ascii_case(text))
+    MISSING_NUMBER_PLACEHOLDERS.iter().any(|word| word.eq_ignore_ascii_case(text))
 }
 
 /// Converts a cell of the column `name` to JSON of the type `form`. Returns `None` for a
 /// placeholder number or date. `semicolons` says that the file is semicolon-separated; see
-/// [`numbers::json`].
-pub(super) fn json(
+/// [`numbers::to_json`].
+pub(super) fn to_json(
     mapping: &Mapping,
     name: &str,
     text: &str,
-    form: Form,
+    form: CellType,
     semicolons: bool,
 ) -> Result<Option<String>, RowError> {
     Ok(Some(match form {
-        Form::Number if is_unknown_number(text) => return Ok(None),
-        Form::Text => quoted(text),
-        Form::Time => quoted(&mapping.time(name, text)?.to_string()),
-        Form::Date => {
+        CellType::Number if is_unknown_number(text) => return Ok(None),
+        CellType::Text => json_string(text),
+        CellType::Time => json_string(&mapping.time(name, text)?.to_string()),
+        CellType::Date => {
             let date = days::read(mapping, name, text).map_err(|why| RowError::new(name, why))?;
-            return Ok(date.as_deref().map(quoted));
+            return Ok(date.as_deref().map(json_string));
         }
-        Form::Number => numbers::json(text, mapping.decimal_comma, semicolons)
-            .map_err(|e| RowError::new(name, format!("{} {e}", shortened(text))))?,
-        Form::Json => {
+        CellType::Number => numbers::to_json(text, mapping.decimal_comma, semicolons)
+            .map_err(|e| RowError::new(name, format!("{} {e}", excerpt_for_error(text))))?,
+        CellType::Json => {
             let text = numbers::keep_digits(text.as_bytes());
             let value: serde_json::Value = serde_json::from_slice(&text).map_err(|e| {
                 let text = String::from_utf8_lossy(&text);
-                RowError::new(name, format!("{} is not json: {e}", shortened(&text)))
+                RowError::new(name, format!("{} is not json: {e}", excerpt_for_error(&text)))
             })?;
             value.to_string()
         }
@@ -47,7 +47,7 @@ pub(super) fn json(
 
 /// Normalises text to Unicode NFC, so that a letter followed by a combining accent equals the
 /// precomposed letter.
-pub(super) fn composed(text: &str) -> Cow<'_, str> {
+pub(super) fn to_nfc(text: &str) -> Cow<'_, str> {
     if text.is_ascii() || is_nfc(text) {
         Cow::Borrowed(text)
     } else {
@@ -56,11 +56,11 @@ pub(super) fn composed(text: &str) -> Cow<'_, str> {
 }
 
 /// Encodes text as a JSON string.
-pub(super) fn quoted(text: &str) -> String {
+pub(super) fn json_string(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 
-pub(super) fn shortened(text: &str) -> String {
+pub(super) fn excerpt_for_error(text: &str) -> String {
     let mut short: String = text.chars().take(40).collect();
     if short.len() < text.len() {
         short.push('…');

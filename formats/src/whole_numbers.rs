@@ -2,20 +2,20 @@
 //! gap, and R writes `1e+05`. They keep their spelling unless the user asks for numbers, because
 //! earlier imports have stored it.
 
-use crate::cells::{self, LOSSY_DOUBLE};
-use crate::header::Form;
+use crate::cells::{self, MIN_LOSSY_DOUBLE};
+use crate::header::CellType;
 use crate::notes::Notes;
 use std::cell::Cell;
 
 /// The value of a text such as `1001.0` or `1e+05`, and whether it still has all of its digits.
-fn floating(text: &str) -> Option<(f64, bool)> {
+fn parse_float(text: &str) -> Option<(f64, bool)> {
     let is_whole = |whole: &str| {
         let digits = whole.strip_prefix('-').unwrap_or(whole);
         matches!(digits.as_bytes(), [b'0'] | [b'1'..=b'9', ..])
             && digits.bytes().all(|byte| byte.is_ascii_digit())
     };
     let limit = match text.strip_suffix(".0") {
-        Some(whole) if is_whole(whole) => LOSSY_DOUBLE,
+        Some(whole) if is_whole(whole) => MIN_LOSSY_DOUBLE,
         // R keeps 15 digits.
         None if text.contains("e+") => 1e15,
         _ => return None,
@@ -26,13 +26,13 @@ fn floating(text: &str) -> Option<(f64, bool)> {
 
 /// The whole number that a text such as `1001.0` or `1e+05` stands for.
 pub(crate) fn whole_number(text: &str) -> Option<String> {
-    let (number, is_exact) = floating(text)?;
+    let (number, is_exact) = parse_float(text)?;
     is_exact.then(|| number.to_string())
 }
 
 /// Refuses a number that is too large to have survived as floating point.
 pub(crate) fn check_precision(text: &str) -> Result<(), String> {
-    match floating(text) {
+    match parse_float(text) {
         Some((_, false)) => Err(format!(
             "{text:?} is a floating-point number that may have lost digits; export the column as text"
         )),
@@ -43,7 +43,7 @@ pub(crate) fn check_precision(text: &str) -> Result<(), String> {
 /// A table's column of signal IDs or identifiers.
 pub(crate) struct IdColumn {
     pub index: usize,
-    pub form: Option<Form>,
+    pub form: Option<CellType>,
     /// Whether the user has been warned of whole numbers, and of lost digits.
     warned: [Cell<bool>; 2],
 }
@@ -51,8 +51,11 @@ pub(crate) struct IdColumn {
 impl IdColumn {
     /// Builds an entry for each column index and type suffix in `uses`. If a column is mapped
     /// twice, a suffix on either use applies to both, and conflicting suffixes are an error.
-    pub fn list(uses: &[(usize, Option<Form>)], names: &[String]) -> Result<Vec<IdColumn>, String> {
-        let column = |&(index, _): &(usize, Option<Form>)| {
+    pub fn list(
+        uses: &[(usize, Option<CellType>)],
+        names: &[String],
+    ) -> Result<Vec<IdColumn>, String> {
+        let column = |&(index, _): &(usize, Option<CellType>)| {
             let mut forms =
                 uses.iter().filter(|(other, _)| *other == index).filter_map(|(_, form)| *form);
             let form = forms.next();
@@ -69,15 +72,15 @@ impl IdColumn {
 
     /// The ID in a cell.
     pub fn read(&self, text: &str, heading: &str, notes: &Notes) -> Result<String, String> {
-        if self.form == Some(Form::Text) {
+        if self.form == Some(CellType::Text) {
             return Ok(text.to_owned());
         }
         cells::check_digits(text)?;
-        if self.form == Some(Form::Number) {
+        if self.form == Some(CellType::Number) {
             check_precision(text)?;
             return Ok(whole_number(text).unwrap_or_else(|| text.to_owned()));
         }
-        if let Some((number, is_exact)) = floating(text)
+        if let Some((number, is_exact)) = parse_float(text)
             && !self.warned[usize::from(!is_exact)].replace(true)
         {
             notes.add(&if is_exact { format!(

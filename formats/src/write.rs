@@ -118,14 +118,14 @@ impl<'a> From<&'a v1::Value> for Cell<'a> {
 /// Writes one table. The file is complete only after [`TableWriter::finish`].
 pub struct TableWriter<W: Write + Send> {
     columns: Vec<Column>,
-    inner: Inner<W>,
+    inner: FormatWriter<W>,
 }
 
-enum Inner<W: Write + Send> {
-    Csv(text::Csv<W>),
-    Jsonl(text::JsonLines<W>),
-    Parquet(Box<columnar::Parquet<W>>),
-    Xlsx(Box<workbook::Xlsx<W>>),
+enum FormatWriter<W: Write + Send> {
+    Csv(text::CsvWriter<W>),
+    Jsonl(text::JsonLinesWriter<W>),
+    Parquet(Box<columnar::ParquetWriter<W>>),
+    Xlsx(Box<workbook::XlsxWriter<W>>),
 }
 
 impl<W: Write + Send> TableWriter<W> {
@@ -135,10 +135,14 @@ impl<W: Write + Send> TableWriter<W> {
     /// The output cannot be written.
     pub fn new(format: TableFormat, columns: Vec<Column>, out: W) -> io::Result<TableWriter<W>> {
         let inner = match format {
-            TableFormat::Csv => Inner::Csv(text::Csv::new(&columns, out)?),
-            TableFormat::Jsonl => Inner::Jsonl(text::JsonLines::new(out)),
-            TableFormat::Parquet => Inner::Parquet(columnar::Parquet::new(&columns, out)?.into()),
-            TableFormat::Xlsx => Inner::Xlsx(workbook::Xlsx::new(&columns, out)?.into()),
+            TableFormat::Csv => FormatWriter::Csv(text::CsvWriter::new(&columns, out)?),
+            TableFormat::Jsonl => FormatWriter::Jsonl(text::JsonLinesWriter::new(out)),
+            TableFormat::Parquet => {
+                FormatWriter::Parquet(columnar::ParquetWriter::new(&columns, out)?.into())
+            }
+            TableFormat::Xlsx => {
+                FormatWriter::Xlsx(workbook::XlsxWriter::new(&columns, out)?.into())
+            }
         };
         Ok(TableWriter { columns, inner })
     }
@@ -146,7 +150,7 @@ impl<W: Write + Send> TableWriter<W> {
     /// Makes a CSV file hold every text unchanged, even if a spreadsheet would run it as a formula.
     #[must_use]
     pub fn exact(mut self, exact: bool) -> TableWriter<W> {
-        if let Inner::Csv(csv) = &mut self.inner {
+        if let FormatWriter::Csv(csv) = &mut self.inner {
             csv.exact = exact;
         }
         self
@@ -165,10 +169,10 @@ impl<W: Write + Send> TableWriter<W> {
             )));
         }
         match &mut self.inner {
-            Inner::Csv(csv) => csv.write(row),
-            Inner::Jsonl(lines) => lines.write(&self.columns, row),
-            Inner::Parquet(parquet) => parquet.write(&self.columns, row),
-            Inner::Xlsx(xlsx) => xlsx.write(&self.columns, row),
+            FormatWriter::Csv(csv) => csv.write(row),
+            FormatWriter::Jsonl(lines) => lines.write(&self.columns, row),
+            FormatWriter::Parquet(parquet) => parquet.write(&self.columns, row),
+            FormatWriter::Xlsx(xlsx) => xlsx.write(&self.columns, row),
         }
     }
 
@@ -190,10 +194,10 @@ impl<W: Write + Send> TableWriter<W> {
     /// The output cannot be written.
     pub fn finish(self) -> io::Result<Vec<String>> {
         match self.inner {
-            Inner::Csv(csv) => csv.finish(),
-            Inner::Jsonl(lines) => lines.finish(),
-            Inner::Parquet(parquet) => parquet.finish(),
-            Inner::Xlsx(xlsx) => xlsx.finish(),
+            FormatWriter::Csv(csv) => csv.finish(),
+            FormatWriter::Jsonl(lines) => lines.finish(),
+            FormatWriter::Parquet(parquet) => parquet.finish(),
+            FormatWriter::Xlsx(xlsx) => xlsx.finish(),
         }
     }
 }

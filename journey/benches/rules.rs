@@ -6,12 +6,12 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::executions::decide::{Input, Moment, decide};
+use sojourn_journey::executions::decide::{ExecutionInput, Moment, decide_events};
 use sojourn_journey::executions::enter::enter;
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::language::compile::{Journey, Known};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::compiled::CompiledJourney;
 use std::collections::BTreeMap;
 use std::hint::black_box;
 
@@ -44,8 +44,9 @@ fn signal(kind: &str, data: &[(&str, &str)]) -> Signal {
     }
 }
 
-fn begin(text: &str, kind: &str) -> (Compiled, Customer, Execution) {
-    let compiled = Journey::compile(text, &Known::default()).expect("a good journey").compiled;
+fn begin(text: &str, kind: &str) -> (CompiledJourney, Customer, Execution) {
+    let compiled =
+        Journey::compile(text, &CompileContext::default()).expect("a good journey").compiled;
     let start = signal(kind, &[]);
     let customer = Customer::new(start.identifiers[0].clone());
     let events = enter(&compiled, 1, &customer, &start, None, 1, Moment::now(Time(0)));
@@ -59,11 +60,11 @@ fn rules(c: &mut Criterion) {
         let signal = signal(kind, &[]);
         c.bench_function(&format!("decide/{name}"), |b| {
             b.iter(|| {
-                decide(
+                decide_events(
                     &loan,
                     black_box(&state),
                     &customer,
-                    Input::Signal(&signal),
+                    ExecutionInput::Signal(&signal),
                     Moment::now(Time(1)),
                 )
             });
@@ -71,8 +72,9 @@ fn rules(c: &mut Criterion) {
     }
 
     let moves = signal("bank.A_PARTLYSUBMITTED", &[]);
-    let input = Input::Signal(&moves);
-    let events = decide(&loan, &state, &customer, input, Moment::now(Time(1))).expect("it moves");
+    let input = ExecutionInput::Signal(&moves);
+    let events =
+        decide_events(&loan, &state, &customer, input, Moment::now(Time(1))).expect("it moves");
     c.bench_function("evolve/moves", |b| {
         b.iter_batched_ref(
             || state.clone(),
@@ -85,11 +87,11 @@ fn rules(c: &mut Criterion) {
     let signal = signal("Books.Invoice.updated", &[("Status", "Paid")]);
     c.bench_function("decide/condition", |b| {
         b.iter(|| {
-            decide(
+            decide_events(
                 &condition,
                 black_box(&state),
                 &customer,
-                Input::Signal(&signal),
+                ExecutionInput::Signal(&signal),
                 Moment::now(Time(1)),
             )
         });

@@ -7,16 +7,16 @@
 //! # A tour
 //!
 //! [`language::compile::Journey::compile`] turns a definition into a
-//! [`language::compiled::Compiled`] journey and locates every problem. After that:
+//! [`language::compiled::CompiledJourney`] journey and locates every problem. After that:
 //!
 //! - [`customers::turn`] takes one input through one customer, using the next three steps;
 //! - [`customers::plan::plan`] finds the executions that a signal reaches and the journeys that it
 //!   enters;
-//! - [`executions::enter::start`] and [`executions::decide::decide`] turn an input and a state into
-//!   events, without side effects;
+//! - [`executions::enter::start`] and [`executions::decide::decide_events`] turn an input and a
+//!   state into events, without side effects;
 //! - [`executions::evolve::evolve`] applies an event to a state without needing the definition, as
 //!   replicas do;
-//! - [`executions::owed::owed`] lists a state's pending timers and actions;
+//! - [`executions::owed::pending_effects`] lists a state's pending timers and actions;
 //! - [`executions::receipt::fate`] derives the signal's result from the events;
 //! - [`executions::why::why`] says why an execution is where it is, and [`reports::tally::Tally`]
 //!   counts executions by stage;
@@ -26,12 +26,12 @@
 //! This example processes one signal step by step:
 //!
 //! ```
-//! use sojourn_journey::language::compile::{Journey, Known};
+//! use sojourn_journey::language::compile::{CompileContext, Journey};
 //! use sojourn_journey::customers::customer::Customer;
-//! use sojourn_journey::executions::decide::{Input, Moment, decide};
-//! use sojourn_journey::executions::enter::{Start, start};
+//! use sojourn_journey::executions::decide::{ExecutionInput, Moment, decide_events};
+//! use sojourn_journey::executions::enter::{ExecutionStart, start};
 //! use sojourn_journey::executions::execution::Execution;
-//! use sojourn_journey::executions::owed::{Effect, owed};
+//! use sojourn_journey::executions::owed::{Effect, pending_effects};
 //! use sojourn_journey::executions::receipt::{Fate, fate};
 //! use sojourn_journey::data::signal::{Identifier, Signal};
 //! use sojourn_journey::data::time::Time;
@@ -51,7 +51,7 @@
 //!   - stage: silent
 //!     end: lost
 //! "#,
-//!     &Known::default(),
+//!     &CompileContext::default(),
 //! )
 //! .map_err(|problems| problems[0].to_string())?;
 //! let journey = checked.compiled;
@@ -74,13 +74,13 @@
 //! // The entry: events, and the state that they make.
 //! let now = Time::parse("2026-01-05T09:00:00Z")?;
 //! let form = signal("1", "web.form.submitted");
-//! let first = Start { version: 1, instance: None, run: 1, stage: 0 };
+//! let first = ExecutionStart { version: 1, instance: None, run: 1, stage: 0 };
 //! let events = start(&journey, first, &customer, &form, Moment::of(&form, now));
 //! let state = Execution::replay(&events).ok_or("no start")?;
 //! assert_eq!(state.visit.stage, "greeted");
 //!
 //! // One timer is pending.
-//! let effects = owed(&state);
+//! let effects = pending_effects(&state);
 //! assert!(matches!(
 //!     effects.as_slice(),
 //!     [Effect::Timer(timer)] if timer.place == "stage/greeted/transition/1"
@@ -88,8 +88,8 @@
 //!
 //! // A reply moves the execution.
 //! let reply = signal("2", "mail.replied");
-//! let events =
-//!     decide(&journey, &state, &customer, Input::Signal(&reply), Moment::of(&reply, now))?;
+//! let input = ExecutionInput::Signal(&reply);
+//! let events = decide_events(&journey, &state, &customer, input, Moment::of(&reply, now))?;
 //! assert_eq!(
 //!     fate(&events),
 //!     Fate::Moved { from: "greeted".to_owned(), to: "answered".to_owned(), via: vec![] }

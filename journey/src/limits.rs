@@ -5,22 +5,22 @@ use crate::data::time::Span;
 
 /// The most consecutive automatic moves. Beyond this, the execution stays in its stage with an
 /// incident.
-pub const MOVES_IN_A_ROW: u32 = 64;
+pub const MAX_CONSECUTIVE_MOVES: u32 = 64;
 
 /// The most visits per execution for which a history import fires every overdue timer. Beyond this,
 /// it skips ahead and raises an incident.
-pub const HISTORY_VISITS: u32 = 5_000;
+pub const MAX_IMPORTED_VISITS: u32 = 5_000;
 
 /// The most missed rounds of a repeat that a history import counts towards `at_most` between two
 /// signals.
-pub const HISTORY_ROUNDS: u32 = 10_000;
+pub const MAX_IMPORTED_REPEAT_ROUNDS: u32 = 10_000;
 
 /// The most signals that may wait while an execution is held.
 pub const WAITING_SIGNALS: usize = 1_000;
 
 /// The most bytes of signals that may wait while an execution is held, as
 /// [`crate::data::signal::Signal::size`] counts them.
-pub const WAITING_BYTES: usize = 256 * 1024;
+pub const WAITING_SIGNAL_BYTES: usize = 256 * 1024;
 
 /// The most bytes in one fact's value, as [`crate::data::value::Value::size`] counts them.
 pub const FACT_BYTES: usize = 4 * 1024;
@@ -33,13 +33,13 @@ pub const VALUE_DEPTH: usize = 16;
 
 /// The most bytes in all facts, variables and kept values of one execution, names included, as
 /// [`crate::data::value::Value::size`] counts them.
-pub const STATE_BYTES: usize = 64 * 1024;
+pub const EXECUTION_STATE_BYTES: usize = 64 * 1024;
 
 /// The most pending actions per execution.
-pub const OWED_ACTIONS: usize = 256;
+pub const PENDING_ACTIONS: usize = 256;
 
 /// The total bytes in the bodies of an execution's pending actions.
-pub const OWED_BYTES: usize = 1024 * 1024;
+pub const PENDING_ACTION_BYTES: usize = 1024 * 1024;
 
 /// The most failed actions that an execution keeps. Beyond this, the oldest is skipped, and the
 /// timeline records that.
@@ -47,69 +47,69 @@ pub const FAILED_ACTIONS: usize = 64;
 
 /// The total bytes in the bodies of an execution's failed actions. Enforced like
 /// [`FAILED_ACTIONS`].
-pub const FAILED_BYTES: usize = 256 * 1024;
+pub const FAILED_ACTION_BYTES: usize = 256 * 1024;
 
 /// An action that failed to render is retried automatically if its missing value arrives within
 /// this time.
-pub const LATE_VALUE: Span = Span::from_seconds(3_600);
+pub const LATE_VALUE_WINDOW: Span = Span::from_seconds(3_600);
 
 /// How long a message waits for an earlier one that is itself waiting for a webhook or record
 /// update.
-pub const ORDER_PATIENCE: Span = Span::from_seconds(60);
+pub const MESSAGE_ORDER_TIMEOUT: Span = Span::from_seconds(60);
 
 /// The longest that a message waits for a cap to clear. It also never waits more than a quarter of
 /// the cap's period.
-pub const CAP_WAIT: Span = Span::from_seconds(2 * 3_600);
+pub const MAX_FREQUENCY_CAP_WAIT: Span = Span::from_seconds(2 * 3_600);
 
 /// How long a cap may postpone a message, unless it has its own `max_delay`.
-pub const POSTPONED_FOR: Span = Span::from_seconds(3 * 86_400);
+pub const DEFAULT_MAX_POSTPONEMENT: Span = Span::from_seconds(3 * 86_400);
 /// The most messages that caps keep postponing for one customer on one channel. Beyond that, the
 /// oldest are skipped.
 pub const POSTPONED_MESSAGES: usize = 50;
 /// The most topics in a contact policy.
-pub const TOPICS: usize = 50;
+pub const TOPICS_PER_POLICY: usize = 50;
 
 /// Goals and conversions that a customer's record remembers per journey and instance. Beyond this,
 /// the oldest are forgotten.
-pub const MILESTONES: usize = 8;
+pub const MILESTONES_PER_INSTANCE: usize = 8;
 
 /// The maximum size of an action's rendered body.
 pub const ACTION_BYTES: usize = 64 * 1024;
 
 /// The most attributes per customer.
-pub const ATTRIBUTES: usize = 64;
+pub const ATTRIBUTES_PER_CUSTOMER: usize = 64;
 
 /// The most bytes in all attributes of one customer, names included.
 pub const ATTRIBUTE_BYTES: usize = 8 * 1024;
 
 /// How far back a journey may count facts that came before its entry.
-pub const LOOKBACK: Span = Span::from_seconds(86_400);
+pub const MAX_LOOKBACK: Span = Span::from_seconds(86_400);
 
 /// The most facts kept per customer for `lookback`. Beyond this, the oldest are dropped.
 pub const EARLY_FACTS: usize = 64;
 
 /// The maximum total size of the facts kept for `lookback`, including names. Enforced like
 /// [`EARLY_FACTS`].
-pub const EARLY_BYTES: usize = 8 * 1024;
+pub const EARLY_FACT_BYTES: usize = 8 * 1024;
 
 /// Opens and clicks that a customer's record remembers, so that each email is counted once. Beyond
 /// this, the oldest are forgotten.
-pub const ENGAGEMENTS: usize = 128;
+pub const ENGAGEMENTS_PER_CUSTOMER: usize = 128;
 
 /// Splits in which a customer's record remembers their group. Beyond this, the oldest assignment is
 /// forgotten.
-pub const ASSIGNMENTS: usize = 200;
+pub const SPLIT_ASSIGNMENTS_PER_CUSTOMER: usize = 200;
 
 /// The highest `at_most` or `per_day` of an entry rule. The catalog stores eight bytes for each
 /// admitted entry.
 pub const ENTRY_CAP: u32 = 100_000;
 
 /// How long the catalog keeps a day's `per_day` reservations, counted from that day's first entry.
-pub const DAILY_PLACES_KEPT: Span = Span::from_seconds(2 * 86_400);
+pub const DAILY_RESERVATION_RETENTION: Span = Span::from_seconds(2 * 86_400);
 
 /// The minimum time after a customer enters a journey before `joins` or `leaves` can start it
 /// again.
-pub const NOTICE_REENTRY: Span = Span::from_seconds(86_400);
+pub const NOTICE_REENTRY_INTERVAL: Span = Span::from_seconds(86_400);
 
 /// The most identifiers per customer.
 pub const CUSTOMER_IDENTIFIERS: usize = 64;
@@ -143,7 +143,7 @@ pub const ACTIVE_EXECUTIONS: usize = 100;
 
 /// The most runs in a customer's record. Beyond this, the earliest to end is dropped. Active runs
 /// are never dropped; see [`ACTIVE_EXECUTIONS`].
-pub const RUNS: usize = 200;
+pub const RUNS_PER_CUSTOMER: usize = 200;
 
 /// The most signals that a pattern remembers in one visit.
 pub const PATTERN_SIGNALS: usize = 64;

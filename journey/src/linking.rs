@@ -10,14 +10,14 @@ mod merge;
 mod seen;
 mod settings;
 
-pub use conflict::{exceeds_limits, were_unlinked};
+pub use conflict::{exceeds_limits, unlink_conflict};
 pub use settings::{Route, Settings};
 
 use crate::customers::customer::{Customer, CustomerChange};
 use crate::data::reason::NOT_LINKED;
 use crate::data::signal::Identifier;
 use crate::data::time::Time;
-use crate::executions::event::By;
+use crate::executions::event::Attribution;
 use crate::limits;
 use std::collections::BTreeMap;
 
@@ -38,7 +38,7 @@ pub struct Links {
     pub separated: Vec<Identifier>,
     /// For each identifier name, the newest value that arrived in a signal together with a
     /// higher-ranked identifier.
-    pub latest: BTreeMap<String, Latest>,
+    pub latest: BTreeMap<String, LatestIdentifier>,
 }
 
 /// Records that one identifier's customer was merged into another's.
@@ -66,7 +66,7 @@ pub enum LinkCause {
         kind: String,
     },
     /// An operator linked the identifiers or merged their customers.
-    Manual(By),
+    Manual(Attribution),
     /// A signal had carried both identifiers before linking was turned on.
     Backfill,
 }
@@ -86,7 +86,7 @@ pub struct Conflict {
 
 /// The newest value of an identifier.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Latest {
+pub struct LatestIdentifier {
     pub value: String,
     /// The event time of the latest signal that carried the value.
     pub occurred: Time,
@@ -141,7 +141,7 @@ impl Customer {
     /// Whether `identifier` is this customer's key or is linked to them. [`Customer::identifiers`]
     /// also lists those that appeared in signals but were never linked.
     pub fn owns(&self, identifier: &Identifier) -> bool {
-        self.owned().any(|owned| owned == identifier)
+        self.owned_identifiers().any(|owned| owned == identifier)
     }
 
     /// Whether the customer has an identifier, and no conflict or unlink has left it with someone
@@ -155,7 +155,7 @@ impl Customer {
     }
 
     /// The identifiers that resolve to this customer: their key first, then the linked ones.
-    pub fn owned(&self) -> impl Iterator<Item = &Identifier> {
+    pub fn owned_identifiers(&self) -> impl Iterator<Item = &Identifier> {
         let linked = self.links.linked.iter().map(|link| &link.identifier);
         std::iter::once(&self.key).chain(linked)
     }

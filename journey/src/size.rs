@@ -3,26 +3,27 @@
 
 use crate::data::signal::Signal;
 use crate::data::value::Value;
-use crate::executions::execution::{Execution, Failed};
+use crate::executions::execution::{Execution, FailedAction};
 
 /// The fixed overhead of each value, in bytes.
-const EACH: usize = 16;
+const VALUE_OVERHEAD_BYTES: usize = 16;
 
 impl Value {
     /// The estimated size in bytes: strings and keys, plus 16 for each value.
     pub fn size(&self) -> usize {
-        EACH + match self {
-            Value::String(text) => text.len(),
-            Value::Bytes(bytes) => bytes.len(),
-            Value::List(items) => items.iter().map(Value::size).sum(),
-            Value::Map(map) => map.iter().map(|(name, value)| name.len() + value.size()).sum(),
-            Value::Null
-            | Value::Bool(_)
-            | Value::Int(_)
-            | Value::Double(_)
-            | Value::Timestamp(_)
-            | Value::Duration(_) => 0,
-        }
+        VALUE_OVERHEAD_BYTES
+            + match self {
+                Value::String(text) => text.len(),
+                Value::Bytes(bytes) => bytes.len(),
+                Value::List(items) => items.iter().map(Value::size).sum(),
+                Value::Map(map) => map.iter().map(|(name, value)| name.len() + value.size()).sum(),
+                Value::Null
+                | Value::Bool(_)
+                | Value::Int(_)
+                | Value::Double(_)
+                | Value::Timestamp(_)
+                | Value::Duration(_) => 0,
+            }
     }
 
     /// How many lists and maps are nested here: 0 for a text or a number, 1 for a list of them.
@@ -51,8 +52,12 @@ impl Signal {
             .chain(&self.attributes)
             .map(|(name, value)| name.len() + value.size())
             .sum();
-        let who: usize = self.identifiers.iter().map(|i| EACH + i.name.len() + i.value.len()).sum();
-        4 * EACH + self.id.len() + self.source.len() + self.kind.len() + named + who
+        let who: usize = self
+            .identifiers
+            .iter()
+            .map(|i| VALUE_OVERHEAD_BYTES + i.name.len() + i.value.len())
+            .sum();
+        4 * VALUE_OVERHEAD_BYTES + self.id.len() + self.source.len() + self.kind.len() + named + who
     }
 }
 
@@ -66,7 +71,7 @@ impl Execution {
     }
 }
 
-impl Failed {
+impl FailedAction {
     /// The bytes of the failed action's body, or of the signal that is kept for rendering it.
     pub(crate) fn size(&self) -> usize {
         let signal = self.unrendered.as_ref().and_then(|u| u.signal.as_ref());

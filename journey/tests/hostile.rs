@@ -3,14 +3,14 @@
 // A test may look at the clock: it measures the compiler.
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)]
 
-use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::problem::Severity;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 /// The time limit for one compilation. It is higher for debug builds, which are about twenty times
 /// slower.
-const A_SECOND: u64 = if cfg!(debug_assertions) { 30 } else { 1 };
+const COMPILE_TIMEOUT_SECONDS: u64 = if cfg!(debug_assertions) { 30 } else { 1 };
 
 /// A hostile journey, and a substring of the expected error.
 struct Case {
@@ -19,7 +19,7 @@ struct Case {
 }
 
 /// A minimal journey with the given top-level and stage keys.
-fn whole(head: &str, stage: &str) -> String {
+fn journey_with(head: &str, stage: &str) -> String {
     format!(
         "journey: j\nentry: [{{ on: a.b }}]\n{head}\nstages:\n  - stage: x\n    {stage}\n  - {{ stage: y, end: done }}\n"
     )
@@ -91,7 +91,7 @@ fn cases() -> Vec<Case> {
         &"a".repeat(33),
     ] {
         add(format!("journey: {name}\nstages: [{{ stage: x, end: y }}]"), "name");
-        add(whole("title: t", &format!("transitions: [{{ to: {name} }}]")), "");
+        add(journey_with("title: t", &format!("transitions: [{{ to: {name} }}]")), "");
     }
     for (head, says) in [
         ("tilte: t", "`tilte` is not a valid key for a journey"),
@@ -126,7 +126,7 @@ fn cases() -> Vec<Case> {
         ("exit: [{ on: now }]", "cannot be a signal type"),
         ("exit: [{ on: action.done }]", "cannot be a signal type"),
     ] {
-        add(whole(head, "transitions: [{ to: y }]"), says);
+        add(journey_with(head, "transitions: [{ to: y }]"), says);
     }
 
     // Wrong stages and transitions.
@@ -215,7 +215,7 @@ fn cases() -> Vec<Case> {
         ("enter: [log]", "expected an action"),
         ("stage: x", "twice"),
     ] {
-        add(whole("title: t", stage), says);
+        add(journey_with("title: t", stage), says);
     }
 
     // Valid constructs in excessive numbers.
@@ -224,18 +224,21 @@ fn cases() -> Vec<Case> {
     let stages = many(1_001, &|i| format!("  - {{ stage: s{i}, end: done }}\n"));
     add(format!("journey: j\nstages:\n{stages}"), "1001 stages; at most 1000");
     add(
-        whole(
+        journey_with(
             "title: t",
             &format!("transitions: [{}]", many(65, &|i| format!("{{ to: y, on: a.b{i} }},"))),
         ),
         "65 transitions; at most 64",
     );
     add(
-        whole(&format!("variables: {{ {} }}", many(65, &|i| format!("v{i}: {{}}, "))), "leave: []"),
+        journey_with(
+            &format!("variables: {{ {} }}", many(65, &|i| format!("v{i}: {{}}, "))),
+            "leave: []",
+        ),
         "65 variables; at most 64",
     );
     add(
-        whole(
+        journey_with(
             "title: t",
             &format!(
                 "transitions: [{}]",
@@ -248,7 +251,7 @@ fn cases() -> Vec<Case> {
         "300 facts mentioned; at most 256",
     );
     add(
-        whole("title: t", &format!("enter: [{}]", "{ log: a },".repeat(65))),
+        journey_with("title: t", &format!("enter: [{}]", "{ log: a },".repeat(65))),
         "65 actions in one list; at most 64",
     );
 
@@ -269,25 +272,34 @@ fn cases() -> Vec<Case> {
     ] {
         let quoted = expression.replace('\'', "''");
         add(
-            whole("title: t", &format!("transitions: [{{ to: y, on: c.d, when: '{quoted}' }}]")),
+            journey_with(
+                "title: t",
+                &format!("transitions: [{{ to: y, on: c.d, when: '{quoted}' }}]"),
+            ),
             "the expression ",
         );
-        add(whole("title: t", &format!("enter: [{{ log: '{{{{ {quoted} }}}}' }}]")), "the text ");
+        add(
+            journey_with("title: t", &format!("enter: [{{ log: '{{{{ {quoted} }}}}' }}]")),
+            "the text ",
+        );
     }
     cases
 }
 
 #[test]
 fn every_hostile_journey_gets_a_located_error_and_no_panic() {
-    let known = Known { endpoints: Some(BTreeSet::from(["crm".to_owned()])), ..Known::default() };
+    let known = CompileContext {
+        endpoints: Some(BTreeSet::from(["crm".to_owned()])),
+        ..CompileContext::default()
+    };
     let cases = cases();
     assert!(cases.len() >= 100, "{} cases", cases.len());
 
     let mut wrong = Vec::new();
     for Case { text, says } in &cases {
-        let began = spent();
+        let began = cpu_time();
         let result = Journey::compile(text, &known);
-        let took = spent().saturating_sub(began);
+        let took = cpu_time().saturating_sub(began);
         let name: String = text.chars().take(300).collect();
         let problems = match result {
             Ok(_) => {
@@ -314,7 +326,7 @@ fn every_hostile_journey_gets_a_located_error_and_no_panic() {
         if problems.iter().any(|p| p.message.contains("please report")) {
             wrong.push(format!("{name}\n  panicked"));
         }
-        if took > Duration::from_secs(A_SECOND) {
+        if took > Duration::from_secs(COMPILE_TIMEOUT_SECONDS) {
             wrong.push(format!("{name}\n  took {took:?}"));
         }
     }
@@ -324,7 +336,7 @@ fn every_hostile_journey_gets_a_located_error_and_no_panic() {
 
 /// This process's CPU time, which other load on the machine does not inflate. It includes the other
 /// test in this file, which may run concurrently.
-fn spent() -> Duration {
+fn cpu_time() -> Duration {
     static BEGAN: std::sync::LazyLock<Instant> = std::sync::LazyLock::new(Instant::now);
     let began = *BEGAN;
     let ticks = std::fs::read_to_string("/proc/self/stat").ok().and_then(|stat| {
@@ -355,10 +367,10 @@ fn the_largest_journeys_compile_within_the_time_limit() {
         .collect();
     for (name, stages) in [("wide", wide), ("dense", dense), ("heavy", heavy)] {
         let text = format!("journey: j\nentry: [{{ on: a.b }}]\nstages:\n{stages}");
-        let began = spent();
+        let began = cpu_time();
         // Each input is right at a limit, so either result is fine.
-        let _ = Journey::compile(&text, &Known::default());
-        let took = spent().saturating_sub(began);
-        assert!(took < Duration::from_secs(A_SECOND), "{name} took {took:?}");
+        let _ = Journey::compile(&text, &CompileContext::default());
+        let took = cpu_time().saturating_sub(began);
+        assert!(took < Duration::from_secs(COMPILE_TIMEOUT_SECONDS), "{name} took {took:?}");
     }
 }

@@ -4,8 +4,8 @@ use proptest::prelude::*;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::language::compile::{Journey, Known};
-use sojourn_journey::language::expr::{Base, Expression, Scope};
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::expr::{EvalSettings, Expression, Scope};
 use std::collections::BTreeMap;
 
 const COLOUR: &str = include_str!("../../examples/colour/journey.yaml");
@@ -91,7 +91,7 @@ proptest! {
             let end = (start + cut..=text.len()).find(|i| text.is_char_boundary(*i)).unwrap_or(text.len());
             text.replace_range(start..end, PIECES[piece]);
         }
-        if let Err(problems) = Journey::compile(&text, &Known::default()) {
+        if let Err(problems) = Journey::compile(&text, &CompileContext::default()) {
             prop_assert!(!problems.is_empty());
             for problem in problems {
                 prop_assert!(!problem.message.contains("please report"), "{problem}\n{text}");
@@ -108,11 +108,11 @@ proptest! {
                 Ok(expression) => {
                     let customer = customer();
                     let scope = Scope { signal: None, customer: &customer, execution: None, now: Time(0) };
-                    let whole = expression.holds(&Base::default(), &scope);
-                    let parts = expression.parts(&Base::default(), &scope);
+                    let whole = expression.holds(&EvalSettings::default(), &scope);
+                    let parts = expression.parts(&EvalSettings::default(), &scope);
                     // If a conjunction is true, each of its parts must be true.
                     if whole == Ok(true) && !expression.any_part_is_enough() {
-                        prop_assert!(parts.iter().all(|p| p.state == sojourn_journey::language::expr::Holds::Yes), "{source}: {parts:?}");
+                        prop_assert!(parts.iter().all(|p| p.state == sojourn_journey::language::expr::ConditionResult::Yes), "{source}: {parts:?}");
                     }
                 }
                 Err(refused) => prop_assert!(!refused.message.contains("please report"), "{source}: {}", refused.message),

@@ -4,7 +4,7 @@
 #![allow(clippy::disallowed_methods)] // a test may read files: it reads the committed schema
 
 use serde_json::Value;
-use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compile::{CompileContext, Journey};
 
 #[test]
 fn the_committed_schema_is_up_to_date() {
@@ -130,7 +130,7 @@ fn the_schema_and_the_compiler_accept_the_same_transitions() {
         for way in ways {
             let text = format!("{{\"journey\": \"j\", {}}}", stages.replace("WAY", way));
             let value: Value = serde_json::from_str(&text).expect("the case is JSON");
-            let compiled = Journey::compile(&text, &Known::default());
+            let compiled = Journey::compile(&text, &CompileContext::default());
             assert_eq!(compiled.is_ok(), expected, "compiler: {way}\n{:#?}", compiled.err());
             assert_eq!(is_valid(&root, &root, &value), expected, "schema: {way}");
         }

@@ -7,7 +7,7 @@ pub use sojourn_node_insight::paths;
 pub use sojourn_node_intake::{hooks, signals};
 pub use sojourn_node_journeys::{customers, executions, journeys, linking};
 pub use sojourn_node_messaging::suppressions;
-pub use sojourn_node_runtime::cluster_key::{cluster_key, keep_cluster_key};
+pub use sojourn_node_runtime::cluster_key::{create_key_when_supported, ensure_cluster_key};
 
 /// Helpers that several services use.
 pub mod common {

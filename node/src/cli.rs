@@ -165,7 +165,7 @@ pub enum ServerExit {
     /// The command succeeded, or the server was asked to stop.
     Done = 0,
     /// The request was refused or a check failed.
-    No = 1,
+    Failed = 1,
     /// The command line or the configuration is wrong.
     Usage = 2,
     /// No server was reached in time.
@@ -176,12 +176,12 @@ pub enum ServerExit {
     Bug = 70,
 }
 
-fn load(file: Option<&std::path::Path>, flags: &Flags) -> Result<Config, ServerExit> {
-    load_with(file, flags, |_| {})
+fn load_config(file: Option<&std::path::Path>, flags: &Flags) -> Result<Config, ServerExit> {
+    load_config_with(file, flags, |_| {})
 }
 
 /// Loads the configuration, applies a command's own overrides and validates the result.
-fn load_with(
+fn load_config_with(
     file: Option<&std::path::Path>,
     flags: &Flags,
     more: impl FnOnce(&mut Config),

@@ -6,12 +6,12 @@ use sojourn_console::File;
 use std::io::Read;
 
 /// The Content Security Policy. `console/policy.ts` has a copy for the console's tests.
-const POLICY: &str = "default-src 'none'; script-src 'self'; worker-src 'self'; style-src 'self'; \
+const SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; worker-src 'self'; style-src 'self'; \
     img-src 'self' data:; font-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; \
     frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types default";
 
 const HEADERS: [(HeaderName, &str); 3] = [
-    (header::CONTENT_SECURITY_POLICY, POLICY),
+    (header::CONTENT_SECURITY_POLICY, SECURITY_POLICY),
     (header::REFERRER_POLICY, "no-referrer"),
     (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
 ];
@@ -27,26 +27,26 @@ pub async fn serve(uri: Uri, headers: HeaderMap) -> Response {
     }
     let path = uri.path();
     if let Some(file) = sojourn_console::file(path) {
-        return send(StatusCode::OK, file, &headers);
+        return file_response(StatusCode::OK, file, &headers);
     }
     // A page left open during an upgrade requests old assets, and reloads when they are missing.
     let nothing = path.starts_with("/assets/") || path.starts_with("/sojourn.");
     match sojourn_console::file("/index.html") {
         // The console renders its own not-found page, while programs see the status code.
-        Some(page) if !nothing => send(status(path), page, &headers),
+        Some(page) if !nothing => file_response(status_for_path(path), page, &headers),
         _ => (StatusCode::NOT_FOUND, HEADERS, "not found\n").into_response(),
     }
 }
 
 /// Whether a path may be a console route, as in `console/src/routing/route.ts`.
-fn status(path: &str) -> StatusCode {
+fn status_for_path(path: &str) -> StatusCode {
     let is_page = matches!(path, "/" | "/cluster" | "/login")
         || path.starts_with("/w/")
         || path.starts_with("/login/");
     if is_page { StatusCode::OK } else { StatusCode::NOT_FOUND }
 }
 
-fn send(status: StatusCode, file: &File, headers: &HeaderMap) -> Response {
+fn file_response(status: StatusCode, file: &File, headers: &HeaderMap) -> Response {
     let keep = if file.is_hashed() { "public, max-age=31536000, immutable" } else { "no-cache" };
     let about = [
         (header::CONTENT_TYPE, file.kind),
@@ -55,7 +55,7 @@ fn send(status: StatusCode, file: &File, headers: &HeaderMap) -> Response {
     ];
     let encodings =
         headers.get(header::ACCEPT_ENCODING).and_then(|v| v.to_str().ok()).unwrap_or_default();
-    if takes_gzip(encodings) {
+    if accepts_gzip(encodings) {
         let gzip = [(header::CONTENT_ENCODING, "gzip")];
         return (status, HEADERS, about, gzip, file.gzip).into_response();
     }
@@ -66,7 +66,7 @@ fn send(status: StatusCode, file: &File, headers: &HeaderMap) -> Response {
     }
 }
 
-fn takes_gzip(encodings: &str) -> bool {
+fn accepts_gzip(encodings: &str) -> bool {
     encodings.split(',').any(|one| {
         let (name, weight) = one.split_once(';').unwrap_or((one, ""));
         let name = name.trim();

@@ -6,10 +6,10 @@ use sojourn_node_runtime::registry::Registry;
 use std::sync::Arc;
 
 /// Adds features to a node.
-pub(crate) type Extend = Box<dyn FnOnce(&mut Registry<'_>)>;
+pub(crate) type ExtendRegistry = Box<dyn FnOnce(&mut Registry<'_>)>;
 
 /// All built-in features, followed by those that `extend` adds.
-pub(crate) fn all(extend: Option<Extend>) -> Features {
+pub(crate) fn all(extend: Option<ExtendRegistry>) -> Features {
     let authority = Arc::new(ClusterAuthority::default());
     Features {
         authority: authority.clone(),

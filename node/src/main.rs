@@ -19,7 +19,7 @@ fn main() -> ExitCode {
 
     let runtime = match tokio::runtime::Builder::new_multi_thread()
         .enable_all()
-        .on_thread_park(memory::give_back)
+        .on_thread_park(memory::release_unused)
         .build()
     {
         Ok(runtime) => runtime,

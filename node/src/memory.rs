@@ -7,14 +7,14 @@ use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 /// The minimum interval between a worker's checks.
-const EVERY: Duration = Duration::from_secs(5);
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Collecting stalls a worker for tens of milliseconds, so a busy node does it only this often.
-const WHILE_BUSY: Duration = Duration::from_secs(600);
+const BUSY_COLLECT_INTERVAL: Duration = Duration::from_secs(600);
 /// A node is busy if its workers together use more than this share of a core.
-const BUSY: f64 = 0.1;
+const BUSY_CORE_SHARE: f64 = 0.1;
 
 #[derive(Clone, Copy)]
-struct Look {
+struct LastCheck {
     at: Instant,
     /// How long all workers had been busy by then.
     worked: Duration,
@@ -22,23 +22,26 @@ struct Look {
 }
 
 thread_local! {
-    static LAST: Cell<Option<Look>> = const { Cell::new(None) };
+    static LAST: Cell<Option<LastCheck>> = const { Cell::new(None) };
 }
 
 /// Called by an idle worker, to release its blocks that other threads have freed.
-pub fn give_back() {
+pub fn release_unused() {
     let at = Instant::now();
     let last = LAST.get();
-    if last.is_some_and(|last| at - last.at < EVERY) {
+    if last.is_some_and(|last| at - last.at < CHECK_INTERVAL) {
         return;
     }
     let metrics = tokio::runtime::Handle::current().metrics();
     let workers = 0..metrics.num_workers();
     let worked: Duration = workers.map(|n| metrics.worker_total_busy_duration(n)).sum();
-    let is_busy = |last: &Look| worked.saturating_sub(last.worked) > (at - last.at).mul_f64(BUSY);
-    let postponed = last.filter(|last| is_busy(last) && at - last.collected < WHILE_BUSY);
+    let is_busy = |last: &LastCheck| {
+        worked.saturating_sub(last.worked) > (at - last.at).mul_f64(BUSY_CORE_SHARE)
+    };
+    let postponed =
+        last.filter(|last| is_busy(last) && at - last.collected < BUSY_COLLECT_INTERVAL);
     let collected = postponed.map_or(at, |last| last.collected);
-    LAST.set(Some(Look { at, worked, collected }));
+    LAST.set(Some(LastCheck { at, worked, collected }));
     if postponed.is_none() {
         collect();
         // Only workers get here, and they last as long as the process.

@@ -2,7 +2,7 @@
 
 pub use sojourn_node_runtime::node_error::NodeError;
 
-use crate::features::{self, Extend};
+use crate::features::{self, ExtendRegistry};
 use sojourn_cluster::{Env, HostConfig, OpenError};
 use sojourn_node_runtime::config::Config;
 use sojourn_node_runtime::node::{self as runtime, MakeEnv};
@@ -49,14 +49,14 @@ impl Node {
     async fn launch(
         config: &Config,
         env: Option<MakeEnv>,
-        extend: Option<Extend>,
+        extend: Option<ExtendRegistry>,
     ) -> Result<Node, NodeError> {
         runtime::Node::start(config, env, features::all(extend)).await.map(Node)
     }
 
     /// Returns the longest that [`Node::stop`] waits with this `listen.linger_seconds`.
-    pub fn longest_stop(linger: Duration) -> Duration {
-        runtime::Node::longest_stop(linger)
+    pub fn max_stop_duration(linger: Duration) -> Duration {
+        runtime::Node::max_stop_duration(linger)
     }
 
     /// Hands over the node's shards, finishes the requests in progress, writes checkpoints and

@@ -11,7 +11,7 @@ use std::error::Error;
 use std::io::Write as _;
 
 /// This process's CPU time in seconds, and its peak resident memory in MiB.
-fn used() -> Result<(f64, f64), Box<dyn Error>> {
+fn cpu_and_peak_memory() -> Result<(f64, f64), Box<dyn Error>> {
     let stat = std::fs::read_to_string("/proc/self/stat")?;
     let fields = stat.rsplit(')').next().unwrap_or_default();
     let ticks: Vec<f64> =
@@ -56,21 +56,21 @@ fn main() -> Result<(), Box<dyn Error>> {
     drop(events);
     let log = log.build();
 
-    let (before, held) = used()?;
+    let (before, held) = cpu_and_peak_memory()?;
     let mut out = std::io::stdout();
     writeln!(
         out,
         "{} events, {} cases; {before:.1} s and {held:.0} MiB to read them",
-        log.events(),
-        log.cases()
+        log.event_count(),
+        log.case_count()
     )?;
 
     for name in ["dfg", "variants", "dfg,variants", "all"] {
         // Reset the peak memory, so that it measures only this query.
         std::fs::write("/proc/self/clear_refs", "5")?;
-        let (before, held) = used()?;
-        let found = report::make(name, &log, &Query::default())?;
-        let (after, most) = used()?;
+        let (before, held) = cpu_and_peak_memory()?;
+        let found = report::compute(name, &log, &Query::default())?;
+        let (after, most) = cpu_and_peak_memory()?;
 
         writeln!(
             out,

@@ -5,17 +5,17 @@ mod chain;
 use crate::log::{END, START};
 use crate::report::key;
 use crate::report::types::{AttributedValue, Attribution, Credits, Markov};
-use chain::Chain;
+use chain::MarkovSolution;
 use serde::Serializer;
 use serde_json::Value;
 use std::collections::{BTreeMap, HashMap};
 
 /// The maximum number of channels. Solving the Markov chain takes cubic time in this number.
-pub const CHANNELS: usize = 1_000;
+pub const MAX_CHANNELS: usize = 1_000;
 
 /// Paths of touches, and how often each ended with a conversion or without one.
 #[derive(Default)]
-pub struct Touches {
+pub struct TouchPaths {
     numbers: HashMap<String, usize>,
     channels: Vec<String>,
     paths: Vec<Path>,
@@ -41,17 +41,17 @@ pub enum PathError {
     /// A channel is named `__START__` or `__END__`.
     #[error("the channel {0:?} has a reserved name; rename it in the file")]
     Reserved(String),
-    #[error("there are more than {CHANNELS} channels; combine some of them")]
+    #[error("there are more than {MAX_CHANNELS} channels; combine some of them")]
     TooMany,
     /// A count is negative or not finite.
     #[error("{0} is not a valid number of paths")]
     Count(f64),
 }
 
-impl Touches {
+impl TouchPaths {
     /// With `with_value`, the report also attributes the value of the conversions.
-    pub fn new(with_value: bool) -> Touches {
-        Touches { with_value, ..Touches::default() }
+    pub fn new(with_value: bool) -> TouchPaths {
+        TouchPaths { with_value, ..TouchPaths::default() }
     }
 
     /// Adds a path such as `mail > ads > shop`. `value` is the total value of its conversions.
@@ -97,7 +97,7 @@ impl Touches {
         for name in names {
             touches.push(match self.numbers.get(name) {
                 Some(number) => *number,
-                None if self.channels.len() == CHANNELS => return Err(PathError::TooMany),
+                None if self.channels.len() == MAX_CHANNELS => return Err(PathError::TooMany),
                 None => {
                     self.numbers.insert(name.to_owned(), self.channels.len());
                     self.channels.push(name.to_owned());
@@ -118,7 +118,7 @@ impl Touches {
         self.paths.is_empty()
     }
 
-    /// The result of [`Touches::attribute`] as JSON.
+    /// The result of [`TouchPaths::attribute`] as JSON.
     pub fn report(&self) -> Value {
         key::ATTRIBUTION.to_json(&self.attribute())
     }
@@ -127,7 +127,7 @@ impl Touches {
     pub fn attribute(&self) -> Attribution {
         let conversions: f64 = self.paths.iter().map(|path| path.conversions).sum();
         let nulls: f64 = self.paths.iter().map(|path| path.nulls).sum();
-        let chain = Chain::new(&self.paths, self.channels.len());
+        let chain = MarkovSolution::new(&self.paths, self.channels.len());
         let mut channels = self.channels.clone();
         channels.sort_unstable();
         Attribution {
@@ -136,15 +136,15 @@ impl Touches {
             conversions,
             nulls,
             channels,
-            models: self.models(&chain, |path| path.conversions),
+            models: self.credits_by_model(&chain, |path| path.conversions),
             markov: Markov {
-                p_conversion: decimal(chain.conversion),
-                removal_effect: self.named(&chain.effects),
+                p_conversion: round_to_six_decimals(chain.conversion),
+                removal_effect: self.by_channel_name(&chain.effects),
             },
             unattributed: None,
             value: self.with_value.then(|| AttributedValue {
-                total: decimal(self.paths.iter().map(|path| path.value).sum()),
-                models: self.models(&chain, |path| path.value),
+                total: round_to_six_decimals(self.paths.iter().map(|path| path.value).sum()),
+                models: self.credits_by_model(&chain, |path| path.value),
                 unattributed: None,
             }),
         }
@@ -152,7 +152,7 @@ impl Touches {
 
     /// Distributes each path's `amount`, such as its conversions or their value, among the channels
     /// under every model.
-    fn models(&self, chain: &Chain, amount: fn(&Path) -> f64) -> Credits {
+    fn credits_by_model(&self, chain: &MarkovSolution, amount: fn(&Path) -> f64) -> Credits {
         let mut models = Credits::new();
         for (name, weights) in MODELS {
             let mut shares = vec![0.0; self.channels.len()];
@@ -163,41 +163,41 @@ impl Touches {
                     shares[*touch] += amount(path) * weight / sum;
                 }
             }
-            models.insert(name.to_owned(), self.named(&shares));
+            models.insert(name.to_owned(), self.by_channel_name(&shares));
         }
         let total: f64 = self.paths.iter().map(amount).sum();
         let effects: f64 = chain.effects.iter().sum();
         let part = |effect: &f64| if effects > 0.0 { total * effect / effects } else { 0.0 };
         let parts: Vec<f64> = chain.effects.iter().map(part).collect();
-        models.insert(MARKOV.to_owned(), self.named(&parts));
+        models.insert(MARKOV_MODEL.to_owned(), self.by_channel_name(&parts));
         models
     }
 
     /// Maps each channel's name to its rounded entry in `values`.
-    fn named(&self, values: &[f64]) -> BTreeMap<String, f64> {
+    fn by_channel_name(&self, values: &[f64]) -> BTreeMap<String, f64> {
         self.channels
             .iter()
             .zip(values)
-            .map(|(name, value)| (name.clone(), decimal(*value)))
+            .map(|(name, value)| (name.clone(), round_to_six_decimals(*value)))
             .collect()
     }
 }
 
-const MARKOV: &str = "markov_order1";
+const MARKOV_MODEL: &str = "markov_order1";
 
 /// Looks up a model's weight function. The Markov model has no per-path weights, so it falls back
 /// to the linear model's.
-pub(crate) fn weights(name: &str) -> Option<Weights> {
-    let name = if name == MARKOV { "linear" } else { name };
+pub(crate) fn weight_function(name: &str) -> Option<WeightFn> {
+    let name = if name == MARKOV_MODEL { "linear" } else { name };
     MODELS.iter().find_map(|(model, weights)| (*model == name).then_some(*weights))
 }
 
 /// Computes the relative weight of each touch in a path.
-type Weights = fn(&[usize]) -> Vec<f64>;
+type WeightFn = fn(&[usize]) -> Vec<f64>;
 
-const MODELS: [(&str, Weights); 6] = [
-    ("first_touch", |path| only(path.len(), 0)),
-    ("last_touch", |path| only(path.len(), path.len() - 1)),
+const MODELS: [(&str, WeightFn); 6] = [
+    ("first_touch", |path| single_touch_weights(path.len(), 0)),
+    ("last_touch", |path| single_touch_weights(path.len(), path.len() - 1)),
     ("linear", |path| vec![1.0; path.len()]),
     ("position_40_20_40", |path| match path.len() {
         0..=2 => vec![1.0; path.len()],
@@ -220,14 +220,14 @@ const MODELS: [(&str, Weights); 6] = [
     }),
 ];
 
-fn only(length: usize, at: usize) -> Vec<f64> {
+fn single_touch_weights(length: usize, at: usize) -> Vec<f64> {
     let mut weights = vec![0.0; length];
     weights[at] = 1.0;
     weights
 }
 
 /// Rounds to six decimals.
-fn decimal(value: f64) -> f64 {
+fn round_to_six_decimals(value: f64) -> f64 {
     // Adding zero turns -0 into 0.
     format!("{value:.6}").parse().unwrap_or(value) + 0.0
 }
@@ -238,7 +238,7 @@ pub(crate) fn serialize_count<S: Serializer>(count: &f64, to: S) -> Result<S::Ok
     if count.fract() == 0.0 && *count < 2_f64.powi(53) {
         to.serialize_u64(*count as u64)
     } else {
-        to.serialize_f64(decimal(*count))
+        to.serialize_f64(round_to_six_decimals(*count))
     }
 }
 

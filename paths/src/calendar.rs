@@ -7,12 +7,12 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use std::ops::Range;
 
-const SECOND: i64 = 1_000_000;
-const HOUR: i64 = 3_600 * SECOND;
-pub(crate) const DAY: i64 = 24 * HOUR;
+const MICROS_PER_SECOND: i64 = 1_000_000;
+const MICROS_PER_HOUR: i64 = 3_600 * MICROS_PER_SECOND;
+pub(crate) const MICROS_PER_DAY: i64 = 24 * MICROS_PER_HOUR;
 const EPOCH: Date = date(1970, 1, 1);
 /// The times for which offsets are looked up in advance: 1970 to about 2070.
-const TABULATED: Range<i64> = 0..36_500 * DAY;
+const PRECOMPUTED_OFFSET_RANGE: Range<i64> = 0..36_500 * MICROS_PER_DAY;
 
 /// Consecutive periods have consecutive numbers. Hours (0 to 23) and weekdays (1 to 7) recur.
 pub(crate) struct Calendar {
@@ -27,8 +27,8 @@ impl Calendar {
         let changes = zone
             .following(Timestamp::UNIX_EPOCH)
             .map(|change| change.timestamp().as_microsecond())
-            .take_while(|time| TABULATED.contains(time));
-        let times = std::iter::once(TABULATED.start).chain(changes);
+            .take_while(|time| PRECOMPUTED_OFFSET_RANGE.contains(time));
+        let times = std::iter::once(PRECOMPUTED_OFFSET_RANGE.start).chain(changes);
         Calendar {
             unit,
             zone: zone.clone(),
@@ -38,15 +38,15 @@ impl Calendar {
 
     /// The period that contains a time.
     pub fn period(&self, time: i64) -> i64 {
-        let offset = if TABULATED.contains(&time) {
+        let offset = if PRECOMPUTED_OFFSET_RANGE.contains(&time) {
             self.offsets[self.offsets.partition_point(|(from, _)| *from <= time) - 1].1
         } else {
             offset(&self.zone, time)
         };
         let local = time.saturating_add(offset);
         match self.unit {
-            Unit::Hour => local.rem_euclid(DAY) / HOUR,
-            _ => self.period_of_day(local.div_euclid(DAY)),
+            Unit::Hour => local.rem_euclid(MICROS_PER_DAY) / MICROS_PER_HOUR,
+            _ => self.period_of_day(local.div_euclid(MICROS_PER_DAY)),
         }
     }
 
@@ -135,7 +135,7 @@ impl Calendar {
 
 fn offset(zone: &TimeZone, time: i64) -> i64 {
     let time = Timestamp::from_microsecond(time).unwrap_or_default();
-    i64::from(zone.to_offset(time).seconds()) * SECOND
+    i64::from(zone.to_offset(time).seconds()) * MICROS_PER_SECOND
 }
 
 /// The month of a day, counted from January of year 0. Years are taken to start on 1 March, so that

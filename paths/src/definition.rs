@@ -12,13 +12,13 @@ mod merge;
 mod view;
 
 /// The maximum size of a definition, in bytes.
-pub const LONGEST: usize = 1 << 20;
+pub const MAX_DEFINITION_BYTES: usize = 1 << 20;
 /// The default period of inactivity that ends a path, in microseconds.
-const SILENCE: i64 = 30 * 24 * 3_600 * 1_000_000;
+const DEFAULT_INACTIVITY_MICROS: i64 = 30 * 24 * 3_600 * 1_000_000;
 
 /// Separates a signal's type from the indices of the stages whose `where` it satisfies. See
-/// [`Definition::marked`].
-pub(crate) const MARK: char = '\u{1f}';
+/// [`Definition::tag_with_conditions`].
+pub(crate) const CONDITION_SEPARATOR: char = '\u{1f}';
 
 /// A path definition. [`Definition::read`] parses and validates it.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
@@ -98,14 +98,15 @@ pub struct Stage {
     #[serde(default, deserialize_with = "within")]
     pub within: Option<i64>,
     /// A condition that the signals must satisfy, such as `signal.data.amount > 0`. The code that
-    /// builds the log evaluates it, and records the result with [`Definition::marked`].
+    /// builds the log evaluates it, and records the result with
+    /// [`Definition::tag_with_conditions`].
     #[serde(default, rename = "where")]
     pub where_: Option<String>,
 }
 
 impl Stage {
     /// The signal types in whichever of `on`, `all` and `sequence` is set.
-    pub(crate) fn kinds(&self) -> &[String] {
+    pub(crate) fn signal_types(&self) -> &[String] {
         [&self.on, &self.all, &self.sequence]
             .into_iter()
             .find(|kinds| !kinds.is_empty())
@@ -127,7 +128,7 @@ pub struct Ends {
 
 impl Default for Ends {
     fn default() -> Ends {
-        Ends { after: Some(SILENCE), at: Vec::new() }
+        Ends { after: Some(DEFAULT_INACTIVITY_MICROS), at: Vec::new() }
     }
 }
 
@@ -146,7 +147,7 @@ fn silence<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i64>, D::Error> 
     let text = String::deserialize(from)?;
     match text.as_str() {
         "never" => Ok(None),
-        text => span(text)
+        text => parse_duration_micros(text)
             .map(Some)
             .map_err(|why| D::Error::custom(format!("{text:?}: {why}, or never"))),
     }
@@ -154,10 +155,12 @@ fn silence<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i64>, D::Error> 
 
 fn within<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i64>, D::Error> {
     let text = String::deserialize(from)?;
-    span(&text).map_err(|why| D::Error::custom(format!("{text:?}: {why}"))).map(Some)
+    parse_duration_micros(&text)
+        .map_err(|why| D::Error::custom(format!("{text:?}: {why}")))
+        .map(Some)
 }
 
-fn span(text: &str) -> Result<i64, &'static str> {
+fn parse_duration_micros(text: &str) -> Result<i64, &'static str> {
     let error = "expected a duration such as 30d";
     let span: Span = text.parse().map_err(|_| error)?;
     let days = SpanRelativeTo::days_are_24_hours();
@@ -172,18 +175,18 @@ impl Definition {
     /// # Errors
     /// What is wrong with it, with the line where that is known.
     pub fn read(text: &str) -> Result<Definition, String> {
-        if text.len() > LONGEST {
+        if text.len() > MAX_DEFINITION_BYTES {
             return Err("it is larger than 1 MiB".to_owned());
         }
-        let read: Definition = serde_saphyr::from_str(text).map_err(|e| match no_break_space(text) {
+        let read: Definition = serde_saphyr::from_str(text).map_err(|e| match line_with_no_break_space(text) {
             Some(line) => format!("line {line} has a no-break space (U+00A0) where YAML needs an ordinary space; replace it"),
             None => e.to_string(),
         })?;
-        read.check()?;
+        read.validate()?;
         Ok(read)
     }
 
-    fn check(&self) -> Result<(), String> {
+    fn validate(&self) -> Result<(), String> {
         let is_slug = self.paths.len() <= 32
             && self.paths.starts_with(|c: char| c.is_ascii_lowercase())
             && self
@@ -219,7 +222,7 @@ impl Definition {
                 ));
             }
 
-            let kinds = stage.kinds();
+            let kinds = stage.signal_types();
             let twice = (1..kinds.len()).find(|at| kinds[..*at].contains(&kinds[*at]));
             if let Some(at) = twice.filter(|_| !stage.all.is_empty()) {
                 return Err(format!("stage {name}: {} is named twice", kinds[at]));
@@ -230,7 +233,7 @@ impl Definition {
             }
         }
 
-        for pattern in self.stages.iter().flat_map(Stage::kinds).chain(&self.touchpoints) {
+        for pattern in self.stages.iter().flat_map(Stage::signal_types).chain(&self.touchpoints) {
             let name = pattern.strip_suffix('*').unwrap_or(pattern);
             let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
             if pattern.is_empty() || !name.chars().all(is_allowed) {
@@ -241,7 +244,7 @@ impl Definition {
         }
 
         for named in self.ends.at.iter().chain(&self.goal) {
-            let touchpoint = || self.touchpoints.iter().any(|t| fits(t, named));
+            let touchpoint = || self.touchpoints.iter().any(|t| matches_pattern(t, named));
             if !names.contains(&named.as_str()) && !touchpoint() {
                 return Err(format!("{named}: there is no such stage or touchpoint"));
             }
@@ -250,12 +253,12 @@ impl Definition {
     }
 
     /// Whether signals of this type are a touchpoint, or may lead to a stage.
-    pub fn names(&self, kind: &str) -> bool {
+    pub fn uses_type(&self, kind: &str) -> bool {
         self.stages
             .iter()
-            .flat_map(Stage::kinds)
+            .flat_map(Stage::signal_types)
             .chain(&self.touchpoints)
-            .any(|pattern| fits(pattern, kind))
+            .any(|pattern| matches_pattern(pattern, kind))
     }
 
     /// The index, name and `where` expression of each stage that has a condition.
@@ -266,22 +269,28 @@ impl Definition {
     }
 
     /// Whether stages have conditions on signals of this type.
-    pub fn asks_for(&self, kind: &str) -> bool {
+    pub fn has_condition_on(&self, kind: &str) -> bool {
         self.stages
             .iter()
             .filter(|stage| stage.where_.is_some())
-            .any(|stage| stage.kinds().iter().any(|pattern| fits(pattern, kind)))
+            .any(|stage| stage.signal_types().iter().any(|pattern| matches_pattern(pattern, kind)))
     }
 
     /// The activity name to record for a signal in a log meant for [`Self::view`]: its type,
     /// followed by the index of each matching stage whose condition it satisfies. `fulfils`
     /// evaluates a stage's condition.
-    pub fn marked<'a>(&self, kind: &'a str, fulfils: impl Fn(u32) -> bool) -> Cow<'a, str> {
+    pub fn tag_with_conditions<'a>(
+        &self,
+        kind: &'a str,
+        fulfils: impl Fn(u32) -> bool,
+    ) -> Cow<'a, str> {
         let mut name = Cow::Borrowed(kind);
         for (number, ..) in self.conditions() {
             let stage = &self.stages[number as usize];
-            if stage.kinds().iter().any(|pattern| fits(pattern, kind)) && fulfils(number) {
-                name = format!("{name}{MARK}{number}").into();
+            if stage.signal_types().iter().any(|pattern| matches_pattern(pattern, kind))
+                && fulfils(number)
+            {
+                name = format!("{name}{CONDITION_SEPARATOR}{number}").into();
             }
         }
         name
@@ -289,7 +298,7 @@ impl Definition {
 
     /// The definition whose [`Self::view`] these comma-separated reports need. Counts of events
     /// keep repeats, and cohorts follow customers beyond the end of a path. For reports that need
-    /// different views, use [`crate::report::make_with_definition`].
+    /// different views, use [`crate::report::compute_with_definition`].
     pub fn for_query(&self, query: &Query, reports: &str) -> Definition {
         let mut views =
             reports.split(',').filter(|name| *name != "warnings").map(|name| query.view(name));
@@ -308,7 +317,7 @@ impl Definition {
     }
 
     /// Fills in the goal, ends and variables that a query does not set itself.
-    pub fn asked(&self, mut query: Query) -> Query {
+    pub fn apply_defaults(&self, mut query: Query) -> Query {
         query.merges_repeats = self.repeats == Repeats::Merge;
         if query.goals.is_empty() {
             query.goals.extend(self.goal.clone());
@@ -330,7 +339,7 @@ impl Definition {
 
 /// The first line that has a no-break space in its indentation or after a colon or dash, as text
 /// copied from a web page may.
-fn no_break_space(text: &str) -> Option<usize> {
+fn line_with_no_break_space(text: &str) -> Option<usize> {
     let has_one = |line: &str| {
         line.trim_start_matches([' ', '-']).starts_with('\u{a0}') || line.contains(":\u{a0}")
     };
@@ -338,7 +347,7 @@ fn no_break_space(text: &str) -> Option<usize> {
 }
 
 /// Whether a signal type matches a pattern. A trailing `*`, as in `bank.*`, matches any suffix.
-pub fn fits(pattern: &str, kind: &str) -> bool {
+pub fn matches_pattern(pattern: &str, kind: &str) -> bool {
     match pattern.strip_suffix('*') {
         Some(begin) => kind.starts_with(begin),
         None => pattern == kind,
@@ -351,7 +360,7 @@ mod tests {
     use crate::log::{Event, LogBuilder};
     use serde_json::json;
 
-    const TEXT: &str = "
+    const LOAN_DEFINITION: &str = "
 paths: loan
 goal: paid_out
 ends: { after: 2d, at: [declined] }
@@ -371,7 +380,7 @@ touchpoints: desk.*
         let definition = Definition::read(text).expect("a definition");
         let log = definition.view(&log.build());
         let mut paths = Vec::new();
-        log.each(|path| {
+        log.for_each_case(|path| {
             let stages: Vec<&str> = path.activities.iter().map(|a| log.name(*a)).collect();
             paths.push(json!([path.title(), stages]));
         });
@@ -394,8 +403,8 @@ touchpoints: desk.*
             ["ann (2)", ["applied"]],
             ["ann (3)", ["paid_out"]],
         ]);
-        assert_eq!(variants(TEXT, &events), paths);
-        let kept = TEXT.replace("goal:", "repeats: keep\ngoal:").replace("2d", "never");
+        assert_eq!(variants(LOAN_DEFINITION, &events), paths);
+        let kept = LOAN_DEFINITION.replace("goal:", "repeats: keep\ngoal:").replace("2d", "never");
         let paths = json!([
             ["ann", ["applied", "applied", "desk.call", "declined"]],
             ["ann (2)", ["applied", "paid_out"]],
@@ -448,11 +457,13 @@ stages:
 
         let conditions: Vec<_> = definition.conditions().collect();
         assert_eq!(conditions, [(2, "large", "signal.data.amount > 1000")]);
-        assert!(definition.asks_for("bank.paid") && !definition.asks_for("desk.id"));
-        assert!(definition.names("desk.id") && !definition.names("desk.other"));
+        assert!(
+            definition.has_condition_on("bank.paid") && !definition.has_condition_on("desk.id")
+        );
+        assert!(definition.uses_type("desk.id") && !definition.uses_type("desk.other"));
 
-        let large = definition.marked("bank.paid", |_| true).into_owned();
-        let small = definition.marked("bank.paid", |_| false).into_owned();
+        let large = definition.tag_with_conditions("bank.paid", |_| true).into_owned();
+        let small = definition.tag_with_conditions("bank.paid", |_| false).into_owned();
         let events = [
             ("desk.income", 0),
             ("desk.id", 72), // too late for the first one

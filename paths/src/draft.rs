@@ -7,21 +7,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 /// The longest name of a stage.
-const NAME: usize = 32;
+const MAX_STAGE_NAME_BYTES: usize = 32;
 /// The extra first stage, which is added if the paths start with different activities.
-const BEGUN: &str = "begun";
+const START_STAGE: &str = "begun";
 /// The end stage for customers who time out at an activity where some of the paths end.
-const STOPPED: &str = "stopped";
-/// The maximum number of customers that [`Draft::prove`] replays, sampled evenly.
-const TRIED: usize = 5_000;
+const TIMEOUT_STAGE: &str = "stopped";
+/// The maximum number of customers that [`Draft::replay_sample`] replays, sampled evenly.
+const MAX_REPLAYED_CUSTOMERS: usize = 5_000;
 
 /// Selects the paths that a draft follows.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Along {
+pub enum PathSelection {
     /// This many of the most frequent paths.
     Top(usize),
     /// These sequences of activities. Any that no customer took is ignored.
-    These(Vec<Vec<String>>),
+    Listed(Vec<Vec<String>>),
 }
 
 /// A journey generated from observed paths.
@@ -34,17 +34,17 @@ pub struct Draft {
     /// The number of customers who took those paths.
     pub customers: u64,
     /// The number of customers in the whole log.
-    pub of: u64,
+    pub all_customers: u64,
     /// The stage of each activity.
     stages: BTreeMap<String, String>,
     followed: BTreeSet<Vec<Activity>>,
-    /// Whether the journey starts with the extra stage [`BEGUN`].
-    begun: bool,
+    /// Whether the journey starts with the extra stage [`START_STAGE`].
+    has_start_stage: bool,
 }
 
 /// The result of replaying customers through a draft.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Proof {
+pub struct ReplayResult {
     /// The number of customers replayed.
     pub customers: u64,
     /// How many visited exactly the stages that correspond to their path.
@@ -58,7 +58,7 @@ type Edge<'a> = (&'a str, &'a str);
 
 /// The paths that a journey is made of.
 #[derive(Default)]
-struct Chosen<'a> {
+struct SelectedPaths<'a> {
     /// The activities, in order of first appearance.
     activities: Vec<&'a str>,
     /// How often each transition was taken.
@@ -67,7 +67,7 @@ struct Chosen<'a> {
     ends: BTreeSet<&'a str>,
 }
 
-impl<'a> Chosen<'a> {
+impl<'a> SelectedPaths<'a> {
     fn add(&mut self, log: &'a Log, path: &[Activity], customers: u64) {
         let steps: Vec<&str> = path.iter().map(|activity| log.name(*activity)).collect();
         for step in &steps {
@@ -89,7 +89,7 @@ impl<'a> Chosen<'a> {
     }
 
     /// The transitions from an activity, most frequent first.
-    fn ways(&self, from: &str) -> Vec<(&'a str, u64)> {
+    fn transitions_from(&self, from: &str) -> Vec<(&'a str, u64)> {
         let mut ways: Vec<(&str, u64)> = self
             .edges
             .iter()
@@ -104,15 +104,15 @@ impl<'a> Chosen<'a> {
 impl Draft {
     /// Generates a journey called `name`, in which ending at one of the `goals` is a conversion.
     /// Returns `None` if no customer took the selected paths.
-    pub fn new(log: &Log, name: &str, along: &Along, goals: &[String]) -> Option<Draft> {
-        let mut chosen = Chosen::default();
+    pub fn new(log: &Log, name: &str, along: &PathSelection, goals: &[String]) -> Option<Draft> {
+        let mut chosen = SelectedPaths::default();
         let mut followed = BTreeSet::new();
         let mut customers = 0;
         for (path, count) in report::paths(log) {
             let wanted = match along {
-                Along::Top(most) => followed.len() < *most,
-                Along::These(these) => these.iter().any(|one| {
-                    let numbers = one.iter().map(|name| log.number(name));
+                PathSelection::Top(most) => followed.len() < *most,
+                PathSelection::Listed(these) => these.iter().any(|one| {
+                    let numbers = one.iter().map(|name| log.find_activity(name));
                     numbers.eq(path.iter().copied().map(Some))
                 }),
             };
@@ -126,8 +126,8 @@ impl Draft {
             return None;
         }
 
-        let names = names(&chosen.activities);
-        let all = log.cases() as u64;
+        let names = stage_names(&chosen.activities);
+        let all = log.case_count() as u64;
         let mut text = format!(
             "# Drafted from {} paths, which {customers} of {all} customers took ({} %).\n# The number after each \
              transition says how often it was taken.\njourney: {name}\n",
@@ -136,16 +136,16 @@ impl Draft {
         );
 
         let dfg = report::dfg(log);
-        let called = |goal| log.number(goal).map_or(goal, |number| log.name(number));
+        let called = |goal| log.find_activity(goal).map_or(goal, |number| log.name(number));
         let goals: Vec<&str> = goals.iter().map(|goal| called(goal)).collect();
-        write(&mut text, &chosen, &names, &dfg, &goals);
+        write_journey(&mut text, &chosen, &names, &dfg, &goals);
 
         Some(Draft {
             text,
             paths: followed.len(),
             customers,
-            of: all,
-            begun: chosen.starts.len() > 1,
+            all_customers: all,
+            has_start_stage: chosen.starts.len() > 1,
             stages: names
                 .into_iter()
                 .map(|(activity, stage)| (activity.to_owned(), stage))
@@ -156,11 +156,15 @@ impl Draft {
 
     /// Replays a sample of the customers who took the draft's paths. `walk` runs the journey on one
     /// customer's signal types and times, and returns the stages visited.
-    pub fn prove(&self, log: &Log, walk: impl Fn(&[(&str, i64)]) -> Vec<String>) -> Proof {
-        let every = (self.customers as usize).div_ceil(TRIED).max(1);
-        let mut proof = Proof::default();
+    pub fn replay_sample(
+        &self,
+        log: &Log,
+        walk: impl Fn(&[(&str, i64)]) -> Vec<String>,
+    ) -> ReplayResult {
+        let every = (self.customers as usize).div_ceil(MAX_REPLAYED_CUSTOMERS).max(1);
+        let mut proof = ReplayResult::default();
         let mut number = 0;
-        log.each(|case| {
+        log.for_each_case(|case| {
             if !self.followed.contains(case.activities) {
                 return;
             }
@@ -176,14 +180,14 @@ impl Draft {
                 .collect();
             let went = walk(&signals);
             proof.customers += 1;
-            proof.same += u64::from(went == self.expected(log, case));
-            proof.stopped += u64::from(went.last().is_some_and(|last| last == STOPPED));
+            proof.same += u64::from(went == self.expected_stages(log, case));
+            proof.stopped += u64::from(went.last().is_some_and(|last| last == TIMEOUT_STAGE));
         });
         proof
     }
 
-    fn expected(&self, log: &Log, case: &Case<'_>) -> Vec<String> {
-        let begun = self.begun.then(|| BEGUN.to_owned());
+    fn expected_stages(&self, log: &Log, case: &Case<'_>) -> Vec<String> {
+        let begun = self.has_start_stage.then(|| START_STAGE.to_owned());
         let stages = case
             .activities
             .iter()
@@ -193,71 +197,71 @@ impl Draft {
     }
 }
 
-fn write(
+fn write_journey(
     text: &mut String,
-    chosen: &Chosen<'_>,
+    chosen: &SelectedPaths<'_>,
     names: &BTreeMap<&str, String>,
     dfg: &[types::Edge],
     goals: &[&str],
 ) {
-    line(text, &format!("entry:\n  - on: [{}]", chosen.starts.join(", ")));
+    push_line(text, &format!("entry:\n  - on: [{}]", chosen.starts.join(", ")));
     let several = chosen.starts.len() > 1;
     if several {
-        line(text, "variables:\n  first: { type: text, from: signal.type }");
+        push_line(text, "variables:\n  first: { type: text, from: signal.type }");
     }
 
-    line(text, "stages:");
+    push_line(text, "stages:");
     if several {
-        line(text, &format!("  - stage: {BEGUN}\n    transitions:"));
+        push_line(text, &format!("  - stage: {START_STAGE}\n    transitions:"));
         for first in &chosen.starts {
             let to = &names[first];
-            line(text, &format!("      - {{ to: {to}, when: vars.first == \"{first}\" }}"));
+            push_line(text, &format!("      - {{ to: {to}, when: vars.first == \"{first}\" }}"));
         }
     }
 
     let mut stops = false;
     for activity in &chosen.activities {
         let stage = &names[activity];
-        let ways = chosen.ways(activity);
+        let ways = chosen.transitions_from(activity);
         if ways.is_empty() {
             let end = match goals {
                 [] => "done",
                 goals if goals.iter().any(|goal| goal == activity) => "converted",
                 _ => "lost",
             };
-            line(text, &format!("  - {{ stage: {stage}, end: {end} }}"));
+            push_line(text, &format!("  - {{ stage: {stage}, end: {end} }}"));
             continue;
         }
 
-        line(text, &format!("  - stage: {stage}"));
-        let wait = longest(dfg, activity, &ways);
+        push_line(text, &format!("  - stage: {stage}"));
+        let wait = longest_p95_wait(dfg, activity, &ways);
         if let Some(wait) = &wait {
-            line(text, &format!("    stalled_after: {wait} # 95 % have moved on by then"));
+            push_line(text, &format!("    stalled_after: {wait} # 95 % have moved on by then"));
         }
 
-        line(text, "    transitions:");
+        push_line(text, "    transitions:");
         for (to, times) in ways {
             let way = format!("      - {{ to: {}, on: {to} }} # {times}", names[to]);
-            line(text, &way);
+            push_line(text, &way);
         }
         if let Some(wait) = wait.filter(|_| chosen.ends.contains(activity)) {
             stops = true;
-            line(text, &format!("      - {{ to: {STOPPED}, after: {wait} }}"));
+            push_line(text, &format!("      - {{ to: {TIMEOUT_STAGE}, after: {wait} }}"));
         }
     }
 
     if stops {
-        line(text, &format!("  - {{ stage: {STOPPED}, end: {STOPPED} }}"));
+        push_line(text, &format!("  - {{ stage: {TIMEOUT_STAGE}, end: {TIMEOUT_STAGE} }}"));
     }
 }
 
-fn line(text: &mut String, line: &str) {
+fn push_line(text: &mut String, line: &str) {
     let _ = writeln!(text, "{line}"); // writing to a String does not fail
 }
 
 /// The longest 95th-percentile wait among these transitions, rounded up to whole days, hours,
 /// minutes or seconds.
-fn longest(dfg: &[types::Edge], from: &str, ways: &[(&str, u64)]) -> Option<String> {
+fn longest_p95_wait(dfg: &[types::Edge], from: &str, ways: &[(&str, u64)]) -> Option<String> {
     let seconds = dfg
         .iter()
         .filter(|edge| edge.from == from && ways.iter().any(|way| way.0 == edge.to))
@@ -272,8 +276,8 @@ fn longest(dfg: &[types::Edge], from: &str, ways: &[(&str, u64)]) -> Option<Stri
 
 /// Derives a unique, valid stage name for each activity from the part of its name after the last
 /// dot.
-fn names<'a>(activities: &[&'a str]) -> BTreeMap<&'a str, String> {
-    let mut taken = BTreeSet::from([BEGUN.to_owned(), STOPPED.to_owned()]);
+fn stage_names<'a>(activities: &[&'a str]) -> BTreeMap<&'a str, String> {
+    let mut taken = BTreeSet::from([START_STAGE.to_owned(), TIMEOUT_STAGE.to_owned()]);
     let mut names = BTreeMap::new();
     for activity in activities {
         let last = activity.rsplit('.').next().unwrap_or(activity);
@@ -285,10 +289,11 @@ fn names<'a>(activities: &[&'a str]) -> BTreeMap<&'a str, String> {
             format!("s_{plain}")
         };
         let numbered = |number: usize| match number {
-            1 => begin.chars().take(NAME).collect(),
+            1 => begin.chars().take(MAX_STAGE_NAME_BYTES).collect(),
             _ => {
                 let ending = format!("_{number}");
-                let begin: String = begin.chars().take(NAME - ending.len()).collect();
+                let begin: String =
+                    begin.chars().take(MAX_STAGE_NAME_BYTES - ending.len()).collect();
                 begin + &ending
             }
         };

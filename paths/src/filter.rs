@@ -8,10 +8,10 @@ mod properties;
 use crate::log::{Activity, Case, END, Log};
 use crate::query::{Counts, EventFilter, Query, Where, one_or_many};
 use crate::report::statistics::micros;
-use crate::report::values::Test;
-use crate::report::{ReportError, Scope, chosen, flows, matching};
+use crate::report::values::EventPredicate;
+use crate::report::{ReportError, Scope, flows, matching_activities, named_activities};
 use crate::span::Span;
-pub(crate) use cells::Shares;
+pub(crate) use cells::ContributionFinder;
 pub use cells::{Cell, CohortCell, Depth, Metric, Selector, Took};
 pub use credited::Credited;
 use jiff::tz::TimeZone;
@@ -21,9 +21,9 @@ use std::collections::BTreeMap;
 use std::ops;
 
 /// The maximum nesting depth of `not` and `any`.
-const DEEPEST: usize = 16;
+const MAX_NESTING_DEPTH: usize = 16;
 /// The maximum number of conditions in a query, since each is evaluated for every case.
-const MOST: usize = 1_000;
+const MAX_CONDITIONS_PER_QUERY: usize = 1_000;
 
 /// A set of conditions that a case must all satisfy. Omitted keys match every case.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
@@ -180,7 +180,7 @@ impl Range {
         self.min.map_or(i64::MIN, micros)..=self.max.map_or(i64::MAX, micros)
     }
 
-    fn numbers(self, number: usize) -> bool {
+    fn contains_count(self, number: usize) -> bool {
         let number = number as f64;
         self.min.is_none_or(|min| number >= min) && self.max.is_none_or(|max| number <= max)
     }
@@ -208,7 +208,7 @@ pub(crate) fn conditions(
 /// # Errors
 /// There are too many conditions.
 pub(crate) fn check_size(filters: &[Filter]) -> Result<(), ReportError> {
-    if filters.iter().flat_map(Filter::parts).count() > MOST {
+    if filters.iter().flat_map(Filter::with_nested).count() > MAX_CONDITIONS_PER_QUERY {
         Err(ReportError::Filter("there are more than 1,000 conditions"))
     } else {
         Ok(())
@@ -216,13 +216,13 @@ pub(crate) fn check_size(filters: &[Filter]) -> Result<(), ReportError> {
 }
 
 /// For each activity, whether it is neither hidden nor outside the model.
-pub(crate) fn visible(log: &Log, query: &Query) -> Vec<bool> {
+pub(crate) fn visible_activities(log: &Log, query: &Query) -> Vec<bool> {
     let mut visible = vec![query.model.is_none(); log.names().len()];
     let modelled = query.model.iter().flat_map(|model| model.names());
-    for number in modelled.filter_map(|name| log.number(name)) {
+    for number in modelled.filter_map(|name| log.find_activity(name)) {
         visible[number as usize] = true;
     }
-    for (visible, hidden) in visible.iter_mut().zip(matching(log, &query.hide)) {
+    for (visible, hidden) in visible.iter_mut().zip(matching_activities(log, &query.hide)) {
         *visible &= !hidden;
     }
     visible
@@ -230,7 +230,7 @@ pub(crate) fn visible(log: &Log, query: &Query) -> Vec<bool> {
 
 impl Filter {
     /// The activity names that this filter and its nested filters mention.
-    pub fn names(&self) -> Vec<&String> {
+    pub fn activity_names(&self) -> Vec<&String> {
         let lists = [&self.has, &self.lacks, &self.repeats, &self.begins, &self.ends, &self.path];
         let event = self
             .event
@@ -250,20 +250,20 @@ impl Filter {
             .chain(pairs)
             .chain(steps)
             .chain(event)
-            .chain(inner.flat_map(Filter::names))
+            .chain(inner.flat_map(Filter::activity_names))
             .collect()
     }
 
     /// This filter and all that are nested in it.
-    pub(crate) fn parts(&self) -> Vec<&Filter> {
+    pub(crate) fn with_nested(&self) -> Vec<&Filter> {
         let inner = self.any.iter().chain(self.not.as_deref());
-        std::iter::once(self).chain(inner.flat_map(Filter::parts)).collect()
+        std::iter::once(self).chain(inner.flat_map(Filter::with_nested)).collect()
     }
 
     /// Whether it or a nested condition depends on the shape of a path, which merging repeats
     /// changes.
-    pub(crate) fn tests_shape(&self) -> bool {
-        self.parts().into_iter().any(|part| {
+    pub(crate) fn depends_on_path_shape(&self) -> bool {
+        self.with_nested().into_iter().any(|part| {
             !(part.path.is_empty() && part.repeats.is_empty())
                 || part.flow.is_some()
                 || part.directly.is_some()
@@ -277,19 +277,19 @@ impl Filter {
         let log = scope.log;
         let zone = scope.query.zone();
         let mut all: Vec<Condition> = Vec::new();
-        if depth > DEEPEST {
+        if depth > MAX_NESTING_DEPTH {
             return Err(ReportError::Filter("`not` and `any` are nested too deeply"));
         }
 
-        self.on_activities(log, &mut all);
-        self.on_event(log, &zone, &mut all);
-        self.on_steps(log, &mut all)?;
-        self.on_times(&zone, &mut all);
-        self.on_cells(scope, &mut all)?;
+        self.add_activity_conditions(log, &mut all);
+        self.add_event_condition(log, &zone, &mut all);
+        self.add_step_conditions(log, &mut all)?;
+        self.add_time_conditions(&zone, &mut all);
+        self.add_drill_down_conditions(scope, &mut all)?;
 
-        let tests = self.own_tests(log, Counts::Paths)?;
+        let tests = self.property_tests(log, Counts::Paths)?;
         if !tests.is_empty() {
-            let test = Test::All(tests);
+            let test = EventPredicate::All(tests);
             all.push(Box::new(move |case| test.holds_anywhere(case)));
         }
 
@@ -309,20 +309,20 @@ impl Filter {
         Ok(all)
     }
 
-    fn on_activities(&self, log: &Log, all: &mut Vec<Condition>) {
+    fn add_activity_conditions(&self, log: &Log, all: &mut Vec<Condition>) {
         if !self.has.is_empty() {
-            let has = chosen(log, &self.has);
+            let has = named_activities(log, &self.has);
             all.push(Box::new(move |case| case.activities.iter().any(|a| has[*a as usize])));
         }
 
         if !self.lacks.is_empty() {
-            let lacks = chosen(log, &self.lacks);
+            let lacks = named_activities(log, &self.lacks);
             all.push(Box::new(move |case| !case.activities.iter().any(|a| lacks[*a as usize])));
         }
 
         if !self.repeats.is_empty() {
             let repeated: Vec<Activity> = (0..)
-                .zip(chosen(log, &self.repeats))
+                .zip(named_activities(log, &self.repeats))
                 .filter(|(_, is_chosen)| *is_chosen)
                 .map(|(activity, _)| activity)
                 .collect();
@@ -335,21 +335,21 @@ impl Filter {
         }
 
         if !self.begins.is_empty() {
-            let begins = chosen(log, &self.begins);
+            let begins = named_activities(log, &self.begins);
             all.push(Box::new(move |case| {
                 case.activities.first().is_some_and(|a| begins[*a as usize])
             }));
         }
 
         if !self.ends.is_empty() {
-            let ends = chosen(log, &self.ends);
+            let ends = named_activities(log, &self.ends);
             all.push(Box::new(move |case| {
                 case.activities.last().is_some_and(|a| ends[*a as usize])
             }));
         }
 
         if !self.path.is_empty() {
-            let path: Vec<_> = self.path.iter().map(|name| log.number(name)).collect();
+            let path: Vec<_> = self.path.iter().map(|name| log.find_activity(name)).collect();
             all.push(Box::new(move |case| {
                 path.len() == case.activities.len()
                     && path.iter().zip(case.activities).all(|(a, b)| *a == Some(*b))
@@ -357,16 +357,16 @@ impl Filter {
         }
     }
 
-    fn on_event(&self, log: &Log, zone: &TimeZone, all: &mut Vec<Condition>) {
+    fn add_event_condition(&self, log: &Log, zone: &TimeZone, all: &mut Vec<Condition>) {
         let Some(One { is, next, at, where_ }) = &self.event else {
             return;
         };
-        let test = Test::All(Test::each(log, where_, Counts::Events));
-        let any = |names: &[String]| (!names.is_empty()).then(|| chosen(log, names));
+        let test = EventPredicate::All(EventPredicate::for_conditions(log, where_, Counts::Events));
+        let any = |names: &[String]| (!names.is_empty()).then(|| named_activities(log, names));
         let is = any(is);
         let next = any(next);
         let at = at.resolve(zone);
-        let end = log.end();
+        let end = log.end_marker();
         all.push(Box::new(move |case| {
             (0..case.activities.len()).any(|place| {
                 let follows = case.activities.get(place + 1).copied().unwrap_or(end);
@@ -381,11 +381,11 @@ impl Filter {
         }));
     }
 
-    fn on_steps(&self, log: &Log, all: &mut Vec<Condition>) -> Result<(), ReportError> {
+    fn add_step_conditions(&self, log: &Log, all: &mut Vec<Condition>) -> Result<(), ReportError> {
         let wait = self.wait_s.micros();
         if let Some(Pair(from, to)) = &self.directly {
-            let from = chosen(log, from);
-            let to = chosen(log, to);
+            let from = named_activities(log, from);
+            let to = named_activities(log, to);
             let wait = wait.clone();
             all.push(Box::new(move |case| {
                 case.activities.windows(2).zip(case.times.windows(2)).any(|(two, times)| {
@@ -397,9 +397,9 @@ impl Filter {
         }
 
         if let Some(Pair(from, to)) = &self.later {
-            let from = chosen(log, from);
-            let to = chosen(log, to);
-            all.push(Box::new(move |case| comes_later(case, &from, &to, &wait)));
+            let from = named_activities(log, from);
+            let to = named_activities(log, to);
+            all.push(Box::new(move |case| follows_within(case, &from, &to, &wait)));
         } else if self.directly.is_none() && self.wait_s != Range::default() {
             return Err(ReportError::Filter("`wait_s` needs `directly` or `later`"));
         }
@@ -410,12 +410,12 @@ impl Filter {
                 let text = "`flow` needs an `anchor` for paths_from and paths_to";
                 return Err(ReportError::Filter(text));
             }
-            all.push(flows::takes(log, flow));
+            all.push(flows::link_condition(log, flow));
         }
         Ok(())
     }
 
-    fn on_times(&self, zone: &TimeZone, all: &mut Vec<Condition>) {
+    fn add_time_conditions(&self, zone: &TimeZone, all: &mut Vec<Condition>) {
         if !self.version.is_empty() {
             let versions = self.version.clone();
             all.push(Box::new(move |case| versions.contains(&case.id.version)));
@@ -432,7 +432,7 @@ impl Filter {
             let (Some(first), Some(last)) = (case.times.first(), case.times.last()) else {
                 return false;
             };
-            events.numbers(case.times.len())
+            events.contains_count(case.times.len())
                 && duration.contains(&(last - first))
                 && begun.contains(first)
                 && ended.contains(last)
@@ -443,7 +443,7 @@ impl Filter {
 }
 
 /// Whether a `to` activity occurs after a `from` activity, with a gap in the range `wait`.
-fn comes_later(
+fn follows_within(
     case: &Case<'_>,
     from: &[bool],
     to: &[bool],

@@ -8,8 +8,8 @@ mod rows;
 pub use builder::LogBuilder;
 pub use rows::{CaseRows, EventValue};
 
-use cases::{Cases, Row};
-use names::{Activities, Values};
+use cases::{CaseColumns, Row};
+use names::{Activities, ValueInterner};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -66,14 +66,14 @@ pub struct Log {
     /// The sorted activity names, including [`START`] and [`END`].
     names: Vec<Box<str>>,
     /// Aliases by which queries can also refer to activities.
-    others: BTreeMap<Box<str>, Activity>,
+    aliases: BTreeMap<Box<str>, Activity>,
     /// The index in `names` of each activity number in `cases`.
     numbers: Vec<Activity>,
     activities: Activities,
     /// Each variable's name and its index in [`CaseId::values`].
     variables: Vec<(String, usize)>,
-    values: Arc<Values>,
-    cases: Arc<Cases>,
+    values: Arc<ValueInterner>,
+    cases: Arc<CaseColumns>,
 }
 
 /// Identifies the case that a path belongs to.
@@ -89,7 +89,7 @@ pub struct CaseId<'a> {
     pub version: u32,
     /// How it ended, if it is an execution.
     pub ending: Ending,
-    /// The newest value of each property, as numbered by [`LogBuilder::value`].
+    /// The newest value of each property, as numbered by [`LogBuilder::intern_value`].
     pub values: &'a [u32],
 }
 
@@ -160,8 +160,8 @@ impl Log {
     fn new(
         activities: Activities,
         variables: Vec<(String, usize)>,
-        values: Arc<Values>,
-        cases: Arc<Cases>,
+        values: Arc<ValueInterner>,
+        cases: Arc<CaseColumns>,
     ) -> Log {
         let mut names: Vec<(Box<str>, Option<Activity>)> = activities
             .numbers
@@ -188,7 +188,7 @@ impl Log {
 
         Log {
             names: names.into_iter().map(|(name, _)| name).collect(),
-            others,
+            aliases: others,
             numbers,
             activities,
             variables,
@@ -197,7 +197,7 @@ impl Log {
         }
     }
 
-    /// Returns the same log with titles for its types, as [`LogBuilder::titles`] and
+    /// Returns the same log with titles for its types, as [`LogBuilder::set_titles`] and
     /// [`LogBuilder::show_titles`] would give it. The events are shared rather than copied.
     pub fn with_titles<'a>(
         &self,
@@ -223,23 +223,23 @@ impl Log {
     }
 
     /// Estimates the memory that the log occupies.
-    pub fn bytes(&self) -> usize {
-        self.cases.bytes() + self.values.bytes
+    pub fn memory_bytes(&self) -> usize {
+        self.cases.memory_bytes() + self.values.bytes
     }
 
     /// How many of the properties belong to events rather than to customers. They come first.
-    pub(crate) fn columns(&self) -> usize {
+    pub(crate) fn event_column_count(&self) -> usize {
         self.cases.columns
     }
 
     /// How many cases there are.
-    pub fn cases(&self) -> usize {
+    pub fn case_count(&self) -> usize {
         self.cases.len()
     }
 
     /// The total number of events.
-    pub fn events(&self) -> u64 {
-        self.cases.events() as u64
+    pub fn event_count(&self) -> u64 {
+        self.cases.event_count() as u64
     }
 
     /// The time of the newest event.
@@ -264,21 +264,21 @@ impl Log {
     }
 
     /// Looks up an activity by name or alias.
-    pub fn number(&self, name: &str) -> Option<Activity> {
+    pub fn find_activity(&self, name: &str) -> Option<Activity> {
         match self.names.binary_search_by(|other| (**other).cmp(name)) {
             Ok(at) => Some(at as Activity),
-            Err(_) => self.others.get(name).copied(),
+            Err(_) => self.aliases.get(name).copied(),
         }
     }
 
     /// Each alias and the activity that it refers to.
-    pub(crate) fn others(&self) -> impl Iterator<Item = (&str, Activity)> {
-        self.others.iter().map(|(name, number)| (&**name, *number))
+    pub(crate) fn aliases(&self) -> impl Iterator<Item = (&str, Activity)> {
+        self.aliases.iter().map(|(name, number)| (&**name, *number))
     }
 
     /// The column of a property, by its [`crate::Property::key`], for [`CaseId::values`] and
     /// [`Case::value`].
-    pub fn variable(&self, name: &str) -> Option<usize> {
+    pub fn property_column(&self, name: &str) -> Option<usize> {
         self.variables.iter().find_map(|(known, at)| (known == name).then_some(*at))
     }
 
@@ -289,7 +289,10 @@ impl Log {
     }
 
     /// The name and newest value of each property that is set for a case.
-    pub fn known<'a>(&'a self, id: CaseId<'a>) -> impl Iterator<Item = (&'a str, &'a str)> {
+    pub fn property_values<'a>(
+        &'a self,
+        id: CaseId<'a>,
+    ) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.variables.iter().filter_map(move |(name, variable)| {
             let at = (*id.values.get(*variable)? as usize).checked_sub(1)?;
             (name != SHARED_SIGNAL).then(|| (name.as_str(), &*self.values.texts[at]))
@@ -297,22 +300,22 @@ impl Log {
     }
 
     /// The number of [`START`].
-    pub fn start(&self) -> Activity {
-        self.number(START).unwrap_or_default()
+    pub fn start_marker(&self) -> Activity {
+        self.find_activity(START).unwrap_or_default()
     }
 
     /// The number of [`END`].
-    pub fn end(&self) -> Activity {
-        self.number(END).unwrap_or_default()
+    pub fn end_marker(&self) -> Activity {
+        self.find_activity(END).unwrap_or_default()
     }
 
     /// Visits each case, in order of name.
-    pub fn each(&self, mut visit: impl FnMut(&Case<'_>)) {
-        self.each_row(|case, _| visit(case));
+    pub fn for_each_case(&self, mut visit: impl FnMut(&Case<'_>)) {
+        self.for_each_row(|case, _| visit(case));
     }
 
     #[inline]
-    fn each_row(&self, mut visit: impl FnMut(&Case<'_>, &Row<'_>)) {
+    fn for_each_row(&self, mut visit: impl FnMut(&Case<'_>, &Row<'_>)) {
         let mut activities = Vec::new();
         for at in 0..self.cases.len() {
             let row = self.cases.row(at);

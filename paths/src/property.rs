@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 /// The longest name, in bytes.
-const LONGEST: usize = 256;
+const MAX_NAME_BYTES: usize = 256;
 
 /// Something that is known about an event or its customer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Deserialize)]
@@ -26,7 +26,7 @@ pub enum Property {
 }
 
 impl Property {
-    /// The name under which [`crate::Log::variable`] finds it.
+    /// The name under which [`crate::Log::property_column`] finds it.
     pub fn key(&self) -> String {
         match self {
             Property::Variable(name) => name.clone(),
@@ -52,8 +52,8 @@ impl FromStr for Property {
     fn from_str(text: &str) -> Result<Property, String> {
         let property = match text.split_once('.') {
             Some(("vars", name)) => Some(Property::Variable(name.to_owned())),
-            _ if text.len() > LONGEST => {
-                return Err(format!("a property's name can have at most {LONGEST} bytes"));
+            _ if text.len() > MAX_NAME_BYTES => {
+                return Err(format!("a property's name can have at most {MAX_NAME_BYTES} bytes"));
             }
             Some((_, "")) | None => None,
             Some(("event", field)) => Some(Property::Event(field.to_owned())),

@@ -6,9 +6,9 @@ mod needs;
 mod pivot;
 
 pub use conditions::{EventFilter, Where};
-pub(crate) use conditions::{Wanted, is_of_event};
+pub(crate) use conditions::{ValueMatcher, is_event_property};
 pub use funnel::{Funnel, FunnelMode, Histogram, SplitAt};
-pub(crate) use needs::Counting;
+pub(crate) use needs::CountingRules;
 pub use pivot::{After, Pivot, Rank};
 
 use crate::filter::Filter;
@@ -58,7 +58,7 @@ pub struct Query {
     /// Selects the same events as `where`, by their time. Unlike `during`, it does not cut paths.
     pub when: Span,
     /// Events that match any of these are left out. Whoever builds the log applies it, with
-    /// [`crate::report::excluding`].
+    /// [`crate::report::apply_exclusions`].
     #[serde(deserialize_with = "conditions::alternatives")]
     pub exclude: Vec<Where>,
     /// What the pivot table and the totals count. By default, they count events only to sum their
@@ -116,8 +116,8 @@ pub struct Query {
     pub deviations_top: Option<usize>,
     /// `conformance` skips alignment if the total length of all variants exceeds this.
     pub align_limit: Option<u64>,
-    /// Set by [`crate::Definition::asked`]: the shape of a path ignores consecutive repeats, even
-    /// in a log that keeps them.
+    /// Set by [`crate::Definition::apply_defaults`]: the shape of a path ignores consecutive
+    /// repeats, even in a log that keeps them.
     #[serde(skip)]
     pub merges_repeats: bool,
     /// Whether `goals` are the ends of a journey, which count only for executions that converted
@@ -288,7 +288,7 @@ impl Default for Drift {
 /// A dimension by which events are grouped into rows or columns.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub enum By {
+pub enum GroupBy {
     /// The event's activity.
     Activity,
     /// The next event's activity.
@@ -342,30 +342,30 @@ impl Unit {
     }
 }
 
-impl By {
+impl GroupBy {
     pub(crate) fn property(&self) -> Option<&Property> {
         match self {
-            By::Property(property) => Some(property),
+            GroupBy::Property(property) => Some(property),
             _ => None,
         }
     }
 }
 
-impl TryFrom<String> for By {
+impl TryFrom<String> for GroupBy {
     type Error = String;
 
-    fn try_from(text: String) -> Result<By, String> {
+    fn try_from(text: String) -> Result<GroupBy, String> {
         let unit = |text: &str| Unit::ALL.into_iter().find(|unit| unit.name() == text);
         let found = match text.as_str() {
-            "activity" => Some(By::Activity),
-            "next" => Some(By::Next),
-            "first" => Some(By::First),
-            "last" => Some(By::Last),
-            "version" => Some(By::Version),
-            text if text.contains('.') => return text.parse().map(By::Property),
+            "activity" => Some(GroupBy::Activity),
+            "next" => Some(GroupBy::Next),
+            "first" => Some(GroupBy::First),
+            "last" => Some(GroupBy::Last),
+            "version" => Some(GroupBy::Version),
+            text if text.contains('.') => return text.parse().map(GroupBy::Property),
             text => match text.strip_prefix("begun_") {
-                Some(text) => unit(text).map(By::Begun),
-                None => unit(text).map(By::Time),
+                Some(text) => unit(text).map(GroupBy::Begun),
+                None => unit(text).map(GroupBy::Time),
             },
         };
         found.ok_or_else(|| {
@@ -399,7 +399,11 @@ pub struct Model {
 
 impl Model {
     /// A model for cases that may still be in progress, and so may end at any activity in `all`.
-    pub fn open(starts: Vec<String>, edges: Vec<(String, String)>, all: Vec<String>) -> Model {
+    pub fn open_ended(
+        starts: Vec<String>,
+        edges: Vec<(String, String)>,
+        all: Vec<String>,
+    ) -> Model {
         Model { starts, edges, ends: all }
     }
 

@@ -29,13 +29,13 @@ pub use ocel::{ObjectType, ObjectTypeError, Objects, Ocel, is_ocel};
 pub use xes::Xes;
 
 /// The error for plain text, starting on `line`, where the root XML element was expected.
-fn no_markup(text: &str, line: u64, wrong: &str, expected: &str) -> Error {
+fn not_xml_error(text: &str, line: u64, wrong: &str, expected: &str) -> Error {
     let trimmed = text.trim_start();
     let blank = &text[..text.len() - trimmed.len()];
     let begin = trimmed.lines().next().unwrap_or_default();
     let begin: String = begin.chars().take(20).collect();
     Error::new(
-        line + markup::lines(blank.as_bytes()),
+        line + markup::count_newlines(blank.as_bytes()),
         format!("{wrong}: it starts with {begin:?}, expected {expected}"),
     )
 }
@@ -44,7 +44,7 @@ fn no_markup(text: &str, line: u64, wrong: &str, expected: &str) -> Error {
 mod tests;
 
 /// The maximum size in bytes of one element, and of all attributes of one event.
-const LONGEST: usize = 16 << 20;
+const MAX_ELEMENT_BYTES: usize = 16 << 20;
 
 /// An error after which the rest of a log cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

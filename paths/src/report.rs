@@ -1,8 +1,8 @@
 //! Reports on a log, as described in docs/reference/path-reports.md. Counts and sums stay integers
 //! until the end, when shares and means are computed.
 //!
-//! [`make`] returns reports as JSON, and the constants in [`key`] read them back as the structs in
-//! [`types`].
+//! [`compute`] returns reports as JSON, and the constants in [`key`] read them back as the structs
+//! in [`types`].
 //!
 //! `axis` groups events, both for reports and for the filters that open their cells. Activities are
 //! numbered in name order, so rows sort by number.
@@ -41,12 +41,12 @@ mod variants;
 mod volume;
 mod warnings;
 
-use crate::definition::{Definition, fits};
+use crate::definition::{Definition, matches_pattern};
 use crate::log::{Activity, Log};
 use crate::query::Query;
 pub(crate) use edges::dfg;
-use parts::Parts;
-pub use parts::{excluding, narrowed};
+use parts::FilteredLogs;
+pub use parts::{apply_exclusions, apply_filters};
 use scope::Goals;
 pub(crate) use scope::Scope;
 use serde_json::{Map, Value};
@@ -100,7 +100,7 @@ pub enum ReportError {
     #[error("there is no report {name:?}; the reports are: {}", NAMES.join(", "))]
     Unknown { name: String },
     /// The query or the log lacks something that the report requires.
-    #[error("the report {name} needs {}", needs(name))]
+    #[error("the report {name} needs {}", required_query_keys(name))]
     Needs { name: String },
     /// A stage's regular expression is invalid.
     #[error("the stage {stage:?}: {why}")]
@@ -117,7 +117,7 @@ pub enum ReportError {
 ///
 /// # Errors
 /// Returns the first unknown name.
-pub fn check(names: &str) -> Result<(), ReportError> {
+pub fn validate_names(names: &str) -> Result<(), ReportError> {
     match names.split(',').find(|name| !NAMES.contains(name)) {
         None => Ok(()),
         Some(name) => Err(ReportError::Unknown { name: name.to_owned() }),
@@ -129,18 +129,18 @@ pub fn check(names: &str) -> Result<(), ReportError> {
 ///
 /// # Errors
 /// When there is no such report, or the query lacks what it needs or has a wrong expression.
-pub fn make(names: &str, log: &Log, query: &Query) -> Result<Value, ReportError> {
+pub fn compute(names: &str, log: &Log, query: &Query) -> Result<Value, ReportError> {
     let request = Request::new(names, query)?;
-    let reports = request.make(&request.names, log, query)?;
-    Ok(request.answer(reports))
+    let reports = request.compute(&request.names, log, query)?;
+    Ok(request.to_response(reports))
 }
 
-/// Like [`make`], for the paths of a definition. Reports may need different views of it, as
+/// Like [`compute`], for the paths of a definition. Reports may need different views of it, as
 /// [`Definition::for_query`] describes, so `view` is called once for each.
 ///
 /// # Errors
-/// The same as for [`make`].
-pub fn make_with_definition<L: Borrow<Log>>(
+/// The same as for [`compute`].
+pub fn compute_with_definition<L: Borrow<Log>>(
     names: &str,
     definition: &Definition,
     query: &Query,
@@ -167,7 +167,7 @@ pub fn make_with_definition<L: Borrow<Log>>(
     for (definition, mut names) in groups {
         names.extend(has_warnings.then_some(WARNINGS));
         let log = view(&definition);
-        reports.extend(request.make(&names, log.borrow(), query)?);
+        reports.extend(request.compute(&names, log.borrow(), query)?);
         if let Some(Value::Array(mut found)) = reports.remove(WARNINGS) {
             found.retain(|warning| !warnings.contains(warning));
             warnings.extend(found);
@@ -177,7 +177,7 @@ pub fn make_with_definition<L: Borrow<Log>>(
     if has_warnings {
         reports.insert(WARNINGS.to_owned(), Value::Array(warnings));
     }
-    Ok(request.answer(reports))
+    Ok(request.to_response(reports))
 }
 
 /// The reports that were requested.
@@ -191,11 +191,12 @@ struct Request {
 
 impl Request {
     fn new(names: &str, query: &Query) -> Result<Request, ReportError> {
-        check(names)?;
+        validate_names(names)?;
         let named: Vec<&str> = names.split(',').collect();
         let all = named.contains(&"all");
-        let is_wanted =
-            |name: &&str| *name != "all" && (named.contains(name) || all && is_in_all(name, query));
+        let is_wanted = |name: &&str| {
+            *name != "all" && (named.contains(name) || all && is_included_in_all(name, query))
+        };
         Ok(Request {
             names: NAMES.into_iter().filter(is_wanted).collect(),
             all,
@@ -204,19 +205,19 @@ impl Request {
     }
 
     /// Computes some of the reports.
-    fn make(
+    fn compute(
         &self,
         names: &[&str],
         log: &Log,
         query: &Query,
     ) -> Result<Map<String, Value>, ReportError> {
-        let parts = Parts::new(log, query);
+        let parts = FilteredLogs::new(log, query);
         let mut reports = Map::new();
         for name in names {
             let report = if *name == key::WARNINGS.name() {
                 Some(key::WARNINGS.to_json(&warnings::report(&parts, names, self.all)?))
             } else {
-                one(name, parts.scope(name)?)?
+                compute_report(name, parts.scope(name)?)?
             };
             let name = (*name).to_owned();
             match report {
@@ -228,7 +229,7 @@ impl Request {
         Ok(reports)
     }
 
-    fn answer(&self, reports: Map<String, Value>) -> Value {
+    fn to_response(&self, reports: Map<String, Value>) -> Value {
         if self.is_single {
             reports.into_values().next().unwrap_or_default()
         } else {
@@ -237,7 +238,7 @@ impl Request {
     }
 }
 
-fn is_in_all(name: &str, query: &Query) -> bool {
+fn is_included_in_all(name: &str, query: &Query) -> bool {
     match name {
         "cases" | "warnings" | "retention" => false,
         "attribution" => query.attribution.is_some(),
@@ -253,7 +254,7 @@ pub(crate) fn paths(log: &Log) -> Vec<(Vec<Activity>, u64)> {
 }
 
 /// Computes one report, or returns `None` if the query lacks what it needs.
-fn one(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportError> {
+fn compute_report(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportError> {
     let Scope { log, query, .. } = scope;
 
     // Going through the key checks that each report has the type that its readers expect.
@@ -268,8 +269,8 @@ fn one(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportError> {
         SUMMARY => Some(counts::summary(log)),
         TOTALS => Some(totals::report(scope)?),
         ACTIVITIES => Some(counts::activities(log)),
-        START_ACTIVITIES => Some(counts::ends(log, <[Activity]>::first)),
-        END_ACTIVITIES => Some(counts::ends(log, <[Activity]>::last)),
+        START_ACTIVITIES => Some(counts::cases_by_boundary_activity(log, <[Activity]>::first)),
+        END_ACTIVITIES => Some(counts::cases_by_boundary_activity(log, <[Activity]>::last)),
         DFG => Some(dfg(log)),
         VARIANTS => Some(variants::report(log, query.variants_top)),
         THROUGHPUT => Some(counts::throughput(log)),
@@ -278,7 +279,7 @@ fn one(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportError> {
         PATHS_FROM => flows::paths_from(log, query.anchor_from.as_deref()),
         PATHS_TO => flows::paths_to(log, query.anchor_to.as_deref()),
         FUNNEL => query.funnel.as_ref().map(|options| funnel::report(scope, options)).transpose()?,
-        DWELL_UNTIL_NEXT => Some(edges::dwell(log)),
+        DWELL_UNTIL_NEXT => Some(edges::dwell_times(log)),
         DROPOFF => Some(goals::dropoff(scope)),
         IN_PROGRESS => Some(flows::in_progress(scope)),
         CONVERSION => scope.goals().map(|goals| goals::conversion(log, &goals, query)),
@@ -287,16 +288,16 @@ fn one(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportError> {
         EVENTUALLY_FOLLOWS_CASES => counts::eventually_follows(log),
         COHORTS => Some(cohorts::Table::new(scope)?.rows(cohorts::shows_progress(scope))),
         RETENTION => Some(cohorts::Table::new(scope)?.retention()),
-        INCOMPLETE => Some(warnings::incomplete(scope)?),
+        INCOMPLETE => Some(warnings::incomplete_report(scope)?),
         STAGES => query.stages.as_ref().map(|rules| stages::report(log, rules)).transpose()?,
         SESSIONIZE => query.session_gap_s.map(|gap| sessions::report(log, gap)),
-        JOURNEYS => Some(sessions::journeys(log)),
+        JOURNEYS => Some(sessions::sample_cases(log)),
         INTERVAL => log.has_starts().then(|| intervals::report(log)),
         CONFORMANCE => Some(conformance::report(log, query)),
         COMPARE => query.compare.as_ref().map(|options| compare::report(scope, options)).transpose()?,
         DRIFT => query.drift.as_ref().map(|options| drift::report(scope, options)),
         PIVOT => query.pivot.as_ref().map(|options| pivot::report(scope, options)).transpose()?,
-        ATTRIBUTION => touches::Channels::new(scope, &query.attribution.clone().unwrap_or_default())?
+        ATTRIBUTION => touches::TouchFinder::new(scope, &query.attribution.clone().unwrap_or_default())?
             .map(|channels| touches::report(scope, &channels))
             .transpose()?,
         VOLUME => Some(volume::report(scope, &query.volume.clone().unwrap_or_default())?),
@@ -306,7 +307,7 @@ fn one(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportError> {
 }
 
 /// What the query must have for a report.
-fn needs(report: &str) -> &'static str {
+fn required_query_keys(report: &str) -> &'static str {
     match report {
         "paths_from" => "`anchor_from`, an activity",
         "paths_to" => "`anchor_to`, an activity",
@@ -324,29 +325,30 @@ fn needs(report: &str) -> &'static str {
 
 /// For each activity, whether it has one of these names. A name that no activity has may be a
 /// pattern, such as `shop.*`.
-pub(crate) fn chosen(log: &Log, names: &[String]) -> Vec<bool> {
-    let patterns = names.iter().filter(|name| name.ends_with('*') && log.number(name).is_none());
-    let mut chosen = matching(log, &Vec::from_iter(patterns.cloned()));
-    for number in names.iter().filter_map(|name| log.number(name)) {
+pub(crate) fn named_activities(log: &Log, names: &[String]) -> Vec<bool> {
+    let patterns =
+        names.iter().filter(|name| name.ends_with('*') && log.find_activity(name).is_none());
+    let mut chosen = matching_activities(log, &Vec::from_iter(patterns.cloned()));
+    for number in names.iter().filter_map(|name| log.find_activity(name)) {
         chosen[number as usize] = true;
     }
     chosen
 }
 
 /// For each activity, whether one of its names matches one of these patterns.
-pub(crate) fn matching(log: &Log, patterns: &[String]) -> Vec<bool> {
+pub(crate) fn matching_activities(log: &Log, patterns: &[String]) -> Vec<bool> {
     let mut matching = vec![false; log.names().len()];
     let names = log.names().iter().map(|name| &**name).zip(0..);
-    for (name, number) in names.chain(log.others()) {
-        matching[number as usize] |= patterns.iter().any(|pattern| fits(pattern, name));
+    for (name, number) in names.chain(log.aliases()) {
+        matching[number as usize] |= patterns.iter().any(|pattern| matches_pattern(pattern, name));
     }
     matching
 }
 
-/// Like [`matching`], but an empty list matches every activity.
+/// Like [`matching_activities`], but an empty list matches every activity.
 pub(crate) fn matching_or_all(log: &Log, patterns: &[String]) -> Vec<bool> {
     match patterns {
         [] => vec![true; log.names().len()],
-        patterns => matching(log, patterns),
+        patterns => matching_activities(log, patterns),
     }
 }

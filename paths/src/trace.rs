@@ -43,7 +43,7 @@ impl Trace {
     }
 
     /// How many events it has.
-    pub fn events(&self) -> usize {
+    pub fn event_count(&self) -> usize {
         self.events
     }
 
@@ -64,7 +64,7 @@ impl Trace {
             return 0;
         }
         let mut all: Vec<Step> = steps(&self.bytes).collect();
-        let dropped = place(&mut all, new, limit);
+        let dropped = insert_in_time_order(&mut all, new, limit);
         *self = Trace::default();
         for step in all {
             write(&mut self.bytes, step, self.last, false);
@@ -77,16 +77,16 @@ impl Trace {
 
 /// The events of a trace, from [`Trace::bytes`].
 pub fn steps(bytes: &[u8]) -> Steps<'_> {
-    steps_with(bytes, false)
+    decode_steps(bytes, false)
 }
 
-/// Decodes the result of [`packed`], which must have been given the same `with_start`.
-pub fn steps_with(bytes: &[u8], with_start: bool) -> Steps<'_> {
+/// Decodes the result of [`encode_steps`], which must have been given the same `with_start`.
+pub fn decode_steps(bytes: &[u8], with_start: bool) -> Steps<'_> {
     Steps { bytes, before: 0, with_start }
 }
 
 /// Encodes events in the trace format, including their start times if `with_start` is set.
-pub fn packed(steps: impl IntoIterator<Item = Step>, with_start: bool) -> Vec<u8> {
+pub fn encode_steps(steps: impl IntoIterator<Item = Step>, with_start: bool) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut before = 0;
     for step in steps {
@@ -97,7 +97,7 @@ pub fn packed(steps: impl IntoIterator<Item = Step>, with_start: bool) -> Vec<u8
 }
 
 /// Like [`Trace::insert`], for decoded events.
-pub fn place(all: &mut Vec<Step>, new: Step, limit: usize) -> usize {
+pub fn insert_in_time_order(all: &mut Vec<Step>, new: Step, limit: usize) -> usize {
     let dropped = if all.len() < limit { 0 } else { (limit / 8).max(1) };
     all.drain(..dropped);
     let place = all.partition_point(|step| step.time <= new.time);
@@ -107,10 +107,10 @@ pub fn place(all: &mut Vec<Step>, new: Step, limit: usize) -> usize {
 
 /// Encodes one event. `before` is the previous event's time.
 pub(crate) fn write(bytes: &mut Vec<u8>, step: Step, before: i64, with_start: bool) {
-    number(bytes, u64::from(step.activity));
-    number(bytes, folded(step.time.wrapping_sub(before)));
+    write_varint(bytes, u64::from(step.activity));
+    write_varint(bytes, zigzag_encode(step.time.wrapping_sub(before)));
     if with_start {
-        number(bytes, folded(step.time.wrapping_sub(step.start)));
+        write_varint(bytes, zigzag_encode(step.time.wrapping_sub(step.start)));
     }
 }
 
@@ -130,17 +130,20 @@ impl Iterator for Steps<'_> {
             return None;
         }
         // The cast is lossless, because the number was encoded from a `u32`.
-        let activity = take(&mut self.bytes) as Activity;
-        let time = self.before.wrapping_add(unfolded(take(&mut self.bytes)));
+        let activity = read_varint(&mut self.bytes) as Activity;
+        let time = self.before.wrapping_add(zigzag_decode(read_varint(&mut self.bytes)));
         self.before = time;
-        let start =
-            if self.with_start { time.wrapping_sub(unfolded(take(&mut self.bytes))) } else { time };
+        let start = if self.with_start {
+            time.wrapping_sub(zigzag_decode(read_varint(&mut self.bytes)))
+        } else {
+            time
+        };
         Some(Step { activity, time, start })
     }
 }
 
 /// Appends a LEB128 varint.
-fn number(bytes: &mut Vec<u8>, mut value: u64) {
+fn write_varint(bytes: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {
         bytes.push(value as u8 | 0x80);
         value >>= 7;
@@ -149,7 +152,7 @@ fn number(bytes: &mut Vec<u8>, mut value: u64) {
 }
 
 #[inline]
-fn take(bytes: &mut &[u8]) -> u64 {
+fn read_varint(bytes: &mut &[u8]) -> u64 {
     let mut value = 0;
     let mut shift = 0;
     while let Some((byte, rest)) = bytes.split_first() {
@@ -164,11 +167,11 @@ fn take(bytes: &mut &[u8]) -> u64 {
 }
 
 /// Zigzag encoding, which keeps the varints of small negative numbers short.
-fn folded(value: i64) -> u64 {
+fn zigzag_encode(value: i64) -> u64 {
     ((value << 1) ^ (value >> 63)) as u64
 }
 
-fn unfolded(value: u64) -> i64 {
+fn zigzag_decode(value: u64) -> i64 {
     ((value >> 1) as i64) ^ -((value & 1) as i64)
 }
 
@@ -195,7 +198,7 @@ mod tests {
     fn a_full_trace_loses_its_oldest_events() {
         let events: Vec<(Activity, i64)> = (0..20).map(|n| (n, i64::from(n))).collect();
         let (full, lost) = trace(&events, 16);
-        assert_eq!((full.events(), lost), (16, 4));
+        assert_eq!((full.event_count(), lost), (16, 4));
         let kept: Vec<Activity> = steps(full.bytes()).map(|step| step.activity).collect();
         assert_eq!(kept, (4..20).collect::<Vec<_>>());
     }

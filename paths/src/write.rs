@@ -12,7 +12,7 @@
 //! let event = Event::new(case, "A_SENT", "2011-10-01T00:38:44Z")
 //!     .with(Attribute::new("amount", Kind::Int, "20000"));
 //! let mut outline = Outline::new(Format::Csv);
-//! outline.see(&event);
+//! outline.declare_event(&event);
 //! let mut log = Writer::new(Vec::new(), outline)?;
 //! log.write(&event)?;
 //! assert_eq!(
@@ -52,9 +52,9 @@ pub enum Format {
 
 /// Writes events one at a time. Times with an offset are converted to UTC, and a value that is
 /// invalid for its data type is written as text.
-pub struct Writer<W: Write>(Form<W>);
+pub struct Writer<W: Write>(FormatWriter<W>);
 
-enum Form<W: Write> {
+enum FormatWriter<W: Write> {
     Csv(csv::Csv<W>),
     Xes(xes::Xes<W>),
     OcelJson(ocel_json::OcelJson<W>),
@@ -68,10 +68,10 @@ impl<W: Write> Writer<W> {
     /// When `out` cannot be written.
     pub fn new(out: W, outline: Outline) -> io::Result<Writer<W>> {
         Ok(Writer(match outline.format() {
-            Format::Csv => Form::Csv(csv::Csv::new(out, outline)?),
-            Format::Xes => Form::Xes(xes::Xes::new(out)?),
-            Format::OcelJson => Form::OcelJson(ocel_json::OcelJson::new(out, outline)?),
-            Format::OcelXml => Form::OcelXml(ocel_xml::OcelXml::new(out, outline)?),
+            Format::Csv => FormatWriter::Csv(csv::Csv::new(out, outline)?),
+            Format::Xes => FormatWriter::Xes(xes::Xes::new(out)?),
+            Format::OcelJson => FormatWriter::OcelJson(ocel_json::OcelJson::new(out, outline)?),
+            Format::OcelXml => FormatWriter::OcelXml(ocel_xml::OcelXml::new(out, outline)?),
         }))
     }
 
@@ -82,10 +82,10 @@ impl<W: Write> Writer<W> {
     /// outline has not seen.
     pub fn write(&mut self, event: &Event) -> io::Result<()> {
         match &mut self.0 {
-            Form::Csv(log) => log.write(event),
-            Form::Xes(log) => log.write(event),
-            Form::OcelJson(log) => log.write(event),
-            Form::OcelXml(log) => log.write(event),
+            FormatWriter::Csv(log) => log.write(event),
+            FormatWriter::Xes(log) => log.write(event),
+            FormatWriter::OcelJson(log) => log.write(event),
+            FormatWriter::OcelXml(log) => log.write(event),
         }
     }
 
@@ -95,10 +95,10 @@ impl<W: Write> Writer<W> {
     /// When `out` cannot be written.
     pub fn finish(self) -> io::Result<W> {
         let mut out = match self.0 {
-            Form::Csv(log) => log.finish(),
-            Form::Xes(log) => log.finish(),
-            Form::OcelJson(log) => log.finish(),
-            Form::OcelXml(log) => log.finish(),
+            FormatWriter::Csv(log) => log.finish(),
+            FormatWriter::Xes(log) => log.finish(),
+            FormatWriter::OcelJson(log) => log.finish(),
+            FormatWriter::OcelXml(log) => log.finish(),
         }?;
         out.flush()?;
         Ok(out)

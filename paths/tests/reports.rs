@@ -63,7 +63,7 @@ fn cases(rows: &[Row]) -> Vec<Vec<(usize, i64)>> {
 }
 
 fn make(name: &str, rows: &[Row], query: &Query) -> Value {
-    report::make(name, &log(rows), query).expect("the query is right")
+    report::compute(name, &log(rows), query).expect("the query is right")
 }
 
 fn funnel(steps: &[Vec<usize>], window_s: f64) -> Query {
@@ -80,7 +80,7 @@ fn funnel(steps: &[Vec<usize>], window_s: f64) -> Query {
 
 /// Tries every way of matching the funnel's steps, and returns the event positions of the earliest
 /// among the deepest matches.
-fn best(
+fn best_funnel_attempt(
     case: &[(usize, i64)],
     steps: &[Vec<usize>],
     fits: &dyn Fn(&[usize]) -> bool,
@@ -200,9 +200,9 @@ proptest! {
                 let neighbours = |places: &[usize]| places.windows(2).all(|two| two[0] + 1 == two[1]);
                 let first = case.iter().position(|event| steps[0].contains(&event.0));
                 let places = match mode["mode"].as_str().unwrap() {
-                    "loose" => best(case, &steps, &|places| Some(places[0]) == first),
-                    "window" => best(case, &steps, &in_window),
-                    _ => best(case, &steps, &neighbours),
+                    "loose" => best_funnel_attempt(case, &steps, &|places| Some(places[0]) == first),
+                    "window" => best_funnel_attempt(case, &steps, &in_window),
+                    _ => best_funnel_attempt(case, &steps, &neighbours),
                 };
                 for (step, place) in places.iter().enumerate() {
                     reached[step] += 1;
@@ -291,12 +291,12 @@ fn sessions_end_after_inactivity_and_stages_use_the_first_matching_rule() {
     assert_eq!(stages["visits"]["begin"]["sum"], 2.0);
     assert_eq!(stages["visits"]["money"]["sum"], 7.0);
     let wrong = Query { stages: Some(vec![rule("begin", "(")]), ..Query::default() };
-    let wrong = report::make("stages", &log(&rows), &wrong).unwrap_err();
+    let wrong = report::compute("stages", &log(&rows), &wrong).unwrap_err();
     assert!(wrong.to_string().contains("unclosed group"), "{wrong}");
 }
 
 /// A naive reference for `compare`: counts each group's activities and directly-follows pairs.
-fn compared(groups: [&[Vec<(usize, i64)>]; 2]) -> (Value, Value) {
+fn naive_comparison(groups: [&[Vec<(usize, i64)>]; 2]) -> (Value, Value) {
     let mut activities: BTreeMap<&str, [u64; 2]> = BTreeMap::new();
     let mut follows: BTreeMap<(&str, &str), [[u64; 2]; 2]> = BTreeMap::new();
     for (side, cases) in groups.into_iter().enumerate() {
@@ -337,7 +337,7 @@ proptest! {
             rows.map(|row| keys.iter().map(|key| row[key].clone()).collect::<Value>())
                 .collect()
         };
-        let (activities, follows) = compared([&with, &without]);
+        let (activities, follows) = naive_comparison([&with, &without]);
         prop_assert_eq!(only(&found["activities"], &["activity", "cases"]), activities);
         prop_assert_eq!(only(&found["follows"], &["from", "to", "times", "cases"]), follows);
         prop_assert_eq!(&found["cases"], &json!([with.len(), without.len()]));
@@ -378,9 +378,9 @@ fn a_significant_difference_between_groups_is_reported() {
 
     let hidden = Query { hide: vec!["fir*".to_owned()], ..Query::default() };
     let log = log.build();
-    assert_eq!(report::make("summary", &log, &hidden).expect("a report")["activities"], 3);
+    assert_eq!(report::compute("summary", &log, &hidden).expect("a report")["activities"], 3);
 
-    let found = report::make("compare", &log, &query).expect("a report");
+    let found = report::compute("compare", &log, &query).expect("a report");
     assert_eq!(found["cases"], json!([100, 100]));
     assert_eq!(found["goal"]["share"], json!([0.8, 0.4]));
     assert_eq!(found["goal"]["differs"], true);
@@ -404,7 +404,7 @@ fn a_significant_difference_between_groups_is_reported() {
     // This filter matches every case, so the second group is empty and nothing differs.
     let asked = json!({ "compare": { "group": { "duration_s": { "min": 0 } } } });
     let query: Query = serde_json::from_value(asked).expect("a query");
-    let found = report::make("compare", &log, &query).expect("a report");
+    let found = report::compute("compare", &log, &query).expect("a report");
     assert_eq!(found["cases"], json!([200, 0]));
     assert!(named(&found["activities"], "differs", &["activity"]).is_empty());
 }
@@ -422,7 +422,7 @@ fn an_insignificant_difference_between_groups_is_not_reported() {
     }
     let asked = json!({ "compare": { "group": { "has": "web" } }, "goals": "buy" });
     let query: Query = serde_json::from_value(asked).expect("a query");
-    let found = report::make("compare", &log.build(), &query).expect("a report");
+    let found = report::compute("compare", &log.build(), &query).expect("a report");
     assert_eq!(found["goal"]["share"], json!([0.54, 0.5]));
     assert_eq!(found["goal"]["differs"], false);
 }
@@ -446,7 +446,7 @@ fn a_pivot_uses_its_time_zone_and_groups_excess_rows_into_a_remainder() {
 
     let pivot = |asked: Value| {
         let query = serde_json::from_value(json!({ "pivot": asked })).expect("a query");
-        report::make("pivot", &log, &query).expect("a report")
+        report::compute("pivot", &log, &query).expect("a report")
     };
     let keys = |columns: &str, zone: &str| -> Vec<Value> {
         let found = pivot(json!({ "rows": "activity", "columns": columns, "time_zone": zone }));
@@ -483,7 +483,7 @@ fn a_pivot_uses_its_time_zone_and_groups_excess_rows_into_a_remainder() {
 #[test]
 fn cases_can_be_grouped_and_filtered_by_journey_version() {
     let mut log = LogBuilder::default();
-    let number = log.activity("bought").expect("no reserved name");
+    let number = log.intern_activity("bought").expect("no reserved name");
     let mut rows = CaseRows::default();
     rows.add(Step { activity: number, time: 0, start: 0 });
     for (name, version) in [("ann", 2), ("bob", 10), ("cat", 2)] {
@@ -500,18 +500,18 @@ fn cases_can_be_grouped_and_filtered_by_journey_version() {
     let log = log.build();
     let query = |config: Value| serde_json::from_value(config).expect("a query");
     let asked = query(json!({ "pivot": { "rows": "version" } }));
-    let found = report::make("pivot", &log, &asked).expect("a report");
+    let found = report::compute("pivot", &log, &asked).expect("a report");
     assert_eq!(found["rows"], json!([{ "key": "2" }, { "key": "10" }]));
     for (version, cases) in [(json!(2), 2), (json!([10, 11]), 1), (json!([]), 3)] {
         let asked = query(json!({ "filter": { "version": version } }));
-        let found = report::make("summary", &log, &asked).expect("a report");
+        let found = report::compute("summary", &log, &asked).expect("a report");
         assert_eq!(found["cases"], cases, "{version}");
     }
 }
 
 /// A 60-day log in which each customer asks, and is called or written to some hours later. For the
 /// last week, `late` gives how many in ten are called, and the delay in hours.
-fn of_sixty_days(late: (u64, i64)) -> Log {
+fn sixty_day_log(late: (u64, i64)) -> Log {
     const HOUR: i64 = 3_600_000_000;
     let mut log = LogBuilder::default();
     for number in 0..3_000_u64 {
@@ -533,7 +533,7 @@ fn of_sixty_days(late: (u64, i64)) -> Log {
 fn drift_reports_recent_changes_but_not_paths_that_are_merely_unfinished() {
     let query: Query = serde_json::from_value(json!({ "drift": {} })).expect("a query");
     let changed = |late| {
-        let found = report::make("drift", &of_sixty_days(late), &query).expect("a report");
+        let found = report::compute("drift", &sixty_day_log(late), &query).expect("a report");
         let follows = found["follows"].as_array().expect("a list").clone();
         let of = |key: &str| follows.iter().filter(|row| row[key] == true).count();
         assert_eq!(

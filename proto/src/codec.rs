@@ -19,12 +19,12 @@ use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder
 use tonic_types::{ErrorDetails, StatusExt};
 
 /// Most messages fit in an eighth of tonic's default buffer.
-const USUAL_BYTES: usize = 1 << 10;
+const INITIAL_BUFFER_BYTES: usize = 1 << 10;
 
 /// Each call allocates two buffers, which grow as needed. A stream yields after 32 KiB, as by
 /// default.
-fn buffers() -> BufferSettings {
-    BufferSettings::new(USUAL_BYTES, 32 << 10)
+fn small_buffers() -> BufferSettings {
+    BufferSettings::new(INITIAL_BUFFER_BYTES, 32 << 10)
 }
 
 /// The codec of all our services.
@@ -71,7 +71,7 @@ impl<T: Message> Encode for T {
     fn write_to(&self, buf: &mut EncodeBuf<'_>) {
         // Growing the vector costs less than the extra pass in which `encode_to_vec` measures the
         // message.
-        let mut encoded = Vec::with_capacity(USUAL_BYTES);
+        let mut encoded = Vec::with_capacity(INITIAL_BUFFER_BYTES);
         self.encode_raw(&mut encoded);
         buf.put_slice(&encoded);
     }
@@ -91,7 +91,7 @@ impl<T: Encode> Encoder for MessageEncoder<T> {
     }
 
     fn buffer_settings(&self) -> BufferSettings {
-        buffers()
+        small_buffers()
     }
 }
 
@@ -104,7 +104,7 @@ impl<U: Name + Default> Decoder for NamingDecoder<U> {
     }
 
     fn buffer_settings(&self) -> BufferSettings {
-        buffers()
+        small_buffers()
     }
 }
 
@@ -138,7 +138,7 @@ impl Encoder for RawCodec {
     }
 
     fn buffer_settings(&self) -> BufferSettings {
-        buffers()
+        small_buffers()
     }
 }
 
@@ -151,7 +151,7 @@ impl Decoder for RawCodec {
     }
 
     fn buffer_settings(&self) -> BufferSettings {
-        buffers()
+        small_buffers()
     }
 }
 
@@ -161,17 +161,18 @@ impl Decoder for RawCodec {
 /// `INVALID_ARGUMENT` with the field, if the message is malformed or is a request with too many
 /// list items.
 pub fn decode<M: Name + Default>(encoded: Bytes) -> Result<M, Status> {
-    list_limits::check::<M>(&encoded).map_err(|list| invalid(list.field, list.description))?;
-    M::decode(encoded).map_err(|error| refuse(&error))
+    list_limits::check::<M>(&encoded)
+        .map_err(|list| invalid_field_status(list.field, list.description))?;
+    M::decode(encoded).map_err(|error| decode_error_status(&error))
 }
 
 /// The status of a message that cannot be decoded: `INVALID_ARGUMENT` with the field.
-pub fn refuse(error: &prost::DecodeError) -> Status {
-    let (field, description) = name(&error.to_string());
-    invalid(field, description)
+pub fn decode_error_status(error: &prost::DecodeError) -> Status {
+    let (field, description) = parse_decode_error(&error.to_string());
+    invalid_field_status(field, description)
 }
 
-fn invalid(field: String, description: String) -> Status {
+fn invalid_field_status(field: String, description: String) -> Status {
     let mut details = ErrorDetails::new();
     details.add_bad_request_violation(field.clone(), description.clone());
     let text = format!("{field}: {description}");
@@ -180,7 +181,7 @@ fn invalid(field: String, description: String) -> Status {
 
 /// The path of the field and what is wrong with it, from prost's words:
 /// `…: Signal.id: SendRequest.signal: invalid …`.
-pub fn name(text: &str) -> (String, String) {
+pub fn parse_decode_error(text: &str) -> (String, String) {
     let text = text.strip_prefix("failed to decode Protobuf message: ").unwrap_or(text);
     let mut path = Vec::new();
     let mut rest = text;

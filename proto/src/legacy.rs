@@ -33,7 +33,7 @@ pub enum PeerError {
 
 impl PeerError {
     /// Decodes an error's text, which may have a prefix.
-    pub fn of(text: &str) -> Option<PeerError> {
+    pub fn parse(text: &str) -> Option<PeerError> {
         if text.contains(REMOVED) {
             Some(PeerError::Removed)
         } else if text.ends_with(STILL_SENDING) {
@@ -57,7 +57,7 @@ pub struct RelayRefusal<'a> {
 
 impl RelayRefusal<'_> {
     /// Decodes the error that history keeps of a failed email.
-    pub fn of(error: &str) -> Option<RelayRefusal<'_>> {
+    pub fn parse(error: &str) -> Option<RelayRefusal<'_>> {
         let (before, reply) = error.split_once(REFUSED)?;
         let of_recipient = match before.rsplit(": ").next()? {
             RCPT_TO => true,

@@ -13,9 +13,9 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 
 /// The maximum number of signals in one batch.
-pub const BATCH_SIGNALS: usize = 1_000;
+pub const MAX_BATCH_SIGNALS: usize = 1_000;
 /// The maximum number of items in all lists and maps of one request together.
-pub const REQUEST_ITEMS: usize = 100_000;
+pub const MAX_REQUEST_ITEMS: usize = 100_000;
 
 const PUBLIC_PACKAGE: &str = "sojourn.v1";
 /// The full names of the public requests, sorted. They are kept apart from [`SCHEMAS`] so that a
@@ -25,7 +25,7 @@ const REQUESTS: &[&str] = &include!(concat!(env!("OUT_DIR"), "/requests.rs"));
 const MAX_DEPTH: usize = 100;
 
 /// A list that is too long.
-pub(crate) struct TooMany {
+pub(crate) struct ListTooLong {
     /// The path of the field, such as `filter.stages`.
     pub field: String,
     pub description: String,
@@ -33,9 +33,9 @@ pub(crate) struct TooMany {
 
 /// Checks the encoded form of a public request. Other messages pass, and so do malformed ones:
 /// decoding reports those.
-pub(crate) fn check<M: Name>(mut encoded: &[u8]) -> Result<(), TooMany> {
+pub(crate) fn check<M: Name>(mut encoded: &[u8]) -> Result<(), ListTooLong> {
     // Every item takes at least one byte.
-    if M::PACKAGE != PUBLIC_PACKAGE || encoded.len() <= BATCH_SIGNALS {
+    if M::PACKAGE != PUBLIC_PACKAGE || encoded.len() <= MAX_BATCH_SIGNALS {
         return Ok(());
     }
     let name = format!(".{}", M::full_name());
@@ -46,32 +46,32 @@ pub(crate) fn check<M: Name>(mut encoded: &[u8]) -> Result<(), TooMany> {
     let Some(fields) = SCHEMAS.messages.get(&name) else {
         return Ok(());
     };
-    match count(fields, &mut encoded, 0, 0, &mut 0) {
-        Err(Stop::TooMany(too_many)) => Err(too_many),
-        Ok(()) | Err(Stop::Malformed) => Ok(()),
+    match count_items(fields, &mut encoded, 0, 0, &mut 0) {
+        Err(CountError::TooMany(too_many)) => Err(too_many),
+        Ok(()) | Err(CountError::Malformed) => Ok(()),
     }
 }
 
-enum Stop {
-    TooMany(TooMany),
+enum CountError {
+    TooMany(ListTooLong),
     Malformed,
 }
 
-impl From<prost::DecodeError> for Stop {
-    fn from(_: prost::DecodeError) -> Stop {
-        Stop::Malformed
+impl From<prost::DecodeError> for CountError {
+    fn from(_: prost::DecodeError) -> CountError {
+        CountError::Malformed
     }
 }
 
 /// Reads fields until only `end` bytes are left. As in prost, a field may run past the end of its
 /// message, so that no item is decoded without having been counted.
-fn count(
+fn count_items(
     fields: &[Field],
     rest: &mut &[u8],
     end: usize,
     depth: usize,
     total: &mut usize,
-) -> Result<(), Stop> {
+) -> Result<(), CountError> {
     let mut signals = 0;
     while rest.len() > end {
         let (number, wire_type) = decode_key(rest)?;
@@ -83,24 +83,25 @@ fn count(
 
         let mut items = usize::from(field.is_list);
         if wire_type == WireType::LengthDelimited {
-            let length = usize::try_from(decode_varint(rest)?).map_err(|_| Stop::Malformed)?;
-            let (content, after) = rest.split_at_checked(length).ok_or(Stop::Malformed)?;
+            let length =
+                usize::try_from(decode_varint(rest)?).map_err(|_| CountError::Malformed)?;
+            let (content, after) = rest.split_at_checked(length).ok_or(CountError::Malformed)?;
             match &field.content {
-                Content::Message(name) => {
+                FieldContent::Message(name) => {
                     let inner = SCHEMAS
                         .messages
                         .get(name)
                         .filter(|_| depth <= MAX_DEPTH)
-                        .ok_or(Stop::Malformed)?;
-                    count(inner, rest, after.len(), depth + 1, total)
-                        .map_err(|stop| within(&field.name, stop))?;
+                        .ok_or(CountError::Malformed)?;
+                    count_items(inner, rest, after.len(), depth + 1, total)
+                        .map_err(|stop| prefix_field_path(&field.name, stop))?;
                 }
-                Content::Number => {
+                FieldContent::Number => {
                     // A packed list. The last byte of each varint has no continuation bit.
                     items = content.iter().filter(|byte| **byte < 0x80).count();
                     *rest = after;
                 }
-                Content::Bytes => *rest = after,
+                FieldContent::Bytes => *rest = after,
             }
         } else {
             skip_field(wire_type, number, rest, DecodeContext::default())?;
@@ -108,23 +109,25 @@ fn count(
 
         *total += items;
         signals += usize::from(field.is_batch);
-        let description = if signals > BATCH_SIGNALS {
+        let description = if signals > MAX_BATCH_SIGNALS {
             format!(
-                "too many signals: expected at most {BATCH_SIGNALS}; send several batches, or use the stream"
+                "too many signals: expected at most {MAX_BATCH_SIGNALS}; send several batches, or use the stream"
             )
-        } else if *total > REQUEST_ITEMS {
-            format!("too many items: expected at most {REQUEST_ITEMS} in all lists of a request")
+        } else if *total > MAX_REQUEST_ITEMS {
+            format!(
+                "too many items: expected at most {MAX_REQUEST_ITEMS} in all lists of a request"
+            )
         } else {
             continue;
         };
         let field = field.name.clone();
-        return Err(Stop::TooMany(TooMany { field, description }));
+        return Err(CountError::TooMany(ListTooLong { field, description }));
     }
     Ok(())
 }
 
-fn within(parent: &str, mut stop: Stop) -> Stop {
-    if let Stop::TooMany(too_many) = &mut stop {
+fn prefix_field_path(parent: &str, mut stop: CountError) -> CountError {
+    if let CountError::TooMany(too_many) = &mut stop {
         too_many.field = format!("{parent}.{}", too_many.field);
     }
     stop
@@ -136,10 +139,10 @@ struct Field {
     is_list: bool,
     /// Whether this is the list of signals in a batch, which has a limit of its own.
     is_batch: bool,
-    content: Content,
+    content: FieldContent,
 }
 
-enum Content {
+enum FieldContent {
     Message(String),
     Bytes,
     Number,
@@ -172,9 +175,9 @@ impl Schemas {
                 is_list: field.label() == Label::Repeated,
                 is_batch: (message.name(), field.name()) == ("SendBatchRequest", "signals"),
                 content: match field.r#type() {
-                    Type::Message => Content::Message(field.type_name().to_owned()),
-                    Type::String | Type::Bytes => Content::Bytes,
-                    _ => Content::Number,
+                    Type::Message => FieldContent::Message(field.type_name().to_owned()),
+                    Type::String | Type::Bytes => FieldContent::Bytes,
+                    _ => FieldContent::Number,
                 },
             });
             self.messages.insert(name, fields.collect());

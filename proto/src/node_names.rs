@@ -22,7 +22,7 @@ pub struct NodeNames(BTreeMap<u64, String>);
 
 impl NodeNames {
     /// The names of the nodes in a status.
-    pub fn of(status: &v1::ClusterStatus) -> NodeNames {
+    pub fn from_status(status: &v1::ClusterStatus) -> NodeNames {
         status
             .nodes
             .iter()

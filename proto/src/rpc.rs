@@ -11,7 +11,7 @@ use tonic::codegen::{Body, Bytes, StdError};
 use tonic::{Request, Status};
 
 /// The size limit for a decoded response, which allows for a full page of the largest executions.
-pub const RESPONSE_BYTES: usize = 64 << 20;
+pub const MAX_RESPONSE_BYTES: usize = 64 << 20;
 
 /// A method of a public service.
 ///
@@ -99,7 +99,7 @@ where
     C::ResponseBody: Body<Data = Bytes> + Send + 'static,
     <C::ResponseBody as Body>::Error: Into<StdError> + Send,
 {
-    let mut grpc = tonic::client::Grpc::new(channel).max_decoding_message_size(RESPONSE_BYTES);
+    let mut grpc = tonic::client::Grpc::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES);
     // The same status as in tonic's generated clients.
     let not_ready = |error| Status::unknown(format!("Service was not ready: {error}"));
     grpc.ready().await.map_err(not_ready)?;

@@ -5,7 +5,7 @@ use sojourn_engine::actions::email::preview;
 use sojourn_engine::actions::email::template::{Recipient, Source};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::language::expr::Base;
+use sojourn_journey::language::expr::EvalSettings;
 use sojourn_journey::language::template::Syntax;
 
 /// The input is a template, optionally followed by a line `===` and a layout. It must render or
@@ -40,7 +40,7 @@ pub fn render_email(text: &str, syntax: Syntax) -> Result<Vec<u8>, String> {
         _ => None,
     };
     let customer = crate::customer();
-    let base = Base::default();
+    let base = EvalSettings::default();
     let mut execution = preview::blank_execution(&customer, Time(0));
     let vars = [("v", "<é & \"=?\n".to_owned()), ("long", "word ".repeat(20_000))];
     execution.vars.extend(vars.map(|(name, text)| (name.to_owned(), Value::String(text))));

@@ -15,15 +15,15 @@ use prost::Message;
 use sojourn_client::input::hook as hooks;
 use sojourn_client::input::{Format, LogUpload, Mapping, ReadSettings, TypeNames};
 use sojourn_cluster::format;
-use sojourn_engine::convert::signal::signal_from;
+use sojourn_engine::convert::signal::validate_signal;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::replica::customer::{pack, unpack};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::language::compile::{Journey, Known};
-use sojourn_journey::language::expr::{Base, Expression, Holds, Scope};
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::expr::{ConditionResult, EvalSettings, Expression, Scope};
 use sojourn_journey::language::template::{Syntax, Template};
 use sojourn_journey::testing::simulate::Simulation;
 use sojourn_paths::read::{Event, ObjectTypeError, Objects, Ocel, Xes};
@@ -50,10 +50,10 @@ pub const TARGETS: [(&str, Target); 11] = [
 ];
 
 /// Text input is truncated to this many bytes, because short inputs find the same bugs faster.
-const TEXT: usize = 16 << 10;
+const MAX_TEXT_BYTES: usize = 16 << 10;
 
 fn text(data: &[u8]) -> Option<&str> {
-    std::str::from_utf8(data.get(..TEXT).unwrap_or(data)).ok()
+    std::str::from_utf8(data.get(..MAX_TEXT_BYTES).unwrap_or(data)).ok()
 }
 
 fn customer() -> Customer {
@@ -64,7 +64,7 @@ fn customer() -> Customer {
 /// compiles is then run on a few signals of the types that it uses.
 pub fn language(data: &[u8]) {
     let Some(text) = text(data) else { return };
-    match Journey::compile(text, &Known::default()) {
+    match Journey::compile(text, &CompileContext::default()) {
         Ok(checked) => {
             let journey = Arc::new(checked.compiled);
             let listens: Vec<String> = journey.listens.iter().take(8).cloned().collect();
@@ -104,10 +104,10 @@ pub fn expression(data: &[u8]) {
         Ok(expression) => {
             let customer = customer();
             let scope = Scope { signal: None, customer: &customer, execution: None, now: Time(0) };
-            let whole = expression.holds(&Base::default(), &scope);
-            let parts = expression.parts(&Base::default(), &scope);
+            let whole = expression.holds(&EvalSettings::default(), &scope);
+            let parts = expression.parts(&EvalSettings::default(), &scope);
             if whole == Ok(true) && !expression.any_part_is_enough() {
-                assert!(parts.iter().all(|p| p.state == Holds::Yes), "{parts:?}");
+                assert!(parts.iter().all(|p| p.state == ConditionResult::Yes), "{parts:?}");
             }
         }
         Err(refused) => assert!(!refused.message.contains("please report"), "{}", refused.message),
@@ -122,7 +122,7 @@ pub fn template(data: &[u8]) {
     for template in parsed.into_iter().flatten() {
         let customer = customer();
         let scope = Scope { signal: None, customer: &customer, execution: None, now: Time(0) };
-        let rendered = template.render(&Base::default(), &scope);
+        let rendered = template.render(&EvalSettings::default(), &scope);
         if template.is_plain() {
             assert_eq!(rendered.as_deref(), Ok(source));
         }
@@ -205,13 +205,13 @@ pub fn upload(data: &[u8]) {
 /// Reads the input as an XES or OCEL event log, and checks that repeated round trips leave it
 /// unchanged.
 pub fn logs(data: &[u8]) {
-    let data = data.get(..TEXT).unwrap_or(data);
+    let data = data.get(..MAX_TEXT_BYTES).unwrap_or(data);
     for format in [LogFormat::Xes, LogFormat::OcelJson, LogFormat::OcelXml] {
-        let once = written(format, &events(format == LogFormat::Xes, data));
+        let once = encode_events(format, &events(format == LogFormat::Xes, data));
         // The first round trips may drop empty values and duplicate events, so only the later ones
         // are compared.
-        let twice = written(format, &events(format == LogFormat::Xes, &once));
-        let again = written(format, &events(format == LogFormat::Xes, &twice));
+        let twice = encode_events(format, &events(format == LogFormat::Xes, &once));
+        let again = encode_events(format, &events(format == LogFormat::Xes, &twice));
         assert_eq!(String::from_utf8_lossy(&again), String::from_utf8_lossy(&twice));
     }
 }
@@ -226,17 +226,17 @@ fn events(xes: bool, log: &[u8]) -> Vec<Event> {
     let Ok(mut objects) = Objects::read(log) else {
         return Vec::new();
     };
-    if let Err(ObjectTypeError::Several(types)) = objects.choose(None) {
+    if let Err(ObjectTypeError::Several(types)) = objects.select_case_type(None) {
         let most = Some(types[0].name.as_str());
-        assert_eq!(objects.choose(most), Ok(()), "a type that is listed can be chosen");
+        assert_eq!(objects.select_case_type(most), Ok(()), "a type that is listed can be chosen");
     }
     let mut log = Ocel::new(log, objects);
     std::iter::from_fn(|| log.next_event().ok().flatten()).collect()
 }
 
-fn written(format: LogFormat, events: &[Event]) -> Vec<u8> {
+fn encode_events(format: LogFormat, events: &[Event]) -> Vec<u8> {
     let mut outline = Outline::new(format);
-    events.iter().for_each(|event| outline.see(event));
+    events.iter().for_each(|event| outline.declare_event(event));
     let mut log = Writer::new(Vec::new(), outline).expect("memory can be written");
     for event in events {
         log.write(event).expect("the outline has seen it");
@@ -294,7 +294,7 @@ pub fn stored(data: &[u8]) {
         }
         _ => {
             if let Ok(signal) = v1::Signal::decode(bytes)
-                && let Ok(checked) = signal_from(signal)
+                && let Ok(checked) = validate_signal(signal)
             {
                 assert!(!checked.signal.identifiers.is_empty());
             }
@@ -306,6 +306,6 @@ pub fn stored(data: &[u8]) {
 pub fn frames(data: &[u8]) {
     if let Ok(frame) = wire::Frame::decode(data) {
         // An error is fine; only a panic is a failure.
-        drop(sojourn_cluster::understand(2, &frame));
+        drop(sojourn_cluster::validate_frame(2, &frame));
     }
 }

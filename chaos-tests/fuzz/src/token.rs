@@ -7,7 +7,7 @@ use sojourn_engine::access::jws::Jwt;
 
 const SECRET: &[u8] = b"no seed is signed with this";
 const NOW: f64 = 1_000.0;
-const SKEW: f64 = 60.0;
+const CLOCK_SKEW_SECONDS: f64 = 60.0;
 
 /// Two lines, read both as a token and its JSON Web Key, and as a header and claims to sign.
 pub fn token(data: &[u8]) {
@@ -43,10 +43,10 @@ fn sign_and_verify(header: &str, claims: &str) {
     };
     assert!(!token.header.contains_key("crit"));
     assert_eq!(token.is_signed_with_secret(SECRET), token.algorithm() == "HS256");
-    if token.check_lifetime(NOW, SKEW).is_ok() {
+    if token.check_lifetime(NOW, CLOCK_SKEW_SECONDS).is_ok() {
         let time = |name: &str| token.claims.get(name).and_then(Value::as_f64);
-        assert!(time("exp").is_some_and(|expires| expires >= NOW - SKEW));
-        assert!(time("nbf").is_none_or(|starts| starts <= NOW + SKEW));
+        assert!(time("exp").is_some_and(|expires| expires >= NOW - CLOCK_SKEW_SECONDS));
+        assert!(time("nbf").is_none_or(|starts| starts <= NOW + CLOCK_SKEW_SECONDS));
     }
     let altered = format!("{}.{signature}", join(&format!("{claims} ")));
     assert!(Jwt::parse(&altered).is_ok_and(|token| !token.is_signed_with_secret(SECRET)));

@@ -13,7 +13,7 @@ use rand::{Rng, RngExt, SeedableRng};
 use std::path::{Path, PathBuf};
 
 /// Mutations per seed input.
-const MUTATIONS: usize = 300;
+const MUTATIONS_PER_SEED: usize = 300;
 
 fn seeds(target: &str) -> Vec<(PathBuf, Vec<u8>)> {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
@@ -32,7 +32,7 @@ fn seeds(target: &str) -> Vec<(PathBuf, Vec<u8>)> {
         .collect()
 }
 
-fn slip(bytes: &mut Vec<u8>, other: &[u8], dice: &mut SmallRng) {
+fn mutate(bytes: &mut Vec<u8>, other: &[u8], dice: &mut SmallRng) {
     let at = dice.random_range(0..=bytes.len());
     match dice.random_range(0..6) {
         0 => bytes.truncate(at),
@@ -59,11 +59,11 @@ fn every_target_survives_its_seeds_and_their_mutations() {
         assert!(!seeds.is_empty(), "{name} has seeds");
         for (file, seed) in &seeds {
             target(seed);
-            for n in 0..scale::scaled(MUTATIONS) as u64 {
+            for n in 0..scale::scaled(MUTATIONS_PER_SEED) as u64 {
                 let mut bytes = seed.clone();
                 let other = &seeds[dice.random_range(0..seeds.len())].1;
                 for _ in 0..dice.random_range(1..4) {
-                    slip(&mut bytes, other, &mut dice);
+                    mutate(&mut bytes, other, &mut dice);
                 }
                 let taken = std::panic::catch_unwind(|| target(&bytes));
                 assert!(taken.is_ok(), "{} after slip {n}: {bytes:?}", file.display());

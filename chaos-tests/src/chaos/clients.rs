@@ -19,12 +19,12 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 /// How many acknowledged signals are kept for resending.
-const REMEMBERED: usize = 2_000;
+const MAX_REMEMBERED_SIGNALS: usize = 2_000;
 /// The deadlines of calls during a chaos run. Some are meant to expire.
 const DEADLINES: [Duration; 3] =
     [Duration::from_millis(1_500), Duration::from_secs(4), Duration::from_secs(10)];
 /// The deadline of calls once the faults have ended.
-pub const PATIENT: Duration = Duration::from_secs(30);
+pub const POST_FAULT_DEADLINE: Duration = Duration::from_secs(30);
 
 /// The journey, whose versions differ only in their title. Every signal causes a transition in
 /// every stage. One stage sends a webhook, and another has a timer that leads to it.
@@ -83,7 +83,7 @@ fn name(number: usize) -> Identifier {
     Identifier::new("id", value)
 }
 
-struct Shared {
+struct SharedClientState {
     begun: Instant,
     history: Mutex<History>,
     /// Acknowledged signals, with their customers.
@@ -96,18 +96,18 @@ struct Shared {
     hook: Arc<Hook>,
 }
 
-fn locked<T>(it: &Mutex<T>) -> MutexGuard<'_, T> {
+fn lock_ignoring_poison<T>(it: &Mutex<T>) -> MutexGuard<'_, T> {
     it.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl Shared {
+impl SharedClientState {
     fn now(&self) -> u64 {
         u64::try_from(self.begun.elapsed().as_micros()).unwrap_or(u64::MAX)
     }
 
     /// Adds a customer, and returns their number.
-    fn newcomer(&self) -> usize {
-        let mut history = locked(&self.history);
+    fn add_customer(&self) -> usize {
+        let mut history = lock_ignoring_poison(&self.history);
         let number = history.customers.len();
         history.customers.push(name(number));
         self.customers.store(number + 1, Ordering::Relaxed);
@@ -117,7 +117,7 @@ impl Shared {
     /// A client with a deadline for one call.
     fn client(&self, which: usize, chance: &mut StdRng) -> Client {
         let deadline = if self.calm.load(Ordering::Relaxed) {
-            PATIENT
+            POST_FAULT_DEADLINE
         } else {
             DEADLINES[chance.random_range(0..DEADLINES.len())]
         };
@@ -145,7 +145,7 @@ impl Shared {
                 Ok(pending) => pending.await,
                 Err(error) => Err(error),
             };
-            let answer = Answer::of(answer);
+            let answer = Answer::from_result(answer);
             let attempt = Attempt {
                 customer,
                 id,
@@ -156,11 +156,11 @@ impl Shared {
                 answer: answer.clone(),
                 wrong,
             };
-            locked(&shared.history).attempts.push(attempt);
+            lock_ignoring_poison(&shared.history).attempts.push(attempt);
 
-            if answer.recorded().is_some() {
-                let mut given = locked(&shared.given);
-                if given.len() == REMEMBERED {
+            if answer.stored_receipt().is_some() {
+                let mut given = lock_ignoring_poison(&shared.given);
+                if given.len() == MAX_REMEMBERED_SIGNALS {
                     given.pop_front();
                 }
                 given.push_back((customer, signal));
@@ -169,7 +169,7 @@ impl Shared {
         }
     }
 
-    async fn look(&self, which: usize, client: Client, customer: usize) {
+    async fn read_customer(&self, which: usize, client: Client, customer: usize) {
         let begun = self.now();
         let who = latest(&name(customer), JOURNEY);
         let read = client.get(&who, Read::default());
@@ -184,13 +184,13 @@ impl Shared {
             Err(error) => Err(error.to_string()),
         };
         let look = CustomerRead { customer, client: which, begun, ended: self.now(), saw };
-        locked(&self.history).looks.push(look);
+        lock_ignoring_poison(&self.history).reads.push(look);
     }
 }
 
 /// Clients that run until they are stopped.
 pub struct Clients {
-    shared: Arc<Shared>,
+    shared: Arc<SharedClientState>,
     workers: JoinSet<()>,
 }
 
@@ -214,7 +214,7 @@ impl Clients {
             .collect::<Result<Vec<Client>>>()
             .context("clients of the cluster")?;
 
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(SharedClientState {
             begun: Instant::now(),
             history: Mutex::default(),
             given: Mutex::default(),
@@ -229,11 +229,11 @@ impl Clients {
         let mut workers = JoinSet::new();
         let pause = Duration::from_secs_f64(load.workers as f64 / load.rate.max(0.1));
         for number in 0..load.workers {
-            let own = (0..load.customers.max(1)).map(|_| (shared.newcomer(), 0)).collect();
+            let own = (0..load.customers.max(1)).map(|_| (shared.add_customer(), 0)).collect();
             let worker = Worker {
                 shared: shared.clone(),
                 which: number % servers.len().max(1),
-                chance: crate::chance::of(seed ^ (number as u64 + 1) << 32),
+                chance: crate::chance::rng_from_seed(seed ^ (number as u64 + 1) << 32),
                 own,
             };
             workers.spawn(worker.run(pause));
@@ -246,21 +246,21 @@ impl Clients {
         self.shared.now()
     }
 
-    pub fn begun(&self) -> Instant {
+    pub fn started_at(&self) -> Instant {
         self.shared.begun
     }
 
     /// The number of successful signals and reads so far.
-    pub fn answered(&self) -> usize {
-        let history = locked(&self.shared.history);
-        let looks = history.looks.iter().filter(|l| l.saw.is_ok()).count();
-        let receipts = history.attempts.iter().filter(|a| a.answer.recorded().is_some());
+    pub fn successful_calls(&self) -> usize {
+        let history = lock_ignoring_poison(&self.shared.history);
+        let looks = history.reads.iter().filter(|l| l.saw.is_ok()).count();
+        let receipts = history.attempts.iter().filter(|a| a.answer.stored_receipt().is_some());
         receipts.count() + looks
     }
 
     /// Switches to the long deadline, because the faults have ended and every call must now
     /// succeed.
-    pub fn calm(&self) {
+    pub fn use_long_deadline(&self) {
         self.shared.calm.store(true, Ordering::Relaxed);
     }
 
@@ -274,15 +274,15 @@ impl Clients {
             }
             anyhow::Ok(())
         };
-        let ended = tokio::time::timeout(PATIENT * 3, ending).await;
+        let ended = tokio::time::timeout(POST_FAULT_DEADLINE * 3, ending).await;
         ended.context("a call was not answered long after its deadline")??;
-        Ok(std::mem::take(&mut *locked(&self.shared.history)))
+        Ok(std::mem::take(&mut *lock_ignoring_poison(&self.shared.history)))
     }
 }
 
 /// Performs one random operation at a time.
 struct Worker {
-    shared: Arc<Shared>,
+    shared: Arc<SharedClientState>,
     which: usize,
     chance: StdRng,
     /// This worker's customers, each with the number of signals created for them so far.
@@ -301,12 +301,12 @@ impl Worker {
                 return;
             }
             match self.chance.random_range(0..100) {
-                0..25 => self.look().await,
-                25..35 => self.once_more().await,
-                35..45 => self.several().await,
-                45..50 => self.twice().await,
-                50..52 => self.wrong().await,
-                52 => self.own.push((self.shared.newcomer(), 0)),
+                0..25 => self.read_customer().await,
+                25..35 => self.resend_acknowledged().await,
+                35..45 => self.send_pipelined().await,
+                45..50 => self.send_twice_concurrently().await,
+                50..52 => self.send_invalid().await,
+                52 => self.own.push((self.shared.add_customer(), 0)),
                 _ => self.next().await,
             }
         }
@@ -364,7 +364,7 @@ impl Worker {
     }
 
     /// Pipelines several signals for one customer.
-    async fn several(&mut self) {
+    async fn send_pipelined(&mut self) {
         let of = self.own_customer();
         let client = self.shared.client(self.which, &mut self.chance);
         let mut answers = Vec::new();
@@ -377,7 +377,7 @@ impl Worker {
     }
 
     /// Sends one signal twice concurrently.
-    async fn twice(&mut self) {
+    async fn send_twice_concurrently(&mut self) {
         let of = self.own_customer();
         let (customer, signal) = self.signal(of);
         let client = self.shared.client(self.which, &mut self.chance);
@@ -388,10 +388,10 @@ impl Worker {
     }
 
     /// Resends any acknowledged signal through a random client.
-    async fn once_more(&mut self) {
-        let drawn = self.chance.random_range(0..REMEMBERED);
+    async fn resend_acknowledged(&mut self) {
+        let drawn = self.chance.random_range(0..MAX_REMEMBERED_SIGNALS);
         let given = {
-            let given = locked(&self.shared.given);
+            let given = lock_ignoring_poison(&self.shared.given);
             let place = drawn.checked_rem(given.len());
             place.and_then(|place| given.get(place).cloned())
         };
@@ -402,7 +402,7 @@ impl Worker {
     }
 
     /// Sends an invalid signal.
-    async fn wrong(&mut self) {
+    async fn send_invalid(&mut self) {
         let of = self.own_customer();
         let (customer, signal) = self.signal(of);
         let wrong = if self.chance.random_ratio(1, 2) {
@@ -414,7 +414,7 @@ impl Worker {
         self.shared.send(self.which, client, customer, wrong, true).await.await;
     }
 
-    async fn look(&mut self) {
+    async fn read_customer(&mut self) {
         let all = self.shared.customers.load(Ordering::Relaxed);
         let customer = if self.chance.random_ratio(1, 2) {
             self.own[self.chance.random_range(0..self.own.len())].0
@@ -422,6 +422,6 @@ impl Worker {
             self.chance.random_range(0..all.max(1))
         };
         let (which, client) = self.any_client();
-        self.shared.look(which, client, customer).await;
+        self.shared.read_customer(which, client, customer).await;
     }
 }

@@ -1,7 +1,7 @@
 //! Reads the final state through several clients, once all effects have settled or the timeout has
 //! passed.
 
-use crate::history::{Finals, History};
+use crate::history::{FinalState, History};
 use crate::hook::Hook;
 use crate::invariants::{events, records};
 use anyhow::Result;
@@ -13,9 +13,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 /// How many customers are read at once.
-const AT_ONCE: usize = 8;
+const CONCURRENCY: usize = 8;
 /// The pause before rereading customers with pending actions or timers.
-const AGAIN: Duration = Duration::from_secs(1);
+const REREAD_DELAY: Duration = Duration::from_secs(1);
 
 /// Reads every customer's timeline. Those with pending actions or timers are reread until they
 /// settle or `patience` runs out.
@@ -25,9 +25,9 @@ pub async fn read(
     hook: &Hook,
     ahead: Duration,
     patience: Duration,
-) -> Result<Finals> {
+) -> Result<FinalState> {
     let deadline = Instant::now() + patience;
-    let mut finals = Finals { ahead: crate::faults::micros(ahead), ..Finals::default() };
+    let mut finals = FinalState { ahead: crate::faults::micros(ahead), ..FinalState::default() };
     let mut open: Vec<usize> = (0..history.customers.len()).collect();
 
     loop {
@@ -36,25 +36,25 @@ pub async fn read(
             let entries = records(client, &history.name(customer)).await?;
             anyhow::Ok((customer, entries))
         });
-        let read: Vec<_> = read.buffer_unordered(AT_ONCE).try_collect().await?;
+        let read: Vec<_> = read.buffer_unordered(CONCURRENCY).try_collect().await?;
         finals.timelines.extend(read);
         open.retain(|customer| {
             let executions = finals.executions(*customer);
-            executions.values().any(|entries| is_open(entries))
+            executions.values().any(|entries| has_pending_effects(entries))
         });
         if open.is_empty() || Instant::now() >= deadline {
             break;
         }
-        tokio::time::sleep(AGAIN).await;
+        tokio::time::sleep(REREAD_DELAY).await;
     }
 
-    finals.got = hook.got();
+    finals.got = hook.received();
     finals.read_at = jiff::Timestamp::now().as_microsecond();
     Ok(finals)
 }
 
 /// Whether an execution has a pending action or timer.
-fn is_open(entries: &[TimelineEntry]) -> bool {
+fn has_pending_effects(entries: &[TimelineEntry]) -> bool {
     let mut owed = BTreeSet::new();
     let mut armed: BTreeMap<(u32, String, u32), ()> = BTreeMap::new();
     for (number, _, what) in events(entries) {

@@ -1,163 +1,183 @@
 //! Faults that start and end with a healthy cluster: rolling restarts, membership changes and disk
 //! damage. At most one node is damaged at a time, so no data may be lost.
 
-use super::nemesis::{About, Nemesis, brief};
-use super::plan::{Draw, Kind};
+use super::nemesis::{Nemesis, ViolationKind, error_without_logs};
+use super::plan::{FaultKind, FaultParameters};
 use crate::cluster::remove;
 use anyhow::{Context, Result, bail};
 use std::path::{Path, PathBuf};
 
 /// The exit code of a node whose data is damaged or unsafe.
-const UNSAFE: i32 = 5;
+const UNSAFE_DATA_EXIT_CODE: i32 = 5;
 
 impl Nemesis {
     /// Injects a fault, and waits until the cluster is healthy again.
-    pub(super) async fn heavy(&mut self, kind: Kind, draw: &Draw) -> Result<(String, String)> {
-        self.whole().await.context("before it")?;
+    pub(super) async fn inject_heavy_fault(
+        &mut self,
+        kind: FaultKind,
+        draw: &FaultParameters,
+    ) -> Result<(String, String)> {
+        self.wait_until_healthy().await.context("before it")?;
         let outcome = match kind {
-            Kind::Rolling => self.rolling().await?,
-            Kind::Drain => self.drain(draw).await?,
-            Kind::Exchange => self.exchange(draw).await?,
-            Kind::DiskFull | Kind::SyncFails => self.disk(kind, draw).await?,
-            Kind::Damage => self.damage(draw).await?,
-            Kind::LostDisk => self.lost_disk(draw).await?,
-            Kind::Copy => self.copy(draw).await?,
-            Kind::Addresses => self.addresses(draw).await?,
-            Kind::Restore => self.restore().await?,
-            other => bail!("{} needs no whole cluster", other.words()),
+            FaultKind::Rolling => self.rolling_restart().await?,
+            FaultKind::Drain => self.drain(draw).await?,
+            FaultKind::Exchange => self.exchange_node(draw).await?,
+            FaultKind::DiskFull | FaultKind::SyncFails => {
+                self.inject_disk_fault(kind, draw).await?
+            }
+            FaultKind::Damage => self.inject_file_damage(draw).await?,
+            FaultKind::LostDisk => self.bootstrap_on_lost_disk(draw).await?,
+            FaultKind::Copy => self.start_copy_of_node(draw).await?,
+            FaultKind::Addresses => self.change_addresses(draw).await?,
+            FaultKind::Restore => self.restore().await?,
+            other => bail!("{} needs no whole cluster", other.description()),
         };
-        self.watch.these(&self.cluster);
-        self.whole().await.context("after it")?;
+        self.watch.track_running_nodes(&self.cluster);
+        self.wait_until_healthy().await.context("after it")?;
         Ok(outcome)
     }
 
-    async fn rolling(&mut self) -> Result<(String, String)> {
+    async fn rolling_restart(&mut self) -> Result<(String, String)> {
         let members = self.members.clone();
         for place in &members {
             self.cluster.stop(*place).await?;
-            self.cluster.again(*place).await?;
-            self.watch.these(&self.cluster);
-            self.whole().await?;
+            self.cluster.restart(*place).await?;
+            self.watch.track_running_nodes(&self.cluster);
+            self.wait_until_healthy().await?;
         }
         Ok((format!("all {} nodes", members.len()), "each ended well and came back".into()))
     }
 
-    async fn drain(&mut self, draw: &Draw) -> Result<(String, String)> {
+    async fn drain(&mut self, draw: &FaultParameters) -> Result<(String, String)> {
         let place = self.pick(draw.who)?;
         self.cluster.drain(place).await?;
-        self.cluster.whole(self.members.len() - 1).await?;
+        self.cluster.wait_until_healthy(self.members.len() - 1).await?;
         self.cluster.activate(place).await?;
-        self.whole().await?;
-        Ok((self.named(place), "gave all away, and took its part again".into()))
+        self.wait_until_healthy().await?;
+        Ok((self.node_label(place), "gave all away, and took its part again".into()))
     }
 
-    async fn joins(&mut self) -> Result<usize> {
+    async fn add_node(&mut self) -> Result<usize> {
         let place = self.cluster.add().await?;
         self.members.insert(place);
-        self.auditor.also(&self.cluster.node(place).url())?;
-        self.watch.these(&self.cluster);
-        self.whole().await?;
+        self.auditor.add_node(&self.cluster.node(place).url())?;
+        self.watch.track_running_nodes(&self.cluster);
+        self.wait_until_healthy().await?;
         Ok(place)
     }
 
     /// Removes a node. One time in three, another node is killed during the removal.
-    async fn leaves(&mut self, draw: &Draw) -> Result<(usize, String)> {
+    async fn remove_node(&mut self, draw: &FaultParameters) -> Result<(usize, String)> {
         let old = self.pick(draw.who)?;
         let change = self.cluster.apply(vec![remove(self.cluster.id(old))]).await?;
         let mut meanwhile = String::new();
         if draw.how.is_multiple_of(3) {
             let other = self.pick(draw.other)?;
             self.cluster.kill(other)?;
-            meanwhile = format!("; {} killed in the middle", self.named(other));
+            meanwhile = format!("; {} killed in the middle", self.node_label(other));
             tokio::time::sleep(draw.lasts / 3).await;
-            self.cluster.begin_again(other)?;
-            self.cluster.there(other).await?;
+            self.cluster.relaunch(other)?;
+            self.cluster.wait_until_ready(other).await?;
         }
-        self.cluster.done(&change).await?;
-        self.cluster.gone(old).await?;
+        self.cluster.wait_for_change(&change).await?;
+        self.cluster.wait_for_removed_node_exit(old).await?;
         self.members.remove(&old);
-        self.watch.these(&self.cluster);
-        self.whole().await?;
+        self.watch.track_running_nodes(&self.cluster);
+        self.wait_until_healthy().await?;
         Ok((old, meanwhile))
     }
 
-    async fn exchange(&mut self, draw: &Draw) -> Result<(String, String)> {
+    async fn exchange_node(&mut self, draw: &FaultParameters) -> Result<(String, String)> {
         let (new, old, meanwhile, order) = if draw.how.is_multiple_of(2) {
-            let new = self.joins().await?;
+            let new = self.add_node().await?;
             // Prevents the new node from being chosen to leave.
-            self.hit_too(new);
-            let (old, meanwhile) = self.leaves(draw).await?;
+            self.mark_targeted(new);
+            let (old, meanwhile) = self.remove_node(draw).await?;
             (new, old, meanwhile, "then")
         } else {
-            let (old, meanwhile) = self.leaves(draw).await?;
-            (self.joins().await?, old, meanwhile, "after")
+            let (old, meanwhile) = self.remove_node(draw).await?;
+            (self.add_node().await?, old, meanwhile, "after")
         };
         Ok((
-            format!("{} joins, {order} {} leaves{meanwhile}", self.named(new), self.named(old)),
+            format!(
+                "{} joins, {order} {} leaves{meanwhile}",
+                self.node_label(new),
+                self.node_label(old)
+            ),
             "whole".into(),
         ))
     }
 
     /// Fills a node's disk or makes its fsyncs fail. The node must exit and say why.
-    async fn disk(&mut self, kind: Kind, draw: &Draw) -> Result<(String, String)> {
+    async fn inject_disk_fault(
+        &mut self,
+        kind: FaultKind,
+        draw: &FaultParameters,
+    ) -> Result<(String, String)> {
         let place = self.pick(draw.who)?;
         let since = self.cluster.stderr_length(place);
         let faults = self.cluster.faults(place)?;
-        let (what, says): (String, &[&str]) = if kind == Kind::DiskFull {
+        let (what, says): (String, &[&str]) = if kind == FaultKind::DiskFull {
             let room = draw.how % (64 << 10);
-            faults.room(Some(room))?;
-            (format!("{}, {room} bytes left", self.named(place)), &["the disk is full"])
+            faults.limit_disk_space(Some(room))?;
+            (format!("{}, {room} bytes left", self.node_label(place)), &["the disk is full"])
         } else {
-            faults.sync_fails(true)?;
+            faults.set_sync_failure(true)?;
             // A failure in the Raft log mentions "sync", whereas one in the history store has only
             // the OS error text.
-            (self.named(place), &["sync", "Input/output error"])
+            (self.node_label(place), &["sync", "Input/output error"])
         };
 
-        let ended = self.cluster.ended(place).await;
+        let ended = self.cluster.wait_for_exit(place).await;
         let faults = self.cluster.faults(place)?;
-        faults.room(None)?;
-        faults.sync_fails(false)?;
+        faults.limit_disk_space(None)?;
+        faults.set_sync_failure(false)?;
         let came = match ended {
             Ok(status) => {
                 let words = self.cluster.last_error(place, since).await?;
-                if status.code() != Some(UNSAFE) || !says.iter().any(|w| words.contains(w)) {
-                    let node = self.named(place);
+                if status.code() != Some(UNSAFE_DATA_EXIT_CODE)
+                    || !says.iter().any(|w| words.contains(w))
+                {
+                    let node = self.node_label(place);
                     let text = format!(
                         "{}: {node} ended with {status} and does not say any of {says:?}: {words}",
-                        kind.words()
+                        kind.description()
                     );
-                    self.finds(About::Liveness, text);
+                    self.record_violation(ViolationKind::Liveness, text);
                 }
                 format!("ended with {status}: {words}")
             }
             Err(error) => {
-                let text =
-                    format!("{}: {} goes on: {}", kind.words(), self.named(place), brief(&error));
-                self.finds(About::Liveness, text);
+                let text = format!(
+                    "{}: {} goes on: {}",
+                    kind.description(),
+                    self.node_label(place),
+                    error_without_logs(&error)
+                );
+                self.record_violation(ViolationKind::Liveness, text);
                 self.cluster.kill(place)?;
                 "went on, and was killed".into()
             }
         };
 
         let since = self.cluster.stderr_length(place);
-        self.cluster.begin_again(place)?;
-        if let Some(status) = self.cluster.serves_or_ended(place).await? {
+        self.cluster.relaunch(place)?;
+        if let Some(status) = self.cluster.wait_until_ready_or_exited(place).await? {
             let words = self.cluster.last_error(place, since).await?;
             let text = format!(
                 "{}: {what}, {came}; started again, it ended with {status}: {words}",
-                kind.words()
+                kind.description()
             );
-            self.finds(About::Liveness, text);
+            self.record_violation(ViolationKind::Liveness, text);
             return self.replace(place, what, "did not come back, and was replaced").await;
         }
-        self.cluster.there(place).await?;
+        self.cluster.wait_until_ready(place).await?;
         Ok((what, came))
     }
 
     /// Damages a file. The node must refuse to start and say why, report the damage and hand over
     /// its shards, or recover fully.
-    async fn damage(&mut self, draw: &Draw) -> Result<(String, String)> {
+    async fn inject_file_damage(&mut self, draw: &FaultParameters) -> Result<(String, String)> {
         let place = self.pick(draw.who)?;
         if draw.how.is_multiple_of(2) {
             self.cluster.stop(place).await?;
@@ -166,23 +186,23 @@ impl Nemesis {
         }
 
         let data = self.cluster.node(place).data();
-        let damaged = damage(&data, draw)?;
-        let what = format!("{}: {damaged}", self.named(place));
+        let damaged = damage_random_file(&data, draw)?;
+        let what = format!("{}: {damaged}", self.node_label(place));
 
         let since = self.cluster.stderr_length(place);
-        self.cluster.begin_again(place)?;
-        let ended = match self.cluster.serves_or_ended(place).await? {
+        self.cluster.relaunch(place)?;
+        let ended = match self.cluster.wait_until_ready_or_exited(place).await? {
             Some(status) => Some(status),
             None => {
-                self.cluster.there(place).await?;
-                self.watch.these(&self.cluster);
-                let whole = self.whole().await;
-                if self.cluster.lives(place) {
+                self.cluster.wait_until_ready(place).await?;
+                self.watch.track_running_nodes(&self.cluster);
+                let whole = self.wait_until_healthy().await;
+                if self.cluster.is_alive(place) {
                     if let Err(error) = whole {
                         // The node neither refused to start nor recovered.
-                        let error = brief(&error);
-                        self.finds(
-                            About::Liveness,
+                        let error = error_without_logs(&error);
+                        self.record_violation(
+                            ViolationKind::Liveness,
                             format!("damaged file: {what}: it serves, and: {error}"),
                         );
                         self.cluster.kill(place)?;
@@ -196,13 +216,13 @@ impl Nemesis {
                             let came = format!("reported it, and was replaced: {found}");
                             return self.replace(place, what, &came).await;
                         }
-                        Err(error) if self.cluster.lives(place) => return Err(error),
+                        Err(error) if self.cluster.is_alive(place) => return Err(error),
                         // A compaction has reached the damage in the meantime, and stopped the
                         // node.
                         Err(_) => {}
                     }
                 }
-                Some(self.cluster.ended(place).await?)
+                Some(self.cluster.wait_for_exit(place).await?)
             }
         };
 
@@ -212,7 +232,7 @@ impl Nemesis {
         if !words.starts_with("error: ") || code.is_none_or(|code| code == 0) || !names {
             let text =
                 format!("damaged file: {what}: it ended with {code:?} and no clear words: {words}");
-            self.finds(About::Liveness, text);
+            self.record_violation(ViolationKind::Liveness, text);
         }
         let came = format!("refused, and was replaced: {words}");
         self.replace(place, what, &came).await
@@ -223,7 +243,7 @@ impl Nemesis {
     async fn reported_damage(&self, place: usize) -> Result<Option<String>> {
         let found = self.cluster.history_damage(place).await?;
         if found.is_some() {
-            self.cluster.owns_nothing(place).await?;
+            self.cluster.wait_until_owns_nothing(place).await?;
         }
         Ok(found)
     }
@@ -237,13 +257,13 @@ impl Nemesis {
     ) -> Result<(String, String)> {
         let old = self.cluster.id(place);
         self.cluster.lose_disk(place)?;
-        self.cluster.begin_again(place)?;
-        self.cluster.there(place).await?;
-        self.watch.these(&self.cluster);
+        self.cluster.relaunch(place)?;
+        self.cluster.wait_until_ready(place).await?;
+        self.watch.track_running_nodes(&self.cluster);
         let change = self.cluster.apply(vec![remove(old)]).await?;
-        self.cluster.done(&change).await?;
-        self.whole().await?;
-        Ok((what, format!("{came}; now {}", self.named(place))))
+        self.cluster.wait_for_change(&change).await?;
+        self.wait_until_healthy().await?;
+        Ok((what, format!("{came}; now {}", self.node_label(place))))
     }
 }
 
@@ -267,7 +287,7 @@ fn files(folder: &Path) -> Result<Vec<PathBuf>> {
 }
 
 /// Damages one file, and returns a description of the damage.
-fn damage(data: &Path, draw: &Draw) -> Result<String> {
+fn damage_random_file(data: &Path, draw: &FaultParameters) -> Result<String> {
     let files = files(data)?;
     // Choose the store first, so that one with many small files does not crowd out the others.
     let kind = |path: &PathBuf| {
@@ -331,13 +351,13 @@ mod tests {
                 std::fs::write(path, vec![7; size])?;
             }
 
-            let draw = Draw {
+            let draw = FaultParameters {
                 who: 0,
                 other: draw % 3,
                 how: draw.wrapping_mul(2_654_435_761),
                 lasts: Duration::ZERO,
             };
-            let outcome = damage(folder.path(), &draw)?;
+            let outcome = damage_random_file(folder.path(), &draw)?;
 
             let differ: Vec<&str> = whole
                 .iter()

@@ -2,8 +2,8 @@
 //! records the results.
 
 use super::clients::journey;
-use super::plan::{Draw, Kind, Step};
-use super::watch::Watch;
+use super::plan::{FaultKind, FaultParameters, Step};
+use super::watch::MetricsSampler;
 use crate::cluster::Cluster;
 use crate::links::{Direction, Links};
 use crate::owners::Auditor;
@@ -12,13 +12,13 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 /// The largest clock jump.
-pub const CLOCK_STEP: Duration = Duration::from_secs(30);
+pub const MAX_CLOCK_STEP: Duration = Duration::from_secs(30);
 /// The timeout of a cluster command during a chaos run.
-const PATIENCE: Duration = Duration::from_secs(15);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The kind of violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum About {
+pub enum ViolationKind {
     /// Something failed to work, or failed without a clear message.
     Liveness,
     /// A response or the stored state was wrong.
@@ -28,12 +28,12 @@ pub enum About {
 /// A violation that was observed while injecting or repairing faults.
 #[derive(Clone, Debug)]
 pub struct Finding {
-    pub about: About,
+    pub about: ViolationKind,
     pub text: String,
 }
 
 /// Formats an error without the nodes' logs, which are kept in their directories.
-pub fn brief(error: &anyhow::Error) -> String {
+pub fn error_without_logs(error: &anyhow::Error) -> String {
     let whole = format!("{error:#}");
     whole
         .lines()
@@ -45,16 +45,16 @@ pub fn brief(error: &anyhow::Error) -> String {
 
 /// A fault that was injected.
 #[derive(Clone, Debug)]
-pub struct Injected {
+pub struct InjectedFault {
     /// When the fault started, relative to the start of the run.
     pub at: Duration,
     /// How long the fault lasted, including the repair.
     pub took: Duration,
-    pub kind: Kind,
+    pub kind: FaultKind,
     /// The fault's target and parameters, for the report.
     pub what: String,
     /// The fault's result, for the report.
-    pub came: String,
+    pub result: String,
 }
 
 /// A fault to repair at the end of a step.
@@ -71,9 +71,9 @@ pub struct Nemesis {
     pub cluster: Cluster,
     /// The indexes of the nodes that are members.
     pub members: BTreeSet<usize>,
-    pub injected: Vec<Injected>,
+    pub injected: Vec<InjectedFault>,
     pub findings: Vec<Finding>,
-    pub(super) watch: Watch,
+    pub(super) watch: MetricsSampler,
     pub(super) auditor: Auditor,
     begun: Instant,
     version: u32,
@@ -85,12 +85,17 @@ pub struct Nemesis {
 
 impl Nemesis {
     /// Expects all running nodes to be members, and version 1 of the journey to be live.
-    pub fn of(cluster: Cluster, watch: Watch, begun: Instant, verbose: bool) -> Result<Nemesis> {
-        let mut auditor = Auditor::every(Duration::from_millis(200));
+    pub fn new(
+        cluster: Cluster,
+        watch: MetricsSampler,
+        begun: Instant,
+        verbose: bool,
+    ) -> Result<Nemesis> {
+        let mut auditor = Auditor::with_interval(Duration::from_millis(200));
         for place in cluster.running() {
-            auditor.also(&cluster.node(place).url())?;
+            auditor.add_node(&cluster.node(place).url())?;
         }
-        watch.these(&cluster);
+        watch.track_running_nodes(&cluster);
         Ok(Nemesis {
             members: cluster.running().into_iter().collect(),
             cluster,
@@ -119,9 +124,9 @@ impl Nemesis {
         for (kind, draw) in &things {
             let before = undo.len();
             let what = if kind.is_light() {
-                self.light(*kind, draw, &mut undo).await
+                self.inject_light_fault(*kind, draw, &mut undo).await
             } else {
-                Box::pin(self.heavy(*kind, draw)).await
+                Box::pin(self.inject_heavy_fault(*kind, draw)).await
             };
             match what {
                 Ok((what, came)) => outcomes.push((*kind, what, came)),
@@ -129,7 +134,7 @@ impl Nemesis {
                     outcomes.push((
                         *kind,
                         "see what came of it".into(),
-                        format!("failed: {}", brief(&error)),
+                        format!("failed: {}", error_without_logs(&error)),
                     ));
                     failed = Some(error);
                     break;
@@ -145,15 +150,15 @@ impl Nemesis {
         for (kind, what, came) in outcomes {
             if self.verbose {
                 let came: String = came.chars().take(300).collect();
-                eprintln!("{:>7.1} s  {}: {what}: {came}", at.as_secs_f64(), kind.words());
+                eprintln!("{:>7.1} s  {}: {what}: {came}", at.as_secs_f64(), kind.description());
             }
-            self.injected.push(Injected { at, took, kind, what, came });
+            self.injected.push(InjectedFault { at, took, kind, what, result: came });
         }
 
         if let Some(error) = failed {
-            return Err(error.context(step.kind.words()));
+            return Err(error.context(step.kind.description()));
         }
-        undone.with_context(|| format!("after {}", step.kind.words()))
+        undone.with_context(|| format!("after {}", step.kind.description()))
     }
 
     /// Repairs the faults, and waits until every member is ready.
@@ -162,40 +167,42 @@ impl Nemesis {
         let mut first = Ok(());
         for one in undo.into_iter().rev() {
             let undone = match one {
-                Undo::Start(place) => self.cluster.begin_again(place),
+                Undo::Start(place) => self.cluster.relaunch(place),
                 Undo::Resume(place) => self.cluster.node(place).resume(),
                 Undo::Disk(place) => {
-                    self.cluster.faults(place).and_then(|f| f.sync_takes(Duration::ZERO))
+                    self.cluster.faults(place).and_then(|f| f.set_sync_delay(Duration::ZERO))
                 }
                 Undo::Links => self.cluster.links().map(Links::heal),
-                Undo::Clock(place) => self.cluster.faults(place).and_then(|f| f.wrong_clock(0)),
+                Undo::Clock(place) => {
+                    self.cluster.faults(place).and_then(|f| f.offset_wall_clock(0))
+                }
             };
             first = first.and(undone);
         }
         for place in self.members.clone() {
-            first = first.and(self.back(place).await);
+            first = first.and(self.wait_until_ready(place).await);
         }
-        self.watch.these(&self.cluster);
+        self.watch.track_running_nodes(&self.cluster);
         first
     }
 
     /// Waits until a member is ready. An unexpected exit is recorded as a violation.
-    async fn back(&mut self, place: usize) -> Result<()> {
-        if self.cluster.node(place).runs() && !self.cluster.lives(place) {
-            let status = self.cluster.ended(place).await?;
+    async fn wait_until_ready(&mut self, place: usize) -> Result<()> {
+        if self.cluster.node(place).is_started() && !self.cluster.is_alive(place) {
+            let status = self.cluster.wait_for_exit(place).await?;
             let words = self.cluster.last_error(place, 0).await?;
             let text = format!("{} ended by itself with {status}: {words}", self.name(place));
-            self.finds(About::Liveness, text);
+            self.record_violation(ViolationKind::Liveness, text);
         }
         // The node has exited, or a failed step left it stopped.
-        if !self.cluster.node(place).runs() {
-            self.cluster.begin_again(place)?;
+        if !self.cluster.node(place).is_started() {
+            self.cluster.relaunch(place)?;
         }
-        self.cluster.there(place).await
+        self.cluster.wait_until_ready(place).await
     }
 
     /// Records a violation.
-    pub fn finds(&mut self, about: About, text: String) {
+    pub fn record_violation(&mut self, about: ViolationKind, text: String) {
         if self.verbose {
             eprintln!("FOUND: {text}");
         }
@@ -214,10 +221,10 @@ impl Nemesis {
         Some(place)
     }
 
-    async fn light(
+    async fn inject_light_fault(
         &mut self,
-        kind: Kind,
-        draw: &Draw,
+        kind: FaultKind,
+        draw: &FaultParameters,
         undo: &mut Vec<Undo>,
     ) -> Result<(String, String)> {
         let no_target = || Ok(("no node is left to hit".to_owned(), "nothing".to_owned()));
@@ -225,7 +232,7 @@ impl Nemesis {
         let healed = "healed".to_owned();
 
         Ok(match kind {
-            Kind::Kill => {
+            FaultKind::Kill => {
                 let Some(place) = self.next_target(draw.who) else {
                     return no_target();
                 };
@@ -233,7 +240,7 @@ impl Nemesis {
                 undo.push(Undo::Start(place));
                 (format!("{}, started again after {lasts}", self.name(place)), "came back".into())
             }
-            Kind::Standstill => {
+            FaultKind::Standstill => {
                 let Some(place) = self.next_target(draw.who) else {
                     return no_target();
                 };
@@ -241,34 +248,34 @@ impl Nemesis {
                 undo.push(Undo::Resume(place));
                 (format!("{} for {lasts}", self.name(place)), "went on".into())
             }
-            Kind::Apart | Kind::OneWay | Kind::Bridge => {
-                let (words, directions) = self.directions(kind, draw);
+            FaultKind::Apart | FaultKind::OneWay | FaultKind::Bridge => {
+                let (words, directions) = self.plan_partition(kind, draw);
                 self.cluster.links()?.cut(directions);
                 undo.push(Undo::Links);
                 (format!("{words} for {lasts}"), healed)
             }
-            Kind::Firewall => {
-                let (words, directions) = self.directions(Kind::OneWay, draw);
+            FaultKind::Firewall => {
+                let (words, directions) = self.plan_partition(FaultKind::OneWay, draw);
                 self.cluster.links()?.block(directions);
                 undo.push(Undo::Links);
                 (format!("{words}, except for responses, for {lasts}"), healed)
             }
-            Kind::DiskStalls => {
+            FaultKind::DiskStalls => {
                 let Some(place) = self.next_target(draw.who) else {
                     return no_target();
                 };
-                self.cluster.faults(place)?.sync_takes(Duration::MAX)?;
+                self.cluster.faults(place)?.set_sync_delay(Duration::MAX)?;
                 undo.push(Undo::Disk(place));
                 (format!("{} for {lasts}", self.name(place)), healed)
             }
-            Kind::ClockStep => {
+            FaultKind::ClockStep => {
                 let Some(place) = self.next_target(draw.who) else {
                     return no_target();
                 };
-                let most = CLOCK_STEP.as_millis() as u32 - 3_000;
+                let most = MAX_CLOCK_STEP.as_millis() as u32 - 3_000;
                 let millis = 3_000 + i64::from(draw.other % most);
                 let millis = if draw.how.is_multiple_of(2) { millis } else { -millis };
-                self.cluster.faults(place)?.wrong_clock(millis * 1_000)?;
+                self.cluster.faults(place)?.offset_wall_clock(millis * 1_000)?;
                 undo.push(Undo::Clock(place));
                 let step = millis as f64 / 1e3;
                 (
@@ -276,14 +283,14 @@ impl Nemesis {
                     "stepped back".into(),
                 )
             }
-            Kind::Transfer => self.transfer(draw).await,
-            Kind::Publish => self.publish(draw).await?,
-            other => bail!("{} is nothing that happens beside others", other.words()),
+            FaultKind::Transfer => self.transfer(draw).await,
+            FaultKind::Publish => self.publish(draw).await?,
+            other => bail!("{} is nothing that happens beside others", other.description()),
         })
     }
 
     /// Returns a partition's description, and the directed links to cut.
-    fn directions(&self, kind: Kind, draw: &Draw) -> (String, Vec<Direction>) {
+    fn plan_partition(&self, kind: FaultKind, draw: &FaultParameters) -> (String, Vec<Direction>) {
         let mut all: Vec<usize> = self.members.iter().copied().collect();
         let count = all.len().max(1);
         all.rotate_left(draw.who as usize % count);
@@ -299,14 +306,14 @@ impl Nemesis {
             |one: &[usize], other: &[usize]| [across(one, other), across(other, one)].concat();
 
         match kind {
-            Kind::Bridge => {
+            FaultKind::Bridge => {
                 let (bridge, rest) = all.split_at(1);
                 let (one, other) = rest.split_at(rest.len() / 2);
                 let words =
                     format!("nodes {} | {}, both see {}", ids(one), ids(other), ids(bridge));
                 (words, both(one, other))
             }
-            Kind::OneWay => {
+            FaultKind::OneWay => {
                 let (one, rest) = all.split_at(1);
                 if draw.how.is_multiple_of(2) {
                     (format!("no node hears node {}", ids(one)), across(one, rest))
@@ -322,9 +329,9 @@ impl Nemesis {
         }
     }
 
-    async fn transfer(&mut self, draw: &Draw) -> (String, String) {
+    async fn transfer(&mut self, draw: &FaultParameters) -> (String, String) {
         let asked = async {
-            let status = self.cluster.view().await?;
+            let status = self.cluster.any_status().await?;
             let shard = status
                 .shards
                 .get(draw.other as usize % status.shards.len().max(1))
@@ -334,7 +341,7 @@ impl Nemesis {
             let to = *others
                 .get(draw.who as usize % others.len().max(1))
                 .context("it has no other voter")?;
-            let client = self.cluster.client()?.with_deadline(PATIENCE);
+            let client = self.cluster.client()?.with_deadline(COMMAND_TIMEOUT);
             let given = client.cluster_transfer(shard.shard, to, "nemesis").await;
             let came = match given {
                 Ok(given) => format!("node {} owns it", given.owner),
@@ -349,9 +356,9 @@ impl Nemesis {
         }
     }
 
-    async fn publish(&mut self, _draw: &Draw) -> Result<(String, String)> {
+    async fn publish(&mut self, _draw: &FaultParameters) -> Result<(String, String)> {
         self.version += 1;
-        let client = self.cluster.client()?.with_deadline(PATIENCE);
+        let client = self.cluster.client()?.with_deadline(COMMAND_TIMEOUT);
         let published = client.publish(&journey(self.version), "nemesis").await;
         let came = match published {
             Ok(answer) if answer.live => format!("version {} is live", answer.version),
@@ -364,7 +371,7 @@ impl Nemesis {
     }
 
     /// Publishes a version after recovery, and fails unless it goes live.
-    pub async fn publish_for_sure(&mut self) -> Result<()> {
+    pub async fn publish_and_require_live(&mut self) -> Result<()> {
         self.version += 1;
         let client = self.cluster.client()?;
         let answer = client.publish(&journey(self.version), "nemesis").await?;
@@ -375,12 +382,12 @@ impl Nemesis {
     }
 
     /// Waits until the cluster is healthy with all its members.
-    pub async fn whole(&self) -> Result<()> {
-        self.cluster.whole(self.members.len()).await.map(drop)
+    pub async fn wait_until_healthy(&self) -> Result<()> {
+        self.cluster.wait_until_healthy(self.members.len()).await.map(drop)
     }
 
     /// Excludes a node from the other faults of this step.
-    pub(super) fn hit_too(&mut self, place: usize) {
+    pub(super) fn mark_targeted(&mut self, place: usize) {
         self.hit.insert(place);
     }
 
@@ -388,7 +395,7 @@ impl Nemesis {
         self.next_target(draw).context("there is no member")
     }
 
-    pub(super) fn named(&self, place: usize) -> String {
+    pub(super) fn node_label(&self, place: usize) -> String {
         self.name(place)
     }
 }

@@ -8,7 +8,7 @@ use rand::seq::SliceRandom;
 use std::time::Duration;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Kind {
+pub enum FaultKind {
     /// A node gets SIGKILL, and is restarted after a while.
     Kill,
     /// SIGSTOP for longer than an election, then SIGCONT.
@@ -51,52 +51,52 @@ pub enum Kind {
     DiskStalls,
 }
 
-impl Kind {
-    pub const ALL: [Kind; 20] = [
-        Kind::Kill,
-        Kind::Standstill,
-        Kind::Apart,
-        Kind::OneWay,
-        Kind::Bridge,
-        Kind::ClockStep,
-        Kind::Transfer,
-        Kind::Publish,
-        Kind::Rolling,
-        Kind::Drain,
-        Kind::Exchange,
-        Kind::DiskFull,
-        Kind::SyncFails,
-        Kind::Damage,
-        Kind::LostDisk,
-        Kind::Copy,
-        Kind::Addresses,
-        Kind::Restore,
-        Kind::Firewall,
-        Kind::DiskStalls,
+impl FaultKind {
+    pub const ALL: [FaultKind; 20] = [
+        FaultKind::Kill,
+        FaultKind::Standstill,
+        FaultKind::Apart,
+        FaultKind::OneWay,
+        FaultKind::Bridge,
+        FaultKind::ClockStep,
+        FaultKind::Transfer,
+        FaultKind::Publish,
+        FaultKind::Rolling,
+        FaultKind::Drain,
+        FaultKind::Exchange,
+        FaultKind::DiskFull,
+        FaultKind::SyncFails,
+        FaultKind::Damage,
+        FaultKind::LostDisk,
+        FaultKind::Copy,
+        FaultKind::Addresses,
+        FaultKind::Restore,
+        FaultKind::Firewall,
+        FaultKind::DiskStalls,
     ];
 
-    pub fn words(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
-            Kind::Kill => "kill -9",
-            Kind::Standstill => "standstill (SIGSTOP)",
-            Kind::Apart => "links cut, symmetric",
-            Kind::OneWay => "links cut, one way",
-            Kind::Bridge => "links cut, bridge",
-            Kind::ClockStep => "clock step",
-            Kind::Transfer => "transfer of ownership",
-            Kind::Publish => "version published",
-            Kind::Rolling => "rolling restart (SIGTERM)",
-            Kind::Drain => "drain and return",
-            Kind::Exchange => "join and removal",
-            Kind::DiskFull => "full disk",
-            Kind::SyncFails => "failing fsync",
-            Kind::Damage => "damaged file",
-            Kind::LostDisk => "lost disk",
-            Kind::Copy => "copy of a folder",
-            Kind::Addresses => "new addresses",
-            Kind::Restore => "backup and restore",
-            Kind::Firewall => "firewall, one way",
-            Kind::DiskStalls => "stalled disk",
+            FaultKind::Kill => "kill -9",
+            FaultKind::Standstill => "standstill (SIGSTOP)",
+            FaultKind::Apart => "links cut, symmetric",
+            FaultKind::OneWay => "links cut, one way",
+            FaultKind::Bridge => "links cut, bridge",
+            FaultKind::ClockStep => "clock step",
+            FaultKind::Transfer => "transfer of ownership",
+            FaultKind::Publish => "version published",
+            FaultKind::Rolling => "rolling restart (SIGTERM)",
+            FaultKind::Drain => "drain and return",
+            FaultKind::Exchange => "join and removal",
+            FaultKind::DiskFull => "full disk",
+            FaultKind::SyncFails => "failing fsync",
+            FaultKind::Damage => "damaged file",
+            FaultKind::LostDisk => "lost disk",
+            FaultKind::Copy => "copy of a folder",
+            FaultKind::Addresses => "new addresses",
+            FaultKind::Restore => "backup and restore",
+            FaultKind::Firewall => "firewall, one way",
+            FaultKind::DiskStalls => "stalled disk",
         }
     }
 
@@ -105,27 +105,32 @@ impl Kind {
     pub fn is_light(self) -> bool {
         !matches!(
             self,
-            Kind::Rolling
-                | Kind::Drain
-                | Kind::Exchange
-                | Kind::DiskFull
-                | Kind::SyncFails
-                | Kind::Damage
-                | Kind::LostDisk
-                | Kind::Copy
-                | Kind::Addresses
-                | Kind::Restore
+            FaultKind::Rolling
+                | FaultKind::Drain
+                | FaultKind::Exchange
+                | FaultKind::DiskFull
+                | FaultKind::SyncFails
+                | FaultKind::Damage
+                | FaultKind::LostDisk
+                | FaultKind::Copy
+                | FaultKind::Addresses
+                | FaultKind::Restore
         )
     }
 }
 
 /// The faults that can be injected while another fault is active.
-const BESIDE: [Kind; 5] =
-    [Kind::Kill, Kind::Standstill, Kind::ClockStep, Kind::Transfer, Kind::Publish];
+const OVERLAPPING_FAULTS: [FaultKind; 5] = [
+    FaultKind::Kill,
+    FaultKind::Standstill,
+    FaultKind::ClockStep,
+    FaultKind::Transfer,
+    FaultKind::Publish,
+];
 
 /// The random parameters of one fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Draw {
+pub struct FaultParameters {
     /// Selects the target node.
     pub who: u32,
     /// Selects a second node, a shard or a size.
@@ -141,32 +146,32 @@ pub struct Draw {
 pub struct Step {
     /// The delay before the step.
     pub pause: Duration,
-    pub kind: Kind,
-    pub draw: Draw,
+    pub kind: FaultKind,
+    pub draw: FaultParameters,
     /// A second fault to inject while the first is active.
-    pub beside: Option<(Kind, Draw)>,
+    pub beside: Option<(FaultKind, FaultParameters)>,
 }
 
 /// An endless sequence of steps, in which every kind occurs once before any repeats.
 pub struct Schedule {
     chance: StdRng,
-    kinds: Vec<Kind>,
-    deck: Vec<Kind>,
+    kinds: Vec<FaultKind>,
+    deck: Vec<FaultKind>,
 }
 
 impl Schedule {
-    pub fn of(seed: u64, kinds: &[Kind]) -> Schedule {
-        Schedule { chance: chance::of(seed), kinds: kinds.to_vec(), deck: Vec::new() }
+    pub fn new(seed: u64, kinds: &[FaultKind]) -> Schedule {
+        Schedule { chance: chance::rng_from_seed(seed), kinds: kinds.to_vec(), deck: Vec::new() }
     }
 
-    fn draw(&mut self, kind: Kind) -> Draw {
+    fn draw(&mut self, kind: FaultKind) -> FaultParameters {
         let lasts = match kind {
-            Kind::Kill => 0..10_000,
+            FaultKind::Kill => 0..10_000,
             // Longer than an election timeout.
-            Kind::Standstill => 3_000..9_000,
+            FaultKind::Standstill => 3_000..9_000,
             _ => 3_000..12_000,
         };
-        Draw {
+        FaultParameters {
             who: self.chance.random(),
             other: self.chance.random(),
             how: self.chance.random(),
@@ -186,7 +191,7 @@ impl Iterator for Schedule {
         let kind = self.deck.pop()?;
         let pause = Duration::from_millis(self.chance.random_range(0..4_000));
         let draw = self.draw(kind);
-        let other = BESIDE[self.chance.random_range(0..BESIDE.len())];
+        let other = OVERLAPPING_FAULTS[self.chance.random_range(0..OVERLAPPING_FAULTS.len())];
         let also = self.draw(other);
         let wanted =
             kind.is_light() && self.kinds.contains(&other) && self.chance.random_ratio(1, 3);
@@ -201,15 +206,16 @@ mod tests {
 
     #[test]
     fn a_schedule_is_reproducible_and_covers_every_fault() {
-        let steps =
-            |seed| Schedule::of(seed, &Kind::ALL).take(3 * Kind::ALL.len()).collect::<Vec<_>>();
+        let steps = |seed| {
+            Schedule::new(seed, &FaultKind::ALL).take(3 * FaultKind::ALL.len()).collect::<Vec<_>>()
+        };
         assert_eq!(steps(7), steps(7));
         assert_ne!(steps(7), steps(8));
-        for round in steps(7).chunks(Kind::ALL.len()) {
-            let kinds: BTreeSet<Kind> = round.iter().map(|s| s.kind).collect();
-            assert_eq!(kinds.len(), Kind::ALL.len());
+        for round in steps(7).chunks(FaultKind::ALL.len()) {
+            let kinds: BTreeSet<FaultKind> = round.iter().map(|s| s.kind).collect();
+            assert_eq!(kinds.len(), FaultKind::ALL.len());
         }
         assert!(steps(7).iter().any(|s| s.beside.is_some()));
-        assert_eq!(Schedule::of(7, &[]).next(), None);
+        assert_eq!(Schedule::new(7, &[]).next(), None);
     }
 }

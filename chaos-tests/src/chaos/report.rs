@@ -1,10 +1,10 @@
 //! Writes the report of a chaos run in Markdown.
 
-use super::nemesis::About;
-use super::plan::Kind;
+use super::nemesis::ViolationKind;
+use super::plan::FaultKind;
 use super::{Outcome, Plan};
 use crate::history::{Answer, History};
-use crate::invariants::history::Checked;
+use crate::invariants::history::InvariantResult;
 use anyhow::Result;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -12,11 +12,11 @@ use std::io::Write as _;
 use std::path::Path;
 
 /// The maximum number of violations shown per invariant.
-const SHOWN: usize = 20;
+const MAX_VIOLATIONS_SHOWN: usize = 20;
 /// The maximum number of characters in a table cell. A finding may have ten times as many.
-const LETTERS: usize = 400;
+const MAX_CELL_CHARS: usize = 400;
 
-fn short(text: &str, letters: usize) -> String {
+fn shorten(text: &str, letters: usize) -> String {
     let mut short: String =
         text.replace('\n', " ").replace('|', "\\|").chars().take(letters).collect();
     if text.chars().count() > letters {
@@ -27,10 +27,10 @@ fn short(text: &str, letters: usize) -> String {
 
 /// The result in one line.
 pub fn verdict(outcome: &Outcome) -> &'static str {
-    match outcome.worst() {
+    match outcome.worst_violation() {
         None => "clean",
-        Some(About::Liveness) => "broken: something did not work (11)",
-        Some(About::Safety) => "broken: a promise about safety (10)",
+        Some(ViolationKind::Liveness) => "broken: something did not work (11)",
+        Some(ViolationKind::Safety) => "broken: a promise about safety (10)",
     }
 }
 
@@ -65,16 +65,16 @@ fn write_report(
 
     writeln!(text, "## What was done\n")?;
     writeln!(text, "| what | times |\n| --- | --- |")?;
-    let mut times: BTreeMap<Kind, usize> = BTreeMap::new();
+    let mut times: BTreeMap<FaultKind, usize> = BTreeMap::new();
     for one in &outcome.injected {
         *times.entry(one.kind).or_default() += 1;
     }
     for (kind, count) in times {
-        writeln!(text, "| {} | {count} |", kind.words())?;
+        writeln!(text, "| {} | {count} |", kind.description())?;
     }
 
     writeln!(text, "\n## What was seen\n")?;
-    answers(text, history)?;
+    write_response_summary(text, history)?;
     match outcome.healed {
         Some(healed) => {
             writeln!(text, "\nWhole {:.1} s after the last step.", healed.as_secs_f64())?
@@ -84,11 +84,11 @@ fn write_report(
     writeln!(text, "Decisions that came too late and were ignored: {}.\n", outcome.ignored)?;
     writeln!(text, "| promise | held against | broken |\n| --- | --- | --- |")?;
     for checked in outcome.safety.iter().chain(&outcome.liveness) {
-        let Checked { promise, looked_at, broken } = checked;
+        let InvariantResult { invariant: promise, coverage: looked_at, broken } = checked;
         writeln!(text, "| {promise} | {looked_at} | {} |", broken.len())?;
     }
 
-    if outcome.worst().is_some() {
+    if outcome.worst_violation().is_some() {
         write_violations(text, outcome)?;
     }
 
@@ -103,9 +103,9 @@ fn write_report(
             "| {:.1} s | {:.1} s | {} | {} | {} |",
             one.at.as_secs_f64(),
             one.took.as_secs_f64(),
-            one.kind.words(),
-            short(&one.what, LETTERS),
-            short(&one.came, LETTERS)
+            one.kind.description(),
+            shorten(&one.what, MAX_CELL_CHARS),
+            shorten(&one.result, MAX_CELL_CHARS)
         )?;
     }
     Ok(())
@@ -114,14 +114,18 @@ fn write_report(
 fn write_violations(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
     writeln!(text, "\n## What is broken\n")?;
     for finding in &outcome.findings {
-        writeln!(text, "- {:?}: {}", finding.about, short(&finding.text, 10 * LETTERS))?;
+        writeln!(text, "- {:?}: {}", finding.about, shorten(&finding.text, 10 * MAX_CELL_CHARS))?;
     }
     for checked in outcome.safety.iter().chain(&outcome.liveness) {
-        for one in checked.broken.iter().take(SHOWN) {
-            writeln!(text, "- {}", short(one, 10 * LETTERS))?;
+        for one in checked.broken.iter().take(MAX_VIOLATIONS_SHOWN) {
+            writeln!(text, "- {}", shorten(one, 10 * MAX_CELL_CHARS))?;
         }
-        if checked.broken.len() > SHOWN {
-            writeln!(text, "- and {} more of this promise", checked.broken.len() - SHOWN)?;
+        if checked.broken.len() > MAX_VIOLATIONS_SHOWN {
+            writeln!(
+                text,
+                "- and {} more of this promise",
+                checked.broken.len() - MAX_VIOLATIONS_SHOWN
+            )?;
         }
     }
     writeln!(text, "\nThe nodes' folders, and `history.txt` in the first:\n")?;
@@ -132,14 +136,14 @@ fn write_violations(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
 }
 
 /// Summarises the responses that clients received.
-fn answers(text: &mut String, history: &History) -> std::fmt::Result {
+fn write_response_summary(text: &mut String, history: &History) -> std::fmt::Result {
     let count =
         |which: fn(&Answer) -> bool| history.attempts.iter().filter(|a| which(&a.answer)).count();
     let signals = history.by_signal();
     let acknowledged =
-        signals.values().filter(|of| of.iter().any(|a| a.answer.recorded().is_some()));
-    let duplicates = count(|t| t.recorded().is_some_and(|r| r.duplicate));
-    let looks = history.looks.iter().filter(|l| l.saw.is_ok()).count();
+        signals.values().filter(|of| of.iter().any(|a| a.answer.stored_receipt().is_some()));
+    let duplicates = count(|t| t.stored_receipt().is_some_and(|r| r.duplicate));
+    let looks = history.reads.iter().filter(|l| l.saw.is_ok()).count();
     writeln!(
         text,
         "{} customers, {} signals sent {} times: {} acknowledged; of the answers {} receipts ({duplicates} of them marked as \
@@ -151,7 +155,7 @@ fn answers(text: &mut String, history: &History) -> std::fmt::Result {
         count(|t| matches!(t, Answer::Receipt(_))),
         count(|t| matches!(t, Answer::Refused(_))),
         count(|t| matches!(t, Answer::Unknown(_))),
-        history.looks.len(),
+        history.reads.len(),
     )
 }
 
@@ -161,7 +165,7 @@ pub fn write_history(file: &Path, history: &History) -> Result<()> {
     for attempt in &history.attempts {
         writeln!(out, "{attempt:?}")?;
     }
-    for look in &history.looks {
+    for look in &history.reads {
         writeln!(out, "{look:?}")?;
     }
     Ok(out.flush()?)

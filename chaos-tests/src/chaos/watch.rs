@@ -1,7 +1,7 @@
 //! Samples each node's metrics during a chaos run.
 
 use crate::cluster::Cluster;
-use crate::http::ask;
+use crate::http::get;
 use crate::invariants::history::one_owner::Sample;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 
 /// The sampling interval.
-const AGAIN: Duration = Duration::from_millis(500);
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Default)]
 struct Inner {
@@ -20,34 +20,34 @@ struct Inner {
 }
 
 /// Samples metrics until it is dropped.
-pub struct Watch {
+pub struct MetricsSampler {
     inner: Arc<Inner>,
     begun: Instant,
     looking: JoinHandle<()>,
 }
 
-impl Drop for Watch {
+impl Drop for MetricsSampler {
     fn drop(&mut self) {
         self.looking.abort();
     }
 }
 
-impl Watch {
+impl MetricsSampler {
     /// Starts without any nodes. Sample times are relative to `begun`.
-    pub fn start(begun: Instant) -> Watch {
+    pub fn start(begun: Instant) -> MetricsSampler {
         let inner = Arc::new(Inner::default());
         let looked = inner.clone();
         let looking = tokio::spawn(async move {
             loop {
-                looked.look(begun).await;
-                tokio::time::sleep(AGAIN).await;
+                looked.sample_nodes(begun).await;
+                tokio::time::sleep(SAMPLE_INTERVAL).await;
             }
         });
-        Watch { inner, begun, looking }
+        MetricsSampler { inner, begun, looking }
     }
 
     /// Replaces the sampled nodes with those that are running now.
-    pub fn these(&self, cluster: &Cluster) {
+    pub fn track_running_nodes(&self, cluster: &Cluster) {
         let running = cluster.running().into_iter().filter_map(|place| {
             let node = cluster.node(place);
             Some((place, (node.addresses().http, node.process()?)))
@@ -57,23 +57,25 @@ impl Watch {
     }
 
     /// Takes a sample immediately.
-    pub async fn look(&self) {
-        self.inner.look(self.begun).await;
+    pub async fn sample_now(&self) {
+        self.inner.sample_nodes(self.begun).await;
     }
 
-    pub fn seen(&self) -> Vec<Sample> {
+    pub fn samples(&self) -> Vec<Sample> {
         let samples = self.inner.samples.lock().unwrap_or_else(PoisonError::into_inner);
         samples.clone()
     }
 }
 
 impl Inner {
-    async fn look(&self, begun: Instant) {
+    async fn sample_nodes(&self, begun: Instant) {
         let addresses = self.addresses.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let asked = addresses.into_iter().map(|(place, (address, process))| async move {
             // The node may be paused or dead.
-            let (_, text) =
-                tokio::time::timeout(AGAIN * 2, ask(address, "/metrics")).await.ok()?.ok()?;
+            let (_, text) = tokio::time::timeout(SAMPLE_INTERVAL * 2, get(address, "/metrics"))
+                .await
+                .ok()?
+                .ok()?;
             Some(Sample {
                 place,
                 process,

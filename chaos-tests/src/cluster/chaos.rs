@@ -1,7 +1,7 @@
 //! Cluster operations for chaos runs: starting nodes without waiting, and finding those that have
 //! exited.
 
-use super::{Cluster, LEAVE, WHOLE};
+use super::{Cluster, HEALTHY_TIMEOUT, LEAVE_TIMEOUT};
 use crate::faults::Faults;
 use crate::wait::until;
 use anyhow::{Context, Result};
@@ -26,21 +26,21 @@ impl Cluster {
         Ok(())
     }
 
-    /// Restarts a node without waiting. [`Cluster::there`] waits until it is ready.
-    pub fn begin_again(&mut self, place: usize) -> Result<()> {
+    /// Restarts a node without waiting. [`Cluster::wait_until_ready`] waits until it is ready.
+    pub fn relaunch(&mut self, place: usize) -> Result<()> {
         self.nodes[place].launch()?;
-        self.linked(place);
+        self.register_with_links(place);
         Ok(())
     }
 
     /// Waits until a launched node is ready.
-    pub async fn there(&mut self, place: usize) -> Result<()> {
-        self.started(place).await
+    pub async fn wait_until_ready(&mut self, place: usize) -> Result<()> {
+        self.wait_until_started(place).await
     }
 
     /// Waits until a node has verified its history files, and returns the damage that it reports.
     pub async fn history_damage(&self, place: usize) -> Result<Option<String>> {
-        until("the history is verified", WHOLE, async || {
+        until("the history is verified", HEALTHY_TIMEOUT, async || {
             let (_, metrics) = self.node(place).http("/metrics").await?;
             Ok(metrics.contains("\nsojourn_history_checks_total 1\n").then_some(()))
         })
@@ -56,8 +56,8 @@ impl Cluster {
     }
 
     /// Waits until other nodes own all shards.
-    pub async fn owns_nothing(&self, place: usize) -> Result<()> {
-        until("the node has handed over its shards", WHOLE, async || {
+    pub async fn wait_until_owns_nothing(&self, place: usize) -> Result<()> {
+        until("the node has handed over its shards", HEALTHY_TIMEOUT, async || {
             let owners = self.owners().await?;
             let elsewhere = |owner: &Option<usize>| owner.is_some_and(|owner| owner != place);
             Ok(owners.iter().all(elsewhere).then_some(()))
@@ -66,21 +66,21 @@ impl Cluster {
     }
 
     /// Whether a node's process is still alive.
-    pub fn lives(&mut self, place: usize) -> bool {
-        self.nodes[place].lives()
+    pub fn is_alive(&mut self, place: usize) -> bool {
+        self.nodes[place].is_alive()
     }
 
     /// Waits for a node to exit on its own.
-    pub async fn ended(&mut self, place: usize) -> Result<ExitStatus> {
-        self.nodes[place].ended(LEAVE).await
+    pub async fn wait_for_exit(&mut self, place: usize) -> Result<ExitStatus> {
+        self.nodes[place].wait_for_exit(LEAVE_TIMEOUT).await
     }
 
     /// Waits until a launched node is ready or exits. Returns the exit status if it exits.
-    pub async fn serves_or_ended(&mut self, place: usize) -> Result<Option<ExitStatus>> {
+    pub async fn wait_until_ready_or_exited(&mut self, place: usize) -> Result<Option<ExitStatus>> {
         let node = &mut self.nodes[place];
-        until("it serves or ends", LEAVE * 2, async || {
-            if !node.lives() {
-                return Ok(Some(Some(node.ended(Duration::ZERO).await?)));
+        until("it serves or ends", LEAVE_TIMEOUT * 2, async || {
+            if !node.is_alive() {
+                return Ok(Some(Some(node.wait_for_exit(Duration::ZERO).await?)));
             }
             let ready = matches!(node.http("/ready").await, Ok((200, _)));
             Ok(ready.then_some(None))
@@ -120,11 +120,11 @@ impl Cluster {
     pub async fn activate(&self, place: usize) -> Result<()> {
         let wish = wire::Wish { wish: Some(wire::wish::Wish::Activate(self.id(place))) };
         let change = self.apply(vec![wish]).await?;
-        self.done(&change).await
+        self.wait_for_change(&change).await
     }
 
     /// Keeps the nodes' directories for debugging, and returns their paths.
-    pub fn keep(&mut self) -> Vec<PathBuf> {
-        self.nodes.iter_mut().map(|node| node.keep()).collect()
+    pub fn keep_directories(&mut self) -> Vec<PathBuf> {
+        self.nodes.iter_mut().map(|node| node.keep_directory()).collect()
     }
 }

@@ -17,9 +17,9 @@ use std::ops::Range;
 /// The columns of the bank's file.
 const HEADER: [&str; 6] = ["event_id", "time", "application_id", "activity", "amount", "resource"];
 /// The start of the log, 2011-10-01T00:00:00+02:00, in milliseconds.
-const BEGIN: i64 = 1_317_420_000_000;
+const LOG_START_MS: i64 = 1_317_420_000_000;
 /// The end of summer time, when the bank's offset changes from UTC+2 to UTC+1.
-const WINTER: i64 = 1_319_936_400_000;
+const WINTER_TIME_START_MS: i64 = 1_319_936_400_000;
 
 const SECOND: i64 = 1_000;
 const MINUTE: i64 = 60 * SECOND;
@@ -28,7 +28,7 @@ const DAY: i64 = 24 * HOUR;
 
 /// Generates applications that start within three weeks. A seed always gives the same log.
 pub fn log(seed: u64, applications: u32) -> Log {
-    let mut chance = chance::of(seed);
+    let mut chance = chance::rng_from_seed(seed);
     let mut reported: Vec<(i64, Row)> = Vec::new();
     for number in 0..applications {
         let mut application = Application::begin(&mut chance);
@@ -53,17 +53,25 @@ struct Application<'a> {
 
 impl Application<'_> {
     fn begin(chance: &mut StdRng) -> Application<'_> {
-        Application { now: BEGIN + chance.random_range(0..21 * DAY), chance, events: Vec::new() }
+        Application {
+            now: LOG_START_MS + chance.random_range(0..21 * DAY),
+            chance,
+            events: Vec::new(),
+        }
     }
 
     /// Adds an event after a random delay in this range.
-    fn then(&mut self, after: Range<i64>, activity: &'static str) {
+    fn add_event(&mut self, after: Range<i64>, activity: &'static str) {
         self.now += self.chance.random_range(after);
         self.events.push((self.now, activity));
     }
 
     /// Adds simultaneous events in random order.
-    fn together<const N: usize>(&mut self, after: Range<i64>, mut activities: [&'static str; N]) {
+    fn add_simultaneous_events<const N: usize>(
+        &mut self,
+        after: Range<i64>,
+        mut activities: [&'static str; N],
+    ) {
         self.now += self.chance.random_range(after);
         activities.shuffle(self.chance);
         self.events.extend(activities.map(|a| (self.now, a)));
@@ -74,64 +82,66 @@ impl Application<'_> {
     }
 
     fn run(&mut self) {
-        self.then(0..1, "A_SUBMITTED");
-        self.then(0..400, "A_PARTLYSUBMITTED");
+        self.add_event(0..1, "A_SUBMITTED");
+        self.add_event(0..400, "A_PARTLYSUBMITTED");
         self.decide();
         match self.percent() {
             // The application predates the log.
             0..2 => drop(self.events.remove(0)),
             // The applicant resubmits, whatever the outcome was.
-            2..5 => self.then(MINUTE..10 * DAY, "A_SUBMITTED"),
+            2..5 => self.add_event(MINUTE..10 * DAY, "A_SUBMITTED"),
             _ => {}
         }
     }
 
     fn decide(&mut self) {
         match self.percent() {
-            0..42 => return self.then(30 * SECOND..DAY, "A_DECLINED"),
-            42..45 => return self.then(HOUR..DAY, "A_CANCELLED"),
-            _ => self.then(30 * SECOND..5 * MINUTE, "A_PREACCEPTED"),
+            0..42 => return self.add_event(30 * SECOND..DAY, "A_DECLINED"),
+            42..45 => return self.add_event(HOUR..DAY, "A_CANCELLED"),
+            _ => self.add_event(30 * SECOND..5 * MINUTE, "A_PREACCEPTED"),
         }
         match self.percent() {
-            0..15 => return self.then(HOUR..20 * DAY, "A_DECLINED"),
-            15..30 => return self.then(HOUR..30 * DAY, "A_CANCELLED"),
+            0..15 => return self.add_event(HOUR..20 * DAY, "A_DECLINED"),
+            15..30 => return self.add_event(HOUR..30 * DAY, "A_CANCELLED"),
             // The application has not been reviewed yet.
             30..33 => return,
-            _ => self.then(MINUTE..2 * DAY, "A_ACCEPTED"),
+            _ => self.add_event(MINUTE..2 * DAY, "A_ACCEPTED"),
         }
-        self.together(SECOND..5 * MINUTE, ["A_FINALIZED", "O_SELECTED"]);
+        self.add_simultaneous_events(SECOND..5 * MINUTE, ["A_FINALIZED", "O_SELECTED"]);
         self.offer();
     }
 
     fn offer(&mut self) {
-        self.then(SECOND..3 * SECOND, "O_CREATED");
-        self.then(0..50, "O_SENT");
+        self.add_event(SECOND..3 * SECOND, "O_CREATED");
+        self.add_event(0..50, "O_SENT");
         match self.percent() {
             0..20 => return self.another_offer(),
-            20..35 => return self.together(DAY..30 * DAY, ["O_CANCELLED", "A_CANCELLED"]),
-            35..40 => return self.then(DAY..10 * DAY, "A_DECLINED"),
+            20..35 => {
+                return self.add_simultaneous_events(DAY..30 * DAY, ["O_CANCELLED", "A_CANCELLED"]);
+            }
+            35..40 => return self.add_event(DAY..10 * DAY, "A_DECLINED"),
             // The customer has not answered yet.
             40..50 => return,
-            _ => self.then(DAY..15 * DAY, "O_SENT_BACK"),
+            _ => self.add_event(DAY..15 * DAY, "O_SENT_BACK"),
         }
         match self.percent() {
-            0..60 => self.together(
+            0..60 => self.add_simultaneous_events(
                 HOUR..10 * DAY,
                 ["O_ACCEPTED", "A_REGISTERED", "A_APPROVED", "A_ACTIVATED"],
             ),
-            60..80 => self.together(HOUR..10 * DAY, ["O_DECLINED", "A_DECLINED"]),
-            80..88 => self.then(HOUR..10 * DAY, "A_CANCELLED"),
+            60..80 => self.add_simultaneous_events(HOUR..10 * DAY, ["O_DECLINED", "A_DECLINED"]),
+            80..88 => self.add_event(HOUR..10 * DAY, "A_CANCELLED"),
             88..95 => self.another_offer(),
             _ => {}
         }
     }
 
     fn another_offer(&mut self) {
-        self.then(MINUTE..5 * DAY, "O_CANCELLED");
+        self.add_event(MINUTE..5 * DAY, "O_CANCELLED");
         if self.percent() < 10 {
-            return self.then(HOUR..DAY, "A_DECLINED");
+            return self.add_event(HOUR..DAY, "A_DECLINED");
         }
-        self.then(0..MINUTE, "O_SELECTED");
+        self.add_event(0..MINUTE, "O_SELECTED");
         self.offer();
     }
 
@@ -142,7 +152,7 @@ impl Application<'_> {
         for (place, (time, activity)) in self.events.into_iter().enumerate() {
             let row = row([
                 format!("synthetic-{number}-{place}"),
-                written(time),
+                format_bank_time(time),
                 application.clone(),
                 activity.to_owned(),
                 amount.clone(),
@@ -166,8 +176,8 @@ fn row(cells: [String; 6]) -> Row {
 }
 
 /// Formats a time as the bank does: in local time, with its offset.
-fn written(millis: i64) -> String {
-    let offset = Offset::constant(if millis < WINTER { 2 } else { 1 });
+fn format_bank_time(millis: i64) -> String {
+    let offset = Offset::constant(if millis < WINTER_TIME_START_MS { 2 } else { 1 });
     let time = Timestamp::from_millisecond(millis).unwrap_or(Timestamp::MAX);
     time.display_with_offset(offset).to_string()
 }
@@ -175,7 +185,7 @@ fn written(millis: i64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::oracle::Expected;
+    use crate::oracle::ExpectedResults;
     use anyhow::{Result, ensure};
     use std::collections::HashMap;
 
@@ -188,9 +198,9 @@ mod tests {
     #[test]
     fn the_log_covers_every_transition_and_outcome() -> Result<()> {
         let log = log(1, 3_000);
-        let expected = Expected::of(&log.rows)?;
-        for from in Expected::stages() {
-            for (on, to) in Expected::ways_out(from) {
+        let expected = ExpectedResults::from_rows(&log.rows)?;
+        for from in ExpectedResults::stages() {
+            for (on, to) in ExpectedResults::transitions_from(from) {
                 let way = (from.to_owned(), to.to_owned());
                 ensure!(
                     expected.flows.contains_key(&way),

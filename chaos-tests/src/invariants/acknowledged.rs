@@ -23,7 +23,7 @@ pub async fn acknowledged_is_never_lost(client: &Client, receipts: &[Receipt]) -
             duplicate: false,
             content_differs: false,
             notes: (receipt.notes.iter())
-                .filter(|note| *note != sojourn_engine::shard::receipt::REUSED_ID)
+                .filter(|note| *note != sojourn_engine::shard::receipt::REUSED_ID_NOTE)
                 .cloned()
                 .collect(),
             ..receipt.clone()

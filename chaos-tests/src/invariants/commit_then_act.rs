@@ -3,7 +3,7 @@
 //! retry requested a new key.
 
 use super::{events, timeline};
-use crate::hook::Got;
+use crate::hook::ReceivedWebhook;
 use anyhow::{Context, Result, ensure};
 use sojourn_client::wire::TimelineEntry;
 use sojourn_client::wire::event::{What, action_outcome};
@@ -15,7 +15,7 @@ pub async fn commit_then_act(
     client: &Client,
     customer: &Identifier,
     journey: &str,
-    got: &[Got],
+    got: &[ReceivedWebhook],
 ) -> Result<()> {
     let execution = client
         .get(&super::latest(customer, journey), Read::default())
@@ -23,16 +23,16 @@ pub async fn commit_then_act(
         .execution
         .context("the answer has no execution")?;
     let entries = timeline(client, customer, journey).await?;
-    acted(customer, &execution.id, &entries, got, 0)
+    check_webhooks_against_timeline(customer, &execution.id, &entries, got, 0)
 }
 
 /// Checks a timeline that has already been read. The owner's clock may be up to `ahead`
 /// microseconds ahead of the receiver's.
-pub fn acted(
+pub fn check_webhooks_against_timeline(
     customer: &Identifier,
     execution: &str,
     entries: &[TimelineEntry],
-    got: &[Got],
+    got: &[ReceivedWebhook],
     ahead: i64,
 ) -> Result<()> {
     let mut actions: BTreeMap<u64, (i64, serde_json::Value)> = BTreeMap::new();
@@ -62,7 +62,7 @@ pub fn acted(
         }
     }
 
-    let mut arrived: BTreeMap<u64, &Got> = BTreeMap::new();
+    let mut arrived: BTreeMap<u64, &ReceivedWebhook> = BTreeMap::new();
     for one in got {
         // An idempotency key has the form `EXECUTION.EVENT_NUMBER.ACTION_INDEX`.
         let Some(rest) = one.key.strip_prefix(&format!("{execution}.")) else {

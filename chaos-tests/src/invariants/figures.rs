@@ -7,14 +7,14 @@ use sojourn_client::Filter;
 use sojourn_client::wire::{ReportResponse, Status};
 
 #[derive(Clone, Debug, PartialEq)]
-pub struct Figures {
+pub struct JourneySnapshot {
     /// The report, without its log positions.
     pub report: ReportResponse,
     /// The ID, stage, visit, status and event count of every execution, sorted by ID.
     pub executions: Vec<(String, String, u32, Status, u64)>,
 }
 
-pub async fn figures(client: &Client, journey: &str) -> Result<Figures> {
+pub async fn journey_snapshot(client: &Client, journey: &str) -> Result<JourneySnapshot> {
     let mut report = client.report(journey, None).await?;
     report.positions.clear();
     let filter =
@@ -27,5 +27,5 @@ pub async fn figures(client: &Client, journey: &str) -> Result<Figures> {
         executions.push((e.id, e.stage, e.visit, status, e.events));
     }
     executions.sort();
-    Ok(Figures { report, executions })
+    Ok(JourneySnapshot { report, executions })
 }

@@ -11,13 +11,13 @@ use std::collections::{BTreeMap, HashSet};
 /// Reads and checks the timelines of these customers.
 pub async fn applied_at_most_once(client: &Client, customers: &[Identifier]) -> Result<()> {
     for customer in customers {
-        once(customer, &records(client, customer).await?)?;
+        check_applied_once(customer, &records(client, customer).await?)?;
     }
     Ok(())
 }
 
 /// Checks a timeline that has already been read.
-pub fn once(customer: &Identifier, entries: &[TimelineEntry]) -> Result<()> {
+pub fn check_applied_once(customer: &Identifier, entries: &[TimelineEntry]) -> Result<()> {
     let mut causes = HashSet::new();
     let mut numbers: BTreeMap<String, u64> = BTreeMap::new();
     for entry in entries {

@@ -18,14 +18,18 @@ pub async fn receipts_tell_the_truth(client: &Client, receipts: &[Receipt]) -> R
     for (customer, receipts) in of {
         let entries = timeline(client, &customer, "").await?;
         for receipt in receipts {
-            true_of(&customer, receipt, &entries)?;
+            check_receipt(&customer, receipt, &entries)?;
         }
     }
     Ok(())
 }
 
 /// Compares one receipt with a timeline that has already been read.
-pub fn true_of(customer: &Identifier, receipt: &Receipt, entries: &[TimelineEntry]) -> Result<()> {
+pub fn check_receipt(
+    customer: &Identifier,
+    receipt: &Receipt,
+    entries: &[TimelineEntry],
+) -> Result<()> {
     let name = format!("{customer}: the receipt of signal {}", receipt.signal_id);
     let entry = entries.iter().find(|e| e.decision == receipt.decision).with_context(|| {
         format!("{name} names decision {:?}, which is not there", receipt.decision)
@@ -47,7 +51,7 @@ pub fn true_of(customer: &Identifier, receipt: &Receipt, entries: &[TimelineEntr
         entry.parts.len()
     );
     for (part, recorded) in receipt.parts.iter().zip(&entry.parts) {
-        let recorded_as = recorded.fate.as_ref().and_then(|f| f.fate.as_ref()).map(word);
+        let recorded_as = recorded.fate.as_ref().and_then(|f| f.fate.as_ref()).map(fate_name);
         let says = part.fate.as_ref().map(Fate::word);
         ensure!(
             says == recorded_as && part.execution == recorded.execution,
@@ -59,7 +63,7 @@ pub fn true_of(customer: &Identifier, receipt: &Receipt, entries: &[TimelineEntr
     Ok(())
 }
 
-fn word(fate: &fate::Fate) -> &'static str {
+fn fate_name(fate: &fate::Fate) -> &'static str {
     match fate {
         fate::Fate::Moved(_) => "moved",
         fate::Fate::Recorded(_) => "recorded",

@@ -22,7 +22,7 @@ pub mod unknown_is_not_refused;
 use std::collections::BTreeMap;
 
 /// The first index of each ID in a list, and its number of occurrences.
-fn places(list: &[u64]) -> BTreeMap<u64, (usize, usize)> {
+fn first_indexes_and_counts(list: &[u64]) -> BTreeMap<u64, (usize, usize)> {
     let mut places = BTreeMap::new();
     for (place, id) in list.iter().enumerate() {
         places.entry(*id).or_insert((place, 0)).1 += 1;

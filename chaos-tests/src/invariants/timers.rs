@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 /// A timer that fired. Times are in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fired {
+pub struct FiredTimer {
     /// The timer's path in the journey definition, such as `stage/open/transition/1`.
     pub place: String,
     /// The visit number, or 0 for a timer of the whole execution.
@@ -28,15 +28,19 @@ pub async fn timers_are_neither_lost_nor_early(
     customer: &Identifier,
     journey: &str,
     now: i64,
-) -> Result<Vec<Fired>> {
+) -> Result<Vec<FiredTimer>> {
     let entries = timeline(client, customer, journey).await?;
-    timers(customer, &entries, now)
+    check_timers(customer, &entries, now)
 }
 
 /// Checks a timeline that has already been read.
-pub fn timers(customer: &Identifier, entries: &[TimelineEntry], now: i64) -> Result<Vec<Fired>> {
+pub fn check_timers(
+    customer: &Identifier,
+    entries: &[TimelineEntry],
+    now: i64,
+) -> Result<Vec<FiredTimer>> {
     let mut armed: BTreeMap<(u32, String, u32), i64> = BTreeMap::new();
-    let mut fired: Vec<Fired> = Vec::new();
+    let mut fired: Vec<FiredTimer> = Vec::new();
     let mut visit = 1;
     let mut ended = false;
     for (_, at, what) in super::events(entries) {
@@ -61,7 +65,7 @@ pub fn timers(customer: &Identifier, entries: &[TimelineEntry], now: i64) -> Res
                     !ended && (timer.visit == 0 || timer.visit == visit),
                     "{name} fired in visit {visit}, ended: {ended}"
                 );
-                fired.push(Fired {
+                fired.push(FiredTimer {
                     place: timer.place,
                     visit: timer.visit,
                     round: timer.round,

@@ -1,6 +1,6 @@
 //! Changes that operators make to a server's data and flags, deliberately or by mistake.
 
-use super::{Addresses, START, Server};
+use super::{Addresses, START_TIMEOUT, Server};
 use crate::wait::until;
 use anyhow::{Result, ensure};
 use std::path::Path;
@@ -48,15 +48,16 @@ impl Server {
 
     /// Launches the server if necessary, and checks that it prints `words` and exits with code 5
     /// (unsafe data).
-    pub async fn is_refused(&mut self, words: &str) -> Result<()> {
-        if !self.runs() {
+    pub async fn expect_start_refused(&mut self, words: &str) -> Result<()> {
+        if !self.is_started() {
             self.launch()?;
         }
-        let status = self.ended(START).await?;
+        let status = self.wait_for_exit(START_TIMEOUT).await?;
         // Another thread copies the output, and may not have finished.
-        let logged =
-            until(words, super::STOP, async || Ok(self.stderr().contains(words).then_some(())))
-                .await;
+        let logged = until(words, super::STOP_TIMEOUT, async || {
+            Ok(self.stderr().contains(words).then_some(()))
+        })
+        .await;
         ensure!(
             status.code() == Some(5) && logged.is_ok(),
             "expected {words:?}; it ended with {status}:\n{}",

@@ -3,14 +3,14 @@
 use std::net::SocketAddr;
 
 /// Parses the line with the gRPC and HTTP addresses.
-pub(super) fn listeners(line: &str) -> Option<(SocketAddr, SocketAddr)> {
+pub(super) fn parse_listeners(line: &str) -> Option<(SocketAddr, SocketAddr)> {
     let rest = line.strip_prefix("sojourn serves gRPC on ")?;
     let (grpc, http) = rest.split_once(" and HTTP on ")?;
     Some((grpc.parse().ok()?, http.trim().parse().ok()?))
 }
 
 /// Parses the line with the node ID and peer address.
-pub(super) fn identity(line: &str) -> Option<(u64, SocketAddr)> {
+pub(super) fn parse_identity(line: &str) -> Option<(u64, SocketAddr)> {
     let rest = line.strip_prefix("node ")?;
     let (node, rest) = rest.split_once(" of cluster ")?;
     let (_, peer) = rest.split_once(", for other nodes on ")?;
@@ -19,17 +19,17 @@ pub(super) fn identity(line: &str) -> Option<(u64, SocketAddr)> {
 
 #[cfg(test)]
 mod tests {
-    use super::{identity, listeners};
+    use super::{parse_identity, parse_listeners};
 
     #[test]
     fn parses_the_startup_lines() {
         let line = "sojourn serves gRPC on 127.0.0.1:41 and HTTP on 127.0.0.1:42";
-        let ports = listeners(line).map(|(g, h)| (g.port(), h.port()));
+        let ports = parse_listeners(line).map(|(g, h)| (g.port(), h.port()));
         assert_eq!(ports, Some((41, 42)));
-        assert_eq!(listeners("error: no"), None);
+        assert_eq!(parse_listeners("error: no"), None);
         let line = "node 3 of cluster 0af, for other nodes on 127.0.0.1:43";
-        let read = identity(line).map(|(node, peer)| (node, peer.port()));
+        let read = parse_identity(line).map(|(node, peer)| (node, peer.port()));
         assert_eq!(read, Some((3, 43)));
-        assert_eq!(identity("node 3 cannot be reached"), None);
+        assert_eq!(parse_identity("node 3 cannot be reached"), None);
     }
 }

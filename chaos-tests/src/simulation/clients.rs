@@ -3,37 +3,37 @@
 use super::machine::Append;
 use super::node::Node;
 use super::record::{Answer, Request};
-use super::{PATIENCE, Simulation};
+use super::{CALL_TIMEOUT, Simulation};
 use sojourn_cluster::{EntryKind, GroupId, NodeId, ProposeError};
 use tokio::time::Instant;
 
 /// Lists in each group.
-const LISTS: u64 = 3;
+const LISTS_PER_GROUP: u64 = 3;
 
 /// A client that makes one call at a time.
 #[derive(Default)]
 pub(super) struct Client {
-    /// The call in flight, the node that it went to, and that node's incarnation ([`Node::life`])
-    /// at the time.
-    calling: Option<(Calling, NodeId, Option<u64>)>,
+    /// The call in flight, the node that it went to, and that node's incarnation
+    /// ([`Node::incarnation`]) at the time.
+    calling: Option<(PendingCall, NodeId, Option<u64>)>,
     /// The earliest time of its next call.
     rests_until: u64,
 }
 
 /// The index of a call in flight, among the recorded calls to lists or to shards.
 #[derive(Clone, Copy)]
-enum Calling {
+enum PendingCall {
     List(usize),
     Shard(usize),
 }
 
 impl Simulation {
     /// Starts a call for each idle client.
-    pub(super) fn call(&mut self) {
+    pub(super) fn start_client_calls(&mut self) {
         for at in 0..self.clients.len() {
             if let Some((call, node, life)) = self.clients[at].calling {
-                let now = self.nodes.get(&node).and_then(Node::life);
-                if now.is_some() && now == life && !self.is_over(call) {
+                let now = self.nodes.get(&node).and_then(Node::incarnation);
+                if now.is_some() && now == life && !self.has_returned(call) {
                     continue;
                 }
                 self.clients[at].calling = None;
@@ -50,11 +50,11 @@ impl Simulation {
                 _ => 1 + self.dice.below(self.plan.nodes),
             };
 
-            let life = self.nodes.get(&node).and_then(Node::life);
+            let life = self.nodes.get(&node).and_then(Node::incarnation);
             let call = if self.common.is_some() && group != GroupId::CATALOG {
-                self.call_shard(group, node).map(Calling::Shard)
+                self.call_shard(group, node).map(PendingCall::Shard)
             } else {
-                self.call_node(group, node).map(Calling::List)
+                self.call_node(group, node).map(PendingCall::List)
             };
             self.clients[at].calling = call.map(|call| (call, node, life));
             if self.clients[at].calling.is_none() {
@@ -63,15 +63,17 @@ impl Simulation {
         }
     }
 
-    fn is_over(&self, call: Calling) -> bool {
+    fn has_returned(&self, call: PendingCall) -> bool {
         match (call, &self.common) {
-            (Calling::Shard(call), Some(common)) => common.books.is_over(call),
-            (Calling::List(call) | Calling::Shard(call), _) => self.record.is_over(call),
+            (PendingCall::Shard(call), Some(common)) => common.books.has_returned(call),
+            (PendingCall::List(call) | PendingCall::Shard(call), _) => {
+                self.record.has_returned(call)
+            }
         }
     }
 
     fn call_node(&mut self, group: GroupId, node: NodeId) -> Option<usize> {
-        let list = self.dice.below(LISTS);
+        let list = self.dice.below(LISTS_PER_GROUP);
         let reads = self.dice.once_in(3);
         let node = self.nodes.get(&node)?;
         let replica = node.replica(group)?;
@@ -82,7 +84,7 @@ impl Simulation {
         if reads {
             let call = record.begin(group, node.id, Request::Read { list }, self.now);
             node.spawn(async move {
-                let until = Instant::now() + PATIENCE;
+                let until = Instant::now() + CALL_TIMEOUT;
                 let answer = match replica.group.read_index(until).await {
                     Ok(_) => Answer::List(lists.read(list)),
                     // A read changes nothing, so any error counts as a refusal.
@@ -98,7 +100,7 @@ impl Simulation {
         let append = Append { list, id };
         let call = record.begin(group, node.id, Request::Append { list, id }, self.now);
         node.spawn(async move {
-            let until = Instant::now() + PATIENCE;
+            let until = Instant::now() + CALL_TIMEOUT;
             let proposed = replica.group.propose(EntryKind::Decisions, append.body(), until).await;
             let answer = match proposed {
                 Ok(proposed) => Answer::Appended(proposed.at),

@@ -7,7 +7,7 @@ use super::Simulation;
 use sojourn_cluster::NodeId;
 
 /// The most writes that a disk loses when it forgets its cache.
-const FORGOTTEN_WRITES: u64 = 30;
+const MAX_LOST_WRITES: u64 = 30;
 
 impl Simulation {
     /// Cuts the power of a random node, and sometimes of all, and damages that node's disk.
@@ -17,7 +17,7 @@ impl Simulation {
         }
         self.reconnect_all();
 
-        let victim = self.some_node();
+        let victim = self.random_node();
         if self.dice.once_in(3) {
             for id in 1..=self.plan.nodes {
                 self.cut_power(id, "power cut");
@@ -31,7 +31,7 @@ impl Simulation {
         };
         let (kind, lost_writes) = match self.dice.below(4) {
             0 | 1 => ("last log record corrupted", 1),
-            2 => ("recent log writes lost", 1 + self.dice.below(FORGOTTEN_WRITES)),
+            2 => ("recent log writes lost", 1 + self.dice.below(MAX_LOST_WRITES)),
             _ => ("log rolled back", 1 + self.dice.below(node.log_writes())),
         };
         node.lose_log_writes(lost_writes);

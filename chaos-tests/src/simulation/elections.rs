@@ -1,21 +1,21 @@
 //! Checks that elections happen only when needed. An owner must keep its groups during a brief
 //! freeze or when all disks are slow, and must be replaced promptly when it fails.
 
-use super::nemesis::SHORT_FREEZE;
-use super::net::Wires;
+use super::nemesis::MAX_SHORT_FREEZE_MICROS;
+use super::net::LinkQuality;
 use super::seed::Plan;
 use super::{Simulation, Verdict};
 use anyhow::{Context, Result, ensure};
 use sojourn_cluster::{GroupId, NodeId, Role};
 
 const SECOND: u64 = 1_000_000;
-const SLOW_WRITE: u64 = 500_000;
+const SLOW_WRITE_MICROS: u64 = 500_000;
 
 /// Runs the check with the nodes and clients of `plan`. Seven consecutive seeds cover every way of
 /// losing an owner.
 pub fn check(plan: &Plan) -> Result<Verdict> {
     let mut simulation =
-        Simulation::begin(&Plan { wires: Wires::GOOD, fault_phase: 0, ..plan.clone() })?;
+        Simulation::begin(&Plan { wires: LinkQuality::GOOD, fault_phase: 0, ..plan.clone() })?;
     let mut waits = simulation.settle()?;
     let checked = simulation.keep_owners().and_then(|()| simulation.replace_owner());
     waits.extend(checked.err().map(|error| format!("election rule: {error}")));
@@ -51,13 +51,13 @@ impl Simulation {
     fn keep_owners(&mut self) -> Result<()> {
         let before = self.roles(&self.groups);
         let frozen = 1 + self.dice.below(self.plan.nodes);
-        self.pause(frozen, SHORT_FREEZE, "frozen briefly");
-        self.run_for(SHORT_FREEZE + SECOND);
+        self.pause(frozen, MAX_SHORT_FREEZE_MICROS, "frozen briefly");
+        self.run_for(MAX_SHORT_FREEZE_MICROS + SECOND);
         ensure!(
             self.roles(&self.groups) == before,
             "a short freeze of node {frozen} changed an owner"
         );
-        self.delay_all_writes(SLOW_WRITE);
+        self.delay_all_writes(SLOW_WRITE_MICROS);
         self.run_for(6 * SECOND);
         self.delay_all_writes(0);
         self.run_for(2 * SECOND);
@@ -76,7 +76,7 @@ impl Simulation {
             }
             1 => {
                 node.crash(&mut self.dice);
-                self.delay_all_writes(SLOW_WRITE);
+                self.delay_all_writes(SLOW_WRITE_MICROS);
                 ("a crash among slow disks", 15)
             }
             2 => {
@@ -98,7 +98,7 @@ impl Simulation {
                 ("a stalled disk", 6)
             }
             _ => {
-                node.delay_writes(SLOW_WRITE);
+                node.delay_writes(SLOW_WRITE_MICROS);
                 ("one slow disk", 20)
             }
         })

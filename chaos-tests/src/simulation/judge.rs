@@ -6,10 +6,10 @@ use sojourn_cluster::GroupId;
 use std::collections::BTreeMap;
 
 /// The final lists of each group.
-pub type Finals = BTreeMap<GroupId, BTreeMap<u64, Vec<u64>>>;
+pub type FinalLists = BTreeMap<GroupId, BTreeMap<u64, Vec<u64>>>;
 
 /// Returns the violations in the clients' responses.
-pub fn judge(calls: &[Call], finals: &Finals) -> Vec<String> {
+pub fn find_violations(calls: &[Call], finals: &FinalLists) -> Vec<String> {
     let mut broken = Vec::new();
     broken.extend(promises::never_lost::check(calls, finals));
     broken.extend(promises::at_most_once::check(finals));

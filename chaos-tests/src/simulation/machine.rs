@@ -46,8 +46,8 @@ struct Lists {
 impl Lists {
     fn apply(&mut self, at: Position, append: Append) {
         self.lists.entry(append.list).or_default().push(append.id);
-        let mut line = Vec::with_capacity(ENTRY);
-        line_to(&mut line, at, append);
+        let mut line = Vec::with_capacity(ENTRY_BYTES);
+        encode_entry(&mut line, at, append);
         self.chain = xxh3_64_with_seed(&line, self.chain);
         self.applied = Some(at);
     }
@@ -55,7 +55,7 @@ impl Lists {
 
 /// The contents of a replica's history store.
 #[derive(Clone, Debug, Default)]
-struct Pages {
+struct HistoryContents {
     lines: BTreeMap<Position, Append>,
     upto: Option<Position>,
     /// The position and manifest of the latest checkpoint. A rebuild stops there, even if history
@@ -65,12 +65,12 @@ struct Pages {
 
 /// A replica's history on a simulated disk. A crash loses either all unsynced writes or none.
 #[derive(Debug, Default)]
-pub struct Chronicle {
-    now: Mutex<Pages>,
-    safe: Mutex<Pages>,
+pub struct SimulatedHistory {
+    now: Mutex<HistoryContents>,
+    safe: Mutex<HistoryContents>,
 }
 
-impl Chronicle {
+impl SimulatedHistory {
     fn sync(&self) {
         *self.safe.lock() = self.now.lock().clone();
     }
@@ -85,7 +85,7 @@ impl Chronicle {
 }
 
 #[derive(Default)]
-struct State {
+struct ListState {
     lists: Lists,
     changed: BTreeSet<u64>,
     /// Appends that have been applied but not yet written to history.
@@ -93,23 +93,23 @@ struct State {
 }
 
 /// One replica's lists.
-pub struct List {
+pub struct ListMachine {
     node: NodeId,
     group: GroupId,
-    state: Arc<Mutex<State>>,
-    chronicle: Arc<Chronicle>,
+    state: Arc<Mutex<ListState>>,
+    chronicle: Arc<SimulatedHistory>,
     record: Arc<Record>,
 }
 
-impl List {
+impl ListMachine {
     /// Creates an empty state machine on an existing history store.
     pub fn new(
         node: NodeId,
         group: GroupId,
-        chronicle: Arc<Chronicle>,
+        chronicle: Arc<SimulatedHistory>,
         record: Arc<Record>,
-    ) -> Arc<List> {
-        Arc::new(List { node, group, state: Arc::default(), chronicle, record })
+    ) -> Arc<ListMachine> {
+        Arc::new(ListMachine { node, group, state: Arc::default(), chronicle, record })
     }
 
     pub fn read(&self, list: u64) -> Vec<u64> {
@@ -122,9 +122,9 @@ impl List {
     }
 }
 
-const ENTRY: usize = 40;
+const ENTRY_BYTES: usize = 40;
 
-fn line_to(out: &mut Vec<u8>, at: Position, append: Append) {
+fn encode_entry(out: &mut Vec<u8>, at: Position, append: Append) {
     for n in [at.term, at.node, at.index, append.list, append.id] {
         out.extend(n.to_le_bytes());
     }
@@ -143,8 +143,8 @@ struct ListCut {
     /// The checkpoint's remaining chunks, in reverse order: one for each list, and one for the hash
     /// chain.
     chunks: Vec<Vec<u8>>,
-    state: Arc<Mutex<State>>,
-    chronicle: Arc<Chronicle>,
+    state: Arc<Mutex<ListState>>,
+    chronicle: Arc<SimulatedHistory>,
     changed: BTreeSet<u64>,
 }
 
@@ -187,7 +187,7 @@ impl HistoryPieces for Pieces {
     }
 }
 
-impl Machine for List {
+impl Machine for ListMachine {
     fn apply(&self, at: Position, kind: EntryKind, body: &Bytes) -> Bytes {
         let mut state = self.state.lock();
         if kind == EntryKind::Decisions
@@ -203,7 +203,7 @@ impl Machine for List {
         }
         let chain = state.lists.chain;
         drop(state);
-        self.record.applied(self.node, self.group, at, chain);
+        self.record.check_applied(self.node, self.group, at, chain);
         Bytes::new()
     }
 
@@ -236,11 +236,11 @@ impl Machine for List {
     }
 
     fn waiting_bytes(&self) -> u64 {
-        (self.state.lock().waiting.len() * ENTRY) as u64
+        (self.state.lock().waiting.len() * ENTRY_BYTES) as u64
     }
 
     fn restore_begin(&self) {
-        *self.state.lock() = State::default();
+        *self.state.lock() = ListState::default();
     }
 
     fn restore_chunk(&self, chunk: &[u8]) -> Result<(), String> {
@@ -282,7 +282,7 @@ impl Machine for List {
             lists.apply(*at, *append);
         }
         lists.applied = Some(end);
-        *self.state.lock() = State { lists, ..State::default() };
+        *self.state.lock() = ListState { lists, ..ListState::default() };
         Ok(Some(Rebuilt { manifest }))
     }
 
@@ -316,7 +316,7 @@ impl Machine for List {
         loop {
             let mut piece = Vec::new();
             for (at, append) in lines.by_ref().take(20) {
-                line_to(&mut piece, *at, *append);
+                encode_entry(&mut piece, *at, *append);
             }
             if piece.is_empty() {
                 break;
@@ -329,7 +329,7 @@ impl Machine for List {
 
     fn take_history(&self, piece: &[u8]) -> Result<(), String> {
         let mut pages = self.chronicle.now.lock();
-        for line in piece.chunks(ENTRY) {
+        for line in piece.chunks(ENTRY_BYTES) {
             let [term, node, index, list, id] = numbers(line).ok_or("a piece that ends early")?;
             let at = Position { term, node, index };
             pages.lines.insert(at, Append { list, id });

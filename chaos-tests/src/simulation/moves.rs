@@ -2,7 +2,7 @@
 //! owner. As in the real executor, a node deletes its replica only after its removal is committed.
 
 use super::Simulation;
-use super::node::{Node, Part};
+use super::node::{Node, Participation};
 use parking_lot::Mutex;
 use sojourn_cluster::{GroupId, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,14 +11,14 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long one step may take.
-const WITHIN: Duration = Duration::from_secs(3);
+const STEP_TIMEOUT: Duration = Duration::from_secs(3);
 /// The polling interval, in microseconds.
-const LOOK: u64 = 100_000;
+const POLL_INTERVAL_MICROS: u64 = 100_000;
 
 /// The changes in progress, at most one per group.
 #[derive(Default)]
 pub(super) struct Moves {
-    under_way: BTreeMap<GroupId, Move>,
+    in_progress: BTreeMap<GroupId, Move>,
     /// The node that has lost its disk.
     lost: Option<NodeId>,
     /// The groups that have elected their first owner. No disk is destroyed until all have, because
@@ -39,7 +39,7 @@ struct Move {
     /// The node that is running the current step, its incarnation, and a flag that is set when the
     /// step finishes.
     asked: Option<(NodeId, Option<u64>, Arc<Mutex<bool>>)>,
-    look_at: u64,
+    next_poll_at: u64,
 }
 
 impl Simulation {
@@ -54,7 +54,7 @@ impl Simulation {
     pub(super) fn lose_disk(&mut self, id: NodeId) {
         if !self.has_lost_disk()
             && self.all_groups_have_begun()
-            && self.moves.under_way.is_empty()
+            && self.moves.in_progress.is_empty()
             && self.nodes.len() > 3
             && let Some(mut node) = self.nodes.remove(&id)
         {
@@ -73,13 +73,13 @@ impl Simulation {
     }
 
     fn replace_voter(&mut self, group: GroupId) {
-        let Some(newcomer) = self.some_spare(group) else {
+        let Some(newcomer) = self.random_spare_node(group) else {
             return;
         };
         let Some(owner) = self.owner(group) else {
             return;
         };
-        if self.moves.under_way.contains_key(&group) {
+        if self.moves.in_progress.contains_key(&group) {
             return;
         }
         let Some(members) =
@@ -100,8 +100,8 @@ impl Simulation {
         wanted.insert(newcomer);
 
         if let Some(node) = self.nodes.get_mut(&newcomer) {
-            node.parts.insert(group, Part::Joins);
-            node.take_part(group);
+            node.parts.insert(group, Participation::Joins);
+            node.reconcile_replica(group);
         }
 
         let begun = Move {
@@ -110,13 +110,13 @@ impl Simulation {
             ready: Arc::default(),
             confirmed: Arc::default(),
             asked: None,
-            look_at: self.now,
+            next_poll_at: self.now,
         };
-        self.moves.under_way.insert(group, begun);
+        self.moves.in_progress.insert(group, begun);
         self.count("voter replaced");
     }
 
-    fn some_spare(&mut self, group: GroupId) -> Option<NodeId> {
+    fn random_spare_node(&mut self, group: GroupId) -> Option<NodeId> {
         let spare: Vec<NodeId> =
             self.nodes.values_mut().filter_map(|n| n.is_spare(group).then_some(n.id)).collect();
         let at = self.dice.below(spare.len() as u64) as usize;
@@ -130,7 +130,9 @@ impl Simulation {
                 self.moves.begun.insert(*group);
             }
         }
-        if let Some(lost) = self.moves.lost.filter(|_| self.now.is_multiple_of(LOOK)) {
+        if let Some(lost) =
+            self.moves.lost.filter(|_| self.now.is_multiple_of(POLL_INTERVAL_MICROS))
+        {
             for group in self.groups.clone() {
                 let owner = self.owner(group).and_then(|id| self.nodes.get(&id)?.replica(group));
                 if owner.is_some_and(|owner| owner.group.members().voters.contains(&lost)) {
@@ -138,30 +140,30 @@ impl Simulation {
                 }
             }
         }
-        let groups: Vec<GroupId> = self.moves.under_way.keys().copied().collect();
+        let groups: Vec<GroupId> = self.moves.in_progress.keys().copied().collect();
         for group in groups {
-            let Some(mut change) = self.moves.under_way.remove(&group) else {
+            let Some(mut change) = self.moves.in_progress.remove(&group) else {
                 continue;
             };
-            if !self.move_on(group, &mut change) {
-                self.moves.under_way.insert(group, change);
+            if !self.advance_move(group, &mut change) {
+                self.moves.in_progress.insert(group, change);
             }
         }
     }
 
     /// Takes a change's next step, and returns whether it has finished.
-    fn move_on(&mut self, group: GroupId, change: &mut Move) -> bool {
+    fn advance_move(&mut self, group: GroupId, change: &mut Move) -> bool {
         if let Some((node, life, over)) = &change.asked {
-            let now = self.nodes.get(node).and_then(Node::life);
+            let now = self.nodes.get(node).and_then(Node::incarnation);
             if now.is_some() && now == *life && !*over.lock() {
                 return false;
             }
             change.asked = None;
         }
-        if self.now < change.look_at {
+        if self.now < change.next_poll_at {
             return false;
         }
-        change.look_at = self.now + LOOK;
+        change.next_poll_at = self.now + POLL_INTERVAL_MICROS;
 
         let Some(owner) = self.owner(group) else {
             return false;
@@ -176,17 +178,17 @@ impl Simulation {
         let members = replica.group.members();
         let is_learner = members.learners.contains(&change.newcomer);
         if members.voters == change.wanted && members.learners.is_empty() && !members.changing {
-            return self.let_go(group, change, owner);
+            return self.finish_move(group, change, owner);
         }
 
         let over = Arc::new(Mutex::new(false));
-        change.asked = Some((owner, node.life(), over.clone()));
+        change.asked = Some((owner, node.incarnation(), over.clone()));
         let wanted = change.wanted.clone();
         let newcomer = change.newcomer;
         let ready = change.ready.clone();
         let group = replica.group;
         node.spawn(async move {
-            let until = Instant::now() + WITHIN;
+            let until = Instant::now() + STEP_TIMEOUT;
             let voters = &members.voters;
             if members.changing {
                 // Repeating the request completes a joint configuration.
@@ -195,7 +197,7 @@ impl Simulation {
                 *ready.lock() = false;
                 drop(group.add_learner(newcomer, until).await);
             } else if !voters.contains(&newcomer) && !*ready.lock() {
-                *ready.lock() = group.caught_up(newcomer, until).await.is_ok();
+                *ready.lock() = group.wait_until_caught_up(newcomer, until).await.is_ok();
             } else if *voters != wanted {
                 drop(group.change_voters(wanted, until).await);
             } else if let Some(learner) = members.learners.iter().next() {
@@ -208,7 +210,7 @@ impl Simulation {
 
     /// Confirms with the owner that the change is committed, then makes former members delete their
     /// replicas. Returns `false` while the confirmation is pending.
-    fn let_go(&mut self, group: GroupId, change: &mut Move, owner: NodeId) -> bool {
+    fn finish_move(&mut self, group: GroupId, change: &mut Move, owner: NodeId) -> bool {
         let Some(node) = self.nodes.get(&owner) else {
             return false;
         };
@@ -219,10 +221,10 @@ impl Simulation {
         if !*change.confirmed.lock() {
             let over = Arc::new(Mutex::new(false));
             let confirmed = change.confirmed.clone();
-            change.asked = Some((owner, node.life(), over.clone()));
+            change.asked = Some((owner, node.incarnation(), over.clone()));
             let wanted = change.wanted.clone();
             node.spawn(async move {
-                let until = Instant::now() + WITHIN;
+                let until = Instant::now() + STEP_TIMEOUT;
                 if let Ok(applied) = replica.group.read_index(until).await {
                     // An owner sees a membership before it is committed, so check that it has been
                     // applied.
@@ -241,13 +243,15 @@ impl Simulation {
             .nodes
             .values()
             .filter(|n| !wanted.contains(&n.id))
-            .filter(|n| matches!(n.parts.get(&group), Some(Part::Begins(_) | Part::Joins)))
+            .filter(|n| {
+                matches!(n.parts.get(&group), Some(Participation::Begins(_) | Participation::Joins))
+            })
             .map(|n| n.id)
             .collect();
         for id in leaving {
             if let Some(node) = self.nodes.get_mut(&id) {
-                node.parts.insert(group, Part::Leaves);
-                node.take_part(group);
+                node.parts.insert(group, Participation::Leaves);
+                node.reconcile_replica(group);
             }
         }
         true

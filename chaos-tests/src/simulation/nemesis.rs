@@ -2,7 +2,7 @@
 
 use super::Simulation;
 use super::seed::Rate;
-use super::{STEP, node::Node};
+use super::{STEP_MICROS, node::Node};
 use anyhow::Result;
 use sojourn_cluster::NodeId;
 use std::collections::BTreeSet;
@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The longest freeze that must cause no election, in microseconds.
-pub(super) const SHORT_FREEZE: u64 = 1_500_000;
+pub(super) const MAX_SHORT_FREEZE_MICROS: u64 = 1_500_000;
 
 /// The active faults.
 #[derive(Default)]
@@ -25,22 +25,22 @@ pub(super) struct Nemesis {
 }
 
 impl Simulation {
-    fn happens(&mut self, rate: Rate) -> bool {
-        rate > 0 && self.dice.below(rate * 1_000) < STEP
+    fn should_inject(&mut self, rate: Rate) -> bool {
+        rate > 0 && self.dice.below(rate * 1_000) < STEP_MICROS
     }
 
-    /// Like [`Simulation::happens`], for a fault that takes a node away from its peers.
-    fn outage_happens(&mut self, rate: Rate) -> bool {
-        !self.is_recovering_from_damage() && self.happens(rate)
+    /// Like [`Simulation::should_inject`], for a fault that takes a node away from its peers.
+    fn should_inject_outage(&mut self, rate: Rate) -> bool {
+        !self.is_recovering_from_damage() && self.should_inject(rate)
     }
 
-    pub(super) fn some_node(&mut self) -> NodeId {
+    pub(super) fn random_node(&mut self) -> NodeId {
         1 + self.dice.below(self.plan.nodes)
     }
 
     /// Crashes a node if it is running, and schedules its restart.
     pub(super) fn cut_power(&mut self, id: NodeId, kind: &'static str) {
-        if let Some(node) = self.nodes.get_mut(&id).filter(|node| node.runs()) {
+        if let Some(node) = self.nodes.get_mut(&id).filter(|node| node.is_running()) {
             node.crash(&mut self.dice);
             let away = [50, 500, 3_000][self.dice.below(3) as usize] * 1_000;
             let until = self.now + 1 + self.dice.below(away);
@@ -52,14 +52,14 @@ impl Simulation {
     /// Pauses a running node for this many microseconds.
     pub(super) fn pause(&mut self, id: NodeId, micros: u64, kind: &'static str) {
         let node = self.nodes.get_mut(&id);
-        if let Some(node) = node.filter(|node| node.runs() && node.paused_until.is_none()) {
+        if let Some(node) = node.filter(|node| node.is_running() && node.paused_until.is_none()) {
             node.paused_until = Some(self.now + micros);
             self.count(kind);
         }
     }
 
     /// Repairs the faults that have expired, and randomly injects new ones.
-    pub(super) fn go_wrong(&mut self) -> Result<()> {
+    pub(super) fn inject_faults(&mut self) -> Result<()> {
         let now = self.now;
         let (back, down) = std::mem::take(&mut self.nemesis.down)
             .into_iter()
@@ -75,24 +75,24 @@ impl Simulation {
         self.inject_partition(now);
         self.inject_store_failures(now);
 
-        if self.happens(self.plan.transfers) {
+        if self.should_inject(self.plan.transfers) {
             self.transfer();
         }
-        if self.happens(self.plan.moves) {
+        if self.should_inject(self.plan.moves) {
             self.begin_move();
         }
-        if self.outage_happens(self.plan.losses) {
-            let id = self.some_node();
+        if self.should_inject_outage(self.plan.losses) {
+            let id = self.random_node();
             self.lose_disk(id);
         }
-        if self.outage_happens(self.plan.damage) {
+        if self.should_inject_outage(self.plan.damage) {
             self.damage_disk();
         }
-        if self.happens(self.plan.backups) {
+        if self.should_inject(self.plan.backups) {
             self.back_up();
         }
         self.hand_over_if_impaired();
-        if self.happens(self.plan.clock_jumps) {
+        if self.should_inject(self.plan.clock_jumps) {
             self.jump_clock();
         }
         self.publish();
@@ -100,18 +100,18 @@ impl Simulation {
     }
 
     fn inject_crashes_and_pauses(&mut self) {
-        if self.outage_happens(self.plan.crashes) {
-            let id = self.some_node();
+        if self.should_inject_outage(self.plan.crashes) {
+            let id = self.random_node();
             self.cut_power(id, "power cut");
         }
-        if self.outage_happens(self.plan.stands) {
-            let id = self.some_node();
+        if self.should_inject_outage(self.plan.stands) {
+            let id = self.random_node();
             let micros = 200_000 + self.dice.below(4_000_000);
             self.pause(id, micros, "paused");
         }
-        if self.outage_happens(self.plan.freezes) {
-            let id = self.some_node();
-            let micros = self.dice.below(SHORT_FREEZE);
+        if self.should_inject_outage(self.plan.freezes) {
+            let id = self.random_node();
+            let micros = self.dice.below(MAX_SHORT_FREEZE_MICROS);
             self.pause(id, micros, "frozen briefly");
         }
     }
@@ -121,8 +121,8 @@ impl Simulation {
         if self.nemesis.slow_until.take_if(|until| *until <= now).is_some() {
             self.nodes.values().for_each(|node| node.delay_writes(0));
         }
-        if self.nemesis.slow_until.is_none() && self.happens(self.plan.slow_disks) {
-            let one = self.some_node();
+        if self.nemesis.slow_until.is_none() && self.should_inject(self.plan.slow_disks) {
+            let one = self.random_node();
             let all = self.dice.once_in(2);
             for node in self.nodes.values().filter(|node| all || node.id == one) {
                 let most = if self.dice.once_in(4) { 2_900_000 } else { 900_000 };
@@ -140,8 +140,8 @@ impl Simulation {
             self.net.set_cut(BTreeSet::new());
             self.net.set_blocked(BTreeSet::new());
         }
-        if self.nemesis.cut_until.is_none() && self.outage_happens(self.plan.cuts) {
-            let cut = self.some_cut();
+        if self.nemesis.cut_until.is_none() && self.should_inject_outage(self.plan.cuts) {
+            let cut = self.random_partition();
             if self.dice.once_in(3) {
                 self.net.set_blocked(cut.into_iter().map(|(from, to)| (to, from)).collect());
                 self.count("calls blocked");
@@ -156,16 +156,16 @@ impl Simulation {
     /// May make a log, history store or checkpoint store fail, and repairs checkpoint stores when
     /// due.
     fn inject_store_failures(&mut self, now: u64) {
-        if self.outage_happens(self.plan.disks) {
-            let id = self.some_node();
+        if self.should_inject_outage(self.plan.disks) {
+            let id = self.random_node();
             let after = self.dice.below(30);
             if let Some(node) = self.nodes.get(&id) {
                 node.fail_log(after);
                 self.count("log refused");
             }
         }
-        if self.outage_happens(self.plan.histories) {
-            let id = self.some_node();
+        if self.should_inject_outage(self.plan.histories) {
+            let id = self.random_node();
             let after = self.dice.below(40);
             if let Some(node) = self.nodes.get(&id) {
                 node.fail_history(after);
@@ -176,8 +176,8 @@ impl Simulation {
             self.nemesis.stores_until = None;
             self.nodes.values().for_each(|n| n.fail_checkpoints(None));
         }
-        if self.nemesis.stores_until.is_none() && self.happens(self.plan.stores) {
-            let id = self.some_node();
+        if self.nemesis.stores_until.is_none() && self.should_inject(self.plan.stores) {
+            let id = self.random_node();
             let after = self.dice.below(20);
             if let Some(node) = self.nodes.get(&id) {
                 node.fail_checkpoints(Some(after));
@@ -193,8 +193,8 @@ impl Simulation {
         let until = self.now + self.plan.calm * 1_000;
         let quiet = self.now + self.plan.quiet * 1_000;
         loop {
-            if self.looks(quiet, until) {
-                let waits = self.waits_for();
+            if self.should_check_liveness(quiet, until) {
+                let waits = self.unmet_liveness_conditions();
                 if waits.is_empty() || self.now >= until {
                     return Ok(waits);
                 }
@@ -206,11 +206,11 @@ impl Simulation {
 
     /// Picks a random partition: a split, an isolated node, a one-way cut, or two sides bridged by
     /// one node.
-    fn some_cut(&mut self) -> BTreeSet<(NodeId, NodeId)> {
+    fn random_partition(&mut self) -> BTreeSet<(NodeId, NodeId)> {
         let ids: Vec<NodeId> = self.nodes.keys().copied().collect();
         let kind = self.dice.below(4);
-        let one = self.some_node();
-        let other = self.some_node();
+        let one = self.random_node();
+        let other = self.random_node();
         let left: BTreeSet<NodeId> = ids.iter().filter(|_| self.dice.once_in(2)).copied().collect();
         let mut cut = BTreeSet::new();
         for from in &ids {
@@ -235,7 +235,7 @@ impl Simulation {
     /// Asks an owner to hand over to a random node, even an unsuitable one.
     fn transfer(&mut self) {
         let group = self.groups[self.dice.below(self.groups.len() as u64) as usize];
-        let heir = self.some_node();
+        let heir = self.random_node();
         let Some(owner) = self.owner(group) else {
             return;
         };

@@ -19,13 +19,13 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
 /// The maximum frame size, as on real nodes.
-const FRAME_BYTES: usize = 48 << 20;
+const MAX_FRAME_BYTES: usize = 48 << 20;
 /// Parts of a snapshot in transit at once.
-const PARTS: usize = 4;
+const SNAPSHOT_PARTS_IN_TRANSIT: usize = 4;
 
 /// The network's latency and reliability.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Wires {
+pub struct LinkQuality {
     /// The minimum latency, in microseconds.
     pub least: u64,
     /// The maximum additional latency, in microseconds.
@@ -36,9 +36,9 @@ pub struct Wires {
     pub twice: u64,
 }
 
-impl Wires {
+impl LinkQuality {
     /// A fast, reliable network.
-    pub const GOOD: Wires = Wires { least: 200, more: 600, lost: 0, twice: 0 };
+    pub const GOOD: LinkQuality = LinkQuality { least: 200, more: 600, lost: 0, twice: 0 };
 }
 
 type AnswerSender = oneshot::Sender<Result<FrameBody, TransportError>>;
@@ -89,9 +89,9 @@ struct Port {
     started: Instant,
 }
 
-struct State {
+struct NetState {
     dice: Dice,
-    wires: Wires,
+    wires: LinkQuality,
     /// One-way cuts: (from, to).
     cut: BTreeSet<(NodeId, NodeId)>,
     /// Calls that are dropped: (caller, callee). Responses to calls in the other direction pass.
@@ -109,16 +109,16 @@ struct State {
 }
 
 pub struct Net {
-    state: Mutex<State>,
+    state: Mutex<NetState>,
 }
 
 impl Net {
     /// Creates a reliable network without nodes.
     pub fn new(dice: Dice) -> Arc<Net> {
         Arc::new(Net {
-            state: Mutex::new(State {
+            state: Mutex::new(NetState {
                 dice,
-                wires: Wires::GOOD,
+                wires: LinkQuality::GOOD,
                 cut: BTreeSet::new(),
                 blocked: BTreeSet::new(),
                 stuck: None,
@@ -134,7 +134,7 @@ impl Net {
     }
 
     /// Returns a node's transport, which works once [`Net::plug`] has connected the node.
-    pub fn of(self: &Arc<Net>, node: NodeId) -> Arc<dyn Transport> {
+    pub fn transport_for(self: &Arc<Net>, node: NodeId) -> Arc<dyn Transport> {
         Arc::new(NodeNet { net: self.clone(), node })
     }
 
@@ -151,7 +151,7 @@ impl Net {
         state.break_streams(|stream| stream.from == node || stream.to == node);
     }
 
-    pub fn set_wires(&self, wires: Wires) {
+    pub fn set_wires(&self, wires: LinkQuality) {
         self.state.lock().wires = wires;
     }
 
@@ -179,7 +179,7 @@ impl Net {
     }
 
     /// Whether the link between two nodes is intact in both directions.
-    pub fn connects(&self, one: NodeId, other: NodeId) -> bool {
+    pub fn are_connected(&self, one: NodeId, other: NodeId) -> bool {
         let state = self.state.lock();
         !state.cut.contains(&(one, other)) && !state.cut.contains(&(other, one))
     }
@@ -227,14 +227,14 @@ impl Net {
                 }
                 None => (None, None),
             };
-            self.hand_over(&mut state, envelope, serve, handle);
+            self.deliver_envelope(&mut state, envelope, serve, handle);
         }
         self.state.lock().in_transit.extend(held);
     }
 
-    fn hand_over(
+    fn deliver_envelope(
         self: &Arc<Net>,
-        state: &mut State,
+        state: &mut NetState,
         envelope: Envelope,
         serve: Option<Arc<dyn Serve>>,
         handle: Option<Handle>,
@@ -258,7 +258,7 @@ impl Net {
                 }
                 _ => {
                     if let Some(waiting) = state.waiting.remove(&token) {
-                        drop(waiting.send(Err(gone(to))));
+                        drop(waiting.send(Err(unreachable_error(to))));
                     }
                 }
             },
@@ -273,8 +273,8 @@ impl Net {
 
                 let (parts, mut arriving) = mpsc::unbounded_channel();
                 stream.parts = Some(parts);
-                let (into, taken) = mpsc::channel(PARTS);
-                let (answers, mut replies) = mpsc::channel(PARTS);
+                let (into, taken) = mpsc::channel(SNAPSHOT_PARTS_IN_TRANSIT);
+                let (answers, mut replies) = mpsc::channel(SNAPSHOT_PARTS_IN_TRANSIT);
                 handle.spawn(async move {
                     while let Some(part) = arriving.recv().await {
                         if into.send(part).await.is_err() {
@@ -341,14 +341,18 @@ impl Net {
         (token, rx)
     }
 
-    fn open(self: &Arc<Net>, from: NodeId, to: NodeId) -> Result<SnapshotOut, TransportError> {
-        let (parts, mut given) = mpsc::channel(PARTS);
-        let (replies, answers) = mpsc::channel(PARTS);
+    fn open_snapshot_stream(
+        self: &Arc<Net>,
+        from: NodeId,
+        to: NodeId,
+    ) -> Result<SnapshotOut, TransportError> {
+        let (parts, mut given) = mpsc::channel(SNAPSHOT_PARTS_IN_TRANSIT);
+        let (replies, answers) = mpsc::channel(SNAPSHOT_PARTS_IN_TRANSIT);
         let (heard, mut arriving) = mpsc::unbounded_channel();
         let id = {
             let mut state = self.state.lock();
             if state.cut.contains(&(from, to)) || !state.ports.contains_key(&to) {
-                return Err(gone(to));
+                return Err(unreachable_error(to));
             }
             state.number += 1;
             let id = state.number;
@@ -382,11 +386,11 @@ impl Net {
 
 type AnswerReceiver = oneshot::Receiver<Result<FrameBody, TransportError>>;
 
-fn gone(node: NodeId) -> TransportError {
+fn unreachable_error(node: NodeId) -> TransportError {
     TransportError::Unreachable { node, why: "it does not run, or its wires are cut".to_owned() }
 }
 
-impl State {
+impl NetState {
     fn send(&mut self, from: NodeId, to: NodeId, message: Message) {
         let on_stream = message.on_stream();
         let Some(port) = self.ports.get(&from) else {
@@ -422,7 +426,7 @@ impl State {
 
     fn break_streams_at(&mut self, id: u64) {
         if let Some(stream) = self.streams.remove(&id) {
-            drop(stream.answers.send(Err(gone(stream.to))));
+            drop(stream.answers.send(Err(unreachable_error(stream.to))));
         }
     }
 }
@@ -434,12 +438,12 @@ struct NodeNet {
 }
 
 /// Unregisters a pending request when its caller stops waiting.
-struct Waiting {
+struct PendingRequestGuard {
     net: Arc<Net>,
     token: u64,
 }
 
-impl Drop for Waiting {
+impl Drop for PendingRequestGuard {
     fn drop(&mut self) {
         self.net.state.lock().waiting.remove(&self.token);
     }
@@ -463,10 +467,10 @@ impl Transport for NodeNet {
         let from = self.node;
         Box::pin(async move {
             let (token, asked) = net.ask(from, to, group, body);
-            let _waiting = Waiting { net, token };
+            let _waiting = PendingRequestGuard { net, token };
             match tokio::time::timeout(within, asked).await {
                 Ok(Ok(answer)) => answer,
-                Ok(Err(_)) => Err(gone(to)),
+                Ok(Err(_)) => Err(unreachable_error(to)),
                 Err(_) => Err(TransportError::Late { node: to, within }),
             }
         })
@@ -475,11 +479,11 @@ impl Transport for NodeNet {
     fn open_snapshot(&self, to: NodeId) -> BoxFuture<'static, Result<SnapshotOut, TransportError>> {
         let net = self.net.clone();
         let from = self.node;
-        Box::pin(async move { net.open(from, to) })
+        Box::pin(async move { net.open_snapshot_stream(from, to) })
     }
 
     fn frame_bytes(&self) -> usize {
-        FRAME_BYTES
+        MAX_FRAME_BYTES
     }
 
     fn figures(&self) -> TransportFigures {

@@ -4,19 +4,19 @@
 //! A crash drops the runtime with all its tasks, so it can strike at any await point.
 
 use super::clocks::NodeClock;
-use super::machine::{Chronicle, List};
+use super::machine::{ListMachine, SimulatedHistory};
 use super::net::Net;
 use super::record::Record;
-use super::shards::{Common, NodeShards, RunningShard, Watched};
+use super::shards::{NodeShards, RecordedShardMachine, RunningShard, SharedSimulationState};
 use anyhow::{Context, Result};
 use parking_lot::Mutex;
-use sojourn_cluster::runtime::tick_from;
+use sojourn_cluster::runtime::set_tick_origin;
 use sojourn_cluster::sim::{Dice, SimCheckpoints, SimLog};
 use sojourn_cluster::{
     Env, Executor, Group, GroupId, Host, HostConfig, LogTrust, Machine, NodeId, Role,
 };
 use sojourn_engine::catalog::View;
-use sojourn_engine::history::Memory;
+use sojourn_engine::history::SimulatedDisk;
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
@@ -27,7 +27,7 @@ use tokio::time::Instant;
 
 /// A node's membership in a group.
 #[derive(Clone, Debug)]
-pub enum Part {
+pub enum Participation {
     /// The node is one of these founding voters.
     Begins(Vec<NodeId>),
     /// The node was added to an existing group.
@@ -46,14 +46,14 @@ pub struct Replica {
 /// A replica's state machine.
 #[derive(Clone)]
 pub enum ReplicaState {
-    List(Arc<List>),
+    List(Arc<ListMachine>),
     /// A shard's state machine, and the running shard.
-    Shard(Arc<Watched>, RunningShard),
+    Shard(Arc<RecordedShardMachine>, RunningShard),
 }
 
 impl Replica {
     /// The lists, unless this is a shard.
-    pub fn list(&self) -> Option<&Arc<List>> {
+    pub fn list(&self) -> Option<&Arc<ListMachine>> {
         match &self.state {
             ReplicaState::List(list) => Some(list),
             ReplicaState::Shard(..) => None,
@@ -61,7 +61,7 @@ impl Replica {
     }
 
     /// The running shard, unless this replicates lists.
-    pub fn lead(&self) -> Option<&RunningShard> {
+    pub fn running_shard(&self) -> Option<&RunningShard> {
         match &self.state {
             ReplicaState::List(_) => None,
             ReplicaState::Shard(_, lead) => Some(lead),
@@ -84,7 +84,7 @@ thread_local! {
 }
 
 /// The node that is running on this thread and its simulated time in microseconds, for log lines.
-pub fn running() -> Option<(NodeId, u64)> {
+pub fn current_node_and_time() -> Option<(NodeId, u64)> {
     let (node, begun, started) = RUNNING.get()?;
     let elapsed = Instant::now().saturating_duration_since(started);
     Some((node, begun + u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX / 2)))
@@ -93,7 +93,7 @@ pub fn running() -> Option<(NodeId, u64)> {
 type Replicas = Arc<Mutex<BTreeMap<GroupId, Replica>>>;
 
 /// The part of a node that a crash destroys.
-struct Run {
+struct NodeProcess {
     runtime: Runtime,
     host: Arc<Host>,
     replicas: Replicas,
@@ -111,16 +111,16 @@ pub struct Node {
     record: Arc<Record>,
     log: Arc<SimLog>,
     checkpoints: Arc<SimCheckpoints>,
-    chronicles: BTreeMap<GroupId, Arc<Chronicle>>,
+    chronicles: BTreeMap<GroupId, Arc<SimulatedHistory>>,
     /// The disk that stores the shards' history.
-    history: Arc<Memory>,
-    common: Option<Common>,
+    history: Arc<SimulatedDisk>,
+    common: Option<SharedSimulationState>,
     pub clocks: Arc<NodeClock>,
     /// The groups assigned to this node. This stands in for the catalog's layout.
-    pub parts: BTreeMap<GroupId, Part>,
+    pub parts: BTreeMap<GroupId, Participation>,
     /// The groups whose replicas this node has finished deleting.
     forgotten: Arc<Mutex<BTreeSet<GroupId>>>,
-    run: Option<Run>,
+    run: Option<NodeProcess>,
     /// The extra latency of each log write.
     write_delay: Arc<Mutex<Duration>>,
     /// How many times the node has been started.
@@ -135,7 +135,7 @@ impl Node {
         id: NodeId,
         net: Arc<Net>,
         record: Arc<Record>,
-        common: Option<Common>,
+        common: Option<SharedSimulationState>,
         skew: i64,
     ) -> Node {
         Node {
@@ -162,13 +162,13 @@ impl Node {
         self.run.as_ref().is_some_and(|run| run.host.fitness().borrow().is_impaired())
     }
 
-    pub fn runs(&self) -> bool {
+    pub fn is_running(&self) -> bool {
         self.run.is_some()
     }
 
     /// The node's incarnation number, or `None` while it is stopped. Calls to an earlier
     /// incarnation never return.
-    pub fn life(&self) -> Option<u64> {
+    pub fn incarnation(&self) -> Option<u64> {
         self.run.as_ref().map(|_| self.lives)
     }
 
@@ -210,11 +210,11 @@ impl Node {
 
         let started = runtime.block_on(async { Instant::now() });
         let ticks_from = started + Duration::from_micros(dice.below(50_000));
-        tick_from(ticks_from);
+        set_tick_origin(ticks_from);
         self.net.plug(self.id, runtime.handle().clone(), now, started);
-        let transport = self.net.of(self.id);
+        let transport = self.net.transport_for(self.id);
         let host = runtime
-            .block_on(Host::open_with_among(cfg, env, transport))
+            .block_on(Host::open_with_env_and_transport(cfg, env, transport))
             .with_context(|| format!("node {} does not open", self.id))?;
 
         let shards = self.common.clone().map(|common| {
@@ -230,7 +230,7 @@ impl Node {
         });
 
         self.lives += 1;
-        self.run = Some(Run {
+        self.run = Some(NodeProcess {
             shards: shards.transpose()?,
             runtime,
             host: Arc::new(host),
@@ -240,19 +240,19 @@ impl Node {
             ticks_from,
         });
         for id in self.parts.keys().copied().collect::<Vec<_>>() {
-            self.take_part(id);
+            self.reconcile_replica(id);
         }
         Ok(())
     }
 
     /// Spawns a task that opens or deletes a group's replica, according to [`Node::parts`].
-    pub fn take_part(&mut self, id: GroupId) {
-        self.begin_part(id, false);
+    pub fn reconcile_replica(&mut self, id: GroupId) {
+        self.spawn_replica_task(id, false);
     }
 
-    /// Implements [`Node::take_part`]. `again` is set when reopening a replica that has closed
-    /// itself.
-    fn begin_part(&mut self, id: GroupId, again: bool) {
+    /// Implements [`Node::reconcile_replica`]. `again` is set when reopening a replica that has
+    /// closed itself.
+    fn spawn_replica_task(&mut self, id: GroupId, again: bool) {
         let Some(run) = &self.run else {
             return;
         };
@@ -265,7 +265,7 @@ impl Node {
         let record = self.record.clone();
         let node = self.id;
         let shards = run.shards.clone().filter(|_| id != GroupId::CATALOG);
-        if matches!(part, Part::Leaves) {
+        if matches!(part, Participation::Leaves) {
             self.chronicles.remove(&id);
             let forgotten = self.forgotten.clone();
             // A restarted node repeats the deletion, and must not rejoin the group until that has
@@ -298,12 +298,12 @@ impl Node {
             while again && host.close_group(id).await.is_err() {
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
-            if again && host.half_forgotten().contains(&id) {
+            if again && host.partly_deleted_groups().contains(&id) {
                 // The replica has been removed in the meantime.
                 return;
             }
 
-            let list = List::new(node, id, chronicle, record.clone());
+            let list = ListMachine::new(node, id, chronicle, record.clone());
             let shard = shards.as_ref().map(|g| g.machine(id, &record, node));
             let machine: Arc<dyn Machine> = match &shard {
                 Some(shard) => shard.clone(),
@@ -311,8 +311,10 @@ impl Node {
             };
 
             let opened = match part {
-                Part::Begins(voters) => host.open_group(id, machine, voters).await,
-                Part::Joins | Part::Leaves => host.join_group(id, machine, 0).await,
+                Participation::Begins(voters) => host.open_group(id, machine, voters).await,
+                Participation::Joins | Participation::Leaves => {
+                    host.join_group(id, machine, 0).await
+                }
             };
             let group = match opened {
                 Ok(group) => group,
@@ -337,10 +339,10 @@ impl Node {
             loop {
                 let now = role.borrow_and_update().clone();
                 if let Role::Owner { term, .. } = now {
-                    record.owns(node, id, term);
+                    record.check_sole_owner(node, id, term);
                 }
                 if let Role::Closed { reason } = now {
-                    record.closed(node, id, &reason);
+                    record.record_closure(node, id, &reason);
                 }
                 if role.changed().await.is_err() {
                     return;
@@ -350,7 +352,7 @@ impl Node {
     }
 
     /// Reopens a replica that has closed itself, as a real node's replica manager does.
-    pub fn open_again(&mut self, id: GroupId) {
+    pub fn reopen_replica(&mut self, id: GroupId) {
         let Some(run) = &self.run else {
             return;
         };
@@ -358,7 +360,7 @@ impl Node {
         if let Some(ReplicaState::Shard(_, lead)) = gone.map(|r| r.state) {
             lead.stop.cancel();
         }
-        self.begin_part(id, true);
+        self.spawn_replica_task(id, true);
     }
 
     /// Whether the node can join a group: it is running, is not a member, and has no data left from
@@ -367,7 +369,7 @@ impl Node {
         if self.forgotten.lock().remove(&id) {
             self.parts.remove(&id);
         }
-        self.runs() && !self.parts.contains_key(&id)
+        self.is_running() && !self.parts.contains_key(&id)
     }
 
     /// Simulates a power cut.
@@ -393,7 +395,7 @@ impl Node {
         let until = run.started + Duration::from_micros(to.saturating_sub(run.begun));
         let was_paused = self.paused_until.take().is_some();
         RUNNING.set(Some((self.id, run.begun, run.started)));
-        tick_from(run.ticks_from);
+        set_tick_origin(run.ticks_from);
         run.runtime.block_on(async {
             if was_paused {
                 let behind = until.saturating_duration_since(Instant::now());
@@ -437,9 +439,9 @@ impl Node {
     }
 
     /// Delivers a view of the catalog.
-    pub fn learn(&self, view: &Arc<View>) {
+    pub fn receive_catalog(&self, view: &Arc<View>) {
         if let Some(shards) = self.run.as_ref().and_then(|run| run.shards.as_ref()) {
-            shards.learn(view);
+            shards.receive_catalog(view);
         }
     }
 
@@ -480,8 +482,11 @@ impl Node {
             let trust = self.replica(id).map(|replica| replica.group.log_trust());
             matches!(trust, Some(LogTrust::Confirmed | LogTrust::Rebuilt))
         };
-        self.runs()
-            && self.parts.iter().all(|(id, part)| matches!(part, Part::Leaves) || is_trusted(*id))
+        self.is_running()
+            && self
+                .parts
+                .iter()
+                .all(|(id, part)| matches!(part, Participation::Leaves) || is_trusted(*id))
     }
 
     /// Makes the checkpoint store fail after this many more calls. `None` repairs it.

@@ -8,20 +8,20 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How often an impaired node tries to hand over its groups, in microseconds.
-const HAND_OVER_EVERY: u64 = 1_000_000;
+const HANDOVER_INTERVAL_MICROS: u64 = 1_000_000;
 /// How long one transfer may take.
-const TRANSFER_WITHIN: Duration = Duration::from_secs(5);
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the other nodes have to take over, in microseconds.
-const TAKEN_OVER_WITHIN: u64 = 12_000_000;
+const TAKEOVER_TIMEOUT_MICROS: u64 = 12_000_000;
 /// How long the other nodes must own every group without interruption after taking over, in
 /// microseconds.
-const STABLE_FOR: u64 = 3_000_000;
+const STABLE_PERIOD_MICROS: u64 = 3_000_000;
 
 impl Simulation {
     /// Makes nodes that are unfit to be owners hand over their groups, as a real node's leader
     /// balancer does.
     pub(super) fn hand_over_if_impaired(&self) {
-        if !self.now.is_multiple_of(HAND_OVER_EVERY) {
+        if !self.now.is_multiple_of(HANDOVER_INTERVAL_MICROS) {
             return;
         }
         for node in self.nodes.values().filter(|node| node.is_impaired()) {
@@ -30,7 +30,7 @@ impl Simulation {
                 let group = replica.group;
                 node.spawn(async move {
                     for heir in group.members().voters {
-                        let until = Instant::now() + TRANSFER_WITHIN;
+                        let until = Instant::now() + TRANSFER_TIMEOUT;
                         if group.can_take_over(heir) && group.transfer_to(heir, until).await.is_ok()
                         {
                             return;
@@ -53,9 +53,9 @@ impl Simulation {
         self.net.set_blocked(calls.collect());
         self.count("one-way takeover");
 
-        let deadline = self.now + TAKEN_OVER_WITHIN;
+        let deadline = self.now + TAKEOVER_TIMEOUT_MICROS;
         let mut unserved_at = self.now;
-        while self.now < unserved_at + STABLE_FOR {
+        while self.now < unserved_at + STABLE_PERIOD_MICROS {
             self.hand_over_if_impaired();
             self.step();
             self.restart_failed()?;

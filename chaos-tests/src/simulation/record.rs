@@ -47,7 +47,7 @@ pub struct Call {
 }
 
 #[derive(Default)]
-struct Books {
+struct RecordState {
     calls: Vec<Call>,
     /// The hash at each log index, from the first replica that applied it.
     chains: BTreeMap<(GroupId, u64), (NodeId, Position, u64)>,
@@ -59,7 +59,7 @@ struct Books {
 /// The observations of one simulation.
 #[derive(Default)]
 pub struct Record {
-    books: Mutex<Books>,
+    books: Mutex<RecordState>,
 }
 
 impl Record {
@@ -78,13 +78,13 @@ impl Record {
     }
 
     /// Whether a call has returned.
-    pub fn is_over(&self, call: usize) -> bool {
+    pub fn has_returned(&self, call: usize) -> bool {
         let books = self.books.lock();
         books.calls.get(call).is_none_or(|call| call.answer.is_some())
     }
 
     /// Checks that all replicas have the same position and hash after applying an entry.
-    pub fn applied(&self, node: NodeId, group: GroupId, at: Position, chain: u64) {
+    pub fn check_applied(&self, node: NodeId, group: GroupId, at: Position, chain: u64) {
         let mut books = self.books.lock();
         let (first, there, theirs) =
             *books.chains.entry((group, at.index)).or_insert((node, at, chain));
@@ -98,7 +98,7 @@ impl Record {
     }
 
     /// Checks that no other node has owned the group in this term.
-    pub fn owns(&self, node: NodeId, group: GroupId, term: u64) {
+    pub fn check_sole_owner(&self, node: NodeId, group: GroupId, term: u64) {
         let mut books = self.books.lock();
         let owner = *books.owners.entry((group, term)).or_insert(node);
         if owner != node {
@@ -109,7 +109,7 @@ impl Record {
     }
 
     /// Records that a replica has closed itself.
-    pub fn closed(&self, node: NodeId, group: GroupId, reason: &str) {
+    pub fn record_closure(&self, node: NodeId, group: GroupId, reason: &str) {
         let closed = (node, group, reason.to_owned());
         self.books.lock().closed.push(closed);
     }
@@ -125,7 +125,7 @@ impl Record {
     }
 
     /// The safety violations so far.
-    pub fn broken(&self) -> Vec<String> {
+    pub fn violations(&self) -> Vec<String> {
         self.books.lock().broken.clone()
     }
 

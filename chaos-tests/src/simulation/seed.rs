@@ -3,7 +3,7 @@
 //! Each seed turns some kinds of fault off, so that one fault cannot always hide the bugs that
 //! another would expose.
 
-use super::net::Wires;
+use super::net::LinkQuality;
 use sojourn_cluster::sim::Dice;
 
 /// The mean interval between faults of one kind, in milliseconds. 0 turns them off.
@@ -11,7 +11,7 @@ pub type Rate = u64;
 
 /// The state machine to replicate. The catalog's group always uses lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Of {
+pub enum MachineKind {
     /// Lists: see [`super::machine`].
     Lists,
     /// The node's shards: see [`super::shards`].
@@ -21,7 +21,7 @@ pub enum Of {
 /// The parameters of a simulation. Times are in milliseconds unless noted.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Plan {
-    pub of: Of,
+    pub of: MachineKind,
     pub seed: u64,
     /// The number of nodes. Each group has three voters.
     pub nodes: u64,
@@ -37,7 +37,7 @@ pub struct Plan {
     /// The number of clients. Each makes one call at a time.
     pub clients: u64,
     /// The network conditions during the fault phase.
-    pub wires: Wires,
+    pub wires: LinkQuality,
     /// How often a node loses power.
     pub crashes: Rate,
     /// How often a node is paused, as if by SIGSTOP.
@@ -88,7 +88,7 @@ pub struct Plan {
 
 impl Plan {
     /// Derives the plan for a simulation of append-only lists.
-    pub fn of(seed: u64) -> Plan {
+    pub fn for_lists(seed: u64) -> Plan {
         let dice = &mut Dice::new(seed ^ 0x5eed);
         let mut rate = |often: u64| match dice.below(5) {
             0 | 1 => 0,
@@ -105,14 +105,14 @@ impl Plan {
         let moves = rate(3_000);
 
         let wires = match dice.below(4) {
-            0 => Wires::GOOD,
-            1 => Wires { least: 500, more: 20_000, lost: 0, twice: 20 },
-            2 => Wires { lost: 5 + dice.below(60), twice: 50, ..Wires::GOOD },
-            _ => Wires { least: 1_000, more: 120_000, lost: 40, twice: 10 },
+            0 => LinkQuality::GOOD,
+            1 => LinkQuality { least: 500, more: 20_000, lost: 0, twice: 20 },
+            2 => LinkQuality { lost: 5 + dice.below(60), twice: 50, ..LinkQuality::GOOD },
+            _ => LinkQuality { least: 1_000, more: 120_000, lost: 40, twice: 10 },
         };
 
         Plan {
-            of: Of::Lists,
+            of: MachineKind::Lists,
             seed,
             nodes: 3 + dice.below(3),
             shards: 4,
@@ -148,13 +148,13 @@ impl Plan {
     }
 
     /// Derives the plan for a simulation of the engine's shards.
-    pub fn of_shards(seed: u64) -> Plan {
-        let plan = Plan::of(seed);
+    pub fn for_shards(seed: u64) -> Plan {
+        let plan = Plan::for_lists(seed);
         let dice = &mut Dice::new(seed ^ 0x5eed_5eed);
         // A separate generator keeps these parameters from changing a seed's other values.
-        let by_hand = &mut Dice::new(seed ^ super::shards::OPERATORS);
+        let by_hand = &mut Dice::new(seed ^ super::shards::OPERATOR_SEED_SALT);
         Plan {
-            of: Of::Shards,
+            of: MachineKind::Shards,
             shards: 2,
             fault_phase: 5_000 + dice.below(10_000),
             quiet: 7_000,

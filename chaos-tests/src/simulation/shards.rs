@@ -16,24 +16,27 @@ pub mod outside;
 mod publishing;
 pub mod replica;
 
-pub use publishing::Publishing;
-pub use replica::{Common, NodeShards, RunningShard, Watched};
+pub use publishing::Publisher;
+pub use replica::{NodeShards, RecordedShardMachine, RunningShard, SharedSimulationState};
 
 use super::Simulation;
-use books::{Bounds, Finals};
+use books::{FinalHistories, TimeBounds};
 use sojourn_cluster::GroupId;
 use std::sync::Arc;
 
 /// Mixed into the seed to give operators and publishers their own random numbers.
-pub const OPERATORS: u64 = 0x4a4d_0001;
+pub const OPERATOR_SEED_SALT: u64 = 0x4a4d_0001;
 /// How many resume commands each customer gets after the faults, since not every call reaches the
 /// owner.
-pub const RESUMES: u64 = 3;
+pub const RESUMES_PER_CUSTOMER: u64 = 3;
 
 impl Simulation {
     /// Reads every shard's customers from its owner.
-    pub(super) fn all_customers(&self, common: &Common) -> Result<Finals, String> {
-        let mut all = Finals::new();
+    pub(super) fn all_customers(
+        &self,
+        common: &SharedSimulationState,
+    ) -> Result<FinalHistories, String> {
+        let mut all = FinalHistories::new();
         for group in &self.groups {
             let Some(shard) = self.owned_shard(*group) else {
                 continue;
@@ -47,28 +50,28 @@ impl Simulation {
 
     fn owned_shard(&self, group: GroupId) -> Option<Arc<sojourn_engine::owner::Shard>> {
         let owner = self.nodes.get(&self.owner(group)?)?;
-        Some(owner.replica(group)?.lead()?.shard.clone())
+        Some(owner.replica(group)?.running_shard()?.shard.clone())
     }
 
     /// The times and clock tolerance that the checkers need.
-    pub(super) fn bounds(&self) -> Bounds {
-        Bounds {
+    pub(super) fn bounds(&self) -> TimeBounds {
+        TimeBounds {
             end: (self.now, replica::EPOCH + i64::try_from(self.now).unwrap_or(i64::MAX / 2)),
             calm: self.plan.fault_phase * 1_000,
             skew: match self.plan.clock_jumps {
                 0 => self.plan.skew,
-                _ => self.plan.skew + super::clocks::UNDETECTABLE,
+                _ => self.plan.skew + super::clocks::MAX_UNDETECTED_ERROR_MICROS,
             },
         }
     }
 
     /// Lists the shards' unfinished work, such as overdue timers and pending actions.
-    pub(super) fn left_to_do(&self) -> Vec<String> {
+    pub(super) fn unfinished_work(&self) -> Vec<String> {
         let Some(common) = &self.common else {
             return Vec::new();
         };
         let mut left = match self.all_customers(common) {
-            Ok(finals) => judge::left_to_do(&finals, &self.bounds()),
+            Ok(finals) => judge::overdue_work(&finals, &self.bounds()),
             Err(why) => vec![why],
         };
         left.extend(self.unfinished_merges());

@@ -1,16 +1,16 @@
 //! Shrinks a failing simulation to one that still fails, with fewer faults, fewer clients and a
 //! shorter run. The caller runs each candidate and decides whether it fails.
 
-use super::net::Wires;
+use super::net::LinkQuality;
 use super::seed::Plan;
 
 /// The maximum number of candidates to run.
-const RUNS: usize = 120;
+const MAX_SHRINK_RUNS: usize = 120;
 /// The shortest fault phase that is tried, in milliseconds.
-const SHORTEST: u64 = 500;
+const MIN_FAULT_PHASE_MS: u64 = 500;
 
 /// The plan's parameters that can be overridden.
-pub const NAMES: [&str; 25] = [
+pub const PARAMETER_NAMES: [&str; 25] = [
     "crashes",
     "stands",
     "freezes",
@@ -43,9 +43,10 @@ pub type Setting = (&'static str, u64);
 
 /// Parses `name=number`.
 pub fn setting(text: &str) -> Result<Setting, String> {
-    let refuse = || format!("{text:?}: expected NAME=NUMBER, NAME one of {}", NAMES.join(", "));
+    let refuse =
+        || format!("{text:?}: expected NAME=NUMBER, NAME one of {}", PARAMETER_NAMES.join(", "));
     let (name, number) = text.split_once('=').ok_or_else(refuse)?;
-    let name = NAMES.into_iter().find(|n| *n == name).ok_or_else(refuse)?;
+    let name = PARAMETER_NAMES.into_iter().find(|n| *n == name).ok_or_else(refuse)?;
     Ok((name, number.parse().map_err(|_| refuse())?))
 }
 
@@ -72,7 +73,7 @@ pub fn set(plan: &mut Plan, (name, number): Setting) {
         "audiences" => plan.audiences = number,
         "clock_jumps" => plan.clock_jumps = number,
         "skew" => plan.skew = i64::try_from(number).unwrap_or(i64::MAX),
-        "wires" => plan.wires = Wires::GOOD,
+        "wires" => plan.wires = LinkQuality::GOOD,
         "write_takes" => plan.write_takes = number.max(1),
         "nodes" => plan.nodes = number.clamp(3, 5),
         "clients" => plan.clients = number.clamp(1, 64),
@@ -88,7 +89,7 @@ fn candidates(plan: &Plan, name: &'static str) -> Vec<u64> {
         "write_takes" => vec![400],
         "nodes" => vec![3],
         "clients" => halves(plan.clients, 1),
-        "fault_phase" => halves(plan.fault_phase, SHORTEST),
+        "fault_phase" => halves(plan.fault_phase, MIN_FAULT_PHASE_MS),
         _ => vec![0],
     }
 }
@@ -101,14 +102,14 @@ pub fn shrink(plan: &Plan, mut is_broken: impl FnMut(&Plan) -> bool) -> Vec<Sett
 
     loop {
         let mut smaller = false;
-        for name in NAMES {
+        for name in PARAMETER_NAMES {
             for number in candidates(&least, name) {
                 let mut tried = least.clone();
                 set(&mut tried, (name, number));
                 if tried == least {
                     continue;
                 }
-                if runs == RUNS {
+                if runs == MAX_SHRINK_RUNS {
                     return settings;
                 }
 
@@ -134,8 +135,8 @@ mod tests {
 
     #[test]
     fn shrinking_keeps_only_the_necessary_faults() {
-        let mut plan = Plan::of_shards(3);
-        for name in NAMES.iter().filter(|n| **n != "wires") {
+        let mut plan = Plan::for_shards(3);
+        for name in PARAMETER_NAMES.iter().filter(|n| **n != "wires") {
             set(&mut plan, (name, 4_000));
         }
 
@@ -166,9 +167,9 @@ mod tests {
             least.backups,
         ];
         assert_eq!(faults, [0; 11]);
-        assert_eq!((least.skew, least.nodes, &least.wires), (0, 3, &Wires::GOOD));
+        assert_eq!((least.skew, least.nodes, &least.wires), (0, 3, &LinkQuality::GOOD));
         assert!(least.clients < 10 && least.fault_phase < 1_800, "{least:?}");
-        assert!(runs <= RUNS, "{runs}");
+        assert!(runs <= MAX_SHRINK_RUNS, "{runs}");
     }
 
     #[test]

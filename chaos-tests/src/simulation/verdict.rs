@@ -1,12 +1,12 @@
 //! Decides whether a simulation has recovered and kept its invariants, and collects its statistics.
 
 use super::record::Answer;
-use super::{STEP, Simulation, judge, shards};
+use super::{STEP_MICROS, Simulation, judge, shards};
 use sojourn_cluster::GroupId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How long before the liveness deadline to start checking at every step, in microseconds.
-const LAST_LOOKS: u64 = 3_000_000;
+const FINAL_CHECK_WINDOW_MICROS: u64 = 3_000_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
@@ -49,7 +49,7 @@ pub struct SimulationCounts {
 
 /// The result of a simulation.
 #[derive(Clone, Debug)]
-pub struct Ended {
+pub struct SimulationResult {
     pub verdict: Verdict,
     pub seen: SimulationCounts,
 }
@@ -58,13 +58,14 @@ impl Simulation {
     /// Whether to check liveness at this step. With shards, that reads all history, so usually only
     /// one step in twenty is checked. The check needs a moment when no entry is in flight, which
     /// busy clients make rare, so near the deadline every step is checked.
-    pub(super) fn looks(&self, quiet: u64, until: u64) -> bool {
-        let is_sampled = (self.now / STEP).is_multiple_of(20) || self.now + LAST_LOOKS >= until;
+    pub(super) fn should_check_liveness(&self, quiet: u64, until: u64) -> bool {
+        let is_sampled = (self.now / STEP_MICROS).is_multiple_of(20)
+            || self.now + FINAL_CHECK_WINDOW_MICROS >= until;
         self.common.is_none() || (self.now >= quiet && is_sampled)
     }
 
     /// Lists the liveness conditions that do not hold yet.
-    pub(super) fn waits_for(&self) -> Vec<String> {
+    pub(super) fn unmet_liveness_conditions(&self) -> Vec<String> {
         let mut waits = Vec::new();
         for group in &self.groups {
             let Some(owner) = self.owner(*group) else {
@@ -100,7 +101,7 @@ impl Simulation {
         let answered = self.answered_since_faults();
 
         if waits.is_empty() {
-            waits = self.left_to_do();
+            waits = self.unfinished_work();
         }
         for group in &self.groups {
             for (append, what) in [(true, "append"), (false, "read")] {
@@ -145,7 +146,7 @@ impl Simulation {
         answered
     }
 
-    pub(super) fn end(mut self, waits: Vec<String>) -> Ended {
+    pub(super) fn end(mut self, waits: Vec<String>) -> SimulationResult {
         let calls = self.record.calls();
         let finals: BTreeMap<GroupId, BTreeMap<u64, Vec<u64>>> = self
             .groups
@@ -156,11 +157,11 @@ impl Simulation {
             })
             .collect();
 
-        let mut broken = self.record.broken();
+        let mut broken = self.record.violations();
         if waits.is_empty() && broken.is_empty() {
-            broken.extend(judge::judge(&calls, &finals));
-            broken.extend(self.judge_merges());
-            broken.extend(self.judge_audiences());
+            broken.extend(judge::find_violations(&calls, &finals));
+            broken.extend(self.merge_violations());
+            broken.extend(self.audience_violations());
         }
 
         let mut fired = 0;
@@ -170,8 +171,8 @@ impl Simulation {
         {
             match self.all_customers(common) {
                 Ok(finals) => {
-                    (fired, settled) = shards::judge::count(&finals);
-                    broken.extend(shards::judge::judge(
+                    (fired, settled) = shards::judge::count_fired_and_settled(&finals);
+                    broken.extend(shards::judge::find_violations(
                         &common.books,
                         &finals,
                         &self.bounds(),
@@ -229,6 +230,6 @@ impl Simulation {
         } else {
             Verdict::Clean
         };
-        Ended { verdict, seen }
+        SimulationResult { verdict, seen }
     }
 }

@@ -6,34 +6,34 @@ use sojourn_chaos_tests::simulation::seed::Plan;
 use sojourn_chaos_tests::simulation::{self, Verdict};
 
 /// Regression seeds, each of which once exposed a bug. When you append one, move the first to
-/// `KEPT_LONG`, which `.ci/slow simulation` runs.
-const KEPT: [u64; 3] = [24809, 50197, 50518];
-const KEPT_LONG: [u64; 18] =
+/// `OLDER_REGRESSION_SEEDS`, which `.ci/slow simulation` runs.
+const REGRESSION_SEEDS: [u64; 3] = [24809, 50197, 50518];
+const OLDER_REGRESSION_SEEDS: [u64; 18] =
     [1, 2, 3, 4, 5, 6, 7, 8, 5397, 10196, 10299, 10456, 10612, 10633, 11288, 11450, 20251, 22247];
 
 /// Regression seeds for the slower simulations of shards. They were found before operator commands
 /// and publishing were simulated.
-const KEPT_OF_SHARDS: [u64; 1] = [401123];
-const KEPT_OF_SHARDS_LONG: [u64; 7] = [279, 606, 774, 50133, 50202, 100531, 200034];
+const SHARD_SEEDS: [u64; 1] = [401123];
+const OLDER_SHARD_SEEDS: [u64; 7] = [279, 606, 774, 50133, 50202, 100531, 200034];
 
 /// Seeds whose simulations of shards include operator commands, new journey versions or both.
-const WITH_COMMANDS: [u64; 2] = [4, 17];
-const WITH_COMMANDS_LONG: [u64; 4] = [4, 17, 700111, 700294];
+const COMMAND_SEEDS: [u64; 2] = [4, 17];
+const ALL_COMMAND_SEEDS: [u64; 4] = [4, 17, 700111, 700294];
 
 #[test]
 fn regression_seeds_violate_no_invariant() -> Result<()> {
-    no_list_breaks_a_promise(&KEPT)
+    check_list_seeds(&REGRESSION_SEEDS)
 }
 
 #[test]
 #[ignore = "slow"]
 fn older_regression_seeds_violate_no_invariant() -> Result<()> {
-    no_list_breaks_a_promise(&KEPT_LONG)?;
-    no_shards_break_a_promise(&KEPT_OF_SHARDS_LONG, &WITH_COMMANDS_LONG)
+    check_list_seeds(&OLDER_REGRESSION_SEEDS)?;
+    check_shard_seeds(&OLDER_SHARD_SEEDS, &ALL_COMMAND_SEEDS)
 }
 
 /// Turns off the faults and workloads that were added after the regression seeds were found.
-fn as_found(plan: Plan) -> Plan {
+fn without_newer_faults(plan: Plan) -> Plan {
     Plan {
         freezes: 0,
         slow_disks: 0,
@@ -48,7 +48,7 @@ fn as_found(plan: Plan) -> Plan {
 
 #[test]
 fn a_disk_that_loses_synced_writes_loses_nothing_acknowledged() -> Result<()> {
-    let ended = simulation::run(&Plan { damage: 500, ..as_found(Plan::of(1)) })?;
+    let ended = simulation::run(&Plan { damage: 500, ..without_newer_faults(Plan::for_lists(1)) })?;
 
     let kinds = ["last log record corrupted", "recent log writes lost", "log rolled back"];
     let happened = kinds.iter().filter(|kind| ended.seen.faults.contains_key(*kind));
@@ -70,7 +70,7 @@ fn a_simulation_loses_a_disk_and_restores_its_backups() -> Result<()> {
         losses: 1_000,
         backups: 500,
         merges: 0,
-        ..Plan::of_shards(9)
+        ..Plan::for_shards(9)
     })?;
     let count = |what| ended.seen.faults.get(what).copied().unwrap_or(0);
     ensure!(
@@ -94,7 +94,7 @@ fn merges_lose_and_duplicate_nothing() -> Result<()> {
             merges: 30,
             batches: 0,
             clock_jumps: 0,
-            ..Plan::of_shards(seed)
+            ..Plan::for_shards(seed)
         })?;
         ensure!(
             ended.verdict == Verdict::Clean,
@@ -125,7 +125,7 @@ fn merges_lose_and_duplicate_nothing() -> Result<()> {
 #[test]
 #[ignore = "slow"]
 fn batches_change_each_execution_once_while_customers_merge() -> Result<()> {
-    let ended = simulation::run(&Plan { merges: 30, batches: 400, ..Plan::of_shards(5) })?;
+    let ended = simulation::run(&Plan { merges: 30, batches: 400, ..Plan::for_shards(5) })?;
     let count = |what| ended.seen.faults.get(what).copied().unwrap_or(0);
     ensure!(
         ended.verdict == Verdict::Clean && count("changed by a batch") > 10 && count("linked") > 0,
@@ -145,7 +145,7 @@ fn audiences_stay_exact_through_crashes_evictions_and_merges() -> Result<()> {
             audiences: 30,
             clients: 4,
             merges: 0,
-            ..Plan::of_shards(seed)
+            ..Plan::for_shards(seed)
         })?;
         ensure!(
             ended.verdict == Verdict::Clean,
@@ -166,7 +166,7 @@ fn no_timer_is_early_while_clocks_jump() -> Result<()> {
         nodes: 5,
         clients: 4,
         clock_jumps: 100,
-        ..as_found(Plan::of_shards(2))
+        ..without_newer_faults(Plan::for_shards(2))
     })?;
     let jumped = ["clock ahead", "clock behind"].map(|way| ended.seen.faults.contains_key(way));
     ensure!(
@@ -179,24 +179,24 @@ fn no_timer_is_early_while_clocks_jump() -> Result<()> {
 #[test]
 #[ignore = "slow"]
 fn a_batch_finishes_although_an_actor_has_missed_a_decision() -> Result<()> {
-    ends_clean(&Plan { clock_jumps: 0, damage: 0, ..Plan::of_shards(1879) })
+    expect_no_violation(&Plan { clock_jumps: 0, damage: 0, ..Plan::for_shards(1879) })
 }
 
 #[test]
 fn a_voter_that_missed_a_membership_change_does_not_block_elections() -> Result<()> {
-    ends_clean(&Plan { damage: 0, ..Plan::of(9773) })
+    expect_no_violation(&Plan { damage: 0, ..Plan::for_lists(9773) })
 }
 
 #[test]
 #[ignore = "slow"]
 fn replicas_of_a_busy_shard_are_seen_to_converge() -> Result<()> {
-    ends_clean(&Plan { clock_jumps: 0, damage: 0, ..Plan::of_shards(7628) })
+    expect_no_violation(&Plan { clock_jumps: 0, damage: 0, ..Plan::for_shards(7628) })
 }
 
 #[test]
 fn owners_are_replaced_only_when_they_are_gone() -> Result<()> {
     for seed in 0..7 {
-        let verdict = simulation::elections::check(&Plan::of(seed))?;
+        let verdict = simulation::elections::check(&Plan::for_lists(seed))?;
         ensure!(verdict == Verdict::Clean, "seed {seed}: {verdict:?}");
     }
     Ok(())
@@ -204,7 +204,7 @@ fn owners_are_replaced_only_when_they_are_gone() -> Result<()> {
 
 /// Runs a plan, and fails on any violation. The command in the error assumes that the plan has no
 /// clock jumps and no damage.
-fn ends_clean(plan: &Plan) -> Result<()> {
+fn expect_no_violation(plan: &Plan) -> Result<()> {
     let ended = simulation::run(plan)?;
     ensure!(
         ended.verdict == Verdict::Clean,
@@ -215,10 +215,10 @@ fn ends_clean(plan: &Plan) -> Result<()> {
     Ok(())
 }
 
-fn no_list_breaks_a_promise(seeds: &[u64]) -> Result<()> {
+fn check_list_seeds(seeds: &[u64]) -> Result<()> {
     let mut acknowledged = 0;
     for seed in seeds.iter().copied() {
-        let ended = simulation::run(&as_found(Plan::of(seed)))?;
+        let ended = simulation::run(&without_newer_faults(Plan::for_lists(seed)))?;
         ensure!(
             ended.verdict == Verdict::Clean,
             "seed {seed}: {:?}; again: cargo run --bin simulation -- --seed {seed} --of lists --set freezes=0 --set slow_disks=0 --set losses=0 --set damage=0 --verbose",
@@ -237,10 +237,10 @@ fn no_list_breaks_a_promise(seeds: &[u64]) -> Result<()> {
 #[test]
 #[ignore = "slow"]
 fn simulated_shards_violate_no_invariant() -> Result<()> {
-    no_shards_break_a_promise(&KEPT_OF_SHARDS, &WITH_COMMANDS)
+    check_shard_seeds(&SHARD_SEEDS, &COMMAND_SEEDS)
 }
 
-fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
+fn check_shard_seeds(without: &[u64], with: &[u64]) -> Result<()> {
     let mut acknowledged = 0;
     let mut again = 0;
     let mut fired = 0;
@@ -250,13 +250,13 @@ fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
 
     let worlds = (without.len() + with.len()) as u64;
     let without = without.iter().map(|seed| {
-        let plan = Plan::of_shards(*seed);
+        let plan = Plan::for_shards(*seed);
         let set = " --set commands=0 --set publishes=0";
         (Plan { commands: 0, publishes: 0, ..plan }, set)
     });
-    let commanded = with.iter().map(|seed| (Plan::of_shards(*seed), ""));
+    let commanded = with.iter().map(|seed| (Plan::for_shards(*seed), ""));
     for (plan, set) in without.chain(commanded) {
-        let ended = simulation::run(&as_found(plan.clone()))?;
+        let ended = simulation::run(&without_newer_faults(plan.clone()))?;
         ensure!(
             ended.verdict == Verdict::Clean,
             "seed {}: {:?}; again: cargo run --bin simulation -- --seed {} --of shards{set} --set freezes=0 --set slow_disks=0 --set losses=0 --set damage=0 --set backups=0 --set merges=0 --set clock_jumps=0 --verbose",
@@ -294,7 +294,7 @@ fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
 )]
 #[ignore = "slow"]
 fn the_same_seed_produces_the_same_simulation() -> Result<()> {
-    for plan in [Plan::of(11), Plan::of_shards(14)] {
+    for plan in [Plan::for_lists(11), Plan::for_shards(14)] {
         let seed = plan.seed;
         let plan = Plan { fault_phase: 5_000, ..plan };
         let once = simulation::run(&plan)?;

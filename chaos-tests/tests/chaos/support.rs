@@ -9,7 +9,7 @@ pub mod mock_api;
 pub mod senders;
 
 use anyhow::{Context, Result, bail};
-pub use sojourn_chaos_tests::chance::chance;
+pub use sojourn_chaos_tests::chance::rng_for_test;
 pub use sojourn_chaos_tests::cli::json;
 use sojourn_chaos_tests::invariants::latest;
 use sojourn_chaos_tests::process::Server;
@@ -76,7 +76,7 @@ pub async fn until_execution(
 }
 
 /// Fails unless `text` contains `words`.
-pub fn says(text: &str, words: &str) -> Result<()> {
+pub fn ensure_contains(text: &str, words: &str) -> Result<()> {
     anyhow::ensure!(text.contains(words), "expected {words:?} in: {text}");
     Ok(())
 }
@@ -87,8 +87,8 @@ pub fn now() -> i64 {
 }
 
 /// Checks that the server's process is alive and that its gRPC health checks pass.
-pub async fn healthy(server: &mut Server) -> Result<()> {
-    if !server.lives() {
+pub async fn ensure_healthy(server: &mut Server) -> Result<()> {
+    if !server.is_alive() {
         bail!("the server has ended; it printed:\n{}", server.stderr());
     }
     let channel = tonic::transport::Endpoint::from_shared(server.url())?.connect().await?;
@@ -104,7 +104,7 @@ pub async fn healthy(server: &mut Server) -> Result<()> {
 }
 
 /// Returns the detailed `activities` path report for a journey's stages.
-pub async fn happened(client: &Client, journey: &str) -> Result<serde_json::Value> {
+pub async fn stage_activities_report(client: &Client, journey: &str) -> Result<serde_json::Value> {
     let paths = Paths::Stages { journey, version: 0 };
     let answer = client.path_report("activities", r#"{"details": true}"#, paths);
     Ok(serde_json::from_str(&answer.await?.report)?)

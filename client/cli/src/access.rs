@@ -57,7 +57,7 @@ pub(super) async fn run(
     let client = global.client().await?;
     let args = match command {
         AccessCommand::Status => {
-            let report = client.access_state().await.map_err(CliError::reading)?;
+            let report = client.access_state().await.map_err(CliError::from_query)?;
             print_report(&report, output);
             return Ok(Exit::Done);
         }
@@ -71,7 +71,7 @@ pub(super) async fn run(
         print_report(&report, output);
     }
     if !report.obstacles.is_empty() {
-        return Err(CliError::no(
+        return Err(CliError::failure(
             "access control cannot be enabled until the listed problems are fixed",
         ));
     }
@@ -80,7 +80,7 @@ pub(super) async fn run(
     }
 
     if !args.yes && output.confirm("Require credentials from now on?") == Some(false) {
-        return Err(CliError::no("cancelled"));
+        return Err(CliError::failure("cancelled"));
     }
     let response = client.enable_access(false, by).await?;
 
@@ -124,13 +124,17 @@ fn print_report(report: &AccessReport, output: &mut Output) {
         report.people, report.accounts, report.tokens
     ));
     let nobody = "none; use --server unix:DIR/admin.sock on a node's machine to add one";
-    output.data(format_args!("super administrators: {}", listed(&report.administrators, nobody)));
+    output.data(format_args!(
+        "super administrators: {}",
+        join_or_placeholder(&report.administrators, nobody)
+    ));
 
     if !report.anonymous_callers.is_empty() {
         output.data(
             "\nthese programs called without credentials in the last day, and will need a token:",
         );
-        let mut table = columns(&["address", "program", "workspace", "calls", "last call"]);
+        let mut table =
+            left_aligned_table(&["address", "program", "workspace", "calls", "last call"]);
         for caller in &report.anonymous_callers {
             table.row([
                 caller.address.clone(),
@@ -151,7 +155,7 @@ fn print_report(report: &AccessReport, output: &mut Output) {
 /// Runs `whoami`.
 pub(super) async fn who_am_i(global: &GlobalOpts, output: &mut Output) -> Result<Exit, CliError> {
     let client = global.client().await?;
-    let me = client.who_am_i().await.map_err(CliError::reading)?;
+    let me = client.who_am_i().await.map_err(CliError::from_query)?;
     let kind = match me.kind() {
         CallerKind::Person => "person",
         CallerKind::ServiceAccount => "service_account",
@@ -206,12 +210,12 @@ pub(super) async fn who_am_i(global: &GlobalOpts, output: &mut Output) -> Result
     Ok(Exit::Done)
 }
 
-fn columns(names: &[&str]) -> Table {
+fn left_aligned_table(names: &[&str]) -> Table {
     let columns: Vec<_> = names.iter().map(|name| (*name, Align::Left)).collect();
     Table::new(&columns)
 }
 
-fn listed(names: &[String], otherwise: &str) -> String {
+fn join_or_placeholder(names: &[String], otherwise: &str) -> String {
     if names.is_empty() { otherwise.to_owned() } else { names.join(", ") }
 }
 

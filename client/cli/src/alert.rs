@@ -75,7 +75,7 @@ pub struct SetArgs {
     #[arg(long, value_name = "N", group = "change", value_parser = clap::value_parser!(u64).range(1..))]
     threshold: Option<u64>,
     /// The longest allowed silence, or the period in which overrides are counted, such as 2h or 7d
-    #[arg(long, value_name = "TIME", group = "change", value_parser = period)]
+    #[arg(long, value_name = "TIME", group = "change", value_parser = parse_period)]
     period: Option<u32>,
     /// Turn these alerts off
     #[arg(long, group = "change")]
@@ -90,10 +90,10 @@ pub struct SetArgs {
 #[command(group = clap::ArgGroup::new("change").required(true).multiple(true))]
 pub struct DelayArgs {
     /// How long a problem must last before its alert fires, such as 1m
-    #[arg(long, value_name = "TIME", group = "change", value_parser = seconds)]
+    #[arg(long, value_name = "TIME", group = "change", value_parser = parse_seconds)]
     fire: Option<u32>,
     /// How long a problem must be gone before its alert resolves, such as 5m
-    #[arg(long, value_name = "TIME", group = "change", value_parser = seconds)]
+    #[arg(long, value_name = "TIME", group = "change", value_parser = parse_seconds)]
     resolve: Option<u32>,
     #[command(flatten)]
     actor: ActorArgs,
@@ -119,7 +119,7 @@ pub struct AddArgs {
     #[arg(long, value_name = "NAME", conflicts_with = "email")]
     operation: Option<String>,
     /// Input of the operation, in which {{ text }} stands for the notification; may be repeated
-    #[arg(long = "input", value_name = "NAME=VALUE", conflicts_with = "email", value_parser = input)]
+    #[arg(long = "input", value_name = "NAME=VALUE", conflicts_with = "email", value_parser = parse_input)]
     inputs: Vec<(String, String)>,
 }
 
@@ -136,25 +136,25 @@ pub struct RecipientArgs {
     actor: ActorArgs,
 }
 
-pub(super) fn seconds(text: &str) -> Result<u32, String> {
-    let span = sojourn_journey::language::wait::exact(text)?;
+pub(super) fn parse_seconds(text: &str) -> Result<u32, String> {
+    let span = sojourn_journey::language::wait::parse_duration(text)?;
     u32::try_from(span.0 / 1_000_000).map_err(|_| format!("{text:?} is negative or too long"))
 }
 
-pub(super) fn period(text: &str) -> Result<u32, String> {
-    match seconds(text)? {
+pub(super) fn parse_period(text: &str) -> Result<u32, String> {
+    match parse_seconds(text)? {
         0 => Err("the period must be at least 1s".to_owned()),
         seconds => Ok(seconds),
     }
 }
 
-fn input(text: &str) -> Result<(String, String), String> {
+fn parse_input(text: &str) -> Result<(String, String), String> {
     let (name, value) = text.split_once('=').ok_or("expected NAME=VALUE")?;
     Ok((name.to_owned(), value.to_owned()))
 }
 
 /// An email address in lower case, without its display name.
-fn address(mailbox: &str) -> String {
+fn bare_address(mailbox: &str) -> String {
     let bare = mailbox.rsplit('<').next().unwrap_or(mailbox);
     bare.trim_end_matches('>').to_lowercase()
 }
@@ -162,7 +162,7 @@ fn address(mailbox: &str) -> String {
 impl RuleArgs {
     /// Removes the matching rule from the settings and returns it. If there is none, returns a new
     /// rule as `Err`.
-    fn take(&self, settings: &mut AlertSettings) -> Result<AlertRule, AlertRule> {
+    fn take_rule(&self, settings: &mut AlertSettings) -> Result<AlertRule, AlertRule> {
         let kind = match self.kind {
             Kind::Stalled => AlertKind::Stalled,
             Kind::Silence => AlertKind::Silence,
@@ -188,38 +188,38 @@ pub(super) async fn run(
     let client = global.client().await?;
     match command {
         AlertCommand::List { all } => {
-            let alerts = client.alerts(all).await.map_err(CliError::reading)?;
+            let alerts = client.alerts(all).await.map_err(CliError::from_query)?;
             print::list(&alerts, output);
         }
         AlertCommand::Show { id } => {
-            let alerts = client.alerts(true).await.map_err(CliError::reading)?;
+            let alerts = client.alerts(true).await.map_err(CliError::from_query)?;
             let missing =
-                || CliError::no(format!("there is no alert {id}; see `alert list --all`"));
+                || CliError::failure(format!("there is no alert {id}; see `alert list --all`"));
             print::alert(alerts.iter().find(|a| a.id == id).ok_or_else(missing)?, output);
         }
         AlertCommand::Settings => {
-            let settings = client.alert_settings().await.map_err(CliError::reading)?;
+            let settings = client.alert_settings().await.map_err(CliError::from_query)?;
             print::settings(&settings, output);
         }
 
         AlertCommand::Set(args) => {
             let edit = |settings: &mut AlertSettings| {
-                let mut rule = args.rule.take(settings).unwrap_or_else(|new| new);
+                let mut rule = args.rule.take_rule(settings).unwrap_or_else(|new| new);
                 rule.threshold = args.threshold.unwrap_or(rule.threshold);
                 rule.period_seconds = args.period.map_or(rule.period_seconds, u64::from);
                 rule.disabled = args.off || (rule.disabled && !args.on);
                 settings.rules.push(rule);
                 Ok(())
             };
-            change(&client, &args.rule.actor, output, edit).await?;
+            edit_settings(&client, &args.rule.actor, output, edit).await?;
         }
 
         AlertCommand::Reset(args) => {
-            let edit = |settings: &mut AlertSettings| match args.take(settings) {
+            let edit = |settings: &mut AlertSettings| match args.take_rule(settings) {
                 Ok(_) => Ok(()),
                 Err(_) => Err("there is no such rule; see `alert settings`"),
             };
-            change(&client, &args.actor, output, edit).await?;
+            edit_settings(&client, &args.actor, output, edit).await?;
         }
 
         AlertCommand::Delay(args) => {
@@ -228,7 +228,7 @@ pub(super) async fn run(
                 settings.resolve_after_seconds = args.resolve.or(settings.resolve_after_seconds);
                 Ok(())
             };
-            change(&client, &args.actor, output, edit).await?;
+            edit_settings(&client, &args.actor, output, edit).await?;
         }
 
         AlertCommand::Recipient(RecipientCommand::Add(args)) => {
@@ -241,12 +241,14 @@ pub(super) async fn run(
                 });
                 Ok(())
             };
-            change(&client, &args.to.actor, output, edit).await?;
+            edit_settings(&client, &args.to.actor, output, edit).await?;
         }
 
         AlertCommand::Recipient(RecipientCommand::Remove(to)) => {
             let is_match = |one: &AlertRecipient| match &to.email {
-                Some(email) => one.endpoint.is_empty() && address(&one.email) == address(email),
+                Some(email) => {
+                    one.endpoint.is_empty() && bare_address(&one.email) == bare_address(email)
+                }
                 None => Some(&one.endpoint) == to.endpoint.as_ref(),
             };
             let edit = |settings: &mut AlertSettings| {
@@ -256,14 +258,14 @@ pub(super) async fn run(
                 settings.recipients.retain(|one| !is_match(one));
                 Ok(())
             };
-            change(&client, &to.actor, output, edit).await?;
+            edit_settings(&client, &to.actor, output, edit).await?;
         }
 
         AlertCommand::Test => {
             let results = client.send_test_alert().await?;
             print::notifications(&results, output);
             if results.iter().any(|n| n.state() != NotificationState::Sent) {
-                return Err(CliError::no("not every test notification was sent"));
+                return Err(CliError::failure("not every test notification was sent"));
             }
         }
     }
@@ -271,15 +273,15 @@ pub(super) async fn run(
     Ok(Exit::Done)
 }
 
-async fn change(
+async fn edit_settings(
     client: &Client,
     actor: &ActorArgs,
     output: &mut Output,
     edit: impl FnOnce(&mut AlertSettings) -> Result<(), &'static str>,
 ) -> Result<(), CliError> {
-    let current = client.alert_settings().await.map_err(CliError::reading)?;
+    let current = client.alert_settings().await.map_err(CliError::from_query)?;
     let mut settings = current.settings.unwrap_or_default();
-    edit(&mut settings).map_err(CliError::no)?;
+    edit(&mut settings).map_err(CliError::failure)?;
     let saved = client.put_alert_settings(settings, actor.name()).await?;
     if output.json() {
         print::settings(&saved, output);

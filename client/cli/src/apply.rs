@@ -23,7 +23,7 @@ mod stream;
 mod yaml;
 
 use crate::exit::{CliError, Exit};
-use crate::show::count_of;
+use crate::show::count_with_noun;
 use crate::{ActorArgs, GlobalOpts, Output};
 use drift::OnDrift;
 use futures_util::future::BoxFuture;
@@ -34,7 +34,7 @@ use report::Status;
 use sojourn_sdk::{Client, Code, DEADLINE_MAX, Error};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use step::Steps;
+use step::StepBuilder;
 
 /// `sojourn apply DIR`.
 #[derive(Debug, clap::Args)]
@@ -80,18 +80,19 @@ pub(super) async fn run(
         checked = prepare(args, global, output) => checked?,
         () = &mut interrupt => return Err(CliError::new(Exit::Interrupted, "interrupted; nothing was changed")),
     };
-    report::problems(root, &plan.problems, output);
+    report::print_file_problems(root, &plan.problems, output);
 
     let errors = plan.problems.iter().filter(|p| p.is_error()).count();
     let mut statuses = Vec::new();
     let mut failure = None;
     if errors > 0 {
-        let text = format!("nothing was changed because of {}", count_of(errors, "error"));
-        failure = Some(CliError::no(text));
+        let text = format!("nothing was changed because of {}", count_with_noun(errors, "error"));
+        failure = Some(CliError::failure(text));
     } else if let Some(client) = client.filter(|_| !args.dry_run) {
         let reported = plan.problems.len();
         (statuses, failure) = execute(&client, &mut plan, interrupt).await;
-        if let Err(error) = record(&client, &mut plan, &statuses, args.by.name()).await {
+        if let Err(error) = record_fingerprints(&client, &mut plan, &statuses, args.by.name()).await
+        {
             let why = format!(
                 "cannot record what was applied: {error}; run the command again, so that later runs detect drift correctly"
             );
@@ -101,22 +102,22 @@ pub(super) async fn run(
                 plan.problems.push(Problem::warning("", why))
             }
         }
-        report::problems(root, &plan.problems[reported..], output);
+        report::print_file_problems(root, &plan.problems[reported..], output);
     }
 
     if output.json() {
         output.value(&report::to_json(root, &plan, &statuses, args.dry_run));
     } else if args.dry_run && errors == 0 {
-        report::preview(&plan.changes, output);
+        report::print_preview(&plan.changes, output);
     } else {
-        report::results(&plan.changes, &statuses, output);
+        report::print_results(&plan.changes, &statuses, output);
     }
     if let Some(failure) = failure {
         return Err(failure);
     }
 
-    report::unlisted(&plan, output);
-    let changes = count_of(plan.changes.len(), "change");
+    report::print_unlisted(&plan, output);
+    let changes = count_with_noun(plan.changes.len(), "change");
     output.talk(match (plan.changes.is_empty(), args.dry_run) {
         (true, _) => changes,
         (false, true) => format!("{changes} would be applied; nothing was changed"),
@@ -172,19 +173,20 @@ async fn check_directory(
     }
 
     let client = global.client().await?;
-    let steps = Steps {
+    let steps = StepBuilder {
         workspace: client.workspace(),
         actor: args.by.name(),
         note: args.note.as_deref().unwrap_or_default(),
     };
-    let mut plan = check(&client, objects, &steps, args, on_drift).await.map_err(|error| {
-        match error.code() {
-            Code::Unsupported => {
-                CliError::no("the server runs a release without `apply`; upgrade it")
+    let mut plan =
+        plan_and_rehearse(&client, objects, &steps, args, on_drift).await.map_err(|error| {
+            match error.code() {
+                Code::Unsupported => {
+                    CliError::failure("the server runs a release without `apply`; upgrade it")
+                }
+                _ => CliError::from_query(error),
             }
-            _ => CliError::reading(error),
-        }
-    })?;
+        })?;
 
     if plan.changes.iter().any(|c| c.action == Some(Action::Delete)) {
         // Skipped files become errors, because one of them may define an object that --prune is
@@ -200,19 +202,19 @@ async fn check_directory(
     Ok((Some(client), plan))
 }
 
-fn kinds(objects: &Objects) -> BTreeSet<Kind> {
+fn kinds_of(objects: &Objects) -> BTreeSet<Kind> {
     objects.keys().map(|(kind, _)| *kind).collect()
 }
 
 /// Works out and rehearses the changes, without making any.
-async fn check(
+async fn plan_and_rehearse(
     client: &Client,
     mut objects: Objects,
-    steps: &Steps<'_>,
+    steps: &StepBuilder<'_>,
     args: &ApplyArgs,
     on_drift: Option<OnDrift>,
 ) -> Result<Plan, Error> {
-    let mut kinds = kinds(&objects);
+    let mut kinds = kinds_of(&objects);
     if args.prune {
         kinds.extend(Kind::ALL.into_iter().filter(|kind| kind.folder().is_some()));
     }
@@ -221,10 +223,10 @@ async fn check(
     let mut plan = plan::compare(&objects, &remote, steps, args.prune);
     plan.rehearse(client, &remote).await?;
 
-    if let Some(records) = drift::records(client).await? {
+    if let Some(records) = drift::fetch_records(client).await? {
         let (found, mut unrecorded) = drift::find(&objects, &remote, &plan, &records, args.prune);
         if on_drift == Some(OnDrift::Keep) && !found.is_empty() {
-            objects = drift::keep(&found, &objects, &remote, &mut unrecorded);
+            objects = drift::keep_server_versions(&found, &objects, &remote, &mut unrecorded);
             plan = plan::compare(&objects, &remote, steps, args.prune);
             plan.rehearse(client, &remote).await?;
             drift::check_kept_emails(client, &found, &mut plan).await?;
@@ -273,7 +275,7 @@ async fn execute(
                     Exit::No if change.kind == Kind::Integration.word() => Exit::Unknown,
                     exit => exit,
                 };
-                failure = Some(stopped(exit, statuses.len(), plan.changes.len()));
+                failure = Some(stopped_run_error(exit, statuses.len(), plan.changes.len()));
                 statuses.push(match exit {
                     Exit::Unknown | Exit::Interrupted => Status::Unknown,
                     _ => Status::Failed,
@@ -299,7 +301,7 @@ async fn execute(
 
 /// Records the fingerprints of the objects that now match the directory, even if the run stopped
 /// partway.
-async fn record(
+async fn record_fingerprints(
     client: &Client,
     plan: &mut Plan,
     statuses: &[Status],
@@ -339,13 +341,13 @@ async fn send(client: &Client, change: &Change) -> Result<Vec<Problem>, Error> {
 
 /// The error after a change has failed. Only exit codes 3 and 130 leave the workspace partly
 /// changed.
-fn stopped(exit: Exit, applied: usize, all: usize) -> CliError {
+fn stopped_run_error(exit: Exit, applied: usize, all: usize) -> CliError {
     let exit = match exit {
         Exit::Interrupted => exit,
         _ if applied > 0 => Exit::Unknown,
         _ => exit,
     };
-    let all = count_of(all, "change");
+    let all = count_with_noun(all, "change");
     let text = format!(
         "stopped after applying {applied} of {all}; run the command again to apply the rest"
     );
@@ -380,8 +382,8 @@ pub fn apply_files<'a>(
         first_error(&problems)?;
 
         let workspace = client.workspace();
-        let steps = Steps { workspace, actor, note };
-        let remote = remote::read(client, &kinds(&objects)).await?;
+        let steps = StepBuilder { workspace, actor, note };
+        let remote = remote::read(client, &kinds_of(&objects)).await?;
         let mut plan = plan::compare(&objects, &remote, &steps, false);
         plan.changes.retain(|change| change.action.is_some());
         first_error(&plan.problems)?;

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 /// Reads `500ms`, `5s`, `2m`, `1h` or `5` (seconds).
-pub(super) fn duration(text: &str) -> Result<Duration, String> {
+pub(super) fn parse_duration(text: &str) -> Result<Duration, String> {
     let expected =
         || format!("{text:?} is not a valid duration, expected one such as 500ms, 5s, 2m or 1h");
     let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
@@ -21,7 +21,7 @@ pub(super) fn duration(text: &str) -> Result<Duration, String> {
 }
 
 /// Reads a JSON object.
-pub(super) fn object(text: &str) -> Result<serde_json::Value, String> {
+pub(super) fn parse_json_object(text: &str) -> Result<serde_json::Value, String> {
     if let Cow::Owned(_) = keep_digits(text.as_bytes()) {
         return Err(
             "it has a whole number larger than 64 bits, which would lose digits; put it in quotes"
@@ -39,7 +39,7 @@ pub(super) fn object(text: &str) -> Result<serde_json::Value, String> {
 }
 
 /// Parses a positive number.
-pub(super) fn positive(text: &str) -> Result<usize, String> {
+pub(super) fn parse_positive(text: &str) -> Result<usize, String> {
     match text.parse() {
         Ok(number) if number > 0 => Ok(number),
         _ => Err(format!("{text:?} is not a whole number above 0")),
@@ -67,7 +67,7 @@ mod tests {
             ("18446744073709551615h", None),
         ];
         for (text, expected) in cases {
-            assert_eq!(duration(text).ok(), expected, "{text:?}");
+            assert_eq!(parse_duration(text).ok(), expected, "{text:?}");
         }
     }
 }

@@ -6,9 +6,9 @@ mod print;
 pub(crate) mod reach;
 
 use crate::exit::{CliError, Exit};
-use crate::journey::read;
+use crate::journey::read_text_file;
 use crate::pager::Pager;
-use crate::problems::tell_wire;
+use crate::problems::print_server_problems;
 use crate::{ActorArgs, GlobalOpts, Output, json, show};
 use serde_json::{Value, json};
 use sojourn_proto::v1::{self, AudienceState};
@@ -17,9 +17,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// How often `--wait` checks whether an audience is ready.
-const POLL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The largest page that the server returns.
-const PAGE: u32 = 1_000;
+const MAX_MEMBERS_PER_PAGE: u32 = 1_000;
 
 /// `sojourn audience …`.
 #[derive(Debug, clap::Subcommand)]
@@ -100,24 +100,24 @@ pub(super) async fn run(
         AudienceCommand::Preview(args) => preview::run(&client, &args.file, output).await?,
         AudienceCommand::Put(args) => put(&client, &args, output).await?,
         AudienceCommand::List => {
-            let listed = client.audiences().await.map_err(CliError::reading)?;
+            let listed = client.audiences().await.map_err(CliError::from_query)?;
             print::list(&listed.audiences, output);
-            output.missing(&listed.missing_shards);
+            output.warn_missing_shards(&listed.missing_shards);
         }
         AudienceCommand::Show(args) => {
-            let found = client.audience(&args.name).await.map_err(CliError::reading)?;
+            let found = client.audience(&args.name).await.map_err(CliError::from_query)?;
             print::audience(&found.audience.unwrap_or_default(), output);
-            output.missing(&found.missing_shards);
+            output.warn_missing_shards(&found.missing_shards);
         }
-        AudienceCommand::Members(args) => members(&client, &args.name, output).await?,
+        AudienceCommand::Members(args) => list_members(&client, &args.name, output).await?,
         AudienceCommand::Why(args) => {
             let why = client.why_audience(&args.name, &args.customer).await;
-            print::why(&why.map_err(CliError::reading)?, output);
+            print::why(&why.map_err(CliError::from_query)?, output);
         }
         AudienceCommand::Enrol(args) => return enrol::run(&client, args, output).await,
         AudienceCommand::Delete(DeleteArgs { name, actor }) => {
             if !client.delete_audience(&name, actor.name()).await? {
-                return Err(CliError::no(format!("there is no audience {name:?}")));
+                return Err(CliError::failure(format!("there is no audience {name:?}")));
             }
             output.talk(format_args!("audience {name} deleted"));
         }
@@ -126,16 +126,20 @@ pub(super) async fn run(
 }
 
 /// Prints a definition's problems, and fails if any is an error.
-fn check(file: &Path, problems: &[v1::Problem], output: &mut Output) -> Result<(), CliError> {
+fn report_problems(
+    file: &Path,
+    problems: &[v1::Problem],
+    output: &mut Output,
+) -> Result<(), CliError> {
     let file = file.display().to_string();
-    tell_wire(&file, problems, output);
+    print_server_problems(&file, problems, output);
     if problems.iter().all(|problem| problem.warning) {
         return Ok(());
     }
     if output.json() {
         output.value(&json!({ "problems": problems_json(problems) }));
     }
-    Err(CliError::no(format!("{file} is not a valid audience")))
+    Err(CliError::failure(format!("{file} is not a valid audience")))
 }
 
 fn problems_json(problems: &[v1::Problem]) -> Value {
@@ -143,9 +147,9 @@ fn problems_json(problems: &[v1::Problem]) -> Value {
 }
 
 async fn put(client: &Client, args: &PutArgs, output: &mut Output) -> Result<(), CliError> {
-    let text = read(&args.file)?;
+    let text = read_text_file(&args.file)?;
     let saved = client.put_audience(&text, None, args.actor.name()).await?;
-    check(&args.file, &saved.problems, output)?;
+    report_problems(&args.file, &saved.problems, output)?;
     let v1::Audience { name, revision, .. } = saved.audience.unwrap_or_default();
     let what = if saved.changed { "saved" } else { "unchanged" };
     output.talk(format_args!("audience {name} {what}"));
@@ -173,37 +177,37 @@ async fn wait_until_ready(
     revision: u64,
 ) -> Result<v1::Audience, CliError> {
     loop {
-        let found = client.audience(name).await.map_err(CliError::reading)?;
+        let found = client.audience(name).await.map_err(CliError::from_query)?;
         let audience = found.audience.unwrap_or_default();
         if audience.revision >= revision && audience.state() == AudienceState::Ready {
             return Ok(audience);
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-async fn members(client: &Client, name: &str, output: &mut Output) -> Result<(), CliError> {
+async fn list_members(client: &Client, name: &str, output: &mut Output) -> Result<(), CliError> {
     client
         .start_download(v1::DownloadList::AudienceMembers, name)
         .await
-        .map_err(CliError::reading)?;
+        .map_err(CliError::from_query)?;
     let attributes = output.json();
     let fetch = |page_token| {
         client.audience_members(v1::ListAudienceMembersRequest {
             name: name.to_owned(),
-            page_size: PAGE,
+            page_size: MAX_MEMBERS_PER_PAGE,
             page_token,
             attributes,
             ..Default::default()
         })
     };
-    let mut pager = Pager::reading();
+    let mut pager = Pager::for_query();
     while let Some(page) = pager.next(fetch).await? {
         for member in &page.members {
             if output.json() {
                 output.line(&print::member_json(member));
             } else {
-                output.data(print::key(member));
+                output.data(print::member_key(member));
             }
         }
     }

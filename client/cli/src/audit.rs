@@ -17,7 +17,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 /// The most rows that one request asks for.
-const PAGE_ROWS: usize = 1_000;
+const MAX_ROWS_PER_PAGE: usize = 1_000;
 
 /// `sojourn audit …`.
 #[derive(Debug, clap::Subcommand)]
@@ -27,7 +27,7 @@ pub enum AuditCommand {
         #[command(flatten)]
         filter: FilterArgs,
         /// Maximum number of rows
-        #[arg(long, default_value = "50", value_name = "N", value_parser = args::positive)]
+        #[arg(long, default_value = "50", value_name = "N", value_parser = args::parse_positive)]
         limit: usize,
     },
     /// Print new rows as they are recorded
@@ -135,13 +135,13 @@ async fn list(
         client.audit(v1::ListAuditRequest {
             workspace: workspace.clone(),
             filter: filter.clone(),
-            limit: room.min(PAGE_ROWS) as u32,
+            limit: room.min(MAX_ROWS_PER_PAGE) as u32,
             page_token,
             oldest_first: false,
         })
     };
     let mut rows = Vec::new();
-    let mut pager = Pager::reading();
+    let mut pager = Pager::for_query();
     while rows.len() < limit
         && let Some(page) = pager.next(|token| fetch(token, limit - rows.len())).await?
     {
@@ -156,7 +156,7 @@ async fn list(
         let columns =
             ["time", "who", "from", "workspace", "operation", "object", "outcome", "details"];
         let mut table = Table::new(&columns.map(|name| (name, Align::Left)));
-        rows.iter().for_each(|row| table.row(cells(row)));
+        rows.iter().for_each(|row| table.row(table_cells(row)));
         output.data(table);
     }
     if pager.has_more() {
@@ -165,7 +165,7 @@ async fn list(
     Ok(())
 }
 
-fn cells(row: &v1::AuditRow) -> [String; 8] {
+fn table_cells(row: &v1::AuditRow) -> [String; 8] {
     let or = |text: &str, other: &str| if text.is_empty() { other } else { text }.to_owned();
     let join = |parts: &[&str], separator: &str| {
         let given: Vec<_> = parts.iter().copied().filter(|p| !p.is_empty()).collect();
@@ -196,9 +196,9 @@ async fn watch(client: &Client, filter: FilterArgs, output: &mut Output) -> Resu
     let mut request = v1::WatchAuditRequest { workspace, filter, resume_token: String::new() };
     let mut started = false;
     loop {
-        let error = match follow(client, &mut request, &mut started, output).await {
+        let error = match print_streamed_rows(client, &mut request, &mut started, output).await {
             Ok(()) => CliError::new(Exit::Unreachable, "the server ended the watch"),
-            Err(error) => CliError::reading(error),
+            Err(error) => CliError::from_query(error),
         };
         if !started || error.exit != Exit::Unreachable {
             return Err(error);
@@ -210,7 +210,7 @@ async fn watch(client: &Client, filter: FilterArgs, output: &mut Output) -> Resu
 
 /// Prints audit rows until the stream ends. Stores the latest resume token in `request`, for
 /// reconnecting.
-async fn follow(
+async fn print_streamed_rows(
     client: &Client,
     request: &mut v1::WatchAuditRequest,
     started: &mut bool,
@@ -225,7 +225,7 @@ async fn follow(
             if output.json() {
                 output.line(&row_json(row));
             } else {
-                let line = cells(&row).join("  ");
+                let line = table_cells(&row).join("  ");
                 output.data(line.trim_end().replace(char::is_control, "\u{fffd}"));
             }
         }
@@ -243,15 +243,16 @@ async fn export(
     let (workspace, filter) = filter.into_request();
     let request = v1::ExportAuditRequest { workspace, filter };
     let responses = client.export_audit(request).await;
-    let mut responses = std::pin::pin!(responses.map_err(CliError::reading)?);
+    let mut responses = std::pin::pin!(responses.map_err(CliError::from_query)?);
 
     let name = path.as_ref().map_or("the export".to_owned(), |p| p.display().to_string());
-    let to_error = |error: std::io::Error| CliError::no(format!("cannot write {name}: {error}"));
+    let to_error =
+        |error: std::io::Error| CliError::failure(format!("cannot write {name}: {error}"));
     let mut file = path.as_ref().map(std::fs::File::create).transpose().map_err(to_error)?;
 
     let mut lines = 0_usize;
     while let Some(response) = responses.next().await {
-        let text = response.map_err(CliError::reading)?.lines;
+        let text = response.map_err(CliError::from_query)?.lines;
         lines += text.lines().count();
         let written = match &mut file {
             Some(file) => file.write_all(text.as_bytes()),

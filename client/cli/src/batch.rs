@@ -74,7 +74,7 @@ pub enum StartCommand {
         #[arg(value_name = "TYPE")]
         kind: String,
         /// Signal data, as a JSON object
-        #[arg(long, value_name = "JSON", value_parser = args::object)]
+        #[arg(long, value_name = "JSON", value_parser = args::parse_json_object)]
         data: Option<serde_json::Value>,
         #[command(flatten)]
         start: StartArgs,
@@ -189,7 +189,7 @@ enum OutcomeArg {
 }
 
 impl OutcomeArg {
-    fn wire(self) -> BatchOutcome {
+    fn into_proto(self) -> BatchOutcome {
         match self {
             OutcomeArg::Pending => BatchOutcome::Pending,
             OutcomeArg::Done => BatchOutcome::Done,
@@ -209,24 +209,26 @@ pub(super) async fn run(
     let batch = match command {
         BatchCommand::Start(command) => {
             let (operation, StartArgs { filter, run }) = command.into_parts();
-            let filter = filter.wire();
+            let filter = filter.into_proto();
             if run.yes {
                 return start(&client, operation, filter, &run, output).await;
             }
 
             let spec = BatchSpec::new(operation, filter);
             let preview = client.preview_batch(&spec).await;
-            print::preview(&preview.map_err(CliError::reading)?, run.rate, output);
+            print::preview(&preview.map_err(CliError::from_query)?, run.rate, output);
             return Ok(Exit::Done);
         }
         BatchCommand::List => {
-            let batches = client.batches().await.map_err(CliError::reading)?;
+            let batches = client.batches().await.map_err(CliError::from_query)?;
             print::list(&batches, output);
             return Ok(Exit::Done);
         }
-        BatchCommand::Results(args) => return results(&client, &args, output).await,
+        BatchCommand::Results(args) => return list_results(&client, &args, output).await,
         BatchCommand::Show(args) if args.wait => return wait(&client, args.number, output).await,
-        BatchCommand::Show(args) => client.batch(args.number).await.map_err(CliError::reading)?,
+        BatchCommand::Show(args) => {
+            client.batch(args.number).await.map_err(CliError::from_query)?
+        }
         BatchCommand::Pause(args) => client.pause_batch(args.number, args.who.name()).await?,
         BatchCommand::Cancel(args) => client.cancel_batch(args.number, args.who.name()).await?,
         BatchCommand::Resume(ResumeArgs { batch, rate }) => {
@@ -256,20 +258,20 @@ pub(crate) async fn start(
     let started = client
         .start_batch(&spec, &command)
         .await
-        .map_err(|error| CliError::of_command(error, &command.id))?;
+        .map_err(|error| CliError::from_command(error, &command.id))?;
     let batch = started.batch.unwrap_or_default();
     let number = batch.number;
     if started.content_differs {
-        return Err(CliError::no(format!(
+        return Err(CliError::failure(format!(
             "the id {} belongs to batch {number}, which does something else, so no batch was started; use a new id",
             command.id
         )));
     }
-    self::started(client, &batch, started.duplicate, args.wait, output).await
+    self::report_started(client, &batch, started.duplicate, args.wait, output).await
 }
 
 /// Reports a batch that has just been started, optionally after waiting for it.
-pub(crate) async fn started(
+pub(crate) async fn report_started(
     client: &Client,
     batch: &v1::Batch,
     is_duplicate: bool,
@@ -302,12 +304,12 @@ async fn wait(client: &Client, number: u64, output: &mut Output) -> Result<Exit,
     let bar = progress_bar(output);
     let ended = client.follow_batch(number, |batch| {
         bar.set_length(batch.total());
-        bar.set_position(print::processed(batch));
-        bar.set_message(print::state(batch));
+        bar.set_position(print::processed_count(batch));
+        bar.set_message(print::state_name(batch));
     });
     let batch = ended.await;
     bar.finish_and_clear();
-    let batch = batch.map_err(CliError::reading)?;
+    let batch = batch.map_err(CliError::from_query)?;
     print::batch(&batch, output);
     let refused = batch.counts.unwrap_or_default().refused;
     if refused > 0 {
@@ -320,7 +322,7 @@ async fn wait(client: &Client, number: u64, output: &mut Output) -> Result<Exit,
     Ok(if succeeded { Exit::Done } else { Exit::No })
 }
 
-async fn results(
+async fn list_results(
     client: &Client,
     args: &ResultsArgs,
     output: &mut Output,
@@ -328,12 +330,12 @@ async fn results(
     client
         .start_download(v1::DownloadList::BatchResults, &args.number.to_string())
         .await
-        .map_err(CliError::reading)?;
-    let outcome = args.outcome.map(OutcomeArg::wire);
+        .map_err(CliError::from_query)?;
+    let outcome = args.outcome.map(OutcomeArg::into_proto);
     let fetch =
         |token: String| async move { client.batch_results(args.number, outcome, &token).await };
-    let mut printer = print::Results::new();
-    let mut pager = Pager::reading();
+    let mut printer = print::ResultPrinter::new();
+    let mut pager = Pager::for_query();
     while let Some(page) = pager.next(fetch).await? {
         printer.add(page.results, output);
     }

@@ -29,25 +29,25 @@ pub enum BenchCommand {
 #[derive(Clone, Debug, clap::Args)]
 pub struct SignalsArgs {
     /// Number of signals in flight; each value is a separate run
-    #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [1, 64, 256], value_parser = args::positive)]
+    #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [1, 64, 256], value_parser = args::parse_positive)]
     in_flight: Vec<usize>,
     /// Use a stream instead of one request per signal
     #[arg(long)]
     stream: bool,
     /// Number of customers to spread the signals over
-    #[arg(long, default_value_t = 10_000, value_name = "N", value_parser = args::positive)]
+    #[arg(long, default_value_t = 10_000, value_name = "N", value_parser = args::parse_positive)]
     customers: usize,
     /// Bytes of data in each signal
     #[arg(long, default_value_t = 200, value_name = "N")]
     data_bytes: usize,
     /// Number of connections, shared among the nodes that own shards (at least one each)
-    #[arg(long, default_value_t = 4, value_name = "N", value_parser = args::positive)]
+    #[arg(long, default_value_t = 4, value_name = "N", value_parser = args::parse_positive)]
     connections: usize,
     /// Duration of each run, in seconds
     #[arg(long, default_value_t = 5, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=3_600))]
     seconds: u64,
     /// Number of alternating echo and server runs; the median rate is reported
-    #[arg(long, default_value_t = 5, value_name = "N", value_parser = args::positive)]
+    #[arg(long, default_value_t = 5, value_name = "N", value_parser = args::parse_positive)]
     rounds: usize,
     /// Send this many signals per second instead of using --in-flight; latency is measured from
     /// each scheduled start
@@ -68,10 +68,10 @@ pub struct SignalsArgs {
 #[derive(Clone, Debug, clap::Args)]
 pub struct ExecutionsArgs {
     /// Number of executions to create
-    #[arg(long, default_value_t = 1_000_000, value_name = "N", value_parser = args::positive)]
+    #[arg(long, default_value_t = 1_000_000, value_name = "N", value_parser = args::parse_positive)]
     count: usize,
     /// Number of connections
-    #[arg(long, default_value_t = 4, value_name = "N", value_parser = args::positive)]
+    #[arg(long, default_value_t = 4, value_name = "N", value_parser = args::parse_positive)]
     connections: usize,
     /// Bytes of data in each signal
     #[arg(long, default_value_t = 0, value_name = "N")]
@@ -80,12 +80,12 @@ pub struct ExecutionsArgs {
     #[arg(long, value_name = "PID")]
     server_pid: Option<u32>,
     /// How long to leave the server idle before measuring its memory again
-    #[arg(long, default_value = "0s", value_name = "TIME", value_parser = args::duration)]
+    #[arg(long, default_value = "0s", value_name = "TIME", value_parser = args::parse_duration)]
     idle: Duration,
 }
 
 /// The benchmark's journey: two stages with a transition in each direction.
-const JOURNEY: &str = "\
+const JOURNEY_YAML: &str = "\
 journey: bench
 title: Load of sojourn bench
 identify_by: [bench_id]
@@ -113,13 +113,13 @@ pub(super) async fn run(
 }
 
 /// Publishes the journey unless it exists.
-async fn prepare(client: &Client, output: &mut Output) -> Result<(), CliError> {
+async fn ensure_journey_published(client: &Client, output: &mut Output) -> Result<(), CliError> {
     match client.journey("bench", None).await {
         Ok(_) => return Ok(()),
         Err(e) if e.is_not_found() => {}
-        Err(e) => return Err(CliError::reading(e)),
+        Err(e) => return Err(CliError::from_query(e)),
     }
-    let response = client.publish(JOURNEY, "bench").await?;
+    let response = client.publish(JOURNEY_YAML, "bench").await?;
     output.talk(format_args!(
         "published the journey {} version {}",
         response.journey, response.version
@@ -128,16 +128,16 @@ async fn prepare(client: &Client, output: &mut Output) -> Result<(), CliError> {
 }
 
 /// A JSON object padded to this size, or the smallest possible one.
-fn data(bytes: usize) -> bytes::Bytes {
-    const FRAME: &str = r#"{"pad":""}"#;
-    if bytes < FRAME.len() {
+fn padded_payload(bytes: usize) -> bytes::Bytes {
+    const EMPTY_PAYLOAD: &str = r#"{"pad":""}"#;
+    if bytes < EMPTY_PAYLOAD.len() {
         return bytes::Bytes::new();
     }
-    format!(r#"{{"pad":"{}"}}"#, "x".repeat(bytes - FRAME.len())).into()
+    format!(r#"{{"pad":"{}"}}"#, "x".repeat(bytes - EMPTY_PAYLOAD.len())).into()
 }
 
 /// A unique ID for this run.
-fn run_id() -> String {
+fn new_run_id() -> String {
     let id = uuid::Uuid::now_v7().simple().to_string();
     id[id.len() - 12..].to_owned()
 }
@@ -149,19 +149,19 @@ mod tests {
     #[test]
     fn the_payload_is_a_json_object_of_the_requested_size() {
         for bytes in [10, 11, 200, 4_096] {
-            let data = data(bytes);
+            let data = padded_payload(bytes);
             assert_eq!(data.len(), bytes);
             assert!(
                 serde_json::from_slice::<serde_json::Value>(&data).is_ok_and(|v| v.is_object())
             );
         }
-        assert!(data(5).is_empty());
+        assert!(padded_payload(5).is_empty());
     }
 
     #[test]
     fn the_benchmark_journey_is_valid() {
-        use sojourn_journey::language::compile::{Journey, Known};
-        let checked = Journey::compile(JOURNEY, &Known::default());
+        use sojourn_journey::language::compile::{CompileContext, Journey};
+        let checked = Journey::compile(JOURNEY_YAML, &CompileContext::default());
         assert!(checked.is_ok(), "{checked:?}");
     }
 }

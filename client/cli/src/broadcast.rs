@@ -2,7 +2,7 @@
 
 mod print;
 
-use crate::audience::reach::{self, when_ready};
+use crate::audience::reach::{self, retry_until_ready};
 use crate::exit::{CliError, Exit};
 use crate::{ActorArgs, GlobalOpts, Output, batch, json, show};
 use sojourn_proto::v1::{self, BroadcastState};
@@ -131,11 +131,11 @@ pub(super) async fn run(
     let broadcast = match command {
         BroadcastCommand::Send(args) => return send(&client, args, output).await,
         BroadcastCommand::Recipients(args) => {
-            crate::messages::of_broadcast(&client, args, output).await?;
+            crate::messages::list_for_broadcast(&client, args, output).await?;
             return Ok(Exit::Done);
         }
         BroadcastCommand::List => {
-            let broadcasts = client.broadcasts().await.map_err(CliError::reading)?;
+            let broadcasts = client.broadcasts().await.map_err(CliError::from_query)?;
             print::list(&broadcasts, output);
             return Ok(Exit::Done);
         }
@@ -143,10 +143,10 @@ pub(super) async fn run(
             return wait(&client, &args.name, output).await;
         }
         BroadcastCommand::Show(args) => {
-            client.broadcast(&args.name).await.map_err(CliError::reading)?
+            client.broadcast(&args.name).await.map_err(CliError::from_query)?
         }
         BroadcastCommand::Reschedule(RescheduleArgs { broadcast, at, local, now }) => {
-            let old = client.broadcast(&broadcast.name).await.map_err(CliError::reading)?;
+            let old = client.broadcast(&broadcast.name).await.map_err(CliError::from_query)?;
             let request = v1::RescheduleBroadcastRequest {
                 workspace: String::new(),
                 actor: broadcast.who.name().to_owned(),
@@ -198,7 +198,7 @@ async fn send(client: &Client, args: SendArgs, output: &mut Output) -> Result<Ex
         actor: args.who.name().to_owned(),
         rate: args.rate,
     };
-    let sent = when_ready(output, || client.send_broadcast(request.clone())).await?;
+    let sent = retry_until_ready(output, || client.send_broadcast(request.clone())).await?;
     let broadcast = sent.broadcast.unwrap_or_default();
     if sent.duplicate {
         output.talk(format_args!("broadcast {} already exists, and is not sent again", args.name));
@@ -222,9 +222,9 @@ async fn preview(
     content: v1::BroadcastContent,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let preview = when_ready(output, || client.preview_broadcast(content.clone()))
+    let preview = retry_until_ready(output, || client.preview_broadcast(content.clone()))
         .await
-        .map_err(CliError::reading)?;
+        .map_err(CliError::from_query)?;
     let counts = preview.reach.unwrap_or_default();
     for warning in &preview.warnings {
         output.talk(format_args!("warning: {warning}"));
@@ -254,11 +254,11 @@ async fn wait(client: &Client, name: &str, output: &mut Output) -> Result<Exit, 
         let waiting = broadcast.counts.unwrap_or_default().waiting;
         bar.set_length(broadcast.listed());
         bar.set_position(broadcast.listed().saturating_sub(waiting));
-        bar.set_message(print::state(broadcast));
+        bar.set_message(print::state_name(broadcast));
     });
     let broadcast = ended.await;
     bar.finish_and_clear();
-    let broadcast = broadcast.map_err(CliError::reading)?;
+    let broadcast = broadcast.map_err(CliError::from_query)?;
     print::broadcast(&broadcast, output);
     let failed = broadcast.counts.unwrap_or_default().failed;
     if failed > 0 {

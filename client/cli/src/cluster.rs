@@ -13,7 +13,7 @@ mod upgrade;
 
 use super::exit::{CliError, Exit};
 use super::{ActorArgs, GlobalOpts, Output};
-use node::Node;
+use node::NodeRef;
 use sojourn_proto::node_names::NodeNames;
 use sojourn_sdk::{Client, ClusterChange, Control};
 
@@ -79,14 +79,14 @@ pub enum ClusterCommand {
 #[derive(Debug, clap::Args)]
 pub struct PlanArgs {
     /// Move all replicas off this node
-    #[arg(long, value_name = "NODE", value_parser = Node::parse)]
-    drain: Vec<Node>,
+    #[arg(long, value_name = "NODE", value_parser = NodeRef::parse)]
+    drain: Vec<NodeRef>,
     /// Remove this dead or empty node; its ID can never rejoin
-    #[arg(long, value_name = "NODE", value_parser = Node::parse)]
-    remove: Vec<Node>,
+    #[arg(long, value_name = "NODE", value_parser = NodeRef::parse)]
+    remove: Vec<NodeRef>,
     /// Let this draining node accept replicas again
-    #[arg(long, value_name = "NODE", value_parser = Node::parse)]
-    activate: Vec<Node>,
+    #[arg(long, value_name = "NODE", value_parser = NodeRef::parse)]
+    activate: Vec<NodeRef>,
     /// Remove the node even if it is running and holds replicas
     #[arg(long, requires = "remove")]
     force: bool,
@@ -97,7 +97,7 @@ fn removal(node: u64, force: bool) -> ClusterChange {
 }
 
 impl PlanArgs {
-    async fn wishes(&self, client: &Client) -> Result<Vec<ClusterChange>, CliError> {
+    async fn requested_changes(&self, client: &Client) -> Result<Vec<ClusterChange>, CliError> {
         let mut wishes = Vec::new();
         for node in &self.drain {
             wishes.push(ClusterChange::Drain(node.id(client).await?));
@@ -141,8 +141,8 @@ pub struct ApplyArgs {
 #[derive(Debug, clap::Args)]
 pub struct NodeArgs {
     /// Node name or ID, as shown by `cluster nodes`
-    #[arg(value_parser = Node::parse)]
-    node: Node,
+    #[arg(value_parser = NodeRef::parse)]
+    node: NodeRef,
     #[command(flatten)]
     how: HowArgs,
 }
@@ -163,8 +163,8 @@ pub struct TransferArgs {
     /// Shard number
     shard: u32,
     /// Name or ID of the voter that should own the shard
-    #[arg(long, value_name = "NODE", value_parser = Node::parse)]
-    to: Node,
+    #[arg(long, value_name = "NODE", value_parser = NodeRef::parse)]
+    to: NodeRef,
     #[command(flatten)]
     by: ActorArgs,
 }
@@ -202,40 +202,40 @@ pub(super) async fn run(
         ClusterCommand::AcceptRestored(args) => changed::accept(&args, &client, output).await?,
         ClusterCommand::Release(args) => restored::release(&args, &client, output).await?,
         ClusterCommand::Status => {
-            let status = client.cluster_status().await.map_err(CliError::reading)?;
+            let status = client.cluster_status().await.map_err(CliError::from_query)?;
             if output.json() {
                 output.value(&json::status(&status));
             } else {
                 output.data(text::status(&status));
             }
-            if !health::is_well(&status) {
+            if !health::is_healthy(&status) {
                 return Ok(Exit::No);
             }
         }
         ClusterCommand::Nodes => {
-            let status = client.cluster_status().await.map_err(CliError::reading)?;
+            let status = client.cluster_status().await.map_err(CliError::from_query)?;
             if output.json() {
                 output.value(&status.nodes.iter().map(json::node).collect());
             } else {
                 output.data(text::nodes(&status, true));
-                output.talk(text::whose(&status));
+                output.talk(text::status_source(&status));
             }
         }
         ClusterCommand::Shards => {
-            let status = client.cluster_status().await.map_err(CliError::reading)?;
+            let status = client.cluster_status().await.map_err(CliError::from_query)?;
             if output.json() {
                 output.value(&status.shards.iter().map(|s| json::shard(&status, s)).collect());
             } else {
                 output.data(text::shards(&status));
-                output.talk(text::whose(&status));
+                output.talk(text::status_source(&status));
             }
         }
         ClusterCommand::Locate(args) => locate::run(&client, &args, output).await?,
         ClusterCommand::Plan(args) => {
             let plan = client
-                .cluster_plan(&args.wishes(&client).await?)
+                .cluster_plan(&args.requested_changes(&client).await?)
                 .await
-                .map_err(CliError::reading)?;
+                .map_err(CliError::from_query)?;
             if output.json() {
                 output.value(&json::plan(&plan));
             } else {
@@ -243,7 +243,13 @@ pub(super) async fn run(
             }
         }
         ClusterCommand::Apply(args) => {
-            return apply(&client, &args.wishes.wishes(&client).await?, &args.how, output).await;
+            return apply(
+                &client,
+                &args.wishes.requested_changes(&client).await?,
+                &args.how,
+                output,
+            )
+            .await;
         }
         ClusterCommand::Drain(args) => {
             let change = ClusterChange::Drain(args.node.id(&client).await?);
@@ -277,21 +283,22 @@ pub(super) async fn run(
             }
         }
         ClusterCommand::Pause(args) => {
-            return control(&client, &args, Control::Pause, output).await;
+            return control_change(&client, &args, Control::Pause, output).await;
         }
         ClusterCommand::Resume(args) => {
-            return control(&client, &args, Control::Resume, output).await;
+            return control_change(&client, &args, Control::Resume, output).await;
         }
         ClusterCommand::Cancel(args) => {
-            return control(&client, &args, Control::Cancel, output).await;
+            return control_change(&client, &args, Control::Cancel, output).await;
         }
         ClusterCommand::Verify(args) => {
-            let response = client.cluster_verify(&args.shard).await.map_err(CliError::reading)?;
+            let response =
+                client.cluster_verify(&args.shard).await.map_err(CliError::from_query)?;
             if output.json() {
-                output.value(&json::verify(&response));
+                output.value(&json::verification(&response));
             } else {
-                output.data(text::verify(&response, &node_names(&client).await));
-                output.talk(text::verdict(&response));
+                output.data(text::replica_hash_table(&response, &node_names(&client).await));
+                output.talk(text::verification_summary(&response));
             }
             return Ok(if response.equal { Exit::Done } else { Exit::No });
         }
@@ -308,7 +315,7 @@ async fn create_cluster(
     let created =
         if secure { client.cluster_init_secure().await? } else { client.cluster_init().await? };
     if secure && !created.guarded {
-        return Err(CliError::no(
+        return Err(CliError::failure(
             "the cluster was created, but is open because the node runs an earlier version; \
              upgrade it, then run `sojourn access enable`",
         ));
@@ -330,7 +337,7 @@ async fn create_cluster(
 /// Fetches the nodes' names for a message. If that fails, the message shows only their IDs.
 pub(crate) async fn node_names(client: &Client) -> NodeNames {
     let status = client.cluster_status().await;
-    status.as_ref().map(NodeNames::of).unwrap_or_default()
+    status.as_ref().map(NodeNames::from_status).unwrap_or_default()
 }
 
 async fn apply(
@@ -350,7 +357,7 @@ async fn apply(
         return Ok(Exit::Done);
     };
     if how.wait {
-        return follow::change(client, change, output).await;
+        return follow::wait_for_change(client, change, output).await;
     }
     if output.json() {
         output.value(&serde_json::json!({ "change": json::change(&change) }));
@@ -361,7 +368,7 @@ async fn apply(
     Ok(Exit::Done)
 }
 
-async fn control(
+async fn control_change(
     client: &Client,
     args: &ControlArgs,
     control: Control,

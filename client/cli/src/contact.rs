@@ -42,7 +42,7 @@ pub(super) async fn run(
     match command {
         ContactCommand::Put(args) => {
             let text = sojourn_formats::read_text(&args.file)
-                .map_err(|e| CliError::no(format!("{}: {e}", args.file.display())))?;
+                .map_err(|e| CliError::failure(format!("{}: {e}", args.file.display())))?;
             let saved = client.put_contact_policy_with_warnings(&text, args.actor.name());
             for warning in saved.await?.warnings {
                 output.talk(format_args!("warning: {warning}"));
@@ -51,7 +51,7 @@ pub(super) async fn run(
         }
 
         ContactCommand::Show => {
-            let policy = client.contact_policy().await.map_err(CliError::reading)?;
+            let policy = client.contact_policy().await.map_err(CliError::from_query)?;
             if output.json() {
                 let shown = policy.map(|policy| {
                     serde_json::json!({

@@ -12,15 +12,15 @@ pub struct CredentialArgs {
     /// `secret:NAME` names a secret from `sojourn secret set`. A relative path is resolved in the
     /// workspace's directory under `secrets.dir`. Credentials that you leave out keep their current
     /// location.
-    #[arg(long, value_name = "NAME=PATH", value_parser = assignment)]
+    #[arg(long, value_name = "NAME=PATH", value_parser = parse_assignment)]
     credential: Vec<(String, String)>,
     /// Environment variable on the server that holds a credential, such as `token=CRM_TOKEN`
-    #[arg(long, value_name = "NAME=VARIABLE", value_parser = assignment)]
+    #[arg(long, value_name = "NAME=VARIABLE", value_parser = parse_assignment)]
     credential_env: Vec<(String, String)>,
 }
 
 /// Parses `NAME=VALUE`.
-pub(super) fn assignment(text: &str) -> Result<(String, String), String> {
+pub(super) fn parse_assignment(text: &str) -> Result<(String, String), String> {
     let (name, value) = text.split_once('=').ok_or("expected a name, `=` and a value")?;
     Ok((name.to_owned(), value.to_owned()))
 }

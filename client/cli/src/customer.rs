@@ -135,29 +135,29 @@ pub(super) async fn run(
     match command {
         CustomerCommand::List(args) => list::run(&client, &args, output).await?,
         CustomerCommand::Messages(args) => {
-            crate::messages::of_customer(&client, args, output).await?
+            crate::messages::list_for_customer(&client, args, output).await?
         }
         CustomerCommand::Set(args) => set::run(&client, args, output).await?,
         CustomerCommand::Enrol(args) => return enrol::run(&client, &args, output).await,
         CustomerCommand::Import(args) => return import::run(&client, &args, output).await,
         CustomerCommand::Find(args) => {
             let found = client.find_customers(&args.prefix, args.limit).await;
-            find(&found.map_err(CliError::reading)?, output);
+            print_search_results(&found.map_err(CliError::from_query)?, output);
         }
         CustomerCommand::Show(args) => {
             let customer = client
                 .customer(&args.customer, Read::default())
                 .await
-                .map_err(CliError::reading)?;
+                .map_err(CliError::from_query)?;
             if output.json() {
                 output.value(&json::customer(&customer));
             } else {
-                output.data(text(&customer));
+                output.data(customer_text(&customer));
             }
         }
         CustomerCommand::Topics(args) => {
             let found = client.topics(&args.customer).await;
-            topics::print(&found.map_err(CliError::reading)?, output);
+            topics::print(&found.map_err(CliError::from_query)?, output);
         }
         CustomerCommand::Link(args) => linking::link(&client, &args, output).await?,
         CustomerCommand::Merge(args) => linking::merge(&client, &args, output).await?,
@@ -167,10 +167,11 @@ pub(super) async fn run(
         CustomerCommand::Erasure(args) => privacy::show(&client, &args, output).await?,
         CustomerCommand::Erasures(args) => privacy::list(&client, &args, output).await?,
         CustomerCommand::Retention(command) => {
-            retention::run(&client, retention::Subject::Customers, command, output).await?
+            retention::run(&client, retention::RetentionTarget::Customers, command, output).await?
         }
         CustomerCommand::HistoryRetention(command) => {
-            retention::run(&client, retention::Subject::History, command.into(), output).await?
+            retention::run(&client, retention::RetentionTarget::History, command.into(), output)
+                .await?
         }
         CustomerCommand::Downloads(command) => downloads::run(&client, command, output).await?,
         CustomerCommand::Unsubscribe(args) => set_consent(&client, &args, false, output).await?,
@@ -204,11 +205,11 @@ async fn set_consent(
     Ok(())
 }
 
-fn identifiers(identifiers: &[v1::Identifier]) -> String {
+fn identifiers_text(identifiers: &[v1::Identifier]) -> String {
     identifiers.iter().map(|i| show::identifier(Some(i))).collect::<Vec<_>>().join(", ")
 }
 
-fn find(found: &v1::FindCustomersResponse, output: &mut Output) {
+fn print_search_results(found: &v1::FindCustomersResponse, output: &mut Output) {
     if output.json() {
         for customer in &found.customers {
             output.line(&json::found_customer(customer));
@@ -218,7 +219,7 @@ fn find(found: &v1::FindCustomersResponse, output: &mut Output) {
     } else {
         let mut table = Table::new(&[("customer", Align::Left), ("journeys", Align::Right)]);
         for customer in &found.customers {
-            let names = identifiers(&customer.identifiers);
+            let names = identifiers_text(&customer.identifiers);
             table.row([names, customer.inside.to_string()]);
         }
         output.data(table);
@@ -226,7 +227,7 @@ fn find(found: &v1::FindCustomersResponse, output: &mut Output) {
     if found.more {
         output.talk("there may be more: use a longer prefix, or raise --limit");
     }
-    output.missing(&found.missing_shards);
+    output.warn_missing_shards(&found.missing_shards);
 }
 
 fn consent_text(consent: Option<&v1::CustomerConsent>) -> String {
@@ -251,8 +252,8 @@ fn suppression_text(entry: &v1::Suppression) -> String {
     format!("{} is on the suppression list ({reason})", entry.address)
 }
 
-fn text(customer: &v1::GetCustomerResponse) -> String {
-    let mut lines = vec![identifiers(&customer.identifiers)];
+fn customer_text(customer: &v1::GetCustomerResponse) -> String {
+    let mut lines = vec![identifiers_text(&customer.identifiers)];
     let links = customer.links.iter().map(linking::link_text);
     let conflicts = customer.conflicts.iter().map(linking::conflict_text);
     lines.extend(links.chain(conflicts).map(|line| format!("  {line}")));

@@ -60,11 +60,11 @@ pub struct PeriodArgs {
     time_zone: Option<String>,
     /// Value for one of the dashboard's filters, such as Country=NL; repeat the flag for more
     /// values or filters
-    #[arg(long, value_name = "TITLE=VALUE", value_parser = selection)]
+    #[arg(long, value_name = "TITLE=VALUE", value_parser = parse_selection)]
     filter: Vec<DashboardSelection>,
 }
 
-fn selection(text: &str) -> Result<DashboardSelection, &'static str> {
+fn parse_selection(text: &str) -> Result<DashboardSelection, &'static str> {
     let (title, value) =
         text.split_once('=').ok_or("expected a filter's title and a value, such as Country=NL")?;
     Ok(DashboardSelection { title: title.to_owned(), values: vec![value.to_owned()] })
@@ -136,19 +136,19 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let missing = |name: &str| CliError::no(format!("there is no dashboard {name:?}"));
+    let missing = |name: &str| CliError::failure(format!("there is no dashboard {name:?}"));
     let client = global.client().await?;
     // The first computation of a dashboard may have to read the workspace's history.
     let patient = client.with_deadline(DEADLINE_MAX);
 
     match command {
         DashboardCommand::List => {
-            let dashboards = client.dashboards().await.map_err(CliError::reading)?;
+            let dashboards = client.dashboards().await.map_err(CliError::from_query)?;
             print::list(&dashboards, output);
         }
 
         DashboardCommand::Show(args) => {
-            let dashboards = client.dashboards().await.map_err(CliError::reading)?;
+            let dashboards = client.dashboards().await.map_err(CliError::from_query)?;
             let found = dashboards
                 .iter()
                 .find(|one| one.name == args.name)
@@ -161,11 +161,11 @@ pub(super) async fn run(
         }
 
         DashboardCommand::Put(args) => {
-            let text = read(&args.file)?;
-            let saved = client
-                .put_dashboard(&text, None, args.actor.name())
-                .await
-                .map_err(|e| in_file(&args.file, &e).unwrap_or_else(|| e.into()))?;
+            let text = read_dashboard_file(&args.file)?;
+            let saved =
+                client.put_dashboard(&text, None, args.actor.name()).await.map_err(|e| {
+                    validation_error_in_file(&args.file, &e).unwrap_or_else(|| e.into())
+                })?;
             let dashboard = saved.dashboard.unwrap_or_default();
             if output.json() {
                 output.value(&print::dashboard_json(&dashboard))
@@ -176,7 +176,7 @@ pub(super) async fn run(
         }
 
         DashboardCommand::Run(args) => {
-            let text = args.file.as_deref().map(read).transpose()?;
+            let text = args.file.as_deref().map(read_dashboard_file).transpose()?;
             let request = RunDashboardRequest {
                 audience: String::new(),
                 workspace: String::new(),
@@ -189,8 +189,8 @@ pub(super) async fn run(
             let result = patient.run_dashboard(request).await.map_err(|error| {
                 args.file
                     .as_deref()
-                    .and_then(|file| in_file(file, &error))
-                    .unwrap_or_else(|| CliError::reading(error))
+                    .and_then(|file| validation_error_in_file(file, &error))
+                    .unwrap_or_else(|| CliError::from_query(error))
             })?;
             print::result(&result, output);
 
@@ -198,7 +198,7 @@ pub(super) async fn run(
             let all = result.cards.len();
             if failed > 0 {
                 let text = format!("{failed} of {all} cards could not be computed");
-                return Err(CliError::no(text));
+                return Err(CliError::failure(text));
             }
         }
 
@@ -214,7 +214,7 @@ pub(super) async fn run(
             let deliveries = patient.send_dashboard(request).await?;
             print::deliveries(&deliveries, output);
             if deliveries.iter().any(|delivery| !delivery.sent) {
-                return Err(CliError::no("the report did not reach every recipient"));
+                return Err(CliError::failure("the report did not reach every recipient"));
             }
         }
 
@@ -252,18 +252,18 @@ pub(super) async fn run(
 }
 
 /// A validation error, prefixed with the file's name.
-fn in_file(file: &Path, error: &Error) -> Option<CliError> {
+fn validation_error_in_file(file: &Path, error: &Error) -> Option<CliError> {
     let violation = error.violations().first()?;
     let why = match violation.field.as_str() {
         "text" => violation.description.clone(),
         "dashboard" => violation.to_string(),
         _ => return None,
     };
-    Some(CliError::no(format!("{}: {why}", file.display())))
+    Some(CliError::failure(format!("{}: {why}", file.display())))
 }
 
-fn read(file: &Path) -> Result<String, CliError> {
-    let failed = |why: String| CliError::no(format!("{}: {why}", file.display()));
+fn read_dashboard_file(file: &Path) -> Result<String, CliError> {
+    let failed = |why: String| CliError::failure(format!("{}: {why}", file.display()));
     let text = sojourn_formats::read_text(file).map_err(|error| failed(error.to_string()))?;
     if text.trim().is_empty() { Err(failed("the file is empty".to_owned())) } else { Ok(text) }
 }

@@ -34,7 +34,7 @@ pub(super) fn warn(warnings: &[String], output: &mut Output) {
         warning: true,
         ..Default::default()
     });
-    crate::problems::tell_wire("", &Vec::from_iter(problems), output);
+    crate::problems::print_server_problems("", &Vec::from_iter(problems), output);
 }
 
 pub(super) fn to_json(email: Option<&Email>) -> Value {

@@ -59,17 +59,17 @@ pub struct PutArgs {
     #[arg(long, value_name = "PATH")]
     secret_file: Option<String>,
     /// How long to wait for a response [default: 15s]
-    #[arg(long, value_name = "TIME", value_parser = args::duration)]
+    #[arg(long, value_name = "TIME", value_parser = args::parse_duration)]
     timeout: Option<Duration>,
     /// Maximum attempts per webhook, not counting 429 and 503 responses [default: as many as fit in
     /// 3 days]
     #[arg(long, value_name = "N")]
     attempts: Option<u32>,
     /// Delay before the first retry [default: 1s]
-    #[arg(long, value_name = "TIME", value_parser = args::duration)]
+    #[arg(long, value_name = "TIME", value_parser = args::parse_duration)]
     backoff_first: Option<Duration>,
     /// Maximum delay between retries [default: 1h, or 10m with --attempts]
-    #[arg(long, value_name = "TIME", value_parser = args::duration)]
+    #[arg(long, value_name = "TIME", value_parser = args::parse_duration)]
     backoff_max: Option<Duration>,
     /// Maximum number of concurrent requests [default: 16]
     #[arg(long, value_name = "N")]
@@ -81,7 +81,7 @@ pub struct PutArgs {
     #[arg(long, value_name = "N")]
     breaker_failures: Option<u32>,
     /// How long the breaker stays open before a trial request [default: 30s]
-    #[arg(long, value_name = "TIME", value_parser = args::duration)]
+    #[arg(long, value_name = "TIME", value_parser = args::parse_duration)]
     breaker_pause: Option<Duration>,
     #[command(flatten)]
     by: ActorArgs,
@@ -121,20 +121,20 @@ pub(super) async fn run(
                 credentials: put.credentials.into_proto(),
                 secret_env: put.secret_env.unwrap_or_default(),
                 secret_file: put.secret_file.unwrap_or_default(),
-                timeout_ms: milliseconds("timeout", put.timeout)?,
+                timeout_ms: flag_as_millis("timeout", put.timeout)?,
                 attempts: put.attempts.unwrap_or_default(),
-                backoff_first_ms: milliseconds("backoff-first", put.backoff_first)?,
-                backoff_max_ms: milliseconds("backoff-max", put.backoff_max)?,
-                concurrency: number("concurrency", put.concurrency)?,
-                rate: rate(put.rate)?,
-                breaker_failures: number("breaker-failures", put.breaker_failures)?,
-                breaker_pause_ms: milliseconds("breaker-pause", put.breaker_pause)?,
+                backoff_first_ms: flag_as_millis("backoff-first", put.backoff_first)?,
+                backoff_max_ms: flag_as_millis("backoff-max", put.backoff_max)?,
+                concurrency: validate_count("concurrency", put.concurrency)?,
+                rate: validate_rate(put.rate)?,
+                breaker_failures: validate_count("breaker-failures", put.breaker_failures)?,
+                breaker_pause_ms: flag_as_millis("breaker-pause", put.breaker_pause)?,
                 ..Default::default()
             };
             let uses_new_fields = !matches!(endpoint.definition.trim(), "" | "{}")
                 || endpoint.credentials.iter().any(|c| !credentials::location(c).is_empty());
 
-            let reset = limits::keep_or_warn(&client, &mut endpoint).await?;
+            let reset = limits::keep_omitted_limits_or_warn(&client, &mut endpoint).await?;
             let saved = client.put_endpoint_with_warnings(endpoint, put.by.name()).await?;
             for warning in saved.warnings.iter().chain(&reset) {
                 output.talk(format_args!("warning: {warning}"));
@@ -143,7 +143,7 @@ pub(super) async fn run(
             let endpoint = saved.endpoint.unwrap_or_default();
             if uses_new_fields && endpoint.definition.is_empty() && endpoint.credentials.is_empty()
             {
-                return Err(CliError::no(
+                return Err(CliError::failure(
                     "the server saved the endpoint without its definition and credentials, because it runs an earlier \
                      version; upgrade it and run this command again",
                 ));
@@ -157,7 +157,7 @@ pub(super) async fn run(
         }
 
         EndpointCommand::List => {
-            let response = client.endpoint_states().await.map_err(CliError::reading)?;
+            let response = client.endpoint_states().await.map_err(CliError::from_query)?;
             let endpoints = &response.endpoints;
             let state = |e: &v1::Endpoint| response.states.iter().find(|s| s.name == e.name);
             if output.json() {
@@ -166,12 +166,12 @@ pub(super) async fn run(
             } else if endpoints.is_empty() {
                 output.talk("no endpoints; create one with `sojourn endpoint put NAME --url URL`");
             } else {
-                output.data(table(&response));
+                output.data(endpoints_table(&response));
             }
         }
 
         EndpointCommand::Show(args) => {
-            let all = client.endpoint_states().await.map_err(CliError::reading)?;
+            let all = client.endpoint_states().await.map_err(CliError::from_query)?;
             describe(&all, &args, output)?;
         }
         EndpointCommand::Try(args) => return trial::run(&client, args, output).await,
@@ -186,12 +186,12 @@ pub(super) async fn run(
 
 fn read_definition(path: PathBuf) -> Result<String, CliError> {
     match sojourn_formats::read_text(&path) {
-        Ok(text) if text.trim().is_empty() => Err(CliError::no(format!(
+        Ok(text) if text.trim().is_empty() => Err(CliError::failure(format!(
             "{} is empty; to remove the definition, use a file that contains `{{}}`",
             path.display()
         ))),
         Ok(text) => Ok(text),
-        Err(error) => Err(CliError::no(format!("{}: {error}", path.display()))),
+        Err(error) => Err(CliError::failure(format!("{}: {error}", path.display()))),
     }
 }
 
@@ -202,7 +202,9 @@ fn describe(
 ) -> Result<(), CliError> {
     let name = &args.name;
     let endpoint = all.endpoints.iter().find(|e| e.name == *name).ok_or_else(|| {
-        CliError::no(format!("there is no endpoint {name}; `sojourn endpoint list` shows them"))
+        CliError::failure(format!(
+            "there is no endpoint {name}; `sojourn endpoint list` shows them"
+        ))
     })?;
     let state = all.states.iter().find(|s| s.name == *name);
     let operations: Vec<_> =
@@ -217,7 +219,7 @@ fn describe(
     } else {
         output.data(format_args!("endpoint    {name}\nurl         {}", endpoint.url));
         if let Some(state) = state {
-            output.data(format_args!("breaker     {}", breaker(state)));
+            output.data(format_args!("breaker     {}", breaker_text(state)));
         }
         for one in &endpoint.credentials {
             output.data(format_args!("credential  {} in {}", one.name, credentials::location(one)));
@@ -260,7 +262,7 @@ pub(super) fn operations_json(operations: &[v1::EndpointOperation]) -> serde_jso
     operations.iter().map(operation).collect()
 }
 
-fn milliseconds(flag: &str, time: Option<Duration>) -> Result<u32, CliError> {
+fn flag_as_millis(flag: &str, time: Option<Duration>) -> Result<u32, CliError> {
     match time {
         None => Ok(0),
         Some(time) => match u32::try_from(time.as_millis()) {
@@ -274,7 +276,7 @@ fn milliseconds(flag: &str, time: Option<Duration>) -> Result<u32, CliError> {
     }
 }
 
-fn number(flag: &str, number: Option<u32>) -> Result<u32, CliError> {
+fn validate_count(flag: &str, number: Option<u32>) -> Result<u32, CliError> {
     match number {
         None => Ok(0),
         // The API would treat 0 as the default.
@@ -283,7 +285,7 @@ fn number(flag: &str, number: Option<u32>) -> Result<u32, CliError> {
     }
 }
 
-fn rate(rate: Option<f64>) -> Result<f64, CliError> {
+fn validate_rate(rate: Option<f64>) -> Result<f64, CliError> {
     match rate {
         None => Ok(0.0),
         Some(rate) if rate.is_finite() && rate > 0.0 => Ok(rate),
@@ -291,7 +293,7 @@ fn rate(rate: Option<f64>) -> Result<f64, CliError> {
     }
 }
 
-fn table(response: &v1::ListEndpointsResponse) -> Table {
+fn endpoints_table(response: &v1::ListEndpointsResponse) -> Table {
     let mut table = Table::new(&[
         ("name", Align::Left),
         ("url", Align::Left),
@@ -326,7 +328,7 @@ fn table(response: &v1::ListEndpointsResponse) -> Table {
             timeout,
             or(e.concurrency, 16).to_string(),
             Some(e.rate).filter(|r| *r > 0.0).map_or_else(|| "-".to_owned(), |r| format!("{r}/s")),
-            state.map_or_else(|| "-".to_owned(), breaker),
+            state.map_or_else(|| "-".to_owned(), breaker_text),
             state.map_or_else(|| "-".to_owned(), |s| show::count(s.running)),
             state.map_or_else(|| "-".to_owned(), |s| show::count(s.waiting)),
         ]);
@@ -335,7 +337,7 @@ fn table(response: &v1::ListEndpointsResponse) -> Table {
 }
 
 /// The unavailable endpoints that pending actions are waiting for.
-pub(super) async fn waited_for(
+pub(super) async fn describe_blocking_endpoints(
     client: &sojourn_sdk::Client,
     execution: &v1::Execution,
 ) -> Vec<String> {
@@ -355,14 +357,14 @@ pub(super) async fn waited_for(
         .iter()
         .filter(|s| to.contains(s.name.as_str()))
         .filter(|s| s.breaker() != v1::Breaker::Closed)
-        .map(|s| format!("endpoint   {}: {}", s.name, breaker(s)))
+        .map(|s| format!("endpoint   {}: {}", s.name, breaker_text(s)))
         .collect()
 }
 
 /// `closed`, or why nothing is sent, since when, and when the next attempt comes or what to do:
 /// `open until 2026-11-22T01:00:00.000Z, failing since 2026-11-22T00:10:00.000Z (10 failures: 503
 /// …)`.
-fn breaker(state: &v1::EndpointState) -> String {
+fn breaker_text(state: &v1::EndpointState) -> String {
     let since = show::time(state.failing_since);
     if state.disabled {
         let error: String = state.error.chars().take(120).collect();
@@ -397,7 +399,7 @@ mod tests {
             ..Default::default()
         };
         assert_eq!(
-            breaker(&open),
+            breaker_text(&open),
             "open until 2011-09-30T22:38:44.546Z, failing since 2011-09-30T22:38:40.000Z (3 failures: connection refused)"
         );
         let gone = v1::EndpointState {
@@ -407,7 +409,7 @@ mod tests {
             ..open
         };
         assert_eq!(
-            breaker(&gone),
+            breaker_text(&gone),
             "disabled since 2011-09-30T22:38:40.000Z, until you run `endpoint put` again: answered 410 Gone"
         );
     }

@@ -8,11 +8,11 @@ mod weekly;
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, endpoint, json, show};
-use filter::{FilterArgs, status_of};
+use filter::{FilterArgs, status_to_proto};
 use futures_util::StreamExt as _;
 use sojourn_proto::v1;
 use sojourn_sdk::{Command, ExecutionRef, Identifier, Read, Watched};
-use text::{entry_text, one, why_text};
+use text::{entry_text, execution_text, why_text};
 
 /// `sojourn execution …`.
 #[derive(Debug, clap::Subcommand)]
@@ -279,13 +279,14 @@ pub(super) async fn run(
         ExecutionCommand::Weekly(args) => return weekly::run(&client, args, output).await,
         ExecutionCommand::Watch(args) => return watch(&client, args, output).await,
         ExecutionCommand::Show(args) => {
-            let response = client.get(&args.reference()?, read).await.map_err(CliError::reading)?;
+            let response =
+                client.get(&args.reference()?, read).await.map_err(CliError::from_query)?;
             let execution = response.execution.unwrap_or_default();
             if output.json() {
                 output.value(&json::execution(&execution));
             } else {
-                output.data(one(&execution));
-                for line in endpoint::waited_for(&client, &execution).await {
+                output.data(execution_text(&execution));
+                for line in endpoint::describe_blocking_endpoints(&client, &execution).await {
                     output.data(line);
                 }
             }
@@ -294,11 +295,11 @@ pub(super) async fn run(
             let named = args.journey.is_none() && args.id.is_none();
             let mut entries = std::pin::pin!(client.timeline(args.reference()?, read));
             while let Some(entry) = entries.next().await {
-                entry_out(&entry.map_err(CliError::reading)?, named, output);
+                print_timeline_entry(&entry.map_err(CliError::from_query)?, named, output);
             }
         }
         ExecutionCommand::Why(args) => {
-            let why = client.why(&args.reference()?, read).await.map_err(CliError::reading)?;
+            let why = client.why(&args.reference()?, read).await.map_err(CliError::from_query)?;
             if output.json() {
                 output.value(&json::why(&why));
             } else {
@@ -310,63 +311,63 @@ pub(super) async fn run(
             let execution = args.execution.reference()?;
             let command = args.by.command();
             let moved = client.override_(&execution, &args.to, args.run_actions, &command);
-            commanded(moved.await, &command, output)?;
+            report_command_result(moved.await, &command, output)?;
         }
         ExecutionCommand::Migrate(args) => {
             let execution = args.execution.reference()?;
             let command = args.by.command();
             let migration = args.versions.migration()?;
             let migrated = client.migrate(&execution, &migration, &command).await;
-            commanded(migrated, &command, output)?;
+            report_command_result(migrated, &command, output)?;
         }
         ExecutionCommand::Hold(args) => {
             let execution = args.execution.reference()?;
             let command = args.by.command();
-            commanded(client.hold(&execution, &command).await, &command, output)?;
+            report_command_result(client.hold(&execution, &command).await, &command, output)?;
         }
         ExecutionCommand::Clear(args) => {
             let execution = args.execution.reference()?;
             let command = args.by.command();
             let cleared = client.clear_incident(&execution, &command).await;
-            commanded(cleared, &command, output)?;
+            report_command_result(cleared, &command, output)?;
         }
         ExecutionCommand::Resume(args) => {
             let execution = args.execution.reference()?;
             let command = args.by.command();
-            commanded(client.resume(&execution, &command).await, &command, output)?;
+            report_command_result(client.resume(&execution, &command).await, &command, output)?;
         }
         ExecutionCommand::Stop(args) => {
             let execution = args.execution.reference()?;
             let command = args.by.command();
             let stopped = client.stop(&execution, args.outcome.as_deref(), &command);
-            commanded(stopped.await, &command, output)?;
+            report_command_result(stopped.await, &command, output)?;
         }
         ExecutionCommand::Retry(args) => {
             let command = args.by.command();
             let execution = args.execution.reference()?;
             let response =
                 client.retry_action(&execution, args.action, args.new_key, &command).await;
-            commanded(response, &command, output)?;
+            report_command_result(response, &command, output)?;
         }
         ExecutionCommand::Skip(args) => {
             let command = args.by.command();
             let execution = args.execution.reference()?;
             let response = client.skip_action(&execution, args.action, &command).await;
-            commanded(response, &command, output)?;
+            report_command_result(response, &command, output)?;
         }
     }
 
     Ok(Exit::Done)
 }
 
-fn commanded(
+fn report_command_result(
     answer: Result<v1::CommandResponse, sojourn_sdk::Error>,
     command: &Command,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let answer = answer.map_err(|error| CliError::of_command(error, &command.id))?;
+    let answer = answer.map_err(|error| CliError::from_command(error, &command.id))?;
     if answer.content_differs {
-        return Err(CliError::no(format!(
+        return Err(CliError::failure(format!(
             "the id {} was already used for a different command, so this one was not run; give it a new id",
             command.id
         )));
@@ -400,11 +401,11 @@ async fn list(
         client
             .start_download(v1::DownloadList::Executions, journey)
             .await
-            .map_err(CliError::reading)?;
+            .map_err(CliError::from_query)?;
     }
 
     let condition = v1::ExecutionFilter {
-        r#where: filter_args.whole_condition(),
+        r#where: filter_args.combined_condition(),
         visited: filter_args.visited,
         moved: filter_args.moved,
         batches: filter_args.batch,
@@ -416,13 +417,13 @@ async fn list(
         ..Default::default()
     };
     let condition = (condition != v1::ExecutionFilter::default()).then_some(condition);
-    let order = args.order.map_or(v1::ExecutionOrder::Unspecified, order_of);
+    let order = args.order.map_or(v1::ExecutionOrder::Unspecified, order_to_proto);
     // Use the top-level fields rather than `filter` where possible, because older servers
     // understand them too.
     let mut all = std::pin::pin!(client.list_by(v1::ListExecutionsRequest {
         journey: filter_args.journey.clone().unwrap_or_default(),
         stage: filter_args.stage.unwrap_or_default(),
-        statuses: filter_args.status.into_iter().map(|s| status_of(s).into()).collect(),
+        statuses: filter_args.status.into_iter().map(|s| status_to_proto(s).into()).collect(),
         customer: filter_args.customer.as_ref().map(Identifier::wire),
         version: filter_args.version.unwrap_or_default(),
         incident: filter_args.incident.then_some(true),
@@ -447,7 +448,7 @@ async fn list(
     let mut shown = 0;
     let mut more = false;
     while let Some(execution) = all.next().await {
-        let e = execution.map_err(CliError::reading)?;
+        let e = execution.map_err(CliError::from_query)?;
         if shown == limit {
             more = true;
             break;
@@ -505,8 +506,10 @@ async fn count(
     args: CountArgs,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let counted =
-        client.count(args.filter.wire(), args.by_stage).await.map_err(CliError::reading)?;
+    let counted = client
+        .count(args.filter.into_proto(), args.by_stage)
+        .await
+        .map_err(CliError::from_query)?;
     for warning in &counted.warnings {
         output.talk(format_args!("warning: {warning}"));
     }
@@ -537,11 +540,11 @@ async fn count(
         output.data(table);
     }
 
-    output.missing(&counted.missing_shards);
+    output.warn_missing_shards(&counted.missing_shards);
     Ok(Exit::Done)
 }
 
-fn order_of(order: OrderArg) -> v1::ExecutionOrder {
+fn order_to_proto(order: OrderArg) -> v1::ExecutionOrder {
     match order {
         OrderArg::Started => v1::ExecutionOrder::Started,
         OrderArg::Entered => v1::ExecutionOrder::Entered,
@@ -558,11 +561,11 @@ async fn watch(
     let journey = args.journey.unwrap_or_default();
     let id = args.id.unwrap_or_default();
     let seen =
-        client.watch(&journey, &id, args.customer.as_ref()).await.map_err(CliError::reading)?;
+        client.watch(&journey, &id, args.customer.as_ref()).await.map_err(CliError::from_query)?;
     let mut seen = std::pin::pin!(seen);
     let mut announced = false;
     while let Some(what) = seen.next().await {
-        match what.map_err(CliError::reading)? {
+        match what.map_err(CliError::from_query)? {
             // Each shard announces its own start.
             Watched::Started(_) if announced => {}
             Watched::Started(_) => {
@@ -572,7 +575,7 @@ async fn watch(
             Watched::Missed(count) => output.talk(format_args!(
                 "{count} entries were missed because they were not read fast enough"
             )),
-            Watched::Entry(entry) => entry_out(&entry, id.is_empty(), output),
+            Watched::Entry(entry) => print_timeline_entry(&entry, id.is_empty(), output),
         }
     }
     Err(CliError::new(Exit::Unreachable, "the server ended the watch; start it again"))
@@ -580,7 +583,7 @@ async fn watch(
 
 /// Prints a timeline entry. Set `named` to include the execution ID when the output mixes several
 /// executions.
-fn entry_out(entry: &v1::TimelineEntry, named: bool, output: &mut Output) {
+fn print_timeline_entry(entry: &v1::TimelineEntry, named: bool, output: &mut Output) {
     if output.json() {
         output.line(&json::timeline_entry(entry));
     } else {

@@ -54,7 +54,7 @@ impl CliError {
         CliError { exit, text: text.into() }
     }
 
-    pub fn no(text: impl Into<String>) -> CliError {
+    pub fn failure(text: impl Into<String>) -> CliError {
         CliError::new(Exit::No, text)
     }
 
@@ -64,7 +64,7 @@ impl CliError {
 
     /// Converts a failed command. If its outcome is unknown, the message says how to retry it with
     /// the same ID.
-    pub fn of_command(error: Error, id: &str) -> CliError {
+    pub fn from_command(error: Error, id: &str) -> CliError {
         let mut failed = CliError::from(error);
         if failed.exit == Exit::Unknown {
             failed.text += &format!("; it is safe to repeat the command with --command-id {id}");
@@ -73,13 +73,13 @@ impl CliError {
     }
 
     /// Converts a failed query. A query changes nothing, so its outcome is never unknown.
-    pub fn reading(error: Error) -> CliError {
+    pub fn from_query(error: Error) -> CliError {
         let exit = match error.code() {
             Code::Unreachable | Code::Overloaded | Code::Deadline => Exit::Unreachable,
             Code::Internal => Exit::Bug,
             _ => Exit::No,
         };
-        CliError::new(exit, readable(&error))
+        CliError::new(exit, user_message(&error))
     }
 }
 
@@ -89,11 +89,11 @@ impl From<Error> for CliError {
         if error.is_unknown() {
             let text = format!(
                 "outcome unknown: {}; check the result before trying again",
-                readable(&error)
+                user_message(&error)
             );
             return CliError::new(Exit::Unknown, text);
         }
-        CliError::reading(error)
+        CliError::from_query(error)
     }
 }
 
@@ -101,14 +101,14 @@ impl From<OpenError> for CliError {
     /// A mapping that does not fit its file is a usage error.
     fn from(error: OpenError) -> CliError {
         match error {
-            OpenError::File(text) => CliError::no(text),
+            OpenError::File(text) => CliError::failure(text),
             OpenError::Mapping(text) => CliError::usage(text),
         }
     }
 }
 
 /// Formats an error for the user, with the retry delay if the server is overloaded.
-fn readable(error: &Error) -> String {
+fn user_message(error: &Error) -> String {
     let mut text = error.to_string();
     if text.is_empty() {
         text = format!("the server returned {} without a message", error.code().word());
@@ -143,7 +143,7 @@ mod tests {
         assert_eq!(CliError::from(OpenError::Mapping(text())).exit, Exit::Usage);
         assert_eq!(CliError::from(OpenError::File(text())).exit, Exit::No);
         assert_eq!(
-            CliError::reading(Error::new(Code::Deadline, "x").unknown()).exit,
+            CliError::from_query(Error::new(Code::Deadline, "x").unknown()).exit,
             Exit::Unreachable
         );
     }

@@ -8,7 +8,7 @@ use crate::exit::{CliError, Exit};
 use crate::output::Output;
 use crate::period::TimeArg;
 use crate::{GlobalOpts, show};
-use pages::Pages;
+use pages::PageReader;
 use serde_json::json;
 use sojourn_formats::write::{Column, TableFormat, TableWriter};
 use sojourn_proto::v1::{self, ExportTable};
@@ -84,7 +84,7 @@ pub struct ExportArgs {
 }
 
 /// An export that is ready to run.
-struct Job {
+struct ExportJob {
     args: ExportArgs,
     client: Client,
     selection: v1::ExportSelection,
@@ -93,7 +93,7 @@ struct Job {
 }
 
 /// The result of an export.
-struct Exported {
+struct ExportSummary {
     started: v1::StartExportResponse,
     rows: u64,
     /// How many of the rows an interrupted run had fetched, if this one resumed it.
@@ -106,7 +106,7 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let job = Job {
+    let job = ExportJob {
         selection: args.selection()?,
         format: args.format(output)?,
         after: args.previous_position()?,
@@ -115,12 +115,12 @@ pub(super) async fn run(
     };
     let exported = match &job.args.output {
         Some(path) => file::export(&job, path, output).await?,
-        None => match to_standard_output(&job, output).await? {
+        None => match export_to_stdout(&job, output).await? {
             Some(exported) => exported,
             None => return Ok(Exit::Done),
         },
     };
-    report(&job, &exported, output);
+    print_summary(&job, &exported, output);
     Ok(Exit::Done)
 }
 
@@ -189,16 +189,18 @@ impl ExportArgs {
             Ok(text) if text.trim().is_empty() => Ok(None),
             Ok(text) => Ok(Some(text.trim().to_owned())),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(CliError::no(format!("cannot read {}: {error}", path.display()))),
+            Err(error) => {
+                Err(CliError::failure(format!("cannot read {}: {error}", path.display())))
+            }
         }
     }
 }
 
-impl Job {
+impl ExportJob {
     async fn start(&self) -> Result<v1::StartExportResponse, CliError> {
         let selection = self.selection.clone();
         let after = self.after.as_deref();
-        self.client.start_export(selection, after).await.map_err(CliError::reading)
+        self.client.start_export(selection, after).await.map_err(CliError::from_query)
     }
 
     fn writer<W: Write + Send>(
@@ -215,27 +217,30 @@ impl Job {
         let Some(path) = &self.args.state else {
             return Ok(());
         };
-        let saved = file::Replacement::create(path).and_then(|mut new| {
+        let saved = file::AtomicFile::create(path).and_then(|mut new| {
             writeln!(new.file, "{}", started.position)?;
             new.commit()
         });
-        saved.map_err(|error| cannot_write(path, &error))
+        saved.map_err(|error| write_error(path, &error))
     }
 }
 
-fn cannot_write(path: &Path, error: &io::Error) -> CliError {
-    CliError::no(format!("cannot write {}: {error}", path.display()))
+fn write_error(path: &Path, error: &io::Error) -> CliError {
+    CliError::failure(format!("cannot write {}: {error}", path.display()))
 }
 
 /// Returns `None` if the reader closed the pipe early, as `head` does.
-async fn to_standard_output(job: &Job, output: &mut Output) -> Result<Option<Exported>, CliError> {
+async fn export_to_stdout(
+    job: &ExportJob,
+    output: &mut Output,
+) -> Result<Option<ExportSummary>, CliError> {
     let to_error = |error: io::Error| match error.kind() {
         io::ErrorKind::BrokenPipe if job.args.state.is_none() => Ok(None),
-        _ => Err(CliError::no(format!("cannot write the export: {error}"))),
+        _ => Err(CliError::failure(format!("cannot write the export: {error}"))),
     };
     let started = job.start().await?;
     let has_bar = output.terminal() && !io::IsTerminal::is_terminal(&io::stdout());
-    let mut pages = Pages::new(job, started.cursor.clone(), 0, has_bar);
+    let mut pages = PageReader::new(job, started.cursor.clone(), 0, has_bar);
     let mut writer = match job.writer(&started, output.stream()) {
         Ok(writer) => writer,
         Err(error) => return to_error(error),
@@ -250,10 +255,10 @@ async fn to_standard_output(job: &Job, output: &mut Output) -> Result<Option<Exp
         Err(error) => return to_error(error),
     };
     job.save_position(&started)?;
-    Ok(Some(Exported { started, rows: pages.rows, resumed: None, notes }))
+    Ok(Some(ExportSummary { started, rows: pages.rows, resumed: None, notes }))
 }
 
-fn report(job: &Job, exported: &Exported, output: &mut Output) {
+fn print_summary(job: &ExportJob, exported: &ExportSummary, output: &mut Output) {
     let hint = match job.format {
         TableFormat::Csv => ", and so does --exact",
         _ => "",

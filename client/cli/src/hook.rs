@@ -52,14 +52,15 @@ pub struct NameArgs {
 }
 
 fn read_file(path: &Path) -> Result<String, CliError> {
-    sojourn_formats::read_text(path).map_err(|e| CliError::no(format!("{}: {e}", path.display())))
+    sojourn_formats::read_text(path)
+        .map_err(|e| CliError::failure(format!("{}: {e}", path.display())))
 }
 
 fn read_document(path: &Path) -> Result<String, CliError> {
     let text = read_file(path)?;
     match Definition::parse(&text) {
         Ok(_) => Ok(text),
-        Err(why) => Err(CliError::no(format!("{}: {why}", path.display()))),
+        Err(why) => Err(CliError::failure(format!("{}: {why}", path.display()))),
     }
 }
 
@@ -100,11 +101,11 @@ pub(super) async fn run(
         HookCommand::Put(args) => put::run(&args, &client, output).await?,
         HookCommand::List => list_hooks(&client, output).await?,
         HookCommand::Show(args) => {
-            let found = client.hook(&args.name).await.map_err(CliError::reading)?;
+            let found = client.hook(&args.name).await.map_err(CliError::from_query)?;
             match found.hook.as_ref().filter(|_| args.document) {
                 None => print(&found, output),
                 Some(hook) if hook.document.is_empty() => {
-                    return Err(CliError::no(format!("hook {} has no document", hook.name)));
+                    return Err(CliError::failure(format!("hook {} has no document", hook.name)));
                 }
                 Some(hook) if output.json() => output.value(&json!({ "document": hook.document })),
                 Some(hook) => output.data(hook.document.trim_end()),
@@ -139,7 +140,7 @@ pub(super) async fn run(
         }
         HookCommand::Delete(args) => {
             if !client.delete_hook(&args.name, args.actor.name()).await? {
-                return Err(CliError::no(format!("there is no hook {:?}", args.name)));
+                return Err(CliError::failure(format!("there is no hook {:?}", args.name)));
             }
             output.talk(format_args!("hook {} deleted", args.name));
         }
@@ -148,7 +149,7 @@ pub(super) async fn run(
 }
 
 async fn list_hooks(client: &sojourn_sdk::Client, output: &mut Output) -> Result<(), CliError> {
-    let response = client.hooks_with_activity().await.map_err(CliError::reading)?;
+    let response = client.hooks_with_activity().await.map_err(CliError::from_query)?;
     let hooks = response.hooks;
     let activity = |name: &str| response.activity.get(name).copied().unwrap_or_default();
 
@@ -179,13 +180,19 @@ async fn list_hooks(client: &sojourn_sdk::Client, output: &mut Output) -> Result
     ]);
     for hook in &hooks {
         let last_delivery = show::time(activity(&hook.name).last_delivery_at);
-        table.row([hook.name.clone(), kind(hook), customer(hook), who(hook), last_delivery]);
+        table.row([
+            hook.name.clone(),
+            signal_type_text(hook),
+            customer_mapping_text(hook),
+            accepted_senders_text(hook),
+            last_delivery,
+        ]);
     }
     output.data(table);
     Ok(())
 }
 
-fn kind(hook: &Hook) -> String {
+fn signal_type_text(hook: &Hook) -> String {
     match hook.type_at.as_str() {
         _ if hook.write_key.is_some() => format!("{}*", segment::type_prefix(hook)),
         _ if !hook.document.is_empty() => "(in the document)".to_owned(),
@@ -194,7 +201,7 @@ fn kind(hook: &Hook) -> String {
     }
 }
 
-fn customer(hook: &Hook) -> String {
+fn customer_mapping_text(hook: &Hook) -> String {
     match &hook.write_key {
         Some(key) => segment::identifier_names(key).join(" "),
         None if hook.form.is_some() => "email".to_owned(),
@@ -208,17 +215,17 @@ fn customer(hook: &Hook) -> String {
     }
 }
 
-fn who(hook: &Hook) -> String {
-    const ANYONE: &str = "anyone with the address";
+fn accepted_senders_text(hook: &Hook) -> String {
+    const UNVERIFIED_SENDERS: &str = "anyone with the address";
     match (&hook.write_key, &hook.check) {
         (Some(key), _) if key.browser => "browsers and apps with the write key".to_owned(),
         (Some(_), _) => "servers with the write key".to_owned(),
         _ if !hook.document.is_empty() => match Definition::parse(&hook.document) {
-            Ok(definition) if definition.verify.is_none() => ANYONE.to_owned(),
+            Ok(definition) if definition.verify.is_none() => UNVERIFIED_SENDERS.to_owned(),
             _ => "verified, as the document says".to_owned(),
         },
         _ if hook.form.is_some() => "anyone, as a public form".to_owned(),
-        (None, None) => ANYONE.to_owned(),
+        (None, None) => UNVERIFIED_SENDERS.to_owned(),
         (None, Some(check)) if check.header.is_empty() => "signed, Standard Webhooks".to_owned(),
         (None, Some(check)) => format!("signed, {}", check.header),
     }
@@ -230,7 +237,7 @@ fn counts_json(counts: &[HookCount]) -> Value {
 }
 
 /// Replaces control characters, so that a webhook's sender cannot inject terminal escape sequences.
-fn plain(text: &str) -> String {
+fn sanitize(text: &str) -> String {
     text.replace(char::is_control, " ")
 }
 
@@ -247,7 +254,7 @@ fn print_failures(failures: &[Delivery], output: &mut Output) {
         let at = show::time(Some(delivery.at));
         if delivery.events.is_empty() {
             let outcome = delivery.counts.last().map(|c| c.outcome.clone()).unwrap_or_default();
-            let said = plain(&delivery.said);
+            let said = sanitize(&delivery.said);
             table.row([at.clone(), String::new(), outcome, String::new(), said]);
         }
         for event in &delivery.events {
@@ -255,8 +262,8 @@ fn print_failures(failures: &[Delivery], output: &mut Output) {
                 at.clone(),
                 event.index.to_string(),
                 event.outcome.clone(),
-                plain(&event.customer),
-                plain(&event.message),
+                sanitize(&event.customer),
+                sanitize(&event.message),
             ]);
         }
     }
@@ -273,8 +280,8 @@ fn print(found: &GetHookResponse, output: &mut Output) {
         value["old_address"] = Some(&found.old_address).filter(|a| !a.is_empty()).cloned().into();
         value["old_until"] = json::time(found.old_until);
         value["secret"] = Some(&found.secret).filter(|s| !s.is_empty()).cloned().into();
-        value["deliveries"] = found.deliveries.iter().map(delivery).collect();
-        value["failures"] = found.failures.iter().map(delivery).collect();
+        value["deliveries"] = found.deliveries.iter().map(delivery_json).collect();
+        value["failures"] = found.failures.iter().map(delivery_json).collect();
         value["warnings"] = found.warnings.clone().into();
         value["counts"] = counts_json(&found.counts);
         value["write_key"] = Some(&found.write_key).filter(|key| !key.is_empty()).cloned().into();
@@ -287,11 +294,11 @@ fn print(found: &GetHookResponse, output: &mut Output) {
         output.data(&found.write_key);
     }
     let mapping = if hook.document.is_empty() {
-        format!("{} of {}", kind(&hook), customer(&hook))
+        format!("{} of {}", signal_type_text(&hook), customer_mapping_text(&hook))
     } else {
         "mapped by a document, which --document prints".to_owned()
     };
-    output.talk(format_args!("{mapping}; accepted from: {}", who(&hook)));
+    output.talk(format_args!("{mapping}; accepted from: {}", accepted_senders_text(&hook)));
     for warning in &found.warnings {
         output.talk(format_args!("warning: {warning}"));
     }
@@ -327,14 +334,14 @@ fn print(found: &GetHookResponse, output: &mut Output) {
         table.row([
             show::time(Some(delivery.at)),
             delivery.status.to_string(),
-            plain(&delivery.customer),
+            sanitize(&delivery.customer),
             match delivery
                 .events
                 .iter()
                 .find(|e| matches!(e.outcome.as_str(), "accepted" | "unused"))
             {
-                Some(noted) => plain(&format!("{}; {}", delivery.said, noted.message)),
-                None => plain(&delivery.said),
+                Some(noted) => sanitize(&format!("{}; {}", delivery.said, noted.message)),
+                None => sanitize(&delivery.said),
             },
         ]);
     }
@@ -379,7 +386,7 @@ fn to_json(hook: &Hook) -> Value {
     })
 }
 
-fn delivery(delivery: &Delivery) -> Value {
+fn delivery_json(delivery: &Delivery) -> Value {
     json!({
         "at": json::time(Some(delivery.at)),
         "status": delivery.status,

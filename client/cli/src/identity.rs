@@ -77,7 +77,7 @@ pub(super) async fn run(
     match command {
         IdentityCommand::Put(args) => put(&client, &args, output).await?,
         IdentityCommand::Show => show_settings(&client, output).await?,
-        IdentityCommand::Conflicts => conflicts(&client, output).await?,
+        IdentityCommand::Conflicts => list_conflicts(&client, output).await?,
         IdentityCommand::Backfill(args) => backfill(&client, args.yes, output).await?,
     }
     Ok(Exit::Done)
@@ -122,7 +122,7 @@ fn settings_json(settings: &v1::IdentitySettings) -> Value {
 }
 
 async fn show_settings(client: &Client, output: &mut Output) -> Result<(), CliError> {
-    let found = client.identity().await.map_err(CliError::reading)?;
+    let found = client.identity().await.map_err(CliError::from_query)?;
     match (found.settings, output.json()) {
         (None, true) => output.value(&Value::Null),
         (None, false) => {
@@ -164,10 +164,10 @@ async fn show_settings(client: &Client, output: &mut Output) -> Result<(), CliEr
     Ok(())
 }
 
-async fn conflicts(client: &Client, output: &mut Output) -> Result<(), CliError> {
+async fn list_conflicts(client: &Client, output: &mut Output) -> Result<(), CliError> {
     let fetch = |token: String| async move { client.conflicts(&token).await };
     let mut all = Vec::new();
-    let mut pager = Pager::reading();
+    let mut pager = Pager::for_query();
     while let Some(page) = pager.next(fetch).await? {
         all.extend(page.conflicts);
     }
@@ -200,7 +200,7 @@ async fn backfill(client: &Client, apply: bool, output: &mut Output) -> Result<(
     let client = &client.with_deadline(DEADLINE_MAX);
     let fetch = |token: String| async move { client.backfill(apply, &token).await };
     let mut total = v1::BackfillResponse::default();
-    let mut pager = Pager::writing();
+    let mut pager = Pager::for_mutation();
     while let Some(page) = pager.next(fetch).await? {
         total.customers += page.customers;
         total.identifiers += page.identifiers;

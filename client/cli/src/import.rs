@@ -19,25 +19,25 @@ mod titles;
 mod wake;
 
 use super::exit::{CliError, Exit};
-use super::incidents::{Incidents, Touched};
+use super::incidents::{AffectedExecutions, Incidents};
 use super::mapping::{ConsentArgs, MappingArgs};
 use super::{GlobalOpts, Output, args, show};
-use consent::OptOuts;
-use linked::Linked;
+use consent::OptOutRecorder;
+use linked::IdentifierGroups;
 use old_rows::OldRows;
-use plan::{Batch, Order, plan};
+use plan::{FileBatch, Order, plan_batches};
 use progress::Progress;
-use resume::Resume;
-use rows::Rows;
+use resume::ResumeFile;
+use rows::RowSender;
 use sojourn_formats::{ReadSettings, SignalConsent};
 use sojourn_journey::feature::Feature;
 use sojourn_sdk::{Client, DEADLINE_MAX};
-use source::Source;
+use source::RowSource;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use summary::Summary;
 use titles::Titles;
-use wake::Unwoken;
+use wake::ExecutionsToWake;
 
 /// `sojourn signal import FILE…`.
 #[derive(Debug, clap::Args)]
@@ -73,7 +73,7 @@ pub struct ImportArgs {
     #[arg(long)]
     strict: bool,
     /// How long to wait for an unresponsive server, up to 60s
-    #[arg(long, default_value = "30s", value_name = "TIME", value_parser = args::duration)]
+    #[arg(long, default_value = "30s", value_name = "TIME", value_parser = args::parse_duration)]
     patience: Duration,
     /// File that records the import's progress [default: FILE.sojourn-import]
     #[arg(long, value_name = "FILE", conflicts_with = "no_resume")]
@@ -84,7 +84,7 @@ pub struct ImportArgs {
 }
 
 /// Why an import of a file ended.
-enum End {
+enum ImportOutcome {
     /// Every row has a result.
     Complete,
     /// Ctrl-C.
@@ -118,13 +118,13 @@ pub(super) async fn run(
     // Connect now to fail fast if there is no server. Later outages are retried.
     let client = global.client().await?;
     if args.history {
-        client.require_history().await.map_err(CliError::reading)?;
+        client.require_history().await.map_err(CliError::from_query)?;
     }
     if args.wake_at_most.is_some() {
         client
             .require_feature(Feature::HistoryWake, "wake executions")
             .await
-            .map_err(CliError::reading)?;
+            .map_err(CliError::from_query)?;
     }
 
     if is_contact_list(&mapping) {
@@ -162,33 +162,35 @@ async fn import_files(
     let mut files = Vec::new();
     let mut exit = Exit::Done;
     let mut titles = Titles::default();
-    let mut seen = Seen {
-        opt_outs: OptOuts {
+    let mut seen = ImportState {
+        opt_outs: OptOutRecorder {
             consent: consent.clone(),
             client: client.with_deadline(args.patience),
             history: args.history,
             failures: 0,
             has_warned: false,
         },
-        touched: Touched::default(),
-        unwoken: Unwoken::default(),
+        touched: AffectedExecutions::default(),
+        unwoken: ExecutionsToWake::default(),
         old: OldRows::new(args.history || args.yes),
-        linked: Linked::scan(client.with_deadline(args.patience), &args.files, &mapping).await?,
+        linked: IdentifierGroups::scan(client.with_deadline(args.patience), &args.files, &mapping)
+            .await?,
     };
 
     let people = seen.linked.as_ref().map(|linked| &linked.people);
-    let batches = plan(args, &mapping, people, &mut titles, &mut seen.old, output)?;
+    let batches = plan_batches(args, &mapping, people, &mut titles, &mut seen.old, output)?;
     seen.old.confirm(&client, output).await?;
     if let Some(name) = &args.paths {
-        paths::keep(&client, name, &args.files, &mapping, output).await?;
+        paths::publish_definition(&client, name, &args.files, &mapping, output).await?;
     }
-    titles.tell(&client, output).await;
+    titles.upload(&client, output).await;
 
     for batch in batches {
         let mut source = batch.open(&mapping, &mut titles, seen.linked.as_mut()).await?;
-        let sent = send(&client, &batch, &mut source, args, &mapping, &mut seen, output).await;
-        titles.of_source(&source);
-        titles.tell(&client, output).await;
+        let sent =
+            send_batch(&client, &batch, &mut source, args, &mapping, &mut seen, output).await;
+        titles.collect_from_source(&source);
+        titles.upload(&client, output).await;
         let (summaries, end) = sent?;
 
         for (path, summary) in batch.files.iter().zip(summaries) {
@@ -197,15 +199,15 @@ async fn import_files(
             }
             let mut value = summary.json();
             value["file"] = path.display().to_string().into();
-            value["complete"] = matches!(end, End::Complete).into();
+            value["complete"] = matches!(end, ImportOutcome::Complete).into();
             files.push(value);
             total.merge(summary);
         }
 
         match end {
-            End::Complete => {}
-            End::Interrupted => exit = Exit::Interrupted,
-            End::Stopped(failure) => {
+            ImportOutcome::Complete => {}
+            ImportOutcome::Interrupted => exit = Exit::Interrupted,
+            ImportOutcome::Stopped(failure) => {
                 output.talk(format_args!("error: {}", failure.text));
                 exit = failure.exit;
             }
@@ -246,10 +248,10 @@ async fn import_files(
             show::count(total.kept_for_paths())
         ));
     }
-    incidents.tell(output);
-    if exit == Exit::Done && total.concerned_nobody() {
+    incidents.print(output);
+    if exit == Exit::Done && total.matched_no_execution() {
         let dropped = total.rows().saturating_sub(total.kept_for_paths());
-        paths::hint(&client, dropped, output).await;
+        paths::explain_dropped_signals(&client, dropped, output).await;
     }
 
     if exit == Exit::Done && (total.failures() > 0 || seen.opt_outs.failures > 0) {
@@ -262,7 +264,7 @@ async fn import_files(
 async fn record_opt_outs_and_wake(
     args: &ImportArgs,
     client: &Client,
-    seen: &mut Seen,
+    seen: &mut ImportState,
     output: &mut Output,
 ) -> Exit {
     if let Err(error) = seen.opt_outs.finish(&mut seen.unwoken, output).await {
@@ -287,34 +289,34 @@ async fn record_opt_outs_and_wake(
 /// type, and at least two other hints must apply, such as a type like `contact` or the lack of a
 /// time column.
 fn is_contact_list(mapping: &sojourn_formats::Mapping) -> bool {
-    const PEOPLE: [&str; 7] =
+    const CONTACT_TYPE_WORDS: [&str; 7] =
         ["contact", "customer", "user", "profile", "member", "subscriber", "list"];
     mapping.constant.as_ref().is_some_and(|kind| {
-        let names_people = PEOPLE.iter().any(|word| kind.to_lowercase().contains(word));
+        let names_people = CONTACT_TYPE_WORDS.iter().any(|word| kind.to_lowercase().contains(word));
         let signs = [names_people, mapping.time.is_none(), !mapping.attributes.is_empty()];
         signs.into_iter().filter(|sign| *sign).count() >= 2
     })
 }
 
 /// What the import has seen so far, across all files.
-struct Seen {
-    opt_outs: OptOuts,
-    touched: Touched,
-    unwoken: Unwoken,
+struct ImportState {
+    opt_outs: OptOutRecorder,
+    touched: AffectedExecutions,
+    unwoken: ExecutionsToWake,
     old: OldRows,
-    linked: Option<Linked>,
+    linked: Option<IdentifierGroups>,
 }
 
 /// Sends the rows of one or more files as one sequence, and returns a summary for each file.
-async fn send(
+async fn send_batch(
     client: &Client,
-    batch: &Batch,
-    source: &mut Source,
+    batch: &FileBatch,
+    source: &mut RowSource,
     args: &ImportArgs,
     mapping: &ReadSettings,
-    seen: &mut Seen,
+    seen: &mut ImportState,
     output: &mut Output,
-) -> Result<(Vec<Summary>, End), CliError> {
+) -> Result<(Vec<Summary>, ImportOutcome), CliError> {
     let mut summaries = vec![Summary::default(); batch.files.len()];
     let mut fingerprint = mapping.fingerprint();
     if let Some(linked) = seen.linked.as_ref().filter(|_| batch.history) {
@@ -327,7 +329,7 @@ async fn send(
     // resume partway.
     let can_resume = !args.no_resume && args.wake_at_most.is_none();
     let mut resume = match &batch.files[..] {
-        [path] if can_resume && path.as_os_str() != "-" => Some(Resume::open(
+        [path] if can_resume && path.as_os_str() != "-" => Some(ResumeFile::open(
             path,
             args.resume.as_deref(),
             &fingerprint,
@@ -340,7 +342,7 @@ async fn send(
         _ => None,
     };
     if let Some(resume) = resume.as_ref().filter(|r| r.state.rows > 0) {
-        summaries = vec![go_on(resume, source, output)?];
+        summaries = vec![skip_completed_rows(resume, source, output)?];
     }
 
     let names: Vec<_> = batch
@@ -350,13 +352,19 @@ async fn send(
         .map(|name| name.to_string_lossy())
         .collect();
     let name = names.join(", ");
-    let (size, counter) = source.extent();
+    let (size, counter) = source.size_and_progress();
     let visible = output.terminal() && !output.json();
     let mut progress = Progress::new(visible, &name, size, counter);
-    let mut rows =
-        Rows { client, args, summaries, seen, resume: resume.as_mut(), saved: Instant::now() };
-    let end = rows.all(source, &mut progress, output).await;
-    progress.end();
+    let mut rows = RowSender {
+        client,
+        args,
+        summaries,
+        seen,
+        resume: resume.as_mut(),
+        last_saved_at: Instant::now(),
+    };
+    let end = rows.send_all(source, &mut progress, output).await;
+    progress.finish();
     for note in source.notes() {
         output.talk(format_args!("warning: {name}: {note}"));
     }
@@ -375,7 +383,7 @@ async fn send(
         if progress.rows() == 1 { "row" } else { "rows" },
         show::count((progress.rows() as f64 / seconds.max(0.001)) as u64)
     ));
-    if batch.history && !matches!(end, End::Complete) {
+    if batch.history && !matches!(end, ImportOutcome::Complete) {
         output.talk(
             "warning: the history import is unfinished; until you run it again, the overdue timers of partly imported \
              customers do not fire",
@@ -387,15 +395,15 @@ async fn send(
 
 /// Deletes the state file of a complete import. Otherwise saves it, and says how to continue.
 fn record_resume_point(
-    end: End,
-    resume: Option<&mut Resume>,
+    end: ImportOutcome,
+    resume: Option<&mut ResumeFile>,
     output: &mut Output,
-) -> Result<End, CliError> {
+) -> Result<ImportOutcome, CliError> {
     Ok(match (end, resume) {
-        (End::Complete, Some(resume)) => {
-            resume.forget().map_or_else(End::Stopped, |()| End::Complete)
+        (ImportOutcome::Complete, Some(resume)) => {
+            resume.delete().map_or_else(ImportOutcome::Stopped, |()| ImportOutcome::Complete)
         }
-        (end @ (End::Interrupted | End::Stopped(_)), Some(resume)) => {
+        (end @ (ImportOutcome::Interrupted | ImportOutcome::Stopped(_)), Some(resume)) => {
             resume.save()?;
             output.talk(format_args!(
                 "all rows up to {} were acknowledged; run the same command to continue from there",
@@ -403,30 +411,34 @@ fn record_resume_point(
             ));
             end
         }
-        (end @ (End::Interrupted | End::Stopped(_)), None) => {
+        (end @ (ImportOutcome::Interrupted | ImportOutcome::Stopped(_)), None) => {
             output.talk(
                 "it is safe to run the same command again on the same data: rows that already arrived count as duplicates",
             );
             end
         }
-        (end @ End::Complete, None) => end,
+        (end @ ImportOutcome::Complete, None) => end,
     })
 }
 
 /// Skips the rows that an earlier run completed, and returns their results.
-fn go_on(resume: &Resume, source: &mut Source, output: &mut Output) -> Result<Summary, CliError> {
-    let data = resume.data().display();
+fn skip_completed_rows(
+    resume: &ResumeFile,
+    source: &mut RowSource,
+    output: &mut Output,
+) -> Result<Summary, CliError> {
+    let data = resume.data_path().display();
     let state = resume.path().display();
     let rows = resume.state.rows;
     output.talk(format_args!(
         "{data}: resuming after row {}, as recorded in {state}",
         show::count(rows)
     ));
-    let skipped = source.skip_rows(rows).map_err(|e| CliError::no(format!("{data}: {e}")))?;
+    let skipped = source.skip_rows(rows).map_err(|e| CliError::failure(format!("{data}: {e}")))?;
     if skipped < rows {
-        return Err(CliError::no(format!(
+        return Err(CliError::failure(format!(
             "{data}: it has {skipped} rows, but {state} says that {rows} were imported; delete that file {}",
-            resume::START_AGAIN
+            resume::RESTART_HINT
         )));
     }
     Ok(resume.state.summary.clone())

@@ -71,10 +71,10 @@ pub(super) async fn run(
                 Some(id) => id,
                 None => {
                     let mut newest = list(&client, "", 1).await?.messages;
-                    newest.pop().ok_or_else(|| CliError::no("the inbox is empty"))?.id
+                    newest.pop().ok_or_else(|| CliError::failure("the inbox is empty"))?.id
                 }
             };
-            let message = client.inbox_message(&id).await.map_err(CliError::reading)?;
+            let message = client.inbox_message(&id).await.map_err(CliError::from_query)?;
 
             if output.json() {
                 output.value(&to_json(&message));
@@ -92,9 +92,9 @@ pub(super) async fn run(
 }
 
 async fn list(client: &Client, to: &str, limit: u32) -> Result<ListInboxResponse, CliError> {
-    let inbox = client.inbox(to, limit).await.map_err(CliError::reading)?;
+    let inbox = client.inbox(to, limit).await.map_err(CliError::from_query)?;
     if !inbox.enabled {
-        return Err(CliError::no(
+        return Err(CliError::failure(
             "this server has no inbox for this workspace: only sandboxes have one, and `sojourn dev` and `sojourn demo` without a relay",
         ));
     }

@@ -9,11 +9,11 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 /// The maximum number of distinct causes to track. Further ones are only counted.
-const KINDS: usize = 1_000;
+const MAX_CAUSES_TRACKED: usize = 1_000;
 /// The maximum number of causes to print.
-const SHOWN: usize = 10;
+const MAX_CAUSES_SHOWN: usize = 10;
 /// The maximum number of executions with incidents to fetch.
-const ASKED: usize = 10_000;
+const MAX_EXECUTIONS_FETCHED: usize = 10_000;
 
 /// Incident counts by journey, location in its definition, and message.
 #[derive(Debug, Default)]
@@ -26,13 +26,13 @@ impl Incidents {
     pub fn add(&mut self, journey: &str, place: &str, message: &str) {
         self.all += 1;
         let kind = (journey.to_owned(), place.to_owned(), message.to_owned());
-        if self.kinds.len() < KINDS || self.kinds.contains_key(&kind) {
+        if self.kinds.len() < MAX_CAUSES_TRACKED || self.kinds.contains_key(&kind) {
             *self.kinds.entry(kind).or_default() += 1;
         }
     }
 
     /// Returns the causes with their counts, most frequent first.
-    fn sorted(&self) -> Vec<(&(String, String, String), u64)> {
+    fn causes_by_frequency(&self) -> Vec<(&(String, String, String), u64)> {
         let mut kinds: Vec<_> = self.kinds.iter().map(|(kind, count)| (kind, *count)).collect();
         kinds.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
         kinds
@@ -40,21 +40,21 @@ impl Incidents {
 
     pub fn json(&self) -> Value {
         let kind = |((journey, place, message), count): (&(String, String, String), u64)| json!({ "journey": journey, "place": place, "message": message, "count": count });
-        self.sorted().into_iter().map(kind).collect()
+        self.causes_by_frequency().into_iter().map(kind).collect()
     }
 
     /// Prints one line per cause.
-    pub fn tell(&self, output: &mut Output) {
+    pub fn print(&self, output: &mut Output) {
         if self.all == 0 {
             return;
         }
         let what = if self.all == 1 { "incident" } else { "incidents" };
         output.talk(format_args!("warning: {} {what}:", show::count(self.all)));
-        let kinds = self.sorted();
-        for ((journey, place, message), count) in kinds.iter().take(SHOWN) {
+        let kinds = self.causes_by_frequency();
+        for ((journey, place, message), count) in kinds.iter().take(MAX_CAUSES_SHOWN) {
             output.talk(format_args!("  {} × {journey}: {place}: {message}", show::count(*count)));
         }
-        if kinds.len() > SHOWN {
+        if kinds.len() > MAX_CAUSES_SHOWN {
             output.talk("  … and others");
         }
     }
@@ -62,7 +62,7 @@ impl Incidents {
 
 /// The executions that an import's signals affected.
 #[derive(Debug, Default)]
-pub(super) struct Touched {
+pub(super) struct AffectedExecutions {
     journeys: BTreeSet<String>,
     executions: HashSet<u64>,
 }
@@ -73,8 +73,8 @@ fn hash(execution: &str) -> u64 {
     hash.finish()
 }
 
-impl Touched {
-    pub fn see(&mut self, receipt: &Receipt) {
+impl AffectedExecutions {
+    pub fn add_from_receipt(&mut self, receipt: &Receipt) {
         for part in receipt.parts.iter().filter(|part| !part.execution.is_empty()) {
             if !self.journeys.contains(&part.journey) {
                 self.journeys.insert(part.journey.clone());
@@ -101,7 +101,7 @@ impl Touched {
             ..Default::default()
         };
 
-        let mut found = std::pin::pin!(client.list_by(request).take(ASKED));
+        let mut found = std::pin::pin!(client.list_by(request).take(MAX_EXECUTIONS_FETCHED));
         while let Some(execution) = found.next().await {
             match execution {
                 Ok(execution) if self.executions.contains(&hash(&execution.id)) => {
@@ -128,12 +128,12 @@ mod tests {
     fn the_most_frequent_incident_cause_is_listed_first() {
         let mut incidents = Incidents::default();
         let (mut output, captured) = Output::captured();
-        incidents.tell(&mut output);
+        incidents.print(&mut output);
         assert_eq!(captured.talk(), "");
         incidents.add("a", "x", "one");
         incidents.add("a", "y", "two");
         incidents.add("a", "y", "two");
-        incidents.tell(&mut output);
+        incidents.print(&mut output);
         assert_eq!(captured.talk(), "warning: 3 incidents:\n  2 × a: y: two\n  1 × a: x: one\n");
         assert_eq!(incidents.json()[0]["count"], 2);
     }

@@ -1,6 +1,6 @@
 //! `integration`: connects applications from presets.
 
-use super::credentials::{self, CredentialArgs, assignment};
+use super::credentials::{self, CredentialArgs, parse_assignment};
 use super::endpoint::{operations_json, operations_table};
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
@@ -38,7 +38,7 @@ pub struct ShowArgs {
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
-enum Only {
+enum DirectionArg {
     /// Only the hook
     Incoming,
     /// Only the endpoint
@@ -59,7 +59,7 @@ pub struct AddArgs {
     #[arg(long, value_name = "DIR")]
     from: Option<PathBuf>,
     /// Setting of the preset, such as `region=eu`; repeat for each one
-    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
+    #[arg(long, value_name = "NAME=VALUE", value_parser = parse_assignment)]
     set: Vec<(String, String)>,
     #[command(flatten)]
     credentials: CredentialArgs,
@@ -68,7 +68,7 @@ pub struct AddArgs {
     url: Option<String>,
     /// Direction to set up [default: both]
     #[arg(long, value_enum, value_name = "DIRECTION")]
-    only: Option<Only>,
+    only: Option<DirectionArg>,
     /// Signals per second that the hook accepts on each node, not counting opt-outs; 0 restores the
     /// default
     #[arg(long, value_name = "N")]
@@ -101,7 +101,7 @@ pub(super) async fn run(
         IntegrationCommand::Add(args) => add(&client, args, output).await?,
         IntegrationCommand::Remove(RemoveArgs { name, by }) => {
             if !client.delete_integration(&name, by.name()).await? {
-                return Err(CliError::no(format!("there is no integration {name}")));
+                return Err(CliError::failure(format!("there is no integration {name}")));
             }
             if output.json() {
                 output.value(&serde_json::json!({ "name": name, "removed": true }))
@@ -137,8 +137,8 @@ fn warn_if_outdated(integration: &v1::Integration, output: &mut Output) {
 }
 
 async fn list(client: &Client, output: &mut Output) -> Result<(), CliError> {
-    let integrations = client.integrations().await.map_err(CliError::reading)?;
-    let presets = client.presets().await.map_err(CliError::reading)?;
+    let integrations = client.integrations().await.map_err(CliError::from_query)?;
+    let presets = client.presets().await.map_err(CliError::from_query)?;
     for integration in &integrations {
         warn_if_outdated(integration, output);
     }
@@ -173,7 +173,7 @@ async fn list(client: &Client, output: &mut Output) -> Result<(), CliError> {
 }
 
 async fn show(client: &Client, name: &str, output: &mut Output) -> Result<(), CliError> {
-    let integrations = client.integrations().await.map_err(CliError::reading)?;
+    let integrations = client.integrations().await.map_err(CliError::from_query)?;
     if let Some(integration) = integrations.into_iter().find(|one| one.name == name) {
         warn_if_outdated(&integration, output);
         if output.json() {
@@ -183,9 +183,9 @@ async fn show(client: &Client, name: &str, output: &mut Output) -> Result<(), Cl
         }
         return Ok(());
     }
-    let presets = client.presets().await.map_err(CliError::reading)?;
+    let presets = client.presets().await.map_err(CliError::from_query)?;
     let preset = presets.into_iter().find(|one| one.name == name).ok_or_else(|| {
-        CliError::no(format!(
+        CliError::failure(format!(
             "there is no integration or preset {name}; `sojourn integration list` shows them"
         ))
     })?;
@@ -266,12 +266,12 @@ fn describe(integration: &v1::Integration, output: &mut Output) {
 }
 
 async fn add(client: &Client, args: AddArgs, output: &mut Output) -> Result<(), CliError> {
-    let files = args.from.as_deref().map(Files::read).transpose().map_err(CliError::no)?;
+    let files = args.from.as_deref().map(Files::read).transpose().map_err(CliError::failure)?;
     let parts = match args.only {
         None => IntegrationParts::Unspecified,
-        Some(Only::Both) => IntegrationParts::All,
-        Some(Only::Incoming) => IntegrationParts::Incoming,
-        Some(Only::Outgoing) => IntegrationParts::Outgoing,
+        Some(DirectionArg::Both) => IntegrationParts::All,
+        Some(DirectionArg::Incoming) => IntegrationParts::Incoming,
+        Some(DirectionArg::Outgoing) => IntegrationParts::Outgoing,
     };
     let request = v1::PutIntegrationRequest {
         name: args.name,

@@ -1,14 +1,14 @@
 //! `journey`: checks and tests journeys offline, and publishes and inspects them on a server.
 
 use super::exit::{CliError, Exit};
-use super::problems::{line, tell, tell_wire};
+use super::problems::{format_problem, print_compiler_problems, print_server_problems};
 use super::report::Report;
-use super::show::count_of;
+use super::show::count_with_noun;
 use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, json, show};
 use serde_json::{Value, json};
-use sojourn_journey::language::compile::{Checked, Journey, Known};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compile::{CheckedJourney, CompileContext, Journey};
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::graph;
 use sojourn_journey::problem::{Problem, Severity};
 use std::path::{Path, PathBuf};
@@ -198,7 +198,7 @@ pub(super) async fn run(
                 .await?
                 .journey(&args.name, args.version)
                 .await
-                .map_err(CliError::reading)?;
+                .map_err(CliError::from_query)?;
             if output.json() {
                 let mut value = response.journey.as_ref().map_or_else(|| json!({}), json::journey);
                 value["version"] = response.version.into();
@@ -215,7 +215,7 @@ pub(super) async fn run(
                     response.version,
                     state::describe(&info),
                     show::count(info.active),
-                    publish::live(&info)
+                    publish::live_version_text(&info)
                 ));
                 let text = if args.tests { &response.tests } else { &response.text };
                 output.data(text.trim_end());
@@ -225,9 +225,9 @@ pub(super) async fn run(
         JourneyCommand::Graph(args) => graph(&args, global, output).await,
         JourneyCommand::Report(args) => {
             let client = global.client().await?;
-            let report = Report::of_server(&client, &args.name, args.version)
+            let report = Report::fetch(&client, &args.name, args.version)
                 .await
-                .map_err(CliError::reading)?;
+                .map_err(CliError::from_query)?;
             if output.json() {
                 output.value(&report.json());
             } else {
@@ -250,21 +250,24 @@ pub(super) async fn run(
 }
 
 /// Compiles a file and prints its problems. Returns `None` if it is invalid.
-pub(super) fn compile(path: &Path, output: &mut Output) -> Result<Option<Arc<Compiled>>, CliError> {
-    let (checked, problems) = check(path)?;
-    tell(path, &problems, output);
+pub(super) fn compile(
+    path: &Path,
+    output: &mut Output,
+) -> Result<Option<Arc<CompiledJourney>>, CliError> {
+    let (checked, problems) = compile_with_problems(path)?;
+    print_compiler_problems(path, &problems, output);
     Ok(checked.map(Arc::new))
 }
 
-pub(super) fn read(path: &Path) -> Result<String, CliError> {
+pub(super) fn read_text_file(path: &Path) -> Result<String, CliError> {
     sojourn_formats::read_text(path)
-        .map_err(|e| CliError::no(format!("{} cannot be read: {e}", path.display())))
+        .map_err(|e| CliError::failure(format!("{} cannot be read: {e}", path.display())))
 }
 
-fn check(path: &Path) -> Result<(Option<Compiled>, Vec<Problem>), CliError> {
-    let text = read(path)?;
-    Ok(match Journey::compile(&text, &Known::default()) {
-        Ok(Checked { compiled, warnings }) => (Some(compiled), warnings),
+fn compile_with_problems(path: &Path) -> Result<(Option<CompiledJourney>, Vec<Problem>), CliError> {
+    let text = read_text_file(path)?;
+    Ok(match Journey::compile(&text, &CompileContext::default()) {
+        Ok(CheckedJourney { compiled, warnings }) => (Some(compiled), warnings),
         Err(problems) => (None, problems),
     })
 }
@@ -273,7 +276,7 @@ fn lint(args: &FilesArgs, output: &mut Output) -> Result<Exit, CliError> {
     let mut exit = Exit::Done;
     let mut files = Vec::new();
     for path in &args.files {
-        let (compiled, problems) = check(path)?;
+        let (compiled, problems) = compile_with_problems(path)?;
         if compiled.is_none() {
             exit = Exit::No;
         }
@@ -289,22 +292,22 @@ fn lint(args: &FilesArgs, output: &mut Output) -> Result<Exit, CliError> {
         }
 
         for problem in &problems {
-            output.data(line(path, problem));
+            output.data(format_problem(path, problem));
         }
         match compiled {
             Some(c) => output.talk(format_args!(
                 "{}: journey {} can be published: {}, {}",
                 path.display(),
                 c.name,
-                count_of(c.stages.len(), "stage"),
-                count_of(problems.len(), "warning")
+                count_with_noun(c.stages.len(), "stage"),
+                count_with_noun(problems.len(), "warning")
             )),
             None => {
                 let errors = problems.iter().filter(|p| p.severity == Severity::Error).count();
                 output.talk(format_args!(
                     "{}: it cannot be published: {}",
                     path.display(),
-                    count_of(errors, "error")
+                    count_with_noun(errors, "error")
                 ));
             }
         }
@@ -324,7 +327,7 @@ fn problem_json(p: &Problem) -> Value {
 }
 
 async fn list(global: &GlobalOpts, output: &mut Output) -> Result<Exit, CliError> {
-    let journeys = global.client().await?.journeys().await.map_err(CliError::reading)?;
+    let journeys = global.client().await?.journeys().await.map_err(CliError::from_query)?;
     if output.json() {
         output.value(&journeys.iter().map(json::journey).collect());
     } else if journeys.is_empty() {
@@ -342,7 +345,7 @@ async fn list(global: &GlobalOpts, output: &mut Output) -> Result<Exit, CliError
                 info.name.clone(),
                 info.title.clone(),
                 state::describe(info),
-                publish::live(info),
+                publish::live_version_text(info),
                 show::count(info.active),
             ]);
         }
@@ -362,15 +365,19 @@ async fn graph(
         match compile(path, output)? {
             Some(compiled) => compiled,
             None => {
-                return Err(CliError::no(format!(
+                return Err(CliError::failure(format!(
                     "{}: it has errors and cannot be drawn",
                     path.display()
                 )));
             }
         }
     } else {
-        let response =
-            global.client().await?.journey(&args.journey, None).await.map_err(CliError::reading)?;
+        let response = global
+            .client()
+            .await?
+            .journey(&args.journey, None)
+            .await
+            .map_err(CliError::from_query)?;
         match Journey::compile_published(&response.text) {
             Ok(checked) => Arc::new(checked.compiled),
             Err(_) => {

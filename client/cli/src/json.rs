@@ -17,7 +17,7 @@ use sojourn_proto::v1;
 use sojourn_sdk::Fate;
 
 /// Drops the keys whose value is null, so that "absent" has one form.
-fn present(mut value: Value) -> Value {
+fn without_nulls(mut value: Value) -> Value {
     if let Value::Object(map) = &mut value {
         map.retain(|_, v| !v.is_null());
     }
@@ -33,7 +33,7 @@ fn position(position: Option<&v1::Position>) -> Value {
 }
 
 /// Parses embedded JSON, falling back to a string.
-fn embedded(bytes: &[u8]) -> Value {
+fn parse_embedded(bytes: &[u8]) -> Value {
     if bytes.is_empty() {
         return Value::Null;
     }
@@ -60,7 +60,7 @@ pub(super) fn execution(e: &v1::Execution) -> Value {
         .owed
         .iter()
         .map(|o| {
-            present(json!({
+            without_nulls(json!({
                 "number": o.number,
                 "action": o.action.as_ref().map(action),
                 "attempts": o.attempts,
@@ -73,7 +73,7 @@ pub(super) fn execution(e: &v1::Execution) -> Value {
         .failed
         .iter()
         .map(|f| {
-            present(json!({
+            without_nulls(json!({
                 "number": f.number,
                 "action": f.action.as_ref().map(action),
                 "attempts": f.attempts,
@@ -83,12 +83,12 @@ pub(super) fn execution(e: &v1::Execution) -> Value {
         })
         .collect();
     let incident = e.incident.as_ref().map(|i| {
-        present(json!({
+        without_nulls(json!({
             "number": i.number, "place": i.place, "message": i.message, "action": i.action,
         }))
     });
 
-    present(json!({
+    without_nulls(json!({
         "id": e.id, "journey": e.journey, "version": e.version, "customer": identifier(e.customer.as_ref()),
         "instance": e.instance, "run": e.run, "status": show::status(e.status), "stage": e.stage, "visit": e.visit,
         "entered_at": time(Some(e.entered_at)), "entered_occurred": time(Some(e.entered_occurred)),
@@ -97,7 +97,7 @@ pub(super) fn execution(e: &v1::Execution) -> Value {
         "outcome": e.outcome, "overdue": e.overdue, "stalled": e.stalled,
         "incident": incident,
         "goal_at": time(e.goal_at), "goal_in_time": e.goal_in_time,
-        "hold": e.hold.as_ref().map(by), "waiting": e.waiting, "events": e.events,
+        "hold": e.hold.as_ref().map(actor_and_reason), "waiting": e.waiting, "events": e.events,
         "facts": facts, "variables": values(&e.variables), "kept": values(&e.kept),
         "timers": e.timers.iter().map(timer).collect::<Vec<_>>(), "owed": owed,
         "journey_state": Some(e.journey_state.as_str()).filter(|s| !s.is_empty()),
@@ -105,7 +105,7 @@ pub(super) fn execution(e: &v1::Execution) -> Value {
     }))
 }
 
-fn assigned(a: &v1::event::Assigned) -> Value {
+fn split_assignment(a: &v1::event::Assigned) -> Value {
     let target = a
         .target
         .as_ref()
@@ -113,13 +113,13 @@ fn assigned(a: &v1::event::Assigned) -> Value {
     json!({ "split": a.split, "group": a.group, "version": a.version, "counted": a.counted, "target": target, "credited": a.credited })
 }
 
-fn by(by: &v1::By) -> Value {
+fn actor_and_reason(by: &v1::By) -> Value {
     json!({ "actor": by.actor, "reason": by.reason })
 }
 
 fn timer(timer: &v1::Timer) -> Value {
     let kind = v1::TimerKind::try_from(timer.kind)
-        .map_or("other".to_owned(), |k| word(k.as_str_name(), "TIMER_KIND_"));
+        .map_or("other".to_owned(), |k| enum_name(k.as_str_name(), "TIMER_KIND_"));
     json!({
         "visit": timer.visit, "kind": kind, "place": timer.place, "due": time(Some(timer.due)), "round": timer.round,
         "waits": timer.waits,
@@ -127,14 +127,14 @@ fn timer(timer: &v1::Timer) -> Value {
 }
 
 fn action(action: &v1::Action) -> Value {
-    present(json!({
-        "place": action.place, "kind": action.kind, "to": action.to, "body": embedded(&action.body),
+    without_nulls(json!({
+        "place": action.place, "kind": action.kind, "to": action.to, "body": parse_embedded(&action.body),
         "awaited": action.awaited, "traceparent": Some(&action.traceparent).filter(|t| !t.is_empty()),
     }))
 }
 
 /// Converts a protobuf enum name such as `CAUSE_KIND_SIGNAL` to `signal`.
-pub(super) fn word(name: &str, prefix: &str) -> String {
+pub(super) fn enum_name(name: &str, prefix: &str) -> String {
     name.strip_prefix(prefix).unwrap_or(name).to_lowercase()
 }
 
@@ -188,7 +188,7 @@ pub(super) fn timeline_entry(entry: &v1::TimelineEntry) -> Value {
         })
         .collect();
 
-    present(json!({
+    without_nulls(json!({
         "position": position(entry.position.as_ref()), "decision": entry.decision, "at": time(Some(entry.at)),
         "occurred": time(Some(entry.occurred)), "cause": cause, "parts": parts,
         "identity": entry.cause.as_ref().and_then(|c| c.identity.then_some(true)),
@@ -196,16 +196,16 @@ pub(super) fn timeline_entry(entry: &v1::TimelineEntry) -> Value {
 }
 
 pub(super) fn signal(s: &v1::Signal) -> Value {
-    present(json!({
+    without_nulls(json!({
         "id": s.id, "source": s.source, "type": s.r#type, "time": time(s.time),
         "identifiers": s.identifiers.iter().map(|i| identifier(Some(i))).collect::<Vec<_>>(),
-        "data": embedded(&s.data), "attributes": embedded(&s.attributes),
+        "data": parse_embedded(&s.data), "attributes": parse_embedded(&s.attributes),
         "traceparent": Some(&s.traceparent).filter(|t| !t.is_empty()),
     }))
 }
 
 pub(super) fn unmatched(s: &v1::UnmatchedSignal) -> Value {
-    present(json!({
+    without_nulls(json!({
         "fate": "unmatched",
         "type": s.r#type,
         "signal_id": s.signal_id,
@@ -224,7 +224,7 @@ pub(super) fn unmatched(s: &v1::UnmatchedSignal) -> Value {
 
 /// A signal that concerned no execution.
 pub(super) fn no_match(s: &v1::NoMatchSample) -> Value {
-    present(json!({
+    without_nulls(json!({
         "fate": "no_match",
         "at": time(Some(s.at)),
         "signal": s.signal.as_ref().map(signal),
@@ -256,15 +256,15 @@ fn event(e: &v1::Event) -> Value {
         Some(W::Moved(m)) => {
             let cause = m.cause.as_ref().map(|c| {
                 let kind = v1::CauseKind::try_from(c.kind)
-                    .map_or("other".to_owned(), |k| word(k.as_str_name(), "CAUSE_KIND_"));
-                present(json!({ "kind": kind, "place": c.place, "by": c.by.as_ref().map(by) }))
+                    .map_or("other".to_owned(), |k| enum_name(k.as_str_name(), "CAUSE_KIND_"));
+                without_nulls(json!({ "kind": kind, "place": c.place, "by": c.by.as_ref().map(actor_and_reason) }))
             });
             ("moved", json!({ "from": m.from, "to": m.to, "visit": m.visit, "cause": cause }))
         }
         Some(W::Migrated(m)) => (
             "migrated",
             json!({ "from_version": m.from_version, "version": m.version, "from_stage": m.from_stage, "stage": m.stage,
-                "by": m.by.as_ref().map(by), "timers": m.timers.iter().map(timer).collect::<Vec<_>>() }),
+                "by": m.by.as_ref().map(actor_and_reason), "timers": m.timers.iter().map(timer).collect::<Vec<_>>() }),
         ),
         Some(W::TimerArmed(t)) => ("timer_armed", t.timer.as_ref().map_or(Value::Null, timer)),
         Some(W::TimerFired(t)) => ("timer_fired", timer_ref(t)),
@@ -291,7 +291,7 @@ fn event(e: &v1::Event) -> Value {
             )
         }
         Some(W::Unmatched(u)) => ("unmatched", json!({ "type": u.r#type })),
-        Some(W::Assigned(a)) => ("assigned", assigned(a)),
+        Some(W::Assigned(a)) => ("assigned", split_assignment(a)),
         Some(W::GoalReached(g)) => {
             ("goal_reached", json!({ "within": g.within, "stage": g.stage }))
         }
@@ -305,7 +305,7 @@ fn event(e: &v1::Event) -> Value {
         Some(W::Inherited(i)) => (
             "inherited",
             json!({ "customer": show::identifier(i.customer.as_ref()), "run": i.run,
-                "experiments": i.experiments.iter().map(assigned).collect::<Value>(),
+                "experiments": i.experiments.iter().map(split_assignment).collect::<Value>(),
                 "patterns": i.patterns.iter().map(|p| p.place.as_str()).collect::<Value>() }),
         ),
         Some(W::Unrendered(u)) => {
@@ -316,32 +316,34 @@ fn event(e: &v1::Event) -> Value {
         Some(W::Incident(i)) => {
             ("incident", json!({ "place": i.place, "message": i.message, "action": i.action }))
         }
-        Some(W::IncidentCleared(c)) => {
-            ("incident_cleared", json!({ "incident": c.incident, "by": c.by.as_ref().map(by) }))
-        }
+        Some(W::IncidentCleared(c)) => (
+            "incident_cleared",
+            json!({ "incident": c.incident, "by": c.by.as_ref().map(actor_and_reason) }),
+        ),
         Some(W::Retried(r)) => (
             "retried",
-            json!({ "action": r.action, "new_key": r.new_key, "by": r.by.as_ref().map(by) }),
+            json!({ "action": r.action, "new_key": r.new_key, "by": r.by.as_ref().map(actor_and_reason) }),
         ),
-        Some(W::Claimed(c)) => {
-            ("claimed", json!({ "action": c.action, "to": c.to, "by": c.by.as_ref().map(by) }))
-        }
+        Some(W::Claimed(c)) => (
+            "claimed",
+            json!({ "action": c.action, "to": c.to, "by": c.by.as_ref().map(actor_and_reason) }),
+        ),
         Some(W::Skipped(s)) => {
-            ("skipped", json!({ "action": s.action, "by": s.by.as_ref().map(by) }))
+            ("skipped", json!({ "action": s.action, "by": s.by.as_ref().map(actor_and_reason) }))
         }
         Some(W::Refused(r)) => ("refused", json!({ "reason": r.reason })),
-        Some(W::Held(b)) => ("held", by(b)),
-        Some(W::Resumed(b)) => ("resumed", by(b)),
+        Some(W::Held(b)) => ("held", actor_and_reason(b)),
+        Some(W::Resumed(b)) => ("resumed", actor_and_reason(b)),
         Some(W::SignalWaits(s)) => ("signal_waits", json!({ "signal": signal(s) })),
         Some(W::SignalTaken(_)) => ("signal_taken", json!({})),
         Some(W::Ended(x)) => (
             "ended",
-            json!({ "status": show::status(x.status), "outcome": x.outcome, "by": x.by.as_ref().map(by), "lapsed": x.lapsed }),
+            json!({ "status": show::status(x.status), "outcome": x.outcome, "by": x.by.as_ref().map(actor_and_reason), "lapsed": x.lapsed }),
         ),
         None => ("other", json!({})),
     };
 
-    let mut value = present(detail);
+    let mut value = without_nulls(detail);
     value["number"] = Value::from(e.number);
     value["at"] = time(Some(e.at));
     value["occurred"] = time(Some(e.occurred));
@@ -351,8 +353,8 @@ fn event(e: &v1::Event) -> Value {
 }
 
 pub(super) fn why(why: &v1::WhyResponse) -> Value {
-    let ways = |ways: &[v1::Way]| -> Vec<Value> { ways.iter().map(way).collect() };
-    present(json!({
+    let ways = |ways: &[v1::Way]| -> Vec<Value> { ways.iter().map(transition).collect() };
+    without_nulls(json!({
         "summary": why.summary,
         "quota": Some(&why.quota).filter(|text| !text.is_empty()),
         "refused_entry": Some(&why.refused_entry).filter(|text| !text.is_empty()),
@@ -363,17 +365,17 @@ pub(super) fn why(why: &v1::WhyResponse) -> Value {
 }
 
 /// An enum's value without its one-word prefix, such as `dead_end`, unless it is unspecified.
-fn code(name: &str) -> Option<String> {
+fn specified_enum_name(name: &str) -> Option<String> {
     let (_, word) = name.split_once('_')?;
     (word != "UNSPECIFIED").then(|| word.to_lowercase())
 }
 
-fn way(way: &v1::Way) -> Value {
+fn transition(way: &v1::Way) -> Value {
     let conditions: Vec<Value> = way.conditions.iter().map(condition).collect();
-    present(json!({
+    without_nulls(json!({
         "place": way.place, "to": way.to, "text": way.text, "waits_for": way.waits_for, "conditions": conditions,
         "opens_at": time(way.opens_at), "missing": way.missing, "stays": way.stays.then_some(true),
-        "state": code(way.state().as_str_name()), "absent": way.absent, "too_early": way.too_early,
+        "state": specified_enum_name(way.state().as_str_name()), "absent": way.absent, "too_early": way.too_early,
     }))
 }
 
@@ -403,13 +405,13 @@ pub(super) fn journey(info: &v1::JourneyInfo) -> Value {
         .iter()
         .map(|v| {
             let note = Some(&v.note).filter(|n| !n.is_empty());
-            present(json!({
+            without_nulls(json!({
                 "version": v.version, "sha256": v.sha256, "published_at": time(Some(v.published_at)), "actor": v.actor,
                 "note": note, "active": v.active,
             }))
         })
         .collect();
-    present(json!({
+    without_nulls(json!({
         "name": info.name, "title": info.title, "state": show::journey_state(info.state),
         "live_version": info.live_version, "active": info.active, "versions": versions,
         "rollout": info.rollout.map(rollout), "entries_wait": info.entries_wait,
@@ -424,7 +426,7 @@ pub(super) fn rollout(rollout: v1::Rollout) -> Value {
 pub(super) fn problem(p: &v1::Problem) -> Value {
     json!({
         "path": p.path, "line": p.line, "column": p.column, "message": p.message, "help": p.help, "warning": p.warning,
-        "code": code(p.code().as_str_name()), "missing_keys": p.missing_keys,
+        "code": specified_enum_name(p.code().as_str_name()), "missing_keys": p.missing_keys,
     })
 }
 
@@ -441,7 +443,7 @@ pub(super) fn endpoint(e: &v1::Endpoint) -> Value {
 pub(super) fn endpoint_state(e: &v1::Endpoint, state: Option<&v1::EndpointState>) -> Value {
     let mut value = endpoint(e);
     if let Some(s) = state {
-        value["state"] = present(json!({
+        value["state"] = without_nulls(json!({
             "breaker": show::breaker(s), "failures": s.failures, "running": s.running, "waiting": s.waiting,
             "open_until": time(s.open_until), "error": Some(&s.error).filter(|e| !e.is_empty()), "done": s.done,
             "failed": s.failed, "failing_since": time(s.failing_since), "disabled": s.disabled,
@@ -452,7 +454,7 @@ pub(super) fn endpoint_state(e: &v1::Endpoint, state: Option<&v1::EndpointState>
 }
 
 pub(super) fn command(response: &v1::CommandResponse) -> Value {
-    present(json!({
+    without_nulls(json!({
         "execution": response.execution.as_ref().map(execution), "position": position(response.position.as_ref()),
         "duplicate": response.duplicate,
     }))

@@ -307,11 +307,11 @@ pub async fn run(
     root: clap::Command,
     output: &mut Output,
 ) -> Exit {
-    output.for_programs(global.json);
+    output.set_json(global.json);
     // These commands handle Ctrl-C themselves, to report their progress.
     let own_interrupt =
         matches!(&command, Command::Signal(signal::SignalCommand::Import(_)) | Command::Apply(_));
-    let work = boxed(command, global, root, output);
+    let work = dispatch_boxed(command, global, root, output);
     let done = if own_interrupt {
         work.await
     } else {
@@ -331,7 +331,7 @@ pub async fn run(
 
 /// Boxes the future so that the commands are compiled once, here, instead of in every crate that
 /// awaits them.
-fn boxed<'a>(
+fn dispatch_boxed<'a>(
     command: Command,
     global: &'a GlobalOpts,
     root: clap::Command,

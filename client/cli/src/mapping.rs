@@ -4,7 +4,7 @@ use super::exit::CliError;
 use sojourn_formats::{ConsentAnswers, DateOrder, Format, Mapping, ReadSettings, SignalConsent};
 use std::path::PathBuf;
 
-const HEADING: &str = "Mapping options";
+const HELP_HEADING: &str = "Mapping options";
 
 /// The flag that answers questions about a file's consent columns.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -39,74 +39,74 @@ impl ConsentArgs {
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct MappingArgs {
     /// Read the mapping from a TOML file; flags override it
-    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    #[arg(long, value_name = "FILE", help_heading = HELP_HEADING)]
     map: Option<PathBuf>,
     /// File format [default: detected from the name and content]
-    #[arg(long, help_heading = HEADING)]
+    #[arg(long, help_heading = HELP_HEADING)]
     format: Option<Format>,
     /// Sheet of a workbook, or file in a ZIP archive [default: the first sheet with the mapped
     /// columns]
-    #[arg(long, visible_alias = "entry", value_name = "NAME", help_heading = HEADING)]
+    #[arg(long, visible_alias = "entry", value_name = "NAME", help_heading = HELP_HEADING)]
     sheet: Option<String>,
     /// Column with the signal ID [default: an ID derived from the row's content]
-    #[arg(long, value_name = "COLUMN", help_heading = HEADING)]
+    #[arg(long, value_name = "COLUMN", help_heading = HELP_HEADING)]
     id: Option<String>,
     /// Column with the event time [default: the time of arrival]
-    #[arg(long, value_name = "COLUMN", help_heading = HEADING)]
+    #[arg(long, value_name = "COLUMN", help_heading = HELP_HEADING)]
     time: Option<String>,
     /// Column with the time of day, if --time has only the date
-    #[arg(long, value_name = "COLUMN", help_heading = HEADING)]
+    #[arg(long, value_name = "COLUMN", help_heading = HELP_HEADING)]
     time_of_day: Option<String>,
     /// Time zone for times without an offset, such as Europe/Amsterdam
-    #[arg(long, value_name = "ZONE", help_heading = HEADING)]
+    #[arg(long, value_name = "ZONE", help_heading = HELP_HEADING)]
     time_zone: Option<String>,
     /// Customer identifier and its column or JSON path; the first is the customer key; in a table,
     /// COLUMN:number reads 1001.0 as 1001 [default for event logs: case=case:concept:name]
-    #[arg(long, value_name = "NAME=COLUMN", help_heading = HEADING)]
+    #[arg(long, value_name = "NAME=COLUMN", help_heading = HELP_HEADING)]
     customer: Vec<String>,
     /// OCEL object type that represents customers [default: the only type]
-    #[arg(long, value_name = "TYPE", help_heading = HEADING)]
+    #[arg(long, value_name = "TYPE", help_heading = HELP_HEADING)]
     object_type: Option<String>,
     /// Source to set on all signals
-    #[arg(long, value_name = "TEXT", help_heading = HEADING)]
+    #[arg(long, value_name = "TEXT", help_heading = HELP_HEADING)]
     source: Option<String>,
     /// Column or JSON field with the signal type
-    #[arg(long = "type", value_name = "COLUMN", help_heading = HEADING)]
+    #[arg(long = "type", value_name = "COLUMN", help_heading = HELP_HEADING)]
     kind: Option<String>,
     /// Prefix to add to each signal type
-    #[arg(long, value_name = "TEXT", help_heading = HEADING)]
+    #[arg(long, value_name = "TEXT", help_heading = HELP_HEADING)]
     type_prefix: Option<String>,
     /// Type to set on all signals, instead of reading a column
-    #[arg(long, value_name = "TYPE", conflicts_with_all = ["kind", "type_prefix"], help_heading = HEADING)]
+    #[arg(long, value_name = "TYPE", conflicts_with_all = ["kind", "type_prefix"], help_heading = HELP_HEADING)]
     type_const: Option<String>,
     /// Column with the date on which a stage was reached, instead of --type and --time; repeat it
     /// for each stage, or use a pattern such as 'Date entered *'
-    #[arg(long, value_name = "[ACTIVITY=]COLUMN", conflicts_with_all = ["kind", "type_const", "time"], help_heading = HEADING)]
+    #[arg(long, value_name = "[ACTIVITY=]COLUMN", conflicts_with_all = ["kind", "type_const", "time"], help_heading = HELP_HEADING)]
     stage_column: Vec<String>,
     /// Values that count as empty, such as 'NULL,(not set)'
-    #[arg(long, value_name = "VALUE,…", value_delimiter = ',', help_heading = HEADING)]
+    #[arg(long, value_name = "VALUE,…", value_delimiter = ',', help_heading = HELP_HEADING)]
     missing: Vec<String>,
     /// Columns to use as signal data; they are strings unless typed, as in
     /// amount:number,due:time,birthday:date [default: all unmapped columns]
-    #[arg(long, value_name = "COLUMN,…", value_delimiter = ',', help_heading = HEADING)]
+    #[arg(long, value_name = "COLUMN,…", value_delimiter = ',', help_heading = HELP_HEADING)]
     data: Option<Vec<String>>,
     /// Columns of JSON to use as signal data
-    #[arg(long, value_name = "COLUMN,…", value_delimiter = ',', help_heading = HEADING)]
+    #[arg(long, value_name = "COLUMN,…", value_delimiter = ',', help_heading = HELP_HEADING)]
     data_json: Vec<String>,
     /// Columns to use as customer attributes
-    #[arg(long, value_name = "COLUMN,…", value_delimiter = ',', help_heading = HEADING)]
+    #[arg(long, value_name = "COLUMN,…", value_delimiter = ',', help_heading = HELP_HEADING)]
     attributes: Vec<String>,
     /// Column separator: one character, or `tab` [default: detected from the header]
-    #[arg(long, value_name = "CHARACTER", help_heading = HEADING)]
+    #[arg(long, value_name = "CHARACTER", help_heading = HELP_HEADING)]
     separator: Option<String>,
     /// Character that escapes a quote, such as \ [default: quotes are escaped by doubling them]
-    #[arg(long, value_name = "CHARACTER", help_heading = HEADING)]
+    #[arg(long, value_name = "CHARACTER", help_heading = HELP_HEADING)]
     escape: Option<String>,
     /// Text encoding, such as windows-1250 [default: detected]
-    #[arg(long, value_name = "NAME", help_heading = HEADING)]
+    #[arg(long, value_name = "NAME", help_heading = HELP_HEADING)]
     encoding: Option<String>,
     /// Whether the day or the month comes first in dates such as 05/03/2026
-    #[arg(long, value_name = "ORDER", help_heading = HEADING)]
+    #[arg(long, value_name = "ORDER", help_heading = HELP_HEADING)]
     date_order: Option<DateOrder>,
     /// Whether the number columns of --data and --attributes use a decimal comma
     #[arg(
@@ -115,14 +115,14 @@ pub struct MappingArgs {
         num_args = 0..=1,
         require_equals = true,
         default_missing_value = "true",
-        help_heading = HEADING
+        help_heading = HELP_HEADING
     )]
     decimal_comma: Option<bool>,
     /// Read a table's data columns as numbers if they hold unambiguous amounts
-    #[arg(long, help_heading = HEADING)]
+    #[arg(long, help_heading = HELP_HEADING)]
     detect_numbers: bool,
     /// A column that --detect-numbers leaves as text (repeatable)
-    #[arg(long, value_name = "COLUMN", help_heading = HEADING)]
+    #[arg(long, value_name = "COLUMN", help_heading = HELP_HEADING)]
     text_column: Vec<String>,
 }
 

@@ -8,8 +8,8 @@ use sojourn_proto::v1::{self, DownloadList, MessageRecord, MessageStatus};
 use sojourn_sdk::{Client, Identifier};
 
 /// The largest page that the server returns.
-const PAGE: usize = 1_000;
-const PREFIX: &str = "MESSAGE_STATUS_";
+const MAX_MESSAGES_PER_PAGE: usize = 1_000;
+const STATUS_ENUM_PREFIX: &str = "MESSAGE_STATUS_";
 
 /// `sojourn customer messages`.
 #[derive(Debug, clap::Args)]
@@ -40,7 +40,7 @@ struct Filter {
     limit: usize,
 }
 
-pub(crate) async fn of_customer(
+pub(crate) async fn list_for_customer(
     client: &Client,
     args: MessagesArgs,
     output: &mut Output,
@@ -50,13 +50,13 @@ pub(crate) async fn of_customer(
     list(client, request, &args.filter, output).await
 }
 
-pub(crate) async fn of_broadcast(
+pub(crate) async fn list_for_broadcast(
     client: &Client,
     args: RecipientsArgs,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    if !(1..=PAGE).contains(&args.filter.limit) {
-        client.start_download(DownloadList::Customers, "").await.map_err(CliError::reading)?;
+    if !(1..=MAX_MESSAGES_PER_PAGE).contains(&args.filter.limit) {
+        client.start_download(DownloadList::Customers, "").await.map_err(CliError::from_query)?;
     }
     let request = v1::ListMessagesRequest { broadcast: args.name, ..Default::default() };
     list(client, request, &args.filter, output).await
@@ -69,9 +69,11 @@ async fn list(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let only = filter.only.as_deref().unwrap_or_default().to_uppercase();
-    request.set_only(MessageStatus::from_str_name(&format!("{PREFIX}{only}")).unwrap_or_default());
+    request.set_only(
+        MessageStatus::from_str_name(&format!("{STATUS_ENUM_PREFIX}{only}")).unwrap_or_default(),
+    );
     let mut remaining = if filter.limit == 0 { usize::MAX } else { filter.limit };
-    request.page_size = remaining.min(PAGE) as u32;
+    request.page_size = remaining.min(MAX_MESSAGES_PER_PAGE) as u32;
 
     let owner = if request.customer.is_some() { "journey" } else { "customer" };
     let mut table =
@@ -79,7 +81,7 @@ async fn list(
 
     let fetch =
         |page_token| client.messages(v1::ListMessagesRequest { page_token, ..request.clone() });
-    let mut pager = Pager::reading();
+    let mut pager = Pager::for_query();
     let mut is_cut = false;
     while remaining > 0
         && let Some(page) = pager.next(fetch).await?
@@ -101,7 +103,7 @@ async fn list(
                 },
                 message.address.clone(),
                 names.into_iter().find(|name| !name.is_empty()).cloned().unwrap_or_default(),
-                result(message),
+                result_text(message),
             ]);
         }
     }
@@ -117,8 +119,8 @@ async fn list(
     Ok(())
 }
 
-fn result(message: &MessageRecord) -> String {
-    let mut text = json::word(message.status().as_str_name(), PREFIX);
+fn result_text(message: &MessageRecord) -> String {
+    let mut text = json::enum_name(message.status().as_str_name(), STATUS_ENUM_PREFIX);
     for (word, time) in [
         (", opened", message.opened_at),
         (", clicked", message.clicked_at),
@@ -148,7 +150,7 @@ fn to_json(message: &MessageRecord) -> serde_json::Value {
         "template_revision": message.template_revision,
         "language": message.language,
         "subject": message.subject,
-        "status": json::word(message.status().as_str_name(), PREFIX),
+        "status": json::enum_name(message.status().as_str_name(), STATUS_ENUM_PREFIX),
         "reason": message.reason,
         "created_at": json::time(Some(message.created_at)),
         "skipped_at": json::time(message.skipped_at),

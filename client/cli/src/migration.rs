@@ -20,7 +20,7 @@ pub struct VersionArgs {
 #[derive(Debug, clap::Args)]
 pub(crate) struct MappingArgs {
     /// Continue stage OLD as stage NEW; may be repeated [default: the stage of the same name]
-    #[arg(long, value_name = "OLD=NEW", value_parser = stage_pair)]
+    #[arg(long, value_name = "OLD=NEW", value_parser = parse_stage_pair)]
     map: Vec<(String, String)>,
     /// What happens to timers
     #[arg(long, default_value = "keep")]
@@ -36,7 +36,7 @@ enum Timers {
     Recompute,
 }
 
-fn stage_pair(text: &str) -> Result<(String, String), String> {
+fn parse_stage_pair(text: &str) -> Result<(String, String), String> {
     match text.split_once('=').map(|(a, b)| (a.trim(), b.trim())) {
         Some((old, new)) if !old.is_empty() && !new.is_empty() => Ok((old.into(), new.into())),
         _ => Err("expected two stages, such as waiting=reminded".to_owned()),

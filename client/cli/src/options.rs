@@ -5,7 +5,7 @@ use crate::exit::CliError;
 use sojourn_sdk::Client;
 use std::time::Duration;
 
-const HEADING: &str = "Global options";
+const HELP_HEADING: &str = "Global options";
 
 /// Options shared by all commands.
 #[derive(Clone, Debug, clap::Args)]
@@ -18,7 +18,7 @@ pub struct GlobalOpts {
         default_value = "http://127.0.0.1:7410",
         value_delimiter = ',',
         value_name = "URL",
-        help_heading = HEADING
+        help_heading = HELP_HEADING
     )]
     pub server: Vec<String>,
     /// Workspace to use
@@ -28,14 +28,14 @@ pub struct GlobalOpts {
         env = "SOJOURN_WORKSPACE",
         default_value = "default",
         value_name = "NAME",
-        help_heading = HEADING
+        help_heading = HELP_HEADING
     )]
     pub workspace: String,
     /// Print JSON instead of tables
-    #[arg(long, global = true, help_heading = HEADING)]
+    #[arg(long, global = true, help_heading = HELP_HEADING)]
     pub json: bool,
     /// Timeout for each request, up to 60s
-    #[arg(long, global = true, default_value = "5s", value_name = "TIME", value_parser = args::duration, help_heading = HEADING)]
+    #[arg(long, global = true, default_value = "5s", value_name = "TIME", value_parser = args::parse_duration, help_heading = HELP_HEADING)]
     pub deadline: Duration,
 }
 
@@ -48,7 +48,11 @@ impl GlobalOpts {
             .connect()
             .await
             .map_err(|e| {
-                if e.is_invalid() { CliError::usage(e.to_string()) } else { CliError::reading(e) }
+                if e.is_invalid() {
+                    CliError::usage(e.to_string())
+                } else {
+                    CliError::from_query(e)
+                }
             })
     }
 }

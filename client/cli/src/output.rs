@@ -35,7 +35,7 @@ impl Output {
         (output, captured)
     }
 
-    pub(super) fn for_programs(&mut self, json: bool) {
+    pub(super) fn set_json(&mut self, json: bool) {
         self.json = json;
     }
 
@@ -72,7 +72,7 @@ impl Output {
     }
 
     /// Warns about the shards that are missing from a response.
-    pub(super) fn missing(&mut self, shards: &[u32]) {
+    pub(super) fn warn_missing_shards(&mut self, shards: &[u32]) {
         if !shards.is_empty() {
             let shards: Vec<String> = shards.iter().map(u32::to_string).collect();
             let shards = shards.join(", ");

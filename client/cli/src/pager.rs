@@ -44,13 +44,13 @@ pub(crate) struct Pager {
 
 impl Pager {
     /// For a method that changes nothing.
-    pub fn reading() -> Pager {
-        Pager { token: Some(String::new()), to_error: CliError::reading }
+    pub fn for_query() -> Pager {
+        Pager { token: Some(String::new()), to_error: CliError::from_query }
     }
 
     /// For a method that may change data, so that a failure can leave its outcome unknown.
-    pub fn writing() -> Pager {
-        Pager { to_error: CliError::from, ..Pager::reading() }
+    pub fn for_mutation() -> Pager {
+        Pager { to_error: CliError::from, ..Pager::for_query() }
     }
 
     /// Calls `fetch` with the next page's token. Returns `None` after the last page; an empty page
@@ -82,7 +82,7 @@ mod tests {
 
     #[tokio::test]
     async fn tokens_are_followed_through_empty_pages_until_the_last() {
-        let mut pager = Pager::reading();
+        let mut pager = Pager::for_query();
         for (expected, next) in [("", "a"), ("a", "b"), ("b", "")] {
             assert!(pager.has_more());
             let page = pager.next(|token| {
@@ -102,7 +102,7 @@ mod tests {
     #[tokio::test]
     async fn only_a_failed_write_has_an_unknown_outcome() {
         for (mut pager, exit) in
-            [(Pager::reading(), Exit::Unreachable), (Pager::writing(), Exit::Unknown)]
+            [(Pager::for_query(), Exit::Unreachable), (Pager::for_mutation(), Exit::Unknown)]
         {
             let error = Error::new(Code::Deadline, "too late").unknown();
             let page = pager.next(|_| ready(Err::<v1::BackfillResponse, _>(error)));

@@ -18,7 +18,7 @@ mod signal;
 
 use super::exit::{CliError, Exit};
 use super::{GlobalOpts, Output};
-use log_args::{LogArgs, Wanted};
+use log_args::{LogArgs, ReportSelection};
 use sojourn_paths::report;
 use sojourn_sdk::wire::DefinitionChange;
 
@@ -106,12 +106,12 @@ pub struct ReportArgs {
     log: LogArgs,
     /// Comma-separated report names (see docs/reference/path-reports.md), or `all` for every report
     /// that the configuration supports
-    #[arg(long, default_value = "all", value_name = "NAME", value_parser = report_name)]
+    #[arg(long, default_value = "all", value_name = "NAME", value_parser = parse_report_name)]
     report: String,
 }
 
-fn report_name(text: &str) -> Result<String, String> {
-    report::check(text).map_err(|e| e.to_string())?;
+fn parse_report_name(text: &str) -> Result<String, String> {
+    report::validate_names(text).map_err(|e| e.to_string())?;
     Ok(text.to_owned())
 }
 
@@ -122,21 +122,35 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     match command {
         PathCommand::Overview(args) => {
-            let wanted = Wanted { top: Some(args.top), ..Wanted::of(overview::REPORTS) };
+            let wanted = ReportSelection {
+                top: Some(args.top),
+                ..ReportSelection::new(overview::REQUIRED_REPORTS)
+            };
             let found = args.log.reports(wanted, global, output).await?;
             output.data(overview::text(&found, args.top)?);
         }
         PathCommand::Customers(args) => {
             if args.log.log.is_none() {
-                global.client().await?.start_paths_download().await.map_err(CliError::reading)?;
+                global
+                    .client()
+                    .await?
+                    .start_paths_download()
+                    .await
+                    .map_err(CliError::from_query)?;
             }
-            let wanted = Wanted { cases: Some(args.top), ..Wanted::of(report::key::CASES.name()) };
+            let wanted = ReportSelection {
+                cases: Some(args.top),
+                ..ReportSelection::new(report::key::CASES.name())
+            };
             let found = args.log.reports(wanted, global, output).await?;
             customers::show(&found, output)?;
         }
         PathCommand::Signal(args) => return signal::run(&args, global, output).await,
         PathCommand::Graph(args) => {
-            let found = args.log.reports(Wanted::of(graph::REPORTS), global, output).await?;
+            let found = args
+                .log
+                .reports(ReportSelection::new(graph::REQUIRED_REPORTS), global, output)
+                .await?;
             let graph = graph::graph(&found, args.edges, args.to)?;
             output.data(graph.text);
             if graph.left_out > 0 {
@@ -147,7 +161,8 @@ pub(super) async fn run(
             }
         }
         PathCommand::Report(args) => {
-            let found = args.log.reports(Wanted::of(&args.report), global, output).await?;
+            let found =
+                args.log.reports(ReportSelection::new(&args.report), global, output).await?;
             output.value(&found.into_json(&args.report));
         }
         PathCommand::Compare(args) => compare::run(&args, global, output).await?,

@@ -24,9 +24,9 @@ impl FromStr for TimeArg {
     type Err = String;
 
     fn from_str(text: &str) -> Result<TimeArg, String> {
-        if let Some(age) = length(text).or((text == "now").then_some(0)) {
-            let time = Timestamp::from_microsecond(now().saturating_sub(age));
-            return Ok(TimeArg::Relative(time.unwrap_or(limit(age > 0))));
+        if let Some(age) = parse_length_micros(text).or((text == "now").then_some(0)) {
+            let time = Timestamp::from_microsecond(now_micros().saturating_sub(age));
+            return Ok(TimeArg::Relative(time.unwrap_or(extreme_timestamp(age > 0))));
         }
         // The parser for dates also accepts a time of day, and discards it.
         let is_date = text.bytes().all(|b| b.is_ascii_digit() || b == b'-');
@@ -60,7 +60,7 @@ impl TimeArg {
             TimeArg::Day(day) => day.into(),
             TimeArg::Local(local) => local,
         };
-        zone.to_timestamp(local).unwrap_or(limit(local.year() < 0))
+        zone.to_timestamp(local).unwrap_or(extreme_timestamp(local.year() < 0))
     }
 
     /// Like [`TimeArg::resolve`], in microseconds since 1970.
@@ -70,40 +70,40 @@ impl TimeArg {
 }
 
 /// Stands in for a time that is too far in the past or the future to represent.
-fn limit(is_past: bool) -> Timestamp {
+fn extreme_timestamp(is_past: bool) -> Timestamp {
     if is_past { Timestamp::MIN } else { Timestamp::MAX }
 }
 
 /// Reads a length of time such as `7d`, in microseconds.
-fn length(text: &str) -> Option<i64> {
-    sojourn_journey::language::wait::exact(text).ok().map(|span| span.0)
+fn parse_length_micros(text: &str) -> Option<i64> {
+    sojourn_journey::language::wait::parse_duration(text).ok().map(|span| span.0)
 }
 
-fn now() -> i64 {
+fn now_micros() -> i64 {
     Timestamp::now().as_microsecond()
 }
 
 /// Reads `FROM..TO`, a single day, or a length such as `7d`, which ends now.
-pub(crate) fn past(text: &str) -> Result<TimeRange, String> {
-    let Some(length) = length(text) else {
-        return range(text);
+pub(crate) fn parse_past_range(text: &str) -> Result<TimeRange, String> {
+    let Some(length) = parse_length_micros(text) else {
+        return parse_range(text);
     };
-    let from = Some(now().saturating_sub(length));
+    let from = Some(now_micros().saturating_sub(length));
     Ok(TimeRange { from, to: None })
 }
 
-/// Like [`past`], but a length reaches into the future.
-pub(crate) fn coming(text: &str) -> Result<TimeRange, String> {
-    let Some(length) = length(text) else {
-        return range(text);
+/// Like [`parse_past_range`], but a length reaches into the future.
+pub(crate) fn parse_future_range(text: &str) -> Result<TimeRange, String> {
+    let Some(length) = parse_length_micros(text) else {
+        return parse_range(text);
     };
-    let to = Some(now().saturating_add(length));
+    let to = Some(now_micros().saturating_add(length));
     Ok(TimeRange { from: None, to })
 }
 
 /// Parses `FROM..TO` or a single day. Values without an offset are in UTC. `TO` is inclusive if it
 /// is a date, and exclusive if it is a time.
-fn range(text: &str) -> Result<TimeRange, String> {
+fn parse_range(text: &str) -> Result<TimeRange, String> {
     let is_day = matches!(text.parse(), Ok(TimeArg::Day(_)));
     let (from, to) = text.split_once("..").or(is_day.then_some((text, text))).ok_or_else(|| {
         format!("{text:?} is not a valid period; expected one such as 7d, 2026-11-21 or 2026-11-01..2026-11-30")
@@ -159,9 +159,9 @@ mod tests {
     #[test]
     fn relative_times_count_back_from_now() {
         for (text, hours) in [("now", 0), ("7d", 168), ("1d12h", 36), ("-2h", -2)] {
-            let before = now();
+            let before = now_micros();
             let time = text.parse::<TimeArg>().unwrap().micros(&TimeZone::UTC);
-            assert!((before..=now()).contains(&(time + hours * 3_600_000_000)), "{text}");
+            assert!((before..=now_micros()).contains(&(time + hours * 3_600_000_000)), "{text}");
         }
     }
 
@@ -188,10 +188,10 @@ mod tests {
         ] {
             let from = from.map(micros);
             let to = to.map(micros);
-            assert_eq!(past(text), Ok(TimeRange { from, to }), "{text}");
+            assert_eq!(parse_past_range(text), Ok(TimeRange { from, to }), "{text}");
         }
         for text in ["2026-12-01T10:00", "2026-12-02..2026-12-01", "soon.."] {
-            assert!(past(text).is_err(), "{text}");
+            assert!(parse_past_range(text).is_err(), "{text}");
         }
     }
 }

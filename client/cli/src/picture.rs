@@ -9,7 +9,7 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 /// The size of the largest picture that the server accepts.
-const PICTURE_BYTES: usize = 1 << 20;
+const MAX_PICTURE_BYTES: usize = 1 << 20;
 
 /// `sojourn picture …`.
 #[derive(Debug, clap::Subcommand)]
@@ -43,8 +43,8 @@ pub struct NamedArgs {
 
 pub(crate) fn read(file: &Path) -> io::Result<Vec<u8>> {
     let mut data = Vec::new();
-    std::fs::File::open(file)?.take(PICTURE_BYTES as u64 + 1).read_to_end(&mut data)?;
-    if data.len() > PICTURE_BYTES {
+    std::fs::File::open(file)?.take(MAX_PICTURE_BYTES as u64 + 1).read_to_end(&mut data)?;
+    if data.len() > MAX_PICTURE_BYTES {
         return Err(io::Error::other("it is larger than 1 MiB; scale it down"));
     }
     Ok(data)
@@ -59,8 +59,9 @@ pub(super) async fn run(
     match command {
         PictureCommand::Put { picture, file, replace } => {
             let NamedArgs { name, actor } = picture;
-            let data = read(&file)
-                .map_err(|why| CliError::no(format!("cannot read {}: {why}", file.display())))?;
+            let data = read(&file).map_err(|why| {
+                CliError::failure(format!("cannot read {}: {why}", file.display()))
+            })?;
             let saved = client.put_picture(&name, data, replace, actor.name()).await?;
             if output.json() {
                 output.value(&to_json(&saved));
@@ -69,7 +70,7 @@ pub(super) async fn run(
         }
 
         PictureCommand::List => {
-            let pictures = client.pictures().await.map_err(CliError::reading)?;
+            let pictures = client.pictures().await.map_err(CliError::from_query)?;
             if output.json() {
                 output.value(&pictures.iter().map(to_json).collect());
             } else if pictures.is_empty() {
@@ -91,7 +92,7 @@ pub(super) async fn run(
 
         PictureCommand::Delete(NamedArgs { name, actor }) => {
             if !client.delete_picture(&name, actor.name()).await? {
-                return Err(CliError::no(format!("there is no picture {name:?}")));
+                return Err(CliError::failure(format!("there is no picture {name:?}")));
             }
             if output.json() {
                 output.value(&json!({ "deleted": true }));

@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 /// The minimum number of similar warnings that are summarised instead of printed in full.
-const REPEATS: usize = 3;
+const MIN_WARNINGS_TO_SUMMARISE: usize = 3;
 
 /// A problem and its file, which may be empty.
-type Located = (String, v1::Problem);
+type FileProblem = (String, v1::Problem);
 
-fn locate(path: &Path, p: &Problem) -> Located {
+fn attach_file(path: &Path, p: &Problem) -> FileProblem {
     let problem = v1::Problem {
         path: p.path.clone(),
         line: p.line,
@@ -27,34 +27,35 @@ fn locate(path: &Path, p: &Problem) -> Located {
 }
 
 /// Prints the problems that the compiler found.
-pub(crate) fn tell(path: &Path, problems: &[Problem], output: &mut Output) {
-    tell_all(problems.iter().map(|p| locate(path, p)), output);
+pub(crate) fn print_compiler_problems(path: &Path, problems: &[Problem], output: &mut Output) {
+    print_problems(problems.iter().map(|p| attach_file(path, p)), output);
 }
 
 /// Prints the problems that a server found.
-pub(crate) fn tell_wire(file: &str, problems: &[v1::Problem], output: &mut Output) {
-    tell_all(problems.iter().map(|p| (file.to_owned(), p.clone())), output);
+pub(crate) fn print_server_problems(file: &str, problems: &[v1::Problem], output: &mut Output) {
+    print_problems(problems.iter().map(|p| (file.to_owned(), p.clone())), output);
 }
 
 /// Prints the problems of several files.
-pub(crate) fn tell_all(problems: impl Iterator<Item = Located>, output: &mut Output) {
+pub(crate) fn print_problems(problems: impl Iterator<Item = FileProblem>, output: &mut Output) {
     let problems = Vec::from_iter(problems);
     let wording = |p: &v1::Problem| {
         (String::from_iter(p.message.split('`').step_by(2)), p.help.clone(), p.warning)
     };
-    let mut groups: BTreeMap<_, Vec<&Located>> = BTreeMap::new();
+    let mut groups: BTreeMap<_, Vec<&FileProblem>> = BTreeMap::new();
     for one in &problems {
         groups.entry(wording(&one.1)).or_default().push(one);
     }
     for one in &problems {
         let group = &groups[&wording(&one.1)];
-        if !one.1.warning || group.len() < REPEATS {
-            output.talk(in_full(one));
+        if !one.1.warning || group.len() < MIN_WARNINGS_TO_SUMMARISE {
+            output.talk(format_in_full(one));
         } else if std::ptr::eq(one, group[0]) {
-            let others = Vec::from_iter(group[1..].iter().map(|other| difference(one, other)));
+            let others =
+                Vec::from_iter(group[1..].iter().map(|other| distinguishing_details(one, other)));
             output.talk(format_args!(
                 "{}\n    and {} more like this: {}",
-                in_full(one),
+                format_in_full(one),
                 others.len(),
                 others.join(", ")
             ));
@@ -63,7 +64,7 @@ pub(crate) fn tell_all(problems: impl Iterator<Item = Located>, output: &mut Out
 }
 
 /// The names and the position that set a warning apart from the first of its kind.
-fn difference(first: &Located, (file, p): &Located) -> String {
+fn distinguishing_details(first: &FileProblem, (file, p): &FileProblem) -> String {
     let parts = p.message.split('`').zip(first.1.message.split('`'));
     let mut words = Vec::from_iter(
         parts.filter(|(own, first)| own != first).map(|(own, _)| format!("`{own}`")),
@@ -79,11 +80,11 @@ fn difference(first: &Located, (file, p): &Located) -> String {
 
 /// Formats a problem, as in `loan.yaml:12:5: error: stages[2].to: no such stage`, with any help on
 /// the next line.
-pub(crate) fn line(path: &Path, problem: &Problem) -> String {
-    in_full(&locate(path, problem))
+pub(crate) fn format_problem(path: &Path, problem: &Problem) -> String {
+    format_in_full(&attach_file(path, problem))
 }
 
-fn in_full((file, p): &Located) -> String {
+fn format_in_full((file, p): &FileProblem) -> String {
     // Line 0 stands for the whole file.
     let place = match p.line {
         0 => file.clone(),
@@ -102,7 +103,7 @@ fn in_full((file, p): &Located) -> String {
 mod tests {
     use super::*;
 
-    fn printed(warning: bool, names: &[(&str, &str)]) -> String {
+    fn captured_output(warning: bool, names: &[(&str, &str)]) -> String {
         let problems = (1..).zip(names).map(|(line, (name, help))| v1::Problem {
             line,
             column: 1,
@@ -112,7 +113,7 @@ mod tests {
             ..Default::default()
         });
         let (mut output, captured) = Output::captured();
-        tell_wire("f", &Vec::from_iter(problems), &mut output);
+        print_server_problems("f", &Vec::from_iter(problems), &mut output);
         captured.talk()
     }
 
@@ -121,8 +122,8 @@ mod tests {
         let names = [("a", ""), ("b", "try `be`"), ("c", ""), ("d", "")];
         let expected = "f:1:1: warning: `a` is unknown\n    and 2 more like this: `c` on line 3, `d` on line 4\n\
                         f:2:1: warning: `b` is unknown\n    help: try `be`\n";
-        assert_eq!(printed(true, &names), expected);
-        assert_eq!(printed(true, &names[..3]).matches("warning").count(), 3);
-        assert_eq!(printed(false, &names).matches("error").count(), 4);
+        assert_eq!(captured_output(true, &names), expected);
+        assert_eq!(captured_output(true, &names[..3]).matches("warning").count(), 3);
+        assert_eq!(captured_output(false, &names).matches("error").count(), 4);
     }
 }

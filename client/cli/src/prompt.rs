@@ -5,7 +5,7 @@ use std::io::{IsTerminal as _, Read as _, Write as _};
 
 /// Runs a blocking prompt on its own thread. With `spawn_blocking`, the runtime would wait for it
 /// after Ctrl-C.
-async fn read(
+async fn run_blocking_prompt(
     ask: impl FnOnce() -> std::io::Result<String> + Send + 'static,
 ) -> Result<String, CliError> {
     let (sender, receiver) = tokio::sync::oneshot::channel();
@@ -25,7 +25,7 @@ async fn read(
 
 /// Reads a line from standard input, after a prompt if that is a terminal.
 pub(super) async fn line(label: &'static str) -> Result<String, CliError> {
-    read(move || {
+    run_blocking_prompt(move || {
         if std::io::stdin().is_terminal() {
             write!(std::io::stderr(), "{label}: ")?;
         }
@@ -41,7 +41,7 @@ pub(super) async fn secret(label: &'static str) -> Result<String, CliError> {
     if !std::io::stdin().is_terminal() {
         return line(label).await;
     }
-    read(move || rpassword::prompt_password(format!("{label}: "))).await
+    run_blocking_prompt(move || rpassword::prompt_password(format!("{label}: "))).await
 }
 
 /// Reads a secret from a terminal without showing it, or else up to `limit` bytes of standard
@@ -57,7 +57,7 @@ pub(super) async fn secret_text(label: &'static str, limit: u64) -> Result<Strin
         }
         return Ok(line);
     }
-    read(move || {
+    run_blocking_prompt(move || {
         let text = std::io::read_to_string(std::io::stdin().take(limit))?;
         Ok(text.trim_end_matches(['\r', '\n']).to_owned())
     })

@@ -59,7 +59,7 @@ pub struct PutArgs {
     scopes: Vec<String>,
     /// Give a profile to people whose claim has a value, such as groups=marketing:default:standard;
     /// repeatable
-    #[arg(long = "rule", value_name = "CLAIM=VALUE:WORKSPACE:PROFILE", value_parser = rule)]
+    #[arg(long = "rule", value_name = "CLAIM=VALUE:WORKSPACE:PROFILE", value_parser = parse_rule)]
     rules: Vec<LoginRule>,
     /// Redirect URL; by default the console's URL followed by /login/callback/NAME
     #[arg(long, value_name = "URL")]
@@ -75,7 +75,7 @@ pub struct PutArgs {
 
 /// Parses `CLAIM=VALUE:WORKSPACE:PROFILE`. The claim may contain colons, and the value both colons
 /// and equals signs.
-fn rule(text: &str) -> Result<LoginRule, String> {
+fn parse_rule(text: &str) -> Result<LoginRule, String> {
     let parse = || {
         let (rest, profile) = text.rsplit_once(':')?;
         let (condition, workspace) = rest.rsplit_once(':')?;
@@ -92,8 +92,8 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let missing = |name: &str| CliError::no(format!("there is no login provider {name:?}"));
-    let client = user::patient_client(global).await?;
+    let missing = |name: &str| CliError::failure(format!("there is no login provider {name:?}"));
+    let client = user::client_with_long_deadline(global).await?;
     match command {
         ProviderCommand::Put(args) => {
             let args = *args;
@@ -115,7 +115,7 @@ pub(super) async fn run(
         }
 
         ProviderCommand::List => {
-            let providers = client.login_providers().await.map_err(CliError::reading)?;
+            let providers = client.login_providers().await.map_err(CliError::from_query)?;
             if output.json() {
                 output.value(&providers.iter().map(to_json).collect());
             } else if providers.is_empty() {
@@ -132,7 +132,7 @@ pub(super) async fn run(
         }
 
         ProviderCommand::Show { name } => {
-            let providers = client.login_providers().await.map_err(CliError::reading)?;
+            let providers = client.login_providers().await.map_err(CliError::from_query)?;
             let found = providers.iter().find(|provider| provider.name == name);
             describe(found.ok_or_else(|| missing(&name))?, output);
         }

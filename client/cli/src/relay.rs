@@ -8,7 +8,7 @@ use sojourn_sdk::wire::EmailSetupStatus;
 use sojourn_sdk::wire::email_setup_status::Source;
 
 /// How much of standard input is read. The server accepts far less.
-const INPUT_BYTES: u64 = 1 << 20;
+const MAX_STDIN_BYTES: u64 = 1 << 20;
 
 /// `sojourn relay …`.
 #[derive(Debug, clap::Subcommand)]
@@ -67,9 +67,9 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
     let status = match command {
-        RelayCommand::Show => client.email_setup().await.map_err(CliError::reading)?,
+        RelayCommand::Show => client.email_setup().await.map_err(CliError::from_query)?,
         RelayCommand::Set(args) => {
-            let status = client.email_setup().await.map_err(CliError::reading)?;
+            let status = client.email_setup().await.map_err(CliError::from_query)?;
             let old = status.settings.unwrap_or_default();
             let new = sojourn_sdk::wire::EmailSettings {
                 relay: args.relay.unwrap_or_else(|| old.relay.clone()),
@@ -85,9 +85,9 @@ pub(super) async fn run(
                 if status.can_create_key {
                     let why =
                         "there is no key to encrypt the password; run `sojourn secret create-key`";
-                    return Err(CliError::no(why));
+                    return Err(CliError::failure(why));
                 }
-                password = prompt::secret_text("Password", INPUT_BYTES).await?;
+                password = prompt::secret_text("Password", MAX_STDIN_BYTES).await?;
             }
             client.put_email_setup(new, &password, args.actor.name()).await?
         }

@@ -26,7 +26,7 @@ pub(super) struct Report {
     /// For a server, the executions with an open incident. For a simulation, the total number of
     /// incidents.
     pub incidents: u64,
-    pub of_server: bool,
+    pub is_from_server: bool,
     pub messages: Vec<v1::MessageCounts>,
     pub entry_caps: Vec<v1::EntryCapReport>,
 }
@@ -61,13 +61,13 @@ pub(super) struct Flow {
     pub from: String,
     pub to: String,
     pub count: u64,
-    pub ways: Vec<Way>,
+    pub ways: Vec<TransitionCount>,
 }
 
 impl Flow {
     /// The number of moves that are not attributed to a transition, because an older release
     /// recorded them.
-    fn uncounted(&self) -> u64 {
+    fn unattributed_moves(&self) -> u64 {
         let counted: u64 = self.ways.iter().map(|way| way.count).sum();
         self.count.saturating_sub(counted)
     }
@@ -75,7 +75,7 @@ impl Flow {
 
 /// The number of moves through one transition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Way {
+pub(super) struct TransitionCount {
     /// Identifies the transition or deadline. Empty for a manual move, or if the journey no longer
     /// has it.
     pub place: String,
@@ -86,7 +86,7 @@ pub(super) struct Way {
 impl Report {
     /// Builds a simulation's report. `stages` has each stage's name and whether it is an end, in
     /// definition order.
-    pub fn of_tally(
+    pub fn from_tally(
         journey: &str,
         stages: &[(String, bool)],
         tally: &JourneyTally<Durations>,
@@ -119,7 +119,7 @@ impl Report {
                 .get(&(from.clone(), to.clone()))
                 .into_iter()
                 .flatten()
-                .map(|(place, count)| Way {
+                .map(|(place, count)| TransitionCount {
                     place: place.clone(),
                     by_hand: place.is_empty(),
                     count: *count,
@@ -147,7 +147,7 @@ impl Report {
     ///
     /// # Errors
     /// The journey does not exist, or the request fails.
-    pub async fn of_server(
+    pub async fn fetch(
         client: &Client,
         journey: &str,
         version: Option<u32>,
@@ -163,11 +163,11 @@ impl Report {
             };
             incidents = client.count(filter, false).await?.count;
         }
-        Ok(Report::of_wire(report, incidents))
+        Ok(Report::from_proto(report, incidents))
     }
 
     /// `incidents` is the number of executions with an open incident.
-    pub fn of_wire(wire: v1::ReportResponse, incidents: u64) -> Report {
+    pub fn from_proto(wire: v1::ReportResponse, incidents: u64) -> Report {
         Report {
             journey: wire.journey,
             started: wire.started,
@@ -217,7 +217,11 @@ impl Report {
                     ways: f
                         .ways
                         .into_iter()
-                        .map(|w| Way { place: w.place, by_hand: w.by_hand, count: w.count })
+                        .map(|w| TransitionCount {
+                            place: w.place,
+                            by_hand: w.by_hand,
+                            count: w.count,
+                        })
                         .collect(),
                 })
                 .collect(),
@@ -225,7 +229,7 @@ impl Report {
             migrated_in: wire.migrated_in,
             migrated_out: wire.migrated_out,
             incidents,
-            of_server: true,
+            is_from_server: true,
             messages: wire.messages,
             entry_caps: wire.entry_caps,
         }
@@ -254,7 +258,7 @@ impl Report {
             .iter()
             .map(|f| {
                 let ways = f.ways.iter().map(|w| json!({ "place": w.place, "by_hand": w.by_hand, "count": w.count }));
-                json!({ "from": f.from, "to": f.to, "count": f.count, "ways": ways.collect::<Vec<_>>(), "uncounted": f.uncounted() })
+                json!({ "from": f.from, "to": f.to, "count": f.count, "ways": ways.collect::<Vec<_>>(), "uncounted": f.unattributed_moves() })
             })
             .collect();
         let messages: Vec<Value> = self.messages.iter().map(messages::message_json).collect();
@@ -269,7 +273,7 @@ impl Report {
     }
 
     /// Sums up the outcomes in the terms of docs/measure/analytics.md.
-    fn conversion(&self) -> String {
+    fn conversion_summary(&self) -> String {
         let mut converted = 0;
         let mut dropped = 0;
         for ended in &self.outcomes {
@@ -302,7 +306,7 @@ impl Report {
             }
         }
         if self.incidents > 0 {
-            let what = if self.of_server { "with an incident" } else { "incidents" };
+            let what = if self.is_from_server { "with an incident" } else { "incidents" };
             text.push_str(&format!(", {} {what}", show::count(self.incidents)));
         }
         for cap in &self.entry_caps {
@@ -356,7 +360,7 @@ impl Report {
                     show::count(o.count),
                 ]);
             }
-            text.push_str(&format!("\n\n{outcomes}\n\n{}", self.conversion()));
+            text.push_str(&format!("\n\n{outcomes}\n\n{}", self.conversion_summary()));
         }
         if let Some(messages) = messages::table(&self.messages) {
             text.push_str(&format!("\n\n{messages}"));
@@ -408,7 +412,7 @@ mod tests {
             ..Default::default()
         };
 
-        let report = Report::of_wire(answer, 1);
+        let report = Report::from_proto(answer, 1);
         assert_eq!(
             report.text(),
             "loan: 13,087 started, 7 moves after the start, 1 active, 1 with an incident\n\

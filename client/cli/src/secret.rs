@@ -9,7 +9,7 @@ use sojourn_sdk::wire::{ListSecretsResponse, Secret};
 
 /// How much of standard input is read. The server accepts far less, so it never stores a truncated
 /// value.
-const INPUT_BYTES: u64 = 1 << 20;
+const MAX_STDIN_BYTES: u64 = 1 << 20;
 
 /// `sojourn secret …`.
 #[derive(Debug, clap::Subcommand)]
@@ -82,27 +82,27 @@ pub(super) async fn run(
     let client = global.client().await?;
     match command {
         SecretCommand::Set(NamedArgs { name, owner, actor }) => {
-            let value = prompt::secret_text("Value", INPUT_BYTES).await?;
+            let value = prompt::secret_text("Value", MAX_STDIN_BYTES).await?;
             let saved = client.set_secret(owner.scope(), &name, &value, actor.name()).await?;
             if output.json() {
                 output.value(&to_json(&saved));
             } else if saved.used_by.is_empty() {
                 output.talk(format_args!("secret {name} saved; use it as secret:{name}"));
             } else {
-                let users = users(&saved);
+                let users = used_by_text(&saved);
                 output.talk(format_args!("secret {name} saved; it is used by {users}"));
             }
         }
 
         SecretCommand::List(owner) => {
             let listed = client.secrets(owner.scope()).await;
-            list(&listed.map_err(CliError::reading)?, output);
+            list(&listed.map_err(CliError::from_query)?, output);
         }
 
         SecretCommand::Remove { secret, force } => {
             let NamedArgs { name, owner, actor } = secret;
             if !client.remove_secret(owner.scope(), &name, force, actor.name()).await? {
-                return Err(CliError::no(format!("there is no secret {name:?}")));
+                return Err(CliError::failure(format!("there is no secret {name:?}")));
             }
             if output.json() {
                 output.value(&json!({ "removed": true }));
@@ -133,7 +133,7 @@ pub(super) async fn run(
                 output.talk(format_args!("values encrypted again under the key {key}: {count}"));
             }
             if !done.unreadable.is_empty() {
-                return Err(CliError::no(format!(
+                return Err(CliError::failure(format!(
                     "cannot decrypt {}; add the key that encrypts them, or set them again",
                     done.unreadable.join(", ")
                 )));
@@ -143,7 +143,7 @@ pub(super) async fn run(
     Ok(Exit::Done)
 }
 
-fn users(secret: &Secret) -> String {
+fn used_by_text(secret: &Secret) -> String {
     Vec::from_iter(secret.used_by.iter().map(|one| format!("{} {}", one.kind, one.name))).join(", ")
 }
 
@@ -162,7 +162,7 @@ fn list(listed: &ListSecretsResponse, output: &mut Output) {
                 at => show::time(at),
             };
             let [name, by, key] = [&secret.name, &secret.actor, &secret.key_id].map(String::clone);
-            table.row([name, saved, by, key, users(secret)]);
+            table.row([name, saved, by, key, used_by_text(secret)]);
         }
         output.data(table);
     }

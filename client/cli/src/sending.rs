@@ -10,9 +10,9 @@ use sojourn_sdk::{Client, SendingScope};
 use std::time::Duration;
 
 /// The `workspace` value of a cluster-wide pause.
-const CLUSTER: &str = "*";
+const CLUSTER_SCOPE: &str = "*";
 /// How often a discard is checked for completion.
-const POLL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// `sojourn sending …`.
 #[derive(Debug, clap::Subcommand)]
@@ -75,8 +75,8 @@ impl ScopeArgs {
 
     /// Finds the pause that was set on this scope itself. For a workspace, this ignores a
     /// cluster-wide pause.
-    fn pause<'a>(&self, status: &'a SendingStatus) -> Option<&'a SendingPause> {
-        status.pauses.iter().find(|pause| (pause.workspace == CLUSTER) == self.cluster)
+    fn find_pause<'a>(&self, status: &'a SendingStatus) -> Option<&'a SendingPause> {
+        status.pauses.iter().find(|pause| (pause.workspace == CLUSTER_SCOPE) == self.cluster)
     }
 }
 
@@ -90,7 +90,7 @@ pub(super) async fn run(
     match command {
         SendingCommand::Status(scope) => {
             let status = client.sending_status(scope.get(), true).await;
-            print(&status.map_err(CliError::reading)?, output);
+            print(&status.map_err(CliError::from_query)?, output);
         }
         SendingCommand::Pause(args) => {
             let scope = args.change.scope.get();
@@ -103,8 +103,8 @@ pub(super) async fn run(
             client.resume_sending(scope, args.actor.name()).await?;
             let status = client.sending_status(scope, true).await?;
             print(&status, output);
-            if status.pauses.iter().any(|pause| pause.workspace == CLUSTER) {
-                return Err(CliError::no(
+            if status.pauses.iter().any(|pause| pause.workspace == CLUSTER_SCOPE) {
+                return Err(CliError::failure(
                     "the whole cluster is still paused; run `sojourn sending resume --cluster`",
                 ));
             }
@@ -137,27 +137,27 @@ async fn discard(client: &Client, args: &DiscardArgs, output: &mut Output) -> Re
     let journey = args.journey.as_deref();
     let mut before = client.sending_status(scope.get(), !args.yes).await?;
     before.waiting.retain(|row| journey.is_none_or(|name| row.journey == name));
-    let pause = scope.pause(&before).ok_or_else(|| {
-        CliError::no(if scope.cluster {
+    let pause = scope.find_pause(&before).ok_or_else(|| {
+        CliError::failure(if scope.cluster {
             "the cluster is not paused; run `sojourn sending pause --cluster` first"
         } else {
             "the workspace has no pause of its own; run `sojourn sending pause` first"
         })
     })?;
 
-    let question = format!("Permanently discard {}?", waiting(&before));
+    let question = format!("Permanently discard {}?", waiting_text(&before));
     if !args.yes && output.confirm(&question) != Some(true) {
-        return Err(CliError::no(format!(
+        return Err(CliError::failure(format!(
             "nothing was discarded; use --yes to discard {}",
-            waiting(&before)
+            waiting_text(&before)
         )));
     }
 
     let actor = args.change.actor.name();
     let mut status = client.discard_messages(pause, journey, actor).await?;
     let is_running = |pause: &SendingPause| pause.discard.as_ref().is_some_and(|d| !d.finished);
-    while scope.pause(&status).is_some_and(is_running) {
-        tokio::time::sleep(POLL).await;
+    while scope.find_pause(&status).is_some_and(is_running) {
+        tokio::time::sleep(POLL_INTERVAL).await;
         status = client.sending_status(scope.get(), false).await?;
     }
 
@@ -177,15 +177,15 @@ fn print_remaining(after: &SendingStatus, output: &mut Output) {
     }
 }
 
-fn total(status: &SendingStatus) -> u64 {
+fn waiting_count(status: &SendingStatus) -> u64 {
     status.waiting.iter().map(|row| row.count).sum()
 }
 
 /// The number of waiting messages, as in "3 waiting messages".
-pub(crate) fn waiting(status: &SendingStatus) -> String {
+pub(crate) fn waiting_text(status: &SendingStatus) -> String {
     let bound = if status.partial { "at least " } else { "" };
-    let plural = if total(status) == 1 { "" } else { "s" };
-    format!("{bound}{} waiting message{plural}", show::count(total(status)))
+    let plural = if waiting_count(status) == 1 { "" } else { "s" };
+    format!("{bound}{} waiting message{plural}", show::count(waiting_count(status)))
 }
 
 fn print(status: &SendingStatus, output: &mut Output) {
@@ -198,7 +198,11 @@ fn print(status: &SendingStatus, output: &mut Output) {
     for pause in &status.pauses {
         output.data(describe(pause));
     }
-    output.data(format_args!("{}, {} in flight", waiting(status), show::count(status.in_flight)));
+    output.data(format_args!(
+        "{}, {} in flight",
+        waiting_text(status),
+        show::count(status.in_flight)
+    ));
     let mut table = Table::new(&[
         ("workspace", Align::Left),
         ("journey", Align::Left),
@@ -211,12 +215,12 @@ fn print(status: &SendingStatus, output: &mut Output) {
     if !table.is_empty() {
         output.data(format_args!("\n{table}"));
     }
-    output.missing(&status.unconfirmed_shards);
+    output.warn_missing_shards(&status.unconfirmed_shards);
 }
 
 fn describe(pause: &SendingPause) -> String {
     let place = match pause.workspace.as_str() {
-        CLUSTER => "the whole cluster".to_owned(),
+        CLUSTER_SCOPE => "the whole cluster".to_owned(),
         workspace => format!("workspace {workspace}"),
     };
     let mut text =
@@ -253,7 +257,7 @@ fn to_json(status: &SendingStatus) -> Value {
         json!({ "workspace": row.workspace, "journey": row.journey, "kind": row.kind, "count": row.count })
     });
     json!({
-        "pauses": Value::from_iter(pauses), "waiting": total(status), "by_journey": Value::from_iter(rows),
+        "pauses": Value::from_iter(pauses), "waiting": waiting_count(status), "by_journey": Value::from_iter(rows),
         "in_flight": status.in_flight, "partial": status.partial, "unconfirmed_shards": status.unconfirmed_shards,
     })
 }

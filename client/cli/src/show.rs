@@ -15,7 +15,7 @@ pub(super) fn suppression_reason(entry: &v1::Suppression) -> &'static str {
     }
 }
 
-pub(super) fn count_of(count: usize, what: &str) -> String {
+pub(super) fn count_with_noun(count: usize, what: &str) -> String {
     match count {
         0 => format!("no {what}s"),
         1 => format!("1 {what}"),
@@ -190,10 +190,15 @@ pub(super) fn event(event: &v1::Event) -> String {
             format!("started in {} (version {}, run {})", e.stage, e.version, e.run)
         }
         Some(W::Fact(e)) => {
-            format!("fact {} = {}{}", e.path, value(e.value.as_ref()), unchanged(e.changed))
+            format!("fact {} = {}{}", e.path, value(e.value.as_ref()), unchanged_suffix(e.changed))
         }
         Some(W::Variable(e)) => {
-            format!("variable {} = {}{}", e.name, value(e.value.as_ref()), unchanged(e.changed))
+            format!(
+                "variable {} = {}{}",
+                e.name,
+                value(e.value.as_ref()),
+                unchanged_suffix(e.changed)
+            )
         }
         Some(W::Kept(e)) => format!("kept {} = {}", e.name, value(e.value.as_ref())),
         Some(W::Seen(e)) => format!("seen step {} of {}", e.step, e.place),
@@ -305,7 +310,7 @@ pub(super) fn event(event: &v1::Event) -> String {
     }
 }
 
-fn unchanged(changed: bool) -> &'static str {
+fn unchanged_suffix(changed: bool) -> &'static str {
     if changed { "" } else { " (as before)" }
 }
 

@@ -83,10 +83,10 @@ async fn send(args: SendArgs, global: &GlobalOpts, output: &mut Output) -> Resul
     }
     // Parsed here because clap would repeat the whole value in its error.
     if let Some(data) = &args.data {
-        signal = signal.data(&object("data", data)?)?;
+        signal = signal.data(&parse_object_flag("data", data)?)?;
     }
     if let Some(attributes) = &args.attributes {
-        signal = signal.attributes(&object("attributes", attributes)?)?;
+        signal = signal.attributes(&parse_object_flag("attributes", attributes)?)?;
     }
     if let Some(time) = args.time {
         signal = signal.time(time.resolve(&TimeZone::UTC));
@@ -94,17 +94,17 @@ async fn send(args: SendArgs, global: &GlobalOpts, output: &mut Output) -> Resul
 
     let id = signal.signal_id().to_owned();
     let client = global.client().await?;
-    match client.send(signal).await.map_err(|e| not_sent(&id, e))? {
+    match client.send(signal).await.map_err(|e| send_error(&id, e))? {
         Outcome::Done(receipt) => {
             if output.json() {
                 output.value(&sojourn_formats::receipt_json(&receipt));
             } else {
-                output.data(lines(&receipt));
+                output.data(receipt_text(&receipt));
             }
             Ok(Exit::Done)
         }
         Outcome::Refused(error) => {
-            Err(CliError::no(format!("the signal was not accepted: {error}")))
+            Err(CliError::failure(format!("the signal was not accepted: {error}")))
         }
         Outcome::Unknown(error) => Err(CliError::new(
             Exit::Unknown,
@@ -113,11 +113,11 @@ async fn send(args: SendArgs, global: &GlobalOpts, output: &mut Output) -> Resul
     }
 }
 
-fn object(flag: &str, text: &str) -> Result<serde_json::Value, CliError> {
-    args::object(text).map_err(|why| CliError::usage(format!("--{flag}: {why}")))
+fn parse_object_flag(flag: &str, text: &str) -> Result<serde_json::Value, CliError> {
+    args::parse_json_object(text).map_err(|why| CliError::usage(format!("--{flag}: {why}")))
 }
 
-fn not_sent(id: &str, error: Error) -> CliError {
+fn send_error(id: &str, error: Error) -> CliError {
     let mut trouble = CliError::from(error);
     if trouble.exit == Exit::Unreachable {
         trouble
@@ -128,7 +128,7 @@ fn not_sent(id: &str, error: Error) -> CliError {
 }
 
 /// A receipt as text: a line per execution that it concerned.
-fn lines(receipt: &Receipt) -> String {
+fn receipt_text(receipt: &Receipt) -> String {
     let mut lines = Vec::new();
     let again = if receipt.duplicate { "duplicate; original result: " } else { "" };
     if receipt.no_match {
@@ -169,10 +169,10 @@ mod tests {
             ),
             (long.as_str(), "--data: it is not json"),
         ] {
-            let failure = object("data", text).expect_err("it is not an object");
+            let failure = parse_object_flag("data", text).expect_err("it is not an object");
             assert_eq!(failure.exit, Exit::Usage);
             assert!(failure.text.starts_with(expected) && failure.text.len() < 200);
         }
-        assert!(object("data", "{\"a\": 1}").is_ok());
+        assert!(parse_object_flag("data", "{\"a\": 1}").is_ok());
     }
 }

@@ -10,14 +10,14 @@ use super::mapping::{ConsentArgs, MappingArgs};
 use super::report::Report;
 use super::{GlobalOpts, Output, journey, show};
 use crate::period::TimeArg;
-use customers::{Counted, Customers};
+use customers::{CustomerSimulator, SimulationTotals};
 use jiff::tz::TimeZone;
 use sojourn_formats::{People, ReadSettings, RowError, Spool, Spooled};
 use sojourn_journey::data::signal as theirs;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::EventKind;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::linking::Settings;
 use sojourn_journey::reports::tally::{Durations, Tally};
 use sojourn_journey::testing::simulate::Simulation;
@@ -26,7 +26,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
-use types::Types;
+use types::UnusedTypeTracker;
 
 /// `sojourn simulate JOURNEY… --input FILE`.
 #[derive(Debug, clap::Args)]
@@ -81,9 +81,10 @@ pub(super) fn run(
     // Customers compete for the places under an entry cap, so they cannot be simulated one at a
     // time.
     let together = compiled.iter().flat_map(|journey| &journey.entry).any(|rule| rule.is_capped());
-    let identity = identity(args).map_err(|why| CliError::usage(format!("--identity: {why}")))?;
+    let identity =
+        identity_settings(args).map_err(|why| CliError::usage(format!("--identity: {why}")))?;
     let (mut rows, latest) =
-        read(args, &mapping, together, identity.clone().map(People::new), output)?;
+        read_rows(args, &mapping, together, identity.clone().map(People::new), output)?;
     let zone = mapping.mapping.zone.clone().unwrap_or(TimeZone::UTC);
     let until = args.until.map(|until| until.micros(&zone));
     if until.is_some() && until < latest {
@@ -109,12 +110,14 @@ pub(super) fn run(
         .filter(|kind| !sojourn_journey::customers::notice::is_internal(kind));
     let indexed = audiences.iter().flat_map(|audience| audience.signal_types());
     let named = named.chain(indexed.map(str::to_owned));
-    let mut customers = Customers::new(simulation, Types::new(named.collect()), end);
-    while let Some(next) = rows.next_row().map_err(|e| CliError::no(e.to_string()))? {
-        customers.take(next);
+    let mut customers =
+        CustomerSimulator::new(simulation, UnusedTypeTracker::new(named.collect()), end);
+    while let Some(next) = rows.next_row().map_err(|e| CliError::failure(e.to_string()))? {
+        customers.process_row(next);
     }
 
-    let Counted { types, summary, actions, troubles, members } = customers.end();
+    let SimulationTotals { types, summary, actions, problems: troubles, members } =
+        customers.into_totals();
     let members_of = |name: &String| members.get(name).copied().unwrap_or(0);
     for trouble in &troubles {
         output.talk(format_args!("warning: {trouble}"));
@@ -129,7 +132,7 @@ pub(super) fn run(
         .map(|journey| {
             let stages: Vec<_> =
                 journey.stages.iter().map(|s| (s.name.clone(), s.end.is_some())).collect();
-            Report::of_tally(&journey.name, &stages, &tally.total("", &journey.name, 0))
+            Report::from_tally(&journey.name, &stages, &tally.total("", &journey.name, 0))
         })
         .collect();
 
@@ -159,8 +162,8 @@ pub(super) fn run(
         ));
     }
 
-    types.tell(output);
-    incidents.tell(output);
+    types.print_warnings(output);
+    incidents.print(output);
     Ok(if summary.failures() > 0 || !troubles.is_empty() { Exit::No } else { Exit::Done })
 }
 
@@ -169,7 +172,7 @@ fn compile_journeys(
     args: &SimulateArgs,
     workspace: &str,
     output: &mut Output,
-) -> Result<Vec<Arc<Compiled>>, CliError> {
+) -> Result<Vec<Arc<CompiledJourney>>, CliError> {
     let mut compiled = Vec::new();
     let mut invalid = Vec::new();
     for path in &args.journeys {
@@ -187,7 +190,7 @@ fn compile_journeys(
     }
 
     if !invalid.is_empty() {
-        return Err(CliError::no(format!(
+        return Err(CliError::failure(format!(
             "{}: it has errors, so nothing was simulated",
             invalid.join(", ")
         )));
@@ -195,7 +198,7 @@ fn compile_journeys(
     Ok(compiled)
 }
 
-fn identity(args: &SimulateArgs) -> Result<Option<Settings>, String> {
+fn identity_settings(args: &SimulateArgs) -> Result<Option<Settings>, String> {
     let given = args.identity_flags.settings(&args.identity);
     if given == sojourn_proto::v1::IdentitySettings::default() {
         return Ok(None);
@@ -206,7 +209,7 @@ fn identity(args: &SimulateArgs) -> Result<Option<Settings>, String> {
 
 /// Reads all rows, grouped by customer unless customers are simulated `together`. Also returns the
 /// latest time.
-fn read(
+fn read_rows(
     args: &SimulateArgs,
     mapping: &ReadSettings,
     together: bool,
@@ -226,7 +229,8 @@ fn read(
     let consent = args.consent.read(&mut mapping, &args.input)?;
     mapping.survey(&args.input);
     for (file, path) in (0..).zip(&args.input) {
-        let to_error = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", path.display()));
+        let to_error =
+            |e: &dyn std::fmt::Display| CliError::failure(format!("{}: {e}", path.display()));
         let mut reader = mapping.open(path)?;
         while let Some(row) = reader.next_row().map_err(|e| to_error(&e))? {
             if let Ok(signal) = &row.signal {
@@ -259,36 +263,36 @@ fn read(
         unsorted
             .rows()
             .and_then(|rows| rows.pour_into(&mut spool))
-            .map_err(|e| CliError::no(e.to_string()))?;
+            .map_err(|e| CliError::failure(e.to_string()))?;
     }
 
     if let Some(note) = spool.course().note() {
         output.talk(format_args!("warning: {note}"));
     }
-    if let Some(text) = timeless(all, without) {
+    if let Some(text) = missing_times_warning(all, without) {
         output.talk(format_args!("warning: {text}"));
     }
 
     let latest = spool.latest();
-    let rows = spool.rows().map_err(|e| CliError::no(e.to_string()))?;
+    let rows = spool.rows().map_err(|e| CliError::failure(e.to_string()))?;
     Ok((rows, latest))
 }
 
 /// Explains how the clock behaves when signals have no time, or returns `None` if they all have
 /// one.
-fn timeless(all: u64, without: u64) -> Option<String> {
+fn missing_times_warning(all: u64, without: u64) -> Option<String> {
     if without == 0 {
         return None;
     }
-    const HELP: &str = "specify the column with --time COLUMN";
+    const TIME_COLUMN_HINT: &str = "specify the column with --time COLUMN";
     Some(if without == all {
         format!(
-            "no signal has a time, so the clock stays at {} and no time passes between them; {HELP}",
+            "no signal has a time, so the clock stays at {} and no time passes between them; {TIME_COLUMN_HINT}",
             Time::default()
         )
     } else {
         format!(
-            "{} of {} signals have no time, so each takes the time of the previous one; {HELP}",
+            "{} of {} signals have no time, so each takes the time of the previous one; {TIME_COLUMN_HINT}",
             show::count(without),
             show::count(all)
         )
@@ -296,7 +300,7 @@ fn timeless(all: u64, without: u64) -> Option<String> {
 }
 
 /// Converts a signal for the journey rules, without validating it.
-pub(super) fn unchecked(signal: &Signal) -> Result<theirs::Signal, RowError> {
+pub(super) fn convert_unvalidated(signal: &Signal) -> Result<theirs::Signal, RowError> {
     let wire = &signal.wire;
     let to_error = |column: &str, message: String| RowError { column: column.to_owned(), message };
     let object = |column: &str, json: &[u8]| -> Result<BTreeMap<String, Value>, RowError> {
@@ -329,8 +333,8 @@ pub(super) fn unchecked(signal: &Signal) -> Result<theirs::Signal, RowError> {
 }
 
 /// Converts a signal and validates it as a server would.
-fn converted(signal: &Signal) -> Result<theirs::Signal, RowError> {
-    let signal = unchecked(signal)?;
+fn convert_and_validate(signal: &Signal) -> Result<theirs::Signal, RowError> {
+    let signal = convert_unvalidated(signal)?;
     signal.check().map_err(|problems| {
         let first = problems.into_iter().next();
         let (column, message) = first.unwrap_or(("", "it is not valid".to_owned()));
@@ -345,11 +349,11 @@ mod tests {
 
     #[test]
     fn signals_without_timestamps_produce_a_warning_about_the_clock() {
-        assert_eq!(timeless(0, 0), None);
-        assert_eq!(timeless(1, 0), None);
-        let all = timeless(2, 2).unwrap_or_default();
+        assert_eq!(missing_times_warning(0, 0), None);
+        assert_eq!(missing_times_warning(1, 0), None);
+        let all = missing_times_warning(2, 2).unwrap_or_default();
         assert!(all.contains("stays at 1970-01-01T00:00:00Z"), "{all}");
-        let some = timeless(2, 1).unwrap_or_default();
+        let some = missing_times_warning(2, 1).unwrap_or_default();
         assert!(some.starts_with("1 of 2 signals have no time"), "{some}");
     }
 }

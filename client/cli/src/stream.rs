@@ -83,19 +83,19 @@ pub(super) async fn run(
     let client = global.client().await?;
     let (changed, done) = match command {
         StreamCommand::List => {
-            let streams = client.event_streams().await.map_err(CliError::reading)?;
+            let streams = client.event_streams().await.map_err(CliError::from_query)?;
             list(&streams, output);
             return Ok(Exit::Done);
         }
         StreamCommand::Show { name } => {
-            let streams = client.event_streams().await.map_err(CliError::reading)?;
+            let streams = client.event_streams().await.map_err(CliError::from_query)?;
             let found = streams.iter().find(|info| settings(info).name == name);
-            describe(found.ok_or_else(|| missing(&name))?, output);
+            describe(found.ok_or_else(|| stream_not_found(&name))?, output);
             return Ok(Exit::Done);
         }
         StreamCommand::Delete(NameArgs { name, actor }) => {
             if !client.delete_event_stream(&name, actor.name()).await? {
-                return Err(missing(&name));
+                return Err(stream_not_found(&name));
             }
             output.talk(format_args!("event stream {name} deleted"));
             return Ok(Exit::Done);
@@ -139,15 +139,15 @@ pub(super) async fn run(
     Ok(Exit::Done)
 }
 
-fn missing(name: &str) -> CliError {
-    CliError::no(format!("there is no event stream {name:?}; see `sojourn stream list`"))
+fn stream_not_found(name: &str) -> CliError {
+    CliError::failure(format!("there is no event stream {name:?}; see `sojourn stream list`"))
 }
 
 fn settings(info: &EventStreamInfo) -> EventStream {
     info.stream.clone().unwrap_or_default()
 }
 
-fn state(info: &EventStreamInfo) -> &'static str {
+fn state_name(info: &EventStreamInfo) -> &'static str {
     match info.state() {
         EventStreamState::Active => "active",
         EventStreamState::Failing => "failing",
@@ -157,7 +157,7 @@ fn state(info: &EventStreamInfo) -> &'static str {
     }
 }
 
-fn lag(info: &EventStreamInfo) -> String {
+fn lag_text(info: &EventStreamInfo) -> String {
     match info.lag_ms {
         0 => "none".to_owned(),
         ms => show::span(ms as f64 / 1e3),
@@ -202,8 +202,8 @@ fn list(streams: &[EventStreamInfo], output: &mut Output) {
         table.row([
             stream.name,
             stream.endpoint,
-            state(info).to_owned(),
-            lag(info),
+            state_name(info).to_owned(),
+            lag_text(info),
             show::count(info.delivered),
             error.or(gap).unwrap_or_default(),
         ]);
@@ -230,7 +230,7 @@ fn describe(info: &EventStreamInfo, output: &mut Output) {
 
     let lines = [
         ("stream", Some(stream.name.clone())),
-        ("state", Some(state(info).to_owned())),
+        ("state", Some(state_name(info).to_owned())),
         ("endpoint", Some(stream.endpoint.clone())),
         ("journeys", Some(or_all(&stream.journeys))),
         (
@@ -243,7 +243,7 @@ fn describe(info: &EventStreamInfo, output: &mut Output) {
         ),
         ("imports", Some(imported.to_owned())),
         ("created", Some(show::time(Some(info.created_at)))),
-        ("lag", Some(lag(info))),
+        ("lag", Some(lag_text(info))),
         ("delivered", Some(show::count(info.delivered))),
         ("last sent", info.delivered_at.map(|at| show::time(Some(at)))),
         ("changes", erased),
@@ -267,7 +267,7 @@ fn to_json(info: &EventStreamInfo) -> Value {
         "types": stream.types,
         "include_imported": stream.include_imported,
         "batch_size": Some(stream.batch_size).filter(|size| *size > 0),
-        "state": state(info),
+        "state": state_name(info),
         "created_at": time(info.created_at),
         "actor": info.actor,
         "lag_ms": info.lag_ms,

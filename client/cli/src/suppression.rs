@@ -13,10 +13,10 @@ use sojourn_sdk::Client;
 use std::path::PathBuf;
 
 /// The most entries in one request or page.
-const BATCH: usize = 1_000;
+const MAX_ENTRIES_PER_REQUEST: usize = 1_000;
 /// The most rejected rows that are printed.
-const REJECTED_SHOWN: usize = 20;
-const REJECTED_IN_JSON: usize = 500_000;
+const MAX_REJECTED_ROWS_IN_TEXT: usize = 20;
+const MAX_REJECTED_ROWS_IN_JSON: usize = 500_000;
 /// The last column is written only if the list has topics.
 const CSV_COLUMNS: [&str; 6] = ["address", "reason", "at", "actor", "note", "topic"];
 
@@ -154,7 +154,7 @@ pub(super) async fn run(
             });
             let rows: Vec<_> = (1..).zip(entries).collect();
             let mut totals = Totals::new(output);
-            for batch in rows.chunks(BATCH) {
+            for batch in rows.chunks(MAX_ENTRIES_PER_REQUEST) {
                 totals.add(&client, batch.to_vec(), Vec::new(), args.actor.name()).await?;
             }
             Ok(totals.report("argument", output))
@@ -170,7 +170,7 @@ pub(super) async fn run(
                 }
             };
             if removed == 0 {
-                return Err(CliError::no(format!(
+                return Err(CliError::failure(format!(
                     "the suppression list has no such entry for {}",
                     args.address
                 )));
@@ -189,7 +189,7 @@ pub(super) async fn run(
 
 async fn import(client: &Client, args: ImportArgs, output: &mut Output) -> Result<Exit, CliError> {
     let path = args.file.display();
-    let unreadable = |why: String| CliError::no(format!("{path}: {why}"));
+    let unreadable = |why: String| CliError::failure(format!("{path}: {why}"));
     let mut options = SuppressionOptions::default();
     options.column = args.column.unwrap_or_default();
     options.reason = args.reason.into();
@@ -202,13 +202,13 @@ async fn import(client: &Client, args: ImportArgs, output: &mut Output) -> Resul
     if file.has_topics() {
         let topics = match client.workspace_topics().await {
             Err(error) if error.code() == sojourn_sdk::Code::Unsupported => Vec::new(),
-            topics => topics.map_err(CliError::reading)?,
+            topics => topics.map_err(CliError::from_query)?,
         };
         file.set_topics(topics.into_iter().map(|choice| choice.topic));
     }
 
     let mut totals = Totals::new(output);
-    while let Some(batch) = file.next_batch(BATCH).map_err(unreadable)? {
+    while let Some(batch) = file.next_batch(MAX_ENTRIES_PER_REQUEST).map_err(unreadable)? {
         let added = totals.add(client, batch.entries, batch.rejected, args.actor.name()).await;
         added.map_err(|mut error| {
             if totals.added > 0 {
@@ -233,13 +233,20 @@ struct Totals {
     existing: u64,
     rejected_count: usize,
     rejected: Vec<(u64, String)>,
-    most_kept: usize,
+    max_rejected_rows: usize,
 }
 
 impl Totals {
     fn new(output: &Output) -> Totals {
-        let most_kept = if output.json() { REJECTED_IN_JSON } else { REJECTED_SHOWN };
-        Totals { added: 0, existing: 0, rejected_count: 0, rejected: Vec::new(), most_kept }
+        let most_kept =
+            if output.json() { MAX_REJECTED_ROWS_IN_JSON } else { MAX_REJECTED_ROWS_IN_TEXT };
+        Totals {
+            added: 0,
+            existing: 0,
+            rejected_count: 0,
+            rejected: Vec::new(),
+            max_rejected_rows: most_kept,
+        }
     }
 
     async fn add(
@@ -257,7 +264,7 @@ impl Totals {
         rejected.extend(response.rejected.into_iter().map(|r| (number(r.position), r.error)));
         rejected.sort();
         self.rejected_count += rejected.len();
-        rejected.truncate(self.most_kept - self.rejected.len());
+        rejected.truncate(self.max_rejected_rows - self.rejected.len());
         self.rejected.extend(rejected);
         Ok(())
     }
@@ -295,7 +302,7 @@ async fn list(client: &Client, args: ListArgs, output: &mut Output) -> Result<Ex
         topic: args.topic,
         ..Default::default()
     };
-    let page = client.suppressions(request).await.map_err(CliError::reading)?;
+    let page = client.suppressions(request).await.map_err(CliError::from_query)?;
 
     if output.json() {
         for entry in &page.suppressions {
@@ -332,10 +339,10 @@ async fn list(client: &Client, args: ListArgs, output: &mut Output) -> Result<Ex
 }
 
 async fn export(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
-    client.start_download(DownloadList::Suppressions, "").await.map_err(CliError::reading)?;
+    client.start_download(DownloadList::Suppressions, "").await.map_err(CliError::from_query)?;
     let fetch = |page_token| {
         client.suppressions(ListSuppressionsRequest {
-            page_size: BATCH as u32,
+            page_size: MAX_ENTRIES_PER_REQUEST as u32,
             page_token,
             ..Default::default()
         })
@@ -343,7 +350,7 @@ async fn export(client: &Client, output: &mut Output) -> Result<Exit, CliError> 
 
     let mut lines = Vec::new();
     let mut columns = 0;
-    let mut pager = Pager::reading();
+    let mut pager = Pager::for_query();
     while let Some(page) = pager.next(fetch).await? {
         if columns == 0 {
             columns = CSV_COLUMNS.len() - usize::from(!page.has_topics);

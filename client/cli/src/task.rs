@@ -90,7 +90,7 @@ async fn logged_in_as(client: &Client) -> Result<Option<String>, CliError> {
         Ok(caller) => Ok((caller.kind() == CallerKind::Person).then_some(caller.name)),
         // The server predates access control.
         Err(error) if error.code() == Code::Unsupported => Ok(None),
-        Err(error) => Err(CliError::reading(error)),
+        Err(error) => Err(CliError::from_query(error)),
     }
 }
 
@@ -102,8 +102,10 @@ pub(super) async fn run(
     let client = global.client().await?;
     let confirmation = match command {
         TaskCommand::List(args) => {
-            let found =
-                client.tasks(&args.queue, &args.of, args.top).await.map_err(CliError::reading)?;
+            let found = client
+                .tasks(&args.queue, &args.of, args.top)
+                .await
+                .map_err(CliError::from_query)?;
             list(&found.tasks, output);
             if found.more {
                 output.talk("there are more: raise --top to see them");
@@ -140,7 +142,7 @@ pub(super) async fn run(
             command.reason = args.notes.unwrap_or(command.reason);
             if args.dry_run {
                 let preview = client.preview_task(&args.task.id, result, &command.reason);
-                show_preview(&preview.await.map_err(CliError::reading)?, output);
+                show_preview(&preview.await.map_err(CliError::from_query)?, output);
                 return Ok(Exit::Done);
             }
 
@@ -148,7 +150,7 @@ pub(super) async fn run(
             let execution = done.execution.unwrap_or_default();
             format!(
                 "the task is settled{}; {} is in stage {}",
-                if done.outdated { DECIDES_NOTHING } else { "" },
+                if done.outdated { OUTDATED_TASK_NOTE } else { "" },
                 show::identifier(execution.customer.as_ref()),
                 execution.stage
             )
@@ -159,7 +161,7 @@ pub(super) async fn run(
     Ok(Exit::Done)
 }
 
-const DECIDES_NOTHING: &str = ", but it decides nothing, because a newer task has replaced it";
+const OUTDATED_TASK_NOTE: &str = ", but it decides nothing, because a newer task has replaced it";
 
 fn show_preview(preview: &PreviewTaskResponse, output: &mut Output) {
     let PreviewTaskResponse { stage, outcome, .. } = preview;
@@ -174,7 +176,7 @@ fn show_preview(preview: &PreviewTaskResponse, output: &mut Output) {
         return;
     }
     output.data(match (preview.status(), preview.moves) {
-        _ if preview.outdated => format!("the task would be settled{DECIDES_NOTHING}"),
+        _ if preview.outdated => format!("the task would be settled{OUTDATED_TASK_NOTE}"),
         (Status::Held, _) => format!("the customer would stay in {stage} until the hold ends"),
         (Status::Active, true) => format!("the customer would move to {stage}"),
         (Status::Active, false) => format!("the customer would stay in {stage}"),

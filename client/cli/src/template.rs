@@ -85,10 +85,10 @@ pub struct RenderArgs {
     #[arg(long, value_name = "ID", conflicts_with = "customer")]
     execution: Option<String>,
     /// Attributes that override the customer's, as a JSON object
-    #[arg(long, value_name = "JSON", value_parser = args::object)]
+    #[arg(long, value_name = "JSON", value_parser = args::parse_json_object)]
     attributes: Option<Value>,
     /// Variables that override the execution's, like an action's `with`, as a JSON object
-    #[arg(long, value_name = "JSON", value_parser = args::object)]
+    #[arg(long, value_name = "JSON", value_parser = args::parse_json_object)]
     vars: Option<Value>,
     /// Language to use instead of the customer's, such as de or pt-BR
     #[arg(long, value_name = "TAG")]
@@ -149,7 +149,7 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let missing = |name: &str| CliError::no(format!("there is no template {name:?}"));
+    let missing = |name: &str| CliError::failure(format!("there is no template {name:?}"));
     match command {
         TemplateCommand::Put(args) => {
             let text = read(&args.file)?;
@@ -171,7 +171,7 @@ pub(super) async fn run(
             let found = client
                 .template(&args.name)
                 .await
-                .map_err(CliError::reading)?
+                .map_err(CliError::from_query)?
                 .ok_or_else(|| missing(&args.name))?;
             if output.json() {
                 let mut value = to_json(&found);
@@ -222,7 +222,7 @@ pub(super) async fn run(
 
 async fn list_templates(global: &GlobalOpts, output: &mut Output) -> Result<(), CliError> {
     let client = global.client().await?;
-    let templates = client.templates().await.map_err(CliError::reading)?;
+    let templates = client.templates().await.map_err(CliError::from_query)?;
     if output.json() {
         output.value(&templates.iter().map(to_json).collect());
         return Ok(());
@@ -238,7 +238,7 @@ async fn list_templates(global: &GlobalOpts, output: &mut Output) -> Result<(), 
         if let Some(warning) = template.warnings.first().filter(|_| template.outdated) {
             email::warn(&[format!("{}: {warning}", template.name)], output);
         }
-        let used_by = users(&template).join(", ");
+        let used_by = journeys_using(&template).join(", ");
         table.row([
             template.name,
             show::time(Some(template.saved_at)),
@@ -258,7 +258,7 @@ async fn preview(
 ) -> Result<Exit, CliError> {
     let request = args.render.request()?;
     let client = global.client().await?;
-    let preview = client.preview_template(request).await.map_err(CliError::reading)?;
+    let preview = client.preview_template(request).await.map_err(CliError::from_query)?;
     if output.json() {
         output.value(&serde_json::json!({
             "email": email::to_json(preview.email.as_ref()),
@@ -274,15 +274,16 @@ async fn preview(
     }
     match preview.error.as_str() {
         "" => Ok(Exit::Done),
-        error => Err(CliError::no(format!("sending would fail: {error}"))),
+        error => Err(CliError::failure(format!("sending would fail: {error}"))),
     }
 }
 
 fn read(file: &Path) -> Result<String, CliError> {
-    sojourn_formats::read_text(file).map_err(|e| CliError::no(format!("{}: {e}", file.display())))
+    sojourn_formats::read_text(file)
+        .map_err(|e| CliError::failure(format!("{}: {e}", file.display())))
 }
 
-fn users(template: &Template) -> Vec<&str> {
+fn journeys_using(template: &Template) -> Vec<&str> {
     template.used_by.iter().map(|one| one.journey.as_str()).collect()
 }
 
@@ -296,7 +297,7 @@ fn to_json(template: &Template) -> Value {
         "outdated": template.outdated,
         "warnings": template.warnings,
         "journey_warnings": template.journey_warnings,
-        "used_by": users(template),
+        "used_by": journeys_using(template),
         "revision": template.revision,
         "actor": template.actor,
         "saved_at": json::time(Some(template.saved_at)),

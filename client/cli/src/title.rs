@@ -46,7 +46,7 @@ pub(super) async fn run(
     let client = global.client().await?;
     match command {
         TitleCommand::List => {
-            let titles = client.titles().await.map_err(CliError::reading)?;
+            let titles = client.titles().await.map_err(CliError::from_query)?;
             if output.json() {
                 let each = titles
                     .into_iter()
@@ -72,7 +72,7 @@ pub(super) async fn run(
         TitleCommand::Delete(args) => {
             let titles = [(args.kind.clone(), String::new())];
             if client.put_titles(titles, false, args.actor.name()).await? == 0 {
-                return Err(CliError::no(format!("{} has no title", args.kind)));
+                return Err(CliError::failure(format!("{} has no title", args.kind)));
             }
             output.talk(format_args!("removed the title of {}", args.kind));
         }

@@ -60,7 +60,7 @@ pub(super) async fn run(
             client.nothing_at_all_page(filter, &token).await
         }
     };
-    let mut pager = Pager::reading();
+    let mut pager = Pager::for_query();
     'pages: while let Some(page) = pager.next(fetch).await? {
         no_match.extend(page.no_match);
         for s in page.signals {

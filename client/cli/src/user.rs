@@ -15,7 +15,7 @@ use sojourn_sdk::wire::{InviteRequest, InviteResponse, Person};
 use std::time::Duration;
 
 /// The shortest deadline for a request that waits for a mail relay or a login provider.
-const SLOW_DEADLINE: Duration = Duration::from_secs(20);
+const MIN_EXTERNAL_CALL_DEADLINE: Duration = Duration::from_secs(20);
 
 /// `sojourn user …`.
 #[derive(Debug, clap::Subcommand)]
@@ -116,8 +116,8 @@ impl GrantArgs {
     }
 }
 
-pub(super) async fn patient_client(global: &GlobalOpts) -> Result<Client, CliError> {
-    Ok(global.client().await?.with_deadline(global.deadline.max(SLOW_DEADLINE)))
+pub(super) async fn client_with_long_deadline(global: &GlobalOpts) -> Result<Client, CliError> {
+    Ok(global.client().await?.with_deadline(global.deadline.max(MIN_EXTERNAL_CALL_DEADLINE)))
 }
 
 pub(super) async fn run(
@@ -142,28 +142,28 @@ pub(super) async fn run(
                 name: name.unwrap_or_default(),
                 link_only: link,
             };
-            let response = patient_client(global).await?.invite(request).await?;
+            let response = client_with_long_deadline(global).await?.invite(request).await?;
             return report_link(response, output);
         }
         UserCommand::Grant { person, grant } => {
-            let client = patient_client(global).await?;
+            let client = client_with_long_deadline(global).await?;
             let response =
                 client.grant_person(grant.workspace(global), &person, &grant.profile).await?;
             return report_link(response, output);
         }
         UserCommand::ResetPassword { person: PersonArgs { person, place }, link } => {
-            let client = patient_client(global).await?;
+            let client = client_with_long_deadline(global).await?;
             let response = client.reset_password(place.name(global), &person, link).await?;
             return report_link(response, output);
         }
 
         UserCommand::List(place) => {
             let people = global.client().await?.people(place.name(global)).await;
-            list(&people.map_err(CliError::reading)?, output);
+            list(&people.map_err(CliError::from_query)?, output);
         }
         UserCommand::Show(PersonArgs { person, place }) => {
             let found = global.client().await?.person(place.name(global), &person).await;
-            describe(&found.map_err(CliError::reading)?, output);
+            describe(&found.map_err(CliError::from_query)?, output);
         }
     }
     Ok(Exit::Done)
@@ -178,7 +178,7 @@ fn report_link(response: InviteResponse, output: &mut Output) -> Result<Exit, Cl
     if !email_error.is_empty() {
         let text = format!("the email was not sent: {email_error}");
         if link.is_empty() {
-            return Err(CliError::no(format!(
+            return Err(CliError::failure(format!(
                 "{text}; run the command again when email can be sent"
             )));
         }
@@ -199,8 +199,10 @@ fn report_link(response: InviteResponse, output: &mut Output) -> Result<Exit, Cl
     } else if emailed {
         output.talk(format_args!("emailed a link to {email}; it works once, until {until}"));
     } else if link.is_empty() {
-        output
-            .talk(format_args!("{email} can use their existing account, as {}", profiles(&person)));
+        output.talk(format_args!(
+            "{email} can use their existing account, as {}",
+            profiles_text(&person)
+        ));
     } else {
         output.talk(format_args!(
             "send this link to {email} privately; it works once, until {until}"
@@ -210,7 +212,7 @@ fn report_link(response: InviteResponse, output: &mut Output) -> Result<Exit, Cl
     Ok(Exit::Done)
 }
 
-fn profiles(person: &Person) -> String {
+fn profiles_text(person: &Person) -> String {
     let grants = person.grants.iter().map(|grant| {
         let mapped = if grant.external { " (mapped)" } else { "" };
         format!("{} in {}{mapped}", grant.profile, grant.workspace)
@@ -218,7 +220,7 @@ fn profiles(person: &Person) -> String {
     grants.collect::<Vec<_>>().join(", ")
 }
 
-fn method(person: &Person) -> String {
+fn login_method(person: &Person) -> String {
     match person.provider.as_str() {
         "" if person.id == 0 => "-".to_owned(),
         "" if person.one_time_codes => "password and code".to_owned(),
@@ -240,8 +242,8 @@ fn list(people: &[Person], output: &mut Output) {
         table.row([
             person.email.clone(),
             person.settings.clone().unwrap_or_default().name,
-            profiles(person),
-            method(person),
+            profiles_text(person),
+            login_method(person),
             person.status.clone(),
             show::time(person.last_login_at),
         ]);
@@ -261,8 +263,8 @@ fn describe(person: &Person, output: &mut Output) {
         ("id", person.id.to_string()),
         ("name", settings.name),
         ("phone", settings.phone),
-        ("profiles", profiles(person)),
-        ("login", method(person)),
+        ("profiles", profiles_text(person)),
+        ("login", login_method(person)),
         ("status", person.status.clone()),
         ("last login", show::time(person.last_login_at)),
         ("time zone", settings.time_zone),

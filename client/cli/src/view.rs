@@ -51,7 +51,7 @@ pub(super) async fn run(
     let client = global.client().await?;
     match command {
         ViewCommand::List => {
-            let views = client.views().await.map_err(CliError::reading)?;
+            let views = client.views().await.map_err(CliError::from_query)?;
             if output.json() {
                 output.value(&views.iter().map(to_json).collect());
             } else if views.is_empty() {
@@ -77,7 +77,7 @@ pub(super) async fn run(
 
         ViewCommand::Put(args) => {
             let expected = if args.replace {
-                let views = client.views().await.map_err(CliError::reading)?;
+                let views = client.views().await.map_err(CliError::from_query)?;
                 let known = views.iter().find(|view| view.name == args.name);
                 known.map_or(0, |view| view.revision)
             } else {
@@ -90,7 +90,7 @@ pub(super) async fn run(
                     "the view {:?} already exists; use --replace to overwrite it",
                     args.name
                 );
-                return Err(CliError::no(text));
+                return Err(CliError::failure(text));
             }
             if output.json() {
                 output.value(&to_json(&saved.view.unwrap_or_default()));
@@ -101,7 +101,7 @@ pub(super) async fn run(
 
         ViewCommand::Delete(args) => {
             if !client.delete_view(&args.name, args.actor.name()).await? {
-                return Err(CliError::no(format!("there is no view {:?}", args.name)));
+                return Err(CliError::failure(format!("there is no view {:?}", args.name)));
             }
             output.talk(format_args!("view {} deleted", args.name));
         }

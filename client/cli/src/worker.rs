@@ -12,7 +12,7 @@ use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
 
 /// The maximum number of characters of a failed program's stderr to report.
-const ERROR_MOST: usize = 500;
+const MAX_STDERR_CHARS: usize = 500;
 /// The variable from which OpenTelemetry reads the trace context.
 const TRACEPARENT: &str = "TRACEPARENT";
 
@@ -26,7 +26,7 @@ pub struct WorkerArgs {
     #[arg(long, default_value_t = 1, value_name = "N")]
     capacity: usize,
     /// How long to wait before reassigning a call if this worker dies
-    #[arg(long, default_value = "30s", value_name = "TIME", value_parser = args::duration)]
+    #[arg(long, default_value = "30s", value_name = "TIME", value_parser = args::parse_duration)]
     lease: Duration,
     #[command(flatten)]
     by: ActorArgs,
@@ -46,11 +46,11 @@ pub(super) async fn run(
     let worker = client.worker(args.names).named(args.by.name());
     let program: Arc<[String]> = args.program.into();
     let worker = worker.capacity(args.capacity).lease(args.lease);
-    worker.run(|call| one(program.clone(), call)).await?;
+    worker.run(|call| run_program(program.clone(), call)).await?;
     Ok(Exit::Done)
 }
 
-async fn one(program: Arc<[String]>, call: Call) -> Result<Value, String> {
+async fn run_program(program: Arc<[String]>, call: Call) -> Result<Value, String> {
     let Some((name, arguments)) = program.split_first() else {
         return Err("no program".to_owned());
     };
@@ -85,7 +85,7 @@ async fn one(program: Arc<[String]>, call: Call) -> Result<Value, String> {
 
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
     if !ended.status.success() {
-        let printed: String = text(&ended.stderr).chars().take(ERROR_MOST).collect();
+        let printed: String = text(&ended.stderr).chars().take(MAX_STDERR_CHARS).collect();
         return Err(format!("{name} exited with {}: {printed}", ended.status));
     }
     let printed = text(&ended.stdout);

@@ -211,11 +211,11 @@ pub(super) async fn run(
     match command {
         WorkspaceCommand::List(args) => {
             let all = client.workspaces(args.deleted).await;
-            print::list(&all.map_err(CliError::reading)?, output);
+            print::list(&all.map_err(CliError::from_query)?, output);
         }
         WorkspaceCommand::Show(args) => {
             let found = client.get_workspace(args.or_current(global)).await;
-            print::details(found.map_err(CliError::reading)?, output);
+            print::details(found.map_err(CliError::from_query)?, output);
         }
 
         WorkspaceCommand::Create(args) => {
@@ -229,16 +229,16 @@ pub(super) async fn run(
             } else {
                 "created"
             };
-            print::changed(&created.await?, result, output);
+            print::change_result(&created.await?, result, output);
         }
         WorkspaceCommand::Update(args) => {
             let updated = update(&client, args, global).await?;
-            print::changed(&updated, "updated", output);
+            print::change_result(&updated, "updated", output);
         }
         WorkspaceCommand::Delete(args) => delete(&client, &args, output).await?,
         WorkspaceCommand::Restore(args) => {
             let restored = client.restore_workspace(&args.name, args.actor.name());
-            print::changed(&restored.await?, "restored", output);
+            print::change_result(&restored.await?, "restored", output);
         }
         WorkspaceCommand::Restrict(args) => restrict::run(&client, args, global, output).await?,
 
@@ -262,7 +262,7 @@ pub(super) async fn run(
             }
 
             let found = client.get_workspace(name).await;
-            print::quotas(&found.map_err(CliError::reading)?, output);
+            print::quotas(&found.map_err(CliError::from_query)?, output);
         }
     }
     Ok(Exit::Done)
@@ -274,13 +274,17 @@ async fn update(
     global: &GlobalOpts,
 ) -> Result<Workspace, CliError> {
     let name = args.name.or_current(global);
-    let mut current =
-        client.get_workspace(name).await.map_err(CliError::reading)?.workspace.unwrap_or_default();
+    let mut current = client
+        .get_workspace(name)
+        .await
+        .map_err(CliError::from_query)?
+        .workspace
+        .unwrap_or_default();
     for origin in &args.remove_origin {
         let allowed = &mut current.allowed_origins;
         let is_match = |one: &String| one.eq_ignore_ascii_case(origin.trim_end_matches('/'));
         let Some(place) = allowed.iter().position(is_match) else {
-            return Err(CliError::no(format!(
+            return Err(CliError::failure(format!(
                 "{origin} is not an allowed origin of workspace {name}; `sojourn workspace show {name}` lists them"
             )));
         };
@@ -311,7 +315,7 @@ async fn delete(client: &Client, args: &DeleteArgs, output: &mut Output) -> Resu
     if !args.yes {
         match output.confirm(&question) {
             Some(true) => {}
-            Some(false) => return Err(CliError::no("nothing was deleted")),
+            Some(false) => return Err(CliError::failure("nothing was deleted")),
             None => {
                 return Err(CliError::usage(format!(
                     "deleting workspace {name} needs confirmation: add --yes"
@@ -327,6 +331,6 @@ async fn delete(client: &Client, args: &DeleteArgs, output: &mut Output) -> Resu
         let until = show::time(deleted.erase_at);
         format!("deleted; you can undo this with `sojourn workspace restore {name}` until {until}")
     };
-    print::changed(&deleted, &result, output);
+    print::change_result(&deleted, &result, output);
     Ok(())
 }

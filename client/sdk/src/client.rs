@@ -9,10 +9,10 @@ use crate::connection::nodes::{Address, Nodes};
 use crate::connection::presence;
 use crate::connection::topology;
 use crate::connection::transport::Channel;
-use crate::signals::ordering::Ordering;
+use crate::signals::ordering::IdentitySettingsCache;
 use crate::signals::sender::{
     self,
-    signal_queue::{LinkError, QUEUE_BYTES, Submit},
+    signal_queue::{LinkError, MAX_QUEUED_BYTES, Submission},
 };
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -46,13 +46,13 @@ pub struct Client {
     pub(crate) workspace: Arc<str>,
     pub(crate) deadline: Duration,
     server: Arc<str>,
-    sender: mpsc::Sender<Submit>,
+    sender: mpsc::Sender<Submission>,
     /// Limits the bytes of signals that are awaiting a result.
-    room: Arc<Semaphore>,
-    trouble: LinkError,
+    queue_bytes: Arc<Semaphore>,
+    link_error: LinkError,
     /// Set once the cluster is known to support history imports, so that the check is not repeated.
     pub(crate) imports_history: Arc<AtomicBool>,
-    pub(crate) ordering: Arc<Ordering>,
+    pub(crate) ordering: Arc<IdentitySettingsCache>,
 }
 
 impl Client {
@@ -165,12 +165,12 @@ impl Client {
 
         let (reply, answer) = oneshot::channel();
         // A signal larger than the whole budget waits until the queue is empty.
-        let bytes = signal.wire.encoded_len().clamp(1, QUEUE_BYTES);
+        let bytes = signal.wire.encoded_len().clamp(1, MAX_QUEUED_BYTES);
         let bytes = u32::try_from(bytes).unwrap_or(u32::MAX);
 
         let handing_over = async {
-            let room = self.room.clone().acquire_many_owned(bytes).await;
-            let submit = Submit {
+            let room = self.queue_bytes.clone().acquire_many_owned(bytes).await;
+            let submit = Submission {
                 workspace: self.workspace.clone(),
                 signal: signal.wire,
                 lanes,
@@ -184,7 +184,7 @@ impl Client {
 
         match tokio::time::timeout_at(deadline.into(), handing_over).await {
             Ok(Ok(())) => Ok(Pending(answer)),
-            Ok(Err(_)) => Err(gone()),
+            Ok(Err(_)) => Err(sender_stopped_error()),
             Err(_) => Err(Error::new(
                 Code::Overloaded,
                 "the signal was not sent in time, because too many are waiting for a response; send fewer at once",
@@ -196,7 +196,7 @@ impl Client {
     /// one.
     #[doc(hidden)]
     pub fn trouble(&self) -> Option<Error> {
-        self.trouble.get().map(|e| e.at_server(&self.server))
+        self.link_error.get().map(|e| e.at_server(&self.server))
     }
 
     /// Returns the receipt of a signal that was sent within the deduplication window.
@@ -215,7 +215,7 @@ impl Client {
             source: source.to_owned(),
             signal_id: signal_id.to_owned(),
         };
-        self.call_at(rpc::executions::GetReceipt, self.place(customer), request)
+        self.call_at(rpc::executions::GetReceipt, self.placement_hash(customer), request)
             .await?
             .receipt
             .map(Receipt::of_wire)
@@ -228,7 +228,7 @@ impl Client {
     }
 
     /// Returns the hash that selects the customer's shard.
-    pub(crate) fn place(&self, customer: &Identifier) -> Option<u64> {
+    pub(crate) fn placement_hash(&self, customer: &Identifier) -> Option<u64> {
         topology::place(&self.workspace, &customer.name, &customer.value)
     }
 
@@ -239,7 +239,7 @@ impl Client {
         method: R,
         request: R::Request,
     ) -> Result<R::Response, Error> {
-        self.attempts(method, None, request, RetryPolicy::Quick).await
+        self.call_with_retries(method, None, request, RetryPolicy::Quick).await
     }
 
     /// Like `call`, for requests that may block until the deadline.
@@ -248,7 +248,7 @@ impl Client {
         method: R,
         request: R::Request,
     ) -> Result<R::Response, Error> {
-        self.attempts(method, None, request, RetryPolicy::Patient).await
+        self.call_with_retries(method, None, request, RetryPolicy::Patient).await
     }
 
     /// Like [`Client::call`], but sent to the owner of the customer with this hash.
@@ -258,7 +258,7 @@ impl Client {
         place: Option<u64>,
         request: R::Request,
     ) -> Result<R::Response, Error> {
-        self.attempts(method, place, request, RetryPolicy::Quick).await
+        self.call_with_retries(method, place, request, RetryPolicy::Quick).await
     }
 
     /// Calls any node with a non-idempotent request, and retries only if the response says that
@@ -268,40 +268,40 @@ impl Client {
         method: R,
         request: R::Request,
     ) -> Result<R::Response, Error> {
-        self.attempts(method, None, request, RetryPolicy::Once).await
+        self.call_with_retries(method, None, request, RetryPolicy::Once).await
     }
 
     /// Like `call_once`, for a request that is already encoded. `sojourn apply` uses this to send
     /// the same bytes that it checked with [`Client::rehearse`].
     #[doc(hidden)]
     pub async fn call_encoded(&self, path: &'static str, request: Bytes) -> Result<Bytes, Error> {
-        self.boxed_attempts(path, None, request, RetryPolicy::Once).await
+        self.boxed_retry_loop(path, None, request, RetryPolicy::Once).await
     }
 
-    async fn attempts<R: Rpc<Shape = Unary>>(
+    async fn call_with_retries<R: Rpc<Shape = Unary>>(
         &self,
         _: R,
         place: Option<u64>,
         request: R::Request,
         policy: RetryPolicy,
     ) -> Result<R::Response, Error> {
-        let response = self.boxed_attempts(R::PATH, place, R::encode_request(&request), policy);
+        let response = self.boxed_retry_loop(R::PATH, place, R::encode_request(&request), policy);
         R::decode_response(response.await?).map_err(|status| Error::of_status(&status))
     }
 
     /// Boxes the future so that the retry loop is compiled once, here, instead of in every crate
     /// that awaits a call.
-    fn boxed_attempts(
+    fn boxed_retry_loop(
         &self,
         path: &'static str,
         place: Option<u64>,
         request: Bytes,
         policy: RetryPolicy,
     ) -> BoxFuture<'_, Result<Bytes, Error>> {
-        Box::pin(self.encoded_attempts(path, place, request, policy))
+        Box::pin(self.retry_loop(path, place, request, policy))
     }
 
-    async fn encoded_attempts(
+    async fn retry_loop(
         &self,
         path: &'static str,
         place: Option<u64>,
@@ -328,7 +328,8 @@ impl Client {
             let mut once = tonic::Request::new(request.clone());
             once.set_timeout(within);
             let channel = self.nodes.channel(&node);
-            let lost = presence::lost(channel.clone(), presence::WHILE_WAITING);
+            let lost =
+                presence::wait_until_unresponsive(channel.clone(), presence::CALL_PROBE_INTERVAL);
             let asked = Instant::now();
             let answered = tokio::select! {
                 answered = tokio::time::timeout(within, rpc::call_encoded(path, channel, once)) => answered.ok(),
@@ -374,7 +375,7 @@ impl Client {
                 }
             }
 
-            let pause = sender::signal_queue::pause(attempts, error.retry_after());
+            let pause = sender::signal_queue::backoff_delay(attempts, error.retry_after());
             let is_transient = error.is_retryable() || self.nodes.transport().may_recover(&error);
             let may_retry = is_transient && (is_repeatable || !unknown);
             if !error.cause().is_empty() {
@@ -383,8 +384,9 @@ impl Client {
 
             // A retry with too little time left would time out, and the caller would get an unknown
             // outcome instead of the definite refusal that we already have.
-            let needed =
-                answer.as_ref().map_or(Duration::ZERO, |_| (self.deadline / 5).min(ATTEMPT_NEEDS));
+            let needed = answer
+                .as_ref()
+                .map_or(Duration::ZERO, |_| (self.deadline / 5).min(MIN_TIME_FOR_RETRY));
             if !may_retry || Instant::now() + pause + needed >= until {
                 return Err(self.nodes.transport().explain(final_error(error, answer)));
             }
@@ -401,12 +403,12 @@ impl Client {
     }
 
     /// Picks a node and its connection, for a request that does not use [`Client::call`].
-    pub(crate) fn ask(&self, place: Option<u64>) -> (Address, Channel) {
+    pub(crate) fn pick_node(&self, place: Option<u64>) -> (Address, Channel) {
         self.nodes.ask(place, &[])
     }
 
     /// Records that a request made without [`Client::call`] failed on this node.
-    pub(crate) fn failed(&self, node: &Address, status: &tonic::Status) -> Error {
+    pub(crate) fn record_failure(&self, node: &Address, status: &tonic::Status) -> Error {
         let error = Error::of_status(status).at_server(node);
         if error.code() == Code::Unreachable && error.cause().is_empty() {
             self.nodes.failed(node);
@@ -416,7 +418,7 @@ impl Client {
 }
 
 /// The time that must remain for another attempt after a rejection. Short deadlines use less.
-const ATTEMPT_NEEDS: Duration = Duration::from_millis(400);
+const MIN_TIME_FOR_RETRY: Duration = Duration::from_millis(400);
 
 /// The retry policy of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -463,12 +465,14 @@ impl Future for Pending {
     type Output = Result<Outcome, Error>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        Pin::new(&mut self.0).poll(context).map(|answer| answer.unwrap_or_else(|_| Err(gone())))
+        Pin::new(&mut self.0)
+            .poll(context)
+            .map(|answer| answer.unwrap_or_else(|_| Err(sender_stopped_error())))
     }
 }
 
 /// The error returned when the sender's runtime has shut down.
-fn gone() -> Error {
+fn sender_stopped_error() -> Error {
     Error::new(
         Code::Cancelled,
         "the client's runtime has shut down; create a new client in the runtime that uses it",

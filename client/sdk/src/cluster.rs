@@ -22,7 +22,7 @@ pub enum ClusterChange {
 }
 
 impl ClusterChange {
-    fn wire(self) -> v1::Wish {
+    fn to_proto(self) -> v1::Wish {
         use v1::wish::Wish as W;
         let wish = match self {
             ClusterChange::Drain(node) => W::Drain(node),
@@ -112,7 +112,7 @@ impl Client {
     /// [`Code::NotFound`] for an unknown node, and [`Code::Conflict`] or [`Code::Invalid`] for an
     /// impossible change.
     pub async fn cluster_plan(&self, wishes: &[ClusterChange]) -> Result<v1::PlanResponse, Error> {
-        let request = v1::PlanRequest { wishes: wishes.iter().map(|w| w.wire()).collect() };
+        let request = v1::PlanRequest { wishes: wishes.iter().map(|w| w.to_proto()).collect() };
         self.call(rpc::cluster::Plan, request).await
     }
 
@@ -131,7 +131,7 @@ impl Client {
         reason: &str,
     ) -> Result<Option<v1::Change>, Error> {
         let request = v1::ApplyRequest {
-            wishes: wishes.iter().map(|w| w.wire()).collect(),
+            wishes: wishes.iter().map(|w| w.to_proto()).collect(),
             actor: actor.to_owned(),
             reason: reason.to_owned(),
             expected_layout: expected_layout.unwrap_or_default(),

@@ -122,9 +122,9 @@ impl Client {
         let request = v1::GetCustomerRequest {
             workspace: self.workspace.to_string(),
             customer: Some(customer.wire()),
-            options: Some(read.wire()),
+            options: Some(read.to_proto()),
         };
-        let place = self.place(customer);
+        let place = self.placement_hash(customer);
         self.call_at(rpc::customers::Get, place, request).await
     }
 }

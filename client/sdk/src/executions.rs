@@ -37,7 +37,7 @@ pub enum ExecutionRef {
 }
 
 impl ExecutionRef {
-    fn wire(&self, workspace: &str) -> v1::ExecutionRef {
+    fn to_proto(&self, workspace: &str) -> v1::ExecutionRef {
         let workspace = workspace.to_owned();
         match self {
             ExecutionRef::Id(id) => {
@@ -71,18 +71,18 @@ pub struct Read {
 
 impl Client {
     /// Returns the hash that selects the execution's shard.
-    fn place_of(&self, execution: &ExecutionRef) -> Option<u64> {
+    fn placement_hash_of(&self, execution: &ExecutionRef) -> Option<u64> {
         match execution {
             ExecutionRef::Id(id) => id.parse::<ExecutionId>().ok().map(|id| id.customer),
             ExecutionRef::Latest { customer, .. } | ExecutionRef::Customer(customer) => {
-                self.place(customer)
+                self.placement_hash(customer)
             }
         }
     }
 }
 
 impl Read {
-    pub(crate) fn wire(self) -> v1::ReadOptions {
+    pub(crate) fn to_proto(self) -> v1::ReadOptions {
         let at_least = self.at_least.map(|Position { shard, index }| v1::Position { shard, index });
         v1::ReadOptions { at_least, stale: self.stale }
     }
@@ -133,10 +133,10 @@ impl Client {
         read: Read,
     ) -> Result<v1::GetExecutionResponse, Error> {
         let request = v1::GetExecutionRequest {
-            execution: Some(execution.wire(&self.workspace)),
-            options: Some(read.wire()),
+            execution: Some(execution.to_proto(&self.workspace)),
+            options: Some(read.to_proto()),
         };
-        self.call_at(rpc::executions::Get, self.place_of(execution), request).await
+        self.call_at(rpc::executions::Get, self.placement_hash_of(execution), request).await
     }
 
     /// Returns one page of executions. Pass an empty `token` for the first page.
@@ -150,7 +150,7 @@ impl Client {
     ) -> Result<v1::ListExecutionsResponse, Error> {
         let mut request = self.list_request(filter);
         token.clone_into(&mut request.page_token);
-        self.page(self.place_of_filter(filter), request).await
+        self.fetch_execution_page(self.placement_hash_of_filter(filter), request).await
     }
 
     fn list_request(&self, filter: &Filter) -> v1::ListExecutionsRequest {
@@ -169,11 +169,11 @@ impl Client {
         }
     }
 
-    fn place_of_filter(&self, filter: &Filter) -> Option<u64> {
-        filter.customer.as_ref().and_then(|c| self.place(c))
+    fn placement_hash_of_filter(&self, filter: &Filter) -> Option<u64> {
+        filter.customer.as_ref().and_then(|c| self.placement_hash(c))
     }
 
-    async fn page(
+    async fn fetch_execution_page(
         &self,
         place: Option<u64>,
         request: v1::ListExecutionsRequest,
@@ -203,7 +203,7 @@ impl Client {
         &self,
         filter: Filter,
     ) -> impl Stream<Item = Result<v1::Execution, Error>> + Send + use<> {
-        self.pages(self.place_of_filter(&filter), self.list_request(&filter))
+        self.stream_executions(self.placement_hash_of_filter(&filter), self.list_request(&filter))
     }
 
     /// Streams executions for a protobuf request, which supports more filters and sorting. The
@@ -226,10 +226,10 @@ impl Client {
         request: v1::ListExecutionsRequest,
     ) -> impl Stream<Item = Result<v1::Execution, Error>> + Send + use<> {
         let workspace = self.workspace.to_string();
-        self.pages(None, v1::ListExecutionsRequest { workspace, ..request })
+        self.stream_executions(None, v1::ListExecutionsRequest { workspace, ..request })
     }
 
-    fn pages(
+    fn stream_executions(
         &self,
         place: Option<u64>,
         request: v1::ListExecutionsRequest,
@@ -239,7 +239,7 @@ impl Client {
             let client = client.clone();
             async move {
                 let mut request = request?;
-                let page = client.page(place, request.clone()).await;
+                let page = client.fetch_execution_page(place, request.clone()).await;
                 Some(match page {
                     Ok(page) => {
                         let more = !page.next_page_token.is_empty();
@@ -280,14 +280,14 @@ impl Client {
         read: Read,
     ) -> impl Stream<Item = Result<v1::TimelineEntry, Error>> + Send + use<> {
         let request = v1::TimelineRequest {
-            execution: Some(execution.wire(&self.workspace)),
+            execution: Some(execution.to_proto(&self.workspace)),
             page_size: 1_000,
-            options: Some(read.wire()),
+            options: Some(read.to_proto()),
             ..Default::default()
         };
 
         let client = self.clone();
-        let place = self.place_of(&execution);
+        let place = self.placement_hash_of(&execution);
         stream::unfold(Some(request), move |request| {
             let client = client.clone();
             async move {
@@ -317,10 +317,10 @@ impl Client {
         read: Read,
     ) -> Result<v1::WhyResponse, Error> {
         let request = v1::WhyRequest {
-            execution: Some(execution.wire(&self.workspace)),
-            options: Some(read.wire()),
+            execution: Some(execution.to_proto(&self.workspace)),
+            options: Some(read.to_proto()),
         };
-        self.call_at(rpc::executions::Why, self.place_of(execution), request).await
+        self.call_at(rpc::executions::Why, self.placement_hash_of(execution), request).await
     }
 
     /// Streams new events for a journey, execution or customer. An empty or absent filter matches
@@ -344,22 +344,23 @@ impl Client {
 
         // The call has no deadline, because a watch lasts until its reader drops it.
         let place = match customer {
-            Some(customer) => self.place(customer),
-            None => self.place_of(&ExecutionRef::Id(execution.to_owned())),
+            Some(customer) => self.placement_hash(customer),
+            None => self.placement_hash_of(&ExecutionRef::Id(execution.to_owned())),
         };
-        let (node, channel) = self.ask(place);
-        let lost = presence::lost(channel.clone(), presence::WHILE_LISTENING);
+        let (node, channel) = self.pick_node(place);
+        let lost =
+            presence::wait_until_unresponsive(channel.clone(), presence::WATCH_PROBE_INTERVAL);
 
         let begun = tokio::time::timeout(
             self.deadline,
             ExecutionsClient::new(channel)
-                .max_decoding_message_size(crate::signals::sender::DECODE_MAX)
+                .max_decoding_message_size(crate::signals::sender::MAX_RESPONSE_BYTES)
                 .watch(request),
         )
         .await;
         let answers = match begun {
             Ok(Ok(answers)) => answers.into_inner(),
-            Ok(Err(status)) => return Err(self.failed(&node, &status)),
+            Ok(Err(status)) => return Err(self.record_failure(&node, &status)),
             Err(_) => {
                 return Err(Error::new(crate::Code::Deadline, "the watch did not start in time"));
             }

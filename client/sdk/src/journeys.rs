@@ -84,7 +84,7 @@ impl Client {
     /// [`Code::NotFound`] if the journey does not exist.
     pub async fn activate(&self, name: &str, actor: &str) -> Result<v1::JourneyInfo, Error> {
         let response = self.resume_journey(name, false, actor).await?;
-        response.journey.ok_or_else(|| without("a journey"))
+        response.journey.ok_or_else(|| missing_field_error("a journey"))
     }
 
     /// Like [`Client::activate`], but reports how many customers were waiting to enter, and can
@@ -152,7 +152,7 @@ impl Client {
         self.call_patiently(rpc::journeys::Deactivate, request)
             .await?
             .journey
-            .ok_or_else(|| without("a journey"))
+            .ok_or_else(|| missing_field_error("a journey"))
     }
 
     /// Deletes a journey or version that has no active executions. Its timelines stay readable, and
@@ -203,7 +203,7 @@ impl Client {
         actor: &str,
     ) -> Result<v1::Endpoint, Error> {
         let response = self.put_endpoint_with_warnings(endpoint, actor).await?;
-        response.endpoint.ok_or_else(|| without("an endpoint"))
+        response.endpoint.ok_or_else(|| missing_field_error("an endpoint"))
     }
 
     /// As [`Client::put_endpoint`], and also returns warnings, such as about a credential that the
@@ -258,7 +258,7 @@ impl Client {
     }
 }
 
-fn without(what: &str) -> Error {
+fn missing_field_error(what: &str) -> Error {
     Error::new(
         Code::Internal,
         format!("the server responded without {what}; is it newer than this client?"),

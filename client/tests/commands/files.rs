@@ -2,7 +2,7 @@
 //! reports.
 
 use super::{Folder, json, run};
-use crate::world::{Server, World};
+use crate::world::{MockCluster, Server};
 use sojourn_client::cli::Exit;
 use sojourn_client::wire as v1;
 use std::path::Path;
@@ -17,7 +17,7 @@ async fn import(server: &Server, files: &[&Path], more: &[&str]) -> (Exit, Strin
     run(&words).await
 }
 
-const IDS: [&str; 4] = ["--id", "id", "--time", "time"];
+const ID_AND_TIME_FLAGS: [&str; 4] = ["--id", "id", "--time", "time"];
 
 /// Builds a CSV file for one customer from pairs of signal ID and minute.
 fn table(rows: &[(&str, u32)]) -> String {
@@ -36,9 +36,10 @@ async fn rows_in_reverse_order_are_sorted_by_time_unless_an_order_is_given() {
         (&["--order", "time"][..], ["a", "b", "c", "d"], ""),
         (&["--order", "file"][..], ["d", "c", "b", "a"], ""),
     ] {
-        let world = World::faultless();
+        let world = MockCluster::faultless();
         let server = Server::start(&world);
-        let (exit, data, talk) = import(&server, &[&file], &[&IDS[..], more].concat()).await;
+        let (exit, data, talk) =
+            import(&server, &[&file], &[&ID_AND_TIME_FLAGS[..], more].concat()).await;
         assert_eq!(exit, Exit::Done, "{talk}");
         assert_eq!(world.state().applied["c1"], expected, "{more:?}");
         assert!(talk.contains(talk_of), "{talk}");
@@ -53,15 +54,15 @@ async fn files_are_imported_in_time_order_and_interleaved_if_they_overlap() {
     let april = folder.file("april.csv", table(&[("c", 30), ("d", 31)]));
     let march = folder.file("march.csv", table(&[("a", 10), ("b", 11)]));
     let late = folder.file("late.csv", table(&[("x", 11), ("y", 40)]));
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
-    let (exit, _, talk) = import(&server, &[&april, &march], &IDS).await;
+    let (exit, _, talk) = import(&server, &[&april, &march], &ID_AND_TIME_FLAGS).await;
     assert_eq!((exit, world.state().applied["c1"].join("")), (Exit::Done, "abcd".into()));
     assert!(!talk.contains("warning"), "{talk}");
 
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
-    let (exit, data, talk) = import(&server, &[&april, &march, &late], &IDS).await;
+    let (exit, data, talk) = import(&server, &[&april, &march, &late], &ID_AND_TIME_FLAGS).await;
     assert_eq!((exit, world.state().applied["c1"].join("")), (Exit::Done, "abxcdy".into()));
     assert!(talk.contains("the files overlap in time"), "{talk}");
     let report = json(&data);
@@ -74,7 +75,7 @@ async fn files_are_imported_in_time_order_and_interleaved_if_they_overlap() {
 #[tokio::test(flavor = "multi_thread")]
 async fn identical_rows_without_ids_are_separate_events_but_are_not_reimported() {
     let folder = Folder::new();
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
     let row = |day: u32| format!("2026-03-{day:02},c1,stamp.given\n");
     // Two identical rows are two events. Tuesday's export repeats both after a new row, so it adds
@@ -87,7 +88,7 @@ async fn identical_rows_without_ids_are_separate_events_but_are_not_reimported()
         assert_eq!(exit, Exit::Done, "{talk}");
         assert!(!talk.contains("--id"), "{talk}");
     }
-    assert_eq!(world.applied(), 3);
+    assert_eq!(world.applied_count(), 3);
 
     // Without IDs or times, identical rows are duplicates only if they come from the same file.
     let names = ["wednesday.csv", "thursday.csv", "wednesday.csv"];
@@ -96,14 +97,14 @@ async fn identical_rows_without_ids_are_separate_events_but_are_not_reimported()
         let (exit, _, talk) = import(&server, &[&file], &[]).await;
         assert_eq!(exit, Exit::Done, "{talk}");
         assert!(talk.contains("name it with --id"), "{talk}");
-        assert_eq!(world.applied(), expected, "{name}");
+        assert_eq!(world.applied_count(), expected, "{name}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_import_reports_incidents_of_the_executions_that_it_concerned() {
     let folder = Folder::new();
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let execution = |id: &str| v1::Execution {
         id: id.to_owned(),
         journey: "bench".to_owned(),
@@ -117,7 +118,7 @@ async fn an_import_reports_incidents_of_the_executions_that_it_concerned() {
     world.state().executions = vec![execution("0-0-1"), execution("5-5-1")];
     let server = Server::start(&world);
     let file = folder.file("a.csv", table(&[("a", 1)]));
-    let (exit, data, talk) = import(&server, &[&file], &IDS).await;
+    let (exit, data, talk) = import(&server, &[&file], &ID_AND_TIME_FLAGS).await;
     assert_eq!(exit, Exit::Done);
     assert!(
         talk.ends_with("warning: 1 incident:\n  1 × bench: stages[0]: broken in 0-0-1\n"),
@@ -126,7 +127,7 @@ async fn an_import_reports_incidents_of_the_executions_that_it_concerned() {
     assert_eq!(json(&data)["incidents"][0]["count"], 1);
 }
 
-const PATRON: &str = "\
+const PATRON_JOURNEY: &str = "\
 journey: patron
 entry:
   - on: gift.given
@@ -138,9 +139,9 @@ stages:
     end: patron
 ";
 
-/// Simulates the `PATRON` journey, reading each row as a `gift.given` signal.
+/// Simulates the `PATRON_JOURNEY` journey, reading each row as a `gift.given` signal.
 async fn simulate(folder: &Folder, inputs: &[&Path], more: &[&str]) -> (Exit, String, String) {
-    let journey = folder.file("patron.yaml", PATRON).display().to_string();
+    let journey = folder.file("patron.yaml", PATRON_JOURNEY).display().to_string();
     let mut words = vec!["simulate", &journey, "--json", "--customer", "card=card"];
     let inputs: Vec<String> = inputs.iter().map(|f| f.display().to_string()).collect();
     words.extend(inputs.iter().flat_map(|input| ["--input", input]));
@@ -197,7 +198,7 @@ async fn a_repeated_id_with_different_content_is_reported() {
 
 #[tokio::test]
 async fn a_simulation_gives_the_places_under_a_cap_to_the_earliest_customers() {
-    const CAPPED: &str = "journey: first
+    const CAPPED_JOURNEY: &str = "journey: first
 entry: [{ on: gift.given, at_most: 2 }]
 stages:
   - stage: giver
@@ -212,7 +213,7 @@ stages:
                  1,2026-03-19T09:00:00Z,c3\n\
                  1,2026-03-18T09:00:00Z,c4\n\
                  1,2026-03-01T09:00:00Z,c5\n";
-    let journey = folder.file("first.yaml", CAPPED).display().to_string();
+    let journey = folder.file("first.yaml", CAPPED_JOURNEY).display().to_string();
     let input = folder.file("gifts.csv", gifts).display().to_string();
     let mut words = vec!["simulate", &journey, "--json", "--input", &input];
     words.extend("--customer card=card --type-const gift.given --id id --time time".split(' '));

@@ -3,8 +3,8 @@
 use super::{Folder, json, run};
 use sojourn_client::cli::Exit;
 
-const DORMANT: &str = "audience: dormant\nwhen: \"!happened(app.login, 14d)\"\n";
-const WIN_BACK: &str = "
+const DORMANT_AUDIENCE: &str = "audience: dormant\nwhen: \"!happened(app.login, 14d)\"\n";
+const WIN_BACK_JOURNEY: &str = "
 journey: win_back
 entry: [{ joins: dormant, per_day: 2 }]
 stages: [{ stage: asked, end: asked }]
@@ -17,8 +17,8 @@ fn file(folder: &Folder, name: &str, content: &str) -> String {
 #[tokio::test]
 async fn a_test_finds_its_audiences_beside_it_or_on_the_command_line() {
     let folder = Folder::new();
-    let audience = file(&folder, "dormant.yaml", DORMANT);
-    file(&folder, "win_back.yaml", WIN_BACK);
+    let audience = file(&folder, "dormant.yaml", DORMANT_AUDIENCE);
+    file(&folder, "win_back.yaml", WIN_BACK_JOURNEY);
     let tests = "tests: [{ test: t, customer: { id: a }, steps: [{ signal: app.login }, \
                  { after: 15d, expect: { audiences: [dormant], outcome: asked } }] }]";
     let test = file(&folder, "win_back.test.yaml", tests);
@@ -34,7 +34,7 @@ async fn a_test_finds_its_audiences_beside_it_or_on_the_command_line() {
 #[tokio::test]
 async fn a_simulation_counts_members_and_applies_the_daily_cap_across_customers() {
     let folder = Folder::new();
-    let journey = file(&folder, "win_back.yaml", WIN_BACK);
+    let journey = file(&folder, "win_back.yaml", WIN_BACK_JOURNEY);
     let logins = "id,time,user\n1,2026-01-01T10:00:00Z,a\n2,2026-01-01T11:00:00Z,b\n3,2026-01-01T12:00:00Z,c\n\
                   4,2026-01-02T10:00:00Z,d\n5,2026-01-20T10:00:00Z,e\n";
     let input = file(&folder, "logins.csv", logins);
@@ -44,7 +44,7 @@ async fn a_simulation_counts_members_and_applies_the_daily_cap_across_customers(
     let (exit, _, talk) = run(&words).await;
     assert!(exit == Exit::Usage && talk.contains("the audience `dormant`"), "{talk}");
 
-    let audience = file(&folder, "dormant.yaml", DORMANT);
+    let audience = file(&folder, "dormant.yaml", DORMANT_AUDIENCE);
     words.extend(["--audience", &audience]);
     let (exit, data, talk) = run(&words).await;
     assert_eq!(exit, Exit::Done, "{talk}");

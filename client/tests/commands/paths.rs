@@ -11,13 +11,13 @@ use std::path::{Path, PathBuf};
 
 /// Finds the public event logs and their expected reports, under `SOJOURN_SHARED` or next to the
 /// repository.
-fn public() -> Option<PathBuf> {
+fn public_logs_folder() -> Option<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared");
     let shared = std::env::var_os("SOJOURN_SHARED").map_or(root, PathBuf::from);
     Some(shared.join("data/paths")).filter(|folder| folder.is_dir())
 }
 
-fn expected(folder: &Path, name: &str) -> (PathBuf, Value) {
+fn expected_report(folder: &Path, name: &str) -> (PathBuf, Value) {
     let plain = folder.join(format!("{name}.json"));
     let path = if plain.is_file() { plain } else { folder.join(format!("{name}.json.gz")) };
     let bytes = std::fs::read(&path).expect("the expected reports are there");
@@ -32,7 +32,7 @@ fn expected(folder: &Path, name: &str) -> (PathBuf, Value) {
 }
 
 /// Asserts that two reports are equal, allowing rounding differences in durations and proportions.
-fn compare(place: &str, expected: &Value, found: &Value) {
+fn assert_reports_match(place: &str, expected: &Value, found: &Value) {
     match (expected, found) {
         (Value::Object(expected), Value::Object(found)) => {
             let keys = |fields: &serde_json::Map<String, Value>| -> Vec<String> {
@@ -40,13 +40,13 @@ fn compare(place: &str, expected: &Value, found: &Value) {
             };
             assert_eq!(keys(expected), keys(found), "{place}");
             for (key, value) in expected {
-                compare(&format!("{place}.{key}"), value, &found[key]);
+                assert_reports_match(&format!("{place}.{key}"), value, &found[key]);
             }
         }
         (Value::Array(expected), Value::Array(found)) => {
             assert_eq!(expected.len(), found.len(), "{place}");
             for (at, (expected, found)) in expected.iter().zip(found).enumerate() {
-                compare(&format!("{place}[{at}]"), expected, found);
+                assert_reports_match(&format!("{place}[{at}]"), expected, found);
             }
         }
         (Value::Number(expected), Value::Number(found)) if expected.is_f64() => {
@@ -59,12 +59,12 @@ fn compare(place: &str, expected: &Value, found: &Value) {
     }
 }
 
-async fn check(name: &str, log: &str) {
-    let Some(folder) = public() else {
+async fn check_public_log(name: &str, log: &str) {
+    let Some(folder) = public_logs_folder() else {
         skip::skipped(&format!("the public data set {log} is missing"));
         return;
     };
-    let (config, expected) = expected(&folder, name);
+    let (config, expected) = expected_report(&folder, name);
     let config = config.display().to_string();
     let log = folder.join(log).display().to_string();
     let (exit, data, talk) = run(&["path", "report", &log, "--config", &config]).await;
@@ -73,42 +73,42 @@ async fn check(name: &str, log: &str) {
     let no_reports = ["log", "config", "crosscheck", "reference"];
     for (report, expected) in expected.as_object().expect("reports by name") {
         if !no_reports.contains(&report.as_str()) {
-            compare(report, expected, &found[report]);
+            assert_reports_match(report, expected, &found[report]);
         }
     }
 }
 
 #[tokio::test]
 async fn reports_on_public_tables_are_as_expected() {
-    check("running-example-csv", "running-example.csv.gz").await;
-    check("receipt", "receipt.csv.gz").await;
-    check("interval", "interval_event_log.csv.gz").await;
+    check_public_log("running-example-csv", "running-example.csv.gz").await;
+    check_public_log("receipt", "receipt.csv.gz").await;
+    check_public_log("interval", "interval_event_log.csv.gz").await;
 }
 
 #[tokio::test]
 async fn reports_on_public_logs_in_xes_are_as_expected() {
-    check("running-example", "running-example.xes.gz").await;
-    check("roadtraffic100", "roadtraffic100traces.xes.gz").await;
-    check("receipt", "receipt.xes.gz").await;
+    check_public_log("running-example", "running-example.xes.gz").await;
+    check_public_log("roadtraffic100", "roadtraffic100traces.xes.gz").await;
+    check_public_log("receipt", "receipt.xes.gz").await;
 }
 
 /// A spreadsheet export with a title row, semicolons, capitalised headings, separate date and time
 /// columns, and a row without a case ID.
-const SAVED: &str = "Orders of March;;;\n\
+const SPREADSHEET_EXPORT: &str = "Orders of March;;;\n\
                      Order;Day;Clock;Step\n\
                      7;05.03.2026;09:00;placed\n\
                      8;05.03.2026;09:30;placed\n\
                      7;05.03.2026;10:00;paid\n\
                      ;05.03.2026;11:00;paid\n";
 
-/// The flags that map the columns of `SAVED`.
-const COLUMNS: [&str; 8] =
+/// The flags that map the columns of `SPREADSHEET_EXPORT`.
+const COLUMN_FLAGS: [&str; 8] =
     ["--customer", "c=order", "--type", "step", "--time", "day", "--time-of-day", "clock"];
 
 #[tokio::test]
 async fn a_spreadsheet_export_is_analysed_and_its_skipped_events_are_reported() {
     let folder = Folder::new();
-    let log = folder.file("orders.csv", SAVED).display().to_string();
+    let log = folder.file("orders.csv", SPREADSHEET_EXPORT).display().to_string();
     let config = r#"{"columns": {"case": "order", "activity": "step", "timestamp": ["day", "clock"]}, "goals": "paied"}"#;
     let config = folder.file("config.json", config).display().to_string();
     let words = ["path", "report", &log, "--config", &config];
@@ -122,7 +122,7 @@ async fn a_spreadsheet_export_is_analysed_and_its_skipped_events_are_reported() 
     assert!(talk.contains("1 event is left out, the first on line 6"), "{talk}");
     assert!(talk.contains("the log has no activity called \"paied\""), "{talk}");
 
-    let words = [&["path", "overview", &log][..], &COLUMNS[..]].concat();
+    let words = [&["path", "overview", &log][..], &COLUMN_FLAGS[..]].concat();
     let (exit, data, talk) = run(&words).await;
     assert_eq!(exit, Exit::Done, "{talk}");
     assert!(data.starts_with("2 cases with 3 events of 2 activities"), "{data}");
@@ -179,7 +179,7 @@ async fn attribution_divides_conversion_value_between_channels() {
 }
 
 /// A shop's event log: two customers buy directly, one asks a question first, and one only browses.
-const VISITS: &str = "case,what,when\n\
+const SHOP_LOG: &str = "case,what,when\n\
                       1,open shop,2026-03-01T10:00:00Z\n1,pay,2026-03-01T11:00:00Z\n\
                       2,open shop,2026-03-01T10:00:00Z\n2,pay,2026-03-02T09:00:00Z\n\
                       3,open shop,2026-03-01T10:00:00Z\n3,ask,2026-03-03T10:00:00Z\n3,pay,2026-03-04T10:00:00Z\n\
@@ -188,7 +188,7 @@ const VISITS: &str = "case,what,when\n\
 #[tokio::test]
 async fn a_journey_drafted_from_a_log_reproduces_its_customers_paths() {
     let folder = Folder::new();
-    let log = folder.file("visits.csv", VISITS).display().to_string();
+    let log = folder.file("visits.csv", SHOP_LOG).display().to_string();
     let config = folder.file("goals.json", r#"{"goals": "pay"}"#).display().to_string();
     let flags = ["--customer", "case=case", "--type", "what", "--time", "when"];
     let words = [&["path", "draft", &log, "--config", &config][..], &flags[..]].concat();
@@ -215,8 +215,8 @@ async fn a_journey_drafted_from_a_log_reproduces_its_customers_paths() {
 #[tokio::test]
 async fn an_exported_log_gives_the_same_report_as_the_original() {
     let folder = Folder::new();
-    let log = folder.file("orders.csv", SAVED).display().to_string();
-    let words = [&["path", "report", &log][..], &COLUMNS[..]].concat();
+    let log = folder.file("orders.csv", SPREADSHEET_EXPORT).display().to_string();
+    let words = [&["path", "report", &log][..], &COLUMN_FLAGS[..]].concat();
     let (_, expected, _) = run(&words).await;
     for (format, name) in [
         ("csv", "log.csv"),
@@ -224,7 +224,7 @@ async fn an_exported_log_gives_the_same_report_as_the_original() {
         ("ocel-json", "log.jsonocel"),
         ("ocel-xml", "log.xmlocel"),
     ] {
-        let words = [&["path", "export", &log, "--to", format][..], &COLUMNS[..]].concat();
+        let words = [&["path", "export", &log, "--to", format][..], &COLUMN_FLAGS[..]].concat();
         let (exit, data, talk) = run(&words).await;
         assert_eq!(exit, Exit::Done, "{talk}");
         let written = folder.file(name, data).display().to_string();
@@ -255,7 +255,7 @@ async fn a_draft_writes_stalled_after_in_a_unit_that_fits_the_observed_wait() {
 
 /// Builds a log of 100 customers. Half of them get a phone call, and those pay more often but
 /// later.
-fn called() -> String {
+fn phone_call_log() -> String {
     let mut log = "case:concept:name,concept:name,time:timestamp\n".to_owned();
     for customer in 0..100 {
         let called = customer % 2 == 0;
@@ -277,7 +277,7 @@ fn called() -> String {
 #[tokio::test]
 async fn comparing_two_groups_reports_differences_in_activities_and_duration() {
     let folder = Folder::new();
-    let log = folder.file("log.csv", called()).display().to_string();
+    let log = folder.file("log.csv", phone_call_log()).display().to_string();
     let compare = ["path", "compare", &log, "--group"];
     let (exit, data, talk) = run(&[&compare[..], &[r#"{"has": "desk.called"}"#]].concat()).await;
     assert_eq!(exit, Exit::Done, "{talk}");
@@ -297,7 +297,7 @@ async fn comparing_two_groups_reports_differences_in_activities_and_duration() {
 #[tokio::test]
 async fn customers_who_deviate_from_a_journey_are_counted() {
     let folder = Folder::new();
-    let log = folder.file("log.csv", called()).display().to_string();
+    let log = folder.file("log.csv", phone_call_log()).display().to_string();
     let text = "
 journey: shop
 entry: [{ on: shop.seen }]

@@ -1,13 +1,13 @@
 //! Tests imports that stop early, as with `signal import --strict`.
 
 use super::{Folder, import, json};
-use crate::world::{Fault, Server, World};
+use crate::world::{Fault, MockCluster, Server};
 use sojourn_client::cli::Exit;
 use std::collections::HashMap;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_after_an_unreadable_row_is_sent() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
     let folder = Folder::new();
     let mut rows = ["id,app,act", "first,ada,A", ",ada,A"].map(String::from).to_vec();
@@ -23,7 +23,7 @@ async fn nothing_after_an_unreadable_row_is_sent() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refusal_reports_the_rows_in_flight() {
-    let world = World::new(|_, signal| match signal.id.as_str() {
+    let world = MockCluster::new(|_, signal| match signal.id.as_str() {
         "e1" => Fault::Invalid,
         _ => Fault::None,
     });
@@ -37,7 +37,7 @@ async fn a_refusal_reports_the_rows_in_flight() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_corrected_row_is_not_skipped_when_it_sorts_earlier() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
     let folder = Folder::new();
     // The correction keeps the file's size and its first MiB.
@@ -74,7 +74,7 @@ async fn a_corrected_row_is_not_skipped_when_it_sorts_earlier() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_import_that_cannot_resume_warns_about_its_opt_outs() {
-    let world = World::faultless();
+    let world = MockCluster::faultless();
     let server = Server::start(&world);
     let folder = Folder::new();
     folder.file("a.csv.sojourn-import", "damaged");

@@ -1,7 +1,7 @@
 //! A mock cluster: shard ownership, and how a node handles requests for shards that it does not
-//! own. All nodes share one [`World`], as if replication were instant.
+//! own. All nodes share one [`MockCluster`], as if replication were instant.
 
-use super::{Fault, Server, State, World};
+use super::{Fault, MockCluster, MockState, Server};
 use sojourn_client::wire::{self as v1, cluster_server};
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -21,8 +21,8 @@ pub struct Topology {
     pub forwards: bool,
     /// The number of requests that each node received for its own shards (`straight`) and for other
     /// shards (`astray`).
-    pub straight: BTreeMap<u64, u64>,
-    pub astray: BTreeMap<u64, u64>,
+    pub direct_requests: BTreeMap<u64, u64>,
+    pub misrouted_requests: BTreeMap<u64, u64>,
     /// The nodes that accept requests but never respond.
     pub mute: Vec<u64>,
 }
@@ -36,7 +36,7 @@ impl Topology {
         self.owners[usize::try_from(shard).expect("it is small")]
     }
 
-    fn wire(&self, node: u64) -> v1::Topology {
+    fn to_proto(&self, node: u64) -> v1::Topology {
         let nodes = self.addresses.iter().map(|(id, address)| v1::NodeInfo {
             id: *id,
             grpc: address.clone(),
@@ -54,7 +54,7 @@ impl Topology {
     }
 }
 
-impl State {
+impl MockState {
     /// Counts a request for this customer, and decides whether `node` handles, ignores or redirects
     /// it.
     pub fn handling_of(
@@ -65,15 +65,19 @@ impl State {
     ) -> Handling {
         let topology = &mut self.topology;
         if topology.owners.is_empty() {
-            return Handling::Take;
+            return Handling::Handle;
         }
         let owner = topology.owner(workspace, &customer.name, &customer.value);
-        let count = if owner == node { &mut topology.straight } else { &mut topology.astray };
+        let count = if owner == node {
+            &mut topology.direct_requests
+        } else {
+            &mut topology.misrouted_requests
+        };
         *count.entry(node).or_default() += 1;
         if topology.mute.contains(&node) {
-            Handling::Mute
+            Handling::Ignore
         } else if owner == node || owner != 0 && topology.forwards {
-            Handling::Take
+            Handling::Handle
         } else {
             Handling::Moved(owner, topology.addresses.get(&owner).cloned())
         }
@@ -82,8 +86,8 @@ impl State {
 
 /// Whether a node handles a request, ignores it, or redirects it to the owner.
 pub enum Handling {
-    Take,
-    Mute,
+    Handle,
+    Ignore,
     Moved(u64, Option<String>),
 }
 
@@ -119,16 +123,16 @@ impl Handling {
     }
 }
 
-impl World {
+impl MockCluster {
     /// Sets the owner of each shard, and notifies the clients.
-    pub fn owners(&self, owners: &[u64]) {
+    pub fn set_owners(&self, owners: &[u64]) {
         self.state().topology.owners = owners.to_vec();
-        self.tell();
+        self.notify_watchers();
     }
 
     /// Starts cluster node `id` and advertises its address.
     pub fn join(&self, id: u64) -> Server {
-        let server = Server::of_node(self, id, Server::anywhere());
+        let server = Server::start_as_node(self, id, Server::fresh_address());
         self.advertise(id, &server.address.to_string());
         server
     }
@@ -137,26 +141,26 @@ impl World {
     pub fn advertise(&self, id: u64, address: &str) {
         let addresses = &mut self.state().topology.addresses;
         addresses.insert(id, address.to_owned());
-        self.tell();
+        self.notify_watchers();
     }
 
     /// Notifies the clients that are watching the topology.
-    pub fn tell(&self) {
+    pub fn notify_watchers(&self) {
         self.1.send_modify(|version| *version += 1);
     }
 
     /// The total number of requests that the nodes have received.
     pub fn requests(&self) -> u64 {
         let topology = &self.state().topology;
-        topology.straight.values().chain(topology.astray.values()).sum()
+        topology.direct_requests.values().chain(topology.misrouted_requests.values()).sum()
     }
 
     /// Returns and resets the counts of requests that did and did not go directly to their shard's
     /// owner.
-    pub fn ways(&self) -> (u64, u64) {
+    pub fn take_routing_counts(&self) -> (u64, u64) {
         let topology = &mut self.state().topology;
-        let straight = std::mem::take(&mut topology.straight);
-        let astray = std::mem::take(&mut topology.astray);
+        let straight = std::mem::take(&mut topology.direct_requests);
+        let astray = std::mem::take(&mut topology.misrouted_requests);
         (straight.values().sum(), astray.values().sum())
     }
 }
@@ -164,14 +168,14 @@ impl World {
 /// One node of the mock cluster.
 #[derive(Clone)]
 pub struct Node {
-    pub world: World,
+    pub world: MockCluster,
     /// The node's ID, or 0 for a standalone server.
     pub id: u64,
 }
 
 impl Node {
     /// Handles a signal at this node, and returns the injected fault and the response, if any.
-    pub fn take(
+    pub fn receive_signal(
         &self,
         workspace: &str,
         signal: &v1::Signal,
@@ -180,8 +184,8 @@ impl Node {
         let asked = self.world.state().handling_of(self.id, workspace, &customer);
         match (&asked, asked.item()) {
             (_, Some(item)) => (Fault::Overload, Some(v1::item_result::Result::Error(item))),
-            (Handling::Mute, _) => (Fault::Silent, None),
-            _ => self.world.take(signal),
+            (Handling::Ignore, _) => (Fault::Silent, None),
+            _ => self.world.receive_signal(signal),
         }
     }
 }
@@ -201,7 +205,7 @@ impl cluster_server::Cluster for Node {
         let world = self.world.clone();
         let id = self.id;
         let versions = tokio_stream::wrappers::WatchStream::new(self.world.1.subscribe());
-        let topologies = versions.map(move |_| Ok(world.state().topology.wire(id)));
+        let topologies = versions.map(move |_| Ok(world.state().topology.to_proto(id)));
         Ok(Response::new(Box::pin(topologies)))
     }
 
@@ -223,21 +227,21 @@ impl cluster_server::Cluster for Node {
         &self,
         request: Request<v1::ApplyRequest>,
     ) -> Result<Response<v1::ApplyResponse>, Status> {
-        self.world.begin(request)
+        self.world.apply_change(request)
     }
 
     async fn control(
         &self,
         request: Request<v1::ControlRequest>,
     ) -> Result<Response<v1::ControlResponse>, Status> {
-        self.world.steer(request)
+        self.world.control_change(request)
     }
 
     async fn transfer(
         &self,
         request: Request<v1::TransferRequest>,
     ) -> Result<Response<v1::TransferResponse>, Status> {
-        self.world.hand_over(request)
+        self.world.transfer_shard(request)
     }
 
     async fn finish_upgrade(
@@ -259,6 +263,6 @@ impl cluster_server::Cluster for Node {
         &self,
         request: Request<v1::VerifyRequest>,
     ) -> Result<Response<v1::VerifyResponse>, Status> {
-        Ok(Response::new(self.world.compare(request)))
+        Ok(Response::new(self.world.verify_shards(request)))
     }
 }

@@ -7,7 +7,7 @@ use std::pin::Pin;
 use tokio_stream::Stream;
 use tonic::{Request, Response, Status};
 
-fn absent<T>() -> Result<Response<T>, Status> {
+fn unimplemented_response<T>() -> Result<Response<T>, Status> {
     Err(Status::unimplemented("not part of this world"))
 }
 
@@ -22,7 +22,7 @@ impl executions_server::Executions for Node {
         let asked = self.world.state().handling_of(self.id, &r.workspace, &customer);
         match (&asked, asked.status()) {
             (_, Some(status)) => return Err(status),
-            (Handling::Mute, _) => std::future::pending().await,
+            (Handling::Ignore, _) => std::future::pending().await,
             _ => {}
         }
         let receipt = self.world.state().receipt(&r.source, &r.signal_id);
@@ -36,7 +36,7 @@ impl executions_server::Executions for Node {
         &self,
         _: Request<v1::GetExecutionRequest>,
     ) -> Result<Response<v1::GetExecutionResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn list(
@@ -53,81 +53,81 @@ impl executions_server::Executions for Node {
         &self,
         _: Request<v1::CountExecutionsRequest>,
     ) -> Result<Response<v1::CountExecutionsResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn timeline(
         &self,
         _: Request<v1::TimelineRequest>,
     ) -> Result<Response<v1::TimelineResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn why(&self, _: Request<v1::WhyRequest>) -> Result<Response<v1::WhyResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn r#override(
         &self,
         _: Request<v1::OverrideRequest>,
     ) -> Result<Response<v1::CommandResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn count_by_week(
         &self,
         _: Request<v1::CountByWeekRequest>,
     ) -> Result<Response<v1::CountByWeekResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn migrate(
         &self,
         _: Request<v1::MigrateRequest>,
     ) -> Result<Response<v1::CommandResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn hold(
         &self,
         _: Request<v1::CommandRequest>,
     ) -> Result<Response<v1::CommandResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn resume(
         &self,
         _: Request<v1::CommandRequest>,
     ) -> Result<Response<v1::CommandResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn stop(
         &self,
         _: Request<v1::StopRequest>,
     ) -> Result<Response<v1::CommandResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn retry_action(
         &self,
         _: Request<v1::RetryActionRequest>,
     ) -> Result<Response<v1::CommandResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn skip_action(
         &self,
         _: Request<v1::SkipActionRequest>,
     ) -> Result<Response<v1::CommandResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     async fn clear_incident(
         &self,
         _: Request<v1::CommandRequest>,
     ) -> Result<Response<v1::CommandResponse>, Status> {
-        absent()
+        unimplemented_response()
     }
 
     type WatchStream = Pin<Box<dyn Stream<Item = Result<v1::WatchResponse, Status>> + Send>>;
@@ -136,6 +136,6 @@ impl executions_server::Executions for Node {
         &self,
         _: Request<v1::WatchRequest>,
     ) -> Result<Response<Self::WatchStream>, Status> {
-        absent()
+        unimplemented_response()
     }
 }

@@ -95,12 +95,12 @@ pub struct Error {
     retry_after: Option<Duration>,
     unknown: bool,
     unauthenticated: bool,
-    routing: Option<Routing>,
+    routing: Option<RoutingFailure>,
 }
 
 /// Why a request did not reach the node that should handle it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Routing {
+enum RoutingFailure {
     /// The server named the owner, which has this address.
     Moved(Box<str>),
     /// No server responded, for this reason. The message does not name an address yet.
@@ -198,7 +198,7 @@ impl Error {
                 .ok()
                 .filter(|ms| *ms > 0)
                 .map(Duration::from_millis),
-            unknown: leaves_unknown(code),
+            unknown: leaves_outcome_unknown(code),
             unauthenticated: code == tonic::Code::Unauthenticated,
             routing: None,
         }
@@ -207,7 +207,7 @@ impl Error {
     /// Converts a gRPC status, and determines whether the server may have processed the request.
     #[doc(hidden)]
     pub fn of_status(status: &tonic::Status) -> Error {
-        let mut error = Error::new(Code::from_grpc(status.code()), message(status));
+        let mut error = Error::new(Code::from_grpc(status.code()), status_message(status));
 
         if let Some(bad) = status.get_details_bad_request() {
             error.violations = bad
@@ -219,10 +219,10 @@ impl Error {
         if let Some(info) = status.get_details_error_info() {
             error.cause = info.reason;
             let address = info.metadata.get("address").filter(|a| !a.is_empty());
-            error.routing = address.map(|address| Routing::Moved(address.as_str().into()));
+            error.routing = address.map(|address| RoutingFailure::Moved(address.as_str().into()));
         }
         error.retry_after = status.get_details_retry_info().and_then(|r| r.retry_delay);
-        error.unknown = leaves_unknown(status.code());
+        error.unknown = leaves_outcome_unknown(status.code());
         error.unauthenticated = status.code() == tonic::Code::Unauthenticated;
 
         if error.code == Code::Unreachable && is_connect_error(status) {
@@ -259,7 +259,7 @@ pub trait ErrorExt {
 impl ErrorExt for Error {
     fn no_answer(reason: &str) -> Error {
         Error {
-            routing: Some(Routing::NoAnswer(reason.into())),
+            routing: Some(RoutingFailure::NoAnswer(reason.into())),
             ..Error::new(Code::Unreachable, format!("no server answers: {reason}"))
         }
     }
@@ -270,7 +270,7 @@ impl ErrorExt for Error {
     }
 
     fn at_server(mut self, address: &str) -> Error {
-        if let Some(Routing::NoAnswer(reason)) = &self.routing {
+        if let Some(RoutingFailure::NoAnswer(reason)) = &self.routing {
             self.message = format!("no server answers at {address}: {reason}");
             self.routing = None;
         }
@@ -279,7 +279,7 @@ impl ErrorExt for Error {
 
     fn owner_address(&self) -> Option<&str> {
         match &self.routing {
-            Some(Routing::Moved(address)) => Some(address),
+            Some(RoutingFailure::Moved(address)) => Some(address),
             _ => None,
         }
     }
@@ -301,7 +301,7 @@ impl std::error::Error for Error {}
 
 /// Returns the server's message. A response that is not gRPC, or that does not know the service,
 /// usually comes from the wrong port of a node.
-fn message(status: &tonic::Status) -> String {
+fn status_message(status: &tonic::Status) -> String {
     let message = status.message();
     let hint = "is this the address where a node serves gRPC to clients (`--listen`)?";
     if message.starts_with("grpc-status header missing") {
@@ -316,7 +316,7 @@ fn message(status: &tonic::Status) -> String {
 }
 
 /// Returns true for codes that leave the outcome unknown.
-fn leaves_unknown(code: tonic::Code) -> bool {
+fn leaves_outcome_unknown(code: tonic::Code) -> bool {
     use tonic::Code as C;
     matches!(code, C::DeadlineExceeded | C::Cancelled | C::Unknown | C::Internal | C::DataLoss)
 }
@@ -339,7 +339,7 @@ pub fn root_cause(error: &(dyn std::error::Error + 'static)) -> String {
     while let Some(source) = last.source() {
         last = source;
     }
-    match last.downcast_ref::<Advice>() {
+    match last.downcast_ref::<ExplainedError>() {
         Some(advice) => advice.0.clone(),
         None => last.to_string().to_lowercase(),
     }
@@ -347,15 +347,15 @@ pub fn root_cause(error: &(dyn std::error::Error + 'static)) -> String {
 
 /// A connection error that this library has already worded for users.
 #[derive(Debug)]
-pub struct Advice(pub String);
+pub struct ExplainedError(pub String);
 
-impl fmt::Display for Advice {
+impl fmt::Display for ExplainedError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
 }
 
-impl std::error::Error for Advice {}
+impl std::error::Error for ExplainedError {}
 
 #[cfg(test)]
 mod tests {

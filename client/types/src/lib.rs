@@ -19,7 +19,7 @@ pub use signal::{Identifier, Signal};
 
 /// Items for Sojourn's own crates. They may change in any release.
 pub mod internal {
-    pub use crate::error::{Advice, ErrorExt, root_cause};
+    pub use crate::error::{ErrorExt, ExplainedError, root_cause};
     pub use crate::receipt::strongest;
     pub use crate::signal::kind_of;
     pub use crate::toml_errors::no_break_space;

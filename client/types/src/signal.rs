@@ -122,7 +122,7 @@ impl Signal {
     /// # Errors
     /// [`Code::Invalid`] if the value does not serialise to a JSON object.
     pub fn data(mut self, data: &impl serde::Serialize) -> Result<Signal, Error> {
-        self.wire.data = object(data, "signal.data")?;
+        self.wire.data = to_json_object(data, "signal.data")?;
         Ok(self)
     }
 
@@ -138,7 +138,7 @@ impl Signal {
     /// # Errors
     /// The same as [`Signal::data`].
     pub fn attributes(mut self, attributes: &impl serde::Serialize) -> Result<Signal, Error> {
-        self.wire.attributes = object(attributes, "signal.attributes")?;
+        self.wire.attributes = to_json_object(attributes, "signal.attributes")?;
         Ok(self)
     }
 
@@ -207,7 +207,7 @@ impl Signal {
     }
 }
 
-fn object(value: &impl serde::Serialize, field: &str) -> Result<Bytes, Error> {
+fn to_json_object(value: &impl serde::Serialize, field: &str) -> Result<Bytes, Error> {
     let json = serde_json::to_value(value).map_err(|e| {
         Error::new(Code::Invalid, format!("{field} cannot be written as json: {e}"))
     })?;

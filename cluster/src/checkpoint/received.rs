@@ -3,7 +3,7 @@
 //! Each chunk is verified on arrival. The chunks have no effect until the caller writes the
 //! manifest.
 
-use super::{BATCH_CHUNKS, CheckpointStore, MAX_CHUNK, Pin, Pins, unpack};
+use super::{CHUNKS_PER_WRITE, CheckpointStore, MAX_CHUNK_BYTES, Pin, Pins, unpack};
 use crate::error::CheckpointError;
 use crate::format::{Cover, Generation, Manifest};
 use crate::id::GroupId;
@@ -45,9 +45,9 @@ impl IncomingCheckpoint {
         }
 
         for chunk in chunks {
-            if chunk.len() > MAX_CHUNK {
+            if chunk.len() > MAX_CHUNK_BYTES {
                 return Err(damaged(format!(
-                    "a chunk has {} bytes, the limit is {MAX_CHUNK}",
+                    "a chunk has {} bytes, the limit is {MAX_CHUNK_BYTES}",
                     chunk.len()
                 )));
             }
@@ -57,7 +57,7 @@ impl IncomingCheckpoint {
             generation.crc = crc32c::crc32c_append(generation.crc, chunk);
         }
 
-        for batch in chunks.chunks(BATCH_CHUNKS) {
+        for batch in chunks.chunks(CHUNKS_PER_WRITE) {
             let stored: Vec<Vec<u8>> = batch.iter().map(|chunk| chunk.to_vec()).collect();
             self.store.put_chunks(self.group, generation.number, generation.chunks, &stored)?;
             generation.chunks += stored.len() as u32;

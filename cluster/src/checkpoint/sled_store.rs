@@ -8,7 +8,7 @@ pub(crate) mod inspect;
 mod rewrite;
 mod unflushed;
 
-use self::unflushed::Unflushed;
+use self::unflushed::UnflushedWrites;
 use super::{CheckpointStore, EachChunk, StoreFault};
 use crate::error::{OpenError, panic_text};
 use crate::id::GroupId;
@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// A marker file that causes the store to be set aside at the next start.
-const CORRUPT_MARK: &str = "damaged";
+const CORRUPTION_MARKER_FILE: &str = "damaged";
 
 /// A folder of checkpoints that could not be used and was renamed; nothing in it is read again.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub struct SetAside {
 /// flush may hang.
 const RESERVE_BYTES: u64 = 32 << 20;
 /// Values are read this many at a time.
-const READ_VALUES: usize = 64;
+const VALUES_PER_READ: usize = 64;
 /// A larger chunk is stored in pieces of this size. Sled keeps up to 17 values on a page, and a
 /// page of more than 128 KiB in a file of its own, which it never removes when the page is replaced
 /// (0.34.7, `SegmentAccountant::mark_replace`). It also keeps 256 pages in memory however small its
@@ -50,7 +50,7 @@ struct OpenSled {
 pub(crate) struct SledStore {
     /// `None` after a failure: sled then refuses everything until it is opened again.
     opened: RwLock<Option<OpenSled>>,
-    unflushed: Mutex<Unflushed>,
+    unflushed: Mutex<UnflushedWrites>,
     cache_bytes: u64,
     dir: PathBuf,
 }
@@ -79,14 +79,14 @@ fn parse_key(key: &[u8]) -> Option<(u64, u32, bool)> {
 }
 
 /// A chunk that is being reassembled from its pieces.
-struct Reading {
+struct PartialChunk {
     sequence: u32,
     first: sled::IVec,
     rest: Vec<u8>,
 }
 
-impl Reading {
-    fn give(self, each: &mut EachChunk<'_>) -> Result<(), StoreFault> {
+impl PartialChunk {
+    fn emit(self, each: &mut EachChunk<'_>) -> Result<(), StoreFault> {
         if self.rest.is_empty() {
             each(self.sequence, &self.first)
         } else {
@@ -96,7 +96,10 @@ impl Reading {
 }
 
 /// Calls sled, converting its errors and panics to faults.
-fn guarded<T>(doing: &str, call: impl FnOnce() -> sled::Result<T>) -> Result<T, StoreFault> {
+fn catch_sled_failure<T>(
+    doing: &str,
+    call: impl FnOnce() -> sled::Result<T>,
+) -> Result<T, StoreFault> {
     match catch_unwind(AssertUnwindSafe(call)) {
         Ok(Ok(value)) => Ok(value),
         Ok(Err(e)) => {
@@ -131,7 +134,7 @@ impl SledStore {
     ) -> Result<(Self, Option<SetAside>), OpenError> {
         rewrite::recover(dir)
             .map_err(|e| OpenError::io("finishing a rewrite of the checkpoints", dir, e))?;
-        let marker = dir.join(CORRUPT_MARK);
+        let marker = dir.join(CORRUPTION_MARKER_FILE);
         let mut aside = match std::fs::read_to_string(&marker) {
             Ok(why) => Some(set_aside(dir, why)?),
             Err(e) if e.kind() == std::io::ErrorKind::NotFound => None,
@@ -162,7 +165,7 @@ impl SledStore {
     }
 
     /// Fails if the disk is nearly full; see [`RESERVE_BYTES`].
-    fn check_room(&self, doing: &str) -> Result<(), StoreFault> {
+    fn check_free_space(&self, doing: &str) -> Result<(), StoreFault> {
         let refused =
             |what: String| Err(StoreFault { what: format!("{doing}: {what}"), damaged: false });
         match fs2::available_space(&self.dir) {
@@ -179,7 +182,7 @@ impl SledStore {
 
     /// Calls sled. After a failure it is closed, and the next call opens it again: the disk may
     /// have space by then.
-    fn with<T>(
+    fn with_sled<T>(
         &self,
         doing: &str,
         call: impl FnOnce(&OpenSled) -> sled::Result<T>,
@@ -192,7 +195,7 @@ impl SledStore {
         }
 
         let result = match &*self.opened.read() {
-            Some(opened) => guarded(doing, || call(opened)),
+            Some(opened) => catch_sled_failure(doing, || call(opened)),
             None => Err(StoreFault {
                 what: format!("{doing}: the store has just failed"),
                 damaged: false,
@@ -202,7 +205,7 @@ impl SledStore {
         if result.is_err() {
             let failed = self.opened.write().take();
             // Closing tries to flush, and may fail or panic like anything else.
-            drop(guarded("closing the checkpoints", || {
+            drop(catch_sled_failure("closing the checkpoints", || {
                 drop(failed);
                 Ok(())
             }));
@@ -212,10 +215,10 @@ impl SledStore {
 }
 
 /// The source of unique numbers for sled instances.
-static OPENINGS: AtomicU64 = AtomicU64::new(0);
+static INSTANCE_COUNTER: AtomicU64 = AtomicU64::new(0);
 
 fn open_sled(dir: &Path, cache_bytes: u64) -> Result<OpenSled, StoreFault> {
-    guarded("opening the checkpoints", || {
+    catch_sled_failure("opening the checkpoints", || {
         let db = sled::Config::new()
             .path(dir)
             .flush_every_ms(None)
@@ -223,7 +226,12 @@ fn open_sled(dir: &Path, cache_bytes: u64) -> Result<OpenSled, StoreFault> {
             .open()?;
         let chunks = db.open_tree("chunks")?;
         let manifests = db.open_tree("manifests")?;
-        Ok(OpenSled { number: OPENINGS.fetch_add(1, Ordering::Relaxed), db, chunks, manifests })
+        Ok(OpenSled {
+            number: INSTANCE_COUNTER.fetch_add(1, Ordering::Relaxed),
+            db,
+            chunks,
+            manifests,
+        })
     })
 }
 
@@ -248,8 +256,8 @@ impl CheckpointStore for SledStore {
         first: u32,
         chunks: &[Vec<u8>],
     ) -> Result<(), StoreFault> {
-        self.check_room("storing chunks")?;
-        self.with("storing chunks", |open| {
+        self.check_free_space("storing chunks")?;
+        self.with_sled("storing chunks", |open| {
             let mut batch = sled::Batch::default();
             for (chunk, sequence) in chunks.iter().zip(first..) {
                 let key = chunk_key(group, generation, sequence);
@@ -260,33 +268,33 @@ impl CheckpointStore for SledStore {
                 }
             }
             open.chunks.apply_batch(batch)?;
-            self.unflushed.lock().wrote(group, open.number);
+            self.unflushed.lock().record_write(group, open.number);
             Ok(())
         })
     }
 
     fn put_manifest(&self, group: GroupId, manifest: &[u8]) -> Result<(), StoreFault> {
-        self.check_room("storing a manifest")?;
-        self.with("storing a manifest", |open| {
+        self.check_free_space("storing a manifest")?;
+        self.with_sled("storing a manifest", |open| {
             open.manifests.insert(group.0.to_be_bytes(), manifest)?;
-            self.unflushed.lock().wrote(group, open.number);
+            self.unflushed.lock().record_write(group, open.number);
             Ok(())
         })
     }
 
     fn delete_manifest(&self, group: GroupId) -> Result<(), StoreFault> {
-        self.with("removing a manifest", |open| {
+        self.with_sled("removing a manifest", |open| {
             open.manifests.remove(group.0.to_be_bytes())?;
-            self.unflushed.lock().wrote(group, open.number);
+            self.unflushed.lock().record_write(group, open.number);
             Ok(())
         })
     }
 
     fn flush(&self, group: GroupId) -> Result<(), StoreFault> {
-        let opening = self.with("flushing the checkpoints", |open| {
+        let opening = self.with_sled("flushing the checkpoints", |open| {
             let covered = self.unflushed.lock().writes();
             open.db.flush()?;
-            self.unflushed.lock().flushed(open.number, covered);
+            self.unflushed.lock().record_flush(open.number, covered);
             Ok(open.number)
         })?;
         match self.unflushed.lock().take(group) {
@@ -301,7 +309,7 @@ impl CheckpointStore for SledStore {
     }
 
     fn manifest(&self, group: GroupId) -> Result<Option<Vec<u8>>, StoreFault> {
-        self.with("reading a manifest", |open| {
+        self.with_sled("reading a manifest", |open| {
             Ok(open.manifests.get(group.0.to_be_bytes())?.map(|v| v.to_vec()))
         })
     }
@@ -324,14 +332,15 @@ impl CheckpointStore for SledStore {
     ) -> Result<(), StoreFault> {
         let mut from = Bound::Included(sled::IVec::from(&chunk_key(group, generation, first)));
         let last = sled::IVec::from(&chunk_key(group, generation, u32::MAX));
-        let mut reading: Option<Reading> = None;
+        let mut reading: Option<PartialChunk> = None;
 
         // Read in batches. An iterator must not outlive the call, because a failure closes sled.
         loop {
             let range = (from, Bound::Included(last.clone()));
-            let values: Vec<(sled::IVec, sled::IVec)> = self.with("reading chunks", |open| {
-                open.chunks.range(range).take(READ_VALUES).collect()
-            })?;
+            let values: Vec<(sled::IVec, sled::IVec)> = self
+                .with_sled("reading chunks", |open| {
+                    open.chunks.range(range).take(VALUES_PER_READ).collect()
+                })?;
             let Some((key, _)) = values.last() else {
                 break;
             };
@@ -351,19 +360,19 @@ impl CheckpointStore for SledStore {
                         return Err(super::fault(what));
                     }
                     _ => {
-                        let next = Reading { sequence, first: value, rest: Vec::new() };
+                        let next = PartialChunk { sequence, first: value, rest: Vec::new() };
                         if let Some(whole) = reading.replace(next) {
-                            whole.give(each)?;
+                            whole.emit(each)?;
                         }
                     }
                 }
             }
         }
-        reading.map_or(Ok(()), |whole| whole.give(each))
+        reading.map_or(Ok(()), |whole| whole.emit(each))
     }
 
     fn generations(&self, group: GroupId) -> Result<Vec<u64>, StoreFault> {
-        self.with("listing generations", |open| {
+        self.with_sled("listing generations", |open| {
             let mut numbers = Vec::new();
             let mut from = chunk_key(group, 0, 0);
             // Seek once per generation instead of scanning every chunk.
@@ -384,7 +393,7 @@ impl CheckpointStore for SledStore {
     }
 
     fn delete_chunks(&self, group: GroupId, generation: u64, most: u32) -> Result<u32, StoreFault> {
-        self.with("removing old chunks", |open| {
+        self.with_sled("removing old chunks", |open| {
             let mut batch = sled::Batch::default();
             let mut count = 0;
             let all = open
@@ -404,7 +413,7 @@ impl CheckpointStore for SledStore {
     }
 
     fn mark_corrupt(&self, why: &str) {
-        if let Err(e) = std::fs::write(self.dir.join(CORRUPT_MARK), why) {
+        if let Err(e) = std::fs::write(self.dir.join(CORRUPTION_MARKER_FILE), why) {
             tracing::error!(error = %e, "the checkpoints are damaged, and this could not be recorded for the next start");
         }
     }
@@ -413,7 +422,8 @@ impl CheckpointStore for SledStore {
         // Reading a metric must not close or reopen sled.
         match &*self.opened.read() {
             Some(open) => {
-                guarded("measuring the checkpoints", || open.db.size_on_disk()).unwrap_or(0)
+                catch_sled_failure("measuring the checkpoints", || open.db.size_on_disk())
+                    .unwrap_or(0)
             }
             None => 0,
         }

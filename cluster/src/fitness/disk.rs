@@ -1,6 +1,6 @@
 //! Times writes, and detects those that do not return.
 
-use super::ROUND;
+use super::PROBE_INTERVAL;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,10 +8,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// A disk has stalled once a single write has lasted this long.
-const STALLED_AFTER: Duration = Duration::from_secs(3);
+const STALL_THRESHOLD: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Default)]
-struct Writes {
+struct TrackedWrites {
     next: u64,
     /// The age of each write in progress, counted in probe rounds and keyed by write ID.
     running: BTreeMap<u64, u32>,
@@ -21,7 +21,7 @@ struct Writes {
 
 /// Tracks the running writes to one disk.
 #[derive(Debug, Default, Clone)]
-pub struct DiskWatch(Arc<Mutex<Writes>>);
+pub struct DiskWatch(Arc<Mutex<TrackedWrites>>);
 
 /// A write that counts as running until this is dropped.
 #[derive(Debug)]
@@ -54,7 +54,7 @@ impl DiskWatch {
     /// whole process was paused does not count.
     pub fn stalled_for(&self) -> Option<Duration> {
         let rounds = *self.0.lock().running.values().next()?;
-        Some(ROUND * rounds.saturating_sub(1)).filter(|lasted| *lasted >= STALLED_AFTER)
+        Some(PROBE_INTERVAL * rounds.saturating_sub(1)).filter(|lasted| *lasted >= STALL_THRESHOLD)
     }
 
     /// Identifies the oldest running write. Unlike [`DiskWatch::stalled_for`], this works while the

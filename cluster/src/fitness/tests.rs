@@ -2,7 +2,7 @@ use super::disk::DiskWatch;
 use super::*;
 
 const GROUP: GroupId = GroupId(1);
-type Passes = fn(NodeId, NodeId) -> bool;
+type LinkFilter = fn(NodeId, NodeId) -> bool;
 
 struct Nodes(BTreeMap<NodeId, Assessment>);
 
@@ -15,29 +15,29 @@ impl Nodes {
         self.0.get_mut(&id).expect("a member")
     }
 
-    fn run(&mut self, rounds: usize, passes: Passes, stalled: &[NodeId]) {
+    fn run(&mut self, rounds: usize, passes: LinkFilter, stalled: &[NodeId]) {
         let all: BTreeSet<NodeId> = self.0.keys().copied().collect();
         for from in all.iter().copied().cycle().take(rounds * all.len()) {
             for to in self.node(from).start_round(&all, stalled.contains(&from)) {
                 let probe = self.node(from).report();
                 let response = passes(from, to).then(|| {
-                    self.node(to).probed_by(from, probe);
+                    self.node(to).record_incoming_probe(from, probe);
                     self.node(to).report()
                 });
-                self.node(from).probed(to, response);
+                self.node(from).record_probe_response(to, response);
             }
         }
     }
 
     fn yielding(&self) -> Vec<NodeId> {
         let all: BTreeSet<NodeId> = self.0.keys().copied().collect();
-        all.iter().copied().filter(|id| self.0[id].yields(GROUP, &all)).collect()
+        all.iter().copied().filter(|id| self.0[id].should_yield(GROUP, &all)).collect()
     }
 }
 
 #[test]
 fn a_node_yields_only_if_it_is_impaired_and_another_can_lead() {
-    let check = |name: &str, count, passes: Passes, stalled: &[NodeId], expected: &[NodeId]| {
+    let check = |name: &str, count, passes: LinkFilter, stalled: &[NodeId], expected: &[NodeId]| {
         let mut nodes = Nodes::new(count);
         nodes.run(10, passes, stalled);
         assert_eq!(nodes.yielding(), expected, "{name}");
@@ -112,7 +112,7 @@ fn only_a_node_that_stays_much_slower_than_its_peers_lags() {
                 for (id, delay) in (1..).zip(millis.map(Duration::from_millis)) {
                     let (write, late) =
                         if is_disk { (delay, Duration::ZERO) } else { (Duration::ZERO, delay) };
-                    nodes.node(id).measure(Some(write), late);
+                    nodes.node(id).record_timings(Some(write), late);
                 }
                 nodes.run(1, |_, _| true, &[]);
             }
@@ -129,14 +129,14 @@ fn only_a_node_that_stays_much_slower_than_its_peers_lags() {
 #[test]
 fn quick_checks_between_slow_writes_do_not_hide_a_slow_disk() {
     let mut node = Assessment::new(1);
-    let mut sampler = pace::Sampler::default();
+    let mut sampler = pace::WriteTimeSampler::default();
     for round in 0..40 {
         let mean = Duration::from_millis(if round % 4 == 0 { 2_000 } else { 1 });
-        node.measure(sampler.sample(Some(mean), 1 + round / 4), Duration::ZERO);
+        node.record_timings(sampler.sample(Some(mean), 1 + round / 4), Duration::ZERO);
     }
     assert!(node.report().slow);
     for _ in 0..20 {
-        node.measure(sampler.sample(Some(Duration::ZERO), 10), Duration::ZERO);
+        node.record_timings(sampler.sample(Some(Duration::ZERO), 10), Duration::ZERO);
     }
     assert!(!node.report().slow, "an idle node recovers");
 }

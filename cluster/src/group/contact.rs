@@ -23,23 +23,23 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long a replica has to answer a roll call.
-const ANSWER_WITHIN: Duration = Duration::from_secs(1);
+const ROLL_CALL_TIMEOUT: Duration = Duration::from_secs(1);
 /// A follower that acknowledged the leader this recently still honours the leader's lease, and will
 /// not vote for another node.
-pub(super) const UNDISPUTED_FOR: Duration = Duration::from_millis(300);
+pub(super) const LEASE_SAFE_PERIOD: Duration = Duration::from_millis(300);
 /// A leader gives up ownership after this long without a majority. Its followers wait longer before
 /// they replace it.
-const UNHEARD_FOR: Duration = Duration::from_secs(2);
-/// Replaces [`UNHEARD_FOR`] when the followers might elect a new leader sooner, because their
-/// connections have closed or they run an earlier release.
-const DESERTED_FOR: Duration = Duration::from_secs(1);
+const MAJORITY_LOSS_TIMEOUT: Duration = Duration::from_secs(2);
+/// Replaces [`MAJORITY_LOSS_TIMEOUT`] when the followers might elect a new leader sooner, because
+/// their connections have closed or they run an earlier release.
+const SHORT_MAJORITY_LOSS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Shared by a group and its network.
-pub(crate) type SharedContact = Arc<Mutex<Contact>>;
+pub(crate) type SharedContact = Arc<Mutex<PeerContact>>;
 
 /// What a replica has recently heard from the others.
 #[derive(Default)]
-pub(crate) struct Contact {
+pub(crate) struct PeerContact {
     /// For each follower, when this node sent the latest request that confirmed its leadership.
     confirmed: BTreeMap<NodeId, Instant>,
     /// Whether this leader's last roll call found no majority even though no request timed out, so
@@ -47,10 +47,10 @@ pub(crate) struct Contact {
     is_deserted: bool,
     /// The vote of a rival candidate with a shorter log.
     pub weaker_rival: Option<Vote>,
-    pub(super) silence: super::election::Silence,
+    pub(super) silence: super::election::LeaderSilence,
 }
 
-impl Contact {
+impl PeerContact {
     pub fn confirm(&mut self, follower: NodeId, sent: Instant) {
         let latest = self.confirmed.entry(follower).or_insert(sent);
         *latest = sent.max(*latest);
@@ -76,7 +76,8 @@ impl GroupInner {
     /// This replica's answer to a roll call by `caller`. `None` if the replica is closed or is
     /// installing a snapshot.
     pub(super) fn presence(&self, caller: NodeId) -> Option<Presence> {
-        if self.log.waits() || matches!(*self.role.borrow(), Role::Closed { .. }) {
+        if self.log.is_waiting_for_snapshot() || matches!(*self.role.borrow(), Role::Closed { .. })
+        {
             return None;
         }
         let vote = self.log.latest_vote();
@@ -87,7 +88,7 @@ impl GroupInner {
         let leads = is_elected && (owns || !self.has_lost_group());
         Some(Presence {
             vote,
-            last: self.log.behind_left().or(self.log.last()),
+            last: self.log.catch_up_target().or(self.log.last()),
             leads,
             wants_election: if is_elected { !leads } else { self.wants_election() },
             cannot_stand: !self.is_eligible() || !self.is_voter(),
@@ -114,16 +115,16 @@ impl GroupInner {
         *metrics.replication.as_ref()?.get(&follower)?
     }
 
-    pub(super) async fn call(&self, node: NodeId) -> RollCallReply {
-        let deadline = Instant::now() + ANSWER_WITHIN;
+    pub(super) async fn request_presence(&self, node: NodeId) -> RollCallReply {
+        let deadline = Instant::now() + ROLL_CALL_TIMEOUT;
         let body = FrameBody::RollCall(RollCall {});
-        match self.transport.ask(node, self.id, body, ANSWER_WITHIN).await {
+        match self.transport.ask(node, self.id, body, ROLL_CALL_TIMEOUT).await {
             Ok(FrameBody::Presence(frame)) if frame.no_replica => RollCallReply::NoReplica,
             Ok(FrameBody::Presence(frame)) if frame.vote.is_none() && frame.undecided => {
                 RollCallReply::Opening
             }
             Ok(FrameBody::Presence(frame)) => {
-                wire::presence_from(&frame).map_or(RollCallReply::Absent, RollCallReply::Present)
+                wire::decode_presence(&frame).map_or(RollCallReply::Absent, RollCallReply::Present)
             }
             Ok(_) => RollCallReply::Unsupported,
             Err(TransportError::Unreachable { .. }) => RollCallReply::Absent,
@@ -146,7 +147,7 @@ impl GroupInner {
         let mut calls = FuturesUnordered::new();
         for voter in members.voter_ids() {
             if voter != self.settings.node {
-                calls.push(async move { (voter, self.call(voter).await) });
+                calls.push(async move { (voter, self.request_presence(voter).await) });
             }
         }
         let mut agreed = std::collections::BTreeSet::from([self.settings.node]);
@@ -208,7 +209,7 @@ impl GroupInner {
             }
             follows
         };
-        let is_followed = self.unconfirmed_for().is_some_and(|age| age < UNDISPUTED_FOR)
+        let is_followed = self.unconfirmed_for().is_some_and(|age| age < LEASE_SAFE_PERIOD)
             || self.roll_call(follows).await;
         self.contact.lock().is_deserted = !is_followed && !is_any_late;
     }
@@ -220,8 +221,8 @@ impl GroupInner {
         let age = self.unconfirmed_for().map_or(led_for, |age| age.min(led_for));
         let is_deserted = self.contact.lock().is_deserted;
         self.yielding.resigned.load(Ordering::Acquire)
-            || age > UNHEARD_FOR
-            || (age > DESERTED_FOR
+            || age > MAJORITY_LOSS_TIMEOUT
+            || (age > SHORT_MAJORITY_LOSS_TIMEOUT
                 && (is_deserted || self.settings.assessment.lock().has_older_peer()))
     }
 }

@@ -9,7 +9,7 @@
 
 use super::GroupInner;
 use super::contact::RollCallReply;
-use crate::runtime::together;
+use crate::runtime::align_to_tick;
 use crate::types::Vote;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -22,53 +22,53 @@ pub(crate) const LEASE_MS: u64 = 380;
 
 /// After this many ticks without an append, a follower asks its leader whether it still leads. This
 /// is longer than [`LEASE_MS`].
-const CALL_AFTER: u32 = 5;
+const TICKS_BEFORE_LEADER_CHECK: u32 = 5;
 /// The number of ticks after which the leader's lease has expired even on nodes that run 0.3.0 or
 /// earlier, whose leases can be longer.
-const OLDER_LEASE: u32 = 9;
+const LEGACY_LEASE_TICKS: u32 = 9;
 /// After this many ticks without an append, a follower reports that it wants an election. A leader
 /// that loses its majority this way gives up ownership.
-const STUCK_AFTER: u32 = 90;
+const TICKS_BEFORE_WANTING_ELECTION: u32 = 90;
 /// After this many ticks without an append, a follower considers the leader gone even if it still
 /// claims to lead.
-const OVERRULED_AFTER: u32 = 120;
-/// The value of `Silence::doubt` at which a follower considers its leader gone. Two timed-out
+const TICKS_BEFORE_OVERRULING_LEADER: u32 = 120;
+/// The value of `LeaderSilence::doubt` at which a follower considers its leader gone. Two timed-out
 /// status requests reach it.
-const GONE_AFTER: u32 = 20;
+const LEADER_GONE_DOUBT_THRESHOLD: u32 = 20;
 /// A restarted replica waits this many ticks for its leader to connect, plus two for each voter
 /// ahead of it in the order of preference.
-const LISTEN_FOR: u32 = 12;
+const RESTART_WAIT_TICKS: u32 = 12;
 /// Voters start elections one tick apart, in order of preference (rank 0 first). Ranks from this
 /// one up all wait equally long.
-const LAST_RANK: u32 = 4;
+const MAX_ELECTION_RANK: u32 = 4;
 /// Each lost election doubles the wait for the next, up to this many times.
-const DOUBLINGS: u32 = 5;
+const MAX_BACKOFF_DOUBLINGS: u32 = 5;
 
 /// What has happened since a replica last heard from its leader, or changed its vote.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Silence {
+pub(super) struct LeaderSilence {
     vote: Vote,
     ticks: u32,
     doubt: u32,
 }
 
-impl Silence {
+impl LeaderSilence {
     fn is_leader_gone(&self) -> bool {
-        self.doubt >= GONE_AFTER || self.ticks >= OVERRULED_AFTER
+        self.doubt >= LEADER_GONE_DOUBT_THRESHOLD || self.ticks >= TICKS_BEFORE_OVERRULING_LEADER
     }
 
     /// Updates `doubt`, the suspicion that the leader has failed, from the leader's reply to a
     /// status request.
-    fn weigh(&mut self, reply: &RollCallReply) {
+    fn update_doubt(&mut self, reply: &RollCallReply) {
         self.doubt = match reply {
             // An append arrived during the call.
-            _ if self.ticks < CALL_AFTER => 0,
+            _ if self.ticks < TICKS_BEFORE_LEADER_CHECK => 0,
             RollCallReply::Present(leader) if leader.leads && leader.vote >= self.vote => 0,
             RollCallReply::Present(_)
             | RollCallReply::Absent
             | RollCallReply::NoReplica
-            | RollCallReply::Opening => GONE_AFTER,
-            RollCallReply::Late => self.doubt.saturating_add(GONE_AFTER / 2),
+            | RollCallReply::Opening => LEADER_GONE_DOUBT_THRESHOLD,
+            RollCallReply::Late => self.doubt.saturating_add(LEADER_GONE_DOUBT_THRESHOLD / 2),
             RollCallReply::Unsupported => self.doubt.saturating_add(1),
         };
     }
@@ -76,22 +76,22 @@ impl Silence {
 
 impl GroupInner {
     /// Records an append from the leader with this vote.
-    pub(super) fn hear(&self, vote: Vote) {
+    pub(super) fn record_leader_contact(&self, vote: Vote) {
         if vote >= self.log.latest_vote() {
-            self.contact.lock().silence = Silence::default();
+            self.contact.lock().silence = LeaderSilence::default();
             self.stop_listening();
         }
     }
 
     fn stop_listening(&self) {
         if self.is_listening.swap(false, Ordering::AcqRel) {
-            self.campaign_if_whole();
+            self.update_candidacy();
         }
     }
 
     pub(super) fn wants_election(&self) -> bool {
         let silence = self.contact.lock().silence;
-        (silence.is_leader_gone() || silence.ticks >= STUCK_AFTER)
+        (silence.is_leader_gone() || silence.ticks >= TICKS_BEFORE_WANTING_ELECTION)
             && silence.vote == self.log.latest_vote()
     }
 
@@ -102,38 +102,38 @@ impl GroupInner {
 
     /// Counts one more tick without hearing from a leader. The count restarts while a vote is being
     /// saved, so that a slow disk does not make an election time out.
-    fn tick(&self) -> Silence {
+    fn tick(&self) -> LeaderSilence {
         let vote = self.log.latest_vote();
         let is_saving = self.log.is_saving_vote();
         let silence = &mut self.contact.lock().silence;
         if is_saving || silence.vote != vote {
-            *silence = Silence { vote, ..Silence::default() };
+            *silence = LeaderSilence { vote, ..LeaderSilence::default() };
         }
         silence.ticks = silence.ticks.saturating_add(1);
         *silence
     }
 
-    async fn check_leader(&self, silence: Silence) {
-        if silence.ticks < CALL_AFTER || silence.is_leader_gone() {
+    async fn check_leader(&self, silence: LeaderSilence) {
+        if silence.ticks < TICKS_BEFORE_LEADER_CHECK || silence.is_leader_gone() {
             return;
         }
         let leader = silence.vote.leader_id;
         let reply = if leader.term == 0 || leader.node_id == self.settings.node {
             RollCallReply::Absent
         } else {
-            self.call(leader.node_id).await
+            self.request_presence(leader.node_id).await
         };
-        self.contact.lock().silence.weigh(&reply);
+        self.contact.lock().silence.update_doubt(&reply);
     }
 
     /// Whether a majority wants an election and would vote for this replica.
-    async fn could_win(&self, silence: Silence) -> bool {
+    async fn could_win(&self, silence: LeaderSilence) -> bool {
         // Wait for openraft to finish any pending write. An election queued behind a slow write
         // might no longer be needed by the time it started.
         drop(self.raft.with_raft_state(|_| ()).await);
         let would_vote = |voter, reply| {
             if voter == silence.vote.leader_id.node_id {
-                self.contact.lock().silence.weigh(&reply);
+                self.contact.lock().silence.update_doubt(&reply);
             }
             match reply {
                 RollCallReply::Present(other) => {
@@ -144,7 +144,7 @@ impl GroupInner {
                 }
                 // Earlier releases have no pre-vote, so assume that the peer would grant its vote
                 // once the leader's lease has expired.
-                RollCallReply::Unsupported => silence.ticks >= OLDER_LEASE,
+                RollCallReply::Unsupported => silence.ticks >= LEGACY_LEASE_TICKS,
                 RollCallReply::Absent
                 | RollCallReply::NoReplica
                 | RollCallReply::Opening
@@ -164,14 +164,14 @@ impl GroupInner {
 
 /// Watches the leader, or the followers while this node leads. Never returns.
 pub(super) async fn run(group: &GroupInner) {
-    let rank = group.settings.rank.min(LAST_RANK as usize) as u32;
-    let mut listen_ticks = LISTEN_FOR + 2 * rank;
+    let rank = group.settings.rank.min(MAX_ELECTION_RANK as usize) as u32;
+    let mut listen_ticks = RESTART_WAIT_TICKS + 2 * rank;
     let mut ticks_waited = 0_u32;
     let mut lost_elections = 0;
 
     loop {
         let next = Instant::now() + Duration::from_millis(HEARTBEAT_MS);
-        tokio::time::sleep_until(together(next)).await;
+        tokio::time::sleep_until(align_to_tick(next)).await;
 
         listen_ticks = listen_ticks.saturating_sub(1);
         let is_alone = group.is_sole_voter();
@@ -196,7 +196,8 @@ pub(super) async fn run(group: &GroupInner) {
             group.check_leader(silence).await;
             ticks_waited = if group.is_leader_gone() { ticks_waited.saturating_add(1) } else { 0 };
             let is_lagging = ticks_waited > 0 && group.settings.assessment.lock().fitness().lagging;
-            let turn = (1 << lost_elections) + if is_lagging { LAST_RANK + 1 } else { rank };
+            let turn =
+                (1 << lost_elections) + if is_lagging { MAX_ELECTION_RANK + 1 } else { rank };
             if ticks_waited < turn || !group.could_win(silence).await {
                 continue;
             }
@@ -207,7 +208,7 @@ pub(super) async fn run(group: &GroupInner) {
             drop(group.raft.trigger().elect().await);
             drop(group.raft.with_raft_state(|_| ()).await);
             ticks_waited = 0;
-            lost_elections = DOUBLINGS.min(lost_elections + 1);
+            lost_elections = MAX_BACKOFF_DOUBLINGS.min(lost_elections + 1);
         }
     }
 }

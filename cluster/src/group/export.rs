@@ -43,13 +43,13 @@ impl HeldCheckpoint<'_> {
     /// # Errors
     /// There is no checkpoint yet, or the log cannot be read.
     pub fn export(self, index: u64) -> Result<Export, String> {
-        const NONE: &str = "it has no checkpoint yet";
+        const NO_CHECKPOINT_MESSAGE: &str = "it has no checkpoint yet";
         let inner = &self.group.inner;
-        let handle = *inner.replica.snapshot().ok_or(NONE)?.snapshot;
-        let manifest = handle.manifest.as_ref().ok_or(NONE)?;
-        let at = Position::from(manifest.log_id().ok_or(NONE)?);
+        let handle = *inner.replica.snapshot().ok_or(NO_CHECKPOINT_MESSAGE)?.snapshot;
+        let manifest = handle.manifest.as_ref().ok_or(NO_CHECKPOINT_MESSAGE)?;
+        let at = Position::from(manifest.log_id().ok_or(NO_CHECKPOINT_MESSAGE)?);
         let mut entries = VecDeque::new();
-        inner.log.each_for_machine(at.index + 1..index + 1, |entry| {
+        inner.log.for_each_machine_entry(at.index + 1..index + 1, |entry| {
             entries.push_back(entry);
             Ok(())
         })?;

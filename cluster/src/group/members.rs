@@ -54,10 +54,10 @@ impl From<ProposeError> for MemberError {
     }
 }
 
-type Written =
+type MembershipWriteResult =
     Result<ClientWriteResponse<TypeConfig>, RaftError<NodeId, ClientWriteError<NodeId, EmptyNode>>>;
 
-fn refused(why: String) -> MemberError {
+fn refusal_error(why: String) -> MemberError {
     MemberError::Refused { why }
 }
 
@@ -113,10 +113,10 @@ impl Group {
         node: NodeId,
         deadline: Instant,
     ) -> Result<Position, MemberError> {
-        self.inner.must_own()?;
+        self.inner.require_ownership()?;
         let raft = self.inner.raft.clone();
         let adding = async move { raft.add_learner(node, EmptyNode::new(), false).await };
-        written(deadline, adding).await
+        wait_for_change(deadline, adding).await
     }
 
     /// Replaces the voters with `voters`, which must already be members. Former voters leave the
@@ -130,9 +130,9 @@ impl Group {
         voters: BTreeSet<NodeId>,
         deadline: Instant,
     ) -> Result<Position, MemberError> {
-        self.inner.must_own()?;
+        self.inner.require_ownership()?;
         if voters.is_empty() {
-            return Err(refused("no voters were given, expected at least one".to_owned()));
+            return Err(refusal_error("no voters were given, expected at least one".to_owned()));
         }
         let members = self.members();
         let strangers: Vec<NodeId> = voters
@@ -141,14 +141,14 @@ impl Group {
             .copied()
             .collect();
         if !strangers.is_empty() {
-            return Err(refused(format!(
+            return Err(refusal_error(format!(
                 "nodes {strangers:?} do not belong to the group; add them as learners first"
             )));
         }
         let change = ChangeMembers::ReplaceAllVoters(voters);
         let raft = self.inner.raft.clone();
         let changing = async move { raft.change_membership(change, false).await };
-        written(deadline, changing).await
+        wait_for_change(deadline, changing).await
     }
 
     pub async fn remove_learner(
@@ -156,18 +156,20 @@ impl Group {
         node: NodeId,
         deadline: Instant,
     ) -> Result<Position, MemberError> {
-        self.inner.must_own()?;
+        self.inner.require_ownership()?;
         let members = self.members();
         if members.voters.contains(&node) {
-            return Err(refused(format!("node {node} is a voter; change the voters to remove it")));
+            return Err(refusal_error(format!(
+                "node {node} is a voter; change the voters to remove it"
+            )));
         }
         if !members.learners.contains(&node) {
-            return Err(refused(format!("node {node} does not belong to the group")));
+            return Err(refusal_error(format!("node {node} does not belong to the group")));
         }
         let change = ChangeMembers::RemoveNodes(BTreeSet::from([node]));
         let raft = self.inner.raft.clone();
         let removing = async move { raft.change_membership(change, false).await };
-        written(deadline, removing).await
+        wait_for_change(deadline, removing).await
     }
 
     /// Waits until `node` has replicated every entry that is in the log now, and returns that
@@ -176,12 +178,12 @@ impl Group {
     /// # Errors
     /// `Unknown` when it has not by the `deadline`; `NotOwner` when this node no longer leads;
     /// `Refused` when the node does not belong to the group.
-    pub async fn caught_up(
+    pub async fn wait_until_caught_up(
         &self,
         node: NodeId,
         deadline: Instant,
     ) -> Result<Position, MemberError> {
-        self.inner.must_own()?;
+        self.inner.require_ownership()?;
         let last = self.inner.log.last();
         let mut metrics = self.inner.raft.metrics();
 
@@ -194,10 +196,13 @@ impl Group {
                 };
                 match replication.get(&node) {
                     None => {
-                        return Err(refused(format!("node {node} does not belong to the group")));
+                        return Err(refusal_error(format!(
+                            "node {node} does not belong to the group"
+                        )));
                     }
                     Some(at) if *at >= last => {
-                        let at = last.ok_or_else(|| refused("the log is empty".to_owned()))?;
+                        let at =
+                            last.ok_or_else(|| refusal_error("the log is empty".to_owned()))?;
                         return Ok(at.into());
                     }
                     Some(_) => {}
@@ -224,9 +229,9 @@ impl Group {
 }
 
 /// Waits for a membership change. Anything but a definite success or rejection is `Unknown`.
-async fn written(
+async fn wait_for_change(
     deadline: Instant,
-    change: impl Future<Output = Written> + Send + 'static,
+    change: impl Future<Output = MembershipWriteResult> + Send + 'static,
 ) -> Result<Position, MemberError> {
     let unknown = |why: String| MemberError::Unknown { why };
     // A change of voters has two steps. Spawn it so that it finishes even if the caller stops
@@ -234,7 +239,7 @@ async fn written(
     match tokio::time::timeout_at(deadline, tokio::spawn(change)).await {
         Ok(Ok(Ok(written))) => Ok(written.log_id.into()),
         Ok(Ok(Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(error))))) => {
-            Err(refused(error.to_string()))
+            Err(refusal_error(error.to_string()))
         }
         Ok(Ok(Err(error))) => Err(unknown(error.to_string())),
         Ok(Err(ended)) => Err(unknown(ended.to_string())),

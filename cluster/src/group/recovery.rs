@@ -3,7 +3,8 @@
 //! Raft assumes that a disk keeps whatever it has confirmed. A damaged disk does not, and a node
 //! cannot always tell: a corrupt last record looks like a write that a power cut interrupted, and a
 //! log that was rolled back looks like one that is merely old. So every restart is treated as if it
-//! had lost writes. The replica holds roll calls until its [`Inquiry`] is complete, and meanwhile
+//! had lost writes. The replica holds roll calls until its [`RecoveryInquiry`] is complete, and
+//! meanwhile
 //!
 //! - does not stand for election,
 //! - votes only for a candidate that has everything that its peers have, and
@@ -13,13 +14,13 @@
 
 mod inquiry;
 
-pub(super) use inquiry::Inquiry;
+pub(super) use inquiry::RecoveryInquiry;
 
 use super::contact::RollCallReply;
 use super::election::HEARTBEAT_MS;
 use super::{Group, GroupInner, GroupSettings};
 use crate::id::{NodeId, Position};
-use crate::runtime::together;
+use crate::runtime::align_to_tick;
 use crate::types::{LogId, TypeConfig, Vote};
 use crate::wire::{Presence, VoteCondition};
 use futures::future::join_all;
@@ -35,7 +36,7 @@ use tokio::time::Instant;
 const ROUND_PAUSE: Duration = Duration::from_millis(HEARTBEAT_MS);
 /// A round counts as no longer than this, so that a node that was frozen does not conclude that
 /// its peers have been silent.
-const LONGEST_ROUND: Duration = Duration::from_millis(1_200);
+const MAX_ROUND_DURATION: Duration = Duration::from_millis(1_200);
 
 /// Whether a replica can rely on its own log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,7 +53,7 @@ pub enum LogTrust {
 /// A replica's progress in confirming its log.
 pub(super) struct Recovery {
     /// `None` once the log is confirmed.
-    inquiry: Mutex<Option<Inquiry>>,
+    inquiry: Mutex<Option<RecoveryInquiry>>,
     is_confirmed: watch::Sender<bool>,
     /// The vote that the replica found on its disk.
     stored_vote: Vote,
@@ -61,7 +62,7 @@ pub(super) struct Recovery {
 
 impl Recovery {
     pub(super) fn new(settings: &GroupSettings, stored_vote: Vote) -> Recovery {
-        let mut inquiry = Inquiry::new(settings.node, &settings.peers);
+        let mut inquiry = RecoveryInquiry::new(settings.node, &settings.peers);
         if settings.is_log_truncated {
             inquiry.wait_without_limit();
         }
@@ -100,7 +101,7 @@ impl Group {
     pub fn log_trust(&self) -> LogTrust {
         let recovery = &self.inner.recovery;
         if recovery.has_lost_entries.load(Ordering::Acquire) {
-            if recovery.is_confirmed() && self.inner.log.behind_left().is_none() {
+            if recovery.is_confirmed() && self.inner.log.catch_up_target().is_none() {
                 LogTrust::Rebuilt
             } else {
                 LogTrust::Rebuilding
@@ -119,7 +120,7 @@ impl Group {
     /// The voters according to this replica, once it has confirmed its log. Empty if it closes
     /// first.
     pub async fn confirmed_voters(&self) -> BTreeSet<NodeId> {
-        self.log_confirmed().await;
+        self.wait_until_log_confirmed().await;
         let voters = self.inner.raft.with_raft_state(|state| {
             state.membership_state.effective().membership().voter_ids().collect()
         });
@@ -127,7 +128,7 @@ impl Group {
     }
 
     /// Resolves once this replica has confirmed its log, or has closed.
-    pub(crate) fn log_confirmed(&self) -> impl Future<Output = ()> + Send + use<> {
+    pub(crate) fn wait_until_log_confirmed(&self) -> impl Future<Output = ()> + Send + use<> {
         let mut is_confirmed = self.inner.recovery.is_confirmed.subscribe();
         let mut role = self.role();
         async move {
@@ -186,7 +187,7 @@ impl GroupInner {
             Position::from(applied),
             Position::from(entry)
         );
-        self.log.give_up_as_damaged(&what);
+        self.log.fail_as_damaged(&what);
         Err(what)
     }
 
@@ -195,7 +196,7 @@ impl GroupInner {
     fn check_own_entry(&self, entry: LogId) {
         let is_own = entry.leader_id.node_id == self.settings.node;
         if is_own && entry.leader_id >= self.recovery.stored_vote.leader_id {
-            self.check_still_has(entry);
+            self.check_for_lost_entry(entry);
         }
     }
 
@@ -207,13 +208,13 @@ impl GroupInner {
         if let Some(entry) = peer.acknowledged
             && peer.vote >= self.log.latest_vote()
         {
-            self.check_still_has(entry);
+            self.check_for_lost_entry(entry);
         }
     }
 
     /// Records a loss if the log ends before `entry`, which this replica once had on its disk. It
     /// then stays out of elections until it has caught up, however long its peers are away.
-    fn check_still_has(&self, entry: LogId) {
+    fn check_for_lost_entry(&self, entry: LogId) {
         if !self.log.remember_lost(entry) {
             return;
         }
@@ -253,7 +254,7 @@ pub(super) async fn run(group: &GroupInner) {
             Some(inquiry) => inquiry.peers_to_ask(own_last),
             None => return,
         };
-        let calls = peers.into_iter().map(async |peer| (peer, group.call(peer).await));
+        let calls = peers.into_iter().map(async |peer| (peer, group.request_presence(peer).await));
         let replies = join_all(calls).await;
 
         for (_, reply) in &replies {
@@ -263,7 +264,7 @@ pub(super) async fn run(group: &GroupInner) {
         }
 
         let now = Instant::now();
-        let took = (now - previous_round).min(LONGEST_ROUND);
+        let took = (now - previous_round).min(MAX_ROUND_DURATION);
         previous_round = now;
         let members = group.raft.metrics().borrow().membership_config.clone();
         let highest_vote = {
@@ -277,7 +278,7 @@ pub(super) async fn run(group: &GroupInner) {
         if inquiry_is_complete(group) {
             return confirm_log(group).await;
         }
-        tokio::time::sleep_until(together(Instant::now() + ROUND_PAUSE)).await;
+        tokio::time::sleep_until(align_to_tick(Instant::now() + ROUND_PAUSE)).await;
     }
 }
 
@@ -293,11 +294,11 @@ async fn confirm_log(group: &GroupInner) {
     drop(group.raft.with_raft_state(|_| ()).await);
 
     let inquiry = group.recovery.inquiry.lock().take();
-    let unheard = inquiry.map(|inquiry| inquiry.given_up_on(group.log.last()));
+    let unheard = inquiry.map(|inquiry| inquiry.timed_out_peers(group.log.last()));
     if let Some(nodes) = unheard.filter(|nodes| !nodes.is_empty()) {
         tracing::info!(group = %group.id, ?nodes, "continuing without these nodes' copies of the log");
     }
 
     group.recovery.is_confirmed.send_replace(true);
-    group.campaign_if_whole();
+    group.update_candidacy();
 }

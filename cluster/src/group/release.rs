@@ -1,17 +1,17 @@
 //! Purges a group's log on request, without keeping any of it for slow followers.
 
-use super::{Group, SETTLE_WITHIN};
+use super::{CHECKPOINT_REGISTRATION_TIMEOUT, Group};
 use std::time::Duration;
 use tokio::time::Instant;
 
-const POLL: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 impl Group {
     /// Purges the log up to the entry `index`, which a completed checkpoint must cover, and waits
     /// until that is done.
     pub(crate) async fn release_log(&self, index: u64) -> Result<(), String> {
         let inner = &*self.inner;
-        let until = Instant::now() + SETTLE_WITHIN;
+        let until = Instant::now() + CHECKPOINT_REGISTRATION_TIMEOUT;
         let mut asked = false;
         while inner.log.purged().is_none_or(|purged| purged.index < index) {
             if Instant::now() >= until {
@@ -27,7 +27,7 @@ impl Group {
                 Ok(())
             };
             triggered.map_err(|error| error.to_string())?;
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }

@@ -5,7 +5,7 @@ use crate::bugs::{self, Bug};
 use crate::format;
 use crate::id::NodeId;
 use crate::machine::EntryKind;
-use crate::runtime::{Rng, together};
+use crate::runtime::{Rng, align_to_tick};
 use crate::types::{LogId, Proposal, Raft};
 use openraft::ServerState;
 use openraft::metrics::RaftServerMetrics;
@@ -37,16 +37,16 @@ pub enum Role {
 }
 
 /// The delay before a leader retries a failed barrier.
-const BARRIER_RETRY: Duration = Duration::from_millis(50);
+const BARRIER_RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// How often a leader checks that it is still in contact with a majority.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const MAJORITY_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 type BarrierFuture = Pin<Box<dyn Future<Output = Option<LogId>> + Send>>;
 
 /// Proposes a barrier that is unique to this leadership, and returns its position once it is
 /// applied.
-fn barrier(raft: Raft, epoch: u64, after: Duration) -> BarrierFuture {
+fn propose_barrier(raft: Raft, epoch: u64, after: Duration) -> BarrierFuture {
     let mut nonce = Vec::with_capacity(17);
     nonce.push(format::FORMAT);
     nonce.extend_from_slice(&epoch.to_le_bytes());
@@ -69,7 +69,7 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
     let mut epoch = 0;
     let mut pending_barrier: Option<BarrierFuture> = None;
     let mut failed = inner.failed.clone();
-    let next_check = || together(Instant::now() + LOOK_EVERY);
+    let next_check = || align_to_tick(Instant::now() + MAJORITY_CHECK_INTERVAL);
     let mut majority_check = Box::pin(tokio::time::sleep_until(next_check()));
     let mut has_lost_majority = false;
 
@@ -86,7 +86,8 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
                     inner.role.send_replace(Role::Owner { term, node, epoch });
                 } else {
                     inner.role.send_replace(Role::Leading);
-                    pending_barrier = Some(barrier(inner.raft.clone(), epoch, Duration::ZERO));
+                    pending_barrier =
+                        Some(propose_barrier(inner.raft.clone(), epoch, Duration::ZERO));
                 }
             }
             Ok(_) => {}
@@ -107,7 +108,7 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
             // An idle group would not otherwise notice that the log has failed.
             _ = failed.wait_for(Option::is_some) => false,
             changed = metrics.changed() => changed.is_ok(),
-            applied = next(&mut pending_barrier) => {
+            applied = wait_for_barrier(&mut pending_barrier) => {
                 pending_barrier = match (applied, leading) {
                     (Some(at), Some((term, node))) if at.leader_id.term == term && at.leader_id.node_id == node => {
                         inner.role.send_replace(Role::Owner { term, node, epoch });
@@ -115,7 +116,7 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
                     }
                     // The barrier was lost or applied under another leadership, so propose a new
                     // one.
-                    _ => Some(barrier(inner.raft.clone(), epoch, BARRIER_RETRY)),
+                    _ => Some(propose_barrier(inner.raft.clone(), epoch, BARRIER_RETRY_DELAY)),
                 };
                 true
             }
@@ -134,7 +135,7 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
 }
 
 /// Waits for the pending barrier. Never resolves if there is none.
-async fn next(waiting: &mut Option<BarrierFuture>) -> Option<LogId> {
+async fn wait_for_barrier(waiting: &mut Option<BarrierFuture>) -> Option<LogId> {
     match waiting {
         Some(applied) => applied.await,
         None => std::future::pending().await,

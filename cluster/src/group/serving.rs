@@ -3,13 +3,13 @@
 //!
 //! Requests are validated before openraft sees them.
 
-use super::contact::UNDISPUTED_FOR;
+use super::contact::LEASE_SAFE_PERIOD;
 use super::{Group, GroupInner};
 use crate::id::NodeId;
-use crate::replica::guarded;
+use crate::replica::catch_machine_panic;
 use crate::transport::FrameBody;
 use crate::types::{TypeConfig, Vote};
-use crate::wire::{self, refused};
+use crate::wire::{self, refusal_frame};
 use openraft::Snapshot;
 use openraft::raft::{AppendEntriesResponse, VoteResponse};
 use sojourn_proto::cluster as proto;
@@ -18,20 +18,20 @@ use std::sync::atomic::Ordering;
 use tokio::time::Instant;
 
 /// Prevents this replica from standing for election until it is dropped.
-pub(crate) struct HeldBack {
+pub(crate) struct CandidacyBlock {
     inner: Arc<GroupInner>,
 }
 
-impl Drop for HeldBack {
+impl Drop for CandidacyBlock {
     fn drop(&mut self) {
         self.inner.held_back.fetch_sub(1, Ordering::AcqRel);
-        self.inner.campaign_if_whole();
+        self.inner.update_candidacy();
     }
 }
 
 impl GroupInner {
     /// Updates whether this replica may stand for election now.
-    pub(super) fn campaign_if_whole(&self) {
+    pub(super) fn update_candidacy(&self) {
         // Hold the lock throughout, so that a stale result cannot overwrite a newer one.
         let mut campaigns = self.campaigns.lock();
         *campaigns = self.is_eligible()
@@ -45,21 +45,21 @@ impl GroupInner {
     pub(super) fn is_eligible(&self) -> bool {
         self.held_back.load(Ordering::Acquire) == 0
             && !self.yielding.abstains.load(Ordering::Acquire)
-            && self.log.behind_left().is_none()
-            && self.is_whole()
+            && self.log.catch_up_target().is_none()
+            && self.has_complete_history()
     }
 
-    pub(super) fn is_whole(&self) -> bool {
+    pub(super) fn has_complete_history(&self) -> bool {
         let machine = self.replica.machine();
         // A state machine that panics must not become the owner.
-        guarded(&*machine, |m| Ok(m.history_is_whole())).unwrap_or(false)
+        catch_machine_panic(&*machine, |m| Ok(m.history_is_whole())).unwrap_or(false)
     }
 }
 
 impl Group {
     pub(crate) async fn answer(&self, from: NodeId, body: FrameBody) -> FrameBody {
-        if self.inner.log.waits() && !matches!(body, FrameBody::RollCall(_)) {
-            return refused("it is installing a snapshot".to_owned());
+        if self.inner.log.is_waiting_for_snapshot() && !matches!(body, FrameBody::RollCall(_)) {
+            return refusal_frame("it is installing a snapshot".to_owned());
         }
         self.inner.recovery.note_contact(from);
 
@@ -67,7 +67,7 @@ impl Group {
             FrameBody::Append(frame) => self.answer_append(from, &frame).await,
             FrameBody::Vote(frame) => self.answer_vote(from, &frame).await,
             FrameBody::Elect(frame) => self.answer_elect(from, &frame).await,
-            FrameBody::RollCall(_) => Ok(wire::presence(self.inner.presence(from))),
+            FrameBody::RollCall(_) => Ok(wire::encode_presence(self.inner.presence(from))),
             FrameBody::Probe(_) => Err("probes are answered by the host".to_owned()),
             FrameBody::AppendAnswer(_)
             | FrameBody::VoteAnswer(_)
@@ -77,7 +77,7 @@ impl Group {
         };
         answered.unwrap_or_else(|why| {
             tracing::debug!(group = %self.id(), node = from, %why, "refused a request");
-            refused(why)
+            refusal_frame(why)
         })
     }
 
@@ -86,39 +86,42 @@ impl Group {
         from: NodeId,
         frame: &proto::Append,
     ) -> Result<FrameBody, String> {
-        let request = wire::append_from(from, frame)?;
+        let request = wire::decode_append(from, frame)?;
         self.inner.check_may_follow(request.vote)?;
         self.inner.compare_with_leader(&request)?;
 
         let sent = Instant::now();
         let committed = request.leader_commit.map_or(0, |id| id.index);
         let vote = request.vote;
-        self.inner.hear(vote);
+        self.inner.record_leader_contact(vote);
         let answer = self.inner.raft.append_entries(request).await.map_err(|e| e.to_string())?;
         if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
             let mut heard = self.inner.heard.lock();
-            if heard.replace(sent).is_none_or(|before| before.elapsed() >= super::SILENCE) {
+            if heard
+                .replace(sent)
+                .is_none_or(|before| before.elapsed() >= super::STALENESS_THRESHOLD)
+            {
                 self.inner.missed.store(committed, Ordering::Release);
             }
             drop(heard);
             // Restart the election timer again, because openraft renews the leader's lease only
             // when it processes the append.
-            self.inner.hear(vote);
+            self.inner.record_leader_contact(vote);
         }
-        Ok(wire::append_answer(&answer))
+        Ok(wire::encode_append_response(&answer))
     }
 
     async fn answer_vote(&self, from: NodeId, frame: &proto::Vote) -> Result<FrameBody, String> {
-        let request = wire::vote_from(from, frame)?;
-        if let Some(vote) = self.leads_undisputed(from) {
+        let request = wire::decode_vote_request(from, frame)?;
+        if let Some(vote) = self.undisputed_leader_vote(from) {
             let last = self.inner.log.last();
-            return Ok(wire::vote_answer(&VoteResponse::new(vote, last, false)));
+            return Ok(wire::encode_vote_response(&VoteResponse::new(vote, last, false)));
         }
-        if let Some(left) = self.inner.log.behind_left()
+        if let Some(left) = self.inner.log.catch_up_target()
             && request.last_log_id < Some(left)
         {
             let answer = VoteResponse::new(self.vote(), Some(left), false);
-            return Ok(wire::vote_answer(&answer));
+            return Ok(wire::encode_vote_response(&answer));
         }
 
         self.inner.check_may_follow(request.vote)?;
@@ -129,39 +132,41 @@ impl Group {
         }
 
         let answer = self.inner.raft.vote(request).await.map_err(|e| e.to_string())?;
-        Ok(wire::vote_answer(&answer))
+        Ok(wire::encode_vote_response(&answer))
     }
 
     /// Returns this leader's vote if a majority has just confirmed it. openraft's followers reject
     /// candidates while they hear from a leader, but the leader does not, so a node that merely
     /// cannot receive messages would unseat it.
-    fn leads_undisputed(&self, candidate: NodeId) -> Option<Vote> {
+    fn undisputed_leader_vote(&self, candidate: NodeId) -> Option<Vote> {
         if *self.inner.transferring.borrow() == Some(candidate) {
             return None;
         }
         let is_confirmed =
-            self.inner.is_elected() && self.inner.unconfirmed_for()? < UNDISPUTED_FOR;
+            self.inner.is_elected() && self.inner.unconfirmed_for()? < LEASE_SAFE_PERIOD;
         (is_confirmed && self.members().voters.len() > 1).then(|| self.vote())
     }
 
     async fn answer_elect(&self, from: NodeId, frame: &proto::Elect) -> Result<FrameBody, String> {
         let inner = &*self.inner;
-        let (vote, last) = wire::elect_from(from, frame)?;
+        let (vote, last) = wire::decode_election_request(from, frame)?;
         if self.vote() == vote && !self.can_call_majority().await {
-            return Ok(wire::behind("it cannot call a majority of the voters"));
+            return Ok(wire::retry_later_frame("it cannot call a majority of the voters"));
         }
         let found = inner.log.latest_vote();
         if found != vote {
             return Err(format!("found vote {found}, expected the leader's vote, {vote}"));
         }
         if inner.log.last() != last {
-            return Ok(wire::behind("its log is behind the leader's"));
+            return Ok(wire::retry_later_frame("its log is behind the leader's"));
         }
         if !inner.recovery.is_confirmed() {
-            return Ok(wire::behind("it has restarted, and is comparing its log with its peers'"));
+            return Ok(wire::retry_later_frame(
+                "it has restarted, and is comparing its log with its peers'",
+            ));
         }
-        let less = inner.log.behind_left().is_some();
-        if less || inner.held_back.load(Ordering::Acquire) > 0 || !inner.is_whole() {
+        let less = inner.log.catch_up_target().is_some();
+        if less || inner.held_back.load(Ordering::Acquire) > 0 || !inner.has_complete_history() {
             return Err("its history is incomplete".to_owned());
         }
         if !self.members().voters.contains(&inner.settings.node) {
@@ -182,15 +187,15 @@ impl Group {
     }
 
     /// Prevents this replica from standing for election until the guard is dropped.
-    pub(crate) fn hold_back(&self) -> HeldBack {
+    pub(crate) fn block_candidacy(&self) -> CandidacyBlock {
         self.inner.held_back.fetch_add(1, Ordering::AcqRel);
-        self.inner.campaign_if_whole();
-        HeldBack { inner: self.inner.clone() }
+        self.inner.update_candidacy();
+        CandidacyBlock { inner: self.inner.clone() }
     }
 
     /// Rechecks whether this replica may stand for election.
-    pub(crate) fn campaign_if_whole(&self) {
-        self.inner.campaign_if_whole();
+    pub(crate) fn update_candidacy(&self) {
+        self.inner.update_candidacy();
     }
 
     /// Fails if this replica must not follow the leader with this vote yet.
@@ -199,7 +204,7 @@ impl Group {
     }
 
     /// Installs a received snapshot, and returns the highest vote that this node has seen.
-    pub(crate) async fn install(
+    pub(crate) async fn install_snapshot(
         &self,
         vote: Vote,
         snapshot: Snapshot<TypeConfig>,

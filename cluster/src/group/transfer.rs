@@ -5,7 +5,7 @@
 
 use super::{Group, GroupInner, Role};
 use crate::id::NodeId;
-use crate::network::commit_notice::DEFERRED_FOR;
+use crate::network::commit_notice::COMMIT_NOTICE_DELAY;
 use crate::transport::FrameBody;
 use crate::types::Vote;
 use crate::wire;
@@ -16,25 +16,25 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 /// A margin added to the lease to allow for timer granularity.
-const TICK: Duration = Duration::from_millis(20);
+const LEASE_MARGIN: Duration = Duration::from_millis(20);
 /// The delay before asking the target to lead again.
-const ASK_AGAIN: Duration = Duration::from_millis(100);
+const LEAD_REQUEST_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// How long to wait for an election that has started.
-const ELECTED_WITHIN: Duration = Duration::from_millis(500);
+const ELECTION_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long a leader pauses its heartbeats so that its lease expires on the other voters. In
 /// earlier releases, less preferred voters have longer leases. This pause outlasts those of the
 /// first three voters, but ends before any of them starts its own election.
-const SILENT_FOR: Duration = Duration::from_millis(600);
+const HEARTBEAT_PAUSE: Duration = Duration::from_millis(600);
 /// The number of disk writes that a transfer's timeout allows for: six consecutive ones, each of
 /// which may queue behind one other.
-const WRITES: u32 = 12;
+const DISK_WRITES_PER_TRANSFER: u32 = 12;
 /// The largest group in which the leader and the target form a majority by themselves.
-const TWO_DECIDE: usize = 3;
+const MAX_VOTERS_FOR_MAJORITY_OF_TWO: usize = 3;
 /// A voter within this many entries of the leader counts as nearly caught up.
-const NEAR: u64 = 64;
+const MAX_TARGET_LAG_ENTRIES: u64 = 64;
 /// The longest time for which a transfer rejects proposals, not counting the heartbeat pause and
 /// the allowance for slow writes.
-const CLOSED_WITHIN: Duration = Duration::from_secs(1);
+const MAX_PROPOSAL_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TransferError {
@@ -61,12 +61,12 @@ pub enum TransferError {
 }
 
 /// Proposals are rejected until this guard is dropped.
-struct HandingOver<'a> {
+struct HandoverGuard<'a> {
     inner: &'a GroupInner,
     silent: bool,
 }
 
-impl Drop for HandingOver<'_> {
+impl Drop for HandoverGuard<'_> {
     fn drop(&mut self) {
         self.inner.transferring.send_replace(None);
         if self.silent {
@@ -77,14 +77,14 @@ impl Drop for HandingOver<'_> {
 
 impl GroupInner {
     fn time_for_writes(&self, heir: NodeId) -> Duration {
-        self.settings.assessment.lock().delay_with(heir) * WRITES
+        self.settings.assessment.lock().max_write_delay_with(heir) * DISK_WRITES_PER_TRANSFER
     }
 
     /// The earliest time at which this leader can vote for another node, which is when its own
     /// election's lease expires.
-    fn votes_from(&self) -> Instant {
+    fn own_lease_expiry(&self) -> Instant {
         let lease = Duration::from_millis(self.raft.config().election_timeout_max);
-        *self.led_since.lock() + lease + TICK
+        *self.led_since.lock() + lease + LEASE_MARGIN
     }
 }
 
@@ -105,7 +105,7 @@ impl Group {
     }
 
     /// Whether a member has nearly caught up with the log. Always false unless this node leads.
-    pub fn is_near(&self, node: NodeId) -> bool {
+    pub fn is_nearly_caught_up(&self, node: NodeId) -> bool {
         let inner = &*self.inner;
         let last = inner.log.last().map_or(0, |id| id.index);
         let receiver = inner.raft.metrics();
@@ -116,15 +116,16 @@ impl Group {
             .and_then(|r| r.get(&node))
             .copied()
             .flatten()
-            .is_some_and(|at| at.index + NEAR >= last)
+            .is_some_and(|at| at.index + MAX_TARGET_LAG_ENTRIES >= last)
     }
 
-    /// Waits until `node` has nearly caught up ([`Group::is_near`]), or this node stops leading.
-    async fn near(&self, node: NodeId) {
+    /// Waits until `node` has nearly caught up ([`Group::is_nearly_caught_up`]), or this node stops
+    /// leading.
+    async fn wait_until_nearly_caught_up(&self, node: NodeId) {
         let mut metrics = self.inner.raft.metrics();
         loop {
             let leads = metrics.borrow_and_update().state == ServerState::Leader;
-            if !leads || self.is_near(node) || metrics.changed().await.is_err() {
+            if !leads || self.is_nearly_caught_up(node) || metrics.changed().await.is_err() {
                 return;
             }
         }
@@ -158,16 +159,18 @@ impl Group {
             let why = "the voters are being changed".to_owned();
             return Err(TransferError::Busy { why });
         }
-        if inner.votes_from() > deadline {
+        if inner.own_lease_expiry() > deadline {
             let why = "it has been the leader for less than one lease period".to_owned();
             return Err(TransferError::Late { why });
         }
 
         // Do the unavoidable waiting first, while proposals are still accepted.
-        tokio::time::sleep_until(inner.votes_from()).await;
-        if tokio::time::timeout_at(deadline, self.near(node)).await.is_err() {
-            let why =
-                format!("node {node} is more than {NEAR} entries behind, or is not responding");
+        tokio::time::sleep_until(inner.own_lease_expiry()).await;
+        if tokio::time::timeout_at(deadline, self.wait_until_nearly_caught_up(node)).await.is_err()
+        {
+            let why = format!(
+                "node {node} is more than {MAX_TARGET_LAG_ENTRIES} entries behind, or is not responding"
+            );
             return Err(TransferError::Late { why });
         }
 
@@ -187,11 +190,11 @@ impl Group {
         // A target that cannot call this node cannot request its vote, so it needs the other
         // voters' leases to expire.
         let is_one_way = inner.settings.assessment.lock().is_not_called_by(node);
-        let silent = members.voters.len() > TWO_DECIDE || is_one_way;
-        let _handing_over = HandingOver { inner, silent };
-        let silence = if silent { SILENT_FOR } else { Duration::ZERO };
-        let deadline =
-            deadline.min(Instant::now() + CLOSED_WITHIN + silence + inner.time_for_writes(node));
+        let silent = members.voters.len() > MAX_VOTERS_FOR_MAJORITY_OF_TWO || is_one_way;
+        let _handing_over = HandoverGuard { inner, silent };
+        let silence = if silent { HEARTBEAT_PAUSE } else { Duration::ZERO };
+        let deadline = deadline
+            .min(Instant::now() + MAX_PROPOSAL_PAUSE + silence + inner.time_for_writes(node));
 
         let mut why = "the node does not have every entry yet".to_owned();
         let waiting = self.hand_over(node, silent, &mut why);
@@ -238,7 +241,7 @@ impl Group {
             };
 
             if let Some(last) = ready {
-                tokio::time::sleep_until(inner.votes_from()).await;
+                tokio::time::sleep_until(inner.own_lease_expiry()).await;
                 if silent {
                     // A final heartbeat makes all leases expire together.
                     let sent = inner.raft.trigger().heartbeat().await;
@@ -246,16 +249,16 @@ impl Group {
                     if sent.is_err() {
                         return Err(TransferError::NotOwner { leader: None });
                     }
-                    // Allow for the network layer delaying that heartbeat by `DEFERRED_FOR`; see
-                    // `commit_notice`.
-                    tokio::time::sleep(SILENT_FOR + DEFERRED_FOR).await;
+                    // Allow for the network layer delaying that heartbeat by `COMMIT_NOTICE_DELAY`;
+                    // see `commit_notice`.
+                    tokio::time::sleep(HEARTBEAT_PAUSE + COMMIT_NOTICE_DELAY).await;
                 }
 
                 match self.ask_to_lead(node, &vote, last).await {
                     LeadReply::Campaigns => {}
                     LeadReply::NotYet(refused) => {
                         *why = refused;
-                        tokio::time::sleep(ASK_AGAIN).await;
+                        tokio::time::sleep(LEAD_REQUEST_RETRY_DELAY).await;
                         continue;
                     }
                     LeadReply::Refuses(why) => return Err(TransferError::Refused { node, why }),
@@ -263,7 +266,7 @@ impl Group {
 
                 "the election is still in progress".clone_into(why);
                 let elected = metrics.wait_for(|now| now.current_leader == Some(node));
-                let within = ELECTED_WITHIN + inner.time_for_writes(node);
+                let within = ELECTION_TIMEOUT + inner.time_for_writes(node);
                 if let Ok(Err(_)) = tokio::time::timeout(within, elected).await {
                     return Err(TransferError::NotOwner { leader: None });
                 }
@@ -272,7 +275,7 @@ impl Group {
                     // If the new leader cannot call this node, this node learns of the election
                     // only from a heartbeat response.
                     let deposed = metrics.wait_for(|now| now.state != ServerState::Leader);
-                    drop(tokio::time::timeout(ELECTED_WITHIN, deposed).await);
+                    drop(tokio::time::timeout(ELECTION_TIMEOUT, deposed).await);
                 }
                 continue;
             }
@@ -300,9 +303,9 @@ impl Group {
         vote: &Vote,
         last: Option<crate::types::LogId>,
     ) -> LeadReply {
-        let body = wire::elect(vote, last);
+        let body = wire::encode_election_request(vote, last);
         let inner = &*self.inner;
-        let asked = inner.transport.ask(node, inner.id, body, ELECTED_WITHIN);
+        let asked = inner.transport.ask(node, inner.id, body, ELECTION_TIMEOUT);
         match asked.await {
             Ok(FrameBody::ElectAnswer(_)) => LeadReply::Campaigns,
             Ok(FrameBody::Refused(refused)) if refused.behind => LeadReply::NotYet(refused.why),

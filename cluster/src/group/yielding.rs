@@ -8,13 +8,13 @@ use std::time::Duration;
 
 /// After this many probe rounds without a leader, a replica reports that it cannot lead, so that
 /// impaired voters stop deferring to it.
-const LEADERLESS_ROUNDS: u32 = 8;
+const MAX_LEADERLESS_ROUNDS: u32 = 8;
 /// How long the target of a leadership transfer waits to reach a majority. This is a little shorter
 /// than the leader's timeout for the target's response.
-const ROLL_CALL_WITHIN: Duration = Duration::from_millis(400);
+const ROLL_CALL_TIMEOUT: Duration = Duration::from_millis(400);
 
 #[derive(Default)]
-pub(super) struct Yielding {
+pub(super) struct YieldState {
     /// This replica does not stand for election.
     pub abstains: AtomicBool,
     /// This replica has given up ownership and stopped its heartbeats, because its disk has
@@ -43,20 +43,20 @@ impl Group {
         };
         leaderless.store(rounds, Ordering::Relaxed);
         let is_closed = matches!(*inner.role.borrow(), Role::Closed { .. });
-        rounds < LEADERLESS_ROUNDS && !is_closed && self.campaigns()
+        rounds < MAX_LEADERLESS_ROUNDS && !is_closed && self.may_campaign()
     }
 
     /// Keeps this replica out of elections while the node is cut off or its disk has stalled,
     /// provided that another voter could lead.
-    pub(crate) fn follow_fitness(&self) {
+    pub(crate) fn yield_if_unfit(&self) {
         let inner = &*self.inner;
         let voters = self.members().voters;
         let (abstains, fitness) = {
             let assessment = inner.settings.assessment.lock();
-            (assessment.yields(inner.id, &voters), assessment.fitness())
+            (assessment.should_yield(inner.id, &voters), assessment.fitness())
         };
         if inner.yielding.abstains.swap(abstains, Ordering::AcqRel) != abstains {
-            inner.campaign_if_whole();
+            inner.update_candidacy();
         }
         // A leadership transfer needs the disk, so a leader with a stalled disk stops its
         // heartbeats instead. This is repeated in every round because the end of a transfer turns
@@ -72,7 +72,7 @@ impl Group {
     pub(super) async fn can_call_majority(&self) -> bool {
         let responds =
             |_, reply| matches!(reply, RollCallReply::Present(_) | RollCallReply::Unsupported);
-        tokio::time::timeout(ROLL_CALL_WITHIN, self.inner.roll_call(responds))
+        tokio::time::timeout(ROLL_CALL_TIMEOUT, self.inner.roll_call(responds))
             .await
             .unwrap_or(false)
     }

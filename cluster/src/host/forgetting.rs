@@ -14,9 +14,9 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long to wait for a closed group to be released, including any checkpoint in progress.
-const LET_GO_WITHIN: Duration = Duration::from_secs(30);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The polling interval during that wait.
-const LOOK_EVERY: Duration = Duration::from_millis(5);
+const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 impl Host {
     /// Closes a group if it is open, keeping its log and checkpoints so that it can be reopened.
@@ -28,7 +28,7 @@ impl Host {
     /// still running after 30 s. In the latter case the replica has stopped, and repeating the call
     /// finishes closing it.
     pub async fn close_group(&self, id: GroupId) -> Result<(), ForgetError> {
-        let opening = self.shared.take_up(id)?;
+        let opening = self.shared.lock_group(id)?;
         opening.close().await
     }
 
@@ -36,13 +36,13 @@ impl Host {
     /// first. The group cannot be opened until [`Host::forget_group`] completes. This node's
     /// removal from the group must already be committed.
     pub async fn mark_forgotten(&self, id: GroupId) -> Result<(), ForgetError> {
-        let opening = self.shared.take_up(id)?;
+        let opening = self.shared.lock_group(id)?;
         opening.close().await?;
-        opening.mark().await
+        opening.mark_for_deletion().await
     }
 
     /// Groups whose deletion was interrupted.
-    pub fn half_forgotten(&self) -> Vec<GroupId> {
+    pub fn partly_deleted_groups(&self) -> Vec<GroupId> {
         let log = &self.shared.env.log;
         let mut groups = log.groups();
         groups.retain(|id| log.meta(*id, MetaKey::Forgetting).is_some());
@@ -61,7 +61,7 @@ impl Host {
     /// ([`crate::Group::change_voters`], [`crate::Group::remove_learner`]). Otherwise acknowledged
     /// entries could be lost.
     pub async fn forget_group(&self, id: GroupId) -> Result<(), ForgetError> {
-        let opening = self.shared.take_up(id)?;
+        let opening = self.shared.lock_group(id)?;
         // Spawn the deletion so that it finishes even if the caller stops waiting.
         let forgetting = tokio::spawn(async move {
             opening.close().await?;
@@ -74,8 +74,8 @@ impl Host {
 }
 
 impl HostShared {
-    fn take_up(self: &Arc<Self>, id: GroupId) -> Result<GroupLock, ForgetError> {
-        GroupLock::of(self, id).ok_or_else(|| ForgetError::Busy {
+    fn lock_group(self: &Arc<Self>, id: GroupId) -> Result<GroupLock, ForgetError> {
+        GroupLock::try_acquire(self, id).ok_or_else(|| ForgetError::Busy {
             group: id,
             why: "it is being opened or closed".to_owned(),
         })
@@ -90,12 +90,12 @@ impl GroupLock {
             return Ok(());
         };
         group.close().await;
-        let until = Instant::now() + LET_GO_WITHIN;
-        while let Some(why) = group.in_use() {
+        let until = Instant::now() + RELEASE_TIMEOUT;
+        while let Some(why) = group.in_use_reason() {
             if Instant::now() >= until {
                 return Err(ForgetError::Busy { group: self.id, why: why.to_owned() });
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(RELEASE_POLL_INTERVAL).await;
         }
         // Drain the writer. A Raft instance that stopped by itself may have left writes queued,
         // which could remove entries after the group is reopened. If this fails, the host reports
@@ -105,10 +105,10 @@ impl GroupLock {
         Ok(())
     }
 
-    async fn mark(&self) -> Result<(), ForgetError> {
+    async fn mark_for_deletion(&self) -> Result<(), ForgetError> {
         let shared = &*self.shared;
         let group = self.id;
-        shared.writer.drop_mark(group);
+        shared.writer.drop_commit_mark(group);
         let mark = Op::Put { group, key: MetaKey::Forgetting, value: vec![format::FORMAT] };
         shared.writer.write_and_wait([mark]).await.map_err(ForgetError::Failed)
     }
@@ -116,7 +116,7 @@ impl GroupLock {
     /// Deletes a closed group's data. A marker is written first, so that a partly deleted group is
     /// never opened. The log holds the marker, so it is deleted last.
     async fn forget(&self) -> Result<(), ForgetError> {
-        self.mark().await?;
+        self.mark_for_deletion().await?;
         let shared = &*self.shared;
         let group = self.id;
         let failed = |failure: Failure| ForgetError::Failed(failure);
@@ -124,16 +124,16 @@ impl GroupLock {
         let deleted = shared
             .env
             .executor
-            .blocking(move || checkpoint::forget(&*store, group).map_err(|fault| fault.what));
+            .blocking(move || checkpoint::delete_all(&*store, group).map_err(|fault| fault.what));
         deleted.await.flatten().map_err(|why| ForgetError::Store { group, why })?;
         let writer = shared.writer.clone();
         let log = shared.env.executor.blocking(move || GroupLog::open(group, writer, 0));
         let why = |why: String| ForgetError::Store { group, why };
         let log = log.await.map_err(why)?.map_err(|e| why(e.to_string()))?;
-        let left = log.leave();
+        let left = log.to_tombstone();
         let mut ops = vec![Op::Clean { group }];
         if left != Tombstone::default() {
-            let value = format::encode_left(&left);
+            let value = format::encode_tombstone(&left);
             ops.push(Op::Put { group, key: MetaKey::Left, value });
         }
         let _freeing = shared.freeing.lock().await;

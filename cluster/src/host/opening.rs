@@ -21,7 +21,7 @@ use std::time::Duration;
 
 /// Before a voter initialises a new group itself, it waits this long for each voter ahead of it in
 /// the order of preference.
-const BEGIN_AFTER: Duration = Duration::from_secs(1);
+const INITIALISE_DELAY_PER_RANK: Duration = Duration::from_secs(1);
 
 impl Host {
     /// Opens a group, and returns once all entries known to be committed are applied. A new group
@@ -49,7 +49,7 @@ impl Host {
                 ),
             });
         };
-        self.open_as(id, machine, rank, voters).await
+        self.open_replica(id, machine, rank, voters).await
     }
 
     /// Opens a replica without creating the group. A new replica waits for the owner to call
@@ -61,12 +61,12 @@ impl Host {
         machine: Arc<dyn Machine>,
         rank: usize,
     ) -> Result<Group, OpenError> {
-        self.open_as(id, machine, rank, Vec::new()).await
+        self.open_replica(id, machine, rank, Vec::new()).await
     }
 
     /// `voters` is a new group's initial membership, or empty when joining. The future is boxed so
     /// that openraft is compiled here, and not again in each calling crate.
-    fn open_as(
+    fn open_replica(
         &self,
         id: GroupId,
         machine: Arc<dyn Machine>,
@@ -78,7 +78,7 @@ impl Host {
                 return Err(OpenError::Failed(failure));
             }
             // The guard is released even if this future is cancelled.
-            let Some(_opening) = GroupLock::of(&self.shared, id) else {
+            let Some(_opening) = GroupLock::try_acquire(&self.shared, id) else {
                 return Err(OpenError::AlreadyOpen { group: id });
             };
             if self.shared.groups.lock().contains_key(&id) {
@@ -88,7 +88,7 @@ impl Host {
             self.shared.ever_opened.lock().insert(id);
             let group = opened?;
             self.shared.groups.lock().insert(id, group.clone());
-            group.replica().go_live();
+            group.replica().finish_replay();
             Ok(group)
         })
     }
@@ -122,13 +122,13 @@ impl Host {
             })
         };
         let (log, opened) = loaded.await.map_err(machine_error)??;
-        log.follow(replica.applied().subscribe(), replica.ending());
+        log.watch_replica(replica.applied().subscribe(), replica.watch_closing());
 
         let new = log.is_new();
         let sm = StateMachine { replica: replica.clone() };
         let replay_error = |why: String| match replica.broken_reason() {
             Some(why) => machine_error(why),
-            None => shared.damaged(id, &why),
+            None => shared.damage_error(id, &why),
         };
 
         let mut peers = replay(log.clone(), sm.clone())
@@ -160,7 +160,7 @@ impl Host {
 
         let mut founders = (new && !voters.is_empty()).then(|| BTreeSet::from_iter(voters));
         if let Some(founders) = founders.take_if(|_| rank == 0 && peers.is_empty()) {
-            begin(&raft, founders).await.map_err(machine_error)?;
+            initialise_group(&raft, founders).await.map_err(machine_error)?;
         }
 
         let settings = GroupSettings {
@@ -190,10 +190,10 @@ impl Host {
         if let Some(founders) = founders {
             // An empty log may be a damaged one, so the peers must first confirm that the group is
             // new.
-            let confirmed = group.log_confirmed();
+            let confirmed = group.wait_until_log_confirmed();
             tokio::spawn(async move {
                 confirmed.await;
-                begin_later(id, raft, founders, rank).await;
+                initialise_group_after_delay(id, raft, founders, rank).await;
             });
         }
         Ok(group)
@@ -217,7 +217,7 @@ impl Host {
         });
 
         let writer = shared.writer.clone();
-        let give_up = Box::new(move |what: &str| writer.give_up(what));
+        let give_up = Box::new(move |what: &str| writer.fail(what));
 
         let bounds = CheckpointLimits {
             log_bytes: shared.cfg.checkpoint_log_bytes,
@@ -240,7 +240,7 @@ async fn replay(
 }
 
 /// Initialises a new group, unless another voter already has.
-async fn begin(raft: &Raft, members: BTreeSet<NodeId>) -> Result<(), String> {
+async fn initialise_group(raft: &Raft, members: BTreeSet<NodeId>) -> Result<(), String> {
     match raft.initialize(members).await {
         Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
         Err(e) => Err(e.to_string()),
@@ -249,14 +249,19 @@ async fn begin(raft: &Raft, members: BTreeSet<NodeId>) -> Result<(), String> {
 
 /// Initialises the group only if no preferred voter does so in time. Initialising starts an
 /// election, so if all voters did it at once, they would unseat each other.
-async fn begin_later(group: GroupId, raft: Raft, members: BTreeSet<NodeId>, rank: usize) {
+async fn initialise_group_after_delay(
+    group: GroupId,
+    raft: Raft,
+    members: BTreeSet<NodeId>,
+    rank: usize,
+) {
     let mut metrics = raft.metrics();
     let begun = metrics.wait_for(|now| now.last_log_index.is_some());
-    if tokio::time::timeout(BEGIN_AFTER * rank as u32, begun).await.is_ok() {
+    if tokio::time::timeout(INITIALISE_DELAY_PER_RANK * rank as u32, begun).await.is_ok() {
         // Another voter initialised the group, or it has closed.
         return;
     }
-    if let Err(why) = begin(&raft, members).await {
+    if let Err(why) = initialise_group(&raft, members).await {
         tracing::warn!(%group, %why, "did not create a new group on this node");
     }
 }

@@ -2,8 +2,8 @@
 
 use super::{Host, HostShared};
 use crate::fitness::disk::DiskWatch;
-use crate::fitness::pace::Sampler;
-use crate::fitness::{Fitness, ROUND};
+use crate::fitness::pace::WriteTimeSampler;
+use crate::fitness::{Fitness, PROBE_INTERVAL};
 use crate::group::Group;
 use crate::id::{GroupId, NodeId};
 use crate::transport::FrameBody;
@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 /// A probe fails if there is no response within this time.
-const PROBE_WITHIN: Duration = Duration::from_secs(1);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Host {
     /// This node's ability to serve as an owner, now and whenever it changes. While it is unfit,
@@ -36,21 +36,21 @@ impl Host {
     }
 }
 
-/// Probes the peers and checks the disk every [`ROUND`], until the host is dropped.
+/// Probes the peers and checks the disk every [`PROBE_INTERVAL`], until the host is dropped.
 pub(super) async fn run(shared: Weak<HostShared>) {
-    let mut sampler = Sampler::default();
+    let mut sampler = WriteTimeSampler::default();
     loop {
-        let due = tokio::time::Instant::now() + ROUND;
+        let due = tokio::time::Instant::now() + PROBE_INTERVAL;
         tokio::time::sleep_until(due).await;
         let Some(shared) = shared.upgrade() else {
             return;
         };
         let write = sampler.sample(shared.stats.disk.take_mean(), shared.stats.read().syncs);
-        round(&shared, write, due.elapsed());
+        run_probe_round(&shared, write, due.elapsed());
     }
 }
 
-fn round(shared: &HostShared, write: Option<Duration>, late: Duration) {
+fn run_probe_round(shared: &HostShared, write: Option<Duration>, late: Duration) {
     let groups: Vec<Group> = shared.groups.lock().values().cloned().collect();
     let mut nodes = BTreeSet::new();
     let mut cannot_lead = Vec::new();
@@ -69,14 +69,14 @@ fn round(shared: &HostShared, write: Option<Duration>, late: Duration) {
         let mut assessment = shared.assessment.lock();
         assessment.detours = detours;
         assessment.cannot_lead = cannot_lead;
-        assessment.measure(write, late);
+        assessment.record_timings(write, late);
         let due = assessment.start_round(&nodes, disk_stalled);
         (due, assessment.report(), assessment.fitness())
     };
 
     for node in due {
         let probe = FrameBody::Probe(report.clone());
-        let response = shared.transport.ask(node, GroupId::CATALOG, probe, PROBE_WITHIN);
+        let response = shared.transport.ask(node, GroupId::CATALOG, probe, PROBE_TIMEOUT);
         let assessment = shared.assessment.clone();
         tokio::spawn(async move {
             let report = response.await.ok().map(|body| match body {
@@ -84,10 +84,10 @@ fn round(shared: &HostShared, write: Option<Duration>, late: Duration) {
                 // Earlier releases refuse probes, and are assumed to be healthy.
                 _ => Probe::default(),
             });
-            assessment.lock().probed(node, report);
+            assessment.lock().record_probe_response(node, report);
         });
     }
 
-    groups.iter().for_each(Group::follow_fitness);
+    groups.iter().for_each(Group::yield_if_unfit);
     shared.fitness.send_if_modified(|old| std::mem::replace(old, fitness) != fitness);
 }

@@ -6,36 +6,36 @@ use crate::id::GroupId;
 use std::collections::BTreeMap;
 
 /// A group is busy if its log grows by this much between two checks, which are a second apart.
-const BUSY_BYTES: u64 = 16 << 10;
+const BUSY_BYTES_PER_CHECK: u64 = 16 << 10;
 /// The number of idle checks after which a group is checkpointed, which frees its buffered history.
-const CHECKPOINT_AFTER: u32 = 10;
+const IDLE_CHECKS_BEFORE_CHECKPOINT: u32 = 10;
 /// The number of idle checks after which a group frees its caches. By then, the engine has
 /// passivated its idle customers.
-const REST_AFTER: u32 = 36;
+const IDLE_CHECKS_BEFORE_FREEING_CACHES: u32 = 36;
 
 #[derive(Debug, PartialEq, Eq)]
-enum Due {
+enum IdleAction {
     Checkpoint,
-    Rest,
+    FreeCaches,
 }
 
 #[derive(Default)]
-struct Activity {
+struct GroupActivity {
     written: u64,
     /// The number of checks since the group was last busy. `None` once it has released its memory.
     quiet: Option<u32>,
 }
 
-impl Activity {
-    fn look(&mut self, written: u64, may_rest: bool) -> Option<Due> {
-        let busy =
-            written.saturating_sub(std::mem::replace(&mut self.written, written)) >= BUSY_BYTES;
+impl GroupActivity {
+    fn next_idle_action(&mut self, written: u64, may_rest: bool) -> Option<IdleAction> {
+        let busy = written.saturating_sub(std::mem::replace(&mut self.written, written))
+            >= BUSY_BYTES_PER_CHECK;
         self.quiet = if busy { Some(0) } else { self.quiet.map(|looks| looks + 1) };
         match self.quiet? {
-            CHECKPOINT_AFTER => Some(Due::Checkpoint),
-            REST_AFTER.. if may_rest => {
+            IDLE_CHECKS_BEFORE_CHECKPOINT => Some(IdleAction::Checkpoint),
+            IDLE_CHECKS_BEFORE_FREEING_CACHES.. if may_rest => {
                 self.quiet = None;
-                Some(Due::Rest)
+                Some(IdleAction::FreeCaches)
             }
             _ => None,
         }
@@ -43,10 +43,10 @@ impl Activity {
 }
 
 #[derive(Default)]
-pub(super) struct Resting(BTreeMap<GroupId, Activity>);
+pub(super) struct IdleTracker(BTreeMap<GroupId, GroupActivity>);
 
-impl Resting {
-    pub(super) fn look(&mut self, shared: &HostShared) {
+impl IdleTracker {
+    pub(super) fn check_groups(&mut self, shared: &HostShared) {
         let groups: Vec<Group> = shared.groups.lock().values().cloned().collect();
         // Free the memory of at most two groups per check, because each takes a few milliseconds.
         let mut rested = 0;
@@ -55,10 +55,10 @@ impl Resting {
                 .0
                 .entry(group.id())
                 .or_default()
-                .look(group.log().written_bytes(), rested < 2)
+                .next_idle_action(group.log().written_bytes(), rested < 2)
             {
-                Some(Due::Checkpoint) => shared.ask_now(group),
-                Some(Due::Rest) => {
+                Some(IdleAction::Checkpoint) => shared.force_checkpoint(group),
+                Some(IdleAction::FreeCaches) => {
                     rested += 1;
                     group.log().empty_cache();
                     group.replica().machine().rest();
@@ -75,13 +75,13 @@ mod tests {
 
     #[test]
     fn after_a_burst_a_nearly_idle_group_checkpoints_once_and_frees_its_caches_once() {
-        let mut activity = Activity::default();
+        let mut activity = GroupActivity::default();
         let mut written = 0;
         let mut done = Vec::new();
         for look in 0..500 {
             written += if (90..=100).contains(&look) { 1 << 20 } else { 900 };
-            done.extend(activity.look(written, look >= 140).map(|due| (look, due)));
+            done.extend(activity.next_idle_action(written, look >= 140).map(|due| (look, due)));
         }
-        assert_eq!(done, [(110, Due::Checkpoint), (140, Due::Rest)]);
+        assert_eq!(done, [(110, IdleAction::Checkpoint), (140, IdleAction::FreeCaches)]);
     }
 }

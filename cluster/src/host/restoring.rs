@@ -35,8 +35,10 @@ impl Host {
         let loaded = replica.applied_log_id();
         let last = log.last();
         let after = |id: Option<LogId>| id.map_or(0, |id| id.index + 1);
-        log.each_for_machine(after(loaded)..after(last), |entry| {
-            replica.guard(|machine| Ok(machine.apply(entry.at, entry.kind, &entry.body))).map(drop)
+        log.for_each_machine_entry(after(loaded)..after(last), |entry| {
+            replica
+                .call_machine(|machine| Ok(machine.apply(entry.at, entry.kind, &entry.body)))
+                .map(drop)
         })?;
         Ok(last.max(loaded).map(Position::from))
     }
@@ -46,14 +48,14 @@ impl Host {
     pub fn has_lost_entries(&self) -> bool {
         self.stored_groups().into_iter().any(|id| {
             let log = GroupLog::open(id, self.shared.writer.clone(), 0);
-            log.is_ok_and(|log| log.behind_left().is_some())
+            log.is_ok_and(|log| log.catch_up_target().is_some())
         })
     }
 
     /// Creates a group from the state of `machine` at `after`, with this node as its only voter.
     /// The log starts after that position, so positions in history stay valid and joining nodes
     /// receive a snapshot.
-    pub fn begin_with(
+    pub fn create_group_from_state(
         &self,
         group: GroupId,
         machine: &dyn Machine,

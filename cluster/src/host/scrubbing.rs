@@ -9,7 +9,7 @@ use crate::id::GroupId;
 /// Writes a full checkpoint even if the last one is up to date. The last one may have come from a
 /// snapshot, and installing a snapshot does not replace the older copy of the state that the
 /// machine keeps with its history.
-async fn checkpoint_afresh(group: &Group) -> Result<(), String> {
+async fn force_full_checkpoint(group: &Group) -> Result<(), String> {
     let before = {
         let _held = group.hold_checkpoint().await;
         group.replica().require_full_checkpoint();
@@ -38,10 +38,10 @@ impl Host {
         }
         for (group, applied) in groups {
             let failed = |why: String| format!("{}: {why}", group.id());
-            checkpoint_afresh(&group).await.map_err(failed)?;
+            force_full_checkpoint(&group).await.map_err(failed)?;
             group.release_log(applied).await.map_err(failed)?;
             let _held = group.hold_checkpoint().await;
-            group.replica().delete_old().await;
+            group.replica().delete_unused_generations().await;
             self.require_one_checkpoint(group.id()).await.map_err(failed)?;
         }
         Ok(())
@@ -78,7 +78,7 @@ impl Host {
             let _freeing = shared.freeing.lock().await;
             let log = shared.env.log.clone();
             if let Err(error) = executor.blocking(move || log.scrub()).await? {
-                shared.writer.give_up(&error.what);
+                shared.writer.fail(&error.what);
                 return Err(error.what);
             }
             let checkpoints = shared.env.checkpoints.clone();

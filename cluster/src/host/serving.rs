@@ -6,13 +6,13 @@ use crate::id::{GroupId, NodeId};
 use crate::log::MetaKey;
 use crate::snapshot;
 use crate::transport::{FrameBody, Serve, SnapshotAnswer, SnapshotIn, SnapshotPart};
-use crate::wire::{no_replica, presence, refused, still_opening};
+use crate::wire::{encode_presence, no_replica_frame, refusal_frame, still_opening_frame};
 use futures::future::BoxFuture;
 use sojourn_proto::cluster::Refused;
 
 impl HostShared {
     /// Returns the group, or the reason why it cannot serve requests.
-    fn answering(&self, id: GroupId) -> Result<Group, String> {
+    fn serving_group(&self, id: GroupId) -> Result<Group, String> {
         if let Some(failure) = &*self.failed.borrow() {
             return Err(format!("the node has stopped: {failure}"));
         }
@@ -25,15 +25,15 @@ impl HostShared {
     }
 
     /// Answers a roll call for a replica that cannot answer it.
-    fn excuse_absence(&self, id: GroupId) -> FrameBody {
+    fn absent_replica_response(&self, id: GroupId) -> FrameBody {
         let has_mark = |key| self.env.log.meta(id, key).is_some();
         if !has_mark(MetaKey::Vote) {
-            no_replica()
+            no_replica_frame()
         } else if has_mark(MetaKey::Forgetting) || self.ever_opened.lock().contains(&id) {
-            presence(None)
+            encode_presence(None)
         } else {
             // A node opens every stored replica when it starts.
-            still_opening()
+            still_opening_frame()
         }
     }
 }
@@ -47,17 +47,17 @@ impl Serve for HostShared {
     ) -> BoxFuture<'static, FrameBody> {
         if let FrameBody::Probe(report) = body {
             let mut assessment = self.assessment.lock();
-            assessment.probed_by(from, report);
+            assessment.record_incoming_probe(from, report);
             return Box::pin(std::future::ready(FrameBody::Probe(assessment.report())));
         }
-        match self.answering(group) {
+        match self.serving_group(group) {
             Ok(group) => Box::pin(async move { group.answer(from, body).await }),
             // Answer with an empty status. The sender would take a refusal to mean that this node's
             // release does not support `RollCall`.
             Err(_) if matches!(body, FrameBody::RollCall(_)) => {
-                Box::pin(std::future::ready(self.excuse_absence(group)))
+                Box::pin(std::future::ready(self.absent_replica_response(group)))
             }
-            Err(why) => Box::pin(std::future::ready(refused(why))),
+            Err(why) => Box::pin(std::future::ready(refusal_frame(why))),
         }
     }
 
@@ -70,12 +70,15 @@ impl Serve for HostShared {
             let begin = match stream.parts.recv().await {
                 Some(SnapshotPart::Begin(begin)) => begin,
                 _ => {
-                    return refuse(&stream, "a snapshot must start with its header".to_owned())
-                        .await;
+                    return refuse_snapshot(
+                        &stream,
+                        "a snapshot must start with its header".to_owned(),
+                    )
+                    .await;
                 }
             };
             if let Some(failure) = failed {
-                return refuse(&stream, format!("the node has stopped: {failure}")).await;
+                return refuse_snapshot(&stream, format!("the node has stopped: {failure}")).await;
             }
             let id = GroupId(begin.cover.as_ref().map_or(u64::MAX, |cover| cover.group));
             match groups.get(&id).cloned() {
@@ -83,13 +86,13 @@ impl Serve for HostShared {
                     drop(groups);
                     snapshot::receive(group, from, begin, stream).await;
                 }
-                None => refuse(&stream, format!("{id} is not open on node {node}")).await,
+                None => refuse_snapshot(&stream, format!("{id} is not open on node {node}")).await,
             }
         })
     }
 }
 
-async fn refuse(stream: &SnapshotIn, why: String) {
+async fn refuse_snapshot(stream: &SnapshotIn, why: String) {
     let refused = SnapshotAnswer::Refused(Refused { why, behind: false });
     // The node that asked may be gone.
     drop(stream.answers.send(refused).await);

@@ -4,7 +4,7 @@
 //! The groups and the log do the work itself.
 
 use super::HostShared;
-use super::resting::Resting;
+use super::resting::IdleTracker;
 use crate::env::Executor;
 use crate::error::{CheckpointError, OpenError};
 use crate::group::CheckpointRequest;
@@ -16,11 +16,11 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 
 /// How often buffered commit positions are saved when there are no appends to write them with.
-const MARKS_EVERY: Duration = Duration::from_millis(250);
+const COMMIT_MARK_FLUSH_INTERVAL: Duration = Duration::from_millis(250);
 /// How often to check for checkpoints whose interval has elapsed.
-pub(super) const LOOK_EVERY: Duration = Duration::from_secs(1);
+pub(super) const CHECKPOINT_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a failed checkpoint, which gives the disk time to recover.
-const AFTER_FAILURE: Duration = Duration::from_millis(500);
+const PAUSE_AFTER_FAILED_CHECKPOINT: Duration = Duration::from_millis(500);
 
 /// Wakes or ends the thread that frees old log files.
 #[derive(Default)]
@@ -49,7 +49,7 @@ pub(super) async fn make_checkpoints(
             continue;
         };
 
-        group.asked().store(false, Ordering::Release);
+        group.checkpoint_requested().store(false, Ordering::Release);
         let result = group.checkpoint(keep).await;
         let failed = result.is_err();
         if let Some(reply) = reply {
@@ -57,29 +57,29 @@ pub(super) async fn make_checkpoints(
         }
 
         if failed {
-            tokio::time::sleep(AFTER_FAILURE).await;
+            tokio::time::sleep(PAUSE_AFTER_FAILED_CHECKPOINT).await;
         }
     }
 }
 
 /// Periodically saves buffered commit positions and requests the checkpoints that are due.
-pub(super) async fn look_after(shared: Weak<HostShared>) {
-    let mut marks = tokio::time::interval(MARKS_EVERY);
+pub(super) async fn run_periodic_upkeep(shared: Weak<HostShared>) {
+    let mut marks = tokio::time::interval(COMMIT_MARK_FLUSH_INTERVAL);
     marks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut looked = tokio::time::Instant::now();
     let mut purged = looked;
-    let mut resting = Resting::default();
+    let mut resting = IdleTracker::default();
     loop {
         let due = marks.tick().await;
         let Some(shared) = shared.upgrade() else {
             return;
         };
-        shared.writer.write_marks();
+        shared.writer.write_commit_marks();
         // Use the tick's scheduled time. Otherwise jitter would delay every other check by a tick.
-        if due - looked >= LOOK_EVERY {
+        if due - looked >= CHECKPOINT_POLL_INTERVAL {
             looked = due;
-            shared.look();
-            resting.look(&shared);
+            shared.request_due_checkpoints();
+            resting.check_groups(&shared);
         }
         if matches!(shared.env.executor, Executor::Tasks { .. })
             && purged.elapsed() >= shared.cfg.purge_every
@@ -102,10 +102,10 @@ fn purge_once(shared: &HostShared) {
     match shared.env.log.purge_expired() {
         Ok(groups) => {
             for group in groups.into_iter().filter_map(|id| shared.group(id)) {
-                shared.ask_now(&group);
+                shared.force_checkpoint(&group);
             }
         }
-        Err(error) => shared.writer.give_up(&error.what),
+        Err(error) => shared.writer.fail(&error.what),
     }
 }
 

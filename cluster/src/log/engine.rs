@@ -126,9 +126,9 @@ impl protobuf::Message for RawEntry {
     }
 }
 
-struct Raw;
+struct RawEntryExt;
 
-impl MessageExt for Raw {
+impl MessageExt for RawEntryExt {
     type Entry = RawEntry;
 
     fn index(entry: &RawEntry) -> u64 {
@@ -149,16 +149,16 @@ fn region(group: GroupId) -> u64 {
 
 /// The region for tombstones. They need their own, because deleting a group clears its whole
 /// region.
-const LASTING: u64 = 0;
+const TOMBSTONE_REGION: u64 = 0;
 
 /// The raft-engine region and key under which a group's metadata value is stored.
-fn place(group: GroupId, key: MetaKey) -> (u64, Vec<u8>) {
+fn metadata_location(group: GroupId, key: MetaKey) -> (u64, Vec<u8>) {
     let mut name = vec![b's', key as u8];
     if key != MetaKey::Left {
         return (region(group), name);
     }
     name.extend_from_slice(&group.0.to_be_bytes());
-    (LASTING, name)
+    (TOMBSTONE_REGION, name)
 }
 
 fn store_error(doing: &str, error: &Error) -> StoreError {
@@ -192,7 +192,7 @@ impl<F: FileSystem> EngineLog<F> {
         std::fs::create_dir_all(dir)
             .map_err(|e| OpenError::io("creating the log directory", dir, e))?;
         check_lock(dir)?;
-        let torn = scan::cut_torn_tail(dir)?;
+        let torn = scan::truncate_torn_tails(dir)?;
 
         let text = dir.to_str().ok_or_else(|| OpenError::Config {
             name: "dir".to_owned(),
@@ -218,8 +218,8 @@ impl<F: FileSystem> EngineLog<F> {
         let engine = match opened {
             Ok(Ok(engine)) => engine,
             Ok(Err(Error::Io(e))) => return Err(OpenError::io("opening the log", dir, e)),
-            Ok(Err(e)) => return Err(scan::damaged(dir, &e.to_string())),
-            Err(panic) => return Err(scan::damaged(dir, &panic_text(&*panic))),
+            Ok(Err(e)) => return Err(scan::locate_damage(dir, &e.to_string())),
+            Err(panic) => return Err(scan::locate_damage(dir, &panic_text(&*panic))),
         };
         Ok((EngineLog { engine, writing: Mutex::default(), dir: dir.to_owned() }, torn))
     }
@@ -238,14 +238,14 @@ impl<F: FileSystem> EngineLog<F> {
                             ..RawEntry::default()
                         })
                         .collect();
-                    batch.add_entries::<Raw>(region(*group), &raw)?;
+                    batch.add_entries::<RawEntryExt>(region(*group), &raw)?;
                 }
                 Op::Put { group, key, value } => {
-                    let (region, key) = place(*group, *key);
+                    let (region, key) = metadata_location(*group, *key);
                     batch.put(region, key, value.clone())?;
                 }
                 Op::Delete { group, key } => {
-                    let (region, key) = place(*group, *key);
+                    let (region, key) = metadata_location(*group, *key);
                     batch.delete(region, key);
                 }
                 Op::Compact { group, before } => {
@@ -300,7 +300,7 @@ impl<F: FileSystem + 'static> LogStore for EngineLog<F> {
         let doing = || format!("reading entries {from} to {to} of {group}");
         let mut entries = Vec::new();
         let read = catch_unwind(AssertUnwindSafe(|| {
-            self.engine.fetch_entries_to::<Raw>(
+            self.engine.fetch_entries_to::<RawEntryExt>(
                 region(group),
                 from,
                 to,
@@ -323,7 +323,7 @@ impl<F: FileSystem + 'static> LogStore for EngineLog<F> {
     }
 
     fn meta(&self, group: GroupId, key: MetaKey) -> Option<Vec<u8>> {
-        let (region, key) = place(group, key);
+        let (region, key) = metadata_location(group, key);
         self.engine.get(region, &key)
     }
 

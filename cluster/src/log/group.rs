@@ -25,16 +25,16 @@ use tokio::sync::watch;
 const LIMITED_READ_BYTES: usize = 1 << 20;
 /// The log records an entry's index and byte offset about once per this many bytes. Purging uses
 /// these samples to convert the number of bytes to keep into an index.
-const MARK_BYTES: u64 = 64 << 10;
+const SIZE_SAMPLE_INTERVAL_BYTES: u64 = 64 << 10;
 
-struct Cached {
+struct CachedEntry {
     entry: Entry,
     bytes: usize,
 }
 
 struct GroupLogState {
     /// The last vote and log position from before this node left the group, or lost entries.
-    left: Tombstone,
+    tombstone: Tombstone,
     vote: Option<Vote>,
     /// A newer vote that is not on disk yet.
     saving_vote: Option<Vote>,
@@ -44,28 +44,28 @@ struct GroupLogState {
     /// The first index ever appended. It is nonzero only in openraft's test suite.
     start: u64,
     /// A contiguous run of the newest entries, ending at `last`.
-    recent: VecDeque<Cached>,
+    recent: VecDeque<CachedEntry>,
     recent_bytes: usize,
     /// Whether [`MetaKey::End`] is set, because the store still holds truncated entries.
     end_mark: bool,
-    /// Samples of `(index, written_bytes)`, taken about every [`MARK_BYTES`], for converting a size
-    /// into an index.
-    marks: VecDeque<(u64, u64)>,
+    /// Samples of `(index, written_bytes)`, taken about every [`SIZE_SAMPLE_INTERVAL_BYTES`], for
+    /// converting a size into an index.
+    size_samples: VecDeque<(u64, u64)>,
     written_bytes: u64,
 }
 
 impl GroupLogState {
-    fn next(&self) -> u64 {
+    fn next_index(&self) -> u64 {
         self.last.map_or(0, |id| id.index + 1)
     }
 
-    fn first(&self) -> u64 {
+    fn first_index(&self) -> u64 {
         self.purged.map_or(0, |id| id.index + 1).max(self.start)
     }
 
     /// Evicts the oldest entries down to `keep_bytes`. Entries from `keep_from` on stay, as they
     /// may not be stored yet.
-    fn trim_recent(&mut self, keep_bytes: usize, keep_from: u64) {
+    fn trim_cache(&mut self, keep_bytes: usize, keep_from: u64) {
         while self.recent_bytes > keep_bytes
             && let Some(old) = self.recent.pop_front_if(|c| c.entry.log_id.index < keep_from)
         {
@@ -73,31 +73,31 @@ impl GroupLogState {
         }
     }
 
-    fn first_recent(&self) -> u64 {
-        self.recent.front().map_or(self.next(), |c| c.entry.log_id.index)
+    fn first_cached_index(&self) -> u64 {
+        self.recent.front().map_or(self.next_index(), |c| c.entry.log_id.index)
     }
 }
 
 /// A shared handle to a group's log.
 #[derive(Clone)]
 pub struct GroupLog {
-    inner: Arc<Inner>,
+    inner: Arc<GroupLogInner>,
 }
 
-struct Inner {
+struct GroupLogInner {
     group: GroupId,
     writer: LogWriter,
     cache_bytes: usize,
     state: Mutex<GroupLogState>,
     /// Entries before this index are in the store.
     durable: Arc<AtomicU64>,
-    replica: OnceLock<Followed>,
+    replica: OnceLock<ReplicaWatch>,
     /// Whether a purge is waiting for a snapshot to be installed.
     waits: AtomicBool,
 }
 
 /// Watches the replica's applied position and whether it is closing.
-type Followed = (watch::Receiver<Option<Position>>, watch::Receiver<bool>);
+type ReplicaWatch = (watch::Receiver<Option<Position>>, watch::Receiver<bool>);
 
 impl GroupLog {
     /// The bytes appended since the group was opened.
@@ -109,7 +109,7 @@ impl GroupLog {
     pub(crate) fn empty_cache(&self) {
         let mut state = self.inner.state.lock();
         let durable = self.inner.durable.load(Ordering::Acquire);
-        state.trim_recent(0, durable);
+        state.trim_cache(0, durable);
         state.recent.shrink_to_fit();
     }
 
@@ -138,7 +138,7 @@ impl GroupLog {
             .transpose()
             .map_err(|e| damaged(e.to_string()))?;
         let left = mark(MetaKey::Left)
-            .map(|bytes| format::decode_left(&bytes))
+            .map(|bytes| format::decode_tombstone(&bytes))
             .transpose()
             .map_err(|e| damaged(e.to_string()))?
             .unwrap_or_default();
@@ -180,7 +180,7 @@ impl GroupLog {
         }
 
         let state = GroupLogState {
-            left,
+            tombstone: left,
             vote,
             saving_vote: None,
             committed,
@@ -190,12 +190,12 @@ impl GroupLog {
             recent: VecDeque::new(),
             recent_bytes: 0,
             end_mark: end.is_some(),
-            marks: VecDeque::new(),
+            size_samples: VecDeque::new(),
             written_bytes: 0,
         };
         let durable = Arc::new(AtomicU64::new(next));
         Ok(GroupLog {
-            inner: Arc::new(Inner {
+            inner: Arc::new(GroupLogInner {
                 group,
                 writer,
                 cache_bytes,
@@ -210,7 +210,7 @@ impl GroupLog {
     /// Makes purges wait until the replica has applied the entries. openraft purges the entries
     /// that a snapshot covers while it is still being installed, so a crash could otherwise lose
     /// both.
-    pub(crate) fn follow(
+    pub(crate) fn watch_replica(
         &self,
         applied: watch::Receiver<Option<Position>>,
         ending: watch::Receiver<bool>,
@@ -220,7 +220,7 @@ impl GroupLog {
     }
 
     /// Whether openraft is blocked on installing a snapshot, and so cannot respond to requests.
-    pub(crate) fn waits(&self) -> bool {
+    pub(crate) fn is_waiting_for_snapshot(&self) -> bool {
         self.inner.waits.load(Ordering::Acquire)
     }
 
@@ -248,12 +248,12 @@ impl GroupLog {
     }
 
     /// Whether only the caller still holds this log.
-    pub(crate) fn is_let_go(&self) -> bool {
+    pub(crate) fn is_released(&self) -> bool {
         Arc::strong_count(&self.inner) == 1
     }
 
     /// Whether the log still begins with the group's very first entry.
-    pub(crate) fn is_whole(&self) -> bool {
+    pub(crate) fn starts_at_first_entry(&self) -> bool {
         self.inner.state.lock().purged.is_none()
     }
 
@@ -266,31 +266,31 @@ impl GroupLog {
     /// If this node has rejoined the group or lost entries, returns the last entry that it had
     /// before, until the log catches up with it. That entry counted towards majorities, so this
     /// replica must not help elect a candidate whose log ends before it.
-    pub(crate) fn behind_left(&self) -> Option<LogId> {
+    pub(crate) fn catch_up_target(&self) -> Option<LogId> {
         let state = self.inner.state.lock();
-        state.left.last.filter(|left| state.last < Some(*left))
+        state.tombstone.last.filter(|left| state.last < Some(*left))
     }
 
-    /// Makes [`GroupLog::behind_left`] cover `entry`, which this replica once had on its disk.
+    /// Makes [`GroupLog::catch_up_target`] cover `entry`, which this replica once had on its disk.
     /// Returns whether that was necessary.
     pub(crate) fn remember_lost(&self, entry: LogId) -> bool {
         let mut state = self.inner.state.lock();
-        if Some(entry) <= state.last.max(state.left.last) {
+        if Some(entry) <= state.last.max(state.tombstone.last) {
             return false;
         }
-        state.left.last = Some(entry);
+        state.tombstone.last = Some(entry);
         let put = Op::Put {
             group: self.inner.group,
             key: MetaKey::Left,
-            value: format::encode_left(&state.left),
+            value: format::encode_tombstone(&state.tombstone),
         };
         self.inner.writer.write([put], OnDurable::Nobody);
         true
     }
 
     /// Stops the node, because this log contradicts the rest of its group.
-    pub(crate) fn give_up_as_damaged(&self, what: &str) {
-        self.inner.writer.give_up_as_damaged(what);
+    pub(crate) fn fail_as_damaged(&self, what: &str) {
+        self.inner.writer.fail_as_damaged(what);
     }
 
     /// Makes openraft start as a follower if this node led the group when it stopped. A leader that
@@ -305,10 +305,10 @@ impl GroupLog {
 
     /// Builds this replica's tombstone, merged with any earlier one. The vote is saved as
     /// uncommitted, so that a replica that rejoins neither leads nor assumes a leader.
-    pub(crate) fn leave(&self) -> Tombstone {
+    pub(crate) fn to_tombstone(&self) -> Tombstone {
         let state = self.inner.state.lock();
         let given = |vote: Vote| Vote::new(vote.leader_id.term, vote.leader_id.node_id);
-        Tombstone { vote: state.vote.map(given), last: state.last.max(state.left.last) }
+        Tombstone { vote: state.vote.map(given), last: state.last.max(state.tombstone.last) }
     }
 
     /// The latest vote, even if it is not on disk yet.
@@ -330,18 +330,18 @@ impl GroupLog {
     }
 
     /// The last index to purge in order to keep about `keep_bytes` of log before `covered`.
-    pub(crate) fn purge_upto(&self, covered: u64, keep_bytes: u64) -> u64 {
+    pub(crate) fn last_index_to_purge(&self, covered: u64, keep_bytes: u64) -> u64 {
         if keep_bytes == 0 {
             return covered;
         }
         let state = self.inner.state.lock();
-        let before = state.marks.iter().rev().find(|(index, _)| *index <= covered);
+        let before = state.size_samples.iter().rev().find(|(index, _)| *index <= covered);
         let upto_covered = before.map_or(state.written_bytes, |(_, bytes)| *bytes);
         let limit = upto_covered.saturating_sub(keep_bytes);
-        // Entries written before the group was opened have no samples in `marks`, so their size is
-        // unknown. They are purged only once newer entries fill `keep_bytes`.
+        // Entries written before the group was opened have no samples in `size_samples`, so their
+        // size is unknown. They are purged only once newer entries fill `keep_bytes`.
         state
-            .marks
+            .size_samples
             .iter()
             .rev()
             .find(|(_, bytes)| *bytes <= limit)
@@ -357,13 +357,13 @@ impl GroupLog {
         // Hold the lock while reading the store, or a concurrent truncation could mix old and new
         // entries.
         let state = self.inner.state.lock();
-        let from = from.max(state.first());
-        let to = to.min(state.next());
+        let from = from.max(state.first_index());
+        let to = to.min(state.next_index());
         if from >= to {
             return Ok(Vec::new());
         }
 
-        let first_recent = state.first_recent();
+        let first_recent = state.first_cached_index();
         let mut entries = Vec::with_capacity(usize::try_from(to - from).unwrap_or(0).min(1024));
         let mut left = max_bytes;
         if from < first_recent {

@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 
 const MAGIC: &[u8] = b"RAFT-LOG-FILE-HEADER-9986AB3E47F320B394C8E84916EB0ED5";
 /// Magic, version, alignment.
-const FILE_HEADER: usize = MAGIC.len() + 16;
-const RECORD_HEADER: usize = 16;
-const CHECKSUM: usize = 4;
+const FILE_HEADER_BYTES: usize = MAGIC.len() + 16;
+const RECORD_HEADER_BYTES: usize = 16;
+const CHECKSUM_BYTES: usize = 4;
 
 /// An incomplete final write that was truncated from the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,14 +74,14 @@ struct Record {
 }
 
 /// Reads the record at `offset`, or returns `None` if it is incomplete or invalid.
-fn record(data: &[u8], offset: usize, number: u64) -> Option<Record> {
-    let head = data.get(offset..offset + RECORD_HEADER)?;
+fn read_record(data: &[u8], offset: usize, number: u64) -> Option<Record> {
+    let head = data.get(offset..offset + RECORD_HEADER_BYTES)?;
     let length_and_type = u64::from_be_bytes(head[..8].try_into().ok()?);
     let footer_at = usize::try_from(u64::from_be_bytes(head[8..].try_into().ok()?)).ok()?;
     let bytes = usize::try_from(length_and_type >> 8).ok()?;
     if length_and_type & 0xff > 1
-        || footer_at < RECORD_HEADER
-        || footer_at.checked_add(CHECKSUM)? >= bytes
+        || footer_at < RECORD_HEADER_BYTES
+        || footer_at.checked_add(CHECKSUM_BYTES)? >= bytes
     {
         return None;
     }
@@ -89,52 +89,52 @@ fn record(data: &[u8], offset: usize, number: u64) -> Option<Record> {
     let footer = &whole[footer_at..];
     // The checksum includes the low 32 bits of the file number, so a record from another file fails
     // it.
-    if check_sum(footer)? ^ (number & 0xffff_ffff) as u32 != stored_sum(footer)? {
+    if check_sum(footer)? ^ (number & 0xffff_ffff) as u32 != stored_checksum(footer)? {
         return None;
     }
-    let entries = &whole[RECORD_HEADER..footer_at];
-    if !entries.is_empty() && check_sum(entries)? != stored_sum(entries)? {
+    let entries = &whole[RECORD_HEADER_BYTES..footer_at];
+    if !entries.is_empty() && check_sum(entries)? != stored_checksum(entries)? {
         return None;
     }
     let mut last = BTreeMap::new();
-    last_indexes(&footer[..footer.len() - CHECKSUM], &mut last)?;
+    read_last_indexes(&footer[..footer.len() - CHECKSUM_BYTES], &mut last)?;
     Some(Record { bytes, last })
 }
 
 fn check_sum(block: &[u8]) -> Option<u32> {
-    Some(crc32fast::hash(block.get(..block.len().checked_sub(CHECKSUM)?)?))
+    Some(crc32fast::hash(block.get(..block.len().checked_sub(CHECKSUM_BYTES)?)?))
 }
 
-fn stored_sum(block: &[u8]) -> Option<u32> {
-    let at = block.len().checked_sub(CHECKSUM)?;
+fn stored_checksum(block: &[u8]) -> Option<u32> {
+    let at = block.len().checked_sub(CHECKSUM_BYTES)?;
     Some(u32::from_le_bytes(block[at..].try_into().ok()?))
 }
 
 /// Parses a record's footer, and updates `last` with each group's last index.
-fn last_indexes(mut footer: &[u8], last: &mut BTreeMap<GroupId, u64>) -> Option<()> {
-    let count = number(&mut footer)?;
+fn read_last_indexes(mut footer: &[u8], last: &mut BTreeMap<GroupId, u64>) -> Option<()> {
+    let count = read_varint(&mut footer)?;
     for _ in 0..count {
-        let group = number(&mut footer)?.checked_sub(1).map(GroupId);
-        match byte(&mut footer)? {
+        let group = read_varint(&mut footer)?.checked_sub(1).map(GroupId);
+        match read_byte(&mut footer)? {
             1 => {
-                let entries = number(&mut footer)?;
+                let entries = read_varint(&mut footer)?;
                 if entries > 0 {
-                    let first = number(&mut footer)?;
+                    let first = read_varint(&mut footer)?;
                     for _ in 0..entries {
-                        number(&mut footer)?;
+                        read_varint(&mut footer)?;
                     }
                     last.insert(group?, first.checked_add(entries - 1)?);
                 }
             }
             2 => {
-                if byte(&mut footer)? == 2 {
-                    number(&mut footer)?;
+                if read_byte(&mut footer)? == 2 {
+                    read_varint(&mut footer)?;
                 }
             }
             3 => {
-                let put = byte(&mut footer)? == 1;
+                let put = read_byte(&mut footer)? == 1;
                 for _ in 0..if put { 2 } else { 1 } {
-                    let length = usize::try_from(number(&mut footer)?).ok()?;
+                    let length = usize::try_from(read_varint(&mut footer)?).ok()?;
                     footer = footer.get(length..)?;
                 }
             }
@@ -144,16 +144,16 @@ fn last_indexes(mut footer: &[u8], last: &mut BTreeMap<GroupId, u64>) -> Option<
     Some(())
 }
 
-fn byte(bytes: &mut &[u8]) -> Option<u8> {
+fn read_byte(bytes: &mut &[u8]) -> Option<u8> {
     let (first, rest) = bytes.split_first()?;
     *bytes = rest;
     Some(*first)
 }
 
-fn number(bytes: &mut &[u8]) -> Option<u64> {
+fn read_varint(bytes: &mut &[u8]) -> Option<u64> {
     let mut value = 0;
     for shift in (0..64).step_by(7) {
-        let next = byte(bytes)?;
+        let next = read_byte(bytes)?;
         value |= u64::from(next & 0x7f) << shift;
         if next & 0x80 == 0 {
             return Some(value);
@@ -163,7 +163,7 @@ fn number(bytes: &mut &[u8]) -> Option<u64> {
 }
 
 /// The files of a log, in order.
-pub(crate) fn files(dir: &Path) -> Result<Vec<(FileQueue, u64, PathBuf)>, OpenError> {
+pub(crate) fn list_log_files(dir: &Path) -> Result<Vec<(FileQueue, u64, PathBuf)>, OpenError> {
     let listed =
         std::fs::read_dir(dir).map_err(|e| OpenError::io("listing the log directory", dir, e))?;
     let mut found = Vec::new();
@@ -196,18 +196,18 @@ fn is_header(header: &[u8]) -> bool {
 }
 
 /// Scans a whole file.
-pub(crate) fn file(row: FileQueue, number: u64, path: &Path) -> Result<FileScan, OpenError> {
+pub(crate) fn scan_file(row: FileQueue, number: u64, path: &Path) -> Result<FileScan, OpenError> {
     let data = std::fs::read(path).map_err(|e| OpenError::io("reading the log", path, e))?;
     let mut good = 0;
     let mut last = BTreeMap::new();
-    if data.get(..FILE_HEADER).is_some_and(is_header) {
-        good = FILE_HEADER;
-        while let Some(found) = record(&data, good, number) {
+    if data.get(..FILE_HEADER_BYTES).is_some_and(is_header) {
+        good = FILE_HEADER_BYTES;
+        while let Some(found) = read_record(&data, good, number) {
             good += found.bytes;
             last.extend(found.last);
         }
     }
-    let rest = rest(&data, good, number);
+    let rest = classify_tail(&data, good, number);
     Ok(FileScan {
         path: path.to_owned(),
         row,
@@ -219,7 +219,7 @@ pub(crate) fn file(row: FileQueue, number: u64, path: &Path) -> Result<FileScan,
     })
 }
 
-fn rest(data: &[u8], good: usize, number: u64) -> FileTail {
+fn classify_tail(data: &[u8], good: usize, number: u64) -> FileTail {
     if good == data.len() {
         return FileTail::Nothing;
     }
@@ -231,8 +231,8 @@ fn rest(data: &[u8], good: usize, number: u64) -> FileTail {
     let mut last = BTreeMap::new();
     // A good record begins with the high bytes of its length, which are zero for anything below 4
     // GiB.
-    while at + RECORD_HEADER < end {
-        match record(data, at, number) {
+    while at + RECORD_HEADER_BYTES < end {
+        match read_record(data, at, number) {
             Some(found) => {
                 next_good.get_or_insert(at as u64);
                 last.extend(found.last);
@@ -251,8 +251,8 @@ fn rest(data: &[u8], good: usize, number: u64) -> FileTail {
 ///
 /// # Errors
 /// [`OpenError::Damaged`] if valid records follow an invalid one. The file is left unchanged.
-pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
-    let files = files(dir)?;
+pub(crate) fn truncate_torn_tails(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
+    let files = list_log_files(dir)?;
 
     // raft-engine would silently ignore everything before a missing file.
     for pair in files.windows(2) {
@@ -278,7 +278,7 @@ pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
         let Some((_, number, path)) = files.iter().rev().find(|(r, ..)| *r == row) else {
             continue;
         };
-        let scan = file(row, *number, path)?;
+        let scan = scan_file(row, *number, path)?;
         let bytes = match scan.rest {
             // The disk filled up just after this file was created. If it is the only file, it may
             // have been wiped instead.
@@ -286,19 +286,19 @@ pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
             FileTail::Nothing => continue,
             FileTail::Reserved => 0,
             FileTail::Torn { bytes } => bytes,
-            FileTail::Damaged { .. } => return Err(file_damaged(&scan)),
+            FileTail::Damaged { .. } => return Err(damaged_file_error(&scan)),
         };
 
         if scan.good_bytes == 0 {
             // The header is synced before the first record, so a longer file with a bad header is
             // corrupt rather than torn.
-            if bytes as usize > FILE_HEADER {
-                return Err(file_damaged(&scan));
+            if bytes as usize > FILE_HEADER_BYTES {
+                return Err(damaged_file_error(&scan));
             }
             std::fs::remove_file(path)
                 .map_err(|e| OpenError::io("removing an unfinished log file", path, e))?;
         } else {
-            cut(path, scan.good_bytes)?;
+            truncate_file(path, scan.good_bytes)?;
         }
         if bytes > 0 {
             tracing::warn!(file = %path.display(), offset = scan.good_bytes, bytes, "truncated a torn record at the end of the log");
@@ -312,7 +312,7 @@ pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
     Ok(torn)
 }
 
-pub(crate) fn cut(path: &Path, bytes: u64) -> Result<(), OpenError> {
+pub(crate) fn truncate_file(path: &Path, bytes: u64) -> Result<(), OpenError> {
     let file = OpenOptions::new()
         .write(true)
         .open(path)
@@ -328,15 +328,15 @@ pub(crate) fn sync(path: &Path) -> Result<(), OpenError> {
 }
 
 /// Locates the first corruption in `dir`, which raft-engine's error `why` does not do.
-pub(crate) fn damaged(dir: &Path, why: &str) -> OpenError {
-    let scans = files(dir)
-        .and_then(|files| files.iter().map(|(row, n, path)| file(*row, *n, path)).collect());
+pub(crate) fn locate_damage(dir: &Path, why: &str) -> OpenError {
+    let scans = list_log_files(dir)
+        .and_then(|files| files.iter().map(|(row, n, path)| scan_file(*row, *n, path)).collect());
     let scans: Vec<FileScan> = match scans {
         Ok(scans) => scans,
         Err(e) => return e,
     };
     match scans.iter().find(|scan| scan.rest != FileTail::Nothing) {
-        Some(scan) => file_damaged(scan),
+        Some(scan) => damaged_file_error(scan),
         None => OpenError::Damaged {
             what: format!("the log files are intact but inconsistent with each other ({why})"),
             where_: dir.display().to_string(),
@@ -346,7 +346,7 @@ pub(crate) fn damaged(dir: &Path, why: &str) -> OpenError {
     }
 }
 
-fn file_damaged(scan: &FileScan) -> OpenError {
+fn damaged_file_error(scan: &FileScan) -> OpenError {
     let behind = match &scan.rest {
         FileTail::Damaged { next_good, .. } => {
             format!(", followed by valid records at offset {next_good}")
@@ -379,26 +379,26 @@ mod tests {
         assert!(is_header(&header));
         std::fs::write(made(1), &header).unwrap();
         std::fs::write(made(2), b"").unwrap();
-        assert_eq!(cut_torn_tail(folder.path()).unwrap().len(), 0);
+        assert_eq!(truncate_torn_tails(folder.path()).unwrap().len(), 0);
         assert!(made(1).exists() && !made(2).exists());
         // A file with only a header is kept.
-        assert_eq!(cut_torn_tail(folder.path()).unwrap().len(), 0);
+        assert_eq!(truncate_torn_tails(folder.path()).unwrap().len(), 0);
         assert_eq!(std::fs::read(made(1)).unwrap(), header);
         // A wiped log must not be mistaken for a new one.
         std::fs::write(made(1), b"").unwrap();
-        assert_eq!(cut_torn_tail(folder.path()).unwrap().len(), 0);
+        assert_eq!(truncate_torn_tails(folder.path()).unwrap().len(), 0);
         assert!(made(1).exists());
     }
 
     #[test]
     fn a_record_with_an_invalid_footer_offset_is_rejected() {
         // A length of 64 and a valid type, but a footer offset that is out of range.
-        for footer_at in [u64::MAX, u64::MAX - 3, u64::MAX - CHECKSUM as u64, 60, 0] {
+        for footer_at in [u64::MAX, u64::MAX - 3, u64::MAX - CHECKSUM_BYTES as u64, 60, 0] {
             let mut data = vec![0xab; 64];
             data[..8].copy_from_slice(&(64_u64 << 8).to_be_bytes());
             data[8..16].copy_from_slice(&footer_at.to_be_bytes());
-            assert!(record(&data, 0, 1).is_none(), "footer at {footer_at}");
-            assert_eq!(rest(&data, 0, 1), FileTail::Torn { bytes: 64 });
+            assert!(read_record(&data, 0, 1).is_none(), "footer at {footer_at}");
+            assert_eq!(classify_tail(&data, 0, 1), FileTail::Torn { bytes: 64 });
         }
     }
 }

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// The extension of rewrite files.
-const REWRITTEN: &str = "rewrite";
+const REWRITE_EXTENSION: &str = "rewrite";
 
 pub(crate) struct SyncedRewrites<F>(pub Arc<F>);
 
@@ -20,10 +20,10 @@ pub(crate) struct OpenFile<H> {
 }
 
 impl<H> OpenFile<H> {
-    fn of(path: &Path, handle: H) -> OpenFile<H> {
+    fn new(path: &Path, handle: H) -> OpenFile<H> {
         OpenFile {
             handle: Arc::new(handle),
-            rewritten: path.extension().is_some_and(|e| e == REWRITTEN),
+            rewritten: path.extension().is_some_and(|e| e == REWRITE_EXTENSION),
         }
     }
 }
@@ -84,12 +84,12 @@ impl<F: FileSystem> FileSystem for SyncedRewrites<F> {
 
     fn create<P: AsRef<Path>>(&self, path: P) -> Result<Self::Handle> {
         let handle = self.0.create(&path)?;
-        Ok(OpenFile::of(path.as_ref(), handle))
+        Ok(OpenFile::new(path.as_ref(), handle))
     }
 
     fn open<P: AsRef<Path>>(&self, path: P, permission: Permission) -> Result<Self::Handle> {
         let handle = self.0.open(&path, permission)?;
-        Ok(OpenFile::of(path.as_ref(), handle))
+        Ok(OpenFile::new(path.as_ref(), handle))
     }
 
     fn delete<P: AsRef<Path>>(&self, path: P) -> Result<()> {
@@ -120,11 +120,11 @@ mod tests {
 
     /// Notes the size of a file at each of its syncs.
     #[derive(Default)]
-    struct Noting(Arc<Mutex<Vec<usize>>>);
+    struct SyncRecordingFileSystem(Arc<Mutex<Vec<usize>>>);
 
-    struct Noted(Arc<RealHandle>, Arc<Mutex<Vec<usize>>>);
+    struct SyncRecordingHandle(Arc<RealHandle>, Arc<Mutex<Vec<usize>>>);
 
-    impl Handle for Noted {
+    impl Handle for SyncRecordingHandle {
         fn truncate(&self, offset: usize) -> Result<()> {
             self.0.truncate(offset)
         }
@@ -137,18 +137,22 @@ mod tests {
         }
     }
 
-    impl FileSystem for Noting {
-        type Handle = Noted;
+    impl FileSystem for SyncRecordingFileSystem {
+        type Handle = SyncRecordingHandle;
         type Reader = <DefaultFileSystem as FileSystem>::Reader;
         type Writer = <DefaultFileSystem as FileSystem>::Writer;
 
-        fn create<P: AsRef<Path>>(&self, path: P) -> Result<Noted> {
+        fn create<P: AsRef<Path>>(&self, path: P) -> Result<SyncRecordingHandle> {
             let real = DefaultFileSystem.create(path)?;
-            Ok(Noted(Arc::new(real), self.0.clone()))
+            Ok(SyncRecordingHandle(Arc::new(real), self.0.clone()))
         }
-        fn open<P: AsRef<Path>>(&self, path: P, permission: Permission) -> Result<Noted> {
+        fn open<P: AsRef<Path>>(
+            &self,
+            path: P,
+            permission: Permission,
+        ) -> Result<SyncRecordingHandle> {
             let real = DefaultFileSystem.open(path, permission)?;
-            Ok(Noted(Arc::new(real), self.0.clone()))
+            Ok(SyncRecordingHandle(Arc::new(real), self.0.clone()))
         }
         fn delete<P: AsRef<Path>>(&self, path: P) -> Result<()> {
             DefaultFileSystem.delete(path)
@@ -156,10 +160,10 @@ mod tests {
         fn rename<P: AsRef<Path>>(&self, from: P, to: P) -> Result<()> {
             DefaultFileSystem.rename(from, to)
         }
-        fn new_reader(&self, handle: Arc<Noted>) -> Result<Self::Reader> {
+        fn new_reader(&self, handle: Arc<SyncRecordingHandle>) -> Result<Self::Reader> {
             DefaultFileSystem.new_reader(handle.0.clone())
         }
-        fn new_writer(&self, handle: Arc<Noted>) -> Result<Self::Writer> {
+        fn new_writer(&self, handle: Arc<SyncRecordingHandle>) -> Result<Self::Writer> {
             DefaultFileSystem.new_writer(handle.0.clone())
         }
     }
@@ -168,7 +172,7 @@ mod tests {
     fn only_rewritten_entries_are_synced_write_by_write() {
         let dir = tempfile::tempdir().expect("a folder");
         for (name, syncs) in [("1.raftlog", vec![]), ("1.rewrite", vec![3, 5])] {
-            let noting = Noting::default();
+            let noting = SyncRecordingFileSystem::default();
             let noted = noting.0.clone();
             let system = SyncedRewrites(Arc::new(noting));
             let file = system.create(dir.path().join(name)).expect("a file");

@@ -21,7 +21,7 @@ use tokio::sync::{Notify, oneshot, watch};
 
 /// The maximum size of a batch, unless a single change is larger. raft-engine limits a write to 2
 /// GiB, which the entries of all groups together could exceed.
-const GATHERED_BYTES: usize = 64 << 20;
+const MAX_BATCH_BYTES: usize = 64 << 20;
 
 /// Whom to notify when a change is durable.
 pub(crate) enum OnDurable {
@@ -89,7 +89,7 @@ impl Queue {
     }
 }
 
-struct Shared {
+struct WriterShared {
     queue: Mutex<Queue>,
     /// Wakes the writer when it runs as a thread.
     work: Condvar,
@@ -104,12 +104,12 @@ struct Shared {
 /// Hands changes to the writer. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct LogWriter {
-    shared: Arc<Shared>,
+    shared: Arc<WriterShared>,
 }
 
 /// Ends the writer when dropped, without writing what is still queued.
 pub(crate) struct WriterGuard {
-    shared: Arc<Shared>,
+    shared: Arc<WriterShared>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -137,7 +137,7 @@ impl LogWriter {
         stats: Arc<LogStats>,
         failed: watch::Sender<Option<Failure>>,
     ) -> std::io::Result<(Self, WriterGuard)> {
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(WriterShared {
             queue: Mutex::default(),
             work: Condvar::new(),
             work_task: Notify::new(),
@@ -212,13 +212,13 @@ impl LogWriter {
 
     /// Discards a closed group's buffered commit position. Writing it after the group's deletion
     /// would resurrect the group.
-    pub(crate) fn drop_mark(&self, group: GroupId) {
+    pub(crate) fn drop_commit_mark(&self, group: GroupId) {
         self.shared.queue.lock().marks.remove(&group);
     }
 
     /// Writes any buffered commit positions now, unless a write that will include them is already
     /// queued.
-    pub(crate) fn write_marks(&self) {
+    pub(crate) fn write_commit_marks(&self) {
         let mut queue = self.shared.queue.lock();
         if queue.state == WriterState::Open && !queue.marks.is_empty() && !queue.has_work() {
             queue.write_marks = true;
@@ -227,13 +227,13 @@ impl LogWriter {
     }
 
     /// Stops the writer permanently after a storage failure outside a write.
-    pub(crate) fn give_up(&self, what: &str) {
+    pub(crate) fn fail(&self, what: &str) {
         self.shared.fail(what);
         self.shared.wake();
     }
 
     /// Stops the writer permanently, because the stored data contradicts that of the other nodes.
-    pub(crate) fn give_up_as_damaged(&self, what: &str) {
+    pub(crate) fn fail_as_damaged(&self, what: &str) {
         let failure = Failure {
             what: what.to_owned(),
             where_: self.shared.store.place(),
@@ -266,14 +266,14 @@ struct Batch {
     done: Vec<OnDurable>,
 }
 
-impl Shared {
+impl WriterShared {
     fn wake(&self) {
         self.work.notify_one();
         self.work_task.notify_one();
     }
 
     /// Returns the next batch, `None` if the queue is empty, or `Err` if the writer must stop.
-    fn take(queue: &mut Queue) -> Result<Option<Batch>, ()> {
+    fn take_batch(queue: &mut Queue) -> Result<Option<Batch>, ()> {
         match queue.state {
             WriterState::Abandoned | WriterState::Failed(_) => return Err(()),
             WriterState::Closing if !queue.has_work() => return Err(()),
@@ -284,7 +284,7 @@ impl Shared {
         let mut bytes = 0;
         while let Some(change) = queue.changes.pop_front() {
             bytes += change.ops.iter().map(Op::entry_bytes).sum::<usize>();
-            if bytes > GATHERED_BYTES && !batch.done.is_empty() {
+            if bytes > MAX_BATCH_BYTES && !batch.done.is_empty() {
                 queue.changes.push_front(change);
                 return Ok(Some(batch));
             }
@@ -303,7 +303,7 @@ impl Shared {
     fn run_thread(&self) {
         let mut queue = self.queue.lock();
         loop {
-            match Self::take(&mut queue) {
+            match Self::take_batch(&mut queue) {
                 Err(()) => break,
                 Ok(None) => {
                     self.work.wait(&mut queue);
@@ -322,7 +322,7 @@ impl Shared {
 
     async fn run_task(&self, write_takes: &(dyn Fn() -> std::time::Duration + Send + Sync)) {
         loop {
-            let next = Self::take(&mut self.queue.lock());
+            let next = Self::take_batch(&mut self.queue.lock());
             match next {
                 Err(()) => break,
                 Ok(None) => self.work_task.notified().await,
@@ -356,7 +356,7 @@ impl Shared {
     }
 
     fn notify(&self, batch: Batch, written: Result<(), StoreError>, took: std::time::Duration) {
-        self.stats.wrote(&batch.ops, took);
+        self.stats.record_write(&batch.ops, took);
         let result = match written {
             Ok(()) => {
                 self.store.settle();
@@ -430,7 +430,7 @@ mod tests {
 
     /// Queues five 30 MiB appends and a commit mark before the writer runs. Returns whether each
     /// append succeeded.
-    async fn queue_much(log: &Arc<SimLog>) -> Vec<bool> {
+    async fn queue_large_appends(log: &Arc<SimLog>) -> Vec<bool> {
         let executor = Executor::Tasks { write_takes: Arc::new(|| Duration::from_millis(1)) };
         let failed = watch::Sender::new(None);
         let (writer, _guard) =
@@ -452,13 +452,13 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_large_queue_is_split_into_batches_with_commit_marks_last() {
         let log = Arc::new(SimLog::new());
-        assert_eq!(queue_much(&log).await, [true; 5]);
+        assert_eq!(queue_large_appends(&log).await, [true; 5]);
         assert_eq!((log.writes(), log.bounds(GroupId(1))), (3, Some((0, 4))));
         assert!(log.meta(GroupId(1), MetaKey::Committed).is_some());
 
         let log = Arc::new(SimLog::new());
         log.fail_after(2);
-        assert_eq!(queue_much(&log).await, [true, true, true, true, false]);
+        assert_eq!(queue_large_appends(&log).await, [true, true, true, true, false]);
         assert_eq!(log.meta(GroupId(1), MetaKey::Committed), None);
     }
 }

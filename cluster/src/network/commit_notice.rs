@@ -18,13 +18,13 @@ use tokio::time::Instant;
 /// A commit notice is answered locally only if the follower accepted an append this recently.
 /// openraft treats the local response as a sign of life, so it may detect a dead follower this much
 /// later.
-const CONFIRMED_WITHIN: Duration = Duration::from_millis(50);
+const MAX_CONFIRMATION_AGE: Duration = Duration::from_millis(50);
 /// How long a commit notice waits for an append to replace it. Followers apply the last entry of a
 /// burst this much later.
-pub(crate) const DEFERRED_FOR: Duration = Duration::from_millis(20);
+pub(crate) const COMMIT_NOTICE_DELAY: Duration = Duration::from_millis(20);
 
 /// An append that the follower has accepted.
-pub(super) struct Confirmed {
+pub(super) struct ConfirmedAppend {
     pub vote: Vote,
     pub last: Option<LogId>,
     pub committed: Option<LogId>,
@@ -34,12 +34,12 @@ pub(super) struct Confirmed {
 /// The commit notices to one follower.
 #[derive(Default)]
 pub(super) struct CommitNotices {
-    confirmed: Option<Confirmed>,
+    confirmed: Option<ConfirmedAppend>,
     deferred: Option<JoinHandle<()>>,
 }
 
 impl CommitNotices {
-    pub(super) fn confirm(&mut self, confirmed: Confirmed) {
+    pub(super) fn confirm(&mut self, confirmed: ConfirmedAppend) {
         self.confirmed = Some(confirmed);
     }
 
@@ -54,14 +54,14 @@ impl CommitNotices {
             rpc.entries.is_empty()
                 && (rpc.vote, rpc.prev_log_id) == (confirmed.vote, confirmed.last)
                 && rpc.leader_commit > confirmed.committed
-                && confirmed.sent.elapsed() < CONFIRMED_WITHIN
+                && confirmed.sent.elapsed() < MAX_CONFIRMATION_AGE
         })
     }
 
     /// Runs `send` later, unless another append comes first.
     pub(super) fn defer(&mut self, send: impl Future<Output = ()> + Send + 'static) {
         self.deferred = Some(tokio::spawn(async move {
-            tokio::time::sleep(DEFERRED_FOR).await;
+            tokio::time::sleep(COMMIT_NOTICE_DELAY).await;
             send.await;
         }));
     }
@@ -72,25 +72,25 @@ mod tests {
     use super::*;
     use tokio::sync::oneshot;
 
-    fn at(index: u64) -> Option<LogId> {
+    fn log_id_at(index: u64) -> Option<LogId> {
         Some(LogId::new(openraft::CommittedLeaderId::new(1, 1), index))
     }
 
-    fn empty(term: u64, prev: u64, committed: u64) -> AppendEntriesRequest<TypeConfig> {
+    fn empty_append(term: u64, prev: u64, committed: u64) -> AppendEntriesRequest<TypeConfig> {
         AppendEntriesRequest {
             vote: Vote::new_committed(term, 1),
-            prev_log_id: at(prev),
-            leader_commit: at(committed),
+            prev_log_id: log_id_at(prev),
+            leader_commit: log_id_at(committed),
             entries: Vec::new(),
         }
     }
 
-    fn confirmed() -> CommitNotices {
+    fn confirmed_notices() -> CommitNotices {
         let mut notices = CommitNotices::default();
-        notices.confirm(Confirmed {
+        notices.confirm(ConfirmedAppend {
             vote: Vote::new_committed(1, 1),
-            last: at(5),
-            committed: at(4),
+            last: log_id_at(5),
+            committed: log_id_at(4),
             sent: Instant::now(),
         });
         notices
@@ -98,19 +98,19 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn only_one_commit_notice_is_deferred_and_only_after_a_recent_confirmation() {
-        let notice = empty(1, 5, 5);
-        let mut notices = confirmed();
+        let notice = empty_append(1, 5, 5);
+        let mut notices = confirmed_notices();
         assert!(notices.may_defer(&notice));
         assert!(
             !notices.may_defer(&notice),
             "a follower that is cut off now is missed at the next heartbeat"
         );
         assert!(!CommitNotices::default().may_defer(&notice), "the check of a read");
-        for other in [empty(1, 5, 4), empty(2, 5, 5), empty(1, 6, 6)] {
-            assert!(!confirmed().may_defer(&other), "{other:?}");
+        for other in [empty_append(1, 5, 4), empty_append(2, 5, 5), empty_append(1, 6, 6)] {
+            assert!(!confirmed_notices().may_defer(&other), "{other:?}");
         }
-        let mut old = confirmed();
-        tokio::time::sleep(CONFIRMED_WITHIN).await;
+        let mut old = confirmed_notices();
+        tokio::time::sleep(MAX_CONFIRMATION_AGE).await;
         assert!(!old.may_defer(&notice));
     }
 
@@ -121,7 +121,7 @@ mod tests {
             let (send, sent) = oneshot::channel();
             notices.defer(async { send.send(()).expect("it is waited for") });
             if replaced {
-                notices.may_defer(&empty(1, 5, 5));
+                notices.may_defer(&empty_append(1, 5, 5));
             }
             drop(notices);
             assert_eq!(sent.await.is_err(), replaced);

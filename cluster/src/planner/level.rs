@@ -2,9 +2,9 @@
 //! node to one that holds at least two fewer. If no direct move is possible, a chain of moves
 //! through other nodes is used.
 
-use super::places::{Places, Shard};
+use super::places::{Assignment, ShardPlacement};
 use crate::id::NodeId;
-use crate::ring::tolerated;
+use crate::ring::tolerated_load_range;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,21 +31,22 @@ struct Step {
 
 /// Balances the load by redirecting moves that are already planned. Adds new moves only if a node's
 /// load is still outside the tolerance.
-pub(super) fn level(places: &mut Places<'_, '_>) {
+pub(super) fn balance_load(places: &mut Assignment<'_, '_>) {
     even_out(places, Cost::Free);
-    let tolerated = tolerated(places.loads.values().sum(), places.loads.len());
+    let tolerated = tolerated_load_range(places.loads.values().sum(), places.loads.len());
     if !places.loads.values().all(|load| tolerated.contains(load)) {
         even_out(places, Cost::Owner);
     }
 }
 
-fn even_out(places: &mut Places<'_, '_>, limit: Cost) {
+fn even_out(places: &mut Assignment<'_, '_>, limit: Cost) {
     // The loop terminates, because each chain of moves reduces the sum of the squared loads.
     let mut stuck = BTreeSet::new();
     loop {
         // Among equally loaded nodes, pick one that is the destination of a planned move, because
         // redirecting that move costs nothing.
-        let gaining: BTreeSet<&NodeId> = places.shards.iter().flat_map(Shard::added).collect();
+        let gaining: BTreeSet<&NodeId> =
+            places.shards.iter().flat_map(ShardPlacement::added).collect();
         let Some((&from, _)) = places
             .loads
             .iter()
@@ -56,7 +57,9 @@ fn even_out(places: &mut Places<'_, '_>, limit: Cost) {
         };
         // A node that cannot shed load now is not tried again, since later moves between less
         // loaded nodes cannot change that.
-        if !path(places, from, limit).is_some_and(|steps| take(places, &steps)) {
+        if !find_move_chain(places, from, limit)
+            .is_some_and(|steps| try_apply_steps(places, &steps))
+        {
             stuck.insert(from);
         }
     }
@@ -74,7 +77,7 @@ fn cost(before: &[NodeId], from: NodeId, to: NodeId) -> Cost {
 
 /// Finds the shortest chain of moves from `start` to a node whose load is lower by at least two, by
 /// breadth-first search.
-fn path(places: &Places<'_, '_>, start: NodeId, limit: Cost) -> Option<Vec<Step>> {
+fn find_move_chain(places: &Assignment<'_, '_>, start: NodeId, limit: Cost) -> Option<Vec<Step>> {
     let is_end = |node: &NodeId| places.loads[node] + 2 <= places.loads[&start];
     places.loads.keys().find(|node| is_end(node))?;
 
@@ -122,7 +125,7 @@ fn path(places: &Places<'_, '_>, start: NodeId, limit: Cost) -> Option<Vec<Step>
 }
 
 /// Takes all steps, or none if two of them conflict in the same shard.
-fn take(places: &mut Places<'_, '_>, steps: &[Step]) -> bool {
+fn try_apply_steps(places: &mut Assignment<'_, '_>, steps: &[Step]) -> bool {
     for (taken, step) in steps.iter().enumerate() {
         if !places.replacements(step.shard, step.from).contains(&step.to) {
             for step in steps[..taken].iter().rev() {

@@ -6,30 +6,30 @@ use crate::layout::Layout;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of upcoming moves from which the best is chosen.
-const LOOK_AHEAD: usize = 1024;
+const LOOKAHEAD_MOVES: usize = 1024;
 
 /// The reason for a move, most urgent first.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Need {
+enum MoveReason {
     /// The shard has too few replicas. The value is its number of live ones.
-    Lacks(usize),
+    MissingReplicas(usize),
     /// A replica must leave its node.
-    Leaves,
+    NodeLeaving,
     /// The move improves the balance.
-    Evens,
+    Balance,
     /// Only the order of the voters changes.
-    Prefers,
+    PreferredOwner,
 }
 
 /// The moves that turn `before` into `after`, most urgent first.
-pub(super) fn moves(
+pub(super) fn ordered_moves(
     before: &Layout,
     after: &[Vec<NodeId>],
     dead: &BTreeSet<NodeId>,
     usable: &[NodeId],
     replicas: usize,
 ) -> Vec<Move> {
-    let mut by_need: BTreeMap<Need, Vec<Move>> = BTreeMap::new();
+    let mut by_need: BTreeMap<MoveReason, Vec<Move>> = BTreeMap::new();
     for (voters, number) in after.iter().zip(0..) {
         let shard = ShardId(number);
         let old = before.voters(ShardId(number));
@@ -45,13 +45,13 @@ pub(super) fn moves(
 
         let live = old.iter().filter(|voter| !dead.contains(voter)).count();
         let need = if !add.is_empty() && live < replicas {
-            Need::Lacks(live)
+            MoveReason::MissingReplicas(live)
         } else if remove.iter().any(|node| !usable.contains(node)) {
-            Need::Leaves
+            MoveReason::NodeLeaving
         } else if !(add.is_empty() && remove.is_empty()) {
-            Need::Evens
+            MoveReason::Balance
         } else {
-            Need::Prefers
+            MoveReason::PreferredOwner
         };
         let voters = voters.clone();
         by_need.entry(need).or_default().push(Move { shard, add, remove, voters });
@@ -82,7 +82,7 @@ pub(super) fn moves(
                 (target_load - source_load, owners, next.shard)
             };
             let Some((place, _)) =
-                remaining.iter().take(LOOK_AHEAD).enumerate().min_by_key(priority)
+                remaining.iter().take(LOOKAHEAD_MOVES).enumerate().min_by_key(priority)
             else {
                 break;
             };

@@ -1,7 +1,7 @@
 //! Chooses each shard's replicas, and then its preferred owner among them. Both go through the same
 //! steps: keep what may stay, place the rest in ring order, and even out the load.
 
-use super::level::level;
+use super::level::balance_load;
 use crate::id::{NodeId, ShardId};
 use crate::layout::Layout;
 use crate::ring::{Ring, first_fit};
@@ -17,14 +17,14 @@ pub(super) fn assign(
 ) -> Vec<Vec<NodeId>> {
     let voters = (0..before.shards())
         .map(ShardId)
-        .map(|id| Shard::new(before.voters(id), ring.order(id), fixed.contains(&id)));
-    let voters = Places::settle(ring, voters.collect(), replicas);
+        .map(|id| ShardPlacement::new(before.voters(id), ring.order(id), fixed.contains(&id)));
+    let voters = Assignment::assign_nodes(ring, voters.collect(), replicas);
     let owners = voters.iter().map(|shard| {
         let order = shard.order.iter().filter(|node| shard.nodes.contains(node));
-        Shard::new(&shard.before[..1], order.copied().collect(), shard.is_fixed)
+        ShardPlacement::new(&shard.before[..1], order.copied().collect(), shard.is_fixed)
     });
-    let owners = Places::settle(ring, owners.collect(), 1);
-    let in_order = |(shard, owner): (&Shard<'_>, &Shard<'_>)| {
+    let owners = Assignment::assign_nodes(ring, owners.collect(), 1);
+    let in_order = |(shard, owner): (&ShardPlacement<'_>, &ShardPlacement<'_>)| {
         // The voters that stay keep their order, because a different order would count as a move.
         let mut nodes = shard.nodes.clone();
         nodes.sort_by_key(|node| {
@@ -41,7 +41,7 @@ fn position(nodes: &[NodeId], node: NodeId) -> usize {
 }
 
 /// The nodes that hold one shard's replicas, or its ownership.
-pub(super) struct Shard<'a> {
+pub(super) struct ShardPlacement<'a> {
     /// The shard's nodes in the current layout, with the preferred owner first.
     pub before: &'a [NodeId],
     /// The shard's nodes in the planned layout.
@@ -51,10 +51,10 @@ pub(super) struct Shard<'a> {
     pub is_fixed: bool,
 }
 
-impl<'a> Shard<'a> {
+impl<'a> ShardPlacement<'a> {
     fn new(before: &'a [NodeId], order: Vec<NodeId>, is_fixed: bool) -> Self {
         let kept = before.iter().filter(|node| is_fixed || order.contains(node));
-        Shard { before, nodes: kept.copied().collect(), order, is_fixed }
+        ShardPlacement { before, nodes: kept.copied().collect(), order, is_fixed }
     }
 
     /// A node's position in ring order.
@@ -73,27 +73,32 @@ impl<'a> Shard<'a> {
 }
 
 /// An assignment of replicas, or of ownerships, in progress.
-pub(super) struct Places<'a, 'r> {
+pub(super) struct Assignment<'a, 'r> {
     ring: &'r Ring,
-    pub shards: Vec<Shard<'a>>,
+    pub shards: Vec<ShardPlacement<'a>>,
     /// The number of replicas, or of owned shards, assigned to each active node.
     pub loads: BTreeMap<NodeId, usize>,
     /// The average load per node, rounded down. Nodes with less are preferred for new assignments.
     pub share: usize,
 }
 
-impl<'a, 'r> Places<'a, 'r> {
+impl<'a, 'r> Assignment<'a, 'r> {
     /// Gives every shard `wanted` nodes.
-    fn settle(ring: &'r Ring, shards: Vec<Shard<'a>>, wanted: usize) -> Vec<Shard<'a>> {
+    fn assign_nodes(
+        ring: &'r Ring,
+        shards: Vec<ShardPlacement<'a>>,
+        wanted: usize,
+    ) -> Vec<ShardPlacement<'a>> {
         let mut loads: BTreeMap<NodeId, usize> = ring.nodes().map(|node| (node, 0)).collect();
         for node in shards.iter().flat_map(|shard| &shard.nodes) {
             loads.entry(*node).and_modify(|load| *load += 1);
         }
         let movable: Vec<usize> = (0..shards.len()).filter(|n| !shards[*n].is_fixed).collect();
-        let mut places = Places { ring, share: shards.len() * wanted / loads.len(), shards, loads };
+        let mut places =
+            Assignment { ring, share: shards.len() * wanted / loads.len(), shards, loads };
 
         for shard in &movable {
-            while let Some(node) = places.surplus(*shard, wanted) {
+            while let Some(node) = places.surplus_node(*shard, wanted) {
                 places.remove(*shard, node);
             }
         }
@@ -104,7 +109,7 @@ impl<'a, 'r> Places<'a, 'r> {
         }
         for shard in movable {
             for _ in places.shards[shard].nodes.len()..wanted {
-                let Shard { before, order, nodes, .. } = &places.shards[shard];
+                let ShardPlacement { before, order, nodes, .. } = &places.shards[shard];
                 let mut candidates = ring.candidates(order, nodes);
                 // If the shard is losing its owner, the new replica may become the next one, so
                 // prefer nodes that own few shards.
@@ -117,13 +122,13 @@ impl<'a, 'r> Places<'a, 'r> {
             }
         }
 
-        level(&mut places);
+        balance_load(&mut places);
         places.shards
     }
 
     /// The node to remove from a shard that has too many, or that needs room for a node in another
     /// zone.
-    fn surplus(&self, shard: usize, wanted: usize) -> Option<NodeId> {
+    fn surplus_node(&self, shard: usize, wanted: usize) -> Option<NodeId> {
         let shard = &self.shards[shard];
         let zones = |nodes: &[NodeId]| self.ring.zones_of(nodes).len();
         let wanted_zones = wanted.min(self.ring.zone_count());

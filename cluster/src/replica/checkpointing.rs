@@ -1,6 +1,6 @@
 //! Writes a replica's checkpoints and offers the latest one as a snapshot.
 
-use super::{HANGS_AFTER, Replica, shown};
+use super::{CHECKPOINT_HANG_TIMEOUT, Replica, describe_position};
 use crate::background;
 use crate::checkpoint::{self, CheckpointStore, Pins};
 use crate::env::Executor;
@@ -18,7 +18,7 @@ use tokio::time::Instant;
 impl Replica {
     /// Checkpoints the applied state, and returns the position of the last completed checkpoint.
     pub(crate) async fn checkpoint(&self) -> Result<Option<LogId>, CheckpointError> {
-        let _one = self.one_checkpoint.lock().await;
+        let _one = self.checkpoint_lock.lock().await;
         // A closing replica's state machine may hold a partly installed snapshot.
         if self.closed.load(Ordering::Acquire) || *self.ending.borrow() {
             return Err(CheckpointError::Closed);
@@ -37,8 +37,8 @@ impl Replica {
 
             let base = state.full_next
                 || self.machine.needs_full_cut()
-                || checkpoint::wants_base(state.manifest.as_ref());
-            let cut = self.guard(|machine| Ok(machine.cut(at.into(), base)));
+                || checkpoint::needs_full_checkpoint(state.manifest.as_ref());
+            let cut = self.call_machine(|machine| Ok(machine.cut(at.into(), base)));
             let cover = format::cover(self.group.0, Some(at), &state.membership);
             let last = if base { None } else { state.manifest.clone() };
             state.last_try = started;
@@ -85,7 +85,7 @@ impl Replica {
 
         self.attempts.send_modify(|n| *n += 1);
         if result.is_ok() {
-            self.delete_old().await;
+            self.delete_unused_generations().await;
         }
         result
     }
@@ -105,7 +105,7 @@ impl Replica {
         let group = self.group;
         let pins = self.pins.clone();
         let executor = self.executor.clone();
-        self.on_store("the checkpoint", move || {
+        self.run_store_operation("the checkpoint", move || {
             let write = || write_cut(&*store, &pins, group, cover, last, cut);
             match executor {
                 Executor::Threads => background::run(write)
@@ -118,12 +118,12 @@ impl Replica {
 
     /// Runs `work` where blocking is allowed. A store that never answers stops the host: the next
     /// checkpoint of any group would wait for it.
-    pub(super) async fn on_store<T: Send + 'static>(
+    pub(super) async fn run_store_operation<T: Send + 'static>(
         &self,
         what: &str,
         work: impl FnOnce() -> Result<T, CheckpointError> + Send + 'static,
     ) -> Result<T, CheckpointError> {
-        match tokio::time::timeout(HANGS_AFTER, self.executor.blocking(work)).await {
+        match tokio::time::timeout(CHECKPOINT_HANG_TIMEOUT, self.executor.blocking(work)).await {
             Ok(Ok(done)) => done,
             Ok(Err(why)) => Err(CheckpointError::Machine(why)),
             Err(_) => {
@@ -131,9 +131,9 @@ impl Replica {
                     "{what} of {} in {} did not finish within {} s: its store is not responding",
                     self.group,
                     self.store.place(),
-                    HANGS_AFTER.as_secs()
+                    CHECKPOINT_HANG_TIMEOUT.as_secs()
                 );
-                (self.give_up)(&what);
+                (self.fail_host)(&what);
                 Err(CheckpointError::Store(what))
             }
         }
@@ -142,17 +142,17 @@ impl Replica {
     /// Deletes the generations that the latest checkpoint does not use. This is safe once that
     /// checkpoint is published, because older ones get no new readers and existing readers hold
     /// pins.
-    pub(crate) async fn delete_old(&self) {
+    pub(crate) async fn delete_unused_generations(&self) {
         let Some(manifest) = self.state.lock().manifest.clone() else {
             return;
         };
         let store = self.store.clone();
         let group = self.group;
         let pins = self.pins.clone();
-        let deleted = self
-            .executor
-            .blocking(move || checkpoint::delete_old(&*store, &pins, group, &manifest));
-        let failed = match tokio::time::timeout(HANGS_AFTER, deleted).await {
+        let deleted = self.executor.blocking(move || {
+            checkpoint::delete_unused_generations(&*store, &pins, group, &manifest)
+        });
+        let failed = match tokio::time::timeout(CHECKPOINT_HANG_TIMEOUT, deleted).await {
             Ok(Ok(Ok(()))) => return,
             Ok(Ok(Err(error))) => error.to_string(),
             Ok(Err(why)) => why,
@@ -163,7 +163,7 @@ impl Replica {
 
     /// Blocks checkpoints and snapshot installation until the guard is dropped.
     pub(crate) async fn hold_checkpoints(&self) -> tokio::sync::MutexGuard<'_, ()> {
-        self.one_checkpoint.lock().await
+        self.checkpoint_lock.lock().await
     }
 
     pub(crate) fn snapshot(&self) -> Option<Snapshot<TypeConfig>> {
@@ -173,7 +173,11 @@ impl Replica {
         let meta = SnapshotMeta {
             last_log_id: manifest.log_id(),
             last_membership: manifest.stored_membership(),
-            snapshot_id: format!("{}-{}-{number}", self.group.0, shown(manifest.log_id())),
+            snapshot_id: format!(
+                "{}-{}-{number}",
+                self.group.0,
+                describe_position(manifest.log_id())
+            ),
         };
         // Pin before releasing the state lock, so that a newer checkpoint cannot delete these
         // generations first.
@@ -188,7 +192,7 @@ impl Replica {
         Some(Snapshot { meta, snapshot: Box::new(handle) })
     }
 
-    pub(super) fn no_snapshot(&self) -> SnapshotHandle {
+    pub(super) fn empty_snapshot(&self) -> SnapshotHandle {
         SnapshotHandle {
             manifest: None,
             store: self.store.clone(),

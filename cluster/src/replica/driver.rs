@@ -1,7 +1,7 @@
 //! Adapts [`Replica`] to openraft's state machine interface for applying entries and for building
 //! and installing snapshots.
 
-use super::{RETRY_AFTER, Replica};
+use super::{CHECKPOINT_RETRY_DELAY, Replica};
 use crate::checkpoint;
 use crate::error::CheckpointError;
 use crate::format::{Covering, Manifest};
@@ -29,7 +29,7 @@ impl StateMachine {
     /// Installs a snapshot in the state machine and the store. Store errors are retried until the
     /// group closes, because a partly restored machine must not run, and a group that fails stays
     /// closed until the node restarts.
-    async fn take_over(
+    async fn install_with_retries(
         &self,
         snapshot: Arc<SnapshotHandle>,
         manifest: Manifest,
@@ -39,7 +39,7 @@ impl StateMachine {
             let shared = self.replica.clone();
             let snapshot = snapshot.clone();
             let manifest = manifest.clone();
-            let installing = replica.on_store("installing a snapshot", move || {
+            let installing = replica.run_store_operation("installing a snapshot", move || {
                 let store = &*shared.store;
                 let pins = &shared.pins;
                 if snapshot.own {
@@ -59,9 +59,9 @@ impl StateMachine {
             match installing.await {
                 Err(CheckpointError::Store(why)) if !*replica.ending.borrow() => {
                     tracing::warn!(group = %replica.group, %why, "cannot install a snapshot yet; retrying");
-                    let mut ending = replica.ending();
+                    let mut ending = replica.watch_closing();
                     let ended = ending.wait_for(|ending| *ending);
-                    drop(tokio::time::timeout(RETRY_AFTER, ended).await);
+                    drop(tokio::time::timeout(CHECKPOINT_RETRY_DELAY, ended).await);
                 }
                 installed => return installed,
             }
@@ -82,7 +82,7 @@ impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
         }
         let snapshot = self.replica.snapshot().unwrap_or_else(|| Snapshot {
             meta: SnapshotMeta::default(),
-            snapshot: Box::new(self.replica.no_snapshot()),
+            snapshot: Box::new(self.replica.empty_snapshot()),
         });
         self.replica.state.lock().reported = snapshot.meta.last_log_id;
         Ok(snapshot)
@@ -115,8 +115,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             (replies, state.applied)
         };
         replica.applied.send_replace(applied.map(Position::from));
-        if replica.live.load(Ordering::Relaxed) && replica.is_due(Duration::MAX) {
-            (replica.ask)();
+        if replica.live.load(Ordering::Relaxed) && replica.is_checkpoint_due(Duration::MAX) {
+            (replica.request_checkpoint)();
         }
         Ok(replies)
     }
@@ -126,7 +126,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn begin_receiving_snapshot(&mut self) -> Result<Box<SnapshotHandle>, StorageError> {
-        Ok(Box::new(self.replica.no_snapshot()))
+        Ok(Box::new(self.replica.empty_snapshot()))
     }
 
     async fn install_snapshot(
@@ -135,19 +135,19 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         snapshot: Box<SnapshotHandle>,
     ) -> Result<(), StorageError> {
         let replica = &*self.replica;
-        let _one = replica.one_checkpoint.lock().await;
+        let _one = replica.checkpoint_lock.lock().await;
 
         let manifest = match snapshot.manifest.clone() {
             None => None,
             Some(manifest) => {
-                let installed = self.take_over(Arc::from(snapshot), manifest).await;
+                let installed = self.install_with_retries(Arc::from(snapshot), manifest).await;
                 Some(installed.map_err(|e| {
                     if !*replica.ending.borrow() {
                         let why = format!("cannot install a snapshot of {}: {e}", replica.group);
                         *replica.broken.lock() = Some(why);
                         // Unblock the log's purge, which would otherwise wait for this snapshot
                         // forever.
-                        replica.end();
+                        replica.begin_closing();
                     }
                     snapshot_error(&e)
                 })?)
@@ -164,7 +164,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             state.full_next = false;
         }
 
-        replica.delete_old().await;
+        replica.delete_unused_generations().await;
         replica.applied.send_replace(meta.last_log_id.map(Position::from));
         Ok(())
     }

@@ -35,7 +35,7 @@ impl Disk {
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct SimStoreState {
     now: Disk,
     safe: Disk,
     unflushed: Vec<Change>,
@@ -43,15 +43,15 @@ struct State {
     corrupt: Option<String>,
 }
 
-impl State {
-    fn change(&mut self, change: Change) -> Result<(), StoreFault> {
-        self.pass()?;
+impl SimStoreState {
+    fn apply_change(&mut self, change: Change) -> Result<(), StoreFault> {
+        self.check_injected_fault()?;
         self.now.apply(change.clone());
         self.unflushed.push(change);
         Ok(())
     }
 
-    fn pass(&mut self) -> Result<(), StoreFault> {
+    fn check_injected_fault(&mut self) -> Result<(), StoreFault> {
         match &mut self.fail_after {
             Some(0) => {
                 Err(StoreFault { what: "a simulated disk refused".to_owned(), damaged: false })
@@ -68,7 +68,7 @@ impl State {
 /// Checkpoints on a simulated disk.
 #[derive(Debug, Default)]
 pub struct SimCheckpoints {
-    state: Mutex<State>,
+    state: Mutex<SimStoreState>,
 }
 
 impl SimCheckpoints {
@@ -139,22 +139,22 @@ impl CheckpointStore for SimCheckpoints {
     ) -> Result<(), StoreFault> {
         let mut state = self.state.lock();
         for (chunk, sequence) in chunks.iter().zip(first..) {
-            state.change(Change::Chunk((group, generation, sequence), chunk.clone()))?;
+            state.apply_change(Change::Chunk((group, generation, sequence), chunk.clone()))?;
         }
         Ok(())
     }
 
     fn put_manifest(&self, group: GroupId, manifest: &[u8]) -> Result<(), StoreFault> {
-        self.state.lock().change(Change::Manifest(group, manifest.to_vec()))
+        self.state.lock().apply_change(Change::Manifest(group, manifest.to_vec()))
     }
 
     fn delete_manifest(&self, group: GroupId) -> Result<(), StoreFault> {
-        self.state.lock().change(Change::NoManifest(group))
+        self.state.lock().apply_change(Change::NoManifest(group))
     }
 
     fn flush(&self, _group: GroupId) -> Result<(), StoreFault> {
         let mut state = self.state.lock();
-        state.pass()?;
+        state.check_injected_fault()?;
         for change in std::mem::take(&mut state.unflushed) {
             state.safe.apply(change);
         }
@@ -193,7 +193,7 @@ impl CheckpointStore for SimCheckpoints {
         let keys: Vec<_> =
             state.now.chunks.range(range).take(most as usize).map(|(key, _)| *key).collect();
         for key in &keys {
-            state.change(Change::NoChunk(*key))?;
+            state.apply_change(Change::NoChunk(*key))?;
         }
         Ok(keys.len() as u32)
     }

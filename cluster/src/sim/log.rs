@@ -63,24 +63,24 @@ impl Disk {
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct SimLogState {
     /// The state visible to readers.
     now: Disk,
     /// The state that survives a crash.
-    safe: Disk,
-    /// The write in progress, which is in `now` but not yet in `safe`.
-    under_way: Vec<Op>,
+    durable: Disk,
+    /// The write in progress, which is in `now` but not yet in `durable`.
+    in_progress: Vec<Op>,
     writes: u64,
     fail_after: Option<u64>,
     /// Every durable write, oldest first. Kept only by [`SimLog::damageable`].
     journal: Option<Vec<Vec<Op>>>,
 }
 
-impl State {
+impl SimLogState {
     fn make_durable(&mut self, write: Vec<Op>) {
         for op in &write {
             // Cannot fail: it was applied to `now` in the same state.
-            drop(self.safe.apply(op));
+            drop(self.durable.apply(op));
         }
         if let Some(journal) = &mut self.journal
             && !write.is_empty()
@@ -99,7 +99,7 @@ fn deletes_replica(op: &Op) -> bool {
 /// a new host on it.
 #[derive(Debug, Default)]
 pub struct SimLog {
-    state: Mutex<State>,
+    state: Mutex<SimLogState>,
 }
 
 impl SimLog {
@@ -109,7 +109,7 @@ impl SimLog {
 
     /// A log that remembers its writes, so that [`SimLog::lose_writes`] can undo them.
     pub fn damageable() -> Self {
-        let state = State { journal: Some(Vec::new()), ..State::default() };
+        let state = SimLogState { journal: Some(Vec::new()), ..SimLogState::default() };
         SimLog { state: Mutex::new(state) }
     }
 
@@ -125,21 +125,21 @@ impl SimLog {
             journal.pop_if(|write| !write.iter().any(deletes_replica));
         }
 
-        state.safe = Disk::default();
+        state.durable = Disk::default();
         for write in journal {
             state.make_durable(write);
         }
-        state.now = state.safe.clone();
+        state.now = state.durable.clone();
     }
 
     /// Simulates a power failure, which randomly keeps or loses the write in progress.
     pub fn crash(&self, dice: &mut Dice) {
         let mut state = self.state.lock();
-        let under_way = std::mem::take(&mut state.under_way);
+        let under_way = std::mem::take(&mut state.in_progress);
         if dice.once_in(2) {
             state.make_durable(under_way);
         }
-        state.now = state.safe.clone();
+        state.now = state.durable.clone();
         state.fail_after = None;
     }
 
@@ -170,14 +170,14 @@ impl LogStore for SimLog {
         for op in ops {
             state.now.apply(op)?;
         }
-        state.under_way.extend_from_slice(ops);
+        state.in_progress.extend_from_slice(ops);
         state.writes += 1;
         Ok(())
     }
 
     fn settle(&self) {
         let mut state = self.state.lock();
-        let write = std::mem::take(&mut state.under_way);
+        let write = std::mem::take(&mut state.in_progress);
         state.make_durable(write);
     }
 

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use tokio::sync::mpsc;
 
 /// The maximum length of a snapshot ID, in bytes.
-const MAX_ID: usize = 256;
+const MAX_SNAPSHOT_ID_BYTES: usize = 256;
 
 /// Receives a snapshot from node `from`, and reports progress and the outcome to it.
 pub(crate) async fn receive(
@@ -52,18 +52,18 @@ async fn receive_all(
     parts: &mut mpsc::Receiver<SnapshotPart>,
     answers: &mpsc::Sender<SnapshotAnswer>,
 ) -> Result<Vote, String> {
-    let vote = wire::vote_of(from, true, begin.vote.as_ref())?;
-    let at = wire::cover(group.id().0, begin.cover.as_ref())?;
-    if begin.id.len() > MAX_ID {
+    let vote = wire::decode_sender_vote(from, true, begin.vote.as_ref())?;
+    let at = wire::validate_cover(group.id().0, begin.cover.as_ref())?;
+    if begin.id.len() > MAX_SNAPSHOT_ID_BYTES {
         return Err(format!(
-            "the snapshot's name has {} bytes, the limit is {MAX_ID}",
+            "the snapshot's name has {} bytes, the limit is {MAX_SNAPSHOT_ID_BYTES}",
             begin.id.len()
         ));
     }
     group.check_may_follow(vote)?;
 
     let replica = group.replica().clone();
-    let _one = replica.try_receive().ok_or("another snapshot is being received")?;
+    let _one = replica.try_lock_for_snapshot().ok_or("another snapshot is being received")?;
 
     let mine = group.vote();
     let higher = mine.partial_cmp(&vote) == Some(std::cmp::Ordering::Greater);
@@ -75,7 +75,9 @@ async fn receive_all(
     let executor = replica.executor();
     let history = {
         let replica = replica.clone();
-        executor.blocking(move || replica.guard(|machine| Ok(machine.history_upto()))).await??
+        executor
+            .blocking(move || replica.call_machine(|machine| Ok(machine.history_upto())))
+            .await??
     };
     let wanted =
         proto::SnapshotWanted { history_upto: history.map(|at| format::position(&at.into())) };
@@ -84,8 +86,9 @@ async fn receive_all(
 
     // This replica cannot own the group until its state is complete, so an election would only
     // disrupt the leader.
-    let _quiet = group.hold_back();
-    let mut received = replica.clone().begin_received().await.map_err(|e| e.to_string())?;
+    let _quiet = group.block_candidacy();
+    let mut received =
+        replica.clone().begin_incoming_checkpoint().await.map_err(|e| e.to_string())?;
     let mut taken = 0_u64;
     let mut history_done = false;
 
@@ -96,14 +99,17 @@ async fn receive_all(
             SnapshotPart::History(piece) if !history_done => {
                 taken += piece.len() as u64;
                 let machine = machine.clone();
-                run(&executor, move || guarded(&*machine, |m| m.take_history(&piece))).await?;
+                run(&executor, move || catch_machine_panic(&*machine, |m| m.take_history(&piece)))
+                    .await?;
             }
             SnapshotPart::HistoryEnd(end) if !history_done => {
                 history_done = true;
                 if end.kept {
                     let machine = machine.clone();
-                    run(&executor, move || guarded(&*machine, |m| m.history_taken(at.into())))
-                        .await?;
+                    run(&executor, move || {
+                        catch_machine_panic(&*machine, |m| m.history_taken(at.into()))
+                    })
+                    .await?;
                 }
             }
             SnapshotPart::Chunks(chunks) if history_done => {
@@ -138,7 +144,7 @@ async fn receive_all(
                 let snapshot = Snapshot { meta, snapshot: Box::new(handle) };
 
                 tracing::info!(group = %group.id(), node = from, id = %begin.id, bytes = taken, "received a snapshot");
-                return group.install(vote, snapshot).await;
+                return group.install_snapshot(vote, snapshot).await;
             }
             SnapshotPart::History(_) | SnapshotPart::HistoryEnd(_) => {
                 return Err("received history after its end marker".to_owned());
@@ -159,9 +165,9 @@ async fn run<T: Send + 'static>(
     executor.blocking(work).await?
 }
 
-fn guarded<T>(
+fn catch_machine_panic<T>(
     machine: &dyn Machine,
     call: impl FnOnce(&dyn Machine) -> Result<T, String>,
 ) -> Result<T, String> {
-    crate::replica::guarded(machine, call)
+    crate::replica::catch_machine_panic(machine, call)
 }

@@ -21,36 +21,38 @@ struct PartStream {
     bytes_per_second: u64,
 }
 
-enum Ended {
+enum TransferOutcome {
     Installed(Vote),
     Broken(String),
 }
 
-type Answered = Option<Result<SnapshotAnswer, TransportError>>;
+type ReceiverResponse = Option<Result<SnapshotAnswer, TransportError>>;
 
 impl PartStream {
     /// Converts a response to the transfer's outcome, or to `None` if it only reports progress.
-    fn ended(answer: Answered) -> Option<Ended> {
+    fn final_outcome(answer: ReceiverResponse) -> Option<TransferOutcome> {
         match answer {
             Some(Ok(SnapshotAnswer::TakenBytes(_))) => None,
             Some(Ok(SnapshotAnswer::Installed(installed))) => {
                 let vote = installed.vote.as_ref().map(format::vote);
                 Some(vote.map_or_else(
-                    || Ended::Broken("its response has no vote".to_owned()),
-                    Ended::Installed,
+                    || TransferOutcome::Broken("its response has no vote".to_owned()),
+                    TransferOutcome::Installed,
                 ))
             }
-            Some(Ok(SnapshotAnswer::Refused(refused))) => Some(Ended::Broken(refused.why)),
-            Some(Ok(SnapshotAnswer::Wanted(_))) => {
-                Some(Ended::Broken("it sent its initial response twice".to_owned()))
+            Some(Ok(SnapshotAnswer::Refused(refused))) => {
+                Some(TransferOutcome::Broken(refused.why))
             }
-            Some(Err(error)) => Some(Ended::Broken(error.to_string())),
-            None => Some(Ended::Broken("the stream has ended".to_owned())),
+            Some(Ok(SnapshotAnswer::Wanted(_))) => {
+                Some(TransferOutcome::Broken("it sent its initial response twice".to_owned()))
+            }
+            Some(Err(error)) => Some(TransferOutcome::Broken(error.to_string())),
+            None => Some(TransferOutcome::Broken("the stream has ended".to_owned())),
         }
     }
 
     /// Sends one part as soon as the rate limit and the receiver allow.
-    async fn send(&mut self, part: SnapshotPart, bytes: usize) -> Result<(), Ended> {
+    async fn send(&mut self, part: SnapshotPart, bytes: usize) -> Result<(), TransferOutcome> {
         // The limit applies to the average since the start, so the sender can catch up after a
         // pause.
         let due_seconds = self.sent_bytes as f64 / self.bytes_per_second.max(1) as f64;
@@ -64,7 +66,7 @@ impl PartStream {
             tokio::select! {
                 biased;
                 answer = answers.recv() => {
-                    if let Some(ended) = Self::ended(answer) {
+                    if let Some(ended) = Self::final_outcome(answer) {
                         return Err(ended);
                     }
                 }
@@ -73,8 +75,8 @@ impl PartStream {
                         Ok(room) => room,
                         // The stream has closed. Check `answers` for the reason.
                         Err(_) => return Err(match tokio::time::timeout_at(latest, answers.recv()).await {
-                            Ok(answer) => Self::ended(answer).unwrap_or_else(|| Ended::Broken("the stream has ended".to_owned())),
-                            Err(_) => Ended::Broken("the stream has ended".to_owned()),
+                            Ok(answer) => Self::final_outcome(answer).unwrap_or_else(|| TransferOutcome::Broken("the stream has ended".to_owned())),
+                            Err(_) => TransferOutcome::Broken("the stream has ended".to_owned()),
                         }),
                     };
                     if let Some(part) = part.take() {
@@ -84,13 +86,13 @@ impl PartStream {
                 }
                 () = tokio::time::sleep_until(latest) => {
                     let why = format!("it accepted no data for {} ms", self.within.as_millis());
-                    return Err(Ended::Broken(why));
+                    return Err(TransferOutcome::Broken(why));
                 }
             }
         }
     }
 
-    async fn answer(&mut self) -> Answered {
+    async fn next_response(&mut self) -> ReceiverResponse {
         match tokio::time::timeout(self.within, self.out.answers.recv()).await {
             Ok(answer) => answer,
             Err(_) => Some(Ok(SnapshotAnswer::Refused(proto::Refused {
@@ -123,15 +125,24 @@ pub(crate) async fn send(
         bytes_per_second: pace.bytes_per_second,
     };
     tracing::info!(%group, node = target, id = %snapshot.meta.snapshot_id, "sending a snapshot");
-    match carry(&mut stream, group, vote, snapshot.meta.snapshot_id, &handle, &manifest, pace).await
+    match send_all_parts(
+        &mut stream,
+        group,
+        vote,
+        snapshot.meta.snapshot_id,
+        &handle,
+        &manifest,
+        pace,
+    )
+    .await
     {
-        Ended::Installed(vote) => Ok(vote),
-        Ended::Broken(why) => Err(why),
+        TransferOutcome::Installed(vote) => Ok(vote),
+        TransferOutcome::Broken(why) => Err(why),
     }
 }
 
 /// Sends all parts and waits for the receiver's final response.
-async fn carry(
+async fn send_all_parts(
     stream: &mut PartStream,
     group: GroupId,
     vote: Vote,
@@ -139,7 +150,7 @@ async fn carry(
     handle: &SnapshotHandle,
     manifest: &Manifest,
     pace: &SendOptions,
-) -> Ended {
+) -> TransferOutcome {
     let begin = proto::SnapshotBegin {
         vote: Some(format::vote_record(&vote)),
         cover: manifest.cover.clone(),
@@ -149,11 +160,13 @@ async fn carry(
         return ended;
     }
 
-    let wanted = match stream.answer().await {
+    let wanted = match stream.next_response().await {
         Some(Ok(SnapshotAnswer::Wanted(wanted))) => wanted,
         other => {
-            return PartStream::ended(other).unwrap_or_else(|| {
-                Ended::Broken("it acknowledged data before saying what it needs".to_owned())
+            return PartStream::final_outcome(other).unwrap_or_else(|| {
+                TransferOutcome::Broken(
+                    "it acknowledged data before saying what it needs".to_owned(),
+                )
             });
         }
     };
@@ -167,8 +180,8 @@ async fn carry(
     }
 
     loop {
-        let answer = stream.answer().await;
-        if let Some(ended) = PartStream::ended(answer) {
+        let answer = stream.next_response().await;
+        if let Some(ended) = PartStream::final_outcome(answer) {
             return ended;
         }
     }
@@ -180,8 +193,8 @@ async fn send_history(
     has: Option<Position>,
     manifest: &Manifest,
     pace: &SendOptions,
-) -> Result<(), Ended> {
-    let broken = |why: String| Ended::Broken(format!("cannot send the history: {why}"));
+) -> Result<(), TransferOutcome> {
+    let broken = |why: String| TransferOutcome::Broken(format!("cannot send the history: {why}"));
     let upto = manifest.log_id().map(Position::from);
     let mut kept = false;
     if let Some(machine) = handle.machine.clone()
@@ -227,8 +240,9 @@ async fn send_chunks(
     handle: &SnapshotHandle,
     manifest: &Manifest,
     pace: &SendOptions,
-) -> Result<(), Ended> {
-    let broken = |why: String| Ended::Broken(format!("the checkpoint cannot be read: {why}"));
+) -> Result<(), TransferOutcome> {
+    let broken =
+        |why: String| TransferOutcome::Broken(format!("the checkpoint cannot be read: {why}"));
     let mut number = 0_u32;
     let mut crc = 0_u32;
 

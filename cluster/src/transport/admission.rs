@@ -25,11 +25,11 @@ pub struct Admission {
 
 impl Admission {
     /// Creates an empty list for the process whose ID is `own`.
-    pub fn of(own: u64) -> Admission {
+    pub fn new(own: u64) -> Admission {
         Admission { own, ..Admission::default() }
     }
 
-    pub(super) fn own(&self) -> u64 {
+    pub(super) fn own_process_id(&self) -> u64 {
         self.own
     }
 

@@ -3,7 +3,7 @@
 //! A detour tunnels whole connections, so it applies to replication, snapshots and forwarded
 //! requests alike.
 
-use super::link::{Link, until};
+use super::link::{Link, wait_for_shutdown};
 use super::peers::TransportShared;
 use super::tunnel::Route;
 use crate::id::NodeId;
@@ -14,15 +14,15 @@ use tokio::sync::watch;
 
 /// How often a link is checked. Peers are probed twice in this time, so a working link should never
 /// be silent for this long.
-const CHECK_EVERY: Duration = Duration::from_secs(1);
+const LINK_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// A detour ends after this many successful direct connections in a row.
-const RECOVERED_AFTER: u32 = 3;
+const SUCCESSES_TO_END_DETOUR: u32 = 3;
 /// How long the requests in a tunnel have to finish after its detour has ended.
-const DRAIN_FOR: Duration = Duration::from_secs(15);
+const TUNNEL_DRAIN_TIME: Duration = Duration::from_secs(15);
 /// The maximum number of peers to try as a relay in one check.
-const CANDIDATES: usize = 3;
+const MAX_RELAY_CANDIDATES: usize = 3;
 
-struct Watcher {
+struct LinkWatcher {
     shared: Arc<TransportShared>,
     to: NodeId,
     link: Arc<Link>,
@@ -36,31 +36,31 @@ struct Watcher {
 /// Watches the link to one peer until the transport stops.
 pub(super) async fn watch_link(shared: Arc<TransportShared>, to: NodeId, link: Arc<Link>) {
     let mut ended = shared.ended.subscribe();
-    let mut watcher = Watcher { shared, to, link, responses: 0, turn: 0 };
+    let mut watcher = LinkWatcher { shared, to, link, responses: 0, turn: 0 };
     let watching = async {
         loop {
-            tokio::time::sleep(CHECK_EVERY).await;
+            tokio::time::sleep(LINK_CHECK_INTERVAL).await;
             if watcher.is_silent()
                 && let Some((route, open)) = watcher.find_route().await
             {
-                watcher.follow(&route).await;
+                watcher.use_route(&route).await;
                 tokio::spawn(async move {
-                    tokio::time::sleep(DRAIN_FOR).await;
+                    tokio::time::sleep(TUNNEL_DRAIN_TIME).await;
                     drop(open);
                 });
             }
         }
     };
     tokio::select! {
-        () = until(&mut ended) => {}
+        () = wait_for_shutdown(&mut ended) => {}
         () = watching => {}
     }
 }
 
-impl Watcher {
+impl LinkWatcher {
     /// Whether the peer has sent no response since the last call.
     fn is_silent(&mut self) -> bool {
-        let responses = self.link.figures().frames_received;
+        let responses = self.link.metrics().frames_received;
         std::mem::replace(&mut self.responses, responses) == responses
     }
 
@@ -68,19 +68,19 @@ impl Watcher {
         self.shared.book.borrow().get(&node).cloned()
     }
 
-    /// Returns up to [`CANDIDATES`] directly connected peers that could relay traffic to `self.to`,
-    /// with their addresses. Successive calls rotate through such peers.
+    /// Returns up to [`MAX_RELAY_CANDIDATES`] directly connected peers that could relay traffic to
+    /// `self.to`, with their addresses. Successive calls rotate through such peers.
     fn candidates(&mut self) -> Vec<(NodeId, String)> {
         let links = self.shared.links.lock().clone();
         let mut found: Vec<_> = links
             .iter()
-            .filter(|(node, link)| **node != self.to && link.figures().up)
+            .filter(|(node, link)| **node != self.to && link.metrics().up)
             .filter_map(|(node, _)| Some((*node, self.address(*node)?)))
             .filter(|(_, address)| !self.shared.dialer.has_route(address))
             .collect();
-        self.turn = (self.turn + CANDIDATES) % found.len().max(1);
+        self.turn = (self.turn + MAX_RELAY_CANDIDATES) % found.len().max(1);
         found.rotate_left(self.turn);
-        found.truncate(CANDIDATES);
+        found.truncate(MAX_RELAY_CANDIDATES);
         found
     }
 
@@ -110,7 +110,7 @@ impl Watcher {
     }
 
     /// Uses a route until the direct link is back, the route fails or the peer moves.
-    async fn follow(&mut self, route: &Route) {
+    async fn use_route(&mut self, route: &Route) {
         let address = &route.opening.address;
         let dialer = self.shared.dialer.clone();
         tracing::warn!(
@@ -120,8 +120,9 @@ impl Watcher {
         );
         self.set_route(address, Some(route.clone()));
         let mut successes = 0;
-        while successes < RECOVERED_AFTER && self.address(self.to).as_ref() == Some(address) {
-            tokio::time::sleep(CHECK_EVERY).await;
+        while successes < SUCCESSES_TO_END_DETOUR && self.address(self.to).as_ref() == Some(address)
+        {
+            tokio::time::sleep(LINK_CHECK_INTERVAL).await;
             // Routes are keyed by address. A lost node and its replacement can share one, so the
             // watcher for the other node ID may have removed this route.
             if !dialer.has_route(address) {

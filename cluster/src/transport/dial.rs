@@ -4,7 +4,7 @@
 
 use super::peers::PeerConfig;
 use super::probe::{ProbedConnection, probe};
-use super::tls::Keys;
+use super::tls::TlsKeys;
 use super::tunnel::{self, Route};
 use super::wire::Wire;
 use crate::error::OpenError;
@@ -32,7 +32,7 @@ pub struct AddressError {
 pub struct Dialer {
     connect_within: Duration,
     keep_alive: Duration,
-    keys: Option<Arc<Keys>>,
+    keys: Option<Arc<TlsKeys>>,
     allows_plain: bool,
     /// The detours in use, by destination address.
     routes: Arc<Mutex<BTreeMap<String, Route>>>,
@@ -42,7 +42,7 @@ impl Dialer {
     /// Creates a dialer, ignoring the node and cluster IDs in `cfg`. With TLS, this needs a tokio
     /// runtime and fails if the certificates are unusable.
     pub fn new(cfg: &PeerConfig) -> Result<Dialer, OpenError> {
-        let keys = cfg.tls.as_ref().map(Keys::open).transpose()?;
+        let keys = cfg.tls.as_ref().map(TlsKeys::open).transpose()?;
         Ok(Dialer {
             routes: Arc::default(),
             keys,
@@ -52,7 +52,7 @@ impl Dialer {
         })
     }
 
-    pub(super) fn keys(&self) -> Option<&Arc<Keys>> {
+    pub(super) fn keys(&self) -> Option<&Arc<TlsKeys>> {
         self.keys.as_ref()
     }
 
@@ -60,17 +60,17 @@ impl Dialer {
     /// automatically. Must be called within a tokio runtime.
     pub fn channel_to(&self, address: &str) -> Result<Channel, AddressError> {
         let endpoint = self.endpoint(address)?;
-        Ok(endpoint.connect_with_connector_lazy(tower::service_fn(self.opening(address))))
+        Ok(endpoint.connect_with_connector_lazy(tower::service_fn(self.connector(address))))
     }
 
     /// Connects immediately. The error includes its chain of causes.
     pub(super) async fn connect(&self, address: &str) -> Result<Channel, String> {
         let endpoint = self.endpoint(address).map_err(|e| e.to_string())?;
-        let opening = tower::service_fn(self.opening(address));
+        let opening = tower::service_fn(self.connector(address));
         endpoint
             .connect_with_connector(opening)
             .await
-            .map_err(|e| format!("connecting to {address} failed: {}", chain(&e)))
+            .map_err(|e| format!("connecting to {address} failed: {}", describe_error_chain(&e)))
     }
 
     /// Makes new connections to `address` go through the relay in `route`, or directly if it is
@@ -96,7 +96,7 @@ impl Dialer {
     }
 
     /// Returns a channel's connector. Each time it connects, it uses the current keys and route.
-    fn opening(&self, address: &str) -> impl Fn(Uri) -> Opening + Clone + Send + use<> {
+    fn connector(&self, address: &str) -> impl Fn(Uri) -> ConnectFuture + Clone + Send + use<> {
         let dialer = self.clone();
         let address = address.to_owned();
         move |uri: Uri| {
@@ -105,18 +105,18 @@ impl Dialer {
         }
     }
 
-    fn open(self, uri: Uri, route: Option<Route>) -> Opening {
+    fn open(self, uri: Uri, route: Option<Route>) -> ConnectFuture {
         let within = self.connect_within;
         let opened = tokio::time::timeout(within, async move {
             let falls_back = self.allows_plain && self.keys.is_some();
-            match self.attempt(self.keys.as_deref(), &uri, route.clone()).await {
+            match self.try_connect(self.keys.as_deref(), &uri, route.clone()).await {
                 // Don't fall back to plaintext: a refused connection says nothing about whether the
                 // peer uses TLS.
                 Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Err(error),
                 // Retry in plaintext. If that fails too, report the TLS error, which is more
                 // informative.
                 Err(error) if falls_back => {
-                    self.attempt(None, &uri, route).await.map_err(|_| error)
+                    self.try_connect(None, &uri, route).await.map_err(|_| error)
                 }
                 opened => opened,
             }
@@ -129,9 +129,9 @@ impl Dialer {
         })
     }
 
-    async fn attempt(
+    async fn try_connect(
         &self,
-        keys: Option<&Keys>,
+        keys: Option<&TlsKeys>,
         uri: &Uri,
         route: Option<Route>,
     ) -> io::Result<TokioIo<ProbedConnection>> {
@@ -181,18 +181,18 @@ impl Dialer {
     }
 }
 
-type Opening = BoxFuture<'static, io::Result<TokioIo<ProbedConnection>>>;
+type ConnectFuture = BoxFuture<'static, io::Result<TokioIo<ProbedConnection>>>;
 
 /// Formats a gRPC status with its causes.
-pub(super) fn reason(status: &Status) -> String {
+pub(super) fn describe_status(status: &Status) -> String {
     match std::error::Error::source(status) {
         None => status.message().to_owned(),
-        Some(cause) => format!("{}: {}", status.message(), chain(cause)),
+        Some(cause) => format!("{}: {}", status.message(), describe_error_chain(cause)),
     }
 }
 
 /// Formats an error with its causes, because tonic's own message is just "transport error".
-pub fn chain(error: &dyn std::error::Error) -> String {
+pub fn describe_error_chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
     while let Some(inner) = cause {

@@ -3,7 +3,7 @@
 //! The peer's node ID is checked later, from the first message of each stream.
 
 use super::peers::TransportShared;
-use super::tls::Keys;
+use super::tls::TlsKeys;
 use super::wire::Wire;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
@@ -21,29 +21,29 @@ use tonic::transport::server::Connected;
 const PREFACE: &[u8] = b"PRI";
 /// The HTTP/2 response to a plaintext client: empty SETTINGS, then GOAWAY with
 /// `INADEQUATE_SECURITY` and an explanation.
-const SETTINGS: &[u8] = b"\0\0\0\x04\0\0\0\0\0";
+const EMPTY_SETTINGS_FRAME: &[u8] = b"\0\0\0\x04\0\0\0\0\0";
 const GO_AWAY: &[u8] = b"\x07\0\0\0\0\0\0\0\0\0\0\0\0\x0c";
-const WANTS_TLS: &[u8] = b"this peer port wants TLS, and certificates of both sides";
+const TLS_REQUIRED_MESSAGE: &[u8] = b"this peer port wants TLS, and certificates of both sides";
 /// How much to read from a rejected plaintext client before closing its connection.
-const HEARD_OUT_BYTES: u64 = 64 << 10;
+const MAX_DRAINED_BYTES: u64 = 64 << 10;
 
 /// Accepts connections, and immediately closes any that exceed the limit.
-pub(super) struct Incoming {
+pub(super) struct IncomingConnections {
     listener: TcpListener,
     shared: Arc<TransportShared>,
-    keys: Option<Arc<Keys>>,
+    keys: Option<Arc<TlsKeys>>,
     /// TLS handshakes in progress, which count towards the connection limit.
     greeted: FuturesUnordered<BoxFuture<'static, Option<CountedConnection>>>,
 }
 
-impl Incoming {
+impl IncomingConnections {
     pub(super) fn new(listener: TcpListener, shared: Arc<TransportShared>) -> Self {
         let keys = shared.dialer.keys().cloned();
-        Incoming { listener, shared, keys, greeted: FuturesUnordered::new() }
+        IncomingConnections { listener, shared, keys, greeted: FuturesUnordered::new() }
     }
 }
 
-impl Stream for Incoming {
+impl Stream for IncomingConnections {
     type Item = io::Result<CountedConnection>;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
@@ -69,7 +69,7 @@ impl Stream for Incoming {
                     })));
                 }
                 Some(keys) => {
-                    let greeting = greet(keys.clone(), stream, from, place);
+                    let greeting = perform_handshake(keys.clone(), stream, from, place);
                     this.greeted.push(Box::pin(greeting));
                 }
             }
@@ -87,8 +87,8 @@ impl Stream for Incoming {
 }
 
 /// The TLS handshake; `None` when it fails.
-async fn greet(
-    keys: Arc<Keys>,
+async fn perform_handshake(
+    keys: Arc<TlsKeys>,
     stream: TcpStream,
     from: SocketAddr,
     place: ConnectionSlot,
@@ -103,7 +103,7 @@ async fn greet(
                 shared.counts.lock().plain_connections += 1;
                 return Ok(Wire::Plain(stream));
             }
-            say_why(stream).await;
+            reject_plaintext_client(stream).await;
             return Err("it does not use TLS, but this node does".to_owned());
         }
 
@@ -125,13 +125,13 @@ async fn greet(
 }
 
 /// Tells a plaintext client, in HTTP/2, that TLS is required.
-async fn say_why(mut stream: TcpStream) {
-    let length = u32::try_from(8 + WANTS_TLS.len()).unwrap_or(u32::MAX).to_be_bytes();
-    let answer = [SETTINGS, &length[1..], GO_AWAY, WANTS_TLS].concat();
+async fn reject_plaintext_client(mut stream: TcpStream) {
+    let length = u32::try_from(8 + TLS_REQUIRED_MESSAGE.len()).unwrap_or(u32::MAX).to_be_bytes();
+    let answer = [EMPTY_SETTINGS_FRAME, &length[1..], GO_AWAY, TLS_REQUIRED_MESSAGE].concat();
     // Drain the client's data, because closing a socket with unread bytes would discard the
     // response.
     if stream.write_all(&answer).await.is_ok() && stream.shutdown().await.is_ok() {
-        let mut rest = stream.take(HEARD_OUT_BYTES);
+        let mut rest = stream.take(MAX_DRAINED_BYTES);
         drop(tokio::io::copy(&mut rest, &mut tokio::io::sink()).await);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! All queues are bounded, and a request whose caller has given up is not sent.
 
-use super::dial::{Dialer, reason};
+use super::dial::{Dialer, describe_status};
 use super::peers::{Greeting, PeerConfig};
 use super::{FrameBody, PeerFigures, TransportError};
 use crate::id::{GroupId, NodeId};
@@ -19,9 +19,9 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 
 /// Messages that tonic may have taken from the queue and not yet put on the wire.
-const MESSAGES_AHEAD: usize = 2;
+const MAX_BUFFERED_MESSAGES: usize = 2;
 /// An allowance for a frame's number, group and length prefixes.
-const FRAME_OVERHEAD: usize = 32;
+const FRAME_OVERHEAD_BYTES: usize = 32;
 
 type Answer = Result<FrameBody, TransportError>;
 /// Where each node is, as host:port.
@@ -35,18 +35,18 @@ enum LinkState {
     Down(String),
 }
 
-struct Waiting {
+struct QueuedFrame {
     number: u64,
     group: GroupId,
     body: FrameBody,
     bytes: usize,
 }
 
-struct Inner {
+struct LinkInner {
     state: LinkState,
-    queue: VecDeque<Waiting>,
+    queue: VecDeque<QueuedFrame>,
     queue_bytes: usize,
-    asked: BTreeMap<u64, oneshot::Sender<Answer>>,
+    pending: BTreeMap<u64, oneshot::Sender<Answer>>,
     next: u64,
     figures: PeerFigures,
 }
@@ -54,7 +54,7 @@ struct Inner {
 /// The connection to one node.
 pub(super) struct Link {
     to: NodeId,
-    inner: Mutex<Inner>,
+    inner: Mutex<LinkInner>,
     /// Signals that a frame has been queued.
     filled: Notify,
     /// Cuts the reconnection backoff short.
@@ -74,7 +74,7 @@ struct PendingRequest {
 
 impl Drop for PendingRequest {
     fn drop(&mut self) {
-        self.link.inner.lock().asked.remove(&self.number);
+        self.link.inner.lock().pending.remove(&self.number);
     }
 }
 
@@ -82,11 +82,11 @@ impl Link {
     pub(super) fn new(to: NodeId, cfg: &PeerConfig) -> Arc<Link> {
         Arc::new(Link {
             to,
-            inner: Mutex::new(Inner {
+            inner: Mutex::new(LinkInner {
                 state: LinkState::Connecting,
                 queue: VecDeque::new(),
                 queue_bytes: 0,
-                asked: BTreeMap::new(),
+                pending: BTreeMap::new(),
                 next: 1,
                 figures: PeerFigures { node: to, ..PeerFigures::default() },
             }),
@@ -109,7 +109,7 @@ impl Link {
         self.nudge();
     }
 
-    pub(super) fn figures(&self) -> PeerFigures {
+    pub(super) fn metrics(&self) -> PeerFigures {
         let inner = self.inner.lock();
         let (up, why) = match &inner.state {
             LinkState::Up => (true, None),
@@ -121,18 +121,18 @@ impl Link {
             why,
             queue_frames: inner.queue.len(),
             queue_bytes: inner.queue_bytes,
-            unanswered: inner.asked.len().saturating_sub(inner.queue.len()),
+            unanswered: inner.pending.len().saturating_sub(inner.queue.len()),
             ..inner.figures.clone()
         }
     }
 
     /// Queues a request and returns the handle for awaiting its response.
-    fn put(
+    fn enqueue(
         self: &Arc<Self>,
         group: GroupId,
         body: FrameBody,
     ) -> Result<(PendingRequest, oneshot::Receiver<Answer>), TransportError> {
-        let bytes = body.encoded_len() + FRAME_OVERHEAD;
+        let bytes = body.encoded_len() + FRAME_OVERHEAD_BYTES;
         if bytes > self.message_bytes {
             return Err(TransportError::TooLarge {
                 node: self.to,
@@ -161,9 +161,9 @@ impl Link {
         let number = inner.next;
         inner.next += 1;
         let (tx, rx) = oneshot::channel();
-        inner.asked.insert(number, tx);
+        inner.pending.insert(number, tx);
         inner.queue_bytes += bytes;
-        inner.queue.push_back(Waiting { number, group, body, bytes });
+        inner.queue.push_back(QueuedFrame { number, group, body, bytes });
         drop(inner);
 
         self.filled.notify_one();
@@ -172,14 +172,14 @@ impl Link {
     }
 
     /// Sends a request and waits up to `within` for the response.
-    pub(super) fn ask(
+    pub(super) fn send_request(
         self: Arc<Self>,
         group: GroupId,
         body: FrameBody,
         within: Duration,
     ) -> impl Future<Output = Answer> + Send + 'static {
         // Queue now rather than on the first poll, so that a caller's requests stay in order.
-        let put = self.put(group, body);
+        let put = self.enqueue(group, body);
         let node = self.to;
         async move {
             let (_question, answer) = put?;
@@ -196,7 +196,7 @@ impl Link {
     }
 
     /// Dequeues up to about `most` bytes of frames, skipping cancelled requests.
-    fn take(&self, most: usize) -> Vec<Frame> {
+    fn dequeue_frames(&self, most: usize) -> Vec<Frame> {
         let mut inner = self.inner.lock();
         let mut frames = Vec::new();
         let mut bytes = 0;
@@ -208,7 +208,7 @@ impl Link {
                 break;
             };
             inner.queue_bytes -= next.bytes;
-            if !inner.asked.contains_key(&next.number) {
+            if !inner.pending.contains_key(&next.number) {
                 continue;
             }
             bytes += next.bytes;
@@ -222,11 +222,11 @@ impl Link {
         frames
     }
 
-    fn answered(&self, frames: Vec<Frame>) {
+    fn deliver_responses(&self, frames: Vec<Frame>) {
         let mut inner = self.inner.lock();
         for frame in frames {
             inner.figures.frames_received += 1;
-            if let Some(caller) = inner.asked.remove(&frame.number)
+            if let Some(caller) = inner.pending.remove(&frame.number)
                 && let Some(body) = frame.body
             {
                 // The caller may just have given up.
@@ -235,17 +235,17 @@ impl Link {
         }
     }
 
-    fn set(&self, state: LinkState) {
+    fn set_state(&self, state: LinkState) {
         self.inner.lock().state = state;
     }
 
     /// Marks the link as down and fails all pending requests.
-    fn down(&self, why: &str) {
+    fn mark_down(&self, why: &str) {
         let mut inner = self.inner.lock();
         inner.state = LinkState::Down(why.to_owned());
         inner.queue.clear();
         inner.queue_bytes = 0;
-        let asked = std::mem::take(&mut inner.asked);
+        let asked = std::mem::take(&mut inner.pending);
         drop(inner);
         for caller in asked.into_values() {
             let sent = caller
@@ -257,7 +257,7 @@ impl Link {
 }
 
 /// Runs the link, reconnecting as needed, until `ended` is set.
-pub(super) async fn keep(
+pub(super) async fn maintain_link(
     link: Arc<Link>,
     cfg: Arc<PeerConfig>,
     dialer: Dialer,
@@ -270,18 +270,18 @@ pub(super) async fn keep(
         let why = match &address {
             None => "its address is unknown".to_owned(),
             Some(address) => {
-                link.set(LinkState::Connecting);
+                link.set_state(LinkState::Connecting);
                 tokio::select! {
                     biased;
-                    () = until(&mut ended) => "this node is stopping".to_owned(),
-                    _ = moved(&mut book, link.to, address) => "its address has changed".to_owned(),
+                    () = wait_for_shutdown(&mut ended) => "this node is stopping".to_owned(),
+                    _ = wait_for_address_change(&mut book, link.to, address) => "its address has changed".to_owned(),
                     () = link.rerouted.notified() => "its route has changed".to_owned(),
-                    why = session(&link, &cfg, &dialer, address, &mut pause) => why,
+                    why = run_session(&link, &cfg, &dialer, address, &mut pause) => why,
                 }
             }
         };
 
-        link.down(&why);
+        link.mark_down(&why);
         tracing::debug!(node = link.to, %why, "no connection to a node");
 
         let jitter = Rng.draw() % 256;
@@ -289,7 +289,7 @@ pub(super) async fn keep(
         pause = (pause * 2).min(cfg.retry_max);
         tokio::select! {
             biased;
-            () = until(&mut ended) => break,
+            () = wait_for_shutdown(&mut ended) => break,
             changed = book.changed() => {
                 if changed.is_err() {
                     break;
@@ -303,16 +303,20 @@ pub(super) async fn keep(
             break;
         }
     }
-    link.down("this node is stopping");
+    link.mark_down("this node is stopping");
 }
 
 /// Waits until `ended` is set or its sender is dropped.
-pub(super) async fn until(ended: &mut watch::Receiver<bool>) {
+pub(super) async fn wait_for_shutdown(ended: &mut watch::Receiver<bool>) {
     drop(ended.wait_for(|ended| *ended).await);
 }
 
 /// Waits until the node's address changes.
-async fn moved(book: &mut watch::Receiver<AddressBook>, node: NodeId, address: &str) {
+async fn wait_for_address_change(
+    book: &mut watch::Receiver<AddressBook>,
+    node: NodeId,
+    address: &str,
+) {
     let other = book.wait_for(|book| book.get(&node).map(String::as_str) != Some(address));
     if other.await.is_err() {
         // The address book's sender was dropped, so the address will never change.
@@ -327,12 +331,12 @@ pub(super) async fn connect(
 ) -> Result<PeersClient<Channel>, String> {
     let channel = dialer.connect(address).await?;
     Ok(PeersClient::new(channel)
-        .max_decoding_message_size(cfg.limit_bytes())
-        .max_encoding_message_size(cfg.limit_bytes()))
+        .max_decoding_message_size(cfg.max_encoded_message_bytes())
+        .max_encoding_message_size(cfg.max_encoded_message_bytes()))
 }
 
 /// Connects and runs one stream, and returns the reason why it ended.
-async fn session(
+async fn run_session(
     link: &Link,
     cfg: &PeerConfig,
     dialer: &Dialer,
@@ -341,7 +345,7 @@ async fn session(
 ) -> String {
     let open = async {
         let mut client = connect(cfg, dialer, address).await?;
-        let (tx, rx) = mpsc::channel(MESSAGES_AHEAD);
+        let (tx, rx) = mpsc::channel(MAX_BUFFERED_MESSAGES);
         let hello = PeerMessage { hello: Some(cfg.greeting(link.to)), frames: Vec::new() };
         // There is room: the channel is new.
         drop(tx.try_send(hello));
@@ -349,10 +353,12 @@ async fn session(
         let mut answers = client
             .carry(ReceiverStream::new(rx))
             .await
-            .map_err(|e| format!("{address} refused: {}", reason(&e)))?
+            .map_err(|e| format!("{address} refused: {}", describe_status(&e)))?
             .into_inner();
-        let first =
-            answers.message().await.map_err(|e| format!("{address} refused: {}", reason(&e)))?;
+        let first = answers
+            .message()
+            .await
+            .map_err(|e| format!("{address} refused: {}", describe_status(&e)))?;
         Greeting::check(first.and_then(|m| m.hello).as_ref(), cfg, Some(link.to))
             .map_err(|why| format!("{address}: {why}"))?;
         Ok::<_, String>((tx, answers))
@@ -378,7 +384,7 @@ async fn session(
 
     let sending = async {
         loop {
-            let frames = link.take(cfg.send_bytes);
+            let frames = link.dequeue_frames(cfg.send_bytes);
             if frames.is_empty() {
                 link.filled.notified().await;
                 // Yield, so that other groups can queue their frames in time for the same message.
@@ -395,9 +401,9 @@ async fn session(
     let receiving = async {
         loop {
             match answers.message().await {
-                Ok(Some(message)) => link.answered(message.frames),
+                Ok(Some(message)) => link.deliver_responses(message.frames),
                 Ok(None) => return "the other node closed the stream".to_owned(),
-                Err(status) => return format!("the stream broke: {}", reason(&status)),
+                Err(status) => return format!("the stream broke: {}", describe_status(&status)),
             }
         }
     };

@@ -4,13 +4,14 @@
 
 use super::admission::{Admission, GreetingError};
 use super::detour;
-use super::dial::{AddressError, Dialer, reason};
-use super::incoming::Incoming;
+use super::dial::{AddressError, Dialer, describe_status};
+use super::incoming::IncomingConnections;
 use super::link::{self, AddressBook, Link};
 use super::server::Server;
 use super::tls::PeerTls;
 use super::{
-    FrameBody, SNAPSHOT_PARTS, Serve, SnapshotOut, Transport, TransportError, TransportFigures,
+    FrameBody, SNAPSHOT_CHANNEL_CAPACITY, Serve, SnapshotOut, Transport, TransportError,
+    TransportFigures,
 };
 use crate::error::OpenError;
 use crate::id::{GroupId, NodeId};
@@ -32,7 +33,7 @@ use tonic::transport::Channel;
 /// The version of the peer protocol.
 pub const PROTOCOL: u32 = 1;
 /// An allowance for the encoding overhead around a message's frames.
-const MESSAGE_OVERHEAD: usize = 64 << 10;
+const MESSAGE_OVERHEAD_BYTES: usize = 64 << 10;
 
 /// Settings of the transport. Sizes in bytes.
 #[derive(Debug, Clone)]
@@ -105,8 +106,8 @@ impl Default for PeerConfig {
 
 impl PeerConfig {
     /// The maximum size of an encoded message.
-    pub(super) fn limit_bytes(&self) -> usize {
-        self.message_bytes.saturating_add(self.send_bytes).saturating_add(MESSAGE_OVERHEAD)
+    pub(super) fn max_encoded_message_bytes(&self) -> usize {
+        self.message_bytes.saturating_add(self.send_bytes).saturating_add(MESSAGE_OVERHEAD_BYTES)
     }
 
     pub(super) fn greeting(&self, to: NodeId) -> Hello {
@@ -115,11 +116,11 @@ impl PeerConfig {
             cluster: self.cluster.clone(),
             from: self.node,
             to,
-            start: self.admission.own(),
+            start: self.admission.own_process_id(),
         }
     }
 
-    fn check(&self) -> Result<(), OpenError> {
+    fn validate(&self) -> Result<(), OpenError> {
         let named = [
             ("queue_frames", self.queue_frames),
             ("queue_bytes", self.queue_bytes),
@@ -204,7 +205,7 @@ pub(super) struct TransportShared {
     pub(super) cfg: Arc<PeerConfig>,
     pub(super) dialer: Dialer,
     pub(super) links: Mutex<BTreeMap<NodeId, Arc<Link>>>,
-    pub(super) counts: Mutex<Counts>,
+    pub(super) counts: Mutex<TransportCounters>,
     pub(super) ended: watch::Sender<bool>,
     pub(super) book: watch::Sender<AddressBook>,
     /// Cached channels to each peer's non-Raft services, with the address that each was opened for.
@@ -212,7 +213,7 @@ pub(super) struct TransportShared {
 }
 
 #[derive(Default)]
-pub(super) struct Counts {
+pub(super) struct TransportCounters {
     pub(super) incoming: usize,
     pub(super) strangers: u64,
     pub(super) plain_connections: u64,
@@ -252,11 +253,11 @@ impl PeerTransport {
     /// # Errors
     /// The settings are invalid, the certificates are unusable, or the address cannot be bound.
     pub async fn bind(cfg: PeerConfig) -> Result<Arc<PeerTransport>, OpenError> {
-        cfg.check()?;
+        cfg.validate()?;
         let listener = TcpListener::bind(cfg.listen)
             .await
-            .map_err(|e| not_listening(cfg.listen.to_string(), e))?;
-        PeerTransport::on(cfg, listener)
+            .map_err(|e| listen_error(cfg.listen.to_string(), e))?;
+        PeerTransport::from_listener(cfg, listener)
     }
 
     /// Uses an existing listener instead of `cfg.listen`, for a node that must announce its port
@@ -264,9 +265,12 @@ impl PeerTransport {
     ///
     /// # Errors
     /// If the settings are invalid, or the certificates or socket are unusable.
-    pub fn on(cfg: PeerConfig, listener: TcpListener) -> Result<Arc<PeerTransport>, OpenError> {
-        cfg.check()?;
-        let address = listener.local_addr().map_err(|e| not_listening("a socket".to_owned(), e))?;
+    pub fn from_listener(
+        cfg: PeerConfig,
+        listener: TcpListener,
+    ) -> Result<Arc<PeerTransport>, OpenError> {
+        cfg.validate()?;
+        let address = listener.local_addr().map_err(|e| listen_error("a socket".to_owned(), e))?;
         let dialer = Dialer::new(&cfg)?;
         Ok(Arc::new(PeerTransport {
             shared: Arc::new(TransportShared {
@@ -303,7 +307,7 @@ impl PeerTransport {
     /// `Unreachable`, if the node's address is unknown or invalid.
     pub fn channel(&self, node: NodeId) -> Result<Channel, TransportError> {
         let listed = self.shared.book.borrow().get(&node).cloned();
-        let address = listed.ok_or_else(|| unreachable_by(node, "its address is unknown"))?;
+        let address = listed.ok_or_else(|| unreachable_error(node, "its address is unknown"))?;
         let mut channels = self.shared_channels();
         if let Some((to, channel)) = channels.get(&node)
             && *to == address
@@ -311,7 +315,7 @@ impl PeerTransport {
             return Ok(channel.clone());
         }
         let channel =
-            self.channel_to(&address).map_err(|e| unreachable_by(node, &e.to_string()))?;
+            self.channel_to(&address).map_err(|e| unreachable_error(node, &e.to_string()))?;
         channels.insert(node, (address, channel.clone()));
         Ok(channel)
     }
@@ -361,10 +365,10 @@ impl PeerTransport {
     /// Serves only `routes`, for a node that has not joined a cluster yet.
     pub fn serve_only(&self, routes: Routes) {
         if let Some(listener) = self.listener.lock().take() {
-            let incoming = Incoming::new(listener, self.shared.clone());
+            let incoming = IncomingConnections::new(listener, self.shared.clone());
             let mut ended = self.shared.ended.subscribe();
             let server = tonic::transport::Server::builder().add_routes(routes);
-            let ended = async move { link::until(&mut ended).await };
+            let ended = async move { link::wait_for_shutdown(&mut ended).await };
             self.runtime.spawn(server.serve_with_incoming_shutdown(incoming, ended));
         }
     }
@@ -380,7 +384,7 @@ impl PeerTransport {
             .entry(to)
             .or_insert_with(|| {
                 let link = Link::new(to, &self.shared.cfg);
-                self.runtime.spawn(link::keep(
+                self.runtime.spawn(link::maintain_link(
                     link.clone(),
                     self.shared.cfg.clone(),
                     self.shared.dialer.clone(),
@@ -402,7 +406,7 @@ impl Transport for PeerTransport {
             tracing::error!("a transport serves only one host; ignoring the second");
             return;
         };
-        let incoming = Incoming::new(listener, self.shared.clone());
+        let incoming = IncomingConnections::new(listener, self.shared.clone());
         let server = Server::new(self.shared.clone(), node);
         let routes = std::mem::take(&mut *self.routes.lock());
         self.runtime.spawn(server.run(incoming, routes));
@@ -415,7 +419,7 @@ impl Transport for PeerTransport {
         body: FrameBody,
         within: Duration,
     ) -> BoxFuture<'static, Result<FrameBody, TransportError>> {
-        Box::pin(self.link(to).ask(group, body, within))
+        Box::pin(self.link(to).send_request(group, body, within))
     }
 
     fn open_snapshot(&self, to: NodeId) -> BoxFuture<'static, Result<SnapshotOut, TransportError>> {
@@ -439,8 +443,8 @@ impl Transport for PeerTransport {
                 }
             };
 
-            let (parts, given) = mpsc::channel(SNAPSHOT_PARTS);
-            let (tell, answers) = mpsc::channel(SNAPSHOT_PARTS);
+            let (parts, given) = mpsc::channel(SNAPSHOT_CHANNEL_CAPACITY);
+            let (tell, answers) = mpsc::channel(SNAPSHOT_CHANNEL_CAPACITY);
             let mut hello = Some(cfg.greeting(to));
             // The stream must end when `parts` is dropped, so that the receiver stops waiting.
             let given = ReceiverStream::new(given)
@@ -449,7 +453,7 @@ impl Transport for PeerTransport {
             let mut ended = ended;
             tokio::spawn(async move {
                 let listen = async {
-                    let broken = |e: tonic::Status| unreachable_by(to, &reason(&e));
+                    let broken = |e: tonic::Status| unreachable_error(to, &describe_status(&e));
                     let mut stream = match client.give_snapshot(given).await {
                         Ok(stream) => stream.into_inner(),
                         Err(e) => return drop(tell.send(Err(broken(e))).await),
@@ -463,7 +467,7 @@ impl Transport for PeerTransport {
                                 greeted = true;
                                 Greeting::check(message.hello.as_ref(), &cfg, Some(to))
                                     .map(|_| message.answer)
-                                    .map_err(|why| unreachable_by(to, &why.to_string()))
+                                    .map_err(|why| unreachable_error(to, &why.to_string()))
                             }
                             Ok(None) => return,
                             Err(e) => Err(broken(e)),
@@ -481,7 +485,7 @@ impl Transport for PeerTransport {
                 };
 
                 tokio::select! {
-                    () = link::until(&mut ended) => {}
+                    () = link::wait_for_shutdown(&mut ended) => {}
                     // The sender has finished or given up, so close the connection.
                     () = tell.closed() => {}
                     () = listen => {}
@@ -497,7 +501,7 @@ impl Transport for PeerTransport {
     }
 
     fn figures(&self) -> TransportFigures {
-        let peers = self.shared.links.lock().values().map(|l| l.figures()).collect();
+        let peers = self.shared.links.lock().values().map(|l| l.metrics()).collect();
         let counts = self.shared.counts.lock();
         TransportFigures {
             peers,
@@ -505,7 +509,7 @@ impl Transport for PeerTransport {
             strangers: counts.strangers,
             plain_connections: counts.plain_connections,
             answered: counts.answered,
-            tls: self.shared.dialer.keys().map(|keys| keys.figures()),
+            tls: self.shared.dialer.keys().map(|keys| keys.metrics()),
         }
     }
 
@@ -521,10 +525,10 @@ impl Transport for PeerTransport {
     }
 }
 
-fn not_listening(what: String, why: std::io::Error) -> OpenError {
+fn listen_error(what: String, why: std::io::Error) -> OpenError {
     OpenError::io("listening for other nodes", what, why)
 }
 
-fn unreachable_by(node: NodeId, why: &str) -> TransportError {
+fn unreachable_error(node: NodeId, why: &str) -> TransportError {
     TransportError::Unreachable { node, why: why.to_owned() }
 }

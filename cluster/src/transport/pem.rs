@@ -14,10 +14,10 @@ use x509_cert::certificate::{CertificateInner, Raw};
 use x509_cert::der::Decode as _;
 
 /// How often the files are checked.
-const CHECK_EVERY: Duration = Duration::from_secs(5);
+const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The delay before the extra check that follows a failed handshake, which limits how often such
 /// checks run.
-const CHECK_AGAIN_AFTER: Duration = Duration::from_millis(100);
+const RECHECK_DELAY: Duration = Duration::from_millis(100);
 /// The maximum size of a file.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
@@ -161,11 +161,11 @@ fn authority_expiry(authorities: &[Certificate], chain: &[Certificate]) -> Optio
     earliest.or_else(|| authorities.iter().map(expiry).max())
 }
 
-type Load<T> = Box<dyn Fn(&mut Reader) -> Result<T, String> + Send + Sync>;
+type Loader<T> = Box<dyn Fn(&mut Reader) -> Result<T, String> + Send + Sync>;
 
 /// A value built from PEM files, and rebuilt when they change. Broken files leave it as it was.
 pub struct Reloading<T> {
-    load: Load<T>,
+    load: Loader<T>,
     current: RwLock<(Arc<T>, Reader)>,
     nudge: Arc<Notify>,
     figures: Mutex<TlsFigures>,
@@ -211,9 +211,9 @@ impl<T: Send + Sync + 'static> Reloading<T> {
 
     async fn watch(this: Weak<Self>, nudge: Arc<Notify>) {
         loop {
-            let nudged = tokio::time::timeout(CHECK_EVERY, nudge.notified()).await;
+            let nudged = tokio::time::timeout(FILE_CHECK_INTERVAL, nudge.notified()).await;
             if nudged.is_ok() {
-                tokio::time::sleep(CHECK_AGAIN_AFTER).await;
+                tokio::time::sleep(RECHECK_DELAY).await;
             }
             let Some(this) = this.upgrade() else { return };
             if tokio::task::spawn_blocking(move || this.reload()).await.is_err() {

@@ -11,13 +11,13 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// The size of an HTTP/2 frame header: length (3 bytes), type, flags and stream ID (4 bytes).
-const HEAD: usize = 9;
-const SETTINGS: u8 = 4;
-const GO_AWAY: u8 = 7;
+const FRAME_HEADER_BYTES: usize = 9;
+const SETTINGS_FRAME_TYPE: u8 = 4;
+const GO_AWAY_FRAME_TYPE: u8 = 7;
 /// The size of the stream ID and error code that precede a GOAWAY frame's message.
-const GO_AWAY_NUMBERS: usize = 8;
+const GO_AWAY_PREFIX_BYTES: usize = 8;
 /// The largest GOAWAY payload that is read.
-const MAX_WORDS: usize = 1024;
+const MAX_GO_AWAY_BYTES: usize = 1024;
 
 /// A connection whose preface has already been sent. It discards the HTTP/2 client's own preface,
 /// and replays the response that the probe consumed.
@@ -28,7 +28,7 @@ pub(super) struct ProbedConnection {
     read: usize,
 }
 
-fn strange(found: &[u8]) -> io::Error {
+fn unexpected_response_error(found: &[u8]) -> io::Error {
     let what = match found {
         [0x15 | 0x16, 3, ..] => "the other side uses TLS, but this node does not".to_owned(),
         _ => format!("the other side does not use HTTP/2; it sent {found:02x?}"),
@@ -40,22 +40,24 @@ fn strange(found: &[u8]) -> io::Error {
 pub(super) async fn probe(mut wire: Wire) -> io::Result<ProbedConnection> {
     wire.write_all(PREFACE).await?;
     wire.flush().await?;
-    let mut heard = vec![0; HEAD];
+    let mut heard = vec![0; FRAME_HEADER_BYTES];
     wire.read_exact(&mut heard).await?;
-    if heard.get(3) != Some(&SETTINGS) {
-        return Err(strange(&heard));
+    if heard.get(3) != Some(&SETTINGS_FRAME_TYPE) {
+        return Err(unexpected_response_error(&heard));
     }
     // A Sojourn server sends empty settings only when it is about to reject the client.
     if heard.starts_with(&[0, 0, 0]) {
-        let mut head = [0; HEAD];
+        let mut head = [0; FRAME_HEADER_BYTES];
         wire.read_exact(&mut head).await?;
         heard.extend_from_slice(&head);
         let [a, b, c, kind, ..] = head;
         let length = u32::from_be_bytes([0, a, b, c]) as usize;
-        if kind == GO_AWAY && (GO_AWAY_NUMBERS..=MAX_WORDS).contains(&length) {
+        if kind == GO_AWAY_FRAME_TYPE
+            && (GO_AWAY_PREFIX_BYTES..=MAX_GO_AWAY_BYTES).contains(&length)
+        {
             let mut words = vec![0; length];
             wire.read_exact(&mut words).await?;
-            let words = words.get(GO_AWAY_NUMBERS..).unwrap_or_default();
+            let words = words.get(GO_AWAY_PREFIX_BYTES..).unwrap_or_default();
             let words =
                 format!("the other side closed the connection: {}", String::from_utf8_lossy(words));
             return Err(io::Error::new(io::ErrorKind::ConnectionRefused, words));

@@ -3,10 +3,10 @@
 //! A client that does not belong to the cluster is rejected with a reason.
 
 use super::admission::GreetingError;
-use super::incoming::Incoming;
-use super::link::until;
+use super::incoming::IncomingConnections;
+use super::link::wait_for_shutdown;
 use super::peers::{Greeting, TransportShared};
-use super::{FrameBody, SNAPSHOT_PARTS, Serve, SnapshotIn, tunnel};
+use super::{FrameBody, SNAPSHOT_CHANNEL_CAPACITY, Serve, SnapshotIn, tunnel};
 use crate::id::{GroupId, NodeId};
 use futures::FutureExt;
 use futures::StreamExt;
@@ -24,7 +24,7 @@ use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
 
 /// The number of response messages that may be queued for sending.
-const ANSWERS_AHEAD: usize = 4;
+const MAX_QUEUED_RESPONSES: usize = 4;
 
 /// Serves the peer port.
 #[derive(Clone)]
@@ -38,12 +38,12 @@ impl Server {
         Server { shared, node }
     }
 
-    pub(super) async fn run(self, incoming: Incoming, routes: Routes) {
+    pub(super) async fn run(self, incoming: IncomingConnections, routes: Routes) {
         let cfg = self.shared.cfg.clone();
         let mut ended = self.shared.ended.subscribe();
         let service = PeersServer::new(self)
-            .max_decoding_message_size(cfg.limit_bytes())
-            .max_encoding_message_size(cfg.limit_bytes());
+            .max_decoding_message_size(cfg.max_encoded_message_bytes())
+            .max_encoding_message_size(cfg.max_encoded_message_bytes());
         let serving = tonic::transport::Server::builder()
             .initial_stream_window_size(4 << 20)
             .initial_connection_window_size(16 << 20)
@@ -52,7 +52,10 @@ impl Server {
             .http2_keepalive_timeout(Some(cfg.keep_alive))
             .add_routes(routes)
             .add_service(service)
-            .serve_with_incoming_shutdown(incoming, async move { until(&mut ended).await });
+            .serve_with_incoming_shutdown(
+                incoming,
+                async move { wait_for_shutdown(&mut ended).await },
+            );
         if let Err(error) = serving.await {
             tracing::error!(%error, "stopped serving other nodes");
         }
@@ -72,7 +75,7 @@ impl Server {
     }
 
     /// Reads the first message of a stream.
-    async fn first<M>(&self, stream: &mut Streaming<M>) -> Result<M, Status> {
+    async fn read_first_message<M>(&self, stream: &mut Streaming<M>) -> Result<M, Status> {
         let first = tokio::time::timeout(self.shared.cfg.connect_within, stream.message());
         match first.await {
             Ok(Ok(Some(message))) => Ok(message),
@@ -91,7 +94,7 @@ impl Server {
         self.node.upgrade().ok_or_else(|| Status::unavailable("this node is stopping"))
     }
 
-    async fn carry_frames(
+    async fn serve_frames(
         self,
         from: NodeId,
         start: u64,
@@ -105,7 +108,7 @@ impl Server {
         loop {
             let answered = tokio::select! {
                 biased;
-                () = until(&mut ended) => return,
+                () = wait_for_shutdown(&mut ended) => return,
                 () = answers.closed() => return,
                 Some(answered) = running.next(), if !running.is_empty() => Some(answered),
                 message = stream.message(), if running.len() < at_once => {
@@ -125,7 +128,7 @@ impl Server {
                         return;
                     }
                     for frame in message.frames {
-                        running.push(answer(node.clone(), from, frame));
+                        running.push(handle_frame(node.clone(), from, frame));
                     }
                     None
                 }
@@ -153,7 +156,7 @@ impl Server {
         }
     }
 
-    async fn carry_snapshot(
+    async fn serve_snapshot(
         self,
         from: NodeId,
         first: PartMessage,
@@ -162,8 +165,8 @@ impl Server {
     ) {
         let Ok(node) = self.node() else { return };
         let mut ended = self.shared.ended.subscribe();
-        let (part_sender, parts) = mpsc::channel(SNAPSHOT_PARTS);
-        let (reply_sender, mut replies) = mpsc::channel(SNAPSHOT_PARTS);
+        let (part_sender, parts) = mpsc::channel(SNAPSHOT_CHANNEL_CAPACITY);
+        let (reply_sender, mut replies) = mpsc::channel(SNAPSHOT_CHANNEL_CAPACITY);
         let installing = node.take_snapshot(from, SnapshotIn { parts, answers: reply_sender });
         drop(node);
 
@@ -192,7 +195,7 @@ impl Server {
         };
 
         tokio::select! {
-            () = until(&mut ended) => {}
+            () = wait_for_shutdown(&mut ended) => {}
             // Keep running after the last part has arrived, because the final response still has to
             // be sent.
             () = async { reading.await; std::future::pending().await } => {}
@@ -203,7 +206,7 @@ impl Server {
 }
 
 /// Handles one frame. A panic here would end the stream without a response.
-async fn answer(node: Arc<dyn Serve>, from: NodeId, frame: Frame) -> Frame {
+async fn handle_frame(node: Arc<dyn Serve>, from: NodeId, frame: Frame) -> Frame {
     let body = match frame.body {
         Some(body) => node.answer(from, GroupId(frame.group), body).await,
         None => FrameBody::Refused(Refused {
@@ -223,10 +226,10 @@ impl Peers for Server {
         request: Request<Streaming<PeerMessage>>,
     ) -> Result<Response<Self::CarryStream>, Status> {
         let mut stream = request.into_inner();
-        let first = self.first(&mut stream).await?;
+        let first = self.read_first_message(&mut stream).await?;
         let from = Greeting::check(first.hello.as_ref(), &self.shared.cfg, None)
             .map_err(|error| self.refuse_greeting(error))?;
-        let (tx, rx) = mpsc::channel(ANSWERS_AHEAD);
+        let (tx, rx) = mpsc::channel(MAX_QUEUED_RESPONSES);
         let hello = PeerMessage { hello: Some(self.shared.cfg.greeting(from)), frames: Vec::new() };
         // There is room: the channel is new.
         drop(tx.try_send(Ok(hello)));
@@ -236,7 +239,7 @@ impl Peers for Server {
             link.nudge();
         }
         let start = first.hello.map_or(0, |hello| hello.start);
-        tokio::spawn(self.clone().carry_frames(from, start, stream, tx));
+        tokio::spawn(self.clone().serve_frames(from, start, stream, tx));
         Ok(Response::new(ReceiverStream::new(rx).boxed()))
     }
 
@@ -248,7 +251,7 @@ impl Peers for Server {
     ) -> Result<Response<Self::TunnelStream>, Status> {
         let cfg = &self.shared.cfg;
         let mut stream = request.into_inner();
-        let TunnelPart { hello, address, .. } = self.first(&mut stream).await?;
+        let TunnelPart { hello, address, .. } = self.read_first_message(&mut stream).await?;
         Greeting::check(hello.as_ref(), cfg, None).map_err(|error| self.refuse_greeting(error))?;
         let is_member = self.shared.book.borrow().values().any(|known| *known == address);
         if !is_member {
@@ -260,7 +263,7 @@ impl Peers for Server {
             .await
             .map_err(|_| Status::unavailable("the destination did not respond"))??;
         destination.set_nodelay(true)?;
-        let parts = tunnel::join(destination, stream, self.shared.ended.subscribe());
+        let parts = tunnel::relay_to(destination, stream, self.shared.ended.subscribe());
         Ok(Response::new(parts.map(Ok).boxed()))
     }
 
@@ -271,11 +274,11 @@ impl Peers for Server {
         request: Request<Streaming<PartMessage>>,
     ) -> Result<Response<Self::GiveSnapshotStream>, Status> {
         let mut stream = request.into_inner();
-        let first = self.first(&mut stream).await?;
+        let first = self.read_first_message(&mut stream).await?;
         let from = Greeting::check(first.hello.as_ref(), &self.shared.cfg, None)
             .map_err(|error| self.refuse_greeting(error))?;
-        let (tx, rx) = mpsc::channel(ANSWERS_AHEAD);
-        tokio::spawn(self.clone().carry_snapshot(from, first, stream, tx));
+        let (tx, rx) = mpsc::channel(MAX_QUEUED_RESPONSES);
+        tokio::spawn(self.clone().serve_snapshot(from, first, stream, tx));
         Ok(Response::new(ReceiverStream::new(rx).boxed()))
     }
 }

@@ -30,34 +30,34 @@ pub struct PeerTls {
     pub ca: PathBuf,
 }
 
-struct Loaded {
+struct TlsConfigs {
     server: Arc<ServerConfig>,
     client: Arc<ClientConfig>,
 }
 
 /// The most recent valid TLS configuration.
-pub(super) struct Keys {
+pub(super) struct TlsKeys {
     files: PeerTls,
-    loaded: Arc<Reloading<Loaded>>,
+    loaded: Arc<Reloading<TlsConfigs>>,
 }
 
-impl std::fmt::Debug for Keys {
+impl std::fmt::Debug for TlsKeys {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Keys").field("files", &self.files).finish_non_exhaustive()
     }
 }
 
-impl Keys {
+impl TlsKeys {
     /// Loads the files, and checks them for changes as long as the result is held.
-    pub(super) fn open(files: &PeerTls) -> Result<Arc<Keys>, OpenError> {
+    pub(super) fn open(files: &PeerTls) -> Result<Arc<TlsKeys>, OpenError> {
         let watched = files.clone();
         let loaded = Reloading::open(move |reader| load(reader, &watched))
             .map_err(|why| OpenError::Config { name: "tls".to_owned(), why })?;
         let files = files.clone();
-        Ok(Arc::new(Keys { files, loaded }))
+        Ok(Arc::new(TlsKeys { files, loaded }))
     }
 
-    pub(super) fn figures(&self) -> TlsFigures {
+    pub(super) fn metrics(&self) -> TlsFigures {
         self.loaded.figures()
     }
 
@@ -67,7 +67,7 @@ impl Keys {
         let accepted = acceptor.accept(stream).await;
         accepted.map(TlsStream::from).map_err(|e| {
             self.loaded.nudge();
-            explained(&e, &self.files)
+            describe_handshake_error(&e, &self.files)
         })
     }
 
@@ -87,12 +87,12 @@ impl Keys {
     /// Rewords a TLS error for the operator, and triggers a check for new certificates.
     pub(super) fn explain(&self, error: &io::Error) -> io::Error {
         self.loaded.nudge();
-        io::Error::new(error.kind(), explained(error, &self.files))
+        io::Error::new(error.kind(), describe_handshake_error(error, &self.files))
     }
 }
 
 /// Describes a failed handshake for the operator.
-fn explained(error: &io::Error, files: &PeerTls) -> String {
+fn describe_handshake_error(error: &io::Error, files: &PeerTls) -> String {
     let inner = error.get_ref().and_then(|e| e.downcast_ref::<rustls::Error>());
     match inner {
         Some(rustls::Error::InvalidMessage(_)) => {
@@ -105,13 +105,13 @@ fn explained(error: &io::Error, files: &PeerTls) -> String {
             not_after,
             ..
         })) => {
-            format!("the other side's certificate expired on {}", date(*not_after))
+            format!("the other side's certificate expired on {}", format_date(*not_after))
         }
         Some(rustls::Error::InvalidCertificate(CertificateError::NotValidYetContext {
             not_before,
             ..
         })) => {
-            format!("the other side's certificate is not valid before {}", date(*not_before))
+            format!("the other side's certificate is not valid before {}", format_date(*not_before))
         }
         Some(rustls::Error::InvalidCertificate(why)) => format!(
             "the other side's certificate is not accepted: {why:?} (the trusted authorities are in {})",
@@ -129,7 +129,7 @@ fn explained(error: &io::Error, files: &PeerTls) -> String {
     }
 }
 
-fn load(reader: &mut Reader, files: &PeerTls) -> Result<Loaded, String> {
+fn load(reader: &mut Reader, files: &PeerTls) -> Result<TlsConfigs, String> {
     let (chain, key) = reader.identity(&files.cert, &files.key)?;
     let roots = pem::roots(reader.authorities(&files.ca, &chain)?, &files.ca)?;
     let unusable = |e: rustls::Error| {
@@ -164,10 +164,10 @@ fn load(reader: &mut Reader, files: &PeerTls) -> Result<Loaded, String> {
 
     server.alpn_protocols = vec![b"h2".to_vec()];
     client.alpn_protocols = vec![b"h2".to_vec()];
-    Ok(Loaded { server: Arc::new(server), client: Arc::new(client) })
+    Ok(TlsConfigs { server: Arc::new(server), client: Arc::new(client) })
 }
 
-fn date(time: UnixTime) -> String {
+fn format_date(time: UnixTime) -> String {
     let time = jiff::Timestamp::from_second(time.as_secs().cast_signed());
     time.unwrap_or(jiff::Timestamp::MAX).strftime("%Y-%m-%d, %H:%M UTC").to_string()
 }

@@ -1,8 +1,8 @@
 //! Carries the bytes of a connection through a third node. TLS and the greeting still run between
 //! the two ends, so the node in the middle cannot speak for either of them.
 
-use super::dial::{Dialer, reason};
-use super::link::until;
+use super::dial::{Dialer, describe_status};
+use super::link::wait_for_shutdown;
 use bytes::BytesMut;
 use futures::StreamExt;
 use futures::future::BoxFuture;
@@ -17,7 +17,7 @@ use tonic::Streaming;
 /// The maximum payload of one tunnel message, in bytes.
 const PART_BYTES: usize = 64 << 10;
 /// The number of tunnel messages that may be queued for sending in each direction.
-const PARTS_AHEAD: usize = 4;
+const MAX_QUEUED_PARTS: usize = 4;
 
 /// A route to a peer through a relay node.
 #[derive(Debug, Clone)]
@@ -35,33 +35,36 @@ pub(super) fn open(direct: Dialer, route: Route) -> BoxFuture<'static, io::Resul
     Box::pin(async move {
         let Route { via, opening, closed } = route;
         let channel = direct.connect(&via).await.map_err(io::Error::other)?;
-        let (outgoing, parts) = mpsc::channel(PARTS_AHEAD);
+        let (outgoing, parts) = mpsc::channel(MAX_QUEUED_PARTS);
         outgoing.try_send(opening).map_err(io::Error::other)?;
         let incoming = PeersClient::new(channel).tunnel(ReceiverStream::new(parts)).await.map_err(
             |status| {
-                io::Error::other(format!("the detour through {via} failed: {}", reason(&status)))
+                io::Error::other(format!(
+                    "the detour through {via} failed: {}",
+                    describe_status(&status)
+                ))
             },
         )?;
         let (near, far) = tokio::io::duplex(PART_BYTES);
-        tokio::spawn(copy(far, incoming.into_inner(), outgoing, closed));
+        tokio::spawn(copy_both_ways(far, incoming.into_inner(), outgoing, closed));
         Ok(near)
     })
 }
 
 /// The relay's side of a tunnel: writes `incoming` to `destination`, and returns a stream of the
 /// data that it sends back.
-pub(super) fn join(
+pub(super) fn relay_to(
     destination: tokio::net::TcpStream,
     incoming: Streaming<TunnelPart>,
     closed: watch::Receiver<bool>,
 ) -> ReceiverStream<TunnelPart> {
-    let (outgoing, parts) = mpsc::channel(PARTS_AHEAD);
-    tokio::spawn(copy(destination, incoming, outgoing, closed));
+    let (outgoing, parts) = mpsc::channel(MAX_QUEUED_PARTS);
+    tokio::spawn(copy_both_ways(destination, incoming, outgoing, closed));
     ReceiverStream::new(parts)
 }
 
 /// Copies in both directions until either one ends.
-async fn copy(
+async fn copy_both_ways(
     connection: impl AsyncRead + AsyncWrite,
     mut incoming: Streaming<TunnelPart>,
     outgoing: mpsc::Sender<TunnelPart>,
@@ -91,6 +94,6 @@ async fn copy(
         () = receive => {}
         () = send => {}
         () = outgoing.closed() => {}
-        () = until(&mut closed) => {}
+        () = wait_for_shutdown(&mut closed) => {}
     }
 }

@@ -146,9 +146,9 @@ impl Cut for LedgerCut {
 }
 
 /// Wraps the ledger in an `Arc`, so that a failed checkpoint can mark its lines as changed again.
-pub struct Shared(pub Arc<Ledger>);
+pub struct LedgerMachine(pub Arc<Ledger>);
 
-impl Machine for Shared {
+impl Machine for LedgerMachine {
     fn apply(&self, at: Position, kind: EntryKind, body: &Bytes) -> Bytes {
         let ledger = &self.0;
         assert!(matches!(kind, EntryKind::Decisions | EntryKind::CatalogAt | EntryKind::Verify));

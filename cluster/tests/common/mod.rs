@@ -6,7 +6,7 @@
 mod ledger;
 
 use bytes::Bytes;
-use ledger::Shared;
+use ledger::LedgerMachine;
 pub use ledger::{History, Ledger};
 use sojourn_cluster::{
     EntryKind, Failure, Group, GroupId, Host, HostConfig, Machine, Position, Role,
@@ -20,17 +20,17 @@ use tokio::time::Instant;
 pub const SHARD: GroupId = GroupId(1);
 
 pub fn machine(ledger: &Arc<Ledger>) -> Arc<dyn Machine> {
-    Arc::new(Shared(ledger.clone()))
+    Arc::new(LedgerMachine(ledger.clone()))
 }
 
-pub fn soon() -> Instant {
+pub fn default_deadline() -> Instant {
     Instant::now() + Duration::from_secs(20)
 }
 
-pub async fn owned(group: &Group) {
+pub async fn wait_until_owned(group: &Group) {
     let mut role = group.role();
     let found = tokio::time::timeout_at(
-        soon(),
+        default_deadline(),
         role.wait_for(|r| matches!(r, Role::Owner { .. } | Role::Closed { .. })),
     )
     .await
@@ -40,10 +40,12 @@ pub async fn owned(group: &Group) {
     assert!(matches!(found, Role::Owner { .. }), "{found:?}");
 }
 
-pub async fn say(group: &Group, text: &str) -> u64 {
+pub async fn propose_text(group: &Group, text: &str) -> u64 {
     let body = Bytes::copy_from_slice(text.as_bytes());
-    let done =
-        group.propose(EntryKind::Decisions, body, soon()).await.expect("proposed and applied");
+    let done = group
+        .propose(EntryKind::Decisions, body, default_deadline())
+        .await
+        .expect("proposed and applied");
     String::from_utf8_lossy(&done.reply).parse().expect("a count")
 }
 
@@ -56,14 +58,14 @@ pub async fn open(dir: &Path) -> Host {
 }
 
 /// Opens a group of which this node is the only voter.
-pub async fn join(host: &Host, id: GroupId, ledger: &Arc<Ledger>) -> Group {
+pub async fn open_as_sole_voter(host: &Host, id: GroupId, ledger: &Arc<Ledger>) -> Group {
     host.open_group(id, machine(ledger), vec![1]).await.expect("the group opens")
 }
 
 /// Opens a single-voter group on a new ledger, and waits for ownership.
-pub async fn own(host: &Host, id: GroupId) -> Group {
-    let group = join(host, id, &Ledger::new()).await;
-    owned(&group).await;
+pub async fn open_owned_group(host: &Host, id: GroupId) -> Group {
+    let group = open_as_sole_voter(host, id, &Ledger::new()).await;
+    wait_until_owned(&group).await;
     group
 }
 
@@ -71,14 +73,14 @@ pub async fn own(host: &Host, id: GroupId) -> Group {
 pub async fn open_shard(cfg: HostConfig) -> (Host, Group, Arc<Ledger>) {
     let host = Host::open(cfg).await.expect("the host opens");
     let ledger = Ledger::new();
-    let group = join(&host, SHARD, &ledger).await;
+    let group = open_as_sole_voter(&host, SHARD, &ledger).await;
     (host, group, ledger)
 }
 
 /// Like [`open_shard`], but waits for ownership.
-pub async fn own_shard(cfg: HostConfig) -> (Host, Group, Arc<Ledger>) {
+pub async fn open_owned_shard(cfg: HostConfig) -> (Host, Group, Arc<Ledger>) {
     let (host, group, ledger) = open_shard(cfg).await;
-    owned(&group).await;
+    wait_until_owned(&group).await;
     (host, group, ledger)
 }
 
@@ -88,14 +90,14 @@ pub async fn checkpoint(group: &Group) -> Position {
 }
 
 /// Waits for the host to fail.
-pub async fn failure(host: &Host) -> Failure {
+pub async fn wait_for_failure(host: &Host) -> Failure {
     let mut failed = host.failed();
     failed.wait_for(Option::is_some).await.expect("open").clone().expect("a failure")
 }
 
 /// Polls until the condition holds.
 pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = soon();
+    let deadline = default_deadline();
     while !holds() {
         assert!(Instant::now() < deadline, "{what} did not come about in time");
         tokio::time::sleep(Duration::from_millis(2)).await;
@@ -104,7 +106,7 @@ pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {
 
 /// Runs `run` in its own runtime and then drops the runtime with all its tasks, which simulates
 /// killing the process.
-pub fn killed<T>(run: impl Future<Output = T>) -> T {
+pub fn run_then_kill<T>(run: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()

@@ -10,14 +10,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// A node's durable history, which outlives the state machine.
 #[derive(Default)]
-pub struct Chronicle {
+pub struct DurableHistory {
     pub lines: BTreeMap<Position, String>,
     pub upto: Option<Position>,
 }
 
-pub struct Keeper {
+pub struct HistoryMachine {
     inner: Arc<dyn Machine>,
-    pub chronicle: Arc<Mutex<Chronicle>>,
+    pub chronicle: Arc<Mutex<DurableHistory>>,
     pending: Arc<Mutex<BTreeMap<Position, String>>>,
     /// The number of history pieces received in snapshots.
     pub taken: AtomicU64,
@@ -26,9 +26,12 @@ pub struct Keeper {
     pub whole: AtomicBool,
 }
 
-impl Keeper {
-    pub fn new(inner: Arc<dyn Machine>, chronicle: Arc<Mutex<Chronicle>>) -> Arc<Keeper> {
-        Arc::new(Keeper {
+impl HistoryMachine {
+    pub fn new(
+        inner: Arc<dyn Machine>,
+        chronicle: Arc<Mutex<DurableHistory>>,
+    ) -> Arc<HistoryMachine> {
+        Arc::new(HistoryMachine {
             inner,
             chronicle,
             pending: Arc::default(),
@@ -39,14 +42,14 @@ impl Keeper {
     }
 }
 
-struct KeeperCut {
+struct HistoryMachineCut {
     inner: Box<dyn Cut>,
     at: Position,
-    chronicle: Arc<Mutex<Chronicle>>,
+    chronicle: Arc<Mutex<DurableHistory>>,
     pending: Arc<Mutex<BTreeMap<Position, String>>>,
 }
 
-impl Cut for KeeperCut {
+impl Cut for HistoryMachineCut {
     fn before(&mut self, manifest: &[u8]) -> Result<(), String> {
         let mut pending = self.pending.lock();
         let mut chronicle = self.chronicle.lock();
@@ -107,7 +110,7 @@ fn decode(mut bytes: &[u8]) -> Result<Vec<(Position, String)>, String> {
     Ok(lines)
 }
 
-impl Machine for Keeper {
+impl Machine for HistoryMachine {
     fn apply(&self, at: Position, kind: EntryKind, body: &Bytes) -> Bytes {
         if Some(at) > self.chronicle.lock().upto {
             let line = String::from_utf8_lossy(&body[..body.len().min(64)]).into_owned();
@@ -117,7 +120,7 @@ impl Machine for Keeper {
     }
 
     fn cut(&self, at: Position, full: bool) -> Box<dyn Cut> {
-        Box::new(KeeperCut {
+        Box::new(HistoryMachineCut {
             inner: self.inner.cut(at, full),
             at,
             chronicle: self.chronicle.clone(),

@@ -4,10 +4,10 @@
 mod keeper;
 mod wires;
 
-pub use keeper::{Chronicle, Keeper};
-pub use wires::Wires;
+pub use keeper::{DurableHistory, HistoryMachine};
+pub use wires::LinkProxies;
 
-use crate::common::{Ledger, SHARD, machine, soon, until};
+use crate::common::{Ledger, SHARD, default_deadline, machine, until};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use sojourn_cluster::transport::peers::{PeerConfig, PeerTransport};
@@ -25,7 +25,7 @@ use tokio::time::Instant;
 
 /// How a node takes part in the group.
 #[derive(Clone)]
-pub enum Part {
+pub enum Participation {
     Voter(Vec<NodeId>),
     Joins(usize),
 }
@@ -37,16 +37,16 @@ pub struct Node {
     pub transport: Arc<PeerTransport>,
     pub group: Group,
     pub ledger: Arc<Ledger>,
-    pub keeper: Arc<Keeper>,
+    pub keeper: Arc<HistoryMachine>,
 }
 
 /// A test cluster: its nodes, their data directories and the proxies between them.
-pub struct World {
+pub struct TestCluster {
     dirs: BTreeMap<NodeId, TempDir>,
-    chronicles: BTreeMap<NodeId, Arc<Mutex<Chronicle>>>,
+    chronicles: BTreeMap<NodeId, Arc<Mutex<DurableHistory>>>,
     pub nodes: BTreeMap<NodeId, Node>,
-    pub wires: Wires,
-    parts: BTreeMap<NodeId, Part>,
+    pub wires: LinkProxies,
+    parts: BTreeMap<NodeId, Participation>,
     /// Nodes started from now on reject the history piece with this index once, which interrupts a
     /// snapshot.
     pub refuse: u64,
@@ -56,7 +56,7 @@ pub struct World {
     pub settings: fn(&mut HostConfig),
 }
 
-pub fn driver() -> Runtime {
+pub fn new_runtime() -> Runtime {
     tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()
@@ -64,13 +64,13 @@ pub fn driver() -> Runtime {
         .expect("a runtime")
 }
 
-impl World {
-    pub fn new() -> World {
-        World {
+impl TestCluster {
+    pub fn new() -> TestCluster {
+        TestCluster {
             dirs: BTreeMap::new(),
             chronicles: BTreeMap::new(),
             nodes: BTreeMap::new(),
-            wires: Wires::default(),
+            wires: LinkProxies::default(),
             parts: BTreeMap::new(),
             refuse: u64::MAX,
             tls: None,
@@ -79,22 +79,22 @@ impl World {
     }
 
     /// Nodes 1, 2 and 3, all of them voters.
-    pub async fn of_three() -> World {
-        World::with(|_| {}).await
+    pub async fn with_three_voters() -> TestCluster {
+        TestCluster::with_settings(|_| {}).await
     }
 
-    pub async fn with(settings: fn(&mut HostConfig)) -> World {
-        let mut world = World::new();
+    pub async fn with_settings(settings: fn(&mut HostConfig)) -> TestCluster {
+        let mut world = TestCluster::new();
         world.settings = settings;
         for id in 1..=3 {
-            world.start(id, Part::Voter(vec![1, 2, 3])).await;
+            world.start(id, Participation::Voter(vec![1, 2, 3])).await;
         }
-        world.settled().await;
+        world.wait_until_settled().await;
         world
     }
 
     /// Waits until one node owns the group and all the others follow it.
-    pub async fn settled(&self) {
+    pub async fn wait_until_settled(&self) {
         until("one owner whom all follow", || {
             let leads = |node: &Node| match &*node.group.role().borrow() {
                 Role::Owner { node, .. } => Some(*node),
@@ -109,7 +109,7 @@ impl World {
     }
 
     /// Starts a node for the first time.
-    pub async fn start(&mut self, id: NodeId, part: Part) {
+    pub async fn start(&mut self, id: NodeId, part: Participation) {
         self.dirs.insert(id, tempfile::tempdir().expect("a folder"));
         self.chronicles.insert(id, Arc::default());
         self.parts.insert(id, part);
@@ -119,18 +119,18 @@ impl World {
     /// Starts a node on its existing data directory.
     pub async fn restart(&mut self, id: NodeId) {
         let dir: PathBuf = self.dirs[&id].path().to_owned();
-        let runtime = driver();
+        let runtime = new_runtime();
         let mut cfg = HostConfig { dir, node: id, ..HostConfig::default() };
         (self.settings)(&mut cfg);
 
         let ledger = Ledger::new();
-        let keeper = Keeper::new(machine(&ledger), self.chronicles[&id].clone());
+        let keeper = HistoryMachine::new(machine(&ledger), self.chronicles[&id].clone());
         keeper.refuse.store(self.refuse, Ordering::Relaxed);
         let part = self.parts[&id].clone();
 
         let mut book = Vec::new();
         for other in self.dirs.keys().filter(|other| **other != id) {
-            book.push((*other, self.wires.between(id, *other).await.to_string()));
+            book.push((*other, self.wires.proxy_address(id, *other).await.to_string()));
         }
 
         let given: Arc<dyn Machine> = keeper.clone();
@@ -140,22 +140,23 @@ impl World {
             for (node, address) in book {
                 transport.set_address(node, Some(address));
             }
-            let host = Host::open_among(cfg, transport.clone()).await.expect("the host opens");
+            let host =
+                Host::open_with_transport(cfg, transport.clone()).await.expect("the host opens");
             let group = match part {
-                Part::Voter(voters) => host.open_group(SHARD, given, voters).await,
-                Part::Joins(rank) => host.join_group(SHARD, given, rank).await,
+                Participation::Voter(voters) => host.open_group(SHARD, given, voters).await,
+                Participation::Joins(rank) => host.join_group(SHARD, given, rank).await,
             };
             (host, transport, group.expect("the group opens"))
         });
         let (host, transport, group) = opened.await.expect("it starts");
 
         for other in self.dirs.keys().filter(|other| **other != id) {
-            let proxy = self.wires.between(*other, id).await;
+            let proxy = self.wires.proxy_address(*other, id).await;
             if let Some(node) = self.nodes.get(other) {
                 node.transport.set_address(id, Some(proxy.to_string()));
             }
         }
-        self.wires.moved(id, Some(transport.local_addr()));
+        self.wires.set_address(id, Some(transport.local_addr()));
 
         let started =
             Node { id, runtime: Some(runtime), host: Some(host), transport, group, ledger, keeper };
@@ -163,7 +164,7 @@ impl World {
 
         for other in self.dirs.keys() {
             if let Some(node) = self.nodes.get(other) {
-                self.wires.moved(*other, Some(node.transport.local_addr()));
+                self.wires.set_address(*other, Some(node.transport.local_addr()));
             }
         }
     }
@@ -171,7 +172,7 @@ impl World {
     /// Stops a node abruptly, as if its process had been killed.
     pub async fn kill(&mut self, id: NodeId) {
         let node = self.nodes.remove(&id).expect("it runs");
-        self.wires.moved(id, None);
+        self.wires.set_address(id, None);
         tokio::task::spawn_blocking(move || drop(node)).await.expect("it ends");
     }
 
@@ -207,11 +208,11 @@ impl World {
     }
 
     /// Proposes `text` to the owner, retrying until it is applied.
-    pub async fn say(&self, text: &str) -> Proposed {
-        let deadline = soon();
+    pub async fn propose_text(&self, text: &str) -> Proposed {
+        let deadline = default_deadline();
         loop {
             let owner = self.owner().await;
-            match self.node(owner).try_say(text, deadline).await {
+            match self.node(owner).try_propose_text(text, deadline).await {
                 Ok(done) => return done,
                 Err(ProposeError::NotOwner { .. }) if Instant::now() < deadline => {
                     tokio::task::yield_now().await;
@@ -222,7 +223,7 @@ impl World {
     }
 
     /// Waits until all nodes reach the same position, and asserts that their states match.
-    pub async fn agree(&self) {
+    pub async fn wait_for_agreement(&self) {
         let seen = Mutex::new(String::new());
         let same = || {
             let at: Vec<Option<Position>> =
@@ -232,7 +233,7 @@ impl World {
             at.windows(2).all(|pair| pair[0] == pair[1])
                 && last.flatten() == at.first().copied().flatten().map(|p| p.index)
         };
-        let deadline = soon();
+        let deadline = default_deadline();
         while !same() {
             assert!(Instant::now() < deadline, "no agreement: {}", seen.lock());
             tokio::time::sleep(std::time::Duration::from_millis(5)).await;
@@ -245,7 +246,11 @@ impl World {
 }
 
 impl Node {
-    pub async fn try_say(&self, text: &str, deadline: Instant) -> Result<Proposed, ProposeError> {
+    pub async fn try_propose_text(
+        &self,
+        text: &str,
+        deadline: Instant,
+    ) -> Result<Proposed, ProposeError> {
         let body = Bytes::copy_from_slice(text.as_bytes());
         self.group.propose(EntryKind::Decisions, body, deadline).await
     }
@@ -289,9 +294,9 @@ pub fn peer_config(node: NodeId) -> PeerConfig {
 
 /// Runs an async test, and then drops its nodes outside the runtime, because tokio forbids dropping
 /// their runtimes in async code.
-pub fn world(run: impl AsyncFnOnce(&mut World)) {
-    let driver = driver();
-    let mut world = World::new();
+pub fn run_with_cluster(run: impl AsyncFnOnce(&mut TestCluster)) {
+    let driver = new_runtime();
+    let mut world = TestCluster::new();
     driver.block_on(run(&mut world));
     drop(world);
 }

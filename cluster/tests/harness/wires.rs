@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
 /// The connection by which one node reaches another.
-struct Wire {
+struct LinkProxy {
     address: SocketAddr,
     to: Arc<Mutex<Option<SocketAddr>>>,
     /// Whether bytes flow from the client to the server.
@@ -27,20 +27,20 @@ struct Wire {
 
 /// The proxies between all nodes. As with TCP, held bytes are delivered once the link is restored.
 #[derive(Default)]
-pub struct Wires {
+pub struct LinkProxies {
     /// Bytes a second that each direction carries; 0 is no limit.
     pub rate: Arc<AtomicU64>,
-    wires: Mutex<BTreeMap<(NodeId, NodeId), Arc<Wire>>>,
+    wires: Mutex<BTreeMap<(NodeId, NodeId), Arc<LinkProxy>>>,
 }
 
-impl Wires {
+impl LinkProxies {
     /// The address by which `from` reaches `to`.
-    pub async fn between(&self, from: NodeId, to: NodeId) -> SocketAddr {
+    pub async fn proxy_address(&self, from: NodeId, to: NodeId) -> SocketAddr {
         if let Some(wire) = self.wires.lock().get(&(from, to)) {
             return wire.address;
         }
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-        let wire = Arc::new(Wire {
+        let wire = Arc::new(LinkProxy {
             address: listener.local_addr().expect("bound"),
             to: Arc::default(),
             there: watch::Sender::new(true),
@@ -54,7 +54,7 @@ impl Wires {
     }
 
     /// Sets or clears a node's real address.
-    pub fn moved(&self, node: NodeId, address: Option<SocketAddr>) {
+    pub fn set_address(&self, node: NodeId, address: Option<SocketAddr>) {
         for ((_, to), wire) in &*self.wires.lock() {
             if *to == node {
                 *wire.to.lock() = address;
@@ -63,7 +63,7 @@ impl Wires {
     }
 
     /// Blocks or unblocks traffic from `from` to `to`.
-    pub fn hold(&self, from: NodeId, to: NodeId, held: bool) {
+    pub fn set_blocked(&self, from: NodeId, to: NodeId, held: bool) {
         let wires = self.wires.lock();
         if let Some(wire) = wires.get(&(from, to)) {
             wire.there.send_replace(!held);
@@ -81,13 +81,13 @@ impl Wires {
     }
 
     /// Blocks or unblocks traffic between two nodes in both directions.
-    pub fn part(&self, one: NodeId, other: NodeId, parted: bool) {
-        self.hold(one, other, parted);
-        self.hold(other, one, parted);
+    pub fn set_partitioned(&self, one: NodeId, other: NodeId, parted: bool) {
+        self.set_blocked(one, other, parted);
+        self.set_blocked(other, one, parted);
     }
 }
 
-async fn accept(listener: TcpListener, wire: Arc<Wire>, rate: Arc<AtomicU64>) {
+async fn accept(listener: TcpListener, wire: Arc<LinkProxy>, rate: Arc<AtomicU64>) {
     while let Ok((near, _)) = listener.accept().await {
         let to = *wire.to.lock();
         let rate = rate.clone();

@@ -1,6 +1,6 @@
 //! The planner follows the ring, and balances as well as release 0.3.0 did, with no more movement.
 
-use super::{check, loads, node, nodes, planned, shards};
+use super::{check_plan_invariants, expect_plan, loads, node, nodes, shards};
 use sojourn_cluster::NodeId;
 use sojourn_cluster::layout::Layout;
 use sojourn_cluster::planner::{PlanNode, Standing};
@@ -9,7 +9,7 @@ use sojourn_cluster::ring::{Ring, RingNode, VIRTUAL_NODES};
 /// The layouts that the planner of 0.3.0 produced for [`memberships`]. Each paragraph starts with
 /// the number of shards and the pattern of zones. Each further line is a layout, with a word per
 /// shard and one of [`DIGITS`] per voter.
-const RELEASED: &str = include_str!("layouts-0.3.0.txt");
+const RELEASED_LAYOUTS: &str = include_str!("layouts-0.3.0.txt");
 const DIGITS: &str = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 /// The active nodes of a cluster that grows from 1 to 64, shrinks to 1 in a scattered order, and
@@ -24,10 +24,10 @@ fn memberships() -> impl Iterator<Item = Vec<NodeId>> {
 /// Every recorded change: the layout before it, the nodes, and the layout that 0.3.0 planned.
 fn released_changes() -> Vec<(Layout, Vec<PlanNode>, Layout)> {
     let mut changes = Vec::new();
-    for cluster in RELEASED.split("\n\n") {
+    for cluster in RELEASED_LAYOUTS.split("\n\n") {
         let mut lines = cluster.lines();
         let (count, zones) = lines.next().unwrap().split_once(' ').unwrap();
-        let mut before = Layout::alone(count.parse().unwrap(), 1).unwrap();
+        let mut before = Layout::single_node(count.parse().unwrap(), 1).unwrap();
         for active in memberships() {
             let id = |digit: char| DIGITS.find(digit).unwrap() as NodeId + 1;
             let words = lines.next().unwrap().split(' ');
@@ -60,7 +60,7 @@ fn costs(before: &Layout, nodes: &[PlanNode], after: &Layout) -> [[usize; 2]; 2]
 #[test]
 fn an_upgrade_moves_no_shard() {
     for (_, nodes, layout) in released_changes() {
-        assert_eq!(planned(&layout, &nodes).moves, []);
+        assert_eq!(expect_plan(&layout, &nodes).moves, []);
     }
 }
 
@@ -69,8 +69,9 @@ fn balance_and_movement_are_no_worse_than_in_0_3_0() {
     let mut owners = [0; 2];
     let mut released_owners = [0; 2];
     for (n, (before, nodes, released)) in released_changes().iter().enumerate() {
-        let plan = planned(before, nodes);
-        check(before, nodes, &plan, nodes.iter().all(|node| node.zone == "a")).unwrap();
+        let plan = expect_plan(before, nodes);
+        check_plan_invariants(before, nodes, &plan, nodes.iter().all(|node| node.zone == "a"))
+            .unwrap();
         let now = costs(before, nodes, &plan.target);
         let then = costs(before, nodes, released);
         for measure in 0..2 {
@@ -101,14 +102,14 @@ fn a_shard_goes_to_the_first_node_of_each_zone_in_ring_order() {
         let mut all: Vec<_> =
             (1..=count).map(|id| node(id, &format!("z{}", id % 3), Standing::Active)).collect();
         let ring = ring(&all);
-        let before = Layout::alone(1, 99).unwrap();
+        let before = Layout::single_node(1, 99).unwrap();
         all.push(node(99, "z0", Standing::Draining));
         let shard = sojourn_cluster::ShardId(0);
         let mut expected = ring.order(shard);
         let mut zones = std::collections::BTreeSet::new();
         expected.retain(|id| zones.insert(id % 3));
 
-        assert_eq!(planned(&before, &all).target.voters(shard), expected);
+        assert_eq!(expect_plan(&before, &all).target.voters(shard), expected);
         assert_eq!(ring.propose(1, 3), [expected]);
     }
 }
@@ -119,7 +120,7 @@ fn a_node_is_skipped_only_when_it_has_its_share() {
         let mut all = nodes(count);
         let ring = ring(&all);
         all.push(node(99, "z1", Standing::Draining));
-        let layout = planned(&Layout::alone(256, 99).unwrap(), &all).target;
+        let layout = expect_plan(&Layout::single_node(256, 99).unwrap(), &all).target;
         // Nodes fill up only near the end, so most shards should get their first three nodes on the
         // ring. A planner that ignored the ring would match at most one shard in four.
         let on_first_three = shards(&layout).filter(|shard| {

@@ -10,7 +10,7 @@ use ring::{hmac, signature};
 use serde_json::{Map, Value};
 
 /// How long a token is still accepted after it has expired, in seconds, because clocks differ.
-const EXPIRY_SKEW: f64 = 60.0;
+const EXPIRY_SKEW_SECONDS: f64 = 60.0;
 const CLOCK_HINT: &str = "check the clocks of this node and the token's issuer";
 
 /// A token whose signature has not been verified yet.
@@ -45,10 +45,10 @@ impl<'a> Jwt<'a> {
         let (signed, signature) = token.rsplit_once('.')?;
         let (header, claims) = signed.split_once('.')?;
         Some(Jwt {
-            header: serde_json::from_slice(&decode(header)?).ok()?,
-            claims: serde_json::from_slice(&decode(claims)?).ok()?,
+            header: serde_json::from_slice(&decode_base64url(header)?).ok()?,
+            claims: serde_json::from_slice(&decode_base64url(claims)?).ok()?,
             signed: signed.as_bytes(),
-            signature: decode(signature)?,
+            signature: decode_base64url(signature)?,
         })
     }
 
@@ -63,8 +63,8 @@ impl<'a> Jwt<'a> {
     /// # Errors
     /// The token is not valid at this time, has no expiry, or has a time that is not a number.
     pub fn check_lifetime(&self, now: f64, start_skew: f64) -> Result<(), String> {
-        let overdue = now - self.time("exp")?;
-        if overdue > EXPIRY_SKEW {
+        let overdue = now - self.time_claim("exp")?;
+        if overdue > EXPIRY_SKEW_SECONDS {
             return Err(format!("it expired {overdue:.0} s ago; {CLOCK_HINT}"));
         }
         if self.claims.get("nbf").is_none_or(Value::is_null) {
@@ -78,14 +78,14 @@ impl<'a> Jwt<'a> {
     /// # Errors
     /// The time is later, missing or not a number.
     pub fn check_start(&self, claim: &str, now: f64, skew: f64) -> Result<(), String> {
-        let wait = self.time(claim)? - now;
+        let wait = self.time_claim(claim)? - now;
         if wait > skew {
             return Err(format!("it is not valid for another {wait:.0} s; {CLOCK_HINT}"));
         }
         Ok(())
     }
 
-    fn time(&self, claim: &str) -> Result<f64, String> {
+    fn time_claim(&self, claim: &str) -> Result<f64, String> {
         self.claims
             .get(claim)
             .and_then(Value::as_f64)
@@ -122,7 +122,7 @@ impl<'a> Jwt<'a> {
     }
 
     fn verify(&self, key: &Value) -> Option<()> {
-        let part = |name: &str| decode(key[name].as_str()?);
+        let part = |name: &str| decode_base64url(key[name].as_str()?);
         let rsa = |parameters: &signature::RsaParameters| {
             let n = part("n")?;
             let e = part("e")?;
@@ -154,7 +154,7 @@ impl<'a> Jwt<'a> {
 }
 
 /// Decodes base64url. Some providers pad it, or use the standard alphabet for their keys.
-fn decode(text: &str) -> Option<Vec<u8>> {
+fn decode_base64url(text: &str) -> Option<Vec<u8>> {
     let text = text.trim_end_matches('=').replace('+', "-");
     BASE64_URL_SAFE_NO_PAD.decode(text.replace('/', "_")).ok()
 }

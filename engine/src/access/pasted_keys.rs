@@ -3,13 +3,13 @@
 
 use pem::Pem;
 
-const BEGIN: &str = "-----BEGIN ";
+const PEM_BEGIN: &str = "-----BEGIN ";
 const DASHES: &str = "-----";
 
 /// The PEM blocks in a text, and the rest of it, which may hold bare keys. A block's line breaks
 /// may be escaped, as they often are in environment variables, and its last line may be damaged.
-pub fn read(text: &str) -> (Vec<Pem>, Vec<&str>) {
-    let mut sections = text.split(BEGIN);
+pub fn split_pem_blocks(text: &str) -> (Vec<Pem>, Vec<&str>) {
+    let mut sections = text.split(PEM_BEGIN);
     let mut blocks = Vec::new();
     let mut rest = Vec::from_iter(sections.next());
     for (label, section) in sections.filter_map(|section| section.split_once(DASHES)) {
@@ -18,7 +18,7 @@ pub fn read(text: &str) -> (Vec<Pem>, Vec<&str>) {
         // Join the lines, because the PEM parser would treat everything before a blank line as
         // headers.
         let line = body.replace("\\n", " ").replace('\n', " ");
-        match pem::parse(format!("{BEGIN}{label}{DASHES}{line}{DASHES}END {label}{DASHES}")) {
+        match pem::parse(format!("{PEM_BEGIN}{label}{DASHES}{line}{DASHES}END {label}{DASHES}")) {
             Ok(block) => blocks.push(block),
             Err(_) => rest.push(body),
         }

@@ -141,7 +141,7 @@ impl Permissions {
     /// The permissions that can be granted in `place`, which is a workspace or `*`. Cluster
     /// permissions need `*`.
     pub fn possible_in(place: &str) -> Permissions {
-        if place == super::EVERYWHERE {
+        if place == super::ALL_WORKSPACES {
             Permissions::ALL
         } else {
             Permissions::ALL.without(Permissions::CLUSTER)

@@ -9,7 +9,7 @@ pub const EXTERNAL: &str = "external";
 
 /// A profile that cannot be changed or deleted.
 #[derive(Debug)]
-pub struct BuiltIn {
+pub struct BuiltInProfile {
     pub name: &'static str,
     /// Who it is for.
     pub description: &'static str,
@@ -20,14 +20,18 @@ pub(super) const ADMIN: Permissions =
     Permissions::ALL.without(Permissions::CLUSTER).without(Permissions::of(&[P::WorkspaceDelete]));
 
 /// The built-in profiles: five for people, then five for programs.
-pub const BUILT_IN: &[BuiltIn] = &[
-    BuiltIn { name: SUPER_ADMIN, description: "Can do everything", permissions: Permissions::ALL },
-    BuiltIn {
+pub const BUILT_IN_PROFILES: &[BuiltInProfile] = &[
+    BuiltInProfile {
+        name: SUPER_ADMIN,
+        description: "Can do everything",
+        permissions: Permissions::ALL,
+    },
+    BuiltInProfile {
         name: "admin",
         description: "Can do everything in a workspace except delete it",
         permissions: ADMIN,
     },
-    BuiltIn {
+    BuiltInProfile {
         name: "standard",
         description: "Builds and publishes journeys, and works with customers and reports",
         permissions: ADMIN.without(Permissions::of(&[
@@ -43,7 +47,7 @@ pub const BUILT_IN: &[BuiltIn] = &[
             P::WorkspaceWrite,
         ])),
     },
-    BuiltIn {
+    BuiltInProfile {
         name: "developer",
         description: "Sets up signals and drafts journeys, but cannot publish them or view executions",
         permissions: Permissions::of(&[
@@ -57,27 +61,27 @@ pub const BUILT_IN: &[BuiltIn] = &[
             P::EndpointsRead,
         ]),
     },
-    BuiltIn {
+    BuiltInProfile {
         name: EXTERNAL,
         description: "Gets permissions from the login provider at each login, up to those of admin",
         permissions: Permissions::NONE,
     },
-    BuiltIn {
+    BuiltInProfile {
         name: "sender",
         description: "A program that sends signals",
         permissions: Permissions::of(&[P::SignalsSend]),
     },
-    BuiltIn {
+    BuiltInProfile {
         name: "application",
         description: "A program that sends signals and reads executions",
         permissions: Permissions::of(&[P::SignalsSend, P::ExecutionsRead]),
     },
-    BuiltIn {
+    BuiltInProfile {
         name: "worker",
         description: "A program that handles call actions",
         permissions: Permissions::of(&[P::ActionsWork]),
     },
-    BuiltIn {
+    BuiltInProfile {
         name: "viewer",
         description: "Can view everything in a workspace except its members and audit trail",
         permissions: Permissions::of(&[
@@ -89,7 +93,7 @@ pub const BUILT_IN: &[BuiltIn] = &[
             P::EndpointsRead,
         ]),
     },
-    BuiltIn {
+    BuiltInProfile {
         name: "operator",
         description: "Operates, monitors and backs up the cluster",
         permissions: Permissions::CLUSTER.without(Permissions::of(&[P::ClusterAccess])),
@@ -97,7 +101,7 @@ pub const BUILT_IN: &[BuiltIn] = &[
 ];
 
 /// The permissions of the built-in profile with this name.
-pub fn built_in(name: &str) -> Option<Permissions> {
-    let profile = BUILT_IN.iter().find(|profile| profile.name == name);
+pub fn built_in_permissions(name: &str) -> Option<Permissions> {
+    let profile = BUILT_IN_PROFILES.iter().find(|profile| profile.name == name);
     profile.map(|profile| profile.permissions)
 }

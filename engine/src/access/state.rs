@@ -3,7 +3,7 @@
 
 use super::profile::ADMIN;
 use super::token::{self, CredentialId};
-use super::{EVERYWHERE, EXTERNAL, Permissions, SUPER_ADMIN, built_in};
+use super::{ALL_WORKSPACES, EXTERNAL, Permissions, SUPER_ADMIN, built_in_permissions};
 use sojourn_proto::stored::{
     self, AccessChange, Credential, Departure, FormerPrincipal, Principal,
 };
@@ -14,10 +14,10 @@ use subtle::ConstantTimeEq;
 
 /// The maximum number of deleted principals' names to keep. The oldest are dropped first, service
 /// accounts before people.
-const FORMER_NAMES: usize = 100_000;
+const MAX_FORMER_NAMES: usize = 100_000;
 /// The maximum number of records of people losing access to a workspace. The oldest are dropped
 /// first.
-const DEPARTURES: usize = 100_000;
+const MAX_DEPARTURES: usize = 100_000;
 
 /// Principals, their credentials and custom profiles. Times are microseconds since 1970.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -41,7 +41,7 @@ pub struct AccessState {
 
 /// Why a token is not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Rejection {
+pub enum TokenRejection {
     /// The token has no known prefix.
     #[error("this is not a Sojourn token; tokens start with sjs_ or sjp_")]
     Malformed,
@@ -75,7 +75,7 @@ impl AccessState {
     }
 
     /// The deleted principals whose names the audit trail may still need, in order of deletion.
-    pub fn former(&self) -> &[FormerPrincipal] {
+    pub fn former_principals(&self) -> &[FormerPrincipal] {
         &self.former
     }
 
@@ -85,7 +85,7 @@ impl AccessState {
     }
 
     /// The ID for a new principal. IDs are never reused.
-    pub fn next_principal(&self) -> u64 {
+    pub fn next_principal_id(&self) -> u64 {
         self.last_principal + 1
     }
 
@@ -124,20 +124,24 @@ impl AccessState {
     ///
     /// # Errors
     /// The token is malformed, unknown or expired.
-    pub fn verify(&self, secret: &str, now: i64) -> Result<&Arc<Credential>, Rejection> {
+    pub fn verify(&self, secret: &str, now: i64) -> Result<&Arc<Credential>, TokenRejection> {
         let id = token::parse(secret)?;
         let hash = token::hash(secret);
         let found =
             self.credential(id.as_str()).filter(|found| hash[..].ct_eq(&found.sha256[..]).into());
-        unexpired(id, found, now)
+        require_unexpired(id, found, now)
     }
 
     /// Finds a credential that was verified earlier.
     ///
     /// # Errors
     /// The credential has since been revoked or has expired.
-    pub fn current(&self, id: CredentialId, now: i64) -> Result<&Arc<Credential>, Rejection> {
-        unexpired(id, self.credential(id.as_str()), now)
+    pub fn current_credential(
+        &self,
+        id: CredentialId,
+        now: i64,
+    ) -> Result<&Arc<Credential>, TokenRejection> {
+        require_unexpired(id, self.credential(id.as_str()), now)
     }
 
     /// The custom profiles of all workspaces.
@@ -149,11 +153,11 @@ impl AccessState {
     /// custom profile of that workspace or of `*`.
     pub fn profile(&self, workspace: &str, name: &str) -> Option<Permissions> {
         let custom = |place: &str| Some(self.profiles.get(place)?.get(name)?.0);
-        built_in(name).or_else(|| custom(workspace)).or_else(|| custom(EVERYWHERE))
+        built_in_permissions(name).or_else(|| custom(workspace)).or_else(|| custom(ALL_WORKSPACES))
     }
 
     /// The permissions that a grant gives within its scope.
-    pub fn granted(&self, grant: &Grant) -> Permissions {
+    pub fn granted_permissions(&self, grant: &Grant) -> Permissions {
         let permissions = if grant.profile == EXTERNAL {
             Permissions::from_names(&grant.permissions) & ADMIN
         } else {
@@ -170,7 +174,7 @@ impl AccessState {
         credential: Option<&Credential>,
         workspace: &str,
     ) -> Permissions {
-        let covers = |place: &String| place == EVERYWHERE || place == workspace;
+        let covers = |place: &String| place == ALL_WORKSPACES || place == workspace;
         let mut limit = Permissions::possible_in(workspace);
         if let Some(scope) = credential.and_then(|credential| credential.scope.as_ref()) {
             if !scope.workspaces.is_empty() && !scope.workspaces.iter().any(covers) {
@@ -184,17 +188,17 @@ impl AccessState {
             return Permissions::NONE;
         }
         let grants = principal.grants.iter().filter(|g| covers(&g.workspace));
-        grants.fold(Permissions::NONE, |all, grant| all | self.granted(grant)) & limit
+        grants.fold(Permissions::NONE, |all, grant| all | self.granted_permissions(grant)) & limit
     }
 
     /// The cluster's super administrators, except for people who have yet to accept their
     /// invitation, and service accounts that have no way to authenticate as one.
     pub fn administrators(&self, now: i64) -> impl Iterator<Item = &Arc<Principal>> {
         self.principals().filter(move |principal| {
-            let is_super = |g: &Grant| g.workspace == EVERYWHERE && g.profile == SUPER_ADMIN;
+            let is_super = |g: &Grant| g.workspace == ALL_WORKSPACES && g.profile == SUPER_ADMIN;
             let is_usable = |token: &Arc<Credential>| {
                 expiry(token).is_none_or(|at| at > now)
-                    && self.permissions(principal, Some(token), EVERYWHERE) == Permissions::ALL
+                    && self.permissions(principal, Some(token), ALL_WORKSPACES) == Permissions::ALL
             };
             !principal.disabled
                 && principal.grants.iter().any(is_super)
@@ -219,7 +223,7 @@ impl AccessState {
         for departure in change.departures {
             let all = Arc::make_mut(&mut self.departures);
             all.retain(|known| *known != departure);
-            if all.len() >= DEPARTURES {
+            if all.len() >= MAX_DEPARTURES {
                 all.remove(0);
             }
             all.push(departure);
@@ -272,7 +276,7 @@ impl AccessState {
             return;
         };
         let former = Arc::make_mut(&mut self.former);
-        if former.len() >= FORMER_NAMES {
+        if former.len() >= MAX_FORMER_NAMES {
             let account = former.iter().position(|one| !one.workspace.is_empty());
             former.remove(account.unwrap_or(0));
         }
@@ -331,14 +335,14 @@ impl AccessState {
     }
 }
 
-fn unexpired(
+fn require_unexpired(
     id: CredentialId,
     credential: Option<&Arc<Credential>>,
     now: i64,
-) -> Result<&Arc<Credential>, Rejection> {
-    let credential = credential.ok_or(Rejection::Unknown(id))?;
+) -> Result<&Arc<Credential>, TokenRejection> {
+    let credential = credential.ok_or(TokenRejection::Unknown(id))?;
     match expiry(credential) {
-        Some(at) if at <= now => Err(Rejection::Expired(id, at)),
+        Some(at) if at <= now => Err(TokenRejection::Expired(id, at)),
         _ => Ok(credential),
     }
 }

@@ -1,6 +1,6 @@
 //! The kinds of token, their IDs and their hashes. [`sojourn_proto::token`] has the format.
 
-use super::Rejection;
+use super::TokenRejection;
 use rand::RngExt;
 use sha2::{Digest, Sha256};
 use sojourn_proto::stored::Credential;
@@ -92,13 +92,13 @@ pub fn generate(kind: TokenKind) -> String {
 ///
 /// # Errors
 /// The text is not a token, or its checksum is wrong.
-pub fn parse(token: &str) -> Result<CredentialId, Rejection> {
-    TokenKind::of(token).ok_or(Rejection::Malformed)?;
+pub fn parse(token: &str) -> Result<CredentialId, TokenRejection> {
+    TokenKind::of(token).ok_or(TokenRejection::Malformed)?;
     token
         .get(..ID_BYTES)
         .filter(|_| format::is_intact(token))
         .and_then(CredentialId::new)
-        .ok_or(Rejection::Altered)
+        .ok_or(TokenRejection::Altered)
 }
 
 /// The hash that the catalog stores instead of the token. A fast hash is safe, because a token has
@@ -111,7 +111,7 @@ pub fn hash(token: &str) -> [u8; 32] {
 ///
 /// # Errors
 /// As for [`parse`].
-pub fn credential(token: &str, principal: u64, now: i64) -> Result<Credential, Rejection> {
+pub fn credential(token: &str, principal: u64, now: i64) -> Result<Credential, TokenRejection> {
     Ok(Credential {
         id: parse(token)?.to_string(),
         sha256: hash(token).to_vec().into(),
@@ -138,12 +138,12 @@ mod tests {
     #[test]
     fn a_changed_or_incomplete_token_is_rejected() {
         for at in PREFIX_BYTES..VECTOR.len() {
-            assert_eq!(parse(&VECTOR[..at]), Err(Rejection::Altered));
+            assert_eq!(parse(&VECTOR[..at]), Err(TokenRejection::Altered));
             for replacement in ["z", "é"] {
                 let changed = format!("{}{replacement}{}", &VECTOR[..at], &VECTOR[at + 1..]);
-                assert_eq!(parse(&changed), Err(Rejection::Altered));
+                assert_eq!(parse(&changed), Err(TokenRejection::Altered));
             }
         }
-        assert_eq!(parse("hunter2"), Err(Rejection::Malformed));
+        assert_eq!(parse("hunter2"), Err(TokenRejection::Malformed));
     }
 }

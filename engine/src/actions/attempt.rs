@@ -2,8 +2,8 @@
 //! decides what follows.
 
 use super::backoff::Backoff;
-use super::contact::Contacts;
-use super::endpoint_limiter::{EndpointLimiter, Ticket};
+use super::contact::ContactLimiter;
+use super::endpoint_limiter::{EndpointLimiter, QueueTicket};
 use super::endpoints::Endpoints;
 use super::gate::{self, Authority};
 use super::priority::Priority;
@@ -14,10 +14,10 @@ use crate::clock;
 use crate::linking::Records;
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::leader::context::{Remote, ShardContext};
-use crate::shard::leader::outlet::{ActionId, KnownResult};
+use crate::shard::leader::outlet::{ActionId, SavedResult};
 use futures::future::BoxFuture;
-use sojourn_journey::customers::contact::message::{Standing, action_at};
-use sojourn_journey::customers::contact::reader::Reader;
+use sojourn_journey::customers::contact::message::{SendStatus, action_at};
+use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::identifier::{ExecutionId, Origin};
@@ -25,7 +25,7 @@ use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::Action;
-use sojourn_journey::executions::execution::{Execution, Owed};
+use sojourn_journey::executions::execution::{Execution, PendingAction};
 use sojourn_journey::language::action_kind::{ActionKind, Destination};
 use sojourn_journey::language::compiled;
 use sojourn_journey::language::place::Place;
@@ -35,7 +35,7 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, watch};
 
 /// Precedes the new address in the result of an email whose recipient changed while it waited.
-pub(crate) const READDRESSED: &str = "; sent to ";
+pub(crate) const NEW_ADDRESS_PREFIX: &str = "; sent to ";
 
 #[derive(Clone)]
 pub struct Attempt {
@@ -50,7 +50,7 @@ pub struct Attempt {
     pub attempt: u32,
     /// The attempt's number since the action was created or manually retried, starting at 1. Limits
     /// and backoff use this.
-    pub in_row: u32,
+    pub counted_attempt: u32,
     pub action: Action,
     /// The attempt's priority at the relay or endpoint.
     pub priority: Priority,
@@ -81,10 +81,10 @@ impl Attempt {
 
     /// Saves a result in the replica's memory (its outlet). If the leadership ends before the
     /// result is committed, it can be resubmitted without repeating the action.
-    pub(super) fn keep(&self, result: AttemptResult) {
+    pub(super) fn save_result(&self, result: AttemptResult) {
         if let Some(shard) = &self.shard {
-            let known = KnownResult { execution: self.execution(), attempt: self.attempt, result };
-            shard.outlet.keep(self.action_id(), known);
+            let known = SavedResult { execution: self.execution(), attempt: self.attempt, result };
+            shard.outlet.save_result(self.action_id(), known);
         }
     }
 
@@ -125,9 +125,11 @@ impl Attempt {
     }
 
     /// Who reads the email that this attempt sends.
-    pub fn reader(&self) -> Reader {
-        self.with_definition(|action, customer| Reader::of(action, customer, &self.action.to))
-            .unwrap_or(Reader::Unconfirmed)
+    pub fn reader(&self) -> EmailReader {
+        self.with_definition(|action, customer| {
+            EmailReader::infer(action, customer, &self.action.to)
+        })
+        .unwrap_or(EmailReader::Unconfirmed)
     }
 
     /// Calls `read` with the action's compiled definition and its customer. Returns `None` if the
@@ -182,10 +184,10 @@ pub trait ActionRunner: Remote {
         _view: &View,
         _workspace: &str,
         _who: (&Customer, &Execution),
-        _owed: &Owed,
+        _owed: &PendingAction,
         _resumed: Time,
-    ) -> Standing {
-        Standing::Wanted
+    ) -> SendStatus {
+        SendStatus::Wanted
     }
 
     /// Why a colleague must not be given a task, if they have been disabled or removed.
@@ -206,7 +208,7 @@ pub trait ActionRunner: Remote {
     fn make<'a>(
         &'a self,
         attempt: &'a Attempt,
-        place: Option<Ticket>,
+        place: Option<QueueTicket>,
     ) -> BoxFuture<'a, AttemptResult>;
 }
 
@@ -220,7 +222,7 @@ pub struct ActionContext {
     /// Limits how many of this node's shards fire timers at once; see [`super::scheduler::turns`].
     pub turns: Arc<Semaphore>,
     /// The messages in flight, for frequency caps.
-    pub contacts: Contacts,
+    pub contacts: ContactLimiter,
     /// The templates and layouts that have been parsed.
     pub parsed_templates: email::template::Cache,
     /// Incremented whenever there are new calls for workers.
@@ -233,7 +235,7 @@ impl Remote for ActionContext {
     }
 
     fn cap_period(&self, workspace: &str, channel: &str) -> Option<Span> {
-        self.contacts.policy(self, workspace)?.looks_back(channel)
+        self.contacts.policy(self, workspace)?.longest_cap_on(channel)
     }
 
     fn is_channel(&self, workspace: &str, name: &str) -> bool {
@@ -279,13 +281,13 @@ impl ActionRunner for ActionContext {
         view: &View,
         workspace: &str,
         who: (&Customer, &Execution),
-        owed: &Owed,
+        owed: &PendingAction,
         resumed: Time,
-    ) -> Standing {
+    ) -> SendStatus {
         // `|_| true` assumes that audience memberships are up to date. The attempt checks that
         // itself and is deferred if they are not, and recording the deferral also updates the
         // customer's record.
-        gate::screen(self, view, workspace, who, owed, Some(resumed), &|_| true).standing
+        gate::screen(self, view, workspace, who, owed, Some(resumed), &|_| true).send_status
     }
 
     fn staff_refusal(&self, workspace: &str, to: &str) -> Option<String> {
@@ -303,24 +305,29 @@ impl ActionRunner for ActionContext {
     fn make<'a>(
         &'a self,
         attempt: &'a Attempt,
-        place: Option<Ticket>,
+        place: Option<QueueTicket>,
     ) -> BoxFuture<'a, AttemptResult> {
         Box::pin(run(self, attempt, place))
     }
 }
 
 /// Dispatches an attempt on its action's kind.
-async fn run(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>) -> AttemptResult {
+async fn run(
+    context: &ActionContext,
+    attempt: &Attempt,
+    ticket: Option<QueueTicket>,
+) -> AttemptResult {
     let is_email = attempt.action.kind.goes_to(Destination::Relay);
-    let readdressed = is_email.then(|| gate::readdressed(context, attempt).map(Box::new)).flatten();
-    let mut result = act(context, readdressed.as_deref().unwrap_or(attempt), ticket).await;
+    let readdressed =
+        is_email.then(|| gate::with_current_address(context, attempt).map(Box::new)).flatten();
+    let mut result = run_action(context, readdressed.as_deref().unwrap_or(attempt), ticket).await;
     // Add the new address to the result. Otherwise the timeline would show only the address that
     // the email was created with.
     if let Some(sent) = &readdressed
         && let AttemptResult::Done { detail } | AttemptResult::Completed { detail, .. } =
             &mut result
     {
-        *detail = format!("{detail}{READDRESSED}{}", sent.action.to);
+        *detail = format!("{detail}{NEW_ADDRESS_PREFIX}{}", sent.action.to);
     }
     if !matches!(result, AttemptResult::Done { .. } | AttemptResult::Completed { .. }) {
         gate::release(context, attempt);
@@ -328,7 +335,11 @@ async fn run(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
     result
 }
 
-async fn act(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>) -> AttemptResult {
+async fn run_action(
+    context: &ActionContext,
+    attempt: &Attempt,
+    ticket: Option<QueueTicket>,
+) -> AttemptResult {
     if context.is_sandbox(&attempt.customer.workspace)
         && let Some(captured) = Box::pin(sandbox::run(context, attempt)).await
     {
@@ -345,7 +356,7 @@ async fn act(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
         ActionKind::Log => log::run(attempt),
         ActionKind::Email => email::run(context, attempt, || context.relays.real()).await,
         ActionKind::Signal => signal::run(context, attempt).await,
-        // Workers and people carry these out; see `ActionKind::is_work`.
+        // Workers and people carry these out; see `ActionKind::is_done_externally`.
         ActionKind::Task | ActionKind::Call => {
             AttemptResult::Skipped { reason: "not connected".into() }
         }
@@ -360,8 +371,8 @@ pub(super) fn retry(
     backoff: &Backoff,
     rest: Duration,
 ) -> AttemptResult {
-    let pause = backoff.pause(attempt.in_row, Duration::ZERO);
-    retry_after(attempt.in_row, error, backoff, pause.max(rest))
+    let pause = backoff.delay_after(attempt.counted_attempt, Duration::ZERO);
+    retry_after(attempt.counted_attempt, error, backoff, pause.max(rest))
 }
 
 /// Like `retry`, with an explicit delay. `in_row` is the attempt's number among those that count
@@ -375,7 +386,7 @@ pub fn retry_after(
     if backoff.is_last(in_row) {
         return AttemptResult::Failed { error };
     }
-    AttemptResult::Retry { error, next: after(pause) }
+    AttemptResult::Retry { error, next: time_after(pause) }
 }
 
 /// Defers an action whose receiver reports that it is unavailable, without using up an attempt.
@@ -387,10 +398,10 @@ pub(super) fn defer(
     rest: Duration,
     away: Duration,
 ) -> AttemptResult {
-    let pause = backoff.pause(attempt.in_row, away);
-    AttemptResult::Deferred { error, next: after(pause.max(rest)) }
+    let pause = backoff.delay_after(attempt.counted_attempt, away);
+    AttemptResult::Deferred { error, next: time_after(pause.max(rest)) }
 }
 
-fn after(pause: Duration) -> Time {
+fn time_after(pause: Duration) -> Time {
     clock::wall().plus(Span(clock::micros(pause)))
 }

@@ -6,7 +6,7 @@
 //! together.
 
 use super::attempt::Attempt;
-use super::endpoint_limiter::Behind;
+use super::endpoint_limiter::BacklogGuard;
 use super::priority::Priority;
 use crate::request::CustomerKey;
 use sojourn_journey::executions::event::Action;
@@ -15,10 +15,10 @@ use std::sync::Arc;
 
 /// The most attempts that a queue runs at once. An outgoing attempt counts until its result is
 /// committed.
-pub const RUNNING: usize = 16;
+pub const MAX_RUNNING_ATTEMPTS: usize = 16;
 /// The maximum number of queued attempts that keep their content (up to 64 KiB each). Beyond that,
 /// only the customer's 8-byte hash is queued.
-pub const WAITING: usize = 1_024;
+pub const MAX_WAITING_ATTEMPTS: usize = 1_024;
 
 /// Identifies a queue by priority, workspace and a string of the form `KIND ENDPOINT`.
 pub type QueueKey = (Priority, Arc<str>, String);
@@ -32,13 +32,13 @@ pub fn queue_of(who: &CustomerKey, action: &Action, priority: Priority) -> Queue
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Entered {
+pub enum QueuePlacement {
     /// The attempt starts now.
     Begins,
     /// The caller must pass the attempt to [`AttemptQueues::wait`].
     Waits,
-    /// The attempt does not fit, so only the customer's hash is queued. [`AttemptQueues::next`]
-    /// returns it once there is room.
+    /// The attempt does not fit, so only the customer's hash is queued.
+    /// [`AttemptQueues::next_parked`] returns it once there is room.
     Parked,
 }
 
@@ -55,14 +55,14 @@ pub struct AttemptQueues {
 #[derive(Default)]
 struct AttemptQueue {
     running: usize,
-    waiting: VecDeque<(Attempt, Option<Behind>)>,
-    parked: VecDeque<(u64, Option<Behind>)>,
+    waiting: VecDeque<(Attempt, Option<BacklogGuard>)>,
+    parked: VecDeque<(u64, Option<BacklogGuard>)>,
     is_parked: HashSet<u64>,
 }
 
 impl AttemptQueue {
     fn has_room(&self) -> bool {
-        self.running < RUNNING || self.waiting.len() < WAITING
+        self.running < MAX_RUNNING_ATTEMPTS || self.waiting.len() < MAX_WAITING_ATTEMPTS
     }
 
     fn is_idle(&self) -> bool {
@@ -77,8 +77,8 @@ impl AttemptQueues {
         &mut self,
         key: &QueueKey,
         hash: u64,
-        behind: impl FnOnce() -> Option<Behind>,
-    ) -> Entered {
+        behind: impl FnOnce() -> Option<BacklogGuard>,
+    ) -> QueuePlacement {
         let filling = self.filling.as_ref() == Some(key);
         let queue = self.queues.entry(key.clone()).or_default();
         if !queue.has_room() || !(filling || queue.parked.is_empty()) {
@@ -86,40 +86,40 @@ impl AttemptQueues {
                 queue.parked.push_back((hash, behind()));
             }
             self.parking.insert(key.clone());
-            return Entered::Parked;
+            return QueuePlacement::Parked;
         }
-        if queue.running >= RUNNING {
-            return Entered::Waits;
+        if queue.running >= MAX_RUNNING_ATTEMPTS {
+            return QueuePlacement::Waits;
         }
         queue.running += 1;
-        Entered::Begins
+        QueuePlacement::Begins
     }
 
     /// Queues an attempt. `behind` keeps it in the endpoint's backlog count while it waits.
-    pub fn wait(&mut self, key: &QueueKey, attempt: Attempt, behind: Option<Behind>) {
+    pub fn wait(&mut self, key: &QueueKey, attempt: Attempt, behind: Option<BacklogGuard>) {
         let queue = self.queues.entry(key.clone()).or_default();
         queue.waiting.push_back((attempt, behind));
     }
 
     /// Frees a finished attempt's slot, and returns the attempt that takes it.
-    pub fn ended(&mut self, key: &QueueKey) -> Option<Attempt> {
+    pub fn finish_attempt(&mut self, key: &QueueKey) -> Option<Attempt> {
         let queue = self.queues.get_mut(key)?;
         if let Some((next, _)) = queue.waiting.pop_front() {
             return Some(next);
         }
         queue.running = queue.running.saturating_sub(1);
-        self.sweep(key);
+        self.remove_if_idle(key);
         None
     }
 
     /// The queues in which customers are parked.
-    pub fn crowded(&self) -> Vec<QueueKey> {
+    pub fn with_parked_customers(&self) -> Vec<QueueKey> {
         self.parking.iter().cloned().collect()
     }
 
     /// Returns the customer who has been parked longest, if the queue has room. Their attempts go
     /// ahead of all others until this returns `None`.
-    pub fn next(&mut self, key: &QueueKey) -> Option<u64> {
+    pub fn next_parked(&mut self, key: &QueueKey) -> Option<u64> {
         let queue = self.queues.get_mut(key).filter(|q| q.has_room());
         if let Some(queue) = queue
             && let Some((hash, _)) = queue.parked.pop_front()
@@ -129,11 +129,11 @@ impl AttemptQueues {
             return Some(hash);
         }
         self.filling = None;
-        self.sweep(key);
+        self.remove_if_idle(key);
         None
     }
 
-    fn sweep(&mut self, key: &QueueKey) {
+    fn remove_if_idle(&mut self, key: &QueueKey) {
         let queue = self.queues.get(key);
         if queue.is_none_or(|q| q.parked.is_empty()) {
             self.parking.remove(key);
@@ -160,7 +160,7 @@ mod tests {
             number: 1,
             id: 1,
             attempt: 1,
-            in_row: 1,
+            counted_attempt: 1,
             action: Action {
                 place: "stage/one/enter/0".into(),
                 kind: sojourn_journey::language::action_kind::ActionKind::Webhook,
@@ -179,11 +179,11 @@ mod tests {
     }
 
     /// Submits an attempt, and returns its hash if it starts.
-    fn due(queues: &mut AttemptQueues, hash: u64) -> Option<u64> {
+    fn submit_attempt(queues: &mut AttemptQueues, hash: u64) -> Option<u64> {
         match queues.enter(&queue(), hash, || None) {
-            Entered::Begins => return Some(hash),
-            Entered::Waits => queues.wait(&queue(), attempt(hash), None),
-            Entered::Parked => {}
+            QueuePlacement::Begins => return Some(hash),
+            QueuePlacement::Waits => queues.wait(&queue(), attempt(hash), None),
+            QueuePlacement::Parked => {}
         }
         None
     }
@@ -191,23 +191,24 @@ mod tests {
     #[test]
     fn attempts_start_in_arrival_order_however_many_are_queued() {
         let mut queues = AttemptQueues::default();
-        let many = (RUNNING + WAITING + 500) as u64;
-        let mut begun: VecDeque<u64> = (0..many).filter_map(|n| due(&mut queues, n)).collect();
-        assert_eq!(begun.len(), RUNNING);
+        let many = (MAX_RUNNING_ATTEMPTS + MAX_WAITING_ATTEMPTS + 500) as u64;
+        let mut begun: VecDeque<u64> =
+            (0..many).filter_map(|n| submit_attempt(&mut queues, n)).collect();
+        assert_eq!(begun.len(), MAX_RUNNING_ATTEMPTS);
         // A parked customer keeps their position when they are examined again.
-        assert_eq!(due(&mut queues, many - 1), None);
+        assert_eq!(submit_attempt(&mut queues, many - 1), None);
         let mut order = Vec::new();
         let mut late = false;
         while let Some(hash) = begun.pop_front() {
             order.push(hash);
-            begun.extend(queues.ended(&queue()).map(|a| a.customer.hash));
+            begun.extend(queues.finish_attempt(&queue()).map(|a| a.customer.hash));
             if order.len() == 10 {
                 // A new arrival does not overtake parked customers, even if there is room.
-                late = due(&mut queues, many).is_none();
+                late = submit_attempt(&mut queues, many).is_none();
             }
-            for key in queues.crowded() {
-                while let Some(hash) = queues.next(&key) {
-                    begun.extend(due(&mut queues, hash));
+            for key in queues.with_parked_customers() {
+                while let Some(hash) = queues.next_parked(&key) {
+                    begun.extend(submit_attempt(&mut queues, hash));
                 }
             }
         }
@@ -219,17 +220,17 @@ mod tests {
     #[test]
     fn a_parked_customer_with_nothing_pending_does_not_block_the_queue() {
         let mut queues = AttemptQueues::default();
-        let many = (RUNNING + WAITING + 3) as u64;
-        let begun: Vec<u64> = (0..many).filter_map(|n| due(&mut queues, n)).collect();
-        let mut left = begun.len() + WAITING;
+        let many = (MAX_RUNNING_ATTEMPTS + MAX_WAITING_ATTEMPTS + 3) as u64;
+        let begun: Vec<u64> = (0..many).filter_map(|n| submit_attempt(&mut queues, n)).collect();
+        let mut left = begun.len() + MAX_WAITING_ATTEMPTS;
         while left > 0 {
-            queues.ended(&queue());
+            queues.finish_attempt(&queue());
             left -= 1;
-            for key in queues.crowded() {
-                while queues.next(&key).is_some() {}
+            for key in queues.with_parked_customers() {
+                while queues.next_parked(&key).is_some() {}
             }
         }
         assert!(queues.queues.is_empty() && queues.parking.is_empty());
-        assert_eq!(due(&mut queues, 1), Some(1));
+        assert_eq!(submit_attempt(&mut queues, 1), Some(1));
     }
 }

@@ -1,23 +1,23 @@
 //! The number of attempts at an action, and the delays between them.
 
-use super::endpoint_limiter::or;
+use super::endpoint_limiter::nonzero_or;
 use rand::RngExt;
 use sojourn_proto::v1;
 use std::time::Duration;
 
 /// The default delay before the first retry.
-pub const FIRST_MS: u32 = 1_000;
+pub const FIRST_DELAY_MS: u32 = 1_000;
 /// The default maximum delay, if the endpoint does not limit the number of attempts.
-const MAX_MS: u32 = 3_600_000;
+const MAX_DELAY_MS: u32 = 3_600_000;
 /// The default maximum delay, if the endpoint limits the number of attempts.
-const MAX_MS_COUNTED: u32 = 600_000;
+const MAX_DELAY_MS_WITH_ATTEMPT_LIMIT: u32 = 600_000;
 /// How long retries continue if their number is not configured.
-pub const LASTS: Duration = Duration::from_secs(3 * 86_400);
+pub const DEFAULT_RETRY_PERIOD: Duration = Duration::from_secs(3 * 86_400);
 /// When the number of attempts is not configured, delays after this many attempts are at least
-/// [`SLOWLY`], because each attempt adds an entry to the log and the timeline.
-const QUICKLY: u32 = 500;
-/// The minimum delay after [`QUICKLY`] attempts.
-const SLOWLY: Duration = Duration::from_secs(600);
+/// [`MIN_SLOW_RETRY_DELAY`], because each attempt adds an entry to the log and the timeline.
+const MAX_QUICK_ATTEMPTS: u32 = 500;
+/// The minimum delay after [`MAX_QUICK_ATTEMPTS`] attempts.
+const MIN_SLOW_RETRY_DELAY: Duration = Duration::from_secs(600);
 
 /// Exponential backoff. Jitter shortens each delay by up to a quarter, so that actions that failed
 /// together do not retry together.
@@ -27,27 +27,33 @@ pub struct Backoff {
     max_ms: u64,
     attempts: u32,
     /// Whether retries continue for three days, because their number is not configured.
-    lasts: bool,
+    uses_default_retry_period: bool,
 }
 
 impl Backoff {
     pub fn new(attempts: u32, first_ms: u32, max_ms: u32) -> Backoff {
-        Backoff { first_ms: first_ms.into(), max_ms: max_ms.into(), attempts, lasts: false }
+        Backoff {
+            first_ms: first_ms.into(),
+            max_ms: max_ms.into(),
+            attempts,
+            uses_default_retry_period: false,
+        }
     }
 
     /// An endpoint's policy. Without a configured number of attempts, retries continue for three
     /// days.
-    pub fn of(endpoint: &v1::Endpoint) -> Backoff {
-        let first = or(endpoint.backoff_first_ms, FIRST_MS);
+    pub fn for_endpoint(endpoint: &v1::Endpoint) -> Backoff {
+        let first = nonzero_or(endpoint.backoff_first_ms, FIRST_DELAY_MS);
         if endpoint.attempts > 0 {
-            let max = or(endpoint.backoff_max_ms, MAX_MS_COUNTED);
+            let max = nonzero_or(endpoint.backoff_max_ms, MAX_DELAY_MS_WITH_ATTEMPT_LIMIT);
             return Backoff::new(endpoint.attempts, first, max);
         }
-        let max = or(endpoint.backoff_max_ms, MAX_MS);
-        let mut backoff = Backoff { lasts: true, ..Backoff::new(1, first, max) };
+        let max = nonzero_or(endpoint.backoff_max_ms, MAX_DELAY_MS);
+        let mut backoff =
+            Backoff { uses_default_retry_period: true, ..Backoff::new(1, first, max) };
         let mut shortest = Duration::ZERO;
-        while shortest < LASTS {
-            shortest += backoff.longest(backoff.attempts) * 3 / 4;
+        while shortest < DEFAULT_RETRY_PERIOD {
+            shortest += backoff.max_delay(backoff.attempts) * 3 / 4;
             backoff.attempts += 1;
         }
         backoff
@@ -58,17 +64,21 @@ impl Backoff {
         n >= self.attempts
     }
 
-    fn longest(&self, n: u32) -> Duration {
+    fn max_delay(&self, n: u32) -> Duration {
         let factor = 1u64.checked_shl(n.saturating_sub(1)).unwrap_or(u64::MAX);
         let millis = self.first_ms.saturating_mul(factor).min(self.max_ms);
         let pause = Duration::from_millis(millis.max(1));
-        if self.lasts && n > QUICKLY { pause.max(SLOWLY) } else { pause }
+        if self.uses_default_retry_period && n > MAX_QUICK_ATTEMPTS {
+            pause.max(MIN_SLOW_RETRY_DELAY)
+        } else {
+            pause
+        }
     }
 
     /// The delay after the `n`th attempt, counted from 1. `away` is the length of the outage so
     /// far, which raises the delay for failures that use up no attempt.
-    pub fn pause(&self, n: u32, away: Duration) -> Duration {
-        let longest = self.longest(n).max(away.min(Duration::from_millis(self.max_ms)));
+    pub fn delay_after(&self, n: u32, away: Duration) -> Duration {
+        let longest = self.max_delay(n).max(away.min(Duration::from_millis(self.max_ms)));
         let micros = u64::try_from(longest.as_micros()).unwrap_or(u64::MAX);
         // The delay is recorded with the attempt, so it need not be reproducible.
         #[allow(clippy::disallowed_methods)]
@@ -82,36 +92,37 @@ mod tests {
     use super::*;
 
     fn shortest_and_longest(backoff: &Backoff) -> (Duration, Duration) {
-        let longest: Duration = (1..backoff.attempts).map(|n| backoff.longest(n)).sum();
+        let longest: Duration = (1..backoff.attempts).map(|n| backoff.max_delay(n)).sum();
         (longest * 3 / 4, longest)
     }
 
     #[test]
     fn by_default_attempts_last_three_days() {
-        let backoff = Backoff::of(&v1::Endpoint::default());
+        let backoff = Backoff::for_endpoint(&v1::Endpoint::default());
         let (shortest, longest) = shortest_and_longest(&backoff);
-        assert!(shortest >= LASTS, "{shortest:?}");
-        assert!(longest < LASTS * 3 / 2, "{longest:?}");
+        assert!(shortest >= DEFAULT_RETRY_PERIOD, "{shortest:?}");
+        assert!(longest < DEFAULT_RETRY_PERIOD * 3 / 2, "{longest:?}");
         assert!(backoff.attempts < 150, "{}", backoff.attempts);
     }
 
     #[test]
     fn retries_last_three_days_whatever_the_delays() {
         for (first, max) in [(1, 1), (1_000, 60_000), (0, 600_000), (0, u32::MAX)] {
-            let backoff = Backoff::of(&v1::Endpoint {
+            let backoff = Backoff::for_endpoint(&v1::Endpoint {
                 backoff_first_ms: first,
                 backoff_max_ms: max,
                 ..v1::Endpoint::default()
             });
             let (shortest, _) = shortest_and_longest(&backoff);
-            assert!(shortest >= LASTS, "{max}: {shortest:?}");
+            assert!(shortest >= DEFAULT_RETRY_PERIOD, "{max}: {shortest:?}");
             assert!(backoff.attempts < 1_200, "{max}: {}", backoff.attempts);
         }
     }
 
     #[test]
     fn a_configured_number_of_attempts_is_respected() {
-        let backoff = Backoff::of(&v1::Endpoint { attempts: 8, ..v1::Endpoint::default() });
+        let backoff =
+            Backoff::for_endpoint(&v1::Endpoint { attempts: 8, ..v1::Endpoint::default() });
         assert_eq!(backoff, Backoff::new(8, 1_000, 600_000));
         assert!(!backoff.is_last(7) && backoff.is_last(8));
     }
@@ -122,12 +133,12 @@ mod tests {
         for (n, millis) in [(1, 40), (2, 80), (3, 160), (4, 200), (70, 200)] {
             let longest = Duration::from_millis(millis);
             for _ in 0..50 {
-                let pause = backoff.pause(n, Duration::ZERO);
+                let pause = backoff.delay_after(n, Duration::ZERO);
                 assert!(pause <= longest && pause >= longest * 3 / 4, "{n}: {pause:?}");
             }
         }
         // If attempts are not counted, the delay grows with the outage.
-        assert!(backoff.pause(1, Duration::from_millis(100)) >= Duration::from_millis(75));
-        assert!(backoff.pause(1, Duration::from_secs(9)) <= Duration::from_millis(200));
+        assert!(backoff.delay_after(1, Duration::from_millis(100)) >= Duration::from_millis(75));
+        assert!(backoff.delay_after(1, Duration::from_secs(9)) <= Duration::from_millis(200));
     }
 }

@@ -83,17 +83,17 @@ impl Breaker {
 
     /// Removes the endpoint's quoted response from the last error, because it may contain an erased
     /// customer's data.
-    pub fn forget_quote(&mut self) {
+    pub fn redact_last_error(&mut self) {
         self.error = crate::erasure::quotes::without_quote(&self.error).to_owned();
     }
 
     /// How long the endpoint has been failing continuously.
-    pub fn away(&self, now: Instant) -> Duration {
+    pub fn outage_duration(&self, now: Instant) -> Duration {
         self.since.map_or(Duration::ZERO, |since| now.saturating_duration_since(since))
     }
 
     /// Whether an attempt may begin.
-    pub fn may(&self, now: Instant) -> BreakerDecision {
+    pub fn may_start(&self, now: Instant) -> BreakerDecision {
         match self.state {
             BreakerState::Closed => BreakerDecision::Now,
             BreakerState::Open { until } if until > now => BreakerDecision::At(until),
@@ -114,7 +114,7 @@ impl Breaker {
     /// Records an attempt's result. If the attempt started before the breaker opened, its success
     /// closes the breaker, but its failure does not restart the pause. A disabled breaker ignores
     /// all results. `webhook` identifies the action across its attempts.
-    pub fn ended(
+    pub fn record_result(
         &mut self,
         (trial, webhook): (bool, u64),
         seen: EndpointHealth,
@@ -163,12 +163,12 @@ impl Breaker {
 
 /// A token bucket that allows bursts of one second's worth of attempts, and at least one.
 #[derive(Clone, Debug, Default)]
-pub struct Bucket {
+pub struct TokenBucket {
     /// The number of tokens and when it was computed; `None` if the bucket is full.
     level: Option<(f64, Instant)>,
 }
 
-impl Bucket {
+impl TokenBucket {
     fn tokens(&self, rate: f64, now: Instant) -> f64 {
         let room = rate.max(1.0);
         match self.level {
@@ -181,7 +181,7 @@ impl Bucket {
     }
 
     /// Whether an attempt may start. `rate` is per second and must be positive.
-    pub fn may(&self, rate: f64, now: Instant) -> BreakerDecision {
+    pub fn may_start(&self, rate: f64, now: Instant) -> BreakerDecision {
         let tokens = self.tokens(rate, now);
         // Allow for rounding errors.
         if tokens >= 1.0 - 1e-6 {
@@ -212,17 +212,17 @@ mod tests {
     const PAUSE: Duration = Duration::from_secs(30);
 
     /// An attempt at a webhook that was not attempted before.
-    fn another(trial: bool) -> (bool, u64) {
+    fn new_webhook(trial: bool) -> (bool, u64) {
         static NUMBER: AtomicU64 = AtomicU64::new(0);
         (trial, NUMBER.fetch_add(1, Ordering::Relaxed))
     }
 
     fn failing() -> EndpointHealth {
-        resting(0)
+        asks_for_pause(0)
     }
 
     /// The endpoint asked for a pause of `seconds`.
-    fn resting(seconds: u64) -> EndpointHealth {
+    fn asks_for_pause(seconds: u64) -> EndpointHealth {
         EndpointHealth::Failing { error: "refused".into(), rest: Duration::from_secs(seconds) }
     }
 
@@ -231,33 +231,33 @@ mod tests {
         let start = Instant::now();
         let mut breaker = Breaker::default();
         for _ in 0..2 {
-            breaker.ended(another(false), failing(), 3, PAUSE, start);
+            breaker.record_result(new_webhook(false), failing(), 3, PAUSE, start);
         }
-        assert_eq!(breaker.may(start), BreakerDecision::Now, "two are not three");
-        breaker.ended(another(false), EndpointHealth::Declined, 3, PAUSE, start);
+        assert_eq!(breaker.may_start(start), BreakerDecision::Now, "two are not three");
+        breaker.record_result(new_webhook(false), EndpointHealth::Declined, 3, PAUSE, start);
         assert_eq!(breaker.failures(), 0, "one that answers lives");
         for _ in 0..3 {
-            breaker.ended(another(false), failing(), 3, PAUSE, start);
+            breaker.record_result(new_webhook(false), failing(), 3, PAUSE, start);
         }
         let until = start + PAUSE;
-        assert_eq!(breaker.may(start), BreakerDecision::At(until));
+        assert_eq!(breaker.may_start(start), BreakerDecision::At(until));
         assert_eq!(breaker.error(), "refused");
         // A failure of an attempt that was already running does not extend the pause.
-        breaker.ended(another(false), failing(), 3, PAUSE, start + PAUSE / 2);
+        breaker.record_result(new_webhook(false), failing(), 3, PAUSE, start + PAUSE / 2);
         assert_eq!(breaker.state(), BreakerState::Open { until });
 
-        assert_eq!(breaker.may(until), BreakerDecision::Now);
+        assert_eq!(breaker.may_start(until), BreakerDecision::Now);
         assert!(breaker.begin(), "the first is the trial");
-        assert_eq!(breaker.may(until), BreakerDecision::Wait, "and it is the only one");
-        breaker.ended(another(false), failing(), 3, PAUSE, until);
+        assert_eq!(breaker.may_start(until), BreakerDecision::Wait, "and it is the only one");
+        breaker.record_result(new_webhook(false), failing(), 3, PAUSE, until);
         assert_eq!(breaker.state(), BreakerState::HalfOpen, "only the trial decides");
-        breaker.ended(another(true), failing(), 3, PAUSE, until);
-        assert_eq!(breaker.may(until), BreakerDecision::At(until + PAUSE));
+        breaker.record_result(new_webhook(true), failing(), 3, PAUSE, until);
+        assert_eq!(breaker.may_start(until), BreakerDecision::At(until + PAUSE));
 
         let later = until + PAUSE;
         assert!(breaker.begin());
-        breaker.ended(another(true), EndpointHealth::Done, 3, PAUSE, later);
-        assert_eq!((breaker.may(later), breaker.failures()), (BreakerDecision::Now, 0));
+        breaker.record_result(new_webhook(true), EndpointHealth::Done, 3, PAUSE, later);
+        assert_eq!((breaker.may_start(later), breaker.failures()), (BreakerDecision::Now, 0));
         assert!(!breaker.begin());
     }
 
@@ -266,12 +266,12 @@ mod tests {
         let start = Instant::now();
         let mut breaker = Breaker::default();
         for _ in 0..50 {
-            breaker.ended((false, 7), failing(), 3, PAUSE, start);
+            breaker.record_result((false, 7), failing(), 3, PAUSE, start);
         }
-        assert_eq!((breaker.may(start), breaker.failures()), (BreakerDecision::Now, 50));
-        breaker.ended((false, 8), failing(), 3, PAUSE, start);
-        breaker.ended((false, 9), failing(), 3, PAUSE, start);
-        assert_eq!(breaker.may(start), BreakerDecision::At(start + PAUSE));
+        assert_eq!((breaker.may_start(start), breaker.failures()), (BreakerDecision::Now, 50));
+        breaker.record_result((false, 8), failing(), 3, PAUSE, start);
+        breaker.record_result((false, 9), failing(), 3, PAUSE, start);
+        assert_eq!(breaker.may_start(start), BreakerDecision::At(start + PAUSE));
     }
 
     #[test]
@@ -279,20 +279,20 @@ mod tests {
         let start = Instant::now();
         let after = |seconds| start + Duration::from_secs(seconds);
         let mut breaker = Breaker::default();
-        breaker.ended(another(false), resting(300), 3, PAUSE, start);
-        assert_eq!(breaker.may(start), BreakerDecision::At(after(300)), "the first counts");
+        breaker.record_result(new_webhook(false), asks_for_pause(300), 3, PAUSE, start);
+        assert_eq!(breaker.may_start(start), BreakerDecision::At(after(300)), "the first counts");
         // Among concurrent attempts, the longest requested pause wins.
-        breaker.ended(another(false), resting(10), 3, PAUSE, start);
-        assert_eq!(breaker.may(start), BreakerDecision::At(after(300)));
-        breaker.ended(another(false), resting(400), 3, PAUSE, start);
-        assert_eq!(breaker.may(start), BreakerDecision::At(after(400)));
+        breaker.record_result(new_webhook(false), asks_for_pause(10), 3, PAUSE, start);
+        assert_eq!(breaker.may_start(start), BreakerDecision::At(after(300)));
+        breaker.record_result(new_webhook(false), asks_for_pause(400), 3, PAUSE, start);
+        assert_eq!(breaker.may_start(start), BreakerDecision::At(after(400)));
         assert!(breaker.begin());
-        breaker.ended(another(true), resting(1), 3, PAUSE, after(400));
-        assert_eq!(breaker.may(after(400)), BreakerDecision::At(after(401)));
-        assert_eq!(breaker.away(after(401)), Duration::from_secs(401));
+        breaker.record_result(new_webhook(true), asks_for_pause(1), 3, PAUSE, after(400));
+        assert_eq!(breaker.may_start(after(400)), BreakerDecision::At(after(401)));
+        assert_eq!(breaker.outage_duration(after(401)), Duration::from_secs(401));
         assert!(breaker.begin());
-        breaker.ended(another(true), EndpointHealth::Done, 3, PAUSE, after(401));
-        assert_eq!(breaker.away(after(500)), Duration::ZERO);
+        breaker.record_result(new_webhook(true), EndpointHealth::Done, 3, PAUSE, after(401));
+        assert_eq!(breaker.outage_duration(after(500)), Duration::ZERO);
     }
 
     #[test]
@@ -300,10 +300,10 @@ mod tests {
         let start = Instant::now();
         let mut breaker = Breaker::default();
         let error = "410 Gone".to_owned();
-        breaker.ended(another(false), EndpointHealth::Gone { error }, 3, PAUSE, start);
-        breaker.ended(another(false), EndpointHealth::Done, 3, PAUSE, start);
-        breaker.ended(another(false), resting(1), 3, PAUSE, start);
-        assert_eq!(breaker.may(start + PAUSE * 1_000), BreakerDecision::Wait);
+        breaker.record_result(new_webhook(false), EndpointHealth::Gone { error }, 3, PAUSE, start);
+        breaker.record_result(new_webhook(false), EndpointHealth::Done, 3, PAUSE, start);
+        breaker.record_result(new_webhook(false), asks_for_pause(1), 3, PAUSE, start);
+        assert_eq!(breaker.may_start(start + PAUSE * 1_000), BreakerDecision::Wait);
         assert_eq!((breaker.state(), breaker.error()), (BreakerState::Disabled, "410 Gone"));
     }
 
@@ -311,22 +311,22 @@ mod tests {
     fn a_half_open_trial_that_sent_nothing_is_retried_immediately() {
         let start = Instant::now();
         let mut breaker = Breaker::default();
-        breaker.ended(another(false), failing(), 1, PAUSE, start);
+        breaker.record_result(new_webhook(false), failing(), 1, PAUSE, start);
         let then = start + PAUSE;
         assert!(breaker.begin());
-        breaker.ended(another(true), EndpointHealth::Unsent, 1, PAUSE, then);
-        assert_eq!(breaker.may(then), BreakerDecision::Now);
+        breaker.record_result(new_webhook(true), EndpointHealth::Unsent, 1, PAUSE, then);
+        assert_eq!(breaker.may_start(then), BreakerDecision::Now);
         assert!(breaker.begin());
     }
 
     /// How many attempts the bucket allows within `span` under constant demand.
-    fn passed(rate: f64, span: Duration) -> usize {
+    fn attempts_allowed(rate: f64, span: Duration) -> usize {
         let start = Instant::now();
-        let mut bucket = Bucket::default();
+        let mut bucket = TokenBucket::default();
         let mut now = start;
         let mut count = 0;
         loop {
-            match bucket.may(rate, now) {
+            match bucket.may_start(rate, now) {
                 BreakerDecision::Now => {
                     bucket.take(rate, now);
                     count += 1;
@@ -343,28 +343,31 @@ mod tests {
     #[test]
     fn a_token_bucket_allows_a_one_second_burst_and_then_its_steady_rate() {
         // A one-second burst, then 5 per second. One more may fall exactly on the end.
-        let many = passed(5.0, Duration::from_secs(10));
+        let many = attempts_allowed(5.0, Duration::from_secs(10));
         assert!((55..=56).contains(&many), "{many}");
-        let slow = passed(0.1, Duration::from_secs(100));
+        let slow = attempts_allowed(0.1, Duration::from_secs(100));
         assert!((11..=12).contains(&slow), "{slow}");
     }
 
     #[test]
     fn an_idle_bucket_holds_at_most_one_second_of_tokens() {
         let start = Instant::now();
-        let mut bucket = Bucket::default();
+        let mut bucket = TokenBucket::default();
         for _ in 0..2 {
-            assert_eq!(bucket.may(2.0, start), BreakerDecision::Now);
+            assert_eq!(bucket.may_start(2.0, start), BreakerDecision::Now);
             bucket.take(2.0, start);
         }
-        assert_eq!(bucket.may(2.0, start), BreakerDecision::At(start + Duration::from_millis(500)));
+        assert_eq!(
+            bucket.may_start(2.0, start),
+            BreakerDecision::At(start + Duration::from_millis(500))
+        );
         let later = start + Duration::from_secs(3_600);
         for _ in 0..2 {
-            assert_eq!(bucket.may(2.0, later), BreakerDecision::Now);
+            assert_eq!(bucket.may_start(2.0, later), BreakerDecision::Now);
             bucket.take(2.0, later);
         }
-        assert!(matches!(bucket.may(2.0, later), BreakerDecision::At(_)));
+        assert!(matches!(bucket.may_start(2.0, later), BreakerDecision::At(_)));
         // The rate has since been lowered.
-        assert!(matches!(bucket.may(0.5, later), BreakerDecision::At(_)));
+        assert!(matches!(bucket.may_start(0.5, later), BreakerDecision::At(_)));
     }
 }

@@ -7,45 +7,45 @@
 use super::attempt::{ActionContext, Attempt};
 use crate::catalog::TextKind;
 use crate::catalog::broadcasts::{deadline, schedule};
-pub use crate::catalog::consent::POLICY;
-use crate::convert::linking::packed_from;
+pub use crate::catalog::consent::CONTACT_POLICY_NAME;
+use crate::convert::linking::unpack_merged;
 use crate::request::CustomerKey;
 use crate::shard::decision::Decision;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{self, ReadError};
 use crate::shard::replica::customer::{CustomerState, customer_of};
-use crate::shard::replica::send_log::{self, Sent, capped_channel};
+use crate::shard::replica::send_log::{self, SentMessages, capped_channel};
 use parking_lot::Mutex;
-use sojourn_journey::customers::broadcast::of_journey;
-use sojourn_journey::customers::contact::queue::Position;
+use sojourn_journey::customers::broadcast::broadcast_of_journey;
+use sojourn_journey::customers::contact::queue::QueuePosition;
 use sojourn_journey::customers::contact::screen::channel;
-use sojourn_journey::customers::contact::{ContactPolicy, Verdict};
+use sojourn_journey::customers::contact::{ContactPolicy, ContactVerdict};
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::reading;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::{ActionOutcome, EventKind};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
 use std::collections::HashMap;
 use std::sync::Arc;
 
 /// How long a reservation is kept. By then even a slow relay has replied, and the result is in the
 /// history.
-const RESERVED_FOR: Span = Span::from_seconds(15 * 60);
+const RESERVATION_LIFETIME: Span = Span::from_seconds(15 * 60);
 /// How often expired reservations are removed.
-const PRUNE_EVERY: Span = Span::from_seconds(60);
+const PRUNE_INTERVAL: Span = Span::from_seconds(60);
 
 #[derive(Default)]
 struct Reservations {
-    by_customer: HashMap<CustomerKey, Sent>,
+    by_customer: HashMap<CustomerKey, SentMessages>,
     pruned: Time,
 }
 
 /// The messages that this node is sending, which already count towards frequency caps, and a cache
 /// of contact policies.
 #[derive(Default)]
-pub struct Contacts {
+pub struct ContactLimiter {
     reservations: Mutex<Reservations>,
     /// Each workspace's parsed policy, with its text.
     policies: Mutex<HashMap<String, (String, Arc<ContactPolicy>)>>,
@@ -56,11 +56,11 @@ fn message_id(attempt: &Attempt) -> u64 {
     send_log::message_id(&key.journey, key.instance.as_deref(), key.run, attempt.number)
 }
 
-impl Contacts {
+impl ContactLimiter {
     /// A workspace's contact policy, if it has one.
     pub fn policy(&self, context: &ActionContext, workspace: &str) -> Option<Arc<ContactPolicy>> {
         let texts = context.endpoints.texts(TextKind::ContactPolicy);
-        let text = texts.get(workspace, POLICY)?;
+        let text = texts.get(workspace, CONTACT_POLICY_NAME)?;
         let mut known = self.policies.lock();
         if let Some((parsed, policy)) = known.get(workspace)
             && *parsed == text.text
@@ -75,7 +75,7 @@ impl Contacts {
 
     /// Whether the workspace's policy names an endpoint or call as a way to contact customers.
     pub fn is_channel(&self, context: &ActionContext, workspace: &str, name: &str) -> bool {
-        self.policy(context, workspace).is_some_and(|policy| policy.concerns(name))
+        self.policy(context, workspace).is_some_and(|policy| policy.names_channel(name))
     }
 
     /// The customer's earlier messages that can count towards a cap on this attempt's message.
@@ -83,18 +83,18 @@ impl Contacts {
         &self,
         context: &ActionContext,
         attempt: &Attempt,
-    ) -> Result<Sent, String> {
+    ) -> Result<SentMessages, String> {
         let policy = self.policy(context, &attempt.customer.workspace);
-        let Some(policy) = policy else { return Ok(Sent::new()) };
-        let Some(name) = channel(&attempt.action) else { return Ok(Sent::new()) };
-        let Some(shard) = attempt.shard.clone() else { return Ok(Sent::new()) };
+        let Some(policy) = policy else { return Ok(SentMessages::new()) };
+        let Some(name) = channel(&attempt.action) else { return Ok(SentMessages::new()) };
+        let Some(shard) = attempt.shard.clone() else { return Ok(SentMessages::new()) };
 
         let now = shard.env.clock.now();
-        let needed = counted(&policy, name, now);
+        let needed = counted_channels(&policy, name, now);
         let Some(since) = needed.iter().map(|(_, since)| *since).min() else {
-            return Ok(Sent::new());
+            return Ok(SentMessages::new());
         };
-        if let Some(sent) = logged(&shard, &attempt.customer, &needed) {
+        if let Some(sent) = logged_sends(&shard, &attempt.customer, &needed) {
             return Ok(sent);
         }
 
@@ -110,20 +110,20 @@ impl Contacts {
 
     /// The sent, in-flight and postponed messages that count towards a cap on a message due at
     /// `at`. Blocks.
-    pub(super) fn counting(
+    pub(super) fn messages_towards_cap(
         &self,
         shard: &Arc<ShardContext>,
         record: &CustomerState,
         (policy, channel): (&ContactPolicy, &str),
         at: Time,
     ) -> Result<Vec<(String, Time)>, ReadError> {
-        let needed = counted(policy, channel, at);
+        let needed = counted_channels(policy, channel, at);
         let Some(since) = needed.iter().map(|(_, since)| *since).min() else {
             return Ok(Vec::new());
         };
         let who = CustomerKey::new(&record.workspace, record.customer.key.clone());
         let reserved = self.reservations.lock().by_customer.get(&who).cloned();
-        let logged = record.sends.as_ref().and_then(|log| send_log::recent(log, &needed));
+        let logged = record.sends.as_ref().and_then(|log| send_log::recent_sends(log, &needed));
         let mut sent = reserved.unwrap_or_default();
         sent.extend(logged.map_or_else(|| sent_since(shard, &who, since), Ok)?);
         let postponed = record.executions.iter().flat_map(|e| &e.owed).filter_map(|owed| {
@@ -137,7 +137,7 @@ impl Contacts {
         &self,
         context: &ActionContext,
         attempt: &Attempt,
-        mut sent: Sent,
+        mut sent: SentMessages,
     ) -> Result<(), AttemptResult> {
         let Some(name) = channel(&attempt.action) else { return Ok(()) };
         let Some(shard) = &attempt.shard else { return Ok(()) };
@@ -155,17 +155,17 @@ impl Contacts {
         let customer = known.as_ref().map(|known| &*known.customer);
         let zone = customer.and_then(reading::customer_zone);
         let ours = message_id(attempt);
-        let deadline = of_journey(&attempt.key.journey).and_then(|name| {
+        let deadline = broadcast_of_journey(&attempt.key.journey).and_then(|name| {
             let view = shard.view();
             let broadcast = view.workspace(&attempt.customer.workspace)?.broadcasts.get(name)?;
             Some(deadline(broadcast, schedule(broadcast).due(customer?)))
         });
 
         let mut reservations = self.reservations.lock();
-        if now.since(reservations.pruned).0.abs() > PRUNE_EVERY.0 {
+        if now.since(reservations.pruned).0.abs() > PRUNE_INTERVAL.0 {
             reservations.pruned = now;
             reservations.by_customer.retain(|_, reserved| {
-                reserved.retain(|_, (_, at)| now.since(*at).0.abs() < RESERVED_FOR.0);
+                reserved.retain(|_, (_, at)| now.since(*at).0.abs() < RESERVATION_LIFETIME.0);
                 !reserved.is_empty()
             });
         }
@@ -182,19 +182,22 @@ impl Contacts {
         let sent: Vec<(String, Time)> =
             sent.into_values().map(|(channel, at)| (channel, at.min(now))).collect();
 
-        match policy.judge(name, &sent, position, now, zone.as_ref()).by(deadline, position) {
-            Verdict::Send if policy.looks_back(name).is_none() => Ok(()),
-            Verdict::Send => {
+        match policy
+            .decide_send(name, &sent, position, now, zone.as_ref())
+            .with_deadline(deadline, position)
+        {
+            ContactVerdict::Send if policy.longest_cap_on(name).is_none() => Ok(()),
+            ContactVerdict::Send => {
                 let reserved =
                     reservations.by_customer.entry(attempt.customer.clone()).or_default();
                 reserved.insert(ours, (name.to_owned(), now));
                 Ok(())
             }
-            Verdict::Skip { why } => Err(AttemptResult::Skipped { reason: why }),
-            Verdict::Postpone { until, why } => {
+            ContactVerdict::Skip { why } => Err(AttemptResult::Skipped { reason: why }),
+            ContactVerdict::Postpone { until, why } => {
                 Err(AttemptResult::Postponed { reason: why, next: until })
             }
-            Verdict::Wait { until, why } => Err(AttemptResult::Deferred {
+            ContactVerdict::Wait { until, why } => Err(AttemptResult::Deferred {
                 error: match customer.and_then(reading::zone_attribute) {
                     Some((attribute, _)) if zone.is_none() => format!(
                         "{why}; the policy's zone applies because `{attribute}` is not a known time zone"
@@ -215,7 +218,11 @@ impl Contacts {
 }
 
 /// The channels that count towards the caps on a channel, each with the start of its period.
-fn counted<'a>(policy: &'a ContactPolicy, channel: &str, now: Time) -> Vec<(&'a str, Time)> {
+fn counted_channels<'a>(
+    policy: &'a ContactPolicy,
+    channel: &str,
+    now: Time,
+) -> Vec<(&'a str, Time)> {
     let mut needed = Vec::new();
     for cap in policy.caps.iter().filter(|cap| cap.of.iter().any(|of| of == channel)) {
         let since = Time(now.0.saturating_sub(cap.within.0));
@@ -225,7 +232,7 @@ fn counted<'a>(policy: &'a ContactPolicy, channel: &str, now: Time) -> Vec<(&'a 
 }
 
 /// A message's position among the customer's pending messages.
-fn position(shard: &ShardContext, attempt: &Attempt) -> Option<Position> {
+fn position(shard: &ShardContext, attempt: &Attempt) -> Option<QueuePosition> {
     let who = &attempt.customer;
     let key = &attempt.key;
     let found = shard.state.lock().customer(who.hash, &who.workspace, &who.key);
@@ -233,15 +240,19 @@ fn position(shard: &ShardContext, attempt: &Attempt) -> Option<Position> {
     let own = record.execution(&key.journey, key.instance.as_deref(), key.run)?;
     let all = record.executions.iter().map(|execution| &**execution);
     let owed = own.owed.iter().find(|owed| owed.number == attempt.number)?;
-    Some(Position::of(all, own, owed))
+    Some(QueuePosition::of(all, own, owed))
 }
 
 /// The sent messages in a customer's record; `None` if the record does not cover all `needed`
 /// periods.
-fn logged(shard: &ShardContext, who: &CustomerKey, needed: &[(&str, Time)]) -> Option<Sent> {
+fn logged_sends(
+    shard: &ShardContext,
+    who: &CustomerKey,
+    needed: &[(&str, Time)],
+) -> Option<SentMessages> {
     let state = shard.state.lock();
     let record = state.customer(who.hash, &who.workspace, &who.key).ok()??;
-    send_log::recent(record.sends.as_ref()?, needed)
+    send_log::recent_sends(record.sends.as_ref()?, needed)
 }
 
 /// The most recent messages that a customer was sent, which count towards the caps of the customer
@@ -256,7 +267,7 @@ pub(super) async fn sent_so_far(
     let sent = shard.env.executor.blocking(read).await.flatten()?;
     let mut sent: Vec<(Time, String)> = sent.into_values().map(|(name, at)| (at, name)).collect();
     sent.sort();
-    let newest = sent.into_iter().rev().take(crate::limits::ADOPTED_MESSAGES);
+    let newest = sent.into_iter().rev().take(crate::limits::MAX_MESSAGES_PER_MERGE);
     let convert = |(at, channel): (Time, String)| stored::SentMessage { channel, at: at.0 };
     Ok(newest.map(convert).collect())
 }
@@ -266,17 +277,17 @@ fn sent_since(
     shard: &Arc<ShardContext>,
     who: &CustomerKey,
     since: Time,
-) -> Result<Sent, ReadError> {
+) -> Result<SentMessages, ReadError> {
     let (bucket, _) = read::bucket(&**shard, who.hash)?;
     let Some(known) = customer_of(&bucket, &who.workspace, &who.key) else {
-        return Ok(Sent::new());
+        return Ok(SentMessages::new());
     };
 
     let view = shard.view();
     let space = view.workspace(&who.workspace);
-    let mut journeys: HashMap<u64, Arc<Compiled>> = HashMap::new();
+    let mut journeys: HashMap<u64, Arc<CompiledJourney>> = HashMap::new();
     let mut channels: HashMap<u64, String> = HashMap::new();
-    let mut sent = Sent::new();
+    let mut sent = SentMessages::new();
 
     read::records_while(&**shard, who.hash, known.first_index, |record| {
         let decision = Decision::decode(&record.bytes)?;
@@ -292,7 +303,7 @@ fn sent_since(
                 let id = send_log::message_id(&decision.id.to_string(), None, 0, number);
                 sent.insert(id, (message.channel.clone(), Time(message.at)));
             }
-            for e in packed_from(&adopt.packed)?.executions {
+            for e in unpack_merged(&adopt.packed)?.executions {
                 let id =
                     |number| send_log::message_id(&e.journey, e.instance.as_deref(), e.run, number);
                 let compiled = space.and_then(|s| s.version(&e.journey, e.version));

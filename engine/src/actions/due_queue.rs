@@ -5,8 +5,9 @@ use crate::hashing::HashMap;
 use sojourn_journey::data::time::Time;
 use std::collections::{BTreeSet, VecDeque};
 
-/// The time that [`crate::shard::replica::customer::due`] returns for work that is due immediately.
-pub(super) const AT_ONCE: Time = Time(i64::MIN);
+/// The time that [`crate::shard::replica::customer::next_effect_due`] returns for work that is due
+/// immediately.
+pub(super) const DUE_IMMEDIATELY: Time = Time(i64::MIN);
 
 /// Hashes of customers, each at most once.
 #[derive(Default)]
@@ -23,12 +24,12 @@ pub struct DueQueue {
 impl DueQueue {
     /// Replaces a customer's due time, or removes it with `None`. A customer who is still due
     /// immediately keeps their position.
-    pub fn note(&mut self, hash: u64, due: Option<Time>) {
+    pub fn set_due(&mut self, hash: u64, due: Option<Time>) {
         if let Some(old) = self.times.remove(&hash) {
             self.later.remove(&(old, hash));
         }
         match due {
-            Some(AT_ONCE) => {
+            Some(DUE_IMMEDIATELY) => {
                 if !self.numbers.contains_key(&hash) {
                     self.counter += 1;
                     self.numbers.insert(hash, self.counter);
@@ -62,7 +63,7 @@ impl DueQueue {
     pub fn first(&mut self) -> Option<(Time, u64)> {
         while let Some((hash, number)) = self.at_once.front().copied() {
             if self.numbers.get(&hash) == Some(&number) {
-                return Some((AT_ONCE, hash));
+                return Some((DUE_IMMEDIATELY, hash));
             }
             self.at_once.pop_front();
         }
@@ -77,7 +78,7 @@ mod tests {
     fn drain(due: &mut DueQueue) -> Vec<u64> {
         let mut order = Vec::new();
         while let Some((_, hash)) = due.first() {
-            due.note(hash, None);
+            due.set_due(hash, None);
             order.push(hash);
         }
         order
@@ -86,12 +87,12 @@ mod tests {
     #[test]
     fn immediate_work_comes_first_in_arrival_order() {
         let mut due = DueQueue::default();
-        due.note(5, Some(Time(10)));
-        due.note(4, Some(Time(20)));
+        due.set_due(5, Some(Time(10)));
+        due.set_due(4, Some(Time(20)));
         for hash in [9, 3, 7, 9, 1] {
-            due.note(hash, Some(AT_ONCE));
+            due.set_due(hash, Some(DUE_IMMEDIATELY));
         }
-        assert_eq!(due.first(), Some((AT_ONCE, 9)));
+        assert_eq!(due.first(), Some((DUE_IMMEDIATELY, 9)));
         assert_eq!(drain(&mut due), [9, 3, 7, 1, 5, 4]);
         assert!(due.numbers.is_empty() && due.times.is_empty() && due.at_once.is_empty());
     }
@@ -100,12 +101,12 @@ mod tests {
     fn a_new_due_time_replaces_the_old_one() {
         let mut due = DueQueue::default();
         for hash in [1, 2, 3] {
-            due.note(hash, Some(AT_ONCE));
+            due.set_due(hash, Some(DUE_IMMEDIATELY));
         }
-        due.note(1, Some(Time(5)));
-        due.note(2, None);
-        due.note(1, Some(AT_ONCE));
-        due.note(2, Some(Time(7)));
+        due.set_due(1, Some(Time(5)));
+        due.set_due(2, None);
+        due.set_due(1, Some(DUE_IMMEDIATELY));
+        due.set_due(2, Some(Time(7)));
         assert_eq!(drain(&mut due), [3, 1, 2]);
     }
 }

@@ -23,20 +23,20 @@ pub use relay::{PASSWORD_SECRET, Password, Relay, RelayConfig, Relays, is_host_n
 
 use super::attempt::{ActionContext, Attempt, retry};
 use super::backoff::Backoff;
-use super::gate::{self, Audience, Refusal};
+use super::gate::{self, RecipientKind, Refusal};
 use super::signal;
 use crate::catalog::TextKind;
 use crate::clock;
-use crate::convert::value::identifier_to;
+use crate::convert::value::identifier_to_proto;
 use crate::messages::delivery::Delivery;
-use crate::messages::{OTHER_READER, SENT_SIGNAL};
+use crate::messages::{OTHER_RECIPIENT_CLASS, SENT_SIGNAL};
 use compose::EmailAction;
 use lettre::Message;
-use links::Links;
+use links::LinkBuilder;
 use reply::Fault;
 use smtp::SendError;
 use sojourn_journey::customers::contact::class::MessageClass;
-use sojourn_journey::customers::contact::reader::Reader;
+use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::data::value::Value;
@@ -51,10 +51,10 @@ use std::time::Duration;
 use template::{Library, Recipient, stored_name};
 
 /// How long a message waits for the key that signs its links.
-const KEY_WAIT: Span = Span::from_seconds(1);
+const SIGNING_KEY_RETRY_DELAY: Span = Span::from_seconds(1);
 
 /// A message that is ready to be sent.
-struct Composed {
+struct ComposedEmail {
     email: Email,
     /// The local part of its `Message-ID`.
     id: String,
@@ -64,10 +64,10 @@ struct Composed {
     delivery: Delivery,
 }
 
-impl Composed {
+impl ComposedEmail {
     /// Returns the timeline text for a message that the relay has accepted with `reply`, and the
     /// details for the message record.
-    fn accepted(self, reply: String) -> (String, Delivery) {
+    fn into_delivery(self, reply: String) -> (String, Delivery) {
         match self.omitted.first() {
             Some(warning) => (format!("{reply}; {warning}"), self.delivery),
             None => (reply, self.delivery),
@@ -134,10 +134,10 @@ pub(super) async fn run(
         Err(error) if recipient(&attempt.action).is_some() => {
             return AttemptResult::Failed { error };
         }
-        Err(error) => return bounced(context, attempt, error, true).await,
+        Err(error) => return report_bounce(context, attempt, error, true).await,
     };
 
-    let turn = relay.turn(&attempt.idempotency_key(), attempt.priority).await;
+    let turn = relay.acquire_permit(&attempt.idempotency_key(), attempt.priority).await;
     // The settings may have changed while the message waited.
     let Some(relay) = current_relay() else {
         return skipped();
@@ -145,26 +145,26 @@ pub(super) async fn run(
 
     match deliver(context, attempt, &relay, action).await {
         Ok(Ok((detail, mut delivery))) => {
-            relay.accepted(turn);
+            relay.record_success(turn);
             let result = |delivery: Delivery, detail: String| match &attempt.shard {
                 Some(shard) if shard.has(Feature::MessageRecords) => delivery.into_result(detail),
                 _ => AttemptResult::Done { detail },
             };
             // Save the result first, because the leadership may end while the `email.sent` signal
             // is being committed.
-            attempt.keep(result(delivery.clone(), detail.clone()));
+            attempt.save_result(result(delivery.clone(), detail.clone()));
             delivery.signalled = notify(context, attempt, SENT_SIGNAL, BTreeMap::new()).await;
             result(delivery, detail)
         }
         Ok(Err(not_sent)) => not_sent,
         Err(refusal) => {
-            let error = relay.failed(turn, &refusal, attempt.in_row);
+            let error = relay.record_failure(turn, &refusal, attempt.counted_attempt);
             match refusal.fault {
                 Fault::HardBounce => {
                     suppress(context, attempt, &refusal.text).await;
-                    bounced(context, attempt, error, true).await
+                    report_bounce(context, attempt, error, true).await
                 }
-                Fault::SoftBounce => bounced(context, attempt, error, false).await,
+                Fault::SoftBounce => report_bounce(context, attempt, error, false).await,
                 Fault::Message => AttemptResult::Failed { error },
                 Fault::RecipientBusy | Fault::Throttled | Fault::Relay | Fault::RelayDown => {
                     retry(attempt, error, &relay.backoff(), Duration::ZERO)
@@ -191,8 +191,8 @@ async fn deliver(
     };
     if let Some(inbox) = relay.inbox() {
         return Ok(prepare.await.map(|message| {
-            let reply = inbox.add(&attempt.customer.workspace, collected(attempt, &message));
-            message.accepted(reply)
+            let reply = inbox.add(&attempt.customer.workspace, to_inbox_message(attempt, &message));
+            message.into_delivery(reply)
         }));
     }
 
@@ -202,22 +202,23 @@ async fn deliver(
     match prepare.await {
         Ok(message) => {
             let proceed = gate::confirm(context, attempt);
-            let reply = relay.transfer(connection, &message.mime, attempt.in_row, proceed).await?;
-            Ok(reply.map(|reply| message.accepted(reply)))
+            let reply =
+                relay.transfer(connection, &message.mime, attempt.counted_attempt, proceed).await?;
+            Ok(reply.map(|reply| message.into_delivery(reply)))
         }
         Err(not_sent) => {
-            relay.keep(connection);
+            relay.return_to_pool(connection);
             Ok(Err(not_sent))
         }
     }
 }
 
 /// Converts a composed message for the in-memory inbox.
-fn collected(attempt: &Attempt, message: &Composed) -> InboxMessage {
+fn to_inbox_message(attempt: &Attempt, message: &ComposedEmail) -> InboxMessage {
     let customer = &attempt.customer;
     let key = &attempt.key;
     InboxMessage {
-        customer: Some(identifier_to(&customer.key)),
+        customer: Some(identifier_to_proto(&customer.key)),
         journey: key.journey.clone(),
         execution: attempt.execution().to_string(),
         ..inbox::message(&message.id, message.email.clone())
@@ -229,8 +230,8 @@ fn compose(
     attempt: &Attempt,
     relay: &Relay,
     mut action: EmailAction,
-    audience: Audience,
-) -> Result<Composed, AttemptResult> {
+    audience: RecipientKind,
+) -> Result<ComposedEmail, AttemptResult> {
     let templates = context.templates(&attempt.customer.workspace);
     let known = attempt.snapshot();
     let journey = known.as_ref().and_then(|known| {
@@ -242,35 +243,35 @@ fn compose(
     });
     let to = known.as_ref().zip(journey.as_ref()).map(|(known, journey)| {
         Recipient::new(&known.customer, &known.execution, &journey.base, clock::wall())
-            .staff(audience == Audience::Staff)
+            .staff(audience == RecipientKind::Staff)
     });
 
     let hooks = context.endpoints.hooks();
     let reader = attempt.reader();
     let links = match (relay.public_url(), hooks.key()) {
-        _ if audience == Audience::Staff => None,
+        _ if audience == RecipientKind::Staff => None,
         (None, _) => None,
         // A new cluster creates the key just after it starts. Mail sent sooner would have no
         // unsubscribe link.
         (Some(_), None) => {
             return Err(AttemptResult::Deferred {
                 error: "waiting for the key that signs links, which the cluster creates if every node has `listen.public_url` and a relay".into(),
-                next: clock::wall().plus(KEY_WAIT),
+                next: clock::wall().plus(SIGNING_KEY_RETRY_DELAY),
             });
         }
-        (Some(url), Some(cluster_key)) => Some(Links {
+        (Some(url), Some(cluster_key)) => Some(LinkBuilder {
             url,
             cluster_key,
-            tracking: relay.tracks() && reader != Reader::Other,
-            link: links::link_of(attempt, reader, about(attempt)),
+            tracking: relay.is_tracking_enabled() && reader != EmailReader::Other,
+            link: links::link_of(attempt, reader, signal_data(attempt)),
         }),
     };
 
     let class = attempt.with_definition(|defined, customer| {
         action.decode_subject(&defined.body);
         match MessageClass::of(&attempt.key.journey, defined, customer) {
-            MessageClass::Journey | MessageClass::Required if reader == Reader::Other => {
-                OTHER_READER
+            MessageClass::Journey | MessageClass::Required if reader == EmailReader::Other => {
+                OTHER_RECIPIENT_CLASS
             }
             class => class.word(),
         }
@@ -282,7 +283,7 @@ fn compose(
             let senders = context.senders(&attempt.customer.workspace);
             senders.check(&email.from)?;
             let id = compose::message_id(&attempt.idempotency_key());
-            Ok(Composed {
+            Ok(ComposedEmail {
                 delivery: Delivery {
                     to: attempt.action.to.clone(),
                     class: class.unwrap_or_default().to_owned(),
@@ -303,7 +304,7 @@ fn compose(
 }
 
 /// Renders an email and checks its sender, as an attempt would.
-pub(super) fn rehearse<'a>(
+pub(super) fn dry_run<'a>(
     context: &ActionContext,
     workspace: &str,
     relay: &Relay,
@@ -341,7 +342,7 @@ async fn suppress(context: &ActionContext, attempt: &Attempt, reply: &str) {
     }
 }
 
-async fn bounced(
+async fn report_bounce(
     context: &ActionContext,
     attempt: &Attempt,
     error: String,
@@ -364,17 +365,17 @@ async fn notify(
     mut data: BTreeMap<String, Value>,
 ) -> bool {
     if !context.signals.is_wanted(&attempt.customer.workspace, kind)
-        || gate::audience(context, attempt) == Some(Audience::Staff)
+        || gate::audience(context, attempt) == Some(RecipientKind::Staff)
     {
         return false;
     }
-    data.extend(about(attempt));
+    data.extend(signal_data(attempt));
     let id = format!("{}.{kind}", attempt.idempotency_key());
     signal::notify(context, attempt, kind, id, data).await
 }
 
 /// The data that identifies an email in the signals about it.
-fn about(attempt: &Attempt) -> BTreeMap<String, Value> {
+fn signal_data(attempt: &Attempt) -> BTreeMap<String, Value> {
     let text = |text: &str| Value::String(text.to_owned());
     let mut about = BTreeMap::from([
         ("journey".to_owned(), text(&attempt.key.journey)),

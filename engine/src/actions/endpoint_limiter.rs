@@ -4,8 +4,8 @@
 //! The queue is not stored. Its actions stay pending in their executions, so a new owner queues
 //! them again.
 
-use super::breaker::{Breaker, BreakerDecision, BreakerState, Bucket, EndpointHealth};
-use super::priority::{Lanes, Priority};
+use super::breaker::{Breaker, BreakerDecision, BreakerState, EndpointHealth, TokenBucket};
+use super::priority::{Priority, PriorityLanes};
 use super::throttle::Throttle;
 use crate::clock::micros;
 use parking_lot::Mutex;
@@ -20,7 +20,7 @@ use tokio::time::Instant;
 /// The defaults for an endpoint's settings.
 pub mod defaults {
     /// The maximum number of concurrent attempts.
-    pub const CONCURRENCY: u32 = 16;
+    pub const DEFAULT_MAX_CONCURRENT_ATTEMPTS: u32 = 16;
     /// The number of consecutive failures that opens the breaker.
     pub const BREAKER_FAILURES: u32 = 10;
     /// How long the breaker stays open before a trial.
@@ -28,7 +28,7 @@ pub mod defaults {
 }
 
 /// The value, or the default when it is 0.
-pub fn or(value: u32, default: u32) -> u32 {
+pub fn nonzero_or(value: u32, default: u32) -> u32 {
     if value == 0 { default } else { value }
 }
 
@@ -38,23 +38,23 @@ pub struct EndpointLimiter {
     inner: Mutex<Inner>,
     /// The number of attempts still waiting in their shards' own queues, which have not joined this
     /// queue yet.
-    behind: AtomicU64,
+    queued_in_shards: AtomicU64,
 }
 
 #[derive(Default)]
 struct Inner {
-    queue: Lanes<(u64, Arc<Notify>)>,
+    queue: PriorityLanes<(u64, Arc<Notify>)>,
     counter: u64,
     running: u32,
     breaker: Breaker,
-    bucket: Bucket,
+    bucket: TokenBucket,
     throttle: Throttle,
     /// When the queue last made progress, by leaving the idle state or finishing an attempt; `None`
     /// while no attempt is running.
     busy_since: Option<Instant>,
     /// The endpoint as last seen. Saving it again, even unchanged, resets what is known about its
     /// health.
-    known: Option<v1::Endpoint>,
+    last_seen_endpoint: Option<v1::Endpoint>,
     done: u64,
     last_done: Option<Instant>,
     failed: u64,
@@ -67,33 +67,37 @@ impl Inner {
         }
     }
 
-    fn know(&mut self, endpoint: &v1::Endpoint) {
-        if self.known.as_ref() != Some(endpoint) {
+    fn update_endpoint(&mut self, endpoint: &v1::Endpoint) {
+        if self.last_seen_endpoint.as_ref() != Some(endpoint) {
             self.breaker = Breaker::default();
-            self.known = Some(endpoint.clone());
+            self.last_seen_endpoint = Some(endpoint.clone());
         }
     }
 
-    fn may(&mut self, endpoint: &v1::Endpoint, now: Instant) -> BreakerDecision {
-        self.know(endpoint);
+    fn may_start(&mut self, endpoint: &v1::Endpoint, now: Instant) -> BreakerDecision {
+        self.update_endpoint(endpoint);
         if endpoint.disabled.is_some() {
             return BreakerDecision::Wait;
         }
-        if self.running >= or(endpoint.concurrency, defaults::CONCURRENCY) {
+        if self.running
+            >= nonzero_or(endpoint.concurrency, defaults::DEFAULT_MAX_CONCURRENT_ATTEMPTS)
+        {
             return BreakerDecision::Wait;
         }
-        if let Some(next) = self.throttle.wait(now) {
+        if let Some(next) = self.throttle.next_start(now) {
             return BreakerDecision::At(next);
         }
-        match self.breaker.may(now) {
-            BreakerDecision::Now if endpoint.rate > 0.0 => self.bucket.may(endpoint.rate, now),
+        match self.breaker.may_start(now) {
+            BreakerDecision::Now if endpoint.rate > 0.0 => {
+                self.bucket.may_start(endpoint.rate, now)
+            }
             other => other,
         }
     }
 }
 
 /// A place in the queue; dropping it leaves the queue.
-pub struct Ticket {
+pub struct QueueTicket {
     limiter: Arc<EndpointLimiter>,
     priority: Priority,
     number: u64,
@@ -101,45 +105,45 @@ pub struct Ticket {
 }
 
 /// The right to make one attempt; dropping it without a result means that nothing was sent.
-pub struct Turn {
+pub struct AttemptPermit {
     limiter: Arc<EndpointLimiter>,
     trial: bool,
     /// Identifies the action, so that the circuit breaker can count distinct failing actions. It is
-    /// the ticket's number until [`Turn::attempts`] sets it.
+    /// the ticket's number until [`AttemptPermit::set_action_id`] sets it.
     webhook: u64,
     endpoint: v1::Endpoint,
-    seen: Option<EndpointHealth>,
+    health: Option<EndpointHealth>,
 }
 
 /// A guard that counts an attempt in the endpoint's backlog while the attempt is still in its
 /// shard's own queue.
-pub struct Behind(Arc<EndpointLimiter>);
+pub struct BacklogGuard(Arc<EndpointLimiter>);
 
-impl Drop for Behind {
+impl Drop for BacklogGuard {
     fn drop(&mut self) {
-        self.0.behind.fetch_sub(1, Ordering::Relaxed);
+        self.0.queued_in_shards.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
 impl EndpointLimiter {
     /// Joins the back of the queue for this priority.
-    pub fn enqueue(self: &Arc<Self>, priority: Priority) -> Ticket {
+    pub fn enqueue(self: &Arc<Self>, priority: Priority) -> QueueTicket {
         let mut inner = self.inner.lock();
         inner.counter += 1;
         let number = inner.counter;
         let woken = Arc::<Notify>::default();
         inner.queue.lane(priority).push_back((number, woken.clone()));
-        Ticket { limiter: self.clone(), priority, number, woken }
+        QueueTicket { limiter: self.clone(), priority, number, woken }
     }
 
-    pub fn behind(self: &Arc<Self>) -> Behind {
-        self.behind.fetch_add(1, Ordering::Relaxed);
-        Behind(self.clone())
+    pub fn count_in_backlog(self: &Arc<Self>) -> BacklogGuard {
+        self.queued_in_shards.fetch_add(1, Ordering::Relaxed);
+        BacklogGuard(self.clone())
     }
 
     /// Lowers the rate for a while.
     pub(super) fn slow_down(&self) {
-        self.inner.lock().throttle.refused(Instant::now());
+        self.inner.lock().throttle.record_refusal(Instant::now());
     }
 
     /// How long attempts have been running without any of them ending.
@@ -150,20 +154,22 @@ impl EndpointLimiter {
 
     /// Removes the quoted response from the last error, because it may contain an erased customer's
     /// data.
-    pub fn forget_quote(&self) {
-        self.inner.lock().breaker.forget_quote();
+    pub fn redact_last_error(&self) {
+        self.inner.lock().breaker.redact_last_error();
     }
 
     /// Whether no attempt is running, queued or waiting to enter the queue.
     pub fn is_idle(&self) -> bool {
         let inner = self.inner.lock();
-        inner.running == 0 && inner.queue.count() == 0 && self.behind.load(Ordering::Relaxed) == 0
+        inner.running == 0
+            && inner.queue.count() == 0
+            && self.queued_in_shards.load(Ordering::Relaxed) == 0
     }
 
     /// The endpoint's state for the API. `wall` is the current time.
     pub fn state(&self, endpoint: &v1::Endpoint, wall: Time) -> v1::EndpointState {
         let mut inner = self.inner.lock();
-        inner.know(endpoint);
+        inner.update_endpoint(endpoint);
 
         let now = Instant::now();
         let disabled = endpoint.disabled.as_ref();
@@ -180,7 +186,8 @@ impl EndpointLimiter {
         };
 
         let failing = inner.breaker.failures() > 0;
-        let since = failing.then(|| wall.0.saturating_sub(micros(inner.breaker.away(now))));
+        let since =
+            failing.then(|| wall.0.saturating_sub(micros(inner.breaker.outage_duration(now))));
         let error = inner.breaker.error();
         let to_wall = |at| wall.0.saturating_sub(micros(now.saturating_duration_since(at)));
 
@@ -189,7 +196,7 @@ impl EndpointLimiter {
             breaker: breaker.into(),
             failures: inner.breaker.failures(),
             running: inner.running.into(),
-            waiting: inner.queue.count() as u64 + self.behind.load(Ordering::Relaxed),
+            waiting: inner.queue.count() as u64 + self.queued_in_shards.load(Ordering::Relaxed),
             open_until,
             error: disabled.map_or(error, |d| d.why.as_str()).to_owned(),
             done: inner.done,
@@ -201,16 +208,16 @@ impl EndpointLimiter {
     }
 }
 
-impl Ticket {
+impl QueueTicket {
     /// Waits for this ticket's turn. Returns `None` if the endpoint no longer exists.
     ///
     /// `read` returns the current endpoint, and is called again whenever `changed` resolves, so
     /// waiting attempts use a corrected endpoint at once.
-    pub async fn turn<C>(
+    pub async fn acquire_permit<C>(
         self,
         read: impl Fn() -> Option<v1::Endpoint>,
         mut changed: impl FnMut() -> C,
-    ) -> Option<Turn>
+    ) -> Option<AttemptPermit>
     where
         C: Future<Output = ()>,
     {
@@ -237,36 +244,36 @@ impl Ticket {
 
     /// Starts the turn if this ticket is at the front and the limits allow it. `Err(None)` means
     /// that it is not at the front.
-    fn begin(&self, endpoint: &v1::Endpoint) -> Result<Turn, Option<BreakerDecision>> {
+    fn begin(&self, endpoint: &v1::Endpoint) -> Result<AttemptPermit, Option<BreakerDecision>> {
         let now = Instant::now();
         let mut inner = self.limiter.inner.lock();
         if inner.queue.front().is_none_or(|(n, _)| *n != self.number) {
             return Err(None);
         }
-        match inner.may(endpoint, now) {
+        match inner.may_start(endpoint, now) {
             BreakerDecision::Now => {}
             other => return Err(Some(other)),
         }
         inner.queue.pop_front();
         inner.running += 1;
         inner.busy_since.get_or_insert(now);
-        inner.throttle.started(now);
+        inner.throttle.record_start(now);
         if endpoint.rate > 0.0 {
             inner.bucket.take(endpoint.rate, now);
         }
         let trial = inner.breaker.begin();
         inner.wake_first();
-        Ok(Turn {
+        Ok(AttemptPermit {
             limiter: self.limiter.clone(),
             trial,
             webhook: self.number,
             endpoint: endpoint.clone(),
-            seen: None,
+            health: None,
         })
     }
 }
 
-impl Drop for Ticket {
+impl Drop for QueueTicket {
     fn drop(&mut self) {
         let mut inner = self.limiter.inner.lock();
         // A ticket that got its turn has already left the queue.
@@ -275,31 +282,31 @@ impl Drop for Ticket {
     }
 }
 
-impl Turn {
+impl AttemptPermit {
     /// The endpoint's configuration at the start of this attempt.
     pub fn endpoint(&self) -> &v1::Endpoint {
         &self.endpoint
     }
 
     /// Identifies the action to the breaker. Use the same value for all of its attempts.
-    pub fn attempts(&mut self, webhook: u64) {
+    pub fn set_action_id(&mut self, webhook: u64) {
         self.webhook = webhook;
     }
 
     /// How long the endpoint has been failing continuously.
-    pub fn away(&self) -> Duration {
-        self.limiter.inner.lock().breaker.away(Instant::now())
+    pub fn outage_duration(&self) -> Duration {
+        self.limiter.inner.lock().breaker.outage_duration(Instant::now())
     }
 
     /// Ends the turn, and reports the result to the breaker.
-    pub fn ended(mut self, seen: EndpointHealth) {
-        self.seen = Some(seen);
+    pub fn finish(mut self, seen: EndpointHealth) {
+        self.health = Some(seen);
     }
 }
 
-impl Drop for Turn {
+impl Drop for AttemptPermit {
     fn drop(&mut self) {
-        let seen = self.seen.take().unwrap_or(EndpointHealth::Unsent);
+        let seen = self.health.take().unwrap_or(EndpointHealth::Unsent);
         let mut inner = self.limiter.inner.lock();
         let now = Instant::now();
         inner.running -= 1;
@@ -309,7 +316,7 @@ impl Drop for Turn {
             EndpointHealth::Done => {
                 inner.done += 1;
                 inner.last_done = Some(now);
-                inner.throttle.accepted(now);
+                inner.throttle.record_acceptance(now);
             }
             EndpointHealth::Declined
             | EndpointHealth::Failing { .. }
@@ -323,15 +330,15 @@ impl Drop for Turn {
         }
 
         let endpoint = &self.endpoint;
-        let limit = or(endpoint.breaker_failures, defaults::BREAKER_FAILURES);
-        let pause = or(endpoint.breaker_pause_ms, defaults::BREAKER_PAUSE_MS);
+        let limit = nonzero_or(endpoint.breaker_failures, defaults::BREAKER_FAILURES);
+        let pause = nonzero_or(endpoint.breaker_pause_ms, defaults::BREAKER_PAUSE_MS);
         let pause = Duration::from_millis(pause.into());
         // Ignore the result if the endpoint has been saved again since.
-        if inner.known.as_ref() == Some(endpoint) {
+        if inner.last_seen_endpoint.as_ref() == Some(endpoint) {
             let before = inner.breaker.state();
             let attempt = (self.trial, self.webhook);
-            inner.breaker.ended(attempt, seen, limit, pause, now);
-            report(&endpoint.name, before, &inner.breaker);
+            inner.breaker.record_result(attempt, seen, limit, pause, now);
+            log_breaker_change(&endpoint.name, before, &inner.breaker);
         }
         inner.wake_first();
     }
@@ -339,7 +346,7 @@ impl Drop for Turn {
 
 /// Logs that the breaker has opened or closed. The endpoint's response is left out, because it may
 /// contain personal data that could never be erased from the log.
-fn report(endpoint: &str, before: BreakerState, breaker: &Breaker) {
+fn log_breaker_change(endpoint: &str, before: BreakerState, breaker: &Breaker) {
     let error = crate::erasure::quotes::without_quote(breaker.error());
     match (before, breaker.state()) {
         (BreakerState::Closed, BreakerState::Open { .. }) => {

@@ -1,6 +1,6 @@
 //! The catalog's endpoints, with the queues, HTTP clients and secrets for sending to them.
 
-use super::endpoint_limiter::{EndpointLimiter, Ticket, Turn, or};
+use super::endpoint_limiter::{AttemptPermit, EndpointLimiter, QueueTicket, nonzero_or};
 use super::http_clients::HttpClients;
 use super::outgoing;
 use super::restrictions::Destinations;
@@ -17,24 +17,24 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-pub use super::backoff::FIRST_MS as BACKOFF_FIRST_MS;
+pub use super::backoff::FIRST_DELAY_MS as BACKOFF_FIRST_MS;
 
 /// The default response timeout.
-const TIMEOUT_MS: u32 = 15_000;
+const DEFAULT_RESPONSE_TIMEOUT_MS: u32 = 15_000;
 
 /// All endpoints of this node.
 pub struct Endpoints {
     catalog: Arc<Catalog>,
     http: HttpClients,
     /// Each endpoint's queue, by workspace and name.
-    gates: Mutex<BTreeMap<(String, String), Arc<EndpointLimiter>>>,
+    limiters: Mutex<BTreeMap<(String, String), Arc<EndpointLimiter>>>,
     tokens: Tokens,
-    gone: mpsc::UnboundedSender<Gone>,
+    gone: mpsc::UnboundedSender<GoneEndpoint>,
 }
 
 /// An endpoint that returned 410 Gone, and must be disabled in the catalog for all nodes.
 #[derive(Clone, Debug)]
-pub struct Gone {
+pub struct GoneEndpoint {
     pub workspace: String,
     /// The endpoint's configuration at the time of the request.
     pub endpoint: v1::Endpoint,
@@ -42,7 +42,7 @@ pub struct Gone {
 }
 
 /// Sends to one endpoint.
-pub struct Sender<'a> {
+pub struct EndpointSender<'a> {
     all: &'a Endpoints,
     workspace: &'a str,
     endpoint: &'a v1::Endpoint,
@@ -60,19 +60,19 @@ impl Endpoints {
     /// The HTTP client cannot be created.
     pub fn new(
         catalog: Arc<Catalog>,
-        gone: mpsc::UnboundedSender<Gone>,
+        gone: mpsc::UnboundedSender<GoneEndpoint>,
     ) -> Result<Arc<Endpoints>, reqwest::Error> {
         Ok(Arc::new(Endpoints {
             catalog,
             http: HttpClients::new()?,
-            gates: Mutex::default(),
+            limiters: Mutex::default(),
             tokens: Tokens::default(),
             gone,
         }))
     }
 
     fn endpoint(&self, workspace: &str, name: &str) -> Option<v1::Endpoint> {
-        let view = self.catalog.newest();
+        let view = self.catalog.newest_view();
         view.workspace(workspace)?.endpoints.get(name).cloned()
     }
 
@@ -85,7 +85,7 @@ impl Endpoints {
 
     /// This node's newest view of the catalog.
     pub(super) fn view(&self) -> Arc<View> {
-        self.catalog.newest()
+        self.catalog.newest_view()
     }
 
     /// The catalog's hooks, which also hold the cluster key that signs links.
@@ -98,21 +98,26 @@ impl Endpoints {
     }
 
     /// Whether an endpoint has been saved again since `sent_to` was read.
-    pub(super) fn was_put_since(&self, workspace: &str, sent_to: &v1::Endpoint) -> bool {
+    pub(super) fn was_saved_since(&self, workspace: &str, sent_to: &v1::Endpoint) -> bool {
         let now = self.endpoint(workspace, &sent_to.name);
         now.is_some_and(|now| now != *sent_to && now.disabled.is_none())
     }
 
     /// The endpoint's queue, which is created on first use; `None` if the endpoint does not exist.
     pub fn limiter(&self, workspace: &str, name: &str) -> Option<Arc<EndpointLimiter>> {
-        let view = self.catalog.newest();
+        let view = self.catalog.newest_view();
         view.workspace(workspace)?.endpoints.get(name)?;
         let key = (workspace.to_owned(), name.to_owned());
-        Some(self.gates.lock().entry(key).or_default().clone())
+        Some(self.limiters.lock().entry(key).or_default().clone())
     }
 
     /// Waits for a ticket's turn. Returns `None` if the endpoint no longer exists.
-    pub async fn turn(&self, place: Ticket, workspace: &str, name: &str) -> Option<Turn> {
+    pub async fn acquire_permit(
+        &self,
+        place: QueueTicket,
+        workspace: &str,
+        name: &str,
+    ) -> Option<AttemptPermit> {
         let changes = self.catalog.watch();
         let read = || self.endpoint(workspace, name);
         let changed = || {
@@ -122,7 +127,7 @@ impl Endpoints {
             // This fails only when the node stops, which also ends the attempt.
             async move { drop(changes.changed().await) }
         };
-        place.turn(read, changed).await
+        place.acquire_permit(read, changed).await
     }
 
     /// Returns an HTTP client that enforces the workspace's allowed destinations. Use it only for
@@ -152,17 +157,21 @@ impl Endpoints {
         record.map_or(Ok(None), |record| Destinations::check(record, url))
     }
 
-    pub fn sender<'a>(&'a self, workspace: &'a str, endpoint: &'a v1::Endpoint) -> Sender<'a> {
-        Sender { all: self, workspace, endpoint }
+    pub fn sender<'a>(
+        &'a self,
+        workspace: &'a str,
+        endpoint: &'a v1::Endpoint,
+    ) -> EndpointSender<'a> {
+        EndpointSender { all: self, workspace, endpoint }
     }
 
     /// The states of a workspace's endpoints on this node, in the order of their names.
     pub fn states(&self, workspace: &str) -> Vec<v1::EndpointState> {
-        let view = self.catalog.newest();
+        let view = self.catalog.newest_view();
         let Some(space) = view.workspace(workspace) else {
             return Vec::new();
         };
-        let gates = self.gates.lock();
+        let gates = self.limiters.lock();
         let now = clock::wall();
         let state = |endpoint: &v1::Endpoint| {
             let limiter = gates.get(&(workspace.to_owned(), endpoint.name.clone()));
@@ -177,8 +186,8 @@ impl Endpoints {
     /// The states of all endpoints that were ever sent to or are disabled, by workspace; deleted
     /// ones are forgotten.
     pub fn all_states(&self) -> Vec<(String, v1::EndpointState)> {
-        let view = self.catalog.newest();
-        let mut gates = self.gates.lock();
+        let view = self.catalog.newest_view();
+        let mut gates = self.limiters.lock();
         let now = clock::wall();
         let mut states = Vec::new();
         for (workspace, space) in &view.workspaces {
@@ -203,17 +212,17 @@ impl Endpoints {
 
     /// Removes quoted responses from the last errors of a workspace's endpoints, because they may
     /// contain an erased customer's data.
-    pub fn forget_quotes(&self, workspace: &str) {
-        let gates = self.gates.lock();
+    pub fn redact_last_errors(&self, workspace: &str) {
+        let gates = self.limiters.lock();
         for (_, limiter) in gates.iter().filter(|((space, _), _)| space == workspace) {
-            limiter.forget_quote();
+            limiter.redact_last_error();
         }
     }
 
     /// Reports a 410 response. The catalog keeps the reason, so it must not quote a customer's
     /// data.
-    pub(super) fn gone(&self, workspace: &str, endpoint: &v1::Endpoint, why: &str) {
-        let gone = Gone {
+    pub(super) fn report_gone(&self, workspace: &str, endpoint: &v1::Endpoint, why: &str) {
+        let gone = GoneEndpoint {
             workspace: workspace.to_owned(),
             endpoint: endpoint.clone(),
             why: crate::erasure::quotes::without_quote(why).to_owned(),
@@ -223,7 +232,7 @@ impl Endpoints {
     }
 }
 
-impl Sender<'_> {
+impl EndpointSender<'_> {
     pub(super) fn client(&self, url: &reqwest::Url) -> Result<reqwest::Client, String> {
         self.all.client(self.workspace, url)
     }
@@ -234,7 +243,9 @@ impl Sender<'_> {
 
     /// How long one attempt may take.
     pub fn timeout(&self) -> Duration {
-        Duration::from_millis(or(self.endpoint.timeout_ms, TIMEOUT_MS).into())
+        Duration::from_millis(
+            nonzero_or(self.endpoint.timeout_ms, DEFAULT_RESPONSE_TIMEOUT_MS).into(),
+        )
     }
 
     /// The signing secret. It is read for every request, so that it can be rotated.
@@ -259,7 +270,7 @@ impl Sender<'_> {
         if !self.has_definition() {
             return Ok(Arc::default());
         }
-        let view = self.all.catalog.newest();
+        let view = self.all.catalog.newest_view();
         let space = view.workspace(self.workspace);
         let found = space
             .and_then(|space| space.definitions.get(&self.endpoint.name))
@@ -284,10 +295,10 @@ impl Sender<'_> {
     }
 
     pub(super) fn tokens(&self) -> Arc<tokio::sync::Mutex<TokenCache>> {
-        self.all.tokens.of(self.workspace, &self.endpoint.name)
+        self.all.tokens.for_endpoint(self.workspace, &self.endpoint.name)
     }
 
-    pub(super) fn put_at(&self) -> i64 {
+    pub(super) fn saved_at(&self) -> i64 {
         self.endpoint.put_at
     }
 }

@@ -1,7 +1,7 @@
 //! Keeps the opt-outs of erased customers on the suppression list, as hashes.
 
 use super::attempt::ActionContext;
-use crate::catalog::topics::LEFT;
+use crate::catalog::topics::REASON_LEFT;
 use crate::erasure::{RecordId, hashed_address, late};
 use crate::request::CustomerKey;
 use sojourn_journey::data::signal::Signal;
@@ -29,8 +29,9 @@ pub(super) async fn opt_out(
         return Ok(false);
     }
     let workspace = &*customer.workspace;
-    let record = RecordId::of(workspace, &customer.key);
-    let lasting = context.endpoints.catalog_state().lasting_entry(workspace, record, LEFT, at);
+    let record = RecordId::from_key(workspace, &customer.key);
+    let lasting =
+        context.endpoints.catalog_state().lasting_entry(workspace, record, REASON_LEFT, at);
     let mut entries = Vec::from_iter(lasting);
     entries.extend(addresses.into_iter().map(|address| Suppression {
         address,
@@ -57,7 +58,7 @@ fn hashed_addresses(
         .map(|a| hashed_address(workspace, &a))
         .collect();
     if hashed.is_empty() {
-        let record = RecordId::of(workspace, &customer.key).to_string();
+        let record = RecordId::from_key(workspace, &customer.key).to_string();
         hashed.extend(catalog.erasures.addresses_of(&record));
     }
     hashed

@@ -15,29 +15,29 @@ use super::attempt::{ActionContext, Attempt, CustomerSnapshot};
 use super::recipients;
 use crate::batch::recipients::Recipients;
 use crate::catalog::View;
-use crate::catalog::broadcasts::withdrawal;
-use crate::catalog::consent::{Inquiry, Objection};
+use crate::catalog::broadcasts::withdrawal_reason;
+use crate::catalog::consent::{ConsentQuery, Objection};
 use crate::catalog::topics::Subscriber;
 use crate::clock;
 use futures::future::BoxFuture;
 use sojourn_journey::customers::broadcast;
 use sojourn_journey::customers::contact::EMAIL;
-use sojourn_journey::customers::contact::message::Standing;
-use sojourn_journey::customers::contact::reader::{Reader, is_own_address};
-pub use sojourn_journey::customers::contact::screen::Audience;
-use sojourn_journey::customers::contact::screen::{Screen, Screened};
+use sojourn_journey::customers::contact::message::SendStatus;
+use sojourn_journey::customers::contact::reader::{EmailReader, is_own_address};
+pub use sojourn_journey::customers::contact::screen::RecipientKind;
+use sojourn_journey::customers::contact::screen::{ScreeningResult, SendScreen};
 use sojourn_journey::customers::contact::topic::skip_reason;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::Action;
-use sojourn_journey::executions::execution::{Execution, Owed};
+use sojourn_journey::executions::execution::{Execution, PendingAction};
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled;
 use sojourn_proto::v1::{ConsentListing, Suppression, SuppressionReason};
 
 /// How long a message waits when the check cannot be completed.
-const RETRY_CHECK: Span = Span::from_seconds(1);
+const RECHECK_DELAY: Span = Span::from_seconds(1);
 
 /// Answers questions for which this node's own replicas may be out of date.
 pub trait Authority: Send + Sync {
@@ -81,35 +81,35 @@ pub fn screen(
     view: &View,
     workspace: &str,
     (customer, execution): (&Customer, &Execution),
-    owed: &Owed,
+    owed: &PendingAction,
     resumed: Option<Time>,
     is_swept: &dyn Fn(u64) -> bool,
-) -> Screened {
+) -> ScreeningResult {
     let space = view.workspace(workspace);
     let allowance = space.and_then(|space| space.allowance.as_ref());
     if allowance.is_some_and(|allowance| allowance.closed) {
-        let paused = Standing::Paused("paused: the workspace has been deleted");
-        return Screened::new(Audience::System, paused);
+        let paused = SendStatus::Paused("paused: the workspace has been deleted");
+        return ScreeningResult::new(RecipientKind::System, paused);
     }
 
     // Pause outgoing actions until this node's catalog view has the journey. A view that old may
     // not know that the workspace is a sandbox, and would send for real.
     let is_known = space.is_some_and(|space| space.journeys.contains_key(&execution.journey));
     if owed.action.kind.is_outgoing() && !is_known {
-        let paused = Standing::Paused("paused: this node does not have the journey yet");
-        return Screened::new(Audience::System, paused);
+        let paused = SendStatus::Paused("paused: this node does not have the journey yet");
+        return ScreeningResult::new(RecipientKind::System, paused);
     }
     let Some(catalog) = space else {
-        return Screened::new(Audience::System, Standing::Wanted);
+        return ScreeningResult::new(RecipientKind::System, SendStatus::Wanted);
     };
 
-    let screen = Screen {
+    let screen = SendScreen {
         catalog,
         customer,
         execution,
         is_channel: &|action| {
             context.contacts.is_channel(context, workspace, &action.to)
-                || recipients::declared(view, workspace, action).is_some()
+                || recipients::declared_recipient(view, workspace, action).is_some()
         },
         is_swept: &|| is_swept(catalog.audiences.fingerprint()),
         now: clock::wall(),
@@ -117,17 +117,21 @@ pub fn screen(
     };
 
     let broadcast =
-        broadcast::of_journey(&execution.journey).and_then(|b| catalog.broadcasts.get(b));
-    if let Some(why) = broadcast.and_then(|b| withdrawal(b, customer, execution, screen.now)) {
-        return Screened::new(Audience::Customer, Standing::Withdrawn(why.to_owned()));
+        broadcast::broadcast_of_journey(&execution.journey).and_then(|b| catalog.broadcasts.get(b));
+    if let Some(why) = broadcast.and_then(|b| withdrawal_reason(b, customer, execution, screen.now))
+    {
+        return ScreeningResult::new(
+            RecipientKind::Customer,
+            SendStatus::Withdrawn(why.to_owned()),
+        );
     }
-    screen.of(owed)
+    screen.check_action(owed)
 }
 
 /// Returns a copy of an email attempt with the customer's current address; `None` if the address
 /// has not changed.
-pub(super) fn readdressed(context: &ActionContext, attempt: &Attempt) -> Option<Attempt> {
-    let to = screen_known(context, attempt, &attempt.snapshot()?)?.readdressed?;
+pub(super) fn with_current_address(context: &ActionContext, attempt: &Attempt) -> Option<Attempt> {
+    let to = screen_snapshot(context, attempt, &attempt.snapshot()?)?.readdressed?;
     let mut readdressed = attempt.clone();
     readdressed.action.to = to;
     Some(readdressed)
@@ -138,7 +142,10 @@ pub(super) fn readdressed(context: &ActionContext, attempt: &Attempt) -> Option<
 ///
 /// # Errors
 /// The result to record instead of sending.
-pub async fn admit(context: &ActionContext, attempt: &Attempt) -> Result<Audience, AttemptResult> {
+pub async fn admit(
+    context: &ActionContext,
+    attempt: &Attempt,
+) -> Result<RecipientKind, AttemptResult> {
     admit_with(context, attempt, |_, _| true).await
 }
 
@@ -151,13 +158,14 @@ pub async fn admit(context: &ActionContext, attempt: &Attempt) -> Result<Audienc
 pub(super) async fn admit_provisionally(
     context: &ActionContext,
     attempt: &Attempt,
-) -> Result<Audience, AttemptResult> {
+) -> Result<RecipientKind, AttemptResult> {
     let is_doubtful = |customer: &Customer, audience| {
-        let Ok(inquiry) = inquiry(context, attempt, customer, audience) else {
+        let Ok(inquiry) = consent_inquiry(context, attempt, customer, audience) else {
             return true;
         };
         let catalog = context.endpoints.catalog_state();
-        let listing = catalog.listing(&attempt.customer.workspace, &inquiry.subscriber(), None);
+        let listing =
+            catalog.consent_listing(&attempt.customer.workspace, &inquiry.subscriber(), None);
         !inquiry.topics.is_empty() || inquiry.objection(&listing).is_some()
     };
     admit_with(context, attempt, is_doubtful).await
@@ -165,17 +173,23 @@ pub(super) async fn admit_provisionally(
 
 /// Describes an attempt for the consent lookup. Fails if its recipient is unreadable, or is a
 /// colleague who has left.
-fn inquiry<'a>(
+fn consent_inquiry<'a>(
     context: &ActionContext,
     attempt: &Attempt,
     customer: &'a Customer,
-    audience: Audience,
-) -> Result<Inquiry<'a>, AttemptResult> {
+    audience: RecipientKind,
+) -> Result<ConsentQuery<'a>, AttemptResult> {
     let inquiry = attempt.shard.as_ref().and_then(|shard| {
         let view = shard.view();
         let workspace = &*attempt.customer.workspace;
         attempt.with_definition(|defined, _| {
-            inquiry_of(context, (&view, workspace), customer, (defined, &attempt.action), audience)
+            consent_inquiry_for_action(
+                context,
+                (&view, workspace),
+                customer,
+                (defined, &attempt.action),
+                audience,
+            )
         })
     });
     inquiry
@@ -183,25 +197,25 @@ fn inquiry<'a>(
         .map_err(|error| AttemptResult::Failed { error })
 }
 
-/// Like [`inquiry`], for a message that need not be pending.
-fn inquiry_of<'a>(
+/// Like [`consent_inquiry`], for a message that need not be pending.
+fn consent_inquiry_for_action<'a>(
     context: &ActionContext,
     (view, workspace): (&View, &str),
     customer: &'a Customer,
     (defined, action): (&compiled::Action, &Action),
-    audience: Audience,
-) -> Result<Inquiry<'a>, String> {
+    audience: RecipientKind,
+) -> Result<ConsentQuery<'a>, String> {
     let options = defined.options.clone();
     let reader = if action.kind.goes_to(Destination::Relay) {
-        Reader::of(defined, customer, &action.to)
+        EmailReader::infer(defined, customer, &action.to)
     } else {
-        Reader::Customer
+        EmailReader::Customer
     };
     let recipients = recipients::addresses(view, workspace, customer, action)?;
 
     let is_someone_else = |to: &&String| {
         if action.kind.goes_to(Destination::Relay) {
-            reader == Reader::Other
+            reader == EmailReader::Other
         } else {
             to.contains('@') && customer.address(EMAIL).is_some() && !is_own_address(to, customer)
         }
@@ -210,11 +224,11 @@ fn inquiry_of<'a>(
         context.endpoints.catalog_state().check_staff(workspace, to)?;
     }
 
-    Ok(Inquiry {
+    Ok(ConsentQuery {
         customer,
         audience,
         recipients,
-        reaches_customer: reader == Reader::Customer,
+        reaches_customer: reader == EmailReader::Customer,
         topics: options.call_topic.into_iter().chain(options.topic).collect(),
     })
 }
@@ -222,14 +236,14 @@ fn inquiry_of<'a>(
 async fn admit_with(
     context: &ActionContext,
     attempt: &Attempt,
-    must_confirm: impl FnOnce(&Customer, Audience) -> bool,
-) -> Result<Audience, AttemptResult> {
+    must_confirm: impl FnOnce(&Customer, RecipientKind) -> bool,
+) -> Result<RecipientKind, AttemptResult> {
     attempt.start().await;
     let (audience, customer) = screen_attempt(context, attempt)?;
-    if audience == Audience::System {
+    if audience == RecipientKind::System {
         return Ok(audience);
     }
-    let limited = matches!(audience, Audience::Customer | Audience::Record);
+    let limited = matches!(audience, RecipientKind::Customer | RecipientKind::Record);
     // Reading history is the slow part, so it comes before the checks that must be fresh.
     let sent = if limited {
         context.contacts.history(context, attempt).await.map_err(|why| postpone(&why))?
@@ -248,14 +262,16 @@ async fn admit_with(
 
 /// Withdraws a broadcast's resend if the customer has opened the original while it waited.
 async fn check_resend(attempt: &Attempt, customer: &Customer) -> Result<(), AttemptResult> {
-    let Some(name) = broadcast::of_journey(&attempt.key.journey) else { return Ok(()) };
+    let Some(name) = broadcast::broadcast_of_journey(&attempt.key.journey) else { return Ok(()) };
     let Some(shard) = &attempt.shard else { return Ok(()) };
     let view = shard.view();
     let workspace = &*attempt.customer.workspace;
     let Some(broadcast) = view.workspace_or_empty(workspace).broadcasts.get(name) else {
         return Ok(());
     };
-    match Box::pin(Recipients::of(broadcast).needs_email(shard, workspace, customer)).await {
+    match Box::pin(Recipients::for_broadcast(broadcast).needs_email(shard, workspace, customer))
+        .await
+    {
         Ok(true) => Ok(()),
         Ok(false) => Err(AttemptResult::Skipped {
             reason: "withdrawn: the original was opened, bounced or expired".to_owned(),
@@ -275,11 +291,11 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
         return Ok(());
     };
     let workspace = &*attempt.customer.workspace;
-    if matches!(audience, Audience::Record | Audience::System) {
+    if matches!(audience, RecipientKind::Record | RecipientKind::System) {
         return Ok(());
     }
 
-    let inquiry = inquiry(context, attempt, &customer, audience)?;
+    let inquiry = consent_inquiry(context, attempt, &customer, audience)?;
     let authority = &context.authority;
     let with_topics = !inquiry.topics.is_empty();
     let listing = authority.listing(workspace, inquiry.subscriber(), with_topics);
@@ -288,7 +304,7 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
             .await
             .map_err(|why| postpone(&why))?;
     if let Some(objection) = inquiry.objection(&listing) {
-        return Err(refused(&objection, audience));
+        return Err(refusal_result(&objection, audience));
     }
 
     // Errors in these list updates are ignored, because the check for the next message repeats
@@ -299,14 +315,14 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
             let _ = authority.suppress(workspace, entry).await;
         }
     }
-    for entry in inquiry.superseded(listing) {
+    for entry in inquiry.superseded_opt_outs(listing) {
         let _ = authority.lift(workspace, entry).await;
     }
 
     let (_, current) = screen_attempt(context, attempt)?;
     // Check again later if the customer was merged meanwhile, because the merged customer may have
     // left the topic.
-    if !current.owned().eq(customer.owned()) {
+    if !current.owned_identifiers().eq(customer.owned_identifiers()) {
         return Err(postpone("the customer has just been merged"));
     }
     Ok(())
@@ -318,17 +334,17 @@ pub fn release(context: &ActionContext, attempt: &Attempt) {
 }
 
 /// Whom an attempt is for, such as the customer or staff; `None` if its execution no longer exists.
-pub(super) fn audience(context: &ActionContext, attempt: &Attempt) -> Option<Audience> {
-    Some(screen_known(context, attempt, &attempt.snapshot()?)?.audience)
+pub(super) fn audience(context: &ActionContext, attempt: &Attempt) -> Option<RecipientKind> {
+    Some(screen_snapshot(context, attempt, &attempt.snapshot()?)?.audience)
 }
 
 /// Screens an attempt. An email's recipient is reported as changed if it differs from the attempt's
 /// own.
-fn screen_known(
+fn screen_snapshot(
     context: &ActionContext,
     attempt: &Attempt,
     known: &CustomerSnapshot,
-) -> Option<Screened> {
+) -> Option<ScreeningResult> {
     let shard = attempt.shard.as_ref()?;
     let view = shard.view();
     let workspace = &*attempt.customer.workspace;
@@ -338,8 +354,9 @@ fn screen_known(
     };
     let who = (&*known.customer, &*known.execution);
     let Some(owed) = known.execution.owed.iter().find(|owed| owed.number == attempt.number) else {
-        let settled = Standing::Withdrawn("withdrawn: the action is no longer pending".to_owned());
-        return Some(Screened::new(Audience::Customer, settled));
+        let settled =
+            SendStatus::Withdrawn("withdrawn: the action is no longer pending".to_owned());
+        return Some(ScreeningResult::new(RecipientKind::Customer, settled));
     };
     let mut screened = screen(context, &view, workspace, who, owed, None, &is_swept);
     let to = screened.readdressed.as_ref().unwrap_or(&owed.action.to);
@@ -351,35 +368,35 @@ fn screen_known(
 fn screen_attempt(
     context: &ActionContext,
     attempt: &Attempt,
-) -> Result<(Audience, std::sync::Arc<Customer>), AttemptResult> {
+) -> Result<(RecipientKind, std::sync::Arc<Customer>), AttemptResult> {
     let known = attempt.snapshot().filter(|known| !known.is_frozen);
-    let screened = known.as_ref().and_then(|known| screen_known(context, attempt, known));
+    let screened = known.as_ref().and_then(|known| screen_snapshot(context, attempt, known));
     let Some((screened, known)) = screened.zip(known) else {
         return Err(postpone("the customer is being merged, or the execution cannot be read"));
     };
 
-    match screened.standing {
-        Standing::Withdrawn(reason) => Err(AttemptResult::Skipped { reason }),
+    match screened.send_status {
+        SendStatus::Withdrawn(reason) => Err(AttemptResult::Skipped { reason }),
         _ if attempt.is_paused() => Err(AttemptResult::Deferred {
             error: "paused: sending is paused".to_owned(),
-            next: clock::wall().plus(RETRY_CHECK),
+            next: clock::wall().plus(RECHECK_DELAY),
         }),
         _ if screened.readdressed.is_some() => {
             Err(postpone("the customer's address has just changed"))
         }
         // `Queued` (behind an earlier message) is ignored here, because the scheduler checked the
         // order before it started this attempt.
-        Standing::Wanted | Standing::Queued => Ok((screened.audience, known.customer)),
+        SendStatus::Wanted | SendStatus::Queued => Ok((screened.audience, known.customer)),
         // The short delay causes no busy loop, because the scheduler starts no further attempt
         // while the pause lasts.
-        Standing::Paused(why) => Err(AttemptResult::Deferred {
+        SendStatus::Paused(why) => Err(AttemptResult::Deferred {
             error: why.to_owned(),
-            next: clock::wall().plus(RETRY_CHECK),
+            next: clock::wall().plus(RECHECK_DELAY),
         }),
     }
 }
 
-fn refused(objection: &Objection, audience: Audience) -> AttemptResult {
+fn refusal_result(objection: &Objection, audience: RecipientKind) -> AttemptResult {
     let reason = match objection {
         Objection::Unsubscribed => "the customer has unsubscribed".to_owned(),
         Objection::Topic(choice) => skip_reason(&choice.topic, choice.unsubscribed_at.is_some()),
@@ -396,7 +413,7 @@ fn refused(objection: &Objection, audience: Audience) -> AttemptResult {
     match audience {
         // Fail rather than skip a message to staff, so that an incident shows that they were never
         // notified.
-        Audience::Staff => AttemptResult::Failed { error: reason },
+        RecipientKind::Staff => AttemptResult::Failed { error: reason },
         _ => AttemptResult::Skipped { reason },
     }
 }
@@ -404,6 +421,6 @@ fn refused(objection: &Objection, audience: Audience) -> AttemptResult {
 fn postpone(why: &str) -> AttemptResult {
     AttemptResult::Deferred {
         error: format!("the checks before sending could not be completed: {why}"),
-        next: clock::wall().plus(RETRY_CHECK),
+        next: clock::wall().plus(RECHECK_DELAY),
     }
 }

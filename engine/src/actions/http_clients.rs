@@ -1,33 +1,33 @@
 //! The HTTP clients for workspaces' requests. Each set of allowed destinations has its own client,
 //! so that no request can reuse a connection that was opened under another list.
 
-use super::outgoing::AllowedOnly;
+use super::outgoing::FilteringResolver;
 use super::restrictions::Destinations;
 use parking_lot::Mutex;
-use sojourn_cluster::transport::dial::chain;
+use sojourn_cluster::transport::dial::describe_error_chain;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
 /// The most clients that a node keeps.
-const CLIENTS: usize = 256;
+const MAX_CLIENTS: usize = 256;
 
-struct Http {
+struct CachedClient {
     client: reqwest::Client,
     /// Why the machine's CA certificates could not be read, in which case the client can only use
     /// `http`.
     untrusting: Option<String>,
 }
 
-impl Http {
-    fn new(allowed: Option<&Destinations>) -> Result<Http, reqwest::Error> {
+impl CachedClient {
+    fn new(allowed: Option<&Destinations>) -> Result<CachedClient, reqwest::Error> {
         let builder = || {
             let builder = reqwest::Client::builder()
                 // A redirect would send a signed body to another server, whose address has not been
                 // checked.
                 .redirect(reqwest::redirect::Policy::none())
                 .pool_max_idle_per_host(32)
-                .dns_resolver(Arc::new(AllowedOnly(allowed.cloned())));
+                .dns_resolver(Arc::new(FilteringResolver(allowed.cloned())));
             match allowed {
                 // Bypass any proxy, which would resolve names itself and so evade the address
                 // check.
@@ -36,23 +36,23 @@ impl Http {
             }
         };
         match builder().build() {
-            Ok(client) => Ok(Http { client, untrusting: None }),
+            Ok(client) => Ok(CachedClient { client, untrusting: None }),
             // Retry without CA certificates, so that plain HTTP still works. Any other cause fails
             // again.
-            Err(error) => Ok(Http {
+            Err(error) => Ok(CachedClient {
                 client: builder().tls_certs_only([]).build()?,
-                untrusting: Some(chain(&error)),
+                untrusting: Some(describe_error_chain(&error)),
             }),
         }
     }
 }
 
 /// The clients by their destinations; `None` is for unrestricted workspaces.
-pub(super) struct HttpClients(Mutex<BTreeMap<Option<Destinations>, Http>>);
+pub(super) struct HttpClients(Mutex<BTreeMap<Option<Destinations>, CachedClient>>);
 
 impl HttpClients {
     pub fn new() -> Result<HttpClients, reqwest::Error> {
-        let http = Http::new(None)?;
+        let http = CachedClient::new(None)?;
         if let Some(why) = &http.untrusting {
             tracing::warn!(
                 why,
@@ -69,9 +69,10 @@ impl HttpClients {
         allowed: Option<Destinations>,
         is_https: bool,
     ) -> Result<reqwest::Client, String> {
-        let new = || Http::new(allowed.as_ref()).map_err(|error| chain(&error));
+        let new =
+            || CachedClient::new(allowed.as_ref()).map_err(|error| describe_error_chain(&error));
         let mut all = self.0.lock();
-        if all.len() >= CLIENTS && !all.contains_key(&allowed) {
+        if all.len() >= MAX_CLIENTS && !all.contains_key(&allowed) {
             all.retain(|allowed, _| allowed.is_none());
         }
         let http = match all.entry(allowed.clone()) {

@@ -5,11 +5,11 @@ use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::message::action_at;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
-use sojourn_journey::executions::execution::{Execution, Owed};
+use sojourn_journey::executions::execution::{Execution, PendingAction};
 use std::collections::VecDeque;
 
 /// The most consecutive attempts of one priority while a lower priority is waiting.
-const STREAK: u32 = 9;
+const MAX_CONSECUTIVE_ATTEMPTS: u32 = 9;
 
 /// How soon an action is sent, most urgent first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -26,13 +26,13 @@ pub enum Priority {
 impl Priority {
     /// The priority of the pending action with this number. The actions before a required message
     /// are urgent too, because it may have to wait for them.
-    pub(super) fn of(
+    pub(super) fn for_action(
         view: &View,
         workspace: &str,
         (customer, execution): (&Customer, &Execution),
         number: u64,
     ) -> Priority {
-        let class = |owed: &Owed| {
+        let class = |owed: &PendingAction| {
             let journey = &execution.journey;
             let version = execution.version_of(&owed.action);
             let compiled = Catalog::version(view.workspace(workspace)?, journey, version)?;
@@ -52,13 +52,13 @@ impl Priority {
 /// A first-in, first-out lane for each priority. A busy lane leaves every tenth turn to lower
 /// priorities.
 #[derive(Default)]
-pub(super) struct Lanes<T> {
+pub(super) struct PriorityLanes<T> {
     lanes: [VecDeque<T>; 3],
     /// How many turns each lane has taken while a lower one was waiting.
     streaks: [u32; 3],
 }
 
-impl<T> Lanes<T> {
+impl<T> PriorityLanes<T> {
     pub fn lane(&mut self, priority: Priority) -> &mut VecDeque<T> {
         &mut self.lanes[priority as usize]
     }
@@ -81,7 +81,7 @@ impl<T> Lanes<T> {
     fn next_lane(&self) -> Option<usize> {
         (0..self.lanes.len())
             .filter(|lane| !self.lanes[*lane].is_empty())
-            .find(|lane| self.streaks[*lane] < STREAK || self.is_lowest(*lane))
+            .find(|lane| self.streaks[*lane] < MAX_CONSECUTIVE_ATTEMPTS || self.is_lowest(*lane))
     }
 
     fn is_lowest(&self, lane: usize) -> bool {
@@ -94,8 +94,8 @@ mod tests {
     use super::Priority::*;
     use super::*;
 
-    fn backlog(priorities: &[Priority]) -> Lanes<(Priority, u32)> {
-        let mut lanes = Lanes::default();
+    fn backlog(priorities: &[Priority]) -> PriorityLanes<(Priority, u32)> {
+        let mut lanes = PriorityLanes::default();
         for &priority in priorities {
             lanes.lane(priority).extend((0..1_000).map(|n| (priority, n)));
         }

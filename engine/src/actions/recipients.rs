@@ -25,7 +25,7 @@ const RECIPIENT_FIELDS: [&str; 9] = [
 ];
 
 /// The error for a recipient that looks like a phone number but cannot be parsed.
-pub(super) const UNREADABLE: &str = "the recipient is not a readable phone number, so it cannot be checked against the \
+pub(super) const UNREADABLE_PHONE_ERROR: &str = "the recipient is not a readable phone number, so it cannot be checked against the \
                                      suppression list; write it like +15005550101";
 
 /// How many trailing digits of a phone number stay the same, with or without area codes and
@@ -34,7 +34,7 @@ const LOCAL_DIGITS: usize = 7;
 
 /// The action's recipient, if it calls an endpoint operation whose definition declares a
 /// `recipient`.
-pub(crate) fn declared(view: &View, workspace: &str, action: &Action) -> Option<String> {
+pub(crate) fn declared_recipient(view: &View, workspace: &str, action: &Action) -> Option<String> {
     let definition = view.workspace(workspace)?.definitions.get(&action.to)?;
     if !action.kind.has_endpoint() || !definition.has_messages() {
         return None;
@@ -59,9 +59,9 @@ pub fn addresses(
             Ok(to.into_iter().collect())
         }
         Destination::Endpoint | Destination::Worker => {
-            let to = declared(view, workspace, action).map(|to| Recipients::read(&to));
+            let to = declared_recipient(view, workspace, action).map(|to| Recipients::read(&to));
             match to {
-                Some(to) if to.is_damaged => Err(UNREADABLE),
+                Some(to) if to.is_damaged => Err(UNREADABLE_PHONE_ERROR),
                 Some(to) if !to.addresses.is_empty() => {
                     let mut all = addresses_of(customer, "phone");
                     all.retain(|own| to.addresses.iter().any(|to| may_be_local_form(to, own)));
@@ -70,7 +70,7 @@ pub fn addresses(
                 }
                 // Include the customer's phone numbers, because the receiving system may look them
                 // up itself.
-                _ => Ok(&addresses_of(customer, "phone") | &in_body(action)),
+                _ => Ok(&addresses_of(customer, "phone") | &addresses_in_body(action)),
             }
         }
         Destination::Person | Destination::Journeys | Destination::Log => Ok(BTreeSet::new()),
@@ -84,7 +84,7 @@ fn may_be_local_form(to: &str, own: &str) -> bool {
 }
 
 /// The addresses in the recipient fields of a webhook's or call's body.
-pub fn in_body(action: &Action) -> BTreeSet<String> {
+pub fn addresses_in_body(action: &Action) -> BTreeSet<String> {
     let body: serde_json::Map<_, _> = serde_json::from_slice(&action.body).unwrap_or_default();
     let is_recipient = |name: &str| {
         let name = name.to_ascii_lowercase().replace(['_', '-'], "");

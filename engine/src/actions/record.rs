@@ -3,7 +3,7 @@
 //! body.
 
 use super::attempt::{ActionContext, Attempt};
-use super::endpoint_limiter::Ticket;
+use super::endpoint_limiter::QueueTicket;
 use super::webhook;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::AttemptResult;
@@ -12,16 +12,16 @@ use std::collections::BTreeMap;
 pub(super) async fn run(
     context: &ActionContext,
     attempt: &Attempt,
-    ticket: Option<Ticket>,
+    ticket: Option<QueueTicket>,
 ) -> AttemptResult {
-    if let Some(skipped) = unconnected(attempt) {
+    if let Some(skipped) = skip_without_endpoint(attempt) {
         return skipped;
     }
     webhook::run(context, attempt, ticket, body(attempt)).await
 }
 
 /// The result of an action that names no endpoint.
-pub(super) fn unconnected(attempt: &Attempt) -> Option<AttemptResult> {
+pub(super) fn skip_without_endpoint(attempt: &Attempt) -> Option<AttemptResult> {
     attempt
         .action
         .to

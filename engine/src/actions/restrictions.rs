@@ -11,10 +11,10 @@ mod senders;
 mod tests;
 
 pub use destinations::{Destination, Destinations, destination_covers};
-pub use senders::{Senders, sender_covers, sender_entry};
+pub use senders::{AllowedSenders, sender_covers, sender_entry};
 
 /// The name of the privacy setting that exists while a workspace restricts downloads.
-pub const DOWNLOADS: &str = "downloads";
+pub const DOWNLOADS_SETTING: &str = "downloads";
 
 /// A domain, or all of its subdomains.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -10,7 +10,7 @@
 use super::attempt::{ActionContext, Attempt};
 use super::email::{self, Relay};
 use super::{gate, record};
-use crate::convert::value::identifier_to;
+use crate::convert::value::identifier_to_proto;
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::language::action_kind::ActionKind;
 use sojourn_journey::language::endpoint::{Definition, Payload, Request};
@@ -33,11 +33,11 @@ impl ActionContext {
     /// Captures a request that a sandbox would have made outside any execution. `key` identifies
     /// the request.
     pub fn capture(&self, workspace: &str, key: &str, request: CapturedRequest) {
-        self.keep(workspace, message(key, request));
+        self.add_to_inbox(workspace, message(key, request));
     }
 
     /// Adds a message to the inbox, and returns the timeline's text for it.
-    fn keep(&self, workspace: &str, message: InboxMessage) -> String {
+    fn add_to_inbox(&self, workspace: &str, message: InboxMessage) -> String {
         let relay = self.relays.sandbox();
         let inbox = relay.inbox();
         inbox.map_or_else(String::new, |inbox| inbox.add(workspace, message))
@@ -53,11 +53,11 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> Option<At
         ActionKind::Email => {
             return Some(email::run(context, attempt, || Some(context.relays.sandbox())).await);
         }
-        ActionKind::Webhook => to_endpoint(context, attempt, action.body.clone()),
+        ActionKind::Webhook => build_endpoint_request(context, attempt, action.body.clone()),
         ActionKind::Update | ActionKind::Create | ActionKind::Convert | ActionKind::Tag => {
-            match record::unconnected(attempt) {
+            match record::skip_without_endpoint(attempt) {
                 Some(skipped) => Err(skipped),
-                None => to_endpoint(context, attempt, record::body(attempt)),
+                None => build_endpoint_request(context, attempt, record::body(attempt)),
             }
         }
         ActionKind::Call => Ok(CapturedRequest {
@@ -74,12 +74,12 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> Option<At
         };
         gate::admit(context, attempt).await?;
         let message = InboxMessage {
-            customer: Some(identifier_to(&attempt.customer.key)),
+            customer: Some(identifier_to_proto(&attempt.customer.key)),
             journey: attempt.key.journey.clone(),
             execution: attempt.execution().to_string(),
             ..message(&attempt.idempotency_key(), request)
         };
-        let detail = context.keep(&attempt.customer.workspace, message);
+        let detail = context.add_to_inbox(&attempt.customer.workspace, message);
         Ok::<_, AttemptResult>(AttemptResult::Done { detail })
     };
     Some(captured.await.unwrap_or_else(|not_sent| not_sent))
@@ -96,7 +96,7 @@ fn message(key: &str, request: CapturedRequest) -> InboxMessage {
 
 /// Builds the request for an endpoint, and fails where a real attempt would. It reads no
 /// credentials.
-fn to_endpoint(
+fn build_endpoint_request(
     context: &ActionContext,
     attempt: &Attempt,
     body: Vec<u8>,

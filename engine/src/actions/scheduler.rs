@@ -25,7 +25,10 @@ use super::work_board::WorkBoard;
 use crate::actors::active_customers::ActiveCustomers;
 use crate::bugs;
 use crate::hashing::{HashMap, HashSet};
-use crate::request::{CustomerKey, ExecutionKey, Input, Reply, Responder, Share, Undelivered};
+use crate::request::{
+    CustomerInput, CustomerKey, ExecutionKey, RejectedRequest, Reply, Responder,
+    SharedSchedulerPermit,
+};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::leader::outlet::ActionId;
 use crate::shard::replica::customer::customer_of;
@@ -41,27 +44,27 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use turns::Turns;
+use turns::TimerTurns;
 
 /// The most inputs that the scheduler has in flight, from sending them until they are applied.
-const PACE: usize = 256;
+const MAX_INPUTS_IN_FLIGHT: usize = 256;
 /// How many customers are examined before the scheduler yields to other tasks. A pause or a resume
 /// can make millions due at once.
-const EXAMINED_AT_ONCE: usize = 256;
-/// The number of [`LeftAlone`] entries at which expired ones are removed.
-const LEFT_ALONE: usize = 4_096;
+const MAX_CUSTOMERS_PER_PASS: usize = 256;
+/// The number of [`RetryDelay`] entries at which expired ones are removed.
+const RETRY_DELAY_PRUNE_THRESHOLD: usize = 4_096;
 /// The number of buckets scanned under one lock while building the schedule.
-const SCAN: usize = 4_096;
+const BUCKETS_PER_LOCK: usize = 4_096;
 /// The delay before failed work is retried.
-const LATER: Span = Span::from_seconds(5);
+const RETRY_DELAY: Span = Span::from_seconds(5);
 /// The retry delay after a transient failure or an unknown outcome. A change to the execution ends
 /// it early.
-const SOON: Span = Span(500_000);
+const TRANSIENT_RETRY_DELAY: Span = Span(500_000);
 /// The longest sleep, because the clock can jump.
-const SLEEP_MAX: Duration = Duration::from_secs(5);
+const MAX_SLEEP: Duration = Duration::from_secs(5);
 
 /// An input that is in flight to an execution.
-struct Sent {
+struct InputInFlight {
     customer: CustomerKey,
     key: ExecutionKey,
     /// The number of the execution's next event when the input was sent.
@@ -78,14 +81,14 @@ struct Sent {
 
 /// An execution whose due work failed, and is waiting for a retry.
 #[derive(Clone, Copy)]
-struct LeftAlone {
+struct RetryDelay {
     until: Time,
     /// The execution's next event number. If that changes, the execution is examined again early.
-    unless_not: Option<u64>,
+    while_next_event: Option<u64>,
 }
 
 /// Work that a catalog change has unblocked.
-pub enum LetGo {
+pub enum UnblockedWork {
     /// A held journey has resumed.
     Journey { workspace: String, journey: String },
     /// An endpoint was saved, so its pending retries are due now.
@@ -99,14 +102,14 @@ struct Scheduler {
     board: Arc<WorkBoard>,
     due: DueQueue,
     lag: lag::LagTracker,
-    sent: HashMap<u64, Sent>,
+    sent: HashMap<u64, InputInFlight>,
     busy: HashSet<(CustomerKey, ExecutionKey)>,
-    left_alone: HashMap<(CustomerKey, ExecutionKey), LeftAlone>,
+    retry_delays: HashMap<(CustomerKey, ExecutionKey), RetryDelay>,
     attempting: HashSet<ActionId>,
     /// Actions to start at once, ignoring their backoff, because their endpoint was saved again or
     /// their attempt was cancelled before it started. They have already been counted towards the
     /// quota.
-    hurried: HashSet<ActionId>,
+    start_without_backoff: HashSet<ActionId>,
     /// Customers with a postponed message. They are examined after every decision, so that a
     /// message that is no longer wanted is withdrawn at once. A new owner starts with an empty set,
     /// and withdraws such a message only when it is due.
@@ -114,11 +117,11 @@ struct Scheduler {
     /// The running attempts. An attempt that a pause or handover cancels before it starts yields
     /// `None`.
     attempts: JoinSet<(Attempt, Option<AttemptResult>)>,
-    blocked: blocked::Blocked,
+    blocked: blocked::BlockedCustomers,
     /// Background tasks that complete merges and unlinks, and forward or resubmit results.
-    /// `running` prevents duplicate merge and unlink tasks.
+    /// `running_link_jobs` prevents duplicate merge and unlink tasks.
     link_jobs: JoinSet<(CustomerKey, LinkJob)>,
-    running: HashSet<(CustomerKey, LinkJob)>,
+    running_link_jobs: HashSet<(CustomerKey, LinkJob)>,
     /// The hashes of records that a router has frozen for a merge, each with the time at which to
     /// check that the merge has finished.
     claims: VecDeque<(tokio::time::Instant, u64)>,
@@ -130,20 +133,20 @@ struct Scheduler {
     priorities: HashMap<ActionId, Priority>,
     replies: mpsc::UnboundedSender<(u64, Reply)>,
     counter: u64,
-    /// The executions of resumed journeys. Each is sent one `Input::Release`, so that it evaluates
-    /// any condition that was skipped while the journey was on hold.
+    /// The executions of resumed journeys. Each is sent one `CustomerInput::Release`, so that it
+    /// evaluates any condition that was skipped while the journey was on hold.
     ///
     /// This queue is lost in a restart. An execution with nothing else pending then evaluates its
     /// condition on the next signal.
     releases: VecDeque<(CustomerKey, ExecutionKey)>,
-    turns: Turns,
+    turns: TimerTurns,
     /// Whether timers are held while signals are resent after a restore. Such a hold can start only
     /// while the cluster is suspended, so this never changes back to true.
     is_held: bool,
     /// When this leadership began.
     started: Time,
     // The customers whose workspace is deleted or out of quota.
-    parked: quota::Parked,
+    parked: quota::ParkedCustomers,
 }
 
 /// Runs due work until the leadership ends.
@@ -152,17 +155,17 @@ pub async fn run(
     customers: Arc<ActiveCustomers>,
     (runner, board): (Arc<dyn ActionRunner>, Arc<WorkBoard>),
     mut applied: mpsc::UnboundedReceiver<Vec<AppliedDecision>>,
-    mut let_go: mpsc::UnboundedReceiver<LetGo>,
+    mut let_go: mpsc::UnboundedReceiver<UnblockedWork>,
 ) {
-    let mut catalog = context.decides_with();
+    let mut catalog = context.watch_catalog_position();
     while context.view().suspended {
         // This cannot fail, because the context holds the sender.
         let _ = catalog.changed().await;
     }
 
     let (replies, mut answered) = mpsc::unbounded_channel();
-    let turns = Turns::new(runner.turns());
-    let blocked = blocked::Blocked::new(context.env.clock.now());
+    let turns = TimerTurns::new(runner.turns());
+    let blocked = blocked::BlockedCustomers::new(context.env.clock.now());
     let mut scheduler = Scheduler {
         is_held: context.view().sending.holds_timers(),
         started: context.env.clock.now(),
@@ -174,14 +177,14 @@ pub async fn run(
         lag: lag::LagTracker::default(),
         sent: HashMap::default(),
         busy: HashSet::default(),
-        left_alone: HashMap::default(),
+        retry_delays: HashMap::default(),
         attempting: HashSet::default(),
-        hurried: HashSet::default(),
+        start_without_backoff: HashSet::default(),
         postponed: HashSet::default(),
         attempts: JoinSet::new(),
         blocked,
         link_jobs: JoinSet::new(),
-        running: HashSet::default(),
+        running_link_jobs: HashSet::default(),
         claims: VecDeque::new(),
         queues: AttemptQueues::default(),
         slots: HashMap::default(),
@@ -190,7 +193,7 @@ pub async fn run(
         counter: 0,
         releases: VecDeque::new(),
         turns,
-        parked: quota::Parked::new(),
+        parked: quota::ParkedCustomers::new(),
     };
 
     // If this node owned the shard before, clear its stale work board and resubmit any results that
@@ -205,7 +208,7 @@ pub async fn run(
 
     let mut batch = Vec::new();
     let mut answers = Vec::new();
-    let turn_ended = scheduler.turns.ended();
+    let turn_ended = scheduler.turns.end_notifier();
     let mut outlet = scheduler.context.outlet.changes();
     let board = scheduler.board.clone();
     // Declared outside the loop, because recreating this future would lose the shard's place in the
@@ -214,18 +217,18 @@ pub async fn run(
 
     loop {
         let next_claim = scheduler.check_claims();
-        let has_more = scheduler.work();
+        let has_more = scheduler.start_due_work();
         scheduler.lag.publish(&scheduler.due, &scheduler.context);
         let sleep = if has_more {
             tokio::task::yield_now().await;
             Duration::ZERO
         } else {
-            let next = scheduler.until_next();
-            scheduler.turns.left().map_or(next, |left| left.min(next))
+            let next = scheduler.time_until_next_due();
+            scheduler.turns.time_left().map_or(next, |left| left.min(next))
         };
 
         if turn.is_terminated()
-            && let Some(next) = scheduler.turns.next(scheduler.customers.node_in_flight())
+            && let Some(next) = scheduler.turns.next_permit(scheduler.customers.node_in_flight())
         {
             turn.set(next.fuse());
         }
@@ -238,23 +241,23 @@ pub async fn run(
                     return;
                 }
                 for decision in batch.drain(..).flatten() {
-                    scheduler.applied(decision);
+                    scheduler.on_decision_applied(decision);
                 }
             }
             Some(let_go) = let_go.recv() => match let_go {
-                LetGo::Journey { workspace, journey } => scheduler.reopen(&workspace, &journey),
-                LetGo::Endpoint { workspace, name } => scheduler.hurry(&workspace, &name),
+                UnblockedWork::Journey { workspace, journey } => scheduler.wake_journey(&workspace, &journey),
+                UnblockedWork::Endpoint { workspace, name } => scheduler.retry_endpoint_now(&workspace, &name),
             },
             // The channel cannot close while the scheduler holds a sender, so at least one reply
             // was received.
-            _ = answered.recv_many(&mut answers, PACE) => {
+            _ = answered.recv_many(&mut answers, MAX_INPUTS_IN_FLIGHT) => {
                 for (token, reply) in answers.drain(..) {
-                    scheduler.answered(token, &reply);
+                    scheduler.on_reply(token, &reply);
                 }
             }
             Some(done) = scheduler.attempts.join_next(), if !scheduler.attempts.is_empty() => {
                 match done {
-                    Ok((attempt, result)) => scheduler.attempted(attempt, result),
+                    Ok((attempt, result)) => scheduler.on_attempt_finished(attempt, result),
                     // Attempts catch their own panics, so this error means that the task was
                     // cancelled as the shard closed.
                     Err(error) => tracing::error!(%error, "an action's attempt failed with an internal error"),
@@ -268,7 +271,7 @@ pub async fn run(
             },
             // Fires when sending is paused or resumed, and on every other catalog change, so
             // raising a quota wakes the loop too.
-            Ok(()) = outlet.changed() => scheduler.outlet_changed(),
+            Ok(()) = outlet.changed() => scheduler.wake_unblocked(),
             () = board.lease_changed() => {}
             () = tokio::time::sleep(sleep.min(next_claim)) => {}
         }
@@ -282,7 +285,7 @@ impl Scheduler {
         loop {
             let found: Vec<(u64, Option<Time>)> = {
                 let state = self.context.state.lock();
-                let range = state.buckets.iter_from(from).take(SCAN);
+                let range = state.buckets.iter_from(from).take(BUCKETS_PER_LOCK);
                 range.map(|(hash, slot)| (*hash, slot.next_due())).collect()
             };
             let Some((last, _)) = found.last() else {
@@ -290,54 +293,55 @@ impl Scheduler {
             };
             from = Bound::Excluded(*last);
             for (hash, due) in found {
-                self.note(hash, due);
+                self.set_due(hash, due);
             }
         }
     }
 
-    fn note(&mut self, hash: u64, due: Option<Time>) {
-        self.due.note(hash, due);
+    fn set_due(&mut self, hash: u64, due: Option<Time>) {
+        self.due.set_due(hash, due);
     }
 
     /// Reschedules the customers with this hash from their due time in the committed state.
-    fn look(&mut self, hash: u64) {
+    fn reschedule(&mut self, hash: u64) {
         let due = self.context.state.lock().next_due(hash);
-        self.changed(hash, due);
+        self.on_state_change(hash, due);
     }
 
     /// Reschedules the customers with this hash after their state has changed.
-    fn changed(&mut self, hash: u64, due: Option<Time>) {
-        self.lag.changed(hash, due, &self.context);
+    fn on_state_change(&mut self, hash: u64, due: Option<Time>) {
+        self.lag.on_state_change(hash, due, &self.context);
         // Examine the customer now if they have open work or a postponed message, because the
         // change may have made it obsolete.
-        let due = if self.board.has(hash) || self.postponed.contains(&hash) {
+        let due = if self.board.has_work_for(hash) || self.postponed.contains(&hash) {
             Some(self.context.env.clock.now())
         } else {
             due
         };
-        self.note(hash, due);
+        self.set_due(hash, due);
     }
 
-    fn until_next(&mut self) -> Duration {
+    fn time_until_next_due(&mut self) -> Duration {
         let first = self.due.first().map(|(due, _)| due);
         let first = [first, self.board.next_expiry()];
-        let recheck = (!self.parked.is_empty()).then(|| self.context.env.clock.now().plus(SOON));
+        let recheck = (!self.parked.is_empty())
+            .then(|| self.context.env.clock.now().plus(TRANSIENT_RETRY_DELAY));
         let Some(due) = first.into_iter().chain([recheck]).flatten().min() else {
-            return SLEEP_MAX;
+            return MAX_SLEEP;
         };
         let micros =
-            due.since(self.context.env.clock.now()).0.clamp(0, SLEEP_MAX.as_micros() as i64);
+            due.since(self.context.env.clock.now()).0.clamp(0, MAX_SLEEP.as_micros() as i64);
         // Work is due but cannot start, because too many inputs are in flight or the shard must
         // wait for its turn. A reply or a turn will wake the loop, so don't spin.
-        if micros == 0 && (self.sent.len() >= PACE || self.turns.is_waiting()) {
-            return SLEEP_MAX;
+        if micros == 0 && (self.sent.len() >= MAX_INPUTS_IN_FLIGHT || self.turns.is_waiting()) {
+            return MAX_SLEEP;
         }
         Duration::from_micros(micros as u64)
     }
 
     /// Starts due work, up to the in-flight limit. Returns true if it stopped early and must be
     /// called again.
-    fn work(&mut self) -> bool {
+    fn start_due_work(&mut self) -> bool {
         let now = self.context.env.clock.now();
         if self.is_held && !self.context.view().sending.holds_timers() {
             self.is_held = false;
@@ -345,24 +349,25 @@ impl Scheduler {
         }
 
         self.unpark(now);
-        self.take_back(now);
-        let mut budget = EXAMINED_AT_ONCE;
-        self.fill(now, &mut budget);
+        self.reclaim_expired_leases(now);
+        let mut budget = MAX_CUSTOMERS_PER_PASS;
+        self.refill_attempt_queues(now, &mut budget);
 
         // The executions of resumed journeys use at most half of the in-flight limit, so that
         // timers keep firing.
-        while self.sent.len() < PACE / 2 {
+        while self.sent.len() < MAX_INPUTS_IN_FLIGHT / 2 {
             let Some((who, key)) = self.releases.pop_front() else {
                 break;
             };
             let ours = (who, key);
-            if let Some(next) = self.next_of(&ours).filter(|_| !self.busy.contains(&ours)) {
-                let input = Input::Release { execution: ours.1.clone() };
+            if let Some(next) = self.next_event_number(&ours).filter(|_| !self.busy.contains(&ours))
+            {
+                let input = CustomerInput::Release { execution: ours.1.clone() };
                 self.start(ours.0, ours.1, next, input, true);
             }
         }
 
-        while budget > 0 && self.sent.len() < PACE {
+        while budget > 0 && self.sent.len() < MAX_INPUTS_IN_FLIGHT {
             let due = self.due.first().filter(|(due, _)| *due <= now);
             let Some((_, hash)) = due else {
                 break;
@@ -370,26 +375,26 @@ impl Scheduler {
             if !self.turns.has_room() {
                 break;
             }
-            self.note(hash, None);
+            self.set_due(hash, None);
             let next = self.examine(hash, now);
-            self.note(hash, next);
+            self.set_due(hash, next);
             budget -= 1;
         }
 
-        self.turns.rest();
+        self.turns.allow_turn_to_end();
         budget == 0
     }
 
     /// Refills the attempt queues that had overflowed, by examining the customers who did not fit.
-    fn fill(&mut self, now: Time, budget: &mut usize) {
-        for key in self.queues.crowded() {
+    fn refill_attempt_queues(&mut self, now: Time, budget: &mut usize) {
+        for key in self.queues.with_parked_customers() {
             while *budget > 0
-                && let Some(hash) = self.queues.next(&key)
+                && let Some(hash) = self.queues.next_parked(&key)
             {
                 *budget -= 1;
-                self.note(hash, None);
+                self.set_due(hash, None);
                 let next = self.examine(hash, now);
-                self.note(hash, next);
+                self.set_due(hash, next);
             }
         }
     }
@@ -399,38 +404,43 @@ impl Scheduler {
         customer: CustomerKey,
         key: ExecutionKey,
         next: u64,
-        input: Input,
+        input: CustomerInput,
         once: bool,
     ) {
         self.busy.insert((customer.clone(), key.clone()));
-        let sent = Sent { customer, key, next, result_of: None, forward: None, once };
-        let share = self.turns.fired();
+        let sent = InputInFlight { customer, key, next, result_of: None, forward: None, once };
+        let share = self.turns.count_input();
         self.send(sent, input, share);
     }
 
-    fn send(&mut self, sent: Sent, input: Input, share: Option<Arc<Share>>) {
+    fn send(
+        &mut self,
+        sent: InputInFlight,
+        input: CustomerInput,
+        share: Option<Arc<SharedSchedulerPermit>>,
+    ) {
         self.counter += 1;
         let token = self.counter;
         let customer = sent.customer.clone();
         self.sent.insert(token, sent);
         let mut responder = Responder::stream(token, self.replies.clone());
         if share.is_some() {
-            self.turns.sent(token);
+            self.turns.track_input(token);
         }
         responder.share = share;
-        if let Err(Undelivered { responder, reply, .. }) =
-            self.customers.submit_inner(customer, Arc::new(input), responder)
+        if let Err(RejectedRequest { responder, reply, .. }) =
+            self.customers.submit_internal(customer, Arc::new(input), responder)
         {
-            responder.give(reply);
+            responder.send(reply);
         }
     }
 
-    fn answered(&mut self, token: u64, reply: &Reply) {
-        self.turns.answered(token);
+    fn on_reply(&mut self, token: u64, reply: &Reply) {
+        self.turns.on_reply(token);
         let Some(sent) = self.sent.remove(&token) else {
             return;
         };
-        self.lag.answered(token, reply, &self.context);
+        self.lag.on_reply(token, reply, &self.context);
 
         let hash = sent.customer.hash;
         let ours = (sent.customer, sent.key);
@@ -443,7 +453,7 @@ impl Scheduler {
         // A receipt with a log position proves that the execution changed, so the customer need not
         // be unpacked.
         let changed = matches!(reply, Reply::Receipt(receipt) if receipt.position.is_some())
-            || self.next_of(&ours).is_none_or(|next| next != sent.next);
+            || self.next_event_number(&ours).is_none_or(|next| next != sent.next);
         match sent.result_of {
             Some(number) => {
                 let action = (ours.0.clone(), ours.1.clone(), number);
@@ -460,7 +470,7 @@ impl Scheduler {
         if !changed && !sent.once {
             self.back_off(ours, sent.next, reply);
         }
-        self.look(hash);
+        self.reschedule(hash);
     }
 
     /// Delays the next try of an input that could not be decided, perhaps because its version does
@@ -482,8 +492,8 @@ impl Scheduler {
         );
 
         let now = self.context.env.clock.now();
-        if self.left_alone.len() >= LEFT_ALONE {
-            self.left_alone.retain(|_, left| left.until > now);
+        if self.retry_delays.len() >= RETRY_DELAY_PRUNE_THRESHOLD {
+            self.retry_delays.retain(|_, left| left.until > now);
         }
 
         // Retry sooner after a transient failure, and end the wait as soon as the execution
@@ -493,19 +503,19 @@ impl Scheduler {
             reply,
             Reply::Unknown(_) | Reply::NotOwner | Reply::Overloaded { .. } | Reply::Link(_)
         );
-        let delay = LeftAlone {
-            until: now.plus(if is_transient { SOON } else { LATER }),
-            unless_not: is_transient.then_some(next_event),
+        let delay = RetryDelay {
+            until: now.plus(if is_transient { TRANSIENT_RETRY_DELAY } else { RETRY_DELAY }),
+            while_next_event: is_transient.then_some(next_event),
         };
-        self.left_alone.insert(execution, delay);
+        self.retry_delays.insert(execution, delay);
     }
 
     /// Returns a number that changes whenever an input takes effect: the execution's next event
     /// number in the committed state. A key with run 0 stands for the customer's queue of signals
     /// for a paused journey, and yields that queue's progress counter.
-    fn next_of(&self, (who, key): &(CustomerKey, ExecutionKey)) -> Option<u64> {
+    fn next_event_number(&self, (who, key): &(CustomerKey, ExecutionKey)) -> Option<u64> {
         let state = self.context.state.lock();
-        let bucket = state.here(who.hash).ok()??;
+        let bucket = state.bucket_in_memory(who.hash).ok()??;
         let customer = customer_of(&bucket, &who.workspace, &who.key)?;
         if key.run == 0 {
             return Some(customer.customer.queue_progress(&key.journey));

@@ -4,9 +4,9 @@
 use super::attempt::{ActionContext, Attempt, defer};
 use super::backoff::Backoff;
 use crate::convert::signal::Violation;
-use crate::erasure::late::met_erasure;
+use crate::erasure::late::is_customer_erased;
 use crate::linking::Records;
-use crate::request::{CustomerKey, Input, Reply};
+use crate::request::{CustomerInput, CustomerKey, Reply};
 use crate::shard::decision::Decision;
 use crate::shard::queries::read;
 use futures::future::BoxFuture;
@@ -23,13 +23,13 @@ use tokio::time::Instant;
 /// The `source` field of the signals that Sojourn sends itself.
 const SOURCE: &str = "sojourn";
 /// The maximum number of attempts at a notification that the shard's owner rejects.
-const NOTIFY_ATTEMPTS: u32 = 5;
+const MAX_NOTIFY_ATTEMPTS: u32 = 5;
 /// How long a notification waits for its shard to have a reachable owner.
-const OUTAGE: Duration = Duration::from_secs(24 * 3_600);
+const MAX_OUTAGE_WAIT: Duration = Duration::from_secs(24 * 3_600);
 
 /// Routes signals to the nodes that own their customers.
 pub trait SignalSender: Send + Sync {
-    fn send(&self, customer: CustomerKey, input: Input) -> BoxFuture<'_, Reply>;
+    fn send(&self, customer: CustomerKey, input: CustomerInput) -> BoxFuture<'_, Reply>;
 
     /// Access to individual records, for merges.
     fn records(&self) -> Arc<dyn Records>;
@@ -40,7 +40,7 @@ pub trait SignalSender: Send + Sync {
 
 /// The signal of a `signal` action. It is refused if its recipient was erased at or after
 /// `known_since`.
-pub(crate) fn of(attempt: &Attempt, known_since: Time) -> Result<v1::Signal, String> {
+pub(crate) fn from_attempt(attempt: &Attempt, known_since: Time) -> Result<v1::Signal, String> {
     let to = recipient(attempt)?;
     let mut body = attempt.action.fields();
     let json = |value: Option<Value>| value.map_or_else(Vec::new, |v| v.to_json().into_bytes());
@@ -51,7 +51,7 @@ pub(crate) fn of(attempt: &Attempt, known_since: Time) -> Result<v1::Signal, Str
         identifiers: vec![v1::Identifier { name: to.name, value: to.value }],
         data: json(body.remove("data")).into(),
         attributes: json(body.remove("attributes")).into(),
-        traceparent: crate::convert::signal::trace_to(attempt.action.trace.as_deref()),
+        traceparent: crate::convert::signal::format_traceparent(attempt.action.trace.as_deref()),
         unless_erased_since: Some(known_since.0),
         ..v1::Signal::default()
     })
@@ -70,8 +70,8 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
     let is_own = recipient(attempt).is_ok_and(|to| to == attempt.customer.key);
     let known_since = if is_own { attempt.known_since() } else { sender.execution.started.at };
     let mut reply = send(context, attempt, known_since).await;
-    if met_erasure(&reply) && !is_own {
-        match named_at(attempt).await {
+    if is_customer_erased(&reply) && !is_own {
+        match triggering_signal_time(attempt).await {
             Ok(Some(at)) => reply = send(context, attempt, at).await,
             Ok(None) => {}
             Err(error) => return postpone(error),
@@ -79,10 +79,12 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
     }
 
     match reply {
-        _ if met_erasure(&reply) => {
+        _ if is_customer_erased(&reply) => {
             AttemptResult::Skipped { reason: "the recipient has been erased".to_owned() }
         }
-        Reply::Receipt(receipt) => AttemptResult::Done { detail: word(&receipt).to_owned() },
+        Reply::Receipt(receipt) => {
+            AttemptResult::Done { detail: receipt_summary(&receipt).to_owned() }
+        }
         Reply::Refused(error) | Reply::NotFound(error) => AttemptResult::Failed { error },
         // The signal may have arrived anyway. Retrying is safe, because the recipient deduplicates
         // it by ID.
@@ -91,8 +93,9 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
 }
 
 async fn send(context: &ActionContext, attempt: &Attempt, known_since: Time) -> Reply {
-    let checked = of(attempt, known_since).and_then(|signal| {
-        Input::signal(&attempt.customer.workspace, signal).map_err(|wrong| listed(&wrong))
+    let checked = from_attempt(attempt, known_since).and_then(|signal| {
+        CustomerInput::signal(&attempt.customer.workspace, signal)
+            .map_err(|wrong| describe_violations(&wrong))
     });
     match checked {
         Ok((customer, input)) => context.signals.send(customer, input).await,
@@ -102,7 +105,7 @@ async fn send(context: &ActionContext, attempt: &Attempt, known_since: Time) -> 
 
 /// If the action takes its recipient from the signal that caused it, the time at which that signal
 /// occurred.
-async fn named_at(attempt: &Attempt) -> Result<Option<Time>, String> {
+async fn triggering_signal_time(attempt: &Attempt) -> Result<Option<Time>, String> {
     let reads_signal = attempt.with_definition(|action, _| {
         action.to.iter().flat_map(|to| to.expressions()).any(|expression| expression.uses("signal"))
     });
@@ -144,11 +147,11 @@ fn recipient(attempt: &Attempt) -> Result<Identifier, String> {
     Identifier::new(name.trim(), value.trim()).map_err(|why| format!("{}: {why}", expected()))
 }
 
-fn listed(wrong: &[Violation]) -> String {
+fn describe_violations(wrong: &[Violation]) -> String {
     wrong.iter().map(|v| format!("{}: {}", v.field, v.description)).collect::<Vec<_>>().join("; ")
 }
 
-fn word(receipt: &v1::Receipt) -> &'static str {
+fn receipt_summary(receipt: &v1::Receipt) -> &'static str {
     if receipt.duplicate { "sent before" } else { "sent" }
 }
 
@@ -184,25 +187,25 @@ async fn deliver(
     journey: String,
     signal: v1::Signal,
 ) -> bool {
-    let backoff = Backoff::new(NOTIFY_ATTEMPTS, 200, 5_000);
+    let backoff = Backoff::new(MAX_NOTIFY_ATTEMPTS, 200, 5_000);
     let start = Instant::now();
     let mut rejections = 0;
 
     for n in 1..u32::MAX {
-        let Ok((customer, input)) = Input::signal(&workspace, signal.clone()) else {
+        let Ok((customer, input)) = CustomerInput::signal(&workspace, signal.clone()) else {
             break;
         };
         match signals.send(customer, input).await {
             Reply::Receipt(_) => return true,
-            reply if met_erasure(&reply) => return false,
+            reply if is_customer_erased(&reply) => return false,
             Reply::Refused(_) | Reply::NotFound(_) => break,
             reply if is_outage(&reply) => {}
             _ => rejections += 1,
         }
-        if backoff.is_last(rejections) || start.elapsed() > OUTAGE {
+        if backoff.is_last(rejections) || start.elapsed() > MAX_OUTAGE_WAIT {
             break;
         }
-        tokio::time::sleep(backoff.pause(n, Duration::ZERO)).await;
+        tokio::time::sleep(backoff.delay_after(n, Duration::ZERO)).await;
     }
 
     tracing::warn!(kind = signal.r#type, journey, "gave up sending a signal");
@@ -224,10 +227,10 @@ mod tests {
     use super::*;
 
     /// A sender that returns the given reply until the given instant, and succeeds afterwards.
-    struct Failing(Reply, Instant);
+    struct FailingSender(Reply, Instant);
 
-    impl SignalSender for Failing {
-        fn send(&self, _: CustomerKey, _: Input) -> BoxFuture<'_, Reply> {
+    impl SignalSender for FailingSender {
+        fn send(&self, _: CustomerKey, _: CustomerInput) -> BoxFuture<'_, Reply> {
             Box::pin(std::future::ready(if Instant::now() < self.1 {
                 self.0.clone()
             } else {
@@ -257,7 +260,8 @@ mod tests {
                 identifiers: vec![v1::Identifier { name: "crm".into(), value: "1".into() }],
                 ..v1::Signal::default()
             };
-            let sender = Arc::new(Failing(reply, Instant::now() + Duration::from_secs(3_600)));
+            let sender =
+                Arc::new(FailingSender(reply, Instant::now() + Duration::from_secs(3_600)));
             let sent = deliver(sender, "default".into(), "welcome".into(), signal).await;
             assert_eq!(sent, arrives);
         }

@@ -6,7 +6,7 @@ use base64::engine::{DecodePaddingMode, Engine as _};
 use hmac::{Hmac, KeyInit, Mac};
 
 /// A base64 decoder for which padding is optional, as it is in the libraries that receivers use.
-const READER: GeneralPurpose = GeneralPurpose::new(
+const LENIENT_BASE64: GeneralPurpose = GeneralPurpose::new(
     &ALPHABET,
     GeneralPurposeConfig::new()
         .with_decode_padding_mode(DecodePaddingMode::Indifferent)
@@ -15,7 +15,7 @@ const READER: GeneralPurpose = GeneralPurpose::new(
 
 /// The maximum number of secrets: the old one, the new one and some to spare. Each adds a signature
 /// to the header.
-const SECRETS: usize = 4;
+const MAX_SECRETS: usize = 4;
 
 /// Derives the signing keys from a secret.
 ///
@@ -37,15 +37,15 @@ pub fn keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
 
     let mut keys = Vec::new();
     match several.len() {
-        0 | 1 => return keys_of_one(secret),
-        2..=SECRETS => {
+        0 | 1 => return keys_of_single_secret(secret),
+        2..=MAX_SECRETS => {
             for one in several {
-                keys.extend(keys_of_one(one)?);
+                keys.extend(keys_of_single_secret(one)?);
             }
         }
         n if standard => {
             return Err(format!(
-                "there are {n} secrets: expected at most {SECRETS}, separated by spaces or lines"
+                "there are {n} secrets: expected at most {MAX_SECRETS}, separated by spaces or lines"
             ));
         }
         _ => {}
@@ -57,7 +57,7 @@ pub fn keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     Ok(keys)
 }
 
-fn keys_of_one(secret: &str) -> Result<Vec<Vec<u8>>, String> {
+fn keys_of_single_secret(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     if secret.is_empty() {
         return Err(
             "the secret is empty: expected whsec_ and at least 24 random bytes in base64".into()
@@ -70,7 +70,7 @@ fn keys_of_one(secret: &str) -> Result<Vec<Vec<u8>>, String> {
         );
     }
     if let Some(encoded) = secret.strip_prefix("whsec_") {
-        return match READER.decode(encoded) {
+        return match LENIENT_BASE64.decode(encoded) {
             Ok(key) if key.is_empty() => Err("the secret has nothing after whsec_".into()),
             Ok(key) => Ok(vec![key]),
             Err(_) => Err(
@@ -79,7 +79,7 @@ fn keys_of_one(secret: &str) -> Result<Vec<Vec<u8>>, String> {
             ),
         };
     }
-    let decoded = READER.decode(secret).ok().filter(|key| !key.is_empty());
+    let decoded = LENIENT_BASE64.decode(secret).ok().filter(|key| !key.is_empty());
     Ok(decoded.into_iter().chain([secret.as_bytes().to_vec()]).collect())
 }
 
@@ -113,7 +113,7 @@ pub fn is_signed(
     let given: Vec<Vec<u8>> = header
         .split(' ')
         .filter_map(|one| one.strip_prefix("v1,"))
-        .filter_map(|one| READER.decode(one).ok())
+        .filter_map(|one| LENIENT_BASE64.decode(one).ok())
         .collect();
     let before = format!("{id}.{timestamp}.");
     Ok(matches(&accepted_keys(secret)?, &[before.as_bytes(), body], &given))
@@ -160,7 +160,8 @@ pub fn secret_lines(secret: &str) -> Vec<&str> {
 pub fn is_hmac(secret: &str, body: &[u8], header: &str) -> bool {
     let header = header.trim();
     let given = header.strip_prefix("sha256=").unwrap_or(header);
-    let given: Vec<Vec<u8>> = hex::decode(given).into_iter().chain(READER.decode(given)).collect();
+    let given: Vec<Vec<u8>> =
+        hex::decode(given).into_iter().chain(LENIENT_BASE64.decode(given)).collect();
     let secret = secret.trim_end_matches(['\r', '\n']);
     !secret.is_empty() && matches(&[secret.as_bytes().to_vec()], &[body], &given)
 }
@@ -187,7 +188,7 @@ mod tests {
 
     #[test]
     fn only_valid_signatures_are_accepted() {
-        let secret = format!("whsec_{ENCODED}");
+        let secret = format!("whsec_{BASE64_SECRET}");
         let signed = sign(&secret, "a", 5, b"{}").expect("a signature");
         let is =
             |id: &str, at: i64, body: &[u8], header: &str| is_signed(&secret, id, at, body, header);
@@ -215,18 +216,18 @@ mod tests {
 
     #[test]
     fn a_label_in_a_secrets_file_is_not_accepted_as_a_key() {
-        let standard = format!("whsec_{ENCODED}");
+        let standard = format!("whsec_{BASE64_SECRET}");
         for (file, label, real) in [
             (format!("# the key that we use now\n{standard}\nshort"), "now", "short"),
             (format!("# {standard}\nwhsec_bmV3"), &standard, "whsec_bmV3"),
             ("# new: S3cret (today)\nS3cret".to_owned(), "# new: S3cret (today)", "S3cret"),
             (format!("# current\n{standard}"), "#", &*standard),
             (format!("current: {standard}"), "current:", &standard),
-            (format!("# the old one\n{ENCODED}\nnew"), "# the old one", "new"),
+            (format!("# the old one\n{BASE64_SECRET}\nnew"), "# the old one", "new"),
             (
-                format!("-----BEGIN KEY-----\n{ENCODED}\n-----END KEY-----"),
+                format!("-----BEGIN KEY-----\n{BASE64_SECRET}\n-----END KEY-----"),
                 "-----END KEY-----",
-                ENCODED,
+                BASE64_SECRET,
             ),
         ] {
             let accepts = |key| is_signed(&file, "a", 5, b"{}", &sign(key, "a", 5, b"{}")?);
@@ -234,11 +235,11 @@ mod tests {
         }
     }
 
-    const ENCODED: &str = "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
+    const BASE64_SECRET: &str = "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
     /// The signature from the example in the Standard Webhooks specification.
-    const RIGHT: &str = "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=";
+    const SPEC_SIGNATURE: &str = "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=";
 
-    fn signed(secret: &str) -> Vec<String> {
+    fn signatures_for(secret: &str) -> Vec<String> {
         let body = br#"{"test": 2432232314}"#;
         let header =
             sign(secret, "msg_p5jXN8AQM9LWM0D4loKWxJek", 1_614_265_330, body).expect("a signature");
@@ -247,13 +248,13 @@ mod tests {
 
     #[test]
     fn the_signature_matches_the_specification() {
-        assert_eq!(signed(&format!("whsec_{ENCODED}\n")), [RIGHT]);
+        assert_eq!(signatures_for(&format!("whsec_{BASE64_SECRET}\n")), [SPEC_SIGNATURE]);
     }
 
     #[test]
     fn an_unprefixed_secret_signs_both_as_base64_and_as_text() {
-        let both = signed(ENCODED);
-        assert_eq!((both.len(), both[0].as_str()), (2, RIGHT));
+        let both = signatures_for(BASE64_SECRET);
+        assert_eq!((both.len(), both[0].as_str()), (2, SPEC_SIGNATURE));
         assert_eq!(keys("c2VjcmV0"), Ok(vec![b"secret".to_vec(), b"c2VjcmV0".to_vec()]));
         // Padding is optional.
         assert_eq!(keys("whsec_c2VjcmV0cw"), Ok(vec![b"secrets".to_vec()]));
@@ -263,13 +264,13 @@ mod tests {
 
     #[test]
     fn both_secrets_sign_during_a_rotation() {
-        let both = signed(&format!("whsec_c2VjcmV0\nwhsec_{ENCODED}\n"));
-        assert_eq!((both.len(), both[1].as_str()), (2, RIGHT));
-        assert_eq!(signed(&format!("old! whsec_{ENCODED}")).len(), 2);
+        let both = signatures_for(&format!("whsec_c2VjcmV0\nwhsec_{BASE64_SECRET}\n"));
+        assert_eq!((both.len(), both[1].as_str()), (2, SPEC_SIGNATURE));
+        assert_eq!(signatures_for(&format!("old! whsec_{BASE64_SECRET}")).len(), 2);
         // Without a prefix, each line is one secret.
-        let lines = signed(&format!("old secret!\r\n{ENCODED}\n"));
-        assert!(lines.contains(&RIGHT.to_owned()), "{lines:?}");
-        let old = signed("old secret!").remove(0);
+        let lines = signatures_for(&format!("old secret!\r\n{BASE64_SECRET}\n"));
+        assert!(lines.contains(&SPEC_SIGNATURE.to_owned()), "{lines:?}");
+        let old = signatures_for("old secret!").remove(0);
         assert_eq!(lines[0], old);
     }
 

@@ -9,16 +9,16 @@ use tokio::time::Instant;
 /// The period over which accepted messages are counted, and the pause after a refusal.
 const SECOND: Duration = Duration::from_secs(1);
 /// The share of the accepted rate at which sending resumes.
-const MARGIN: f64 = 0.9;
+const RESUME_RATE_FACTOR: f64 = 0.9;
 /// The lowest rate, per second.
-const SLOWEST: f64 = 0.2;
+const MIN_RATE_PER_SECOND: f64 = 0.2;
 /// The rate has doubled after this long without a refusal.
-const DOUBLED: Duration = Duration::from_secs(20);
+const RATE_DOUBLING_TIME: Duration = Duration::from_secs(20);
 /// The limit is lifted after this long without a refusal.
-const LIFTED: Duration = Duration::from_secs(90);
+const LIMIT_LIFETIME: Duration = Duration::from_secs(90);
 /// How late an attempt may start without delaying the following ones. Timers fire slightly late,
 /// which would otherwise lower the rate.
-const SLACK: Duration = Duration::from_millis(20);
+const TIMER_SLACK: Duration = Duration::from_millis(20);
 
 #[derive(Default)]
 pub(super) struct Throttle {
@@ -29,7 +29,7 @@ pub(super) struct Throttle {
 
 struct Limit {
     /// The rate that was refused, which is infinite if there was no limit.
-    refused: f64,
+    refused_rate: f64,
     /// The messages accepted in the second before the refusal, and those that were in flight.
     accepted: usize,
     resumes: Instant,
@@ -40,13 +40,14 @@ impl Limit {
     fn rate(&self, now: Instant) -> f64 {
         let calm = now.saturating_duration_since(self.resumes);
         let known = match self.accepted {
-            _ if calm >= LIFTED => f64::INFINITY,
+            _ if calm >= LIMIT_LIFETIME => f64::INFINITY,
             // If nothing was accepted, keep the previous rate: an outage says nothing about the
             // relay's limit.
-            0 => self.refused,
-            accepted => self.refused.min(accepted as f64),
+            0 => self.refused_rate,
+            accepted => self.refused_rate.min(accepted as f64),
         };
-        (known * MARGIN).max(SLOWEST) * (1.0 + calm.div_duration_f64(DOUBLED).powi(4))
+        (known * RESUME_RATE_FACTOR).max(MIN_RATE_PER_SECOND)
+            * (1.0 + calm.div_duration_f64(RATE_DOUBLING_TIME).powi(4))
     }
 
     fn interval(&self, now: Instant) -> Duration {
@@ -56,13 +57,13 @@ impl Limit {
 
 impl Throttle {
     /// When the next attempt may start, if it has to wait.
-    pub fn wait(&self, now: Instant) -> Option<Instant> {
+    pub fn next_start(&self, now: Instant) -> Option<Instant> {
         Some(self.limit.as_ref()?.next).filter(|next| *next > now)
     }
 
-    pub fn started(&mut self, now: Instant) {
+    pub fn record_start(&mut self, now: Instant) {
         if let Some(limit) = &mut self.limit {
-            let idle = now.saturating_duration_since(limit.next + SLACK);
+            let idle = now.saturating_duration_since(limit.next + TIMER_SLACK);
             limit.next = limit.next + idle + limit.interval(now);
         }
     }
@@ -76,7 +77,7 @@ impl Throttle {
         }
     }
 
-    pub fn accepted(&mut self, now: Instant) {
+    pub fn record_acceptance(&mut self, now: Instant) {
         self.forget_old(now);
         self.accepted.push_back(now);
         if let Some(limit) = self.limit.as_mut().filter(|limit| now < limit.resumes) {
@@ -85,7 +86,7 @@ impl Throttle {
     }
 
     /// Slows down. Attempts that were in flight together count as one refusal.
-    pub fn refused(&mut self, now: Instant) {
+    pub fn record_refusal(&mut self, now: Instant) {
         let refused = match &self.limit {
             Some(limit) if now < limit.resumes => return,
             Some(limit) => limit.rate(now),
@@ -99,7 +100,12 @@ impl Throttle {
                 "slowing down, because the relay is throttling email"
             );
         }
-        self.limit = Some(Limit { refused, accepted, resumes: now + SECOND, next: now + SECOND });
+        self.limit = Some(Limit {
+            refused_rate: refused,
+            accepted,
+            resumes: now + SECOND,
+            next: now + SECOND,
+        });
     }
 
     fn forget_old(&mut self, now: Instant) {
@@ -121,17 +127,17 @@ mod tests {
         let mut accepted = Vec::new();
         for millis in 0..seconds * 1_000 {
             let now = start + Duration::from_millis(millis);
-            if throttle.wait(now).is_some() {
+            if throttle.next_start(now).is_some() {
                 continue;
             }
-            throttle.started(now);
+            throttle.record_start(now);
             attempts += 1;
             let recent = accepted.len() - accepted.partition_point(|at: &u64| at + 1_000 <= millis);
             if recent < quota(millis / 1_000) {
                 accepted.push(millis);
-                throttle.accepted(now);
+                throttle.record_acceptance(now);
             } else {
-                throttle.refused(now);
+                throttle.record_refusal(now);
             }
         }
         (attempts, accepted.len())

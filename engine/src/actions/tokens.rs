@@ -11,16 +11,16 @@ use tokio::time::Instant;
 /// A token is renewed this long before it expires, or halfway through a shorter lifetime.
 const RENEW_BEFORE: Duration = Duration::from_secs(60);
 /// The pause after a failed token request. It doubles with each further failure.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
-const LONGEST_PAUSE: Duration = Duration::from_secs(120);
+const FIRST_RETRY_DELAY: Duration = Duration::from_secs(1);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(120);
 /// The most rejected tokens that are replaced within [`REPLACEMENT_WINDOW`]. A 401 can also mean a
 /// missing scope, which no new token fixes, and providers lock out clients that request too many
 /// tokens.
-const REPLACEMENTS: usize = 4;
+const MAX_REPLACEMENTS_PER_WINDOW: usize = 4;
 const REPLACEMENT_WINDOW: Duration = Duration::from_secs(600);
 
 /// A successful token response.
-pub(super) struct Issued {
+pub(super) struct IssuedToken {
     pub access_token: String,
     pub lifetime: Duration,
     /// Replaces the configured refresh token, if the server rotates them.
@@ -52,7 +52,7 @@ pub(super) struct TokenCache {
 impl TokenCache {
     /// Forgets the token if the client or its secrets have changed, and ends any pause if the
     /// endpoint was updated.
-    pub fn adopt(&mut self, grant: &[&str], put_at: i64) {
+    pub fn update_grant(&mut self, grant: &[&str], put_at: i64) {
         let grant = Sha256::digest(grant.join("\0")).to_vec();
         if self.grant != grant {
             *self = TokenCache { grant, ..TokenCache::default() };
@@ -68,7 +68,7 @@ impl TokenCache {
     pub fn reject(&mut self, rejected: &str) {
         self.replacements.retain(|at| at.elapsed() < REPLACEMENT_WINDOW);
         let is_current = self.token.as_ref().is_some_and(|t| t.value == rejected);
-        if is_current && self.replacements.len() < REPLACEMENTS {
+        if is_current && self.replacements.len() < MAX_REPLACEMENTS_PER_WINDOW {
             self.replacements.push_back(Instant::now());
             self.token = None;
         }
@@ -88,12 +88,12 @@ impl TokenCache {
     }
 
     /// The refresh token that the server last issued.
-    pub fn rotated(&self) -> Option<&str> {
+    pub fn latest_refresh_token(&self) -> Option<&str> {
         self.refresh_token.as_deref()
     }
 
     /// Stores the outcome of a token request, and returns the token to use.
-    pub fn store(&mut self, outcome: Result<Issued, String>) -> Result<String, String> {
+    pub fn store(&mut self, outcome: Result<IssuedToken, String>) -> Result<String, String> {
         let now = Instant::now();
         match outcome {
             Ok(issued) => {
@@ -109,7 +109,7 @@ impl TokenCache {
                 Ok(issued.access_token)
             }
             Err(error) => {
-                self.pause = (self.pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);
+                self.pause = (self.pause * 2).clamp(FIRST_RETRY_DELAY, MAX_RETRY_DELAY);
                 self.failure = Some((error.clone(), now + self.pause));
                 self.current().unwrap_or(Err(error))
             }
@@ -118,14 +118,14 @@ impl TokenCache {
 }
 
 /// Calls wait on this lock while one of them requests a token.
-type Shared = Arc<tokio::sync::Mutex<TokenCache>>;
+type SharedTokenCache = Arc<tokio::sync::Mutex<TokenCache>>;
 
 /// The token state of all endpoints, by workspace and name.
 #[derive(Default)]
-pub(super) struct Tokens(Mutex<BTreeMap<(String, String), Shared>>);
+pub(super) struct Tokens(Mutex<BTreeMap<(String, String), SharedTokenCache>>);
 
 impl Tokens {
-    pub fn of(&self, workspace: &str, name: &str) -> Shared {
+    pub fn for_endpoint(&self, workspace: &str, name: &str) -> SharedTokenCache {
         let key = (workspace.to_owned(), name.to_owned());
         self.0.lock().entry(key).or_default().clone()
     }
@@ -141,7 +141,7 @@ mod tests {
     use super::*;
 
     fn issue(cache: &mut TokenCache, token: &str) {
-        let issued = Issued {
+        let issued = IssuedToken {
             access_token: token.to_owned(),
             lifetime: Duration::from_secs(3_600),
             refresh_token: None,
@@ -161,14 +161,14 @@ mod tests {
         tokio::time::advance(RENEW_BEFORE).await;
         assert_eq!(cache.store(Err("down".into())), Err("down".into()));
         assert_eq!(cache.current(), Some(Err("down".into())));
-        cache.adopt(&["new secret"], 0);
+        cache.update_grant(&["new secret"], 0);
         assert_eq!(cache.current(), None);
     }
 
     #[tokio::test(start_paused = true)]
     async fn rejections_replace_only_the_current_token_and_only_a_few_times() {
         let mut cache = TokenCache::default();
-        for _ in 0..REPLACEMENTS {
+        for _ in 0..MAX_REPLACEMENTS_PER_WINDOW {
             issue(&mut cache, "a");
             cache.reject("older");
             assert!(cache.current().is_some());

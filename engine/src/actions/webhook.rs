@@ -11,13 +11,13 @@ mod redact;
 mod trial;
 
 pub use notice::{Notice, NoticeError};
-pub use trial::Trial;
+pub use trial::EndpointTestCall;
 
 use super::attempt::{ActionContext, Attempt, defer, retry};
-use super::backoff::{Backoff, LASTS};
+use super::backoff::{Backoff, DEFAULT_RETRY_PERIOD};
 use super::breaker::EndpointHealth;
-use super::endpoint_limiter::Ticket;
-use super::endpoints::Sender;
+use super::endpoint_limiter::QueueTicket;
+use super::endpoints::EndpointSender;
 use super::gate;
 use crate::clock;
 use exchange::Exchange;
@@ -27,39 +27,39 @@ use sojourn_journey::executions::decide::AttemptResult;
 use std::time::Duration;
 
 /// Why an attempt failed, and how that affects its retry and the endpoint's health.
-struct Failed {
+struct AttemptFailure {
     error: String,
     /// Whether this uses up an attempt. It does not if the receiver reports that it is unavailable.
-    counts: bool,
+    uses_attempt: bool,
     /// The delay that the receiver asked for.
-    rest: Duration,
-    seen: EndpointHealth,
+    retry_after: Duration,
+    health: EndpointHealth,
     /// Whether another attempt would fail in the same way.
     is_final: bool,
 }
 
 /// A failure that occurred before the request was sent.
-fn unsent(error: impl Into<String>) -> Failed {
-    Failed {
+fn unsent_failure(error: impl Into<String>) -> AttemptFailure {
+    AttemptFailure {
         error: error.into(),
-        counts: true,
-        rest: Duration::ZERO,
-        seen: EndpointHealth::Unsent,
+        uses_attempt: true,
+        retry_after: Duration::ZERO,
+        health: EndpointHealth::Unsent,
         is_final: false,
     }
 }
 
 /// A failure that means the endpoint cannot take any request at the moment.
-fn unavailable(error: String) -> Failed {
-    Failed {
-        seen: EndpointHealth::Failing { error: error.clone(), rest: Duration::ZERO },
-        ..unsent(error)
+fn unavailable_failure(error: String) -> AttemptFailure {
+    AttemptFailure {
+        health: EndpointHealth::Failing { error: error.clone(), rest: Duration::ZERO },
+        ..unsent_failure(error)
     }
 }
 
 /// A failure that no retry of this action can fix.
-fn permanent(error: String, seen: EndpointHealth) -> Failed {
-    Failed { seen, is_final: true, ..unsent(error) }
+fn permanent_failure(error: String, seen: EndpointHealth) -> AttemptFailure {
+    AttemptFailure { health: seen, is_final: true, ..unsent_failure(error) }
 }
 
 /// The result of an attempt whose endpoint does not exist. Only a person can fix that, so the
@@ -76,14 +76,14 @@ pub(super) fn no_endpoint(attempt: &Attempt) -> AttemptResult {
 pub(super) async fn run(
     context: &ActionContext,
     attempt: &Attempt,
-    ticket: Option<Ticket>,
+    ticket: Option<QueueTicket>,
     body: Vec<u8>,
 ) -> AttemptResult {
     let endpoints = &context.endpoints;
     let name = &attempt.action.to;
     let workspace = &attempt.customer.workspace;
     let turn = match ticket {
-        Some(ticket) => endpoints.turn(ticket, workspace, name).await,
+        Some(ticket) => endpoints.acquire_permit(ticket, workspace, name).await,
         None => None,
     };
     let Some(mut turn) = turn else {
@@ -93,26 +93,32 @@ pub(super) async fn run(
         return not_sent;
     }
 
-    turn.attempts(xxhash_rust::xxh3::xxh3_64(attempt.idempotency_key().as_bytes()));
+    turn.set_action_id(xxhash_rust::xxh3::xxh3_64(attempt.idempotency_key().as_bytes()));
     let endpoint = turn.endpoint().clone();
-    let backoff = Backoff::of(&endpoint);
+    let backoff = Backoff::for_endpoint(&endpoint);
     let sender = endpoints.sender(workspace, &endpoint);
 
     match Box::pin(send(context, sender, attempt, body)).await {
         Ok(result) => {
-            turn.ended(EndpointHealth::Done);
+            turn.finish(EndpointHealth::Done);
             result
         }
-        Err(Failed { error, counts, rest, seen, is_final }) => {
-            let away = turn.away();
+        Err(AttemptFailure {
+            error,
+            uses_attempt: counts,
+            retry_after: rest,
+            health: seen,
+            is_final,
+        }) => {
+            let away = turn.outage_duration();
             let gone = matches!(seen, EndpointHealth::Gone { .. });
             if gone {
-                endpoints.gone(workspace, &endpoint, &error);
+                endpoints.report_gone(workspace, &endpoint, &error);
             }
             let took_effect = seen == EndpointHealth::Done;
-            turn.ended(seen);
+            turn.finish(seen);
 
-            if !took_effect && endpoints.was_put_since(workspace, &endpoint) {
+            if !took_effect && endpoints.was_saved_since(workspace, &endpoint) {
                 // The endpoint has been saved again since, so this failure neither counts nor
                 // delays the retry.
                 AttemptResult::Deferred { error, next: clock::wall() }
@@ -129,13 +135,13 @@ pub(super) async fn run(
 
 async fn send(
     context: &ActionContext,
-    sender: Sender<'_>,
+    sender: EndpointSender<'_>,
     attempt: &Attempt,
     body: Vec<u8>,
-) -> Result<AttemptResult, Failed> {
+) -> Result<AttemptResult, AttemptFailure> {
     let id = attempt.idempotency_key();
-    let definition = sender.definition().map_err(unsent)?;
-    let invalid = |why: String| permanent(why, EndpointHealth::Unsent);
+    let definition = sender.definition().map_err(unsent_failure)?;
+    let invalid = |why: String| permanent_failure(why, EndpointHealth::Unsent);
     let call = definition.call(&attempt.action).map_err(invalid)?;
     let mut request = call.request(&id, body).map_err(invalid)?;
     if let Some(trace) = &attempt.action.trace {
@@ -149,12 +155,12 @@ async fn send(
 }
 
 /// A failure for an endpoint that reports being busy. It does not use up an attempt.
-fn busy(error: String, rest: Duration) -> Failed {
-    Failed {
-        counts: false,
-        rest,
+fn busy_failure(error: String, rest: Duration) -> AttemptFailure {
+    AttemptFailure {
+        uses_attempt: false,
+        retry_after: rest,
         error: format!("{error} (this does not count as an attempt)"),
-        seen: EndpointHealth::Failing { error, rest },
+        health: EndpointHealth::Failing { error, rest },
         is_final: false,
     }
 }
@@ -169,22 +175,27 @@ fn status_line(status: http::StatusCode) -> String {
 
 /// Classifies an unsuccessful response: the endpoint is gone, busy or failing, or it has declined
 /// only this request.
-fn answered(url: &str, status: http::StatusCode, text: &str, rest: Duration) -> Failed {
+fn classify_response(
+    url: &str,
+    status: http::StatusCode,
+    text: &str,
+    rest: Duration,
+) -> AttemptFailure {
     use http::StatusCode as S;
     let error = format!("{url} answered {}{text}", status_line(status));
     match status {
-        S::GONE => Failed {
-            counts: true,
-            rest,
-            seen: EndpointHealth::Gone { error: error.clone() },
+        S::GONE => AttemptFailure {
+            uses_attempt: true,
+            retry_after: rest,
+            health: EndpointHealth::Gone { error: error.clone() },
             error,
             is_final: false,
         },
-        S::TOO_MANY_REQUESTS | S::SERVICE_UNAVAILABLE => busy(error, rest),
-        _ => Failed {
-            counts: true,
-            rest,
-            seen: if status.is_server_error() || status == S::REQUEST_TIMEOUT {
+        S::TOO_MANY_REQUESTS | S::SERVICE_UNAVAILABLE => busy_failure(error, rest),
+        _ => AttemptFailure {
+            uses_attempt: true,
+            retry_after: rest,
+            health: if status.is_server_error() || status == S::REQUEST_TIMEOUT {
                 // Let `Retry-After` pause the whole endpoint only for gateway errors, which affect
                 // every request. Other errors may concern only this one.
                 let all = matches!(status, S::BAD_GATEWAY | S::GATEWAY_TIMEOUT);
@@ -209,7 +220,7 @@ fn retry_after(value: &str, now: Time) -> Duration {
     let is_number = !value.is_empty() && value.bytes().all(|b| b.is_ascii_digit() || b == b'.');
     let asked = if is_number {
         let seconds = value.parse().unwrap_or_default();
-        Duration::try_from_secs_f64(seconds).unwrap_or(LASTS)
+        Duration::try_from_secs_f64(seconds).unwrap_or(DEFAULT_RETRY_PERIOD)
     } else {
         let date = httpdate::parse_http_date(value)
             .ok()
@@ -217,7 +228,7 @@ fn retry_after(value: &str, now: Time) -> Duration {
         let now = Duration::from_micros(u64::try_from(now.0).unwrap_or(0));
         date.map_or(Duration::ZERO, |date| date.saturating_sub(now))
     };
-    asked.min(LASTS)
+    asked.min(DEFAULT_RETRY_PERIOD)
 }
 
 #[cfg(test)]
@@ -249,7 +260,7 @@ mod tests {
     #[test]
     fn a_response_decides_the_retry_and_the_endpoints_health() {
         let minute = Duration::from_secs(60);
-        let of = |status| answered("http://localhost/", status, "", minute);
+        let of = |status| classify_response("http://localhost/", status, "", minute);
         let rests = |seen: &EndpointHealth| match seen {
             EndpointHealth::Failing { rest, .. } => Some(*rest),
             EndpointHealth::Done
@@ -270,11 +281,11 @@ mod tests {
             (S::BAD_REQUEST, true, None),
         ] {
             let failed = of(status);
-            assert_eq!((failed.counts, failed.rest), (counts, minute), "{status}");
-            assert_eq!(rests(&failed.seen), all_rest, "{status}");
+            assert_eq!((failed.uses_attempt, failed.retry_after), (counts, minute), "{status}");
+            assert_eq!(rests(&failed.health), all_rest, "{status}");
         }
 
         let gone = of(S::GONE);
-        assert!(matches!(gone.seen, EndpointHealth::Gone { .. }));
+        assert!(matches!(gone.health, EndpointHealth::Gone { .. }));
     }
 }

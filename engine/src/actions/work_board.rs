@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Deserializer};
 use sojourn_journey::data::identifier::{ExecutionId, Origin};
 use sojourn_journey::data::time::{Span, Time};
-use sojourn_journey::executions::execution::{Execution, Owed};
+use sojourn_journey::executions::execution::{Execution, PendingAction};
 use sojourn_journey::language::action_kind::{ActionKind, Destination};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -33,7 +33,7 @@ pub struct WorkItem {
     /// The attempt's number, starting at 1.
     pub attempt: u32,
     /// The attempt's number since the action was created or manually retried.
-    pub in_row: u32,
+    pub counted_attempt: u32,
     /// A call or a task.
     pub kind: ActionKind,
     /// The call's name, or the name of the task's queue.
@@ -57,14 +57,18 @@ fn time<'de, D: Deserializer<'de>>(field: D) -> Result<Option<i64>, D::Error> {
 }
 
 impl WorkItem {
-    pub(crate) fn new(customer: CustomerKey, execution: &Execution, owed: &Owed) -> WorkItem {
+    pub(crate) fn new(
+        customer: CustomerKey,
+        execution: &Execution,
+        owed: &PendingAction,
+    ) -> WorkItem {
         WorkItem {
             customer,
             key: ExecutionKey::of(execution),
             origin: execution.origin.clone(),
             number: owed.number,
             attempt: owed.attempts.saturating_add(1),
-            in_row: owed.attempts.saturating_sub(owed.before).saturating_add(1),
+            counted_attempt: owed.attempts.saturating_sub(owed.before).saturating_add(1),
             kind: owed.action.kind,
             to: owed.action.to.clone(),
             times: if owed.action.kind.goes_to(Destination::Person) {
@@ -80,7 +84,8 @@ impl WorkItem {
         let execution = customer.execution_by_id(id)?;
         let who = CustomerKey::new(&customer.workspace, customer.customer.key.clone());
         let owed = execution.owed.iter().find(|o| o.number == number);
-        owed.map(|owed| WorkItem::new(who, execution, owed)).filter(|item| item.kind.is_work())
+        owed.map(|owed| WorkItem::new(who, execution, owed))
+            .filter(|item| item.kind.is_done_externally())
     }
 
     pub fn execution(&self) -> ExecutionId {
@@ -94,7 +99,7 @@ type CallQueue = (Arc<str>, String);
 struct Inner {
     items: BTreeMap<u64, WorkItem>,
     /// The keys in `items` that belong to each customer hash.
-    of: HashMap<u64, Vec<u64>>,
+    by_customer: HashMap<u64, Vec<u64>>,
     /// Unleased calls, oldest first.
     free: BTreeMap<CallQueue, BTreeSet<u64>>,
     /// Leased calls, ordered by when their leases expire.
@@ -120,7 +125,7 @@ impl Inner {
     }
 
     fn number_of(&self, item: &WorkItem) -> Option<u64> {
-        self.of
+        self.by_customer
             .get(&item.customer.hash)?
             .iter()
             .copied()
@@ -133,7 +138,7 @@ impl Inner {
         if item.kind.goes_to(Destination::Worker) {
             self.free.entry(Self::queue(&item)).or_default().insert(number);
         }
-        self.of.entry(hash).or_default().push(number);
+        self.by_customer.entry(hash).or_default().push(number);
         self.items.insert(number, item);
     }
 
@@ -149,10 +154,10 @@ impl Inner {
         self.leased.retain(|(_, leased)| *leased != number);
         self.recorded.remove(&number);
         let hash = item.customer.hash;
-        if let Some(of) = self.of.get_mut(&hash) {
+        if let Some(of) = self.by_customer.get_mut(&hash) {
             of.retain(|one| *one != number);
             if of.is_empty() {
-                self.of.remove(&hash);
+                self.by_customer.remove(&hash);
             }
         }
         Some(item)
@@ -162,11 +167,11 @@ impl Inner {
 impl WorkBoard {
     /// Replaces the open work of a customer hash. Returns whether there are new calls for workers.
     pub(super) fn sync(&self, hash: u64, now: Vec<WorkItem>) -> bool {
-        if now.is_empty() && !self.has(hash) {
+        if now.is_empty() && !self.has_work_for(hash) {
             return false;
         }
         let mut inner = self.inner.lock();
-        let before: Vec<u64> = inner.of.get(&hash).cloned().unwrap_or_default();
+        let before: Vec<u64> = inner.by_customer.get(&hash).cloned().unwrap_or_default();
         let mut known = Vec::new();
         for number in before {
             match inner.items.get(&number) {
@@ -179,13 +184,14 @@ impl WorkBoard {
         for item in new {
             inner.add(hash, item);
         }
-        self.customers.store(inner.of.len(), Ordering::Relaxed);
+        self.customers.store(inner.by_customer.len(), Ordering::Relaxed);
         calls
     }
 
     /// Whether customers of a hash have open work.
-    pub(super) fn has(&self, hash: u64) -> bool {
-        self.customers.load(Ordering::Relaxed) > 0 && self.inner.lock().of.contains_key(&hash)
+    pub(super) fn has_work_for(&self, hash: u64) -> bool {
+        self.customers.load(Ordering::Relaxed) > 0
+            && self.inner.lock().by_customer.contains_key(&hash)
     }
 
     pub(super) fn contains(&self, item: &WorkItem) -> bool {
@@ -198,7 +204,7 @@ impl WorkBoard {
     }
 
     /// Leases calls with these names to a worker.
-    pub fn take(
+    pub fn lease_calls(
         &self,
         workspace: &str,
         names: &[String],
@@ -229,7 +235,7 @@ impl WorkBoard {
     }
 
     /// Whether any call with one of these names is unleased.
-    pub fn has_free(&self, workspace: &str, names: &[String]) -> bool {
+    pub fn has_unleased_calls(&self, workspace: &str, names: &[String]) -> bool {
         if self.customers.load(Ordering::Relaxed) == 0 {
             return false;
         }
@@ -239,7 +245,7 @@ impl WorkBoard {
     }
 
     /// Extends a call's lease. Returns false if the worker no longer holds it.
-    pub fn extend(
+    pub fn extend_lease(
         &self,
         hash: u64,
         id: ExecutionId,
@@ -248,7 +254,7 @@ impl WorkBoard {
         until: Time,
     ) -> bool {
         let mut inner = self.inner.lock();
-        let of = inner.of.get(&hash).cloned().unwrap_or_default();
+        let of = inner.by_customer.get(&hash).cloned().unwrap_or_default();
         let is_it = |item: &WorkItem| {
             (item.number, item.attempt) == (number, attempt) && item.execution() == id
         };
@@ -288,25 +294,25 @@ impl WorkBoard {
 
     /// Whether `due` is only the stored expiry of the call's current lease, rather than the time of
     /// a retry.
-    pub(super) fn is_recorded(&self, item: &WorkItem, due: Time) -> bool {
+    pub(super) fn is_lease_expiry(&self, item: &WorkItem, due: Time) -> bool {
         let inner = self.inner.lock();
         let number = inner.number_of(item);
         number.is_some_and(|number| inner.recorded.get(&number) == Some(&due))
     }
 
     /// Takes over a lease that a handover or a merge recorded as the call's due time.
-    pub fn adopt(&self, item: WorkItem, due: Time) {
+    pub fn adopt_lease(&self, item: WorkItem, due: Time) {
         let mut inner = self.inner.lock();
         if inner.number_of(&item).is_some() || !item.kind.goes_to(Destination::Worker) {
             return;
         }
         inner.counter += 1;
         let number = inner.counter;
-        inner.of.entry(item.customer.hash).or_default().push(number);
+        inner.by_customer.entry(item.customer.hash).or_default().push(number);
         inner.items.insert(number, item);
         inner.leased.insert((due, number));
         inner.recorded.insert(number, due);
-        self.customers.store(inner.of.len(), Ordering::Relaxed);
+        self.customers.store(inner.by_customer.len(), Ordering::Relaxed);
     }
 
     /// Whether an item is on the board but not available to workers: either a leased call or a
@@ -314,7 +320,7 @@ impl WorkBoard {
     pub(crate) fn is_leased(&self, item: &WorkItem) -> bool {
         let inner = self.inner.lock();
         let number = inner
-            .of
+            .by_customer
             .get(&item.customer.hash)
             .into_iter()
             .flatten()
@@ -342,7 +348,7 @@ impl WorkBoard {
 
     /// Removes and returns the calls whose leases have expired. The scheduler offers each call
     /// again as a new attempt.
-    pub(super) fn expired(&self, now: Time) -> Vec<WorkItem> {
+    pub(super) fn take_expired(&self, now: Time) -> Vec<WorkItem> {
         let mut expired = Vec::new();
         if self.next_expiry().is_none_or(|until| until > now) {
             return expired;
@@ -354,7 +360,7 @@ impl WorkBoard {
             inner.leased.pop_first();
             expired.extend(inner.remove(number));
         }
-        self.customers.store(inner.of.len(), Ordering::Relaxed);
+        self.customers.store(inner.by_customer.len(), Ordering::Relaxed);
         expired
     }
 }
@@ -372,7 +378,7 @@ mod tests {
             origin: None,
             number: 1,
             attempt,
-            in_row: attempt,
+            counted_attempt: attempt,
             kind,
             to: "score".into(),
             times: TaskTimes::default(),
@@ -388,11 +394,11 @@ mod tests {
 
     fn extend(board: &WorkBoard, who: u64, attempt: u32) -> bool {
         let id = item(who, attempt, ActionKind::Call).execution();
-        board.extend(id.customer, id, 1, attempt, Time(40))
+        board.extend_lease(id.customer, id, 1, attempt, Time(40))
     }
 
     fn take(board: &WorkBoard, most: usize, until: i64) -> Vec<String> {
-        let taken = board.take("default", &["score".to_owned()], most, Time(until));
+        let taken = board.lease_calls("default", &["score".to_owned()], most, Time(until));
         taken.into_iter().map(|item| item.customer.key.value).collect()
     }
 
@@ -405,13 +411,13 @@ mod tests {
             assert!(!sync(&board, who, Some(1)));
         }
         let names = ["score".to_owned()];
-        assert!(board.take("other", &names, 9, Time(9)).is_empty());
+        assert!(board.lease_calls("other", &names, 9, Time(9)).is_empty());
         assert_eq!(take(&board, 2, 10), ["1", "2"]);
         assert_eq!(take(&board, 2, 30), ["3"]);
         assert_eq!(board.next_expiry(), Some(Time(10)));
         assert!(extend(&board, 2, 1));
         assert!(!extend(&board, 2, 2), "another attempt");
-        let expired = board.expired(Time(20));
+        let expired = board.take_expired(Time(20));
         assert_eq!(expired, [item(1, 1, ActionKind::Call)]);
         assert!(!extend(&board, 1, 1), "it is another's");
         // The next attempt is a new call.
@@ -420,7 +426,7 @@ mod tests {
         // The calls are settled.
         for who in 1..=3 {
             assert!(!sync(&board, who, None));
-            assert!(!board.has(item(who, 1, ActionKind::Call).customer.hash));
+            assert!(!board.has_work_for(item(who, 1, ActionKind::Call).customer.hash));
         }
         assert_eq!(board.next_expiry(), None);
     }
@@ -432,10 +438,10 @@ mod tests {
         sync(&old, 1, Some(1));
         take(&old, 1, 10);
         let (call, due) = old.record_leases().remove(0);
-        assert!(old.is_recorded(&call, due) && !extend(&new, 1, 1));
-        new.adopt(call.clone(), due);
+        assert!(old.is_lease_expiry(&call, due) && !extend(&new, 1, 1));
+        new.adopt_lease(call.clone(), due);
         assert!(extend(&new, 1, 1) && take(&new, 1, 50).is_empty());
-        assert_eq!(new.expired(Time(40)), [call]);
+        assert_eq!(new.take_expired(Time(40)), [call]);
     }
 
     #[test]

@@ -4,11 +4,11 @@
 //! decisions that have not been applied yet. It handles one request at a time, in order of arrival.
 //! Handling one request is a *turn*, and [`super::decision_loop`] runs the turns.
 
-use super::arrivals::{Arrivals, Stay};
+use super::arrivals::{ArrivalTracker, Residency};
 use super::customer::AwakeCustomer;
-use super::session::Session;
+use super::session::LeaderSession;
 use crate::request::{
-    CustomerKey, InFlight, Input, Permit, Reply, Request, Responder, Undelivered,
+    CustomerInput, CustomerKey, InFlightCounter, Permit, RejectedRequest, Reply, Request, Responder,
 };
 use crate::shard::replica::customer::DecisionId;
 use crate::shard::replica::state::idle_before;
@@ -21,12 +21,12 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// A customer and the request that it handles next.
-pub(super) struct Turn {
+pub(super) struct ReadyTurn {
     pub customer: Box<AwakeCustomer>,
     pub request: Request,
 }
 
-enum State {
+enum TurnState {
     Idle(Box<AwakeCustomer>),
     /// The customer is handling a request, and these requests are queued behind it.
     Busy(VecDeque<Request>),
@@ -35,72 +35,72 @@ enum State {
     Stale(VecDeque<Request>),
 }
 
-struct Row {
-    in_flight: Arc<InFlight>,
-    state: State,
-    used: Instant,
-    stay: Stay,
+struct AwakeEntry {
+    in_flight: Arc<InFlightCounter>,
+    state: TurnState,
+    last_used: Instant,
+    stay: Residency,
     /// The number of decision IDs issued before the customer woke. All of its decisions since then
     /// have higher IDs.
-    since: u64,
+    ids_issued_at_wake: u64,
 }
 
-impl Row {
+impl AwakeEntry {
     fn can_passivate(&self) -> bool {
-        matches!(self.state, State::Idle(_)) && self.in_flight.count() == 0
+        matches!(self.state, TurnState::Idle(_)) && self.in_flight.count() == 0
     }
 }
 
 /// The awake customers of one shard.
 pub struct ActiveCustomers {
-    node_in_flight: Arc<InFlight>,
-    shard_in_flight: Arc<InFlight>,
-    inner: Mutex<Inner>,
+    node_in_flight: Arc<InFlightCounter>,
+    shard_in_flight: Arc<InFlightCounter>,
+    inner: Mutex<CustomerTable>,
 }
 
 #[derive(Default)]
-struct Inner {
-    session: Option<Arc<Session>>,
+struct CustomerTable {
+    session: Option<Arc<LeaderSession>>,
     /// The hasher is fixed so that simulations are reproducible: iteration order decides which
     /// requests are rerouted first.
-    customers: HashMap<CustomerKey, Row, FixedState>,
+    customers: HashMap<CustomerKey, AwakeEntry, FixedState>,
     /// Customers that had requests in flight when their pending state was discarded.
-    left: HashMap<CustomerKey, Arc<InFlight>, FixedState>,
-    arrivals: Arrivals,
+    draining: HashMap<CustomerKey, Arc<InFlightCounter>, FixedState>,
+    arrivals: ArrivalTracker,
     /// The turns that the decision loop has not started yet.
-    ready: Vec<Turn>,
+    ready: Vec<ReadyTurn>,
     /// The customers whose current turn [`ActiveCustomers::finish_decisions`] is waiting for.
     awaited: Vec<CustomerKey>,
     /// Set while the decision loop waits for turns.
     waker: Option<Waker>,
 }
 
-impl Inner {
+impl CustomerTable {
     /// Whether a customer has requests in flight from before its pending state was discarded. New
     /// requests are turned away until those finish, to preserve the order of arrival.
-    fn is_left_behind(&mut self, customer: &CustomerKey) -> bool {
-        if self.left.is_empty() {
+    fn is_draining(&mut self, customer: &CustomerKey) -> bool {
+        if self.draining.is_empty() {
             return false;
         }
-        let busy = self.left.get(customer).is_some_and(|g| g.count() > 0);
+        let busy = self.draining.get(customer).is_some_and(|g| g.count() > 0);
         if !busy {
-            self.left.remove(customer);
+            self.draining.remove(customer);
         }
         busy
     }
 
     /// Queues a request for its customer, and wakes the customer if necessary.
-    fn queue(&mut self, request: Request, in_flight: Arc<InFlight>) {
+    fn queue(&mut self, request: Request, in_flight: Arc<InFlightCounter>) {
         let customer = match self.customers.get_mut(&request.customer) {
             Some(row) => {
-                row.used = Instant::now();
+                row.last_used = Instant::now();
                 let is_alone = row.in_flight.count() <= 1;
-                self.arrivals.input(&mut row.stay, &request.input, is_alone);
+                self.arrivals.record_input(&mut row.stay, &request.input, is_alone);
 
-                match std::mem::replace(&mut row.state, State::Busy(VecDeque::new())) {
-                    State::Idle(customer) => customer,
+                match std::mem::replace(&mut row.state, TurnState::Busy(VecDeque::new())) {
+                    TurnState::Idle(customer) => customer,
                     mut state => {
-                        if let State::Busy(waiting) | State::Stale(waiting) = &mut state {
+                        if let TurnState::Busy(waiting) | TurnState::Stale(waiting) = &mut state {
                             waiting.push_back(request);
                         }
                         row.state = state;
@@ -110,25 +110,25 @@ impl Inner {
             }
             None => {
                 let Some(session) = &self.session else { return };
-                let mut stay = self.arrivals.woke(request.customer.hash);
-                self.arrivals.input(&mut stay, &request.input, true);
+                let mut stay = self.arrivals.record_wake(request.customer.hash);
+                self.arrivals.record_input(&mut stay, &request.input, true);
 
-                let row = Row {
+                let row = AwakeEntry {
                     stay,
                     in_flight,
-                    state: State::Busy(VecDeque::new()),
-                    used: Instant::now(),
-                    since: session.given(),
+                    state: TurnState::Busy(VecDeque::new()),
+                    last_used: Instant::now(),
+                    ids_issued_at_wake: session.ids_issued(),
                 };
                 self.customers.insert(request.customer.clone(), row);
                 AwakeCustomer::new(request.customer.clone(), session.clone())
             }
         };
 
-        self.ready.push(Turn { customer, request });
+        self.ready.push(ReadyTurn { customer, request });
     }
 
-    fn in_flight_of(&self, customer: &CustomerKey) -> Arc<InFlight> {
+    fn in_flight_of(&self, customer: &CustomerKey) -> Arc<InFlightCounter> {
         let row = self.customers.get(customer);
         row.map_or_else(Arc::default, |row| row.in_flight.clone())
     }
@@ -140,25 +140,25 @@ impl Inner {
         };
         let in_flight = std::mem::take(&mut row.in_flight);
         if in_flight.count() > 0 {
-            self.left.insert(key.clone(), in_flight);
+            self.draining.insert(key.clone(), in_flight);
         }
 
         let unstarted = self.ready.iter().position(|turn| turn.customer.key() == key);
         if let Some(place) = unstarted {
             self.ready.remove(place);
         }
-        if unstarted.is_some() || matches!(row.state, State::Idle(_)) {
+        if unstarted.is_some() || matches!(row.state, TurnState::Idle(_)) {
             self.customers.remove(key);
         } else {
             // Keep the row until its turn ends. A customer that was reloaded now could miss the
             // decision that this turn is about to propose.
-            row.state = State::Stale(VecDeque::new());
+            row.state = TurnState::Stale(VecDeque::new());
         }
     }
 }
 
 /// Releases the lock, and then wakes the decision loop if it has turns to start.
-fn unlock(mut inner: parking_lot::MutexGuard<'_, Inner>) {
+fn unlock_and_wake(mut inner: parking_lot::MutexGuard<'_, CustomerTable>) {
     let has_turns = !inner.ready.is_empty();
     let waker = inner.waker.take_if(|_| has_turns);
     drop(inner);
@@ -170,21 +170,21 @@ fn unlock(mut inner: parking_lot::MutexGuard<'_, Inner>) {
 impl ActiveCustomers {
     /// Creates an empty set, which rejects requests until [`Self::set_session`] starts a
     /// leadership.
-    pub fn new(node_in_flight: Arc<InFlight>) -> ActiveCustomers {
+    pub fn new(node_in_flight: Arc<InFlightCounter>) -> ActiveCustomers {
         ActiveCustomers { node_in_flight, shard_in_flight: Arc::default(), inner: Mutex::default() }
     }
 
     /// Begins or ends a leadership. The previous leadership's customers are dropped, and their
     /// waiting requests are rerouted.
-    pub fn set_session(&self, session: Option<Arc<Session>>) {
+    pub fn set_session(&self, session: Option<Arc<LeaderSession>>) {
         let mut inner = self.inner.lock();
         let mut old = std::mem::take(&mut *inner);
         inner.session = session;
-        inner.left = std::mem::take(&mut old.left);
-        inner.left.retain(|_, in_flight| in_flight.count() > 0);
+        inner.draining = std::mem::take(&mut old.draining);
+        inner.draining.retain(|_, in_flight| in_flight.count() > 0);
         let busy = old.customers.iter().filter(|(_, e)| e.in_flight.count() > 0);
         for (customer, entry) in busy {
-            inner.left.insert(customer.clone(), entry.in_flight.clone());
+            inner.draining.insert(customer.clone(), entry.in_flight.clone());
         }
 
         // Dropping a queued request makes its sender retry. Do that only now that the table lists
@@ -194,12 +194,12 @@ impl ActiveCustomers {
     }
 
     /// The counter of client requests in flight across all of the node's shards.
-    pub fn node_in_flight(&self) -> &Arc<InFlight> {
+    pub fn node_in_flight(&self) -> &Arc<InFlightCounter> {
         &self.node_in_flight
     }
 
     /// The leadership, while this node owns the shard.
-    pub fn session(&self) -> Option<Arc<Session>> {
+    pub fn session(&self) -> Option<Arc<LeaderSession>> {
         self.inner.lock().session.clone()
     }
 
@@ -208,31 +208,31 @@ impl ActiveCustomers {
     pub fn submit(
         &self,
         customer: CustomerKey,
-        input: Arc<Input>,
+        input: Arc<CustomerInput>,
         responder: Responder,
-    ) -> Result<(), Undelivered> {
+    ) -> Result<(), RejectedRequest> {
         self.send(customer, input, responder, true)
     }
 
     /// Like [`Self::submit`], for internal inputs such as timers and results, which are exempt from
     /// the limits.
-    pub fn submit_inner(
+    pub fn submit_internal(
         &self,
         customer: CustomerKey,
-        input: Arc<Input>,
+        input: Arc<CustomerInput>,
         responder: Responder,
-    ) -> Result<(), Undelivered> {
+    ) -> Result<(), RejectedRequest> {
         self.send(customer, input, responder, false)
     }
 
     fn send(
         &self,
         customer: CustomerKey,
-        input: Arc<Input>,
+        input: Arc<CustomerInput>,
         responder: Responder,
         counted: bool,
-    ) -> Result<(), Undelivered> {
-        let undelivered = |customer, responder, reply| Undelivered {
+    ) -> Result<(), RejectedRequest> {
+        let undelivered = |customer, responder, reply| RejectedRequest {
             customer,
             input: input.clone(),
             responder,
@@ -240,7 +240,7 @@ impl ActiveCustomers {
         };
 
         let mut inner = self.inner.lock();
-        if inner.session.is_none() || counted && inner.is_left_behind(&customer) {
+        if inner.session.is_none() || counted && inner.is_draining(&customer) {
             return Err(undelivered(customer, responder, Reply::NotOwner));
         }
 
@@ -258,21 +258,21 @@ impl ActiveCustomers {
             None
         };
 
-        let request = Request { customer, input, responder, permit, decided: false };
+        let request = Request { customer, input, responder, permit, may_be_proposed: false };
         inner.queue(request, in_flight);
-        unlock(inner);
+        unlock_and_wake(inner);
         Ok(())
     }
 
     /// Whether a customer has requests in flight from before its pending state was discarded.
-    pub fn is_left_behind(&self, customer: &CustomerKey) -> bool {
-        self.inner.lock().is_left_behind(customer)
+    pub fn is_draining(&self, customer: &CustomerKey) -> bool {
+        self.inner.lock().is_draining(customer)
     }
 
     /// Requeues a request whose decision the state machine ignored, so that it is decided again.
-    pub fn again(&self, mut request: Request) {
+    pub fn requeue(&self, mut request: Request) {
         // The decision is known not to have been applied.
-        request.decided = false;
+        request.may_be_proposed = false;
         let mut inner = self.inner.lock();
         if inner.session.is_none() {
             drop(inner);
@@ -280,12 +280,12 @@ impl ActiveCustomers {
         }
         let in_flight = inner.in_flight_of(&request.customer);
         inner.queue(request, in_flight);
-        unlock(inner);
+        unlock_and_wake(inner);
     }
 
     /// Moves the turns that are ready into `turns`, which must be empty, and registers `waker` for
     /// the next ready turn.
-    pub(super) fn take_ready(&self, turns: &mut Vec<Turn>, waker: &Waker) {
+    pub(super) fn take_ready(&self, turns: &mut Vec<ReadyTurn>, waker: &Waker) {
         let mut inner = self.inner.lock();
         std::mem::swap(&mut inner.ready, turns);
         inner.waker.get_or_insert_with(|| waker.clone());
@@ -298,43 +298,43 @@ impl ActiveCustomers {
         let inner = &mut *guard;
         inner.awaited.retain(|key| key != customer.key());
 
-        let is_current = |row: &Row| matches!(row.state, State::Busy(_));
+        let is_current = |row: &AwakeEntry| matches!(row.state, TurnState::Busy(_));
         if failed && inner.customers.get(customer.key()).is_some_and(is_current) {
             inner.discard(customer.key());
         }
 
         let Some(session) = &inner.session else { return };
         let Some(row) = inner.customers.get_mut(customer.key()) else { return };
-        if let State::Stale(waiting) = &mut row.state {
+        if let TurnState::Stale(waiting) = &mut row.state {
             if waiting.is_empty() {
                 inner.customers.remove(customer.key());
                 return;
             }
-            row.state = State::Busy(std::mem::take(waiting));
-            row.since = session.given();
+            row.state = TurnState::Busy(std::mem::take(waiting));
+            row.ids_issued_at_wake = session.ids_issued();
             customer = AwakeCustomer::new(customer.key().clone(), session.clone());
         }
 
         let next = match &mut row.state {
-            State::Busy(waiting) => waiting.pop_front(),
-            State::Idle(_) | State::Stale(_) => None,
+            TurnState::Busy(waiting) => waiting.pop_front(),
+            TurnState::Idle(_) | TurnState::Stale(_) => None,
         };
         match next {
-            Some(request) => inner.ready.push(Turn { customer, request }),
+            Some(request) => inner.ready.push(ReadyTurn { customer, request }),
             None => {
                 if !inner.arrivals.keeps_actors(row.stay) {
-                    customer.let_executions_go();
+                    customer.release_actors();
                 }
-                row.state = State::Idle(customer);
+                row.state = TurnState::Idle(customer);
             }
         }
-        unlock(guard);
+        unlock_and_wake(guard);
     }
 
     /// Waits until the turns that are running now have ended, and their decisions have been applied
     /// or ignored.
     pub async fn finish_decisions(&self) {
-        let is_busy = |row: &Row| !matches!(row.state, State::Idle(_));
+        let is_busy = |row: &AwakeEntry| !matches!(row.state, TurnState::Idle(_));
         {
             let inner = &mut *self.inner.lock();
             let busy = inner.customers.iter().filter(|(_, row)| is_busy(row));
@@ -342,7 +342,7 @@ impl ActiveCustomers {
         }
 
         let is_finished = || {
-            let Inner { awaited, customers, .. } = &mut *self.inner.lock();
+            let CustomerTable { awaited, customers, .. } = &mut *self.inner.lock();
             awaited.retain(|key| customers.get(key).is_some_and(is_busy));
             awaited.is_empty()
         };
@@ -351,7 +351,7 @@ impl ActiveCustomers {
         }
 
         // Decisions are applied in the order of their IDs, so waiting for the last one is enough.
-        let last = self.session().and_then(|s| s.context.pending.fate_of(s.last_id()));
+        let last = self.session().and_then(|s| s.context.pending.watch_outcome(s.last_id()));
         if let Some(known) = last {
             // The sender is dropped once the decision's outcome is known.
             let _ = known.await;
@@ -370,8 +370,8 @@ impl ActiveCustomers {
         let stale: Vec<CustomerKey> = inner
             .customers
             .iter()
-            .filter(|(key, row)| key.hash == hash && row.since < decided.counter)
-            .filter(|(_, row)| !matches!(row.state, State::Stale(_)))
+            .filter(|(key, row)| key.hash == hash && row.ids_issued_at_wake < decided.counter)
+            .filter(|(_, row)| !matches!(row.state, TurnState::Stale(_)))
             .map(|(key, _)| key.clone())
             .collect();
         for key in stale {
@@ -412,18 +412,20 @@ impl ActiveCustomers {
     /// beyond `keep`.
     fn passivate(&self, since: Instant, keep: usize) {
         let mut inner = self.inner.lock();
-        let is_idle = |row: &Row| matches!(row.state, State::Idle(_));
+        let is_idle = |row: &AwakeEntry| matches!(row.state, TurnState::Idle(_));
         let mut times: Vec<Instant> =
-            inner.customers.values().filter(|row| is_idle(row)).map(|row| row.used).collect();
+            inner.customers.values().filter(|row| is_idle(row)).map(|row| row.last_used).collect();
         let excess = inner.customers.len().saturating_sub(keep).min(times.len());
         let until = match excess.checked_sub(1) {
             Some(last) => since.max(*times.select_nth_unstable(last).1),
             None => since,
         };
 
-        let passivated: Vec<_> =
-            inner.customers.extract_if(|_, row| row.used <= until && row.can_passivate()).collect();
-        inner.left.retain(|_, in_flight| in_flight.count() > 0);
+        let passivated: Vec<_> = inner
+            .customers
+            .extract_if(|_, row| row.last_used <= until && row.can_passivate())
+            .collect();
+        inner.draining.retain(|_, in_flight| in_flight.count() > 0);
         let awake = inner.customers.len();
         inner.customers.shrink_to(4 * awake);
         drop(inner);
@@ -435,12 +437,12 @@ impl ActiveCustomers {
         self.inner.lock().customers.len()
     }
 
-    pub fn in_flight(&self) -> Arc<InFlight> {
+    pub fn in_flight(&self) -> Arc<InFlightCounter> {
         self.shard_in_flight.clone()
     }
 
     /// The in-flight counters that this customer's requests count towards.
-    pub fn all_in_flight(&self, customer: &CustomerKey) -> Vec<Arc<InFlight>> {
+    pub fn all_in_flight(&self, customer: &CustomerKey) -> Vec<Arc<InFlightCounter>> {
         let inner = self.inner.lock();
         let own = inner.customers.get(customer).map(|e| e.in_flight.clone());
         let shared = [self.node_in_flight.clone(), self.shard_in_flight.clone()];

@@ -5,27 +5,27 @@
 //! second signal has made it a *regular*. The other customers are *newcomers*, and a *sweep* is one
 //! pass that passivates them.
 
-use crate::recently::Recently;
-use crate::request::Input;
+use crate::recently::RecentMap;
+use crate::request::CustomerInput;
 
 /// Whether an awake customer is likely to have more input.
 #[derive(Clone, Copy)]
-pub(super) enum Stay {
+pub(super) enum Residency {
     /// The customer has had signals on separate occasions, so more are likely.
     Regular,
     Newcomer {
         /// The hash of the customer's first signal's ID.
         first_signal: Option<u64>,
-        /// The value of `Arrivals::sweeps` when the customer woke.
+        /// The value of `ArrivalTracker::sweeps` when the customer woke.
         sweeps: u64,
     },
 }
 
 /// Tracks how fast customers wake in one shard, to detect floods.
 #[derive(Default)]
-pub(super) struct Arrivals {
-    /// The number of awake [`Stay::Newcomer`]s. Passivated ones stay in the count until the next
-    /// tick.
+pub(super) struct ArrivalTracker {
+    /// The number of awake [`Residency::Newcomer`]s. Passivated ones stay in the count until the
+    /// next tick.
     newcomers: usize,
     since_tick: usize,
     since_sweep: usize,
@@ -33,52 +33,57 @@ pub(super) struct Arrivals {
     is_flooded: bool,
     /// The `first_signal` of each recently passivated newcomer, so that a second signal can be
     /// recognised if the customer wakes again.
-    swept: Recently<u64>,
+    swept: RecentMap<u64>,
 }
 
 /// How many customers wake between two sweeps, in a shard that may keep `keep` awake.
-fn sweep_every(keep: usize) -> usize {
+fn wakes_per_sweep(keep: usize) -> usize {
     keep.div_ceil(16)
 }
 
-impl Arrivals {
+impl ArrivalTracker {
     /// Counts a customer that has just woken. The caller must then pass its input to
-    /// [`Self::input`].
-    pub(super) fn woke(&mut self, hash: u64) -> Stay {
+    /// [`Self::record_input`].
+    pub(super) fn record_wake(&mut self, hash: u64) -> Residency {
         self.newcomers += 1;
         self.since_tick += 1;
         self.since_sweep += 1;
-        Stay::Newcomer { first_signal: self.swept.remove(hash), sweeps: self.sweeps }
+        Residency::Newcomer { first_signal: self.swept.remove(hash), sweeps: self.sweeps }
     }
 
     /// Records an input. A second signal makes the customer a regular only if it arrives on its own
     /// (`is_alone`), because adjacent rows of an import arrive together.
-    pub(super) fn input(&mut self, stay: &mut Stay, input: &Input, is_alone: bool) {
-        let Stay::Newcomer { first_signal, .. } = stay else { return };
-        let Input::Signal { sent, .. } = input else { return };
+    pub(super) fn record_input(
+        &mut self,
+        stay: &mut Residency,
+        input: &CustomerInput,
+        is_alone: bool,
+    ) {
+        let Residency::Newcomer { first_signal, .. } = stay else { return };
+        let CustomerInput::Signal { sent, .. } = input else { return };
 
         // Compare IDs, because a signal is delivered again after its identifiers have been linked,
         // and that must not count as a second signal.
         let signal = xxhash_rust::xxh3::xxh3_64(sent.id.as_bytes());
         if *first_signal.get_or_insert(signal) != signal && is_alone {
-            *stay = Stay::Regular;
+            *stay = Residency::Regular;
             self.newcomers = self.newcomers.saturating_sub(1);
         }
     }
 
     /// Whether a customer that has become idle keeps the actors of its executions. Otherwise the
     /// next customer gets them, while they are still in the processor's cache.
-    pub(super) fn keeps_actors(&self, stay: Stay) -> bool {
+    pub(super) fn keeps_actors(&self, stay: Residency) -> bool {
         match stay {
-            Stay::Regular => true,
-            Stay::Newcomer { first_signal, .. } => first_signal.is_some() && !self.is_flooded,
+            Residency::Regular => true,
+            Residency::Newcomer { first_signal, .. } => first_signal.is_some() && !self.is_flooded,
         }
     }
 
     /// Returns whether it is time to passivate newcomers, and if so counts a new sweep.
     pub(super) fn begin_sweep(&mut self, keep: usize) -> bool {
         self.is_flooded |= self.newcomers > keep / 2;
-        let is_due = self.is_flooded && self.since_sweep >= sweep_every(keep);
+        let is_due = self.is_flooded && self.since_sweep >= wakes_per_sweep(keep);
         if is_due {
             self.since_sweep = 0;
             self.sweeps += 1;
@@ -88,8 +93,8 @@ impl Arrivals {
 
     /// Whether this sweep passivates an idle customer. A newcomer survives its first sweep, so that
     /// its decision can be applied and the inputs that follow from it can arrive.
-    pub(super) fn sweep(&mut self, hash: u64, stay: Stay, keep: usize) -> bool {
-        let Stay::Newcomer { first_signal, sweeps } = stay else {
+    pub(super) fn sweep(&mut self, hash: u64, stay: Residency, keep: usize) -> bool {
+        let Residency::Newcomer { first_signal, sweeps } = stay else {
             return false;
         };
         let leaves = sweeps + 1 < self.sweeps;
@@ -101,11 +106,11 @@ impl Arrivals {
 
     /// Recounts the newcomers among the `awake` customers, and ends a flood if few customers have
     /// woken since the last call. The shard's actor calls this every few seconds.
-    pub(super) fn tick(&mut self, awake: impl Iterator<Item = Stay>, keep: usize) {
-        self.newcomers = awake.filter(|stay| !matches!(stay, Stay::Regular)).count();
-        if std::mem::take(&mut self.since_tick) < sweep_every(keep) {
+    pub(super) fn tick(&mut self, awake: impl Iterator<Item = Residency>, keep: usize) {
+        self.newcomers = awake.filter(|stay| !matches!(stay, Residency::Regular)).count();
+        if std::mem::take(&mut self.since_tick) < wakes_per_sweep(keep) {
             self.is_flooded = false;
-            self.swept = Recently::default();
+            self.swept = RecentMap::default();
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Runs the turns of all of a shard's customers in one task. A customer that waits, for an
 //! execution's actor or for the disk, holds up nobody else.
 
-use super::active_customers::{ActiveCustomers, Turn};
+use super::active_customers::{ActiveCustomers, ReadyTurn};
 use super::customer::AwakeCustomer;
 use super::node::Failures;
 use crate::bugs;
@@ -18,7 +18,7 @@ pub async fn run(shard: u16, customers: &ActiveCustomers, keep: usize, failures:
     std::future::poll_fn(|cx| {
         customers.take_ready(&mut ready, cx.waker());
         let has_started = !ready.is_empty();
-        running.extend(ready.drain(..).map(|turn| take(turn, failures)));
+        running.extend(ready.drain(..).map(|turn| handle_catching_panics(turn, failures)));
 
         while let Poll::Ready(Some((customer, result))) = running.poll_next_unpin(cx) {
             if let Err(error) = &result {
@@ -40,7 +40,10 @@ pub async fn run(shard: u16, customers: &ActiveCustomers, keep: usize, failures:
     .await
 }
 
-async fn take(mut turn: Turn, failures: &Failures) -> (Box<AwakeCustomer>, Result<(), String>) {
+async fn handle_catching_panics(
+    mut turn: ReadyTurn,
+    failures: &Failures,
+) -> (Box<AwakeCustomer>, Result<(), String>) {
     let _share = turn.request.responder.share.take();
     let handled = {
         // Pinning the future first saves each wrapper a copy of the whole future.

@@ -9,18 +9,18 @@ mod spares;
 
 pub(super) use recovery::Crash;
 pub use recovery::Recovery;
-pub use sojourn_journey::customers::turn::{Decided, MigrationTarget};
+pub use sojourn_journey::customers::turn::{ExecutionAnswer, MigrationTarget};
 pub use spares::ExecutionActors;
 
-use crate::request::Input;
+use crate::request::CustomerInput;
 use crate::shard::replica::apply::panic_text;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::turn;
 use sojourn_journey::executions::decide::{self, Moment, Refusal};
-use sojourn_journey::executions::enter::Start;
+use sojourn_journey::executions::enter::ExecutionStart;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -28,19 +28,19 @@ use tokio::sync::oneshot;
 pub struct ExecutionActor;
 
 /// Asks an execution to decide its part of an input.
-pub struct Decide {
+pub struct ExecutionRequest {
     /// The execution's state, sent only with its first input after waking. The inner value is
     /// `None` if this input starts the execution.
     pub wakes_with: Option<Option<Arc<Execution>>>,
-    pub input: Arc<Input>,
+    pub input: Arc<CustomerInput>,
     /// The customer as it is now.
     pub customer: Arc<Customer>,
     /// The version that the execution is on.
-    pub compiled: Arc<Compiled>,
+    pub compiled: Arc<CompiledJourney>,
     /// The time of the decision, and whether transitions are allowed.
     pub moment: Moment,
     /// The execution to start, if the input enters the customer into a journey.
-    pub start: Option<Start>,
+    pub start: Option<ExecutionStart>,
     /// For a migration: the version to move to.
     pub target: Option<Box<MigrationTarget>>,
     /// Whether the signal is for other executions, so that this one only sees the change to the
@@ -50,17 +50,17 @@ pub struct Decide {
     pub recovery: Recovery,
     /// Receives the part, or `None` if the supervisor gives up. It is dropped only if the
     /// supervisor stops.
-    pub reply: oneshot::Sender<Option<Result<Decided, Refusal>>>,
+    pub reply: oneshot::Sender<Option<Result<ExecutionAnswer, Refusal>>>,
 }
 
 impl Actor for ExecutionActor {
-    type Msg = Decide;
+    type Msg = ExecutionRequest;
     type State = Option<Arc<Execution>>;
     type Arguments = ();
 
     async fn pre_start(
         &self,
-        _myself: ActorRef<Decide>,
+        _myself: ActorRef<ExecutionRequest>,
         (): (),
     ) -> Result<Self::State, ActorProcessingErr> {
         Ok(None)
@@ -68,8 +68,8 @@ impl Actor for ExecutionActor {
 
     async fn handle(
         &self,
-        _myself: ActorRef<Decide>,
-        mut message: Decide,
+        _myself: ActorRef<ExecutionRequest>,
+        mut message: ExecutionRequest,
         state: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         if let Some(woken) = message.wakes_with.take() {
@@ -77,7 +77,8 @@ impl Actor for ExecutionActor {
         }
 
         // ractor would catch the panic too, but the input would be lost with it.
-        let answer = match catch_unwind(AssertUnwindSafe(|| message.answer(state.as_ref()))) {
+        let answer = match catch_unwind(AssertUnwindSafe(|| message.answer_or_hold(state.as_ref())))
+        {
             Ok(answer) => answer,
             Err(panic) => {
                 let state = state.take();
@@ -95,22 +96,22 @@ impl Actor for ExecutionActor {
     }
 }
 
-impl Decide {
-    fn decide(&self, state: Option<&Arc<Execution>>) -> Result<Decided, Refusal> {
+impl ExecutionRequest {
+    fn run_rules(&self, state: Option<&Arc<Execution>>) -> Result<ExecutionAnswer, Refusal> {
         let compiled = &*self.compiled;
         let customer = &*self.customer;
         let input = self.input.for_turn().filter(|_| !self.touched);
         let start = self.start.clone();
         let target = self.target.as_deref();
-        turn::decide(compiled, state, customer, input, start, target, self.moment)
+        turn::answer_question(compiled, state, customer, input, start, target, self.moment)
     }
 
     /// Converts the input for the rules of a single execution.
-    fn rules_input(&self) -> Option<decide::Input<'_>> {
+    fn rules_input(&self) -> Option<decide::ExecutionInput<'_>> {
         if self.touched {
-            Some(decide::Input::Customer)
+            Some(decide::ExecutionInput::Customer)
         } else {
-            self.input.for_turn().map(turn::Input::for_execution)
+            self.input.for_turn().map(turn::TurnInput::for_execution)
         }
     }
 }

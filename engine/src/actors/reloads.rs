@@ -11,25 +11,29 @@ use tokio::sync::oneshot;
 
 /// The maximum number of reads in a batch. Batches run concurrently, so a slow disk still gets
 /// parallel reads.
-const BATCH: usize = 16;
+const MAX_READS_PER_BATCH: usize = 16;
 
 /// The result of [`read::bucket`].
-type Reloaded = (Arc<Bucket>, Option<Bytes>);
-type Answer = oneshot::Sender<Result<Reloaded, ReadError>>;
+type ReloadedBucket = (Arc<Bucket>, Option<Bytes>);
+type ReloadSender = oneshot::Sender<Result<ReloadedBucket, ReadError>>;
 
 /// The reads that have not started, with their customer hashes.
 #[derive(Default)]
-pub(super) struct Reloads(Mutex<Vec<(u64, Answer)>>);
+pub(super) struct ReloadBatcher(Mutex<Vec<(u64, ReloadSender)>>);
 
-impl Reloads {
+impl ReloadBatcher {
     /// Reads the customers of a hash. The first caller of each batch reads for the others, so
     /// callers must only be cancelled together, as they are when a leadership ends.
-    pub async fn read(&self, context: &Arc<ShardContext>, hash: u64) -> Result<Reloaded, String> {
+    pub async fn read(
+        &self,
+        context: &Arc<ShardContext>,
+        hash: u64,
+    ) -> Result<ReloadedBucket, String> {
         let (sender, answer) = oneshot::channel();
         let is_first = {
             let mut waiting = self.0.lock();
             waiting.push((hash, sender));
-            waiting.len() % BATCH == 1
+            waiting.len() % MAX_READS_PER_BATCH == 1
         };
         if is_first {
             // Let the other turns that are ready join the batch.
@@ -43,9 +47,9 @@ impl Reloads {
     }
 
     async fn read_batch(&self, context: &Arc<ShardContext>) {
-        let (hashes, senders): (Vec<u64>, Vec<Answer>) = {
+        let (hashes, senders): (Vec<u64>, Vec<ReloadSender>) = {
             let mut waiting = self.0.lock();
-            let count = waiting.len().min(BATCH);
+            let count = waiting.len().min(MAX_READS_PER_BATCH);
             waiting.drain(..count).unzip()
         };
 

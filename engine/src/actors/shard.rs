@@ -4,7 +4,7 @@
 use super::active_customers::ActiveCustomers;
 use super::execution::{Crash, ExecutionActor, Recovery};
 use super::node::Failures;
-use crate::request::{CustomerKey, Input, Responder};
+use crate::request::{CustomerInput, CustomerKey, Responder};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::replica::customer::Slot;
 use crate::shard::replica::state::idle_before;
@@ -17,12 +17,12 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How often to look for idle customers.
-const PASSIVATE_EVERY: Duration = Duration::from_secs(5);
+const PASSIVATION_INTERVAL: Duration = Duration::from_secs(5);
 /// How many customers are checked for eviction per tick, while holding the shard's lock. Each check
 /// reads only a ten-byte header.
-const LOOK: usize = 8_192;
+const MAX_EVICTION_CHECKS_PER_TICK: usize = 8_192;
 /// How many times an execution may panic on one input before it is put on hold.
-const ATTEMPTS: u8 = 3;
+const MAX_ATTEMPTS_PER_INPUT: u8 = 3;
 
 pub struct ShardActor;
 
@@ -35,14 +35,14 @@ pub struct ShardArgs {
     pub context: Arc<ShardContext>,
     pub failures: Arc<Failures>,
     /// How many customers may stay awake.
-    pub keep: usize,
+    pub max_awake: usize,
     /// The cursor of the scan for customers to evict.
-    pub looked: Bound<u64>,
+    pub eviction_cursor: Bound<u64>,
 }
 
 impl ShardArgs {
-    /// Records an execution's panic and retries its input on a new actor. After [`ATTEMPTS`]
-    /// panics, the execution is put on hold instead.
+    /// Records an execution's panic and retries its input on a new actor. After
+    /// [`MAX_ATTEMPTS_PER_INPUT`] panics, the execution is put on hold instead.
     async fn restart(
         &self,
         myself: ActorRef<Tick>,
@@ -55,9 +55,9 @@ impl ShardArgs {
         self.failures.execution.record();
 
         let status = state.as_ref().map(|execution| execution.status);
-        let is_command = matches!(*message.input, Input::Command { .. });
+        let is_command = matches!(*message.input, CustomerInput::Command { .. });
         message.recovery = match message.recovery {
-            Recovery::Attempt(n) if n < ATTEMPTS => Recovery::Attempt(n + 1),
+            Recovery::Attempt(n) if n < MAX_ATTEMPTS_PER_INPUT => Recovery::Attempt(n + 1),
             Recovery::Attempt(_) if status.is_some() && !is_command => {
                 if status == Some(Status::Active) {
                     self.failures.set_aside.record();
@@ -87,7 +87,7 @@ impl ShardArgs {
         let long_ago = self.context.env.clock.now().0 - self.context.dedup_window.0;
         let idle: Vec<(u64, Slot)> = {
             let state = self.context.state.lock();
-            if state.waiting.bytes() > limits::HISTORY_WAITING_MAX / 2 {
+            if state.history_buffer.bytes() > limits::MAX_BUFFERED_HISTORY_BYTES / 2 {
                 // Each eviction adds to the history buffer, so wait until a checkpoint has drained
                 // it.
                 return;
@@ -95,9 +95,9 @@ impl ShardArgs {
 
             let mut found = Vec::new();
             let mut last = None;
-            let next = state.buckets.iter_from(self.looked);
-            for (hash, slot) in next.take(LOOK) {
-                if found.len() == limits::LEAVING {
+            let next = state.buckets.iter_from(self.eviction_cursor);
+            for (hash, slot) in next.take(MAX_EVICTION_CHECKS_PER_TICK) {
+                if found.len() == limits::MAX_CONCURRENT_EVICTIONS {
                     break;
                 }
                 last = Some(*hash);
@@ -106,7 +106,7 @@ impl ShardArgs {
                 }
             }
 
-            self.looked = match last {
+            self.eviction_cursor = match last {
                 Some(hash) => Bound::Excluded(hash),
                 None => Bound::Unbounded,
             };
@@ -123,11 +123,11 @@ impl ShardArgs {
             };
 
             for customer in bucket.iter().flat_map(|bucket| bucket.iter()) {
-                let who = CustomerKey::of(hash, customer);
-                let input = Arc::new(Input::Evict);
+                let who = CustomerKey::from_record(hash, customer);
+                let input = Arc::new(CustomerInput::Evict);
                 // This fails if the node has lost the shard, and the next owner then evicts the
                 // customer.
-                let _ = self.customers.submit_inner(who, input, Responder::none());
+                let _ = self.customers.submit_internal(who, input, Responder::none());
             }
         }
     }
@@ -146,7 +146,7 @@ impl Actor for ShardActor {
         // Vary the interval by shard. Otherwise, shards that started together would tick together
         // and delay signals on every core at once.
         let every =
-            PASSIVATE_EVERY - Duration::from_millis(20) * u32::from(args.context.shard % 16);
+            PASSIVATION_INTERVAL - Duration::from_millis(20) * u32::from(args.context.shard % 16);
         myself.send_interval(every, || Tick);
         Ok(args)
     }
@@ -158,7 +158,7 @@ impl Actor for ShardActor {
         state: &mut ShardArgs,
     ) -> Result<(), ActorProcessingErr> {
         let idle = idle_before(Instant::now());
-        state.customers.tick(idle, state.keep);
+        state.customers.tick(idle, state.max_awake);
         if let Some(session) = state.customers.session() {
             session.executions.stop_spares();
         }

@@ -3,13 +3,13 @@
 use super::USER;
 use super::catalog::Row;
 use crate::access::token::TokenKind;
-use crate::access::{AccessState, EVERYWHERE, expiry};
+use crate::access::{ALL_WORKSPACES, AccessState, expiry};
 use sojourn_proto::stored::{AccessChange, Credential, Principal};
 use sojourn_proto::v1::{AuditRow, Profile};
 use std::collections::BTreeSet;
 
 /// The maximum number of rows for one change. The last row says how many were left out.
-const ROWS_MAX: usize = 500;
+const MAX_ROWS_PER_CHANGE: usize = 500;
 
 /// One row for each thing that a change creates, updates or deletes. Routine upkeep produces no
 /// rows.
@@ -90,9 +90,9 @@ pub(super) fn rows(
     }
 
     let mut rows: Vec<_> = rows.rows.into_iter().map(|row| row.0).collect();
-    if let omitted @ 1.. = rows.len().saturating_sub(ROWS_MAX) {
-        rows.truncate(ROWS_MAX);
-        rows[ROWS_MAX - 1].detail += &format!("; and {omitted} more changes");
+    if let omitted @ 1.. = rows.len().saturating_sub(MAX_ROWS_PER_CHANGE) {
+        rows.truncate(MAX_ROWS_PER_CHANGE);
+        rows[MAX_ROWS_PER_CHANGE - 1].detail += &format!("; and {omitted} more changes");
     }
     rows
 }
@@ -114,13 +114,13 @@ impl Rows {
     fn add(&mut self, place: &str, kind: &str, name: &str) -> &mut Row {
         let index = self.rows.len();
         self.rows.push(Row(self.start.clone()));
-        let workspace = if place == EVERYWHERE { "" } else { place };
+        let workspace = if place == ALL_WORKSPACES { "" } else { place };
         self.rows[index].object(workspace, kind, name)
     }
 
     /// Adds a row about a principal. If `place` is `None`, the row belongs to the service account's
     /// workspace or, for a person, to the request's. People appear only by ID.
-    fn about(&mut self, principal: &Principal, place: Option<&str>) -> &mut Row {
+    fn add_for_principal(&mut self, principal: &Principal, place: Option<&str>) -> &mut Row {
         let requested = self.start.workspace.clone();
         match &principal.account {
             Some(account) => {
@@ -134,7 +134,7 @@ impl Rows {
         let Some(principal) = new.or(old) else { return };
         match old.zip(new).map(|(old, new)| changed_fields(old, new)) {
             None => {
-                self.about(principal, None).compare(old, new);
+                self.add_for_principal(principal, None).compare(old, new);
             }
             Some(fields) if fields.is_empty() => {}
             Some(fields) => {
@@ -143,7 +143,7 @@ impl Rows {
                     (true, false) => "switched on",
                     (false, _) => "updated",
                 };
-                self.about(principal, None).detail(detail).0.fields = fields;
+                self.add_for_principal(principal, None).detail(detail).0.fields = fields;
             }
         }
 
@@ -154,8 +154,8 @@ impl Rows {
         for place in places {
             let [before, after] = [old, new].map(|principal| profiles(principal, place));
             if before != after {
-                let scope = if place == EVERYWHERE { " on *" } else { "" };
-                let row = self.about(principal, Some(place));
+                let scope = if place == ALL_WORKSPACES { " on *" } else { "" };
+                let row = self.add_for_principal(principal, Some(place));
                 row.detail(format!("profile{scope}: {after} (was {before})")).0.fields =
                     vec!["grants".to_owned()];
             }
@@ -181,7 +181,7 @@ impl Rows {
         let id = &credential.id;
         let row = match &holder.account {
             Some(account) => self.add(&account.workspace, kind, id),
-            None => self.about(holder, None),
+            None => self.add_for_principal(holder, None),
         };
         row.compare(old, new).detail(match holder.account {
             Some(_) => format!("{verb} for {}", holder.name),

@@ -4,7 +4,7 @@
 //! object. Rows name the fields that changed and never their values, which may be secret or
 //! personal.
 
-use super::{Operation, link, pseudonym_text};
+use super::{Operation, append_to_chain, pseudonym_text};
 use crate::catalog::cluster::state_of;
 use crate::catalog::{CatalogState, workspaces};
 use crate::history::Store;
@@ -23,7 +23,7 @@ pub(crate) fn rows(
     state: &CatalogState,
     change: &Change,
 ) -> Vec<AuditRow> {
-    let start = match (operation, automatic(change)) {
+    let start = match (operation, automatic_operation_name(change)) {
         _ if matches!(change, Change::Key(_) | Change::QuotaUsage(_) | Change::ReserveEntry(_)) => {
             return Vec::new();
         }
@@ -50,12 +50,14 @@ pub(crate) fn append(
     index: u64,
     rows: Vec<AuditRow>,
 ) {
-    let linked = rows.into_iter().map(|row| link(chain.get_or_insert_default(), None, index, row));
+    let linked = rows
+        .into_iter()
+        .map(|row| append_to_chain(chain.get_or_insert_default(), None, index, row));
     history.queue_audit(None, &linked.collect::<Vec<_>>());
 }
 
 /// Names the changes that deserve a row even though no request caused them.
-fn automatic(change: &Change) -> Option<&'static str> {
+fn automatic_operation_name(change: &Change) -> Option<&'static str> {
     Some(match change {
         Change::AddNode(_) => "AddNode",
         Change::UpdateNode(_) => "UpdateNode",
@@ -102,13 +104,13 @@ impl Row {
         }
     }
 
-    fn saved(&mut self, is_saved: bool) -> &mut Row {
+    fn saved_or_deleted(&mut self, is_saved: bool) -> &mut Row {
         self.detail(if is_saved { "saved" } else { "deleted" })
     }
 
     fn text(&mut self, kind: &str, change: &stored::DraftChange) -> &mut Row {
         let row = self.object(&change.workspace, kind, &change.journey);
-        row.saved(change.save.is_some())
+        row.saved_or_deleted(change.save.is_some())
     }
 }
 
@@ -131,16 +133,16 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
         }
         Change::PutEndpoint(new) => {
             let key = (new.workspace.clone(), new.name.clone());
-            let decode = |e: &stored::PutEndpoint| decoded::<v1::Endpoint>(&e.endpoint);
+            let decode = |e: &stored::PutEndpoint| decode_or_default::<v1::Endpoint>(&e.endpoint);
             let old = state.endpoints.get(&key).map(decode);
             row.object(&new.workspace, "endpoint", &new.name)
                 .compare(old.as_ref(), Some(&decode(new)))
         }
         Change::DeleteEndpoint(old) => {
-            row.object(&old.workspace, "endpoint", &old.name).saved(false)
+            row.object(&old.workspace, "endpoint", &old.name).saved_or_deleted(false)
         }
         Change::Hook(hook) => {
-            let decode = |h: &stored::CatalogHook| decoded::<v1::Hook>(&h.hook);
+            let decode = |h: &stored::CatalogHook| decode_or_default::<v1::Hook>(&h.hook);
             let old = state.hooks.get(&hook.workspace, &hook.name).map(|old| decode(old));
             let new = hook.save.as_ref().map(decode);
             row.object(&hook.workspace, "hook", &hook.name).compare(old.as_ref(), new.as_ref())
@@ -160,12 +162,12 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
                 Some(Step::Discarded(count)) => ("", format!("{count} discarded")),
             };
             let workspace = match change.scope.as_str() {
-                crate::access::EVERYWHERE => "",
+                crate::access::ALL_WORKSPACES => "",
                 workspace => workspace,
             };
             row.object(workspace, "outgoing messages", journey).detail(detail)
         }
-        Change::Secret(change) => secret(row, state, change),
+        Change::Secret(change) => describe_secret_change(row, state, change),
         Change::Draft(text) => row.text("journey draft", text),
         Change::PathsDraft(text) => row.text("path draft", text),
         Change::Dashboard(text) => row.text("dashboard", text),
@@ -192,7 +194,7 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
             row.object(&change.workspace, "event stream", &change.name).compare(old, new)
         }
         Change::View(view) => {
-            row.object(&view.workspace, "view", &view.name).saved(view.save.is_some())
+            row.object(&view.workspace, "view", &view.name).saved_or_deleted(view.save.is_some())
         }
         Change::Paths(paths) => {
             let detail = match paths.change {
@@ -209,7 +211,7 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
             row.object(workspace, "signal type", &types.join(", "))
         }
         Change::Alerts(change) => {
-            let old = state.alerts.of(&change.workspace).settings.clone();
+            let old = state.alerts.for_workspace(&change.workspace).settings.clone();
             row.object(&change.workspace, "alert settings", "")
                 .compare(Some(&old.unwrap_or_default()), change.settings.as_ref())
         }
@@ -226,7 +228,7 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
                 .unwrap_or_else(|| workspaces::with_defaults(&new.name));
             row.object(&new.name, "workspace", &new.name).compare(Some(&old), Some(&new)).detail("")
         }
-        Change::Suppressions(change) => suppressions(row, state, change),
+        Change::Suppressions(change) => describe_suppression_change(row, state, change),
         Change::AddNode(node) => row.object("", "node", &node.name).detail(&node.peer),
         Change::UpdateNode(node) => row
             .object("", "node", &node.name)
@@ -291,7 +293,7 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
     };
 }
 
-fn secret<'a>(
+fn describe_secret_change<'a>(
     row: &'a mut Row,
     state: &CatalogState,
     change: &stored::SecretChange,
@@ -307,7 +309,7 @@ fn secret<'a>(
         None => return row,
     };
     let workspace = match change.workspace.as_str() {
-        crate::access::EVERYWHERE => "",
+        crate::access::ALL_WORKSPACES => "",
         workspace => workspace,
     };
     row.object(workspace, "secret", name).detail(detail)
@@ -315,7 +317,7 @@ fn secret<'a>(
 
 /// Describes a change to the suppression list. If it concerns a single address, the row carries
 /// that address's pseudonym, computed as for an `email` or `phone` identifier.
-fn suppressions<'a>(
+fn describe_suppression_change<'a>(
     row: &'a mut Row,
     state: &CatalogState,
     change: &stored::SuppressionChange,
@@ -339,7 +341,7 @@ fn suppressions<'a>(
         .detail(format!("{added} added, {removed} removed"))
 }
 
-fn decoded<M: Name + Default>(bytes: &[u8]) -> M {
+fn decode_or_default<M: Name + Default>(bytes: &[u8]) -> M {
     M::decode(bytes).unwrap_or_default()
 }
 

@@ -1,12 +1,12 @@
 //! Reads the rows of one chain that match a filter.
 
-use crate::history::{Damaged, Store};
+use crate::history::{HistoryError, Store};
 use sojourn_proto::cluster::{ReadChainRequest, ReadChainResponse};
 use sojourn_proto::stored::AuditPosition;
 use sojourn_proto::v1::{AuditFilter, AuditRow};
 
 /// The most rows that one read examines.
-const SCAN_ROWS: usize = 50_000;
+const MAX_SCANNED_ROWS: usize = 50_000;
 
 /// Reads from this node's copy of a chain. Blocks.
 ///
@@ -16,7 +16,7 @@ pub fn read(
     history: &Store,
     shard: Option<u16>,
     request: &ReadChainRequest,
-) -> Result<ReadChainResponse, Damaged> {
+) -> Result<ReadChainResponse, HistoryError> {
     let filter = request.filter.clone().unwrap_or_default();
     let operation = filter.operation.to_lowercase();
     // Bounds are exclusive (time, row number) pairs. Row numbers start at 1, so a 0 includes the
@@ -31,8 +31,8 @@ pub fn read(
 
     let mut response = ReadChainResponse::default();
     let mut examined = 0;
-    history.audit_while(shard, (after, before), request.oldest_first, |record| {
-        if response.rows.len() >= request.limit as usize || examined == SCAN_ROWS {
+    history.visit_audit_rows(shard, (after, before), request.oldest_first, |record| {
+        if response.rows.len() >= request.limit as usize || examined == MAX_SCANNED_ROWS {
             response.more = true;
             return false;
         }

@@ -1,7 +1,7 @@
 //! Describes a shard's decisions as audit rows.
 
 use super::{Operation, pseudonym_text, stamp};
-use crate::convert::value::identifier_from;
+use crate::convert::value::identifier_from_proto;
 use crate::history::Store;
 use crate::shard::decision::Decision;
 use sojourn_proto::stored::{MergeId, cause::Cause, link_step::Step};
@@ -22,7 +22,7 @@ pub(crate) fn row(
     let other = |merge: Option<&MergeId>| {
         merge
             .and_then(|merge| merge.key.clone())
-            .map(|found| pseudonym_text(key, workspace, &identifier_from(found)))
+            .map(|found| pseudonym_text(key, workspace, &identifier_from_proto(found)))
     };
 
     let mut row = AuditRow {

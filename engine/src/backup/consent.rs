@@ -18,11 +18,11 @@ use sojourn_proto::v1;
 use std::sync::Arc;
 
 /// How long after a restore the catalog keeps the times of consent signals.
-const SIGNALS_KEPT: Span = Span::from_seconds(35 * 24 * 3_600);
+const SIGNAL_TIME_RETENTION: Span = Span::from_seconds(35 * 24 * 3_600);
 
 /// The consent logs that apply when one backup is restored.
 #[derive(Default)]
-pub struct Logs {
+pub struct ConsentLogs {
     /// The time of the backup.
     pub backup_at: i64,
     /// The log of the cluster that made the backup.
@@ -32,7 +32,7 @@ pub struct Logs {
     pub related: Vec<Vec<ConsentSpan>>,
 }
 
-impl Logs {
+impl ConsentLogs {
     /// All segments of the consent logs, from the backup's own cluster and from related clusters.
     pub fn spans(&self) -> impl Iterator<Item = &ConsentSpan> {
         self.own.iter().chain(self.related.iter().flatten())
@@ -67,10 +67,10 @@ pub(crate) fn original_time(
     found.copied().map(Time)
 }
 
-/// Drops the original times of consent signals [`SIGNALS_KEPT`] after the restore, when no more
-/// resends are expected.
+/// Drops the original times of consent signals [`SIGNAL_TIME_RETENTION`] after the restore, when no
+/// more resends are expected.
 pub(crate) fn expire_signals(restored: &mut Arc<RestoredConsent>, now: Time) {
-    if !restored.signals.is_empty() && now.since(Time(restored.at)) > SIGNALS_KEPT {
+    if !restored.signals.is_empty() && now.since(Time(restored.at)) > SIGNAL_TIME_RETENTION {
         Arc::make_mut(restored).signals.clear();
     }
 }

@@ -19,10 +19,10 @@ use tokio::time::Instant;
 /// The target size of a page, before compression.
 const PAGE_BYTES: usize = 1 << 20;
 /// zstd's fastest standard level, which leaves the CPU for signals.
-const LEVEL: i32 = 1;
+const COMPRESSION_LEVEL: i32 = 1;
 
 /// A snapshot of a shard or the catalog, which a backup reads page by page.
-pub struct Pages {
+pub struct BackupPages {
     history: Option<OutgoingHistory>,
     newest: [u64; 2],
     state: Box<dyn Iterator<Item = Result<Part, String>> + Send>,
@@ -31,7 +31,7 @@ pub struct Pages {
 /// The timestamp for a backup. Fails until the cluster has confirmed this node's clock, because the
 /// timestamp decides which older backups are deleted.
 fn confirmed_time() -> Result<i64, String> {
-    let now = clock::confirmed().ok_or("this node's time is not confirmed yet")?;
+    let now = clock::confirmed_now().ok_or("this node's time is not confirmed yet")?;
     Ok(now.0)
 }
 
@@ -43,7 +43,7 @@ pub async fn mark_shard(
     shard: &Shard,
     history_after: u64,
     until: Instant,
-) -> Result<(v1::MarkBackupResponse, Pages), String> {
+) -> Result<(v1::MarkBackupResponse, BackupPages), String> {
     let held = shard.group.hold_checkpoint().await;
     let at = confirmed_time()?;
     let mark = shard
@@ -52,7 +52,7 @@ pub async fn mark_shard(
         .await
         .map_err(|e| e.to_string())?;
     let hash = <[u8; 16]>::try_from(mark.reply.as_ref()).map_err(|e| e.to_string())?;
-    let history = shard.machine.history.give(shard.number, history_after, 0)?;
+    let history = shard.machine.history.start_sending(shard.number, history_after, 0)?;
     let export = held.export(mark.at.index)?;
     let answer = v1::MarkBackupResponse {
         feature_level: 0,
@@ -64,7 +64,10 @@ pub async fn mark_shard(
         at,
         history_up_to: history.up_to(),
     };
-    Ok((answer, Pages { history: Some(history), newest: [0; 2], state: Box::new(parts(export)) }))
+    Ok((
+        answer,
+        BackupPages { history: Some(history), newest: [0; 2], state: Box::new(parts(export)) },
+    ))
 }
 
 /// Takes the catalog's snapshot for a backup. This node must own the catalog.
@@ -75,7 +78,7 @@ pub async fn mark_catalog(
     catalog: &Catalog,
     discarded: &SeenSignals,
     until: Instant,
-) -> Result<(v1::MarkBackupResponse, Pages), String> {
+) -> Result<(v1::MarkBackupResponse, BackupPages), String> {
     let at = confirmed_time()?;
     let confirmed = catalog.group().read_index(until).await.map_err(|e| e.to_string())?;
 
@@ -88,7 +91,7 @@ pub async fn mark_catalog(
             .await
             .map_err(|e| e.to_string())?;
 
-    let mut rows = catalog.history().give_catalog_audit(last_row).map_err(|e| e.to_string())?;
+    let mut rows = catalog.history().stream_catalog_audit(last_row).map_err(|e| e.to_string())?;
     let rows = std::iter::from_fn(move || rows.next_piece().transpose())
         .map(|piece| Ok(Part::CatalogAudit(piece?.into())));
 
@@ -109,7 +112,7 @@ pub async fn mark_catalog(
     let state = pages.map(|page| Ok(Part::Catalog(page.into())));
     Ok((
         answer,
-        Pages {
+        BackupPages {
             history: None,
             newest: [0; 2],
             state: Box::new(state.chain(rows).chain(discarded)),
@@ -128,7 +131,7 @@ fn parts(mut export: Export) -> impl Iterator<Item = Result<Part, String>> + Sen
         .chain(entries.map(move |e| Ok(Part::Entry(entry(e.at, e.kind as u32, e.body)))))
 }
 
-impl Pages {
+impl BackupPages {
     /// The next page. Blocks.
     ///
     /// # Errors
@@ -148,10 +151,11 @@ impl Pages {
             }
         }
         if let Some(history) = self.history.take_if(|_| ended) {
-            self.newest = history.newest();
+            self.newest = history.boundary_hashes();
         }
         let [continues, newest] = self.newest;
-        let data = zstd::bulk::compress(&page, LEVEL).map_err(|e| e.to_string())?.into();
+        let data =
+            zstd::bulk::compress(&page, COMPRESSION_LEVEL).map_err(|e| e.to_string())?.into();
         Ok(v1::ReadBackupResponse {
             data,
             history: is_history,
@@ -171,9 +175,9 @@ impl Pages {
 pub async fn pause_merges(shard: &Shard) -> u64 {
     shard.context.merges.pause();
     let in_flight = shard.context.merges.last_step();
-    if let Some(applied) = in_flight.and_then(|id| shard.context.pending.fate_of(id)) {
+    if let Some(applied) = in_flight.and_then(|id| shard.context.pending.watch_outcome(id)) {
         // The channel closes once the step's outcome is known, so the result does not matter.
-        let _ = tokio::time::timeout(crate::limits::MERGE_PAUSE / 4, applied).await;
+        let _ = tokio::time::timeout(crate::limits::MAX_MERGE_PAUSE / 4, applied).await;
     }
     shard.context.state.lock().merge_steps
 }

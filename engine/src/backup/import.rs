@@ -2,7 +2,7 @@
 
 use super::each_part;
 use crate::catalog::CatalogDecoder;
-use crate::history::{Keep, Store};
+use crate::history::{RetentionLimits, Store};
 use crate::shard::env::ShardEnv;
 use crate::shard::replica::apply::panic_text;
 use crate::shard::replica::machine::ShardMachine;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// An empty shard that keeps all receipts. The restored node applies its own retention later.
 pub fn empty_shard(shard: u16, history: Arc<Store>) -> ShardMachine {
-    let keep = Keep { window: Span(i64::MAX), bytes: u64::MAX, ended: None };
+    let keep = RetentionLimits { window: Span(i64::MAX), bytes: u64::MAX, ended: None };
     ShardMachine::new(shard, history, keep, ShardEnv::real())
 }
 
@@ -24,7 +24,7 @@ pub fn empty_shard(shard: u16, history: Arc<Store>) -> ShardMachine {
 ///
 /// # Errors
 /// The pages are damaged, out of order, or from a later release.
-pub fn take_pages(machine: &ShardMachine, pages: &[u8]) -> Result<Option<Position>, String> {
+pub fn apply_pages(machine: &ShardMachine, pages: &[u8]) -> Result<Option<Position>, String> {
     let position =
         |entry: &BackupEntry| Position { term: entry.term, node: entry.node, index: entry.index };
     let mut last = None;
@@ -50,8 +50,8 @@ pub fn take_pages(machine: &ShardMachine, pages: &[u8]) -> Result<Option<Positio
 /// Decodes the part of the catalog that the next pages hold.
 ///
 /// # Errors
-/// As [`take_pages`].
-pub fn take_catalog_pages(catalog: &mut CatalogDecoder, pages: &[u8]) -> Result<(), String> {
+/// As [`apply_pages`].
+pub fn decode_catalog_pages(catalog: &mut CatalogDecoder, pages: &[u8]) -> Result<(), String> {
     each_part(pages, |part| {
         match part {
             Part::Catalog(bytes) => catalog.push(&bytes)?,
@@ -66,10 +66,10 @@ pub fn take_catalog_pages(catalog: &mut CatalogDecoder, pages: &[u8]) -> Result<
 /// catalog's first checkpoint.
 ///
 /// # Errors
-/// As [`take_pages`].
-pub fn take_catalog_audit(history: &Store, pages: &[u8]) -> Result<(), String> {
+/// As [`apply_pages`].
+pub fn import_catalog_audit(history: &Store, pages: &[u8]) -> Result<(), String> {
     each_part(pages, |part| match part {
-        Part::CatalogAudit(piece) => history.take_catalog_audit(&piece),
+        Part::CatalogAudit(piece) => history.receive_catalog_audit(&piece),
         _ => Ok(()),
     })
 }
@@ -77,8 +77,8 @@ pub fn take_catalog_audit(history: &Store, pages: &[u8]) -> Result<(), String> {
 /// Reads from the catalog's pages which signal types had signals discarded instead of recorded.
 ///
 /// # Errors
-/// As [`take_pages`].
-pub fn discarded(pages: &[u8]) -> Result<SeenSignals, String> {
+/// As [`apply_pages`].
+pub fn read_discarded_types(pages: &[u8]) -> Result<SeenSignals, String> {
     let mut found = SeenSignals::default();
     each_part(pages, |part| match part {
         Part::Discarded(bytes) => found.merge(bytes).map_err(|e| e.to_string()),

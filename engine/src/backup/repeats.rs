@@ -5,7 +5,7 @@
 use crate::actions::attempt::Attempt;
 use crate::actions::signal;
 use crate::history::{Record, Store, id_hash};
-use crate::request::{CustomerKey, ExecutionKey, Input};
+use crate::request::{CustomerInput, CustomerKey, ExecutionKey};
 use crate::shard::decision::Decision;
 use crate::shard::replica::machine::ShardMachine;
 use sojourn_cluster::ring::shard_of;
@@ -66,13 +66,13 @@ fn collect(records: &[Record], since: Time, sent: &mut Vec<RepeatedSignal>) -> R
                                 number,
                                 id,
                                 attempt: 1,
-                                in_row: 1,
+                                counted_attempt: 1,
                                 action,
                                 shard: None,
                             };
                             sent.push(RepeatedSignal {
                                 workspace: decision.workspace.clone(),
-                                signal: Some(signal::of(&attempt, decision.at)?),
+                                signal: Some(signal::from_attempt(&attempt, decision.at)?),
                             });
                         }
                     }
@@ -88,7 +88,7 @@ fn collect(records: &[Record], since: Time, sent: &mut Vec<RepeatedSignal>) -> R
 /// harmless.
 pub fn has_arrived(history: &Store, shards: u16, sent: &RepeatedSignal) -> bool {
     let signal = sent.signal.clone().unwrap_or_default();
-    Input::signal(&sent.workspace, signal.clone()).is_ok_and(|(to, _)| {
+    CustomerInput::signal(&sent.workspace, signal.clone()).is_ok_and(|(to, _)| {
         let id = id_hash(to.hash, &signal.source, &signal.id);
         matches!(history.receipt(shard_of(to.hash, shards).0, id), Ok(Some(_)))
     })

@@ -46,7 +46,7 @@ impl<'a> Restore<'a> {
         change: CustomerChange,
         returned: Option<Bytes>,
     ) -> Result<Verdict, String> {
-        let id = RecordId::of(workspace, &key);
+        let id = RecordId::from_key(workspace, &key);
         let (machine, position) = self.shard(id);
         let mut state = machine.state.lock();
 

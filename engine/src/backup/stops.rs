@@ -13,7 +13,7 @@ mod restrictions;
 pub use definitions::keep_undecided;
 
 use crate::catalog::sending::describe;
-use crate::catalog::view::state_from;
+use crate::catalog::view::journey_state_from_proto;
 use crate::catalog::{CatalogParts, CatalogState};
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::feature::Feature;
@@ -44,17 +44,18 @@ pub fn snapshot(state: &CatalogState) -> Stops {
             }
         });
 
-    let journeys =
-        state.journeys.values().filter(|j| state_from(j.state) != JourneyState::Active).map(
-            |journey| SetJourneyState {
-                workspace: journey.workspace.clone(),
-                journey: journey.journey.clone(),
-                state: journey.state,
-                entries_wait: journey.entries_wait,
-                deleted: journey.deleted,
-                ..Default::default()
-            },
-        );
+    let journeys = state
+        .journeys
+        .values()
+        .filter(|j| journey_state_from_proto(j.state) != JourneyState::Active)
+        .map(|journey| SetJourneyState {
+            workspace: journey.workspace.clone(),
+            journey: journey.journey.clone(),
+            state: journey.state,
+            entries_wait: journey.entries_wait,
+            deleted: journey.deleted,
+            ..Default::default()
+        });
     let streams = state.event_streams.all().map(|stream| CatalogEventStream {
         workspace: stream.workspace.clone(),
         name: stream.name.clone(),
@@ -78,7 +79,7 @@ pub fn snapshot(state: &CatalogState) -> Stops {
 
     if Feature::ChangedDefinitions.is_available_at(state.cluster.level) {
         restrictions::snapshot(state, &mut stops);
-        stops.fingerprints = fingerprints::of(state);
+        stops.fingerprints = fingerprints::from_catalog(state);
         stops.access.get_or_insert_default().logins = Some(access::logins(&state.access));
     }
     stops
@@ -121,7 +122,7 @@ pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
     }
 
     // This comes last, so that a change which has been kept in full is not reported as lost.
-    definitions::name_changed(&state_of(catalog), &stops.fingerprints, info);
+    definitions::list_changed(&state_of(catalog), &stops.fingerprints, info);
     if !info.changed.is_empty() {
         catalog.level = catalog.level.max(Feature::ChangedDefinitions.min_level());
     }
@@ -147,8 +148,10 @@ fn pause(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
     }
 
     for journey in catalog.journeys.iter_mut().filter(|j| !j.deleted) {
-        let is_running =
-            matches!(state_from(journey.state), JourneyState::Active | JourneyState::Draining);
+        let is_running = matches!(
+            journey_state_from_proto(journey.state),
+            JourneyState::Active | JourneyState::Draining
+        );
         let later = stops
             .journeys
             .iter()
@@ -156,7 +159,7 @@ fn pause(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
         if let Some(later) =
             later.filter(|later| is_running && (later.deleted || later.state != journey.state))
         {
-            let what = match state_from(later.state) {
+            let what = match journey_state_from_proto(later.state) {
                 _ if later.deleted => "deleted",
                 _ if later.entries_wait => "paused",
                 JourneyState::Draining => "draining",

@@ -19,9 +19,9 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 
 /// The timeout for pausing a shard's merges. The other shards' merges wait meanwhile.
-const PAUSE_WITHIN: Duration = Duration::from_secs(2);
+const MERGE_PAUSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The maximum number of address assignments in one request.
-const CHOICES_PAGE: usize = 16_384;
+const MAX_CHOICES_PER_REQUEST: usize = 16_384;
 
 /// Computes a batch's updated record from the committed catalog, or returns `None` to leave it
 /// unchanged.
@@ -39,8 +39,8 @@ pub trait Cluster: Sync {
         request: BatchRequest,
         within: Duration,
     ) -> BoxFuture<'_, Result<BatchAnswer, String>>;
-    /// Each shard's [address assignments](super::once::choose), if the batch's broadcast goes to
-    /// each address once.
+    /// Each shard's [address assignments](super::once::assign_addresses), if the batch's broadcast
+    /// goes to each address once.
     fn choices<'a>(
         &'a self,
         _batch: &'a CatalogBatch,
@@ -81,7 +81,7 @@ async fn ask_all(
 }
 
 /// Changes a batch, unless its state or attempt has changed since it was read.
-async fn change(
+async fn update_batch(
     cluster: &dyn Cluster,
     read: &CatalogBatch,
     edit: impl Fn(&mut CatalogBatch, &CatalogState) + Sync,
@@ -113,26 +113,26 @@ pub async fn make_lists(cluster: &dyn Cluster) -> bool {
 /// Concurrent attempts must share the lock `turns`, because they pause the same merges and count
 /// against the same size limit on each shard.
 pub async fn make_list(cluster: &dyn Cluster, mut batch: CatalogBatch, turns: &Mutex<()>) -> bool {
-    let Err(why) = attempt(cluster, &mut batch, turns).await else {
+    let Err(why) = list_and_start(cluster, &mut batch, turns).await else {
         return true;
     };
     // The note is only a status message, so a failure to store it is ignored.
-    drop(change(cluster, &batch, |batch, _| batch.note.clone_from(&why)).await);
+    drop(update_batch(cluster, &batch, |batch, _| batch.note.clone_from(&why)).await);
     false
 }
 
 /// Asks every shard to list the batch's executions, then starts the batch. Merges move executions
 /// between shards, so they are paused meanwhile, and the attempt fails if one advances anyway. No
 /// execution is therefore missed or listed twice.
-async fn attempt(
+async fn list_and_start(
     cluster: &dyn Cluster,
     batch: &mut CatalogBatch,
     turns: &Mutex<()>,
 ) -> Result<(), String> {
     let turn = turns.lock().await;
     let number = batch.number;
-    ask_all(cluster, number, Step::Ready(true), limits::DEADLINE).await?;
-    if !change(cluster, batch, |batch, _| batch.attempt += 1).await? {
+    ask_all(cluster, number, Step::Ready(true), limits::DEFAULT_REQUEST_DEADLINE).await?;
+    if !update_batch(cluster, batch, |batch, _| batch.attempt += 1).await? {
         return Ok(());
     }
     batch.attempt += 1;
@@ -146,9 +146,9 @@ async fn attempt(
     let paused = may_merge(&cluster.catalog());
     let mut before = Vec::new();
     if paused {
-        let answers = ask_all(cluster, number, Step::Pause(true), PAUSE_WITHIN).await;
+        let answers = ask_all(cluster, number, Step::Pause(true), MERGE_PAUSE_TIMEOUT).await;
         if answers.is_err() {
-            ask_each(cluster, number, Step::Resume(true), PAUSE_WITHIN).await;
+            ask_each(cluster, number, Step::Resume(true), MERGE_PAUSE_TIMEOUT).await;
         }
         before = answers?;
     }
@@ -158,17 +158,17 @@ async fn attempt(
         paused,
         moving: before.iter().flat_map(|a| a.moving.clone()).collect(),
     });
-    let lists = ask_all(cluster, number, list, limits::DEADLINE_MAX).await?;
+    let lists = ask_all(cluster, number, list, limits::MAX_REQUEST_DEADLINE).await?;
     let mut compared = before.iter().zip(&lists);
     if compared.any(|(before, list)| !list.too_many && before.merge_steps != list.merge_steps) {
         return Err("customers were merged during the listing, so it is being repeated".into());
     }
 
     let total: u64 = lists.iter().map(|list| list.total).sum();
-    let failure = if total > limits::BATCH_EXECUTIONS && enrolment(batch).is_none() {
+    let failure = if total > limits::MAX_EXECUTIONS_PER_BATCH && enrolment(batch).is_none() {
         Some(format!(
             "{total} executions match, but a batch can have at most {}; narrow the filter",
-            limits::BATCH_EXECUTIONS
+            limits::MAX_EXECUTIONS_PER_BATCH
         ))
     } else {
         let is_full = lists.iter().any(|list| list.too_many);
@@ -201,20 +201,20 @@ async fn attempt(
             }
         }
     };
-    change(cluster, batch, seal).await.map(drop)
+    update_batch(cluster, batch, seal).await.map(drop)
 }
 
 /// Deduplicates the batch's addresses, and sends each shard its part of the result in pages.
 async fn send_duplicates(cluster: &dyn Cluster, batch: &CatalogBatch) -> Result<(), String> {
     for (shard, choices) in (0..).zip(cluster.choices(batch).await?) {
-        for page in choices.chunks(CHOICES_PAGE) {
+        for page in choices.chunks(MAX_CHOICES_PER_REQUEST) {
             let duplicates = BatchDuplicates { attempt: batch.attempt, records: page.to_vec() };
             let request = BatchRequest {
                 shard,
                 batch: batch.number,
                 step: Some(Step::Duplicates(duplicates)),
             };
-            cluster.ask(request, limits::DEADLINE).await?;
+            cluster.ask(request, limits::DEFAULT_REQUEST_DEADLINE).await?;
         }
     }
     Ok(())
@@ -230,13 +230,13 @@ fn enrolment_failure(batch: &CatalogBatch, state: &CatalogState, total: u64) -> 
     {
         return Some(format!("audience {audience} has been deleted"));
     }
-    excess(&recipients.name(), total, enrol.at_most, state.cluster.level)
+    member_limit_error(&recipients.name(), total, enrol.at_most, state.cluster.level)
 }
 
 /// Returns an error message if `members` exceeds the user's `at_most`, or the limit that applies
 /// until the cluster's upgrade is finished.
-pub fn excess(list: &str, members: u64, at_most: u64, level: u32) -> Option<String> {
-    let why = match limits::BATCH_EXECUTIONS {
+pub fn member_limit_error(list: &str, members: u64, at_most: u64, level: u32) -> Option<String> {
+    let why = match limits::MAX_EXECUTIONS_PER_BATCH {
         most if members > most && !Feature::CompactBroadcasts.is_available_at(level) => {
             format!("but a list can have at most {most} until the cluster's upgrade is finished")
         }
@@ -263,7 +263,7 @@ pub async fn finish(cluster: &dyn Cluster) -> bool {
         }
         let request =
             BatchRequest { shard: shard.into(), batch: 0, step: Some(Step::Progress(true)) };
-        let Ok(answer) = cluster.ask(request, limits::DEADLINE).await else {
+        let Ok(answer) = cluster.ask(request, limits::DEFAULT_REQUEST_DEADLINE).await else {
             return true;
         };
         finished.retain_mut(|(batch, reasons)| {
@@ -289,7 +289,7 @@ pub async fn finish(cluster: &dyn Cluster) -> bool {
             batch.reasons.clone_from(&reasons);
         };
         // A failure is ignored, because the next round tries again.
-        drop(change(cluster, batch, conclude).await);
+        drop(update_batch(cluster, batch, conclude).await);
     }
     is_at_work
 }
@@ -300,9 +300,9 @@ mod tests {
     use futures::FutureExt;
 
     /// A cluster in which comparing the addresses of batch 1 never ends.
-    struct Scanning;
+    struct StalledCluster;
 
-    impl Cluster for Scanning {
+    impl Cluster for StalledCluster {
         fn shards(&self) -> u16 {
             1
         }
@@ -335,16 +335,16 @@ mod tests {
     fn a_batch_is_listed_while_another_compares_addresses() {
         let turns = Mutex::new(());
         let batch = |number: u64| CatalogBatch { number, ..CatalogBatch::default() };
-        let mut large = Box::pin(make_list(&Scanning, batch(1), &turns));
+        let mut large = Box::pin(make_list(&StalledCluster, batch(1), &turns));
         assert_eq!(large.as_mut().now_or_never(), None);
-        let small = make_list(&Scanning, batch(2), &turns);
+        let small = make_list(&StalledCluster, batch(2), &turns);
         assert_eq!(small.now_or_never(), Some(true));
     }
 
     #[test]
     fn with_compact_lists_only_the_users_maximum_limits_an_enrolment() {
-        assert!(excess("all", 1_000_001, u64::MAX, 9).is_some());
-        assert!(excess("all", 10_000_000, 10_000_000, 10).is_none());
-        assert!(excess("all", 10_000_001, 10_000_000, 10).is_some());
+        assert!(member_limit_error("all", 1_000_001, u64::MAX, 9).is_some());
+        assert!(member_limit_error("all", 10_000_000, 10_000_000, 10).is_none());
+        assert!(member_limit_error("all", 10_000_001, 10_000_000, 10).is_some());
     }
 }

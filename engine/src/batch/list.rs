@@ -14,10 +14,10 @@ pub(super) const PAGE_ENTRIES: usize = 4_096;
 const ENTRY_BYTES: usize = 28;
 /// The size of an entry in a compact list, which enrolments use. Such an entry is only the hash of
 /// the customer's record.
-const COMPACT_BYTES: usize = 8;
+const COMPACT_ENTRY_BYTES: usize = 8;
 /// The most distinct reasons in one list, because each result is stored as a one-byte index into
 /// them. Results with further reasons keep only their outcome.
-const REASONS: usize = 240;
+const MAX_DISTINCT_REASONS: usize = 240;
 
 /// A listed execution. It is stored as four big-endian numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,7 +37,7 @@ impl Entry {
 }
 
 fn entry_bytes(head: &BatchListHead) -> usize {
-    if head.compact { COMPACT_BYTES } else { ENTRY_BYTES }
+    if head.compact { COMPACT_ENTRY_BYTES } else { ENTRY_BYTES }
 }
 
 /// The size of a list's entries and results.
@@ -61,7 +61,7 @@ pub(super) fn encode(head: &BatchListHead, entries: &[Entry]) -> Bytes {
 }
 
 fn decode(mut bytes: &[u8]) -> Entry {
-    if bytes.len() == COMPACT_BYTES {
+    if bytes.len() == COMPACT_ENTRY_BYTES {
         return Entry::member(bytes.get_u64());
     }
     Entry {
@@ -84,7 +84,7 @@ pub struct List {
     results: Bytes,
     reasons: Vec<BatchReason>,
     /// For a broadcast that goes to each address once, which records were chosen to receive it; see
-    /// [`super::once::choose`].
+    /// [`super::once::assign_addresses`].
     pub choices: Arc<BTreeSet<u64>>,
 }
 
@@ -140,7 +140,7 @@ impl List {
         });
         let within = self.pages.get(page).map_or(0, |page| {
             if self.head.compact {
-                page.as_chunks::<COMPACT_BYTES>().0.partition_point(|bytes| is_before(bytes))
+                page.as_chunks::<COMPACT_ENTRY_BYTES>().0.partition_point(|bytes| is_before(bytes))
             } else {
                 page.as_chunks::<ENTRY_BYTES>().0.partition_point(|bytes| is_before(bytes))
             }
@@ -198,7 +198,7 @@ impl List {
         let find = |reasons: &[BatchReason], verdict: &BatchVerdict| {
             reasons.iter().position(|r| r.outcome == verdict.outcome && r.reason == verdict.reason)
         };
-        if self.reasons.len() >= REASONS && find(&self.reasons, &verdict).is_none() {
+        if self.reasons.len() >= MAX_DISTINCT_REASONS && find(&self.reasons, &verdict).is_none() {
             verdict.reason.clear();
         }
         let index = find(&self.reasons, &verdict).unwrap_or(self.reasons.len());
@@ -216,9 +216,9 @@ impl List {
 
 /// A shard's lists, by batch number.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Lists(BTreeMap<u64, List>);
+pub struct BatchLists(BTreeMap<u64, List>);
 
-impl Lists {
+impl BatchLists {
     pub fn get(&self, batch: u64) -> Option<&List> {
         self.0.get(&batch)
     }
@@ -255,7 +255,7 @@ impl Lists {
     }
 
     /// Passes the canonical bytes of the lists to a hasher. Adds nothing if the shard has no lists.
-    pub(crate) fn hashed(&self, mut update: impl FnMut(&[u8])) {
+    pub(crate) fn hash_into(&self, mut update: impl FnMut(&[u8])) {
         for list in self.to_stored() {
             update(&list.encode_to_vec());
         }
@@ -273,7 +273,7 @@ impl Lists {
         lists.collect()
     }
 
-    pub(crate) fn from_stored(lists: Vec<stored::BatchList>) -> Lists {
+    pub(crate) fn from_stored(lists: Vec<stored::BatchList>) -> BatchLists {
         let lists = lists.into_iter().map(|stored| {
             let list = List {
                 head: stored.head.unwrap_or_default(),
@@ -284,7 +284,7 @@ impl Lists {
             };
             (stored.batch, list)
         });
-        Lists(lists.collect())
+        BatchLists(lists.collect())
     }
 }
 
@@ -299,7 +299,7 @@ mod tests {
         Entry { record: customer + 1, execution: ExecutionId { customer, slot, run } }
     }
 
-    fn apply(lists: &mut Lists, step: Step) {
+    fn apply(lists: &mut BatchLists, step: Step) {
         let step = Some(step);
         lists.apply(stored::BatchStep { batch: 1, step });
     }
@@ -320,7 +320,7 @@ mod tests {
 
     #[test]
     fn only_the_first_scan_of_the_latest_attempt_counts() {
-        let mut lists = Lists::default();
+        let mut lists = BatchLists::default();
         let old = pages(1, 1, 5_000);
         let new = pages(2, 2, 4_100);
         let twin = pages(2, 3, 4_200);
@@ -337,7 +337,7 @@ mod tests {
 
     #[test]
     fn done_entries_are_found_on_any_page() {
-        let mut lists = Lists::default();
+        let mut lists = BatchLists::default();
         for page in pages(1, 1, 9_000) {
             apply(&mut lists, page);
         }
@@ -363,9 +363,9 @@ mod tests {
     fn a_compact_list_holds_millions_of_members_and_its_choices() {
         let head =
             BatchListHead { attempt: 2, total: 2_500_000, compact: true, ..Default::default() };
-        assert!(size(&head) <= crate::limits::BATCH_SHARD_BYTES);
+        assert!(size(&head) <= crate::limits::MAX_BATCH_LIST_BYTES_PER_SHARD);
         let members = Vec::from_iter((0..head.total).map(|n| Entry::member(2 * n)));
-        let mut lists = Lists::default();
+        let mut lists = BatchLists::default();
         for (number, page) in (0..).zip(members.chunks(PAGE_ENTRIES)) {
             let entries = encode(&head, page);
             let head = Some(head);
@@ -374,7 +374,7 @@ mod tests {
         for (attempt, records) in [(1, vec![2]), (2, vec![4, 8]), (2, vec![8])] {
             apply(&mut lists, Step::Duplicates(stored::BatchDuplicates { attempt, records }));
         }
-        let lists = Lists::from_stored(lists.to_stored());
+        let lists = BatchLists::from_stored(lists.to_stored());
         let list = lists.get(1).unwrap();
         assert!(list.is_complete() && list.choices.iter().eq(&[4, 8]));
         assert!(list.entries(2_490_000).eq(members[2_490_000..].iter().copied()));
@@ -385,7 +385,7 @@ mod tests {
 
     #[test]
     fn repeated_batch_results_count_once_and_excess_reasons_are_dropped() {
-        let mut lists = Lists::default();
+        let mut lists = BatchLists::default();
         apply(&mut lists, pages(1, 1, 1_000).remove(0));
         let refused = |n| BatchVerdict {
             outcome: BatchOutcome::Refused.into(),
@@ -398,7 +398,7 @@ mod tests {
         apply(&mut lists, first.clone());
         apply(&mut lists, first);
         apply(&mut lists, results(300, vec![refused(0)], true));
-        let lists = Lists::from_stored(lists.to_stored());
+        let lists = BatchLists::from_stored(lists.to_stored());
         let list = lists.get(1).unwrap();
         assert_eq!(list.result(299), (BatchOutcome::Refused, ""));
         assert_eq!(list.result(300), (BatchOutcome::Refused, "reason 0"));

@@ -7,7 +7,7 @@
 
 use super::list::Entry;
 use crate::shard::leader::context::ShardContext;
-use sojourn_journey::customers::activity::{Activity, MARK_SHIFT};
+use sojourn_journey::customers::activity::{Activity, BATCH_NUMBER_SHIFT};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_proto::v1::BatchOutcome;
@@ -16,23 +16,23 @@ const OUTCOMES: [BatchOutcome; 3] =
     [BatchOutcome::Done, BatchOutcome::Skipped, BatchOutcome::Refused];
 const OUTCOME_MASK: u64 = 0b11;
 /// The first batch number that does not fit in a mark.
-const BATCH_LIMIT: u64 = 1 << 28;
+const BATCH_NUMBER_LIMIT: u64 = 1 << 28;
 
 /// What a batch's mark refers to: an execution, a customer or an address.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Subject(u64);
+pub(crate) struct MarkSubject(u64);
 
-impl Subject {
-    pub fn execution(batch: u64, id: ExecutionId) -> Subject {
-        Subject::hashed(batch, xxhash_rust::xxh3::xxh3_64(id.to_string().as_bytes()))
+impl MarkSubject {
+    pub fn execution(batch: u64, id: ExecutionId) -> MarkSubject {
+        MarkSubject::from_hash(batch, xxhash_rust::xxh3::xxh3_64(id.to_string().as_bytes()))
     }
 
-    pub fn hashed(batch: u64, hash: u64) -> Subject {
-        Subject((batch << MARK_SHIFT) | ((hash >> 28) & !OUTCOME_MASK))
+    pub fn from_hash(batch: u64, hash: u64) -> MarkSubject {
+        MarkSubject((batch << BATCH_NUMBER_SHIFT) | ((hash >> 28) & !OUTCOME_MASK))
     }
 
-    pub fn customer(batch: u64) -> Subject {
-        Subject(batch << MARK_SHIFT)
+    pub fn customer(batch: u64) -> MarkSubject {
+        MarkSubject(batch << BATCH_NUMBER_SHIFT)
     }
 
     /// The mark that records an outcome for this subject.
@@ -43,7 +43,7 @@ impl Subject {
 
     /// The mark for an execution that the batch affected indirectly, for example through a signal
     /// sent for another of the customer's executions.
-    pub fn reached(self) -> u64 {
+    pub fn indirect_mark(self) -> u64 {
         self.0 | OUTCOME_MASK
     }
 
@@ -57,10 +57,12 @@ impl Subject {
 
 /// Copies batch marks from the execution `from` to `to`, which has taken over its hold, so that
 /// filters by batch select both.
-pub(crate) fn pass_on(customer: &mut Customer, from: ExecutionId, to: ExecutionId) {
+pub(crate) fn copy_marks(customer: &mut Customer, from: ExecutionId, to: ExecutionId) {
     let marks = customer.activity.batches.iter().filter_map(|&mark| {
-        let [old, new] = [from, to].map(|id| Subject::execution(mark >> MARK_SHIFT, id));
-        (mark == old.mark(BatchOutcome::Done) || mark == old.reached()).then(|| new.reached())
+        let [old, new] =
+            [from, to].map(|id| MarkSubject::execution(mark >> BATCH_NUMBER_SHIFT, id));
+        (mark == old.mark(BatchOutcome::Done) || mark == old.indirect_mark())
+            .then(|| new.indirect_mark())
     });
     let passed = Activity { batches: marks.collect(), ..Activity::default() };
     customer.activity.merge(&passed);
@@ -78,9 +80,9 @@ pub fn was_changed_by(
     (record, customer): (u64, &Customer),
     execution: ExecutionId,
 ) -> bool {
-    batches.iter().filter(|batch| **batch < BATCH_LIMIT).any(|&batch| {
-        let subject = Subject::execution(batch, execution);
-        let marks = [subject.mark(BatchOutcome::Done), subject.reached()];
+    batches.iter().filter(|batch| **batch < BATCH_NUMBER_LIMIT).any(|&batch| {
+        let subject = MarkSubject::execution(batch, execution);
+        let marks = [subject.mark(BatchOutcome::Done), subject.indirect_mark()];
         marks.iter().any(|mark| customer.activity.batches.contains(mark)) || {
             let state = context.state.lock();
             let list = state.batches.get(batch);

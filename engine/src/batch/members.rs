@@ -5,14 +5,14 @@
 //! have processed them ([`super::mark`]).
 
 use super::list::Entry;
-use super::recipients::{Choice, Recipients};
+use super::recipients::{RecipientVerdict, Recipients};
 use super::selection::SOURCE;
 use crate::audience;
-use crate::convert::value::identifier_to;
+use crate::convert::value::identifier_to_proto;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
-use sojourn_journey::customers::audience::Key;
+use sojourn_journey::customers::audience::AudienceKey;
 use sojourn_journey::customers::broadcast::ENROLLED;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
@@ -20,14 +20,14 @@ use sojourn_proto::v1;
 use tokio::time::Instant;
 
 /// How many customer hashes are scanned between deadline checks.
-const PAGE: usize = 1_024;
-/// Like [`PAGE`], for a resend, which also reads each member's history.
-const HISTORY_PAGE: usize = 64;
+const CUSTOMERS_PER_PAGE: usize = 1_024;
+/// Like [`CUSTOMERS_PER_PAGE`], for a resend, which also reads each member's history.
+const RESEND_CUSTOMERS_PER_PAGE: usize = 64;
 
 /// An audience's number of members on this shard; `None` until the shard has computed `revision`.
 pub fn count(context: &ShardContext, workspace: &str, name: &str, revision: u64) -> Option<u64> {
     let summary = audience::summary(context, workspace);
-    let members = summary.members.get(&Key::of(name)).copied();
+    let members = summary.members.get(&AudienceKey::from_name(name)).copied();
     (summary.computed >= revision).then(|| members.unwrap_or(0))
 }
 
@@ -65,9 +65,9 @@ pub fn visit(
     (workspace, recipients): (&str, Recipients<'_>),
     mut from: u64,
     until: Instant,
-    mut visit: impl FnMut(u64, &CustomerState, Choice) -> Result<(), ReadError>,
+    mut visit: impl FnMut(u64, &CustomerState, RecipientVerdict) -> Result<(), ReadError>,
 ) -> Result<Option<u64>, String> {
-    let page = if recipients.is_resend() { HISTORY_PAGE } else { PAGE };
+    let page = if recipients.is_resend() { RESEND_CUSTOMERS_PER_PAGE } else { CUSTOMERS_PER_PAGE };
     loop {
         let now = context.env.clock.now();
         let scanned = audience::scan(context, workspace, from, page, &mut |hash, record| {
@@ -92,7 +92,7 @@ pub(super) fn list(
 ) -> Result<Vec<Entry>, String> {
     let revision = ready_revision(context, workspace, recipients)?;
     let scan = |from: u64, found: &mut Vec<u64>| {
-        let add = |record: u64, _: &CustomerState, choice: Choice| {
+        let add = |record: u64, _: &CustomerState, choice: RecipientVerdict| {
             found.extend(choice.is_listed.then_some(record));
             Ok(())
         };
@@ -119,7 +119,7 @@ pub fn entry_signal(batch: u64, audience: &str, key: &Identifier, due: Option<Ti
         id: format!("batch/{batch}"),
         source: SOURCE.to_owned(),
         r#type: ENROLLED.to_owned(),
-        identifiers: vec![identifier_to(key)],
+        identifiers: vec![identifier_to_proto(key)],
         data: data.to_string().into(),
         ..v1::Signal::default()
     }

@@ -2,14 +2,14 @@
 //! enters only with the address that it was assigned. Its email then goes only to an assigned
 //! address, so no merge or address change can add a copy.
 
-use super::mark::Subject;
+use super::mark::MarkSubject;
 use crate::actions::gate::email_address;
 use crate::catalog::WorkspaceView;
 use crate::catalog::address::normalize;
 use sojourn_journey::customers::broadcast::{
-    CHANGED_RECIPIENT, SHARED_ADDRESS, journey_name, of_journey,
+    CHANGED_RECIPIENT, SHARED_ADDRESS, broadcast_of_journey, journey_name,
 };
-use sojourn_journey::customers::contact::reader::bare;
+use sojourn_journey::customers::contact::reader::strip_display_name;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Execution;
@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Set in the two flag bits of an [`address_hash`] if nobody may get the email at that address.
-pub const BARRED: u64 = 0b11;
+pub const BARRED_ADDRESS_FLAGS: u64 = 0b11;
 
 /// Whether a broadcast goes to each address once.
 pub fn is_once_per_address(broadcast: &CatalogBroadcast) -> bool {
@@ -33,40 +33,41 @@ pub fn address_hash(customer: &Customer) -> Option<u64> {
     email_address(customer).map(|address| xxh3_64(address.as_bytes()) << 2)
 }
 
-/// The [`Subject`] of the batch mark for a customer's current address, if the broadcast goes to
+/// The [`MarkSubject`] of the batch mark for a customer's current address, if the broadcast goes to
 /// each address once. The member who gets the email has it marked as done.
-pub(crate) fn subject(broadcast: &CatalogBroadcast, customer: &Customer) -> Option<Subject> {
+pub(crate) fn subject(broadcast: &CatalogBroadcast, customer: &Customer) -> Option<MarkSubject> {
     let address = is_once_per_address(broadcast).then(|| address_hash(customer))??;
-    Some(Subject::hashed(broadcast.batch, address))
+    Some(MarkSubject::from_hash(broadcast.batch, address))
 }
 
 /// Whether a recipient now has an address that none of their records was assigned.
 ///
 /// The execution knows its own address. Marks add those of merged members, so losing a mark can
 /// never cause a second copy.
-pub(crate) fn has_moved(
+pub(crate) fn has_unassigned_address(
     broadcast: &CatalogBroadcast,
     customer: &Customer,
     execution: &Execution,
 ) -> bool {
-    let is_marked = |subject: Subject| subject.outcome(customer) == Some(BatchOutcome::Done);
+    let is_marked = |subject: MarkSubject| subject.outcome(customer) == Some(BatchOutcome::Done);
     if subject(broadcast, customer).is_none_or(is_marked) {
         return false;
     }
     let entered = execution.entry_address();
-    entered.and_then(|address| normalize(bare(address)).ok()) != email_address(customer)
+    entered.and_then(|address| normalize(strip_display_name(address)).ok())
+        != email_address(customer)
 }
 
 pub(super) fn has_entered(broadcast: &CatalogBroadcast, customer: &Customer) -> bool {
     let journey = journey_name(&broadcast.name);
     customer.runs.iter().any(|run| run.journey == journey)
-        || customer.archived(broadcast.batch, &journey).is_some()
+        || customer.archived_execution(broadcast.batch, &journey).is_some()
 }
 
 /// Whether an audience selects people who missed or ignored an earlier email, and this customer
 /// fails that condition or entered the broadcast that it names. Other customers with the same
 /// address would otherwise seem to have missed the email.
-pub(super) fn follows_up(
+pub(super) fn fails_follow_up_condition(
     space: &WorkspaceView,
     audience: &str,
     customer: &Customer,
@@ -78,7 +79,7 @@ pub(super) fn follows_up(
     if saved.audience.rules_out_by_email(customer, now) {
         return true;
     }
-    saved.audience.when.negated_texts().into_iter().any(|name| match of_journey(name) {
+    saved.audience.when.negated_texts().into_iter().any(|name| match broadcast_of_journey(name) {
         Some(name) => space.broadcasts.get(name).is_some_and(|one| has_entered(one, customer)),
         None => space.broadcasts.values().any(|one| {
             one.content.iter().any(|content| content.template == name) && has_entered(one, customer)
@@ -94,7 +95,7 @@ fn claim(record: u64, address: u64) -> u64 {
 
 /// Assigns each address to one member, preferring a member who may get the email. For each shard,
 /// returns the `claim` of every chosen member and the plain record hash of every other member.
-pub fn choose(reviews: Vec<BatchAnswer>) -> Vec<Vec<u64>> {
+pub fn assign_addresses(reviews: Vec<BatchAnswer>) -> Vec<Vec<u64>> {
     let mut choices = vec![Vec::new(); reviews.len()];
     let mut members: Vec<(u64, u64, usize)> = Vec::new();
     for (shard, review) in reviews.into_iter().enumerate() {
@@ -103,8 +104,11 @@ pub fn choose(reviews: Vec<BatchAnswer>) -> Vec<Vec<u64>> {
     }
     members.sort_unstable();
     for sharing in members.chunk_by(|a, b| a.0 >> 2 == b.0 >> 2) {
-        let mut is_taken = sharing.iter().any(|one| one.0 & BARRED == BARRED);
-        for &(address, record, shard) in sharing.iter().filter(|one| one.0 & BARRED != BARRED) {
+        let mut is_taken =
+            sharing.iter().any(|one| one.0 & BARRED_ADDRESS_FLAGS == BARRED_ADDRESS_FLAGS);
+        for &(address, record, shard) in
+            sharing.iter().filter(|one| one.0 & BARRED_ADDRESS_FLAGS != BARRED_ADDRESS_FLAGS)
+        {
             choices[shard].push(if is_taken { record } else { claim(record, address) });
             is_taken = true;
         }
@@ -113,11 +117,13 @@ pub fn choose(reviews: Vec<BatchAnswer>) -> Vec<Vec<u64>> {
 }
 
 /// The number of eligible members who get no email because another customer shares their address.
-pub fn surplus(mut addresses: Vec<u64>) -> usize {
+pub fn count_duplicates(mut addresses: Vec<u64>) -> usize {
     addresses.sort_unstable();
     let of_address = |sharing: &[u64]| {
         let reached = sharing.iter().filter(|one| **one & 1 == 0).count();
-        reached.saturating_sub(usize::from(sharing.iter().all(|one| one & BARRED != BARRED)))
+        reached.saturating_sub(usize::from(
+            sharing.iter().all(|one| one & BARRED_ADDRESS_FLAGS != BARRED_ADDRESS_FLAGS),
+        ))
     };
     addresses.chunk_by(|a, b| a >> 2 == b >> 2).map(of_address).sum()
 }
@@ -149,7 +155,7 @@ mod tests {
             records,
             ..BatchAnswer::default()
         };
-        let shards = choose(vec![
+        let shards = assign_addresses(vec![
             review(vec![x | 1, y], vec![excluded, other]),
             review(vec![x], vec![chosen]),
         ]);

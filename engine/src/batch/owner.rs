@@ -8,7 +8,7 @@ use super::{commit, members, once};
 use crate::backup::export::pause_merges;
 use crate::catalog::View;
 use crate::catalog::batches::enrolment;
-use crate::convert::value::identifier_to;
+use crate::convert::value::identifier_to_proto;
 use crate::limits;
 use crate::owner::Shard;
 use crate::shard::leader::context::ShardContext;
@@ -46,7 +46,7 @@ pub async fn answer(
             {
                 let view = context.view();
                 let recipients =
-                    Recipients::of_batch(view.workspace_or_empty(&batch.workspace), enrol);
+                    Recipients::for_batch(view.workspace_or_empty(&batch.workspace), enrol);
                 members::ready_revision(context, &batch.workspace, recipients)?;
             }
         }
@@ -55,7 +55,7 @@ pub async fn answer(
         }
         Step::Pause(_) => {
             answer.merge_steps = pause_merges(shard).await;
-            answer.moving = moving(context).map_err(|error| error.to_string())?;
+            answer.moving = executions_being_merged(context).map_err(|error| error.to_string())?;
         }
         Step::Resume(_) => context.merges.resume(),
         Step::List(wanted) => return make_list(shard, batch, wanted, scans, until).await,
@@ -75,8 +75,8 @@ pub async fn answer(
 }
 
 async fn wait_for_batch(context: &ShardContext, batch: u64, until: Instant) -> Result<(), String> {
-    let mut views = context.decides_with();
-    while context.view().batches.last() < batch {
+    let mut views = context.watch_catalog_position();
+    while context.view().batches.last_number() < batch {
         if !matches!(tokio::time::timeout_at(until, views.changed()).await, Ok(Ok(()))) {
             return Err("it has not received the batch yet".to_owned());
         }
@@ -85,7 +85,9 @@ async fn wait_for_batch(context: &ShardContext, batch: u64, until: Instant) -> R
 }
 
 /// The executions that unfinished merges are moving out of this shard's records.
-fn moving(context: &ShardContext) -> Result<Vec<stored::MovingExecution>, ReadError> {
+fn executions_being_merged(
+    context: &ShardContext,
+) -> Result<Vec<stored::MovingExecution>, ReadError> {
     let due: Vec<_> = {
         let state = context.state.lock();
         // A record that is frozen for a merge is always due immediately. Filter by due time first,
@@ -139,7 +141,7 @@ async fn make_list(
             .filter(|(other, _)| *other != batch)
             .map(|(other, list)| full_size(&view, other, &list.head))
             .sum();
-        (Snapshot::of(&state), state.merge_steps, others)
+        (Snapshot::capture(&state), state.merge_steps, others)
     };
     if wanted.paused {
         context.merges.resume();
@@ -158,7 +160,7 @@ async fn make_list(
         compact: is_enrolment && context.has(Feature::CompactBroadcasts),
         total: entries.len() as u64,
     };
-    if full_size(&view, batch, &head) + others > limits::BATCH_SHARD_BYTES {
+    if full_size(&view, batch, &head) + others > limits::MAX_BATCH_LIST_BYTES_PER_SHARD {
         return Ok(BatchAnswer {
             too_many: true,
             total: entries.len() as u64,
@@ -209,10 +211,10 @@ async fn select(
         if let Operation::Enrol(enrol) = &selection.operation {
             // Stop before the deadline, so that the coordinator gets "still being listed" for the
             // batch's status rather than a timeout.
-            let until = until.checked_sub(limits::DEADLINE).unwrap_or(until);
+            let until = until.checked_sub(limits::DEFAULT_REQUEST_DEADLINE).unwrap_or(until);
             let view = context.view();
             let space = selection.workspace.as_str();
-            let recipients = Recipients::of_batch(view.workspace_or_empty(space), enrol);
+            let recipients = Recipients::for_batch(view.workspace_or_empty(space), enrol);
             return members::list(&context, batch, (space, recipients), until);
         }
 
@@ -268,7 +270,7 @@ fn results(
                 Some(_) => String::new(),
                 None => entry.execution.to_string(),
             },
-            customer: record.map(|known| identifier_to(&known.customer.key)),
+            customer: record.map(|known| identifier_to_proto(&known.customer.key)),
             outcome: outcome.into(),
             reason: reason.to_owned(),
         });

@@ -8,8 +8,8 @@ use crate::past::page;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
-use sojourn_journey::customers::audience::Key;
-use sojourn_journey::customers::broadcast::{journey_name, of_journey};
+use sojourn_journey::customers::audience::AudienceKey;
+use sojourn_journey::customers::broadcast::{broadcast_of_journey, journey_name};
 use sojourn_journey::customers::contact::EMAIL;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
@@ -29,7 +29,7 @@ pub struct Recipients<'a> {
 
 /// The result of testing one customer against [`Recipients`].
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Choice {
+pub struct RecipientVerdict {
     /// Whether the customer belongs on the list.
     pub is_listed: bool,
     /// Whether a once-per-address broadcast must avoid the customer's address, because they are
@@ -49,16 +49,16 @@ impl<'a> From<&'a BroadcastContent> for Recipients<'a> {
 }
 
 impl<'a> Recipients<'a> {
-    pub fn of(broadcast: &'a CatalogBroadcast) -> Self {
+    pub fn for_broadcast(broadcast: &'a CatalogBroadcast) -> Self {
         broadcast.content.as_ref().map(Self::from).unwrap_or_default()
     }
 
     /// The recipients of a broadcast or, without one, the members of an audience.
     pub fn new(audience: &'a str, broadcast: Option<&'a CatalogBroadcast>) -> Self {
-        broadcast.map_or(Recipients { audience, ..Self::default() }, Self::of)
+        broadcast.map_or(Recipients { audience, ..Self::default() }, Self::for_broadcast)
     }
 
-    pub(crate) fn of_batch(space: &'a WorkspaceView, enrol: &'a Enrol) -> Self {
+    pub(crate) fn for_batch(space: &'a WorkspaceView, enrol: &'a Enrol) -> Self {
         let broadcast = space.broadcasts.get(&enrol.broadcast);
         Self::new(&enrol.audience, broadcast.map(|broadcast| &**broadcast))
     }
@@ -89,14 +89,16 @@ impl<'a> Recipients<'a> {
             // reachable customers.
             customer.address(EMAIL).is_some()
         } else {
-            customer.audiences.is_member(Key::of(self.audience), now)
+            customer.audiences.is_member(AudienceKey::from_name(self.audience), now)
         }
     }
 
     /// Whether a customer is in an excluded audience. They are listed anyway, so that the results
     /// say why they got nothing.
     pub fn excludes(self, customer: &Customer, now: Time) -> bool {
-        self.exclude.iter().any(|name| customer.audiences.is_member(Key::of(name), now))
+        self.exclude
+            .iter()
+            .any(|name| customer.audiences.is_member(AudienceKey::from_name(name), now))
     }
 
     /// Whether this is a resend, for which each customer's history must be read.
@@ -111,9 +113,11 @@ impl<'a> Recipients<'a> {
         hash: u64,
         record: &CustomerState,
         now: Time,
-    ) -> Result<Choice, ReadError> {
-        let mut choice =
-            Choice { is_listed: self.is_member(&record.customer, now), bars_address: false };
+    ) -> Result<RecipientVerdict, ReadError> {
+        let mut choice = RecipientVerdict {
+            is_listed: self.is_member(&record.customer, now),
+            bars_address: false,
+        };
         let view = shard.view();
         let space = view.workspace_or_empty(&record.workspace);
         // A customer who opened the original blocks a resend to their address, even after leaving
@@ -121,13 +125,13 @@ impl<'a> Recipients<'a> {
         let original = space.broadcasts.get(self.resend_of);
         let has_entered = original.is_some_and(|one| once::has_entered(one, &record.customer));
         if self.is_resend() && (choice.is_listed || has_entered) {
-            let found = self.by_messages(space, stored_events(shard, hash, record)?);
+            let found = self.choose_for_resend(space, stored_events(shard, hash, record)?);
             choice.is_listed &= found.is_listed;
             choice.bars_address = found.bars_address;
         }
         choice.bars_address |= self.excludes(&record.customer, now);
-        choice.bars_address |=
-            !choice.is_listed && once::follows_up(space, self.audience, &record.customer, now);
+        choice.bars_address |= !choice.is_listed
+            && once::fails_follow_up_condition(space, self.audience, &record.customer, now);
         Ok(choice)
     }
 
@@ -142,15 +146,19 @@ impl<'a> Recipients<'a> {
             return Ok(true);
         }
         let events = all_events(shard, workspace, customer).await?;
-        Ok(self.by_messages(shard.view().workspace_or_empty(workspace), events).is_listed)
+        Ok(self.choose_for_resend(shard.view().workspace_or_empty(workspace), events).is_listed)
     }
 
     /// Decides from a customer's message events whether they get a resend. They do if the original
     /// was delivered, and they have reacted neither to it nor to any resend of the same email.
-    fn by_messages(self, space: &WorkspaceView, events: Vec<MessageEvent>) -> Choice {
+    fn choose_for_resend(
+        self,
+        space: &WorkspaceView,
+        events: Vec<MessageEvent>,
+    ) -> RecipientVerdict {
         let messages = fold(events);
         let original = journey_name(self.resend_of);
-        let first = first_send(space, self.resend_of);
+        let first = original_broadcast(space, self.resend_of);
         let was_read = |message: &MessageRecord| {
             let reactions = [
                 message.opened_at,
@@ -159,13 +167,14 @@ impl<'a> Recipients<'a> {
                 message.unsubscribed_at,
             ];
             reactions.iter().any(Option::is_some)
-                && of_journey(&message.journey).is_some_and(|name| first_send(space, name) == first)
+                && broadcast_of_journey(&message.journey)
+                    .is_some_and(|name| original_broadcast(space, name) == first)
         };
         let has_read = messages.iter().any(was_read);
         let was_delivered = messages
             .iter()
             .any(|one| one.journey == original && one.status() == MessageStatus::Sent);
-        Choice { is_listed: was_delivered && !has_read, bars_address: has_read }
+        RecipientVerdict { is_listed: was_delivered && !has_read, bars_address: has_read }
     }
 }
 
@@ -176,7 +185,7 @@ fn stored_events(
     hash: u64,
     record: &CustomerState,
 ) -> Result<Vec<MessageEvent>, ReadError> {
-    if record.customer.owned().count() > 1 {
+    if record.customer.owned_identifiers().count() > 1 {
         return Handle::current().block_on(all_events(shard, &record.workspace, &record.customer));
     }
     let mut events = Vec::new();
@@ -192,9 +201,9 @@ fn stored_events(
 
 /// The broadcast at the start of a chain of resends. A resend names an older broadcast, so the
 /// chain ends.
-fn first_send<'a>(space: &'a WorkspaceView, mut name: &'a str) -> &'a str {
+fn original_broadcast<'a>(space: &'a WorkspaceView, mut name: &'a str) -> &'a str {
     while let Some(broadcast) = space.broadcasts.get(name) {
-        match Recipients::of(broadcast).resend_of {
+        match Recipients::for_broadcast(broadcast).resend_of {
             "" => break,
             earlier => name = earlier,
         }

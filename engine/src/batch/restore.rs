@@ -1,7 +1,7 @@
 //! Pauses the batches of a restored cluster. Its shards and its catalog are from different moments,
 //! so a batch's record is first brought in line with the lists that the shards have.
 
-use super::list::Lists;
+use super::list::BatchLists;
 use crate::catalog::batches::has_ended;
 use sojourn_proto::stored::{CatalogBatch, CatalogBatches};
 use sojourn_proto::v1::BatchState;
@@ -9,11 +9,11 @@ use sojourn_proto::v1::BatchState;
 const NOTE: &str = "the batch was paused because the cluster was restored";
 
 /// Returns the batches of the restored catalog, given the lists of all restored shards.
-pub fn pause(stored: Option<CatalogBatches>, shards: &[Lists]) -> Option<CatalogBatches> {
+pub fn pause(stored: Option<CatalogBatches>, shards: &[BatchLists]) -> Option<CatalogBatches> {
     let mut stored = stored.unwrap_or_default();
     // A shard may know a batch that the restored catalog lacks. Never reuse its number, or the
     // customers that it processed would look as if the new batch had processed them too.
-    let listed = shards.iter().flat_map(Lists::iter);
+    let listed = shards.iter().flat_map(BatchLists::iter);
     stored.last = listed.map(|(batch, _)| batch).fold(stored.last, u64::max);
 
     for batch in stored.batches.iter_mut().filter(|b| !b.results_dropped) {
@@ -45,7 +45,7 @@ pub fn pause(stored: Option<CatalogBatches>, shards: &[Lists]) -> Option<Catalog
 }
 
 /// The number of executions without a result; `None` unless every shard has the batch's list.
-fn pending(batch: &CatalogBatch, shards: &[Lists]) -> Option<usize> {
+fn pending(batch: &CatalogBatch, shards: &[BatchLists]) -> Option<usize> {
     let lists = shards.iter().map(|lists| {
         let list = lists.get(batch.number)?;
         let counts = batch.total.is_some() && list.head.attempt == batch.attempt;

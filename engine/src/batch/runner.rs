@@ -5,9 +5,9 @@ use super::commit;
 use super::list::{Entry, List};
 use crate::catalog::View;
 use crate::limits;
-use crate::linking::{Answer, Pauses};
+use crate::linking::{Answer, JitteredBackoff};
 use crate::owner::Shard;
-use crate::request::{CustomerKey, Input, Reply, Responder};
+use crate::request::{CustomerInput, CustomerKey, Reply, Responder};
 use crate::shard::queries::read;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
@@ -20,19 +20,19 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 /// The most commands that are sent before their results are committed.
-const PAGE: usize = 256;
+const MAX_COMMANDS_PER_PAGE: usize = 256;
 /// The most commands of one list that are in flight.
-const IN_FLIGHT: usize = 32;
+const MAX_COMMANDS_IN_FLIGHT: usize = 32;
 /// Results are committed about this often, so that progress is visible even at low rates.
-const PAGE_TIME: Duration = Duration::from_secs(1);
+const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
 /// Commands that are due within this time are sent together. They then share a log entry, which
 /// costs a cluster several times as much as a command does.
-const TICK: Duration = Duration::from_millis(250);
+const GROUPING_WINDOW: Duration = Duration::from_millis(250);
 /// The most commands that are sent together, because a signal for the same shard waits behind them.
-const GROUP: u32 = 16;
+const MAX_COMMANDS_PER_GROUP: u32 = 16;
 /// The longest delay that the runner makes up for by sending faster than the batch's rate.
-const CATCH_UP: Duration = Duration::from_millis(500);
-const LONGEST_PAUSE: Duration = Duration::from_millis(500);
+const MAX_CATCH_UP_TIME: Duration = Duration::from_millis(500);
+const MAX_RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// The next step for one batch's list: send more commands, or delete the list.
 enum Task<'a> {
@@ -42,7 +42,7 @@ enum Task<'a> {
 
 fn task<'a>(view: &'a View, number: u64, list: &List) -> Option<Task<'a>> {
     let Some(batch) = view.batches.get(number) else {
-        return (number <= view.batches.last()).then_some(Task::Drop);
+        return (number <= view.batches.last_number()).then_some(Task::Drop);
     };
     match batch.state() {
         _ if batch.results_dropped => Some(Task::Drop),
@@ -57,7 +57,7 @@ fn task<'a>(view: &'a View, number: u64, list: &List) -> Option<Task<'a>> {
 
 /// Runs while this node owns the shard.
 pub(crate) async fn run(shard: &Shard) {
-    let mut views = shard.context.decides_with();
+    let mut views = shard.context.watch_catalog_position();
     let mut busy = BTreeSet::new();
     let mut working = FuturesUnordered::new();
     // Scans from an earlier leadership are out of date.
@@ -71,7 +71,7 @@ pub(crate) async fn run(shard: &Shard) {
         });
         for (number, list) in shard.context.state.lock().batches.iter() {
             if task(&view, number, list).is_some() && busy.insert(number) {
-                working.push(work(shard, number).map(move |()| number));
+                working.push(process_list(shard, number).map(move |()| number));
             }
         }
         tokio::select! {
@@ -83,11 +83,11 @@ pub(crate) async fn run(shard: &Shard) {
 }
 
 /// Processes one batch's list until it is finished, paused or deleted.
-async fn work(shard: &Shard, number: u64) {
+async fn process_list(shard: &Shard, number: u64) {
     // Commit an empty entry as a barrier. Results from this node's earlier leadership are applied
     // before it, so their commands are not sent again.
     let barrier = batch_step::Step::Results(stored::BatchResults::default());
-    insist(shard, number, barrier).await;
+    commit_with_retries(shard, number, barrier).await;
     let mut schedule: Option<Schedule> = None;
     loop {
         let view = shard.context.view();
@@ -104,14 +104,14 @@ async fn work(shard: &Shard, number: u64) {
                 batch_step::Step::Results(send_page(shard, batch, &list, schedule).await)
             }
         };
-        insist(shard, number, step).await;
+        commit_with_retries(shard, number, step).await;
     }
 }
 
 /// Retries a step until it is committed. A proposal that timed out may still be applied, so moving
 /// on to a different step would be unsafe.
-async fn insist(shard: &Shard, number: u64, step: batch_step::Step) {
-    let mut pauses = Pauses::up_to(LONGEST_PAUSE);
+async fn commit_with_retries(shard: &Shard, number: u64, step: batch_step::Step) {
+    let mut pauses = JitteredBackoff::up_to(MAX_RETRY_DELAY);
     while commit(shard, number, step.clone()).await.is_err() {
         pauses.wait().await;
     }
@@ -134,7 +134,7 @@ impl Schedule {
         // Multiples of the golden ratio spread any number of shards evenly, so that they do not all
         // send at once.
         let phase = (f64::from(shard) * 0.618_034).fract();
-        schedule.next += (interval * schedule.group()).mul_f64(phase);
+        schedule.next += (interval * schedule.group_size()).mul_f64(phase);
         schedule
     }
 
@@ -143,16 +143,16 @@ impl Schedule {
         (time.div_duration_f64(self.interval) as u32).max(1)
     }
 
-    fn group(&self) -> u32 {
-        self.count(TICK).min(GROUP)
+    fn group_size(&self) -> u32 {
+        self.count(GROUPING_WINDOW).min(MAX_COMMANDS_PER_GROUP)
     }
 
     /// The times at which to send the commands of the next page, which consists of whole groups.
     fn next_page(&mut self) -> Vec<Instant> {
-        let late = self.next.elapsed().saturating_sub(CATCH_UP);
+        let late = self.next.elapsed().saturating_sub(MAX_CATCH_UP_TIME);
         let start = self.next + late;
-        let group = self.group();
-        let size = self.count(PAGE_TIME).min(PAGE as u32) / group * group;
+        let group = self.group_size();
+        let size = self.count(COMMIT_INTERVAL).min(MAX_COMMANDS_PER_PAGE as u32) / group * group;
         self.next = start + self.interval * size;
         (0..size).map(|n| start + self.interval * (n - n % group)).collect()
     }
@@ -170,12 +170,16 @@ async fn send_page(
     // without committing the results. Customers no longer apply the command, and only report
     // whether they already have.
     let is_cancelled = batch.state() == BatchState::Cancelling;
-    let times = if is_cancelled { vec![Instant::now(); PAGE] } else { schedule.next_page() };
+    let times = if is_cancelled {
+        vec![Instant::now(); MAX_COMMANDS_PER_PAGE]
+    } else {
+        schedule.next_page()
+    };
     let page: Vec<(Entry, Instant)> = list.entries(list.position()).zip(times).collect();
     let size = page.len();
     let mut sent = futures::stream::iter(page)
         .map(|(entry, at)| send(shard, batch, entry, at))
-        .buffered(IN_FLIGHT);
+        .buffered(MAX_COMMANDS_IN_FLIGHT);
     let mut verdicts = Vec::with_capacity(size);
     while let Some(Some(verdict)) = sent.next().await {
         verdicts.push(verdict);
@@ -191,7 +195,7 @@ async fn send_page(
 /// Waits until `until` and returns true, or returns false as soon as the batch's state or rate
 /// changes.
 async fn wait_unless_changed(shard: &Shard, batch: &CatalogBatch, until: Instant) -> bool {
-    let mut views = shard.context.decides_with();
+    let mut views = shard.context.watch_catalog_position();
     loop {
         let view = shard.context.view();
         let now = view.batches.get(batch.number);
@@ -221,17 +225,17 @@ async fn send(
     entry: Entry,
     mut at: Instant,
 ) -> Option<BatchVerdict> {
-    let item = Arc::new(Input::BatchItem(stored::BatchItem {
+    let item = Arc::new(CustomerInput::BatchItem(stored::BatchItem {
         batch: batch.number,
         execution: entry.execution.to_string(),
     }));
 
     let mut moved_to = None;
-    let mut pauses = Pauses::up_to(LONGEST_PAUSE);
+    let mut pauses = JitteredBackoff::up_to(MAX_RETRY_DELAY);
     while wait_unless_changed(shard, batch, at).await {
         let reply = match (moved_to.clone(), shard.context.remote.records()) {
             (Some(record), Some(records)) => {
-                let until = Instant::now() + limits::DEADLINE;
+                let until = Instant::now() + limits::DEFAULT_REQUEST_DEADLINE;
                 records.ask(record, item.clone(), until).await
             }
             _ => ask_listed_record(shard, &batch.workspace, entry.record, &item).await,
@@ -257,12 +261,17 @@ async fn send(
 
 /// Sends a command to the record that had the execution when it was listed. There is no timeout,
 /// because a request that timed out could still be queued, and would race with its own retry.
-async fn ask_listed_record(shard: &Shard, workspace: &str, hash: u64, item: &Arc<Input>) -> Reply {
+async fn ask_listed_record(
+    shard: &Shard,
+    workspace: &str,
+    hash: u64,
+    item: &Arc<CustomerInput>,
+) -> Reply {
     if shard.history_full() {
         return Reply::Link(Answer::Busy);
     }
 
-    let here = shard.context.state.lock().here(hash);
+    let here = shard.context.state.lock().bucket_in_memory(hash);
     let bucket = match here {
         Ok(Some(bucket)) => bucket,
         Ok(None) | Err(_) => {
@@ -283,8 +292,8 @@ async fn ask_listed_record(shard: &Shard, workspace: &str, hash: u64, item: &Arc
     let record = CustomerKey::new(workspace, known.customer.key.clone());
     let (tx, reply) = oneshot::channel();
     let customers = &shard.customers;
-    if let Err(undelivered) = customers.submit_inner(record, item.clone(), Responder::once(tx)) {
-        undelivered.responder.give(undelivered.reply);
+    if let Err(undelivered) = customers.submit_internal(record, item.clone(), Responder::once(tx)) {
+        undelivered.responder.send(undelivered.reply);
     }
     reply.await.unwrap_or(Reply::NotOwner)
 }
@@ -300,7 +309,7 @@ mod tests {
             let interval = Duration::from_secs_f64(1.0 / per_second);
             let mut schedule = Schedule { rate: 1, interval, next: start };
             let pages = [schedule.next_page(), schedule.next_page()];
-            assert!(pages.iter().all(|page| (1..=PAGE).contains(&page.len())));
+            assert!(pages.iter().all(|page| (1..=MAX_COMMANDS_PER_PAGE).contains(&page.len())));
             let times = pages.concat();
             for (sent, together) in (0..).step_by(group).zip(times.chunk_by(|a, b| a == b)) {
                 assert_eq!(together.len(), group, "{per_second} per second");

@@ -3,12 +3,12 @@
 use super::list::Entry;
 use super::mark::was_changed_by;
 use crate::catalog::View;
-use crate::convert::event::status_from;
-use crate::convert::migration::migration_from;
+use crate::convert::event::status_from_proto;
+use crate::convert::migration::migration_from_proto;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::filter::Criteria;
 use crate::shard::queries::read::ReadError;
-use crate::shard::queries::read_visits::went;
+use crate::shard::queries::read_visits::path_matches;
 use crate::shard::replica::customer::Slot;
 use crate::shard::replica::state::ShardState;
 use sojourn_journey::customers::customer::Customer;
@@ -48,7 +48,9 @@ impl Operation {
             }
             Wire::Retry(retry) => CommandKind::RetryFailed { new_key: retry.new_key },
             Wire::Skip(_) => CommandKind::SkipFailed,
-            Wire::Migrate(migration) => CommandKind::Migrate(Box::new(migration_from(&migration))),
+            Wire::Migrate(migration) => {
+                CommandKind::Migrate(Box::new(migration_from_proto(&migration)))
+            }
             Wire::Signal(signal) => return Operation::Signal(signal),
             Wire::Enrol(enrol) => return Operation::Enrol(enrol),
         })
@@ -74,7 +76,7 @@ pub struct Snapshot(Vec<(u64, Slot)>);
 impl Snapshot {
     /// Takes a snapshot. This copies only pointers, so it is quick enough to run under the shard's
     /// lock.
-    pub fn of(state: &ShardState) -> Snapshot {
+    pub fn capture(state: &ShardState) -> Snapshot {
         let present = state.buckets.iter().filter(|(_, slot)| !matches!(slot, Slot::Evicted(..)));
         Snapshot(present.map(|(hash, slot)| (*hash, slot.clone())).collect())
     }
@@ -104,7 +106,7 @@ impl Selection {
             text => Some(Expression::parse(text).map_err(|refused| refused.message)?),
         };
         let statuses: Result<Vec<_>, _> =
-            wire.statuses.iter().map(|status| status_from(*status)).collect();
+            wire.statuses.iter().map(|status| status_from_proto(*status)).collect();
         let executions = batch.executions.iter().map(|id| id.parse::<ExecutionId>());
         Ok(Selection {
             operation: Operation::new(operation),
@@ -124,7 +126,7 @@ impl Selection {
     /// Explains why the batch does not apply to an execution; `None` if it does. The filters
     /// `visited`, `moved` and `batches` are not tested, because an execution that has matched them
     /// always will.
-    pub fn excludes(
+    pub fn exclusion_reason(
         &self,
         view: &View,
         customer: &Customer,
@@ -147,12 +149,17 @@ impl Selection {
             _ => {}
         }
 
-        let mut identifiers = customer.owned().chain(&customer.identifiers);
+        let mut identifiers = customer.owned_identifiers().chain(&customer.identifiers);
         let is_named = |i| self.customers.contains(&customer_hash(&self.workspace, i));
-        let matches = self.criteria.execution(e)
+        let matches = self.criteria.matches_execution(e)
             && (self.executions.is_empty() || self.executions.contains(&e.id(&self.workspace)))
             && (self.customers.is_empty() || identifiers.any(is_named))
-            && self.criteria.customer(customer, e, view.version_of(&self.workspace, e), now);
+            && self.criteria.matches_customer(
+                customer,
+                e,
+                view.version_of(&self.workspace, e),
+                now,
+            );
         (!matches).then_some("it no longer matches the filter")
     }
 
@@ -177,7 +184,7 @@ impl Selection {
             let bucket = slot.open()?.unwrap_or_default();
             for known in bucket.iter().filter(|c| c.workspace == self.workspace) {
                 for e in &known.executions {
-                    if self.excludes(&view, &known.customer, e, now).is_none()
+                    if self.exclusion_reason(&view, &known.customer, e, now).is_none()
                         && self.matches_past(context, (record, &known.customer), e)?
                     {
                         let execution = e.id(&self.workspace);
@@ -190,7 +197,7 @@ impl Selection {
     }
 
     /// Whether [`Selection::matches_past`] has anything to check.
-    pub fn asks_about_past(&self) -> bool {
+    pub fn has_history_filters(&self) -> bool {
         self.criteria.needs_stages() || !self.criteria.wire.batches.is_empty()
     }
 
@@ -214,7 +221,7 @@ impl Selection {
         if !self.criteria.needs_stages() {
             return Ok(true);
         }
-        let test = |stages: &[String]| self.criteria.went(stages);
-        went(context, (&self.workspace, record), e, test)
+        let test = |stages: &[String]| self.criteria.matches_path(stages);
+        path_matches(context, (&self.workspace, record), e, test)
     }
 }

@@ -17,7 +17,7 @@ const WHATSAPP_DOMAINS: [&str; 2] = ["@c.us", "@s.whatsapp.net"];
 pub fn normalize(text: &str) -> Result<String, String> {
     let text = text.trim();
     let address = if text.contains('@') {
-        email(text)
+        normalize_email(text)
     } else {
         Phone::read(text).map(|phone| phone.to_string())
     };
@@ -49,7 +49,7 @@ impl Recipients {
         let parts = text.split(|c| !is_one && ",;|\"[]{}<>\n".contains(c));
         for part in parts.map(str::trim) {
             let emails = part.split(|c: char| !is_one && c.is_whitespace());
-            found.addresses.extend(emails.filter_map(email));
+            found.addresses.extend(emails.filter_map(normalize_email));
             let id = WHATSAPP_DOMAINS
                 .iter()
                 .find_map(|d| part.strip_suffix(d))
@@ -67,7 +67,7 @@ impl Recipients {
     }
 }
 
-fn email(text: &str) -> Option<String> {
+fn normalize_email(text: &str) -> Option<String> {
     let bare = match text.strip_suffix('>').and_then(|rest| rest.rsplit_once('<')) {
         Some((_name, bare)) => bare,
         None => text,

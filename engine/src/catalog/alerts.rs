@@ -11,7 +11,7 @@ pub struct Alerts(BTreeMap<String, Arc<WorkspaceAlerts>>);
 
 impl Alerts {
     /// A workspace's record, which is empty if nothing has been stored.
-    pub fn of(&self, workspace: &str) -> Arc<WorkspaceAlerts> {
+    pub fn for_workspace(&self, workspace: &str) -> Arc<WorkspaceAlerts> {
         self.0.get(workspace).cloned().unwrap_or_else(|| {
             Arc::new(WorkspaceAlerts { workspace: workspace.to_owned(), ..Default::default() })
         })
@@ -23,7 +23,7 @@ impl Alerts {
     }
 
     pub(super) fn change(&mut self, index: u64, change: AlertsChange) -> Result<(), String> {
-        if self.of(&change.workspace).revision != change.expected {
+        if self.for_workspace(&change.workspace).revision != change.expected {
             return Err("the alerts were changed at the same time; try again".to_owned());
         }
         if change.erase {

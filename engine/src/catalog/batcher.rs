@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 /// The most requests that wait in one queue.
-const WAITING_REQUESTS: usize = 100_000;
+const MAX_WAITING_REQUESTS: usize = 100_000;
 
 /// Collects requests of type `T`, each of which gets a response of type `R`.
 pub struct Batcher<T, R>(Arc<Mutex<Queue<T, R>>>);
@@ -31,7 +31,7 @@ pub struct Waiter<T, R> {
 
 /// Why a request got no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unanswered {
+pub enum SubmitError {
     /// The request was not queued.
     #[error("too many requests are waiting for the catalog")]
     Full,
@@ -63,16 +63,16 @@ impl<T, R> Batcher<T, R> {
         request: T,
         until: Instant,
         serve: impl FnOnce(Backlog<T, R>) -> F,
-    ) -> Result<R, Unanswered> {
+    ) -> Result<R, SubmitError> {
         let (response, responded) = oneshot::channel();
         let was_served = {
             let mut queue = self.0.lock();
             let now = Instant::now();
-            while queue.waiting.front().is_some_and(|w| w.has_left(now)) {
+            while queue.waiting.front().is_some_and(|w| w.has_given_up(now)) {
                 queue.waiting.pop_front();
             }
-            if queue.waiting.len() >= WAITING_REQUESTS {
-                return Err(Unanswered::Full);
+            if queue.waiting.len() >= MAX_WAITING_REQUESTS {
+                return Err(SubmitError::Full);
             }
             queue.waiting.push_back(Waiter { request, until, response });
             std::mem::replace(&mut queue.is_served, true)
@@ -82,13 +82,13 @@ impl<T, R> Batcher<T, R> {
         }
         match tokio::time::timeout_at(until, responded).await {
             Ok(Ok(response)) => Ok(response),
-            _ => Err(Unanswered::TimedOut),
+            _ => Err(SubmitError::TimedOut),
         }
     }
 }
 
 impl<T, R> Waiter<T, R> {
-    fn has_left(&self, now: Instant) -> bool {
+    fn has_given_up(&self, now: Instant) -> bool {
         self.until <= now || self.response.is_closed()
     }
 
@@ -124,7 +124,7 @@ impl<T, R> Backlog<T, R> {
         while total < limit
             && let Some(waiter) = queue.waiting.pop_front()
         {
-            if waiter.has_left(now) {
+            if waiter.has_given_up(now) {
                 continue;
             }
             match weigh(&waiter.request) {
@@ -178,7 +178,7 @@ mod tests {
         assert_eq!(ask(9, 600).now_or_never(), None);
         let asked = [ask(1, 600), ask(2, 600), ask(3, 0), ask(5, 600), ask(7, 600)];
         let expected =
-            [Ok(vec![1, 5]), Ok(vec![2]), Err(Unanswered::TimedOut), Ok(vec![1, 5]), Ok(vec![7])];
+            [Ok(vec![1, 5]), Ok(vec![2]), Err(SubmitError::TimedOut), Ok(vec![1, 5]), Ok(vec![7])];
         assert_eq!(futures::future::join_all(asked).await, expected);
         assert_eq!(ask(4, 600).await, Ok(vec![4]));
     }

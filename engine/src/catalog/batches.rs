@@ -35,7 +35,7 @@ pub fn enrolment(batch: &CatalogBatch) -> Option<&Enrol> {
 
 /// The initial record of a batch that enrols an audience. Its filter serves only to prevent the
 /// journey from being deleted.
-pub fn enrolling(workspace: &str, enrol: Enrol, now: Time) -> CatalogBatch {
+pub fn new_enrolment_batch(workspace: &str, enrol: Enrol, now: Time) -> CatalogBatch {
     let filter =
         ExecutionFilter { journeys: vec![enrol.journey.clone()], ..ExecutionFilter::default() };
     let operation = Some(Operation::Enrol(enrol));
@@ -74,7 +74,7 @@ pub(crate) fn end(batch: &mut CatalogBatch, state: BatchState, at: Time) {
 
 /// A user's change to a batch.
 #[derive(Clone, Copy, Debug)]
-pub enum Control {
+pub enum BatchControl {
     /// Stop sending commands for now.
     Pause,
     /// Continue, at this rate unless it is 0.
@@ -83,7 +83,7 @@ pub enum Control {
     Cancel,
 }
 
-impl Control {
+impl BatchControl {
     /// Returns the changed batch, or `None` if it is already as requested.
     ///
     /// # Errors
@@ -93,18 +93,18 @@ impl Control {
         let mut batch = old.clone();
         let is_listed = batch.total.is_some();
         match (self, old.state()) {
-            (Control::Cancel, Cancelling | Cancelled) => {}
+            (BatchControl::Cancel, Cancelling | Cancelled) => {}
             (_, Cancelling | Cancelled) => {
                 return Err(format!("batch {} was cancelled", old.number));
             }
             _ if has_ended(old) => return Err(format!("batch {} has already ended", old.number)),
-            (Control::Pause, _) => batch.set_state(Paused),
-            (Control::Resume(rate), _) => {
+            (BatchControl::Pause, _) => batch.set_state(Paused),
+            (BatchControl::Resume(rate), _) => {
                 batch.set_state(if is_listed { Running } else { Listing });
                 batch.rate = if rate > 0 { rate } else { old.rate };
             }
-            (Control::Cancel, _) if is_listed => batch.set_state(Cancelling),
-            (Control::Cancel, _) => end(&mut batch, Cancelled, now),
+            (BatchControl::Cancel, _) if is_listed => batch.set_state(Cancelling),
+            (BatchControl::Cancel, _) => end(&mut batch, Cancelled, now),
         }
         if batch.state != old.state {
             batch.note.clear();
@@ -124,7 +124,10 @@ impl Batches {
     }
 
     /// A workspace's batches, newest first.
-    pub fn of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a CatalogBatch> {
+    pub fn in_workspace<'a>(
+        &'a self,
+        workspace: &'a str,
+    ) -> impl Iterator<Item = &'a CatalogBatch> {
         self.all().filter(move |batch| batch.workspace == workspace)
     }
 
@@ -134,7 +137,7 @@ impl Batches {
     }
 
     /// The highest batch number assigned so far.
-    pub fn last(&self) -> u64 {
+    pub fn last_number(&self) -> u64 {
         self.last
     }
 
@@ -151,7 +154,7 @@ impl Batches {
                     && (version == 0 || migrates || filter.versions.contains(&version))
             })
         };
-        match self.of(workspace).filter(|b| !has_ended(b)).find(names) {
+        match self.in_workspace(workspace).filter(|b| !has_ended(b)).find(names) {
             None => Ok(()),
             Some(CatalogBatch { number, .. }) => Err(format!(
                 "batch {number} still uses it; let the batch finish, or run `sojourn batch cancel {number}`"
@@ -184,9 +187,9 @@ impl Batches {
             if !batch.results_dropped {
                 // A batch that exceeds the limit by itself loses its results anyway, so don't let
                 // it evict older batches' results.
-                let is_too_large = batch.total() > limits::BATCH_EXECUTIONS;
+                let is_too_large = batch.total() > limits::MAX_EXECUTIONS_PER_BATCH;
                 results += if is_too_large { 0 } else { batch.total() };
-                if is_too_large || results > limits::BATCH_EXECUTIONS {
+                if is_too_large || results > limits::MAX_EXECUTIONS_PER_BATCH {
                     let dropped = CatalogBatch { results_dropped: true, ..(**batch).clone() };
                     all.insert(batch.number, Arc::new(dropped));
                 }
@@ -195,7 +198,7 @@ impl Batches {
     }
 
     /// Pauses the batches of a deleted workspace, and removes those of an erased one.
-    pub(super) fn follow(&mut self, workspace: &Workspace) {
+    pub(super) fn apply_workspace_state(&mut self, workspace: &Workspace) {
         let all = Arc::make_mut(&mut self.all);
         match workspace.state() {
             WorkspaceState::Erased => all.retain(|_, batch| batch.workspace != workspace.name),
@@ -237,7 +240,7 @@ mod tests {
             batches.put(CatalogBatch {
                 number,
                 workspace: if number == 2 { "bank" } else { "shop" }.into(),
-                total: Some(limits::BATCH_EXECUTIONS / 4),
+                total: Some(limits::MAX_EXECUTIONS_PER_BATCH / 4),
                 ended_at: (number > 1).then_some(number as i64),
                 ..CatalogBatch::default()
             });
@@ -245,15 +248,15 @@ mod tests {
         batches.put(CatalogBatch {
             number: 151,
             workspace: "press".into(),
-            total: Some(limits::BATCH_EXECUTIONS + 1),
+            total: Some(limits::MAX_EXECUTIONS_PER_BATCH + 1),
             ended_at: Some(151),
             ..CatalogBatch::default()
         });
 
         let batches = Batches::from_stored(batches.to_stored());
 
-        assert_eq!(batches.of("shop").count(), limits::BATCHES_KEPT + 1);
-        assert_eq!(batches.of("bank").count(), 1);
+        assert_eq!(batches.in_workspace("shop").count(), limits::BATCHES_KEPT + 1);
+        assert_eq!(batches.in_workspace("bank").count(), 1);
         let numbers: Vec<u64> = batches
             .all()
             .filter(|batch| !batch.results_dropped)

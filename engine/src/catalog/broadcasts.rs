@@ -8,10 +8,10 @@
 //! [`sojourn_journey::customers::broadcast`] has their rules.
 
 use super::CatalogState;
-use super::batches::{self, Batches, Control};
+use super::batches::{self, BatchControl, Batches};
 use crate::batch::once;
 use crate::batch::recipients::Recipients;
-use sojourn_journey::customers::broadcast::{LATE_AFTER, Schedule, TOO_LATE, journey_name};
+use sojourn_journey::customers::broadcast::{MAX_SEND_DELAY, Schedule, TOO_LATE, journey_name};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Execution;
@@ -36,7 +36,7 @@ impl Broadcasts {
     }
 
     /// A workspace's broadcasts, by name.
-    pub fn of<'a>(
+    pub fn in_workspace<'a>(
         &'a self,
         workspace: &str,
     ) -> impl Iterator<Item = &'a CatalogBroadcast> + use<'a> {
@@ -51,7 +51,7 @@ impl Broadcasts {
         &'a self,
         workspace: &str,
     ) -> impl Iterator<Item = &'a CatalogBroadcast> + use<'a> {
-        self.of(workspace).filter(|b| b.ended_at.is_none())
+        self.in_workspace(workspace).filter(|b| b.ended_at.is_none())
     }
 
     fn put(&mut self, broadcast: CatalogBroadcast) {
@@ -60,7 +60,7 @@ impl Broadcasts {
     }
 
     /// Copies a batch's progress to its broadcast, if it has one.
-    pub(super) fn follow_batch(&mut self, batch: &CatalogBatch) {
+    pub(super) fn copy_batch_progress(&mut self, batch: &CatalogBatch) {
         let found =
             batches::enrolment(batch).and_then(|e| self.get(&batch.workspace, &e.broadcast));
         if let Some(found) = found.filter(|found| found.batch == batch.number) {
@@ -71,7 +71,7 @@ impl Broadcasts {
     }
 
     /// Pauses the broadcasts of a deleted workspace, and removes those of an erased one.
-    pub(super) fn follow_workspace(&mut self, workspace: &Workspace) {
+    pub(super) fn apply_workspace_state(&mut self, workspace: &Workspace) {
         match workspace.state() {
             WorkspaceState::Erased => {
                 Arc::make_mut(&mut self.0).retain(|(space, _), _| *space != workspace.name);
@@ -105,7 +105,8 @@ impl CatalogState {
     /// The name of an unfinished broadcast that goes to an audience or excludes it.
     pub fn broadcast_using(&self, workspace: &str, audience: &str) -> Option<&str> {
         let mut unfinished = self.broadcasts.unfinished(workspace);
-        let found = unfinished.find(|b| Recipients::of(b).audiences().any(|name| name == audience));
+        let found = unfinished
+            .find(|b| Recipients::for_broadcast(b).audiences().any(|name| name == audience));
         found.map(|broadcast| broadcast.name.as_str())
     }
 
@@ -122,7 +123,7 @@ impl CatalogState {
             self.broadcasts.put(broadcast);
         }
         if let Some(batch) = change.batch {
-            self.broadcasts.follow_batch(&batch);
+            self.broadcasts.copy_batch_progress(&batch);
             self.batches.put(batch);
         }
     }
@@ -147,7 +148,7 @@ fn copy_progress(broadcast: &mut CatalogBroadcast, batch: &CatalogBatch) {
 pub fn schedule(broadcast: &CatalogBroadcast) -> Schedule {
     let (at, is_local) =
         broadcast.content.as_ref().map_or(("", false), |c| (c.at.as_str(), c.local));
-    Schedule::stored(at, is_local, &broadcast.time_zone, Time(broadcast.starts_at))
+    Schedule::from_stored(at, is_local, &broadcast.time_zone, Time(broadcast.starts_at))
 }
 
 /// Whether an email that was due at `due` has missed its deadline. Resuming a broadcast restarts
@@ -158,11 +159,11 @@ pub fn is_late(broadcast: &CatalogBroadcast, due: Time, now: Time) -> bool {
 
 /// The last time at which an email that is due at `due` may be sent.
 pub fn deadline(broadcast: &CatalogBroadcast, due: Time) -> Time {
-    due.max(Time(broadcast.resumed_at)).plus(LATE_AFTER)
+    due.max(Time(broadcast.resumed_at)).plus(MAX_SEND_DELAY)
 }
 
 /// Why a broadcast's pending email must never be sent.
-pub(crate) fn withdrawal(
+pub(crate) fn withdrawal_reason(
     broadcast: &CatalogBroadcast,
     customer: &Customer,
     execution: &Execution,
@@ -170,7 +171,7 @@ pub(crate) fn withdrawal(
 ) -> Option<&'static str> {
     let latest =
         customer.runs.iter().filter(|r| r.journey == execution.journey).map(|r| r.run).max();
-    let archived = customer.archived(broadcast.batch, &execution.journey);
+    let archived = customer.archived_execution(broadcast.batch, &execution.journey);
     match broadcast.state() {
         BroadcastState::Cancelled => Some("withdrawn: the broadcast was cancelled"),
         BroadcastState::Dropped => Some(TOO_LATE),
@@ -178,11 +179,11 @@ pub(crate) fn withdrawal(
         _ if archived.is_some() || latest.is_some_and(|latest| latest != execution.run) => {
             Some("withdrawn: the customer was merged with another recipient")
         }
-        _ if once::has_moved(broadcast, customer, execution) => {
+        _ if once::has_unassigned_address(broadcast, customer, execution) => {
             Some("withdrawn: the address changed after the recipients were selected")
         }
         BroadcastState::Paused => None,
-        _ if Recipients::of(broadcast).excludes(customer, now) => {
+        _ if Recipients::for_broadcast(broadcast).excludes(customer, now) => {
             Some("withdrawn: the customer is in an excluded audience")
         }
         _ => is_late(broadcast, schedule(broadcast).due(customer), now).then_some(TOO_LATE),
@@ -232,7 +233,7 @@ impl BroadcastStep {
 
         let mut new = old.clone();
         let running = batches.get(old.batch).filter(|b| !batches::has_ended(b));
-        let control = |control: Control| running.map_or(Ok(None), |b| control.apply(b, now));
+        let control = |control: BatchControl| running.map_or(Ok(None), |b| control.apply(b, now));
         let mut enter = |state: BroadcastState| {
             new.set_state(state);
             new.note.clear();
@@ -241,13 +242,13 @@ impl BroadcastStep {
 
         let batch = match self {
             BroadcastStep::Start if old.state() == BroadcastState::Sending && is_due(old, now) => {
-                new.batch = batches.last() + 1;
+                new.batch = batches.last_number() + 1;
                 Some(batch_of(&new, now))
             }
             BroadcastStep::Start => None,
             BroadcastStep::Pause => {
                 enter(BroadcastState::Paused);
-                control(Control::Pause)?
+                control(BatchControl::Pause)?
             }
             BroadcastStep::Resume(at_most) => {
                 enter(BroadcastState::Sending);
@@ -260,13 +261,13 @@ impl BroadcastStep {
                         "broadcast {name} has already listed {listed} members; cancel it if that is too many"
                     ));
                 }
-                let batch = control(Control::Resume(0))?.or_else(|| running.cloned());
+                let batch = control(BatchControl::Resume(0))?.or_else(|| running.cloned());
                 batch
                     .map(|batch| CatalogBatch { operation: batch_of(&new, now).operation, ..batch })
             }
             BroadcastStep::Cancel => {
                 enter(BroadcastState::Cancelled);
-                control(Control::Cancel)?
+                control(BatchControl::Cancel)?
             }
             BroadcastStep::Finish => {
                 enter(BroadcastState::Sent);
@@ -276,7 +277,7 @@ impl BroadcastStep {
                 enter(BroadcastState::Dropped);
                 new.note = "emails that were more than 24 hours late were not sent".to_owned();
                 new.needs_attention = true;
-                control(Control::Cancel)?
+                control(BatchControl::Cancel)?
             }
         };
 
@@ -309,7 +310,7 @@ fn batch_of(broadcast: &CatalogBroadcast, now: Time) -> CatalogBatch {
         actor: broadcast.actor.clone(),
         reason: format!("broadcast {}", broadcast.name),
         rate: broadcast.rate,
-        ..batches::enrolling(&broadcast.workspace, enrol, now)
+        ..batches::new_enrolment_batch(&broadcast.workspace, enrol, now)
     }
 }
 
@@ -342,7 +343,7 @@ pub fn restore(
 
         broadcast.closed = true;
         if let Some(batch) = batch
-            && let Ok(Some(cancelled)) = Control::Cancel.apply(batch, now)
+            && let Ok(Some(cancelled)) = BatchControl::Cancel.apply(batch, now)
         {
             *batch = cancelled;
         }

@@ -35,12 +35,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
-use turns::{Turn, Turns};
+use turns::{ProposalGuard, ProposalLock};
 
 pub struct Catalog {
     machine: Arc<CatalogMachine>,
     group: Group,
-    turns: Turns,
+    turns: ProposalLock,
     bulk: bulk::Queues,
     list: list::Queue,
     hook_data: hook_data::Queue,
@@ -70,7 +70,7 @@ pub enum ChangeError {
 }
 
 impl ChangeError {
-    fn late() -> ChangeError {
+    fn timed_out() -> ChangeError {
         ChangeError::Unknown("no response before the deadline".to_owned())
     }
 }
@@ -84,7 +84,7 @@ impl Catalog {
             level: ClusterLevel::new(machine.cluster.subscribe()),
             machine,
             group,
-            turns: Turns::default(),
+            turns: ProposalLock::default(),
             bulk: bulk::Queues::default(),
             list: list::Queue::default(),
             hook_data: hook_data::Queue::default(),
@@ -96,7 +96,7 @@ impl Catalog {
     }
 
     /// Rebuilds the view after each change, until the node stops.
-    pub async fn follow(self: Arc<Self>) {
+    pub async fn keep_view_current(self: Arc<Self>) {
         let mut position = self.machine.position.subscribe();
         loop {
             let machine = self.machine.clone();
@@ -126,7 +126,7 @@ impl Catalog {
             actor: String::new(),
             audit: Vec::new(),
         };
-        let until = Instant::now() + crate::limits::DEADLINE;
+        let until = Instant::now() + crate::limits::DEFAULT_REQUEST_DEADLINE;
         let body = message.encode_to_vec().into();
         let proposed = self.group.propose(EntryKind::Decisions, body, until).await;
         proposed.map(|_| ()).map_err(not_owner)
@@ -149,7 +149,7 @@ impl Catalog {
     }
 
     /// The newest compiled view, or the private copy's view during a dry run.
-    pub fn newest(&self) -> Arc<View> {
+    pub fn newest_view(&self) -> Arc<View> {
         match rehearsal::current() {
             Some(rehearsal) => rehearsal.view(),
             None => self.newest.borrow().clone(),
@@ -180,7 +180,7 @@ impl Catalog {
     ) -> Result<F::Output, ChangeError> {
         self.group.read_index(until).await.map_err(not_owner)?;
         // The view is read first, so that it is never ahead of the state.
-        let view = self.newest();
+        let view = self.newest_view();
         Rehearsal::run(self.state(), view, future).await
     }
 
@@ -215,7 +215,7 @@ impl Catalog {
     }
 
     /// The cluster's ID, shard count and format; `None` until this node has applied them.
-    pub fn facts(&self) -> Option<stored::Bootstrap> {
+    pub fn bootstrap_record(&self) -> Option<stored::Bootstrap> {
         self.machine.state().bootstrap.clone()
     }
 
@@ -232,7 +232,7 @@ impl Catalog {
         prepare: impl FnOnce(&CatalogState) -> Result<Option<stored::catalog_change::Change>, String>,
     ) -> Result<u64, ChangeError> {
         let until = Instant::now() + deadline;
-        let Some(position) = self.agree(actor, until, prepare).await? else {
+        let Some(position) = self.prepare_and_propose(actor, until, prepare).await? else {
             return Ok(self.state().position);
         };
         if rehearsal::is_active() {
@@ -247,8 +247,8 @@ impl Catalog {
         }
     }
 
-    /// Like [`Catalog::change_unviewed`], for the nodes, layout or change in progress. Returns
-    /// their state afterwards.
+    /// Like [`Catalog::change_without_awaiting_view`], for the nodes, layout or change in progress.
+    /// Returns their state afterwards.
     ///
     /// # Errors
     /// As for [`ChangeError`].
@@ -259,12 +259,12 @@ impl Catalog {
         prepare: impl FnOnce(&ClusterState) -> Result<Option<stored::catalog_change::Change>, String>,
     ) -> Result<Arc<ClusterState>, ChangeError> {
         let until = Instant::now() + deadline;
-        self.agree(actor, until, |state| prepare(&state.cluster)).await?;
+        self.prepare_and_propose(actor, until, |state| prepare(&state.cluster)).await?;
         Ok(self.machine.cluster.borrow().clone())
     }
 
-    /// Like [`Catalog::change_unviewed`], for the texts of one kind. Returns them as they are
-    /// afterwards.
+    /// Like [`Catalog::change_without_awaiting_view`], for the texts of one kind. Returns them as
+    /// they are afterwards.
     ///
     /// # Errors
     /// As for [`ChangeError`].
@@ -279,7 +279,7 @@ impl Catalog {
             let change = prepare(state.texts(kind))?;
             Ok(change.map(|change| kind.change(change)))
         };
-        self.change_unviewed(actor, deadline, prepare).await?;
+        self.change_without_awaiting_view(actor, deadline, prepare).await?;
         Ok(self.texts(kind))
     }
 
@@ -294,13 +294,13 @@ impl Catalog {
     ///
     /// # Errors
     /// As for [`ChangeError`].
-    pub async fn change_unviewed(
+    pub async fn change_without_awaiting_view(
         &self,
         actor: &str,
         deadline: Duration,
         prepare: impl FnOnce(&CatalogState) -> Result<Option<stored::catalog_change::Change>, String>,
     ) -> Result<(), ChangeError> {
-        self.agree(actor, Instant::now() + deadline, prepare).await.map(drop)
+        self.prepare_and_propose(actor, Instant::now() + deadline, prepare).await.map(drop)
     }
 
     /// This node's history, which holds the audit trail.
@@ -309,7 +309,7 @@ impl Catalog {
     }
 
     /// Encodes the log entry for a change and its audit rows.
-    fn entry(
+    fn encode_entry(
         &self,
         change: stored::catalog_change::Change,
         actor: &str,
@@ -368,7 +368,7 @@ impl Catalog {
 
     /// Prepares a change from the committed state, proposes it and waits until it is applied.
     /// Returns its log index, or `None` if there was nothing to change.
-    async fn agree(
+    async fn prepare_and_propose(
         &self,
         actor: &str,
         until: Instant,
@@ -406,7 +406,7 @@ impl Catalog {
         change: stored::catalog_change::Change,
         actor: &str,
         until: Instant,
-        turn: Turn,
+        turn: ProposalGuard,
     ) -> Result<u64, ChangeError> {
         let rows = self.audit_rows(&self.state(), &change);
         // Commit in a separate task, so that `turn` is held even if the caller gives up. The next
@@ -415,7 +415,7 @@ impl Catalog {
         match tokio::time::timeout_at(until, committing).await {
             Ok(Ok(committed)) => committed,
             Ok(Err(error)) => Err(ChangeError::Unknown(error.to_string())),
-            Err(_) => Err(ChangeError::late()),
+            Err(_) => Err(ChangeError::timed_out()),
         }
     }
 
@@ -427,7 +427,7 @@ impl Catalog {
     ) -> Vec<v1::AuditRow> {
         let raises_level = matches!(change, stored::catalog_change::Change::Level(_));
         if self.level.has(Feature::Audit) || raises_level {
-            audit::catalog::rows(audit::current().as_deref(), state, change)
+            audit::catalog::rows(audit::current_operation().as_deref(), state, change)
         } else {
             Vec::new()
         }
@@ -441,16 +441,16 @@ impl Catalog {
         change: stored::catalog_change::Change,
         actor: &str,
         rows: Vec<v1::AuditRow>,
-        turn: Turn,
+        turn: ProposalGuard,
     ) -> impl Future<Output = Result<u64, ChangeError>> + Send + use<> {
         let history = (!rows.is_empty()).then(|| self.history().clone());
-        let body = self.entry(change, actor, rows);
+        let body = self.encode_entry(change, actor, rows);
         let group = self.group.clone();
         let mut role = self.group.role();
         let owned = role.borrow_and_update().clone();
 
         async move {
-            let patience = Instant::now() + crate::limits::DEADLINE_MAX;
+            let patience = Instant::now() + crate::limits::MAX_REQUEST_DEADLINE;
             let proposed = group.propose(EntryKind::Decisions, body, patience);
             let proposed = tokio::select! {
                 proposed = proposed => proposed,

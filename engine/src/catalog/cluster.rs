@@ -58,7 +58,7 @@ impl ClusterState {
     }
 
     /// The membership change that is running or paused, if any.
-    pub fn changing(&self) -> Option<&stored::ClusterChange> {
+    pub fn change_in_progress(&self) -> Option<&stored::ClusterChange> {
         let open = |c: &&stored::ClusterChange| {
             matches!(change_state(c), v1::ChangeState::Running | v1::ChangeState::Paused)
         };
@@ -72,7 +72,7 @@ impl ClusterState {
     }
 
     /// Nodes that were not removed.
-    pub fn present(&self) -> impl Iterator<Item = &stored::CatalogNode> {
+    pub fn members(&self) -> impl Iterator<Item = &stored::CatalogNode> {
         let removed = |n: &stored::CatalogNode| state_of(n) == v1::NodeState::Removed;
         self.nodes.values().filter(move |n| !removed(n))
     }
@@ -86,11 +86,11 @@ impl ClusterState {
         // Clusters from before multi-node support have no node in their bootstrap entry. Their only
         // node registers its address when it starts.
         if let Some(node) = facts.node.clone() {
-            self.first(index, node, facts.shards);
+            self.add_first_node(index, node, facts.shards);
         }
     }
 
-    fn first(&mut self, index: u64, node: stored::CatalogNode, shards: u32) {
+    fn add_first_node(&mut self, index: u64, node: stored::CatalogNode, shards: u32) {
         let shards = shards.max(1) as usize;
         self.last_node = node.id;
         self.layout = Some(stored::Layout {
@@ -101,7 +101,7 @@ impl ClusterState {
         self.position = index;
     }
 
-    pub(super) fn add(
+    pub(super) fn add_node(
         &mut self,
         index: u64,
         at: i64,
@@ -133,14 +133,14 @@ impl ClusterState {
         Ok(())
     }
 
-    pub(super) fn update(
+    pub(super) fn update_node(
         &mut self,
         index: u64,
         node: stored::CatalogNode,
         shards: u32,
     ) -> Result<(), String> {
         if self.last_node == 0 {
-            self.first(index, node, shards);
+            self.add_first_node(index, node, shards);
             return Ok(());
         }
 
@@ -169,13 +169,13 @@ impl ClusterState {
         Ok(())
     }
 
-    pub(super) fn begin(
+    pub(super) fn begin_change(
         &mut self,
         index: u64,
         at: i64,
         begin: stored::BeginChange,
     ) -> Result<(), String> {
-        if let Some(open) = self.changing() {
+        if let Some(open) = self.change_in_progress() {
             return Err(format!("change {} is in progress; wait for it, or cancel it", open.id));
         }
         let (Some(mut change), Some(layout)) = (begin.change, begin.layout) else {
@@ -200,7 +200,7 @@ impl ClusterState {
         Ok(())
     }
 
-    pub(super) fn progress(
+    pub(super) fn record_progress(
         &mut self,
         index: u64,
         at: i64,
@@ -214,7 +214,7 @@ impl ClusterState {
             ));
         }
 
-        let open = self.changing().is_some();
+        let open = self.change_in_progress().is_some();
         let change = match self.change.as_mut() {
             Some(change) if change.id == id && open => change,
             Some(change) if change.id == id => return Err(format!("change {id} has ended")),
@@ -297,8 +297,8 @@ mod tests {
             layout: Some(layout(2, 2)),
             nodes: Vec::new(),
         };
-        cluster.begin(5, 0, begin).expect("a change");
-        cluster.progress(6, 0, state(v1::ChangeState::Paused)).expect("paused");
+        cluster.begin_change(5, 0, begin).expect("a change");
+        cluster.record_progress(6, 0, state(v1::ChangeState::Paused)).expect("paused");
         let cancelled = |from| stored::ChangeProgress {
             layout: Some(layout(3, 1)),
             from,
@@ -306,13 +306,13 @@ mod tests {
         };
 
         // The change is resumed at index 7, so a cancellation that was planned at index 6 is stale.
-        cluster.progress(7, 0, state(v1::ChangeState::Running)).expect("resumed");
-        let refused = cluster.progress(8, 0, cancelled(6));
+        cluster.record_progress(7, 0, state(v1::ChangeState::Running)).expect("resumed");
+        let refused = cluster.record_progress(8, 0, cancelled(6));
         assert!(refused.is_err_and(|why| why.contains("has changed in the meantime")));
         assert_eq!(cluster.layout, Some(layout(2, 2)));
 
-        cluster.progress(9, 0, cancelled(7)).expect("cancelled");
+        cluster.record_progress(9, 0, cancelled(7)).expect("cancelled");
         assert_eq!(cluster.layout, Some(layout(3, 1)));
-        assert!(cluster.changing().is_none());
+        assert!(cluster.change_in_progress().is_none());
     }
 }

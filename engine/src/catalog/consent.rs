@@ -3,8 +3,8 @@
 mod inherited;
 mod lookup;
 
-pub use inherited::{Inheritance, is_lasting};
-pub use lookup::{Inquiry, Objection};
+pub use inherited::{InheritedOptOuts, outlasts_erasure};
+pub use lookup::{ConsentQuery, Objection};
 
 use super::CatalogState;
 use super::address::dialling::{self, Country};
@@ -20,14 +20,14 @@ use sojourn_proto::v1::{Suppression, SuppressionReason};
 use std::collections::BTreeSet;
 
 /// The name under which a workspace's contact policy is stored.
-pub const POLICY: &str = "contact";
+pub const CONTACT_POLICY_NAME: &str = "contact";
 
 /// Whether a suppression applies to a customer. `entry` must have its plain address, not the hashed
 /// form. Explicit consent overrides an older opt-out of the address that it was given for, but
 /// never a bounce, complaint or manual entry.
 pub fn is_in_force(entry: &Suppression, customer: &Customer) -> bool {
     entry.reason() != SuppressionReason::Unsubscribed
-        || !(consent_after(customer, entry.at) && consent_covers(customer, &entry.address))
+        || !(has_consented_since(customer, entry.at) && consent_covers(customer, &entry.address))
 }
 
 /// When the customer gave explicit consent; `None` if they have opted out since, or if a later
@@ -35,20 +35,21 @@ pub fn is_in_force(entry: &Suppression, customer: &Customer) -> bool {
 pub fn consented_at(customer: &Customer) -> Option<i64> {
     let at = consent::resubscribed_at(customer)?;
     let stands = consent::unsubscribed_at(customer).is_none()
-        && consent_after(customer, consent::UNKNOWN_TIME.0);
+        && has_consented_since(customer, consent::UNKNOWN_TIME.0);
     stands.then_some(at.0)
 }
 
 /// Whether the customer has given explicit consent since a time. Consent that is dated in the
 /// future does not count.
-fn consent_after(customer: &Customer, time: i64) -> bool {
+fn has_consented_since(customer: &Customer, time: i64) -> bool {
     let is_later = |at: &Time| at.0 > time && !clock::is_future(at.0);
     let Some(at) = consent::resubscribed_at(customer).filter(is_later) else {
         return false;
     };
     // Ignore the consent if two identified customers were merged after it was given, because it may
     // have come from either of them.
-    let is_repeated = |name: &str| customer.owned().filter(|i| i.name == name).count() > 1;
+    let is_repeated =
+        |name: &str| customer.owned_identifiers().filter(|i| i.name == name).count() > 1;
     let mut later = customer.links.linked.iter().filter(|link| link.at > at);
     !later.any(|link| {
         let name = &link.identifier.name;
@@ -68,8 +69,9 @@ fn consent_covers(customer: &Customer, address: &str) -> bool {
 /// Whether an address is a phone number, and the customer is known to have a different one.
 fn has_other_number(customer: &Customer, address: &str) -> bool {
     let own = addresses_of(customer, "phone");
-    Phone::read(address)
-        .is_some_and(|phone| !own.is_empty() && dialling::forms(&phone, None).is_disjoint(&own))
+    Phone::read(address).is_some_and(|phone| {
+        !own.is_empty() && dialling::equivalent_forms(&phone, None).is_disjoint(&own)
+    })
 }
 
 /// The normalised addresses that a customer's record has under `name`.
@@ -88,7 +90,7 @@ impl CatalogState {
     /// The text is not exactly one email address or phone number.
     pub fn listed_form(&self, workspace: &str, text: &str) -> Result<String, String> {
         match self.read_phone(workspace, text) {
-            Some((phone, home)) => Ok(dialling::complete(phone, home).to_string()),
+            Some((phone, home)) => Ok(dialling::to_international(phone, home).to_string()),
             None => normalize(text),
         }
     }
@@ -96,7 +98,7 @@ impl CatalogState {
     /// Every normalised form that may stand for the same address as `text`.
     pub fn matching_forms(&self, workspace: &str, text: &str) -> BTreeSet<String> {
         match self.read_phone(workspace, text) {
-            Some((phone, home)) => dialling::forms(&phone, home),
+            Some((phone, home)) => dialling::equivalent_forms(&phone, home),
             None => normalize(text).into_iter().collect(),
         }
     }
@@ -110,7 +112,7 @@ impl CatalogState {
         // Assume that a number without a `+` already includes its calling code, because trying
         // every calling code would stall the catalog during an import.
         if let Some(Phone::International(digits) | Phone::Bare(digits)) = Phone::read(listed) {
-            forms.extend(dialling::forms(&Phone::International(digits), None));
+            forms.extend(dialling::equivalent_forms(&Phone::International(digits), None));
         }
         forms
             .iter()
@@ -124,7 +126,7 @@ impl CatalogState {
         let mut entries = Vec::new();
         if self.suppressions.count(workspace) > 0 {
             for form in self.matching_forms(workspace, text) {
-                entries.extend(self.suppressions.of(workspace, &form));
+                entries.extend(self.suppressions.for_address(workspace, &form));
             }
         }
         entries
@@ -144,8 +146,8 @@ impl CatalogState {
     }
 
     fn country(&self, workspace: &str) -> Option<&'static Country> {
-        let policy = self.contact_policies.get(workspace, POLICY)?;
-        Country::named(&ContactPolicy::read(&policy.text).ok()?.country?)
+        let policy = self.contact_policies.get(workspace, CONTACT_POLICY_NAME)?;
+        Country::by_iso_code(&ContactPolicy::read(&policy.text).ok()?.country?)
     }
 }
 

@@ -6,7 +6,7 @@
 //! is forgotten once that day is well past.
 
 use sojourn_journey::data::time::Time;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::stored::{CatalogEntryCap, EntryReservation};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -49,14 +49,19 @@ impl EntryCaps {
     }
 
     /// The number of places taken under a rule.
-    pub fn taken(&self, workspace: &str, journey: &str, counter: &str) -> usize {
+    pub fn places_taken(&self, workspace: &str, journey: &str, counter: &str) -> usize {
         self.counter(workspace, journey, counter).map_or(0, |counter| counter.tickets.len())
     }
 
     /// Today's entries through each of a version's rules with `per_day`. Pass a version from the
     /// catalog's view, which knows the workspace's time zone. Alerts should report the rules with
     /// [`DailyEntries::has_refused`].
-    pub fn today(&self, workspace: &str, journey: &Compiled, now: Time) -> Vec<DailyEntries> {
+    pub fn entries_today(
+        &self,
+        workspace: &str,
+        journey: &CompiledJourney,
+        now: Time,
+    ) -> Vec<DailyEntries> {
         let daily = journey.entry.iter().enumerate().filter_map(|(number, rule)| {
             let cap = journey.daily_cap(rule, now)?;
             let counter = self.counter(workspace, &journey.name, &cap.counter);
@@ -80,7 +85,7 @@ impl EntryCaps {
         // reservation, which comes next. The entry then neither takes a daily place nor counts as a
         // daily refusal.
         if let Some(daily) = wanted.daily.as_ref().filter(|daily| daily.total > 0)
-            && self.taken(workspace, journey, &daily.total_counter) >= daily.total as usize
+            && self.places_taken(workspace, journey, &daily.total_counter) >= daily.total as usize
         {
             return Some(true);
         }
@@ -146,10 +151,10 @@ impl EntryCaps {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sojourn_journey::language::compile::{Journey, Known};
+    use sojourn_journey::language::compile::{CompileContext, Journey};
     use sojourn_proto::stored::DailyReservation;
 
-    fn wanted(ticket: u64, at_most: u32) -> EntryReservation {
+    fn new_reservation(ticket: u64, at_most: u32) -> EntryReservation {
         EntryReservation {
             workspace: "shop".into(),
             journey: "launch".into(),
@@ -161,7 +166,7 @@ mod tests {
     }
 
     /// A reservation under `per_day: 2` on 1 January 1970, for a rule with this `at_most`.
-    fn daily(ticket: u64, total: u32) -> EntryReservation {
+    fn daily_reservation(ticket: u64, total: u32) -> EntryReservation {
         EntryReservation {
             counter: "web.signup#1@1970-01-01".into(),
             daily: Some(DailyReservation {
@@ -169,44 +174,44 @@ mod tests {
                 total_counter: "web.signup".into(),
                 total,
             }),
-            ..wanted(ticket, 2)
+            ..new_reservation(ticket, 2)
         }
     }
 
     /// The places taken on 1 January 1970, and whether anyone was refused.
     fn today(caps: &EntryCaps) -> (usize, bool) {
         let text = "{ journey: launch, entry: [{ on: web.signup, per_day: 2 }], stages: [{ stage: a, end: done }] }";
-        let checked = Journey::compile(text, &Known::default()).expect("a journey");
-        let rules = caps.today("shop", &checked.compiled, Time(0));
+        let checked = Journey::compile(text, &CompileContext::default()).expect("a journey");
+        let rules = caps.entries_today("shop", &checked.compiled, Time(0));
         (rules[0].taken, rules[0].has_refused)
     }
 
     #[test]
     fn a_repeated_reservation_counts_once_and_survives_a_checkpoint() {
         let mut caps = EntryCaps::default();
-        let granted = [7, 7, 8, 9, 7].map(|ticket| caps.reserve(wanted(ticket, 2)));
+        let granted = [7, 7, 8, 9, 7].map(|ticket| caps.reserve(new_reservation(ticket, 2)));
         assert_eq!(granted, [true, true, true, false, true]);
         let mut restored = EntryCaps::from_stored(caps.to_stored());
-        assert_eq!(restored.known_result(&wanted(9, 2)), Some(false));
-        assert!(restored.reserve(wanted(9, 3)), "the cap was raised");
-        assert_eq!(restored.taken("shop", "launch", "web.signup"), 3);
-        assert_eq!(restored.taken("bank", "launch", "web.signup"), 0);
+        assert_eq!(restored.known_result(&new_reservation(9, 2)), Some(false));
+        assert!(restored.reserve(new_reservation(9, 3)), "the cap was raised");
+        assert_eq!(restored.places_taken("shop", "launch", "web.signup"), 3);
+        assert_eq!(restored.places_taken("bank", "launch", "web.signup"), 0);
     }
 
     #[test]
     fn a_day_records_its_first_refusal_and_is_forgotten_when_it_expires() {
         let mut caps = EntryCaps::default();
-        assert!(caps.reserve(wanted(7, 5)));
-        assert!(caps.reserve(daily(7, 0)) && caps.reserve(daily(8, 0)));
+        assert!(caps.reserve(new_reservation(7, 5)));
+        assert!(caps.reserve(daily_reservation(7, 0)) && caps.reserve(daily_reservation(8, 0)));
         assert_eq!(today(&caps), (2, false));
-        assert_eq!(caps.known_result(&daily(9, 0)), None);
-        assert!(!caps.reserve(daily(9, 0)));
+        assert_eq!(caps.known_result(&daily_reservation(9, 0)), None);
+        assert!(!caps.reserve(daily_reservation(9, 0)));
 
         let mut restored = EntryCaps::from_stored(caps.to_stored());
         restored.expire(Time(99));
         assert_eq!(today(&restored), (2, true));
-        assert_eq!(restored.known_result(&daily(10, 0)), Some(false));
-        assert_eq!(restored.known_result(&daily(8, 0)), Some(true));
+        assert_eq!(restored.known_result(&daily_reservation(10, 0)), Some(false));
+        assert_eq!(restored.known_result(&daily_reservation(8, 0)), Some(true));
         restored.expire(Time(100));
         assert_eq!(today(&restored), (0, false));
         assert_eq!(restored.to_stored().len(), 1, "`at_most` never expires");
@@ -215,7 +220,9 @@ mod tests {
     #[test]
     fn entries_refused_by_the_total_cap_do_not_count_towards_the_daily_cap() {
         let mut caps = EntryCaps::default();
-        let mut enter = |ticket| caps.reserve(daily(ticket, 1)) && caps.reserve(wanted(ticket, 1));
+        let mut enter = |ticket| {
+            caps.reserve(daily_reservation(ticket, 1)) && caps.reserve(new_reservation(ticket, 1))
+        };
         let entered = [1, 2, 3, 4, 1].map(&mut enter);
         assert_eq!(entered, [true, false, false, false, true]);
         assert_eq!(today(&caps), (1, false));

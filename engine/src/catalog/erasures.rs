@@ -6,7 +6,7 @@ mod open;
 
 use super::packed::{PackedMap, unpack};
 use super::suppressions::Suppressions;
-use super::wire::{self, Pieces};
+use super::wire::{self, EncodedPieces};
 use index::{AFTER_ALL_IDS, Index, Term};
 use open::OpenErasures;
 use prost::Message;
@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The most backup locations that are remembered.
-const LOCATIONS: usize = 32;
+const MAX_BACKUP_LOCATIONS: usize = 32;
 
 /// All erasures. Cloning is cheap.
 #[derive(Clone, Debug, Default)]
@@ -42,7 +42,7 @@ pub fn is_recorded(erasure: &Erasure) -> bool {
 
 /// Narrows a batch erasure of inactive customers to the one customer who owns `records[place]`.
 /// Other erasures are returned unchanged.
-fn narrow(mut erasure: Erasure, place: usize) -> Erasure {
+fn narrow_to_customer(mut erasure: Erasure, place: usize) -> Erasure {
     let mut records = 0..0;
     let mut addresses = 0..0;
     for (own_records, own_addresses) in erasure.record_counts.iter().zip(&erasure.address_counts) {
@@ -87,7 +87,7 @@ impl Erasures {
     }
 
     /// The erasures that a node or a backup location has yet to finish, oldest first.
-    pub fn open(&self) -> impl Iterator<Item = &Erasure> {
+    pub fn unfinished(&self) -> impl Iterator<Item = &Erasure> {
         self.open.iter()
     }
 
@@ -113,19 +113,19 @@ impl Erasures {
     pub fn of_record(&self, id: &str) -> impl Iterator<Item = Erasure> {
         self.find(Term::Record(id), AFTER_ALL_IDS).filter_map(move |erasure| {
             let place = erasure.records.iter().position(|record| record == id)?;
-            Some(narrow(erasure, place))
+            Some(narrow_to_customer(erasure, place))
         })
     }
 
     /// The hashed addresses that a record's customer had when they were erased.
     pub fn addresses_of(&self, id: &str) -> Vec<String> {
-        self.concerning(id).flat_map(|erasure| erasure.addresses).collect()
+        self.involving_record(id).flat_map(|erasure| erasure.addresses).collect()
     }
 
     /// The hashes of an erased customer's own email addresses. Receipts from before feature level
     /// 10 don't distinguish these, so all of their addresses are returned.
     pub fn emails_of(&self, id: &str) -> Vec<String> {
-        let each = self.concerning(id).flat_map(|erasure| {
+        let each = self.involving_record(id).flat_map(|erasure| {
             let own = erasure.emails.into_iter().find(|emails| emails.record == id);
             own.map_or(erasure.addresses, |own| own.hashes)
         });
@@ -133,7 +133,7 @@ impl Erasures {
     }
 
     /// The erasures of a record, including those whose batch has not finished.
-    fn concerning(&self, id: &str) -> impl Iterator<Item = Erasure> {
+    fn involving_record(&self, id: &str) -> impl Iterator<Item = Erasure> {
         let batches = self.find(Term::Candidate(id), AFTER_ALL_IDS);
         let candidates = batches
             .flat_map(|batch| batch.candidates)
@@ -155,9 +155,9 @@ impl Erasures {
     /// Adds or replaces an erasure.
     pub fn put(&mut self, erasure: Erasure) {
         let encoded = erasure.encode_to_vec();
-        self.stored_bytes += wire::field_len(wire::ERASURE, encoded.len());
+        self.stored_bytes += wire::field_len(wire::ERASURE_FIELD, encoded.len());
         if let Some(old) = self.all.insert(erasure.id.as_bytes(), &encoded) {
-            self.stored_bytes -= wire::field_len(wire::ERASURE, old.len());
+            self.stored_bytes -= wire::field_len(wire::ERASURE_FIELD, old.len());
             self.index.remove(&unpack(&old));
         }
         self.index.insert(&erasure);
@@ -191,10 +191,10 @@ impl Erasures {
 
     /// Remembers a backup's location. Erasures that finished before the backup count as recorded
     /// there, and later erasures are marked as still to be recorded there.
-    pub(super) fn backed_up(&mut self, backup: &BackupInfo) {
+    pub(super) fn record_backup(&mut self, backup: &BackupInfo) {
         self.locations.retain(|place| *place != backup.place);
         self.locations.push(backup.place.clone());
-        let excess = self.locations.len().saturating_sub(LOCATIONS);
+        let excess = self.locations.len().saturating_sub(MAX_BACKUP_LOCATIONS);
         self.locations.drain(..excess);
         let all = self.all.clone();
         let index = self.index.clone();
@@ -220,15 +220,15 @@ impl Erasures {
     }
 
     /// Encodes the field `erasures` of the stored catalog, which is omitted if it would be empty.
-    pub(super) fn encode(&self) -> Pieces {
+    pub(super) fn encode(&self) -> EncodedPieces {
         let rest = stored::CatalogErasures {
             erasures: Vec::new(),
             locations: self.locations.clone(),
             origin: self.origin.clone(),
         };
         let length = self.stored_bytes + rest.encoded_len();
-        let header = (length > 0).then(|| wire::header(wire::ERASURES, length));
-        let erasures = self.all.snapshot(|(_, e)| wire::field(wire::ERASURE, e));
+        let header = (length > 0).then(|| wire::header(wire::ERASURES_FIELD, length));
+        let erasures = self.all.snapshot(|(_, e)| wire::field(wire::ERASURE_FIELD, e));
         let pieces = header.into_iter().chain(erasures);
         Box::new(pieces.chain([rest.encode_to_vec()]))
     }
@@ -254,7 +254,7 @@ pub fn readable_entries(
 ) -> Vec<(Suppression, Suppression)> {
     let mut found = Vec::new();
     for address in addresses {
-        for entry in list.readable(workspace, address) {
+        for entry in list.plain_entries_for_hash(workspace, address) {
             let hashed = Suppression {
                 address: (*address).to_owned(),
                 reason: entry.reason,

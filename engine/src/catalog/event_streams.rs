@@ -1,14 +1,14 @@
 //! Event streams and their cursors. Advancing a cursor does not affect decisions, so it does not
 //! rebuild the catalog's view.
 
-use super::revised::{Revised, Save, Stored};
+use super::revised::{ConditionalSave, RevisedItem, RevisedItems};
 use sojourn_proto::stored::{CatalogEventStream, EventStreamAdvance, EventStreamChange};
 use sojourn_proto::v1::StreamPosition;
 
 /// The event streams of all workspaces.
-pub type EventStreams = Revised<CatalogEventStream>;
+pub type EventStreams = RevisedItems<CatalogEventStream>;
 
-impl Stored for CatalogEventStream {
+impl RevisedItem for CatalogEventStream {
     fn key(&self) -> (String, String) {
         (self.workspace.clone(), self.name.clone())
     }
@@ -28,9 +28,13 @@ impl Stored for CatalogEventStream {
     }
 }
 
-impl From<EventStreamChange> for Save<CatalogEventStream> {
+impl From<EventStreamChange> for ConditionalSave<CatalogEventStream> {
     fn from(change: EventStreamChange) -> Self {
-        Save { key: (change.workspace, change.name), expected: change.expected, save: change.save }
+        ConditionalSave {
+            key: (change.workspace, change.name),
+            expected: change.expected,
+            save: change.save,
+        }
     }
 }
 

@@ -11,7 +11,7 @@ mod search;
 
 pub use erase::covered_until;
 pub use events::{EventList, events_in};
-pub use search::Kept;
+pub use search::SearchableEvent;
 
 use super::erasures::Erasures;
 use super::hooks::Hooks;
@@ -20,36 +20,36 @@ use records::Records;
 use sojourn_proto::stored::{self, KeptEvent, RecordLink};
 use std::collections::BTreeMap;
 
-const DAY: i64 = 86_400_000_000;
+const DAY_MICROS: i64 = 86_400_000_000;
 /// The maximum number of external records, such as orders, that all hooks remember together.
-pub const RECORDS: usize = if cfg!(test) { 8 } else { 500_000 };
+pub const MAX_EXTERNAL_RECORDS: usize = if cfg!(test) { 8 } else { 500_000 };
 /// How long an external record is remembered after it was last linked to a customer.
-const RECORD_AGE: i64 = 400 * DAY;
+const MAX_RECORD_AGE_MICROS: i64 = 400 * DAY_MICROS;
 /// How long an event waits for the hook to learn which customer its external record belongs to.
-const WAITING_AGE: i64 = 3 * DAY;
+const MAX_WAITING_AGE_MICROS: i64 = 3 * DAY_MICROS;
 /// How long events about a record with several customers wait after its latest link, in case more
 /// links follow. In microseconds.
-const SETTLING: i64 = 2_000_000;
+const LINK_SETTLING_MICROS: i64 = 2_000_000;
 /// How long a dropped event is kept.
-const DROPPED_AGE: i64 = 30 * DAY;
+const MAX_DROPPED_AGE_MICROS: i64 = 30 * DAY_MICROS;
 /// The maximum number of entries in a hook's waiting list, and in its dropped list.
-const LIST_ENTRIES: usize = if cfg!(test) { 4 } else { 10_000 };
+const MAX_LIST_ENTRIES: usize = if cfg!(test) { 4 } else { 10_000 };
 /// The maximum size of a hook's waiting list, and of its dropped list.
-const LIST_BYTES: usize = 16 << 20;
+const MAX_LIST_BYTES: usize = 16 << 20;
 /// The maximum size of all hooks' waiting events together. The same limit applies to their dropped
 /// events.
-const ALL_LIST_BYTES: usize = 64 << 20;
+const MAX_TOTAL_LIST_BYTES: usize = 64 << 20;
 /// The most records and events that applying one log entry expires for each hook, which keeps the
 /// state machine responsive.
-const EXPIRED_AT_ONCE: usize = 2_000;
+const MAX_EXPIRIES_PER_ENTRY: usize = 2_000;
 
 /// The data of all hooks, by workspace and name. Cloning is cheap.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct HookData(BTreeMap<(String, String), OfHook>);
+pub struct HookData(BTreeMap<(String, String), HookState>);
 
 /// The data of one hook.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct OfHook {
+pub struct HookState {
     records: Records,
     /// Events about an external record, such as an order, that are waiting until its customer is
     /// known.
@@ -59,7 +59,7 @@ pub struct OfHook {
     last_number: u64,
 }
 
-impl OfHook {
+impl HookState {
     pub fn record_count(&self) -> usize {
         self.records.len()
     }
@@ -84,7 +84,7 @@ impl OfHook {
             .records
             .iter()
             .filter_map(|key| self.records.shared_at(key))
-            .any(|time| (now - time).abs() < SETTLING)
+            .any(|time| (now - time).abs() < LINK_SETTLING_MICROS)
     }
 
     fn change(&mut self, change: stored::HookDataChange, at: i64, erasures: &Erasures) {
@@ -92,7 +92,8 @@ impl OfHook {
             for link in &mut record.links {
                 // Don't store the customer's key if they were erased after the signal that reported
                 // this link.
-                let id = RecordId::of_stored(&change.workspace, link.customer.as_ref()).to_string();
+                let id = RecordId::from_stored_key(&change.workspace, link.customer.as_ref())
+                    .to_string();
                 if erasures.of_record(&id).any(|erasure| erasure.at >= link.time) {
                     link.customer = None;
                 }
@@ -116,22 +117,22 @@ impl OfHook {
         }
 
         for event in change.wait {
-            let event = self.numbered(event, at);
-            self.wait(&event);
+            let event = self.assign_number(event, at);
+            self.add_waiting(&event);
         }
         for event in change.drop {
             self.keep_dropped(event, at);
         }
     }
 
-    fn numbered(&mut self, mut event: KeptEvent, at: i64) -> KeptEvent {
+    fn assign_number(&mut self, mut event: KeptEvent, at: i64) -> KeptEvent {
         self.last_number += 1;
         event.number = self.last_number;
         event.kept_at = at;
         event
     }
 
-    fn wait(&mut self, event: &KeptEvent) {
+    fn add_waiting(&mut self, event: &KeptEvent) {
         if self.waiting.insert(event) {
             let is_ready = !self.route(event).is_empty();
             self.waiting.set_ready(event.number, is_ready);
@@ -140,7 +141,7 @@ impl OfHook {
 
     fn keep_dropped(&mut self, event: KeptEvent, at: i64) {
         if !event.is_disposable {
-            let event = self.numbered(event, at);
+            let event = self.assign_number(event, at);
             self.dropped.insert(&event);
         }
     }
@@ -168,28 +169,29 @@ impl OfHook {
 
     fn has_old_record(&self, now: i64) -> bool {
         let oldest = self.records.oldest_time();
-        oldest.is_some_and(|time| time < now - RECORD_AGE)
+        oldest.is_some_and(|time| time < now - MAX_RECORD_AGE_MICROS)
     }
 
     fn has_expired(&self, now: i64) -> bool {
         self.has_old_record(now)
-            || self.waiting.has_older(now - WAITING_AGE)
-            || self.dropped.has_older(now - DROPPED_AGE)
+            || self.waiting.has_older(now - MAX_WAITING_AGE_MICROS)
+            || self.dropped.has_older(now - MAX_DROPPED_AGE_MICROS)
     }
 
     fn enforce_limits(&mut self, workspace: &str, at: i64) {
-        for _ in 0..EXPIRED_AT_ONCE {
+        for _ in 0..MAX_EXPIRIES_PER_ENTRY {
             if self.has_old_record(at) {
                 self.forget_oldest_record(workspace);
-            } else if self.waiting.has_older(at - WAITING_AGE) {
+            } else if self.waiting.has_older(at - MAX_WAITING_AGE_MICROS) {
                 self.stop_oldest_wait(at);
-            } else if self.dropped.has_older(at - DROPPED_AGE) {
+            } else if self.dropped.has_older(at - MAX_DROPPED_AGE_MICROS) {
                 self.dropped.remove_oldest();
             } else {
                 break;
             }
         }
-        let is_full = |list: &EventList| list.entries() > LIST_ENTRIES || list.bytes() > LIST_BYTES;
+        let is_full =
+            |list: &EventList| list.entries() > MAX_LIST_ENTRIES || list.bytes() > MAX_LIST_BYTES;
         while is_full(&self.waiting) {
             self.stop_oldest_wait(at);
         }
@@ -200,18 +202,18 @@ impl OfHook {
 }
 
 impl HookData {
-    pub fn get(&self, workspace: &str, hook: &str) -> Option<&OfHook> {
+    pub fn get(&self, workspace: &str, hook: &str) -> Option<&HookState> {
         self.0.get(&(workspace.to_owned(), hook.to_owned()))
     }
 
     /// The workspace, name and data of every hook that has had any.
-    pub fn all(&self) -> impl Iterator<Item = (&str, &str, &OfHook)> {
+    pub fn all(&self) -> impl Iterator<Item = (&str, &str, &HookState)> {
         self.0.iter().map(|((workspace, hook), data)| (workspace.as_str(), hook.as_str(), data))
     }
 
     /// The number of records of all hooks.
     pub fn record_count(&self) -> usize {
-        self.0.values().map(OfHook::record_count).sum()
+        self.0.values().map(HookState::record_count).sum()
     }
 
     /// Whether any hook of a workspace has linked a record to this customer key.
@@ -247,13 +249,13 @@ impl HookData {
         for ((workspace, _), data) in &mut self.0 {
             data.enforce_limits(workspace, at);
         }
-        self.shrink(RECORDS, OfHook::record_count, |workspace, data| {
+        self.shrink(MAX_EXTERNAL_RECORDS, HookState::record_count, |workspace, data| {
             data.forget_oldest_record(workspace);
         });
-        let waiting = |data: &OfHook| data.waiting.bytes();
-        self.shrink(ALL_LIST_BYTES, waiting, |_, data| data.stop_oldest_wait(at));
-        let dropped = |data: &OfHook| data.dropped.bytes();
-        self.shrink(ALL_LIST_BYTES, dropped, |_, data| {
+        let waiting = |data: &HookState| data.waiting.bytes();
+        self.shrink(MAX_TOTAL_LIST_BYTES, waiting, |_, data| data.stop_oldest_wait(at));
+        let dropped = |data: &HookState| data.dropped.bytes();
+        self.shrink(MAX_TOTAL_LIST_BYTES, dropped, |_, data| {
             data.dropped.remove_oldest();
         });
     }
@@ -263,8 +265,8 @@ impl HookData {
     fn shrink(
         &mut self,
         limit: usize,
-        size: impl Fn(&OfHook) -> usize,
-        remove_one: impl Fn(&str, &mut OfHook),
+        size: impl Fn(&HookState) -> usize,
+        remove_one: impl Fn(&str, &mut HookState),
     ) {
         while self.0.values().map(&size).sum::<usize>() > limit
             && let Some((key, data)) = self.0.iter_mut().max_by_key(|(_, data)| size(data))
@@ -294,12 +296,12 @@ impl HookData {
     /// decoded.
     pub fn from_stored(all: Vec<stored::CatalogHookData>) -> HookData {
         let each = all.into_iter().map(|stored| {
-            let mut data = OfHook { last_number: stored.last_number, ..OfHook::default() };
+            let mut data = HookState { last_number: stored.last_number, ..HookState::default() };
             for record in stored.records {
                 data.records.insert(&stored.workspace, &super::packed::unpack(&record));
             }
             for event in stored.waiting {
-                data.wait(&super::packed::unpack(&event));
+                data.add_waiting(&super::packed::unpack(&event));
             }
             for event in stored.dropped {
                 data.dropped.insert(&super::packed::unpack(&event));

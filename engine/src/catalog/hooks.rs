@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The prefix of hook tokens, by which secret scanners can recognise them.
-const PREFIX: &str = "sjw_";
-const LETTERS: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+const TOKEN_PREFIX: &str = "sjw_";
+const TOKEN_ALPHABET: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
 /// All hooks, and the key that their secrets come from.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -19,7 +19,7 @@ pub struct Hooks {
 }
 
 /// The HMAC-SHA256 of `words` under the cluster's key.
-pub fn keyed(key: &[u8], words: &[&str]) -> [u8; 32] {
+pub fn keyed_hash(key: &[u8], words: &[&str]) -> [u8; 32] {
     // HMAC accepts keys of any length.
     let Ok(mut mac) = Hmac::<sha2::Sha256>::new_from_slice(key) else {
         return [0; 32];
@@ -37,7 +37,10 @@ impl Hooks {
     }
 
     /// A workspace's hooks, sorted by name.
-    pub fn of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a Arc<CatalogHook>> {
+    pub fn in_workspace<'a>(
+        &'a self,
+        workspace: &'a str,
+    ) -> impl Iterator<Item = &'a Arc<CatalogHook>> {
         self.hooks.values().filter(move |hook| hook.workspace == workspace)
     }
 
@@ -55,19 +58,19 @@ impl Hooks {
     pub fn token(&self, hook: &CatalogHook, generation: u32) -> String {
         let generation = generation.to_string();
         let words = ["hook", &hook.workspace, &hook.name, &generation];
-        let letters =
-            keyed(&self.key, &words).map(|byte| LETTERS[usize::from(byte) % LETTERS.len()]);
-        format!("{PREFIX}{}", String::from_utf8_lossy(&letters))
+        let letters = keyed_hash(&self.key, &words)
+            .map(|byte| TOKEN_ALPHABET[usize::from(byte) % TOKEN_ALPHABET.len()]);
+        format!("{TOKEN_PREFIX}{}", String::from_utf8_lossy(&letters))
     }
 
     /// The signing secret for a sender that does not supply its own.
     pub fn secret(&self, hook: &CatalogHook) -> [u8; 32] {
-        keyed(&self.key, &["hook secret", &hook.workspace, &hook.name])
+        keyed_hash(&self.key, &["hook secret", &hook.workspace, &hook.name])
     }
 
     /// Finds the hook for which a token is valid at `now`, in microseconds.
     pub fn find(&self, token: &str, now: i64) -> Option<&Arc<CatalogHook>> {
-        if self.key.is_empty() || !token.starts_with(PREFIX) {
+        if self.key.is_empty() || !token.starts_with(TOKEN_PREFIX) {
             return None;
         }
         self.hooks.values().find(|hook| {

@@ -78,8 +78,8 @@ pub struct CatalogState {
     pub audiences: Texts,
     /// When the cluster last resumed after a restore.
     pub resumed: Option<stored::Resumed>,
-    /// When an upgrade switched the cluster from `Rules::Earlier` to `Rules::Current` for
-    /// interpreting values in expressions.
+    /// When an upgrade switched the cluster from `ParsingRules::Earlier` to `ParsingRules::Current`
+    /// for interpreting values in expressions.
     pub corrected: Option<stored::Resumed>,
     /// Hooks, and the cluster's key.
     pub hooks: Hooks,
@@ -171,7 +171,7 @@ impl CatalogMachine {
     }
 
     /// A machine that starts with this catalog.
-    pub fn with(history: Arc<Store>, catalog: CatalogParts) -> Self {
+    pub fn from_parts(history: Arc<Store>, catalog: CatalogParts) -> Self {
         let machine = CatalogMachine::new(history);
         machine.set(CatalogState::from_parts(catalog));
         machine

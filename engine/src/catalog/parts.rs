@@ -11,7 +11,7 @@ use sojourn_proto::stored;
 use xxhash_rust::xxh3::Xxh3;
 
 /// How many bytes are hashed at a time.
-const HASH_BYTES: usize = 64 << 10;
+const HASH_CHUNK_BYTES: usize = 64 << 10;
 
 /// The stored form of the catalog. Suppressions and erasures can number millions, so they stay in
 /// their compact in-memory form.
@@ -27,8 +27,8 @@ impl CatalogParts {
     /// Encodes the catalog in chunks of `size` bytes, of which the last may be shorter.
     pub fn encode(&self, size: usize) -> impl Iterator<Item = Vec<u8>> + Send + use<> {
         let mut start = self.rest.encode_to_vec();
-        let end = start.split_off(wire::offset_for(wire::ERASURES, &start));
-        let middle = start.split_off(wire::offset_for(wire::SUPPRESSIONS, &start));
+        let end = start.split_off(wire::offset_for(wire::ERASURES_FIELD, &start));
+        let middle = start.split_off(wire::offset_for(wire::SUPPRESSIONS_FIELD, &start));
         let mut pieces = std::iter::once(start)
             .chain(self.suppressions.clone().encode())
             .chain([middle])
@@ -53,7 +53,7 @@ impl CatalogParts {
     /// The hash of the encoded catalog.
     pub fn hash(&self) -> u128 {
         let mut hasher = Xxh3::new();
-        for chunk in self.encode(HASH_BYTES) {
+        for chunk in self.encode(HASH_CHUNK_BYTES) {
             hasher.update(&chunk);
         }
         hasher.digest128()
@@ -89,7 +89,7 @@ impl CatalogDecoder {
         let mut bytes = std::mem::take(&mut self.pending);
         bytes.extend_from_slice(chunk);
         let mut offset = 0;
-        while let Some(used) = self.step(&bytes[offset..]).map_err(undecodable)? {
+        while let Some(used) = self.decode_field(&bytes[offset..]).map_err(decode_error)? {
             offset += used;
         }
         bytes.drain(..offset);
@@ -99,11 +99,13 @@ impl CatalogDecoder {
 
     /// Reads one field or enters a collection, and returns how many bytes that used. Returns `None`
     /// if it needs more.
-    fn step(&mut self, bytes: &[u8]) -> Result<Option<usize>, String> {
+    fn decode_field(&mut self, bytes: &[u8]) -> Result<Option<usize>, String> {
         let Some(field) = Field::read(bytes)? else {
             return Ok(None);
         };
-        if self.inside.is_none() && [wire::SUPPRESSIONS, wire::ERASURES].contains(&field.number) {
+        if self.inside.is_none()
+            && [wire::SUPPRESSIONS_FIELD, wire::ERASURES_FIELD].contains(&field.number)
+        {
             let length = field.end - field.body;
             self.inside = (length > 0).then_some((field.number, length));
             self.list.clear();
@@ -124,7 +126,7 @@ impl CatalogDecoder {
     fn merge(&mut self, field: &[u8]) -> Result<(), prost::DecodeError> {
         match self.inside {
             None => self.parts.rest.merge(field)?,
-            Some((wire::ERASURES, _)) => self.parts.erasures.extend(Message::decode(field)?),
+            Some((wire::ERASURES_FIELD, _)) => self.parts.erasures.extend(Message::decode(field)?),
             Some(_) if self.skips_suppressions => {}
             Some(_) => {
                 // A list's workspace is encoded before its entries.
@@ -150,12 +152,12 @@ impl CatalogDecoder {
     /// The last chunk ended in the middle of a field.
     pub fn finish(self) -> Result<CatalogParts, String> {
         if self.inside.is_some() || !self.pending.is_empty() {
-            return Err(undecodable("it is truncated"));
+            return Err(decode_error("it is truncated"));
         }
         Ok(self.parts)
     }
 }
 
-fn undecodable(why: impl std::fmt::Display) -> String {
+fn decode_error(why: impl std::fmt::Display) -> String {
     format!("the catalog cannot be decoded: {why}")
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The number of versions kept per definition. The oldest are dropped first.
-pub const VERSIONS: usize = 100;
+pub const MAX_VERSIONS_KEPT: usize = 100;
 
 /// All definitions, by (workspace, name).
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -19,7 +19,10 @@ impl PathDefinitions {
     }
 
     /// A workspace's definitions, sorted by name.
-    pub fn of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a Arc<CatalogPaths>> {
+    pub fn in_workspace<'a>(
+        &'a self,
+        workspace: &'a str,
+    ) -> impl Iterator<Item = &'a Arc<CatalogPaths>> {
         self.all().filter(move |paths| paths.workspace == workspace)
     }
 
@@ -51,7 +54,7 @@ impl PathDefinitions {
                     at,
                     actor,
                 });
-                let old = paths.versions.len().saturating_sub(VERSIONS);
+                let old = paths.versions.len().saturating_sub(MAX_VERSIONS_KEPT);
                 paths.versions.drain(..old);
             }
             Some(Change::Active(active)) => {

@@ -9,9 +9,9 @@ use std::sync::Arc;
 type Key = (String, String);
 
 /// Saved texts, by workspace and name.
-pub type Texts = Revised<CatalogDraft>;
+pub type Texts = RevisedItems<CatalogDraft>;
 /// The console's saved views.
-pub type Views = Revised<CatalogView>;
+pub type Views = RevisedItems<CatalogView>;
 
 /// Declares [`TextKind`] together with the list of its variants, so that the list cannot miss one.
 macro_rules! text_kinds {
@@ -68,7 +68,7 @@ impl TextKind {
 }
 
 /// A stored item with a revision.
-pub trait Stored: Clone {
+pub trait RevisedItem: Clone {
     /// The item's workspace and name.
     fn key(&self) -> Key;
     /// The log index of the item's last save.
@@ -77,7 +77,7 @@ pub trait Stored: Clone {
     fn saved(self, key: Key, revision: u64, at: i64, actor: String) -> Self;
 }
 
-impl Stored for CatalogDraft {
+impl RevisedItem for CatalogDraft {
     fn key(&self) -> Key {
         (self.workspace.clone(), self.journey.clone())
     }
@@ -91,7 +91,7 @@ impl Stored for CatalogDraft {
     }
 }
 
-impl Stored for CatalogView {
+impl RevisedItem for CatalogView {
     fn key(&self) -> Key {
         (self.workspace.clone(), self.name.clone())
     }
@@ -107,35 +107,39 @@ impl Stored for CatalogView {
 
 /// All items of one kind, by workspace and name. Cloning is cheap.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Revised<T>(Arc<BTreeMap<Key, Arc<T>>>);
+pub struct RevisedItems<T>(Arc<BTreeMap<Key, Arc<T>>>);
 
-impl<T> Default for Revised<T> {
+impl<T> Default for RevisedItems<T> {
     fn default() -> Self {
-        Revised(Arc::default())
+        RevisedItems(Arc::default())
     }
 }
 
 /// A save or deletion that requires the expected revision. Revision 0 means that the item must not
 /// exist.
-pub(super) struct Save<T> {
+pub(super) struct ConditionalSave<T> {
     pub key: Key,
     pub expected: u64,
     pub save: Option<T>,
 }
 
-impl From<DraftChange> for Save<CatalogDraft> {
+impl From<DraftChange> for ConditionalSave<CatalogDraft> {
     fn from(draft: DraftChange) -> Self {
-        Save { key: (draft.workspace, draft.journey), expected: draft.expected, save: draft.save }
+        ConditionalSave {
+            key: (draft.workspace, draft.journey),
+            expected: draft.expected,
+            save: draft.save,
+        }
     }
 }
 
-impl<T: Stored> Revised<T> {
+impl<T: RevisedItem> RevisedItems<T> {
     pub fn get(&self, workspace: &str, name: &str) -> Option<&Arc<T>> {
         self.0.get(&(workspace.to_owned(), name.to_owned()))
     }
 
     /// A workspace's items, sorted by name.
-    pub fn of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a Arc<T>> {
+    pub fn in_workspace<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a Arc<T>> {
         self.0.iter().filter(move |(key, _)| key.0 == workspace).map(|(_, one)| one)
     }
 
@@ -155,9 +159,9 @@ impl<T: Stored> Revised<T> {
         index: u64,
         at: i64,
         actor: String,
-        change: Save<T>,
+        change: ConditionalSave<T>,
     ) -> Result<(), String> {
-        let Save { key, expected, save } = change;
+        let ConditionalSave { key, expected, save } = change;
         let revision = self.0.get(&key).map_or(0, |one| one.revision());
         if revision != expected {
             return Err(format!(
@@ -196,14 +200,14 @@ impl<T: Stored> Revised<T> {
 
     pub(super) fn from_stored(all: Vec<T>) -> Self {
         let keyed = all.into_iter().map(|one| (one.key(), Arc::new(one)));
-        Revised(Arc::new(keyed.collect()))
+        RevisedItems(Arc::new(keyed.collect()))
     }
 }
 
 impl Texts {
     /// Attaches up to `keep_earlier` previous revisions to the text being saved. They are taken
     /// from the current state, so the log entry need not contain them.
-    pub(super) fn with_history(&self, mut change: DraftChange) -> Save<CatalogDraft> {
+    pub(super) fn with_history(&self, mut change: DraftChange) -> ConditionalSave<CatalogDraft> {
         let replaced = self.get(&change.workspace, &change.journey);
         if let Some(new) = &mut change.save
             && let Some(replaced) = replaced

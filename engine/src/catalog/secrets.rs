@@ -15,7 +15,10 @@ impl StoredSecrets {
     }
 
     /// A workspace's secrets, sorted by name.
-    pub fn of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a CatalogSecret> {
+    pub fn in_workspace<'a>(
+        &'a self,
+        workspace: &'a str,
+    ) -> impl Iterator<Item = &'a CatalogSecret> {
         let from = self.0.range((workspace.to_owned(), String::new())..);
         from.map(|(_, secret)| secret).take_while(move |secret| secret.workspace == workspace)
     }
@@ -86,7 +89,7 @@ mod tests {
                 workspace: Some(crate::catalog::workspaces::with_defaults("shop")),
             };
             apply(&mut state, Change::Workspace(change));
-            assert_eq!(state.secrets.of("shop").count(), left);
+            assert_eq!(state.secrets.in_workspace("shop").count(), left);
             assert_eq!(state.secrets.all().count(), left + 2);
         }
     }

@@ -4,12 +4,12 @@
 //! discard has finished. A concurrent resume therefore cannot send a message that is being
 //! discarded.
 
-use crate::access::EVERYWHERE;
+use crate::access::ALL_WORKSPACES;
 use sojourn_proto::stored::{SendingChange, sending_change::Step};
 use sojourn_proto::v1::{MessageDiscard, SendingPause};
 use std::collections::BTreeMap;
 
-const RESTORED: &str = "The cluster was restored from a backup";
+const RESTORE_PAUSE_REASON: &str = "The cluster was restored from a backup";
 
 /// All pauses, by scope.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -17,13 +17,13 @@ pub struct SendingPauses(BTreeMap<String, SendingPause>);
 
 /// Whether a scope includes a workspace.
 pub fn covers(scope: &str, workspace: &str) -> bool {
-    scope == EVERYWHERE || scope == workspace
+    scope == ALL_WORKSPACES || scope == workspace
 }
 
 /// Names a pause's scope for users, as "the cluster" or "workspace NAME".
 pub fn describe(scope: &str) -> String {
     match scope {
-        EVERYWHERE => "the cluster".to_owned(),
+        ALL_WORKSPACES => "the cluster".to_owned(),
         workspace => format!("workspace {workspace}"),
     }
 }
@@ -51,12 +51,12 @@ impl SendingPauses {
 
     /// Whether a workspace's messages must wait.
     pub fn is_paused(&self, workspace: &str) -> bool {
-        self.0.contains_key(EVERYWHERE) || self.0.contains_key(workspace)
+        self.0.contains_key(ALL_WORKSPACES) || self.0.contains_key(workspace)
     }
 
     /// Whether timers must wait too, because signals are being resent after a restore.
     pub fn holds_timers(&self) -> bool {
-        self.get(EVERYWHERE).is_some_and(|pause| pause.holds_timers)
+        self.get(ALL_WORKSPACES).is_some_and(|pause| pause.holds_timers)
     }
 
     /// Drops the pause of a workspace that has been erased.
@@ -93,10 +93,10 @@ impl SendingPauses {
                 }
             }
             Some(Step::Hold(true)) => {
-                let pause = self
-                    .0
-                    .entry(scope)
-                    .or_insert_with(|| SendingPause { only_for_hold: true, ..new(RESTORED) });
+                let pause = self.0.entry(scope).or_insert_with(|| SendingPause {
+                    only_for_hold: true,
+                    ..new(RESTORE_PAUSE_REASON)
+                });
                 pause.holds_timers = true;
             }
             Some(Step::Resume(_) | Step::Discard(_) | Step::Hold(false)) if is_discarding => {
@@ -152,7 +152,7 @@ mod tests {
             let mut pauses = SendingPauses::default();
             for step in steps {
                 let change =
-                    SendingChange { scope: EVERYWHERE.to_owned(), step: Some(step.clone()) };
+                    SendingChange { scope: ALL_WORKSPACES.to_owned(), step: Some(step.clone()) };
                 pauses.change(1, 1, String::new(), change).unwrap();
             }
             assert_eq!(

@@ -2,12 +2,12 @@
 
 use super::CatalogState;
 use super::address::normalize;
-use crate::access::{AccessState, EVERYWHERE};
+use crate::access::{ALL_WORKSPACES, AccessState};
 use crate::erasure::hashed_address;
 use sojourn_proto::stored::{AccessChange, Departure, Principal};
 
 fn hash(address: &str) -> String {
-    hashed_address(EVERYWHERE, normalize(address).as_deref().unwrap_or(address))
+    hashed_address(ALL_WORKSPACES, normalize(address).as_deref().unwrap_or(address))
 }
 
 /// The workspaces that a person leaves if their record becomes `after`, or is deleted.
@@ -37,7 +37,7 @@ pub fn add_departures(state: &AccessState, change: &mut AccessChange) {
         };
         let was_colleague = person.last_login_at > 0 || before.disabled;
         if after.is_none() {
-            let place = if was_colleague { EVERYWHERE } else { "" };
+            let place = if was_colleague { ALL_WORKSPACES } else { "" };
             change
                 .departures
                 .push(Departure { person: hash(&before.name), workspace: place.to_owned() });
@@ -65,7 +65,7 @@ impl CatalogState {
                 normalize(name).is_ok_and(|name| name == address)
             }
         };
-        let covers = |place: &str| place == EVERYWHERE || place == workspace;
+        let covers = |place: &str| place == ALL_WORKSPACES || place == workspace;
         let access = &self.access;
         let hashed = hash(&address);
         let own_departures = || access.departures().iter().filter(|one| one.person == hashed);
@@ -82,7 +82,7 @@ impl CatalogState {
             // Deletions before feature level 10 recorded no departure, so fall back on the deleted
             // names that are kept for the audit trail.
             None if own_departures().next().is_none() => {
-                access.former().iter().any(|one| is_theirs(&one.name))
+                access.former_principals().iter().any(|one| is_theirs(&one.name))
             }
             _ => own_departures().any(|one| covers(&one.workspace)),
         };

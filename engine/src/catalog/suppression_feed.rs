@@ -8,7 +8,7 @@ use super::suppressions::Suppressions;
 use super::topics::is_choice;
 use crate::erasure::{hashed_address, is_hashed};
 use crate::event_stream::messages::{suppression, wants_suppression};
-use crate::limits::STREAM_KEPT;
+use crate::limits::STREAM_RETENTION;
 use prost::Message;
 use sojourn_proto::stored::{CatalogEventStream, Erasure, StreamedSuppression, SuppressionChange};
 use sojourn_proto::v1::{StreamChange, StreamPosition, Suppression};
@@ -16,7 +16,7 @@ use std::collections::HashMap;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The most changes that are kept for one stream. Replicas must agree on this number.
-const KEPT_CHANGES: u64 = 100_000;
+const MAX_CHANGES_PER_STREAM: u64 = 100_000;
 
 /// The changes of all streams. A key has the workspace, stream and number, and ends with the
 /// fingerprint of the hashed address, so that an erasure need not decode the values.
@@ -68,7 +68,7 @@ impl SuppressionFeed {
     }
 
     /// Records a change before it is applied to `list`. Renewing an entry is not reported.
-    pub(super) fn note(
+    pub(super) fn record_change(
         &mut self,
         streams: &EventStreams,
         list: &Suppressions,
@@ -81,7 +81,7 @@ impl SuppressionFeed {
             !listed.any(|old| old.reason == entry.reason && old.topic == entry.topic)
         };
 
-        for stream in streams.of(workspace) {
+        for stream in streams.in_workspace(workspace) {
             let wants =
                 |removed| stream.settings.as_ref().is_some_and(|s| wants_suppression(s, removed));
             let removed = change.remove.iter().filter(|_| wants(true)).map(|entry| (entry, true));
@@ -102,7 +102,7 @@ impl SuppressionFeed {
     fn push(&mut self, stream: &CatalogEventStream, entry: &Suppression, removed: bool, at: i64) {
         let number = self.last(&stream.workspace, &stream.name).map_or(0, |last| last.number) + 1;
         self.remove_while(&stream.workspace, &stream.name, |old| {
-            old.number + KEPT_CHANGES <= number
+            old.number + MAX_CHANGES_PER_STREAM <= number
         });
         self.put(&StreamedSuppression {
             workspace: stream.workspace.clone(),
@@ -120,11 +120,11 @@ impl SuppressionFeed {
         key.starts_with(&prefix).then(|| unpack(value))
     }
 
-    /// Removes a stream's changes that are older than `STREAM_KEPT`. If that leaves none, the
+    /// Removes a stream's changes that are older than `STREAM_RETENTION`. If that leaves none, the
     /// newest stays without its address, so that sequence numbers don't restart.
     pub(super) fn expire(&mut self, workspace: &str, stream: &str, now: i64) {
         let last = self.last(workspace, stream);
-        self.remove_while(workspace, stream, |old| old.at < now - STREAM_KEPT.0);
+        self.remove_while(workspace, stream, |old| old.at < now - STREAM_RETENTION.0);
         if let Some(last) = last.filter(|_| self.last(workspace, stream).is_none()) {
             self.put(&StreamedSuppression { entry: None, ..last });
         }
@@ -223,7 +223,7 @@ mod tests {
         };
         let mut feed = SuppressionFeed::default();
         for (address, at) in
-            [("old@x", 1), ("ann@x", STREAM_KEPT.0 + 2), ("bo@x", STREAM_KEPT.0 + 3)]
+            [("old@x", 1), ("ann@x", STREAM_RETENTION.0 + 2), ("bo@x", STREAM_RETENTION.0 + 3)]
         {
             feed.push(
                 &stream,
@@ -233,7 +233,7 @@ mod tests {
             );
         }
 
-        feed.expire("shop", "crm", STREAM_KEPT.0 + 3);
+        feed.expire("shop", "crm", STREAM_RETENTION.0 + 3);
         feed.erase(&[&Erasure {
             workspace: "shop".into(),
             pseudonym: "p".into(),
@@ -257,7 +257,7 @@ mod tests {
         let kept =
             |feed: &SuppressionFeed| feed.of_address("shop", &hashed_address("shop", "bo@x")).len();
         assert_eq!(kept(&feed), 1);
-        feed.expire("shop", "crm", 3 * STREAM_KEPT.0);
+        feed.expire("shop", "crm", 3 * STREAM_RETENTION.0);
         assert_eq!((kept(&feed), feed.last("shop", "crm").map(|last| last.number)), (0, Some(3)));
     }
 }

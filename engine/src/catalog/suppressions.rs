@@ -2,7 +2,7 @@
 
 use super::packed::{Entry, PackedMap, unpack};
 use super::topics::is_choice;
-use super::wire::{self, Pieces};
+use super::wire::{self, EncodedPieces};
 use crate::erasure::{hashed_address, is_hashed};
 use prost::Message;
 use sojourn_proto::stored::{CatalogSuppressions, SuppressionChange};
@@ -15,7 +15,7 @@ use std::sync::{Arc, LazyLock};
 pub type EntryKey = (String, i32, String);
 
 /// The bytes of a key between its address and its topic: a zero, and the reason.
-const KEY_SUFFIX: usize = 5;
+const KEY_SUFFIX_BYTES: usize = 5;
 
 /// The key that identifies an entry.
 pub fn entry_key(entry: &Suppression) -> EntryKey {
@@ -56,7 +56,7 @@ fn split_key(key: &[u8]) -> (Cow<'_, str>, i32, &[u8]) {
     if address.contains('\x01') {
         address = address.replace("\x01a", "\0").replace("\x01b", "\x01").into();
     }
-    (address, reason, &suffix[KEY_SUFFIX..])
+    (address, reason, &suffix[KEY_SUFFIX_BYTES..])
 }
 
 fn entry_from((key, value): Entry<'_>) -> Suppression {
@@ -79,7 +79,7 @@ fn index_key(workspace: &str, address: &str, key: &[u8]) -> Option<Vec<u8>> {
 }
 
 fn stored_len(entry: &Suppression) -> usize {
-    wire::field_len(wire::LIST_ENTRY, entry.encoded_len())
+    wire::field_len(wire::LIST_ENTRY_FIELD, entry.encoded_len())
 }
 
 impl List {
@@ -156,12 +156,12 @@ impl Suppressions {
         let first = key_of(form, 0, "");
         let entries = self.list(workspace).entries.ascending(&first);
         entries
-            .take_while(move |(key, _)| key.starts_with(&first[..=first.len() - KEY_SUFFIX]))
+            .take_while(move |(key, _)| key.starts_with(&first[..=first.len() - KEY_SUFFIX_BYTES]))
             .map(entry_from)
     }
 
     /// The entries of one normalised address, including those that an erasure has hashed.
-    pub fn of<'a>(
+    pub fn for_address<'a>(
         &'a self,
         workspace: &str,
         address: &str,
@@ -171,7 +171,11 @@ impl Suppressions {
     }
 
     /// The entries that are stored with a plain address whose [hash](hashed_address) is `hashed`.
-    pub fn readable(&self, workspace: &str, hashed: &str) -> impl Iterator<Item = Suppression> {
+    pub fn plain_entries_for_hash(
+        &self,
+        workspace: &str,
+        hashed: &str,
+    ) -> impl Iterator<Item = Suppression> {
         let list = self.list(workspace);
         let prefix = fingerprint(hashed);
         let keys = list.by_hash.ascending(&prefix);
@@ -232,14 +236,14 @@ impl Suppressions {
     }
 
     /// Encodes the field `suppressions` of the stored catalog.
-    pub(super) fn encode(self) -> Pieces {
+    pub(super) fn encode(self) -> EncodedPieces {
         let lists = Arc::unwrap_or_clone(self.0).into_iter();
         Box::new(lists.flat_map(|(workspace, list)| {
             let entries = Vec::new();
             let name = CatalogSuppressions { workspace, entries }.encode_to_vec();
-            let header = wire::header(wire::SUPPRESSIONS, name.len() + list.stored_bytes);
+            let header = wire::header(wire::SUPPRESSIONS_FIELD, name.len() + list.stored_bytes);
             let entries = list.entries.snapshot(|entry| {
-                wire::field(wire::LIST_ENTRY, &entry_from(entry).encode_to_vec())
+                wire::field(wire::LIST_ENTRY_FIELD, &entry_from(entry).encode_to_vec())
             });
             [header, name].into_iter().chain(entries)
         }))
@@ -272,15 +276,15 @@ mod tests {
         assert_eq!(list.total(), 5);
         let rest = list.starting_at("shop", ("ann@x".into(), 2, String::new()));
         assert_eq!(Vec::from_iter(rest), all[2..]);
-        assert_eq!(Vec::from_iter(list.of("shop", "ann@x")), all[1..3]);
-        assert_eq!(list.of("bank", "ann@x").count(), 0);
+        assert_eq!(Vec::from_iter(list.for_address("shop", "ann@x")), all[1..3]);
+        assert_eq!(list.for_address("bank", "ann@x").count(), 0);
         let found = list.search("shop", EntryKey::default(), 2, "nn@");
         assert_eq!(Vec::from_iter(found), all[2..3]);
         let hashed = hashed_address("shop", "ann@x");
-        assert_eq!(Vec::from_iter(list.readable("shop", &hashed)), all[1..3]);
+        assert_eq!(Vec::from_iter(list.plain_entries_for_hash("shop", &hashed)), all[1..3]);
         list.change(change("shop", &[entry(&hashed, 1)], &all[1..2]));
-        assert_eq!(Vec::from_iter(list.readable("shop", &hashed)), all[2..3]);
-        assert_eq!(list.of("shop", "ann@x").count(), 2);
+        assert_eq!(Vec::from_iter(list.plain_entries_for_hash("shop", &hashed)), all[2..3]);
+        assert_eq!(list.for_address("shop", "ann@x").count(), 2);
     }
 
     #[test]
@@ -288,7 +292,7 @@ mod tests {
         let all = ["+1", "+1\0\0\0\0\0@x", "+1\x01a@x", "+1\x02@x"].map(|text| entry(text, 1));
         let mut list = Suppressions::default();
         list.change(change("shop", &all, &[]));
-        assert_eq!(Vec::from_iter(list.of("shop", "+1")), all[..1]);
+        assert_eq!(Vec::from_iter(list.for_address("shop", "+1")), all[..1]);
         assert!(list.starting_at("shop", EntryKey::default()).eq(all));
     }
 }

@@ -9,7 +9,7 @@ pub struct Titles(BTreeMap<String, BTreeMap<String, String>>);
 
 impl Titles {
     /// A workspace's signal types and their titles, sorted by type.
-    pub fn of(&self, workspace: &str) -> impl Iterator<Item = (&str, &str)> {
+    pub fn in_workspace(&self, workspace: &str) -> impl Iterator<Item = (&str, &str)> {
         self.0
             .get(workspace)
             .into_iter()

@@ -2,29 +2,30 @@
 //!
 //! An opt-out is listed under the person's address, and under a hash of each of the customer's
 //! identifiers. The entries under identifiers follow the customer through merges and changes of
-//! address. They use the reason codes [`LEFT`] and [`JOINED`], and the API never lists them.
+//! address. They use the reason codes [`REASON_LEFT`] and [`REASON_JOINED`], and the API never
+//! lists them.
 
 use super::CatalogState;
 use super::consent::addresses_of;
-use crate::convert::value::identifier_to;
+use crate::convert::value::identifier_to_proto;
 use crate::erasure::{RecordId, hashed_address};
-use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::v1::{GetTopicsRequest, Suppression, TopicChoice};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The reason code for a customer's opt-out from the entry's topic, which overrides [`JOINED`].
-/// Without a topic, it covers all topics.
-pub const LEFT: i32 = 100;
+/// The reason code for a customer's opt-out from the entry's topic, which overrides
+/// [`REASON_JOINED`]. Without a topic, it covers all topics.
+pub const REASON_LEFT: i32 = 100;
 /// The reason code for a customer's subscription to the entry's topic. Without a topic, it records
 /// general consent.
-pub const JOINED: i32 = 101;
+pub const REASON_JOINED: i32 = 101;
 
 /// Whether entries with this reason belong to a customer rather than to an address.
 pub fn is_choice(reason: i32) -> bool {
-    matches!(reason, LEFT | JOINED)
+    matches!(reason, REASON_LEFT | REASON_JOINED)
 }
 
 /// The hash that takes the place of an address in the suppression list entries for a customer
@@ -44,18 +45,19 @@ pub struct Subscriber {
 
 impl Subscriber {
     /// A customer, with all of their linked identifiers and addresses.
-    pub fn of(customer: &Customer) -> Subscriber {
-        let addresses = ADDRESSES.into_iter().flat_map(|name| addresses_of(customer, name));
+    pub fn from_customer(customer: &Customer) -> Subscriber {
+        let addresses = ADDRESS_NAMES.into_iter().flat_map(|name| addresses_of(customer, name));
         Subscriber {
-            identifiers: customer.owned().cloned().collect(),
+            identifiers: customer.owned_identifiers().cloned().collect(),
             addresses: addresses.collect(),
         }
     }
 
     /// The [`choice_key`] of each identifier.
     pub fn keys(&self, workspace: &str) -> Vec<String> {
-        let key =
-            |identifier: &Identifier| choice_key(workspace, RecordId::of(workspace, identifier));
+        let key = |identifier: &Identifier| {
+            choice_key(workspace, RecordId::from_key(workspace, identifier))
+        };
         self.identifiers.iter().map(key).collect()
     }
 
@@ -65,7 +67,7 @@ impl Subscriber {
             workspace: workspace.to_owned(),
             customer: None,
             addresses: self.addresses.iter().cloned().collect(),
-            identifiers: self.identifiers.iter().map(identifier_to).collect(),
+            identifiers: self.identifiers.iter().map(identifier_to_proto).collect(),
         }
     }
 }
@@ -95,7 +97,7 @@ impl CatalogState {
         let mut left = BTreeMap::<String, i64>::new();
         let mut joined = BTreeSet::new();
         for entry in entries.into_iter().filter(|entry| !entry.topic.is_empty()) {
-            if entry.reason == JOINED {
+            if entry.reason == REASON_JOINED {
                 joined.insert(entry.topic);
             } else {
                 let latest = left.entry(entry.topic).or_insert(entry.at);

@@ -8,18 +8,23 @@ use super::ClusterState;
 use sojourn_proto::v1::ChangedDefinition;
 
 /// The [`ChangedDefinition::kind`] of hooks.
-pub const HOOK: &str = "hook";
+pub const HOOK_KIND: &str = "hook";
 /// The [`ChangedDefinition::kind`] of endpoints.
-pub const ENDPOINT: &str = "endpoint";
+pub const ENDPOINT_KIND: &str = "endpoint";
 
 /// Whether an entry is about this definition.
-pub fn is_about(entry: &ChangedDefinition, kind: &str, workspace: &str, name: &str) -> bool {
+pub fn matches_definition(
+    entry: &ChangedDefinition,
+    kind: &str,
+    workspace: &str,
+    name: &str,
+) -> bool {
     entry.kind == kind && entry.workspace == workspace && entry.name == name
 }
 
 /// Whether two entries are about the same definition.
-pub fn is_same(one: &ChangedDefinition, other: &ChangedDefinition) -> bool {
-    is_about(one, &other.kind, &other.workspace, &other.name)
+pub fn is_same_definition(one: &ChangedDefinition, other: &ChangedDefinition) -> bool {
+    matches_definition(one, &other.kind, &other.workspace, &other.name)
 }
 
 impl ClusterState {
@@ -29,13 +34,13 @@ impl ClusterState {
     }
 
     pub fn is_undecided(&self, kind: &str, workspace: &str, name: &str) -> bool {
-        self.undecided().any(|entry| is_about(entry, kind, workspace, name))
+        self.undecided().any(|entry| matches_definition(entry, kind, workspace, name))
     }
 
     /// Says that an endpoint is disabled, and what to do. Saving an undecided one unchanged could
     /// send data to a receiver that was removed on purpose.
     pub fn explain_disabled(&self, workspace: &str, name: &str) -> String {
-        if self.is_undecided(ENDPOINT, workspace, name) {
+        if self.is_undecided(ENDPOINT_KIND, workspace, name) {
             return format!(
                 "endpoint {name} was changed or deleted after the restored backup, and waits for a \
                  decision; see `sojourn cluster restored`"
@@ -45,7 +50,11 @@ impl ClusterState {
     }
 
     /// Ends the wait of the definitions that the log entry at `index` has decided.
-    pub(super) fn decide(&mut self, index: u64, is_decided: impl Fn(&ChangedDefinition) -> bool) {
+    pub(super) fn mark_decided(
+        &mut self,
+        index: u64,
+        is_decided: impl Fn(&ChangedDefinition) -> bool,
+    ) {
         for entry in self.restored.iter_mut().flat_map(|one| &mut one.changed) {
             if entry.waiting && is_decided(entry) {
                 entry.waiting = false;

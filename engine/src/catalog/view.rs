@@ -6,24 +6,24 @@ mod broadcasts;
 mod journeys;
 mod workspace;
 
-pub use journeys::{JourneyView, VersionView, state_from, state_to};
+pub use journeys::{JourneyView, VersionView, journey_state_from_proto, journey_state_to_proto};
 pub use workspace::WorkspaceView;
 
 use super::batches::{Batches, has_ended};
-use super::identities::settings_from;
+use super::identities::settings_from_proto;
 use super::machine::CatalogState;
-use super::retention::{HISTORY, Period};
+use super::retention::{HISTORY_SETTING, RetentionPeriod};
 use super::sending::SendingPauses;
-use super::undecided::ENDPOINT;
+use super::undecided::ENDPOINT_KIND;
 use crate::batch::selection::Selection;
-use crate::event_stream::messages::asks_for;
+use crate::event_stream::messages::lists_type_prefix;
 use crate::quota::{Allowance, Meters};
 use journeys::{compile, journey_view};
 use prost::Message;
 use sojourn_journey::customers::plan::JourneyState;
-use sojourn_journey::data::reading::Rules;
+use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::endpoint;
 use sojourn_journey::language::expr::allowance;
 use sojourn_journey::linking::Settings;
@@ -46,7 +46,7 @@ pub struct View {
     pub restore_gap: Option<(Time, Time)>,
     /// Whether the definitions were compiled with the earlier or the current rules for interpreting
     /// values.
-    pub rules: Rules,
+    pub rules: ParsingRules,
     /// Pauses of outgoing messages.
     pub sending: SendingPauses,
     /// The time and log positions of the last restore, and the original times of consent signals
@@ -78,7 +78,7 @@ impl View {
             meters: old.meters.clone(),
             console_url: old.console_url.clone(),
             batches: state.batches.clone(),
-            selections: selections(&state.batches, old),
+            selections: parse_batch_selections(&state.batches, old),
             ..View::default()
         };
 
@@ -100,24 +100,24 @@ impl View {
             to.charted.extend(dashboard.signal_types.iter().cloned());
         }
 
-        for setting in state.privacy_settings.all().filter(|s| s.journey == HISTORY) {
+        for setting in state.privacy_settings.all().filter(|s| s.journey == HISTORY_SETTING) {
             let to = view.workspaces.entry(setting.workspace.clone()).or_default();
-            to.history_days =
-                Period::of(state, &setting.workspace, HISTORY).map(|period| period.days);
+            to.history_days = RetentionPeriod::in_force(state, &setting.workspace, HISTORY_SETTING)
+                .map(|period| period.days);
         }
 
         for stream in state.event_streams.all() {
             let to = view.workspaces.entry(stream.workspace.clone()).or_default();
             to.has_streams = true;
             if let Some(settings) = &stream.settings {
-                to.streams_messages |= asks_for(settings, "message.");
-                to.streams_consent |= asks_for(settings, "consent.");
+                to.streams_messages |= lists_type_prefix(settings, "message.");
+                to.streams_consent |= lists_type_prefix(settings, "consent.");
             }
         }
 
         for (workspace, identity) in &state.identities {
             let to = view.workspaces.entry(workspace.clone()).or_default();
-            to.identity = identity.settings.clone().map(settings_from);
+            to.identity = identity.settings.clone().map(settings_from_proto);
         }
 
         view.add_endpoints(state, old);
@@ -151,7 +151,7 @@ impl View {
             let in_use = built.versions.values().filter(|v| !v.deleted && !built.deleted);
             for compiled in in_use.filter_map(|v| v.compiled.as_ref().ok()) {
                 Arc::make_mut(&mut to.watchers).add(compiled);
-                to.index.measured.extend(compiled.measured().cloned());
+                to.index.measured.extend(compiled.measured_signal_types().cloned());
             }
             to.insert(name.clone(), built);
         }
@@ -181,12 +181,12 @@ impl View {
         for ((workspace, name), endpoint) in &state.endpoints {
             match v1::Endpoint::decode(endpoint.endpoint.clone()) {
                 Ok(mut endpoint) => {
-                    if state.cluster.is_undecided(ENDPOINT, workspace, name) {
+                    if state.cluster.is_undecided(ENDPOINT_KIND, workspace, name) {
                         endpoint.disabled = Some(disabled_by_restore(state));
                     }
                     let to = self.workspaces.entry(workspace.clone()).or_default();
                     let before = old.workspace(workspace).and_then(|w| w.definitions.get(name));
-                    if let Some(definition) = definition(&endpoint, before) {
+                    if let Some(definition) = parse_endpoint_definition(&endpoint, before) {
                         to.definitions.insert(name.clone(), definition);
                     }
                     to.endpoints.insert(name.clone(), endpoint);
@@ -214,7 +214,7 @@ impl View {
         &self,
         workspace: &str,
         execution: &sojourn_journey::executions::execution::Execution,
-    ) -> Option<&Compiled> {
+    ) -> Option<&CompiledJourney> {
         let journey = self.workspace(workspace)?.journeys.get(&execution.journey)?;
         journey.versions.get(&execution.version)?.compiled.as_deref().ok()
     }
@@ -240,7 +240,7 @@ fn disabled_by_restore(state: &CatalogState) -> v1::EndpointDisabled {
 }
 
 /// Parses the unfinished batches that the previous view does not have.
-fn selections(batches: &Batches, old: &View) -> BTreeMap<u64, Arc<Selection>> {
+fn parse_batch_selections(batches: &Batches, old: &View) -> BTreeMap<u64, Arc<Selection>> {
     let mut selections = BTreeMap::new();
     for batch in batches.all().filter(|batch| !has_ended(batch)) {
         let known = old.selections.get(&batch.number).cloned();
@@ -253,14 +253,14 @@ fn selections(batches: &Batches, old: &View) -> BTreeMap<u64, Arc<Selection>> {
 }
 
 /// Parses an endpoint's definition, unless the previous view already has it.
-fn definition(
+fn parse_endpoint_definition(
     endpoint: &v1::Endpoint,
     before: Option<&Arc<endpoint::Definition>>,
 ) -> Option<Arc<endpoint::Definition>> {
     match before {
         _ if endpoint.definition.is_empty() => None,
         Some(before) if before.source == endpoint.definition => Some(before.clone()),
-        _ => allowance::waived(|| endpoint::Definition::parse(&endpoint.definition))
+        _ => allowance::without_limits(|| endpoint::Definition::parse(&endpoint.definition))
             .inspect_err(|error| tracing::error!(name = endpoint.name, %error, "an endpoint's definition cannot be read"))
             .ok()
             .map(Arc::new),

@@ -4,19 +4,19 @@
 use prost::encoding::{self, WireType};
 
 /// The number of the field `Catalog.suppressions`.
-pub(super) const SUPPRESSIONS: u32 = 23;
+pub(super) const SUPPRESSIONS_FIELD: u32 = 23;
 /// The number of the field `Catalog.erasures`.
-pub(super) const ERASURES: u32 = 70;
+pub(super) const ERASURES_FIELD: u32 = 70;
 /// The number of the field `CatalogSuppressions.entries`.
-pub(super) const LIST_ENTRY: u32 = 2;
+pub(super) const LIST_ENTRY_FIELD: u32 = 2;
 /// The number of the field `CatalogErasures.erasures`.
-pub(super) const ERASURE: u32 = 1;
+pub(super) const ERASURE_FIELD: u32 = 1;
 
 /// The longest header: a key and a varint.
 const HEADER_BYTES: usize = 15;
 
 /// Consecutive parts of an encoded message.
-pub(super) type Pieces = Box<dyn Iterator<Item = Vec<u8>> + Send>;
+pub(super) type EncodedPieces = Box<dyn Iterator<Item = Vec<u8>> + Send>;
 
 /// The bytes that precede a nested message of this length.
 pub(super) fn header(number: u32, length: usize) -> Vec<u8> {

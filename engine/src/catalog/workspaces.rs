@@ -16,7 +16,7 @@ use std::sync::Arc;
 pub const DEFAULT: &str = "default";
 /// The most node processes that a day's usage lists separately. Older processes are combined into
 /// one total.
-const PROCESSES: usize = 256;
+const MAX_PROCESSES_PER_DAY: usize = 256;
 
 /// All workspace records.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -102,7 +102,7 @@ impl Workspaces {
                 *usage = reported;
             } else if reported.day == usage.day {
                 for process in reported.processes {
-                    replace(&mut usage.processes, process);
+                    replace_process_usage(&mut usage.processes, process);
                 }
             }
         }
@@ -116,7 +116,7 @@ impl Workspaces {
 }
 
 /// Replaces a process's totals. The list is ordered by the arrival of each process's latest report.
-fn replace(processes: &mut Vec<ProcessUsage>, mut new: ProcessUsage) {
+fn replace_process_usage(processes: &mut Vec<ProcessUsage>, mut new: ProcessUsage) {
     if let Some(place) = processes.iter().position(|p| p.process == new.process) {
         // Keep the higher totals, because a report whose proposal timed out may be applied after a
         // newer one.
@@ -125,7 +125,7 @@ fn replace(processes: &mut Vec<ProcessUsage>, mut new: ProcessUsage) {
         new.actions = new.actions.max(old.actions);
     }
     processes.push(new);
-    if processes.len() > PROCESSES {
+    if processes.len() > MAX_PROCESSES_PER_DAY {
         let second = processes.remove(1);
         processes[0] = ProcessUsage {
             moves: processes[0].moves.saturating_add(second.moves),
@@ -152,7 +152,7 @@ impl CatalogState {
             .principals()
             .flat_map(|one| &one.account)
             .map(|account| account.workspace.as_str());
-        names.extend(places.filter(|place| *place != crate::access::EVERYWHERE));
+        names.extend(places.filter(|place| *place != crate::access::ALL_WORKSPACES));
         names.extend(self.views.workspaces());
         names.extend(self.event_streams.workspaces());
         names.extend(self.alerts.all().map(|alerts| alerts.workspace.as_str()));
@@ -160,7 +160,7 @@ impl CatalogState {
         names.extend(self.titles.workspaces());
         names.extend(self.hooks.workspaces());
         let scopes = self.secrets.all().map(|secret| secret.workspace.as_str());
-        names.extend(scopes.filter(|scope| *scope != crate::access::EVERYWHERE));
+        names.extend(scopes.filter(|scope| *scope != crate::access::ALL_WORKSPACES));
         names.extend(self.suppressions.workspaces());
         names
     }
@@ -180,7 +180,7 @@ mod tests {
 
     fn moves(workspaces: &Workspaces) -> u64 {
         let processes = &workspaces.usage["shop"].processes;
-        assert!(processes.len() <= PROCESSES);
+        assert!(processes.len() <= MAX_PROCESSES_PER_DAY);
         processes.iter().map(|process| process.moves).sum()
     }
 

@@ -9,35 +9,35 @@ use sojourn_journey::data::time::{Span, Time};
 /// Clocks that differ by no more than this agree.
 pub const TOLERANCE: Span = Span::from_seconds(2);
 /// A difference up to this size is drift or measurement error, and the node adjusts to it at once.
-pub const NEGLIGIBLE: Span = Span(100_000);
+pub const NEGLIGIBLE_DRIFT: Span = Span(100_000);
 /// How long a majority's clocks must agree on a new time before the node adopts it.
-pub const SETTLE: Span = Span::from_seconds(10);
+pub const JUMP_SETTLE_TIME: Span = Span::from_seconds(10);
 /// How long a node without peers waits before adopting an implausibly large clock jump.
-const SETTLE_IMPLAUSIBLE: Span = Span::from_seconds(3_600);
+const IMPLAUSIBLE_JUMP_SETTLE_TIME: Span = Span::from_seconds(3_600);
 /// The largest ordinary jump ahead, such as that of a virtual machine that was paused.
-const PLAUSIBLE_AHEAD: Span = Span::from_seconds(7 * 86_400);
+const MAX_PLAUSIBLE_JUMP_AHEAD: Span = Span::from_seconds(7 * 86_400);
 /// The largest ordinary jump back.
-const PLAUSIBLE_BACK: Span = Span::from_seconds(60);
+const MAX_PLAUSIBLE_JUMP_BACK: Span = Span::from_seconds(60);
 /// How long a cluster's node may rely on its steady clock between two comparisons. Even that clock
 /// can be wrong: the length of a sleep comes from the hardware clock, and a virtual machine's
 /// counter may leap when it is migrated.
 pub const LEASE: Span = Span::from_seconds(30);
 /// The longest downtime that is accepted without suspicion just after a boot, when the system clock
 /// may not be synchronised yet.
-const REBOOT: Span = Span::from_seconds(3_600);
+const MAX_REBOOT_DOWNTIME: Span = Span::from_seconds(3_600);
 /// The uptime by which time synchronisation has usually corrected a machine's clock.
-const SYNCHRONISED: Span = Span::from_seconds(120);
+const UPTIME_UNTIL_SYNCHRONISED: Span = Span::from_seconds(120);
 
 /// A machine's two clocks at one moment.
 #[derive(Clone, Copy, Debug)]
-pub struct Reading {
+pub struct ClockReading {
     /// The system clock, which an operator or NTP can set.
     pub system: Time,
     /// The time since the machine booted, including sleep.
     pub steady: Span,
 }
 
-impl Reading {
+impl ClockReading {
     /// The system clock minus the steady clock, in microseconds.
     pub fn offset(self) -> i64 {
         self.system.0.saturating_sub(self.steady.0)
@@ -45,7 +45,7 @@ impl Reading {
 
     /// The steady clock plus `offset`. Returns the system clock's time if that is nearly the same.
     pub fn time(self, offset: i64) -> Time {
-        if is_within(self.offset(), offset, NEGLIGIBLE) {
+        if is_within(self.offset(), offset, NEGLIGIBLE_DRIFT) {
             self.system
         } else {
             Time(offset).plus(self.steady)
@@ -86,7 +86,7 @@ pub struct Quorum {
 
 /// The last confirmed time of a node's previous process.
 #[derive(Clone, Copy, Debug)]
-pub struct Remembered {
+pub struct LastConfirmedTime {
     pub time: Time,
     /// The steady clock at that time, unless the machine has rebooted since.
     pub steady: Option<Span>,
@@ -105,7 +105,7 @@ struct Jump {
 
 /// A node's time, and how far it can be relied on.
 #[derive(Clone, Debug)]
-pub struct Trust {
+pub struct ClockTrust {
     offset: i64,
     /// Whether the time has been confirmed since the node started.
     has_started: bool,
@@ -121,10 +121,10 @@ pub struct Trust {
     leased_at: Option<Span>,
 }
 
-impl Trust {
+impl ClockTrust {
     /// The state of a node that has just started. Its estimate is a lower bound on the true time.
-    pub fn new(now: Reading, remembered: Option<Remembered>) -> Trust {
-        let mut trust = Trust {
+    pub fn new(now: ClockReading, remembered: Option<LastConfirmedTime>) -> ClockTrust {
+        let mut trust = ClockTrust {
             offset: now.offset(),
             has_started: false,
             is_continuous: false,
@@ -133,7 +133,7 @@ impl Trust {
             jump: None,
             leased_at: None,
         };
-        let Some(Remembered { time, steady }) = remembered else {
+        let Some(LastConfirmedTime { time, steady }) = remembered else {
             return trust;
         };
         let same_boot = steady.filter(|steady| *steady <= now.steady);
@@ -143,7 +143,11 @@ impl Trust {
             trust.has_started = is_within(trust.offset, now.offset(), TOLERANCE);
             trust.is_suspicious = !trust.has_started;
         } else {
-            let longest = if now.steady < SYNCHRONISED { REBOOT } else { PLAUSIBLE_AHEAD };
+            let longest = if now.steady < UPTIME_UNTIL_SYNCHRONISED {
+                MAX_REBOOT_DOWNTIME
+            } else {
+                MAX_PLAUSIBLE_JUMP_AHEAD
+            };
             trust.is_suspicious = !(Span(0)..=longest).contains(&now.system.since(time));
         }
         trust
@@ -165,9 +169,10 @@ impl Trust {
     }
 
     /// Compares the node's clocks with one fresh sample from each peer that responded.
-    pub fn compare(&mut self, now: Reading, peers: &[Sample], quorum: Quorum) {
+    pub fn compare(&mut self, now: ClockReading, peers: &[Sample], quorum: Quorum) {
         let is_timely = |peer: &&Sample| {
-            peer.answered.0 - peer.asked.0 <= TOLERANCE.0 && now.steady.0 - peer.asked.0 <= SETTLE.0
+            peer.answered.0 - peer.asked.0 <= TOLERANCE.0
+                && now.steady.0 - peer.asked.0 <= JUMP_SETTLE_TIME.0
         };
         let peers: Vec<Sample> = peers.iter().filter(is_timely).copied().collect();
         let gap = self.leased_at.map_or(0, |at| now.steady.0 - at.0);
@@ -187,13 +192,18 @@ impl Trust {
         }
     }
 
-    fn start(&mut self, now: Reading, peers: &[Sample], quorum: usize) {
+    fn start(&mut self, now: ClockReading, peers: &[Sample], quorum: usize) {
         let responding = peers.len() + 1;
         let quorum = quorum.max(responding / 2 + 1);
         let with_own = |own: i64| {
             let vote = |peer: &Sample| peer.offset(peer.confirmed.unwrap_or(peer.system), own);
             let established = peers.iter().find(|peer| peer.confirmed.is_some());
-            agreed(peers.iter().map(vote), own, quorum, established.map_or(self.offset, vote))
+            agreed_offset(
+                peers.iter().map(vote),
+                own,
+                quorum,
+                established.map_or(self.offset, vote),
+            )
         };
         // If the system clock is wrong, the remembered time may still complete a majority.
         let remembered = || with_own(self.offset).filter(|_| self.is_continuous);
@@ -208,15 +218,15 @@ impl Trust {
             return;
         };
         let is_expected = !self.is_suspicious || is_within(offset, self.offset, TOLERANCE);
-        if quorum > 1 || is_expected || self.observe(now, offset, true) >= SETTLE {
+        if quorum > 1 || is_expected || self.observe(now, offset, true) >= JUMP_SETTLE_TIME {
             self.has_started = true;
             self.adopt(offset);
         }
     }
 
-    fn follow_majority(&mut self, now: Reading, peers: &[Sample], quorum: usize) {
+    fn follow_majority(&mut self, now: ClockReading, peers: &[Sample], quorum: usize) {
         let votes = peers.iter().map(|p| p.offset(p.system, self.offset));
-        let Some(offset) = agreed(votes, now.offset(), quorum, self.offset) else {
+        let Some(offset) = agreed_offset(votes, now.offset(), quorum, self.offset) else {
             // Without a majority, the steady clock carries the confirmed time forward.
             if is_within(now.offset(), self.offset, TOLERANCE) {
                 self.jump = None;
@@ -229,9 +239,9 @@ impl Trust {
         let has_settled_elsewhere = !agrees(self.offset)
             && confirmed.any(|other| agrees(other) && !is_within(other, self.offset, TOLERANCE));
         let is_plausible =
-            quorum > 1 || is_ordinary(self.offset, offset) || self.is_correction(offset);
-        let wait = if is_plausible { SETTLE } else { SETTLE_IMPLAUSIBLE };
-        if is_within(offset, self.offset, NEGLIGIBLE)
+            quorum > 1 || is_plausible_jump(self.offset, offset) || self.is_correction(offset);
+        let wait = if is_plausible { JUMP_SETTLE_TIME } else { IMPLAUSIBLE_JUMP_SETTLE_TIME };
+        if is_within(offset, self.offset, NEGLIGIBLE_DRIFT)
             || has_settled_elsewhere
             || self.observe(now, offset, is_plausible && size > TOLERANCE) >= wait
         {
@@ -240,7 +250,7 @@ impl Trust {
     }
 
     /// Notes a jump, and returns how long it has lasted.
-    fn observe(&mut self, now: Reading, offset: i64, pauses: bool) -> Span {
+    fn observe(&mut self, now: ClockReading, offset: i64, pauses: bool) -> Span {
         let since = self
             .jump
             .filter(|jump| is_within(jump.offset, offset, TOLERANCE))
@@ -254,7 +264,7 @@ impl Trust {
     fn is_correction(&self, offset: i64) -> bool {
         self.previous.is_some_and(|previous| {
             is_within(previous, offset, TOLERANCE)
-                || (is_ordinary(previous, offset) && !is_ordinary(self.offset, offset))
+                || (is_plausible_jump(previous, offset) && !is_plausible_jump(self.offset, offset))
         })
     }
 
@@ -269,8 +279,8 @@ impl Trust {
 }
 
 /// Whether a jump is small enough to have a routine cause, such as a paused virtual machine.
-fn is_ordinary(from: i64, to: i64) -> bool {
-    (-PLAUSIBLE_BACK.0..=PLAUSIBLE_AHEAD.0).contains(&to.saturating_sub(from))
+fn is_plausible_jump(from: i64, to: i64) -> bool {
+    (-MAX_PLAUSIBLE_JUMP_BACK.0..=MAX_PLAUSIBLE_JUMP_AHEAD.0).contains(&to.saturating_sub(from))
 }
 
 /// Whether two offsets differ by no more than `limit`.
@@ -281,7 +291,12 @@ pub fn is_within(one: i64, other: i64, limit: Span) -> bool {
 /// The offset that at least `quorum` clocks agree on. Within the group that agrees best, this picks
 /// the lowest or highest offset, whichever is closer to `current`, so the time moves only as far as
 /// every clock in the group has.
-fn agreed(peers: impl Iterator<Item = i64>, own: i64, quorum: usize, current: i64) -> Option<i64> {
+fn agreed_offset(
+    peers: impl Iterator<Item = i64>,
+    own: i64,
+    quorum: usize,
+    current: i64,
+) -> Option<i64> {
     let mut offsets: Vec<i64> = peers.chain([own]).collect();
     offsets.sort_unstable();
     let (low, high) = offsets
@@ -290,7 +305,7 @@ fn agreed(peers: impl Iterator<Item = i64>, own: i64, quorum: usize, current: i6
         .filter(|(low, high)| is_within(*low, *high, TOLERANCE))
         .min_by_key(|(low, high)| high - low)?;
     let offset = if low.abs_diff(current) <= high.abs_diff(current) { low } else { high };
-    Some(if is_within(own, offset, NEGLIGIBLE) { own } else { offset })
+    Some(if is_within(own, offset, NEGLIGIBLE_DRIFT) { own } else { offset })
 }
 
 #[cfg(test)]

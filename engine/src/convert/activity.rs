@@ -5,7 +5,7 @@ use sojourn_journey::customers::activity::{Activity, Occurrences};
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
 
-pub(crate) fn activity_to(activity: &Activity) -> Option<stored::Activity> {
+pub(crate) fn activity_to_proto(activity: &Activity) -> Option<stored::Activity> {
     let signals = activity.signals.iter().map(|(kind, occurrences)| stored::Occurrences {
         r#type: kind.clone(),
         first: occurrences.first.0,
@@ -20,7 +20,7 @@ pub(crate) fn activity_to(activity: &Activity) -> Option<stored::Activity> {
     })
 }
 
-pub(crate) fn activity_from(stored: Option<stored::Activity>) -> Activity {
+pub(crate) fn activity_from_proto(stored: Option<stored::Activity>) -> Activity {
     let stored = stored.unwrap_or_default();
     let signals = stored.signals.into_iter().map(|signal| {
         let first = Time(signal.first);

@@ -1,18 +1,18 @@
 //! Converts states to public API messages.
 
-use super::event::{action_to, by_to, status_to, timer_to};
-use super::value::{identifier_to, value_to};
+use super::event::{action_to_proto, author_to_proto, status_to_proto, timer_to_proto};
+use super::value::{identifier_to_proto, value_to_proto};
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::executions::notes::NoteKey;
-use sojourn_journey::executions::why::{Explanation, Waiting, Way};
-use sojourn_journey::language::expr::{ConditionPart, Holds};
+use sojourn_journey::executions::why::{AwaitedTrigger, Explanation, TransitionStatus};
+use sojourn_journey::language::expr::{ConditionPart, ConditionResult};
 use sojourn_journey::problem::{Code, Problem, Severity};
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
 /// The name of a journey's state; empty if it is active.
-pub fn state_to(state: JourneyState) -> &'static str {
+pub fn journey_state_name(state: JourneyState) -> &'static str {
     match state {
         JourneyState::Active => "",
         JourneyState::Held => "held",
@@ -21,20 +21,20 @@ pub fn state_to(state: JourneyState) -> &'static str {
     }
 }
 
-pub fn execution_to(workspace: &str, e: &Execution, journey: JourneyState) -> v1::Execution {
+pub fn execution_to_proto(workspace: &str, e: &Execution, journey: JourneyState) -> v1::Execution {
     let id = e.id(workspace);
     let values = |map: &BTreeMap<String, sojourn_journey::data::value::Value>| {
-        map.iter().map(|(k, v)| (k.clone(), value_to(v))).collect()
+        map.iter().map(|(k, v)| (k.clone(), value_to_proto(v))).collect()
     };
 
     v1::Execution {
         id: id.to_string(),
         journey: e.journey.clone(),
         version: e.version,
-        customer: Some(identifier_to(&e.customer)),
+        customer: Some(identifier_to_proto(&e.customer)),
         instance: e.instance.clone(),
         run: e.public_run(),
-        status: status_to(e.status) as i32,
+        status: status_to_proto(e.status) as i32,
         stage: e.visit.stage.clone(),
         visit: e.visit.number,
         entered_at: e.visit.began.at.0,
@@ -54,39 +54,40 @@ pub fn execution_to(workspace: &str, e: &Execution, journey: JourneyState) -> v1
         }),
         goal_at: e.goal.map(|t| t.0),
         goal_in_time: e.goal_in_time,
-        hold: e.hold.as_ref().map(by_to),
+        hold: e.hold.as_ref().map(author_to_proto),
         waiting: u32::try_from(e.waiting.len()).unwrap_or(u32::MAX),
         events: e.next,
         facts: e
             .facts
             .iter()
-            .filter(|(path, _)| NoteKey::of(path).is_none())
+            .filter(|(path, _)| NoteKey::from_path(path).is_none())
             .map(|(path, f)| {
-                let info = v1::FactInfo { value: Some(value_to(&f.value)), occurred: f.occurred.0 };
+                let info =
+                    v1::FactInfo { value: Some(value_to_proto(&f.value)), occurred: f.occurred.0 };
                 (path.clone(), info)
             })
             .collect(),
         variables: values(&e.vars),
         kept: values(&e.kept),
-        timers: e.timers.iter().map(timer_to).collect(),
+        timers: e.timers.iter().map(timer_to_proto).collect(),
         owed: e
             .owed
             .iter()
             .map(|o| v1::OwedInfo {
                 number: o.number,
-                action: Some(action_to(&o.action)),
+                action: Some(action_to_proto(&o.action)),
                 attempts: o.attempts,
                 next: o.next.map(|t| t.0),
                 claimed_by: o.claimed.clone().unwrap_or_default(),
             })
             .collect(),
-        journey_state: state_to(journey).to_owned(),
+        journey_state: journey_state_name(journey).to_owned(),
         failed: e
             .failed
             .iter()
             .map(|f| v1::FailedInfo {
                 number: f.number,
-                action: Some(action_to(&f.action)),
+                action: Some(action_to_proto(&f.action)),
                 attempts: f.attempts,
                 error: f.error.clone(),
                 at: f.at.0,
@@ -95,7 +96,7 @@ pub fn execution_to(workspace: &str, e: &Execution, journey: JourneyState) -> v1
     }
 }
 
-pub fn problem_to(p: &Problem) -> v1::Problem {
+pub fn problem_to_proto(p: &Problem) -> v1::Problem {
     v1::Problem {
         path: p.path.clone(),
         line: p.line,
@@ -118,7 +119,7 @@ pub fn problem_to(p: &Problem) -> v1::Problem {
     }
 }
 
-pub fn why_to(
+pub fn why_to_proto(
     workspace: &str,
     e: &Execution,
     journey: JourneyState,
@@ -140,10 +141,10 @@ pub fn why_to(
     };
 
     v1::WhyResponse {
-        execution: Some(execution_to(workspace, e, journey)),
+        execution: Some(execution_to_proto(workspace, e, journey)),
         position: None,
-        ways: why.ways.iter().map(way_to).collect(),
-        exits: why.exits.iter().map(way_to).collect(),
+        ways: why.ways.iter().map(transition_to_proto).collect(),
+        exits: why.exits.iter().map(transition_to_proto).collect(),
         deadlines: why
             .deadlines
             .iter()
@@ -162,14 +163,14 @@ pub fn why_to(
     }
 }
 
-fn way_to(way: &Way) -> v1::Way {
+fn transition_to_proto(way: &TransitionStatus) -> v1::Way {
     let mut waits_for = Vec::new();
     let mut absent = Vec::new();
     let mut conditions = Vec::new();
     for waiting in &way.waits_for {
-        if let Waiting::Absence { kind, .. } = waiting {
+        if let AwaitedTrigger::Absence { kind, .. } = waiting {
             absent.push(kind.clone());
-        } else if let Waiting::Signal { kind, where_, .. } = waiting {
+        } else if let AwaitedTrigger::Signal { kind, where_, .. } = waiting {
             waits_for.push(kind.clone());
             if let Some(source) = where_ {
                 conditions.push(v1::Condition {
@@ -180,7 +181,7 @@ fn way_to(way: &Way) -> v1::Way {
             }
         }
     }
-    conditions.extend(way.parts.iter().map(condition_to));
+    conditions.extend(way.parts.iter().map(condition_to_proto));
 
     v1::Way {
         stays: way.stays,
@@ -202,14 +203,14 @@ fn way_to(way: &Way) -> v1::Way {
 }
 
 /// Converts a part of a condition to the public form.
-pub fn condition_to(part: &ConditionPart) -> v1::Condition {
+pub fn condition_to_proto(part: &ConditionPart) -> v1::Condition {
     use v1::condition::State;
     let (state, missing, error) = match &part.state {
-        Holds::Yes => (State::Holds, Vec::new(), String::new()),
-        Holds::No => (State::DoesNotHold, Vec::new(), String::new()),
-        Holds::Unknown { missing } => (State::Unknown, missing.clone(), String::new()),
-        Holds::PerSignal => (State::PerSignal, Vec::new(), String::new()),
-        Holds::Error(error) => (State::Error, Vec::new(), error.clone()),
+        ConditionResult::Yes => (State::Holds, Vec::new(), String::new()),
+        ConditionResult::No => (State::DoesNotHold, Vec::new(), String::new()),
+        ConditionResult::Unknown { missing } => (State::Unknown, missing.clone(), String::new()),
+        ConditionResult::PerSignal => (State::PerSignal, Vec::new(), String::new()),
+        ConditionResult::Error(error) => (State::Error, Vec::new(), error.clone()),
     };
     v1::Condition {
         source: part.source.clone(),

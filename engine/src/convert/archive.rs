@@ -1,10 +1,10 @@
 //! Converts a customer's archive of broadcasts.
 
-use super::{Unreadable, need};
+use super::{Unreadable, require_field};
 use sojourn_journey::customers::broadcast::{Archive, ArchivedRun};
 use sojourn_proto::stored::{self, broadcast_archive::Group};
 
-pub(super) fn archive_to(archive: &Archive) -> stored::BroadcastArchive {
+pub(super) fn archive_to_proto(archive: &Archive) -> stored::BroadcastArchive {
     let groups = archive.groups.iter().map(|(&(customer, run), batches)| {
         let steps = batches
             .iter()
@@ -16,7 +16,7 @@ pub(super) fn archive_to(archive: &Archive) -> stored::BroadcastArchive {
     stored::BroadcastArchive { groups: groups.collect(), highest_run: archive.highest_run }
 }
 
-pub(super) fn archive_from(stored: stored::BroadcastArchive) -> Archive {
+pub(super) fn archive_from_proto(stored: stored::BroadcastArchive) -> Archive {
     let groups = stored.groups.into_iter().map(|group| {
         let batches = group.steps.into_iter().scan(0_u64, |batch, step| {
             *batch = batch.saturating_add(step);
@@ -27,13 +27,13 @@ pub(super) fn archive_from(stored: stored::BroadcastArchive) -> Archive {
     Archive { groups: groups.collect(), highest_run: stored.highest_run }
 }
 
-pub(super) fn archived_to(run: &ArchivedRun) -> stored::ArchivedRun {
+pub(super) fn archived_to_proto(run: &ArchivedRun) -> stored::ArchivedRun {
     stored::ArchivedRun { batch: run.batch, execution: run.execution.to_string() }
 }
 
-pub(super) fn archived_from(run: stored::ArchivedRun) -> Result<ArchivedRun, Unreadable> {
+pub(super) fn archived_from_proto(run: stored::ArchivedRun) -> Result<ArchivedRun, Unreadable> {
     Ok(ArchivedRun {
         batch: run.batch,
-        execution: need(run.execution.parse().ok(), "the ID of an archived run")?,
+        execution: require_field(run.execution.parse().ok(), "the ID of an archived run")?,
     })
 }

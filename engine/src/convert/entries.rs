@@ -1,17 +1,17 @@
 //! Converts the signals that wait to enter a paused journey to and from their stored form.
 
-use super::signal::{signal_from_stored, signal_to};
-use super::{Unreadable, need};
+use super::signal::{signal_from_stored, signal_to_proto};
+use super::{Unreadable, require_field};
 use sojourn_journey::customers::turn::ExecutionKey;
-use sojourn_journey::customers::waiting::{EntryChange, Taken, Waiting};
+use sojourn_journey::customers::waiting::{EntryChange, QueuedSignal, ReleaseStep};
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
 use sojourn_proto::stored::entry_change::{Ending, Refused};
 
-pub(super) fn waiting_to(all: &[Waiting]) -> Vec<stored::WaitingSignal> {
-    let convert = |waiting: &Waiting| stored::WaitingSignal {
+pub(super) fn waiting_to_proto(all: &[QueuedSignal]) -> Vec<stored::WaitingSignal> {
+    let convert = |waiting: &QueuedSignal| stored::WaitingSignal {
         journey: waiting.journey.clone(),
-        signal: Some(signal_to(&waiting.signal)),
+        signal: Some(signal_to_proto(&waiting.signal)),
         entry: waiting.entry,
         received: waiting.received.clone(),
         at: waiting.at.0,
@@ -19,11 +19,16 @@ pub(super) fn waiting_to(all: &[Waiting]) -> Vec<stored::WaitingSignal> {
     all.iter().map(convert).collect()
 }
 
-pub(super) fn waiting_from(all: Vec<stored::WaitingSignal>) -> Result<Vec<Waiting>, Unreadable> {
+pub(super) fn waiting_from_proto(
+    all: Vec<stored::WaitingSignal>,
+) -> Result<Vec<QueuedSignal>, Unreadable> {
     let convert = |waiting: stored::WaitingSignal| {
-        Ok(Waiting {
+        Ok(QueuedSignal {
             journey: waiting.journey,
-            signal: signal_from_stored(need(waiting.signal, "the signal of a waiting entry")?)?,
+            signal: signal_from_stored(require_field(
+                waiting.signal,
+                "the signal of a waiting entry",
+            )?)?,
             entry: waiting.entry,
             received: waiting.received,
             at: Time(waiting.at),
@@ -32,7 +37,7 @@ pub(super) fn waiting_from(all: Vec<stored::WaitingSignal>) -> Result<Vec<Waitin
     all.into_iter().map(convert).collect()
 }
 
-pub(super) fn entries_to(change: &EntryChange) -> stored::EntryChange {
+pub(super) fn entries_to_proto(change: &EntryChange) -> stored::EntryChange {
     let refused = change.refused.iter().cloned();
     let endings = change.endings.iter().map(|(key, time)| Ending {
         journey: key.journey.clone(),
@@ -41,7 +46,7 @@ pub(super) fn entries_to(change: &EntryChange) -> stored::EntryChange {
         ended_by: time.0,
     });
     stored::EntryChange {
-        added: waiting_to(&change.added),
+        added: waiting_to_proto(&change.added),
         taken: change.taken.clone().map(|t| stored::entry_change::Taken {
             journey: t.journey,
             index: t.index,
@@ -55,11 +60,13 @@ pub(super) fn entries_to(change: &EntryChange) -> stored::EntryChange {
     }
 }
 
-pub(super) fn entries_from(change: stored::EntryChange) -> Result<Box<EntryChange>, Unreadable> {
+pub(super) fn entries_from_proto(
+    change: stored::EntryChange,
+) -> Result<Box<EntryChange>, Unreadable> {
     let ending = |e: Ending| (ExecutionKey::new(e.journey, e.instance, e.run), Time(e.ended_by));
     Ok(Box::new(EntryChange {
-        added: waiting_from(change.added)?,
-        taken: change.taken.map(|t| Taken {
+        added: waiting_from_proto(change.added)?,
+        taken: change.taken.map(|t| ReleaseStep {
             journey: t.journey,
             index: t.index,
             received: t.received,

@@ -1,11 +1,11 @@
 //! Converts a [`Fate`]: the effect that a signal had on one execution.
 
-use sojourn_journey::customers::turn::BareFate;
+use sojourn_journey::customers::turn::EventlessFate;
 use sojourn_journey::executions::receipt::Fate;
 use sojourn_proto::v1;
 
 #[inline]
-pub fn fate_to(fate: Fate) -> v1::Fate {
+pub fn fate_to_proto(fate: Fate) -> v1::Fate {
     use v1::fate as w;
     let fate = match fate {
         Fate::Moved { from, to, via } => w::Fate::Moved(w::Moved { from, to, via }),
@@ -24,10 +24,12 @@ pub fn fate_to(fate: Fate) -> v1::Fate {
 
 /// Reads the stored result of a signal that caused no events: it was refused or held, or the
 /// execution had ended.
-pub fn bare_fate_from(fate: v1::Fate) -> BareFate {
+pub fn bare_fate_from_proto(fate: v1::Fate) -> EventlessFate {
     match fate.fate {
-        Some(v1::fate::Fate::Refused(v1::fate::Refused { reason })) => BareFate::Refused(reason),
-        Some(v1::fate::Fate::Held(_)) => BareFate::Held,
-        _ => BareFate::Ended,
+        Some(v1::fate::Fate::Refused(v1::fate::Refused { reason })) => {
+            EventlessFate::Refused(reason)
+        }
+        Some(v1::fate::Fate::Held(_)) => EventlessFate::Held,
+        _ => EventlessFate::Ended,
     }
 }

@@ -1,25 +1,25 @@
 //! Converts the stored form of a shard's hourly counts.
 
 use sojourn_journey::data::time::Time;
-use sojourn_journey::reports::tally::hourly::{HourCounts, Hourly, JourneyHours};
+use sojourn_journey::reports::tally::hourly::{HourCounts, HourlyTally, JourneyHours};
 use sojourn_proto::stored;
 
 /// Returns `None` until counting starts.
-pub fn hourly_to(hourly: &Hourly) -> Option<stored::HourlyCounters> {
+pub fn hourly_to_proto(hourly: &HourlyTally) -> Option<stored::HourlyCounters> {
     Some(stored::HourlyCounters {
         since: hourly.since?.0,
-        journeys: hourly.journeys.iter().map(journey_to).collect(),
+        journeys: hourly.journeys.iter().map(journey_to_proto).collect(),
     })
 }
 
-pub fn hourly_from(stored: Option<stored::HourlyCounters>) -> Hourly {
-    stored.map_or_else(Hourly::default, |stored| Hourly {
+pub fn hourly_from_proto(stored: Option<stored::HourlyCounters>) -> HourlyTally {
+    stored.map_or_else(HourlyTally::default, |stored| HourlyTally {
         since: Some(Time(stored.since)),
-        journeys: stored.journeys.into_iter().map(journey_from).collect(),
+        journeys: stored.journeys.into_iter().map(journey_from_proto).collect(),
     })
 }
 
-fn journey_to((key, counts): (&(String, String), &JourneyHours)) -> stored::JourneyHours {
+fn journey_to_proto((key, counts): (&(String, String), &JourneyHours)) -> stored::JourneyHours {
     let column = |field: fn(&HourCounts) -> u32| counts.hours.values().map(field).collect();
     let mut previous = 0;
     let hours = counts.hours.keys();
@@ -39,7 +39,7 @@ fn journey_to((key, counts): (&(String, String), &JourneyHours)) -> stored::Jour
     }
 }
 
-fn journey_from(stored: stored::JourneyHours) -> ((String, String), JourneyHours) {
+fn journey_from_proto(stored: stored::JourneyHours) -> ((String, String), JourneyHours) {
     let mut hour: i64 = 0;
     let hours = stored.hours.iter().enumerate().map(|(index, step)| {
         hour = hour.saturating_add(*step);

@@ -1,8 +1,9 @@
 //! Converts a customer's memberships, which are stored in columns to keep them small.
 
-use super::{Unreadable, need};
+use super::{Unreadable, require_field};
 use sojourn_journey::customers::audience::{
-    ArmedDate, Cause, Departure, DepartureKind, Key, Membership, Memberships, Record, Tally,
+    ArmedDate, AudienceKey, ChangeCause, Departure, DepartureKind, Membership, MembershipRecord,
+    Memberships, Tally,
 };
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
@@ -10,21 +11,21 @@ use sojourn_proto::stored;
 const MEMBER: u8 = 1;
 const ANNOUNCED: u8 = 2;
 /// A cause is stored as its index in this list, so the order must not change.
-const CAUSES: [Cause; 7] = [
-    Cause::Live,
-    Cause::Unheard,
-    Cause::Definition,
-    Cause::Past,
-    Cause::Merge,
-    Cause::Late,
-    Cause::Refused,
+const CAUSES: [ChangeCause; 7] = [
+    ChangeCause::Live,
+    ChangeCause::Unheard,
+    ChangeCause::Definition,
+    ChangeCause::Past,
+    ChangeCause::Merge,
+    ChangeCause::Late,
+    ChangeCause::Refused,
 ];
 
 /// A kind of departure is stored as its index in this list, so the order must not change.
 const KINDS: [DepartureKind; 3] =
     [DepartureKind::Settling, DepartureKind::Settled, DepartureKind::Redefined];
 
-fn departure_to(departure: &Departure) -> stored::AudienceDeparture {
+fn departure_to_proto(departure: &Departure) -> stored::AudienceDeparture {
     let kind = KINDS.iter().position(|kind| *kind == departure.kind);
     stored::AudienceDeparture {
         key: departure.key.0,
@@ -33,9 +34,9 @@ fn departure_to(departure: &Departure) -> stored::AudienceDeparture {
     }
 }
 
-fn departure_from(departure: &stored::AudienceDeparture) -> Option<Departure> {
+fn departure_from_proto(departure: &stored::AudienceDeparture) -> Option<Departure> {
     Some(Departure {
-        key: Key(departure.key),
+        key: AudienceKey(departure.key),
         at: Time(departure.at),
         kind: *KINDS.get(departure.kind as usize)?,
     })
@@ -46,7 +47,7 @@ fn flags(entry: &Membership) -> u8 {
     (u8::from(entry.member) * MEMBER) | (u8::from(entry.announced) * ANNOUNCED) | (cause << 4)
 }
 
-pub fn memberships_to(memberships: &Memberships) -> stored::Memberships {
+pub fn memberships_to_proto(memberships: &Memberships) -> stored::Memberships {
     let record = memberships.record();
     let relative = |time: Time| time.0.wrapping_sub(record.at.0);
     let nonzero = |offset: i64| offset.saturating_add(i64::from(offset >= 0));
@@ -69,11 +70,11 @@ pub fn memberships_to(memberships: &Memberships) -> stored::Memberships {
         flags: entries().map(flags).collect(),
         since: entries().map(|entry| relative(entry.since)).collect(),
         next: next.collect(),
-        tallies: record.tallies.iter().map(tally_to).collect(),
+        tallies: record.tallies.iter().map(tally_to_proto).collect(),
         dates: dates.collect(),
         due: record.due.map(|time| time.0),
         dropped: record.dropped,
-        departures: record.departures.iter().map(departure_to).collect(),
+        departures: record.departures.iter().map(departure_to_proto).collect(),
     }
 }
 
@@ -81,13 +82,13 @@ pub fn memberships_to(memberships: &Memberships) -> stored::Memberships {
 ///
 /// # Errors
 /// A column is too short, or a cause is unknown.
-pub fn memberships_from(from: stored::Memberships) -> Result<Memberships, Unreadable> {
+pub fn memberships_from_proto(from: stored::Memberships) -> Result<Memberships, Unreadable> {
     let absolute = |offset: i64| Time(from.at.wrapping_add(offset));
     let entry = |(place, key): (usize, &u32)| {
         let flags = *from.flags.get(place)?;
         let next = *from.next.get(place)?;
         Some(Membership {
-            key: Key(*key),
+            key: AudienceKey(*key),
             member: flags & MEMBER != 0,
             announced: flags & ANNOUNCED != 0,
             since: absolute(*from.since.get(place)?),
@@ -104,24 +105,24 @@ pub fn memberships_from(from: stored::Memberships) -> Result<Memberships, Unread
         schedule: date.schedule,
     });
 
-    Ok(Memberships::from(Record {
+    Ok(Memberships::from(MembershipRecord {
         definitions: from.definitions,
         position: from.position,
         at: Time(from.at),
         known_since: from.known_since.map(Time),
-        entries: need(entries, "a customer's memberships")?,
-        tallies: from.tallies.iter().map(tally_from).collect(),
+        entries: require_field(entries, "a customer's memberships")?,
+        tallies: from.tallies.iter().map(tally_from_proto).collect(),
         dates: dates.collect(),
         due: from.due.map(Time),
         dropped: from.dropped,
-        departures: need(
-            from.departures.iter().map(departure_from).collect(),
+        departures: require_field(
+            from.departures.iter().map(departure_from_proto).collect(),
             "a departure from an audience",
         )?,
     }))
 }
 
-fn tally_to(tally: &Tally) -> stored::MeasureTally {
+fn tally_to_proto(tally: &Tally) -> stored::MeasureTally {
     let numbers = tally.slots.iter().map(|slot| slot.0);
     let before = std::iter::once(0).chain(numbers.clone());
     stored::MeasureTally {
@@ -133,7 +134,7 @@ fn tally_to(tally: &Tally) -> stored::MeasureTally {
     }
 }
 
-fn tally_from(tally: &stored::MeasureTally) -> Tally {
+fn tally_from_proto(tally: &stored::MeasureTally) -> Tally {
     let numbers = tally.slots.iter().scan(0_i64, |number, step| {
         *number = number.wrapping_add(*step);
         Some(*number)
@@ -154,9 +155,9 @@ mod tests {
     const NOW: i64 = 1_800_000_000_000_000;
     const DAY: i64 = 86_400_000_000;
 
-    fn in_ten_audiences() -> Record {
+    fn in_ten_audiences() -> MembershipRecord {
         let entry = |n: u32| Membership {
-            key: Key(n << 20),
+            key: AudienceKey(n << 20),
             member: n != 3,
             announced: n > 4,
             since: Time(NOW - i64::from(n) * DAY),
@@ -166,20 +167,20 @@ mod tests {
                 .map(|(_, offset)| Time(NOW + offset)),
             cause: CAUSES[n as usize % CAUSES.len()],
         };
-        Record {
+        MembershipRecord {
             definitions: u64::MAX,
             position: 5_000,
             at: Time(NOW),
             known_since: Some(Time(NOW - 400 * DAY)),
             entries: (0..10).map(entry).collect(),
             due: Some(Time(NOW)),
-            ..Record::default()
+            ..MembershipRecord::default()
         }
     }
 
     #[test]
     fn memberships_survive_storage() {
-        let memberships = Memberships::from(Record {
+        let memberships = Memberships::from(MembershipRecord {
             tallies: vec![Tally {
                 key: 7,
                 gap: Some(Time(-5)),
@@ -194,18 +195,20 @@ mod tests {
                 schedule: Some(u64::MAX),
             }],
             dropped: 2,
-            departures: KINDS.map(|kind| Departure { key: Key(4), at: Time(NOW), kind }).into(),
+            departures: KINDS
+                .map(|kind| Departure { key: AudienceKey(4), at: Time(NOW), kind })
+                .into(),
             ..in_ten_audiences()
         });
         for memberships in [memberships, Memberships::default()] {
-            let read = memberships_from(memberships_to(&memberships));
+            let read = memberships_from_proto(memberships_to_proto(&memberships));
             assert_eq!(read.unwrap(), memberships);
         }
     }
 
     #[test]
     fn ten_memberships_take_under_200_bytes() {
-        let bytes = memberships_to(&in_ten_audiences().into()).encoded_len();
+        let bytes = memberships_to_proto(&in_ten_audiences().into()).encoded_len();
         assert!(bytes < 200, "{bytes}");
     }
 }

@@ -1,15 +1,18 @@
 //! Converts migrations, their events, and the origin of actions that were carried over.
 
-use super::event::{action_from, action_to, by_from, by_to, timer_from, timer_to};
-use super::value::{value_from, value_to};
-use super::{Unreadable, need};
+use super::event::{
+    action_from_proto, action_to_proto, author_from_proto, author_to_proto, timer_from_proto,
+    timer_to_proto,
+};
+use super::value::{value_from_proto, value_to_proto};
+use super::{Unreadable, require_field};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::RecentSignal;
-use sojourn_journey::executions::migration::{Carried, Migrated, Migration, MovedNote};
+use sojourn_journey::executions::migration::{ActionOrigin, Migration, MigrationEvent, MovedNote};
 use sojourn_proto::v1::event::migrated as wire;
 use sojourn_proto::{stored, v1};
 
-pub fn migration_from(migration: &v1::Migration) -> Migration {
+pub fn migration_from_proto(migration: &v1::Migration) -> Migration {
     Migration {
         from: migration.from_version,
         to: migration.to_version,
@@ -19,7 +22,7 @@ pub fn migration_from(migration: &v1::Migration) -> Migration {
     }
 }
 
-pub(super) fn pattern_to((place, seen): (&String, &Vec<RecentSignal>)) -> wire::Pattern {
+pub(super) fn pattern_to_proto((place, seen): (&String, &Vec<RecentSignal>)) -> wire::Pattern {
     wire::Pattern {
         place: place.clone(),
         steps: seen.iter().map(|signal| signal.step).collect(),
@@ -27,7 +30,7 @@ pub(super) fn pattern_to((place, seen): (&String, &Vec<RecentSignal>)) -> wire::
     }
 }
 
-pub(super) fn pattern_from(pattern: wire::Pattern) -> (String, Vec<RecentSignal>) {
+pub(super) fn pattern_from_proto(pattern: wire::Pattern) -> (String, Vec<RecentSignal>) {
     let seen = pattern
         .steps
         .into_iter()
@@ -36,24 +39,24 @@ pub(super) fn pattern_from(pattern: wire::Pattern) -> (String, Vec<RecentSignal>
     (pattern.place, seen.collect())
 }
 
-pub(super) fn migrated_to(event: &Migrated) -> v1::event::Migrated {
+pub(super) fn migrated_to_proto(event: &MigrationEvent) -> v1::event::Migrated {
     let action = |(number, action): (&u64, _)| wire::Redefined {
         number: *number,
-        action: Some(action_to(action)),
+        action: Some(action_to_proto(action)),
     };
     let note = |note: &MovedNote| wire::Note {
         from: note.from.clone(),
         to: note.to.clone(),
-        value: Some(value_to(&note.value)),
+        value: Some(value_to_proto(&note.value)),
     };
     v1::event::Migrated {
         from_version: event.from_version,
         version: event.version,
         from_stage: event.from_stage.clone(),
         stage: event.stage.clone(),
-        by: Some(by_to(&event.by)),
-        timers: event.timers.iter().map(timer_to).collect(),
-        patterns: event.patterns.iter().map(pattern_to).collect(),
+        by: Some(author_to_proto(&event.by)),
+        timers: event.timers.iter().map(timer_to_proto).collect(),
+        patterns: event.patterns.iter().map(pattern_to_proto).collect(),
         stages: event.stages.clone(),
         repeats: event.repeats.clone(),
         actions: event.actions.iter().map(action).collect(),
@@ -63,26 +66,31 @@ pub(super) fn migrated_to(event: &Migrated) -> v1::event::Migrated {
     }
 }
 
-pub(super) fn migrated_from(event: v1::event::Migrated) -> Result<Migrated, Unreadable> {
+pub(super) fn migrated_from_proto(
+    event: v1::event::Migrated,
+) -> Result<MigrationEvent, Unreadable> {
     let action = |changed: wire::Redefined| -> Result<_, Unreadable> {
-        Ok((changed.number, action_from(need(changed.action, "a redefined action")?)?))
+        Ok((
+            changed.number,
+            action_from_proto(require_field(changed.action, "a redefined action")?)?,
+        ))
     };
     let note = |note: wire::Note| -> Result<MovedNote, Unreadable> {
         Ok(MovedNote {
             from: note.from,
             to: note.to,
-            value: value_from(need(note.value, "the value of a note")?)?,
+            value: value_from_proto(require_field(note.value, "the value of a note")?)?,
         })
     };
 
-    Ok(Migrated {
+    Ok(MigrationEvent {
         from_version: event.from_version,
         version: event.version,
         from_stage: event.from_stage,
         stage: event.stage,
-        by: by_from(need(event.by, "the author of a migration")?),
-        timers: event.timers.into_iter().map(timer_from).collect::<Result<_, _>>()?,
-        patterns: event.patterns.into_iter().map(pattern_from).collect(),
+        by: author_from_proto(require_field(event.by, "the author of a migration")?),
+        timers: event.timers.into_iter().map(timer_from_proto).collect::<Result<_, _>>()?,
+        patterns: event.patterns.into_iter().map(pattern_from_proto).collect(),
         stages: event.stages,
         repeats: event.repeats,
         actions: event.actions.into_iter().map(action).collect::<Result<_, _>>()?,
@@ -92,7 +100,7 @@ pub(super) fn migrated_from(event: v1::event::Migrated) -> Result<Migrated, Unre
     })
 }
 
-pub(super) fn carried_to(carried: &Carried) -> stored::Carried {
+pub(super) fn carried_to_proto(carried: &ActionOrigin) -> stored::Carried {
     stored::Carried {
         version: carried.version,
         visit: carried.visit,
@@ -102,8 +110,8 @@ pub(super) fn carried_to(carried: &Carried) -> stored::Carried {
     }
 }
 
-pub(super) fn carried_from(carried: stored::Carried) -> Box<Carried> {
-    Box::new(Carried {
+pub(super) fn carried_from_proto(carried: stored::Carried) -> Box<ActionOrigin> {
+    Box::new(ActionOrigin {
         version: carried.version,
         visit: carried.visit,
         stage: carried.stage,

@@ -1,7 +1,7 @@
 //! Converts and validates incoming signals, reporting every invalid field.
 
 use super::Unreadable;
-use super::value::{identifier_from, identifier_to};
+use super::value::{identifier_from_proto, identifier_to_proto};
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::trace_parent::TraceParent;
@@ -20,7 +20,7 @@ pub struct Violation {
 }
 
 /// A validated signal.
-pub struct Checked {
+pub struct ValidatedSignal {
     /// The parsed form, which the rules use.
     pub signal: Signal,
     /// The form that is recorded: as sent, with normalised identifiers.
@@ -34,7 +34,7 @@ pub struct Checked {
 const TIME_RANGE: std::ops::RangeInclusive<i64> = -62_135_596_800_000_000..=253_402_300_799_999_999;
 
 /// Validates an incoming signal.
-pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
+pub fn validate_signal(mut sent: v1::Signal) -> Result<ValidatedSignal, Vec<Violation>> {
     let mut wrong = Vec::new();
     let mut add = |field: &str, description: String| {
         wrong.push(Violation { field: format!("signal.{field}"), description });
@@ -50,7 +50,7 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
             limits::SIGNAL_DATA_BYTES
         ))
     } else {
-        object(&sent.data)
+        parse_json_object(&sent.data)
     };
     if let Err(why) = &data {
         add("data", why.clone());
@@ -63,13 +63,13 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
             limits::ATTRIBUTE_BYTES
         ))
     } else {
-        object(&sent.attributes)
+        parse_json_object(&sent.attributes)
     };
     match &attributes {
         Err(why) => add("attributes", why.clone()),
-        Ok(map) if map.len() > limits::ATTRIBUTES => add(
+        Ok(map) if map.len() > limits::ATTRIBUTES_PER_CUSTOMER => add(
             "attributes",
-            format!("{} keys: expected at most {}", map.len(), limits::ATTRIBUTES),
+            format!("{} keys: expected at most {}", map.len(), limits::ATTRIBUTES_PER_CUSTOMER),
         ),
         Ok(_) => {}
     }
@@ -120,9 +120,9 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
         sent.name.clone_from(&normalised.name);
         sent.value.clone_from(&normalised.value);
     }
-    sent.traceparent = trace_to(signal.trace.as_ref());
-    let content = content(&sent);
-    Ok(Checked { signal, sent, content })
+    sent.traceparent = format_traceparent(signal.trace.as_ref());
+    let content = content_hash(&sent);
+    Ok(ValidatedSignal { signal, sent, content })
 }
 
 /// Moves the text in `json` into the signal's `data` and `attributes`.
@@ -170,7 +170,7 @@ fn parse_identifiers(
 
 /// Hashes a signal's content, without its ID and trace context. The hash is stored, so the order
 /// and framing must not change.
-fn content(sent: &v1::Signal) -> u64 {
+fn content_hash(sent: &v1::Signal) -> u64 {
     // Hashing one buffer is faster than feeding a streaming hasher many small pieces.
     let mut framed = Vec::with_capacity(sent.data.len() + sent.attributes.len() + 256);
     let mut add = |bytes: &[u8]| {
@@ -194,7 +194,7 @@ fn content(sent: &v1::Signal) -> u64 {
     xxhash_rust::xxh3::xxh3_64(&framed)
 }
 
-fn object(json: &[u8]) -> Result<BTreeMap<String, Value>, String> {
+fn parse_json_object(json: &[u8]) -> Result<BTreeMap<String, Value>, String> {
     if json.is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -205,12 +205,12 @@ fn object(json: &[u8]) -> Result<BTreeMap<String, Value>, String> {
 }
 
 /// A trace context as text, which is empty if there is none.
-pub fn trace_to(trace: Option<&TraceParent>) -> String {
+pub fn format_traceparent(trace: Option<&TraceParent>) -> String {
     trace.map(TraceParent::to_string).unwrap_or_default()
 }
 
 /// Converts a parsed signal back to protobuf, for example to store it in a held execution's queue.
-pub fn signal_to(signal: &Signal) -> v1::Signal {
+pub fn signal_to_proto(signal: &Signal) -> v1::Signal {
     let json = |map: &BTreeMap<String, Value>| {
         if map.is_empty() { bytes::Bytes::new() } else { Value::Map(map.clone()).to_json().into() }
     };
@@ -219,10 +219,10 @@ pub fn signal_to(signal: &Signal) -> v1::Signal {
         source: signal.source.clone(),
         r#type: signal.kind.clone(),
         time: signal.time.map(|t| t.0),
-        identifiers: signal.identifiers.iter().map(identifier_to).collect(),
+        identifiers: signal.identifiers.iter().map(identifier_to_proto).collect(),
         data: json(&signal.data),
         attributes: json(&signal.attributes),
-        traceparent: trace_to(signal.trace.as_ref()),
+        traceparent: format_traceparent(signal.trace.as_ref()),
         address_time: signal.address_time.map(|t| t.0),
         schema_version: String::new(),
         exact_time: false,
@@ -239,7 +239,8 @@ pub fn signal_to(signal: &Signal) -> v1::Signal {
 /// Reads a stored signal, which has already been validated.
 pub fn signal_from_stored(sent: v1::Signal) -> Result<Signal, Unreadable> {
     let object = |bytes: &[u8]| {
-        object(bytes).map_err(|why| Unreadable { what: "the data of a waiting signal", why })
+        parse_json_object(bytes)
+            .map_err(|why| Unreadable { what: "the data of a waiting signal", why })
     };
     Ok(Signal {
         data: object(&sent.data)?,
@@ -251,6 +252,6 @@ pub fn signal_from_stored(sent: v1::Signal) -> Result<Signal, Unreadable> {
         source: sent.source,
         kind: sent.r#type,
         time: sent.time.map(Time),
-        identifiers: sent.identifiers.into_iter().map(identifier_from).collect(),
+        identifiers: sent.identifiers.into_iter().map(identifier_from_proto).collect(),
     })
 }

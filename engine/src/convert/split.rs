@@ -1,12 +1,16 @@
 //! Converts customers' assignments to split groups, the groups' counters, and experiment reports.
 
 use sojourn_journey::data::time::Time;
-use sojourn_journey::executions::split::{Assigned, Assignment, Assignments, CONVERTED, Target};
-use sojourn_journey::reports::experiment::{Difference, GroupResult, Measure, Period};
+use sojourn_journey::executions::split::{
+    Assignment, Assignments, CONVERTED, ExperimentTarget, GroupAssignment,
+};
+use sojourn_journey::reports::experiment::{
+    Difference, GroupResult, PeriodResults, SuccessMeasure,
+};
 use sojourn_journey::reports::tally::{GroupTally, SplitTally};
 use sojourn_proto::{stored, v1};
 
-pub(super) fn assigned_to(assigned: &Assigned) -> v1::event::Assigned {
+pub(super) fn assigned_to_proto(assigned: &GroupAssignment) -> v1::event::Assigned {
     v1::event::Assigned {
         split: assigned.split.clone(),
         group: assigned.group.clone(),
@@ -21,13 +25,13 @@ pub(super) fn assigned_to(assigned: &Assigned) -> v1::event::Assigned {
     }
 }
 
-pub(super) fn assigned_from(assigned: v1::event::Assigned) -> Assigned {
-    Assigned {
+pub(super) fn assigned_from_proto(assigned: v1::event::Assigned) -> GroupAssignment {
+    GroupAssignment {
         split: assigned.split,
         group: assigned.group,
         version: assigned.version,
         counted: assigned.counted,
-        target: assigned.target.map(|target| Target {
+        target: assigned.target.map(|target| ExperimentTarget {
             stage: target.stage,
             from: Time(target.from),
             until: target.until.map(Time),
@@ -36,7 +40,7 @@ pub(super) fn assigned_from(assigned: v1::event::Assigned) -> Assigned {
     }
 }
 
-pub(super) fn assignments_to(assignments: &Assignments) -> Vec<stored::Assignment> {
+pub(super) fn assignments_to_proto(assignments: &Assignments) -> Vec<stored::Assignment> {
     assignments
         .iter()
         .map(|((journey, split), one)| stored::Assignment {
@@ -51,7 +55,7 @@ pub(super) fn assignments_to(assignments: &Assignments) -> Vec<stored::Assignmen
         .collect()
 }
 
-pub(super) fn assignments_from(stored: Vec<stored::Assignment>) -> Assignments {
+pub(super) fn assignments_from_proto(stored: Vec<stored::Assignment>) -> Assignments {
     let convert = |one: stored::Assignment| {
         let assignment = Assignment {
             group: one.group,
@@ -65,7 +69,7 @@ pub(super) fn assignments_from(stored: Vec<stored::Assignment>) -> Assignments {
     stored.into_iter().map(convert).collect()
 }
 
-pub(super) fn counter_to((split, counts): (&String, &SplitTally)) -> stored::SplitCounter {
+pub(super) fn counter_to_proto((split, counts): (&String, &SplitTally)) -> stored::SplitCounter {
     let groups = counts.groups.iter().map(|(group, counts)| stored::GroupCounter {
         group: group.clone(),
         customers: counts.customers,
@@ -79,7 +83,7 @@ pub(super) fn counter_to((split, counts): (&String, &SplitTally)) -> stored::Spl
     }
 }
 
-pub(super) fn counter_from(stored: stored::SplitCounter) -> (String, SplitTally) {
+pub(super) fn counter_from_proto(stored: stored::SplitCounter) -> (String, SplitTally) {
     let groups = stored.groups.into_iter().map(|one| {
         let counts =
             GroupTally { customers: one.customers, goals: one.goals, targeted: one.targeted };
@@ -91,17 +95,17 @@ pub(super) fn counter_from(stored: stored::SplitCounter) -> (String, SplitTally)
 
 /// Converts one period of an experiment. The caller fills in what the catalog knows about its
 /// versions.
-pub fn period_to(period: Period) -> v1::ExperimentPeriod {
+pub fn period_to_proto(period: PeriodResults) -> v1::ExperimentPeriod {
     let (goal, outcome) = match period.measure {
-        Measure::Goal { stage, .. } => (stage, ""),
-        Measure::Converted => (String::new(), CONVERTED),
-        Measure::Nothing => (String::new(), ""),
+        SuccessMeasure::Goal { stage, .. } => (stage, ""),
+        SuccessMeasure::Converted => (String::new(), CONVERTED),
+        SuccessMeasure::Nothing => (String::new(), ""),
     };
     v1::ExperimentPeriod {
         goal,
         outcome: outcome.to_owned(),
         versions: period.versions,
-        groups: period.groups.into_iter().map(group_to).collect(),
+        groups: period.groups.into_iter().map(group_to_proto).collect(),
         winner: period.winner.unwrap_or_default(),
         sample_mismatch: period.sample_mismatch,
         merges_across: period.merges_across,
@@ -109,7 +113,7 @@ pub fn period_to(period: Period) -> v1::ExperimentPeriod {
     }
 }
 
-fn group_to(group: GroupResult) -> v1::ExperimentGroup {
+fn group_to_proto(group: GroupResult) -> v1::ExperimentGroup {
     let GroupTally { customers, goals, .. } = group.counts;
     v1::ExperimentGroup {
         group: group.name,
@@ -119,12 +123,12 @@ fn group_to(group: GroupResult) -> v1::ExperimentGroup {
         customers,
         goals,
         rate: (customers > 0).then(|| goals as f64 / customers as f64),
-        difference: group.difference.map(difference_to),
+        difference: group.difference.map(difference_to_proto),
     }
 }
 
 /// Converts the comparison of a group with its baseline.
-pub fn difference_to(difference: Difference) -> v1::ExperimentDifference {
+pub fn difference_to_proto(difference: Difference) -> v1::ExperimentDifference {
     v1::ExperimentDifference {
         estimate: difference.estimate,
         low: difference.low,

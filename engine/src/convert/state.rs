@@ -1,81 +1,93 @@
 //! Converts the stored form of a customer, with its record and in-memory executions.
 
-use super::activity::{activity_from, activity_to};
-use super::archive::{archive_from, archive_to, archived_from, archived_to};
-use super::entries::{entries_from, entries_to, waiting_from, waiting_to};
+use super::activity::{activity_from_proto, activity_to_proto};
+use super::archive::{
+    archive_from_proto, archive_to_proto, archived_from_proto, archived_to_proto,
+};
+use super::entries::{entries_from_proto, entries_to_proto, waiting_from_proto, waiting_to_proto};
 use super::event::{
-    action_from, action_to, by_from, by_to, status_from, status_to, timer_from, timer_to,
+    action_from_proto, action_to_proto, author_from_proto, author_to_proto, status_from_proto,
+    status_to_proto, timer_from_proto, timer_to_proto,
 };
-use super::inherited::{milestone_from, milestone_to};
+use super::inherited::{milestone_from_proto, milestone_to_proto};
 use super::linking::{
-    conflict_to, conflicts_from, latest_from, latest_to, links_from, links_to, origin_from,
-    origin_to,
+    conflict_to_proto, conflicts_from_proto, latest_from_proto, latest_to_proto, links_from_proto,
+    links_to_proto, origin_from_proto, origin_to_proto,
 };
-use super::memberships::{memberships_from, memberships_to};
-use super::migration::{carried_from, carried_to};
-use super::signal::{signal_from_stored, signal_to};
-use super::split::{assigned_from, assigned_to, assignments_from, assignments_to};
-use super::unrendered::{context_from, context_to};
-use super::value::{identifier_from, identifier_to, value_from, value_to};
-use super::{Unreadable, need};
-use sojourn_journey::customers::adoption::Past;
+use super::memberships::{memberships_from_proto, memberships_to_proto};
+use super::migration::{carried_from_proto, carried_to_proto};
+use super::signal::{signal_from_stored, signal_to_proto};
+use super::split::{
+    assigned_from_proto, assigned_to_proto, assignments_from_proto, assignments_to_proto,
+};
+use super::unrendered::{context_from_proto, context_to_proto};
+use super::value::{identifier_from_proto, identifier_to_proto, value_from_proto, value_to_proto};
+use super::{Unreadable, require_field};
+use sojourn_journey::customers::adoption::RunHistory;
 use sojourn_journey::customers::customer::{Attribute, Customer, CustomerChange, Run};
 use sojourn_journey::customers::early::EarlyFact;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::execution::{
-    Execution, Fact, Failed, Incident, Owed, RecentSignal, Stamp, Visit,
+    EventTimes, Execution, Fact, FailedAction, Incident, PendingAction, RecentSignal, Visit,
 };
 use sojourn_proto::stored;
 use std::collections::BTreeMap;
 
-fn stamp_to(stamp: Stamp) -> stored::Stamp {
+fn stamp_to_proto(stamp: EventTimes) -> stored::Stamp {
     stored::Stamp { at: stamp.at.0, occurred: stamp.occurred.0 }
 }
 
-fn stamp_from(stamp: stored::Stamp) -> Stamp {
-    Stamp { at: Time(stamp.at), occurred: Time(stamp.occurred) }
+fn stamp_from_proto(stamp: stored::Stamp) -> EventTimes {
+    EventTimes { at: Time(stamp.at), occurred: Time(stamp.occurred) }
 }
 
-fn named_to(map: &BTreeMap<String, Value>) -> Vec<stored::Named> {
+fn named_values_to_proto(map: &BTreeMap<String, Value>) -> Vec<stored::Named> {
     map.iter()
-        .map(|(name, value)| stored::Named { name: name.clone(), value: Some(value_to(value)) })
+        .map(|(name, value)| stored::Named {
+            name: name.clone(),
+            value: Some(value_to_proto(value)),
+        })
         .collect()
 }
 
-fn named_from(list: Vec<stored::Named>) -> Result<BTreeMap<String, Value>, Unreadable> {
-    list.into_iter().map(|n| Ok((n.name, value_from(need(n.value, "a named value")?)?))).collect()
+fn named_values_from_proto(
+    list: Vec<stored::Named>,
+) -> Result<BTreeMap<String, Value>, Unreadable> {
+    list.into_iter()
+        .map(|n| Ok((n.name, value_from_proto(require_field(n.value, "a named value")?)?)))
+        .collect()
 }
 
 /// Omits the customer key, which the enclosing record has.
-pub fn execution_to(e: &Execution) -> stored::Execution {
+pub fn execution_to_proto(e: &Execution) -> stored::Execution {
     stored::Execution {
         journey: e.journey.clone(),
         version: e.version,
         instance: e.instance.clone(),
         run: e.run,
-        origin: origin_to(e.origin.as_deref()),
+        origin: origin_to_proto(e.origin.as_deref()),
         next: e.next,
-        status: status_to(e.status) as i32,
+        status: status_to_proto(e.status) as i32,
         outcome: e.outcome.clone(),
-        started: Some(stamp_to(e.started)),
-        ended: e.ended.map(stamp_to),
+        started: Some(stamp_to_proto(e.started)),
+        ended: e.ended.map(stamp_to_proto),
         visit: e.visit.number,
         stage: e.visit.stage.clone(),
-        began: Some(stamp_to(e.visit.began)),
+        began: Some(stamp_to_proto(e.visit.began)),
         facts: e
             .facts
             .iter()
             .map(|(path, f)| stored::Fact {
                 path: path.clone(),
-                value: Some(value_to(&f.value)),
+                value: Some(value_to_proto(&f.value)),
                 occurred: f.occurred.0,
                 position: f.position,
             })
             .collect(),
-        vars: named_to(&e.vars),
-        kept: named_to(&e.kept),
+        vars: named_values_to_proto(&e.vars),
+        kept: named_values_to_proto(&e.kept),
         patterns: e
             .patterns
             .iter()
@@ -84,9 +96,9 @@ pub fn execution_to(e: &Execution) -> stored::Execution {
                 seen: seen.iter().map(|s| stored::Seen { step: s.step, at: s.at.0 }).collect(),
             })
             .collect(),
-        timers: e.timers.iter().map(timer_to).collect(),
-        owed: e.owed.iter().map(owed_to).collect(),
-        failed: e.failed.iter().map(failed_to).collect(),
+        timers: e.timers.iter().map(timer_to_proto).collect(),
+        owed: e.owed.iter().map(pending_action_to_proto).collect(),
+        failed: e.failed.iter().map(failed_action_to_proto).collect(),
         overdue: e.overdue,
         stalled: e.stalled,
         incident: e.incident.as_ref().map(|i| stored::Incident {
@@ -97,13 +109,13 @@ pub fn execution_to(e: &Execution) -> stored::Execution {
         }),
         goal: e.goal.map(|t| t.0),
         goal_in_time: e.goal_in_time,
-        experiments: e.experiments.iter().map(assigned_to).collect(),
-        hold: e.hold.as_ref().map(by_to),
-        waiting: e.waiting.iter().map(signal_to).collect(),
+        experiments: e.experiments.iter().map(assigned_to_proto).collect(),
+        hold: e.hold.as_ref().map(author_to_proto),
+        waiting: e.waiting.iter().map(signal_to_proto).collect(),
     }
 }
 
-pub fn execution_from(
+pub fn execution_from_proto(
     e: stored::Execution,
     customer: &Identifier,
 ) -> Result<Execution, Unreadable> {
@@ -112,7 +124,7 @@ pub fn execution_from(
         facts.insert(
             f.path,
             Fact {
-                value: value_from(need(f.value, "the value of a fact")?)?,
+                value: value_from_proto(require_field(f.value, "the value of a fact")?)?,
                 occurred: Time(f.occurred),
                 position: f.position,
             },
@@ -125,20 +137,20 @@ pub fn execution_from(
         customer: customer.clone(),
         instance: e.instance,
         run: e.run,
-        origin: origin_from(e.origin)?,
+        origin: origin_from_proto(e.origin)?,
         next: e.next,
-        status: status_from(e.status)?,
+        status: status_from_proto(e.status)?,
         outcome: e.outcome,
-        started: stamp_from(need(e.started, "the start of an execution")?),
-        ended: e.ended.map(stamp_from),
+        started: stamp_from_proto(require_field(e.started, "the start of an execution")?),
+        ended: e.ended.map(stamp_from_proto),
         visit: Visit {
             number: e.visit,
             stage: e.stage,
-            began: stamp_from(need(e.began, "the start of a visit")?),
+            began: stamp_from_proto(require_field(e.began, "the start of a visit")?),
         },
         facts,
-        vars: named_from(e.vars)?,
-        kept: named_from(e.kept)?,
+        vars: named_values_from_proto(e.vars)?,
+        kept: named_values_from_proto(e.kept)?,
         patterns: e
             .patterns
             .into_iter()
@@ -148,9 +160,9 @@ pub fn execution_from(
                 (p.place, seen.collect())
             })
             .collect(),
-        timers: e.timers.into_iter().map(timer_from).collect::<Result<_, _>>()?,
-        owed: e.owed.into_iter().map(owed_from).collect::<Result<_, _>>()?,
-        failed: e.failed.into_iter().map(failed_from).collect::<Result<_, _>>()?,
+        timers: e.timers.into_iter().map(timer_from_proto).collect::<Result<_, _>>()?,
+        owed: e.owed.into_iter().map(pending_action_from_proto).collect::<Result<_, _>>()?,
+        failed: e.failed.into_iter().map(failed_action_from_proto).collect::<Result<_, _>>()?,
         overdue: e.overdue,
         stalled: e.stalled,
         incident: e.incident.map(|i| Incident {
@@ -161,16 +173,16 @@ pub fn execution_from(
         }),
         goal: e.goal.map(Time),
         goal_in_time: e.goal_in_time,
-        experiments: e.experiments.into_iter().map(assigned_from).collect(),
-        hold: e.hold.map(by_from),
+        experiments: e.experiments.into_iter().map(assigned_from_proto).collect(),
+        hold: e.hold.map(author_from_proto),
         waiting: e.waiting.into_iter().map(signal_from_stored).collect::<Result<_, _>>()?,
     })
 }
 
-fn owed_to(o: &Owed) -> stored::Owed {
+fn pending_action_to_proto(o: &PendingAction) -> stored::Owed {
     stored::Owed {
         number: o.number,
-        action: Some(action_to(&o.action)),
+        action: Some(action_to_proto(&o.action)),
         attempts: o.attempts,
         next: o.next.map(|t| t.0),
         key: (o.key != o.number).then_some(o.key),
@@ -178,30 +190,30 @@ fn owed_to(o: &Owed) -> stored::Owed {
         decided: o.decided.map(|t| t.0),
         postponed: o.postponed.map(|t| t.0),
         claimed: o.claimed.clone().unwrap_or_default(),
-        carried: o.carried.as_deref().map(carried_to),
+        carried: o.carried.as_deref().map(carried_to_proto),
     }
 }
 
-fn owed_from(o: stored::Owed) -> Result<Owed, Unreadable> {
-    Ok(Owed {
+fn pending_action_from_proto(o: stored::Owed) -> Result<PendingAction, Unreadable> {
+    Ok(PendingAction {
         number: o.number,
         key: o.key.unwrap_or(o.number),
-        action: action_from(need(o.action, "an owed action")?)?,
+        action: action_from_proto(require_field(o.action, "an owed action")?)?,
         attempts: o.attempts,
         before: o.before,
         next: o.next.map(Time),
         decided: o.decided.map(Time),
         postponed: o.postponed.map(Time),
         claimed: Some(o.claimed).filter(|who| !who.is_empty()),
-        carried: o.carried.map(carried_from),
+        carried: o.carried.map(carried_from_proto),
     })
 }
 
-fn failed_to(f: &Failed) -> stored::Failed {
+fn failed_action_to_proto(f: &FailedAction) -> stored::Failed {
     stored::Failed {
         owed: Some(stored::Owed {
             number: f.number,
-            action: Some(action_to(&f.action)),
+            action: Some(action_to_proto(&f.action)),
             attempts: f.attempts,
             next: None,
             key: (f.key != f.number).then_some(f.key),
@@ -209,17 +221,17 @@ fn failed_to(f: &Failed) -> stored::Failed {
             decided: None,
             postponed: None,
             claimed: String::new(),
-            carried: f.carried.as_deref().map(carried_to),
+            carried: f.carried.as_deref().map(carried_to_proto),
         }),
         error: f.error.clone(),
         at: f.at.0,
-        unrendered: f.unrendered.as_deref().map(context_to),
+        unrendered: f.unrendered.as_deref().map(context_to_proto),
     }
 }
 
-fn failed_from(f: stored::Failed) -> Result<Failed, Unreadable> {
-    let owed = owed_from(need(f.owed, "a failed action")?)?;
-    Ok(Failed {
+fn failed_action_from_proto(f: stored::Failed) -> Result<FailedAction, Unreadable> {
+    let owed = pending_action_from_proto(require_field(f.owed, "a failed action")?)?;
+    Ok(FailedAction {
         number: owed.number,
         key: owed.key,
         action: owed.action,
@@ -227,129 +239,142 @@ fn failed_from(f: stored::Failed) -> Result<Failed, Unreadable> {
         error: f.error,
         carried: owed.carried,
         at: Time(f.at),
-        unrendered: f.unrendered.map(context_from).transpose()?,
+        unrendered: f.unrendered.map(context_from_proto).transpose()?,
     })
 }
 
-pub fn run_to(run: &Run) -> stored::Run {
+pub fn run_to_proto(run: &Run) -> stored::Run {
     stored::Run {
         journey: run.journey.clone(),
         instance: run.instance.clone(),
         run: run.run,
-        origin: origin_to(run.origin.as_deref()),
+        origin: origin_to_proto(run.origin.as_deref()),
         version: run.version,
-        status: status_to(run.status) as i32,
+        status: status_to_proto(run.status) as i32,
         outcome: run.outcome.clone(),
         started: run.started.0,
         ended: run.ended.map(|t| t.0),
         lapsed: run.past.lapsed,
         ended_by: run.past.ended_by.map(|t| t.0),
         settled: run.past.settled.map(|t| t.0),
-        milestones: run.past.milestones.iter().map(milestone_to).collect(),
+        milestones: run.past.milestones.iter().map(milestone_to_proto).collect(),
     }
 }
 
-fn run_from(run: stored::Run) -> Result<Run, Unreadable> {
+fn run_from_proto(run: stored::Run) -> Result<Run, Unreadable> {
     Ok(Run {
         journey: run.journey,
         instance: run.instance,
         run: run.run,
-        origin: origin_from(run.origin)?,
+        origin: origin_from_proto(run.origin)?,
         version: run.version,
-        status: status_from(run.status)?,
+        status: status_from_proto(run.status)?,
         outcome: run.outcome,
         started: Time(run.started),
         ended: run.ended.map(Time),
-        past: Past {
+        past: RunHistory {
             lapsed: run.lapsed,
             ended_by: run.ended_by.map(Time),
             settled: run.settled.map(Time),
-            milestones: run.milestones.into_iter().map(milestone_from).collect(),
+            milestones: run.milestones.into_iter().map(milestone_from_proto).collect(),
         },
     })
 }
 
 /// Copies a `Customer` into the matching fields of its stored state.
-pub fn customer_to(customer: &Customer, into: &mut stored::CustomerState) {
-    into.key = Some(identifier_to(&customer.key));
-    into.identifiers =
-        customer.identifiers.iter().filter(|i| **i != customer.key).map(identifier_to).collect();
-    into.attributes = attributes_to(&customer.attributes);
-    into.runs = customer.runs.iter().map(run_to).collect();
-    into.links = links_to(&customer.links);
-    into.assignments = assignments_to(&customer.assignments);
+pub fn customer_to_proto(customer: &Customer, into: &mut stored::CustomerState) {
+    into.key = Some(identifier_to_proto(&customer.key));
+    into.identifiers = customer
+        .identifiers
+        .iter()
+        .filter(|i| **i != customer.key)
+        .map(identifier_to_proto)
+        .collect();
+    into.attributes = attributes_to_proto(&customer.attributes);
+    into.runs = customer.runs.iter().map(run_to_proto).collect();
+    into.links = links_to_proto(&customer.links);
+    into.assignments = assignments_to_proto(&customer.assignments);
     into.forgotten = customer.forgotten;
-    into.broadcasts = customer.broadcasts.as_deref().map(archive_to);
-    into.waiting = waiting_to(&customer.waiting);
-    into.audiences = (!customer.audiences.is_empty()).then(|| memberships_to(&customer.audiences));
-    into.activity = activity_to(&customer.activity);
-    into.early = customer.early.iter().map(early_to).collect();
+    into.broadcasts = customer.broadcasts.as_deref().map(archive_to_proto);
+    into.waiting = waiting_to_proto(&customer.waiting);
+    into.audiences =
+        (!customer.audiences.is_empty()).then(|| memberships_to_proto(&customer.audiences));
+    into.activity = activity_to_proto(&customer.activity);
+    into.early = customer.early.iter().map(early_fact_to_proto).collect();
 }
 
 /// Takes the `Customer` out of its stored state.
-pub fn customer_from(from: &mut stored::CustomerState) -> Result<Customer, Unreadable> {
-    let key = identifier_from(need(from.key.take(), "the key of a customer")?);
+pub fn customer_from_proto(from: &mut stored::CustomerState) -> Result<Customer, Unreadable> {
+    let key = identifier_from_proto(require_field(from.key.take(), "the key of a customer")?);
     let others = std::mem::take(&mut from.identifiers);
     let mut identifiers = vec![key.clone()];
-    identifiers.extend(others.into_iter().map(identifier_from));
+    identifiers.extend(others.into_iter().map(identifier_from_proto));
     Ok(Customer {
         key,
         identifiers,
-        attributes: attributes_from(std::mem::take(&mut from.attributes))?,
-        runs: std::mem::take(&mut from.runs).into_iter().map(run_from).collect::<Result<_, _>>()?,
+        attributes: attributes_from_proto(std::mem::take(&mut from.attributes))?,
+        runs: std::mem::take(&mut from.runs)
+            .into_iter()
+            .map(run_from_proto)
+            .collect::<Result<_, _>>()?,
         forgotten: from.forgotten,
-        broadcasts: from.broadcasts.take().map(|stored| archive_from(stored).into()),
-        waiting: waiting_from(std::mem::take(&mut from.waiting))?,
-        assignments: assignments_from(std::mem::take(&mut from.assignments)),
-        activity: activity_from(from.activity.take()),
-        audiences: from.audiences.take().map(memberships_from).transpose()?.unwrap_or_default(),
-        links: links_from(from.links.take())?,
+        broadcasts: from.broadcasts.take().map(|stored| archive_from_proto(stored).into()),
+        waiting: waiting_from_proto(std::mem::take(&mut from.waiting))?,
+        assignments: assignments_from_proto(std::mem::take(&mut from.assignments)),
+        activity: activity_from_proto(from.activity.take()),
+        audiences: from
+            .audiences
+            .take()
+            .map(memberships_from_proto)
+            .transpose()?
+            .unwrap_or_default(),
+        links: links_from_proto(from.links.take())?,
         early: std::mem::take(&mut from.early)
             .into_iter()
-            .map(early_from)
+            .map(early_fact_from_proto)
             .collect::<Result<_, _>>()?,
     })
 }
 
-fn early_to(early: &EarlyFact) -> stored::EarlyFact {
+fn early_fact_to_proto(early: &EarlyFact) -> stored::EarlyFact {
     stored::EarlyFact {
         journey: early.journey.clone(),
         instance: early.instance.clone(),
         after: early.after,
         path: early.path.clone(),
-        value: Some(value_to(&early.value)),
+        value: Some(value_to_proto(&early.value)),
         occurred: early.occurred.0,
     }
 }
 
-fn early_from(early: stored::EarlyFact) -> Result<EarlyFact, Unreadable> {
+fn early_fact_from_proto(early: stored::EarlyFact) -> Result<EarlyFact, Unreadable> {
     Ok(EarlyFact {
         journey: early.journey,
         instance: early.instance,
         after: early.after,
         path: early.path,
-        value: value_from(need(early.value, "the value of an early fact")?)?,
+        value: value_from_proto(require_field(early.value, "the value of an early fact")?)?,
         occurred: Time(early.occurred),
     })
 }
 
-fn attributes_to(map: &BTreeMap<String, Attribute>) -> Vec<stored::Attribute> {
+fn attributes_to_proto(map: &BTreeMap<String, Attribute>) -> Vec<stored::Attribute> {
     map.iter()
         .map(|(name, a)| stored::Attribute {
             name: name.clone(),
-            value: Some(value_to(&a.value)),
+            value: Some(value_to_proto(&a.value)),
             occurred: a.occurred.0,
         })
         .collect()
 }
 
-fn attributes_from(
+fn attributes_from_proto(
     list: Vec<stored::Attribute>,
 ) -> Result<BTreeMap<String, Attribute>, Unreadable> {
     list.into_iter()
         .map(|a| {
             let attribute = Attribute {
-                value: value_from(need(a.value, "the value of an attribute")?)?,
+                value: value_from_proto(require_field(a.value, "the value of an attribute")?)?,
                 occurred: Time(a.occurred),
             };
             Ok((a.name, attribute))
@@ -358,45 +383,44 @@ fn attributes_from(
 }
 
 /// Returns `None` if nothing changed.
-pub fn change_to(change: &CustomerChange) -> Option<stored::CustomerChange> {
+pub fn change_to_proto(change: &CustomerChange) -> Option<stored::CustomerChange> {
     if change.is_empty() {
         return None;
     }
     Some(stored::CustomerChange {
-        identifiers: change.identifiers.iter().map(identifier_to).collect(),
-        attributes: attributes_to(&change.attributes),
-        latest: latest_to(&change.latest),
-        conflicts: change.conflicts.iter().map(conflict_to).collect(),
-        early: change
-            .early
-            .as_ref()
-            .map(|early| stored::EarlyFacts { facts: early.iter().map(early_to).collect() }),
-        activity: activity_to(&change.activity),
+        identifiers: change.identifiers.iter().map(identifier_to_proto).collect(),
+        attributes: attributes_to_proto(&change.attributes),
+        latest: latest_to_proto(&change.latest),
+        conflicts: change.conflicts.iter().map(conflict_to_proto).collect(),
+        early: change.early.as_ref().map(|early| stored::EarlyFacts {
+            facts: early.iter().map(early_fact_to_proto).collect(),
+        }),
+        activity: activity_to_proto(&change.activity),
         rewind_to: change.rewind_to.map(|time| time.0),
-        archived: change.archived.iter().flatten().map(archived_to).collect(),
-        entries: change.entries.as_deref().map(entries_to),
-        audiences: change.audiences.as_ref().map(memberships_to),
+        archived: change.archived.iter().flatten().map(archived_to_proto).collect(),
+        entries: change.entries.as_deref().map(entries_to_proto),
+        audiences: change.audiences.as_ref().map(memberships_to_proto),
     })
 }
 
-pub fn change_from(change: stored::CustomerChange) -> Result<CustomerChange, Unreadable> {
+pub fn change_from_proto(change: stored::CustomerChange) -> Result<CustomerChange, Unreadable> {
     Ok(CustomerChange {
         // This is only reported to the sender, and is not stored.
         left_out: Vec::new(),
-        identifiers: change.identifiers.into_iter().map(identifier_from).collect(),
-        attributes: attributes_from(change.attributes)?,
-        activity: activity_from(change.activity),
+        identifiers: change.identifiers.into_iter().map(identifier_from_proto).collect(),
+        attributes: attributes_from_proto(change.attributes)?,
+        activity: activity_from_proto(change.activity),
         rewind_to: change.rewind_to.map(Time),
         archived: (!change.archived.is_empty())
-            .then(|| change.archived.into_iter().map(archived_from).collect::<Result<_, _>>())
+            .then(|| change.archived.into_iter().map(archived_from_proto).collect::<Result<_, _>>())
             .transpose()?,
-        entries: change.entries.map(entries_from).transpose()?,
-        audiences: change.audiences.map(memberships_from).transpose()?,
-        latest: latest_from(change.latest),
-        conflicts: conflicts_from(change.conflicts)?,
+        entries: change.entries.map(entries_from_proto).transpose()?,
+        audiences: change.audiences.map(memberships_from_proto).transpose()?,
+        latest: latest_from_proto(change.latest),
+        conflicts: conflicts_from_proto(change.conflicts)?,
         early: match change.early {
             Some(early) => {
-                let facts = early.facts.into_iter().map(early_from);
+                let facts = early.facts.into_iter().map(early_fact_from_proto);
                 Some(facts.collect::<Result<_, _>>()?)
             }
             None => None,
@@ -408,13 +432,15 @@ pub fn change_from(change: stored::CustomerChange) -> Result<CustomerChange, Unr
 mod tests {
     use super::*;
     use prost::Message;
-    use sojourn_journey::executions::event::{Action, ActionOutcome, By, Event, EventKind};
+    use sojourn_journey::executions::event::{
+        Action, ActionOutcome, Attribution, Event, EventKind,
+    };
     use sojourn_journey::executions::evolve::evolve;
 
     #[test]
     fn retried_and_failed_actions_survive_storage() {
         let customer = Identifier::new("id", "ann").expect("an identifier");
-        let by = || By { actor: "ann".into(), reason: "fixed".into() };
+        let by = || Attribution { actor: "ann".into(), reason: "fixed".into() };
         let action = |n: u8| {
             EventKind::Action(Action {
                 place: format!("stage/one/enter/{n}"),
@@ -494,9 +520,9 @@ mod tests {
         let keys: Vec<(u64, u64)> = state.failed.iter().map(|f| (f.number, f.key)).collect();
         assert_eq!(keys, [(4, 4), (3, 11)]);
 
-        let bytes = execution_to(&state).encode_to_vec();
+        let bytes = execution_to_proto(&state).encode_to_vec();
         let read = stored::Execution::decode(bytes.as_slice()).expect("an execution");
-        assert_eq!(execution_from(read, &customer).ok(), Some(state));
+        assert_eq!(execution_from_proto(read, &customer).ok(), Some(state));
     }
 
     #[test]
@@ -512,16 +538,16 @@ mod tests {
         };
         for facts in [vec![early(None, 7), early(Some("o-1"), 8)], vec![]] {
             let change = CustomerChange { early: Some(facts), ..CustomerChange::default() };
-            let bytes = change_to(&change).expect("a change").encode_to_vec();
+            let bytes = change_to_proto(&change).expect("a change").encode_to_vec();
             let read = stored::CustomerChange::decode(bytes.as_slice()).expect("a change");
-            assert_eq!(change_from(read).ok().as_ref(), Some(&change));
+            assert_eq!(change_from_proto(read).ok().as_ref(), Some(&change));
             customer.apply(&change);
             let mut stored = stored::CustomerState::default();
-            customer_to(&customer, &mut stored);
+            customer_to_proto(&customer, &mut stored);
             let bytes = stored.encode_to_vec();
             let mut read = stored::CustomerState::decode(bytes.as_slice()).expect("a customer");
-            assert_eq!(customer_from(&mut read).ok().as_ref(), Some(&customer));
+            assert_eq!(customer_from_proto(&mut read).ok().as_ref(), Some(&customer));
         }
-        assert_eq!(change_to(&CustomerChange::default()), None);
+        assert_eq!(change_to_proto(&CustomerChange::default()), None);
     }
 }

@@ -1,15 +1,15 @@
 //! Converts the stored form of a shard's counters.
 
 use super::Unreadable;
-use super::event::{status_from, status_to};
-use super::split::{counter_from, counter_to};
+use super::event::{status_from_proto, status_to_proto};
+use super::split::{counter_from_proto, counter_to_proto};
 use sojourn_journey::reports::tally::{
     Engagement, EntryTally, JourneyTally, MessageTally, Sketch, StageTally, Tally,
 };
 use sojourn_proto::stored;
 use std::collections::BTreeMap;
 
-pub fn tally_to(tally: &Tally) -> Vec<stored::JourneyCounters> {
+pub fn tally_to_proto(tally: &Tally) -> Vec<stored::JourneyCounters> {
     tally
         .0
         .iter()
@@ -40,7 +40,7 @@ pub fn tally_to(tally: &Tally) -> Vec<stored::JourneyCounters> {
                 .outcomes
                 .iter()
                 .map(|((status, outcome, stage), n)| stored::OutcomeCounter {
-                    status: status_to(*status) as i32,
+                    status: status_to_proto(*status) as i32,
                     outcome: outcome.clone(),
                     stage: stage.clone(),
                     count: *n,
@@ -61,15 +61,15 @@ pub fn tally_to(tally: &Tally) -> Vec<stored::JourneyCounters> {
                         .map(|(place, n)| stored::WayCounter {
                             place: place.clone(),
                             count: *n,
-                            agreed: agreed(c, (from, to), place),
+                            agreed: agreed_count(c, (from, to), place),
                         })
                         .collect(),
                 })
                 .collect(),
             overrides: c.overrides,
             incidents: c.incidents,
-            messages: c.messages.iter().map(message_to).collect(),
-            splits: c.splits.iter().map(counter_to).collect(),
+            messages: c.messages.iter().map(message_to_proto).collect(),
+            splits: c.splits.iter().map(counter_to_proto).collect(),
             ways_settled: c.ways_settled,
             waiting: c.entries.waiting,
             hold: c.entries.hold,
@@ -79,15 +79,15 @@ pub fn tally_to(tally: &Tally) -> Vec<stored::JourneyCounters> {
 }
 
 /// Fails if this release does not know a status.
-pub fn tally_from(list: Vec<stored::JourneyCounters>) -> Result<Tally, Unreadable> {
+pub fn tally_from_proto(list: Vec<stored::JourneyCounters>) -> Result<Tally, Unreadable> {
     let mut all = BTreeMap::new();
     for c in list {
         let mut counters = JourneyTally {
             started: c.started,
             overrides: c.overrides,
             incidents: c.incidents,
-            messages: c.messages.into_iter().map(message_from).collect(),
-            splits: c.splits.into_iter().map(counter_from).collect(),
+            messages: c.messages.into_iter().map(message_from_proto).collect(),
+            splits: c.splits.into_iter().map(counter_from_proto).collect(),
             ways_settled: c.ways_settled,
             entries: EntryTally { waiting: c.waiting, hold: c.hold, refused: c.refused },
             ..JourneyTally::default()
@@ -112,7 +112,7 @@ pub fn tally_from(list: Vec<stored::JourneyCounters>) -> Result<Tally, Unreadabl
             );
         }
         for o in c.outcomes {
-            let key = (status_from(o.status)?, o.outcome, o.stage);
+            let key = (status_from_proto(o.status)?, o.outcome, o.stage);
             counters.outcomes.insert(key, o.count);
         }
         for f in c.flows {
@@ -131,12 +131,12 @@ pub fn tally_from(list: Vec<stored::JourneyCounters>) -> Result<Tally, Unreadabl
     Ok(Tally(all))
 }
 
-fn agreed(counts: &JourneyTally, (from, to): (&String, &String), place: &str) -> u64 {
+fn agreed_count(counts: &JourneyTally, (from, to): (&String, &String), place: &str) -> u64 {
     let ways = counts.agreed_ways.get(&(from.clone(), to.clone()));
     ways.and_then(|ways| ways.get(place)).copied().unwrap_or(0)
 }
 
-fn message_to((place, counts): (&String, &MessageTally)) -> stored::MessageCounter {
+fn message_to_proto((place, counts): (&String, &MessageTally)) -> stored::MessageCounter {
     stored::MessageCounter {
         place: place.clone(),
         sent: counts.sent,
@@ -153,7 +153,7 @@ fn message_to((place, counts): (&String, &MessageTally)) -> stored::MessageCount
     }
 }
 
-fn message_from(stored: stored::MessageCounter) -> (String, MessageTally) {
+fn message_from_proto(stored: stored::MessageCounter) -> (String, MessageTally) {
     let counts = MessageTally {
         sent: stored.sent,
         opened: stored.opened,
@@ -170,7 +170,7 @@ fn message_from(stored: stored::MessageCounter) -> (String, MessageTally) {
     (stored.place, counts)
 }
 
-pub fn engagement_to(engagement: &Engagement) -> stored::Engagement {
+pub fn engagement_to_proto(engagement: &Engagement) -> stored::Engagement {
     stored::Engagement {
         journey: engagement.journey.clone(),
         version: engagement.version,
@@ -183,7 +183,7 @@ pub fn engagement_to(engagement: &Engagement) -> stored::Engagement {
     }
 }
 
-pub fn engagement_from(stored: stored::Engagement) -> Engagement {
+pub fn engagement_from_proto(stored: stored::Engagement) -> Engagement {
     Engagement {
         journey: stored.journey,
         version: stored.version,

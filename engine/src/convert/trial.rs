@@ -1,17 +1,19 @@
 //! Converts the steps of a test run to the API messages for executions and timelines.
 
-use super::api::why_to;
-use super::event::{action_to, event_to, fate_to};
-use super::signal::signal_to;
+use super::api::why_to_proto;
+use super::event::{action_to_proto, event_to_proto, fate_to_proto};
+use super::signal::signal_to_proto;
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::receipt::fate;
-use sojourn_journey::testing::simulate::{Key, PartOutcome, Recorded};
-use sojourn_journey::testing::testfile::{Cause, Next, NextSignal, TrialDecision, TriedStep};
+use sojourn_journey::testing::simulate::{Key, PartOutcome, RecordedAction};
+use sojourn_journey::testing::testfile::{
+    Cause, NextSignal, NextSteps, TrialDecision, TrialStepResult,
+};
 use sojourn_proto::v1;
 
-pub fn step_to(workspace: &str, step: TriedStep<'_>) -> v1::TriedStep {
+pub fn step_to_proto(workspace: &str, step: TrialStepResult<'_>) -> v1::TriedStep {
     // All of a step's executions belong to its customer.
     let customer = step
         .entries
@@ -24,20 +26,20 @@ pub fn step_to(workspace: &str, step: TriedStep<'_>) -> v1::TriedStep {
         line: step.line,
         at: step.at.0,
         receipt: step.receipt.unwrap_or_default().to_owned(),
-        parts: step.parts.iter().map(|part| part_to(workspace, customer, part)).collect(),
+        parts: step.parts.iter().map(|part| part_to_proto(workspace, customer, part)).collect(),
         refused: step.refused.unwrap_or_default().to_owned(),
-        entries: step.entries.iter().map(|e| entry_to(workspace, e)).collect(),
-        actions: step.actions.iter().map(|a| recorded_to(workspace, a)).collect(),
+        entries: step.entries.iter().map(|e| entry_to_proto(workspace, e)).collect(),
+        actions: step.actions.iter().map(|a| recorded_to_proto(workspace, a)).collect(),
         why: step
             .execution
-            .map(|(state, why)| why_to(workspace, state, JourneyState::Active, &why)),
+            .map(|(state, why)| why_to_proto(workspace, state, JourneyState::Active, &why)),
         failures: step.failures,
-        next: Some(next_to(workspace, &step.next)),
+        next: Some(next_to_proto(workspace, &step.next)),
     }
 }
 
 /// Converts the possible next steps.
-pub fn next_to(workspace: &str, next: &Next) -> v1::TriedNext {
+pub fn next_to_proto(workspace: &str, next: &NextSteps) -> v1::TriedNext {
     let signal = |signal: &NextSignal| v1::NextSignal {
         r#type: signal.kind.clone(),
         to: signal.to.clone(),
@@ -48,13 +50,17 @@ pub fn next_to(workspace: &str, next: &Next) -> v1::TriedNext {
     };
     v1::TriedNext {
         signals: next.signals.iter().map(signal).collect(),
-        results: next.results.iter().map(|a| recorded_to(workspace, a)).collect(),
+        results: next.results.iter().map(|a| recorded_to_proto(workspace, a)).collect(),
         by_hand: next.by_hand.clone(),
         due: next.due.map(|t| t.0),
     }
 }
 
-fn part_to(workspace: &str, customer: Option<&Identifier>, part: &PartOutcome) -> v1::ReceiptPart {
+fn part_to_proto(
+    workspace: &str,
+    customer: Option<&Identifier>,
+    part: &PartOutcome,
+) -> v1::ReceiptPart {
     let execution = customer.filter(|_| part.run > 0).map(|customer| {
         let key = Key {
             customer: customer.clone(),
@@ -69,24 +75,24 @@ fn part_to(workspace: &str, customer: Option<&Identifier>, part: &PartOutcome) -
         journey: part.journey.clone(),
         instance: part.instance.clone().unwrap_or_default(),
         run: part.run,
-        fate: Some(fate_to(part.fate.clone())),
+        fate: Some(fate_to_proto(part.fate.clone())),
     }
 }
 
-fn recorded_to(workspace: &str, recorded: &Recorded) -> v1::TriedAction {
+fn recorded_to_proto(workspace: &str, recorded: &RecordedAction) -> v1::TriedAction {
     v1::TriedAction {
         execution: recorded.execution.id(workspace).to_string(),
         number: recorded.number,
         at: recorded.at.0,
-        action: Some(action_to(&recorded.action)),
+        action: Some(action_to_proto(&recorded.action)),
         ..Default::default()
     }
 }
 
-fn entry_to(workspace: &str, entry: &TrialDecision) -> v1::TimelineEntry {
+fn entry_to_proto(workspace: &str, entry: &TrialDecision) -> v1::TimelineEntry {
     use v1::timeline_entry::cause::Cause as To;
     let cause = match &entry.cause {
-        Cause::Signal(signal) => To::Signal(signal_to(signal)),
+        Cause::Signal(signal) => To::Signal(signal_to_proto(signal)),
         Cause::Timer { visit, place, round } => {
             To::Timer(v1::event::TimerRef { visit: *visit, place: place.clone(), round: *round })
         }
@@ -107,8 +113,8 @@ fn entry_to(workspace: &str, entry: &TrialDecision) -> v1::TimelineEntry {
             .map(|(key, events)| v1::ExecutionEvents {
                 execution: key.id(workspace).to_string(),
                 journey: key.journey.clone(),
-                events: events.iter().map(event_to).collect(),
-                fate: Some(fate_to(fate(events))),
+                events: events.iter().map(event_to_proto).collect(),
+                fate: Some(fate_to_proto(fate(events))),
             })
             .collect(),
     }

@@ -2,21 +2,21 @@
 //! render.
 
 use super::Unreadable;
-use super::signal::{signal_from_stored, signal_to};
-use sojourn_journey::executions::execution::Unrendered;
+use super::signal::{signal_from_stored, signal_to_proto};
+use sojourn_journey::executions::execution::RenderContext;
 use sojourn_proto::v1::event::unrendered::Context;
 
-pub(super) fn context_to(context: &Unrendered) -> Context {
+pub(super) fn context_to_proto(context: &RenderContext) -> Context {
     Context {
         visit: context.visit,
-        signal: context.signal.as_ref().map(signal_to),
+        signal: context.signal.as_ref().map(signal_to_proto),
         round: context.round,
         lacks_value: context.lacks_value,
     }
 }
 
-pub(super) fn context_from(context: Context) -> Result<Box<Unrendered>, Unreadable> {
-    Ok(Box::new(Unrendered {
+pub(super) fn context_from_proto(context: Context) -> Result<Box<RenderContext>, Unreadable> {
+    Ok(Box::new(RenderContext {
         visit: context.visit,
         signal: context.signal.map(signal_from_stored).transpose()?,
         round: context.round,

@@ -1,13 +1,13 @@
 //! Collects a customer's addresses from their record and its history: current ones, earlier ones,
 //! and the recipients of their messages. Other people's addresses are left out.
 
-use super::fields::{self, Field, Holder};
+use super::fields::{self, AddressHolder, Field};
 use crate::actions::recipients;
 use crate::catalog::address::Recipients;
-use crate::catalog::consent::POLICY;
+use crate::catalog::consent::CONTACT_POLICY_NAME;
 use crate::catalog::{CatalogState, View};
 use crate::shard::decision::Decision;
-use sojourn_journey::customers::contact::reader::Reader;
+use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::contact::{ContactPolicy, message};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
@@ -47,7 +47,8 @@ pub(super) struct AddressBook<'a> {
 
 impl<'a> AddressBook<'a> {
     pub fn new(definitions: Definitions<'a>, customer: &'a Customer) -> AddressBook<'a> {
-        let policy = definitions.state.contact_policies.get(definitions.workspace, POLICY);
+        let policy =
+            definitions.state.contact_policies.get(definitions.workspace, CONTACT_POLICY_NAME);
         let runs = customer.runs.iter();
         let mut book = AddressBook {
             definitions,
@@ -63,7 +64,7 @@ impl<'a> AddressBook<'a> {
                 .map(|r| ((r.journey.clone(), r.instance.clone(), r.run), r.version))
                 .collect(),
         };
-        book.add_fields(fields::of(customer));
+        book.add_fields(fields::from_customer(customer));
         book
     }
 
@@ -72,7 +73,7 @@ impl<'a> AddressBook<'a> {
         let identifiers = decision.change.identifiers.iter();
         self.add_fields(identifiers.map(|one| Field::identifier(&one.name, &one.value)));
         for (name, attribute) in &decision.change.attributes {
-            self.add_fields(fields::within(name, &attribute.value));
+            self.add_fields(fields::flatten_value(name, &attribute.value));
         }
         if let Cause::Signal(signal) = &decision.cause
             && let Ok(data) = Value::from_json(&signal.data)
@@ -110,17 +111,19 @@ impl<'a> AddressBook<'a> {
     }
 
     fn note_holders(&mut self, name: &str, value: &Value) {
-        for field in fields::within(name, value) {
+        for field in fields::flatten_value(name, value) {
             self.note_holder(&field);
         }
     }
 
     fn note_holder(&mut self, field: &Field) {
         let list = match fields::holder(&field.name) {
-            Holder::Staff => &mut self.colleagues,
-            Holder::ThirdParty => &mut self.third_parties,
-            Holder::Unknown if fields::is_qualified_phone(&field.name) => &mut self.third_parties,
-            Holder::Customer | Holder::Unclear | Holder::Unknown => return,
+            AddressHolder::Staff => &mut self.colleagues,
+            AddressHolder::ThirdParty => &mut self.third_parties,
+            AddressHolder::Unknown if fields::is_qualified_phone(&field.name) => {
+                &mut self.third_parties
+            }
+            AddressHolder::Customer | AddressHolder::Unclear | AddressHolder::Unknown => return,
         };
         list.extend(field.addresses());
     }
@@ -131,7 +134,7 @@ impl<'a> AddressBook<'a> {
         let mut own = self
             .held
             .iter()
-            .filter(|(name, _)| fields::holder(name) == Holder::Customer)
+            .filter(|(name, _)| fields::holder(name) == AddressHolder::Customer)
             .flat_map(|(_, held)| held);
         self.colleagues.contains(address)
             || (self.third_parties.contains(address)
@@ -147,12 +150,13 @@ impl<'a> AddressBook<'a> {
 
         let (list, addresses) = match action.kind.destination() {
             Destination::Relay => {
-                let list =
-                    match defined.map(|defined| Reader::of(defined, self.customer, &action.to)) {
-                        Some(Reader::Customer) => &mut self.declared,
-                        Some(Reader::Other) => &mut self.colleagues,
-                        Some(Reader::Unconfirmed) | None => &mut self.recipients,
-                    };
+                let list = match defined
+                    .map(|defined| EmailReader::infer(defined, self.customer, &action.to))
+                {
+                    Some(EmailReader::Customer) => &mut self.declared,
+                    Some(EmailReader::Other) => &mut self.colleagues,
+                    Some(EmailReader::Unconfirmed) | None => &mut self.recipients,
+                };
                 (list, Recipients::read(&action.to).addresses)
             }
             Destination::Endpoint | Destination::Worker => {
@@ -176,10 +180,11 @@ impl<'a> AddressBook<'a> {
     /// The addresses that a webhook or call goes to, if it is a message.
     fn recipients_of(&self, action: &Action) -> Vec<String> {
         let Definitions { workspace, view, .. } = self.definitions;
-        let is_channel = self.policy.as_ref().is_some_and(|policy| policy.concerns(&action.to));
-        match recipients::declared(view, workspace, action) {
+        let is_channel =
+            self.policy.as_ref().is_some_and(|policy| policy.names_channel(&action.to));
+        match recipients::declared_recipient(view, workspace, action) {
             Some(to) => Recipients::read(&to).addresses,
-            None if is_channel => recipients::in_body(action).into_iter().collect(),
+            None if is_channel => recipients::addresses_in_body(action).into_iter().collect(),
             None => Vec::new(),
         }
     }
@@ -197,15 +202,19 @@ impl<'a> AddressBook<'a> {
             self.recipients.iter().filter(is_own).chain(&self.declared).cloned().collect();
         for (name, held) in &self.held {
             let holder = fields::holder(name);
-            if holder == Holder::Customer || *name == self.customer.key.name {
+            if holder == AddressHolder::Customer || *name == self.customer.key.name {
                 all.extend(held.iter().cloned());
-            } else if holder == Holder::Unclear || held.iter().any(|one| self.is_recipient(one)) {
+            } else if holder == AddressHolder::Unclear
+                || held.iter().any(|one| self.is_recipient(one))
+            {
                 // A pending email is readdressed when its attribute changes, so it may have gone to
                 // any address that the attribute has held.
                 all.extend(held.iter().filter(is_own).cloned());
             }
         }
-        for address in fields::foreign(self.customer).flat_map(|field| field.addresses()) {
+        for address in
+            fields::foreign_identifiers(self.customer).flat_map(|field| field.addresses())
+        {
             all.remove(&address);
         }
         all

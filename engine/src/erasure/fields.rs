@@ -5,23 +5,23 @@ use crate::catalog::address::Recipients;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::value::Value;
 
-const EMAIL: &str = "email mail emailaddress";
-const PHONE: &str =
+const EMAIL_WORDS: &str = "email mail emailaddress";
+const PHONE_WORDS: &str =
     "phone phonenumber mobile mobilephone cell cellphone tel telephone msisdn sms whatsapp";
 /// Words in a field's name that give the kind of address, such as `work`, but not its owner.
-const NEUTRAL: &str = "e address addresses number no work business home personal private primary secondary main alt \
+const NEUTRAL_WORDS: &str = "e address addresses number no work business home personal private primary secondary main alt \
                        alternate alternative customer user profile login";
 /// Words in a field's name, such as `billing`, that could refer to the customer or to someone else.
-const PURPOSE: &str =
+const PURPOSE_WORDS: &str =
     "contact account billing invoice shipping delivery notification newsletter marketing";
-const STAFF: &str = "owner manager agent assignee assigned rep staff csm advisor adviser approver reviewer sales \
+const STAFF_WORDS: &str = "owner manager agent assignee assigned rep staff csm advisor adviser approver reviewer sales \
                      salesperson support team supervisor colleague";
-const THIRD_PARTY: &str = "by referrer referral inviter invitee friend spouse partner parent guardian emergency gift \
+const THIRD_PARTY_WORDS: &str = "by referrer referral inviter invitee friend spouse partner parent guardian emergency gift \
                            payer cardholder seller cc bcc";
 
 /// Whose address a field holds, judging by its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Holder {
+pub(super) enum AddressHolder {
     /// The customer's, like `work_email`.
     Customer,
     /// Probably the customer's, like `billing_email`.
@@ -55,29 +55,32 @@ fn is_among(word: &str, lists: &[&str]) -> bool {
         .any(|one| one == word || Some(one) == word.strip_suffix('s'))
 }
 
-pub(super) fn holder(name: &str) -> Holder {
+pub(super) fn holder(name: &str) -> AddressHolder {
     let words = words(name);
     let has = |lists: &[&str]| words.iter().any(|word| is_among(word, lists));
-    if has(&[STAFF]) {
-        Holder::Staff
-    } else if has(&[THIRD_PARTY]) {
-        Holder::ThirdParty
-    } else if !has(&[EMAIL, PHONE]) {
-        Holder::Unknown
-    } else if words.iter().all(|w| is_among(w, &[EMAIL, PHONE, NEUTRAL])) {
-        Holder::Customer
-    } else if words.iter().all(|w| is_among(w, &[EMAIL, PHONE, NEUTRAL, PURPOSE])) {
-        Holder::Unclear
+    if has(&[STAFF_WORDS]) {
+        AddressHolder::Staff
+    } else if has(&[THIRD_PARTY_WORDS]) {
+        AddressHolder::ThirdParty
+    } else if !has(&[EMAIL_WORDS, PHONE_WORDS]) {
+        AddressHolder::Unknown
+    } else if words.iter().all(|w| is_among(w, &[EMAIL_WORDS, PHONE_WORDS, NEUTRAL_WORDS])) {
+        AddressHolder::Customer
+    } else if words
+        .iter()
+        .all(|w| is_among(w, &[EMAIL_WORDS, PHONE_WORDS, NEUTRAL_WORDS, PURPOSE_WORDS]))
+    {
+        AddressHolder::Unclear
     } else {
-        Holder::Unknown
+        AddressHolder::Unknown
     }
 }
 
 /// Like [`holder`], but ignores the objects around a field unless they name someone else, so that
 /// `order.email` is judged as `email`.
-pub(super) fn nested_holder(name: &str) -> Holder {
+pub(super) fn nested_holder(name: &str) -> AddressHolder {
     match (holder(name), name.rsplit_once('.')) {
-        (Holder::Unknown, Some((_, last))) => holder(last),
+        (AddressHolder::Unknown, Some((_, last))) => holder(last),
         (whole, _) => whole,
     }
 }
@@ -85,10 +88,12 @@ pub(super) fn nested_holder(name: &str) -> Holder {
 /// Whether a field's name suggests a phone number of someone other than the customer, like
 /// `driver_phone`.
 pub(super) fn is_qualified_phone(name: &str) -> bool {
-    const OWN: &str = "to from recipient new old previous preferred verified order client member lead buyer guest";
+    const OWN_PHONE_WORDS: &str = "to from recipient new old previous preferred verified order client member lead buyer guest";
     let words = words(name.rsplit('.').next().unwrap_or(name));
-    words.iter().any(|word| is_among(word, &[PHONE]))
-        && !words.iter().all(|word| is_among(word, &[PHONE, NEUTRAL, PURPOSE, OWN]))
+    words.iter().any(|word| is_among(word, &[PHONE_WORDS]))
+        && !words.iter().all(|word| {
+            is_among(word, &[PHONE_WORDS, NEUTRAL_WORDS, PURPOSE_WORDS, OWN_PHONE_WORDS])
+        })
 }
 
 /// A field's name without generic words such as `id` or `number`: `member` for `memberId`, and
@@ -115,35 +120,37 @@ pub(super) fn names_person(name: &str) -> bool {
     };
     let last = stem.rsplit(' ').next().unwrap_or_default();
     let forms = [last, last.trim_end_matches("id")];
-    !is_thing(name) && forms.iter().any(|word| is_among(word, &[PERSON]))
+    !names_object(name) && forms.iter().any(|word| is_among(word, &[PERSON]))
 }
 
 /// Whether a field of an event is for someone other than its customer, as `approved_by` is and
 /// `requested_by` is not.
 pub(super) fn is_for_bystander(name: &str) -> bool {
-    const OWN_ACT: &str = "requested ordered placed booked bought purchased paid submitted created opened sent \
+    const OWN_ACTION_WORDS: &str = "requested ordered placed booked bought purchased paid submitted created opened sent \
                            initiated returned cancelled canceled";
     let words = words(name);
-    let is_own_act = words.iter().any(|word| is_among(word, &[OWN_ACT]));
-    words.iter().any(|word| is_among(word, &[STAFF, THIRD_PARTY]) && !(is_own_act && word == "by"))
+    let is_own_act = words.iter().any(|word| is_among(word, &[OWN_ACTION_WORDS]));
+    words.iter().any(|word| {
+        is_among(word, &[STAFF_WORDS, THIRD_PARTY_WORDS]) && !(is_own_act && word == "by")
+    })
 }
 
 /// Whether an identifier names something of which one person can have several, such as an order.
-pub(super) fn is_thing(name: &str) -> bool {
-    const THING: &str = "order cart basket checkout invoice payment purchase transaction shipment booking reservation \
+pub(super) fn names_object(name: &str) -> bool {
+    const OBJECT_WORDS: &str = "order cart basket checkout invoice payment purchase transaction shipment booking reservation \
                          appointment ticket case claim loan application quote deal lead subscription contract policy \
                          visit visitor session device cookie anonymous";
-    words(name).iter().any(|word| is_among(word, &[THING]))
+    words(name).iter().any(|word| is_among(word, &[OBJECT_WORDS]))
 }
 
 /// Which personal detail a field holds, if any.
 pub(super) fn personal_detail(name: &str) -> Option<&'static str> {
-    const NAME: &str = "name fullname displayname firstname fname forename givenname lastname lname familyname surname";
-    const BIRTH: &str = "birthday birthdate dateofbirth dob";
+    const NAME_WORDS: &str = "name fullname displayname firstname fname forename givenname lastname lname familyname surname";
+    const BIRTH_DATE_WORDS: &str = "birthday birthdate dateofbirth dob";
     let mut words = words(name);
     words.retain(|word| !is_among(word, &["customer contact member person profile trait"]));
     let name = words.concat();
-    let kinds = [("name", NAME), ("date of birth", BIRTH)];
+    let kinds = [("name", NAME_WORDS), ("date of birth", BIRTH_DATE_WORDS)];
     kinds.into_iter().find_map(|(kind, list)| is_among(&name, &[list]).then_some(kind))
 }
 
@@ -166,8 +173,8 @@ impl Field {
     pub fn addresses(&self) -> Vec<String> {
         let is_phone = || {
             let words = words(&self.name);
-            words.iter().any(|word| is_among(word, &[PHONE]))
-                && words.last().is_some_and(|word| is_among(word, &[PHONE, NEUTRAL]))
+            words.iter().any(|word| is_among(word, &[PHONE_WORDS]))
+                && words.last().is_some_and(|word| is_among(word, &[PHONE_WORDS, NEUTRAL_WORDS]))
         };
         let mut found = Recipients::read(&self.text).addresses;
         found.retain(|address| {
@@ -185,12 +192,13 @@ impl Field {
 }
 
 /// Flattens a value into one field for each string or number in it.
-pub(super) fn within(name: &str, value: &Value) -> Vec<Field> {
+pub(super) fn flatten_value(name: &str, value: &Value) -> Vec<Field> {
     match value {
-        Value::List(items) => items.iter().flat_map(|item| within(name, item)).collect(),
-        Value::Map(map) => {
-            map.iter().flat_map(|(key, item)| within(&format!("{name}.{key}"), item)).collect()
-        }
+        Value::List(items) => items.iter().flat_map(|item| flatten_value(name, item)).collect(),
+        Value::Map(map) => map
+            .iter()
+            .flat_map(|(key, item)| flatten_value(&format!("{name}.{key}"), item))
+            .collect(),
         Value::String(_) | Value::Int(_) | Value::Double(_) => {
             vec![Field { name: name.to_owned(), text: value.to_text(), is_identifier: false }]
         }
@@ -199,20 +207,21 @@ pub(super) fn within(name: &str, value: &Value) -> Vec<Field> {
 }
 
 /// A customer's identifiers and attributes, flattened into fields.
-pub(super) fn of(customer: &Customer) -> impl Iterator<Item = Field> {
+pub(super) fn from_customer(customer: &Customer) -> impl Iterator<Item = Field> {
     let identifiers =
         customer.identifiers.iter().map(|one| Field::identifier(&one.name, &one.value));
     // A record that has reached its limit of identifiers keeps a new address only in
     // `links.latest`.
     let latest =
         customer.links.latest.iter().map(|(name, one)| Field::identifier(name, &one.value));
-    let attributes = customer.attributes.iter().flat_map(|(name, one)| within(name, &one.value));
+    let attributes =
+        customer.attributes.iter().flat_map(|(name, one)| flatten_value(name, &one.value));
     identifiers.chain(latest).chain(attributes)
 }
 
 /// The identifiers that this customer has used but does not own, because of a link conflict or an
 /// unlink.
-pub(super) fn foreign(customer: &Customer) -> impl Iterator<Item = Field> {
+pub(super) fn foreign_identifiers(customer: &Customer) -> impl Iterator<Item = Field> {
     customer
         .links
         .conflicts
@@ -230,11 +239,11 @@ mod tests {
     #[test]
     fn a_fields_name_determines_whose_address_it_holds() {
         for (names, expected) in [
-            ("email,E-Mail,workEmail,phone_2,emails,profile.MobilePhone", Holder::Customer),
-            ("billing_email,contact.phone", Holder::Unclear),
-            ("owner_email,salesRep.email,Account Manager", Holder::Staff),
-            ("referred_by,emergency_phone", Holder::ThirdParty),
-            ("note,customer_no,landlord_phone", Holder::Unknown),
+            ("email,E-Mail,workEmail,phone_2,emails,profile.MobilePhone", AddressHolder::Customer),
+            ("billing_email,contact.phone", AddressHolder::Unclear),
+            ("owner_email,salesRep.email,Account Manager", AddressHolder::Staff),
+            ("referred_by,emergency_phone", AddressHolder::ThirdParty),
+            ("note,customer_no,landlord_phone", AddressHolder::Unknown),
         ] {
             for name in names.split(',') {
                 assert_eq!(holder(name), expected, "{name}");

@@ -1,7 +1,7 @@
 //! Collects a record's links, addresses and message destinations before it is erased.
 
 use super::addresses::{AddressBook, Definitions};
-use super::matcher::Person;
+use super::matcher::PersonMatcher;
 use super::{RecordId, hashed_address, inactivity, tombstone};
 use crate::catalog::address::Recipients;
 use crate::catalog::consent::{addresses_of, consented_at};
@@ -9,7 +9,7 @@ use crate::history::id_hash;
 use crate::shard::decision::Decision;
 use crate::shard::queries::read::{self, ReadError, Replica};
 use crate::shard::replica::customer::CustomerState;
-use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::EMAIL;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
@@ -20,11 +20,11 @@ use sojourn_proto::stored::{cause::Cause, link_step::Step};
 use std::collections::{BTreeSet, VecDeque};
 
 /// The most destinations that are reported for one record.
-const LISTED: usize = 256;
+const MAX_DESTINATIONS: usize = 256;
 /// The most addresses that are reported for one record, besides its current ones.
-const EARLIER_ADDRESSES: usize = 2_000;
+const MAX_EARLIER_ADDRESSES: usize = 2_000;
 /// The maximum number of recent signals to report that were routed through another record.
-const PASSED: usize = 20_000;
+const MAX_ROUTED_SIGNALS: usize = 20_000;
 
 /// Collects what an erasure needs from a record. Only signals decided since `dedup_start` are
 /// listed for deduplication. Blocks.
@@ -44,14 +44,14 @@ pub fn inspect(
 
     let workspace = record.workspace.as_str();
     let customer = &record.customer;
-    let id_of = |key: &Identifier| RecordId::of(workspace, key).to_string();
+    let id_of = |key: &Identifier| RecordId::from_key(workspace, key).to_string();
     let mut found = RecordInspection {
         exists: !record.is_tombstone(),
         erased_at: record.erased_at.map_or(0, |at| at.0),
         revision: record.linking.revision,
-        busy: record.linking.owes(),
+        busy: record.linking.has_unfinished_steps(),
         pointer: record.pointer().map(id_of).unwrap_or_default(),
-        linked: customer.owned().skip(1).map(id_of).collect(),
+        linked: customer.owned_identifiers().skip(1).map(id_of).collect(),
         was_unlinked: !customer.links.separated.is_empty(),
         inactive_since: inactivity::inactive_since(record, definitions.view).map(|at| at.0),
         ..RecordInspection::default()
@@ -83,9 +83,9 @@ pub fn inspect(
                     .filter(|_| is_recent)
                     .filter_map(|sent| Identifier::new(&sent.name, &sent.value).ok());
                 for key in named.filter(|key| *key != customer.key) {
-                    let record = RecordId::of(workspace, &key);
+                    let record = RecordId::from_key(workspace, &key);
                     let hash = id_hash(record.hash, &signal.source, &signal.id);
-                    if passed.len() == PASSED {
+                    if passed.len() == MAX_ROUTED_SIGNALS {
                         passed.pop_front();
                     }
                     passed.push_back(PassedSignal {
@@ -101,7 +101,7 @@ pub fn inspect(
 
     let all = book.addresses();
     addresses.retain(|current| all.contains(current));
-    addresses.extend(all.into_iter().take(EARLIER_ADDRESSES));
+    addresses.extend(all.into_iter().take(MAX_EARLIER_ADDRESSES));
     let hashed = |address: &String| {
         let listed = definitions.state.listed_form(workspace, address);
         hashed_address(workspace, listed.as_ref().unwrap_or(address))
@@ -111,7 +111,7 @@ pub fn inspect(
     if let Some(at) = definitions.state.opt_out_to_keep(workspace, customer) {
         // Suppress the current address even if another customer owns it as an identifier, because
         // this customer's messages still go there.
-        let current = ADDRESSES
+        let current = ADDRESS_NAMES
             .iter()
             .filter_map(|name| customer.address(name))
             .flat_map(|text| Recipients::read(&text).addresses)
@@ -122,9 +122,9 @@ pub fn inspect(
     found.consented_at = consented_at(customer);
     found.emails = addresses_of(customer, EMAIL).iter().map(hashed).collect();
 
-    let mut person = Person::new(workspace);
-    customer.owned().for_each(|one| person.add_identifier(one));
-    customer.identifiers.iter().for_each(|one| person.add_doubtful(one));
+    let mut person = PersonMatcher::new(workspace);
+    customer.owned_identifiers().for_each(|one| person.add_identifier(one));
+    customer.identifiers.iter().for_each(|one| person.add_shared_identifier(one));
     for address in &addresses {
         let listed = definitions.state.listed_form(workspace, address);
         person.add_address(listed.as_ref().unwrap_or(address));
@@ -132,7 +132,7 @@ pub fn inspect(
     found.terms = person.terms();
 
     found.readable = addresses.into_iter().collect();
-    found.destinations = destinations.into_iter().take(LISTED).collect();
+    found.destinations = destinations.into_iter().take(MAX_DESTINATIONS).collect();
     found.passed = passed.into();
     Ok(found)
 }

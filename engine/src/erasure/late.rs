@@ -2,7 +2,7 @@
 //! recreate the customer.
 
 use crate::request::Reply;
-use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::consent::{self, UNSUBSCRIBED};
 use sojourn_journey::data::reason::Reason;
 use sojourn_journey::data::signal::Signal;
@@ -12,10 +12,10 @@ pub const ERASED: &str = "erased";
 pub use sojourn_journey::data::reason::NOT_RECORDED;
 
 /// Words in a signal's type that name a channel or a provider of messages.
-const CHANNELS: &str = "email mail sms whatsapp push sendgrid twilio mailgun postmark ses resend mandrill mailchimp \
+const CHANNEL_WORDS: &str = "email mail sms whatsapp push sendgrid twilio mailgun postmark ses resend mandrill mailchimp \
     mailjet sparkpost brevo";
 /// Last words of a signal's type that say what became of a message.
-const RESULTS: &str = "accepted queued scheduled processed sending send sent deferred delayed delivered delivery \
+const DELIVERY_RESULT_WORDS: &str = "accepted queued scheduled processed sending send sent deferred delayed delivered delivery \
     undelivered failed canceled dropped rejected blocked bounce bounced open opened read click clicked spamreport \
     spamcomplaint complaint complained unsubscribe unsubscribed";
 
@@ -26,21 +26,22 @@ pub fn is_delivery_report(kind: &str) -> bool {
     let mut words = kind.rsplit(['.', '_', '-']);
     // Every new customer's first signal comes here, so the shorter list is searched first.
     let last = words.next().unwrap_or_default();
-    words.any(|word| is_in(CHANNELS, word)) && is_in(RESULTS, last)
+    words.any(|word| is_in(CHANNEL_WORDS, word)) && is_in(DELIVERY_RESULT_WORDS, last)
 }
 
 /// Whether a signal opts out and sets no other attributes, apart from addresses.
 pub fn only_opts_out(signal: &Signal) -> bool {
     let is_needed = |name: &String| {
-        name.eq_ignore_ascii_case(UNSUBSCRIBED) || ADDRESSES.contains(&name.as_str())
+        name.eq_ignore_ascii_case(UNSUBSCRIBED) || ADDRESS_NAMES.contains(&name.as_str())
     };
     consent::opts_out(signal) && signal.attributes.keys().all(is_needed)
 }
 
 /// The email addresses and phone numbers that a signal gives for its customer.
 pub fn addresses(signal: &Signal) -> Vec<String> {
-    let identifiers = signal.identifiers.iter().filter(|i| ADDRESSES.contains(&i.name.as_str()));
-    let attributes = ADDRESSES.iter().filter_map(|name| signal.attributes.get(*name));
+    let identifiers =
+        signal.identifiers.iter().filter(|i| ADDRESS_NAMES.contains(&i.name.as_str()));
+    let attributes = ADDRESS_NAMES.iter().filter_map(|name| signal.attributes.get(*name));
     // The signal of an unsubscribe link names the address that received it.
     let to = signal.data.get("to").filter(|_| signal.kind == consent::UNSUBSCRIBED_SIGNAL);
     let others = attributes.chain(to).map(|value| value.to_text());
@@ -48,7 +49,7 @@ pub fn addresses(signal: &Signal) -> Vec<String> {
 }
 
 /// Whether a signal left no record because its customer has been erased.
-pub fn met_erasure(reply: &Reply) -> bool {
+pub fn is_customer_erased(reply: &Reply) -> bool {
     match reply {
         Reply::Error(error) => error.cause == ERASED,
         Reply::Receipt(receipt) => {

@@ -1,20 +1,21 @@
 //! Decides whether data concerns a person. Exports, erasures, verification and restores all use
 //! this module.
 //!
-//! A [`Person`] holds only hashes, because an erasure must recognise them after their records are
-//! gone. The rules may change between releases, so replicas never run them while applying an entry.
-//! [`Wanted`] adds what only a customer's record can tell: whether the value is that customer's
-//! own. [`Member`] and [`Details`] tell apart the customers who share it.
+//! A [`PersonMatcher`] holds only hashes, because an erasure must recognise them after their
+//! records are gone. The rules may change between releases, so replicas never run them while
+//! applying an entry. [`IdentifierSearch`] adds what only a customer's record can tell: whether the
+//! value is that customer's own. [`HouseholdMember`] and [`PersonalDetails`] tell apart the
+//! customers who share it.
 
 mod content;
 mod details;
 mod households;
 mod records;
 
-pub use content::{Content, has_address};
-pub use details::Details;
-pub use households::{Member, differs_from};
-pub use records::Wanted;
+pub use content::{SearchableContent, has_address};
+pub use details::PersonalDetails;
+pub use households::{HouseholdMember, differs_from};
+pub use records::IdentifierSearch;
 
 use super::fields::{self, Field};
 use super::hashed_address;
@@ -27,7 +28,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The minimum length at which a value is matched anywhere. A shorter value matches only under its
 /// field name.
-const NOTABLE_BYTES: usize = 4;
+const MIN_LOOSE_MATCH_BYTES: usize = 4;
 
 /// The kinds of search term by which a person is recognised. Each number seeds a hash that erasures
 /// store, so the numbers must not change.
@@ -52,7 +53,7 @@ enum Term {
 }
 
 impl Term {
-    fn of(self, workspace: &str, parts: &[&str]) -> u64 {
+    fn hash_parts(self, workspace: &str, parts: &[&str]) -> u64 {
         std::iter::once(&workspace)
             .chain(parts)
             .fold(self as u64, |hash, part| xxh3_64_with_seed(part.as_bytes(), hash))
@@ -61,7 +62,7 @@ impl Term {
 
 /// How closely some data matches a person, from strongest to weakest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Match {
+pub enum MatchStrength {
     /// The data has one of the person's identifiers.
     Identifier,
     /// The data has one of the person's addresses.
@@ -74,16 +75,16 @@ pub enum Match {
     Possible,
 }
 
-impl Match {
+impl MatchStrength {
     /// Whether an erasure deletes the data.
     pub fn is_certain(self) -> bool {
-        self != Match::Possible
+        self != MatchStrength::Possible
     }
 }
 
 /// The hashes by which a person is recognised.
 #[derive(Clone, Debug, Default)]
-pub struct Person {
+pub struct PersonMatcher {
     workspace: String,
     /// The hashes of the person's [terms](Term). The terms of other people who share an address are
     /// stored with their bits inverted.
@@ -94,21 +95,21 @@ pub struct Person {
     shares_address: bool,
 }
 
-impl Person {
+impl PersonMatcher {
     /// Creates a matcher that matches nothing until identifiers or addresses are added.
-    pub fn new(workspace: &str) -> Person {
-        Person { workspace: workspace.to_owned(), ..Person::default() }
+    pub fn new(workspace: &str) -> PersonMatcher {
+        PersonMatcher { workspace: workspace.to_owned(), ..PersonMatcher::default() }
     }
 
     /// The person whom an erasure removed.
-    pub fn erased_by(erasure: &Erasure) -> Person {
-        let mut person = Person::new(&erasure.workspace);
+    pub fn erased_by(erasure: &Erasure) -> PersonMatcher {
+        let mut person = PersonMatcher::new(&erasure.workspace);
         person.extend(&erasure.terms, &erasure.addresses);
         person.shares_address = !erasure.separate.is_empty();
         person
     }
 
-    /// Adds stored [terms](Person::terms) and hashed addresses.
+    /// Adds stored [terms](PersonMatcher::terms) and hashed addresses.
     pub fn extend(&mut self, terms: &[u64], addresses: &[String]) {
         self.terms.extend(terms);
         self.addresses.extend(addresses.iter().cloned());
@@ -126,12 +127,13 @@ impl Person {
             return self.add_address(&address);
         }
         self.terms.extend(self.terms_of(identifier));
-        self.add_doubtful(identifier);
-        if !fields::is_thing(&identifier.name) {
-            self.terms.insert(Term::Stem.of(&self.workspace, &[&stem_of(&identifier.name)]));
+        self.add_shared_identifier(identifier);
+        if !fields::names_object(&identifier.name) {
+            self.terms
+                .insert(Term::Stem.hash_parts(&self.workspace, &[&stem_of(&identifier.name)]));
         }
-        if fields::stem(&identifier.name).is_some() && !fields::is_thing(&identifier.name) {
-            self.terms.insert(Term::Name.of(&self.workspace, &[&identifier.name]));
+        if fields::stem(&identifier.name).is_some() && !fields::names_object(&identifier.name) {
+            self.terms.insert(Term::Name.hash_parts(&self.workspace, &[&identifier.name]));
         }
     }
 
@@ -139,19 +141,19 @@ impl Person {
     pub fn has_other_value(&self, name: &str, value: &str) -> bool {
         let workspace = &self.workspace;
         let stem = stem_of(name);
-        self.terms.contains(&Term::Stem.of(workspace, &[&stem]))
-            && !self.terms.contains(&Term::Named.of(workspace, &[&stem, value]))
+        self.terms.contains(&Term::Stem.hash_parts(workspace, &[&stem]))
+            && !self.terms.contains(&Term::Named.hash_parts(workspace, &[&stem, value]))
     }
 
     /// Adds an identifier that others may have too, such as a company's.
-    pub fn add_doubtful(&mut self, identifier: &Identifier) {
-        if identifier.value.len() >= NOTABLE_BYTES && address_of(identifier).is_none() {
-            self.terms.insert(Term::Loose.of(&self.workspace, &[&identifier.value]));
+    pub fn add_shared_identifier(&mut self, identifier: &Identifier) {
+        if identifier.value.len() >= MIN_LOOSE_MATCH_BYTES && address_of(identifier).is_none() {
+            self.terms.insert(Term::Loose.hash_parts(&self.workspace, &[&identifier.value]));
         }
     }
 
     /// Adds the key of someone else who shares an address with this person.
-    pub fn add_other(&mut self, key: &Identifier) {
+    pub fn add_other_persons_key(&mut self, key: &Identifier) {
         if address_of(key).is_none() {
             let terms = self.terms_of(key);
             self.terms.extend(terms.into_iter().map(|term| !term));
@@ -162,7 +164,7 @@ impl Person {
     pub fn add_address(&mut self, address: &str) {
         self.addresses.insert(hashed_address(&self.workspace, address));
         for form in spellings(address) {
-            self.terms.insert(Term::Phone.of(&self.workspace, &[&form]));
+            self.terms.insert(Term::Phone.hash_parts(&self.workspace, &[&form]));
         }
     }
 
@@ -170,49 +172,49 @@ impl Person {
         let workspace = &self.workspace;
         let value = identifier.value.as_str();
         let stem = stem_of(&identifier.name);
-        let mut terms = vec![Term::Named.of(workspace, &[&stem, value])];
+        let mut terms = vec![Term::Named.hash_parts(workspace, &[&stem, value])];
         if is_unique(value) {
-            terms.push(Term::Unique.of(workspace, &[value]));
-        } else if value.len() >= NOTABLE_BYTES && !fields::is_thing(&identifier.name) {
-            terms.push(Term::Personal.of(workspace, &[value]));
+            terms.push(Term::Unique.hash_parts(workspace, &[value]));
+        } else if value.len() >= MIN_LOOSE_MATCH_BYTES && !fields::names_object(&identifier.name) {
+            terms.push(Term::Personal.hash_parts(workspace, &[value]));
         }
         terms
     }
 
     /// Whether and how some data concerns this person.
-    pub fn find_in(&self, content: &Content) -> Option<Match> {
+    pub fn find_in(&self, content: &SearchableContent) -> Option<MatchStrength> {
         let has_any = |terms: &BTreeSet<u64>| !self.terms.is_disjoint(terms);
         let is_named = content.named.iter().any(|(_, value)| self.terms.contains(value));
         let is_identified = has_any(&content.identifiers)
             || (has_any(&content.personal) && !self.sees_other_address(content));
         if is_named || (is_identified && !self.sees_other_key(content, &content.stems)) {
-            return Some(Match::Identifier);
+            return Some(MatchStrength::Identifier);
         }
-        let addresses = content.addresses.values().filter(|one| self.has(one));
+        let addresses = content.addresses.values().filter(|one| self.has_address(one));
         match addresses.map(|one| one.relation).min() {
             Some(_) if self.shares_address || self.sees_other_key(content, &content.named) => {
-                Some(Match::Possible)
+                Some(MatchStrength::Possible)
             }
-            None if is_identified || has_any(&content.loose) => Some(Match::Possible),
+            None if is_identified || has_any(&content.loose) => Some(MatchStrength::Possible),
             found => found,
         }
     }
 
     /// Whether some data is free of other people's keys and addresses.
-    pub fn is_alone_in(&self, content: &Content) -> bool {
+    pub fn is_alone_in(&self, content: &SearchableContent) -> bool {
         !self.sees_other_key(content, &content.stems) && !self.sees_other_address(content)
     }
 
-    fn sees_other_address(&self, content: &Content) -> bool {
-        content.addresses.values().any(|one| one.is_evident && !self.has(one))
+    fn sees_other_address(&self, content: &SearchableContent) -> bool {
+        content.addresses.values().any(|one| one.is_evident && !self.has_address(one))
     }
 
-    fn has(&self, address: &content::Address) -> bool {
+    fn has_address(&self, address: &content::Address) -> bool {
         self.terms.contains(&address.term)
             || address.hashes.iter().any(|hash| self.addresses.contains(hash))
     }
 
-    fn sees_other_key(&self, content: &Content, fields: &BTreeSet<(u64, u64)>) -> bool {
+    fn sees_other_key(&self, content: &SearchableContent, fields: &BTreeSet<(u64, u64)>) -> bool {
         let is_other =
             |(name, value): &(u64, u64)| self.terms.contains(name) && !self.terms.contains(value);
         fields.iter().any(is_other)
@@ -238,7 +240,7 @@ fn stem_of(name: &str) -> String {
 /// The ways to write an international phone number; none for any other address.
 fn spellings(address: &str) -> BTreeSet<String> {
     match Phone::read(address) {
-        Some(phone @ Phone::International(_)) => dialling::forms(&phone, None),
+        Some(phone @ Phone::International(_)) => dialling::equivalent_forms(&phone, None),
         _ => BTreeSet::new(),
     }
 }
@@ -259,7 +261,7 @@ mod tests {
 
     #[test]
     fn a_person_is_found_in_any_spelling_but_not_by_chance() {
-        let mut person = Person::new("default");
+        let mut person = PersonMatcher::new("default");
         for (name, value) in [
             ("member", "7"),
             ("id", "70412"),
@@ -269,15 +271,19 @@ mod tests {
         ] {
             person.add_identifier(&Identifier::new(name, value).unwrap());
         }
-        person.add_other(&Identifier::new("user", "U-20088").unwrap());
+        person.add_other_persons_key(&Identifier::new("user", "U-20088").unwrap());
 
-        let check = |expected: Option<Match>, texts: &[&str]| {
+        let check = |expected: Option<MatchStrength>, texts: &[&str]| {
             for text in texts {
-                assert_eq!(person.find_in(&Content::of("default", text)), expected, "{text}");
+                assert_eq!(
+                    person.find_in(&SearchableContent::extract("default", text)),
+                    expected,
+                    "{text}"
+                );
             }
         };
         check(
-            Some(Match::Identifier),
+            Some(MatchStrength::Identifier),
             &[
                 r#"{"order":{"memberId":7}}"#,
                 r#"{"member":{"id":"7"}}"#,
@@ -288,7 +294,7 @@ mod tests {
             ],
         );
         check(
-            Some(Match::Address),
+            Some(MatchStrength::Address),
             &[
                 r#"{"text":"Write to\n(Ann\u0040Example.org)."}"#,
                 r#"{"seen":{"ann@example.org":1}}"#,
@@ -300,11 +306,11 @@ mod tests {
             ],
         );
         check(
-            Some(Match::Bystander),
+            Some(MatchStrength::Bystander),
             &[r#"{"name":"Bo","referrer":"ann@example.org"}"#, "name=Bo&cc=ann%40example.org"],
         );
         check(
-            Some(Match::Possible),
+            Some(MatchStrength::Possible),
             &[
                 r#"{"amount":70412}"#,
                 r#"{"id":70412}"#,

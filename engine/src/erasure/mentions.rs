@@ -7,7 +7,7 @@
 
 use super::RecordId;
 use crate::convert::Unreadable;
-use crate::convert::value::identifier_to;
+use crate::convert::value::identifier_to_proto;
 use crate::shard::replica::customer::{pack, unpack};
 use bytes::Bytes;
 use prost::Message;
@@ -18,7 +18,8 @@ use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
 use std::collections::HashMap;
 use std::sync::Arc;
 
-const NOTE: &str = "an identifier was not linked: it belonged to a customer who has been erased";
+const REDACTED_NOTE: &str =
+    "an identifier was not linked: it belonged to a customer who has been erased";
 
 /// The erased records, each with the time of its erasure. A later mention refers to a new customer
 /// with the same key, and is left alone.
@@ -52,7 +53,7 @@ impl Mentions {
 
     /// Whether a conflict is with an erased customer.
     pub fn concerns(&self, workspace: &str, conflict: &Conflict) -> bool {
-        let is_erased = |key| self.has(RecordId::of(workspace, key), conflict.at.0);
+        let is_erased = |key| self.has(RecordId::from_key(workspace, key), conflict.at.0);
         is_erased(&conflict.owner) || is_erased(&conflict.identifier)
     }
 
@@ -79,11 +80,11 @@ impl Mentions {
         let mut changed = false;
 
         for conflict in decision.change.iter_mut().flat_map(|c| &mut c.conflicts) {
-            let owner = RecordId::of_stored(workspace, conflict.owner.as_ref());
-            let identifier = RecordId::of_stored(workspace, conflict.identifier.as_ref());
+            let owner = RecordId::from_stored_key(workspace, conflict.owner.as_ref());
+            let identifier = RecordId::from_stored_key(workspace, conflict.identifier.as_ref());
             let is_erased = self.has(owner, conflict.at) || self.has(identifier, conflict.at);
             if is_erased && Reason::of(&conflict.reason) != Reason::OwnerErased {
-                conflict.owner = Some(identifier_to(&owner.key()));
+                conflict.owner = Some(identifier_to_proto(&owner.key()));
                 OWNER_ERASED.clone_into(&mut conflict.reason);
                 changed = true;
             }
@@ -91,7 +92,7 @@ impl Mentions {
 
         for note in &mut decision.notes {
             if self.is_named_in(workspace, note, decision.at) {
-                NOTE.clone_into(note);
+                REDACTED_NOTE.clone_into(note);
                 changed = true;
             }
         }
@@ -116,7 +117,7 @@ impl Mentions {
                 if self.concerns(workspace, conflict)
                     && Reason::of(&conflict.reason) != Reason::OwnerErased
                 {
-                    conflict.owner = RecordId::of(workspace, &conflict.owner).key();
+                    conflict.owner = RecordId::from_key(workspace, &conflict.owner).key();
                     OWNER_ERASED.clone_into(&mut conflict.reason);
                     changed = true;
                 }
@@ -137,7 +138,7 @@ impl Mentions {
                 let rest = &note[colon + 1..];
                 rest.match_indices([' ', ',']).map(|(end, _)| end).chain([rest.len()]).any(|end| {
                     let key = Identifier { name: name.to_owned(), value: rest[..end].to_owned() };
-                    self.has(RecordId::of(workspace, &key), at)
+                    self.has(RecordId::from_key(workspace, &key), at)
                 })
             })
     }

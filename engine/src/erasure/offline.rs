@@ -42,7 +42,7 @@ pub fn mentions<'a>(erasures: impl IntoIterator<Item = &'a stored::Erasure>) -> 
 ///
 /// # Errors
 /// A record cannot be read.
-pub fn omit(
+pub fn reapply_erasures(
     shards: &[(Arc<ShardMachine>, Position)],
     erasures: &[stored::Erasure],
 ) -> Result<BTreeSet<RecordId>, String> {
@@ -86,7 +86,7 @@ pub fn omit(
                 if let Some(whole) = whole.filter(|e| record.last_at.0 <= erased_until(e)) {
                     due.insert(record.id(), *whole);
                 } else if let Some(to) = record.pointer() {
-                    let to = RecordId::of(workspace, to);
+                    let to = RecordId::from_key(workspace, to);
                     pointers.entry(to).or_default().push(record.id());
                 }
 
@@ -94,7 +94,7 @@ pub fn omit(
                 for conflict in conflicts.filter(|conflict| mentions.concerns(workspace, conflict))
                 {
                     for other in [&conflict.owner, &conflict.identifier] {
-                        conflicting.push((record.id(), RecordId::of(workspace, other)));
+                        conflicting.push((record.id(), RecordId::from_key(workspace, other)));
                     }
                 }
             }
@@ -163,7 +163,7 @@ impl Restore<'_> {
         step: Step,
         returned: Option<Bytes>,
     ) -> Result<(), String> {
-        let id = RecordId::of(workspace, &key);
+        let id = RecordId::from_key(workspace, &key);
         let cause = stored::cause::Cause::Link(stored::LinkStep {
             command_id: String::new(),
             step: Some(step),

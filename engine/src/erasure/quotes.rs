@@ -29,7 +29,7 @@ pub fn remove_quote(error: &mut String) {
 
 /// Removes the quoted reply that earlier releases stored in the reason for disabling an endpoint.
 /// Returns `None` if there is nothing to remove.
-pub fn unquoted(stored: &stored::PutEndpoint) -> Option<stored::PutEndpoint> {
+pub fn endpoint_without_quote(stored: &stored::PutEndpoint) -> Option<stored::PutEndpoint> {
     let mut endpoint = v1::Endpoint::decode(stored.endpoint.clone()).ok()?;
     let why = &mut endpoint.disabled.as_mut()?.why;
     let kept = without_quote(why).len();

@@ -5,11 +5,13 @@
 //! are rejected and execution IDs are never reused.
 
 use super::RecordId;
-use crate::convert::{Unreadable, need};
+use crate::convert::{Unreadable, require_field};
 use crate::history::Record;
 use crate::shard::decision::Decision;
 use crate::shard::queries::census::findings;
-use crate::shard::replica::customer::{Bucket, CustomerState, Slot, chain, customer_of};
+use crate::shard::replica::customer::{
+    Bucket, CustomerState, Slot, customer_of, hash_decision_ids,
+};
 use crate::shard::replica::state::{ShardState, Verdict};
 use bytes::Bytes;
 use sojourn_journey::customers::customer::Customer;
@@ -17,7 +19,7 @@ use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::event::{Event, EventKind};
 use sojourn_journey::executions::execution::Status;
-use sojourn_journey::reports::tally::hourly::Occurrence;
+use sojourn_journey::reports::tally::hourly::HourlyEvent;
 use sojourn_proto::stored;
 use std::sync::Arc;
 
@@ -31,7 +33,7 @@ impl CustomerState {
     }
 
     pub fn id(&self) -> RecordId {
-        RecordId::of(&self.workspace, &self.customer.key)
+        RecordId::from_key(&self.workspace, &self.customer.key)
     }
 
     /// Turns a tombstone into an empty customer, with any consent that a restore has left for them.
@@ -64,13 +66,13 @@ pub fn find(bucket: &Bucket, id: RecordId) -> Option<&CustomerState> {
 
 /// Finds the record to decide on, without its trace. A tombstone is returned as an empty customer,
 /// and the flag is then true.
-pub fn for_actor(
+pub fn record_for_actor(
     bucket: &Bucket,
     workspace: &str,
     key: &Identifier,
 ) -> (Option<CustomerState>, bool) {
     let found = match customer_of(bucket, workspace, key) {
-        None if !bucket.is_empty() => find(bucket, RecordId::of(workspace, key)),
+        None if !bucket.is_empty() => find(bucket, RecordId::from_key(workspace, key)),
         found => found,
     };
     let mut known = found.map(CustomerState::without_trace);
@@ -83,8 +85,8 @@ pub fn for_actor(
 }
 
 /// The index in `bucket` of the tombstone of the decision's customer, if they were erased.
-pub(crate) fn place(bucket: &Bucket, decision: &Decision) -> Option<usize> {
-    let id = || RecordId::of(&decision.workspace, &decision.customer);
+pub(crate) fn position_in_bucket(bucket: &Bucket, decision: &Decision) -> Option<usize> {
+    let id = || RecordId::from_key(&decision.workspace, &decision.customer);
     bucket.iter().position(|c| c.is_tombstone() && c.id() == id())
 }
 
@@ -105,11 +107,13 @@ pub(crate) fn apply(
     step: &stored::EraseRecord,
     bytes: &Bytes,
 ) -> Result<Verdict, Unreadable> {
-    let id = need(RecordId::parse(&step.record), "an erased record")?;
-    let bucket = state.here(id.hash)?.unwrap_or_default();
+    let id = require_field(RecordId::parse(&step.record), "an erased record")?;
+    let bucket = state.bucket_in_memory(id.hash)?.unwrap_or_default();
     let record = find(&bucket, id);
     let (follows, was_evicted) = match state.buckets.get(&id.hash) {
-        Some(Slot::Evicted(last, _)) => (*last == chain(decision.previous.into_iter()), true),
+        Some(Slot::Evicted(last, _)) => {
+            (*last == hash_decision_ids(decision.previous.into_iter()), true)
+        }
         _ => (record.and_then(|r| r.last) == decision.previous, false),
     };
     if !follows {
@@ -136,7 +140,7 @@ pub(crate) fn apply(
         let counters = &mut state.counters;
         let events = [end];
         counters.count(&decision.workspace, Some(execution), &events);
-        exits.extend(Occurrence::among(Some(execution), &events, false));
+        exits.extend(HourlyEvent::from_events(Some(execution), &events, false));
     }
     state.count_hourly(decision, hourly_since, exits);
     if let Some(record) = record {
@@ -150,19 +154,19 @@ pub(crate) fn apply(
     state.merge_steps += 1;
     state.last_at = state.last_at.max(decision.at);
     state.stale_base = index;
-    state.waiting.erased(id.hash, index);
+    state.history_buffer.record_erasure(id.hash, index);
 
     if index > state.history_up_to {
         let bytes = bytes.clone();
         let record = Record { index, sub, bytes };
-        state.waiting.push(id.hash, record, None);
+        state.history_buffer.push(id.hash, record, None);
         if was_evicted {
-            state.waiting.evicted(id.hash, None);
+            state.history_buffer.set_evicted(id.hash, None);
         }
         for hash in &step.receipts {
-            let hash = need(<[u8; 16]>::try_from(hash.as_ref()).ok(), "an ID hash")?;
+            let hash = require_field(<[u8; 16]>::try_from(hash.as_ref()).ok(), "an ID hash")?;
             let hash = u128::from_be_bytes(hash);
-            state.waiting.add_receipt(hash, (index, sub));
+            state.history_buffer.add_receipt(hash, (index, sub));
         }
     }
     Ok(Verdict::Applied { index, sub })
@@ -176,7 +180,7 @@ pub(crate) fn replace(
     decision: &Decision,
     step: &stored::EraseRecord,
 ) -> Result<(), Unreadable> {
-    let id = need(RecordId::parse(&step.record), "an erased record")?;
+    let id = require_field(RecordId::parse(&step.record), "an erased record")?;
     if let Some(Slot::Evicted(..)) = state.buckets.get(&id.hash) {
         state.put(id.hash, Slot::Packed(crate::shard::replica::customer::pack(&Vec::new()).into()));
     }
@@ -211,7 +215,8 @@ pub(crate) fn step_for(
     request: &stored::EraseRecord,
 ) -> stored::EraseRecord {
     let erased_at = record.and_then(|record| record.erased_at);
-    let counted_in = record.iter().flat_map(|record| record.customer.audiences.counted_in());
+    let counted_in =
+        record.iter().flat_map(|record| record.customer.audiences.recorded_audiences());
     stored::EraseRecord {
         at: erased_at.map_or(request.at, |earlier| earlier.0.max(request.at)),
         revision: Some(record.map_or(0, |record| record.linking.revision)),

@@ -2,7 +2,7 @@
 //! their IDs and keys, so keys may be added but never changed or removed.
 
 use crate::catalog::WorkspaceView;
-use crate::convert::value::identifier_from;
+use crate::convert::value::identifier_from_proto;
 use crate::shard::decision::{Decision, DecisionPart};
 use bytes::Bytes;
 use serde_json::{Value, json};
@@ -36,7 +36,7 @@ fn type_of(event: &Event) -> Option<&'static str> {
 
 /// The parts of real journeys, as opposed to those that are generated for broadcasts.
 fn parts(decision: &Decision) -> impl Iterator<Item = &DecisionPart> {
-    decision.parts.iter().filter(|part| broadcast::of_journey(&part.journey).is_none())
+    decision.parts.iter().filter(|part| broadcast::broadcast_of_journey(&part.journey).is_none())
 }
 
 /// Whether any stream could need a decision, either for its events or because it is a merge, across
@@ -57,7 +57,7 @@ pub(super) fn merge(decision: &Decision) -> Option<v1::StreamMerge> {
         return None;
     };
     let link = adopt.link.as_ref()?;
-    let key = identifier_from(link.identifier.clone()?);
+    let key = identifier_from_proto(link.identifier.clone()?);
     Some(v1::StreamMerge {
         customer: customer_hash(&decision.workspace, &key),
         revision: link.revision,
@@ -65,7 +65,7 @@ pub(super) fn merge(decision: &Decision) -> Option<v1::StreamMerge> {
 }
 
 /// The events of a decision that a stream selects, in order.
-pub(super) fn selected(stream: &v1::EventStream, decision: &Decision) -> Vec<Bytes> {
+pub(super) fn select_events(stream: &v1::EventStream, decision: &Decision) -> Vec<Bytes> {
     let allows = |names: &[String], name: &str| names.is_empty() || names.iter().any(|n| n == name);
     let mut found = Vec::new();
     for part in parts(decision).filter(|part| allows(&stream.journeys, &part.journey)) {

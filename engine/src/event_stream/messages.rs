@@ -9,7 +9,7 @@ use sojourn_journey::customers::broadcast;
 use sojourn_journey::customers::contact::consent::{
     CHANGED_SIGNAL, resubscribed_at, unsubscribed_at,
 };
-use sojourn_journey::customers::contact::reader::bare;
+use sojourn_journey::customers::contact::reader::strip_display_name;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{StreamedSuppression, cause::Cause, link_step::Step};
@@ -39,23 +39,23 @@ pub const MESSAGE_TYPES: [&str; 13] = [
     REMOVED,
 ];
 
-fn names(stream: &v1::EventStream, kind: &str) -> bool {
+fn lists_type(stream: &v1::EventStream, kind: &str) -> bool {
     stream.types.iter().any(|named| named == kind)
 }
 
 /// Whether a stream names a type with this prefix.
-pub(crate) fn asks_for(stream: &v1::EventStream, prefix: &str) -> bool {
+pub(crate) fn lists_type_prefix(stream: &v1::EventStream, prefix: &str) -> bool {
     stream.types.iter().any(|kind| kind.starts_with(prefix))
 }
 
 /// Whether a stream names any of [`MESSAGE_TYPES`].
 pub fn has_message_types(stream: &v1::EventStream) -> bool {
-    MESSAGE_TYPES.iter().any(|kind| names(stream, kind))
+    MESSAGE_TYPES.iter().any(|kind| lists_type(stream, kind))
 }
 
 /// Whether a stream asks for additions to the suppression list, or for removals.
 pub(crate) fn wants_suppression(stream: &v1::EventStream, removed: bool) -> bool {
-    names(stream, if removed { REMOVED } else { ADDED })
+    lists_type(stream, if removed { REMOVED } else { ADDED })
 }
 
 /// The customer's new consent, if a signal or merge changes it. Repeating an opt-out is not a
@@ -96,7 +96,7 @@ pub(super) fn is_relevant(decision: &Decision, workspace: &WorkspaceView) -> boo
 }
 
 /// The events that a stream selects among a decision's message events and its change of consent.
-pub(super) fn selected(
+pub(super) fn select_events(
     stream: &v1::EventStream,
     decision: &Decision,
     events: &[v1::MessageEvent],
@@ -123,7 +123,7 @@ pub(super) fn selected(
 
     let mut found = Vec::new();
     for event in events {
-        if names(stream, type_of(event))
+        if lists_type(stream, type_of(event))
             && (stream.journeys.is_empty() || stream.journeys.contains(&event.journey))
         {
             let mut json =
@@ -135,7 +135,7 @@ pub(super) fn selected(
         }
     }
 
-    if let Some((kind, data)) = consent(decision).filter(|(kind, _)| names(stream, kind)) {
+    if let Some((kind, data)) = consent(decision).filter(|(kind, _)| lists_type(stream, kind)) {
         let id = id_of(&format!("{}/{kind}", decision.id));
         found.push(envelope(id, kind, decision.occurred, data).to_string().into());
     }
@@ -155,10 +155,10 @@ fn data(event: &v1::MessageEvent) -> Value {
         "message_id": event.id,
         "version": (event.version > 0).then_some(event.version),
         "place": optional(&event.place),
-        "broadcast": broadcast::of_journey(&event.journey),
+        "broadcast": broadcast::broadcast_of_journey(&event.journey),
         "class": optional(&event.class),
         "channel": event.channel,
-        "address": optional(bare(&event.to)),
+        "address": optional(strip_display_name(&event.to)),
         "template": optional(&event.template),
         "template_revision": (event.template_revision > 0).then_some(event.template_revision),
         "language": optional(&event.language),

@@ -1,8 +1,8 @@
 //! Reduces an old decision to the events of the executions that are kept. Reads apply the same
 //! rule, so they give the same result before and after the data is deleted from disk.
 
-use crate::convert::linking::{packed_from, packed_to};
-use crate::convert::{Unreadable, need};
+use crate::convert::linking::{pack_for_merge, unpack_merged};
+use crate::convert::{Unreadable, require_field};
 use crate::history::Record;
 use crate::shard::decision::Decision;
 use crate::shard::replica::customer::CustomerState;
@@ -14,24 +14,24 @@ use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
 use std::collections::BTreeSet;
 
 /// The part of a customer's history that has expired.
-pub(crate) struct Trim {
+pub(crate) struct HistoryTrim {
     /// Decisions from this log index on are untouched.
     pub before: u64,
     pub kept: BTreeSet<ExecutionId>,
 }
 
-impl Trim {
-    pub fn new(record: &CustomerState) -> Trim {
+impl HistoryTrim {
+    pub fn new(record: &CustomerState) -> HistoryTrim {
         let kept = record.expired.iter().flat_map(|expired| &expired.kept);
-        Trim {
+        HistoryTrim {
             before: record.expired.as_ref().map_or(0, |expired| expired.before),
             kept: kept.filter_map(|id| id.parse().ok()).collect(),
         }
     }
 
     /// Reads the expired range and the kept executions from an expiry decision.
-    pub fn of(expiry: &Record) -> Result<Trim, Unreadable> {
-        Ok(Trim::new(&record_after(&Decision::decode(&expiry.bytes)?)?))
+    pub fn from_expiry(expiry: &Record) -> Result<HistoryTrim, Unreadable> {
+        Ok(HistoryTrim::new(&record_after(&Decision::decode(&expiry.bytes)?)?))
     }
 
     /// The part of a history record that survives the expiry; `None` if nothing does.
@@ -44,7 +44,7 @@ impl Trim {
         Ok(self.remainder(record.bytes)?.map(|bytes| Record { index, sub, bytes }))
     }
 
-    /// What remains of an encoded decision that is older than [`Trim::before`].
+    /// What remains of an encoded decision that is older than [`HistoryTrim::before`].
     pub fn remainder(&self, bytes: Bytes) -> Result<Option<Bytes>, Unreadable> {
         let decision = Decision::decode(&bytes)?;
         // Keep erasures and full expiries, which tell lagging replicas and backups that the earlier
@@ -65,7 +65,7 @@ impl Trim {
             return Ok(None);
         }
 
-        let mut rest = need(stored::Decision::decode(bytes).ok(), "a decision")?;
+        let mut rest = require_field(stored::Decision::decode(bytes).ok(), "a decision")?;
         rest.parts.retain(|_| keeps.next() == Some(true));
         // Mark the decision as expired by making it its own predecessor (see
         // `Decision::is_remainder`), so that reports don't count its signal or messages.
@@ -75,9 +75,9 @@ impl Trim {
         if let Some(Cause::Link(link)) = rest.cause.as_mut().and_then(|c| c.cause.as_mut())
             && let Some(Step::Adopt(adopt)) = &mut link.step
         {
-            let mut merged = packed_from(&adopt.packed)?;
+            let mut merged = unpack_merged(&adopt.packed)?;
             merged.executions.retain(|e| self.kept.contains(&e.id(&decision.workspace)));
-            adopt.packed = packed_to(merged.customer, merged.executions, merged.last_at);
+            adopt.packed = pack_for_merge(merged.customer, merged.executions, merged.last_at);
         }
         Ok(Some(rest.encode_to_vec().into()))
     }
@@ -100,5 +100,5 @@ fn is_incidental(event: &Event) -> bool {
 
 /// The customer's state after an expiry, which is stored in the expiry's decision.
 pub(super) fn record_after(expiry: &Decision) -> Result<CustomerState, Unreadable> {
-    packed_from(need(expiry.returned.as_deref(), "the record of an expiry")?)
+    unpack_merged(require_field(expiry.returned.as_deref(), "the record of an expiry")?)
 }

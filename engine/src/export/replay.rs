@@ -11,8 +11,8 @@
 use super::Page;
 use super::rows::{self, VisitEnd};
 use crate::convert::Unreadable;
-use crate::convert::linking::packed_from;
-use crate::convert::value::{identifier_from, identifier_to};
+use crate::convert::linking::unpack_merged;
+use crate::convert::value::{identifier_from_proto, identifier_to_proto};
 use crate::shard::decision::Decision;
 use crate::shard::queries::read::{ReadError, Replica, records_while};
 use sojourn_journey::data::identifier::customer_hash;
@@ -28,7 +28,7 @@ use std::collections::BTreeMap;
 type Key = (Identifier, String, Option<String>, u32);
 
 /// An execution that has not ended.
-struct Live {
+struct LiveExecution {
     execution: Execution,
     /// If a merge moved the execution here, the key and revision of the record that it came from.
     adopted_from: Option<(Option<v1::Identifier>, u64)>,
@@ -40,9 +40,15 @@ struct Live {
     handover: Option<v1::ExecutionHandover>,
 }
 
-impl Live {
-    fn new(execution: Execution) -> Live {
-        Live { execution, adopted_from: None, exported: None, current: None, handover: None }
+impl LiveExecution {
+    fn new(execution: Execution) -> LiveExecution {
+        LiveExecution {
+            execution,
+            adopted_from: None,
+            exported: None,
+            current: None,
+            handover: None,
+        }
     }
 }
 
@@ -55,10 +61,10 @@ enum Ending<'a> {
 /// The live executions of the customers of one hash.
 #[derive(Default)]
 struct Replay {
-    live: BTreeMap<Key, Live>,
+    live: BTreeMap<Key, LiveExecution>,
     /// Executions that were merged away, or ended after the exported log range, but may still need
     /// a row.
-    departed: Vec<Live>,
+    departed: Vec<LiveExecution>,
 }
 
 impl Replay {
@@ -80,7 +86,7 @@ impl Replay {
             let journey = part.journey.clone();
             let instance = part.instance.clone();
             let key = (decision.customer.clone(), journey, instance, part.run);
-            let started = || Execution::begin(first).map(Live::new);
+            let started = || Execution::begin(first).map(LiveExecution::new);
             // Events after the end, such as the results of actions, change no row.
             let Some(mut live) = self.live.remove(&key).or_else(started) else {
                 continue;
@@ -112,7 +118,7 @@ impl Replay {
                 for (_, live) in self.live.iter_mut().filter(|(key, _)| is_own(key)) {
                     live.handover = Some(v1::ExecutionHandover {
                         execution: live.execution.id(&decision.workspace).to_string(),
-                        from: Some(identifier_to(&decision.customer)),
+                        from: Some(identifier_to_proto(&decision.customer)),
                         revision: freeze.revision + 1,
                         to: freeze.into.as_ref().and_then(|into| into.key.clone()),
                     });
@@ -129,14 +135,14 @@ impl Replay {
             }
             Step::Adopt(adopt) => {
                 let link = adopt.link.as_ref();
-                let adopted = packed_from(&adopt.packed)?.executions;
+                let adopted = unpack_merged(&adopt.packed)?.executions;
                 for e in adopted.iter().filter(|e| !e.is_ended()) {
                     let journey = e.journey.clone();
                     let instance = e.instance.clone();
                     let key = (decision.customer.clone(), journey, instance, e.run);
-                    let live = Live {
+                    let live = LiveExecution {
                         adopted_from: link.map(|link| (link.identifier.clone(), link.revision)),
-                        ..Live::new((**e).clone())
+                        ..LiveExecution::new((**e).clone())
                     };
                     self.live.insert(key, live);
                 }
@@ -146,7 +152,7 @@ impl Replay {
         Ok(())
     }
 
-    fn into_all(self) -> impl Iterator<Item = Live> {
+    fn into_all(self) -> impl Iterator<Item = LiveExecution> {
         self.departed.into_iter().chain(self.live.into_values())
     }
 }
@@ -232,7 +238,7 @@ pub(super) fn add_rows(
 
     // Sort the rows, so that page cursors stay valid if executions end or move between two
     // requests.
-    let mut all: Vec<Live> = replay.into_all().collect();
+    let mut all: Vec<LiveExecution> = replay.into_all().collect();
     all.sort_by_cached_key(|live| {
         let e = &live.execution;
         (e.id(workspace).to_string(), e.run)
@@ -259,7 +265,7 @@ pub fn adoption(
     handover: &v1::ExecutionHandover,
     up_to: u64,
 ) -> Result<v1::ExecutionAdoption, ReadError> {
-    let to = identifier_from(handover.to.clone().unwrap_or_default());
+    let to = identifier_from_proto(handover.to.clone().unwrap_or_default());
     let merge = (handover.from.clone(), handover.revision);
 
     let mut replay = Replay::default();

@@ -1,12 +1,12 @@
 //! The columns of each exported table, and the rows that a selection keeps. docs/measure/export.md
 //! explains the columns.
 
-use crate::convert::linking::link_from;
-use crate::convert::{Unreadable, need};
+use crate::convert::linking::link_from_proto;
+use crate::convert::{Unreadable, require_field};
 use crate::messages;
 use crate::shard::decision::Decision;
 use sojourn_journey::customers::broadcast;
-use sojourn_journey::customers::contact::reader::bare;
+use sojourn_journey::customers::contact::reader::strip_display_name;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::{Cause, Event, EventKind};
@@ -17,7 +17,7 @@ use sojourn_proto::v1::export_column::Type;
 use sojourn_proto::v1::value::Kind;
 use sojourn_proto::v1::{self, ExportRow, ExportSelection, ExportTable};
 
-const SIGNALS: &[(&str, Type)] = &[
+const SIGNAL_COLUMNS: &[(&str, Type)] = &[
     ("row_id", Type::Text),
     ("signal_id", Type::Text),
     ("source", Type::Text),
@@ -43,7 +43,7 @@ const EXECUTION_KEY: &[(&str, Type)] = &[
     ("instance", Type::Text),
 ];
 
-const VISITS: &[(&str, Type)] = &[
+const VISIT_COLUMNS: &[(&str, Type)] = &[
     ("visit", Type::Integer),
     ("stage", Type::Text),
     ("state", Type::Text),
@@ -55,7 +55,7 @@ const VISITS: &[(&str, Type)] = &[
     ("transition", Type::Text),
 ];
 
-const EXECUTIONS: &[(&str, Type)] = &[
+const EXECUTION_COLUMNS: &[(&str, Type)] = &[
     ("run", Type::Integer),
     ("status", Type::Text),
     ("stage", Type::Text),
@@ -75,7 +75,7 @@ const EXECUTIONS: &[(&str, Type)] = &[
 
 const GOAL_TIMING: &[(&str, Type)] = &[("goal_in_time", Type::Bool)];
 
-const MERGES: &[(&str, Type)] = &[
+const MERGE_COLUMNS: &[(&str, Type)] = &[
     ("row_id", Type::Text),
     ("change", Type::Text),
     ("changed_at", Type::Time),
@@ -85,7 +85,7 @@ const MERGES: &[(&str, Type)] = &[
     ("into_customer", Type::Text),
 ];
 
-const MESSAGES: &[(&str, Type)] = &[
+const MESSAGE_COLUMNS: &[(&str, Type)] = &[
     ("row_id", Type::Text),
     ("message_id", Type::Text),
     ("type", Type::Text),
@@ -112,14 +112,14 @@ const MESSAGES: &[(&str, Type)] = &[
 pub fn columns(table: ExportTable, level: u32) -> Vec<v1::ExportColumn> {
     let own = match table {
         ExportTable::Unspecified => Vec::new(),
-        ExportTable::Signals => SIGNALS.to_vec(),
-        ExportTable::Visits => [EXECUTION_KEY, VISITS].concat(),
+        ExportTable::Signals => SIGNAL_COLUMNS.to_vec(),
+        ExportTable::Visits => [EXECUTION_KEY, VISIT_COLUMNS].concat(),
         ExportTable::Executions if Feature::GoalTiming.is_available_at(level) => {
-            [EXECUTION_KEY, EXECUTIONS, GOAL_TIMING].concat()
+            [EXECUTION_KEY, EXECUTION_COLUMNS, GOAL_TIMING].concat()
         }
-        ExportTable::Executions => [EXECUTION_KEY, EXECUTIONS].concat(),
-        ExportTable::Merges => MERGES.to_vec(),
-        ExportTable::Messages => MESSAGES.to_vec(),
+        ExportTable::Executions => [EXECUTION_KEY, EXECUTION_COLUMNS].concat(),
+        ExportTable::Merges => MERGE_COLUMNS.to_vec(),
+        ExportTable::Messages => MESSAGE_COLUMNS.to_vec(),
     };
     own.into_iter()
         .chain([("exported_at", Type::Time)])
@@ -177,7 +177,7 @@ fn has_type(selection: &ExportSelection, kind: &str) -> bool {
 }
 
 /// The selected signals or merges of one decision. `id` identifies the decision in the cluster.
-pub(super) fn of_decision(
+pub(super) fn from_decision(
     selection: &ExportSelection,
     id: &str,
     decision: &Decision,
@@ -236,7 +236,7 @@ fn merges(id: &str, at: Time, step: &stored::LinkStep) -> Result<Vec<ExportRow>,
         Some(Step::Unlink(unlink)) => ("unlinked", unlink.links.first()),
         _ => return Ok(Vec::new()),
     };
-    let link = link_from(need(link.cloned(), "the link of a merge")?)?;
+    let link = link_from_proto(require_field(link.cloned(), "the link of a merge")?)?;
     Ok(vec![row([
         text(id),
         text(change),
@@ -277,10 +277,10 @@ pub(super) fn message(
         text(&event.journey),
         number(event.version.into()),
         optional(&event.place),
-        broadcast::of_journey(&event.journey).map_or(NULL, text),
+        broadcast::broadcast_of_journey(&event.journey).map_or(NULL, text),
         optional(&event.class),
         text(&event.channel),
-        optional(bare(&event.to)),
+        optional(strip_display_name(&event.to)),
         optional(&event.template),
         number(event.template_revision),
         optional(&event.language),

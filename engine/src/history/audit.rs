@@ -7,7 +7,7 @@
 
 use super::engine::{Batch, Rows};
 use super::index::FORMAT;
-use super::{Damaged, Store};
+use super::{HistoryError, Store};
 use parking_lot::Mutex;
 use prost::Message;
 use sojourn_cluster::HistoryPieces;
@@ -18,12 +18,12 @@ use std::ops::Bound;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-const READING: &str = "reading the audit trail";
-const WRITING: &str = "writing the audit trail";
+const READ_CONTEXT: &str = "reading the audit trail";
+const WRITE_CONTEXT: &str = "writing the audit trail";
 /// The maximum number of rows in one chunk of a snapshot or backup.
-const PIECE_ROWS: usize = 200;
+const MAX_ROWS_PER_PIECE: usize = 200;
 /// The most rows that one checkpoint deletes.
-const EXPIRE_ROWS: usize = 20_000;
+const MAX_EXPIRED_ROWS_PER_CHECKPOINT: usize = 20_000;
 
 /// Rows that have been applied but not written. Every checkpoint empties the queue, so it never
 /// holds more than the log does.
@@ -76,14 +76,18 @@ impl Store {
     ///
     /// # Errors
     /// The history cannot be written.
-    pub fn put_audit(&self, shard: Option<u16>, records: &[AuditRecord]) -> Result<(), Damaged> {
+    pub fn put_audit(
+        &self,
+        shard: Option<u16>,
+        records: &[AuditRecord],
+    ) -> Result<(), HistoryError> {
         if records.is_empty() {
             return Ok(());
         }
-        self.sound()?;
+        self.ensure_not_corrupt()?;
         let mut batch = self.db.batch();
         self.add_audit(&mut batch, shard, records);
-        self.faults.writing(WRITING, || batch.commit())
+        self.faults.run_write(WRITE_CONTEXT, || batch.commit())
     }
 
     pub(super) fn add_audit(&self, batch: &mut Batch, shard: Option<u16>, records: &[AuditRecord]) {
@@ -98,22 +102,22 @@ impl Store {
     ///
     /// # Errors
     /// The history cannot be written.
-    pub fn sync_audit(&self) -> Result<(), Damaged> {
+    pub fn sync_audit(&self) -> Result<(), HistoryError> {
         self.write_queued_audit();
-        self.faults.writing(WRITING, || self.db.sync())
+        self.faults.run_write(WRITE_CONTEXT, || self.db.sync())
     }
 
     /// Visits the rows strictly between two (time, number) positions, until `visit` returns false.
     ///
     /// # Errors
     /// The history cannot be read.
-    pub fn audit_while(
+    pub fn visit_audit_rows(
         &self,
         shard: Option<u16>,
         (after, before): ((i64, u64), (i64, u64)),
         oldest_first: bool,
         mut visit: impl FnMut(AuditRecord) -> bool,
-    ) -> Result<(), Damaged> {
+    ) -> Result<(), HistoryError> {
         let after = key(shard, after);
         let before = key(shard, before);
         if after >= before {
@@ -121,9 +125,9 @@ impl Store {
         }
         self.write_queued_audit();
         let range = (Bound::Excluded(after), Bound::Excluded(before));
-        let mut rows = self.faults.reading(READING, || Ok(self.audit.range(range)))?;
+        let mut rows = self.faults.run_read(READ_CONTEXT, || Ok(self.audit.range(range)))?;
         loop {
-            let next = self.faults.reading(READING, || {
+            let next = self.faults.run_read(READ_CONTEXT, || {
                 if oldest_first { rows.next().transpose() } else { rows.next_back().transpose() }
             })?;
             let Some((_, value)) = next else { break };
@@ -135,9 +139,9 @@ impl Store {
     }
 
     /// The newest rows of the catalog that came from the entry at `index`, oldest first.
-    pub(crate) fn catalog_audit_at(&self, index: u64) -> Result<Vec<AuditRecord>, Damaged> {
+    pub(crate) fn catalog_audit_at(&self, index: u64) -> Result<Vec<AuditRecord>, HistoryError> {
         let mut found = Vec::new();
-        self.audit_while(None, ((0, 0), (i64::MAX, 0)), false, |record| {
+        self.visit_audit_rows(None, ((0, 0), (i64::MAX, 0)), false, |record| {
             let more = record.index >= index;
             found.extend((record.index == index).then_some(record));
             more
@@ -151,24 +155,25 @@ impl Store {
     ///
     /// # Errors
     /// The history cannot be read or written.
-    pub fn expire_audit(&self, shard: Option<u16>, now: Time) -> Result<(), Damaged> {
+    pub fn expire_audit(&self, shard: Option<u16>, now: Time) -> Result<(), HistoryError> {
         let mut batch = self.db.batch();
-        self.audit_while(shard, ((0, 0), (now.0, 0)), true, |record| {
+        self.visit_audit_rows(shard, ((0, 0), (now.0, 0)), true, |record| {
             let Some(row) = record.row.filter(|row| row.expires <= now.0) else {
                 return false;
             };
             batch.remove(&self.audit, key(shard, (row.at, row.number)));
-            batch.len() < EXPIRE_ROWS
+            batch.len() < MAX_EXPIRED_ROWS_PER_CHECKPOINT
         })?;
         if batch.is_empty() {
             return Ok(());
         }
-        self.faults.writing(WRITING, || batch.commit())
+        self.faults.run_write(WRITE_CONTEXT, || batch.commit())
     }
 
     /// Reads the next chunk of audit rows for a transfer. Returns an empty list at the end.
-    pub(super) fn next_audit(&self, rows: &mut Rows) -> Result<Vec<AuditRecord>, Damaged> {
-        let values: Vec<_> = self.faults.reading(READING, || rows.take(PIECE_ROWS).collect())?;
+    pub(super) fn next_audit(&self, rows: &mut Rows) -> Result<Vec<AuditRecord>, HistoryError> {
+        let values: Vec<_> =
+            self.faults.run_read(READ_CONTEXT, || rows.take(MAX_ROWS_PER_PIECE).collect())?;
         values.iter().map(|(_, value)| self.decode(value, 0)).collect()
     }
 
@@ -176,17 +181,24 @@ impl Store {
     ///
     /// # Errors
     /// The history cannot be read.
-    pub fn give_catalog_audit(self: &Arc<Self>, up_to: u64) -> Result<CatalogAudit, Damaged> {
+    pub fn stream_catalog_audit(
+        self: &Arc<Self>,
+        up_to: u64,
+    ) -> Result<CatalogAudit, HistoryError> {
         self.write_queued_audit();
         let rows = || Ok(self.audit.prefix(prefix(None)));
-        Ok(CatalogAudit { rows: self.faults.reading(READING, rows)?, store: self.clone(), up_to })
+        Ok(CatalogAudit {
+            rows: self.faults.run_read(READ_CONTEXT, rows)?,
+            store: self.clone(),
+            up_to,
+        })
     }
 
     /// Stores a piece from [`CatalogAudit`], without syncing it.
     ///
     /// # Errors
     /// The piece is malformed, or the history cannot be written.
-    pub fn take_catalog_audit(&self, piece: &[u8]) -> Result<(), String> {
+    pub fn receive_catalog_audit(&self, piece: &[u8]) -> Result<(), String> {
         let piece = AuditRecords::decode(piece)
             .map_err(|error| format!("audit rows cannot be decoded: {error}"))?;
         self.put_audit(None, &piece.records).map_err(|error| error.to_string())
@@ -212,7 +224,7 @@ impl HistoryPieces for CatalogAudit {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::audit::{link, stamp};
+    use crate::audit::{append_to_chain, stamp};
     use sojourn_proto::v1::AuditRow;
 
     const DAY: i64 = 86_400_000_000;
@@ -226,7 +238,7 @@ mod tests {
             let mut row = AuditRow::default();
             store.keep_audit_for(days);
             stamp(&mut row, at, &store);
-            let record = link(&mut chain, Some(3), 1, row);
+            let record = append_to_chain(&mut chain, Some(3), 1, row);
             store.put_audit(Some(3), &[record]).unwrap();
         }
         let left_on = |day: i64| {
@@ -237,7 +249,7 @@ mod tests {
                 true
             };
             let all = ((0, 0), (i64::MAX, 0));
-            store.audit_while(Some(3), all, true, visit).unwrap();
+            store.visit_audit_rows(Some(3), all, true, visit).unwrap();
             numbers
         };
         assert_eq!(left_on(400), [1, 2, 3, 4]);

@@ -5,20 +5,20 @@
 //! `piece` | generation u64 | number u64, and switch to a new generation only once all of its
 //! pieces are written.
 
-use super::{Damaged, Store};
+use super::{HistoryError, Store};
 
-const MANIFEST: &[u8] = b"manifest";
-const WHOLE: &[u8] = b"state";
+const MANIFEST_KEY: &[u8] = b"manifest";
+const WHOLE_STATE_KEY: &[u8] = b"state";
 /// The key of the current generation and its number of pieces.
-const GENERATION: &[u8] = b"generation";
-const PIECE: &[u8] = b"piece";
+const GENERATION_KEY: &[u8] = b"generation";
+const PIECE_KEY_PREFIX: &[u8] = b"piece";
 const COMPRESSION_LEVEL: i32 = 1;
 
-const READING: &str = "reading the catalog";
-const WRITING: &str = "writing the catalog";
+const READ_CONTEXT: &str = "reading the catalog";
+const WRITE_CONTEXT: &str = "writing the catalog";
 
 fn piece_key(generation: u64, number: u64) -> Vec<u8> {
-    [PIECE, &generation.to_be_bytes(), &number.to_be_bytes()].concat()
+    [PIECE_KEY_PREFIX, &generation.to_be_bytes(), &number.to_be_bytes()].concat()
 }
 
 impl Store {
@@ -26,13 +26,13 @@ impl Store {
     ///
     /// # Errors
     /// As [`Store::write`].
-    pub fn write_catalog(&self, manifest: &[u8], state: &[u8]) -> Result<(), Damaged> {
-        self.sound()?;
+    pub fn write_catalog(&self, manifest: &[u8], state: &[u8]) -> Result<(), HistoryError> {
+        self.ensure_not_corrupt()?;
         self.write_queued_audit();
         let mut batch = self.db.batch();
-        batch.insert(&self.catalog, MANIFEST, manifest);
-        batch.insert(&self.catalog, WHOLE, state);
-        self.faults.writing(WRITING, || {
+        batch.insert(&self.catalog, MANIFEST_KEY, manifest);
+        batch.insert(&self.catalog, WHOLE_STATE_KEY, state);
+        self.faults.run_write(WRITE_CONTEXT, || {
             batch.commit()?;
             self.db.sync()
         })
@@ -46,15 +46,15 @@ impl Store {
         &self,
         manifest: &[u8],
         pieces: impl Iterator<Item = Vec<u8>>,
-    ) -> Result<(), Damaged> {
-        self.sound()?;
+    ) -> Result<(), HistoryError> {
+        self.ensure_not_corrupt()?;
         self.write_queued_audit();
 
         let (old, old_count) = self.catalog_generation()?.unwrap_or_default();
         let generation = old + 1;
         let mut count = 0;
         for piece in pieces {
-            self.faults.writing(WRITING, || {
+            self.faults.run_write(WRITE_CONTEXT, || {
                 let packed = zstd::bulk::compress(&piece, COMPRESSION_LEVEL)?;
                 let mut batch = self.db.batch();
                 batch.insert(&self.catalog, piece_key(generation, count), packed);
@@ -76,35 +76,35 @@ impl Store {
         for number in 0..old_count {
             batch.remove(&self.catalog, piece_key(old, number));
         }
-        batch.remove(&self.catalog, WHOLE);
+        batch.remove(&self.catalog, WHOLE_STATE_KEY);
 
         let current = [generation, count].map(u64::to_be_bytes);
-        batch.insert(&self.catalog, GENERATION, current.concat());
-        batch.insert(&self.catalog, MANIFEST, manifest);
-        self.faults.writing(WRITING, || {
+        batch.insert(&self.catalog, GENERATION_KEY, current.concat());
+        batch.insert(&self.catalog, MANIFEST_KEY, manifest);
+        self.faults.run_write(WRITE_CONTEXT, || {
             batch.commit()?;
             self.db.sync()
         })
     }
 
-    fn catalog_value(&self, key: &[u8]) -> Result<Option<fjall::UserValue>, Damaged> {
-        self.faults.reading(READING, || self.catalog.get(key))
+    fn catalog_value(&self, key: &[u8]) -> Result<Option<fjall::UserValue>, HistoryError> {
+        self.faults.run_read(READ_CONTEXT, || self.catalog.get(key))
     }
 
-    fn catalog_generation(&self) -> Result<Option<(u64, u64)>, Damaged> {
+    fn catalog_generation(&self) -> Result<Option<(u64, u64)>, HistoryError> {
         let parse = |value: fjall::UserValue| match value.as_chunks::<8>() {
             (&[generation, count], []) => Ok([generation, count].map(u64::from_be_bytes).into()),
-            _ => Err(self.damaged("the catalog's generation is invalid".to_owned())),
+            _ => Err(self.damage_error("the catalog's generation is invalid".to_owned())),
         };
-        self.catalog_value(GENERATION)?.map(parse).transpose()
+        self.catalog_value(GENERATION_KEY)?.map(parse).transpose()
     }
 
     /// Whether there is a copy of the catalog.
     ///
     /// # Errors
     /// The history cannot be read.
-    pub fn has_catalog(&self) -> Result<bool, Damaged> {
-        Ok(self.catalog_value(MANIFEST)?.is_some())
+    pub fn has_catalog(&self) -> Result<bool, HistoryError> {
+        Ok(self.catalog_value(MANIFEST_KEY)?.is_some())
     }
 
     /// Passes the copy of the catalog to `each`, piece by piece. Returns its manifest, or `None` if
@@ -115,19 +115,19 @@ impl Store {
     pub fn read_catalog(
         &self,
         mut each: impl FnMut(&[u8]) -> Result<(), String>,
-    ) -> Result<Option<Vec<u8>>, Damaged> {
-        let Some(manifest) = self.catalog_value(MANIFEST)? else {
+    ) -> Result<Option<Vec<u8>>, HistoryError> {
+        let Some(manifest) = self.catalog_value(MANIFEST_KEY)? else {
             return Ok(None);
         };
-        let mut pass = |piece: &[u8]| each(piece).map_err(|why| self.damaged(why));
-        if let Some(whole) = self.catalog_value(WHOLE)? {
+        let mut pass = |piece: &[u8]| each(piece).map_err(|why| self.damage_error(why));
+        if let Some(whole) = self.catalog_value(WHOLE_STATE_KEY)? {
             pass(&whole)?;
         } else if let Some((generation, count)) = self.catalog_generation()? {
             for number in 0..count {
                 let packed = self.catalog_value(&piece_key(generation, number))?;
                 let piece = packed.and_then(|packed| zstd::decode_all(&*packed).ok());
                 let why = || format!("piece {number} of the catalog is missing or invalid");
-                pass(&piece.ok_or_else(|| self.damaged(why()))?)?;
+                pass(&piece.ok_or_else(|| self.damage_error(why()))?)?;
             }
         } else {
             return Ok(None);

@@ -8,34 +8,34 @@ use std::collections::VecDeque;
 /// The target size of a piece.
 pub(super) const PIECE_BYTES: usize = 256 << 10;
 /// The maximum size of a piece.
-const PIECE_MAX: usize = 1 << 20;
+const MAX_PIECE_BYTES: usize = 1 << 20;
 /// The maximum size of an item. Decisions are the largest.
-const ITEM_MAX: usize = 32 << 20;
+const MAX_ITEM_BYTES: usize = 32 << 20;
 /// A piece starts with this format byte, followed by the checksum of the rest.
 const FORMAT: u8 = 1;
-const HEAD: usize = 5;
+const HEADER_BYTES: usize = 5;
 
 pub(super) fn encode(piece: &stored::HistoryPiece) -> Vec<u8> {
-    let mut out = Vec::with_capacity(HEAD + piece.encoded_len());
+    let mut out = Vec::with_capacity(HEADER_BYTES + piece.encoded_len());
     out.extend_from_slice(&[FORMAT, 0, 0, 0, 0]);
     // Encoding into a `Vec` cannot fail.
     piece.encode(&mut out).unwrap_or_default();
-    let crc = crc32c::crc32c(&out[HEAD..]);
-    out[1..HEAD].copy_from_slice(&crc.to_be_bytes());
+    let crc = crc32c::crc32c(&out[HEADER_BYTES..]);
+    out[1..HEADER_BYTES].copy_from_slice(&crc.to_be_bytes());
     out
 }
 
 /// Decodes a piece, and verifies its format and checksum.
 pub(super) fn decode(bytes: &[u8]) -> Result<stored::HistoryPiece, String> {
-    if bytes.len() > PIECE_MAX {
+    if bytes.len() > MAX_PIECE_BYTES {
         return Err(format!(
-            "a piece of history has {} bytes, the limit is {PIECE_MAX}",
+            "a piece of history has {} bytes, the limit is {MAX_PIECE_BYTES}",
             bytes.len()
         ));
     }
-    let Some((head, body)) = bytes.split_at_checked(HEAD) else {
+    let Some((head, body)) = bytes.split_at_checked(HEADER_BYTES) else {
         return Err(format!(
-            "a piece of history has {} bytes, expected more than {HEAD}",
+            "a piece of history has {} bytes, expected more than {HEADER_BYTES}",
             bytes.len()
         ));
     };
@@ -59,7 +59,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<stored::HistoryPiece, String> {
 
 /// Packs history items into pieces of about [`PIECE_BYTES`], in order. A larger item is split
 /// across pieces.
-pub(super) struct Packing {
+pub(super) struct PiecePacker {
     shard: u16,
     after: u64,
     up_to: u64,
@@ -68,10 +68,10 @@ pub(super) struct Packing {
     bytes: usize,
 }
 
-impl Packing {
+impl PiecePacker {
     /// Starts the pieces for the log indexes after `after`, up to and including `up_to`.
-    pub(super) fn new(shard: u16, after: u64, up_to: u64) -> Packing {
-        Packing { shard, after, up_to, number: 0, items: VecDeque::new(), bytes: 0 }
+    pub(super) fn new(shard: u16, after: u64, up_to: u64) -> PiecePacker {
+        PiecePacker { shard, after, up_to, number: 0, items: VecDeque::new(), bytes: 0 }
     }
 
     pub(super) fn push(&mut self, item: stored::history_item::Item) {
@@ -122,7 +122,7 @@ impl Packing {
 }
 
 /// Reassembles items from consecutive pieces.
-pub(super) struct Unpacking {
+pub(super) struct PieceUnpacker {
     /// The transfer starts after this log index.
     pub(super) after: u64,
     /// The last log index in the transfer.
@@ -131,14 +131,14 @@ pub(super) struct Unpacking {
     open: Option<Vec<u8>>,
 }
 
-impl Unpacking {
+impl PieceUnpacker {
     /// Takes the transfer's range from its first piece.
-    pub(super) fn new(first: &stored::HistoryPiece) -> Unpacking {
-        Unpacking { after: first.after, up_to: first.up_to, next: 0, open: None }
+    pub(super) fn new(first: &stored::HistoryPiece) -> PieceUnpacker {
+        PieceUnpacker { after: first.after, up_to: first.up_to, next: 0, open: None }
     }
 
     /// Whether an item continues in the next piece.
-    pub(super) fn is_open(&self) -> bool {
+    pub(super) fn has_partial_item(&self) -> bool {
         self.open.is_some()
     }
 
@@ -146,7 +146,7 @@ impl Unpacking {
     ///
     /// # Errors
     /// The piece is out of order, or an item is malformed.
-    pub(super) fn take(
+    pub(super) fn add_piece(
         &mut self,
         piece: stored::HistoryPiece,
     ) -> Result<Vec<stored::history_item::Item>, String> {
@@ -168,8 +168,8 @@ impl Unpacking {
         let empty = || "a piece of history has no item, expected one".to_owned();
         if let Some(mut begun) = self.open.take() {
             begun.extend_from_slice(&items.pop_front().ok_or_else(empty)?);
-            if begun.len() > ITEM_MAX {
-                return Err(format!("a history item exceeds the limit of {ITEM_MAX} bytes"));
+            if begun.len() > MAX_ITEM_BYTES {
+                return Err(format!("a history item exceeds the limit of {MAX_ITEM_BYTES} bytes"));
             }
             if piece.open && items.is_empty() {
                 self.open = Some(begun);
@@ -232,7 +232,7 @@ mod tests {
 
     #[test]
     fn the_encoding_of_a_piece_is_stable() {
-        let mut packing = Packing::new(3, 200, 400);
+        let mut packing = PiecePacker::new(3, 200, 400);
         items().into_iter().for_each(|item| packing.push(item));
         let bytes = packing.next().expect("a piece");
         assert!(packing.next().is_none());
@@ -247,15 +247,15 @@ mod tests {
         );
         assert_eq!(hex::encode(&bytes), golden);
         let piece = decode(&bytes).expect("what was encoded decodes");
-        let mut unpacking = Unpacking::new(&piece);
-        assert_eq!(unpacking.take(piece), Ok(items()));
-        assert!(!unpacking.is_open());
+        let mut unpacking = PieceUnpacker::new(&piece);
+        assert_eq!(unpacking.add_piece(piece), Ok(items()));
+        assert!(!unpacking.has_partial_item());
     }
 
     #[test]
     fn a_large_item_is_split_across_pieces() {
         let large = Item::Mark((0..900_000_u32).map(|n| n as u8).collect::<Vec<_>>().into());
-        let mut packing = Packing::new(3, 0, 9);
+        let mut packing = PiecePacker::new(3, 0, 9);
         let mut all = items();
         all.insert(1, large);
         all.iter().cloned().for_each(|item| packing.push(item));
@@ -265,17 +265,17 @@ mod tests {
         while let Some(bytes) = packing.next() {
             assert!(bytes.len() < PIECE_BYTES + 100, "{} bytes", bytes.len());
             let piece = decode(&bytes).expect("a piece");
-            let unpacking = unpacking.get_or_insert_with(|| Unpacking::new(&piece));
-            found.extend(unpacking.take(piece).expect("in order"));
+            let unpacking = unpacking.get_or_insert_with(|| PieceUnpacker::new(&piece));
+            found.extend(unpacking.add_piece(piece).expect("in order"));
             pieces += 1;
         }
         assert_eq!((pieces, found), (5, all));
-        assert!(!unpacking.expect("pieces came").is_open());
+        assert!(!unpacking.expect("pieces came").has_partial_item());
     }
 
     #[test]
     fn a_malformed_piece_is_refused_with_a_reason() {
-        let mut packing = Packing::new(3, 200, 400);
+        let mut packing = PiecePacker::new(3, 200, 400);
         items().into_iter().for_each(|item| packing.push(item));
         let whole = packing.next().expect("a piece");
         for end in 0..whole.len() {
@@ -286,20 +286,20 @@ mod tests {
             changed[at] ^= 0x10;
             decode(&changed).expect_err("a bit is turned");
         }
-        let why = decode(&vec![1; PIECE_MAX + 1]).expect_err("it is too large");
+        let why = decode(&vec![1; MAX_PIECE_BYTES + 1]).expect_err("it is too large");
         assert!(why.contains("the limit is 1048576"), "{why}");
 
         let piece = decode(&whole).expect("a piece");
-        let mut unpacking = Unpacking::new(&piece);
+        let mut unpacking = PieceUnpacker::new(&piece);
         let late = stored::HistoryPiece { number: 1, ..piece.clone() };
-        let why = unpacking.take(late).expect_err("the first is missing");
+        let why = unpacking.add_piece(late).expect_err("the first is missing");
         assert!(why.contains("expected piece 0"), "{why}");
         let other = stored::HistoryPiece { up_to: 401, ..piece.clone() };
-        let why = unpacking.take(other).expect_err("it is of another giving");
+        let why = unpacking.add_piece(other).expect_err("it is of another giving");
         assert!(why.contains("200 to 401"), "{why}");
         let strange =
             stored::HistoryPiece { items: vec![Bytes::from_static(b"\x2a\x00")], ..piece };
-        let why = unpacking.take(strange).expect_err("item 5 is not known");
+        let why = unpacking.add_piece(strange).expect_err("item 5 is not known");
         assert!(why.contains("unknown kind"), "{why}");
     }
 }

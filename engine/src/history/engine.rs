@@ -1,6 +1,6 @@
 //! The key-value interface under the history store: ordered keys in named keyspaces, written in
-//! batches and durable once synced. It is fjall in production, and [`Memory`] in simulations, which
-//! loses unsynced data in a crash.
+//! batches and durable once synced. It is fjall in production, and [`SimulatedDisk`] in
+//! simulations, which loses unsynced data in a crash.
 //!
 //! Errors use fjall's error type.
 //!
@@ -11,7 +11,7 @@
 
 mod memory;
 
-pub use memory::Memory;
+pub use memory::SimulatedDisk;
 
 use super::store::MEMTABLE_BYTES;
 use fjall::{
@@ -24,20 +24,20 @@ use std::sync::Arc;
 
 pub(super) enum Db {
     Fjall(Database),
-    Memory(Arc<Memory>),
+    Memory(Arc<SimulatedDisk>),
 }
 
 /// A keyspace.
 #[derive(Clone)]
 pub(super) enum Space {
     Fjall(Keyspace),
-    Memory(Arc<Memory>, Arc<str>),
+    Memory(Arc<SimulatedDisk>, Arc<str>),
 }
 
 /// An atomic batch of writes.
 pub(super) enum Batch {
     Fjall(fjall::OwnedWriteBatch, Database),
-    Memory(Arc<Memory>, Vec<memory::Change>),
+    Memory(Arc<SimulatedDisk>, Vec<memory::Change>),
 }
 
 /// A consistent view of all keyspaces.
@@ -54,7 +54,7 @@ pub(super) enum Rows {
 
 impl Db {
     /// Opens a keyspace, or creates it durably.
-    pub(super) fn space(
+    pub(super) fn open_keyspace(
         &self,
         name: &str,
         options: impl FnOnce() -> fjall::KeyspaceCreateOptions,
@@ -170,7 +170,7 @@ impl Space {
     }
 
     /// The approximate number of rows, found without reading them.
-    pub(super) fn rows(&self) -> usize {
+    pub(super) fn approximate_row_count(&self) -> usize {
         match self {
             Space::Fjall(space) => in_place(|| space.approximate_len()),
             Space::Memory(..) => self.iter().count(),
@@ -187,7 +187,7 @@ impl Space {
 
     /// Moves everything from the journal to tables.
     #[cfg(test)]
-    pub(super) fn to_tables(&self) -> Result<()> {
+    pub(super) fn flush_to_tables(&self) -> Result<()> {
         match self {
             Space::Fjall(space) => space.rotate_memtable_and_wait(),
             Space::Memory(..) => Ok(()),
@@ -241,7 +241,7 @@ impl Batch {
         match self {
             Batch::Fjall(batch, db) => in_place(|| {
                 batch.commit()?;
-                rotate_overdue(&db)
+                seal_full_memtables(&db)
             }),
             Batch::Memory(memory, changes) => memory.commit(changes),
         }
@@ -251,9 +251,9 @@ impl Batch {
 /// Seals full memtables that fjall's worker has been too busy to seal, to avoid a deadlock. Every
 /// commit to a full memtable queues another request for the worker, and once 1,000 are queued, the
 /// worker can block forever on its own queue. Sealing here throttles the writers instead.
-fn rotate_overdue(db: &Database) -> Result<()> {
-    const EVERY_COMMITS: u64 = 31;
-    if !db.seqno().is_multiple_of(EVERY_COMMITS) {
+fn seal_full_memtables(db: &Database) -> Result<()> {
+    const COMMITS_PER_CHECK: u64 = 31;
+    if !db.seqno().is_multiple_of(COMMITS_PER_CHECK) {
         return Ok(());
     }
     let spaces = db

@@ -9,7 +9,7 @@ use super::engine::Batch;
 use super::index::{ended_key, evicted_key, join_unmatched, split_unmatched};
 use super::scrub::{CUSTOMER_SPACES, Matcher};
 use super::store::{be64, pack, record_key, unpack};
-use super::{Damaged, Record, Store};
+use super::{HistoryError, Record, Store};
 use crate::erasure::RecordId;
 use crate::erasure::mentions::Mentions;
 use prost::Message;
@@ -18,27 +18,27 @@ use sojourn_proto::stored;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
-const ERASED: u8 = 4;
+const ERASURE_NOTE_TAG: u8 = 4;
 /// The maximum number of rows to redact before releasing the writer lock, which blocks checkpoints.
-const REDACTED_ROWS: usize = 2_000;
-const DOING: &str = "deleting an erased customer's history";
+const REDACTED_ROWS_PER_LOCK: usize = 2_000;
+const ERROR_CONTEXT: &str = "deleting an erased customer's history";
 
-fn notes_of(shard: u16) -> [u8; 3] {
+fn note_prefix(shard: u16) -> [u8; 3] {
     let [high, low] = shard.to_be_bytes();
-    [high, low, ERASED]
+    [high, low, ERASURE_NOTE_TAG]
 }
 
 fn note_key(shard: u16, id: RecordId) -> Vec<u8> {
     let hash = id.hash.to_be_bytes();
     let check = id.check.to_be_bytes();
-    [notes_of(shard).as_slice(), &hash, &check].concat()
+    [note_prefix(shard).as_slice(), &hash, &check].concat()
 }
 
 impl Record {
     /// The workspace and ID of the record that this decision belongs to.
     pub fn owner(&self) -> Option<(String, RecordId)> {
         let owner = stored::DecisionOwner::decode(self.bytes.as_ref()).ok()?;
-        let id = RecordId::of_stored(&owner.workspace, owner.customer.as_ref());
+        let id = RecordId::from_stored_key(&owner.workspace, owner.customer.as_ref());
         Some((owner.workspace, id))
     }
 }
@@ -55,12 +55,12 @@ impl Store {
     ///
     /// # Errors
     /// History cannot be read or written.
-    pub fn delete_erased(&self, shard: u16) -> Result<(), Damaged> {
+    pub fn delete_erased(&self, shard: u16) -> Result<(), HistoryError> {
         let writer = self.writer(shard);
         let _writer = writer.lock();
         let mut erased = BTreeMap::new();
         self.each_value(
-            || self.marks.prefix(notes_of(shard)),
+            || self.marks.prefix(note_prefix(shard)),
             |note, index| {
                 if let Some(hash) = note.get(3..11)
                     && let Some(check) = note.get(11..)
@@ -83,7 +83,7 @@ impl Store {
             let mut batch = self.db.batch();
             self.delete_record(&mut batch, shard, id, index)?;
             batch.remove(&self.marks, note_key(shard, id));
-            self.faults.writing(DOING, || batch.commit())?;
+            self.faults.run_write(ERROR_CONTEXT, || batch.commit())?;
         }
         Ok(())
     }
@@ -94,15 +94,15 @@ impl Store {
         shard: u16,
         id: RecordId,
         index: u64,
-    ) -> Result<(), Damaged> {
+    ) -> Result<(), HistoryError> {
         // Keep the records of any other customer with the same hash.
         self.rewrite_before(batch, shard, id.hash, index, |record| {
             Ok(record.owner().is_some_and(|(_, of)| of != id).then_some(record))
         })?;
         let first = (id.hash, 0, 0);
         let last = (id.hash, u64::MAX, u32::MAX);
-        for (run, ended) in self.ended(shard, first, last, usize::MAX, index)? {
-            if RecordId::of_stored(&ended.workspace, ended.customer.as_ref()) == id {
+        for (run, ended) in self.ended_executions(shard, first, last, usize::MAX, index)? {
+            if RecordId::from_stored_key(&ended.workspace, ended.customer.as_ref()) == id {
                 batch.remove(&self.ended, ended_key(shard, run));
             }
         }
@@ -113,10 +113,10 @@ impl Store {
         &self,
         shard: u16,
         erased: &BTreeMap<RecordId, u64>,
-    ) -> Result<(), Damaged> {
+    ) -> Result<(), HistoryError> {
         let is_erased = |bytes: &bytes::Bytes| {
             stored::UnmatchedSignal::decode(bytes.clone()).is_ok_and(|signal| {
-                let id = RecordId::of_stored(&signal.workspace, signal.customer.as_ref());
+                let id = RecordId::from_stored_key(&signal.workspace, signal.customer.as_ref());
                 erased.get(&id).is_some_and(|index| signal.index < *index)
             })
         };
@@ -124,7 +124,8 @@ impl Store {
         self.each_value(
             || self.unmatched.prefix(shard.to_be_bytes()),
             |key, value| {
-                let (at, mut signals) = split_unmatched(value).map_err(|why| self.damaged(why))?;
+                let (at, mut signals) =
+                    split_unmatched(value).map_err(|why| self.damage_error(why))?;
                 let count = signals.len();
                 signals.retain(|signal| !is_erased(signal));
                 if signals.len() == count {
@@ -137,7 +138,7 @@ impl Store {
                 } else {
                     batch.insert(&self.unmatched, key, join_unmatched(at, signals));
                 }
-                self.faults.writing(DOING, || batch.commit())
+                self.faults.run_write(ERROR_CONTEXT, || batch.commit())
             },
         )
     }
@@ -171,7 +172,10 @@ impl Store {
 
         let is_theirs = |bytes: bytes::Bytes| {
             stored::UnmatchedSignal::decode(bytes).is_ok_and(|signal| {
-                erased.contains(&RecordId::of_stored(&signal.workspace, signal.customer.as_ref()))
+                erased.contains(&RecordId::from_stored_key(
+                    &signal.workspace,
+                    signal.customer.as_ref(),
+                ))
             })
         };
         let in_unmatched = |value: &[u8]| {
@@ -195,17 +199,19 @@ impl Store {
 
     /// Rewrites the records of a shard that mention erased customers. It reads all of the shard's
     /// history, one key range at a time, and lets checkpoints through in between.
-    fn redact(&self, shard: u16, mentions: &Mentions) -> Result<(), Damaged> {
+    fn redact(&self, shard: u16, mentions: &Mentions) -> Result<(), HistoryError> {
         let writer = self.writer(shard);
         let mut from = Bound::Included(record_key(shard, 0, 0).to_vec());
         let to = Bound::Included(record_key(shard, u64::MAX, u64::MAX).to_vec());
         loop {
             let writing = writer.lock();
             let range = (from.clone(), to.clone());
-            let mut rows =
-                self.faults.reading(DOING, || Ok(self.records.range::<Vec<u8>, _>(range)))?;
-            for _ in 0..REDACTED_ROWS {
-                let Some((key, value)) = self.faults.reading(DOING, || rows.next().transpose())?
+            let mut rows = self
+                .faults
+                .run_read(ERROR_CONTEXT, || Ok(self.records.range::<Vec<u8>, _>(range)))?;
+            for _ in 0..REDACTED_ROWS_PER_LOCK {
+                let Some((key, value)) =
+                    self.faults.run_read(ERROR_CONTEXT, || rows.next().transpose())?
                 else {
                     return Ok(());
                 };
@@ -216,12 +222,17 @@ impl Store {
         }
     }
 
-    fn redact_row(&self, key: &[u8], value: &[u8], mentions: &Mentions) -> Result<(), Damaged> {
-        let mut records = unpack(value).map_err(|why| self.damaged(why))?;
+    fn redact_row(
+        &self,
+        key: &[u8],
+        value: &[u8],
+        mentions: &Mentions,
+    ) -> Result<(), HistoryError> {
+        let mut records = unpack(value).map_err(|why| self.damage_error(why))?;
         let mut changed = false;
         for record in &mut records {
             let redacted = mentions.redact(&record.bytes);
-            if let Some(bytes) = redacted.map_err(|e| self.damaged(e.to_string()))? {
+            if let Some(bytes) = redacted.map_err(|e| self.damage_error(e.to_string()))? {
                 record.bytes = bytes;
                 changed = true;
             }
@@ -231,6 +242,6 @@ impl Store {
         }
         let mut batch = self.db.batch();
         batch.insert(&self.records, key, pack(&records));
-        self.faults.writing(DOING, || batch.commit())
+        self.faults.run_write(ERROR_CONTEXT, || batch.commit())
     }
 }

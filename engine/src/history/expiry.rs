@@ -9,35 +9,35 @@
 use super::engine::Batch;
 use super::index::ended_key;
 use super::store::{be64, pack, record_key, unpack};
-use super::{Damaged, Record, Store};
-use crate::expiry::Trim;
+use super::{HistoryError, Record, Store};
+use crate::expiry::HistoryTrim;
 use prost::Message;
 use sojourn_proto::stored;
 use std::collections::BTreeMap;
 
-const EXPIRED: u8 = 3;
+const EXPIRY_NOTE_TAG: u8 = 3;
 
 impl Record {
     /// Whether this decision expires all of its customer's earlier history.
     pub fn is_expiry(&self) -> bool {
-        self.ending().leave.is_some_and(|leave| leave.expires)
+        self.deletion_cause().leave.is_some_and(|leave| leave.expires)
     }
 
     /// Whether this decision expires the older part of its customer's history.
     pub(crate) fn expires_by_age(&self) -> bool {
-        self.ending().leave.is_some_and(|leave| leave.by_age)
+        self.deletion_cause().leave.is_some_and(|leave| leave.by_age)
     }
 
     /// Decodes only the fields of the decision's cause that mark an expiry or erasure.
-    fn ending(&self) -> stored::CauseExpiry {
+    fn deletion_cause(&self) -> stored::CauseExpiry {
         let decision = stored::DecisionExpiry::decode(self.bytes.as_ref());
         decision.ok().and_then(|d| d.cause).unwrap_or_default()
     }
 }
 
-pub(super) fn notes_of(shard: u16) -> [u8; 3] {
+pub(super) fn note_prefix(shard: u16) -> [u8; 3] {
     let [high, low] = shard.to_be_bytes();
-    [high, low, EXPIRED]
+    [high, low, EXPIRY_NOTE_TAG]
 }
 
 impl Store {
@@ -58,7 +58,7 @@ impl Store {
         let mut expiries = BTreeMap::new();
         let mut erasures = BTreeMap::new();
         for record in records {
-            let cause = record.ending();
+            let cause = record.deletion_cause();
             if let Some(leave) = cause.leave.filter(|leave| leave.expires || leave.by_age) {
                 expiries.insert(leave.by_age, record.index);
             }
@@ -68,7 +68,7 @@ impl Store {
         }
 
         for (by_age, index) in expiries {
-            let mut note = [notes_of(shard).as_slice(), &customer.to_be_bytes()].concat();
+            let mut note = [note_prefix(shard).as_slice(), &customer.to_be_bytes()].concat();
             note.extend(by_age.then_some(1_u8));
             batch.insert(&self.marks, note, index.to_be_bytes());
         }
@@ -79,12 +79,12 @@ impl Store {
 
     /// Deletes the history that is noted as expired, atomically per customer. This needs no sync,
     /// because a note that survives a crash is processed again.
-    pub(crate) fn delete_expired(&self, shard: u16) -> Result<(), Damaged> {
+    pub(crate) fn delete_expired(&self, shard: u16) -> Result<(), HistoryError> {
         let writer = self.writer(shard);
         let _writer = writer.lock();
         let counts = self.mark(shard)?.map_or(0, |mark| mark.up_to);
         self.each_value(
-            || self.marks.prefix(notes_of(shard)),
+            || self.marks.prefix(note_prefix(shard)),
             |note, index| {
                 if be64(index) > counts {
                     return Ok(());
@@ -99,7 +99,7 @@ impl Store {
                     self.delete_ended(&mut batch, shard, customer, index)?;
                 }
                 batch.remove(&self.marks, note);
-                self.faults.writing("deleting expired history", || batch.commit())
+                self.faults.run_write("deleting expired history", || batch.commit())
             },
         )
     }
@@ -112,19 +112,20 @@ impl Store {
         shard: u16,
         customer: u64,
         index: u64,
-    ) -> Result<(), Damaged> {
-        let records = self.records_beside(shard, customer, index)?;
+    ) -> Result<(), HistoryError> {
+        let records = self.records_stored_with(shard, customer, index)?;
         let Some(expiry) = records.iter().rfind(|r| r.index == index && r.expires_by_age()) else {
             return Ok(());
         };
-        let trim = Trim::of(expiry).map_err(|e| self.damaged(e.to_string()))?;
+        let trim =
+            HistoryTrim::from_expiry(expiry).map_err(|e| self.damage_error(e.to_string()))?;
         // Drop earlier expiry decisions entirely. Each holds a copy of the customer's record, and
         // only the latest copy is needed.
         self.rewrite_before(batch, shard, customer, index, |record| {
             if record.expires_by_age() {
                 Ok(None)
             } else {
-                trim.apply(record).map_err(|e| self.damaged(e.to_string()))
+                trim.apply(record).map_err(|e| self.damage_error(e.to_string()))
             }
         })?;
         self.delete_ended(batch, shard, customer, trim.before)
@@ -138,14 +139,14 @@ impl Store {
         shard: u16,
         customer: u64,
         index: u64,
-        remainder: impl Fn(Record) -> Result<Option<Record>, Damaged>,
-    ) -> Result<(), Damaged> {
+        remainder: impl Fn(Record) -> Result<Option<Record>, HistoryError>,
+    ) -> Result<(), HistoryError> {
         let before = record_key(shard, customer, 0)..record_key(shard, customer, index);
         self.each_value(
             || self.records.range(before),
             |key, value| {
                 let mut records = Vec::new();
-                for record in unpack(value).map_err(|why| self.damaged(why))? {
+                for record in unpack(value).map_err(|why| self.damage_error(why))? {
                     records.extend(if record.index < index {
                         remainder(record)?
                     } else {
@@ -172,10 +173,12 @@ impl Store {
         shard: u16,
         customer: u64,
         before: u64,
-    ) -> Result<(), Damaged> {
+    ) -> Result<(), HistoryError> {
         let first = (customer, 0, 0);
         let last = (customer, u64::MAX, u32::MAX);
-        for (run, _) in self.ended(shard, first, last, usize::MAX, before.saturating_sub(1))? {
+        for (run, _) in
+            self.ended_executions(shard, first, last, usize::MAX, before.saturating_sub(1))?
+        {
             batch.remove(&self.ended, ended_key(shard, run));
         }
         Ok(())

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 
 /// The history cannot be read or written.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Damaged {
+pub struct HistoryError {
     dir: PathBuf,
     doing: String,
     why: String,
@@ -29,9 +29,9 @@ enum Kind {
     Full,
 }
 
-impl std::error::Error for Damaged {}
+impl std::error::Error for HistoryError {}
 
-impl fmt::Display for Damaged {
+impl fmt::Display for HistoryError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
@@ -39,14 +39,14 @@ impl fmt::Display for Damaged {
             self.dir.display(),
             self.doing,
             self.why,
-            self.todo()
+            self.advice()
         )
     }
 }
 
-impl Damaged {
+impl HistoryError {
     /// Advice for the operator.
-    pub fn todo(&self) -> String {
+    pub fn advice(&self) -> String {
         let advice = match self.kind {
             Kind::Damaged => {
                 return damage_advice(
@@ -70,24 +70,24 @@ impl Damaged {
     }
 
     /// Describes the operation and its error.
-    pub fn what(&self) -> String {
+    pub fn description(&self) -> String {
         format!("{}: {}", self.doing, self.why)
     }
 }
 
 /// Wraps a store's calls to fjall, and records the errors that make the store unusable.
-pub(super) struct Faults {
+pub(super) struct FaultTracker {
     /// `None` in simulations, which have no files.
     dir: Option<PathBuf>,
     failed: watch::Sender<Option<Failure>>,
-    corrupt: Mutex<Option<Damaged>>,
+    corrupt: Mutex<Option<HistoryError>>,
     /// The first damage found in a table. Unlike `corrupt`, it does not stop writes.
     damage: OnceLock<String>,
 }
 
-impl Faults {
-    pub(super) fn new(dir: Option<&Path>) -> Faults {
-        Faults {
+impl FaultTracker {
+    pub(super) fn new(dir: Option<&Path>) -> FaultTracker {
+        FaultTracker {
             dir: dir.map(Path::to_owned),
             failed: watch::channel(None).0,
             corrupt: Mutex::default(),
@@ -95,20 +95,20 @@ impl Faults {
         }
     }
 
-    pub(super) fn failed(&self) -> watch::Receiver<Option<Failure>> {
+    pub(super) fn watch_failure(&self) -> watch::Receiver<Option<Failure>> {
         self.failed.subscribe()
     }
 
     pub(super) fn mark_corrupt(&self, why: String) {
-        let damaged = self.damaged("comparing it with the log and checkpoints", why);
+        let damaged = self.damage_error("comparing it with the log and checkpoints", why);
         self.corrupt.lock().get_or_insert(damaged);
     }
 
-    pub(super) fn sound(&self) -> Result<(), Damaged> {
+    pub(super) fn ensure_not_corrupt(&self) -> Result<(), HistoryError> {
         self.corrupt.lock().clone().map_or(Ok(()), Err)
     }
 
-    pub(super) fn found_damage(&self, what: String) {
+    pub(super) fn record_damage(&self, what: String) {
         self.damage.get_or_init(|| what);
     }
 
@@ -116,8 +116,8 @@ impl Faults {
         self.damage.get().map(String::as_str)
     }
 
-    pub(super) fn damaged(&self, doing: &str, why: String) -> Damaged {
-        Damaged {
+    pub(super) fn damage_error(&self, doing: &str, why: String) -> HistoryError {
+        HistoryError {
             dir: self.dir.clone().unwrap_or_else(|| PathBuf::from("memory")),
             doing: doing.to_owned(),
             why,
@@ -126,17 +126,18 @@ impl Faults {
     }
 
     /// Runs a read, and converts fjall's errors and panics.
-    pub(super) fn reading<T>(
+    pub(super) fn run_read<T>(
         &self,
         doing: &str,
         call: impl FnOnce() -> fjall::Result<T>,
-    ) -> Result<T, Damaged> {
+    ) -> Result<T, HistoryError> {
         match catch_unwind(AssertUnwindSafe(call)) {
             Ok(Ok(value)) => Ok(value),
             Ok(Err(error)) => {
-                let damaged = Damaged { kind: kind(&error), ..self.damaged(doing, text(&error)) };
+                let damaged =
+                    HistoryError { kind: kind(&error), ..self.damage_error(doing, text(&error)) };
                 if is_table_damage(&error) {
-                    self.found_damage(damaged.what());
+                    self.record_damage(damaged.description());
                 }
                 Err(damaged)
             }
@@ -146,33 +147,33 @@ impl Faults {
                     .split_whitespace()
                     .collect::<Vec<_>>()
                     .join(" ");
-                Err(self.damaged(doing, why))
+                Err(self.damage_error(doing, why))
             }
         }
     }
 
     /// Runs a write. A failure leaves the files in an unknown state, so all later writes are
     /// refused.
-    pub(super) fn writing<T>(
+    pub(super) fn run_write<T>(
         &self,
         doing: &str,
         call: impl FnOnce() -> fjall::Result<T>,
-    ) -> Result<T, Damaged> {
+    ) -> Result<T, HistoryError> {
         if let Some(failure) = &*self.failed.borrow() {
-            return Err(self.damaged(doing, failure.what.clone()));
+            return Err(self.damage_error(doing, failure.what.clone()));
         }
-        self.reading(doing, call).map_err(|mut damaged| {
+        self.run_read(doing, call).map_err(|mut damaged| {
             if damaged.kind == Kind::Damaged {
                 // fjall reports only that an earlier background write failed, and not why.
                 damaged.kind = match self.dir.as_deref().and_then(crate::disk::free_bytes) {
-                    Some(free) if free < NEARLY_FULL => Kind::Full,
+                    Some(free) if free < NEARLY_FULL_BYTES => Kind::Full,
                     _ => Kind::Refused,
                 };
             }
             let failure = Failure {
                 what: format!("writing history ({doing}): {}", damaged.why),
                 where_: damaged.dir.display().to_string(),
-                todo: damaged.todo(),
+                todo: damaged.advice(),
                 is_damage: damaged.is_damage(),
             };
             tracing::error!(%failure, "cannot write the history; this node is stopping");
@@ -184,7 +185,7 @@ impl Faults {
 
 /// With less free space than this, which is less than one table, an unexplained failure is
 /// attributed to a full disk.
-const NEARLY_FULL: u64 = 1 << 20;
+const NEARLY_FULL_BYTES: u64 = 1 << 20;
 
 /// An error's message, taken from the underlying I/O error if there is one.
 fn text(error: &fjall::Error) -> String {
@@ -226,60 +227,60 @@ fn kind(error: &fjall::Error) -> Kind {
     }
 }
 
-/// The file that lists the keyspaces, one per line after [`LIST_HEAD`]. fjall would silently forget
-/// a keyspace whose files are lost.
-const LIST: &str = "keyspaces.list";
-const LIST_HEAD: &str = "sojourn keyspaces 1";
+/// The file that lists the keyspaces, one per line after [`KEYSPACE_LIST_HEADER`]. fjall would
+/// silently forget a keyspace whose files are lost.
+const KEYSPACE_LIST_FILE: &str = "keyspaces.list";
+const KEYSPACE_LIST_HEADER: &str = "sojourn keyspaces 1";
 
 /// The keyspaces that must exist; empty if the store has no list yet.
-pub(super) fn listed(dir: &Path) -> Result<BTreeSet<String>, Damaged> {
-    let faults = Faults::new(Some(dir));
+pub(super) fn read_keyspace_list(dir: &Path) -> Result<BTreeSet<String>, HistoryError> {
+    let faults = FaultTracker::new(Some(dir));
     let doing = "reading the list of its keyspaces";
-    let path = dir.join(LIST);
+    let path = dir.join(KEYSPACE_LIST_FILE);
     let bytes = match std::fs::read(&path) {
         Ok(bytes) => bytes,
         Err(e) if e.kind() == std::io::ErrorKind::NotFound => return Ok(BTreeSet::new()),
-        Err(e) => return Err(faults.damaged(doing, e.to_string())),
+        Err(e) => return Err(faults.damage_error(doing, e.to_string())),
     };
     let text = String::from_utf8_lossy(&bytes);
     let mut lines = text.lines();
-    if lines.next() != Some(LIST_HEAD) {
-        let why = format!("{} does not start with {LIST_HEAD:?}", path.display());
-        return Err(faults.damaged(doing, why));
+    if lines.next() != Some(KEYSPACE_LIST_HEADER) {
+        let why = format!("{} does not start with {KEYSPACE_LIST_HEADER:?}", path.display());
+        return Err(faults.damage_error(doing, why));
     }
     Ok(lines.map(str::to_owned).collect())
 }
 
-impl Faults {
+impl FaultTracker {
     /// Makes a list of keyspaces durable.
-    pub(super) fn list(&self, names: &BTreeSet<String>) -> Result<(), Damaged> {
+    pub(super) fn write_keyspace_list(&self, names: &BTreeSet<String>) -> Result<(), HistoryError> {
         let Some(dir) = &self.dir else {
             return Ok(());
         };
-        self.writing("writing the list of its keyspaces", || {
-            let part = dir.join(format!("{LIST}.part"));
+        self.run_write("writing the list of its keyspaces", || {
+            let part = dir.join(format!("{KEYSPACE_LIST_FILE}.part"));
             let mut file = File::create(&part)?;
-            writeln!(file, "{LIST_HEAD}")?;
+            writeln!(file, "{KEYSPACE_LIST_HEADER}")?;
             for name in names {
                 writeln!(file, "{name}")?;
             }
             file.sync_all()?;
-            std::fs::rename(&part, dir.join(LIST))?;
+            std::fs::rename(&part, dir.join(KEYSPACE_LIST_FILE))?;
             File::open(dir)?.sync_all()?;
             Ok(())
         })
     }
 
     /// Checks that every keyspace in `names` exists.
-    pub(super) fn complete<'a>(
+    pub(super) fn check_keyspaces_exist<'a>(
         &self,
         names: &BTreeSet<String>,
         found: impl Iterator<Item = &'a str>,
-    ) -> Result<(), Damaged> {
+    ) -> Result<(), HistoryError> {
         let found: BTreeSet<&str> = found.collect();
         match names.iter().find(|name| !found.contains(name.as_str())) {
             Some(lost) => {
-                Err(self.damaged("looking for its keyspaces", format!("{lost:?} is missing")))
+                Err(self.damage_error("looking for its keyspaces", format!("{lost:?} is missing")))
             }
             None => Ok(()),
         }
@@ -287,40 +288,42 @@ impl Faults {
 }
 
 /// The marker file of a directory that is still being created.
-const UNFINISHED: &str = "unfinished";
+const UNFINISHED_MARKER_FILE: &str = "unfinished";
 
 /// Checks the files or creates the directory, and then runs `open`. If an earlier creation was
 /// interrupted, for example by a full disk, the directory is deleted and created again: it holds no
 /// data, but would look damaged.
-pub(super) fn opening<T>(
+pub(super) fn open_checked<T>(
     dir: &Path,
-    open: impl FnOnce() -> Result<T, Damaged>,
-) -> Result<T, Damaged> {
-    let marker = dir.join(UNFINISHED);
-    let faults = Faults::new(Some(dir));
-    if marker.exists() && !dir.join(LIST).exists() {
-        faults.writing("creating it", || Ok(std::fs::remove_dir_all(dir)?))?;
+    open: impl FnOnce() -> Result<T, HistoryError>,
+) -> Result<T, HistoryError> {
+    let marker = dir.join(UNFINISHED_MARKER_FILE);
+    let faults = FaultTracker::new(Some(dir));
+    if marker.exists() && !dir.join(KEYSPACE_LIST_FILE).exists() {
+        faults.run_write("creating it", || Ok(std::fs::remove_dir_all(dir)?))?;
     }
     precheck(dir)?;
     if !dir.exists() {
-        faults.writing("creating it", || {
+        faults.run_write("creating it", || {
             Ok(std::fs::create_dir_all(dir).and_then(|()| std::fs::write(&marker, ""))?)
         })?;
     }
     let opened = open()?;
     if marker.exists() {
-        faults.writing("creating it", || Ok(std::fs::remove_file(&marker)?))?;
+        faults.run_write("creating it", || Ok(std::fs::remove_file(&marker)?))?;
     }
     Ok(opened)
 }
 
 /// Checks the files before fjall opens them, because it treats a missing journal as empty and
 /// deletes unknown tables.
-fn precheck(dir: &Path) -> Result<(), Damaged> {
-    let faults = Faults::new(Some(dir));
+fn precheck(dir: &Path) -> Result<(), HistoryError> {
+    let faults = FaultTracker::new(Some(dir));
     let doing = "inspecting its files";
-    let refused =
-        |e: std::io::Error| Damaged { kind: Kind::Refused, ..faults.damaged(doing, e.to_string()) };
+    let refused = |e: std::io::Error| HistoryError {
+        kind: Kind::Refused,
+        ..faults.damage_error(doing, e.to_string())
+    };
     if !dir.exists() {
         return Ok(());
     }
@@ -340,7 +343,7 @@ fn precheck(dir: &Path) -> Result<(), Damaged> {
     }
 
     let keyspaces = dir.join("keyspaces");
-    listed(dir)?;
+    read_keyspace_list(dir)?;
     if journals == 0 || !dir.join("version").exists() || !keyspaces.exists() {
         let missing = if journals == 0 {
             "its journal"
@@ -349,24 +352,24 @@ fn precheck(dir: &Path) -> Result<(), Damaged> {
         } else {
             "the keyspaces directory"
         };
-        return Err(faults.damaged(doing, format!("{missing} is missing")));
+        return Err(faults.damage_error(doing, format!("{missing} is missing")));
     }
     let meta = keyspaces.join("0").join("current");
     if !meta.exists() {
-        return Err(faults.damaged(doing, format!("{} is missing", meta.display())));
+        return Err(faults.damage_error(doing, format!("{} is missing", meta.display())));
     }
 
     for entry in std::fs::read_dir(&keyspaces).map_err(refused)? {
         let path = entry.map_err(refused)?.path();
         let number = path.file_name().and_then(|n| n.to_str());
         if path.is_dir() && number.and_then(|n| n.parse::<u64>().ok()).is_none() {
-            return Err(faults.damaged(doing, format!("{} is not a keyspace", path.display())));
+            return Err(faults.damage_error(doing, format!("{} is not a keyspace", path.display())));
         }
         let tables =
             std::fs::read_dir(path.join("tables")).is_ok_and(|mut tables| tables.next().is_some());
         if tables && !path.join("current").exists() {
             let why = format!("{} is missing", path.join("current").display());
-            return Err(faults.damaged(doing, why));
+            return Err(faults.damage_error(doing, why));
         }
     }
     Ok(())

@@ -5,10 +5,10 @@
 //! shard u16 | customer hash u64 -> the packed customers with that hash. `unmatched` holds signals
 //! that matched no transition: shard u16 | log index u64 | place in the entry u32 (of the first
 //! signal) -> the newest signal's time (i64) followed by `stored::UnmatchedSignals` in log order.
-//! These are dropped after [`crate::limits::UNMATCHED_DAYS`].
+//! These are dropped after [`crate::limits::UNMATCHED_RETENTION_DAYS`].
 
 use super::engine;
-use super::fault::Damaged;
+use super::fault::HistoryError;
 use super::store::{Store, be32, be64};
 use super::waiting::{Batch, RecordPosition, RunKey};
 use bytes::{Buf, BufMut, Bytes};
@@ -21,15 +21,15 @@ use sojourn_proto::stored;
 pub(super) const FORMAT: u8 = 1;
 
 /// The number of unmatched signals per stored value.
-const UNMATCHED_TOGETHER: usize = 512;
+const UNMATCHED_SIGNALS_PER_VALUE: usize = 512;
 
 /// How many expired values of `unmatched` one checkpoint drops at most.
-const EXPIRE: usize = 64;
+const MAX_EXPIRED_VALUES_PER_CHECKPOINT: usize = 64;
 
 impl Store {
     /// Adds a checkpoint's index entries to its batch. `at` is the shard's latest time. Unmatched
     /// signals up to the log index `has` are already stored.
-    pub(super) fn index(
+    pub(super) fn add_index_entries(
         &self,
         batch: &mut engine::Batch,
         shard: u16,
@@ -57,39 +57,39 @@ impl Store {
             .peekable();
         while let Some(&(first, _)) = rows.peek() {
             let key = unmatched_key(shard, first);
-            let some = rows.by_ref().take(UNMATCHED_TOGETHER);
+            let some = rows.by_ref().take(UNMATCHED_SIGNALS_PER_VALUE);
             let value = join_unmatched(at, some.map(|(_, row)| row).collect());
             batch.insert(&self.unmatched, key, value);
         }
     }
 
     /// Lists executions in a range of keys that ended at or before log index `last`, up to a limit.
-    pub fn ended(
+    pub fn ended_executions(
         &self,
         shard: u16,
         from: RunKey,
         to: RunKey,
         at_most: usize,
         last: u64,
-    ) -> Result<Vec<(RunKey, stored::EndedExecution)>, Damaged> {
-        self.ended_where(shard, (from, to), at_most, |_, index| index <= last)
+    ) -> Result<Vec<(RunKey, stored::EndedExecution)>, HistoryError> {
+        self.ended_executions_where(shard, (from, to), at_most, |_, index| index <= last)
     }
 
-    /// Like [`Store::ended`], for the executions whose customer hash and log index `is_wanted`
-    /// accepts.
-    pub fn ended_where(
+    /// Like [`Store::ended_executions`], for the executions whose customer hash and log index
+    /// `is_wanted` accepts.
+    pub fn ended_executions_where(
         &self,
         shard: u16,
         (from, to): (RunKey, RunKey),
         at_most: usize,
         is_wanted: impl Fn(u64, u64) -> bool,
-    ) -> Result<Vec<(RunKey, stored::EndedExecution)>, Damaged> {
+    ) -> Result<Vec<(RunKey, stored::EndedExecution)>, HistoryError> {
         let mut all = Vec::new();
         let range = ended_key(shard, from)..=ended_key(shard, to);
         let mut values =
-            self.faults.reading("reading executions", || Ok(self.ended.range(range)))?;
+            self.faults.run_read("reading executions", || Ok(self.ended.range(range)))?;
         while all.len() < at_most {
-            let next = self.faults.reading("reading executions", || values.next().transpose())?;
+            let next = self.faults.run_read("reading executions", || values.next().transpose())?;
             let Some((key, value)) = next else { break };
             let ended: stored::EndedExecution = self.decode(&value, 0)?;
             let run = self.run_of(&key)?;
@@ -101,43 +101,43 @@ impl Store {
     }
 
     /// The packed customers of a hash, as of their eviction.
-    pub fn evicted(&self, shard: u16, customer: u64) -> Result<Option<Bytes>, Damaged> {
+    pub fn evicted_bucket(&self, shard: u16, customer: u64) -> Result<Option<Bytes>, HistoryError> {
         let found = self
             .faults
-            .reading("reading customers", || self.evicted.get(evicted_key(shard, customer)))?;
+            .run_read("reading customers", || self.evicted.get(evicted_key(shard, customer)))?;
         Ok(found.map(|value| Bytes::copy_from_slice(&value)))
     }
 
     /// Lists evicted customers from the hash `from` on, up to a limit.
-    pub fn evicted_from(
+    pub fn evicted_buckets_from(
         &self,
         shard: u16,
         from: u64,
         at_most: usize,
-    ) -> Result<Vec<(u64, Bytes)>, Damaged> {
+    ) -> Result<Vec<(u64, Bytes)>, HistoryError> {
         let range = evicted_key(shard, from)..=evicted_key(shard, u64::MAX);
         let rows: Vec<_> = self
             .faults
-            .reading("reading customers", || self.evicted.range(range).take(at_most).collect())?;
+            .run_read("reading customers", || self.evicted.range(range).take(at_most).collect())?;
         rows.iter()
             .map(|(key, packed)| Ok((self.customer_of(key)?, Bytes::copy_from_slice(packed))))
             .collect()
     }
 
     /// Visits the unmatched signals before a log position, newest first, until `f` returns false.
-    pub fn unmatched(
+    pub fn visit_unmatched(
         &self,
         shard: u16,
         before: (u64, u32),
         mut f: impl FnMut(stored::UnmatchedSignal) -> bool,
-    ) -> Result<(), Damaged> {
+    ) -> Result<(), HistoryError> {
         let low = unmatched_key(shard, (0, 0));
         let high = unmatched_key(shard, before);
         let mut values = self
             .faults
-            .reading("reading unmatched signals", || Ok(self.unmatched.range(low..=high).rev()))?;
+            .run_read("reading unmatched signals", || Ok(self.unmatched.range(low..=high).rev()))?;
         let mut next =
-            || self.faults.reading("reading unmatched signals", || values.next().transpose());
+            || self.faults.run_read("reading unmatched signals", || values.next().transpose());
         while let Some((_, value)) = next()? {
             let all: stored::UnmatchedSignals = self.decode(&value, size_of::<i64>())?;
             for signal in all.signals.into_iter().rev() {
@@ -150,16 +150,16 @@ impl Store {
     }
 
     /// Deletes the unmatched signals that have passed their retention.
-    pub(super) fn expire_unmatched(&self, shard: u16, now: Time) -> Result<(), Damaged> {
-        let kept = Span::from_seconds(i64::from(crate::limits::UNMATCHED_DAYS) * 86_400);
+    pub(super) fn expire_unmatched(&self, shard: u16, now: Time) -> Result<(), HistoryError> {
+        let kept = Span::from_seconds(i64::from(crate::limits::UNMATCHED_RETENTION_DAYS) * 86_400);
         let oldest = now.0.saturating_sub(kept.0);
         let mut expired = Vec::new();
-        let mut values = self.faults.reading("reading unmatched signals", || {
+        let mut values = self.faults.run_read("reading unmatched signals", || {
             Ok(self.unmatched.prefix(shard.to_be_bytes()))
         })?;
-        while expired.len() < EXPIRE {
+        while expired.len() < MAX_EXPIRED_VALUES_PER_CHECKPOINT {
             let next =
-                self.faults.reading("reading unmatched signals", || values.next().transpose())?;
+                self.faults.run_read("reading unmatched signals", || values.next().transpose())?;
             let Some((key, value)) = next else { break };
             let at = value.get(1..9).map_or(0, |at| be64(at) as i64);
             if at >= oldest {
@@ -174,11 +174,11 @@ impl Store {
         for key in expired {
             batch.remove(&self.unmatched, key);
         }
-        self.faults.writing("dropping unmatched signals", || batch.commit())
+        self.faults.run_write("dropping unmatched signals", || batch.commit())
     }
 
     /// Reads every index in full, to detect damage.
-    pub(super) fn check_indexes(&self) -> Result<(), Damaged> {
+    pub(super) fn check_indexes(&self) -> Result<(), HistoryError> {
         self.each_value(
             || self.ended.iter(),
             |_, value| self.decode::<stored::EndedExecution>(value, 0).map(|_| ()),
@@ -195,16 +195,16 @@ impl Store {
         )
     }
 
-    pub(super) fn customer_of(&self, key: &[u8]) -> Result<u64, Damaged> {
+    pub(super) fn customer_of(&self, key: &[u8]) -> Result<u64, HistoryError> {
         key.get(2..10)
             .map(be64)
-            .ok_or_else(|| self.damaged(format!("a key of {} bytes", key.len())))
+            .ok_or_else(|| self.damage_error(format!("a key of {} bytes", key.len())))
     }
 
-    pub(super) fn run_of(&self, key: &[u8]) -> Result<RunKey, Damaged> {
+    pub(super) fn run_of(&self, key: &[u8]) -> Result<RunKey, HistoryError> {
         match (key.get(2..10), key.get(10..18), key.get(18..22)) {
             (Some(customer), Some(slot), Some(run)) => Ok((be64(customer), be64(slot), be32(run))),
-            _ => Err(self.damaged(format!("a key of {} bytes", key.len()))),
+            _ => Err(self.damage_error(format!("a key of {} bytes", key.len()))),
         }
     }
 
@@ -213,11 +213,11 @@ impl Store {
         &self,
         value: &[u8],
         skip: usize,
-    ) -> Result<M, Damaged> {
+    ) -> Result<M, HistoryError> {
         match value.split_first() {
             Some((&FORMAT, rest)) => M::decode(rest.get(skip..).unwrap_or_default())
-                .map_err(|e| self.damaged(e.to_string())),
-            found => Err(self.damaged(format!(
+                .map_err(|e| self.damage_error(e.to_string())),
+            found => Err(self.damage_error(format!(
                 "found format {:?}, this version reads {FORMAT}",
                 found.map(|(format, _)| format)
             ))),
@@ -244,13 +244,14 @@ pub(super) fn join_unmatched(at: i64, signals: Vec<impl Buf>) -> Vec<u8> {
 /// Splits a value into its time and its encoded signals.
 pub(super) fn split_unmatched(value: &[u8]) -> Result<(i64, Vec<Bytes>), String> {
     #[derive(Clone, PartialEq, Message)]
-    struct Encoded {
+    struct EncodedSignals {
         #[prost(bytes = "bytes", repeated, tag = "1")]
         signals: Vec<Bytes>,
     }
     match (value.first(), value.get(1..9), value.get(9..)) {
         (Some(&FORMAT), Some(at), Some(rest)) => {
-            let all = Encoded::decode(Bytes::copy_from_slice(rest)).map_err(|e| e.to_string())?;
+            let all =
+                EncodedSignals::decode(Bytes::copy_from_slice(rest)).map_err(|e| e.to_string())?;
             Ok((be64(at).cast_signed(), all.signals))
         }
         (format, ..) => Err(format!(
@@ -261,7 +262,7 @@ pub(super) fn split_unmatched(value: &[u8]) -> Result<(i64, Vec<Bytes>), String>
 }
 
 /// The log position of an encoded unmatched signal.
-pub(super) fn place_of(signal: &Bytes) -> Result<RecordPosition, String> {
+pub(super) fn log_position_of(signal: &Bytes) -> Result<RecordPosition, String> {
     let signal = stored::UnmatchedSignal::decode(signal.clone())
         .map_err(|e| format!("an unmatched signal cannot be decoded: {e}"))?;
     Ok((signal.index, signal.sub))

@@ -8,7 +8,7 @@
 //! receipts under that lock before committing them, and lookups use it only once it is complete.
 
 use super::engine::Space;
-use super::fault::Damaged;
+use super::fault::HistoryError;
 use super::receipts::receipt_key;
 use super::store::Store;
 use crate::hashing::HashMap;
@@ -18,17 +18,17 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 
 /// A shard gets a filter after this many lookups between two checkpoints, and keeps it while it has
 /// a tenth as many.
-const BUSY_LOOKUPS: usize = 1_000;
+const MIN_LOOKUPS_FOR_FILTER: usize = 1_000;
 /// The number of receipts that a checkpoint scans into the filter per keyspace lookup, so that
 /// building the filter costs about as much as the lookups did.
 const SCANNED_PER_PROBE: usize = 4;
 /// The most receipts that one checkpoint scans.
-const SCANNED_MAX: usize = 500_000;
+const MAX_RECEIPTS_PER_SCAN: usize = 500_000;
 /// A node with more receipts than this builds no filters. They take two bytes per receipt.
-const RECEIPTS_MAX: usize = 64 << 20;
+const MAX_FILTERED_RECEIPTS: usize = 64 << 20;
 /// A full filter has this many receipts per word, and lets about one new ID in 30 through to the
 /// index.
-const PER_WORD: usize = 8;
+const RECEIPTS_PER_WORD: usize = 8;
 
 /// A Bloom filter in which each hash sets four bits of one word.
 struct Bloom {
@@ -39,19 +39,19 @@ struct Bloom {
 impl Bloom {
     /// Creates a filter with room for twice `receipts`, to allow for growth.
     fn new(receipts: usize) -> Bloom {
-        let words = (2 * receipts.max(BUSY_LOOKUPS)).div_ceil(PER_WORD);
+        let words = (2 * receipts.max(MIN_LOOKUPS_FOR_FILTER)).div_ceil(RECEIPTS_PER_WORD);
         Bloom { words: (0..words).map(|_| AtomicU64::new(0)).collect(), added: AtomicUsize::new(0) }
     }
 
     fn capacity(&self) -> usize {
-        self.words.len() * PER_WORD
+        self.words.len() * RECEIPTS_PER_WORD
     }
 
     fn is_full(&self) -> bool {
         self.added.load(Relaxed) > self.capacity()
     }
 
-    fn place(&self, hash: u128) -> (&AtomicU64, u64) {
+    fn word_and_mask(&self, hash: u128) -> (&AtomicU64, u64) {
         let word = hash as u64 % self.words.len() as u64;
         let bit = |shift: u32| 1u64 << ((hash >> shift) as u32 % 64);
         let bits = bit(64) | bit(70) | bit(76) | bit(82);
@@ -61,13 +61,13 @@ impl Bloom {
     // Adds a receipt's hash. Relaxed ordering is enough, because the receipt stays in the shard's
     // buffer, which is read under a lock, until after this call.
     fn add(&self, hash: u128) {
-        let (word, bits) = self.place(hash);
+        let (word, bits) = self.word_and_mask(hash);
         word.fetch_or(bits, Relaxed);
         self.added.fetch_add(1, Relaxed);
     }
 
     fn may_have(&self, hash: u128) -> bool {
-        let (word, bits) = self.place(hash);
+        let (word, bits) = self.word_and_mask(hash);
         word.load(Relaxed) & bits == bits
     }
 }
@@ -145,15 +145,16 @@ impl Store {
         shard: u16,
         lookups: usize,
         current: Option<Filter>,
-    ) -> Result<Option<Filter>, Damaged> {
+    ) -> Result<Option<Filter>, HistoryError> {
         let mut filter = match current {
-            _ if lookups < BUSY_LOOKUPS / 10 => return Ok(None),
+            _ if lookups < MIN_LOOKUPS_FOR_FILTER / 10 => return Ok(None),
             Some(filter) if !filter.bloom.is_full() => filter,
-            None if lookups < BUSY_LOOKUPS => return Ok(None),
+            None if lookups < MIN_LOOKUPS_FOR_FILTER => return Ok(None),
             // A full filter is replaced, which also clears the bits of expired days.
             full => {
-                let all: usize = self.days().iter().map(|(_, day)| day.rows()).sum();
-                if all > RECEIPTS_MAX {
+                let all: usize =
+                    self.day_keyspaces().iter().map(|(_, day)| day.approximate_row_count()).sum();
+                if all > MAX_FILTERED_RECEIPTS {
                     return Ok(None);
                 }
                 // A filter that filled up during its initial scan was too small for this shard, so
@@ -166,10 +167,11 @@ impl Store {
         };
 
         if let Some(from) = filter.unscanned {
-            let days = Vec::from(self.days());
-            let budget = SCANNED_MAX.min(lookups.saturating_mul(days.len() * SCANNED_PER_PROBE));
+            let days = Vec::from(self.day_keyspaces());
+            let budget =
+                MAX_RECEIPTS_PER_SCAN.min(lookups.saturating_mul(days.len() * SCANNED_PER_PROBE));
             let scan = || scan(&days, shard, from, budget, &filter.bloom);
-            filter.unscanned = self.faults.reading("reading receipts", scan)?;
+            filter.unscanned = self.faults.run_read("reading receipts", scan)?;
         }
         Ok(Some(filter))
     }

@@ -1,9 +1,9 @@
 //! The receipt index, which maps a signal's ID to its record. Each day has its own keyspace, so
 //! expiry only has to drop a keyspace.
 
-use super::Keep;
+use super::RetentionLimits;
 use super::engine::Space;
-use super::fault::Damaged;
+use super::fault::HistoryError;
 use super::store::{DAY_PREFIX, Store, be32, be64, options};
 use super::waiting::{Receipts, RecordPosition};
 use sojourn_cluster::blocking::in_place;
@@ -17,11 +17,11 @@ impl Store {
         shard: u16,
         day: u32,
         receipts: &Receipts,
-    ) -> Result<(), Damaged> {
+    ) -> Result<(), HistoryError> {
         if receipts.is_empty() {
             return Ok(());
         }
-        let keyspace = self.day(day)?;
+        let keyspace = self.day_keyspace(day)?;
         self.receipt_filters.add(shard, receipts.keys().copied());
         let mut sorted: Vec<_> = receipts.iter().collect();
         sorted.sort_unstable();
@@ -34,12 +34,12 @@ impl Store {
             value[8..].copy_from_slice(&sub.to_be_bytes());
             batch.insert(&keyspace, receipt_key(shard, *hash), value);
         }
-        self.faults.writing("writing receipts", || batch.commit())
+        self.faults.run_write("writing receipts", || batch.commit())
     }
 
     /// Returns a day's keyspace. Creating one takes about a dozen syncs, during which lookups
     /// continue.
-    pub(super) fn day(&self, day: u32) -> Result<Space, Damaged> {
+    pub(super) fn day_keyspace(&self, day: u32) -> Result<Space, HistoryError> {
         if let Some(keyspace) = self.existing_day(day) {
             return Ok(keyspace);
         }
@@ -51,10 +51,11 @@ impl Store {
         }
 
         let name = day_name(day);
-        let keyspace =
-            self.faults.writing("starting a day of receipts", || self.db.space(&name, options))?;
+        let keyspace = self
+            .faults
+            .run_write("starting a day of receipts", || self.db.open_keyspace(&name, options))?;
         names.insert(name);
-        self.faults.list(&names)?;
+        self.faults.write_keyspace_list(&names)?;
 
         self.days.lock().insert(day, keyspace.clone());
         Ok(keyspace)
@@ -66,7 +67,7 @@ impl Store {
 
     /// Deletes the receipts from before the deduplication window, and the oldest days while the
     /// index is too large. Also deletes the shard's expired history and unmatched signals.
-    pub fn expire(&self, shard: u16, now: Time, keep: Keep) -> Result<(), Damaged> {
+    pub fn expire(&self, shard: u16, now: Time, keep: RetentionLimits) -> Result<(), HistoryError> {
         self.expire_receipts(*keep.days(now).start())?;
 
         let bytes = self.measure_receipts();
@@ -100,18 +101,18 @@ impl Store {
     }
 
     pub(super) fn measure_receipts(&self) -> u64 {
-        let bytes = self.days().iter().map(|(_, day)| day.disk_bytes()).sum();
+        let bytes = self.day_keyspaces().iter().map(|(_, day)| day.disk_bytes()).sum();
         self.receipt_bytes.store(bytes, Ordering::Relaxed);
         bytes
     }
 
     /// How many times the deduplication window was shortened by a day to save space.
-    pub fn shortened(&self) -> u64 {
+    pub fn dedup_window_reductions(&self) -> u64 {
         self.shortened.load(Ordering::Relaxed)
     }
 
     /// Drops the days before `first_kept`.
-    pub(super) fn expire_receipts(&self, first_kept: u32) -> Result<(), Damaged> {
+    pub(super) fn expire_receipts(&self, first_kept: u32) -> Result<(), HistoryError> {
         // Most checkpoints have nothing to drop, and need not wait for a day that is being created.
         if self.days.lock().range(..first_kept).next().is_none() {
             return Ok(());
@@ -130,16 +131,16 @@ impl Store {
         for day in dropped.keys() {
             names.remove(&day_name(*day));
         }
-        self.faults.list(&names)?;
+        self.faults.write_keyspace_list(&names)?;
 
         for (_, old) in dropped {
-            self.faults.writing("dropping a day of receipts", || self.db.drop_space(old))?;
+            self.faults.run_write("dropping a day of receipts", || self.db.drop_space(old))?;
         }
         Ok(())
     }
 
     /// Finds the position of a signal's record, searching the newest day first.
-    pub fn receipt(&self, shard: u16, hash: u128) -> Result<Option<RecordPosition>, Damaged> {
+    pub fn receipt(&self, shard: u16, hash: u128) -> Result<Option<RecordPosition>, HistoryError> {
         if self.receipt_filters.rules_out(shard, hash) {
             return Ok(None);
         }
@@ -156,11 +157,11 @@ impl Store {
         days: Vec<Space>,
         shard: u16,
         hash: u128,
-    ) -> Result<Option<RecordPosition>, Damaged> {
+    ) -> Result<Option<RecordPosition>, HistoryError> {
         for keyspace in days {
             let found = self
                 .faults
-                .reading("reading receipts", || keyspace.get(receipt_key(shard, hash)))?;
+                .run_read("reading receipts", || keyspace.get(receipt_key(shard, hash)))?;
             if let Some(value) = found
                 && let Ok(bytes) = <[u8; 12]>::try_from(value.as_ref())
             {
@@ -172,7 +173,7 @@ impl Store {
     }
 
     /// Each day's receipt keyspace, oldest first.
-    pub(super) fn days(&self) -> VecDeque<(u32, Space)> {
+    pub(super) fn day_keyspaces(&self) -> VecDeque<(u32, Space)> {
         let days = self.days.lock();
         days.iter().map(|(day, of)| (*day, of.clone())).collect()
     }

@@ -10,10 +10,12 @@
 
 use super::Record;
 use super::Store;
-use super::chunk::{self, Unpacking};
+use super::chunk::{self, PieceUnpacker};
 use super::engine::{Batch, Space};
-use super::fault::Damaged;
-use super::index::{FORMAT, ended_key, evicted_key, join_unmatched, place_of, unmatched_key};
+use super::fault::HistoryError;
+use super::index::{
+    FORMAT, ended_key, evicted_key, join_unmatched, log_position_of, unmatched_key,
+};
 use super::receipts::receipt_key;
 use super::store::be64;
 use super::waiting::RecordPosition;
@@ -28,12 +30,12 @@ use std::sync::Arc;
 
 /// The key `shard u16 | 1` in `marks` holds a `stored::HistoryAhead` while the shard has history
 /// from an unfinished transfer.
-const AHEAD: u8 = 1;
+const UNFINISHED_TRANSFER_TAG: u8 = 1;
 /// The key `shard u16 | 2` exists while the shard's history is being deleted.
-const FORGOTTEN: u8 = 2;
+const UNFINISHED_DELETION_TAG: u8 = 2;
 
 /// The number of keys deleted per batch.
-const TOGETHER: usize = 4_096;
+const DELETES_PER_BATCH: usize = 4_096;
 
 /// Validates the history that another node sends.
 pub trait HistoryCheck {
@@ -48,27 +50,27 @@ pub use HistoryCheck as Check;
 #[derive(Default)]
 pub(super) struct ShardWriter {
     /// Whether the other fields have been loaded from disk.
-    ready: bool,
+    is_loaded: bool,
     /// The last log index that an unfinished transfer may have written, or 0 if there is none.
-    ahead: u64,
-    taking: Option<IncomingHistory>,
+    unfinished_transfer_index: u64,
+    incoming: Option<IncomingHistory>,
 }
 
 impl ShardWriter {
-    pub(super) fn ahead(&self) -> u64 {
-        self.ahead
+    pub(super) fn unfinished_transfer_index(&self) -> u64 {
+        self.unfinished_transfer_index
     }
 
     /// Abandons the incoming transfer because a local checkpoint has been written. The sender must
     /// start again from the checkpoint's position.
     pub(super) fn interrupt(&mut self) {
-        self.taking = None;
+        self.incoming = None;
     }
 }
 
 /// An incoming transfer.
 struct IncomingHistory {
-    pieces: Unpacking,
+    pieces: PieceUnpacker,
     mark: Option<Bytes>,
 }
 
@@ -85,32 +87,39 @@ impl Store {
     }
 
     /// Prepares a shard's history for writing, and completes any interrupted deletion.
-    pub(super) fn ready(&self, shard: u16, writer: &mut ShardWriter) -> Result<(), Damaged> {
-        if writer.ready {
+    pub(super) fn prepare_for_writes(
+        &self,
+        shard: u16,
+        writer: &mut ShardWriter,
+    ) -> Result<(), HistoryError> {
+        if writer.is_loaded {
             return Ok(());
         }
-        let (ahead, forgotten) = self.faults.reading("reading marks", || {
-            Ok((self.marks.get(marker(shard, AHEAD))?, self.marks.get(marker(shard, FORGOTTEN))?))
+        let (ahead, forgotten) = self.faults.run_read("reading marks", || {
+            Ok((
+                self.marks.get(marker(shard, UNFINISHED_TRANSFER_TAG))?,
+                self.marks.get(marker(shard, UNFINISHED_DELETION_TAG))?,
+            ))
         })?;
         if forgotten.is_some() {
-            self.forget_rest(shard)?;
+            self.finish_shard_deletion(shard)?;
         } else if let Some(ahead) = ahead {
             let ahead = stored::HistoryAhead::decode(ahead.as_ref())
-                .map_err(|e| self.faults.damaged("reading marks", e.to_string()))?;
-            writer.ahead = ahead.up_to;
+                .map_err(|e| self.faults.damage_error("reading marks", e.to_string()))?;
+            writer.unfinished_transfer_index = ahead.up_to;
         }
-        writer.ready = true;
+        writer.is_loaded = true;
         Ok(())
     }
 
     /// The highest log index that a shard's history may contain, including an incoming transfer. A
     /// replica that has applied less may find records that are ahead of its state.
-    pub fn reach(&self, shard: u16) -> Result<u64, Damaged> {
+    pub fn highest_possible_index(&self, shard: u16) -> Result<u64, HistoryError> {
         let writer_lock = self.writer(shard);
         let mut writer = writer_lock.lock();
-        self.ready(shard, &mut writer)?;
+        self.prepare_for_writes(shard, &mut writer)?;
         let mark = self.mark(shard)?.map_or(0, |mark| mark.up_to);
-        Ok(mark.max(writer.ahead))
+        Ok(mark.max(writer.unfinished_transfer_index))
     }
 
     /// Stores one piece of a shard's history. Receipts from before `days` are dropped, and those
@@ -119,24 +128,24 @@ impl Store {
     /// # Errors
     /// If the piece is invalid, out of order, for another shard or cannot be written. The transfer
     /// then ends and is discarded.
-    pub fn take_piece(
+    pub fn receive_piece(
         &self,
         shard: u16,
         bytes: &[u8],
         days: RangeInclusive<u32>,
         check: &dyn HistoryCheck,
     ) -> Result<(), String> {
-        self.sound().map_err(|e| e.to_string())?;
+        self.ensure_not_corrupt().map_err(|e| e.to_string())?;
         let writer_lock = self.writer(shard);
         let mut writer = writer_lock.lock();
-        let taken = self.try_take(shard, &mut writer, bytes, &days, check);
+        let taken = self.try_receive_piece(shard, &mut writer, bytes, &days, check);
         if taken.is_err() {
-            writer.taking = None;
+            writer.incoming = None;
         }
         taken
     }
 
-    fn try_take(
+    fn try_receive_piece(
         &self,
         shard: u16,
         writer: &mut ShardWriter,
@@ -144,7 +153,7 @@ impl Store {
         days: &RangeInclusive<u32>,
         check: &dyn HistoryCheck,
     ) -> Result<(), String> {
-        let text = |e: Damaged| e.to_string();
+        let text = |e: HistoryError| e.to_string();
         let piece = chunk::decode(bytes)?;
         if piece.shard != u32::from(shard) {
             return Err(format!(
@@ -153,7 +162,7 @@ impl Store {
             ));
         }
 
-        self.ready(shard, writer).map_err(text)?;
+        self.prepare_for_writes(shard, writer).map_err(text)?;
         let has = self.mark(shard).map_err(text)?.map_or(0, |m| m.up_to);
         let begins = piece.number == 0;
         let mut taking = if begins {
@@ -163,9 +172,9 @@ impl Store {
                     piece.after
                 ));
             }
-            IncomingHistory { pieces: Unpacking::new(&piece), mark: None }
+            IncomingHistory { pieces: PieceUnpacker::new(&piece), mark: None }
         } else {
-            writer.taking.take().ok_or_else(|| {
+            writer.incoming.take().ok_or_else(|| {
                 format!(
                     "found piece {} of history, expected piece 0, because no transfer is in progress",
                     piece.number
@@ -180,7 +189,7 @@ impl Store {
         let mut unmatched = Vec::new();
         let mut audit = Vec::new();
         let mut receipts = Receipts::new();
-        for item in taking.pieces.take(piece)? {
+        for item in taking.pieces.add_piece(piece)? {
             if taking.mark.is_some() {
                 return Err("a history item follows the mark, which must come last".to_owned());
             }
@@ -217,7 +226,7 @@ impl Store {
                 }
                 Item::Unmatched(some) => {
                     for signal in &some.signals {
-                        inside(place_of(signal)?.0)?;
+                        inside(log_position_of(signal)?.0)?;
                     }
                     unmatched.push(some);
                 }
@@ -241,7 +250,7 @@ impl Store {
         }
 
         if begins {
-            self.begin_taking(shard, writer, has, up_to).map_err(text)?;
+            self.begin_transfer(shard, writer, has, up_to).map_err(text)?;
         }
         let mut batch = self.db.batch();
         for customer in &customers {
@@ -253,7 +262,7 @@ impl Store {
         self.add_audit(&mut batch, Some(shard), &audit);
         self.put_receipts(batch, shard, &receipts).map_err(text)?;
 
-        writer.taking = Some(taking);
+        writer.incoming = Some(taking);
         Ok(())
     }
 
@@ -269,7 +278,7 @@ impl Store {
             .signals
             .iter()
             .filter_map(|signal| {
-                let place = place_of(signal).ok()?;
+                let place = log_position_of(signal).ok()?;
                 (place.0 > after).then_some((place, signal))
             })
             .collect();
@@ -283,23 +292,23 @@ impl Store {
 
     /// Records on disk that a transfer up to `up_to` has begun. First deletes whatever an earlier,
     /// unfinished transfer wrote after the log index `has`.
-    fn begin_taking(
+    fn begin_transfer(
         &self,
         shard: u16,
         writer: &mut ShardWriter,
         has: u64,
         up_to: u64,
-    ) -> Result<(), Damaged> {
-        if writer.ahead > 0 {
-            self.clear_behind(shard, has)?;
+    ) -> Result<(), HistoryError> {
+        if writer.unfinished_transfer_index > 0 {
+            self.delete_after(shard, has)?;
         }
-        let up_to = writer.ahead.max(up_to);
+        let up_to = writer.unfinished_transfer_index.max(up_to);
         let ahead = stored::HistoryAhead { up_to };
         let mut batch = self.db.batch();
-        batch.insert(&self.marks, marker(shard, AHEAD), ahead.encode_to_vec());
+        batch.insert(&self.marks, marker(shard, UNFINISHED_TRANSFER_TAG), ahead.encode_to_vec());
         // The journal keeps writes in order, so this reaches the disk before any of the transfer.
-        self.faults.writing("writing marks", || batch.commit())?;
-        writer.ahead = up_to;
+        self.faults.run_write("writing marks", || batch.commit())?;
+        writer.unfinished_transfer_index = up_to;
         Ok(())
     }
 
@@ -340,9 +349,9 @@ impl Store {
         mut batch: Batch,
         shard: u16,
         receipts: &Receipts,
-    ) -> Result<(), Damaged> {
+    ) -> Result<(), HistoryError> {
         for day in receipts.keys() {
-            self.day(*day)?;
+            self.day_keyspace(*day)?;
         }
         let hashes = receipts.values().flatten().map(|(hash, _)| *hash);
         self.receipt_filters.add(shard, hashes);
@@ -360,7 +369,7 @@ impl Store {
                 batch.insert(&keyspace, receipt_key(shard, *hash), value);
             }
         }
-        self.faults.writing("writing history", || batch.commit())
+        self.faults.run_write("writing history", || batch.commit())
     }
 
     /// Completes a transfer that must reach at least `up_to`, and makes it durable. Returns the log
@@ -368,14 +377,14 @@ impl Store {
     ///
     /// # Errors
     /// The transfer is incomplete or cannot be written. None of it then takes effect.
-    pub fn taken(&self, shard: u16, up_to: u64) -> Result<u64, String> {
-        let text = |e: Damaged| e.to_string();
-        self.sound().map_err(text)?;
+    pub fn finish_transfer(&self, shard: u16, up_to: u64) -> Result<u64, String> {
+        let text = |e: HistoryError| e.to_string();
+        self.ensure_not_corrupt().map_err(text)?;
         let writer_lock = self.writer(shard);
         let mut writer = writer_lock.lock();
-        self.ready(shard, &mut writer).map_err(text)?;
+        self.prepare_for_writes(shard, &mut writer).map_err(text)?;
 
-        let taking = writer.taking.take();
+        let taking = writer.incoming.take();
         let has = self.mark(shard).map_err(text)?.map(|m| m.up_to);
         let Some(taking) = taking else {
             return Err(format!(
@@ -383,7 +392,7 @@ impl Store {
             ));
         };
         let given = taking.pieces.up_to;
-        let Some(mark) = taking.mark.filter(|_| !taking.pieces.is_open()) else {
+        let Some(mark) = taking.mark.filter(|_| !taking.pieces.has_partial_item()) else {
             return Err(format!("history of shard {shard} is not complete: its mark is missing"));
         };
         if given < up_to {
@@ -400,50 +409,50 @@ impl Store {
         if has == given {
             batch.insert(&self.marks, shard.to_be_bytes(), mark.as_ref());
         }
-        if writer.ahead <= has {
-            batch.remove(&self.marks, marker(shard, AHEAD));
+        if writer.unfinished_transfer_index <= has {
+            batch.remove(&self.marks, marker(shard, UNFINISHED_TRANSFER_TAG));
         }
         self.faults
-            .writing("writing marks", || {
+            .run_write("writing marks", || {
                 batch.commit()?;
                 self.db.sync()
             })
             .map_err(text)?;
 
-        if writer.ahead <= has {
-            writer.ahead = 0;
+        if writer.unfinished_transfer_index <= has {
+            writer.unfinished_transfer_index = 0;
         }
         Ok(has)
     }
 
     /// Deletes the records that an unfinished transfer wrote after the log index `has`, so that
     /// they cannot overlap those of a checkpoint up to `up_to`.
-    pub(super) fn catch_up(
+    pub(super) fn discard_unfinished_transfer(
         &self,
         batch: &mut Batch,
         shard: u16,
         writer: &ShardWriter,
         (has, up_to): (u64, u64),
-    ) -> Result<(), Damaged> {
-        if writer.ahead > 0 {
-            self.clear_behind(shard, has)?;
-            if writer.ahead <= up_to {
-                batch.remove(&self.marks, marker(shard, AHEAD));
+    ) -> Result<(), HistoryError> {
+        if writer.unfinished_transfer_index > 0 {
+            self.delete_after(shard, has)?;
+            if writer.unfinished_transfer_index <= up_to {
+                batch.remove(&self.marks, marker(shard, UNFINISHED_TRANSFER_TAG));
             }
         }
         Ok(())
     }
 
-    /// Records that the checkpoint after [`Self::catch_up`] has been written.
-    pub(super) fn caught_up(&self, writer: &mut ShardWriter, up_to: u64) {
+    /// Records that the checkpoint after [`Self::discard_unfinished_transfer`] has been written.
+    pub(super) fn on_checkpoint_written(&self, writer: &mut ShardWriter, up_to: u64) {
         writer.interrupt();
-        if writer.ahead <= up_to {
-            writer.ahead = 0;
+        if writer.unfinished_transfer_index <= up_to {
+            writer.unfinished_transfer_index = 0;
         }
     }
 
     /// Deletes the records and unmatched signals after the log index `has`.
-    fn clear_behind(&self, shard: u16, has: u64) -> Result<(), Damaged> {
+    fn delete_after(&self, shard: u16, has: u64) -> Result<(), HistoryError> {
         let prefix = shard.to_be_bytes();
         self.remove(&self.records, &prefix, None, |key| {
             key.get(10..18).is_some_and(|index| be64(index) > has)
@@ -464,14 +473,14 @@ impl Store {
         prefix: &[u8],
         day: Option<u32>,
         goes: impl Fn(&[u8]) -> bool,
-    ) -> Result<(), Damaged> {
-        const DOING: &str = "removing history";
-        let mut keys = self.faults.reading(DOING, || Ok(from.prefix(prefix)))?;
+    ) -> Result<(), HistoryError> {
+        const ERROR_CONTEXT: &str = "removing history";
+        let mut keys = self.faults.run_read(ERROR_CONTEXT, || Ok(from.prefix(prefix)))?;
         loop {
             let mut batch = self.db.batch();
             let mut ended = false;
-            while batch.len() < TOGETHER {
-                let next = self.faults.reading(DOING, || keys.next_key())?;
+            while batch.len() < DELETES_PER_BATCH {
+                let next = self.faults.run_read(ERROR_CONTEXT, || keys.next_key())?;
                 match next {
                     Some(key) if goes(&key) => batch.remove(from, key),
                     Some(_) => {}
@@ -488,7 +497,7 @@ impl Store {
                 if day.is_some_and(|day| self.existing_day(day).is_none()) {
                     return Ok(());
                 }
-                self.faults.writing(DOING, || batch.commit())?;
+                self.faults.run_write(ERROR_CONTEXT, || batch.commit())?;
             }
             if ended {
                 return Ok(());
@@ -500,34 +509,34 @@ impl Store {
     /// closed.
     ///
     /// The mark is deleted first, durably, so that partial history never looks complete. An
-    /// interrupted deletion is finished by the next call, [`Self::take_piece`] or the shard's next
-    /// checkpoint.
+    /// interrupted deletion is finished by the next call, [`Self::receive_piece`] or the shard's
+    /// next checkpoint.
     ///
     /// # Errors
     /// A write failed, or the store is marked as corrupt.
-    pub fn forget_shard(&self, shard: u16) -> Result<(), Damaged> {
-        self.sound()?;
+    pub fn forget_shard(&self, shard: u16) -> Result<(), HistoryError> {
+        self.ensure_not_corrupt()?;
         let writer_lock = self.writer(shard);
         let mut writer = writer_lock.lock();
-        self.begin_forgetting(shard)?;
-        self.forget_rest(shard)?;
+        self.begin_shard_deletion(shard)?;
+        self.finish_shard_deletion(shard)?;
         self.drop_receipt_filter(shard);
         *writer = ShardWriter::default();
         Ok(())
     }
 
-    pub(super) fn begin_forgetting(&self, shard: u16) -> Result<(), Damaged> {
+    pub(super) fn begin_shard_deletion(&self, shard: u16) -> Result<(), HistoryError> {
         let mut batch = self.db.batch();
-        batch.insert(&self.marks, marker(shard, FORGOTTEN), [FORMAT]);
+        batch.insert(&self.marks, marker(shard, UNFINISHED_DELETION_TAG), [FORMAT]);
         batch.remove(&self.marks, shard.to_be_bytes());
-        batch.remove(&self.marks, marker(shard, AHEAD));
-        self.faults.writing("deleting a shard", || {
+        batch.remove(&self.marks, marker(shard, UNFINISHED_TRANSFER_TAG));
+        self.faults.run_write("deleting a shard", || {
             batch.commit()?;
             self.db.sync()
         })
     }
 
-    fn forget_rest(&self, shard: u16) -> Result<(), Damaged> {
+    fn finish_shard_deletion(&self, shard: u16) -> Result<(), HistoryError> {
         let prefix = shard.to_be_bytes();
         for keyspace in [&self.records, &self.ended, &self.evicted, &self.unmatched] {
             self.remove(keyspace, &prefix, None, |_| true)?;
@@ -535,25 +544,25 @@ impl Store {
         self.write_queued_audit();
         self.remove(&self.audit, &prefix, None, |_| true)?;
         self.remove(&self.streamed, &prefix, None, |_| true)?;
-        self.remove(&self.marks, &super::expiry::notes_of(shard), None, |_| true)?;
-        for (day, keyspace) in self.days() {
+        self.remove(&self.marks, &super::expiry::note_prefix(shard), None, |_| true)?;
+        for (day, keyspace) in self.day_keyspaces() {
             self.remove(&keyspace, &prefix, Some(day), |_| true)?;
         }
         let mut batch = self.db.batch();
-        batch.remove(&self.marks, marker(shard, FORGOTTEN));
-        self.faults.writing("deleting a shard", || {
+        batch.remove(&self.marks, marker(shard, UNFINISHED_DELETION_TAG));
+        self.faults.run_write("deleting a shard", || {
             batch.commit()?;
             self.db.sync()
         })
     }
 
     /// The shards whose deletion was interrupted, in ascending order.
-    pub fn half_forgotten(&self) -> Result<Vec<u16>, Damaged> {
+    pub fn partly_deleted_shards(&self) -> Result<Vec<u16>, HistoryError> {
         let mut shards = Vec::new();
         self.each_value(
             || self.marks.iter(),
             |key, _| {
-                if let [high, low, FORGOTTEN] = key {
+                if let [high, low, UNFINISHED_DELETION_TAG] = key {
                     shards.push(u16::from_be_bytes([*high, *low]));
                 }
                 Ok(())

@@ -2,15 +2,15 @@
 //! each.
 
 use super::engine::Rows;
-use super::fault::Damaged;
+use super::fault::HistoryError;
 use super::store::{FORMAT, Store, be64, record_key};
 use crate::convert::Unreadable;
 use crate::wire::fields;
 use fjall::KvPair;
 
-const DOING: &str = "reading records";
+const ERROR_CONTEXT: &str = "reading records";
 /// The maximum number of other customers' values to step over. Beyond this, seeking is cheaper.
-const LONGEST_SKIP: usize = 32;
+const MAX_SKIPPED_VALUES: usize = 32;
 
 /// A cursor over a shard's records. It may not see records written after its first read.
 pub struct Scan<'a> {
@@ -24,7 +24,7 @@ pub struct Scan<'a> {
 
 /// A record that is borrowed from the store.
 #[derive(Clone, Copy, Default)]
-pub struct Scanned<'a> {
+pub struct ScannedRecord<'a> {
     /// The log index of the record's entry, and its position within the entry.
     pub position: (u64, u32),
     /// The encoded `stored::Decision`.
@@ -43,31 +43,31 @@ impl Scan<'_> {
     ///
     /// # Errors
     /// They cannot be read, or `visit` fails.
-    pub fn records<E: From<Damaged>>(
+    pub fn records<E: From<HistoryError>>(
         &mut self,
         customer: u64,
-        mut visit: impl FnMut(Scanned<'_>) -> Result<(), E>,
+        mut visit: impl FnMut(ScannedRecord<'_>) -> Result<(), E>,
     ) -> Result<(), E> {
         self.move_to(customer)?;
         while let Some((_, value)) = self.ahead.take_if(|row| customer_of(row) == customer) {
             let Some((&FORMAT, packed)) = value.split_first() else {
                 let why = "found records in an unknown format".to_owned();
-                return Err(self.store.damaged(why).into());
+                return Err(self.store.damage_error(why).into());
             };
             for record in fields(packed) {
                 let record = record.and_then(|record| unpack(record.bytes));
-                visit(record.map_err(|error| self.store.damaged(error.to_string()))?)?;
+                visit(record.map_err(|error| self.store.damage_error(error.to_string()))?)?;
             }
             self.advance()?;
         }
         Ok(())
     }
 
-    fn move_to(&mut self, customer: u64) -> Result<(), Damaged> {
+    fn move_to(&mut self, customer: u64) -> Result<(), HistoryError> {
         if let Some((_, last)) = &mut self.rows
             && std::mem::replace(last, customer) < customer
         {
-            for _ in 0..LONGEST_SKIP {
+            for _ in 0..MAX_SKIPPED_VALUES {
                 let ahead = self.ahead.as_ref();
                 if ahead.is_none_or(|row| customer_of(row) >= customer) {
                     return Ok(());
@@ -77,13 +77,13 @@ impl Scan<'_> {
         }
         let keys = record_key(self.shard, customer, 0)..=record_key(self.shard, u64::MAX, u64::MAX);
         let open = || Ok(self.store.records.range(keys));
-        self.rows = Some((self.store.faults.reading(DOING, open)?, customer));
+        self.rows = Some((self.store.faults.run_read(ERROR_CONTEXT, open)?, customer));
         self.advance()
     }
 
-    fn advance(&mut self) -> Result<(), Damaged> {
+    fn advance(&mut self) -> Result<(), HistoryError> {
         if let Some((rows, _)) = &mut self.rows {
-            self.ahead = self.store.faults.reading(DOING, || rows.next().transpose())?;
+            self.ahead = self.store.faults.run_read(ERROR_CONTEXT, || rows.next().transpose())?;
         }
         Ok(())
     }
@@ -94,8 +94,8 @@ fn customer_of((key, _): &KvPair) -> u64 {
 }
 
 /// Reads a `stored::PackedRecord`.
-fn unpack(record: &[u8]) -> Result<Scanned<'_>, Unreadable> {
-    let mut found = Scanned::default();
+fn unpack(record: &[u8]) -> Result<ScannedRecord<'_>, Unreadable> {
+    let mut found = ScannedRecord::default();
     for field in fields(record) {
         let field = field?;
         match field.number {

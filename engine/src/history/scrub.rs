@@ -19,25 +19,25 @@ use std::time::{Duration, Instant};
 
 /// The keyspaces that hold customers' data.
 pub(super) const CUSTOMER_SPACES: [&str; 4] = ["records", "ended", "away", "unmatched"];
-const DOING: &str = "purging it";
+const ERROR_CONTEXT: &str = "purging it";
 /// A key that no row has. Deleting it gives a keyspace something to flush.
-const NO_ROW: &[u8] = b"\xff\xff\xff\xff\xff";
+const UNUSED_KEY: &[u8] = b"\xff\xff\xff\xff\xff";
 /// fjall starts a new journal only once the current one has 64 MB, so it is filled with values of
 /// this size.
 const PADDING_BYTES: usize = 4 << 20;
-const PADDINGS: usize = 32;
+const MAX_PADDING_WRITES: usize = 32;
 /// How long each step waits for flushes, and for readers to release old rows.
-const PATIENCE: Duration = Duration::from_secs(30);
+const STEP_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout once tables are being rewritten. It is longer, because giving up then could waste
 /// hours of reading.
-const LONG_PATIENCE: Duration = Duration::from_secs(600);
+const REWRITE_TIMEOUT: Duration = Duration::from_secs(600);
 /// How long one attempt to pause fjall's worker takes at most.
-const PAUSE_WITHIN: Duration = Duration::from_secs(1);
+const WORKER_PAUSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The disk space that every step leaves for the journal and for other writes.
-const SPARE_BYTES: u64 = (2 * PADDINGS * PADDING_BYTES) as u64;
-const IN_USE: &str = "a backup or snapshot is still reading the old history";
-const UNOPENED: &str = "the history's keyspaces cannot be opened";
-const POLL: Duration = Duration::from_millis(20);
+const SPARE_BYTES: u64 = (2 * MAX_PADDING_WRITES * PADDING_BYTES) as u64;
+const IN_USE_ERROR: &str = "a backup or snapshot is still reading the old history";
+const CANNOT_OPEN_ERROR: &str = "the history's keyspaces cannot be opened";
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 fn files(dir: &Path, keep: impl Fn(&Path) -> bool) -> Result<BTreeSet<PathBuf>, String> {
     let listed = std::fs::read_dir(dir).and_then(|entries| {
@@ -66,7 +66,7 @@ struct Scrub<'a> {
     db: &'a Database,
     /// A small keyspace, which is flushed to make fjall release old rows and files.
     marks: Keyspace,
-    patience: Duration,
+    timeout: Duration,
     /// fjall's sequence number when the scrub began. Rows written later are not scrubbed.
     started: u64,
 }
@@ -87,23 +87,26 @@ impl Store {
         let Db::Fjall(db) = &self.db else {
             return Ok(());
         };
-        self.sound().map_err(|e| e.to_string())?;
+        self.ensure_not_corrupt().map_err(|e| e.to_string())?;
 
         let mut scrub = Scrub::new(self, db)?;
         scrub.require_room(0)?;
-        scrub.until(IN_USE, || {
+        scrub.repeat_until(IN_USE_ERROR, || {
             scrub.flush(&scrub.marks)?;
             Ok(scrub.watermark() >= scrub.started)
         })?;
         // Replacing the journal waits for flushes, which queue behind any running compaction. Every
         // compaction after this therefore uses the new watermark, and drops the old rows.
-        scrub.replace_journal(scrub.dir(), &scrub.space("catalog").ok_or(UNOPENED)?)?;
+        scrub.replace_journal(scrub.dir(), &scrub.space("catalog").ok_or(CANNOT_OPEN_ERROR)?)?;
 
-        scrub.patience = LONG_PATIENCE;
+        scrub.timeout = REWRITE_TIMEOUT;
         for name in CUSTOMER_SPACES {
-            let space = scrub.space(name).ok_or(UNOPENED)?;
-            let mut ranges =
-                ranges::Ranges { scrub: &scrub, space: &space, prefixes: customers.clone() };
+            let space = scrub.space(name).ok_or(CANNOT_OPEN_ERROR)?;
+            let mut ranges = ranges::RangeCompactor {
+                scrub: &scrub,
+                space: &space,
+                prefixes: customers.clone(),
+            };
             for (_, matches) in matchers.iter().filter(|(of, _)| *of == name) {
                 ranges.add_where(*matches)?;
             }
@@ -112,7 +115,7 @@ impl Store {
         }
 
         for name in ["catalog", "marks"] {
-            let space = scrub.space(name).ok_or(UNOPENED)?;
+            let space = scrub.space(name).ok_or(CANNOT_OPEN_ERROR)?;
             scrub.require_room(space.disk_space())?;
             scrub.write(|| space.major_compact())?;
             scrub.delete_replaced(&space)?;
@@ -130,9 +133,9 @@ fn sync(dir: &Path) -> Result<(), String> {
 impl<'a> Scrub<'a> {
     fn new(store: &'a Store, db: &'a Database) -> Result<Self, String> {
         let Space::Fjall(marks) = store.marks.clone() else {
-            return Err(UNOPENED.to_owned());
+            return Err(CANNOT_OPEN_ERROR.to_owned());
         };
-        Ok(Scrub { store, db, marks, patience: PATIENCE, started: db.seqno() })
+        Ok(Scrub { store, db, marks, timeout: STEP_TIMEOUT, started: db.seqno() })
     }
 
     fn dir(&self) -> &Path {
@@ -146,15 +149,15 @@ impl<'a> Scrub<'a> {
     }
 
     /// Repeats `step` until it returns true.
-    fn until(
+    fn repeat_until(
         &self,
         what: &str,
         mut step: impl FnMut() -> Result<bool, String>,
     ) -> Result<(), String> {
         let started = Instant::now();
-        let mut pause = POLL;
+        let mut pause = POLL_INTERVAL;
         while !step()? {
-            if started.elapsed() > self.patience {
+            if started.elapsed() > self.timeout {
                 return Err(what.to_owned());
             }
             std::thread::sleep(pause);
@@ -181,18 +184,18 @@ impl<'a> Scrub<'a> {
         let takes_all_flushes = || {
             let started = Instant::now();
             while self.db.outstanding_flushes() > 0 {
-                if started.elapsed() > PAUSE_WITHIN {
+                if started.elapsed() > WORKER_PAUSE_TIMEOUT {
                     return false;
                 }
                 std::thread::sleep(Duration::from_millis(1));
             }
             true
         };
-        self.until("the history's compactions are not finishing", || {
+        self.repeat_until("the history's compactions are not finishing", || {
             if !takes_all_flushes() {
                 return Ok(false);
             }
-            self.write(|| self.marks.remove(NO_ROW))?;
+            self.write(|| self.marks.remove(UNUSED_KEY))?;
             let _lock = self.marks.tree.get_flush_lock();
             let is_paused = self.write(|| self.marks.rotate_memtable())? && takes_all_flushes();
             if is_paused {
@@ -215,7 +218,7 @@ impl<'a> Scrub<'a> {
             replaced.retain(|file| file.exists());
             replaced.is_empty()
         };
-        self.until(IN_USE, || {
+        self.repeat_until(IN_USE_ERROR, || {
             if !are_gone() {
                 self.flush(&self.marks)?;
             }
@@ -230,7 +233,7 @@ impl<'a> Scrub<'a> {
     }
 
     fn write<T>(&self, call: impl FnOnce() -> fjall::Result<T>) -> Result<T, String> {
-        self.store.faults.writing(DOING, call).map_err(|e| e.to_string())
+        self.store.faults.run_write(ERROR_CONTEXT, call).map_err(|e| e.to_string())
     }
 
     fn flush(&self, space: &Keyspace) -> Result<(), String> {
@@ -242,12 +245,12 @@ impl<'a> Scrub<'a> {
                 return Ok(());
             }
             self.write(|| {
-                space.remove(NO_ROW)?;
+                space.remove(UNUSED_KEY)?;
                 self.db.persist(PersistMode::SyncAll)?;
                 space.rotate_memtable()
             })?;
         }
-        self.until("the history's flushes are not finishing", || {
+        self.repeat_until("the history's flushes are not finishing", || {
             Ok(space.sealed_memtable_count() == 0 || !self.db.keyspace_exists(space.name()))
         })
     }
@@ -257,17 +260,17 @@ impl<'a> Scrub<'a> {
     fn replace_journal(&self, dir: &Path, scratch: &Keyspace) -> Result<(), String> {
         let old = journals(dir)?;
         let padding = padding();
-        for _ in 0..PADDINGS {
+        for _ in 0..MAX_PADDING_WRITES {
             if !journals(dir)?.is_subset(&old) {
                 break;
             }
-            self.write(|| scratch.insert(NO_ROW, padding.as_slice()))?;
+            self.write(|| scratch.insert(UNUSED_KEY, padding.as_slice()))?;
             self.flush(scratch)?;
         }
         // Each flush can start a compaction, so keyspaces without new rows are flushed only if that
         // turns out to be necessary.
         let mut is_repeat = false;
-        self.until("the history's old journal was not released", || {
+        self.repeat_until("the history's old journal was not released", || {
             for space in self.store.db.names().iter().filter_map(|name| self.space(name)) {
                 if is_repeat || !space.tree.active_memtable().is_empty() {
                     self.flush(&space)?;

@@ -5,10 +5,10 @@
 //! therefore needs only the later records and the index entries of the customers in them.
 
 use super::Store;
-use super::chunk::{PIECE_BYTES, Packing};
+use super::chunk::{PIECE_BYTES, PiecePacker};
 use super::engine::{Rows, Snapshot, Space};
-use super::fault::Damaged;
-use super::index::{ended_key, evicted_key, place_of, split_unmatched, unmatched_key};
+use super::fault::HistoryError;
+use super::index::{ended_key, evicted_key, log_position_of, split_unmatched, unmatched_key};
 use super::receipts::receipt_key;
 use super::store::{be32, be64, unpack};
 use bytes::Bytes;
@@ -20,9 +20,9 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// The maximum number of receipts per item.
-const RECEIPTS: usize = 4_096;
+const MAX_RECEIPTS_PER_ITEM: usize = 4_096;
 /// The target size of an item's records.
-const RECORD_BYTES: usize = PIECE_BYTES / 2;
+const RECORD_BYTES_PER_ITEM: usize = PIECE_BYTES / 2;
 
 /// An outgoing transfer of a shard's history.
 pub struct OutgoingHistory {
@@ -32,8 +32,8 @@ pub struct OutgoingHistory {
     up_to: u64,
     mark: Bytes,
     snapshot: Snapshot,
-    next: Next,
-    packing: Packing,
+    next: TransferPhase,
+    packing: PiecePacker,
     /// The newest record seen at or before `after`, and the newest at or before `up_to`.
     newest: [Option<super::Record>; 2],
 }
@@ -42,7 +42,7 @@ pub struct OutgoingHistory {
 pub use OutgoingHistory as Giving;
 
 /// The current phase of a transfer.
-enum Next {
+enum TransferPhase {
     /// Sending customers' records. Also holds the hash of the current customer, whose index entries
     /// follow their last record.
     Customers(Rows, Option<u64>),
@@ -61,23 +61,23 @@ impl Store {
     ///
     /// # Errors
     /// The history cannot be read, or ends before `up_to`.
-    pub fn give(
+    pub fn start_sending(
         self: &Arc<Self>,
         shard: u16,
         after: u64,
         up_to: u64,
     ) -> Result<OutgoingHistory, String> {
-        let text = |e: Damaged| e.to_string();
-        self.sound().map_err(text)?;
+        let text = |e: HistoryError| e.to_string();
+        self.ensure_not_corrupt().map_err(text)?;
         self.write_queued_audit();
 
         // Hold the writer lock, so that no checkpoint is written between taking the snapshot and
         // reading the log position that it covers.
         let writer_lock = self.writer(shard);
         let mut writer = writer_lock.lock();
-        self.ready(shard, &mut writer).map_err(text)?;
+        self.prepare_for_writes(shard, &mut writer).map_err(text)?;
         let snapshot =
-            self.faults.reading("inspecting it", || Ok(self.db.snapshot())).map_err(text)?;
+            self.faults.run_read("inspecting it", || Ok(self.db.snapshot())).map_err(text)?;
 
         let mark = self.raw_mark(shard).map_err(text)?;
         let Some(mark) = mark else {
@@ -91,16 +91,16 @@ impl Store {
                 "history of shard {shard} ends at entry {has}, expected {up_to} at least"
             ));
         }
-        if writer.ahead() > has {
+        if writer.unfinished_transfer_index() > has {
             return Err(format!(
                 "part of the history of shard {shard} is at entry {} and the rest at {has}; the next checkpoint fixes this",
-                writer.ahead()
+                writer.unfinished_transfer_index()
             ));
         }
 
         let records = self
             .faults
-            .reading("reading records", || snapshot.prefix(&self.records, shard.to_be_bytes()))
+            .run_read("reading records", || snapshot.prefix(&self.records, shard.to_be_bytes()))
             .map_err(text)?;
         Ok(OutgoingHistory {
             store: self.clone(),
@@ -109,8 +109,8 @@ impl Store {
             up_to: has,
             mark,
             snapshot,
-            next: Next::Customers(records, None),
-            packing: Packing::new(shard, after, has),
+            next: TransferPhase::Customers(records, None),
+            packing: PiecePacker::new(shard, after, has),
             newest: [None, None],
         })
     }
@@ -125,98 +125,105 @@ impl OutgoingHistory {
     /// The hashes of the last decision before the transferred range and of the last one overall,
     /// valid after the final piece. Decision IDs are unique, so these distinguish histories with
     /// different entries at the same positions.
-    pub fn newest(&self) -> [u64; 2] {
+    pub fn boundary_hashes(&self) -> [u64; 2] {
         self.newest
             .each_ref()
             .map(|record| record.as_ref().map_or(0, |r| xxhash_rust::xxh3::xxh3_64(&r.bytes)))
     }
 
-    fn is_given(&self, index: u64) -> bool {
+    fn is_in_range(&self, index: u64) -> bool {
         index > self.after && index <= self.up_to
     }
 
     /// The next key and value.
-    fn read(&self, from: &mut Rows) -> Result<Option<KvPair>, Damaged> {
-        self.store.faults.reading("reading history to send", || from.next().transpose())
+    fn read(&self, from: &mut Rows) -> Result<Option<KvPair>, HistoryError> {
+        self.store.faults.run_read("reading history to send", || from.next().transpose())
     }
 
-    fn range(&self, of: &Space, low: &[u8], high: &[u8]) -> Result<Rows, Damaged> {
-        self.store.faults.reading("reading history to send", || self.snapshot.range(of, low..=high))
+    fn range(&self, of: &Space, low: &[u8], high: &[u8]) -> Result<Rows, HistoryError> {
+        self.store
+            .faults
+            .run_read("reading history to send", || self.snapshot.range(of, low..=high))
     }
 
     /// Reads the next rows of the current phase.
-    fn step(&mut self) -> Result<(), Damaged> {
-        match std::mem::replace(&mut self.next, Next::Nothing) {
-            Next::Customers(mut records, open) => {
+    fn step(&mut self) -> Result<(), HistoryError> {
+        match std::mem::replace(&mut self.next, TransferPhase::Nothing) {
+            TransferPhase::Customers(mut records, open) => {
                 let Some((key, value)) = self.read(&mut records)? else {
-                    self.close(open)?;
-                    self.next = Next::Receipts(None, self.store.days());
+                    self.finish_customer(open)?;
+                    self.next = TransferPhase::Receipts(None, self.store.day_keyspaces());
                     return Ok(());
                 };
 
                 let hash = self.store.customer_of(&key)?;
                 let mut open = open;
                 if open.is_some_and(|open| open != hash) {
-                    self.close(open.take())?;
+                    self.finish_customer(open.take())?;
                 }
-                if self.give_records(hash, &value)? {
+                if self.send_records(hash, &value)? {
                     open = Some(hash);
                 }
-                self.next = Next::Customers(records, open);
+                self.next = TransferPhase::Customers(records, open);
             }
 
-            Next::Receipts(None, mut days) => {
+            TransferPhase::Receipts(None, mut days) => {
                 let Some((day, keyspace)) = days.pop_front() else {
                     let low = unmatched_key(self.shard, (0, 0));
                     let high = unmatched_key(self.shard, (u64::MAX, u32::MAX));
                     let unmatched = self.range(&self.store.unmatched, &low, &high)?;
-                    self.next = Next::Unmatched(unmatched, None);
+                    self.next = TransferPhase::Unmatched(unmatched, None);
                     return Ok(());
                 };
                 let low = receipt_key(self.shard, 0);
                 let high = receipt_key(self.shard, u128::MAX);
                 let receipts = self.range(&keyspace, &low, &high)?;
-                self.next = Next::Receipts(Some((day, receipts)), days);
+                self.next = TransferPhase::Receipts(Some((day, receipts)), days);
             }
 
-            Next::Receipts(Some((day, mut receipts)), days) => {
-                let more = self.give_receipts(day, &mut receipts)?;
-                self.next = Next::Receipts(more.then_some((day, receipts)), days);
+            TransferPhase::Receipts(Some((day, mut receipts)), days) => {
+                let more = self.send_receipts(day, &mut receipts)?;
+                self.next = TransferPhase::Receipts(more.then_some((day, receipts)), days);
             }
 
-            Next::Unmatched(mut values, last) => {
+            TransferPhase::Unmatched(mut values, last) => {
                 let Some((_, value)) = self.read(&mut values)? else {
                     if let Some(last) = last {
                         self.packing.push(Item::Unmatched(last));
                     }
                     let audit =
                         || self.snapshot.prefix(&self.store.audit, self.shard.to_be_bytes());
-                    self.next =
-                        Next::Audit(self.store.faults.reading("reading history to send", audit)?);
+                    self.next = TransferPhase::Audit(
+                        self.store.faults.run_read("reading history to send", audit)?,
+                    );
                     return Ok(());
                 };
-                let last = self.give_unmatched(last, &value)?;
-                self.next = Next::Unmatched(values, last);
+                let last = self.send_unmatched(last, &value)?;
+                self.next = TransferPhase::Unmatched(values, last);
             }
 
-            Next::Audit(mut rows) => {
+            TransferPhase::Audit(mut rows) => {
                 let mut records = self.store.next_audit(&mut rows)?;
-                self.next = if records.is_empty() { Next::Mark } else { Next::Audit(rows) };
-                records.retain(|record| self.is_given(record.index));
+                self.next = if records.is_empty() {
+                    TransferPhase::Mark
+                } else {
+                    TransferPhase::Audit(rows)
+                };
+                records.retain(|record| self.is_in_range(record.index));
                 if !records.is_empty() {
                     self.packing.push(Item::Audit(stored::AuditRecords { records }));
                 }
             }
 
-            Next::Mark => self.packing.push(Item::Mark(self.mark.clone())),
-            Next::Nothing => {}
+            TransferPhase::Mark => self.packing.push(Item::Mark(self.mark.clone())),
+            TransferPhase::Nothing => {}
         }
         Ok(())
     }
 
     /// Sends a value's records that are within the range, and returns whether there were any.
-    fn give_records(&mut self, hash: u64, value: &[u8]) -> Result<bool, Damaged> {
-        let records = unpack(value).map_err(|why| self.store.damaged(why))?;
+    fn send_records(&mut self, hash: u64, value: &[u8]) -> Result<bool, HistoryError> {
+        let records = unpack(value).map_err(|why| self.store.damage_error(why))?;
         let mut some = Vec::new();
         let mut bytes = 0;
         let mut any = false;
@@ -229,7 +236,7 @@ impl OutgoingHistory {
                 }
             }
 
-            if !self.is_given(record.index) {
+            if !self.is_in_range(record.index) {
                 continue;
             }
             any = true;
@@ -239,7 +246,7 @@ impl OutgoingHistory {
                 sub: record.sub,
                 decision: record.bytes,
             });
-            if bytes >= RECORD_BYTES {
+            if bytes >= RECORD_BYTES_PER_ITEM {
                 self.push_records(hash, std::mem::take(&mut some));
                 bytes = 0;
             }
@@ -261,7 +268,7 @@ impl OutgoingHistory {
     }
 
     /// Sends the index entries of a customer whose records have been sent.
-    fn close(&mut self, hash: Option<u64>) -> Result<(), Damaged> {
+    fn finish_customer(&mut self, hash: Option<u64>) -> Result<(), HistoryError> {
         let Some(hash) = hash else { return Ok(()) };
 
         let low = ended_key(self.shard, (hash, 0, 0));
@@ -271,7 +278,7 @@ impl OutgoingHistory {
         let mut bytes = 0;
         while let Some((key, value)) = self.read(&mut values)? {
             let found: stored::EndedExecution = self.store.decode(&value, 0)?;
-            if !self.is_given(found.index) {
+            if !self.is_in_range(found.index) {
                 continue;
             }
             let (_, slot, run) = self.store.run_of(&key)?;
@@ -281,7 +288,7 @@ impl OutgoingHistory {
                 run,
                 ended: Bytes::copy_from_slice(value.get(1..).unwrap_or_default()),
             });
-            if bytes >= RECORD_BYTES {
+            if bytes >= RECORD_BYTES_PER_ITEM {
                 self.push_ended(hash, std::mem::take(&mut ended), None);
                 bytes = 0;
             }
@@ -290,7 +297,7 @@ impl OutgoingHistory {
         let evicted = self
             .store
             .faults
-            .reading("reading customers", || {
+            .run_read("reading customers", || {
                 self.snapshot.get(&self.store.evicted, evicted_key(self.shard, hash))
             })?
             .map_or_else(Bytes::new, |packed| Bytes::copy_from_slice(&packed));
@@ -308,10 +315,10 @@ impl OutgoingHistory {
     }
 
     /// Sends a batch of one day's receipts, and returns whether there may be more.
-    fn give_receipts(&mut self, day: u32, from: &mut Rows) -> Result<bool, Damaged> {
+    fn send_receipts(&mut self, day: u32, from: &mut Rows) -> Result<bool, HistoryError> {
         let mut receipts = Vec::new();
         let mut more = true;
-        while more && receipts.len() < RECEIPTS {
+        while more && receipts.len() < MAX_RECEIPTS_PER_ITEM {
             let Some((key, value)) = self.read(from)? else {
                 more = false;
                 break;
@@ -319,14 +326,14 @@ impl OutgoingHistory {
             let (Some(hash), Some(index), Some(sub)) =
                 (key.get(2..18), value.get(..8), value.get(8..12))
             else {
-                return Err(self.store.damaged(format!(
+                return Err(self.store.damage_error(format!(
                     "found a receipt of {} and {} bytes, expected 18 and 12",
                     key.len(),
                     value.len()
                 )));
             };
             let index = be64(index);
-            if self.is_given(index) {
+            if self.is_in_range(index) {
                 receipts.push(stored::HistoryReceipt {
                     hash: Bytes::copy_from_slice(hash),
                     index,
@@ -344,17 +351,18 @@ impl OutgoingHistory {
 
     /// Collects a value's unmatched signals that are within the range. A group is keyed by its
     /// first signal's position, so signals with the same position are never split.
-    fn give_unmatched(
+    fn send_unmatched(
         &mut self,
         last: Option<stored::HistoryUnmatched>,
         value: &[u8],
-    ) -> Result<Option<stored::HistoryUnmatched>, Damaged> {
-        let damaged = |why: String| self.store.damaged(why);
-        let place = |signal: Option<&Bytes>| signal.map(place_of).transpose().map_err(damaged);
+    ) -> Result<Option<stored::HistoryUnmatched>, HistoryError> {
+        let damaged = |why: String| self.store.damage_error(why);
+        let place =
+            |signal: Option<&Bytes>| signal.map(log_position_of).transpose().map_err(damaged);
         let (at, signals) = split_unmatched(value).map_err(damaged)?;
         let mut given = Vec::with_capacity(signals.len());
         for signal in signals {
-            if self.is_given(place_of(&signal).map_err(damaged)?.0) {
+            if self.is_in_range(log_position_of(&signal).map_err(damaged)?.0) {
                 given.push(signal);
             }
         }
@@ -378,7 +386,7 @@ impl OutgoingHistory {
 
 impl HistoryPieces for OutgoingHistory {
     fn next_piece(&mut self) -> Result<Option<Vec<u8>>, String> {
-        while !self.packing.is_full() && !matches!(self.next, Next::Nothing) {
+        while !self.packing.is_full() && !matches!(self.next, TransferPhase::Nothing) {
             self.step().map_err(|e| e.to_string())?;
         }
         Ok(self.packing.next())

@@ -1,9 +1,9 @@
 //! Tests that a slow sync delays only the calls that need it. Each test holds a lock that fjall
 //! holds across its syncs, which is the same as a disk that does not finish them.
 
-use super::engine::{Db, Memory, Space};
-use super::{Damaged, Record, Store, Waiting};
-use crate::audit::link;
+use super::engine::{Db, SimulatedDisk, Space};
+use super::{HistoryBuffer, HistoryError, Record, Store};
+use crate::audit::append_to_chain;
 use fjall::{AbstractTree as _, Database};
 use sojourn_proto::stored::{AuditRecord, HistoryMark};
 use sojourn_proto::v1::AuditRow;
@@ -17,16 +17,16 @@ const SHARD: u16 = 0;
 const YESTERDAY: u32 = 20_000;
 const TODAY: u32 = YESTERDAY + 1;
 /// Only a failing test waits this long.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Writes a checkpoint with one receipt, whose hash and log index are both the day's number.
-fn checkpoint(store: &Store, day: u32) -> Result<(), Damaged> {
+fn checkpoint(store: &Store, day: u32) -> Result<(), HistoryError> {
     let record = Record { index: day.into(), sub: 0, bytes: "a decision".into() };
-    let mut waiting = Waiting::default();
+    let mut waiting = HistoryBuffer::default();
     waiting.push(1, record, Some(day.into()));
 
     let mark = HistoryMark { up_to: day.into(), ..HistoryMark::default() };
-    store.write(SHARD, day, &waiting.take(), &mark)
+    store.write(SHARD, day, &waiting.take_for_checkpoint(), &mark)
 }
 
 fn store_with_two_days() -> TestResult<(TempDir, Arc<Store>)> {
@@ -46,11 +46,11 @@ fn database(store: &Store) -> &Database {
 
 fn audit_record() -> AuditRecord {
     let row = AuditRow { at: 1, ..AuditRow::default() };
-    link(&mut Default::default(), Some(SHARD), 1, row)
+    append_to_chain(&mut Default::default(), Some(SHARD), 1, row)
 }
 
 /// Stalls `change` inside fjall, and checks that the calls of async code return meanwhile.
-fn async_callers_continue_during(change: fn(&Store) -> Result<(), Damaged>) -> TestResult {
+fn async_callers_continue_during(change: fn(&Store) -> Result<(), HistoryError>) -> TestResult {
     let (_dir, store) = store_with_two_days()?;
     let keyspaces = &database(&store).supervisor.keyspaces;
 
@@ -70,7 +70,7 @@ fn async_callers_continue_during(change: fn(&Store) -> Result<(), Damaged>) -> T
             store.receipt_bytes();
             sender.send(store.receipt(SHARD, TODAY.into()))
         });
-        let found = receiver.recv_timeout(PATIENCE);
+        let found = receiver.recv_timeout(TEST_TIMEOUT);
         drop(stall);
 
         assert_eq!(found??, Some((TODAY.into(), 0)));
@@ -92,7 +92,7 @@ fn receipts_are_found_while_an_old_day_is_being_dropped() -> TestResult {
 /// released.
 fn other_tasks_run_during<Guard>(
     stall: Guard,
-    call: impl FnOnce() -> Result<(), Damaged> + Send + 'static,
+    call: impl FnOnce() -> Result<(), HistoryError> + Send + 'static,
 ) -> TestResult {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).build()?;
     let (sender, receiver) = mpsc::channel();
@@ -101,7 +101,7 @@ fn other_tasks_run_during<Guard>(
         call()
     });
 
-    let other_task = receiver.recv_timeout(PATIENCE);
+    let other_task = receiver.recv_timeout(TEST_TIMEOUT);
     let had_to_wait = !calling.is_finished();
     drop(stall);
 
@@ -112,11 +112,11 @@ fn other_tasks_run_during<Guard>(
 
 #[test]
 fn a_read_that_waits_for_a_flush_does_not_occupy_its_worker() -> TestResult {
-    type Read = fn(&Store) -> Result<(), Damaged>;
+    type Read = fn(&Store) -> Result<(), HistoryError>;
 
     let (_dir, store) = store_with_two_days()?;
     let reads: [(Space, Read); 3] = [
-        (store.day(TODAY)?, |store| store.receipt(SHARD, 1).map(drop)),
+        (store.day_keyspace(TODAY)?, |store| store.receipt(SHARD, 1).map(drop)),
         (store.marks.clone(), |store| store.mark(SHARD).map(drop)),
         (store.records.clone(), |store| store.records(SHARD, 1, 0).map(drop)),
     ];
@@ -136,19 +136,19 @@ fn a_read_that_waits_for_a_checkpoint_does_not_occupy_its_worker() -> TestResult
     let (_dir, store) = store_with_two_days()?;
     let writer = store.writer(SHARD);
     let reader = store.clone();
-    other_tasks_run_during(writer.lock(), move || reader.reach(SHARD).map(drop))
+    other_tasks_run_during(writer.lock(), move || reader.highest_possible_index(SHARD).map(drop))
 }
 
 #[test]
 fn queued_audit_rows_survive_a_power_cut_after_any_checkpoint() -> TestResult {
-    type Step = fn(&Store) -> Result<(), Damaged>;
+    type Step = fn(&Store) -> Result<(), HistoryError>;
     let checkpoints: [Step; 3] = [
         |store| checkpoint(store, TODAY),
         |store| store.write_catalog(b"a manifest", b"a catalog"),
         |store| store.write_catalog_pieces(b"a manifest", std::iter::empty()),
     ];
     for write_checkpoint in checkpoints {
-        let disk = Arc::new(Memory::default());
+        let disk = Arc::new(SimulatedDisk::default());
         let store = Store::in_memory(disk.clone())?;
         store.queue_audit(Some(SHARD), &[audit_record()]);
         write_checkpoint(&store)?;
@@ -156,7 +156,7 @@ fn queued_audit_rows_survive_a_power_cut_after_any_checkpoint() -> TestResult {
 
         let mut kept = Vec::new();
         let all_times = ((0, 0), (i64::MAX, 0));
-        Store::in_memory(disk)?.audit_while(Some(SHARD), all_times, true, |record| {
+        Store::in_memory(disk)?.visit_audit_rows(Some(SHARD), all_times, true, |record| {
             kept.push(record);
             true
         })?;

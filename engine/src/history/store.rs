@@ -13,8 +13,8 @@
 
 use super::Record;
 use super::audit::AuditQueue;
-use super::engine::{Db, Memory, Rows, Space};
-use super::fault::{Damaged, Faults, listed, opening};
+use super::engine::{Db, Rows, SimulatedDisk, Space};
+use super::fault::{FaultTracker, HistoryError, open_checked, read_keyspace_list};
 use super::receipt_filter::ReceiptFilters;
 use super::receive::ShardWriter;
 use super::waiting::Batch;
@@ -57,7 +57,7 @@ pub struct Store {
     /// this lock, so holding it keeps a day from expiring.
     pub(super) names: DiskMutex<BTreeSet<String>>,
     pub(super) shortened: AtomicU64,
-    pub(super) faults: Faults,
+    pub(super) faults: FaultTracker,
 }
 
 /// fjall's minimum journal size. Unflushed data stays in memory and is replayed on start, so a
@@ -80,7 +80,7 @@ pub(super) fn options() -> KeyspaceCreateOptions {
 
 /// Options for data that repeats between customers: compression at every level, in blocks of a few
 /// dozen customers. fjall keeps the options that a keyspace was created with.
-fn compressed() -> KeyspaceCreateOptions {
+fn compressed_options() -> KeyspaceCreateOptions {
     options()
         .data_block_size_policy(fjall::config::BlockSizePolicy::all(16 << 10))
         .data_block_compression_policy(fjall::config::CompressionPolicy::all(
@@ -95,15 +95,15 @@ impl Store {
     ///
     /// # Errors
     /// The store is damaged or in use, or an I/O operation failed.
-    pub fn open(dir: &Path) -> Result<Store, Damaged> {
-        opening(dir, || Store::open_files(dir))
+    pub fn open(dir: &Path) -> Result<Store, HistoryError> {
+        open_checked(dir, || Store::open_files(dir))
     }
 
-    fn open_files(dir: &Path) -> Result<Store, Damaged> {
-        let faults = Faults::new(Some(dir));
-        let listed = listed(dir)?;
+    fn open_files(dir: &Path) -> Result<Store, HistoryError> {
+        let faults = FaultTracker::new(Some(dir));
+        let listed = read_keyspace_list(dir)?;
         // We sync the journal ourselves, once per checkpoint.
-        let db = faults.reading("opening it", || {
+        let db = faults.run_read("opening it", || {
             let builder = Database::builder(dir)
                 .cache_size(CACHE_BYTES)
                 // A second worker would spin while the first compacts, and the scrub relies on
@@ -115,14 +115,14 @@ impl Store {
             // the database.
             background::run(|| builder.open()).map_err(fjall::Error::Io)?
         })?;
-        Store::over(Db::Fjall(db), faults, listed)
+        Store::from_db(Db::Fjall(db), faults, listed)
     }
 
     /// Whether any row of any keyspace has a value that `matches`, to check what is left on a disk.
-    pub fn has_value(&self, matches: impl Fn(&[u8]) -> bool) -> Result<bool, Damaged> {
-        self.faults.reading("searching it", || {
+    pub fn has_value(&self, matches: impl Fn(&[u8]) -> bool) -> Result<bool, HistoryError> {
+        self.faults.run_read("searching it", || {
             for name in self.db.names() {
-                for row in self.db.space(&name, options)?.iter() {
+                for row in self.db.open_keyspace(&name, options)?.iter() {
                     if matches(&row?.1) {
                         return Ok(true);
                     }
@@ -138,7 +138,7 @@ impl Store {
     ///
     /// # Errors
     /// History cannot be written.
-    pub fn rest(&self) -> Result<(), Damaged> {
+    pub fn free_write_buffers(&self) -> Result<(), HistoryError> {
         let spaces: Vec<Space> = if self.db.buffered_bytes() > MEMTABLE_BYTES / 8 {
             let large = [&self.records, &self.ended, &self.evicted, &self.unmatched]
                 .into_iter()
@@ -147,22 +147,26 @@ impl Store {
         } else {
             vec![self.marks.clone()]
         };
-        self.faults.writing("flushing it", || spaces.iter().try_for_each(Space::start_flush))
+        self.faults.run_write("flushing it", || spaces.iter().try_for_each(Space::start_flush))
     }
 
     /// Opens or creates the history on a simulated disk.
-    pub fn in_memory(memory: Arc<Memory>) -> Result<Store, Damaged> {
-        Store::over(Db::Memory(memory), Faults::new(None), BTreeSet::new())
+    pub fn in_memory(memory: Arc<SimulatedDisk>) -> Result<Store, HistoryError> {
+        Store::from_db(Db::Memory(memory), FaultTracker::new(None), BTreeSet::new())
     }
 
     /// Opens the store's keyspaces in `db`. Fails if any of `names` is missing.
-    fn over(db: Db, faults: Faults, mut names: BTreeSet<String>) -> Result<Store, Damaged> {
-        let found = faults.reading("opening it", || Ok(db.names()))?;
-        faults.complete(&names, found.iter().map(String::as_str))?;
+    fn from_db(
+        db: Db,
+        faults: FaultTracker,
+        mut names: BTreeSet<String>,
+    ) -> Result<Store, HistoryError> {
+        let found = faults.run_read("opening it", || Ok(db.names()))?;
+        faults.check_keyspaces_exist(&names, found.iter().map(String::as_str))?;
 
         let ([records, marks, catalog, ended, evicted, unmatched, audit], days) =
-            faults.reading("opening it", || {
-                let open = |name: &str| db.space(name, options);
+            faults.run_read("opening it", || {
+                let open = |name: &str| db.open_keyspace(name, options);
                 let mut days = BTreeMap::new();
                 for name in &found {
                     if let Some(day) = name.strip_prefix(DAY_PREFIX).and_then(|d| d.parse().ok()) {
@@ -170,21 +174,21 @@ impl Store {
                     }
                 }
                 let fixed = [
-                    db.space("records", compressed)?,
+                    db.open_keyspace("records", compressed_options)?,
                     open("marks")?,
                     open("catalog")?,
-                    db.space("ended", compressed)?,
-                    db.space("away", compressed)?,
-                    db.space("unmatched", compressed)?,
-                    db.space("audit", compressed)?,
+                    db.open_keyspace("ended", compressed_options)?,
+                    db.open_keyspace("away", compressed_options)?,
+                    db.open_keyspace("unmatched", compressed_options)?,
+                    db.open_keyspace("audit", compressed_options)?,
                 ];
                 Ok((fixed, days))
             })?;
-        let streamed = faults.reading("opening it", || db.space("streamed", options))?;
+        let streamed = faults.run_read("opening it", || db.open_keyspace("streamed", options))?;
 
         let all = db.names().into_iter().collect();
         if names != all {
-            faults.list(&all)?;
+            faults.write_keyspace_list(&all)?;
             names = all;
         }
 
@@ -198,7 +202,7 @@ impl Store {
             unmatched,
             audit,
             streamed,
-            audit_keep_days: AtomicU32::new(crate::audit::KEEP_DAYS),
+            audit_keep_days: AtomicU32::new(crate::audit::DEFAULT_RETENTION_DAYS),
             audit_queue: AuditQueue::default(),
             receipt_bytes: AtomicU64::new(days.values().map(Space::disk_bytes).sum()),
             days: Mutex::new(days),
@@ -211,8 +215,8 @@ impl Store {
     }
 
     /// Reports the first failed write, after which the node must stop.
-    pub fn failed(&self) -> watch::Receiver<Option<Failure>> {
-        self.faults.failed()
+    pub fn watch_failure(&self) -> watch::Receiver<Option<Failure>> {
+        self.faults.watch_failure()
     }
 
     /// Refuses all further writes. The history disagrees with the rest of the data directory, and
@@ -222,8 +226,8 @@ impl Store {
     }
 
     /// Fails if the store has been marked as corrupt.
-    pub fn sound(&self) -> Result<(), Damaged> {
-        self.faults.sound()
+    pub fn ensure_not_corrupt(&self) -> Result<(), HistoryError> {
+        self.faults.ensure_not_corrupt()
     }
 
     /// Writes one checkpoint's history: first the receipts, then the records, indexes and mark in
@@ -239,13 +243,13 @@ impl Store {
         day: u32,
         taken: &Batch,
         mark: &stored::HistoryMark,
-    ) -> Result<(), Damaged> {
-        self.sound()?;
+    ) -> Result<(), HistoryError> {
+        self.ensure_not_corrupt()?;
         self.write_queued_audit();
 
         let writer_lock = self.writer(shard);
         let mut writer = writer_lock.lock();
-        self.ready(shard, &mut writer)?;
+        self.prepare_for_writes(shard, &mut writer)?;
         let last = self.mark(shard)?.map(|m| m.up_to);
         if last.is_some_and(|last| last >= mark.up_to) {
             return Ok(());
@@ -254,26 +258,31 @@ impl Store {
         let has = last.unwrap_or(0);
         self.write_receipts(shard, day, &taken.receipts)?;
         let mut batch = self.db.batch();
-        self.catch_up(&mut batch, shard, &writer, (has, mark.up_to))?;
+        self.discard_unfinished_transfer(&mut batch, shard, &writer, (has, mark.up_to))?;
         for (customer, records) in &taken.records {
             let records = &records[records.partition_point(|r| r.index <= has)..];
             self.put_records(&mut batch, shard, *customer, records);
         }
         let at = mark.meta.as_ref().map_or(0, |meta| meta.last_at);
-        self.index(&mut batch, shard, (at, has), taken);
+        self.add_index_entries(&mut batch, shard, (at, has), taken);
         batch.insert(&self.marks, shard.to_be_bytes(), mark.encode_to_vec());
 
-        self.faults.writing("writing records", || {
+        self.faults.run_write("writing records", || {
             batch.commit()?;
             self.db.sync()
         })?;
-        self.caught_up(&mut writer, mark.up_to);
+        self.on_checkpoint_written(&mut writer, mark.up_to);
         self.update_receipt_filter(shard);
         Ok(())
     }
 
     /// All records of one customer from log index `from` on, in log order.
-    pub fn records(&self, shard: u16, customer: u64, from: u64) -> Result<Vec<Record>, Damaged> {
+    pub fn records(
+        &self,
+        shard: u16,
+        customer: u64,
+        from: u64,
+    ) -> Result<Vec<Record>, HistoryError> {
         let mut all = Vec::new();
         self.records_while(shard, customer, from, |record| {
             all.push(record);
@@ -290,14 +299,14 @@ impl Store {
         customer: u64,
         from: u64,
         mut f: impl FnMut(Record) -> bool,
-    ) -> Result<(), Damaged> {
+    ) -> Result<(), HistoryError> {
         const ERROR_CONTEXT: &str = "reading records";
         let first = record_key(shard, customer, 0);
         let high = record_key(shard, customer, u64::MAX);
 
         // Each value holds several records and is keyed by the first, so `from` may be inside a
         // value with an earlier key.
-        let before = self.faults.reading(ERROR_CONTEXT, || {
+        let before = self.faults.run_read(ERROR_CONTEXT, || {
             if from == 0 {
                 return Ok(None);
             }
@@ -317,8 +326,8 @@ impl Store {
             None => Bound::Included(first.to_vec()),
         };
         let bounds = (low, Bound::Included(high.to_vec()));
-        let mut values = self.faults.reading(ERROR_CONTEXT, || Ok(self.records.range(bounds)))?;
-        let mut next = || self.faults.reading(ERROR_CONTEXT, || values.next().transpose());
+        let mut values = self.faults.run_read(ERROR_CONTEXT, || Ok(self.records.range(bounds)))?;
+        let mut next = || self.faults.run_read(ERROR_CONTEXT, || values.next().transpose());
         while let Some((_, value)) = next()? {
             for record in self.unpack(&value)? {
                 if !f(record) {
@@ -331,15 +340,15 @@ impl Store {
 
     /// The records of one customer that were written together with the one at `index`, in log
     /// order.
-    pub fn records_beside(
+    pub fn records_stored_with(
         &self,
         shard: u16,
         customer: u64,
         index: u64,
-    ) -> Result<Vec<Record>, Damaged> {
+    ) -> Result<Vec<Record>, HistoryError> {
         let low = record_key(shard, customer, 0);
         let high = record_key(shard, customer, index);
-        let found = self.faults.reading("reading records", || {
+        let found = self.faults.run_read("reading records", || {
             let mut values = self.records.range(low..=high);
             values.next_back().transpose()
         })?;
@@ -350,8 +359,8 @@ impl Store {
     pub fn each_record(
         &self,
         shard: u16,
-        mut f: impl FnMut(u64, Record) -> Result<(), Damaged>,
-    ) -> Result<(), Damaged> {
+        mut f: impl FnMut(u64, Record) -> Result<(), HistoryError>,
+    ) -> Result<(), HistoryError> {
         self.each_value(
             || self.records.prefix(shard.to_be_bytes()),
             |key, value| {
@@ -364,16 +373,16 @@ impl Store {
         )
     }
 
-    /// Visits each key and value, converting fjall's errors and panics to [`Damaged`] at every
+    /// Visits each key and value, converting fjall's errors and panics to [`HistoryError`] at every
     /// step.
     pub(super) fn each_value(
         &self,
         begin: impl FnOnce() -> Rows,
-        mut f: impl FnMut(&[u8], &[u8]) -> Result<(), Damaged>,
-    ) -> Result<(), Damaged> {
+        mut f: impl FnMut(&[u8], &[u8]) -> Result<(), HistoryError>,
+    ) -> Result<(), HistoryError> {
         const ERROR_CONTEXT: &str = "reading records";
-        let mut found = self.faults.reading(ERROR_CONTEXT, || Ok(begin()))?;
-        let mut next = || self.faults.reading(ERROR_CONTEXT, || found.next().transpose());
+        let mut found = self.faults.run_read(ERROR_CONTEXT, || Ok(begin()))?;
+        let mut next = || self.faults.run_read(ERROR_CONTEXT, || found.next().transpose());
         while let Some((key, value)) = next()? {
             f(&key, &value)?;
         }
@@ -381,7 +390,7 @@ impl Store {
     }
 
     /// Reads all receipts and indexes, and verifies the checksum of every table file.
-    pub fn check(&self) -> Result<(), Damaged> {
+    pub fn check(&self) -> Result<(), HistoryError> {
         self.check_indexes()?;
         let days: Vec<Space> = self.days.lock().values().cloned().collect();
         for keyspace in days {
@@ -389,7 +398,7 @@ impl Store {
                 || keyspace.iter(),
                 |key, value| match (key.len(), value.len()) {
                     (18, 12) => Ok(()),
-                    (key, value) => Err(self.damaged(format!(
+                    (key, value) => Err(self.damage_error(format!(
                         "found a receipt of {key} and {value} bytes, expected 18 and 12"
                     ))),
                 },
@@ -399,23 +408,24 @@ impl Store {
     }
 
     /// A shard's mark, which records the log position up to which its history is stored.
-    pub fn mark(&self, shard: u16) -> Result<Option<stored::HistoryMark>, Damaged> {
+    pub fn mark(&self, shard: u16) -> Result<Option<stored::HistoryMark>, HistoryError> {
         self.raw_mark(shard)?
             .map(|value| {
                 stored::HistoryMark::decode(value)
-                    .map_err(|e| self.faults.damaged("reading marks", e.to_string()))
+                    .map_err(|e| self.faults.damage_error("reading marks", e.to_string()))
             })
             .transpose()
     }
 
     /// [`Self::mark`], without decoding it.
-    pub(super) fn raw_mark(&self, shard: u16) -> Result<Option<bytes::Bytes>, Damaged> {
-        let found = self.faults.reading("reading marks", || self.marks.get(shard.to_be_bytes()))?;
+    pub(super) fn raw_mark(&self, shard: u16) -> Result<Option<bytes::Bytes>, HistoryError> {
+        let found =
+            self.faults.run_read("reading marks", || self.marks.get(shard.to_be_bytes()))?;
         Ok(found.map(|value| bytes::Bytes::copy_from_slice(&value)))
     }
 
     /// The shards that have a mark, in ascending order.
-    pub fn shards(&self) -> Result<Vec<u16>, Damaged> {
+    pub fn shards(&self) -> Result<Vec<u16>, HistoryError> {
         let mut shards = Vec::new();
         self.each_value(
             || self.marks.iter(),
@@ -431,7 +441,7 @@ impl Store {
 
     /// Moves everything from the journal to tables, which otherwise happens after many megabytes.
     #[cfg(test)]
-    pub(super) fn to_tables(&self) -> fjall::Result<()> {
+    pub(super) fn flush_to_tables(&self) -> fjall::Result<()> {
         self.write_queued_audit();
         let days = self.days.lock().clone();
         let all = [
@@ -443,21 +453,21 @@ impl Store {
             &self.unmatched,
             &self.audit,
         ];
-        all.into_iter().chain(days.values()).try_for_each(Space::to_tables)
+        all.into_iter().chain(days.values()).try_for_each(Space::flush_to_tables)
     }
 
     /// Measures the whole history, and brings [`Self::receipt_bytes`] up to date.
     pub fn disk_bytes(&self) -> u64 {
         self.measure_receipts();
-        self.faults.reading("measuring it", || self.db.disk_bytes()).unwrap_or(0)
+        self.faults.run_read("measuring it", || self.db.disk_bytes()).unwrap_or(0)
     }
 
-    pub(super) fn damaged(&self, why: String) -> Damaged {
-        self.faults.damaged("reading records", why)
+    pub(super) fn damage_error(&self, why: String) -> HistoryError {
+        self.faults.damage_error("reading records", why)
     }
 
-    fn unpack(&self, bytes: &[u8]) -> Result<Vec<Record>, Damaged> {
-        unpack(bytes).map_err(|why| self.damaged(why))
+    fn unpack(&self, bytes: &[u8]) -> Result<Vec<Record>, HistoryError> {
+        unpack(bytes).map_err(|why| self.damage_error(why))
     }
 }
 

@@ -3,18 +3,18 @@
 //!
 //! shard u16 | workspace hash u64 | log index u64 | customer hash u64 -> the decision's time (i64).
 //! Entries are derived from records as those are written, so transfers and restores rebuild them.
-//! They are dropped after [`STREAM_KEPT`].
+//! They are dropped after [`STREAM_RETENTION`].
 
 use super::engine::Batch;
 use super::store::be64;
-use super::{Damaged, Record, Store};
-use crate::limits::STREAM_KEPT;
+use super::{HistoryError, Record, Store};
+use crate::limits::STREAM_RETENTION;
 use crate::wire::{field, fields};
 use sojourn_journey::data::time::Time;
 
-const READING: &str = "reading the index of event streams";
+const READ_CONTEXT: &str = "reading the index of event streams";
 /// How many expired entries are removed in one write.
-const REMOVED_TOGETHER: usize = 4_096;
+const DELETES_PER_BATCH: usize = 4_096;
 
 /// A log index and a customer hash.
 pub type StreamPosition = (u64, u64);
@@ -38,7 +38,7 @@ fn number_at(key: &[u8], start: usize) -> u64 {
 }
 
 /// The workspace hash and time of an encoded `stored::Decision` whose `counted.streamed` is set.
-fn streamed(decision: &[u8]) -> Option<(u64, u64)> {
+fn stream_entry_of(decision: &[u8]) -> Option<(u64, u64)> {
     let mut workspace = &[][..];
     let mut at = 0;
     for found in fields(decision) {
@@ -64,7 +64,7 @@ impl Store {
         records: &[Record],
     ) {
         for record in records {
-            if let Some((workspace, at)) = streamed(&record.bytes) {
+            if let Some((workspace, at)) = stream_entry_of(&record.bytes) {
                 let key = key(shard, workspace, (record.index, customer));
                 batch.insert(&self.streamed, key, at.to_be_bytes());
             }
@@ -72,16 +72,17 @@ impl Store {
     }
 
     /// Lists a workspace's entries from a position on, up to a limit.
-    pub fn streamed(
+    pub fn stream_entries(
         &self,
         shard: u16,
         workspace: u64,
         from: StreamPosition,
         limit: usize,
-    ) -> Result<Vec<(StreamPosition, Time)>, Damaged> {
+    ) -> Result<Vec<(StreamPosition, Time)>, HistoryError> {
         let range = key(shard, workspace, from)..=key(shard, workspace, (u64::MAX, u64::MAX));
-        let rows: Vec<_> =
-            self.faults.reading(READING, || self.streamed.range(range).take(limit).collect())?;
+        let rows: Vec<_> = self
+            .faults
+            .run_read(READ_CONTEXT, || self.streamed.range(range).take(limit).collect())?;
         let entries = rows.iter().map(|(key, at)| {
             let position = (number_at(key, 10), number_at(key, 18));
             (position, Time(be64(at) as i64))
@@ -89,22 +90,24 @@ impl Store {
         Ok(entries.collect())
     }
 
-    /// Deletes each workspace's entries that are older than [`STREAM_KEPT`].
-    pub(super) fn expire_streamed(&self, shard: u16, now: Time) -> Result<(), Damaged> {
-        let oldest = now.0.saturating_sub(STREAM_KEPT.0);
+    /// Deletes each workspace's entries that are older than [`STREAM_RETENTION`].
+    pub(super) fn expire_streamed(&self, shard: u16, now: Time) -> Result<(), HistoryError> {
+        let oldest = now.0.saturating_sub(STREAM_RETENTION.0);
         let last = key(shard, u64::MAX, (u64::MAX, u64::MAX));
         let mut next = Some(key(shard, 0, (0, 0)));
         while let Some(first) = next.take() {
             let open = || Ok(self.streamed.range(first..=last));
-            let mut rows = self.faults.reading(READING, open)?;
+            let mut rows = self.faults.run_read(READ_CONTEXT, open)?;
             let mut batch = self.db.batch();
-            while let Some((row, at)) = self.faults.reading(READING, || rows.next().transpose())? {
+            while let Some((row, at)) =
+                self.faults.run_read(READ_CONTEXT, || rows.next().transpose())?
+            {
                 let workspace = number_at(&row, 2);
                 if be64(&at) as i64 >= oldest {
                     next = workspace.checked_add(1).map(|w| key(shard, w, (0, 0)));
                     break;
                 }
-                if batch.len() == REMOVED_TOGETHER {
+                if batch.len() == DELETES_PER_BATCH {
                     next = Some(key(shard, workspace, (number_at(&row, 10), 0)));
                     break;
                 }
@@ -112,7 +115,7 @@ impl Store {
             }
             if !batch.is_empty() {
                 let doing = "trimming the index of event streams";
-                self.faults.writing(doing, || batch.commit())?;
+                self.faults.run_write(doing, || batch.commit())?;
             }
         }
         Ok(())
@@ -148,13 +151,15 @@ mod tests {
         }
         batch.commit().expect("written");
         let listed = |workspace: &str, from| {
-            store.streamed(3, workspace_hash(workspace.as_bytes()), from, 10).expect("readable")
+            store
+                .stream_entries(3, workspace_hash(workspace.as_bytes()), from, 10)
+                .expect("readable")
         };
         let last = ((4, 96), Time(4));
         assert_eq!(listed("shop", (0, 0)), [((1, 99), Time(1)), last]);
         assert_eq!(listed("shop", (1, 100)), [last]);
 
-        let now = Time(3).plus(STREAM_KEPT);
+        let now = Time(3).plus(STREAM_RETENTION);
         store.expire_streamed(3, now).expect("trimmed");
         assert_eq!(listed("shop", (0, 0)), [last]);
         assert_eq!(listed("bank", (0, 0)), [((5, 95), Time(5))]);

@@ -2,7 +2,7 @@
 
 use super::Record;
 use super::store::Store;
-use super::waiting::Waiting;
+use super::waiting::HistoryBuffer;
 use sojourn_proto::stored;
 use std::path::{Path, PathBuf};
 
@@ -11,7 +11,7 @@ const CUSTOMERS: u64 = 60;
 const DAY: u32 = 20_000;
 
 #[derive(Debug, PartialEq)]
-struct Everything {
+struct StoreContents {
     marks: Vec<Option<u64>>,
     records: Vec<(u16, u64, u64, Vec<u8>)>,
     receipts: Vec<Option<(u64, u32)>>,
@@ -20,7 +20,7 @@ struct Everything {
 
 fn write(store: &Store, from: u64) {
     for shard in 0..SHARDS {
-        let mut waiting = Waiting::default();
+        let mut waiting = HistoryBuffer::default();
         for customer in 0..CUSTOMERS {
             let index = from + customer;
             let record = Record {
@@ -31,19 +31,19 @@ fn write(store: &Store, from: u64) {
             waiting.push(customer, record, Some(u128::from(index)));
         }
         let mark = stored::HistoryMark { up_to: from + CUSTOMERS, ..Default::default() };
-        store.write(shard, DAY, &waiting.take(), &mark).expect("writes");
+        store.write(shard, DAY, &waiting.take_for_checkpoint(), &mark).expect("writes");
     }
     store.write_catalog(b"a manifest", b"a catalog").expect("writes");
 }
 
-fn read(dir: &Path) -> Result<Everything, super::Damaged> {
+fn read(dir: &Path) -> Result<StoreContents, super::HistoryError> {
     let store = Store::open(dir)?;
     let mut state = Vec::new();
     let manifest = store.read_catalog(|piece| {
         state.extend_from_slice(piece);
         Ok(())
     })?;
-    let mut all = Everything {
+    let mut all = StoreContents {
         marks: Vec::new(),
         records: Vec::new(),
         receipts: Vec::new(),
@@ -119,7 +119,7 @@ fn damage_to_any_file_is_reported_or_harmless() {
     let whole = folder.path().join("whole");
     let store = Store::open(&whole).expect("opens");
     write(&store, 1);
-    store.to_tables().expect("flushes");
+    store.flush_to_tables().expect("flushes");
     write(&store, 1_000);
     drop(store);
     let before = read(&whole).expect("reads");
@@ -181,7 +181,7 @@ fn a_store_at_rest_empties_its_write_buffers_and_loses_nothing() {
     }
     let begun = std::time::Instant::now();
     while store.db.buffered_bytes() > 64 << 10 {
-        store.rest().expect("rests");
+        store.free_write_buffers().expect("rests");
         assert!(begun.elapsed().as_secs() < 60, "{} bytes stay", store.db.buffered_bytes());
         std::thread::sleep(std::time::Duration::from_millis(20));
     }
@@ -234,10 +234,10 @@ fn looking_up_a_new_id_does_not_read_a_whole_filter() {
 }
 
 /// A store whose rows are all in tables.
-fn flushed(dir: &Path) -> Store {
+fn flushed_store(dir: &Path) -> Store {
     let store = Store::open(dir).expect("opens");
     write(&store, 1);
-    store.to_tables().expect("flushes");
+    store.flush_to_tables().expect("flushes");
     store
 }
 
@@ -245,7 +245,7 @@ fn flushed(dir: &Path) -> Store {
 fn verification_finds_any_damage_to_a_table() {
     for how in ["gone", "half", "empty", "first", "middle", "last"] {
         let folder = tempfile::tempdir().expect("a folder");
-        let store = flushed(folder.path());
+        let store = flushed_store(folder.path());
         store.verify_tables().expect("it is intact");
         let table = folder.path().join("keyspaces/1/tables/0");
         damage(&table, how);
@@ -259,7 +259,7 @@ fn verification_finds_any_damage_to_a_table() {
 #[test]
 fn a_failed_read_is_recorded_as_damage() {
     let folder = tempfile::tempdir().expect("a folder");
-    let store = flushed(folder.path());
+    let store = flushed_store(folder.path());
     damage(&folder.path().join("keyspaces/1/tables/0"), "often");
     assert_eq!(store.damage(), None);
     assert!(store.each_record(0, |_, _| Ok(())).is_err());
@@ -269,7 +269,7 @@ fn a_failed_read_is_recorded_as_damage() {
 #[test]
 fn a_table_that_was_compacted_away_is_not_damage() {
     let folder = tempfile::tempdir().expect("a folder");
-    let store = flushed(folder.path());
+    let store = flushed_store(folder.path());
     let listed = store.table_files();
     store.scrub(&Default::default(), &[]).expect("rewrites the tables");
     let mut gone = 0;

@@ -3,7 +3,7 @@
 use super::receive::HistoryCheck;
 use super::store::Store;
 use super::unmatched::UnmatchedRows;
-use super::waiting::Waiting;
+use super::waiting::HistoryBuffer;
 use super::{Record, day_of};
 use sojourn_cluster::HistoryPieces;
 use sojourn_proto::stored;
@@ -14,9 +14,9 @@ use std::sync::Arc;
 const SHARD: u16 = 3;
 
 /// Accepts any history.
-struct Anything;
+struct AcceptAll;
 
-impl HistoryCheck for Anything {
+impl HistoryCheck for AcceptAll {
     fn customer(&self, _: &stored::HistoryCustomer) -> Result<(), String> {
         Ok(())
     }
@@ -35,7 +35,7 @@ fn record(index: u64) -> Record {
 
 /// Writes a checkpoint in which all entries belong to one customer.
 fn checkpoint(store: &Store, shard: u16, indexes: RangeInclusive<u64>) {
-    let mut waiting = Waiting::default();
+    let mut waiting = HistoryBuffer::default();
     let up_to = *indexes.end();
     for index in indexes {
         waiting.push(7, record(index), Some(u128::from(index)));
@@ -43,15 +43,15 @@ fn checkpoint(store: &Store, shard: u16, indexes: RangeInclusive<u64>) {
     write(store, shard, &mut waiting, up_to);
 }
 
-fn write(store: &Store, shard: u16, waiting: &mut Waiting, up_to: u64) {
+fn write(store: &Store, shard: u16, waiting: &mut HistoryBuffer, up_to: u64) {
     let mark = stored::HistoryMark { up_to, ..stored::HistoryMark::default() };
     let today = day_of(crate::clock::wall());
-    let written = store.write(shard, today, &waiting.take(), &mark);
+    let written = store.write(shard, today, &waiting.take_for_checkpoint(), &mark);
     written.expect("it is written");
 }
 
 fn pieces(from: &Arc<Store>, after: u64, up_to: u64) -> Vec<Vec<u8>> {
-    let mut giving = from.give(SHARD, after, up_to).expect("it has it");
+    let mut giving = from.start_sending(SHARD, after, up_to).expect("it has it");
     let mut pieces = Vec::new();
     while let Some(piece) = giving.next_piece().expect("it can be read") {
         pieces.push(piece);
@@ -59,9 +59,9 @@ fn pieces(from: &Arc<Store>, after: u64, up_to: u64) -> Vec<Vec<u8>> {
     pieces
 }
 
-fn take(store: &Store, pieces: &[Vec<u8>]) {
+fn receive_pieces(store: &Store, pieces: &[Vec<u8>]) {
     for piece in pieces {
-        let taken = store.take_piece(SHARD, piece, 0..=u32::MAX, &Anything);
+        let taken = store.receive_piece(SHARD, piece, 0..=u32::MAX, &AcceptAll);
         taken.expect("it is taken");
     }
 }
@@ -84,10 +84,10 @@ fn the_next_call_finishes_an_interrupted_deletion() {
         checkpoint(&store, SHARD + 1, 1..=9);
 
         // The process stops just after deleting the mark.
-        store.begin_forgetting(SHARD).expect("it is begun");
+        store.begin_shard_deletion(SHARD).expect("it is begun");
         drop(store);
         let store = open(dir.path());
-        assert_eq!(store.half_forgotten(), Ok(vec![SHARD]));
+        assert_eq!(store.partly_deleted_shards(), Ok(vec![SHARD]));
         assert_eq!(store.mark(SHARD), Ok(None));
         assert_eq!(indexes(&store).len(), 9, "they do not count");
 
@@ -97,8 +97,8 @@ fn the_next_call_finishes_an_interrupted_deletion() {
                 assert!(indexes(&store).is_empty());
             }
             "take" => {
-                take(&store, &pieces(&giver, 0, 20));
-                assert_eq!(store.taken(SHARD, 20), Ok(20));
+                receive_pieces(&store, &pieces(&giver, 0, 20));
+                assert_eq!(store.finish_transfer(SHARD, 20), Ok(20));
                 assert_eq!(indexes(&store), (1..=20).collect::<Vec<_>>());
             }
             "checkpoint" => {
@@ -106,13 +106,13 @@ fn the_next_call_finishes_an_interrupted_deletion() {
                 assert_eq!(indexes(&store), [2, 3, 4, 5]);
             }
             _ => {
-                let refused = store.give(SHARD, 0, 1);
+                let refused = store.start_sending(SHARD, 0, 1);
                 assert!(refused.is_err_and(|why| why.contains("there is no history")));
                 assert!(indexes(&store).is_empty());
             }
         }
 
-        assert_eq!(store.half_forgotten(), Ok(vec![]), "{next}");
+        assert_eq!(store.partly_deleted_shards(), Ok(vec![]), "{next}");
         assert_eq!(store.receipt(SHARD, 9).expect("read").is_some(), next == "take");
         assert_eq!(store.receipt(SHARD + 1, 9).expect("read").map(|p| p.0), Some(9));
         let other = store.records(SHARD + 1, 7, 0).expect("they can be read");
@@ -137,7 +137,7 @@ fn history_beyond_the_mark_is_cleared_before_the_next_write() {
     let found_beside = |store: &Store, to: u64| {
         assert_eq!(indexes(store), (1..=to).collect::<Vec<_>>());
         for index in 1..=to {
-            let beside = store.records_beside(SHARD, 7, index).expect("read");
+            let beside = store.records_stored_with(SHARD, 7, index).expect("read");
             assert!(beside.iter().any(|r| r.index == index), "entry {index}");
         }
     };
@@ -145,29 +145,29 @@ fn history_beyond_the_mark_is_cleared_before_the_next_write() {
     let own = dir.path().join("own");
     let store = open(&own);
     checkpoint(&store, SHARD, 1..=4);
-    take(&store, &pieces(&second, 4, 18));
-    assert_eq!(store.reach(SHARD), Ok(18));
+    receive_pieces(&store, &pieces(&second, 4, 18));
+    assert_eq!(store.highest_possible_index(SHARD), Ok(18));
     drop(store);
 
     // Restart, and receive from a different sender.
     let store = open(&own);
-    assert_eq!(store.reach(SHARD), Ok(18));
+    assert_eq!(store.highest_possible_index(SHARD), Ok(18));
     assert_eq!(store.mark(SHARD).map(|m| m.map(|m| m.up_to)), Ok(Some(4)));
-    take(&store, &pieces(&first, 4, 30));
-    assert_eq!(store.reach(SHARD), Ok(30));
+    receive_pieces(&store, &pieces(&first, 4, 30));
+    assert_eq!(store.highest_possible_index(SHARD), Ok(30));
 
     // A local checkpoint is written before the transfer completes, which cancels the transfer.
     checkpoint(&store, SHARD, 5..=9);
     found_beside(&store, 9);
-    assert_eq!(store.reach(SHARD), Ok(30));
-    let late = store.taken(SHARD, 30).expect_err("it was interrupted");
+    assert_eq!(store.highest_possible_index(SHARD), Ok(30));
+    let late = store.finish_transfer(SHARD, 30).expect_err("it was interrupted");
     assert!(late.contains("a checkpoint has since been written"), "{late}");
 
     // The sender starts from an outdated position, so it sends records that the store already has.
-    take(&store, &pieces(&first, 2, 30));
-    assert_eq!(store.taken(SHARD, 25), Ok(30));
+    receive_pieces(&store, &pieces(&first, 2, 30));
+    assert_eq!(store.finish_transfer(SHARD, 25), Ok(30));
     found_beside(&store, 30);
-    assert_eq!(store.reach(SHARD), Ok(30));
+    assert_eq!(store.highest_possible_index(SHARD), Ok(30));
 
     // Buffered records that the transfer has already stored are not written twice.
     checkpoint(&store, SHARD, 10..=20);
@@ -181,9 +181,9 @@ fn a_transfer_keeps_the_unmatched_signals_of_one_decision_together() {
     let dir = tempfile::tempdir().expect("a folder");
     let giver = open(&dir.path().join("giver"));
     let taker = open(&dir.path().join("taker"));
-    let mut waiting = Waiting::default();
+    let mut waiting = HistoryBuffer::default();
     let mut note = |index: u64, runs: &[u64]| {
-        waiting.unmatched(UnmatchedRows::new(
+        waiting.add_unmatched(UnmatchedRows::new(
             (index, 0),
             runs,
             |out| out.varint(1, index),
@@ -202,12 +202,12 @@ fn a_transfer_keeps_the_unmatched_signals_of_one_decision_together() {
 
     for has in [0, 300, 500] {
         taker.forget_shard(SHARD).expect("it is forgotten");
-        write(&taker, SHARD, &mut Waiting::default(), has);
-        take(&taker, &pieces(&giver, has, 502));
-        assert_eq!(taker.taken(SHARD, 502), Ok(502));
+        write(&taker, SHARD, &mut HistoryBuffer::default(), has);
+        receive_pieces(&taker, &pieces(&giver, has, 502));
+        assert_eq!(taker.finish_transfer(SHARD, 502), Ok(502));
 
         let mut found = Vec::new();
-        let read = taker.unmatched(SHARD, (u64::MAX, 0), |signal| {
+        let read = taker.visit_unmatched(SHARD, (u64::MAX, 0), |signal| {
             found.push((signal.index, signal.run));
             true
         });

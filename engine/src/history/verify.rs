@@ -4,7 +4,7 @@
 //! unnoticed until a query or backup needed it.
 
 use super::engine::Db;
-use super::{Damaged, Store};
+use super::{HistoryError, Store};
 use fjall::{AbstractTree as _, Database, Keyspace};
 use sojourn_cluster::blocking::in_place;
 use std::fs::File;
@@ -67,13 +67,13 @@ impl Store {
         if !super::fault::is_damage(&error) {
             return Err(error);
         }
-        self.faults.found_damage(format!("{}: {error}", file.path.display()));
+        self.faults.record_damage(format!("{}: {error}", file.path.display()));
         Ok(())
     }
 
     /// Verifies every table file without pausing. Blocks.
-    pub(super) fn verify_tables(&self) -> Result<(), Damaged> {
-        let damaged = |why: String| self.faults.damaged("verifying its files", why);
+    pub(super) fn verify_tables(&self) -> Result<(), HistoryError> {
+        let damaged = |why: String| self.faults.damage_error("verifying its files", why);
         for file in self.table_files() {
             if let Err(error) = file.verify() {
                 self.verification_failed(&file, error)

@@ -2,7 +2,7 @@
 
 use super::stream_index::StreamPosition;
 use super::{Record, UnmatchedRows};
-use crate::expiry::Trim;
+use crate::expiry::HistoryTrim;
 use crate::hashing::HashMap;
 use bytes::{Buf, Bytes};
 use sojourn_journey::data::time::Time;
@@ -11,7 +11,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 /// The approximate memory that a buffered record needs besides its bytes.
-const RECORD_OVERHEAD: u64 = 160;
+const RECORD_OVERHEAD_BYTES: u64 = 160;
 
 /// A record's log index, and its position within that entry.
 pub type RecordPosition = (u64, u32);
@@ -25,7 +25,7 @@ pub type RunKey = (u64, u64, u32);
 
 /// An encoded index row, and the log position of its decision.
 #[derive(Clone, Debug)]
-pub struct Note {
+pub struct IndexRow {
     pub index: u64,
     /// The decision's position within the log entry.
     pub sub: u32,
@@ -53,38 +53,38 @@ pub struct Batch {
     expired: BTreeMap<u64, u64>,
     /// The history that has expired by age, by customer hash. Reads hide it until it has been
     /// deleted.
-    trims: BTreeMap<u64, Arc<Trim>>,
+    trims: BTreeMap<u64, Arc<HistoryTrim>>,
     bytes: u64,
 }
 
 /// The history of one shard that is not in the store yet.
 #[derive(Default)]
-pub struct Waiting {
-    now: Batch,
+pub struct HistoryBuffer {
+    current: Batch,
     /// The batch that a checkpoint is writing. Queries read it until the write completes.
-    taken: Option<Arc<Batch>>,
+    in_checkpoint: Option<Arc<Batch>>,
 }
 
-impl Waiting {
+impl HistoryBuffer {
     /// Adds one applied decision.
     pub fn push(&mut self, customer: u64, record: Record, receipt: Option<u128>) {
-        self.now.bytes += record.bytes.len() as u64 + RECORD_OVERHEAD;
+        self.current.bytes += record.bytes.len() as u64 + RECORD_OVERHEAD_BYTES;
         if let Some(hash) = receipt {
-            self.now.receipts.entry(hash).or_insert((record.index, record.sub));
+            self.current.receipts.entry(hash).or_insert((record.index, record.sub));
         }
         // Most customers have one record between two checkpoints, and a first push would make room
         // for four.
-        self.now.records.entry(customer).or_insert_with(|| Vec::with_capacity(1)).push(record);
+        self.current.records.entry(customer).or_insert_with(|| Vec::with_capacity(1)).push(record);
     }
 
     /// Notes a decision that event streams read.
     pub fn add_streamed(&mut self, workspace: u64, position: StreamPosition, at: Time) {
-        self.now.streamed.insert((workspace, position), at);
+        self.current.streamed.insert((workspace, position), at);
     }
 
     /// Lists the decisions that event streams read, from a position on. At least the first `limit`
     /// are included.
-    pub fn streamed(
+    pub fn stream_entries(
         &self,
         workspace: u64,
         from: StreamPosition,
@@ -95,47 +95,47 @@ impl Waiting {
             let range = batch.streamed.range((workspace, from)..=(workspace, last));
             Some(range.take(limit).map(|(key, at)| (key.1, *at)).collect())
         };
-        self.both(of).flatten().collect()
+        self.map_batches(of).flatten().collect()
     }
 
     /// Adds a receipt that has no decision of its own.
     pub fn add_receipt(&mut self, hash: u128, position: RecordPosition) {
-        self.now.receipts.entry(hash).or_insert(position);
+        self.current.receipts.entry(hash).or_insert(position);
     }
 
     /// Notes that a customer was erased at a log index.
-    pub fn erased(&mut self, customer: u64, index: u64) {
-        self.now.erased.insert(customer, index);
+    pub fn record_erasure(&mut self, customer: u64, index: u64) {
+        self.current.erased.insert(customer, index);
     }
 
     /// The log index before which a customer's history must not be read, or 0.
     pub fn erased_before(&self, customer: u64) -> u64 {
-        let indexes = self.both(|batch| batch.erased.get(&customer).copied());
+        let indexes = self.map_batches(|batch| batch.erased.get(&customer).copied());
         indexes.max().unwrap_or(0)
     }
 
     /// Notes that a customer's history passed the retention period at a log index.
-    pub fn expired(&mut self, customer: u64, index: u64) {
-        let known = self.now.expired.entry(customer).or_default();
+    pub fn record_expiry(&mut self, customer: u64, index: u64) {
+        let known = self.current.expired.entry(customer).or_default();
         *known = index.max(*known);
     }
 
     /// Notes that part of a customer's history has expired by age.
-    pub(crate) fn trimmed(&mut self, customer: u64, trim: Trim) {
-        self.expired(customer, trim.before.saturating_sub(1));
-        self.now.trims.insert(customer, Arc::new(trim));
+    pub(crate) fn record_trim(&mut self, customer: u64, trim: HistoryTrim) {
+        self.record_expiry(customer, trim.before.saturating_sub(1));
+        self.current.trims.insert(customer, Arc::new(trim));
     }
 
     /// The customer's latest expiry by age.
-    pub(crate) fn trim_of(&self, customer: u64) -> Option<Arc<Trim>> {
-        self.both(|batch| batch.trims.get(&customer).cloned()).last()
+    pub(crate) fn trim_of(&self, customer: u64) -> Option<Arc<HistoryTrim>> {
+        self.map_batches(|batch| batch.trims.get(&customer).cloned()).last()
     }
 
     /// The log index before which history is about to be deleted, for the erased and expired
     /// customers in a range.
     pub fn deletions(&self, customers: &RangeInclusive<u64>) -> BTreeMap<u64, u64> {
         let mut found = BTreeMap::new();
-        for batch in std::iter::once(&self.now).chain(self.taken.as_deref()) {
+        for batch in std::iter::once(&self.current).chain(self.in_checkpoint.as_deref()) {
             let erased = batch.erased.range(customers.clone());
             for (customer, index) in erased.chain(batch.expired.range(customers.clone())) {
                 let newest: &mut u64 = found.entry(*customer).or_default();
@@ -146,32 +146,32 @@ impl Waiting {
     }
 
     /// Adds an execution that ended and left memory.
-    pub fn ended(&mut self, key: RunKey, bytes: Bytes) {
-        self.now.bytes += bytes.len() as u64 + RECORD_OVERHEAD;
-        self.now.ended.insert(key, bytes);
+    pub fn add_ended_execution(&mut self, key: RunKey, bytes: Bytes) {
+        self.current.bytes += bytes.len() as u64 + RECORD_OVERHEAD_BYTES;
+        self.current.ended.insert(key, bytes);
     }
 
     /// Records an eviction or, with `None`, a reload.
-    pub fn evicted(&mut self, customer: u64, packed: Option<Arc<[u8]>>) {
-        self.now.bytes += packed.as_ref().map_or(0, |p| p.len() as u64) + RECORD_OVERHEAD;
-        self.now.evicted.insert(customer, packed);
+    pub fn set_evicted(&mut self, customer: u64, packed: Option<Arc<[u8]>>) {
+        self.current.bytes += packed.as_ref().map_or(0, |p| p.len() as u64) + RECORD_OVERHEAD_BYTES;
+        self.current.evicted.insert(customer, packed);
     }
 
     /// Adds a signal that matched no transition.
-    pub fn unmatched(&mut self, rows: UnmatchedRows) {
-        self.now.bytes += rows.bytes + RECORD_OVERHEAD;
-        self.now.unmatched.push(rows);
+    pub fn add_unmatched(&mut self, rows: UnmatchedRows) {
+        self.current.bytes += rows.bytes + RECORD_OVERHEAD_BYTES;
+        self.current.unmatched.push(rows);
     }
 
     /// The buffered bytes, including those of an unfinished checkpoint.
     pub fn bytes(&self) -> u64 {
-        self.now.bytes + self.taken.as_ref().map_or(0, |t| t.bytes)
+        self.current.bytes + self.in_checkpoint.as_ref().map_or(0, |t| t.bytes)
     }
 
     /// Takes all buffered history for a checkpoint, including that of an earlier one that failed.
-    pub fn take(&mut self) -> Arc<Batch> {
-        let mut batch = std::mem::take(&mut self.now);
-        if let Some(old) = self.taken.take() {
+    pub fn take_for_checkpoint(&mut self) -> Arc<Batch> {
+        let mut batch = std::mem::take(&mut self.current);
+        if let Some(old) = self.in_checkpoint.take() {
             for (customer, records) in &old.records {
                 let mut all = records.clone();
                 all.append(&mut batch.records.remove(customer).unwrap_or_default());
@@ -202,54 +202,54 @@ impl Waiting {
         }
 
         let taken = Arc::new(batch);
-        self.taken = Some(taken.clone());
+        self.in_checkpoint = Some(taken.clone());
         taken
     }
 
     /// Drops the checkpoint's batch once it is durable.
-    pub fn written(&mut self) {
-        self.taken = None;
+    pub fn on_checkpoint_written(&mut self) {
+        self.in_checkpoint = None;
     }
 
     /// The position of a signal's record, if it is buffered.
     pub fn receipt(&self, hash: u128) -> Option<RecordPosition> {
-        self.taken
+        self.in_checkpoint
             .as_ref()
             .and_then(|t| t.receipts.get(&hash))
-            .or_else(|| self.now.receipts.get(&hash))
+            .or_else(|| self.current.receipts.get(&hash))
             .copied()
     }
 
     /// A customer's buffered records, in log order.
     pub fn records(&self, customer: u64) -> Vec<Record> {
         let of = |batch: &Batch| batch.records.get(&customer).cloned();
-        self.both(of).flatten().collect()
+        self.map_batches(of).flatten().collect()
     }
 
     /// The buffered ended executions in a range of keys.
-    pub fn ended_of(&self, from: RunKey, to: RunKey) -> BTreeMap<RunKey, Bytes> {
+    pub fn ended_executions(&self, from: RunKey, to: RunKey) -> BTreeMap<RunKey, Bytes> {
         let of = |batch: &Batch| -> Option<Vec<(RunKey, Bytes)>> {
             let range = batch.ended.range(from..=to);
             Some(range.map(|(key, bytes)| (*key, bytes.clone())).collect())
         };
-        self.both(of).flatten().collect()
+        self.map_batches(of).flatten().collect()
     }
 
     /// The evicted customers of a hash, if they are still buffered.
-    pub fn evicted_of(&self, customer: u64) -> Option<Arc<[u8]>> {
-        let newest = self.both(|batch| batch.evicted.get(&customer).cloned()).last();
+    pub fn evicted_bucket(&self, customer: u64) -> Option<Arc<[u8]>> {
+        let newest = self.map_batches(|batch| batch.evicted.get(&customer).cloned()).last();
         newest.flatten()
     }
 
     /// The buffered unmatched signals before a log position, newest first. Returns `at_most` of
     /// them, plus any that share the last one's position.
-    pub fn unmatched_before(&self, before: (u64, u32), at_most: usize) -> Vec<Note> {
-        let taken = self.taken.as_deref();
-        let all = std::iter::once(&self.now).chain(taken).flat_map(|batch| {
+    pub fn unmatched_before(&self, before: (u64, u32), at_most: usize) -> Vec<IndexRow> {
+        let taken = self.in_checkpoint.as_deref();
+        let all = std::iter::once(&self.current).chain(taken).flat_map(|batch| {
             let older = batch.unmatched.partition_point(|n| (n.index, n.sub) < before);
             batch.unmatched[..older].iter().rev()
         });
-        let mut found: Vec<Note> = Vec::new();
+        let mut found: Vec<IndexRow> = Vec::new();
         for rows in all {
             let index = rows.index;
             let sub = rows.sub;
@@ -260,7 +260,7 @@ impl Waiting {
             let start = found.len();
             for mut row in rows.rows() {
                 let bytes = row.copy_to_bytes(row.remaining());
-                found.push(Note { index, sub, bytes });
+                found.push(IndexRow { index, sub, bytes });
             }
             found[start..].reverse();
         }
@@ -268,7 +268,7 @@ impl Waiting {
     }
 
     /// Applies `f` to the batch that is being checkpointed, if any, and then to the current one.
-    fn both<T>(&self, f: impl Fn(&Batch) -> Option<T>) -> impl Iterator<Item = T> {
-        self.taken.as_ref().and_then(|taken| f(taken)).into_iter().chain(f(&self.now))
+    fn map_batches<T>(&self, f: impl Fn(&Batch) -> Option<T>) -> impl Iterator<Item = T> {
+        self.in_checkpoint.as_ref().and_then(|taken| f(taken)).into_iter().chain(f(&self.current))
     }
 }

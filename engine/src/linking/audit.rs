@@ -2,7 +2,7 @@
 //! copied at different moments, as in a restore from one node's data directory.
 
 use super::record::RecordState;
-use crate::convert::linking::{merge_from, packed_from};
+use crate::convert::linking::{merge_from_proto, unpack_merged};
 use crate::shard::queries::read::{self, ReadError, Replica};
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::data::signal::Identifier;
@@ -76,9 +76,9 @@ fn listed_links(records: &[CustomerState]) -> BTreeSet<(&str, (Identifier, u64))
     for record in records {
         let mut links = record.customer.links.linked.clone();
         for detach in &record.linking.detaches {
-            let merge = merge_from(detach.merge.clone());
+            let merge = merge_from_proto(detach.merge.clone());
             listed.extend(merge.map(|merge| (&*record.workspace, merge)));
-            if let Ok(detached) = packed_from(&detach.packed) {
+            if let Ok(detached) = unpack_merged(&detach.packed) {
                 links.extend(detached.customer.links.linked.iter().cloned());
             }
         }

@@ -5,9 +5,9 @@
 //! signal. The decisions are those of any other merge, and the record's owner still completes it if
 //! the router does not.
 
-use super::route::Resolved;
-use super::{Answer, Records, Step, ask, input, owed};
-use crate::convert::linking::{cause_to, merge_to};
+use super::route::ResolvedCustomer;
+use super::{Answer, Records, Step, input, owed, send_step};
+use crate::convert::linking::{cause_to_proto, merge_to_proto};
 use crate::request::{CustomerKey, Reply};
 use crate::shard::decision::Decision;
 use sojourn_journey::customers::customer::Customer;
@@ -17,7 +17,7 @@ use sojourn_proto::stored::{self, cause::Cause, link_step};
 use tokio::time::Instant;
 
 /// The revision of a claimed record, which has had exactly one step: its freeze.
-const CLAIMED: u64 = 1;
+const CLAIMED_REVISION: u64 = 1;
 
 /// A new identifier that is reserved for merging into a signal's customer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,14 +40,14 @@ impl Decision {
 }
 
 /// The freeze request for the merges that a signal causes. The caller fills in the two records.
-pub(super) fn terms(signal: &Signal) -> stored::Freeze {
+pub(super) fn freeze_request(signal: &Signal) -> stored::Freeze {
     let cause = LinkCause::Signal {
         source: signal.source.clone(),
         id: signal.id.clone(),
         kind: signal.kind.clone(),
     };
     stored::Freeze {
-        cause: Some(cause_to(&cause)),
+        cause: Some(cause_to_proto(&cause)),
         // An imported signal without a time counts as occurring now: the adopting record clamps
         // `i64::MAX` to its own clock.
         history: signal.history.then(|| signal.time.map_or(i64::MAX, |time| time.0)),
@@ -58,8 +58,12 @@ pub(super) fn terms(signal: &Signal) -> stored::Freeze {
 
 impl Claim {
     /// The signal's next identifier that `ours` lacks, if the rules allow linking it. Assumes that
-    /// the identifier has no record, which [`Self::make`] then checks.
-    pub(super) fn next(settings: &Settings, route: &Route, ours: &Resolved) -> Option<Claim> {
+    /// the identifier has no record, which [`Self::reserve`] then checks.
+    pub(super) fn next(
+        settings: &Settings,
+        route: &Route,
+        ours: &ResolvedCustomer,
+    ) -> Option<Claim> {
         let customer = &*ours.customer;
         let (strongest, weaker) = route.identifiers.split_first()?;
         let identifier = weaker.iter().find(|one| !customer.owns(one))?;
@@ -74,9 +78,9 @@ impl Claim {
 
     fn freeze(&self, customer: &Identifier, signal: &Signal) -> stored::Freeze {
         stored::Freeze {
-            into: Some(merge_to(customer, self.expected)),
+            into: Some(merge_to_proto(customer, self.expected)),
             claim: true,
-            ..terms(signal)
+            ..freeze_request(signal)
         }
     }
 
@@ -84,7 +88,7 @@ impl Claim {
     /// empty.
     pub(crate) fn offer(&self, customer: &Identifier, signal: &Signal) -> stored::Offer {
         stored::Offer {
-            merge: Some(merge_to(&self.identifier, CLAIMED)),
+            merge: Some(merge_to_proto(&self.identifier, CLAIMED_REVISION)),
             freeze: Some(self.freeze(customer, signal)),
             ..Default::default()
         }
@@ -92,7 +96,7 @@ impl Claim {
 
     /// Creates the identifier's record in the frozen state, unless it exists. Returns true only if
     /// this call is known to have created it.
-    pub(super) async fn make(
+    pub(super) async fn reserve(
         &self,
         records: &dyn Records,
         customer: &CustomerKey,
@@ -100,7 +104,7 @@ impl Claim {
         until: Instant,
     ) -> bool {
         let step = input(Step::Freeze(self.freeze(&customer.key, signal)));
-        ask(records, self.record(customer), &step, until).await == Answer::Done
+        send_step(records, self.record(customer), &step, until).await == Answer::Done
     }
 
     /// Completes the merge, given the customer's reply to the signal that carried the claim. It may
@@ -117,7 +121,7 @@ impl Claim {
             // A new receipt proves the merge, because the customer decides the signal only once it
             // owns the claimed identifier.
             Reply::Receipt(receipt) if !receipt.duplicate && !receipt.decision.is_empty() => {
-                owed::finish(records, &record, CLAIMED, true).await;
+                owed::finish(records, &record, CLAIMED_REVISION, true).await;
             }
             // Leave the merge to the record's owner, so that the sender learns at once that the
             // customer's shard is unavailable.

@@ -2,25 +2,25 @@
 //! Each request is retried until it is answered or the leadership ends. The next owner resumes
 //! unfinished merges and unlinks from the replicated state.
 
-use super::{Answer, Pauses, Records, Step, ask, input};
+use super::{Answer, JitteredBackoff, Records, Step, input, send_step};
 use crate::bugs::{self, Bug};
-use crate::convert::value::identifier_from;
+use crate::convert::value::identifier_from_proto;
 use crate::limits;
 use crate::request::CustomerKey;
 use sojourn_proto::stored;
 use std::time::Duration;
 use tokio::time::Instant;
 
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Retries a step with backoff until the answer is not [`Answer::Busy`].
-async fn insist(records: &dyn Records, record: &CustomerKey, step: Step) -> Answer {
+async fn retry_while_busy(records: &dyn Records, record: &CustomerKey, step: Step) -> Answer {
     let gives_up = bugs::has(Bug::ResumeOnTimeout) && matches!(step, Step::Offer(_));
     let step = input(step);
-    let mut pauses = Pauses::up_to(LONGEST_PAUSE);
+    let mut pauses = JitteredBackoff::up_to(MAX_RETRY_DELAY);
     loop {
-        let until = Instant::now() + limits::DEADLINE;
-        match ask(records, record.clone(), &step, until).await {
+        let until = Instant::now() + limits::DEFAULT_REQUEST_DEADLINE;
+        match send_step(records, record.clone(), &step, until).await {
             Answer::Busy if gives_up => return Answer::No,
             Answer::Busy => pauses.wait().await,
             answer => return answer,
@@ -30,7 +30,7 @@ async fn insist(records: &dyn Records, record: &CustomerKey, step: Step) -> Answ
 
 fn record_of(workspace: &str, merge: Option<&stored::MergeId>) -> CustomerKey {
     let key = merge.and_then(|merge| merge.key.clone());
-    CustomerKey::new(workspace, identifier_from(key.unwrap_or_default()))
+    CustomerKey::new(workspace, identifier_from_proto(key.unwrap_or_default()))
 }
 
 /// Offers a frozen record's state, and finishes the merge according to the answer. The record is
@@ -40,7 +40,7 @@ pub async fn offer(records: &dyn Records, frozen: &CustomerKey, offer: stored::O
     let into = record_of(&frozen.workspace, into);
     let revision = offer.merge.as_ref().map_or(0, |merge| merge.revision);
     let adopted = loop {
-        match insist(records, &into, Step::Offer(offer.clone())).await {
+        match retry_while_busy(records, &into, Step::Offer(offer.clone())).await {
             Answer::Yes => break true,
             Answer::No => break false,
             // `Done` says only that a decision was made. Send the offer again to learn whether it
@@ -59,7 +59,7 @@ pub(super) async fn finish(
     adopted: bool,
 ) {
     let finish = stored::Finish { revision, adopted };
-    insist(records, frozen, Step::Finish(finish)).await;
+    retry_while_busy(records, frozen, Step::Finish(finish)).await;
 }
 
 /// Completes an unlink: makes the identifier's record a customer again, and then tells the customer
@@ -67,15 +67,17 @@ pub(super) async fn finish(
 pub async fn detach(records: &dyn Records, left: &CustomerKey, detach: stored::Detach) {
     let merge = detach.merge.clone().unwrap_or_default();
     let unlinked = record_of(&left.workspace, Some(&merge));
-    insist(records, &unlinked, Step::Detach(detach)).await;
-    insist(records, left, Step::Detached(merge)).await;
+    retry_while_busy(records, &unlinked, Step::Detach(detach)).await;
+    retry_while_busy(records, left, Step::Detached(merge)).await;
 }
 
 /// Delivers an action attempt's result to the record that now holds its execution, following
 /// merges.
 pub async fn forward(records: &dyn Records, from: &CustomerKey, result: stored::ForwardedResult) {
     let mut record = from.clone();
-    while let Answer::Pointer(to) = insist(records, &record, Step::Result(result.clone())).await {
+    while let Answer::Pointer(to) =
+        retry_while_busy(records, &record, Step::Result(result.clone())).await
+    {
         record = CustomerKey::new(&from.workspace, to);
     }
 }

@@ -10,18 +10,18 @@ use tokio::time::Instant;
 
 /// Tracks one shard's merges in progress.
 #[derive(Default)]
-pub struct Merges {
+pub struct MergeTracker {
     paused_until: Mutex<Option<Instant>>,
     last_step: Mutex<Option<DecisionId>>,
     /// When this owner began to send each frozen record's offer.
     offered: Mutex<HashMap<CustomerKey, Instant>>,
 }
 
-impl Merges {
-    /// Stops new steps from being decided until [`Merges::resume`], for at most
-    /// [`crate::limits::MERGE_PAUSE`].
+impl MergeTracker {
+    /// Stops new steps from being decided until [`MergeTracker::resume`], for at most
+    /// [`crate::limits::MAX_MERGE_PAUSE`].
     pub fn pause(&self) {
-        *self.paused_until.lock() = Some(Instant::now() + crate::limits::MERGE_PAUSE);
+        *self.paused_until.lock() = Some(Instant::now() + crate::limits::MAX_MERGE_PAUSE);
     }
 
     pub fn resume(&self) {
@@ -35,7 +35,7 @@ impl Merges {
 
     /// Records the decision of the latest merge step, so that a backup can wait until it is
     /// applied.
-    pub(crate) fn proposed(&self, step: Option<DecisionId>) {
+    pub(crate) fn record_step(&self, step: Option<DecisionId>) {
         *self.last_step.lock() = step;
     }
 
@@ -45,26 +45,26 @@ impl Merges {
     }
 
     /// The number of records that have waited longer than `limit` for their merge to finish.
-    pub fn stuck(&self, limit: Duration) -> usize {
+    pub fn count_stuck(&self, limit: Duration) -> usize {
         let offered = self.offered.lock();
         offered.values().filter(|at| at.elapsed() > limit).count()
     }
 
-    /// Counts a frozen record towards [`Self::stuck`] until the returned guard is dropped.
-    pub(crate) fn wait(&self, record: &CustomerKey) -> Waiting<'_> {
+    /// Counts a frozen record towards [`Self::count_stuck`] until the returned guard is dropped.
+    pub(crate) fn track_pending(&self, record: &CustomerKey) -> PendingMergeGuard<'_> {
         self.offered.lock().insert(record.clone(), Instant::now());
         let record = record.clone();
-        Waiting { merges: self, record }
+        PendingMergeGuard { merges: self, record }
     }
 }
 
-/// The guard that [`Merges::wait`] returns.
-pub(crate) struct Waiting<'a> {
-    merges: &'a Merges,
+/// The guard that [`MergeTracker::track_pending`] returns.
+pub(crate) struct PendingMergeGuard<'a> {
+    merges: &'a MergeTracker,
     record: CustomerKey,
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for PendingMergeGuard<'_> {
     fn drop(&mut self) {
         self.merges.offered.lock().remove(&self.record);
     }

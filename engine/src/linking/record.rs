@@ -1,8 +1,8 @@
 //! A record's replicated state in the merge protocol, and how each committed step changes it.
 
 use crate::bugs::{self, Bug};
-use crate::convert::linking::{merge_from, packed_from};
-use crate::convert::{Unreadable, need};
+use crate::convert::linking::{merge_from_proto, unpack_merged};
+use crate::convert::{Unreadable, require_field};
 use crate::erasure::mentions::Mentions;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::customer::Customer;
@@ -52,7 +52,7 @@ pub use RecordState as State;
 
 impl Record {
     /// Whether the record has an unfinished merge or unlink, which its shard's owner must complete.
-    pub fn owes(&self) -> bool {
+    pub fn has_unfinished_steps(&self) -> bool {
         self.is_frozen() || !self.detaches.is_empty()
     }
 
@@ -95,7 +95,7 @@ pub fn apply(
     counters: &mut Tally,
 ) -> Result<i64, Unreadable> {
     let mut customers = 0;
-    match need(step.step.as_ref(), "a step of a merge")? {
+    match require_field(step.step.as_ref(), "a step of a merge")? {
         Step::Freeze(freeze) => {
             record.linking.state = RecordState::Frozen(Box::new(freeze.clone()))
         }
@@ -107,14 +107,14 @@ pub fn apply(
             if let RecordState::Frozen(freeze) = std::mem::take(&mut record.linking.state)
                 && step.adopted
             {
-                let (to, _) = merge_from(freeze.into)?;
+                let (to, _) = merge_from_proto(freeze.into)?;
                 become_pointer(record, to, counters);
                 customers = -1;
             }
         }
         Step::Unlink(step) => {
-            let detach = need(step.detach.clone(), "the detach of an unlink")?;
-            let (identifier, _) = merge_from(detach.merge.clone())?;
+            let detach = require_field(step.detach.clone(), "the detach of an unlink")?;
+            let (identifier, _) = merge_from_proto(detach.merge.clone())?;
             // This cannot fail, because the owner made the same call on the same state before
             // proposing the step.
             drop(Arc::make_mut(&mut record.customer).unlink(&identifier));
@@ -122,7 +122,7 @@ pub fn apply(
             record.linking.detaches.push(detach);
         }
         Step::Detach(detach) => {
-            let mut detached = packed_from(&detach.packed)?.customer;
+            let mut detached = unpack_merged(&detach.packed)?.customer;
             let customer = Arc::make_mut(&mut detached);
             customer.forgotten = record.customer.forgotten;
             // Keep any opt-out that a restore wrote to this record while it was merged. A merged
@@ -160,8 +160,11 @@ fn adopt(
     step: &stored::Adopt,
     counters: &mut Tally,
 ) -> Result<(), Unreadable> {
-    let link = crate::convert::linking::link_from(need(step.link.clone(), "an adopted link")?)?;
-    let merged = packed_from(&step.packed)?;
+    let link = crate::convert::linking::link_from_proto(require_field(
+        step.link.clone(),
+        "an adopted link",
+    )?)?;
+    let merged = unpack_merged(&step.packed)?;
     counters.count_merge(&record.workspace, &record.customer, &merged.customer);
     record.customer = merged.customer;
     for execution in merged.executions {

@@ -7,10 +7,10 @@
 mod commands;
 
 use super::claim::{self, Claim};
-use super::{Answer, MERGING, Pauses, Records, Routing, Step, ask, input};
+use super::{Answer, JitteredBackoff, MERGE_IN_PROGRESS, Records, Routing, Step, input, send_step};
 use crate::bugs;
-use crate::convert::linking::merge_to;
-use crate::request::{CustomerKey, Input, Reply};
+use crate::convert::linking::merge_to_proto;
+use crate::request::{CustomerInput, CustomerKey, Reply};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Time;
@@ -20,16 +20,16 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-const LONGEST_PAUSE: Duration = Duration::from_millis(100);
+const MAX_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// No request is sent with less than this time left before its deadline, because its outcome would
 /// be unknown.
-const LAST_MOMENT: Duration = Duration::from_millis(20);
+const MIN_TIME_BEFORE_DEADLINE: Duration = Duration::from_millis(20);
 /// How long a signal's reply may wait for the merge of its new identifier to finish.
 const COMPLETION_WAIT: Duration = Duration::from_secs(1);
 
 /// Why a request did not complete.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Failure {
+pub enum LinkFailure {
     /// The deadline passed. A merge that was started still completes, and the request is safe to
     /// repeat.
     TimedOut,
@@ -39,7 +39,7 @@ pub enum Failure {
 
 /// The customer that an identifier belongs to, after following all merges.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Resolved {
+pub struct ResolvedCustomer {
     /// The customer, which is empty if the identifier has no record.
     pub customer: Arc<Customer>,
     /// The record's revision.
@@ -54,19 +54,19 @@ pub struct Router<'a> {
     records: &'a dyn Records,
     workspace: &'a str,
     until: Instant,
-    pauses: Pauses,
+    pauses: JitteredBackoff,
     first_reply: Option<Reply>,
 }
 
 /// Prepares a signal for the record of its first identifier. Most signals involve no other record,
 /// and so need no [`Router`].
-pub fn address_to_first(route: &Route, signal: &mut Arc<Input>) {
+pub fn address_to_first(route: &Route, signal: &mut Arc<CustomerInput>) {
     set_routing(signal, first_routing(route));
 }
 
 /// Whether the reply from the record of a signal's first identifier can go straight to the sender.
 /// Otherwise a [`Router`] must take over.
-pub fn is_final(signal: &Input, reply: &Reply) -> bool {
+pub fn is_final(signal: &CustomerInput, reply: &Reply) -> bool {
     let is_last = history_of(signal) == v1::History::Last;
     !(is_last || matches!(reply, Reply::Link(_)) || is_queue_full(reply))
 }
@@ -80,10 +80,10 @@ fn first_routing(route: &Route) -> Routing {
     }
 }
 
-fn set_routing(signal: &mut Arc<Input>, routing: Routing) {
+fn set_routing(signal: &mut Arc<CustomerInput>, routing: Routing) {
     let is_set =
-        matches!(&**signal, Input::Signal { routing: Some(ours), .. } if **ours == routing);
-    if !is_set && let Input::Signal { routing: ours, .. } = Arc::make_mut(signal) {
+        matches!(&**signal, CustomerInput::Signal { routing: Some(ours), .. } if **ours == routing);
+    if !is_set && let CustomerInput::Signal { routing: ours, .. } = Arc::make_mut(signal) {
         *ours = Some(Box::new(routing));
     }
 }
@@ -95,20 +95,25 @@ impl<'a> Router<'a> {
             records,
             workspace,
             until,
-            pauses: Pauses::up_to(LONGEST_PAUSE),
+            pauses: JitteredBackoff::up_to(MAX_RETRY_DELAY),
             first_reply: None,
         }
     }
 
     /// Makes [`Router::send`] start from a reply that the caller has already received, and that was
     /// not [final](is_final).
-    pub fn after(self, first_reply: Option<Reply>) -> Router<'a> {
+    pub fn with_first_reply(self, first_reply: Option<Reply>) -> Router<'a> {
         Router { first_reply, ..self }
     }
 
     /// Links a signal's identifiers and has their customer decide it. Never returns
     /// [`Reply::Link`].
-    pub async fn send(&mut self, settings: &Settings, route: &Route, signal: Arc<Input>) -> Reply {
+    pub async fn send(
+        &mut self,
+        settings: &Settings,
+        route: &Route,
+        signal: Arc<CustomerInput>,
+    ) -> Reply {
         let ends_history = history_of(&signal) == v1::History::Last;
         let end = ends_history.then(|| signal.clone());
         let reply = self.deliver(settings, route, signal).await;
@@ -118,11 +123,11 @@ impl<'a> Router<'a> {
         if let Some(mut end) = end
             && let Reply::Receipt(v1::Receipt { duplicate: true, .. }) = &reply
         {
-            if let Input::Signal { sent, .. } = Arc::make_mut(&mut end) {
+            if let CustomerInput::Signal { sent, .. } = Arc::make_mut(&mut end) {
                 sent.set_history(v1::History::End);
             }
             if !matches!(self.deliver(settings, route, end).await, Reply::Receipt(_)) {
-                return MERGING;
+                return MERGE_IN_PROGRESS;
             }
         }
         reply
@@ -132,7 +137,7 @@ impl<'a> Router<'a> {
         &mut self,
         settings: &Settings,
         route: &Route,
-        mut signal: Arc<Input>,
+        mut signal: Arc<CustomerInput>,
     ) -> Reply {
         let Some(strongest) = route.identifiers.first() else {
             return Reply::Internal("a route has no identifier".into());
@@ -161,7 +166,7 @@ impl<'a> Router<'a> {
                     // date.
                     match self.check_deadline() {
                         Ok(()) => continue,
-                        Err(_) => return MERGING,
+                        Err(_) => return MERGE_IN_PROGRESS,
                     }
                 }
             }
@@ -187,21 +192,22 @@ impl<'a> Router<'a> {
                     at = strongest.clone();
                     // If linking once was not enough, back off: this node and the owner may briefly
                     // have different identity settings.
-                    if std::mem::replace(&mut has_linked, true) && self.pause().await.is_err() {
-                        return MERGING;
+                    if std::mem::replace(&mut has_linked, true) && self.back_off().await.is_err() {
+                        return MERGE_IN_PROGRESS;
                     }
-                    let linked = Box::pin(self.link_for(settings, route, &signal)).await;
+                    let linked =
+                        Box::pin(self.link_signal_identifiers(settings, route, &signal)).await;
                     linked.map(|conflicts| routing.conflicts = conflicts)
                 }
-                Reply::Link(_) => self.pause().await,
-                reply if is_queue_full(&reply) => match self.pause().await {
+                Reply::Link(_) => self.back_off().await,
+                reply if is_queue_full(&reply) => match self.back_off().await {
                     Ok(()) => Ok(()),
                     Err(_) => return reply,
                 },
                 reply => return reply,
             };
             if waited.is_err() {
-                return MERGING;
+                return MERGE_IN_PROGRESS;
             }
         }
     }
@@ -212,33 +218,40 @@ impl<'a> Router<'a> {
         &self,
         settings: &Settings,
         route: &Route,
-        ours: &Resolved,
-        input: &Input,
+        ours: &ResolvedCustomer,
+        input: &CustomerInput,
     ) -> Option<Claim> {
         self.check_deadline().ok()?;
         let claim = Claim::next(settings, route, ours)?;
         let signal = signal_of(input)?;
         let customer = CustomerKey::new(self.workspace, ours.customer.key.clone());
-        claim.make(self.records, &customer, signal, self.until).await.then_some(claim)
+        claim.reserve(self.records, &customer, signal, self.until).await.then_some(claim)
     }
 
     /// Completes the merge of a claim, or leaves that to the record's owner if time runs out.
-    async fn complete(&self, claim: &Claim, customer: &Identifier, input: &Input, reply: &Reply) {
+    async fn complete(
+        &self,
+        claim: &Claim,
+        customer: &Identifier,
+        input: &CustomerInput,
+        reply: &Reply,
+    ) {
         if let Some(signal) = signal_of(input) {
             let customer = CustomerKey::new(self.workspace, customer.clone());
             let completed = claim.complete(self.records, &customer, signal, reply);
-            let until = (self.until - LAST_MOMENT).min(Instant::now() + COMPLETION_WAIT);
+            let until =
+                (self.until - MIN_TIME_BEFORE_DEADLINE).min(Instant::now() + COMPLETION_WAIT);
             let _ = tokio::time::timeout_at(until, completed).await;
         }
     }
 
-    async fn link_for(
+    async fn link_signal_identifiers(
         &mut self,
         settings: &Settings,
         route: &Route,
-        input: &Input,
-    ) -> Result<Vec<Conflict>, Failure> {
-        let Some(freeze) = signal_of(input).map(claim::terms) else {
+        input: &CustomerInput,
+    ) -> Result<Vec<Conflict>, LinkFailure> {
+        let Some(freeze) = signal_of(input).map(claim::freeze_request) else {
             return Ok(Vec::new());
         };
         self.connect(settings, &route.identifiers, &freeze).await
@@ -251,7 +264,7 @@ impl<'a> Router<'a> {
         settings: &Settings,
         identifiers: &[Identifier],
         freeze: &stored::Freeze,
-    ) -> Result<Vec<Conflict>, Failure> {
+    ) -> Result<Vec<Conflict>, LinkFailure> {
         let mut conflicts = Vec::new();
         let Some((strongest, weaker)) = identifiers.split_first() else {
             return Ok(conflicts);
@@ -264,7 +277,7 @@ impl<'a> Router<'a> {
                     break;
                 }
                 let theirs = self.resolve(connecting).await?;
-                if is_same(&ours, &theirs) {
+                if is_same_customer(&ours, &theirs) {
                     continue;
                 }
 
@@ -272,10 +285,10 @@ impl<'a> Router<'a> {
                     settings.conflict(&ours.customer, &theirs.customer, identifiers, connecting);
                 let reason = match found {
                     Some(reason) => reason,
-                    None => match self.join(settings, &ours, &theirs, freeze).await {
+                    None => match self.try_merge(settings, &ours, &theirs, freeze).await {
                         Ok(true) => break,
                         Ok(false) => continue,
-                        Err(Failure::Refused(reason)) => reason,
+                        Err(LinkFailure::Refused(reason)) => reason,
                         Err(failure) => return Err(failure),
                     },
                 };
@@ -297,51 +310,54 @@ impl<'a> Router<'a> {
     ///
     /// # Errors
     /// The deadline passed.
-    pub async fn resolve(&mut self, identifier: &Identifier) -> Result<Resolved, Failure> {
-        self.walk(identifier, "").await?.ok_or(Failure::TimedOut)
+    pub async fn resolve(
+        &mut self,
+        identifier: &Identifier,
+    ) -> Result<ResolvedCustomer, LinkFailure> {
+        self.resolve_unless_done(identifier, "").await?.ok_or(LinkFailure::TimedOut)
     }
 
     /// Like [`Router::resolve`], but returns `None` if a record on the way shows that the command
     /// `command_id` has already been carried out.
-    async fn walk(
+    async fn resolve_unless_done(
         &mut self,
         start: &Identifier,
         command_id: &str,
-    ) -> Result<Option<Resolved>, Failure> {
+    ) -> Result<Option<ResolvedCustomer>, LinkFailure> {
         let mut at = start.clone();
         loop {
             self.check_deadline()?;
-            match self.step(&at, Step::Read(command_id.to_owned())).await {
+            match self.send_step(&at, Step::Read(command_id.to_owned())).await {
                 Answer::Customer(found) if found.customer.owns(start) => return Ok(Some(found)),
                 Answer::Done => return Ok(None),
                 Answer::Pointer(to) => at = to,
                 Answer::Customer(_) => {
                     at = start.clone();
-                    self.pause().await?;
+                    self.back_off().await?;
                 }
-                _ => self.pause().await?,
+                _ => self.back_off().await?,
             }
         }
     }
 
     /// Merges two customers unless either's revision has changed since it was read. Returns whether
     /// they are now one customer.
-    async fn join(
+    async fn try_merge(
         &mut self,
         settings: &Settings,
-        ours: &Resolved,
-        theirs: &Resolved,
+        ours: &ResolvedCustomer,
+        theirs: &ResolvedCustomer,
         freeze: &stored::Freeze,
-    ) -> Result<bool, Failure> {
+    ) -> Result<bool, LinkFailure> {
         let keeps_key = settings.keeps_key(&ours.customer.key, &theirs.customer.key);
         let (from, into) = if keeps_key { (theirs, ours) } else { (ours, theirs) };
         let freeze = stored::Freeze {
             revision: from.revision,
-            into: Some(merge_to(&into.customer.key, into.revision)),
+            into: Some(merge_to_proto(&into.customer.key, into.revision)),
             ..freeze.clone()
         };
-        match self.step(&from.customer.key, Step::Freeze(freeze)).await {
-            Answer::Refused(reason) => return Err(Failure::Refused(reason)),
+        match self.send_step(&from.customer.key, Step::Freeze(freeze)).await {
+            Answer::Refused(reason) => return Err(LinkFailure::Refused(reason)),
             Answer::Done => {
                 let after = self.resolve(&from.customer.key).await?;
                 if after.customer.owns(&into.customer.key) {
@@ -350,42 +366,46 @@ impl<'a> Router<'a> {
             }
             _ => {}
         }
-        self.pause().await?;
+        self.back_off().await?;
         Ok(false)
     }
 
-    async fn step(&self, key: &Identifier, step: Step) -> Answer {
+    async fn send_step(&self, key: &Identifier, step: Step) -> Answer {
         let record = CustomerKey::new(self.workspace, key.clone());
-        ask(self.records, record, &input(step), self.until).await
+        send_step(self.records, record, &input(step), self.until).await
     }
 
-    async fn pause(&mut self) -> Result<(), Failure> {
+    async fn back_off(&mut self) -> Result<(), LinkFailure> {
         tokio::time::timeout_at(self.until, self.pauses.wait())
             .await
-            .map_err(|_| Failure::TimedOut)?;
+            .map_err(|_| LinkFailure::TimedOut)?;
         self.check_deadline()
     }
 
-    fn check_deadline(&self) -> Result<(), Failure> {
-        if Instant::now() + LAST_MOMENT < self.until { Ok(()) } else { Err(Failure::TimedOut) }
+    fn check_deadline(&self) -> Result<(), LinkFailure> {
+        if Instant::now() + MIN_TIME_BEFORE_DEADLINE < self.until {
+            Ok(())
+        } else {
+            Err(LinkFailure::TimedOut)
+        }
     }
 }
 
 /// Whether two customers that were read separately have been merged between the reads.
-fn is_same(ours: &Resolved, theirs: &Resolved) -> bool {
+fn is_same_customer(ours: &ResolvedCustomer, theirs: &ResolvedCustomer) -> bool {
     theirs.customer.owns(&ours.customer.key) || ours.customer.owns(&theirs.customer.key)
 }
 
-fn signal_of(input: &Input) -> Option<&Signal> {
+fn signal_of(input: &CustomerInput) -> Option<&Signal> {
     match input {
-        Input::Signal { signal, .. } => Some(signal),
+        CustomerInput::Signal { signal, .. } => Some(signal),
         _ => None,
     }
 }
 
-fn history_of(input: &Input) -> v1::History {
+fn history_of(input: &CustomerInput) -> v1::History {
     match input {
-        Input::Signal { sent, .. } => sent.history(),
+        CustomerInput::Signal { sent, .. } => sent.history(),
         _ => v1::History::Unspecified,
     }
 }

@@ -1,10 +1,12 @@
 //! The facts about an email that are known only when it is sent. They travel as its attempt's
 //! result, and are stored with the decision on that result.
 
-use super::{Follower, ON_CHANNEL, SENT_SIGNAL, is_customer_email, signal_about};
+use super::{
+    CHANNEL_DELIVERY_MARKER, MessageTracker, SENT_SIGNAL, is_customer_email, signal_about,
+};
 use crate::actions::recipients;
 use crate::catalog::WorkspaceView;
-use crate::request::Input;
+use crate::request::CustomerInput;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::replica::customer::CustomerState;
 use serde::{Deserialize, Serialize};
@@ -17,7 +19,7 @@ use sojourn_journey::language::action_kind::Destination;
 use sojourn_proto::v1::MessageEvent;
 
 /// The maximum number of characters of a subject that are recorded.
-pub(super) const SUBJECT_CHARS: usize = 200;
+pub(super) const MAX_SUBJECT_CHARS: usize = 200;
 
 /// The details of a sent email. History stores them as JSON, so fields may be added but never
 /// changed.
@@ -36,7 +38,7 @@ pub(crate) struct Delivery {
 impl Delivery {
     /// The result of the attempt. `detail` is the relay's reply.
     pub fn into_result(mut self, detail: String) -> AttemptResult {
-        self.subject = self.subject.chars().take(SUBJECT_CHARS).collect();
+        self.subject = self.subject.chars().take(MAX_SUBJECT_CHARS).collect();
         match Value::from_json(&serde_json::to_vec(&self).unwrap_or_default()) {
             Ok(result) => AttemptResult::Completed { detail, result },
             Err(_) => AttemptResult::Done { detail },
@@ -57,30 +59,33 @@ pub(super) fn is_on_channel(shard: &ShardContext, workspace: &str, action: &Acti
     action.kind.can_be_message()
         && !action.kind.goes_to(Destination::Relay)
         && (shard.remote.is_channel(workspace, &action.to)
-            || recipients::declared(&shard.view(), workspace, action).is_some())
+            || recipients::declared_recipient(&shard.view(), workspace, action).is_some())
 }
 
 /// The JSON to store with an action's result, if there is any.
-pub(crate) fn to_store(
+pub(crate) fn json_to_store(
     shard: &ShardContext,
     record: &CustomerState,
-    input: &Input,
+    input: &CustomerInput,
 ) -> Option<String> {
-    let Input::ActionResult { execution: key, action, .. } = input else {
+    let CustomerInput::ActionResult { execution: key, action, .. } = input else {
         return None;
     };
     let execution: &Execution = record.execution(&key.journey, key.instance.as_deref(), key.run)?;
     let owed = execution.owed.iter().find(|owed| owed.number == *action)?;
     if shard.has(Feature::MessageRecords) && is_on_channel(shard, &record.workspace, &owed.action) {
-        return Some(ON_CHANNEL.to_owned());
+        return Some(CHANNEL_DELIVERY_MARKER.to_owned());
     }
-    reported(record, input).map(|(.., json)| json)
+    reported_delivery(record, input).map(|(.., json)| json)
 }
 
 /// For an input that reports a pending email as sent, returns the execution, the action's number
 /// and the delivery as JSON.
-fn reported<'a>(record: &'a CustomerState, input: &Input) -> Option<(&'a Execution, u64, String)> {
-    let Input::ActionResult {
+fn reported_delivery<'a>(
+    record: &'a CustomerState,
+    input: &CustomerInput,
+) -> Option<(&'a Execution, u64, String)> {
+    let CustomerInput::ActionResult {
         execution: key,
         action,
         result: AttemptResult::Completed { result, .. },
@@ -101,16 +106,18 @@ fn reported<'a>(record: &'a CustomerState, input: &Input) -> Option<(&'a Executi
 pub(crate) fn missed_signal(
     workspace: &WorkspaceView,
     record: &CustomerState,
-    input: &Input,
-) -> Option<Input> {
-    if !workspace.audiences.asks_about(SENT_SIGNAL) && !workspace.watchers.watches(SENT_SIGNAL) {
+    input: &CustomerInput,
+) -> Option<CustomerInput> {
+    if !workspace.audiences.uses_signal_type(SENT_SIGNAL)
+        && !workspace.watchers.watches(SENT_SIGNAL)
+    {
         return None;
     }
-    let (execution, action, json) = reported(record, input)?;
+    let (execution, action, json) = reported_delivery(record, input)?;
     let delivery = serde_json::from_str::<Delivery>(&json).ok().filter(|one| !one.signalled)?;
-    let mut event = Follower::pending(&record.workspace, execution, action)?;
+    let mut event = MessageTracker::describe_pending(&record.workspace, execution, action)?;
     delivery.add_to(&mut event);
     let signal = signal_about(&event, &record.customer.key, SENT_SIGNAL, serde_json::json!({}));
-    let (_, input) = Input::signal(&record.workspace, signal).ok()?;
+    let (_, input) = CustomerInput::signal(&record.workspace, signal).ok()?;
     is_customer_email(&event).then_some(input)
 }

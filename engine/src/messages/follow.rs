@@ -1,16 +1,17 @@
 //! Derives the events of messages from one record's decisions. It follows the rules of
 //! `Tally::count_messages`, so the records agree with the journeys' message counts.
 
-use super::delivery::{Delivery, SUBJECT_CHARS, is_on_channel};
+use super::delivery::{Delivery, MAX_SUBJECT_CHARS, is_on_channel};
 use super::{
-    ON_CHANNEL, OWN_SOURCE, SENT_SIGNAL, all_events, classify, is_customer_email, left_out_event,
+    CHANNEL_DELIVERY_MARKER, OWN_SOURCE, SENT_SIGNAL, all_events, classify, exclusion_event,
+    is_customer_email,
 };
-use crate::actions::attempt::{READDRESSED, idempotency_key};
+use crate::actions::attempt::{NEW_ADDRESS_PREFIX, idempotency_key};
 use crate::actions::email::is_bounce;
 use crate::actions::recipients;
 use crate::convert::Unreadable;
-use crate::convert::linking::packed_from;
-use crate::convert::state::execution_from;
+use crate::convert::linking::unpack_merged;
+use crate::convert::state::execution_from_proto;
 use crate::history::Record;
 use crate::shard::decision::{Decision, DecisionPart};
 use crate::shard::leader::context::ShardContext;
@@ -40,7 +41,7 @@ use xxhash_rust::xxh3::xxh3_64;
 /// Derives message events from one customer record's decisions, in order. The default has no shard,
 /// so it ignores webhooks and calls, and cannot look up a message class that was not recorded.
 #[derive(Default)]
-pub(crate) struct Follower<'a> {
+pub(crate) struct MessageTracker<'a> {
     shard: Option<&'a ShardContext>,
     versions: HashMap<ExecutionId, u32>,
     /// Pending and failed messages, by execution and action number.
@@ -56,19 +57,19 @@ pub(crate) struct Follower<'a> {
     events: Vec<MessageEvent>,
 }
 
-impl<'a> Follower<'a> {
-    pub fn new(shard: &'a ShardContext) -> Follower<'a> {
-        Follower { shard: Some(shard), ..Follower::default() }
+impl<'a> MessageTracker<'a> {
+    pub fn new(shard: &'a ShardContext) -> MessageTracker<'a> {
+        MessageTracker { shard: Some(shard), ..MessageTracker::default() }
     }
 
     /// Describes one of an execution's pending emails.
-    pub(super) fn pending(
+    pub(super) fn describe_pending(
         workspace: &str,
         execution: &Execution,
         action: u64,
     ) -> Option<MessageEvent> {
-        let mut follower = Follower::default();
-        follower.take_over(workspace, execution);
+        let mut follower = MessageTracker::default();
+        follower.load_execution(workspace, execution);
         Some(follower.unsent.remove(&(execution.id(workspace), action))?.1)
     }
 
@@ -77,22 +78,25 @@ impl<'a> Follower<'a> {
         let workspace = decision.workspace.as_str();
         match &decision.cause {
             Cause::Signal(signal) => self.add_signal(decision, signal),
-            Cause::Sweep(_) => self.events.extend(left_out_event(decision)),
+            Cause::Sweep(_) => self.events.extend(exclusion_event(decision)),
             Cause::Link(link) => {
                 if let Some(Step::Adopt(adopt)) = &link.step {
-                    let record = packed_from(&adopt.packed)?;
+                    let record = unpack_merged(&adopt.packed)?;
                     self.merged = Some(record.customer);
                     for execution in record.executions {
-                        self.take_over(workspace, &execution);
+                        self.load_execution(workspace, &execution);
                     }
                 }
             }
             Cause::Command(command) => {
                 if let Some(left) = command.left.as_deref() {
-                    self.take_over(workspace, &execution_from(left.clone(), &decision.customer)?);
+                    self.load_execution(
+                        workspace,
+                        &execution_from_proto(left.clone(), &decision.customer)?,
+                    );
                 }
             }
-            Cause::Action(cause) if cause.delivery == ON_CHANNEL.as_bytes() => {
+            Cause::Action(cause) if cause.delivery == CHANNEL_DELIVERY_MARKER.as_bytes() => {
                 if let Ok(id) = cause.execution.parse::<ExecutionId>()
                     && let Some((action, message)) = self.unsent.get_mut(&(id, cause.action))
                 {
@@ -104,12 +108,12 @@ impl<'a> Follower<'a> {
 
         if let Some(packed) = decision.returned.as_ref().filter(|_| decision.is_expiry()) {
             for execution in unpack(packed)?.iter().flat_map(|record| &record.executions) {
-                self.take_over(workspace, execution);
+                self.load_execution(workspace, execution);
             }
         }
         for part in &decision.parts {
             for event in &part.events {
-                self.follow(decision, part, event);
+                self.apply_event(decision, part, event);
             }
         }
 
@@ -137,14 +141,14 @@ impl<'a> Follower<'a> {
 
     /// Loads the pending and failed messages from an execution's state. This is needed when its
     /// earlier events are in another record's history, or have expired.
-    fn take_over(&mut self, workspace: &str, execution: &Execution) {
+    fn load_execution(&mut self, workspace: &str, execution: &Execution) {
         let id = execution.id(workspace);
         self.versions.insert(id, execution.version);
         let owed = execution.owed.iter().map(|o| (o.number, o.key, &o.action));
         let failed = execution.failed.iter().map(|f| (f.number, f.key, &f.action));
         for (number, key, action) in owed.chain(failed) {
             if let Some(mut message) = self.describe(workspace, action) {
-                identify(&mut message, idempotency_key(id, key, action));
+                set_message_id(&mut message, idempotency_key(id, key, action));
                 message.journey.clone_from(&execution.journey);
                 message.instance.clone_from(&execution.instance);
                 message.version = execution.version_of(action);
@@ -164,21 +168,26 @@ impl<'a> Follower<'a> {
             message.channel = EMAIL.to_owned();
             message.to = action.to.clone();
             message.template = text("template");
-            message.subject = text("subject").chars().take(SUBJECT_CHARS).collect();
+            message.subject = text("subject").chars().take(MAX_SUBJECT_CHARS).collect();
         } else {
             let shard = self.shard.filter(|_| action.kind.can_be_message())?;
             if is_on_channel(shard, workspace, action) {
                 message.channel.clone_from(&action.to);
             }
-            message.to = recipients::declared(&shard.view(), workspace, action)
-                .or_else(|| recipients::in_body(action).pop_first())
+            message.to = recipients::declared_recipient(&shard.view(), workspace, action)
+                .or_else(|| recipients::addresses_in_body(action).pop_first())
                 .unwrap_or_default();
         }
         Some(message)
     }
 
     /// Applies an execution's event. Returns `None` if it concerns no message.
-    fn follow(&mut self, decision: &Decision, part: &DecisionPart, event: &Event) -> Option<()> {
+    fn apply_event(
+        &mut self,
+        decision: &Decision,
+        part: &DecisionPart,
+        event: &Event,
+    ) -> Option<()> {
         let id = decision.execution_id(part);
         let occurs = |message: &MessageEvent, kind: Kind, reason: &str| MessageEvent {
             kind: kind.into(),
@@ -196,7 +205,7 @@ impl<'a> Follower<'a> {
             }
             EventKind::Action(action) | EventKind::Unrendered { action, .. } => {
                 let mut message = self.describe(&decision.workspace, action)?;
-                identify(&mut message, idempotency_key(id, event.number, action));
+                set_message_id(&mut message, idempotency_key(id, event.number, action));
                 message.journey.clone_from(&part.journey);
                 message.instance.clone_from(&part.instance);
                 message.version = self.versions.get(&id).copied().unwrap_or_default();
@@ -213,7 +222,7 @@ impl<'a> Follower<'a> {
                 self.events.retain(|earlier| earlier.email != message.email);
                 self.events.push(occurs(message, Kind::Retried, ""));
                 if *new_key {
-                    identify(message, idempotency_key(id, event.number, action));
+                    set_message_id(message, idempotency_key(id, event.number, action));
                 }
                 // An action that could not be rendered has no recipient. Retrying it creates a new
                 // action with its own `Waiting` event, so add none here.
@@ -254,7 +263,7 @@ impl<'a> Follower<'a> {
                 {
                     self.signalled.extend(delivery.signalled.then_some(message.email));
                     delivery.add_to(&mut message);
-                } else if let Some((_, to)) = detail.rsplit_once(READDRESSED) {
+                } else if let Some((_, to)) = detail.rsplit_once(NEW_ADDRESS_PREFIX) {
                     to.clone_into(&mut message.to);
                 }
                 self.events.push(occurs(&message, Kind::Sent, ""));
@@ -329,7 +338,7 @@ impl<'a> Follower<'a> {
     }
 }
 
-fn identify(message: &mut MessageEvent, key: String) {
+fn set_message_id(message: &mut MessageEvent, key: String) {
     message.email = xxh3_64(key.as_bytes());
     message.id = key;
 }
@@ -342,7 +351,7 @@ pub(crate) fn replay(
     indexes: RangeInclusive<u64>,
     mut visit: impl FnMut(&Record, &Decision, Vec<MessageEvent>) -> bool,
 ) -> Result<(), ReadError> {
-    let mut follower = Follower::new(shard);
+    let mut follower = MessageTracker::new(shard);
     let mut elsewhere = Vec::<MessageEvent>::new();
     records_while(shard, hash, 0, |record| {
         if record.index > *indexes.end() {
@@ -384,7 +393,7 @@ pub(crate) fn may_have_events(decision: &Decision) -> bool {
     events
         .any(|event| matches!(event.what, EventKind::Settled { .. } | EventKind::Unrendered { .. }))
         || decision.counted.as_ref().is_some_and(|c| c.engagement.is_some())
-        || left_out_event(decision).is_some()
+        || exclusion_event(decision).is_some()
         || matches!(&decision.cause, Cause::Signal(sent) if sent.r#type == FEEDBACK || sent.r#type == UNSUBSCRIBED_SIGNAL)
 }
 
@@ -401,41 +410,45 @@ pub(crate) fn decode(decision: &[u8]) -> Result<Option<Decision>, Unreadable> {
     const ENGAGEMENT: [u32; 2] = [40, 1];
     // These are fields of `v1.Event`: `started`, `action`, `settled`, `retried`, `unrendered` and
     // `migrated`.
-    const FOLLOWED: [u32; 6] = [10, 19, 21, 34, 42, 120];
+    const TRACKED_EVENT_FIELDS: [u32; 6] = [10, 19, 21, 34, 42, 120];
 
-    let exists = |path: &[u32]| any(decision, path, &|_| Ok(true));
+    let exists = |path: &[u32]| any_field_at(decision, path, &|_| Ok(true));
     let is_followed = |event: &[u8]| -> Result<bool, Unreadable> {
         for field in wire::fields(event) {
-            if FOLLOWED.contains(&field?.number) {
+            if TRACKED_EVENT_FIELDS.contains(&field?.number) {
                 return Ok(true);
             }
         }
         Ok(false)
     };
 
-    let is_needed = any(decision, &EVENTS, &is_followed)?
+    let is_needed = any_field_at(decision, &EVENTS, &is_followed)?
         || exists(&ENGAGEMENT)?
         || exists(&ADOPTION)?
         || exists(&LEFT_EXECUTION)?
         || exists(&LEFT_OUT)?
         || exists(&EXPIRY)?
-        || any(decision, &SIGNAL_TYPE, &|kind| {
+        || any_field_at(decision, &SIGNAL_TYPE, &|kind| {
             Ok(kind == UNSUBSCRIBED_SIGNAL.as_bytes() || kind == FEEDBACK.as_bytes())
         })?;
     is_needed.then(|| Decision::decode(&Bytes::copy_from_slice(decision))).transpose()
 }
 
 /// A predicate on the bytes of a protobuf field.
-type Test<'a> = &'a dyn Fn(&[u8]) -> Result<bool, Unreadable>;
+type FieldPredicate<'a> = &'a dyn Fn(&[u8]) -> Result<bool, Unreadable>;
 
 /// Whether `test` accepts any nested protobuf field at this path of field numbers.
-fn any(message: &[u8], path: &[u32], test: Test<'_>) -> Result<bool, Unreadable> {
+fn any_field_at(
+    message: &[u8],
+    path: &[u32],
+    test: FieldPredicate<'_>,
+) -> Result<bool, Unreadable> {
     let Some((wanted, rest)) = path.split_first() else {
         return test(message);
     };
     for field in wire::fields(message) {
         let field = field?;
-        if field.number == *wanted && any(field.bytes, rest, test)? {
+        if field.number == *wanted && any_field_at(field.bytes, rest, test)? {
             return Ok(true);
         }
     }

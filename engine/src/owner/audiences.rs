@@ -6,7 +6,7 @@ mod sweep;
 use super::Shard;
 use crate::actions::scheduler::turns;
 use crate::limits;
-use crate::request::{CustomerKey, Input, Reply, Responder};
+use crate::request::{CustomerInput, CustomerKey, Reply, Responder};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{self, ReadError};
 use crate::shard::replica::customer::CustomerState;
@@ -17,20 +17,20 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 /// Only records that are due within this period are queued in memory.
-const HORIZON: Span = Span::from_seconds(3_600);
+const QUEUE_HORIZON: Span = Span::from_seconds(3_600);
 /// The shard is scanned again this long before the queued period ends.
 const RESCAN_MARGIN: Span = Span::from_seconds(600);
 /// How many buckets are scanned under one lock.
-const SCAN: usize = 4_096;
+const BUCKETS_PER_LOCK: usize = 4_096;
 /// The delay before retrying a record that could not be updated.
-const RETRY: Span = Span::from_seconds(1);
+const RETRY_DELAY: Span = Span::from_seconds(1);
 /// Sleeps are limited to this, so that a jump in the node's time is noticed.
-const SLEEP_MAX: Duration = Duration::from_secs(5);
+const MAX_SLEEP: Duration = Duration::from_secs(5);
 
 /// Stops queueing due times when the leadership ends.
-struct Queueing<'a>(&'a ShardContext);
+struct DueQueueGuard<'a>(&'a ShardContext);
 
-impl Drop for Queueing<'_> {
+impl Drop for DueQueueGuard<'_> {
     fn drop(&mut self) {
         self.0.state.lock().audiences_due.set_horizon(None);
     }
@@ -39,7 +39,7 @@ impl Drop for Queueing<'_> {
 /// Keeps memberships up to date while this node owns the shard, once any workspace has audiences.
 pub(super) async fn run(shard: &Shard) {
     let context = &shard.context;
-    let mut catalog = context.decides_with();
+    let mut catalog = context.watch_catalog_position();
     let is_needed = || {
         let view = context.view();
         let defined = view.workspaces.values().any(|w| !w.audiences.is_empty());
@@ -54,31 +54,31 @@ pub(super) async fn run(shard: &Shard) {
 
 async fn wake_due(shard: &Shard) {
     let context = &shard.context;
-    let mut catalog = context.decides_with();
+    let mut catalog = context.watch_catalog_position();
     while context.view().sending.holds_timers() {
         // This cannot fail, because the context holds the sender.
         let _ = catalog.changed().await;
     }
 
-    let _queueing = Queueing(context);
+    let _queueing = DueQueueGuard(context);
     let earlier = context.state.lock().audiences_due.earlier.clone();
     let mut horizon = Time(i64::MIN);
     loop {
         let now = context.env.clock.now();
         if now.plus(RESCAN_MARGIN) >= horizon {
-            horizon = now.plus(HORIZON);
+            horizon = now.plus(QUEUE_HORIZON);
             scan(context, horizon).await;
         }
 
         let (hashes, first) = {
             let due = &mut context.state.lock().audiences_due;
-            (due.take(now, turns::REFRESHES, now.plus(RETRY)), due.first())
+            (due.take(now, turns::MAX_REFRESHES_PER_TURN, now.plus(RETRY_DELAY)), due.first())
         };
         if hashes.is_empty() {
             let sleep = first
                 .map(|first| first.since(now).0.unsigned_abs())
-                .map_or(SLEEP_MAX, Duration::from_micros);
-            let _ = tokio::time::timeout(sleep.min(SLEEP_MAX), earlier.notified()).await;
+                .map_or(MAX_SLEEP, Duration::from_micros);
+            let _ = tokio::time::timeout(sleep.min(MAX_SLEEP), earlier.notified()).await;
             continue;
         }
 
@@ -100,9 +100,9 @@ async fn scan(context: &ShardContext, horizon: Time) {
             let state = &mut *context.state.lock();
             state.audiences_due.set_horizon(Some(horizon));
             let mut last = None;
-            for (hash, slot) in state.buckets.iter_from(from).take(SCAN) {
+            for (hash, slot) in state.buckets.iter_from(from).take(BUCKETS_PER_LOCK) {
                 if let Some(due) = slot.audiences_due() {
-                    state.audiences_due.note(*hash, Some(due));
+                    state.audiences_due.set_due(*hash, Some(due));
                 }
                 last = Some(*hash);
             }
@@ -123,7 +123,7 @@ fn records_due(context: &ShardContext, hashes: &[u64], now: Time) -> Vec<Custome
     let mut found = Vec::new();
     for &hash in hashes {
         if let Ok((bucket, _)) = read::bucket(context, hash).inspect_err(report) {
-            found.extend(bucket.iter().filter(is_due).map(|r| CustomerKey::of(hash, r)));
+            found.extend(bucket.iter().filter(is_due).map(|r| CustomerKey::from_record(hash, r)));
         }
     }
     found
@@ -131,26 +131,26 @@ fn records_due(context: &ShardContext, hashes: &[u64], now: Time) -> Vec<Custome
 
 /// Updates the audiences of these records, and returns whether every update succeeded.
 async fn refresh(shard: &Shard, records: Vec<CustomerKey>) -> bool {
-    let inputs = Vec::from_iter(records.into_iter().map(|key| (key, Input::Audiences)));
-    decide(shard, inputs).await
+    let inputs = Vec::from_iter(records.into_iter().map(|key| (key, CustomerInput::Audiences)));
+    submit_all(shard, inputs).await
 }
 
 /// Submits these inputs as background work, and returns whether all of them were decided.
-pub(super) async fn decide(shard: &Shard, inputs: Vec<(CustomerKey, Input)>) -> bool {
+pub(super) async fn submit_all(shard: &Shard, inputs: Vec<(CustomerKey, CustomerInput)>) -> bool {
     let context = &shard.context;
     // Wait for a checkpoint if the history buffer is filling up. Each decision on an evicted record
     // adds a full copy of that record to it.
-    while context.state.lock().waiting.bytes() > limits::HISTORY_WAITING_MAX / 2 {
+    while context.state.lock().history_buffer.bytes() > limits::MAX_BUFFERED_HISTORY_BYTES / 2 {
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
     let replies = inputs.into_iter().map(|(customer, input)| {
         let (sender, reply) = oneshot::channel();
         // If the request is rejected, dropping it replies with an unknown outcome, which counts as
         // a failure below.
-        let _ = shard.customers.submit_inner(customer, Arc::new(input), Responder::once(sender));
+        let _ = shard.customers.submit_internal(customer, Arc::new(input), Responder::once(sender));
         reply
     });
     let decided = async { futures::future::join_all(replies.collect::<Vec<_>>()).await };
-    let replies = turns::take(shard.runner.turns(), decided).await;
+    let replies = turns::run_in_turn(shard.runner.turns(), decided).await;
     replies.iter().all(|r| matches!(r, Ok(Reply::Receipt(_))))
 }

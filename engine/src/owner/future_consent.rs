@@ -7,8 +7,8 @@
 
 use super::Shard;
 use super::time_repair::decide_all;
-use crate::actors::session::Session;
-use crate::request::Input;
+use crate::actors::session::LeaderSession;
+use crate::request::CustomerInput;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::contact::consent::resubscribed_at;
 use sojourn_journey::data::time::Time;
@@ -30,20 +30,20 @@ impl Shard {
 }
 
 /// Backdates future-dated consent whenever [`Shard::check_time`] finds the shard's time ahead.
-pub(super) async fn run(shard: &Shard, session: &Session) {
+pub(super) async fn run(shard: &Shard, session: &LeaderSession) {
     // Scan only once per shard time. That time does not advance while it is ahead, and new consent
     // is dated by the node's clock, so a second scan would find nothing.
     let mut checked = None;
     loop {
         session.found_ahead.notified().await;
-        let time = session.at().max(shard.context.state.lock().last_at);
+        let time = session.decision_time().max(shard.context.state.lock().last_at);
         if checked == Some(time) || shard.time_ahead().is_none() {
             continue;
         }
 
         let is_ahead =
             |record: &CustomerState, now: Time| resubscribed_at(&record.customer) > Some(now);
-        match decide_all(shard, Input::BackdateConsent, is_ahead).await {
+        match decide_all(shard, CustomerInput::BackdateConsent, is_ahead).await {
             Ok(pass) if pass.refused == 0 => {
                 checked = Some(time);
                 continue;

@@ -2,9 +2,9 @@
 
 use super::Shard;
 use crate::actions::work_board::WorkItem;
-use crate::convert::linking::result_to;
+use crate::convert::linking::result_to_proto;
 use crate::linking::owed;
-use crate::request::{Input, Reply, Responder};
+use crate::request::{CustomerInput, Reply, Responder};
 use sojourn_journey::executions::decide::AttemptResult;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,11 +13,11 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout_at};
 
 /// How often the running attempts are checked.
-const POLL: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// How long a handover waits for workers. The leases of longer calls pass to the next owner.
-const CALLS_WITHIN: Duration = Duration::from_secs(2);
+const WORKER_WAIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The extra time after a handover's deadline for committing the leases that workers still hold.
-pub const RECORD_LEASES_WITHIN: Duration = Duration::from_secs(1);
+pub const LEASE_COMMIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Keeps a replica from starting outgoing attempts until it is dropped. Signals and timers are not
 /// affected.
@@ -34,7 +34,7 @@ impl Shard {
     /// Reports the attempts that an unplanned end of the leadership has cut off.
     pub(super) fn warn_interrupted(&self) {
         let has_calls = self.work.has_leases();
-        let attempts = self.context.outlet.running();
+        let attempts = self.context.outlet.running_count();
         if has_calls || attempts > 0 {
             tracing::warn!(
                 shard = self.number,
@@ -56,16 +56,17 @@ impl Shard {
             let records = records.clone();
             let context = self.context.clone();
             tasks.spawn(async move {
-                let result = result_to(known.execution, action.2, known.attempt, &known.result);
+                let result =
+                    result_to_proto(known.execution, action.2, known.attempt, &known.result);
                 owed::forward(&*records, &action.0, result).await;
-                context.outlet.delivered(&action, known.attempt);
+                context.outlet.mark_result_delivered(&action, known.attempt);
             });
         }
     }
 
     /// Commits the result of an action's current attempt.
-    pub(super) async fn record(&self, action: &WorkItem, result: AttemptResult) -> Reply {
-        let input = Arc::new(Input::ActionResult {
+    pub(super) async fn commit_result(&self, action: &WorkItem, result: AttemptResult) -> Reply {
+        let input = Arc::new(CustomerInput::ActionResult {
             execution: action.key.clone(),
             action: action.number,
             attempt: action.attempt,
@@ -74,8 +75,8 @@ impl Shard {
         let (sender, reply) = oneshot::channel();
         let customer = action.customer.clone();
         let responder = Responder::once(sender);
-        if let Err(refused) = self.customers.submit_inner(customer, input, responder) {
-            refused.responder.give(refused.reply);
+        if let Err(refused) = self.customers.submit_internal(customer, input, responder) {
+            refused.responder.send(refused.reply);
         }
         reply.await.unwrap_or(Reply::NotOwner)
     }
@@ -88,31 +89,31 @@ impl SendingHold {
 
     /// Waits until the results of all running attempts are committed, and records the leases that
     /// workers still hold. Returns false if the next owner may repeat something.
-    pub async fn settled(&self, until: Instant) -> bool {
-        self.settle(until, until.min(Instant::now() + CALLS_WITHIN)).await
+    pub async fn wait_until_settled(&self, until: Instant) -> bool {
+        self.settle(until, until.min(Instant::now() + WORKER_WAIT_TIMEOUT)).await
     }
 
-    /// Like [`SendingHold::settled`], but waits for workers right up to `until`, because no node
-    /// may be left to take their results.
-    pub async fn finished(&self, until: Instant) -> bool {
+    /// Like [`SendingHold::wait_until_settled`], but waits for workers right up to `until`, because
+    /// no node may be left to take their results.
+    pub async fn wait_until_finished(&self, until: Instant) -> bool {
         self.settle(until, until).await
     }
 
     async fn settle(&self, until: Instant, calls_until: Instant) -> bool {
         let shard = &*self.0;
-        let is_sending = || shard.context.outlet.running() > 0;
+        let is_sending = || shard.context.outlet.running_count() > 0;
         while (is_sending() && Instant::now() < until)
             || (shard.work.has_leases() && Instant::now() < calls_until)
         {
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         }
         let leases = shard.work.record_leases();
         let recording = leases.iter().map(|(call, ends)| {
             let error = "a worker is still handling the call".to_owned();
-            shard.record(call, AttemptResult::Deferred { error, next: *ends })
+            shard.commit_result(call, AttemptResult::Deferred { error, next: *ends })
         });
         let recording = futures::future::join_all(recording);
-        let replies = timeout_at(until + RECORD_LEASES_WITHIN, recording).await;
+        let replies = timeout_at(until + LEASE_COMMIT_TIMEOUT, recording).await;
         !is_sending() && replies.is_ok_and(|all| all.iter().all(|r| matches!(r, Reply::Receipt(_))))
     }
 }

@@ -10,18 +10,18 @@ use std::sync::atomic::{AtomicU8, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
 
 /// The maximum number of consecutive polls before yielding to other tasks.
-const POLLS: usize = 4;
+const MAX_CONSECUTIVE_POLLS: usize = 4;
 
 const POLLING: u8 = 1;
 const WOKEN: u8 = 2;
 
 #[derive(Default)]
-struct Wakes {
+struct WakeTracker {
     state: AtomicU8,
     task: AtomicWaker,
 }
 
-impl Wake for Wakes {
+impl Wake for WakeTracker {
     fn wake(self: Arc<Self>) {
         self.wake_by_ref();
     }
@@ -34,13 +34,13 @@ impl Wake for Wakes {
 }
 
 /// Runs a future, and polls it again at once if it is woken while it is being polled.
-pub(super) async fn absorb<F: Future>(future: F) -> F::Output {
-    let wakes = Arc::new(Wakes::default());
+pub(super) async fn repoll_on_wake<F: Future>(future: F) -> F::Output {
+    let wakes = Arc::new(WakeTracker::default());
     let waker = Waker::from(wakes.clone());
     let mut future = std::pin::pin!(future);
     std::future::poll_fn(|task| {
         wakes.task.register(task.waker());
-        for _ in 0..POLLS {
+        for _ in 0..MAX_CONSECUTIVE_POLLS {
             wakes.state.swap(POLLING, Ordering::AcqRel);
             let polled = future.as_mut().poll(&mut Context::from_waker(&waker));
             if wakes.state.swap(0, Ordering::AcqRel) & WOKEN == 0 || polled.is_ready() {
@@ -70,7 +70,7 @@ mod tests {
     /// how often the task was woken before and after the message.
     fn wakes_of_task(mut own_wakes: usize) -> (u8, u8) {
         let (send, mut message) = tokio::sync::oneshot::channel::<()>();
-        let mut future = Box::pin(absorb(std::future::poll_fn(|cx| {
+        let mut future = Box::pin(repoll_on_wake(std::future::poll_fn(|cx| {
             if own_wakes > 0 {
                 own_wakes -= 1;
                 cx.waker().wake_by_ref();
@@ -91,7 +91,7 @@ mod tests {
     #[test]
     fn only_a_wake_from_outside_or_a_long_run_reschedules_the_task() {
         assert_eq!(wakes_of_task(0), (0, 1));
-        assert_eq!(wakes_of_task(POLLS - 1), (0, 1));
-        assert_eq!(wakes_of_task(POLLS), (1, 1));
+        assert_eq!(wakes_of_task(MAX_CONSECUTIVE_POLLS - 1), (0, 1));
+        assert_eq!(wakes_of_task(MAX_CONSECUTIVE_POLLS), (1, 1));
     }
 }

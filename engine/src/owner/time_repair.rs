@@ -5,9 +5,9 @@
 //! interrupted repair leaves the problem visible and can simply be repeated.
 
 use super::Shard;
-use crate::actors::session::Session;
-use crate::clock::trust::NEGLIGIBLE;
-use crate::request::{CustomerKey, Input, Reply, Responder};
+use crate::actors::session::LeaderSession;
+use crate::clock::trust::NEGLIGIBLE_DRIFT;
+use crate::request::{CustomerInput, CustomerKey, Reply, Responder};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::leader::proposer;
 use crate::shard::queries::read;
@@ -21,11 +21,11 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 /// A shard is ahead if its time exceeds the node's by more than two agreeing clocks can explain.
-const AHEAD: Span = Span::from_seconds(5);
+const MAX_TIME_AHEAD: Span = Span::from_seconds(5);
 /// How many buckets are read and repaired at a time.
-const PAGE: usize = 128;
+const BUCKETS_PER_PAGE: usize = 128;
 /// The pause between two passes over the shard.
-const PAUSE: Duration = Duration::from_millis(250);
+const PAUSE_BETWEEN_PASSES: Duration = Duration::from_millis(250);
 
 impl Shard {
     /// How far the shard's time is ahead of the confirmed time, if it is.
@@ -34,9 +34,9 @@ impl Shard {
         // Check the leadership's clock too. If it started while the node's clock was wrong, it is
         // ahead even before its first decision.
         let session = self.customers.session();
-        let time = session.map_or(last_at, |session| session.at().max(last_at));
-        let ahead = time.since(self.context.env.clock.confirmed()?);
-        (ahead > AHEAD).then_some(ahead)
+        let time = session.map_or(last_at, |session| session.decision_time().max(last_at));
+        let ahead = time.since(self.context.env.clock.confirmed_now()?);
+        (ahead > MAX_TIME_AHEAD).then_some(ahead)
     }
 
     /// Starts to repair the shard's time, if this node owns it. The repair ends with the
@@ -49,34 +49,38 @@ impl Shard {
 }
 
 /// Waits for repair requests, and repeats passes over the shard until its time is no longer ahead.
-pub(super) async fn run(shard: &Shard, session: &Session) {
+pub(super) async fn run(shard: &Shard, session: &LeaderSession) {
     loop {
         session.repair_wanted.notified().await;
         while shard.context.has(Feature::TimeRepair) && shard.time_ahead().is_some() {
-            if let Err(error) = pass(shard, session).await {
+            if let Err(error) = run_repair_pass(shard, session).await {
                 tracing::warn!(shard = shard.number, error, "the time repair will be retried");
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(PAUSE_BETWEEN_PASSES).await;
         }
     }
 }
 
 /// Repairs the records that have future times or, if there are none, the shard's own time.
-async fn pass(shard: &Shard, session: &Session) -> Result<(), String> {
+async fn run_repair_pass(shard: &Shard, session: &LeaderSession) -> Result<(), String> {
     let context = &shard.context;
-    let is_ahead = || session.at().since(context.env.clock.now()) > NEGLIGIBLE;
+    let is_ahead = || session.decision_time().since(context.env.clock.now()) > NEGLIGIBLE_DRIFT;
     // Decisions dated by the old clock may still be in flight and be missed by this pass. If the
     // clock had to be rewound, another pass must follow.
     let was_ahead = is_ahead();
     session.rewind();
     proposer::commit(&shard.group, stored::CatalogAt::default()).await?;
     let pass =
-        decide_all(shard, Input::RepairTime, |record, now| record.changed_at() > now).await?;
+        decide_all(shard, CustomerInput::RepairTime, |record, now| record.changed_at() > now)
+            .await?;
     let is_clean = !was_ahead && pass.found == 0;
     // Check the clock again: merging in a record from an unrepaired shard pushes it forward.
     if is_clean && !is_ahead() {
-        let entry =
-            stored::CatalogAt { at: session.at().0, rewinds: true, ..stored::CatalogAt::default() };
+        let entry = stored::CatalogAt {
+            at: session.decision_time().0,
+            rewinds: true,
+            ..stored::CatalogAt::default()
+        };
         proposer::commit(&shard.group, entry).await?;
         tracing::info!(shard = shard.number, "the shard's time has been repaired");
     }
@@ -88,7 +92,7 @@ type IsAhead = fn(&CustomerState, Time) -> bool;
 
 /// How many records one pass over a shard found, and how many of those refused the input.
 #[derive(Default)]
-pub(super) struct Pass {
+pub(super) struct PassCounts {
     pub found: usize,
     pub refused: usize,
 }
@@ -96,17 +100,17 @@ pub(super) struct Pass {
 /// Submits `input` to every record that `is_ahead` selects, and waits for the replies.
 pub(super) async fn decide_all(
     shard: &Shard,
-    input: Input,
+    input: CustomerInput,
     is_ahead: IsAhead,
-) -> Result<Pass, String> {
+) -> Result<PassCounts, String> {
     let context = &shard.context;
     let input = Arc::new(input);
-    let mut pass = Pass::default();
+    let mut pass = PassCounts::default();
     let mut from = Bound::Unbounded;
     loop {
         let hashes: Vec<u64> = {
             let state = context.state.lock();
-            let page = state.buckets.iter_from(from).take(PAGE);
+            let page = state.buckets.iter_from(from).take(BUCKETS_PER_PAGE);
             page.map(|(hash, _)| *hash).collect()
         };
         let Some(last) = hashes.last() else {
@@ -121,8 +125,10 @@ pub(super) async fn decide_all(
         for customer in found.await.flatten()? {
             let (sender, reply) = oneshot::channel();
             let responder = Responder::once(sender);
-            if let Err(refused) = shard.customers.submit_inner(customer, input.clone(), responder) {
-                refused.responder.give(refused.reply);
+            if let Err(refused) =
+                shard.customers.submit_internal(customer, input.clone(), responder)
+            {
+                refused.responder.send(refused.reply);
             }
             replies.push(reply);
         }
@@ -143,9 +149,9 @@ fn records_ahead(
     let mut found = Vec::new();
     for &hash in hashes {
         let (bucket, _) = read::bucket(context, hash).map_err(|error| error.to_string())?;
-        let limit = context.env.clock.now().plus(NEGLIGIBLE);
+        let limit = context.env.clock.now().plus(NEGLIGIBLE_DRIFT);
         let ahead = bucket.iter().filter(|r| is_ahead(r, limit) && !r.is_tombstone());
-        found.extend(ahead.map(|record| CustomerKey::of(hash, record)));
+        found.extend(ahead.map(|record| CustomerKey::from_record(hash, record)));
     }
     Ok(found)
 }

@@ -4,7 +4,7 @@ use super::Shard;
 use crate::actions::email;
 use crate::actions::work_board::WorkItem;
 use crate::catalog::sending::{covers, running_discard};
-use crate::convert::linking::result_to;
+use crate::convert::linking::result_to_proto;
 use crate::linking::owed;
 use crate::request::{CustomerKey, Reply};
 use crate::shard::queries::scan;
@@ -18,16 +18,16 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How many buckets are copied each time the shard's lock is held.
-const PAGE: usize = 1_024;
+const BUCKETS_PER_LOCK: usize = 1_024;
 /// How many messages a shard discards concurrently.
-const AT_ONCE: usize = 128;
+const MAX_CONCURRENT_DISCARDS: usize = 128;
 /// How long a discard waits for attempts that started before the pause, in case they fail and must
 /// be discarded too.
-const RUNNING_WITHIN: Duration = Duration::from_secs(15);
+const RUNNING_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(15);
 /// The pause before a message is tried again.
-const RETRY: Duration = Duration::from_millis(200);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 /// The reason that the timeline shows.
-const DISCARDED: &str = "discarded while sending was paused";
+const DISCARD_REASON: &str = "discarded while sending was paused";
 
 impl Shard {
     /// Visits the pending outgoing actions of the workspaces in `scope`, in the buckets that are
@@ -43,7 +43,7 @@ impl Shard {
         let mut from = 0;
         let mut is_complete = true;
         while until.is_none_or(|until| Instant::now() < until) {
-            let (slots, next) = scan::slots(self, from..=u64::MAX, PAGE);
+            let (slots, next) = scan::slots(self, from..=u64::MAX, BUCKETS_PER_LOCK);
             for (_, slot) in
                 slots.iter().filter(|(_, slot)| slot.next_due().is_some() && wanted(slot))
             {
@@ -115,7 +115,7 @@ impl Shard {
 
     /// How many messages this replica discarded for the current sending pause of `scope`; `None`
     /// until it has finished.
-    pub fn discarded(&self, scope: &str) -> Option<u64> {
+    pub fn discarded_count(&self, scope: &str) -> Option<u64> {
         let current = self.context.view().sending.get(scope)?.revision;
         let (revision, count) = *self.discards.lock().get(scope)?;
         (revision == current).then_some(count)
@@ -124,12 +124,15 @@ impl Shard {
     /// Discards waiting messages whenever a sending pause in the catalog asks for it. If the
     /// leadership ends first, the next owner starts again.
     pub(super) async fn run_discards(self: Arc<Self>) {
-        let mut catalog = self.context.decides_with();
+        let mut catalog = self.context.watch_catalog_position();
         loop {
             let view = self.context.view();
             for pause in view.sending.all() {
                 let scope = &pause.workspace;
-                if view.suspended || !self.is_discarding(pause) || self.discarded(scope).is_some() {
+                if view.suspended
+                    || !self.is_discarding(pause)
+                    || self.discarded_count(scope).is_some()
+                {
                     continue;
                 }
                 let count = match self.discard(pause).await {
@@ -180,9 +183,9 @@ impl Shard {
         });
         let messages = listing.await?;
 
-        let until = Instant::now() + RUNNING_WITHIN;
+        let until = Instant::now() + RUNNING_ATTEMPT_TIMEOUT;
         let mut count = 0;
-        for batch in messages.chunks(AT_ONCE) {
+        for batch in messages.chunks(MAX_CONCURRENT_DISCARDS) {
             let each = batch.iter().map(|m| self.discard_one(pause, m, until));
             let discarded = futures::future::join_all(each).await;
             count += discarded.into_iter().map(u64::from).sum::<u64>();
@@ -198,20 +201,21 @@ impl Shard {
         listed: &WorkItem,
         until: Instant,
     ) -> bool {
-        let skipped = || AttemptResult::Skipped { reason: DISCARDED.to_owned() };
+        let skipped = || AttemptResult::Skipped { reason: DISCARD_REASON.to_owned() };
         while self.is_discarding(pause) {
             let Some(message) = self.still_pending(listed) else {
                 return false;
             };
             if !self.is_in_flight(&message) {
-                match self.record(&message, skipped()).await {
+                match self.commit_result(&message, skipped()).await {
                     Reply::Receipt(_) => return self.still_pending(listed).is_none(),
                     Reply::Link(_) | Reply::NotFound(_) => {
                         let Some(records) = self.runner.records() else {
                             return false;
                         };
                         let id = message.execution();
-                        let result = result_to(id, message.number, message.attempt, &skipped());
+                        let result =
+                            result_to_proto(id, message.number, message.attempt, &skipped());
                         owed::forward(&*records, &message.customer, result).await;
                         return true;
                     }
@@ -221,7 +225,7 @@ impl Shard {
             } else if Instant::now() >= until {
                 return false;
             }
-            tokio::time::sleep(RETRY).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
         false
     }

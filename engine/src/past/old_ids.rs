@@ -8,7 +8,7 @@ use crate::history::id_hash;
 use crate::shard::decision::Decision;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{ReadError, decisions_at, records_while};
-use crate::table::decision::Outline;
+use crate::table::decision::DecisionOutline;
 use crate::wire::field;
 use sojourn_journey::data::time::{Span, Time};
 use std::collections::BTreeMap;
@@ -16,11 +16,11 @@ use std::sync::Arc;
 
 /// The receipt index is relied on for at most this long, because it drops its older days if it runs
 /// out of space.
-const INDEXED: Span = Span::from_seconds(86_400);
+const RELIABLE_INDEX_PERIOD: Span = Span::from_seconds(86_400);
 /// The memory limit of one shard's cache. A list that exceeds it alone is still cached.
 const CACHE_BYTES: usize = 8 << 20;
 /// The approximate size of an empty [`List`], in bytes.
-const LIST_BYTES: usize = 96;
+const EMPTY_LIST_BYTES: usize = 96;
 
 /// One customer's signal IDs that may have expired from the receipt index.
 #[derive(Clone, Default)]
@@ -35,7 +35,7 @@ struct List {
 
 impl List {
     fn bytes(&self) -> usize {
-        LIST_BYTES + size_of_val(self.ids.as_slice())
+        EMPTY_LIST_BYTES + size_of_val(self.ids.as_slice())
     }
 
     fn indexes(&self, id: u128) -> Vec<u64> {
@@ -91,9 +91,9 @@ pub(crate) fn find(
 
     if known.valid_until < now {
         let mut list = List::clone(&known);
-        let margin = Span(context.dedup_window.0.min(INDEXED.0) / 2);
+        let margin = Span(context.dedup_window.0.min(RELIABLE_INDEX_PERIOD.0) / 2);
         records_while(context, hash, from.max(known.next), |record| {
-            let outline = Outline::read(&record.bytes)?;
+            let outline = DecisionOutline::read(&record.bytes)?;
             if let Some(signal) = outline.signal {
                 let id = id_hash(hash, field(signal, 2)?.text()?, field(signal, 1)?.text()?);
                 list.ids.push((id as u64, record.index));

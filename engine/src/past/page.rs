@@ -4,16 +4,16 @@
 //! Every email that the customer was sent counts as an `email.sent` signal, even if nothing needed
 //! that signal at the time.
 
-use crate::convert::{Unreadable, need};
-use crate::limits::WHOLE_TRACE;
-use crate::messages::{Follower, SENT_SIGNAL, signal_about};
+use crate::convert::{Unreadable, require_field};
+use crate::limits::MIN_TRUNCATED_TRACE_EVENTS;
+use crate::messages::{MessageTracker, SENT_SIGNAL, signal_about};
 use crate::shard::decision::Decision;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{self, ReadError};
 use crate::shard::replica::customer::CustomerState;
 use crate::wire;
 use prost::Message;
-use sojourn_journey::customers::audience::notice_of;
+use sojourn_journey::customers::audience::parse_notice_type;
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{DecisionId, PastPage, PastRequest, PastSignal, cause::Cause};
@@ -21,10 +21,10 @@ use sojourn_proto::stored::{DecisionId, PastPage, PastRequest, PastSignal, cause
 /// A page ends with the log entry in which it reaches this size.
 const PAGE_BYTES: usize = 256 << 10;
 /// A page also ends after reading this many decisions, which bounds the duration of a request.
-const PAGE_DECISIONS: usize = 4_096;
+const MAX_DECISIONS_PER_PAGE: usize = 4_096;
 /// The fields `change`, `parts`, `returned` and `counted` of `stored::Decision`, which say nothing
 /// about its signal.
-const EFFECTS: &[u32] = &[8, 9, 14, 40];
+const EFFECT_FIELDS: &[u32] = &[8, 9, 14, 40];
 
 /// Reads a page of a committed record's signals. Blocks.
 pub(crate) fn read(
@@ -52,8 +52,8 @@ fn wants_data(request: &PastRequest, kind: &str, occurred: i64) -> Option<bool> 
 
 /// The requested types that are notices of joining or leaving an audience. Traces do not contain
 /// these.
-fn notices(request: &PastRequest) -> impl Iterator<Item = &String> {
-    request.types.keys().filter(|kind| notice_of(kind).is_some())
+fn audience_notice_types(request: &PastRequest) -> impl Iterator<Item = &String> {
+    request.types.keys().filter(|kind| parse_notice_type(kind).is_some())
 }
 
 fn needs_messages(context: &ShardContext, request: &PastRequest) -> bool {
@@ -92,9 +92,9 @@ pub(super) fn from_trace(
     let wants_none = request.types.is_empty() && !request.all_types;
 
     // The record may have signals from before traces were kept.
-    let since = state.traces.since();
-    let mut is_complete = record.trace.events() < WHOLE_TRACE
-        && notices(request).next().is_none()
+    let since = state.traces.first_traced_index();
+    let mut is_complete = record.trace.event_count() < MIN_TRUNCATED_TRACE_EVENTS
+        && audience_notice_types(request).next().is_none()
         && (wants_none || record.recent.is_empty() || (since > 0 && record.first_index >= since));
 
     for step in sojourn_paths::steps(record.trace.bytes()) {
@@ -132,15 +132,15 @@ fn from_history(
     let mut count = 0;
     let mut previous = 0;
 
-    let mut follower = needs_messages(context, request).then(|| Follower::new(context));
-    let from = request.from.max(record.complete_from());
+    let mut follower = needs_messages(context, request).then(|| MessageTracker::new(context));
+    let from = request.from.max(record.history_complete_from());
     // To collect messages, replay from the start: an action that completes on this page may have
     // been created on an earlier one.
     let start = if follower.is_some() { 0 } else { from };
-    let skipped = if follower.is_some() { &[] } else { EFFECTS };
+    let skipped = if follower.is_some() { &[] } else { EFFECT_FIELDS };
 
-    decisions(context, hash, record, start, |index, encoded| {
-        if index > previous && (bytes >= PAGE_BYTES || count >= PAGE_DECISIONS) {
+    visit_decisions(context, hash, record, start, |index, encoded| {
+        if index > previous && (bytes >= PAGE_BYTES || count >= MAX_DECISIONS_PER_PAGE) {
             page.next = Some(index);
             return Ok(false);
         }
@@ -152,8 +152,9 @@ fn from_history(
         if follower.is_none() && !may_add_to(&page, request, encoded)? {
             return Ok(true);
         }
-        let decision =
-            Decision::decode(&wire::without(encoded, |field| skipped.contains(&field.number)))?;
+        let decision = Decision::decode(&wire::without_fields(encoded, |field| {
+            skipped.contains(&field.number)
+        }))?;
         if decision.workspace != record.workspace || decision.customer != record.customer.key {
             return Ok(true);
         }
@@ -172,7 +173,7 @@ fn from_history(
             }
             Cause::Signal(sent)
                 if !is_internal(&sent.r#type)
-                    || notices(request).any(|kind| *kind == sent.r#type) =>
+                    || audience_notice_types(request).any(|kind| *kind == sent.r#type) =>
             {
                 Some(sent)
             }
@@ -225,7 +226,7 @@ fn may_add_to(page: &PastPage, request: &PastRequest, decision: &[u8]) -> Result
 
 /// Visits the encoded decisions of a record's hash with their log indexes, from `from` to the
 /// record's last one, until `visit` returns `false`. Blocks.
-fn decisions(
+fn visit_decisions(
     context: &ShardContext,
     hash: u64,
     record: &CustomerState,
@@ -239,7 +240,7 @@ fn decisions(
             return Ok(true);
         }
         let id = DecisionId::decode(wire::field(&stored.bytes, 1)?.bytes);
-        let id = need(id.ok(), "the id of a decision")?;
+        let id = require_field(id.ok(), "the id of a decision")?;
         let is_last = record.last.map(DecisionId::from) == Some(id);
         Ok(visit(stored.index, &stored.bytes)? && !is_last)
     })
@@ -296,8 +297,9 @@ mod tests {
             counted: Some(Default::default()),
             ..input.clone()
         };
-        let partial =
-            wire::without(&whole.encode_to_vec(), |field| EFFECTS.contains(&field.number));
+        let partial = wire::without_fields(&whole.encode_to_vec(), |field| {
+            EFFECT_FIELDS.contains(&field.number)
+        });
         assert_eq!(stored::Decision::decode(partial).unwrap(), input);
     }
 }

@@ -1,7 +1,7 @@
 //! Tracks each workspace's quota usage: this node's own counts, and the totals that other nodes
 //! have reported.
 
-use super::{Daily, is_future_day};
+use super::{DailyQuota, is_future_day};
 use crate::clock::trust::TOLERANCE;
 use parking_lot::Mutex;
 use sojourn_journey::data::time::{Span, Time};
@@ -27,7 +27,7 @@ pub struct Meters {
 
 /// One workspace's usage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Used {
+pub struct QuotaUsage {
     /// Stage transitions today.
     pub moves: u64,
     /// Actions today.
@@ -47,11 +47,11 @@ struct Counts {
     /// The day being counted, as YYYYMMDD. It moves back only when a wrong clock is corrected, so
     /// changing the time zone cannot reset a day's quota twice.
     day: u32,
-    own: Used,
+    own: QuotaUsage,
     /// This process's usage as the catalog has it.
-    reported: Used,
+    reported: QuotaUsage,
     /// The usage of other nodes, and of this node before it restarted.
-    others: Used,
+    others: QuotaUsage,
     /// How many other nodes are admitting signals.
     other_senders: u64,
     reserved_moves: u64,
@@ -91,7 +91,7 @@ impl Default for Meters {
 }
 
 impl Meters {
-    pub(super) fn of(&self, workspace: &str) -> Arc<Meter> {
+    pub(super) fn for_workspace(&self, workspace: &str) -> Arc<Meter> {
         let mut all = self.all.lock();
         let meter = all.entry(workspace.to_owned()).or_insert_with(|| {
             Arc::new(Meter { counts: Mutex::default(), synced: self.synced.clone() })
@@ -139,16 +139,16 @@ impl Meters {
     }
 
     /// Updates the meters from the latest usage reports of all nodes.
-    pub fn learn(&self, cluster: &UsageReport, now: Time) {
+    pub fn update_from_cluster(&self, cluster: &UsageReport, now: Time) {
         for usage in &cluster.workspaces {
             if is_future_day(usage.day, now) {
                 continue;
             }
-            let meter = self.of(&usage.workspace);
+            let meter = self.for_workspace(&usage.workspace);
             let mut counts = meter.counts.lock();
             let is_today = counts.advance(usage.day).day == usage.day;
-            let mut reported = Used::default();
-            let mut others = Used::default();
+            let mut reported = QuotaUsage::default();
+            let mut others = QuotaUsage::default();
             let mut senders = 0;
             for one in &usage.processes {
                 let is_own = one.process == self.process;
@@ -179,22 +179,22 @@ impl Meter {
         self.counts.lock().advance(today).day
     }
 
-    pub(super) fn used(&self, today: u32) -> Used {
+    pub(super) fn usage(&self, today: u32) -> QuotaUsage {
         let mut counts = self.counts.lock();
         let Counts { own, others, .. } = counts.advance(today);
-        Used {
+        QuotaUsage {
             moves: own.moves + others.moves,
             actions: own.actions + others.actions,
             signals_per_second: own.signals_per_second + others.signals_per_second,
         }
     }
 
-    pub(super) fn count(&self, today: u32, quota: Daily, count: u64) {
+    pub(super) fn count(&self, today: u32, quota: DailyQuota, count: u64) {
         let mut counts = self.counts.lock();
         let own = &mut counts.advance(today).own;
         match quota {
-            Daily::Moves => own.moves += count,
-            Daily::Actions => own.actions += count,
+            DailyQuota::Moves => own.moves += count,
+            DailyQuota::Actions => own.actions += count,
         }
     }
 

@@ -1,4 +1,4 @@
-use super::{Allowance, Daily, Meters};
+use super::{Allowance, DailyQuota, Meters};
 use crate::catalog::workspaces::with_defaults;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::stored::UsageReport;
@@ -18,44 +18,44 @@ fn allowance(meters: &Meters, zone: &str) -> Allowance {
     Allowance::new(&record, meters)
 }
 
-fn synced() -> Meters {
+fn synced_meters() -> Meters {
     let meters = Meters::default();
-    meters.learn(&UsageReport::default(), Time(0));
+    meters.update_from_cluster(&UsageReport::default(), Time(0));
     meters
 }
 
 #[test]
 fn a_day_ends_at_local_midnight_even_when_the_clocks_change() {
-    let meters = synced();
+    let meters = synced_meters();
     let shop = allowance(&meters, "Europe/Amsterdam");
     let morning = at("2026-03-28T23:00:00Z");
     let midnight = at("2026-03-29T22:00:00Z");
-    shop.count(Daily::Moves, 3, morning);
+    shop.count(DailyQuota::Moves, 3, morning);
     assert_eq!(shop.resets_at(morning), midnight);
-    assert!(shop.is_exhausted(Daily::Moves, midnight.plus(Span(-1))));
-    assert!(!shop.is_exhausted(Daily::Actions, morning));
-    assert!(!shop.is_exhausted(Daily::Moves, midnight));
+    assert!(shop.is_exhausted(DailyQuota::Moves, midnight.plus(Span(-1))));
+    assert!(!shop.is_exhausted(DailyQuota::Actions, morning));
+    assert!(!shop.is_exhausted(DailyQuota::Moves, midnight));
 }
 
 #[test]
 fn changing_the_time_zone_does_not_reset_a_daily_quota() {
-    let meters = synced();
+    let meters = synced_meters();
     let now = at("2026-03-01T20:00:00Z");
-    allowance(&meters, "Asia/Tokyo").count(Daily::Moves, 3, now);
+    allowance(&meters, "Asia/Tokyo").count(DailyQuota::Moves, 3, now);
     for zone in ["UTC", "Asia/Tokyo"] {
-        assert!(allowance(&meters, zone).is_exhausted(Daily::Moves, now));
+        assert!(allowance(&meters, zone).is_exhausted(DailyQuota::Moves, now));
     }
 }
 
 #[test]
 fn a_restarted_node_waits_for_the_usage_and_adds_its_own() {
     let now = at("2026-03-01T12:00:00Z");
-    let before = synced();
-    allowance(&before, "UTC").count(Daily::Moves, 2, now);
+    let before = synced_meters();
+    allowance(&before, "UTC").count(DailyQuota::Moves, 2, now);
     let after = Meters::default();
     let shop = allowance(&after, "UTC");
     assert!(shop.reserve_move(now).is_none());
-    after.learn(&before.report(now), now);
+    after.update_from_cluster(&before.report(now), now);
     let last = shop.reserve_move(now);
     assert!(last.is_some() && shop.reserve_move(now).is_none());
     drop(last);
@@ -64,7 +64,7 @@ fn a_restarted_node_waits_for_the_usage_and_adds_its_own() {
 
 #[test]
 fn a_batch_over_the_rate_is_admitted_whole_and_delays_later_signals() {
-    let meters = synced();
+    let meters = synced_meters();
     let shop = allowance(&meters, "UTC");
     let now = at("2026-03-01T12:00:00Z");
     assert_eq!(shop.admit_signals(29, now), Ok(()));
@@ -80,12 +80,12 @@ fn busy_nodes_share_the_signal_rate() {
         let shop = allowance(meters, "UTC");
         (0..20).filter(|_| shop.admit_signals(1, now).is_ok()).count()
     };
-    let first = synced();
-    let second = synced();
+    let first = synced_meters();
+    let second = synced_meters();
     allowance(&first, "UTC");
     first.report(now);
     assert_eq!(admitted(&first), 10);
-    second.learn(&first.report(now), now);
+    second.update_from_cluster(&first.report(now), now);
     assert_eq!(admitted(&second), 5);
 }
 
@@ -93,14 +93,14 @@ fn busy_nodes_share_the_signal_rate() {
 fn future_dated_usage_does_not_count_towards_todays_quota() {
     let wrong = at("2026-04-01T12:00:00Z");
     let now = at("2026-03-01T12:00:00Z");
-    let meters = synced();
+    let meters = synced_meters();
     let shop = allowance(&meters, "UTC");
-    shop.count(Daily::Moves, 3, wrong);
+    shop.count(DailyQuota::Moves, 3, wrong);
     assert_eq!(shop.admit_signals(1, wrong), Ok(()));
     let stored = meters.report(wrong);
     assert_eq!(shop.admit_signals(1, now), Ok(()));
     meters.report(now);
-    meters.learn(&stored, now);
-    assert!(!shop.is_exhausted(Daily::Moves, now));
+    meters.update_from_cluster(&stored, now);
+    assert!(!shop.is_exhausted(DailyQuota::Moves, now));
     assert_eq!(shop.resets_at(now), at("2026-03-02T00:00:00Z"));
 }

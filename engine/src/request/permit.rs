@@ -6,7 +6,7 @@ use tokio::sync::Notify;
 
 /// Counts requests in flight, and notifies waiters when one ends.
 #[derive(Debug, Default)]
-pub struct InFlight {
+pub struct InFlightCounter {
     count: AtomicUsize,
     /// A reduced limit, or 0 to use the configured one.
     limit: AtomicUsize,
@@ -15,22 +15,22 @@ pub struct InFlight {
     freed: Notify,
 }
 
-impl InFlight {
+impl InFlightCounter {
     pub fn count(&self) -> usize {
         self.count.load(Ordering::SeqCst)
     }
 
     /// Waits until a request ends after this call.
-    pub fn freed(&self) -> tokio::sync::futures::Notified<'_> {
+    pub fn wait_for_release(&self) -> tokio::sync::futures::Notified<'_> {
         let freed = self.freed.notified();
         self.is_watched.store(true, Ordering::SeqCst);
         freed
     }
 
     /// Waits until no request is in flight.
-    pub async fn drained(&self) {
+    pub async fn wait_until_drained(&self) {
         loop {
-            let freed = self.freed();
+            let freed = self.wait_for_release();
             if self.count() == 0 {
                 return;
             }
@@ -70,21 +70,21 @@ impl InFlight {
 /// Counts one request towards the in-flight limits of its node, shard and customer.
 #[derive(Debug)]
 pub struct Permit {
-    all_in_flight: [Arc<InFlight>; 3],
+    all_in_flight: [Arc<InFlightCounter>; 3],
 }
 
 impl Permit {
     /// Acquires all three slots, or names the limit that has been reached.
     pub fn take(
-        node: &Arc<InFlight>,
-        shard: &Arc<InFlight>,
-        customer: &Arc<InFlight>,
+        node: &Arc<InFlightCounter>,
+        shard: &Arc<InFlightCounter>,
+        customer: &Arc<InFlightCounter>,
     ) -> Result<Permit, &'static str> {
-        use crate::limits::{IN_FLIGHT_CUSTOMER, IN_FLIGHT_NODE, IN_FLIGHT_SHARD};
+        use crate::limits::{MAX_INPUTS_PER_CUSTOMER, MAX_INPUTS_PER_NODE, MAX_INPUTS_PER_SHARD};
         let wanted = [
-            (node, IN_FLIGHT_NODE, "overloaded_node"),
-            (shard, IN_FLIGHT_SHARD, "overloaded_shard"),
-            (customer, IN_FLIGHT_CUSTOMER, "overloaded_customer"),
+            (node, MAX_INPUTS_PER_NODE, "overloaded_node"),
+            (shard, MAX_INPUTS_PER_SHARD, "overloaded_shard"),
+            (customer, MAX_INPUTS_PER_CUSTOMER, "overloaded_customer"),
         ];
         for (i, (in_flight, limit, cause)) in wanted.iter().enumerate() {
             if !in_flight.try_take(*limit) {

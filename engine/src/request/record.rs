@@ -1,6 +1,6 @@
 //! The inputs that are addressed to one specific record, and their encoding between nodes.
 
-use super::Input;
+use super::CustomerInput;
 use crate::linking::Step;
 use sojourn_proto::stored;
 
@@ -26,14 +26,14 @@ pub enum MergeStep {
     Conflicts(stored::LinkConflicts),
 }
 
-impl From<MergeStep> for Input {
-    fn from(step: MergeStep) -> Input {
-        Input::Link(Box::new(step))
+impl From<MergeStep> for CustomerInput {
+    fn from(step: MergeStep) -> CustomerInput {
+        CustomerInput::Link(Box::new(step))
     }
 }
 
-impl From<Step> for Input {
-    fn from(step: Step) -> Input {
+impl From<Step> for CustomerInput {
+    fn from(step: Step) -> CustomerInput {
         match step {
             Step::Read(command_id) => MergeStep::Read(command_id).into(),
             Step::Freeze(freeze) => MergeStep::Freeze(freeze).into(),
@@ -43,35 +43,35 @@ impl From<Step> for Input {
             Step::Detach(detach) => MergeStep::Detach(detach).into(),
             Step::Detached(merge) => MergeStep::Detached(merge).into(),
             Step::Conflicts(conflicts) => MergeStep::Conflicts(conflicts).into(),
-            Step::Result(result) => Input::ForwardedResult(Box::new(result)),
-            Step::Batch(item) => Input::BatchItem(item),
-            Step::Erase(request) => Input::Erase(Box::new(request)),
-            Step::ForgetConflicts(request) => Input::ForgetConflicts(Box::new(request)),
-            Step::Past(request) => Input::ReadPast(Box::new(request)),
-            Step::FirstCopy(request) => Input::FindFirstCopy(request),
+            Step::Result(result) => CustomerInput::ForwardedResult(Box::new(result)),
+            Step::Batch(item) => CustomerInput::BatchItem(item),
+            Step::Erase(request) => CustomerInput::Erase(Box::new(request)),
+            Step::ForgetConflicts(request) => CustomerInput::ForgetConflicts(Box::new(request)),
+            Step::Past(request) => CustomerInput::ReadPast(Box::new(request)),
+            Step::FirstCopy(request) => CustomerInput::FindFirstCopy(request),
         }
     }
 }
 
-impl Input {
+impl CustomerInput {
     /// Whether any node can send this input to a record, as a [`Step`].
     pub fn is_record_step(&self) -> bool {
         matches!(
             self,
-            Input::Link(_)
-                | Input::ForwardedResult(_)
-                | Input::BatchItem(_)
-                | Input::Erase(_)
-                | Input::ForgetConflicts(_)
-                | Input::ReadPast(_)
-                | Input::FindFirstCopy(_)
+            CustomerInput::Link(_)
+                | CustomerInput::ForwardedResult(_)
+                | CustomerInput::BatchItem(_)
+                | CustomerInput::Erase(_)
+                | CustomerInput::ForgetConflicts(_)
+                | CustomerInput::ReadPast(_)
+                | CustomerInput::FindFirstCopy(_)
         )
     }
 
     /// Encodes the input for another node, if it [is a record step](Self::is_record_step).
     pub fn to_record_step(&self) -> Option<Step> {
         Some(match self.clone() {
-            Input::Link(step) => match *step {
+            CustomerInput::Link(step) => match *step {
                 MergeStep::Read(command_id) => Step::Read(command_id),
                 MergeStep::Freeze(freeze) => Step::Freeze(freeze),
                 MergeStep::Offer(offer) => Step::Offer(offer),
@@ -81,12 +81,12 @@ impl Input {
                 MergeStep::Detached(merge) => Step::Detached(merge),
                 MergeStep::Conflicts(conflicts) => Step::Conflicts(conflicts),
             },
-            Input::ForwardedResult(result) => Step::Result(*result),
-            Input::BatchItem(item) => Step::Batch(item),
-            Input::Erase(request) => Step::Erase(*request),
-            Input::ForgetConflicts(request) => Step::ForgetConflicts(*request),
-            Input::ReadPast(request) => Step::Past(*request),
-            Input::FindFirstCopy(request) => Step::FirstCopy(request),
+            CustomerInput::ForwardedResult(result) => Step::Result(*result),
+            CustomerInput::BatchItem(item) => Step::Batch(item),
+            CustomerInput::Erase(request) => Step::Erase(*request),
+            CustomerInput::ForgetConflicts(request) => Step::ForgetConflicts(*request),
+            CustomerInput::ReadPast(request) => Step::Past(*request),
+            CustomerInput::FindFirstCopy(request) => Step::FirstCopy(request),
             _ => return None,
         })
     }

@@ -7,16 +7,19 @@ use tokio::sync::{Notify, OwnedSemaphorePermit};
 
 /// A permit that a group of scheduled inputs share through an `Arc`. Each input drops its reference
 /// once it is decided, and the last one releases the permit.
-pub(crate) struct Share {
+pub(crate) struct SharedSchedulerPermit {
     permit: Mutex<Option<OwnedSemaphorePermit>>,
     ended: Arc<Notify>,
 }
 
-impl Share {
+impl SharedSchedulerPermit {
     /// Wraps `permit`. `ended` is notified when the last reference is dropped.
-    pub(crate) fn new(permit: OwnedSemaphorePermit, ended: Arc<Notify>) -> Arc<Share> {
+    pub(crate) fn new(
+        permit: OwnedSemaphorePermit,
+        ended: Arc<Notify>,
+    ) -> Arc<SharedSchedulerPermit> {
         let permit = Mutex::new(Some(permit));
-        Arc::new(Share { permit, ended })
+        Arc::new(SharedSchedulerPermit { permit, ended })
     }
 
     /// Releases the permit now, without waiting for the inputs.
@@ -25,7 +28,7 @@ impl Share {
     }
 }
 
-impl Drop for Share {
+impl Drop for SharedSchedulerPermit {
     fn drop(&mut self) {
         self.release();
         self.ended.notify_one();

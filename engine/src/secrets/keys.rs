@@ -174,7 +174,7 @@ impl Keyring {
         let unique = Nonce::assume_unique_for_key(nonce);
         let cipher = &self.current.cipher;
         cipher
-            .seal_in_place_append_tag(unique, binding(scope, name), &mut body)
+            .seal_in_place_append_tag(unique, associated_data(scope, name), &mut body)
             .map_err(|_| "the value is too long to encrypt")?;
         Ok([self.current.id.as_slice(), &nonce, &body].concat())
     }
@@ -196,12 +196,12 @@ impl Keyring {
         let (nonce, body) = sealed[ID_BYTES..].split_first_chunk().ok_or(damaged)?;
         let nonce = Nonce::assume_unique_for_key(*nonce);
         let mut body = body.to_vec();
-        let opened = key.cipher.open_in_place(nonce, binding(scope, name), &mut body);
+        let opened = key.cipher.open_in_place(nonce, associated_data(scope, name), &mut body);
         Ok(opened.map_err(|_| damaged)?.to_vec())
     }
 }
 
-fn binding(scope: &str, name: &str) -> Aad<String> {
+fn associated_data(scope: &str, name: &str) -> Aad<String> {
     Aad::from(format!("{}:{scope},{}:{name},", scope.len(), name.len()))
 }
 
@@ -228,8 +228,8 @@ pub fn generate_key() -> Result<String, String> {
 mod tests {
     use super::*;
 
-    const OLD: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
-    const OLD_HEX: &str = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f";
+    const OLD_KEY: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
+    const OLD_KEY_HEX: &str = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f";
 
     #[test]
     fn a_stored_value_keeps_its_format() {
@@ -238,7 +238,7 @@ mod tests {
             "20bc641500ff4f7d070707070707070707070707d567fedd5646975ef4e94006b5bb748ce40b79c3d351",
         )
         .unwrap();
-        for text in [OLD, OLD_HEX] {
+        for text in [OLD_KEY, OLD_KEY_HEX] {
             let opened = Keyring::parse(text).unwrap().open("shop", "crm", &sealed);
             assert_eq!(opened.unwrap(), b"s3cret");
         }
@@ -246,7 +246,7 @@ mod tests {
 
     #[test]
     fn a_value_opens_only_unchanged_and_under_its_own_name() {
-        let keys = Keyring::parse(OLD).unwrap();
+        let keys = Keyring::parse(OLD_KEY).unwrap();
         let sealed = keys.seal("shop", "crm", b"s3cret").unwrap();
         assert_eq!(keys.open("shop", "crm", &sealed).unwrap(), b"s3cret");
         assert_ne!(keys.seal("shop", "crm", b"s3cret").unwrap(), sealed);
@@ -263,8 +263,8 @@ mod tests {
 
     #[test]
     fn the_first_key_encrypts_and_all_decrypt() {
-        let old = Keyring::parse(OLD).unwrap();
-        let text = format!("# new\r\n{}\r\n\r\n{OLD}\r\n", generate_key().unwrap());
+        let old = Keyring::parse(OLD_KEY).unwrap();
+        let text = format!("# new\r\n{}\r\n\r\n{OLD_KEY}\r\n", generate_key().unwrap());
         let both = Keyring::parse(&text).unwrap();
         let before = old.seal("shop", "crm", b"one").unwrap();
         assert_eq!(both.open("shop", "crm", &before).unwrap(), b"one");
@@ -279,7 +279,7 @@ mod tests {
         for (text, expected) in [
             ("# nothing\n".to_owned(), "no key"),
             ("hunter2".to_owned(), "key 1 is not 32 bytes"),
-            (format!("{OLD}\naHVudGVyMg=="), "key 2 is not 32 bytes"),
+            (format!("{OLD_KEY}\naHVudGVyMg=="), "key 2 is not 32 bytes"),
         ] {
             let error = Keyring::parse(&text).err().unwrap();
             assert!(error.contains(expected), "{error}");

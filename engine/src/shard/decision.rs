@@ -6,12 +6,12 @@ mod encode;
 pub use sojourn_journey::customers::turn::DecisionPart;
 
 use super::replica::customer::DecisionId;
-use crate::convert::event::{bare_fate_from, event_from_stored};
-use crate::convert::linking::origin_from;
-use crate::convert::state::change_from;
-use crate::convert::tally::engagement_from;
-use crate::convert::value::identifier_from;
-use crate::convert::{Unreadable, need};
+use crate::convert::event::{bare_fate_from_proto, event_from_stored};
+use crate::convert::linking::origin_from_proto;
+use crate::convert::state::change_from_proto;
+use crate::convert::tally::engagement_from_proto;
+use crate::convert::value::identifier_from_proto;
+use crate::convert::{Unreadable, require_field};
 use bytes::Bytes;
 use prost::Message;
 use sojourn_journey::customers::customer::{Customer, CustomerChange};
@@ -64,21 +64,21 @@ pub struct Decision {
     pub traced: bool,
     /// Set from feature level 8, where every replica counts the decision's messages and
     /// transitions.
-    pub counted: Option<Counted>,
+    pub counted: Option<CounterInputs>,
     /// The resulting state, on the node that made the decision. It is not stored, so other replicas
     /// and replays derive it from the events.
-    pub outcome: Option<Outcome>,
+    pub outcome: Option<DecidedState>,
 }
 
 /// Inputs to the replicated counters and indexes that cannot be derived from a decision's events.
 #[derive(Clone, Debug, Default)]
-pub struct Counted {
+pub struct CounterInputs {
     /// Set if the decision records the first open or click of an email.
     pub engagement: Option<Box<Engagement>>,
     /// Set from feature level 9, where every replica also counts the decision by hour.
     pub hourly: bool,
     /// Set from feature level 9: the additions to the customer's [recent
-    /// messages](super::send_log).
+    /// messages](super::replica::send_log).
     pub sends: Option<stored::Sends>,
     /// Set from feature level 9 if [event streams](crate::event_stream) may need the decision.
     pub streamed: bool,
@@ -99,7 +99,7 @@ pub struct Counted {
 /// The state that the owner computed while deciding. Apply reuses it, which avoids computing and
 /// holding a second copy.
 #[derive(Clone, Debug)]
-pub struct Outcome {
+pub struct DecidedState {
     /// The customer record.
     pub customer: Arc<Customer>,
     /// The executions that have events, except skipped ones.
@@ -172,9 +172,10 @@ impl Decision {
             .map_err(|e| Unreadable { what: "a decision", why: e.to_string() })?;
         let at = Time(message.at);
         let occurred = Time(message.occurred);
-        let customer = identifier_from(need(message.customer, "the customer of a decision")?);
+        let customer =
+            identifier_from_proto(require_field(message.customer, "the customer of a decision")?);
         let hash = crate::erasure::hash_of(&message.workspace, &customer);
-        let cause = need(message.cause.and_then(|c| c.cause), "the cause of a decision")?;
+        let cause = require_field(message.cause.and_then(|c| c.cause), "the cause of a decision")?;
 
         let mut parts = Vec::with_capacity(message.parts.len());
         for p in message.parts {
@@ -187,14 +188,14 @@ impl Decision {
                 journey: p.journey,
                 instance: p.instance,
                 run: p.run,
-                origin: origin_from(p.origin)?,
+                origin: origin_from_proto(p.origin)?,
                 events,
-                fate: p.fate.map(bare_fate_from),
+                fate: p.fate.map(bare_fate_from_proto),
             });
         }
 
         Ok(Decision {
-            id: need(message.id, "the id of a decision")?.into(),
+            id: require_field(message.id, "the id of a decision")?.into(),
             previous: message.previous.map(Into::into),
             id_hash: id_hash_of(hash, &cause),
             workspace: message.workspace,
@@ -203,7 +204,7 @@ impl Decision {
             at,
             occurred,
             cause,
-            change: message.change.map(change_from).transpose()?.unwrap_or_default(),
+            change: message.change.map(change_from_proto).transpose()?.unwrap_or_default(),
             parts,
             catalog: message.catalog,
             content: message.content,
@@ -211,8 +212,8 @@ impl Decision {
             notes: message.notes,
             returned: (!message.returned.is_empty()).then_some(message.returned),
             traced: message.traced,
-            counted: message.counted.map(|counted| Counted {
-                engagement: counted.engagement.map(|e| Box::new(engagement_from(e))),
+            counted: message.counted.map(|counted| CounterInputs {
+                engagement: counted.engagement.map(|e| Box::new(engagement_from_proto(e))),
                 sends: counted.sends,
                 hourly: counted.hourly,
                 streamed: counted.streamed,

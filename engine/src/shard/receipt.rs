@@ -2,19 +2,19 @@
 //! as long as the record exists.
 
 use super::decision::{Decision, DecisionPart};
-use crate::convert::event::fate_to;
-use crate::convert::value::identifier_to;
-use crate::request::Input;
+use crate::convert::event::fate_to_proto;
+use crate::convert::value::identifier_to_proto;
+use crate::request::CustomerInput;
 use bytes::Bytes;
 use sojourn_proto::{stored, v1};
 use std::sync::Arc;
 
 /// The note on a duplicate whose content differs from the original's.
-pub const REUSED_ID: &str =
+pub const REUSED_ID_NOTE: &str =
     "an earlier signal with this id had different content; this one was ignored";
 
 /// The receipt of an applied decision.
-pub fn of(decision: &Decision, shard: u16, index: u64) -> v1::Receipt {
+pub fn from_decision(decision: &Decision, shard: u16, index: u64) -> v1::Receipt {
     let parts = decision
         .parts
         .iter()
@@ -22,10 +22,11 @@ pub fn of(decision: &Decision, shard: u16, index: u64) -> v1::Receipt {
     with_parts(decision, shard, index, parts.collect())
 }
 
-/// Like [`of`], but moves the journeys' names into the receipt if nothing else holds the decision.
+/// Like [`from_decision`], but moves the journeys' names into the receipt if nothing else holds the
+/// decision.
 pub(super) fn from_owned(mut decision: Arc<Decision>, shard: u16, index: u64) -> v1::Receipt {
     let Some(decision) = Arc::get_mut(&mut decision) else {
-        return of(&decision, shard, index);
+        return from_decision(&decision, shard, index);
     };
     let mut parts = Vec::from_iter(decision.parts.iter().map(|p| unnamed_part(decision, p)));
     for (to, from) in parts.iter_mut().zip(&mut decision.parts) {
@@ -49,7 +50,7 @@ fn with_parts(
     v1::Receipt {
         signal_id,
         source,
-        customer: Some(identifier_to(&decision.customer)),
+        customer: Some(identifier_to_proto(&decision.customer)),
         decision: decision.id.to_string(),
         position: Some(v1::Position { shard: shard.into(), index }),
         at: decision.at.0,
@@ -68,7 +69,7 @@ fn with_parts(
 /// The signal and the receipt of an encoded decision, unless it is unreadable or has another cause.
 pub fn with_signal(record: &Bytes, position: v1::Position) -> Option<(v1::Signal, v1::Receipt)> {
     let decision = Decision::decode(record).ok()?;
-    let receipt = of(&decision, position.shard.try_into().ok()?, position.index);
+    let receipt = from_decision(&decision, position.shard.try_into().ok()?, position.index);
     match decision.cause {
         stored::cause::Cause::Signal(signal) => Some((signal, receipt)),
         _ => None,
@@ -77,9 +78,9 @@ pub fn with_signal(record: &Bytes, position: v1::Position) -> Option<(v1::Signal
 
 /// Whether a decision records an input's signal as it was sent, apart from `exact_time`, which is
 /// never stored.
-pub(super) fn records_unchanged(decision: &Decision, input: &Input) -> bool {
+pub(super) fn stores_signal_unchanged(decision: &Decision, input: &CustomerInput) -> bool {
     let stored::cause::Cause::Signal(recorded) = &decision.cause else { return false };
-    let Input::Signal { sent, .. } = input else { return false };
+    let CustomerInput::Signal { sent, .. } = input else { return false };
     let exact = || v1::Signal { exact_time: true, ..recorded.clone() };
     *recorded == **sent || (sent.exact_time && exact() == **sent)
 }
@@ -99,7 +100,7 @@ fn unnamed_part(decision: &Decision, part: &DecisionPart) -> v1::ReceiptPart {
         journey: String::new(),
         instance: part.instance.clone().unwrap_or_default(),
         run: part.origin.as_ref().map_or(part.run, |origin| origin.run),
-        fate: Some(fate_to(part.fate())),
+        fate: Some(fate_to_proto(part.fate())),
     }
 }
 
@@ -107,6 +108,6 @@ fn unnamed_part(decision: &Decision, part: &DecisionPart) -> v1::ReceiptPart {
 pub fn duplicate(mut first: v1::Receipt, content_differs: bool) -> v1::Receipt {
     first.duplicate = true;
     first.content_differs = content_differs;
-    first.notes.extend(content_differs.then(|| REUSED_ID.to_owned()));
+    first.notes.extend(content_differs.then(|| REUSED_ID_NOTE.to_owned()));
     first
 }

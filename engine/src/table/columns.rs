@@ -6,14 +6,14 @@ use crate::convert::signal::signal_from_stored;
 use crate::wire::field;
 use prost::Message;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::reports::marks::{Conditions, Sources, text_of};
-use sojourn_paths::definition::fits;
+use sojourn_journey::reports::marks::{Conditions, VariableSources, text_of};
+use sojourn_paths::definition::matches_pattern;
 use sojourn_proto::v1::{self, table_column::Kind};
 
 /// The columns of a request, compiled. Each list pairs a column's index with what it reads.
 #[derive(Default)]
 pub(super) struct Columns<'a> {
-    sources: Sources,
+    sources: VariableSources,
     /// The column index of each of `sources`. `texts` holds their values for the current signal.
     values: Vec<usize>,
     texts: Vec<String>,
@@ -46,7 +46,7 @@ impl<'a> Columns<'a> {
             }
         }
         found.texts.resize(sources.len(), String::new());
-        found.sources = Sources::read(sources).map_err(invalid)?;
+        found.sources = VariableSources::read(sources).map_err(invalid)?;
         found.conditions = Conditions::read(conditions).map_err(invalid)?;
         Ok(found)
     }
@@ -57,7 +57,7 @@ impl<'a> Columns<'a> {
     }
 
     /// Evaluates the signal columns for an encoded `v1::Signal`, and appends their values to `to`.
-    pub fn of_signal(&mut self, signal: &[u8], to: &mut Vec<u8>) -> Result<(), Unreadable> {
+    pub fn evaluate_signal(&mut self, signal: &[u8], to: &mut Vec<u8>) -> Result<(), Unreadable> {
         if !self.reads_signals() {
             return Ok(());
         }
@@ -71,14 +71,14 @@ impl<'a> Columns<'a> {
         let mut conditions = self
             .condition_types
             .iter()
-            .filter(|(_, types)| types.iter().any(|pattern| fits(pattern, kind)))
+            .filter(|(_, types)| types.iter().any(|pattern| matches_pattern(pattern, kind)))
             .peekable();
         if self.sources.has_expressions() || conditions.peek().is_some() {
             let whole = v1::Signal::decode(signal).map_err(|e| unreadable(e.to_string()))?;
             let whole = signal_from_stored(whole)?;
             self.sources.evaluate(&whole, &mut self.texts);
             for (column, _) in conditions {
-                if self.conditions.hold(*column as u32, &whole) {
+                if self.conditions.is_met(*column as u32, &whole) {
                     put_value(to, *column, "true");
                 }
             }

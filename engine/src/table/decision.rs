@@ -5,7 +5,7 @@ use crate::wire::{field, fields};
 
 /// The top-level fields of a `stored::Decision`, without its per-execution parts.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Outline<'a> {
+pub(crate) struct DecisionOutline<'a> {
     pub workspace: &'a [u8],
     /// The name and value of the customer's key.
     pub customer: (&'a [u8], &'a [u8]),
@@ -18,9 +18,9 @@ pub(crate) struct Outline<'a> {
     pub is_expiry: bool,
 }
 
-impl<'a> Outline<'a> {
-    pub fn read(decision: &'a [u8]) -> Result<Outline<'a>, Unreadable> {
-        let mut found = Outline::default();
+impl<'a> DecisionOutline<'a> {
+    pub fn read(decision: &'a [u8]) -> Result<DecisionOutline<'a>, Unreadable> {
+        let mut found = DecisionOutline::default();
         for one in fields(decision) {
             let one = one?;
             match one.number {

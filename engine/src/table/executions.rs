@@ -1,18 +1,20 @@
 //! Builds the event table's execution rows from the events in a customer's decisions.
 
 use super::columns::Columns;
-use super::decision::{Outline, Part};
-use super::rows::{AFTER_SPLIT, ENDING, ENDINGS, Row, Rows, SHARED, Values, put_value};
+use super::decision::{DecisionOutline, Part};
+use super::rows::{
+    AFTER_SPLIT_COLUMN, ENDING_COLUMN, ENDINGS, Row, Rows, SHARED_SIGNAL_COLUMN, Values, put_value,
+};
 use super::state::{decode, put_named};
 use crate::convert::Unreadable;
-use crate::convert::value::identifier_from;
-use crate::shard::queries::read_stages::{detail, end};
-use crate::shard::queries::remembered::Names;
+use crate::convert::value::identifier_from_proto;
+use crate::shard::queries::read_stages::{detail_label, end_label};
+use crate::shard::queries::remembered::NameInterner;
 use crate::wire::{Field, field, fields};
 use sojourn_journey::data::identifier::{ExecutionId, slot_hash};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::notes::NoteKey;
-use sojourn_journey::executions::split::{CONVERTED, counts_from};
+use sojourn_journey::executions::split::{CONVERTED, measurement_start};
 use sojourn_journey::linking::MERGED;
 use sojourn_paths::Ending;
 use sojourn_proto::stored::{self, event_moves::What};
@@ -31,10 +33,10 @@ const REFUSED: u32 = 33;
 const ASSIGNED: u32 = 130;
 /// Field numbers of the remaining events that reports use. These are rare, so they are fully
 /// decoded as `stored::EventMoves`.
-const DECODED: [u32; 7] = [21, 23, 24, 25, 26, ENDED, 120];
+const FULLY_DECODED_EVENTS: [u32; 7] = [21, 23, 24, 25, 26, ENDED, 120];
 /// Field numbers of `Kept`, `Seen`, `Unmatched` and `Acted`. Any of these events proves that the
 /// decision's signal reached the execution.
-const SIGNS_OF_SIGNAL: [u32; 4] = [13, 14, 22, 38];
+const SIGNAL_CAUSED_EVENTS: [u32; 4] = [13, 14, 22, 38];
 
 /// Collects the executions of one customer at a time, reusing its buffers.
 #[derive(Default)]
@@ -48,7 +50,7 @@ pub(super) struct Executions {
     variables: Vec<u8>,
     moves: Vec<u8>,
     /// For each experiment that the customer has joined, the time of joining and the text to put in
-    /// the [`AFTER_SPLIT`] column.
+    /// the [`AFTER_SPLIT_COLUMN`] column.
     splits: Vec<(i64, String)>,
 }
 
@@ -60,15 +62,15 @@ struct Execution {
 }
 
 /// An encoded decision, with the column values of its signal.
-pub(super) struct Decided<'a> {
+pub(super) struct EncodedDecision<'a> {
     pub workspace: &'a str,
     pub hash: u64,
     pub bytes: &'a [u8],
-    pub outline: &'a Outline<'a>,
+    pub outline: &'a DecisionOutline<'a>,
     pub values: Values<'a>,
 }
 
-impl Decided<'_> {
+impl EncodedDecision<'_> {
     /// Whether `part` is the decision's first part for `journey`. The instance that a signal is
     /// addressed to comes before those that only see its change to the customer.
     fn is_first(&self, part: &[u8], journey: &str) -> bool {
@@ -110,18 +112,19 @@ impl Executions {
             to.extend_from_slice(&one.rows);
             value.clear();
             for (text, _) in ENDINGS.iter().filter(|(_, ending)| *ending == one.ending) {
-                put_value(&mut value, ENDING, text);
+                put_value(&mut value, ENDING_COLUMN, text);
             }
             Row::Variable(Values(&value)).write(to);
         }
     }
 
-    /// Sets [`AFTER_SPLIT`] on a signal that arrived after the customer joined an experiment, but
-    /// whose timestamp is no later, for example because it was truncated to whole seconds.
+    /// Sets [`AFTER_SPLIT_COLUMN`] on a signal that arrived after the customer joined an
+    /// experiment, but whose timestamp is no later, for example because it was truncated to whole
+    /// seconds.
     pub fn mark_splits(&self, time: i64, values: &mut Vec<u8>) {
         for (split, name) in &self.splits {
-            if (counts_from(Time(*split)).0..=*split).contains(&time) {
-                put_value(values, AFTER_SPLIT, name);
+            if (measurement_start(Time(*split)).0..=*split).contains(&time) {
+                put_value(values, AFTER_SPLIT_COLUMN, name);
             }
         }
     }
@@ -130,10 +133,10 @@ impl Executions {
     /// `stored::Part`.
     pub fn add(
         &mut self,
-        decided: &Decided<'_>,
+        decided: &EncodedDecision<'_>,
         bytes: &[u8],
         columns: &mut Columns<'_>,
-        names: &mut Names,
+        names: &mut NameInterner,
     ) -> Result<(), Unreadable> {
         let part = Part::read(bytes)?;
         let slot = slot_hash(part.journey, part.instance);
@@ -163,25 +166,28 @@ impl Executions {
                 STARTED => {
                     let version = field(what.bytes, 2)?.value as u32;
                     index = Some(self.start(decided, &part, version, names)?);
-                    self.visit(names.number(field(what.bytes, 6)?.text()?), time, true);
+                    self.add_visit(names.intern(field(what.bytes, 6)?.text()?), time, true);
                     has_reached = true;
                 }
                 MOVED => {
-                    let has_signal = decided.outline.signal.is_some() || is_taken(current);
-                    has_reached |= self.moved(what.bytes, time, has_signal, names)?;
+                    let has_signal =
+                        decided.outline.signal.is_some() || is_released_signal(current);
+                    has_reached |= self.add_move(what.bytes, time, has_signal, names)?;
                 }
-                FACT => has_reached |= self.fact(what.bytes, columns)?,
+                FACT => has_reached |= self.add_fact(what.bytes, columns)?,
                 VARIABLE => {
                     may_have_reached = true;
-                    self.variable(what.bytes, columns)?;
+                    self.add_variable(what.bytes, columns)?;
                 }
-                REFUSED if is_taken(current) => current = Row::Taken { is_refused: true },
+                REFUSED if is_released_signal(current) => current = Row::Taken { is_refused: true },
                 REFUSED => current = input(Values::default()),
                 SIGNAL_WAITS => {
                     current = input(Values::default());
                     let mut values = Vec::new();
-                    columns.of_signal(what.bytes, &mut values)?;
-                    for (column, text) in decided.values.filter(|(column, _)| *column == SHARED) {
+                    columns.evaluate_signal(what.bytes, &mut values)?;
+                    for (column, text) in
+                        decided.values.filter(|(column, _)| *column == SHARED_SIGNAL_COLUMN)
+                    {
                         put_value(&mut values, column, text);
                     }
                     let values = Values(&values);
@@ -191,22 +197,22 @@ impl Executions {
                     self.flush(index, current, &mut waiting);
                     current = Row::Taken { is_refused: false };
                 }
-                ASSIGNED => self.assigned(part.journey, what.bytes, time, names)?,
-                number if DECODED.contains(&number) => {
+                ASSIGNED => self.add_assignment(part.journey, what.bytes, time, names)?,
+                number if FULLY_DECODED_EVENTS.contains(&number) => {
                     if number == ENDED {
                         ends = Some(ending(&decode(what.bytes)?));
                     }
                     may_have_reached |=
                         number == ENDED && field(what.bytes, 1)?.value == v1::Status::Exited as u64;
-                    self.rare(event.bytes, time, names)?;
+                    self.add_rare_event(event.bytes, time, names)?;
                 }
-                number => has_reached |= SIGNS_OF_SIGNAL.contains(&number),
+                number => has_reached |= SIGNAL_CAUSED_EVENTS.contains(&number),
             }
         }
 
         let has_reached = has_reached || may_have_reached && decided.is_first(bytes, part.journey);
         let had_ended = index.is_some_and(|index| self.all[index].ending != Ending::InProgress);
-        if (had_ended || !has_reached) && !is_taken(current) {
+        if (had_ended || !has_reached) && !is_released_signal(current) {
             current = input(Values::default());
         }
 
@@ -219,34 +225,34 @@ impl Executions {
         Ok(())
     }
 
-    fn visit(&mut self, name: u32, time: i64, is_caused: bool) {
+    fn add_visit(&mut self, name: u32, time: i64, is_caused: bool) {
         Row::Visit { name, time, is_caused }.write(&mut self.moves);
     }
 
     /// Adds the rows for a move, and returns whether a signal triggered it.
-    fn moved(
+    fn add_move(
         &mut self,
         event: &[u8],
         time: i64,
         has_signal: bool,
-        names: &mut Names,
+        names: &mut NameInterner,
     ) -> Result<bool, Unreadable> {
         let cause = field(field(event, 4)?.bytes, 1)?.value as i32;
         let cause = CauseKind::try_from(cause).unwrap_or_default();
         if cause == CauseKind::Override {
-            let name = names.number("(moved by hand)");
+            let name = names.intern("(moved by hand)");
             Row::Detail { name, time }.write(&mut self.moves);
         }
         let is_timer = matches!(cause, CauseKind::Timer | CauseKind::Deadline);
-        self.visit(names.number(field(event, 2)?.text()?), time, !(has_signal && is_timer));
+        self.add_visit(names.intern(field(event, 2)?.text()?), time, !(has_signal && is_timer));
         Ok(cause == CauseKind::Signal)
     }
 
     /// Handles a `Fact` event, and returns whether it came from a signal rather than from a
     /// trigger's bookkeeping. A signal that sets a variable to its current value records only such
     /// a fact, which becomes a [`Row::Repeated`].
-    fn fact(&mut self, event: &[u8], columns: &Columns<'_>) -> Result<bool, Unreadable> {
-        let name = match NoteKey::of(field(event, 1)?.text()?) {
+    fn add_fact(&mut self, event: &[u8], columns: &Columns<'_>) -> Result<bool, Unreadable> {
+        let name = match NoteKey::from_path(field(event, 1)?.text()?) {
             Some(NoteKey::Since(name)) => name,
             other => return Ok(other.is_none()),
         };
@@ -256,7 +262,7 @@ impl Executions {
         Ok(true)
     }
 
-    fn variable(&mut self, event: &[u8], columns: &Columns<'_>) -> Result<(), Unreadable> {
+    fn add_variable(&mut self, event: &[u8], columns: &Columns<'_>) -> Result<(), Unreadable> {
         for column in &columns.variables {
             if field(event, 1)?.bytes == column.1.as_bytes() {
                 let mut value = Vec::new();
@@ -274,23 +280,23 @@ impl Executions {
 
     fn start(
         &mut self,
-        decided: &Decided<'_>,
+        decided: &EncodedDecision<'_>,
         part: &Part<'_>,
         version: u32,
-        names: &mut Names,
+        names: &mut NameInterner,
     ) -> Result<usize, Unreadable> {
         let slot = slot_hash(part.journey, part.instance);
         let (customer, run) = match part.origin {
             None => (decided.hash, part.run),
             Some(origin) => {
                 let origin: stored::Origin = decode(origin)?;
-                let key = identifier_from(origin.key.unwrap_or_default());
+                let key = identifier_from_proto(origin.key.unwrap_or_default());
                 (crate::erasure::hash_of(decided.workspace, &key), origin.run)
             }
         };
 
         let header = Row::Execution {
-            journey: names.number(part.journey),
+            journey: names.intern(part.journey),
             id: ExecutionId { customer, slot, run },
             version,
             time: decided.outline.at,
@@ -326,18 +332,18 @@ impl Executions {
 
     /// Adds a row if a split counted the customer in its experiment. The group is read from
     /// history, because the customer's record keeps only the latest assignment.
-    fn assigned(
+    fn add_assignment(
         &mut self,
         journey: &str,
         event: &[u8],
         time: i64,
-        names: &mut Names,
+        names: &mut NameInterner,
     ) -> Result<(), Unreadable> {
         if field(event, 4)?.value != 0 {
             self.splits.push((time, format!("{journey} {}", field(event, 1)?.text()?)));
             let row = Row::Counted {
-                split: names.number(field(event, 1)?.text()?),
-                group: names.number(field(event, 2)?.text()?),
+                split: names.intern(field(event, 1)?.text()?),
+                group: names.intern(field(event, 2)?.text()?),
                 version: field(event, 3)?.value as u32,
                 time,
             };
@@ -346,37 +352,42 @@ impl Executions {
         Ok(())
     }
 
-    fn rare(&mut self, event: &[u8], time: i64, names: &mut Names) -> Result<(), Unreadable> {
+    fn add_rare_event(
+        &mut self,
+        event: &[u8],
+        time: i64,
+        names: &mut NameInterner,
+    ) -> Result<(), Unreadable> {
         let Some(what) = decode::<stored::EventMoves>(event)?.what else {
             return Ok(());
         };
-        if let Some(name) = detail(&what) {
-            let name = names.number(name);
+        if let Some(name) = detail_label(&what) {
+            let name = names.intern(name);
             Row::Detail { name, time }.write(&mut self.moves);
         }
         match what {
             What::Ended(ended) => {
-                if let Some(name) = end(&ended) {
-                    self.visit(names.number(&name), time, true);
+                if let Some(name) = end_label(&ended) {
+                    self.add_visit(names.intern(&name), time, true);
                 }
             }
-            What::Migrated(migrated) => self.migrated(&migrated, names),
+            What::Migrated(migrated) => self.add_migration(&migrated, names),
             _ => {}
         }
         Ok(())
     }
 
-    fn migrated(&mut self, migrated: &v1::event::Migrated, names: &mut Names) {
+    fn add_migration(&mut self, migrated: &v1::event::Migrated, names: &mut NameInterner) {
         let current = (&migrated.from_stage, &migrated.stage);
         if current.0 != current.1 {
-            Row::Continued(names.number(current.1)).write(&mut self.moves);
+            Row::Continued(names.intern(current.1)).write(&mut self.moves);
         }
         let mapped = migrated.stages.iter().chain([current]);
         for (from, to) in mapped.filter(|(from, to)| from != to) {
             let row = Row::Mapped {
                 version: migrated.from_version,
-                from: names.number(from),
-                to: names.number(to),
+                from: names.intern(from),
+                to: names.intern(to),
             };
             row.write(&mut self.moves);
         }
@@ -391,7 +402,7 @@ fn ending(ended: &v1::event::Ended) -> Ending {
     }
 }
 
-fn is_taken(input: Row<'_>) -> bool {
+fn is_released_signal(input: Row<'_>) -> bool {
     matches!(input, Row::Taken { .. })
 }
 

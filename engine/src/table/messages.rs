@@ -4,7 +4,7 @@ use super::executions::kind_of;
 use super::rows::put_bytes;
 use crate::convert::Unreadable;
 use crate::limits::DEFERRED_DECISION_BYTES;
-use crate::messages::{Follower, OWN_SOURCE, decode};
+use crate::messages::{MessageTracker, OWN_SOURCE, decode};
 use crate::wire::{field, fields, take_bytes};
 use sojourn_journey::data::signal::FEEDBACK;
 use sojourn_proto::v1::{MessageEvent, message_event::Kind};
@@ -18,7 +18,7 @@ const SKIPPED: u32 = 3;
 /// The email events of one record.
 #[derive(Default)]
 pub(super) struct Messages {
-    follower: Follower<'static>,
+    follower: MessageTracker<'static>,
     /// Encoded decisions that matter only if a later decision has a message outcome. Many customers
     /// have no messages, and their decisions are then never decoded.
     deferred: Vec<u8>,

@@ -14,13 +14,13 @@ use sojourn_paths::Ending;
 // columns. Earlier releases ignore them.
 /// A column of [`Row::Input`] that identifies its signal, if that affected several executions of
 /// one journey.
-pub const SHARED: usize = 1_000;
+pub const SHARED_SIGNAL_COLUMN: usize = 1_000;
 /// A column of an execution's last [`Row::Variable`] that says how it ended: one of [`ENDINGS`].
-pub const ENDING: usize = 1_001;
+pub const ENDING_COLUMN: usize = 1_001;
 /// A column of [`Row::Signal`] with the text `JOURNEY SPLIT`. It shows that the signal arrived
 /// after the customer passed that split, when both have times within the same second.
-pub const AFTER_SPLIT: usize = 1_002;
-/// The values of the column [`ENDING`].
+pub const AFTER_SPLIT_COLUMN: usize = 1_002;
+/// The values of the column [`ENDING_COLUMN`].
 pub const ENDINGS: [(&str, Ending); 4] = [
     ("p", Ending::InProgress),
     ("d", Ending::DroppedOff),

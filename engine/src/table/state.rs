@@ -4,8 +4,8 @@
 use super::columns::{Columns, put_stored};
 use super::rows::{Row, Values, put_value};
 use crate::convert::Unreadable;
-use crate::convert::state::customer_from;
-use crate::convert::value::{identifier_from, value_from};
+use crate::convert::state::customer_from_proto;
+use crate::convert::value::{identifier_from_proto, value_from_proto};
 use crate::shard::replica::customer::CustomerState;
 use crate::wire::{Field, field, fields};
 use prost::Message;
@@ -24,16 +24,16 @@ pub(super) struct Record<'a> {
 }
 
 /// Writes the header rows that precede a customer's events: key, links and constant columns.
-pub(super) struct States<'a> {
+pub(super) struct HeaderWriter<'a> {
     pub workspace: &'a str,
     pub with_links: bool,
     /// A buffer for the values of one customer.
     pub values: Vec<u8>,
 }
 
-impl States<'_> {
+impl HeaderWriter<'_> {
     /// Reads a customer who is in memory. Returns `None` if they belong to another workspace.
-    pub fn awake<'c>(
+    pub fn write_awake<'c>(
         &mut self,
         state: &'c CustomerState,
         columns: &Columns<'_>,
@@ -47,7 +47,7 @@ impl States<'_> {
         let identifier = customer.key.name.as_str();
         let name = customer.key.value.as_str();
         let start = self.start(identifier, name, to);
-        for linked in customer.owned().skip(1).filter(|_| self.with_links) {
+        for linked in customer.owned_identifiers().skip(1).filter(|_| self.with_links) {
             Row::Linked(customer_hash(self.workspace, linked)).write(to);
         }
 
@@ -67,7 +67,7 @@ impl States<'_> {
     }
 
     /// Reads an encoded `stored::CustomerState`. Returns `None` if it belongs to another workspace.
-    pub fn packed<'c>(
+    pub fn write_packed<'c>(
         &mut self,
         state: &'c [u8],
         columns: &Columns<'_>,
@@ -94,8 +94,8 @@ impl States<'_> {
                 }
                 4 => put_named(part.bytes, &columns.attributes, &mut attributes)?,
                 15 => trace = part.bytes,
-                16 if self.with_links => self.links(part.bytes, to)?,
-                130 if !columns.splits.is_empty() => self.assignment(part.bytes, columns)?,
+                16 if self.with_links => self.write_links(part.bytes, to)?,
+                130 if !columns.splits.is_empty() => self.add_assignment(part.bytes, columns)?,
                 _ => {}
             }
         }
@@ -103,7 +103,7 @@ impl States<'_> {
         // A requested attribute shares its name with an identifier. Decode the whole customer, so
         // that `Customer::field` can choose between them.
         if wants_identifier {
-            self.attributes(&customer_from(&mut decode(state)?)?, columns)
+            self.attributes(&customer_from_proto(&mut decode(state)?)?, columns)
         } else {
             self.values.append(&mut attributes)
         }
@@ -134,11 +134,11 @@ impl States<'_> {
     }
 
     /// Writes a [`Row::Linked`] for each link in an encoded `stored::CustomerLinks`.
-    fn links(&self, links: &[u8], to: &mut Vec<u8>) -> Result<(), Unreadable> {
+    fn write_links(&self, links: &[u8], to: &mut Vec<u8>) -> Result<(), Unreadable> {
         for link in fields(links) {
             let link = link?;
             if link.number == 1 {
-                let linked = identifier_from(decode(field(link.bytes, 1)?.bytes)?);
+                let linked = identifier_from_proto(decode(field(link.bytes, 1)?.bytes)?);
                 Row::Linked(customer_hash(self.workspace, &linked)).write(to);
             }
         }
@@ -146,7 +146,7 @@ impl States<'_> {
     }
 
     /// Adds the group in an encoded `stored::Assignment` to the columns that ask for its split.
-    fn assignment(&mut self, stored: &[u8], columns: &Columns<'_>) -> Result<(), Unreadable> {
+    fn add_assignment(&mut self, stored: &[u8], columns: &Columns<'_>) -> Result<(), Unreadable> {
         let journey = field(stored, 1)?.text()?;
         let name = field(stored, 2)?.text()?;
         for &(column, split) in &columns.splits {
@@ -174,7 +174,7 @@ pub(super) fn put_named(
                 continue;
             }
             let value: v1::Value = decode(value)?;
-            let value = value.kind.is_some().then(|| value_from(value));
+            let value = value.kind.is_some().then(|| value_from_proto(value));
             put_stored(to, column, value.transpose()?.unwrap_or(Value::Null));
         }
     }

@@ -15,12 +15,12 @@ use tokio::time::Instant;
 
 const CUSTOMERS: usize = 30;
 
-fn soon() -> Instant {
+fn test_deadline() -> Instant {
     Instant::now() + Duration::from_secs(30)
 }
 
-async fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = soon();
+async fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
+    let deadline = test_deadline();
     while !holds() {
         assert!(Instant::now() < deadline, "{what} did not come about");
         tokio::time::sleep(Duration::from_millis(5)).await;
@@ -28,12 +28,12 @@ async fn until(what: &str, mut holds: impl FnMut() -> bool) {
 }
 
 /// Refuses one piece of history, once.
-struct Refusing {
+struct RefuseOnce {
     taken: AtomicU64,
     refuse: AtomicU64,
 }
 
-impl Interceptor for Refusing {
+impl Interceptor for RefuseOnce {
     fn before_history(&self, _: &[u8]) -> Result<(), String> {
         let number = self.taken.fetch_add(1, Ordering::Relaxed);
         let refused =
@@ -48,7 +48,7 @@ impl Interceptor for Refusing {
 struct Node {
     id: NodeId,
     place: TestReplica,
-    machine: Arc<Intercepted<ShardMachine, Refusing>>,
+    machine: Arc<Intercepted<ShardMachine, RefuseOnce>>,
     host: Host,
     transport: Arc<PeerTransport>,
     group: Group,
@@ -73,10 +73,10 @@ impl Node {
             ..PeerConfig::default()
         };
         let transport = PeerTransport::bind(peers).await.expect("it listens");
-        let host = Host::open_among(config, transport.clone()).await.expect("it opens");
+        let host = Host::open_with_transport(config, transport.clone()).await.expect("it opens");
         let machine = Arc::new(Intercepted {
             inner: place.machine.clone(),
-            interceptor: Refusing { taken: AtomicU64::new(0), refuse: AtomicU64::new(refuse) },
+            interceptor: RefuseOnce { taken: AtomicU64::new(0), refuse: AtomicU64::new(refuse) },
         });
         let opened = match voters {
             Some(voters) => host.open_group(group(), machine.clone(), voters).await,
@@ -95,7 +95,7 @@ impl Node {
         self.host.close().await;
         let Node { place, machine, host, group, transport, .. } = self;
         drop((machine, group, host, transport));
-        until("nothing holds the machine", || Arc::strong_count(&place.machine) == 1).await;
+        wait_until("nothing holds the machine", || Arc::strong_count(&place.machine) == 1).await;
         place.reopen()
     }
 
@@ -107,12 +107,12 @@ impl Node {
             .expect("it is answered")
             .expect("a checkpoint")
             .expect("a position");
-        until("the log is purged", || self.group.figures().first_index > Some(at.index)).await;
+        wait_until("the log is purged", || self.group.figures().first_index > Some(at.index)).await;
         at
     }
 }
 
-fn acquaint(nodes: &[Node]) {
+fn connect_nodes(nodes: &[Node]) {
     for node in nodes {
         for other in nodes.iter().filter(|other| other.id != node.id) {
             let address = other.transport.local_addr().to_string();
@@ -122,7 +122,7 @@ fn acquaint(nodes: &[Node]) {
 }
 
 async fn owner(nodes: &[Node]) -> &Node {
-    until("an owner", || nodes.iter().filter(|n| n.owns()).count() == 1).await;
+    wait_until("an owner", || nodes.iter().filter(|n| n.owns()).count() == 1).await;
     nodes.iter().find(|n| n.owns()).expect("waited for it")
 }
 
@@ -136,13 +136,13 @@ async fn send(nodes: &[Node], shop: &mut Shop, customers: &[usize], kind: &str) 
         };
         owner
             .group
-            .propose(EntryKind::Decisions, body_of(decided, leader), soon())
+            .propose(EntryKind::Decisions, body_of(decided, leader), test_deadline())
             .await
             .expect("it is applied");
     }
 }
 
-async fn usual(nodes: &[Node], shop: &mut Shop) {
+async fn populate(nodes: &[Node], shop: &mut Shop) {
     let all = |f: fn(&usize) -> bool| (0..CUSTOMERS).filter(f).collect::<Vec<_>>();
     send(nodes, shop, &all(|_| true), "shop.opened").await;
     send(nodes, shop, &all(|_| true), "shop.sang").await;
@@ -150,15 +150,15 @@ async fn usual(nodes: &[Node], shop: &mut Shop) {
     send(nodes, shop, &all(|n| n % 10 > 5), "leaves").await;
 }
 
-async fn agree(nodes: &[Node]) {
-    until("all have applied the same", || {
+async fn assert_replicas_agree(nodes: &[Node]) {
+    wait_until("all have applied the same", || {
         let at: BTreeSet<_> = nodes.iter().map(|n| *n.group.applied().borrow()).collect();
         let last = nodes.iter().map(|n| n.group.figures().last_index).max();
         at.len() == 1 && last.flatten() == at.first().copied().flatten().map(|p| p.index)
     })
     .await;
     for node in &nodes[1..] {
-        node.place.is_like(&nodes[0].place, CUSTOMERS);
+        node.place.assert_same_data(&nodes[0].place, CUSTOMERS);
     }
 }
 
@@ -170,19 +170,19 @@ async fn a_new_replica_catches_up_despite_an_interrupted_snapshot() {
     for id in [1, 2] {
         nodes.push(Node::start(id, TestReplica::blank(), Some(vec![1, 2]), u64::MAX).await);
     }
-    acquaint(&nodes);
-    usual(&nodes, &mut shop).await;
+    connect_nodes(&nodes);
+    populate(&nodes, &mut shop).await;
     owner(&nodes).await.checkpoint_and_purge().await;
-    usual(&nodes, &mut shop).await;
+    populate(&nodes, &mut shop).await;
     owner(&nodes).await.checkpoint_and_purge().await;
     send(&nodes, &mut shop, &[0, 1, 2], "shop.sang").await;
 
     nodes.push(Node::start(3, TestReplica::blank(), None, 4).await);
-    acquaint(&nodes);
+    connect_nodes(&nodes);
     let leads = owner(&nodes).await.group.clone();
-    leads.add_learner(3, soon()).await.expect("added");
-    leads.caught_up(3, soon()).await.expect("it catches up");
-    agree(&nodes).await;
+    leads.add_learner(3, test_deadline()).await.expect("added");
+    leads.wait_until_caught_up(3, test_deadline()).await.expect("it catches up");
+    assert_replicas_agree(&nodes).await;
     let third = &nodes[2].machine.interceptor;
     assert_eq!(third.refuse.load(Ordering::Relaxed), u64::MAX, "refused");
     let pieces = third.taken.load(Ordering::Relaxed);
@@ -192,17 +192,19 @@ async fn a_new_replica_catches_up_despite_an_interrupted_snapshot() {
     // The new replica becomes the owner, and reloads evicted customers from the history that it
     // received.
     let voters = BTreeSet::from([1, 2, 3]);
-    leads.change_voters(voters, soon()).await.expect("changed");
-    leads.caught_up(3, soon()).await.expect("it keeps up");
-    leads.transfer_to(3, soon()).await.expect("transferred");
-    until("the third owns", || nodes[2].owns() && nodes.iter().filter(|n| n.owns()).count() == 1)
-        .await;
+    leads.change_voters(voters, test_deadline()).await.expect("changed");
+    leads.wait_until_caught_up(3, test_deadline()).await.expect("it keeps up");
+    leads.transfer_to(3, test_deadline()).await.expect("transferred");
+    wait_until("the third owns", || {
+        nodes[2].owns() && nodes.iter().filter(|n| n.owns()).count() == 1
+    })
+    .await;
     let evicted = [6, 7, 8, 9, 16];
     assert!(nodes[2].place.machine.state.lock().evicted >= evicted.len() as u64);
     send(&nodes, &mut shop, &evicted, "shop.opened").await;
     send(&nodes, &mut shop, &evicted, "shop.closed").await;
     send(&nodes, &mut shop, &evicted[..2], "leaves").await;
-    agree(&nodes).await;
+    assert_replicas_agree(&nodes).await;
 
     // Delete the third node's checkpoints. It must rebuild its state from the history that it
     // received.
@@ -210,12 +212,12 @@ async fn a_new_replica_catches_up_despite_an_interrupted_snapshot() {
     let third = nodes.pop().expect("the third");
     let place = third.stop().await;
     std::fs::remove_dir_all(place.dir.path().join("checkpoints")).expect("removes");
-    usual(&nodes, &mut shop).await;
+    populate(&nodes, &mut shop).await;
     nodes.push(Node::start(3, place, None, u64::MAX).await);
     let from = &nodes[2].group.opened().source;
     assert_eq!(*from, Source::History { at: Some(last) });
-    acquaint(&nodes);
-    agree(&nodes).await;
+    connect_nodes(&nodes);
+    assert_replicas_agree(&nodes).await;
 
     // Delete all of the third node's data, and have it join from scratch as node 4.
     let place = nodes.pop().expect("the third").stop().await;
@@ -224,13 +226,13 @@ async fn a_new_replica_catches_up_despite_an_interrupted_snapshot() {
         std::fs::remove_dir_all(place.dir.path().join(folder)).expect("removes");
     }
     let leads = owner(&nodes).await.group.clone();
-    leads.change_voters(BTreeSet::from([1, 2]), soon()).await.expect("changed");
+    leads.change_voters(BTreeSet::from([1, 2]), test_deadline()).await.expect("changed");
     owner(&nodes).await.checkpoint_and_purge().await;
     nodes.push(Node::start(4, place, None, u64::MAX).await);
-    acquaint(&nodes);
-    leads.add_learner(4, soon()).await.expect("added");
-    leads.caught_up(4, soon()).await.expect("it catches up");
-    agree(&nodes).await;
+    connect_nodes(&nodes);
+    leads.add_learner(4, test_deadline()).await.expect("added");
+    leads.wait_until_caught_up(4, test_deadline()).await.expect("it catches up");
+    assert_replicas_agree(&nodes).await;
     for node in nodes {
         node.host.close().await;
     }

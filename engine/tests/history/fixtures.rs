@@ -4,21 +4,21 @@ use bytes::Bytes;
 use prost::Message;
 use sojourn_cluster::format::encode_cover;
 use sojourn_cluster::{EntryKind, GroupId, Machine, Position, ShardId};
-use sojourn_engine::history::{Keep, Store};
+use sojourn_engine::history::{RetentionLimits, Store};
 use sojourn_engine::shard::decision::{Decision, DecisionPart, id_hash_of};
 use sojourn_engine::shard::env::ShardEnv;
 use sojourn_engine::shard::queries::read::{self, Replica};
 use sojourn_engine::shard::replica::customer::{DecisionId, customer_of};
 use sojourn_engine::shard::replica::machine::ShardMachine;
-use sojourn_engine::shard::replica::state::Shared;
+use sojourn_engine::shard::replica::state::SharedState;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::{Span, Time};
-use sojourn_journey::executions::decide::{Input, Moment, decide};
+use sojourn_journey::executions::decide::{ExecutionInput, Moment, decide_events};
 use sojourn_journey::executions::enter::enter;
-use sojourn_journey::language::compile::{Journey, Known};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::{cluster, stored, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,8 +40,8 @@ pub fn group() -> GroupId {
     GroupId::of_shard(ShardId(SHARD))
 }
 
-pub fn keep() -> Keep {
-    Keep { ended: None, window: Span::from_seconds(7 * 86_400), bytes: 8 << 30 }
+pub fn retention_limits() -> RetentionLimits {
+    RetentionLimits { ended: None, window: Span::from_seconds(7 * 86_400), bytes: 8 << 30 }
 }
 
 /// A replica and its disk.
@@ -54,7 +54,7 @@ impl Replica for TestReplica {
     fn shard(&self) -> u16 {
         self.machine.shard
     }
-    fn state(&self) -> &Shared {
+    fn state(&self) -> &SharedState {
         &self.machine.state
     }
     fn history(&self) -> &Arc<Store> {
@@ -122,7 +122,7 @@ impl TestReplica {
     }
 
     /// Receives another replica's history up to a position, and returns its size in bytes.
-    pub fn take(&self, from: &TestReplica, upto: Position) -> usize {
+    pub fn receive_history(&self, from: &TestReplica, upto: Position) -> usize {
         let pieces = from.pieces(self.machine.history_upto(), upto);
         for piece in &pieces {
             self.machine.take_history(piece).expect("it is taken");
@@ -149,7 +149,7 @@ impl TestReplica {
     }
 
     /// All readable data of the first `n` customers, and of the shard as a whole.
-    pub fn everything(&self, n: usize) -> Everything {
+    pub fn contents(&self, n: usize) -> ReplicaContents {
         let applied = self.applied();
         let mut timelines = Vec::new();
         let mut receipts = Vec::new();
@@ -161,7 +161,7 @@ impl TestReplica {
             for record in &records {
                 let decision = Decision::decode(&record.bytes).expect("a decision");
                 if let Some(id) = decision.id_hash {
-                    let found = read::first_answer(self, hash, id)
+                    let found = read::original_decision(self, hash, id)
                         .expect("it can be read")
                         .map(|f| (f.index, f.decision.encode()));
                     assert_eq!(found, Some((record.index, record.bytes.clone())));
@@ -173,24 +173,25 @@ impl TestReplica {
         }
 
         let all = (u64::MAX, u64::MAX, u32::MAX);
-        let ended = read::ended(self, (0, 0, 0), all, usize::MAX)
+        let ended = read::ended_executions(self, (0, 0, 0), all, usize::MAX)
             .expect("they can be read")
             .into_iter()
             .map(|e| (e.key, (*e.execution).clone()));
 
         let mut unmatched: Vec<stored::UnmatchedSignal> = Vec::new();
-        let waiting = self.machine.state.lock().waiting.unmatched_before((u64::MAX, 0), usize::MAX);
+        let waiting =
+            self.machine.state.lock().history_buffer.unmatched_before((u64::MAX, 0), usize::MAX);
         for note in &waiting {
             unmatched.push(stored::UnmatchedSignal::decode(&note.bytes[..]).expect("a signal"));
         }
         let before = waiting.last().map_or((applied + 1, 0), |n| (n.index, n.sub));
-        let read = self.store().unmatched(SHARD, before, |signal| {
+        let read = self.store().visit_unmatched(SHARD, before, |signal| {
             unmatched.push(signal);
             true
         });
         read.expect("they can be read");
 
-        Everything {
+        ReplicaContents {
             hash: self.machine.hash(),
             timelines,
             receipts,
@@ -202,9 +203,9 @@ impl TestReplica {
 
     /// Asserts that two replicas return the same data.
     #[track_caller]
-    pub fn is_like(&self, other: &TestReplica, n: usize) {
-        let mine = self.everything(n);
-        let theirs = other.everything(n);
+    pub fn assert_same_data(&self, other: &TestReplica, n: usize) {
+        let mine = self.contents(n);
+        let theirs = other.contents(n);
         assert_eq!(mine.receipts, theirs.receipts);
         assert_eq!(mine.unmatched, theirs.unmatched);
         assert!(mine == theirs, "they differ");
@@ -222,7 +223,7 @@ type Timeline = Vec<(u64, u32, Bytes)>;
 
 /// All of a replica's readable data.
 #[derive(Debug, PartialEq)]
-pub struct Everything {
+pub struct ReplicaContents {
     pub hash: u128,
     pub timelines: Vec<Timeline>,
     pub receipts: Vec<u64>,
@@ -233,7 +234,7 @@ pub struct Everything {
 
 fn open(dir: &TempDir) -> Arc<ShardMachine> {
     let store = Store::open(&dir.path().join("history")).expect("it opens");
-    Arc::new(ShardMachine::new(SHARD, Arc::new(store), keep(), ShardEnv::real()))
+    Arc::new(ShardMachine::new(SHARD, Arc::new(store), retention_limits(), ShardEnv::real()))
 }
 
 /// The position of an entry. The leader changes every hundred entries.
@@ -251,7 +252,7 @@ pub fn cover(at: Position) -> cluster::Cover {
 
 /// Generates decisions for a shop journey from a replica's state, as an owner would.
 pub struct Shop {
-    journey: Compiled,
+    journey: CompiledJourney,
     counter: u64,
     began: Time,
     noise: u64,
@@ -261,7 +262,7 @@ pub struct Shop {
 
 impl Shop {
     pub fn new() -> Shop {
-        let checked = Journey::compile(JOURNEY, &Known::default()).expect("it compiles");
+        let checked = Journey::compile(JOURNEY, &CompileContext::default()).expect("it compiles");
         Shop {
             journey: checked.compiled,
             counter: 0,
@@ -324,8 +325,8 @@ impl Shop {
             }
             ("leaves", _) | (_, None) => (runs, Vec::new()),
             (_, Some(e)) => {
-                let input = Input::Signal(&signal);
-                let events = decide(&self.journey, e, &customer, input, moment);
+                let input = ExecutionInput::Signal(&signal);
+                let events = decide_events(&self.journey, e, &customer, input, moment);
                 (e.run, events.expect("it is decided"))
             }
         };
@@ -425,7 +426,7 @@ impl TestShard {
 
     /// Creates thirty customers, each with an unmatched signal. Of every ten, three are active,
     /// three have ended and four are evicted.
-    pub fn usual(&mut self) {
+    pub fn populate(&mut self) {
         self.send(0..30, "shop.opened");
         self.send(0..30, "shop.sang");
         self.send((0..30).filter(|n| n % 10 > 2), "shop.closed");

@@ -10,16 +10,16 @@ use tokio::sync::mpsc::{self, error::TryRecvError};
 const CUSTOMERS: usize = 40;
 
 /// Checks that a new replica has all the data, and applies later entries like the others.
-fn joined(source: &mut TestShard, joins: &TestReplica) {
+fn assert_caught_up(source: &mut TestShard, joins: &TestReplica) {
     source.follow_all(joins);
-    joins.is_like(&source.first, CUSTOMERS);
+    joins.assert_same_data(&source.first, CUSTOMERS);
 
     // Reload the evicted customers from the new replica, and evict some again.
     let evicted: Vec<usize> = (0..CUSTOMERS)
         .filter(|n| {
             let state = joins.machine.state.lock();
             matches!(
-                state.look(TestReplica::hash_of(*n)).expect("it can be read"),
+                state.lookup(TestReplica::hash_of(*n)).expect("it can be read"),
                 Lookup::Evicted { .. }
             )
         })
@@ -35,14 +35,14 @@ fn joined(source: &mut TestShard, joins: &TestReplica) {
     source.send(evicted.clone(), "shop.closed");
     source.send(evicted.into_iter().take(2), "leaves");
     source.follow_all(joins);
-    joins.is_like(&source.first, CUSTOMERS);
+    joins.assert_same_data(&source.first, CUSTOMERS);
 
     let before = joins.machine.history_upto();
     joins.checkpoint();
     source.first.checkpoint();
     assert!(joins.machine.history_upto() > before);
     assert_eq!(joins.machine.history_upto(), source.first.machine.history_upto());
-    joins.is_like(&source.first, CUSTOMERS);
+    joins.assert_same_data(&source.first, CUSTOMERS);
     assert!(joins.machine.history_is_whole());
 }
 
@@ -50,35 +50,35 @@ fn joined(source: &mut TestShard, joins: &TestReplica) {
 fn a_new_replica_receives_everything() {
     let mut source = TestShard::new();
     source.shop.padding = 4_000;
-    source.usual();
+    source.populate();
     source.first.checkpoint();
     source.send(0..30, "shop.sang");
-    source.usual();
+    source.populate();
     let snapshot = source.first.checkpoint();
     // The following entries are only in memory on both replicas.
     source.send(30..35, "shop.opened");
     let joins = TestReplica::new();
     assert_eq!(joins.machine.history_upto(), None);
-    let bytes = joins.take(&source.first, snapshot.0);
+    let bytes = joins.receive_history(&source.first, snapshot.0);
     assert!(bytes > 700_000, "{bytes} bytes in several pieces");
     assert_eq!(joins.machine.history_upto(), Some(snapshot.0));
     joins.install(&snapshot).expect("it is installed");
     assert_eq!(joins.machine.state.lock().history_up_to, snapshot.0.index);
-    joined(&mut source, &joins);
+    assert_caught_up(&mut source, &joins);
 
     // The new replica can pass everything on to another.
     let snapshot = joins.checkpoint();
     let next = TestReplica::new();
-    next.take(&joins, snapshot.0);
+    next.receive_history(&joins, snapshot.0);
     next.install(&snapshot).expect("it is installed");
-    joined(&mut source, &next);
+    assert_caught_up(&mut source, &next);
 }
 
 #[test]
 fn a_lagging_replica_receives_only_what_it_lacks() {
     let mut source = TestShard::new();
     source.shop.padding = 2_000;
-    source.usual();
+    source.populate();
     let back = TestReplica::new();
     source.follow(&back, 9);
     back.checkpoint();
@@ -89,18 +89,18 @@ fn a_lagging_replica_receives_only_what_it_lacks() {
     source.send([7, 3], "leaves");
     let snapshot = source.first.checkpoint();
     let all: usize = source.first.pieces(None, snapshot.0).iter().map(Vec::len).sum();
-    let bytes = back.take(&source.first, snapshot.0);
+    let bytes = back.receive_history(&source.first, snapshot.0);
     assert!(bytes < all / 2, "{bytes} of {all} bytes");
     back.install(&snapshot).expect("it is installed");
-    joined(&mut source, &back);
+    assert_caught_up(&mut source, &back);
     // The reloaded customer is no longer in the index.
-    assert!(back.store().evicted(SHARD, TestReplica::hash_of(6)).is_ok_and(|a| a.is_none()));
+    assert!(back.store().evicted_bucket(SHARD, TestReplica::hash_of(6)).is_ok_and(|a| a.is_none()));
 }
 
 #[test]
 fn history_may_be_ahead_of_the_state() {
     let mut source = TestShard::new();
-    source.usual();
+    source.populate();
     let snapshot = source.first.checkpoint();
     // After the checkpoint, one customer is reloaded, one is reloaded and evicted again, one is
     // evicted and one ends.
@@ -110,7 +110,7 @@ fn history_may_be_ahead_of_the_state() {
     source.send([1], "shop.sang");
     let ahead = source.first.checkpoint();
     let joins = TestReplica::new();
-    joins.take(&source.first, snapshot.0);
+    joins.receive_history(&source.first, snapshot.0);
     joins.install(&snapshot).expect("it is installed");
     assert_eq!(joins.machine.history_upto(), Some(ahead.0));
     assert!(joins.machine.history_is_whole());
@@ -140,11 +140,12 @@ fn history_may_be_ahead_of_the_state() {
     }
     let ended = |of: &TestReplica| {
         let all = (u64::MAX, u64::MAX, u32::MAX);
-        let ended = read::ended(of, (0, 0, 0), all, usize::MAX).expect("they can be read");
+        let ended =
+            read::ended_executions(of, (0, 0, 0), all, usize::MAX).expect("they can be read");
         ended.into_iter().map(|e| e.key).collect::<Vec<_>>()
     };
     assert_eq!(ended(&joins), ended(&reference));
-    joins.store().sound().expect("nothing is lost");
+    joins.store().ensure_not_corrupt().expect("nothing is lost");
 
     // A checkpoint taken while catching up must neither move the history's position back nor
     // duplicate records.
@@ -152,19 +153,19 @@ fn history_may_be_ahead_of_the_state() {
     assert_eq!(joins.machine.waiting_bytes(), 0);
     joins.checkpoint();
     assert_eq!(joins.machine.history_upto(), Some(ahead.0));
-    joined(&mut source, &joins);
+    assert_caught_up(&mut source, &joins);
 }
 
 #[test]
 fn a_partial_transfer_does_not_affect_catching_up_from_the_log() {
     let mut source = TestShard::new();
     source.shop.padding = 6_000;
-    source.usual();
+    source.populate();
     let back = TestReplica::new();
     source.follow(&back, 9);
     back.checkpoint();
 
-    source.usual();
+    source.populate();
     source.send([6, 7], "shop.opened");
     source.send([7], "shop.closed");
     source.send([7], "leaves");
@@ -199,13 +200,13 @@ fn a_partial_transfer_does_not_affect_catching_up_from_the_log() {
     let state = back.checkpoint();
     let back = back.reopen();
     back.install(&state).expect("its own checkpoint");
-    back.store().sound().expect("nothing is lost");
+    back.store().ensure_not_corrupt().expect("nothing is lost");
     source.follow_all(&back);
-    back.is_like(&source.first, CUSTOMERS);
+    back.assert_same_data(&source.first, CUSTOMERS);
 
     back.checkpoint();
-    back.is_like(&source.first, CUSTOMERS);
-    joined(&mut source, &back);
+    back.assert_same_data(&source.first, CUSTOMERS);
+    assert_caught_up(&mut source, &back);
     assert!(!back.pieces(None, position(21)).is_empty());
 }
 
@@ -217,14 +218,14 @@ fn a_partial_transfer_is_replaced_by_another_senders() {
     // The two senders checkpoint at different positions, so their pieces have different boundaries.
     let second = TestReplica::new();
     let back = TestReplica::new();
-    source.usual();
+    source.populate();
     source.follow(&back, 6);
     back.checkpoint();
     source.follow(&second, 9);
     second.checkpoint();
     source.first.checkpoint();
     source.send(0..30, "shop.sang");
-    source.usual();
+    source.populate();
     source.follow(&second, 18);
     second.checkpoint();
     source.follow_all(&second);
@@ -238,15 +239,15 @@ fn a_partial_transfer_is_replaced_by_another_senders() {
     }
 
     let back = back.reopen();
-    back.take(&source.first, snapshot.0);
+    back.receive_history(&source.first, snapshot.0);
     back.install(&snapshot).expect("it is installed");
-    joined(&mut source, &back);
+    assert_caught_up(&mut source, &back);
 }
 
 #[test]
 fn a_local_checkpoint_may_precede_the_snapshot() {
     let mut source = TestShard::new();
-    source.usual();
+    source.populate();
     let back = TestReplica::new();
     source.follow(&back, 3);
     back.checkpoint();
@@ -254,24 +255,24 @@ fn a_local_checkpoint_may_precede_the_snapshot() {
     source.follow(&back, 9);
     source.send(0..30, "shop.sang");
     let snapshot = source.first.checkpoint();
-    back.take(&source.first, snapshot.0);
+    back.receive_history(&source.first, snapshot.0);
     back.checkpoint();
     assert_eq!(back.machine.history_upto(), Some(snapshot.0));
     // The replica catches up from the log, so the snapshot's state is never installed.
-    source.usual();
+    source.populate();
     source.follow_all(&back);
-    back.is_like(&source.first, CUSTOMERS);
+    back.assert_same_data(&source.first, CUSTOMERS);
     back.checkpoint();
-    joined(&mut source, &back);
+    assert_caught_up(&mut source, &back);
 }
 
 #[test]
 fn state_can_be_rebuilt_from_received_history() {
     let mut source = TestShard::new();
-    source.usual();
+    source.populate();
     let snapshot = source.first.checkpoint();
     let joins = TestReplica::new();
-    joins.take(&source.first, snapshot.0);
+    joins.receive_history(&source.first, snapshot.0);
     joins.install(&snapshot).expect("it is installed");
     let joins = joins.reopen();
     joins.machine.restore_begin();
@@ -279,35 +280,35 @@ fn state_can_be_rebuilt_from_received_history() {
         joins.machine.rebuild().expect("it is rebuilt").expect("there is history").manifest;
     let cover = sojourn_cluster::format::decode_cover(&manifest).expect("a cover");
     assert_eq!(cover, self::cover(snapshot.0));
-    joins.is_like(&source.first, CUSTOMERS);
-    joined(&mut source, &joins);
+    joins.assert_same_data(&source.first, CUSTOMERS);
+    assert_caught_up(&mut source, &joins);
 }
 
 #[test]
 fn a_snapshot_without_its_history_is_refused_and_changes_nothing() {
     let mut source = TestShard::new();
-    source.usual();
+    source.populate();
     let back = TestReplica::new();
     source.follow(&back, 6);
     back.checkpoint();
-    let before = back.everything(CUSTOMERS);
+    let before = back.contents(CUSTOMERS);
     let snapshot = source.first.checkpoint();
     let why = back.install(&snapshot).expect_err("history does not go so far");
     assert!(why.contains("it ends at entry 6"), "{why}");
-    assert_eq!(before, back.everything(CUSTOMERS));
+    assert_eq!(before, back.contents(CUSTOMERS));
     assert!(back.machine.history_is_whole());
-    back.store().sound().expect("nothing is lost");
+    back.store().ensure_not_corrupt().expect("nothing is lost");
     // On a restart, however, the same gap means that history has lost data.
     let back = back.reopen();
     back.install(&snapshot).expect("the state can be read");
     assert!(!back.machine.history_is_whole());
-    back.store().sound().expect_err("there is a gap");
+    back.store().ensure_not_corrupt().expect_err("there is a gap");
 }
 
 #[test]
 fn reads_use_the_old_state_while_a_snapshot_is_installed() {
     let mut source = TestShard::new();
-    source.usual();
+    source.populate();
     let back = TestReplica::new();
     source.follow(&back, 6);
     back.checkpoint();
@@ -316,7 +317,7 @@ fn reads_use_the_old_state_while_a_snapshot_is_installed() {
     let catalog = back.machine.catalog.subscribe();
     let (actions, mut applied) = mpsc::unbounded_channel();
     *back.machine.actions.lock() = Some(actions);
-    back.take(&source.first, snapshot.0);
+    back.receive_history(&source.first, snapshot.0);
     let before = (back.applied(), back.machine.hash());
     back.machine.restore_begin();
     for chunk in &snapshot.1 {
@@ -330,22 +331,22 @@ fn reads_use_the_old_state_while_a_snapshot_is_installed() {
     assert!(catalog.has_changed().expect("the machine lives"));
     // The previous state's scheduler is disconnected.
     assert!(applied.try_recv().is_err_and(|e| e == TryRecvError::Disconnected));
-    joined(&mut source, &back);
+    assert_caught_up(&mut source, &back);
 }
 
 #[test]
 fn a_forgotten_shard_can_be_joined_again() {
     let mut source = TestShard::new();
-    source.usual();
+    source.populate();
     let snapshot = source.first.checkpoint();
     let place = TestReplica::new();
-    place.take(&source.first, snapshot.0);
+    place.receive_history(&source.first, snapshot.0);
     place.install(&snapshot).expect("it is installed");
 
     let mut gone = place.reopen();
     for _ in 0..2 {
         gone.store().forget_shard(SHARD).expect("it is forgotten");
-        assert_eq!(gone.store().half_forgotten(), Ok(vec![]));
+        assert_eq!(gone.store().partly_deleted_shards(), Ok(vec![]));
         assert_eq!(gone.store().shards(), Ok(vec![]));
         assert_eq!(gone.machine.history_upto(), None);
 
@@ -355,13 +356,13 @@ fn a_forgotten_shard_can_be_joined_again() {
             let hash = TestReplica::hash_of(n);
             let records = gone.store().records(SHARD, hash, 0).expect("they can be read");
             assert!(records.is_empty());
-            assert_eq!(gone.store().evicted(SHARD, hash), Ok(None));
+            assert_eq!(gone.store().evicted_bucket(SHARD, hash), Ok(None));
         }
         let all = (u64::MAX, u64::MAX, u32::MAX);
-        let ended = gone.store().ended(SHARD, (0, 0, 0), all, 9, u64::MAX);
+        let ended = gone.store().ended_executions(SHARD, (0, 0, 0), all, 9, u64::MAX);
         assert!(ended.is_ok_and(|e| e.is_empty()));
         gone.store()
-            .unmatched(SHARD, (u64::MAX, 0), |signal| panic!("{signal:?}"))
+            .visit_unmatched(SHARD, (u64::MAX, 0), |signal| panic!("{signal:?}"))
             .expect("they can be read");
         for (index, id) in source.first.ids() {
             assert_eq!(gone.store().receipt(SHARD, id), Ok(None), "entry {index}");
@@ -372,20 +373,20 @@ fn a_forgotten_shard_can_be_joined_again() {
 
     gone.machine.restore_begin();
     gone.machine.restore_end(None).expect("nothing to restore");
-    gone.take(&source.first, snapshot.0);
+    gone.receive_history(&source.first, snapshot.0);
     gone.install(&snapshot).expect("it is installed");
-    joined(&mut source, &gone);
+    assert_caught_up(&mut source, &gone);
 }
 
 #[test]
 fn forgetting_one_shard_leaves_the_others() {
     let mut source = TestShard::new();
-    source.usual();
+    source.populate();
     source.first.checkpoint();
-    let before = source.first.everything(CUSTOMERS);
+    let before = source.first.contents(CUSTOMERS);
     source.first.store().forget_shard(SHARD + 1).expect("nothing to forget");
     source.first.store().forget_shard(SHARD - 1).expect("nothing to forget");
-    assert_eq!(before, source.first.everything(CUSTOMERS));
+    assert_eq!(before, source.first.contents(CUSTOMERS));
 }
 
 /// A truncated log is detected even if entries that don't change the shard have reused the lost
@@ -393,24 +394,27 @@ fn forgetting_one_shard_leaves_the_others() {
 #[test]
 fn a_log_that_ends_before_history_is_detected() {
     let mut source = TestShard::new();
-    source.usual();
+    source.populate();
     source.first.checkpoint();
     let last = source.first.applied();
     let cut = last - 3;
     let longer = last + 50;
-    assert_eq!(source.first.machine.beyond_log(last), Ok(None));
-    assert_eq!(source.first.machine.beyond_log(longer), Ok(None));
+    assert_eq!(source.first.machine.history_ahead_of_log(last), Ok(None));
+    assert_eq!(source.first.machine.history_ahead_of_log(longer), Ok(None));
     let TestShard { first, log, .. } = source;
     let place = first.reopen();
     place.machine.restore_begin();
     place.machine.restore_end(None).expect("nothing to restore");
     TestShard::replay(&log, &place, cut);
     for applied in [cut, longer] {
-        let why =
-            place.machine.beyond_log(applied).expect("it can be read").expect("history has more");
+        let why = place
+            .machine
+            .history_ahead_of_log(applied)
+            .expect("it can be read")
+            .expect("history has more");
         let expected = format!("it goes up to entry {last} of shard 3, but the log ends at {cut}");
         assert_eq!(why, expected);
     }
     TestShard::replay(&log, &place, last);
-    assert_eq!(place.machine.beyond_log(longer), Ok(None));
+    assert_eq!(place.machine.history_ahead_of_log(longer), Ok(None));
 }

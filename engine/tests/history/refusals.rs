@@ -8,7 +8,7 @@ use sojourn_journey::data::time::Span;
 use sojourn_proto::stored::{self, HistoryItem, HistoryPiece, history_item::Item};
 
 /// Encodes a piece for sending.
-fn sealed(piece: &HistoryPiece) -> Vec<u8> {
+fn encode_piece(piece: &HistoryPiece) -> Vec<u8> {
     let body = piece.encode_to_vec();
     let mut out = vec![1];
     out.extend_from_slice(&crc32c::crc32c(&body).to_be_bytes());
@@ -16,7 +16,7 @@ fn sealed(piece: &HistoryPiece) -> Vec<u8> {
     out
 }
 
-fn opened(piece: &[u8]) -> HistoryPiece {
+fn decode_piece(piece: &[u8]) -> HistoryPiece {
     HistoryPiece::decode(&piece[5..]).expect("a piece")
 }
 
@@ -29,18 +29,21 @@ fn items(piece: &HistoryPiece) -> Vec<Item> {
 }
 
 /// Re-encodes a piece after applying `change` to each of its items.
-fn with(piece: &HistoryPiece, change: impl FnMut(&mut Item)) -> Vec<u8> {
+fn edit_items(piece: &HistoryPiece, change: impl FnMut(&mut Item)) -> Vec<u8> {
     let mut all = items(piece);
     all.iter_mut().for_each(change);
     let items = all.into_iter().map(|item| {
         let item = HistoryItem { item: Some(item) };
         Bytes::from(item.encode_to_vec())
     });
-    sealed(&HistoryPiece { items: items.collect(), ..piece.clone() })
+    encode_piece(&HistoryPiece { items: items.collect(), ..piece.clone() })
 }
 
-fn customers(piece: &HistoryPiece, mut f: impl FnMut(&mut stored::HistoryCustomer)) -> Vec<u8> {
-    with(piece, |item| {
+fn edit_customers(
+    piece: &HistoryPiece,
+    mut f: impl FnMut(&mut stored::HistoryCustomer),
+) -> Vec<u8> {
+    edit_items(piece, |item| {
         if let Item::Customer(customer) = item {
             f(customer);
         }
@@ -50,13 +53,13 @@ fn customers(piece: &HistoryPiece, mut f: impl FnMut(&mut stored::HistoryCustome
 #[test]
 fn invalid_history_is_refused_without_effect() {
     let mut source = TestShard::new();
-    source.usual();
+    source.populate();
     let snapshot = source.first.checkpoint();
     let pieces = source.first.pieces(None, snapshot.0);
     let [piece] = &pieces[..] else {
         panic!("{} pieces", pieces.len());
     };
-    let good = opened(piece);
+    let good = decode_piece(piece);
 
     let garbage = Bytes::from_static(b"\xff\xff\xff");
     let cases: Vec<(&str, Vec<u8>)> = vec![
@@ -64,51 +67,57 @@ fn invalid_history_is_refused_without_effect() {
         ("format 7", vec![7; 100]),
         ("checksum", piece[..piece.len() - 1].to_vec()),
         ("the limit is", vec![1; 2 << 20]),
-        ("shard 4, expected that of shard 3", sealed(&HistoryPiece { shard: 4, ..good.clone() })),
+        (
+            "shard 4, expected that of shard 3",
+            encode_piece(&HistoryPiece { shard: 4, ..good.clone() }),
+        ),
         (
             "piece 5 of history, expected piece 0",
-            sealed(&HistoryPiece { number: 5, ..good.clone() }),
+            encode_piece(&HistoryPiece { number: 5, ..good.clone() }),
         ),
         (
             "after entry 2, expected it to start after 0",
-            sealed(&HistoryPiece { after: 2, ..good.clone() }),
+            encode_piece(&HistoryPiece { after: 2, ..good.clone() }),
         ),
         (
             "expected an entry after 0 and up to 5",
-            sealed(&HistoryPiece { up_to: 5, ..good.clone() }),
+            encode_piece(&HistoryPiece { up_to: 5, ..good.clone() }),
         ),
         (
             "cannot be decoded",
-            sealed(&HistoryPiece { items: vec![garbage.clone()], ..good.clone() }),
+            encode_piece(&HistoryPiece { items: vec![garbage.clone()], ..good.clone() }),
         ),
         (
             "follows the mark",
-            sealed(&HistoryPiece {
+            encode_piece(&HistoryPiece {
                 items: good.items.iter().rev().cloned().collect(),
                 ..good.clone()
             }),
         ),
         (
             "a decision",
-            customers(&good, |c| {
+            edit_customers(&good, |c| {
                 c.records.iter_mut().for_each(|r| r.decision = garbage.clone());
             }),
         ),
-        ("is of customers", customers(&good, |c| c.hash ^= 1)),
-        ("found the execution", customers(&good, |c| c.ended.iter_mut().for_each(|e| e.run += 1))),
+        ("is of customers", edit_customers(&good, |c| c.hash ^= 1)),
+        (
+            "found the execution",
+            edit_customers(&good, |c| c.ended.iter_mut().for_each(|e| e.run += 1)),
+        ),
         (
             "an ended execution in history cannot be decoded",
-            customers(&good, |c| {
+            edit_customers(&good, |c| {
                 c.ended.iter_mut().for_each(|e| e.ended = garbage.clone());
             }),
         ),
         (
             "a packed customer",
-            customers(&good, |c| c.away = c.away.as_ref().map(|_| garbage.clone())),
+            edit_customers(&good, |c| c.away = c.away.as_ref().map(|_| garbage.clone())),
         ),
         (
             "bytes, expected 16",
-            with(&good, |item| {
+            edit_items(&good, |item| {
                 if let Item::Receipts(receipts) = item {
                     receipts.receipts[0].hash = garbage.clone();
                 }
@@ -116,7 +125,7 @@ fn invalid_history_is_refused_without_effect() {
         ),
         (
             "an unmatched signal cannot be decoded",
-            with(&good, |item| {
+            edit_items(&good, |item| {
                 if let Item::Unmatched(unmatched) = item {
                     unmatched.signals.push(garbage.clone());
                 }
@@ -124,7 +133,7 @@ fn invalid_history_is_refused_without_effect() {
         ),
         (
             "the mark of history cannot be decoded",
-            with(&good, |item| {
+            edit_items(&good, |item| {
                 if let Item::Mark(mark) = item {
                     *mark = garbage.clone();
                 }
@@ -132,7 +141,7 @@ fn invalid_history_is_refused_without_effect() {
         ),
         (
             "a checkpoint's position",
-            with(&good, |item| {
+            edit_items(&good, |item| {
                 if let Item::Mark(mark) = item {
                     let mut found = stored::HistoryMark::decode(mark.clone()).expect("a mark");
                     found.manifest = garbage.clone();
@@ -142,7 +151,7 @@ fn invalid_history_is_refused_without_effect() {
         ),
         (
             "does not say what the shard counts",
-            with(&good, |item| {
+            edit_items(&good, |item| {
                 if let Item::Mark(mark) = item {
                     let mut found = stored::HistoryMark::decode(mark.clone()).expect("a mark");
                     found.meta = None;
@@ -165,16 +174,16 @@ fn invalid_history_is_refused_without_effect() {
     }
 
     // A valid transfer still succeeds afterwards.
-    place.take(&source.first, snapshot.0);
+    place.receive_history(&source.first, snapshot.0);
     place.install(&snapshot).expect("it is installed");
-    place.is_like(&source.first, 30);
+    place.assert_same_data(&source.first, 30);
 }
 
 #[test]
 fn a_transfer_needs_every_piece_in_order() {
     let mut source = TestShard::new();
     source.shop.padding = 9_000;
-    source.usual();
+    source.populate();
     let snapshot = source.first.checkpoint();
     let pieces = source.first.pieces(None, snapshot.0);
     assert!(pieces.len() > 2, "{} pieces", pieces.len());
@@ -211,13 +220,13 @@ fn a_transfer_needs_every_piece_in_order() {
     assert!(taken().is_err(), "once");
     assert_eq!(place.machine.history_upto(), Some(snapshot.0));
     place.install(&snapshot).expect("it is installed");
-    place.is_like(&source.first, 30);
+    place.assert_same_data(&source.first, 30);
 }
 
 #[test]
 fn a_replica_refuses_to_send_history_that_it_lacks() {
     let mut source = TestShard::new();
-    source.usual();
+    source.populate();
     let none = source.first.machine.history_after(None, position(3));
     assert!(none.is_err_and(|why| why.contains("there is no history of shard 3")));
     let at = source.first.checkpoint().0;
@@ -225,7 +234,7 @@ fn a_replica_refuses_to_send_history_that_it_lacks() {
     assert!(further.is_err_and(|why| why.contains("history of shard 3 ends at entry")));
     // An up-to-date replica receives only the final item, which holds the log position.
     let pieces = source.first.pieces(Some(at), at);
-    let all: Vec<Item> = pieces.iter().flat_map(|p| items(&opened(p))).collect();
+    let all: Vec<Item> = pieces.iter().flat_map(|p| items(&decode_piece(p))).collect();
     assert!(matches!(&all[..], [Item::Mark(_)]), "{all:?}");
 }
 
@@ -233,13 +242,13 @@ fn a_replica_refuses_to_send_history_that_it_lacks() {
 #[test]
 fn expired_receipts_are_not_stored() {
     let mut source = TestShard::new();
-    source.usual();
+    source.populate();
     let snapshot = source.first.checkpoint();
-    let piece = opened(&source.first.pieces(None, snapshot.0)[0]);
+    let piece = decode_piece(&source.first.pieces(None, snapshot.0)[0]);
     let ids = source.first.ids();
     for (day, kept) in [(12, false), (u32::MAX, true)] {
         let place = TestReplica::new();
-        let piece = with(&piece, |item| {
+        let piece = edit_items(&piece, |item| {
             if let Item::Receipts(receipts) = item {
                 receipts.day = day;
             }
@@ -249,7 +258,7 @@ fn expired_receipts_are_not_stored() {
         let found = place.store().receipt(SHARD, ids[0].1).expect("it can be read");
         assert_eq!(found.map(|(index, _)| index), kept.then_some(ids[0].0));
         let now = sojourn_engine::clock::wall();
-        place.store().expire(SHARD, now, keep()).expect("it expires");
+        place.store().expire(SHARD, now, retention_limits()).expect("it expires");
         let found = place.store().receipt(SHARD, ids[0].1).expect("it can be read");
         assert_eq!(found.is_some(), kept);
     }
@@ -260,7 +269,7 @@ fn expired_receipts_are_not_stored() {
 fn a_transfer_is_unaffected_by_the_senders_later_writes() {
     let mut source = TestShard::new();
     source.shop.padding = 6_000;
-    source.usual();
+    source.populate();
     let snapshot = source.first.checkpoint();
 
     let mut given = source
@@ -280,7 +289,7 @@ fn a_transfer_is_unaffected_by_the_senders_later_writes() {
     source.send((0..30).filter(|n| n % 10 == 4), "leaves");
     source.first.checkpoint();
     let later = sojourn_engine::clock::wall().plus(Span::from_seconds(10 * 86_400));
-    source.first.store().expire(SHARD, later, keep()).expect("they expire");
+    source.first.store().expire(SHARD, later, retention_limits()).expect("they expire");
     let id = source.first.ids()[0];
     assert_eq!(source.first.store().receipt(SHARD, id.1), Ok(None));
 
@@ -293,7 +302,7 @@ fn a_transfer_is_unaffected_by_the_senders_later_writes() {
 
     let reference = TestReplica::new();
     source.follow(&reference, snapshot.0.index);
-    place.is_like(&reference, 30);
+    place.assert_same_data(&reference, 30);
     source.follow_all(&place);
     assert_eq!(place.machine.hash(), source.first.machine.hash());
 }

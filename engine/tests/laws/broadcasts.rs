@@ -4,7 +4,7 @@ use crate::engine::Engine;
 use crate::script::{self, Step, WORKSPACE};
 use sojourn_engine::batch::owner;
 use sojourn_engine::catalog::broadcasts;
-use sojourn_engine::request::{ExecutionKey, Input};
+use sojourn_engine::request::{CustomerInput, ExecutionKey};
 use sojourn_engine::shard::replica::customer::{pack, unpack};
 use sojourn_journey::customers::broadcast::{journey_name, journey_text};
 use sojourn_journey::data::signal::Identifier;
@@ -58,7 +58,7 @@ pub fn send(engine: &mut Engine, name: &str) {
         else {
             continue;
         };
-        let sent = Input::ActionResult {
+        let sent = CustomerInput::ActionResult {
             execution: ExecutionKey::of(execution),
             action: execution.owed[0].number,
             attempt: 1,
@@ -104,7 +104,7 @@ fn two_years_of_weekly_broadcasts_add_at_most_500_bytes_to_a_record() {
     let stored = unpack(&packed).unwrap();
     let timelines = engine.timelines();
     for week in 1..104 {
-        let id = stored[0].customer.archived(week, &journey_name(&name(week)));
+        let id = stored[0].customer.archived_execution(week, &journey_name(&name(week)));
         assert!(timelines.contains_key(&id.unwrap().to_string()), "{week}");
     }
 }

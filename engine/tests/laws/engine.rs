@@ -5,20 +5,20 @@
 //! left to do.
 
 use crate::script::{self, Step, WORKSPACE};
-use crate::surroundings::{Loopback, Surroundings};
+use crate::surroundings::{FakeCluster, Loopback};
 use sojourn_cluster::sim::{SimCheckpoints, SimLog};
 use sojourn_cluster::{Env, Executor, GroupId, Host, HostConfig, ShardId};
 use sojourn_engine::actors::active_customers::ActiveCustomers;
 use sojourn_engine::actors::node::Supervisor;
 use sojourn_engine::catalog::{CatalogState, View};
 use sojourn_engine::clock::Clock;
-use sojourn_engine::convert::signal::signal_to;
-use sojourn_engine::history::{Keep, Store};
+use sojourn_engine::convert::signal::signal_to_proto;
+use sojourn_engine::history::{RetentionLimits, Store};
 use sojourn_engine::level::ClusterLevel;
 use sojourn_engine::linking::Records;
 use sojourn_engine::linking::route::Router;
 use sojourn_engine::owner::{Shard, ShardParts};
-use sojourn_engine::request::{CustomerKey, ExecutionKey, Input, Reply};
+use sojourn_engine::request::{CustomerInput, CustomerKey, ExecutionKey, Reply};
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::env::ShardEnv;
 use sojourn_engine::shard::queries::read;
@@ -26,8 +26,8 @@ use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_engine::shard::replica::machine::ShardMachine;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::{Span, Time};
-use sojourn_journey::executions::event::{By, Event};
-use sojourn_journey::executions::owed::{next_due, owes_release};
+use sojourn_journey::executions::event::{Attribution, Event};
+use sojourn_journey::executions::owed::{needs_release, next_due};
 use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeMap;
@@ -43,7 +43,7 @@ use tokio_util::sync::CancellationToken;
 /// The longest that the shard's tasks sleep before they read the clock again.
 const LONGEST_SLEEP: Duration = Duration::from_secs(5);
 /// If the shard applies nothing for this long, its tasks are assumed to be waiting on timers.
-const PAUSE: Duration = Duration::from_millis(10);
+const QUIET_PERIOD: Duration = Duration::from_millis(10);
 const DEADLINE: Duration = Duration::from_secs(60);
 
 /// The events of each execution, by its ID.
@@ -75,10 +75,10 @@ impl Engine {
         let clock = Arc::new(AtomicI64::new(script::start().0 - 1_000));
         let views = watch::Sender::default();
         let may_own = watch::Sender::new(true);
-        let surroundings = Arc::new(Surroundings::default());
+        let surroundings = Arc::new(FakeCluster::default());
 
         let (host, shard) = runtime.block_on(async {
-            sojourn_cluster::runtime::tick_from(Instant::now());
+            sojourn_cluster::runtime::set_tick_origin(Instant::now());
             let executor = Executor::Tasks { write_takes: Arc::new(Duration::default) };
             let disks = Env {
                 log: Arc::new(SimLog::default()),
@@ -86,11 +86,14 @@ impl Engine {
                 executor: executor.clone(),
             };
             let config = HostConfig { node: 1, ..HostConfig::default() };
-            let host = Host::open_with(config, disks).await.expect("a host");
+            let host = Host::open_with_env(config, disks).await.expect("a host");
 
             let history = Arc::new(Store::in_memory(Arc::default()).expect("a history"));
-            let keep =
-                Keep { ended: None, window: Span::from_seconds(3_650 * 86_400), bytes: u64::MAX };
+            let keep = RetentionLimits {
+                ended: None,
+                window: Span::from_seconds(3_650 * 86_400),
+                bytes: u64::MAX,
+            };
             let now = clock.clone();
             let clock = Clock::Given(Arc::new(move || (Time(now.load(Relaxed)), true)));
             let env = ShardEnv { clock, executor };
@@ -141,7 +144,7 @@ impl Engine {
     pub fn perform(&mut self, step: &Step) -> Option<Reply> {
         let at = self.now().0;
         let identity = script::identity();
-        let by = By { actor: "simulation".to_owned(), reason: String::new() };
+        let by = Attribution { actor: "simulation".to_owned(), reason: String::new() };
         let id = self.applied().to_string();
 
         match step {
@@ -180,7 +183,7 @@ impl Engine {
                 let record = self.customer(who)?;
                 let all = record.executions.iter().map(Arc::as_ref);
                 let (state, command) = operation.command(all, self.now())?;
-                let input = Input::Command {
+                let input = CustomerInput::Command {
                     execution: ExecutionKey::of(state),
                     command: Box::new(command),
                     content: 0,
@@ -228,10 +231,10 @@ impl Engine {
 
     /// Sends a signal as the API does. `history` overrides its position in an import.
     pub fn send(&self, signal: &Signal, history: Option<v1::History>) -> Reply {
-        let mut sent = signal_to(signal);
+        let mut sent = signal_to_proto(signal);
         let identity = script::identity();
         sent.history = history.map_or(sent.history, i32::from);
-        let (customer, input) = Input::signal(WORKSPACE, sent).expect("a valid signal");
+        let (customer, input) = CustomerInput::signal(WORKSPACE, sent).expect("a valid signal");
         match identity.route(&signal.identifiers).expect("a usable key") {
             Some(route) => {
                 self.run(async { self.router().send(&identity, &route, Arc::new(input)).await })
@@ -241,7 +244,7 @@ impl Engine {
     }
 
     /// Gives an input to the record with exactly this key.
-    pub fn submit(&self, key: &Identifier, input: Input) -> Reply {
+    pub fn submit(&self, key: &Identifier, input: CustomerInput) -> Reply {
         let record = CustomerKey::new(WORKSPACE, key.clone());
         let input = Arc::new(input);
         self.run(async { self.records.ask(record, input, Instant::now()).await })
@@ -287,7 +290,7 @@ impl Engine {
             let mut naps = 0;
             loop {
                 let before = self.applied();
-                tokio::time::sleep(PAUSE).await;
+                tokio::time::sleep(QUIET_PERIOD).await;
                 if self.is_swept() && self.next_due().is_none_or(|due| due > self.now()) {
                     return result;
                 }
@@ -329,7 +332,9 @@ impl Engine {
     /// When the shard next has something to do, apart from actions.
     fn next_due(&self) -> Option<Time> {
         let due = |record: &CustomerState| {
-            if record.linking.owes() || record.executions.iter().any(|e| owes_release(e)) {
+            if record.linking.has_unfinished_steps()
+                || record.executions.iter().any(|e| needs_release(e))
+            {
                 return Some(self.now());
             }
             record

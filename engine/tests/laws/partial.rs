@@ -5,8 +5,8 @@ use crate::engine::Engine;
 use crate::past::{definitions, events, is_definition, perform};
 use crate::random::Random;
 use crate::script::{Step, WORKSPACE};
-use sojourn_engine::audience::{caught_up, filled};
-use sojourn_engine::shard::queries::scan::Detail;
+use sojourn_engine::audience::{fill_from_history, with_current_memberships};
+use sojourn_engine::shard::queries::scan::RecordDetail;
 use sojourn_engine::shard::replica::customer::{CustomerState, pack};
 use sojourn_journey::customers::audience::{Audience, Audiences};
 use std::sync::Arc;
@@ -15,7 +15,7 @@ fn generate(random: &mut Random) -> Vec<Step> {
     [definitions(random, "app.login"), events(random, false)].concat()
 }
 
-fn after<'a>(steps: impl Iterator<Item = &'a Step>) -> Engine {
+fn engine_after<'a>(steps: impl Iterator<Item = &'a Step>) -> Engine {
     let mut engine = Engine::start();
     steps.for_each(|step| perform(&mut engine, step));
     engine
@@ -26,7 +26,7 @@ fn audiences(engine: &Engine) -> Arc<Audiences> {
     view.workspace_or_empty(WORKSPACE).audiences.clone()
 }
 
-fn decoded(record: &CustomerState, detail: Detail<'_>) -> CustomerState {
+fn decode_partially(record: &CustomerState, detail: RecordDetail<'_>) -> CustomerState {
     detail.unpack(&pack(&vec![record.clone()])).expect("a readable record").remove(0)
 }
 
@@ -37,8 +37,8 @@ fn a_partly_decoded_record_lacks_only_the_unrequested_fields() {
     let by_signal = parse("happened(app.login)");
     let by_plan = parse("customer.plan == 'pro'");
     crate::check(generate, |steps| {
-        for record in after(steps.iter()).records() {
-            let mut activity = decoded(&record, Detail::Whole);
+        for record in engine_after(steps.iter()).records() {
+            let mut activity = decode_partially(&record, RecordDetail::Whole);
             activity.executions.clear();
             activity.sends = None;
             Arc::make_mut(&mut activity.customer).broadcasts = None;
@@ -53,7 +53,9 @@ fn a_partly_decoded_record_lacks_only_the_unrequested_fields() {
             let oldest = |state: &CustomerState| {
                 state.customer.attributes.values().map(|a| a.occurred).min()
             };
-            if oldest(&decoded(&record, Detail::Verdict(&by_signal))) != oldest(&profile) {
+            if oldest(&decode_partially(&record, RecordDetail::Verdict(&by_signal)))
+                != oldest(&profile)
+            {
                 return Err(format!("the oldest attribute of {profile:#?} is missing"));
             }
 
@@ -61,11 +63,11 @@ fn a_partly_decoded_record_lacks_only_the_unrequested_fields() {
             Arc::make_mut(&mut plan.customer).attributes.retain(|name, _| name == "plan");
 
             for (detail, expected) in [
-                (Detail::Verdict(&everything), activity),
-                (Detail::Verdict(&by_plan), plan),
-                (Detail::Profile, profile),
+                (RecordDetail::Verdict(&everything), activity),
+                (RecordDetail::Verdict(&by_plan), plan),
+                (RecordDetail::Profile, profile),
             ] {
-                let found = decoded(&record, detail);
+                let found = decode_partially(&record, detail);
                 if found != expected {
                     return Err(format!("{found:#?}\ndiffers from\n{expected:#?}"));
                 }
@@ -79,8 +81,8 @@ fn a_partly_decoded_record_lacks_only_the_unrequested_fields() {
 fn an_audience_preview_agrees_with_a_fully_recomputed_record() {
     let is_draft = |step: &Step| matches!(step, Step::SaveAudience("second" | "third", _));
     crate::check(generate, |steps| {
-        let previewed = audiences(&after(steps.iter().filter(is_definition)));
-        let engine = after(steps.iter().filter(|step| !is_draft(step)));
+        let previewed = audiences(&engine_after(steps.iter().filter(is_definition)));
+        let engine = engine_after(steps.iter().filter(|step| !is_draft(step)));
         let context = &engine.shard.context;
         let mut records = engine.records();
         // Skip merged customers. Reading their other records blocks, which this single-threaded
@@ -91,14 +93,15 @@ fn an_audience_preview_agrees_with_a_fully_recomputed_record() {
             let hash = record.id().hash;
             let now = record.changed_at();
             for audience in previewed.all().iter().map(|saved| &saved.audience) {
-                let index = audiences(&engine).with(audience.clone(), now);
-                let whole = caught_up(context, &index, hash, record, now).expect("a history");
+                let index = audiences(&engine).with_audience(audience.clone(), now);
+                let whole = with_current_memberships(context, &index, hash, record, now)
+                    .expect("a history");
 
-                let mut partial = decoded(record, Detail::Verdict(audience));
+                let mut partial = decode_partially(record, RecordDetail::Verdict(audience));
                 if !audience.measures().is_empty() {
-                    let fill = index.fill_for(audience, &partial.customer);
-                    let fill = filled(context, fill, hash, &partial).expect("a history");
-                    index.take_fill(Arc::make_mut(&mut partial.customer), fill, now);
+                    let fill = index.start_backfill_for(audience, &partial.customer);
+                    let fill = fill_from_history(context, fill, hash, &partial).expect("a history");
+                    index.apply_backfill(Arc::make_mut(&mut partial.customer), fill, now);
                 }
 
                 let found = audience.verdict(&partial.customer, now);

@@ -17,9 +17,9 @@ use sojourn_journey::executions::event::EventKind;
 use sojourn_journey::executions::migration::Migration;
 use std::collections::BTreeMap;
 
-const PERIOD: Span = Span::from_seconds(3 * DAY);
+const IDLE_PERIOD: Span = Span::from_seconds(3 * DAY);
 const IS_LARGE: &str = "signal.data.total > 50";
-const END: Step = Step::EndHistory { wake: false };
+const END_IMPORT: Step = Step::EndHistory { wake: false };
 
 fn customer(number: usize) -> Identifier {
     Identifier::new(IDENTIFIERS[number], "ann").expect("an identifier")
@@ -37,7 +37,7 @@ fn journey(random: &mut Random, entry: &str, has_instances: bool) -> Step {
     let when = random.pick(&["", ", when: customer.plan == 'pro'"]);
     let text = format!(
         "journey: j\n{key}\nentry: [{{ on: {entry} }}]\nstages:\n\
-         - {{ stage: active, transitions: [{{ to: dormant, idle: app.login, for: {PERIOD}{filter}{when} }}] }}\n\
+         - {{ stage: active, transitions: [{{ to: dormant, idle: app.login, for: {IDLE_PERIOD}{filter}{when} }}] }}\n\
          - {{ stage: dormant, transitions: [{{ to: active, on: app.view }}, {{ to: gone, on: app.left }}] }}\n\
          - {{ stage: gone, end: lost }}"
     );
@@ -62,7 +62,7 @@ pub fn events(random: &mut Random, punctual: bool) -> Vec<Step> {
     let mut now = script::start();
     for number in 0..8 + random.below(16) {
         now = now.plus(Span::from_seconds(1 + random.pick(&[0, 0, 60, HOUR, DAY, 2 * DAY])));
-        let pair = random.some(&[0, 1, 2], 2);
+        let pair = random.pick_distinct(&[0, 1, 2], 2);
         let from = customer(pair[0]);
         let into = customer(pair[1]);
 
@@ -78,12 +78,12 @@ pub fn events(random: &mut Random, punctual: bool) -> Vec<Step> {
         signal.attributes = object(json!({
             "known": true,
             "plan": random.one_in(3).then(|| random.pick(&PLANS)),
-            "trial_ends": random.one_in(6).then(|| now.plus(PERIOD).to_string()),
+            "trial_ends": random.one_in(6).then(|| now.plus(IDLE_PERIOD).to_string()),
         }));
 
         let ends_import = signal.history && random.one_in(2);
         steps.extend([Step::Advance(now), Step::Send(signal)]);
-        steps.extend(ends_import.then_some(END));
+        steps.extend(ends_import.then_some(END_IMPORT));
         steps.extend((!punctual && random.one_in(12)).then_some(Step::Merge { from, into }));
     }
     steps
@@ -122,7 +122,7 @@ fn periods(record: &CustomerState) -> String {
     format!("{}: {:?}", record.customer.key, Vec::from_iter(all))
 }
 
-fn same(
+fn check_equal(
     both: [&[CustomerState]; 2],
     describe: impl Fn(&CustomerState) -> String,
 ) -> Result<(), String> {
@@ -132,7 +132,7 @@ fn same(
 
 #[test]
 fn definition_timing_does_not_change_results() {
-    ask_before_and_after(&[], |random| {
+    check_definition_timing(&[], |random| {
         [definitions(random, "web.signup"), events(random, false)].concat()
     });
 }
@@ -152,12 +152,12 @@ fn definition_timing_does_not_change_results_across_unlinks_and_broadcasts() {
     }));
     setup.push(audience("readers", "customer.email != '1@example.org'"));
 
-    ask_before_and_after(&setup, |random| {
+    check_definition_timing(&setup, |random| {
         let mut steps = definitions(random, "web.signup");
         steps.push(audience("mailed", "count(email.sent, 9d) == 1"));
         steps.push(audience("enrolled", "count(audience.enrolled, 9d) == 1"));
         for (number, step) in events(random, false).into_iter().enumerate() {
-            let pair = random.some(&[0, 1, 2], 2);
+            let pair = random.pick_distinct(&[0, 1, 2], 2);
             let from = customer(pair[0]);
             let into = customer(pair[1]);
             steps.push(step);
@@ -173,7 +173,7 @@ fn definition_timing_does_not_change_results_across_unlinks_and_broadcasts() {
 }
 
 /// Checks that a script gives the same results with its definitions before and after its events.
-fn ask_before_and_after(setup: &[Step], generate: impl Fn(&mut Random) -> Vec<Step>) {
+fn check_definition_timing(setup: &[Step], generate: impl Fn(&mut Random) -> Vec<Step>) {
     // These imported signups enter the journey afterwards. Their timers reveal the time from which
     // `idle` counts.
     let signups = [0, 1, 2].map(|n| {
@@ -193,11 +193,11 @@ fn ask_before_and_after(setup: &[Step], generate: impl Fn(&mut Random) -> Vec<St
                 .chain(order.into_iter().flatten().copied())
                 .for_each(|step| perform(&mut engine, step));
             let mut records = engine.records();
-            signups.iter().chain([&END]).for_each(|step| perform(&mut engine, step));
+            signups.iter().chain([&END_IMPORT]).for_each(|step| perform(&mut engine, step));
             records.extend(engine.records());
             records
         });
-        same([&before, &after], |record| profile(record) + &periods(record))
+        check_equal([&before, &after], |record| profile(record) + &periods(record))
     });
 }
 
@@ -218,22 +218,23 @@ fn live_imported_and_late_signals_give_the_same_results() {
         let live = run(signals.iter().flat_map(|s| [wait(s), send(s, false)]).collect());
         // Import the signals as history, and every third one a second time.
         let rows = signals.iter().chain(signals.iter().step_by(3));
-        let imported = run(afterwards().chain(rows.map(|s| send(s, true))).chain([END]).collect());
+        let imported =
+            run(afterwards().chain(rows.map(|s| send(s, true))).chain([END_IMPORT]).collect());
         // Send the signals late and shuffled, as a backlog of webhooks would arrive.
-        let shuffled = Random(signals.len() as u64).some(&signals, signals.len());
+        let shuffled = Random(signals.len() as u64).pick_distinct(&signals, signals.len());
         let late = run(afterwards().chain(shuffled.iter().map(|s| send(s, false))).collect());
-        same([&live, &imported], profile)?;
-        same([&live, &late], profile)?;
+        check_equal([&live, &imported], profile)?;
+        check_equal([&live, &late], profile)?;
         // Compare executions only for unmerged customers. A merge during an import may keep a
         // different execution, because overdue timers have not fired yet.
-        same([&live, &imported], |record| {
+        check_equal([&live, &imported], |record| {
             if record.customer.links.linked.is_empty() { periods(record) } else { String::new() }
         })
     });
 }
 
 /// A script whose executions are held, resumed and migrated to a version with a different filter.
-fn interrupted(random: &mut Random) -> Vec<Step> {
+fn script_with_interruptions(random: &mut Random) -> Vec<Step> {
     let has_instances = random.one_in(3);
     let mut steps = events(random, false);
     let command = |who, what| Step::Command(customer(who), Operation::Plain(what));
@@ -252,7 +253,7 @@ fn interrupted(random: &mut Random) -> Vec<Step> {
     steps.extend((0..3).map(|who| command(who, migrate.clone())));
     steps.extend(rest);
     steps.extend((0..3).map(|who| command(who, CommandKind::Resume)));
-    steps.extend([END, Step::Advance(script::start().plus(Span::from_seconds(60 * DAY)))]);
+    steps.extend([END_IMPORT, Step::Advance(script::start().plus(Span::from_seconds(60 * DAY)))]);
     steps
 }
 
@@ -269,7 +270,7 @@ fn is_activity(signal: &Signal, text: &str, instance: Option<&String>) -> bool {
 #[test]
 fn idle_never_fires_for_an_active_customer() {
     let mut fired = 0;
-    crate::check(interrupted, |steps| {
+    crate::check(script_with_interruptions, |steps| {
         let mut engine = Engine::start();
         let mut checked = 0;
         let mut texts = Vec::new();
@@ -301,7 +302,9 @@ fn idle_never_fires_for_an_active_customer() {
                             let record = engine.customer(&decision.customer).expect("a customer");
                             let text = texts[*version as usize - 1];
                             let last = last_active(&known, &record, text, part.instance.as_ref());
-                            if let Some(last) = last.filter(|last| last.plus(PERIOD) > event.at) {
+                            if let Some(last) =
+                                last.filter(|last| last.plus(IDLE_PERIOD) > event.at)
+                            {
                                 return Err(format!(
                                     "{} was active at {last}, but idle at {}",
                                     decision.customer, event.at

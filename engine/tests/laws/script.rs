@@ -3,7 +3,7 @@
 
 use crate::generators::audiences::steps;
 use crate::generators::scenario::{self, Row, Scenario};
-use crate::journeys::{Disguise, EVERYTHING, random_list};
+use crate::journeys::{ALL_FEATURES, CosmeticEdits, random_list};
 use crate::random::Random;
 use serde_json::json;
 use sojourn_journey::data::signal::{Identifier, Signal};
@@ -144,7 +144,7 @@ fn redeliver(script: &mut Vec<Step>, random: &mut Random) {
 pub fn journeys(random: &mut Random) -> Vec<Step> {
     use scenario::Operation::*;
 
-    let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);
+    let mut scenario = Scenario::random(random, ALL_FEATURES, &["a", "b"]);
     let mut import = || {
         let rows = (0..1 + random.below(5)).map(|_| Row::random(random));
         History(rows.collect(), random.one_in(2))
@@ -153,8 +153,11 @@ pub fn journeys(random: &mut Random) -> Vec<Step> {
         let who = random.pick(&["a", "b"]);
         scenario.insert(random, 0, who, what);
     }
-    let disguise =
-        Disguise { renamed: random.one_in(2), padded: random.one_in(2), ..Disguise::default() };
+    let disguise = CosmeticEdits {
+        renamed: random.one_in(2),
+        padded: random.one_in(2),
+        ..CosmeticEdits::default()
+    };
 
     // Give version 2 different signal patterns, so that the migration has to read earlier signals.
     let mut next = scenario.journey.clone();
@@ -162,7 +165,8 @@ pub fn journeys(random: &mut Random) -> Vec<Step> {
     for (_, kinds) in ways.flat_map(|way| &mut way.list) {
         *kinds = random_list(random);
     }
-    let names = (0..next.stages.len()).map(|n| (Disguise::default().name(n), disguise.name(n)));
+    let names =
+        (0..next.stages.len()).map(|n| (CosmeticEdits::default().name(n), disguise.name(n)));
     let migration = Migration {
         from: 1,
         to: 2,
@@ -185,7 +189,7 @@ pub fn journeys(random: &mut Random) -> Vec<Step> {
 
     let mut script = vec![
         Step::ContactPolicy(scenario.policy),
-        Step::Publish("j", scenario.journey.text(Disguise::default())),
+        Step::Publish("j", scenario.journey.text(CosmeticEdits::default())),
         // Send a signal before the customer enters. Both sides must agree on whether it is
         // recorded, because that decides whether a redelivery is a duplicate.
         send("early", "a", &Row::random(random), None),

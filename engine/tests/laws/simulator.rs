@@ -6,15 +6,15 @@
 use crate::engine::{Engine, Timelines};
 use crate::random::Random;
 use crate::script::{self, Step, WORKSPACE};
-use sojourn_engine::convert::event::fate_to;
-use sojourn_engine::request::{ExecutionKey, Input, Reply};
+use sojourn_engine::convert::event::fate_to_proto;
+use sojourn_engine::request::{CustomerInput, ExecutionKey, Reply};
 use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide;
-use sojourn_journey::testing::simulate::{Happened, Key, Simulation};
+use sojourn_journey::testing::simulate::{Key, Simulation, WatchedEvent};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -58,7 +58,7 @@ fn the_shortcut_for_plain_journeys_changes_no_receipt_or_event() {
         send("7", "x.paid"),
     ];
     let mut seen = BTreeSet::new();
-    assert_eq!(agree(&steps, &mut seen), Ok(()));
+    assert_eq!(compare_runs(&steps, &mut seen), Ok(()));
     assert!(seen.contains("unmatched") && seen.contains("ended"), "{seen:?}");
 
     let mut engine = Engine::start();
@@ -72,13 +72,13 @@ fn the_shortcut_for_plain_journeys_changes_no_receipt_or_event() {
 /// kinds of receipt and event.
 fn check_agreement(generate: fn(&mut Random) -> Vec<Step>, expected: &[&str]) {
     let mut seen = BTreeSet::new();
-    crate::check(generate, |steps| agree(steps, &mut seen));
+    crate::check(generate, |steps| compare_runs(steps, &mut seen));
     for word in expected.iter().filter(|_| crate::seeds().count() >= 30) {
         assert!(seen.contains(*word), "no script caused `{word}`: {seen:?}");
     }
 }
 
-fn same<T: PartialEq + Debug>(
+fn check_equal<T: PartialEq + Debug>(
     what: impl std::fmt::Display,
     simulator: T,
     engine: T,
@@ -95,23 +95,23 @@ struct Log {
     timelines: Timelines,
     /// The simulator's action results, to be submitted to the engine. A result is listed once for
     /// each event that it caused, so the engine must ignore duplicates.
-    results: Vec<(Time, Identifier, Input)>,
+    results: Vec<(Time, Identifier, CustomerInput)>,
 }
 
 impl Log {
-    fn add(&mut self, Happened { key, before, event, input }: Happened<'_>) {
+    fn add(&mut self, WatchedEvent { key, before, event, input }: WatchedEvent<'_>) {
         let id = before.map_or_else(|| key.id(WORKSPACE), |state| state.id(WORKSPACE));
         let timeline = self.timelines.entry(id.to_string()).or_default();
         timeline.push(event.clone());
-        if let decide::Input::ActionResult { action, attempt, result } = input.clone() {
+        if let decide::ExecutionInput::ActionResult { action, attempt, result } = input.clone() {
             let execution = ExecutionKey::new(key.journey.clone(), key.instance.clone(), key.run);
-            let input = Input::ActionResult { execution, action, attempt, result };
+            let input = CustomerInput::ActionResult { execution, action, attempt, result };
             self.results.push((event.at, key.customer.clone(), input));
         }
     }
 }
 
-fn agree(steps: &[Step], seen: &mut BTreeSet<String>) -> Result<(), String> {
+fn compare_runs(steps: &[Step], seen: &mut BTreeSet<String>) -> Result<(), String> {
     let log = RefCell::new(Log::default());
     let mut engine = Engine::start();
     let mut simulation = Simulation::new([], WORKSPACE);
@@ -140,10 +140,10 @@ fn agree(steps: &[Step], seen: &mut BTreeSet<String>) -> Result<(), String> {
 
     let simulated = log.take().timelines;
     let real = engine.timelines();
-    same("executions", Vec::from_iter(simulated.keys()), Vec::from_iter(real.keys()))?;
+    check_equal("executions", Vec::from_iter(simulated.keys()), Vec::from_iter(real.keys()))?;
     for ((id, simulated), real) in simulated.iter().zip(real.values()) {
         for index in 0..simulated.len().max(real.len()) {
-            same(id, simulated.get(index), real.get(index))?;
+            check_equal(id, simulated.get(index), real.get(index))?;
             let text = format!("{:?}", real[index].what);
             seen.extend(text.split([' ', '(']).next().map(str::to_owned));
         }
@@ -154,14 +154,14 @@ fn agree(steps: &[Step], seen: &mut BTreeSet<String>) -> Result<(), String> {
                 c.attributes.clone(),
                 c.runs.clone(),
                 c.activity.clone(),
-                Vec::from_iter(c.owned().cloned()),
+                Vec::from_iter(c.owned_identifiers().cloned()),
                 c.links.conflicts.clone(),
                 c.assignments.clone(),
-                Vec::from_iter(c.audiences.counted_in()),
+                Vec::from_iter(c.audiences.recorded_audiences()),
             )
         };
         let key = &record.customer.key;
-        same(key, simulation.customer(key).map(summary), Some(summary(&record.customer)))?;
+        check_equal(key, simulation.customer(key).map(summary), Some(summary(&record.customer)))?;
     }
     Ok(())
 }
@@ -204,12 +204,12 @@ fn perform(
                     p.journey,
                     p.instance.unwrap_or_default(),
                     p.run > 0,
-                    Some(fate_to(p.fate.clone())),
+                    Some(fate_to_proto(p.fate.clone())),
                 )
             });
             let real =
                 receipt.parts.into_iter().map(|p| (p.journey, p.instance, p.run > 0, p.fate));
-            same(
+            check_equal(
                 step,
                 (outcome.duplicate, Vec::from_iter(simulated)),
                 (receipt.duplicate, Vec::from_iter(real)),
@@ -235,7 +235,7 @@ fn perform(
                 }
                 Some(other) => return Err(format!("{step} got {other:?}")),
             };
-            same(step, simulated, real)?;
+            check_equal(step, simulated, real)?;
         }
         Step::Merge { from, into } => _ = simulation.merge(from, into),
         Step::Unlink(who) => _ = simulation.unlink(who),

@@ -4,22 +4,22 @@
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use sojourn_engine::actions::attempt::{ActionRunner, Attempt};
-use sojourn_engine::actions::endpoint_limiter::{EndpointLimiter, Ticket};
+use sojourn_engine::actions::endpoint_limiter::{EndpointLimiter, QueueTicket};
 use sojourn_engine::catalog::View;
 use sojourn_engine::catalog::entry_caps::EntryCaps;
-use sojourn_engine::convert::event::event_to;
-use sojourn_engine::convert::value::identifier_from;
+use sojourn_engine::convert::event::event_to_proto;
+use sojourn_engine::convert::value::identifier_from_proto;
 use sojourn_engine::linking::Records;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::request::{CustomerKey, Input, Reply, Responder};
+use sojourn_engine::request::{CustomerInput, CustomerKey, Reply, Responder};
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::leader::context::Remote;
 use sojourn_engine::shard::queries::read;
-use sojourn_journey::customers::contact::message::Standing;
+use sojourn_journey::customers::contact::message::SendStatus;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::AttemptResult;
-use sojourn_journey::executions::execution::{Execution, Owed};
+use sojourn_journey::executions::execution::{Execution, PendingAction};
 use sojourn_proto::stored::{EntryReservation, cause::Cause};
 use sojourn_proto::v1;
 use std::sync::{Arc, OnceLock, Weak};
@@ -47,11 +47,16 @@ impl Loopback {
 }
 
 impl Records for Loopback {
-    fn ask(&self, record: CustomerKey, input: Arc<Input>, _: Instant) -> BoxFuture<'_, Reply> {
+    fn ask(
+        &self,
+        record: CustomerKey,
+        input: Arc<CustomerInput>,
+        _: Instant,
+    ) -> BoxFuture<'_, Reply> {
         let (sender, reply) = oneshot::channel();
         let taken = self.shard().customers.submit(record, input, Responder::once(sender));
         if let Err(undelivered) = taken {
-            undelivered.responder.give(undelivered.reply);
+            undelivered.responder.send(undelivered.reply);
         }
         Box::pin(async { reply.await.expect("every request is answered") })
     }
@@ -62,7 +67,8 @@ impl Records for Loopback {
     ) -> BoxFuture<'_, Option<v1::TimelineResponse>> {
         Box::pin(async move {
             let execution = request.execution?;
-            let record = CustomerKey::new(&execution.workspace, identifier_from(request.record?));
+            let record =
+                CustomerKey::new(&execution.workspace, identifier_from_proto(request.record?));
             let entry = |decision: Decision| {
                 let mut parts = decision.parts.iter();
                 let own = parts.find(|p| decision.execution_id(p).to_string() == execution.id)?;
@@ -72,7 +78,7 @@ impl Records for Loopback {
                     parts: vec![Default::default()],
                     ..Default::default()
                 };
-                entry.parts[0].events = own.events.iter().map(event_to).collect();
+                entry.parts[0].events = own.events.iter().map(event_to_proto).collect();
                 if let Cause::Signal(signal) = decision.cause {
                     let cause = v1::timeline_entry::cause::Cause::Signal(signal);
                     entry.cause.get_or_insert_default().cause = Some(cause);
@@ -86,12 +92,12 @@ impl Records for Loopback {
 }
 
 #[derive(Default)]
-pub struct Surroundings {
+pub struct FakeCluster {
     pub records: Arc<Loopback>,
     caps: Mutex<EntryCaps>,
 }
 
-impl Remote for Surroundings {
+impl Remote for FakeCluster {
     fn reserve_entry(&self, wanted: EntryReservation) -> BoxFuture<'_, Result<bool, String>> {
         Box::pin(std::future::ready(Ok(self.caps.lock().reserve(wanted))))
     }
@@ -102,16 +108,23 @@ impl Remote for Surroundings {
 }
 
 /// An action's result would race with other inputs, so actions wait until the test submits one.
-impl ActionRunner for Surroundings {
+impl ActionRunner for FakeCluster {
     fn limiter(&self, _: &str, _: &str) -> Option<Arc<EndpointLimiter>> {
         None
     }
 
-    fn screen(&self, _: &View, _: &str, _: (&Customer, &Execution), _: &Owed, _: Time) -> Standing {
-        Standing::Queued
+    fn screen(
+        &self,
+        _: &View,
+        _: &str,
+        _: (&Customer, &Execution),
+        _: &PendingAction,
+        _: Time,
+    ) -> SendStatus {
+        SendStatus::Queued
     }
 
-    fn make<'a>(&'a self, _: &'a Attempt, _: Option<Ticket>) -> BoxFuture<'a, AttemptResult> {
+    fn make<'a>(&'a self, _: &'a Attempt, _: Option<QueueTicket>) -> BoxFuture<'a, AttemptResult> {
         Box::pin(std::future::pending())
     }
 }

@@ -1,6 +1,6 @@
 //! Tests how decisions change a customer's executions, in memory and in history's indexes.
 
-use crate::{Both, Owner, WAY, take};
+use crate::{Owner, ReplicaPair, SIGNAL_SEQUENCE, apply_entry};
 use prost::Message;
 use sojourn_engine::shard::decision::{Decision, DecisionPart};
 use sojourn_engine::shard::replica::customer::{
@@ -17,14 +17,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// An execution of a customer: journey, instance, run.
-type Which = (&'static str, Option<&'static str>, u32);
+type RunName = (&'static str, Option<&'static str>, u32);
 
 /// One execution, and three that each differ from it in one field.
-const FOUR: [Which; 4] =
+const FOUR_EXECUTIONS: [RunName; 4] =
     [("loan", None, 1), ("loan", None, 2), ("loan", Some("a"), 1), ("other", None, 1)];
 
 /// Builds a decision part from `events`, rewritten to belong to the given execution.
-fn part_of(events: &[Event], (journey, instance, run): Which) -> DecisionPart {
+fn part_of(events: &[Event], (journey, instance, run): RunName) -> DecisionPart {
     let mut events = events.to_vec();
     for event in &mut events {
         if let EventKind::Started { journey: j, instance: i, run: r, .. } = &mut event.what {
@@ -43,9 +43,9 @@ fn part_of(events: &[Event], (journey, instance, run): Which) -> DecisionPart {
     }
 }
 
-/// The number of events in each of the [`FOUR`] executions.
-fn seen(known: &CustomerState) -> [u64; 4] {
-    FOUR.map(|(journey, instance, run)| {
+/// The number of events in each of the [`FOUR_EXECUTIONS`] executions.
+fn event_counts(known: &CustomerState) -> [u64; 4] {
+    FOUR_EXECUTIONS.map(|(journey, instance, run)| {
         known.execution(journey, instance, run).expect("it is in memory").next
     })
 }
@@ -56,14 +56,14 @@ fn a_decision_changes_only_its_own_unquarantined_executions() {
         let mut owner = Owner::new(1);
         let hash = owner.hash();
         let key = owner.customer.key.clone();
-        let mut begun = owner.decide(WAY[0]);
+        let mut begun = owner.decide(SIGNAL_SEQUENCE[0]);
         let started = begun.parts[0].events.clone();
-        begun.parts = FOUR.map(|which| part_of(&started, which)).into();
+        begun.parts = FOUR_EXECUTIONS.map(|which| part_of(&started, which)).into();
 
         let mut state = ShardState::default();
-        take(&mut state, 1, &begun, &begun.encode());
+        apply_entry(&mut state, 1, &begun, &begun.encode());
         if let Some(n) = quarantined {
-            let (journey, instance, run): Which = FOUR[n];
+            let (journey, instance, run): RunName = FOUR_EXECUTIONS[n];
             let bucket = state.bucket_mut(hash).expect("it can be read");
             bucket[0].quarantined.push(Quarantine {
                 journey: journey.to_owned(),
@@ -74,14 +74,14 @@ fn a_decision_changes_only_its_own_unquarantined_executions() {
             });
         }
 
-        let next = owner.decide(WAY[1]);
+        let next = owner.decide(SIGNAL_SEQUENCE[1]);
         let mut last = begun.id;
-        for (index, which) in (2..).zip(FOUR) {
+        for (index, which) in (2..).zip(FOUR_EXECUTIONS) {
             let known = |state: &ShardState| {
                 let known = state.customer(hash, "default", &key);
                 known.expect("it can be read").expect("they are known")
             };
-            let mut expected = seen(&known(&state));
+            let mut expected = event_counts(&known(&state));
             let n = index as usize - 2;
             if quarantined != Some(n) {
                 expected[n] += next.parts[0].events.len() as u64;
@@ -94,11 +94,11 @@ fn a_decision_changes_only_its_own_unquarantined_executions() {
                 parts: vec![part_of(&next.parts[0].events, which)],
                 ..next.clone()
             };
-            let applied = take(&mut state, index, &decision, &decision.encode());
+            let applied = apply_entry(&mut state, index, &decision, &decision.encode());
             assert_eq!(applied, Verdict::Applied { index, sub: 0 });
 
             let now = known(&state);
-            assert_eq!(seen(&now), expected, "{which:?}, quarantined {quarantined:?}");
+            assert_eq!(event_counts(&now), expected, "{which:?}, quarantined {quarantined:?}");
             let (journey, instance, run) = which;
             let found = now.quarantine(journey, instance, run).is_some();
             assert_eq!(found, quarantined == Some(n), "{which:?}");
@@ -116,8 +116,8 @@ fn customers_of_one_hash_are_distinguished_by_key_and_workspace() {
     let mut one = Owner::new(1);
     let mut two = Owner::new(2);
     let hash = one.hash();
-    let first = one.decide(WAY[0]);
-    let second = Decision { hash, ..two.decide(WAY[0]) };
+    let first = one.decide(SIGNAL_SEQUENCE[0]);
+    let second = Decision { hash, ..two.decide(SIGNAL_SEQUENCE[0]) };
     let elsewhere = Decision {
         workspace: "elsewhere".to_owned(),
         id: DecisionId { counter: 50, ..first.id },
@@ -126,7 +126,7 @@ fn customers_of_one_hash_are_distinguished_by_key_and_workspace() {
     let mut state = ShardState::default();
     let all = [first, second, elsewhere];
     for (index, decision) in (1..).zip(&all) {
-        let applied = take(&mut state, index, decision, &decision.encode());
+        let applied = apply_entry(&mut state, index, decision, &decision.encode());
         assert_eq!(applied, Verdict::Applied { index, sub: 0 });
     }
     assert_eq!((state.customers, state.buckets.len()), (3, 1));
@@ -156,7 +156,7 @@ fn held_and_resumed() -> (EventKind, EventKind) {
 #[test]
 fn a_packed_header_has_the_due_time_or_the_idle_time() {
     let mut owner = Owner::new(1);
-    owner.decide(WAY[0]);
+    owner.decide(SIGNAL_SEQUENCE[0]);
     let mut quiet = owner.state.clone().expect("it has begun");
     quiet.timers.clear();
     quiet.owed.clear();
@@ -179,7 +179,7 @@ fn a_packed_header_has_the_due_time_or_the_idle_time() {
     let waits = EventKind::SignalWaits(Box::new(Signal {
         id: "1".to_owned(),
         source: "bank".to_owned(),
-        kind: WAY[1].to_owned(),
+        kind: SIGNAL_SEQUENCE[1].to_owned(),
         time: None,
         identifiers: vec![owner.customer.key.clone()],
         data: BTreeMap::new(),
@@ -238,9 +238,9 @@ fn a_packed_header_has_the_due_time_or_the_idle_time() {
 
 #[test]
 fn a_queued_signal_that_is_unmatched_on_release_is_listed_under_its_own_id() {
-    let mut both = Both::default();
+    let mut both = ReplicaPair::default();
     let mut owner = Owner::new(1);
-    both.take(&owner.decide(WAY[0]));
+    both.apply(&owner.decide(SIGNAL_SEQUENCE[0]));
 
     let waited = Signal {
         id: "späť-7".to_owned(),
@@ -262,7 +262,7 @@ fn a_queued_signal_that_is_unmatched_on_release_is_listed_under_its_own_id() {
 
     for all in [vec![held, waits, resumed], vec![EventKind::SignalTaken, unmatched]] {
         let mut state = owner.state.clone().expect("it has begun");
-        let mut decision = owner.decide(WAY[1]);
+        let mut decision = owner.decide(SIGNAL_SEQUENCE[1]);
         decision.parts[0].events.clear();
         for what in all {
             let event = Event { number: state.next, at: decision.at, occurred: decision.at, what };
@@ -272,11 +272,11 @@ fn a_queued_signal_that_is_unmatched_on_release_is_listed_under_its_own_id() {
         decision.cause = release.clone();
         decision.id_hash = None;
         owner.state = Some(state);
-        both.take(&decision);
+        both.apply(&decision);
     }
 
     for replica in [&both.owner, &both.follower] {
-        let listed = replica.waiting.unmatched_before((u64::MAX, 0), 10);
+        let listed = replica.history_buffer.unmatched_before((u64::MAX, 0), 10);
         let [note] = &listed[..] else {
             panic!("found {}, expected one", listed.len());
         };

@@ -13,12 +13,12 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::{Span, Time};
-use sojourn_journey::executions::decide::{Input, Moment, decide};
+use sojourn_journey::executions::decide::{ExecutionInput, Moment, decide_events};
 use sojourn_journey::executions::enter::enter;
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::language::compile::{Journey, Known};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -26,7 +26,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 const LOAN: &str = include_str!("../../../examples/loan/journey.yaml");
-const WAY: [&str; 6] = [
+const SIGNAL_SEQUENCE: [&str; 6] = [
     "bank.A_SUBMITTED",
     "bank.A_PARTLYSUBMITTED",
     "bank.W_Completeren_aanvraag",
@@ -37,7 +37,7 @@ const WAY: [&str; 6] = [
 
 /// An owner that decides for one customer, one decision after the other.
 struct Owner {
-    journey: &'static Compiled,
+    journey: &'static CompiledJourney,
     customer: Customer,
     state: Option<Execution>,
     last: Option<DecisionId>,
@@ -47,8 +47,10 @@ struct Owner {
 
 impl Owner {
     fn new(number: usize) -> Owner {
-        static JOURNEY: LazyLock<Compiled> = LazyLock::new(|| {
-            Journey::compile(LOAN, &Known::default()).expect("the example compiles").compiled
+        static JOURNEY: LazyLock<CompiledJourney> = LazyLock::new(|| {
+            Journey::compile(LOAN, &CompileContext::default())
+                .expect("the example compiles")
+                .compiled
         });
         let key = Identifier::new("application_id", &number.to_string()).expect("an identifier");
         Owner {
@@ -83,8 +85,9 @@ impl Owner {
         let events = match &self.state {
             None => enter(self.journey, 1, &self.customer, &signal, None, 1, moment),
             Some(state) => {
-                let input = Input::Signal(&signal);
-                decide(self.journey, state, &self.customer, input, moment).expect("it is decided")
+                let input = ExecutionInput::Signal(&signal);
+                decide_events(self.journey, state, &self.customer, input, moment)
+                    .expect("it is decided")
             }
         };
         self.state = match self.state.take() {
@@ -138,9 +141,9 @@ impl Owner {
     }
 
     /// Decides the customer's eviction.
-    fn leave(&mut self) -> Decision {
+    fn decide_eviction(&mut self) -> Decision {
         let state = self.state.clone();
-        let mut decision = self.decide(WAY[2]);
+        let mut decision = self.decide(SIGNAL_SEQUENCE[2]);
         self.state = state;
         decision.cause = stored::cause::Cause::Leave(stored::LeaveCause::default());
         decision.id_hash = None;
@@ -156,31 +159,32 @@ impl Owner {
 /// A log of decisions for several customers.
 fn log(customers: usize) -> Vec<Decision> {
     let mut owners: Vec<Owner> = (0..customers).map(Owner::new).collect();
-    WAY.iter()
+    SIGNAL_SEQUENCE
+        .iter()
         .flat_map(|kind| owners.iter_mut().map(|o| o.decide(kind)).collect::<Vec<_>>())
         .collect()
 }
 
-fn take(state: &mut ShardState, index: u64, decision: &Decision, bytes: &Bytes) -> Verdict {
+fn apply_entry(state: &mut ShardState, index: u64, decision: &Decision, bytes: &Bytes) -> Verdict {
     apply(state, index, 0, decision, bytes).expect("the state can be read")
 }
 
 /// The owner's replica, and a follower that sees only encoded decisions and keeps every bucket
 /// packed.
 #[derive(Default)]
-struct Both {
+struct ReplicaPair {
     owner: ShardState,
     follower: ShardState,
     index: u64,
 }
 
-impl Both {
-    fn take(&mut self, decision: &Decision) -> Verdict {
+impl ReplicaPair {
+    fn apply(&mut self, decision: &Decision) -> Verdict {
         self.index += 1;
         let bytes = decision.encode();
-        let verdict = take(&mut self.owner, self.index, decision, &bytes);
+        let verdict = apply_entry(&mut self.owner, self.index, decision, &bytes);
         let read = Decision::decode(&bytes).expect("what was written can be read");
-        let same = take(&mut self.follower, self.index, &read, &bytes);
+        let same = apply_entry(&mut self.follower, self.index, &read, &bytes);
         let always = Instant::now() + Duration::from_secs(3_600);
         self.follower.pack_idle(always, usize::MAX);
         assert_eq!(verdict, same);

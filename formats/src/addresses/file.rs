@@ -1,11 +1,11 @@
 //! Reads a suppression file twice: first to check all of it, and then to yield its entries a batch
 //! at a time.
 
-use super::layout::{Layout, check_quotes, is_rounded, score};
+use super::layout::{AddressLayout, check_quotes, is_rounded, score_separator};
 use crate::cells::is_unavailable;
-use crate::consent::{Channel, ConsentAnswers, ConsentReader, FileKind, Verdict};
-use crate::table::PREAMBLE;
-use crate::table::list::{Input, ListRows, Row};
+use crate::consent::{Channel, ConsentAnswers, ConsentReader, ConsentVerdict, FileKind};
+use crate::table::MAX_PREAMBLE_ROWS;
+use crate::table::list::{ListFile, ListRows, Row};
 use crate::values::squash;
 use bytes::Bytes;
 use sojourn_journey::customers::contact::topic::check_name;
@@ -17,11 +17,11 @@ use std::iter::{Fuse, Skip};
 use std::path::Path;
 
 /// Notes are truncated to this many characters.
-const NOTE_LENGTH: usize = 200;
+const MAX_NOTE_CHARS: usize = 200;
 /// The maximum number of columns in a file.
-const COLUMNS: usize = 4_096;
+const MAX_COLUMNS: usize = 4_096;
 /// The columns that are read in a file without a header, unless its first rows have more.
-const UNNAMED_COLUMNS: usize = 4;
+const MIN_COLUMNS_WITHOUT_HEADER: usize = 4;
 /// Columns whose text becomes the note of an entry if it names no reason.
 const REASON_COLUMNS: [&str; 5] =
     ["reason", "suppressionreason", "status", "subscriptionstatus", "type"];
@@ -83,7 +83,7 @@ impl SuppressionFile {
     /// # Errors
     /// The file cannot be read, or its addresses cannot be found.
     pub fn open(path: &Path, options: &SuppressionOptions) -> Result<SuppressionFile, String> {
-        Self::read(Input::of_path(path)?, options)
+        Self::read(ListFile::from_path(path)?, options)
     }
 
     /// Like [`SuppressionFile::open`], for an uploaded file.
@@ -94,31 +94,34 @@ impl SuppressionFile {
         bytes: Bytes,
         options: &SuppressionOptions,
     ) -> Result<SuppressionFile, String> {
-        Self::read(Input::of_upload(bytes), options)
+        Self::read(ListFile::from_upload(bytes), options)
     }
 
-    fn read(mut input: Input, options: &SuppressionOptions) -> Result<SuppressionFile, String> {
+    fn read(mut input: ListFile, options: &SuppressionOptions) -> Result<SuppressionFile, String> {
         input.options.sheet.clone_from(&options.sheet);
-        let opened = input.open(score)?;
+        let opened = input.open(score_separator)?;
         let separator = opened.rows.separator();
         let mut rows = opened.rows.fuse().map(|row| {
             let row = row?;
             separator.map_or(Ok(()), |separator| check_quotes(&row, separator)).map(|()| row)
         });
 
-        let first: Vec<Row> = rows.by_ref().take(PREAMBLE).collect::<Result<_, _>>()?;
+        let first: Vec<Row> = rows.by_ref().take(MAX_PREAMBLE_ROWS).collect::<Result<_, _>>()?;
         let width = first.iter().map(|row| row.cells.len()).max().unwrap_or(0);
-        if width > COLUMNS {
-            return Err(format!("it has more than {COLUMNS} columns"));
+        if width > MAX_COLUMNS {
+            return Err(format!("it has more than {MAX_COLUMNS} columns"));
         }
-        let Layout { mut headings, start, addresses } = Layout::find(&first, &options.column)
-            // Append the notes, which mention any other sheets that might hold the addresses.
-            .map_err(|why| input.advice(&[vec![why], opened.notes.all()].concat().join("; ")))?;
+        let AddressLayout { mut headings, start, addresses } =
+            AddressLayout::find(&first, &options.column)
+                // Append the notes, which mention any other sheets that might hold the addresses.
+                .map_err(|why| {
+                    input.adapt_advice(&[vec![why], opened.notes.all()].concat().join("; "))
+                })?;
 
         let mut notes = Vec::new();
         let has_header = !headings.is_empty();
         if !has_header {
-            headings.resize(width.max(UNNAMED_COLUMNS), String::new());
+            headings.resize(width.max(MIN_COLUMNS_WITHOUT_HEADER), String::new());
             notes.extend((start > 0).then(|| {
                 format!("the text before line {} was treated as a heading", first[start].line)
             }));
@@ -153,7 +156,7 @@ impl SuppressionFile {
         }
 
         consent.finish();
-        if let Some(line) = too_wide.filter(|_| consent.can_permit()) {
+        if let Some(line) = too_wide.filter(|_| consent.can_grant_consent()) {
             return Err(format!(
                 "line {line} has more columns than the header, so its consent cannot be read; put quotes around values that contain the separator"
             ));
@@ -168,12 +171,12 @@ impl SuppressionFile {
             consent.confirm_skipping(has_reasons);
         }
 
-        notes.extend(opened.notes.all().iter().map(|note| input.advice(note)));
+        notes.extend(opened.notes.all().iter().map(|note| input.adapt_advice(note)));
         let find = |names: &[&str]| {
             headings.iter().position(|heading| names.contains(&squash(heading).as_str()))
         };
         Ok(SuppressionFile {
-            rows: input.open(score)?.rows.fuse().skip(start),
+            rows: input.open(score_separator)?.rows.fuse().skip(start),
             addresses,
             consent,
             default: match options.reason {
@@ -259,7 +262,7 @@ impl SuppressionFile {
         let addresses = self.addresses_in(&cell);
         let has_email = addresses.iter().any(|(_, channel)| *channel == Channel::Email);
         let at = self.time.and_then(|n| Time::parse(cell(n)).ok()).map_or(0, |time| time.0);
-        let note = self.note.or(self.reason.filter(|_| verdict.is_silent())).map_or("", cell);
+        let note = self.note.or(self.reason.filter(|_| verdict.has_no_findings())).map_or("", cell);
 
         let mut is_listed = false;
         for (address, channel) in addresses {
@@ -280,7 +283,7 @@ impl SuppressionFile {
                     address: address.clone(),
                     reason: reason.into(),
                     at,
-                    note: note.chars().take(NOTE_LENGTH).collect(),
+                    note: note.chars().take(MAX_NOTE_CHARS).collect(),
                     topic,
                     ..Suppression::default()
                 };
@@ -328,12 +331,12 @@ impl SuppressionFile {
     /// The reasons for listing a row's address on a channel; none if it may be contacted.
     fn reasons(
         &self,
-        verdict: &Verdict,
+        verdict: &ConsentVerdict,
         channel: Channel,
         has_email: bool,
     ) -> BTreeSet<SuppressionReason> {
         let is_beside_email = channel == Channel::Phone && has_email;
-        if verdict.is_silent() {
+        if verdict.has_no_findings() {
             let is_email_bounce = is_beside_email && self.default == SuppressionReason::HardBounce;
             return BTreeSet::from_iter((!is_email_bounce).then_some(self.default));
         }

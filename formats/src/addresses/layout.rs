@@ -4,12 +4,12 @@ use super::EMAIL_COLUMNS;
 use crate::audience::snake_case;
 use crate::cells::check_digits;
 use crate::consent::{Channel, address_channel};
-use crate::table::PREAMBLE;
+use crate::table::MAX_PREAMBLE_ROWS;
 use crate::table::list::Row;
 use crate::values::{fold, squash};
 use sojourn_journey::data::phone::Phone;
 
-pub(super) struct Layout {
+pub(super) struct AddressLayout {
     /// Empty if the file has no header.
     pub headings: Vec<String>,
     /// The number of rows before the data.
@@ -18,9 +18,9 @@ pub(super) struct Layout {
     pub addresses: Vec<usize>,
 }
 
-impl Layout {
+impl AddressLayout {
     /// `column` is the heading that the user has chosen, or empty.
-    pub fn find(first: &[Row], column: &str) -> Result<Layout, String> {
+    pub fn find(first: &[Row], column: &str) -> Result<AddressLayout, String> {
         let is_wanted = |cell: &str| squash(&fold(cell)) == squash(&fold(column));
         let is_heading = |cell: &str| match column {
             "" => {
@@ -40,21 +40,21 @@ impl Layout {
             .iter()
             .enumerate()
             .filter(|(_, row)| row.cells.iter().any(|cell| is_heading(cell)))
-            .max_by_key(|(_, row)| row.filled());
+            .max_by_key(|(_, row)| row.filled_cell_count());
 
         if let Some((row, Row { cells: headings, .. })) = header {
             let table = Table { headings, rows: &first[row + 1..] };
             let addresses = match column {
                 "" => table.address_columns()?,
                 _ => {
-                    let named = table.headed(&is_wanted).into_iter();
-                    Vec::from_iter(table.single(
+                    let named = table.columns_with_heading(&is_wanted).into_iter();
+                    Vec::from_iter(table.at_most_one_column(
                         named.filter(|n| data.is_none() || table.may_hold_addresses(*n)).collect(),
                     )?)
                 }
             };
             if !addresses.is_empty() {
-                return Ok(Layout { headings: headings.clone(), start: row + 1, addresses });
+                return Ok(AddressLayout { headings: headings.clone(), start: row + 1, addresses });
             }
         }
 
@@ -63,7 +63,7 @@ impl Layout {
         }
 
         let missing = format!(
-            "no email address or phone number was found in the first {PREAMBLE} rows; if there is a column of them, name it with --column"
+            "no email address or phone number was found in the first {MAX_PREAMBLE_ROWS} rows; if there is a column of them, name it with --column"
         );
         let start = data.ok_or(&missing)?;
         let headings = before.last().map(|row| row.cells.clone()).unwrap_or_default();
@@ -74,7 +74,7 @@ impl Layout {
         }
 
         let headings = if headings.len() > 1 { headings } else { Vec::new() };
-        Ok(Layout { headings, start, addresses })
+        Ok(AddressLayout { headings, start, addresses })
     }
 }
 
@@ -92,11 +92,11 @@ impl Table<'_> {
             .filter(|cell| !cell.is_empty())
     }
 
-    fn headed(&self, test: &dyn Fn(&str) -> bool) -> Vec<usize> {
+    fn columns_with_heading(&self, test: &dyn Fn(&str) -> bool) -> Vec<usize> {
         (0..self.headings.len()).filter(|n| test(&self.headings[*n])).collect()
     }
 
-    fn holding(&self, test: &dyn Fn(&str) -> bool) -> Vec<usize> {
+    fn columns_with_value(&self, test: &dyn Fn(&str) -> bool) -> Vec<usize> {
         let width = self.rows.iter().map(|row| row.cells.len()).max();
         (0..width.unwrap_or(0)).filter(|n| self.values(*n).any(test)).collect()
     }
@@ -106,7 +106,7 @@ impl Table<'_> {
         self.values(column).next().is_none() || self.values(column).any(is_address)
     }
 
-    fn single(&self, columns: Vec<usize>) -> Result<Option<usize>, String> {
+    fn at_most_one_column(&self, columns: Vec<usize>) -> Result<Option<usize>, String> {
         if columns.len() < 2 {
             return Ok(columns.first().copied());
         }
@@ -119,21 +119,24 @@ impl Table<'_> {
     }
 
     fn address_columns(&self) -> Result<Vec<usize>, String> {
-        let filled = self.holding(&is_address);
+        let filled = self.columns_with_value(&is_address);
         let with_addresses = |test: &dyn Fn(&str) -> bool| {
             Vec::from_iter(
-                self.headed(test).into_iter().filter(|n| filled.is_empty() || filled.contains(n)),
+                self.columns_with_heading(test)
+                    .into_iter()
+                    .filter(|n| filled.is_empty() || filled.contains(n)),
             )
         };
 
-        let mut phones = self.headed(&|heading| address_channel(heading) == Some(Channel::Phone));
+        let mut phones =
+            self.columns_with_heading(&|heading| address_channel(heading) == Some(Channel::Phone));
         // A column called "SMS" may hold yes and no instead.
         phones.retain(|n| {
             self.may_hold_addresses(*n)
                 || !["sms", "whatsapp"].contains(&squash(&self.headings[*n]).as_str())
         });
 
-        let mut unnamed = self.holding(&is_email);
+        let mut unnamed = self.columns_with_value(&is_email);
         // Next to a column of phone numbers, an address under another heading may be a colleague's.
         unnamed.retain(|n| {
             phones.is_empty()
@@ -146,19 +149,20 @@ impl Table<'_> {
             with_addresses(&|heading| address_channel(heading) == Some(Channel::Email)),
             with_addresses(&|heading| squash(heading) == "address"),
             unnamed,
-            self.headed(&is_email_heading)
+            self.columns_with_heading(&is_email_heading)
                 .into_iter()
                 .filter(|n| self.may_hold_addresses(*n))
                 .collect(),
         ];
-        let main = self.single(
+        let main = self.at_most_one_column(
             candidates.into_iter().find(|columns| !columns.is_empty()).unwrap_or_default(),
         )?;
 
         if phones.is_empty() && (main.is_none() || self.headings.len() < 2) {
             // Digits alone may be an ID, so they count only if the file has nothing else.
-            let mut found =
-                self.holding(&|cell| is_phone(cell) && !cell.bytes().all(|b| b.is_ascii_digit()));
+            let mut found = self.columns_with_value(&|cell| {
+                is_phone(cell) && !cell.bytes().all(|b| b.is_ascii_digit())
+            });
             if found.is_empty() && main.is_none() {
                 found = filled.clone();
                 found.retain(|n| {
@@ -169,7 +173,7 @@ impl Table<'_> {
                 });
             }
             found.retain(|n| Some(*n) != main);
-            phones.extend(self.single(found)?);
+            phones.extend(self.at_most_one_column(found)?);
         }
 
         phones.retain(|n| Some(*n) != main);
@@ -179,7 +183,7 @@ impl Table<'_> {
 
 /// Scores a candidate separator by how many rows have an address in a cell of its own, and then by
 /// the number of cells.
-pub(super) fn score(rows: &[Row]) -> (usize, usize) {
+pub(super) fn score_separator(rows: &[Row]) -> (usize, usize) {
     let with_address = rows.iter().filter(|row| row.cells.iter().any(|cell| is_address(cell)));
     (with_address.count(), rows.iter().map(|row| row.cells.len()).sum())
 }

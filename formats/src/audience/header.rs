@@ -2,13 +2,13 @@
 //! the content has to reveal them.
 
 use super::email_address;
-use super::propose::names_a_person;
-use crate::table::PREAMBLE;
+use super::propose::is_identifier_heading;
+use crate::table::MAX_PREAMBLE_ROWS;
 use crate::table::list::{ListRows, Row};
 use crate::unpack::Stream;
 
 /// The maximum number of rows that [`first_rows`] returns.
-const SAMPLE_ROWS: usize = 1_000;
+const MAX_SAMPLE_ROWS: usize = 1_000;
 
 pub(super) fn has_address(row: &Row) -> bool {
     row.cells.iter().any(|cell| email_address(cell).is_some())
@@ -16,7 +16,7 @@ pub(super) fn has_address(row: &Row) -> bool {
 
 /// Scores a candidate separator. The right one leaves addresses in cells of their own, and gives
 /// most rows the same width.
-pub(super) fn score(rows: &[Row]) -> (usize, usize) {
+pub(super) fn score_separator(rows: &[Row]) -> (usize, usize) {
     let widths = || rows.iter().map(|row| row.cells.len()).filter(|w| *w > 1);
     let usual = widths().map(|width| (widths().filter(|w| *w == width).count(), width));
     // Splitting an unquoted list of addresses in one cell must not outweigh a regular table.
@@ -27,28 +27,29 @@ pub(super) fn score(rows: &[Row]) -> (usize, usize) {
 /// The index of the header, or of the first row of data if there is none. Titles have fewer cells
 /// than the table.
 pub(super) fn first_row(rows: &[Row]) -> Option<usize> {
-    let widest = rows.iter().map(Row::filled).max()?;
-    let is_wide = |row: &Row| row.filled() * 2 > widest;
+    let widest = rows.iter().map(Row::filled_cell_count).max()?;
+    let is_wide = |row: &Row| row.filled_cell_count() * 2 > widest;
     let is_header =
-        |row: &Row| !has_address(row) && row.cells.iter().any(|cell| names_a_person(cell));
+        |row: &Row| !has_address(row) && row.cells.iter().any(|cell| is_identifier_heading(cell));
     let Some(named) = rows.iter().position(|row| is_wide(row) && is_header(row)) else {
         return rows.iter().position(|row| is_wide(row) || has_address(row));
     };
     // Addresses in rows as wide as the table are data, even if a later cell happens to say "email".
-    let is_data = |row: &Row| has_address(row) && row.filled() >= rows[named].filled();
+    let is_data =
+        |row: &Row| has_address(row) && row.filled_cell_count() >= rows[named].filled_cell_count();
     if rows[..named].iter().any(is_data) { rows.iter().position(is_wide) } else { Some(named) }
 }
 
 /// Returns a table's header and first rows, stopping at the first row that cannot be parsed.
 pub(crate) fn first_rows(text: Stream) -> Result<Vec<Vec<String>>, String> {
-    let mut rest = ListRows::delimited(text, score)?;
+    let mut rest = ListRows::delimited(text, score_separator)?;
     let mut first = Vec::from_iter(rest.next().transpose()?);
     let mut rest = rest.map_while(Result::ok).fuse();
-    first.extend(rest.by_ref().take(PREAMBLE - 1));
+    first.extend(rest.by_ref().take(MAX_PREAMBLE_ROWS - 1));
     let Some(header) = first_row(&first) else {
         return Ok(Vec::new());
     };
-    let width = first[header].cells.len().min(super::table::COLUMNS);
-    let rows = first.into_iter().skip(header).chain(rest).take(SAMPLE_ROWS);
+    let width = first[header].cells.len().min(super::table::MAX_COLUMNS);
+    let rows = first.into_iter().skip(header).chain(rest).take(MAX_SAMPLE_ROWS);
     Ok(rows.map(|row| row.cells.iter().take(width).cloned().collect()).collect())
 }

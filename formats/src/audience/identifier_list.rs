@@ -1,9 +1,9 @@
 //! Files with one identifier in each row, such as a list of customers to erase. Erasing cannot be
 //! undone, so a column is chosen without being named only if there is no doubt about it.
 
-use super::propose::{names_a_person, snake_case};
-use super::table::{Table, upload, with_encoding};
-use super::{email_address, sample};
+use super::propose::{is_identifier_heading, snake_case};
+use super::table::{Table, upload_input, with_encoding};
+use super::{email_address, truncate_sample};
 use crate::addresses::EMAIL_COLUMNS;
 use crate::cells;
 use crate::table::list::Row;
@@ -29,13 +29,15 @@ pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList,
     // The first value of a plain list must not be mistaken for a heading, and so be skipped.
     let is_data = |cells: &[String]| match cells {
         [only] if heading.is_empty() => {
-            let is_heading = names_a_person(only) || squash(only) == squash(name);
-            pair(only).is_some() || !(name.is_empty() || is_heading)
+            let is_heading = is_identifier_heading(only) || squash(only) == squash(name);
+            parse_name_value(only).is_some() || !(name.is_empty() || is_heading)
         }
         _ => false,
     };
-    let table =
-        Table::open(with_encoding(upload(request.file.clone()), &request.encoding)?, is_data)?;
+    let table = Table::open(
+        with_encoding(upload_input(request.file.clone()), &request.encoding)?,
+        is_data,
+    )?;
     let column = choose_column(&table, heading, name)?;
 
     let mut cells = Vec::new();
@@ -84,7 +86,7 @@ pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList,
 }
 
 /// A cell of the form `NAME=VALUE`.
-fn pair(cell: &str) -> Option<Identifier> {
+fn parse_name_value(cell: &str) -> Option<Identifier> {
     let (name, value) = cell.split_once('=')?;
     Identifier::new(name, value).ok()
 }
@@ -120,7 +122,7 @@ fn choose_column(table: &Table, heading: &str, name: &str) -> Result<usize, Stri
 fn derive_name(heading: &str, values: &[&str]) -> Result<Option<String>, String> {
     let count = |fits: fn(&str) -> bool| values.iter().filter(|cell| fits(cell)).count();
     let half = count(|_| true) / 2;
-    if count(|cell| pair(cell).is_some()) > half {
+    if count(|cell| parse_name_value(cell).is_some()) > half {
         return Ok(None);
     }
     if is_email_heading(heading) || count(|cell| email_address(cell).is_some()) > half {
@@ -144,9 +146,9 @@ fn identifier(row: &Row, name: Option<&str>) -> Result<Identifier, String> {
     }
     cells::check_digits(cell)?;
     check_precision(cell)?;
-    let is_not = |what: &str| format!("{:?} is not {what}", sample(cell));
+    let is_not = |what: &str| format!("{:?} is not {what}", truncate_sample(cell));
     match name {
-        None => pair(cell).ok_or_else(|| is_not("of the form NAME=VALUE")),
+        None => parse_name_value(cell).ok_or_else(|| is_not("of the form NAME=VALUE")),
         Some(EMAIL) => {
             let address = email_address(cell).ok_or_else(|| is_not("a valid email address"))?;
             Identifier::new(EMAIL, address)

@@ -29,7 +29,7 @@ fn read(name: &str, bytes: impl Into<Vec<u8>>) -> Result<Vec<String>, String> {
 }
 
 /// The stored values of one column, separated by `|` like its cells.
-fn column(heading: &str, cells: &str) -> Result<String, String> {
+fn stored_values(heading: &str, cells: &str) -> Result<String, String> {
     let rows = cells.split('|').enumerate().map(|(n, cell)| format!("\n{n}@x.org,\"{cell}\""));
     let rows = read("", format!("Email,{heading}{}", String::from_iter(rows)))?;
     let values = rows
@@ -61,18 +61,18 @@ fn a_date_without_a_time_is_stored_as_a_date() {
         ("App", "1.2.30", "'1.2.30'"),
         ("Spend", "19900517|n/a|12.5", "19900517||12.5"),
     ] {
-        assert_eq!(column(heading, cells).as_deref(), Ok(expected), "{cells}");
+        assert_eq!(stored_values(heading, cells).as_deref(), Ok(expected), "{cells}");
     }
 }
 
 #[test]
 fn the_order_of_day_and_month_is_never_guessed() {
-    let unclear = column("Birthday", "01/01/1990|05/06/1990").unwrap_err();
+    let unclear = stored_values("Birthday", "01/01/1990|05/06/1990").unwrap_err();
     assert!(unclear.contains("\"05/06/1990\" on line 3 could start"), "{unclear}");
-    let mixed = column("Birthday", "31/12/1990|12/31/1990").unwrap_err();
+    let mixed = stored_values("Birthday", "31/12/1990|12/31/1990").unwrap_err();
     assert!(mixed.contains("on line 3 with the month"), "{mixed}");
     let late = format!("{}12/31/1990", "05/06/1990|".repeat(500));
-    assert!(column("Birthday", &late).unwrap().starts_with("'1990-05-06'"));
+    assert!(stored_values("Birthday", &late).unwrap().starts_with("'1990-05-06'"));
 }
 
 #[test]

@@ -2,28 +2,28 @@
 
 use super::profile::is_missing;
 use super::table::Table;
-use super::{AudienceFile, ListOptions, email_address, opt_outs, sample};
-use crate::consent::{Channel, Verdict, address_channel};
+use super::{AudienceFile, ListOptions, email_address, opt_outs, truncate_sample};
+use crate::consent::{Channel, ConsentVerdict, address_channel};
 use crate::mapping::{DateOrder, Mapping};
 use crate::placeholders::is_placeholder;
 use crate::table::list::Row;
-use crate::values::{quoted, shortened};
+use crate::values::{excerpt_for_error, json_string};
 use crate::whole_numbers::{check_precision, whole_number};
 use crate::{cells, days, numbers};
 use sojourn_journey::data::phone::Phone;
 use sojourn_journey::data::reading;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::limits::{ATTRIBUTES, SIGNAL_DATA_BYTES, SIGNAL_IDENTIFIERS};
+use sojourn_journey::limits::{ATTRIBUTES_PER_CUSTOMER, SIGNAL_DATA_BYTES, SIGNAL_IDENTIFIERS};
 use sojourn_proto::v1::{self, AudienceColumn, ColumnFormat, ColumnRole, ListPurpose};
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher as _, RandomState};
 
-pub(super) const NAME_BYTES: usize = 64;
+pub(super) const MAX_NAME_BYTES: usize = 64;
 /// Phone numbers are compared by this many trailing digits, so that they match with or without a
 /// country code.
-const PHONE_DIGITS: usize = 9;
+const COMPARED_PHONE_DIGITS: usize = 9;
 
-pub(super) struct Converter<'a> {
+pub(super) struct RowConverter<'a> {
     table: &'a Table,
     /// The columns in use, the key first.
     fields: Vec<Field<'a>>,
@@ -40,7 +40,7 @@ struct Field<'a> {
     file: &'a AudienceFile,
 }
 
-pub(super) fn boolean(cell: &str) -> Option<bool> {
+pub(super) fn parse_boolean(cell: &str) -> Option<bool> {
     match cell.to_lowercase().as_str() {
         "true" | "yes" | "y" | "1" | "wahr" | "ja" | "vrai" | "oui" | "verdadero" => Some(true),
         "false" | "no" | "n" | "0" | "falsch" | "nein" | "nee" | "faux" | "non" | "falso" => {
@@ -50,12 +50,12 @@ pub(super) fn boolean(cell: &str) -> Option<bool> {
     }
 }
 
-impl<'a> Converter<'a> {
+impl<'a> RowConverter<'a> {
     pub fn new(
         file: &'a AudienceFile,
         columns: &'a [AudienceColumn],
         zone: &str,
-    ) -> Result<Converter<'a>, String> {
+    ) -> Result<RowConverter<'a>, String> {
         file.consent.check()?;
         validate(columns)?;
         if columns.len() > file.profiles.len() {
@@ -108,14 +108,14 @@ impl<'a> Converter<'a> {
                 address_channel(&column.name).or_else(|| address_channel(&column.heading))?,
             ))
         });
-        Ok(Converter { table, fields, file, addresses: addresses.collect() })
+        Ok(RowConverter { table, fields, file, addresses: addresses.collect() })
     }
 
     pub fn each_row(
         &self,
         mut take: impl FnMut(v1::AudienceRow) -> Result<(), String>,
     ) -> Result<(), String> {
-        let opted_out = self.opted_out()?;
+        let opted_out = self.opt_out_lines()?;
         // These maps find duplicate rows. They grow with the file, so they hold only an
         // identifier's hash and the part and line where it appeared.
         let mut first_rows: HashMap<u64, (u32, u32)> = HashMap::with_capacity(self.file.rows);
@@ -123,10 +123,10 @@ impl<'a> Converter<'a> {
         let hasher = RandomState::new();
 
         let read = self.table.each_row(|part, row| {
-            let verdict = self.verdict(&row);
+            let verdict = self.consent_verdict(&row);
             let member = self.member(&row, &verdict).and_then(|member| {
                 if !opted_out.is_empty()
-                    && let Some(line) = self.names(&row).find_map(|name| opted_out.get(&name))
+                    && let Some(line) = self.person_keys(&row).find_map(|name| opted_out.get(&name))
                 {
                     return Err(format!("opted out on line {line}"));
                 }
@@ -155,7 +155,7 @@ impl<'a> Converter<'a> {
 
             let mut error = member.as_ref().err().cloned().unwrap_or_default();
             if row.is_shifted
-                && !verdict.is_silent()
+                && !verdict.has_no_findings()
                 && self.file.options.purpose != ListPurpose::Unspecified
             {
                 error += "; an opt-out in this row may not have been recorded";
@@ -170,7 +170,7 @@ impl<'a> Converter<'a> {
             take(v1::AudienceRow {
                 line: row.line,
                 file: self.table.part_name(part).to_owned(),
-                key: sample(row.cell(self.key(&row).index)),
+                key: truncate_sample(row.cell(self.key_field(&row).index)),
                 error,
                 member,
                 customer,
@@ -179,18 +179,18 @@ impl<'a> Converter<'a> {
         read.map(drop)
     }
 
-    fn verdict(&self, row: &Row) -> Verdict {
+    fn consent_verdict(&self, row: &Row) -> ConsentVerdict {
         self.file.consent.verdict(|column| row.cell(column))
     }
 
     /// Maps the keys and addresses of people who must not be enrolled to the line of their opt-out.
     /// An opt-out in one row excludes all of that person's rows.
-    fn opted_out(&self) -> Result<HashMap<String, u64>, String> {
+    fn opt_out_lines(&self) -> Result<HashMap<String, u64>, String> {
         let mut lines = HashMap::new();
         if !self.file.is_import() && !self.file.consent_columns().is_empty() {
             self.table.each_row(|_, row| {
-                if self.opt_out(&self.verdict(&row)).is_some() {
-                    for name in self.names(&row) {
+                if self.opt_out_column(&self.consent_verdict(&row)).is_some() {
+                    for name in self.person_keys(&row) {
                         lines.entry(name).or_insert(row.line);
                     }
                 }
@@ -205,7 +205,7 @@ impl<'a> Converter<'a> {
     fn customer(
         &self,
         row: &Row,
-        verdict: &Verdict,
+        verdict: &ConsentVerdict,
         member: Option<v1::AudienceMember>,
     ) -> Option<v1::ImportedCustomer> {
         if let Some(member) = member {
@@ -213,18 +213,18 @@ impl<'a> Converter<'a> {
             return Some(v1::ImportedCustomer {
                 identifiers: member.identifiers,
                 attributes: member.attributes,
-                opt_outs: opt_outs::of(row, verdict, &self.addresses, true, false),
+                opt_outs: opt_outs::from_row(row, verdict, &self.addresses, true, false),
                 subscribed: consents && verdict.refusals(Channel::Email).next().is_none(),
             });
         }
 
-        let field = self.key(row);
+        let field = self.key_field(row);
         let key = field
             .identifier(row.cell(field.index))
             .ok()
             .filter(|_| row.error.is_none() && !field.is_empty(row.cell(field.index)));
 
-        let mut opt_outs = opt_outs::of(row, verdict, &self.addresses, key.is_some(), true);
+        let mut opt_outs = opt_outs::from_row(row, verdict, &self.addresses, key.is_some(), true);
         // The cells of a damaged row may have shifted, and a "no" from another column must not
         // unsubscribe anyone.
         let is_certain =
@@ -241,7 +241,7 @@ impl<'a> Converter<'a> {
 
     /// The column that identifies a row. Like a signal import, a customer import falls back on the
     /// next identifier.
-    fn key(&self, row: &Row) -> &Field<'a> {
+    fn key_field(&self, row: &Row) -> &Field<'a> {
         let filled = self
             .fields
             .iter()
@@ -251,7 +251,7 @@ impl<'a> Converter<'a> {
     }
 
     /// The column that keeps this person from being enrolled. It counts even if it is not imported.
-    fn opt_out(&self, verdict: &Verdict) -> Option<usize> {
+    fn opt_out_column(&self, verdict: &ConsentVerdict) -> Option<usize> {
         let ListOptions { channels, purpose, .. } = self.file.options;
         // An email opt-out normally prevents enrolment. The exception is a phone-only journey for
         // someone who consents to phone messages, provided that this enrolment does not record the
@@ -268,7 +268,7 @@ impl<'a> Converter<'a> {
     }
 
     /// The key and the addresses by which other rows of the same person are recognised.
-    fn names(&self, row: &Row) -> impl Iterator<Item = String> {
+    fn person_keys(&self, row: &Row) -> impl Iterator<Item = String> {
         let field = &self.fields[0];
         let key = field.identifier(row.cell(field.index)).map(|key| format!("key {}", key.value));
         let addresses = self
@@ -279,21 +279,21 @@ impl<'a> Converter<'a> {
                 let cell = row.cell(*column);
                 email_address(cell).map(str::to_lowercase).or_else(|| {
                     let (Phone::International(digits) | Phone::Bare(digits)) = Phone::read(cell)?;
-                    Some(digits[digits.len().saturating_sub(PHONE_DIGITS)..].to_owned())
+                    Some(digits[digits.len().saturating_sub(COMPARED_PHONE_DIGITS)..].to_owned())
                 })
             });
         key.into_iter().chain(addresses)
     }
 
-    fn member(&self, row: &Row, verdict: &Verdict) -> Result<v1::AudienceMember, String> {
+    fn member(&self, row: &Row, verdict: &ConsentVerdict) -> Result<v1::AudienceMember, String> {
         if let Some(error) = &row.error {
             return Err(error.clone());
         }
         if !self.file.is_import()
-            && let Some(index) = self.opt_out(verdict)
+            && let Some(index) = self.opt_out_column(verdict)
         {
             let heading = self.table.heading(index);
-            let cell = shortened(row.cell(index));
+            let cell = excerpt_for_error(row.cell(index));
             return Err(format!("must not be contacted: {heading} is {cell}"));
         }
 
@@ -308,7 +308,9 @@ impl<'a> Converter<'a> {
                 cell = cells::workbook_value(cell).map_err(|why| wrong(why.to_owned()))?;
             }
             match role {
-                ColumnRole::Key if field.is_empty(cell) && self.key(row).index == field.index => {
+                ColumnRole::Key
+                    if field.is_empty(cell) && self.key_field(row).index == field.index =>
+                {
                     return Err(format!("{} is empty", field.column.heading));
                 }
                 _ if field.is_empty(cell) => {}
@@ -316,10 +318,10 @@ impl<'a> Converter<'a> {
                     identifiers.push(field.identifier(cell).map_err(wrong)?);
                 }
                 ColumnRole::Attribute | ColumnRole::Data | ColumnRole::Unspecified => {
-                    let Some(value) = field.json(cell).map_err(wrong)? else {
+                    let Some(value) = field.to_json(cell).map_err(wrong)? else {
                         continue;
                     };
-                    let entry = format!("{}:{value}", quoted(&field.column.name));
+                    let entry = format!("{}:{value}", json_string(&field.column.name));
                     match role {
                         ColumnRole::Data => data.push(entry),
                         _ => attributes.push(entry),
@@ -346,8 +348,9 @@ impl Field<'_> {
         check_precision(cell)?;
         let whole = whole_number(cell).filter(|_| self.column.format() == ColumnFormat::Number);
         let value = match self.column.name.as_str() {
-            "email" => email_address(cell)
-                .ok_or_else(|| format!("{} is not a valid email address", shortened(cell)))?,
+            "email" => email_address(cell).ok_or_else(|| {
+                format!("{} is not a valid email address", excerpt_for_error(cell))
+            })?,
             _ => whole.as_deref().unwrap_or(cell),
         };
         let Identifier { name, value } = Identifier::new(&self.column.name, value)?;
@@ -369,7 +372,7 @@ impl Field<'_> {
     }
 
     /// Converts a cell to JSON. Returns `None` for a placeholder date such as `0000-00-00`.
-    fn json(&self, cell: &str) -> Result<Option<String>, String> {
+    fn to_json(&self, cell: &str) -> Result<Option<String>, String> {
         // Enrolment stores a timestamp rather than a date if the cell has a time of day, or if the
         // column is signal data with an explicit date order and time zone.
         let is_timed_data = self.column.role() == ColumnRole::Data
@@ -378,24 +381,27 @@ impl Field<'_> {
         let is_moment = || !self.file.is_import() && (is_timed_data || days::has_time(cell));
 
         let (value, expected) = match self.column.format() {
-            ColumnFormat::Unspecified => return Ok(Some(quoted(cell))),
+            ColumnFormat::Unspecified => return Ok(Some(json_string(cell))),
             ColumnFormat::Number => {
-                let number = numbers::json(
+                let number = numbers::to_json(
                     cell,
                     self.mapping.decimal_comma,
                     self.file.table.separator == b';',
                 );
                 (number.ok(), "an unambiguous number")
             }
-            ColumnFormat::Boolean => (boolean(cell).map(|b| b.to_string()), "true or false"),
+            ColumnFormat::Boolean => (parse_boolean(cell).map(|b| b.to_string()), "true or false"),
             format => {
                 if format != ColumnFormat::Time {
                     let date =
                         days::read(&self.mapping, &self.column.heading, cell).map_err(|_| {
-                            format!("{} is not a date in the chosen format", shortened(cell))
+                            format!(
+                                "{} is not a date in the chosen format",
+                                excerpt_for_error(cell)
+                            )
                         })?;
                     if date.is_none() || !is_moment() {
-                        return Ok(date.as_deref().map(quoted));
+                        return Ok(date.as_deref().map(json_string));
                     }
                 }
                 let time = self.mapping.time("", cell).ok();
@@ -403,10 +409,10 @@ impl Field<'_> {
                     Some(_) => "a date in the chosen format",
                     None => "a time with an offset, and no time zone was given",
                 };
-                (time.map(|time| quoted(&time.to_string())), expected)
+                (time.map(|time| json_string(&time.to_string())), expected)
             }
         };
-        value.map(Some).ok_or_else(|| format!("{} is not {expected}", shortened(cell)))
+        value.map(Some).ok_or_else(|| format!("{} is not {expected}", excerpt_for_error(cell)))
     }
 }
 
@@ -420,8 +426,8 @@ fn validate(columns: &[AudienceColumn]) -> Result<(), String> {
     if count(ColumnRole::Identifier) >= SIGNAL_IDENTIFIERS {
         return Err(format!("at most {SIGNAL_IDENTIFIERS} columns can be identifiers"));
     }
-    if count(ColumnRole::Attribute) > ATTRIBUTES {
-        return Err(format!("at most {ATTRIBUTES} columns can be attributes"));
+    if count(ColumnRole::Attribute) > ATTRIBUTES_PER_CUSTOMER {
+        return Err(format!("at most {ATTRIBUTES_PER_CUSTOMER} columns can be attributes"));
     }
 
     let mut names = HashSet::new();
@@ -429,9 +435,9 @@ fn validate(columns: &[AudienceColumn]) -> Result<(), String> {
         let AudienceColumn { heading, name, .. } = column;
         match column.role() {
             ColumnRole::Unspecified => {}
-            _ if name.trim() != name || name.is_empty() || name.len() > NAME_BYTES => {
+            _ if name.trim() != name || name.is_empty() || name.len() > MAX_NAME_BYTES => {
                 return Err(format!(
-                    "column {heading:?} needs a name of 1 to {NAME_BYTES} characters, without spaces around it"
+                    "column {heading:?} needs a name of 1 to {MAX_NAME_BYTES} characters, without spaces around it"
                 ));
             }
             ColumnRole::Key | ColumnRole::Identifier if Identifier::new(name, "x").is_err() => {

@@ -1,16 +1,16 @@
 //! Turns the consent columns of a row into the opt-outs to record.
 
 use super::email_address;
-use crate::consent::{Channel, Finding, Verdict, latest_time};
+use crate::consent::{Channel, ConsentFinding, ConsentVerdict, latest_time};
 use crate::table::list::Row;
 use sojourn_journey::data::phone::Phone;
 use sojourn_proto::v1::ImportedOptOut;
 
 /// `addresses` are the columns with the person's own addresses, and `has_key` is whether the row
 /// identifies a customer.
-pub(super) fn of(
+pub(super) fn from_row(
     row: &Row,
-    verdict: &Verdict,
+    verdict: &ConsentVerdict,
     addresses: &[(usize, Channel)],
     has_key: bool,
     is_rejected: bool,
@@ -20,7 +20,7 @@ pub(super) fn of(
     };
 
     let mut all = Vec::new();
-    let mut add = |address: String, refusal: &Finding, channel| {
+    let mut add = |address: String, refusal: &ConsentFinding, channel| {
         // One column often has the status, and another its date.
         let dates = verdict
             .refusals(channel)

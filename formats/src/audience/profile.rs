@@ -1,39 +1,39 @@
 //! Summarises a column's values in constant memory, so that its format can be chosen from the whole
 //! file.
 
-use super::members::boolean;
-use super::{email_address, sample};
-use crate::days::{self, Orders};
+use super::members::parse_boolean;
+use super::{email_address, truncate_sample};
+use crate::days::{self, DateOrderEvidence};
 use crate::numbers;
 use crate::values::is_unknown_number;
 use crate::whole_numbers::whole_number;
 
 /// The number of sample values shown for each column.
-const SAMPLES: usize = 3;
+const SAMPLES_PER_COLUMN: usize = 3;
 /// The number of leading values that decide whether a column mostly holds addresses, numbers or
 /// dates.
-const FIRST: usize = 100;
+const VALUES_FOR_TYPE_DETECTION: usize = 100;
 /// Longer runs of digits are more likely to be codes than amounts.
-const NUMBER_DIGITS: usize = 9;
+const MAX_AMOUNT_DIGITS: usize = 9;
 /// The possible decimal marks: unknown, a point and a comma.
-const MARKS: [Option<bool>; 3] = [None, Some(false), Some(true)];
+const DECIMAL_MARKS: [Option<bool>; 3] = [None, Some(false), Some(true)];
 
 #[derive(Default)]
-pub(super) struct Profile {
+pub(super) struct ColumnProfile {
     pub samples: Vec<String>,
     pub has_at_sign: bool,
     /// The first value such as `1001.0`, and its whole number.
     pub whole: Option<(String, String)>,
     /// Whether decimals follow a comma, according to the first value that shows it.
     pub decimal_comma: Option<bool>,
-    pub orders: Orders,
+    pub orders: DateOrderEvidence,
     /// The number of leading values examined, excluding placeholders such as `n/a`. The next three
     /// fields count among these.
     first: usize,
     addresses: usize,
     numbers: usize,
     dates: usize,
-    /// The first value that is not a number, for each of [`MARKS`].
+    /// The first value that is not a number, for each of [`DECIMAL_MARKS`].
     misfits: [Option<String>; 3],
     has_codes: bool,
     has_long_flag: bool,
@@ -45,25 +45,25 @@ pub(super) fn is_missing(cell: &str) -> bool {
     is_unknown_number(cell) || matches!(cell, "-" | "--" | "–" | "—" | "(No value)")
 }
 
-impl Profile {
-    pub fn see(&mut self, heading: &str, cell: &str, line: u64, semicolons: bool) {
-        if self.samples.len() < SAMPLES {
-            self.samples.push(sample(cell));
+impl ColumnProfile {
+    pub fn observe(&mut self, heading: &str, cell: &str, line: u64, semicolons: bool) {
+        if self.samples.len() < SAMPLES_PER_COLUMN {
+            self.samples.push(truncate_sample(cell));
         }
         if is_missing(cell) {
             return;
         }
         self.has_at_sign = self.has_at_sign || cell.contains('@');
         if self.whole.is_none() && cell.starts_with(|c: char| c.is_ascii_digit() || c == '-') {
-            self.whole = whole_number(cell).map(|whole| (sample(cell), whole));
+            self.whole = whole_number(cell).map(|whole| (truncate_sample(cell), whole));
         }
         // Short values alone do not prove a boolean column: "NO" may be Norway, and "N" a compass
         // point.
         self.has_long_flag |= cell.len() > 2;
-        self.has_non_flag = self.has_non_flag || boolean(cell).is_none();
-        self.orders.see(cell, line);
-        let is_early = self.first < FIRST;
-        let is_number = (is_early || self.numbers > 0) && self.see_number(cell, semicolons);
+        self.has_non_flag = self.has_non_flag || parse_boolean(cell).is_none();
+        self.orders.observe(cell, line);
+        let is_early = self.first < VALUES_FOR_TYPE_DETECTION;
+        let is_number = (is_early || self.numbers > 0) && self.observe_number(cell, semicolons);
         if is_early {
             self.first += 1;
             self.addresses += usize::from(email_address(cell).is_some());
@@ -73,19 +73,19 @@ impl Profile {
     }
 
     /// Returns whether the cell is a number with either decimal mark.
-    fn see_number(&mut self, cell: &str, semicolons: bool) -> bool {
+    fn observe_number(&mut self, cell: &str, semicolons: bool) -> bool {
         self.has_codes |= matches!(cell.as_bytes(), [b'0', b'0'..=b'9', ..] | [b'+', ..])
             || (cell.contains(['e', 'E']) && !cell.contains(['.', ',']));
-        if cell.len() <= NUMBER_DIGITS && cell.bytes().all(|byte| byte.is_ascii_digit()) {
+        if cell.len() <= MAX_AMOUNT_DIGITS && cell.bytes().all(|byte| byte.is_ascii_digit()) {
             return true;
         }
-        let readings = MARKS.map(|mark| numbers::json(cell, mark, semicolons));
+        let readings = DECIMAL_MARKS.map(|mark| numbers::to_json(cell, mark, semicolons));
         for (misfit, reading) in self.misfits.iter_mut().zip(&readings) {
             match reading {
                 Ok(number) => {
-                    self.has_codes |= number.find('.').unwrap_or(number.len()) > NUMBER_DIGITS
+                    self.has_codes |= number.find('.').unwrap_or(number.len()) > MAX_AMOUNT_DIGITS
                 }
-                Err(_) => _ = misfit.get_or_insert_with(|| sample(cell)),
+                Err(_) => _ = misfit.get_or_insert_with(|| truncate_sample(cell)),
             }
         }
         let [_, point, comma] = readings.map(|reading| reading.is_ok());
@@ -113,11 +113,11 @@ impl Profile {
     }
 
     /// The first value that is not a number with this decimal mark.
-    pub fn misfit(&self, comma: Option<bool>) -> Option<&str> {
+    pub fn first_non_number(&self, comma: Option<bool>) -> Option<&str> {
         self.misfits[comma.map_or(0, |comma| 1 + usize::from(comma))].as_deref()
     }
 
     pub fn is_amount(&self, comma: Option<bool>) -> bool {
-        self.is_mostly_numbers() && !self.has_codes && self.misfit(comma).is_none()
+        self.is_mostly_numbers() && !self.has_codes && self.first_non_number(comma).is_none()
     }
 }

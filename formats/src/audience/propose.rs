@@ -4,8 +4,8 @@ use super::{AudienceFile, ColumnHints};
 use crate::addresses::EMAIL_COLUMNS;
 use crate::consent::suggests_consent;
 use crate::number_columns::is_code;
-use crate::values::{fold, shortened, squash};
-use sojourn_journey::limits::ATTRIBUTES;
+use crate::values::{excerpt_for_error, fold, squash};
+use sojourn_journey::limits::ATTRIBUTES_PER_CUSTOMER;
 use sojourn_proto::v1::{AudienceColumn, ColumnFormat, ColumnRole};
 use std::collections::{BTreeMap, HashSet};
 
@@ -32,11 +32,11 @@ const SPARE_ATTRIBUTES: usize = 16;
 
 /// The most attributes that are proposed.
 pub(super) fn attribute_limit(file: &AudienceFile) -> usize {
-    ATTRIBUTES - if file.is_import() { SPARE_ATTRIBUTES } else { 1 }
+    ATTRIBUTES_PER_CUSTOMER - if file.is_import() { SPARE_ATTRIBUTES } else { 1 }
 }
 
 /// Whether a cell is the usual heading of a column that identifies people.
-pub(super) fn names_a_person(cell: &str) -> bool {
+pub(super) fn is_identifier_heading(cell: &str) -> bool {
     let heading = squash(cell);
     EMAIL_COLUMNS.contains(&heading.as_str()) || ID_COLUMNS.contains(&heading.as_str())
 }
@@ -61,7 +61,7 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
     let mut columns = Vec::new();
     for (index, heading) in headings.iter().enumerate() {
         let mut own = snake_case(&table.headings[index]);
-        own.truncate(own.floor_char_boundary(super::members::NAME_BYTES));
+        own.truncate(own.floor_char_boundary(super::members::MAX_NAME_BYTES));
         let synonym = SYNONYMS.iter().find(|(_, s)| s.contains(&heading.as_str()));
         let own = synonym.map_or(own, |(name, _)| (*name).to_owned());
         let is_same = |name: &String| [heading, &squash(&own)].contains(&&squash(&fold(name)));
@@ -96,7 +96,7 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
         }
 
         let format = match role {
-            ColumnRole::Attribute | ColumnRole::Data => format(file, index, &own, &kind),
+            ColumnRole::Attribute | ColumnRole::Data => detect_format(file, index, &own, &kind),
             _ => ColumnFormat::Unspecified,
         };
         columns.push(AudienceColumn {
@@ -131,7 +131,7 @@ fn email_column(file: &AudienceFile, headings: &[String]) -> Option<usize> {
     })
 }
 
-fn format(file: &AudienceFile, column: usize, name: &str, known_kind: &str) -> ColumnFormat {
+fn detect_format(file: &AudienceFile, column: usize, name: &str, known_kind: &str) -> ColumnFormat {
     let profile = &file.profiles[column];
     // Check for dates before `known_kind`. Dates are stored as text, so a date attribute from an
     // earlier import has the kind `text`.
@@ -163,7 +163,7 @@ pub(super) fn text_warning(file: &AudienceFile, column: usize) -> Option<String>
     let heading = file.table.heading(column);
     let profile = &file.profiles[column];
     if profile.is_mostly_numbers() {
-        let odd = shortened(profile.misfit(file.decimal_comma(column))?);
+        let odd = excerpt_for_error(profile.first_non_number(file.decimal_comma(column))?);
         return (!is_code(&snake_case(&heading))).then(|| {
             format!("column {heading:?} looks like numbers but is imported as text: {odd} is not an unambiguous number")
         });
@@ -185,8 +185,8 @@ pub(super) fn date_warning(file: &AudienceFile, column: usize) -> Option<String>
         .samples
         .iter()
         .find(|value| value.bytes().filter(u8::is_ascii_digit).count() > 4)?;
-    (crate::days::names_date(&heading) && !profile.is_mostly_dates()).then(|| {
-        format!("column {heading:?} has values such as {} that cannot be read as dates; format it as yyyy-mm-dd and save the file again", shortened(value))
+    (crate::days::is_date_heading(&heading) && !profile.is_mostly_dates()).then(|| {
+        format!("column {heading:?} has values such as {} that cannot be read as dates; format it as yyyy-mm-dd and save the file again", excerpt_for_error(value))
     })
 }
 

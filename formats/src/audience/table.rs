@@ -1,33 +1,33 @@
 //! The columns and rows of a list of people. A local file is streamed, so its size does not matter.
 
-use super::header::{first_row, has_address, score};
-use super::propose::{names_a_person, snake_case};
+use super::header::{first_row, has_address, score_separator};
+use super::propose::{is_identifier_heading, snake_case};
 use crate::notes::Notes;
 use crate::number_columns::is_code;
-use crate::table::PREAMBLE;
-use crate::table::list::{Input, Row};
-use crate::unpack::{listed, sheet_note};
+use crate::table::MAX_PREAMBLE_ROWS;
+use crate::table::list::{ListFile, Row};
+use crate::unpack::{format_names, sheet_note};
 use crate::{cells, mapping};
 use bytes::Bytes;
 
 /// Limits on an upload's decoded text and rows.
-const UPLOAD_TEXT_BYTES: u64 = 16 << 20;
-const UPLOAD_ROWS: usize = 100_000;
+const MAX_UPLOAD_TEXT_BYTES: u64 = 16 << 20;
+const MAX_UPLOAD_ROWS: usize = 100_000;
 /// The maximum number of cells in an upload, including the empty ones that short rows and JSON
 /// records omit.
-const UPLOAD_CELLS: usize = 16 << 20;
+const MAX_UPLOAD_CELLS: usize = 16 << 20;
 /// The maximum number of rows in a local file. Duplicate detection needs about 35 bytes of memory
 /// per identifier.
-const ROWS: usize = 10_000_000;
-pub(super) const COLUMNS: usize = 1_000;
+const MAX_ROWS: usize = 10_000_000;
+pub(super) const MAX_COLUMNS: usize = 1_000;
 /// The most sheets or archived files that are opened.
-const PARTS: usize = 16;
+const MAX_SHEETS_OR_FILES: usize = 16;
 /// Headings are truncated to this many characters. The limit is generous because a form's consent
 /// question can be long.
-const HEADING_LENGTH: usize = 300;
+const MAX_HEADING_CHARS: usize = 300;
 /// The heading of the extra column that holds the subscription status from a Mailchimp export's
 /// file name.
-const FILE_STATUS: &str = "List status";
+const FILE_STATUS_HEADING: &str = "List status";
 
 pub(super) struct Table {
     /// Empty where the file has none.
@@ -37,40 +37,40 @@ pub(super) struct Table {
     /// Whether to remove the apostrophe that Shopify and Mailchimp put before IDs, postcodes and
     /// negative numbers.
     pub strips_apostrophes: bool,
-    parts: Vec<Part>,
+    parts: Vec<TableFile>,
     notes: Notes,
 }
 
 /// One of the files that make up a table.
-struct Part {
-    input: Input,
+struct TableFile {
+    input: ListFile,
     /// Its name in the archive, if there are several.
     name: String,
     /// The number of rows before the data.
     start: usize,
     /// Maps each column of this file to its index in the combined table.
     columns: Vec<usize>,
-    /// The value of [`FILE_STATUS`].
+    /// The value of [`FILE_STATUS_HEADING`].
     status: Option<&'static str>,
 }
 
 /// An empty `encoding` is detected.
-pub(super) fn with_encoding(mut input: Input, encoding: &str) -> Result<Input, String> {
+pub(super) fn with_encoding(mut input: ListFile, encoding: &str) -> Result<ListFile, String> {
     if !encoding.is_empty() {
         input.encoding = Some(mapping::encoding(encoding)?);
     }
     Ok(input)
 }
 
-pub(super) fn upload(bytes: Bytes) -> Input {
-    let mut input = Input::of_upload(bytes);
-    input.text_bytes = Some(UPLOAD_TEXT_BYTES);
+pub(super) fn upload_input(bytes: Bytes) -> ListFile {
+    let mut input = ListFile::from_upload(bytes);
+    input.text_bytes = Some(MAX_UPLOAD_TEXT_BYTES);
     input
 }
 
 /// Mailchimp exports a file for each status. Only its name tells subscribers from people who never
 /// subscribed.
-fn status_in(path: &str) -> Option<&'static str> {
+fn status_in_file_name(path: &str) -> Option<&'static str> {
     let name = path.rsplit(['/', '\\']).next()?.to_lowercase().replace('-', "");
     let (status, rest) = name.split_once('_')?;
     // A file called cleaned_email_list.csv is not a list of bounces.
@@ -83,10 +83,10 @@ fn status_in(path: &str) -> Option<&'static str> {
 
 impl Table {
     /// Finds the header. A first row that has an address, or that `is_data` accepts, is not one.
-    pub fn open(input: Input, is_data: impl Fn(&[String]) -> bool) -> Result<Table, String> {
-        let list = input.open(score)?;
+    pub fn open(input: ListFile, is_data: impl Fn(&[String]) -> bool) -> Result<Table, String> {
+        let list = input.open(score_separator)?;
         let separator = list.rows.separator();
-        let early: Vec<Row> = list.rows.take(PREAMBLE).collect::<Result<_, _>>()?;
+        let early: Vec<Row> = list.rows.take(MAX_PREAMBLE_ROWS).collect::<Result<_, _>>()?;
         let index = separator.map_or(Some(0), |_| first_row(&early)).ok_or("it is empty")?;
         let first = &early[index];
 
@@ -94,20 +94,20 @@ impl Table {
         let has_header = separator.is_none() || !(has_address(first) || is_data(&first.cells));
         let headings = if has_header {
             Vec::from_iter(
-                first.cells.iter().map(|cell| cell.chars().take(HEADING_LENGTH).collect()),
+                first.cells.iter().map(|cell| cell.chars().take(MAX_HEADING_CHARS).collect()),
             )
         } else {
             notes.add("the file has no header row, so its columns are numbered");
             vec![String::new(); early.iter().map(|row| row.cells.len()).max().unwrap_or(0)]
         };
-        if headings.len() > COLUMNS {
-            return Err(format!("it has more than {COLUMNS} columns"));
+        if headings.len() > MAX_COLUMNS {
+            return Err(format!("it has more than {MAX_COLUMNS} columns"));
         }
         if index > 0 {
             notes.add(&format!("the text above line {} was skipped as a title", first.line));
         }
 
-        let part = Part {
+        let part = TableFile {
             input,
             name: String::new(),
             start: index + usize::from(has_header),
@@ -126,21 +126,25 @@ impl Table {
 
     /// Opens a list of people. If a workbook's first sheet has no people and exactly one other
     /// sheet does, reads that sheet.
-    pub fn of_people(input: Input) -> Result<Table, String> {
-        let has_people = |input: &Input| {
-            let rows = input.open(score).into_iter().flat_map(|list| list.rows.take(PREAMBLE));
+    pub fn open_people_list(input: ListFile) -> Result<Table, String> {
+        let has_people = |input: &ListFile| {
+            let rows = input
+                .open(score_separator)
+                .into_iter()
+                .flat_map(|list| list.rows.take(MAX_PREAMBLE_ROWS));
             let rows = Vec::from_iter(rows.map_while(Result::ok));
             let rows = &rows[first_row(&rows).unwrap_or(0)..];
-            let is_named = rows.len() > 1 && rows[0].cells.iter().any(|cell| names_a_person(cell));
+            let is_named =
+                rows.len() > 1 && rows[0].cells.iter().any(|cell| is_identifier_heading(cell));
             is_named || rows.iter().filter(|row| has_address(row)).count() * 2 >= rows.len().max(1)
         };
 
-        let sheets = input.open(score)?.contents.sheets;
+        let sheets = input.open(score_separator)?.contents.sheets;
         if sheets.len() < 2 || input.options.sheet.is_some() || has_people(&input) {
             return Table::open(input, |_| false);
         }
 
-        let others = sheets.iter().take(PARTS).skip(1);
+        let others = sheets.iter().take(MAX_SHEETS_OR_FILES).skip(1);
         let found = Vec::from_iter(others.filter(|sheet| has_people(&input.part(sheet))).cloned());
         // Keep the first sheet if it has an ID column: it may list people by a number that
         // `has_people` does not recognise.
@@ -153,53 +157,57 @@ impl Table {
             [] => first,
             [only] => {
                 let table = Table::open(input.part(only), |_| false)?;
-                table.notes.add(&input.advice(&sheet_note(only, &sheets)));
+                table.notes.add(&input.adapt_advice(&sheet_note(only, &sheets)));
                 Ok(table)
             }
-            several => Err(input.advice(&format!(
+            several => Err(input.adapt_advice(&format!(
                 "the sheet {:?} has no list of people, unlike {}; choose another with --sheet",
                 sheets[0],
-                listed(several)
+                format_names(several)
             ))),
         }
     }
 
     /// Opens a contact export, which may be an archive with a file for each status.
-    pub fn of_export(input: Input, name: &str) -> Result<Table, String> {
+    pub fn open_contact_export(input: ListFile, name: &str) -> Result<Table, String> {
         let chosen = input.options.sheet.clone();
         let parts = if chosen.is_none() { input.parts() } else { Vec::new() };
         let (files, others): (Vec<_>, Vec<_>) =
-            parts.into_iter().partition(|file| status_in(file).is_some());
-        if files.len() > PARTS {
-            return Err(format!("the archive has more than {PARTS} lists; extract it first"));
+            parts.into_iter().partition(|file| status_in_file_name(file).is_some());
+        if files.len() > MAX_SHEETS_OR_FILES {
+            return Err(format!(
+                "the archive has more than {MAX_SHEETS_OR_FILES} lists; extract it first"
+            ));
         }
 
         let mut tables = files.iter().map(|file| {
             let mut table =
                 Table::open(input.part(file), |_| false).map_err(|why| format!("{file}: {why}"))?;
             table.parts[0].name = file.clone();
-            table.parts[0].status = status_in(file);
+            table.parts[0].status = status_in_file_name(file);
             Ok::<_, String>(table)
         });
         let mut table = match tables.next() {
             Some(first) => tables.try_fold(first?, |all, next| all.join(next?))?,
             None => {
-                let mut table = Table::of_people(input.clone())?;
-                table.parts[0].status = chosen.as_deref().and_then(status_in).or(status_in(name));
+                let mut table = Table::open_people_list(input.clone())?;
+                table.parts[0].status =
+                    chosen.as_deref().and_then(status_in_file_name).or(status_in_file_name(name));
                 table
             }
         };
 
         if !files.is_empty() && !others.is_empty() {
-            table
-                .notes
-                .add(&format!("these files in the archive were not read: {}", listed(&others)));
+            table.notes.add(&format!(
+                "these files in the archive were not read: {}",
+                format_names(&others)
+            ));
         }
         if table.parts[0].status.is_some() {
-            table
-                .notes
-                .add(&format!("the column {FILE_STATUS:?} comes from Mailchimp's file names"));
-            table.headings.push(FILE_STATUS.to_owned());
+            table.notes.add(&format!(
+                "the column {FILE_STATUS_HEADING:?} comes from Mailchimp's file names"
+            ));
+            table.headings.push(FILE_STATUS_HEADING.to_owned());
         }
 
         Ok(table)
@@ -216,8 +224,8 @@ impl Table {
             part.columns.push(same.unwrap_or(width));
             self.headings.extend(same.is_none().then_some(heading));
         }
-        if self.headings.len() > COLUMNS {
-            return Err(format!("it has more than {COLUMNS} columns"));
+        if self.headings.len() > MAX_COLUMNS {
+            return Err(format!("it has more than {MAX_COLUMNS} columns"));
         }
         self.parts.push(part);
         Ok(self)
@@ -231,24 +239,24 @@ impl Table {
     ) -> Result<usize, String> {
         let mut count = 0;
         for (number, part) in self.parts.iter().enumerate() {
-            let mut list = part.input.open(score)?;
+            let mut list = part.input.open(score_separator)?;
             list.rows.expect_width(part.columns.len());
             for row in list.rows.skip(part.start) {
                 count += 1;
-                if count > ROWS {
+                if count > MAX_ROWS {
                     return Err("it has more than 10 million rows: split it".to_owned());
                 }
                 if part.input.is_upload()
-                    && (count > UPLOAD_ROWS || count * self.headings.len() > UPLOAD_CELLS)
+                    && (count > MAX_UPLOAD_ROWS || count * self.headings.len() > MAX_UPLOAD_CELLS)
                 {
                     return Err(
                         "it has more than 100,000 rows or 16 million cells: split it".to_owned()
                     );
                 }
-                take(number, self.arrange(part, row?))?;
+                take(number, self.align_row(part, row?))?;
             }
             for note in list.notes.all() {
-                self.notes.add(&part.input.advice(&note));
+                self.notes.add(&part.input.adapt_advice(&note));
             }
         }
 
@@ -258,7 +266,7 @@ impl Table {
         }
     }
 
-    fn arrange(&self, part: &Part, mut row: Row) -> Row {
+    fn align_row(&self, part: &TableFile, mut row: Row) -> Row {
         if let Some(status) = part.status {
             let mut cells = vec![String::new(); self.headings.len() - 1];
             for (cell, column) in row.cells.into_iter().zip(&part.columns) {
@@ -298,7 +306,7 @@ impl Table {
     pub fn heading(&self, column: usize) -> String {
         match self.headings[column].as_str() {
             "" => format!("Column {}", column + 1),
-            heading => super::sample(heading),
+            heading => super::truncate_sample(heading),
         }
     }
 

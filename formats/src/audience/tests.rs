@@ -2,7 +2,7 @@ use super::*;
 use sojourn_proto::v1::ColumnFormat;
 
 /// Each row as `line: identifiers attributes data`, or `line: error`.
-fn lines(file: &AudienceFile, columns: &[AudienceColumn]) -> Result<Vec<String>, String> {
+fn describe_rows(file: &AudienceFile, columns: &[AudienceColumn]) -> Result<Vec<String>, String> {
     let mut lines = Vec::new();
     file.each_row(columns, "Europe/Berlin", |row| {
         let text = row.member.map_or(row.error, |member| {
@@ -17,13 +17,16 @@ fn lines(file: &AudienceFile, columns: &[AudienceColumn]) -> Result<Vec<String>,
     Ok(lines)
 }
 
-fn proposed(bytes: impl Into<Vec<u8>>, hints: &ColumnHints) -> Result<Vec<String>, String> {
+fn read_with_proposed_columns(
+    bytes: impl Into<Vec<u8>>,
+    hints: &ColumnHints,
+) -> Result<Vec<String>, String> {
     let file = AudienceFile::from_bytes(bytes.into(), "")?;
-    lines(&file, &file.propose(hints))
+    describe_rows(&file, &file.propose(hints))
 }
 
 fn read(bytes: impl Into<Vec<u8>>) -> Result<Vec<String>, String> {
-    proposed(bytes, &ColumnHints::default())
+    read_with_proposed_columns(bytes, &ColumnHints::default())
 }
 
 #[test]
@@ -91,7 +94,7 @@ fn proposed_column_names_match_the_names_already_in_use() {
     };
     let file = "Email,User ID,First name,Webinar,VIP,Country\nann@example.org,007,Ann,12,yes,NO";
     assert_eq!(
-        proposed(file, &hints).unwrap(),
+        read_with_proposed_columns(file, &hints).unwrap(),
         [
             r#"2: user_id=007 email=ann@example.org {"firstName":"Ann","vip":true,"country":"NO"} {"webinar":"12"}"#
         ]
@@ -111,7 +114,7 @@ fn an_ambiguous_date_needs_its_order() {
         (ColumnFormat::TimeMonthFirst, "2027-05-03T08:00:00Z"),
     ] {
         columns[1].set_format(format);
-        let rows = lines(&file, &columns).unwrap();
+        let rows = describe_rows(&file, &columns).unwrap();
         assert!(rows[0].contains(expected), "{rows:?}");
     }
 }

@@ -1,35 +1,35 @@
 //! The user's answers about consent columns: `COLUMN=MEANING` and `COLUMN:VALUE=MEANING`.
 
 use super::Channel;
-use super::heading::Kind;
-use super::value::Word;
+use super::heading::ColumnKind;
+use super::value::Meaning;
 use crate::values::fold;
 use sojourn_proto::v1::SuppressionReason::Unsubscribed;
 
-const COLUMN_MEANINGS: [(&str, (Kind, Option<Channel>)); 6] = [
-    ("opt-in", (Kind::OptIn, Some(Channel::All))),
-    ("opt-out", (Kind::OptOut(Unsubscribed), Some(Channel::All))),
-    ("sms-opt-in", (Kind::OptIn, Some(Channel::Phone))),
-    ("sms-opt-out", (Kind::OptOut(Unsubscribed), Some(Channel::Phone))),
-    ("labels", (Kind::Labels, None)),
-    ("ignore", (Kind::Unrelated, None)),
+const COLUMN_MEANINGS: [(&str, (ColumnKind, Option<Channel>)); 6] = [
+    ("opt-in", (ColumnKind::OptIn, Some(Channel::All))),
+    ("opt-out", (ColumnKind::OptOut(Unsubscribed), Some(Channel::All))),
+    ("sms-opt-in", (ColumnKind::OptIn, Some(Channel::Phone))),
+    ("sms-opt-out", (ColumnKind::OptOut(Unsubscribed), Some(Channel::Phone))),
+    ("labels", (ColumnKind::Labels, None)),
+    ("ignore", (ColumnKind::Unrelated, None)),
 ];
-const VALUE_MEANINGS: [(&str, Word); 4] = [
-    ("subscribed", Word::Subscribed),
-    ("unsubscribed", Word::Unsubscribed),
-    ("bounced", Word::Bounced),
-    ("complained", Word::Complained),
+const VALUE_MEANINGS: [(&str, Meaning); 4] = [
+    ("subscribed", Meaning::Subscribed),
+    ("unsubscribed", Meaning::Unsubscribed),
+    ("bounced", Meaning::Bounced),
+    ("complained", Meaning::Complained),
 ];
 /// The most answers for one import.
-const ANSWERS: usize = 1_000;
+const MAX_ANSWERS: usize = 1_000;
 
 /// Instructions for reading consent columns, which override what is detected.
 #[derive(Clone, Debug, Default)]
 pub struct ConsentAnswers {
-    columns: Vec<(String, (Kind, Option<Channel>))>,
+    columns: Vec<(String, (ColumnKind, Option<Channel>))>,
     /// By `column:value`. Either part can contain a colon, so they are split only once the columns
     /// are known.
-    values: Vec<(String, Word)>,
+    values: Vec<(String, Meaning)>,
 }
 
 impl ConsentAnswers {
@@ -38,8 +38,8 @@ impl ConsentAnswers {
     /// # Errors
     /// An answer has no known meaning.
     pub fn parse(answers: &[String]) -> Result<ConsentAnswers, String> {
-        if answers.len() > ANSWERS {
-            return Err(format!("expected at most {ANSWERS} consent answers"));
+        if answers.len() > MAX_ANSWERS {
+            return Err(format!("expected at most {MAX_ANSWERS} consent answers"));
         }
 
         let mut parsed = ConsentAnswers::default();
@@ -68,14 +68,14 @@ impl ConsentAnswers {
         Ok(parsed)
     }
 
-    pub(super) fn column(&self, name: &str) -> Option<(Kind, Option<Channel>)> {
+    pub(super) fn column(&self, name: &str) -> Option<(ColumnKind, Option<Channel>)> {
         let name = fold(name);
         let answer = self.columns.iter().find(|(column, _)| *column == name);
         answer.map(|(_, meaning)| *meaning)
     }
 
     /// The values of this column whose meaning the user has given, normalised with [`fold`].
-    pub(super) fn values(&self, name: &str) -> Vec<(String, Word)> {
+    pub(super) fn values(&self, name: &str) -> Vec<(String, Meaning)> {
         let prefix = format!("{}:", fold(name));
         let own = self.values.iter().filter_map(|(subject, word)| {
             Some((subject.strip_prefix(&prefix)?.trim().to_owned(), *word))
@@ -92,7 +92,7 @@ impl ConsentAnswers {
         let columns = self
             .columns
             .iter()
-            .filter(|(_, (kind, _))| *kind != Kind::Unrelated)
+            .filter(|(_, (kind, _))| *kind != ColumnKind::Unrelated)
             .map(|(column, _)| column)
             .filter(|column| !names.contains(column));
         let values =

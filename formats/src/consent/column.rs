@@ -1,21 +1,21 @@
 //! Decides how one column is read, from its heading and the values seen so far.
 
-use super::heading::{Kind, classify};
-use super::value::{Word, may_be_unsubscribed};
+use super::heading::{ColumnKind, classify};
+use super::value::{Meaning, may_be_unsubscribed};
 use super::{Channel, ConsentAnswers, FileKind};
-use crate::values::{fold, shortened};
+use crate::values::{excerpt_for_error, fold};
 use sojourn_proto::v1::SuppressionReason::{self, Manual, Unsubscribed};
 
-/// The maximum number of distinct sample values kept per [`Word`], and their maximum length in
+/// The maximum number of distinct sample values kept per [`Meaning`], and their maximum length in
 /// characters.
-const SAMPLES: usize = 20;
-const SAMPLE_LENGTH: usize = 200;
+const MAX_SAMPLES_PER_MEANING: usize = 20;
+const MAX_SAMPLE_CHARS: usize = 200;
 /// The maximum number of unrecognised values quoted in a question to the user.
-const QUOTED: usize = 3;
+const MAX_VALUES_IN_QUESTION: usize = 3;
 
 /// What a cell says.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Statement {
+pub(super) enum ConsentStatement {
     Nothing,
     Consent,
     /// The column records opt-outs, and this cell has none.
@@ -31,16 +31,16 @@ pub(super) enum Statement {
     Named(SuppressionReason),
 }
 
-impl Statement {
+impl ConsentStatement {
     pub fn permits(self) -> bool {
-        matches!(self, Statement::Consent | Statement::NoRefusal)
+        matches!(self, ConsentStatement::Consent | ConsentStatement::NoRefusal)
     }
 }
 
 #[derive(Debug)]
 struct Sample {
     text: String,
-    word: Word,
+    word: Meaning,
     line: u64,
 }
 
@@ -49,9 +49,9 @@ pub(super) struct Column {
     pub name: String,
     pub channel: Channel,
     /// What the heading or the user says.
-    pub kind: Kind,
+    pub kind: ColumnKind,
     /// How the values are read, if they are about consent.
-    pub reading: Option<Kind>,
+    pub reading: Option<ColumnKind>,
     pub is_answered: bool,
     /// Whether rows with unknown values are refused one by one, so that there is no need to ask.
     pub is_validated: bool,
@@ -60,22 +60,27 @@ pub(super) struct Column {
     /// Whether the doubt is only about leaving rows off a suppression list.
     pub needs_confirmation: bool,
     file: FileKind,
-    explained: Vec<(String, Word)>,
+    explained: Vec<(String, Meaning)>,
     samples: Vec<Sample>,
-    counts: [usize; Word::Unknown as usize + 1],
+    counts: [usize; Meaning::Unknown as usize + 1],
 }
 
 impl Column {
     /// `role` replaces what the heading says, for a column that has another use.
-    pub fn new(name: &str, role: Option<Kind>, file: FileKind, answers: &ConsentAnswers) -> Column {
+    pub fn new(
+        name: &str,
+        role: Option<ColumnKind>,
+        file: FileKind,
+        answers: &ConsentAnswers,
+    ) -> Column {
         let (kind, channel) = classify(name, file);
         let answer = answers.column(name);
         let explained = answers.values(name);
 
         let kind = match (answer, role.unwrap_or(kind)) {
-            (Some((Kind::OptOut(_), _)), detected @ Kind::OptOut(_)) => detected,
+            (Some((ColumnKind::OptOut(_), _)), detected @ ColumnKind::OptOut(_)) => detected,
             (Some((kind, _)), _) => kind,
-            (None, Kind::Unrelated) if !explained.is_empty() => Kind::Labels,
+            (None, ColumnKind::Unrelated) if !explained.is_empty() => ColumnKind::Labels,
             (None, kind) => kind,
         };
         let channel = match (answer.and_then(|(_, channel)| channel), channel) {
@@ -99,23 +104,23 @@ impl Column {
         }
     }
 
-    pub fn has(&self, words: &[Word]) -> bool {
+    pub fn has_any_of(&self, words: &[Meaning]) -> bool {
         words.iter().any(|word| self.counts[*word as usize] > 0)
     }
 
-    pub fn can_permit(&self) -> bool {
-        !matches!(self.reading, None | Some(Kind::Reason | Kind::OptOutDetail(_)))
+    pub fn can_grant_consent(&self) -> bool {
+        !matches!(self.reading, None | Some(ColumnKind::Reason | ColumnKind::OptOutDetail(_)))
     }
 
     pub fn is_filled(&self) -> bool {
-        self.samples.len() > self.counts[Word::Blank as usize]
+        self.samples.len() > self.counts[Meaning::Blank as usize]
     }
 
-    fn explanation(&self, text: &str) -> Option<Word> {
+    fn explanation(&self, text: &str) -> Option<Meaning> {
         if self.explained.is_empty() {
             return None;
         }
-        let text = fold(&text.chars().take(SAMPLE_LENGTH).collect::<String>());
+        let text = fold(&text.chars().take(MAX_SAMPLE_CHARS).collect::<String>());
         let found = self.explained.iter().find(|(value, _)| value == text.trim());
         found.map(|(_, word)| *word)
     }
@@ -126,13 +131,16 @@ impl Column {
 
     /// Whether classifying this value can be skipped because it would reveal nothing new. Most
     /// columns hold IDs, names, amounts or times, for which a few samples are enough.
-    fn is_routine(&self, text: &str) -> bool {
-        if self.reading.is_some() || self.is_answered || self.samples.len() < SAMPLES {
+    fn can_skip_classifying(&self, text: &str) -> bool {
+        if self.reading.is_some()
+            || self.is_answered
+            || self.samples.len() < MAX_SAMPLES_PER_MEANING
+        {
             return false;
         }
         if self.file == FileKind::Events
-            && self.kind == Kind::Plain
-            && self.has(&[Word::Unknown, Word::Date])
+            && self.kind == ColumnKind::Plain
+            && self.has_any_of(&[Meaning::Unknown, Meaning::Date])
         {
             return !may_be_unsubscribed(text);
         }
@@ -142,67 +150,75 @@ impl Column {
     }
 
     pub fn observe(&mut self, text: &str, line: u64) {
-        if self.kind == Kind::Unrelated || self.is_routine(text) || self.sample(text).is_some() {
+        if self.kind == ColumnKind::Unrelated
+            || self.can_skip_classifying(text)
+            || self.sample(text).is_some()
+        {
             return;
         }
-        let word = self.explanation(text).unwrap_or_else(|| Word::of(text));
-        if self.counts[word as usize] < SAMPLES {
+        let word = self.explanation(text).unwrap_or_else(|| Meaning::classify(text));
+        if self.counts[word as usize] < MAX_SAMPLES_PER_MEANING {
             self.counts[word as usize] += 1;
-            let text = text.chars().take(SAMPLE_LENGTH).collect();
+            let text = text.chars().take(MAX_SAMPLE_CHARS).collect();
             self.samples.push(Sample { text, word, line });
-            self.reading = self.choose_reading();
+            self.reading = self.infer_kind();
         }
     }
 
-    fn choose_reading(&self) -> Option<Kind> {
-        let is_flag = self.has(&[Word::Yes, Word::No]);
-        let has_other_values = self.has(&[
-            Word::Unknown,
-            Word::Date,
-            Word::Commercial,
-            Word::Cancelled,
-            Word::Mention,
+    fn infer_kind(&self) -> Option<ColumnKind> {
+        let is_flag = self.has_any_of(&[Meaning::Yes, Meaning::No]);
+        let has_other_values = self.has_any_of(&[
+            Meaning::Unknown,
+            Meaning::Date,
+            Meaning::Commercial,
+            Meaning::Cancelled,
+            Meaning::Mention,
         ]);
 
         match self.kind {
-            Kind::Unrelated => None,
-            Kind::Event => self.is_answered.then_some(Kind::Event),
+            ColumnKind::Unrelated => None,
+            ColumnKind::Event => self.is_answered.then_some(ColumnKind::Event),
             // Ignore an entirely blank column, because exports include fields that nobody has ever
             // used.
-            Kind::OptIn | Kind::Unclear if !self.is_filled() && !self.is_answered => None,
-            Kind::Topic if is_flag => Some(Kind::OptIn),
-            Kind::ChannelName if is_flag && !has_other_values => Some(Kind::OptIn),
-            Kind::Possible if is_flag && !has_other_values => Some(Kind::Unclear),
-            Kind::Topic
-            | Kind::Possible
-            | Kind::ChannelName
-            | Kind::Secondary
-            | Kind::Status
-            | Kind::OtherStatus
-            | Kind::Plain => self.reading_by_values(has_other_values),
+            ColumnKind::OptIn | ColumnKind::Unclear if !self.is_filled() && !self.is_answered => {
+                None
+            }
+            ColumnKind::Topic if is_flag => Some(ColumnKind::OptIn),
+            ColumnKind::ChannelName if is_flag && !has_other_values => Some(ColumnKind::OptIn),
+            ColumnKind::Possible if is_flag && !has_other_values => Some(ColumnKind::Unclear),
+            ColumnKind::Topic
+            | ColumnKind::Possible
+            | ColumnKind::ChannelName
+            | ColumnKind::Secondary
+            | ColumnKind::Status
+            | ColumnKind::OtherStatus
+            | ColumnKind::Plain => self.infer_kind_from_values(has_other_values),
             kind => Some(kind),
         }
     }
 
-    fn reading_by_values(&self, has_other_values: bool) -> Option<Kind> {
-        let is_status = matches!(self.kind, Kind::Status | Kind::OtherStatus | Kind::Topic);
+    fn infer_kind_from_values(&self, has_other_values: bool) -> Option<ColumnKind> {
+        let is_status =
+            matches!(self.kind, ColumnKind::Status | ColumnKind::OtherStatus | ColumnKind::Topic);
         let is_list = self.file != FileKind::Events;
-        let is_about_messages = self.kind == Kind::Topic
-            || (is_list && self.kind == Kind::Status && self.channel != Channel::All);
+        let is_about_messages = self.kind == ColumnKind::Topic
+            || (is_list && self.kind == ColumnKind::Status && self.channel != Channel::All);
 
-        let has_opt_outs = self.has(&[Word::Unsubscribed])
-            || (self.has(&[Word::Refused]) && is_about_messages)
-            || (self.has(&[Word::Unsubscribe]) && (is_status || is_list))
-            || (self.has(&[Word::Mention])
-                && (is_status || (self.file == FileKind::Audience && self.kind == Kind::Plain)));
-        let has_subscriptions = self.has(&[Word::Subscribed, Word::NeverSubscribed]);
-        let has_failures = self.has(&[Word::Bounced, Word::Complained])
-            || (self.has(&[Word::Manual]) && self.file == FileKind::Suppressions);
+        let has_opt_outs = self.has_any_of(&[Meaning::Unsubscribed])
+            || (self.has_any_of(&[Meaning::Refused]) && is_about_messages)
+            || (self.has_any_of(&[Meaning::Unsubscribe]) && (is_status || is_list))
+            || (self.has_any_of(&[Meaning::Mention])
+                && (is_status
+                    || (self.file == FileKind::Audience && self.kind == ColumnKind::Plain)));
+        let has_subscriptions = self.has_any_of(&[Meaning::Subscribed, Meaning::NeverSubscribed]);
+        let has_failures = self.has_any_of(&[Meaning::Bounced, Meaning::Complained])
+            || (self.has_any_of(&[Meaning::Manual]) && self.file == FileKind::Suppressions);
         // Only a mailing list has these combinations.
         let is_mailing_list = is_status
             && ((self.has_text("bounce") && self.has_text("complain"))
                 || (is_list && self.has_text("active") && self.has_text("unconfirmed")));
-        let is_suggestive = (has_subscriptions && (self.kind == Kind::Status || !has_other_values))
+        let is_suggestive = (has_subscriptions
+            && (self.kind == ColumnKind::Status || !has_other_values))
             || (has_failures
                 && is_status
                 && (is_list || (self.has_subscriber_states() && !has_other_values)));
@@ -210,9 +226,10 @@ impl Column {
         // "complained", it describes an address.
         let has_failed_addresses = is_list
             && has_failures
-            && self.has(&[Word::Active, Word::Subscribed, Word::Complained]);
+            && self.has_any_of(&[Meaning::Active, Meaning::Subscribed, Meaning::Complained]);
         let is_commercial = !has_failed_addresses
-            && (self.has(&[Word::Commercial]) || (!is_list && self.has(&[Word::Cancelled])));
+            && (self.has_any_of(&[Meaning::Commercial])
+                || (!is_list && self.has_any_of(&[Meaning::Cancelled])));
 
         if !has_opt_outs
             && !is_mailing_list
@@ -225,10 +242,10 @@ impl Column {
         // Among tags or lead statuses, "unsubscribed" keeps a person out of an audience and the
         // rest is irrelevant.
         let is_labels = self.file == FileKind::Audience
-            && self.kind != Kind::Status
+            && self.kind != ColumnKind::Status
             && !is_about_messages
             && !has_subscriptions;
-        Some(if is_labels { Kind::Labels } else { Kind::Status })
+        Some(if is_labels { ColumnKind::Labels } else { ColumnKind::Status })
     }
 
     fn has_text(&self, stem: &str) -> bool {
@@ -240,63 +257,68 @@ impl Column {
     fn has_subscriber_states(&self) -> bool {
         let has = |stem| self.has_text(stem);
         match self.channel {
-            Channel::Email => self.has(&[Word::Active]),
+            Channel::Email => self.has_any_of(&[Meaning::Active]),
             _ => has("active") && ["bounce", "cleaned", "complain"].into_iter().any(has),
         }
     }
 
     /// What the values seen so far say.
-    pub fn statements(&self) -> impl Iterator<Item = Statement> {
+    pub fn statements(&self) -> impl Iterator<Item = ConsentStatement> {
         self.samples.iter().filter_map(|sample| self.statement(self.reading?, sample.word))
     }
 
     /// What a cell says; `None` if it is not understood.
-    pub fn read(&self, text: &str) -> Option<Statement> {
+    pub fn read(&self, text: &str) -> Option<ConsentStatement> {
         let Some(reading) = self.reading else {
-            return Some(Statement::Nothing);
+            return Some(ConsentStatement::Nothing);
         };
         let word = match self.explanation(text) {
-            Some(Word::Subscribed) => return Some(Statement::Consent),
+            Some(Meaning::Subscribed) => return Some(ConsentStatement::Consent),
             Some(word) => word,
-            None if reading == Kind::Event => return Some(Statement::Nothing),
-            None => self.sample(text).map_or_else(|| Word::of(text), |sample| sample.word),
+            None if reading == ColumnKind::Event => return Some(ConsentStatement::Nothing),
+            None => self.sample(text).map_or_else(|| Meaning::classify(text), |sample| sample.word),
         };
         self.statement(reading, word)
     }
 
-    fn statement(&self, reading: Kind, word: Word) -> Option<Statement> {
-        use Statement::*;
+    fn statement(&self, reading: ColumnKind, word: Meaning) -> Option<ConsentStatement> {
+        use ConsentStatement::*;
         if let Some(reason) = word.reason() {
             return Some(Named(reason));
         }
 
         Some(match (reading, word) {
-            (Kind::OptOutDetail(_), Word::Blank | Word::No) | (Kind::Event, _) => Nothing,
-            (_, Word::Subscribed) => Consent,
-            (Kind::OptOutDetail(reason), _) => Flagged(reason),
-            (_, Word::NeverSubscribed) => NoConsent,
-            (Kind::Reason | Kind::Status, Word::Manual) if self.file == FileKind::Suppressions => {
+            (ColumnKind::OptOutDetail(_), Meaning::Blank | Meaning::No)
+            | (ColumnKind::Event, _) => Nothing,
+            (_, Meaning::Subscribed) => Consent,
+            (ColumnKind::OptOutDetail(reason), _) => Flagged(reason),
+            (_, Meaning::NeverSubscribed) => NoConsent,
+            (ColumnKind::Reason | ColumnKind::Status, Meaning::Manual)
+                if self.file == FileKind::Suppressions =>
+            {
                 Named(Manual)
             }
-            (Kind::Reason, _) => Nothing,
-            (_, Word::Mention) if self.kind != Kind::Labels => return None,
-            (Kind::Labels, _) | (Kind::OptOut(_), Word::Blank | Word::No) => NoRefusal,
-            (Kind::OptOut(reason), Word::Yes | Word::Date) => Flagged(reason),
-            (Kind::OptOut(_), _) => return None,
+            (ColumnKind::Reason, _) => Nothing,
+            (_, Meaning::Mention) if self.kind != ColumnKind::Labels => return None,
+            (ColumnKind::Labels, _) | (ColumnKind::OptOut(_), Meaning::Blank | Meaning::No) => {
+                NoRefusal
+            }
+            (ColumnKind::OptOut(reason), Meaning::Yes | Meaning::Date) => Flagged(reason),
+            (ColumnKind::OptOut(_), _) => return None,
             // A blank opt-in means nothing in an event log, where most rows leave most columns
             // blank.
-            (Kind::OptIn, Word::Blank) if self.file != FileKind::Events => Unanswered,
-            (_, Word::Blank) => Nothing,
-            (Kind::Unclear, _) => return None,
-            (Kind::OptIn, Word::Yes | Word::Date) | (_, Word::Active) => Consent,
-            (Kind::OptIn, Word::No) => NoConsent,
-            (_, Word::Pending) => Pending,
-            (_, Word::Refused) => Flagged(Unsubscribed),
+            (ColumnKind::OptIn, Meaning::Blank) if self.file != FileKind::Events => Unanswered,
+            (_, Meaning::Blank) => Nothing,
+            (ColumnKind::Unclear, _) => return None,
+            (ColumnKind::OptIn, Meaning::Yes | Meaning::Date) | (_, Meaning::Active) => Consent,
+            (ColumnKind::OptIn, Meaning::No) => NoConsent,
+            (_, Meaning::Pending) => Pending,
+            (_, Meaning::Refused) => Flagged(Unsubscribed),
             _ => return None,
         })
     }
 
-    fn unknown(&self) -> impl Iterator<Item = &Sample> {
+    fn unknown_samples(&self) -> impl Iterator<Item = &Sample> {
         let reading = self.reading.filter(|_| !self.is_validated);
         self.samples.iter().filter(move |sample| {
             reading.is_some_and(|reading| self.statement(reading, sample.word).is_none())
@@ -304,12 +326,16 @@ impl Column {
     }
 
     pub fn unknown_values(&self) -> Vec<String> {
-        self.unknown().take(SAMPLES).map(|sample| sample.text.clone()).collect()
+        self.unknown_samples()
+            .take(MAX_SAMPLES_PER_MEANING)
+            .map(|sample| sample.text.clone())
+            .collect()
     }
 
     pub fn question(&self) -> Option<String> {
-        let quote = |sample: &Sample| format!("{} (line {})", shortened(&sample.text), sample.line);
-        let values = Vec::from_iter(self.unknown().take(QUOTED).map(quote));
+        let quote =
+            |sample: &Sample| format!("{} (line {})", excerpt_for_error(&sample.text), sample.line);
+        let values = Vec::from_iter(self.unknown_samples().take(MAX_VALUES_IN_QUESTION).map(quote));
         let problem = if values.is_empty() {
             self.doubt.clone()?
         } else {
@@ -323,7 +349,7 @@ impl Column {
         let found = self
             .samples
             .iter()
-            .filter(|_| self.kind == Kind::Event && !self.is_answered)
+            .filter(|_| self.kind == ColumnKind::Event && !self.is_answered)
             .find(|sample| sample.word.reason() == Some(Unsubscribed));
         found.map(|sample| sample.text.as_str())
     }

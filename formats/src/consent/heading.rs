@@ -9,14 +9,14 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 
 /// Only this many bytes of a heading are examined. Forms use whole sentences as headings.
-const HEADING_BYTES: usize = 300;
+const MAX_HEADING_BYTES: usize = 300;
 /// The most words that a term of the vocabulary spans, and its greatest length in bytes.
-const TERM_WORDS: usize = 4;
-const TERM_BYTES: usize = 32;
+const MAX_TERM_WORDS: usize = 4;
+const MAX_TERM_BYTES: usize = 32;
 
 /// What a heading says about its column.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Kind {
+pub(super) enum ColumnKind {
     /// Yes means that the person may be contacted.
     OptIn,
     /// Yes or a date means that they must not be.
@@ -159,18 +159,18 @@ fn terms() -> impl Iterator<Item = (&'static str, Term)> {
 struct Terms(Vec<Term>);
 
 impl Terms {
-    fn of(heading: &str) -> Terms {
-        let spelled = fold(&snake_case(&start_of(heading).replace("No.", "number ")));
+    fn from_heading(heading: &str) -> Terms {
+        let spelled = fold(&snake_case(&truncate_heading(heading).replace("No.", "number ")));
         let words = Vec::from_iter(spelled.split('_').filter(|word| !word.is_empty()));
         let mut rest = &words[..];
         let mut found = Vec::new();
         while let Some(word) = rest.first() {
-            let phrase = (1..=rest.len().min(TERM_WORDS))
+            let phrase = (1..=rest.len().min(MAX_TERM_WORDS))
                 .rev()
                 .find_map(|n| Some((n, *TERMS.get(rest[..n].concat().as_str())?)));
             match phrase {
                 Some((_, term)) => found.push(term),
-                None => found.extend(compound(word).unwrap_or_else(|| stems(word))),
+                None => found.extend(split_compound(word).unwrap_or_else(|| stems(word))),
             }
             rest = &rest[phrase.map_or(1, |(length, _)| length)..];
         }
@@ -178,11 +178,11 @@ impl Terms {
         Terms(found)
     }
 
-    fn any(&self, terms: &[Term]) -> bool {
+    fn has_any(&self, terms: &[Term]) -> bool {
         self.0.iter().any(|term| terms.contains(term))
     }
 
-    fn only(&self, terms: &[Term]) -> bool {
+    fn has_only(&self, terms: &[Term]) -> bool {
         self.0.iter().all(|term| terms.contains(term))
     }
 
@@ -191,194 +191,204 @@ impl Terms {
     }
 
     fn names_messages(&self) -> bool {
-        self.any(&[Term::Email, Term::Phone, Term::Call, Term::Marketing])
+        self.has_any(&[Term::Email, Term::Phone, Term::Call, Term::Marketing])
     }
 
     /// Whether the heading is negated an odd number of times.
     fn is_negated(&self) -> bool {
-        self.any(&[Term::Not]) != self.any(&[Term::Deny])
+        self.has_any(&[Term::Not]) != self.has_any(&[Term::Deny])
     }
 
     fn channel(&self) -> Channel {
-        match (self.any(&[Term::Email]), self.any(&[Term::Phone, Term::Call])) {
+        match (self.has_any(&[Term::Email]), self.has_any(&[Term::Phone, Term::Call])) {
             (true, false) => Channel::Email,
             (false, true) => Channel::Phone,
             _ => Channel::All,
         }
     }
 
-    fn kind(&self, file: FileKind) -> Kind {
+    fn kind(&self, file: FileKind) -> ColumnKind {
         use Term::*;
-        let is_stated = self.any(&[Unsubscribe, OptOut, OptIn, Subscribed]);
-        let is_list_status = file != FileKind::Events && self.any(&[Status]);
-        if self.any(&[Event]) && !is_list_status && !is_stated && !self.any(&[Marketing]) {
+        let is_stated = self.has_any(&[Unsubscribe, OptOut, OptIn, Subscribed]);
+        let is_list_status = file != FileKind::Events && self.has_any(&[Status]);
+        if self.has_any(&[Event]) && !is_list_status && !is_stated && !self.has_any(&[Marketing]) {
             return match file {
-                FileKind::Suppressions => Kind::Plain,
-                _ => Kind::Event,
+                FileKind::Suppressions => ColumnKind::Plain,
+                _ => ColumnKind::Event,
             };
         }
 
-        let is_other_subject = self.any(&[OtherPurpose])
-            || (self.any(&[Business]) && !self.any(&[Unsubscribe, OptOut, OptIn]));
+        let is_other_subject = self.has_any(&[OtherPurpose])
+            || (self.has_any(&[Business]) && !self.has_any(&[Unsubscribe, OptOut, OptIn]));
         // A whole sentence can mention a link or end in any word, and still ask for consent.
         let is_sentence = self.0.iter().filter(|term| **term == Unknown).count() > 2;
-        let is_detail = self.any(&[Never, Changed]) || self.ends_with(Detail);
+        let is_detail = self.has_any(&[Never, Changed]) || self.ends_with(Detail);
 
         if is_other_subject && !self.names_messages() {
-            Kind::Unrelated
-        } else if (is_detail && !is_sentence) || (is_stated && self.any(&[Activity])) {
+            ColumnKind::Unrelated
+        } else if (is_detail && !is_sentence) || (is_stated && self.has_any(&[Activity])) {
             // "Unsubscribed from campaign" may hold the name of a campaign, or yes and no.
-            let is_email_marketing = self.any(&[Email]) && self.any(&[Marketing]);
-            if is_stated && (!self.any(&[Never]) || is_email_marketing) {
-                Kind::Possible
-            } else if self.any(&[Status]) && !self.any(&[Never]) {
-                Kind::OtherStatus
+            let is_email_marketing = self.has_any(&[Email]) && self.has_any(&[Marketing]);
+            if is_stated && (!self.has_any(&[Never]) || is_email_marketing) {
+                ColumnKind::Possible
+            } else if self.has_any(&[Status]) && !self.has_any(&[Never]) {
+                ColumnKind::OtherStatus
             } else {
-                Kind::Unrelated
+                ColumnKind::Unrelated
             }
         } else if is_stated {
-            self.stated()
+            self.explicit_kind()
         } else {
-            let kind = self.undeliverable(file).or_else(|| self.implied(file));
-            kind.unwrap_or_else(|| self.neutral(file))
+            let kind = self.undeliverable_kind(file).or_else(|| self.implied_kind(file));
+            kind.unwrap_or_else(|| self.neutral_kind(file))
         }
     }
 
-    fn refusal(&self, reason: SuppressionReason) -> Kind {
-        if self.any(&[Term::Reason]) { Kind::OptOutDetail(reason) } else { Kind::OptOut(reason) }
+    fn refusal_kind(&self, reason: SuppressionReason) -> ColumnKind {
+        if self.has_any(&[Term::Reason]) {
+            ColumnKind::OptOutDetail(reason)
+        } else {
+            ColumnKind::OptOut(reason)
+        }
     }
 
     /// Classifies a heading that has an explicit word such as "consent" or "unsubscribed".
-    fn stated(&self) -> Kind {
+    fn explicit_kind(&self) -> ColumnKind {
         use Term::*;
-        let is_out = self.any(&[Unsubscribe, OptOut]);
-        let is_in = self.any(&[OptIn, Subscribed]);
+        let is_out = self.has_any(&[Unsubscribe, OptOut]);
+        let is_in = self.has_any(&[OptIn, Subscribed]);
         // An unknown word can reverse an opt-in, as in "Email consent missing".
-        let has_other_subject =
-            self.any(&[Unknown]) && (is_in || !(self.names_messages() || self.any(&[Unsubscribe])));
-        let is_doubtful = self.any(&[Not]) && self.any(&[Unknown]);
-        if is_in && !is_out && !self.is_negated() && self.any(&[Time, Double, Reason]) {
+        let has_other_subject = self.has_any(&[Unknown])
+            && (is_in || !(self.names_messages() || self.has_any(&[Unsubscribe])));
+        let is_doubtful = self.has_any(&[Not]) && self.has_any(&[Unknown]);
+        if is_in && !is_out && !self.is_negated() && self.has_any(&[Time, Double, Reason]) {
             // "Email consent at checkout" is not a date.
-            if self.any(&[Unknown]) && !self.ends_with(Time) && !self.any(&[Double]) {
-                Kind::Unclear
+            if self.has_any(&[Unknown]) && !self.ends_with(Time) && !self.has_any(&[Double]) {
+                ColumnKind::Unclear
             } else {
-                Kind::Secondary
+                ColumnKind::Secondary
             }
-        } else if (is_out && (is_in || self.any(&[Allow, Deny])))
+        } else if (is_out && (is_in || self.has_any(&[Allow, Deny])))
             || has_other_subject
             || is_doubtful
         {
-            Kind::Unclear
+            ColumnKind::Unclear
         } else if is_out != self.is_negated() {
-            self.refusal(Unsubscribed)
+            self.refusal_kind(Unsubscribed)
         } else {
-            Kind::OptIn
+            ColumnKind::OptIn
         }
     }
 
     /// Classifies a heading about bounces or complaints. In an event log it must also mention
     /// email, because those words usually mean something else there.
-    fn undeliverable(&self, file: FileKind) -> Option<Kind> {
+    fn undeliverable_kind(&self, file: FileKind) -> Option<ColumnKind> {
         use Term::*;
-        let is_about_mail = self.any(&[Email]) || file != FileKind::Events;
+        let is_about_mail = self.has_any(&[Email]) || file != FileKind::Events;
         if !is_about_mail
-            || !self.only(&[Bounce, Spam, Invalid, Email, Address, Time, Reason, Status])
+            || !self.has_only(&[Bounce, Spam, Invalid, Email, Address, Time, Reason, Status])
         {
             None
-        } else if self.any(&[Spam]) {
-            Some(self.refusal(Complaint))
+        } else if self.has_any(&[Spam]) {
+            Some(self.refusal_kind(Complaint))
         } else {
-            let is_bounce = self.any(&[Bounce]) || (self.any(&[Invalid]) && self.any(&[Email]));
-            is_bounce.then(|| self.refusal(HardBounce))
+            let is_bounce =
+                self.has_any(&[Bounce]) || (self.has_any(&[Invalid]) && self.has_any(&[Email]));
+            is_bounce.then(|| self.refusal_kind(HardBounce))
         }
     }
 
     /// Classifies a heading that only implies consent or refusal, such as "Do not email" or
     /// "Accepts marketing".
-    fn implied(&self, file: FileKind) -> Option<Kind> {
+    fn implied_kind(&self, file: FileKind) -> Option<ColumnKind> {
         use Term::*;
-        if self.any(&[Law]) && !self.any(&[Time, Unknown]) {
-            return Some(Kind::Unclear);
+        if self.has_any(&[Law]) && !self.has_any(&[Time, Unknown]) {
+            return Some(ColumnKind::Unclear);
         }
         // A trailing "no" is not a negation: "Phone No" means a phone number.
-        if !(self.names_messages() || self.any(&[Contact]))
+        if !(self.names_messages() || self.has_any(&[Contact]))
             || self.ends_with(Not)
-            || self.any(&[Activity])
+            || self.has_any(&[Activity])
         {
             return None;
         }
 
-        let has_verb = self.any(&[Allow, Deny, Not]);
-        if self.any(&[Address]) {
-            return has_verb.then_some(Kind::Possible);
+        let has_verb = self.has_any(&[Allow, Deny, Not]);
+        if self.has_any(&[Address]) {
+            return has_verb.then_some(ColumnKind::Possible);
         }
-        if self.any(&[Unknown, Business, Detail, Event]) {
-            let is_request = self.any(&[Marketing])
+        if self.has_any(&[Unknown, Business, Detail, Event]) {
+            let is_request = self.has_any(&[Marketing])
                 || matches!(self.0[0], Not | Allow)
                 || self.0.windows(2).any(|pair| matches!(pair, [Not, Contact | Email]))
-                || self.any(&[Allow]) && file != FileKind::Events;
-            let is_preference = self.any(&[Preference]) && self.any(&[Marketing]);
-            return ((has_verb && is_request) || is_preference).then_some(Kind::Unclear);
+                || self.has_any(&[Allow]) && file != FileKind::Events;
+            let is_preference = self.has_any(&[Preference]) && self.has_any(&[Marketing]);
+            return ((has_verb && is_request) || is_preference).then_some(ColumnKind::Unclear);
         }
 
         // "Call accepted" and "Email rejected" report what happened.
         let is_outcome = file == FileKind::Events
-            && !self.any(&[Marketing])
+            && !self.has_any(&[Marketing])
             && matches!(self.0[0], Call | Contact);
         if is_outcome {
             None
         } else if self.is_negated() {
-            Some(self.refusal(Unsubscribed))
-        } else if self.any(&[Time, Reason]) {
+            Some(self.refusal_kind(Unsubscribed))
+        } else if self.has_any(&[Time, Reason]) {
             None
-        } else if has_verb || (self.names_messages() && self.any(&[Preference, Subscription])) {
-            Some(Kind::OptIn)
-        } else if self.any(&[Marketing]) {
-            let is_certain = file != FileKind::Events || self.any(&[Status]);
-            Some(if is_certain { Kind::OptIn } else { Kind::Topic })
+        } else if has_verb || (self.names_messages() && self.has_any(&[Preference, Subscription])) {
+            Some(ColumnKind::OptIn)
+        } else if self.has_any(&[Marketing]) {
+            let is_certain = file != FileKind::Events || self.has_any(&[Status]);
+            Some(if is_certain { ColumnKind::OptIn } else { ColumnKind::Topic })
         } else {
-            (file != FileKind::Events && self.only(&[Email, Phone])).then_some(Kind::ChannelName)
+            (file != FileKind::Events && self.has_only(&[Email, Phone]))
+                .then_some(ColumnKind::ChannelName)
         }
     }
 
-    fn neutral(&self, file: FileKind) -> Kind {
+    fn neutral_kind(&self, file: FileKind) -> ColumnKind {
         use Term::*;
-        if self.any(&[Subscription]) && self.any(&[Preference]) {
-            Kind::Unclear
-        } else if self.any(&[Preference])
-            && self.only(&[Preference, Contact, Status])
+        if self.has_any(&[Subscription]) && self.has_any(&[Preference]) {
+            ColumnKind::Unclear
+        } else if self.has_any(&[Preference])
+            && self.has_only(&[Preference, Contact, Status])
             && file != FileKind::Events
         {
-            Kind::Topic
-        } else if !self.any(&[Status]) {
+            ColumnKind::Topic
+        } else if !self.has_any(&[Status]) {
             let is_hint = match file {
-                FileKind::Events => self.any(&[Marketing]),
+                FileKind::Events => self.has_any(&[Marketing]),
                 _ => {
-                    self.any(&[Marketing, Subscription])
-                        || (self.any(&[Contact]) && self.names_messages())
+                    self.has_any(&[Marketing, Subscription])
+                        || (self.has_any(&[Contact]) && self.names_messages())
                         || self.0 == [Deny]
                 }
             };
-            if is_hint && !self.any(&[Activity]) { Kind::Possible } else { Kind::Plain }
-        } else if self.only(&[Status, Subscription, Contact, Email, Phone]) {
-            Kind::Status
+            if is_hint && !self.has_any(&[Activity]) {
+                ColumnKind::Possible
+            } else {
+                ColumnKind::Plain
+            }
+        } else if self.has_only(&[Status, Subscription, Contact, Email, Phone]) {
+            ColumnKind::Status
         } else {
-            Kind::OtherStatus
+            ColumnKind::OtherStatus
         }
     }
 }
 
-fn start_of(heading: &str) -> &str {
-    &heading[..heading.floor_char_boundary(HEADING_BYTES)]
+fn truncate_heading(heading: &str) -> &str {
+    &heading[..heading.floor_char_boundary(MAX_HEADING_BYTES)]
 }
 
 /// Splits a word such as `hasoptedoutofemail`, if it consists of known terms.
-fn compound(word: &str) -> Option<Vec<Term>> {
+fn split_compound(word: &str) -> Option<Vec<Term>> {
     let word = word.trim_end_matches(|c: char| c.is_ascii_digit());
     let mut from: Vec<Option<Vec<Term>>> = vec![None; word.len()];
     from.push(Some(Vec::new()));
     for start in (0..word.len()).rev() {
-        let mut ends = (start + 2..=word.len().min(start + TERM_BYTES)).rev();
+        let mut ends = (start + 2..=word.len().min(start + MAX_TERM_BYTES)).rev();
         from[start] = ends.find_map(|end| {
             let rest = from[end].as_ref()?;
             let part = word.get(start..end)?;
@@ -439,37 +449,37 @@ fn stems(word: &str) -> Vec<Term> {
     found
 }
 
-pub(super) fn classify(heading: &str, file: FileKind) -> (Kind, Channel) {
-    let heading = start_of(heading);
+pub(super) fn classify(heading: &str, file: FileKind) -> (ColumnKind, Channel) {
+    let heading = truncate_heading(heading);
     let special = match (squash(heading).as_str(), file) {
         ("reason" | "suppressionreason" | "suppressiontype" | "type", FileKind::Suppressions) => {
-            Some(Kind::Reason)
+            Some(ColumnKind::Reason)
         }
-        ("note" | "actor", FileKind::Suppressions) => Some(Kind::Unrelated),
-        ("type", FileKind::Events) => Some(Kind::Event),
+        ("note" | "actor", FileKind::Suppressions) => Some(ColumnKind::Unrelated),
+        ("type", FileKind::Events) => Some(ColumnKind::Event),
         ("contactpermission" | "contactpermissions" | "contactallowed", FileKind::Events) => {
-            Some(Kind::Topic)
+            Some(ColumnKind::Topic)
         }
         // These plurals usually head a count in campaign statistics, rather than one person's
         // opt-out.
-        ("unsubscribes" | "unsubs" | "optouts", FileKind::Events) => Some(Kind::Possible),
-        (name, _) if name.contains("contactdelivery") => Some(Kind::Plain),
+        ("unsubscribes" | "unsubs" | "optouts", FileKind::Events) => Some(ColumnKind::Possible),
+        (name, _) if name.contains("contactdelivery") => Some(ColumnKind::Plain),
         // These usually describe an order, a message or a support case.
-        ("promotional" | "ispromotional", FileKind::Events) => Some(Kind::Plain),
+        ("promotional" | "ispromotional", FileKind::Events) => Some(ColumnKind::Plain),
         ("ismarketing" | "isnewsletter" | "emailaccepted", FileKind::Events) => {
-            Some(Kind::Possible)
+            Some(ColumnKind::Possible)
         }
         (name, FileKind::Audience) if name.starts_with("complaint") || name == "offersaccepted" => {
-            Some(Kind::Possible)
+            Some(ColumnKind::Possible)
         }
         _ => None,
     };
 
     // HubSpot puts the name of a subscription, which can be any text, after "Opted out of email:".
-    let start = heading.split_once(": ").map(|(start, _)| Terms::of(start));
+    let start = heading.split_once(": ").map(|(start, _)| Terms::from_heading(start));
     let terms = start
         .filter(|start| start.0 == [Term::OptOut, Term::Email])
-        .unwrap_or_else(|| Terms::of(heading));
+        .unwrap_or_else(|| Terms::from_heading(heading));
     (special.unwrap_or_else(|| terms.kind(file)), terms.channel())
 }
 
@@ -477,7 +487,7 @@ pub(super) fn classify(heading: &str, file: FileKind) -> (Kind, Channel) {
 pub(crate) fn suggests_consent(heading: &str) -> bool {
     matches!(
         classify(heading, FileKind::Events).0,
-        Kind::OptIn | Kind::OptOut(_) | Kind::Unclear | Kind::Topic
+        ColumnKind::OptIn | ColumnKind::OptOut(_) | ColumnKind::Unclear | ColumnKind::Topic
     )
 }
 
@@ -485,11 +495,11 @@ pub(crate) fn suggests_consent(heading: &str) -> bool {
 /// `Company Phone`.
 pub(crate) fn address_channel(heading: &str) -> Option<Channel> {
     use Term::*;
-    let mut terms = Terms::of(
+    let mut terms = Terms::from_heading(
         heading.trim_end_matches(|c: char| c.is_ascii_digit() && !heading.ends_with("164")),
     );
     terms.0.pop_if(|last| *last == Not);
     let is_address =
-        terms.only(&[Email, Phone, Address, Contact]) && !squash(heading).ends_with("text");
+        terms.has_only(&[Email, Phone, Address, Contact]) && !squash(heading).ends_with("text");
     Some(terms.channel()).filter(|channel| is_address && *channel != Channel::All)
 }

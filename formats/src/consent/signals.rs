@@ -5,9 +5,9 @@
 //! therefore also gets a signal of their own.
 
 use super::column::Column;
-use super::heading::Kind;
+use super::heading::ColumnKind;
 use super::value::latest_time;
-use super::{Channel, ConsentAnswers, ConsentReader, FileKind, Verdict, address_channel};
+use super::{Channel, ConsentAnswers, ConsentReader, ConsentVerdict, FileKind, address_channel};
 use crate::{Mapping, OpenError, ReadSettings, Reader, names};
 use jiff::Timestamp;
 use serde_json::{Map, Value};
@@ -20,22 +20,22 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The type of the signal that records a customer's opt-out.
-const OPTED_OUT: &str = "import.opted_out";
+const OPT_OUT_SIGNAL_TYPE: &str = "import.opted_out";
 /// Beyond this many fields, which JSON records can have, only those whose names suggest consent are
 /// read.
-const FIELDS: usize = 2_000;
+const MAX_OBSERVED_FIELDS: usize = 2_000;
 /// The most opt-outs that a server holds in memory for one upload.
-const UPLOAD_OPT_OUTS: usize = 500_000;
+const MAX_UPLOAD_OPT_OUTS: usize = 500_000;
 
 /// The consent found in the files of one signal import. See [`ReadSettings::read_consent`]. Clones
 /// share their state.
 #[derive(Clone, Debug)]
-pub struct SignalConsent(Arc<Mutex<State>>);
+pub struct SignalConsent(Arc<Mutex<ImportState>>);
 
 #[derive(Debug, Default)]
-struct State {
+struct ImportState {
     answers: ConsentAnswers,
-    files: Vec<File>,
+    files: Vec<FileState>,
     /// By the customer's identifiers: the time of their latest refusal, and the ID of its signal.
     opt_outs: BTreeMap<Vec<(String, String)>, (i64, String)>,
     /// By address and reason: the time of the latest refusal.
@@ -45,10 +45,10 @@ struct State {
 }
 
 /// The time of a row that has none, which counts as now.
-const NOW: i64 = i64::MAX;
+const UNDATED_ROW_TIME: i64 = i64::MAX;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Pass {
+enum ReadPass {
     /// Looks at the values, to find the consent columns.
     Observe,
     /// Collects the opt-outs.
@@ -60,9 +60,9 @@ enum Pass {
 }
 
 #[derive(Debug)]
-struct File {
+struct FileState {
     name: String,
-    pass: Pass,
+    pass: ReadPass,
     reader: ConsentReader,
     /// The columns with each name. A table can repeat a heading.
     indices: HashMap<String, Vec<usize>>,
@@ -81,7 +81,7 @@ pub(crate) struct FileConsent {
 
 /// How a row's signal has to change.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Mark {
+pub(crate) enum OptOutMark {
     Unchanged,
     OptedOut,
     /// The mapping sets `unsubscribed` from a cell that means no. The value is replaced with
@@ -91,11 +91,12 @@ pub(crate) enum Mark {
 
 impl SignalConsent {
     pub(crate) fn new(answers: &[String]) -> Result<SignalConsent, String> {
-        let state = State { answers: ConsentAnswers::parse(answers)?, ..State::default() };
+        let state =
+            ImportState { answers: ConsentAnswers::parse(answers)?, ..ImportState::default() };
         Ok(SignalConsent(Arc::new(Mutex::new(state))))
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, ImportState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -127,26 +128,26 @@ impl SignalConsent {
         let mut settings = settings.for_survey();
         settings.consent = Some(self.clone());
 
-        for pass in [Pass::Observe, Pass::Collect] {
+        for pass in [ReadPass::Observe, ReadPass::Collect] {
             self.state().files[file].pass = pass;
-            settings.without_ids = pass == Pass::Observe;
+            settings.without_ids = pass == ReadPass::Observe;
             let mut reader = open(&settings)?;
             // Stop silently at a read error. The import itself stops at the same place, and reports
             // it.
             while reader.has_columns() && matches!(reader.next_row(), Ok(Some(_))) {
                 let (opt_outs, suppressions) = self.pending();
-                if settings.max_bytes.is_some() && opt_outs + suppressions > UPLOAD_OPT_OUTS {
+                if settings.max_bytes.is_some() && opt_outs + suppressions > MAX_UPLOAD_OPT_OUTS {
                     let text = "it has too many opt-outs: use `sojourn signal import`";
                     return Err(OpenError::File(text.to_owned()));
                 }
             }
 
             let file = &mut self.state().files[file];
-            file.pass = Pass::Mark;
+            file.pass = ReadPass::Mark;
             file.reader.finish();
             file.reader
                 .check_questions()
-                .map_err(|question| OpenError::Mapping(question).of(name.as_ref()))?;
+                .map_err(|question| OpenError::Mapping(question).with_path(name.as_ref()))?;
             if !file.has_consent() {
                 break;
             }
@@ -167,9 +168,9 @@ impl SignalConsent {
         let file = known.unwrap_or(state.files.len());
         if known.is_none() {
             let reader = ConsentReader::new(FileKind::Events, &[], &[], &state.answers);
-            state.files.push(File {
+            state.files.push(FileState {
                 name: name.to_owned(),
-                pass: Pass::Single,
+                pass: ReadPass::Single,
                 reader,
                 indices: HashMap::new(),
                 addresses: Vec::new(),
@@ -195,12 +196,12 @@ impl SignalConsent {
     /// unread or unacknowledged.
     pub fn may_be_unrecorded(&self) -> bool {
         let state = self.state();
-        !state.is_recorded && state.files.iter().any(File::has_consent)
+        !state.is_recorded && state.files.iter().any(FileState::has_consent)
     }
 
     /// What the user should know about the consent in the rows so far.
     pub fn notes(&self) -> Vec<String> {
-        self.state().files.iter().flat_map(File::notes).collect()
+        self.state().files.iter().flat_map(FileState::notes).collect()
     }
 
     /// The numbers of opt-outs and of suppression entries that have not been taken yet.
@@ -211,15 +212,15 @@ impl SignalConsent {
 
     /// Removes and returns up to `most` signals that opt customers out.
     pub fn take_opt_outs(&self, most: usize) -> Vec<Signal> {
-        let State { opt_outs, source, .. } = &mut *self.state();
+        let ImportState { opt_outs, source, .. } = &mut *self.state();
         let taken = std::iter::from_fn(|| opt_outs.pop_first()).take(most);
         let signals = taken.map(|(identifiers, (time, id))| {
-            let signal = Signal::with_id(OPTED_OUT, id).source(source.as_str());
+            let signal = Signal::with_id(OPT_OUT_SIGNAL_TYPE, id).source(source.as_str());
             let mut signal = identifiers
                 .into_iter()
                 .fold(signal, |signal, (name, value)| signal.customer(name, value));
-            signal.wire.time = (time != NOW).then_some(time);
-            Mark::OptedOut.apply(signal)
+            signal.wire.time = (time != UNDATED_ROW_TIME).then_some(time);
+            OptOutMark::OptedOut.apply(signal)
         });
         signals.collect()
     }
@@ -232,7 +233,7 @@ impl SignalConsent {
         let entries = taken.map(|((address, reason), time)| Suppression {
             address,
             reason,
-            at: if time == NOW { 0 } else { time },
+            at: if time == UNDATED_ROW_TIME { 0 } else { time },
             ..Suppression::default()
         });
         entries.collect()
@@ -241,11 +242,11 @@ impl SignalConsent {
 
 impl FileConsent {
     /// `None` if consent is not read, or the file is known to have none.
-    pub fn of(settings: &ReadSettings, name: &str) -> Option<FileConsent> {
+    pub fn for_file(settings: &ReadSettings, name: &str) -> Option<FileConsent> {
         let shared = settings.consent.as_ref()?;
         let own = shared.file(settings.path.as_deref().unwrap_or(name));
         let file = &shared.state().files[own.file];
-        (file.pass != Pass::Mark || file.has_consent()).then_some(own)
+        (file.pass != ReadPass::Mark || file.has_consent()).then_some(own)
     }
 
     /// Reads a row's named cells. `subject` gives its identifiers, ID, source and time, as far as
@@ -259,20 +260,20 @@ impl FileConsent {
         line: u64,
         named: impl Iterator<Item = (&'a str, &'a str)>,
         subject: impl FnOnce() -> v1::Signal,
-    ) -> Result<Mark, String> {
+    ) -> Result<OptOutMark, String> {
         let state = &mut *self.shared.state();
         let file = &mut state.files[self.file];
-        let cells = file.arrange(mapping, line, named)?;
+        let cells = file.align_cells(mapping, line, named)?;
         let cell = |column: usize| cells[column].unwrap_or_default();
-        if file.pass == Pass::Observe || !file.has_consent() {
-            return Ok(Mark::Unchanged);
+        if file.pass == ReadPass::Observe || !file.has_consent() {
+            return Ok(OptOutMark::Unchanged);
         }
 
         let verdict = file.reader.verdict(cell);
         let opts_out = verdict.refusals(Channel::Email).any(|refusal| !refusal.is_email_bounce());
         let refusals = || verdict.refusals(Channel::Email).chain(verdict.refusals(Channel::Phone));
 
-        if let Some(first) = refusals().next().filter(|_| file.pass != Pass::Mark) {
+        if let Some(first) = refusals().next().filter(|_| file.pass != ReadPass::Mark) {
             *file.refusals.entry(first.column).or_default() += 1;
             let subject = subject();
             // The row may be dated by the customer's signup, long before they opted out.
@@ -280,9 +281,9 @@ impl FileConsent {
                 .filter_map(|refusal| latest_time(cell(refusal.column)))
                 .filter(|date| *date < Timestamp::now())
                 .map(|date| date.as_microsecond())
-                .fold(subject.time.unwrap_or(NOW), i64::max);
+                .fold(subject.time.unwrap_or(UNDATED_ROW_TIME), i64::max);
 
-            for key in file.entries(&verdict, opts_out, line, &cell) {
+            for key in file.suppression_entries(&verdict, opts_out, line, &cell) {
                 let latest = state.suppressions.entry(key).or_insert(time);
                 *latest = time.max(*latest);
             }
@@ -298,28 +299,28 @@ impl FileConsent {
             }
         }
 
-        if file.pass == Pass::Single {
+        if file.pass == ReadPass::Single {
             file.reader.check_questions()?;
         }
 
         let is_mapped =
             verdict.0.iter().any(|finding| file.reader.columns[finding.column].is_validated);
         Ok(match (opts_out, is_mapped) {
-            (true, _) => Mark::OptedOut,
-            (false, true) => Mark::NotOptedOut,
-            (false, false) => Mark::Unchanged,
+            (true, _) => OptOutMark::OptedOut,
+            (false, true) => OptOutMark::NotOptedOut,
+            (false, false) => OptOutMark::Unchanged,
         })
     }
 }
 
-impl File {
+impl FileState {
     fn has_consent(&self) -> bool {
         self.reader.columns.iter().any(|column| column.reading.is_some())
     }
 
     /// Puts a row's cells in the order of the reader's columns, and observes them if this pass does
     /// that.
-    fn arrange<'a>(
+    fn align_cells<'a>(
         &mut self,
         mapping: &Mapping,
         line: u64,
@@ -335,22 +336,27 @@ impl File {
                 .filter(|column| column.name == name)
                 .map(|_| position)
                 .filter(is_free);
-            let index =
-                match known.or_else(|| self.indices.get(name)?.iter().copied().find(is_free)) {
-                    Some(index) => index,
-                    None if cells.len() >= FIELDS && !super::suggests_consent(name) => continue,
-                    None if cells.len() >= 2 * FIELDS => {
-                        return Err(format!("more than {FIELDS} fields look like consent"));
-                    }
-                    None => {
-                        self.add_column(mapping, name);
-                        cells.push(None);
-                        cells.len() - 1
-                    }
-                };
+            let index = match known
+                .or_else(|| self.indices.get(name)?.iter().copied().find(is_free))
+            {
+                Some(index) => index,
+                None if cells.len() >= MAX_OBSERVED_FIELDS && !super::suggests_consent(name) => {
+                    continue;
+                }
+                None if cells.len() >= 2 * MAX_OBSERVED_FIELDS => {
+                    return Err(format!(
+                        "more than {MAX_OBSERVED_FIELDS} fields look like consent"
+                    ));
+                }
+                None => {
+                    self.add_column(mapping, name);
+                    cells.push(None);
+                    cells.len() - 1
+                }
+            };
 
             cells[index] = Some(text);
-            if matches!(self.pass, Pass::Observe | Pass::Single) {
+            if matches!(self.pass, ReadPass::Observe | ReadPass::Single) {
                 self.reader.columns[index].observe(text, line);
             }
         }
@@ -364,10 +370,10 @@ impl File {
         };
         let identifier = mapping.customer.iter().find(|identifier| is_this(&identifier.value));
         let role = if mapping.kind.as_deref().is_some_and(is_this) {
-            Some(Kind::Event)
+            Some(ColumnKind::Event)
         } else {
             (identifier.is_some() || mapping.id.as_deref().is_some_and(is_this))
-                .then_some(Kind::Unrelated)
+                .then_some(ColumnKind::Unrelated)
         };
         let mut column = Column::new(name, role, FileKind::Events, &self.reader.answers);
         let is_flag =
@@ -382,9 +388,9 @@ impl File {
     }
 
     /// The addresses and reasons of the refusals that the attribute `unsubscribed` cannot express.
-    fn entries<'a>(
+    fn suppression_entries<'a>(
         &mut self,
-        verdict: &Verdict,
+        verdict: &ConsentVerdict,
         opts_out: bool,
         line: u64,
         cell: &dyn Fn(usize) -> &'a str,
@@ -443,18 +449,18 @@ impl File {
     }
 }
 
-impl Mark {
+impl OptOutMark {
     pub fn apply(self, mut signal: Signal) -> Signal {
-        if self == Mark::Unchanged {
+        if self == OptOutMark::Unchanged {
             return signal;
         }
         let mut attributes: Map<String, Value> =
             serde_json::from_slice(&signal.wire.attributes).unwrap_or_default();
         let name = attributes.keys().find(|name| name.eq_ignore_ascii_case(UNSUBSCRIBED)).cloned();
-        if name.is_some() || self == Mark::OptedOut {
+        if name.is_some() || self == OptOutMark::OptedOut {
             attributes.insert(
                 name.unwrap_or_else(|| UNSUBSCRIBED.to_owned()),
-                (self == Mark::OptedOut).into(),
+                (self == OptOutMark::OptedOut).into(),
             );
             signal.wire.attributes = Value::Object(attributes).to_string().into();
         }

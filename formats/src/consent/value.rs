@@ -10,12 +10,12 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 
 /// Longer values are free text.
-const VALUE_BYTES: usize = 2_000;
+const MAX_VALUE_BYTES: usize = 2_000;
 /// The fewest digits in a date. Spreadsheets' serial dates have five.
-const DATE_DIGITS: usize = 5;
+const MIN_DATE_DIGITS: usize = 5;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Word {
+pub(super) enum Meaning {
     Blank,
     Yes,
     No,
@@ -49,121 +49,123 @@ pub(super) enum Word {
 
 /// Values in lower case, without accents, spaces or punctuation.
 #[rustfmt::skip]
-const VOCABULARY: &[(Word, &str)] = &[
-    (Word::Blank, "null nil none na nan nat undefined notset novalue"),
-    (Word::Yes, "true t yes y x on checked wahr ja j vrai oui si sim verdadero verdadeiro vero waar sant tak да истина はい 是"),
-    (Word::No, "false f no n off unchecked falsch nein faux non nao falso nee onwaar nej nei falskt nie нет ложь いいえ 否"),
-    (Word::Subscribed, "subscribed resubscribed optedin consented marketingcontact notoptedout notunsubscribed notsuppressed \
+const VOCABULARY: &[(Meaning, &str)] = &[
+    (Meaning::Blank, "null nil none na nan nat undefined notset novalue"),
+    (Meaning::Yes, "true t yes y x on checked wahr ja j vrai oui si sim verdadero verdadeiro vero waar sant tak да истина はい 是"),
+    (Meaning::No, "false f no n off unchecked falsch nein faux non nao falso nee onwaar nej nei falskt nie нет ложь いいえ 否"),
+    (Meaning::Subscribed, "subscribed resubscribed optedin consented marketingcontact notoptedout notunsubscribed notsuppressed \
         abonniert eingewilligt abonne abonnee suscrito suscrita subscrito geabonneerd подписан"),
-    (Word::Active, "active subscribe subscriber optin singleoptin doubleoptin confirmedoptin confirmed granted given accepted \
+    (Meaning::Active, "active subscribe subscriber optin singleoptin doubleoptin confirmedoptin confirmed granted given accepted \
         agreed allowed enabled explicit express implied valid verified ok aktiv angemeldet bestatigt erteilt actif inscrit inscrite activo \
         alta ativo inscrito attivo iscritto actief aangemeld ingeschreven"),
-    (Word::NeverSubscribed, "neversubscribed notsubscribed nonsubscribed notoptedin neveroptedin noconsent notconsented \
+    (Meaning::NeverSubscribed, "neversubscribed notsubscribed nonsubscribed notoptedin neveroptedin noconsent notconsented \
         nonmarketingcontact nichtabonniert keineeinwilligung nonabonne nosuscrito nietgeabonneerd"),
-    (Word::Pending, "pending unconfirmed notconfirmed pendingconfirmation awaitingconfirmation transactional archived inactive \
+    (Meaning::Pending, "pending unconfirmed notconfirmed pendingconfirmation awaitingconfirmation transactional archived inactive \
         redacted deleted never notgiven ausstehend unbestatigt inaktiv enattente noninscrit pendiente pendente inattesa"),
-    (Word::Unsubscribed, "unsubscribed unsubbed optedout donotemail donotcontact donotmail usersuppressed consentwithdrawn \
+    (Meaning::Unsubscribed, "unsubscribed unsubbed optedout donotemail donotcontact donotmail usersuppressed consentwithdrawn \
         consentrevoked abgemeldet abbestellt ausgetragen desabonne desabonnee desinscrit desinscrite desuscrito desuscrita \
         dadodebaja dadadebaja descadastrado desinscrito disiscritto disiscritta afgemeld uitgeschreven avregistrerad afmeldt \
         wypisany отписан отписался 配信停止 已退订"),
-    (Word::Unsubscribe, "unsubscribe unsub optout globalunsubscribe groupunsubscribe dnc suppressed blacklisted blocklisted \
+    (Meaning::Unsubscribe, "unsubscribe unsub optout globalunsubscribe groupunsubscribe dnc suppressed blacklisted blocklisted \
         nomarketing nonewsletter 退订"),
-    (Word::Refused, "stop stopped blocked denied declined refused rejected revoked withdrawn disabled notallowed donotallow \
+    (Meaning::Refused, "stop stopped blocked denied declined refused rejected revoked withdrawn disabled notallowed donotallow \
         widerrufen abgelehnt gesperrt refuse baja"),
-    (Word::Bounced, "bounce bounced hardbounce hardbounced cleaned invalid invalidemail undeliverable unzustellbar bereinigt \
+    (Meaning::Bounced, "bounce bounced hardbounce hardbounced cleaned invalid invalidemail undeliverable unzustellbar bereinigt \
         nettoye rebotado"),
-    (Word::Complained, "complaint complained spam spamreport spamcomplaint markedasspam junk abuse"),
-    (Word::Manual, "manual manualsuppression"),
-    (Word::Commercial, "paid unpaid refunded shipped fulfilled cleared trial trialing intrial pastdue overdue \
+    (Meaning::Complained, "complaint complained spam spamreport spamcomplaint markedasspam junk abuse"),
+    (Meaning::Manual, "manual manualsuppression"),
+    (Meaning::Commercial, "paid unpaid refunded shipped fulfilled cleared trial trialing intrial pastdue overdue \
         churned expired incomplete nonrenewing free"),
-    (Word::Cancelled, "canceled cancelled"),
+    (Meaning::Cancelled, "canceled cancelled"),
 ];
 
-const MENTIONS: [&str; 7] =
+const OPT_OUT_STEMS: [&str; 7] =
     ["unsubscrib", "optout", "optedout", "donotcontact", "donotemail", "dontcontact", "dontemail"];
 
-static WORDS: LazyLock<HashMap<&str, Word>> = LazyLock::new(|| {
+static WORDS: LazyLock<HashMap<&str, Meaning>> = LazyLock::new(|| {
     VOCABULARY
         .iter()
         .flat_map(|(word, texts)| texts.split_whitespace().map(|text| (text, *word)))
         .collect()
 });
 
-impl Word {
-    pub fn of(text: &str) -> Word {
+impl Meaning {
+    pub fn classify(text: &str) -> Meaning {
         match text {
-            "" | "-" | "--" | "–" | "—" | "[]" | "{}" => return Word::Blank,
+            "" | "-" | "--" | "–" | "—" | "[]" | "{}" => return Meaning::Blank,
             "1" | "1.0" | "1,0" | "1.00" | "1,00" | "✓" | "✔" | "☑" | "✅" => {
-                return Word::Yes;
+                return Meaning::Yes;
             }
-            "0" | "0.0" | "0,0" | "0.00" | "0,00" | "☐" => return Word::No,
-            _ if is_unavailable(text) => return Word::Unavailable,
+            "0" | "0.0" | "0,0" | "0.00" | "0,00" | "☐" => return Meaning::No,
+            _ if is_unavailable(text) => return Meaning::Unavailable,
             _ => {}
         }
 
         // Matching ignores punctuation, so rule out values such as `=TRUE`, `/unsubscribe` and
         // `yes?` first.
-        if text.len() > VALUE_BYTES || text.starts_with(['#', '=', '/', '!']) || text.ends_with('?')
+        if text.len() > MAX_VALUE_BYTES
+            || text.starts_with(['#', '=', '/', '!'])
+            || text.ends_with('?')
         {
-            return Word::Unknown;
+            return Meaning::Unknown;
         }
         // Databases write these dates for "never".
         if ["0000-00-00", "0001-01-01", "1970-01-01"].iter().any(|zero| text.starts_with(zero)) {
-            return Word::Blank;
+            return Meaning::Blank;
         }
         if is_date(text) {
-            return Word::Date;
+            return Meaning::Date;
         }
 
         let in_list = || {
             // In `{"unsubscribed": false}`, the word is only a key.
             text.split([',', ';', '|'])
                 .filter_map(|item| item.rsplit("\":").next())
-                .filter_map(known)
+                .filter_map(look_up_meaning)
                 .find(|word| word.reason().is_some())
         };
         let is_list = text.contains([',', ';', '|', '[']);
         let squashed = squash(&fold(text));
         let is_mention = || {
-            MENTIONS.iter().any(|stem| squashed.contains(stem))
+            OPT_OUT_STEMS.iter().any(|stem| squashed.contains(stem))
                 && !text.contains('@')
                 && !text.contains("://")
         };
 
         let word = WORDS.get(squashed.as_str()).copied().or_else(|| is_list.then(in_list)?);
-        word.or_else(|| is_mention().then_some(Word::Mention)).unwrap_or(Word::Unknown)
+        word.or_else(|| is_mention().then_some(Meaning::Mention)).unwrap_or(Meaning::Unknown)
     }
 
     /// The suppression reason that this word implies, if any.
     pub fn reason(self) -> Option<SuppressionReason> {
         match self {
-            Word::Unsubscribed | Word::Unsubscribe => Some(SuppressionReason::Unsubscribed),
-            Word::Bounced => Some(SuppressionReason::HardBounce),
-            Word::Complained => Some(SuppressionReason::Complaint),
+            Meaning::Unsubscribed | Meaning::Unsubscribe => Some(SuppressionReason::Unsubscribed),
+            Meaning::Bounced => Some(SuppressionReason::HardBounce),
+            Meaning::Complained => Some(SuppressionReason::Complaint),
             _ => None,
         }
     }
 }
 
-/// Rules out [`Word::Unsubscribed`] for most texts, much faster than [`Word::of`].
+/// Rules out [`Meaning::Unsubscribed`] for most texts, much faster than [`Meaning::classify`].
 pub(super) fn may_be_unsubscribed(text: &str) -> bool {
-    fn start(text: &str) -> u32 {
+    fn prefix_key(text: &str) -> u32 {
         let letters = text.bytes().filter(u8::is_ascii_alphanumeric).take(4);
         letters.fold(0, |start, b| (start << 8) | u32::from(b.to_ascii_lowercase()))
     }
-    static STARTS: LazyLock<Vec<u32>> = LazyLock::new(|| {
+    static UNSUBSCRIBED_PREFIXES: LazyLock<Vec<u32>> = LazyLock::new(|| {
         WORDS
             .iter()
-            .filter(|(_, word)| **word == Word::Unsubscribed)
-            .map(|(text, _)| start(text))
+            .filter(|(_, word)| **word == Meaning::Unsubscribed)
+            .map(|(text, _)| prefix_key(text))
             .collect()
     });
     !text.is_ascii()
         || text.contains('"')
-        || text.split([',', ';', '|']).any(|item| STARTS.contains(&start(item)))
+        || text.split([',', ';', '|']).any(|item| UNSUBSCRIBED_PREFIXES.contains(&prefix_key(item)))
 }
 
-fn known(text: &str) -> Option<Word> {
+fn look_up_meaning(text: &str) -> Option<Meaning> {
     WORDS.get(squash(&fold(text)).as_str()).copied()
 }
 
@@ -171,8 +173,8 @@ fn is_date(text: &str) -> bool {
     let digits = text.bytes().filter(u8::is_ascii_digit).count();
     let is_numeric =
         || text.bytes().all(|b| matches!(b, b'0'..=b'9' | b' ' | b'+'..=b'/' | b':' | b'T' | b'Z'));
-    let is_short_date = digits == DATE_DIGITS - 1 && text.matches(['/', '.']).count() == 2;
-    (digits >= DATE_DIGITS || is_short_date) && (is_numeric() || latest_time(text).is_some())
+    let is_short_date = digits == MIN_DATE_DIGITS - 1 && text.matches(['/', '.']).count() == 2;
+    (digits >= MIN_DATE_DIGITS || is_short_date) && (is_numeric() || latest_time(text).is_some())
 }
 
 /// Parses the time in a cell. If the order of day and month is ambiguous, returns the later time,

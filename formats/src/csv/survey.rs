@@ -1,14 +1,14 @@
 //! What a table's rows reveal about its columns: amounts and order numbers.
 
 use super::CsvRows;
-use crate::header::{Columns, Field, Form};
-use crate::number_columns::{Candidate, NumberColumns, choose};
+use crate::header::{CellType, Columns, Field};
+use crate::number_columns::{CandidateColumn, NumberColumns, choose};
 use crate::order_items::{OrderItems, order_column};
 use sojourn_types::Signal;
 
 /// The column of order numbers, unless the mapping has an ID or uses that column for something
 /// else.
-pub(super) fn orders(columns: &Columns) -> Option<(usize, OrderItems)> {
+pub(super) fn track_order_column(columns: &Columns) -> Option<(usize, OrderItems)> {
     let is_free =
         |n| columns.id.is_none() && !columns.customer.contains(&n) && columns.kind != Some(n);
     let column = order_column(&columns.names, is_free)?;
@@ -16,13 +16,13 @@ pub(super) fn orders(columns: &Columns) -> Option<(usize, OrderItems)> {
 }
 
 impl CsvRows {
-    pub(super) fn see_order(&mut self, signal: Option<&Signal>) {
+    pub(super) fn observe_order(&mut self, signal: Option<&Signal>) {
         let line = self.line();
         if let Some((column, orders)) = &mut self.orders
             && let Some(signal) = signal
         {
             let order = self.rows.record.get(*column).unwrap_or_default();
-            orders.see(order.trim_ascii(), signal, line);
+            orders.observe(order.trim_ascii(), signal, line);
         }
     }
 
@@ -35,19 +35,20 @@ impl CsvRows {
     pub fn find_numbers(&mut self, text_columns: &[String]) -> NumberColumns {
         let is_text = |field: &&Field| {
             let is_declined = text_columns.contains(&self.columns.names[field.column]);
-            !field.is_typed && field.form == Form::Text && !is_declined
+            !field.is_typed && field.form == CellType::Text && !is_declined
         };
         let texts = self.columns.data.iter().filter(is_text);
-        let mut candidates = Vec::from_iter(
-            texts.filter_map(|field| Candidate::new(field, &self.columns.names[field.column])),
-        );
+        let mut candidates =
+            Vec::from_iter(texts.filter_map(|field| {
+                CandidateColumn::new(field, &self.columns.names[field.column])
+            }));
         while !candidates.is_empty() && self.advance() == Ok(true) {
             if self.check_width().is_err() {
                 continue;
             }
             for candidate in &mut candidates {
                 if let Ok(text) = self.text(candidate.index) {
-                    candidate.see(&text, self.line());
+                    candidate.observe(&text, self.line());
                 }
             }
         }

@@ -3,28 +3,28 @@
 use super::decode::DECODERS;
 use super::each::{self, Level};
 use super::person;
-use super::records::Rules;
+use super::records::RecordRules;
 use super::verify::{self, Verify};
-use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::document::{self, Key, Node, NodeKind};
 use sojourn_journey::language::expr::Expression;
 use sojourn_journey::language::expr::allowance;
-use sojourn_journey::limits::{ATTRIBUTES, SIGNAL_IDENTIFIERS};
+use sojourn_journey::limits::{ATTRIBUTES_PER_CUSTOMER, SIGNAL_IDENTIFIERS};
 use std::cell::{Cell, RefCell};
 
 /// The maximum size of a hook document.
-const DOCUMENT_BYTES: usize = 32 << 10;
+const MAX_DOCUMENT_BYTES: usize = 32 << 10;
 /// The maximum number of expressions in a hook document.
-const EXPRESSIONS: usize = 200;
+const MAX_EXPRESSIONS: usize = 200;
 
 /// The variable that holds the current event in expressions.
-pub(super) const ITEM: &str = "item";
+pub(super) const ITEM_VARIABLE: &str = "item";
 /// The names that every expression can read.
 pub(super) const REQUEST_NAMES: [&str; 10] =
     ["body", "raw", "headers", "pairs", "query", "url", "path", "method", "params", "query_params"];
-const KEYS: [&str; 21] = [
+const DOCUMENT_KEYS: [&str; 21] = [
     "verify",
     "methods",
     "handshake",
@@ -53,7 +53,7 @@ const METHODS: [&str; 5] = ["POST", "PUT", "PATCH", "DELETE", "GET"];
 const REPLY_TYPES: [&str; 4] = ["text/plain", "application/json", "text/xml", "application/xml"];
 
 /// Alternative expressions, tried in order until one yields a value.
-pub(super) type Choice = Vec<Expression>;
+pub(super) type Alternatives = Vec<Expression>;
 
 /// A custom response.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -66,25 +66,25 @@ pub struct Reply {
 #[derive(Debug)]
 pub(super) struct Handshake {
     pub when: Expression,
-    pub echo: Choice,
+    pub echo: Alternatives,
     pub content_type: &'static str,
 }
 
 #[derive(Debug)]
-pub(super) struct Suppress {
-    pub address: Choice,
-    pub reason: Choice,
-    pub note: Choice,
-    pub time: Choice,
+pub(super) struct SuppressRule {
+    pub address: Alternatives,
+    pub reason: Alternatives,
+    pub note: Alternatives,
+    pub time: Alternatives,
     pub channel: Option<&'static str>,
 }
 
 #[derive(Debug)]
-pub(super) enum Data {
+pub(super) enum DataMapping {
     /// The data is the first value that these expressions yield, or the whole event if there are no
     /// expressions.
-    Whole(Choice),
-    Fields(Vec<(String, Choice)>),
+    Whole(Alternatives),
+    Fields(Vec<(String, Alternatives)>),
 }
 
 /// A parsed hook document.
@@ -102,19 +102,19 @@ pub struct Definition {
     pub(super) handshake: Option<Handshake>,
     pub(super) each: Vec<Level>,
     pub(super) condition: Option<Expression>,
-    pub(super) kind: Choice,
+    pub(super) kind: Alternatives,
     pub(super) id: Vec<Expression>,
-    pub(super) customer: Vec<(String, Choice)>,
-    pub(super) time: Choice,
-    pub(super) zone: Choice,
-    pub(super) data: Data,
+    pub(super) customer: Vec<(String, Alternatives)>,
+    pub(super) time: Alternatives,
+    pub(super) zone: Alternatives,
+    pub(super) data: DataMapping,
     pub(super) omit: Vec<String>,
-    pub(super) add: Vec<(String, Choice)>,
-    pub(super) attributes: Vec<(String, Choice)>,
-    pub(super) suppress: Vec<Suppress>,
+    pub(super) add: Vec<(String, Alternatives)>,
+    pub(super) attributes: Vec<(String, Alternatives)>,
+    pub(super) suppress: Vec<SuppressRule>,
     pub(super) common_signals: bool,
-    pub(super) records: Rules,
-    pub(super) person: Option<person::Rule>,
+    pub(super) records: RecordRules,
+    pub(super) person: Option<person::PersonRule>,
     pub(super) trim_to: Vec<String>,
 }
 
@@ -124,27 +124,28 @@ impl Definition {
     /// # Errors
     /// The first problem, with its line.
     pub fn parse(text: &str) -> Result<Definition, String> {
-        allowance::limited(|| Definition::parse_document(text))?
+        allowance::with_limits(|| Definition::parse_document(text))?
     }
 
     fn parse_document(text: &str) -> Result<Definition, String> {
-        if text.len() > DOCUMENT_BYTES {
+        if text.len() > MAX_DOCUMENT_BYTES {
             return Err(format!(
-                "the document has {} bytes; the limit is {DOCUMENT_BYTES}",
+                "the document has {} bytes; the limit is {MAX_DOCUMENT_BYTES}",
                 text.len()
             ));
         }
 
         let node = document::read(text).map_err(|e| format!("line {}: {}", e.line, e.message))?;
-        let root = Entry { node: &node, path: String::new(), parsed: &Parsed::default() };
-        root.only(&KEYS)?;
+        let root =
+            DocumentValue { node: &node, path: String::new(), parsed: &ParseState::default() };
+        root.check_keys(&DOCUMENT_KEYS)?;
 
         let each = root.optional("each", each::parse)?;
-        root.declare(ITEM);
-        let item = Some(ITEM);
+        root.declare(ITEM_VARIABLE);
+        let item = Some(ITEM_VARIABLE);
 
         let customer = root.required("customer")?;
-        let identifiers = customer.named(SIGNAL_IDENTIFIERS)?;
+        let identifiers = customer.named_expressions(SIGNAL_IDENTIFIERS)?;
         if identifiers.is_empty() {
             return Err(customer.error("expected an identifier, such as `email: item.email`"));
         }
@@ -153,21 +154,25 @@ impl Definition {
         }
 
         let data = match root.get("data") {
-            Some(data) if data.is_map() => Data::Fields(data.named(EXPRESSIONS)?),
-            _ => Data::Whole(root.choice("data", item)?),
+            Some(data) if data.is_map() => {
+                DataMapping::Fields(data.named_expressions(MAX_EXPRESSIONS)?)
+            }
+            _ => DataMapping::Whole(root.alternatives("data", item)?),
         };
         let methods = root.optional("methods", |methods| {
             methods.list().into_iter().map(|method| method.one_of(&METHODS)).collect()
         })?;
-        let omit = root.optional("omit", |omit| omit.list().iter().map(Entry::text).collect())?;
-        let trim_to =
-            root.optional("trim_to", |names| names.list().iter().map(Entry::text).collect())?;
-        let add = root.optional("add", |entry| entry.named(EXPRESSIONS))?;
-        let attributes = root.optional("attributes", |entry| entry.named(ATTRIBUTES))?;
+        let omit =
+            root.optional("omit", |omit| omit.list().iter().map(DocumentValue::text).collect())?;
+        let trim_to = root
+            .optional("trim_to", |names| names.list().iter().map(DocumentValue::text).collect())?;
+        let add = root.optional("add", |entry| entry.named_expressions(MAX_EXPRESSIONS))?;
+        let attributes =
+            root.optional("attributes", |entry| entry.named_expressions(ATTRIBUTES_PER_CUSTOMER))?;
         let has_rule_list =
             root.get("suppress").is_some_and(|entry| matches!(entry.node.kind, NodeKind::List(_)));
         let rules = root.optional("suppress", |rules| {
-            rules.list().into_iter().map(|rule| suppress(&rule, has_rule_list)).collect()
+            rules.list().into_iter().map(|rule| parse_suppress_rule(&rule, has_rule_list)).collect()
         })?;
         let common_signals =
             root.optional("common_signals", |entry| entry.one_of(&["true", "false"]))?;
@@ -177,24 +182,25 @@ impl Definition {
             features: Vec::new(),
             has_rule_list,
             verify: root.optional("verify", verify::parse)?,
-            answer: root.optional("answer", answer)?,
+            answer: root.optional("answer", parse_answer)?,
             methods: methods.unwrap_or_else(|| METHODS[..4].to_vec()),
-            handshake: root.optional("handshake", handshake)?,
+            handshake: root.optional("handshake", parse_handshake)?,
             each: each.unwrap_or_default(),
             condition: root.optional("where", |entry| entry.expression(item))?,
             kind: root.required("type")?.expressions(item)?,
-            id: root.choice("id", item)?,
-            person: root.optional("person", |entry| person::Rule::parse(entry, &identifiers))?,
+            id: root.alternatives("id", item)?,
+            person: root
+                .optional("person", |entry| person::PersonRule::parse(entry, &identifiers))?,
             trim_to: trim_to.unwrap_or_default(),
             customer: identifiers,
-            time: root.choice("time", item)?,
-            zone: root.choice("zone", item)?,
+            time: root.alternatives("time", item)?,
+            zone: root.alternatives("zone", item)?,
             data,
             omit: omit.unwrap_or_default(),
             add: add.unwrap_or_default(),
             attributes: attributes.unwrap_or_default(),
             suppress: rules.unwrap_or_default(),
-            records: Rules::parse(&root)?,
+            records: RecordRules::parse(&root)?,
         };
 
         definition.features = definition.required_features(&root, common_signals.is_some());
@@ -202,7 +208,11 @@ impl Definition {
     }
 
     /// Lists the features that a cluster must support to run the document at `root`.
-    fn required_features(&self, root: &Entry<'_>, sets_common_signals: bool) -> Vec<Feature> {
+    fn required_features(
+        &self,
+        root: &DocumentValue<'_>,
+        sets_common_signals: bool,
+    ) -> Vec<Feature> {
         let has_levels = root.get("each").is_some_and(|each| each.is_map());
         let reshapes = has_levels || root.get("add").is_some() || root.parsed.decodes.get();
         let tracks_people =
@@ -230,13 +240,13 @@ impl Definition {
     }
 }
 
-fn reply_type(entry: &Entry<'_>) -> Result<&'static str, String> {
+fn reply_type(entry: &DocumentValue<'_>) -> Result<&'static str, String> {
     let named = entry.optional("type", |entry| entry.one_of(&REPLY_TYPES))?;
     Ok(named.unwrap_or(REPLY_TYPES[0]))
 }
 
-fn answer(entry: &Entry<'_>) -> Result<Reply, String> {
-    entry.only(&["status", "type", "body"])?;
+fn parse_answer(entry: &DocumentValue<'_>) -> Result<Reply, String> {
+    entry.check_keys(&["status", "type", "body"])?;
     let status = entry.optional("status", |entry| match entry.node.kind {
         NodeKind::Int(status @ 200..=299) => Ok(status as u16),
         _ => Err(entry.error("expected a status from 200 to 299")),
@@ -244,43 +254,46 @@ fn answer(entry: &Entry<'_>) -> Result<Reply, String> {
     Ok(Reply {
         status: status.unwrap_or(200),
         content_type: reply_type(entry)?,
-        body: entry.optional("body", Entry::text)?.unwrap_or_default(),
+        body: entry.optional("body", DocumentValue::text)?.unwrap_or_default(),
     })
 }
 
-fn handshake(entry: &Entry<'_>) -> Result<Handshake, String> {
-    entry.only(&["when", "echo", "type"])?;
+fn parse_handshake(entry: &DocumentValue<'_>) -> Result<Handshake, String> {
+    entry.check_keys(&["when", "echo", "type"])?;
     Ok(Handshake {
         when: entry.required("when")?.expression(None)?,
-        echo: entry.choice("echo", None)?,
+        echo: entry.alternatives("echo", None)?,
         content_type: reply_type(entry)?,
     })
 }
 
-fn suppress(entry: &Entry<'_>, is_in_list: bool) -> Result<Suppress, String> {
-    entry.only(&["address", "reason", "note", "channel", "time"])?;
+fn parse_suppress_rule(
+    entry: &DocumentValue<'_>,
+    is_in_list: bool,
+) -> Result<SuppressRule, String> {
+    entry.check_keys(&["address", "reason", "note", "channel", "time"])?;
     if !is_in_list && entry.get("channel").or(entry.get("time")).is_some() {
         return Err(
             entry.error("`channel` and `time` need a list of rules; start this one with `- `")
         );
     }
-    let item = Some(ITEM);
-    let channel = entry.optional("channel", |entry| entry.one_of(&ADDRESSES))?;
+    let item = Some(ITEM_VARIABLE);
+    let channel = entry.optional("channel", |entry| entry.one_of(&ADDRESS_NAMES))?;
     if channel.is_none() {
         entry.required("address")?;
     }
-    Ok(Suppress {
+    Ok(SuppressRule {
         channel,
-        time: entry.choice("time", item)?,
-        address: entry.choice("address", item)?,
+        time: entry.alternatives("time", item)?,
+        address: entry.alternatives("address", item)?,
         reason: entry.required("reason")?.expressions(item)?,
-        note: entry.choice("note", item)?,
+        note: entry.alternatives("note", item)?,
     })
 }
 
 /// What parsing has found so far in the whole document.
 #[derive(Default)]
-struct Parsed {
+struct ParseState {
     expressions: Cell<usize>,
     decodes: Cell<bool>,
     /// The names of the levels of `each`.
@@ -288,13 +301,13 @@ struct Parsed {
 }
 
 /// A value in the document, with its path for error messages.
-pub(super) struct Entry<'a> {
+pub(super) struct DocumentValue<'a> {
     node: &'a Node,
     path: String,
-    parsed: &'a Parsed,
+    parsed: &'a ParseState,
 }
 
-impl<'a> Entry<'a> {
+impl<'a> DocumentValue<'a> {
     pub(super) fn error(&self, message: &str) -> String {
         match self.path.as_str() {
             "" => format!("line {}: {message}", self.node.line),
@@ -302,9 +315,9 @@ impl<'a> Entry<'a> {
         }
     }
 
-    pub(super) fn child(&self, key: &str, node: &'a Node) -> Entry<'a> {
+    pub(super) fn child(&self, key: &str, node: &'a Node) -> DocumentValue<'a> {
         let path = format!("{}.{key}", self.path);
-        Entry { node, path: path.trim_matches('.').to_owned(), parsed: self.parsed }
+        DocumentValue { node, path: path.trim_matches('.').to_owned(), parsed: self.parsed }
     }
 
     pub(super) fn is_map(&self) -> bool {
@@ -331,7 +344,7 @@ impl<'a> Entry<'a> {
         Ok(entries)
     }
 
-    pub(super) fn only(&self, known: &[&str]) -> Result<(), String> {
+    pub(super) fn check_keys(&self, known: &[&str]) -> Result<(), String> {
         let mut keys = self.entries()?.iter().map(|(key, _)| key);
         match keys.find(|key| !known.contains(&key.name.as_str())) {
             Some(key) => Err(format!(
@@ -344,7 +357,7 @@ impl<'a> Entry<'a> {
         }
     }
 
-    pub(super) fn get(&self, key: &str) -> Option<Entry<'a>> {
+    pub(super) fn get(&self, key: &str) -> Option<DocumentValue<'a>> {
         let NodeKind::Map(entries) = &self.node.kind else {
             return None;
         };
@@ -352,20 +365,20 @@ impl<'a> Entry<'a> {
         Some(self.child(key, node))
     }
 
-    pub(super) fn required(&self, key: &str) -> Result<Entry<'a>, String> {
+    pub(super) fn required(&self, key: &str) -> Result<DocumentValue<'a>, String> {
         self.get(key).ok_or_else(|| self.error(&format!("`{key}` is missing")))
     }
 
     pub(super) fn optional<T>(
         &self,
         key: &str,
-        read: impl FnOnce(&Entry<'a>) -> Result<T, String>,
+        read: impl FnOnce(&DocumentValue<'a>) -> Result<T, String>,
     ) -> Result<Option<T>, String> {
         self.get(key).map(|entry| read(&entry)).transpose()
     }
 
     /// The elements of a list. Any other value is a list of one.
-    pub(super) fn list(&self) -> Vec<Entry<'a>> {
+    pub(super) fn list(&self) -> Vec<DocumentValue<'a>> {
         let nodes = match &self.node.kind {
             NodeKind::List(nodes) => nodes.as_slice(),
             _ => std::slice::from_ref(self.node),
@@ -396,23 +409,23 @@ impl<'a> Entry<'a> {
         })
     }
 
-    /// `extra` is a name that is in scope here in addition to those of the request. [`ITEM`] stands
-    /// for the levels of `each` that have been declared.
+    /// `extra` is a name that is in scope here in addition to those of the request.
+    /// [`ITEM_VARIABLE`] stands for the levels of `each` that have been declared.
     pub(super) fn expression(&self, extra: Option<&str>) -> Result<Expression, String> {
         let parsed = self.parsed;
         parsed.expressions.set(parsed.expressions.get() + 1);
-        if parsed.expressions.get() > EXPRESSIONS {
-            let text = format!("a document may have at most {EXPRESSIONS} expressions");
+        if parsed.expressions.get() > MAX_EXPRESSIONS {
+            let text = format!("a document may have at most {MAX_EXPRESSIONS} expressions");
             return Err(self.error(&text));
         }
         let text = self.text()?;
         let hint = format!("for literal text, write '\"{text}\"'");
         let expression = Expression::parse_with(&text, &DECODERS)
             .map_err(|refused| self.error(&refused.message))?;
-        parsed.decodes.set(parsed.decodes.get() || expression.decodes());
+        parsed.decodes.set(parsed.decodes.get() || expression.calls_decoder());
         let levels = parsed.levels.borrow();
         let mut known: Vec<&str> = match extra {
-            Some(ITEM) => levels.iter().map(String::as_str).collect(),
+            Some(ITEM_VARIABLE) => levels.iter().map(String::as_str).collect(),
             _ => extra.into_iter().collect(),
         };
         known.extend(REQUEST_NAMES);
@@ -426,7 +439,7 @@ impl<'a> Entry<'a> {
         Ok(expression)
     }
 
-    pub(super) fn expressions(&self, extra: Option<&str>) -> Result<Choice, String> {
+    pub(super) fn expressions(&self, extra: Option<&str>) -> Result<Alternatives, String> {
         let entries = self.list();
         if entries.is_empty() {
             return Err(self.error("the list is empty; expected at least one expression"));
@@ -434,20 +447,27 @@ impl<'a> Entry<'a> {
         entries.iter().map(|one| one.expression(extra)).collect()
     }
 
-    pub(super) fn choice(&self, key: &str, extra: Option<&str>) -> Result<Choice, String> {
+    pub(super) fn alternatives(
+        &self,
+        key: &str,
+        extra: Option<&str>,
+    ) -> Result<Alternatives, String> {
         let choice = self.optional(key, |entry| entry.expressions(extra))?;
         Ok(choice.unwrap_or_default())
     }
 
     /// Parses a map of at most `most` entries, from names to expressions about the current event.
-    pub(super) fn named(&self, most: usize) -> Result<Vec<(String, Choice)>, String> {
+    pub(super) fn named_expressions(
+        &self,
+        most: usize,
+    ) -> Result<Vec<(String, Alternatives)>, String> {
         let entries = self.entries()?;
         if entries.len() > most {
             return Err(self.error(&format!("expected at most {most} entries")));
         }
         let mut named = Vec::new();
         for (key, node) in entries {
-            let choice = self.child(&key.name, node).expressions(Some(ITEM))?;
+            let choice = self.child(&key.name, node).expressions(Some(ITEM_VARIABLE))?;
             named.push((key.name.clone(), choice));
         }
         Ok(named)

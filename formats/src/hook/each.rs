@@ -1,33 +1,35 @@
 //! A hook document's `each`, which splits a request into events.
 
-use super::definition::{Choice, Entry, ITEM, REQUEST_NAMES};
-use super::evaluate::{EVENT_BUDGET, REQUEST_BUDGET, into_list, sources};
-use super::reader::Reader;
+use super::definition::{Alternatives, DocumentValue, ITEM_VARIABLE, REQUEST_NAMES};
+use super::evaluate::{EVENT_BUDGET, REQUEST_BUDGET, describe_expressions, into_list};
+use super::reader::Evaluator;
 use super::{EVENTS, Skip, Unreadable, too_many_events};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::expr::Expression;
 
 /// The maximum nesting depth of `each`.
-const LEVELS: usize = 6;
+const MAX_NESTING_LEVELS: usize = 6;
 
 /// One list, and the name of its current element.
 #[derive(Debug)]
 pub(super) struct Level {
     name: String,
-    values: Choice,
+    values: Alternatives,
 }
 
 /// Parses `each`, and declares its names for the expressions that are parsed afterwards.
-pub(super) fn parse(entry: &Entry<'_>) -> Result<Vec<Level>, String> {
+pub(super) fn parse(entry: &DocumentValue<'_>) -> Result<Vec<Level>, String> {
     if !entry.is_map() {
-        let name = ITEM.to_owned();
+        let name = ITEM_VARIABLE.to_owned();
         let values = entry.expressions(None)?;
         return Ok(vec![Level { name, values }]);
     }
     let entries = entry.entries()?;
-    if entries.len() > LEVELS || entries.last().is_none_or(|(key, _)| key.name != ITEM) {
+    if entries.len() > MAX_NESTING_LEVELS
+        || entries.last().is_none_or(|(key, _)| key.name != ITEM_VARIABLE)
+    {
         return Err(entry.error(&format!(
-            "expected up to {LEVELS} levels, of which the last is called `{ITEM}`"
+            "expected up to {MAX_NESTING_LEVELS} levels, of which the last is called `{ITEM_VARIABLE}`"
         )));
     }
     let mut levels = Vec::new();
@@ -39,29 +41,29 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Vec<Level>, String> {
         if !is_name || REQUEST_NAMES.contains(&name.as_str()) {
             return Err(level.error("this name is invalid or already in use; choose another"));
         }
-        let values = level.expressions(Some(ITEM))?;
+        let values = level.expressions(Some(ITEM_VARIABLE))?;
         entry.declare(&name);
         levels.push(Level { name, values });
     }
     Ok(levels)
 }
 
-/// A callback that receives each event and a [`Reader`] for it. If a nested list is missing or
+/// A callback that receives each event and a [`Evaluator`] for it. If a nested list is missing or
 /// cannot be evaluated, it receives the reason and the parent value instead.
-pub(super) type Visit<'v> =
-    dyn FnMut(Result<&Reader<'_>, Skip>, &Value) -> Result<(), Unreadable> + 'v;
+pub(super) type EventVisitor<'v> =
+    dyn FnMut(Result<&Evaluator<'_>, Skip>, &Value) -> Result<(), Unreadable> + 'v;
 
 /// Visits the events of a request in order. Without levels, the body is the only one.
 pub(super) fn walk(
     levels: &[Level],
-    request: &Reader<'_>,
+    request: &Evaluator<'_>,
     body: &Value,
-    visit: &mut Visit<'_>,
+    visit: &mut EventVisitor<'_>,
 ) -> Result<(), Unreadable> {
     if levels.is_empty() {
-        visit(Ok(&request.with(EVENT_BUDGET, ITEM, body)), body)
+        visit(Ok(&request.with_binding(EVENT_BUDGET, ITEM_VARIABLE, body)), body)
     } else {
-        descend(levels, 0, request, body, &mut [0; LEVELS], visit)
+        descend(levels, 0, request, body, &mut [0; MAX_NESTING_LEVELS], visit)
     }
 }
 
@@ -70,10 +72,10 @@ pub(super) fn walk(
 fn descend(
     levels: &[Level],
     depth: usize,
-    reader: &Reader<'_>,
+    reader: &Evaluator<'_>,
     parent: &Value,
-    counts: &mut [usize; LEVELS],
-    visit: &mut Visit<'_>,
+    counts: &mut [usize; MAX_NESTING_LEVELS],
+    visit: &mut EventVisitor<'_>,
 ) -> Result<(), Unreadable> {
     let Some(Level { name, values }) = levels.get(depth) else {
         return visit(Ok(reader), parent);
@@ -85,12 +87,12 @@ fn descend(
     };
     let found = match depth {
         0 => reader.required(&key, values).map(Some),
-        _ => reader.first(&key, values),
+        _ => reader.first_value(&key, values),
     };
     let list = match found {
         Ok(Some(value)) => into_list(value),
         Ok(None) => {
-            let why = format!("{key}: there is no value for {}", sources(values));
+            let why = format!("{key}: there is no value for {}", describe_expressions(values));
             return visit(Err(Skip::Ignored(why)), parent);
         }
         Err(why) => return visit(Err(Skip::Invalid(why)), parent),
@@ -109,7 +111,7 @@ fn descend(
         EVENT_BUDGET
     };
     for value in &list {
-        let inner = reader.with(budget.clone(), name, value);
+        let inner = reader.with_binding(budget.clone(), name, value);
         descend(levels, depth + 1, &inner, value, counts, visit)?;
     }
     Ok(())

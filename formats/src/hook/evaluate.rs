@@ -1,28 +1,28 @@
 //! Evaluates a hook document against a request.
 
-use super::definition::{Data, Definition, REQUEST_NAMES, Reply, Suppress};
+use super::definition::{DataMapping, Definition, REQUEST_NAMES, Reply, SuppressRule};
 use super::opt_out::{Consent, OptOut, Reason, opts_out};
-use super::reader::{Budget, Reader};
+use super::reader::{Budget, Evaluator};
 use super::request::Request;
 use super::{Event, Items, Skip, Unreadable, composite_id, each, form, not_json, read_time};
 use crate::names;
 use crate::{json, numbers};
 use sojourn_journey::customers::contact::consent::UNSUBSCRIBED;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::language::expr::{Base, Expression};
+use sojourn_journey::language::expr::{EvalSettings, Expression};
 use sojourn_journey::limits::SIGNAL_DATA_BYTES;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
 /// The maximum number of quotes, brackets and separators in a body. Once parsed, each can take a
 /// hundred bytes of memory.
-const STRUCTURE_BYTES: usize = 1 << 20;
+const MAX_STRUCTURE_BYTES: usize = 1 << 20;
 /// The budget of an expression about the whole request, which may copy the body several times.
-pub(super) const REQUEST_BUDGET: Base = Base::with_cost(1_000_000);
+pub(super) const REQUEST_BUDGET: EvalSettings = EvalSettings::with_cost(1_000_000);
 /// The budget of an expression about one event.
-pub(super) const EVENT_BUDGET: Base = Base::with_cost(200_000);
+pub(super) const EVENT_BUDGET: EvalSettings = EvalSettings::with_cost(200_000);
 /// Replaces a secret in data and in the list of deliveries.
-const HIDDEN: &str = "[hidden]";
+const SECRET_PLACEHOLDER: &str = "[hidden]";
 /// The reason with which a rule of `suppress` reports consent.
 const SUBSCRIBED: &str = "subscribed";
 
@@ -31,7 +31,7 @@ const SUBSCRIBED: &str = "subscribed";
 pub struct Scope([Value; 10]);
 
 pub(super) fn parse(text: &[u8]) -> Result<Value, Unreadable> {
-    if text.len() > STRUCTURE_BYTES && json::structure_bytes(text) > STRUCTURE_BYTES {
+    if text.len() > MAX_STRUCTURE_BYTES && json::structure_bytes(text) > MAX_STRUCTURE_BYTES {
         return Err(Unreadable::TooLarge(
             "the body has too many values; send smaller batches".to_owned(),
         ));
@@ -40,7 +40,7 @@ pub(super) fn parse(text: &[u8]) -> Result<Value, Unreadable> {
 }
 
 /// Reads a header such as `t=1,v1=a,v1=b` as `{"t": ["1"], "v1": ["a", "b"]}`.
-fn pairs(header: &str) -> Value {
+fn parse_header_pairs(header: &str) -> Value {
     let mut lists: BTreeMap<String, Vec<Value>> = BTreeMap::new();
     for (name, value) in header.split([',', ';']).filter_map(|p| p.split_once('=')) {
         let list = lists.entry(name.trim().to_owned()).or_default();
@@ -53,7 +53,7 @@ fn pairs(header: &str) -> Value {
 fn hide(value: &mut Value, secrets: &[String]) {
     match value {
         Value::String(text) if secrets.iter().any(|secret| secret == text.trim()) => {
-            *text = HIDDEN.to_owned();
+            *text = SECRET_PLACEHOLDER.to_owned();
         }
         Value::List(list) => list.iter_mut().for_each(|value| hide(value, secrets)),
         Value::Map(map) => map.values_mut().for_each(|value| hide(value, secrets)),
@@ -62,15 +62,15 @@ fn hide(value: &mut Value, secrets: &[String]) {
 }
 
 /// Removes all but the `kept` fields from the objects in lists.
-fn trim(value: &mut Value, kept: &[String]) {
+fn trim_list_items(value: &mut Value, kept: &[String]) {
     match value {
-        Value::Map(map) => map.values_mut().for_each(|value| trim(value, kept)),
+        Value::Map(map) => map.values_mut().for_each(|value| trim_list_items(value, kept)),
         Value::List(list) => {
             for element in list {
                 if let Value::Map(map) = element {
                     map.retain(|name, _| kept.contains(name));
                 }
-                trim(element, kept);
+                trim_list_items(element, kept);
             }
         }
         _ => {}
@@ -89,19 +89,19 @@ impl Scope {
             Value::Map(headers.map(|(name, v)| (name.clone(), read(v))).collect())
         };
         let query = request.query_fields()?;
-        let query_params = form::joined(&query);
+        let query_params = form::text_to_sign(&query);
         let fields = if request.body.is_empty() { None } else { request.form_fields()? };
         Ok(Scope([
             parse(&request.json()?)?,
             std::str::from_utf8(&request.body)
                 .map_or_else(|_| Value::Bytes(request.body.clone()), text),
             by_header(&text),
-            by_header(&pairs),
+            by_header(&parse_header_pairs),
             parse(form::nest(query).to_string().as_bytes())?,
             text(&request.url),
             text(&request.path),
             text(&request.method),
-            Value::String(fields.as_ref().map(form::joined).unwrap_or_default()),
+            Value::String(fields.as_ref().map(form::text_to_sign).unwrap_or_default()),
             Value::String(query_params),
         ]))
     }
@@ -123,23 +123,23 @@ impl Scope {
 
     pub(super) fn reader<'a>(
         &'a self,
-        base: Base,
+        base: EvalSettings,
         extra: Option<(&'static str, &'a Value)>,
-    ) -> Reader<'a> {
+    ) -> Evaluator<'a> {
         let names: [&'a str; 10] = REQUEST_NAMES;
         let mut bindings: Vec<_> = names.into_iter().zip(&self.0).collect();
         if let Some(extra) = extra {
             bindings.push(extra);
         }
-        Reader { base, bindings, budget: None }
+        Evaluator { base, bindings, budget: None }
     }
 }
 
-pub(super) fn sources(choice: &[Expression]) -> String {
+pub(super) fn describe_expressions(choice: &[Expression]) -> String {
     choice.iter().map(|one| format!("`{}`", one.source.trim())).collect::<Vec<_>>().join(", ")
 }
 
-pub(super) fn scalar(key: &str, value: &Value) -> Result<String, String> {
+pub(super) fn scalar_text(key: &str, value: &Value) -> Result<String, String> {
     match value {
         Value::List(_) | Value::Map(_) => {
             Err(format!("{key}: expected text or a number, found {}", value.kind()))
@@ -150,7 +150,8 @@ pub(super) fn scalar(key: &str, value: &Value) -> Result<String, String> {
 
 /// Checks a signal type, and replaces its spaces and punctuation.
 pub(super) fn signal_type(key: &str, text: String) -> Result<String, String> {
-    names::live_type(key, text).map_err(|error| error.in_body().replace("--type-prefix ", ""))
+    names::http_event_signal_type(key, text)
+        .map_err(|error| error.in_body().replace("--type-prefix ", ""))
 }
 
 pub(super) fn into_list(value: Value) -> Vec<Value> {
@@ -170,7 +171,7 @@ impl Definition {
         if reader.holds("handshake.when", &handshake.when) != Ok(true) {
             return None;
         }
-        let echo = reader.first("handshake.echo", &handshake.echo).ok()?;
+        let echo = reader.first_value("handshake.echo", &handshake.echo).ok()?;
         Some(Reply {
             status: 200,
             content_type: handshake.content_type,
@@ -190,7 +191,7 @@ impl Definition {
 
         let budget = Budget::new();
         let signal_budget = Budget::new();
-        let request = Reader { budget: Some(&budget), ..scope.reader(REQUEST_BUDGET, None) };
+        let request = Evaluator { budget: Some(&budget), ..scope.reader(REQUEST_BUDGET, None) };
         each::walk(&self.each, &request, body, &mut |reader, item| {
             let reader = match (reader, budget.take_exceeded()) {
                 (_, Some(why)) => return items.push_exceeded(why, Vec::new(), &item.to_json()),
@@ -198,15 +199,15 @@ impl Definition {
                 (Ok(reader), None) => reader,
             };
 
-            let selected = self.select(reader);
+            let selected = self.check_condition(reader);
             let undecided = budget.take_exceeded();
             let is_ignored = matches!(selected, Err(Skip::Ignored(_)));
 
             // The signal has its own budget, so that an expensive mapping cannot prevent opt-outs
             // from being read.
-            let signal = reader.within(&signal_budget);
+            let signal = reader.with_budget(&signal_budget);
             let id = items.fallback_id(request_id);
-            let mut event = selected.and_then(|()| self.event(name, &signal, item, id));
+            let mut event = selected.and_then(|()| self.map_event(name, &signal, item, id));
 
             let mut opt_outs =
                 if is_ignored { Vec::new() } else { Vec::from_iter(self.own_opt_out(reader)) };
@@ -214,7 +215,7 @@ impl Definition {
             // because existing documents rely on `where` to restrict it, for example to signed
             // fields.
             for rule in self.suppress.iter().filter(|_| self.has_rule_list || !is_ignored) {
-                match self.apply(rule, reader, &signal, event.as_mut().ok()) {
+                match self.apply_suppress_rule(rule, reader, &signal, event.as_mut().ok()) {
                     Ok(opt_out) => opt_outs.extend(opt_out),
                     Err(why) => event = event.and(Err(Skip::Invalid(why))),
                 }
@@ -242,7 +243,7 @@ impl Definition {
     }
 
     /// Checks `where`.
-    fn select(&self, reader: &Reader<'_>) -> Result<(), Skip> {
+    fn check_condition(&self, reader: &Evaluator<'_>) -> Result<(), Skip> {
         if let Some(condition) = &self.condition
             && !reader.holds("where", condition).map_err(Skip::Invalid)?
         {
@@ -252,10 +253,10 @@ impl Definition {
         Ok(())
     }
 
-    fn event(
+    fn map_event(
         &self,
         name: &str,
-        reader: &Reader<'_>,
+        reader: &Evaluator<'_>,
         item: &Value,
         fallback_id: String,
     ) -> Result<Event, Skip> {
@@ -271,14 +272,14 @@ impl Definition {
         let has_customer = !identifiers.is_empty();
         let about = self.records.about(reader, has_customer).map_err(Skip::Invalid)?;
         if !has_customer && about.is_none() {
-            let tried = self.customer.iter().map(|(_, choice)| sources(choice));
+            let tried = self.customer.iter().map(|(_, choice)| describe_expressions(choice));
             return Err(Skip::NoCustomer(format!(
                 "the event names no customer: it has no value for {}",
                 tried.collect::<Vec<_>>().join(", ")
             )));
         }
 
-        let mut event = self.content(reader, item, fallback_id).map_err(Skip::Invalid)?;
+        let mut event = self.map_content(reader, item, fallback_id).map_err(Skip::Invalid)?;
         event.signal.source = super::source(name);
         event.person = self.person(reader, &identifiers).map_err(Skip::Invalid)?;
         event.signal.identifiers = identifiers;
@@ -289,18 +290,18 @@ impl Definition {
         Ok(event)
     }
 
-    fn content(
+    fn map_content(
         &self,
-        reader: &Reader<'_>,
+        reader: &Evaluator<'_>,
         item: &Value,
         fallback_id: String,
     ) -> Result<Event, String> {
-        let kind = scalar("type", &reader.required("type", &self.kind)?)?;
+        let kind = scalar_text("type", &reader.required("type", &self.kind)?)?;
         let kind = signal_type("type", kind)?;
         let id = self.id(reader, &kind)?;
         let time = self.time(reader, &self.time)?;
-        let attributes = reader.map("attributes", &self.attributes)?;
-        let (data, notes) = self.trimmed(self.data(reader, item)?);
+        let attributes = reader.eval_map("attributes", &self.attributes)?;
+        let (data, notes) = self.trim_data(self.data(reader, item)?);
 
         Ok(Event {
             notes,
@@ -323,7 +324,7 @@ impl Definition {
 
     /// An incomplete ID could be shared by different events, so one missing part means that there
     /// is no ID.
-    fn id(&self, reader: &Reader<'_>, kind: &str) -> Result<Option<String>, String> {
+    fn id(&self, reader: &Evaluator<'_>, kind: &str) -> Result<Option<String>, String> {
         let mut parts = vec![kind.to_owned()];
         for part in &self.id {
             match reader.text("id", std::slice::from_ref(part))? {
@@ -336,7 +337,7 @@ impl Definition {
 
     pub(super) fn time(
         &self,
-        reader: &Reader<'_>,
+        reader: &Evaluator<'_>,
         choice: &[Expression],
     ) -> Result<Option<i64>, String> {
         let Some(text) = reader.text("time", choice)? else {
@@ -356,36 +357,40 @@ impl Definition {
         })
     }
 
-    fn data(&self, reader: &Reader<'_>, item: &Value) -> Result<BTreeMap<String, Value>, String> {
+    fn data(
+        &self,
+        reader: &Evaluator<'_>,
+        item: &Value,
+    ) -> Result<BTreeMap<String, Value>, String> {
         let value = match &self.data {
-            Data::Fields(fields) => Value::Map(reader.map("data", fields)?),
-            Data::Whole(choice) if choice.is_empty() => item.clone(),
-            Data::Whole(choice) => reader.required("data", choice)?,
+            DataMapping::Fields(fields) => Value::Map(reader.eval_map("data", fields)?),
+            DataMapping::Whole(choice) if choice.is_empty() => item.clone(),
+            DataMapping::Whole(choice) => reader.required("data", choice)?,
         };
         let mut data = match value {
             Value::Map(map) => map,
             other => BTreeMap::from([("body".to_owned(), other)]),
         };
         data.retain(|key, _| !self.omit.contains(key));
-        data.extend(reader.map("add", &self.add)?);
+        data.extend(reader.eval_map("add", &self.add)?);
         Ok(data)
     }
 
     /// The data as JSON, and a note if it was so large that `trim_to` applied.
-    fn trimmed(&self, data: BTreeMap<String, Value>) -> (String, Vec<String>) {
+    fn trim_data(&self, data: BTreeMap<String, Value>) -> (String, Vec<String>) {
         let mut data = Value::Map(data);
         let json = data.to_json();
         if json.len() <= SIGNAL_DATA_BYTES || self.trim_to.is_empty() {
             return (json, Vec::new());
         }
-        trim(&mut data, &self.trim_to);
+        trim_list_items(&mut data, &self.trim_to);
         let note =
             "the data was too large, so the objects in its lists have only the fields in `trim_to`";
         (data.to_json(), vec![note.to_owned()])
     }
 
     /// The identifiers that can be read, even if others cannot.
-    fn readable_identifiers(&self, reader: &Reader<'_>) -> Vec<v1::Identifier> {
+    fn readable_identifiers(&self, reader: &Evaluator<'_>) -> Vec<v1::Identifier> {
         let each = self.customer.iter().filter_map(|(name, choice)| {
             let name = name.clone();
             let value = reader.text("customer", choice).ok()??;
@@ -395,14 +400,14 @@ impl Definition {
     }
 
     /// The opt-out in an event's type or attributes.
-    fn own_opt_out(&self, reader: &Reader<'_>) -> Option<OptOut> {
+    fn own_opt_out(&self, reader: &Evaluator<'_>) -> Option<OptOut> {
         let kind = reader.text("type", &self.kind).ok().flatten();
         let attributes = self
             .attributes
             .iter()
             .filter(|(name, _)| name.eq_ignore_ascii_case(UNSUBSCRIBED))
             .filter_map(|(name, choice)| {
-                Some((name.clone(), reader.first("attributes", choice).ok()??))
+                Some((name.clone(), reader.first_value("attributes", choice).ok()??))
             });
         if !opts_out(&kind.unwrap_or_default(), attributes.collect()) {
             return None;
@@ -413,7 +418,7 @@ impl Definition {
 
     /// Adds the consent that a rule reports. The rule must supply the time of consent, because a
     /// new event may merely repeat consent that predates an opt-out.
-    fn add_consent(&self, rule: &Suppress, reader: &Reader<'_>, event: &mut Event) {
+    fn add_consent(&self, rule: &SuppressRule, reader: &Evaluator<'_>, event: &mut Event) {
         let address = reader.text("suppress.address", &rule.address);
         let (Ok(Some(address)), Ok(Some(time))) = (address, self.time(reader, &rule.time)) else {
             let note = "the consent was ignored: it needs an address and a time";
@@ -429,11 +434,11 @@ impl Definition {
     /// Applies a `suppress` rule. An unreadable time or note is omitted rather than failing the
     /// opt-out. The note is optional, so it is evaluated with `signal` and does not use up the
     /// budget for opt-outs.
-    fn apply(
+    fn apply_suppress_rule(
         &self,
-        rule: &Suppress,
-        reader: &Reader<'_>,
-        signal: &Reader<'_>,
+        rule: &SuppressRule,
+        reader: &Evaluator<'_>,
+        signal: &Evaluator<'_>,
         event: Option<&mut Event>,
     ) -> Result<Option<OptOut>, String> {
         let Some(word) = reader.text("suppress.reason", &rule.reason)? else {
@@ -456,7 +461,7 @@ impl Definition {
         let address = if rule.channel.is_some() && !identifiers.is_empty() {
             reader.text(key, &rule.address).ok().flatten()
         } else {
-            Some(scalar(key, &reader.required(key, &rule.address)?)?)
+            Some(scalar_text(key, &reader.required(key, &rule.address)?)?)
         };
 
         let mut times = [&rule.time, &self.time].into_iter();

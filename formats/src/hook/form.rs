@@ -5,27 +5,27 @@ use encoding_rs::{Encoding, UTF_8};
 use serde_json::{Map, Value, json};
 
 /// The maximum number of fields in a form.
-const FIELDS: usize = 10_000;
+const MAX_FIELDS: usize = 10_000;
 /// The maximum nesting depth of a field name such as `a[b][c]`. A deeper name is used as a flat
 /// key.
-const DEPTH: usize = 8;
+const MAX_NAME_DEPTH: usize = 8;
 /// The maximum length of a multipart boundary (RFC 2046, 5.1.1).
-const BOUNDARY_BYTES: usize = 70;
+const MAX_BOUNDARY_BYTES: usize = 70;
 
 /// Names and values, in the order of the request. A value is a string, or an object that describes
 /// a file.
 pub(super) type Fields = Vec<(String, Value)>;
 
 fn push(fields: &mut Fields, name: String, value: Value) -> Result<(), Unreadable> {
-    if fields.len() == FIELDS {
-        let text = format!("a form may have at most {FIELDS} fields");
+    if fields.len() == MAX_FIELDS {
+        let text = format!("a form may have at most {MAX_FIELDS} fields");
         return Err(Unreadable::TooLarge(text));
     }
     fields.push((name, value));
     Ok(())
 }
 
-fn text(bytes: &[u8], charset: Option<&str>) -> Result<String, Unreadable> {
+fn decode_text(bytes: &[u8], charset: Option<&str>) -> Result<String, Unreadable> {
     let encoding = match charset {
         None => UTF_8,
         Some(label) => Encoding::for_label_no_replacement(label.as_bytes()).ok_or_else(|| {
@@ -41,11 +41,11 @@ fn text(bytes: &[u8], charset: Option<&str>) -> Result<String, Unreadable> {
     })
 }
 
-pub(super) fn urlencoded(body: &[u8], charset: Option<&str>) -> Result<Fields, Unreadable> {
+pub(super) fn parse_urlencoded(body: &[u8], charset: Option<&str>) -> Result<Fields, Unreadable> {
     let decode = |part: &[u8]| {
         let spaced: Vec<u8> = part.iter().map(|&b| if b == b'+' { b' ' } else { b }).collect();
         let bytes: Vec<u8> = percent_encoding::percent_decode(&spaced).collect();
-        text(&bytes, charset)
+        decode_text(&bytes, charset)
     };
     let mut fields = Fields::new();
     for pair in body.split(|b| *b == b'&').filter(|pair| !pair.is_empty()) {
@@ -75,11 +75,11 @@ pub(super) fn parameter(header: &str, name: &str) -> Option<String> {
 }
 
 /// Reads `multipart/form-data` (RFC 7578). A file is replaced by its name, type and size.
-pub(super) fn multipart(body: &[u8], content_type: &str) -> Result<Fields, Unreadable> {
+pub(super) fn parse_multipart(body: &[u8], content_type: &str) -> Result<Fields, Unreadable> {
     let malformed =
         |why: &str| Unreadable::Malformed(format!("the body is not a valid multipart form: {why}"));
     let boundary = parameter(content_type, "boundary")
-        .filter(|boundary| (1..=BOUNDARY_BYTES).contains(&boundary.len()))
+        .filter(|boundary| (1..=MAX_BOUNDARY_BYTES).contains(&boundary.len()))
         .ok_or_else(|| malformed("Content-Type has no valid boundary"))?;
 
     let delimiter = format!("\r\n--{boundary}").into_bytes();
@@ -107,7 +107,7 @@ pub(super) fn multipart(body: &[u8], content_type: &str) -> Result<Fields, Unrea
         let name = parameter(disposition, "name").ok_or_else(|| malformed("a part has no name"))?;
         let value = match parameter(disposition, "filename") {
             Some(file) => json!({ "filename": file, "content_type": media, "size": content.len() }),
-            None => text(content, parameter(media, "charset").as_deref())?.into(),
+            None => decode_text(content, parameter(media, "charset").as_deref())?.into(),
         };
         push(&mut fields, name, value)?;
     }
@@ -115,7 +115,7 @@ pub(super) fn multipart(body: &[u8], content_type: &str) -> Result<Fields, Unrea
 }
 
 /// The names and values of the text fields, sorted and joined, as Twilio and Zoho sign them.
-pub(super) fn joined(fields: &Fields) -> String {
+pub(super) fn text_to_sign(fields: &Fields) -> String {
     let mut pairs: Vec<[&str; 2]> =
         fields.iter().filter_map(|(name, value)| Some([name.as_str(), value.as_str()?])).collect();
     pairs.sort_unstable();
@@ -131,7 +131,7 @@ pub(super) fn nest(fields: Fields) -> Value {
             Some(path) => (path, true),
             None => (name.as_str(), false),
         };
-        let keys = keys(path).unwrap_or_else(|| vec![path]);
+        let keys = split_field_name(path).unwrap_or_else(|| vec![path]);
         if let Err(value) = insert(&mut root, &keys, value, is_list) {
             // `a` is already a string, so `a[b]` keeps its whole name.
             append(&mut root, &name, value, false);
@@ -140,11 +140,11 @@ pub(super) fn nest(fields: Fields) -> Value {
     Value::Object(root)
 }
 
-fn keys(name: &str) -> Option<Vec<&str>> {
+fn split_field_name(name: &str) -> Option<Vec<&str>> {
     let (first, rest) = name.strip_suffix(']')?.split_once('[')?;
     let keys = std::iter::once(first).chain(rest.split("]["));
-    let keys: Vec<&str> = keys.take(DEPTH + 1).collect();
-    (keys.len() <= DEPTH && keys.iter().all(|key| !key.is_empty())).then_some(keys)
+    let keys: Vec<&str> = keys.take(MAX_NAME_DEPTH + 1).collect();
+    (keys.len() <= MAX_NAME_DEPTH && keys.iter().all(|key| !key.is_empty())).then_some(keys)
 }
 
 /// Inserts `value` under nested keys. Returns it as the error if a parent key already holds

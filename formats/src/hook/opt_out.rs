@@ -11,7 +11,7 @@ use std::fmt;
 /// The length of the local part of Sojourn's `Message-ID`s.
 const MESSAGE_ID_DIGITS: usize = 32;
 /// The maximum number of `Message-ID`s kept for one opt-out.
-const MESSAGE_IDS: usize = 4;
+const MAX_MESSAGE_IDS: usize = 4;
 
 /// Why someone must not be contacted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -94,7 +94,7 @@ impl OptOut {
             .filter_map(|(at, _)| text.get(at.checked_sub(MESSAGE_ID_DIGITS)?..at))
             .filter(|id| id.bytes().all(|byte| byte.is_ascii_hexdigit()));
         for id in ids {
-            if self.message_ids.len() < MESSAGE_IDS
+            if self.message_ids.len() < MAX_MESSAGE_IDS
                 && self.message_ids.iter().all(|known| known != id)
             {
                 self.message_ids.push(id.to_owned());

@@ -1,10 +1,10 @@
 //! A hook document's `person`, which follows someone whose ID or address changes in the sending
 //! application.
 
-use super::definition::{Choice, Definition, Entry, ITEM};
-use super::evaluate::{into_list, scalar};
-use super::reader::Reader;
-use sojourn_journey::customers::address::ADDRESSES;
+use super::definition::{Alternatives, Definition, DocumentValue, ITEM_VARIABLE};
+use super::evaluate::{into_list, scalar_text};
+use super::reader::Evaluator;
+use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::data::placeholder::is_placeholder;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::language::expr::Expression;
@@ -38,36 +38,47 @@ impl Person {
 }
 
 #[derive(Debug)]
-pub(super) struct Rule {
+pub(super) struct PersonRule {
     identifier: String,
     same: Vec<Expression>,
     duplicates: Vec<Expression>,
-    email: Choice,
+    email: Alternatives,
     copied: Option<Expression>,
-    as_of: Choice,
+    as_of: Alternatives,
     lead: Option<Expression>,
 }
 
-impl Rule {
-    pub fn parse(entry: &Entry<'_>, customer: &[(String, Choice)]) -> Result<Rule, String> {
-        entry.only(&["identifier", "same", "duplicates", "email", "copied", "as_of", "lead"])?;
+impl PersonRule {
+    pub fn parse(
+        entry: &DocumentValue<'_>,
+        customer: &[(String, Alternatives)],
+    ) -> Result<PersonRule, String> {
+        entry.check_keys(&[
+            "identifier",
+            "same",
+            "duplicates",
+            "email",
+            "copied",
+            "as_of",
+            "lead",
+        ])?;
         let named = entry.required("identifier")?;
-        let item = Some(ITEM);
+        let item = Some(ITEM_VARIABLE);
         let identifier = named.text()?;
-        if ADDRESSES.contains(&identifier.as_str())
+        if ADDRESS_NAMES.contains(&identifier.as_str())
             || customer.iter().all(|(name, _)| *name != identifier)
         {
             return Err(
                 named.error("expected the name that the application's own ID has in `customer`")
             );
         }
-        Ok(Rule {
+        Ok(PersonRule {
             identifier,
-            same: entry.choice("same", item)?,
-            duplicates: entry.choice("duplicates", item)?,
-            email: entry.choice("email", item)?,
+            same: entry.alternatives("same", item)?,
+            duplicates: entry.alternatives("duplicates", item)?,
+            email: entry.alternatives("email", item)?,
             copied: entry.optional("copied", |entry| entry.expression(item))?,
-            as_of: entry.choice("as_of", item)?,
+            as_of: entry.alternatives("as_of", item)?,
             lead: entry.optional("lead", |entry| entry.expression(item))?,
         })
     }
@@ -77,13 +88,13 @@ impl Rule {
         &self,
         key: &str,
         all: &[Expression],
-        reader: &Reader<'_>,
+        reader: &Evaluator<'_>,
     ) -> Result<Vec<Identifier>, String> {
         let mut ids = Vec::new();
         for expression in all.chunks(1) {
-            for value in reader.first(key, expression)?.into_iter().flat_map(into_list) {
-                let id =
-                    usable(&self.identifier, &scalar(key, &value)?).filter(|id| !ids.contains(id));
+            for value in reader.first_value(key, expression)?.into_iter().flat_map(into_list) {
+                let id = valid_identifier(&self.identifier, &scalar_text(key, &value)?)
+                    .filter(|id| !ids.contains(id));
                 ids.extend(id);
                 if ids.len() > CUSTOMER_IDENTIFIERS {
                     return Err(format!("{key}: expected at most {CUSTOMER_IDENTIFIERS} IDs"));
@@ -94,7 +105,7 @@ impl Rule {
     }
 }
 
-fn usable(name: &str, value: &str) -> Option<Identifier> {
+fn valid_identifier(name: &str, value: &str) -> Option<Identifier> {
     Identifier::new(name, value).ok().filter(|_| !is_placeholder(name, value))
 }
 
@@ -111,14 +122,14 @@ impl Definition {
     /// Applies `person` to an event with these identifiers.
     pub(super) fn person(
         &self,
-        reader: &Reader<'_>,
+        reader: &Evaluator<'_>,
         identifiers: &[v1::Identifier],
     ) -> Result<Option<Person>, String> {
         let Some(rule) = &self.person else {
             return Ok(None);
         };
         let id = identifiers.iter().find(|id| id.name == rule.identifier);
-        let Some(id) = id.and_then(|id| usable(&id.name, &id.value)) else {
+        let Some(id) = id.and_then(|id| valid_identifier(&id.name, &id.value)) else {
             return Ok(None);
         };
 
@@ -137,7 +148,7 @@ impl Definition {
             id,
             same,
             duplicates,
-            email: email.and_then(|address| usable("email", &address)),
+            email: email.and_then(|address| valid_identifier("email", &address)),
             is_copy: holds("person.copied", rule.copied.as_ref())?,
             as_of: self.time(reader, &rule.as_of).ok().flatten(),
             is_lead: holds("person.lead", rule.lead.as_ref())?,

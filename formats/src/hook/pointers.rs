@@ -21,7 +21,7 @@ pub fn hook_signal(hook: &v1::Hook, body: &[u8], id: &str) -> Result<v1::Signal,
     }
     let body: &RawValue = serde_json::from_slice(body)
         .map_err(|error| RowError::new("", not_json(&error).to_string()))?;
-    signal(hook, &Request::default(), body, id)
+    map_signal(hook, &Request::default(), body, id)
 }
 
 /// Maps the events of a request. `request_id` identifies them if the hook maps no ID.
@@ -57,7 +57,7 @@ pub fn pointer_items(
     }
 
     for event in events {
-        let mapped = match signal(hook, request, event, &items.fallback_id(request_id)) {
+        let mapped = match map_signal(hook, request, event, &items.fallback_id(request_id)) {
             Ok(signal) => Ok(Event {
                 signal,
                 has_fallback_id: hook.id_at.is_empty() && hook.id_parts.is_empty(),
@@ -77,7 +77,10 @@ pub fn pointer_items(
 fn signal_type(hook: &v1::Hook, body: &RawValue) -> Result<String, RowError> {
     match hook.type_at.as_str() {
         "" => Ok(hook.r#type.clone()),
-        at => names::live_type(at, format!("{}{}", hook.r#type, text(body, at, "the type")?)),
+        at => names::http_event_signal_type(
+            at,
+            format!("{}{}", hook.r#type, text_at(body, at, "the type")?),
+        ),
     }
 }
 
@@ -91,10 +94,10 @@ fn opt_out(hook: &v1::Hook, body: &RawValue) -> Option<OptOut> {
     }
     let identifiers = hook.customer.iter().filter_map(|i| {
         let name = i.name.clone();
-        let value = text(body, &i.value, "an identifier").ok()?;
+        let value = text_at(body, &i.value, "an identifier").ok()?;
         Some(v1::Identifier { name, value })
     });
-    OptOut::in_signal(identifiers.collect(), time(hook, body, &hook.time_at).ok())
+    OptOut::in_signal(identifiers.collect(), time_at_pointer(hook, body, &hook.time_at).ok())
 }
 
 /// Whether the hook reads its customer from a list's first element (`/0/…`) although the second
@@ -127,7 +130,7 @@ fn event_id(
     let mut parts = Vec::new();
     for at in places.filter(|at| !at.is_empty()) {
         parts.push(match at.strip_prefix("header:") {
-            None => text(body, at, "the id")?,
+            None => text_at(body, at, "the id")?,
             Some(name) => match request.header(&name.to_ascii_lowercase()) {
                 "" => return Err(RowError::new(at.as_str(), "it is missing, expected the id")),
                 value => value.to_owned(),
@@ -143,17 +146,17 @@ fn event_id(
     })
 }
 
-fn signal(
+fn map_signal(
     hook: &v1::Hook,
     request: &Request,
     body: &RawValue,
     fallback_id: &str,
 ) -> Result<v1::Signal, RowError> {
     let kind = signal_type(hook, body)?;
-    let identifiers = identifiers::filled(
+    let identifiers = identifiers::read_non_blank(
         hook.customer.iter().map(|i| (i.name.as_str(), i)),
         |i| is_blank(body, &i.value),
-        |i| text(body, &i.value, "the customer's identifier"),
+        |i| text_at(body, &i.value, "the customer's identifier"),
     )?;
 
     let mut attributes = Map::new();
@@ -181,7 +184,7 @@ fn signal(
         r#type: kind,
         time: match hook.time_at.as_str() {
             "" => None,
-            at => Some(time(hook, body, at)?),
+            at => Some(time_at_pointer(hook, body, at)?),
         },
         identifiers,
         data: data.into(),
@@ -204,7 +207,7 @@ fn value_at(body: &RawValue, at: &str) -> Result<Option<Value>, RowError> {
 }
 
 /// Reads the string or number at a pointer as text. `what` describes the value in errors.
-fn text(body: &RawValue, at: &str, what: &str) -> Result<String, RowError> {
+fn text_at(body: &RawValue, at: &str, what: &str) -> Result<String, RowError> {
     let wrong =
         |found: &str| RowError::new(at, format!("it is {found}, expected {what} as a string"));
     match value_at(body, at)? {
@@ -217,13 +220,13 @@ fn text(body: &RawValue, at: &str, what: &str) -> Result<String, RowError> {
     }
 }
 
-fn time(hook: &v1::Hook, body: &RawValue, at: &str) -> Result<i64, RowError> {
+fn time_at_pointer(hook: &v1::Hook, body: &RawValue, at: &str) -> Result<i64, RowError> {
     let zone = Some(hook.time_zone.as_str())
         .filter(|name| !name.is_empty())
         .map(sojourn_journey::data::reading::zone_or_offset)
         .transpose()
         .map_err(|why| RowError::new(at, why))?;
-    read_time(at, &text(body, at, "a time")?, zone)
+    read_time(at, &text_at(body, at, "a time")?, zone)
 }
 
 #[cfg(test)]
@@ -231,7 +234,7 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn at(name: &str, value: &str) -> v1::Identifier {
+    fn identifier_at(name: &str, value: &str) -> v1::Identifier {
         v1::Identifier { name: name.into(), value: value.into() }
     }
 
@@ -241,10 +244,10 @@ mod tests {
             name: "pay".into(),
             r#type: "pay.".into(),
             type_at: "/meta/event_name".into(),
-            customer: vec![at("email", "/data/attributes/user_email")],
+            customer: vec![identifier_at("email", "/data/attributes/user_email")],
             attributes: vec![
-                at("name", "/data/attributes/user_name"),
-                at("vat", "/data/attributes/vat"),
+                identifier_at("name", "/data/attributes/user_name"),
+                identifier_at("vat", "/data/attributes/vat"),
             ],
             id_at: "/data/id".into(),
             time_at: "/data/attributes/created_at".into(),
@@ -262,7 +265,7 @@ mod tests {
 
         let signal = read(&body).expect("a signal");
         assert_eq!((signal.id.as_str(), signal.r#type.as_str()), ("17", "pay.order_created"));
-        assert_eq!(signal.identifiers, [at("email", "ann@example.org")]);
+        assert_eq!(signal.identifiers, [identifier_at("email", "ann@example.org")]);
         assert_eq!(signal.attributes, r#"{"name":"Ann"}"#);
         assert_eq!(signal.time, Some(1_767_603_600_000_000));
         assert!(signal.data.starts_with(br#"{"created_at""#));
@@ -288,7 +291,7 @@ mod tests {
     fn a_body_that_is_not_an_object_still_becomes_signal_data() {
         let hook = v1::Hook {
             r#type: "a.b".into(),
-            customer: vec![at("id", "/0")],
+            customer: vec![identifier_at("id", "/0")],
             ..v1::Hook::default()
         };
         let signal = hook_signal(&hook, b"[7, 8]", "x").expect("a signal");

@@ -3,7 +3,7 @@
 
 use super::evaluate::{into_list, parse};
 use super::{Event, Items, Request, Unreadable};
-use sojourn_journey::customers::contact::unconfirmed::UNVERIFIED;
+use sojourn_journey::customers::contact::unconfirmed::UNVERIFIED_ADDRESS_TIME;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::value::Value;
 use sojourn_proto::v1;
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 /// The field that identifies the visitor.
 pub const EMAIL: &str = "email";
 /// The maximum length of a field's value.
-const VALUE_CHARS: usize = 5_000;
+const MAX_VALUE_CHARS: usize = 5_000;
 
 /// Whether a text is one bare address, without a display name or a comment.
 fn is_address(text: &str) -> bool {
@@ -51,11 +51,11 @@ pub fn items(hook: &v1::Hook, request: &Request, id: &str) -> Result<Items, Unre
         };
         let is_plain = |one: &Value| {
             !matches!(one, Value::Map(_) | Value::List(_))
-                && one.to_text().chars().count() <= VALUE_CHARS
+                && one.to_text().chars().count() <= MAX_VALUE_CHARS
         };
         if !into_list(value.clone()).iter().all(is_plain) {
             return Err(Unreadable::Malformed(format!(
-                "{field} must be text of at most {VALUE_CHARS} characters"
+                "{field} must be text of at most {MAX_VALUE_CHARS} characters"
             )));
         }
         data.insert(field.clone(), value.clone());
@@ -68,7 +68,7 @@ pub fn items(hook: &v1::Hook, request: &Request, id: &str) -> Result<Items, Unre
         r#type: hook.r#type.clone(),
         identifiers: vec![v1::Identifier { name, value }],
         data: json.clone().into(),
-        address_time: Some(UNVERIFIED.0),
+        address_time: Some(UNVERIFIED_ADDRESS_TIME.0),
         ..v1::Signal::default()
     };
     let mut items = Items::new(false);

@@ -1,18 +1,18 @@
 //! A hook document's `link` and `about`, which route an event to the customer of the record that it
 //! concerns.
 
-use super::definition::{Choice, Entry, ITEM};
+use super::definition::{Alternatives, DocumentValue, ITEM_VARIABLE};
 use super::evaluate::signal_type;
-use super::reader::Reader;
+use super::reader::Evaluator;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::language::expr::Expression;
 use sojourn_proto::v1;
 use std::fmt;
 
 /// The maximum number of rules in each of `link` and `about`.
-const RULES: usize = 8;
+const MAX_RULES: usize = 8;
 /// The maximum length of a record's ID.
-const ID_BYTES: usize = 256;
+const MAX_ID_BYTES: usize = 256;
 
 /// A record in the sending application, such as order 17.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,14 +79,14 @@ impl fmt::Display for About {
 }
 
 #[derive(Debug)]
-struct Name {
+struct RecordSelector {
     kind: String,
-    id: Choice,
+    id: Alternatives,
 }
 
 #[derive(Debug)]
 struct LinkRule {
-    name: Name,
+    name: RecordSelector,
     is_shared: bool,
     removed: Option<Expression>,
     is_routed: bool,
@@ -94,34 +94,34 @@ struct LinkRule {
 
 #[derive(Debug)]
 struct AboutRule {
-    name: Name,
-    copy_as: Choice,
+    name: RecordSelector,
+    copy_as: Alternatives,
 }
 
 /// The rules of `link` and `about`.
 #[derive(Debug)]
-pub(super) struct Rules {
+pub(super) struct RecordRules {
     links: Vec<LinkRule>,
     about: Vec<AboutRule>,
 }
 
-impl Name {
-    fn parse(rule: &Entry<'_>) -> Result<Name, String> {
+impl RecordSelector {
+    fn parse(rule: &DocumentValue<'_>) -> Result<RecordSelector, String> {
         let entry = rule.required("record")?;
         let kind = entry.text()?;
         if Identifier::new(&kind, "x").is_err() {
             return Err(entry.error("expected a lower-case word without quotes, such as order"));
         }
-        let id = rule.required("id")?.expressions(Some(ITEM))?;
-        Ok(Name { kind, id })
+        let id = rule.required("id")?.expressions(Some(ITEM_VARIABLE))?;
+        Ok(RecordSelector { kind, id })
     }
 
-    fn read(&self, key: &str, reader: &Reader<'_>) -> Result<Option<Record>, String> {
+    fn read(&self, key: &str, reader: &Evaluator<'_>) -> Result<Option<Record>, String> {
         let Some(id) = reader.text(key, &self.id)? else {
             return Ok(None);
         };
-        if id.len() > ID_BYTES {
-            return Err(format!("{key}: expected at most {ID_BYTES} bytes"));
+        if id.len() > MAX_ID_BYTES {
+            return Err(format!("{key}: expected at most {MAX_ID_BYTES} bytes"));
         }
         // Some applications write these for a reference that is not set, and everyone would then
         // share one record.
@@ -133,49 +133,51 @@ impl Name {
     }
 }
 
-fn rules<'a>(root: &Entry<'a>, key: &str) -> Result<Vec<Entry<'a>>, String> {
+fn rules<'a>(root: &DocumentValue<'a>, key: &str) -> Result<Vec<DocumentValue<'a>>, String> {
     let Some(entry) = root.get(key) else {
         return Ok(Vec::new());
     };
     match entry.list() {
-        list if list.len() > RULES => Err(entry.error(&format!("expected at most {RULES} rules"))),
+        list if list.len() > MAX_RULES => {
+            Err(entry.error(&format!("expected at most {MAX_RULES} rules")))
+        }
         list => Ok(list),
     }
 }
 
-impl Rules {
-    pub fn parse(root: &Entry<'_>) -> Result<Rules, String> {
+impl RecordRules {
+    pub fn parse(root: &DocumentValue<'_>) -> Result<RecordRules, String> {
         let mut links = Vec::new();
         for rule in rules(root, "link")? {
-            rule.only(&["record", "id", "shared", "removed", "routed"])?;
+            rule.check_keys(&["record", "id", "shared", "removed", "routed"])?;
             let is_routed = rule.optional("routed", |entry| entry.one_of(&["true"]))?.is_some();
             if is_routed {
-                rule.only(&["record", "id", "routed"])?;
+                rule.check_keys(&["record", "id", "routed"])?;
             }
             let shared = rule.optional("shared", |entry| entry.one_of(&["true", "false"]))?;
             links.push(LinkRule {
-                name: Name::parse(&rule)?,
+                name: RecordSelector::parse(&rule)?,
                 is_routed,
                 is_shared: shared == Some("true"),
-                removed: rule.optional("removed", |entry| entry.expression(Some(ITEM)))?,
+                removed: rule.optional("removed", |entry| entry.expression(Some(ITEM_VARIABLE)))?,
             });
         }
 
         let mut about = Vec::new();
         for rule in rules(root, "about")? {
-            rule.only(&["record", "id", "copy_as"])?;
-            let name = Name::parse(&rule)?;
+            rule.check_keys(&["record", "id", "copy_as"])?;
+            let name = RecordSelector::parse(&rule)?;
             if !links.iter().any(|link| link.name.kind == name.kind) {
                 return Err(rule.error(&format!(
                     "no rule of `link` has the record `{}`, so these events would never reach a customer",
                     name.kind
                 )));
             }
-            let copy_as = rule.choice("copy_as", Some(ITEM))?;
+            let copy_as = rule.alternatives("copy_as", Some(ITEM_VARIABLE))?;
             about.push(AboutRule { name, copy_as });
         }
 
-        Ok(Rules { links, about })
+        Ok(RecordRules { links, about })
     }
 
     pub fn is_empty(&self) -> bool {
@@ -187,7 +189,7 @@ impl Rules {
     }
 
     /// The links of an event that has a customer.
-    pub fn links(&self, reader: &Reader<'_>) -> Result<Vec<Link>, String> {
+    pub fn links(&self, reader: &Evaluator<'_>) -> Result<Vec<Link>, String> {
         let mut links = Vec::new();
         for rule in &self.links {
             let Some(record) = rule.name.read("link.id", reader)? else {
@@ -205,7 +207,11 @@ impl Rules {
     }
 
     /// The records that an event concerns. The first rule that applies decides its type.
-    pub fn about(&self, reader: &Reader<'_>, has_customer: bool) -> Result<Option<About>, String> {
+    pub fn about(
+        &self,
+        reader: &Evaluator<'_>,
+        has_customer: bool,
+    ) -> Result<Option<About>, String> {
         let mut found: Option<About> = None;
         for rule in &self.about {
             let is_copy = !rule.copy_as.is_empty();

@@ -95,7 +95,7 @@ impl Request {
     }
 
     pub(super) fn query_fields(&self) -> Result<Fields, Unreadable> {
-        form::urlencoded(self.query.as_bytes(), None)
+        form::parse_urlencoded(self.query.as_bytes(), None)
     }
 
     /// The fields of the body, if it is a form.
@@ -106,10 +106,10 @@ impl Request {
             // curl labels every body as a form unless told otherwise.
             "application/x-www-form-urlencoded" if !looks_like_json(&self.body) => {
                 let charset = form::parameter(content_type, "charset");
-                form::urlencoded(&self.body, charset.as_deref()).map(Some)
+                form::parse_urlencoded(&self.body, charset.as_deref()).map(Some)
             }
             "multipart/form-data" if !looks_like_json(&self.body) => {
-                form::multipart(&self.body, content_type).map(Some)
+                form::parse_multipart(&self.body, content_type).map(Some)
             }
             _ => Ok(None),
         }
@@ -128,9 +128,9 @@ impl Request {
 
 /// Splits a JSON array into its elements, and stops at the first one past the limit.
 pub(super) fn elements(array: &RawValue) -> Result<Vec<&RawValue>, Unreadable> {
-    struct Collect<'v, 'de>(&'v mut Vec<&'de RawValue>);
+    struct ElementCollector<'v, 'de>(&'v mut Vec<&'de RawValue>);
 
-    impl<'de> Visitor<'de> for Collect<'_, 'de> {
+    impl<'de> Visitor<'de> for ElementCollector<'_, 'de> {
         type Value = ();
 
         fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -149,8 +149,8 @@ pub(super) fn elements(array: &RawValue) -> Result<Vec<&RawValue>, Unreadable> {
     }
 
     let mut events = Vec::new();
-    let read =
-        serde_json::Deserializer::from_str(array.get()).deserialize_seq(Collect(&mut events));
+    let read = serde_json::Deserializer::from_str(array.get())
+        .deserialize_seq(ElementCollector(&mut events));
     match read {
         Ok(()) => Ok(events),
         Err(_) if events.len() > EVENTS => Err(too_many_events()),

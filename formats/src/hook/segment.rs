@@ -9,7 +9,7 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
 use sojourn_journey::data::time::Time;
-use sojourn_journey::limits::{ATTRIBUTE_BYTES, ATTRIBUTES, SIGNAL_TYPE_BYTES};
+use sojourn_journey::limits::{ATTRIBUTE_BYTES, ATTRIBUTES_PER_CUSTOMER, SIGNAL_TYPE_BYTES};
 use sojourn_journey::linking::Settings;
 use sojourn_proto::v1;
 
@@ -20,7 +20,7 @@ pub const CALL_BYTES: usize = 32 << 10;
 /// The types of call.
 pub const CALLS: [&str; 6] = ["track", "identify", "page", "screen", "group", "alias"];
 /// How far a device's clock may be off before its times are corrected, in microseconds.
-const SKEW: i64 = 60_000_000;
+const MAX_CLOCK_SKEW_MICROS: i64 = 60_000_000;
 
 type Object = Map<String, Value>;
 
@@ -124,7 +124,7 @@ impl<'a> Envelope<'a> {
             }
         };
 
-        let context = match self.context.map(|context| object(context.get())) {
+        let context = match self.context.map(|context| parse_object(context.get())) {
             Some(Ok(context)) => context,
             Some(Err(why)) if call.is_none() => {
                 return Err(Unreadable::Malformed(format!("the batch's context {why}")));
@@ -133,7 +133,7 @@ impl<'a> Envelope<'a> {
         };
         let sent_at = self.sent_at.map(|time| time.get().trim_matches('"'));
         let key = source.hook.write_key.clone().unwrap_or_default();
-        let mapper = Mapper {
+        let mapper = CallMapper {
             source,
             key: &key,
             context,
@@ -141,7 +141,7 @@ impl<'a> Envelope<'a> {
         };
 
         for text in calls {
-            let fields = object(text);
+            let fields = parse_object(text);
             let opt_out = match &fields {
                 Ok(fields) => mapper.opt_out(fields, call),
                 // A call that was rejected only for its size can still carry an opt-out.
@@ -159,7 +159,7 @@ impl<'a> Envelope<'a> {
     }
 }
 
-fn object(text: &str) -> Result<Object, String> {
+fn parse_object(text: &str) -> Result<Object, String> {
     if text.len() > CALL_BYTES {
         return Err(format!("has {} bytes; the limit is {CALL_BYTES}", text.len()));
     }
@@ -179,7 +179,7 @@ fn text(fields: &Object, name: &str) -> Result<Option<String>, Skip> {
     }
 }
 
-fn required(fields: &Object, name: &str) -> Result<String, Skip> {
+fn required_text(fields: &Object, name: &str) -> Result<String, Skip> {
     text(fields, name)?.ok_or_else(|| Skip::Invalid(format!("`{name}` is missing")))
 }
 
@@ -209,7 +209,7 @@ fn event_type(prefix: &str, name: &str) -> String {
     format!("{kind}{separator}{hash}")
 }
 
-struct Mapper<'a> {
+struct CallMapper<'a> {
     source: Source<'a>,
     key: &'a v1::WriteKey,
     context: Object,
@@ -222,7 +222,7 @@ fn context_traits(fields: &Object) -> Option<&Object> {
     fields.get("context")?.get("traits")?.as_object()
 }
 
-impl Mapper<'_> {
+impl CallMapper<'_> {
     /// The opt-out in a call's traits, even if the rest of the call is invalid.
     fn opt_out(&self, fields: &Object, call: Option<&str>) -> Option<OptOut> {
         let call = call.or_else(|| fields.get("type")?.as_str());
@@ -258,7 +258,7 @@ impl Mapper<'_> {
     ) -> Result<Event, Skip> {
         let call = match call {
             Some(call) => call.to_owned(),
-            None => required(&fields, "type")?,
+            None => required_text(&fields, "type")?,
         };
         let (content, extras): (&str, &[&str]) = match call.as_str() {
             "track" => ("properties", &["event"]),
@@ -302,7 +302,7 @@ impl Mapper<'_> {
         let mut context = take_object(&mut fields, "context")?;
         let prefix = type_prefix(self.source.hook);
         event.signal.r#type = match call.as_str() {
-            "track" => event_type(&prefix, &required(&fields, "event")?),
+            "track" => event_type(&prefix, &required_text(&fields, "event")?),
             call => format!("{prefix}{call}"),
         };
         event.signal.id = names::signal_id(text(&fields, "messageId")?.unwrap_or(fallback_id));
@@ -336,7 +336,7 @@ impl Mapper<'_> {
         let [user_name, anonymous_name] = identifier_names(self.key);
         let user = text(fields, "userId")?;
         let mut anonymous = match call {
-            "alias" => Some(required(fields, "previousId")?),
+            "alias" => Some(required_text(fields, "previousId")?),
             _ => text(fields, "anonymousId")?,
         };
 
@@ -393,7 +393,8 @@ impl Mapper<'_> {
             let size = Value::from(name.as_str()).to_string().len() + value.to_string().len() + 2;
             if self.key.browser && (affects_consent(name) || !self.key.traits.contains(name)) {
                 forbidden.push(name.as_str());
-            } else if attributes.len() == ATTRIBUTES || bytes + size > ATTRIBUTE_BYTES {
+            } else if attributes.len() == ATTRIBUTES_PER_CUSTOMER || bytes + size > ATTRIBUTE_BYTES
+            {
                 too_large.push(name.as_str());
             } else {
                 bytes += size;
@@ -431,7 +432,7 @@ impl Mapper<'_> {
             .sent_at
             .filter(|_| self.key.browser)
             .map(|sent| self.source.now - sent.0)
-            .filter(|skew| skew.abs() > SKEW)
+            .filter(|skew| skew.abs() > MAX_CLOCK_SKEW_MICROS)
             .unwrap_or(0);
         Ok(Some(time.saturating_add(skew)))
     }

@@ -1,7 +1,7 @@
 //! The `verify` part of a hook document, and the proof that it finds in a request.
 
-use super::definition::{Choice, Entry};
-use super::evaluate::{REQUEST_BUDGET, Scope, into_list, scalar};
+use super::definition::{Alternatives, DocumentValue};
+use super::evaluate::{REQUEST_BUDGET, Scope, into_list, scalar_text};
 use super::read_time;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::feature::Feature;
@@ -9,11 +9,11 @@ use sojourn_journey::language::expr::Expression;
 
 /// How far a signed time may be from the server's clock unless the document says otherwise, in
 /// microseconds.
-const TOLERANCE: i64 = 300_000_000;
+const DEFAULT_TOLERANCE_MICROS: i64 = 300_000_000;
 /// The maximum number of signatures checked in one request.
-const SIGNATURES: usize = 8;
+const MAX_SIGNATURES: usize = 8;
 /// The maximum number of Amazon SNS topics that one hook accepts.
-const TOPICS: usize = 32;
+const MAX_SNS_TOPICS: usize = 32;
 
 /// How a sender proves who it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,8 +67,8 @@ pub struct Verify {
     pub claims: Vec<(String, String)>,
     /// The Amazon SNS topics whose messages are accepted.
     pub topics: Vec<Topic>,
-    pub(super) given: Choice,
-    pub(super) time: Choice,
+    pub(super) given: Alternatives,
+    pub(super) time: Alternatives,
     pub(super) over: Option<Expression>,
 }
 
@@ -145,15 +145,15 @@ impl Verify {
         let reader = scope.reader(REQUEST_BUDGET, None);
         let given = into_list(reader.required("verify.given", &self.given)?)
             .iter()
-            .take(SIGNATURES)
-            .map(|value| scalar("verify.given", value))
+            .take(MAX_SIGNATURES)
+            .map(|value| scalar_text("verify.given", value))
             .collect::<Result<Vec<_>, _>>()?;
 
         let mut written = Value::Null;
         let mut time = None;
         if !self.time.is_empty() {
             let values = into_list(reader.required("verify.time", &self.time)?);
-            let text = scalar("verify.time", values.first().unwrap_or(&Value::Null))?;
+            let text = scalar_text("verify.time", values.first().unwrap_or(&Value::Null))?;
             time = Some(read_time("verify.time", &text, None).map_err(|e| e.in_body())?);
             written = Value::String(text);
         }
@@ -176,11 +176,11 @@ impl Verify {
     }
 }
 
-pub(super) fn parse(entry: &Entry<'_>) -> Result<Verify, String> {
+pub(super) fn parse(entry: &DocumentValue<'_>) -> Result<Verify, String> {
     let name = entry.required("by")?.one_of(&ALGORITHMS.map(|a| a.0))?;
     let found = ALGORITHMS.iter().find(|a| a.0 == name);
     let by = found.map_or(Algorithm::HmacSha256, |a| a.1);
-    entry.only(match by {
+    entry.check_keys(match by {
         Algorithm::Basic => &["by"][..],
         Algorithm::Equals => &["by", "given"],
         Algorithm::Jwt => &["by", "given", "jwks", "claims"],
@@ -188,7 +188,7 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Verify, String> {
         _ => &["by", "given", "over", "time", "tolerance"],
     })?;
 
-    let time = entry.choice("time", None)?;
+    let time = entry.alternatives("time", None)?;
     let extra = (!time.is_empty()).then_some("time");
     let over = entry.optional("over", |over| over.expression(extra))?;
     if extra.is_some() && !over.as_ref().is_some_and(|o| o.roots().contains("time")) {
@@ -196,7 +196,7 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Verify, String> {
     }
 
     let tolerance = entry.optional("tolerance", |entry| {
-        let span = sojourn_journey::language::wait::exact(&entry.text()?);
+        let span = sojourn_journey::language::wait::parse_duration(&entry.text()?);
         span.map(|span| span.0).map_err(|why| entry.error(&why))
     })?;
     if tolerance.is_some() && time.is_empty() {
@@ -211,7 +211,7 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Verify, String> {
             .collect()
     })?;
     let claims = claims.unwrap_or_default();
-    let jwks = entry.optional("jwks", Entry::text)?;
+    let jwks = entry.optional("jwks", DocumentValue::text)?;
     if jwks.is_some() && claims.is_empty() {
         return Err(entry.error(
             "`jwks` needs `claims` such as `iss` or `aud`, because the same keys may sign for the sender's other customers",
@@ -227,7 +227,7 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Verify, String> {
 
     Ok(Verify {
         by,
-        tolerance: tolerance.unwrap_or(TOLERANCE),
+        tolerance: tolerance.unwrap_or(DEFAULT_TOLERANCE_MICROS),
         jwks,
         claims,
         topics,
@@ -239,12 +239,12 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Verify, String> {
 
 /// The topics are required, because Amazon signs the messages of all its customers with the same
 /// key.
-fn topics(entry: &Entry<'_>) -> Result<Vec<Topic>, String> {
-    let service = entry.optional("service", Entry::text)?.filter(|url| !url.is_empty());
+fn topics(entry: &DocumentValue<'_>) -> Result<Vec<Topic>, String> {
+    let service = entry.optional("service", DocumentValue::text)?.filter(|url| !url.is_empty());
     let listed = entry.required("topic")?;
     let arns = listed.list();
-    if !(1..=TOPICS).contains(&arns.len()) {
-        return Err(listed.error(&format!("expected 1 to {TOPICS} topics")));
+    if !(1..=MAX_SNS_TOPICS).contains(&arns.len()) {
+        return Err(listed.error(&format!("expected 1 to {MAX_SNS_TOPICS} topics")));
     }
     let each = arns.iter().map(|arn| {
         let mut topic = Topic::parse(&arn.text()?).ok_or_else(|| {

@@ -1,15 +1,15 @@
 //! Selects and converts the attributes that become signal data.
 
-use crate::header::{FORMS, Form};
+use crate::header::{CellType, TYPE_SUFFIXES};
 use crate::mapping::Mapping;
 use crate::notes::Notes;
-use crate::values::{self, composed, quoted, shortened};
+use crate::values::{self, excerpt_for_error, json_string, to_nfc};
 use crate::{ReadSettings, RowError};
 use sojourn_paths::read::{Event, Kind, Value, key};
 use std::borrow::Cow;
 use std::cell::Cell;
 
-pub(super) enum Fields {
+pub(super) enum FieldSelection {
     /// Only the listed attributes.
     Chosen(Vec<Field>),
     /// All attributes except the listed ones.
@@ -21,16 +21,16 @@ pub(super) struct Field {
     name: String,
     /// The name split from its type suffix. It is tried second, because an attribute could
     /// literally be called `amount:number`.
-    bare: Option<(String, Form)>,
+    bare: Option<(String, CellType)>,
     /// The type to use if `name` matches exactly; `None` keeps the type that the file declares.
-    form: Option<Form>,
+    form: Option<CellType>,
     /// Whether any event has had this attribute.
     seen: Cell<bool>,
 }
 
 impl Field {
-    fn new(name: &str, form: Option<Form>) -> Field {
-        let bare = FORMS.iter().find_map(|(ending, form)| {
+    fn new(name: &str, form: Option<CellType>) -> Field {
+        let bare = TYPE_SUFFIXES.iter().find_map(|(ending, form)| {
             let name = name.strip_suffix(ending)?;
             Some((name.to_owned(), *form))
         });
@@ -42,7 +42,7 @@ impl Field {
         }
     }
 
-    fn find<'a>(&'a self, event: &'a Event) -> Option<(&'a str, Option<Form>, &'a Value)> {
+    fn find<'a>(&'a self, event: &'a Event) -> Option<(&'a str, Option<CellType>, &'a Value)> {
         if let Some(value) = event.get(&self.name) {
             return Some((&self.name, self.form, value));
         }
@@ -51,38 +51,38 @@ impl Field {
     }
 }
 
-impl Fields {
-    pub fn attributes(mapping: &Mapping) -> Fields {
+impl FieldSelection {
+    pub fn attributes(mapping: &Mapping) -> FieldSelection {
         let fields = mapping.attributes.iter();
-        Fields::Chosen(fields.map(|name| Field::new(name, None)).collect())
+        FieldSelection::Chosen(fields.map(|name| Field::new(name, None)).collect())
     }
 
-    pub fn data(mapping: &Mapping) -> Fields {
-        let json = mapping.data_json.iter().map(|name| Field::new(name, Some(Form::Json)));
+    pub fn data(mapping: &Mapping) -> FieldSelection {
+        let json = mapping.data_json.iter().map(|name| Field::new(name, Some(CellType::Json)));
         if let Some(names) = &mapping.data {
             let fields = names
                 .iter()
                 .filter(|name| !mapping.data_json.contains(name))
                 .map(|name| Field::new(name, None));
-            return Fields::Chosen(fields.chain(json).collect());
+            return FieldSelection::Chosen(fields.chain(json).collect());
         }
         let attributes = mapping.attributes.iter().flat_map(|name| {
             let field = Field::new(name, None);
             [Some(field.name), field.bare.map(|(name, _)| name)]
         });
         let others = mapping.columns().map(str::to_owned);
-        Fields::Others(others.chain(attributes.flatten()).collect())
+        FieldSelection::Others(others.chain(attributes.flatten()).collect())
     }
 
     /// Builds a JSON object from the selected attributes, omitting empty and missing values.
-    pub fn object(
+    pub fn json_object(
         &self,
         event: &Event,
         mapping: &ReadSettings,
     ) -> Result<Option<Vec<u8>>, RowError> {
-        let mut object = Object::default();
+        let mut object = JsonObjectWriter::default();
         match self {
-            Fields::Chosen(fields) => {
+            FieldSelection::Chosen(fields) => {
                 for field in fields {
                     if let Some((name, form, value)) = field.find(event) {
                         object.add(name, json(mapping, name, form, value)?);
@@ -90,20 +90,20 @@ impl Fields {
                     }
                 }
             }
-            Fields::Others(names) => {
+            FieldSelection::Others(names) => {
                 for attribute in &event.attributes {
                     let name = &attribute.key;
                     let value = &attribute.value;
                     if names.contains(name) {
                         continue;
                     }
-                    let form = mapping.data_json.contains(name).then_some(Form::Json);
+                    let form = mapping.data_json.contains(name).then_some(CellType::Json);
                     object.add(name.as_str(), json(mapping, name, form, value)?);
                 }
 
                 let case = event.case.iter().filter(|_| mapping.case_attributes);
                 for attribute in case.flat_map(|case| &case.attributes) {
-                    let name = format!("{}{}", key::OF_CASE, attribute.key);
+                    let name = format!("{}{}", key::CASE_PREFIX, attribute.key);
                     if !names.contains(&name) && !object.keys.iter().any(|key| *key == name) {
                         let value = json(mapping, &name, None, &attribute.value)?;
                         object.add(name, value);
@@ -112,12 +112,12 @@ impl Fields {
             }
         }
 
-        object.finished()
+        object.finish()
     }
 
     /// Warns about listed attributes that no event had, since their names may be misspelled.
     pub fn note_missing(&self, notes: &Notes) {
-        let Fields::Chosen(fields) = self else { return };
+        let FieldSelection::Chosen(fields) = self else { return };
         for field in fields.iter().filter(|field| !field.seen.get()) {
             notes.add_example(
                 "no event has these attributes; note that the names of case attributes start with case:",
@@ -131,45 +131,45 @@ impl Fields {
 fn json(
     mapping: &ReadSettings,
     name: &str,
-    form: Option<Form>,
+    form: Option<CellType>,
     value: &Value,
 ) -> Result<Option<String>, RowError> {
-    let text = composed(value.text.trim());
+    let text = to_nfc(value.text.trim());
     if mapping.is_missing(&text) {
         return Ok(None);
     }
     let form = match (form, value.kind) {
         (Some(form), _) => form,
-        (None, Kind::Text) => return Ok(Some(quoted(&text))),
-        (None, Kind::Time) => Form::Time,
+        (None, Kind::Text) => return Ok(Some(json_string(&text))),
+        (None, Kind::Time) => CellType::Time,
         (None, Kind::Int | Kind::Float | Kind::Bool) => {
             return value
                 .json()
-                .map_err(|e| RowError::new(name, format!("{} {e}", shortened(&text))));
+                .map_err(|e| RowError::new(name, format!("{} {e}", excerpt_for_error(&text))));
         }
     };
-    values::json(mapping, name, &text, form, false)
+    values::to_json(mapping, name, &text, form, false)
 }
 
 /// An object that is written key by key.
 #[derive(Default)]
-struct Object<'a> {
+struct JsonObjectWriter<'a> {
     json: Vec<u8>,
     keys: Vec<Cow<'a, str>>,
 }
 
-impl<'a> Object<'a> {
+impl<'a> JsonObjectWriter<'a> {
     fn add(&mut self, key: impl Into<Cow<'a, str>>, value: Option<String>) {
         let Some(value) = value else { return };
         let key = key.into();
         self.json.push(if self.json.is_empty() { b'{' } else { b',' });
-        self.json.extend_from_slice(quoted(&key).as_bytes());
+        self.json.extend_from_slice(json_string(&key).as_bytes());
         self.keys.push(key);
         self.json.push(b':');
         self.json.extend_from_slice(value.as_bytes());
     }
 
-    fn finished(mut self) -> Result<Option<Vec<u8>>, RowError> {
+    fn finish(mut self) -> Result<Option<Vec<u8>>, RowError> {
         if self.json.is_empty() {
             return Ok(None);
         }

@@ -48,12 +48,16 @@ pub(super) fn insert(object: &mut Map<String, Value>, keys: &[String], value: Va
 }
 
 /// Calls `take` with the path and value of each string, number and boolean that is not in an array.
-pub(crate) fn leaves<'a>(value: &'a Value, path: &str, take: &mut dyn FnMut(&str, &'a Value)) {
+pub(crate) fn for_each_leaf<'a>(
+    value: &'a Value,
+    path: &str,
+    take: &mut dyn FnMut(&str, &'a Value),
+) {
     match value {
         Value::Object(object) => {
             for (key, inner) in object {
                 let dot = if path.is_empty() { "" } else { "." };
-                leaves(inner, &format!("{path}{dot}{key}"), take);
+                for_each_leaf(inner, &format!("{path}{dot}{key}"), take);
             }
         }
         Value::Null | Value::Array(_) => {}

@@ -1,15 +1,15 @@
 //! Reads JSON records as the rows of a table, for lists of people.
 
-use super::{Records, scalar};
+use super::{Records, scalar_text};
 use crate::unpack::Stream;
 use serde_json::Value;
 use std::collections::HashMap;
 
 /// The most distinct fields in a file.
-const FIELDS: usize = 1_000;
+const MAX_FIELDS: usize = 1_000;
 /// An object with a longer path stays JSON, because each of its fields would get a copy of that
 /// path.
-const PATH_BYTES: usize = 2_000;
+const MAX_PATH_BYTES: usize = 2_000;
 
 /// Whether a text starts like a JSON object, or an array of them.
 pub(crate) fn is_json(start: &[u8]) -> bool {
@@ -20,20 +20,20 @@ pub(crate) fn is_json(start: &[u8]) -> bool {
 
 /// The path and text of every field. Null is empty, and an array stays JSON.
 pub(crate) fn fields(record: &Value) -> Vec<(String, String)> {
-    fn add(value: &Value, path: String, all: &mut Vec<(String, String)>) {
+    fn collect_fields(value: &Value, path: String, all: &mut Vec<(String, String)>) {
         match value {
-            Value::Object(object) if path.len() <= PATH_BYTES => {
+            Value::Object(object) if path.len() <= MAX_PATH_BYTES => {
                 let dot = if path.is_empty() { "" } else { "." };
                 for (key, inner) in object {
-                    add(inner, format!("{path}{dot}{key}"), all);
+                    collect_fields(inner, format!("{path}{dot}{key}"), all);
                 }
             }
             Value::Array(_) | Value::Object(_) => all.push((path, value.to_string())),
-            _ => all.push((path, scalar(value).unwrap_or_default())),
+            _ => all.push((path, scalar_text(value).unwrap_or_default())),
         }
     }
     let mut all = Vec::new();
-    add(record, String::new(), &mut all);
+    collect_fields(record, String::new(), &mut all);
     all
 }
 
@@ -65,8 +65,8 @@ impl JsonTable {
         for (name, text) in fields(&record) {
             match self.columns.get(&name) {
                 Some(column) => cells[*column] = text,
-                None if cells.len() == FIELDS => {
-                    return Err(format!("it has more than {FIELDS} fields"));
+                None if cells.len() == MAX_FIELDS => {
+                    return Err(format!("it has more than {MAX_FIELDS} fields"));
                 }
                 None => {
                     self.columns.insert(name.clone(), cells.len());
@@ -86,7 +86,7 @@ mod tests {
     #[test]
     fn a_long_path_is_not_copied_for_every_field() {
         let record = |length| serde_json::json!({ "k".repeat(length): { "a": 1, "b": 2 } });
-        assert_eq!(fields(&record(PATH_BYTES)).len(), 2);
-        assert_eq!(fields(&record(PATH_BYTES + 1)).len(), 1);
+        assert_eq!(fields(&record(MAX_PATH_BYTES)).len(), 2);
+        assert_eq!(fields(&record(MAX_PATH_BYTES + 1)).len(), 1);
     }
 }

@@ -3,9 +3,11 @@
 
 use super::{Preamble, Rows};
 use crate::cells;
-use crate::open::{self, Opened};
+use crate::open::{self, OpenedFile};
 use crate::records::table::{JsonTable, is_json};
-use crate::unpack::{self, CHOOSE_ENTRY, Limit, Options, Source, Stream};
+use crate::unpack::{
+    self, CHOOSE_ENTRY_ADVICE, ExpansionLimit, SeekableSource, Stream, UnpackOptions,
+};
 use bytes::Bytes;
 use csv::ByteRecord;
 use encoding_rs::Encoding;
@@ -15,7 +17,7 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
 /// Rates a separator by the first rows that it yields. The highest score wins.
-pub(crate) type Score = fn(&[Row]) -> (usize, usize);
+pub(crate) type SeparatorScorer = fn(&[Row]) -> (usize, usize);
 
 /// A row that is not blank.
 #[derive(Clone, Default)]
@@ -52,7 +54,7 @@ impl Row {
     }
 
     /// The number of cells that are not empty.
-    pub fn filled(&self) -> usize {
+    pub fn filled_cell_count(&self) -> usize {
         self.cells.iter().filter(|cell| !cell.is_empty()).count()
     }
 }
@@ -60,9 +62,9 @@ impl Row {
 /// A file that can be read repeatedly. It is held open, so replacing the file at its path has no
 /// effect.
 #[derive(Clone)]
-pub(crate) struct Input {
-    source: Source,
-    pub options: Options,
+pub(crate) struct ListFile {
+    source: SeekableSource,
+    pub options: UnpackOptions,
     pub encoding: Option<&'static Encoding>,
     /// The most bytes of text, after unpacking and decoding.
     pub text_bytes: Option<u64>,
@@ -70,28 +72,31 @@ pub(crate) struct Input {
     fields: OnceLock<Vec<String>>,
 }
 
-impl Input {
-    fn new(source: Source, options: Options) -> Input {
-        Input { source, options, encoding: None, text_bytes: None, fields: OnceLock::new() }
+impl ListFile {
+    fn new(source: SeekableSource, options: UnpackOptions) -> ListFile {
+        ListFile { source, options, encoding: None, text_bytes: None, fields: OnceLock::new() }
     }
 
     /// A local file. A pipe, or the standard input for `-`, is copied to a temporary file.
-    pub fn of_path(path: &Path) -> Result<Input, String> {
+    pub fn from_path(path: &Path) -> Result<ListFile, String> {
         let of_file = |(file, size): (File, Option<u64>)| match size {
-            Some(size) => Ok(Source::new(file, size, Arc::default())),
-            None => Source::copy_of(file),
+            Some(size) => Ok(SeekableSource::new(file, size, Arc::default())),
+            None => SeekableSource::copy_of(file),
         };
         let source = if path.as_os_str() == "-" {
-            Source::copy_of(io::stdin())
+            SeekableSource::copy_of(io::stdin())
         } else {
             open::open_file(path).and_then(of_file)
         };
-        Ok(Input::new(source.map_err(|error| error.to_string())?, Options::default()))
+        Ok(ListFile::new(source.map_err(|error| error.to_string())?, UnpackOptions::default()))
     }
 
-    pub fn of_upload(bytes: Bytes) -> Input {
+    pub fn from_upload(bytes: Bytes) -> ListFile {
         let size = bytes.len() as u64;
-        Input::new(Source::new(Cursor::new(bytes), size, Arc::default()), Options::upload())
+        ListFile::new(
+            SeekableSource::new(Cursor::new(bytes), size, Arc::default()),
+            UnpackOptions::upload(),
+        )
     }
 
     pub fn is_upload(&self) -> bool {
@@ -103,35 +108,35 @@ impl Input {
         unpack::parts(self.source.clone(), &self.limit(self.options.max_bytes))
     }
 
-    /// Selects a sheet or archive entry that [`Input::parts`] lists.
-    pub fn part(&self, name: &str) -> Input {
+    /// Selects a sheet or archive entry that [`ListFile::parts`] lists.
+    pub fn part(&self, name: &str) -> ListFile {
         let mut part = self.clone();
         part.options.sheet = Some(name.to_owned());
         part.fields = OnceLock::new();
         part
     }
 
-    fn limit(&self, max_bytes: Option<u64>) -> Limit {
-        Limit { read: Arc::default(), size: Some(self.source.size()), max_bytes }
+    fn limit(&self, max_bytes: Option<u64>) -> ExpansionLimit {
+        ExpansionLimit { read: Arc::default(), size: Some(self.source.size()), max_bytes }
     }
 
-    fn text(&self) -> Result<Opened, String> {
+    fn open_text(&self) -> Result<OpenedFile, String> {
         let source = self.source.clone();
         let size = self.source.size();
         let mut opened = open::from_seekable(source, size, self.encoding, &self.options)
-            .map_err(|error| self.advice(&error.to_string()))?;
+            .map_err(|error| self.adapt_advice(&error.to_string()))?;
         if self.text_bytes.is_some() {
             opened.reader = self.limit(self.text_bytes).apply(opened.reader);
         }
         Ok(opened)
     }
 
-    pub fn open(&self, score: Score) -> Result<List, String> {
-        let Opened { mut reader, notes, contents, .. } = self.text()?;
+    pub fn open(&self, score: SeparatorScorer) -> Result<OpenedList, String> {
+        let OpenedFile { mut reader, notes, contents, .. } = self.open_text()?;
         let start = reader.fill_buf().map_err(|error| error.to_string())?;
         let rows = if !contents.is_table && is_json(start) {
             if self.fields.get().is_none() {
-                let mut all = JsonTable::new(self.text()?.reader);
+                let mut all = JsonTable::new(self.open_text()?.reader);
                 while all.next_row()?.is_some() {}
                 self.fields.get_or_init(|| all.headings);
             }
@@ -139,12 +144,12 @@ impl Input {
         } else {
             ListRows::delimited(reader, score)?
         };
-        Ok(List { rows, notes, contents })
+        Ok(OpenedList { rows, notes, contents })
     }
 
     /// Rewrites advice about command-line flags that the user may not have, as when uploading a
     /// list.
-    pub fn advice(&self, message: &str) -> String {
+    pub fn adapt_advice(&self, message: &str) -> String {
         let message = message.replace(
             "if characters look wrong, specify its encoding with --encoding",
             "if letters look wrong, save the file as UTF-8",
@@ -153,16 +158,16 @@ impl Input {
             return message;
         }
         message
-            .replace(CHOOSE_ENTRY, "extract the one to read")
+            .replace(CHOOSE_ENTRY_ADVICE, "extract the one to read")
             .replace("choose another with --sheet", "to read another, move it to the front")
     }
 }
 
 /// An opened list.
-pub(crate) struct List {
+pub(crate) struct OpenedList {
     pub rows: ListRows,
     pub notes: crate::notes::Notes,
-    pub contents: unpack::Contents,
+    pub contents: unpack::ContentInfo,
 }
 
 /// Yields every row of a list, including any title and header.
@@ -174,7 +179,7 @@ pub(crate) enum ListRows {
 }
 
 impl ListRows {
-    pub fn delimited(text: Stream, score: Score) -> Result<ListRows, String> {
+    pub fn delimited(text: Stream, score: SeparatorScorer) -> Result<ListRows, String> {
         let mut preamble = Preamble::new(text, None);
         let mut count = 0;
         while preamble.has_row(count).map_err(|error| error.to_string())? {
@@ -215,7 +220,7 @@ impl ListRows {
             ListRows::Delimited(rows, width) => {
                 while rows.advance()? {
                     let mut row = Row::new(&rows.record, rows.line);
-                    if row.filled() > 0 {
+                    if row.filled_cell_count() > 0 {
                         let check =
                             |width| cells::check_width(&rows.record, width, rows.separator).err();
                         if let Some(why) = width.and_then(check) {

@@ -5,17 +5,17 @@ use std::collections::VecDeque;
 use std::io::{self, Read};
 
 /// The most bytes between two quotes: far more than a signal may have.
-const LONGEST: u64 = 16 << 20;
+const MAX_QUOTED_BYTES: u64 = 16 << 20;
 /// The most cells in a row. An empty cell takes one byte in the file, but dozens in memory.
-const CELLS: u32 = 100_000;
+const MAX_CELLS_PER_ROW: u32 = 100_000;
 
 /// A reader that passes bytes through, and fails at the first malformed quote or oversized row.
-pub(super) struct Quotes<R> {
+pub(super) struct QuoteChecker<R> {
     raw: R,
     separator: u8,
     /// The escape character inside quoted values, if any.
     escape: Option<u8>,
-    place: RowState,
+    state: RowState,
     last: u8,
     /// The line of the next byte, from 1.
     line: u64,
@@ -27,7 +27,7 @@ pub(super) struct Quotes<R> {
     row: u64,
     /// The separators in the current row.
     separators: u32,
-    wrong: Option<String>,
+    error: Option<String>,
     /// The starting line of each row passed through. The `csv` crate's own line numbers are too low
     /// after empty lines.
     pub row_lines: VecDeque<u64>,
@@ -47,44 +47,47 @@ enum RowState {
     /// After a quote that closes, unless another follows.
     Closed,
     /// Like `Closed`, but the quote followed a backslash, which may have been meant to escape it.
-    Doubtful,
+    ClosedAfterBackslash,
     /// In whitespace after a closing quote.
     Blank,
 }
 
-impl<R: Read> Quotes<R> {
+impl<R: Read> QuoteChecker<R> {
     /// `line` is the line of the file on which `raw` starts.
-    pub fn new(raw: R, separator: u8, escape: Option<u8>, line: u64) -> Quotes<R> {
-        Quotes {
+    pub fn new(raw: R, separator: u8, escape: Option<u8>, line: u64) -> QuoteChecker<R> {
+        QuoteChecker {
             raw,
             separator,
             escape,
-            place: RowState::Begin,
+            state: RowState::Begin,
             last: b'\n',
             line,
             opened: 0,
             length: 0,
             row: 0,
             separators: 0,
-            wrong: None,
+            error: None,
             row_lines: VecDeque::new(),
         }
     }
 
     /// Advances the state machine by one byte. Returns an error message if the input is malformed.
-    fn take(&mut self, byte: u8) -> Option<String> {
+    fn check_byte(&mut self, byte: u8) -> Option<String> {
         self.length += 1;
         let last = std::mem::replace(&mut self.last, byte);
 
-        self.place = match (self.place, byte) {
+        self.state = match (self.state, byte) {
             (RowState::Quoted, _) if self.escape == Some(byte) => RowState::Escaped,
             (RowState::Escaped, _) => RowState::Quoted,
-            (RowState::Quoted, b'"') if last == b'\\' => RowState::Doubtful,
+            (RowState::Quoted, b'"') if last == b'\\' => RowState::ClosedAfterBackslash,
             (RowState::Quoted, b'"') => RowState::Closed,
-            (RowState::Quoted, _) if self.length > LONGEST => {
-                return Some(self.open(&format!("is not closed within {} MiB", LONGEST >> 20)));
+            (RowState::Quoted, _) if self.length > MAX_QUOTED_BYTES => {
+                return Some(self.open_quote_error(&format!(
+                    "is not closed within {} MiB",
+                    MAX_QUOTED_BYTES >> 20
+                )));
             }
-            (RowState::Quoted, _) | (RowState::Closed | RowState::Doubtful, b'"') => {
+            (RowState::Quoted, _) | (RowState::Closed | RowState::ClosedAfterBackslash, b'"') => {
                 RowState::Quoted
             }
             (RowState::Begin, b'"') => {
@@ -95,8 +98,8 @@ impl<R: Read> Quotes<R> {
             (_, b'\r' | b'\n') => RowState::Begin,
             (_, byte) if byte == self.separator => RowState::Begin,
             (RowState::Closed | RowState::Blank, b' ' | b'\t') => RowState::Blank,
-            (RowState::Doubtful, b' ' | b'\t') => RowState::Doubtful,
-            (RowState::Doubtful, _) => {
+            (RowState::ClosedAfterBackslash, b' ' | b'\t') => RowState::ClosedAfterBackslash,
+            (RowState::ClosedAfterBackslash, _) => {
                 return Some(format!(
                     "on line {}, a quote follows a backslash and the value continues after it; if the backslash escapes \
                      the quote, use --escape '\\'",
@@ -107,31 +110,35 @@ impl<R: Read> Quotes<R> {
             // then have swallowed rows.
             (RowState::Closed | RowState::Blank, _) if self.opened < self.line => {
                 let closed = format!("is closed on line {}, in the middle of a value", self.line);
-                return Some(self.open(&closed));
+                return Some(self.open_quote_error(&closed));
             }
             _ => RowState::Plain,
         };
 
-        let ends_row = self.place == RowState::Begin && matches!(byte, b'\r' | b'\n');
+        let ends_row = self.state == RowState::Begin && matches!(byte, b'\r' | b'\n');
         if self.row == 0 && !ends_row {
             self.row_lines.push_back(self.line);
         }
         self.row = if ends_row { 0 } else { self.row + 1 };
-        if self.place == RowState::Begin {
+        if self.state == RowState::Begin {
             self.separators = if ends_row { 0 } else { self.separators + 1 };
-            if self.separators == CELLS {
-                return Some(format!("line {} has more than {CELLS} cells", self.line));
+            if self.separators == MAX_CELLS_PER_ROW {
+                return Some(format!("line {} has more than {MAX_CELLS_PER_ROW} cells", self.line));
             }
         }
-        if self.row > 2 * LONGEST {
-            return Some(format!("line {} is longer than {} MiB", self.line, (2 * LONGEST) >> 20));
+        if self.row > 2 * MAX_QUOTED_BYTES {
+            return Some(format!(
+                "line {} is longer than {} MiB",
+                self.line,
+                (2 * MAX_QUOTED_BYTES) >> 20
+            ));
         }
 
         self.line += u64::from(byte == b'\r' || (byte == b'\n' && last != b'\r'));
         None
     }
 
-    fn open(&self, what: &str) -> String {
+    fn open_quote_error(&self, what: &str) -> String {
         format!(
             "the quote on line {} {what}, so the following rows would become part of one value; close it on the same \
              line or, if it is part of the value, double it and put the value in quotes",
@@ -140,28 +147,28 @@ impl<R: Read> Quotes<R> {
     }
 }
 
-impl<R: Read> Read for Quotes<R> {
+impl<R: Read> Read for QuoteChecker<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.wrong.is_none() {
+        if self.error.is_none() {
             let count = self.raw.read(buffer)?;
             for (before, byte) in buffer[..count].iter().enumerate() {
-                self.wrong = self.take(*byte);
+                self.error = self.check_byte(*byte);
                 // Return the bytes before the error first, so that the earlier rows are still read.
-                if self.wrong.is_some() && before > 0 {
+                if self.error.is_some() && before > 0 {
                     return Ok(before);
                 }
-                if self.wrong.is_some() {
+                if self.error.is_some() {
                     break;
                 }
             }
-            if count == 0 && !buffer.is_empty() && self.place == RowState::Quoted {
-                self.wrong = Some(self.open("is never closed"));
+            if count == 0 && !buffer.is_empty() && self.state == RowState::Quoted {
+                self.error = Some(self.open_quote_error("is never closed"));
             }
-            if self.wrong.is_none() {
+            if self.error.is_none() {
                 return Ok(count);
             }
         }
-        let text = self.wrong.clone().unwrap_or_default();
+        let text = self.error.clone().unwrap_or_default();
         Err(io::Error::new(io::ErrorKind::InvalidData, text))
     }
 }

@@ -1,6 +1,6 @@
 //! Parquet columns that the library's row reader cannot handle by itself.
 
-use super::exports::{COLUMNS, open, rows, settings};
+use super::exports::{BASE_MAPPING, open, rows, settings};
 use parquet::data_type::{ByteArrayType, FixedLenByteArrayType};
 use parquet::file::writer::SerializedFileWriter;
 use parquet::schema::parser::parse_message_type;
@@ -30,7 +30,7 @@ fn file(columns: &str) -> Vec<u8> {
 }
 
 fn error(bytes: &[u8]) -> String {
-    let opened = settings(COLUMNS).open_bytes("a.parquet", bytes.to_vec().into());
+    let opened = settings(BASE_MAPPING).open_bytes("a.parquet", bytes.to_vec().into());
     opened.err().unwrap().to_string()
 }
 
@@ -50,7 +50,7 @@ fn a_parquet_interval_is_read_as_a_duration_at_any_depth() {
             r#"{"g":{"*":"*"}}"#,
         ),
     ] {
-        let (found, _) = rows(open("a.parquet", file(&columns), COLUMNS));
+        let (found, _) = rows(open("a.parquet", file(&columns), BASE_MAPPING));
         assert_eq!(found, [format!("a {}", data.replace('*', "P14M2DT1H1.5S"))]);
     }
 }

@@ -6,7 +6,7 @@ use crate::{
 };
 use sojourn_proto::v1::{ColumnFormat, EventLogMapping, EventLogPreview};
 
-pub(super) const COLUMNS: &str = "customer = ['user=user']\ntype_const = 'paid'\n";
+pub(super) const BASE_MAPPING: &str = "customer = ['user=user']\ntype_const = 'paid'\n";
 
 pub(super) fn settings(toml: &str) -> ReadSettings {
     let (file, mut settings) = ReadSettings::parse_toml(toml).unwrap();
@@ -134,7 +134,7 @@ fn codes_and_ambiguous_amounts_stay_text() {
 
 #[test]
 fn the_first_row_with_an_id_stays_first_in_any_order() {
-    let toml = format!("{COLUMNS}id = 'order'\ntime = 'day'\ntime_zone = 'UTC'");
+    let toml = format!("{BASE_MAPPING}id = 'order'\ntime = 'day'\ntime_zone = 'UTC'");
     // Each row is an order's letter and a day of the month.
     for (file, expected) in [
         ("c3 b2 b2 a1", [4, 2, 3, 1]),
@@ -158,18 +158,18 @@ fn the_first_row_with_an_id_stays_first_in_any_order() {
 fn several_rows_per_order_cause_a_warning_unless_the_rows_have_ids() {
     let notes = |name, text: &str, toml: &str| rows(open(name, text, toml)).1;
     let shopify = "Name,user,Lineitem name\n#2,a,Hat\n#1,a,Hat\n#2,a,Cap\n";
-    let found = notes("a.csv", shopify, COLUMNS);
+    let found = notes("a.csv", shopify, BASE_MAPPING);
     assert!(
         found.contains("line 4 repeats")
             && found.contains("count again")
             && found.ends_with("use --id 'Name'"),
         "{found}"
     );
-    assert_eq!(notes("a.csv", shopify, &format!("{COLUMNS}id = 'Name'")), "");
-    assert_eq!(notes("a.csv", "order_id,user\n1,a\n2,a\n,a\n,a\n", COLUMNS), "");
+    assert_eq!(notes("a.csv", shopify, &format!("{BASE_MAPPING}id = 'Name'")), "");
+    assert_eq!(notes("a.csv", "order_id,user\n1,a\n2,a\n,a\n,a\n", BASE_MAPPING), "");
 
     let json = r#"{"user":"a","order":{"order_id":1}}"#.to_owned() + "\n";
-    assert!(notes("a.jsonl", &json.repeat(2), COLUMNS).ends_with("--id 'order.order_id'"));
+    assert!(notes("a.jsonl", &json.repeat(2), BASE_MAPPING).ends_with("--id 'order.order_id'"));
     let steps = "Invoice No,user,step\n1,a,paid\n1,a,paid\n1,a,sent\n";
     let found = notes("a.csv", steps, "customer = ['user=user']\ntype = 'step'");
     assert!(found.ends_with("remove the further rows"), "{found}");
@@ -220,7 +220,7 @@ fn ids_written_as_floating_point_change_only_on_request() {
     for value in ["9007199254740992.0", "1.2e+17"] {
         assert!(read("user:number", value).0.contains("lost digits"));
     }
-    let (found, notes) = rows(open("a.jsonl", r#"{"user":"1001.0"}"#, COLUMNS));
+    let (found, notes) = rows(open("a.jsonl", r#"{"user":"1001.0"}"#, BASE_MAPPING));
     assert!(found == ["1001.0"] && notes.contains("end in .0"), "{notes}");
 }
 
@@ -248,7 +248,7 @@ fn errors_explain_a_directory_as_input_and_a_no_break_space_in_a_mapping() {
     for name in ["_SUCCESS", "part-0.snappy.parquet"] {
         std::fs::write(dir.path().join(name), "").unwrap();
     }
-    let error = settings(COLUMNS).open(dir.path()).err().unwrap().to_string();
+    let error = settings(BASE_MAPPING).open(dir.path()).err().unwrap().to_string();
     assert!(error.contains("is a directory") && error.ends_with("*.parquet"), "{error}");
     let error = ReadSettings::parse_toml("source = 'a\u{a0}b'\nid =\u{a0}'id'").unwrap_err();
     assert!(error.starts_with("line 2, column 5: this is a no-break space"), "{error}");

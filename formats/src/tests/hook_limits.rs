@@ -4,7 +4,7 @@ use crate::hook::{Definition, EVENTS, Items, Request, Skip, Unreadable, preview}
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::{Value, json};
-use sojourn_journey::language::expr::{Base, Batch, Expression};
+use sojourn_journey::language::expr::{EvalSettings, EvaluationBatch, Expression};
 
 const ZOHO_CRM: &str = include_str!("../../presets/zoho_crm/hook.yaml");
 
@@ -139,7 +139,7 @@ fn indexed_evaluation_gives_the_same_results_and_a_batch_shares_one_budget() {
     };
     let rows = (0..40).map(|n| json!({ "id": n % 20, "n": n }));
     let rows = Vec::from_iter(rows.chain([json!({ "id": "3", "n": 40 })]));
-    let base = Base::default();
+    let base = EvalSettings::default();
 
     for odd in [
         json!({ "id": 3.0, "n": 41 }),
@@ -150,7 +150,7 @@ fn indexed_evaluation_gives_the_same_results_and_a_batch_shares_one_budget() {
         let mut rows = rows.clone();
         rows.insert(10, odd);
         let body = value(json!(rows));
-        let batch = Batch::new(&["body"], u64::MAX);
+        let batch = EvaluationBatch::new(&["body"], u64::MAX);
         for source in [
             "body.filter(v, v.id == item)",
             "body.exists(v, v.n > 20 && item == v.id)",
@@ -173,7 +173,7 @@ fn indexed_evaluation_gives_the_same_results_and_a_batch_shares_one_budget() {
     }
 
     let body = value(json!(vec![0; 1_001]));
-    let batch = Batch::new(&["body"], 6_000);
+    let batch = EvaluationBatch::new(&["body"], 6_000);
     let bindings = [("body", &body)];
     let all = Expression::parse("body.all(x, x == 0)").unwrap();
     assert!(all.eval_with(&base, &bindings).is_err());

@@ -27,7 +27,7 @@ fn read(bytes: impl Into<Vec<u8>>, format: Format, mapping: &Mapping) -> Vec<Str
     read_all(bytes, format, &mapping)
 }
 
-fn first() -> String {
+fn expected_first_row() -> String {
     "1/4 import/ Creer_l_amende case=Zoë 2011-09-30T22:38:44.546Z {\"n\":7,\"f\":1.5,\"b\":true,\"due\":\"2011-10-02T00:00:00Z\",\
      \"org:resource\":\"112\"}"
         .to_owned()
@@ -37,7 +37,7 @@ fn first() -> String {
 fn a_log_in_xes_needs_no_mapping() {
     let found = read(XES, Format::Xes, &Mapping::default());
     let expected = [
-        &first(),
+        &expected_first_row(),
         "2/7 error: column time:timestamp: it is missing",
         "3/8 error: column time:timestamp: \"2011-10-01T00:38:44\" has no offset; add one",
         "4/9 error: column concept:name: it is missing",
@@ -99,7 +99,11 @@ fn a_logs_declared_encoding_is_used_unless_its_bytes_contradict_it() {
         ("carriage returns", XES.replace('\n', "\r\n").into()),
     ];
     for (name, bytes) in cases {
-        assert_eq!(read(bytes, Format::Xes, &Mapping::default())[0], first(), "{name}");
+        assert_eq!(
+            read(bytes, Format::Xes, &Mapping::default())[0],
+            expected_first_row(),
+            "{name}"
+        );
     }
 
     let found = read(declared("klingon"), Format::Xes, &Mapping::default());
@@ -155,7 +159,7 @@ fn log_events_get_ids_derived_from_their_content() {
 
 /// Finds a public event log under `SOJOURN_SHARED`, or else next to the checkout. Reports a skipped
 /// test if it is missing.
-fn public(name: &str) -> Option<std::path::PathBuf> {
+fn public_log_path(name: &str) -> Option<std::path::PathBuf> {
     let named = std::env::var_os("SOJOURN_SHARED").map(std::path::PathBuf::from);
     let beside = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared");
     let file = named.unwrap_or_else(beside).join("data/paths").join(name);
@@ -167,7 +171,7 @@ fn public(name: &str) -> Option<std::path::PathBuf> {
 }
 
 /// How many cases and events there are, and how many events the longest case has.
-fn count(path: &Path, mapping: &Mapping) -> (usize, u64, u64) {
+fn count_cases_and_events(path: &Path, mapping: &Mapping) -> (usize, u64, u64) {
     let mut reader = Reader::open(path, mapping).expect("it opens");
     let mut cases: HashMap<String, u64> = HashMap::new();
     while let Some(row) = reader.next_row().expect("it reads") {
@@ -185,7 +189,7 @@ fn public_logs_have_all_their_cases_and_events() {
         ("roadtraffic100traces.xes.gz", 100, 390),
         ("bpic2012.xes.gz", 13_087, 262_200),
     ] {
-        if let Some(path) = public(name) {
+        if let Some(path) = public_log_path(name) {
             // Use the same settings as path reports.
             let mapping = Mapping {
                 data: Some(Vec::new()),
@@ -193,7 +197,7 @@ fn public_logs_have_all_their_cases_and_events() {
                 without_ids: true,
                 ..Mapping::default()
             };
-            let found = count(&path, &mapping);
+            let found = count_cases_and_events(&path, &mapping);
             assert_eq!((found.0, found.1), (cases, events), "{name}");
         }
     }
@@ -203,7 +207,7 @@ fn public_logs_have_all_their_cases_and_events() {
 fn the_public_log_in_ocel_has_the_same_cases_in_both_forms() {
     for (name, zone) in [("ocel20_example.jsonocel", ""), ("ocel20_example.xmlocel", "Europe/Rome")]
     {
-        let Some(path) = public(name) else { continue };
+        let Some(path) = public_log_path(name) else { continue };
         let mut first = None;
         for (object_type, cases, events, longest) in [
             ("Purchase Requisition", 1, 3, 3),
@@ -214,7 +218,11 @@ fn the_public_log_in_ocel_has_the_same_cases_in_both_forms() {
             let zone =
                 if zone.is_empty() { zone.to_owned() } else { format!("time_zone = \"{zone}\"\n") };
             let mapping = mapping(&format!("{zone}object_type = \"{object_type}\""));
-            assert_eq!(count(&path, &mapping), (cases, events, longest), "{name} {object_type}");
+            assert_eq!(
+                count_cases_and_events(&path, &mapping),
+                (cases, events, longest),
+                "{name} {object_type}"
+            );
             let mut reader = Reader::open(&path, &mapping).expect("it opens");
             let row = reader.next_row().expect("it reads").expect("there is one");
             first = first.or(row.signal.ok());
@@ -325,7 +333,7 @@ fn special_characters_survive_writing_and_reading_a_csv_log() {
     }
 
     let mut outline = write::Outline::new(write::Format::Csv);
-    events.iter().for_each(|event| outline.see(event));
+    events.iter().for_each(|event| outline.declare_event(event));
     let mut log = write::Writer::new(Vec::new(), outline).expect("memory can be written");
     for event in &events {
         log.write(event).expect("it was seen");

@@ -2,8 +2,9 @@
 
 use super::*;
 
-/// The expected rows of `TWO` when its first amount is replaced with `town`, a non-ASCII text.
-fn two_of(town: &str) -> Vec<String> {
+/// The expected rows of `TWO_ROW_CSV` when its first amount is replaced with `town`, a non-ASCII
+/// text.
+fn expected_rows_with(town: &str) -> Vec<String> {
     vec![
         format!(
             r#"1/2 bank/e1 bank.A_SENT app=173 2011-09-30T22:38:44.546Z {{"amount":"{town}"}}"#
@@ -18,7 +19,7 @@ fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
 
 #[test]
 fn a_table_is_read_in_any_encoding_and_with_any_separator() {
-    let town = TWO.replace("20000", "Malmö");
+    let town = TWO_ROW_CSV.replace("20000", "Malmö");
     let latin: Vec<u8> = town.chars().map(|c| c as u8).collect();
     for separator in [",", ";", "\t", "|"] {
         let text = town.replace(',', separator);
@@ -31,25 +32,28 @@ fn a_table_is_read_in_any_encoding_and_with_any_separator() {
             ("gzip", gz(&utf16(&text, u16::to_be_bytes))),
         ];
         for (name, bytes) in cases {
-            let found = read_all(bytes, Format::Csv, &mapping(CSV));
-            assert_eq!(found, two_of("Malmö"), "{name}, {separator:?}");
+            let found = read_all(bytes, Format::Csv, &mapping(CSV_MAPPING));
+            assert_eq!(found, expected_rows_with("Malmö"), "{name}, {separator:?}");
         }
     }
     let mut reader =
-        Reader::from_bytes(latin.clone(), Format::Csv, &mapping(CSV)).expect("it opens");
+        Reader::from_bytes(latin.clone(), Format::Csv, &mapping(CSV_MAPPING)).expect("it opens");
     assert!(reader.next_row().is_ok());
     assert!(reader.notes()[0].contains("windows-1252"), "{:?}", reader.notes());
-    assert_eq!(read_all(latin.clone(), Format::Csv, &mapping(CSV)), two_of("Malmö"));
-    let stated = mapping(&format!("{CSV}encoding = \"windows-1251\""));
-    assert_eq!(read_all(latin, Format::Csv, &stated), two_of("Malmц"));
+    assert_eq!(
+        read_all(latin.clone(), Format::Csv, &mapping(CSV_MAPPING)),
+        expected_rows_with("Malmö")
+    );
+    let stated = mapping(&format!("{CSV_MAPPING}encoding = \"windows-1251\""));
+    assert_eq!(read_all(latin, Format::Csv, &stated), expected_rows_with("Malmц"));
 }
 
 #[test]
 fn extra_spreadsheet_rows_around_a_table_are_skipped() {
-    let rows = TWO.replace("20000", "Malmö");
+    let rows = TWO_ROW_CSV.replace("20000", "Malmö");
     let moved = |lines: u64| -> Vec<String> {
         let at = |row: &str, number: u64| format!("{number}/{}{}", number + 1 + lines, &row[3..]);
-        let two = two_of("Malmö");
+        let two = expected_rows_with("Malmö");
         vec![at(&two[0], 1), at(&two[1], 2)]
     };
     let cases = [
@@ -68,7 +72,7 @@ fn extra_spreadsheet_rows_around_a_table_are_skipped() {
         ("quotes after blanks", rows.replace(",Malmö", ", \"Malmö\""), 0),
     ];
     for (name, text, lines) in cases {
-        let found = read_all(text, Format::Csv, &mapping(CSV));
+        let found = read_all(text, Format::Csv, &mapping(CSV_MAPPING));
         assert_eq!(found, moved(lines), "{name}");
     }
 }
@@ -76,21 +80,21 @@ fn extra_spreadsheet_rows_around_a_table_are_skipped() {
 #[test]
 fn duplicate_column_names_are_refused_if_a_value_would_be_lost() {
     let csv = "id,time,app,act,note,note\ne1,2026-01-01T00:00:00Z,1,A,x,y\n";
-    let found = read_all(csv, Format::Csv, &mapping(CSV));
+    let found = read_all(csv, Format::Csv, &mapping(CSV_MAPPING));
     assert!(
         found[0].starts_with(
             "cannot open: two columns have the same name, \"note\" (5 and 6), and one of them would be lost"
         ),
         "{found:?}"
     );
-    let chosen = mapping(&format!("{CSV}data = [\"act\"]"));
+    let chosen = mapping(&format!("{CSV_MAPPING}data = [\"act\"]"));
     assert!(read_all(csv, Format::Csv, &chosen)[0].starts_with("1/2 bank/e1 "));
 }
 
 #[test]
 fn common_time_formats_are_parsed_and_ambiguous_ones_are_rejected() {
     let read = |time: &str, more: &str| {
-        let mapping = mapping(&format!("{CSV}{more}"));
+        let mapping = mapping(&format!("{CSV_MAPPING}{more}"));
         let csv = format!("id,time,app,act\ne1,\"{time}\",1,A\n");
         read_all(csv, Format::Csv, &mapping).remove(0)
     };
@@ -199,7 +203,7 @@ fn cloudevents_are_read_in_every_form_that_the_standard_allows() {
 fn common_number_formats_are_parsed_and_ambiguous_ones_are_rejected() {
     let read = |cell: &str, comma: Option<bool>, separator: char| {
         let comma = comma.map_or(String::new(), |comma| format!("decimal_comma = {comma}"));
-        let mapping = mapping(&format!("{CSV}data = [\"sum:number\"]\n{comma}"));
+        let mapping = mapping(&format!("{CSV_MAPPING}data = [\"sum:number\"]\n{comma}"));
         let csv = format!("id,time,app,act,Sum\ne1,2026-01-01T00:00:00Z,1,A,\"{cell}\"\n")
             .replacen(',', &separator.to_string(), 8);
         read_all(csv, Format::Csv, &mapping).remove(0)
@@ -250,7 +254,7 @@ fn common_number_formats_are_parsed_and_ambiguous_ones_are_rejected() {
 #[test]
 fn a_time_column_is_normalised_to_iso_8601() {
     let mapping = mapping(&format!(
-        "{CSV}data = [\"due:time\", \"nr:text\"]\ntime_zone = \"Europe/Oslo\"\ndate_order = \"day\""
+        "{CSV_MAPPING}data = [\"due:time\", \"nr:text\"]\ntime_zone = \"Europe/Oslo\"\ndate_order = \"day\""
     ));
     let csv = "id,time,app,act,Due,nr\ne1,5/3/2026,1,A,6/3/2026 9:30,007\n";
     let found = read_all(csv, Format::Csv, &mapping);
@@ -267,7 +271,7 @@ fn whole_numbers_keep_their_digits() {
             r#"1/1 web/1 t card=89314404000000000015 - {"a":["\"1",-5],"card":"89314404000000000015"}"#
         ]
     );
-    let mapping = mapping(&format!("{CSV}data_json = [\"card\"]"));
+    let mapping = mapping(&format!("{CSV_MAPPING}data_json = [\"card\"]"));
     let csv = "id,time,app,act,card\ne1,2026-01-01T00:00:00Z,1,A,89314404000000000015\n";
     let found = read_all(csv, Format::Csv, &mapping);
     assert!(found[0].ends_with(r#"{"card":"89314404000000000015"}"#), "{found:?}");
@@ -284,16 +288,16 @@ fn text_that_is_neither_utf_8_nor_western_is_refused_until_its_encoding_is_named
         ("gbk", "北京", false),
     ] {
         let encoding = encoding_rs::Encoding::for_label(label.as_bytes()).expect("it is known");
-        let text = TWO.replace("20000", &format!("\"{town}\""));
+        let text = TWO_ROW_CSV.replace("20000", &format!("\"{town}\""));
         let (bytes, _, _) = encoding.encode(&text);
-        let found = read_all(bytes.clone(), Format::Csv, &mapping(CSV));
+        let found = read_all(bytes.clone(), Format::Csv, &mapping(CSV_MAPPING));
         if western {
-            assert_eq!(found, two_of(town), "{label}");
+            assert_eq!(found, expected_rows_with(town), "{label}");
         } else {
             assert!(found[0].contains("specify it with --encoding"), "{label}: {found:?}");
         }
-        let named = mapping(&format!("{CSV}encoding = \"{label}\""));
-        assert_eq!(read_all(bytes, Format::Csv, &named), two_of(town), "{label}");
+        let named = mapping(&format!("{CSV_MAPPING}encoding = \"{label}\""));
+        assert_eq!(read_all(bytes, Format::Csv, &named), expected_rows_with(town), "{label}");
     }
 }
 
@@ -326,7 +330,7 @@ fn activity_names_are_converted_to_valid_signal_types() {
     let rows = ["Créer l'amende", "send (2)", "Send 2", "send 2", "отправить", "customer.created"];
     let rows: String =
         rows.iter().map(|kind| format!("e1,2026-01-01T00:00:00Z,1,{kind}\n")).collect();
-    let mapping = mapping(&CSV.replace("\"bank.\"", "\"\""));
+    let mapping = mapping(&CSV_MAPPING.replace("\"bank.\"", "\"\""));
     let csv = format!("id,time,app,act\n{rows}");
     let mut reader = Reader::from_bytes(csv.into(), Format::Csv, &mapping).expect("it opens");
     let mut found = Vec::new();
@@ -352,7 +356,7 @@ fn activity_names_are_converted_to_valid_signal_types() {
 fn database_and_spreadsheet_escapes_in_cells_are_decoded() {
     let read = |app: &str, note: &str, more: &str| {
         let csv = format!("id,time,app,act,note\ne1,2026-01-01T00:00:00Z,{app},A,{note}\n");
-        read_all(csv, Format::Csv, &mapping(&format!("{CSV}{more}"))).remove(0)
+        read_all(csv, Format::Csv, &mapping(&format!("{CSV_MAPPING}{more}"))).remove(0)
     };
     let good = |data: &str| format!("1/2 bank/e1 bank.A app=007 2026-01-01T00:00:00Z {data}");
     assert_eq!(read("=\"007\"", "\\N", ""), good(""));
@@ -376,7 +380,7 @@ fn database_and_spreadsheet_escapes_in_cells_are_decoded() {
 fn a_typed_date_attribute_is_normalised_and_an_untyped_one_gets_a_note() {
     let csv = "id,time,app,act,born\ne1,2026-01-01T00:00:00Z,1,A,05/17/1990\n";
     for (column, stored, notes) in [("born:date", "1990-05-17", 0), ("born", "05/17/1990", 1)] {
-        let mut mapping = mapping(CSV);
+        let mut mapping = mapping(CSV_MAPPING);
         mapping.attributes = vec![column.to_owned()];
         mapping.date_order = Some(crate::DateOrder::Month);
         let mut reader = Reader::from_bytes(csv.into(), Format::Csv, &mapping).unwrap();

@@ -1,6 +1,6 @@
 //! Merged cells, errors and formulas in workbooks.
 
-use super::exports::{COLUMNS, open, rows};
+use super::exports::{BASE_MAPPING, open, rows};
 use crate::{AddressList, AudienceFile, ColumnHints};
 use rust_xlsxwriter::{Format, Formula, Workbook};
 use std::io::{Cursor, Read as _, Write as _};
@@ -29,7 +29,7 @@ fn workbook(table: &str, merged: &[(u32, u16, u32, u16)]) -> Vec<u8> {
 }
 
 /// The workbook with a text replaced in all of its parts.
-fn edited(bytes: Vec<u8>, from: &str, to: &str) -> Vec<u8> {
+fn replace_in_workbook(bytes: Vec<u8>, from: &str, to: &str) -> Vec<u8> {
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).unwrap();
     let mut copy = zip::ZipWriter::new(Cursor::new(Vec::new()));
     let mut is_found = false;
@@ -47,7 +47,7 @@ fn edited(bytes: Vec<u8>, from: &str, to: &str) -> Vec<u8> {
 }
 
 fn read(bytes: Vec<u8>) -> (Vec<String>, String) {
-    rows(open("a.xlsx", bytes, COLUMNS))
+    rows(open("a.xlsx", bytes, BASE_MAPPING))
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn merged_values_are_repeated_but_titles_are_not() {
 #[test]
 fn a_merged_range_is_not_expanded_beyond_the_table() {
     let bytes = workbook("user,x / a,1 / b", &[(1, 1, 2, 1)]);
-    let (found, _) = read(edited(bytes, "B2:B3", "B2:XFD1048576"));
+    let (found, _) = read(replace_in_workbook(bytes, "B2:B3", "B2:XFD1048576"));
     assert_eq!(found, [r#"a {"x":"1"}"#, r#"b {"x":"1"}"#]);
 }
 
@@ -86,13 +86,13 @@ fn an_error_cell_is_reported_and_treated_as_missing() {
 #[test]
 fn a_formula_without_a_result_fails_its_row_if_the_column_is_read() {
     let zero = workbook("user,x / a,=", &[]);
-    for bytes in [edited(zero.clone(), "</f><v>0</v>", "</f><v></v>"), zero.clone()] {
+    for bytes in [replace_in_workbook(zero.clone(), "</f><v>0</v>", "</f><v></v>"), zero.clone()] {
         let (found, notes) = read(bytes.clone());
         assert!(found[0].starts_with("column x: it is a formula without"), "{found:?}");
         assert!(notes.ends_with(": B2"), "{notes}");
-        assert_eq!(rows(open("a.xlsx", bytes, &format!("{COLUMNS}data = []"))).0, ["a"]);
+        assert_eq!(rows(open("a.xlsx", bytes, &format!("{BASE_MAPPING}data = []"))).0, ["a"]);
     }
-    let saved_by_excel = edited(zero, r#" fullCalcOnLoad="1""#, "");
+    let saved_by_excel = replace_in_workbook(zero, r#" fullCalcOnLoad="1""#, "");
     assert_eq!(read(saved_by_excel).0, [r#"a {"x":"0"}"#]);
     let with_results = workbook("user,x / a,=0 / b,=2", &[]);
     assert_eq!(read(with_results).0, [r#"a {"x":"0"}"#, r#"b {"x":"2"}"#]);
@@ -157,7 +157,7 @@ fn errors_are_not_addresses_on_a_suppression_list() {
 
 #[test]
 fn amounts_that_may_have_thousands_separators_stay_text() {
-    let toml = format!("{COLUMNS}detect_numbers = true");
+    let toml = format!("{BASE_MAPPING}detect_numbers = true");
     for other in ["89.999", "2.5"] {
         let table = format!("user,total,tax / a,125.000,=2.5 / b,{other},=1");
         let (found, notes) = rows(open("a.xlsx", workbook(&table, &[]), &toml));

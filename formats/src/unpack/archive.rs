@@ -1,8 +1,8 @@
 //! Reads ZIP archives, and recognises the workbooks among them.
 
 use super::{
-    GZIP, Limit, Source, Stream, Unpacker, bare_name, damaged, invalid, listed, named, pipe,
-    workbook,
+    ExpansionLimit, GZIP_MAGIC, SeekableSource, Stream, Unpacker, bare_name, damaged_file,
+    find_name, format_names, invalid_file, pipe, workbook,
 };
 use crate::mapping::{Format, format_by_extension};
 use std::collections::BTreeMap;
@@ -11,66 +11,68 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use zip::ZipArchive;
 
-pub(super) type Archive = ZipArchive<Metered>;
+pub(super) type Archive = ZipArchive<MeteredSource>;
 
-const WHAT: &str = "ZIP archive";
-/// Advice for an archive with several files. `Input::advice` replaces it for uploads, which have no
-/// such flag.
-pub(crate) const CHOOSE_ENTRY: &str = "choose one with --entry";
+const FILE_KIND: &str = "ZIP archive";
+/// Advice for an archive with several files. `ListFile::adapt_advice` replaces it for uploads,
+/// which have no such flag.
+pub(crate) const CHOOSE_ENTRY_ADVICE: &str = "choose one with --entry";
 /// The most files in an archive.
-const ENTRIES: usize = 100_000;
+const MAX_ENTRIES: usize = 100_000;
 /// The most bytes that are read to find and load an archive's index, all of which stays in memory.
-const INDEX_BYTES: u64 = 24 << 20;
+const MAX_INDEX_BYTES: u64 = 24 << 20;
 
 /// An archive's bytes, of which only `left` more may be read.
-pub(super) struct Metered {
-    source: Source,
+pub(super) struct MeteredSource {
+    source: SeekableSource,
     left: Arc<AtomicU64>,
 }
 
-impl Read for Metered {
+impl Read for MeteredSource {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.source.read(buffer)?;
         let left = self.left.load(Ordering::Relaxed).saturating_sub(count as u64);
         self.left.store(left, Ordering::Relaxed);
         match left {
-            0 => Err(invalid("its index is missing or too large")),
+            0 => Err(invalid_file("its index is missing or too large")),
             _ => Ok(count),
         }
     }
 }
 
-impl Seek for Metered {
+impl Seek for MeteredSource {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
         self.source.seek(to)
     }
 }
 
-pub(super) fn open(source: Source, unpacker: &mut Unpacker) -> io::Result<Stream> {
-    let (mut archive, names) = index(&source)?;
+pub(super) fn open(source: SeekableSource, unpacker: &mut Unpacker) -> io::Result<Stream> {
+    let (mut archive, names) = read_index(&source)?;
     if is_workbook(&names) {
         return workbook::open(source, unpacker);
     }
-    if named(&names, "xl/workbook.bin").is_some() || named(&names, "content.xml").is_some() {
-        return Err(invalid(
+    if find_name(&names, "xl/workbook.bin").is_some() || find_name(&names, "content.xml").is_some()
+    {
+        return Err(invalid_file(
             "it is an OpenDocument (.ods) or binary (.xlsb) workbook; save it as .xlsx or CSV",
         ));
     }
 
-    let chosen = choose(&names, &mut unpacker.options.sheet)?;
+    let chosen = choose_entries(&names, &mut unpacker.options.sheet)?;
     unpacker.contents.entry = chosen.first().cloned();
 
-    Ok(unpacker.limit.apply(pipe::spawn(WHAT, move |out| {
+    Ok(unpacker.limit.apply(pipe::spawn(FILE_KIND, move |out| {
         for name in &chosen {
-            let wrong = |cause: &dyn std::fmt::Display| damaged(WHAT, format!("{name}: {cause}"));
+            let wrong =
+                |cause: &dyn std::fmt::Display| damaged_file(FILE_KIND, format!("{name}: {cause}"));
             let index = names.iter().position(|other| other == name).unwrap_or_default();
             if archive.by_index_raw(index).map_err(|e| wrong(&e))?.encrypted() {
-                return Err(invalid("the archive is password-protected; extract it first"));
+                return Err(invalid_file("the archive is password-protected; extract it first"));
             }
 
             let mut entry = BufReader::new(archive.by_index(index).map_err(|e| wrong(&e))?);
             let is_part = chosen.len() > 1;
-            let copied = if is_part && entry.fill_buf()?.starts_with(GZIP) {
+            let copied = if is_part && entry.fill_buf()?.starts_with(GZIP_MAGIC) {
                 io::copy(&mut flate2::bufread::MultiGzDecoder::new(entry), out)
             } else {
                 io::copy(&mut entry, out)
@@ -84,23 +86,24 @@ pub(super) fn open(source: Source, unpacker: &mut Unpacker) -> io::Result<Stream
     })?))
 }
 
-pub(super) fn parts(source: Source, limit: &Limit) -> io::Result<Vec<String>> {
-    let (_, names) = index(&source)?;
+pub(super) fn parts(source: SeekableSource, limit: &ExpansionLimit) -> io::Result<Vec<String>> {
+    let (_, names) = read_index(&source)?;
     if is_workbook(&names) { workbook::sheets(source, limit) } else { Ok(data_files(&names)) }
 }
 
 /// The archive and the names of its entries, in the order of their indexes.
-pub(super) fn index(source: &Source) -> io::Result<(Archive, Vec<String>)> {
-    let left = Arc::new(AtomicU64::new(INDEX_BYTES));
-    let metered = Metered { source: source.clone(), left: left.clone() };
-    let archive = ZipArchive::new(metered).map_err(|e| damaged("workbook or ZIP archive", e))?;
+pub(super) fn read_index(source: &SeekableSource) -> io::Result<(Archive, Vec<String>)> {
+    let left = Arc::new(AtomicU64::new(MAX_INDEX_BYTES));
+    let metered = MeteredSource { source: source.clone(), left: left.clone() };
+    let archive =
+        ZipArchive::new(metered).map_err(|e| damaged_file("workbook or ZIP archive", e))?;
     left.store(u64::MAX, Ordering::Relaxed);
-    if archive.len() > ENTRIES {
-        return Err(invalid(format!(
-            "the archive has more than {ENTRIES} files; extract it first"
+    if archive.len() > MAX_ENTRIES {
+        return Err(invalid_file(format!(
+            "the archive has more than {MAX_ENTRIES} files; extract it first"
         )));
     }
-    source.patches.get_or_init(|| aligned_times(&archive, &source.uncounted()));
+    source.patches.get_or_init(|| timestamp_patches(&archive, &source.without_progress()));
     let name = |index| {
         archive.name_for_index(index).and_then(Result::ok).unwrap_or_default().replace('\\', "/")
     };
@@ -111,24 +114,24 @@ pub(super) fn index(source: &Source) -> io::Result<(Archive, Vec<String>)> {
 /// ZIP stores each file's modification time in both its local header and the central directory.
 /// Some programs write different times, which the `zip` crate rejects. Returns byte patches that
 /// make the local headers match.
-fn aligned_times(archive: &Archive, source: &Source) -> BTreeMap<u64, u8> {
-    const LOCAL_OFFSET: u64 = 10;
-    const INDEX_OFFSET: u64 = 12;
+fn timestamp_patches(archive: &Archive, source: &SeekableSource) -> BTreeMap<u64, u8> {
+    const LOCAL_TIME_OFFSET: u64 = 10;
+    const INDEX_TIME_OFFSET: u64 = 12;
     let time_at = |position| {
         let mut time = [0; 4];
         source.at(position).read_exact(&mut time).ok().map(|()| time)
     };
     let patches = (0..archive.len()).filter_map(|index| {
         let entry = archive.by_index_data(index).ok()?;
-        let local = entry.header_start().checked_add(LOCAL_OFFSET)?;
-        let time = time_at(entry.central_header_start().checked_add(INDEX_OFFSET)?)?;
+        let local = entry.header_start().checked_add(LOCAL_TIME_OFFSET)?;
+        let time = time_at(entry.central_header_start().checked_add(INDEX_TIME_OFFSET)?)?;
         (time_at(local)? != time).then(|| (local..).zip(time))
     });
     patches.flatten().collect()
 }
 
 fn is_workbook(names: &[String]) -> bool {
-    named(names, "xl/workbook.xml").is_some()
+    find_name(names, "xl/workbook.xml").is_some()
 }
 
 /// The files with a known extension or, if there are none, all files. Folders and hidden files are
@@ -149,8 +152,8 @@ fn data_files(names: &[String]) -> Vec<String> {
 
 /// The entries to read, one after the other. `wanted` is cleared if it names one; otherwise it may
 /// still name a sheet.
-fn choose(names: &[String], wanted: &mut Option<String>) -> io::Result<Vec<String>> {
-    if let Some(name) = wanted.as_deref().and_then(|wanted| named(names, wanted)) {
+fn choose_entries(names: &[String], wanted: &mut Option<String>) -> io::Result<Vec<String>> {
+    if let Some(name) = wanted.as_deref().and_then(|wanted| find_name(names, wanted)) {
         *wanted = None;
         return Ok(vec![name.clone()]);
     }
@@ -159,12 +162,12 @@ fn choose(names: &[String], wanted: &mut Option<String>) -> io::Result<Vec<Strin
     let is_json =
         |name: &String| format_by_extension(&bare_name(name)) == Some(Format::Cloudevents);
     match files.len() {
-        0 => Err(invalid("the archive is empty")),
+        0 => Err(invalid_file("the archive is empty")),
         1 => Ok(files),
         _ if wanted.is_none() && files.iter().all(is_json) => Ok(files),
-        _ => Err(invalid(format!(
-            "the archive has several files ({}); {CHOOSE_ENTRY}",
-            listed(&files)
+        _ => Err(invalid_file(format!(
+            "the archive has several files ({}); {CHOOSE_ENTRY_ADVICE}",
+            format_names(&files)
         ))),
     }
 }

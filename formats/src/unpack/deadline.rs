@@ -34,9 +34,9 @@ impl Deadline {
     }
 }
 
-struct Restore(Deadline);
+struct DeadlineGuard(Deadline);
 
-impl Drop for Restore {
+impl Drop for DeadlineGuard {
     fn drop(&mut self) {
         CURRENT.set(self.0);
     }
@@ -48,7 +48,7 @@ impl Drop for Restore {
 /// The deadline has passed. The result is then discarded, because it may describe only part of the
 /// file.
 pub fn read_until<T>(until: Instant, read: impl FnOnce() -> T) -> Result<T, ReadTimeout> {
-    let _restore = Restore(CURRENT.replace(Deadline(Some(until))));
+    let _restore = DeadlineGuard(CURRENT.replace(Deadline(Some(until))));
     let result = read();
     (Instant::now() < until).then_some(result).ok_or(ReadTimeout)
 }

@@ -6,10 +6,10 @@ mod readable;
 mod schema;
 
 use super::pipe::{self, Pipe};
-use super::{Source, damaged, invalid, table};
-use crate::cells::LOSSY_DOUBLE;
-use crate::header::Form;
-use checked::Checked;
+use super::{SeekableSource, damaged_file, invalid_file, table};
+use crate::cells::MIN_LOSSY_DOUBLE;
+use crate::header::CellType;
+use checked::CheckedSource;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use parquet::basic::{
@@ -24,32 +24,33 @@ use serde_json::Value;
 use std::io::{self, Write};
 use std::sync::{Arc, OnceLock};
 
-const WHAT: &str = "Parquet file";
+const FILE_KIND: &str = "Parquet file";
 /// The row numbers that pandas adds, which differ from one export to the next.
 const PANDAS_INDEX: &str = "__index_level_0__";
 
 /// Sets `forms` to the type of each column before the header is returned. `max_bytes` bounds the
 /// memory for an upload.
 pub(super) fn open(
-    source: Source,
-    forms: Arc<OnceLock<Vec<Form>>>,
+    source: SeekableSource,
+    forms: Arc<OnceLock<Vec<CellType>>>,
     max_bytes: Option<u64>,
 ) -> io::Result<Pipe> {
-    pipe::spawn(WHAT, move |out| convert(source, &forms, max_bytes, out))
+    pipe::spawn(FILE_KIND, move |out| convert_to_csv(source, &forms, max_bytes, out))
 }
 
-fn convert(
-    source: Source,
-    forms: &OnceLock<Vec<Form>>,
+fn convert_to_csv(
+    source: SeekableSource,
+    forms: &OnceLock<Vec<CellType>>,
     max_bytes: Option<u64>,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let checked = || Checked::new(source.clone(), max_bytes).map_err(|e| damaged(WHAT, e));
-    let mut file = SerializedFileReader::new(checked()?).map_err(|e| damaged(WHAT, e))?;
+    let checked =
+        || CheckedSource::new(source.clone(), max_bytes).map_err(|e| damaged_file(FILE_KIND, e));
+    let mut file = SerializedFileReader::new(checked()?).map_err(|e| damaged_file(FILE_KIND, e))?;
     let mut chunks = file.metadata().row_groups().iter().flat_map(|group| group.columns());
     if chunks.any(|chunk| matches!(chunk.compression(), Compression::BROTLI(_) | Compression::LZO))
     {
-        return Err(invalid(
+        return Err(invalid_file(
             "it is compressed with Brotli or LZO, which are not supported; export it with Snappy, gzip, LZ4 or Zstandard",
         ));
     }
@@ -61,7 +62,7 @@ fn convert(
         let options = ReadOptionsBuilder::new()
             .with_parquet_schema(Arc::new(SchemaDescriptor::new(readable)));
         file = SerializedFileReader::new_with_options(checked()?, options.build())
-            .map_err(|e| damaged(WHAT, e))?;
+            .map_err(|e| damaged_file(FILE_KIND, e))?;
     }
 
     // The library builds a whole list before returning its row, and a tiny file can describe a huge
@@ -76,14 +77,14 @@ fn convert(
 
     let schema = declared.root_schema();
     let mut columns = Vec::new();
-    describe(schema, "", &mut columns);
-    let (mut cells, types): (Vec<String>, Vec<Form>) = columns.into_iter().unzip();
+    collect_columns(schema, "", &mut columns);
+    let (mut cells, types): (Vec<String>, Vec<CellType>) = columns.into_iter().unzip();
     forms.get_or_init(|| types);
     table::write_row(out, &cells, 0)?;
 
-    for row in file.get_row_iter(None).map_err(|e| damaged(WHAT, e))? {
+    for row in file.get_row_iter(None).map_err(|e| damaged_file(FILE_KIND, e))? {
         cells.clear();
-        flatten(schema, Some(&row.map_err(|e| damaged(WHAT, e))?), &mut cells);
+        flatten(schema, Some(&row.map_err(|e| damaged_file(FILE_KIND, e))?), &mut cells);
         table::write_row(out, &cells, 0)?;
     }
     Ok(())
@@ -100,39 +101,40 @@ fn is_struct(column: &Type) -> bool {
         && column.get_basic_info().converted_type() == ConvertedType::NONE
 }
 
-fn describe(group: &Type, prefix: &str, columns: &mut Vec<(String, Form)>) {
+fn collect_columns(group: &Type, prefix: &str, columns: &mut Vec<(String, CellType)>) {
     for column in group.get_fields().iter().filter(|c| c.name() != PANDAS_INDEX) {
         let name = format!("{prefix}{}", column.name());
         if is_struct(column) {
-            describe(column, &format!("{name}."), columns);
+            collect_columns(column, &format!("{name}."), columns);
         } else {
-            columns.push((name, form(column)));
+            columns.push((name, cell_type(column)));
         }
     }
 }
 
 /// Numbers and booleans are written as JSON, so that they keep their types in signal data.
-fn form(column: &Type) -> Form {
+fn cell_type(column: &Type) -> CellType {
     if column.is_group() || is_repeated(column) {
-        return Form::Json;
+        return CellType::Json;
     }
     let info = column.get_basic_info();
     match (info.logical_type_ref(), info.converted_type(), column.get_physical_type()) {
-        (Some(LogicalType::Timestamp(time)), ..) if !time.is_adjusted_to_u_t_c => Form::Text,
+        (Some(LogicalType::Timestamp(time)), ..) if !time.is_adjusted_to_u_t_c => CellType::Text,
         (Some(LogicalType::Timestamp(_)), ..)
         | (_, ConvertedType::TIMESTAMP_MILLIS | ConvertedType::TIMESTAMP_MICROS, _)
-        | (.., Physical::INT96) => Form::Time,
+        | (.., Physical::INT96) => CellType::Time,
         (Some(LogicalType::Time(_)), ..)
         | (_, ConvertedType::DATE | ConvertedType::TIME_MILLIS | ConvertedType::TIME_MICROS, _) => {
-            Form::Text
+            CellType::Text
         }
-        (_, ConvertedType::DECIMAL | ConvertedType::JSON, _) => Form::Json,
-        (.., Physical::BYTE_ARRAY | Physical::FIXED_LEN_BYTE_ARRAY) => Form::Text,
-        _ => Form::Json,
+        (_, ConvertedType::DECIMAL | ConvertedType::JSON, _) => CellType::Json,
+        (.., Physical::BYTE_ARRAY | Physical::FIXED_LEN_BYTE_ARRAY) => CellType::Text,
+        _ => CellType::Json,
     }
 }
 
-/// Appends a cell for each column that [`describe`] finds. `row` is `None` for a null struct.
+/// Appends a cell for each column that [`collect_columns`] finds. `row` is `None` for a null
+/// struct.
 fn flatten(group: &Type, row: Option<&Row>, cells: &mut Vec<String>) {
     let mut fields = row.into_iter().flat_map(Row::get_column_iter);
     for column in group.get_fields() {
@@ -142,17 +144,17 @@ fn flatten(group: &Type, row: Option<&Row>, cells: &mut Vec<String>) {
             Field::Group(row) if is_struct(column) => flatten(column, Some(row), cells),
             _ if is_struct(column) => flatten(column, None, cells),
             Field::Group(_) | Field::ListInternal(_) | Field::MapInternal(_) => {
-                cells.push(json(field, Some(column)).to_string());
+                cells.push(field_json(field, Some(column)).to_string());
             }
             Field::Bytes(bytes) if is_interval(column) => {
                 cells.push(readable::interval(bytes.data()).unwrap_or_default());
             }
-            _ => cells.push(text(field, column.get_basic_info().logical_type_ref())),
+            _ => cells.push(field_text(field, column.get_basic_info().logical_type_ref())),
         }
     }
 }
 
-fn text(field: &Field, logical: Option<&LogicalType>) -> String {
+fn field_text(field: &Field, logical: Option<&LogicalType>) -> String {
     let is_local =
         matches!(logical, Some(LogicalType::Timestamp(time)) if !time.is_adjusted_to_u_t_c);
     let at = |count: i64, nanos: i128| Timestamp::from_nanosecond(i128::from(count) * nanos).ok();
@@ -176,7 +178,7 @@ fn text(field: &Field, logical: Option<&LogicalType>) -> String {
         (Field::Str(text), _) => Some(text.clone()),
         // Whole numbers this large have lost digits. In scientific notation, they are refused as
         // identifiers.
-        (Field::Double(value), _) if value.is_finite() && value.abs() >= LOSSY_DOUBLE => {
+        (Field::Double(value), _) if value.is_finite() && value.abs() >= MIN_LOSSY_DOUBLE => {
             Some(format!("{value:E}").replace('E', "E+"))
         }
         (Field::Float16(value), _) if !value.is_finite() => None,
@@ -203,7 +205,7 @@ fn text(field: &Field, logical: Option<&LogicalType>) -> String {
             Some(text.map_or_else(|_| hex::encode(bytes.data()), str::to_owned))
         }
         (Field::Group(_) | Field::ListInternal(_) | Field::MapInternal(_), _) => {
-            Some(json(field, None).to_string())
+            Some(field_json(field, None).to_string())
         }
         _ => Some(field.to_string()),
     };
@@ -211,7 +213,7 @@ fn text(field: &Field, logical: Option<&LogicalType>) -> String {
 }
 
 /// `column` is the field's declared type, which tells intervals from other bytes.
-fn json(field: &Field, column: Option<&Type>) -> Value {
+fn field_json(field: &Field, column: Option<&Type>) -> Value {
     fn child(column: Option<&Type>, index: usize) -> Option<&Type> {
         children(column?).get(index).map(|child| &**child)
     }
@@ -221,7 +223,7 @@ fn json(field: &Field, column: Option<&Type>) -> Value {
         Field::Group(row) => row
             .get_column_iter()
             .enumerate()
-            .map(|(index, (name, field))| (name.clone(), json(field, child(column, index))))
+            .map(|(index, (name, field))| (name.clone(), field_json(field, child(column, index))))
             .collect(),
         Field::ListInternal(list) => {
             // A list wraps its elements in a repeated group, except in older layouts.
@@ -230,7 +232,7 @@ fn json(field: &Field, column: Option<&Type>) -> Value {
             let repeated = if is_list { child(column, 0) } else { column };
             let is_wrapped = is_list && repeated.is_some_and(|group| children(group).len() == 1);
             let element = if is_wrapped { child(repeated, 0) } else { repeated };
-            list.elements().iter().map(|field| json(field, element)).collect()
+            list.elements().iter().map(|field| field_json(field, element)).collect()
         }
         Field::MapInternal(map) => {
             let entry = child(column, 0);
@@ -238,19 +240,19 @@ fn json(field: &Field, column: Option<&Type>) -> Value {
                 Field::Bytes(bytes) if child(entry, 0).is_some_and(is_interval) => {
                     readable::interval(bytes.data()).unwrap_or_default()
                 }
-                _ => text(key, None),
+                _ => field_text(key, None),
             };
             map.entries()
                 .iter()
-                .map(|(key, value)| (name(key), json(value, child(entry, 1))))
+                .map(|(key, value)| (name(key), field_json(value, child(entry, 1))))
                 .collect()
         }
         Field::Bytes(bytes) if column.is_some_and(is_interval) => {
             readable::interval(bytes.data()).into()
         }
-        Field::Str(_) | Field::Bytes(_) => text(field, None).into(),
+        Field::Str(_) | Field::Bytes(_) => field_text(field, None).into(),
         _ => {
-            let text = text(field, None);
+            let text = field_text(field, None);
             serde_json::from_str(&text).unwrap_or(Value::String(text))
         }
     }

@@ -1,12 +1,12 @@
 //! Runs a decoder on a thread of its own and reads its output as a stream. The libraries' readers
 //! borrow from their archives, and some panic on damaged files; a thread contains both problems.
 
-use super::{BUFFER, damaged};
+use super::{BUFFER_BYTES, damaged_file};
 use std::io::{self, BufWriter, Cursor, Read, Write};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 /// The number of chunks that the decoder may queue ahead of the reader.
-const CHUNKS: usize = 2;
+const MAX_QUEUED_CHUNKS: usize = 2;
 /// The decoder thread's stack size. It is large because nested Parquet schemas are read
 /// recursively.
 const STACK_BYTES: usize = 64 << 20;
@@ -31,10 +31,10 @@ pub(super) fn spawn(
     what: &'static str,
     decode: impl FnOnce(&mut dyn Write) -> io::Result<()> + Send + 'static,
 ) -> io::Result<Pipe> {
-    let (sender, messages) = sync_channel(CHUNKS);
+    let (sender, messages) = sync_channel(MAX_QUEUED_CHUNKS);
     let thread = std::thread::Builder::new().name("unpack".to_owned());
     thread.stack_size(STACK_BYTES).spawn(move || {
-        let mut out = BufWriter::with_capacity(BUFFER, Sender(sender.clone()));
+        let mut out = BufWriter::with_capacity(BUFFER_BYTES, Sender(sender.clone()));
         let decoded = decode(&mut out);
         let flushed = out.flush();
         // Sending fails only if the reader has been dropped.
@@ -69,7 +69,7 @@ impl Read for Pipe {
             match self.messages.recv() {
                 Ok(Message::Chunk(chunk)) => self.chunk = Cursor::new(chunk),
                 Ok(Message::End(end)) => self.end = Some(end),
-                Err(_) => self.end = Some(Err(damaged(self.what, "unexpected content"))),
+                Err(_) => self.end = Some(Err(damaged_file(self.what, "unexpected content"))),
             }
         }
     }

@@ -12,7 +12,7 @@ impl<T: Read + Seek + Send> Seekable for T {}
 
 /// A handle to shared bytes. Each clone has its own position.
 #[derive(Clone)]
-pub(crate) struct Source {
+pub(crate) struct SeekableSource {
     bytes: Arc<Mutex<dyn Seekable>>,
     size: u64,
     position: u64,
@@ -24,13 +24,13 @@ pub(crate) struct Source {
     pub(super) patches: Arc<OnceLock<BTreeMap<u64, u8>>>,
 }
 
-impl Source {
+impl SeekableSource {
     pub fn new(
         bytes: impl Read + Seek + Send + 'static,
         size: u64,
         read: Arc<AtomicU64>,
-    ) -> Source {
-        Source {
+    ) -> SeekableSource {
+        SeekableSource {
             bytes: Arc::new(Mutex::new(bytes)),
             size,
             position: 0,
@@ -41,10 +41,10 @@ impl Source {
     }
 
     /// Copies a stream to a temporary file.
-    pub fn copy_of(mut stream: impl Read) -> io::Result<Source> {
+    pub fn copy_of(mut stream: impl Read) -> io::Result<SeekableSource> {
         let mut file = tempfile::tempfile()?;
         let size = io::copy(&mut stream, &mut file)?;
-        Ok(Source::new(file, size, Arc::default()))
+        Ok(SeekableSource::new(file, size, Arc::default()))
     }
 
     pub fn size(&self) -> u64 {
@@ -52,17 +52,17 @@ impl Source {
     }
 
     /// A handle that starts at `position`.
-    pub fn at(&self, position: u64) -> Source {
-        Source { position, ..self.clone() }
+    pub fn at(&self, position: u64) -> SeekableSource {
+        SeekableSource { position, ..self.clone() }
     }
 
     /// A handle whose reads do not count as progress.
-    pub fn uncounted(&self) -> Source {
-        Source { read: Arc::default(), ..self.clone() }
+    pub fn without_progress(&self) -> SeekableSource {
+        SeekableSource { read: Arc::default(), ..self.clone() }
     }
 }
 
-impl Read for Source {
+impl Read for SeekableSource {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.deadline.check()?;
         let mut bytes = self.bytes.lock().unwrap_or_else(PoisonError::into_inner);
@@ -81,7 +81,7 @@ impl Read for Source {
     }
 }
 
-impl Seek for Source {
+impl Seek for SeekableSource {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
         let position = match to {
             SeekFrom::Start(position) => Some(position),

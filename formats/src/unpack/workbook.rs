@@ -2,10 +2,10 @@
 //! styles are held in memory.
 
 use super::merged::MergedCells;
-use super::workbook_limits::Survey;
+use super::workbook_limits::WorkbookFeatures;
 use super::{
-    Deadline, Limit, Source, Stream, Unpacker, damaged, invalid, listed, named, pipe, table,
-    workbook_limits,
+    Deadline, ExpansionLimit, SeekableSource, Stream, Unpacker, damaged_file, find_name,
+    format_names, invalid_file, pipe, table, workbook_limits,
 };
 use crate::cells::{self, OTHER_ERROR, UNCALCULATED};
 use crate::notes::Notes;
@@ -16,29 +16,29 @@ use std::collections::BTreeSet;
 use std::io::{self, BufReader, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-pub(super) const WHAT: &str = "workbook";
+pub(super) const FILE_KIND: &str = "workbook";
 /// The size of a sheet in Excel.
-const ROWS: u32 = 1 << 20;
-const COLUMNS: usize = 1 << 14;
+const MAX_ROWS: u32 = 1 << 20;
+const MAX_COLUMNS: usize = 1 << 14;
 /// The most text in one row. Cells can repeat a long string at almost no cost in the file.
-pub(super) const ROW_BYTES: usize = 16 << 20;
+pub(super) const MAX_ROW_BYTES: usize = 16 << 20;
 
-type Workbook = Xlsx<BufReader<Source>>;
+type Workbook = Xlsx<BufReader<SeekableSource>>;
 
-pub(super) fn open(source: Source, unpacker: &mut Unpacker) -> io::Result<Stream> {
+pub(super) fn open(source: SeekableSource, unpacker: &mut Unpacker) -> io::Result<Stream> {
     let (workbook, survey) = load(source, &unpacker.limit)?;
     let visible = visible_sheets(&workbook);
     let sheet = match unpacker.options.sheet.take() {
         Some(wanted) => {
-            named(&workbook.sheet_names(), wanted.trim()).cloned().ok_or_else(|| {
-                invalid(format!(
+            find_name(&workbook.sheet_names(), wanted.trim()).cloned().ok_or_else(|| {
+                invalid_file(format!(
                     "it has no sheet called {wanted:?}; its sheets are {}",
-                    listed(&visible)
+                    format_names(&visible)
                 ))
             })?
         }
         None => {
-            let first = visible.first().ok_or_else(|| invalid("it has no visible sheet"))?;
+            let first = visible.first().ok_or_else(|| invalid_file("it has no visible sheet"))?;
             if visible.len() > 1 {
                 unpacker.notes.add(&sheet_note(first, &visible));
             }
@@ -58,7 +58,7 @@ pub(super) fn open(source: Source, unpacker: &mut Unpacker) -> io::Result<Stream
         deadline: Deadline::current(),
         notes: unpacker.notes.clone(),
     };
-    let pipe = pipe::spawn(WHAT, move |out| sheet.convert(out))?;
+    let pipe = pipe::spawn(FILE_KIND, move |out| sheet.write_csv(out))?;
     Ok(unpacker.limit.apply(pipe))
 }
 
@@ -66,19 +66,22 @@ pub(super) fn open(source: Source, unpacker: &mut Unpacker) -> io::Result<Stream
 pub(crate) fn sheet_note(sheet: &str, all: &[String]) -> String {
     format!(
         "only the sheet {sheet:?} was read, out of {}; choose another with --sheet",
-        listed(all)
+        format_names(all)
     )
 }
 
-pub(super) fn sheets(source: Source, limit: &Limit) -> io::Result<Vec<String>> {
+pub(super) fn sheets(source: SeekableSource, limit: &ExpansionLimit) -> io::Result<Vec<String>> {
     load(source, limit).map(|(workbook, _)| visible_sheets(&workbook))
 }
 
-fn load(source: Source, limit: &Limit) -> io::Result<(Workbook, Survey)> {
-    let survey = workbook_limits::check(&source.uncounted(), limit)?;
+fn load(
+    source: SeekableSource,
+    limit: &ExpansionLimit,
+) -> io::Result<(Workbook, WorkbookFeatures)> {
+    let survey = workbook_limits::check(&source.without_progress(), limit)?;
     let loaded = catch_unwind(AssertUnwindSafe(|| Xlsx::new(BufReader::new(source))))
-        .map_err(|_| damaged(WHAT, "unexpected content"))?;
-    Ok((loaded.map_err(|e| damaged(WHAT, e))?, survey))
+        .map_err(|_| damaged_file(FILE_KIND, "unexpected content"))?;
+    Ok((loaded.map_err(|e| damaged_file(FILE_KIND, e))?, survey))
 }
 
 fn visible_sheets(workbook: &Workbook) -> Vec<String> {
@@ -93,7 +96,7 @@ fn visible_sheets(workbook: &Workbook) -> Vec<String> {
 struct Sheet {
     workbook: Workbook,
     name: String,
-    survey: Survey,
+    survey: WorkbookFeatures,
     decimal_comma: bool,
     deadline: Deadline,
     notes: Notes,
@@ -101,12 +104,14 @@ struct Sheet {
 
 impl Sheet {
     /// Writes each row on the line of the same number, so that messages point to the right row.
-    fn convert(mut self, out: &mut dyn Write) -> io::Result<()> {
+    fn write_csv(mut self, out: &mut dyn Write) -> io::Result<()> {
         let is_1904 = self.workbook.has_1904_epoch();
         let mut merged = self.merged_cells()?;
         let uncalculated = self.uncalculated_columns()?;
-        let mut cells =
-            self.workbook.worksheet_cells_reader(&self.name).map_err(|e| damaged(WHAT, e))?;
+        let mut cells = self
+            .workbook
+            .worksheet_cells_reader(&self.name)
+            .map_err(|e| damaged_file(FILE_KIND, e))?;
 
         let mut row: Vec<String> = Vec::new();
         let mut current = 0;
@@ -124,7 +129,7 @@ impl Sheet {
         };
 
         while let Some(cell) =
-            cells.next_cell_with_formula_metadata().map_err(|e| damaged(WHAT, e))?
+            cells.next_cell_with_formula_metadata().map_err(|e| damaged_file(FILE_KIND, e))?
         {
             self.deadline.check()?;
             let (number, column) = cell.pos;
@@ -133,15 +138,15 @@ impl Sheet {
             let text = if cell.formula.is_some() && lacks_result {
                 UNCALCULATED.to_owned()
             } else {
-                text(&cell.value, is_1904, self.decimal_comma)
+                cell_text(&cell.value, is_1904, self.decimal_comma)
             };
             if text.is_empty() {
                 continue;
             }
 
             let column = column as usize;
-            if number < current || number >= ROWS || column >= COLUMNS {
-                return Err(damaged(WHAT, "a cell is out of place"));
+            if number < current || number >= MAX_ROWS || column >= MAX_COLUMNS {
+                return Err(damaged_file(FILE_KIND, "a cell is out of place"));
             }
             note_unavailable(&self.notes, cell.pos, &text);
 
@@ -154,7 +159,7 @@ impl Sheet {
             }
 
             bytes += text.len();
-            if bytes > ROW_BYTES {
+            if bytes > MAX_ROW_BYTES {
                 return Err(row_too_long(number));
             }
             if row.len() <= column {
@@ -171,7 +176,9 @@ impl Sheet {
 
     fn merged_cells(&mut self) -> io::Result<MergedCells> {
         let ranges = if self.survey.has_merged_cells {
-            self.workbook.merge_cells_by_sheet_name(&self.name).map_err(|e| damaged(WHAT, e))?
+            self.workbook
+                .merge_cells_by_sheet_name(&self.name)
+                .map_err(|e| damaged_file(FILE_KIND, e))?
         } else {
             Vec::new()
         };
@@ -186,10 +193,12 @@ impl Sheet {
         if !(self.survey.has_formulas && self.survey.needs_recalculation) {
             return Ok(zeros);
         }
-        let mut cells =
-            self.workbook.worksheet_cells_reader(&self.name).map_err(|e| damaged(WHAT, e))?;
+        let mut cells = self
+            .workbook
+            .worksheet_cells_reader(&self.name)
+            .map_err(|e| damaged_file(FILE_KIND, e))?;
         while let Some(cell) =
-            cells.next_cell_with_formula_metadata().map_err(|e| damaged(WHAT, e))?
+            cells.next_cell_with_formula_metadata().map_err(|e| damaged_file(FILE_KIND, e))?
         {
             self.deadline.check()?;
             match &cell.value {
@@ -235,32 +244,32 @@ pub(super) fn cell_name((row, column): (u32, u32)) -> String {
 }
 
 pub(super) fn row_too_long(number: u32) -> io::Error {
-    invalid(format!("row {} has more than 16 MiB of text", number + 1))
+    invalid_file(format!("row {} has more than 16 MiB of text", number + 1))
 }
 
-fn text(value: &DataRef<'_>, is_1904: bool, comma: bool) -> String {
+fn cell_text(value: &DataRef<'_>, is_1904: bool, comma: bool) -> String {
     match value {
         DataRef::Empty => String::new(),
         DataRef::Error(error) => Some(error.to_string())
             .filter(|text| cells::is_error(text))
             .unwrap_or_else(|| OTHER_ERROR.to_owned()),
         DataRef::Int(number) => number.to_string(),
-        DataRef::Float(value) if comma => number(*value).replace('.', ","),
-        DataRef::Float(value) => number(*value),
+        DataRef::Float(value) if comma => format_number(*value).replace('.', ","),
+        DataRef::Float(value) => format_number(*value),
         DataRef::Bool(value) => value.to_string(),
         DataRef::SharedString(text) => text.trim().to_owned(),
         DataRef::String(text) | DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => {
             text.trim().to_owned()
         }
         DataRef::DateTime(time) => {
-            date_time(time, is_1904).unwrap_or_else(|| number(time.as_f64()))
+            date_time(time, is_1904).unwrap_or_else(|| format_number(time.as_f64()))
         }
     }
 }
 
 /// A number with the 15 significant digits that a spreadsheet keeps. Longer whole numbers have lost
 /// digits, so they are written as in 8.93144E+19, which is refused as an identifier.
-fn number(value: f64) -> String {
+fn format_number(value: f64) -> String {
     if value.abs() >= 1e15 {
         return format!("{value:E}").replace('E', "E+");
     }

@@ -3,8 +3,11 @@
 //! would build from them.
 
 use super::archive::{self, Archive};
-use super::workbook::WHAT;
-use super::{BUFFER, Deadline, FREE_BYTES, Limit, Source, ZIP, damaged, invalid};
+use super::workbook::FILE_KIND;
+use super::{
+    BASE_ALLOWANCE_BYTES, BUFFER_BYTES, Deadline, ExpansionLimit, SeekableSource, ZIP_MAGIC,
+    damaged_file, invalid_file,
+};
 use quick_xml::errors::{Error, IllFormedError};
 use quick_xml::events::{BytesStart, Event};
 use std::cell::Cell;
@@ -14,34 +17,34 @@ use std::io::{self, BufRead as _, BufReader, Read};
 
 /// How many times its size a workbook may expand to, as XML and in memory. Real ones reach
 /// about 20.
-const EXPANSION: u64 = 100;
+const MAX_EXPANSION_RATIO: u64 = 100;
 /// The most memory for an upload's strings, styles, names and merged ranges.
-const UPLOAD_MEMORY_BYTES: u64 = 192 << 20;
+const MAX_UPLOAD_MEMORY_BYTES: u64 = 192 << 20;
 /// Excel allows 65,490 cell styles, and as many named ones.
-const STYLES: u64 = 250_000;
-const SHEETS: u64 = 10_000;
+const MAX_STYLES: u64 = 250_000;
+const MAX_SHEETS: u64 = 10_000;
 /// The most XML in one cell, string, name, tag or comment. A cell in Excel has at most 32,767
 /// characters.
-const VALUE_BYTES: u64 = 4 << 20;
+const MAX_VALUE_BYTES: u64 = 4 << 20;
 /// The longest name of an element, and the longest tag of a sheet.
-const NAME_BYTES: usize = 1 << 10;
-const DEPTH: usize = 256;
+const MAX_NAME_BYTES: usize = 1 << 10;
+const MAX_XML_DEPTH: usize = 256;
 /// The memory for one item apart from its text, including the spare capacity of its list.
-const STRING_BYTES: u64 = 56;
-const STYLE_BYTES: u64 = 400;
-const ITEM_BYTES: u64 = 200;
-const RANGE_BYTES: u64 = 64;
+const BYTES_PER_STRING: u64 = 56;
+const BYTES_PER_STYLE: u64 = 400;
+const BYTES_PER_ITEM: u64 = 200;
+const BYTES_PER_RANGE: u64 = 64;
 
 thread_local! {
     static KEYS: RandomState = RandomState::new();
     /// The keyed hash and result of the last workbook that passed the check, cached because an
     /// import opens its file several times.
-    static LAST_PASSED: Cell<Option<(u64, Survey)>> = const { Cell::new(None) };
+    static LAST_PASSED: Cell<Option<(u64, WorkbookFeatures)>> = const { Cell::new(None) };
 }
 
 /// Workbook features that require a second pass over a sheet.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Survey {
+pub(super) struct WorkbookFeatures {
     pub has_merged_cells: bool,
     pub has_formulas: bool,
     /// Whether the workbook asks to be recalculated when it is opened, as those written by
@@ -49,19 +52,22 @@ pub(super) struct Survey {
     pub needs_recalculation: bool,
 }
 
-pub(super) fn check(source: &Source, limit: &Limit) -> io::Result<Survey> {
+pub(super) fn check(
+    source: &SeekableSource,
+    limit: &ExpansionLimit,
+) -> io::Result<WorkbookFeatures> {
     let hash = hash(source, limit)?;
     if let Some((_, survey)) = LAST_PASSED.get().filter(|(last, _)| *last == hash) {
         return Ok(survey);
     }
-    let (mut archive, _) = archive::index(source)?;
+    let (mut archive, _) = archive::read_index(source)?;
     let declared = archive.decompressed_size().unwrap_or(0);
-    limit.check(u64::try_from(declared).unwrap_or(u64::MAX), EXPANSION)?;
+    limit.check(u64::try_from(declared).unwrap_or(u64::MAX), MAX_EXPANSION_RATIO)?;
     let size = limit.size.unwrap_or(source.size());
-    let allowed = size.saturating_mul(EXPANSION).saturating_add(FREE_BYTES);
-    let mut estimate = Estimate {
-        allowed: allowed.min(limit.max_bytes.map_or(u64::MAX, |_| UPLOAD_MEMORY_BYTES)),
-        ..Estimate::default()
+    let allowed = size.saturating_mul(MAX_EXPANSION_RATIO).saturating_add(BASE_ALLOWANCE_BYTES);
+    let mut estimate = MemoryEstimate {
+        allowed: allowed.min(limit.max_bytes.map_or(u64::MAX, |_| MAX_UPLOAD_MEMORY_BYTES)),
+        ..MemoryEstimate::default()
     };
     // Relationships can give the workbook and its sheets any name, in any folder.
     estimate.targets.insert("workbook.xml".to_owned());
@@ -76,13 +82,13 @@ pub(super) fn check(source: &Source, limit: &Limit) -> io::Result<Survey> {
     Ok(estimate.survey)
 }
 
-fn hash(source: &Source, limit: &Limit) -> io::Result<u64> {
+fn hash(source: &SeekableSource, limit: &ExpansionLimit) -> io::Result<u64> {
     let mut hasher = KEYS.with(RandomState::build_hasher);
     (limit.size, limit.max_bytes).hash(&mut hasher);
-    let mut file = BufReader::with_capacity(BUFFER, source.at(0));
+    let mut file = BufReader::with_capacity(BUFFER_BYTES, source.at(0));
     // calamine would first try to read anything else as an encrypted workbook.
-    if !file.fill_buf()?.starts_with(ZIP[0]) {
-        return Err(damaged(WHAT, "unexpected content"));
+    if !file.fill_buf()?.starts_with(ZIP_MAGIC[0]) {
+        return Err(damaged_file(FILE_KIND, "unexpected content"));
     }
     while let bytes @ [_, ..] = file.fill_buf()? {
         let count = bytes.len();
@@ -93,17 +99,17 @@ fn hash(source: &Source, limit: &Limit) -> io::Result<u64> {
 }
 
 /// Inflates every part once, because the sizes that an archive declares may be wrong.
-fn check_size(archive: &mut Archive, limit: &Limit) -> io::Result<()> {
-    const STEP: u64 = 1 << 20;
+fn check_size(archive: &mut Archive, limit: &ExpansionLimit) -> io::Result<()> {
+    const INFLATE_STEP_BYTES: u64 = 1 << 20;
     let mut total = 0;
     for index in 0..archive.len() {
-        let mut part = archive.by_index(index).map_err(|e| damaged(WHAT, e))?;
+        let mut part = archive.by_index(index).map_err(|e| damaged_file(FILE_KIND, e))?;
         loop {
-            let count = io::copy(&mut (&mut part).take(STEP), &mut io::sink())
-                .map_err(|e| damaged(WHAT, e))?;
+            let count = io::copy(&mut (&mut part).take(INFLATE_STEP_BYTES), &mut io::sink())
+                .map_err(|e| damaged_file(FILE_KIND, e))?;
             total += count;
-            limit.check(total, EXPANSION)?;
-            if count < STEP {
+            limit.check(total, MAX_EXPANSION_RATIO)?;
+            if count < INFLATE_STEP_BYTES {
                 break;
             }
         }
@@ -119,11 +125,11 @@ fn file_name(path: &str) -> String {
 }
 
 fn too_large(what: impl std::fmt::Display) -> io::Error {
-    invalid(format!("{what}; copy its values into a new workbook, or save it as CSV"))
+    invalid_file(format!("{what}; copy its values into a new workbook, or save it as CSV"))
 }
 
 #[derive(Default)]
-struct Estimate {
+struct MemoryEstimate {
     allowed: u64,
     memory: u64,
     /// The bytes of XML read so far.
@@ -137,18 +143,18 @@ struct Estimate {
     longest_path: u64,
     /// The file names of the workbook and its sheets.
     targets: BTreeSet<String>,
-    survey: Survey,
+    survey: WorkbookFeatures,
 }
 
-impl Estimate {
+impl MemoryEstimate {
     fn add_parts(
         &mut self,
         archive: &mut Archive,
         names: &BTreeSet<String>,
-        limit: &Limit,
+        limit: &ExpansionLimit,
     ) -> io::Result<()> {
         for index in 0..archive.len() {
-            let part = archive.by_index(index).map_err(|e| damaged(WHAT, e))?;
+            let part = archive.by_index(index).map_err(|e| damaged_file(FILE_KIND, e))?;
             let name = file_name(&String::from_utf8_lossy(part.name_raw()));
             if names.contains(&name) {
                 self.add_part(&name, part, limit)?;
@@ -157,9 +163,9 @@ impl Estimate {
         Ok(())
     }
 
-    fn add_part(&mut self, name: &str, part: impl Read, limit: &Limit) -> io::Result<()> {
+    fn add_part(&mut self, name: &str, part: impl Read, limit: &ExpansionLimit) -> io::Result<()> {
         const CHECK_EVERY_BYTES: u64 = 64 << 10;
-        let mut xml = quick_xml::Reader::from_reader(BufReader::new(part).take(VALUE_BYTES));
+        let mut xml = quick_xml::Reader::from_reader(BufReader::new(part).take(MAX_VALUE_BYTES));
         let mut buffer = Vec::new();
         let mut depth = 0_usize;
         let mut checked = 0;
@@ -172,7 +178,7 @@ impl Estimate {
         loop {
             buffer.clear();
             if value_depth.is_none() {
-                xml.get_mut().set_limit(VALUE_BYTES);
+                xml.get_mut().set_limit(MAX_VALUE_BYTES);
             }
             let before = xml.get_ref().limit();
             let event = xml.read_event_into(&mut buffer);
@@ -184,9 +190,9 @@ impl Estimate {
             match &event {
                 Ok(Event::Start(tag) | Event::Empty(tag)) => {
                     let local = tag.local_name().into_inner();
-                    if depth == DEPTH || tag.name().into_inner().len() > NAME_BYTES {
-                        return Err(damaged(
-                            WHAT,
+                    if depth == MAX_XML_DEPTH || tag.name().into_inner().len() > MAX_NAME_BYTES {
+                        return Err(damaged_file(
+                            FILE_KIND,
                             "an element is nested too deeply or its name is too long",
                         ));
                     }
@@ -213,7 +219,7 @@ impl Estimate {
                     error @ (Error::Io(_)
                     | Error::IllFormed(IllFormedError::MismatchedEndTag { .. })),
                 ) => {
-                    return Err(damaged(WHAT, error));
+                    return Err(damaged_file(FILE_KIND, error));
                 }
                 Err(_) => return Ok(()),
             }
@@ -228,7 +234,7 @@ impl Estimate {
             self.read += length;
             if self.read >= checked + CHECK_EVERY_BYTES {
                 checked = self.read;
-                limit.check(self.read, EXPANSION)?;
+                limit.check(self.read, MAX_EXPANSION_RATIO)?;
                 Deadline::current().check()?;
             }
         }
@@ -243,7 +249,7 @@ impl Estimate {
     ) -> io::Result<()> {
         self.memory += match name {
             "c" | "v" | "t" | "row" => return Ok(()),
-            "si" => STRING_BYTES,
+            "si" => BYTES_PER_STRING,
             "f" => {
                 self.survey.has_formulas = true;
                 0
@@ -256,42 +262,42 @@ impl Estimate {
             }
             "mergeCell" => {
                 self.survey.has_merged_cells = true;
-                RANGE_BYTES
+                BYTES_PER_RANGE
             }
-            "font" | "fill" | "border" | "definedName" => ITEM_BYTES + length,
+            "font" | "fill" | "border" | "definedName" => BYTES_PER_ITEM + length,
             "xf" => {
                 self.styles += 1;
-                STYLE_BYTES + self.longest_format + self.longest_font
+                BYTES_PER_STYLE + self.longest_format + self.longest_font
             }
             "numFmt" => {
                 self.longest_format = self.longest_format.max(length);
-                ITEM_BYTES + length
+                BYTES_PER_ITEM + length
             }
             "name" if part == "styles.xml" => {
                 self.longest_font = self.longest_font.max(length);
                 length
             }
-            "sheet" if length > NAME_BYTES as u64 => {
-                return Err(damaged(WHAT, "the name of a sheet is too long"));
+            "sheet" if length > MAX_NAME_BYTES as u64 => {
+                return Err(damaged_file(FILE_KIND, "the name of a sheet is too long"));
             }
             "sheet" => {
                 self.sheets += 1;
-                ITEM_BYTES + 4 * length + 2 * self.longest_path
+                BYTES_PER_ITEM + 4 * length + 2 * self.longest_path
             }
             "Relationship" => {
                 self.longest_path = self.longest_path.max(length);
                 self.note_target(tag)?;
-                ITEM_BYTES + 3 * length
+                BYTES_PER_ITEM + 3 * length
             }
-            _ if part == "theme1.xml" => ITEM_BYTES,
+            _ if part == "theme1.xml" => BYTES_PER_ITEM,
             _ => 0,
         };
 
-        if self.styles > STYLES {
-            return Err(too_large(format_args!("it has more than {STYLES} cell styles")));
+        if self.styles > MAX_STYLES {
+            return Err(too_large(format_args!("it has more than {MAX_STYLES} cell styles")));
         }
-        if self.sheets > SHEETS {
-            return Err(too_large(format_args!("it has more than {SHEETS} sheets")));
+        if self.sheets > MAX_SHEETS {
+            return Err(too_large(format_args!("it has more than {MAX_SHEETS} sheets")));
         }
         Ok(())
     }
@@ -301,7 +307,7 @@ impl Estimate {
         let mut is_loaded = false;
         let mut names = Vec::new();
         for attribute in tag.attributes().with_checks(false) {
-            let attribute = attribute.map_err(|e| damaged(WHAT, e))?;
+            let attribute = attribute.map_err(|e| damaged_file(FILE_KIND, e))?;
             let value: &str = &attribute.value;
             match attribute.key.local_name().into_inner() {
                 "Type" => {

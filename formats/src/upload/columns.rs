@@ -10,13 +10,13 @@ use sojourn_paths::read::{Xes, key};
 use std::io::Read as _;
 
 /// How much of a file is sampled.
-const TEXT_BYTES: u64 = 1 << 20;
-const RECORDS: usize = 200;
+const MAX_SAMPLE_BYTES: u64 = 1 << 20;
+const MAX_SAMPLE_RECORDS: usize = 200;
 /// The most columns that are listed, and the longest name of one.
-const COLUMNS: usize = 1_000;
-const NAME_BYTES: usize = 400;
+const MAX_COLUMNS: usize = 1_000;
+const MAX_NAME_BYTES: usize = 400;
 /// Only the start of a longer value is kept.
-const VALUE_CHARACTERS: usize = 100;
+const MAX_VALUE_CHARS: usize = 100;
 
 pub(super) struct Layout {
     pub format: Format,
@@ -32,14 +32,15 @@ pub(super) struct Column {
 
 impl Column {
     /// How many of the values are times, if dates are read in this order.
-    pub fn times(&self, order: Option<DateOrder>) -> usize {
+    pub fn count_times(&self, order: Option<DateOrder>) -> usize {
         let mapping =
             Mapping { zone: Some(TimeZone::UTC), date_order: order, ..Mapping::default() };
         self.values.iter().filter(|value| mapping.time("", value).is_ok()).count()
     }
 
     pub fn holds_dates(&self) -> bool {
-        let times = self.times(Some(DateOrder::Day)).max(self.times(Some(DateOrder::Month)));
+        let times =
+            self.count_times(Some(DateOrder::Day)).max(self.count_times(Some(DateOrder::Month)));
         times * 2 > self.values.len()
     }
 }
@@ -58,7 +59,7 @@ impl Layout {
         if layout.columns.is_empty() { Err("it is empty".to_owned()) } else { Ok(layout) }
     }
 
-    pub fn name(&self) -> &'static str {
+    pub fn format_name(&self) -> &'static str {
         match self.format {
             Format::Csv => "table",
             Format::Cloudevents if self.is_cloud_events => "cloudevents",
@@ -76,7 +77,10 @@ impl Layout {
     fn add(&mut self, name: &str, value: &str) {
         let at = match self.columns.iter().position(|column| column.name == name) {
             Some(at) => at,
-            None if name.is_empty() || name.len() > NAME_BYTES || self.columns.len() == COLUMNS => {
+            None if name.is_empty()
+                || name.len() > MAX_NAME_BYTES
+                || self.columns.len() == MAX_COLUMNS =>
+            {
                 return;
             }
             None => {
@@ -85,12 +89,12 @@ impl Layout {
             }
         };
         if !value.is_empty() {
-            self.columns[at].values.push(value.chars().take(VALUE_CHARACTERS).collect());
+            self.columns[at].values.push(value.chars().take(MAX_VALUE_CHARS).collect());
         }
     }
 
     fn read_table(&mut self, reader: Stream) -> Result<(), String> {
-        let rows = first_rows(Box::new(reader.take(TEXT_BYTES)))?;
+        let rows = first_rows(Box::new(reader.take(MAX_SAMPLE_BYTES)))?;
         let Some((header, rows)) = rows.split_first() else {
             return Ok(());
         };
@@ -107,14 +111,14 @@ impl Layout {
 
     fn read_records(&mut self, reader: Stream) -> Result<(), String> {
         let mut all = Records::new(reader, None);
-        for number in 0..RECORDS {
+        for number in 0..MAX_SAMPLE_RECORDS {
             let Some(record) = all.next_record()? else {
                 break;
             };
             self.is_cloud_events |= number == 0 && records::is_cloud_event(&record);
             if let Ok(record) = &record {
-                path::leaves(record, "", &mut |name, value| {
-                    self.add(name, &records::scalar(value).unwrap_or_default())
+                path::for_each_leaf(record, "", &mut |name, value| {
+                    self.add(name, &records::scalar_text(value).unwrap_or_default())
                 });
             }
         }
@@ -123,14 +127,17 @@ impl Layout {
 
     fn read_xes(&mut self, reader: Stream) -> Result<(), String> {
         let mut log = Xes::new(reader);
-        for _ in 0..RECORDS {
+        for _ in 0..MAX_SAMPLE_RECORDS {
             let Some(event) = log.next_event().map_err(|e| e.to_string())? else {
                 break;
             };
             if let Some(case) = &event.case {
                 self.add(key::CASE, &case.name.text);
                 for attribute in &case.attributes {
-                    self.add(&format!("{}{}", key::OF_CASE, attribute.key), &attribute.value.text);
+                    self.add(
+                        &format!("{}{}", key::CASE_PREFIX, attribute.key),
+                        &attribute.value.text,
+                    );
                 }
             }
             for attribute in &event.attributes {

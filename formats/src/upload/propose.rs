@@ -4,14 +4,14 @@
 use super::columns::{Column, Layout};
 use crate::audience::snake_case;
 use crate::mapping::{DateOrder, Format};
-use crate::stages::between;
+use crate::stages::text_between;
 use crate::values::{fold, squash};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::v1::EventLogMapping;
 use std::collections::HashSet;
 
 /// Usual headings, the most telling first, in lower case and without punctuation.
-const CUSTOMER: [&str; 23] = [
+const CUSTOMER_HEADINGS: [&str; 23] = [
     "caseconceptname",
     "caseid",
     "case",
@@ -36,7 +36,7 @@ const CUSTOMER: [&str; 23] = [
     "order",
     "ticket",
 ];
-const ACTIVITY: [&str; 10] = [
+const ACTIVITY_HEADINGS: [&str; 10] = [
     "conceptname",
     "activity",
     "activityname",
@@ -49,8 +49,8 @@ const ACTIVITY: [&str; 10] = [
     "tostage",
 ];
 /// Headings that may name the activity, unless the table has a date column per stage.
-const MAYBE_ACTIVITY: [&str; 5] = ["newvalue", "status", "state", "type", "what"];
-const TIME: [&str; 10] = [
+const POSSIBLE_ACTIVITY_HEADINGS: [&str; 5] = ["newvalue", "status", "state", "type", "what"];
+const TIME_HEADINGS: [&str; 10] = [
     "timetimestamp",
     "timestamp",
     "eventtime",
@@ -62,7 +62,7 @@ const TIME: [&str; 10] = [
     "date",
     "day",
 ];
-const ID: [&str; 3] = ["eventid", "messageid", "insertid"];
+const ID_HEADINGS: [&str; 3] = ["eventid", "messageid", "insertid"];
 /// What CRMs write before and after the name of a stage in the heading of its date column.
 const STAGE_HEADINGS: [(&str, &str); 6] = [
     ("Date entered", ""),
@@ -73,14 +73,14 @@ const STAGE_HEADINGS: [(&str, &str); 6] = [
     ("", "_at"),
 ];
 /// Columns whose dates are not the start of a stage.
-const NOT_STAGES: [&str; 5] = ["exited", "modified", "updated", "last", "birth"];
+const NON_STAGE_WORDS: [&str; 5] = ["exited", "modified", "updated", "last", "birth"];
 
 /// For each column of a table that holds dates, its entry for `stage_columns`.
 pub(super) fn stages(layout: &Layout) -> Vec<Option<String>> {
     let stage = |column: &Column| {
         let name = &column.name;
         let activity =
-            STAGE_HEADINGS.iter().find_map(|(before, after)| between(name, before, after));
+            STAGE_HEADINGS.iter().find_map(|(before, after)| text_between(name, before, after));
         match activity.filter(|activity| !activity.contains('=')) {
             Some(activity) => format!("{activity}={name}"),
             None => name.clone(),
@@ -105,51 +105,61 @@ pub(super) fn mapping(layout: &Layout, stages: &[Option<String>], mapping: &mut 
     let name =
         |column: Option<&Column>| column.map(|column| column.name.clone()).unwrap_or_default();
 
-    let id = headed(&others, &ID);
-    let activity = headed(&others, &ACTIVITY);
+    let id = find_by_heading(&others, &ID_HEADINGS);
+    let activity = find_by_heading(&others, &ACTIVITY_HEADINGS);
     let is_free =
         |column: &&Column| ![id, activity].iter().flatten().any(|used| used.name == column.name);
     let free: Vec<&Column> = others.iter().copied().filter(is_free).collect();
     let by_name = || free.iter().copied().find(|column| is_identifier(column));
-    let customer = headed(&free, &CUSTOMER).or_else(by_name).or(free.first().copied());
+    let customer =
+        find_by_heading(&free, &CUSTOMER_HEADINGS).or_else(by_name).or(free.first().copied());
     mapping.customer = name(customer);
     mapping.identifier = identifier(&mapping.customer);
     mapping.id = name(id);
 
     let is_stage =
-        |stage: &&String| !NOT_STAGES.iter().any(|word| stage.to_lowercase().contains(word));
+        |stage: &&String| !NON_STAGE_WORDS.iter().any(|word| stage.to_lowercase().contains(word));
     let mut stages: Vec<String> = stages.iter().flatten().filter(is_stage).cloned().collect();
     let is_entry = |stage: &String| stage.to_lowercase().contains("entered");
     if stages.iter().filter(|stage| is_entry(stage)).count() > 1 {
         stages.retain(is_entry);
     }
     // A table with a date column per stage has one row for each customer.
-    let is_wide =
-        stages.len() > 1 && customer.is_some_and(|column| distinct(column) == column.values.len());
+    let is_wide = stages.len() > 1
+        && customer.is_some_and(|column| count_distinct(column) == column.values.len());
     (mapping.activity, mapping.time, mapping.time_of_day) = Default::default();
     mapping.stage_columns.clear();
     if is_wide && (activity.is_none() || stages.len() > 2) {
         mapping.stage_columns = stages;
     } else {
-        let rest: Vec<&Column> =
-            free.iter().copied().filter(|c| c.name != mapping.customer && !is_clock(c)).collect();
-        let by_values =
-            || rest.iter().copied().filter(|c| distinct(c) > 1).min_by_key(|c| distinct(c));
-        mapping.activity =
-            name(activity.or_else(|| headed(&rest, &MAYBE_ACTIVITY)).or_else(by_values));
-        let time =
-            headed(&dates, &TIME).or(dates.first().copied()).or_else(|| headed(&columns, &TIME));
+        let rest: Vec<&Column> = free
+            .iter()
+            .copied()
+            .filter(|c| c.name != mapping.customer && !is_time_of_day(c))
+            .collect();
+        let by_values = || {
+            rest.iter().copied().filter(|c| count_distinct(c) > 1).min_by_key(|c| count_distinct(c))
+        };
+        mapping.activity = name(
+            activity
+                .or_else(|| find_by_heading(&rest, &POSSIBLE_ACTIVITY_HEADINGS))
+                .or_else(by_values),
+        );
+        let time = find_by_heading(&dates, &TIME_HEADINGS)
+            .or(dates.first().copied())
+            .or_else(|| find_by_heading(&columns, &TIME_HEADINGS));
         mapping.time = name(time);
         let is_date_only = |value: &String| !value.contains(':') && value.contains(['-', '/', '.']);
         if time.is_some_and(|column| {
             !column.values.is_empty() && column.values.iter().all(is_date_only)
         }) {
-            mapping.time_of_day = name(others.iter().copied().find(|column| is_clock(column)));
+            mapping.time_of_day =
+                name(others.iter().copied().find(|column| is_time_of_day(column)));
         }
     }
 
     // An order is proposed only if some date rules the other one out.
-    let times = |order| dates.iter().map(|column| column.times(Some(order))).sum::<usize>();
+    let times = |order| dates.iter().map(|column| column.count_times(Some(order))).sum::<usize>();
     let order = match times(DateOrder::Day).cmp(&times(DateOrder::Month)) {
         std::cmp::Ordering::Greater => "day",
         std::cmp::Ordering::Less => "month",
@@ -159,7 +169,7 @@ pub(super) fn mapping(layout: &Layout, stages: &[Option<String>], mapping: &mut 
 }
 
 /// The column with the first of these headings. Of a JSON path, only the last part counts.
-fn headed<'a>(columns: &[&'a Column], headings: &[&str]) -> Option<&'a Column> {
+fn find_by_heading<'a>(columns: &[&'a Column], headings: &[&str]) -> Option<&'a Column> {
     let heading =
         |column: &Column| squash(&fold(column.name.rsplit('.').next().unwrap_or_default()));
     headings.iter().find_map(|wanted| {
@@ -171,11 +181,11 @@ fn headed<'a>(columns: &[&'a Column], headings: &[&str]) -> Option<&'a Column> {
     })
 }
 
-fn distinct(column: &Column) -> usize {
+fn count_distinct(column: &Column) -> usize {
     column.values.iter().collect::<HashSet<_>>().len()
 }
 
-fn is_clock(column: &Column) -> bool {
+fn is_time_of_day(column: &Column) -> bool {
     let is_clock = |value: &String| {
         value.len() <= 12 && value.split_once(':').is_some_and(|(h, _)| h.parse::<u8>().is_ok())
     };

@@ -11,17 +11,17 @@ use std::io::{self, Write};
 use std::sync::Arc;
 
 /// The memory that the rows of one row group may take.
-const ROW_GROUP_BYTES: usize = 32 << 20;
+const MAX_ROW_GROUP_BYTES: usize = 32 << 20;
 /// The memory that a text takes apart from its bytes.
-const TEXT_OVERHEAD: usize = 48;
+const TEXT_OVERHEAD_BYTES: usize = 48;
 
-pub(super) struct Parquet<W: Write + Send> {
+pub(super) struct ParquetWriter<W: Write + Send> {
     file: SerializedFileWriter<W>,
-    buffers: Vec<Buffer>,
+    buffers: Vec<ColumnBuffer>,
     bytes: usize,
 }
 
-struct Buffer {
+struct ColumnBuffer {
     /// Definition levels: 0 for a null, and 1 for a value.
     levels: Vec<i16>,
     values: Values,
@@ -34,7 +34,7 @@ enum Values {
     Bools(Vec<bool>),
 }
 
-fn field(column: &Column) -> Result<(Arc<Type>, Buffer), ParquetError> {
+fn field(column: &Column) -> Result<(Arc<Type>, ColumnBuffer), ParquetError> {
     let text = |logical| (Physical::BYTE_ARRAY, Some(logical), Values::Texts(Vec::new()));
     let integer = |logical| (Physical::INT64, logical, Values::Integers(Vec::new()));
     let (physical, logical, values) = match column.kind {
@@ -50,18 +50,22 @@ fn field(column: &Column) -> Result<(Arc<Type>, Buffer), ParquetError> {
         .with_logical_type(logical)
         .build()?;
     let levels = Vec::new();
-    Ok((Arc::new(field), Buffer { levels, values }))
+    Ok((Arc::new(field), ColumnBuffer { levels, values }))
 }
 
-impl<W: Write + Send> Parquet<W> {
-    pub fn new(columns: &[Column], out: W) -> io::Result<Parquet<W>> {
+impl<W: Write + Send> ParquetWriter<W> {
+    pub fn new(columns: &[Column], out: W) -> io::Result<ParquetWriter<W>> {
         let fields: Result<Vec<_>, _> = columns.iter().map(field).collect();
         let (fields, buffers): (Vec<_>, Vec<_>) = fields?.into_iter().unzip();
         let schema = Type::group_type_builder("schema").with_fields(fields);
         let properties = WriterProperties::builder().set_compression(Compression::SNAPPY);
         let schema = Arc::new(schema.build()?);
         let properties = Arc::new(properties.build());
-        Ok(Parquet { file: SerializedFileWriter::new(out, schema, properties)?, buffers, bytes: 0 })
+        Ok(ParquetWriter {
+            file: SerializedFileWriter::new(out, schema, properties)?,
+            buffers,
+            bytes: 0,
+        })
     }
 
     pub fn write(&mut self, columns: &[Column], row: &[Cell<'_>]) -> io::Result<()> {
@@ -69,7 +73,7 @@ impl<W: Write + Send> Parquet<W> {
             match (&mut buffer.values, *cell) {
                 (_, Cell::Null) => {}
                 (Values::Texts(all), Cell::Text(text)) => {
-                    self.bytes += text.len() + TEXT_OVERHEAD;
+                    self.bytes += text.len() + TEXT_OVERHEAD_BYTES;
                     all.push(text.into());
                 }
                 (Values::Integers(all), Cell::Integer(n) | Cell::Time(n)) => all.push(n),
@@ -84,7 +88,7 @@ impl<W: Write + Send> Parquet<W> {
             buffer.levels.push(i16::from(*cell != Cell::Null));
             self.bytes += size_of::<i64>() + size_of::<i16>();
         }
-        if self.bytes >= ROW_GROUP_BYTES {
+        if self.bytes >= MAX_ROW_GROUP_BYTES {
             self.write_row_group()?;
         }
         Ok(())

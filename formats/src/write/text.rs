@@ -4,15 +4,15 @@ use super::{Cell, Column, ColumnType, time_text};
 use std::io::{self, BufWriter, Write};
 
 /// RFC 4180, with line feeds. Null is an empty field, and an empty text is `""`.
-pub(super) struct Csv<W: Write> {
+pub(super) struct CsvWriter<W: Write> {
     out: BufWriter<W>,
     pub exact: bool,
     escaped: u64,
 }
 
-impl<W: Write> Csv<W> {
-    pub fn new(columns: &[Column], out: W) -> io::Result<Csv<W>> {
-        let mut csv = Csv { out: BufWriter::new(out), exact: false, escaped: 0 };
+impl<W: Write> CsvWriter<W> {
+    pub fn new(columns: &[Column], out: W) -> io::Result<CsvWriter<W>> {
+        let mut csv = CsvWriter { out: BufWriter::new(out), exact: false, escaped: 0 };
         let names: Vec<Cell<'_>> = columns.iter().map(|c| Cell::Text(&c.name)).collect();
         csv.write(&names)?;
         Ok(csv)
@@ -27,9 +27,11 @@ impl<W: Write> Csv<W> {
                 Cell::Null => {}
                 Cell::Text(text) if !self.exact && is_formula(text) => {
                     self.escaped += 1;
-                    write!(self.out, "{}", quoted(&format!("={}", quoted(text))))?;
+                    write!(self.out, "{}", quote_field(&format!("={}", quote_field(text))))?;
                 }
-                Cell::Text(text) if needs_quotes(text) => write!(self.out, "{}", quoted(text))?,
+                Cell::Text(text) if needs_quotes(text) => {
+                    write!(self.out, "{}", quote_field(text))?
+                }
                 Cell::Text(text) => self.out.write_all(text.as_bytes())?,
                 Cell::Integer(number) => write!(self.out, "{number}")?,
                 Cell::Float(number) => write!(self.out, "{number:?}")?,
@@ -51,7 +53,7 @@ impl<W: Write> Csv<W> {
     }
 }
 
-fn quoted(text: &str) -> String {
+fn quote_field(text: &str) -> String {
     format!("\"{}\"", text.replace('"', "\"\""))
 }
 
@@ -70,14 +72,14 @@ fn is_formula(text: &str) -> bool {
     text.starts_with(['=', '＝']) || signed.is_some_and(|rest| !rest.chars().all(is_inert))
 }
 
-pub(super) struct JsonLines<W: Write> {
+pub(super) struct JsonLinesWriter<W: Write> {
     out: BufWriter<W>,
 }
 
-impl<W: Write> JsonLines<W> {
-    pub fn new(out: W) -> JsonLines<W> {
+impl<W: Write> JsonLinesWriter<W> {
+    pub fn new(out: W) -> JsonLinesWriter<W> {
         let out = BufWriter::new(out);
-        JsonLines { out }
+        JsonLinesWriter { out }
     }
 
     pub fn write(&mut self, columns: &[Column], row: &[Cell<'_>]) -> io::Result<()> {

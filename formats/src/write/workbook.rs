@@ -6,17 +6,17 @@ use rust_xlsxwriter::{Format, Workbook, XlsxError};
 use std::io::{self, BufWriter, Write};
 
 /// Excel's limit on the rows of a sheet.
-const SHEET_ROWS: u32 = 1_048_576;
+const MAX_SHEET_ROWS: u32 = 1_048_576;
 /// Excel's limit on the UTF-16 code units of a cell.
-const CELL_UNITS: usize = 32_767;
+const MAX_CELL_UTF16_UNITS: usize = 32_767;
 /// Excel keeps 15 digits of a number.
-const EXACT_INTEGERS: u64 = 999_999_999_999_999;
+const MAX_EXACT_INTEGER: u64 = 999_999_999_999_999;
 /// 1970-01-01 in Excel's count of days.
 const UNIX_EPOCH_DAY: f64 = 25_569.0;
 /// The days that Excel displays correctly: from March 1900 to the year 9999.
-const DAYS: std::ops::Range<f64> = 61.0..2_958_466.0;
+const DISPLAYABLE_DAYS: std::ops::Range<f64> = 61.0..2_958_466.0;
 
-pub(super) struct Xlsx<W: Write + Send> {
+pub(super) struct XlsxWriter<W: Write + Send> {
     out: W,
     book: Workbook,
     sheets: usize,
@@ -27,9 +27,9 @@ pub(super) struct Xlsx<W: Write + Send> {
     truncated: u64,
 }
 
-impl<W: Write + Send> Xlsx<W> {
-    pub fn new(columns: &[Column], out: W) -> io::Result<Xlsx<W>> {
-        let mut xlsx = Xlsx {
+impl<W: Write + Send> XlsxWriter<W> {
+    pub fn new(columns: &[Column], out: W) -> io::Result<XlsxWriter<W>> {
+        let mut xlsx = XlsxWriter {
             out,
             book: Workbook::new(),
             sheets: 0,
@@ -59,7 +59,7 @@ impl<W: Write + Send> Xlsx<W> {
     }
 
     pub fn write(&mut self, columns: &[Column], row: &[Cell<'_>]) -> io::Result<()> {
-        if self.row == SHEET_ROWS {
+        if self.row == MAX_SHEET_ROWS {
             self.add_sheet(columns).map_err(io::Error::other)?;
         }
 
@@ -73,14 +73,14 @@ impl<W: Write + Send> Xlsx<W> {
                     self.truncated += u64::from(kept.len() < text.len());
                     sheet.write_string_with_format(line, at, kept, &self.text)
                 }
-                Cell::Integer(number) if number.unsigned_abs() > EXACT_INTEGERS => {
+                Cell::Integer(number) if number.unsigned_abs() > MAX_EXACT_INTEGER => {
                     sheet.write_string_with_format(line, at, number.to_string(), &self.text)
                 }
                 Cell::Integer(number) => sheet.write_number(line, at, number as f64),
                 Cell::Float(number) => sheet.write_number(line, at, number),
                 Cell::Bool(flag) => sheet.write_boolean(line, at, flag),
                 Cell::Time(micros) => match UNIX_EPOCH_DAY + micros as f64 / 86_400e6 {
-                    day if DAYS.contains(&day) => {
+                    day if DISPLAYABLE_DAYS.contains(&day) => {
                         sheet.write_number_with_format(line, at, day, &self.time)
                     }
                     _ => sheet.write_string(line, at, time_text(micros)?),
@@ -116,14 +116,14 @@ impl<W: Write + Send> Xlsx<W> {
 }
 
 fn truncate(text: &str) -> &str {
-    if text.len() <= CELL_UNITS {
+    if text.len() <= MAX_CELL_UTF16_UNITS {
         return text;
     }
     let mut units = 0;
     let mut characters = text.char_indices();
     let excess = characters.find(|(_, character)| {
         units += character.len_utf16();
-        units > CELL_UNITS
+        units > MAX_CELL_UTF16_UNITS
     });
     excess.map_or(text, |(at, _)| &text[..at])
 }

@@ -7,8 +7,8 @@ mod times;
 mod watchers;
 
 pub(crate) use filter::LastActive;
-pub use times::{ActiveTimes, Times};
-pub use watchers::{Summary, Watchers};
+pub use times::{ActiveTimes, ActiveTimesCollector};
+pub use watchers::{ActivityRebuilder, Watchers};
 
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
@@ -18,15 +18,15 @@ use std::collections::BTreeMap;
 
 /// The maximum length of [`Activity::batches`]. Replicas must agree on this number, so it must not
 /// change.
-pub const BATCH_MARKS: usize = 32;
+pub const MAX_BATCH_MARKS: usize = 32;
 /// Shifting an entry of [`Activity::batches`] right by this many bits gives its batch number.
-pub const MARK_SHIFT: u32 = 36;
+pub const BATCH_NUMBER_SHIFT: u32 = 36;
 /// The maximum size of [`Activity::filtered`]. Replicas must agree on this number, so it must not
 /// change.
-pub const FILTERED_TIMES: usize = 128;
+pub const MAX_FILTERED_TIMES: usize = 128;
 
 /// Computes a result from a customer's signal history. Signals may be added in any order.
-pub trait Collector {
+pub trait HistoryCollector {
     /// The signal types that the collector needs, each with the event time from which it also needs
     /// the signals' data.
     fn wanted(&self) -> BTreeMap<String, Time>;
@@ -34,7 +34,7 @@ pub trait Collector {
     /// Whether the collector needs the signals of the records that were merged into this customer.
     fn needs_merged(&self, customer: &Customer) -> bool;
 
-    /// Adds a signal. `signal` may be `None` unless [`Collector::wanted`] asks for its data.
+    /// Adds a signal. `signal` may be `None` unless [`HistoryCollector::wanted`] asks for its data.
     fn add(&mut self, kind: &str, time: Time, signal: Option<&Signal>);
 
     /// Adds the first or last signal of a type that retention has deleted. The times of those in
@@ -44,8 +44,8 @@ pub trait Collector {
     }
 }
 
-/// In [`Collector::wanted`], marks a signal type for which only event times are needed.
-pub const NO_DATA: Time = Time(i64::MAX);
+/// In [`HistoryCollector::wanted`], marks a signal type for which only event times are needed.
+pub const TIMES_ONLY: Time = Time(i64::MAX);
 
 impl Customer {
     /// Whether a record that was merged into this one may have signals of a type. A merge copies
@@ -64,13 +64,13 @@ pub struct Activity {
     /// records.
     pub signals: BTreeMap<String, Occurrences>,
     /// Hashes of the opens and clicks already counted, oldest first; at most
-    /// [`limits::ENGAGEMENTS`].
+    /// [`limits::ENGAGEMENTS_PER_CUSTOMER`].
     pub engagements: Vec<u64>,
     /// An entry (a *mark*) for each batch operation that has been applied to this customer, in
-    /// ascending order. Only the highest [`BATCH_MARKS`] are kept.
+    /// ascending order. Only the highest [`MAX_BATCH_MARKS`] are kept.
     pub batches: Vec<u64>,
     /// When a signal last passed each `idle` trigger's filter, keyed by a hash of the filter and
-    /// the instance. Only the latest [`FILTERED_TIMES`] are kept.
+    /// the instance. Only the latest [`MAX_FILTERED_TIMES`] are kept.
     pub filtered: BTreeMap<u64, Time>,
     /// The [fingerprint](Watchers::fingerprint) of the signal types and filters for which this
     /// summary has been backfilled from history, or 0 if it has not been.
@@ -130,19 +130,19 @@ impl Activity {
                 self.engagements.push(*engagement);
             }
         }
-        let excess = self.engagements.len().saturating_sub(limits::ENGAGEMENTS);
+        let excess = self.engagements.len().saturating_sub(limits::ENGAGEMENTS_PER_CUSTOMER);
         self.engagements.drain(..excess);
         if !other.batches.is_empty() {
             self.batches.extend(&other.batches);
             self.batches.sort_unstable();
             self.batches.dedup();
-            let excess = self.batches.len().saturating_sub(BATCH_MARKS);
+            let excess = self.batches.len().saturating_sub(MAX_BATCH_MARKS);
             self.batches.drain(..excess);
         }
     }
 
     /// Drops the times of these types, because an unlink has taken some of their signals away. The
-    /// caller adds the remaining signals again, and a new [`Summary`].
+    /// caller adds the remaining signals again, and a new [`ActivityRebuilder`].
     pub fn forget(&mut self, kinds: &[String]) {
         if !kinds.is_empty() {
             self.signals.retain(|kind, _| !kinds.contains(kind));
@@ -163,7 +163,7 @@ impl Activity {
     fn record_filtered(&mut self, key: u64, time: Time) {
         let known = self.filtered.entry(key).or_insert(time);
         *known = time.max(*known);
-        if self.filtered.len() > FILTERED_TIMES
+        if self.filtered.len() > MAX_FILTERED_TIMES
             && let Some((_, oldest)) = self.filtered.iter().map(|(key, time)| (*time, *key)).min()
         {
             self.filtered.remove(&oldest);

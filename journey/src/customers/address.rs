@@ -9,16 +9,16 @@ use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
 use crate::data::value::Value;
 use crate::feature::Feature;
-use crate::linking::{Latest, Settings};
+use crate::linking::{LatestIdentifier, Settings};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// The names that are addresses even if the workspace does not link them.
-pub const ADDRESSES: [&str; 2] = ["email", "phone"];
+pub const ADDRESS_NAMES: [&str; 2] = ["email", "phone"];
 
 /// The time given to the customer key, and to identifiers with no recorded arrival, so that any
 /// other address counts as newer.
-const OLDEST: Time = Time(i64::MIN);
+const OLDEST_ADDRESS_TIME: Time = Time(i64::MIN);
 
 /// The timestamp for an address of unknown age, so that any address with a real timestamp takes
 /// precedence.
@@ -26,9 +26,9 @@ pub const UNDATED: Time = Time(0);
 
 impl Signal {
     /// When the customer got the address called `name`, according to the signal's `address_time`.
-    /// Returns `None` if that is not set, or `name` is not one of [`ADDRESSES`].
+    /// Returns `None` if that is not set, or `name` is not one of [`ADDRESS_NAMES`].
     pub(crate) fn address_time_of(&self, name: &str, occurred: Time) -> Option<Time> {
-        let time = self.address_time.filter(|_| ADDRESSES.contains(&name))?;
+        let time = self.address_time.filter(|_| ADDRESS_NAMES.contains(&name))?;
         Some(time.max(UNDATED).min(occurred))
     }
 }
@@ -70,7 +70,7 @@ impl Customer {
         signal: &Signal,
         occurred: Time,
         level: u32,
-    ) -> BTreeMap<String, Latest> {
+    ) -> BTreeMap<String, LatestIdentifier> {
         let sent = signal.identifiers.as_slice();
         if sent.len() < 2 {
             return BTreeMap::new();
@@ -88,7 +88,7 @@ impl Customer {
             |i: &Identifier| route.is_some() && identity.is_some_and(|s| s.rank(&i.name).is_some());
         let others = sent.iter().skip(1).filter(|i| {
             keeps_times
-                && ADDRESSES.contains(&i.name.as_str())
+                && ADDRESS_NAMES.contains(&i.name.as_str())
                 && !is_routed(i)
                 && !identity.is_some_and(|settings| settings.is_junk(i))
         });
@@ -96,7 +96,8 @@ impl Customer {
         let mut changes = BTreeMap::new();
         let usable = linked.chain(others).filter(|i| dated(i) != Some(UNDATED));
         for identifier in usable.filter(|i| self.is_usable(&i.name, &i.value)) {
-            let mut latest = self.after_arrival(identifier, dated(identifier).unwrap_or(occurred));
+            let mut latest =
+                self.latest_after_arrival(identifier, dated(identifier).unwrap_or(occurred));
             latest.since = latest.since.filter(|_| keeps_times);
             changes.entry(identifier.name.clone()).or_insert(latest);
         }
@@ -106,16 +107,21 @@ impl Customer {
     }
 
     /// The new entry in `links.latest` after a signal has supplied this identifier.
-    fn after_arrival(&self, identifier: &Identifier, occurred: Time) -> Latest {
-        let arrived =
-            |since| Latest { value: identifier.value.clone(), occurred, since: Some(since) };
+    fn latest_after_arrival(&self, identifier: &Identifier, occurred: Time) -> LatestIdentifier {
+        let arrived = |since| LatestIdentifier {
+            value: identifier.value.clone(),
+            occurred,
+            since: Some(since),
+        };
         match self.links.latest.get(&identifier.name) {
-            Some(known) if known.value == identifier.value => known.joined(&arrived(occurred)),
+            Some(known) if known.value == identifier.value => {
+                known.combined_with(&arrived(occurred))
+            }
             Some(known) if known.occurred <= occurred => arrived(occurred),
             // This late signal shows that the customer had another address after the current one
             // was first seen, so the current one only dates from when it was last seen.
-            Some(known) if known.began() < occurred => {
-                Latest { since: Some(known.occurred), ..known.clone() }
+            Some(known) if known.acquired_at() < occurred => {
+                LatestIdentifier { since: Some(known.occurred), ..known.clone() }
             }
             Some(known) => known.clone(),
             None => {
@@ -123,7 +129,7 @@ impl Customer {
                 match links.find(|link| link.identifier == *identifier) {
                     Some(link) => arrived(link.at.min(occurred)),
                     None if self.identifier(&identifier.name) == Some(&identifier.value) => {
-                        arrived(OLDEST)
+                        arrived(OLDEST_ADDRESS_TIME)
                     }
                     None => arrived(occurred),
                 }
@@ -144,16 +150,16 @@ impl Customer {
         // If an edit had replaced the address in the absorbed customer's key, linking that key now
         // must not make it current again.
         if from.address(name).is_some_and(|edited| edited != *value) {
-            self.links.latest.entry(name.clone()).or_insert(Latest {
+            self.links.latest.entry(name.clone()).or_insert(LatestIdentifier {
                 value: value.clone(),
-                occurred: OLDEST,
-                since: Some(OLDEST),
+                occurred: OLDEST_ADDRESS_TIME,
+                since: Some(OLDEST_ADDRESS_TIME),
             });
         }
 
         let Some(target) = target else { return };
         let linked = target.links.latest.keys().map(String::as_str);
-        for name in ADDRESSES.into_iter().chain(linked) {
+        for name in ADDRESS_NAMES.into_iter().chain(linked) {
             let Some(value) = target.address(name) else {
                 continue;
             };
@@ -169,7 +175,7 @@ impl Customer {
                 }
                 _ => {
                     self.attributes.remove(name);
-                    let latest = Latest { value, occurred: at, since: Some(at) };
+                    let latest = LatestIdentifier { value, occurred: at, since: Some(at) };
                     self.links.latest.insert(name.to_owned(), latest);
                 }
             }
@@ -180,12 +186,16 @@ impl Customer {
     /// into it. They keep their original times, so an address change that is delivered after the
     /// merge still takes effect.
     pub(crate) fn prefer_addresses(&mut self, kept: &Customer) {
-        for name in ADDRESSES {
+        for name in ADDRESS_NAMES {
             let own = kept.address(name);
             let Some(value) = own.clone().or_else(|| self.address(name)) else {
                 continue;
             };
-            let fallback = Latest { value, occurred: OLDEST, since: Some(OLDEST) };
+            let fallback = LatestIdentifier {
+                value,
+                occurred: OLDEST_ADDRESS_TIME,
+                since: Some(OLDEST_ADDRESS_TIME),
+            };
             let mut attribute =
                 self.attributes.remove(name).filter(|a| a.value.to_text() == fallback.value);
             if own.is_some() {
@@ -203,7 +213,7 @@ impl Customer {
     /// with a placeholder. A blank value is accepted as a deliberate removal, unless the customer
     /// would then fall back to a different address among their identifiers.
     pub(crate) fn keeps_address(&self, name: &str, new: &Value) -> bool {
-        if !ADDRESSES.contains(&name) || !is_placeholder(name, &new.to_text()) {
+        if !ADDRESS_NAMES.contains(&name) || !is_placeholder(name, &new.to_text()) {
             return false;
         }
         let known = self.attributes.get(name).map(|known| known.value.to_text());
@@ -216,7 +226,7 @@ impl Customer {
 
     fn is_address(&self, name: &str) -> bool {
         let links = &self.links;
-        ADDRESSES.contains(&name)
+        ADDRESS_NAMES.contains(&name)
             || links.latest.contains_key(name)
             || links.linked.iter().any(|link| link.identifier.name == name)
     }
@@ -224,11 +234,11 @@ impl Customer {
     /// The newest usable value of the identifier called `name`, and when the customer acquired it.
     fn usable_identifier(&self, name: &str) -> Option<(&str, Time)> {
         let latest =
-            self.links.latest.get(name).map(|latest| (latest.value.as_str(), latest.began()));
+            self.links.latest.get(name).map(|latest| (latest.value.as_str(), latest.acquired_at()));
         let all = self.identifiers.iter().filter(|i| i.name == name);
         latest
             .into_iter()
-            .chain(all.map(|i| (i.value.as_str(), OLDEST)))
+            .chain(all.map(|i| (i.value.as_str(), OLDEST_ADDRESS_TIME)))
             .find(|(value, _)| self.is_usable(name, value))
     }
 
@@ -242,19 +252,19 @@ impl Customer {
     }
 }
 
-impl Latest {
+impl LatestIdentifier {
     /// When the customer acquired this value.
-    fn began(&self) -> Time {
+    fn acquired_at(&self) -> Time {
         self.since.unwrap_or(self.occurred)
     }
 
     /// Combines two entries with the same value.
-    pub(crate) fn joined(&self, other: &Latest) -> Latest {
+    pub(crate) fn combined_with(&self, other: &LatestIdentifier) -> LatestIdentifier {
         let has_since = self.since.or(other.since).is_some();
-        Latest {
+        LatestIdentifier {
             value: self.value.clone(),
             occurred: self.occurred.max(other.occurred),
-            since: has_since.then(|| self.began().min(other.began())),
+            since: has_since.then(|| self.acquired_at().min(other.acquired_at())),
         }
     }
 }

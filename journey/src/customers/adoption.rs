@@ -7,9 +7,9 @@ mod past;
 mod settle;
 mod survivor;
 
-pub use past::{Milestone, Past};
-pub use settle::settle;
-pub use survivor::Position;
+pub use past::{Milestone, RunHistory};
+pub use settle::settle_merge;
+pub use survivor::RunPosition;
 
 use crate::customers::activity::Activity;
 use crate::customers::audience::is_recent;
@@ -26,11 +26,11 @@ use crate::language::action_kind::Destination;
 use crate::linking::{Link, LinkCause};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use survivor::Contest;
+use survivor::SurvivorContest;
 
 /// The parameters for merging two customer records.
 #[derive(Clone, Debug)]
-pub struct Merge<'a> {
+pub struct MergeParameters<'a> {
     pub workspace: &'a str,
     /// The link from the absorbed customer's key to the surviving customer's key.
     pub link: Link,
@@ -43,14 +43,14 @@ pub struct Merge<'a> {
     pub target: Option<&'a Identifier>,
     /// The positions of both customers' unsettled runs: the active ones, and those whose actions
     /// are waiting or have failed.
-    pub positions: &'a [Position],
+    pub positions: &'a [RunPosition],
 }
 
-impl Merge<'_> {
+impl MergeParameters<'_> {
     /// The moment of the merge's events: the imported row's time, or else the time of linking. The
     /// event time of a live signal that causes the merge is ignored.
     pub fn moment(&self) -> Moment {
-        let Merge { level, history, .. } = *self;
+        let MergeParameters { level, history, .. } = *self;
         let at = self.link.at;
         let moment = history.map_or(Moment::now(at), |time| Moment::replay(time, at));
         Moment { level, ..moment }
@@ -68,7 +68,7 @@ impl Merge<'_> {
 /// The result of joining two customer records, from which [`settle()`] decides the executions'
 /// events.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Adoption {
+pub struct MergedRuns {
     /// The other customer's executions, with their new run numbers.
     pub executions: Vec<Arc<Execution>>,
     /// The active runs that the merge ends.
@@ -109,7 +109,7 @@ type Slot<'a> = (&'a str, Option<&'a str>);
 impl Execution {
     /// The execution's ID, which a merge does not change.
     pub fn id(&self, workspace: &str) -> ExecutionId {
-        let (key, run) = Origin::or(self.origin.as_deref(), &self.customer, self.run);
+        let (key, run) = Origin::key_and_run(self.origin.as_deref(), &self.customer, self.run);
         ExecutionId::new(workspace, key, &self.journey, self.instance.as_deref(), run)
     }
 
@@ -126,7 +126,7 @@ impl Execution {
 impl Run {
     /// The ID of the run's execution. `key` is the key of the customer whose record lists the run.
     pub fn id(&self, workspace: &str, key: &Identifier) -> ExecutionId {
-        let (key, run) = Origin::or(self.origin.as_deref(), key, self.run);
+        let (key, run) = Origin::key_and_run(self.origin.as_deref(), key, self.run);
         ExecutionId::new(workspace, key, &self.journey, self.instance.as_deref(), run)
     }
 
@@ -154,44 +154,45 @@ impl Customer {
 
     /// Makes run `id` the latest of its journey and instance by dropping those with higher numbers,
     /// and gives it `past`, the combined history of both customers.
-    fn make_latest(&mut self, workspace: &str, id: Option<ExecutionId>, past: Past) {
+    fn make_latest(&mut self, workspace: &str, id: Option<ExecutionId>, past: RunHistory) {
         let key = &self.key;
         let Some(latest) = self.runs.iter_mut().find(|run| Some(run.id(workspace, key)) == id)
         else {
             return;
         };
         let lapsed = latest.past.lapsed;
-        latest.past = Past { lapsed, ..past };
+        latest.past = RunHistory { lapsed, ..past };
         let latest = latest.clone();
         self.runs.retain(|run| run.slot() != latest.slot() || run.run <= latest.run);
     }
 
-    fn last_number(&self, fact: &EarlyFact) -> u32 {
+    fn last_run_number(&self, fact: &EarlyFact) -> u32 {
         let last = self.last_run((&fact.journey, fact.instance.as_deref()));
         last.map_or(0, |run| run.run)
     }
 
     /// Whether a fact kept for `lookback` can still be used, because no run of its journey and
     /// instance has started since it arrived.
-    fn awaits(&self, fact: &EarlyFact) -> bool {
-        fact.after == self.last_number(fact)
+    fn can_use_early_fact(&self, fact: &EarlyFact) -> bool {
+        fact.after == self.last_run_number(fact)
     }
 }
 
 /// Merges `from` into `into`. `executions` are those of `from` that are active or still have
 /// pending or failed actions.
-pub fn adopt(
+pub fn merge_customer_runs(
     catalog: &dyn Catalog,
     into: &mut Customer,
     from: &Customer,
     executions: &[Arc<Execution>],
-    merge: &Merge<'_>,
-) -> Adoption {
+    merge: &MergeParameters<'_>,
+) -> MergedRuns {
     let before = into.clone();
-    let sides = [&*into, from].map(|side| side.early.iter().filter(|fact| side.awaits(fact)));
+    let sides =
+        [&*into, from].map(|side| side.early.iter().filter(|fact| side.can_use_early_fact(fact)));
     let awaited: Vec<EarlyFact> = sides.into_iter().flatten().cloned().collect();
 
-    let mut adoption = Adoption {
+    let mut adoption = MergedRuns {
         left_out: into.absorb(from, merge.link.clone()),
         workspace: merge.workspace.to_owned(),
         into: before.activity.clone(),
@@ -201,7 +202,7 @@ pub fn adopt(
             LinkCause::Signal { kind, .. } => Some(kind.clone()),
             _ => None,
         },
-        ..Adoption::default()
+        ..MergedRuns::default()
     };
 
     if Feature::CurrentAddress.is_available_at(merge.level) {
@@ -222,7 +223,8 @@ pub fn adopt(
     let mut reserved = into.forgotten;
     for slot in slots {
         let ours = into.last_run(slot).map_or(0, |run| run.run);
-        let contest = Contest::new(catalog, merge, [&before, from], |run| run.slot() == slot);
+        let contest =
+            SurvivorContest::new(catalog, merge, [&before, from], |run| run.slot() == slot);
         let verdict = contest.verdict();
         let survivor = verdict.as_ref().and_then(|verdict| verdict.survivor);
         let mut runs = before.runs.iter().chain(&from.runs);
@@ -237,7 +239,7 @@ pub fn adopt(
         let highest = ours.max(adopted);
 
         let runs = before.runs.iter().chain(&from.runs);
-        let mut past = Past::before_next(runs.filter(|run| run.slot() == slot));
+        let mut past = RunHistory::inherited_from(runs.filter(|run| run.slot() == slot));
         if let Some(verdict) = verdict {
             let ended = verdict.ended.into_iter().map(|(ends, is_rival)| Superseded {
                 journey: slot.0.to_owned(),
@@ -252,7 +254,7 @@ pub fn adopt(
         }
 
         if Feature::MergeInheritance.is_available_at(merge.level) {
-            past.settled = contest.settled();
+            past.settled = contest.last_finished_at();
         }
         into.make_latest(merge.workspace, latest, past);
 
@@ -264,7 +266,7 @@ pub fn adopt(
     }
 
     into.forgotten = reserved;
-    into.forget_beyond();
+    into.forget_excess_runs();
 
     retain_early_facts(into, &awaited);
     adoption
@@ -277,7 +279,7 @@ fn retain_early_facts(into: &mut Customer, awaited: &[EarlyFact]) {
         let last = into.last_run((&fact.journey, fact.instance.as_deref()));
         let is_spent = last.is_some_and(|run| run.started > fact.occurred && run.run != fact.after);
         let counts = awaited.contains(fact) && !is_spent;
-        fact.after = into.last_number(fact);
+        fact.after = into.last_run_number(fact);
         counts
     });
     into.early = early;
@@ -291,7 +293,7 @@ fn adopt_slot(
     executions: &[Arc<Execution>],
     slot: Slot<'_>,
     is_listed: impl Fn(&Run) -> bool,
-    adoption: &mut Adoption,
+    adoption: &mut MergedRuns,
 ) -> u32 {
     let listed: Vec<&Run> =
         from.runs.iter().filter(|run| run.slot() == slot).filter(|run| is_listed(run)).collect();
@@ -300,14 +302,15 @@ fn adopt_slot(
         listed.iter().map(|run| run.run).chain(moving.clone().map(|e| e.run)).collect();
 
     let before = into.last_run(slot).map_or(0, |run| run.run);
-    let archive = crate::customers::broadcast::of_journey(slot.0).and(into.broadcasts.as_ref());
+    let archive =
+        crate::customers::broadcast::broadcast_of_journey(slot.0).and(into.broadcasts.as_ref());
     let archived = archive.map_or(0, |archive| archive.highest_run);
     let before = before.max(into.forgotten).max(archived);
     let mut highest = 0;
     for number in numbers {
         highest = highest.max(before).saturating_add(1);
         let origin = |known: &Option<Box<Origin>>| {
-            let (key, run) = Origin::or(known.as_deref(), &from.key, number);
+            let (key, run) = Origin::key_and_run(known.as_deref(), &from.key, number);
             let key = key.clone();
             Some(Box::new(Origin { key, run }))
         };

@@ -23,14 +23,16 @@ mod record;
 mod update;
 
 pub use dates::*;
-pub(crate) use definition::Options;
+pub(crate) use definition::AudienceOptions;
 pub use definition::{Audience, is_valid_name};
 pub use departure::{Departure, DepartureKind};
-pub use explain::{Explanation, Verdict};
-pub use fill::Fill;
-pub use index::{Audiences, MAX_AUDIENCES, MAX_MEASURES, Saved};
+pub use explain::{MembershipExplanation, MembershipVerdict};
+pub use fill::TallyBackfill;
+pub use index::{Audiences, MAX_AUDIENCES, MAX_MEASURES, SavedAudience};
 pub(crate) use measure::MeasureKind;
-pub use measure::{Measure, Reading, Tally};
-pub use notice::{LATEST_NOTICE, SOURCE, joined, left, notice_of};
-pub use record::{ArmedDate, Cause, Key, Membership, Memberships, Record};
+pub use measure::{GapAssumption, Measure, Tally};
+pub use notice::{
+    MAX_NOTICE_DELAY, SOURCE, joined_signal_type, left_signal_type, parse_notice_type,
+};
+pub use record::{ArmedDate, AudienceKey, ChangeCause, Membership, MembershipRecord, Memberships};
 pub use update::is_recent;

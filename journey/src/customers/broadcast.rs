@@ -14,9 +14,9 @@ use jiff::civil::DateTime;
 use jiff::tz::{Offset, TimeZone};
 
 /// The start of every generated journey's name. A published journey's name cannot contain a dot.
-const PREFIX: &str = "broadcast.";
+const JOURNEY_NAME_PREFIX: &str = "broadcast.";
 /// The longest name of a broadcast.
-pub const NAME_BYTES: usize = 48;
+pub const MAX_BROADCAST_NAME_BYTES: usize = 48;
 /// The type of the signal that starts the execution of an enrolled member.
 pub const ENROLLED: &str = "audience.enrolled";
 /// The type of the signal that counts a reader who has used a broadcast's unsubscribe link.
@@ -30,30 +30,30 @@ pub const SHARED_ADDRESS: &str = "shares an address with another member";
 /// that goes to each address once.
 pub const CHANGED_RECIPIENT: &str = "merged or changed after the recipients were selected";
 /// How late an email may be.
-pub const LATE_AFTER: Span = Span::from_seconds(24 * 3_600);
+pub const MAX_SEND_DELAY: Span = Span::from_seconds(24 * 3_600);
 /// How long after their local send time a member can still be enrolled, since enrolling a large
 /// audience takes a while.
 const ENTRY_GRACE: Span = Span::from_seconds(3_600);
 /// The offsets of the first and the last time zone to reach a local time.
-const FIRST_ZONE: Offset = Offset::constant(14);
-const LAST_ZONE: Offset = Offset::constant(-12);
+const EASTERNMOST_OFFSET: Offset = Offset::constant(14);
+const WESTERNMOST_OFFSET: Offset = Offset::constant(-12);
 
 /// Whether a broadcast can have this name.
 pub fn is_valid_name(name: &str) -> bool {
     let is_allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b"_-".contains(&b);
-    name.len() <= NAME_BYTES
+    name.len() <= MAX_BROADCAST_NAME_BYTES
         && name.starts_with(|c: char| c.is_ascii_lowercase())
         && name.bytes().all(is_allowed)
 }
 
 /// The name of a broadcast's journey.
 pub fn journey_name(broadcast: &str) -> String {
-    format!("{PREFIX}{broadcast}")
+    format!("{JOURNEY_NAME_PREFIX}{broadcast}")
 }
 
 /// The broadcast that a journey was generated for, if any.
-pub fn of_journey(journey: &str) -> Option<&str> {
-    journey.strip_prefix(PREFIX)
+pub fn broadcast_of_journey(journey: &str) -> Option<&str> {
+    journey.strip_prefix(JOURNEY_NAME_PREFIX)
 }
 
 /// The text of a broadcast's journey. It has a placeholder name, because [`journey_name`] cannot be
@@ -165,19 +165,20 @@ impl Schedule {
             (Ok(time), false) => (time, time),
             (Ok(_), true) => return Err("a local time cannot have a UTC offset".to_owned()),
             (Err(_), false) => in_zone(zone_or_utc(zone)).map(|time| (time, time))?,
-            (Err(_), true) => {
-                (in_zone(TimeZone::fixed(FIRST_ZONE))?, in_zone(TimeZone::fixed(LAST_ZONE))?)
-            }
+            (Err(_), true) => (
+                in_zone(TimeZone::fixed(EASTERNMOST_OFFSET))?,
+                in_zone(TimeZone::fixed(WESTERNMOST_OFFSET))?,
+            ),
         };
         if last < now {
             let place = if is_local { " in every time zone" } else { "" };
             return Err(format!("{at} has already passed{place}"));
         }
-        Ok(Schedule::stored(at, is_local, zone, first.max(now)))
+        Ok(Schedule::from_stored(at, is_local, zone, first.max(now)))
     }
 
     /// The schedule of an existing broadcast.
-    pub fn stored(at: &str, is_local: bool, zone: &str, starts_at: Time) -> Schedule {
+    pub fn from_stored(at: &str, is_local: bool, zone: &str, starts_at: Time) -> Schedule {
         let wall = is_local.then(|| at.parse().ok()).flatten();
         let local = wall.map(|wall| (wall, zone_or_utc(zone)));
         Schedule { starts_at, local }
@@ -194,7 +195,7 @@ impl Schedule {
 
     /// When the last email can be due.
     pub fn last_due(&self) -> Time {
-        let last = TimeZone::fixed(LAST_ZONE);
+        let last = TimeZone::fixed(WESTERNMOST_OFFSET);
         self.local
             .as_ref()
             .and_then(|(wall, _)| shifted_instant(*wall, &last))
@@ -209,7 +210,7 @@ impl Schedule {
             Some(Exclusion::NoAddress)
         } else if consent::unsubscribed_at(customer).is_some() {
             Some(Exclusion::Unsubscribed)
-        } else if unconfirmed::blocks(customer, None) {
+        } else if unconfirmed::blocks_messages(customer, None) {
             Some(Exclusion::Unconfirmed)
         } else if self.local.is_some() && has_passed(self.due(customer)) {
             Some(Exclusion::TimePassed)

@@ -20,24 +20,28 @@ use crate::limits;
 use jiff::Timestamp;
 use jiff::civil;
 use jiff::tz::TimeZone;
-use queue::Position;
+use queue::QueuePosition;
 use serde::{Deserialize, Deserializer, de::Error as _};
 use std::collections::BTreeSet;
 
 /// The channel name of email. Every other channel is named after its endpoint or call.
 pub const EMAIL: &str = "email";
 /// How soon to check a message again while the postponed message ahead of it is being sent.
-const RECHECK: Span = Span::from_seconds(1);
+const RECHECK_INTERVAL: Span = Span::from_seconds(1);
 /// A message that cannot be sent until this close to its deadline is skipped, because it would
 /// probably miss it.
 const DEADLINE_MARGIN: Span = Span::from_seconds(60);
-/// How many consecutive delays [`ContactPolicy::departure`] simulates before it gives up.
-const PREDICTED_WAITS: usize = 64;
+/// How many consecutive delays [`ContactPolicy::predict_send_time`] simulates before it gives up.
+const MAX_PREDICTED_WAITS: usize = 64;
 
 /// Remarks for a signal's receipt, where its consent or time zone will not have the effect that the
 /// sender expects.
-pub fn remarks(customer: Option<&Customer>, signal: &Signal, occurred: Time) -> Vec<String> {
-    if !consent::may_change(signal) {
+pub fn receipt_remarks(
+    customer: Option<&Customer>,
+    signal: &Signal,
+    occurred: Time,
+) -> Vec<String> {
+    if !consent::may_change_consent(signal) {
         return Vec::new();
     }
     let ignored =
@@ -47,7 +51,7 @@ pub fn remarks(customer: Option<&Customer>, signal: &Signal, occurred: Time) -> 
         if customer.is_some_and(|customer| customer.keeps_address(name, value)) {
             remarks.push(format!(
                 "`{name}` was not changed: {:?} is not a usable address",
-                crate::problem::short(&value.to_text())
+                crate::problem::shorten(&value.to_text())
             ));
         }
     }
@@ -58,7 +62,7 @@ pub fn remarks(customer: Option<&Customer>, signal: &Signal, occurred: Time) -> 
         }
         remarks.push(format!(
             "`{name}` is {:?}, which is not a known time zone such as Europe/Paris: quiet hours will use the policy's zone",
-            crate::problem::short(&zone)
+            crate::problem::shorten(&zone)
         ));
     }
     remarks
@@ -73,9 +77,9 @@ pub struct ContactPolicy {
     /// The ISO 3166 code of the country whose phone numbers may be written without a calling code.
     pub country: Option<String>,
     /// How often customers may be contacted.
-    pub caps: Vec<Cap>,
+    pub caps: Vec<FrequencyCap>,
     /// The hours in which customers may not be contacted.
-    pub quiet: Vec<Quiet>,
+    pub quiet: Vec<QuietHours>,
     /// The kinds of message that customers can unsubscribe from separately.
     pub topics: Option<Vec<topic::Topic>>,
 }
@@ -83,48 +87,49 @@ pub struct ContactPolicy {
 /// A frequency cap: the maximum number of messages that a customer may get within a period.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Cap {
+pub struct FrequencyCap {
     /// The channels that are counted together.
-    #[serde(deserialize_with = "names")]
+    #[serde(deserialize_with = "deserialize_names")]
     pub of: Vec<String>,
     pub at_most: usize,
-    #[serde(deserialize_with = "span")]
+    #[serde(deserialize_with = "deserialize_span")]
     pub within: Span,
     /// Whether a message over the cap waits for it to clear, instead of being skipped.
     pub postpone: Option<bool>,
-    /// How long a postponed message may wait; by default [`limits::POSTPONED_FOR`].
-    #[serde(default, deserialize_with = "optional_span")]
+    /// How long a postponed message may wait; by default [`limits::DEFAULT_MAX_POSTPONEMENT`].
+    #[serde(default, deserialize_with = "deserialize_optional_span")]
     pub max_delay: Option<Span>,
 }
 
-impl Cap {
+impl FrequencyCap {
     /// How long the cap may postpone a message; `None` if it does not postpone.
     fn delay_limit(&self) -> Option<Span> {
-        (self.postpone == Some(true)).then(|| self.max_delay.unwrap_or(limits::POSTPONED_FOR))
+        (self.postpone == Some(true))
+            .then(|| self.max_delay.unwrap_or(limits::DEFAULT_MAX_POSTPONEMENT))
     }
 }
 
 /// Hours of the customer's day in which nothing is sent.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Quiet {
+pub struct QuietHours {
     /// The channels that the quiet hours apply to.
-    #[serde(deserialize_with = "names")]
+    #[serde(deserialize_with = "deserialize_names")]
     pub of: Vec<String>,
     /// The local start time.
-    #[serde(deserialize_with = "time_of_day")]
+    #[serde(deserialize_with = "deserialize_time_of_day")]
     pub from: civil::Time,
     /// The local end time, which is on the next day if it is earlier than `from`.
-    #[serde(deserialize_with = "time_of_day")]
+    #[serde(deserialize_with = "deserialize_time_of_day")]
     pub to: civil::Time,
     /// The fallback for customers without a time zone of their own.
-    #[serde(default = "utc", deserialize_with = "zone")]
+    #[serde(default = "utc", deserialize_with = "deserialize_zone")]
     pub zone: TimeZone,
 }
 
 /// The contact policy's decision about a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum ContactVerdict {
     Send,
     /// Delay the message until the given time.
     Wait {
@@ -142,51 +147,51 @@ pub enum Verdict {
     },
 }
 
-impl Verdict {
+impl ContactVerdict {
     /// Skips a broadcast's email at once if a cap makes it wait beyond its deadline.
     #[must_use]
-    pub fn by(self, deadline: Option<Time>, position: Position) -> Verdict {
+    pub fn with_deadline(self, deadline: Option<Time>, position: QueuePosition) -> ContactVerdict {
         match self {
-            Verdict::Wait { .. } if position.since.is_none() => self,
-            Verdict::Wait { until, why } | Verdict::Postpone { until, why }
+            ContactVerdict::Wait { .. } if position.since.is_none() => self,
+            ContactVerdict::Wait { until, why } | ContactVerdict::Postpone { until, why }
                 if deadline.is_some_and(|deadline| until.plus(DEADLINE_MARGIN) > deadline) =>
             {
                 let why =
                     format!("it could not be sent within 24 hours of the broadcast's time ({why})");
-                Verdict::Skip { why }
+                ContactVerdict::Skip { why }
             }
             verdict => verdict,
         }
     }
 }
 
-fn names<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
+fn deserialize_names<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
-    enum Names {
+    enum OneOrManyNames {
         One(String),
         Many(Vec<String>),
     }
-    Ok(match Names::deserialize(from)? {
-        Names::One(one) => vec![one],
-        Names::Many(many) => many,
+    Ok(match OneOrManyNames::deserialize(from)? {
+        OneOrManyNames::One(one) => vec![one],
+        OneOrManyNames::Many(many) => many,
     })
 }
 
-fn span<'de, D: Deserializer<'de>>(from: D) -> Result<Span, D::Error> {
+fn deserialize_span<'de, D: Deserializer<'de>>(from: D) -> Result<Span, D::Error> {
     let text = String::deserialize(from)?;
-    let span = wait::exact(&text).map_err(D::Error::custom)?;
+    let span = wait::parse_duration(&text).map_err(D::Error::custom)?;
     match span.0 {
         1.. => Ok(span),
         _ => Err(D::Error::custom("expected a duration such as 7d")),
     }
 }
 
-fn optional_span<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Span>, D::Error> {
-    span(from).map(Some)
+fn deserialize_optional_span<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Span>, D::Error> {
+    deserialize_span(from).map(Some)
 }
 
-fn time_of_day<'de, D: Deserializer<'de>>(from: D) -> Result<civil::Time, D::Error> {
+fn deserialize_time_of_day<'de, D: Deserializer<'de>>(from: D) -> Result<civil::Time, D::Error> {
     let text = String::deserialize(from)?;
     let expected = || {
         D::Error::custom(format!(
@@ -197,7 +202,7 @@ fn time_of_day<'de, D: Deserializer<'de>>(from: D) -> Result<civil::Time, D::Err
     padded.parse().map_err(|_| expected())
 }
 
-fn zone<'de, D: Deserializer<'de>>(from: D) -> Result<TimeZone, D::Error> {
+fn deserialize_zone<'de, D: Deserializer<'de>>(from: D) -> Result<TimeZone, D::Error> {
     reading::zone(&String::deserialize(from)?).map_err(D::Error::custom)
 }
 
@@ -233,33 +238,34 @@ impl ContactPolicy {
                 "a cap with `at_most: 0` never clears, so it cannot postpone messages".to_owned()
             );
         }
-        let is_unused = |cap: &Cap| cap.max_delay.is_some() && cap.delay_limit().is_none();
+        let is_unused = |cap: &FrequencyCap| cap.max_delay.is_some() && cap.delay_limit().is_none();
         if self.caps.iter().any(is_unused) {
             return Err("`max_delay` has no effect without `postpone: true`".to_owned());
         }
         self.check_topics()
     }
 
-    fn names(&self) -> impl Iterator<Item = &String> {
+    fn channel_names(&self) -> impl Iterator<Item = &String> {
         (self.channels.iter().flatten())
             .chain(self.caps.iter().flat_map(|cap| &cap.of))
             .chain(self.quiet.iter().flat_map(|quiet| &quiet.of))
     }
 
     /// Whether the policy names a channel.
-    pub fn concerns(&self, channel: &str) -> bool {
-        self.names().any(|name| name == channel)
+    pub fn names_channel(&self, channel: &str) -> bool {
+        self.channel_names().any(|name| name == channel)
     }
 
     /// A warning for each name that is neither email nor one of the `known` endpoints and calls,
     /// and so limits nothing.
     pub fn unknown_names(&self, known: &BTreeSet<&str>) -> Vec<String> {
-        let unknown = self.names().filter(|name| *name != EMAIL && !known.contains(name.as_str()));
+        let unknown =
+            self.channel_names().filter(|name| *name != EMAIL && !known.contains(name.as_str()));
         let warning = |name: &String| {
             let near = crate::problem::nearest(name, known.iter().copied().chain([EMAIL]));
             format!(
                 "`{}` is not `email`, an endpoint or a call of a published journey, so it limits nothing yet{}",
-                crate::problem::short(name),
+                crate::problem::shorten(name),
                 near.map(|near| format!("; did you mean `{near}`?")).unwrap_or_default()
             )
         };
@@ -267,7 +273,7 @@ impl ContactPolicy {
     }
 
     /// The longest period of the caps on a channel; `None` if it has no cap.
-    pub fn looks_back(&self, channel: &str) -> Option<Span> {
+    pub fn longest_cap_on(&self, channel: &str) -> Option<Span> {
         self.caps
             .iter()
             .filter(|cap| cap.of.iter().any(|name| name == channel))
@@ -282,36 +288,36 @@ impl ContactPolicy {
 
     /// Decides whether a message may be sent now on the channel `what`. `sent` has the channel and
     /// time of the customer's earlier messages, and `own` is their time zone.
-    pub fn judge(
+    pub fn decide_send(
         &self,
         what: &str,
         sent: &[(String, Time)],
-        position: Position,
+        position: QueuePosition,
         now: Time,
         own: Option<&TimeZone>,
-    ) -> Verdict {
+    ) -> ContactVerdict {
         // Check caps only outside quiet hours, because they may clear before the message can be
         // sent.
         let ends = self
             .quiet
             .iter()
-            .filter(|quiet| has(&quiet.of, what))
-            .filter_map(|quiet| quiet.ends(now, own));
+            .filter(|quiet| includes_channel(&quiet.of, what))
+            .filter_map(|quiet| quiet.current_period_end(now, own));
         let verdict = match ends.max_by_key(|(until, _)| *until) {
-            Some((until, why)) => Verdict::Wait { until, why },
-            None => self.judge_caps(what, sent, position, now),
+            Some((until, why)) => ContactVerdict::Wait { until, why },
+            None => self.apply_caps(what, sent, position, now),
         };
 
         // Quiet hours, a hold or a pause can also delay a postponed message beyond its `max_delay`.
         let (leaves, since) = match &verdict {
-            Verdict::Skip { .. } => return verdict,
-            Verdict::Send => (now, position.since),
-            Verdict::Wait { until, .. } => (*until, position.since),
-            Verdict::Postpone { until, .. } => (*until, position.since.or(Some(now))),
+            ContactVerdict::Skip { .. } => return verdict,
+            ContactVerdict::Send => (now, position.since),
+            ContactVerdict::Wait { until, .. } => (*until, position.since),
+            ContactVerdict::Postpone { until, .. } => (*until, position.since.or(Some(now))),
         };
-        let caps = self.caps.iter().filter(|cap| has(&cap.of, what));
-        match since.zip(caps.filter_map(Cap::delay_limit).max()) {
-            Some((since, limit)) if leaves > since.plus(limit) => Verdict::Skip {
+        let caps = self.caps.iter().filter(|cap| includes_channel(&cap.of, what));
+        match since.zip(caps.filter_map(FrequencyCap::delay_limit).max()) {
+            Some((since, limit)) if leaves > since.plus(limit) => ContactVerdict::Skip {
                 why: format!(
                     "a cap postponed the message, and it could not be sent within {limit}"
                 ),
@@ -322,21 +328,24 @@ impl ContactPolicy {
 
     /// When a new message that is due at `at` would be sent, if no other is sent first; `None` if
     /// it would be skipped.
-    pub fn departure(
+    pub fn predict_send_time(
         &self,
         what: &str,
         sent: &[(String, Time)],
         (mut at, deadline): (Time, Option<Time>),
         own: Option<&TimeZone>,
     ) -> Option<Time> {
-        let mut position = Position::default();
-        for _ in 0..PREDICTED_WAITS {
-            at = match self.judge(what, sent, position, at, own).by(deadline, position) {
-                Verdict::Send => return Some(at),
-                Verdict::Skip { .. } => break,
-                Verdict::Wait { until, .. } => until,
-                Verdict::Postpone { until, .. } => {
-                    position.since.get_or_insert(at.plus(queue::GRACE));
+        let mut position = QueuePosition::default();
+        for _ in 0..MAX_PREDICTED_WAITS {
+            at = match self
+                .decide_send(what, sent, position, at, own)
+                .with_deadline(deadline, position)
+            {
+                ContactVerdict::Send => return Some(at),
+                ContactVerdict::Skip { .. } => break,
+                ContactVerdict::Wait { until, .. } => until,
+                ContactVerdict::Postpone { until, .. } => {
+                    position.since.get_or_insert(at.plus(queue::MAX_DELAY_GRACE));
                     until
                 }
             };
@@ -344,24 +353,24 @@ impl ContactPolicy {
         None
     }
 
-    fn judge_caps(
+    fn apply_caps(
         &self,
         what: &str,
         sent: &[(String, Time)],
-        position: Position,
+        position: QueuePosition,
         now: Time,
-    ) -> Verdict {
+    ) -> ContactVerdict {
         let mut wait = position.ahead.map(|due| {
-            let until = if due > now { due } else { now.plus(RECHECK) };
+            let until = if due > now { due } else { now.plus(RECHECK_INTERVAL) };
             (until, "an earlier message has been postponed".to_owned())
         });
 
         let mut skip = None;
         let mut is_postponed = wait.is_some();
-        for cap in self.caps.iter().filter(|cap| has(&cap.of, what)) {
+        for cap in self.caps.iter().filter(|cap| includes_channel(&cap.of, what)) {
             let mut expiries: Vec<Time> = sent
                 .iter()
-                .filter(|(kind, _)| has(&cap.of, kind))
+                .filter(|(kind, _)| includes_channel(&cap.of, kind))
                 .map(|(_, at)| at.plus(cap.within))
                 .collect();
             expiries.retain(|expires| *expires > now);
@@ -377,17 +386,17 @@ impl ContactPolicy {
                 cap.within,
                 cap.at_most
             );
-            let patience = limits::CAP_WAIT.min(Span(cap.within.0 / 4));
+            let patience = limits::MAX_FREQUENCY_CAP_WAIT.min(Span(cap.within.0 / 4));
             match (expiries.get(excess), cap.delay_limit()) {
                 (_, Some(_)) if position.newer >= limits::POSTPONED_MESSAGES => {
                     let why = format!("{why}, and {} newer messages are waiting", position.newer);
-                    return Verdict::Skip { why };
+                    return ContactVerdict::Skip { why };
                 }
                 (Some(clears), Some(limit))
                     if *clears > position.since.unwrap_or(now).plus(limit) =>
                 {
                     let why = format!("{why}, and a message is postponed for at most {limit}");
-                    return Verdict::Skip { why };
+                    return ContactVerdict::Skip { why };
                 }
                 (Some(clears), limit) if limit.is_some() || clears.since(now) <= patience => {
                     is_postponed |= limit.is_some();
@@ -401,21 +410,21 @@ impl ContactPolicy {
         match (wait, skip) {
             // Postponing wins over skipping, because the cap that would skip the message may clear
             // in the meantime.
-            (Some((until, why)), _) if is_postponed => Verdict::Postpone { until, why },
-            (_, Some(why)) => Verdict::Skip { why },
-            (Some((until, why)), None) => Verdict::Wait { until, why },
-            (None, None) => Verdict::Send,
+            (Some((until, why)), _) if is_postponed => ContactVerdict::Postpone { until, why },
+            (_, Some(why)) => ContactVerdict::Skip { why },
+            (Some((until, why)), None) => ContactVerdict::Wait { until, why },
+            (None, None) => ContactVerdict::Send,
         }
     }
 }
 
-fn has(channels: &[String], channel: &str) -> bool {
+fn includes_channel(channels: &[String], channel: &str) -> bool {
     channels.iter().any(|name| name == channel)
 }
 
-impl Quiet {
+impl QuietHours {
     /// The end of the current quiet period, or `None` outside quiet hours.
-    fn ends(&self, now: Time, own: Option<&TimeZone>) -> Option<(Time, String)> {
+    fn current_period_end(&self, now: Time, own: Option<&TimeZone>) -> Option<(Time, String)> {
         let zone = own.unwrap_or(&self.zone);
         let local = Timestamp::from_microsecond(now.0).ok()?.to_zoned(zone.clone());
         let time = local.time();
@@ -456,15 +465,21 @@ quiet:
   - { of: [email, sms], from: "21:00", to: "8:00", zone: Europe/Amsterdam }
 "#;
 
-    fn at(text: &str) -> Time {
+    fn parse_time(text: &str) -> Time {
         Time::parse(text).expect("a time")
     }
 
-    fn judge(what: &str, sent: &[(&str, &str)], now: &str, zone: Option<&str>) -> Verdict {
+    fn send_verdict(
+        what: &str,
+        sent: &[(&str, &str)],
+        now: &str,
+        zone: Option<&str>,
+    ) -> ContactVerdict {
         let policy = ContactPolicy::read(POLICY).expect("a policy");
-        let sent: Vec<_> = sent.iter().map(|(what, when)| ((*what).to_owned(), at(when))).collect();
+        let sent: Vec<_> =
+            sent.iter().map(|(what, when)| ((*what).to_owned(), parse_time(when))).collect();
         let zone = zone.map(|zone| reading::zone(zone).expect("a zone"));
-        policy.judge(what, &sent, Position::default(), at(now), zone.as_ref())
+        policy.decide_send(what, &sent, QueuePosition::default(), parse_time(now), zone.as_ref())
     }
 
     #[test]
@@ -472,62 +487,63 @@ quiet:
         let noon = "2026-01-10T12:00:00Z";
         let old = ("email", "2026-01-03T12:00:00Z");
         let recent = ("email", "2026-01-03T14:00:01Z");
-        assert_eq!(judge("email", &[old, recent], noon, None), Verdict::Send);
-        let Verdict::Skip { why } = judge("email", &[recent, recent], noon, None) else {
+        assert_eq!(send_verdict("email", &[old, recent], noon, None), ContactVerdict::Send);
+        let ContactVerdict::Skip { why } = send_verdict("email", &[recent, recent], noon, None)
+        else {
             panic!("a third one");
         };
         assert!(why.contains("2 of email within 7d"), "{why}");
         // A cap that names an endpoint also counts the messages on its other channels.
         let today = ("email", "2026-01-10T09:00:00Z");
-        assert_eq!(judge("sms", &[today, today], noon, None), Verdict::Send);
+        assert_eq!(send_verdict("sms", &[today, today], noon, None), ContactVerdict::Send);
         assert!(matches!(
-            judge("sms", &[today, today, ("sms", noon)], noon, None),
-            Verdict::Skip { .. }
+            send_verdict("sms", &[today, today, ("sms", noon)], noon, None),
+            ContactVerdict::Skip { .. }
         ));
-        assert_eq!(judge("crm", &[today, today, today], noon, None), Verdict::Send);
+        assert_eq!(send_verdict("crm", &[today, today, today], noon, None), ContactVerdict::Send);
     }
 
     #[test]
     fn a_message_waits_for_a_cap_that_is_about_to_clear() {
         let sent = [("email", "2026-01-05T12:00:00Z"), ("email", "2026-01-03T12:00:01Z")];
-        let verdict = judge("email", &sent, "2026-01-10T12:00:00Z", None);
-        let clears = at("2026-01-10T12:00:01Z");
-        assert!(matches!(verdict, Verdict::Wait { until, .. } if until == clears));
-        let verdict = judge("email", &sent, "2026-01-10T12:00:01Z", None);
-        assert_eq!(verdict, Verdict::Send);
+        let verdict = send_verdict("email", &sent, "2026-01-10T12:00:00Z", None);
+        let clears = parse_time("2026-01-10T12:00:01Z");
+        assert!(matches!(verdict, ContactVerdict::Wait { until, .. } if until == clears));
+        let verdict = send_verdict("email", &sent, "2026-01-10T12:00:01Z", None);
+        assert_eq!(verdict, ContactVerdict::Send);
     }
 
     #[test]
     fn a_cap_postpones_only_the_newest_messages() {
         let text = "caps: [{ of: email, at_most: 1, within: 2d, postpone: true }]";
         let policy = ContactPolicy::read(text).expect("a policy");
-        let now = at("2026-01-10T12:00:00Z");
+        let now = parse_time("2026-01-10T12:00:00Z");
         let most = limits::POSTPONED_MESSAGES;
         let sent = [(EMAIL.to_owned(), now)];
         let with = |sent, newer| {
-            let position = Position { newer, ..Position::default() };
-            policy.judge(EMAIL, sent, position, now, None)
+            let position = QueuePosition { newer, ..QueuePosition::default() };
+            policy.decide_send(EMAIL, sent, position, now, None)
         };
-        assert!(matches!(with(&sent[..], most - 1), Verdict::Postpone { .. }));
-        assert!(matches!(with(&sent[..], most), Verdict::Skip { .. }));
-        assert_eq!(with(&[], most), Verdict::Send);
+        assert!(matches!(with(&sent[..], most - 1), ContactVerdict::Postpone { .. }));
+        assert!(matches!(with(&sent[..], most), ContactVerdict::Skip { .. }));
+        assert_eq!(with(&[], most), ContactVerdict::Send);
     }
 
     #[test]
     fn quiet_hours_use_the_customers_time_zone() {
-        let until = |now: &str, zone: Option<&str>| match judge("email", &[], now, zone) {
-            Verdict::Wait { until, .. } => Some(until),
-            Verdict::Send => None,
-            Verdict::Skip { why } | Verdict::Postpone { why, .. } => panic!("{why}"),
+        let until = |now: &str, zone: Option<&str>| match send_verdict("email", &[], now, zone) {
+            ContactVerdict::Wait { until, .. } => Some(until),
+            ContactVerdict::Send => None,
+            ContactVerdict::Skip { why } | ContactVerdict::Postpone { why, .. } => panic!("{why}"),
         };
         // Amsterdam is an hour ahead in winter
         assert_eq!(until("2026-01-10T19:59:59Z", None), None);
-        assert_eq!(until("2026-01-10T20:00:00Z", None), Some(at("2026-01-11T07:00:00Z")));
-        assert_eq!(until("2026-01-11T06:59:59Z", None), Some(at("2026-01-11T07:00:00Z")));
+        assert_eq!(until("2026-01-10T20:00:00Z", None), Some(parse_time("2026-01-11T07:00:00Z")));
+        assert_eq!(until("2026-01-11T06:59:59Z", None), Some(parse_time("2026-01-11T07:00:00Z")));
         assert_eq!(until("2026-01-11T07:00:00Z", None), None);
         assert_eq!(until("2026-01-10T20:00:00Z", Some("America/New_York")), None);
         // The clocks go forward that night.
-        assert_eq!(until("2026-03-28T23:00:00Z", None), Some(at("2026-03-29T06:00:00Z")));
+        assert_eq!(until("2026-03-28T23:00:00Z", None), Some(parse_time("2026-03-29T06:00:00Z")));
     }
 
     #[test]
@@ -541,9 +557,10 @@ quiet:
             // The clocks skip 02:30, which becomes 03:30.
             ("2026-03-29T00:10:00Z", "2026-03-29T01:30:00Z"),
         ] {
-            let verdict = policy.judge(EMAIL, &[], Position::default(), at(now), None);
+            let verdict =
+                policy.decide_send(EMAIL, &[], QueuePosition::default(), parse_time(now), None);
             assert!(
-                matches!(verdict, Verdict::Wait { until, .. } if until == at(end)),
+                matches!(verdict, ContactVerdict::Wait { until, .. } if until == parse_time(end)),
                 "{now}: {verdict:?}"
             );
         }

@@ -2,12 +2,12 @@
 //! signal IDs and the decision chain are kept by the engine.
 
 use crate::customers::activity::Activity;
-use crate::customers::adoption::Past;
+use crate::customers::adoption::RunHistory;
 use crate::customers::audience::Memberships;
 use crate::customers::broadcast::{Archive, ArchivedRun};
 use crate::customers::contact::consent;
 use crate::customers::early::EarlyFact;
-use crate::customers::waiting::{EntryChange, Waiting};
+use crate::customers::waiting::{EntryChange, QueuedSignal};
 use crate::data::identifier::Origin;
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
@@ -16,7 +16,7 @@ use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Status;
 use crate::executions::split::Assignments;
 use crate::limits;
-use crate::linking::{Conflict, Latest, Links};
+use crate::linking::{Conflict, LatestIdentifier, Links};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ pub struct Customer {
     /// The latest value of each attribute, by event time.
     pub attributes: BTreeMap<String, Attribute>,
     /// One entry per (journey, instance): its latest run, active or ended; at most
-    /// [`limits::RUNS`].
+    /// [`limits::RUNS_PER_CUSTOMER`].
     pub runs: Vec<Run>,
     /// The highest run number that was dropped to save space, or 0. New runs are numbered above it,
     /// so that execution IDs stay unique.
@@ -49,7 +49,7 @@ pub struct Customer {
     /// The customer's audience memberships, and the tallies needed to evaluate them.
     pub audiences: Memberships,
     /// The signals that wait for paused journeys, oldest first.
-    pub waiting: Vec<Waiting>,
+    pub waiting: Vec<QueuedSignal>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -80,7 +80,7 @@ pub struct Run {
     pub ended: Option<Time>,
     /// How the run ended, and the goals that it and earlier runs reached. Used when customers are
     /// merged.
-    pub past: Past,
+    pub past: RunHistory,
 }
 
 /// A signal's changes to the customer record. Changes to runs are derived from the executions'
@@ -99,7 +99,7 @@ pub struct CustomerChange {
     /// Additions to [`Customer::activity`].
     pub activity: Activity,
     /// New entries for [`Links::latest`].
-    pub latest: BTreeMap<String, Latest>,
+    pub latest: BTreeMap<String, LatestIdentifier>,
     /// New entries for [`Links::conflicts`].
     pub conflicts: Vec<Conflict>,
     /// Set when repairing a clock fault: any later timestamp in the record is moved back to this
@@ -116,12 +116,12 @@ pub struct CustomerChange {
 
 impl CustomerChange {
     pub fn is_empty(&self) -> bool {
-        self.identifiers.is_empty() && self.latest.is_empty() && !self.is_remembered()
+        self.identifiers.is_empty() && self.latest.is_empty() && !self.justifies_record()
     }
 
     /// Whether the change justifies creating a record for an unknown customer. Identifiers alone do
     /// not.
-    pub fn is_remembered(&self) -> bool {
+    pub fn justifies_record(&self) -> bool {
         !self.attributes.is_empty()
             || self.early.is_some()
             || self.rewind_to.is_some()
@@ -133,12 +133,12 @@ impl CustomerChange {
     }
 
     /// Whether applying the change to `before` adds or alters a value that expressions can read.
-    pub fn is_felt(&self, before: &Customer) -> bool {
+    pub fn is_visible_to_expressions(&self, before: &Customer) -> bool {
         let another = |(name, new): (&String, &Attribute)| {
             let known = before.attributes.get(name);
             known.is_none_or(|known| !known.value.same(&new.value))
         };
-        let replaces = |(name, new): (&String, &Latest)| {
+        let replaces = |(name, new): (&String, &LatestIdentifier)| {
             let known = before.links.latest.get(name);
             before.identifier(name) != Some(new.value.as_str())
                 || known.and_then(|known| known.since) != new.since
@@ -178,7 +178,7 @@ impl Customer {
 
     /// Computes a signal's changes: new identifiers, and attributes that are at least as recent as
     /// the stored ones. Anything that would exceed a limit is listed in `left_out`.
-    pub fn change(&self, signal: &Signal, at: Time) -> CustomerChange {
+    pub fn compute_change(&self, signal: &Signal, at: Time) -> CustomerChange {
         let mut change = CustomerChange::default();
         for identifier in &signal.identifiers {
             let known =
@@ -213,7 +213,7 @@ impl Customer {
 
             let room = known.map_or(0, |k| name.len() + k.value.size());
             let after = bytes - room + name.len() + value.size();
-            let full = known.is_none() && count >= limits::ATTRIBUTES;
+            let full = known.is_none() && count >= limits::ATTRIBUTES_PER_CUSTOMER;
             let deep = value.depth() > limits::VALUE_DEPTH;
             if full || deep || after > limits::ATTRIBUTE_BYTES {
                 change.left_out.push(name.clone());
@@ -228,7 +228,7 @@ impl Customer {
         change
     }
 
-    /// Applies the result of [`Customer::change`].
+    /// Applies the result of [`Customer::compute_change`].
     pub fn apply(&mut self, change: &CustomerChange) {
         for identifier in &change.identifiers {
             if !self.identifiers.contains(identifier) {
@@ -253,12 +253,12 @@ impl Customer {
             entries.apply(self);
         }
         if let Some(now) = change.rewind_to {
-            crate::executions::rewind::customer(self, now);
+            crate::executions::rewind::rewind_customer(self, now);
         }
     }
 
-    /// Whether an event can change the customer record through [`Customer::note`].
-    pub fn heeds(event: &Event) -> bool {
+    /// Whether an event can change the customer record through [`Customer::apply_event`].
+    pub fn is_affected_by(event: &Event) -> bool {
         matches!(
             event.what,
             EventKind::Started { .. }
@@ -273,13 +273,13 @@ impl Customer {
 
     /// Updates `runs` for an event in one of the customer's executions.
     ///
-    /// The latest ended run of each journey and instance is kept, up to [`limits::RUNS`]; beyond
-    /// that, the earliest to end is dropped. The rules then act as if it had never existed: its
-    /// signals get `no_match` instead of `ended`, and it no longer restricts re-entry. Its number
-    /// is never reused (see [`Customer::forgotten`]). Its timeline remains in history, but can no
-    /// longer be found by ID.
-    pub fn note(&mut self, journey: &str, instance: Option<&str>, run: u32, event: &Event) {
-        if !Customer::heeds(event) {
+    /// The latest ended run of each journey and instance is kept, up to
+    /// [`limits::RUNS_PER_CUSTOMER`]; beyond that, the earliest to end is dropped. The rules then
+    /// act as if it had never existed: its signals get `no_match` instead of `ended`, and it no
+    /// longer restricts re-entry. Its number is never reused (see [`Customer::forgotten`]). Its
+    /// timeline remains in history, but can no longer be found by ID.
+    pub fn apply_event(&mut self, journey: &str, instance: Option<&str>, run: u32, event: &Event) {
+        if !Customer::is_affected_by(event) {
             return;
         }
 
@@ -289,10 +289,12 @@ impl Customer {
         }
 
         if let EventKind::Started { version, .. } = &event.what {
-            self.runs.retain(|r| r.run != run || !r.is_of(journey, instance));
-            let earlier = self.runs.iter().filter(|r| r.is_of(journey, instance));
-            let past =
-                Past { ended_by: None, ..Past::before_next(earlier.filter(|r| !r.is_active())) };
+            self.runs.retain(|r| r.run != run || !r.belongs_to(journey, instance));
+            let earlier = self.runs.iter().filter(|r| r.belongs_to(journey, instance));
+            let past = RunHistory {
+                ended_by: None,
+                ..RunHistory::inherited_from(earlier.filter(|r| !r.is_active()))
+            };
 
             self.runs.push(Run {
                 journey: journey.to_owned(),
@@ -306,14 +308,14 @@ impl Customer {
                 ended: None,
                 past,
             });
-            self.forget_older(journey, instance);
-            self.forget_beyond();
+            self.forget_older_runs(journey, instance);
+            self.forget_excess_runs();
             return;
         }
 
-        let found = self.runs.iter_mut().find(|r| r.run == run && r.is_of(journey, instance));
+        let found = self.runs.iter_mut().find(|r| r.run == run && r.belongs_to(journey, instance));
         let Some(found) = found else { return };
-        found.past.note(event);
+        found.past.record_event(event);
         match &event.what {
             EventKind::Migrated(migrated) => found.version = migrated.version,
             EventKind::Held { .. } => found.status = Status::Held,
@@ -322,24 +324,27 @@ impl Customer {
                 found.status = *status;
                 found.outcome = outcome.clone();
                 found.ended = Some(event.at);
-                self.forget_older(journey, instance);
+                self.forget_older_runs(journey, instance);
             }
             _ => {}
         }
     }
 
-    fn forget_older(&mut self, journey: &str, instance: Option<&str>) {
-        let latest = self.runs.iter().filter(|r| r.is_of(journey, instance)).map(|r| r.run).max();
-        self.runs.retain(|r| r.is_active() || Some(r.run) == latest || !r.is_of(journey, instance));
+    fn forget_older_runs(&mut self, journey: &str, instance: Option<&str>) {
+        let latest =
+            self.runs.iter().filter(|r| r.belongs_to(journey, instance)).map(|r| r.run).max();
+        self.runs
+            .retain(|r| r.is_active() || Some(r.run) == latest || !r.belongs_to(journey, instance));
     }
 
     /// Drops the earliest-ended runs until the record is within its limit. Ties go by position in
     /// the record, which is the same on every replica. Broadcasts never displace other runs: their
     /// ended runs go first, and their active ones do not count.
-    pub(crate) fn forget_beyond(&mut self) {
-        let is_broadcast = |r: &Run| crate::customers::broadcast::of_journey(&r.journey).is_some();
+    pub(crate) fn forget_excess_runs(&mut self) {
+        let is_broadcast =
+            |r: &Run| crate::customers::broadcast::broadcast_of_journey(&r.journey).is_some();
         let counts = |r: &&Run| !(r.is_active() && is_broadcast(r));
-        while self.runs.iter().filter(counts).count() > limits::RUNS {
+        while self.runs.iter().filter(counts).count() > limits::RUNS_PER_CUSTOMER {
             let Some((first, _)) = self
                 .runs
                 .iter()
@@ -356,7 +361,7 @@ impl Customer {
 }
 
 impl Run {
-    pub(crate) fn is_of(&self, journey: &str, instance: Option<&str>) -> bool {
+    pub(crate) fn belongs_to(&self, journey: &str, instance: Option<&str>) -> bool {
         self.journey == journey && self.instance.as_deref() == instance
     }
 }

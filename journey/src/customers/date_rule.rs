@@ -5,13 +5,13 @@
 use crate::customers::audience::SOURCE;
 use crate::customers::customer::Customer;
 use crate::data::identifier::hash_of;
-use crate::data::reading::{self, DATE_FORMS, StoredDate};
+use crate::data::reading::{self, DATE_FORMATS_ADVICE, StoredDate};
 use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
 use crate::executions::reminder::Zone;
-use crate::language::expr::{Base, Expression, Miss, Scope};
-use crate::problem::short;
+use crate::language::expr::{EvalFailure, EvalSettings, Expression, Scope};
+use crate::problem::shorten;
 use jiff::civil::{self, Date};
 use jiff::tz::TimeZone;
 use std::collections::BTreeMap;
@@ -24,7 +24,7 @@ pub struct DateRule {
     /// The type of the signal that starts the journey. Only this journey's entry rules name it.
     pub signal_type: String,
     pub(crate) date: Expression,
-    pub(crate) every: Option<Every>,
+    pub(crate) every: Option<Recurrence>,
     /// The part of `offset` that is in calendar days.
     pub(crate) days: i64,
     /// The rest of `offset`.
@@ -36,25 +36,25 @@ pub struct DateRule {
 
 /// How often a date recurs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Every {
+pub(crate) enum Recurrence {
     Year,
     Month,
 }
 
-impl Every {
+impl Recurrence {
     /// Numbers the years or months consecutively.
     fn period(self, date: Date) -> i64 {
         match self {
-            Every::Year => i64::from(date.year()),
-            Every::Month => i64::from(date.year()) * 12 + i64::from(date.month()),
+            Recurrence::Year => i64::from(date.year()),
+            Recurrence::Month => i64::from(date.year()) * 12 + i64::from(date.month()),
         }
     }
 
     /// The date `count` periods later, clamped to the end of a shorter month.
     fn after(self, date: Date, count: i64) -> Option<Date> {
         let span = match self {
-            Every::Year => jiff::Span::new().try_years(count),
-            Every::Month => jiff::Span::new().try_months(count),
+            Recurrence::Year => jiff::Span::new().try_years(count),
+            Recurrence::Month => jiff::Span::new().try_months(count),
         };
         date.checked_add(span.ok()?).ok()
     }
@@ -64,8 +64,8 @@ impl DateRule {
     /// Describes the schedule: `the date customer.birthday, every year, offset -3d, at 09:00`.
     pub fn describe(&self) -> String {
         let every = self.every.map(|every| match every {
-            Every::Year => "every year".to_owned(),
-            Every::Month => "every month".to_owned(),
+            Recurrence::Year => "every year".to_owned(),
+            Recurrence::Month => "every month".to_owned(),
         });
         let offset = Span(Span::from_seconds(self.days * 86_400).0 + self.exact.0);
         let at = self.at.map(|at| (at.hour(), at.minute()));
@@ -85,7 +85,7 @@ impl DateRule {
 
     /// A hash of the schedule. Its upper half covers only the date and the offset. Records store
     /// it, so it must not change.
-    pub(crate) fn schedule(&self, journey: &str) -> u64 {
+    pub(crate) fn schedule_hash(&self, journey: &str) -> u64 {
         let zone = match &self.zone {
             Some(Zone::Fixed(name, _)) => name.as_str(),
             Some(Zone::Computed(zone)) => zone.source.trim(),
@@ -113,21 +113,21 @@ impl DateRule {
 
     /// Explains why the rule cannot use a customer's date. Returns `None` if it can, or if they
     /// have no date.
-    pub fn problem(&self, base: &Base, customer: &Customer) -> Option<String> {
+    pub fn problem(&self, base: &EvalSettings, customer: &Customer) -> Option<String> {
         let (value, zone) = self.evaluate(base, customer)?;
         let value = match value {
-            Ok(Value::Null) | Err(Miss::Unknown(_)) => return None,
+            Ok(Value::Null) | Err(EvalFailure::Unknown(_)) => return None,
             Ok(Value::String(text)) if text.trim().is_empty() => return None,
             Ok(value) => value,
-            Err(Miss::Error(error)) => return Some(error),
+            Err(EvalFailure::Error(error)) => return Some(error),
         };
-        let found = short(&value.to_text());
+        let found = shorten(&value.to_text());
         match base.newest_rules().entry_date(&value, &zone).ok() {
             Some(date) if self.accepts(&date) => None,
             Some(_) => {
                 Some(format!("`{found}` has no year; store the year, or add `every` to the rule"))
             }
-            None => Some(format!("`{found}` is not a valid date; {DATE_FORMS}")),
+            None => Some(format!("`{found}` is not a valid date; {DATE_FORMATS_ADVICE}")),
         }
     }
 
@@ -139,9 +139,9 @@ impl DateRule {
     /// date's fields.
     fn evaluate(
         &self,
-        base: &Base,
+        base: &EvalSettings,
         customer: &Customer,
-    ) -> Option<(Result<Value, Miss>, TimeZone)> {
+    ) -> Option<(Result<Value, EvalFailure>, TimeZone)> {
         if fields(&self.date).all(|name| customer.field(name).is_none()) {
             return None;
         }
@@ -156,14 +156,14 @@ impl DateRule {
             None => None,
         };
         let zone = own_zone.unwrap_or_else(|| base.zone.clone());
-        Some((self.date.eval_in(&zone, base, &scope), zone))
+        Some((self.date.eval_in_zone(&zone, base, &scope), zone))
     }
 
     /// The rule's occurrences for one customer; `None` if they have no readable date. `fired` is
-    /// the [`Occurrence::mark`] of the last occurrence that fired.
+    /// the [`Occurrence::utc_day`] of the last occurrence that fired.
     pub(crate) fn calendar(
         &self,
-        base: &Base,
+        base: &EvalSettings,
         customer: &Customer,
         fired: Option<Time>,
     ) -> Option<Calendar<'_>> {
@@ -220,7 +220,7 @@ pub(crate) struct Occurrence {
 impl Occurrence {
     /// The occurrence's day as midnight in UTC. Records keep this, because it does not change with
     /// the rule's offset, time or zone.
-    pub(crate) fn mark(&self) -> Time {
+    pub(crate) fn utc_day(&self) -> Time {
         let since_epoch = self.day.duration_since(civil::date(1970, 1, 1));
         Time(Span::from_seconds(since_epoch.as_secs()).0)
     }
@@ -235,13 +235,18 @@ impl Calendar<'_> {
         let is_origin = |o: &Occurrence| {
             self.rule.every.is_some() && self.date.has_year && o.count == 0 && o.day <= today
         };
-        self.around(now).find(|o| o.due > now && !is_origin(o))
+        self.occurrences_around(now).find(|o| o.due > now && !is_origin(o))
     }
 
     /// The occurrence that was scheduled for `time`. `local` finds it even if the customer's time
     /// zone has changed since.
-    pub(crate) fn armed_for(&self, time: Time, local: Option<Time>) -> Option<Occurrence> {
-        self.around(time).find(|o| o.due == time || (local.is_some() && o.local == local))
+    pub(crate) fn occurrence_armed_for(
+        &self,
+        time: Time,
+        local: Option<Time>,
+    ) -> Option<Occurrence> {
+        self.occurrences_around(time)
+            .find(|o| o.due == time || (local.is_some() && o.local == local))
     }
 
     /// The signal that starts the journey at `time`. `rule` makes its ID unique.
@@ -267,7 +272,7 @@ impl Calendar<'_> {
 
     /// A few consecutive occurrences around `time`, including the first one after it. Any that have
     /// already fired are left out.
-    fn around(&self, time: Time) -> impl Iterator<Item = Occurrence> {
+    fn occurrences_around(&self, time: Time) -> impl Iterator<Item = Occurrence> {
         let start = self.date.local.date();
         let counts = match self.rule.every {
             None if self.fired == Some(start) => 0..0,

@@ -6,7 +6,7 @@ use crate::customers::plan::{Catalog, Instance, instance_of};
 use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
-use crate::language::compiled::{Compiled, FactPath};
+use crate::language::compiled::{CompiledJourney, FactPath};
 use crate::limits;
 
 /// A fact that may count for an execution that has not begun yet.
@@ -27,7 +27,7 @@ pub struct EarlyFact {
 
 /// Returns the customer's early facts after a signal, or `None` if they are unchanged. A fact is
 /// kept if a live journey with `lookback` reads it and has no active run to receive it.
-pub(crate) fn keep(
+pub(crate) fn early_facts_after(
     catalog: &dyn Catalog,
     customer: &Customer,
     signal: &Signal,
@@ -52,9 +52,9 @@ pub(crate) fn keep(
         let instance = match instance_of(&compiled, customer, signal, at) {
             Instance::Known(instance) => instance,
             Instance::Unknown => None,
-            Instance::Wrong(_) => continue,
+            Instance::Invalid(_) => continue,
         };
-        let last = if is_for_any(&compiled, instance.as_deref()) {
+        let last = if applies_to_all_instances(&compiled, instance.as_deref()) {
             None
         } else {
             last_run(customer, &journey, instance.as_deref())
@@ -90,9 +90,9 @@ pub(crate) fn keep(
     }
 
     // Drop the facts that are older than the longest allowed `lookback`.
-    kept.retain(|e| occurred.since(e.occurred) <= limits::LOOKBACK);
+    kept.retain(|e| occurred.since(e.occurred) <= limits::MAX_LOOKBACK);
     let size = |kept: &[EarlyFact]| kept.iter().map(EarlyFact::size).sum::<usize>();
-    while kept.len() > limits::EARLY_FACTS || size(&kept) > limits::EARLY_BYTES {
+    while kept.len() > limits::EARLY_FACTS || size(&kept) > limits::EARLY_FACT_BYTES {
         let oldest = kept.iter().enumerate().min_by_key(|(n, e)| (e.occurred, *n));
         let Some((oldest, _)) = oldest else { break };
         kept.remove(oldest);
@@ -102,8 +102,8 @@ pub(crate) fn keep(
 }
 
 /// The early facts that count for an execution which begins now, oldest first.
-pub(crate) fn counted<'c>(
-    compiled: &Compiled,
+pub(crate) fn facts_within_lookback<'c>(
+    compiled: &CompiledJourney,
     customer: &'c Customer,
     instance: Option<&str>,
     begins: Time,
@@ -113,7 +113,7 @@ pub(crate) fn counted<'c>(
     }
     let last = last_run(customer, &compiled.name, instance).map_or(0, |run| run.run);
     let counts = |e: &&EarlyFact| {
-        let any = is_for_any(compiled, e.instance.as_deref());
+        let any = applies_to_all_instances(compiled, e.instance.as_deref());
         e.journey == compiled.name
             && (any || (e.instance.as_deref() == instance && e.after == last))
             && begins.since(e.occurred) <= compiled.lookback
@@ -125,7 +125,7 @@ pub(crate) fn counted<'c>(
 
 /// Whether a fact applies to all instances, because the journey has an instance key but the signal
 /// did not supply it.
-fn is_for_any(compiled: &Compiled, instance: Option<&str>) -> bool {
+fn applies_to_all_instances(compiled: &CompiledJourney, instance: Option<&str>) -> bool {
     compiled.instance_key.is_some() && instance.is_none()
 }
 

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 /// What an import's signal would do.
 #[derive(Debug)]
-pub struct Effect {
+pub struct ImportEffect {
     /// The customer record as it would be after the import.
     pub customer: Arc<Customer>,
     /// Whether the import would create the record or change one of its values.
@@ -25,20 +25,20 @@ pub struct Effect {
 }
 
 /// Predicts the effect of an import's signal. The memberships in `record` must be up to date.
-pub fn effect(
+pub fn predict_effect(
     catalog: &dyn Catalog,
     record: Option<&Arc<Customer>>,
     key: &Identifier,
     signal: &Signal,
     now: Time,
-) -> Effect {
+) -> ImportEffect {
     let mut plan = plan(catalog, record, key, signal, now);
     // Recording the time of the import does not count as changing the customer.
     plan.change.activity.signals.clear();
     let before = record.map(|record| record.audiences.clone()).unwrap_or_default();
     let date_entries = catalog.audiences().scheduled_since(catalog, &before, &plan.customer);
-    Effect {
-        changes: record.is_none_or(|record| plan.change.is_felt(record)),
+    ImportEffect {
+        changes: record.is_none_or(|record| plan.change.is_visible_to_expressions(record)),
         left_out: plan.change.left_out,
         date_entries,
         running_journeys: plan.touched.into_iter().map(|run| run.journey).collect(),

@@ -1,8 +1,8 @@
 //! Helpers for the signals that Sojourn itself generates: *notices*, which report that a customer
 //! joined or left an audience, and the signals of date entry rules.
 
-use crate::customers::audience::notice_of;
-use crate::language::compiled::{Compiled, Trigger};
+use crate::customers::audience::parse_notice_type;
+use crate::language::compiled::{CompiledJourney, Trigger};
 use std::collections::BTreeSet;
 
 /// Whether this is the type of a notice, a date signal or an import. Applications cannot use these
@@ -13,7 +13,7 @@ pub fn is_internal(signal_type: &str) -> bool {
 
 /// A signal type as diagrams and previews show it: a notice is `joining NAME` or `leaving NAME`.
 pub(crate) fn describe(signal_type: &str) -> String {
-    match notice_of(signal_type) {
+    match parse_notice_type(signal_type) {
         Some((audience, true)) => format!("joining {audience}"),
         Some((audience, false)) => format!("leaving {audience}"),
         None => signal_type.to_owned(),
@@ -25,7 +25,7 @@ pub(crate) fn describe_any(signal_types: &[String]) -> String {
     Vec::from_iter(signal_types.iter().map(|kind| describe(kind))).join(" or ")
 }
 
-impl Compiled {
+impl CompiledJourney {
     /// Whether an entry rule has `date`.
     pub fn has_date_entries(&self) -> bool {
         self.entry.iter().any(|rule| rule.date.is_some())

@@ -11,7 +11,7 @@ use crate::data::time::Time;
 use crate::executions::decide::Moment;
 use crate::executions::execution::Status;
 use crate::feature::Feature;
-use crate::language::compiled::{Compiled, CompiledEntry, EntryCap, Reentry};
+use crate::language::compiled::{CompiledEntry, CompiledJourney, EntryCap, Reentry};
 use crate::limits;
 use std::sync::Arc;
 
@@ -26,19 +26,19 @@ mod sender;
 
 pub use catalog::{Catalog, JourneyState, TypeIndex};
 pub use counters::DateCounters;
-pub use enrol::{Enrolment, Obstacle};
-use entry::{Admission, admission, reentry_refuses};
+pub use enrol::{Enrolment, EnrolmentObstacle};
+use entry::{Admission, admission, reentry_refusal};
 pub(crate) use instance::{Instance, instance_of};
 
 /// The reason in the receipt of a signal for a journey that is deactivated with `drop`.
-pub(crate) const DROPS_SIGNALS: &str = "the journey is deactivated and drops signals";
+pub(crate) const SIGNAL_DROPPED_REASON: &str = "the journey is deactivated and drops signals";
 
 /// The reason in the receipt of an entry into a journey that is deactivated with `hold`.
-pub(crate) const REFUSES_ENTRIES: &str =
+pub(crate) const ENTRY_REFUSED_REASON: &str =
     "the journey is held: entries are refused, not queued; use `--mode pause` to let them wait";
 
 /// Tells whether an entry cap of the named journey has been reached.
-pub type IsFull<'a> = &'a dyn Fn(&str, &EntryCap) -> bool;
+pub type IsCapFull<'a> = &'a dyn Fn(&str, &EntryCap) -> bool;
 
 /// The executions that a signal affects, and its changes to the customer record.
 #[derive(Clone, Debug, PartialEq)]
@@ -47,19 +47,19 @@ pub struct Plan {
     /// `no_match`.
     pub parts: Vec<PlanPart>,
     /// Executions that do not receive the signal, but may read the customer values that it changes.
-    /// Each gets [`crate::executions::decide::Input::Customer`], and is included in the result only
-    /// if that produces events.
-    pub touched: Vec<Touched>,
+    /// Each gets [`crate::executions::decide::ExecutionInput::Customer`], and is included in the
+    /// result only if that produces events.
+    pub touched: Vec<TouchedExecution>,
     /// Whether a journey that the signal may reach or enter is held or paused, or has its timers
     /// held.
-    pub meets_hold: bool,
+    pub involves_held_journey: bool,
     pub change: CustomerChange,
     /// The customer record with `change` applied, which is what the executions see.
     pub customer: Arc<Customer>,
 }
 
 /// An execution that a signal concerns only through its changes to the customer record.
-pub type Touched = crate::customers::turn::ExecutionKey;
+pub type TouchedExecution = crate::customers::turn::ExecutionKey;
 
 /// One execution that a signal concerns.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -126,14 +126,14 @@ pub fn plan_capped(
     key: &Identifier,
     signal: &Signal,
     moment: Moment,
-    is_full: IsFull<'_>,
+    is_full: IsCapFull<'_>,
 ) -> Plan {
     let at = moment.clock();
     let level = moment.level;
     let is_new = customer.is_none();
     let mut customer = customer.cloned().unwrap_or_else(|| Arc::new(Customer::new(key.clone())));
 
-    let mut change = customer.change(signal, at);
+    let mut change = customer.compute_change(signal, at);
     let time = signal.time.map_or(at, |time| time.min(at));
     let seen = catalog.watchers().observe(signal, time, level);
     change.activity = seen.without(&customer.activity);
@@ -143,17 +143,18 @@ pub fn plan_capped(
         change.activity.record(IMPORTED, Occurrences::at(time));
     }
     if Feature::SignUps.is_available_at(level) {
-        let mark = unconfirmed::mark(&customer, exists, signal, time);
+        let mark = unconfirmed::form_only_change(&customer, exists, signal, time);
         change.attributes.extend(mark);
     }
     change.latest = customer.newest_identifiers(catalog.identity(), signal, time, level);
 
-    let changes = change.is_felt(&customer);
+    let changes = change.is_visible_to_expressions(&customer);
     if !change.is_empty() {
         Arc::make_mut(&mut customer).apply(&change);
     }
 
-    if let Some(early) = crate::customers::early::keep(catalog, &customer, signal, at) {
+    if let Some(early) = crate::customers::early::early_facts_after(catalog, &customer, signal, at)
+    {
         Arc::make_mut(&mut customer).early.clone_from(&early);
         change.early = Some(early);
     }
@@ -161,27 +162,27 @@ pub fn plan_capped(
     update_memberships(catalog, &mut customer, &mut change, signal, is_new, moment.at);
 
     let listening = catalog.listening(&signal.kind);
-    let mut planning = Planning {
+    let mut planning = Planner {
         catalog,
         signal,
         at,
         is_full,
-        changes,
+        changes_customer: changes,
         active: customer.runs.iter().filter(|r| r.is_active()).count(),
         meets_hold: false,
         parts: Vec::new(),
         touched: Vec::new(),
     };
 
-    let journeys = runs::by_journey(&customer.runs, &listening);
+    let journeys = runs::group_by_journey(&customer.runs, &listening);
     planning.parts.reserve(journeys.len());
     let is_routine = !notice::is_internal(&signal.kind) && !catalog.may_start(&signal.kind);
     for (journey, runs) in &journeys {
         match runs.as_slice() {
             [run] if is_routine && run.instance.is_none() && catalog.is_plain(journey) => {
-                planning.only_run(run)
+                planning.plan_single_run(run)
             }
-            runs => planning.journey(&customer, journey, runs),
+            runs => planning.plan_for_journey(&customer, journey, runs),
         }
     }
 
@@ -196,7 +197,7 @@ pub fn plan_capped(
     Plan {
         parts: planning.parts,
         touched: planning.touched,
-        meets_hold: planning.meets_hold,
+        involves_held_journey: planning.meets_hold,
         change,
         customer,
     }
@@ -216,9 +217,9 @@ fn update_memberships(
         return;
     }
 
-    let is_asked = audiences.asks_about(&signal.kind) || signal.kind == IMPORTED;
-    if is_new && (is_asked || change.is_remembered() || catalog.may_record(&signal.kind)) {
-        audiences.begin(Arc::make_mut(customer));
+    let is_asked = audiences.uses_signal_type(&signal.kind) || signal.kind == IMPORTED;
+    if is_new && (is_asked || change.justifies_record() || catalog.may_record(&signal.kind)) {
+        audiences.initialize_record(Arc::make_mut(customer));
     }
 
     // Report the new memberships only if the customer has been evaluated before, or the signal is
@@ -238,39 +239,39 @@ pub(crate) fn plan_journey(
     journey: &str,
     signal: &Signal,
     at: Time,
-    is_full: IsFull<'_>,
+    is_full: IsCapFull<'_>,
 ) -> Vec<PlanPart> {
-    let mut planning = Planning {
+    let mut planning = Planner {
         catalog,
         signal,
         at,
         is_full,
-        changes: false,
+        changes_customer: false,
         active: customer.runs.iter().filter(|r| r.is_active()).count(),
         meets_hold: false,
         parts: Vec::new(),
         touched: Vec::new(),
     };
     let runs = Vec::from_iter(customer.runs.iter().filter(|r| r.journey == journey));
-    planning.journey(customer, journey, &runs);
+    planning.plan_for_journey(customer, journey, &runs);
     planning.parts
 }
 
-struct Planning<'a> {
+struct Planner<'a> {
     catalog: &'a dyn Catalog,
     signal: &'a Signal,
     at: Time,
-    is_full: IsFull<'a>,
+    is_full: IsCapFull<'a>,
     /// Whether the signal changes a customer value that expressions can read.
-    changes: bool,
+    changes_customer: bool,
     meets_hold: bool,
     active: usize,
     parts: Vec<PlanPart>,
-    touched: Vec<Touched>,
+    touched: Vec<TouchedExecution>,
 }
 
-impl Planning<'_> {
-    fn journey(&mut self, customer: &Customer, journey: &str, runs: &[&Run]) {
+impl Planner<'_> {
+    fn plan_for_journey(&mut self, customer: &Customer, journey: &str, runs: &[&Run]) {
         let live = self.catalog.entering(journey, &customer.key);
         let starts = live.as_ref().is_some_and(|(_, live)| live.starts_on(&self.signal.kind));
 
@@ -279,13 +280,13 @@ impl Planning<'_> {
             let state = self.catalog.state(journey);
             self.meets_hold |= state == JourneyState::Held || self.catalog.holds_timers(journey);
             for run in runs.iter().filter(|r| r.is_active()) {
-                concerned |= self.existing(customer, run, state);
+                concerned |= self.plan_active_run(customer, run, state);
             }
         }
 
         let Some((version, compiled)) = live else {
             if !concerned {
-                self.ended(runs, &Instance::Unknown);
+                self.report_ended_run(runs, &Instance::Unknown);
             }
             return;
         };
@@ -295,13 +296,13 @@ impl Planning<'_> {
         if enters && starts {
             match admission(&compiled, customer, self.signal, self.at, self.is_full) {
                 Ok(Admission::By(rule)) => {
-                    self.enter(&compiled, version, rule, customer, runs, instance);
+                    self.plan_entry(&compiled, version, rule, customer, runs, instance);
                     return;
                 }
                 Ok(Admission::Closed(reason)) => {
                     let instance = match instance {
                         Instance::Known(instance) => instance,
-                        Instance::Unknown | Instance::Wrong(_) => None,
+                        Instance::Unknown | Instance::Invalid(_) => None,
                     };
                     self.refuse(journey, instance, reason);
                     return;
@@ -315,14 +316,14 @@ impl Planning<'_> {
         }
 
         if !concerned {
-            self.ended(runs, &instance);
+            self.report_ended_run(runs, &instance);
         }
     }
 
-    /// A fast path for [`Self::journey`] that looks up no definitions. It applies when the signal
-    /// cannot start a run, and the customer has exactly one run of a [plain](Catalog::is_plain)
-    /// journey.
-    fn only_run(&mut self, run: &Run) {
+    /// A fast path for [`Self::plan_for_journey`] that looks up no definitions. It applies when the
+    /// signal cannot start a run, and the customer has exactly one run of a
+    /// [plain](Catalog::is_plain) journey.
+    fn plan_single_run(&mut self, run: &Run) {
         let journey = run.journey.clone();
         let part = if run.is_active() {
             self.meets_hold |= self.catalog.holds_timers(&journey);
@@ -341,9 +342,9 @@ impl Planning<'_> {
                 matches!(part, PlanPart::Enter { journey, instance, .. }
                     if *journey == run.journey && *instance == run.instance)
             });
-            let is_recent = |ended| self.at.since(ended) <= limits::LATE_VALUE;
+            let is_recent = |ended| self.at.since(ended) <= limits::LATE_VALUE_WINDOW;
             if run.ended.is_some_and(is_recent) && !restarts {
-                self.touched.push(Touched {
+                self.touched.push(TouchedExecution {
                     journey: run.journey.clone(),
                     instance: run.instance.clone(),
                     run: run.run,
@@ -354,10 +355,10 @@ impl Planning<'_> {
 
     /// Adds a run that does not receive the signal to `touched`, if it may react to the change in
     /// the customer record.
-    fn touch(&mut self, run: &Run, compiled: Option<&Compiled>, state: JourneyState) {
+    fn touch(&mut self, run: &Run, compiled: Option<&CompiledJourney>, state: JourneyState) {
         let asks = compiled.is_some_and(|c| c.wakes_on_customer);
-        if self.changes && asks && state != JourneyState::Dropped {
-            self.touched.push(Touched {
+        if self.changes_customer && asks && state != JourneyState::Dropped {
+            self.touched.push(TouchedExecution {
                 journey: run.journey.clone(),
                 instance: run.instance.clone(),
                 run: run.run,
@@ -366,7 +367,7 @@ impl Planning<'_> {
     }
 
     /// Plans the signal for an active run, and returns whether it concerns that run.
-    fn existing(&mut self, customer: &Customer, run: &Run, state: JourneyState) -> bool {
+    fn plan_active_run(&mut self, customer: &Customer, run: &Run, state: JourneyState) -> bool {
         // Evaluate the instance key with the version that the run is on, which may not be the live
         // one.
         let compiled = self.catalog.version(&run.journey, run.version);
@@ -394,7 +395,7 @@ impl Planning<'_> {
                 self.touch(run, compiled.as_deref(), state);
                 return false;
             }
-            Some(Instance::Wrong(reason)) => {
+            Some(Instance::Invalid(reason)) => {
                 self.refuse(&run.journey, run.instance.clone(), reason);
                 return true;
             }
@@ -407,7 +408,7 @@ impl Planning<'_> {
         // execution can tell whether this signal counts, so pass it on and let the execution refuse
         // it.
         if state == JourneyState::Dropped && !compiled.is_some_and(|c| c.counts_as_activity(kind)) {
-            self.refuse(&journey, instance, DROPS_SIGNALS.to_owned());
+            self.refuse(&journey, instance, SIGNAL_DROPPED_REASON.to_owned());
         } else {
             self.parts.push(PlanPart::Existing {
                 journey,
@@ -419,9 +420,9 @@ impl Planning<'_> {
         true
     }
 
-    fn enter(
+    fn plan_entry(
         &mut self,
-        compiled: &Compiled,
+        compiled: &CompiledJourney,
         version: u32,
         rule: &CompiledEntry,
         customer: &Customer,
@@ -432,14 +433,14 @@ impl Planning<'_> {
         let instance = match instance {
             Instance::Known(instance) => instance,
             Instance::Unknown => None,
-            Instance::Wrong(reason) => return self.refuse(journey, None, reason),
+            Instance::Invalid(reason) => return self.refuse(journey, None, reason),
         };
 
         let closed = match self.catalog.state(journey) {
             JourneyState::Active => None,
             JourneyState::Held if self.catalog.pause(journey).entries_wait => None,
-            JourneyState::Held => Some(REFUSES_ENTRIES),
-            JourneyState::Dropped => Some(DROPS_SIGNALS),
+            JourneyState::Held => Some(ENTRY_REFUSED_REASON),
+            JourneyState::Dropped => Some(SIGNAL_DROPPED_REASON),
             JourneyState::Draining => Some("the journey is draining: it is closed to entry"),
         };
         if let Some(reason) = closed {
@@ -447,12 +448,12 @@ impl Planning<'_> {
         }
 
         let last = runs.iter().filter(|r| r.instance == instance).max_by_key(|r| r.run);
-        if let Some(reason) = last.and_then(|last| reentry_refuses(compiled.reentry, last, self.at))
+        if let Some(reason) = last.and_then(|last| reentry_refusal(compiled.reentry, last, self.at))
         {
             return self.refuse(journey, instance, reason);
         }
         let late = last.and_then(|last| late::refusal(compiled, self.signal, last));
-        if let Some(reason) = late.or_else(|| entry::too_soon(self.signal, runs, self.at)) {
+        if let Some(reason) = late.or_else(|| entry::too_soon_reason(self.signal, runs, self.at)) {
             return self.refuse(journey, instance, reason);
         }
 
@@ -480,13 +481,13 @@ impl Planning<'_> {
     }
 
     /// Reports the latest ended run when no active one matches.
-    fn ended(&mut self, runs: &[&Run], instance: &Instance) {
+    fn report_ended_run(&mut self, runs: &[&Run], instance: &Instance) {
         if notice::is_internal(&self.signal.kind) {
             return;
         }
         let mine = |r: &&&Run| match instance {
             Instance::Known(instance) => r.instance == *instance,
-            Instance::Unknown | Instance::Wrong(_) => true,
+            Instance::Unknown | Instance::Invalid(_) => true,
         };
         let last =
             runs.iter().filter(|r| !r.is_active()).filter(mine).max_by_key(|r| (r.ended, r.run));

@@ -1,11 +1,11 @@
 //! A customer's turn: what one input does to one customer. The engine and the simulator both run
 //! it, in three steps.
 //!
-//! 1. [`prepare`] updates the record and finds the executions to ask. If it reports a [`Need`], the
-//!    caller fetches that data and calls it again.
-//! 2. The caller gets an answer to each [`Question`] from [`decide`]. The engine does so in the
-//!    execution's actor.
-//! 3. [`Turn::finish`] combines the answers into an [`Outcome`].
+//! 1. [`prepare_for_execution`] updates the record and finds the executions to ask. If it reports a
+//!    [`Need`], the caller fetches that data and calls it again.
+//! 2. The caller gets an answer to each [`Question`] from [`answer_question`]. The engine does so
+//!    in the execution's actor.
+//! 3. [`Turn::finish`] combines the answers into an [`TurnOutcome`].
 //!
 //! The caller commits the [`Changes`] with the signal's ID, and answers any repetition of that ID
 //! without another turn. A [`Replay`] lists the turns that must come first after imported history.
@@ -18,15 +18,15 @@ pub mod future_consent;
 mod input;
 mod replay;
 
-pub use changes::{BareFate, Changes, DecisionPart, InOrder, Outcome};
-pub use context::{Context, Fetched, Need, Record, Reservation};
-pub use execution::{Decided, MigrationTarget, Question, decide};
-pub use input::{Delivery, ExecutionKey, Input};
-pub use replay::{Overdue, Replay};
+pub use changes::{Changes, DecisionPart, EventlessFate, ExecutionCursor, TurnOutcome};
+pub use context::{FetchedData, Need, Record, Reservation, TurnContext};
+pub use execution::{ExecutionAnswer, MigrationTarget, Question, answer_question};
+pub use input::{ExecutionKey, SignalDelivery, TurnInput};
+pub use replay::{OverdueTurn, Replay};
 
 use crate::customers::audience::{Audiences, Memberships};
 use crate::customers::customer::Customer;
-use crate::customers::plan::{Catalog, Enrolment, Obstacle, PlanPart, late, plan_capped};
+use crate::customers::plan::{Catalog, Enrolment, EnrolmentObstacle, PlanPart, late, plan_capped};
 use crate::customers::waiting::EntryChange;
 use crate::data::signal::{AWAITS_WAKE, FEEDBACK, IMPORTED, Signal};
 use crate::executions::decide::Moment;
@@ -37,20 +37,20 @@ use crate::reports::tally::Engagement;
 use std::sync::Arc;
 use std::vec::IntoIter;
 
-/// The result of [`prepare`].
-pub enum Prepared {
+/// The result of [`prepare_for_execution`].
+pub enum PreparedTurn {
     /// The caller must ask the affected executions (see [`Turn::next_question`]), and then call
     /// [`Turn::finish`].
     Ask(Turn),
     /// The turn is complete, and no execution needs to be asked.
-    Done(Outcome),
+    Done(TurnOutcome),
 }
 
 /// An input whose processing is in progress, while each affected execution decides its events.
 pub struct Turn {
     /// The changes to the record and to the executions that have answered so far.
     pub changes: Box<Changes>,
-    purpose: Purpose,
+    purpose: TurnPurpose,
     planned: IntoIter<PlanPart>,
     touched: IntoIter<ExecutionKey>,
     /// Set once every execution in `planned` has been asked. The rest, in `touched`, only learn
@@ -58,10 +58,10 @@ pub struct Turn {
     is_touching: bool,
     /// The record that executions see, if it differs from the one in `changes`. It adds the split
     /// groups assigned earlier in this turn, or the times fetched for [`Need::Times`].
-    assigned: Option<Arc<Customer>>,
-    /// For [`Input::Release`], the execution's state before the turn, which still has the signal
-    /// being released.
-    released: Option<Arc<Execution>>,
+    customer_override: Option<Arc<Customer>>,
+    /// For [`TurnInput::Release`], the execution's state before the turn, which still has the
+    /// signal being released.
+    before_release: Option<Arc<Execution>>,
     /// The record that the plan was made with, if its consent has been [redated](future_consent)
     /// since.
     before_redating: Option<Arc<Customer>>,
@@ -69,12 +69,12 @@ pub struct Turn {
     memberships_to_restore: Option<Memberships>,
 }
 
-enum Purpose {
+enum TurnPurpose {
     Signal,
     /// An audience notice or date signal, and the outcome to return if no journey reacts to it.
-    Notice(Box<(Signal, Outcome)>),
+    Notice(Box<(Signal, TurnOutcome)>),
     /// A signal that was queued while its journey was paused, and is now being released.
-    Waited(Box<Signal>),
+    QueuedSignal(Box<Signal>),
     /// The exits of a customer who has left an audience without a notice.
     Departure,
     Enrolment,
@@ -87,51 +87,57 @@ enum Purpose {
 ///
 /// # Errors
 /// The context lacks data that the turn needs.
-pub fn prepare(context: &Context<'_>, input: Input<'_>) -> Result<Prepared, Need> {
-    match (input, context.caught_up(input)?) {
-        (Input::Signal(delivery), customer) => signal(context, customer, delivery),
-        (Input::Audiences, Some(customer)) => notice(context, customer),
-        (Input::CatchUp { .. }, Some(customer)) => {
-            Ok(Prepared::Done(context.store_memberships(customer)))
+pub fn prepare(context: &TurnContext<'_>, input: TurnInput<'_>) -> Result<PreparedTurn, Need> {
+    match (input, context.catch_up_memberships(input)?) {
+        (TurnInput::Signal(delivery), customer) => prepare_signal(context, customer, delivery),
+        (TurnInput::Audiences, Some(customer)) => prepare_notice(context, customer),
+        (TurnInput::CatchUp { .. }, Some(customer)) => {
+            Ok(PreparedTurn::Done(context.store_memberships(customer)))
         }
-        (Input::Enrol(enrolment, _), Some(customer)) => enrol(context, customer, enrolment),
-        (Input::Release(key), Some(customer)) if key.run == 0 => {
-            entries::release(context, customer, &key.journey)
+        (TurnInput::Enrol(enrolment, _), Some(customer)) => {
+            prepare_enrolment(context, customer, enrolment)
+        }
+        (TurnInput::Release(key), Some(customer)) if key.run == 0 => {
+            entries::prepare_release(context, customer, &key.journey)
         }
         (
-            Input::Command(execution, _)
-            | Input::Timer { execution, .. }
-            | Input::ActionResult { execution, .. }
-            | Input::Release(execution),
+            TurnInput::Command(execution, _)
+            | TurnInput::Timer { execution, .. }
+            | TurnInput::ActionResult { execution, .. }
+            | TurnInput::Release(execution),
             Some(customer),
-        ) => execution::prepare(context, customer, execution, input),
-        (Input::EndHistory | Input::Wake | Input::Audiences | Input::CatchUp { .. }, _) => {
-            Ok(Prepared::Done(Outcome::Unchanged))
-        }
-        (_, None) => Ok(Prepared::Done(Outcome::NotFound(format!(
+        ) => execution::prepare_for_execution(context, customer, execution, input),
+        (
+            TurnInput::EndHistory
+            | TurnInput::Wake
+            | TurnInput::Audiences
+            | TurnInput::CatchUp { .. },
+            _,
+        ) => Ok(PreparedTurn::Done(TurnOutcome::Unchanged)),
+        (_, None) => Ok(PreparedTurn::Done(TurnOutcome::NotFound(format!(
             "no customer {} exists in workspace {}",
             context.key, context.workspace
         )))),
     }
 }
 
-fn signal(
-    context: &Context<'_>,
+fn prepare_signal(
+    context: &TurnContext<'_>,
     mut record: Option<Arc<Customer>>,
-    delivery: Delivery<'_>,
-) -> Result<Prepared, Need> {
-    let Context { catalog, key, .. } = *context;
-    let (signal, linking_notes) = delivery.cleaned(catalog);
+    delivery: SignalDelivery<'_>,
+) -> Result<PreparedTurn, Need> {
+    let TurnContext { catalog, key, .. } = *context;
+    let (signal, linking_notes) = delivery.clean_identifiers(catalog);
     let signal = &*signal;
     let moment = Moment { level: context.moment.level, ..Moment::of(signal, context.moment.at) };
     if record.as_ref().is_some_and(|r| Engagement::is_redundant(catalog, &r.activity, signal)) {
-        return Ok(Prepared::Done(Outcome::Duplicate));
+        return Ok(PreparedTurn::Done(TurnOutcome::Duplicate));
     }
 
     // Apply the signal to the record, and find the executions that it reaches or starts.
-    let recalled = record.as_mut().map(|r| context.recall(r)).transpose()?;
+    let recalled = record.as_mut().map(|r| context.backfill_activity(r)).transpose()?;
     let is_full = |journey: &str, cap: &_| context.fetched.is_full(journey, cap);
-    let exists = context.living().is_some();
+    let exists = context.unerased_record().is_some();
     let mut plan = plan_capped(catalog, record.as_ref(), exists, key, signal, moment, &is_full);
     if delivery.only.is_some() {
         plan.parts.retain(|part| delivery.reaches(part));
@@ -139,10 +145,10 @@ fn signal(
 
     let mut changes = Changes::new(plan.customer, moment);
     changes.change = plan.change;
-    if plan.meets_hold || !changes.customer.waiting.is_empty() {
-        entries::set_aside(context, signal, &mut plan.parts, &mut changes);
+    if plan.involves_held_journey || !changes.customer.waiting.is_empty() {
+        entries::queue_for_paused_journeys(context, signal, &mut plan.parts, &mut changes);
     }
-    context.reserve(&plan.parts, moment.clock())?;
+    context.require_reservations(&plan.parts, moment.clock())?;
 
     changes.time_ahead = signal.time.is_some_and(|time| time > moment.at);
     changes.add_conflicts(delivery.conflicts.unwrap_or_default());
@@ -150,7 +156,7 @@ fn signal(
         && Feature::MessageCounts.is_available_at(moment.level)
         && (signal.kind != FEEDBACK || Feature::MessageRecords.is_available_at(moment.level))
         && let Some((engagement, seen)) =
-            Engagement::of(catalog, &changes.customer.activity, signal)
+            Engagement::from_signal(catalog, &changes.customer.activity, signal)
     {
         changes.add_activity(&seen);
         changes.engagement = Some(Box::new(engagement));
@@ -159,35 +165,42 @@ fn signal(
     // Don't create a record for an unknown customer unless the signal matches a journey or has data
     // worth keeping.
     if plan.parts.is_empty()
-        && context.living().is_none()
-        && !changes.change.is_remembered()
+        && context.unerased_record().is_none()
+        && !changes.change.justifies_record()
         && signal.kind != IMPORTED
         && !catalog.records(&signal.kind)
     {
-        return Ok(Prepared::Done(Outcome::Unrecorded(linking_notes)));
+        return Ok(PreparedTurn::Done(TurnOutcome::Unrecorded(linking_notes)));
     }
 
-    let recalled = recalled.map_or_else(|| context.recall(&mut changes.customer), Ok)?;
+    let recalled = recalled.map_or_else(|| context.backfill_activity(&mut changes.customer), Ok)?;
     changes.change.activity.merge(&recalled);
     changes.notes = changes
         .change
         .left_out
         .iter()
         .map(|name| format!("`{name}` was left out: the customer record has no room for it"))
-        .chain(crate::customers::contact::remarks(record.as_deref(), signal, moment.occurred))
+        .chain(crate::customers::contact::receipt_remarks(
+            record.as_deref(),
+            signal,
+            moment.occurred,
+        ))
         .chain(linking_notes)
         .collect();
 
-    let mut turn = Turn::new(Purpose::Signal, changes, plan.parts);
+    let mut turn = Turn::new(TurnPurpose::Signal, changes, plan.parts);
     turn.touched = plan.touched.into_iter();
     if let Some(clock) = context.clock {
         turn.before_redating = future_consent::date_new_consent(&mut turn.changes, clock);
     }
-    Ok(Prepared::Ask(turn))
+    Ok(PreparedTurn::Ask(turn))
 }
 
 /// Processes the customer's next audience notice or date entry that is due, as a signal.
-fn notice(context: &Context<'_>, mut customer: Arc<Customer>) -> Result<Prepared, Need> {
+fn prepare_notice(
+    context: &TurnContext<'_>,
+    mut customer: Arc<Customer>,
+) -> Result<PreparedTurn, Need> {
     let audiences = context.catalog.audiences();
     let executions = context.record.map_or(&[][..], |record| record.executions);
     let leaving = audiences.settle_departures(
@@ -198,35 +211,36 @@ fn notice(context: &Context<'_>, mut customer: Arc<Customer>) -> Result<Prepared
     );
     if !leaving.is_empty() {
         let changes = Changes::new(customer, context.moment);
-        let mut turn = Turn::new(Purpose::Departure, changes, Vec::new());
+        let mut turn = Turn::new(TurnPurpose::Departure, changes, Vec::new());
         turn.touched = leaving.into_iter();
-        return Ok(Prepared::Ask(turn));
+        return Ok(PreparedTurn::Ask(turn));
     }
 
     let notice = audiences.take_notice(Arc::make_mut(&mut customer), context.moment.at);
     let unused = context.store_memberships(customer.clone());
     if let Some(notice) = notice
-        && let Prepared::Ask(mut turn) = signal(context, Some(customer), Delivery::of(&notice))?
+        && let PreparedTurn::Ask(mut turn) =
+            prepare_signal(context, Some(customer), SignalDelivery::unrestricted(&notice))?
     {
-        turn.purpose = Purpose::Notice(Box::new((notice, unused)));
-        return Ok(Prepared::Ask(turn));
+        turn.purpose = TurnPurpose::Notice(Box::new((notice, unused)));
+        return Ok(PreparedTurn::Ask(turn));
     }
-    Ok(Prepared::Done(unused))
+    Ok(PreparedTurn::Done(unused))
 }
 
-fn enrol(
-    context: &Context<'_>,
+fn prepare_enrolment(
+    context: &TurnContext<'_>,
     customer: Arc<Customer>,
     enrolment: Enrolment<'_>,
-) -> Result<Prepared, Need> {
+) -> Result<PreparedTurn, Need> {
     let mut changes = Changes::new(customer, context.moment);
-    changes.change.activity = context.recall(&mut changes.customer)?;
+    changes.change.activity = context.backfill_activity(&mut changes.customer)?;
 
     if let Some(record) = context.record
         && Feature::CompactBroadcasts.is_available_at(context.moment.level)
     {
         let runs =
-            changes.customer.archivable(context.workspace, context.catalog, record.executions);
+            changes.customer.archivable_runs(context.workspace, context.catalog, record.executions);
         if !runs.is_empty() {
             Arc::make_mut(&mut changes.customer).archive(&runs);
             changes.change.archived = Some(runs.into());
@@ -238,18 +252,18 @@ fn enrol(
     Ok(match enrolment.plan(context.catalog, &changes.customer, at, &is_full) {
         Ok(entry) => {
             let planned = vec![entry];
-            context.reserve(&planned, at)?;
-            Prepared::Ask(Turn::new(Purpose::Enrolment, changes, planned))
+            context.require_reservations(&planned, at)?;
+            PreparedTurn::Ask(Turn::new(TurnPurpose::Enrolment, changes, planned))
         }
-        Err(why @ (Obstacle::Closed | Obstacle::TooManyExecutions)) => {
-            Prepared::Done(Outcome::Refused(why.reason().to_owned()))
+        Err(why @ (EnrolmentObstacle::Closed | EnrolmentObstacle::TooManyExecutions)) => {
+            PreparedTurn::Done(TurnOutcome::Refused(why.reason().to_owned()))
         }
-        Err(why) => Prepared::Done(Outcome::Skipped(why.reason())),
+        Err(why) => PreparedTurn::Done(TurnOutcome::Skipped(why.reason())),
     })
 }
 
 impl Turn {
-    fn new(purpose: Purpose, mut changes: Box<Changes>, planned: Vec<PlanPart>) -> Turn {
+    fn new(purpose: TurnPurpose, mut changes: Box<Changes>, planned: Vec<PlanPart>) -> Turn {
         changes.parts.reserve_exact(planned.len());
         Turn {
             changes,
@@ -257,33 +271,33 @@ impl Turn {
             planned: planned.into_iter(),
             touched: IntoIter::default(),
             is_touching: false,
-            assigned: None,
-            released: None,
+            customer_override: None,
+            before_release: None,
             before_redating: None,
             memberships_to_restore: None,
         }
     }
 
-    /// The audience notice or date signal that came due, if this turn is for [`Input::Audiences`].
-    /// The executions receive it as their input.
+    /// The audience notice or date signal that came due, if this turn is for
+    /// [`TurnInput::Audiences`]. The executions receive it as their input.
     pub fn notice(&self) -> Option<&Signal> {
         match &self.purpose {
-            Purpose::Notice(notice) => Some(&notice.0),
+            TurnPurpose::Notice(notice) => Some(&notice.0),
             _ => None,
         }
     }
 
     /// The signal being released from a paused journey's queue, if any. The executions receive it
     /// as their input, but it was already recorded when it arrived.
-    pub fn waited(&self) -> Option<&Signal> {
+    pub fn queued_signal(&self) -> Option<&Signal> {
         match &self.purpose {
-            Purpose::Waited(signal) => Some(signal),
+            TurnPurpose::QueuedSignal(signal) => Some(signal),
             _ => None,
         }
     }
 
     /// The planned executions that [`Turn::next_question`] has not reached yet.
-    pub fn planned(&self) -> &[PlanPart] {
+    pub fn planned_parts(&self) -> &[PlanPart] {
         self.planned.as_slice()
     }
 
@@ -292,16 +306,16 @@ impl Turn {
         self.before_redating.as_ref().unwrap_or(&self.changes.customer)
     }
 
-    /// The customer record to pass to [`decide`] for the current [`Question`].
+    /// The customer record to pass to [`answer_question`] for the current [`Question`].
     pub fn customer(&self) -> &Arc<Customer> {
-        self.assigned.as_ref().unwrap_or(&self.changes.customer)
+        self.customer_override.as_ref().unwrap_or(&self.changes.customer)
     }
 
     /// The next execution to ask. They are asked one at a time, so that each sees the split groups
     /// that earlier ones assigned.
     pub fn next_question(&mut self) -> Option<Question> {
         for part in &mut self.planned {
-            if let Some(question) = Question::of(part, &mut self.changes.parts) {
+            if let Some(question) = Question::from_plan_part(part, &mut self.changes.parts) {
                 return Some(question);
             }
         }
@@ -311,7 +325,7 @@ impl Turn {
 
     /// Records an execution's answer to the last [`Question`]: its events in `part`, and its new
     /// state in `after`.
-    pub fn answer(&mut self, part: DecisionPart, after: Option<Arc<Execution>>) {
+    pub fn record_answer(&mut self, part: DecisionPart, after: Option<Arc<Execution>>) {
         if self.is_touching {
             if part.events.is_empty() {
                 return;
@@ -323,7 +337,7 @@ impl Turn {
         }
 
         if let Some(after) = self.customer().with_assignments(&part.journey, &part.events) {
-            self.assigned = Some(Arc::new(after));
+            self.customer_override = Some(Arc::new(after));
         }
         self.changes.parts.push(part);
         self.changes.executions.extend(after);
@@ -331,7 +345,7 @@ impl Turn {
 
     /// For each run that a signal ended in this turn, records that signal's event time, so that an
     /// older entry signal arriving [late] cannot restart the journey.
-    fn note_endings(&mut self, catalog: &dyn Catalog, input: Input<'_>) {
+    fn note_endings(&mut self, catalog: &dyn Catalog, input: TurnInput<'_>) {
         let changes = &self.changes;
         let endings = changes
             .parts
@@ -340,14 +354,14 @@ impl Turn {
                 let events = || part.events.iter().map(|event| &event.what);
                 events().find(|what| matches!(what, EventKind::Ended { .. }))?;
                 let taken = self
-                    .released
+                    .before_release
                     .as_ref()
                     .filter(|_| events().any(|what| matches!(what, EventKind::SignalTaken)));
                 let signal = input.signal().or_else(|| {
                     taken.and_then(|run| run.waiting.first().filter(|s| !run.is_untimed(s)))
                 })?;
                 let (_, live) = catalog.entering(&part.journey, &changes.customer.key)?;
-                let time = late::ending(&live, signal)?.min(changes.moment.at);
+                let time = late::ending_time(&live, signal)?.min(changes.moment.at);
                 Some((
                     ExecutionKey::new(part.journey.clone(), part.instance.clone(), part.run),
                     time,
@@ -358,7 +372,12 @@ impl Turn {
     }
 
     /// Ends the turn for `input`, once every question has been answered.
-    pub fn finish(mut self, workspace: &str, catalog: &dyn Catalog, input: Input<'_>) -> Outcome {
+    pub fn finish(
+        mut self,
+        workspace: &str,
+        catalog: &dyn Catalog,
+        input: TurnInput<'_>,
+    ) -> TurnOutcome {
         if self.changes.executions.iter().any(|e| e.is_ended())
             && Feature::LateEntries.is_available_at(self.changes.moment.level)
         {
@@ -369,7 +388,7 @@ impl Turn {
         let first_event = changes.parts.iter().find_map(|part| part.events.first());
         let refusal = changes.parts.first().and_then(DecisionPart::refusal);
         match (self.purpose, first_event, refusal) {
-            (Purpose::Signal, ..) if changes.moment.history => {
+            (TurnPurpose::Signal, ..) if changes.moment.history => {
                 let notes = changes
                     .executions
                     .iter()
@@ -377,20 +396,20 @@ impl Turn {
                     .map(|e| format!("{AWAITS_WAKE}{}", e.id(workspace)));
                 changes.notes.extend(notes);
             }
-            (Purpose::Notice(notice), ..) if changes.refuses_entry() => {
+            (TurnPurpose::Notice(notice), ..) if changes.refuses_entry() => {
                 Audiences::note_refusal(Arc::make_mut(&mut changes.customer), &notice.0);
             }
-            (Purpose::Notice(notice), None, _) if changes.change.entries.is_none() => {
+            (TurnPurpose::Notice(notice), None, _) if changes.change.entries.is_none() => {
                 return notice.1;
             }
-            (Purpose::Enrolment, None, _) => {
-                return Outcome::Refused("the execution could not be started".to_owned());
+            (TurnPurpose::Enrolment, None, _) => {
+                return TurnOutcome::Refused("the execution could not be started".to_owned());
             }
-            (Purpose::Command, _, Some(why)) => return Outcome::Refused(why.to_owned()),
-            (Purpose::Command | Purpose::Effect, None, _) => return Outcome::Unchanged,
+            (TurnPurpose::Command, _, Some(why)) => return TurnOutcome::Refused(why.to_owned()),
+            (TurnPurpose::Command | TurnPurpose::Effect, None, _) => return TurnOutcome::Unchanged,
             // Take the event time from the events: for a queued signal or a replayed timer, it is
             // earlier than now.
-            (Purpose::Command | Purpose::Effect, Some(first), _) => {
+            (TurnPurpose::Command | TurnPurpose::Effect, Some(first), _) => {
                 changes.moment.occurred = first.occurred
             }
             _ => {}
@@ -402,6 +421,6 @@ impl Turn {
         if let Some(stored) = self.memberships_to_restore {
             Arc::make_mut(&mut changes.customer).audiences = stored;
         }
-        Outcome::Changed(changes)
+        TurnOutcome::Changed(changes)
     }
 }

@@ -7,7 +7,7 @@
 
 mod queue;
 
-pub(crate) use queue::{Queue, is_answered, is_early, unpaused_due};
+pub(crate) use queue::{PausedSignalQueue, has_queued_move, is_for_later_stage, unpaused_due};
 pub use queue::{can_release, is_catching_up};
 
 use crate::customers::customer::Customer;
@@ -19,12 +19,12 @@ use std::collections::BTreeSet;
 
 /// The signal type of the marker left when a full queue drops a signal. Senders cannot use its
 /// prefix, and no run receives it.
-const GAP: &str = "customer.signal_lost";
+const GAP_SIGNAL_TYPE: &str = "customer.signal_lost";
 
 /// How a journey treats entries during and after a deactivation. The catalog positions are 0 below
 /// feature level 10.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Pause {
+pub struct JourneyPause {
     /// Whether the journey is held, and its entries wait instead of being refused.
     pub entries_wait: bool,
     /// The catalog position of the journey's last change of state.
@@ -36,11 +36,11 @@ pub struct Pause {
 
 /// A signal that is queued in a customer's record until a paused journey can take it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Waiting {
+pub struct QueuedSignal {
     pub journey: String,
     pub signal: Signal,
-    /// Set if the signal may start a run. Holds the journey's [`Pause::position`] when the signal
-    /// arrived.
+    /// Set if the signal may start a run. Holds the journey's [`JourneyPause::position`] when the
+    /// signal arrived.
     pub entry: Option<u64>,
     /// The hashes of the runs that must not get this signal, because they have already received it
     /// or were started by a later one.
@@ -57,12 +57,12 @@ pub(crate) fn run_hash(key: &Identifier, instance: Option<&str>, run: u32) -> u6
 
 impl Execution {
     pub(crate) fn run_hash(&self) -> u64 {
-        let (key, run) = Origin::or(self.origin.as_deref(), &self.customer, self.run);
+        let (key, run) = Origin::key_and_run(self.origin.as_deref(), &self.customer, self.run);
         run_hash(key, self.instance.as_deref(), run)
     }
 }
 
-impl Waiting {
+impl QueuedSignal {
     /// The signal's event time, or else its arrival time.
     pub(crate) fn occurred(&self) -> Time {
         self.signal.time.unwrap_or(self.at)
@@ -71,29 +71,29 @@ impl Waiting {
     /// Whether a run has yet to receive the signal. The caller checks that the instance matches.
     pub(crate) fn is_new_to(&self, run: &Execution) -> bool {
         !run.is_ended()
-            && !self.is_gap()
+            && !self.is_lost_signal_marker()
             && run.started.occurred <= self.at
             && (self.received.is_empty() || !self.received.contains(&run.run_hash()))
     }
 
     /// Turns a signal that does not fit in the queue into a marker. Entries queued before the
     /// marker are refused, because the lost signal might have ended their runs.
-    pub(crate) fn into_gap(mut self) -> Waiting {
-        GAP.clone_into(&mut self.signal.kind);
+    pub(crate) fn into_lost_signal_marker(mut self) -> QueuedSignal {
+        GAP_SIGNAL_TYPE.clone_into(&mut self.signal.kind);
         self.signal.data.clear();
         self.signal.attributes.clear();
         self.entry = None;
         self
     }
 
-    pub(crate) fn is_gap(&self) -> bool {
-        self.signal.kind == GAP
+    pub(crate) fn is_lost_signal_marker(&self) -> bool {
+        self.signal.kind == GAP_SIGNAL_TYPE
     }
 }
 
 /// One step in releasing a journey's queue. Signals are identified by their index in that queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Taken {
+pub struct ReleaseStep {
     pub journey: String,
     /// The index of the signal that was released.
     pub index: u32,
@@ -112,13 +112,13 @@ pub struct Taken {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct EntryChange {
     /// Additions to [`Customer::waiting`].
-    pub added: Vec<Waiting>,
+    pub added: Vec<QueuedSignal>,
     /// The step taken in releasing a journey's queued signals, if any.
-    pub taken: Option<Taken>,
-    /// The held journeys that refused an entry, each with its [`Pause::position`].
+    pub taken: Option<ReleaseStep>,
+    /// The held journeys that refused an entry, each with its [`JourneyPause::position`].
     pub refused: Vec<(String, u64)>,
     /// The runs that a signal ended, each with its new
-    /// [`Past::ended_by`](crate::customers::adoption::Past::ended_by).
+    /// [`RunHistory::ended_by`](crate::customers::adoption::RunHistory::ended_by).
     pub endings: Vec<(crate::customers::turn::ExecutionKey, Time)>,
 }
 
@@ -143,8 +143,8 @@ impl EntryChange {
         customer.waiting.extend(self.added.iter().cloned());
         for (key, time) in &self.endings {
             let mut runs = customer.runs.iter_mut();
-            if let Some(run) =
-                runs.find(|r| r.run == key.run && r.is_of(&key.journey, key.instance.as_deref()))
+            if let Some(run) = runs
+                .find(|r| r.run == key.run && r.belongs_to(&key.journey, key.instance.as_deref()))
             {
                 run.past.ended_by = Some(*time);
             }
@@ -154,7 +154,7 @@ impl EntryChange {
 
 impl Customer {
     /// The signals that wait for a journey, oldest first.
-    pub fn waiting_for<'a>(&'a self, journey: &'a str) -> impl Iterator<Item = &'a Waiting> {
+    pub fn waiting_for<'a>(&'a self, journey: &'a str) -> impl Iterator<Item = &'a QueuedSignal> {
         self.waiting.iter().filter(move |w| w.journey == journey)
     }
 
@@ -174,7 +174,7 @@ impl Customer {
     /// A number that changes with each step in releasing a journey's queue.
     pub fn queue_progress(&self, journey: &str) -> u64 {
         let weight =
-            |w: &Waiting| (1 << 32) + w.received.len() as u64 + u64::from(w.entry.is_none());
+            |w: &QueuedSignal| (1 << 32) + w.received.len() as u64 + u64::from(w.entry.is_none());
         self.waiting_for(journey).map(weight).sum()
     }
 

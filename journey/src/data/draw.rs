@@ -4,10 +4,10 @@ use crate::data::identifier::hash_of;
 use crate::data::signal::Identifier;
 
 /// The number of buckets. One percent is 100 of them.
-pub const DRAWS: u32 = 10_000;
+pub const DRAW_BUCKETS: u32 = 10_000;
 
-/// A customer's bucket, below [`DRAWS`]. It depends only on the arguments, and is independent for
-/// each `name`.
+/// A customer's bucket, below [`DRAW_BUCKETS`]. It depends only on the arguments, and is
+/// independent for each `name`.
 ///
 /// ```
 /// use sojourn_journey::data::draw::draw;
@@ -18,7 +18,7 @@ pub const DRAWS: u32 = 10_000;
 /// ```
 pub fn draw(workspace: &str, journey: &str, name: &str, customer: &Identifier) -> u32 {
     let hash = hash_of(&[workspace, journey, name, &customer.name, &customer.value]);
-    (hash % u64::from(DRAWS)) as u32
+    (hash % u64::from(DRAW_BUCKETS)) as u32
 }
 
 /// Whether a customer is among the `percent` who get this version of a journey. Raising the
@@ -31,5 +31,5 @@ pub fn is_in_share(
     percent: u32,
 ) -> bool {
     let drawn = draw(workspace, journey, &format!("version/{version}"), customer);
-    drawn / (DRAWS / 100) < percent
+    drawn / (DRAW_BUCKETS / 100) < percent
 }

@@ -3,7 +3,7 @@
 use crate::data::id_text::IdText;
 use crate::data::signal::{FEEDBACK, FEEDBACK_SOURCE, IMPORT_SOURCE, IMPORTED, Identifier, Signal};
 use crate::limits;
-use crate::problem::short;
+use crate::problem::shorten;
 use std::fmt;
 use std::str::FromStr;
 use unicode_normalization::UnicodeNormalization;
@@ -23,7 +23,7 @@ impl Identifier {
             return Err(format!(
                 "identifier name {:?} is not valid: expected a lower-case letter, then lower-case letters, digits and \
                  `_`, at most {} bytes",
-                short(name),
+                shorten(name),
                 limits::IDENTIFIER_NAME_BYTES
             ));
         }
@@ -31,7 +31,7 @@ impl Identifier {
         // NFC shrinks text to a third at most, so a longer value cannot fit even after
         // normalisation.
         if value.len() > limits::IDENTIFIER_VALUE_BYTES * 16 {
-            return Err(too_long(name, value.len()));
+            return Err(too_long_error(name, value.len()));
         }
 
         // ASCII is NFC already, and stays so in lower case
@@ -51,7 +51,7 @@ impl Identifier {
             return Err(format!("identifier `{name}` has an empty value: expected 1 to 256 bytes"));
         }
         if value.len() > limits::IDENTIFIER_VALUE_BYTES {
-            return Err(too_long(name, value.len()));
+            return Err(too_long_error(name, value.len()));
         }
         if let Some(bad) = value.chars().find(|c| c.is_control()) {
             return Err(format!(
@@ -71,7 +71,7 @@ impl fmt::Display for Identifier {
     }
 }
 
-fn too_long(name: &str, length: usize) -> String {
+fn too_long_error(name: &str, length: usize) -> String {
     format!(
         "identifier `{name}` has a value of {length} bytes: expected at most {}",
         limits::IDENTIFIER_VALUE_BYTES
@@ -93,17 +93,17 @@ pub fn slot_hash(journey: &str, instance: Option<&str>) -> u64 {
 pub(crate) fn hash_of(parts: &[&str]) -> u64 {
     // A receipt hashes the name of each of its journeys, so short input stays on the stack.
     let mut buffer = [0; 128];
-    if let Some(length) = join(parts, &mut buffer) {
+    if let Some(length) = write_length_prefixed(parts, &mut buffer) {
         return xxh3_64(&buffer[..length]);
     }
     let mut long = vec![0; parts.iter().map(|part| part.len() + 2).sum()];
-    join(parts, &mut long);
+    write_length_prefixed(parts, &mut long);
     xxh3_64(&long)
 }
 
 /// Writes each part after its length, and returns the number of bytes, or `None` if they do not
 /// fit.
-fn join(parts: &[&str], out: &mut [u8]) -> Option<usize> {
+fn write_length_prefixed(parts: &[&str], out: &mut [u8]) -> Option<usize> {
     let mut end: usize = 0;
     for part in parts {
         let start = end + 2;
@@ -168,7 +168,7 @@ pub struct Origin {
 
 impl Origin {
     /// The key and run of `origin`, or the given ones if no merge has moved the execution.
-    pub fn or<'a>(
+    pub fn key_and_run<'a>(
         origin: Option<&'a Origin>,
         key: &'a Identifier,
         run: u32,
@@ -190,7 +190,7 @@ impl FromStr for ExecutionId {
         let refuse = || {
             format!(
                 "{:?} is not a valid execution id: expected `<16 hex digits>-<16 hex digits>-<run>`",
-                short(text)
+                shorten(text)
             )
         };
         let hex = |part: &str| {
@@ -244,7 +244,7 @@ impl Signal {
                     field,
                     format!(
                         "the {field} is {:?}: expected 1 to {} of the characters A-Z a-z 0-9 _ . -",
-                        short(text),
+                        shorten(text),
                         limits::SIGNAL_TYPE_BYTES
                     ),
                 ));
@@ -260,7 +260,7 @@ impl Signal {
             wrong.push((
                 "type",
                 format!("the type {:?} starts with `{application}`, which is reserved in expressions: expected the name \
-                         of an application", short(&self.kind)),
+                         of an application", shorten(&self.kind)),
             ));
         }
 

@@ -10,11 +10,11 @@ const INTERNATIONAL_DIGITS: RangeInclusive<usize> = 7..=15;
 /// The valid lengths of a number as dialled, which may start with a prefix such as `011`.
 const DIALLED_DIGITS: RangeInclusive<usize> = 7..=18;
 /// The longest text that is parsed as a single phone number.
-const TEXT_BYTES: usize = 256;
+const MAX_TEXT_BYTES: usize = 256;
 const SCHEMES: [&str; 11] =
     ["tel", "sms", "mms", "rcs", "whatsapp", "viber", "signal", "callto", "phone", "mobile", "wa"];
 /// The zeros of the Latin, Arabic-Indic, Persian, Devanagari, Bengali and Thai digits.
-const ZEROS: [char; 6] = ['0', '\u{660}', '\u{6f0}', '\u{966}', '\u{9e6}', '\u{e50}'];
+const ZERO_DIGITS: [char; 6] = ['0', '\u{660}', '\u{6f0}', '\u{966}', '\u{9e6}', '\u{e50}'];
 
 /// A phone number without its punctuation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub enum Phone {
 impl Phone {
     /// Reads a text that is exactly one phone number.
     pub fn read(text: &str) -> Option<Phone> {
-        if text.len() > TEXT_BYTES {
+        if text.len() > MAX_TEXT_BYTES {
             return None;
         }
         let text = text.nfkc().collect::<String>().to_lowercase().replace("%2b", "+");
@@ -124,7 +124,7 @@ fn digits(text: &str, length: RangeInclusive<usize>) -> Option<String> {
 
 fn digit(c: char) -> Option<char> {
     let value = |zero: &char| u32::from(c).checked_sub(u32::from(*zero));
-    ZEROS.iter().filter_map(value).find_map(|value| char::from_digit(value, 10))
+    ZERO_DIGITS.iter().filter_map(value).find_map(|value| char::from_digit(value, 10))
 }
 
 fn is_digits(text: &str) -> bool {
@@ -146,7 +146,7 @@ fn is_invisible(c: char) -> bool {
 mod tests {
     use super::*;
 
-    fn found(text: &str) -> Vec<String> {
+    fn find_numbers(text: &str) -> Vec<String> {
         Phone::find_all(text).iter().map(Phone::to_string).collect()
     }
 
@@ -171,14 +171,14 @@ mod tests {
             assert_eq!(Phone::read(text), Some(expected), "{text}");
         }
         for text in ["(500) 555-0101", "5005550101.0", "sms:500/5550101"] {
-            assert_eq!(found(text), ["5005550101"], "{text}");
+            assert_eq!(find_numbers(text), ["5005550101"], "{text}");
         }
     }
 
     #[test]
     fn numbers_are_found_among_words_but_not_inside_tokens() {
         assert_eq!(
-            found("Mobile: 07700 900123 / +44 20 7946 0958 (work)"),
+            find_numbers("Mobile: 07700 900123 / +44 20 7946 0958 (work)"),
             ["07700900123", "+442079460958"]
         );
         for token in [
@@ -189,11 +189,11 @@ mod tests {
             "+kT9zQ3vXw1LmB7aYcHs0g==",
             "1234567890123456789",
         ] {
-            assert!(found(token).is_empty(), "{token}");
+            assert!(find_numbers(token).is_empty(), "{token}");
             assert!(!Phone::is_intended(token), "{token}");
         }
         for damaged in ["1.50056E+10", "+1-800-FLOWERS", "+1500555010115005550102"] {
-            assert!(found(damaged).is_empty(), "{damaged}");
+            assert!(find_numbers(damaged).is_empty(), "{damaged}");
             assert!(Phone::is_intended(damaged), "{damaged}");
         }
     }

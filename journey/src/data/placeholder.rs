@@ -17,17 +17,17 @@ const EMPTY_WORDS: [&str; 12] = [
 ];
 
 /// Values that people type, or programs print, in place of a missing one.
-const FILLERS: [&str; 5] = ["n/a", "#n/a", "(null)", "<nil>", "<null>"];
+const FILLER_VALUES: [&str; 5] = ["n/a", "#n/a", "(null)", "<nil>", "<null>"];
 
-fn bare(value: &str) -> &str {
+fn bare_value(value: &str) -> &str {
     value.trim_matches(|c: char| matches!(c, '"' | '\'' | '`') || c.is_whitespace())
 }
 
 /// Whether a value of the identifier or attribute `name` identifies nobody.
 pub fn is_placeholder(name: &str, value: &str) -> bool {
-    let value = bare(value);
+    let value = bare_value(value);
     is_empty_word(value)
-        || FILLERS.iter().any(|word| word.eq_ignore_ascii_case(value))
+        || FILLER_VALUES.iter().any(|word| word.eq_ignore_ascii_case(value))
         || (value.starts_with("{{") && value.ends_with("}}"))
         || (name == "email" && !value.contains('@') && !is_hash(value))
 }
@@ -35,7 +35,7 @@ pub fn is_placeholder(name: &str, value: &str) -> bool {
 /// Whether a value is a placeholder such as `null` or `0`. With linking on, these are refused even
 /// as a signal's only identifier.
 pub(crate) fn is_empty_word(value: &str) -> bool {
-    let value = bare(value);
+    let value = bare_value(value);
     value.bytes().all(|b| matches!(b, b'0' | b'-'))
         || (EMPTY_WORDS.iter()).any(|word| word.eq_ignore_ascii_case(value))
 }

@@ -11,7 +11,7 @@ use crate::data::time::Time;
 use crate::data::value::Value;
 use jiff::tz::TimeZone;
 
-pub use date::{DATE_FORMS, StoredDate, Unreadable, date, iso_time};
+pub use date::{DATE_FORMATS_ADVICE, DateError, StoredDate, date, iso_time};
 pub use zone::{
     ZONE_ATTRIBUTES, customer_zone, instant, precise_instant, zone, zone_attribute, zone_or_offset,
 };
@@ -46,7 +46,7 @@ pub fn boolean(text: &str) -> Option<bool> {
 /// or move a timer, so the earlier rules apply below feature level 10, and afterwards to the visits
 /// that were already in progress.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Rules {
+pub enum ParsingRules {
     /// The rules of 0.3.0.
     Earlier,
     /// The rules of this release.
@@ -54,13 +54,13 @@ pub enum Rules {
     Current,
 }
 
-impl Rules {
+impl ParsingRules {
     /// Reads a point in time. A local time is in `zone`, and a day stands for its first instant
     /// there.
     ///
     /// # Errors
     /// The value is not a date, is ambiguous or has no year.
-    pub fn time(self, value: &Value, zone: &TimeZone) -> Result<Time, Unreadable> {
+    pub fn time(self, value: &Value, zone: &TimeZone) -> Result<Time, DateError> {
         let exact = match value {
             Value::Timestamp(time) => Some(*time),
             Value::String(text) => iso_time(text, zone),
@@ -68,27 +68,31 @@ impl Rules {
         };
         match (exact, self) {
             (Some(time), _) => Ok(time),
-            (None, Rules::Earlier) => Err(Unreadable::NotADate),
-            (None, Rules::Current) => match number(value) {
-                Some(Value::Int(n)) if date::is_implausible(n) => Err(Unreadable::NotADate),
-                Some(Value::Double(n)) if date::is_implausible(n as i64) => {
-                    Err(Unreadable::NotADate)
+            (None, ParsingRules::Earlier) => Err(DateError::NotADate),
+            (None, ParsingRules::Current) => match number(value) {
+                Some(Value::Int(n)) if date::is_implausible_unix_time(n) => {
+                    Err(DateError::NotADate)
+                }
+                Some(Value::Double(n)) if date::is_implausible_unix_time(n as i64) => {
+                    Err(DateError::NotADate)
                 }
                 _ => self.entry_date(value, zone)?.time(zone),
             },
         }
     }
 
-    /// Like [`Rules::time`], but a whole number that is not a plausible date is read as seconds, as
-    /// in `timestamp(0)`.
+    /// Like [`ParsingRules::time`], but a whole number that is not a plausible date is read as
+    /// seconds, as in `timestamp(0)`.
     ///
     /// # Errors
-    /// As [`Rules::time`].
-    pub fn timestamp(self, value: &Value, zone: &TimeZone) -> Result<Time, Unreadable> {
+    /// As [`ParsingRules::time`].
+    pub fn timestamp(self, value: &Value, zone: &TimeZone) -> Result<Time, DateError> {
         match value {
-            Value::Int(seconds) if self == Rules::Earlier || date::is_implausible(*seconds) => {
+            Value::Int(seconds)
+                if self == ParsingRules::Earlier || date::is_implausible_unix_time(*seconds) =>
+            {
                 let micros = seconds.checked_mul(1_000_000);
-                micros.map(Time).ok_or(Unreadable::NotADate)
+                micros.map(Time).ok_or(DateError::NotADate)
             }
             _ => self.time(value, zone),
         }
@@ -98,11 +102,13 @@ impl Rules {
     ///
     /// # Errors
     /// The value is not a date, or is ambiguous.
-    pub fn entry_date(self, value: &Value, zone: &TimeZone) -> Result<StoredDate, Unreadable> {
+    pub fn entry_date(self, value: &Value, zone: &TimeZone) -> Result<StoredDate, DateError> {
         let read = match self {
-            Rules::Earlier => date::in_digits(value, zone).ok_or(Unreadable::NotADate)?,
-            Rules::Current => date(value, zone)?,
+            ParsingRules::Earlier => {
+                date::parse_numeric_date(value, zone).ok_or(DateError::NotADate)?
+            }
+            ParsingRules::Current => date(value, zone)?,
         };
-        if read.is_placeholder() { Err(Unreadable::NotADate) } else { Ok(read) }
+        if read.is_placeholder() { Err(DateError::NotADate) } else { Ok(read) }
     }
 }

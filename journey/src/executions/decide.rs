@@ -40,21 +40,21 @@ use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::{Execution, Status};
 use crate::executions::migration::Migration;
 use crate::feature::{Feature, NEWEST_LEVEL};
-use crate::language::compiled::{Compiled, Stage};
-use crate::language::expr::{Expression, Miss, Scope};
+use crate::language::compiled::{CompiledJourney, Stage};
+use crate::language::expr::{EvalFailure, Expression, Scope};
 pub use command::check_outcome;
 use history::Replay;
 pub use migrate::migrate;
-pub(crate) use migrate::{rehearse, replay_signal};
+pub(crate) use migrate::{replay_signal, simulate_migration};
 pub(crate) use moves::stalled_place;
-pub use release::after_backlog;
+pub use release::state_after_backlog;
 pub use repair_time::repair_time;
-pub use set_aside::{PANICKED, set_aside};
-pub use skip::skip;
+pub use set_aside::{PANIC_MESSAGE, hold_after_panic};
+pub use skip::skip_if_unmatched;
 use std::fmt;
 
 #[derive(Clone, Debug)]
-pub enum Input<'a> {
+pub enum ExecutionInput<'a> {
     /// A signal that has passed deduplication.
     Signal(&'a Signal),
     /// A signal for another execution changed the customer record. Only rules that need no signal
@@ -214,7 +214,7 @@ impl CommandKind {
 
     /// Whether the command is allowed on an ended execution, because it affects only an action or
     /// an incident.
-    pub fn may_follow_the_end(&self) -> bool {
+    pub fn is_allowed_after_end(&self) -> bool {
         match self {
             CommandKind::RetryAction { .. }
             | CommandKind::SkipAction { .. }
@@ -240,7 +240,7 @@ pub struct Moment {
     /// The input's event time. Defaults to `at`, and is never later than `at`.
     pub occurred: Time,
     /// Whether the journey is held.
-    pub gate: Gate,
+    pub gate: JourneyGate,
     /// The cluster's feature level. Events that need a higher level are never emitted.
     pub level: u32,
     /// Whether the input is imported history, which is decided as of `occurred` and causes no
@@ -259,7 +259,7 @@ impl Moment {
         Moment {
             at,
             occurred: at,
-            gate: Gate::Open,
+            gate: JourneyGate::Open,
             level: NEWEST_LEVEL,
             history: false,
             waited: false,
@@ -278,8 +278,8 @@ impl Moment {
         }
     }
 
-    /// The moment for firing a timer that [`crate::executions::owed::next_replay`] found due by
-    /// `until`.
+    /// The moment for firing a timer that [`crate::executions::owed::next_replay_timer`] found due
+    /// by `until`.
     pub fn replay(until: Time, at: Time) -> Moment {
         Moment { occurred: until.min(at), history: true, ..Moment::now(at) }
     }
@@ -293,7 +293,7 @@ impl Moment {
 
 /// Whether the journey's state lets its executions advance.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Gate {
+pub enum JourneyGate {
     #[default]
     Open,
     /// The journey is deactivated with `hold`.
@@ -324,41 +324,41 @@ impl Refusal {
 ///
 /// # Errors
 /// The input is a command that cannot be carried out. Other inputs never fail.
-pub fn decide(
-    compiled: &Compiled,
+pub fn decide_events(
+    compiled: &CompiledJourney,
     state: &Execution,
     customer: &Customer,
-    input: Input<'_>,
+    input: ExecutionInput<'_>,
     moment: Moment,
 ) -> Result<Vec<Event>, Refusal> {
     decide_and_evolve(compiled, state, customer, input, moment).map(|(events, _)| events)
 }
 
-/// Like [`decide`], but also returns the state that the events lead to, which deciding has already
-/// computed.
+/// Like [`decide_events`], but also returns the state that the events lead to, which deciding has
+/// already computed.
 ///
 /// # Errors
-/// As [`decide`].
+/// As [`decide_events`].
 pub fn decide_and_evolve(
-    compiled: &Compiled,
+    compiled: &CompiledJourney,
     state: &Execution,
     customer: &Customer,
-    input: Input<'_>,
+    input: ExecutionInput<'_>,
     moment: Moment,
 ) -> Result<(Vec<Event>, Execution), Refusal> {
     let mut deciding = DecisionBuilder::new(compiled, customer, state.clone(), moment);
     match input {
-        Input::Signal(signal) => deciding.signal(signal),
-        Input::Customer => {
-            deciding.customer_changed();
-            deciding.render_late();
+        ExecutionInput::Signal(signal) => deciding.handle_signal(signal),
+        ExecutionInput::Customer => {
+            deciding.handle_customer_change();
+            deciding.retry_unrendered();
         }
-        Input::Timer { visit, place, round } => deciding.timer(visit, place, round),
-        Input::ActionResult { action, attempt, result } => {
-            deciding.action_result(action, attempt, result)
+        ExecutionInput::Timer { visit, place, round } => deciding.handle_timer(visit, place, round),
+        ExecutionInput::ActionResult { action, attempt, result } => {
+            deciding.handle_action_result(action, attempt, result)
         }
-        Input::Command(command) => deciding.command(command)?,
-        Input::Release => deciding.release(),
+        ExecutionInput::Command(command) => deciding.handle_command(command)?,
+        ExecutionInput::Release => deciding.release(),
     }
 
     // Unrendered actions may render now: the value they lacked may be an action's result, or may
@@ -366,35 +366,35 @@ pub fn decide_and_evolve(
     let supplies =
         |event: &Event| matches!(event.what, EventKind::Fact { .. } | EventKind::Resumed { .. });
     if !deciding.state.failed.is_empty() && deciding.events.iter().any(supplies) {
-        deciding.render_late();
+        deciding.retry_unrendered();
     }
 
-    deciding.complete();
+    deciding.finalize_events();
     Ok((deciding.events, deciding.state))
 }
 
 /// Collects the events of one decision, applying each to a working copy of the state.
 pub(crate) struct DecisionBuilder<'a> {
-    pub compiled: &'a Compiled,
+    pub compiled: &'a CompiledJourney,
     pub customer: &'a Customer,
     pub state: Execution,
     pub events: Vec<Event>,
     pub at: Time,
     pub occurred: Time,
-    gate: Gate,
+    gate: JourneyGate,
     level: u32,
     /// Set while imported history is being processed. `at` is then the historical time.
     replay: Option<Replay>,
     /// Whether conditions need re-evaluating, because a value has changed or the execution has
     /// moved.
-    unsettled: bool,
+    needs_reevaluation: bool,
     /// The value of a fact or variable changed in this decision.
     changed: bool,
     /// Whether the current signal may have changed customer data that the journey reads.
-    customer_new: bool,
+    customer_updated: bool,
     /// Set when the customer changes during a hold. Timers that are already queued came due before
     /// the change, so they must not be rescheduled.
-    due_stays: bool,
+    keeps_overdue_timers: bool,
     /// Whether a timer is firing, so that an execution which ends now counts as timed out.
     by_timer: bool,
     /// See [`Moment::waited`].
@@ -412,20 +412,20 @@ pub(crate) struct DecisionBuilder<'a> {
 pub(crate) struct EvaluationFailed;
 
 impl<'a> DecisionBuilder<'a> {
-    fn has(&self, feature: Feature) -> bool {
+    fn has_feature(&self, feature: Feature) -> bool {
         feature.is_available_at(self.level)
     }
 
     /// Refuses the input unless the cluster may use the feature.
     fn require(&self, feature: Feature) -> Result<(), Refusal> {
-        if self.has(feature) {
+        if self.has_feature(feature) {
             return Ok(());
         }
         Err(Refusal::new(feature.unavailable_at(self.level)))
     }
 
     pub(crate) fn new(
-        compiled: &'a Compiled,
+        compiled: &'a CompiledJourney,
         customer: &'a Customer,
         state: Execution,
         moment: Moment,
@@ -440,10 +440,10 @@ impl<'a> DecisionBuilder<'a> {
             gate: moment.gate,
             level: moment.level,
             replay: None,
-            unsettled: false,
+            needs_reevaluation: false,
             changed: false,
-            customer_new: false,
-            due_stays: false,
+            customer_updated: false,
+            keeps_overdue_timers: false,
             by_timer: false,
             waited: moment.waited,
             quiet_exit: None,
@@ -458,11 +458,11 @@ impl<'a> DecisionBuilder<'a> {
     }
 
     pub(crate) fn finish(mut self) -> Vec<Event> {
-        self.complete();
+        self.finalize_events();
         self.events
     }
 
-    fn complete(&mut self) {
+    fn finalize_events(&mut self) {
         self.exit_if_departed();
         // An input that produced no events must leave the execution untouched, so skip the cleanup
         // below.
@@ -471,10 +471,10 @@ impl<'a> DecisionBuilder<'a> {
         }
         if self.replay.is_some() {
             self.skip_actions();
-            self.clear_outlived();
+            self.clear_obsolete_incident();
             self.report_missing_result();
         } else {
-            self.clear_outlived();
+            self.clear_obsolete_incident();
         }
     }
 
@@ -498,7 +498,7 @@ impl<'a> DecisionBuilder<'a> {
 
     /// Whether all the conditions are true. An unknown result counts as false, and an error raises
     /// an incident.
-    pub(crate) fn holds(
+    pub(crate) fn conditions_hold(
         &mut self,
         place: &str,
         signal: Option<&Signal>,
@@ -506,13 +506,13 @@ impl<'a> DecisionBuilder<'a> {
     ) -> Result<bool, EvaluationFailed> {
         for condition in conditions.into_iter().flatten() {
             match condition.holds(&self.compiled.base, &self.scope(signal)) {
-                Ok(true) => self.computed(place, &condition.source),
-                Ok(false) | Err(Miss::Unknown(_)) => {
-                    self.computed(place, &condition.source);
+                Ok(true) => self.clear_expression_incident(place, &condition.source),
+                Ok(false) | Err(EvalFailure::Unknown(_)) => {
+                    self.clear_expression_incident(place, &condition.source);
                     return Ok(false);
                 }
-                Err(Miss::Error(error)) => {
-                    self.incident(place, uncomputable(&condition.source, &error));
+                Err(EvalFailure::Error(error)) => {
+                    self.raise_incident(place, uncomputable(&condition.source, &error));
                     return Err(EvaluationFailed);
                 }
             }
@@ -523,11 +523,13 @@ impl<'a> DecisionBuilder<'a> {
     /// Whether a new input must be queued, because the execution or its journey is held or earlier
     /// inputs are still waiting.
     pub(crate) fn must_wait(&self) -> bool {
-        self.state.status == Status::Held || self.gate != Gate::Open || self.state.has_waiting()
+        self.state.status == Status::Held
+            || self.gate != JourneyGate::Open
+            || self.state.has_queued_inputs()
     }
 
     /// Whether the execution cannot move, because it has ended or it or its journey is held.
-    pub(crate) fn is_still(&self) -> bool {
-        self.state.status != Status::Active || self.gate != Gate::Open
+    pub(crate) fn is_ended_or_held(&self) -> bool {
+        self.state.status != Status::Active || self.gate != JourneyGate::Open
     }
 }

@@ -5,11 +5,11 @@ use crate::data::signal::Signal;
 use crate::executions::decide::{DecisionBuilder, Moment};
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Execution;
-use crate::language::compiled::Compiled;
+use crate::language::compiled::CompiledJourney;
 
 /// The execution that an entry starts.
 #[derive(Clone, Debug)]
-pub struct Start {
+pub struct ExecutionStart {
     /// The live version.
     pub version: u32,
     pub instance: Option<String>,
@@ -20,7 +20,7 @@ pub struct Start {
 
 /// The events of a new execution in the journey's first stage. See [`start`].
 pub fn enter(
-    compiled: &Compiled,
+    compiled: &CompiledJourney,
     version: u32,
     customer: &Customer,
     signal: &Signal,
@@ -28,7 +28,7 @@ pub fn enter(
     run: u32,
     moment: Moment,
 ) -> Vec<Event> {
-    let first = Start { version, instance: instance.map(str::to_owned), run, stage: 0 };
+    let first = ExecutionStart { version, instance: instance.map(str::to_owned), run, stage: 0 };
     start(compiled, first, customer, signal, moment)
 }
 
@@ -36,13 +36,13 @@ pub fn enter(
 /// transitions that need no signal follow. The signal does not fire transitions that name it. There
 /// are no events if the stage does not exist.
 pub fn start(
-    compiled: &Compiled,
-    start: Start,
+    compiled: &CompiledJourney,
+    start: ExecutionStart,
     customer: &Customer,
     signal: &Signal,
     moment: Moment,
 ) -> Vec<Event> {
-    let Start { version, instance, run, stage } = start;
+    let ExecutionStart { version, instance, run, stage } = start;
     let Some(first) = compiled.stages.get(stage) else {
         return Vec::new();
     };
@@ -66,6 +66,6 @@ pub fn start(
 
     let mut deciding = DecisionBuilder::new(compiled, customer, state, moment);
     deciding.events.push(started);
-    deciding.begin(signal);
+    deciding.handle_entry_signal(signal);
     deciding.finish()
 }

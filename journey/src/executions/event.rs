@@ -6,9 +6,9 @@ use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
 use crate::data::trace_parent::TraceParent;
 use crate::data::value::Value;
-use crate::executions::execution::{RecentSignal, Status, Timer, Unrendered};
-use crate::executions::migration::Migrated;
-use crate::executions::split::Assigned;
+use crate::executions::execution::{RecentSignal, RenderContext, Status, Timer};
+use crate::executions::migration::MigrationEvent;
+use crate::executions::split::GroupAssignment;
 use crate::language::action_kind::ActionKind;
 use std::collections::BTreeMap;
 
@@ -85,7 +85,7 @@ pub enum EventKind {
         cause: Cause,
     },
     /// The execution changed version. Its visit continues.
-    Migrated(Box<Migrated>),
+    Migrated(Box<MigrationEvent>),
     /// A transition without `to` was taken. Its actions follow, and the visit continues.
     Acted {
         /// The transition's path in the journey definition.
@@ -136,7 +136,7 @@ pub enum EventKind {
         kind: String,
     },
     /// The customer passed a split. The move to their group's stage follows.
-    Assigned(Assigned),
+    Assigned(GroupAssignment),
     /// The goal was reached, for the first time.
     GoalReached {
         /// Whether the goal was reached within its window.
@@ -154,7 +154,7 @@ pub enum EventKind {
         version: u32,
     },
     /// The execution took over from another execution that a merge ended.
-    Inherited(Box<Inherited>),
+    Inherited(Box<InheritedState>),
     /// Timestamps that a wrong clock left in the future were moved back to this event's time.
     /// Corrected timers follow.
     TimeRepaired {
@@ -169,7 +169,7 @@ pub enum EventKind {
         /// Why the action could not be rendered.
         error: String,
         /// The data needed to render the action again.
-        context: Box<Unrendered>,
+        context: Box<RenderContext>,
     },
     /// A stage deadline passed. The execution is overdue until the visit ends.
     Overdue {
@@ -190,7 +190,7 @@ pub enum EventKind {
         /// The number of the event that raised the incident.
         incident: u64,
         /// Set if the incident was cleared manually, rather than because its cause went away.
-        by: Option<By>,
+        by: Option<Attribution>,
     },
     /// A failed action gets a new series of attempts. An action that was never rendered is replaced
     /// by the action that follows.
@@ -199,7 +199,7 @@ pub enum EventKind {
         action: u64,
         /// Whether the idempotency key changes to use this event's number.
         new_key: bool,
-        by: By,
+        by: Attribution,
     },
     /// A task was assigned or released.
     Claimed {
@@ -207,13 +207,13 @@ pub enum EventKind {
         action: u64,
         /// The new assignee, or empty to release the task.
         to: String,
-        by: By,
+        by: Attribution,
     },
     /// A failed action was abandoned, manually or because too many failed actions were stored.
     Skipped {
         /// The number of the event that created the action.
         action: u64,
-        by: By,
+        by: Attribution,
     },
     /// An operator put the execution on hold. Signals are queued until it is resumed.
     Held {
@@ -249,7 +249,7 @@ pub enum EventKind {
         stage: String,
         outcome: Option<String>,
         /// Set if an operator ended the execution.
-        by: Option<By>,
+        by: Option<Attribution>,
         /// Whether a timer ended the execution before it converted or reached its goal; `None`
         /// below feature level 9.
         lapsed: Option<bool>,
@@ -259,12 +259,12 @@ pub enum EventKind {
 /// The state that an execution inherits in a merge, apart from facts, variables and queued signals,
 /// which have their own events.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Inherited {
+pub struct InheritedState {
     /// The customer key and run under which the other execution began.
     pub from: Origin,
     /// The other execution's assignments, which are added to
     /// [`crate::executions::execution::Execution::experiments`].
-    pub experiments: Vec<Assigned>,
+    pub experiments: Vec<GroupAssignment>,
     /// Trigger progress that replaces entries of
     /// [`crate::executions::execution::Execution::patterns`]. Those triggers' timers are cancelled.
     pub patterns: BTreeMap<String, Vec<RecentSignal>>,
@@ -275,7 +275,7 @@ pub struct Inherited {
 
 /// The author of a manual operation, and their reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct By {
+pub struct Attribution {
     pub actor: String,
     pub reason: String,
 }
@@ -295,7 +295,7 @@ pub enum Cause {
     /// A split sent the customer to their group's stage.
     Split { place: String },
     /// A manual move.
-    Override(By),
+    Override(Attribution),
 }
 
 impl Cause {

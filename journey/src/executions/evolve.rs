@@ -2,12 +2,13 @@
 //! so every replica derives the same state from the same events, whatever its version.
 
 use crate::data::time::Time;
-use crate::executions::event::{Action, ActionOutcome, Cause, Event, EventKind, Inherited};
+use crate::executions::event::{Action, ActionOutcome, Cause, Event, EventKind, InheritedState};
 use crate::executions::execution::{
-    Execution, Fact, Failed, Incident, Owed, RecentSignal, Stamp, Status, Timer, Visit,
+    EventTimes, Execution, Fact, FailedAction, Incident, PendingAction, RecentSignal, Status,
+    Timer, Visit,
 };
 use crate::executions::migration::{self, pins};
-use crate::executions::split::Assigned;
+use crate::executions::split::GroupAssignment;
 use crate::language::place::{Item, Place, acted_key};
 use std::collections::BTreeMap;
 
@@ -19,7 +20,7 @@ impl Execution {
             return None;
         };
 
-        let stamp = Stamp { at: event.at, occurred: event.occurred };
+        let stamp = EventTimes { at: event.at, occurred: event.occurred };
         Some(Execution {
             journey: journey.clone(),
             version: *version,
@@ -66,14 +67,14 @@ impl Execution {
     }
 
     /// Whether any signals or due timers from a hold are still queued.
-    pub fn has_waiting(&self) -> bool {
+    pub fn has_queued_inputs(&self) -> bool {
         !self.waiting.is_empty() || self.timers.iter().any(|t| t.waits)
     }
 }
 
 pub fn evolve(state: &mut Execution, event: &Event) {
     state.next = event.number.saturating_add(1);
-    let stamp = Stamp { at: event.at, occurred: event.occurred };
+    let stamp = EventTimes { at: event.at, occurred: event.occurred };
 
     match &event.what {
         // `Execution::begin` handles `Started`.
@@ -123,19 +124,20 @@ pub fn evolve(state: &mut Execution, event: &Event) {
             state.patterns.remove(place);
             state.patterns.insert(acted_key(place), vec![mark]);
         }
-        EventKind::TimerArmed(timer) => arm(state, timer),
+        EventKind::TimerArmed(timer) => arm_timer(state, timer),
         EventKind::TimerFired { visit, place, round }
         | EventKind::TimerCancelled { visit, place, round } => {
-            state.timers.retain(|t| !is(t, *visit, place, *round));
+            state.timers.retain(|t| !is_same_timer(t, *visit, place, *round));
         }
         EventKind::TimerWaits { visit, place, round } => {
             let behind = u32::try_from(state.waiting.len()).unwrap_or(u32::MAX);
-            for timer in state.timers.iter_mut().filter(|t| is(t, *visit, place, *round)) {
+            for timer in state.timers.iter_mut().filter(|t| is_same_timer(t, *visit, place, *round))
+            {
                 timer.waits = true;
                 timer.behind = behind;
             }
         }
-        EventKind::Action(action) => owe(state, event.number, event.at, action),
+        EventKind::Action(action) => add_pending_action(state, event.number, event.at, action),
         EventKind::Attempted { action, attempt, next, postponed, .. } => {
             for owed in state.owed.iter_mut().filter(|o| o.number == *action) {
                 owed.attempts = *attempt;
@@ -144,10 +146,12 @@ pub fn evolve(state: &mut Execution, event: &Event) {
             }
         }
         EventKind::Settled { action, attempt, outcome } => match outcome {
-            ActionOutcome::Failed { error } => fail(state, *action, *attempt, error, event.at),
+            ActionOutcome::Failed { error } => {
+                fail_action(state, *action, *attempt, error, event.at)
+            }
             ActionOutcome::Done { .. } | ActionOutcome::Skipped { .. } => {
                 state.owed.retain(|o| o.number != *action);
-                resolve(state);
+                resolve_incident(state);
             }
         },
         EventKind::Claimed { action, to, .. } => {
@@ -156,11 +160,11 @@ pub fn evolve(state: &mut Execution, event: &Event) {
             }
         }
         EventKind::Retried { action, new_key, .. } => {
-            retry(state, *action, new_key.then_some(event.number))
+            retry_action(state, *action, new_key.then_some(event.number))
         }
         EventKind::Skipped { action, .. } => {
             state.failed.retain(|f| f.number != *action);
-            resolve(state);
+            resolve_incident(state);
         }
         EventKind::Assigned(assigned) => {
             if assigned.counted {
@@ -175,7 +179,8 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         }
         EventKind::Credited { split, group, version } => {
             let mut all = state.experiments.iter_mut();
-            let is_it = |a: &Assigned| (&a.split, &a.group, &a.version) == (split, group, version);
+            let is_it =
+                |a: &GroupAssignment| (&a.split, &a.group, &a.version) == (split, group, version);
             if let Some(assigned) = all.find(|a| is_it(a) && a.open_target().is_some()) {
                 assigned.credited = true;
             }
@@ -183,9 +188,9 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         EventKind::Inherited(inherited) => inherit(state, inherited),
         EventKind::TimeRepaired { patterns } => {
             state.patterns.clone_from(patterns);
-            crate::executions::rewind::execution(state, event.at);
+            crate::executions::rewind::rewind_execution(state, event.at);
         }
-        EventKind::Unrendered { action, error, context } => state.failed.push(Failed {
+        EventKind::Unrendered { action, error, context } => state.failed.push(FailedAction {
             number: event.number,
             key: event.number,
             action: action.clone(),
@@ -222,8 +227,10 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         }
         EventKind::Held { actor, reason } => {
             state.status = Status::Held;
-            state.hold =
-                Some(crate::executions::event::By { actor: actor.clone(), reason: reason.clone() });
+            state.hold = Some(crate::executions::event::Attribution {
+                actor: actor.clone(),
+                reason: reason.clone(),
+            });
         }
         EventKind::Resumed { .. } => {
             state.status = Status::Active;
@@ -258,7 +265,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
 }
 
 /// Takes over the experiments, trigger progress and signal times of a run that a merge ended.
-fn inherit(state: &mut Execution, inherited: &Inherited) {
+fn inherit(state: &mut Execution, inherited: &InheritedState) {
     let experiments = inherited.experiments.iter().cloned();
     state.experiments.extend(experiments);
     for (key, seen) in &inherited.patterns {
@@ -277,21 +284,21 @@ fn inherit(state: &mut Execution, inherited: &Inherited) {
     interleave_queues(state);
 }
 
-fn is(timer: &Timer, visit: u32, place: &str, round: u32) -> bool {
+fn is_same_timer(timer: &Timer, visit: u32, place: &str, round: u32) -> bool {
     timer.visit == visit && timer.round == round && timer.place == place
 }
 
 /// Arms a timer, replacing any timer of the same visit and place.
-fn arm(state: &mut Execution, timer: &Timer) {
+fn arm_timer(state: &mut Execution, timer: &Timer) {
     state.timers.retain(|t| t.visit != timer.visit || t.place != timer.place);
     state.timers.push(timer.clone());
 }
 
-fn owe(state: &mut Execution, number: u64, at: Time, action: &Action) {
+fn add_pending_action(state: &mut Execution, number: u64, at: Time, action: &Action) {
     // Actions have a fingerprint only from feature level 8. Older events must produce the same
     // state as before, so they leave `decided` unset.
     let is_ordered = action.kind.has_endpoint() && action.fingerprint.is_some();
-    state.owed.push(Owed {
+    state.owed.push(PendingAction {
         number,
         key: number,
         action: action.clone(),
@@ -306,10 +313,10 @@ fn owe(state: &mut Execution, number: u64, at: Time, action: &Action) {
 }
 
 /// Moves a pending action to the failed list.
-fn fail(state: &mut Execution, number: u64, attempts: u32, error: &str, at: Time) {
+fn fail_action(state: &mut Execution, number: u64, attempts: u32, error: &str, at: Time) {
     while let Some(place) = state.owed.iter().position(|o| o.number == number) {
         let owed = state.owed.remove(place);
-        state.failed.push(Failed {
+        state.failed.push(FailedAction {
             number,
             key: owed.key,
             action: owed.action,
@@ -324,14 +331,14 @@ fn fail(state: &mut Execution, number: u64, attempts: u32, error: &str, at: Time
 
 /// Makes a failed action pending again. It is reinserted in event order, so it still runs before
 /// the later actions in its list.
-fn retry(state: &mut Execution, number: u64, new_key: Option<u64>) {
+fn retry_action(state: &mut Execution, number: u64, new_key: Option<u64>) {
     while let Some(place) = state.failed.iter().position(|f| f.number == number) {
         let failed = state.failed.remove(place);
         if failed.unrendered.is_some() {
-            resolve(state);
+            resolve_incident(state);
             continue;
         }
-        let owed = Owed {
+        let owed = PendingAction {
             number,
             key: new_key.unwrap_or(failed.key),
             action: failed.action,
@@ -349,7 +356,7 @@ fn retry(state: &mut Execution, number: u64, new_key: Option<u64>) {
 }
 
 /// Clears a failed action's incident once no action is failed or being retried manually.
-fn resolve(state: &mut Execution) {
+fn resolve_incident(state: &mut Execution) {
     let left = !state.failed.is_empty() || state.owed.iter().any(|o| o.before > 0);
     if !left {
         state.incident.take_if(|i| i.action.is_some());

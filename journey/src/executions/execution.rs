@@ -4,13 +4,13 @@ use crate::data::identifier::Origin;
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
 use crate::data::value::Value;
-use crate::executions::event::{Action, By};
-use crate::executions::migration::Carried;
-use crate::executions::split::Assigned;
+use crate::executions::event::{Action, Attribution};
+use crate::executions::migration::ActionOrigin;
+use crate::executions::split::GroupAssignment;
 use crate::language::place::acted_key;
 use std::collections::BTreeMap;
 
-pub use crate::executions::notes::VARIABLE_SINCE;
+pub use crate::executions::notes::NOTE_PATH_PREFIX;
 
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr,
@@ -57,8 +57,8 @@ pub struct Execution {
     pub status: Status,
     /// The outcome, if the execution has ended with one.
     pub outcome: Option<String>,
-    pub started: Stamp,
-    pub ended: Option<Stamp>,
+    pub started: EventTimes,
+    pub ended: Option<EventTimes>,
     /// The current (or last) visit.
     pub visit: Visit,
     /// The facts that the journey mentions, by path, and the internal
@@ -73,11 +73,11 @@ pub struct Execution {
     /// Armed timers, in the order they were armed.
     pub timers: Vec<Timer>,
     /// Pending actions, in order.
-    pub owed: Vec<Owed>,
+    pub owed: Vec<PendingAction>,
     /// Failed actions that have not been retried or skipped, oldest first; at most
     /// [`crate::limits::FAILED_ACTIONS`]. They keep an ended execution in memory until someone
     /// resolves them.
-    pub failed: Vec<Failed>,
+    pub failed: Vec<FailedAction>,
     /// A stage deadline of the current visit has passed.
     pub overdue: bool,
     /// Whether the current visit has lasted longer than `stalled_after`.
@@ -92,16 +92,16 @@ pub struct Execution {
     /// below feature level 9.
     pub goal_in_time: Option<bool>,
     /// The customer's group in each experiment whose results include this run.
-    pub experiments: Vec<Assigned>,
+    pub experiments: Vec<GroupAssignment>,
     /// Who put the execution on hold, and why.
-    pub hold: Option<By>,
+    pub hold: Option<Attribution>,
     /// The signals queued during a hold, oldest first.
     pub waiting: Vec<Signal>,
 }
 
 /// When something was processed, and when it occurred.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Stamp {
+pub struct EventTimes {
     /// The processing time, by the shard owner's clock.
     pub at: Time,
     /// The event time.
@@ -114,7 +114,7 @@ pub struct Visit {
     /// 1, 2, 3 … within the execution.
     pub number: u32,
     pub stage: String,
-    pub began: Stamp,
+    pub began: EventTimes,
 }
 
 /// The name under which expressions read the round of a repeat or reminder.
@@ -135,7 +135,8 @@ impl Execution {
     /// Whether `signal` can be queued without exceeding the limits on count and size.
     pub fn has_room_for(&self, signal: &Signal) -> bool {
         let size = self.waiting.iter().map(Signal::size).sum::<usize>() + signal.size();
-        self.waiting.len() < crate::limits::WAITING_SIGNALS && size <= crate::limits::WAITING_BYTES
+        self.waiting.len() < crate::limits::WAITING_SIGNALS
+            && size <= crate::limits::WAITING_SIGNAL_BYTES
     }
 
     /// Sets or removes the value of [`ROUND`], on a copy of the state that is only used to evaluate
@@ -221,13 +222,13 @@ pub struct Timer {
     pub behind: u32,
     /// Set if imported history armed the timer and it was already overdue: the past time at which
     /// it fires, without actions. The scheduler never fires such a timer; see
-    /// [`crate::executions::owed::next_replay`].
+    /// [`crate::executions::owed::next_replay_timer`].
     pub replay_at: Option<Time>,
 }
 
 /// A pending action.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Owed {
+pub struct PendingAction {
     /// The number of the event that created the action.
     pub number: u64,
     /// The event number in the action's idempotency key. Equals `number` unless a manual retry
@@ -250,12 +251,12 @@ pub struct Owed {
     pub claimed: Option<String>,
     /// The version and visit in which the action was created, if the execution has been migrated
     /// since.
-    pub carried: Option<Box<Carried>>,
+    pub carried: Option<Box<ActionOrigin>>,
 }
 
 /// What is needed to render an action again.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Unrendered {
+pub struct RenderContext {
     /// The visit in which the action was due.
     pub visit: u32,
     /// The signal that caused the action, if the action's templates read `signal`.
@@ -268,7 +269,7 @@ pub struct Unrendered {
 
 /// An action that has failed and will not be retried automatically.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Failed {
+pub struct FailedAction {
     /// The number of the event that created the action. Commands identify the action by this
     /// number.
     pub number: u64,
@@ -284,9 +285,9 @@ pub struct Failed {
     pub at: Time,
     /// The version and visit in which the action was created, if the execution has been migrated
     /// since.
-    pub carried: Option<Box<Carried>>,
+    pub carried: Option<Box<ActionOrigin>>,
     /// Set if the action could not be rendered, so that a retry must render it first.
-    pub unrendered: Option<Box<Unrendered>>,
+    pub unrendered: Option<Box<RenderContext>>,
 }
 
 /// A problem that needs a person's attention. It causes no move.

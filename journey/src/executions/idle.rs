@@ -3,7 +3,7 @@
 
 use crate::data::time::Time;
 use crate::executions::execution::Execution;
-use crate::language::compiled::{Compiled, Transition, Trigger};
+use crate::language::compiled::{CompiledJourney, Transition, Trigger};
 use crate::language::wait::Wait;
 
 impl Transition {
@@ -21,7 +21,7 @@ impl Transition {
     }
 }
 
-impl Compiled {
+impl CompiledJourney {
     /// Whether an `idle` trigger in any stage names this signal type.
     pub(crate) fn counts_as_activity(&self, kind: &str) -> bool {
         self.stages
@@ -33,7 +33,7 @@ impl Compiled {
 
 /// When the current period of the `idle` trigger at `place` began: at the last activity, or else
 /// the start of the visit.
-pub(crate) fn since(state: &Execution, place: &str) -> Time {
+pub(crate) fn period_start(state: &Execution, place: &str) -> Time {
     state.last_activity(place).unwrap_or(state.visit.began.at)
 }
 

@@ -9,8 +9,8 @@ mod losses;
 pub(crate) mod pins;
 mod preview;
 
-pub use backfill::{Backfill, Filled};
-pub use carried::Carried;
+pub use backfill::{Backfill, BackfilledValues};
+pub use carried::ActionOrigin;
 pub(crate) use carried::apply;
 pub use losses::losses;
 pub use preview::{Preview, TimerChange, TimerFate, describe_timer, preview};
@@ -19,10 +19,10 @@ use crate::data::draw::is_in_share;
 use crate::data::identifier::Origin;
 use crate::data::value::Value;
 use crate::executions::decide::Refusal;
-use crate::executions::event::{Action, By};
+use crate::executions::event::{Action, Attribution};
 use crate::executions::execution::{Execution, RecentSignal, Timer};
-use crate::language::compiled::{Compiled, Stage};
-use crate::problem::{nearest, short};
+use crate::language::compiled::{CompiledJourney, Stage};
+use crate::problem::{nearest, shorten};
 use std::collections::BTreeMap;
 
 /// A request to move executions from one version to another.
@@ -43,18 +43,18 @@ pub struct Migration {
 
 /// A migration, with both of its versions.
 #[derive(Clone, Copy, Debug)]
-pub struct Versions<'a> {
+pub struct MigrationVersions<'a> {
     pub migration: &'a Migration,
     /// The version that the execution is on.
-    pub old: &'a Compiled,
+    pub old: &'a CompiledJourney,
     /// The version to move to.
-    pub new: &'a Compiled,
+    pub new: &'a CompiledJourney,
 }
 
 /// The event that records a migration. It replaces every part of the state that refers to a
 /// position in the journey's definition.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Migrated {
+pub struct MigrationEvent {
     /// The previous version.
     pub from_version: u32,
     /// The new version.
@@ -64,7 +64,7 @@ pub struct Migrated {
     /// The stage in the new version. The visit continues.
     pub stage: String,
     /// Who requested the migration, and why.
-    pub by: By,
+    pub by: Attribution,
     /// Replaces [`Execution::timers`].
     pub timers: Vec<Timer>,
     /// Replaces [`Execution::patterns`].
@@ -85,7 +85,7 @@ pub struct Migrated {
     pub actions: BTreeMap<u64, Action>,
 }
 
-impl Migrated {
+impl MigrationEvent {
     /// Changes the name of a stage to the one that it has in the new version.
     pub(crate) fn rename(&self, stage: &mut String) {
         if let Some(new) = self.stages.get(stage) {
@@ -113,7 +113,7 @@ impl Migration {
         // Use the key that the execution started with, so that a merge cannot move it into or out
         // of the share.
         let origin = execution.origin.as_deref();
-        let (key, _) = Origin::or(origin, &execution.customer, execution.run);
+        let (key, _) = Origin::key_and_run(origin, &execution.customer, execution.run);
         !execution.is_ended()
             && execution.version == self.from
             && (self.share == 0
@@ -127,7 +127,7 @@ impl Migration {
     }
 }
 
-impl<'a> Versions<'a> {
+impl<'a> MigrationVersions<'a> {
     /// Checks the parts of a migration that do not depend on an execution.
     ///
     /// # Errors
@@ -141,8 +141,9 @@ impl<'a> Versions<'a> {
             )));
         }
 
-        let key =
-            |compiled: &'a Compiled| compiled.instance_key.as_ref().map(|key| key.source.trim());
+        let key = |compiled: &'a CompiledJourney| {
+            compiled.instance_key.as_ref().map(|key| key.source.trim())
+        };
         if key(self.old) != key(self.new) {
             return Err(Refusal::new(format_args!(
                 "versions {from} and {to} differ in their `instance_key`, so signals might not reach the migrated \
@@ -157,7 +158,7 @@ impl<'a> Versions<'a> {
                     let hint = near.map_or(String::new(), |n| format!("; did you mean `{n}`?"));
                     return Err(Refusal::new(format_args!(
                         "the stage map names `{}`, which is not a stage of version {version}{hint}",
-                        short(name)
+                        shorten(name)
                     )));
                 }
             }
@@ -196,6 +197,6 @@ pub fn can_wait_in(stage: &Stage) -> bool {
     stage.end.is_none() && stage.split.is_none()
 }
 
-pub(crate) fn stage_named<'a>(compiled: &'a Compiled, name: &str) -> Option<&'a Stage> {
+pub(crate) fn stage_named<'a>(compiled: &'a CompiledJourney, name: &str) -> Option<&'a Stage> {
     compiled.stages.get(*compiled.by_name.get(name)?)
 }

@@ -12,11 +12,11 @@ use crate::executions::execution::{Execution, Fact};
 use crate::executions::migration::MovedNote;
 use crate::language::place::Place;
 
-/// The prefix of every note's path. Use [`NoteKey::of`] to recognise a note.
-pub const VARIABLE_SINCE: &str = "vars.";
+/// The prefix of every note's path. Use [`NoteKey::from_path`] to recognise a note.
+pub const NOTE_PATH_PREFIX: &str = "vars.";
 
 /// The maximum number of signals that [`NoteKey::Untimed`] can list.
-const UNTIMED_SIGNALS: usize = 32;
+const MAX_UNTIMED_SIGNALS: usize = 32;
 
 /// Identifies a note.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,8 +48,8 @@ pub enum NoteKey<'a> {
 
 impl<'a> NoteKey<'a> {
     /// The note that is stored at a fact's path, or `None` for a real fact.
-    pub fn of(path: &'a str) -> Option<Self> {
-        let name = path.strip_prefix(VARIABLE_SINCE)?;
+    pub fn from_path(path: &'a str) -> Option<Self> {
+        let name = path.strip_prefix(NOTE_PATH_PREFIX)?;
         Some(match name.split_once('/') {
             None => NoteKey::Since(name),
             Some(("action", name)) => NoteKey::NewestAction(name),
@@ -74,10 +74,10 @@ impl<'a> NoteKey<'a> {
             NoteKey::FromForm => ("start/", "form"),
             NoteKey::EntryAddress => ("start/", "address"),
         };
-        [VARIABLE_SINCE, group, name].concat()
+        [NOTE_PATH_PREFIX, group, name].concat()
     }
 
-    fn write(self, value: Value, changed: bool, occurred: Option<Time>) -> EventKind {
+    fn to_event(self, value: Value, changed: bool, occurred: Option<Time>) -> EventKind {
         EventKind::Fact { path: self.path(), value, changed, occurred }
     }
 }
@@ -104,12 +104,12 @@ impl Progress {
     }
 
     /// The event that records this progress.
-    pub(crate) fn note(&self, place: &str) -> EventKind {
-        NoteKey::Progress(place).write(self.encode(), false, None)
+    pub(crate) fn to_event(&self, place: &str) -> EventKind {
+        NoteKey::Progress(place).to_event(self.encode(), false, None)
     }
 
     /// Wraps this progress for a migration that moves its trigger or reminder to another place.
-    pub(crate) fn moved(&self, from: &str, to: &str) -> MovedNote {
+    pub(crate) fn to_moved_note(&self, from: &str, to: &str) -> MovedNote {
         let from = from.to_owned();
         let to = to.to_owned();
         let value = self.encode();
@@ -119,7 +119,9 @@ impl Progress {
     fn encode(&self) -> Value {
         let int = |n: &u32| Value::Int((*n).into());
         let fields = match self {
-            Progress::Matched(sets) => return Value::List(sets.iter().map(unsigned).collect()),
+            Progress::Matched(sets) => {
+                return Value::List(sets.iter().map(encode_number).collect());
+            }
             Progress::Active(n, at) => [("visit", int(n)), ("active_at", Value::Timestamp(*at))],
             Progress::Reminded(date, rounds) => [
                 ("date", Value::Timestamp(*date)),
@@ -132,83 +134,83 @@ impl Progress {
     fn decode(value: &Value) -> Option<Progress> {
         let fields = match value {
             Value::List(sets) => {
-                return Some(Self::Matched(sets.iter().flat_map(number).collect()));
+                return Some(Self::Matched(sets.iter().flat_map(decode_number).collect()));
             }
             Value::Map(fields) => fields,
             _ => return None,
         };
         if let Some(Value::Timestamp(at)) = fields.get("active_at") {
-            return Some(Progress::Active(number(fields.get("visit")?)?, *at));
+            return Some(Progress::Active(decode_number(fields.get("visit")?)?, *at));
         }
         match (fields.get("date")?, fields.get("rounds")?) {
             (Value::Timestamp(date), Value::List(sent)) => {
-                Some(Self::Reminded(*date, sent.iter().flat_map(number).collect()))
+                Some(Self::Reminded(*date, sent.iter().flat_map(decode_number).collect()))
             }
             _ => None,
         }
     }
 }
 
-fn unsigned(number: &u64) -> Value {
+fn encode_number(number: &u64) -> Value {
     Value::Int(number.cast_signed())
 }
 
-fn number<N: TryFrom<u64>>(value: &Value) -> Option<N> {
+fn decode_number<N: TryFrom<u64>>(value: &Value) -> Option<N> {
     let Value::Int(n) = value else { return None };
     n.cast_unsigned().try_into().ok()
 }
 
 /// The event that restarts an `idle` trigger. It counts as a change, so the signal's receipt is
 /// `recorded`.
-pub(crate) fn activity(place: &str, visit: u32, time: Time) -> EventKind {
-    NoteKey::Progress(place).write(Progress::Active(visit, time).encode(), true, Some(time))
+pub(crate) fn activity_event(place: &str, visit: u32, time: Time) -> EventKind {
+    NoteKey::Progress(place).to_event(Progress::Active(visit, time).encode(), true, Some(time))
 }
 
 /// The event that records the event time of a variable's value. `time` must be the decision's event
 /// time, unless the value is inherited in a merge.
-pub(crate) fn since(name: &str, time: Time, is_inherited: bool) -> EventKind {
-    NoteKey::Since(name).write(Value::Timestamp(time), false, is_inherited.then_some(time))
+pub(crate) fn value_time_event(name: &str, time: Time, is_inherited: bool) -> EventKind {
+    NoteKey::Since(name).to_event(Value::Timestamp(time), false, is_inherited.then_some(time))
 }
 
 /// The event that sets or clears [`Execution::awaits_wake`].
-pub(crate) fn wake(awaits: bool) -> EventKind {
-    NoteKey::Wake.write(Value::Bool(awaits), false, None)
+pub(crate) fn wake_event(awaits: bool) -> EventKind {
+    NoteKey::Wake.to_event(Value::Bool(awaits), false, None)
 }
 
 /// The event that records that the last queued signal came without an event time; `None` if too
 /// many are already listed.
-pub(crate) fn untimed(state: &Execution) -> Option<EventKind> {
+pub(crate) fn untimed_signal_event(state: &Execution) -> Option<EventKind> {
     let (last, earlier) = state.waiting.split_last()?;
     let marked = earlier.iter().filter(|signal| state.is_untimed(signal)).chain([last]);
     let times = Vec::from_iter(marked.filter_map(|signal| signal.time.map(Value::Timestamp)));
-    (times.len() <= UNTIMED_SIGNALS)
-        .then(|| NoteKey::Untimed.write(Value::List(times), false, None))
+    (times.len() <= MAX_UNTIMED_SIGNALS)
+        .then(|| NoteKey::Untimed.to_event(Value::List(times), false, None))
 }
 
 /// The event that marks the actions since event `first` as obsolete; see [`NoteKey::Answered`].
-pub(crate) fn answered(first: u64) -> EventKind {
-    NoteKey::Answered.write(unsigned(&first), false, None)
+pub(crate) fn obsolete_actions_event(first: u64) -> EventKind {
+    NoteKey::Answered.to_event(encode_number(&first), false, None)
 }
 
 /// The event that records the newest action with an `await` name.
-pub(crate) fn newest_action(name: &str, number: u64) -> EventKind {
-    NoteKey::NewestAction(name).write(unsigned(&number), false, None)
+pub(crate) fn newest_action_event(name: &str, number: u64) -> EventKind {
+    NoteKey::NewestAction(name).to_event(encode_number(&number), false, None)
 }
 
 /// The event that records the stage before a visit.
-pub(crate) fn previous_stage(visit: u32, stage: &str) -> EventKind {
+pub(crate) fn previous_stage_event(visit: u32, stage: &str) -> EventKind {
     let note = vec![Value::Int(visit.into()), Value::String(stage.to_owned())];
-    NoteKey::PreviousStage.write(Value::List(note), false, None)
+    NoteKey::PreviousStage.to_event(Value::List(note), false, None)
 }
 
 /// The event that marks an execution as started by a public form.
-pub(crate) fn from_form() -> EventKind {
-    NoteKey::FromForm.write(Value::Bool(true), false, None)
+pub(crate) fn from_form_event() -> EventKind {
+    NoteKey::FromForm.to_event(Value::Bool(true), false, None)
 }
 
 /// The event that records the address with which a broadcast's recipient entered.
-pub(crate) fn entry_address(address: String) -> EventKind {
-    NoteKey::EntryAddress.write(Value::String(address), false, None)
+pub(crate) fn entry_address_event(address: String) -> EventKind {
+    NoteKey::EntryAddress.to_event(Value::String(address), false, None)
 }
 
 impl Execution {
@@ -278,7 +280,7 @@ impl Execution {
                 Some((NoteKey::Progress(to).path(), note))
             })
             .collect();
-        self.facts.retain(|path, _| match NoteKey::of(path) {
+        self.facts.retain(|path, _| match NoteKey::from_path(path) {
             Some(NoteKey::Progress(place)) => Place::parse(place).stage.is_none(),
             _ => true,
         });
@@ -293,9 +295,10 @@ impl Execution {
     }
 
     /// Whether a timer created this action when a signal that ends the stage was already queued.
-    pub(crate) fn is_answered(&self, action: u64) -> bool {
+    pub(crate) fn is_action_obsolete(&self, action: u64) -> bool {
         self.note(NoteKey::Answered).is_some_and(|note| {
-            number::<u64>(&note.value).is_some_and(|first| (first..note.position).contains(&action))
+            decode_number::<u64>(&note.value)
+                .is_some_and(|first| (first..note.position).contains(&action))
         })
     }
 

@@ -2,7 +2,7 @@
 //! clock.
 
 use crate::data::time::Time;
-use crate::executions::execution::{Execution, Owed, Status, Timer};
+use crate::executions::execution::{Execution, PendingAction, Status, Timer};
 use crate::language::action_kind::Destination;
 use crate::language::place::Place;
 use std::cell::LazyCell;
@@ -11,40 +11,40 @@ use std::cell::LazyCell;
 pub enum Effect<'a> {
     /// A timer to fire when it is due.
     Timer(&'a Timer),
-    /// A pending action. [`ready`] lists those that can run now.
-    Action(&'a Owed),
+    /// A pending action. [`ready_actions`] lists those that can run now.
+    Action(&'a PendingAction),
     /// Inputs are queued from a hold that has ended. Unless the journey itself is held, pass
-    /// [`crate::executions::decide::Input::Release`] until this effect disappears.
+    /// [`crate::executions::decide::ExecutionInput::Release`] until this effect disappears.
     Release,
 }
 
 /// All pending effects: timers by due time and then arming order, actions in order, and finally the
 /// release. Failed actions are not included, because they wait for a manual retry or skip.
-pub fn owed(state: &Execution) -> Vec<Effect<'_>> {
-    let mut timers: Vec<&Timer> = scheduled(state).collect();
+pub fn pending_effects(state: &Execution) -> Vec<Effect<'_>> {
+    let mut timers: Vec<&Timer> = scheduled_timers(state).collect();
     timers.sort_by_key(|t| t.due);
     let mut effects: Vec<Effect<'_>> = timers.into_iter().map(Effect::Timer).collect();
     effects.extend(state.owed.iter().map(Effect::Action));
-    if owes_release(state) {
+    if needs_release(state) {
         effects.push(Effect::Release);
     }
     effects
 }
 
 /// Whether inputs are still queued from a hold that has ended.
-pub fn owes_release(state: &Execution) -> bool {
-    state.status == Status::Active && state.has_waiting()
+pub fn needs_release(state: &Execution) -> bool {
+    state.status == Status::Active && state.has_queued_inputs()
 }
 
 /// The timers that the scheduler fires: those that wait neither for a hold to end nor for a history
 /// import.
-fn scheduled(state: &Execution) -> impl Iterator<Item = &Timer> {
+fn scheduled_timers(state: &Execution) -> impl Iterator<Item = &Timer> {
     state.timers.iter().filter(|t| !t.waits && t.replay_at.is_none())
 }
 
 /// The timer that the scheduler fires next. Ties go to the one that was armed first.
 pub fn next_timer(state: &Execution) -> Option<&Timer> {
-    scheduled(state).min_by_key(|t| t.due)
+    scheduled_timers(state).min_by_key(|t| t.due)
 }
 
 /// The earliest of the timers that came due during a hold.
@@ -54,7 +54,7 @@ pub(crate) fn first_overdue(state: &Execution) -> Option<&Timer> {
 
 /// The first `wanted` timer that imported history left overdue and that was due by `until`. Fire it
 /// with [`crate::executions::decide::Moment::replay`].
-pub fn next_replay(
+pub fn next_replay_timer(
     state: &Execution,
     until: Time,
     wanted: impl Fn(&Timer) -> bool,
@@ -68,12 +68,12 @@ pub fn next_replay(
 
 /// Among a customer's executions, the earliest timer that imported history left overdue and that
 /// was due by `until`. Skips timers that are queued by a hold, which fire when it ends.
-pub fn earliest_replay<'a>(
+pub fn earliest_replay_timer<'a>(
     executions: impl Iterator<Item = &'a Execution>,
     until: Time,
 ) -> Option<(&'a Execution, &'a Timer)> {
     executions
-        .filter_map(|e| Some((e, next_replay(e, until, |timer| !timer.waits)?)))
+        .filter_map(|e| Some((e, next_replay_timer(e, until, |timer| !timer.waits)?)))
         .min_by_key(|(_, timer)| timer.due)
 }
 
@@ -85,33 +85,33 @@ pub fn next_due(state: &Execution) -> Option<Time> {
 /// The pending actions that can run now. Actions created together from one list, such as a stage's
 /// `enter`, run in sequence. Different lists, rounds and visits are independent, so a failing
 /// delivery blocks only the actions that the author put after it.
-pub fn ready(state: &Execution) -> impl Iterator<Item = &Owed> {
+pub fn ready_actions(state: &Execution) -> impl Iterator<Item = &PendingAction> {
     state.owed.iter().filter(|owed| predecessors(state, owed).next().is_none())
 }
 
 /// The pending actions that come before `owed` in its list.
 pub(crate) fn predecessors<'a>(
     state: &'a Execution,
-    owed: &'a Owed,
-) -> impl Iterator<Item = &'a Owed> {
+    owed: &'a PendingAction,
+) -> impl Iterator<Item = &'a PendingAction> {
     let place = LazyCell::new(|| Place::parse(&owed.action.place));
     state
         .owed
         .iter()
         .take_while(|o| o.number < owed.number)
-        .filter(move |before| is_behind(before, owed, *place))
+        .filter(move |before| follows_in_action_list(before, owed, *place))
 }
 
 /// Whether `owed`, at `place`, comes after `before` in the same action list and decision. A list's
 /// actions have consecutive event numbers, but one that could not be rendered takes no number. The
 /// gap between numbers is therefore at most the gap between list positions.
-fn is_behind(before: &Owed, owed: &Owed, place: Place<'_>) -> bool {
+fn follows_in_action_list(before: &PendingAction, owed: &PendingAction, place: Place<'_>) -> bool {
     // Later actions do not wait for a person to complete a task.
     if before.action.kind.goes_to(Destination::Person) {
         return false;
     }
-    // Don't wait for a postponed message, which may take days. `Screen` still keeps the messages on
-    // its channel in order.
+    // Don't wait for a postponed message, which may take days. `SendScreen` still keeps the
+    // messages on its channel in order.
     if before.postponed.is_some() && before.action.kind.can_be_message() {
         return false;
     }
@@ -121,6 +121,7 @@ fn is_behind(before: &Owed, owed: &Owed, place: Place<'_>) -> bool {
     let latest = place.action().and_then(|own| own.checked_sub(distance));
     latest.is_some_and(|latest| {
         let other = Place::parse(&before.action.place);
-        other.with(None) == place.with(None) && other.action().is_some_and(|n| n <= latest)
+        other.with_item(None) == place.with_item(None)
+            && other.action().is_some_and(|n| n <= latest)
     })
 }

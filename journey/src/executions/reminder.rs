@@ -6,10 +6,10 @@
 use crate::customers::customer::Customer;
 use crate::data::reading;
 use crate::data::time::{Span, Time};
-use crate::executions::execution::{Execution, Owed};
+use crate::executions::execution::{Execution, PendingAction};
 use crate::executions::notes::Progress;
-use crate::language::compiled::{Action, Compiled};
-use crate::language::expr::{Base, Expression, Miss, Scope};
+use crate::language::compiled::{Action, CompiledJourney};
+use crate::language::expr::{EvalFailure, EvalSettings, Expression, Scope};
 use crate::language::wait;
 use jiff::civil;
 use jiff::tz::TimeZone;
@@ -22,7 +22,7 @@ pub struct Reminder {
     /// The expression for the date that the rounds count back from.
     pub before: Expression,
     /// How long before the date each round is due, in the author's order.
-    pub leads: Vec<Lead>,
+    pub leads: Vec<LeadTime>,
     /// The time zone of calendar days and local times; `None` for the journey's.
     pub zone: Option<Zone>,
     /// A round is skipped unless this is true when it is due.
@@ -42,7 +42,7 @@ pub enum Zone {
 
 /// How long before the date a round is due.
 #[derive(Debug)]
-pub struct Lead {
+pub struct LeadTime {
     /// A short description, such as `1d`.
     pub source: String,
     /// Days, weeks and months, which keep the local time of day.
@@ -69,14 +69,14 @@ impl Schedule {
     }
 }
 
-impl Lead {
-    fn due(&self, date: Time, zone: &TimeZone) -> Result<Time, Miss> {
+impl LeadTime {
+    fn due(&self, date: Time, zone: &TimeZone) -> Result<Time, EvalFailure> {
         // Avoid converting to local time if possible, because that is ambiguous on the night that
         // the clocks go back.
         let day = if self.calendar.is_zero() && self.at.is_none() {
             date
         } else {
-            wait::calendar(date, self.calendar.negate(), self.at, zone)?
+            wait::add_calendar_span(date, self.calendar.negate(), self.at, zone)?
         };
         Ok(day.plus(Span(-self.exact.0)))
     }
@@ -84,7 +84,7 @@ impl Lead {
 
 impl Reminder {
     /// The expressions that decide when the reminder is due.
-    pub fn timing(&self) -> impl Iterator<Item = &Expression> {
+    pub fn timing_expressions(&self) -> impl Iterator<Item = &Expression> {
         let zone = match &self.zone {
             Some(Zone::Computed(zone)) => Some(&**zone),
             Some(Zone::Fixed(..)) | None => None,
@@ -105,12 +105,16 @@ impl Reminder {
 
     /// Computes the reminder's rounds. A date that is null or blank counts as unknown, so clearing
     /// it cancels them.
-    pub(crate) fn schedule(&self, base: &Base, scope: &Scope<'_>) -> Result<Schedule, Miss> {
+    pub(crate) fn schedule(
+        &self,
+        base: &EvalSettings,
+        scope: &Scope<'_>,
+    ) -> Result<Schedule, EvalFailure> {
         let zone = self.time_zone(base, scope)?;
-        let value = self.before.eval_in(&zone, base, scope)?;
+        let value = self.before.eval_in_zone(&zone, base, scope)?;
         let text = value.to_text();
         if text.trim().is_empty() {
-            return Err(Miss::Unknown(vec![self.before.source.clone()]));
+            return Err(EvalFailure::Unknown(vec![self.before.source.clone()]));
         }
 
         // The newest parsing rules are safe even for a visit from before an upgrade: only future
@@ -118,7 +122,7 @@ impl Reminder {
         let date = base
             .newest_rules()
             .time(&value, &zone)
-            .map_err(|why| Miss::Error(why.explain(&value)))?;
+            .map_err(|why| EvalFailure::Error(why.explain(&value)))?;
 
         let mut rounds = Vec::with_capacity(self.leads.len());
         for (lead, round) in self.leads.iter().zip(1..) {
@@ -130,7 +134,7 @@ impl Reminder {
         // the end of the day instead.
         let midnight = |days: i64| {
             let days = jiff::Span::new().days(days);
-            wait::calendar(date, days, Some(civil::Time::midnight()), &zone)
+            wait::add_calendar_span(date, days, Some(civil::Time::midnight()), &zone)
         };
         let on_the_day = rounds.last().is_some_and(|(due, _)| *due >= date);
         let expires = if on_the_day && midnight(0)? == date { midnight(1)? } else { date };
@@ -139,24 +143,24 @@ impl Reminder {
         Ok(Schedule { date, expires, rounds })
     }
 
-    fn time_zone(&self, base: &Base, scope: &Scope<'_>) -> Result<TimeZone, Miss> {
+    fn time_zone(&self, base: &EvalSettings, scope: &Scope<'_>) -> Result<TimeZone, EvalFailure> {
         let name = match &self.zone {
             None => String::new(),
             Some(Zone::Fixed(_, zone)) => return Ok(zone.clone()),
             Some(Zone::Computed(zone)) => match zone.eval(base, scope) {
                 Ok(name) => name.to_text(),
-                Err(Miss::Unknown(_)) => String::new(),
+                Err(EvalFailure::Unknown(_)) => String::new(),
                 Err(error) => return Err(error),
             },
         };
         match name.trim() {
             "" => Ok(base.zone.clone()),
-            name => reading::zone_or_offset(name).map_err(Miss::Error),
+            name => reading::zone_or_offset(name).map_err(EvalFailure::Error),
         }
     }
 
     /// The rounds that the execution has sent for `date`.
-    pub(crate) fn sent(&self, state: &Execution, date: Time) -> Vec<u32> {
+    pub(crate) fn sent_rounds(&self, state: &Execution, date: Time) -> Vec<u32> {
         match state.progress(&self.place) {
             Some(Progress::Reminded(noted, rounds)) if noted == date => rounds,
             _ => Vec::new(),
@@ -167,18 +171,19 @@ impl Reminder {
     pub(crate) fn has_unsent(&self, state: &Execution) -> bool {
         let is_tied =
             |a: &Action| a.kind.can_be_message() && a.options.only_in_stage != Some(false);
-        let is_ours = |o: &Owed| o.action.kind.can_be_message() && o.is_round_of(&self.place);
+        let is_ours =
+            |o: &PendingAction| o.action.kind.can_be_message() && o.is_round_of(&self.place);
         state.owed.iter().any(is_ours) && self.actions.iter().any(is_tied)
     }
 }
 
 /// The reason to withdraw a reminder's pending message; `None` if it is still valid or is not from
 /// a reminder.
-pub fn outdated(
-    compiled: &Compiled,
+pub fn outdated_reason(
+    compiled: &CompiledJourney,
     execution: &Execution,
     customer: &Customer,
-    owed: &Owed,
+    owed: &PendingAction,
     now: Time,
 ) -> Option<&'static str> {
     let stage = compiled.by_name.get(&execution.visit.stage)?;
@@ -190,7 +195,7 @@ pub fn outdated(
         return Some("the reminder's date is no longer set");
     };
     let noted = execution.progress_event(&reminder.place)?;
-    if reminder.sent(execution, schedule.date).is_empty() {
+    if reminder.sent_rounds(execution, schedule.date).is_empty() {
         Some("the reminder's date has moved")
     } else if now >= schedule.expires {
         Some("the reminder's date has passed")

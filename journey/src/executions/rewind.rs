@@ -11,7 +11,7 @@ use crate::data::value::Value;
 use crate::executions::execution::Execution;
 
 /// Rewinds everything but timers and patterns, which depend on the journey's definition.
-pub(crate) fn execution(state: &mut Execution, now: Time) {
+pub(crate) fn rewind_execution(state: &mut Execution, now: Time) {
     let cap = |time: &mut Time| *time = now.min(*time);
     let stamps = [&mut state.started, &mut state.visit.began];
     for stamp in stamps.into_iter().chain(&mut state.ended) {
@@ -44,7 +44,7 @@ pub(crate) fn execution(state: &mut Execution, now: Time) {
 
 /// Caps every timestamp in a customer record at `now`, so that new signals are not ignored as older
 /// than its values.
-pub(crate) fn customer(record: &mut Customer, now: Time) {
+pub(crate) fn rewind_customer(record: &mut Customer, now: Time) {
     let cap = |time: &mut Time| *time = now.min(*time);
 
     // Put consent just before `now`, because it would win a tie with an opt-out that is also moved

@@ -6,33 +6,33 @@ use crate::data::time::Time;
 use crate::executions::execution::Execution;
 use crate::executions::migration::pins;
 use crate::language::compiled::{Stage, Transition, Trigger};
-use crate::language::expr::{Base, Miss, Scope};
+use crate::language::expr::{EvalFailure, EvalSettings, Scope};
 use crate::language::wait::Wait;
 
 /// The step recorded when an `absent` trigger whose `within` is computed from data times out. Step
 /// 0 means that the signal arrived.
-pub(crate) const STAYED_AWAY: u32 = 1;
+pub(crate) const ABSENCE_TIMED_OUT_STEP: u32 = 1;
 
 /// Whether one of a stage's triggers has fired, and its transition is waiting only for `when`.
 pub(crate) fn awaits_condition(
     stage: &Stage,
     state: &Execution,
-    base: &Base,
+    base: &EvalSettings,
     scope: &Scope<'_>,
 ) -> bool {
     stage.transitions.iter().any(|way| {
         way.when.is_some()
             && !matches!(way.trigger, Trigger::Condition)
-            && satisfied(way, state, base, scope)
+            && is_trigger_satisfied(way, state, base, scope)
     })
 }
 
 /// Whether a transition is automatic or its trigger has fired in this visit, so that only `when`
 /// can still block it.
-pub(crate) fn satisfied(
+pub(crate) fn is_trigger_satisfied(
     transition: &Transition,
     state: &Execution,
-    base: &Base,
+    base: &EvalSettings,
     scope: &Scope<'_>,
 ) -> bool {
     let place = &transition.place;
@@ -43,8 +43,8 @@ pub(crate) fn satisfied(
     let seen = state.patterns.get(place).map_or(&[][..], Vec::as_slice);
     let visit = &state.visit;
     let runs = state.timers.iter().any(|t| t.visit == visit.number && t.place == *place);
-    let has_come = |due: Result<Time, Miss>| {
-        due.is_ok_and(|due| due <= scope.now || pins::holds(state, place, due))
+    let has_come = |due: Result<Time, EvalFailure>| {
+        due.is_ok_and(|due| due <= scope.now || pins::blocks_rescheduling(state, place, due))
     };
     // Once a wait's timer has fired, it stays over even if a change of time zone moves its due time
     // into the future.
@@ -67,11 +67,11 @@ pub(crate) fn satisfied(
         }
         _ if runs => false,
         Trigger::Absent { after: None, within: wait, .. } => match wait.expression() {
-            Some(_) => seen.iter().any(|s| s.step == STAYED_AWAY),
+            Some(_) => seen.iter().any(|s| s.step == ABSENCE_TIMED_OUT_STEP),
             None => seen.is_empty() && is_over(wait, visit.began.at),
         },
         Trigger::Idle { period, .. } => {
-            is_over(period, crate::executions::idle::since(state, place))
+            is_over(period, crate::executions::idle::period_start(state, place))
         }
         // A wait that is computed from data must have fired, and its date must not have moved into
         // the future since.

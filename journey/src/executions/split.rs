@@ -1,10 +1,10 @@
 //! Split stages, and the record of which group each customer belongs to.
 
 use crate::customers::customer::Customer;
-use crate::data::draw::DRAWS;
+use crate::data::draw::DRAW_BUCKETS;
 use crate::data::time::{Span, Time};
 use crate::executions::event::{Event, EventKind};
-use crate::language::compiled::Compiled;
+use crate::language::compiled::CompiledJourney;
 use crate::limits;
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 pub struct Split {
     /// The experiment's name, which is unique within the journey.
     pub name: String,
-    /// The groups, in the author's order. Their shares add up to [`DRAWS`].
+    /// The groups, in the author's order. Their shares add up to [`DRAW_BUCKETS`].
     pub groups: Vec<Group>,
     /// The metrics that the experiment's report compares between groups, in addition to the goal.
     pub metrics: Vec<Metric>,
@@ -55,7 +55,7 @@ pub struct Group {
 impl Group {
     /// The share as a percentage.
     pub fn percent(&self) -> f64 {
-        f64::from(self.share) * 100.0 / f64::from(DRAWS)
+        f64::from(self.share) * 100.0 / f64::from(DRAW_BUCKETS)
     }
 
     /// A label such as `control 20% (holdout)`.
@@ -78,7 +78,7 @@ impl Split {
         holdout.or_else(|| self.open_groups().next())
     }
 
-    /// The group for a customer's pseudo-random number, which is below [`DRAWS`].
+    /// The group for a customer's pseudo-random number, which is below [`DRAW_BUCKETS`].
     pub fn group_for(&self, drawn: u32) -> Option<&Group> {
         let mut end = 0;
         self.groups.iter().find(|group| {
@@ -88,10 +88,10 @@ impl Split {
     }
 }
 
-impl Compiled {
+impl CompiledJourney {
     /// Sets the workspace, whose name is part of the hash that assigns customers to groups.
     #[must_use]
-    pub fn in_workspace(mut self, workspace: &str) -> Compiled {
+    pub fn in_workspace(mut self, workspace: &str) -> CompiledJourney {
         workspace.clone_into(&mut self.workspace);
         if let Some(outline) = &mut self.base.journey {
             workspace.clone_into(&mut std::sync::Arc::make_mut(outline).workspace);
@@ -105,7 +105,7 @@ impl Compiled {
     }
 
     /// The signal types that the metrics of the journey's splits count.
-    pub fn measured(&self) -> impl Iterator<Item = &String> {
+    pub fn measured_signal_types(&self) -> impl Iterator<Item = &String> {
         self.splits().flat_map(|split| &split.metrics).flat_map(|metric| &metric.on)
     }
 
@@ -116,7 +116,7 @@ impl Compiled {
 
 /// The group that a customer was given on one pass through a split.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Assigned {
+pub struct GroupAssignment {
     /// The split's name.
     pub split: String,
     pub group: String,
@@ -127,7 +127,7 @@ pub struct Assigned {
     pub counted: bool,
     /// What counts as a success. `None` below feature level 9, where the run's own goal is used
     /// instead.
-    pub target: Option<Target>,
+    pub target: Option<ExperimentTarget>,
     /// Whether this assignment's success has been counted.
     pub credited: bool,
 }
@@ -138,13 +138,13 @@ pub const CONVERTED: &str = "converted";
 /// The earliest event time that counts towards an experiment's goal and metrics. The split's time
 /// is rounded down to the second, because many senders do the same, and a signal just after the
 /// split would otherwise seem to precede it.
-pub fn counts_from(split: Time) -> Time {
+pub fn measurement_start(split: Time) -> Time {
     Time(split.0 - split.0.rem_euclid(1_000_000))
 }
 
 /// What a customer must reach, and by when, to count as a success in an experiment.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Target {
+pub struct ExperimentTarget {
     /// The stage to reach; `None` for the outcome [`CONVERTED`].
     pub stage: Option<String>,
     /// The event time of the split.
@@ -153,14 +153,14 @@ pub struct Target {
     pub until: Option<Time>,
 }
 
-impl Assigned {
+impl GroupAssignment {
     /// The goal, unless it has been reached already.
-    pub fn open_target(&self) -> Option<&Target> {
+    pub fn open_target(&self) -> Option<&ExperimentTarget> {
         self.target.as_ref().filter(|_| !self.credited)
     }
 
     /// The event that counts this assignment as a success.
-    pub(crate) fn credit(&self) -> EventKind {
+    pub(crate) fn credit_event(&self) -> EventKind {
         EventKind::Credited {
             split: self.split.clone(),
             group: self.group.clone(),
@@ -169,7 +169,7 @@ impl Assigned {
     }
 }
 
-impl Target {
+impl ExperimentTarget {
     /// Whether reaching `stage` at this event time meets the goal. `None` stands for a conversion.
     pub(crate) fn is_met_by(&self, stage: Option<&str>, occurred: Time) -> bool {
         self.stage.as_deref() == stage && self.until.is_none_or(|until| occurred <= until)
@@ -190,7 +190,8 @@ pub struct Assignment {
     pub merges_across: u32,
 }
 
-/// A customer's groups, by journey and split name; at most [`limits::ASSIGNMENTS`].
+/// A customer's groups, by journey and split name; at most
+/// [`limits::SPLIT_ASSIGNMENTS_PER_CUSTOMER`].
 pub type Assignments = BTreeMap<(String, String), Assignment>;
 
 impl Customer {
@@ -213,10 +214,10 @@ impl Customer {
         after
     }
 
-    pub(crate) fn assign(&mut self, journey: &str, assigned: &Assigned, at: Time) {
+    pub(crate) fn assign(&mut self, journey: &str, assigned: &GroupAssignment, at: Time) {
         let key = (journey.to_owned(), assigned.split.clone());
         let Some(known) = self.assignments.get_mut(&key) else {
-            self.keep_newest_assignments(limits::ASSIGNMENTS - 1);
+            self.keep_newest_assignments(limits::SPLIT_ASSIGNMENTS_PER_CUSTOMER - 1);
             let first = Assignment {
                 group: assigned.group.clone(),
                 version: assigned.version,
@@ -255,7 +256,7 @@ impl Customer {
             };
             self.assignments.insert(key.clone(), merged);
         }
-        self.keep_newest_assignments(limits::ASSIGNMENTS);
+        self.keep_newest_assignments(limits::SPLIT_ASSIGNMENTS_PER_CUSTOMER);
     }
 
     fn keep_newest_assignments(&mut self, most: usize) {

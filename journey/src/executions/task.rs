@@ -5,15 +5,17 @@ use crate::customers::customer::Customer;
 use crate::data::reason::{CANCELLED, Reason};
 use crate::data::time::Time;
 use crate::data::value::Value;
-use crate::executions::decide::{Command, CommandKind, Input, Moment, Refusal, decide};
+use crate::executions::decide::{
+    Command, CommandKind, ExecutionInput, Moment, Refusal, decide_events,
+};
 use crate::executions::event::{Action, ActionOutcome, EventKind};
 use crate::executions::evolve::evolve;
-use crate::executions::execution::{Execution, Owed, Status};
+use crate::executions::execution::{Execution, PendingAction, Status};
 use crate::language::action_kind::Destination;
-use crate::language::compile::MAX_LISTED;
-use crate::language::compiled::Compiled;
+use crate::language::compile::MAX_LIST_ITEMS;
+use crate::language::compiled::CompiledJourney;
 use crate::language::place::{Part, Place};
-use crate::problem::short;
+use crate::problem::shorten;
 use std::collections::BTreeMap;
 
 /// The key that lists a task's outcomes.
@@ -23,20 +25,20 @@ pub(crate) const CANCEL_ON_LEAVE: &str = "cancel_on_leave";
 
 /// The event that cancels `owed` when the customer leaves `stage`, if it is a task with
 /// `cancel_on_leave`.
-pub(crate) fn cancellation(owed: &Owed, stage: &str) -> Option<EventKind> {
-    let task = Task::of(&owed.action)?;
+pub(crate) fn cancellation(owed: &PendingAction, stage: &str) -> Option<EventKind> {
+    let task = Task::from_action(&owed.action)?;
     (task.keys.get(CANCEL_ON_LEAVE) == Some(&Value::Bool(true)))
         .then(|| cancel(owed, &format!("left the stage `{stage}`")))
 }
 
 /// The event that cancels `owed` when a merge ends its execution, if it is a task that is awaited
 /// or tied to the stage.
-pub(crate) fn cancellation_by_merge(owed: &Owed, stage: &str) -> Option<EventKind> {
+pub(crate) fn cancellation_by_merge(owed: &PendingAction, stage: &str) -> Option<EventKind> {
     let is_awaited = owed.action.kind.goes_to(Destination::Person) && owed.action.awaited.is_some();
     cancellation(owed, stage).or_else(|| is_awaited.then(|| cancel(owed, "was merged")))
 }
 
-fn cancel(owed: &Owed, why: &str) -> EventKind {
+fn cancel(owed: &PendingAction, why: &str) -> EventKind {
     EventKind::Settled {
         action: owed.number,
         attempt: owed.attempts.saturating_add(1),
@@ -51,7 +53,7 @@ pub fn is_cancellation(outcome: &ActionOutcome) -> bool {
 }
 
 /// Normalises an outcome so that comparisons ignore case and surrounding spaces.
-pub(crate) fn comparable(text: &str) -> String {
+pub(crate) fn normalize_outcome(text: &str) -> String {
     text.trim().to_lowercase()
 }
 
@@ -64,7 +66,7 @@ pub struct Task<'a> {
 
 impl<'a> Task<'a> {
     /// Reads an action; `None` if it is not a task.
-    pub fn of(action: &'a Action) -> Option<Task<'a>> {
+    pub fn from_action(action: &'a Action) -> Option<Task<'a>> {
         action.kind.goes_to(Destination::Person).then(|| Task { action, keys: action.fields() })
     }
 
@@ -76,7 +78,11 @@ impl<'a> Task<'a> {
     /// Normalises the result that a person entered. Letter case and surrounding spaces are
     /// corrected to those of the task's outcomes or, if it has none, of the text that the journey
     /// compares the result with.
-    pub(crate) fn resolve(&self, compiled: &Compiled, given: &Value) -> Result<Value, Refusal> {
+    pub(crate) fn resolve(
+        &self,
+        compiled: &CompiledJourney,
+        given: &Value,
+    ) -> Result<Value, Refusal> {
         let outcomes = self.outcomes();
         if outcomes.is_empty() {
             let mut tested = self
@@ -85,22 +91,22 @@ impl<'a> Task<'a> {
                 .as_deref()
                 .map_or(Vec::new(), |name| tested_results(compiled, name));
             tested.retain(|value| matches!((value, given), (Value::String(_), Value::String(_))));
-            return Ok(matching(&tested, given).unwrap_or(given).clone());
+            return Ok(find_choice(&tested, given).unwrap_or(given).clone());
         }
-        matching(outcomes, given).cloned().ok_or_else(|| {
-            let names: Vec<String> = outcomes.iter().map(|o| short(&o.to_text())).collect();
+        find_choice(outcomes, given).cloned().ok_or_else(|| {
+            let names: Vec<String> = outcomes.iter().map(|o| shorten(&o.to_text())).collect();
             let problem = match given.to_text().trim() {
                 "" => "this task needs an outcome".to_owned(),
-                text => format!("`{}` is not an outcome of this task", short(text)),
+                text => format!("`{}` is not an outcome of this task", shorten(text)),
             };
             Refusal::new(format_args!("{problem}: expected one of {}", names.join(", ")))
         })
     }
 
     /// Why the open task may no longer be needed: the customer has moved on since it was opened.
-    pub fn stale(&self, execution: &Execution) -> Option<String> {
+    pub fn stale_reason(&self, execution: &Execution) -> Option<String> {
         let opened = Time::parse(&self.keys.get("opened")?.to_text()).ok()?;
-        let execution = execution.as_seen_by(self.action);
+        let execution = execution.view_for_action(self.action);
         let Place { stage, part, .. } = Place::parse(&self.action.place);
         // For `enter`, `repeat` and `remind` tasks, compare stages as well as times, because the
         // customer may have moved on in the same instant that the task was opened.
@@ -124,19 +130,21 @@ impl<'a> Task<'a> {
 fn outcomes_of(value: Option<&Value>) -> &[Value] {
     let is_plain = |v: &Value| !matches!(v, Value::Null | Value::List(_) | Value::Map(_));
     match value {
-        Some(Value::List(list)) if list.len() <= MAX_LISTED && list.iter().all(is_plain) => list,
+        Some(Value::List(list)) if list.len() <= MAX_LIST_ITEMS && list.iter().all(is_plain) => {
+            list
+        }
         _ => &[],
     }
 }
 
-fn matching<'v>(choices: &'v [Value], given: &Value) -> Option<&'v Value> {
-    let text = comparable(&given.to_text());
+fn find_choice<'v>(choices: &'v [Value], given: &Value) -> Option<&'v Value> {
+    let text = normalize_outcome(&given.to_text());
     let exact = choices.iter().find(|choice| choice.same(given));
-    exact.or_else(|| choices.iter().find(|c| comparable(&c.to_text()) == text))
+    exact.or_else(|| choices.iter().find(|c| normalize_outcome(&c.to_text()) == text))
 }
 
 /// The constants that the journey's conditions compare `action.NAME.result` with.
-fn tested_results(compiled: &Compiled, name: &str) -> Vec<Value> {
+fn tested_results(compiled: &CompiledJourney, name: &str) -> Vec<Value> {
     let path = format!("action.{name}.result");
     let in_stages = compiled.stages.iter().flat_map(|stage| {
         stage
@@ -149,7 +157,7 @@ fn tested_results(compiled: &Compiled, name: &str) -> Vec<Value> {
     in_stages
         .chain(compiled.exit.iter().map(|exit| &exit.when))
         .flatten()
-        .flat_map(|when| when.compared_with(&path))
+        .flat_map(|when| when.constants_compared_with(&path))
         .collect()
 }
 
@@ -158,7 +166,7 @@ fn tested_results(compiled: &Compiled, name: &str) -> Vec<Value> {
 /// # Errors
 /// The task is not open, or does not accept the result.
 pub fn preview(
-    compiled: &Compiled,
+    compiled: &CompiledJourney,
     execution: &Execution,
     customer: &Customer,
     completion: CommandKind,
@@ -171,7 +179,8 @@ pub fn preview(
         expected_visit: None,
         what: completion,
     };
-    let events = decide(compiled, execution, customer, Input::Command(&command), moment)?;
+    let events =
+        decide_events(compiled, execution, customer, ExecutionInput::Command(&command), moment)?;
     let mut after = execution.clone();
     for event in &events {
         evolve(&mut after, event);

@@ -7,16 +7,16 @@ use crate::customers::early::facts_of;
 use crate::customers::plan::{Instance, instance_of};
 use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::executions::event::By;
-use crate::executions::execution::{Execution, Failed, Incident, Status, Timer, TimerKind};
+use crate::executions::event::Attribution;
+use crate::executions::execution::{Execution, FailedAction, Incident, Status, Timer, TimerKind};
 use crate::executions::migration::pins;
-use crate::executions::satisfied::satisfied;
-use crate::language::compiled::{Compiled, Stage, Transition, Trigger};
-use crate::language::expr::{ConditionPart, Expression, Holds, Scope};
+use crate::executions::satisfied::is_trigger_satisfied;
+use crate::language::compiled::{CompiledJourney, Stage, Transition, Trigger};
+use crate::language::expr::{ConditionPart, ConditionResult, Expression, Scope};
 use crate::language::wait::Wait;
 use std::collections::BTreeMap;
 use std::fmt::Write;
-use words::{sentence, words};
+use words::{describe_rule, summary_sentence};
 
 mod stay;
 mod wait;
@@ -35,19 +35,19 @@ pub struct Explanation {
     pub decided: Time,
     pub visit: u32,
     /// The transitions, in order of precedence.
-    pub ways: Vec<Way>,
+    pub ways: Vec<TransitionStatus>,
     /// The exit rules, in order.
-    pub exits: Vec<Way>,
+    pub exits: Vec<TransitionStatus>,
     /// The timers that belong to no transition, such as repeats, `stalled_after` and deadlines.
     pub deadlines: Vec<Deadline>,
     /// Who put the execution on hold, and why.
-    pub held: Option<By>,
+    pub held: Option<Attribution>,
     /// The number of signals and due timers that are queued because of a hold.
     pub waiting: usize,
     /// The places of the pending actions.
     pub owed: Vec<String>,
     /// The failed actions, which need a manual retry or skip.
-    pub failed: Vec<Failed>,
+    pub failed: Vec<FailedAction>,
     /// The latest unresolved incident.
     pub incident: Option<Incident>,
     /// A one-sentence summary.
@@ -56,14 +56,14 @@ pub struct Explanation {
 
 /// The state of a transition or an exit rule.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Way {
+pub struct TransitionStatus {
     /// The rule's place in the journey.
     pub place: String,
     /// The target stage or, for an exit rule, the outcome if it has one.
     pub to: String,
     /// Whether the transition runs actions without moving. `to` is then the current stage.
     pub stays: bool,
-    pub waits_for: Vec<Waiting>,
+    pub waits_for: Vec<AwaitedTrigger>,
     /// The parts of the `when` condition, each with whether it holds now.
     pub parts: Vec<ConditionPart>,
     /// When the transition's timer fires, if it has one.
@@ -82,7 +82,7 @@ pub struct Way {
 
 /// Something that a transition is waiting for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Waiting {
+pub enum AwaitedTrigger {
     /// A signal of this type.
     Signal {
         kind: String,
@@ -124,23 +124,28 @@ pub struct Deadline {
 }
 
 /// Explains an execution as it is at `now`.
-pub fn why(compiled: &Compiled, state: &Execution, customer: &Customer, now: Time) -> Explanation {
-    why_after(compiled, state, customer, now, &[])
+pub fn why(
+    compiled: &CompiledJourney,
+    state: &Execution,
+    customer: &Customer,
+    now: Time,
+) -> Explanation {
+    why_with_earlier_signals(compiled, state, customer, now, &[])
 }
 
 /// Like [`why`], but also reports the missing facts that arrived too early, given the customer's
 /// signals from before the execution started, oldest first.
-pub fn why_after(
-    compiled: &Compiled,
+pub fn why_with_earlier_signals(
+    compiled: &CompiledJourney,
     state: &Execution,
     customer: &Customer,
     now: Time,
     before: &[Signal],
 ) -> Explanation {
-    let asking = Asking {
+    let asking = Explainer {
         compiled,
         state,
-        early: came_too_early(compiled, state, customer, before),
+        early: facts_before_start(compiled, state, customer, before),
         scope: Scope::of_execution(customer, state, now),
     };
     let stage = compiled.by_name.get(&state.visit.stage).and_then(|n| compiled.stages.get(*n));
@@ -163,13 +168,14 @@ pub fn why_after(
     };
 
     if !state.is_ended() {
-        explanation.ways =
-            stage.map_or(Vec::new(), |s| s.transitions.iter().map(|t| asking.way(t)).collect());
-        explanation.exits = compiled.exit.iter().map(|e| asking.exit(e)).collect();
+        explanation.ways = stage.map_or(Vec::new(), |s| {
+            s.transitions.iter().map(|t| asking.explain_transition(t)).collect()
+        });
+        explanation.exits = compiled.exit.iter().map(|e| asking.explain_exit(e)).collect();
         explanation.deadlines = asking.deadlines(stage);
     }
 
-    explanation.text = sentence(&explanation, state);
+    explanation.text = summary_sentence(&explanation, state);
     if let Some(stage) = stage.filter(|_| !state.is_ended()) {
         asking.note_idle_reminders(stage, &mut explanation.text);
     }
@@ -177,8 +183,8 @@ pub fn why_after(
 }
 
 /// The missing facts that arrived before the execution started, each with its latest time.
-fn came_too_early(
-    compiled: &Compiled,
+fn facts_before_start(
+    compiled: &CompiledJourney,
     state: &Execution,
     customer: &Customer,
     before: &[Signal],
@@ -189,7 +195,7 @@ fn came_too_early(
         let mine = match instance_of(compiled, customer, signal, time) {
             Instance::Known(instance) => instance == state.instance,
             Instance::Unknown => true,
-            Instance::Wrong(_) => false,
+            Instance::Invalid(_) => false,
         };
         let facts = facts_of(signal, compiled.facts.paths.iter()).filter(|_| mine);
         for (path, _) in facts.filter(|(path, _)| !state.facts.contains_key(path)) {
@@ -220,25 +226,25 @@ impl Guard<'_> {
     }
 }
 
-struct Asking<'a> {
-    compiled: &'a Compiled,
+struct Explainer<'a> {
+    compiled: &'a CompiledJourney,
     state: &'a Execution,
     early: BTreeMap<String, Time>,
     scope: Scope<'a>,
 }
 
-impl Asking<'_> {
-    fn way(&self, transition: &Transition) -> Way {
+impl Explainer<'_> {
+    fn explain_transition(&self, transition: &Transition) -> TransitionStatus {
         let waits_for = self.waits_for(transition);
         let Some(to) = transition.to else {
-            return self.stay(transition, waits_for);
+            return self.explain_stay_transition(transition, waits_for);
         };
 
         let to = self.compiled.stages.get(to).map_or_else(String::new, |s| s.name.clone());
         let lead = format!("to `{to}`");
         let mut way = self.describe(&transition.place, to, lead, waits_for, Guard::of(transition));
 
-        if way.opens_at.is_some() && pins::is_kept(self.state, &transition.place) {
+        if way.opens_at.is_some() && pins::has_kept_due_time(self.state, &transition.place) {
             way.text.push_str("; this time was kept from an earlier version");
         }
         self.explain_wait(transition, &mut way);
@@ -260,15 +266,19 @@ impl Asking<'_> {
         way
     }
 
-    fn exit(&self, exit: &crate::language::compiled::Exit) -> Way {
+    fn explain_exit(&self, exit: &crate::language::compiled::Exit) -> TransitionStatus {
         let where_ = exit.where_.as_ref().map(|w| w.source.clone());
-        let mut waits_for: Vec<Waiting> = exit
+        let mut waits_for: Vec<AwaitedTrigger> = exit
             .on
             .iter()
-            .map(|kind| Waiting::Signal { kind: kind.clone(), where_: where_.clone(), until: None })
+            .map(|kind| AwaitedTrigger::Signal {
+                kind: kind.clone(),
+                where_: where_.clone(),
+                until: None,
+            })
             .collect();
         if waits_for.is_empty() {
-            waits_for.push(Waiting::Condition);
+            waits_for.push(AwaitedTrigger::Condition);
         }
         let lead =
             exit.outcome.as_ref().map_or("exit".to_owned(), |o| format!("exit with outcome `{o}`"));
@@ -290,9 +300,9 @@ impl Asking<'_> {
         place: &str,
         to: String,
         lead: String,
-        waits_for: Vec<Waiting>,
+        waits_for: Vec<AwaitedTrigger>,
         Guard { when, sees_signal }: Guard<'_>,
-    ) -> Way {
+    ) -> TransitionStatus {
         let mut parts = when.map_or(Vec::new(), |w| w.parts(&self.compiled.base, &self.scope));
         if sees_signal {
             parts.iter_mut().for_each(ConditionPart::defer_to_signal);
@@ -300,7 +310,7 @@ impl Asking<'_> {
 
         let mut missing: Vec<String> = Vec::new();
         for part in &parts {
-            if let Holds::Unknown { missing: paths } = &part.state {
+            if let ConditionResult::Unknown { missing: paths } = &part.state {
                 for path in paths {
                     if !missing.contains(path) {
                         missing.push(path.clone());
@@ -309,23 +319,25 @@ impl Asking<'_> {
             }
         }
         let opens_at = waits_for.iter().find_map(|w| match w {
-            Waiting::Absence { until, .. } => *until,
-            Waiting::Time { at, .. } => *at,
-            Waiting::Signal { .. } | Waiting::Condition | Waiting::ByHand => None,
+            AwaitedTrigger::Absence { until, .. } => *until,
+            AwaitedTrigger::Time { at, .. } => *at,
+            AwaitedTrigger::Signal { .. } | AwaitedTrigger::Condition | AwaitedTrigger::ByHand => {
+                None
+            }
         });
 
-        let mut text = words(&lead, &waits_for, &parts, self.scope.now, &self.early);
+        let mut text = describe_rule(&lead, &waits_for, &parts, self.scope.now, &self.early);
         let mut too_early = missing.clone();
         too_early.retain(|path| self.early.contains_key(path));
         if !too_early.is_empty() {
-            let _ = write!(text, "; {}", self.compiled.counts_from());
+            let _ = write!(text, "; {}", self.compiled.describe_lookback());
         }
 
-        Way {
+        TransitionStatus {
             place: place.to_owned(),
             to,
             stays: false,
-            is_closed: past(&waits_for, self.scope.now).is_some(),
+            is_closed: window_closed_at(&waits_for, self.scope.now).is_some(),
             is_done: false,
             too_early,
             waits_for,
@@ -336,15 +348,15 @@ impl Asking<'_> {
         }
     }
 
-    fn waits_for(&self, transition: &Transition) -> Vec<Waiting> {
+    fn waits_for(&self, transition: &Transition) -> Vec<AwaitedTrigger> {
         let place = &transition.place;
         let where_ = transition.where_.as_ref().map(|w| w.source.clone());
-        let signal = |kind: &String, until| Waiting::Signal {
+        let signal = |kind: &String, until| AwaitedTrigger::Signal {
             kind: kind.clone(),
             where_: where_.clone(),
             until,
         };
-        let entry = |(n, kind): (usize, &String), until| Waiting::Signal {
+        let entry = |(n, kind): (usize, &String), until| AwaitedTrigger::Signal {
             kind: kind.clone(),
             where_: match (&where_, transition.trigger.filter(n)) {
                 (Some(shared), Some(own)) => Some(format!("({shared}) && ({})", own.source)),
@@ -362,20 +374,20 @@ impl Asking<'_> {
             Some(when) if when.never_holds_without("signal") => {
                 again.iter().map(|k| signal(k, None)).collect()
             }
-            _ => vec![Waiting::Condition],
+            _ => vec![AwaitedTrigger::Condition],
         };
 
         if transition.trigger.is_timed()
             && transition.when.is_some()
-            && satisfied(transition, self.state, &self.compiled.base, &self.scope)
+            && is_trigger_satisfied(transition, self.state, &self.compiled.base, &self.scope)
         {
-            return vec![Waiting::Condition];
+            return vec![AwaitedTrigger::Condition];
         }
         match &transition.trigger {
             Trigger::Any(kinds) => kinds.iter().map(|k| signal(k, None)).collect(),
             Trigger::All { kinds, within, .. } => {
-                let until = self.end(within.as_ref());
-                let open: Vec<Waiting> = kinds
+                let until = self.window_end(within.as_ref());
+                let open: Vec<AwaitedTrigger> = kinds
                     .iter()
                     .enumerate()
                     .filter(|(n, _)| !saw(*n))
@@ -387,8 +399,8 @@ impl Asking<'_> {
                 open
             }
             Trigger::Sequence { kinds, within, .. } => {
-                let until = self.end(within.as_ref());
-                let open: Vec<Waiting> = kinds
+                let until = self.window_end(within.as_ref());
+                let open: Vec<AwaitedTrigger> = kinds
                     .iter()
                     .enumerate()
                     .skip(seen.map_or(0, Vec::len))
@@ -405,31 +417,31 @@ impl Asking<'_> {
                     .iter()
                     .filter(|_| until.is_none())
                     .map(|k| signal(k, None))
-                    .chain([Waiting::Absence { kind: kind.clone(), until }])
+                    .chain([AwaitedTrigger::Absence { kind: kind.clone(), until }])
                     .collect()
             }
             Trigger::Idle { kinds, .. } => {
                 let until = self.timer(place).map(|t| t.due);
-                kinds.iter().cloned().map(|kind| Waiting::Absence { kind, until }).collect()
+                kinds.iter().cloned().map(|kind| AwaitedTrigger::Absence { kind, until }).collect()
             }
             Trigger::After(wait) => {
-                vec![Waiting::Time {
+                vec![AwaitedTrigger::Time {
                     at: self.timer(place).map(|t| t.due),
                     source: wait.source.clone(),
                 }]
             }
             Trigger::At(expression) => {
-                vec![Waiting::Time {
+                vec![AwaitedTrigger::Time {
                     at: self.timer(place).map(|t| t.due),
                     source: expression.source.clone(),
                 }]
             }
-            Trigger::Condition => vec![Waiting::Condition],
-            Trigger::ByHand => vec![Waiting::ByHand],
+            Trigger::Condition => vec![AwaitedTrigger::Condition],
+            Trigger::ByHand => vec![AwaitedTrigger::ByHand],
         }
     }
 
-    fn end(&self, within: Option<&Wait>) -> Option<Time> {
+    fn window_end(&self, within: Option<&Wait>) -> Option<Time> {
         within?.due(self.state.visit.began.at, &self.compiled.base, &self.scope).ok()
     }
 
@@ -461,7 +473,7 @@ impl Asking<'_> {
                 (TimerKind::JourneyDeadline, None) => "the journey expires".to_owned(),
                 (TimerKind::StageDeadline, None) => "becomes overdue".to_owned(),
                 (TimerKind::Repeat, _) => format!("repeats its actions, round {}", timer.round),
-                (TimerKind::Reminder, _) => stay::reminds(stage, timer),
+                (TimerKind::Reminder, _) => stay::describe_reminder_timer(stage, timer),
                 _ => "is flagged stalled".to_owned(),
             };
             let text = format!("at {}: {does}", timer.due);
@@ -481,11 +493,12 @@ impl Asking<'_> {
 
 /// When the `within` window of an `all` or `sequence` trigger closed; `None` if it has none or is
 /// still open.
-pub(crate) fn past(waits_for: &[Waiting], now: Time) -> Option<Time> {
+pub(crate) fn window_closed_at(waits_for: &[AwaitedTrigger], now: Time) -> Option<Time> {
     waits_for.iter().find_map(|w| match w {
-        Waiting::Signal { until, .. } => until.filter(|until| *until < now),
-        Waiting::Absence { .. } | Waiting::Time { .. } | Waiting::Condition | Waiting::ByHand => {
-            None
-        }
+        AwaitedTrigger::Signal { until, .. } => until.filter(|until| *until < now),
+        AwaitedTrigger::Absence { .. }
+        | AwaitedTrigger::Time { .. }
+        | AwaitedTrigger::Condition
+        | AwaitedTrigger::ByHand => None,
     })
 }

@@ -71,7 +71,7 @@ impl ActionKind {
     }
 
     /// The kind with this name, if there is one.
-    pub fn named(word: &str) -> Option<ActionKind> {
+    pub fn from_name(word: &str) -> Option<ActionKind> {
         word.parse().ok()
     }
 
@@ -100,7 +100,7 @@ impl ActionKind {
 
     /// Whether a person or worker takes the action and reports its result, instead of the server
     /// attempting it.
-    pub fn is_work(self) -> bool {
+    pub fn is_done_externally(self) -> bool {
         match self.destination() {
             Destination::Person | Destination::Worker => true,
             Destination::Endpoint
@@ -205,8 +205,8 @@ mod tests {
     #[test]
     fn each_kind_is_found_by_its_name() {
         for &kind in ActionKind::ALL {
-            assert_eq!(ActionKind::named(kind.word()), Some(kind));
+            assert_eq!(ActionKind::from_name(kind.word()), Some(kind));
         }
-        assert_eq!(ActionKind::named("fax"), None);
+        assert_eq!(ActionKind::from_name("fax"), None);
     }
 }

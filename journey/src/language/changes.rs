@@ -2,7 +2,7 @@
 //! so it ignores comments and key order.
 
 use crate::customers::plan::DateCounters;
-use crate::language::compiled::{Compiled, Stage};
+use crate::language::compiled::{CompiledJourney, Stage};
 
 mod parts;
 
@@ -46,22 +46,22 @@ pub struct Changes {
 }
 
 /// Compares two versions. Without `old`, every stage counts as added.
-pub fn changes(old: Option<&Compiled>, new: &Compiled) -> Changes {
-    let find = |journey: &Compiled, name: &str| journey.by_name.get(name).copied();
+pub fn changes(old: Option<&CompiledJourney>, new: &CompiledJourney) -> Changes {
+    let find = |journey: &CompiledJourney, name: &str| journey.by_name.get(name).copied();
     let mut all = Changes::default();
     if let Some(old) = old {
-        for (before, after) in parts::journey(old).iter().zip(&parts::journey(new)) {
+        for (before, after) in parts::journey_parts(old).iter().zip(&parts::journey_parts(new)) {
             compare(before, after, &mut all.journey);
         }
-        all.journey.extend(new_counts(old, new));
+        all.journey.extend(new_cap_counters(old, new));
     }
 
     for stage in &new.stages {
         let before = old.and_then(|old| Some((old, old.stages.get(find(old, &stage.name)?)?)));
         let mut changes = Vec::new();
         if let Some((old, before)) = before {
-            let before = parts::stage(old, before);
-            let after = parts::stage(new, stage);
+            let before = parts::stage_parts(old, before);
+            let after = parts::stage_parts(new, stage);
             for (before, after) in before.iter().zip(&after) {
                 compare(before, after, &mut changes);
             }
@@ -72,18 +72,21 @@ pub fn changes(old: Option<&Compiled>, new: &Compiled) -> Changes {
             Some(_) if changes.is_empty() => None,
             Some(_) => Some(ChangeKind::Changed),
         };
-        all.stages.push(shown(stage, kind, changes));
+        all.stages.push(stage_change(stage, kind, changes));
     }
 
     let gone = old.into_iter().flat_map(|old| &old.stages).filter(|s| find(new, &s.name).is_none());
-    all.stages.extend(gone.map(|s| shown(s, Some(ChangeKind::Removed), Vec::new())));
+    all.stages.extend(gone.map(|s| stage_change(s, Some(ChangeKind::Removed), Vec::new())));
     all
 }
 
 /// Reports each `at_most` cap of `new` that does not share a counter with a cap of `old`. Entries
 /// into `old` do not count towards such a cap, so it can admit more customers than the author
 /// expects.
-fn new_counts<'a>(old: &'a Compiled, new: &'a Compiled) -> impl Iterator<Item = Change> + 'a {
+fn new_cap_counters<'a>(
+    old: &'a CompiledJourney,
+    new: &'a CompiledJourney,
+) -> impl Iterator<Item = Change> + 'a {
     let mut counters = DateCounters::default();
     counters.add(old, true);
     counters.add(new, false);
@@ -101,31 +104,34 @@ fn new_counts<'a>(old: &'a Compiled, new: &'a Compiled) -> impl Iterator<Item = 
     })
 }
 
-fn shown(stage: &Stage, kind: Option<ChangeKind>, changes: Vec<Change>) -> StageChange {
+fn stage_change(stage: &Stage, kind: Option<ChangeKind>, changes: Vec<Change>) -> StageChange {
     StageChange { stage: stage.name.clone(), title: stage.title.clone(), kind, changes }
 }
 
 /// Maps the places of transitions and deadlines in `old` to those in `new`, omitting any that were
 /// removed or lead to a different stage.
-pub fn ways(old: &Compiled, new: &Compiled) -> BTreeMap<String, String> {
+pub fn map_transition_places(
+    old: &CompiledJourney,
+    new: &CompiledJourney,
+) -> BTreeMap<String, String> {
     let mut all = BTreeMap::new();
-    let mut add = |before: Vec<Way<'_>>, after: Vec<Way<'_>>| {
+    let mut add = |before: Vec<TargetedPart<'_>>, after: Vec<TargetedPart<'_>>| {
         let (before_to, before): (Vec<_>, Vec<_>) = before.into_iter().unzip();
         let (after_to, after): (Vec<_>, Vec<_>) = after.into_iter().unzip();
-        for (n, of) in pairs(&before, &after).into_iter().enumerate() {
+        for (n, of) in pair_parts(&before, &after).into_iter().enumerate() {
             if let Some(o) = of.filter(|o| before_to[*o] == after_to[n]) {
                 all.insert(before[o].place.clone(), after[n].place.clone());
             }
         }
     };
-    let deadlines = parts::deadline_ways;
+    let deadlines = parts::targeted_deadline_parts;
     add(deadlines(old, &old.deadlines), deadlines(new, &new.deadlines));
     for before in &old.stages {
         let Some(after) = new.by_name.get(&before.name).map(|n| &new.stages[*n]) else {
             continue;
         };
-        add(parts::ways(old, before), parts::ways(new, after));
-        add(parts::group_ways(old, before), parts::group_ways(new, after));
+        add(parts::transition_parts(old, before), parts::transition_parts(new, after));
+        add(parts::group_parts(old, before), parts::group_parts(new, after));
         add(deadlines(old, &before.deadlines), deadlines(new, &after.deadlines));
     }
     all
@@ -137,20 +143,22 @@ pub(crate) fn actions_text(actions: &[crate::language::compiled::Action]) -> Str
 }
 
 /// A transition's target stage and description.
-type Way<'a> = (&'a str, Part);
+type TargetedPart<'a> = (&'a str, Part);
 
 /// Tests whether an old part and a new part are two versions of the same thing.
-type Alike<'a> = &'a dyn Fn(&Part, &Part) -> bool;
+type PartMatcher<'a> = &'a dyn Fn(&Part, &Part) -> bool;
 
 /// Finds the old counterpart of each new part. Equal parts are paired first, then those with the
 /// same first field, then the same second field. If each side has only one part, those two are
 /// paired.
-fn pairs(old: &[Part], new: &[Part]) -> Vec<Option<usize>> {
+fn pair_parts(old: &[Part], new: &[Part]) -> Vec<Option<usize>> {
     let mut of: Vec<Option<usize>> = vec![None; new.len()];
-    let alike: [Alike<'_>; 4] =
-        [&|a, b| a.fields == b.fields, &|a, b| a.agrees(b, 0), &|a, b| a.agrees(b, 1), &|_, _| {
-            old.len() == 1 && new.len() == 1
-        }];
+    let alike: [PartMatcher<'_>; 4] = [
+        &|a, b| a.fields == b.fields,
+        &|a, b| a.has_same_field(b, 0),
+        &|a, b| a.has_same_field(b, 1),
+        &|_, _| old.len() == 1 && new.len() == 1,
+    ];
     for alike in alike {
         for (n, part) in new.iter().enumerate() {
             if of[n].is_none() {
@@ -164,19 +172,20 @@ fn pairs(old: &[Part], new: &[Part]) -> Vec<Option<usize>> {
 
 /// Compares two lists of parts of one kind.
 fn compare(old: &[Part], new: &[Part], into: &mut Vec<Change>) {
-    let of = pairs(old, new);
+    let of = pair_parts(old, new);
     for (o, part) in old.iter().enumerate() {
         if !of.contains(&Some(o)) {
-            into.push(
-                part.change(ChangeKind::Removed, format!("removed {}: {}", part.title, part.all())),
-            );
+            into.push(part.change(
+                ChangeKind::Removed,
+                format!("removed {}: {}", part.title, part.describe_fields()),
+            ));
         }
     }
 
     for (part, before) in new.iter().zip(&of) {
         match before.and_then(|o| old.get(o)) {
             None => {
-                let text = format!("new {}: {}", part.title, part.all());
+                let text = format!("new {}: {}", part.title, part.describe_fields());
                 into.push(part.change(ChangeKind::Added, text));
             }
             Some(before) if before.fields != part.fields => {
@@ -184,7 +193,7 @@ fn compare(old: &[Part], new: &[Part], into: &mut Vec<Change>) {
                     .fields
                     .iter()
                     .zip(&part.fields)
-                    .filter_map(|(a, b)| different(a, b))
+                    .filter_map(|(a, b)| describe_difference(a, b))
                     .collect();
                 let text = format!("{}: {}", part.title, different.join("; "));
                 into.push(part.change(ChangeKind::Changed, text));
@@ -197,12 +206,12 @@ fn compare(old: &[Part], new: &[Part], into: &mut Vec<Change>) {
         new.iter().zip(of).filter_map(|(part, o)| Some((part, o?))).collect();
     if let Some(pair) = known.windows(2).find(|pair| pair[0].1 > pair[1].1) {
         let (part, _) = pair[0];
-        let text = format!("{} was tried later: {}", part.title, part.all());
+        let text = format!("{} was tried later: {}", part.title, part.describe_fields());
         into.push(part.change(ChangeKind::Changed, text));
     }
 }
 
-fn different(old: &Field, new: &Field) -> Option<String> {
+fn describe_difference(old: &Field, new: &Field) -> Option<String> {
     if old.value == new.value {
         return None;
     }

@@ -1,5 +1,5 @@
-//! Compiles a definition to a [`Compiled`] journey, reporting the location of every problem. The
-//! caller passes in the catalog's contents as [`Known`].
+//! Compiles a definition to a [`CompiledJourney`] journey, reporting the location of every problem.
+//! The caller passes in the catalog's contents as [`CompileContext`].
 
 mod action;
 mod audience;
@@ -21,7 +21,7 @@ mod wait;
 
 use crate::feature::Feature;
 use crate::language::action_kind::ActionKind;
-use crate::language::compiled::{Compiled, Facts};
+use crate::language::compiled::{CompiledJourney, Facts};
 use crate::language::definition::{self, Location, Problems, Read};
 use crate::language::document;
 use crate::language::expr::allowance;
@@ -32,7 +32,7 @@ use crate::language::template::Syntax;
 use crate::problem::{Code, Problem, Severity};
 use jiff::tz::TimeZone;
 use std::collections::{BTreeMap, BTreeSet};
-use texts::Texts;
+use texts::ExpressionUsage;
 
 pub const MAX_STAGES: usize = 1_000;
 pub const MAX_TRANSITIONS: usize = 64;
@@ -43,14 +43,14 @@ pub const MAX_EXPRESSIONS: usize = 4_000;
 /// Limits the total length of a journey's expressions, which also bounds compile time.
 pub const MAX_EXPRESSION_BYTES: usize = 128 * 1024;
 /// The most entry rules, exit rules, deadlines, repeats, or actions in one list.
-pub const MAX_LISTED: usize = 64;
+pub const MAX_LIST_ITEMS: usize = 64;
 
 /// The workspace's resources and settings, against which a journey is checked.
 ///
 /// Every published version is recompiled when a node starts, and its executions stall if that
 /// fails. A new check must therefore be a warning, or exempt versions that are already published.
 #[derive(Clone, Debug, Default)]
-pub struct Known {
+pub struct CompileContext {
     /// The names of the endpoints; `None` if the check is offline.
     pub endpoints: Option<BTreeSet<String>>,
     /// The definitions of the endpoints that have one.
@@ -70,7 +70,7 @@ pub struct Known {
     /// The workspace's identity settings; `None` if linking is off or the check is offline.
     pub identity: Option<crate::linking::Settings>,
     /// The signal types and fields received so far; `None` if the check is offline.
-    pub seen: Option<crate::language::seen::Seen>,
+    pub seen: Option<crate::language::seen::SeenNames>,
     /// The current time; `None` if dates are not checked.
     pub now: Option<crate::data::time::Time>,
     /// The template syntax for the journey's strings. A published version keeps the syntax that it
@@ -84,8 +84,8 @@ pub struct Known {
 
 /// A journey without errors.
 #[derive(Debug)]
-pub struct Checked {
-    pub compiled: Compiled,
+pub struct CheckedJourney {
+    pub compiled: CompiledJourney,
     pub warnings: Vec<Problem>,
 }
 
@@ -99,7 +99,7 @@ impl Journey {
     /// loading, never while deciding.
     ///
     /// ```
-    /// use sojourn_journey::language::compile::{Journey, Known};
+    /// use sojourn_journey::language::compile::{CompileContext, Journey};
     /// let text = "
     /// journey: greeting
     /// entry: [{ on: web.form.submitted }]
@@ -108,11 +108,11 @@ impl Journey {
     ///     transitions: [{ to: done, on: web.form.confirmed }]
     ///   - { stage: done, end: greeted }
     /// ";
-    /// let checked = Journey::compile(text, &Known::default()).expect("it is a journey");
+    /// let checked = Journey::compile(text, &CompileContext::default()).expect("it is a journey");
     /// assert_eq!(checked.compiled.stages.len(), 2);
     ///
     /// let misspelt = text.replace("to: done", "to: doen");
-    /// let problems = Journey::compile(&misspelt, &Known::default()).unwrap_err();
+    /// let problems = Journey::compile(&misspelt, &CompileContext::default()).unwrap_err();
     /// assert_eq!(
     ///     (problems[0].line, problems[0].path.as_str()),
     ///     (6, "stages[0].transitions[0].to")
@@ -122,7 +122,7 @@ impl Journey {
     /// # Errors
     /// Every problem found, warnings among them, in the order of the text; at least one is an
     /// error.
-    pub fn compile(text: &str, known: &Known) -> Result<Checked, Vec<Problem>> {
+    pub fn compile(text: &str, known: &CompileContext) -> Result<CheckedJourney, Vec<Problem>> {
         let at_start = |message: String| {
             vec![Problem {
                 path: String::new(),
@@ -134,7 +134,7 @@ impl Journey {
                 code: None,
             }]
         };
-        let compiled = allowance::limited(|| on_large_stack(|| compile(text, known)));
+        let compiled = allowance::with_limits(|| on_large_stack(|| compile(text, known)));
         compiled.map_err(at_start)?.unwrap_or_else(|| {
             let why =
                 "the journey could not be compiled because of a bug in Sojourn; please report it";
@@ -147,14 +147,16 @@ impl Journey {
     ///
     /// # Errors
     /// As [`Journey::compile`].
-    pub fn compile_published(text: &str) -> Result<Checked, Vec<Problem>> {
-        let earlier = Known { syntax: Syntax::Placeholders, ..Known::default() };
-        let compile = |known: &Known| allowance::waived(|| Journey::compile(text, known));
-        compile(&Known::default()).or_else(|problems| compile(&earlier).map_err(|_| problems))
+    pub fn compile_published(text: &str) -> Result<CheckedJourney, Vec<Problem>> {
+        let earlier = CompileContext { syntax: Syntax::Placeholders, ..CompileContext::default() };
+        let compile =
+            |known: &CompileContext| allowance::without_limits(|| Journey::compile(text, known));
+        compile(&CompileContext::default())
+            .or_else(|problems| compile(&earlier).map_err(|_| problems))
     }
 }
 
-fn compile(text: &str, known: &Known) -> Result<Checked, Vec<Problem>> {
+fn compile(text: &str, known: &CompileContext) -> Result<CheckedJourney, Vec<Problem>> {
     let mut problems = Problems::default();
     let node = match document::read(text) {
         Ok(node) => node,
@@ -189,7 +191,7 @@ fn compile(text: &str, known: &Known) -> Result<Checked, Vec<Problem>> {
 
     match compiled {
         Some(compiled) if !problems.has_errors() => {
-            Ok(Checked { compiled, warnings: problems.finish() })
+            Ok(CheckedJourney { compiled, warnings: problems.finish() })
         }
         _ => Err(problems.finish()),
     }
@@ -199,9 +201,9 @@ fn compile(text: &str, known: &Known) -> Result<Checked, Vec<Problem>> {
 pub(crate) struct Builder<'k> {
     pub(crate) problems: Problems,
     document: &'k str,
-    known: &'k Known,
+    known: &'k CompileContext,
     by_name: BTreeMap<String, usize>,
-    texts: Texts,
+    texts: ExpressionUsage,
     listens: BTreeSet<String>,
     /// The cluster features that the journey needs. Add one whenever you compile syntax that an
     /// earlier release cannot run.
@@ -220,7 +222,7 @@ impl<'k> Builder<'k> {
     fn new(
         document: &'k str,
         definition: &definition::Journey,
-        known: &'k Known,
+        known: &'k CompileContext,
         mut problems: Problems,
     ) -> Builder<'k> {
         let mut by_name = BTreeMap::new();
@@ -239,7 +241,7 @@ impl<'k> Builder<'k> {
             document,
             known,
             by_name,
-            texts: Texts::default(),
+            texts: ExpressionUsage::default(),
             listens: BTreeSet::new(),
             features: BTreeSet::new(),
             zone: None,
@@ -249,18 +251,18 @@ impl<'k> Builder<'k> {
         }
     }
 
-    fn build(&mut self, definition: &definition::Journey) -> Option<Compiled> {
-        self.at_most(definition.stages.len(), MAX_STAGES, "stages", &definition.place);
-        self.zone = self.read(definition.zone.as_ref(), crate::data::reading::zone);
+    fn build(&mut self, definition: &definition::Journey) -> Option<CompiledJourney> {
+        self.check_limit(definition.stages.len(), MAX_STAGES, "stages", &definition.place);
+        self.zone = self.parse_or_report(definition.zone.as_ref(), crate::data::reading::zone);
         if definition.zone.is_some() || definition.lookback.is_some() {
             self.features.insert(Feature::ZoneAndLookback);
         }
         self.journey_topic(definition.topic.as_ref());
-        let base = self.base(definition);
+        let base = self.evaluation_settings(definition);
 
         self.check_split_names(definition);
         let owner = definition.owner.as_ref().and_then(|o| self.owner(o));
-        let on_move = self.actions(Part::OnMove.of(None), definition.on_move.as_ref());
+        let on_move = self.actions(Part::OnMove.place_in(None), definition.on_move.as_ref());
         if definition.on_move.is_some() {
             self.features.insert(Feature::Owners);
         }
@@ -276,23 +278,23 @@ impl<'k> Builder<'k> {
         let variables = self.variables(definition);
         let stages: Vec<_> = definition.stages.iter().map(|stage| self.stage(stage)).collect();
 
-        self.at_most(self.texts.facts.len(), MAX_FACTS, "facts mentioned", &definition.place);
-        self.at_most(
+        self.check_limit(self.texts.facts.len(), MAX_FACTS, "facts mentioned", &definition.place);
+        self.check_limit(
             self.texts.happened.len(),
-            MAX_LISTED,
+            MAX_LIST_ITEMS,
             "signal types in `happened`",
             &definition.place,
         );
         if stages.is_empty() {
             // Users of a compiled journey rely on it having a first stage.
             self.problems
-                .coded(Code::NoStages)
+                .with_code(Code::NoStages)
                 .error(&definition.place, "a journey needs at least one stage");
             return None;
         }
 
         let text = |prose: &Option<definition::Prose>| prose.as_ref().map(|p| p.text.clone());
-        let mut compiled = Compiled {
+        let mut compiled = CompiledJourney {
             name: definition.journey.text.clone(),
             workspace: "default".to_owned(),
             title: text(&definition.title).unwrap_or_else(|| definition.journey.text.clone()),
@@ -325,8 +327,8 @@ impl<'k> Builder<'k> {
 
         let outline = Outline::new(&compiled.stages, owner, &compiled.workspace);
         compiled.base.journey = Some(outline.into());
-        compiled.wakes_on_customer = self.texts.tests_owner || compiled.asks_about_customer();
-        idle::remember_activity(&mut compiled);
+        compiled.wakes_on_customer = self.texts.tests_owner || compiled.depends_on_customer();
+        idle::track_idle_signal_types(&mut compiled);
 
         let needed: Vec<Feature> =
             compiled.actions().map(|action| action.kind).filter_map(ActionKind::feature).collect();
@@ -334,7 +336,7 @@ impl<'k> Builder<'k> {
         Some(compiled)
     }
 
-    fn at_most(&mut self, found: usize, most: usize, what: &str, place: &Location) {
+    fn check_limit(&mut self, found: usize, most: usize, what: &str, place: &Location) {
         if found > most {
             self.problems.error(place, format!("{found} {what}; at most {most} are allowed"));
         }
@@ -357,7 +359,7 @@ impl<'k> Builder<'k> {
     }
 
     /// Validates a rule's signal types, and adds them to the types that the journey listens to.
-    fn kinds(&mut self, kinds: &[definition::SignalType]) -> Vec<String> {
+    fn listen_to_types(&mut self, kinds: &[definition::SignalType]) -> Vec<String> {
         for kind in kinds {
             let first = kind.text.split('.').next().unwrap_or_default();
             if crate::limits::RESERVED_APPLICATIONS.contains(&first) && kind.text != "action.failed"
@@ -375,7 +377,7 @@ impl<'k> Builder<'k> {
 }
 
 /// Treats an omitted list as empty.
-fn listed<T>(list: Option<&Vec<T>>) -> &[T] {
+fn items_or_empty<T>(list: Option<&Vec<T>>) -> &[T] {
     list.map_or(&[], Vec::as_slice)
 }
 
@@ -384,12 +386,12 @@ fn listed<T>(list: Option<&Vec<T>>) -> &[T] {
 // The only thread of this crate: it ends before the function returns, so nothing outside sees it.
 #[allow(clippy::disallowed_methods)]
 pub(crate) fn on_large_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Option<T> {
-    const STACK: usize = 64 * 1024 * 1024;
+    const STACK_BYTES: usize = 64 * 1024 * 1024;
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new()
             .name("compile".to_owned())
-            .stack_size(STACK)
-            .spawn_scoped(scope, allowance::shared(work));
+            .stack_size(STACK_BYTES)
+            .spawn_scoped(scope, allowance::share_with_thread(work));
         thread.ok()?.join().ok()
     })
 }

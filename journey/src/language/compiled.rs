@@ -18,10 +18,10 @@ use std::sync::Arc;
 
 /// One compiled version of a journey.
 #[derive(Debug)]
-pub struct Compiled {
+pub struct CompiledJourney {
     pub name: String,
     /// The workspace's name, which is an input to the hash that assigns customers to split groups.
-    /// It is `default` unless set with [`Compiled::in_workspace`].
+    /// It is `default` unless set with [`CompiledJourney::in_workspace`].
     pub workspace: String,
     /// The journey's title, which defaults to its name.
     pub title: String,
@@ -53,7 +53,7 @@ pub struct Compiled {
     /// The signal types named in `happened` calls and `idle` triggers. Customer records track when
     /// these occurred.
     pub happened: BTreeSet<String>,
-    /// See [`Compiled::audiences`].
+    /// See [`CompiledJourney::audiences`].
     pub(crate) audiences: BTreeSet<String>,
     /// The names of the awaited actions whose results an expression reads.
     pub results: BTreeSet<String>,
@@ -68,10 +68,10 @@ pub struct Compiled {
     /// are sent as plain text.
     pub has_literal_tags: bool,
     /// The settings shared by all the journey's expressions.
-    pub base: crate::language::expr::Base,
+    pub base: crate::language::expr::EvalSettings,
 }
 
-impl Compiled {
+impl CompiledJourney {
     /// The objects whose facts the journey reads, such as `Books.Invoice`.
     pub fn fact_objects(&self) -> impl Iterator<Item = String> {
         self.facts
@@ -82,7 +82,7 @@ impl Compiled {
 
     /// Whether the journey uses this signal type: a rule or `happened` names it, or an expression
     /// reads a fact that it can set (as `Books.Invoice.updated` sets `Books.Invoice.Status`).
-    pub fn names(&self, kind: &str) -> bool {
+    pub fn uses_signal_type(&self, kind: &str) -> bool {
         let mut object: Vec<&str> = kind.split('.').collect();
         object.pop();
         let is_of = |path: &FactPath| {
@@ -108,7 +108,7 @@ impl Compiled {
     }
 
     /// Describes how far back facts count.
-    pub(crate) fn counts_from(&self) -> String {
+    pub(crate) fn describe_lookback(&self) -> String {
         if self.lookback == Span(0) {
             return "facts count from the start of the execution; use `lookback` to include earlier ones"
                 .to_owned();
@@ -123,8 +123,8 @@ impl Compiled {
         )
     }
 
-    /// Computes [`Compiled::wakes_on_customer`].
-    pub(crate) fn asks_about_customer(&self) -> bool {
+    /// Computes [`CompiledJourney::wakes_on_customer`].
+    pub(crate) fn depends_on_customer(&self) -> bool {
         let mut asking = self.variables.iter().filter_map(|v| v.from.as_ref());
         asking.any(|e| e.uses("customer"))
             || self
@@ -133,7 +133,7 @@ impl Compiled {
                 .filter(|e| e.on.is_empty())
                 .any(|e| e.when.iter().any(|w| w.uses("customer")))
             || self.deadlines.iter().any(|d| d.after.uses("customer"))
-            || self.stages.iter().any(Stage::asks_about_customer)
+            || self.stages.iter().any(Stage::depends_on_customer)
     }
 }
 
@@ -143,13 +143,13 @@ impl Stage {
         self.split.as_ref().map_or(&[], |split| &split.groups)
     }
 
-    fn asks_about_customer(&self) -> bool {
+    fn depends_on_customer(&self) -> bool {
         let mut waits = self
             .stalled_after
             .iter()
             .chain(self.deadlines.iter().map(|d| &d.after))
             .chain(self.repeats.iter().map(|repeat| &repeat.every));
-        let mut reminders = self.reminders.iter().flat_map(Reminder::timing);
+        let mut reminders = self.reminders.iter().flat_map(Reminder::timing_expressions);
         waits.any(|w| w.uses("customer"))
             || reminders.any(|e| e.uses("customer"))
             || self.transitions.iter().any(|way| {
@@ -218,7 +218,7 @@ pub struct Transition {
 
 impl Transition {
     /// Whether `if_past: skip` keeps the timer from being armed, because `due` has passed.
-    pub(crate) fn skips(&self, due: Time, now: Time) -> bool {
+    pub(crate) fn skips_due_time(&self, due: Time, now: Time) -> bool {
         self.skips_past && due < now
     }
 }
@@ -321,8 +321,8 @@ pub struct CompiledEntry {
     pub until: Option<EntryDate>,
     /// The rule's limit on total entries (`at_most`).
     pub cap: Option<EntryCap>,
-    /// The rule's limit on entries per day. [`Compiled::daily_cap`] gives the cap for a particular
-    /// day.
+    /// The rule's limit on entries per day. [`CompiledJourney::daily_cap`] gives the cap for a
+    /// particular day.
     pub per_day: Option<EntryCap>,
     /// The rule's schedule, if it has `date`. `on` then has the schedule's signal type.
     pub date: Option<Arc<DateRule>>,
@@ -340,7 +340,7 @@ impl CompiledEntry {
     }
 
     /// Describes what triggers the rule.
-    pub fn trigger(&self) -> String {
+    pub fn describe_trigger(&self) -> String {
         match &self.date {
             Some(date) => date.describe(),
             None => crate::customers::notice::describe_any(&self.on),
@@ -349,7 +349,7 @@ impl CompiledEntry {
 
     /// Describes `from`, `until`, `at_most` and `per_day`, each with an empty string if the rule
     /// does not have it.
-    pub(crate) fn limits(&self) -> [String; 4] {
+    pub(crate) fn describe_limits(&self) -> [String; 4] {
         let per_day = self.per_day.as_ref();
         [
             self.from.as_ref().map(|d| format!("from {}", d.source)),
@@ -499,7 +499,7 @@ pub struct FactPath(pub Vec<String>);
 impl fmt::Display for FactPath {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (i, segment) in self.0.iter().enumerate() {
-            if is_plain(segment) {
+            if is_plain_segment(segment) {
                 write!(f, "{}{segment}", if i == 0 { "" } else { "." })?;
             } else {
                 write!(f, "[{}]", quote(segment))?;
@@ -542,7 +542,7 @@ impl FromStr for FactPath {
                 };
                 let end = plain.find(['.', '[']).unwrap_or(plain.len());
                 let (segment, after) = plain.split_at(end);
-                if !is_plain(segment) {
+                if !is_plain_segment(segment) {
                     return Err(refuse(&format!("`{segment}` is not a plain name")));
                 }
                 segments.push(segment.to_owned());
@@ -558,7 +558,7 @@ impl FromStr for FactPath {
 }
 
 /// Whether a segment can be written without brackets.
-fn is_plain(segment: &str) -> bool {
+fn is_plain_segment(segment: &str) -> bool {
     !segment.is_empty()
         && !segment.starts_with(|c: char| c.is_ascii_digit())
         && segment.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')

@@ -33,7 +33,7 @@ macro_rules! document {
         impl Read for $name {
             fn read(node: &crate::language::document::Node, path: &str, problems: &mut Problems) -> Option<Self> {
                 const KEYS: &[&str] = &[$($key),*];
-                let map = read::Map::of(node, path, $what, KEYS, problems)?;
+                let map = read::Map::from_node(node, path, $what, KEYS, problems)?;
                 $( let $field = map.field::<$type>($key, problems); )*
                 Some($name { $( $field: $field?, )* place: Location::of(node, path) })
             }

@@ -15,7 +15,7 @@ use serde_saphyr::{Location, Spanned};
 use std::fmt;
 
 /// The most bytes that a journey's text may have.
-pub const MAX_BYTES: usize = 1024 * 1024;
+pub const MAX_DOCUMENT_BYTES: usize = 1024 * 1024;
 /// The maximum nesting depth of a document.
 pub const MAX_DEPTH: usize = 64;
 /// The most values and keys that a document may have.
@@ -67,7 +67,7 @@ pub struct Key {
 
 /// A syntax error with its location.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Unreadable {
+pub struct SyntaxError {
     /// The line, from 1.
     pub line: u32,
     /// The column, from 1.
@@ -98,7 +98,7 @@ impl Node {
             NodeKind::TooLarge => {
                 return Err(format!(
                     "the whole number {} does not fit in 64 bits; put it in quotes",
-                    crate::problem::short(self.plain.as_deref().unwrap_or_default())
+                    crate::problem::shorten(self.plain.as_deref().unwrap_or_default())
                 ));
             }
             NodeKind::Text(text) => Value::String(text),
@@ -121,25 +121,25 @@ impl Node {
 /// # Errors
 /// If the text is not YAML, exceeds a limit of this module, or uses aliases, anchors or several
 /// documents.
-pub fn read(text: &str) -> Result<Node, Unreadable> {
-    if text.len() > MAX_BYTES {
-        return Err(Unreadable {
+pub fn read(text: &str) -> Result<Node, SyntaxError> {
+    if text.len() > MAX_DOCUMENT_BYTES {
+        return Err(SyntaxError {
             line: 1,
             column: 1,
             message: format!(
-                "the text has {} bytes; the limit for a journey is {MAX_BYTES}",
+                "the text has {} bytes; the limit for a journey is {MAX_DOCUMENT_BYTES}",
                 text.len()
             ),
         });
     }
-    let tree: Spanned<Raw> = serde_saphyr::from_str_with_options(text, options())
-        .map_err(|e| no_break_space(text).unwrap_or_else(|| unreadable(&e)))?;
-    Ok(located(tree, text))
+    let tree: Spanned<RawNode> = serde_saphyr::from_str_with_options(text, options())
+        .map_err(|e| find_no_break_space(text).unwrap_or_else(|| to_syntax_error(&e)))?;
+    Ok(to_node(tree, text))
 }
 
 /// Finds a no-break space in a line's indentation or after a colon or dash, as text copied from a
 /// web page may have.
-pub fn no_break_space(text: &str) -> Option<Unreadable> {
+pub fn find_no_break_space(text: &str) -> Option<SyntaxError> {
     let is_misplaced = |line: &str| {
         line.trim_start_matches([' ', '-']).starts_with('\u{a0}') || line.contains(":\u{a0}")
     };
@@ -147,11 +147,11 @@ pub fn no_break_space(text: &str) -> Option<Unreadable> {
     let (column, _) = (1..).zip(found.chars()).find(|(_, c)| *c == '\u{a0}')?;
     let message = "this is a no-break space (U+00A0), but YAML needs an ordinary space; replace it"
         .to_owned();
-    Some(Unreadable { line, column, message })
+    Some(SyntaxError { line, column, message })
 }
 
 /// Sets the rules for unquoted scalars that all our YAML parsers share: `no` and `007` are strings.
-pub(crate) fn scalars(options: &mut serde_saphyr::Options) {
+pub(crate) fn configure_scalars(options: &mut serde_saphyr::Options) {
     options.strict_booleans = true;
     options.leading_zero_numbers_as_strings = true;
     options.underscored_numbers_as_strings = true;
@@ -165,8 +165,8 @@ fn options() -> serde_saphyr::Options {
     budget.max_documents = 1;
     budget.max_nodes = MAX_VALUES;
     budget.max_events = 2 * MAX_VALUES;
-    budget.max_total_scalar_bytes = MAX_BYTES;
-    budget.max_reader_input_bytes = Some(MAX_BYTES);
+    budget.max_total_scalar_bytes = MAX_DOCUMENT_BYTES;
+    budget.max_reader_input_bytes = Some(MAX_DOCUMENT_BYTES);
     budget.flow_nesting_limit = MAX_DEPTH;
     let mut options = serde_saphyr::Options::default();
     options.budget = Some(budget);
@@ -174,18 +174,20 @@ fn options() -> serde_saphyr::Options {
     options.duplicate_keys = serde_saphyr::options::DuplicateKeyPolicy::PassThrough;
     options.merge_keys = serde_saphyr::options::MergeKeyPolicy::AsOrdinary;
     options.reject_unsupported_tags = true;
-    scalars(&mut options);
+    configure_scalars(&mut options);
     options.with_snippet = false;
     options
 }
 
-fn unreadable(error: &serde_saphyr::Error) -> Unreadable {
+fn to_syntax_error(error: &serde_saphyr::Error) -> SyntaxError {
     use serde_saphyr::budget::BudgetBreach;
-    const ALIASES: &str =
+    const ALIASES_UNSUPPORTED: &str =
         "anchors (`&name`) and aliases (`*name`) are not supported; write the value out";
     let message = match error.without_snippet() {
         serde_saphyr::Error::Budget { breach, .. } => match breach {
-            BudgetBreach::Aliases { .. } | BudgetBreach::Anchors { .. } => ALIASES.to_owned(),
+            BudgetBreach::Aliases { .. } | BudgetBreach::Anchors { .. } => {
+                ALIASES_UNSUPPORTED.to_owned()
+            }
             BudgetBreach::Depth { .. } => format!("the text nests deeper than {MAX_DEPTH} levels"),
             BudgetBreach::Documents { .. } => {
                 "the text has several YAML documents; expected one".to_owned()
@@ -204,17 +206,17 @@ fn unreadable(error: &serde_saphyr::Error) -> Unreadable {
             let first_line = report.lines().next().unwrap_or_default();
             let text = first_line.split(" at line ").next().unwrap_or(first_line);
             if text.contains("unknown anchor") {
-                ALIASES.to_owned()
+                ALIASES_UNSUPPORTED.to_owned()
             } else if text.contains("recursion limit") {
                 format!("the text nests deeper than {MAX_DEPTH} levels")
             } else {
-                format!("the text cannot be read as YAML: {}", crate::problem::short(text))
+                format!("the text cannot be read as YAML: {}", crate::problem::shorten(text))
             }
         }
     };
 
-    let (line, column) = error.location().map_or((1, 1), |l| place(&l));
-    Unreadable { line, column, message: with_advice(message) }
+    let (line, column) = error.location().map_or((1, 1), |l| line_and_column(&l));
+    SyntaxError { line, column, message: with_advice(message) }
 }
 
 /// Adds advice about quoting, because an expression's commas and brackets end an unquoted string in
@@ -233,7 +235,7 @@ pub fn with_advice(message: String) -> String {
     }
 }
 
-fn place(location: &Location) -> (u32, u32) {
+fn line_and_column(location: &Location) -> (u32, u32) {
     let bounded = |n: u64| u32::try_from(n).unwrap_or(u32::MAX).max(1);
     if *location == Location::UNKNOWN {
         (1, 1)
@@ -242,8 +244,8 @@ fn place(location: &Location) -> (u32, u32) {
     }
 }
 
-fn located(raw: Spanned<Raw>, text: &str) -> Node {
-    let (line, column) = place(&raw.referenced);
+fn to_node(raw: Spanned<RawNode>, text: &str) -> Node {
+    let (line, column) = line_and_column(&raw.referenced);
     let span = raw.referenced.span();
     let start = span.byte_offset().and_then(|o| usize::try_from(o).ok());
     let length = span.byte_len().and_then(|l| usize::try_from(l).ok());
@@ -253,27 +255,27 @@ fn located(raw: Spanned<Raw>, text: &str) -> Node {
 
     let mut node = Node { line, column, inner: None, plain: None, kind: NodeKind::Null };
     node.kind = match raw.value {
-        Raw::Null => NodeKind::Null,
-        Raw::Bool(b) => {
+        RawNode::Null => NodeKind::Null,
+        RawNode::Bool(b) => {
             node.plain = word();
             NodeKind::Bool(b)
         }
-        Raw::Int(i) => {
+        RawNode::Int(i) => {
             node.plain = word();
             NodeKind::Int(i)
         }
-        Raw::TooLarge => {
+        RawNode::TooLarge => {
             node.plain = word();
             NodeKind::TooLarge
         }
-        Raw::Double(d) => {
+        RawNode::Double(d) => {
             node.plain = word();
             let whole = node.plain.as_deref().is_some_and(|w| {
                 w.trim_start_matches(['-', '+']).chars().all(|c| c.is_ascii_digit())
             });
             if whole { NodeKind::TooLarge } else { NodeKind::Double(d) }
         }
-        Raw::Text(value) => {
+        RawNode::Text(value) => {
             let verbatim_after = |skip: usize| {
                 start.and_then(|s| text.get(s + skip..)).is_some_and(|t| t.starts_with(&value))
             };
@@ -286,12 +288,12 @@ fn located(raw: Spanned<Raw>, text: &str) -> Node {
             };
             NodeKind::Text(value)
         }
-        Raw::List(list) => NodeKind::List(list.into_iter().map(|n| located(n, text)).collect()),
-        Raw::Map(map) => NodeKind::Map(
+        RawNode::List(list) => NodeKind::List(list.into_iter().map(|n| to_node(n, text)).collect()),
+        RawNode::Map(map) => NodeKind::Map(
             map.into_iter()
                 .map(|(key, value)| {
-                    let (line, column) = place(&key.referenced);
-                    (Key { name: key.value, line, column }, located(value, text))
+                    let (line, column) = line_and_column(&key.referenced);
+                    (Key { name: key.value, line, column }, to_node(value, text))
                 })
                 .collect(),
         ),
@@ -302,15 +304,15 @@ fn located(raw: Spanned<Raw>, text: &str) -> Node {
 /// A free-form value with its location, inside a document that is deserialised with Serde.
 #[derive(Deserialize)]
 #[serde(transparent)]
-pub(crate) struct Written(Spanned<Raw>);
+pub(crate) struct LocatedValue(Spanned<RawNode>);
 
-impl Written {
+impl LocatedValue {
     /// Converts the value, given the source text of its document.
     ///
     /// # Errors
     /// An integer does not fit in 64 bits.
     pub(crate) fn value(&self, text: &str) -> Result<Value, String> {
-        located(self.0.clone(), text).value()
+        to_node(self.0.clone(), text).value()
     }
 
     /// The value's line and column.
@@ -321,19 +323,19 @@ impl Written {
 
 /// The YAML parser's tree, before it is converted to [`Node`]s.
 #[derive(Clone)]
-enum Raw {
+enum RawNode {
     Null,
     Bool(bool),
     Int(i64),
     TooLarge,
     Double(f64),
     Text(String),
-    List(Vec<Spanned<Raw>>),
-    Map(Vec<(Spanned<String>, Spanned<Raw>)>),
+    List(Vec<Spanned<RawNode>>),
+    Map(Vec<(Spanned<String>, Spanned<RawNode>)>),
 }
 
-impl<'de> Deserialize<'de> for Raw {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Raw, D::Error> {
+impl<'de> Deserialize<'de> for RawNode {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<RawNode, D::Error> {
         from.deserialize_any(RawVisitor)
     }
 }
@@ -341,70 +343,74 @@ impl<'de> Deserialize<'de> for Raw {
 struct RawVisitor;
 
 impl<'de> Visitor<'de> for RawVisitor {
-    type Value = Raw;
+    type Value = RawNode;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a value")
     }
 
-    fn visit_unit<E>(self) -> Result<Raw, E> {
-        Ok(Raw::Null)
+    fn visit_unit<E>(self) -> Result<RawNode, E> {
+        Ok(RawNode::Null)
     }
 
-    fn visit_none<E>(self) -> Result<Raw, E> {
-        Ok(Raw::Null)
+    fn visit_none<E>(self) -> Result<RawNode, E> {
+        Ok(RawNode::Null)
     }
 
-    fn visit_some<D: Deserializer<'de>>(self, from: D) -> Result<Raw, D::Error> {
-        Raw::deserialize(from)
+    fn visit_some<D: Deserializer<'de>>(self, from: D) -> Result<RawNode, D::Error> {
+        RawNode::deserialize(from)
     }
 
-    fn visit_bool<E>(self, v: bool) -> Result<Raw, E> {
-        Ok(Raw::Bool(v))
+    fn visit_bool<E>(self, v: bool) -> Result<RawNode, E> {
+        Ok(RawNode::Bool(v))
     }
 
-    fn visit_i64<E>(self, v: i64) -> Result<Raw, E> {
-        Ok(Raw::Int(v))
+    fn visit_i64<E>(self, v: i64) -> Result<RawNode, E> {
+        Ok(RawNode::Int(v))
     }
 
-    fn visit_u64<E>(self, v: u64) -> Result<Raw, E> {
-        Ok(i64::try_from(v).map_or(Raw::TooLarge, Raw::Int))
+    fn visit_u64<E>(self, v: u64) -> Result<RawNode, E> {
+        Ok(i64::try_from(v).map_or(RawNode::TooLarge, RawNode::Int))
     }
 
-    fn visit_i128<E>(self, v: i128) -> Result<Raw, E> {
-        Ok(i64::try_from(v).map_or(Raw::TooLarge, Raw::Int))
+    fn visit_i128<E>(self, v: i128) -> Result<RawNode, E> {
+        Ok(i64::try_from(v).map_or(RawNode::TooLarge, RawNode::Int))
     }
 
-    fn visit_u128<E>(self, v: u128) -> Result<Raw, E> {
-        Ok(i64::try_from(v).map_or(Raw::TooLarge, Raw::Int))
+    fn visit_u128<E>(self, v: u128) -> Result<RawNode, E> {
+        Ok(i64::try_from(v).map_or(RawNode::TooLarge, RawNode::Int))
     }
 
-    fn visit_f64<E: Error>(self, v: f64) -> Result<Raw, E> {
-        if v.is_finite() { Ok(Raw::Double(v)) } else { Err(E::custom("a number must be finite")) }
+    fn visit_f64<E: Error>(self, v: f64) -> Result<RawNode, E> {
+        if v.is_finite() {
+            Ok(RawNode::Double(v))
+        } else {
+            Err(E::custom("a number must be finite"))
+        }
     }
 
-    fn visit_str<E>(self, v: &str) -> Result<Raw, E> {
-        Ok(Raw::Text(v.to_owned()))
+    fn visit_str<E>(self, v: &str) -> Result<RawNode, E> {
+        Ok(RawNode::Text(v.to_owned()))
     }
 
-    fn visit_string<E>(self, v: String) -> Result<Raw, E> {
-        Ok(Raw::Text(v))
+    fn visit_string<E>(self, v: String) -> Result<RawNode, E> {
+        Ok(RawNode::Text(v))
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Raw, A::Error> {
+    fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<RawNode, A::Error> {
         let mut list = Vec::new();
         while let Some(value) = seq.next_element()? {
             list.push(value);
         }
-        Ok(Raw::List(list))
+        Ok(RawNode::List(list))
     }
 
-    fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Raw, A::Error> {
+    fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<RawNode, A::Error> {
         let mut map = Vec::new();
         while let Some(key) = access.next_key()? {
             map.push((key, access.next_value()?));
         }
-        Ok(Raw::Map(map))
+        Ok(RawNode::Map(map))
     }
 }
 
@@ -412,7 +418,7 @@ impl<'de> Visitor<'de> for RawVisitor {
 mod tests {
     use super::*;
 
-    fn shown(node: &Node) -> String {
+    fn format_node(node: &Node) -> String {
         let value = match &node.kind {
             NodeKind::Null => "null".to_owned(),
             NodeKind::Bool(b) => b.to_string(),
@@ -420,11 +426,13 @@ mod tests {
             NodeKind::Double(d) => format!("{d:?}"),
             NodeKind::TooLarge => "too large".to_owned(),
             NodeKind::Text(t) => format!("{t:?}"),
-            NodeKind::List(l) => format!("[{}]", l.iter().map(shown).collect::<Vec<_>>().join(" ")),
+            NodeKind::List(l) => {
+                format!("[{}]", l.iter().map(format_node).collect::<Vec<_>>().join(" "))
+            }
             NodeKind::Map(m) => {
                 let entries: Vec<String> = m
                     .iter()
-                    .map(|(k, v)| format!("{}@{}:{} {}", k.name, k.line, k.column, shown(v)))
+                    .map(|(k, v)| format!("{}@{}:{} {}", k.name, k.line, k.column, format_node(v)))
                     .collect();
                 format!("{{{}}}", entries.join(" "))
             }
@@ -449,7 +457,7 @@ mod tests {
         ];
         for (text, expected) in cases {
             assert_eq!(
-                read(text).map(|n| shown(&n)).map_err(|e| e.message),
+                read(text).map(|n| format_node(&n)).map_err(|e| e.message),
                 Ok(expected.to_owned()),
                 "{text}"
             );
@@ -459,7 +467,7 @@ mod tests {
     #[test]
     fn syntax_errors_are_reported_with_their_location() {
         let deep = "[".repeat(100);
-        let large = "a".repeat(MAX_BYTES + 1);
+        let large = "a".repeat(MAX_DOCUMENT_BYTES + 1);
         let cases = [
             ("a: *x", "anchors"),
             ("a: &x 1", "anchors"),
@@ -475,8 +483,12 @@ mod tests {
             (&large, "1048577 bytes"),
         ];
         for (text, expected) in cases {
-            let error = read(text).map(|n| shown(&n)).expect_err(expected);
-            assert!(error.message.contains(expected), "{}: {error:?}", crate::problem::short(text));
+            let error = read(text).map(|n| format_node(&n)).expect_err(expected);
+            assert!(
+                error.message.contains(expected),
+                "{}: {error:?}",
+                crate::problem::shorten(text)
+            );
             assert!(error.line >= 1 && error.column >= 1, "{error:?}");
         }
     }

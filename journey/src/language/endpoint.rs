@@ -13,19 +13,19 @@ mod shape;
 #[cfg(test)]
 mod tests;
 
-pub use call::{Call, record_of};
+pub use call::{Call, record_key};
 pub use request::{Payload, Request};
-pub use response::{Response, Verdict};
+pub use response::{Response, ResponseVerdict};
 
 use crate::data::value::Value;
 use crate::language::expr::Expression;
 use crate::language::expr::allowance;
 use serde::Deserialize;
-use shape::{Shape, Text};
+use shape::{JsonTemplate, TextTemplate};
 use std::collections::BTreeMap;
 
 /// The maximum size of a definition in bytes.
-pub const MAX_BYTES: usize = 64 * 1024;
+pub const MAX_DEFINITION_BYTES: usize = 64 * 1024;
 /// The maximum number of operations of one endpoint.
 pub const MAX_OPERATIONS: usize = 100;
 /// The key with which an action selects an operation.
@@ -62,7 +62,7 @@ pub struct Definition {
     has_options: bool,
     headers: Vec<(String, String)>,
     query: Vec<(String, String)>,
-    rules: Rules,
+    rules: ResponseRules,
 }
 
 /// An authentication scheme. Its secrets are [credentials](credential), which are stored apart from
@@ -165,12 +165,12 @@ pub struct Operation {
     /// The input that holds a customer's address. It makes the operation a message, to which the
     /// contact policy applies.
     pub recipient: Option<String>,
-    path: Text,
-    query: Shape,
-    headers: Vec<(String, Shape)>,
-    body: Option<(Encoding, Shape)>,
+    path: TextTemplate,
+    query: JsonTemplate,
+    headers: Vec<(String, JsonTemplate)>,
+    body: Option<(Encoding, JsonTemplate)>,
     order_by: Vec<Expression>,
-    rules: Rules,
+    rules: ResponseRules,
 }
 
 /// A value that an action passes to an operation.
@@ -211,7 +211,7 @@ enum Encoding {
 /// The expressions that interpret a response. An operation's rules take precedence over the
 /// endpoint's.
 #[derive(Debug, Default)]
-struct Rules {
+struct ResponseRules {
     done: Option<Expression>,
     retry: Option<Expression>,
     busy: Option<Expression>,
@@ -227,14 +227,14 @@ impl Definition {
     /// # Errors
     /// The first problem, with its location.
     pub fn parse(text: &str) -> Result<Definition, String> {
-        if text.len() > MAX_BYTES {
+        if text.len() > MAX_DEFINITION_BYTES {
             return Err(format!(
-                "the definition has {} bytes; the limit is {MAX_BYTES}",
+                "the definition has {} bytes; the limit is {MAX_DEFINITION_BYTES}",
                 text.len()
             ));
         }
         let read = || crate::language::compile::on_large_stack(|| read::definition(text));
-        allowance::limited(read)?.unwrap_or_else(|| {
+        allowance::with_limits(read)?.unwrap_or_else(|| {
             Err("the definition could not be parsed because of a bug in Sojourn; please report it"
                 .to_owned())
         })

@@ -26,7 +26,7 @@
 //! Only an audience's own condition can use `count` and `sum`.
 
 use crate::customers::customer::Customer;
-use crate::data::reading::{self, Rules};
+use crate::data::reading::{self, ParsingRules};
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::data::value::Value;
@@ -60,19 +60,19 @@ mod tree;
 mod walk;
 mod wanted;
 
-pub use batch::{Batch, Exceeded};
+pub use batch::{EvaluationBatch, LimitExceeded};
 pub use bindings::{Bindings, DecodeError, Decoder};
 pub use formula::Formula;
 pub use lower::{MAX_DEPTH, MAX_NODES};
-pub use observed::Observed;
-pub use walk::MAX_LIST;
+pub use observed::ObservedValues;
+pub use walk::MAX_LIST_LENGTH;
 
 /// The most bytes that the text of an expression may have.
-pub const MAX_SOURCE: usize = 4 * 1024;
+pub const MAX_SOURCE_BYTES: usize = 4 * 1024;
 
 /// The settings shared by all evaluations in one compiled journey.
 #[derive(Clone, Debug)]
-pub struct Base {
+pub struct EvalSettings {
     /// The journey's stages and owner; `None` outside a journey.
     pub journey: Option<std::sync::Arc<crate::language::outline::Outline>>,
     /// The budget of one evaluation: one unit per step, and one per 64 bytes produced.
@@ -81,8 +81,8 @@ pub struct Base {
     pub zone: TimeZone,
     /// The defaults for dates and numbers in messages.
     pub formats: Formats,
-    /// Visits that start at or after this time read values with [`Rules::Current`], and older
-    /// visits keep the behaviour of 0.3.0. `None` until the cluster's upgrade is finished.
+    /// Visits that start at or after this time read values with [`ParsingRules::Current`], and
+    /// older visits keep the behaviour of 0.3.0. `None` until the cluster's upgrade is finished.
     pub corrected_from: Option<Time>,
     /// Whether to treat null as a missing value and numeric strings as numbers, as audiences do.
     pub(crate) is_lenient: bool,
@@ -90,15 +90,15 @@ pub struct Base {
     pub(crate) reads_attributes: bool,
 }
 
-impl Base {
+impl EvalSettings {
     /// The settings for reports, which treat nulls and numeric text as audiences do.
-    pub(crate) fn for_reports() -> Base {
-        Base { is_lenient: true, reads_attributes: true, ..Base::default() }
+    pub(crate) fn for_reports() -> EvalSettings {
+        EvalSettings { is_lenient: true, reads_attributes: true, ..EvalSettings::default() }
     }
 
     /// Settings with this budget, in UTC.
-    pub const fn with_cost(cost: u64) -> Base {
-        Base {
+    pub const fn with_cost(cost: u64) -> EvalSettings {
+        EvalSettings {
             cost,
             journey: None,
             zone: TimeZone::UTC,
@@ -110,26 +110,26 @@ impl Base {
     }
 
     /// A copy that uses these rules for every visit.
-    pub(crate) fn with_rules(&self, rules: Rules) -> Base {
-        let corrected_from = (rules == Rules::Current).then_some(Time(i64::MIN));
-        Base { corrected_from, ..self.clone() }
+    pub(crate) fn with_rules(&self, rules: ParsingRules) -> EvalSettings {
+        let corrected_from = (rules == ParsingRules::Current).then_some(Time(i64::MIN));
+        EvalSettings { corrected_from, ..self.clone() }
     }
 
     /// Which release's rules for reading values apply to a visit that started at `began`.
-    pub(crate) fn rules_at(&self, began: Time) -> Rules {
+    pub(crate) fn rules_at(&self, began: Time) -> ParsingRules {
         match self.corrected_from {
-            Some(from) if from <= began => Rules::Current,
-            _ => Rules::Earlier,
+            Some(from) if from <= began => ParsingRules::Current,
+            _ => ParsingRules::Earlier,
         }
     }
 
     /// The rules for reading values in new visits, and outside executions.
-    pub(crate) fn newest_rules(&self) -> Rules {
+    pub(crate) fn newest_rules(&self) -> ParsingRules {
         self.rules_at(Time(i64::MAX))
     }
 
     /// The rules for reading values in `scope`, which depend on when its visit started.
-    pub(crate) fn rules(&self, scope: &Scope<'_>) -> Rules {
+    pub(crate) fn rules(&self, scope: &Scope<'_>) -> ParsingRules {
         match scope.execution {
             Some(execution) => self.rules_at(execution.visit.began.at),
             None => self.newest_rules(),
@@ -137,9 +137,9 @@ impl Base {
     }
 }
 
-impl Default for Base {
+impl Default for EvalSettings {
     fn default() -> Self {
-        Base::with_cost(200_000)
+        EvalSettings::with_cost(200_000)
     }
 }
 
@@ -170,7 +170,7 @@ impl<'a> Scope<'a> {
 
 /// Why an evaluation has no value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Miss {
+pub enum EvalFailure {
     /// These paths, as written, have no value.
     Unknown(Vec<String>),
     /// The expression cannot be computed: a wrong type, an overflow, too much work.
@@ -183,15 +183,15 @@ pub struct Expression {
     /// The text, as the author wrote it.
     pub source: String,
     node: Node,
-    found: Box<lower::Found>,
-    joined: split::Joined,
+    mentions: Box<lower::Mentions>,
+    connective: split::Connective,
     /// The source of each operand of the outermost `&&` or `||`; empty without such an operator.
     parts: Vec<String>,
 }
 
 /// An error in an expression's source.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refused {
+pub struct ExpressionError {
     pub message: String,
     /// The 1-based line and column within the source, if known.
     pub place: Option<(u32, u32)>,
@@ -202,11 +202,11 @@ pub struct Refused {
 pub struct ConditionPart {
     /// The source text of this part.
     pub source: String,
-    pub state: Holds,
+    pub state: ConditionResult,
     /// Why the part is false, if the reason is easy to overlook.
     pub note: Option<String>,
     /// The values that the part tests.
-    pub observed: Observed,
+    pub observed: ObservedValues,
     /// Whether the part is joined to the others by `||`.
     pub is_alternative: bool,
     reads_signal: bool,
@@ -222,19 +222,19 @@ impl ConditionPart {
         self.note = None;
         self.observed.detail.clear();
         self.observed.actual.clear();
-        if let Holds::Unknown { missing } = &mut self.state {
+        if let ConditionResult::Unknown { missing } = &mut self.state {
             missing.retain(|path| path.split(['.', '[']).next() != Some("signal"));
             if !missing.is_empty() {
                 return;
             }
         }
-        self.state = Holds::PerSignal;
+        self.state = ConditionResult::PerSignal;
     }
 }
 
 /// The result of one part of a condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Holds {
+pub enum ConditionResult {
     Yes,
     No,
     /// A value that the part needs is missing.
@@ -254,41 +254,51 @@ impl Expression {
     ///
     /// # Errors
     /// The expression is invalid or exceeds a limit.
-    pub fn parse(source: &str) -> Result<Expression, Refused> {
+    pub fn parse(source: &str) -> Result<Expression, ExpressionError> {
         Expression::parse_with(source, &[])
     }
 
     /// As [`Expression::parse`], for a caller that is on a large stack already.
-    pub(crate) fn read(source: &str) -> Result<Expression, Refused> {
+    pub(crate) fn read(source: &str) -> Result<Expression, ExpressionError> {
         Expression::read_with(source, lower::Lowering::new())
     }
 
-    fn read_with(source: &str, lowering: lower::Lowering) -> Result<Expression, Refused> {
-        let (node, found) = lowered_by(source, lowering)?;
+    fn read_with(source: &str, lowering: lower::Lowering) -> Result<Expression, ExpressionError> {
+        let (node, found) = parse_and_lower(source, lowering)?;
         let (joined, texts) = split::parts(source);
         let mut operands = Vec::new();
-        outermost(&node, joined, &mut operands);
+        collect_outer_operands(&node, joined, &mut operands);
         // If the splitter and the parser disagree, treat the whole condition as one part.
         let parts = if texts.len() > 1 && texts.len() == operands.len() {
             texts.into_iter().map(str::to_owned).collect()
         } else {
             Vec::new()
         };
-        Ok(Expression { source: source.to_owned(), node, found: Box::new(found), joined, parts })
+        Ok(Expression {
+            source: source.to_owned(),
+            node,
+            mentions: Box::new(found),
+            connective: joined,
+            parts,
+        })
     }
 
     /// The value of the expression.
     ///
     /// # Errors
-    /// [`Miss::Unknown`] lists the missing values, and [`Miss::Error`] explains a failed
-    /// evaluation.
-    pub fn eval(&self, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
-        self.eval_in(&base.zone, base, scope)
+    /// [`EvalFailure::Unknown`] lists the missing values, and [`EvalFailure::Error`] explains a
+    /// failed evaluation.
+    pub fn eval(&self, base: &EvalSettings, scope: &Scope<'_>) -> Result<Value, EvalFailure> {
+        self.eval_in_zone(&base.zone, base, scope)
     }
 
     /// The value of an expression that is used as a number.
-    pub(crate) fn amount(&self, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
-        let value = eval::Eval::new(base, scope).amount(&self.node)?;
+    pub(crate) fn eval_as_number(
+        &self,
+        base: &EvalSettings,
+        scope: &Scope<'_>,
+    ) -> Result<Value, EvalFailure> {
+        let value = eval::Evaluator::new(base, scope).amount(&self.node)?;
         Ok(value.into_owned())
     }
 
@@ -296,74 +306,82 @@ impl Expression {
     ///
     /// # Errors
     /// As [`Expression::eval`].
-    pub fn eval_in(&self, zone: &TimeZone, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
-        eval::Eval::new(base, scope).within(zone).eval(&self.node).map(|value| value.into_owned())
+    pub fn eval_in_zone(
+        &self,
+        zone: &TimeZone,
+        base: &EvalSettings,
+        scope: &Scope<'_>,
+    ) -> Result<Value, EvalFailure> {
+        eval::Evaluator::new(base, scope)
+            .in_zone(zone)
+            .eval(&self.node)
+            .map(|value| value.into_owned())
     }
 
     /// Whether the condition holds.
     ///
     /// # Errors
     /// As [`Expression::eval`]; a result that is not a boolean is an error too.
-    pub fn holds(&self, base: &Base, scope: &Scope<'_>) -> Result<bool, Miss> {
+    pub fn holds(&self, base: &EvalSettings, scope: &Scope<'_>) -> Result<bool, EvalFailure> {
         holds(&self.node, base, scope)
     }
 
     /// Evaluates each operand of the outermost `&&` or `||` separately.
-    pub fn parts(&self, base: &Base, scope: &Scope<'_>) -> Vec<ConditionPart> {
+    pub fn parts(&self, base: &EvalSettings, scope: &Scope<'_>) -> Vec<ConditionPart> {
         let part = |source: &str, node: &Node| {
             let state = match holds(node, base, scope) {
-                Ok(true) => Holds::Yes,
-                Ok(false) => Holds::No,
-                Err(Miss::Unknown(missing)) => Holds::Unknown { missing },
-                Err(Miss::Error(error)) => Holds::Error(error),
+                Ok(true) => ConditionResult::Yes,
+                Ok(false) => ConditionResult::No,
+                Err(EvalFailure::Unknown(missing)) => ConditionResult::Unknown { missing },
+                Err(EvalFailure::Error(error)) => ConditionResult::Error(error),
             };
-            let overlooked = state == Holds::No;
+            let overlooked = state == ConditionResult::No;
             ConditionPart {
                 source: source.to_owned(),
                 is_alternative: self.any_part_is_enough(),
                 reads_signal: node.reads(tree::Root::Signal),
-                observed: observed::observe(node, state == Holds::Yes, base, scope),
+                observed: observed::observe(node, state == ConditionResult::Yes, base, scope),
                 state,
-                note: overlooked.then(|| number_in_text(node, base, scope)).flatten(),
+                note: overlooked.then(|| explain_numeric_text(node, base, scope)).flatten(),
             }
         };
         if self.parts.is_empty() {
             return vec![part(&self.source, &self.node)];
         }
         let mut operands = Vec::new();
-        outermost(&self.node, self.joined, &mut operands);
+        collect_outer_operands(&self.node, self.connective, &mut operands);
         self.parts.iter().zip(operands).map(|(source, node)| part(source, node)).collect()
     }
 
     /// Whether the [`parts`](Expression::parts) are joined by `||`, so that one true part is
     /// enough.
     pub fn any_part_is_enough(&self) -> bool {
-        self.joined == split::Joined::Any && !self.parts.is_empty()
+        self.connective == split::Connective::Any && !self.parts.is_empty()
     }
 
     /// The facts that the expression mentions.
     pub fn mentions(&self) -> &BTreeSet<FactPath> {
-        &self.found.facts
+        &self.mentions.facts
     }
 
     /// The built-in names that the expression mentions: paths that begin with `signal`, `customer`,
     /// `vars`, `execution`, `now` or `action`.
     pub fn builtins(&self) -> &BTreeSet<FactPath> {
-        &self.found.builtins
+        &self.mentions.builtins
     }
 
     /// Whether the expression reads the built-in name. `happened` and `in_audience` read
     /// `customer`.
     pub fn uses(&self, root: &str) -> bool {
-        let mut paths = self.found.builtins.iter();
+        let mut paths = self.mentions.builtins.iter();
         paths.any(|path| path.0.first().is_some_and(|first| first == root))
-            || (root == "customer" && !self.found.happened.is_empty())
-            || (root == "customer" && !self.found.audiences.is_empty())
+            || (root == "customer" && !self.mentions.happened.is_empty())
+            || (root == "customer" && !self.mentions.audiences.is_empty())
     }
 
     /// The signal types that the expression asks about with `happened`.
-    pub fn happened(&self) -> &BTreeSet<String> {
-        &self.found.happened
+    pub fn happened_signal_types(&self) -> &BTreeSet<String> {
+        &self.mentions.happened
     }
 
     /// Whether the condition can become true through the passage of time alone, as
@@ -374,12 +392,12 @@ impl Expression {
 
     /// Whether the result is always unknown if `root` is unavailable.
     pub(crate) fn never_known_without(&self, root: &str) -> bool {
-        need::never_known(&self.node, tree::Root::of(root))
+        need::never_known(&self.node, tree::Root::from_name(root))
     }
 
     /// Whether the condition can never be true if `root` is unavailable.
     pub(crate) fn never_holds_without(&self, root: &str) -> bool {
-        need::never_holds(&self.node, tree::Root::of(root))
+        need::never_holds(&self.node, tree::Root::from_name(root))
     }
 
     /// The dividend and divisor of each division that may truncate, because both may be integers
@@ -389,13 +407,13 @@ impl Expression {
         &self,
         fractional: &BTreeSet<&str>,
     ) -> Vec<(String, String)> {
-        division::truncating(&self.node, fractional)
+        division::find_truncating(&self.node, fractional)
     }
 
     /// Whether the expression has a pattern that needs
     /// [`Feature::Re2Patterns`](crate::feature::Feature::Re2Patterns).
     pub fn needs_re2(&self) -> bool {
-        self.found.needs_re2
+        self.mentions.needs_re2
     }
 
     /// Whether the result may contain the value of a path that `is_wanted` accepts. A path that
@@ -405,14 +423,14 @@ impl Expression {
     }
 
     /// Whether the result may be an integer.
-    pub(crate) fn may_be_whole(&self) -> bool {
+    pub(crate) fn may_be_integer(&self) -> bool {
         division::may_be_whole(&self.node, &BTreeSet::new())
     }
 
     /// The bare names that are not built in. They never have a value, because a fact's path has at
     /// least two segments.
-    pub fn names_alone(&self) -> &BTreeSet<String> {
-        &self.found.roots_alone
+    pub fn bare_names(&self) -> &BTreeSet<String> {
+        &self.mentions.roots_alone
     }
 
     pub fn constant(&self) -> Option<&Value> {
@@ -424,51 +442,52 @@ impl Expression {
 }
 
 /// Flattens the parser's binary tree of outermost `&&` or `||` operators into a list of operands.
-fn outermost<'n>(node: &'n Node, joined: split::Joined, into: &mut Vec<&'n Node>) {
+fn collect_outer_operands<'n>(node: &'n Node, joined: split::Connective, into: &mut Vec<&'n Node>) {
     match (node, joined) {
-        (Node::And(operands), split::Joined::All) | (Node::Or(operands), split::Joined::Any) => {
-            operands.iter().for_each(|operand| outermost(operand, joined, into));
+        (Node::And(operands), split::Connective::All)
+        | (Node::Or(operands), split::Connective::Any) => {
+            operands.iter().for_each(|operand| collect_outer_operands(operand, joined, into));
         }
         _ => into.push(node),
     }
 }
 
-fn refused(message: impl Into<String>) -> Refused {
-    Refused { message: message.into(), place: None }
+fn expression_error(message: impl Into<String>) -> ExpressionError {
+    ExpressionError { message: message.into(), place: None }
 }
 
-fn lowered_by(
+fn parse_and_lower(
     source: &str,
     mut lowering: lower::Lowering,
-) -> Result<(Node, lower::Found), Refused> {
-    if source.len() > MAX_SOURCE {
-        return Err(refused(format!(
-            "has {} bytes; the limit for an expression is {MAX_SOURCE}",
+) -> Result<(Node, lower::Mentions), ExpressionError> {
+    if source.len() > MAX_SOURCE_BYTES {
+        return Err(expression_error(format!(
+            "has {} bytes; the limit for an expression is {MAX_SOURCE_BYTES}",
             source.len()
         )));
     }
     if source.trim().is_empty() {
-        return Err(refused("is empty; expected an expression"));
+        return Err(expression_error("is empty; expected an expression"));
     }
-    allowance::spend(source.len(), 0).map_err(refused)?;
+    allowance::spend(source.len(), 0).map_err(expression_error)?;
     // We lower macros ourselves, so that all of them handle unknown values consistently.
     let parser = cel::Env::default().with_optional_support(false).parser().error_recovery_limit(4);
     let tree = parser
         .parse(&happened::quote_arguments(&audience::quote_arguments(source)))
         .map_err(|errors| parse_error(source, &errors))?;
-    let node = lowering.lower(&tree, 1).map_err(refused)?;
+    let node = lowering.lower(&tree, 1).map_err(expression_error)?;
     Ok((node, lowering.found))
 }
 
 /// Converts the parser's first error, rewording the ones that we recognise.
-fn parse_error(source: &str, errors: &cel::ParseErrors) -> Refused {
+fn parse_error(source: &str, errors: &cel::ParseErrors) -> ExpressionError {
     let Some(first) = errors.errors.first() else {
-        return refused("is not a valid expression");
+        return expression_error("is not a valid expression");
     };
     let message = first.msg.lines().next().unwrap_or_default();
     let message = match message {
         m if m.contains("Recursion limit") => {
-            return refused(format!("nests deeper than {MAX_DEPTH} levels"));
+            return expression_error(format!("nests deeper than {MAX_DEPTH} levels"));
         }
         m if m.contains("input 'and'") => "`and` is written `&&`".to_owned(),
         m if m.contains("input 'or'") => "`or` is written `||`".to_owned(),
@@ -476,20 +495,20 @@ fn parse_error(source: &str, errors: &cel::ParseErrors) -> Refused {
         m if m.starts_with("Syntax error: ") => m.replacen("Syntax error: ", "", 1),
         m => m.to_owned(),
     };
-    let message = crate::problem::short(&message);
+    let message = crate::problem::shorten(&message);
     let place = (first.pos != (0, 0)).then(|| {
         let bounded = |n: isize| u32::try_from(n).unwrap_or(1).clamp(1, 1 + source.len() as u32);
         (bounded(first.pos.0), bounded(first.pos.1))
     });
-    Refused { message: format!("is not a valid expression: {message}"), place }
+    ExpressionError { message: format!("is not a valid expression: {message}"), place }
 }
 
 /// Explains why `==` is false when it compares a number with a numeric string, as in `5 == "5"`.
-fn number_in_text(node: &Node, base: &Base, scope: &Scope<'_>) -> Option<String> {
+fn explain_numeric_text(node: &Node, base: &EvalSettings, scope: &Scope<'_>) -> Option<String> {
     let Node::Binary(tree::Op::Equal, sides) = node else {
         return None;
     };
-    let value = |side: &Node| Some(eval::Eval::new(base, scope).eval(side).ok()?.into_owned());
+    let value = |side: &Node| Some(eval::Evaluator::new(base, scope).eval(side).ok()?.into_owned());
     let [left, right] = sides.as_ref();
     let (text, number) = match (value(left)?, value(right)?) {
         (Value::String(text), number) | (number, Value::String(text)) => (text, number),
@@ -500,21 +519,22 @@ fn number_in_text(node: &Node, base: &Base, scope: &Scope<'_>) -> Option<String>
     reads_so.then(|| {
         format!(
             "`{}` is text, not a number; convert it with `double(…)`",
-            crate::problem::short(&text)
+            crate::problem::shorten(&text)
         )
     })
 }
 
-fn holds(node: &Node, base: &Base, scope: &Scope<'_>) -> Result<bool, Miss> {
-    let mut eval = eval::Eval::new(base, scope);
+fn holds(node: &Node, base: &EvalSettings, scope: &Scope<'_>) -> Result<bool, EvalFailure> {
+    let mut eval = eval::Evaluator::new(base, scope);
     if base.is_lenient {
         return eval.condition(node, "when");
     }
     match eval.eval(node)?.as_ref() {
         Value::Bool(held) => Ok(*held),
-        other => {
-            Err(Miss::Error(format!("a condition must be true or false, found {}", other.kind())))
-        }
+        other => Err(EvalFailure::Error(format!(
+            "a condition must be true or false, found {}",
+            other.kind()
+        ))),
     }
 }
 

@@ -1,24 +1,24 @@
 //! Renders a journey as a Mermaid or Graphviz diagram.
 
 use crate::customers::notice;
-use crate::language::compiled::{Compiled, Transition, Trigger};
+use crate::language::compiled::{CompiledJourney, Transition, Trigger};
 use crate::language::expr::Expression;
 use crate::language::wait::Wait;
-use crate::problem::short;
+use crate::problem::shorten;
 use std::fmt::Write;
 
-pub fn mermaid(journey: &Compiled) -> String {
+pub fn mermaid(journey: &CompiledJourney) -> String {
     let mut text = String::from("flowchart TD\n");
     for (number, stage) in journey.stages.iter().enumerate() {
         let label = mermaid_text(&label(&stage.title, stage.end.as_deref()));
         let (open, close) = if stage.end.is_some() { ("([", "])") } else { ("[", "]") };
-        line(&mut text, &format!("    s{number}{open}\"{label}\"{close}"));
+        push_line(&mut text, &format!("    s{number}{open}\"{label}\"{close}"));
     }
     if !journey.stages.is_empty() {
-        line(&mut text, "    start((\"entry\"))");
+        push_line(&mut text, "    start((\"entry\"))");
         for edge in edges(journey) {
             let arrow = if edge.dashed { "-.->" } else { "-->" };
-            line(
+            push_line(
                 &mut text,
                 &format!(
                     "    {} {arrow}|\"{}\"| {}",
@@ -28,33 +28,33 @@ pub fn mermaid(journey: &Compiled) -> String {
                 ),
             );
         }
-        for (name, label) in extras(journey) {
-            line(&mut text, &format!("    {name}([\"{}\"])", mermaid_text(&label)));
+        for (name, label) in non_stage_nodes(journey) {
+            push_line(&mut text, &format!("    {name}([\"{}\"])", mermaid_text(&label)));
         }
     }
     text
 }
 
-pub fn graphviz(journey: &Compiled) -> String {
+pub fn graphviz(journey: &CompiledJourney) -> String {
     let mut text = format!("digraph \"{}\" {{\n", dot_text(&journey.name));
-    line(&mut text, "    node [shape=box, style=rounded];");
+    push_line(&mut text, "    node [shape=box, style=rounded];");
     for (number, stage) in journey.stages.iter().enumerate() {
         let label = dot_text(&label(&stage.title, stage.end.as_deref()));
         let ends = if stage.end.is_some() { ", peripheries=2" } else { "" };
-        line(&mut text, &format!("    s{number} [label=\"{label}\"{ends}];"));
+        push_line(&mut text, &format!("    s{number} [label=\"{label}\"{ends}];"));
     }
 
     if !journey.stages.is_empty() {
-        line(&mut text, "    start [label=\"entry\", shape=circle];");
-        for (name, label) in extras(journey) {
-            line(
+        push_line(&mut text, "    start [label=\"entry\", shape=circle];");
+        for (name, label) in non_stage_nodes(journey) {
+            push_line(
                 &mut text,
                 &format!("    {name} [label=\"{}\", shape=ellipse];", dot_text(&label)),
             );
         }
         for edge in edges(journey) {
             let style = if edge.dashed { ", style=dashed" } else { "" };
-            line(
+            push_line(
                 &mut text,
                 &format!(
                     "    {} -> {} [label=\"{}\"{style}];",
@@ -103,9 +103,15 @@ pub(crate) fn trigger(way: &Transition) -> String {
         }
         Trigger::After(wait) => format!("after {}", wait.source),
         Trigger::At(expression) if way.skips_past => {
-            format!("at {}{}, unless that has passed", short(&expression.source), way.date_suffix())
+            format!(
+                "at {}{}, unless that has passed",
+                shorten(&expression.source),
+                way.date_suffix()
+            )
         }
-        Trigger::At(expression) => format!("at {}{}", short(&expression.source), way.date_suffix()),
+        Trigger::At(expression) => {
+            format!("at {}{}", shorten(&expression.source), way.date_suffix())
+        }
         Trigger::Condition if way.otherwise => "otherwise".to_owned(),
         Trigger::Condition => String::new(),
         Trigger::ByHand => "by hand".to_owned(),
@@ -118,7 +124,7 @@ pub fn describe(way: &Transition) -> String {
     for (word, test) in [("where", &way.where_), ("when", &way.when)] {
         if let Some(test) = test {
             let comma = if text.is_empty() { "" } else { ", " };
-            text.push_str(&format!("{comma}{word} {}", short(&test.source)));
+            text.push_str(&format!("{comma}{word} {}", shorten(&test.source)));
         }
     }
     text
@@ -131,12 +137,15 @@ struct Edge {
     dashed: bool,
 }
 
-fn edges(journey: &Compiled) -> Vec<Edge> {
+fn edges(journey: &CompiledJourney) -> Vec<Edge> {
     let mut edges = Vec::new();
     for entry in &journey.entry {
-        let mut label =
-            format!("{}{}", entry.trigger(), tests(entry.where_.as_ref(), entry.when.as_ref()));
-        for limit in entry.limits().iter().filter(|limit| !limit.is_empty()) {
+        let mut label = format!(
+            "{}{}",
+            entry.describe_trigger(),
+            describe_conditions(entry.where_.as_ref(), entry.when.as_ref())
+        );
+        for limit in entry.describe_limits().iter().filter(|limit| !limit.is_empty()) {
             label = format!("{label}, {limit}");
         }
         edges.push(Edge {
@@ -190,7 +199,7 @@ fn edges(journey: &Compiled) -> Vec<Edge> {
         let label = format!(
             "{}{}",
             notice::describe_any(&exit.on),
-            tests(exit.where_.as_ref(), exit.when.as_ref())
+            describe_conditions(exit.where_.as_ref(), exit.when.as_ref())
         );
         edges.push(Edge {
             from: "any".to_owned(),
@@ -209,7 +218,7 @@ fn edges(journey: &Compiled) -> Vec<Edge> {
 }
 
 /// The nodes that are not stages. Each is included only if it has an edge.
-fn extras(journey: &Compiled) -> Vec<(String, String)> {
+fn non_stage_nodes(journey: &CompiledJourney) -> Vec<(String, String)> {
     let mut extras = Vec::new();
     if !journey.exit.is_empty() || !journey.deadlines.is_empty() {
         extras.push(("any".to_owned(), "any stage".to_owned()));
@@ -223,9 +232,9 @@ fn extras(journey: &Compiled) -> Vec<(String, String)> {
     extras
 }
 
-fn tests(where_: Option<&Expression>, when: Option<&Expression>) -> String {
+fn describe_conditions(where_: Option<&Expression>, when: Option<&Expression>) -> String {
     let one = |word: &str, test: Option<&Expression>| {
-        test.map(|t| format!(" {word} {}", short(&t.source))).unwrap_or_default()
+        test.map(|t| format!(" {word} {}", shorten(&t.source))).unwrap_or_default()
     };
     format!("{}{}", one("where", where_), one("when", when))
 }
@@ -237,7 +246,7 @@ fn label(title: &str, outcome: Option<&str>) -> String {
     }
 }
 
-fn line(text: &mut String, line: &str) {
+fn push_line(text: &mut String, line: &str) {
     let _ = writeln!(text, "{line}"); // writing to a String does not fail
 }
 
@@ -265,7 +274,7 @@ pub fn dot_text(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use crate::language::compile::{Journey, Known};
+    use crate::language::compile::{CompileContext, Journey};
 
     const TEXT: &str = r#"
 journey: j
@@ -287,7 +296,7 @@ stages:
 
     #[test]
     fn a_journey_renders_as_mermaid_and_graphviz() {
-        let compiled = Journey::compile(TEXT, &Known::default()).unwrap().compiled;
+        let compiled = Journey::compile(TEXT, &CompileContext::default()).unwrap().compiled;
         assert_eq!(
             super::mermaid(&compiled),
             "flowchart TD

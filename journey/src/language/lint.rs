@@ -20,11 +20,15 @@ mod split;
 mod stranded;
 mod task;
 
-use crate::language::compiled::{Action, Body, Compiled};
+use crate::language::compiled::{Action, Body, CompiledJourney};
 use crate::language::definition::{self, Problems};
 use crate::language::template::Template;
 
-pub(crate) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
+pub(crate) fn lint(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
     if compiled.entry.is_empty() {
         problems.warning(&definition.place, "nothing starts an execution", "add a rule to `entry`");
     }
@@ -45,7 +49,7 @@ pub(crate) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
 /// All actions, as written and as compiled.
 fn actions<'a>(
     definition: &'a definition::Journey,
-    compiled: &'a Compiled,
+    compiled: &'a CompiledJourney,
 ) -> impl Iterator<Item = (&'a definition::Action, &'a Action)> {
     let mut all: Vec<(&[definition::Action], &[Action])> = Vec::new();
     let list =
@@ -80,16 +84,16 @@ fn actions<'a>(
 
 /// All templates in an action's recipient and body.
 pub(crate) fn templates(action: &Action) -> Vec<&Template> {
-    fn gather<'a>(body: &'a Body, into: &mut Vec<&'a Template>) {
+    fn collect_templates<'a>(body: &'a Body, into: &mut Vec<&'a Template>) {
         match body {
             Body::Plain(_) => {}
             Body::Text(template) | Body::Html(template) => into.push(template),
-            Body::List(list) => list.iter().for_each(|body| gather(body, into)),
-            Body::Map(map) => map.values().for_each(|body| gather(body, into)),
+            Body::List(list) => list.iter().for_each(|body| collect_templates(body, into)),
+            Body::Map(map) => map.values().for_each(|body| collect_templates(body, into)),
         }
     }
     let mut all: Vec<&Template> = action.to.iter().collect();
-    gather(&action.body, &mut all);
+    collect_templates(&action.body, &mut all);
     all
 }
 

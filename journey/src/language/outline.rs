@@ -3,8 +3,8 @@
 
 use crate::data::value::Value;
 use crate::executions::execution::{Execution, Fact};
-use crate::language::compiled::{Action, Compiled, Stage};
-use crate::language::expr::{Base, Scope};
+use crate::language::compiled::{Action, CompiledJourney, Stage};
+use crate::language::expr::{EvalSettings, Scope};
 use crate::language::place::{Part, Place};
 use crate::language::template::Template;
 use std::collections::BTreeMap;
@@ -16,12 +16,12 @@ pub const FIELDS: [&str; 6] =
 
 /// The key under which an `on_move` email stores the details of its move, for rendering its
 /// template later.
-pub const MOVE: &str = "$move";
+pub const MOVE_KEY: &str = "$move";
 
 /// The console's URL in tests and simulations.
-const OFFLINE_CONSOLE: &str = "https://sojourn.example";
+const OFFLINE_CONSOLE_URL: &str = "https://sojourn.example";
 /// The cost limit of computing the owner within another expression.
-const OWNER_COST: u64 = 10_000;
+const MAX_OWNER_COST: u64 = 10_000;
 
 /// The details of a journey version that its expressions can read through `execution`.
 #[derive(Clone, Debug)]
@@ -40,13 +40,13 @@ impl Outline {
             stages: stages.iter().map(describe).collect(),
             owner: owner.map(Arc::new),
             workspace: workspace.to_owned(),
-            console_url: OFFLINE_CONSOLE.to_owned(),
+            console_url: OFFLINE_CONSOLE_URL.to_owned(),
         }
     }
 
     /// The current owner, unless it is missing or blank.
     pub(crate) fn owner(&self, scope: &Scope<'_>) -> Option<String> {
-        let base = Base::with_cost(OWNER_COST);
+        let base = EvalSettings::with_cost(MAX_OWNER_COST);
         let owner = self.owner.as_ref()?.render(&base, scope).ok()?;
         Some(assignee(&owner)).filter(|owner| !owner.is_empty())
     }
@@ -99,10 +99,10 @@ pub(crate) fn assignee(owner: &str) -> String {
     }
 }
 
-impl Compiled {
+impl CompiledJourney {
     /// Sets the base of `execution.url`, which has no trailing slash.
     #[must_use]
-    pub fn with_console(mut self, url: &str) -> Compiled {
+    pub fn with_console(mut self, url: &str) -> CompiledJourney {
         if let Some(outline) = &mut self.base.journey {
             url.clone_into(&mut Arc::make_mut(outline).console_url);
         }
@@ -129,7 +129,8 @@ impl Action {
 
 impl Execution {
     /// Adjusts a copy of the execution for rendering, so that it describes the move that an email
-    /// recorded under [`MOVE`]. The customer may have moved on by the time that the email is sent.
+    /// recorded under [`MOVE_KEY`]. The customer may have moved on by the time that the email is
+    /// sent.
     #[must_use]
     #[allow(clippy::wrong_self_convention, reason = "\"as of\" is not a conversion")]
     pub fn as_of_move(mut self, carried: Option<&Value>) -> Execution {
@@ -144,7 +145,7 @@ impl Execution {
             occurred: self.visit.began.occurred,
             position: self.next,
         };
-        self.facts.insert(MOVE.to_owned(), fact);
+        self.facts.insert(MOVE_KEY.to_owned(), fact);
         self
     }
 }

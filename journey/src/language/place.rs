@@ -55,7 +55,7 @@ pub enum Item<'a> {
 
 impl<'a> Part<'a> {
     /// The place of this part within `stage`, or at journey level if `stage` is `None`.
-    pub fn of(self, stage: impl Into<Option<&'a str>>) -> Place<'a> {
+    pub fn place_in(self, stage: impl Into<Option<&'a str>>) -> Place<'a> {
         let stage = stage.into();
         let part = self;
         let item = None;
@@ -77,7 +77,7 @@ impl<'a> Place<'a> {
     pub fn parse(text: &'a str) -> Place<'a> {
         let in_stage = text.strip_prefix("stage/");
         let mut rest = in_stage.unwrap_or(text);
-        let stage = in_stage.map(|_| segment(&mut rest));
+        let stage = in_stage.map(|_| take_segment(&mut rest));
         let (part, item) = parse_part(rest).unwrap_or((Part::Unknown(rest), None));
         Place { stage, part, item }
     }
@@ -90,7 +90,7 @@ impl<'a> Place<'a> {
 
     /// The place of an item in the same part, or of the part itself for `None`.
     #[must_use]
-    pub fn with(self, item: impl Into<Option<Item<'a>>>) -> Place<'a> {
+    pub fn with_item(self, item: impl Into<Option<Item<'a>>>) -> Place<'a> {
         let item = item.into();
         Place { item, ..self }
     }
@@ -104,8 +104,8 @@ impl<'a> Place<'a> {
     }
 
     /// The repeat or reminder that this place belongs to.
-    pub fn recurring(self) -> Option<Place<'a>> {
-        matches!(self.part, Part::Repeat(_) | Part::Remind(_)).then(|| self.with(None))
+    pub fn recurring_place(self) -> Option<Place<'a>> {
+        matches!(self.part, Part::Repeat(_) | Part::Remind(_)).then(|| self.with_item(None))
     }
 }
 
@@ -120,7 +120,7 @@ pub(crate) fn pinned_key(place: &str) -> String {
     [place, "/pinned"].concat()
 }
 
-fn segment<'a>(rest: &mut &'a str) -> &'a str {
+fn take_segment<'a>(rest: &mut &'a str) -> &'a str {
     let end = rest.bytes().position(|byte| byte == b'/');
     let first = &rest[..end.unwrap_or(rest.len())];
     *rest = end.map_or("", |end| &rest[end + 1..]);
@@ -128,7 +128,7 @@ fn segment<'a>(rest: &mut &'a str) -> &'a str {
 }
 
 fn parse_part(mut rest: &str) -> Option<(Part<'_>, Option<Item<'_>>)> {
-    let mut next = || segment(&mut rest);
+    let mut next = || take_segment(&mut rest);
     let part = match next() {
         "" => Part::Whole,
         "entry" => Part::Entry(next().parse().ok()?),

@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The levels of nested fields that are recorded and checked.
-pub const DEPTH: usize = 4;
+pub const MAX_FIELD_DEPTH: usize = 4;
 
 /// The signal types that Sojourn sends itself.
-const BUILT_IN: [&str; 11] = [
+const BUILT_IN_TYPES: [&str; 11] = [
     "action.failed",
     "console.attribute.edited",
     "email.bounced",
@@ -23,7 +23,7 @@ const BUILT_IN: [&str; 11] = [
 
 /// The contents of a workspace's signal catalogue.
 #[derive(Clone, Debug, Default)]
-pub struct Seen {
+pub struct SeenNames {
     /// The data fields of each signal type.
     pub types: BTreeMap<String, Fields>,
     /// Identifiers and attributes.
@@ -46,5 +46,5 @@ pub struct Fields {
 
 /// Whether Sojourn sends signals of this type itself.
 pub fn is_built_in(kind: &str) -> bool {
-    BUILT_IN.contains(&kind) || crate::customers::notice::is_internal(kind)
+    BUILT_IN_TYPES.contains(&kind) || crate::customers::notice::is_internal(kind)
 }

@@ -1,11 +1,11 @@
 //! Templates: strings with placeholders (`{{ … }}`) and Liquid tags. This module knows nothing
 //! about actions.
 //!
-//! A stored template keeps the `Syntax` that it was saved with. `Marked` keeps inserted values
+//! A stored template keeps the `Syntax` that it was saved with. `MarkedText` keeps inserted values
 //! apart from markup so that they can be escaped, and a `Budget` limits the cost of rendering.
 
 use crate::data::value::Value;
-use crate::language::expr::{Base, Expression, Miss, Refused, Scope};
+use crate::language::expr::{EvalFailure, EvalSettings, Expression, ExpressionError, Scope};
 use liquid::{Fragment, Program};
 use placeholder::Placeholder;
 
@@ -23,15 +23,15 @@ pub mod url;
 
 pub use budget::{Budget, OverBudget};
 pub use liquid::amount;
-pub use marked::{CLOSE, Filled, Marked, OPEN};
+pub use marked::{FilledHtml, MARKER_CLOSE, MARKER_OPEN, MarkedText};
 pub use syntax::{Syntax, has_tags};
 
 /// The maximum size of a rendered text in bytes. An action's body has its own limit.
-pub const MAX_RENDERED: usize = 64 * 1024;
-/// The maximum total size of the values in a [`Marked`] text, in bytes.
-const MAX_VALUES: usize = 1024 * 1024;
+pub const MAX_RENDERED_BYTES: usize = 64 * 1024;
+/// The maximum total size of the values in a [`MarkedText`] text, in bytes.
+const MAX_VALUE_BYTES: usize = 1024 * 1024;
 /// The maximum size of a rendered Liquid template in bytes, excluding its inserted values.
-const MAX_MARKUP: usize = 512 * 1024;
+const MAX_MARKUP_BYTES: usize = 512 * 1024;
 
 /// A parsed string that may contain expressions and Liquid tags.
 #[derive(Debug)]
@@ -41,7 +41,7 @@ pub struct Template {
     /// The error for another product's merge tag (`*|FNAME|*`) or for `{{ ["name"] }}`, in a
     /// template that is otherwise valid without Liquid. The caller decides whether to fail or only
     /// warn.
-    pub(crate) merge_tag: Option<Box<Refused>>,
+    pub(crate) merge_tag: Option<Box<ExpressionError>>,
     syntax: Syntax,
     needs_liquid: bool,
     content: Content,
@@ -54,9 +54,9 @@ enum Content {
 }
 
 /// A printed value, and the expressions that were evaluated to find it.
-pub(crate) struct Reading<'t> {
+pub(crate) struct EvaluatedOutput<'t> {
     pub expressions: Vec<&'t Expression>,
-    pub value: Result<Value, Miss>,
+    pub value: Result<Value, EvalFailure>,
 }
 
 #[derive(Debug)]
@@ -71,19 +71,21 @@ impl Template {
     ///
     /// # Errors
     /// As [`Expression::eval`]; all missing paths are named.
-    pub fn render(&self, base: &Base, scope: &Scope<'_>) -> Result<String, Miss> {
+    pub fn render(&self, base: &EvalSettings, scope: &Scope<'_>) -> Result<String, EvalFailure> {
         self.render_within(base, scope, &Budget::default())
     }
 
     fn render_within(
         &self,
-        base: &Base,
+        base: &EvalSettings,
         scope: &Scope<'_>,
         budget: &Budget,
-    ) -> Result<String, Miss> {
+    ) -> Result<String, EvalFailure> {
         let pieces = match &self.content {
             Content::Pieces(pieces) => pieces,
-            Content::Liquid(program) => return join(&complete(program, base, scope, budget)?),
+            Content::Liquid(program) => {
+                return join(&render_complete(program, base, scope, budget)?);
+            }
         };
         let mut text = String::new();
         let mut missing = Vec::new();
@@ -92,15 +94,15 @@ impl Template {
                 Piece::Text(piece) => text.push_str(piece),
                 Piece::Value(placeholder) => match placeholder.eval(base, scope, budget) {
                     Ok(value) => text.push_str(&value.to_text()),
-                    Err(Miss::Unknown(paths)) => missing.extend(paths),
+                    Err(EvalFailure::Unknown(paths)) => missing.extend(paths),
                     Err(error) => return Err(error),
                 },
             }
-            if text.len() > MAX_RENDERED {
-                return Err(Miss::Error(too_large(MAX_RENDERED)));
+            if text.len() > MAX_RENDERED_BYTES {
+                return Err(EvalFailure::Error(too_large_error(MAX_RENDERED_BYTES)));
             }
         }
-        if missing.is_empty() { Ok(text) } else { Err(Miss::Unknown(missing)) }
+        if missing.is_empty() { Ok(text) } else { Err(EvalFailure::Unknown(missing)) }
     }
 
     /// The value of a text that is only `{{ … | json }}`, with its own type; for any other text,
@@ -108,23 +110,28 @@ impl Template {
     ///
     /// # Errors
     /// As [`Template::render`].
-    pub fn value(&self, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
+    pub fn value(&self, base: &EvalSettings, scope: &Scope<'_>) -> Result<Value, EvalFailure> {
         self.value_within(base, scope, &Budget::default())
     }
 
     /// Like [`Template::value`], but charges `budget`, which all templates of one message share.
     pub(crate) fn value_within(
         &self,
-        base: &Base,
+        base: &EvalSettings,
         scope: &Scope<'_>,
         budget: &Budget,
-    ) -> Result<Value, Miss> {
-        let value = self.typed(base, scope, budget)?;
+    ) -> Result<Value, EvalFailure> {
+        let value = self.typed_value(base, scope, budget)?;
         budget.spend(liquid::footprint(&value))?;
         Ok(value)
     }
 
-    fn typed(&self, base: &Base, scope: &Scope<'_>, budget: &Budget) -> Result<Value, Miss> {
+    fn typed_value(
+        &self,
+        base: &EvalSettings,
+        scope: &Scope<'_>,
+        budget: &Budget,
+    ) -> Result<Value, EvalFailure> {
         match &self.content {
             Content::Pieces(pieces) => {
                 let is_blank =
@@ -137,11 +144,11 @@ impl Template {
                 }
             }
             Content::Liquid(program) if program.prints_only_json() => {
-                let fragments = complete(program, base, scope, budget)?;
+                let fragments = render_complete(program, base, scope, budget)?;
                 let mut values = fragments.iter().filter(|part| matches!(part, Fragment::Value(_)));
                 return match (values.next(), values.next()) {
                     (Some(only), None) => {
-                        Value::from_json(only.text().as_bytes()).map_err(Miss::Error)
+                        Value::from_json(only.text().as_bytes()).map_err(EvalFailure::Error)
                     }
                     _ => join(&fragments).map(Value::String),
                 };
@@ -153,26 +160,30 @@ impl Template {
 
     /// Evaluates the expressions but keeps their values apart from the text, so that each can be
     /// escaped for the place where it appears. A missing value is shown as it is written, and
-    /// listed in [`Marked::missing`].
+    /// listed in [`MarkedText::missing`].
     ///
     /// # Errors
     /// An expression cannot be computed, or the result is too large.
-    pub fn mark(&self, base: &Base, scope: &Scope<'_>) -> Result<Marked, String> {
-        self.mark_with(base, scope, &[], &Budget::default())
+    pub fn render_marked(
+        &self,
+        base: &EvalSettings,
+        scope: &Scope<'_>,
+    ) -> Result<MarkedText, String> {
+        self.render_marked_with(base, scope, &[], &Budget::default())
     }
 
-    /// As [`Template::mark`], but charges the message's `budget`. Each of the `slots` is a
+    /// As [`Template::render_marked`], but charges the message's `budget`. Each of the `slots` is a
     /// variable's name and its content, which is inserted as trusted markup, without escaping.
     ///
     /// # Errors
-    /// As [`Template::mark`].
-    pub fn mark_with(
+    /// As [`Template::render_marked`].
+    pub fn render_marked_with(
         &self,
-        base: &Base,
+        base: &EvalSettings,
         scope: &Scope<'_>,
         slots: &[(&str, &str)],
         budget: &Budget,
-    ) -> Result<Marked, String> {
+    ) -> Result<MarkedText, String> {
         let pieces = match &self.content {
             Content::Pieces(pieces) => pieces,
             Content::Liquid(program) => {
@@ -181,11 +192,11 @@ impl Template {
                 if let Some(cause) = rendered.flattened_by.filter(|_| rendered.missing.is_empty()) {
                     return Err(format!(
                         "the values in a link cannot be encoded after `{}`: apply it before building the link, or use `url_encode` on each value",
-                        crate::problem::short(&cause)
+                        crate::problem::shorten(&cause)
                     ));
                 }
 
-                let mut marked = Marked::of(rendered.fragments);
+                let mut marked = MarkedText::from_fragments(rendered.fragments);
                 marked.budget = budget.clone();
                 marked.missing = rendered.missing;
                 marked.date_warning = rendered.date_warning;
@@ -195,10 +206,10 @@ impl Template {
         };
 
         let limit = match self.syntax {
-            Syntax::Placeholders => MAX_RENDERED,
-            Syntax::Liquid => MAX_MARKUP,
+            Syntax::Placeholders => MAX_RENDERED_BYTES,
+            Syntax::Liquid => MAX_MARKUP_BYTES,
         };
-        let mut marked = Marked::default();
+        let mut marked = MarkedText::default();
         marked.budget = budget.clone();
         let mut bytes = 0;
         for piece in pieces {
@@ -214,11 +225,11 @@ impl Template {
 
                     let value = match placeholder.eval(base, scope, budget) {
                         Ok(value) => value.to_text(),
-                        Err(Miss::Unknown(paths)) => {
+                        Err(EvalFailure::Unknown(paths)) => {
                             marked.missing.extend(paths);
-                            placeholder.written()
+                            placeholder.source_text()
                         }
-                        Err(Miss::Error(error)) => return Err(error),
+                        Err(EvalFailure::Error(error)) => return Err(error),
                     };
                     if value.trim().is_empty() && placeholder::is_bare_name(&placeholder.source) {
                         marked.empty.push(placeholder.source.clone());
@@ -229,10 +240,10 @@ impl Template {
             }
 
             if marked.text.len() > limit {
-                return Err(too_large(limit));
+                return Err(too_large_error(limit));
             }
-            if bytes > MAX_VALUES {
-                return Err(too_large(MAX_VALUES));
+            if bytes > MAX_VALUE_BYTES {
+                return Err(too_large_error(MAX_VALUE_BYTES));
             }
         }
         Ok(marked)
@@ -240,18 +251,24 @@ impl Template {
 
     /// The template without evaluating it: each expression and tag becomes a marker whose value is
     /// its own source. The result has a fresh budget.
-    pub fn written(&self) -> Marked {
+    pub fn marked_source(&self) -> MarkedText {
         match &self.content {
-            Content::Liquid(program) => Marked::of(program.written.iter().cloned()),
-            Content::Pieces(pieces) => Marked::of(pieces.iter().map(|piece| match piece {
-                Piece::Text(text) => Fragment::Text(text.clone()),
-                Piece::Value(placeholder) => Fragment::Value(placeholder.written().into()),
-            })),
+            Content::Liquid(program) => MarkedText::from_fragments(program.written.iter().cloned()),
+            Content::Pieces(pieces) => {
+                MarkedText::from_fragments(pieces.iter().map(|piece| match piece {
+                    Piece::Text(text) => Fragment::Text(text.clone()),
+                    Piece::Value(placeholder) => Fragment::Value(placeholder.source_text().into()),
+                }))
+            }
         }
     }
 
     /// The values that the template would print, each with the expressions that produced it.
-    pub(crate) fn readings<'t>(&'t self, base: &'t Base, scope: &'t Scope<'t>) -> Vec<Reading<'t>> {
+    pub(crate) fn evaluated_outputs<'t>(
+        &'t self,
+        base: &'t EvalSettings,
+        scope: &'t Scope<'t>,
+    ) -> Vec<EvaluatedOutput<'t>> {
         let budget = &Budget::default();
         if let Some(program) = self.program() {
             return program
@@ -259,8 +276,8 @@ impl Template {
                 .map_or(Vec::new(), |rendered| rendered.readings);
         }
         let read = |placeholder: &'t Placeholder| {
-            let (tried, value) = placeholder.choose(base, scope, budget);
-            Reading { expressions: placeholder.expressions().take(tried).collect(), value }
+            let (tried, value) = placeholder.first_non_blank(base, scope, budget);
+            EvaluatedOutput { expressions: placeholder.expressions().take(tried).collect(), value }
         };
         self.placeholders().map(read).collect()
     }
@@ -326,24 +343,24 @@ impl Template {
 }
 
 /// Renders a Liquid template, and fails if it prints a missing value.
-fn complete(
+fn render_complete(
     program: &Program,
-    base: &Base,
+    base: &EvalSettings,
     scope: &Scope<'_>,
     budget: &Budget,
-) -> Result<Vec<Fragment>, Miss> {
-    let rendered = program.render(base, scope, &[], budget).map_err(Miss::Error)?;
+) -> Result<Vec<Fragment>, EvalFailure> {
+    let rendered = program.render(base, scope, &[], budget).map_err(EvalFailure::Error)?;
     if rendered.missing.is_empty() {
         Ok(rendered.fragments)
     } else {
-        Err(Miss::Unknown(rendered.missing))
+        Err(EvalFailure::Unknown(rendered.missing))
     }
 }
 
-fn join(fragments: &[Fragment]) -> Result<String, Miss> {
+fn join(fragments: &[Fragment]) -> Result<String, EvalFailure> {
     let texts = fragments.iter().map(Fragment::text);
-    if texts.clone().map(str::len).sum::<usize>() > MAX_RENDERED {
-        return Err(Miss::Error(too_large(MAX_RENDERED)));
+    if texts.clone().map(str::len).sum::<usize>() > MAX_RENDERED_BYTES {
+        return Err(EvalFailure::Error(too_large_error(MAX_RENDERED_BYTES)));
     }
     Ok(texts.collect())
 }
@@ -356,16 +373,16 @@ fn check_sizes(fragments: &[Fragment]) -> Result<(), String> {
             Fragment::Text(text) => markup += text.len(),
             Fragment::Value(value) => values += value.text.len(),
         }
-        for (bytes, limit) in [(markup, MAX_MARKUP), (values, MAX_VALUES)] {
+        for (bytes, limit) in [(markup, MAX_MARKUP_BYTES), (values, MAX_VALUE_BYTES)] {
             if bytes > limit {
-                return Err(too_large(limit));
+                return Err(too_large_error(limit));
             }
         }
     }
     Ok(())
 }
 
-fn too_large(limit: usize) -> String {
+fn too_large_error(limit: usize) -> String {
     format!("the text has more than {limit} bytes when it is rendered")
 }
 
@@ -386,7 +403,7 @@ pub fn escape_html(text: &str) -> String {
 }
 
 /// Finds the `}}` that closes an expression, skipping strings and the expression's own braces.
-pub(crate) fn closing(inner: &str) -> Option<usize> {
+pub(crate) fn find_closing_braces(inner: &str) -> Option<usize> {
     let bytes = inner.as_bytes();
     let mut i = 0;
     let mut depth = 0usize;

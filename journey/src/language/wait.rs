@@ -4,7 +4,7 @@
 
 use crate::data::reading;
 use crate::data::time::{Span, Time};
-use crate::language::expr::{Base, Expression, Miss, Scope};
+use crate::language::expr::{EvalFailure, EvalSettings, Expression, Scope};
 use jiff::civil::{self, Date, DateTime};
 use jiff::tz::TimeZone;
 use std::collections::BTreeSet;
@@ -14,28 +14,28 @@ mod local;
 mod text;
 
 pub(crate) use date::DateOptions;
-pub(crate) use local::Local;
-pub use text::{exact, length};
+pub(crate) use local::LocalOptions;
+pub use text::{parse_cel_duration, parse_duration};
 
 /// The longest span that can be written: about a thousand years.
-pub const LONGEST: Span = Span::from_seconds(366 * 1_000 * 86_400);
+pub const MAX_DURATION: Span = Span::from_seconds(366 * 1_000 * 86_400);
 
 /// The maximum length of a wait that is counted in business hours.
-pub const LONGEST_BUSINESS: Span = Span::from_seconds(10_000 * 3_600);
+pub const MAX_BUSINESS_DURATION: Span = Span::from_seconds(10_000 * 3_600);
 
 /// The days of the week, as journeys write them.
 pub(crate) const WEEKDAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
 /// The most missed business-hours rounds to step through. Beyond this, the repeat's schedule
 /// restarts.
-const SKIPPED_ROUNDS: u32 = 10_000;
+const MAX_SKIPPED_ROUNDS: u32 = 10_000;
 
 /// The upper bound when searching for a repeat's next round. Even a one-second repeat has fewer
 /// rounds in the whole supported date range.
-const MOST_ROUNDS: i64 = 1 << 40;
+const MAX_ROUNDS: i64 = 1 << 40;
 
 /// The minimum gap between two rounds of a calendar repeat whose time zone changes.
-const SHORTEST_REST: Span = Span::from_seconds(20 * 3_600);
+const MIN_ROUND_GAP: Span = Span::from_seconds(20 * 3_600);
 
 /// A compiled delay or point in time, from which a due time can be computed.
 #[derive(Debug)]
@@ -43,7 +43,7 @@ pub struct Wait {
     /// The text, as the author wrote it.
     pub source: String,
     pub(crate) kind: WaitKind,
-    pub(crate) local: Local,
+    pub(crate) local: LocalOptions,
 }
 
 #[derive(Debug)]
@@ -54,7 +54,7 @@ pub(crate) enum WaitKind {
     Calendar { span: jiff::Span, at: Option<civil::Time>, zone: TimeZone },
     /// A fixed instant.
     Point(Time),
-    /// A local date and time, which [`Local`] turns into an instant.
+    /// A local date and time, which [`LocalOptions`] turns into an instant.
     Date { time: DateTime, zone: TimeZone },
     /// A time that an expression gives, and an offset.
     Field { field: Expression, offset: Span, at: Option<civil::Time>, zone: TimeZone },
@@ -87,26 +87,31 @@ impl Wait {
     ///
     /// # Errors
     /// A value is missing or is not a time, or the result is out of range.
-    pub fn due(&self, from: Time, base: &Base, scope: &Scope<'_>) -> Result<Time, Miss> {
+    pub fn due(
+        &self,
+        from: Time,
+        base: &EvalSettings,
+        scope: &Scope<'_>,
+    ) -> Result<Time, EvalFailure> {
         let customer_zone = self.local.zone(base, scope);
         let computed = customer_zone.as_ref();
         match &self.kind {
             WaitKind::Exact(span) => Ok(from.plus(*span)),
             WaitKind::Point(time) => Ok(*time),
             WaitKind::Date { time, zone } => {
-                self.local.on_weekday(*time, None, computed.unwrap_or(zone))
+                self.local.next_allowed_weekday(*time, None, computed.unwrap_or(zone))
             }
             WaitKind::Calendar { span, at, zone } => {
                 self.after_days(from, *span, *at, computed.unwrap_or(zone))
             }
             WaitKind::Field { field, offset, at, zone } => {
                 let zone = computed.unwrap_or(zone);
-                let value = field.eval_in(zone, base, scope)?;
+                let value = field.eval_in_zone(zone, base, scope)?;
                 let date = base.rules(scope).time(&value, zone).map_err(|_| {
-                    Miss::Error(format!(
+                    EvalFailure::Error(format!(
                         "`{}` is not a valid time; expected a time like 2026-03-01T09:00:00Z or a date like 2026-03-01, found `{}`",
-                        crate::problem::short(&field.source),
-                        crate::problem::short(&value.to_text())
+                        crate::problem::shorten(&field.source),
+                        crate::problem::shorten(&value.to_text())
                     ))
                 })?;
 
@@ -114,12 +119,12 @@ impl Wait {
                 if at.is_none() && self.local.weekdays.is_none() {
                     return Ok(time);
                 }
-                let end = local(time, zone)?;
+                let end = to_local_time(time, zone)?;
                 let end = at.map_or(end, |at| end.date().to_datetime(at));
-                self.local.on_weekday(end, None, zone)
+                self.local.next_allowed_weekday(end, None, zone)
             }
             WaitKind::Business { span, open } => {
-                business(from, *span, open, computed.unwrap_or(&open.zone))
+                add_business_time(from, *span, open, computed.unwrap_or(&open.zone))
             }
         }
     }
@@ -132,11 +137,11 @@ impl Wait {
         span: jiff::Span,
         at: Option<civil::Time>,
         zone: &TimeZone,
-    ) -> Result<Time, Miss> {
-        let start = local(from, zone)?;
-        let date = start.date().checked_add(span).map_err(|_| beyond())?;
+    ) -> Result<Time, EvalFailure> {
+        let start = to_local_time(from, zone)?;
+        let date = start.date().checked_add(span).map_err(|_| out_of_range_error())?;
         let end = date.to_datetime(at.unwrap_or(start.time()));
-        self.local.on_weekday(end, at.map(|_| from), zone)
+        self.local.next_allowed_weekday(end, at.map(|_| from), zone)
     }
 
     /// Whether the wait reads its time zone from data, and does not take its end from a `field`.
@@ -151,7 +156,7 @@ impl Wait {
     }
 
     /// The duration, if it is fixed.
-    pub fn exact(&self) -> Option<Span> {
+    pub fn fixed_duration(&self) -> Option<Span> {
         match self.kind {
             WaitKind::Exact(span) => Some(span),
             _ => None,
@@ -169,13 +174,13 @@ impl Wait {
     ///
     /// # Errors
     /// As [`Wait::due`], or the interval does not advance the time.
-    pub fn next_in_rhythm(
+    pub fn next_round_due(
         &self,
         begin: Time,
         (last, now): (Time, Time),
-        base: &Base,
+        base: &EvalSettings,
         scope: &Scope<'_>,
-    ) -> Result<Time, Miss> {
+    ) -> Result<Time, EvalFailure> {
         let customer_zone = self.local.zone(base, scope);
         let computed = customer_zone.as_ref();
         let nth = |n: i64| match &self.kind {
@@ -183,7 +188,7 @@ impl Wait {
                 .checked_mul(span.0)
                 .and_then(|all| begin.0.checked_add(all))
                 .map(Time)
-                .ok_or_else(beyond),
+                .ok_or_else(out_of_range_error),
             WaitKind::Calendar { span, at, zone } => {
                 // A repeat with only `weekdays` fires on each of those days, so step one day at a
                 // time, starting with the day of `begin`.
@@ -192,14 +197,14 @@ impl Wait {
                 } else {
                     span.checked_mul(n)
                 };
-                let all = product.map_err(|_| beyond())?;
+                let all = product.map_err(|_| out_of_range_error())?;
                 self.after_days(begin, all, *at, computed.unwrap_or(zone))
             }
             WaitKind::Business { span, open } => {
-                business_after(last, now, *span, open, computed.unwrap_or(&open.zone))
+                next_business_round(last, now, *span, open, computed.unwrap_or(&open.zone))
             }
             WaitKind::Point(_) | WaitKind::Date { .. } | WaitKind::Field { .. } => {
-                Err(Miss::Error("a point in time cannot be an interval".to_owned()))
+                Err(EvalFailure::Error("a point in time cannot be an interval".to_owned()))
             }
         };
 
@@ -208,7 +213,7 @@ impl Wait {
         // being after it.
         let after = |n: i64| nth(n).map_or(true, |due| due > from);
         let mut high = 1;
-        while high < MOST_ROUNDS && !after(high) {
+        while high < MAX_ROUNDS && !after(high) {
             high *= 2;
         }
         let mut low = high / 2;
@@ -225,15 +230,15 @@ impl Wait {
         if due > from {
             Ok(due)
         } else {
-            Err(Miss::Error("it does not advance in time".to_owned()))
+            Err(EvalFailure::Error("it does not advance in time".to_owned()))
         }
     }
 
     /// The time before which a repeat must not fire again after a round at `last`, so that a change
     /// of time zone cannot repeat the same day's round.
-    pub(crate) fn rest_after(&self, last: Time) -> Time {
+    pub(crate) fn earliest_round_after(&self, last: Time) -> Time {
         match self.kind {
-            WaitKind::Calendar { .. } if self.follows_zone() => last.plus(SHORTEST_REST),
+            WaitKind::Calendar { .. } if self.follows_zone() => last.plus(MIN_ROUND_GAP),
             _ => last,
         }
     }
@@ -247,43 +252,43 @@ impl Wait {
     }
 }
 
-fn beyond() -> Miss {
-    Miss::Error("the time is out of range (years -9999 to 9999)".to_owned())
+fn out_of_range_error() -> EvalFailure {
+    EvalFailure::Error("the time is out of range (years -9999 to 9999)".to_owned())
 }
 
-fn local(time: Time, zone: &TimeZone) -> Result<DateTime, Miss> {
-    let instant = jiff::Timestamp::from_microsecond(time.0).map_err(|_| beyond())?;
+fn to_local_time(time: Time, zone: &TimeZone) -> Result<DateTime, EvalFailure> {
+    let instant = jiff::Timestamp::from_microsecond(time.0).map_err(|_| out_of_range_error())?;
     Ok(zone.to_datetime(instant))
 }
 
 /// Like [`reading::instant`], but returns an evaluation error if the time is out of range.
-pub(crate) fn instant(local: DateTime, zone: &TimeZone) -> Result<Time, Miss> {
-    reading::instant(local, zone).ok_or_else(beyond)
+pub(crate) fn instant(local: DateTime, zone: &TimeZone) -> Result<Time, EvalFailure> {
+    reading::instant(local, zone).ok_or_else(out_of_range_error)
 }
 
 /// Adds a calendar span to `from` in `zone`. `at` overrides the time of day.
-pub(crate) fn calendar(
+pub(crate) fn add_calendar_span(
     from: Time,
     span: jiff::Span,
     at: Option<civil::Time>,
     zone: &TimeZone,
-) -> Result<Time, Miss> {
-    let local = local(from, zone)?;
-    let date = local.date().checked_add(span).map_err(|_| beyond())?;
+) -> Result<Time, EvalFailure> {
+    let local = to_local_time(from, zone)?;
+    let date = local.date().checked_add(span).map_err(|_| out_of_range_error())?;
     instant(date.to_datetime(at.unwrap_or(local.time())), zone)
 }
 
 /// The first round of a business-hours repeat after `now`, counting from `last`.
-fn business_after(
+fn next_business_round(
     last: Time,
     now: Time,
     span: Span,
     open: &BusinessHours,
     zone: &TimeZone,
-) -> Result<Time, Miss> {
+) -> Result<Time, EvalFailure> {
     let mut due = last;
-    for _ in 0..SKIPPED_ROUNDS {
-        let next = business(due, span, open, zone)?;
+    for _ in 0..MAX_SKIPPED_ROUNDS {
+        let next = add_business_time(due, span, open, zone)?;
         if next <= due {
             return Ok(due);
         }
@@ -292,13 +297,18 @@ fn business_after(
             return Ok(due);
         }
     }
-    business(now, span, open, zone)
+    add_business_time(now, span, open, zone)
 }
 
 /// The time at which `span` of business hours has elapsed since `from`.
-fn business(from: Time, span: Span, open: &BusinessHours, zone: &TimeZone) -> Result<Time, Miss> {
+fn add_business_time(
+    from: Time,
+    span: Span,
+    open: &BusinessHours,
+    zone: &TimeZone,
+) -> Result<Time, EvalFailure> {
     let mut left = span.0;
-    let mut date = local(from, zone)?.date();
+    let mut date = to_local_time(from, zone)?.date();
     // Allow ten years of closed days before concluding that the business never opens.
     for _ in 0..3_660 + left / 3_600_000_000 {
         let weekday = date.weekday().to_monday_zero_offset();
@@ -313,9 +323,9 @@ fn business(from: Time, span: Span, open: &BusinessHours, zone: &TimeZone) -> Re
             }
             left -= available.max(0);
         }
-        date = date.tomorrow().map_err(|_| beyond())?;
+        date = date.tomorrow().map_err(|_| out_of_range_error())?;
     }
-    Err(Miss::Error("there are not enough business hours".to_owned()))
+    Err(EvalFailure::Error("there are not enough business hours".to_owned()))
 }
 
 #[cfg(test)]

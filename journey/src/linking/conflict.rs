@@ -18,12 +18,12 @@ impl Settings {
         signal: &[Identifier],
         connecting: &Identifier,
     ) -> Option<String> {
-        were_unlinked(ours, theirs)
-            .or_else(|| self.different_people(ours, theirs, signal, connecting))
+        unlink_conflict(ours, theirs)
+            .or_else(|| self.different_people_reason(ours, theirs, signal, connecting))
             .or_else(|| exceeds_limits(ours, theirs))
     }
 
-    fn different_people(
+    fn different_people_reason(
         &self,
         ours: &Customer,
         theirs: &Customer,
@@ -71,7 +71,7 @@ impl Settings {
     ) -> Vec<&'a Identifier> {
         let usable = |i: &&Identifier| i.name == name && !self.is_junk(i);
         let mut values: Vec<&Identifier> = signal.iter().find(usable).into_iter().collect();
-        values.extend(customer.owned().filter(usable));
+        values.extend(customer.owned_identifiers().filter(usable));
         if values.is_empty() {
             values.extend(self.only_seen(customer).filter(usable));
         }
@@ -80,11 +80,11 @@ impl Settings {
 }
 
 /// The reason to keep two customers apart if one was unlinked from the other; otherwise `None`.
-pub fn were_unlinked(ours: &Customer, theirs: &Customer) -> Option<String> {
-    unlinked(ours, theirs).or_else(|| unlinked(theirs, ours))
+pub fn unlink_conflict(ours: &Customer, theirs: &Customer) -> Option<String> {
+    unlinked_reason(ours, theirs).or_else(|| unlinked_reason(theirs, ours))
 }
 
-fn unlinked(from: &Customer, other: &Customer) -> Option<String> {
+fn unlinked_reason(from: &Customer, other: &Customer) -> Option<String> {
     let identifier = from.links.separated.iter().find(|i| other.owns(i))?;
     Some(format!(
         "{identifier} was unlinked from {}, and only `sojourn customer merge` joins them again",

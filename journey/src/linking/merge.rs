@@ -1,7 +1,7 @@
 //! Merges two customer records, and separates an identifier from one.
 
 use super::{Link, keep_newest};
-use crate::customers::address::{ADDRESSES, is_blank};
+use crate::customers::address::{ADDRESS_NAMES, is_blank};
 use crate::customers::contact::consent::{self, UNSUBSCRIBED};
 use crate::customers::customer::{Attribute, Customer};
 use crate::customers::early::EarlyFact;
@@ -71,7 +71,7 @@ impl Customer {
     /// The customer that an unlinked identifier becomes, from the results of [`Customer::unlink`]
     /// and [`Customer::consent`]. The caller restores [`Customer::forgotten`], so that no execution
     /// ID is reused.
-    pub fn detached(
+    pub fn from_unlinked(
         key: Identifier,
         mut links: Vec<Link>,
         consent: BTreeMap<String, Attribute>,
@@ -96,7 +96,7 @@ impl Customer {
         links.linked.extend(other.links.linked.iter().cloned());
         for (name, theirs) in &other.links.latest {
             let newest = match links.latest.get(name) {
-                Some(ours) if ours.value == theirs.value => ours.joined(theirs),
+                Some(ours) if ours.value == theirs.value => ours.combined_with(theirs),
                 Some(ours) if ours.occurred >= theirs.occurred => continue,
                 _ => theirs.clone(),
             };
@@ -106,7 +106,7 @@ impl Customer {
             links.record(conflict.clone());
         }
         links.separated.extend(other.links.separated.iter().cloned());
-        let owned: Vec<Identifier> = self.owned().cloned().collect();
+        let owned: Vec<Identifier> = self.owned_identifiers().cloned().collect();
         let links = &mut self.links;
         links.conflicts.retain(|c| !owned.contains(&c.identifier));
         links.separated.retain(|i| !owned.contains(i));
@@ -146,7 +146,7 @@ impl Customer {
             .fold((1, name.len() + value.size()), |sum, (name, a)| {
                 (sum.0 + 1, sum.1 + name.len() + a.value.size())
             });
-        count <= limits::ATTRIBUTES && bytes <= limits::ATTRIBUTE_BYTES
+        count <= limits::ATTRIBUTES_PER_CUSTOMER && bytes <= limits::ATTRIBUTE_BYTES
     }
 
     fn absorb_early(&mut self, other: &Customer) -> Vec<String> {
@@ -162,7 +162,7 @@ impl Customer {
         }
         let mut left_out = Vec::new();
         let bytes = |kept: &[EarlyFact]| kept.iter().map(EarlyFact::size).sum::<usize>();
-        while kept.len() > limits::EARLY_FACTS || bytes(&kept) > limits::EARLY_BYTES {
+        while kept.len() > limits::EARLY_FACTS || bytes(&kept) > limits::EARLY_FACT_BYTES {
             left_out.push(kept.remove(0).path);
         }
         self.early = kept;
@@ -172,5 +172,5 @@ impl Customer {
 
 /// Whether an attribute has a usable value. In a merge, an empty one never replaces a usable one.
 fn has_value(name: &str, value: &Value) -> bool {
-    !(is_blank(value) || (ADDRESSES.contains(&name) && is_placeholder(name, &value.to_text())))
+    !(is_blank(value) || (ADDRESS_NAMES.contains(&name) && is_placeholder(name, &value.to_text())))
 }

@@ -65,7 +65,7 @@ impl Settings {
         if let Some(unlisted) = flagged.find(|name| !names.contains(name)) {
             return Err(format!(
                 "{:?} is not one of the listed identifiers ({})",
-                crate::problem::short(unlisted),
+                crate::problem::shorten(unlisted),
                 names.join(", ")
             ));
         }

@@ -3,12 +3,12 @@
 //! audience notices or date signals, so those are assumed to be possible between any two signals.
 
 use crate::customers::notice::is_internal;
-use crate::language::compiled::{Compiled, Reentry, Stage, Transition, Trigger};
+use crate::language::compiled::{CompiledJourney, Reentry, Stage, Transition, Trigger};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Which signals may begin a path, and which may follow one another.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Order {
+pub struct ExpectedOrder {
     /// Every signal type that the journey's rules name.
     pub kinds: Vec<String>,
     /// The types that can start the journey.
@@ -29,7 +29,7 @@ enum JourneyPosition {
 }
 
 /// The order in which a journey expects signals.
-pub fn order(journey: &Compiled) -> Order {
+pub fn expected_order(journey: &CompiledJourney) -> ExpectedOrder {
     let kinds = Vec::from_iter(journey.listens.iter().filter(|kind| !is_internal(kind)));
     let stages = (0..journey.stages.len()).map(JourneyPosition::Stage);
 
@@ -38,7 +38,7 @@ pub fn order(journey: &Compiled) -> Order {
     let mut led: BTreeMap<&String, BTreeSet<JourneyPosition>> = BTreeMap::new();
     for place in stages.chain([JourneyPosition::Before, JourneyPosition::After]) {
         for &kind in &kinds {
-            let to = leads(journey, place, kind);
+            let to = next_positions(journey, place, kind);
             if !to.is_empty() {
                 concerns.entry(place).or_default().insert(kind);
                 led.entry(kind).or_default().extend(to);
@@ -48,38 +48,44 @@ pub fn order(journey: &Compiled) -> Order {
 
     let mut follows = Vec::new();
     for (first, there) in led {
-        let there = by_itself(journey, there);
+        let there = with_automatic_moves(journey, there);
         let next: BTreeSet<&String> =
             there.iter().filter_map(|place| concerns.get(place)).flatten().copied().collect();
         follows.extend(next.into_iter().map(|second| (first.clone(), second.clone())));
     }
 
-    let first = by_itself(journey, BTreeSet::from([JourneyPosition::Before]));
+    let first = with_automatic_moves(journey, BTreeSet::from([JourneyPosition::Before]));
     let starts: BTreeSet<&String> =
         first.iter().filter_map(|place| concerns.get(place)).flatten().copied().collect();
-    Order {
+    ExpectedOrder {
         starts: starts.into_iter().cloned().collect(),
         follows,
         kinds: kinds.into_iter().cloned().collect(),
     }
 }
 
-fn enters(journey: &Compiled, kind: &str) -> bool {
+fn is_entry_type(journey: &CompiledJourney, kind: &str) -> bool {
     journey.entry.iter().flat_map(|entry| &entry.on).any(|named| named == kind)
 }
 
 /// The positions that a signal of this type can lead to, including `from` if it only advances a
 /// pattern. Empty if nothing there reacts to it.
-fn leads(journey: &Compiled, from: JourneyPosition, kind: &str) -> Vec<JourneyPosition> {
+fn next_positions(
+    journey: &CompiledJourney,
+    from: JourneyPosition,
+    kind: &str,
+) -> Vec<JourneyPosition> {
     let first = journey
         .entry
         .iter()
-        .filter(|rule| has(&rule.on, kind))
+        .filter(|rule| contains_type(&rule.on, kind))
         .map(|rule| JourneyPosition::Stage(rule.stage));
     let mut to = Vec::new();
     let number = match from {
-        JourneyPosition::Before if enters(journey, kind) => return first.collect(),
-        JourneyPosition::After if enters(journey, kind) && journey.reentry != Reentry::Never => {
+        JourneyPosition::Before if is_entry_type(journey, kind) => return first.collect(),
+        JourneyPosition::After
+            if is_entry_type(journey, kind) && journey.reentry != Reentry::Never =>
+        {
             return first.collect();
         }
         JourneyPosition::Before | JourneyPosition::After => return to,
@@ -90,18 +96,20 @@ fn leads(journey: &Compiled, from: JourneyPosition, kind: &str) -> Vec<JourneyPo
         return to;
     }
 
-    if enters(journey, kind) && journey.reentry == Reentry::Concurrent {
+    if is_entry_type(journey, kind) && journey.reentry == Reentry::Concurrent {
         to.extend(first.chain([from]));
     }
-    if journey.exit.iter().any(|exit| has(&exit.on, kind)) {
+    if journey.exit.iter().any(|exit| contains_type(&exit.on, kind)) {
         to.push(JourneyPosition::After);
     }
 
     for way in &stage.transitions {
         let next = way.to.map_or(from, JourneyPosition::Stage);
         match &way.trigger {
-            Trigger::Any(kinds) if has(kinds, kind) => to.push(next),
-            Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } if has(kinds, kind) => {
+            Trigger::Any(kinds) if contains_type(kinds, kind) => to.push(next),
+            Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. }
+                if contains_type(kinds, kind) =>
+            {
                 to.extend([next, from]);
             }
             Trigger::Absent { kind: away, after, .. }
@@ -109,28 +117,32 @@ fn leads(journey: &Compiled, from: JourneyPosition, kind: &str) -> Vec<JourneyPo
             {
                 to.push(from)
             }
-            Trigger::Idle { kinds, .. } if has(kinds, kind) => to.push(from),
+            Trigger::Idle { kinds, .. } if contains_type(kinds, kind) => to.push(from),
             _ => {}
         }
     }
     to
 }
 
-fn has(kinds: &[String], kind: &str) -> bool {
+fn contains_type(kinds: &[String], kind: &str) -> bool {
     kinds.iter().any(|one| one == kind)
 }
 
 /// Adds the positions that can be reached without a signal.
-fn by_itself(journey: &Compiled, from: BTreeSet<JourneyPosition>) -> BTreeSet<JourneyPosition> {
+fn with_automatic_moves(
+    journey: &CompiledJourney,
+    from: BTreeSet<JourneyPosition>,
+) -> BTreeSet<JourneyPosition> {
     let mut open: Vec<JourneyPosition> = from.iter().copied().collect();
     let mut found = from;
     let mut untraced: BTreeSet<&String> =
         journey.entry.iter().flat_map(|rule| &rule.on).chain(&journey.listens).collect();
     untraced.retain(|kind| is_internal(kind));
     while let Some(place) = open.pop() {
-        let mut next = Vec::from_iter(untraced.iter().flat_map(|kind| leads(journey, place, kind)));
+        let mut next =
+            Vec::from_iter(untraced.iter().flat_map(|kind| next_positions(journey, place, kind)));
         if let JourneyPosition::Stage(number) = place {
-            next.extend(without_signal(journey, &journey.stages[number]));
+            next.extend(automatic_targets(journey, &journey.stages[number]));
         }
         for to in next {
             if found.insert(to) {
@@ -141,7 +153,7 @@ fn by_itself(journey: &Compiled, from: BTreeSet<JourneyPosition>) -> BTreeSet<Jo
     found
 }
 
-fn without_signal(journey: &Compiled, stage: &Stage) -> Vec<JourneyPosition> {
+fn automatic_targets(journey: &CompiledJourney, stage: &Stage) -> Vec<JourneyPosition> {
     if stage.end.is_some() {
         return vec![JourneyPosition::After];
     }
@@ -170,12 +182,12 @@ fn without_signal(journey: &Compiled, stage: &Stage) -> Vec<JourneyPosition> {
 
 #[cfg(test)]
 mod tests {
-    use super::order;
-    use crate::language::compile::{Journey, Known};
+    use super::expected_order;
+    use crate::language::compile::{CompileContext, Journey};
 
-    fn follows(text: &str) -> Vec<String> {
-        let checked = Journey::compile(text, &Known::default()).expect("a journey");
-        let order = order(&checked.compiled);
+    fn expected_pairs(text: &str) -> Vec<String> {
+        let checked = Journey::compile(text, &CompileContext::default()).expect("a journey");
+        let order = expected_order(&checked.compiled);
         let follows = order.follows.iter().map(|(a, b)| format!("{a} {b}"));
         order.starts.iter().map(|kind| format!("begin {kind}")).chain(follows).collect()
     }
@@ -217,12 +229,14 @@ stages:
             "payslip payment",
             "payslip payslip",
         ];
-        assert_eq!(follows(text), expected);
+        assert_eq!(expected_pairs(text), expected);
 
         // With re-entry, an entry signal can follow any ending.
         let again = text.replace("mode: never", "mode: after_exit, wait: 1d");
-        let more: Vec<String> =
-            follows(&again).into_iter().filter(|one| !expected.contains(&one.as_str())).collect();
+        let more: Vec<String> = expected_pairs(&again)
+            .into_iter()
+            .filter(|one| !expected.contains(&one.as_str()))
+            .collect();
         assert_eq!(more, ["gone form", "payment form"]);
     }
 
@@ -238,6 +252,6 @@ stages:
       - { to: reminded, absent: opened, within: 2d }
   - { stage: reminded, end: reminded }
 ";
-        assert_eq!(follows(text), ["begin sent", "opened opened", "sent opened"]);
+        assert_eq!(expected_pairs(text), ["begin sent", "opened opened", "sent opened"]);
     }
 }

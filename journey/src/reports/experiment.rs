@@ -5,13 +5,13 @@
 
 pub mod metric;
 
-use crate::data::draw::DRAWS;
+use crate::data::draw::DRAW_BUCKETS;
 use crate::executions::split::{Group, Split};
-use crate::language::compiled::Compiled;
+use crate::language::compiled::CompiledJourney;
 use crate::reports::tally::{GroupTally, SplitTally};
 
 /// The minimum size of both groups before a difference can be significant.
-pub const MIN_CUSTOMERS: u64 = 100;
+pub const MIN_CUSTOMERS_PER_GROUP: u64 = 100;
 /// The chance of ever finding a difference between equal groups.
 const ALPHA: f64 = 0.05;
 /// The variance of the confidence sequence's mixing distribution. This value makes the intervals
@@ -21,11 +21,11 @@ const MIXTURE_VARIANCE: f64 = 0.0004;
 const CHI_SQUARED: [f64; 9] =
     [10.828, 13.816, 16.266, 18.467, 20.515, 22.458, 24.322, 26.124, 27.877];
 /// The chi-squared test needs this many expected customers in every group.
-const MIN_EXPECTED: f64 = 5.0;
+const MIN_EXPECTED_PER_GROUP: f64 = 5.0;
 
 /// What counts as a success in a period.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Measure {
+pub enum SuccessMeasure {
     /// Reaching the journey's goal.
     Goal {
         /// The goal's stage.
@@ -42,8 +42,8 @@ pub enum Measure {
 
 /// The results of consecutive versions that have the same groups, shares and goal.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Period {
-    pub measure: Measure,
+pub struct PeriodResults {
+    pub measure: SuccessMeasure,
     /// The versions, in ascending order.
     pub versions: Vec<u32>,
     /// The groups whose share is above 0, in the author's order.
@@ -88,14 +88,14 @@ pub struct Difference {
 /// Reports on the split `name`, given the journey's versions with their counts, in ascending order.
 pub fn periods<'a>(
     name: &str,
-    versions: impl IntoIterator<Item = (u32, &'a Compiled, SplitTally)>,
-) -> Vec<Period> {
-    let mut joined: Vec<(Vec<u32>, &Split, Measure, SplitTally)> = Vec::new();
+    versions: impl IntoIterator<Item = (u32, &'a CompiledJourney, SplitTally)>,
+) -> Vec<PeriodResults> {
+    let mut joined: Vec<(Vec<u32>, &Split, SuccessMeasure, SplitTally)> = Vec::new();
     for (version, compiled, counts) in versions {
         let Some(split) = compiled.split(name) else {
             continue;
         };
-        for (measure, counts) in measured(compiled, counts) {
+        for (measure, counts) in counts_by_measure(compiled, counts) {
             match joined.last_mut() {
                 Some((versions, last, measured, total))
                     if allocation(last) == allocation(split) && *measured == measure =>
@@ -108,31 +108,35 @@ pub fn periods<'a>(
         }
     }
 
-    let report = |(versions, split, measure, counts): (Vec<u32>, &Split, Measure, SplitTally)| {
-        let groups = compare(split, &counts);
-        Period {
-            measure,
-            versions,
-            winner: winner(&groups).map(|group| group.name.clone()),
-            sample_mismatch: is_mismatched(split, &counts),
-            merges_across: counts.merges_across,
-            groups,
-        }
-    };
+    let report =
+        |(versions, split, measure, counts): (Vec<u32>, &Split, SuccessMeasure, SplitTally)| {
+            let groups = compare(split, &counts);
+            PeriodResults {
+                measure,
+                versions,
+                winner: winner(&groups).map(|group| group.name.clone()),
+                sample_mismatch: has_sample_ratio_mismatch(split, &counts),
+                merges_across: counts.merges_across,
+                groups,
+            }
+        };
     joined.into_iter().map(report).collect()
 }
 
 /// Splits a version's counts by what counted as a success for those customers.
-fn measured(compiled: &Compiled, mut counts: SplitTally) -> Vec<(Measure, SplitTally)> {
+fn counts_by_measure(
+    compiled: &CompiledJourney,
+    mut counts: SplitTally,
+) -> Vec<(SuccessMeasure, SplitTally)> {
     if let Some(goal) = &compiled.goal {
-        let measure = Measure::Goal {
+        let measure = SuccessMeasure::Goal {
             stage: compiled.stages[goal.stage].name.clone(),
             within: goal.within.as_ref().map(|within| within.source.clone()),
         };
         return vec![(measure, counts)];
     }
     if counts.groups.values().all(|g| g.customers == g.targeted) {
-        return vec![(Measure::Converted, counts)];
+        return vec![(SuccessMeasure::Converted, counts)];
     }
 
     // Conversions were never counted for customers assigned below feature level 9. Report them
@@ -149,9 +153,9 @@ fn measured(compiled: &Compiled, mut counts: SplitTally) -> Vec<(Measure, SplitT
 
     if counts.groups.values().all(|group| group.customers == 0) {
         unmeasured.merges_across = counts.merges_across;
-        return vec![(Measure::Nothing, unmeasured)];
+        return vec![(SuccessMeasure::Nothing, unmeasured)];
     }
-    vec![(Measure::Nothing, unmeasured), (Measure::Converted, counts)]
+    vec![(SuccessMeasure::Nothing, unmeasured), (SuccessMeasure::Converted, counts)]
 }
 
 /// The name and share of each group whose share is above 0, and whether it is the baseline.
@@ -198,20 +202,20 @@ fn difference(group: GroupTally, base: GroupTally, alpha: f64) -> Difference {
         let p = (one.goals as f64 + 2.0) / (one.customers as f64 + 4.0);
         p * (1.0 - p) / one.customers as f64
     };
-    let radius = radius(variance(group) + variance(base), MIXTURE_VARIANCE, alpha);
+    let radius = interval_radius(variance(group) + variance(base), MIXTURE_VARIANCE, alpha);
     let estimate = rate(group) - rate(base);
     Difference {
         estimate,
         low: (estimate - radius).max(-1.0),
         high: (estimate + radius).min(1.0),
-        significant: group.customers.min(base.customers) >= MIN_CUSTOMERS
+        significant: group.customers.min(base.customers) >= MIN_CUSTOMERS_PER_GROUP
             && estimate.abs() > radius,
     }
 }
 
 /// Half the width of the interval, for an estimate with the variance `v` and a mixture with the
 /// variance `t`.
-fn radius(v: f64, t: f64, alpha: f64) -> f64 {
+fn interval_radius(v: f64, t: f64, alpha: f64) -> f64 {
     (v * (1.0 + v / t) * ((1.0 + t / v) / (alpha * alpha)).ln()).sqrt()
 }
 
@@ -228,11 +232,11 @@ fn winner(groups: &[GroupResult]) -> Option<&GroupResult> {
     groups.iter().find(|group| group.baseline && all_are_worse)
 }
 
-fn is_mismatched(split: &Split, counts: &SplitTally) -> bool {
+fn has_sample_ratio_mismatch(split: &Split, counts: &SplitTally) -> bool {
     let size = |group: &Group| counts_of(counts, group).customers as f64;
     let total: f64 = split.open_groups().map(size).sum();
-    let expected = |group: &Group| total * f64::from(group.share) / f64::from(DRAWS);
-    if split.open_groups().any(|g| expected(g) < MIN_EXPECTED) {
+    let expected = |group: &Group| total * f64::from(group.share) / f64::from(DRAW_BUCKETS);
+    if split.open_groups().any(|g| expected(g) < MIN_EXPECTED_PER_GROUP) {
         return false;
     }
     let term = |group: &Group| (size(group) - expected(group)).powi(2) / expected(group);

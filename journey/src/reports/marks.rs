@@ -8,11 +8,11 @@ use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::data::value::Value;
-use crate::language::expr::{Base, Expression, Scope, allowance};
+use crate::language::expr::{EvalSettings, Expression, Scope, allowance};
 use std::collections::BTreeMap;
 
 /// The most conditions in one request. Each is parsed on its own thread.
-const MOST: usize = 100;
+const MAX_CONDITIONS: usize = 100;
 
 /// The `where` conditions of a report's stages, keyed by numbers that the caller chooses.
 #[derive(Debug, Default)]
@@ -28,14 +28,14 @@ impl Conditions {
     pub fn read<'a>(
         texts: impl IntoIterator<Item = (u32, &'a str, &'a str)>,
     ) -> Result<Conditions, String> {
-        allowance::limited(|| {
+        allowance::with_limits(|| {
             let mut found = Conditions::default();
             for (number, stage, text) in texts {
                 let wrong = |why: &str| format!("stage {stage}: where: {why}");
-                if found.conditions.len() == MOST {
+                if found.conditions.len() == MAX_CONDITIONS {
                     return Err(wrong("there are more than 100 conditions"));
                 }
-                let read = of_signal(text).map_err(|why| wrong(&why))?;
+                let read = parse_signal_expression(text).map_err(|why| wrong(&why))?;
                 found.conditions.insert(number, read);
             }
             Ok(found)
@@ -47,45 +47,48 @@ impl Conditions {
     }
 
     /// Whether a signal meets the condition with this number. A missing value makes it false.
-    pub fn hold(&self, number: u32, signal: &Signal) -> bool {
+    pub fn is_met(&self, number: u32, signal: &Signal) -> bool {
         let Some(customer) = signal.identifiers.first() else {
             return false;
         };
         let customer = Customer::new(customer.clone());
         let scope = scope(signal, &customer);
         let condition = self.conditions.get(&number);
-        condition.is_some_and(|condition| condition.holds(&Base::for_reports(), &scope) == Ok(true))
+        condition.is_some_and(|condition| {
+            condition.holds(&EvalSettings::for_reports(), &scope) == Ok(true)
+        })
     }
 }
 
 /// Extracts a report's variables from signals. Each source is a field, such as `event.amount`, or
 /// an expression.
 #[derive(Debug, Default)]
-pub struct Sources {
+pub struct VariableSources {
     /// The plain fields, each with its index among all sources.
     fields: Vec<(usize, String)>,
     expressions: Vec<(usize, Expression)>,
 }
 
-impl Sources {
+impl VariableSources {
     /// Reads sources, each with the name of its variable. Expressions may only use `signal`.
     ///
     /// # Errors
     /// Names the first variable that is invalid, and says why.
     pub fn read<'a>(
         texts: impl IntoIterator<Item = (&'a str, &'a str)>,
-    ) -> Result<Sources, String> {
-        allowance::limited(|| {
-            let mut found = Sources::default();
+    ) -> Result<VariableSources, String> {
+        allowance::with_limits(|| {
+            let mut found = VariableSources::default();
             for (index, (name, text)) in texts.into_iter().enumerate() {
                 let wrong = |why: &str| format!("variables: {name}: {why}");
-                if index == MOST {
+                if index == MAX_CONDITIONS {
                     return Err(wrong("there are more than 100 variables"));
                 }
                 match field_of(text) {
                     Some(field) => found.fields.push((index, field.to_owned())),
                     None => {
-                        let expression = of_signal(text).map_err(|why| wrong(&why))?;
+                        let expression =
+                            parse_signal_expression(text).map_err(|why| wrong(&why))?;
                         found.expressions.push((index, expression));
                     }
                 }
@@ -95,7 +98,7 @@ impl Sources {
     }
 
     /// Returns the values as text, which is empty where the signal has none.
-    pub fn of(&self, signal: &Signal) -> Vec<String> {
+    pub fn values_of(&self, signal: &Signal) -> Vec<String> {
         let mut texts = vec![String::new(); self.fields.len() + self.expressions.len()];
         for (index, field) in &self.fields {
             if let Some(value) = fields::find(&signal.data, field) {
@@ -130,7 +133,7 @@ impl Sources {
         let customer = Customer::new(key.clone());
         let scope = scope(signal, &customer);
         for (index, expression) in &self.expressions {
-            let value = expression.eval(&Base::for_reports(), &scope);
+            let value = expression.eval(&EvalSettings::for_reports(), &scope);
             texts[*index] = value.map(text_of).unwrap_or_default();
         }
     }
@@ -147,7 +150,7 @@ pub fn text_of(value: Value) -> String {
     }
 }
 
-fn of_signal(text: &str) -> Result<Expression, String> {
+fn parse_signal_expression(text: &str) -> Result<Expression, String> {
     let read = Expression::parse(text).map_err(|refused| refused.message)?;
     let mut roots = read.builtins().iter().map(|path| path.0.first());
     if !read.mentions().is_empty()
@@ -188,7 +191,8 @@ mod tests {
             trace: None,
             address_time: None,
         };
-        let fulfilled = |json: &str| [2, 5, 7].map(|number| conditions.hold(number, &signal(json)));
+        let fulfilled =
+            |json: &str| [2, 5, 7].map(|number| conditions.is_met(number, &signal(json)));
         assert_eq!(fulfilled(r#"{"amount": 11}"#), [true, true, false]);
         assert_eq!(fulfilled(r#"{"amount": 10}"#), [false, true, false]);
         assert_eq!(fulfilled("{}"), [false, true, false]);

@@ -186,16 +186,16 @@ where
 
 /// The part of an execution's state that counting needs.
 #[derive(Clone, Copy)]
-struct Standing<'a> {
+struct CountedState<'a> {
     journey: &'a str,
     version: u32,
     /// When the visit began, by `occurred`.
     began: Time,
 }
 
-impl<'a> Standing<'a> {
-    fn of(execution: &'a Execution) -> Standing<'a> {
-        Standing {
+impl<'a> CountedState<'a> {
+    fn of(execution: &'a Execution) -> CountedState<'a> {
+        CountedState {
             journey: &execution.journey,
             version: execution.version,
             began: execution.visit.began.occurred,
@@ -203,15 +203,15 @@ impl<'a> Standing<'a> {
     }
 
     /// The state after an event.
-    fn after(before: Option<Standing<'a>>, event: &'a Event) -> Option<Standing<'a>> {
+    fn after(before: Option<CountedState<'a>>, event: &'a Event) -> Option<CountedState<'a>> {
         let began = event.occurred;
         match &event.what {
             EventKind::Started { journey, version, .. } => {
-                Some(Standing { journey, version: *version, began })
+                Some(CountedState { journey, version: *version, began })
             }
-            EventKind::Moved { .. } => before.map(|before| Standing { began, ..before }),
+            EventKind::Moved { .. } => before.map(|before| CountedState { began, ..before }),
             EventKind::Migrated(migrated) => {
-                before.map(|before| Standing { version: migrated.version, ..before })
+                before.map(|before| CountedState { version: migrated.version, ..before })
             }
             _ => before,
         }
@@ -219,7 +219,7 @@ impl<'a> Standing<'a> {
 
     /// The duration in microseconds of the visit that this event ends. It is zero if a late signal
     /// occurred before the visit began.
-    fn stayed(&self, event: &Event) -> i64 {
+    fn visit_micros(&self, event: &Event) -> i64 {
         event.occurred.since(self.began).0.max(0)
     }
 }
@@ -269,10 +269,10 @@ impl<D: Distribution> Tally<D> {
         is_agreed: bool,
     ) {
         self.count_splits(workspace, before, events);
-        let mut standing = before.map(Standing::of);
+        let mut standing = before.map(CountedState::of);
         for event in events {
-            self.count_one(workspace, standing, event, is_agreed);
-            standing = Standing::after(standing, event);
+            self.count_event(workspace, standing, event, is_agreed);
+            standing = CountedState::after(standing, event);
         }
     }
 
@@ -280,28 +280,28 @@ impl<D: Distribution> Tally<D> {
     /// leaves it (-1).
     pub fn transfer(&mut self, workspace: &str, execution: &Execution, change: i64) {
         if !execution.is_ended() {
-            let counters = self.of(workspace, &execution.journey, execution.version);
+            let counters = self.version_mut(workspace, &execution.journey, execution.version);
             let stage = counters.stage(&execution.visit.stage);
             stage.here = stage.here.saturating_add_signed(change);
         }
     }
 
-    fn count_one(
+    fn count_event(
         &mut self,
         workspace: &str,
-        before: Option<Standing<'_>>,
+        before: Option<CountedState<'_>>,
         event: &Event,
         is_agreed: bool,
     ) {
         match (&event.what, before) {
             (EventKind::Started { journey, version, stage, .. }, _) => {
-                let counters = self.of(workspace, journey, *version);
+                let counters = self.version_mut(workspace, journey, *version);
                 counters.started += 1;
                 counters.stage(stage).enter();
             }
             (EventKind::Moved { from, to, cause, .. }, Some(before)) => {
-                let micros = before.stayed(event);
-                let counters = self.of(workspace, before.journey, before.version);
+                let micros = before.visit_micros(event);
+                let counters = self.version_mut(workspace, before.journey, before.version);
                 counters.stage(from).leave(micros);
                 counters.stage(to).enter();
 
@@ -316,8 +316,8 @@ impl<D: Distribution> Tally<D> {
                 }
             }
             (EventKind::Ended { status, stage, outcome, .. }, Some(before)) => {
-                let micros = before.stayed(event);
-                let counters = self.of(workspace, before.journey, before.version);
+                let micros = before.visit_micros(event);
+                let counters = self.version_mut(workspace, before.journey, before.version);
                 if *status != Status::Completed {
                     counters.stage(stage).leave(micros);
                 }
@@ -325,24 +325,29 @@ impl<D: Distribution> Tally<D> {
                 *counters.outcomes.entry((*status, outcome, stage.clone())).or_default() += 1;
             }
             (EventKind::Migrated(migrated), Some(before)) => {
-                let old = self.of(workspace, before.journey, migrated.from_version);
+                let old = self.version_mut(workspace, before.journey, migrated.from_version);
                 let left = old.stage(&migrated.from_stage);
                 left.here = left.here.saturating_sub(1);
                 left.migrated_out += 1;
 
-                let new = self.of(workspace, before.journey, migrated.version);
+                let new = self.version_mut(workspace, before.journey, migrated.version);
                 let reached = new.stage(&migrated.stage);
                 reached.here += 1;
                 reached.migrated_in += 1;
             }
             (EventKind::Incident { .. }, Some(before)) => {
-                self.of(workspace, before.journey, before.version).incidents += 1;
+                self.version_mut(workspace, before.journey, before.version).incidents += 1;
             }
             _ => {}
         }
     }
 
-    fn of(&mut self, workspace: &str, journey: &str, version: u32) -> &mut JourneyTally<D> {
+    fn version_mut(
+        &mut self,
+        workspace: &str,
+        journey: &str,
+        version: u32,
+    ) -> &mut JourneyTally<D> {
         self.0.entry((workspace.to_owned(), journey.to_owned(), version)).or_default()
     }
 }
@@ -397,7 +402,7 @@ mod tests {
         crate::executions::evolve::evolve(&mut state, &first[1]);
         counters.count("w", Some(&state), then);
 
-        let stages = &counters.of("w", "j", 1).stages;
+        let stages = &counters.version_mut("w", "j", 1).stages;
         let time = |stage: &str| (stages[stage].completed, stages[stage].sum_micros);
         assert_eq!((time("one"), time("two")), ((2, 0), (1, 1_500_000)));
     }

@@ -7,7 +7,7 @@ use crate::data::time::Time;
 use crate::executions::decide::AttemptResult;
 use crate::executions::event::EventKind;
 use crate::executions::execution::{Execution, Status};
-use crate::language::compiled::Compiled;
+use crate::language::compiled::CompiledJourney;
 use crate::reports::tally::{JourneyTally, Tally};
 use crate::testing::simulate::{Key, Simulation};
 use std::cell::RefCell;
@@ -47,7 +47,7 @@ impl ReplayStep {
 
 /// The final state of a customer's last execution.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct End {
+pub struct FinalState {
     pub status: Status,
     pub stage: String,
     pub outcome: Option<String>,
@@ -57,9 +57,9 @@ pub struct End {
 
 /// The result of replaying one customer.
 #[derive(Clone, Debug)]
-pub struct Replayed {
+pub struct ReplayResult {
     /// `None`: no execution started.
-    pub end: Option<End>,
+    pub end: Option<FinalState>,
     /// When the last visit began.
     pub entered: Time,
     /// Whether the execution is waiting for an action whose result was never recorded.
@@ -68,13 +68,13 @@ pub struct Replayed {
 
 /// A definition, with the totals of all customers replayed through it.
 pub struct Replay {
-    compiled: Arc<Compiled>,
+    compiled: Arc<CompiledJourney>,
     audiences: Vec<Arc<Audience>>,
     tally: Tally,
 }
 
 impl Replay {
-    pub fn new(compiled: Arc<Compiled>) -> Replay {
+    pub fn new(compiled: Arc<CompiledJourney>) -> Replay {
         Replay { compiled, audiences: Vec::new(), tally: Tally::default() }
     }
 
@@ -87,11 +87,11 @@ impl Replay {
         self
     }
 
-    pub fn compiled(&self) -> &Compiled {
+    pub fn compiled(&self) -> &CompiledJourney {
         &self.compiled
     }
 
-    pub fn figures(&self) -> JourneyTally {
+    pub fn metrics(&self) -> JourneyTally {
         self.tally.total(WORKSPACE, &self.compiled.name, 0)
     }
 
@@ -101,12 +101,12 @@ impl Replay {
     /// # Errors
     /// The replay was stopped, loops without waiting, or lacks an audience. The customer is then
     /// not counted.
-    pub fn customer(
+    pub fn replay_customer(
         &mut self,
         steps: &[ReplayStep],
         now: Time,
         stop: impl Fn() -> Option<String>,
-    ) -> Result<Replayed, String> {
+    ) -> Result<ReplayResult, String> {
         let counted: RefCell<Tally> = RefCell::default();
         let mut simulation = Simulation::new([Arc::clone(&self.compiled)], WORKSPACE);
         for audience in &self.audiences {
@@ -115,7 +115,7 @@ impl Replay {
         simulation.check_audiences()?;
         // These signals were recorded, so the customer had a record, even if another journey
         // created it.
-        simulation.remember_everyone();
+        simulation.record_all_customers();
 
         simulation.stop_when(stop);
         simulation.watch(|happened| {
@@ -128,33 +128,33 @@ impl Replay {
                 ReplayStep::Signal(signal) => drop(simulation.signal(signal)),
                 ReplayStep::Result { at, action, result } => {
                     simulation.advance(*at);
-                    let owes = simulation.executions().find(|e| awaits(e, Some(action)));
+                    let owes = simulation.executions().find(|e| awaits_result(e, Some(action)));
                     if let Some(key) = owes.map(Key::of) {
-                        simulation.result(&key, action, result.clone());
+                        simulation.supply_result(&key, action, result.clone());
                     }
                 }
             }
-            if let Some(trouble) = simulation.troubles().first() {
+            if let Some(trouble) = simulation.problems().first() {
                 return Err(trouble.clone());
             }
         }
 
         simulation.advance(now);
-        if let Some(trouble) = simulation.troubles().first() {
+        if let Some(trouble) = simulation.problems().first() {
             return Err(trouble.clone());
         }
 
         let last = simulation.executions().max_by_key(|e| (e.started.at, e.run));
         let runs = simulation.executions().count();
-        let replayed = Replayed {
-            end: last.map(|e| End {
+        let replayed = ReplayResult {
+            end: last.map(|e| FinalState {
                 status: e.status,
                 stage: e.visit.stage.clone(),
                 outcome: e.outcome.clone(),
                 runs: u32::try_from(runs).unwrap_or(u32::MAX),
             }),
             entered: last.map_or_else(Time::default, |e| e.visit.began.occurred),
-            awaits: last.is_some_and(|e| awaits(e, None)),
+            awaits: last.is_some_and(|e| awaits_result(e, None)),
         };
 
         drop(simulation);
@@ -165,7 +165,7 @@ impl Replay {
 
 /// The stages that a customer without any data passes through, given signal types and their times
 /// in microseconds.
-pub fn stages(compiled: &Arc<Compiled>, signals: &[(&str, i64)]) -> Vec<String> {
+pub fn stages(compiled: &Arc<CompiledJourney>, signals: &[(&str, i64)]) -> Vec<String> {
     let entered: RefCell<Vec<String>> = RefCell::default();
     let mut simulation = Simulation::new([Arc::clone(compiled)], WORKSPACE);
     simulation.watch(|happened| match &happened.event.what {
@@ -195,7 +195,7 @@ pub fn stages(compiled: &Arc<Compiled>, signals: &[(&str, i64)]) -> Vec<String> 
 
 /// Whether an execution is waiting for the result of the action `name`, or of any action if `name`
 /// is `None`.
-fn awaits(execution: &Execution, name: Option<&String>) -> bool {
+fn awaits_result(execution: &Execution, name: Option<&String>) -> bool {
     let mut owed = execution.owed.iter();
     !execution.is_ended()
         && owed.any(|o| {

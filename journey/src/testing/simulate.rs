@@ -1,21 +1,21 @@
 //! Runs journeys on a virtual clock that only inputs advance. `journey test`, `simulate` and the
 //! sandbox are built on it, and it runs the same [turn](crate::customers::turn) as a server.
 //! Actions are recorded and settled as skipped instead of being run, except for awaited actions,
-//! which wait for [`Simulation::result`], and for messages if there is an
+//! which wait for [`Simulation::supply_result`], and for messages if there is an
 //! [outbox](Simulation::use_outbox).
 
 use crate::customers::customer::Customer;
 use crate::customers::plan::Catalog;
-use crate::customers::turn::{Delivery, Input};
+use crate::customers::turn::{SignalDelivery, TurnInput};
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
 use crate::executions::decide::{AttemptResult, Command, Refusal};
 use crate::executions::event::Action;
 use crate::executions::execution::Execution;
 use crate::executions::owed::{next_due, next_timer};
-use crate::executions::split::Assigned;
+use crate::executions::split::GroupAssignment;
 use crate::feature::NEWEST_LEVEL;
-use crate::language::compiled::Compiled;
+use crate::language::compiled::CompiledJourney;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -35,17 +35,17 @@ mod watch;
 use journeys::Journeys;
 pub use outbox::Message;
 use outbox::Outbox;
-pub use outcome::{Key, Notice, PartOutcome, Recorded, SignalOutcome};
+pub use outcome::{Key, Notice, PartOutcome, RecordedAction, SignalOutcome};
 use record::SimulatedCustomer;
 use versions::Timelines;
-pub use watch::{ActionCheck, Happened, Stop, Watcher};
+pub use watch::{ActionCheck, StopCheck, WatchedEvent, Watcher};
 
 /// The reason recorded for skipping an action that is not awaited.
 pub const SIMULATED: &str = "simulated";
 
 /// The most timers that one execution may fire at a single instant before it is treated as an
 /// infinite loop and no longer simulated.
-const FIRED_AT_ONCE: u32 = 10_000;
+const MAX_TIMERS_PER_INSTANT: u32 = 10_000;
 
 /// An in-memory workspace that runs journeys on a virtual clock.
 pub struct Simulation<'w> {
@@ -61,18 +61,18 @@ pub struct Simulation<'w> {
     /// time.
     wakes: BTreeSet<(Time, Identifier)>,
     notices: Vec<Notice>,
-    actions: Vec<Recorded>,
+    actions: Vec<RecordedAction>,
     /// How many of the actions [`Simulation::settle`] has examined.
     examined: usize,
     watcher: Option<Watcher<'w>>,
-    stop: Option<Stop<'w>>,
+    stop: Option<StopCheck<'w>>,
     check: Option<ActionCheck<'w>>,
     fired: BTreeMap<Key, u32>,
-    troubles: Vec<String>,
+    problems: Vec<String>,
     /// Entries through capped rules, by journey and counter.
     entries: BTreeMap<String, BTreeMap<String, u32>>,
     /// The split groups that a test has forced, each with its journey's name.
-    groups: Vec<(String, Assigned)>,
+    groups: Vec<(String, GroupAssignment)>,
     level: u32,
     outbox: Option<Outbox>,
     timelines: Option<Timelines>,
@@ -82,7 +82,7 @@ impl<'w> Simulation<'w> {
     /// Creates an empty simulation with each journey as version 1. If two have the same name, the
     /// later one wins.
     pub fn new(
-        journeys: impl IntoIterator<Item = Arc<Compiled>>,
+        journeys: impl IntoIterator<Item = Arc<CompiledJourney>>,
         workspace: &str,
     ) -> Simulation<'w> {
         Simulation {
@@ -100,7 +100,7 @@ impl<'w> Simulation<'w> {
             stop: None,
             check: None,
             fired: BTreeMap::new(),
-            troubles: Vec::new(),
+            problems: Vec::new(),
             entries: BTreeMap::new(),
             groups: Vec::new(),
             level: NEWEST_LEVEL,
@@ -115,12 +115,12 @@ impl<'w> Simulation<'w> {
     }
 
     /// Calls `watcher` for every event from now on.
-    pub fn watch(&mut self, watcher: impl FnMut(Happened<'_>) + 'w) {
+    pub fn watch(&mut self, watcher: impl FnMut(WatchedEvent<'_>) + 'w) {
         self.watcher = Some(Box::new(watcher));
     }
 
     /// Calls `stop` before each timer fires. If it returns a reason, the clock stops for good and
-    /// the reason is added to [`Simulation::troubles`].
+    /// the reason is added to [`Simulation::problems`].
     pub fn stop_when(&mut self, stop: impl Fn() -> Option<String> + 'w) {
         self.stop = Some(Box::new(stop));
     }
@@ -142,7 +142,7 @@ impl<'w> Simulation<'w> {
         self.actions.clear();
         self.examined = 0;
         self.fired.clear();
-        self.troubles.clear();
+        self.problems.clear();
         self.entries.clear();
         self.outbox.iter_mut().for_each(Outbox::clear);
         self.timelines.iter_mut().for_each(Timelines::clear);
@@ -160,7 +160,7 @@ impl<'w> Simulation<'w> {
     /// Signal IDs never expire here, because a server would read years of history well within its
     /// deduplication window.
     pub fn signal(&mut self, signal: &Signal) -> SignalOutcome {
-        self.reach(signal.time);
+        self.advance_to_input(signal.time);
         let outcome = self.route(signal);
         self.deliver();
         outcome.unwrap_or_default()
@@ -175,25 +175,27 @@ impl<'w> Simulation<'w> {
         let mut conflicts = None;
         if let Some(route) = route.transpose().ok()?.flatten() {
             let mut way = vec![&route.first];
-            way.extend(self.chain(route.identifiers.first()?));
-            if let Some(first) = way.iter().find_map(|key| self.duplicate(key, signal)) {
+            way.extend(self.merge_chain(route.identifiers.first()?));
+            if let Some(first) = way.iter().find_map(|key| self.duplicate_outcome(key, signal)) {
                 return Some(first);
             }
             let (survivor, found) = self.link_route(&route, Some(signal));
             key = survivor;
             conflicts = Some(found);
         }
-        let delivery = Delivery { conflicts: conflicts.as_deref(), ..Delivery::of(signal) };
-        let first = match self.customer(&key).filter(|_| signal.history) {
-            Some(customer) => {
-                (self.records_of(customer)).find_map(|r| self.duplicate(&r.customer.key, signal))
-            }
-            None => self.duplicate(&key, signal),
+        let delivery = SignalDelivery {
+            conflicts: conflicts.as_deref(),
+            ..SignalDelivery::unrestricted(signal)
         };
-        first.or_else(|| self.input(&key, Input::Signal(delivery)).ok())
+        let first = match self.customer(&key).filter(|_| signal.history) {
+            Some(customer) => (self.records_of(customer))
+                .find_map(|r| self.duplicate_outcome(&r.customer.key, signal)),
+            None => self.duplicate_outcome(&key, signal),
+        };
+        first.or_else(|| self.process_input(&key, TurnInput::Signal(delivery)).ok())
     }
 
-    fn duplicate(&self, key: &Identifier, signal: &Signal) -> Option<SignalOutcome> {
+    fn duplicate_outcome(&self, key: &Identifier, signal: &Signal) -> Option<SignalOutcome> {
         Some(SignalOutcome {
             duplicate: true,
             parts: self.customers.get(key)?.receipt(signal)?.clone(),
@@ -204,11 +206,11 @@ impl<'w> Simulation<'w> {
     /// executions whose customers the import changed. With `wake`, those executions then
     /// re-evaluate their conditions, and run any resulting actions.
     pub fn end_history(&mut self, wake: bool) -> usize {
-        self.reach(None);
-        self.input_for_all(Input::EndHistory);
+        self.advance_to_input(None);
+        self.send_to_all_customers(TurnInput::EndHistory);
         let waiting = self.executions().filter(|e| e.awaits_wake()).count();
         if wake {
-            self.input_for_all(Input::Wake);
+            self.send_to_all_customers(TurnInput::Wake);
         }
         self.deliver();
         waiting
@@ -216,9 +218,9 @@ impl<'w> Simulation<'w> {
 
     /// Sends `input` to every customer. Errors are ignored, so it must be an input that cannot be
     /// refused.
-    fn input_for_all(&mut self, input: Input<'_>) {
+    fn send_to_all_customers(&mut self, input: TurnInput<'_>) {
         for key in Vec::from_iter(self.customers.keys().cloned()) {
-            let _ = self.input(&key, input);
+            let _ = self.process_input(&key, input);
         }
     }
 
@@ -232,13 +234,13 @@ impl<'w> Simulation<'w> {
                 break;
             };
             if let Some(why) = self.stop.as_ref().and_then(|stop| stop()) {
-                self.troubles.push(why);
+                self.problems.push(why);
                 return;
             }
             self.tick(next);
             if let Some((_, key)) = self.wakes.first().filter(|(due, _)| *due == next).cloned() {
                 // This cannot fail, because only commands can be refused.
-                let _ = self.input(&key, Input::Audiences);
+                let _ = self.process_input(&key, TurnInput::Audiences);
             } else if let Some((_, key)) = self.queue.pop_first()
                 && !self.journeys.pause(&key.journey).entries_wait
                 && !self.is_catching_up(&key)
@@ -256,18 +258,18 @@ impl<'w> Simulation<'w> {
         };
         let fired = self.fired.entry(key.clone()).or_default();
         *fired += 1;
-        if *fired <= FIRED_AT_ONCE {
-            let _ = self.input(&key.customer, Input::timer(&key.slot(), &timer));
+        if *fired <= MAX_TIMERS_PER_INSTANT {
+            let _ = self.process_input(&key.customer, TurnInput::timer(&key.slot(), &timer));
             // Requeue the execution even if the timer changed nothing. Such a timer keeps firing
-            // until it exceeds `FIRED_AT_ONCE` and is reported below.
+            // until it exceeds `MAX_TIMERS_PER_INSTANT` and is reported below.
             let due = self.execution(key).and_then(next_due);
             self.queue.extend(due.map(|due| (due, key.clone())));
             return;
         }
         let id = key.id(&self.workspace);
         let at = self.now();
-        self.troubles.push(format!(
-            "execution {id} of journey `{}`: {FIRED_AT_ONCE} timers fired at {at} and more are due (last {}), so it is no \
+        self.problems.push(format!(
+            "execution {id} of journey `{}`: {MAX_TIMERS_PER_INSTANT} timers fired at {at} and more are due (last {}), so it is no \
              longer simulated",
             key.journey, timer.place
         ));
@@ -275,33 +277,38 @@ impl<'w> Simulation<'w> {
 
     /// Supplies the result of the oldest pending action with this name or place. Returns whether
     /// there was one.
-    pub fn result(&mut self, key: &Key, action: &str, result: AttemptResult) -> bool {
+    pub fn supply_result(&mut self, key: &Key, action: &str, result: AttemptResult) -> bool {
         let is = |a: &Action| a.awaited.as_deref() == Some(action) || a.place == action;
         let mut owed = self.execution(key).into_iter().flat_map(|state| &state.owed);
         let number = owed.find(|o| is(&o.action)).map(|owed| owed.number);
-        number.is_some_and(|number| self.result_of_number(key, number, result))
+        number.is_some_and(|number| self.supply_result_by_number(key, number, result))
     }
 
     /// Supplies the result of the pending action with this number. Returns whether there was one.
-    pub fn result_of_number(&mut self, key: &Key, number: u64, result: AttemptResult) -> bool {
-        self.reach(None);
-        let was_pending = self.attempted(key, number, result);
+    pub fn supply_result_by_number(
+        &mut self,
+        key: &Key,
+        number: u64,
+        result: AttemptResult,
+    ) -> bool {
+        self.advance_to_input(None);
+        let was_pending = self.record_attempt(key, number, result);
         self.deliver();
         was_pending
     }
 
-    fn attempted(&mut self, key: &Key, number: u64, result: AttemptResult) -> bool {
+    fn record_attempt(&mut self, key: &Key, number: u64, result: AttemptResult) -> bool {
         let mut owed = self.execution(key).into_iter().flat_map(|state| &state.owed);
         let Some(owed) = owed.find(|owed| owed.number == number) else {
             return false;
         };
-        let input = Input::ActionResult {
+        let input = TurnInput::ActionResult {
             execution: &key.slot(),
             action: number,
             attempt: owed.attempts.saturating_add(1),
             result: &result,
         };
-        self.input(&key.customer, input).is_ok()
+        self.process_input(&key.customer, input).is_ok()
     }
 
     /// Runs an operator's command.
@@ -309,8 +316,8 @@ impl<'w> Simulation<'w> {
     /// # Errors
     /// The execution does not exist or refuses the command.
     pub fn command(&mut self, key: &Key, command: &Command) -> Result<(), Refusal> {
-        self.reach(None);
-        self.input(&key.customer, Input::Command(&key.slot(), command))?;
+        self.advance_to_input(None);
+        self.process_input(&key.customer, TurnInput::Command(&key.slot(), command))?;
         self.deliver();
         Ok(())
     }
@@ -324,37 +331,37 @@ impl<'w> Simulation<'w> {
         self.customers.get(key).map(|p| &*p.customer)
     }
 
-    pub fn version(&self, name: &str, version: u32) -> Option<Arc<Compiled>> {
+    pub fn version(&self, name: &str, version: u32) -> Option<Arc<CompiledJourney>> {
         self.journeys.version(name, version)
     }
 
     /// The live version of a journey.
-    pub fn journey(&self, name: &str) -> Option<&Arc<Compiled>> {
-        self.journeys.named(name)
+    pub fn journey(&self, name: &str) -> Option<&Arc<CompiledJourney>> {
+        self.journeys.live_by_name(name)
     }
 
     /// All executions, ended ones too, in the order of customer, journey, instance, run.
     pub fn executions(&self) -> impl Iterator<Item = &Execution> {
-        self.customers.values().flat_map(SimulatedCustomer::all)
+        self.customers.values().flat_map(SimulatedCustomer::all_executions)
     }
 
     /// The executions of one customer, ended ones too.
     pub fn executions_of(&self, customer: &Identifier) -> impl Iterator<Item = &Execution> {
         self.customer(customer)
             .into_iter()
-            .flat_map(Customer::owned)
+            .flat_map(Customer::owned_identifiers)
             .filter_map(|key| self.customers.get(key))
-            .flat_map(SimulatedCustomer::all)
+            .flat_map(SimulatedCustomer::all_executions)
     }
 
     /// Every action so far, in order of creation.
-    pub fn actions(&self) -> &[Recorded] {
+    pub fn actions(&self) -> &[RecordedAction] {
         &self.actions
     }
 
     /// Problems that cut the simulation short, such as an execution that loops without waiting.
-    pub fn troubles(&self) -> &[String] {
-        &self.troubles
+    pub fn problems(&self) -> &[String] {
+        &self.problems
     }
 
     /// The time when the next timer, change of membership, notice or date is due.
@@ -369,7 +376,7 @@ impl<'w> Simulation<'w> {
     }
 
     /// Advances the clock to an input's time, firing the timers that are due by then.
-    fn reach(&mut self, time: Option<Time>) {
+    fn advance_to_input(&mut self, time: Option<Time>) {
         let now = self.clock.unwrap_or_default();
         let to = time.map_or(now, |t| if self.clock.is_some() { t.max(now) } else { t });
         self.advance(to);

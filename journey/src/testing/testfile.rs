@@ -39,12 +39,12 @@ use crate::data::value::Value;
 use crate::executions::decide::{Command, CommandKind};
 use crate::executions::event::EventKind;
 use crate::executions::execution::{Execution, Status};
-use crate::language::compiled::Compiled;
-use crate::language::document::Written;
+use crate::language::compiled::CompiledJourney;
+use crate::language::document::LocatedValue;
 use crate::language::wait;
 use crate::linking::{MERGED, Settings};
-use crate::problem::{Problem, Severity, short};
-use crate::testing::simulate::{Happened, Key, PartOutcome, SignalOutcome, Simulation};
+use crate::problem::{Problem, Severity, shorten};
+use crate::testing::simulate::{Key, PartOutcome, SignalOutcome, Simulation, WatchedEvent};
 use serde_saphyr::Spanned;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -64,18 +64,18 @@ mod setting;
 mod trial;
 mod write;
 
-use audiences::Supply;
+use audiences::AudienceSource;
 use form::{Step, Test};
-pub use next::{Next, NextSignal};
-pub use setting::Load;
-use setting::Setting;
-pub use trial::{Cause, Trial, TrialDecision, TriedStep, TriedTest, try_out_checked};
+pub use next::{NextSignal, NextSteps};
+pub use setting::FileLoader;
+use setting::TestSetup;
+pub use trial::{Cause, Trial, TrialDecision, TrialStepResult, TrialTestResult, run_trial};
 
 /// The default start time of a test.
 pub const DEFAULT_START: &str = "2026-01-05T09:00:00Z";
 
 /// The detail or error of an action's result that a step supplies.
-const BY_THE_TEST: &str = "by the test";
+const TEST_RESULT_DETAIL: &str = "by the test";
 
 /// The results of a test file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -116,13 +116,13 @@ impl fmt::Display for Failure {
     }
 }
 
-pub const TEST_FILE_BYTES: usize = 1024 * 1024;
+pub const MAX_TEST_FILE_BYTES: usize = 1024 * 1024;
 
 /// Runs every test of a file on a journey.
 ///
 /// # Errors
 /// The test file is invalid. Failed expectations are returned in the report instead.
-pub fn run(text: &str, compiled: &Arc<Compiled>) -> Result<TestReport, Problem> {
+pub fn run(text: &str, compiled: &Arc<CompiledJourney>) -> Result<TestReport, Problem> {
     run_with(text, compiled, &setting::no_files, &[])
 }
 
@@ -133,12 +133,13 @@ pub fn run(text: &str, compiled: &Arc<Compiled>) -> Result<TestReport, Problem> 
 /// As [`run`].
 pub fn run_with(
     text: &str,
-    compiled: &Arc<Compiled>,
-    load: Load<'_>,
+    compiled: &Arc<CompiledJourney>,
+    load: FileLoader<'_>,
     audiences: &[Arc<Audience>],
 ) -> Result<TestReport, Problem> {
     let file = read(text)?;
-    let setting = Setting::of((&file, text), compiled, Supply::Files(load, audiences))?;
+    let setting =
+        TestSetup::from_file((&file, text), compiled, AudienceSource::Files(load, audiences))?;
     let mut tests = Vec::new();
     for test in &file.tests {
         tests.push(TestRun::run(test, text, &setting)?);
@@ -147,11 +148,11 @@ pub fn run_with(
 }
 
 fn read(text: &str) -> Result<form::File, Problem> {
-    if text.len() > TEST_FILE_BYTES {
+    if text.len() > MAX_TEST_FILE_BYTES {
         return Err(problem(
             1,
             1,
-            format!("{} bytes: expected at most {TEST_FILE_BYTES}", text.len()),
+            format!("{} bytes: expected at most {MAX_TEST_FILE_BYTES}", text.len()),
         ));
     }
     form::read(text)
@@ -174,19 +175,19 @@ fn problem(line: u64, column: u64, message: String) -> Problem {
 struct TestRun<'c> {
     /// The source of the test file, needed to read scalars exactly as they were written.
     text: &'c str,
-    setting: &'c Setting,
+    setup: &'c TestSetup,
     /// The live version.
-    compiled: Arc<Compiled>,
+    compiled: Arc<CompiledJourney>,
     simulation: Simulation<'static>,
     start: Time,
     identifiers: Vec<Identifier>,
     signals: usize,
-    noted: Rc<RefCell<Noted>>,
+    observations: Rc<RefCell<Observations>>,
 }
 
 /// The effects of one step.
 #[derive(Default)]
-struct Did {
+struct StepEffects {
     receipt: Option<String>,
     /// The signal's result in each execution.
     parts: Vec<PartOutcome>,
@@ -197,26 +198,26 @@ struct Did {
     incidents: Vec<String>,
     /// The index of the step's first message in the outbox.
     first_message: usize,
-    /// The index of the step's first entry in [`Noted::credited`].
+    /// The index of the step's first entry in [`Observations::credited`].
     first_credit: usize,
 }
 
 /// Observations collected from a test's events.
 #[derive(Default)]
-struct Noted {
+struct Observations {
     incidents: Vec<String>,
     /// Whether the goal was reached in time, by execution.
     goals: BTreeMap<Key, bool>,
     /// The split groups that have been credited with reaching the goal, as `split/group`.
     credited: Vec<String>,
     /// Every decision in full. It is recorded only for a [`Trial`].
-    shown: Option<trial::Shown>,
+    decisions: Option<trial::DecisionLog>,
 }
 
-impl Noted {
-    fn record(&mut self, happened: &Happened<'_>) {
-        if let Some(shown) = &mut self.shown {
-            shown.take(happened);
+impl Observations {
+    fn record(&mut self, happened: &WatchedEvent<'_>) {
+        if let Some(shown) = &mut self.decisions {
+            shown.record(happened);
         }
 
         match &happened.event.what {
@@ -239,7 +240,7 @@ impl Noted {
 
 impl<'c> TestRun<'c> {
     /// Sets up a test's simulation, ready for the first step.
-    fn begin(test: &Spanned<Test>, text: &'c str, setting: &'c Setting) -> Result<Self, Problem> {
+    fn begin(test: &Spanned<Test>, text: &'c str, setting: &'c TestSetup) -> Result<Self, Problem> {
         let line = test.referenced.line();
         let column = test.referenced.column();
         let here = |message: String| problem(line, column, message);
@@ -273,19 +274,19 @@ impl<'c> TestRun<'c> {
                 .map_err(|why| here(format!("`groups`: {why}")))?;
         }
 
-        let noted = Rc::new(RefCell::new(Noted::default()));
+        let noted = Rc::new(RefCell::new(Observations::default()));
         let notes = Rc::clone(&noted);
         simulation.watch(move |happened| notes.borrow_mut().record(&happened));
 
         let mut running = TestRun {
             text,
-            setting,
+            setup: setting,
             compiled: compiled.clone(),
             simulation,
             start,
             identifiers,
             signals: 0,
-            noted,
+            observations: noted,
         };
         running.simulation.advance(start);
         Ok(running)
@@ -294,7 +295,7 @@ impl<'c> TestRun<'c> {
     fn run(
         test: &Spanned<Test>,
         text: &'c str,
-        setting: &'c Setting,
+        setting: &'c TestSetup,
     ) -> Result<TestResult, Problem> {
         let mut running = TestRun::begin(test, text, setting)?;
         let mut failures = Vec::new();
@@ -303,8 +304,8 @@ impl<'c> TestRun<'c> {
             let column = step.referenced.column();
             let from = running.simulation.actions().len();
             let mut did =
-                running.step(&step.value).map_err(|message| problem(line, column, message))?;
-            did.incidents = std::mem::take(&mut running.noted.borrow_mut().incidents);
+                running.run_step(&step.value).map_err(|message| problem(line, column, message))?;
+            did.incidents = std::mem::take(&mut running.observations.borrow_mut().incidents);
 
             let wrong = running
                 .compare(&step.value, &did, from)
@@ -325,13 +326,13 @@ impl<'c> TestRun<'c> {
         })
     }
 
-    fn step(&mut self, step: &Step) -> Result<Did, String> {
+    fn run_step(&mut self, step: &Step) -> Result<StepEffects, String> {
         check_step(step)?;
 
-        let mut did = Did {
+        let mut did = StepEffects {
             first_message: self.simulation.messages().len(),
-            first_credit: self.noted.borrow().credited.len(),
-            ..Did::default()
+            first_credit: self.observations.borrow().credited.len(),
+            ..StepEffects::default()
         };
         let now = self.simulation.clock().unwrap_or(self.start);
         if let Some(after) = &step.after {
@@ -348,10 +349,10 @@ impl<'c> TestRun<'c> {
         }
 
         if let Some(kind) = &step.signal {
-            let outcome = self.signal(step, kind, false)?;
+            let outcome = self.send_signal(step, kind, false)?;
             did.receipt = Some(self.receipt(&outcome));
             did.parts.clone_from(&outcome.parts);
-            did.concerned = self.concerned(step, outcome)?;
+            did.concerned = self.receiving_executions(step, outcome)?;
         } else if step.data.is_some()
             || step.attributes.is_some()
             || step.id.is_some()
@@ -364,22 +365,27 @@ impl<'c> TestRun<'c> {
         }
 
         if let Some(end) = &step.result {
-            did.refused = self.result(step, end)?;
+            did.refused = self.apply_result(step, end)?;
         }
-        if let Some(command) = by_hand(step) {
+        if let Some(command) = manual_command(step) {
             did.refused = self.command(step, command)?;
         }
-        if let Some(refusal) = self.operate(step)? {
+        if let Some(refusal) = self.run_operation(step)? {
             did.refused = Some(refusal);
         }
 
-        if let Some(trouble) = self.simulation.troubles().first() {
+        if let Some(trouble) = self.simulation.problems().first() {
             return Err(trouble.clone());
         }
         Ok(did)
     }
 
-    fn signal(&mut self, step: &Step, kind: &str, history: bool) -> Result<SignalOutcome, String> {
+    fn send_signal(
+        &mut self,
+        step: &Step,
+        kind: &str,
+        history: bool,
+    ) -> Result<SignalOutcome, String> {
         self.signals += 1;
         let now = self.simulation.clock().unwrap_or(self.start);
         let source = kind.split('.').next().unwrap_or(kind);
@@ -409,7 +415,11 @@ impl<'c> TestRun<'c> {
 
     /// The executions that received the signal, excluding those that only reacted to a change in
     /// the customer.
-    fn concerned(&self, step: &Step, outcome: SignalOutcome) -> Result<Vec<Key>, String> {
+    fn receiving_executions(
+        &self,
+        step: &Step,
+        outcome: SignalOutcome,
+    ) -> Result<Vec<Key>, String> {
         let customer = self.customer(step)?;
         let parts = outcome.parts.into_iter().filter(|p| !p.woken);
         Ok(parts
@@ -452,7 +462,7 @@ impl<'c> TestRun<'c> {
     }
 
     /// The version that an execution is on.
-    fn version_of(&self, state: &Execution) -> Arc<Compiled> {
+    fn version_of(&self, state: &Execution) -> Arc<CompiledJourney> {
         let version = self.simulation.version(&state.journey, state.version);
         version.unwrap_or_else(|| self.compiled.clone())
     }
@@ -499,7 +509,7 @@ fn check_step(step: &Step) -> Result<(), String> {
     Ok(())
 }
 
-fn by_hand(step: &Step) -> Option<CommandKind> {
+fn manual_command(step: &Step) -> Option<CommandKind> {
     if let Some(to) = &step.moves {
         return Some(CommandKind::Override { to: to.clone(), run_actions: false });
     }
@@ -520,7 +530,7 @@ fn by_hand(step: &Step) -> Option<CommandKind> {
 /// rank in the identity settings, then by name.
 fn identifiers(
     customer: &BTreeMap<String, String>,
-    compiled: &Compiled,
+    compiled: &CompiledJourney,
     identity: Option<&Settings>,
 ) -> Result<Vec<Identifier>, String> {
     let mut found = Vec::new();
@@ -536,7 +546,7 @@ fn identifiers(
 
 fn object(
     field: &str,
-    written: Option<&Written>,
+    written: Option<&LocatedValue>,
     text: &str,
 ) -> Result<BTreeMap<String, Value>, String> {
     let Some(written) = written else {
@@ -550,10 +560,10 @@ fn object(
 
 fn time(text: &str) -> Result<Time, String> {
     Time::parse(text).map_err(|_| {
-        format!("{:?} is not a valid time: expected one such as {DEFAULT_START}", short(text))
+        format!("{:?} is not a valid time: expected one such as {DEFAULT_START}", shorten(text))
     })
 }
 
 fn span(text: &str) -> Result<Span, String> {
-    wait::exact(text)
+    wait::parse_duration(text)
 }

@@ -8,10 +8,10 @@ mod run;
 mod steps;
 
 use crate::random::Random;
-use crate::{Checked, seeds};
+use crate::{LawResult, seeds};
 use oracle::DAY;
-use run::{NAMES, PER_DAY, Run, SETTLE};
-use sojourn_journey::customers::audience::notice_of;
+use run::{AUDIENCE_NAMES, PER_DAY, Run, SETTLE_SECONDS};
+use sojourn_journey::customers::audience::parse_notice_type;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::executions::receipt::Fate;
 use sojourn_journey::testing::simulate::Notice;
@@ -20,7 +20,7 @@ use steps::{AUDIENCES, CUSTOMERS, Step};
 
 /// Checks a property on one random list of steps per seed. A failing list is shrunk before it is
 /// reported.
-fn check(law: impl Fn(&[Step], u64) -> Checked) {
+fn check(law: impl Fn(&[Step], u64) -> LawResult) {
     let mut tried = 0;
     let mut applied = 0;
     for seed in seeds() {
@@ -46,7 +46,7 @@ fn check(law: impl Fn(&[Step], u64) -> Checked) {
 }
 
 /// Every customer with every audience.
-fn pairs() -> impl Iterator<Item = (usize, usize)> {
+fn customer_audience_pairs() -> impl Iterator<Item = (usize, usize)> {
     (0..CUSTOMERS).flat_map(|customer| (0..AUDIENCES).map(move |audience| (customer, audience)))
 }
 
@@ -58,10 +58,10 @@ fn perform(run: &mut Run, step: &Step) {
 
 /// Compares memberships with the oracle, and counts with memberships. Returns whether anyone is a
 /// member.
-fn compare(run: &Run) -> Checked {
+fn compare(run: &Run) -> LawResult {
     let mut members: BTreeMap<String, u64> = BTreeMap::new();
-    for (customer, audience) in pairs() {
-        let name = NAMES[audience];
+    for (customer, audience) in customer_audience_pairs() {
+        let name = AUDIENCE_NAMES[audience];
         let found = run.is_member(customer, audience);
         if run.expected(customer, audience, run.now()) == Some(!found) {
             return Err(format!("customer {customer} in {name}: found {found}"));
@@ -100,7 +100,7 @@ fn membership_changes_by_itself_exactly_at_the_stored_time() {
         for step in steps {
             perform(&mut run, step);
             let now = run.now();
-            for (customer, audience) in pairs() {
+            for (customer, audience) in customer_audience_pairs() {
                 let member = run.is_member(customer, audience);
                 let next = run.entry(customer, audience).and_then(|entry| entry.next);
                 was_due |= next.is_some();
@@ -111,7 +111,7 @@ fn membership_changes_by_itself_exactly_at_the_stored_time() {
                     if run.expected(customer, audience, at) == Some(!value) {
                         return Err(format!(
                             "customer {customer} in {}: {member} until {next:?}, but not {value} at {at}",
-                            NAMES[audience]
+                            AUDIENCE_NAMES[audience]
                         ));
                     }
                 }
@@ -125,7 +125,7 @@ fn membership_changes_by_itself_exactly_at_the_stored_time() {
 fn order_duplicates_and_the_timing_of_sweeps_do_not_matter() {
     check(|steps, seed| {
         let mut run = Run::new();
-        for step in steps::disorder(steps, &mut Random(!seed)) {
+        for step in steps::shuffle_and_duplicate(steps, &mut Random(!seed)) {
             run.perform(&step);
         }
         run.simulation.sweep();
@@ -153,7 +153,8 @@ fn an_unannounced_membership_change_starts_and_moves_no_execution() {
     check(|steps, _| {
         let mut run = Run::new();
         let mut changed = false;
-        let members = |run: &Run| Vec::from_iter(pairs().map(|(c, a)| run.is_member(c, a)));
+        let members =
+            |run: &Run| Vec::from_iter(customer_audience_pairs().map(|(c, a)| run.is_member(c, a)));
         let is_pending = |run: &Run, c, a| run.entry(c, a).is_some_and(|e| e.is_pending());
         let executions = |run: &Run| {
             let all = run.simulation.executions();
@@ -161,7 +162,9 @@ fn an_unannounced_membership_change_starts_and_moves_no_execution() {
         };
 
         for step in steps {
-            let pending = BTreeSet::from_iter(pairs().filter(|(c, a)| is_pending(&run, *c, *a)));
+            let pending = BTreeSet::from_iter(
+                customer_audience_pairs().filter(|(c, a)| is_pending(&run, *c, *a)),
+            );
             let before = (members(&run), executions(&run), run.people.clone());
             let notices = run.simulation.notices().len();
             perform(&mut run, step);
@@ -178,10 +181,15 @@ fn an_unannounced_membership_change_starts_and_moves_no_execution() {
                 return Err(format!("{step:?} reached a journey"));
             }
 
-            for (customer, audience) in pairs().filter(|(c, a)| is_pending(&run, *c, *a)) {
+            for (customer, audience) in
+                customer_audience_pairs().filter(|(c, a)| is_pending(&run, *c, *a))
+            {
                 let mut records = run.people[customer].others.iter().chain([&customer]);
                 if !records.any(|record| pending.contains(&(*record, audience))) {
-                    return Err(format!("{step:?} will be announced in {}", NAMES[audience]));
+                    return Err(format!(
+                        "{step:?} will be announced in {}",
+                        AUDIENCE_NAMES[audience]
+                    ));
                 }
             }
         }
@@ -192,22 +200,22 @@ fn an_unannounced_membership_change_starts_and_moves_no_execution() {
 /// Each membership as journeys believe it to be, and when a step last changed the actual
 /// membership.
 #[derive(Default)]
-struct Told {
+struct AnnouncedMemberships {
     member: [[bool; AUDIENCES]; CUSTOMERS],
     changed: [[Option<Time>; AUDIENCES]; CUSTOMERS],
 }
 
-impl Told {
+impl AnnouncedMemberships {
     /// Records a join or leave notice. It must report a change, and that change must have lasted
     /// for the audience's `settle` period.
-    fn hear(&mut self, run: &Run, notice: &Notice) -> Result<(), String> {
-        let Some((name, joined)) = notice_of(&notice.signal.kind) else {
+    fn record_notice(&mut self, run: &Run, notice: &Notice) -> Result<(), String> {
+        let Some((name, joined)) = parse_notice_type(&notice.signal.kind) else {
             return Ok(());
         };
-        let audience = NAMES.iter().position(|n| *n == name).expect("an audience");
+        let audience = AUDIENCE_NAMES.iter().position(|n| *n == name).expect("an audience");
         let customer = Run::number_of(&notice.customer);
         let id = &notice.signal.id;
-        let settled = notice.at.plus(Span::from_seconds(-SETTLE[audience]));
+        let settled = notice.at.plus(Span::from_seconds(-SETTLE_SECONDS[audience]));
         if self.member[customer][audience] == joined {
             return Err(format!("{id} tells customer {customer} nothing new"));
         }
@@ -228,9 +236,10 @@ impl Told {
 fn notices_alternate_and_every_lasting_change_is_announced_once() {
     check(|steps, _| {
         let mut run = Run::new();
-        let mut told = Told::default();
+        let mut told = AnnouncedMemberships::default();
         for step in steps {
-            let before = Vec::from_iter(pairs().map(|(c, a)| (c, a, run.is_member(c, a))));
+            let before =
+                Vec::from_iter(customer_audience_pairs().map(|(c, a)| (c, a, run.is_member(c, a))));
             let people = run.people.clone();
             let heard = run.simulation.notices().len();
             perform(&mut run, step);
@@ -254,17 +263,17 @@ fn notices_alternate_and_every_lasting_change_is_announced_once() {
             }
 
             for notice in run.simulation.notices()[heard..].iter().filter(|_| !is_merge) {
-                told.hear(&run, notice)?;
+                told.record_notice(&run, notice)?;
             }
 
-            for (customer, audience) in pairs() {
+            for (customer, audience) in customer_audience_pairs() {
                 let entry = run.entry(customer, audience);
-                let settle = Span::from_seconds(SETTLE[audience]);
+                let settle = Span::from_seconds(SETTLE_SECONDS[audience]);
                 let is_settling = entry.is_some_and(|e| run.now().since(e.since) < settle);
                 if !is_settling
                     && told.member[customer][audience] != run.is_member(customer, audience)
                 {
-                    let name = NAMES[audience];
+                    let name = AUDIENCE_NAMES[audience];
                     return Err(format!(
                         "a change of customer {customer} in {name} was not announced"
                     ));

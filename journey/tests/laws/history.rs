@@ -1,16 +1,16 @@
 //! Imported history affects a live execution only when the import is asked to wake it.
 
-use crate::journeys::EVERYTHING;
+use crate::journeys::ALL_FEATURES;
 use crate::scenario::{Operation, Row, Scenario};
 use crate::world::{World, time};
-use crate::{check, same};
+use crate::{check, compare_lines};
 use sojourn_journey::data::value::Value;
 
 #[test]
 fn an_import_affects_a_live_run_only_when_it_is_woken() {
     check(
         |random| {
-            let mut scenario = Scenario::random(random, EVERYTHING, &["a"]);
+            let mut scenario = Scenario::random(random, ALL_FEATURES, &["a"]);
             // Imported attributes count only while the customer has no newer ones.
             let early = random.below(scenario.steps.len()) + 1;
             for step in &mut scenario.steps[..early] {
@@ -36,16 +36,16 @@ fn an_import_affects_a_live_run_only_when_it_is_woken() {
                 return Ok(false);
             };
 
-            let mut world = World::new(scenario).take(&scenario.steps[..index]);
+            let mut world = World::new(scenario).run_steps(&scenario.steps[..index]);
             world.simulation.advance(time(import.at));
-            let Some(key) = world.active("a").map(|run| run.customer.clone()) else {
+            let Some(key) = world.active_execution("a").map(|run| run.customer.clone()) else {
                 return Ok(false);
             };
 
             let state = |world: &World<'_>| {
                 let mut lines = world.behaviour();
-                lines.extend(world.created(time(0)));
-                lines.extend(world.active("a").map(|run| format!("{:?}", run.timers)));
+                lines.extend(world.subjects_created_since(time(0)));
+                lines.extend(world.active_execution("a").map(|run| format!("{:?}", run.timers)));
                 lines
             };
             let before = state(&world);
@@ -53,11 +53,11 @@ fn an_import_affects_a_live_run_only_when_it_is_woken() {
                 *wake = false;
             }
             world.step(&import);
-            same(&before, &state(&world))?;
+            compare_lines(&before, &state(&world))?;
 
             // During a hold, a signal is queued but a wake-up after an import is not, so their
             // results may differ.
-            if world.active("a").is_some_and(|run| run.hold.is_some()) {
+            if world.active_execution("a").is_some_and(|run| run.hold.is_some()) {
                 return Ok(true);
             }
 
@@ -67,7 +67,8 @@ fn an_import_affects_a_live_run_only_when_it_is_woken() {
             let mut live = scenario.clone();
             live.steps[index].what =
                 Operation::Signal(Row { attributes, ..Row::plain("y.profile.updated") });
-            same(&World::run(&live).behaviour(), &World::run(scenario).behaviour()).map(|()| true)
+            compare_lines(&World::run(&live).behaviour(), &World::run(scenario).behaviour())
+                .map(|()| true)
         },
     );
 }

@@ -10,7 +10,7 @@ pub const PAID: &str = "x.o.paid";
 
 /// The language features that a generated journey may use.
 #[derive(Clone, Copy)]
-pub struct Allowed {
+pub struct AllowedFeatures {
     /// `after`, `absent`, `idle`, repeats and windows.
     pub timers: bool,
     /// `all`, `absent`, `idle` and repeats. Without these, the triggers are `on`, `after` and
@@ -25,7 +25,7 @@ pub struct Allowed {
     pub endings: bool,
 }
 
-pub const EVERYTHING: Allowed = Allowed {
+pub const ALL_FEATURES: AllowedFeatures = AllowedFeatures {
     timers: true,
     patterns: true,
     state: true,
@@ -53,13 +53,13 @@ pub struct Stage {
     /// Additional stage keys, as YAML. They refer to no stage, so renaming does not affect them.
     pub extras: Vec<String>,
     pub repeat: Option<String>,
-    pub ways: Vec<Way>,
+    pub ways: Vec<TransitionSpec>,
     pub split: Option<[usize; 2]>,
     pub end: Option<&'static str>,
 }
 
 #[derive(Clone)]
-pub struct Way {
+pub struct TransitionSpec {
     pub to: Option<usize>,
     /// `all` or `sequence`, and its types.
     pub list: Option<(&'static str, Vec<&'static str>)>,
@@ -68,7 +68,7 @@ pub struct Way {
 
 /// Differences in a journey's text that must not change what it does.
 #[derive(Clone, Copy, Default)]
-pub struct Disguise {
+pub struct CosmeticEdits {
     pub renamed: bool,
     pub reordered: bool,
     pub padded: bool,
@@ -79,13 +79,13 @@ pub struct Disguise {
 
 struct Generator<'a> {
     random: &'a mut Random,
-    allowed: Allowed,
+    allowed: AllowedFeatures,
     stages: usize,
     emails: usize,
 }
 
 impl Journey {
-    pub fn random(random: &mut Random, allowed: Allowed) -> Journey {
+    pub fn random(random: &mut Random, allowed: AllowedFeatures) -> Journey {
         let stages = 2 + random.below(5);
         let mut generator = Generator { random, allowed, stages, emails: 0 };
         let stages: Vec<Stage> = (0..stages).map(|n| generator.stage(n)).collect();
@@ -117,7 +117,7 @@ impl Journey {
         self.stages.iter().any(|stage| stage.split.is_some())
     }
 
-    pub fn text(&self, disguise: Disguise) -> String {
+    pub fn text(&self, disguise: CosmeticEdits) -> String {
         let mut text = format!(
             "journey: j\nentry: [{{ on: {START} }}]\nreentry: {{ mode: {} }}\nvariables: {{ n: {{ from: signal.data.v }} }}\n",
             self.reentry
@@ -136,7 +136,7 @@ impl Journey {
         rename(&text, &self.names)
     }
 
-    fn keys(&self, number: usize, stage: &Stage, disguise: Disguise) -> Vec<String> {
+    fn keys(&self, number: usize, stage: &Stage, disguise: CosmeticEdits) -> Vec<String> {
         let mut keys = stage.extras.clone();
         if let Some(outcome) = stage.end {
             keys.push(format!("end: {outcome}"));
@@ -154,7 +154,7 @@ impl Journey {
                 // A repeat's pending message survives a move only if timers are the only way to the
                 // next stage. Adding a signal transition to that stage would therefore change the
                 // behaviour.
-                let is_timed = |way: &Way| {
+                let is_timed = |way: &TransitionSpec| {
                     let timers = ["after", "absent", "idle"];
                     (way.keys.iter()).any(|key| timers.iter().any(|timer| key.starts_with(timer)))
                 };
@@ -181,7 +181,7 @@ impl Journey {
     }
 }
 
-impl Disguise {
+impl CosmeticEdits {
     pub fn name(self, stage: usize) -> String {
         format!("{}{stage}", if self.renamed { 'r' } else { 's' })
     }
@@ -190,12 +190,12 @@ impl Disguise {
 /// Replaces `s0`, `s1` and so on, which occur only as the names of stages.
 pub fn rename(text: &str, names: &[&str]) -> String {
     names.iter().enumerate().fold(text.to_owned(), |text, (number, name)| {
-        text.replace(&Disguise::default().name(number), name)
+        text.replace(&CosmeticEdits::default().name(number), name)
     })
 }
 
-impl Way {
-    fn text(&self, disguise: Disguise) -> String {
+impl TransitionSpec {
+    fn text(&self, disguise: CosmeticEdits) -> String {
         let mut keys = Vec::from_iter(self.to.map(|to| format!("to: {}", disguise.name(to))));
         if let Some((key, mut kinds)) = self.list.clone() {
             if disguise.reordered && key == "all" {
@@ -211,7 +211,7 @@ impl Way {
 /// The entries of an `all` or `sequence`.
 pub fn random_list(random: &mut Random) -> Vec<&'static str> {
     let count = 2 + random.below(2);
-    let mut kinds = random.some(&KINDS, count);
+    let mut kinds = random.pick_distinct(&KINDS, count);
     if random.one_in(5) {
         kinds.push(random.pick(&[
             "{ on: x.o.a, where: signal.data.n > 0 }",
@@ -223,7 +223,7 @@ pub fn random_list(random: &mut Random) -> Vec<&'static str> {
 
 impl Generator<'_> {
     fn stage(&mut self, number: usize) -> Stage {
-        let Allowed { timers, patterns, state, splits, endings, .. } = self.allowed;
+        let AllowedFeatures { timers, patterns, state, splits, endings, .. } = self.allowed;
         let mut stage = Stage::default();
         let later = self.stages - number - 1;
         if splits && later > 0 && self.random.one_in(5) {
@@ -246,7 +246,8 @@ impl Generator<'_> {
                 let email = self.email(" {{ round }}");
                 stage.repeat = Some(format!("{{ every: {every}h, at_most: 4, do: [{email}] }}"));
             }
-            stage.ways = (0..1 + self.random.below(3)).map(|_| self.way(number)).collect();
+            stage.ways =
+                (0..1 + self.random.below(3)).map(|_| self.random_transition(number)).collect();
         }
         stage.extras.extend((!enter.is_empty()).then(|| format!("enter: [{}]", enter.join(", "))));
         stage
@@ -263,16 +264,19 @@ impl Generator<'_> {
         )
     }
 
-    fn way(&mut self, from: usize) -> Way {
-        let Allowed { timers, patterns, .. } = self.allowed;
+    fn random_transition(&mut self, from: usize) -> TransitionSpec {
+        let AllowedFeatures { timers, patterns, .. } = self.allowed;
 
-        let (kind, other) = match self.random.some(&KINDS, 2)[..] {
+        let (kind, other) = match self.random.pick_distinct(&KINDS, 2)[..] {
             [kind, other] => (kind, other),
             _ => unreachable!("two types were chosen"),
         };
         let hours = self.random.pick(&[2, 5, 11, 26]);
-        let mut way =
-            Way { to: Some(self.random.below(self.stages)), list: None, keys: Vec::new() };
+        let mut way = TransitionSpec {
+            to: Some(self.random.below(self.stages)),
+            list: None,
+            keys: Vec::new(),
+        };
         let mut has_signal = true;
         match self.random.below(10) {
             0 | 1 if patterns => way.list = Some(("all", random_list(self.random))),

@@ -1,15 +1,15 @@
 //! Until an upgrade is finished, nothing is stored that the previous release cannot read.
 
 use crate::check;
-use crate::journeys::{Disguise, EVERYTHING};
+use crate::journeys::{ALL_FEATURES, CosmeticEdits};
 use crate::random::Random;
 use crate::scenario::{Operation, Row, Scenario};
 use crate::world::World;
 use sojourn_journey::executions::event::EventKind;
 
-pub fn with_everything(random: &mut Random) -> Scenario {
-    let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);
-    let renamed = Disguise { renamed: true, ..Disguise::default() };
+pub fn scenario_with_all_features(random: &mut Random) -> Scenario {
+    let mut scenario = Scenario::random(random, ALL_FEATURES, &["a", "b"]);
+    let renamed = CosmeticEdits { renamed: true, ..CosmeticEdits::default() };
     scenario.next = Some((scenario.journey.clone(), renamed));
     let history = Operation::History(vec![Row::random(random)], true);
     for operation in [Operation::Merge, Operation::Migrate, history] {
@@ -38,11 +38,11 @@ fn needs_level_9(event: &EventKind) -> bool {
 
 #[test]
 fn level_8_stores_no_event_of_level_9() {
-    check(with_everything, |scenario| {
+    check(scenario_with_all_features, |scenario| {
         let new_event = |level| {
             let mut world = World::new(scenario);
             world.simulation.set_level(level);
-            let log = world.take(&scenario.steps).finish().log.take();
+            let log = world.run_steps(&scenario.steps).finish().log.take();
             log.events.into_iter().map(|(_, event)| event.what).find(needs_level_9)
         };
         match new_event(8) {

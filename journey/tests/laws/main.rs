@@ -23,7 +23,7 @@ use scenario::Scenario;
 
 /// `Ok(true)` if the property held, `Ok(false)` if the scenario did not meet its preconditions, or
 /// an error that describes the violation.
-type Checked = Result<bool, String>;
+type LawResult = Result<bool, String>;
 
 #[expect(clippy::disallowed_methods, reason = "the environment only selects seeds")]
 fn seeds() -> std::ops::Range<u64> {
@@ -34,7 +34,7 @@ fn seeds() -> std::ops::Range<u64> {
 }
 
 /// Checks a property on one generated scenario per seed.
-fn check(generate: impl Fn(&mut Random) -> Scenario, law: impl Fn(&Scenario) -> Checked) {
+fn check(generate: impl Fn(&mut Random) -> Scenario, law: impl Fn(&Scenario) -> LawResult) {
     let mut tried = 0;
     let mut applied = 0;
     for seed in seeds() {
@@ -55,7 +55,7 @@ fn check(generate: impl Fn(&mut Random) -> Scenario, law: impl Fn(&Scenario) -> 
 }
 
 /// Compares two lists of lines, and reports those that appear in only one.
-fn same(expected: &[String], found: &[String]) -> Result<(), String> {
+fn compare_lines(expected: &[String], found: &[String]) -> Result<(), String> {
     if expected == found {
         return Ok(());
     }

@@ -1,28 +1,33 @@
 //! Properties of customer merges, and of how experiments count goals.
 
-use crate::journeys::{Allowed, EVERYTHING, PAID, START, Stage, Way};
+use crate::journeys::{ALL_FEATURES, AllowedFeatures, PAID, START, Stage, TransitionSpec};
 use crate::random::Random;
 use crate::scenario::{Operation, Row, Scenario};
-use crate::world::{WORKSPACE, World, other, time};
-use crate::{check, same};
+use crate::world::{WORKSPACE, World, other_customer, time};
+use crate::{check, compare_lines};
 use sojourn_journey::executions::event::EventKind;
 use sojourn_journey::testing::simulate::Key;
 
-fn with_merge(random: &mut Random, allowed: Allowed) -> Scenario {
+fn with_merge(random: &mut Random, allowed: AllowedFeatures) -> Scenario {
     let mut scenario = Scenario::random(random, allowed, &["a", "b"]);
     let who = random.pick(&["a", "b"]);
     scenario.insert(random, 2, who, Operation::Merge);
     scenario
 }
 
-fn unmerged(scenario: &Scenario) -> Scenario {
+fn without_merge(scenario: &Scenario) -> Scenario {
     scenario.without(|step| step.what == Operation::Merge)
 }
 
 #[test]
 fn a_merge_adds_no_message() {
-    let allowed =
-        Allowed { patterns: false, state: false, customer: false, splits: false, ..EVERYTHING };
+    let allowed = AllowedFeatures {
+        patterns: false,
+        state: false,
+        customer: false,
+        splits: false,
+        ..ALL_FEATURES
+    };
     check(
         |random| {
             let mut scenario = with_merge(random, allowed);
@@ -34,7 +39,7 @@ fn a_merge_adds_no_message() {
             for (number, stage) in scenario.journey.stages.iter_mut().enumerate() {
                 let email =
                     format!("email: {{ to: ann@example.org, subject: late{number}, text: x }}");
-                stage.ways.push(Way {
+                stage.ways.push(TransitionSpec {
                     to: (!random.one_in(3)).then(|| random.below(stages)),
                     list: None,
                     keys: vec![format!("after: {}h, do: [{{ {email} }}]", 20 + random.below(30))],
@@ -47,9 +52,9 @@ fn a_merge_adds_no_message() {
                 return Ok(false);
             };
             let from = time(scenario.steps[index].at);
-            let mut alone = World::run(&unmerged(scenario)).created(from);
+            let mut alone = World::run(&without_merge(scenario)).subjects_created_since(from);
             let applies = !alone.is_empty();
-            for subject in World::run(scenario).created(from) {
+            for subject in World::run(scenario).subjects_created_since(from) {
                 let found = alone.iter().position(|known| *known == subject);
                 alone.remove(found.ok_or(format!("neither side would have created {subject}"))?);
             }
@@ -61,16 +66,16 @@ fn a_merge_adds_no_message() {
 #[test]
 fn a_merge_has_the_same_result_whichever_key_survives() {
     check(
-        |random| with_merge(random, EVERYTHING),
+        |random| with_merge(random, ALL_FEATURES),
         |scenario| {
             let Some(index) = scenario.find(&Operation::Merge) else {
                 return Ok(false);
             };
             let mut mirrored = scenario.clone();
-            mirrored.steps[index].who = other(scenario.steps[index].who);
+            mirrored.steps[index].who = other_customer(scenario.steps[index].who);
 
             let inheritance = |scenario: &Scenario| {
-                let world = World::new(scenario).take(&scenario.steps[..=index]);
+                let world = World::new(scenario).run_steps(&scenario.steps[..=index]);
                 let log = world.log.borrow();
                 // A customer's split group depends on their key, so the two scenarios may differ
                 // after a split.
@@ -89,9 +94,9 @@ fn a_merge_has_the_same_result_whichever_key_survives() {
             };
 
             let inherited = inheritance(scenario);
-            same(&inherited, &inheritance(&mirrored))?;
+            compare_lines(&inherited, &inheritance(&mirrored))?;
             if !scenario.journey.has_split() {
-                same(
+                compare_lines(
                     &World::run(scenario).moves(|_| true),
                     &World::run(&mirrored).moves(|_| true),
                 )?;
@@ -103,7 +108,7 @@ fn a_merge_has_the_same_result_whichever_key_survives() {
 
 #[test]
 fn merging_in_an_ended_run_does_not_affect_a_later_run() {
-    let allowed = Allowed { customer: false, splits: false, ..EVERYTHING };
+    let allowed = AllowedFeatures { customer: false, splits: false, ..ALL_FEATURES };
     check(
         |random| {
             let mut scenario = Scenario::random(random, allowed, &["b"]);
@@ -127,7 +132,11 @@ fn merging_in_an_ended_run_does_not_affect_a_later_run() {
             else {
                 return Ok(false);
             };
-            if World::new(scenario).take(&scenario.steps[..first]).active("b").is_some() {
+            if World::new(scenario)
+                .run_steps(&scenario.steps[..first])
+                .active_execution("b")
+                .is_some()
+            {
                 return Ok(false);
             }
 
@@ -137,7 +146,7 @@ fn merging_in_an_ended_run_does_not_affect_a_later_run() {
                 moves.retain(|line| *line >= from);
                 moves
             };
-            same(&later(&unmerged(scenario)), &later(scenario)).map(|()| true)
+            compare_lines(&later(&without_merge(scenario)), &later(scenario)).map(|()| true)
         },
     );
 }
@@ -156,7 +165,7 @@ fn groups(scenario: &Scenario) -> Vec<(u64, u64)> {
 #[test]
 fn no_group_has_more_goals_than_customers() {
     check(
-        |random| with_merge(random, EVERYTHING),
+        |random| with_merge(random, ALL_FEATURES),
         |scenario| match groups(scenario) {
             groups if groups.iter().any(|(customers, goals)| goals > customers) => {
                 Err(format!("{groups:?}"))
@@ -170,8 +179,11 @@ fn no_group_has_more_goals_than_customers() {
 fn every_assignment_is_credited_if_the_person_reaches_the_goal() {
     check(
         |random| {
-            let mut scenario =
-                Scenario::random(random, Allowed { endings: false, ..EVERYTHING }, &["a", "b"]);
+            let mut scenario = Scenario::random(
+                random,
+                AllowedFeatures { endings: false, ..ALL_FEATURES },
+                &["a", "b"],
+            );
             let journey = &mut scenario.journey;
             let window = random.pick(&["", ", within: 60d"]);
             journey.goal = random.one_in(2).then_some((journey.stages.len(), window));

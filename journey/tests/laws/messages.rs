@@ -1,10 +1,10 @@
 //! Properties of holds, message order and outdated action results.
 
-use crate::journeys::{Allowed, EVERYTHING};
+use crate::journeys::{ALL_FEATURES, AllowedFeatures};
 use crate::scenario::{Operation, Scenario};
 use crate::world::{World, time};
-use crate::{check, same};
-use sojourn_journey::customers::contact::screen::Audience;
+use crate::{check, compare_lines};
+use sojourn_journey::customers::contact::screen::RecipientKind;
 use sojourn_journey::executions::event::EventKind;
 use sojourn_journey::testing::simulate::Key;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 fn no_message_is_sent_during_a_hold_or_twice_or_out_of_order() {
     check(
         |random| {
-            let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);
+            let mut scenario = Scenario::random(random, ALL_FEATURES, &["a", "b"]);
             scenario.insert(random, 2, "a", Operation::Merge);
             scenario
         },
@@ -40,7 +40,7 @@ fn no_message_is_sent_during_a_hold_or_twice_or_out_of_order() {
                     return Err(format!("sent twice: {message:?}"));
                 } else if message.number < *last {
                     return Err(format!("sent after a later message: {message:?}"));
-                } else if message.audience != Audience::Required {
+                } else if message.audience != RecipientKind::Required {
                     *last = message.number;
                 }
             }
@@ -51,7 +51,7 @@ fn no_message_is_sent_during_a_hold_or_twice_or_out_of_order() {
 
 #[test]
 fn holding_and_resuming_changes_neither_the_messages_nor_the_last_stage() {
-    let allowed = Allowed { timers: false, state: false, customer: false, ..EVERYTHING };
+    let allowed = AllowedFeatures { timers: false, state: false, customer: false, ..ALL_FEATURES };
     check(
         |random| {
             let mut scenario = Scenario::random(random, allowed, &["a"]);
@@ -66,7 +66,7 @@ fn holding_and_resuming_changes_neither_the_messages_nor_the_last_stage() {
             }
             let result = |scenario: &Scenario| {
                 let world = World::run(scenario);
-                let mut lines = world.created(time(0));
+                let mut lines = world.subjects_created_since(time(0));
                 lines.extend(
                     world
                         .simulation
@@ -77,7 +77,7 @@ fn holding_and_resuming_changes_neither_the_messages_nor_the_last_stage() {
             };
 
             let unheld = scenario.without(|step| step.what == Operation::Hold);
-            same(&result(&unheld), &result(scenario)).map(|()| true)
+            compare_lines(&result(&unheld), &result(scenario)).map(|()| true)
         },
     );
 }
@@ -86,8 +86,11 @@ fn holding_and_resuming_changes_neither_the_messages_nor_the_last_stage() {
 fn the_result_of_an_outdated_action_changes_nothing() {
     check(
         |random| {
-            let mut scenario =
-                Scenario::random(random, Allowed { endings: false, ..EVERYTHING }, &["a"]);
+            let mut scenario = Scenario::random(
+                random,
+                AllowedFeatures { endings: false, ..ALL_FEATURES },
+                &["a"],
+            );
             for stage in scenario.journey.stages.iter_mut().filter(|stage| stage.split.is_none()) {
                 stage.extras =
                     vec!["enter: [{ task: { to: staff, title: Check, await: check } }]".to_owned()];
@@ -108,7 +111,7 @@ fn the_result_of_an_outdated_action_changes_nothing() {
                 if let Operation::Task(nth, result) = &mut other.what
                     && let Some(number) = world.task(step.who, *nth)
                 {
-                    let run = world.active(step.who).map(Key::of);
+                    let run = world.active_execution(step.who).map(Key::of);
                     let mut tasks =
                         world.simulation.actions().iter().filter(|a| a.action.awaited.is_some());
                     if tasks
@@ -123,7 +126,8 @@ fn the_result_of_an_outdated_action_changes_nothing() {
                 }
                 world.step(step);
             }
-            same(&world.finish().behaviour(), &World::run(&changed).behaviour()).map(|()| applies)
+            compare_lines(&world.finish().behaviour(), &World::run(&changed).behaviour())
+                .map(|()| applies)
         },
     );
 }

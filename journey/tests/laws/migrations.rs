@@ -1,20 +1,20 @@
 //! Properties of migrations between journey versions.
 
-use crate::journeys::{Disguise, EVERYTHING, random_list};
+use crate::journeys::{ALL_FEATURES, CosmeticEdits, random_list};
 use crate::scenario::{Operation, Scenario};
 use crate::world::{World, time};
-use crate::{check, same};
+use crate::{check, compare_lines};
 
 #[test]
 fn migrating_to_an_equivalent_version_changes_nothing() {
     check(
         |random| {
-            let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);
+            let mut scenario = Scenario::random(random, ALL_FEATURES, &["a", "b"]);
             let [renamed, reordered, padded] = [(); 3].map(|()| !random.one_in(3));
             let merges = random.one_in(2);
             scenario.next = Some((
                 scenario.journey.clone(),
-                Disguise { renamed, reordered, padded, keeps_routes: merges },
+                CosmeticEdits { renamed, reordered, padded, keeps_routes: merges },
             ));
             if merges {
                 scenario.insert(random, 2, "a", Operation::Merge);
@@ -25,7 +25,7 @@ fn migrating_to_an_equivalent_version_changes_nothing() {
         |scenario| {
             let unmigrated = scenario.without(|step| step.what == Operation::Migrate);
             let migrated = World::run(scenario);
-            same(&World::run(&unmigrated).behaviour(), &migrated.behaviour())?;
+            compare_lines(&World::run(&unmigrated).behaviour(), &migrated.behaviour())?;
             Ok(migrated.simulation.executions().any(|e| e.version == 2))
         },
     );
@@ -35,7 +35,7 @@ fn migrating_to_an_equivalent_version_changes_nothing() {
 fn migrating_in_the_first_visit_is_like_starting_on_the_new_version() {
     check(
         |random| {
-            let mut scenario = Scenario::random(random, EVERYTHING, &["a"]);
+            let mut scenario = Scenario::random(random, ALL_FEATURES, &["a"]);
             scenario.journey.reentry = "never";
             let first = &mut scenario.journey.stages[0];
             first.ways.truncate(1 + random.below(2));
@@ -50,7 +50,7 @@ fn migrating_in_the_first_visit_is_like_starting_on_the_new_version() {
             for (_, kinds) in ways.filter(|way| way.to.is_some()).flat_map(|way| &mut way.list) {
                 *kinds = random_list(random);
             }
-            scenario.next = Some((next, Disguise::default()));
+            scenario.next = Some((next, CosmeticEdits::default()));
 
             let later = scenario.steps.split_off(scenario.steps.len().min(8));
             scenario.insert(random, 1, "a", Operation::Migrate);
@@ -66,14 +66,15 @@ fn migrating_in_the_first_visit_is_like_starting_on_the_new_version() {
             let mut direct = scenario.without(|step| step.what == Operation::Migrate);
             direct.journey = next.clone();
             let is_in_first_visit = |on: &Scenario| {
-                let mut world = World::new(on).take(&on.steps[..index]);
+                let mut world = World::new(on).run_steps(&on.steps[..index]);
                 world.simulation.advance(time(scenario.steps[index].at));
-                world.active("a").is_some_and(|run| run.visit.number == 1)
+                world.active_execution("a").is_some_and(|run| run.visit.number == 1)
             };
             if !is_in_first_visit(scenario) || !is_in_first_visit(&direct) {
                 return Ok(false);
             }
-            same(&World::run(&direct).behaviour(), &World::run(scenario).behaviour()).map(|()| true)
+            compare_lines(&World::run(&direct).behaviour(), &World::run(scenario).behaviour())
+                .map(|()| true)
         },
     );
 }

@@ -1,10 +1,10 @@
 //! Renaming stages changes only their names, even if the new names are keywords.
 
-use crate::journeys::{Disguise, EVERYTHING, Way, rename};
+use crate::journeys::{ALL_FEATURES, CosmeticEdits, TransitionSpec, rename};
 use crate::random::Random;
 use crate::scenario::{Operation, Row, Scenario};
 use crate::world::{World, subject};
-use crate::{check, same};
+use crate::{check, compare_lines};
 use sojourn_journey::executions::event::EventKind;
 use sojourn_journey::language::place::{Part, Place};
 use std::cell::Cell;
@@ -26,12 +26,12 @@ fn keys() -> Vec<&'static str> {
 
 /// A scenario with every kind of rule, with incidents, and with stages that customers pass straight
 /// through.
-fn eventful(random: &mut Random) -> Scenario {
+fn scenario_with_every_rule(random: &mut Random) -> Scenario {
     const TASK: &str = "[{ task: { to: staff, title: Call, cancel_on_leave: true } }]";
     const EMAIL: &str =
         "[{ email: { to: ann@example.org, internal: false, subject: e, text: x } }]";
 
-    let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);
+    let mut scenario = Scenario::random(random, ALL_FEATURES, &["a", "b"]);
     let stages = &mut scenario.journey.stages;
     let last = stages.len() - 1;
     for (number, stage) in stages.iter_mut().enumerate() {
@@ -56,11 +56,16 @@ fn eventful(random: &mut Random) -> Scenario {
             "when: has(customer.plan)",
         ]);
         if number < last {
-            stage.ways.push(Way { to: Some(number + 1), list: None, keys: vec![keys.to_owned()] });
+            stage.ways.push(TransitionSpec {
+                to: Some(number + 1),
+                list: None,
+                keys: vec![keys.to_owned()],
+            });
         }
     }
 
-    let disguise = Disguise { renamed: random.one_in(2), padded: true, ..Disguise::default() };
+    let disguise =
+        CosmeticEdits { renamed: random.one_in(2), padded: true, ..CosmeticEdits::default() };
     scenario.next = Some((scenario.journey.clone(), disguise));
     let history = Operation::History(vec![Row::random(random)], true);
     for operation in [Operation::Merge, Operation::Migrate, history] {
@@ -100,7 +105,7 @@ fn record(scenario: &Scenario, names: &[&str]) -> Vec<String> {
 fn check_names(words: &[&'static str]) {
     let start = Cell::new(0);
     let named = |random: &mut Random| {
-        let mut scenario = eventful(random);
+        let mut scenario = scenario_with_every_rule(random);
         let names = words.iter().cycle().skip(start.replace(start.get() + 1));
         set_names(&mut scenario, &Vec::from_iter(names.take(6).copied()));
         scenario
@@ -108,7 +113,7 @@ fn check_names(words: &[&'static str]) {
     check(named, |named| {
         let mut plain = named.clone();
         set_names(&mut plain, &[]);
-        same(&record(&plain, &named.journey.names), &record(named, &[])).map(|()| true)
+        compare_lines(&record(&plain, &named.journey.names), &record(named, &[])).map(|()| true)
     });
 }
 

@@ -1,9 +1,9 @@
 //! Writes a scenario as a journey and a test file that `sojourn journey test` runs.
 
-use crate::journeys::{Disguise, EVERYTHING};
+use crate::journeys::{ALL_FEATURES, CosmeticEdits};
 use crate::random::Random;
 use crate::scenario::{Operation, Row, Scenario, Step};
-use crate::world::{World, compile, other, row_time, stage_map, subject, time};
+use crate::world::{World, compile, other_customer, row_time, stage_map, subject, time};
 use serde_json::json;
 use sojourn_journey::executions::event::EventKind;
 use sojourn_journey::executions::execution::Status;
@@ -29,7 +29,7 @@ pub fn files(scenario: &Scenario) -> (String, String) {
 
         let sent = world.simulation.messages()[messages..].iter().filter(|m| m.withdrawn.is_none());
         let mut expect = json!({ "sent": sent.map(|m| subject(&m.action)).collect::<Vec<_>>() });
-        if let Some(active) = world.active(step.who) {
+        if let Some(active) = world.active_execution(step.who) {
             expect["stage"] = active.visit.stage.clone().into();
         }
         let log = world.log.borrow();
@@ -46,7 +46,7 @@ pub fn files(scenario: &Scenario) -> (String, String) {
             "      - {{ at: {at}, customer: {{ id: {who} }}, {operation}expect: {expect} }}"
         );
     }
-    (scenario.journey.text(Disguise::default()), tests)
+    (scenario.journey.text(CosmeticEdits::default()), tests)
 }
 
 /// Formats a step's operation as test-file keys; empty if the operation would do nothing.
@@ -54,7 +54,7 @@ fn operation(world: &World<'_>, scenario: &Scenario, step: &Step) -> String {
     let signal = |row: &Row| {
         format!("signal: {}, data: {}, attributes: {}", row.kind, row.data, row.attributes)
     };
-    let status = world.active(step.who).map(|active| active.status);
+    let status = world.active_execution(step.who).map(|active| active.status);
 
     let keys = match &step.what {
         Operation::Signal(row) => signal(row),
@@ -66,7 +66,7 @@ fn operation(world: &World<'_>, scenario: &Scenario, step: &Step) -> String {
                 result.map_or("is: failed".to_owned(), |text| format!("is: done, gives: '{text}'"));
             format!("result: {{ action: check, nth: {}, {result} }}", nth + 1)
         }
-        Operation::Merge => format!("merge: {{ id: {} }}", other(step.who)),
+        Operation::Merge => format!("merge: {{ id: {} }}", other_customer(step.who)),
         Operation::Migrate => {
             format!("migrate: {{ to: next, stages: {} }}", json!(stage_map(scenario)))
         }
@@ -93,9 +93,9 @@ fn operation(world: &World<'_>, scenario: &Scenario, step: &Step) -> String {
 fn a_printed_scenario_is_a_test_file_that_passes() {
     for seed in 1..41 {
         let random = &mut Random(seed);
-        let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);
+        let mut scenario = Scenario::random(random, ALL_FEATURES, &["a", "b"]);
         let disguise =
-            Disguise { renamed: true, reordered: true, padded: true, keeps_routes: false };
+            CosmeticEdits { renamed: true, reordered: true, padded: true, keeps_routes: false };
         scenario.next = Some((scenario.journey.clone(), disguise));
         let history = Operation::History(vec![Row::random(random)], true);
         for what in [Operation::Migrate, Operation::Merge, history] {

@@ -21,7 +21,7 @@ impl Random {
     }
 
     /// `count` different elements, in a random order.
-    pub fn some<T: Copy>(&mut self, all: &[T], count: usize) -> Vec<T> {
+    pub fn pick_distinct<T: Copy>(&mut self, all: &[T], count: usize) -> Vec<T> {
         let mut left = all.to_vec();
         (0..count).map(|_| left.remove(self.below(left.len()))).collect()
     }

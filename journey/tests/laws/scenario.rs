@@ -1,6 +1,6 @@
 //! Generates and shrinks scenarios: a journey with up to 40 operations on two customers.
 
-use crate::journeys::{Allowed, Disguise, Journey, KINDS, START};
+use crate::journeys::{AllowedFeatures, CosmeticEdits, Journey, KINDS, START};
 use crate::random::Random;
 
 const POLICIES: [&str; 4] = [
@@ -14,7 +14,7 @@ const POLICIES: [&str; 4] = [
 pub struct Scenario {
     pub journey: Journey,
     /// The version that [`Operation::Migrate`] moves to.
-    pub next: Option<(Journey, Disguise)>,
+    pub next: Option<(Journey, CosmeticEdits)>,
     pub policy: &'static str,
     pub steps: Vec<Step>,
 }
@@ -77,7 +77,11 @@ impl Row {
 impl Scenario {
     /// Generates a scenario in which the `customers` enter the journey, followed by random signals,
     /// holds, resumes and task results.
-    pub fn random(random: &mut Random, allowed: Allowed, customers: &[&'static str]) -> Scenario {
+    pub fn random(
+        random: &mut Random,
+        allowed: AllowedFeatures,
+        customers: &[&'static str],
+    ) -> Scenario {
         let mut scenario = Scenario {
             journey: Journey::random(random, allowed),
             next: None,
@@ -138,13 +142,15 @@ impl Scenario {
 
     /// Removes steps and parts of the journey for as long as the scenario still fails.
     pub fn shrink(mut self, fails: impl Fn(&Scenario) -> bool) -> Scenario {
-        while let Some(smaller) = self.smaller().into_iter().find(|smaller| fails(smaller)) {
+        while let Some(smaller) =
+            self.shrink_candidates().into_iter().find(|smaller| fails(smaller))
+        {
             self = smaller;
         }
         self
     }
 
-    fn smaller(&self) -> Vec<Scenario> {
+    fn shrink_candidates(&self) -> Vec<Scenario> {
         let mut all: Vec<Scenario> =
             self.steps.iter().map(|step| self.without(|s| s.at == step.at)).collect();
         let mut edit = |change: &dyn Fn(&mut Journey)| {

@@ -3,11 +3,13 @@
 
 use crate::check;
 use crate::journeys::KINDS;
-use crate::levels::with_everything;
+use crate::levels::scenario_with_all_features;
 use crate::world::{WORKSPACE, World, compile, time};
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::value::Value;
-use sojourn_journey::executions::decide::{Gate, Input, Moment, decide, skip};
+use sojourn_journey::executions::decide::{
+    ExecutionInput, JourneyGate, Moment, decide_events, skip_if_unmatched,
+};
 use sojourn_journey::testing::simulate::Simulation;
 
 fn signal(kind: &str, data: &str, attributes: &str) -> Signal {
@@ -38,20 +40,21 @@ fn is_skipped(simulation: &Simulation<'_>, signal: &Signal, now: Moment) -> Resu
         let Some(mut customer) = simulation.customer(&state.customer).cloned() else {
             continue;
         };
-        customer.apply(&customer.change(signal, now.at));
+        customer.apply(&customer.compute_change(signal, now.at));
 
         for moment in [
             now,
             Moment::of(signal, now.at),
-            Moment { gate: Gate::Held, ..now },
-            Moment { gate: Gate::Dropped, ..now },
+            Moment { gate: JourneyGate::Held, ..now },
+            Moment { gate: JourneyGate::Dropped, ..now },
             Moment { waited: true, ..now },
             Moment::replay(time(0), now.at),
         ] {
-            let Some(event) = skip(&compiled, state, &customer, signal, moment) else {
+            let Some(event) = skip_if_unmatched(&compiled, state, &customer, signal, moment) else {
                 continue;
             };
-            let decided = decide(&compiled, state, &customer, Input::Signal(signal), moment);
+            let decided =
+                decide_events(&compiled, state, &customer, ExecutionInput::Signal(signal), moment);
             if decided != Ok(vec![event]) {
                 return Err(format!("{signal:?} is skipped at {moment:?}, but causes {decided:?}"));
             }
@@ -70,7 +73,7 @@ fn skipping_gives_the_same_events_as_deciding() {
         signal("web.viewed", r#"{"v": 1}"#, "{}"),
         Signal { time: None, ..signal("web.viewed", "{}", r#"{"plan": "pro"}"#) },
     ]);
-    check(with_everything, |scenario| {
+    check(scenario_with_all_features, |scenario| {
         let mut world = World::new(scenario);
         let mut applies = false;
         for step in &scenario.steps {

@@ -1,6 +1,6 @@
 //! Runs a scenario in a simulation, and records its behaviour.
 
-use crate::journeys::Disguise;
+use crate::journeys::CosmeticEdits;
 use crate::scenario::{Operation, Row, Scenario, Step};
 use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::data::signal::{Identifier, Signal};
@@ -10,8 +10,8 @@ use sojourn_journey::executions::decide::{Command, CommandKind};
 use sojourn_journey::executions::event::{Action, Event, EventKind};
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::executions::migration::Migration;
-use sojourn_journey::language::compile::{Journey, Known};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::linking::Settings;
 use sojourn_journey::reports::tally::Tally;
 use sojourn_journey::testing::simulate::{Key, Simulation};
@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 pub const WORKSPACE: &str = "test";
 /// The end of every scenario, in seconds. It is days after the last step of almost all of them.
-const END: i64 = 12 * 86_400;
+const END_SECONDS: i64 = 12 * 86_400;
 
 /// The time that is this many seconds from the start of a scenario.
 pub fn time(seconds: i64) -> Time {
@@ -35,17 +35,17 @@ pub fn row_time(index: usize) -> Time {
     time((index as i64 - 30) * 86_400)
 }
 
-pub fn other(who: &str) -> &'static str {
+pub fn other_customer(who: &str) -> &'static str {
     if who == "a" { "b" } else { "a" }
 }
 
-pub fn compile(text: &str) -> Arc<Compiled> {
-    thread_local!(static LATEST: RefCell<Vec<(String, Arc<Compiled>)>> = RefCell::default());
+pub fn compile(text: &str) -> Arc<CompiledJourney> {
+    thread_local!(static LATEST: RefCell<Vec<(String, Arc<CompiledJourney>)>> = RefCell::default());
     LATEST.with_borrow_mut(|latest| {
         if let Some((_, compiled)) = latest.iter().find(|(known, _)| known == text) {
             return compiled.clone();
         }
-        let checked = Journey::compile(text, &Known::default());
+        let checked = Journey::compile(text, &CompileContext::default());
         let compiled = Arc::new(checked.unwrap_or_else(|p| panic!("{p:?}\n{text}")).compiled);
         latest.truncate(1);
         latest.insert(0, (text.to_owned(), compiled.clone()));
@@ -79,7 +79,7 @@ pub struct World<'s> {
 
 impl<'s> World<'s> {
     pub fn new(scenario: &'s Scenario) -> World<'s> {
-        let first = compile(&scenario.journey.text(Disguise::default()));
+        let first = compile(&scenario.journey.text(CosmeticEdits::default()));
         let mut simulation = Simulation::new([first], WORKSPACE);
         simulation
             .link_identifiers(Settings::new(vec!["id".into()], vec![], vec![]).expect("settings"));
@@ -97,31 +97,32 @@ impl<'s> World<'s> {
         World { scenario, simulation, log }
     }
 
-    /// Runs all steps, and then advances the clock to [`END`].
+    /// Runs all steps, and then advances the clock to [`END_SECONDS`].
     pub fn run(scenario: &'s Scenario) -> World<'s> {
-        World::new(scenario).take(&scenario.steps).finish()
+        World::new(scenario).run_steps(&scenario.steps).finish()
     }
 
-    pub fn take(mut self, steps: &[Step]) -> Self {
+    pub fn run_steps(mut self, steps: &[Step]) -> Self {
         steps.iter().for_each(|step| self.step(step));
         self
     }
 
-    /// Advances the clock to [`END`], so that all scenarios are compared at the same time.
+    /// Advances the clock to [`END_SECONDS`], so that all scenarios are compared at the same time.
     pub fn finish(mut self) -> Self {
-        self.simulation.advance(time(END));
-        assert_eq!(self.simulation.troubles(), [] as [String; 0]);
+        self.simulation.advance(time(END_SECONDS));
+        assert_eq!(self.simulation.problems(), [] as [String; 0]);
         self
     }
 
-    pub fn active(&self, who: &str) -> Option<&Execution> {
+    pub fn active_execution(&self, who: &str) -> Option<&Execution> {
         let key = self.simulation.key_for(&[customer(who)]).ok()??;
         self.simulation.executions_of(&key).find(|e| !e.is_ended())
     }
 
     /// The number of an open task of the customer's active execution.
     pub fn task(&self, who: &str, nth: usize) -> Option<u64> {
-        let mut tasks = self.active(who)?.owed.iter().filter(|o| o.action.awaited.is_some());
+        let mut tasks =
+            self.active_execution(who)?.owed.iter().filter(|o| o.action.awaited.is_some());
         tasks.nth(nth).map(|task| task.number)
     }
 
@@ -146,9 +147,9 @@ impl<'s> World<'s> {
                     CommandKind::CompleteTask { action, result, notes: String::new() },
                 );
             }
-            Operation::Merge => {
-                drop(self.simulation.merge(&customer(other(step.who)), &customer(step.who)))
-            }
+            Operation::Merge => drop(
+                self.simulation.merge(&customer(other_customer(step.who)), &customer(step.who)),
+            ),
             Operation::Migrate => self.migrate(),
             Operation::History(rows, wake) => {
                 for (index, row) in rows.iter().enumerate() {
@@ -186,7 +187,7 @@ impl<'s> World<'s> {
             expected_visit: None,
             what,
         };
-        if let Some(key) = self.active(who).map(Key::of) {
+        if let Some(key) = self.active_execution(who).map(Key::of) {
             let _ = self.simulation.command(&key, &command);
         }
     }
@@ -236,7 +237,7 @@ impl<'s> World<'s> {
     }
 
     /// The subjects of the messages created at or after `from`, sorted.
-    pub fn created(&self, from: Time) -> Vec<String> {
+    pub fn subjects_created_since(&self, from: Time) -> Vec<String> {
         let mut subjects: Vec<String> = self
             .simulation
             .actions()
@@ -251,8 +252,9 @@ impl<'s> World<'s> {
 
 pub fn stage_map(scenario: &Scenario) -> BTreeMap<String, String> {
     let renamed = scenario.next.as_ref().map(|(_, disguise)| *disguise).filter(|d| d.renamed);
-    let old = |n| crate::journeys::rename(&Disguise::default().name(n), &scenario.journey.names);
-    let names = |disguise: Disguise| {
+    let old =
+        |n| crate::journeys::rename(&CosmeticEdits::default().name(n), &scenario.journey.names);
+    let names = |disguise: CosmeticEdits| {
         (0..scenario.journey.stages.len()).map(move |n| (old(n), disguise.name(n)))
     };
     renamed.into_iter().flat_map(names).collect()

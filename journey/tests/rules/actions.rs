@@ -3,12 +3,12 @@
 
 use crate::helper::{World, at, check, key, signal};
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::executions::decide::{AttemptResult, Input, Moment, decide};
+use sojourn_journey::executions::decide::{AttemptResult, ExecutionInput, Moment, decide_events};
 use sojourn_journey::executions::enter::enter;
 use sojourn_journey::executions::event::EventKind;
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::executions::owed::{Effect, owed};
+use sojourn_journey::executions::owed::{Effect, pending_effects};
 use sojourn_journey::testing::simulate::Key;
 
 const SCORE: &str = r#"
@@ -40,7 +40,7 @@ fn a_rendered_action_is_kept_until_it_is_settled() {
         )],
     );
     let state = world.execution();
-    let action = match owed(state).as_slice() {
+    let action = match pending_effects(state).as_slice() {
         [Effect::Action(owed)] => (*owed).clone(),
         other => panic!("one action is owed, not {other:?}"),
     };
@@ -122,12 +122,13 @@ fn a_result_for_the_wrong_attempt_is_ignored() {
     let customer = world.simulation.customer(&key()).expect("a customer").clone();
     let number = state.owed[0].number;
     for (action, attempt) in [(number, 0), (number, 2), (number + 1, 1)] {
-        let input = Input::ActionResult {
+        let input = ExecutionInput::ActionResult {
             action,
             attempt,
             result: AttemptResult::Done { detail: String::new() },
         };
-        let events = decide(&compiled, &state, &customer, input, Moment::now(state.started.at));
+        let events =
+            decide_events(&compiled, &state, &customer, input, Moment::now(state.started.at));
         assert_eq!(events, Ok(Vec::new()), "action {action} attempt {attempt}");
     }
 }
@@ -185,7 +186,7 @@ stages:
         );
         let mut world = World::new(&[&text]);
         world.step("0s", "a.start");
-        sojourn_journey::executions::owed::ready(world.execution()).count()
+        sojourn_journey::executions::owed::ready_actions(world.execution()).count()
     };
     assert_eq!((world("task"), world("call")), (2, 1));
 }
@@ -265,7 +266,7 @@ stages:
     let mut world = World::new(&[journey]);
     world.step("0s", "a.start");
     let (_, events) = world.step("300m", "wait");
-    assert_eq!(world.execution().owed.len(), sojourn_journey::limits::OWED_ACTIONS);
+    assert_eq!(world.execution().owed.len(), sojourn_journey::limits::PENDING_ACTIONS);
     assert!(
         events.contains("incident one/repeat/0/do/0: action not owed: 256 are owed already"),
         "{events}"
@@ -290,7 +291,7 @@ stages:
 
     let mut world = World::new(&[journey]);
     let ready = |world: &World| -> Vec<String> {
-        let owed = sojourn_journey::executions::owed::ready(world.execution());
+        let owed = sojourn_journey::executions::owed::ready_actions(world.execution());
         owed.map(|o| o.action.place.clone()).collect()
     };
     world.step("0s", "a.start");
@@ -335,26 +336,27 @@ stages:
     let events = enter(&compiled, 1, &customer, &start, None, 1, moment);
     let mut state = Execution::replay(&events).expect("a start");
 
-    let decided = |state: &mut Execution, when: &str, input: Input<'_>| {
-        let events =
-            decide(&compiled, state, &customer, input, Moment::now(at(when))).expect("no refusal");
+    let decided = |state: &mut Execution, when: &str, input: ExecutionInput<'_>| {
+        let events = decide_events(&compiled, state, &customer, input, Moment::now(at(when)))
+            .expect("no refusal");
         assert!(!events.is_empty(), "at {when}");
         events.iter().for_each(|e| evolve(state, e));
     };
     let round = |state: &mut Execution, when: &str| {
         let timer = state.timers.first().expect("a timer").clone();
-        let input = Input::Timer { visit: timer.visit, place: &timer.place, round: timer.round };
+        let input =
+            ExecutionInput::Timer { visit: timer.visit, place: &timer.place, round: timer.round };
         decided(state, when, input);
     };
     let done = |state: &mut Execution, when: &str, action: u64| {
         let result = AttemptResult::Done { detail: "200".to_owned() };
         let attempt = 1;
-        let input = Input::ActionResult { action, attempt, result };
+        let input = ExecutionInput::ActionResult { action, attempt, result };
         decided(state, when, input);
     };
     // The list position and number of each action that is ready.
     let free = |state: &Execution| -> Vec<(char, u64)> {
-        sojourn_journey::executions::owed::ready(state)
+        sojourn_journey::executions::owed::ready_actions(state)
             .map(|o| (o.action.place.chars().last().expect("a place"), o.number))
             .collect()
     };
@@ -381,7 +383,7 @@ stages:
 
     // In a new visit, all actions render and run in order, independently of the first visit.
     let again = signal(r#"a.again {"who":"ann"}"#, "s2", at("2h"));
-    decided(&mut state, "2h", Input::Signal(&again));
+    decided(&mut state, "2h", ExecutionInput::Signal(&again));
     round(&mut state, "3h");
     for expected in ['0', '1', '2'] {
         let [first, (place, number)] = free(&state)[..] else {

@@ -1,29 +1,31 @@
 //! What a merge does to the runs of two customers: their numbers, their IDs, and re-entry.
 
 use crate::helper::{at, compile, signal};
-use sojourn_journey::customers::adoption::{Merge, Position, adopt, settle};
+use sojourn_journey::customers::adoption::{
+    MergeParameters, RunPosition, merge_customer_runs, settle_merge,
+};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::{Catalog, JourneyState, PlanPart, plan};
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::executions::decide::{Input, Moment, decide};
+use sojourn_journey::executions::decide::{ExecutionInput, Moment, decide_events};
 use sojourn_journey::executions::enter::enter;
 use sojourn_journey::executions::event::Event;
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::feature::NEWEST_LEVEL;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::linking::{Link, LinkCause};
 use std::sync::Arc;
 
 /// A catalog with one journey, `j`.
-struct OneJourney(Arc<Compiled>);
+struct OneJourney(Arc<CompiledJourney>);
 
 impl Catalog for OneJourney {
-    fn live(&self, _journey: &str) -> Option<(u32, Arc<Compiled>)> {
+    fn live(&self, _journey: &str) -> Option<(u32, Arc<CompiledJourney>)> {
         Some((1, self.0.clone()))
     }
 
-    fn version(&self, _journey: &str, _version: u32) -> Option<Arc<Compiled>> {
+    fn version(&self, _journey: &str, _version: u32) -> Option<Arc<CompiledJourney>> {
         Some(self.0.clone())
     }
 
@@ -52,9 +54,9 @@ stages:
 /// A customer and their only execution.
 struct Side(Customer, Execution);
 
-fn note(customer: &mut Customer, run: u32, events: &[Event]) {
+fn apply_events(customer: &mut Customer, run: u32, events: &[Event]) {
     for event in events {
-        customer.note("j", None, run, event);
+        customer.apply_event("j", None, run, event);
     }
 }
 
@@ -63,14 +65,15 @@ fn side(catalog: &OneJourney, name: &str, started: &str, ended: Option<&str>) ->
     let start = signal("a.start", "start", at(started));
     let moment = Moment::now(at(started));
     let events = enter(&catalog.0, 1, &customer, &start, None, 1, moment);
-    note(&mut customer, 1, &events);
+    apply_events(&mut customer, 1, &events);
     let mut execution = Execution::replay(&events).expect("an execution");
     if let Some(ended) = ended.map(at) {
         let end = signal("a.end", "end", ended);
-        let input = Input::Signal(&end);
+        let input = ExecutionInput::Signal(&end);
         let moment = Moment::now(ended);
-        let events = decide(&catalog.0, &execution, &customer, input, moment).expect("events");
-        note(&mut customer, 1, &events);
+        let events =
+            decide_events(&catalog.0, &execution, &customer, input, moment).expect("events");
+        apply_events(&mut customer, 1, &events);
         for event in &events {
             evolve(&mut execution, event);
         }
@@ -90,21 +93,21 @@ fn merge(catalog: &OneJourney, into: Side, from: Side) -> (Customer, Vec<Arc<Exe
         at: at("10h"),
         cause: LinkCause::Backfill,
     };
-    let merge = Merge {
+    let merge = MergeParameters {
         workspace: "w",
         link,
         level: NEWEST_LEVEL,
         history: None,
         target: None,
-        positions: &[&ours, &theirs].map(|execution| Position::of("w", execution)),
+        positions: &[&ours, &theirs].map(|execution| RunPosition::of("w", execution)),
     };
 
-    let adoption = adopt(catalog, &mut customer, &other, &[Arc::new(theirs)], &merge);
+    let adoption = merge_customer_runs(catalog, &mut customer, &other, &[Arc::new(theirs)], &merge);
     let mut executions = vec![Arc::new(ours)];
     executions.extend(adoption.executions.clone());
     let moment = Moment::now(at("10h"));
-    for (after, events) in settle(catalog, &customer, &executions, &adoption, moment) {
-        note(&mut customer, after.run, &events);
+    for (after, events) in settle_merge(catalog, &customer, &executions, &adoption, moment) {
+        apply_events(&mut customer, after.run, &events);
         let index = usize::from(after.origin.is_some());
         executions[index] = Arc::new(after);
     }

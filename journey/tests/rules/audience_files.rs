@@ -4,7 +4,7 @@ use crate::helper::{at, compile, problems, signal};
 use sojourn_journey::customers::audience::Audience;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::testing::replay::{Replay, ReplayStep};
-use sojourn_journey::testing::testfile::{self, Trial, try_out_checked};
+use sojourn_journey::testing::testfile::{self, Trial, run_trial};
 use std::sync::Arc;
 
 const DORMANT: &str =
@@ -76,16 +76,16 @@ fn mistakes_in_a_file_are_reported_with_their_lines() {
 
 #[test]
 fn a_condition_is_rejected_if_membership_changes_cannot_be_tracked() {
-    const NOW: &str = "must have `now` alone on one side";
+    const NOW_USAGE_ERROR: &str = "must have `now` alone on one side";
     for (when, expected) in [
         ("plan == 'pro'", "write `customer.plan`"),
         ("signal.data.total > 1", "an audience can only use"),
         ("vars.n > 1", "an audience can only use"),
         ("in_audience(vip)", "an audience cannot depend on another"),
-        ("now - timestamp(customer.since) > duration('24h')", NOW),
-        ("now.getHours() > 8", NOW),
-        ("now == timestamp(customer.ends)", NOW),
-        ("customer.dates.exists(d, timestamp(d) < now)", NOW),
+        ("now - timestamp(customer.since) > duration('24h')", NOW_USAGE_ERROR),
+        ("now.getHours() > 8", NOW_USAGE_ERROR),
+        ("now == timestamp(customer.ends)", NOW_USAGE_ERROR),
+        ("customer.dates.exists(d, timestamp(d) < now)", NOW_USAGE_ERROR),
         ("customer.ends < now", "write `timestamp(customer.ends)`"),
         ("count(shop.order) > 1", "calls `count` incorrectly"),
         ("sum(shop.order, 30d) > 1", "calls `sum` incorrectly"),
@@ -148,7 +148,7 @@ fn a_test_file_with_a_missing_or_invalid_audience_is_rejected() {
 fn trial(tests: &str, workspace: &[&str]) -> Trial<Vec<String>> {
     let audiences: Vec<_> = workspace.iter().map(|text| parse(text)).collect();
     let journey = compile(WIN_BACK);
-    try_out_checked(tests, &journey, &audiences, || None, None, |step| Ok(step.failures))
+    run_trial(tests, &journey, &audiences, || None, None, |step| Ok(step.failures))
 }
 
 #[test]
@@ -184,7 +184,7 @@ fn a_replay_computes_memberships_from_the_recorded_signals() {
     ];
     let replay = |audiences: &[Arc<Audience>]| {
         let mut replay = Replay::new(compile(WIN_BACK)).with_audiences(audiences);
-        replay.customer(&steps, at("15d"), || None)
+        replay.replay_customer(&steps, at("15d"), || None)
     };
     let replayed = replay(&[parse(DORMANT)]).expect("it rests");
     assert_eq!(replayed.entered, at("14d1m"));

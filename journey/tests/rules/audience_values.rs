@@ -1,7 +1,7 @@
 //! How audiences read nulls, numeric text, dates and zones.
 
 use crate::helper::{World, at, key};
-use sojourn_journey::customers::audience::{Audience, Verdict};
+use sojourn_journey::customers::audience::{Audience, MembershipVerdict};
 use std::sync::Arc;
 
 /// The verdict for a new customer with these signals, which must not depend on when the audience is
@@ -12,7 +12,7 @@ fn verdict(keys: &str, when: &str, signals: &[String], later: &str) -> &'static 
     let [before, after] = [true, false].map(|is_saved_first| {
         let mut world = World::new(&[]);
         world.simulation.keep_timelines();
-        world.simulation.remember_everyone();
+        world.simulation.record_all_customers();
         if is_saved_first {
             world.simulation.put_audience(audience.clone()).unwrap();
         }
@@ -27,16 +27,16 @@ fn verdict(keys: &str, when: &str, signals: &[String], later: &str) -> &'static 
         let customer = world.simulation.customer(&key()).expect("a record");
         let verdict = audience.verdict(customer, at(later));
         let is_member = customer.audiences.is_member(audience.key(), at(later));
-        assert_eq!(is_member, verdict == Verdict::Member, "{when}");
+        assert_eq!(is_member, verdict == MembershipVerdict::Member, "{when}");
         verdict
     });
 
     assert_eq!(before, after, "{when}");
     match before {
-        Verdict::Member => "yes",
-        Verdict::NotMember => "no",
-        Verdict::Unknown(_) => "unknown",
-        Verdict::Error(_) => "error",
+        MembershipVerdict::Member => "yes",
+        MembershipVerdict::NotMember => "no",
+        MembershipVerdict::Unknown(_) => "unknown",
+        MembershipVerdict::Error(_) => "error",
     }
 }
 
@@ -169,7 +169,7 @@ fn an_email_rules_a_customer_out_only_if_nothing_else_could_admit_them() {
         let text = format!("{{ audience: a, when: \"{when}\" }}");
         let audience = Arc::new(Audience::parse(&text).expect(when));
         let mut world = World::new(&[]);
-        world.simulation.remember_everyone();
+        world.simulation.record_all_customers();
         world.simulation.put_audience(audience.clone()).unwrap();
         world.step("0s", "a.order");
         world.step("0s", "email.opened");
@@ -182,20 +182,20 @@ fn an_email_rules_a_customer_out_only_if_nothing_else_could_admit_them() {
 
 #[test]
 fn totals_read_numeric_text_and_are_unknown_where_a_failure_matters() {
-    const LARGE: &str = "count(a.order, 9d, signal.data.n > 100)";
+    const LARGE_ORDER_COUNT: &str = "count(a.order, 9d, signal.data.n > 100)";
     const SUM: &str = "sum(a.order, 9d, signal.data.n)";
     for (total, test, amounts, later, expected) in [
-        (LARGE, "== 2", r#""150.00" 150 "20""#, "1h", "yes"),
-        (LARGE, "== 0", r#"null """#, "1h", "yes"),
-        (LARGE, "== 0", r#""n/a""#, "1h", "unknown"),
-        (LARGE, "== 1", r#""n/a""#, "1h", "unknown"),
-        (LARGE, "!= 1", r#""n/a""#, "1h", "unknown"),
-        (LARGE, ">= 1", r#""n/a""#, "1h", "unknown"),
-        (LARGE, ">= 1", r#""n/a" 150"#, "1h", "yes"),
-        (LARGE, "== 0", r#""n/a" 150"#, "1h", "no"),
-        (LARGE, "== 0", r#""n/a""#, "10d", "yes"),
+        (LARGE_ORDER_COUNT, "== 2", r#""150.00" 150 "20""#, "1h", "yes"),
+        (LARGE_ORDER_COUNT, "== 0", r#"null """#, "1h", "yes"),
+        (LARGE_ORDER_COUNT, "== 0", r#""n/a""#, "1h", "unknown"),
+        (LARGE_ORDER_COUNT, "== 1", r#""n/a""#, "1h", "unknown"),
+        (LARGE_ORDER_COUNT, "!= 1", r#""n/a""#, "1h", "unknown"),
+        (LARGE_ORDER_COUNT, ">= 1", r#""n/a""#, "1h", "unknown"),
+        (LARGE_ORDER_COUNT, ">= 1", r#""n/a" 150"#, "1h", "yes"),
+        (LARGE_ORDER_COUNT, "== 0", r#""n/a" 150"#, "1h", "no"),
+        (LARGE_ORDER_COUNT, "== 0", r#""n/a""#, "10d", "yes"),
         (SUM, "== 3.5", r#""1.50" 2 """#, "1h", "yes"),
-        (LARGE, "!= 2", r#""n/a" "n/a""#, "1h", "unknown"),
+        (LARGE_ORDER_COUNT, "!= 2", r#""n/a" "n/a""#, "1h", "unknown"),
         (SUM, "!= 1500", r#""1,500""#, "1h", "unknown"),
         (SUM, "< 100", r#""1,500" 2"#, "1h", "unknown"),
         ("sum(a.order, 9d, signal.data.n + signal.data.n)", "== 10", r#""5""#, "1h", "yes"),

@@ -3,12 +3,14 @@
 
 use crate::helper::{World, check, compile, key, signal};
 use sojourn_journey::data::time::Time;
-use sojourn_journey::executions::decide::{CommandKind, Gate, Input, Moment, decide};
-use sojourn_journey::executions::owed::{Effect, owed};
+use sojourn_journey::executions::decide::{
+    CommandKind, ExecutionInput, JourneyGate, Moment, decide_events,
+};
+use sojourn_journey::executions::owed::{Effect, pending_effects};
 use sojourn_journey::executions::receipt::{Fate, fate};
 use sojourn_journey::limits;
 
-const J: &str = r#"
+const JOURNEY: &str = r#"
 journey: j
 entry: [{ on: a.start }]
 variables: { n: { type: number, from: signal.data.n } }
@@ -35,7 +37,7 @@ const ENTER: (&str, &str, &str, &str) =
 #[test]
 fn an_override_runs_stage_actions_and_optionally_transition_actions() {
     check(
-        J,
+        JOURNEY,
         &[
             ENTER,
             (
@@ -64,7 +66,7 @@ fn an_override_runs_stage_actions_and_optionally_transition_actions() {
 #[test]
 fn an_invalid_command_is_refused_with_the_valid_alternatives() {
     check(
-        J,
+        JOURNEY,
         &[
             ENTER,
             ("1m", "override tow", "did you mean `two`?", ""),
@@ -91,7 +93,7 @@ fn an_invalid_command_is_refused_with_the_valid_alternatives() {
 #[test]
 fn while_held_nothing_moves_signals_wait_and_timers_fire_on_resume_in_order() {
     check(
-        J,
+        JOURNEY,
         &[
             ENTER,
             ("1d", "hold", "", "held ann"),
@@ -112,7 +114,7 @@ fn while_held_nothing_moves_signals_wait_and_timers_fire_on_resume_in_order() {
 #[test]
 fn a_waiting_signal_keeps_its_own_time() {
     let world = check(
-        J,
+        JOURNEY,
         &[
             ENTER,
             ("1d", "hold", "", "held ann"),
@@ -132,7 +134,7 @@ fn a_waiting_signal_keeps_its_own_time() {
 
 #[test]
 fn the_queue_of_a_held_execution_has_a_limit() {
-    let mut world = World::new(&[J]);
+    let mut world = World::new(&[JOURNEY]);
     world.step("0s", "a.start");
     world.step("1m", "hold");
     for _ in 0..limits::WAITING_SIGNALS {
@@ -144,7 +146,7 @@ fn the_queue_of_a_held_execution_has_a_limit() {
     let (_, events) = world.step("4m", "resume");
     assert_eq!(events.matches("take | unmatched a.back").count(), limits::WAITING_SIGNALS);
     // The queue also has a limit in bytes.
-    let mut world = World::new(&[J]);
+    let mut world = World::new(&[JOURNEY]);
     world.step("0s", "a.start");
     world.step("1m", "hold");
     let big = format!(r#"a.back {{"text":"{}"}}"#, "x".repeat(200 * 1024));
@@ -154,36 +156,39 @@ fn the_queue_of_a_held_execution_has_a_limit() {
 
 #[test]
 fn a_held_journey_holds_all_its_executions_until_it_is_released() {
-    let mut world = World::new(&[J]);
+    let mut world = World::new(&[JOURNEY]);
     world.step("0s", "a.start");
-    let compiled = compile(J);
+    let compiled = compile(JOURNEY);
     let customer = world.simulation.customer(&key()).expect("a customer").clone();
     let mut state = world.execution().clone();
-    let closed = |at: Time| Moment { gate: Gate::Held, ..Moment::now(at) };
+    let closed = |at: Time| Moment { gate: JourneyGate::Held, ..Moment::now(at) };
     let now = crate::helper::at("1h");
     let up = signal("a.up", "s", now);
-    let mut apply = |input: Input<'_>, moment: Moment| {
-        let events = decide(&compiled, &state, &customer, input, moment).expect("no refusal");
+    let mut apply = |input: ExecutionInput<'_>, moment: Moment| {
+        let events =
+            decide_events(&compiled, &state, &customer, input, moment).expect("no refusal");
         for event in &events {
             sojourn_journey::executions::evolve::evolve(&mut state, event);
         }
         (events, state.clone())
     };
-    let (events, state) = apply(Input::Signal(&up), closed(now));
+    let (events, state) = apply(ExecutionInput::Signal(&up), closed(now));
     assert_eq!(fate(&events), Fate::Held);
-    assert!(owed(&state).contains(&Effect::Release), "what waits is owed");
-    let (events, _) = apply(Input::Release, closed(now));
+    assert!(pending_effects(&state).contains(&Effect::Release), "what waits is owed");
+    let (events, _) = apply(ExecutionInput::Release, closed(now));
     assert_eq!(events, Vec::new(), "while the journey is held nothing is released");
-    let (events, state) = apply(Input::Release, Moment::now(now));
+    let (events, state) = apply(ExecutionInput::Release, Moment::now(now));
     assert!(matches!(fate(&events), Fate::Moved { .. }), "{events:?}");
     assert_eq!(state.visit.stage, "two");
-    assert!(!owed(&state).contains(&Effect::Release));
+    assert!(!pending_effects(&state).contains(&Effect::Release));
 }
 
 #[test]
 fn stopping_an_execution_runs_no_actions() {
-    let world =
-        check(J, &[ENTER, ("1m", "stop", "", "stopped one - by ann"), ("2m", "a.up", "ended", "")]);
+    let world = check(
+        JOURNEY,
+        &[ENTER, ("1m", "stop", "", "stopped one - by ann"), ("2m", "a.up", "ended", "")],
+    );
     let state = world.execution();
     assert!(state.timers.is_empty() && state.waiting.is_empty());
 }

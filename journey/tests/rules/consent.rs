@@ -5,7 +5,7 @@ use sojourn_journey::customers::contact::consent::unsubscribed_at;
 use sojourn_journey::customers::customer::{Attribute, Customer};
 use sojourn_journey::data::value::Value;
 
-const OUT: &str = r#"crm.sync attributes={"unsubscribed":"Yes"}"#;
+const OPT_OUT: &str = r#"crm.sync attributes={"unsubscribed":"Yes"}"#;
 const SYNC: &str = r#"crm.sync attributes={"unsubscribed":false}"#;
 const CONSENT: &str = "email.subscribed";
 
@@ -13,7 +13,7 @@ const CONSENT: &str = "email.subscribed";
 /// these times.
 fn unsubscribed(mut customer: Customer, signals: &[(&str, &str)]) -> bool {
     for (time, text) in signals {
-        let change = customer.change(&signal(text, "id", at(time)), at("9d"));
+        let change = customer.compute_change(&signal(text, "id", at(time)), at("9d"));
         customer.apply(&change);
     }
     unsubscribed_at(&customer).is_some()
@@ -24,14 +24,14 @@ fn only_later_explicit_consent_lifts_an_opt_out() {
     let forged = r#"crm.sync attributes={"resubscribed_at":"2030-01-01T00:00:00Z"}"#;
     for (signals, expected) in [
         (&[("1d", SYNC)][..], false),
-        (&[("1d", OUT), ("2d", SYNC)], true),
-        (&[("2d", SYNC), ("1d", OUT)], true),
+        (&[("1d", OPT_OUT), ("2d", SYNC)], true),
+        (&[("2d", SYNC), ("1d", OPT_OUT)], true),
         (&[("1d", "email.unsubscribed"), ("2d", forged)], true),
-        (&[("1d", OUT), ("2d", CONSENT)], false),
-        (&[("2d", CONSENT), ("1d", OUT)], false),
-        (&[("2d", OUT), ("1d", CONSENT)], true),
-        (&[("3d", OUT), ("1d", OUT), ("2d", CONSENT)], true),
-        (&[("1d", OUT), ("2d", CONSENT), ("3d", OUT)], true),
+        (&[("1d", OPT_OUT), ("2d", CONSENT)], false),
+        (&[("2d", CONSENT), ("1d", OPT_OUT)], false),
+        (&[("2d", OPT_OUT), ("1d", CONSENT)], true),
+        (&[("3d", OPT_OUT), ("1d", OPT_OUT), ("2d", CONSENT)], true),
+        (&[("1d", OPT_OUT), ("2d", CONSENT), ("3d", OPT_OUT)], true),
     ] {
         assert_eq!(unsubscribed(Customer::new(key()), signals), expected, "{signals:?}");
     }

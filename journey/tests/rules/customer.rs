@@ -4,7 +4,7 @@
 use crate::helper::{Step, World, check, check_all};
 
 /// Has every kind of rule that reads the customer without a signal.
-const CARE: &str = r#"
+const CARE_JOURNEY: &str = r#"
 journey: care
 entry: [{ on: a.start }]
 exit: [{ when: 'customer.blocked', outcome: blocked }]
@@ -95,14 +95,14 @@ fn an_attribute_change_wakes_the_receiving_execution() {
     ];
 
     for steps in cases {
-        check(CARE, &[&[ENTER], steps].concat());
+        check(CARE_JOURNEY, &[&[ENTER], steps].concat());
     }
 }
 
 #[test]
 fn a_new_identifier_wakes_the_execution() {
     check(
-        CARE,
+        CARE_JOURNEY,
         &[
             ENTER,
             ("1h", "x.y", "unmatched", "unmatched x.y"),
@@ -118,7 +118,7 @@ fn a_new_identifier_wakes_the_execution() {
 
 /// A journey with one execution per order, all of which read the customer.
 fn orders() -> String {
-    CARE.replace("entry:", "instance_key: signal.data.order\nentry:")
+    CARE_JOURNEY.replace("entry:", "instance_key: signal.data.order\nentry:")
 }
 
 #[test]
@@ -267,7 +267,7 @@ fn customer_changes_during_a_hold_apply_on_resume() {
 
     // A signal for the held execution itself is queued.
     check(
-        CARE,
+        CARE_JOURNEY,
         &[
             ENTER,
             ("1h", "hold", "", "held ann"),

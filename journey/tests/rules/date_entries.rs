@@ -1,12 +1,12 @@
 //! Entry rules with `date`. The clock starts on 5 January 2026 at 08:00 UTC.
 
-use crate::helper::{START, World, compile, key, map, problems};
+use crate::helper::{START, World, compile, key, parse_map, problems};
 use sojourn_journey::customers::audience::{ArmedDate, DateEntries};
 use sojourn_journey::customers::customer::{Attribute, Customer};
 use sojourn_journey::data::draw::is_in_share;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Time;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use std::sync::Arc;
 
 const YEARLY: &str = "every: year, at: '09:00'";
@@ -21,7 +21,7 @@ fn text(keys: &str) -> String {
     )
 }
 
-fn journey(keys: &str) -> Arc<Compiled> {
+fn journey(keys: &str) -> Arc<CompiledJourney> {
     compile(&text(keys))
 }
 
@@ -47,7 +47,7 @@ impl Record {
 
     fn set(&mut self, attributes: &str, now: &str) {
         let occurred = time(now);
-        for (name, value) in map(attributes) {
+        for (name, value) in parse_map(attributes) {
             let attribute = Attribute { value, occurred };
             self.customer.attributes.insert(name, attribute);
         }
@@ -299,7 +299,7 @@ fn late_dates_are_dropped_and_counted() {
     let now = "2026-03-10T12:00:00Z";
     let limit = "2026-03-09T12:00:00Z";
     let signal = record.take(time(now), time(limit)).expect("today's date");
-    assert_eq!(signal.data, map(r#"{"date":"2026-03-10","count":9}"#));
+    assert_eq!(signal.data, parse_map(r#"{"date":"2026-03-10","count":9}"#));
     assert_eq!(record.dropped, 2);
     assert_eq!(record.next(), "2026-04-10T00:00:00Z");
 }

@@ -2,14 +2,16 @@
 //! to the audience.
 
 use crate::helper::{World, at, compile, key, signal};
-use sojourn_journey::customers::activity::Collector;
-use sojourn_journey::customers::audience::{Audience, Audiences, DateEntries, Saved};
+use sojourn_journey::customers::activity::HistoryCollector;
+use sojourn_journey::customers::audience::{Audience, Audiences, DateEntries, SavedAudience};
 use sojourn_journey::customers::plan::{Catalog, JourneyState};
-use sojourn_journey::customers::turn::{self, Context, Delivery, Fetched, Input, Prepared, Record};
-use sojourn_journey::data::reading::Rules;
+use sojourn_journey::customers::turn::{
+    self, FetchedData, PreparedTurn, Record, SignalDelivery, TurnContext, TurnInput,
+};
+use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::executions::decide::{self, Moment};
 use sojourn_journey::executions::execution::Status;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use std::sync::Arc;
 
 const OFFER: &str = "
@@ -22,16 +24,16 @@ stages:
 ";
 const LATE_UPGRADE: &str = r#"a.set attributes={"plan":"pro"} at=-26h"#;
 
-fn define(world: &mut World, plan: &str) {
+fn define_audience(world: &mut World, plan: &str) {
     let audience =
         Audience::parse(&format!("{{ audience: free, when: customer.plan == '{plan}' }}"));
     world.simulation.put_audience(Arc::new(audience.expect("an audience"))).expect("room");
 }
 
 /// A customer on a plan, whose run starts on day 3.
-fn invited(journey: &str, plan: &str) -> World {
+fn started_on_plan(journey: &str, plan: &str) -> World {
     let mut world = World::new(&[journey]);
-    define(&mut world, "free");
+    define_audience(&mut world, "free");
     world.step("0s", &format!(r#"a.set attributes={{"plan":"{plan}"}}"#));
     world.step("3d", "a.start");
     world.step("3d1h", "wait");
@@ -52,7 +54,7 @@ const OFFERED: (Status, Option<&str>, usize) = (Status::Completed, Some("lost"),
 #[test]
 fn leaving_through_late_or_imported_data_exits_silently_after_the_settle_period() {
     for history in [false, true] {
-        let mut world = invited(OFFER, "free");
+        let mut world = started_on_plan(OFFER, "free");
         let mut upgrade = signal(LATE_UPGRADE, "upgrade", at("3d1h"));
         upgrade.history = history;
         world.simulation.signal(&upgrade);
@@ -70,7 +72,7 @@ fn a_run_continues_unless_its_customer_has_left_and_the_rule_holds() {
         (OFFER, "team", "wait"),
         (&conditional, "free", "wait"),
     ] {
-        let mut world = invited(journey, plan);
+        let mut world = started_on_plan(journey, plan);
         world.step("3d1h", LATE_UPGRADE);
         world.step("3d1h30s", next);
         assert_eq!(result(&mut world, "5d"), OFFERED, "{plan} {next}");
@@ -79,7 +81,7 @@ fn a_run_continues_unless_its_customer_has_left_and_the_rule_holds() {
 
 #[test]
 fn a_held_run_exits_before_its_overdue_timer() {
-    let mut world = invited(OFFER, "free");
+    let mut world = started_on_plan(OFFER, "free");
     world.step("3d1h", "hold");
     world.step("3d1h", LATE_UPGRADE);
     assert_eq!(result(&mut world, "5d").0, Status::Held);
@@ -89,7 +91,7 @@ fn a_held_run_exits_before_its_overdue_timer() {
 
 #[test]
 fn a_run_exits_even_if_an_outage_drops_the_leave_notice() {
-    let mut world = invited(&OFFER.replace("1d", "9d"), "free");
+    let mut world = started_on_plan(&OFFER.replace("1d", "9d"), "free");
     world.step("3d1h", r#"a.set attributes={"plan":"pro"}"#);
     world.simulation.skip_to(at("5d"));
     assert_eq!(result(&mut world, "5d"), CONVERTED);
@@ -104,25 +106,25 @@ fn a_run_excluded_by_an_audience_edit_exits_at_its_next_move_unless_reverted() {
         ("typo", "override offered", OFFERED),
         ("free", "wait", OFFERED),
     ] {
-        let mut world = invited(OFFER, "free");
-        define(&mut world, "typo");
+        let mut world = started_on_plan(OFFER, "free");
+        define_audience(&mut world, "typo");
         world.step("3d2h", "a.viewed");
         assert_eq!(result(&mut world, "3d3h"), RUNNING);
-        define(&mut world, plan);
+        define_audience(&mut world, plan);
         world.step("3d4h", next);
         assert_eq!(result(&mut world, "5d"), expected, "{plan} {next}");
     }
 }
 
 /// A catalog with one journey, after an upgrade.
-struct Upgraded(Arc<Compiled>, Audiences);
+struct UpgradedCatalog(Arc<CompiledJourney>, Audiences);
 
-impl Catalog for Upgraded {
-    fn live(&self, _: &str) -> Option<(u32, Arc<Compiled>)> {
+impl Catalog for UpgradedCatalog {
+    fn live(&self, _: &str) -> Option<(u32, Arc<CompiledJourney>)> {
         Some((1, self.0.clone()))
     }
 
-    fn version(&self, _: &str, _: u32) -> Option<Arc<Compiled>> {
+    fn version(&self, _: &str, _: u32) -> Option<Arc<CompiledJourney>> {
         Some(self.0.clone())
     }
 
@@ -163,25 +165,29 @@ fn a_customer_who_joined_and_left_before_the_upgrade_exits_at_the_next_move() {
         (&offer, "team", "a.start", "a.asked", Status::Completed),
     ] {
         let mut world = World::new(&[journey]);
-        world.simulation.put_audience(free(Rules::Earlier)).expect("room");
+        world.simulation.put_audience(free(ParsingRules::Earlier)).expect("room");
         world.step("0s", &format!(r#"a.set attributes={{"plan":"{plan}"}}"#));
         world.step("3d", then);
         assert_eq!(result(&mut world, "4d"), RUNNING);
 
-        let saved =
-            Saved { audience: free(Rules::Current), revision: 2, at: at("0s"), is_heard: true };
+        let saved = SavedAudience {
+            audience: free(ParsingRules::Current),
+            revision: 2,
+            at: at("0s"),
+            has_listeners: true,
+        };
         let audiences = Audiences::new(vec![saved], DateEntries::new(Vec::new()), None);
-        let catalog = Upgraded(compile(journey), audiences.upgraded(3, at("4d")));
+        let catalog = UpgradedCatalog(compile(journey), audiences.with_upgrade(3, at("4d")));
         let customer = Arc::new(world.simulation.customer(&key()).expect("a record").clone());
         let next = signal(next, "next", at("5d"));
         let moment = Moment::now(at("5d"));
-        let mut fill = catalog.1.fill(&customer);
+        let mut fill = catalog.1.start_backfill(&customer);
         for notice in world.simulation.notices().iter().filter(|notice| !notice.parts.is_empty()) {
             fill.add(&notice.signal.kind, notice.at, None);
         }
 
         for is_swept in [false, true] {
-            let context = Context {
+            let context = TurnContext {
                 workspace: "default",
                 catalog: &catalog,
                 key: &key(),
@@ -195,14 +201,14 @@ fn a_customer_who_joined_and_left_before_the_upgrade_exits_at_the_next_move() {
                 clock: None,
                 is_swept: &|| is_swept,
                 activity: Some(&customer.activity),
-                fetched: &Fetched { fill: Some(fill.clone()), ..Fetched::default() },
+                fetched: &FetchedData { fill: Some(fill.clone()), ..FetchedData::default() },
             };
-            let Ok(Prepared::Ask(turn)) =
-                turn::prepare(&context, Input::Signal(Delivery::of(&next)))
+            let Ok(PreparedTurn::Ask(turn)) =
+                turn::prepare(&context, TurnInput::Signal(SignalDelivery::unrestricted(&next)))
             else {
                 panic!("the signal does not reach the run");
             };
-            let input = decide::Input::Signal(&next);
+            let input = decide::ExecutionInput::Signal(&next);
             let decided = decide::decide_and_evolve(
                 &catalog.0,
                 world.execution(),

@@ -1,8 +1,8 @@
 //! Data from before an execution started: attributes always count, and facts count with `lookback`.
 
 use crate::helper::{World, at, check_all, signal};
-use sojourn_journey::executions::why::why_after;
-use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::executions::why::why_with_earlier_signals;
+use sojourn_journey::language::compile::{CompileContext, Journey};
 
 const PARCEL: &str = r#"
 journey: parcel
@@ -116,7 +116,7 @@ fn why_names_a_fact_that_came_too_early() {
         let compiled = crate::helper::compile(journey);
         let customer = world.simulation.customer(&state.customer).expect("a customer");
         let before = [signal(money, "m", at("30m"))];
-        let explained = why_after(&compiled, &state, customer, at("2h"), &before);
+        let explained = why_with_earlier_signals(&compiled, &state, customer, at("2h"), &before);
         let is_early = explained.ways[0].too_early == ["Bank.Transfer.state"];
         assert_eq!(is_early, money == BOOKED);
         explained.ways[0].text.clone()
@@ -148,7 +148,7 @@ fn a_journey_looks_back_a_day_at_most() {
         ("{ days: 1 }", "expected"),
     ] {
         let journey = PARCEL.replace("10m", text);
-        let problems = Journey::compile(&journey, &Known::default()).expect_err(text);
+        let problems = Journey::compile(&journey, &CompileContext::default()).expect_err(text);
         assert!(problems[0].message.contains(message), "{text}: {}", problems[0]);
         assert_eq!(problems[0].line, 3, "{text}");
     }

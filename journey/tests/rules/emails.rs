@@ -3,7 +3,7 @@
 use crate::helper::{World, check, check_all};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compile::{CompileContext, Journey};
 
 fn journey(email: &str) -> String {
     format!(
@@ -13,7 +13,7 @@ fn journey(email: &str) -> String {
 
 /// The value of one key of the email for a customer with these attributes; `None` if there is no
 /// email.
-fn rendered(key: &str, text: &str, attributes: &str) -> Option<String> {
+fn rendered_field(key: &str, text: &str, attributes: &str) -> Option<String> {
     let mut world = World::new(&[&journey(&format!("{key}: |-\n            {text}"))]);
     world.step("0s", &format!("a.start attributes={attributes}"));
     let action = &world.simulation.actions().first()?.action;
@@ -46,7 +46,7 @@ fn a_default_replaces_missing_null_and_empty_values() {
         ("{{ customer.nick | default: customer.name }}", "{}", None),
         ("{{ false || true }}", "{}", Some("true")),
     ] {
-        let found = rendered("subject", text, attributes);
+        let found = rendered_field("subject", text, attributes);
         assert_eq!(found.as_deref(), expected, "{text} with {attributes}");
     }
 }
@@ -55,7 +55,7 @@ fn a_default_replaces_missing_null_and_empty_values() {
 fn a_default_needs_its_feature_and_unknown_filters_are_refused() {
     let compile = |text: &str| {
         let text = journey(&format!("subject: '{text}'"));
-        Journey::compile(&text, &Known::default())
+        Journey::compile(&text, &CompileContext::default())
     };
     let needs = |text: &str| {
         let features = compile(text).expect("a journey").compiled.features;
@@ -75,14 +75,14 @@ fn values_in_links_are_encoded_in_both_parts() {
     let url = "https://x.test{{ customer.path }}?e={{ customer.mail }}";
     let expected = "https://x.test/a/b?e=ann%2Bx%40y.test";
     assert_eq!(
-        rendered("text", &format!("{url} {{{{ customer.mail }}}}"), known),
+        rendered_field("text", &format!("{url} {{{{ customer.mail }}}}"), known),
         Some(format!("{expected} ann+x@y.test"))
     );
     assert_eq!(
-        rendered("html", &format!("<a href='{url}'>Go</a>"), known),
+        rendered_field("html", &format!("<a href='{url}'>Go</a>"), known),
         Some(format!("<a href=\"{expected}\">Go</a>"))
     );
-    let script = rendered("html", "<a href='{{ customer.site }}'>Go</a>", known);
+    let script = rendered_field("html", "<a href='{{ customer.site }}'>Go</a>", known);
     assert_eq!(script.as_deref(), Some("<a>Go</a>"));
 }
 
@@ -96,7 +96,7 @@ fn reader(name: &str, rule: &str) -> String {
 }
 
 /// The executions that have left the first stage, as `journey/instance/run`.
-fn moved(world: &World) -> Vec<String> {
+fn moved_executions(world: &World) -> Vec<String> {
     let executions = world.simulation.executions();
     let moved = executions.filter(|e| e.visit.stage == "two").map(|e| {
         let instance = e.instance.as_deref().unwrap_or_default();
@@ -123,7 +123,7 @@ fn a_signal_about_an_email_moves_only_the_instance_that_sent_it() {
             ("2m", signal, "moved", "*"),
         ];
         let world = check_all(&[&orders, &other], &steps);
-        assert_eq!(moved(&world), expected, "{signal}");
+        assert_eq!(moved_executions(&world), expected, "{signal}");
     }
 }
 
@@ -138,7 +138,7 @@ fn an_email_signal_moves_only_the_concurrent_run_that_sent_it() {
             ("2m", opened, "moved", "*"),
         ],
     );
-    assert_eq!(moved(&world), ["j//2"]);
+    assert_eq!(moved_executions(&world), ["j//2"]);
 }
 
 #[test]
@@ -154,7 +154,7 @@ fn a_link_that_is_joined_with_plus_gets_a_warning() {
         ("{{ 'See https://a.test/ soon, ' + customer.name }}", false),
     ] {
         let text = journey(&format!("subject: Hi\n          html: |-\n            {html}"));
-        let warnings = Journey::compile(&text, &Known::default()).unwrap().warnings;
+        let warnings = Journey::compile(&text, &CompileContext::default()).unwrap().warnings;
         let found = warnings.iter().any(|w| w.message.contains("with `+`"));
         assert_eq!(found, warns, "{html}");
     }

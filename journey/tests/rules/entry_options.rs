@@ -4,7 +4,7 @@
 use crate::helper::{World, check, compile};
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::changes::changes;
-use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::graph::mermaid;
 
 fn journey(rules: &str) -> String {
@@ -28,7 +28,7 @@ stages:
 #[test]
 fn a_rule_starts_in_its_stage_with_that_stages_actions_and_timers() {
     let text = journey("{ on: a.invite }, { on: a.register, stage: registered }");
-    let checked = Journey::compile(&text, &Known::default()).expect("a journey");
+    let checked = Journey::compile(&text, &CompileContext::default()).expect("a journey");
     assert!(checked.warnings.is_empty(), "{:?}", checked.warnings);
     assert!(checked.compiled.features.contains(&Feature::EntryOptions));
     let mut world = World::new(&[&text]);
@@ -65,7 +65,7 @@ fn dates_follow_the_journeys_zone_and_include_the_last_day() {
 #[test]
 fn a_rule_at_its_cap_falls_through_and_only_entries_count_towards_it() {
     let text = journey("{ on: a.join, stage: registered, at_most: 2 }, { on: a.join, at_most: 1 }");
-    let checked = Journey::compile(&text, &Known::default()).expect("a journey");
+    let checked = Journey::compile(&text, &CompileContext::default()).expect("a journey");
     assert!(checked.warnings.is_empty(), "{:?}", checked.warnings);
     let again = "refused: re-entry: run 1 was the only one allowed (`never`)";
     let full = "refused: entry rule 1 is full (`at_most: 2`); entry rule 2 is full (`at_most: 1`)";
@@ -92,7 +92,7 @@ fn invalid_entry_options_are_rejected() {
         ("at_most: 100001", "a cap of at most 100000"),
     ] {
         let text = journey(&format!("{{ on: a.invite, {keys} }}"));
-        let problems = Journey::compile(&text, &Known::default()).expect_err(keys);
+        let problems = Journey::compile(&text, &CompileContext::default()).expect_err(keys);
         let found = problems.iter().any(|p| p.message.contains(expected));
         assert!(found, "{keys}: {problems:?}");
     }

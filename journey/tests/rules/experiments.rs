@@ -1,9 +1,9 @@
 //! The experiment report: its arithmetic, and how often it is right when people check it every day.
 
 use crate::helper::compile;
-use sojourn_journey::language::compiled::Compiled;
-use sojourn_journey::reports::experiment::metric::Sample;
-use sojourn_journey::reports::experiment::{Period, periods};
+use sojourn_journey::language::compiled::CompiledJourney;
+use sojourn_journey::reports::experiment::metric::MetricSample;
+use sojourn_journey::reports::experiment::{PeriodResults, periods};
 use sojourn_journey::reports::tally::{GroupTally, SplitTally};
 use std::io::Write;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 const NAMES: [&str; 3] = ["a", "b", "c"];
 
 /// A journey whose split has these shares.
-fn journey(shares: &[u32]) -> Arc<Compiled> {
+fn journey(shares: &[u32]) -> Arc<CompiledJourney> {
     let groups = NAMES
         .iter()
         .zip(shares)
@@ -34,7 +34,7 @@ fn counts(groups: &[(u64, u64)]) -> SplitTally {
     SplitTally { groups: groups.collect(), merges_across: 0 }
 }
 
-fn report(journey: &Compiled, groups: &[(u64, u64)]) -> Period {
+fn report(journey: &CompiledJourney, groups: &[(u64, u64)]) -> PeriodResults {
     periods("s", [(1, journey, counts(groups))]).remove(0)
 }
 
@@ -129,8 +129,8 @@ fn daily_checks_detect_a_real_lift_and_rarely_name_a_false_winner() {
 }
 
 /// `customers` customers, of whom the first `buyers` spend `amount`.
-fn sample(customers: u32, buyers: u32, amount: f64) -> Sample {
-    let mut sample = Sample::default();
+fn sample(customers: u32, buyers: u32, amount: f64) -> MetricSample {
+    let mut sample = MetricSample::default();
     (0..customers).for_each(|n| sample.add(if n < buyers { amount } else { 0.0 }));
     sample
 }
@@ -155,7 +155,7 @@ fn daily_revenue_checks_rarely_find_a_false_difference() {
     // One customer in ten buys, for an exponentially distributed amount. Both groups gain 50
     // customers a day for 100 days.
     let finds_one = |mut seed: u64| {
-        let mut groups = [Sample::default(); 2];
+        let mut groups = [MetricSample::default(); 2];
         (0..100).any(|_| {
             for group in &mut groups {
                 for _ in 0..50 {

@@ -2,7 +2,7 @@
 //! numbers.
 
 use sojourn_journey::feature::Feature;
-use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::problem::{Problem, Severity};
 use sojourn_journey::testing::testfile;
 
@@ -22,7 +22,8 @@ stages:
 }
 
 fn problems(text: &str) -> Vec<Problem> {
-    Journey::compile(text, &Known::default()).map_or_else(|all| all, |checked| checked.warnings)
+    Journey::compile(text, &CompileContext::default())
+        .map_or_else(|all| all, |checked| checked.warnings)
 }
 
 /// Runs a condition on the data `{ done: 3, lessons: 4 }`, and returns the failures of a test that

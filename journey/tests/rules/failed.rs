@@ -2,7 +2,7 @@
 
 use crate::helper::{World, check};
 use sojourn_journey::executions::event::EventKind;
-use sojourn_journey::executions::owed::{owed, ready};
+use sojourn_journey::executions::owed::{pending_effects, ready_actions};
 use sojourn_journey::limits;
 
 const SCORE: &str = r#"
@@ -143,7 +143,7 @@ fn an_ended_execution_keeps_its_failed_actions() {
     let (_, events) = world.step("6m", "skip bye");
     assert_eq!(events, format!("skipped {number} by ann"));
     assert_eq!(world.execution().incident, None);
-    assert!(owed(world.execution()).is_empty());
+    assert!(pending_effects(world.execution()).is_empty());
 }
 
 #[test]
@@ -163,7 +163,7 @@ stages:
 "#;
     let mut world = World::new(&[journey]);
     let ready = |world: &World| -> Vec<String> {
-        let owed = ready(world.execution());
+        let owed = ready_actions(world.execution());
         owed.map(|o| o.action.awaited.clone().unwrap_or_default()).collect()
     };
     world.step("0s", "a.start");

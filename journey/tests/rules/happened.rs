@@ -3,7 +3,7 @@
 use crate::helper::{World, at, check, compile};
 use sojourn_journey::customers::activity::{Activity, Occurrences};
 use sojourn_journey::feature::Feature;
-use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::template::Template;
 
 fn journey(top: &str, transition: &str) -> String {
@@ -24,7 +24,8 @@ stages:
 
 /// The messages of a journey's errors or warnings.
 fn problems(text: &str) -> String {
-    let found = Journey::compile(text, &Known::default()).map_or_else(|all| all, |ok| ok.warnings);
+    let found =
+        Journey::compile(text, &CompileContext::default()).map_or_else(|all| all, |ok| ok.warnings);
     let messages: Vec<String> = found.into_iter().map(|problem| problem.message).collect();
     messages.join("\n")
 }

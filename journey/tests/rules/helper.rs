@@ -5,9 +5,9 @@ use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::{AttemptResult, Command, CommandKind};
 use sojourn_journey::executions::event::{ActionOutcome, Cause, Event, EventKind};
-use sojourn_journey::executions::execution::{Execution, VARIABLE_SINCE};
-use sojourn_journey::language::compile::{Journey, Known};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::executions::execution::{Execution, NOTE_PATH_PREFIX};
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::testing::simulate::{Key, SignalOutcome, Simulation};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -33,13 +33,13 @@ pub const START: i64 = 1_767_600_000_000_000;
 /// matches anything.
 pub type Step<'a> = (&'a str, &'a str, &'a str, &'a str);
 
-pub fn compile(text: &str) -> Arc<Compiled> {
+pub fn compile(text: &str) -> Arc<CompiledJourney> {
     thread_local! {
         /// A cache, because property tests use the same journey for every case, and compiling it
         /// takes longer than running the case.
-        static COMPILED: RefCell<BTreeMap<String, Arc<Compiled>>> = RefCell::default();
+        static COMPILED: RefCell<BTreeMap<String, Arc<CompiledJourney>>> = RefCell::default();
     }
-    let compile = || match Journey::compile(text, &Known::default()) {
+    let compile = || match Journey::compile(text, &CompileContext::default()) {
         Ok(checked) => Arc::new(checked.compiled),
         Err(problems) => panic!("the journey of the test is wrong: {problems:#?}\n{text}"),
     };
@@ -48,7 +48,8 @@ pub fn compile(text: &str) -> Arc<Compiled> {
 
 /// The messages of a journey's errors and warnings, one per line.
 pub fn problems(text: &str) -> String {
-    let found = Journey::compile(text, &Known::default()).map_or_else(|all| all, |c| c.warnings);
+    let found =
+        Journey::compile(text, &CompileContext::default()).map_or_else(|all| all, |c| c.warnings);
     let messages: Vec<String> = found.into_iter().map(|problem| problem.message).collect();
     messages.join("\n")
 }
@@ -57,15 +58,15 @@ pub fn key() -> Identifier {
     Identifier::new("id", "c1").expect("an identifier")
 }
 
-pub fn after(text: &str) -> Span {
-    sojourn_journey::language::wait::exact(text).expect("a span")
+pub fn parse_span(text: &str) -> Span {
+    sojourn_journey::language::wait::parse_duration(text).expect("a span")
 }
 
 pub fn at(text: &str) -> Time {
-    if text == "0s" { Time(START) } else { Time(START).plus(after(text)) }
+    if text == "0s" { Time(START) } else { Time(START).plus(parse_span(text)) }
 }
 
-pub fn map(json: &str) -> BTreeMap<String, Value> {
+pub fn parse_map(json: &str) -> BTreeMap<String, Value> {
     match Value::from_json(json.as_bytes()) {
         Ok(Value::Map(map)) => map,
         other => panic!("no JSON object: {json}: {other:?}"),
@@ -90,7 +91,7 @@ pub fn signal(text: &str, id: &str, now: Time) -> Signal {
 
     if rest.starts_with('{') {
         let end = rest.find("} ").map_or(rest.len(), |i| i + 1);
-        signal.data = map(&rest[..end]);
+        signal.data = parse_map(&rest[..end]);
         rest = &rest[end..];
     }
     for word in rest.split_whitespace() {
@@ -98,7 +99,7 @@ pub fn signal(text: &str, id: &str, now: Time) -> Signal {
             Some(("id", id)) => signal.id = id.to_owned(),
             Some(("at", shift)) => {
                 let (sign, span) = shift.split_at(1);
-                let span = after(span).0;
+                let span = parse_span(span).0;
                 signal.time = Some(now.plus(Span(if sign == "-" { -span } else { span })));
             }
             Some(("of", value)) => {
@@ -109,7 +110,7 @@ pub fn signal(text: &str, id: &str, now: Time) -> Signal {
                 let other = Identifier::new(name, value).expect("an identifier");
                 signal.identifiers.push(other);
             }
-            Some(("attributes", json)) => signal.attributes = map(json),
+            Some(("attributes", json)) => signal.attributes = parse_map(json),
             _ => panic!("unknown word {word:?} in {text:?}"),
         }
     }
@@ -132,7 +133,7 @@ impl World {
         let write = Rc::clone(&log);
         let keep = Rc::clone(&all);
         simulation.watch(move |happened| {
-            if let Some(text) = short(happened.event) {
+            if let Some(text) = format_event(happened.event) {
                 write.borrow_mut().push(text);
             }
             keep.borrow_mut().push((happened.key.clone(), happened.event.clone()));
@@ -207,29 +208,29 @@ impl World {
             "skipped" => self.result(rest, AttemptResult::Skipped { reason: "cap".to_owned() }),
             "again" | "again+" => {
                 let what = CommandKind::RetryAction {
-                    action: self.failed(rest),
+                    action: self.failed_action_number(rest),
                     new_key: word == "again+",
                 };
                 self.command(what, None)
             }
             "skip" => {
-                let action = self.failed(rest);
+                let action = self.failed_action_number(rest);
                 self.command(CommandKind::SkipAction { action }, None)
             }
             "clear" => self.command(CommandKind::ClearIncident, None),
             "defer" => {
-                let next = now.plus(after("1m"));
+                let next = now.plus(parse_span("1m"));
                 let error = "later".to_owned();
                 self.result(rest, AttemptResult::Deferred { error, next })
             }
             "retry" => {
-                let next = now.plus(after("1m"));
+                let next = now.plus(parse_span("1m"));
                 self.result(rest, AttemptResult::Retry { error: "busy".to_owned(), next })
             }
             _ => {
                 self.count += 1;
                 let signal = signal(what, &format!("s{}", self.count), now);
-                answer(&self.simulation.signal(&signal))
+                format_outcome(&self.simulation.signal(&signal))
             }
         };
 
@@ -251,7 +252,7 @@ impl World {
 
     /// The number of the named failed action. Falls back to parsing `action` as a number, and then
     /// to 999.
-    fn failed(&self, action: &str) -> u64 {
+    fn failed_action_number(&self, action: &str) -> u64 {
         let failed = self.execution().failed.iter();
         let mut of_name = failed
             .filter(|f| f.action.awaited.as_deref() == Some(action) || f.action.place == action);
@@ -261,7 +262,7 @@ impl World {
 
     fn result(&mut self, action: &str, result: AttemptResult) -> String {
         let key = Key::of(self.execution());
-        if self.simulation.result(&key, action, result) {
+        if self.simulation.supply_result(&key, action, result) {
             String::new()
         } else {
             format!("nothing owes {action}")
@@ -270,7 +271,7 @@ impl World {
 }
 
 /// Formats a signal's outcome compactly.
-pub fn answer(outcome: &SignalOutcome) -> String {
+pub fn format_outcome(outcome: &SignalOutcome) -> String {
     let parts: Vec<String> = outcome.parts.iter().map(|p| p.fate.to_string()).collect();
     let text = if parts.is_empty() { "no_match".to_owned() } else { parts.join(" & ") };
     if outcome.duplicate { format!("duplicate: {text}") } else { text }
@@ -293,16 +294,16 @@ pub fn check_all(journeys: &[&str], steps: &[Step<'_>]) -> World {
             "step {number}: {when} {what}\n  expected {answer:?}: {events}\n  found    {found_answer:?}: {found_events}"
         );
     }
-    assert_eq!(world.simulation.troubles(), &[] as &[String]);
+    assert_eq!(world.simulation.problems(), &[] as &[String]);
     world
 }
 
 /// Formats an event compactly; `None` for events that only the simulator adds.
-pub fn short(event: &Event) -> Option<String> {
+pub fn format_event(event: &Event) -> Option<String> {
     let place = |p: &str| p.replace("stage/", "").replace("/transition/", "/");
     Some(match &event.what {
         EventKind::Started { stage, run, .. } => format!("start {stage} {run}"),
-        EventKind::Fact { path, .. } if path.starts_with(VARIABLE_SINCE) => return None,
+        EventKind::Fact { path, .. } if path.starts_with(NOTE_PATH_PREFIX) => return None,
         EventKind::Fact { path, value, changed, .. } => {
             format!("{} {path}={}", if *changed { "fact" } else { "same" }, value.to_json())
         }

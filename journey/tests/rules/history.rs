@@ -1,26 +1,28 @@
 //! Importing history produces the same state as if the signals had arrived live, but runs no
 //! actions.
 
-use crate::helper::{World, at, compile, key, short, signal};
+use crate::helper::{World, at, compile, format_event, key, signal};
 use proptest::prelude::*;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::{Catalog, JourneyState, PlanPart, plan};
 use sojourn_journey::data::time::Time;
-use sojourn_journey::executions::decide::{Command, CommandKind, Input, Moment, decide};
+use sojourn_journey::executions::decide::{
+    Command, CommandKind, ExecutionInput, Moment, decide_events,
+};
 use sojourn_journey::executions::enter::enter;
 use sojourn_journey::executions::event::Event;
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::executions::owed::{next_replay, next_timer, owes_release};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::executions::owed::{needs_release, next_replay_timer, next_timer};
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::limits;
 use sojourn_journey::reports::tally::Tally;
 use std::sync::Arc;
 
 /// Drives one customer through one journey, as a server does. Its clock stays in the present while
 /// past rows are imported, whereas a simulation's clock follows the rows.
-pub struct Owner {
-    journey: Arc<Compiled>,
+pub struct ImportDriver {
+    journey: Arc<CompiledJourney>,
     now: Time,
     customer: Arc<Customer>,
     /// The customer's executions. Run `n` is at index `n - 1`.
@@ -29,11 +31,11 @@ pub struct Owner {
     log: Vec<String>,
 }
 
-impl Catalog for Owner {
-    fn live(&self, _: &str) -> Option<(u32, Arc<Compiled>)> {
+impl Catalog for ImportDriver {
+    fn live(&self, _: &str) -> Option<(u32, Arc<CompiledJourney>)> {
         Some((1, self.journey.clone()))
     }
-    fn version(&self, _: &str, _: u32) -> Option<Arc<Compiled>> {
+    fn version(&self, _: &str, _: u32) -> Option<Arc<CompiledJourney>> {
         Some(self.journey.clone())
     }
     fn listening(&self, _: &str) -> Vec<String> {
@@ -44,9 +46,9 @@ impl Catalog for Owner {
     }
 }
 
-impl Owner {
-    pub fn new(journey: &str, now: &str) -> Owner {
-        Owner {
+impl ImportDriver {
+    pub fn new(journey: &str, now: &str) -> ImportDriver {
+        ImportDriver {
             journey: compile(journey),
             now: at(now),
             customer: Arc::new(Customer::new(key())),
@@ -88,7 +90,9 @@ impl Owner {
         self.customer = planned.customer;
         for part in planned.parts {
             match part {
-                PlanPart::Existing { run, .. } => self.decide(run, Input::Signal(&signal), moment),
+                PlanPart::Existing { run, .. } => {
+                    self.decide(run, ExecutionInput::Signal(&signal), moment)
+                }
                 PlanPart::Enter { run, .. } => {
                     let events =
                         enter(&self.journey, 1, &self.customer, &signal, None, run, moment);
@@ -101,7 +105,9 @@ impl Owner {
     }
 
     fn replay(&mut self, until: Time) {
-        while let Some(timer) = self.runs.last().and_then(|e| next_replay(e, until, |t| !t.waits)) {
+        while let Some(timer) =
+            self.runs.last().and_then(|e| next_replay_timer(e, until, |t| !t.waits))
+        {
             let timer = timer.clone();
             self.fire(&timer, Moment::replay(until, self.now));
         }
@@ -117,7 +123,8 @@ impl Owner {
     }
 
     fn fire(&mut self, timer: &sojourn_journey::executions::execution::Timer, moment: Moment) {
-        let input = Input::Timer { visit: timer.visit, place: &timer.place, round: timer.round };
+        let input =
+            ExecutionInput::Timer { visit: timer.visit, place: &timer.place, round: timer.round };
         self.decide(self.last().run, input, moment);
     }
 
@@ -131,15 +138,15 @@ impl Owner {
         };
         let run = self.last().run;
         let now = Moment::now(self.now);
-        self.decide(run, Input::Command(&command), now);
-        while owes_release(self.last()) {
-            self.decide(run, Input::Release, now);
+        self.decide(run, ExecutionInput::Command(&command), now);
+        while needs_release(self.last()) {
+            self.decide(run, ExecutionInput::Release, now);
         }
     }
 
-    fn decide(&mut self, run: u32, input: Input<'_>, moment: Moment) {
+    fn decide(&mut self, run: u32, input: ExecutionInput<'_>, moment: Moment) {
         let state = &self.runs[run as usize - 1];
-        let events = decide(&self.journey, state, &self.customer, input, moment);
+        let events = decide_events(&self.journey, state, &self.customer, input, moment);
         self.apply(run, &events.expect("it is not refused"));
     }
 
@@ -155,15 +162,15 @@ impl Owner {
                 Some(state) => evolve(state, event),
                 None => self.runs.extend(Execution::begin(event)),
             }
-            Arc::make_mut(&mut self.customer).note(&self.journey.name, None, run, event);
-            self.log.extend(short(event));
+            Arc::make_mut(&mut self.customer).apply_event(&self.journey.name, None, run, event);
+            self.log.extend(format_event(event));
         }
     }
 }
 
 /// Runs the steps with the clock at `now`, and checks each step's events. `*` matches anything.
-fn check(journey: &str, now: &str, steps: &[(&str, &str)]) -> Owner {
-    let mut owner = Owner::new(journey, now);
+fn check(journey: &str, now: &str, steps: &[(&str, &str)]) -> ImportDriver {
+    let mut owner = ImportDriver::new(journey, now);
     for (step, expected) in steps {
         let found = owner.step(step);
         assert!(
@@ -319,7 +326,7 @@ fn a_loop_of_timers_is_bounded_and_reported() {
         );
         let owner = check(&journey, "1000d", &[("row 0s a.start", "*"), ("end", "*")]);
         let state = owner.last();
-        assert!(state.visit.number <= limits::HISTORY_VISITS + 1);
+        assert!(state.visit.number <= limits::MAX_IMPORTED_VISITS + 1);
         assert_eq!(state.incident.as_ref().map(|i| i.place.as_str()), Some("history"));
         assert_eq!(state.timers.iter().filter(|t| t.due > owner.now).count(), timers);
         assert_eq!(state.timers.len(), timers);
@@ -364,7 +371,7 @@ fn retrying_a_skipped_action_for_ever_is_cut_short() {
     assert!(owner.last().owed.is_empty() && owner.last().incident.is_some());
 }
 
-const EVERYTHING: &str = r#"
+const ALL_FEATURES_JOURNEY: &str = r#"
 journey: j
 entry: [{ on: a.start }]
 exit: [{ on: a.gone, outcome: gone }]
@@ -412,7 +419,7 @@ fn rows() -> impl Strategy<Value = Vec<(u32, String)>> {
 }
 
 /// An execution without the numbers that depend on how many rounds of a repeat were recorded.
-fn comparable(state: &Execution) -> Execution {
+fn without_round_numbers(state: &Execution) -> Execution {
     let mut state = state.clone();
     state.next = 0;
     state.facts.values_mut().for_each(|fact| fact.position = 0);
@@ -429,7 +436,7 @@ fn compare(journey: &str, rows: &[(u32, String)], later: u32, held: bool) {
     let first = r#"a.start {"n":1} attributes={"tier":4}"#;
     let now = format!("{}h", 1 + rows.iter().map(|row| row.0).sum::<u32>() + later);
     let mut world = World::new(&[journey]);
-    let mut owner = Owner::new(journey, &now);
+    let mut owner = ImportDriver::new(journey, &now);
 
     world.step("1h", first);
     owner.step(&format!("row 1h {first}"));
@@ -448,10 +455,11 @@ fn compare(journey: &str, rows: &[(u32, String)], later: u32, held: bool) {
         owner.step("resume");
     }
 
-    let expected: Vec<Execution> = world.simulation.executions().map(comparable).collect();
-    assert_eq!(owner.runs.iter().map(comparable).collect::<Vec<_>>(), expected);
-    // `Owner` bypasses the `turn` module, which records the signal that ended a run, so ignore that
-    // field. `late_entries` checks it for imports.
+    let expected: Vec<Execution> =
+        world.simulation.executions().map(without_round_numbers).collect();
+    assert_eq!(owner.runs.iter().map(without_round_numbers).collect::<Vec<_>>(), expected);
+    // `ImportDriver` bypasses the `turn` module, which records the signal that ended a run, so
+    // ignore that field. `late_entries` checks it for imports.
     let mut customer = world.simulation.customer(&key()).expect("a customer").clone();
     for run in &mut customer.runs {
         run.past.ended_by = None;
@@ -471,14 +479,14 @@ proptest! {
 
     #[test]
     fn an_import_ends_in_the_state_of_a_simulation(rows in rows(), later in 0..400u32) {
-        compare(EVERYTHING, &rows, later, false);
+        compare(ALL_FEATURES_JOURNEY, &rows, later, false);
     }
 
     /// A held execution queues all of the customer's rows, so none of them can start another run.
     /// Re-entry is disabled so that the simulation agrees.
     #[test]
     fn an_import_into_a_held_run_matches_a_simulation(rows in rows(), later in 0..400u32) {
-        let once = EVERYTHING.replace("mode: after_exit, wait: 2d", "mode: never");
+        let once = ALL_FEATURES_JOURNEY.replace("mode: after_exit, wait: 2d", "mode: never");
         compare(&once, &rows, later, true);
     }
 }

@@ -2,9 +2,11 @@
 //! `tests/interactions/idle.test.yaml`.
 
 use crate::helper::{World, at, check, compile, key, problems, signal};
-use sojourn_journey::customers::activity::{FILTERED_TIMES, Occurrences};
+use sojourn_journey::customers::activity::{MAX_FILTERED_TIMES, Occurrences};
 use sojourn_journey::data::time::Time;
-use sojourn_journey::executions::decide::{Gate, Input, Moment, decide_and_evolve, repair_time};
+use sojourn_journey::executions::decide::{
+    ExecutionInput, JourneyGate, Moment, decide_and_evolve, repair_time,
+};
 use sojourn_journey::executions::receipt::fate;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::graph;
@@ -145,11 +147,11 @@ fn thousands_of_signals_leave_one_timer_and_one_note() {
 fn other_instances_neither_grow_the_summary_nor_postpone_a_timer() {
     let text = format!("instance_key: signal.data.n\n{}", journey(IDLE));
     let mut world = world(&text, &[("0s", r#"a.start {"n":0}"#)]);
-    for n in 0..2 * FILTERED_TIMES {
+    for n in 0..2 * MAX_FILTERED_TIMES {
         world.step(&format!("1d{n}m"), &format!(r#"a.login {{"n":{n}}}"#));
     }
     let customer = world.simulation.customer(&key()).expect("the customer");
-    assert_eq!(customer.activity.filtered.len(), FILTERED_TIMES);
+    assert_eq!(customer.activity.filtered.len(), MAX_FILTERED_TIMES);
     world.step("15d", "wait");
     assert_eq!(stage(&world), "end");
 }
@@ -187,7 +189,7 @@ fn a_signal_that_only_reached_the_customers_record_stops_the_timer_from_firing()
     let world = world(&text, &[("0s", "a.start")]);
     let mut customer = world.simulation.customer(&key()).expect("the customer").clone();
     customer.activity.record("a.login", Occurrences::at(at("10d")));
-    let timer = Input::Timer { visit: 1, place: "stage/one/transition/0", round: 1 };
+    let timer = ExecutionInput::Timer { visit: 1, place: "stage/one/transition/0", round: 1 };
     let state = world.execution();
     let now = Moment::now(at("14d"));
     let (_, state) =
@@ -203,20 +205,21 @@ fn a_dropped_signal_replaces_an_overdue_timer_and_does_nothing_else() {
     let world = world(&text, &[("0s", "a.start")]);
     let compiled = compile(&text);
     let customer = world.simulation.customer(&key()).expect("the customer");
-    let dropped = Moment { gate: Gate::Dropped, ..Moment::now(at("20d")) };
-    let timer = Input::Timer { visit: 1, place: "stage/one/transition/0", round: 1 };
+    let dropped = Moment { gate: JourneyGate::Dropped, ..Moment::now(at("20d")) };
+    let timer = ExecutionInput::Timer { visit: 1, place: "stage/one/transition/0", round: 1 };
     let (_, overdue) = decide_and_evolve(&compiled, world.execution(), customer, timer, dropped)
         .expect("a decision");
     for (sent, stage) in [(r#"a.login {"n":1}"#, "one"), (r#"a.login {"n":0}"#, "end")] {
         let login = signal(sent, "1", at("20d"));
-        let input = Input::Signal(&login);
+        let input = ExecutionInput::Signal(&login);
         let (events, state) =
             decide_and_evolve(&compiled, &overdue, customer, input, dropped).expect("a decision");
         assert_eq!(fate(&events).word(), "refused");
         assert_eq!((state.visit.number, state.waiting.len()), (1, 0));
         let activated = Moment::now(at("21d"));
-        let (_, state) = decide_and_evolve(&compiled, &state, customer, Input::Release, activated)
-            .expect("a decision");
+        let (_, state) =
+            decide_and_evolve(&compiled, &state, customer, ExecutionInput::Release, activated)
+                .expect("a decision");
         assert_eq!(state.visit.stage, stage, "{sent}");
     }
 }
@@ -249,7 +252,7 @@ fn idle_appears_in_why_and_diagrams_and_needs_its_feature() {
     let compiled = compile(&text);
     let transition = &compiled.stages[0].transitions[0];
     assert_eq!(graph::describe(transition), "no a.login for 14d");
-    let mut follows = conformance::order(&compiled).follows.into_iter();
+    let mut follows = conformance::expected_order(&compiled).follows.into_iter();
     assert!(follows.any(|(a, b)| a == "a.login" && b == "a.login"));
     assert!(compiled.features.contains(&Feature::Idle));
     assert!(!Feature::Idle.is_available_at(8));

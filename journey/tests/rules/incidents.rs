@@ -1,7 +1,7 @@
 //! Incidents end when their cause goes away, or when they are cleared manually.
 
 use crate::helper::{World, compile, key, signal};
-use sojourn_journey::executions::decide::{Input, Moment, decide};
+use sojourn_journey::executions::decide::{ExecutionInput, Moment, decide_events};
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
 
@@ -23,7 +23,7 @@ stages:
     end: done
 "#;
 
-fn begun() -> World {
+fn started_world() -> World {
     let mut world = World::new(&[ADULT]);
     world.step("0s", "a.start");
     world
@@ -35,7 +35,7 @@ fn incident(world: &World) -> Option<&str> {
 
 #[test]
 fn a_condition_that_can_be_computed_again_ends_its_incident() {
-    let mut world = begun();
+    let mut world = started_world();
     let (_, events) = world.step("1m", r#"crm.Person.changed {"age":null}"#);
     assert!(events.contains("incident one/0: "), "{events}");
     let (_, events) = world.step("2m", r#"crm.Person.changed {"age":7}"#);
@@ -45,7 +45,7 @@ fn a_condition_that_can_be_computed_again_ends_its_incident() {
 
 #[test]
 fn a_variable_that_gets_a_value_ends_its_incident() {
-    let mut world = begun();
+    let mut world = started_world();
     world.step("1m", r#"x.y {"amount":"many"}"#);
     assert!(incident(&world).is_some_and(|m| m.contains("amount")));
     let (_, events) = world.step("2m", r#"x.y {"amount":7}"#);
@@ -54,7 +54,7 @@ fn a_variable_that_gets_a_value_ends_its_incident() {
 
 #[test]
 fn leaving_a_stage_clears_its_evaluation_incident() {
-    let mut world = begun();
+    let mut world = started_world();
     world.step("1m", r#"crm.Person.changed {"age":null}"#);
     let (_, events) = world.step("2m", "a.up");
     assert_eq!(events, "one>two 2 (signal one/1) | cleared");
@@ -62,7 +62,7 @@ fn leaving_a_stage_clears_its_evaluation_incident() {
 
 #[test]
 fn a_lost_action_stays_an_incident_until_cleared_even_after_the_end() {
-    let mut world = begun();
+    let mut world = started_world();
     world.step("1m", "a.up");
     world.step("2m", "a.up");
     assert!(world.execution().is_ended());
@@ -77,7 +77,7 @@ fn a_lost_action_stays_an_incident_until_cleared_even_after_the_end() {
 
 #[test]
 fn an_action_that_keeps_failing_is_an_incident_until_it_is_done() {
-    let mut world = begun();
+    let mut world = started_world();
     for minute in 1..8 {
         world.step(&format!("{minute}m"), "retry ping");
         assert_eq!(incident(&world), None, "attempt {minute}");
@@ -94,7 +94,7 @@ fn an_action_that_keeps_failing_is_an_incident_until_it_is_done() {
 
 #[test]
 fn an_action_in_backoff_can_be_retried_or_skipped_manually() {
-    let mut world = begun();
+    let mut world = started_world();
     world.step("1m", "retry ping");
     let number = world.execution().owed[0].number;
     let again = format!("again {number}");
@@ -115,7 +115,7 @@ fn an_action_in_backoff_can_be_retried_or_skipped_manually() {
 
 #[test]
 fn clearing_an_incident_skips_failed_and_still_retrying_actions() {
-    let mut world = begun();
+    let mut world = started_world();
     for minute in 1..=8 {
         world.step(&format!("{minute}m"), "retry ping");
     }
@@ -123,7 +123,7 @@ fn clearing_an_incident_skips_failed_and_still_retrying_actions() {
     let state = world.execution();
     assert!(state.owed.is_empty() && state.failed.is_empty() && state.incident.is_none());
 
-    let mut world = begun();
+    let mut world = started_world();
     world.step("1m", "failed ping");
     world.step("2m", r#"crm.Person.changed {"age":null}"#);
     assert_eq!(world.step("3m", "clear").0, "");
@@ -133,7 +133,7 @@ fn clearing_an_incident_skips_failed_and_still_retrying_actions() {
 
 #[test]
 fn a_failed_action_is_seen_again_when_a_later_incident_is_over() {
-    let mut world = begun();
+    let mut world = started_world();
     world.step("1m", "failed ping");
     let number = world.execution().failed[0].number;
     world.step("2m", r#"crm.Person.changed {"age":null}"#);
@@ -148,7 +148,7 @@ fn a_failed_action_is_seen_again_when_a_later_incident_is_over() {
 
 #[test]
 fn no_event_is_produced_that_an_older_replica_cannot_read() {
-    let world = begun();
+    let world = started_world();
     let customer = world.simulation.customer(&key()).expect("a customer");
     let compiled = compile(ADULT);
     let mut state: Execution = world.execution().clone();
@@ -157,7 +157,8 @@ fn no_event_is_produced_that_an_older_replica_cannot_read() {
         let text = format!(r#"crm.Person.changed {{"age":{age}}}"#);
         let moment = Moment { level: 0, ..Moment::now(now) };
         let signal = signal(&text, &minute.to_string(), now);
-        let events = decide(&compiled, &state, customer, Input::Signal(&signal), moment);
+        let events =
+            decide_events(&compiled, &state, customer, ExecutionInput::Signal(&signal), moment);
         for event in events.expect("no refusal") {
             evolve(&mut state, &event);
         }

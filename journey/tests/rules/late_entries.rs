@@ -14,7 +14,7 @@ stages:
 "#;
 
 /// A run that started at 08:00 and got these inputs at 10:00.
-fn after(journey: &str, steps: &[&str]) -> World {
+fn world_after(journey: &str, steps: &[&str]) -> World {
     let mut world = World::new(&[journey]);
     world.step("0s", "cart.updated");
     for step in steps {
@@ -39,7 +39,8 @@ fn only_an_entry_from_before_the_ending_is_refused() {
         (&both, &["order.placed"], "2h", "started"),
         (&concurrent, &["order.placed"], "2h", "started"),
     ] {
-        let (receipt, _) = after(journey, ending).step("3h", &format!("cart.updated at=-{age}"));
+        let (receipt, _) =
+            world_after(journey, ending).step("3h", &format!("cart.updated at=-{age}"));
         assert!(receipt.contains(expected), "{ending:?}, {age}: {receipt}");
     }
 }
@@ -47,7 +48,7 @@ fn only_an_entry_from_before_the_ending_is_refused() {
 #[test]
 fn late_entries_are_refused_only_at_level_10_after_a_timestamped_ending() {
     for (time, level) in [(None, 10), (Some(at("2h")), 9)] {
-        let mut world = after(CART, &["wait"]);
+        let mut world = world_after(CART, &["wait"]);
         let mut order = signal("order.placed", "order", at("2h"));
         order.time = time;
         world.simulation.set_level(level);
@@ -58,7 +59,7 @@ fn late_entries_are_refused_only_at_level_10_after_a_timestamped_ending() {
 
 #[test]
 fn an_entry_older_than_an_imported_ending_is_refused() {
-    let mut world = after(CART, &["wait"]);
+    let mut world = world_after(CART, &["wait"]);
     let mut order = signal("order.placed", "order", at("90m"));
     order.history = true;
     world.simulation.signal(&order);

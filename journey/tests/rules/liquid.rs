@@ -6,10 +6,10 @@ mod journeys;
 mod links;
 mod random;
 
-use crate::helper::{key, map, signal};
+use crate::helper::{key, parse_map, signal};
 use sojourn_journey::customers::customer::{Attribute, Customer};
 use sojourn_journey::data::time::Time;
-use sojourn_journey::language::expr::{Base, Miss, Scope};
+use sojourn_journey::language::expr::{EvalFailure, EvalSettings, Scope};
 use sojourn_journey::language::template::{Syntax, Template};
 
 const ANN: &str = r#"{"name":"Ann Lee","plan":"free","none":null,"no":false,"n":3,"whole":5.0,"first-name":"Ann","query":"a+&b=1",
@@ -22,7 +22,7 @@ fn with_scope<T>(fields: &str, run: impl FnOnce(&Scope<'_>) -> T) -> T {
     let now = Time::parse("2027-01-05T17:00:00Z").unwrap();
     let mut customer = Customer::new(key());
     let mut signal = signal("a.b", "1", now);
-    signal.data = map(fields);
+    signal.data = parse_map(fields);
     for (name, value) in signal.data.clone() {
         customer.attributes.insert(name, Attribute { value, occurred: now });
     }
@@ -33,16 +33,16 @@ fn parse(source: &str) -> Template {
     Template::parse_as(source, Syntax::Liquid).unwrap_or_else(|why| panic!("{source}: {why:?}"))
 }
 
-fn outcome(template: &Template, base: &Base, fields: &str) -> String {
+fn outcome(template: &Template, base: &EvalSettings, fields: &str) -> String {
     match with_scope(fields, |scope| template.render(base, scope)) {
         Ok(text) => text,
-        Err(Miss::Unknown(paths)) => format!("missing {}", paths.join(", ")),
-        Err(Miss::Error(why)) => format!("error: {why}"),
+        Err(EvalFailure::Unknown(paths)) => format!("missing {}", paths.join(", ")),
+        Err(EvalFailure::Error(why)) => format!("error: {why}"),
     }
 }
 
 fn render(source: &str) -> String {
-    outcome(&parse(source), &Base::default(), ANN)
+    outcome(&parse(source), &EvalSettings::default(), ANN)
 }
 
 /// Each line is `TEXT => EXPECTED`, with `⏎` for a line break.
@@ -172,7 +172,7 @@ fn placeholders_keep_their_meaning_with_or_without_tags_around_them() {
         "{{ customer.gone }}",
         "50% off, 100%% sure, ${{ 5 }}, https://example.org/%C3%A9%E2%82%ACuro%20",
     ] {
-        let before = outcome(&Template::parse(text).unwrap(), &Base::default(), ANN);
+        let before = outcome(&Template::parse(text).unwrap(), &EvalSettings::default(), ANN);
         assert!(!parse(text).needs_liquid(), "{text}");
         assert_eq!(render(text), before, "{text}");
         assert_eq!(render(&format!("{{% if true %}}{text}{{% endif %}}")), before, "{text}");
@@ -208,7 +208,9 @@ fn inserted_values_are_escaped_exactly_once() {
     "#;
 
     for (text, expected) in rows(table) {
-        let marked = with_scope(ANN, |scope| parse(&text).mark(&Base::default(), scope)).unwrap();
+        let marked =
+            with_scope(ANN, |scope| parse(&text).render_marked(&EvalSettings::default(), scope))
+                .unwrap();
         assert_eq!(marked.fill_html(&marked.text).unwrap().html, expected, "{text}");
     }
 }
@@ -287,7 +289,8 @@ fn a_link_built_in_a_loop_keeps_its_parameters() {
         r#"{% for i in (1..100) %}{% assign q = q | append: "&n=" | append: customer.name %}{% endfor -%}
         {{ "https://a.org/?a=1" | append: q }}"#,
     );
-    let marked = with_scope(ANN, |scope| text.mark(&Base::default(), scope)).unwrap();
+    let marked =
+        with_scope(ANN, |scope| text.render_marked(&EvalSettings::default(), scope)).unwrap();
     let query = "&n=Ann%20Lee".repeat(100);
     assert_eq!(marked.plain_text().unwrap(), format!("https://a.org/?a=1{query}"));
 }

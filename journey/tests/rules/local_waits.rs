@@ -9,7 +9,7 @@ const IN_TOKYO: &str = r#"a.start attributes={"tz":"Asia/Tokyo","due":"2026-01-1
 const TO_NEW_YORK: &str = r#"b.moved attributes={"tz":"America/New_York"}"#;
 const TOMORROW: &str = "{ days: 1, at: '09:00', zone: customer.tz }";
 
-fn after(wait: &str) -> String {
+fn journey_with_wait(wait: &str) -> String {
     journey(&format!("{{ to: end, after: {wait} }}"))
 }
 
@@ -28,11 +28,12 @@ fn every_form_of_wait_can_use_a_zone_and_weekdays() {
         ("{ field: customer.due, offset: -1d, weekdays: [sun], at: '08:00' }", "6d"),
         ("{ business: 1h, zone: customer.tz }", "17h"),
     ] {
-        let text = after(wait);
+        let text = journey_with_wait(wait);
         assert_eq!(due(&world(&text, &[("0s", IN_TOKYO)])), [at(expected)], "{wait}");
         assert!(compile(&text).features.contains(&Feature::LocalWaits), "{wait}");
     }
-    let earlier = compile(&after("{ business: 1h, weekdays: [mon], zone: Asia/Tokyo }"));
+    let earlier =
+        compile(&journey_with_wait("{ business: 1h, weekdays: [mon], zone: Asia/Tokyo }"));
     assert!(!earlier.features.contains(&Feature::LocalWaits));
 }
 
@@ -60,7 +61,7 @@ fn a_date_trigger_can_use_a_zone_and_weekdays() {
 
 #[test]
 fn a_missing_or_invalid_zone_falls_back_to_the_journey_zone() {
-    let text = format!("zone: Europe/Amsterdam\n{}", after(TOMORROW));
+    let text = format!("zone: Europe/Amsterdam\n{}", journey_with_wait(TOMORROW));
     for start in ["a.start", r#"a.start attributes={"tz":"Mars/Base"}"#] {
         let world = world(&text, &[("0s", start)]);
         assert_eq!(due(&world), [at("1d")]);
@@ -71,7 +72,7 @@ fn a_missing_or_invalid_zone_falls_back_to_the_journey_zone() {
 
 #[test]
 fn a_running_wait_follows_the_zone_but_never_into_the_past() {
-    let text = after(TOMORROW);
+    let text = journey_with_wait(TOMORROW);
     let west = world(&text, &[("0s", "a.start"), ("1m", TO_NEW_YORK)]);
     assert_eq!(due(&west), [at("1d6h")]);
     let to_tokyo = r#"b.moved attributes={"tz":"Asia/Tokyo"}"#;
@@ -110,7 +111,7 @@ fn invalid_zones_and_weekdays_are_reported() {
         ("{ days: 1, zone: signal.data.zone }", "cannot use `signal`"),
         ("{ date: '2030-01-01T09:00:00Z', zone: customer.tz }", "with a UTC offset"),
     ] {
-        let found = problems(&after(wait));
+        let found = problems(&journey_with_wait(wait));
         assert!(found.contains(expected), "{wait}: {found}");
     }
 }

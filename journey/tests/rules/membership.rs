@@ -4,9 +4,10 @@ mod history;
 mod merges;
 
 use crate::helper::{START, World, at, compile, key, signal};
-use sojourn_journey::customers::activity::Collector;
+use sojourn_journey::customers::activity::HistoryCollector;
 use sojourn_journey::customers::audience::{
-    Audience, Audiences, Cause, DateEntries, Key, Saved, Verdict, notice_of,
+    Audience, AudienceKey, Audiences, ChangeCause, DateEntries, MembershipVerdict, SavedAudience,
+    parse_notice_type,
 };
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::{IMPORT_SOURCE, IMPORTED, Identifier, Signal};
@@ -33,7 +34,7 @@ fn audience(when: &str) -> Arc<Audience> {
     Arc::new(Audience::parse(&text).unwrap_or_else(|problems| panic!("{when}: {problems:?}")))
 }
 
-fn put(world: &mut World, when: &str) {
+fn save_audience(world: &mut World, when: &str) {
     world.simulation.put_audience(audience(when)).expect("there is room");
 }
 
@@ -45,7 +46,7 @@ fn world(when: &str) -> World {
         names: vec!["id".to_owned(), "device".to_owned()],
         ..Settings::default()
     });
-    put(&mut world, when);
+    save_audience(&mut world, when);
     world
 }
 
@@ -93,7 +94,7 @@ fn notices(world: &World) -> Vec<String> {
         .notices()
         .iter()
         .filter_map(|notice| {
-            let word = if notice_of(&notice.signal.kind)?.1 { "joined" } else { "left" };
+            let word = if parse_notice_type(&notice.signal.kind)?.1 { "joined" } else { "left" };
             Some(format!("{word} {}", notice.at.since(Time(START))))
         })
         .collect()
@@ -103,12 +104,12 @@ fn customer(world: &World) -> &Customer {
     world.simulation.customer(&key()).expect("a record")
 }
 
-fn cause(world: &World) -> Option<Cause> {
-    let entry = customer(world).audiences.get(Key::of("a"));
+fn cause(world: &World) -> Option<ChangeCause> {
+    let entry = customer(world).audiences.get(AudienceKey::from_name("a"));
     entry.map(|entry| entry.cause)
 }
 
-fn verdict(world: &World) -> Verdict {
+fn verdict(world: &World) -> MembershipVerdict {
     let audiences = world.simulation.audiences();
     let now = world.simulation.clock();
     audiences.explain("a", customer(world), now.expect("a time")).expect("the audience").verdict
@@ -129,12 +130,12 @@ fn an_unknown_or_failing_condition_excludes_the_customer() {
     for when in ["customer.plan != 'pro'", "!(customer.plan == 'pro')"] {
         let mut world = world(when);
         check(&mut world, &[("0s", NAMED, false)]);
-        assert_eq!(verdict(&world), Verdict::Unknown(vec!["customer.plan".into()]));
+        assert_eq!(verdict(&world), MembershipVerdict::Unknown(vec!["customer.plan".into()]));
         check(&mut world, &[("1s", FREE, true)]);
     }
     let mut failing = world("!(customer.plan > 5)");
     check(&mut failing, &[("0s", PRO, false)]);
-    assert!(matches!(verdict(&failing), Verdict::Error(_)));
+    assert!(matches!(verdict(&failing), MembershipVerdict::Error(_)));
     let mut either = world("customer.plan == 'pro' || customer.name == 'Ada'");
     check(&mut either, &[("0s", NAMED, true)]);
 }
@@ -143,7 +144,7 @@ fn an_unknown_or_failing_condition_excludes_the_customer() {
 fn a_new_signup_is_not_dormant_until_the_period_has_passed() {
     let mut world = world(IS_DORMANT);
     check(&mut world, &[("0s", FREE, false), ("13d23h59m59s", "wait", false)]);
-    assert!(matches!(verdict(&world), Verdict::Unknown(_)));
+    assert!(matches!(verdict(&world), MembershipVerdict::Unknown(_)));
     assert_eq!(customer(&world).audiences.due(), Some(at("14d")));
     check(&mut world, &[("14d", "wait", true), ("15d", "app.login", false)]);
     check(&mut world, &[("29d", "wait", false), ("30d", "wait", true)]);
@@ -189,7 +190,7 @@ fn identifiers_and_fields_named_indirectly_are_indexed_too() {
     const NAMED: &str = r#"crm.updated attributes={"field":"plan"}"#;
     let mut world = world("customer[customer.field] == 'pro'");
     check(&mut world, &[("0s", NAMED, false), ("1s", PRO, true), ("2s", FREE, false)]);
-    put(&mut world, "has(customer.email)");
+    save_audience(&mut world, "has(customer.email)");
     check(&mut world, &[("3s", "app.login and=email:ada@example.org", true)]);
 }
 
@@ -250,11 +251,11 @@ fn saving_an_audience_backfills_from_history_and_sends_no_notices() {
     world.step("0s", FREE);
     world.step("1d", r#"shop.order {"total":70}"#);
     world.step("2d", r#"shop.order {"total":40}"#);
-    put(&mut world, "sum(shop.order, 10d, signal.data.total) > 100");
-    assert_eq!((is_member(&world), cause(&world)), (true, Some(Cause::Definition)));
-    put(&mut world, IS_PRO);
+    save_audience(&mut world, "sum(shop.order, 10d, signal.data.total) > 100");
+    assert_eq!((is_member(&world), cause(&world)), (true, Some(ChangeCause::Definition)));
+    save_audience(&mut world, IS_PRO);
     assert!(!is_member(&world));
-    put(&mut world, "happened(shop.order, 10d)");
+    save_audience(&mut world, "happened(shop.order, 10d)");
     assert_quiet(&mut world);
     // Later changes are announced as usual.
     check(&mut world, &[("13d", "wait", false)]);
@@ -278,7 +279,7 @@ fn an_edit_keeps_a_pending_notice_only_if_it_still_holds() {
     for (when, expected) in [("customer.plan != 'free'", 1), ("customer.plan == 'team'", 0)] {
         let mut world = world(IS_PRO);
         world.step("0s", PRO);
-        put(&mut world, when);
+        save_audience(&mut world, when);
         world.step("1h", "wait");
         assert_eq!(notices(&world).len(), expected, "{when}");
     }
@@ -288,7 +289,7 @@ fn an_edit_keeps_a_pending_notice_only_if_it_still_holds() {
 fn a_signal_over_a_day_old_causes_no_notice() {
     let mut world = world(IS_PRO);
     check(&mut world, &[("2d", &format!("{PRO} at=-1d1s"), true)]);
-    assert_eq!(cause(&world), Some(Cause::Past));
+    assert_eq!(cause(&world), Some(ChangeCause::Past));
     assert_quiet(&mut world);
     check(&mut world, &[("3d", &format!("{FREE} at=-1d"), false), ("4d", "wait", false)]);
     assert_eq!(notices(&world), ["left 3d1m"]);
@@ -299,7 +300,7 @@ fn imported_history_updates_measures_and_known_since_without_notices() {
     let mut world = world(IS_DORMANT);
     check(&mut world, &[("0s", FREE, false)]);
     import(&mut world, "web.signup at=-20d");
-    assert_eq!((is_member(&world), cause(&world)), (true, Some(Cause::Past)));
+    assert_eq!((is_member(&world), cause(&world)), (true, Some(ChangeCause::Past)));
     import(&mut world, "app.login at=-15d");
     assert!(is_member(&world), "the period is measured from the present");
     import(&mut world, "app.login at=-10d");
@@ -313,16 +314,18 @@ fn imported_history_updates_measures_and_known_since_without_notices() {
 #[test]
 fn publishing_a_journey_does_not_enrol_existing_members() {
     let mut world = World::new(&[]);
-    put(&mut world, IS_PRO);
+    save_audience(&mut world, IS_PRO);
     world.step("0s", PRO);
-    assert_eq!(cause(&world), Some(Cause::Unheard));
+    assert_eq!(cause(&world), Some(ChangeCause::Unheard));
     world.simulation.publish(compile(JOURNEY));
     assert_quiet(&mut world);
 }
 
 #[test]
 fn a_notice_over_a_day_late_is_dropped_and_counted() {
-    for (back, expected, dropped) in [("1d1m", Cause::Live, 0), ("1d1m1s", Cause::Late, 1)] {
+    for (back, expected, dropped) in
+        [("1d1m", ChangeCause::Live, 0), ("1d1m1s", ChangeCause::Late, 1)]
+    {
         let mut world = world(IS_PRO);
         world.step("0s", PRO);
         world.simulation.skip_to(at(back));
@@ -337,14 +340,14 @@ fn a_notice_over_a_day_late_is_dropped_and_counted() {
 fn a_restore_drops_the_notices_that_became_due_before_it() {
     let mut world = world(IS_DORMANT);
     world.step("0s", "app.login");
-    let saved: Vec<Saved> = world.simulation.audiences().all().to_vec();
+    let saved: Vec<SavedAudience> = world.simulation.audiences().all().to_vec();
     let restored = Audiences::new(saved, DateEntries::default(), Some((100, at("14d1h"))));
     let mut customer = customer(&world).clone();
     let now = at("14d2h");
-    let fill = restored.fill(&customer);
+    let fill = restored.start_backfill(&customer);
     restored.catch_up(&mut customer, fill, now);
     assert_eq!(restored.take_notice(&mut customer, now), None);
-    assert!(customer.audiences.is_member(Key::of("a"), now));
+    assert!(customer.audiences.is_member(AudienceKey::from_name("a"), now));
     assert_eq!(customer.audiences.due(), None);
 }
 
@@ -355,7 +358,7 @@ fn a_refused_entry_is_recorded() {
         &mut world,
         &[("0s", PRO, true), ("1h", FREE, false), ("2h", PRO, true), ("3h", "wait", true)],
     );
-    assert_eq!(cause(&world), Some(Cause::Refused));
+    assert_eq!(cause(&world), Some(ChangeCause::Refused));
     assert_eq!(world.simulation.executions().count(), 1);
 }
 

@@ -1,7 +1,7 @@
 //! Tests which pending messages are withdrawn when an execution ends.
 
 use crate::helper::{World, compile};
-use sojourn_journey::customers::contact::message::{Standing, action_at, standing};
+use sojourn_journey::customers::contact::message::{SendStatus, action_at, send_status};
 use sojourn_journey::customers::plan::JourneyState;
 
 const CART: &str = r#"
@@ -46,8 +46,8 @@ fn ending_an_execution_withdraws_pending_messages_except_those_it_causes() {
         let is_withdrawn = |place: &str| {
             let action = action_at(&compiled, place).expect("an action");
             matches!(
-                standing(&compiled, action, world.execution(), JourneyState::Active),
-                Standing::Withdrawn(_)
+                send_status(&compiled, action, world.execution(), JourneyState::Active),
+                SendStatus::Withdrawn(_)
             )
         };
         assert_eq!(messages.map(|action| is_withdrawn(&action.place)), withdrawn, "{when} {what}");

@@ -1,19 +1,21 @@
 //! A fixture for migration tests, which drives a single execution.
 
-use crate::helper::{START, at, compile, key, short, signal};
+use crate::helper::{START, at, compile, format_event, key, signal};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::executions::decide::{Command, CommandKind, Input, Moment, decide, migrate};
+use sojourn_journey::executions::decide::{
+    Command, CommandKind, ExecutionInput, Moment, decide_events, migrate,
+};
 use sojourn_journey::executions::enter::enter;
 use sojourn_journey::executions::event::{Event, EventKind};
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::executions::migration::{
-    Backfill, Filled, Migration, Preview, Versions, preview,
+    Backfill, BackfilledValues, Migration, MigrationVersions, Preview, preview,
 };
-use sojourn_journey::executions::owed::{next_timer, owes_release};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::executions::owed::{needs_release, next_timer};
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::reports::tally::Tally;
 use std::sync::Arc;
 
@@ -38,7 +40,7 @@ fn command(what: CommandKind) -> Command {
 
 #[derive(Clone)]
 pub struct Run {
-    pub compiled: Arc<Compiled>,
+    pub compiled: Arc<CompiledJourney>,
     pub customer: Arc<Customer>,
     pub state: Execution,
     pub now: Time,
@@ -75,21 +77,23 @@ impl Run {
         self.decisions.push((cause, events));
     }
 
-    fn decide(&mut self, input: Input<'_>) {
+    fn decide(&mut self, input: ExecutionInput<'_>) {
         let (cause, moment) = match &input {
-            Input::Signal(signal) => (Some((*signal).clone()), Moment::of(signal, self.now)),
+            ExecutionInput::Signal(signal) => {
+                (Some((*signal).clone()), Moment::of(signal, self.now))
+            }
             _ => (None, Moment::now(self.now)),
         };
-        let events = decide(&self.compiled, &self.state, &self.customer, input, moment);
+        let events = decide_events(&self.compiled, &self.state, &self.customer, input, moment);
         self.apply(cause, events.unwrap_or_default());
     }
 
     /// Fires the timers that are due by a time since the start.
-    pub fn until(&mut self, when: &str) -> &mut Run {
+    pub fn advance_to(&mut self, when: &str) -> &mut Run {
         let until = at(when);
         while let Some(timer) = next_timer(&self.state).filter(|t| t.due <= until).cloned() {
             self.now = self.now.max(timer.due);
-            self.decide(Input::Timer {
+            self.decide(ExecutionInput::Timer {
                 visit: timer.visit,
                 place: &timer.place,
                 round: timer.round,
@@ -102,15 +106,15 @@ impl Run {
     /// Sends a signal, or `hold` or `resume`.
     pub fn send(&mut self, what: &str) -> &mut Run {
         match what {
-            "hold" => self.decide(Input::Command(&command(CommandKind::Hold))),
-            "resume" => self.decide(Input::Command(&command(CommandKind::Resume))),
+            "hold" => self.decide(ExecutionInput::Command(&command(CommandKind::Hold))),
+            "resume" => self.decide(ExecutionInput::Command(&command(CommandKind::Resume))),
             _ => {
                 let id = self.decisions.len().to_string();
-                self.decide(Input::Signal(&signal(what, &id, self.now)));
+                self.decide(ExecutionInput::Signal(&signal(what, &id, self.now)));
             }
         }
-        while owes_release(&self.state) {
-            self.decide(Input::Release);
+        while needs_release(&self.state) {
+            self.decide(ExecutionInput::Release);
         }
         self
     }
@@ -131,7 +135,7 @@ impl Run {
         let state = &self.state;
         let customer = &self.customer;
 
-        let mut filled = Filled::default();
+        let mut filled = BackfilledValues::default();
         if let Some(mut backfill) = Backfill::new(&migration, (&old, &new), state, customer) {
             for (cause, events) in &self.decisions {
                 backfill.record(cause.as_ref(), events);
@@ -139,7 +143,7 @@ impl Run {
             filled = backfill.finish().map_err(|refusal| refusal.text)?;
         }
 
-        let versions = Versions { migration: &migration, old: &old, new: &new };
+        let versions = MigrationVersions { migration: &migration, old: &old, new: &new };
         let order = command(CommandKind::Migrate(Box::new(migration.clone())));
         let moment = Moment::now(self.now);
         let events = migrate(versions, state, customer, &order, &filled, moment)
@@ -166,7 +170,7 @@ impl Run {
                 occurred: self.now,
                 what: EventKind::TimerArmed(timer),
             };
-            short(&event).unwrap_or_default().replace("arm ", "")
+            format_event(&event).unwrap_or_default().replace("arm ", "")
         };
         let mut all: Vec<String> = self.state.timers.iter().cloned().map(describe).collect();
         all.sort();

@@ -5,21 +5,21 @@ use crate::migrating::{Run, journey};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::execution::Status;
 use sojourn_journey::executions::migration::TimerFate;
-use sojourn_journey::executions::reminder::outdated;
+use sojourn_journey::executions::reminder::outdated_reason;
 
 const STAY: &str = "transitions: [{ to: won, on: a.b.won }]";
 const DATE: &str = r#"{"date":"2026-01-15T08:00:00Z"}"#;
 
-fn plain(stage: &str) -> String {
+fn journey_with_stage(stage: &str) -> String {
     journey("", stage)
 }
 
-fn ways(transitions: &str) -> String {
-    plain(&format!("transitions: [{transitions}]"))
+fn with_transitions(transitions: &str) -> String {
+    journey_with_stage(&format!("transitions: [{transitions}]"))
 }
 
-fn with(keys: &str) -> String {
-    plain(&format!("{keys}, {STAY}"))
+fn with_stage_keys(keys: &str) -> String {
+    journey_with_stage(&format!("{keys}, {STAY}"))
 }
 
 #[test]
@@ -31,67 +31,72 @@ fn migrated_timers_move_to_the_matching_rules_of_the_new_version() {
     // with `recompute`)
     let table = [
         (
-            ways("{ to: lost, after: 14d }"),
-            ways("{ to: won, after: 3d }, { to: lost, after: 30d }"),
+            with_transitions("{ to: lost, after: 14d }"),
+            with_transitions("{ to: won, after: 3d }, { to: lost, after: 30d }"),
             "one/0 8d, one/1 14d",
             "one/0 3d, one/1 30d",
         ),
         (
-            ways("{ to: lost, after: 14d }, { to: won, after: 9d }"),
-            ways("{ to: won, after: 9d }"),
+            with_transitions("{ to: lost, after: 14d }, { to: won, after: 9d }"),
+            with_transitions("{ to: won, after: 9d }"),
             "one/0 9d",
             "one/0 9d",
         ),
         (
-            ways("{ to: lost, after: 14d }"),
-            ways("{ to: lost, after: 7d, when: a.b.x > 1 }, { to: lost, after: 20d }"),
+            with_transitions("{ to: lost, after: 14d }"),
+            with_transitions("{ to: lost, after: 7d, when: a.b.x > 1 }, { to: lost, after: 20d }"),
             "one/0 12d, one/1 14d",
             "one/0 7d, one/1 20d",
         ),
         (
-            ways("{ to: lost, after: 14d }"),
-            ways("{ to: lost, absent: a.b.x, within: 14d }"),
+            with_transitions("{ to: lost, after: 14d }"),
+            with_transitions("{ to: lost, absent: a.b.x, within: 14d }"),
             "one/0 19d",
             "one/0 14d",
         ),
         (
-            ways("{ to: lost, absent: a.b.x, within: 14d }"),
-            ways(
+            with_transitions("{ to: lost, absent: a.b.x, within: 14d }"),
+            with_transitions(
                 "{ to: lost, absent: a.b.y, within: 14d }, { to: lost, absent: a.b.x, within: 9d }",
             ),
             "one/0 19d, one/1 14d",
             "one/0 14d, one/1 9d",
         ),
-        (plain(STAY), ways("{ to: won, at: a.b.date }"), "one/0 10d", "one/0 10d"),
         (
-            with(&format!("repeat: [{{ every: 2d, {a} }}]")),
-            with(&format!("repeat: [{{ every: 7d, {b} }}, {{ every: 2d, {a} }}]")),
+            journey_with_stage(STAY),
+            with_transitions("{ to: won, at: a.b.date }"),
+            "one/0 10d",
+            "one/0 10d",
+        ),
+        (
+            with_stage_keys(&format!("repeat: [{{ every: 2d, {a} }}]")),
+            with_stage_keys(&format!("repeat: [{{ every: 7d, {b} }}, {{ every: 2d, {a} }}]")),
             "one/repeat/0 12d, one/repeat/1 6d #3",
             "one/repeat/0 7d, one/repeat/1 6d #3",
         ),
         (
-            with(&format!("repeat: [{{ every: 2d, {a} }}]")),
-            with(&format!("repeat: [{{ every: 7d, {b} }}]")),
+            with_stage_keys(&format!("repeat: [{{ every: 2d, {a} }}]")),
+            with_stage_keys(&format!("repeat: [{{ every: 7d, {b} }}]")),
             "one/repeat/0 6d #3",
             "one/repeat/0 7d #3",
         ),
         (
-            with(&format!("repeat: [{{ every: 1d, at_most: 2, {a} }}]")),
-            with(&format!("repeat: [{{ every: 1d, at_most: 9, {a} }}]")),
+            with_stage_keys(&format!("repeat: [{{ every: 1d, at_most: 2, {a} }}]")),
+            with_stage_keys(&format!("repeat: [{{ every: 1d, at_most: 9, {a} }}]")),
             "",
             "",
         ),
         (
-            with(&format!("repeat: [{{ every: 2d, {a} }}]")),
-            with(&format!("repeat: [{{ every: 2d, at_most: 2, {a} }}]")),
+            with_stage_keys(&format!("repeat: [{{ every: 2d, {a} }}]")),
+            with_stage_keys(&format!("repeat: [{{ every: 2d, at_most: 2, {a} }}]")),
             "",
             "",
         ),
         (
-            with(
+            with_stage_keys(
                 "stalled_after: 2d, deadline: [{ after: 3d, escalate: [{ log: a }] }, { after: 9d, move: lost }]",
             ),
-            with(
+            with_stage_keys(
                 "stalled_after: 8d, deadline: [{ after: 20d, move: lost }, { after: 7d, escalate: [{ log: b }] }]",
             ),
             "one/deadline/0 9d",
@@ -108,7 +113,7 @@ fn migrated_timers_move_to_the_matching_rules_of_the_new_version() {
     for (old, new, kept, recomputed) in table {
         for (options, expected) in [("", kept), ("recompute", recomputed)] {
             let mut run = Run::start(&old, DATE);
-            run.until("5d").migrate(&new, options);
+            run.advance_to("5d").migrate(&new, options);
             assert_eq!(run.timers(), expected, "{options}\n{old}\n{new}");
         }
     }
@@ -116,10 +121,10 @@ fn migrated_timers_move_to_the_matching_rules_of_the_new_version() {
 
 #[test]
 fn a_migration_continues_the_visit_without_enter_or_leave_actions() {
-    let old = with("enter: [{ log: in }], leave: [{ log: out }]");
+    let old = with_stage_keys("enter: [{ log: in }], leave: [{ log: out }]");
     let new = old.replace("one", "first");
     let mut run = Run::start(&old, "");
-    let before = run.until("1d").send("hold").send("a.b.won").state.clone();
+    let before = run.advance_to("1d").send("hold").send("a.b.won").state.clone();
     let after = &run.migrate(&new, "one=first").state;
     assert_eq!((after.version, &*after.visit.stage), (2, "first"));
     assert_eq!(after.id("w"), before.id("w"));
@@ -128,7 +133,7 @@ fn a_migration_continues_the_visit_without_enter_or_leave_actions() {
     assert_eq!(after.owed.len(), 1);
     let action = &after.owed[0].action;
     assert_eq!(*action, before.owed[0].action);
-    let seen = after.as_seen_by(action);
+    let seen = after.view_for_action(action);
     assert_eq!((seen.version, &*seen.visit.stage), (1, "one"));
 
     run.send("resume");
@@ -163,12 +168,12 @@ fn a_migration_does_not_restart_an_elapsed_wait() {
     for trigger in ["after: TIME", "absent: a.b.x, within: TIME"] {
         let version = |time| {
             let trigger = trigger.replace("TIME", time);
-            ways(&format!("{{ to: won, {trigger}, when: a.b.n > 1 }}"))
+            with_transitions(&format!("{{ to: won, {trigger}, when: a.b.n > 1 }}"))
         };
         // The timer fires before the migration, or after it.
         for day in ["5d", "1d"] {
             let mut run = Run::start(&version("3d"), "");
-            run.until(day).migrate(&version("30d"), "").until("6d");
+            run.advance_to(day).migrate(&version("30d"), "").advance_to("6d");
             assert_eq!((&*run.timers(), &*run.state.visit.stage), ("", "one"));
             run.send(r#"a.b.changed {"n":2}"#);
             assert_eq!(run.state.visit.stage, "won", "{trigger} {day}");
@@ -179,18 +184,19 @@ fn a_migration_does_not_restart_an_elapsed_wait() {
 #[test]
 fn a_migration_does_not_repeat_a_transition_that_has_already_acted() {
     let nudge = "{ after: 1d, do: [{ log: nudge }] }, { to: won, on: a.b.won }";
-    let mut run = Run::start(&ways(nudge), "");
-    let new = ways(&format!("{{ after: 2d, do: [{{ log: new }}] }}, {nudge}"));
-    run.until("5d").migrate(&new, "").until("30d");
+    let mut run = Run::start(&with_transitions(nudge), "");
+    let new = with_transitions(&format!("{{ after: 2d, do: [{{ log: new }}] }}, {nudge}"));
+    run.advance_to("5d").migrate(&new, "").advance_to("30d");
     assert_eq!(run.action_hours(), [7 * 24]);
 }
 
 #[test]
 fn a_kept_timer_follows_its_date_only_when_that_moves() {
-    let version =
-        |time| ways(&format!("{{ to: won, at: '{time}' }}, {{ to: lost, when: a.b.n > 9 }}"));
+    let version = |time| {
+        with_transitions(&format!("{{ to: won, at: '{time}' }}, {{ to: lost, when: a.b.n > 9 }}"))
+    };
     let mut run = Run::start(&version("a.b.date"), DATE);
-    run.until("1d");
+    run.advance_to("1d");
     run.migrate(&version(r#"timestamp(a.b.date) + duration("48h")"#), "");
     assert_eq!(run.send(r#"a.b.changed {"n":1}"#).timers(), "one/0 10d");
     run.send(r#"a.b.changed {"date":"2026-01-25T08:00:00Z"}"#);
@@ -204,13 +210,13 @@ fn reordered_repeats_are_paired_by_their_business_hours() {
             let every = format!("{{ business: 2h, weekdays: [{day}]{extra} }}");
             format!("{{ every: {every}, at_most: 2, do: [{{ log: a }}] }}")
         });
-        with(&format!("repeat: [{a}, {b}]"))
+        with_stage_keys(&format!("repeat: [{a}, {b}]"))
     };
     for extra in ["", ", holidays: ['2026-12-25']"] {
         let mut run = Run::start(&repeats(["mon", "tue"], ""), "");
-        run.until("4h").migrate(&repeats(["tue", "mon"], extra), "");
+        run.advance_to("4h").migrate(&repeats(["tue", "mon"], extra), "");
         // Monday at 13:00, then Tuesday at 11:00 and 13:00.
-        assert_eq!(run.until("14d").action_hours(), [5, 27, 29], "{extra}");
+        assert_eq!(run.advance_to("14d").action_hours(), [5, 27, 29], "{extra}");
     }
 }
 
@@ -219,10 +225,10 @@ fn a_late_signal_counts_once_a_holiday_extends_the_window() {
     for trigger in ["all", "sequence"] {
         let text = |extra: &str| {
             let within = format!("within: {{ business: 4h{extra} }}");
-            ways(&format!("{{ to: two, {trigger}: [a.b.x, a.b.y], {within} }}"))
+            with_transitions(&format!("{{ to: two, {trigger}: [a.b.x, a.b.y], {within} }}"))
         };
         let mut run = Run::start(&text(""), "");
-        run.until("7h").send("a.b.x");
+        run.advance_to("7h").send("a.b.x");
         run.migrate(&text(", holidays: ['2026-01-05']"), "");
         assert_eq!(run.send("a.b.y").state.visit.stage, "two", "{trigger}");
     }
@@ -230,32 +236,36 @@ fn a_late_signal_counts_once_a_holiday_extends_the_window() {
 
 #[test]
 fn migrated_repeats_keep_a_full_interval_between_rounds_unless_recomputed() {
-    let every = |time| with(&format!("repeat: [{{ every: {time}, do: [{{ log: a }}] }}]"));
-    let mut added = Run::start(&plain(STAY), "");
-    added.until("23h").migrate(&every("1d"), "").until("3d");
+    let every =
+        |time| with_stage_keys(&format!("repeat: [{{ every: {time}, do: [{{ log: a }}] }}]"));
+    let mut added = Run::start(&journey_with_stage(STAY), "");
+    added.advance_to("23h").migrate(&every("1d"), "").advance_to("3d");
     assert_eq!(added.action_hours(), [47, 71]);
     let mut slower = Run::start(&every("1d"), "");
-    slower.until("5d").migrate(&every("7d"), "").until("14d");
+    slower.advance_to("5d").migrate(&every("7d"), "").advance_to("14d");
     assert_eq!(slower.action_hours(), [6 * 24, 13 * 24]);
-    let mut overdue = Run::start(&plain(STAY), "");
-    overdue.until("100h").migrate(&every("1d"), "recompute").until("5d");
+    let mut overdue = Run::start(&journey_with_stage(STAY), "");
+    overdue.advance_to("100h").migrate(&every("1d"), "recompute").advance_to("5d");
     assert_eq!(overdue.action_hours(), [100, 120]);
 }
 
 #[test]
 fn reminders_remember_the_rounds_that_were_sent() {
-    let remind =
-        |by| with(&format!("remind: [{{ before: a.b.date, by: [{by}], do: [{{ log: soon }}] }}]"));
+    let remind = |by| {
+        with_stage_keys(&format!(
+            "remind: [{{ before: a.b.date, by: [{by}], do: [{{ log: soon }}] }}]"
+        ))
+    };
     let mut run = Run::start(&remind("7d, 1d"), DATE);
     let old = run.compiled.clone();
-    run.until("3d").migrate(&remind("5d, 7d, 1d").replace("one", "first"), "one=first");
+    run.advance_to("3d").migrate(&remind("5d, 7d, 1d").replace("one", "first"), "one=first");
     let owed = &run.state.owed[0];
-    let seen = run.state.as_seen_by(&owed.action);
-    assert_eq!(outdated(&old, &seen, &run.customer, owed, at("3d")), None);
-    assert_eq!(run.until("20d").action_hours(), [5 * 24, 9 * 24]);
+    let seen = run.state.view_for_action(&owed.action);
+    assert_eq!(outdated_reason(&old, &seen, &run.customer, owed, at("3d")), None);
+    assert_eq!(run.advance_to("20d").action_hours(), [5 * 24, 9 * 24]);
 
     let mut later = Run::start(&remind("7d, 1d"), DATE);
-    later.until("3d").migrate(&remind("6d, 1d"), "").until("20d");
+    later.advance_to("3d").migrate(&remind("6d, 1d"), "").advance_to("20d");
     assert_eq!(later.action_hours(), [9 * 24]);
 }
 
@@ -266,14 +276,14 @@ fn a_changed_trigger_counts_the_signals_of_the_visit() {
         ("sequence: [a.b.r, a.b.q]", "one"),
         ("all: [a.b.q, a.b.p]", "won"),
     ] {
-        let mut run = Run::start(&ways("{ to: won, sequence: [a.b.p, a.b.q] }"), "");
+        let mut run = Run::start(&with_transitions("{ to: won, sequence: [a.b.p, a.b.q] }"), "");
         let new = format!("{{ to: lost, sequence: [a.b.x, a.b.q] }}, {{ to: won, {pattern} }}");
-        run.send("a.b.p").migrate(&ways(&new), "").send("a.b.q");
+        run.send("a.b.p").migrate(&with_transitions(&new), "").send("a.b.q");
         assert_eq!(run.state.visit.stage, stage, "{pattern}");
     }
-    let absent = |time| ways(&format!("{{ to: lost, absent: a.b.p, within: {time} }}"));
+    let absent = |time| with_transitions(&format!("{{ to: lost, absent: a.b.p, within: {time} }}"));
     let mut run = Run::start(&absent("3d"), "");
-    run.send("a.b.p").migrate(&absent("4d"), "recompute").until("9d");
+    run.send("a.b.p").migrate(&absent("4d"), "recompute").advance_to("9d");
     assert_eq!(run.state.visit.stage, "one");
 }
 
@@ -281,8 +291,8 @@ fn a_changed_trigger_counts_the_signals_of_the_visit() {
 fn new_values_are_filled_from_the_signals_that_were_processed() {
     let head = r#"variables: { n: { type: number, from: 'signal.type == "a.b.start" ? 1 : vars.n + 1' } }"#;
     let new = journey(head, "transitions: [{ to: won, when: a.b.x > 8 }]");
-    let mut run = Run::start(&plain(STAY), r#"{"x":1}"#);
-    run.until("1d").send(r#"a.b.changed {"x":3}"#);
+    let mut run = Run::start(&journey_with_stage(STAY), r#"{"x":1}"#);
+    run.advance_to("1d").send(r#"a.b.changed {"x":3}"#);
     run.send(r#"a.b.changed {"x":2} at=-1h"#);
     run.send("hold").send(r#"a.b.changed {"x":9}"#);
     run.migrate(&new, "");
@@ -291,7 +301,7 @@ fn new_values_are_filled_from_the_signals_that_were_processed() {
     run.send("resume");
     assert_eq!((&run.state.vars["n"], run.state.status), (&Value::Int(4), Status::Completed));
 
-    let mut incomplete = Run::start(&plain(STAY), "");
+    let mut incomplete = Run::start(&journey_with_stage(STAY), "");
     incomplete.send("a.b.changed").decisions.remove(0);
     let refusal = incomplete.try_migrate(&new, "").expect_err("no start");
     assert!(refusal.contains("cannot be found"), "{refusal}");
@@ -300,10 +310,11 @@ fn new_values_are_filled_from_the_signals_that_were_processed() {
 #[test]
 fn conditions_are_tried_unless_the_execution_is_held() {
     let exit = journey("exit: [{ when: a.b.x > 0 }]", STAY);
-    for (new, status) in
-        [(exit, Status::Exited), (ways("{ to: won, when: a.b.x > 0 }"), Status::Completed)]
-    {
-        let mut run = Run::start(&plain(STAY), r#"{"x":1}"#);
+    for (new, status) in [
+        (exit, Status::Exited),
+        (with_transitions("{ to: won, when: a.b.x > 0 }"), Status::Completed),
+    ] {
+        let mut run = Run::start(&journey_with_stage(STAY), r#"{"x":1}"#);
         let mut held = run.clone();
         assert!(run.try_migrate(&new, "").expect("a plan").moves);
         assert_eq!(run.state.status, status);
@@ -315,10 +326,11 @@ fn conditions_are_tried_unless_the_execution_is_held() {
 
 #[test]
 fn the_plan_includes_timers_that_would_be_overdue() {
-    let old = ways("{ to: lost, after: 14d }, { to: two, after: 20d }");
-    let new = ways("{ to: lost, after: 3d, do: [{ log: bye }] }, { to: won, at: a.b.date }");
+    let old = with_transitions("{ to: lost, after: 14d }, { to: two, after: 20d }");
+    let new =
+        with_transitions("{ to: lost, after: 3d, do: [{ log: bye }] }, { to: won, at: a.b.date }");
     let mut run = Run::start(&old, "");
-    let plan = run.until("5d").try_migrate(&new, "recompute").expect("a plan");
+    let plan = run.advance_to("5d").try_migrate(&new, "recompute").expect("a plan");
     let fates: Vec<TimerFate> = plan.timers.iter().map(|timer| timer.fate).collect();
     assert_eq!(fates, [TimerFate::Rescheduled, TimerFate::Dropped, TimerFate::Unscheduled]);
     assert!(plan.moves && plan.actions.len() == 1, "{plan:?}");
@@ -326,12 +338,12 @@ fn the_plan_includes_timers_that_would_be_overdue() {
 
 #[test]
 fn a_migration_clears_flags_and_incidents_whose_causes_are_gone() {
-    let old = plain(
+    let old = journey_with_stage(
         "stalled_after: 1d, deadline: { after: 2d }, transitions: [{ to: won, when: 'a.b.x / 0 > 1' }]",
     );
     let mut run = Run::start(&old, r#"{"x":1}"#);
-    let state = &run.until("3d").migrate(&old, "").state;
+    let state = &run.advance_to("3d").migrate(&old, "").state;
     assert!(state.stalled && state.overdue && state.incident.is_some());
-    let state = &run.migrate(&plain(STAY), "").state;
+    let state = &run.migrate(&journey_with_stage(STAY), "").state;
     assert!(!state.stalled && !state.overdue && state.incident.is_none());
 }

@@ -45,7 +45,7 @@ fn steps() -> impl Strategy<Value = Vec<(u32, &'static str)>> {
 }
 
 /// What the customer experiences: moves and actions, with their times.
-fn experience(run: &Run) -> Vec<String> {
+fn moves_and_actions(run: &Run) -> Vec<String> {
     let experienced =
         run.decisions.iter().flat_map(|(_, events)| events).filter_map(|event| match &event.what {
             EventKind::Moved { to, .. } => Some(format!("{} {to}", event.at)),
@@ -71,16 +71,16 @@ proptest! {
             // The extra minute keeps timers that start at different steps from being due together.
             minutes += hours * 60 + 1;
             let when = format!("{minutes}m");
-            stays.until(&when).send(input);
-            moves.until(&when).send(input);
+            stays.advance_to(&when).send(input);
+            moves.advance_to(&when).send(input);
             if number % every == 0 {
                 let is_shifted = moves.state.version % 2 == 1;
                 moves.migrate(&version(is_shifted), if recompute { "recompute" } else { "" });
             }
         }
-        stays.send("resume").until("120d");
-        moves.send("resume").until("120d");
-        prop_assert_eq!(experience(&moves), experience(&stays));
+        stays.send("resume").advance_to("120d");
+        moves.send("resume").advance_to("120d");
+        prop_assert_eq!(moves_and_actions(&moves), moves_and_actions(&stays));
 
         let events = moves.decisions.iter().flat_map(|(_, events)| events);
         let replayed = Execution::replay(events);

@@ -2,20 +2,20 @@
 //! at 08:00 UTC.
 
 use crate::helper::{World, at, check, compile, problems};
-use sojourn_journey::customers::audience::{Audience, Audiences, DateEntries, Saved};
+use sojourn_journey::customers::audience::{Audience, Audiences, DateEntries, SavedAudience};
 use sojourn_journey::customers::contact::ContactPolicy;
-use sojourn_journey::customers::contact::message::Standing;
-use sojourn_journey::customers::contact::screen::Screen;
+use sojourn_journey::customers::contact::message::SendStatus;
+use sojourn_journey::customers::contact::screen::SendScreen;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::{Catalog, JourneyState};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::changes::changes;
-use sojourn_journey::language::compile::{Journey, Known};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::graph::mermaid;
-use sojourn_journey::language::seen::{Fields, Seen};
-use sojourn_journey::reports::conformance::order;
+use sojourn_journey::language::seen::{Fields, SeenNames};
+use sojourn_journey::reports::conformance::expected_order;
 use std::sync::Arc;
 
 const PRO: &str = "{ audience: pro, when: customer.plan == 'pro' }";
@@ -41,7 +41,7 @@ fn world(journeys: &[&str]) -> World {
 
 /// Checks the events of each step. Ignores the `unmatched` events of the signals that only set the
 /// plan.
-fn events(journeys: &[&str], steps: &[(&str, &str, &str)]) -> World {
+fn check_events(journeys: &[&str], steps: &[(&str, &str, &str)]) -> World {
     let mut world = world(journeys);
     for (when, what, expected) in steps {
         let (_, found) = world.step(when, what);
@@ -54,7 +54,7 @@ fn events(journeys: &[&str], steps: &[(&str, &str, &str)]) -> World {
 #[test]
 fn notices_start_move_and_end_executions_once_they_have_settled() {
     let entry = "entry: [{ joins: pro, per_day: 9 }], exit: [{ leaves: pro, outcome: gone }]";
-    events(
+    check_events(
         &[&journey(entry, "{ to: two, on: a.done }")],
         &[
             ("0s", JOIN, ""),
@@ -83,7 +83,7 @@ fn notices_start_move_and_end_executions_once_they_have_settled() {
             ("1h", LEAVE, ""),
             ("1h1m", "wait", &*left),
         ];
-        events(&[&text], &steps);
+        check_events(&[&text], &steps);
     }
 }
 
@@ -92,7 +92,7 @@ fn a_notice_reaches_only_executions_that_listen_for_it() {
     let listener = journey("entry: [{ joins: pro, per_day: 9 }]", "{ to: two, on: a.done }");
     let bystander = journey("entry: [{ on: a.start }]", "{ to: two, on: a.done }")
         .replace("journey: j", "journey: other");
-    events(
+    check_events(
         &[&listener, &bystander],
         &[
             ("0s", JOIN, ""),
@@ -104,7 +104,7 @@ fn a_notice_reaches_only_executions_that_listen_for_it() {
     );
 
     // A running execution does not receive a notice that only an entry rule names.
-    events(
+    check_events(
         &[&listener],
         &[
             ("0s", JOIN, ""),
@@ -115,7 +115,7 @@ fn a_notice_reaches_only_executions_that_listen_for_it() {
         ],
     );
 
-    events(
+    check_events(
         &[&journey("entry: [{ on: a.start }]", "{ to: two, joins: pro }")],
         &[
             ("0s", JOIN, ""),
@@ -133,7 +133,7 @@ fn notices_start_a_journey_once_in_24_hours_whatever_reentry_says() {
             "reentry: {{ mode: {mode} }}, entry: [{{ joins: pro, stage: two, per_day: 9 }}, \
              {{ leaves: pro, stage: two, per_day: 9 }}, {{ on: a.start, stage: two }}]"
         );
-        events(
+        check_events(
             &[&journey(&keys, "")],
             &[
                 ("0s", JOIN, ""),
@@ -166,7 +166,8 @@ fn per_day_starts_again_each_day_and_combines_with_at_most() {
         ],
     );
 
-    let in_tokyo = Known { time_zone: "Asia/Tokyo".to_owned(), ..Known::default() };
+    let in_tokyo =
+        CompileContext { time_zone: "Asia/Tokyo".to_owned(), ..CompileContext::default() };
     let compiled = Journey::compile(&text, &in_tokyo).expect("a journey").compiled;
     let day = |when| compiled.daily_cap(&compiled.entry[0], at(when));
     assert_eq!(day("0s"), day("6h59m59s"));
@@ -176,7 +177,7 @@ fn per_day_starts_again_each_day_and_combines_with_at_most() {
 #[test]
 fn a_join_beyond_per_day_is_not_retried() {
     let text = journey("entry: [{ joins: pro, per_day: 1 }]", "{ to: two, on: a.done }");
-    events(
+    check_events(
         &[&text],
         &[
             ("0s", JOIN, ""),
@@ -194,7 +195,7 @@ fn in_audience_tests_the_membership_without_waiting_for_settle() {
     let text =
         journey("entry: [{ on: a.start, when: in_audience(pro) }]", "{ to: two, on: a.done }");
     let steps = [("0s", "a.start", ""), ("0s", JOIN, ""), ("0s", "a.start", "start one 1")];
-    events(&[&text], &steps);
+    check_events(&[&text], &steps);
 }
 
 const NUDGE: &str = r#"
@@ -212,7 +213,7 @@ stages:
 
 /// Starts a journey for a member in quiet hours that end at 09:00, so that its optional email is
 /// pending.
-fn pending(text: &str) -> World {
+fn world_with_pending_email(text: &str) -> World {
     let mut world = world(&[text]);
     let policy = ContactPolicy::read("quiet: [{ of: email, from: '21:00', to: '09:00' }]");
     world.simulation.use_outbox(policy.expect("a policy"));
@@ -232,45 +233,45 @@ fn outcomes(mut world: World) -> Vec<String> {
 
 #[test]
 fn with_exit_on_leaving_only_members_get_messages() {
-    const OUT: &str = "withdrawn: the customer is not in the audience `pro`";
+    const NOT_A_MEMBER_REASON: &str = "withdrawn: the customer is not in the audience `pro`";
     let conditional =
         |when: &str| NUDGE.replace("leaves: pro", &format!("leaves: pro, when: {when}"));
     let settling: &[_] = &[("59m30s", LEAVE)];
     for (text, steps, expected) in [
         (NUDGE.to_owned(), &[][..], "sent"),
-        (NUDGE.to_owned(), settling, OUT),
-        (NUDGE.to_owned(), &[("10m", "a.done"), ("20m", LEAVE)], OUT),
+        (NUDGE.to_owned(), settling, NOT_A_MEMBER_REASON),
+        (NUDGE.to_owned(), &[("10m", "a.done"), ("20m", LEAVE)], NOT_A_MEMBER_REASON),
         (NUDGE.replace("leaves: pro", "on: a.stop"), settling, "sent"),
-        (conditional("customer.plan == 'free'"), settling, OUT),
+        (conditional("customer.plan == 'free'"), settling, NOT_A_MEMBER_REASON),
         (conditional("customer.plan == 'none'"), settling, "sent"),
     ] {
-        let mut world = pending(&text);
+        let mut world = world_with_pending_email(&text);
         for (when, what) in steps {
             world.step(when, what);
         }
         assert_eq!(outcomes(world), [expected, "sent"], "{steps:?} {text}");
     }
 
-    let mut world = pending(NUDGE);
+    let mut world = world_with_pending_email(NUDGE);
     let edited = parse(&PRO.replace("'pro'", "'gold'"));
     world.simulation.put_audience(edited).expect("a revision");
-    assert_eq!(outcomes(world), [OUT, "sent"]);
+    assert_eq!(outcomes(world), [NOT_A_MEMBER_REASON, "sent"]);
 
     let farewell = "    leave: [{ email: { to: '{{ customer.id }}@example.org', subject: bye, text: t } }]\n    transitions:";
-    let mut world = pending(&NUDGE.replace("    transitions:", farewell));
+    let mut world = world_with_pending_email(&NUDGE.replace("    transitions:", farewell));
     world.step("10m", LEAVE);
     assert_eq!(outcomes(world)[1..], ["sent", "sent"]);
 }
 
 /// A catalog whose audience was saved after the customer's record was last updated.
-struct Edited(Audiences);
+struct EditedCatalog(Audiences);
 
-impl Catalog for Edited {
-    fn live(&self, _: &str) -> Option<(u32, Arc<Compiled>)> {
+impl Catalog for EditedCatalog {
+    fn live(&self, _: &str) -> Option<(u32, Arc<CompiledJourney>)> {
         Some((1, compile(NUDGE)))
     }
 
-    fn version(&self, _: &str, _: u32) -> Option<Arc<Compiled>> {
+    fn version(&self, _: &str, _: u32) -> Option<Arc<CompiledJourney>> {
         Some(compile(NUDGE))
     }
 
@@ -289,20 +290,20 @@ impl Catalog for Edited {
 
 #[test]
 fn a_message_waits_for_the_sweep_if_a_new_revision_may_exclude_its_customer() {
-    let world = pending(NUDGE);
+    let world = world_with_pending_email(NUDGE);
     let execution = world.execution();
-    let computing = Standing::Paused("paused: the audience is being computed");
+    let computing = SendStatus::Paused("paused: the audience is being computed");
     // Only the customer's history can tell whether they have had a refund.
     let no_refund = "== 'pro' && count(a.refund, 1m) == 0";
     for (condition, is_swept, expected) in [
-        ("!= 'free'", false, Standing::Wanted),
+        ("!= 'free'", false, SendStatus::Wanted),
         ("== 'gold'", false, computing.clone()),
         (no_refund, false, computing),
-        (no_refund, true, Standing::Wanted),
+        (no_refund, true, SendStatus::Wanted),
     ] {
         let edited = parse(&format!("audience: pro\nwhen: customer.plan {condition}"));
-        let screen = Screen {
-            catalog: &Edited(Audiences::default().with(edited, at("6m"))),
+        let screen = SendScreen {
+            catalog: &EditedCatalog(Audiences::default().with_audience(edited, at("6m"))),
             customer: world.simulation.customer(&execution.customer).expect("a customer"),
             execution,
             is_channel: &|_| false,
@@ -310,24 +311,24 @@ fn a_message_waits_for_the_sweep_if_a_new_revision_may_exclude_its_customer() {
             now: at("7m"),
             resumed: None,
         };
-        assert_eq!(screen.of(&execution.owed[0]).standing, expected, "{condition}");
+        assert_eq!(screen.check_action(&execution.owed[0]).send_status, expected, "{condition}");
     }
 }
 
 #[test]
 fn a_revision_that_reaches_an_owner_late_does_not_repeat_a_notice() {
     let index = |revision, saved_at| {
-        let saved = Saved {
+        let saved = SavedAudience {
             audience: parse("{ audience: dormant, when: '!happened(a.login, 1h)' }"),
             revision,
             at: at(saved_at),
-            is_heard: true,
+            has_listeners: true,
         };
         Audiences::new(vec![saved], DateEntries::default(), None)
     };
     let mut customer = Customer::new(Identifier::new("id", "ann").expect("an identifier"));
     let mut notice = |audiences: &Audiences, now| {
-        let fill = audiences.fill(&customer);
+        let fill = audiences.start_backfill(&customer);
         audiences.catch_up(&mut customer, fill, at(now));
         let taken = audiences.take_notice(&mut customer, at(now));
         taken.map(|signal| signal.kind)
@@ -338,7 +339,7 @@ fn a_revision_that_reaches_an_owner_late_does_not_repeat_a_notice() {
     let joined = notice(&first, "2h");
     assert_eq!(joined.as_deref(), Some("customer.dormant.joined"));
     assert_eq!(notice(&second, "3h"), None);
-    assert_eq!(customer.audiences.counted_in().count(), 1);
+    assert_eq!(customer.audiences.recorded_audiences().count(), 1);
 }
 
 #[test]
@@ -372,10 +373,10 @@ fn invalid_audience_rules_are_reported() {
 #[test]
 fn publishing_needs_the_audiences_and_the_feature() {
     let received = ["a.start", "a.done"].map(|kind| (kind.to_owned(), Fields::default()));
-    let known = Known {
+    let known = CompileContext {
         audiences: Some(["dormant".to_owned()].into()),
-        seen: Some(Seen { types: received.into(), ..Seen::default() }),
-        ..Known::default()
+        seen: Some(SeenNames { types: received.into(), ..SeenNames::default() }),
+        ..CompileContext::default()
     };
     for (keys, transitions) in [
         ("entry: [{ joins: dormant, per_day: 1 }]", "{ to: two, on: a.done }"),
@@ -422,7 +423,7 @@ fn explanations_name_audiences_and_dates_rather_than_signal_types() {
         }
         assert!(!shown.contains("customer.pro"), "{shown}");
     }
-    let world = events(&[&text], &[("0s", JOIN, ""), ("1m", "wait", "start one 1")]);
+    let world = check_events(&[&text], &[("0s", JOIN, ""), ("1m", "wait", "start one 1")]);
     let exit = "exit: waits for the customer to leave `pro`";
     assert_eq!(world.why("1m").exits[0].text, exit);
 }
@@ -439,7 +440,7 @@ stages:
   - { stage: three, transitions: [{ to: four, on: a.second }] }
   - { stage: four, end: done }
 ";
-    let found = order(&compile(text));
+    let found = expected_order(&compile(text));
     assert_eq!(found.kinds, ["a.first", "a.second"]);
     assert_eq!(found.starts, ["a.first"]);
     assert_eq!(found.follows, [("a.first".to_owned(), "a.second".to_owned())]);

@@ -1,7 +1,7 @@
 //! Transitions that wait for several signals: `all` and `sequence`.
 
 use crate::helper::{Step, check};
-use sojourn_journey::executions::why::Waiting;
+use sojourn_journey::executions::why::AwaitedTrigger;
 
 const PATTERNS: &str = r#"
 journey: patterns
@@ -105,7 +105,7 @@ fn a_completed_pattern_fires_when_its_condition_becomes_true() {
         let text = journey(trigger, "Crm.Check.ok");
         let mut world = check(&text, &papers);
         let why = world.why("26h").ways.remove(0);
-        assert_eq!(why.waits_for, [Waiting::Condition]);
+        assert_eq!(why.waits_for, [AwaitedTrigger::Condition]);
         assert_eq!(
             why.text,
             "to `end`: waits until `Crm.Check.ok` (Crm.Check.ok has never arrived)"

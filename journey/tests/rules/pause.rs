@@ -24,12 +24,12 @@ fn stages(world: &World) -> Vec<String> {
     world.simulation.executions().map(|e| e.visit.stage.clone()).collect()
 }
 
-fn activated(mut world: World) -> Vec<String> {
+fn stages_after_activation(mut world: World) -> Vec<String> {
     world.simulation.activate("cart", false);
     stages(&world)
 }
 
-fn linking(journey: &str) -> World {
+fn world_with_linking(journey: &str) -> World {
     let mut world = World::new(&[journey]);
     let names = vec!["id".to_owned(), "device".to_owned()];
     world.simulation.link_identifiers(Settings { names, ..Settings::default() });
@@ -58,7 +58,7 @@ fn a_pause_does_not_change_the_final_stages_of_any_signal_sequence() {
                 live.step(&format!("{minute}m"), step);
             }
             assert_eq!(
-                activated(paused(waiting, &steps)),
+                stages_after_activation(paused(waiting, &steps)),
                 stages(&live),
                 "{mode} {number}: {steps:?}"
             );
@@ -84,7 +84,7 @@ fn entries_get_the_corrected_version_and_its_cap() {
     let corrected =
         CART.replace("shopping", "browsing").replace("cart.updated", "cart.updated, at_most: 1");
     world.simulation.publish(compile(&corrected));
-    assert_eq!(activated(world), ["browsing"]);
+    assert_eq!(stages_after_activation(world), ["browsing"]);
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn a_queued_join_enters_only_if_it_is_recent_and_still_holds() {
         let mut world = paused(world, &[r#"a.set attributes={"plan":"pro"}"#]);
         world.step("2h", &format!(r#"a.set attributes={{"plan":"{plan}"}}"#));
         world.step(until, "wait");
-        assert_eq!(activated(world).len(), runs, "{plan} {until}");
+        assert_eq!(stages_after_activation(world).len(), runs, "{plan} {until}");
     }
 }
 
@@ -119,23 +119,23 @@ fn an_imported_entry_starts_immediately_despite_the_pause() {
     world.simulation.signal(&row);
     world.simulation.end_history(false);
     assert_eq!(stages(&world), ["shopping"]);
-    assert_eq!(activated(world), ["lost"]);
+    assert_eq!(stages_after_activation(world), ["lost"]);
 }
 
 #[test]
 fn merged_customers_enter_once() {
     for own in ["cart.updated", "web.viewed"] {
-        let mut world = paused(linking(CART), &[own]);
+        let mut world = paused(world_with_linking(CART), &[own]);
         from_device(&mut world, "2h", "cart.updated");
         world.step("3h", "order.placed and=device:d7");
-        assert_eq!(activated(world), ["paid"]);
+        assert_eq!(stages_after_activation(world), ["paid"]);
     }
 }
 
 #[test]
 fn an_imported_row_that_merges_held_runs_keeps_their_signals_in_order() {
     for (own, other) in [("order.placed", "cart.emptied"), ("cart.emptied", "order.placed")] {
-        let mut world = linking(&CART.replace("after: 7d", "on: cart.emptied"));
+        let mut world = world_with_linking(&CART.replace("after: 7d", "on: cart.emptied"));
         world.step("0s", "cart.updated");
         from_device(&mut world, "1s", "cart.updated");
         let mut world = paused(world, &[own]);
@@ -145,19 +145,19 @@ fn an_imported_row_that_merges_held_runs_keeps_their_signals_in_order() {
         world.simulation.signal(&row);
         world.simulation.end_history(false);
         let expected = if own == "order.placed" { "paid" } else { "lost" };
-        assert!(activated(world).contains(&expected.to_owned()), "{own}");
+        assert!(stages_after_activation(world).contains(&expected.to_owned()), "{own}");
     }
 }
 
 #[test]
 fn a_guests_queued_signal_reaches_the_accounts_run_after_a_merge() {
-    let mut world = linking(CART);
+    let mut world = world_with_linking(CART);
     world.step("0s", "cart.updated");
     let mut world = paused(world, &[]);
     from_device(&mut world, "2h", "cart.updated");
     from_device(&mut world, "3h", "order.placed");
     world.step("4h", "web.login and=device:d7");
-    assert_eq!(activated(world), ["paid"]);
+    assert_eq!(stages_after_activation(world), ["paid"]);
 }
 
 #[test]
@@ -166,7 +166,7 @@ fn an_imported_entry_does_not_displace_a_waiting_one() {
     let mut row = signal("cart.updated at=-1d", "row", at("1h"));
     row.history = true;
     world.simulation.signal(&row);
-    assert_eq!(activated(world), ["paid"]);
+    assert_eq!(stages_after_activation(world), ["paid"]);
 }
 
 #[test]
@@ -204,7 +204,7 @@ fn each_of_several_runs_gets_its_signal_after_its_timer() {
 }
 
 /// A signal that uses most of a queue's byte limit.
-fn large(kind: &str) -> String {
+fn large_signal(kind: &str) -> String {
     format!(r#"{kind} {{"text":"{}"}}"#, "x".repeat(140_000))
 }
 
@@ -215,7 +215,7 @@ fn an_entry_is_refused_if_a_signal_that_could_end_its_run_is_lost() {
         let mut world = paused(world, &[]);
         world.simulation.pause("other");
         for kind in ["cart.updated", lost, lost] {
-            world.step("2h", &large(kind));
+            world.step("2h", &large_signal(kind));
         }
         for journey in ["cart", "other"] {
             world.simulation.activate(journey, false);
@@ -228,13 +228,13 @@ fn an_entry_is_refused_if_a_signal_that_could_end_its_run_is_lost() {
 
 #[test]
 fn a_running_execution_gets_the_order_that_the_queue_has_no_room_for() {
-    let mut world = linking(CART);
+    let mut world = world_with_linking(CART);
     world.step("0s", "cart.updated");
     let mut world = paused(world, &[]);
-    from_device(&mut world, "2h", &large("cart.updated"));
+    from_device(&mut world, "2h", &large_signal("cart.updated"));
     world.step("3h", "web.login and=device:d7");
-    world.step("4h", &large("order.placed"));
-    assert_eq!(activated(world), ["paid"]);
+    world.step("4h", &large_signal("order.placed"));
+    assert_eq!(stages_after_activation(world), ["paid"]);
 }
 
 #[test]

@@ -2,14 +2,14 @@
 
 use crate::helper::{World, compile, key};
 use proptest::prelude::*;
-use sojourn_journey::executions::decide::{AttemptResult, Input, Moment, decide};
+use sojourn_journey::executions::decide::{AttemptResult, ExecutionInput, Moment, decide_events};
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::executions::owed::{Effect, next_due, owed};
+use sojourn_journey::executions::owed::{Effect, next_due, pending_effects};
 use sojourn_journey::testing::simulate::Key;
 use std::collections::BTreeSet;
 
-const EVERYTHING: &str = r#"
+const ALL_FEATURES_JOURNEY: &str = r#"
 journey: j
 entry: [{ on: a.start }]
 exit: [{ on: a.gone, outcome: gone }]
@@ -75,7 +75,7 @@ fn steps() -> impl Strategy<Value = Vec<(u32, String)>> {
 }
 
 fn run(steps: &[(u32, String)]) -> World {
-    let mut world = World::new(&[EVERYTHING]);
+    let mut world = World::new(&[ALL_FEATURES_JOURNEY]);
     world.step("0s", r#"a.start {"n":1}"#);
     let mut hours = 0;
     for (pass, what) in steps {
@@ -170,14 +170,14 @@ proptest! {
                     _ => {}
                 }
             }
-            let owes: Vec<u64> = owed(state).iter().filter_map(|e| match e {
+            let owes: Vec<u64> = pending_effects(state).iter().filter_map(|e| match e {
                 Effect::Action(owed) => Some(owed.number),
                 _ => None,
             }).collect();
             prop_assert_eq!(owes, actions);
             let keeps: Vec<u64> = state.failed.iter().map(|f| f.number).collect();
             prop_assert_eq!(keeps, failed);
-            let timers: Vec<_> = owed(state).iter().filter_map(|e| match e {
+            let timers: Vec<_> = pending_effects(state).iter().filter_map(|e| match e {
                 Effect::Timer(timer) => Some(timer.due),
                 _ => None,
             }).collect();
@@ -191,7 +191,7 @@ proptest! {
     #[test]
     fn a_stale_or_early_timer_changes_nothing(steps in steps()) {
         let world = run(&steps);
-        let compiled = compile(EVERYTHING);
+        let compiled = compile(ALL_FEATURES_JOURNEY);
         let customer = world.simulation.customer(&key()).expect("a customer");
         for end in world.simulation.executions() {
             let now = Moment::now(world.simulation.clock().expect("a time"));
@@ -201,8 +201,8 @@ proptest! {
                     if current.is_some_and(|t| t.due <= now.at) {
                         continue;
                     }
-                    let input = Input::Timer { visit: timer.visit, place: &timer.place, round: timer.round };
-                    prop_assert_eq!(decide(&compiled, end, customer, input, now), Ok(Vec::new()));
+                    let input = ExecutionInput::Timer { visit: timer.visit, place: &timer.place, round: timer.round };
+                    prop_assert_eq!(decide_events(&compiled, end, customer, input, now), Ok(Vec::new()));
                 }
             }
         }
@@ -212,7 +212,7 @@ proptest! {
     #[test]
     fn a_late_result_changes_nothing(steps in steps()) {
         let world = run(&steps);
-        let compiled = compile(EVERYTHING);
+        let compiled = compile(ALL_FEATURES_JOURNEY);
         let customer = world.simulation.customer(&key()).expect("a customer");
         for end in world.simulation.executions() {
             let now = Moment::now(world.simulation.clock().expect("a time"));
@@ -221,8 +221,8 @@ proptest! {
                     continue;
                 }
                 let result = AttemptResult::Failed { error: "late".to_owned() };
-                let input = Input::ActionResult { action: number, attempt: 1, result };
-                prop_assert_eq!(decide(&compiled, end, customer, input, now), Ok(Vec::new()));
+                let input = ExecutionInput::ActionResult { action: number, attempt: 1, result };
+                prop_assert_eq!(decide_events(&compiled, end, customer, input, now), Ok(Vec::new()));
             }
         }
     }

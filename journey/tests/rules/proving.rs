@@ -2,9 +2,9 @@
 
 use crate::helper::compile;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::language::changes::{ChangeKind, changes, ways};
-use sojourn_journey::language::compiled::Compiled;
-use sojourn_journey::testing::testfile::{self, NextSignal, Trial, try_out_checked};
+use sojourn_journey::language::changes::{ChangeKind, changes, map_transition_places};
+use sojourn_journey::language::compiled::CompiledJourney;
+use sojourn_journey::testing::testfile::{self, NextSignal, Trial, run_trial};
 use std::sync::Arc;
 
 const COLOUR: &str = include_str!("../../../examples/colour/journey.yaml");
@@ -13,8 +13,8 @@ const LOAN: &str = include_str!("../../../examples/loan/journey.yaml");
 const LOAN_TESTS: &str = include_str!("../../../examples/loan/loan.test.yaml");
 
 /// Runs a trial, and formats each step as `line receipt stage`.
-fn tried(tests: &str, compiled: &Arc<Compiled>) -> Trial<String> {
-    try_out_checked(
+fn format_trial(tests: &str, compiled: &Arc<CompiledJourney>) -> Trial<String> {
+    run_trial(
         tests,
         compiled,
         &[],
@@ -33,7 +33,7 @@ fn a_test_generated_by_a_trial_passes_and_detects_changes() {
     let examples = [("colour", COLOUR, COLOUR_TESTS), ("loan", LOAN, LOAN_TESTS)];
     for (folder, text, tests) in examples {
         let compiled = compile(text);
-        let trial = tried(tests, &compiled);
+        let trial = format_trial(tests, &compiled);
         assert!(trial.problems.is_empty(), "{folder}: {:?}", trial.problems);
         let again = &trial.as_test;
         let report = testfile::run(again, &compiled).unwrap_or_else(|p| panic!("{p}\n{again}"));
@@ -42,10 +42,10 @@ fn a_test_generated_by_a_trial_passes_and_detects_changes() {
         let steps = |r: &testfile::TestReport| r.tests.iter().map(|t| t.steps).collect::<Vec<_>>();
         assert_eq!(steps(&report), steps(&before));
         // The generated file is complete, so generating it again changes nothing.
-        assert_eq!(tried(again, &compiled).as_test, *again);
+        assert_eq!(format_trial(again, &compiled).as_test, *again);
     }
     let text = COLOUR;
-    let trial = tried(COLOUR_TESTS, &compile(text));
+    let trial = format_trial(COLOUR_TESTS, &compile(text));
     let sooner = compile(&text.replace("after: 11d", "after: 5d"));
     let report = testfile::run(&trial.as_test, &sooner).expect("a test file");
     assert!(!report.passed());
@@ -63,7 +63,7 @@ fn a_trial_suggests_the_possible_next_signals() {
     let compiled = compile(COLOUR);
     let after = |steps: &str| {
         let steps = if steps.is_empty() { " []" } else { steps };
-        let mut trial = tried(&format!("{}{steps}", ADA.trim_end()), &compiled);
+        let mut trial = format_trial(&format!("{}{steps}", ADA.trim_end()), &compiled);
         assert!(trial.problems.is_empty(), "{:?}", trial.problems);
         trial.tests.remove(0).next
     };
@@ -125,7 +125,7 @@ fn an_invalid_step_ends_its_test_and_reports_its_location() {
       - result: { action: scoring, is: done }
       - after: 3d
 ";
-    let trial = tried(&format!("{}{steps}", ADA.trim_end()), &compiled);
+    let trial = format_trial(&format!("{}{steps}", ADA.trim_end()), &compiled);
     let steps: Vec<usize> = trial.tests.iter().map(|t| t.steps.len()).collect();
     assert_eq!(steps, [1]);
     assert_eq!(trial.problems.len(), 1);
@@ -154,7 +154,7 @@ stages:
       - signal: a.start
       - after: 1000d
 ";
-    let trial = tried(&format!("{}{steps}", ADA.trim_end()), &compiled);
+    let trial = format_trial(&format!("{}{steps}", ADA.trim_end()), &compiled);
     assert_eq!(trial.problems.len(), 1);
     let text = &trial.problems[0].message;
     assert!(text.contains("bytes of events"), "{text}");
@@ -224,7 +224,7 @@ fn transitions_are_matched_across_versions() {
     let old = compile(text);
     let first = "      - { to: documents_submitted, on: docs.file.uploaded }\n";
     let more = format!("      - {{ to: live, on: desk.call.made }}\n{first}");
-    let found = ways(&old, &compile(&text.replacen(first, &more, 1)));
+    let found = map_transition_places(&old, &compile(&text.replacen(first, &more, 1)));
     let place = |n: usize| format!("stage/nudged/transition/{n}");
     assert_eq!(found.get(&place(0)), Some(&place(1)), "{found:#?}");
     assert_eq!(found.get(&place(1)), Some(&place(2)), "{found:#?}");
@@ -234,7 +234,7 @@ fn transitions_are_matched_across_versions() {
     // A transition with a new target counts as a different transition.
     let elsewhere =
         text.replacen("{ to: abandoned, after: 11d }", "{ to: expired, after: 11d }", 1);
-    let found = ways(&old, &compile(&elsewhere));
+    let found = map_transition_places(&old, &compile(&elsewhere));
     assert_eq!(found.get(&place(0)), Some(&place(0)));
     assert_eq!(found.get(&place(1)), None);
 }

@@ -1,10 +1,10 @@
 //! Reminders before a date. The clock starts on 5 January 2026 at 08:00 UTC.
 
 use crate::helper::{World, at, check, compile, key, problems};
-use crate::history::Owner;
-use sojourn_journey::customers::contact::message::{Standing, standing};
+use crate::history::ImportDriver;
+use sojourn_journey::customers::contact::message::{SendStatus, send_status};
 use sojourn_journey::customers::plan::JourneyState;
-use sojourn_journey::executions::reminder::outdated;
+use sojourn_journey::executions::reminder::outdated_reason;
 use sojourn_journey::language::changes::changes;
 
 fn journey(remind: &str) -> String {
@@ -21,12 +21,13 @@ stages:
     )
 }
 
-const USUAL: &str = "before: vars.starts, by: [1d, 1h], zone: vars.zone, do: [log: '{{ round }}']";
+const DEFAULT_REMINDER: &str =
+    "before: vars.starts, by: [1d, 1h], zone: vars.zone, do: [log: '{{ round }}']";
 /// An entry signal whose date is three days after the clock starts.
 const START: &str = r#"a.start {"starts":"2026-01-08T08:00:00Z"}"#;
 
 /// The time and round of each reminder within a year of these steps.
-fn sent(remind: &str, steps: &[(&str, &str)]) -> Vec<String> {
+fn sent_reminders(remind: &str, steps: &[(&str, &str)]) -> Vec<String> {
     let mut world = World::new(&[&journey(remind)]);
     for (when, what) in steps.iter().chain([&("365d", "wait")]) {
         world.step(when, what);
@@ -39,17 +40,20 @@ fn sent(remind: &str, steps: &[(&str, &str)]) -> Vec<String> {
 
 #[test]
 fn rounds_that_are_past_are_skipped() {
-    assert_eq!(sent(USUAL, &[("0s", START)]), ["01-07T08:00 #1", "01-08T07:00 #2"]);
-    assert_eq!(sent(USUAL, &[("60h", START)]), ["01-08T07:00 #2"]);
-    assert_eq!(sent(USUAL, &[("71h30m", START)]), [""; 0]);
-    assert_eq!(sent(USUAL, &[("9d", START)]), [""; 0]);
+    assert_eq!(
+        sent_reminders(DEFAULT_REMINDER, &[("0s", START)]),
+        ["01-07T08:00 #1", "01-08T07:00 #2"]
+    );
+    assert_eq!(sent_reminders(DEFAULT_REMINDER, &[("60h", START)]), ["01-08T07:00 #2"]);
+    assert_eq!(sent_reminders(DEFAULT_REMINDER, &[("71h30m", START)]), [""; 0]);
+    assert_eq!(sent_reminders(DEFAULT_REMINDER, &[("9d", START)]), [""; 0]);
 }
 
 #[test]
 fn reminders_follow_the_date() {
     let moved = |when, date: &str| {
         let signal = format!(r#"a.moved {{"starts":{date}}}"#);
-        sent(USUAL, &[("0s", START), (when, &signal)])
+        sent_reminders(DEFAULT_REMINDER, &[("0s", START), (when, &signal)])
     };
     let later = ["01-07T08:00 #1", "01-09T08:00 #1", "01-10T07:00 #2"];
     assert_eq!(moved("1d", r#""2026-01-10T08:00:00Z""#), later[1..]);
@@ -59,14 +63,14 @@ fn reminders_follow_the_date() {
     assert_eq!(moved("1d", "null"), [""; 0]);
     assert_eq!(moved("5d", r#""2026-01-10T20:00:00Z""#)[2..], ["01-10T19:00 #2"]);
     let late = [("0s", "a.start"), ("1d", r#"a.set {"starts":"2026-01-08T08:00:00Z"}"#)];
-    assert_eq!(sent(USUAL, &late).len(), 2);
+    assert_eq!(sent_reminders(DEFAULT_REMINDER, &late).len(), 2);
 }
 
 #[test]
 fn reminders_follow_a_date_in_a_customer_attribute() {
     let remind = "before: customer.renews, by: 1w, do: [log: '{{ round }}']";
     let set = r#"b.other attributes={"renews":"2026-02-08"}"#;
-    assert_eq!(sent(remind, &[("0s", "a.start"), ("1d", set)]), ["02-01T00:00 #1"]);
+    assert_eq!(sent_reminders(remind, &[("0s", "a.start"), ("1d", set)]), ["02-01T00:00 #1"]);
 }
 
 #[test]
@@ -74,19 +78,19 @@ fn no_round_is_sent_twice_for_one_date() {
     let same = r#"a.moved {"starts":"2026-01-08T09:00:00+01:00"}"#;
     let away = r#"a.moved {"starts":"2026-02-08T08:00:00Z"}"#;
     let steps = [("0s", START), ("49h", same), ("50h", "a.again"), ("51h", away), ("52h", same)];
-    assert_eq!(sent(USUAL, &steps), ["01-07T08:00 #1", "01-08T07:00 #2"]);
+    assert_eq!(sent_reminders(DEFAULT_REMINDER, &steps), ["01-07T08:00 #1", "01-08T07:00 #2"]);
     // In the new zone, 09:00 on the day before is still ahead.
     let morning = "before: vars.starts, by: { days: 1, at: '09:00' }, zone: vars.zone, do: [log: '{{ round }}']";
     let steps = [("0s", START), ("50h", r#"a.moved {"zone":"America/New_York"}"#)];
-    assert_eq!(sent(morning, &steps), ["01-07T09:00 #1"]);
+    assert_eq!(sent_reminders(morning, &steps), ["01-07T09:00 #1"]);
 }
 
 #[test]
 fn days_keep_the_local_time_when_clocks_change_and_hours_are_exact() {
-    let remind = USUAL.replace("[1d, 1h]", "[1d, 24h, 1h]");
+    let remind = DEFAULT_REMINDER.replace("[1d, 1h]", "[1d, 24h, 1h]");
     let starting = |starts: &str| {
         let start = format!(r#"a.start {{"starts":"{starts}","zone":"Europe/Amsterdam"}}"#);
-        sent(&remind, &[("0s", &start)])
+        sent_reminders(&remind, &[("0s", &start)])
     };
     let spring = ["03-28T08:00 #2", "03-28T09:00 #1", "03-29T07:00 #3"];
     assert_eq!(starting("2026-03-29T10:00"), spring);
@@ -103,8 +107,9 @@ fn days_keep_the_local_time_when_clocks_change_and_hours_are_exact() {
 fn a_time_of_day_works_on_the_date_itself_but_never_after_the_start() {
     let remind =
         "before: vars.starts, by: { at: '09:00' }, zone: Asia/Tokyo, do: [log: '{{ round }}']";
-    let starting =
-        |starts: &str| sent(remind, &[("0s", &format!(r#"a.start {{"starts":"{starts}"}}"#))]);
+    let starting = |starts: &str| {
+        sent_reminders(remind, &[("0s", &format!(r#"a.start {{"starts":"{starts}"}}"#))])
+    };
     assert_eq!(starting("2026-02-01"), ["02-01T00:00 #1"]);
     assert_eq!(starting("2026-02-01T15:00"), ["02-01T00:00 #1"]);
     assert_eq!(starting("2026-02-01T08:00"), [""; 0]);
@@ -112,15 +117,21 @@ fn a_time_of_day_works_on_the_date_itself_but_never_after_the_start() {
 
 #[test]
 fn when_skips_a_round_and_leaving_the_stage_cancels_the_rest() {
-    let second = format!("{USUAL}, when: round == 2");
-    assert_eq!(sent(&second, &[("0s", START)]), ["01-08T07:00 #2"]);
-    assert_eq!(sent(USUAL, &[("0s", START), ("50h", "a.end")]), ["01-07T08:00 #1"]);
+    let second = format!("{DEFAULT_REMINDER}, when: round == 2");
+    assert_eq!(sent_reminders(&second, &[("0s", START)]), ["01-08T07:00 #2"]);
+    assert_eq!(
+        sent_reminders(DEFAULT_REMINDER, &[("0s", START), ("50h", "a.end")]),
+        ["01-07T08:00 #1"]
+    );
 }
 
 #[test]
 fn after_a_hold_only_the_latest_round_is_sent_and_only_before_the_date() {
     let held = |during, until| {
-        sent(USUAL, &[("0s", START), ("1d", "hold"), ("50h", during), (until, "resume")])
+        sent_reminders(
+            DEFAULT_REMINDER,
+            &[("0s", START), ("1d", "hold"), ("50h", during), (until, "resume")],
+        )
     };
     let other = r#"a.other {"n":1}"#;
     assert_eq!(held(other, "52h"), ["01-07T12:00 #1", "01-08T07:00 #2"]);
@@ -135,12 +146,12 @@ fn after_a_hold_only_the_latest_round_is_sent_and_only_before_the_date() {
 
 #[test]
 fn imported_history_arms_only_the_rounds_that_are_still_ahead() {
-    let mut owner = Owner::new(&journey(USUAL), "60h");
+    let mut owner = ImportDriver::new(&journey(DEFAULT_REMINDER), "60h");
     assert!(owner.step(&format!("row 1h {START}")).ends_with("| arm one/remind/0 71h #2"));
     assert_eq!(owner.step(r#"row 2h a.other {"n":1}"#), "var n=1");
     assert_eq!(owner.step("end"), "");
     assert_eq!(owner.step("wait 4d"), "fire one/remind/0 | do one/remind/0/do/0");
-    let mut owner = Owner::new(&journey(USUAL), "9d");
+    let mut owner = ImportDriver::new(&journey(DEFAULT_REMINDER), "9d");
     assert!(!owner.step(&format!("row 1h {START}")).contains("arm"));
 }
 
@@ -165,9 +176,9 @@ fn a_waiting_message_is_withdrawn_once_it_is_out_of_date() {
         let defined = &compiled.stages[0].reminders[0].actions[0];
         let customer = world.simulation.customer(&key()).expect("the customer");
         let first = &execution.owed[0];
-        let found = match standing(&compiled, defined, execution, JourneyState::Active) {
-            Standing::Withdrawn(why) => why,
-            _ => outdated(&compiled, execution, customer, first, at(when))
+        let found = match send_status(&compiled, defined, execution, JourneyState::Active) {
+            SendStatus::Withdrawn(why) => why,
+            _ => outdated_reason(&compiled, execution, customer, first, at(when))
                 .unwrap_or_default()
                 .to_owned(),
         };
@@ -181,7 +192,7 @@ fn an_invalid_date_or_zone_is_an_incident_until_it_is_corrected() {
         (r#"{"starts":"soon"}"#, r#"{"starts":"2026-01-08"}"#),
         (r#"{"starts":"2026-01-08","zone":"Mars/Base"}"#, r#"{"zone":"+02:00"}"#),
     ] {
-        let mut world = World::new(&[&journey(USUAL)]);
+        let mut world = World::new(&[&journey(DEFAULT_REMINDER)]);
         assert!(world.step("0s", &format!("a.start {wrong}")).1.contains("incident one/remind/0"));
         assert!(
             world.step("1h", &format!("a.fixed {right}")).1.contains("cleared | arm one/remind/0")
@@ -191,7 +202,7 @@ fn an_invalid_date_or_zone_is_an_incident_until_it_is_corrected() {
 
 #[test]
 fn reminders_appear_in_why_and_version_diffs() {
-    let mut world = check(&journey(USUAL), &[("0s", "a.start", "started", "*")]);
+    let mut world = check(&journey(DEFAULT_REMINDER), &[("0s", "a.start", "started", "*")]);
     assert!(
         world
             .why("0s")
@@ -205,8 +216,8 @@ fn reminders_appear_in_why_and_version_diffs() {
     let (_, events) = world.step("2h", r#"a.set {"starts":"2026-01-01T08:00:00Z"}"#);
     assert!(events.ends_with("cancel one/remind/0"), "{events}");
     assert!(world.why("2h").text.contains("no reminder is left before `vars.starts`"));
-    let old = compile(&journey(USUAL));
-    let new = compile(&journey(&USUAL.replace("1d, ", "")));
+    let old = compile(&journey(DEFAULT_REMINDER));
+    let new = compile(&journey(&DEFAULT_REMINDER.replace("1d, ", "")));
     assert_eq!(
         changes(Some(&old), &new).stages[0].changes[0].text,
         "reminder 1: 1h before vars.starts in vars.zone (was: 1d, 1h before vars.starts in vars.zone)"
@@ -215,7 +226,7 @@ fn reminders_appear_in_why_and_version_diffs() {
 
 #[test]
 fn lint_explains_invalid_reminders() {
-    assert_eq!(problems(&journey(USUAL)), "");
+    assert_eq!(problems(&journey(DEFAULT_REMINDER)), "");
     for (from, to, expected) in [
         ("vars.starts", "signal.data.starts", "cannot use `signal`"),
         ("vars.starts", "vars.start", "there is no such variable"),
@@ -226,7 +237,7 @@ fn lint_explains_invalid_reminders() {
         ("1h]", "1d]", "lists `1d` twice"),
         ("round", "signal.data.x", "a reminder has no signal"),
     ] {
-        let found = problems(&journey(&USUAL.replace(from, to)));
+        let found = problems(&journey(&DEFAULT_REMINDER.replace(from, to)));
         assert!(found.contains(expected), "{to}: {found}");
     }
 }

@@ -3,7 +3,7 @@
 use crate::helper::{World, at, key, signal};
 use sojourn_journey::customers::contact::consent::unsubscribed_at;
 use sojourn_journey::customers::customer::{Customer, CustomerChange};
-use sojourn_journey::executions::decide::{Input, Moment, decide_and_evolve, repair_time};
+use sojourn_journey::executions::decide::{ExecutionInput, Moment, decide_and_evolve, repair_time};
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
 
@@ -71,7 +71,7 @@ fn repaired_timers_match_those_of_a_correct_clock() {
 #[test]
 fn consent_from_the_future_does_not_outlast_a_later_opt_out() {
     let receive = |customer: &mut Customer, kind: &str, when: &str| {
-        let change = customer.change(&signal(kind, kind, at(when)), at(when));
+        let change = customer.compute_change(&signal(kind, kind, at(when)), at(when));
         customer.apply(&change);
     };
     let mut customer = Customer::new(key());
@@ -83,7 +83,7 @@ fn consent_from_the_future_does_not_outlast_a_later_opt_out() {
 
 #[test]
 fn a_deadline_that_fired_early_fires_again_only_for_a_new_date() {
-    const OF_STAGE: &str = "journey: j
+    const STAGE_DEADLINE_JOURNEY: &str = "journey: j
 entry: [{ on: a.start }]
 variables: { date: { from: signal.data.date } }
 stages:
@@ -92,7 +92,7 @@ stages:
     transitions: [{ to: end, on: a.paid }]
   - { stage: end, end: done }
 ";
-    const OF_JOURNEY: &str = "journey: j
+    const OVERALL_DEADLINE_JOURNEY: &str = "journey: j
 entry: [{ on: a.start }]
 variables: { date: { from: signal.data.date } }
 deadline: { after: { field: vars.date }, escalate: [log: late], move: late }
@@ -101,7 +101,7 @@ stages:
   - { stage: late, transitions: [{ to: end, on: a.paid }] }
   - { stage: end, end: done }
 ";
-    for journey in [OF_STAGE, OF_JOURNEY] {
+    for journey in [STAGE_DEADLINE_JOURNEY, OVERALL_DEADLINE_JOURNEY] {
         let mut world = World::new(&[journey]);
         world.step("1h", START);
         world.step("60d", "wait");
@@ -118,7 +118,7 @@ stages:
             let text = format!(r#"a.changed {{"date":"{date}T08:00:00Z"}}"#);
             let signal = signal(&text, date, at("2d"));
             let moment = Moment::now(at("2d"));
-            let input = Input::Signal(&signal);
+            let input = ExecutionInput::Signal(&signal);
             let (_, state) = decide_and_evolve(compiled, &repaired, customer, input, moment)
                 .expect("no refusal");
             let due: Vec<_> = state.timers.iter().map(|timer| timer.due).collect();

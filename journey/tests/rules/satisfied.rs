@@ -3,7 +3,7 @@
 
 use crate::helper::{World, check};
 use crate::time::stage;
-use sojourn_journey::executions::why::Waiting;
+use sojourn_journey::executions::why::AwaitedTrigger;
 
 #[test]
 fn a_fired_trigger_waits_only_for_its_condition() {
@@ -26,7 +26,7 @@ fn a_fired_trigger_waits_only_for_its_condition() {
             world.step("2h", r#"Crm.Check.updated {"ok":false} attributes={"checked":false}"#);
             world.step("2d", "wait");
             let way = world.why("2d").ways.remove(0);
-            assert_eq!(way.waits_for, [Waiting::Condition], "{trigger}");
+            assert_eq!(way.waits_for, [AwaitedTrigger::Condition], "{trigger}");
             assert_eq!(way.text, format!("to `end`: waits until `{when}` (does not hold)"));
 
             // A signal after the period does not cancel the absence.
@@ -112,7 +112,7 @@ fn a_missed_transition_is_taken_on_the_next_signal() {
     use crate::helper::{at, compile, signal};
     use sojourn_journey::data::time::Time;
     use sojourn_journey::data::value::Value;
-    use sojourn_journey::executions::decide::{Input, Moment, decide};
+    use sojourn_journey::executions::decide::{ExecutionInput, Moment, decide_events};
     use sojourn_journey::executions::execution::{Fact, Timer, TimerKind};
 
     for trigger in ["all: [a.p, a.q]", "sequence: [a.p, a.q]", "after: 1d"] {
@@ -134,10 +134,10 @@ fn a_missed_transition_is_taken_on_the_next_signal() {
         let Some(Timer { visit, place, round, .. }) = stalled else {
             panic!("no timer: {stored:?}")
         };
-        let timer = Input::Timer { visit: *visit, place, round: *round };
+        let timer = ExecutionInput::Timer { visit: *visit, place, round: *round };
 
-        for (input, when) in [(Input::Signal(&next), "3d"), (timer, "9d")] {
-            let events = decide(&compiled, &stored, customer, input, Moment::now(at(when)));
+        for (input, when) in [(ExecutionInput::Signal(&next), "3d"), (timer, "9d")] {
+            let events = decide_events(&compiled, &stored, customer, input, Moment::now(at(when)));
             let moved = events.iter().flatten().any(|e| {
                 matches!(&e.what, sojourn_journey::executions::event::EventKind::Moved { to, .. } if to == "end")
             });

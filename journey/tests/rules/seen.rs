@@ -1,7 +1,7 @@
 //! Lint against the signal catalogue.
 
-use sojourn_journey::language::compile::{Journey, Known};
-use sojourn_journey::language::seen::{Fields, Seen};
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::seen::{Fields, SeenNames};
 
 const CART: &str = r#"
 journey: cart
@@ -21,20 +21,20 @@ fn fields(paths: &[&str]) -> Fields {
     Fields { paths: paths.iter().map(|path| (*path).to_owned()).collect(), ..Fields::default() }
 }
 
-fn shop() -> Seen {
+fn shop() -> SeenNames {
     let types = [
         ("shop.cart.updated", fields(&["cart", "cart.total"])),
         ("shop.order.placed", fields(&["coupon", "status"])),
     ];
-    Seen {
+    SeenNames {
         types: types.map(|(kind, data)| (kind.to_owned(), data)).into(),
         customer: fields(&["email", "name", "country"]),
         incomplete: false,
     }
 }
 
-fn warnings(text: &str, seen: Seen) -> Vec<String> {
-    let known = Known { seen: Some(seen), ..Known::default() };
+fn warnings(text: &str, seen: SeenNames) -> Vec<String> {
+    let known = CompileContext { seen: Some(seen), ..CompileContext::default() };
     let warnings = Journey::compile(text, &known).unwrap().warnings;
     let line = |w: sojourn_journey::problem::Problem| {
         format!("{}: {} ({})", w.path, w.message, w.help.unwrap_or_default())
@@ -127,8 +127,8 @@ fn an_unseen_name_is_reported_with_a_similar_known_name() {
 
 #[test]
 fn nothing_is_reported_while_the_signal_catalogue_lacks_data() {
-    assert_eq!(warnings(CART, Seen::default()), [""; 0]);
-    let mut own_only = Seen::default();
+    assert_eq!(warnings(CART, SeenNames::default()), [""; 0]);
+    let mut own_only = SeenNames::default();
     own_only.types.insert("email.sent".to_owned(), fields(&[]));
     assert_eq!(warnings(CART, own_only), [""; 0]);
 

@@ -286,7 +286,7 @@ fn execution_state_has_a_size_limit() {
         world.step("2m", &format!(r#"Big.Thing.updated {{"f{n}":"{}"}}"#, "x".repeat(4000)));
     }
     let state = world.execution();
-    assert!(state.size() <= sojourn_journey::limits::STATE_BYTES, "{}", state.size());
+    assert!(state.size() <= sojourn_journey::limits::EXECUTION_STATE_BYTES, "{}", state.size());
     assert!(state.facts.len() > 14 && state.facts.len() < 20, "{}", state.facts.len());
     let incident = state.incident.as_ref().expect("an incident");
     assert!(incident.message.contains("the execution would know"), "{incident:?}");

@@ -1,20 +1,20 @@
 //! Tests of the simulator, tallies, `why`, customer attributes, identifiers and signal validation.
 
-use crate::helper::{START, World, after, at, compile, key, signal};
+use crate::helper::{START, World, at, compile, key, parse_span, signal};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::{ExecutionId, customer_hash, slot_hash};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Status;
-use sojourn_journey::executions::why::{Waiting, why};
-use sojourn_journey::language::expr::Holds;
+use sojourn_journey::executions::why::{AwaitedTrigger, why};
+use sojourn_journey::language::expr::ConditionResult;
 use sojourn_journey::limits;
 use sojourn_journey::reports::tally::{Durations, Tally};
 use sojourn_journey::testing::simulate::Simulation;
 use std::cell::RefCell;
 use std::rc::Rc;
 
-pub const TWO: &str = r#"
+pub const TWO_STAGE_JOURNEY: &str = r#"
 journey: j
 entry: [{ on: a.start }]
 stages:
@@ -31,7 +31,7 @@ stages:
 #[test]
 fn a_tally_counts_customers_outcomes_and_completed_visits() {
     let tally: Rc<RefCell<Tally<Durations>>> = Rc::default();
-    let mut simulation = Simulation::new([compile(TWO)], "w");
+    let mut simulation = Simulation::new([compile(TWO_STAGE_JOURNEY)], "w");
     let watching = Rc::clone(&tally);
     simulation.watch(move |h| {
         let event = std::slice::from_ref(h.event);
@@ -51,7 +51,7 @@ fn a_tally_counts_customers_outcomes_and_completed_visits() {
     }
     simulation.advance(at("3d"));
 
-    let journey = compile(TWO).name.clone();
+    let journey = compile(TWO_STAGE_JOURNEY).name.clone();
     let counted = tally.borrow().total("w", &journey, 0);
     let stage = |name: &str| counted.stages.get(name).cloned().unwrap_or_default();
     assert_eq!((counted.started, counted.moves()), (3, 4));
@@ -76,7 +76,7 @@ fn a_tally_counts_customers_outcomes_and_completed_visits() {
 
 #[test]
 fn timers_fire_in_order_of_due_time_then_execution() {
-    let mut world = World::new(&[TWO]);
+    let mut world = World::new(&[TWO_STAGE_JOURNEY]);
     for who in ["b", "a"] {
         world.simulation.signal(&signal(&format!("a.start of={who}"), who, Time(START)));
     }
@@ -111,7 +111,7 @@ stages:
     let mut world = World::new(&[journey]);
     world.step("0s", "a.start");
     world.simulation.advance(at("1m"));
-    let troubles = world.simulation.troubles();
+    let troubles = world.simulation.problems();
     assert!(troubles.len() == 1 && troubles[0].contains("no longer simulated"), "{troubles:?}");
 }
 
@@ -150,7 +150,8 @@ stages:
         panic!("five ways: {found:#?}")
     };
     assert_eq!(condition.missing, ["Desk.Department.Status"]);
-    let states: Vec<bool> = condition.parts.iter().map(|p| p.state == Holds::Yes).collect();
+    let states: Vec<bool> =
+        condition.parts.iter().map(|p| p.state == ConditionResult::Yes).collect();
     assert_eq!(states, [true, false]);
     assert_eq!(
         condition.text,
@@ -163,10 +164,10 @@ stages:
     );
     assert_eq!(
         all.waits_for,
-        [Waiting::Signal { kind: "p.b".to_owned(), where_: None, until: Some(at("1d")) }]
+        [AwaitedTrigger::Signal { kind: "p.b".to_owned(), where_: None, until: Some(at("1d")) }]
     );
     assert_eq!(absent.opens_at, Some(at("2d")));
-    assert_eq!(by_hand.waits_for, [Waiting::ByHand]);
+    assert_eq!(by_hand.waits_for, [AwaitedTrigger::ByHand]);
     assert_eq!(found.exits[0].text, "exit with outcome `gone`: waits for a signal `crm.deleted`");
     assert_eq!(found.deadlines[0].to.as_deref(), Some("end"));
     assert_eq!(found.deadlines[0].due, at("3d"));
@@ -186,8 +187,10 @@ stages:
 fn attributes_are_merged_newest_by_event_time_within_limits() {
     let mut customer = Customer::new(key());
     let mut tell = |attributes: &str, when: &str| {
-        let change = customer
-            .change(&signal(&format!("a.b attributes={attributes}"), "s", at(when)), at("9d"));
+        let change = customer.compute_change(
+            &signal(&format!("a.b attributes={attributes}"), "s", at(when)),
+            at("9d"),
+        );
         customer.apply(&change);
         (customer.clone(), change)
     };
@@ -203,8 +206,8 @@ fn attributes_are_merged_newest_by_event_time_within_limits() {
     assert_eq!(text(&customer, "city"), "Ghent");
     let many: Vec<String> = (0..80).map(|n| format!(r#""k{n:02}":{n}"#)).collect();
     let (customer, change) = tell(&format!("{{{}}}", many.join(",")), "3d");
-    assert_eq!(customer.attributes.len(), limits::ATTRIBUTES);
-    assert_eq!(change.left_out.len(), 80 + 3 - limits::ATTRIBUTES);
+    assert_eq!(customer.attributes.len(), limits::ATTRIBUTES_PER_CUSTOMER);
+    assert_eq!(change.left_out.len(), 80 + 3 - limits::ATTRIBUTES_PER_CUSTOMER);
 }
 
 #[test]
@@ -216,7 +219,7 @@ fn an_attribute_that_nests_too_deep_is_left_out() {
         list(limits::VALUE_DEPTH)
     );
     let deep = signal(&format!("a.b attributes={attributes}"), "s", at("1d"));
-    let change = Customer::new(key()).change(&deep, at("1d"));
+    let change = Customer::new(key()).compute_change(&deep, at("1d"));
     assert_eq!(change.left_out, ["deep"]);
     assert_eq!(change.attributes.keys().collect::<Vec<_>>(), ["most"]);
 }
@@ -289,7 +292,7 @@ fn a_signal_is_checked_field_by_field() {
 
 #[test]
 fn the_test_helpers_agree_on_durations() {
-    assert_eq!(at("1d"), Time(START).plus(after("24h")));
+    assert_eq!(at("1d"), Time(START).plus(parse_span("24h")));
 }
 
 /// The expected values come from Python's xxhash. The hash determines a customer's shard, so it

@@ -27,14 +27,14 @@ stages:
     )
 }
 
-fn shares(control: &str, discount: &str) -> String {
+fn journey_with_shares(control: &str, discount: &str) -> String {
     journey(&format!(
         "{{ group: control, share: {control}, to: waiting, holdout: true }}, {{ group: discount, share: {discount}, to: offered }}"
     ))
 }
 
-fn measured(metrics: &str) -> String {
-    shares("50", "50").replace("groups:", &format!("metrics: [{metrics}], groups:"))
+fn journey_with_metrics(metrics: &str) -> String {
+    journey_with_shares("50", "50").replace("groups:", &format!("metrics: [{metrics}], groups:"))
 }
 
 fn key(value: &str) -> Identifier {
@@ -48,7 +48,7 @@ fn start(text: &str, customer: &mut Customer, history: bool) -> (String, bool) {
     let moment = Moment { history, ..Moment::of(&entry, at("0s")) };
     let events = enter(&compile(text), 1, customer, &entry, None, 1, moment);
     for event in &events {
-        customer.note("trial", None, 1, event);
+        customer.apply_event("trial", None, 1, event);
     }
     let assigned = events.iter().filter(|e| matches!(e.what, EventKind::Assigned(_)));
     assert_eq!(assigned.count(), 1);
@@ -62,7 +62,7 @@ fn the_draw_is_compared_with_the_cumulative_shares() {
     for (control, discount, stage) in [("48.08", "51.92", "offered"), ("48.09", "51.91", "waiting")]
     {
         let mut customer = Customer::new(key("4711"));
-        let found = start(&shares(control, discount), &mut customer, false);
+        let found = start(&journey_with_shares(control, discount), &mut customer, false);
         assert_eq!(found, (stage.to_owned(), true));
     }
 }
@@ -77,7 +77,7 @@ fn a_customer_keeps_their_group_until_it_closes_and_is_counted_once() {
         ("0", "100", false, "offered", false),
         ("50", "50", false, "offered", false),
     ] {
-        let found = start(&shares(control, discount), &mut customer, history);
+        let found = start(&journey_with_shares(control, discount), &mut customer, history);
         assert_eq!(found, (stage.to_owned(), counted), "{control} to {discount}");
     }
 }
@@ -96,7 +96,7 @@ fn a_rollout_only_adds_customers_and_is_independent_of_splits() {
 
 #[test]
 fn a_test_chooses_its_group() {
-    let compiled = compile(&shares("20", "80"));
+    let compiled = compile(&journey_with_shares("20", "80"));
     let run = |group: &str, expect: &str| {
         let steps = format!("[{{ signal: a.start, expect: {{ {expect} }} }}]");
         let test =
@@ -119,12 +119,12 @@ fn a_test_chooses_its_group() {
 
 #[test]
 fn invalid_splits_and_metrics_are_reported() {
-    let good = shares("20", "80");
+    let good = journey_with_shares("20", "80");
     assert_eq!(problems(&good), "");
     let second = "  - { stage: again, split: { name: offer, groups: [{ group: a, share: 50, to: paid }, { group: b, share: 50, to: paid }] } }\n";
     let revenue = "{ title: Revenue, on: shop.paid, sum: signal.data.amount, within: 14d }";
-    let changed = |from: &str, to: &str| measured(&revenue.replace(from, to));
-    assert_eq!(problems(&measured(revenue)), "");
+    let changed = |from: &str, to: &str| journey_with_metrics(&revenue.replace(from, to));
+    assert_eq!(problems(&journey_with_metrics(revenue)), "");
 
     for (text, words) in [
         (changed("signal.data", "customer"), "only `signal`"),
@@ -134,12 +134,12 @@ fn invalid_splits_and_metrics_are_reported() {
         (changed("shop.paid", "[]"), "at least one"),
         (changed("Revenue", "' '"), "needs a title"),
         (changed("within: 14d", "better: less"), "`higher` or `lower`"),
-        (measured(&[revenue; 2].join(", ")), "defined twice"),
-        (measured(&[revenue; 9].join(", ")), "at most 8"),
-        (shares("20", "70"), "the shares add up to 90"),
-        (shares("20%", "80"), "a number from 0 to 100"),
-        (shares("-20", "120"), "a number from 0 to 100"),
-        (shares("20.005", "79.995"), "at most two decimals"),
+        (journey_with_metrics(&[revenue; 2].join(", ")), "defined twice"),
+        (journey_with_metrics(&[revenue; 9].join(", ")), "at most 8"),
+        (journey_with_shares("20", "70"), "the shares add up to 90"),
+        (journey_with_shares("20%", "80"), "a number from 0 to 100"),
+        (journey_with_shares("-20", "120"), "a number from 0 to 100"),
+        (journey_with_shares("20.005", "79.995"), "at most two decimals"),
         (journey("{ group: a, share: 100, to: paid }"), "2 to 10 groups"),
         (good.replace("group: discount", "group: control"), "`control` is defined twice"),
         (good.replace("to: offered", "to: offered, holdout: true"), "only one holdout"),
@@ -159,8 +159,8 @@ fn invalid_splits_and_metrics_are_reported() {
 
 #[test]
 fn splits_appear_in_diagrams_and_in_the_changes_between_versions() {
-    let old = compile(&shares("50", "50"));
-    let new = compile(&shares("10", "90"));
+    let old = compile(&journey_with_shares("50", "50"));
+    let new = compile(&journey_with_shares("10", "90"));
     assert!(old.features.contains(&Feature::Splits));
     assert!(mermaid(&new).contains(r#"s0 -->|"control 10% (holdout)"| s2"#));
     let found = changes(Some(&old), &new);
@@ -170,10 +170,10 @@ fn splits_appear_in_diagrams_and_in_the_changes_between_versions() {
 
 #[test]
 fn a_metric_needs_its_feature_and_does_not_make_the_journey_listen() {
-    let old = compile(&measured("{ title: Revenue, on: shop.paid, within: 7d }"));
-    let new = compile(&measured("{ title: Revenue, on: shop.paid, within: 14d }"));
+    let old = compile(&journey_with_metrics("{ title: Revenue, on: shop.paid, within: 7d }"));
+    let new = compile(&journey_with_metrics("{ title: Revenue, on: shop.paid, within: 14d }"));
     assert!(new.features.contains(&Feature::SplitMetrics));
-    assert!(new.measured().eq(["shop.paid"]) && !new.names("shop.paid"));
+    assert!(new.measured_signal_types().eq(["shop.paid"]) && !new.uses_signal_type("shop.paid"));
     assert_eq!(
         changes(Some(&old), &new).stages[0].changes[0].text,
         "metric `Revenue`: within 14d (was: within 7d)"

@@ -1,7 +1,7 @@
 //! Transitions without `to`: they act, and the visit continues.
 
 use crate::helper::{check, compile, problems};
-use crate::history::Owner;
+use crate::history::ImportDriver;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::changes::changes;
 use sojourn_journey::language::graph::mermaid;
@@ -119,7 +119,7 @@ fn a_held_signal_acts_after_the_hold_and_an_imported_one_sends_nothing() {
             ("3h", "resume", "", "resumed ann | take | act one/0 | do one/0/do/0"),
         ],
     );
-    let mut owner = Owner::new(&text, "9d");
+    let mut owner = ImportDriver::new(&text, "9d");
     owner.step("row 1d a.start");
     assert_eq!(owner.step("row 2d a.drop"), "act one/0 | do one/0/do/0 | skipped history import");
 }

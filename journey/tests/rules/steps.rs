@@ -16,7 +16,7 @@ stages:
 }
 
 /// How many of the signals it takes to leave the stage.
-fn needed(trigger: &str, signals: &[String]) -> Option<usize> {
+fn signals_needed(trigger: &str, signals: &[String]) -> Option<usize> {
     let mut world = World::new(&[&journey(trigger)]);
     world.step("0s", "a.start");
     let ends = |signal: &String| world.step("1h", signal).0 == "moved one -> end";
@@ -47,7 +47,7 @@ fn one_signal_satisfies_only_one_step_of_a_pattern() {
         (format!("all: [{EITHER}, {ID}]"), "id again pay pay", None),
         (format!("sequence: [{ID}, {PAY}]"), "pay id id pay", Some(4)),
     ] {
-        assert_eq!(needed(&trigger, &files(kinds)), expected, "{trigger}: {kinds}");
+        assert_eq!(signals_needed(&trigger, &files(kinds)), expected, "{trigger}: {kinds}");
     }
 }
 
@@ -87,6 +87,6 @@ proptest! {
         let entries: Vec<String> = (0..4).map(|n| format!("{{ on: a.file, where: 'signal.data.fits[{n}]' }}")).collect();
         let sent: Vec<String> = signals.iter().map(|fits| format!(r#"a.file {{"fits":{fits:?}}}"#)).collect();
         let expected = (1..=signals.len()).find(|n| assignable(&[0, 1, 2, 3], &signals[..*n]));
-        prop_assert_eq!(needed(&format!("all: [{}]", entries.join(", ")), &sent), expected);
+        prop_assert_eq!(signals_needed(&format!("all: [{}]", entries.join(", ")), &sent), expected);
     }
 }

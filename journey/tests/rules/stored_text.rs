@@ -37,8 +37,8 @@ fn places_are_read_and_printed_as_released() {
         }
     }
 
-    assert_eq!(Place::parse("stage/facts"), Part::Whole.of("facts"));
-    assert_eq!(Part::Whole.of("facts").to_string(), "stage/facts");
+    assert_eq!(Place::parse("stage/facts"), Part::Whole.place_in("facts"));
+    assert_eq!(Part::Whole.place_in("facts").to_string(), "stage/facts");
 }
 
 #[test]
@@ -52,9 +52,9 @@ fn note_paths_are_distinguished_from_fact_paths() {
         ("vars.history/wake", NoteKey::Wake),
         ("vars.stage/a/remind/0", NoteKey::Progress("stage/a/remind/0")),
     ] {
-        assert_eq!(NoteKey::of(path), Some(key));
+        assert_eq!(NoteKey::from_path(path), Some(key));
     }
-    assert_eq!(NoteKey::of("shop.vars.total"), None);
+    assert_eq!(NoteKey::from_path("shop.vars.total"), None);
 }
 
 #[test]

@@ -93,8 +93,8 @@ fn a_task_that_is_left_behind_is_marked_or_cancelled() {
         let mut world = started("cancel_on_leave: false");
         world.step("1h", what);
         let execution = world.execution();
-        let task = Task::of(&execution.owed[0].action).expect("a task");
-        assert_eq!(task.stale(execution).as_deref(), stale, "{what}");
+        let task = Task::from_action(&execution.owed[0].action).expect("a task");
+        assert_eq!(task.stale_reason(execution).as_deref(), stale, "{what}");
 
         let mut world = started("cancel_on_leave: true");
         let first = world.execution().owed[0].number;

@@ -1,7 +1,7 @@
 //! Test files: what they expect, how they read values, and which execution a step checks.
 
 use crate::helper::compile;
-use crate::simulation::TWO;
+use crate::simulation::TWO_STAGE_JOURNEY;
 use sojourn_journey::testing::testfile;
 
 const TEST_FILE: &str = r#"
@@ -33,7 +33,7 @@ tests:
 
 #[test]
 fn a_test_file_passes_or_says_what_differs_and_where() {
-    let compiled = compile(TWO);
+    let compiled = compile(TWO_STAGE_JOURNEY);
     let report = testfile::run(TEST_FILE, &compiled).expect("a test file");
     assert!(report.passed(), "{report:#?}");
     assert_eq!(report.tests.iter().map(|t| t.steps).collect::<Vec<_>>(), [3, 5]);
@@ -139,7 +139,7 @@ fn a_test_file_expects_facts_kept_values_the_goal_and_incidents() {
 
 #[test]
 fn an_invalid_test_file_is_refused_with_a_location() {
-    let compiled = compile(TWO);
+    let compiled = compile(TWO_STAGE_JOURNEY);
     let table = [
         ("tests: [", "", 1),
         ("tests:\n  - test: a\n    customer: { id: c1 }\n    stepps: []\n", "stepps", 4),
@@ -176,7 +176,7 @@ fn an_invalid_test_file_is_refused_with_a_location() {
 
 #[test]
 fn a_test_file_reads_values_as_a_journey_does() {
-    let journey = TWO
+    let journey = TWO_STAGE_JOURNEY
         .replace("journey: j", "journey: j\nvariables: { x: { from: signal.data.x } }")
         .replace("on: a.start", "on: a.start, where: 'signal.data.land == \"NO\"'");
     let compiled = compile(&journey);
@@ -211,7 +211,7 @@ fn a_test_file_reads_values_as_a_journey_does() {
 
 #[test]
 fn a_step_checks_the_execution_that_received_its_signal() {
-    let journey = TWO.replace("entry:", "instance_key: signal.data.order\nentry:");
+    let journey = TWO_STAGE_JOURNEY.replace("entry:", "instance_key: signal.data.order\nentry:");
     let file = r#"
 tests:
   - test: the first of two orders goes up

@@ -1,20 +1,22 @@
-//! Switching from `Rules::Earlier` to `Rules::Current` in an upgrade starts no journeys and loses
-//! no state. The upgrade finishes a day after the clock starts.
+//! Switching from `ParsingRules::Earlier` to `ParsingRules::Current` in an upgrade starts no
+//! journeys and loses no state. The upgrade finishes a day after the clock starts.
 
-use crate::helper::{at, key, map, signal};
-use sojourn_journey::customers::activity::Collector;
-use sojourn_journey::customers::audience::{Audience, Audiences, DateEntries, Key, Saved};
+use crate::helper::{at, key, parse_map, signal};
+use sojourn_journey::customers::activity::HistoryCollector;
+use sojourn_journey::customers::audience::{
+    Audience, AudienceKey, Audiences, DateEntries, SavedAudience,
+};
 use sojourn_journey::customers::customer::{Attribute, Customer};
-use sojourn_journey::data::reading::Rules::{self, Current, Earlier};
-use sojourn_journey::executions::decide::{Input, Moment, decide_and_evolve};
+use sojourn_journey::data::reading::ParsingRules::{self, Current, Earlier};
+use sojourn_journey::executions::decide::{ExecutionInput, Moment, decide_and_evolve};
 use sojourn_journey::executions::enter::enter;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::language::compile::{Journey, Known};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::compiled::CompiledJourney;
 use std::sync::Arc;
 
-fn journey(text: &str, rules: Rules) -> Compiled {
-    let mut compiled = Journey::compile(text, &Known::default()).expect(text).compiled;
+fn journey(text: &str, rules: ParsingRules) -> CompiledJourney {
+    let mut compiled = Journey::compile(text, &CompileContext::default()).expect(text).compiled;
     compiled.base.corrected_from = (rules == Current).then(|| at("1d"));
     compiled
 }
@@ -22,7 +24,7 @@ fn journey(text: &str, rules: Rules) -> Compiled {
 fn customer(attributes: &str) -> Customer {
     let mut customer = Customer::new(key());
     let occurred = at("0s");
-    for (name, value) in map(attributes) {
+    for (name, value) in parse_map(attributes) {
         customer.attributes.insert(name, Attribute { value, occurred });
     }
     customer
@@ -30,13 +32,18 @@ fn customer(attributes: &str) -> Customer {
 
 /// Brings a record up to date with an audience and a birthday rule, given the signals that history
 /// has.
-fn catch_up(customer: &mut Customer, rules: Rules, when: &str, history: &[&str]) -> Audiences {
+fn catch_up(
+    customer: &mut Customer,
+    rules: ParsingRules,
+    when: &str,
+    history: &[&str],
+) -> Audiences {
     let text = format!("{{ audience: a, when: '{when}' }}");
-    let saved = Saved {
+    let saved = SavedAudience {
         audience: Arc::new(Audience::parse_with(&text, rules).expect(when)),
         revision: 1,
         at: at("0s"),
-        is_heard: true,
+        has_listeners: true,
     };
     let birthday = "{ journey: j, stages: [{ stage: a, end: done }], \
         entry: [{ date: customer.d, every: year, at: '07:00', zone: customer.time_zone, per_day: 9 }] }";
@@ -44,9 +51,9 @@ fn catch_up(customer: &mut Customer, rules: Rules, when: &str, history: &[&str])
     let index = Audiences::new(vec![saved], dates, None);
     let (index, now) = match rules {
         Earlier => (index, at("1h")),
-        Current => (index.upgraded(3, at("1d")), at("1d1h")),
+        Current => (index.with_upgrade(3, at("1d")), at("1d1h")),
     };
-    let mut fill = index.fill(customer);
+    let mut fill = index.start_backfill(customer);
     for text in history {
         let signal = signal(text, "1", at("0s"));
         fill.add(&signal.kind, signal.time.expect("a time"), Some(&signal));
@@ -68,10 +75,18 @@ fn an_upgrade_corrects_memberships_without_notices_and_keeps_counts_of_expired_s
     ] {
         let mut record = customer(r#"{"x":null}"#);
         catch_up(&mut record, Earlier, when, &[EXPIRED, TEXT]);
-        assert_eq!(record.audiences.is_member(Key::of("a"), at("1h")), before, "{when}");
+        assert_eq!(
+            record.audiences.is_member(AudienceKey::from_name("a"), at("1h")),
+            before,
+            "{when}"
+        );
         assert!(record.audiences.record().tallies.iter().all(|t| t.failed.is_none()));
         let index = catch_up(&mut record, Current, when, &[TEXT]);
-        assert_eq!(record.audiences.is_member(Key::of("a"), at("1d1h")), after, "{when}");
+        assert_eq!(
+            record.audiences.is_member(AudienceKey::from_name("a"), at("1d1h")),
+            after,
+            "{when}"
+        );
         assert_eq!(index.take_notice(&mut record, at("1d2h")), None, "{when}");
     }
 }
@@ -121,7 +136,8 @@ fn a_visit_in_progress_gains_only_future_timers() {
             let upgraded = journey(&text, Current);
             let moment = Moment::now(at("2d"));
             let (_, state) =
-                decide_and_evolve(&upgraded, &state, &record, Input::Customer, moment).unwrap();
+                decide_and_evolve(&upgraded, &state, &record, ExecutionInput::Customer, moment)
+                    .unwrap();
 
             let found = match state.timers.first() {
                 Some(timer) => timer.due.to_string(),

@@ -1,8 +1,8 @@
 //! Warnings about branches, past dates, shared `await` names and what a migration loses.
 
 use crate::helper::{at, compile};
-use sojourn_journey::executions::migration::{Migration, Versions, losses};
-use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::executions::migration::{Migration, MigrationVersions, losses};
+use sojourn_journey::language::compile::{CompileContext, Journey};
 
 /// A journey whose first stage has these keys.
 fn journey(stage: &str) -> String {
@@ -14,7 +14,7 @@ fn journey(stage: &str) -> String {
 /// Checks that, on 5 January 2026, each stage gets a warning that contains the given text, or no
 /// warning if that text is empty.
 fn check(table: &[(&str, &str)]) {
-    let known = Known { now: Some(at("0s")), ..Known::default() };
+    let known = CompileContext { now: Some(at("0s")), ..CompileContext::default() };
     for (stage, words) in table {
         let checked = Journey::compile(&journey(stage), &known).expect(stage);
         let found: Vec<String> = checked.warnings.into_iter().map(|w| w.message).collect();
@@ -72,7 +72,7 @@ fn a_migration_names_the_signals_and_results_that_it_loses() {
     let new = compile(&journey(&format!("{task}, transitions: [{{ to: end, all: [a.x, a.z] }}]")));
     let migration = &Migration { from: 1, to: 2, ..Migration::default() };
     let old = &*old;
-    let lost = |new| losses(Versions { migration, old, new }, "one");
+    let lost = |new| losses(MigrationVersions { migration, old, new }, "one");
     assert_eq!(lost(old), [] as [String; 0]);
     let found = lost(&new);
     assert_eq!(found.len(), 2, "{found:?}");

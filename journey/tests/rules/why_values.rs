@@ -2,11 +2,11 @@
 
 use crate::helper::{World, check};
 use sojourn_journey::executions::why::Explanation;
-use sojourn_journey::language::expr::{Holds, Observed};
+use sojourn_journey::language::expr::{ConditionResult, ObservedValues};
 
 /// Observes a condition for one customer. A second part that is never true keeps the execution in
 /// its stage.
-fn observed(condition: &str) -> Observed {
+fn observed(condition: &str) -> ObservedValues {
     let journey = format!(
         "
 journey: j
@@ -110,9 +110,9 @@ fn only_rules_that_can_read_a_signal_are_checked_on_each_one() {
     ] {
         let when = "signal.data.total > 50 || customer.vip";
         let why = after_two_signals(&format!("{trigger}, when: '{when}'"));
-        let is_per_signal = why.ways[0].parts[0].state == Holds::PerSignal;
+        let is_per_signal = why.ways[0].parts[0].state == ConditionResult::PerSignal;
         assert_eq!(is_per_signal, reads_signal, "{trigger}");
-        assert_eq!(why.exits[0].parts[0].state, Holds::PerSignal);
+        assert_eq!(why.exits[0].parts[0].state, ConditionResult::PerSignal);
         assert!(why.exits[0].text.ends_with("miss signals that change no value"));
     }
 }

@@ -10,56 +10,56 @@ use std::collections::HashMap;
 pub(crate) const ALL: &[Capacity] = &[
     Capacity {
         name: "workspaces",
-        limit: limits::WORKSPACES,
+        limit: limits::MAX_WORKSPACES,
         unit: "workspaces",
         advice: "deleted workspaces count too, so reuse existing ones or plan another cluster",
         usage: Usage::Cluster(|state| state.workspaces.all().count()),
     },
     Capacity {
         name: "nodes",
-        limit: limits::NODES,
+        limit: limits::MAX_NODES,
         unit: "nodes",
         advice: "remove nodes that are gone, or use larger machines",
-        usage: Usage::Cluster(|state| state.cluster.present().count()),
+        usage: Usage::Cluster(|state| state.cluster.members().count()),
     },
     Capacity {
         name: "principals",
-        limit: limits::PRINCIPALS,
+        limit: limits::MAX_PRINCIPALS,
         unit: "people and service accounts",
         advice: "remove people and accounts that no longer need access",
         usage: Usage::Cluster(|state| state.access.principals().len()),
     },
     Capacity {
         name: "credentials",
-        limit: limits::CREDENTIALS,
+        limit: limits::MAX_CREDENTIALS,
         unit: "tokens and sessions",
         advice: "revoke tokens that are no longer used",
         usage: Usage::Cluster(|state| state.access.credentials().len()),
     },
     Capacity {
         name: "account_tokens",
-        limit: limits::ACCOUNT_TOKENS,
+        limit: limits::MAX_TOKENS_PER_ACCOUNT,
         unit: "tokens for one service account",
         advice: "revoke tokens that are no longer used",
         usage: Usage::Cluster(account_tokens),
     },
     Capacity {
         name: "profiles",
-        limit: limits::PROFILES,
+        limit: limits::MAX_PROFILES_PER_WORKSPACE,
         unit: "custom profiles",
         advice: "delete profiles that you no longer need",
-        usage: Usage::Workspace(profiles),
+        usage: Usage::Workspace(custom_profile_count),
     },
     Capacity {
         name: "secrets",
-        limit: limits::SECRETS,
+        limit: limits::MAX_SECRETS_PER_WORKSPACE,
         unit: "stored secrets",
         advice: "remove secrets that are no longer used",
-        usage: Usage::Workspace(|state, space| state.secrets.of(space).count()),
+        usage: Usage::Workspace(|state, space| state.secrets.in_workspace(space).count()),
     },
     Capacity {
         name: "login_providers",
-        limit: limits::PROVIDERS,
+        limit: limits::MAX_LOGIN_PROVIDERS,
         unit: "login providers",
         advice: "delete providers that you no longer need",
         usage: Usage::Cluster(|state| state.access.logins.providers.len()),
@@ -79,7 +79,7 @@ fn account_tokens(state: &CatalogState) -> usize {
     counts.into_values().max().unwrap_or(0)
 }
 
-fn profiles(state: &CatalogState, space: &str) -> usize {
+fn custom_profile_count(state: &CatalogState, space: &str) -> usize {
     let all = state.access.custom_profiles();
     all.filter(|profile| profile.workspace == space).count()
 }

@@ -19,36 +19,36 @@ static ALLOCATOR: MiMalloc = MiMalloc;
 struct MiMalloc;
 
 /// mimalloc's `MI_MAX_ALIGN_SIZE`: a block whose size is a multiple of this is also aligned to it.
-const ALIGNED_TO: usize = 16;
+const MAX_ALIGN_BYTES: usize = 16;
 
 // SAFETY: the functions are mimalloc's own for each of these, and its blocks may be resized and
 // freed by either kind, aligned or not. Every block is allocated with its rounded size, so one from
-// the thread's cache is large enough for each size of its class, and aligned to `ALIGNED_TO`.
+// the thread's cache is large enough for each size of its class, and aligned to `MAX_ALIGN_BYTES`.
 #[allow(unsafe_code)]
 unsafe impl GlobalAlloc for MiMalloc {
     #[inline]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        let size = thread_cache::rounded(layout.size());
+        let size = thread_cache::rounded_size(layout.size());
         let align = layout.align();
-        if align <= ALIGNED_TO
+        if align <= MAX_ALIGN_BYTES
             && let Some(block) = thread_cache::take(size)
         {
             return block;
         }
         // SAFETY: any size will do, and a layout's alignment is a power of two.
         let block = unsafe {
-            if align <= ALIGNED_TO { mi_malloc(size) } else { mi_malloc_aligned(size, align) }
+            if align <= MAX_ALIGN_BYTES { mi_malloc(size) } else { mi_malloc_aligned(size, align) }
         };
         block.cast()
     }
 
     #[inline]
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
-        let size = thread_cache::rounded(layout.size());
+        let size = thread_cache::rounded_size(layout.size());
         let align = layout.align();
         // SAFETY: as for `alloc`.
         let block = unsafe {
-            if align <= ALIGNED_TO { mi_zalloc(size) } else { mi_zalloc_aligned(size, align) }
+            if align <= MAX_ALIGN_BYTES { mi_zalloc(size) } else { mi_zalloc_aligned(size, align) }
         };
         block.cast()
     }
@@ -64,10 +64,10 @@ unsafe impl GlobalAlloc for MiMalloc {
 
     #[inline]
     unsafe fn realloc(&self, block: *mut u8, layout: Layout, size: usize) -> *mut u8 {
-        let size = thread_cache::rounded(size);
+        let size = thread_cache::rounded_size(size);
         // SAFETY: as for `alloc`, and `block` is one of ours.
         let block = unsafe {
-            if layout.align() <= ALIGNED_TO {
+            if layout.align() <= MAX_ALIGN_BYTES {
                 mi_realloc(block.cast(), size)
             } else {
                 mi_realloc_aligned(block.cast(), size, layout.align())

@@ -7,17 +7,17 @@
 use std::cell::Cell;
 use std::ptr::null_mut;
 
-// Sizes are rounded up to a multiple of the step, or of the large step if they exceed `SMALL`.
-// mimalloc rounds them at least as much, so this wastes nothing.
-const STEP: usize = 16;
-const LARGE_STEP: usize = 256;
-const SMALL: usize = 1 << 10;
+// Sizes are rounded up to a multiple of the step, or of the large step if they exceed
+// `MAX_SMALL_BLOCK_BYTES`. mimalloc rounds them at least as much, so this wastes nothing.
+const SMALL_STEP_BYTES: usize = 16;
+const LARGE_STEP_BYTES: usize = 256;
+const MAX_SMALL_BLOCK_BYTES: usize = 1 << 10;
 /// Larger blocks are not kept.
-const LARGEST: usize = 8 << 10;
-const CLASSES: usize = class(LARGEST) + 1;
+const MAX_CACHED_BLOCK_BYTES: usize = 8 << 10;
+const SIZE_CLASS_COUNT: usize = size_class(MAX_CACHED_BLOCK_BYTES) + 1;
 /// The capacity of each class. Applying one log entry can free a thousand small blocks. A thread
 /// holds 3 MiB at most.
-const CLASS_BYTES: usize = 32 << 10;
+const MAX_BYTES_PER_CLASS: usize = 32 << 10;
 
 #[derive(Default)]
 struct Stack {
@@ -25,7 +25,7 @@ struct Stack {
     blocks: Vec<Cell<*mut u8>>,
 }
 
-type Stacks = &'static [Stack; CLASSES];
+type Stacks = &'static [Stack; SIZE_CLASS_COUNT];
 
 thread_local! {
     // Constant and without destructors, so that using them never allocates.
@@ -35,23 +35,28 @@ thread_local! {
 
 /// The size to allocate, so that the block can serve every other size of its class.
 #[inline]
-pub fn rounded(size: usize) -> usize {
-    if size <= SMALL { size.next_multiple_of(STEP) } else { size.next_multiple_of(LARGE_STEP) }
-}
-
-#[inline]
-const fn class(size: usize) -> usize {
-    if size <= SMALL {
-        size.wrapping_sub(1) / STEP
+pub fn rounded_size(size: usize) -> usize {
+    if size <= MAX_SMALL_BLOCK_BYTES {
+        size.next_multiple_of(SMALL_STEP_BYTES)
     } else {
-        SMALL / STEP + (size - SMALL - 1) / LARGE_STEP
+        size.next_multiple_of(LARGE_STEP_BYTES)
     }
 }
 
-/// The block that was kept last with the same [`rounded`] size.
+#[inline]
+const fn size_class(size: usize) -> usize {
+    if size <= MAX_SMALL_BLOCK_BYTES {
+        size.wrapping_sub(1) / SMALL_STEP_BYTES
+    } else {
+        MAX_SMALL_BLOCK_BYTES / SMALL_STEP_BYTES
+            + (size - MAX_SMALL_BLOCK_BYTES - 1) / LARGE_STEP_BYTES
+    }
+}
+
+/// The block that was kept last with the same [`rounded_size`] size.
 #[inline]
 pub fn take(size: usize) -> Option<*mut u8> {
-    let stack = OPEN.get()?.get(class(size))?;
+    let stack = OPEN.get()?.get(size_class(size))?;
     let top = stack.len.get().checked_sub(1)?;
     stack.len.set(top);
     stack.blocks.get(top).map(Cell::get)
@@ -61,7 +66,7 @@ pub fn take(size: usize) -> Option<*mut u8> {
 #[inline]
 pub fn keep(block: *mut u8, size: usize) -> bool {
     if let Some(stacks) = OPEN.get()
-        && let Some(stack) = stacks.get(class(size))
+        && let Some(stack) = stacks.get(size_class(size))
         && let Some(slot) = stack.blocks.get(stack.len.get())
     {
         slot.set(block);
@@ -79,8 +84,8 @@ pub fn open() {
 
 fn create() -> Stacks {
     let mut stacks = std::array::from_fn(|_| Stack::default());
-    for size in (1..=LARGEST).filter(|size| rounded(*size) == *size) {
-        stacks[class(size)].blocks = vec![Cell::new(null_mut()); CLASS_BYTES / size];
+    for size in (1..=MAX_CACHED_BLOCK_BYTES).filter(|size| rounded_size(*size) == *size) {
+        stacks[size_class(size)].blocks = vec![Cell::new(null_mut()); MAX_BYTES_PER_CLASS / size];
     }
     Box::leak(Box::new(stacks))
 }

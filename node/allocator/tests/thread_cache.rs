@@ -20,11 +20,11 @@ fn a_cached_block_is_reused_once_and_only_for_a_size_that_fits() {
         let size = 1 + dice.below(largest) as usize;
         if dice.once_in(3) {
             if let Some(block) = cache::take(size) {
-                assert_eq!(kept.remove(&block.addr()), Some(cache::rounded(size)));
+                assert_eq!(kept.remove(&block.addr()), Some(cache::rounded_size(size)));
                 reused += 1;
             }
         } else if cache::keep(block(address), size) {
-            kept.insert(address, cache::rounded(size));
+            kept.insert(address, cache::rounded_size(size));
         }
     }
     assert!(reused > 5_000 && kept.values().sum::<usize>() <= 3 << 20);

@@ -2,7 +2,7 @@
 
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_node_journeys::limits::{DRAFTS, DRAFTS_BYTES};
+use sojourn_node_journeys::limits::{MAX_DRAFTS_PER_WORKSPACE, MAX_TOTAL_DRAFT_BYTES};
 use sojourn_node_runtime::health::capacity::{Capacity, Usage};
 use sojourn_node_runtime::membership::ClusterContext;
 
@@ -12,18 +12,18 @@ pub(crate) const ALL: &[Capacity] = &[
         limit: limits::VIEWS,
         unit: "saved views",
         advice: "delete views that you no longer need",
-        usage: Usage::Workspace(|state, space| state.views.of(space).count()),
+        usage: Usage::Workspace(|state, space| state.views.in_workspace(space).count()),
     },
     Capacity {
         name: "dashboards",
         limit: limits::DASHBOARDS,
         unit: "dashboards",
         advice: "delete dashboards that you no longer need",
-        usage: Usage::Workspace(|state, space| state.dashboards.of(space).count()),
+        usage: Usage::Workspace(|state, space| state.dashboards.in_workspace(space).count()),
     },
     Capacity {
         name: "dashboard_bytes",
-        limit: DRAFTS_BYTES,
+        limit: MAX_TOTAL_DRAFT_BYTES,
         unit: "bytes of dashboards",
         advice: "delete dashboards that you no longer need",
         usage: Usage::Cluster(|state| state.dashboards.bytes()),
@@ -33,18 +33,18 @@ pub(crate) const ALL: &[Capacity] = &[
         limit: limits::PATH_DEFINITIONS,
         unit: "path definitions",
         advice: "delete definitions that you no longer need",
-        usage: Usage::Workspace(|state, space| state.paths.of(space).count()),
+        usage: Usage::Workspace(|state, space| state.paths.in_workspace(space).count()),
     },
     Capacity {
         name: "path_drafts",
-        limit: DRAFTS,
+        limit: MAX_DRAFTS_PER_WORKSPACE,
         unit: "path definition drafts",
         advice: "delete path definition drafts that you no longer need",
-        usage: Usage::Workspace(|state, space| state.paths_drafts.of(space).count()),
+        usage: Usage::Workspace(|state, space| state.paths_drafts.in_workspace(space).count()),
     },
     Capacity {
         name: "path_draft_bytes",
-        limit: DRAFTS_BYTES,
+        limit: MAX_TOTAL_DRAFT_BYTES,
         unit: "bytes of path definition drafts",
         advice: "delete path definition drafts that you no longer need",
         usage: Usage::Cluster(|state| state.paths_drafts.bytes()),
@@ -54,24 +54,24 @@ pub(crate) const ALL: &[Capacity] = &[
         limit: limits::ALERT_RULES,
         unit: "alert rules",
         advice: "delete rules that you no longer need",
-        usage: Usage::Workspace(alert_rules),
+        usage: Usage::Workspace(alert_rule_count),
     },
     Capacity {
         name: "path_signal_types",
-        limit: limits::TRACE_TYPES,
+        limit: limits::MAX_TRACED_SIGNAL_TYPES,
         unit: "signal types in one shard",
         advice: "Path Finder cannot tell further types apart; check that no sender puts IDs in its signal types",
-        usage: Usage::Node(traced_types),
+        usage: Usage::Node(max_traced_types),
     },
 ];
 
-fn alert_rules(state: &CatalogState, space: &str) -> usize {
-    let alerts = state.alerts.of(space);
+fn alert_rule_count(state: &CatalogState, space: &str) -> usize {
+    let alerts = state.alerts.for_workspace(space);
     alerts.settings.as_ref().map_or(0, |all| all.rules.len())
 }
 
 /// The most signal types in any of the node's shards.
-fn traced_types(node: &ClusterContext) -> usize {
+fn max_traced_types(node: &ClusterContext) -> usize {
     let counts =
         node.shards.all().into_iter().map(|shard| shard.context.state.lock().traces.types().len());
     counts.max().unwrap_or(0)

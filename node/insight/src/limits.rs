@@ -7,7 +7,7 @@ pub const REPORT_BYTES: usize = 15 << 20;
 /// Path reports in one request.
 pub const REPORTS_PER_REQUEST: usize = 50;
 /// Path reports that a node computes at once. Each may copy the paths that it selects.
-pub const REPORTS_AT_ONCE: usize = 2;
+pub const CONCURRENT_REPORTS: usize = 2;
 /// Cached event tables per node.
 pub const CACHED_TABLES: usize = 64;
 /// A table takes properties that no report needs yet until it has this many columns.
@@ -19,10 +19,10 @@ pub const CACHED_REPORTS: usize = 64;
 /// Cached results of path definitions per log. One definition can have three.
 pub const CACHED_VIEWS: usize = 4;
 /// How long a node remembers that a table was too large.
-pub const TABLE_REFUSAL: std::time::Duration = std::time::Duration::from_secs(300);
+pub const OVERSIZED_TABLE_RETRY_DELAY: std::time::Duration = std::time::Duration::from_secs(300);
 /// How long a node waits to read a table again after an error, or after meeting a node of an
 /// earlier release.
-pub const TABLE_RETRY: std::time::Duration = std::time::Duration::from_secs(30);
+pub const FAILED_TABLE_RETRY_DELAY: std::time::Duration = std::time::Duration::from_secs(30);
 /// Rows in a page of an export.
 pub const EXPORT_PAGE_ROWS: u32 = 10_000;
 /// The size at which a page of an export is full. Its last row may exceed it.
@@ -30,7 +30,7 @@ pub const EXPORT_PAGE_BYTES: u32 = 2 << 20;
 /// Journeys or signal types in the filter of an export.
 pub const EXPORT_FILTER_NAMES: usize = 100;
 /// Exports that one node streams as files at the same time.
-pub const EXPORT_DOWNLOADS: usize = 4;
+pub const CONCURRENT_EXPORT_DOWNLOADS: usize = 4;
 /// Dashboards in a workspace.
 pub const DASHBOARDS: usize = 50;
 /// Bytes of a dashboard's file.
@@ -54,7 +54,7 @@ pub const FILTER_SOURCES: usize = 4;
 pub const FORMULA_TERMS: usize = 8;
 /// Numbers on a card with a formula or comparison, including those of its terms and of the earlier
 /// period.
-pub const MATCHED_CARD_NUMBERS: usize = 200_000;
+pub const NUMBERS_PER_CALCULATED_CARD: usize = 200_000;
 /// Decimals of a number on a card.
 pub const UNIT_DECIMALS: u8 = 6;
 /// Bytes of the suffix of a card's unit.
@@ -90,7 +90,7 @@ pub const PATH_DEFINITIONS: usize = 100;
 /// Audiences whose members a node keeps for path reports.
 pub const CACHED_AUDIENCES: usize = 16;
 /// How long it keeps them.
-pub const CACHED_AUDIENCE_TIME: std::time::Duration = std::time::Duration::from_secs(10);
+pub const AUDIENCE_CACHE_TTL: std::time::Duration = std::time::Duration::from_secs(10);
 /// The most event streams in a workspace.
 pub const EVENT_STREAMS: usize = 10;
 /// The most journeys that an event stream may name.

@@ -33,7 +33,7 @@ pub fn check_address(to: &str) -> Result<String, String> {
 ///
 /// # Errors
 /// The recipient has left, there is no relay, or the relay did not accept the message.
-pub async fn email(
+pub async fn send_email(
     api: &ApiContext,
     workspace: &str,
     id: &str,
@@ -61,17 +61,17 @@ pub async fn email(
 ///
 /// # Errors
 /// The endpoint does not exist, is disabled, or did not accept the request.
-pub async fn endpoint(
+pub async fn send_to_endpoint(
     api: &ApiContext,
     workspace: &str,
     name: &str,
     notice: &Notice,
 ) -> Result<(), NoticeError> {
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let endpoint = view
         .workspace(workspace)
         .and_then(|w| w.endpoints.get(name))
-        .ok_or_else(|| no_endpoint(name))?;
+        .ok_or_else(|| unknown_endpoint_message(name))?;
     let sender = api.endpoints.sender(workspace, endpoint);
     if api.actions.is_sandbox(workspace) {
         let request = v1::CapturedRequest {
@@ -83,16 +83,16 @@ pub async fn endpoint(
         return Ok(());
     }
     if endpoint.disabled.is_some() {
-        return Err(disabled(api, workspace, name).into());
+        return Err(disabled_endpoint_message(api, workspace, name).into());
     }
     Box::pin(notice.send(sender)).await
 }
 
-pub(crate) fn disabled(api: &ApiContext, workspace: &str, name: &str) -> String {
+pub(crate) fn disabled_endpoint_message(api: &ApiContext, workspace: &str, name: &str) -> String {
     let state = api.catalog.state();
     state.cluster.explain_disabled(workspace, name)
 }
 
-pub(crate) fn no_endpoint(name: &str) -> String {
+pub(crate) fn unknown_endpoint_message(name: &str) -> String {
     format!("there is no endpoint {name:?}; create it with `sojourn endpoint put`")
 }

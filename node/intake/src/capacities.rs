@@ -6,30 +6,30 @@ use sojourn_node_runtime::health::capacity::{Capacity, Usage};
 pub(crate) const ALL: &[Capacity] = &[
     Capacity {
         name: "hooks",
-        limit: limits::HOOKS,
+        limit: limits::MAX_HOOKS_PER_WORKSPACE,
         unit: "hooks",
         advice: "delete hooks that you no longer need",
-        usage: Usage::Workspace(|state, space| state.hooks.of(space).count()),
+        usage: Usage::Workspace(|state, space| state.hooks.in_workspace(space).count()),
     },
     Capacity {
         name: "hook_records",
-        limit: sojourn_engine::catalog::hook_data::RECORDS,
+        limit: sojourn_engine::catalog::hook_data::MAX_EXTERNAL_RECORDS,
         unit: "hook records",
         advice: "at the limit, the oldest are forgotten and their events reach no customer; remove `link` rules or hooks that you no longer need",
         usage: Usage::Cluster(|state| state.hook_data.record_count()),
     },
     Capacity {
         name: "integrations",
-        limit: limits::INTEGRATIONS,
+        limit: limits::MAX_INTEGRATIONS_PER_WORKSPACE,
         unit: "integrations",
         advice: "delete integrations that you no longer need",
-        usage: Usage::Workspace(|state, space| state.integrations.of(space).count()),
+        usage: Usage::Workspace(|state, space| state.integrations.in_workspace(space).count()),
     },
     Capacity {
         name: "titles",
-        limit: limits::TITLES,
+        limit: limits::MAX_TITLES_PER_WORKSPACE,
         unit: "signal type titles",
         advice: "clear the titles of types that you no longer send",
-        usage: Usage::Workspace(|state, space| state.titles.of(space).count()),
+        usage: Usage::Workspace(|state, space| state.titles.in_workspace(space).count()),
     },
 ];

@@ -7,35 +7,35 @@ use sojourn_node_runtime::health::capacity::{Capacity, Usage};
 pub(crate) const ALL: &[Capacity] = &[
     Capacity {
         name: "journeys",
-        limit: limits::JOURNEYS,
+        limit: limits::MAX_JOURNEYS_PER_WORKSPACE,
         unit: "journeys",
         advice: "deleted journeys count too, so reuse their names or use another workspace",
-        usage: Usage::Workspace(journeys),
+        usage: Usage::Workspace(count_journeys),
     },
     Capacity {
         name: "broadcasts",
-        limit: limits::BROADCASTS,
+        limit: limits::MAX_BROADCASTS_PER_WORKSPACE,
         unit: "broadcasts",
         advice: "finished broadcasts count too, so use another workspace",
-        usage: Usage::Workspace(|state, space| state.broadcasts.of(space).count()),
+        usage: Usage::Workspace(|state, space| state.broadcasts.in_workspace(space).count()),
     },
     Capacity {
         name: "drafts",
-        limit: limits::DRAFTS,
+        limit: limits::MAX_DRAFTS_PER_WORKSPACE,
         unit: "journey drafts",
         advice: "delete journey drafts that you no longer need",
-        usage: Usage::Workspace(|state, space| state.drafts.of(space).count()),
+        usage: Usage::Workspace(|state, space| state.drafts.in_workspace(space).count()),
     },
     Capacity {
         name: "draft_bytes",
-        limit: limits::DRAFTS_BYTES,
+        limit: limits::MAX_TOTAL_DRAFT_BYTES,
         unit: "bytes of journey drafts",
         advice: "delete journey drafts that you no longer need",
         usage: Usage::Cluster(|state| state.drafts.bytes()),
     },
 ];
 
-fn journeys(state: &CatalogState, space: &str) -> usize {
+fn count_journeys(state: &CatalogState, space: &str) -> usize {
     let from = state.journeys.range((space.to_owned(), String::new())..);
     from.take_while(|((workspace, _), _)| workspace == space).count()
 }

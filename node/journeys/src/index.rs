@@ -3,7 +3,7 @@
 //!
 //! A first pass builds each, for all workspaces. After that, only the customers who change are read
 //! again. A background [`job`] does this ahead of time on the shard's owner. Each query first does
-//! whatever is left of the [`Part`] that it needs, so it never sees an outdated row.
+//! whatever is left of the [`IndexPart`] that it needs, so it never sees an outdated row.
 
 pub(crate) mod job;
 mod table;
@@ -12,7 +12,7 @@ pub(crate) use table::{Block, Table};
 
 use crate::customers::texts::{self, TextBlock};
 use crate::executions::filter::Filter;
-use crate::executions::rows::{self, Executions};
+use crate::executions::rows::{self, ExecutionBlock};
 use parking_lot::{Mutex, MutexGuard};
 use sojourn_engine::hashing::HashMap;
 use sojourn_engine::owner::Shard;
@@ -26,7 +26,7 @@ use std::time::Instant;
 
 /// The rows that a query needs. It does not wait for any others.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Part {
+pub(crate) enum IndexPart {
     /// Active and held executions, which are read from memory.
     Running,
     /// All executions. The ended ones are on disk, and can far outnumber the others.
@@ -34,12 +34,12 @@ pub(crate) enum Part {
     Customers,
 }
 
-impl Part {
+impl IndexPart {
     /// The number of hashes to read between two checks of the deadline.
     fn batch_size(self) -> usize {
         match self {
-            Part::Running => 1_024,
-            Part::Executions | Part::Customers => 256,
+            IndexPart::Running => 1_024,
+            IndexPart::Executions | IndexPart::Customers => 256,
         }
     }
 }
@@ -53,10 +53,10 @@ pub(crate) struct Indexes {
 
 #[derive(Default)]
 pub(crate) struct Tables {
-    pub executions: Table<Executions>,
+    pub executions: Table<ExecutionBlock>,
     pub customers: Table<TextBlock>,
-    /// Indexed by [`Part`]. `Running` is never behind `Executions`, so it never replaces a complete
-    /// set of rows.
+    /// Indexed by [`IndexPart`]. `Running` is never behind `ExecutionBlock`, so it never replaces a
+    /// complete set of rows.
     progress: [Progress; 3],
     /// Changes whenever a batch that was read without the lock may have become outdated.
     version: u64,
@@ -73,7 +73,7 @@ struct Progress {
     stale: BTreeSet<u64>,
 }
 
-enum Work {
+enum IndexWork {
     /// Continues the first pass at a hash.
     Extend(u64),
     Reread(Vec<u64>),
@@ -81,8 +81,8 @@ enum Work {
 
 #[derive(Default)]
 struct Batch {
-    executions: Vec<(u64, rows::Entry)>,
-    customers: Vec<(u64, texts::Entry)>,
+    executions: Vec<(u64, rows::ExecutionEntry)>,
+    customers: Vec<(u64, texts::TextEntry)>,
     /// The hashes whose rows are replaced, in ascending order.
     hashes: Vec<u64>,
     covered: Option<u64>,
@@ -100,7 +100,7 @@ impl Observer for Indexes {
 
 impl Indexes {
     /// Returns a shard's indexes, which start empty.
-    pub fn of(shard: &Shard) -> Arc<Indexes> {
+    pub fn for_shard(shard: &Shard) -> Arc<Indexes> {
         let mut state = shard.context.state.lock();
         let known = state.indexes.clone().map(|known| known as Arc<dyn Any + Send + Sync>);
         let indexes: Arc<Indexes> =
@@ -113,17 +113,17 @@ impl Indexes {
     ///
     /// # Errors
     /// A customer cannot be read.
-    pub fn current(
+    pub fn refresh_tables(
         &self,
         shard: &Shard,
-        part: Part,
+        part: IndexPart,
         until: Instant,
     ) -> Result<MutexGuard<'_, Tables>, ReadError> {
         let mut tables = self.tables.lock();
         self.take_changes(&mut tables);
-        while let Some(work) = tables.work(part) {
+        while let Some(work) = tables.next_work(part) {
             tables.insert(part, work.read(shard, part)?);
-            if tables.unread(part).is_none() || Instant::now() >= until {
+            if tables.first_unread_hash(part).is_none() || Instant::now() >= until {
                 break;
             }
             // Concurrent queries take turns at the same work, and each can stop at its own
@@ -153,7 +153,7 @@ impl Indexes {
 }
 
 impl Progress {
-    fn uncovered(&self) -> Option<u64> {
+    fn first_uncovered_hash(&self) -> Option<u64> {
         self.covered.map_or(Some(0), |last| last.checked_add(1))
     }
 
@@ -167,14 +167,14 @@ impl Progress {
 
 impl Tables {
     /// The first hash that may lack rows, if time ran out.
-    pub fn unread(&self, part: Part) -> Option<u64> {
+    pub fn first_unread_hash(&self, part: IndexPart) -> Option<u64> {
         let progress = &self.progress[part as usize];
-        progress.stale.first().copied().or(progress.uncovered())
+        progress.stale.first().copied().or(progress.first_uncovered_hash())
     }
 
     /// Whether every first pass has finished.
     fn is_built(&self) -> bool {
-        self.progress.iter().all(|part| part.uncovered().is_none())
+        self.progress.iter().all(|part| part.first_uncovered_hash().is_none())
     }
 
     /// The number of customers that have to be read again.
@@ -183,29 +183,30 @@ impl Tables {
     }
 
     /// The part that the job works on next.
-    fn furthest_behind(&self) -> Part {
-        std::cmp::max_by_key(Part::Customers, Part::Executions, |part| {
+    fn furthest_behind(&self) -> IndexPart {
+        std::cmp::max_by_key(IndexPart::Customers, IndexPart::Executions, |part| {
             let progress = &self.progress[*part as usize];
-            (progress.uncovered().is_some(), progress.stale.len())
+            (progress.first_uncovered_hash().is_some(), progress.stale.len())
         })
     }
 
-    fn work(&self, part: Part) -> Option<Work> {
+    fn next_work(&self, part: IndexPart) -> Option<IndexWork> {
         let progress = &self.progress[part as usize];
         let stale = progress.stale.iter().take(part.batch_size());
-        let reread = || Work::Reread(stale.copied().collect());
-        self.unread(part).map(|_| progress.uncovered().map_or_else(reread, Work::Extend))
+        let reread = || IndexWork::Reread(stale.copied().collect());
+        self.first_unread_hash(part)
+            .map(|_| progress.first_uncovered_hash().map_or_else(reread, IndexWork::Extend))
     }
 
-    fn insert(&mut self, part: Part, batch: Batch) {
+    fn insert(&mut self, part: IndexPart, batch: Batch) {
         self.has_failed &= part != self.furthest_behind();
         self.progress[part as usize].advance(&batch);
-        if part == Part::Executions {
-            self.progress[Part::Running as usize].advance(&batch);
+        if part == IndexPart::Executions {
+            self.progress[IndexPart::Running as usize].advance(&batch);
         }
         match part {
-            Part::Customers => self.customers.replace(&batch.hashes, batch.customers),
-            Part::Running | Part::Executions => {
+            IndexPart::Customers => self.customers.replace(&batch.hashes, batch.customers),
+            IndexPart::Running | IndexPart::Executions => {
                 self.executions.replace(&batch.hashes, batch.executions)
             }
         }
@@ -213,13 +214,13 @@ impl Tables {
     }
 
     /// Removes the rows that were read before their customer's last change.
-    fn remove_outdated(&mut self, part: Part) {
+    fn remove_outdated(&mut self, part: IndexPart) {
         let progress = &self.progress;
-        let stale = |part: Part| Vec::from_iter(progress[part as usize].stale.iter().copied());
+        let stale = |part: IndexPart| Vec::from_iter(progress[part as usize].stale.iter().copied());
         match part {
-            Part::Customers => self.customers.replace(&stale(part), Vec::new()),
-            Part::Running | Part::Executions => {
-                self.executions.replace(&stale(Part::Running), Vec::new())
+            IndexPart::Customers => self.customers.replace(&stale(part), Vec::new()),
+            IndexPart::Running | IndexPart::Executions => {
+                self.executions.replace(&stale(IndexPart::Running), Vec::new())
             }
         }
     }
@@ -231,28 +232,28 @@ impl Tables {
     }
 }
 
-impl Work {
-    fn read(self, shard: &Shard, part: Part) -> Result<Batch, ReadError> {
+impl IndexWork {
+    fn read(self, shard: &Shard, part: IndexPart) -> Result<Batch, ReadError> {
         let mut batch = Batch::default();
         let mut read = |first: u64, last: u64| match part {
-            Part::Running => {
+            IndexPart::Running => {
                 rows::read(shard, &Filter::running(), first..=last, &mut batch.executions)
             }
-            Part::Executions => {
+            IndexPart::Executions => {
                 rows::read(shard, &Filter::EVERYTHING, first..=last, &mut batch.executions)
             }
-            Part::Customers => texts::read(shard, first..=last, &mut batch.customers),
+            IndexPart::Customers => texts::read(shard, first..=last, &mut batch.customers),
         };
 
         match self {
-            Work::Extend(first) => {
+            IndexWork::Extend(first) => {
                 let (slots, next) = scan::slots(shard, first..=u64::MAX, part.batch_size());
                 let last = next.map_or(u64::MAX, |next| next - 1);
                 read(first, last)?;
                 batch.hashes = slots.into_iter().map(|(hash, _)| hash).collect();
                 batch.covered = Some(last);
             }
-            Work::Reread(hashes) => {
+            IndexWork::Reread(hashes) => {
                 // If at least half of a range has changed, reading all of it is cheaper than a seek
                 // for each hash.
                 if let [first, .., last] = hashes[..]
@@ -279,22 +280,23 @@ mod tests {
     fn one_part_of_the_index_completes_without_waiting_for_the_others() {
         let indexes = Indexes::default();
         let mut tables = indexes.tables.lock();
-        let mut unread_after = |part: Part, hashes: &[u64], covered: Option<u64>| {
+        let mut unread_after = |part: IndexPart, hashes: &[u64], covered: Option<u64>| {
             indexes.take_changes(&mut tables);
             let batch = Batch { hashes: hashes.to_vec(), covered, ..Batch::default() };
             tables.insert(part, batch);
-            [Part::Running, Part::Executions, Part::Customers].map(|part| tables.unread(part))
+            [IndexPart::Running, IndexPart::Executions, IndexPart::Customers]
+                .map(|part| tables.first_unread_hash(part))
         };
         let end = Some(u64::MAX);
-        assert_eq!(unread_after(Part::Executions, &[3], Some(4)), [Some(5), Some(5), Some(0)]);
-        assert_eq!(unread_after(Part::Running, &[7], end), [None, Some(5), Some(0)]);
+        assert_eq!(unread_after(IndexPart::Executions, &[3], Some(4)), [Some(5), Some(5), Some(0)]);
+        assert_eq!(unread_after(IndexPart::Running, &[7], end), [None, Some(5), Some(0)]);
 
         indexes.changed(3, false);
         indexes.changed(7, false);
-        assert_eq!(unread_after(Part::Running, &[3], None), [Some(7), Some(3), Some(0)]);
-        assert_eq!(unread_after(Part::Executions, &[7], end), [None, Some(3), Some(0)]);
-        assert_eq!(unread_after(Part::Customers, &[3, 7], end), [None, Some(3), None]);
-        assert_eq!(unread_after(Part::Executions, &[3], None), [None; 3]);
+        assert_eq!(unread_after(IndexPart::Running, &[3], None), [Some(7), Some(3), Some(0)]);
+        assert_eq!(unread_after(IndexPart::Executions, &[7], end), [None, Some(3), Some(0)]);
+        assert_eq!(unread_after(IndexPart::Customers, &[3, 7], end), [None, Some(3), None]);
+        assert_eq!(unread_after(IndexPart::Executions, &[3], None), [None; 3]);
     }
 
     #[test]
@@ -302,9 +304,9 @@ mod tests {
         let indexes = Indexes::default();
         let hashes = vec![1, 2, 3];
         let customer = Customer::new(Identifier::new("id", "ann").unwrap());
-        let entries = hashes.iter().map(|hash| (*hash, texts::Entry::new("shop", &customer)));
+        let entries = hashes.iter().map(|hash| (*hash, texts::TextEntry::new("shop", &customer)));
         indexes.tables.lock().insert(
-            Part::Customers,
+            IndexPart::Customers,
             Batch {
                 customers: entries.collect(),
                 hashes,

@@ -4,7 +4,7 @@ use sojourn_journey::language::document::{self, NodeKind};
 
 /// The line and column of a top-level key's value or, if that is a list, of its item at `index`.
 /// Falls back to the start.
-pub(crate) fn of(text: &str, key: &str, index: usize) -> (u32, u32) {
+pub(crate) fn line_and_column(text: &str, key: &str, index: usize) -> (u32, u32) {
     let find = || {
         let NodeKind::Map(entries) = document::read(text).ok()?.kind else {
             return None;

@@ -2,10 +2,10 @@
 //! ends when it is full or its time is up, and its token holds the next hash.
 
 use crate::customers::texts;
-use crate::executions::unreadable;
+use crate::executions::read_error_status;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read::ReadError;
-use sojourn_engine::shard::queries::scan::{self, Detail};
+use sojourn_engine::shard::queries::scan::{self, RecordDetail};
 use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
@@ -15,8 +15,8 @@ use std::time::{Duration, Instant};
 use tonic::Status;
 
 /// A page ends after this time or at this size. Another node's part of it may take as much again.
-const PAGE_TIME: Duration = Duration::from_millis(500);
-pub(crate) const PAGE_BYTES: usize = 1 << 20;
+const PAGE_TIME_LIMIT: Duration = Duration::from_millis(500);
+pub(crate) const MAX_PAGE_BYTES: usize = 1 << 20;
 
 sojourn_node_runtime::page_token! {
     /// The ID of a walk, and the hash of the next customer to examine.
@@ -28,7 +28,7 @@ sojourn_node_runtime::page_token! {
 
 /// One page of a walk.
 #[derive(Clone, Copy)]
-pub(crate) struct Walk {
+pub(crate) struct CustomerWalk {
     /// Ties page tokens to the request.
     id: u64,
     /// The hash at which the page starts.
@@ -36,31 +36,31 @@ pub(crate) struct Walk {
     pub until: Instant,
 }
 
-impl Walk {
+impl CustomerWalk {
     /// `subject` must be the same for all pages.
-    pub fn new(call: &CallContext, subject: &str, token: &str) -> Result<Walk, Status> {
+    pub fn new(call: &CallContext, subject: &str, token: &str) -> Result<CustomerWalk, Status> {
         let id = xxhash_rust::xxh3::xxh3_64(subject.as_bytes());
         let token = page_token::read_if(token, |token: &Token| token.walk.0 == id)?;
-        Ok(Walk {
+        Ok(CustomerWalk {
             id,
             from: token.map_or(0, |token| token.from.0),
-            until: Instant::now() + PAGE_TIME.min(call.left() / 4),
+            until: Instant::now() + PAGE_TIME_LIMIT.min(call.time_left() / 4),
         })
     }
 
     /// The part of the page that lies in one of `count` shards.
-    pub fn in_shard(self, shard: u16, count: u16) -> Walk {
+    pub fn in_shard(self, shard: u16, count: u16) -> CustomerWalk {
         let first = (u128::from(shard) << 64).div_ceil(u128::from(count)) as u64;
-        self.at(first)
+        self.starting_at(first)
     }
 
     /// The rest of the page, from a hash on.
-    pub fn at(self, hash: u64) -> Walk {
+    pub fn starting_at(self, hash: u64) -> CustomerWalk {
         let from = self.from.max(hash);
-        Walk { from, ..self }
+        CustomerWalk { from, ..self }
     }
 
-    pub fn is_late(self) -> bool {
+    pub fn is_out_of_time(self) -> bool {
         Instant::now() >= self.until
     }
 
@@ -77,15 +77,15 @@ impl Walk {
         self,
         shard: &Shard,
         workspace: &str,
-        detail: Detail<'_>,
+        detail: RecordDetail<'_>,
         mut visit: impl FnMut(u64, CustomerState) -> Result<ControlFlow<()>, ReadError>,
     ) -> Result<String, Status> {
         let mut is_full = false;
         for (number, found) in scan::buckets(shard, self.from..=u64::MAX, detail).enumerate() {
-            let (hash, bucket) = found.map_err(|error| unreadable(&error))?;
-            let has_customers = texts::of(&bucket, workspace).next().is_some();
-            if (is_full && has_customers) || (number > 0 && self.is_late()) {
-                return Ok(self.at(hash).token());
+            let (hash, bucket) = found.map_err(|error| read_error_status(&error))?;
+            let has_customers = texts::customers_in(&bucket, workspace).next().is_some();
+            if (is_full && has_customers) || (number > 0 && self.is_out_of_time()) {
+                return Ok(self.starting_at(hash).token());
             }
             if !has_customers {
                 continue;
@@ -94,7 +94,8 @@ impl Walk {
             for record in
                 records.filter(|record| record.workspace == workspace && texts::is_customer(record))
             {
-                is_full |= visit(hash, record).map_err(|error| unreadable(&error))?.is_break();
+                is_full |=
+                    visit(hash, record).map_err(|error| read_error_status(&error))?.is_break();
             }
         }
         Ok(String::new())

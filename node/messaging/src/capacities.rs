@@ -3,15 +3,15 @@
 use crate::limits;
 use sojourn_node_journeys::journeys::templates::history_bytes;
 use sojourn_node_journeys::limits::{
-    CLUSTER_PICTURE_BYTES, DRAFTS, DRAFTS_BYTES, PICTURES, TEMPLATE_HISTORIES_BYTES,
-    WORKSPACE_PICTURE_BYTES,
+    MAX_CLUSTER_PICTURE_BYTES, MAX_DRAFTS_PER_WORKSPACE, MAX_PICTURES_PER_WORKSPACE,
+    MAX_TOTAL_DRAFT_BYTES, MAX_TOTAL_TEMPLATE_HISTORY_BYTES, MAX_WORKSPACE_PICTURE_BYTES,
 };
 use sojourn_node_runtime::health::capacity::{Capacity, Usage};
 
 pub(crate) const ALL: &[Capacity] = &[
     Capacity {
         name: "suppressions",
-        limit: limits::SUPPRESSIONS,
+        limit: limits::MAX_SUPPRESSIONS,
         unit: "suppressions",
         advice: "only manual entries are rejected at the limit; opt-outs, complaints and bounces are always \
                  added, so make sure that the nodes have memory to spare",
@@ -19,44 +19,44 @@ pub(crate) const ALL: &[Capacity] = &[
     },
     Capacity {
         name: "templates",
-        limit: DRAFTS,
+        limit: MAX_DRAFTS_PER_WORKSPACE,
         unit: "email templates",
         advice: "delete email templates that you no longer need",
-        usage: Usage::Workspace(|state, space| state.templates.of(space).count()),
+        usage: Usage::Workspace(|state, space| state.templates.in_workspace(space).count()),
     },
     Capacity {
         name: "template_bytes",
-        limit: DRAFTS_BYTES,
+        limit: MAX_TOTAL_DRAFT_BYTES,
         unit: "bytes of email templates",
         advice: "delete email templates that you no longer need",
         usage: Usage::Cluster(|state| state.templates.bytes()),
     },
     Capacity {
         name: "template_history_bytes",
-        limit: TEMPLATE_HISTORIES_BYTES,
+        limit: MAX_TOTAL_TEMPLATE_HISTORY_BYTES,
         unit: "bytes of template history",
         advice: "templates keep fewer revisions at the limit; delete those that you no longer need",
         usage: Usage::Cluster(|state| history_bytes(&state.templates)),
     },
     Capacity {
         name: "pictures",
-        limit: PICTURES,
+        limit: MAX_PICTURES_PER_WORKSPACE,
         unit: "pictures",
         advice: "delete pictures that you no longer need",
-        usage: Usage::Workspace(|state, space| state.pictures.of(space).count()),
+        usage: Usage::Workspace(|state, space| state.pictures.in_workspace(space).count()),
     },
     Capacity {
         name: "picture_bytes",
-        limit: WORKSPACE_PICTURE_BYTES,
+        limit: MAX_WORKSPACE_PICTURE_BYTES,
         unit: "bytes of pictures",
         advice: "delete pictures that you no longer need",
         usage: Usage::Workspace(|state, space| {
-            state.pictures.of(space).map(|p| p.data.len()).sum()
+            state.pictures.in_workspace(space).map(|p| p.data.len()).sum()
         }),
     },
     Capacity {
         name: "cluster_picture_bytes",
-        limit: CLUSTER_PICTURE_BYTES,
+        limit: MAX_CLUSTER_PICTURE_BYTES,
         unit: "bytes of pictures",
         advice: "delete pictures that you no longer need",
         usage: Usage::Cluster(|state| state.pictures.all().map(|p| p.data.len()).sum()),

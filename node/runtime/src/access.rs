@@ -12,15 +12,15 @@ pub mod rule;
 pub mod signals;
 pub mod usage;
 
-pub use authenticate::{any_identity, authenticate, from_secret};
-pub use caller::{Caller, Via, no_workspace};
-pub use change::{ask_nodes, change, complete, confirm};
+pub use authenticate::{authenticate, from_secret, require_any_identity};
+pub use caller::{AuthMethod, Caller, workspace_not_found};
+pub use change::{ask_nodes, change, purge_and_validate, wait_for_propagation};
 pub use connection::Connection;
 pub use rule::{Admission, Rule};
 
 /// What this node has observed about its callers, outside the replicated state.
 #[derive(Default)]
-pub struct Observed {
+pub struct CallerActivity {
     /// The programs that called without credentials.
     pub anonymous: anonymous::AnonymousCallers,
     /// The uses of credentials that the catalog has yet to record.

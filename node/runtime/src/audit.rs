@@ -2,7 +2,7 @@
 //! to changes and stores them.
 //!
 //! Most rows travel with the change that a handler proposes, so a new RPC needs nothing here.
-//! `Recording::of` lists the exceptions, which change nothing in a log.
+//! `RecordingMode::for_call` lists the exceptions, which change nothing in a log.
 
 pub mod chains;
 mod collector;
@@ -10,14 +10,14 @@ mod config;
 pub mod downloads;
 mod subject;
 
-pub use collector::{Collector, flush, refused, run};
+pub use collector::{Collector, flush, note_refusal, run};
 pub use config::AuditConfig;
 
-use crate::access::{Caller, Rule, Via};
+use crate::access::{AuthMethod, Caller, Rule};
 use crate::context::ApiContext;
 use crate::forward::context::CallContext;
 use sojourn_engine::access::token::TokenKind;
-use sojourn_engine::access::{EVERYWHERE, Permission};
+use sojourn_engine::access::{ALL_WORKSPACES, Permission};
 use sojourn_engine::audit::Operation;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::rpc::{self, Rpc as _};
@@ -27,7 +27,7 @@ use tonic::{Code, Status};
 
 /// How a successful call gets a row of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Recording {
+enum RecordingMode {
     /// The call fails unless its row is committed, so no data leaves without one.
     Required,
     /// The call has already had its effect. If its row cannot be committed at once, it joins the
@@ -37,12 +37,12 @@ enum Recording {
     Batched,
 }
 
-impl Recording {
-    fn of(api: &ApiContext, rule: Rule, row: &AuditRow) -> Option<Recording> {
+impl RecordingMode {
+    fn for_call(api: &ApiContext, rule: Rule, row: &AuditRow) -> Option<RecordingMode> {
         match (row.operation.as_str(), rule) {
             ("Exports.Start" | "Exports.Download", _)
             | (_, Rule::Needs(Permission::AuditRead | Permission::CustomersExport)) => {
-                Some(Recording::Required)
+                Some(RecordingMode::Required)
             }
             (
                 "Alerts.SendTest"
@@ -59,8 +59,8 @@ impl Recording {
                 | "Suppressions.SetTopics"
                 | "Templates.SendTest",
                 _,
-            ) => Some(Recording::Immediate),
-            ("Backups.Mark" | "Exports.Read" | "Paths.Traces", _) => Some(Recording::Batched),
+            ) => Some(RecordingMode::Immediate),
+            ("Backups.Mark" | "Exports.Read" | "Paths.Traces", _) => Some(RecordingMode::Batched),
             ("Executions.Count" | "Executions.CountByWeek", _) => None,
             (
                 "Dashboards.Run"
@@ -73,7 +73,7 @@ impl Recording {
             )
             | (_, Rule::Needs(Permission::ExecutionsRead)) => {
                 let wanted = api.catalog.state().workspaces.audits_reads(&row.workspace);
-                wanted.then_some(Recording::Batched)
+                wanted.then_some(RecordingMode::Batched)
             }
             _ => None,
         }
@@ -84,19 +84,19 @@ impl Recording {
 /// whole cluster.
 fn row(caller: &Caller, operation: &str, workspace: &str) -> AuditRow {
     let (via, credential) = match &caller.via {
-        Via::Anonymous => ("anonymous", ""),
-        Via::Node => ("system", ""),
-        Via::Socket => ("socket", ""),
-        Via::Certificate => ("certificate", ""),
-        Via::Credential(id) if id.kind() == TokenKind::Service => ("token", id.as_str()),
-        Via::Credential(id) => ("session", id.as_str()),
+        AuthMethod::Anonymous => ("anonymous", ""),
+        AuthMethod::Node => ("system", ""),
+        AuthMethod::Socket => ("socket", ""),
+        AuthMethod::Certificate => ("certificate", ""),
+        AuthMethod::Credential(id) if id.kind() == TokenKind::Service => ("token", id.as_str()),
+        AuthMethod::Credential(id) => ("session", id.as_str()),
     };
     AuditRow {
         principal: caller.principal,
         via: via.to_owned(),
         credential: credential.to_owned(),
         address: caller.address.map(|ip| ip.to_string()).unwrap_or_default(),
-        workspace: if workspace == EVERYWHERE { "" } else { workspace }.to_owned(),
+        workspace: if workspace == ALL_WORKSPACES { "" } else { workspace }.to_owned(),
         operation: match operation.strip_prefix("/sojourn.v1.") {
             Some(method) => method.replace('/', "."),
             None => operation.to_owned(),
@@ -105,8 +105,8 @@ fn row(caller: &Caller, operation: &str, workspace: &str) -> AuditRow {
     }
 }
 
-/// The operation to run a handler [`within`](sojourn_engine::audit::within); `None` if the cluster
-/// has no audit trail yet, or a node acts for itself.
+/// The operation to run a handler [within](sojourn_engine::audit::with_operation); `None` if the
+/// cluster has no audit trail yet, or a node acts for itself.
 pub fn operation(
     api: &ApiContext,
     caller: &Caller,
@@ -116,7 +116,7 @@ pub fn operation(
     // Finishing the upgrade to a level with an audit trail is its first row.
     let is_audited =
         api.catalog.level().has(Feature::Audit) || name == rpc::cluster::FinishUpgrade::PATH;
-    (caller.via != Via::Node && is_audited).then(|| {
+    (caller.via != AuthMethod::Node && is_audited).then(|| {
         Arc::new(Operation {
             row: row(caller, name, workspace),
             key: api.catalog.state().hooks.key().map(<[u8]>::to_vec),
@@ -134,7 +134,7 @@ pub struct AuditedCall {
     /// but the changes.
     from_client: bool,
     /// How it gets its own row, and its encoded request.
-    recording: Option<(Recording, Vec<u8>)>,
+    recording: Option<(RecordingMode, Vec<u8>)>,
 }
 
 impl AuditedCall {
@@ -160,7 +160,7 @@ impl AuditedCall {
         let recording = operation
             .as_ref()
             .filter(|_| from_client)
-            .and_then(|operation| Recording::of(api, rule, &operation.row));
+            .and_then(|operation| RecordingMode::for_call(api, rule, &operation.row));
         AuditedCall {
             operation,
             path,
@@ -169,18 +169,18 @@ impl AuditedCall {
         }
     }
 
-    /// Whether [`AuditedCall::succeeded`] has anything to do.
+    /// Whether [`AuditedCall::record_success`] has anything to do.
     pub fn needs_row(&self) -> bool {
         self.recording.is_some()
     }
 
     /// Notes a refusal by the handler itself, and returns the error.
-    pub fn failed(&self, api: &ApiContext, call: &CallContext, status: Status) -> Status {
+    pub fn record_failure(&self, api: &ApiContext, call: &CallContext, status: Status) -> Status {
         if let Some(operation) = &self.operation
             && self.from_client
             && status.code() == Code::PermissionDenied
         {
-            refused(api, &call.caller, self.path, &operation.row.workspace, &status);
+            note_refusal(api, &call.caller, self.path, &operation.row.workspace, &status);
         }
         status
     }
@@ -190,7 +190,7 @@ impl AuditedCall {
     ///
     /// # Errors
     /// The row is required but could not be committed. The response must then be withheld.
-    pub async fn succeeded(self, api: &ApiContext, response: Vec<u8>) -> Result<(), Status> {
+    pub async fn record_success(self, api: &ApiContext, response: Vec<u8>) -> Result<(), Status> {
         let Some((operation, (recording, request))) = self.operation.zip(self.recording) else {
             return Ok(());
         };
@@ -198,9 +198,9 @@ impl AuditedCall {
             return Ok(());
         };
         match recording {
-            Recording::Required => return chains::append(api, vec![row]).await,
-            Recording::Immediate if chains::append(api, vec![row.clone()]).await.is_ok() => {}
-            Recording::Immediate | Recording::Batched => api.audit.note(row),
+            RecordingMode::Required => return chains::append(api, vec![row]).await,
+            RecordingMode::Immediate if chains::append(api, vec![row.clone()]).await.is_ok() => {}
+            RecordingMode::Immediate | RecordingMode::Batched => api.audit.note(row),
         }
         Ok(())
     }

@@ -24,9 +24,9 @@ use tokio::sync::watch::{self, error::RecvError};
 use tonic::transport::Channel;
 
 /// The newest format that this version writes.
-const FORMAT: u32 = 1;
+const FORMAT_VERSION: u32 = 1;
 /// How long a starting node waits for the catalog.
-const CATALOG_WITHIN: Duration = Duration::from_secs(60);
+const CATALOG_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// This node's name and advertised addresses.
 #[derive(Clone, Debug)]
@@ -70,7 +70,7 @@ impl NodeInfo {
     ///
     /// # Errors
     /// A listener that has no address.
-    pub(crate) fn of(config: &Config, ports: &Ports) -> Result<NodeInfo, NodeError> {
+    pub(crate) fn from_config(config: &Config, ports: &Ports) -> Result<NodeInfo, NodeError> {
         let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
         let address = |local: SocketAddr| match &config.listen.advertise {
             Some(host) if host.contains(':') => format!("[{host}]:{}", local.port()),
@@ -89,12 +89,12 @@ impl NodeInfo {
             http: address(ports.http.address()),
             public: ports.public.as_ref().map(|port| address(port.address())),
             peer: address(peer),
-            obstacles: rules::obstacles(config),
+            obstacles: rules::security_problems(config),
         })
     }
 
     /// The node's record for the catalog.
-    pub fn stored(&self, id: u64) -> stored::CatalogNode {
+    pub fn to_stored(&self, id: u64) -> stored::CatalogNode {
         stored::CatalogNode {
             id,
             name: self.name.clone(),
@@ -109,14 +109,14 @@ impl NodeInfo {
     }
 
     /// The node's request to join a cluster.
-    pub fn request(&self, token: Vec<u8>) -> wire::JoinRequest {
+    pub fn join_request(&self, token: Vec<u8>) -> wire::JoinRequest {
         wire::JoinRequest {
             name: self.name.clone(),
             peer: self.peer.clone(),
             grpc: self.grpc.clone(),
             http: self.http.clone(),
             zone: self.zone.clone(),
-            format: FORMAT,
+            format: FORMAT_VERSION,
             hops: 0,
             token: token.into(),
             level: NEWEST_LEVEL,
@@ -193,12 +193,12 @@ pub async fn open_catalog(
     // Others may have joined since node 1 created the group, so wait for the log to tell who the
     // voters are.
     let members = if begins {
-        match tokio::time::timeout(CATALOG_WITHIN, group.known_members()).await {
+        match tokio::time::timeout(CATALOG_TIMEOUT, group.known_members()).await {
             Ok(members) => members,
             Err(_) => {
                 return Err(NodeError::Other(format!(
                     "the catalog did not report its members within {} s; see the log above",
-                    CATALOG_WITHIN.as_secs()
+                    CATALOG_TIMEOUT.as_secs()
                 )));
             }
         }
@@ -223,8 +223,8 @@ pub async fn open_catalog(
     };
     let waited = loop {
         let before = progress();
-        let replayed = replayed(&catalog, folder.node, was_guarded);
-        let waited = tokio::time::timeout(CATALOG_WITHIN, replayed).await;
+        let replayed = wait_for_catalog_replay(&catalog, folder.node, was_guarded);
+        let waited = tokio::time::timeout(CATALOG_TIMEOUT, replayed).await;
         if waited.is_ok() || progress() == before {
             break waited;
         }
@@ -234,7 +234,7 @@ pub async fn open_catalog(
         Ok(Ok(())) => Ok(catalog),
         _ => Err(NodeError::Other(format!(
             "no node sent the catalog within {} s; check that the other nodes are running and can reach this one",
-            CATALOG_WITHIN.as_secs()
+            CATALOG_TIMEOUT.as_secs()
         ))),
     }
 }
@@ -257,14 +257,14 @@ async fn open_as_only_voter(
         Err(e) => return Err(NodeError::other(&e)),
     }
 
-    if catalog.facts().is_none() {
+    if catalog.bootstrap_record().is_none() {
         // Wait on the state, because `follow`, which builds the view, is not running yet.
         catalog
             .bootstrap(stored::Bootstrap {
                 cluster: folder.cluster.clone(),
                 shards: config.cluster.shards.into(),
-                format: FORMAT,
-                node: Some(me.stored(folder.node)),
+                format: FORMAT_VERSION,
+                node: Some(me.to_stored(folder.node)),
             })
             .await
             .map_err(|e| NodeError::other(&e))?;
@@ -272,9 +272,10 @@ async fn open_as_only_voter(
         // Record the node's current addresses, or the node itself if its data directory
         // predates node records.
         let announcement = me.announcement(folder);
-        let noted = catalog.change_cluster("", crate::limits::DEADLINE, |cluster| {
-            join::announced(cluster, &announcement)
-        });
+        let noted =
+            catalog.change_cluster("", crate::limits::DEFAULT_REQUEST_DEADLINE, |cluster| {
+                join::change_for_announcement(cluster, &announcement)
+            });
         noted.await.map_err(|e| NodeError::other(&e))?;
     }
     store_level_of_only_node(catalog, folder).await?;
@@ -287,7 +288,11 @@ async fn open_as_only_voter(
 /// A node replays the catalog when it joins, and after a crash. If it served requests meanwhile, it
 /// would check them against the past, when the cluster was still open or a revoked token was still
 /// valid.
-async fn replayed(catalog: &Catalog, me: NodeId, was_guarded: bool) -> Result<(), RecvError> {
+async fn wait_for_catalog_replay(
+    catalog: &Catalog,
+    me: NodeId,
+    was_guarded: bool,
+) -> Result<(), RecvError> {
     let mut cluster = catalog.cluster();
     let mut access = catalog.watch_access();
     cluster.wait_for(|cluster| cluster.layout.is_some() && cluster.last_node >= me).await?;
@@ -302,8 +307,8 @@ async fn store_level_of_only_node(catalog: &Catalog, folder: &Folder) -> Result<
     if level <= LAST_AUTOMATIC_LEVEL.max(catalog.level().get()) {
         return Ok(());
     }
-    let stored = catalog.change_cluster("", crate::limits::DEADLINE, |cluster| {
-        Ok((cluster.present().count() == 1).then_some(Change::Level(level)))
+    let stored = catalog.change_cluster("", crate::limits::DEFAULT_REQUEST_DEADLINE, |cluster| {
+        Ok((cluster.members().count() == 1).then_some(Change::Level(level)))
     });
     stored.await.map(drop).map_err(|e| NodeError::other(&e))
 }
@@ -312,8 +317,8 @@ async fn store_level_of_only_node(catalog: &Catalog, folder: &Folder) -> Result<
 ///
 /// # Errors
 /// The data folder is of another cluster.
-pub fn shards_of(catalog: &Catalog, folder: &Folder, config: &Config) -> Result<u16, NodeError> {
-    let Some(facts) = catalog.facts() else {
+pub fn shard_count(catalog: &Catalog, folder: &Folder, config: &Config) -> Result<u16, NodeError> {
+    let Some(facts) = catalog.bootstrap_record() else {
         return Err(NodeError::Other("the catalog was not bootstrapped".into()));
     };
     if facts.cluster != folder.cluster {
@@ -356,13 +361,13 @@ impl NodeInfo {
 
 /// Announces this node's addresses until the cluster has them, and reports if the cluster refuses
 /// the node.
-pub async fn say_where(
+pub async fn announce_addresses(
     membership: Arc<ClusterContext>,
     request: wire::AnnounceRequest,
     seeds: Seeds,
     unwanted: watch::Sender<Option<String>>,
 ) {
-    if let Ok(None) = join::announced(&membership.topology.cluster(), &request) {
+    if let Ok(None) = join::change_for_announcement(&membership.topology.cluster(), &request) {
         return;
     }
     let request = wire::AnnounceRequest { start: membership.search.introductions.start, ..request };

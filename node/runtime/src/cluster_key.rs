@@ -12,13 +12,13 @@ use std::time::Duration;
 use tonic::Status;
 
 /// How often to check whether the key exists.
-const AGAIN: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Creates the key if it is missing. Must run on the catalog's owner.
 ///
 /// # Errors
 /// The catalog cannot be changed now.
-pub async fn cluster_key(api: &ApiContext, call: &CallContext) -> Result<(), Status> {
+pub async fn ensure_cluster_key(api: &ApiContext, call: &CallContext) -> Result<(), Status> {
     if api.catalog.hooks().key().is_some() {
         return Ok(());
     }
@@ -29,18 +29,21 @@ pub async fn cluster_key(api: &ApiContext, call: &CallContext) -> Result<(), Sta
         let missing = state.hooks.key().is_none();
         Ok(missing.then(|| Change::Key(key.to_vec().into())))
     };
-    api.catalog.change_unviewed("sojourn", call.left(), create).await.map_err(errors::not_changed)
+    api.catalog
+        .change_without_awaiting_view("sojourn", call.time_left(), create)
+        .await
+        .map_err(errors::change_failed)
 }
 
 /// Creates the key ahead of its first use, as soon as the feature level allows.
-pub async fn keep_cluster_key(api: Arc<ApiContext>) {
+pub async fn create_key_when_supported(api: Arc<ApiContext>) {
     api.catalog.level().wait_for(Feature::Hooks).await;
     while api.catalog.hooks().key().is_none() {
         if api.membership.owns_catalog()
-            && let Err(status) = cluster_key(&api, &CallContext::internal()).await
+            && let Err(status) = ensure_cluster_key(&api, &CallContext::internal()).await
         {
             tracing::debug!(%status, "the cluster's key has not been created yet");
         }
-        tokio::time::sleep(AGAIN).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

@@ -13,19 +13,19 @@ use tonic::transport::server::Connected;
 
 /// Vectored writes are left out on purpose: without them, h2 buffers frames of up to 1 KiB instead
 /// of 256 B.
-pub struct Coalescing<S> {
+pub struct CoalescingStream<S> {
     stream: S,
     /// Whether the task has yielded since the last flush.
     yielded: bool,
 }
 
-impl<S> Coalescing<S> {
+impl<S> CoalescingStream<S> {
     pub fn new(stream: S) -> Self {
-        Coalescing { stream, yielded: false }
+        CoalescingStream { stream, yielded: false }
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Coalescing<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for CoalescingStream<S> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -48,7 +48,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Coalescing<S> {
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Coalescing<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for CoalescingStream<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -58,7 +58,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Coalescing<S> {
     }
 }
 
-impl<S: Connected> Connected for Coalescing<S> {
+impl<S: Connected> Connected for CoalescingStream<S> {
     type ConnectInfo = S::ConnectInfo;
 
     fn connect_info(&self) -> Self::ConnectInfo {

@@ -10,7 +10,7 @@ pub use listen::{ClientTls, Listen, PeerTls};
 pub use location::{BucketCredentials, Location};
 pub use secrets::Secrets;
 
-use crate::limits::CONFIG_BYTES;
+use crate::limits::MAX_CONFIG_BYTES;
 use figment::Figment;
 use figment::providers::{Env, Format, Serialized};
 use serde::{Deserialize, Serialize};
@@ -100,7 +100,7 @@ impl Retention {
     /// As [`Config::load`].
     pub fn ended(&self) -> Result<Option<Span>, String> {
         let read = |text: &String| {
-            sojourn_journey::language::wait::exact(text)
+            sojourn_journey::language::wait::parse_duration(text)
                 .map_err(|why| format!("retention.ended is {text:?}: {why}"))
         };
         self.ended.as_ref().map(read).transpose()
@@ -282,10 +282,10 @@ impl Default for Config {
                 removed_exit_code: 1,
             },
             limits: Limits {
-                disk_free_min: crate::limits::DISK_FREE_MIN,
-                disk_stall_seconds: crate::limits::DISK_STALL_SECONDS,
+                disk_free_min: crate::limits::MIN_FREE_DISK_BYTES,
+                disk_stall_seconds: crate::limits::DEFAULT_DISK_STALL_SECONDS,
                 dedup_seconds: (sojourn_journey::limits::DEDUP_WINDOW.0 / 1_000_000).unsigned_abs(),
-                dedup_bytes: crate::limits::DEDUP_BYTES,
+                dedup_bytes: crate::limits::MAX_DEDUP_INDEX_BYTES,
                 hook_search_ms: 3_000,
             },
             checkpoint: Checkpoint {
@@ -312,7 +312,7 @@ impl Default for Config {
     }
 }
 
-const DEDUP_SECONDS_MAX: u64 = 366 * 86_400;
+const MAX_DEDUP_SECONDS: u64 = 366 * 86_400;
 
 /// What the command line may override.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -321,13 +321,13 @@ pub struct Flags {
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
     /// Address for gRPC; port 0 picks a free port
-    #[arg(long, value_name = "ADDRESS:PORT", value_parser = reading::address)]
+    #[arg(long, value_name = "ADDRESS:PORT", value_parser = reading::resolve_address)]
     pub listen: Option<SocketAddr>,
     /// Address for HTTP (console, health checks and metrics); port 0 picks a free port
-    #[arg(long, value_name = "ADDRESS:PORT", value_parser = reading::address)]
+    #[arg(long, value_name = "ADDRESS:PORT", value_parser = reading::resolve_address)]
     pub http: Option<SocketAddr>,
     /// Address for traffic between nodes; a free port is picked if this or the gRPC port is 0
-    #[arg(long, value_name = "ADDRESS:PORT", value_parser = reading::address)]
+    #[arg(long, value_name = "ADDRESS:PORT", value_parser = reading::resolve_address)]
     pub peer: Option<SocketAddr>,
     /// Number of shards, a power of two; used only when the cluster is created
     #[arg(long, value_name = "N")]
@@ -350,11 +350,11 @@ impl Config {
             if !file.is_file() {
                 return Err(format!("configuration file {} does not exist", file.display()));
             }
-            if file.metadata().is_ok_and(|found| found.len() > CONFIG_BYTES) {
+            if file.metadata().is_ok_and(|found| found.len() > MAX_CONFIG_BYTES) {
                 return Err(format!(
                     "configuration file {} is too large: the limit is {} MiB; check that it is the right file",
                     file.display(),
-                    CONFIG_BYTES >> 20
+                    MAX_CONFIG_BYTES >> 20
                 ));
             }
             figment = figment.merge(reading::Toml::file_exact(file));
@@ -391,7 +391,7 @@ impl Config {
     }
 
     /// Applies the settings of `dev` and `demo`, which create a cluster immediately.
-    pub fn for_trying(&mut self) {
+    pub fn apply_trial_settings(&mut self) {
         self.cluster.bootstrap = true;
         self.is_trial = true;
         self.email.inbox = true;
@@ -406,7 +406,7 @@ impl Config {
     }
 
     /// Whether a cluster may know this node's peer address from before the loss of its disk.
-    pub fn may_be_known(&self) -> bool {
+    pub fn may_be_known_to_cluster(&self) -> bool {
         self.listen.peer.port() != 0 && !self.is_trial
     }
 
@@ -471,9 +471,9 @@ impl Config {
         if self.checkpoint.every_seconds == 0 {
             return Err("checkpoint.every_seconds is 0: expected at least 1".into());
         }
-        if !(1..=DEDUP_SECONDS_MAX).contains(&self.limits.dedup_seconds) {
+        if !(1..=MAX_DEDUP_SECONDS).contains(&self.limits.dedup_seconds) {
             return Err(format!(
-                "limits.dedup_seconds is {}: expected 1 to {DEDUP_SECONDS_MAX} (a year)",
+                "limits.dedup_seconds is {}: expected 1 to {MAX_DEDUP_SECONDS} (a year)",
                 self.limits.dedup_seconds
             ));
         }

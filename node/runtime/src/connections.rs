@@ -21,12 +21,12 @@ use tokio::time::{Instant, Sleep};
 /// A connection is closed if the client has sent nothing at all within this time.
 const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(10);
 /// macOS reports no hard limit, but may refuse a soft limit above this.
-const MACOS_OPEN_FILES: u64 = 10_240;
+const MACOS_MAX_OPEN_FILES: u64 = 10_240;
 
 /// Raises the soft limit on open files, often only 1,024, to the hard limit.
 pub fn raise_open_file_limit() {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    let wanted = maximum.unwrap_or(MACOS_OPEN_FILES);
+    let wanted = maximum.unwrap_or(MACOS_MAX_OPEN_FILES);
     if current.is_some_and(|current| current < wanted) {
         let current = Some(wanted);
         if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current, maximum }) {
@@ -55,9 +55,9 @@ pub struct Connections {
 
 #[derive(Default)]
 struct Activity {
-    has_spoken: AtomicBool,
+    has_sent_data: AtomicBool,
     /// When it was accepted, read from or written to last, in microseconds since the port opened.
-    last: AtomicU64,
+    last_active_micros: AtomicU64,
     evicted: AtomicBool,
     task: AtomicWaker,
 }
@@ -103,14 +103,14 @@ impl Connections {
 }
 
 fn evict_quietest(open: &mut HashMap<u64, Arc<Activity>>) {
-    let has_spoken = |activity: &Activity| activity.has_spoken.load(Ordering::Relaxed);
+    let has_spoken = |activity: &Activity| activity.has_sent_data.load(Ordering::Relaxed);
     // A few silent connections are just new. Many are a leak, and go before any that is in use.
     let silent = open.values().filter(|one| !has_spoken(one)).count();
     let is_leak = silent > open.len() / 4;
     let quietest = open
         .iter()
         .filter(|(_, one)| !(is_leak && has_spoken(one)))
-        .min_by_key(|(_, one)| one.last.load(Ordering::Relaxed));
+        .min_by_key(|(_, one)| one.last_active_micros.load(Ordering::Relaxed));
     let id = quietest.map(|(id, _)| *id);
     if let Some(activity) = id.and_then(|id| open.remove(&id)) {
         activity.evicted.store(true, Ordering::Release);
@@ -143,7 +143,7 @@ impl Connection {
 
     fn touch(&self) {
         let now = u64::try_from(self.port.started.elapsed().as_micros()).unwrap_or(u64::MAX);
-        self.activity.last.store(now, Ordering::Relaxed);
+        self.activity.last_active_micros.store(now, Ordering::Relaxed);
     }
 
     fn poll_io<T>(
@@ -178,7 +178,7 @@ impl AsyncRead for Connection {
         if let Some(timeout) = &mut self.first_byte {
             if read.is_ready() {
                 self.first_byte = None;
-                self.activity.has_spoken.store(true, Ordering::Relaxed);
+                self.activity.has_sent_data.store(true, Ordering::Relaxed);
             } else if timeout.as_mut().poll(cx).is_ready() {
                 return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
             }

@@ -3,7 +3,7 @@
 
 use crate::errors;
 use crate::forward::context::CallContext;
-use crate::forward::queue::{ForwardQueue, submit_here};
+use crate::forward::queue::{ForwardQueue, submit_locally};
 use crate::forward::to_owner::Owners;
 use crate::membership::ClusterContext;
 use crate::membership::shards::Shards;
@@ -11,7 +11,7 @@ use crate::membership::topology::Topology;
 use crate::router::signals::SignalRouter;
 use sojourn_engine::catalog::Catalog;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::request::{CustomerKey, Input, Reply, Responder, Undelivered};
+use sojourn_engine::request::{CustomerInput, CustomerKey, RejectedRequest, Reply, Responder};
 use sojourn_journey::feature::Feature;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Code, Status};
 
 /// The reply to signals and commands while a restored cluster is suspended.
-pub const SUSPENDED: Reply =
+pub const SUSPENDED_REPLY: Reply =
     Reply::Overloaded { cause: "suspended", retry_after: std::time::Duration::from_secs(1) };
 
 /// The services that all features share. A feature keeps its own state in its
@@ -55,15 +55,15 @@ pub struct ApiContext {
     /// The URL at which users open the console, without a trailing slash.
     pub console_url: String,
     /// What this node has observed about its callers.
-    pub observed: crate::access::Observed,
+    pub observed: crate::access::CallerActivity,
     /// The absolute path of `secrets.dir`.
     pub secrets_dir: Option<std::path::PathBuf>,
     /// Audit rows that wait for their batch.
     pub audit: crate::audit::Collector,
     /// The customers that this node has recently listed for each caller.
-    pub listings: crate::audit::downloads::Listings,
+    pub listings: crate::audit::downloads::RecentListings,
     /// Whether this node has caught up since its start.
-    pub arrival: crate::health::readiness::Arrival,
+    pub arrival: crate::health::readiness::CatchUpState,
     /// Cancelled when the listeners close. Streams then stop reading, send their remaining
     /// responses and end.
     pub closing: CancellationToken,
@@ -104,26 +104,26 @@ impl ApiContext {
     }
 }
 
-async fn answered(
-    submitted: Result<(), Undelivered>,
+async fn await_reply(
+    submitted: Result<(), RejectedRequest>,
     reply: oneshot::Receiver<Reply>,
     call: &CallContext,
 ) -> Reply {
-    if let Err(Undelivered { responder, reply, .. }) = submitted {
-        responder.give(reply.clone());
+    if let Err(RejectedRequest { responder, reply, .. }) = submitted {
+        responder.send(reply.clone());
         return reply;
     }
-    match tokio::time::timeout_at(call.answer_by(), reply).await {
+    match tokio::time::timeout_at(call.response_deadline(), reply).await {
         Ok(Ok(reply)) => reply,
         Ok(Err(_)) => Reply::Unknown("the response was lost".into()),
-        Err(_) => Reply::Unknown(format!("no response within {:?}", call.within)),
+        Err(_) => Reply::Unknown(format!("no response within {:?}", call.timeout)),
     }
 }
 
 impl ApiContext {
     /// This node's replica of the shard of a customer hash, if it has one.
-    pub fn local(&self, hash: u64) -> Option<Arc<Shard>> {
-        self.shards.local(self.shards.of(hash))
+    pub fn local_shard(&self, hash: u64) -> Option<Arc<Shard>> {
+        self.shards.local(self.shards.shard_of(hash))
     }
 
     /// Routes a signal to its customer's owner. A forwarded signal is only delivered locally. A
@@ -131,19 +131,19 @@ impl ApiContext {
     pub fn submit(
         &self,
         customer: CustomerKey,
-        input: Arc<Input>,
+        input: Arc<CustomerInput>,
         responder: Responder,
         call: &CallContext,
-    ) -> Result<(), Undelivered> {
+    ) -> Result<(), RejectedRequest> {
         let needs = match &*input {
-            Input::Signal { signal, .. } if signal.address_time.is_some() => {
+            CustomerInput::Signal { signal, .. } if signal.address_time.is_some() => {
                 Some(Feature::HookPeople)
             }
-            Input::Signal { signal, .. } if signal.history => Some(Feature::HistoryImport),
+            CustomerInput::Signal { signal, .. } if signal.history => Some(Feature::HistoryImport),
             _ => None,
         };
         if let Some(Err(status)) = needs.map(|feature| self.require(feature)) {
-            return Err(Undelivered {
+            return Err(RejectedRequest {
                 customer,
                 input,
                 responder,
@@ -153,18 +153,18 @@ impl ApiContext {
 
         if !call.forwarded {
             if self.topology.is_suspended() {
-                return Err(Undelivered { customer, input, responder, reply: SUSPENDED });
+                return Err(RejectedRequest { customer, input, responder, reply: SUSPENDED_REPLY });
             }
             return self.router.submit(&self.queue, (customer, input), responder, call.until);
         }
 
-        submit_here(&self.shards, &self.disk_full, customer, input, responder).map_err(
+        submit_locally(&self.shards, &self.disk_full, customer, input, responder).map_err(
             |undelivered| match undelivered.reply {
                 Reply::NotOwner => {
                     let elsewhere =
-                        self.owners.not_owner(self.shards.of(undelivered.customer.hash));
+                        self.owners.not_owner(self.shards.shard_of(undelivered.customer.hash));
                     let reply = Reply::Error(errors::item_error(&elsewhere));
-                    Undelivered { reply, ..undelivered }
+                    RejectedRequest { reply, ..undelivered }
                 }
                 _ => undelivered,
             },
@@ -172,21 +172,31 @@ impl ApiContext {
     }
 
     /// Sends a signal and waits for the answer.
-    pub async fn send(&self, customer: CustomerKey, input: Input, call: &CallContext) -> Reply {
+    pub async fn send(
+        &self,
+        customer: CustomerKey,
+        input: CustomerInput,
+        call: &CallContext,
+    ) -> Reply {
         let (tx, rx) = oneshot::channel();
         let submitted = self.submit(customer, Arc::new(input), Responder::once(tx), call);
-        answered(submitted, rx, call).await
+        await_reply(submitted, rx, call).await
     }
 
     /// Sends an input to a customer on a shard that this node owns, and waits for the reply.
-    pub async fn ask_here(&self, customer: CustomerKey, input: Input, call: &CallContext) -> Reply {
+    pub async fn send_locally(
+        &self,
+        customer: CustomerKey,
+        input: CustomerInput,
+        call: &CallContext,
+    ) -> Reply {
         if self.topology.is_suspended() {
-            return SUSPENDED;
+            return SUSPENDED_REPLY;
         }
         let (tx, rx) = oneshot::channel();
         let input = Arc::new(input);
         let responder = Responder::once(tx);
-        let submitted = submit_here(&self.shards, &self.disk_full, customer, input, responder);
-        answered(submitted, rx, call).await
+        let submitted = submit_locally(&self.shards, &self.disk_full, customer, input, responder);
+        await_reply(submitted, rx, call).await
     }
 }

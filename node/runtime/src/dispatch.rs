@@ -11,13 +11,13 @@ mod erased;
 mod rehearsal;
 mod table;
 
-pub use admit::until_lapsed;
+pub use admit::end_when_access_lapses;
 pub use rehearsal::Rehearser;
-pub use table::{Handler, Outcome, Reply, Respond, Row};
+pub use table::{Handler, Reply, Respond, Row, RpcFuture};
 
 use crate::context::ApiContext;
 use crate::forward::context::{CallContext, FromPeer};
-use crate::forward::erased::{Handling, Outgoing, erase};
+use crate::forward::erased::{HandlerFuture, OutgoingRequest, erase};
 use crate::metrics::measure_rpc;
 use axum::body::Body;
 use futures::stream::BoxStream;
@@ -34,7 +34,7 @@ pub type Responses<T> = BoxStream<'static, Result<T, Status>>;
 #[doc(hidden)]
 pub mod names {
     pub use crate::access::Rule;
-    pub use crate::limits::{MESSAGE_BYTES, SMALL_MESSAGE_BYTES};
+    pub use crate::limits::{MAX_MESSAGE_BYTES, MAX_SMALL_MESSAGE_BYTES};
     pub use sojourn_engine::access::Permission;
     pub use sojourn_journey::feature::Feature;
     pub use sojourn_proto::rpc;
@@ -89,7 +89,7 @@ where
     let path = R::PATH;
     let encode = &|| R::encode_request(request);
     let handler = || erase(handler());
-    gated_at_catalog_owner(api, call, needs, Outgoing { path, encode }, &handler)
+    gated_at_catalog_owner(api, call, needs, OutgoingRequest { path, encode }, &handler)
         .await?
         .into_typed::<R>()
 }
@@ -98,12 +98,12 @@ fn gated_at_catalog_owner<'a, 'h: 'a>(
     api: &'a ApiContext,
     call: &'a CallContext,
     needs: Option<Feature>,
-    request: Outgoing<'a>,
-    handler: &'a (dyn Fn() -> Handling<'h> + Sync),
-) -> Handling<'a> {
+    request: OutgoingRequest<'a>,
+    handler: &'a (dyn Fn() -> HandlerFuture<'h> + Sync),
+) -> HandlerFuture<'a> {
     Box::pin(async move {
         let require = || needs.map_or(Ok(()), |feature| api.require(feature));
-        let here = || -> Handling<'h> {
+        let here = || -> HandlerFuture<'h> {
             match require() {
                 Ok(()) => handler(),
                 Err(status) => Box::pin(std::future::ready(Err(status))),

@@ -13,24 +13,24 @@ use tonic_types::{ErrorDetails, StatusExt};
 
 /// The domain of our error reasons.
 const DOMAIN: &str = "sojourn";
-const CREDENTIAL: &str = "credential";
+const CREDENTIAL_KEY: &str = "credential";
 
 /// The error reason when a request was not processed because this node does not own the shard.
 pub const NOT_OWNER: &str = "not_owner";
 /// The suggested retry delay for that error.
-const NOT_OWNER_RETRY: Duration = Duration::from_millis(100);
+const NOT_OWNER_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// The maximum size of an error's trailers. By default, grpc-java and gRPC core (Python, Ruby, PHP)
 /// accept 8,192 bytes of headers, counting 32 extra for each. The remainder is left for other
 /// headers.
-const TRAILER_BYTES: usize = 7 << 10;
+const MAX_TRAILER_BYTES: usize = 7 << 10;
 /// The maximum encoded size of a message about invalid fields. It is sent twice, because the
 /// details repeat it.
-const TEXT_BYTES: usize = 1_536;
+const MAX_INVALID_MESSAGE_BYTES: usize = 1_536;
 /// The maximum size of the field violations in an error's details.
-const VIOLATION_BYTES: usize = 2_800;
+const MAX_VIOLATION_BYTES: usize = 2_800;
 /// The maximum size of one text in an error.
-const LONGEST: usize = 1 << 10;
+const MAX_TEXT_BYTES: usize = 1 << 10;
 
 /// Reports as many invalid fields as fit, and the number left out.
 pub fn invalid(violations: &[Violation]) -> Status {
@@ -38,11 +38,11 @@ pub fn invalid(violations: &[Violation]) -> Status {
     let mut text = String::new();
     let mut bytes = 0;
     for (i, v) in violations.iter().enumerate() {
-        let field = short(&v.field, LONGEST / 4);
-        let description = short(&v.description, LONGEST);
+        let field = shorten(&v.field, MAX_TEXT_BYTES / 4);
+        let description = shorten(&v.description, MAX_TEXT_BYTES);
         // Allow for each violation's encoding overhead.
         bytes += field.len() + description.len() + 12;
-        if i > 0 && bytes > VIOLATION_BYTES {
+        if i > 0 && bytes > MAX_VIOLATION_BYTES {
             let more = format!("and {} more", violations.len() - i);
             details.add_bad_request_violation("", &more);
             text.push_str("; ");
@@ -51,7 +51,9 @@ pub fn invalid(violations: &[Violation]) -> Status {
         }
         let separator = if i == 0 { "" } else { "; " };
         let next = format!("{separator}{field}: {description}");
-        if i == 0 || encoded(&text) + encoded(&next) < TEXT_BYTES {
+        if i == 0
+            || percent_encoded_len(&text) + percent_encoded_len(&next) < MAX_INVALID_MESSAGE_BYTES
+        {
             text.push_str(&next);
         }
         details.add_bad_request_violation(field, description);
@@ -61,10 +63,10 @@ pub fn invalid(violations: &[Violation]) -> Status {
 
 /// Builds a status, truncating its message to fit in the trailers.
 fn status(code: Code, text: &str, details: ErrorDetails) -> Status {
-    let mut most = 2 * LONGEST;
+    let mut most = 2 * MAX_TEXT_BYTES;
     loop {
-        let status = Status::with_error_details(code, short(text, most), details.clone());
-        if most < 64 || trailer_bytes(&status) <= TRAILER_BYTES {
+        let status = Status::with_error_details(code, shorten(text, most), details.clone());
+        if most < 64 || trailer_bytes(&status) <= MAX_TRAILER_BYTES {
             return status;
         }
         most /= 2;
@@ -73,16 +75,16 @@ fn status(code: Code, text: &str, details: ErrorDetails) -> Status {
 
 /// The size of a status in the trailers, where its details are base64-encoded.
 fn trailer_bytes(status: &Status) -> usize {
-    encoded(status.message()) + status.details().len().div_ceil(3) * 4
+    percent_encoded_len(status.message()) + status.details().len().div_ceil(3) * 4
 }
 
 /// Bytes of a text once it is percent-encoded.
-fn encoded(text: &str) -> usize {
+fn percent_encoded_len(text: &str) -> usize {
     let plain = |b: u8| b.is_ascii_graphic() && !b"\"#%<>`?{}".contains(&b);
     text.bytes().map(|b| if plain(b) { 1 } else { 3 }).sum()
 }
 
-fn short(text: &str, most: usize) -> String {
+fn shorten(text: &str, most: usize) -> String {
     if text.len() <= most {
         return text.to_owned();
     }
@@ -104,21 +106,21 @@ pub fn with_reason(code: Code, reason: &str, text: impl Into<String>) -> Status 
 /// Rejects a token, and gives its public ID, if any, for the audit trail.
 pub(crate) fn unauthenticated(reason: &str, text: &str, credential: Option<String>) -> Status {
     let metadata: HashMap<_, _> =
-        credential.into_iter().map(|id| (CREDENTIAL.to_owned(), id)).collect();
+        credential.into_iter().map(|id| (CREDENTIAL_KEY.to_owned(), id)).collect();
     let details = ErrorDetails::with_error_info(reason, DOMAIN, metadata);
     status(Code::Unauthenticated, text, details)
 }
 
 /// The public ID of the token that an error rejects.
 pub(crate) fn credential(status: &Status) -> Option<String> {
-    status.get_details_error_info()?.metadata.remove(CREDENTIAL)
+    status.get_details_error_info()?.metadata.remove(CREDENTIAL_KEY)
 }
 
 /// Reports that a field names something that does not exist, so that programs can tell this from an
 /// empty result.
 pub fn unknown_name(field: &str, text: &str) -> Status {
     let mut details = ErrorDetails::with_error_info("not_found", DOMAIN, HashMap::new());
-    details.add_bad_request_violation(field, short(text, LONGEST));
+    details.add_bad_request_violation(field, shorten(text, MAX_TEXT_BYTES));
     status(Code::NotFound, text, details)
 }
 
@@ -144,7 +146,7 @@ pub fn overloaded(cause: &str, retry_after: Duration) -> Status {
 
 /// The owner of a shard or the catalog, as far as this node knows.
 #[derive(Clone, Debug, Default)]
-pub struct Moved {
+pub struct OwnerHint {
     /// The shard; `None`: the catalog.
     pub shard: Option<u16>,
     /// Its owner.
@@ -159,7 +161,7 @@ pub struct Moved {
 
 /// Reports that nothing was done because this node is not the owner, and names the owner if it is
 /// known.
-pub fn not_owner(moved: &Moved) -> Status {
+pub fn not_owner(moved: &OwnerHint) -> Status {
     let what = moved.shard.map_or_else(|| "the catalog".to_owned(), |n| format!("shard {n}"));
     let mut metadata = HashMap::new();
     if let Some(shard) = moved.shard {
@@ -182,12 +184,12 @@ pub fn not_owner(moved: &Moved) -> Status {
         (None, _) => format!("{what} has no owner at the moment; nothing was done; try again"),
     };
     let mut details = ErrorDetails::with_error_info(NOT_OWNER, DOMAIN, metadata);
-    details.set_retry_info(Some(NOT_OWNER_RETRY));
+    details.set_retry_info(Some(NOT_OWNER_RETRY_DELAY));
     status(Code::Unavailable, &text, details)
 }
 
 /// The status of a catalog change that failed or has an unknown outcome.
-pub fn not_changed(error: ChangeError) -> Status {
+pub fn change_failed(error: ChangeError) -> Status {
     match error {
         ChangeError::Refused(why) => with_reason(Code::FailedPrecondition, "refused", why),
         // The request is valid, so the caller should retry.
@@ -209,7 +211,7 @@ pub fn reason(status: &Status) -> Option<String> {
 }
 
 /// Reports that a request may or may not have taken effect.
-pub fn unknown(why: &str) -> Status {
+pub fn unknown_outcome(why: &str) -> Status {
     with_reason(
         Code::DeadlineExceeded,
         "unknown_outcome",
@@ -240,20 +242,20 @@ pub fn status_of(reply: Reply) -> Status {
         Reply::NotFound(what) => with_reason(Code::NotFound, "not_found", what),
         Reply::NotOwner => {
             let mut details = ErrorDetails::with_error_info(NOT_OWNER, DOMAIN, HashMap::new());
-            details.set_retry_info(Some(NOT_OWNER_RETRY));
+            details.set_retry_info(Some(NOT_OWNER_RETRY_DELAY));
             let text = "the shard has no owner at the moment; nothing was done; try again";
             status(Code::Unavailable, text, details)
         }
-        Reply::Unknown(why) => unknown(&why),
+        Reply::Unknown(why) => unknown_outcome(&why),
         Reply::Error(error) => status_of_item(error),
         Reply::Overloaded { cause, retry_after } => overloaded(cause, retry_after),
         Reply::Internal(why) => with_reason(Code::Internal, "internal", why),
-        Reply::Link(_) => status_of(sojourn_engine::linking::MERGING),
+        Reply::Link(_) => status_of(sojourn_engine::linking::MERGE_IN_PROGRESS),
     }
 }
 
 /// Converts a reply to a batch item's result.
-pub fn item_of(reply: Reply) -> v1::ItemResult {
+pub fn to_item_result(reply: Reply) -> v1::ItemResult {
     use v1::item_result::Result as Item;
     let result = match reply {
         Reply::Receipt(receipt) => Item::Receipt(receipt),

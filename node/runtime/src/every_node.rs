@@ -23,12 +23,12 @@ impl Peers {
     fn select(self, api: &ApiContext) -> Vec<NodeId> {
         match self {
             Peers::Members => other_members(&api.topology),
-            Peers::Reachable => api.owners.others(),
+            Peers::Reachable => api.owners.reachable_peers(),
             Peers::Responding => api
                 .topology
-                .heard()
+                .peer_statuses()
                 .into_iter()
-                .filter(|(_, status)| status.why.is_none())
+                .filter(|(_, status)| status.unreachable_reason.is_none())
                 .map(|(node, _)| node)
                 .collect(),
         }
@@ -38,7 +38,7 @@ impl Peers {
 /// The cluster's members, apart from this node.
 pub(crate) fn other_members(topology: &Topology) -> Vec<NodeId> {
     let cluster = topology.cluster();
-    cluster.present().map(|node| node.id).filter(|node| *node != topology.me).collect()
+    cluster.members().map(|node| node.id).filter(|node| *node != topology.me).collect()
 }
 
 /// Runs `request` for all the nodes at once. A node that exceeds the timeout has no response.

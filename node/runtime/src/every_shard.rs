@@ -3,7 +3,7 @@
 use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
-use crate::forward::erased::{Handling, Outgoing, Response, erase};
+use crate::forward::erased::{HandlerFuture, OutgoingRequest, Response, erase};
 use futures::future::BoxFuture;
 use sojourn_engine::owner::Shard;
 use sojourn_proto::rpc::{Rpc, Unary};
@@ -14,7 +14,7 @@ use tonic::Status;
 
 /// How many of this node's shards one call scans at once. The other shards' signals need a
 /// processor too.
-const AT_ONCE: usize = 2;
+const MAX_CONCURRENT_SCANS: usize = 2;
 
 /// Runs a request on the owner of each shard that a call concerns. On this node, `here` gets the
 /// replica and the time at which its scan must stop. Returns the responses, and the shards that
@@ -36,20 +36,20 @@ where
     let path = R::PATH;
     let encode = &|| R::encode_request(request);
     let here = |shard, until| erase(here(shard, until));
-    let (parts, missing) = query(api, call, Outgoing { path, encode }, &here).await?;
+    let (parts, missing) = query(api, call, OutgoingRequest { path, encode }, &here).await?;
     let parts = parts.into_iter().map(Response::into_typed::<R>);
     Ok((parts.collect::<Result<_, _>>()?, missing))
 }
 
 /// The responses, and the shards without an owner.
-type Parts = (Vec<Response>, Vec<u32>);
+type ShardResponses = (Vec<Response>, Vec<u32>);
 
 fn query<'a, 'h: 'a>(
     api: &'a ApiContext,
     call: &'a CallContext,
-    request: Outgoing<'a>,
-    here: &'a (dyn Fn(Arc<Shard>, std::time::Instant) -> Handling<'h> + Sync),
-) -> BoxFuture<'a, Result<Parts, Status>> {
+    request: OutgoingRequest<'a>,
+    here: &'a (dyn Fn(Arc<Shard>, std::time::Instant) -> HandlerFuture<'h> + Sync),
+) -> BoxFuture<'a, Result<ShardResponses, Status>> {
     Box::pin(async move {
         let now = Instant::now();
         // The receiving node keeps enough time to respond without the missing shards.
@@ -59,8 +59,8 @@ fn query<'a, 'h: 'a>(
         };
         let scan_until = now + until.saturating_duration_since(now) * 3 / 4;
 
-        let turns = &Semaphore::new(AT_ONCE);
-        let scan = &|shard, _| -> Handling<'_> {
+        let turns = &Semaphore::new(MAX_CONCURRENT_SCANS);
+        let scan = &|shard, _| -> HandlerFuture<'_> {
             Box::pin(async move {
                 // The semaphore is never closed.
                 let _turn = turns.acquire().await;
@@ -68,7 +68,7 @@ fn query<'a, 'h: 'a>(
             })
         };
         let reads = call.shards(0, api.shards.count()).map(|number| async move {
-            let call = CallContext { until, ..call.of_shard(number) };
+            let call = CallContext { until, ..call.for_shard(number) };
             let response = api.owners.run_read(&call, number, request, None, scan);
             (number, response.await)
         });

@@ -2,7 +2,7 @@
 
 use crate::errors;
 use crate::membership::ClusterContext;
-use sojourn_engine::convert::value::identifier_from;
+use sojourn_engine::convert::value::identifier_from_proto;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::v1;
 use tonic::Status;
@@ -38,7 +38,7 @@ pub fn identifier(field: &str, identifier: Option<v1::Identifier>) -> Result<Ide
     let Some(identifier) = identifier else {
         return Err(errors::invalid_field(field, "it is missing: expected name and value"));
     };
-    let raw = identifier_from(identifier);
+    let raw = identifier_from_proto(identifier);
     Identifier::new(&raw.name, &raw.value).map_err(|why| errors::invalid_field(field, why))
 }
 
@@ -57,7 +57,7 @@ pub fn actor(actor: &str) -> Result<&str, Status> {
 ///
 /// # Errors
 /// The cluster has no such shard.
-pub fn shard_of(membership: &ClusterContext, shard: u32) -> Result<u16, Status> {
+pub fn validate_shard(membership: &ClusterContext, shard: u32) -> Result<u16, Status> {
     let count = membership.shards.count();
     u16::try_from(shard).ok().filter(|n| *n < count).ok_or_else(|| {
         errors::invalid_field(

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// A marker file that exists once the node's log has entries.
-const LOG_BEGUN: &str = "log-begun";
+const LOG_MARKER_FILE: &str = "log-begun";
 
 /// An open data folder; no other process can open it meanwhile.
 pub struct Folder {
@@ -38,19 +38,19 @@ pub struct FolderError {
     /// Another process has it open.
     pub locked: bool,
     /// Its contents are unusable or unsafe to use.
-    pub data: bool,
+    pub has_unusable_data: bool,
 }
 
 impl FolderError {
     /// Whether the contents are damaged, as opposed to written by a later version.
     pub fn is_damage(&self) -> bool {
-        self.data && !level::is_from_later_version(&self.dir)
+        self.has_unusable_data && !level::is_from_later_version(&self.dir)
     }
 }
 
 /// Entries that an unused folder may contain: the one on every new ext4 volume, and those of an
 /// interrupted first start.
-const BEGUN: &[&str] = &[
+const ENTRIES_ALLOWED_IN_NEW_FOLDER: &[&str] = &[
     "begin-guarded",
     "begin-guarded.part",
     "lost+found",
@@ -66,7 +66,7 @@ const BEGUN: &[&str] = &[
 ];
 
 /// A data folder that no other process can open meanwhile.
-pub enum Found {
+pub enum OpenedFolder {
     /// It belongs to a node.
     Node(Folder),
     /// It belongs to no cluster yet.
@@ -89,10 +89,11 @@ impl NewFolder {
     /// # Errors
     /// They cannot be written or read.
     pub fn join_token(&self) -> Result<Vec<u8>, FolderError> {
-        let fail = |why: String| fail(&self.dir, why);
+        let fail = |why: String| folder_error(&self.dir, why);
         let path = self.dir.join("join-token");
         if !path.exists() {
-            write_durably(&self.dir, "join-token", &uuid()).map_err(|e| fail(cannot_write(&e)))?;
+            write_durably(&self.dir, "join-token", &uuid())
+                .map_err(|e| fail(write_error_message(&e)))?;
         }
         let text = read_text(&path).map_err(fail)?;
         let token = hex::decode(&text).ok().filter(|token| token.len() == 16);
@@ -106,7 +107,7 @@ impl NewFolder {
     /// Replaces the join token, so that the cluster assigns another ID.
     pub(crate) fn renew_join_token(&self) -> Result<Vec<u8>, FolderError> {
         write_durably(&self.dir, "join-token", &uuid())
-            .map_err(|e| fail(&self.dir, cannot_write(&e)))?;
+            .map_err(|e| folder_error(&self.dir, write_error_message(&e)))?;
         self.join_token()
     }
 
@@ -115,14 +116,14 @@ impl NewFolder {
     ///
     /// # Errors
     /// It cannot be written.
-    pub fn begin(
+    pub fn initialise(
         self,
         cluster: Option<String>,
         node: u64,
         level: u32,
     ) -> Result<Folder, FolderError> {
         let dir = self.dir;
-        let writing = |e: std::io::Error| fail(&dir, cannot_write(&e));
+        let writing = |e: std::io::Error| folder_error(&dir, write_error_message(&e));
         let cluster = cluster.unwrap_or_else(uuid);
         write_durably(&dir, "cluster-id", &cluster).map_err(writing)?;
         write_durably(&dir, "node-id", &node.to_string()).map_err(writing)?;
@@ -132,15 +133,15 @@ impl NewFolder {
     }
 }
 
-fn fail(dir: &Path, why: String) -> FolderError {
-    FolderError { dir: dir.to_owned(), why, locked: false, data: false }
+fn folder_error(dir: &Path, why: String) -> FolderError {
+    FolderError { dir: dir.to_owned(), why, locked: false, has_unusable_data: false }
 }
 
 impl Folder {
     /// Whether this node has ever had a log. Losing it loses the node's votes and acknowledgements:
     /// under the same ID, it could vote twice, and node 1 would create its cluster again.
     pub fn had_log(&self) -> bool {
-        self.dir.join(LOG_BEGUN).exists()
+        self.dir.join(LOG_MARKER_FILE).exists()
     }
 
     /// Whether a node has run on this folder without leaving a `peers` file, which releases write
@@ -153,32 +154,32 @@ impl Folder {
     ///
     /// # Errors
     /// It cannot be written.
-    pub fn note_log(&self) -> Result<(), FolderError> {
+    pub fn write_log_marker(&self) -> Result<(), FolderError> {
         if self.had_log() {
             return Ok(());
         }
-        write_durably(&self.dir, LOG_BEGUN, FORMAT).map_err(|e| self.not_written(&e))
+        write_durably(&self.dir, LOG_MARKER_FILE, FORMAT).map_err(|e| self.write_error(&e))
     }
 
     /// Explains a failure to write one of the folder's files.
-    pub(crate) fn not_written(&self, error: &std::io::Error) -> FolderError {
-        fail(&self.dir, cannot_write(error))
+    pub(crate) fn write_error(&self, error: &std::io::Error) -> FolderError {
+        folder_error(&self.dir, write_error_message(error))
     }
 
     /// Opens a data folder, creating it if necessary.
     ///
     /// # Errors
     /// When it belongs to another node, is in use, of another format, or cannot be written.
-    pub fn open(dir: &Path) -> Result<Found, FolderError> {
-        let fail = |why: String| fail(dir, why);
-        let unsafe_data = |why: String| FolderError { data: true, ..fail(why) };
+    pub fn open(dir: &Path) -> Result<OpenedFolder, FolderError> {
+        let fail = |why: String| folder_error(dir, why);
+        let unsafe_data = |why: String| FolderError { has_unusable_data: true, ..fail(why) };
         if dir.exists() && !dir.is_dir() {
             return Err(fail(
                 "it is a file, expected a directory; choose another with --data".into(),
             ));
         }
 
-        let writing = |e: std::io::Error| fail(cannot_write(&e));
+        let writing = |e: std::io::Error| fail(write_error_message(&e));
         permissions::create_private(dir).map_err(writing)?;
         if let Some(why) = permissions::ownership_problem(dir) {
             return Err(fail(why));
@@ -192,7 +193,7 @@ impl Folder {
                     dir: dir.to_owned(),
                     why: "another process has it open; stop that process, or choose another directory with --data".into(),
                     locked: true,
-                    data: false,
+                    has_unusable_data: false,
                 });
             }
             Err(TryLockError::Error(e)) => return Err(fail(e.to_string())),
@@ -204,8 +205,8 @@ impl Folder {
             let others = fs::read_dir(dir)
                 .map_err(|e| fail(e.to_string()))?
                 .flatten()
-                .filter(|e| !was_member || removed::is_own(&e.file_name()))
-                .any(|e| !BEGUN.iter().any(|name| e.file_name() == *name));
+                .filter(|e| !was_member || removed::is_node_entry(&e.file_name()))
+                .any(|e| !ENTRIES_ALLOWED_IN_NEW_FOLDER.iter().any(|name| e.file_name() == *name));
             if others {
                 return Err(unsafe_data(
                     "it is not empty and has no FORMAT file, so it is not a Sojourn data directory; choose an empty one \
@@ -214,7 +215,7 @@ impl Folder {
                 ));
             }
             permissions::make_private(dir);
-            return Ok(Found::New(NewFolder { dir: dir.to_owned(), lock }));
+            return Ok(OpenedFolder::New(NewFolder { dir: dir.to_owned(), lock }));
         }
 
         let level = FolderLevel::read(dir).map_err(unsafe_data)?;
@@ -233,7 +234,7 @@ impl Folder {
             ));
         }
 
-        Ok(Found::Node(Folder {
+        Ok(OpenedFolder::Node(Folder {
             dir: dir.to_owned(),
             cluster,
             node,
@@ -252,7 +253,7 @@ fn read_text(path: &Path) -> Result<String, String> {
     Ok(String::from_utf8_lossy(shown).trim().to_owned())
 }
 
-fn cannot_write(error: &std::io::Error) -> String {
+fn write_error_message(error: &std::io::Error) -> String {
     use std::io::ErrorKind as E;
     let todo = match error.kind() {
         E::StorageFull | E::QuotaExceeded => "free some space",

@@ -3,12 +3,12 @@
 
 mod reflection;
 
-use crate::access::any_identity;
+use crate::access::require_any_identity;
 use crate::context::ApiContext;
 use crate::health::readiness;
-use crate::http::OwnPages;
+use crate::http::SameOriginLayer;
 use crate::listeners::GrpcPorts;
-use sojourn_cluster::transport::dial::chain;
+use sojourn_cluster::transport::dial::describe_error_chain;
 use sojourn_proto::rpc::SERVICES;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,20 +20,23 @@ use tonic_health::ServingStatus;
 use tonic_health::server::HealthReporter;
 
 /// How often health is compared with readiness.
-const HEALTH_EVERY: Duration = Duration::from_millis(500);
+const HEALTH_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Serves the public services until `closing` is cancelled.
 pub fn listen(
     registry: &crate::registry::Registry<'_>,
     ports: GrpcPorts,
-    pages: OwnPages,
+    pages: SameOriginLayer,
     closing: CancellationToken,
 ) -> futures::future::BoxFuture<'static, ()> {
     let api = registry.api.clone();
     let services = registry.public_services();
     Box::pin(async move {
         if let Err(error) = serve(&api, services, ports, pages, closing).await {
-            tracing::error!(error = chain(error.as_ref()), "the gRPC listener closed");
+            tracing::error!(
+                error = describe_error_chain(error.as_ref()),
+                "the gRPC listener closed"
+            );
         }
     })
 }
@@ -42,12 +45,12 @@ async fn serve(
     api: &Arc<ApiContext>,
     services: Routes,
     ports: GrpcPorts,
-    pages: OwnPages,
+    pages: SameOriginLayer,
     closing: CancellationToken,
 ) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
     let (health, health_service) = tonic_health::server::health_reporter();
     // Set the status before the first request can arrive.
-    report(&health, serving(api)).await;
+    report_health(&health, serving_status(api)).await;
 
     let served = tonic::transport::Server::builder()
         .accept_http1(true)
@@ -59,8 +62,8 @@ async fn serve(
         .layer(tonic_web::GrpcWebLayer::new())
         .add_routes(services)
         .add_service(health_service.accept_compressed(Gzip))
-        .add_service(InterceptedService::new(reflection::v1(), any_identity(api)))
-        .add_service(InterceptedService::new(reflection::v1alpha(), any_identity(api)))
+        .add_service(InterceptedService::new(reflection::v1(), require_any_identity(api)))
+        .add_service(InterceptedService::new(reflection::v1alpha(), require_any_identity(api)))
         .serve_with_incoming_shutdown(ports.incoming, closing.cancelled_owned());
 
     tokio::select! {
@@ -70,14 +73,14 @@ async fn serve(
     Ok(())
 }
 
-fn serving(api: &ApiContext) -> ServingStatus {
-    match readiness::of_node(api) {
+fn serving_status(api: &ApiContext) -> ServingStatus {
+    match readiness::check_node(api) {
         Ok(()) => ServingStatus::Serving,
         Err(_) => ServingStatus::NotServing,
     }
 }
 
-async fn report(health: &HealthReporter, status: ServingStatus) {
+async fn report_health(health: &HealthReporter, status: ServingStatus) {
     for service in SERVICES.iter().chain(&[""]) {
         health.set_service_status(service, status).await;
     }
@@ -87,12 +90,12 @@ async fn report(health: &HealthReporter, status: ServingStatus) {
 async fn follow_readiness(api: &ApiContext, health: &HealthReporter) {
     let mut reported = None;
     loop {
-        let status = serving(api);
+        let status = serving_status(api);
         if reported != Some(status) {
-            report(health, status).await;
+            report_health(health, status).await;
             reported = Some(status);
         }
-        let pause = tokio::time::sleep(HEALTH_EVERY);
+        let pause = tokio::time::sleep(HEALTH_CHECK_INTERVAL);
         match status {
             ServingStatus::Serving => {
                 api.membership.stopping.run_until_cancelled(pause).await.unwrap_or_default()

@@ -20,15 +20,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// How often problems are checked for logging. Briefer ones are not logged.
-const LOG_EVERY: Duration = Duration::from_secs(5);
+const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Lists a feature's notices. This runs for every status request and scrape, so it must be cheap.
-pub type Notices = Box<dyn Fn(&CatalogState) -> Vec<v1::HealthProblem> + Send + Sync>;
+pub type NoticeSource = Box<dyn Fn(&CatalogState) -> Vec<v1::HealthProblem> + Send + Sync>;
 
 /// Nodes, shards, and what is wrong with them.
 pub fn status(membership: &ClusterContext) -> v1::ClusterStatus {
-    let mut status = status::of(membership);
-    status.problems = problems::of(&status);
+    let mut status = status::cluster_status(membership);
+    status.problems = problems::find_all(&status);
     let readings = capacity::measure(membership);
     let me = membership.node_label(membership.me);
     let warnings = readings.iter().filter_map(|one| one.problem(&me));
@@ -37,8 +37,8 @@ pub fn status(membership: &ClusterContext) -> v1::ClusterStatus {
     let state = membership.catalog.state();
     let pauses = state.sending.all().map(sending::problem);
     status.problems.extend(pauses);
-    status.problems.extend(restored::paused(&state));
-    status.problems.extend(tokens::expiring(&state.access, status.at));
+    status.problems.extend(restored::paused_notices(&state));
+    status.problems.extend(tokens::expiry_notices(&state.access, status.at));
     for notices in membership.notices.read().iter() {
         status.problems.extend(notices(&state));
     }
@@ -50,7 +50,7 @@ pub async fn log_changes(membership: Arc<ClusterContext>) {
     let mut before = Vec::new();
     let mut logged = BTreeSet::new();
     loop {
-        tokio::time::sleep(LOG_EVERY).await;
+        tokio::time::sleep(LOG_INTERVAL).await;
         let mut now = status(&membership).problems;
         // The relay's reply can name a customer, and erasure cannot reach the log.
         for problem in now.iter_mut().filter(|one| one.kind == "relay_failing") {
@@ -69,7 +69,7 @@ pub async fn log_changes(membership: Arc<ClusterContext>) {
 }
 
 /// `shard 3`, `shards 3, 4`.
-pub fn listed(what: &str, numbers: &[impl ToString]) -> String {
+pub fn format_numbered_list(what: &str, numbers: &[impl ToString]) -> String {
     let numbers: Vec<String> = numbers.iter().map(ToString::to_string).collect();
     format!("{what}{} {}", if numbers.len() == 1 { "" } else { "s" }, numbers.join(", "))
 }

@@ -6,11 +6,11 @@ mod late_pages;
 mod own_pages;
 mod unread_body;
 
-pub use late_pages::LatePages;
-pub use own_pages::OwnPages;
+pub use late_pages::DeferredPages;
+pub use own_pages::SameOriginLayer;
 
 use crate::access::Rule;
-use crate::access::{Caller, Via};
+use crate::access::{AuthMethod, Caller};
 use crate::context::ApiContext;
 use crate::errors::with_reason;
 use crate::health::readiness;
@@ -27,7 +27,7 @@ use std::sync::Arc;
 use tonic_web::GrpcWebLayer;
 
 /// The answer of `/health`.
-const ALIVE: &str = "ok\n";
+const HEALTH_BODY: &str = "ok\n";
 
 /// The access rules of the routes in this file. The fallback is public.
 const RULES: [(&str, Rule); 6] = [
@@ -41,19 +41,20 @@ const RULES: [(&str, Rule); 6] = [
 ];
 
 #[derive(Clone)]
-struct Http {
+struct HttpState {
     api: Arc<ApiContext>,
     collectors: Arc<[Collector]>,
 }
 
 /// The routes of the HTTP port. The fallback serves the console, which therefore has the same
 /// origin as its calls.
-pub(crate) fn routes(registry: &Registry<'_>, pages: OwnPages) -> Router {
+pub(crate) fn routes(registry: &Registry<'_>, pages: SameOriginLayer) -> Router {
     let calls =
         registry.public_services().into_axum_router().layer(GrpcWebLayer::new()).reset_fallback();
-    let state = Http { api: registry.api.clone(), collectors: registry.collectors.clone().into() };
+    let state =
+        HttpState { api: registry.api.clone(), collectors: registry.collectors.clone().into() };
     let own = Router::new()
-        .route("/health", get(|| async { ALIVE }))
+        .route("/health", get(|| async { HEALTH_BODY }))
         .route("/ready", get(cluster_ready))
         .route("/ready/node", get(node_ready))
         .route("/metrics", get(metrics))
@@ -62,13 +63,13 @@ pub(crate) fn routes(registry: &Registry<'_>, pages: OwnPages) -> Router {
         .merge(calls)
         .merge(json::routes(registry))
         .fallback_service(registry.fallback.clone())
-        .layer(from_fn(crate::access::cookie::exchange))
+        .layer(from_fn(crate::access::cookie::session_middleware))
         .layer(pages);
     guard(registry, registry.cross_site.clone().merge(own))
 }
 
 /// The routes of the public port, which is safe to expose to the internet.
-pub(crate) fn public_routes(registry: &Registry<'_>, pages: OwnPages) -> Router {
+pub(crate) fn public_routes(registry: &Registry<'_>, pages: SameOriginLayer) -> Router {
     let for_programs = registry.for_programs.clone().layer(pages);
     let routes = registry.cross_site.clone().merge(for_programs);
     guard(registry, routes.route_layer(from_fn(require_credentials)))
@@ -86,31 +87,31 @@ fn guard(registry: &Registry<'_>, routes: Router) -> Router {
 /// secret.
 async fn require_credentials(request: Request, next: Next) -> Response {
     let caller = request.extensions().get::<Caller>();
-    if caller.is_some_and(|caller| caller.via == Via::Anonymous) {
+    if caller.is_some_and(|caller| caller.via == AuthMethod::Anonymous) {
         let text = "the public port requires a token; send it as `Authorization: Bearer TOKEN`";
         let status = with_reason(tonic::Code::Unauthenticated, "no_credentials", text);
-        return crate::access::routes::refusal(&status);
+        return crate::access::routes::refusal_response(&status);
     }
     next.run(request).await
 }
 
 /// Converts a readiness result to a probe response.
-fn probe(state: Result<String, String>) -> (StatusCode, String) {
+fn probe_response(state: Result<String, String>) -> (StatusCode, String) {
     match state {
         Ok(more) => (StatusCode::OK, format!("ready\n{more}")),
         Err(why) => (StatusCode::SERVICE_UNAVAILABLE, format!("{why}\n")),
     }
 }
 
-async fn node_ready(State(http): State<Http>) -> impl IntoResponse {
-    probe(readiness::of_node(&http.api).map(|()| String::new()))
+async fn node_ready(State(http): State<HttpState>) -> impl IntoResponse {
+    probe_response(readiness::check_node(&http.api).map(|()| String::new()))
 }
 
-async fn cluster_ready(State(http): State<Http>) -> impl IntoResponse {
-    probe(readiness::of_cluster(&http.api))
+async fn cluster_ready(State(http): State<HttpState>) -> impl IntoResponse {
+    probe_response(readiness::check_cluster(&http.api))
 }
 
-async fn metrics(State(http): State<Http>) -> impl IntoResponse {
+async fn metrics(State(http): State<HttpState>) -> impl IntoResponse {
     crate::membership::disk::measure_history(http.api.membership.clone()).await;
     // Collectors read the stores, which can wait for the disk.
     let render = move || http.api.metrics.render(&http.api, &http.collectors);

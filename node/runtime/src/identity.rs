@@ -13,17 +13,17 @@ pub mod peers_file;
 pub mod search;
 
 use env::Connection;
-use sojourn_cluster::transport::dial::chain;
+use sojourn_cluster::transport::dial::describe_error_chain;
 use sojourn_proto::cluster::Introduction;
 use std::time::Duration;
 use tonic::Status;
 
 /// The timeout for an introduction.
-const ANSWER_WITHIN: Duration = Duration::from_millis(1_500);
+const INTRODUCTION_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// Asks a peer for its identity, without revealing ours.
-async fn who_is(channel: &dyn Connection) -> Result<Introduction, Status> {
-    introduce(channel, Introduction::default(), ANSWER_WITHIN).await
+async fn fetch_identity(channel: &dyn Connection) -> Result<Introduction, Status> {
+    introduce(channel, Introduction::default(), INTRODUCTION_TIMEOUT).await
 }
 
 async fn introduce(
@@ -38,8 +38,9 @@ async fn introduce(
 }
 
 /// Why a call to another node failed, with its causes.
-pub(crate) fn cause(status: &Status) -> String {
-    std::error::Error::source(status).map_or_else(|| status.message().to_owned(), chain)
+pub(crate) fn describe_failure(status: &Status) -> String {
+    std::error::Error::source(status)
+        .map_or_else(|| status.message().to_owned(), describe_error_chain)
 }
 
 /// The peer address of the process that introduces itself.

@@ -20,13 +20,14 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 /// The delay before the first restart. It doubles with each further panic.
-const FIRST_DELAY: Duration = Duration::from_secs(1);
-/// The longest delay. A job that ran for longer than this starts again from [`FIRST_DELAY`].
-const LONGEST_DELAY: Duration = Duration::from_secs(60);
+const INITIAL_RESTART_DELAY: Duration = Duration::from_secs(1);
+/// The longest delay. A job that ran for longer than this starts again from
+/// [`INITIAL_RESTART_DELAY`].
+const MAX_RESTART_DELAY: Duration = Duration::from_secs(60);
 /// How long a panic stays in the node's status.
-pub(crate) const REPORTED_FOR: Duration = Duration::from_secs(600);
+pub(crate) const PANIC_REPORT_PERIOD: Duration = Duration::from_secs(600);
 /// How many characters of a panic's message are kept.
-const MESSAGE_CHARS: usize = 500;
+const MAX_PANIC_MESSAGE_CHARS: usize = 500;
 
 /// A background job that has not been started yet.
 pub struct Job {
@@ -100,7 +101,7 @@ impl JobMonitor {
         let states = self.states.lock();
         let failures = states.iter().filter_map(|(name, state)| {
             let panic = state.latest_panic.as_ref()?;
-            (panic.instant.elapsed() < REPORTED_FOR).then(|| v1::JobFailure {
+            (panic.instant.elapsed() < PANIC_REPORT_PERIOD).then(|| v1::JobFailure {
                 job: (*name).to_owned(),
                 error: panic.message.clone(),
                 at: panic.at,
@@ -112,14 +113,14 @@ impl JobMonitor {
     }
 
     /// Waits until an essential job has panicked, and returns the reason to stop the node.
-    pub async fn fatal(&self) -> String {
+    pub async fn wait_for_fatal_panic(&self) -> String {
         let mut fatal = self.fatal.subscribe();
         let reason = fatal.wait_for(Option::is_some).await;
         reason.ok().and_then(|r| r.clone()).unwrap_or_default()
     }
 
     /// Runs a job once, and returns the message of its panic if there was one.
-    async fn observe(&self, name: &'static str, run: impl Future<Output = ()>) -> Option<String> {
+    async fn run_once(&self, name: &'static str, run: impl Future<Output = ()>) -> Option<String> {
         self.states.lock().entry(name).or_default().running = true;
         let payload = AssertUnwindSafe(run).catch_unwind().await.err();
         let message: Option<String> = payload.map(|payload| {
@@ -128,7 +129,7 @@ impl JobMonitor {
                 .copied()
                 .or_else(|| payload.downcast_ref::<String>().map(String::as_str))
                 .unwrap_or("no message");
-            text.chars().take(MESSAGE_CHARS).collect()
+            text.chars().take(MAX_PANIC_MESSAGE_CHARS).collect()
         });
         let mut states = self.states.lock();
         let state = states.entry(name).or_default();
@@ -148,7 +149,7 @@ impl JobMonitor {
         let mut start = match kind {
             Kind::Restartable(start) => start,
             Kind::Essential(run) => {
-                if let Some(error) = self.observe(name, run).await {
+                if let Some(error) = self.run_once(name, run).await {
                     tracing::error!(job = name, error, "a background job panicked; stopping");
                     self.fatal.send_replace(Some(format!(
                         "the background job {name} panicked: {error}; restart the node, and please report this bug"
@@ -158,16 +159,16 @@ impl JobMonitor {
             }
         };
 
-        let mut delay = FIRST_DELAY;
+        let mut delay = INITIAL_RESTART_DELAY;
         loop {
             let started = Instant::now();
             // Creating the future can panic too.
-            let Some(error) = self.observe(name, async { start().await }).await else {
+            let Some(error) = self.run_once(name, async { start().await }).await else {
                 return;
             };
 
-            if started.elapsed() > LONGEST_DELAY {
-                delay = FIRST_DELAY;
+            if started.elapsed() > MAX_RESTART_DELAY {
+                delay = INITIAL_RESTART_DELAY;
             }
             let seconds = delay.as_secs();
             tracing::error!(
@@ -177,7 +178,7 @@ impl JobMonitor {
             );
 
             tokio::time::sleep(delay).await;
-            delay = LONGEST_DELAY.min(delay * 2);
+            delay = MAX_RESTART_DELAY.min(delay * 2);
         }
     }
 }
@@ -236,7 +237,7 @@ mod tests {
         assert_eq!((&*failure.job, &*failure.error), ("flaky", "attempt 9"));
         assert_eq!((failure.panics, failure.running), (9, true));
 
-        tokio::time::sleep(REPORTED_FOR).await;
+        tokio::time::sleep(PANIC_REPORT_PERIOD).await;
         assert_eq!(jobs.monitor().failures(), []);
         assert_eq!(jobs.monitor().states()["flaky"].panics, 9);
     }
@@ -250,7 +251,8 @@ mod tests {
         }));
         jobs.spawn(Job::essential("also_once", async {}));
 
-        let fatal = tokio::time::timeout(LONGEST_DELAY * 2, jobs.monitor().fatal());
+        let fatal =
+            tokio::time::timeout(MAX_RESTART_DELAY * 2, jobs.monitor().wait_for_fatal_panic());
         assert!(fatal.await.is_err());
         assert_eq!(*runs.lock(), 1);
         assert_eq!(jobs.monitor().failures(), []);

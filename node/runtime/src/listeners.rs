@@ -18,7 +18,7 @@ use crate::connections::Connections;
 use crate::node_error::NodeError;
 use axum::http::HeaderValue;
 use exposure::Exposure;
-use port::Accepted;
+use port::AcceptedConnection;
 use sojourn_cluster::transport::pem::TlsFigures;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ use tokio::net::TcpListener;
 
 /// How one port treats its connections.
 #[derive(Clone)]
-struct Security {
+struct PortSecurity {
     keys: Option<ServerKeys>,
     allows_plain: bool,
     plain_connections: Arc<AtomicU64>,
@@ -40,9 +40,9 @@ struct Security {
     exposure: Option<Arc<Exposure>>,
 }
 
-impl Security {
-    fn new(keys: Option<ServerKeys>, allows_plain: bool, proxies: &TrustedProxies) -> Security {
-        Security {
+impl PortSecurity {
+    fn new(keys: Option<ServerKeys>, allows_plain: bool, proxies: &TrustedProxies) -> PortSecurity {
+        PortSecurity {
             keys,
             allows_plain,
             plain_connections: Arc::default(),
@@ -52,13 +52,13 @@ impl Security {
         }
     }
 
-    fn with_exposure(mut self, exposure: &Arc<Exposure>) -> Security {
+    fn with_exposure(mut self, exposure: &Arc<Exposure>) -> PortSecurity {
         self.exposure = Some(exposure.clone());
         self
     }
 
     /// Tells browsers to keep to HTTPS if that is how they reach this port, directly or at `url`.
-    fn with_hsts(mut self, listen: &Listen, url: Option<&str>) -> Security {
+    fn with_hsts(mut self, listen: &Listen, url: Option<&str>) -> PortSecurity {
         let is_https = url.map_or(self.requires_tls(), |url| url.starts_with("https://"));
         if is_https && !url.is_some_and(is_localhost) && !listen.shares_host_with_plain_http(url) {
             let value = format!("max-age={}", listen.hsts_seconds);
@@ -80,9 +80,9 @@ fn is_localhost(url: &str) -> bool {
 
 /// The certificates and counters of a node's client ports.
 pub struct Listeners {
-    grpc: Security,
-    http: Security,
-    public: Option<Security>,
+    grpc: PortSecurity,
+    http: PortSecurity,
+    public: Option<PortSecurity>,
     /// Each set of files once, although ports may share one.
     keys: Vec<ServerKeys>,
     is_exposed: bool,
@@ -111,21 +111,21 @@ impl Listeners {
         let proxies = TrustedProxies::parse(&listen.trusted_proxies).map_err(NodeError::Usage)?;
         let public = listen.public.map(|_| {
             let keys = public_keys.clone().or_else(|| keys.clone());
-            Security::new(keys, listen.public_allows_plain(), &proxies)
+            PortSecurity::new(keys, listen.public_allows_plain(), &proxies)
                 .with_hsts(listen, listen.public_url.as_deref())
         });
         let exposure = Arc::new(Exposure::new(config));
 
         Ok(Listeners {
-            grpc: Security::new(keys.clone(), listen.plain, &proxies).with_exposure(&exposure),
-            http: Security::new(keys.clone(), listen.plain, &proxies)
+            grpc: PortSecurity::new(keys.clone(), listen.plain, &proxies).with_exposure(&exposure),
+            http: PortSecurity::new(keys.clone(), listen.plain, &proxies)
                 .with_hsts(listen, listen.configured_console_url())
                 .with_exposure(&exposure),
             public,
             keys: keys.into_iter().chain(public_keys).collect(),
             is_exposed: rules::exposed_address(listen).is_some(),
             exposure,
-            obstacles: rules::obstacles(config),
+            obstacles: rules::security_problems(config),
         })
     }
 
@@ -140,7 +140,7 @@ impl Listeners {
     }
 
     /// Lists what would keep this node from starting in a guarded cluster.
-    pub fn obstacles(&self) -> &[String] {
+    pub fn security_problems(&self) -> &[String] {
         &self.obstacles
     }
 
@@ -151,8 +151,8 @@ impl Listeners {
 
     /// Combines the state of these certificates with that of the peer port. Returns `None` if no
     /// port uses TLS.
-    pub fn tls_figures(&self, peer: Option<TlsFigures>) -> Option<TlsFigures> {
-        let all = self.keys.iter().map(ServerKeys::figures).chain(peer);
+    pub fn tls_stats(&self, peer: Option<TlsFigures>) -> Option<TlsFigures> {
+        let all = self.keys.iter().map(ServerKeys::stats).chain(peer);
         all.reduce(|one, other| TlsFigures {
             reloads: one.reloads + other.reloads,
             refused: one.refused.or(other.refused),
@@ -168,7 +168,7 @@ impl Listeners {
             ("http", Some(&self.http)),
             ("public", self.public.as_ref()),
         ];
-        let count = |(name, security): (&'static str, Option<&Security>)| {
+        let count = |(name, security): (&'static str, Option<&PortSecurity>)| {
             let security = security.filter(|security| security.keys.is_some())?;
             Some((name, security.plain_connections.load(Ordering::Relaxed)))
         };

@@ -14,15 +14,15 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The timeout for one round of requests, after which a shard may have a new owner.
-const ROUND: Duration = Duration::from_millis(500);
+const ROUND_TIMEOUT: Duration = Duration::from_millis(500);
 /// The extra time allowed for another node's response to arrive.
-const LATE: Duration = Duration::from_millis(100);
+const RESPONSE_GRACE: Duration = Duration::from_millis(100);
 /// The pause after a round that returned immediately.
-const AGAIN: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// Waits until every shard uses this catalog position. Returns those that still lag at `until`,
 /// with the reasons.
-pub async fn lagging(api: &ApiContext, position: u64, until: Instant) -> Vec<v1::ShardLag> {
+pub async fn wait_for_shards(api: &ApiContext, position: u64, until: Instant) -> Vec<v1::ShardLag> {
     // No shard will ever receive a rehearsed change.
     if rehearsal::is_active() {
         return Vec::new();
@@ -34,11 +34,11 @@ pub async fn lagging(api: &ApiContext, position: u64, until: Instant) -> Vec<v1:
     loop {
         version.borrow_and_update();
 
-        let round = until.min(Instant::now() + ROUND);
+        let round = until.min(Instant::now() + ROUND_TIMEOUT);
         for why in lagging.values_mut() {
             "it has no known owner at the moment".clone_into(why);
         }
-        for (shard, why) in lags_of(api, position, round, &lagging).await {
+        for (shard, why) in poll_owners(api, position, round, &lagging).await {
             match why {
                 None => drop(lagging.remove(&shard)),
                 Some(why) => {
@@ -52,7 +52,7 @@ pub async fn lagging(api: &ApiContext, position: u64, until: Instant) -> Vec<v1:
         if lagging.is_empty() || Instant::now() >= until {
             break;
         }
-        let pause = until.min(Instant::now() + AGAIN);
+        let pause = until.min(Instant::now() + RETRY_DELAY);
         drop(tokio::time::timeout_at(pause, version.changed()).await);
     }
 
@@ -63,7 +63,7 @@ pub async fn lagging(api: &ApiContext, position: u64, until: Instant) -> Vec<v1:
 type Lag = (u16, Option<String>);
 
 /// Asks the owners of these shards whether they lag.
-async fn lags_of(
+async fn poll_owners(
     api: &ApiContext,
     position: u64,
     until: Instant,
@@ -84,14 +84,14 @@ async fn lags_of(
     });
     let there = there
         .into_iter()
-        .map(|(node, shards)| async move { ask(api, position, until, node, shards).await });
+        .map(|(node, shards)| async move { poll_node(api, position, until, node, shards).await });
     let (mut lags, of_others) =
         tokio::join!(futures::future::join_all(here), futures::future::join_all(there));
     lags.extend(of_others.into_iter().flatten());
     lags
 }
 
-async fn ask(
+async fn poll_node(
     api: &ApiContext,
     position: u64,
     until: Instant,
@@ -115,7 +115,8 @@ async fn ask(
         within_ms: u32::try_from(left.as_millis()).unwrap_or(u32::MAX),
     };
     let mut client = NodesClient::new(channel);
-    let answer = tokio::time::timeout_at(until + LATE, client.await_catalog(request)).await;
+    let answer =
+        tokio::time::timeout_at(until + RESPONSE_GRACE, client.await_catalog(request)).await;
 
     match answer {
         Ok(Ok(answer)) => {

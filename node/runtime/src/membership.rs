@@ -66,13 +66,13 @@ pub struct ClusterContext {
     /// How many times it has verified all of its history files.
     pub history_checks: AtomicU64,
     /// Finds the other nodes and verifies their identities.
-    pub search: Arc<crate::identity::search::Search>,
+    pub search: Arc<crate::identity::search::PeerSearch>,
     /// Why this node's last scheduled backup failed.
     pub backup_failure: parking_lot::Mutex<Option<String>>,
     /// The limits that its features have registered for monitoring.
     pub capacities: parking_lot::RwLock<Vec<crate::health::capacity::Capacity>>,
     /// The sources of its features' notices in the status.
-    pub notices: parking_lot::RwLock<Vec<crate::health::Notices>>,
+    pub notices: parking_lot::RwLock<Vec<crate::health::NoticeSource>>,
     /// Why the consent log is behind, for each backup location where it is.
     pub consent_log_failures: parking_lot::Mutex<Vec<String>>,
     /// The state of its background jobs.
@@ -99,14 +99,14 @@ impl ClusterContext {
                 self.topology.later_owner(self.catalog.group()).or(Some(*leader))
             }
             Role::Leading | Role::Follower { leader: None } | Role::Closed { .. } => {
-                self.topology.claimed(GroupId::CATALOG)
+                self.topology.claimed_owner(GroupId::CATALOG)
             }
         }
     }
 
     /// Publishes changes to the catalog's owner and to this node's eligibility to own groups, until
     /// the node stops.
-    pub async fn tell_own_changes(self: Arc<ClusterContext>) {
+    pub async fn publish_status_changes(self: Arc<ClusterContext>) {
         let mut role = self.catalog.group().role();
         let mut may_own = self.may_own.clone();
         let mut fitness = self.host.fitness();
@@ -117,7 +117,7 @@ impl ClusterContext {
                 changed = may_own.changed() => if changed.is_err() { return },
                 () = self.stopping.cancelled() => return,
             }
-            self.topology.own_changed();
+            self.topology.notify_own_change();
         }
     }
 
@@ -136,7 +136,7 @@ impl ClusterContext {
     fn can_serve(&self) -> bool {
         let fitness = self.fitness();
         *self.may_own.borrow()
-            && !self.disk.is_short()
+            && !self.disk.is_low_on_space()
             && self.history_damage().is_none()
             && !fitness.cut_off
             && !fitness.disk_stalled
@@ -155,7 +155,7 @@ impl ClusterContext {
     /// Whether this node runs the cluster-wide jobs: it owns the catalog, its time is confirmed,
     /// and the cluster is not suspended. A restored cluster that is only being inspected must not
     /// send, erase or back up anything.
-    pub fn coordinates(&self) -> bool {
+    pub fn is_coordinator(&self) -> bool {
         self.owns_catalog() && *self.may_own.borrow() && !self.topology.is_suspended()
     }
 

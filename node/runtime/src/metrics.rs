@@ -52,7 +52,7 @@ pub struct Metrics {
     receipts: IntCounterVec,
     common: CommonResults,
     refused: IntCounterVec,
-    requests: requests::Requests,
+    requests: requests::RequestMetrics,
     timers: Mutex<Lateness>,
     started: Instant,
 }
@@ -75,7 +75,7 @@ impl Metrics {
         registry.register(Box::new(receipts.clone()))?;
         registry.register(Box::new(refused.clone()))?;
         Ok(Metrics {
-            requests: requests::Requests::new(&registry)?,
+            requests: requests::RequestMetrics::new(&registry)?,
             timers: Mutex::default(),
             started: Instant::now(),
             registry,
@@ -86,19 +86,19 @@ impl Metrics {
     }
 
     /// Counts a signal with an invalid field.
-    pub fn invalid(&self) {
+    pub fn count_invalid(&self) {
         self.refused.with_label_values(&["invalid"]).inc();
     }
 
     /// Records how long a signal waited for its reply.
-    pub fn signal_took(&self, duration: Duration) {
+    pub fn record_signal_latency(&self, duration: Duration) {
         self.requests.signals.observe(duration.as_secs_f64());
     }
 
     /// Counts a reply.
-    pub fn answered(&self, reply: &Reply) {
+    pub fn count_reply(&self, reply: &Reply) {
         let refused = match reply {
-            Reply::Receipt(receipt) => return self.receipt(receipt),
+            Reply::Receipt(receipt) => return self.count_receipt(receipt),
             Reply::Refused(_) => "refused",
             Reply::NotFound(_) => "not_found",
             Reply::NotOwner => "not_owner",
@@ -111,7 +111,7 @@ impl Metrics {
         self.refused.with_label_values(&[refused]).inc();
     }
 
-    fn receipt(&self, receipt: &v1::Receipt) {
+    fn count_receipt(&self, receipt: &v1::Receipt) {
         use v1::fate::Fate;
 
         let look_up = |fate: &str| self.receipts.with_label_values(&[fate]);

@@ -45,14 +45,14 @@ pub struct Node {
     stop: CancellationToken,
     closing: CancellationToken,
     /// Closes the ports for clients; their tasks end when all calls are answered.
-    unlisten: CancellationToken,
+    stop_listening: CancellationToken,
     listeners: JoinSet<()>,
     jobs: Jobs,
     flushes: Vec<Flush>,
     supervisor: ActorCell,
     failed: watch::Receiver<Option<Failure>>,
     /// Why the cluster has rejected this node, if it has.
-    unwanted: watch::Receiver<Option<String>>,
+    rejection: watch::Receiver<Option<String>>,
     history: Arc<Store>,
     /// How long the ports stay open after the node starts to fail its readiness check.
     linger: Duration,
@@ -61,19 +61,19 @@ pub struct Node {
 }
 
 /// The timeout for transferring this node's groups during shutdown.
-const LEAVE_WITHIN: Duration = Duration::from_secs(10);
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the requests in flight have to finish.
-const DRAIN_WITHIN: Duration = Duration::from_secs(5);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time allowed for flushing the last responses.
-const LAST_ANSWERS: Duration = Duration::from_secs(1);
+const FINAL_RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long clients have to learn that their connections take no more calls.
-const GO_AWAY_WITHIN: Duration = Duration::from_millis(250);
+const GOAWAY_TIMEOUT: Duration = Duration::from_millis(250);
 /// How long a node that stops tries to append the audit rows that it has collected.
-const LAST_AUDIT_ROWS: Duration = Duration::from_secs(2);
+const FINAL_AUDIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long each feature's last write may take. It runs during the last checkpoints.
-const LAST_FLUSH: Duration = Duration::from_secs(10);
+const FINAL_FLUSH_TIMEOUT: Duration = Duration::from_secs(10);
 /// The total time allowed for the final checkpoints during shutdown.
-const LAST_CHECKPOINTS: Duration = Duration::from_secs(60);
+const FINAL_CHECKPOINT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Creates a simulated environment, in which tests can inject faults.
 pub type MakeEnv = Box<dyn FnOnce(&HostConfig) -> Result<Env, OpenError>>;
@@ -103,10 +103,10 @@ impl Node {
     }
 
     /// Waits until the node must stop by itself.
-    pub async fn failed(&self) -> NodeError {
+    pub async fn wait_for_failure(&self) -> NodeError {
         let mut log = self.failed.clone();
-        let mut history = self.history.failed();
-        let mut unwanted = self.unwanted.clone();
+        let mut history = self.history.watch_failure();
+        let mut unwanted = self.rejection.clone();
         let unwanted = async {
             match unwanted.wait_for(Option::is_some).await {
                 Ok(why) => why.clone().unwrap_or_default(),
@@ -116,9 +116,9 @@ impl Node {
         let failure = tokio::select! {
             failure = log.wait_for(Option::is_some) => failure.ok().and_then(|f| f.clone()),
             failure = history.wait_for(Option::is_some) => failure.ok().and_then(|f| f.clone()),
-            why = unwanted => return NodeError::of_refusal(why, NodeError::Other),
-            why = self.jobs.monitor().fatal() => return NodeError::Other(why),
-            refusal = self.membership.search.introductions.refused() => return refusal,
+            why = unwanted => return NodeError::from_refusal(why, NodeError::Other),
+            why = self.jobs.monitor().wait_for_fatal_panic() => return NodeError::Other(why),
+            refusal = self.membership.search.introductions.wait_for_refusal() => return refusal,
         };
         failure.map_or_else(|| NodeError::Other("the log writer stopped".into()), NodeError::Failed)
     }
@@ -129,21 +129,24 @@ impl Node {
     }
 
     /// Waits up to `within` for all clients to get their responses and disconnect.
-    async fn connections_closed(&mut self, within: Duration) {
+    async fn wait_for_disconnects(&mut self, within: Duration) {
         let closed = async { while self.listeners.join_next().await.is_some() {} };
         let _ = tokio::time::timeout(within, closed).await;
     }
 
     /// The findings from opening the data folder.
-    pub fn opened(&self) -> &OpenReport {
+    pub fn open_report(&self) -> &OpenReport {
         self.host.report()
     }
 
     /// Returns the longest that [`Node::stop`] waits with this `listen.linger_seconds`.
-    pub fn longest_stop(linger: Duration) -> Duration {
-        let leaving = handover::LONGEST_SETTLE + LEAVE_WITHIN;
-        let serving = leaving.max(linger) + GO_AWAY_WITHIN + DRAIN_WITHIN + LAST_ANSWERS;
-        serving + crate::workspaces::exchange::INTERVAL + LAST_AUDIT_ROWS + LAST_CHECKPOINTS
+    pub fn max_stop_duration(linger: Duration) -> Duration {
+        let leaving = handover::MAX_SETTLE_DURATION + HANDOVER_TIMEOUT;
+        let serving = leaving.max(linger) + GOAWAY_TIMEOUT + DRAIN_TIMEOUT + FINAL_RESPONSE_TIMEOUT;
+        serving
+            + crate::workspaces::exchange::INTERVAL
+            + FINAL_AUDIT_TIMEOUT
+            + FINAL_CHECKPOINT_TIMEOUT
     }
 
     /// Finishes running attempts, hands over, closes the listeners and streams, answers pending
@@ -155,11 +158,11 @@ impl Node {
     async fn shut_down(mut self) {
         self.membership.stopping.cancel();
         // Notify the peers, so that they take over before the listeners close.
-        self.membership.topology.own_changed();
+        self.membership.topology.notify_own_change();
 
         let leaving = async {
             let holds = Box::pin(handover::settle_for_stop(&self.membership)).await;
-            let kept = leader_balancer::leave(&self.membership, LEAVE_WITHIN).await;
+            let kept = leader_balancer::hand_over_all(&self.membership, HANDOVER_TIMEOUT).await;
             (holds, kept)
         };
         let ((_holds, kept), ()) = tokio::join!(leaving, tokio::time::sleep(self.linger));
@@ -172,14 +175,15 @@ impl Node {
 
         // A client reopens an ended stream immediately, so it must first learn that this connection
         // is closing.
-        self.unlisten.cancel();
-        self.connections_closed(GO_AWAY_WITHIN).await;
+        self.stop_listening.cancel();
+        self.wait_for_disconnects(GOAWAY_TIMEOUT).await;
         self.closing.cancel();
 
         self.drain_signals().await;
-        self.connections_closed(LAST_ANSWERS).await;
+        self.wait_for_disconnects(FINAL_RESPONSE_TIMEOUT).await;
         crate::workspaces::exchange::flush(&self.membership).await;
-        let flushed = tokio::time::timeout(LAST_AUDIT_ROWS, crate::audit::flush(&self.api)).await;
+        let flushed =
+            tokio::time::timeout(FINAL_AUDIT_TIMEOUT, crate::audit::flush(&self.api)).await;
         if !matches!(flushed, Ok(Ok(()))) {
             tracing::warn!(
                 "the refusals and reads of the last minute were not added to the audit trail"
@@ -199,11 +203,11 @@ impl Node {
     /// Waits, up to a limit, for the signals that this node is processing or has forwarded.
     async fn drain_signals(&self) {
         // Requests in flight end by their own deadlines.
-        let deadline = tokio::time::Instant::now() + DRAIN_WITHIN;
+        let deadline = tokio::time::Instant::now() + DRAIN_TIMEOUT;
         for shard in self.api.shards.all() {
             let in_flight = shard.customers.in_flight();
             while in_flight.count() > 0 {
-                let freed = in_flight.freed();
+                let freed = in_flight.wait_for_release();
                 if in_flight.count() == 0 || tokio::time::timeout_at(deadline, freed).await.is_err()
                 {
                     break;
@@ -213,7 +217,7 @@ impl Node {
 
         // So do the signals that were forwarded to other nodes.
         while self.api.queue.count() > 0 {
-            let freed = self.api.queue.freed();
+            let freed = self.api.queue.capacity_freed();
             if self.api.queue.count() == 0
                 || tokio::time::timeout_at(deadline, freed).await.is_err()
             {
@@ -228,9 +232,9 @@ impl Node {
             self.api.shards.all().iter().map(|s| s.group.checkpoint_now()).collect();
         // A group that is installing a snapshot on a full disk cannot checkpoint until it is
         // closed, so limit the wait.
-        let deadline = tokio::time::Instant::now() + LAST_CHECKPOINTS;
+        let deadline = tokio::time::Instant::now() + FINAL_CHECKPOINT_TIMEOUT;
         for (name, flush) in &self.flushes {
-            if tokio::time::timeout(LAST_FLUSH, flush()).await.is_err() {
+            if tokio::time::timeout(FINAL_FLUSH_TIMEOUT, flush()).await.is_err() {
                 tracing::warn!("{name} was not written in time; the next start will catch up");
             }
         }
@@ -239,7 +243,7 @@ impl Node {
             let Ok(made) = tokio::time::timeout_at(deadline, checkpoint).await else {
                 tracing::warn!(
                     "the final checkpoint did not finish within {} s; the next start will replay the log",
-                    LAST_CHECKPOINTS.as_secs()
+                    FINAL_CHECKPOINT_TIMEOUT.as_secs()
                 );
                 continue;
             };

@@ -2,7 +2,7 @@
 //! `sojourn serve`.
 
 use crate::folder::FolderError;
-use sojourn_cluster::transport::dial::chain;
+use sojourn_cluster::transport::dial::describe_error_chain;
 use sojourn_cluster::{Failure, OpenError};
 use sojourn_proto::legacy::PeerError;
 use std::net::SocketAddr;
@@ -18,7 +18,7 @@ pub enum NodeError {
     Open(OpenError),
     /// History.
     #[error(transparent)]
-    History(#[from] sojourn_engine::history::Damaged),
+    History(#[from] sojourn_engine::history::HistoryError),
     /// A listening address could not be bound.
     #[error(
         "cannot listen on {address} ({what}): {why}; choose another with --{what} ADDRESS:PORT"
@@ -55,12 +55,12 @@ pub enum NodeError {
 impl NodeError {
     /// Wraps any other error together with its causes, which many messages omit.
     pub fn other(error: &dyn std::error::Error) -> NodeError {
-        NodeError::Other(chain(error))
+        NodeError::Other(describe_error_chain(error))
     }
 
     /// Decodes another node's refusal. `otherwise` makes the error for anything but a removal.
-    pub(crate) fn of_refusal(why: String, otherwise: fn(String) -> NodeError) -> NodeError {
-        match PeerError::of(&why) {
+    pub(crate) fn from_refusal(why: String, otherwise: fn(String) -> NodeError) -> NodeError {
+        match PeerError::parse(&why) {
             Some(PeerError::Removed) => NodeError::Removed(why),
             _ => otherwise(why),
         }
@@ -90,9 +90,9 @@ impl NodeError {
     }
 
     /// Whether data is damaged or unsafe (exit 5).
-    pub fn is_data(&self) -> bool {
+    pub fn is_data_error(&self) -> bool {
         match self {
-            NodeError::Folder(folder) => folder.data,
+            NodeError::Folder(folder) => folder.has_unusable_data,
             NodeError::Open(OpenError::Locked { .. } | OpenError::Config { .. }) => false,
             NodeError::Open(_)
             | NodeError::History(_)

@@ -20,7 +20,7 @@ pub fn register(registry: &mut Registry<'_>) {
         .peer_services
         .add_service(router::peer::service(&api))
         .add_service(audit::chains::service(&api))
-        .add_service(nodes.max_decoding_message_size(limits::MESSAGE_BYTES));
+        .add_service(nodes.max_decoding_message_size(limits::MAX_MESSAGE_BYTES));
 
     registry.add_capacities(&[Capacity {
         name: "dedup_bytes",
@@ -37,11 +37,11 @@ pub fn register(registry: &mut Registry<'_>) {
     let set_aside = (registry.config.data.dir.clone(), api.disk_full.clone());
     let own_log = (registry.config.data.dir.clone(), node.host.clone());
     let jobs = [
-        Job::restartable("own_status", node, ClusterContext::tell_own_changes),
-        Job::restartable("feature_level", node, level::follow),
+        Job::restartable("own_status", node, ClusterContext::publish_status_changes),
+        Job::restartable("feature_level", node, level::keep_up_to_date),
         Job::restartable("credential_usage", &api, access::usage::report),
         Job::restartable("membership_changes", node, executor::run),
-        Job::restartable("catalog_voters", node, catalog_members::keep_catalog),
+        Job::restartable("catalog_voters", node, catalog_members::maintain_members),
         Job::restartable("quota_usage", node, workspaces::exchange::run),
         Job::restartable("leader_balance", node, leader_balancer::run),
         Job::restartable("auto_rebalance", node, rebalance),

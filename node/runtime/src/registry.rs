@@ -13,7 +13,7 @@ use axum::Router;
 use axum::routing::MethodRouter;
 use futures::future::BoxFuture;
 use parking_lot::RwLock;
-use sojourn_engine::actions::endpoints::Gone;
+use sojourn_engine::actions::endpoints::GoneEndpoint;
 use sojourn_proto::rpc;
 use std::sync::Arc;
 use tokio::sync::mpsc::UnboundedReceiver;
@@ -21,7 +21,7 @@ use tonic::service::{Routes, RoutesBuilder};
 
 /// Who may call an HTTP route. Both kinds are also served on the public port.
 #[derive(Clone, Copy, Debug)]
-pub enum Audience {
+pub enum RouteAudience {
     /// Programs, and the console's own pages.
     Programs,
     /// Other sites' pages too. Each request must carry its own proof.
@@ -48,7 +48,7 @@ pub struct Registry<'a> {
     /// Serves the HTTP requests that match no route. It is public.
     pub fallback: MethodRouter,
     /// Receives the endpoints that respond with 410 Gone.
-    pub gone_endpoints: Arc<tokio::sync::Mutex<UnboundedReceiver<Gone>>>,
+    pub gone_endpoints: Arc<tokio::sync::Mutex<UnboundedReceiver<GoneEndpoint>>>,
     rows: Vec<Row>,
     jobs: Vec<Job>,
     pub(crate) flushes: Vec<Flush>,
@@ -64,7 +64,7 @@ impl<'a> Registry<'a> {
         api: Arc<ApiContext>,
         config: &'a Config,
         own_address: String,
-        gone: UnboundedReceiver<Gone>,
+        gone: UnboundedReceiver<GoneEndpoint>,
     ) -> Registry<'a> {
         Registry {
             api,
@@ -98,10 +98,15 @@ impl<'a> Registry<'a> {
 
     /// Adds HTTP routes and their access rule. The rule names a path as it is given to axum, or a
     /// prefix followed by `*`. A route without a rule is refused.
-    pub fn add_routes(&mut self, audience: Audience, rule: (&'static str, Rule), routes: Router) {
+    pub fn add_routes(
+        &mut self,
+        audience: RouteAudience,
+        rule: (&'static str, Rule),
+        routes: Router,
+    ) {
         let all = match audience {
-            Audience::Programs => &mut self.for_programs,
-            Audience::CrossSite => &mut self.cross_site,
+            RouteAudience::Programs => &mut self.for_programs,
+            RouteAudience::CrossSite => &mut self.cross_site,
         };
         *all = std::mem::take(all).merge(routes);
         self.route_rules.push(rule);
@@ -133,7 +138,7 @@ impl<'a> Registry<'a> {
     }
 
     /// Adds notices to the cluster's status.
-    pub fn add_notices(&mut self, notices: crate::health::Notices) {
+    pub fn add_notices(&mut self, notices: crate::health::NoticeSource) {
         self.api.membership.notices.write().push(notices);
     }
 

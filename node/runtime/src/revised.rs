@@ -72,9 +72,9 @@ pub async fn put_revised(
 
     let all = api
         .catalog
-        .change_texts(id.kind, actor, call.left(), prepare)
+        .change_texts(id.kind, actor, call.time_left(), prepare)
         .await
-        .map_err(errors::not_changed)?;
+        .map_err(errors::change_failed)?;
     Ok(EditOutcome { conflict, deleted, current: all.get(id.workspace, id.name).cloned() })
 }
 

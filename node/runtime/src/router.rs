@@ -6,4 +6,4 @@ mod follow;
 pub mod peer;
 pub mod signals;
 
-pub use follow::{Location, follow, is_redirect, merging, moved};
+pub use follow::{RecordLocation, follow, is_redirect, merging_status, moved_status};

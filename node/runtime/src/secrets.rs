@@ -7,14 +7,14 @@
 use crate::context::ApiContext;
 use crate::errors::{self, with_reason};
 use crate::forward::context::CallContext;
-use sojourn_engine::access::{EVERYWHERE, Permission};
+use sojourn_engine::access::{ALL_WORKSPACES, Permission};
 use sojourn_engine::secrets::{stored_name, validate_name};
 use sojourn_journey::feature::Feature;
 use std::path::{Component, Path};
 use tonic::{Code, Status};
 
 /// The maximum length of a variable's name or a file's path, in bytes.
-const LOCATION_BYTES: usize = 4_096;
+const MAX_LOCATION_BYTES: usize = 4_096;
 
 /// Checks that the caller may use the secret in `env` or `file`, and resolves a relative `file` in
 /// the workspace's directory.
@@ -39,10 +39,11 @@ pub fn authorize(
         return Ok(());
     }
 
-    let is_invalid = |text: &str| text.len() > LOCATION_BYTES || text.contains(char::is_control);
+    let is_invalid =
+        |text: &str| text.len() > MAX_LOCATION_BYTES || text.contains(char::is_control);
     if is_invalid(env) || is_invalid(file) {
         let why = format!(
-            "expected a location of at most {LOCATION_BYTES} bytes, without control characters"
+            "expected a location of at most {MAX_LOCATION_BYTES} bytes, without control characters"
         );
         return Err(errors::invalid_field(field, why));
     }
@@ -67,7 +68,7 @@ pub fn authorize(
     }
 
     let access = api.catalog.access();
-    if (call.caller.require(&access, Permission::ClusterAccess, EVERYWHERE)).is_ok() {
+    if (call.caller.require(&access, Permission::ClusterAccess, ALL_WORKSPACES)).is_ok() {
         return Ok(());
     }
 

@@ -3,12 +3,12 @@
 use sd_notify::NotifyState;
 
 /// Reports that startup has finished, with a line for `systemctl status`.
-pub fn ready(status: &str) {
+pub fn notify_ready(status: &str) {
     notify(&[NotifyState::Ready, NotifyState::Status(status)]);
 }
 
 /// Reports that the node has begun to stop.
-pub fn stopping() {
+pub fn notify_stopping() {
     notify(&[NotifyState::Stopping, NotifyState::Status("Handing over shards")]);
 }
 

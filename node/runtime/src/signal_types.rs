@@ -18,10 +18,10 @@ use feed::Feed;
 use parking_lot::Mutex;
 use prost::Message;
 use sojourn_engine::clock;
-use sojourn_engine::request::{ReceiptObserver, Receipted};
+use sojourn_engine::request::{ReceiptObserver, SignalWithReceipt};
 use sojourn_journey::data::reason::Reason;
 use sojourn_journey::data::time::{Span, Time};
-use sojourn_journey::language::seen::{Fields, Seen};
+use sojourn_journey::language::seen::{Fields, SeenNames};
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -31,9 +31,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use store::Store;
 
 /// The file in the data directory. Earlier releases ignore it.
-const FILE: &str = "signal-catalogue";
+const FILE_NAME: &str = "signal-catalogue";
 /// The number of signal shapes that can be recognised without a lock.
-const SHAPES: usize = 4_096;
+const SHAPE_CACHE_SLOTS: usize = 4_096;
 
 /// The signals that this node knows of.
 pub struct SignalTypes {
@@ -44,13 +44,13 @@ pub struct SignalTypes {
     recorded: Box<[AtomicU64]>,
     store: Mutex<Store>,
     feed: Feed,
-    peers: Mutex<sync::Peers>,
+    peers: Mutex<sync::PeerProgress>,
     /// The store's revision when it was last saved. Locked while saving.
     saved: Mutex<i64>,
 }
 
 impl ReceiptObserver for SignalTypes {
-    fn observe(&self, receipted: Receipted<'_>) {
+    fn observe(&self, receipted: SignalWithReceipt<'_>) {
         let space = receipted.workspace;
         let signal = receipted.signal;
         let sent = receipted.sent;
@@ -69,8 +69,8 @@ impl ReceiptObserver for SignalTypes {
         let is_discarded =
             receipt.no_match && receipt.decision.is_empty() && !receipt.notes.iter().any(is_erased);
 
-        let shape = describe::shape(space, signal) ^ u64::from(is_discarded);
-        let slot = &self.recorded[shape as usize % SHAPES];
+        let shape = describe::shape_hash(space, signal) ^ u64::from(is_discarded);
+        let slot = &self.recorded[shape as usize % SHAPE_CACHE_SLOTS];
         let stamp = shape.wrapping_add((now / 1_000_000).unsigned_abs());
         if slot.load(Ordering::Acquire) != stamp {
             let mut seen = describe::signal(signal, sent, now);
@@ -87,7 +87,7 @@ impl SignalTypes {
     /// Loads the catalogue of a data directory. A damaged file is replaced, because signals and
     /// other nodes refill it.
     pub fn open(dir: &Path, retention: Option<Span>) -> Arc<SignalTypes> {
-        let file = dir.join(FILE);
+        let file = dir.join(FILE_NAME);
         let started = clock::wall().0;
         let mut store = Store::new(started);
         match load(&file) {
@@ -100,7 +100,7 @@ impl SignalTypes {
         Arc::new(SignalTypes {
             file,
             retention,
-            recorded: (0..SHAPES).map(|_| AtomicU64::new(0)).collect(),
+            recorded: (0..SHAPE_CACHE_SLOTS).map(|_| AtomicU64::new(0)).collect(),
             saved: Mutex::new(store.revision()),
             store: Mutex::new(store),
             feed: Feed::new(started),
@@ -109,8 +109,8 @@ impl SignalTypes {
     }
 
     /// Entries that were last seen before this time are past the retention period.
-    fn cutoff(&self) -> i64 {
-        clock::confirmed()
+    fn retention_cutoff(&self) -> i64 {
+        clock::confirmed_now()
             .zip(self.retention)
             .map_or(i64::MIN, |(now, span)| now.0.saturating_sub(span.0))
     }
@@ -123,7 +123,7 @@ impl SignalTypes {
     /// A workspace's types with their fields and examples, without the journeys that use them.
     pub fn types(&self, space: &str) -> v1::ListSignalTypesResponse {
         let mut store = self.store.lock();
-        store.expire(self.cutoff());
+        store.expire(self.retention_cutoff());
         store.list(space, clock::wall().0)
     }
 
@@ -139,12 +139,13 @@ impl SignalTypes {
         space: &str,
         counts: impl Fn(&str, Time) -> bool,
     ) -> Option<(String, String)> {
-        const NAMED: usize = 3;
-        let mut found = self.store.lock().discarded(space);
+        const MAX_NAMED_TYPES: usize = 3;
+        let mut found = self.store.lock().discarded_types(space);
         found.retain(|(kind, at)| counts(kind, Time(*at)));
         let last = found.iter().map(|(_, at)| Time(at - at % 1_000_000)).max()?;
-        let names = Vec::from_iter(found.iter().take(NAMED).map(|(kind, _)| kind.as_str()));
-        let more = if found.len() > NAMED { " and others" } else { "" };
+        let names =
+            Vec::from_iter(found.iter().take(MAX_NAMED_TYPES).map(|(kind, _)| kind.as_str()));
+        let more = if found.len() > MAX_NAMED_TYPES { " and others" } else { "" };
         let message = format!(
             "the result may be incomplete: some signals from unknown customers ({}{more}) were discarded, most recently at \
              {last}",
@@ -155,7 +156,7 @@ impl SignalTypes {
     }
 
     /// The names against which lint checks a workspace's journeys.
-    pub fn names(&self, space: &str) -> Seen {
+    pub fn names(&self, space: &str) -> SeenNames {
         let listed = self.types(space);
         let paths = |fields: Vec<v1::SignalField>| fields.into_iter().map(|field| field.path);
         let texts = |fields: &[v1::SignalField]| {
@@ -169,7 +170,8 @@ impl SignalTypes {
             texts: texts(&listed.attributes),
             paths: paths(listed.identifiers).chain(paths(listed.attributes)).collect(),
             incomplete: listed.types.iter().any(|seen| {
-                seen.incomplete && seen.attributes.len() >= crate::limits::CATALOGUE_FIELDS
+                seen.incomplete
+                    && seen.attributes.len() >= crate::limits::MAX_CATALOGUE_FIELDS_PER_TYPE
             }),
         };
         let types = listed.types.into_iter().map(|seen| {
@@ -180,7 +182,7 @@ impl SignalTypes {
             };
             (seen.r#type, fields)
         });
-        Seen { types: types.collect(), customer, incomplete: listed.incomplete }
+        SeenNames { types: types.collect(), customer, incomplete: listed.incomplete }
     }
 
     /// Drops a workspace's example values and live feed up to a time, because any of them may be an
@@ -213,7 +215,7 @@ impl SignalTypes {
 
     /// The types of which signals have been discarded, for a backup. Their fields are left out, as
     /// they may be personal data.
-    pub fn discarded(&self) -> stored::SeenSignals {
+    pub fn discarded_types(&self) -> stored::SeenSignals {
         let mut all = self.changes(0);
         for workspace in &mut all.workspaces {
             workspace.types.retain_mut(|entry| {
@@ -226,12 +228,12 @@ impl SignalTypes {
     }
 
     /// This node's part of the live feed.
-    pub fn recent(
+    pub fn recent_signals(
         &self,
         node: u64,
         request: &v1::ListRecentSignalsRequest,
     ) -> v1::ListRecentSignalsResponse {
-        self.feed.expire(self.cutoff());
+        self.feed.expire(self.retention_cutoff());
         self.feed.read(node, request)
     }
 

@@ -2,15 +2,17 @@
 
 use crate::access::signals::SourceCheck;
 use crate::context::ApiContext;
-use crate::dispatch::Outcome;
-use crate::errors::{self, invalid, item_error, item_of};
+use crate::dispatch::RpcFuture;
+use crate::errors::{self, invalid, item_error, to_item_result};
 use crate::fields::workspace;
 use crate::forward::context::CallContext;
 use crate::limits;
 use crate::metrics::Metrics;
 use crate::workspaces::admit;
 use prost::Message;
-use sojourn_engine::request::{CustomerKey, InFlight, Input, Reply, Responder, Undelivered};
+use sojourn_engine::request::{
+    CustomerInput, CustomerKey, InFlightCounter, RejectedRequest, Reply, Responder,
+};
 use sojourn_journey::customers::contact::consent::opts_out;
 use sojourn_journey::data::signal::{FEEDBACK, IMPORTED};
 use sojourn_journey::feature::Feature;
@@ -29,7 +31,7 @@ pub fn prepare(
     access: &mut SourceCheck,
     space: &str,
     signal: Option<v1::Signal>,
-) -> Result<(CustomerKey, Input), Status> {
+) -> Result<(CustomerKey, CustomerInput), Status> {
     let space = workspace(space)?;
     let Some(signal) = signal else {
         return Err(errors::invalid_field("signal", "it is missing"));
@@ -40,11 +42,11 @@ pub fn prepare(
     } else if signal.r#type == FEEDBACK {
         api.require(Feature::MessageRecords)?;
     }
-    Input::signal(space, signal).map_err(|wrong| invalid(&wrong))
+    CustomerInput::signal(space, signal).map_err(|wrong| invalid(&wrong))
 }
 
 /// Sends a signal on the node's own behalf, and returns whether it has a receipt.
-pub async fn send_own(api: &ApiContext, workspace: &str, signal: v1::Signal) -> bool {
+pub async fn send_internal(api: &ApiContext, workspace: &str, signal: v1::Signal) -> bool {
     let request = v1::SendBatchRequest { workspace: workspace.to_owned(), signals: vec![signal] };
     let response = send_batch(api, CallContext::internal(), request).await;
     let result = response.ok().and_then(|mut sent| sent.results.pop()?.result);
@@ -57,7 +59,7 @@ pub fn send_batch(
     api: &ApiContext,
     call: CallContext,
     request: v1::SendBatchRequest,
-) -> Outcome<'_, v1::SendBatchResponse> {
+) -> RpcFuture<'_, v1::SendBatchResponse> {
     // Behind the box, this is compiled here, with full optimisation, and not in each crate that
     // awaits it.
     Box::pin(submit_batch(api, call, request))
@@ -70,13 +72,13 @@ async fn submit_batch(
 ) -> Result<v1::SendBatchResponse, Status> {
     let count = request.signals.len();
     let bytes = request.encoded_len();
-    if count > limits::BATCH_SIGNALS || bytes > limits::BATCH_BYTES {
+    if count > limits::MAX_BATCH_SIGNALS || bytes > limits::MAX_BATCH_BYTES {
         return Err(errors::invalid_field(
             "signals",
             format!(
                 "{count} signals of {bytes} bytes: expected at most {} and {}; send several batches, or use the stream",
-                limits::BATCH_SIGNALS,
-                limits::BATCH_BYTES
+                limits::MAX_BATCH_SIGNALS,
+                limits::MAX_BATCH_BYTES
             ),
         ));
     }
@@ -97,30 +99,32 @@ async fn submit_batch(
                     _ => admit(api, &call, &customer.workspace, count),
                 };
                 match admitted.get_or_insert_with(whole_batch).clone() {
-                    Ok(()) => submit_in_turn(api, customer, input, responder, &call).await,
-                    Err(reply) => responder.give(reply),
+                    Ok(()) => {
+                        submit_with_backpressure(api, customer, input, responder, &call).await
+                    }
+                    Err(reply) => responder.send(reply),
                 }
             }
             Err(status) => {
-                api.metrics.invalid();
-                results[number] = Some(refused(&status));
+                api.metrics.count_invalid();
+                results[number] = Some(rejected_item(&status));
             }
         }
     }
     drop(tx);
 
-    let by = call.answer_by();
+    let by = call.response_deadline();
     while let Ok(Some((number, reply))) = tokio::time::timeout_at(by, rx.recv()).await {
-        self::count(&api.metrics, &call, &reply);
+        self::record_reply(&api.metrics, &call, &reply);
         if let Some(slot) = results.get_mut(number as usize) {
-            *slot = Some(item_of(reply));
+            *slot = Some(to_item_result(reply));
         }
     }
 
     let late = || {
-        let reply = Reply::Unknown(format!("no response within {:?}", call.within));
-        self::count(&api.metrics, &call, &reply);
-        item_of(reply)
+        let reply = Reply::Unknown(format!("no response within {:?}", call.timeout));
+        self::record_reply(&api.metrics, &call, &reply);
+        to_item_result(reply)
     };
     let results = results.into_iter().map(|r| r.unwrap_or_else(late)).collect();
     Ok(v1::SendBatchResponse { results })
@@ -135,34 +139,38 @@ pub fn admit_one(
     api: &ApiContext,
     call: &CallContext,
     workspace: &str,
-    input: &Input,
+    input: &CustomerInput,
 ) -> Result<(), Reply> {
     match (admit(api, call, workspace, 1), input) {
-        (Err(Reply::Overloaded { .. }), Input::Signal { signal, .. }) if opts_out(signal) => Ok(()),
+        (Err(Reply::Overloaded { .. }), CustomerInput::Signal { signal, .. })
+            if opts_out(signal) =>
+        {
+            Ok(())
+        }
         (admitted, _) => admitted,
     }
 }
 
 /// The result of a rejected signal in a batch or stream.
-pub fn refused(status: &Status) -> v1::ItemResult {
+pub fn rejected_item(status: &Status) -> v1::ItemResult {
     v1::ItemResult { result: Some(v1::item_result::Result::Error(item_error(status))) }
 }
 
 /// Counts a reply and the time since its call began, on the node that received its signal.
-pub fn count(metrics: &Metrics, call: &CallContext, reply: &Reply) {
+pub fn record_reply(metrics: &Metrics, call: &CallContext, reply: &Reply) {
     if !call.forwarded {
-        metrics.answered(reply);
-        metrics.signal_took((call.last - call.within).elapsed());
+        metrics.count_reply(reply);
+        metrics.record_signal_latency((call.caller_deadline - call.timeout).elapsed());
     }
 }
 
 /// Submits one signal of several. While its customer or shard is overloaded, it waits, so that the
 /// signals stay in order. A forwarded signal does not wait, because other customers' signals are
 /// behind it.
-pub async fn submit_in_turn(
+pub async fn submit_with_backpressure(
     api: &ApiContext,
     customer: CustomerKey,
-    input: Input,
+    input: CustomerInput,
     responder: Responder,
     call: &CallContext,
 ) {
@@ -180,29 +188,31 @@ pub async fn submit_in_turn(
             }
         );
         if call.forwarded || !is_at_in_flight_limit {
-            return undelivered.responder.give(undelivered.reply);
+            return undelivered.responder.send(undelivered.reply);
         }
 
-        let all_in_flight: Vec<Arc<InFlight>> = match api.local(undelivered.customer.hash) {
-            Some(shard) => shard.customers.all_in_flight(&undelivered.customer),
-            None => Vec::new(),
-        };
+        let all_in_flight: Vec<Arc<InFlightCounter>> =
+            match api.local_shard(undelivered.customer.hash) {
+                Some(shard) => shard.customers.all_in_flight(&undelivered.customer),
+                None => Vec::new(),
+            };
         // Subscribe before retrying, so that capacity freed in between is not missed.
-        let mut freed: Vec<_> = all_in_flight.iter().map(|g| Box::pin(g.freed())).collect();
-        freed.push(Box::pin(api.queue.freed()));
+        let mut freed: Vec<_> =
+            all_in_flight.iter().map(|g| Box::pin(g.wait_for_release())).collect();
+        freed.push(Box::pin(api.queue.capacity_freed()));
         for waiting in &mut freed {
             waiting.as_mut().enable();
         }
 
-        let Undelivered { customer, input, responder, .. } = undelivered;
+        let RejectedRequest { customer, input, responder, .. } = undelivered;
         submitted = api.submit(customer, input, responder, call);
         let Err(still) = submitted else { return };
 
         let any = futures::future::select_all(freed);
         if tokio::time::timeout_at(call.until, any).await.is_err() {
-            return still.responder.give(still.reply);
+            return still.responder.send(still.reply);
         }
-        let Undelivered { customer, input, responder, .. } = still;
+        let RejectedRequest { customer, input, responder, .. } = still;
         submitted = api.submit(customer, input, responder, call);
     }
 }

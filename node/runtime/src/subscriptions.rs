@@ -28,20 +28,20 @@ pub struct Subscription {
 }
 
 /// Finds an address among one feature's recipients.
-pub type Finder = fn(&CatalogState, &str) -> Vec<Subscription>;
+pub type SubscriptionFinder = fn(&CatalogState, &str) -> Vec<Subscription>;
 
 /// The features that have recipients. Clones share one list.
 #[derive(Clone, Default)]
-pub struct Subscriptions(Arc<RwLock<Vec<Finder>>>);
+pub struct Subscriptions(Arc<RwLock<Vec<SubscriptionFinder>>>);
 
 impl Subscriptions {
     /// Adds a feature.
-    pub fn add(&self, finder: Finder) {
+    pub fn add(&self, finder: SubscriptionFinder) {
         self.0.write().push(finder);
     }
 
     /// The subscriptions of an address, in all workspaces.
-    pub fn of(&self, state: &CatalogState, address: &str) -> Vec<Subscription> {
+    pub fn for_address(&self, state: &CatalogState, address: &str) -> Vec<Subscription> {
         let finders = self.0.read();
         finders.iter().flat_map(|find| find(state, address)).collect()
     }

@@ -8,7 +8,7 @@ use crate::access;
 use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
-use sojourn_engine::access::{EVERYWHERE, Permission, Permissions};
+use sojourn_engine::access::{ALL_WORKSPACES, Permission, Permissions};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::workspaces::{DEFAULT, is_closed, with_defaults};
 use sojourn_engine::clock;
@@ -43,7 +43,7 @@ pub fn find(api: &ApiContext, state: &CatalogState, name: &str) -> Result<v1::Wo
     match state.workspaces.get(name) {
         Some(record) => Ok(record.clone()),
         None if !state.access.guarded || exists(api, state, name) => Ok(with_defaults(name)),
-        None => Err(access::no_workspace(name)),
+        None => Err(access::workspace_not_found(name)),
     }
 }
 
@@ -54,9 +54,9 @@ pub fn find(api: &ApiContext, state: &CatalogState, name: &str) -> Result<v1::Wo
 pub fn require_open(api: &ApiContext, name: &str) -> Result<(), Status> {
     let state = api.catalog.state();
     match state.workspaces.get(name) {
-        Some(record) if is_closed(record) => Err(closed(record)),
+        Some(record) if is_closed(record) => Err(deleted_error(record)),
         None if state.access.guarded && !exists(api, &state, name) => {
-            Err(access::no_workspace(name))
+            Err(access::workspace_not_found(name))
         }
         Some(_) | None => Ok(()),
     }
@@ -72,16 +72,16 @@ pub(crate) fn require_usable(
     name: &str,
     permission: Permission,
 ) -> Result<(), Status> {
-    const AFTER_DELETION: Permissions = Permissions::of(&[
+    const PERMISSIONS_AFTER_DELETION: Permissions = Permissions::of(&[
         Permission::WorkspaceDelete,
         Permission::AuditRead,
         Permission::CustomersErase,
         Permission::MembersRead,
         Permission::MembersWrite,
     ]);
-    if name == EVERYWHERE || permission.is_cluster_wide() {
+    if name == ALL_WORKSPACES || permission.is_cluster_wide() {
         Ok(())
-    } else if AFTER_DELETION.contains(permission) {
+    } else if PERMISSIONS_AFTER_DELETION.contains(permission) {
         find(api, &api.catalog.state(), name).map(drop)
     } else {
         require_open(api, name)
@@ -95,7 +95,7 @@ pub fn is_restorable(record: &v1::Workspace) -> bool {
 }
 
 /// The error for using a deleted workspace.
-pub fn closed(record: &v1::Workspace) -> Status {
+pub fn deleted_error(record: &v1::Workspace) -> Status {
     let name = &record.name;
     let remedy = if is_restorable(record) {
         format!("a super administrator can undo that with `sojourn workspace restore {name}`")
@@ -120,7 +120,7 @@ pub fn admit(
     if call.forwarded {
         return Ok(());
     }
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let known = view.workspace(workspace);
     let allowance = known.and_then(|known| known.allowance.as_ref());
     if known.is_none() || allowance.is_some_and(|allowance| allowance.closed) {
@@ -136,7 +136,7 @@ pub fn admit(
 }
 
 /// The error for exceeding a quota that cannot queue anything.
-fn over_quota(workspace: &str, limit: u64, quota: &str) -> String {
+fn over_quota_message(workspace: &str, limit: u64, quota: &str) -> String {
     format!(
         "workspace {workspace} has reached its quota of {quota} ({limit}); remove one, or ask an operator to raise the \
          quota with `sojourn workspace quota {workspace} --{quota} NUMBER`"
@@ -149,8 +149,8 @@ fn over_quota(workspace: &str, limit: u64, quota: &str) -> String {
 /// Its quota is reached.
 pub fn check_journey_quota(state: &CatalogState, workspace: &str) -> Result<(), String> {
     let limit = usage::quotas(state, workspace).journeys;
-    if limit > 0 && usage::journeys(state, workspace) >= limit {
-        return Err(over_quota(workspace, limit, "journeys"));
+    if limit > 0 && usage::count_journeys(state, workspace) >= limit {
+        return Err(over_quota_message(workspace, limit, "journeys"));
     }
     Ok(())
 }
@@ -178,9 +178,9 @@ pub(crate) fn check_people_quota(
     after.apply(state.access.position, change.clone());
     for (workspace, limit) in limited {
         // Those who are already members stay when a quota is lowered.
-        let allowed = limit.max(usage::people(&state.access, workspace));
-        if usage::people(&after, workspace) > allowed {
-            let text = over_quota(workspace, limit, "people");
+        let allowed = limit.max(usage::count_people(&state.access, workspace));
+        if usage::count_people(&after, workspace) > allowed {
+            let text = over_quota_message(workspace, limit, "people");
             return Err(errors::with_reason(Code::FailedPrecondition, "refused", text));
         }
     }

@@ -1,7 +1,7 @@
 //! The `backup` and `restore` commands. Only `backup now` needs a running cluster.
 
 use super::ServerExit;
-use super::run::say;
+use super::run::print_line;
 use serde_json::{Value, json};
 use sojourn_cli::GlobalOpts;
 use sojourn_cli::table::{Align, Table};
@@ -11,8 +11,8 @@ use sojourn_node_admin::backups::keys::Keys;
 use sojourn_node_admin::backups::leftovers::{self, Deletion};
 use sojourn_node_admin::backups::make::Retention;
 use sojourn_node_admin::backups::manifest::Manifest;
-use sojourn_node_admin::backups::new_cluster::{Access, Restored};
-use sojourn_node_admin::backups::select::{Backups, Selected};
+use sojourn_node_admin::backups::new_cluster::{Access, RestoreOutcome};
+use sojourn_node_admin::backups::select::{Backups, SelectedBackup};
 use sojourn_node_admin::backups::{self, BackupError, salvage};
 use sojourn_node_runtime::config::{Config, Flags};
 use sojourn_sdk::Client;
@@ -138,7 +138,7 @@ pub async fn backup(args: BackupArgs, global: &GlobalOpts) -> ServerExit {
                     None if is_configured => Retention::AtLeast(plan.keep_days),
                     None => Retention::Default,
                 };
-                now(&open(true)?, global, full, retention).await
+                back_up_now(&open(true)?, global, full, retention).await
             }
             BackupCommand::List => list(&open(false)?).await,
             BackupCommand::Check { id, cluster, restore } => {
@@ -147,7 +147,8 @@ pub async fn backup(args: BackupArgs, global: &GlobalOpts) -> ServerExit {
             }
             BackupCommand::Delete { cluster, all, yes } => {
                 let archive = open(false)?;
-                let deletion = leftovers::choose(&archive, &cluster, all, plan.keep_days).await?;
+                let deletion =
+                    leftovers::plan_deletion(&archive, &cluster, all, plan.keep_days).await?;
                 delete(&archive, &deletion, yes).await
             }
             BackupCommand::Keygen { file } => keygen(&file),
@@ -185,7 +186,10 @@ fn local_path(place: &str) -> PathBuf {
     }
 }
 
-async fn restore_directories(args: &RestoreArgs, access: Access) -> Result<Restored, BackupError> {
+async fn restore_directories(
+    args: &RestoreArgs,
+    access: Access,
+) -> Result<RestoreOutcome, BackupError> {
     let from = Vec::from_iter(args.from.iter().map(|place| local_path(place)));
     let directory = from.iter().find(|path| salvage::is_data_directory(path));
     if let Some(directory) = directory.filter(|_| args.at.is_some() || args.cluster.is_some()) {
@@ -201,7 +205,7 @@ async fn restore_backup(
     place: &str,
     args: &RestoreArgs,
     access: Access,
-) -> Result<Restored, BackupError> {
+) -> Result<RestoreOutcome, BackupError> {
     let credentials = args.credentials.unwrap_or_default();
     let archive = Archive::open(place, false, credentials, args.key_file.as_deref())?;
     let backups = Backups::read(&archive).await?;
@@ -211,7 +215,7 @@ async fn restore_backup(
     if let (None, Some(question)) = (at.or(cluster), backups.ambiguity()) {
         return Err(BackupError::Usage(question));
     }
-    let Selected { id, previous } = backups.select(at, cluster)?;
+    let SelectedBackup { id, previous } = backups.select(at, cluster)?;
 
     let restored = async {
         let manifest = archive.manifest(&id).await?;
@@ -229,12 +233,12 @@ async fn restore_backup(
 }
 
 /// A command's output, as text and as JSON.
-type Report = Result<(String, Value), BackupError>;
+type CommandOutput = Result<(String, Value), BackupError>;
 
-fn report(report: Report, json: bool) -> ServerExit {
+fn report(report: CommandOutput, json: bool) -> ServerExit {
     let error = match report {
         Ok((text, value)) => {
-            say(&if json { format!("{value:#}") } else { text });
+            print_line(&if json { format!("{value:#}") } else { text });
             return ServerExit::Done;
         }
         Err(error) => error,
@@ -244,11 +248,11 @@ fn report(report: Report, json: bool) -> ServerExit {
         BackupError::Usage(_) | BackupError::Key(_) => ServerExit::Usage,
         BackupError::Damaged(_) => ServerExit::Data,
         BackupError::Cluster(error) if error.is_retryable() => ServerExit::Unreachable,
-        BackupError::Cluster(_) | BackupError::Store(_) => ServerExit::No,
+        BackupError::Cluster(_) | BackupError::Store(_) => ServerExit::Failed,
     }
 }
 
-fn keygen(file: &Path) -> Report {
+fn keygen(file: &Path) -> CommandOutput {
     let key = Keys::generate(file)?.to_string();
     let text = format!(
         "created {} with the public key {key}\nkeep a copy apart from the nodes and the backups: nothing can be restored \
@@ -258,7 +262,12 @@ fn keygen(file: &Path) -> Report {
     Ok((text, json!({ "file": file.display().to_string(), "public_key": key })))
 }
 
-async fn now(archive: &Archive, global: &GlobalOpts, full: bool, retention: Retention) -> Report {
+async fn back_up_now(
+    archive: &Archive,
+    global: &GlobalOpts,
+    full: bool,
+    retention: Retention,
+) -> CommandOutput {
     let client =
         Client::builder(global.server.join(",")).deadline(global.deadline).connect().await?;
     let made = Box::pin(backups::make::make(&client, archive, full, retention)).await?;
@@ -274,8 +283,8 @@ async fn now(archive: &Archive, global: &GlobalOpts, full: bool, retention: Rete
     let mut text = format!(
         "{kind} {id} in {}: {}, {} of it new; it contains everything acknowledged before {at:.0}",
         archive.name,
-        size(all),
-        size(added)
+        format_size(all),
+        format_size(added)
     );
     text.extend(made.deleted.iter().map(|id| format!("\ndeleted {id}")));
     let mut value = summary(&made.manifest);
@@ -283,7 +292,7 @@ async fn now(archive: &Archive, global: &GlobalOpts, full: bool, retention: Rete
     Ok((text, value))
 }
 
-async fn list(archive: &Archive) -> Report {
+async fn list(archive: &Archive) -> CommandOutput {
     let listing = archive.list().await?;
 
     let columns = [
@@ -306,8 +315,8 @@ async fn list(archive: &Archive) -> Report {
                 table.row([
                     id,
                     &manifest.cluster,
-                    &size(all),
-                    &size(added),
+                    &format_size(all),
+                    &format_size(added),
                     &manifest
                         .encrypted_for
                         .as_deref()
@@ -332,7 +341,7 @@ async fn list(archive: &Archive) -> Report {
     Ok((text, values.into()))
 }
 
-async fn delete(archive: &Archive, deletion: &Deletion, is_confirmed: bool) -> Report {
+async fn delete(archive: &Archive, deletion: &Deletion, is_confirmed: bool) -> CommandOutput {
     let Deletion { cluster, chosen, kept, active_at } = deletion;
     let ids = Vec::from_iter(chosen.iter().map(|backup| backup.id.as_str()));
     let own = kept.iter().filter(|backup| backup.cluster == *cluster).count();
@@ -373,7 +382,7 @@ async fn check(
     id: Option<&str>,
     cluster: Option<&str>,
     restore: bool,
-) -> Report {
+) -> CommandOutput {
     let backups = Backups::read(archive).await?;
     if let (None, Some(question)) = (id.or(cluster), backups.ambiguity()) {
         eprintln!("warning: checking the newest backup, but {question}");
@@ -386,7 +395,7 @@ async fn check(
     let mut text = format!(
         "backup {id} is intact: {} objects, {}",
         manifest.objects().count(),
-        size(manifest.bytes().0)
+        format_size(manifest.bytes().0)
     );
     if restore {
         let scratch = tempfile::tempdir()
@@ -435,8 +444,8 @@ fn summary(manifest: &Manifest) -> Value {
     })
 }
 
-fn restored_text(restored: &Restored, dir: &Path) -> String {
-    let Restored { source, at, shards, .. } = restored;
+fn restored_text(restored: &RestoreOutcome, dir: &Path) -> String {
+    let RestoreOutcome { source, at, shards, .. } = restored;
     let customers: u64 = shards.iter().map(|shard| shard.customers).sum();
     let consent = report_consent(restored.consent_until.as_microsecond(), &restored.consent_gaps);
     let set_back = |definition| format!("set back: {}\n", sojourn_cli::changed_text(definition));
@@ -468,7 +477,7 @@ fn restored_text(restored: &Restored, dir: &Path) -> String {
     )
 }
 
-fn size(bytes: u64) -> String {
+fn format_size(bytes: u64) -> String {
     match bytes as f64 {
         bytes if bytes < 1e6 => format!("{:.1} kB", bytes / 1e3),
         bytes if bytes < 1e9 => format!("{:.1} MB", bytes / 1e6),

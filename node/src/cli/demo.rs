@@ -11,57 +11,57 @@ mod story;
 mod traffic;
 mod workspace;
 
-use super::run::{Local, client, program, say, temporary};
+use super::run::{LocalCluster, client, print_line, program_name, use_temporary_dir};
 use super::stop_signal::StopSignal;
-use super::{DemoArgs, ServerExit, load_with};
-use seed::Contents;
+use super::{DemoArgs, ServerExit, load_config_with};
+use seed::WorkspaceContents;
 use sojourn_node_runtime::config::Config;
 use sojourn_sdk::{Client, Error};
 use std::time::Duration;
-use story::Story;
+use story::CustomerScript;
 
 /// The deadline of each call. Loading keeps a slow machine busy.
-const DEADLINE: Duration = Duration::from_secs(60);
+const CALL_DEADLINE: Duration = Duration::from_secs(60);
 
 /// Runs `demo`.
 pub async fn demo(args: DemoArgs) -> ServerExit {
     let stop = StopSignal::listen();
 
     let configure = |config: &mut Config| {
-        config.for_trying();
+        config.apply_trial_settings();
         if args.open {
             config.open_to_all();
         }
         config.email.local_tracking = config.email.relay.is_none();
     };
-    let mut config = match load_with(None, &args.flags, configure) {
+    let mut config = match load_config_with(None, &args.flags, configure) {
         Ok(config) => config,
         Err(exit) => return exit,
     };
-    let temporary = match temporary(&mut config, args.flags.data.as_deref()) {
+    let temporary = match use_temporary_dir(&mut config, args.flags.data.as_deref()) {
         Ok(temporary) => temporary,
         Err(exit) => return exit,
     };
 
-    let local = match Local::start(&config, args.nodes, &stop).await {
+    let local = match LocalCluster::start(&config, args.nodes, &stop).await {
         Ok(local) => local,
         Err(exit) => return exit,
     };
-    if let Local::One(node) = &local {
+    if let LocalCluster::One(node) = &local {
         eprintln!("sojourn demo: gRPC on {}, HTTP on {}", node.grpc, node.http);
     }
 
-    let server = local.server();
+    let server = local.server_address();
     let has_relay = config.email.relay.is_some();
     let loading = async {
-        let client = client(&server).await?.with_deadline(DEADLINE);
+        let client = client(&server).await?.with_deadline(CALL_DEADLINE);
         Box::pin(load(client, args.customers as usize, has_relay))
             .await
             .map_err(|error| error.to_string())
     };
     let loaded = tokio::select! {
         loaded = loading => loaded,
-        () = stop.asked() => {
+        () = stop.received() => {
             local.stop().await;
             return ServerExit::Done;
         }
@@ -72,7 +72,7 @@ pub async fn demo(args: DemoArgs) -> ServerExit {
         Err(why) => {
             eprintln!("error: cannot load the sample data: {why}");
             local.stop().await;
-            return ServerExit::No;
+            return ServerExit::Failed;
         }
     };
 
@@ -82,7 +82,7 @@ pub async fn demo(args: DemoArgs) -> ServerExit {
     }
 
     print_next_steps(&local, company.as_ref().map(|_| has_relay));
-    let http = local.http();
+    let http = local.http_address();
     let live = async {
         if let Some(company) = company.filter(|_| !has_relay) {
             let traffic = traffic::run(&company.client, company.stories, company.next_number);
@@ -91,7 +91,7 @@ pub async fn demo(args: DemoArgs) -> ServerExit {
         std::future::pending().await
     };
     let exit = tokio::select! {
-        exit = local.until_stopped(&stop) => exit,
+        exit = local.serve_until_stopped(&stop) => exit,
         exit = Box::pin(live) => exit,
     };
 
@@ -102,7 +102,7 @@ pub async fn demo(args: DemoArgs) -> ServerExit {
 /// The sample company, ready for live traffic.
 struct Company {
     client: Client,
-    stories: Vec<Story>,
+    stories: Vec<CustomerScript>,
     /// No existing sample customer has this number or a higher one.
     next_number: usize,
 }
@@ -119,20 +119,20 @@ async fn load(client: Client, customers: usize, has_relay: bool) -> Result<Optio
     }
 
     match contents {
-        Contents::Empty => {
+        WorkspaceContents::Empty => {
             eprintln!(
                 "Loading sample data: {} days at Acme Homes, a fictional company with {customers} customers...",
-                calendar::PAST_DAYS
+                calendar::HISTORY_DAYS
             );
             if has_relay {
                 seed::suppress(&client, customers).await?;
             }
             stories = seed::company(&client, customers).await?;
         }
-        Contents::Sample => {
+        WorkspaceContents::Sample => {
             eprintln!("Continuing with the sample data of Acme Homes, a fictional company.")
         }
-        Contents::Other => eprintln!(
+        WorkspaceContents::Other => eprintln!(
             "The data directory has journeys of its own, so the sample company was not added."
         ),
     }
@@ -140,19 +140,19 @@ async fn load(client: Client, customers: usize, has_relay: bool) -> Result<Optio
     let entries = print_summary(&client).await?;
     // Nearly every customer has entered a journey, and many have entered several.
     let next_number = customers.max(entries as usize);
-    if has_relay && contents == Contents::Sample {
+    if has_relay && contents == WorkspaceContents::Sample {
         seed::suppress(&client, next_number).await?;
     }
 
-    Ok((contents != Contents::Other).then_some(Company { client, stories, next_number }))
+    Ok((contents != WorkspaceContents::Other).then_some(Company { client, stories, next_number }))
 }
 
 /// Prints a line for each journey, and returns the total number of entries.
 async fn print_summary(client: &Client) -> Result<u64, Error> {
     let row = |journey: &str, entered: &str, active: &str, rate: &str| {
-        say(&format!("  {journey:<16}{entered:>8}{active:>13}  {rate}"));
+        print_line(&format!("  {journey:<16}{entered:>8}{active:>13}  {rate}"));
     };
-    say("");
+    print_line("");
     row("Journey", "Entered", "In progress", "Conversion rate");
     let mut entries = 0;
     for journey in client.journeys().await? {
@@ -175,14 +175,14 @@ async fn print_summary(client: &Client) -> Result<u64, Error> {
 }
 
 /// `has_relay` is `None` without the sample company.
-fn print_next_steps(local: &Local, has_relay: Option<bool>) {
-    let server = local.server();
+fn print_next_steps(local: &LocalCluster, has_relay: Option<bool>) {
+    let server = local.server_address();
     let sojourn = if server.ends_with(":7410") {
-        program()
+        program_name()
     } else {
-        format!("{} --server {server}", program())
+        format!("{} --server {server}", program_name())
     };
-    if let Some(console) = local.console() {
+    if let Some(console) = local.console_url() {
         eprintln!("\nOpen the console: {console}");
     }
     eprintln!(

@@ -50,7 +50,7 @@ pub fn markdown(mut root: Command) -> String {
         page.command(root.get_name(), command, "##");
     }
     let globals = root.get_arguments().filter(|arg| arg.is_global_set());
-    page.shared.push(("Global options".into(), list(globals)));
+    page.shared.push(("Global options".into(), format_arguments(globals)));
     for (heading, options) in page.shared {
         let _ = write!(page.text, "\n## {heading}\n\n{options}");
     }
@@ -96,12 +96,13 @@ impl Page {
         };
         let under = |heading| arguments().filter(move |arg| arg.get_help_heading() == heading);
         let positional = under(None).filter(|arg| arg.is_positional());
-        let mut items = list(positional.chain(under(None).filter(|arg| !arg.is_positional())));
+        let mut items =
+            format_arguments(positional.chain(under(None).filter(|arg| !arg.is_positional())));
         let mut headings: Vec<&str> = arguments().filter_map(Arg::get_help_heading).collect();
         headings.sort_unstable();
         headings.dedup();
         for heading in headings {
-            items += &self.share(heading, list(under(Some(heading))));
+            items += &self.share(heading, format_arguments(under(Some(heading))));
         }
         if !items.is_empty() {
             let _ = write!(self.text, "\n{items}");
@@ -126,12 +127,12 @@ fn subcommands(command: &Command) -> impl Iterator<Item = &Command> {
     all.filter(|inner| !inner.is_hide_set() && inner.get_name() != "help")
 }
 
-fn list<'a>(arguments: impl Iterator<Item = &'a Arg>) -> String {
-    arguments.map(item).collect()
+fn format_arguments<'a>(arguments: impl Iterator<Item = &'a Arg>) -> String {
+    arguments.map(format_argument).collect()
 }
 
 /// Formats one argument as a list item, with its default, environment variable and possible values.
-fn item(arg: &Arg) -> String {
+fn format_argument(arg: &Arg) -> String {
     let help = arg.get_long_help().or(arg.get_help()).map(ToString::to_string).unwrap_or_default();
     // A default that clap cannot know is written at the end of a paragraph.
     let (help, described) = match help.split_once(" [default") {

@@ -11,7 +11,7 @@ use std::process::Command;
 ///
 /// A new program image guarantees that nothing of the old node still writes to the directory. The
 /// process ID stays the same, so a service manager sees no failure.
-pub(super) fn if_removed(config: &Config, error: &NodeError) {
+pub(super) fn restart_if_removed(config: &Config, error: &NodeError) {
     if !config.cluster.rejoin || !error.is_removal() {
         return;
     }
@@ -20,7 +20,7 @@ pub(super) fn if_removed(config: &Config, error: &NodeError) {
             "error: cluster.rejoin needs the address of another node in cluster.join"
         );
     }
-    if let Err(error) = removed::request(&config.data.dir, &[]) {
+    if let Err(error) = removed::request_rejoin(&config.data.dir, &[]) {
         return eprintln!("error: cannot set the removed node's data aside: {error}");
     }
     tracing::warn!("the cluster has removed this node; restarting to rejoin under a new ID");

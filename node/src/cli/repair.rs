@@ -10,12 +10,12 @@ mod peers;
 mod stores;
 mod text;
 
-use super::run::{program, say};
-use super::{RepairArgs, ServerExit, load};
+use super::run::{print_line, program_name};
+use super::{RepairArgs, ServerExit, load_config};
 use findings::Findings;
 use sojourn_cluster::{OpenError, repair};
 use sojourn_node_runtime::config::{Config, Flags};
-use sojourn_node_runtime::folder::damage::{self, Note};
+use sojourn_node_runtime::folder::damage::{self, DamageNote};
 use sojourn_node_runtime::folder::{Folder, removed, truncation};
 use sojourn_node_runtime::identity::peers_file;
 use sojourn_node_runtime::node_error::NodeError;
@@ -25,7 +25,7 @@ use std::path::{Path, PathBuf};
 /// Runs `repair`.
 pub async fn repair(args: RepairArgs, json: bool) -> ServerExit {
     let flags = Flags { data: args.data.clone(), ..Flags::default() };
-    let config = match load(args.config.as_deref(), &flags) {
+    let config = match load_config(args.config.as_deref(), &flags) {
         Ok(config) => config,
         Err(exit) => return exit,
     };
@@ -34,13 +34,13 @@ pub async fn repair(args: RepairArgs, json: bool) -> ServerExit {
         Ok(findings) => findings,
         Err(error) => {
             eprintln!("error: {error}");
-            return if error.is_data() { ServerExit::Data } else { ServerExit::No };
+            return if error.is_data_error() { ServerExit::Data } else { ServerExit::Failed };
         }
     };
 
     if json {
         match serde_json::to_string_pretty(&findings) {
-            Ok(text) => say(&text),
+            Ok(text) => print_line(&text),
             Err(error) => {
                 eprintln!("error: {error}");
                 return ServerExit::Bug;
@@ -48,15 +48,15 @@ pub async fn repair(args: RepairArgs, json: bool) -> ServerExit {
         }
     } else {
         let command = apply_command(&config, &args.join, args.truncate);
-        say(text::report(&findings, &command).trim_end());
+        print_line(text::report(&findings, &command).trim_end());
     }
-    exit_of(&findings)
+    exit_code_for(&findings)
 }
 
 async fn inspect_and_apply(config: &Config, args: &RepairArgs) -> Result<Findings, NodeError> {
     let dir = &config.data.dir;
     let peers_file = peers_file::read(dir);
-    let note = Note::read(dir);
+    let note = DamageNote::read(dir);
 
     let mut addresses = peers_file::addresses(&peers_file);
     addresses.extend(note.iter().filter_map(|note| note.witness.clone()));
@@ -71,7 +71,7 @@ async fn inspect_and_apply(config: &Config, args: &RepairArgs) -> Result<Finding
     let (folder, mut findings) = findings::inspect(dir, &peers_file, note, has_peers)?;
     if has_peers && findings.needs_peers() {
         let copies = peers::check_copies(config, &addresses, &findings).await?;
-        findings.mendable = copies.healthy || findings.is_mended_by_truncation();
+        findings.mendable = copies.healthy || findings.is_repairable_by_truncation();
         findings.peers = Some(copies);
     }
     if args.apply && args.truncate && findings.mendable && truncation::is_marked(dir) {
@@ -91,19 +91,19 @@ async fn inspect_and_apply(config: &Config, args: &RepairArgs) -> Result<Finding
             vec![set_everything_aside(dir, folder, &copies.answered)?]
         }
         Some(_) => truncate_until_peers_return(dir, &findings)?,
-        None => repair_alone(dir, &findings)?,
+        None => repair_locally(dir, &findings)?,
     };
     findings.applied.extend(done);
     Ok(findings)
 }
 
-fn exit_of(findings: &Findings) -> ServerExit {
+fn exit_code_for(findings: &Findings) -> ServerExit {
     let is_applied = !findings.applied.is_empty();
     let is_replaced = is_applied && findings.healthy_peers().is_some();
     if !findings.whole && !is_applied {
         ServerExit::Data
     } else if findings.is_partly_unchecked() && !is_replaced {
-        ServerExit::No
+        ServerExit::Failed
     } else {
         ServerExit::Done
     }
@@ -116,7 +116,7 @@ fn set_everything_aside(
     folder: Option<Folder>,
     peers: &[String],
 ) -> Result<String, NodeError> {
-    removed::request(dir, peers)
+    removed::request_rejoin(dir, peers)
         .map_err(|error| io_error("setting the data aside", dir, &error))?;
     drop(folder);
 
@@ -124,7 +124,7 @@ fn set_everything_aside(
     Folder::open(dir)?;
     Ok(format!(
         "the data was set aside in {}, where it is kept for a day after the next start",
-        dir.join(removed::SET_ASIDE).display()
+        dir.join(removed::SET_ASIDE_DIR).display()
     ))
 }
 
@@ -133,13 +133,13 @@ fn set_everything_aside(
 fn truncate_until_peers_return(dir: &Path, findings: &Findings) -> Result<Vec<String>, NodeError> {
     // The marker comes first, so that an interrupted repair cannot leave a short log without it.
     truncation::mark(dir).map_err(|error| io_error("marking the log as truncated", dir, &error))?;
-    let done = repair_alone(dir, findings)?;
+    let done = repair_locally(dir, findings)?;
     damage::clear(dir).map_err(|error| io_error("deleting the note of damage", dir, &error))?;
     Ok(done)
 }
 
 /// Truncates the log and sets the checkpoints aside, as far as they are damaged.
-fn repair_alone(dir: &Path, findings: &Findings) -> Result<Vec<String>, NodeError> {
+fn repair_locally(dir: &Path, findings: &Findings) -> Result<Vec<String>, NodeError> {
     let mut done = Vec::new();
 
     if findings.log.damage.is_some() {
@@ -153,7 +153,7 @@ fn repair_alone(dir: &Path, findings: &Findings) -> Result<Vec<String>, NodeErro
 
     if findings.checkpoints.damage.is_some() {
         let from = dir.join("checkpoints");
-        let to = free_name(&from);
+        let to = unused_set_aside_path(&from);
         std::fs::rename(&from, &to)
             .map_err(|error| io_error("setting the checkpoints aside", &from, &error))?;
         done.push(format!(
@@ -172,7 +172,7 @@ fn io_error(what: &str, path: &Path, error: &std::io::Error) -> NodeError {
     })
 }
 
-fn free_name(path: &Path) -> PathBuf {
+fn unused_set_aside_path(path: &Path) -> PathBuf {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let named = |n: u32| path.with_file_name(format!("{name}.damaged-{n}"));
     // The range is unbounded, so a free name always exists.
@@ -193,7 +193,7 @@ pub(super) fn advise_if_damaged(config: &Config, error: &NodeError) {
         return;
     }
 
-    let note = Note { what: error.to_string(), witness };
+    let note = DamageNote { what: error.to_string(), witness };
     if let Err(error) = note.write(dir) {
         eprintln!("warning: cannot leave a note for `sojourn repair`: {error}");
     }
@@ -205,7 +205,7 @@ pub(super) fn advise_if_damaged(config: &Config, error: &NodeError) {
 
 /// The shell command that applies a repair with these options.
 fn apply_command(config: &Config, join: &[String], truncate: bool) -> String {
-    let mut words = vec![program(), "repair".to_owned()];
+    let mut words = vec![program_name(), "repair".to_owned()];
     if let Some(file) = &config.file {
         words.extend(["--config".to_owned(), file.display().to_string()]);
     }
@@ -218,11 +218,11 @@ fn apply_command(config: &Config, join: &[String], truncate: bool) -> String {
     }
     words.push("--apply".to_owned());
 
-    let quoted: Vec<_> = words.iter().map(|word| shell_word(word)).collect();
+    let quoted: Vec<_> = words.iter().map(|word| shell_quote(word)).collect();
     quoted.join(" ")
 }
 
-fn shell_word(word: &str) -> Cow<'_, str> {
+fn shell_quote(word: &str) -> Cow<'_, str> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./:,".contains(c);
     if word.chars().all(is_plain) {
         word.into()

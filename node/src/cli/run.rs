@@ -1,11 +1,11 @@
 //! `dev` and `serve`: run a node until it is told to stop.
 
-use super::several::Several;
-use super::several::{GRPC_LABEL, HTTP_LABEL, PEER_LABEL, STOPPING};
+use super::several::ChildNodes;
+use super::several::{GRPC_LABEL, HTTP_LABEL, PEER_LABEL, STOPPING_MESSAGE};
 use super::stop_signal::StopSignal;
-use super::{DevArgs, ServeArgs, ServerExit, load_with};
+use super::{DevArgs, ServeArgs, ServerExit, load_config_with};
 use crate::node::Node;
-use sojourn_cluster::transport::dial::chain;
+use sojourn_cluster::transport::dial::describe_error_chain;
 use sojourn_node_runtime::config::Config;
 use sojourn_node_runtime::listeners::{Listeners, rules};
 use sojourn_node_runtime::membership::disk;
@@ -32,7 +32,7 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
         check,
     } = args;
 
-    let config = load_with(config.as_deref(), &flags, |config| {
+    let config = load_config_with(config.as_deref(), &flags, |config| {
         config.email.inbox = inbox;
         config.email.local_tracking = local_tracking;
         config.cluster.bootstrap |= bootstrap;
@@ -59,7 +59,7 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
         }
         return match toml::to_string_pretty(&config) {
             Ok(text) => {
-                say(&text);
+                print_line(&text);
                 ServerExit::Done
             }
             Err(error) => {
@@ -82,9 +82,9 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
         eprintln!("signal intake and email links on {public}");
     }
 
-    service_manager::ready(&format!("Node {} of cluster {}", node.id, node.cluster));
+    service_manager::notify_ready(&format!("Node {} of cluster {}", node.id, node.cluster));
     exit_if_disk_stalls(&node, &config);
-    until_stopped(node, &stop, end_with_stdin, Some(&config)).await
+    serve_until_stopped(node, &stop, end_with_stdin, Some(&config)).await
 }
 
 /// Ends the process after `limits.disk_stall_seconds`, even during shutdown. Dropping the node
@@ -101,14 +101,14 @@ fn exit_if_disk_stalls(node: &Node, config: &Config) {
         // stderr may be closed, or be a file on the same disk.
         std::thread::spawn(|| {
             std::thread::sleep(std::time::Duration::from_secs(5));
-            std::process::exit(ServerExit::No as i32);
+            std::process::exit(ServerExit::Failed as i32);
         });
         eprintln!(
             "error: the disk of {} has stalled: a write has not finished in {seconds} s (limits.disk_stall_seconds); \
              check the disk and the kernel log, then start the node again",
             dir.display()
         );
-        std::process::exit(ServerExit::No as i32);
+        std::process::exit(ServerExit::Failed as i32);
     });
 }
 
@@ -130,29 +130,29 @@ pub async fn dev(args: DevArgs) -> ServerExit {
     let stop = StopSignal::listen();
 
     let configure = |config: &mut Config| {
-        config.for_trying();
+        config.apply_trial_settings();
         if args.open {
             config.open_to_all();
         }
     };
-    let mut config = match load_with(None, &args.flags, configure) {
+    let mut config = match load_config_with(None, &args.flags, configure) {
         Ok(config) => config,
         Err(exit) => return exit,
     };
-    let temporary = match temporary(&mut config, args.flags.data.as_deref()) {
+    let temporary = match use_temporary_dir(&mut config, args.flags.data.as_deref()) {
         Ok(temporary) => temporary,
         Err(exit) => return exit,
     };
 
-    let local = match Local::start(&config, args.nodes, &stop).await {
+    let local = match LocalCluster::start(&config, args.nodes, &stop).await {
         Ok(local) => local,
         Err(exit) => return exit,
     };
 
-    if let Local::One(node) = &local {
+    if let LocalCluster::One(node) = &local {
         eprintln!("sojourn dev: gRPC on {}, HTTP on {}", node.grpc, node.http);
     }
-    if let Some(console) = local.console() {
+    if let Some(console) = local.console_url() {
         eprintln!("\nconsole: {console}\n");
     }
     eprintln!(
@@ -161,28 +161,28 @@ pub async fn dev(args: DevArgs) -> ServerExit {
         if temporary.is_some() { " (temporary)" } else { "" }
     );
 
-    let server = local.server();
+    let server = local.server_address();
     for file in &args.journeys {
         let published = tokio::select! {
             published = publish(&server, file) => published,
-            () = stop.asked() => break,
+            () = stop.received() => break,
         };
         if let Err(why) = published {
             eprintln!("error: {}: {why}", file.display());
             local.stop().await;
-            return ServerExit::No;
+            return ServerExit::Failed;
         }
     }
 
     let at = if server.ends_with(":7410") { String::new() } else { format!(" --server {server}") };
     let sample = write_sample_journey();
     match &sample {
-        Ok((_, file)) => suggest_next_steps(&format!("{}{at}", program()), file),
+        Ok((_, file)) => suggest_next_steps(&format!("{}{at}", program_name()), file),
         Err(error) => eprintln!("\nwarning: cannot write a sample journey to try: {error}"),
     }
     eprintln!("Ctrl-C stops it");
 
-    let exit = local.until_stopped(&stop).await;
+    let exit = local.serve_until_stopped(&stop).await;
     drop((temporary, sample));
     exit
 }
@@ -211,66 +211,66 @@ fn suggest_next_steps(command: &str, journey: &Path) {
 }
 
 /// One node in this process, or several in child processes.
-pub(super) enum Local {
+pub(super) enum LocalCluster {
     One(Box<Node>),
-    Several(Several),
+    Several(ChildNodes),
 }
 
-impl Local {
+impl LocalCluster {
     /// Starts the nodes.
     pub(super) async fn start(
         config: &Config,
         nodes: u16,
         stop: &StopSignal,
-    ) -> Result<Local, ServerExit> {
+    ) -> Result<LocalCluster, ServerExit> {
         if nodes == 1 {
-            return start(config, stop).await.map(|node| Local::One(Box::new(node)));
+            return start(config, stop).await.map(|node| LocalCluster::One(Box::new(node)));
         }
         let started = tokio::select! {
-            started = Several::start(config, nodes) => started,
-            () = stop.asked() => return Err(ServerExit::Done),
+            started = ChildNodes::start(config, nodes) => started,
+            () = stop.received() => return Err(ServerExit::Done),
         };
-        started.map(Local::Several).map_err(|why| {
+        started.map(LocalCluster::Several).map_err(|why| {
             eprintln!("error: {why}");
-            ServerExit::No
+            ServerExit::Failed
         })
     }
 
     /// Where clients reach it.
-    pub(super) fn server(&self) -> String {
+    pub(super) fn server_address(&self) -> String {
         match self {
-            Local::One(node) => format!("http://{}", node.grpc),
-            Local::Several(several) => format!("http://{}", several.grpc),
+            LocalCluster::One(node) => format!("http://{}", node.grpc),
+            LocalCluster::Several(several) => format!("http://{}", several.grpc),
         }
     }
 
     /// The host and port of the first node's HTTP listener.
-    pub(super) fn http(&self) -> String {
+    pub(super) fn http_address(&self) -> String {
         match self {
-            Local::One(node) => node.http.to_string(),
-            Local::Several(several) => several.http.clone(),
+            LocalCluster::One(node) => node.http.to_string(),
+            LocalCluster::Several(several) => several.http.clone(),
         }
     }
 
     /// The address of the web console, if this program has one.
-    pub(super) fn console(&self) -> Option<String> {
-        sojourn_console::missing().is_none().then(|| format!("http://{}/", self.http()))
+    pub(super) fn console_url(&self) -> Option<String> {
+        sojourn_console::missing().is_none().then(|| format!("http://{}/", self.http_address()))
     }
 
     pub(super) async fn stop(self) {
         match self {
-            Local::One(node) => node.stop().await,
-            Local::Several(several) => several.stop().await,
+            LocalCluster::One(node) => node.stop().await,
+            LocalCluster::Several(several) => several.stop().await,
         }
     }
 
     /// Serves until Ctrl-C, SIGTERM, or a failure that it cannot survive.
-    pub(super) async fn until_stopped(self, stop: &StopSignal) -> ServerExit {
+    pub(super) async fn serve_until_stopped(self, stop: &StopSignal) -> ServerExit {
         match self {
-            Local::One(node) => until_stopped(*node, stop, false, None).await,
-            Local::Several(mut several) => {
-                several.watch(stop.asked()).await;
-                eprintln!("{STOPPING}");
+            LocalCluster::One(node) => serve_until_stopped(*node, stop, false, None).await,
+            LocalCluster::Several(mut several) => {
+                several.watch(stop.received()).await;
+                eprintln!("{STOPPING_MESSAGE}");
                 several.stop().await;
                 ServerExit::Done
             }
@@ -279,7 +279,7 @@ impl Local {
 }
 
 /// Waits until the standard input has ended.
-async fn end_of_stdin() {
+async fn wait_for_stdin_eof() {
     let (end, ended) = tokio::sync::oneshot::channel();
     // The thread is detached, because the read may block forever.
     std::thread::spawn(move || {
@@ -290,7 +290,7 @@ async fn end_of_stdin() {
 }
 
 /// A temporary data folder, unless one was named.
-pub(super) fn temporary(
+pub(super) fn use_temporary_dir(
     config: &mut Config,
     named: Option<&Path>,
 ) -> Result<Option<tempfile::TempDir>, ServerExit> {
@@ -306,7 +306,7 @@ pub(super) fn temporary(
             eprintln!(
                 "error: cannot create a temporary directory: {error}; specify one with --data DIR"
             );
-            Err(ServerExit::No)
+            Err(ServerExit::Failed)
         }
     }
 }
@@ -331,57 +331,57 @@ async fn start(config: &Config, stop: &StopSignal) -> Result<Node, ServerExit> {
         started = Node::start(config) => started,
         // Stopping here is safe: nothing has been acknowledged, and the next start redoes any
         // partial work.
-        () = stop.asked() => {
+        () = stop.received() => {
             eprintln!("stopped during startup");
             return Err(ServerExit::Done);
         }
     };
     started.map_err(|error| {
-        super::rejoin::if_removed(config, &error);
-        eprintln!("error: {}", chain(&error));
+        super::rejoin::restart_if_removed(config, &error);
+        eprintln!("error: {}", describe_error_chain(&error));
         super::repair::advise_if_damaged(config, &error);
-        exit_of(&error, Some(config))
+        exit_code_for(&error, Some(config))
     })
 }
 
-fn exit_of(error: &NodeError, config: Option<&Config>) -> ServerExit {
+fn exit_code_for(error: &NodeError, config: Option<&Config>) -> ServerExit {
     let removed_code = config.map(|config| config.cluster.removed_exit_code);
     if matches!(error, NodeError::Usage(_)) {
         ServerExit::Usage
-    } else if error.is_data()
+    } else if error.is_data_error()
         || (error.is_removal() && removed_code == Some(ServerExit::Data as u8))
     {
         ServerExit::Data
     } else {
-        ServerExit::No
+        ServerExit::Failed
     }
 }
 
 /// Serves until Ctrl-C, SIGTERM, or a failure that the node cannot survive.
-async fn until_stopped(
+async fn serve_until_stopped(
     node: Node,
     stop: &StopSignal,
     end_with_stdin: bool,
     config: Option<&Config>,
 ) -> ServerExit {
     tokio::select! {
-        error = node.failed() => {
+        error = node.wait_for_failure() => {
             if let Some(config) = config {
-                super::rejoin::if_removed(config, &error);
+                super::rejoin::restart_if_removed(config, &error);
             }
-            eprintln!("error: {}", chain(&error));
+            eprintln!("error: {}", describe_error_chain(&error));
             if let Some(config) = config {
                 super::repair::advise_if_damaged(config, &error);
             }
             // nothing more may be written or acknowledged
-            return exit_of(&error, config);
+            return exit_code_for(&error, config);
         }
-        () = stop.asked() => {}
-        () = end_of_stdin(), if end_with_stdin => {}
+        () = stop.received() => {}
+        () = wait_for_stdin_eof(), if end_with_stdin => {}
     }
 
-    eprintln!("{STOPPING}");
-    service_manager::stopping();
+    eprintln!("{STOPPING_MESSAGE}");
+    service_manager::notify_stopping();
     tracing::info!("handing over shards and stopping");
     node.stop().await;
     tracing::info!("the node has stopped");
@@ -390,12 +390,12 @@ async fn until_stopped(
 
 /// The name by which this program was invoked, for commands that the user runs from the same
 /// directory.
-pub(super) fn program() -> String {
+pub(super) fn program_name() -> String {
     std::env::args().next().unwrap_or_else(|| "sojourn".to_owned())
 }
 
 /// Prints to stdout, ignoring a closed pipe.
-pub(super) fn say(text: &str) {
+pub(super) fn print_line(text: &str) {
     use std::io::Write;
     let _ = writeln!(std::io::stdout(), "{text}");
 }

@@ -17,19 +17,19 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 /// The offset between the ports of consecutive nodes.
-const PORTS: u16 = 10;
+const PORT_STRIDE: u16 = 10;
 /// The timeout for all nodes to start and balance their shards.
-const START_WITHIN: Duration = Duration::from_secs(120);
+const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// The polling interval during startup.
-const LOOK: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How long a node may take to stop; then it is killed.
-const STOP_WITHIN: Duration = Duration::from_secs(30);
+const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 
 // The labels in a node's output. Scripts read them too, so they must not change.
 pub(super) const GRPC_LABEL: &str = "sojourn serves gRPC on ";
 pub(super) const HTTP_LABEL: &str = " and HTTP on ";
 pub(super) const PEER_LABEL: &str = ", for other nodes on ";
-pub(super) const STOPPING: &str = "stopping";
+pub(super) const STOPPING_MESSAGE: &str = "stopping";
 
 /// What a node printed about itself.
 #[derive(Clone, Debug, Default)]
@@ -44,7 +44,7 @@ pub struct Addresses {
 
 impl Addresses {
     /// Parses a line of output, and returns whether it was recognised.
-    pub fn take(&mut self, line: &str) -> bool {
+    pub fn parse_line(&mut self, line: &str) -> bool {
         if let Some(rest) = line.strip_prefix(GRPC_LABEL) {
             if let Some((grpc, http)) = rest.split_once(HTTP_LABEL) {
                 self.grpc = Some(grpc.to_owned());
@@ -70,7 +70,7 @@ struct Process {
     _alive: Option<ChildStdin>,
 }
 
-pub struct Several {
+pub struct ChildNodes {
     processes: Vec<Process>,
     /// The first node's gRPC address.
     pub grpc: String,
@@ -81,10 +81,10 @@ pub struct Several {
 fn address(base: SocketAddr, number: u16) -> Result<SocketAddr, String> {
     let mut address = base;
     if base.port() != 0 {
-        let port = base.port().checked_add(PORTS * (number - 1));
-        address.set_port(
-            port.ok_or_else(|| format!("there is no port {} above {base}", PORTS * (number - 1)))?,
-        );
+        let port = base.port().checked_add(PORT_STRIDE * (number - 1));
+        address.set_port(port.ok_or_else(|| {
+            format!("there is no port {} above {base}", PORT_STRIDE * (number - 1))
+        })?);
     }
     Ok(address)
 }
@@ -142,8 +142,8 @@ fn spawn(config: &Config, number: u16, join: Option<&str>) -> Result<Process, St
             let mut lines = BufReader::new(errors).lines();
             while let Ok(Some(line)) = lines.next_line().await {
                 let mut taken = false;
-                sender.send_modify(|addresses| taken = addresses.take(&line));
-                if !taken && line != STOPPING {
+                sender.send_modify(|addresses| taken = addresses.parse_line(&line));
+                if !taken && line != STOPPING_MESSAGE {
                     eprintln!("node-{number}: {line}");
                 }
             }
@@ -153,20 +153,20 @@ fn spawn(config: &Config, number: u16, join: Option<&str>) -> Result<Process, St
     Ok(Process { number, _alive: child.stdin.take(), child, addresses })
 }
 
-impl Several {
+impl ChildNodes {
     /// Starts `count` nodes and waits until each holds its replicas.
     ///
     /// # Errors
     /// A text: which one does not start, or what is waited for in vain. All are ended then.
-    pub async fn start(config: &Config, count: u16) -> Result<Several, String> {
-        let until = Instant::now() + START_WITHIN;
+    pub async fn start(config: &Config, count: u16) -> Result<ChildNodes, String> {
+        let until = Instant::now() + START_TIMEOUT;
         let mut first = spawn(config, 1, None)?;
         let known = config.listen.peer.port() != 0;
         let peer = if known {
             // Don't wait for this node, which may have no majority on its own.
             config.listen.peer.to_string()
         } else {
-            let addresses = addresses_of(&mut first, until).await?;
+            let addresses = wait_for_addresses(&mut first, until).await?;
             addresses.peer.unwrap_or_default()
         };
 
@@ -181,14 +181,14 @@ impl Several {
         for number in new {
             let mut next = spawn(config, number, Some(&peer))?;
             // IDs are assigned in joining order, so waiting here makes `node-2` node 2.
-            addresses_of(&mut next, until).await?;
+            wait_for_addresses(&mut next, until).await?;
             processes.push(next);
         }
 
         let mut grpc = String::new();
         let mut http = String::new();
         for process in &mut processes {
-            let addresses = addresses_of(process, until).await?;
+            let addresses = wait_for_addresses(process, until).await?;
             let address = addresses.grpc.unwrap_or_default();
             let pages = addresses.http.unwrap_or_default();
             eprintln!(
@@ -202,8 +202,8 @@ impl Several {
             }
         }
 
-        shared(&grpc, usize::from(count), until).await?;
-        Ok(Several { processes, grpc, http })
+        wait_until_balanced(&grpc, usize::from(count), until).await?;
+        Ok(ChildNodes { processes, grpc, http })
     }
 
     /// Waits for `stop`. A node that exits meanwhile is reported, and the others keep running.
@@ -240,7 +240,7 @@ impl Several {
                 // The process may already have exited.
                 let _ = rustix::process::kill_process(pid, rustix::process::Signal::TERM);
             }
-            if tokio::time::timeout(STOP_WITHIN, process.child.wait()).await.is_err() {
+            if tokio::time::timeout(STOP_TIMEOUT, process.child.wait()).await.is_err() {
                 eprintln!("node-{} did not stop and is being killed", process.number);
                 let _ = process.child.kill().await;
             }
@@ -249,14 +249,14 @@ impl Several {
 }
 
 /// Waits until a node has printed its addresses.
-async fn addresses_of(process: &mut Process, until: Instant) -> Result<Addresses, String> {
+async fn wait_for_addresses(process: &mut Process, until: Instant) -> Result<Addresses, String> {
     let number = process.number;
     let all = process.addresses.wait_for(|a| a.grpc.is_some() && a.peer.is_some());
     tokio::select! {
         printed = tokio::time::timeout_at(until, all) => match printed {
             Ok(Ok(printed)) => Ok(printed.clone()),
             Ok(Err(_)) => Err(format!("node-{number} exited during startup")),
-            Err(_) => Err(format!("node-{number} did not start within {} s", START_WITHIN.as_secs())),
+            Err(_) => Err(format!("node-{number} did not start within {} s", START_TIMEOUT.as_secs())),
         },
         status = process.child.wait() => Err(format!(
             "node-{number} exited during startup ({})",
@@ -266,27 +266,27 @@ async fn addresses_of(process: &mut Process, until: Instant) -> Result<Addresses
 }
 
 /// Waits until `count` nodes share the shards, and each shard has an owner and all its voters.
-async fn shared(grpc: &str, count: usize, until: Instant) -> Result<(), String> {
+async fn wait_until_balanced(grpc: &str, count: usize, until: Instant) -> Result<(), String> {
     let mut why = String::from("the first node is not responding");
     let endpoint = tonic::transport::Endpoint::from_shared(format!("http://{grpc}"));
     let mut client = ClusterClient::new(endpoint.map_err(|e| e.to_string())?.connect_lazy());
     while Instant::now() < until {
         match client.get_status(v1::GetClusterStatusRequest {}).await {
-            Ok(status) => match missing(&status.into_inner(), count) {
+            Ok(status) => match why_not_balanced(&status.into_inner(), count) {
                 None => return Ok(()),
                 Some(missing) => why = missing,
             },
             Err(status) => status.message().clone_into(&mut why),
         }
-        tokio::time::sleep(LOOK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     Err(format!(
         "the shards were not spread across the nodes within {} s: {why}",
-        START_WITHIN.as_secs()
+        START_TIMEOUT.as_secs()
     ))
 }
 
-fn missing(status: &v1::ClusterStatus, count: usize) -> Option<String> {
+fn why_not_balanced(status: &v1::ClusterStatus, count: usize) -> Option<String> {
     let there = status
         .nodes
         .iter()

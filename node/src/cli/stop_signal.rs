@@ -26,7 +26,7 @@ impl StopSignal {
         StopSignal(asked)
     }
 
-    pub async fn asked(&self) {
+    pub async fn received(&self) {
         self.0.cancelled().await;
     }
 }

@@ -1,6 +1,6 @@
 //! Checks that the paths, identifiers, links, commands and flags in the documentation exist.
 
-use crate::examples::blocks;
+use crate::examples::fenced_blocks;
 use crate::{files, read, root};
 use clap::{CommandFactory, Parser};
 use sojourn_node::cli::{CommandLine, reference};
@@ -41,7 +41,7 @@ fn prose(page: &str) -> String {
 }
 
 /// The inline code spans.
-fn spans(prose: &str) -> Vec<&str> {
+fn inline_code_spans(prose: &str) -> Vec<&str> {
     prose.split('`').skip(1).step_by(2).collect()
 }
 
@@ -50,7 +50,8 @@ fn is_path(span: &str) -> bool {
     !span.contains(' ') && (span.contains('/') || endings.iter().any(|e| span.ends_with(e)))
 }
 
-/// Splits an identifier such as `decide::decide` or `Host::open()`; `None` for any other text.
+/// Splits an identifier such as `decide::decide_events` or `Host::open()`; `None` for any other
+/// text.
 fn identifier(span: &str) -> Option<Vec<&str>> {
     let parts: Vec<&str> = span.trim_end_matches("()").split("::").collect();
     let word = |p: &&str| {
@@ -61,7 +62,7 @@ fn identifier(span: &str) -> Option<Vec<&str>> {
 }
 
 /// Every name defined in our sources, plus our crates and their dependencies.
-fn defined() -> BTreeSet<String> {
+fn defined_names() -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     let root = root();
     let keywords = [
@@ -118,12 +119,12 @@ fn every_path_and_identifier_in_the_developer_pages_exists() {
     let pages = ["ARCHITECTURE.md", "docs/develop/extending.md", "docs/develop/invariants.md"];
     let prose = prose(&pages.map(read).concat());
     let root = root();
-    let defined = defined();
+    let defined = defined_names();
 
     let mut paths = 0;
     let mut names = 0;
     let mut missing = Vec::new();
-    for span in spans(&prose) {
+    for span in inline_code_spans(&prose) {
         if is_path(span) {
             paths += 1;
             if !root.join(span).exists() {
@@ -151,7 +152,7 @@ fn the_documentation_checks_detect_a_name_that_does_not_exist() {
     assert_eq!(identifier("decide::evolve()"), Some(vec!["decide", "evolve"]));
     assert_eq!(identifier("a + b"), None);
     assert!(is_path("journey/src/nowhere.rs") && !is_path("evolve"));
-    let defined = defined();
+    let defined = defined_names();
     assert!(defined.contains("evolve") && defined.contains("openraft"));
     assert!(!defined.contains(&["evolve", "backwards"].join("_")));
 }
@@ -191,7 +192,7 @@ fn every_command_in_the_manual_parses() {
     let mut wrong = Vec::new();
     let mut seen = 0;
     for (name, page) in documents() {
-        for block in blocks(&page, "sh") {
+        for block in fenced_blocks(&page, "sh") {
             for line in block.text.replace("\\\n", " ").lines() {
                 let Some(words) = command(line) else { continue };
                 seen += 1;
@@ -212,7 +213,7 @@ fn every_command_in_the_manual_parses() {
 
 /// The arguments of a line that invokes the binary under any name, without a trailing comment.
 fn command(line: &str) -> Option<Vec<String>> {
-    let mut words = words(line);
+    let mut words = split_shell_words(line);
     let at = if words.first().is_some_and(|w| w == "cargo") {
         let dashes = words.iter().position(|w| w == "--")?;
         if !words[..dashes].iter().any(|w| w == "sojourn") {
@@ -234,7 +235,7 @@ fn command(line: &str) -> Option<Vec<String>> {
 }
 
 /// Splits a line as a shell would, respecting quotes and `#` comments.
-fn words(line: &str) -> Vec<String> {
+fn split_shell_words(line: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;
     let mut quote = None;
@@ -299,7 +300,7 @@ fn the_rust_sdk_example_is_a_doc_test() {
         .filter_map(|l| l.strip_prefix("//!"))
         .map(|l| l.trim().to_owned())
         .collect();
-    let programs = blocks(&read("docs/reference/rust-sdk.md"), "rust");
+    let programs = fenced_blocks(&read("docs/reference/rust-sdk.md"), "rust");
     assert_eq!(programs.len(), 1, "one program in docs/reference/rust-sdk.md");
     let strange: Vec<&str> = programs[0]
         .text

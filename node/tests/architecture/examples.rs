@@ -1,7 +1,7 @@
 //! The examples, and the journeys of the documents, do what they say.
 
 use crate::{files, read, root};
-use sojourn_journey::language::compile::{Checked, Journey, Known};
+use sojourn_journey::language::compile::{CheckedJourney, CompileContext, Journey};
 use sojourn_journey::testing::testfile;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,14 +10,14 @@ fn text(path: &Path) -> String {
     std::fs::read_to_string(path).unwrap_or_else(|e| panic!("{}: {e}", path.display()))
 }
 
-fn compile(text: &str, what: &str) -> Checked {
-    Journey::compile(text, &Known::default()).unwrap_or_else(|problems| {
+fn compile(text: &str, what: &str) -> CheckedJourney {
+    Journey::compile(text, &CompileContext::default()).unwrap_or_else(|problems| {
         let shown: Vec<String> = problems.iter().map(ToString::to_string).collect();
         panic!("{what} does not compile:\n{}", shown.join("\n"))
     })
 }
 
-fn passes(tests: &str, journey: Checked, what: &str) {
+fn assert_tests_pass(tests: &str, journey: CheckedJourney, what: &str) {
     let report = testfile::run(tests, &Arc::new(journey.compiled))
         .unwrap_or_else(|problem| panic!("{what}: {problem}"));
     assert!(!report.tests.is_empty(), "{what} tests nothing");
@@ -55,7 +55,7 @@ fn every_test_file_of_an_example_passes() {
     for path in tests {
         let what = path.display().to_string();
         let journey = text(&path.with_file_name("journey.yaml"));
-        passes(&text(&path), compile(&journey, &what), &what);
+        assert_tests_pass(&text(&path), compile(&journey, &what), &what);
     }
 }
 
@@ -85,7 +85,7 @@ fn check_page(path: &str) -> (usize, usize) {
     let mut journeys = 0;
     let mut tests = 0;
     let mut last: Option<String> = None;
-    for block in blocks(&page, "yaml") {
+    for block in fenced_blocks(&page, "yaml") {
         let what = format!("{path} line {}", block.line);
         if block.text.starts_with("journey:") {
             let checked = compile(&block.text, &what);
@@ -99,7 +99,7 @@ fn check_page(path: &str) -> (usize, usize) {
                 "{what}: neither a journey nor tests; nothing checks it"
             );
             let journey = last.as_deref().expect("tests are below their journey");
-            passes(&block.text, compile(journey, &what), &what);
+            assert_tests_pass(&block.text, compile(journey, &what), &what);
             tests += 1;
         }
     }
@@ -107,7 +107,7 @@ fn check_page(path: &str) -> (usize, usize) {
 }
 
 /// A fenced block of a document.
-pub struct Block {
+pub struct FencedBlock {
     /// The number of its first line, from 1.
     pub line: usize,
     /// What is between the fences.
@@ -115,16 +115,16 @@ pub struct Block {
 }
 
 /// The fenced blocks of one language.
-pub fn blocks(page: &str, language: &str) -> Vec<Block> {
+pub fn fenced_blocks(page: &str, language: &str) -> Vec<FencedBlock> {
     let mut blocks = Vec::new();
-    let mut open: Option<(bool, Block)> = None;
+    let mut open: Option<(bool, FencedBlock)> = None;
     for (number, line) in page.lines().enumerate() {
         if let Some(fence) = line.trim_start().strip_prefix("```") {
             match open.take() {
                 Some((true, block)) => blocks.push(block),
                 Some((false, _)) => {}
                 None => {
-                    let block = Block { line: number + 2, text: String::new() };
+                    let block = FencedBlock { line: number + 2, text: String::new() };
                     open = Some((fence.trim() == language, block));
                 }
             }

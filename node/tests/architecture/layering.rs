@@ -45,7 +45,7 @@ fn full_name(name: &str) -> String {
 
 /// The libraries that the journey rules may use. None has side effects, and adding one must be
 /// deliberate.
-const PURE: [&str; 14] = [
+const PURE_LIBRARIES: [&str; 14] = [
     "cel",
     "jiff",
     "pure-rust-locales",
@@ -98,7 +98,7 @@ fn packages(metadata: &Metadata) -> BTreeMap<&str, &Package> {
 }
 
 /// The dependencies that are not allowed, as `from -> to`.
-fn wrong<'a>(arrows: impl IntoIterator<Item = (&'a str, &'a str)>) -> Vec<String> {
+fn forbidden_dependencies<'a>(arrows: impl IntoIterator<Item = (&'a str, &'a str)>) -> Vec<String> {
     let is_allowed = |from: &str, to: &str| {
         let row = ALLOWED.iter().find(|(name, _)| full_name(name) == from);
         row.is_some_and(|(_, below)| below.split_whitespace().any(|name| full_name(name) == to))
@@ -175,13 +175,13 @@ fn crates_depend_only_on_lower_layers() {
     let arrows = packages
         .values()
         .flat_map(|p| p.dependencies.iter().map(|d| (p.name.as_str(), d.name.as_str())));
-    let wrong = wrong(arrows);
+    let wrong = forbidden_dependencies(arrows);
     assert!(wrong.is_empty(), "arrows that do not go down: {wrong:?}");
 }
 
 #[test]
 fn an_upward_or_sideways_dependency_is_detected() {
-    let found = wrong([
+    let found = forbidden_dependencies([
         ("sojourn-journey", "sojourn-proto"),
         ("sojourn-cluster", "sojourn-journey"),
         ("sojourn-client", "sojourn-node"),
@@ -216,7 +216,7 @@ fn the_journey_crate_has_no_access_to_io_or_clocks() {
         .filter(|d| d.kind.as_deref() != Some("dev"))
         .map(|d| d.name.as_str())
         .collect();
-    let strange: Vec<&&str> = used.iter().filter(|d| !PURE.contains(d)).collect();
+    let strange: Vec<&&str> = used.iter().filter(|d| !PURE_LIBRARIES.contains(d)).collect();
     assert!(strange.is_empty(), "`journey` is pure, and these are not known to be: {strange:?}");
 
     // The dependency list cannot restrict `std`, so a lint forbids clocks, files, threads and the

@@ -24,8 +24,8 @@ fn ports(config: &Config) -> [u16; 3] {
     [listen.grpc, listen.http, listen.peer].map(|address| address.port())
 }
 
-fn longest_stop(config: &Config) -> Duration {
-    Node::longest_stop(Duration::from_secs(config.listen.linger_seconds))
+fn max_stop_duration(config: &Config) -> Duration {
+    Node::max_stop_duration(Duration::from_secs(config.listen.linger_seconds))
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn every_package_has_access_control_and_the_default_ports() {
         assert_eq!(config.backup.credentials, BucketCredentials::Keys, "{package}");
         assert_eq!(ports(&config), ports(&Config::default()), "{package}");
         // The image cannot know its certificates, so it refuses to start without settings.
-        let starts = rules::obstacles(&config).is_empty();
+        let starts = rules::security_problems(&config).is_empty();
         assert_eq!(starts, package != "image", "{package}");
     }
     let [grpc, http, peer] = ports(&config("image"));
@@ -56,7 +56,7 @@ fn the_systemd_unit_waits_for_a_clean_stop_and_does_not_restart_after_permanent_
     };
     let config = config("debian");
     let timeout = setting("TimeoutStopSec").parse().expect("seconds");
-    assert!(Duration::from_secs(timeout) > longest_stop(&config));
+    assert!(Duration::from_secs(timeout) > max_stop_duration(&config));
     let permanent = format!("{} {}", ServerExit::Usage as u8, ServerExit::Data as u8);
     assert_eq!(setting("RestartPreventExitStatus"), permanent);
     let if_removed = format!("SOJOURN_CLUSTER__REMOVED_EXIT_CODE={}", ServerExit::Data as u8);
@@ -72,7 +72,7 @@ fn the_stateful_set_matches_its_configuration() {
     let pod = &set["template"]["spec"];
     let container = &pod["containers"][0];
     let grace = pod["terminationGracePeriodSeconds"].as_u64();
-    assert!(Duration::from_secs(grace.expect("seconds")) > longest_stop(&config));
+    assert!(Duration::from_secs(grace.expect("seconds")) > max_stop_duration(&config));
     assert_eq!(set["podManagementPolicy"], "Parallel");
 
     let [grpc, http, peer] = ports(&config);

@@ -19,7 +19,7 @@ const RELEASES: [(&str, usize); 5] =
 #[path = "released/0.2.0/node.rs"]
 mod node_modules;
 
-fn released(release: &str, file: &str) -> String {
+fn read_release_file(release: &str, file: &str) -> String {
     read(&format!("node/tests/architecture/released/{release}/{file}"))
 }
 
@@ -47,11 +47,11 @@ fn message(lines: &mut BTreeSet<String>, within: &str, message: &DescriptorProto
         self::message(lines, &name, inner);
     }
     for inner in &message.enum_type {
-        enumeration(lines, &name, inner);
+        add_enum_lines(lines, &name, inner);
     }
 }
 
-fn enumeration(lines: &mut BTreeSet<String>, within: &str, e: &EnumDescriptorProto) {
+fn add_enum_lines(lines: &mut BTreeSet<String>, within: &str, e: &EnumDescriptorProto) {
     for value in &e.value {
         let number = value.number();
         let word = value.name();
@@ -60,7 +60,7 @@ fn enumeration(lines: &mut BTreeSet<String>, within: &str, e: &EnumDescriptorPro
 }
 
 /// The public API, a line for each field, value and call.
-fn api() -> BTreeSet<String> {
+fn public_api_lines() -> BTreeSet<String> {
     let set = FileDescriptorSet::decode(sojourn_proto::DESCRIPTORS).expect("our own schemas");
 
     let mut lines = BTreeSet::new();
@@ -70,7 +70,7 @@ fn api() -> BTreeSet<String> {
             message(&mut lines, package, m);
         }
         for e in &file.enum_type {
-            enumeration(&mut lines, package, e);
+            add_enum_lines(&mut lines, package, e);
         }
 
         for service in &file.service {
@@ -94,9 +94,9 @@ fn api() -> BTreeSet<String> {
 
 #[test]
 fn the_released_api_is_still_there() {
-    let now = api();
+    let now = public_api_lines();
     for (release, rpcs) in RELEASES {
-        let then = released(release, "api.txt");
+        let then = read_release_file(release, "api.txt");
         let gone: Vec<&str> = then.lines().filter(|line| !now.contains(*line)).collect();
         assert!(gone.is_empty(), "changed or gone since {release}: {gone:#?}");
         let recorded = then.lines().filter(|line| line.starts_with("rpc "));
@@ -111,7 +111,7 @@ fn the_released_commands_and_flags_are_still_there() {
     root.build();
 
     let mut gone = Vec::new();
-    let then = RELEASES.map(|(release, _)| released(release, "commands.txt")).concat();
+    let then = RELEASES.map(|(release, _)| read_release_file(release, "commands.txt")).concat();
     for line in then.lines() {
         let (flags, words): (Vec<&str>, Vec<&str>) =
             line.split(' ').partition(|word| word.starts_with("--"));
@@ -140,7 +140,7 @@ fn the_released_commands_and_flags_are_still_there() {
 }
 
 /// Adds a line with the flags of a command and of each of its subcommands.
-fn commands(lines: &mut BTreeSet<String>, within: &str, command: &clap::Command) {
+fn add_command_lines(lines: &mut BTreeSet<String>, within: &str, command: &clap::Command) {
     let name = format!("{within}{} ", command.get_name());
     let flags = command
         .get_arguments()
@@ -151,7 +151,7 @@ fn commands(lines: &mut BTreeSet<String>, within: &str, command: &clap::Command)
     lines.insert(format!("{name}{}", Vec::from_iter(flags).join(" ")));
     for inner in command.get_subcommands() {
         if !inner.is_hide_set() && inner.get_name() != "help" {
-            commands(lines, &name, inner);
+            add_command_lines(lines, &name, inner);
         }
     }
 }
@@ -162,13 +162,13 @@ fn the_current_api_and_commands_can_be_recorded_as_a_baseline() {
     let mut root = CommandLine::command();
     root.build();
     let mut lines = BTreeSet::new();
-    commands(&mut lines, "", &root);
+    add_command_lines(&mut lines, "", &root);
     let erase = "sojourn customer erase --";
     assert!(lines.iter().any(|l| l.starts_with(erase) && l.contains(" --yes")));
     if let Ok(name) = std::env::var("SOJOURN_KEEP") {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/architecture/released");
         std::fs::create_dir_all(folder.join(&name)).expect("a folder");
-        for (file, lines) in [("api.txt", api()), ("commands.txt", lines)] {
+        for (file, lines) in [("api.txt", public_api_lines()), ("commands.txt", lines)] {
             let text = Vec::from_iter(lines).join("\n") + "\n";
             std::fs::write(folder.join(&name).join(file), text).expect("it can be written");
         }
@@ -180,7 +180,8 @@ fn a_released_configuration_is_still_read() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("sojourn.toml");
     for (release, _) in RELEASES {
-        std::fs::write(&file, released(release, "config.toml")).expect("it can be written");
+        std::fs::write(&file, read_release_file(release, "config.toml"))
+            .expect("it can be written");
         let config = sojourn_node::config::Config::load(Some(&file), &Default::default())
             .unwrap_or_else(|e| panic!("{release}: {e}"));
         assert_eq!(config.cluster.replace_after_seconds, 300);

@@ -1,7 +1,7 @@
 //! Checks docs/reference/rust-sdk.md: the SDK is small without the commands, and the example
 //! compiles from a git URL.
 
-use crate::examples::blocks;
+use crate::examples::fenced_blocks;
 use crate::{read, root};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -9,7 +9,7 @@ use std::process::Command;
 
 /// The maximum number of crates in the SDK's dependency tree without the commands, including itself
 /// and any repeats.
-const MOST: usize = 155;
+const MAX_SDK_CRATES: usize = 155;
 
 fn cargo(folder: &Path) -> Command {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
@@ -28,7 +28,7 @@ fn the_sdk_without_cli_commands_stays_within_its_dependency_limit() {
     let crates: BTreeSet<&str> = text.lines().collect();
     let named = |name: &str| crates.iter().any(|c| c.starts_with(name));
     assert!(named("tonic ") && !named("clap "), "{tree:?}");
-    assert!(crates.len() <= MOST, "{}: {crates:#?}", crates.len());
+    assert!(crates.len() <= MAX_SDK_CRATES, "{}: {crates:#?}", crates.len());
 }
 
 /// This tests the last commit rather than the working tree, as a git URL does.
@@ -36,8 +36,8 @@ fn the_sdk_without_cli_commands_stays_within_its_dependency_limit() {
 #[ignore = "slow: compiles the SDK twice"]
 fn the_sdk_example_compiles_from_git_with_and_without_default_features() {
     let page = read("docs/reference/rust-sdk.md");
-    let needs = &blocks(&page, "toml")[0].text;
-    let program = &blocks(&page, "rust")[0].text;
+    let needs = &fenced_blocks(&page, "toml")[0].text;
+    let program = &fenced_blocks(&page, "rust")[0].text;
     let lean = ", default-features = false";
     assert!(needs.contains("\"URL\"") && needs.contains(lean), "{needs}");
     let needs = needs.replace("URL", &format!("file://{}", root().display()));

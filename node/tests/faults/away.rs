@@ -9,7 +9,7 @@ use sojourn_client::{
 use std::path::Path;
 use std::time::Instant;
 
-const VISITS: &str = "journey: visits
+const VISITS_JOURNEY: &str = "journey: visits
 entry:
   - on: shop.opened
 stages:
@@ -20,7 +20,7 @@ stages:
 ";
 
 /// A deduplication window that expires during the test.
-const SHORT: &[(&str, &str)] = &[
+const SHORT_DEDUP_WINDOW: &[(&str, &str)] = &[
     ("SOJOURN_LIMITS__DEDUP_SECONDS", "1"),
     ("SOJOURN_LIMITS__DISK_FREE_MIN", "0"),
     ("SOJOURN_CHECKPOINT__EVERY_SECONDS", "1"),
@@ -28,7 +28,7 @@ const SHORT: &[(&str, &str)] = &[
 
 const CUSTOMERS: [&str; 4] = ["Zoë", "Ærø 7", "李雷", "o'Brien"];
 
-fn who(name: &str) -> Identifier {
+fn customer_id(name: &str) -> Identifier {
     Identifier::new("id", name)
 }
 
@@ -48,8 +48,8 @@ impl Server {
         line.and_then(|n| n.parse().ok()).unwrap_or_else(|| panic!("no {what}: {metrics}"))
     }
 
-    async fn has_away(&self, count: u64) {
-        let until = Instant::now() + PATIENCE;
+    async fn wait_for_evicted(&self, count: u64) {
+        let until = Instant::now() + WAIT_TIMEOUT;
         while self.metric("customers_away").await != count {
             assert!(Instant::now() < until, "{} are away", self.metric("customers_away").await);
             tokio::time::sleep(std::time::Duration::from_millis(50)).await;
@@ -58,11 +58,11 @@ impl Server {
 }
 
 /// The results of every query about these customers, as text.
-async fn asked(client: &Client) -> Vec<String> {
+async fn query_results(client: &Client) -> Vec<String> {
     let mut all = Vec::new();
     for name in CUSTOMERS {
         let latest = ExecutionRef::Latest {
-            customer: who(name),
+            customer: customer_id(name),
             journey: "visits".to_owned(),
             instance: None,
         };
@@ -79,11 +79,13 @@ async fn asked(client: &Client) -> Vec<String> {
         assert_eq!(by_id.execution.as_ref(), Some(&e));
 
         let why = client.why(&latest, Read::default()).await.expect("it says why");
-        let of = ExecutionRef::Customer(who(name));
+        let of = ExecutionRef::Customer(customer_id(name));
         let timeline: Vec<_> =
             client.timeline(of, Read::default()).try_collect().await.expect("it is read");
-        let receipt =
-            client.receipt(&who(name), "till", &format!("in-{name}")).await.expect("it is known");
+        let receipt = client
+            .receipt(&customer_id(name), "till", &format!("in-{name}"))
+            .await
+            .expect("it is known");
         all.push(format!("{e:?} {} {timeline:?} {receipt:?}", why.summary));
     }
 
@@ -94,14 +96,14 @@ async fn asked(client: &Client) -> Vec<String> {
         all.push(format!("{ids:?}"));
     }
 
-    let filter = Filter { customer: Some(who(CUSTOMERS[2])), ..Filter::default() };
+    let filter = Filter { customer: Some(customer_id(CUSTOMERS[2])), ..Filter::default() };
     let listed: Vec<_> = client.list(filter).try_collect().await.expect("it lists");
     assert!(listed.iter().all(|e| e.customer.as_ref().is_some_and(|c| c.value == CUSTOMERS[2])));
     all.push(listed.len().to_string());
     all
 }
 
-async fn all_leave(server: &Server) {
+async fn finish_and_evict_all(server: &Server) {
     for name in CUSTOMERS {
         assert_eq!(
             send(&server.client, "shop.opened", name, &format!("in-{name}")).await,
@@ -118,10 +120,10 @@ async fn all_leave(server: &Server) {
     }
     // This customer stays active.
     assert_eq!(send(&server.client, "shop.opened", "cat", "in-cat").await.0, "started");
-    server.has_away(CUSTOMERS.len() as u64).await;
+    server.wait_for_evicted(CUSTOMERS.len() as u64).await;
 }
 
-async fn come_back(server: &Server) {
+async fn assert_customers_return(server: &Server) {
     for name in CUSTOMERS {
         let before = server.metric("customers").await;
         assert_eq!(
@@ -140,7 +142,7 @@ async fn come_back(server: &Server) {
         );
 
         let of = ExecutionRef::Latest {
-            customer: who(name),
+            customer: customer_id(name),
             journey: "visits".to_owned(),
             instance: None,
         };
@@ -149,10 +151,10 @@ async fn come_back(server: &Server) {
         assert_eq!(server.metric("customers").await, before, "{name} is not somebody new");
     }
 
-    server.has_away(0).await;
+    server.wait_for_evicted(0).await;
 }
 
-fn without(dir: &Path, folder: &str) {
+fn remove_folder(dir: &Path, folder: &str) {
     std::fs::remove_dir_all(dir.join(folder)).expect("removes");
 }
 
@@ -161,30 +163,30 @@ fn without(dir: &Path, folder: &str) {
 async fn evicted_customers_survive_a_kill_and_the_loss_of_checkpoints() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
-    let server = Server::serves(&dir, SHORT).await;
-    server.client.publish(VISITS, "test").await.expect("publishes");
-    all_leave(&server).await;
-    let before = asked(&server.client).await;
+    let server = Server::expect_start(&dir, SHORT_DEDUP_WINDOW).await;
+    server.client.publish(VISITS_JOURNEY, "test").await.expect("publishes");
+    finish_and_evict_all(&server).await;
+    let before = query_results(&server.client).await;
     server.kill();
 
-    let server = Server::serves(&dir, SHORT).await;
+    let server = Server::expect_start(&dir, SHORT_DEDUP_WINDOW).await;
     assert_eq!(server.metric("customers_away").await, CUSTOMERS.len() as u64);
-    assert_eq!(before, asked(&server.client).await, "after a kill");
-    server.checkpointed().await;
-    assert_eq!(before, asked(&server.client).await, "after a checkpoint");
+    assert_eq!(before, query_results(&server.client).await, "after a kill");
+    server.wait_for_checkpoint().await;
+    assert_eq!(before, query_results(&server.client).await, "after a checkpoint");
     server.stop();
 
-    without(&dir, "checkpoints");
-    let server = Server::serves(&dir, SHORT).await;
+    remove_folder(&dir, "checkpoints");
+    let server = Server::expect_start(&dir, SHORT_DEDUP_WINDOW).await;
     assert_eq!(server.metric("customers_away").await, CUSTOMERS.len() as u64);
-    assert_eq!(before, asked(&server.client).await, "without checkpoints");
-    come_back(&server).await;
-    let here = asked(&server.client).await;
+    assert_eq!(before, query_results(&server.client).await, "without checkpoints");
+    assert_customers_return(&server).await;
+    let here = query_results(&server.client).await;
     server.kill();
 
-    let server = Server::serves(&dir, SHORT).await;
+    let server = Server::expect_start(&dir, SHORT_DEDUP_WINDOW).await;
     assert_eq!(server.metric("customers_away").await, 0);
-    assert_eq!(here, asked(&server.client).await, "after they came back");
+    assert_eq!(here, query_results(&server.client).await, "after they came back");
     // and once more
     for name in CUSTOMERS {
         assert_eq!(
@@ -192,7 +194,7 @@ async fn evicted_customers_survive_a_kill_and_the_loss_of_checkpoints() {
             "moved"
         );
     }
-    server.has_away(CUSTOMERS.len() as u64).await;
+    server.wait_for_evicted(CUSTOMERS.len() as u64).await;
     for name in CUSTOMERS {
         assert_eq!(
             send(&server.client, "shop.opened", name, &format!("3-{name}")).await.0,
@@ -222,7 +224,7 @@ async fn evicted_customers_survive_a_kill_and_the_loss_of_checkpoints() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_known_customers_signal_for_no_execution_is_recorded_as_no_match() {
     let folder = tempfile::tempdir().unwrap();
-    let server = Server::serves(&folder.path().join("data"), NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&folder.path().join("data"), NO_CHECKPOINTS).await;
     let journey = "journey: orders
 instance_key: signal.data.order
 entry:
@@ -264,8 +266,8 @@ stages:
 async fn unmatched_signals_are_listed_in_order_across_restarts() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-    server.client.publish(VISITS, "test").await.expect("publishes");
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
+    server.client.publish(VISITS_JOURNEY, "test").await.expect("publishes");
     for name in CUSTOMERS {
         send(&server.client, "shop.opened", name, &format!("in-{name}")).await;
     }
@@ -286,28 +288,28 @@ async fn unmatched_signals_are_listed_in_order_across_restarts() {
     let ids: Vec<_> =
         first.no_match.iter().filter_map(|n| n.signal.as_ref()).map(|s| s.id.as_str()).collect();
     assert_eq!(ids, ["n1"]);
-    listed(&server.client, &sent).await;
+    assert_unmatched_listed(&server.client, &sent).await;
 
     server.stop();
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-    listed(&server.client, &sent).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
+    assert_unmatched_listed(&server.client, &sent).await;
 
     for name in CUSTOMERS {
         send(&server.client, "shop.sang", name, &format!("last-{name}")).await;
         sent.push(("shop.sang".to_owned(), format!("last-{name}")));
     }
-    listed(&server.client, &sent).await;
+    assert_unmatched_listed(&server.client, &sent).await;
 
     server.kill();
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-    listed(&server.client, &sent).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
+    assert_unmatched_listed(&server.client, &sent).await;
 
     let error =
         server.client.unmatched_page(&UnmatchedFilter::default(), "nonsense").await.unwrap_err();
     assert!(error.to_string().contains("page_token"), "{error}");
 }
 
-async fn listed(client: &Client, sent: &[(String, String)]) {
+async fn assert_unmatched_listed(client: &Client, sent: &[(String, String)]) {
     for kind in [None, Some("shop.sang"), Some("shop.never")] {
         let mut expected: Vec<&(String, String)> =
             sent.iter().filter(|(k, _)| kind.is_none_or(|kind| kind == k)).collect();
@@ -349,9 +351,9 @@ async fn listed(client: &Client, sent: &[(String, String)]) {
 #[tokio::test(flavor = "multi_thread")]
 async fn customers_who_return_together_each_get_their_own_record() {
     let folder = tempfile::tempdir().unwrap();
-    let server = Server::serves(&folder.path().join("data"), SHORT).await;
+    let server = Server::expect_start(&folder.path().join("data"), SHORT_DEDUP_WINDOW).await;
     let client = &server.client;
-    client.publish(VISITS, "test").await.expect("publishes");
+    client.publish(VISITS_JOURNEY, "test").await.expect("publishes");
     let all_send = async |kind: &str, fate: &str| {
         let mut pending = Vec::new();
         for number in 0..150 {
@@ -367,7 +369,7 @@ async fn customers_who_return_together_each_get_their_own_record() {
     };
     all_send("shop.opened", "started").await;
     all_send("shop.closed", "moved").await;
-    server.has_away(150).await;
+    server.wait_for_evicted(150).await;
     // Without their record, a customer would get `no_match`.
     all_send("shop.waved", "ended").await;
 }

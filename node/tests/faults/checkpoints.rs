@@ -8,31 +8,31 @@ use std::sync::Arc;
 use std::time::Instant;
 
 /// Checkpoints every second.
-const OFTEN: &[(&str, &str)] =
+const FREQUENT_CHECKPOINTS: &[(&str, &str)] =
     &[("SOJOURN_CHECKPOINT__EVERY_SECONDS", "1"), ("SOJOURN_LIMITS__DISK_FREE_MIN", "0")];
 
 /// Creates a folder that depends on its checkpoints: the log is purged before them, and has entries
 /// after them.
-async fn used_folder(dir: &Path) -> (Acknowledged, Vec<String>) {
-    let until = Instant::now() + PATIENCE;
-    let mut acknowledged = Acknowledged::new();
+async fn create_checkpointed_folder(dir: &Path) -> (AcknowledgedSignals, Vec<String>) {
+    let until = Instant::now() + WAIT_TIMEOUT;
+    let mut acknowledged = AcknowledgedSignals::new();
     // the log is purged a moment after its checkpoint, which cannot be seen from outside
     for round in 0.. {
-        let server = Server::serves(dir, OFTEN).await;
+        let server = Server::expect_start(dir, FREQUENT_CHECKPOINTS).await;
         if round == 0 {
             publish(&server.client).await;
         }
         acknowledged.extend(send_all(&server.client, round * 20..round * 20 + 20).await);
-        server.checkpointed().await;
+        server.wait_for_checkpoint().await;
         server.kill();
         if is_purged(dir) {
             break;
         }
         assert!(Instant::now() < until, "the log is never purged");
     }
-    let server = Server::serves(dir, NO_CHECKPOINTS).await;
+    let server = Server::expect_start(dir, NO_CHECKPOINTS).await;
     acknowledged.extend(send_all(&server.client, 100_000..100_010).await);
-    let story = story(&server.client, &acknowledged).await;
+    let story = report_and_timelines(&server.client, &acknowledged).await;
     server.kill();
     (acknowledged, story)
 }
@@ -50,14 +50,14 @@ fn is_purged(dir: &Path) -> bool {
 async fn corrupt_checkpoints_are_set_aside_and_rebuilt_from_history() {
     let folder = tempfile::tempdir().unwrap();
     let template = folder.path().join("template");
-    let (acknowledged, before) = used_folder(&template).await;
+    let (acknowledged, before) = create_checkpointed_folder(&template).await;
 
     type Damage = fn(&Path);
     let damages: [(&str, Damage); 5] = [
         ("bytes", |c| corrupt(&c.join("db"), 97)),
         ("truncated", |c| {
             let db = c.join("db");
-            truncate(&db, used(&db) / 2);
+            truncate(&db, used_bytes(&db) / 2);
         }),
         ("its data deleted", |c| {
             std::fs::remove_file(c.join("db")).unwrap();
@@ -71,11 +71,11 @@ async fn corrupt_checkpoints_are_set_aside_and_rebuilt_from_history() {
         copy_all(&template, &dir);
         damage(&dir.join("checkpoints"));
 
-        let mut server = Server::serves(&dir, NO_CHECKPOINTS).await;
-        all_there(&server.client, &acknowledged).await;
-        let after = story(&server.client, &acknowledged).await;
+        let mut server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
+        assert_all_present(&server.client, &acknowledged).await;
+        let after = report_and_timelines(&server.client, &acknowledged).await;
         assert_eq!(before, after, "{name}");
-        goes_on(&server.client, "new").await;
+        assert_accepts_signals(&server.client, "new").await;
         let log = server.log();
         assert!(log.contains("WARN") && log.contains("was rebuilt from history"), "{name}: {log}");
 
@@ -83,8 +83,8 @@ async fn corrupt_checkpoints_are_set_aside_and_rebuilt_from_history() {
         server.stop();
         let (code, shown) = repair(&dir, &[]);
         assert_eq!(code, 0, "{name}: {shown}");
-        let mut server = Server::serves(&dir, NO_CHECKPOINTS).await;
-        all_there(&server.client, &acknowledged).await;
+        let mut server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
+        assert_all_present(&server.client, &acknowledged).await;
         let log = server.log();
         assert!(!log.contains("was rebuilt"), "{name}: {log}");
     }
@@ -96,21 +96,21 @@ async fn corrupt_checkpoints_are_set_aside_and_rebuilt_from_history() {
 async fn a_flipped_bit_in_a_checkpoint_loses_no_data() {
     let folder = tempfile::tempdir().unwrap();
     let template = folder.path().join("template");
-    let (acknowledged, before) = used_folder(&template).await;
-    let length = used(&template.join("checkpoints/db"));
+    let (acknowledged, before) = create_checkpointed_folder(&template).await;
+    let length = used_bytes(&template.join("checkpoints/db"));
     let mut noticed = 0;
     let places = 12;
     for place in 0..places {
         let dir = folder.path().join("data");
         copy_all(&template, &dir);
-        flip(&dir.join("checkpoints/db"), length * (2 * place + 1) / (2 * places));
+        flip_bit(&dir.join("checkpoints/db"), length * (2 * place + 1) / (2 * places));
         let (code, shown) = repair(&dir, &[]);
         assert!(code == 0 || shown.contains("checkpoints: damaged"), "{shown}");
-        let mut server = Server::serves(&dir, NO_CHECKPOINTS).await;
+        let mut server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
         let rebuilt = server.log().contains("was rebuilt");
         assert!(rebuilt || code == 0, "{shown}\n{}", server.log());
-        all_there(&server.client, &acknowledged).await;
-        assert_eq!(before, story(&server.client, &acknowledged).await, "{place}");
+        assert_all_present(&server.client, &acknowledged).await;
+        assert_eq!(before, report_and_timelines(&server.client, &acknowledged).await, "{place}");
         noticed += u64::from(rebuilt);
         drop(server);
         std::fs::remove_dir_all(&dir).unwrap();
@@ -122,7 +122,7 @@ async fn a_flipped_bit_in_a_checkpoint_loses_no_data() {
 async fn repair_names_corrupt_checkpoints_and_changes_nothing_unless_asked() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
-    let (acknowledged, before) = used_folder(&dir).await;
+    let (acknowledged, before) = create_checkpointed_folder(&dir).await;
     let (code, shown) = repair(&dir, &[]);
     assert_eq!(code, 0, "{shown}");
     assert!(shown.contains("nothing is damaged"), "{shown}");
@@ -141,7 +141,7 @@ async fn repair_names_corrupt_checkpoints_and_changes_nothing_unless_asked() {
     let (code, shown) = repair(&dir, &["--apply"]);
     assert_eq!(code, 0, "{shown}");
     assert!(dir.join("checkpoints.damaged-1/db").exists(), "{shown}");
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-    all_there(&server.client, &acknowledged).await;
-    assert_eq!(before, story(&server.client, &acknowledged).await);
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
+    assert_all_present(&server.client, &acknowledged).await;
+    assert_eq!(before, report_and_timelines(&server.client, &acknowledged).await);
 }

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// A small file system in memory, gone when dropped.
-pub struct Mounted {
+pub struct TmpfsMount {
     folder: tempfile::TempDir,
 }
 
@@ -33,16 +33,16 @@ fn run(arguments: &[&str], path: &Path) -> Result<(), String> {
     Err(String::from_utf8_lossy(&done.stderr).into_owned())
 }
 
-impl Mounted {
+impl TmpfsMount {
     /// Mounts the file system, or reports the test as skipped if this user may not.
-    pub fn new(size: &str) -> Option<Mounted> {
+    pub fn new(size: &str) -> Option<TmpfsMount> {
         let folder = tempfile::tempdir().unwrap();
         let size = format!("size={size}");
         if let Err(why) = run(&["mount", "-t", "tmpfs", "-o", &size, "tmpfs"], folder.path()) {
             skip::skipped(&format!("cannot mount a tmpfs (needs root or CAP_SYS_ADMIN): {why}"));
             return None;
         }
-        Some(Mounted { folder })
+        Some(TmpfsMount { folder })
     }
 
     pub fn path(&self) -> &Path {
@@ -54,7 +54,7 @@ impl Mounted {
         run(&["mount", "-o", &options], self.path()).expect("remounts");
     }
 
-    fn free(&self) -> u64 {
+    fn free_bytes(&self) -> u64 {
         sojourn_engine::disk::free_bytes(self.path()).expect("the system says")
     }
 
@@ -62,7 +62,7 @@ impl Mounted {
     fn fill_up_to(&self, left: u64) {
         let mut ballast = std::fs::File::create(self.path().join("ballast")).unwrap();
         let block = vec![7_u8; 64 << 10];
-        while self.free() > left + block.len() as u64 {
+        while self.free_bytes() > left + block.len() as u64 {
             ballast.write_all(&block).expect("there is space");
         }
     }
@@ -72,7 +72,7 @@ impl Mounted {
     }
 }
 
-impl Drop for Mounted {
+impl Drop for TmpfsMount {
     fn drop(&mut self) {
         // Unmount lazily, because a failed test's process may still have it open.
         if let Err(why) = run(&["umount", "-l"], self.folder.path()) {
@@ -83,7 +83,7 @@ impl Drop for Mounted {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn with_little_space_left_signals_are_refused_and_reads_answered() {
-    let Some(disk) = Mounted::new("96m") else {
+    let Some(disk) = TmpfsMount::new("96m") else {
         return;
     };
     let dir = disk.path().join("data");
@@ -91,7 +91,7 @@ async fn with_little_space_left_signals_are_refused_and_reads_answered() {
         ("SOJOURN_CHECKPOINT__EVERY_SECONDS", "3600"),
         ("SOJOURN_LIMITS__DISK_FREE_MIN", "20971520"),
     ];
-    let mut server = Server::serves(&dir, &env).await;
+    let mut server = Server::expect_start(&dir, &env).await;
     let client = server.client.clone();
     publish(&client).await;
     let acknowledged = send_all(&client, 0..5).await;
@@ -99,7 +99,7 @@ async fn with_little_space_left_signals_are_refused_and_reads_answered() {
     disk.fill_up_to(10 << 20);
     let quick = client.with_deadline(Duration::from_secs(2));
     // The node checks free space once a second.
-    let error = until_refused(&quick).await;
+    let error = send_until_refused(&quick).await;
     assert_eq!(error.code(), Code::Overloaded, "{error:?}");
     assert_eq!(error.cause(), "overloaded_disk", "{error:?}");
     assert!(
@@ -108,8 +108,8 @@ async fn with_little_space_left_signals_are_refused_and_reads_answered() {
     );
 
     // Reads still work.
-    all_there(&client, &acknowledged).await;
-    story(&client, &acknowledged).await;
+    assert_all_present(&client, &acknowledged).await;
+    report_and_timelines(&client, &acknowledged).await;
     let of = ExecutionRef::Latest {
         customer: Identifier::new("id", "c1"),
         journey: "steps".into(),
@@ -120,21 +120,21 @@ async fn with_little_space_left_signals_are_refused_and_reads_answered() {
 
     disk.make_room();
     // The client retries until its deadline.
-    goes_on(&client, "after").await;
+    assert_accepts_signals(&client, "after").await;
     server.kill();
 
     // A disk that is already full at startup gives the same error.
     disk.fill_up_to(10 << 20);
-    let server = Server::serves(&dir, &env).await;
+    let server = Server::expect_start(&dir, &env).await;
     let quick = server.client.with_deadline(Duration::from_secs(2));
     let error = quick.send(signal("t.start", "early", 10)).await.unwrap_err();
     assert_eq!(error.cause(), "overloaded_disk", "{error:?}");
-    all_there(&server.client, &acknowledged).await;
+    assert_all_present(&server.client, &acknowledged).await;
 }
 
 /// Sends signals until one is refused.
-async fn until_refused(client: &Client) -> sojourn_client::Error {
-    let until = tokio::time::Instant::now() + PATIENCE;
+async fn send_until_refused(client: &Client) -> sojourn_client::Error {
+    let until = tokio::time::Instant::now() + WAIT_TIMEOUT;
     let mut n = 0;
     while tokio::time::Instant::now() < until {
         n += 1;
@@ -148,9 +148,9 @@ async fn until_refused(client: &Client) -> sojourn_client::Error {
 }
 
 /// Sends large signals until the server exits, and returns those that were acknowledged.
-async fn send_until_the_end(client: &Client) -> Acknowledged {
+async fn send_until_server_exits(client: &Client) -> AcknowledgedSignals {
     let client = client.with_deadline(Duration::from_secs(2));
-    let mut done = Acknowledged::new();
+    let mut done = AcknowledgedSignals::new();
     for n in 0..4_000 {
         let customer = format!("big{n}");
         let signal = signal("t.start", &customer, 60_000);
@@ -170,7 +170,7 @@ async fn send_until_the_end(client: &Client) -> Acknowledged {
 #[ignore = "slow"]
 async fn a_full_disk_stops_the_node_and_loses_nothing() {
     for checkpoints in ["3600", "1"] {
-        let Some(disk) = Mounted::new("96m") else {
+        let Some(disk) = TmpfsMount::new("96m") else {
             return;
         };
         let dir = disk.path().join("data");
@@ -178,37 +178,42 @@ async fn a_full_disk_stops_the_node_and_loses_nothing() {
             ("SOJOURN_CHECKPOINT__EVERY_SECONDS", checkpoints),
             ("SOJOURN_LIMITS__DISK_FREE_MIN", "0"),
         ];
-        let server = Server::serves(&dir, &env).await;
+        let server = Server::expect_start(&dir, &env).await;
         publish(&server.client).await;
         let mut acknowledged = send_all(&server.client, 0..10).await;
 
         disk.fill_up_to(6 << 20);
-        acknowledged.extend(send_until_the_end(&server.client).await);
-        let ended = server.gone();
-        ended.refuses(&["writing", "the disk is full", "free some space", "start the node again"]);
+        acknowledged.extend(send_until_server_exits(&server.client).await);
+        let ended = server.wait_for_exit();
+        ended.assert_data_error(&[
+            "writing",
+            "the disk is full",
+            "free some space",
+            "start the node again",
+        ]);
         let shown = dir.display().to_string();
-        ended.refuses(&[&shown]);
+        ended.assert_data_error(&[&shown]);
 
         disk.make_room();
-        let server = Server::serves(&dir, &env).await;
-        all_there(&server.client, &acknowledged).await;
-        goes_on(&server.client, "after").await;
+        let server = Server::expect_start(&dir, &env).await;
+        assert_all_present(&server.client, &acknowledged).await;
+        assert_accepts_signals(&server.client, "after").await;
 
-        let story = story(&server.client, &acknowledged).await;
+        let story = report_and_timelines(&server.client, &acknowledged).await;
         server.stop();
-        let server = Server::serves(&dir, &env).await;
-        assert_eq!(story, self::story(&server.client, &acknowledged).await);
+        let server = Server::expect_start(&dir, &env).await;
+        assert_eq!(story, self::report_and_timelines(&server.client, &acknowledged).await);
     }
 }
 
 /// A start on a full disk reports the lack of space rather than corruption.
 #[tokio::test(flavor = "multi_thread")]
 async fn starting_on_a_full_disk_reports_the_lack_of_space() {
-    let Some(disk) = Mounted::new("96m") else {
+    let Some(disk) = TmpfsMount::new("96m") else {
         return;
     };
     let dir = disk.path().join("data");
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
     publish(&server.client).await;
     let acknowledged = send_all(&server.client, 0..10).await;
     server.kill();
@@ -222,11 +227,11 @@ async fn starting_on_a_full_disk_reports_the_lack_of_space() {
         assert!(error.contains("space"), "{error}");
     }
     disk.make_room();
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-    all_there(&server.client, &acknowledged).await;
-    goes_on(&server.client, "after").await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
+    assert_all_present(&server.client, &acknowledged).await;
+    assert_accepts_signals(&server.client, "after").await;
     server.kill();
-    Server::serves(&fresh, NO_CHECKPOINTS).await;
+    Server::expect_start(&fresh, NO_CHECKPOINTS).await;
 }
 
 #[test]
@@ -271,9 +276,10 @@ fn a_failed_fsync_stops_the_node_and_nothing_is_acknowledged_after_it() {
             );
         }
 
-        let failed = tokio::time::timeout(PATIENCE, node.failed()).await.expect("it fails");
+        let failed =
+            tokio::time::timeout(WAIT_TIMEOUT, node.wait_for_failure()).await.expect("it fails");
         let NodeError::Failed(failure) = &failed else { panic!("{failed}") };
-        assert!(failed.is_data(), "{failed}");
+        assert!(failed.is_data_error(), "{failed}");
         assert!(failure.what.contains("fsync"), "{failure}");
         assert!(failure.where_.contains("log"), "{failure}");
         assert!(
@@ -293,8 +299,8 @@ fn a_failed_fsync_stops_the_node_and_nothing_is_acknowledged_after_it() {
     drop(runtime);
     let runtime = run();
     runtime.block_on(async {
-        let server = Server::serves(&config.data.dir, NO_CHECKPOINTS).await;
-        all_there(&server.client, &acknowledged).await;
-        goes_on(&server.client, "after").await;
+        let server = Server::expect_start(&config.data.dir, NO_CHECKPOINTS).await;
+        assert_all_present(&server.client, &acknowledged).await;
+        assert_accepts_signals(&server.client, "after").await;
     });
 }

@@ -4,7 +4,7 @@
 use super::support::*;
 use sojourn_client::{ExecutionRef, Identifier, Outcome, Read, Signal, UnmatchedFilter};
 
-const PARCEL: &str = "journey: parcel
+const PARCEL_JOURNEY: &str = "journey: parcel
 lookback: 10m
 entry:
   - on: shop.parcel.ordered
@@ -33,17 +33,18 @@ async fn send(server: &Server, kind: &str, data: serde_json::Value) -> &'static 
 async fn lookback_finds_a_signal_that_arrived_before_a_kill() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-    let strict =
-        PARCEL.replace("parcel\nlookback: 10m", "strict").replace("stage: packed", "stage: waits");
-    for journey in [PARCEL, &strict] {
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
+    let strict = PARCEL_JOURNEY
+        .replace("parcel\nlookback: 10m", "strict")
+        .replace("stage: packed", "stage: waits");
+    for journey in [PARCEL_JOURNEY, &strict] {
         server.client.publish(journey, "test").await.expect("publishes");
     }
     let booked = serde_json::json!({ "state": "booked" });
     let nothing = serde_json::json!({});
     assert_eq!(send(&server, "bank.Transfer.changed", booked).await, "no_match");
     server.kill();
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
     assert_eq!(send(&server, "shop.parcel.ordered", nothing.clone()).await, "started");
     let latest = |journey: &str| ExecutionRef::Latest {
         customer: Identifier::new("id", "Åse"),
@@ -61,7 +62,7 @@ async fn lookback_finds_a_signal_that_arrived_before_a_kill() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_no_effect_filter_omits_unused_types_and_signals_that_moved_another_execution() {
     let folder = tempfile::tempdir().unwrap();
-    let server = Server::serves(&folder.path().join("data"), NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&folder.path().join("data"), NO_CHECKPOINTS).await;
     for (name, on) in [("one", "till.paid"), ("two", "till.closed")] {
         let journey = format!(
             "journey: {name}\nentry: [{{ on: till.opened }}]\nstages:\n  - stage: open\n    transitions: [{{ to: done, on: {on}, where: signal.data.n > 1 }}]\n  - {{ stage: done, end: done }}\n"

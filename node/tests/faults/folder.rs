@@ -1,6 +1,6 @@
 //! Data folders that belong to another node, are in use, or cannot be written.
 
-use super::disk::Mounted;
+use super::disk::TmpfsMount;
 use super::support::*;
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
@@ -47,7 +47,7 @@ async fn a_damaged_data_directory_is_rejected_with_its_path_and_advice() {
 
     let folder = tempfile::tempdir().unwrap();
     let template = folder.path().join("template");
-    Server::serves(&template, NO_CHECKPOINTS).await.stop();
+    Server::expect_start(&template, NO_CHECKPOINTS).await.stop();
 
     for (number, (damage, code, words)) in cases.into_iter().enumerate() {
         let dir = folder.path().join(format!("case-{number}"));
@@ -55,9 +55,9 @@ async fn a_damaged_data_directory_is_rejected_with_its_path_and_advice() {
         damage(&dir);
 
         let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
-        ended.ends(code, words);
+        ended.assert_exit(code, words);
         let shown = dir.display().to_string();
-        ended.ends(code, &[&shown]);
+        ended.assert_exit(code, &[&shown]);
     }
 }
 
@@ -65,14 +65,14 @@ async fn a_damaged_data_directory_is_rejected_with_its_path_and_advice() {
 async fn a_data_directory_in_use_cannot_be_opened_by_another_process() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
     let second = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
-    second.ends(1, &["another process has it open", "--data"]);
+    second.assert_exit(1, &["another process has it open", "--data"]);
     let (code, shown) = repair(&dir, &[]);
     assert_eq!(code, 1, "{shown}");
     assert!(shown.contains("stop that process"), "{shown}");
     publish(&server.client).await;
-    goes_on(&server.client, "unharmed").await;
+    assert_accepts_signals(&server.client, "unharmed").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -81,9 +81,9 @@ async fn a_file_is_rejected_as_a_data_directory() {
     let file = folder.path().join("data");
     std::fs::write(&file, "mine").unwrap();
     let ended = Server::start(&file, &[]).await.err().expect("it refuses");
-    ended.ends(1, &["it is a file", "--data"]);
+    ended.assert_exit(1, &["it is a file", "--data"]);
     let below = Server::start(&file.join("below"), &[]).await.err().expect("it refuses");
-    below.ends(1, &["it cannot be written", "--data"]);
+    below.assert_exit(1, &["it cannot be written", "--data"]);
     assert_eq!(std::fs::read(&file).unwrap(), b"mine");
     let (code, shown) = repair(&file, &[]);
     assert_eq!(code, 1, "{shown}");
@@ -96,7 +96,7 @@ async fn a_directory_with_unrelated_files_is_left_untouched() {
     std::fs::write(folder.path().join("holiday.jpg"), "a picture").unwrap();
     open_to_everyone(folder.path());
     let ended = Server::start(folder.path(), &[]).await.err().expect("it refuses");
-    ended.refuses(&["it is not empty", "choose an empty one"]);
+    ended.assert_data_error(&["it is not empty", "choose an empty one"]);
     assert!(!folder.path().join("FORMAT").exists());
     assert_eq!(mode(folder.path()), 0o755);
 }
@@ -108,21 +108,21 @@ async fn an_interrupted_first_start_is_redone() {
     for name in ["lock", "cluster-id", "node-id.part"] {
         std::fs::write(folder.path().join(name), "").unwrap();
     }
-    let server = Server::serves(folder.path(), NO_CHECKPOINTS).await;
+    let server = Server::expect_start(folder.path(), NO_CHECKPOINTS).await;
     publish(&server.client).await;
-    goes_on(&server.client, "first").await;
+    assert_accepts_signals(&server.client, "first").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_disk_that_cannot_be_written_is_reported() {
-    let Some(disk) = Mounted::new("8m") else {
+    let Some(disk) = TmpfsMount::new("8m") else {
         return;
     };
     disk.remount("ro");
     let dir = disk.path().join("data");
     let ended = Server::start(&dir, &[]).await.err().expect("it refuses");
     let shown = dir.display().to_string();
-    ended.ends(1, &[&shown, "it cannot be written", "mount it writable"]);
+    ended.assert_exit(1, &[&shown, "it cannot be written", "mount it writable"]);
 }
 
 fn mode(dir: &Path) -> u32 {
@@ -142,7 +142,7 @@ async fn a_new_data_directory_is_private_whether_or_not_it_already_exists() {
     open_to_everyone(&empty);
 
     for dir in [missing, empty] {
-        let log = Server::serves(&dir, NO_CHECKPOINTS).await.stop().log;
+        let log = Server::expect_start(&dir, NO_CHECKPOINTS).await.stop().log;
         assert_eq!(mode(&dir), 0o700, "{}", dir.display());
         assert!(!log.contains("chmod"), "{log}");
     }
@@ -152,10 +152,10 @@ async fn a_new_data_directory_is_private_whether_or_not_it_already_exists() {
 async fn a_used_data_directory_that_others_can_read_gets_a_warning_and_keeps_its_mode() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
-    Server::serves(&dir, NO_CHECKPOINTS).await.stop();
+    Server::expect_start(&dir, NO_CHECKPOINTS).await.stop();
     open_to_everyone(&dir);
 
-    let log = Server::serves(&dir, NO_CHECKPOINTS).await.stop().log;
+    let log = Server::expect_start(&dir, NO_CHECKPOINTS).await.stop().log;
     assert!(log.contains(&format!("chmod 700 {}", dir.display())), "{log}");
     assert_eq!(mode(&dir), 0o755);
 }

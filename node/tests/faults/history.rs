@@ -7,8 +7,8 @@ type Damage = fn(&Path);
 
 const DAMAGES: [(&str, Damage); 4] = [
     ("bytes", |file| corrupt(file, 61)),
-    ("a bit", |file| flip(file, used(file) / 2)),
-    ("half", |file| truncate(file, used(file) / 2)),
+    ("a bit", |file| flip_bit(file, used_bytes(file) / 2)),
+    ("half", |file| truncate(file, used_bytes(file) / 2)),
     ("gone", |file| std::fs::remove_file(file).unwrap()),
 ];
 
@@ -28,13 +28,13 @@ async fn damage_to_any_history_file_is_detected_or_harmless() {
 async fn damage_files(every_file: bool) {
     let folder = tempfile::tempdir().unwrap();
     let template = folder.path().join("template");
-    let server = Server::serves(&template, NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&template, NO_CHECKPOINTS).await;
     publish(&server.client).await;
     let mut acknowledged = send_all(&server.client, 0..20).await;
     server.stop();
-    let server = Server::serves(&template, NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&template, NO_CHECKPOINTS).await;
     acknowledged.extend(send_all(&server.client, 20..25).await);
-    let before = story(&server.client, &acknowledged).await;
+    let before = report_and_timelines(&server.client, &acknowledged).await;
     server.kill();
 
     let root = template.join("history");
@@ -56,7 +56,7 @@ async fn damage_files(every_file: bool) {
 
             match Server::start(&dir, NO_CHECKPOINTS).await {
                 Err(ended) => {
-                    ended.refuses(&["history", "copy"]);
+                    ended.assert_data_error(&["history", "copy"]);
                     // `repair` reports the same damage.
                     let (code, shown) = repair(&dir, &[]);
                     assert_eq!(code, 5, "{what}: {}\n{shown}", ended.log);
@@ -65,8 +65,15 @@ async fn damage_files(every_file: bool) {
                 }
                 Ok(server) => {
                     // The damaged data was not needed.
-                    nothing_lost(&what, &missing(&server.client, &acknowledged).await);
-                    assert_eq!(before, story(&server.client, &acknowledged).await, "{what}");
+                    assert_nothing_lost(
+                        &what,
+                        &missing_receipts(&server.client, &acknowledged).await,
+                    );
+                    assert_eq!(
+                        before,
+                        report_and_timelines(&server.client, &acknowledged).await,
+                        "{what}"
+                    );
                     server.stop();
                     unharmed.push(what);
                 }
@@ -83,27 +90,27 @@ async fn damage_files(every_file: bool) {
 async fn an_older_history_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
     publish(&server.client).await;
     send_all(&server.client, 0..10).await;
     server.stop();
     let older = folder.path().join("older");
     copy_all(&dir.join("history"), &older);
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
     let acknowledged = send_all(&server.client, 10..20).await;
     server.stop();
     let newer = folder.path().join("newer");
     std::fs::rename(dir.join("history"), &newer).unwrap();
     copy_all(&older, &dir.join("history"));
     let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
-    ended.refuses(&["history", "it ends at entry", "was complete up to", "copy"]);
+    ended.assert_data_error(&["history", "it ends at entry", "was complete up to", "copy"]);
     let (code, shown) = repair(&dir, &["--apply"]);
     assert_eq!(code, 5, "{shown}");
     assert!(shown.contains("it ends at entry"), "{shown}");
     // the refusal did no harm
     std::fs::remove_dir_all(dir.join("history")).unwrap();
     std::fs::rename(&newer, dir.join("history")).unwrap();
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-    all_there(&server.client, &acknowledged).await;
-    story(&server.client, &acknowledged).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
+    assert_all_present(&server.client, &acknowledged).await;
+    report_and_timelines(&server.client, &acknowledged).await;
 }

@@ -7,7 +7,7 @@ use sojourn_cluster::{FileScan, Row};
 use std::path::Path;
 
 /// The newest file of the log.
-fn newest(dir: &Path) -> FileScan {
+fn newest_log_file(dir: &Path) -> FileScan {
     let report = inspect(dir).expect("inspects");
     let mut of_row = report.files.into_iter().filter(|f| f.row == Row::Append);
     of_row.next_back().expect("a file")
@@ -16,24 +16,24 @@ fn newest(dir: &Path) -> FileScan {
 /// The end of the records written so far. Tests must use this rather than a fraction of the file,
 /// because a record can hold any number of signals and damage to the last one counts as a torn
 /// write.
-fn written(dir: &Path) -> u64 {
+fn written_bytes(dir: &Path) -> u64 {
     // the log of a running server is locked
     let copy = tempfile::tempdir().expect("a folder");
     copy_all(&dir.join("log"), &copy.path().join("log"));
-    newest(copy.path()).good_bytes
+    newest_log_file(copy.path()).good_bytes
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_torn_last_record_is_truncated_and_reported_without_losing_acknowledged_signals() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
     publish(&server.client).await;
     let acknowledged = send_all(&server.client, 0..20).await;
     server.kill();
 
     // A torn write: a record's header and part of its body.
-    let last = newest(&dir);
+    let last = newest_log_file(&dir);
     let mut bytes = std::fs::read(&last.path).unwrap();
     bytes.truncate(last.good_bytes as usize);
     let record_bytes = 4_096_u64;
@@ -47,17 +47,17 @@ async fn a_torn_last_record_is_truncated_and_reported_without_losing_acknowledge
     assert_eq!(code, 0, "{shown}");
     assert!(shown.contains("a torn record of 180 bytes"), "{shown}");
 
-    let mut server = Server::serves(&dir, NO_CHECKPOINTS).await;
+    let mut server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
     let log = server.log();
     assert!(
         log.contains("WARN") && log.contains("torn record") && log.contains(".raftlog"),
         "{log}"
     );
-    all_there(&server.client, &acknowledged).await;
-    goes_on(&server.client, "new").await;
+    assert_all_present(&server.client, &acknowledged).await;
+    assert_accepts_signals(&server.client, "new").await;
 
     server.kill();
-    let mut server = Server::serves(&dir, NO_CHECKPOINTS).await;
+    let mut server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
     let log = server.log();
     assert!(!log.contains("torn record"), "cut once: {log}");
 }
@@ -66,22 +66,22 @@ async fn a_torn_last_record_is_truncated_and_reported_without_losing_acknowledge
 async fn damage_in_the_middle_of_the_log_prevents_startup_until_repair_truncates_it() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
     publish(&server.client).await;
     let early = send_all(&server.client, 0..10).await;
     let mut middle = send_all(&server.client, 10..15).await;
-    let between = written(&dir);
+    let between = written_bytes(&dir);
     middle.extend(send_all(&server.client, 15..20).await);
-    let offset = between.midpoint(written(&dir));
+    let offset = between.midpoint(written_bytes(&dir));
     let late = send_all(&server.client, 20..30).await;
     server.kill();
-    let last = newest(&dir);
-    flip(&last.path, offset);
+    let last = newest_log_file(&dir);
+    flip_bit(&last.path, offset);
     let damaged = std::fs::read(&last.path).unwrap();
 
     let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
     let file = last.path.display().to_string();
-    ended.refuses(&[&file, "offset", "`sojourn repair`"]);
+    ended.assert_data_error(&[&file, "offset", "`sojourn repair`"]);
     assert_eq!(std::fs::read(&last.path).unwrap(), damaged, "nothing is changed");
 
     let (code, shown) = repair(&dir, &[]);
@@ -95,18 +95,18 @@ async fn damage_in_the_middle_of_the_log_prevents_startup_until_repair_truncates
     let aside = last.path.with_extension("raftlog.damaged-1");
     assert_eq!(std::fs::read(&aside).unwrap(), damaged, "{shown}");
 
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-    all_there(&server.client, &early).await;
-    let lost = missing(&server.client, &late).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
+    assert_all_present(&server.client, &early).await;
+    let lost = missing_receipts(&server.client, &late).await;
     assert_eq!(lost.len(), late.len(), "all behind the damage: {lost:?}");
-    let lost = missing(&server.client, &middle).await;
+    let lost = missing_receipts(&server.client, &middle).await;
     assert!(lost.len() < middle.len(), "some are before it: {lost:?}");
     // Lost signals can be resent, and the others are recognised as duplicates.
     let again = send_all(&server.client, 0..30).await;
     let known = again.values().filter(|word| **word == "duplicate").count();
     assert_eq!(known, 60 - late.len() - lost.len());
     server.kill();
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
     let report = server.client.report("steps", None).await.unwrap();
     assert_eq!((report.started, report.active), (30, 30));
 }
@@ -117,7 +117,7 @@ async fn damage_in_the_middle_of_the_log_prevents_startup_until_repair_truncates
 async fn checkpointed_signals_survive_damage_to_the_log() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
     publish(&server.client).await;
     let covered = send_all(&server.client, 0..20).await;
     server.stop();
@@ -131,10 +131,10 @@ async fn checkpointed_signals_survive_damage_to_the_log() {
     });
     assert_eq!(covered_shards, Some(2), "{shown}");
 
-    let boundary = newest(&dir).good_bytes;
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
+    let boundary = newest_log_file(&dir).good_bytes;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
     let mut later = send_all(&server.client, 20..30).await;
-    let behind = boundary.midpoint(written(&dir));
+    let behind = boundary.midpoint(written_bytes(&dir));
     later.extend(send_all(&server.client, 30..40).await);
     server.kill();
     let template = folder.path().join("template");
@@ -143,25 +143,25 @@ async fn checkpointed_signals_survive_damage_to_the_log() {
     for offset in [boundary / 3, behind] {
         std::fs::remove_dir_all(&dir).unwrap();
         copy_all(&template, &dir);
-        flip(&newest(&dir).path, offset);
+        flip_bit(&newest_log_file(&dir).path, offset);
 
         let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
-        ended.refuses(&["offset", "`sojourn repair`"]);
+        ended.assert_data_error(&["offset", "`sojourn repair`"]);
         let (code, shown) = repair(&dir, &["--apply"]);
         assert_eq!(code, 0, "{shown}");
 
-        let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-        all_there(&server.client, &covered).await;
-        let lost = missing(&server.client, &later).await;
+        let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
+        assert_all_present(&server.client, &covered).await;
+        let lost = missing_receipts(&server.client, &later).await;
         assert!(!lost.is_empty(), "at {offset}: {shown}");
 
         send_all(&server.client, 20..40).await;
-        let before = story(&server.client, &later).await;
+        let before = report_and_timelines(&server.client, &later).await;
         server.kill();
-        let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-        all_there(&server.client, &covered).await;
-        all_there(&server.client, &later).await;
-        assert_eq!(before, story(&server.client, &later).await, "at {offset}");
+        let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
+        assert_all_present(&server.client, &covered).await;
+        assert_all_present(&server.client, &later).await;
+        assert_eq!(before, report_and_timelines(&server.client, &later).await, "at {offset}");
     }
 }
 
@@ -169,13 +169,13 @@ async fn checkpointed_signals_survive_damage_to_the_log() {
 async fn a_missing_log_is_not_recreated() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
     publish(&server.client).await;
     let acknowledged = send_all(&server.client, 0..5).await;
     server.stop();
     std::fs::rename(dir.join("log"), folder.path().join("log")).unwrap();
     let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
-    ended.refuses(&["the log is missing", "restore the data directory"]);
+    ended.assert_data_error(&["the log is missing", "restore the data directory"]);
     assert!(!dir.join("log").exists());
     // It also refuses if only the node's identity remains, as it would create a second cluster with
     // the same ID.
@@ -183,13 +183,13 @@ async fn a_missing_log_is_not_recreated() {
         std::fs::rename(dir.join(part), folder.path().join(part)).unwrap();
     }
     let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
-    ended.refuses(&["the log is missing", "log-begun"]);
+    ended.assert_data_error(&["the log is missing", "log-begun"]);
     std::fs::remove_dir_all(dir.join("history")).unwrap();
     for part in ["history", "checkpoints", "log"] {
         std::fs::rename(folder.path().join(part), dir.join(part)).unwrap();
     }
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-    all_there(&server.client, &acknowledged).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
+    assert_all_present(&server.client, &acknowledged).await;
 }
 
 /// Two faults at once: the checkpoints are gone, and the log is cut before the end of history.
@@ -197,20 +197,22 @@ async fn a_missing_log_is_not_recreated() {
 async fn a_log_truncated_before_the_end_of_history_is_never_continued_with_a_gap() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
-    let server = Server::serves(&dir, NO_CHECKPOINTS).await;
+    let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;
     publish(&server.client).await;
     let mut acknowledged = send_all(&server.client, 0..10).await;
-    let offset = written(&dir) - 1;
+    let offset = written_bytes(&dir) - 1;
     acknowledged.extend(send_all(&server.client, 10..20).await);
     server.stop();
-    flip(&newest(&dir).path, offset);
+    flip_bit(&newest_log_file(&dir).path, offset);
     std::fs::remove_dir_all(dir.join("checkpoints")).unwrap();
     let (code, shown) = repair(&dir, &["--apply"]);
     assert_eq!(code, 0, "{shown}");
     match Server::start(&dir, NO_CHECKPOINTS).await {
         // If the log has not been purged, the state is rebuilt from it and ends too early.
-        Err(ended) => ended.refuses(&["history", "it goes up to entry", "the log ends at"]),
+        Err(ended) => {
+            ended.assert_data_error(&["history", "it goes up to entry", "the log ends at"])
+        }
         // Otherwise the state is rebuilt from history, which is complete.
-        Ok(server) => all_there(&server.client, &acknowledged).await,
+        Ok(server) => assert_all_present(&server.client, &acknowledged).await,
     }
 }

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 /// The timeout for every wait.
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replica_that_closed_itself_is_opened_again_and_owns_its_shard() {
@@ -39,11 +39,11 @@ async fn a_replica_that_closed_itself_is_opened_again_and_owns_its_shard() {
             }
         }
     };
-    let after = tokio::time::timeout(PATIENCE, opened).await.unwrap();
+    let after = tokio::time::timeout(WAIT_TIMEOUT, opened).await.unwrap();
     assert_eq!(after.group.id(), GroupId::of_shard(ShardId(1)));
-    let mut open = after.open();
+    let mut open = after.watch_open();
     let owned = open.wait_for(|open| *open);
-    tokio::time::timeout(PATIENCE, owned).await.unwrap().unwrap();
+    tokio::time::timeout(WAIT_TIMEOUT, owned).await.unwrap().unwrap();
 
     node.stop().await;
 }

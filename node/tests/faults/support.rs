@@ -10,7 +10,7 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 /// The timeout for every wait.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub const JOURNEY: &str = "journey: steps
 reentry: { mode: never }
@@ -58,20 +58,20 @@ pub struct Server {
 
 /// A server that has ended.
 #[derive(Debug)]
-pub struct Ended {
+pub struct ExitedServer {
     /// `None` if a signal killed it.
     pub code: Option<i32>,
     pub log: String,
 }
 
-impl Ended {
+impl ExitedServer {
     /// Asserts that the server logged an error with all of `words`, and exited with the code for
     /// unsafe data.
-    pub fn refuses(&self, words: &[&str]) {
-        self.ends(5, words);
+    pub fn assert_data_error(&self, words: &[&str]) {
+        self.assert_exit(5, words);
     }
 
-    pub fn ends(&self, code: i32, words: &[&str]) {
+    pub fn assert_exit(&self, code: i32, words: &[&str]) {
         assert_eq!(self.code, Some(code), "{}", self.log);
         let error = self.error();
         for word in words {
@@ -88,7 +88,7 @@ impl Ended {
 
 impl Server {
     /// Starts a server and waits until it serves.
-    pub async fn start(dir: &Path, env: &[(&str, &str)]) -> Result<Server, Ended> {
+    pub async fn start(dir: &Path, env: &[(&str, &str)]) -> Result<Server, ExitedServer> {
         let arguments = [
             "serve",
             "--bootstrap",
@@ -113,7 +113,7 @@ impl Server {
         });
 
         let mut log = Vec::new();
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + WAIT_TIMEOUT;
         loop {
             let left = until.saturating_duration_since(Instant::now());
             match lines.recv_timeout(left) {
@@ -132,7 +132,7 @@ impl Server {
                     }
                 }
                 Err(mpsc::RecvTimeoutError::Disconnected) => {
-                    return Err(ended(&mut child, log));
+                    return Err(collect_exit(&mut child, log));
                 }
                 Err(mpsc::RecvTimeoutError::Timeout) => {
                     let _ = child.kill();
@@ -143,7 +143,7 @@ impl Server {
     }
 
     /// Starts a server that must start.
-    pub async fn serves(dir: &Path, env: &[(&str, &str)]) -> Server {
+    pub async fn expect_start(dir: &Path, env: &[(&str, &str)]) -> Server {
         match Server::start(dir, env).await {
             Ok(server) => server,
             Err(ended) => panic!("it does not start, {:?}:\n{}", ended.code, ended.log),
@@ -151,8 +151,8 @@ impl Server {
     }
 
     /// Waits until no history waits in memory: everything applied is in a checkpoint.
-    pub async fn checkpointed(&self) {
-        let until = Instant::now() + PATIENCE;
+    pub async fn wait_for_checkpoint(&self) {
+        let until = Instant::now() + WAIT_TIMEOUT;
         loop {
             let metrics = self.http("/metrics").await;
             let waiting = "sojourn_node{what=\"history_waiting_bytes\"} 0";
@@ -176,16 +176,16 @@ impl Server {
     }
 
     /// kill -9.
-    pub fn kill(mut self) -> Ended {
+    pub fn kill(mut self) -> ExitedServer {
         self.child.kill().expect("it runs");
-        self.gone()
+        self.wait_for_exit()
     }
 
     /// Stops the server cleanly, with a final checkpoint.
-    pub fn stop(self) -> Ended {
+    pub fn stop(self) -> ExitedServer {
         let asked = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status();
         assert!(asked.expect("kill can be run").success());
-        let ended = self.gone();
+        let ended = self.wait_for_exit();
         assert_eq!(ended.code, Some(0), "{}", ended.log);
         let without = ended.log.contains("the final checkpoint failed");
         assert!(!without, "{}", ended.log);
@@ -193,15 +193,15 @@ impl Server {
     }
 
     /// Waits until it has ended.
-    pub fn gone(mut self) -> Ended {
-        let until = Instant::now() + PATIENCE;
+    pub fn wait_for_exit(mut self) -> ExitedServer {
+        let until = Instant::now() + WAIT_TIMEOUT;
         while let Ok(line) =
             self.lines.recv_timeout(until.saturating_duration_since(Instant::now()))
         {
             self.log.push(line);
         }
         let log = std::mem::take(&mut self.log);
-        ended(&mut self.child, log)
+        collect_exit(&mut self.child, log)
     }
 
     /// What it has logged so far.
@@ -219,8 +219,8 @@ impl Drop for Server {
 }
 
 /// Collects the exit status once stderr has closed, killing the process if it does not exit.
-fn ended(child: &mut Child, log: Vec<String>) -> Ended {
-    let until = Instant::now() + PATIENCE;
+fn collect_exit(child: &mut Child, log: Vec<String>) -> ExitedServer {
+    let until = Instant::now() + WAIT_TIMEOUT;
     let status = loop {
         match child.try_wait().expect("it is our child") {
             Some(status) => break status,
@@ -231,13 +231,13 @@ fn ended(child: &mut Child, log: Vec<String>) -> Ended {
             None => std::thread::sleep(Duration::from_millis(5)),
         }
     };
-    let ended = Ended { code: status.code(), log: log.join("\n") };
-    no_panic_of_ours(&ended.log);
+    let ended = ExitedServer { code: status.code(), log: log.join("\n") };
+    assert_no_own_panic(&ended.log);
     ended
 }
 
 /// Known panics in libraries are caught and tolerated, but our own code must never panic.
-fn no_panic_of_ours(log: &str) {
+fn assert_no_own_panic(log: &str) {
     for line in log.lines().filter(|l| l.contains("panicked at")) {
         assert!(line.contains("registry/src"), "a panic of ours:\n{log}");
     }
@@ -248,7 +248,7 @@ pub fn repair(dir: &Path, arguments: &[&str]) -> (i32, String) {
     let Output { status, stdout, stderr } =
         sojourn(&[&["repair"], arguments].concat(), dir, &[]).output().expect("the binary starts");
     let log = String::from_utf8_lossy(&stderr);
-    no_panic_of_ours(&log);
+    assert_no_own_panic(&log);
     let out = String::from_utf8_lossy(&stdout);
     let code = status.code().unwrap_or_else(|| panic!("{status}: {log}"));
     let shown = if out.is_empty() { log } else { out };
@@ -256,7 +256,7 @@ pub fn repair(dir: &Path, arguments: &[&str]) -> (i32, String) {
 }
 
 /// The fate of each acknowledged signal, by customer and signal ID.
-pub type Acknowledged = BTreeMap<(String, String), &'static str>;
+pub type AcknowledgedSignals = BTreeMap<(String, String), &'static str>;
 
 pub async fn publish(client: &Client) {
     let published = client.publish(JOURNEY, "test").await.expect("publishes");
@@ -267,12 +267,12 @@ pub fn signal(kind: &str, customer: &str, padding: usize) -> Signal {
     Signal::with_id(kind, format!("{kind}-{customer}"))
         .source("test")
         .customer("id", customer)
-        .data(&serde_json::json!({ "padding": noise(customer, padding) }))
+        .data(&serde_json::json!({ "padding": incompressible_text(customer, padding) }))
         .expect("it is data")
 }
 
 /// Text that does not compress.
-fn noise(seed: &str, length: usize) -> String {
+fn incompressible_text(seed: &str, length: usize) -> String {
     let mut state = seed
         .bytes()
         .fold(0x9e37_79b9_7f4a_7c15_u64, |n, b| (n ^ u64::from(b)).wrapping_mul(0x0100_0000_01b3))
@@ -287,7 +287,7 @@ fn noise(seed: &str, length: usize) -> String {
 }
 
 /// Two signals of each customer: a start and a move.
-pub async fn send_all(client: &Client, customers: std::ops::Range<usize>) -> Acknowledged {
+pub async fn send_all(client: &Client, customers: std::ops::Range<usize>) -> AcknowledgedSignals {
     let all = customers.flat_map(|n| {
         let customer = format!("c{n}");
         ["t.start", "t.go"].map(|kind| (customer.clone(), kind))
@@ -299,7 +299,7 @@ pub async fn send_all(client: &Client, customers: std::ops::Range<usize>) -> Ack
         let pending = client.enqueue(signal).await.expect("there is room");
         waiting.push((customer, id, pending));
     }
-    let mut done = Acknowledged::new();
+    let mut done = AcknowledgedSignals::new();
     for (customer, id, pending) in waiting {
         let outcome = pending.await.expect("it is answered");
         let Outcome::Done(receipt) = outcome else {
@@ -312,16 +312,16 @@ pub async fn send_all(client: &Client, customers: std::ops::Range<usize>) -> Ack
 
 /// Every acknowledged signal has its receipt, and counts once.
 #[track_caller]
-pub fn nothing_lost(what: &str, lost: &[String]) {
+pub fn assert_nothing_lost(what: &str, lost: &[String]) {
     assert!(lost.is_empty(), "{what}: acknowledged and lost: {lost:?}");
 }
 
-pub async fn all_there(client: &Client, acknowledged: &Acknowledged) {
-    let lost = missing(client, acknowledged).await;
+pub async fn assert_all_present(client: &Client, acknowledged: &AcknowledgedSignals) {
+    let lost = missing_receipts(client, acknowledged).await;
     assert!(lost.is_empty(), "acknowledged and lost: {lost:?}");
 }
 
-pub async fn missing(client: &Client, acknowledged: &Acknowledged) -> Vec<String> {
+pub async fn missing_receipts(client: &Client, acknowledged: &AcknowledgedSignals) -> Vec<String> {
     let asked = acknowledged.iter().map(|((customer, id), word)| async move {
         let customer = Identifier::new("id", customer);
         match client.receipt(&customer, "test", id).await {
@@ -337,7 +337,10 @@ pub async fn missing(client: &Client, acknowledged: &Acknowledged) -> Vec<String
 }
 
 /// Report and timelines, as texts that can be compared.
-pub async fn story(client: &Client, acknowledged: &Acknowledged) -> Vec<String> {
+pub async fn report_and_timelines(
+    client: &Client,
+    acknowledged: &AcknowledgedSignals,
+) -> Vec<String> {
     let mut report = client.report("steps", None).await.expect("reports");
     // Log positions are not part of the data being compared.
     report.positions.clear();
@@ -358,7 +361,7 @@ pub async fn story(client: &Client, acknowledged: &Acknowledged) -> Vec<String> 
 }
 
 /// Asserts that the server still processes signals.
-pub async fn goes_on(client: &Client, customer: &str) {
+pub async fn assert_accepts_signals(client: &Client, customer: &str) {
     let outcome = client.send(signal("t.start", customer, 10)).await;
     let word = outcome.as_ref().ok().and_then(|o| o.receipt()).map(|r| r.word());
     assert_eq!(word, Some("started"), "{outcome:?}");
@@ -393,7 +396,7 @@ pub fn files(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// How much of a file is not reserved space.
-pub fn used(path: &Path) -> u64 {
+pub fn used_bytes(path: &Path) -> u64 {
     let bytes = std::fs::read(path).expect("reads");
     bytes.iter().rposition(|b| *b != 0).map_or(0, |at| at as u64 + 1)
 }
@@ -401,14 +404,14 @@ pub fn used(path: &Path) -> u64 {
 /// Flips one bit in every `every` bytes of the file's used part.
 pub fn corrupt(path: &Path, every: usize) {
     let mut bytes = std::fs::read(path).expect("reads");
-    let used = used(path) as usize;
+    let used = used_bytes(path) as usize;
     for at in (every / 2..used).step_by(every) {
         bytes[at] ^= 0x10;
     }
     std::fs::write(path, bytes).expect("writes");
 }
 
-pub fn flip(path: &Path, offset: u64) {
+pub fn flip_bit(path: &Path, offset: u64) {
     let mut bytes = std::fs::read(path).expect("reads");
     bytes[offset as usize] ^= 0x10;
     std::fs::write(path, bytes).expect("writes");

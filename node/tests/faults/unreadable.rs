@@ -36,7 +36,7 @@ async fn publish_unchecked(dir: &Path, text: String) {
         ..Default::default()
     });
     let catalog = Catalog::new(machine, group, "");
-    let changed = catalog.change_cluster("test", PATIENCE, |_| Ok(Some(publish)));
+    let changed = catalog.change_cluster("test", WAIT_TIMEOUT, |_| Ok(Some(publish)));
     changed.await.expect("the catalog is changed");
     host.close().await;
 }
@@ -44,7 +44,7 @@ async fn publish_unchecked(dir: &Path, text: String) {
 #[tokio::test(flavor = "multi_thread")]
 async fn signals_are_not_dropped_while_a_live_journey_cannot_be_compiled() {
     let folder = tempfile::tempdir().expect("a folder");
-    Server::serves(folder.path(), NO_CHECKPOINTS).await.stop();
+    Server::expect_start(folder.path(), NO_CHECKPOINTS).await.stop();
     // The stores are closed only when the tasks of their runtime are gone.
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let dir = folder.path().to_owned();
@@ -52,7 +52,7 @@ async fn signals_are_not_dropped_while_a_live_journey_cannot_be_compiled() {
     let published =
         tokio::task::spawn_blocking(move || runtime.block_on(publish_unchecked(&dir, text)));
     published.await.expect("it is published");
-    let server = Server::serves(folder.path(), NO_CHECKPOINTS).await;
+    let server = Server::expect_start(folder.path(), NO_CHECKPOINTS).await;
     let client = &server.client;
 
     let impatient = client.with_deadline(Duration::from_secs(3));

@@ -1,6 +1,6 @@
 //! Every node forwards catalog changes to the catalog's owner.
 
-use crate::support::{JOURNEY, Member, cluster, key, publish, send, signal, stop, until};
+use crate::support::{JOURNEY, Member, cluster, key, poll_until, publish, send, signal, stop};
 use sojourn_proto::v1;
 use tonic::Code;
 use tonic_types::StatusExt;
@@ -94,6 +94,6 @@ async fn consent_is_unknown_on_a_node_that_has_lost_the_catalog() {
     assert_eq!(consent().await, Some(v1::CustomerConsent::default()));
 
     member.node.api.catalog.group().close().await;
-    until("consent is unknown", async || consent().await.is_none().then_some(())).await;
+    poll_until("consent is unknown", async || consent().await.is_none().then_some(())).await;
     member.node.stop().await;
 }

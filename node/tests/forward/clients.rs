@@ -1,6 +1,8 @@
 //! Checks compatibility with the defaults of common clients, tools and container platforms.
 
-use crate::support::{Member, cluster, publish, reference, send, signal, spread, stop, until};
+use crate::support::{
+    Member, cluster, poll_until, publish, reference, replicated_cluster, send, signal, stop,
+};
 use prost::Message;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
@@ -20,16 +22,16 @@ stages:
 ";
 
 /// The default message size limit in grpc-java, gRPC core and tonic.
-const MESSAGE: usize = 4 << 20;
+const CLIENT_MESSAGE_LIMIT_BYTES: usize = 4 << 20;
 /// The size of one variable.
-const NOTE: usize = 4_000;
-const NOTES: usize = 12;
-const MANY: usize = 100;
+const NOTE_BYTES: usize = 4_000;
+const NOTE_COUNT: usize = 12;
+const CUSTOMER_COUNT: usize = 100;
 
-fn noted(customer: &str, n: usize, kind: &str) -> v1::Signal {
+fn signal_with_note(customer: &str, n: usize, kind: &str) -> v1::Signal {
     let note = char::from(b'a' + u8::try_from(n % 26).unwrap()).to_string();
     v1::Signal {
-        data: format!("{{\"note\": \"{}\"}}", note.repeat(NOTE)).into_bytes().into(),
+        data: format!("{{\"note\": \"{}\"}}", note.repeat(NOTE_BYTES)).into_bytes().into(),
         ..signal(customer, &n.to_string(), kind)
     }
 }
@@ -37,15 +39,15 @@ fn noted(customer: &str, n: usize, kind: &str) -> v1::Signal {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pages_fit_the_default_grpc_message_limit() {
     let members = cluster(2).await;
-    let notes = (0..NOTES)
+    let notes = (0..NOTE_COUNT)
         .map(|n| format!("n{n}: {{ type: text, from: signal.data.note }}"))
         .collect::<Vec<_>>()
         .join(", ");
     let journey = JOURNEY.replace("{VARIABLES}", &format!("{{ {notes} }}"));
     publish(&members[0], &journey).await;
-    for n in 0..MANY {
-        send(&members[0], noted(&format!("c{n}"), n, "t.start")).await;
-        send(&members[0], noted("one", n, "t.start")).await;
+    for n in 0..CUSTOMER_COUNT {
+        send(&members[0], signal_with_note(&format!("c{n}"), n, "t.start")).await;
+        send(&members[0], signal_with_note("one", n, "t.start")).await;
     }
 
     for order in [v1::ExecutionOrder::Unspecified, v1::ExecutionOrder::Started] {
@@ -59,7 +61,7 @@ async fn pages_fit_the_default_grpc_message_limit() {
         loop {
             let from = &members[pages % 2];
             let page = from.executions().list(request.clone()).await.unwrap().into_inner();
-            assert!(page.encoded_len() < MESSAGE, "{order:?}");
+            assert!(page.encoded_len() < CLIENT_MESSAGE_LIMIT_BYTES, "{order:?}");
             for e in &page.executions {
                 assert!(found.insert(e.id.clone()), "{order:?}: {} comes twice", e.id);
             }
@@ -69,7 +71,7 @@ async fn pages_fit_the_default_grpc_message_limit() {
                 break;
             }
         }
-        assert_eq!((found.len(), pages > 1), (MANY + 1, true), "{order:?}");
+        assert_eq!((found.len(), pages > 1), (CUSTOMER_COUNT + 1, true), "{order:?}");
     }
 
     for newest_first in [false, true] {
@@ -84,7 +86,7 @@ async fn pages_fit_the_default_grpc_message_limit() {
         loop {
             let page =
                 members[1].executions().timeline(request.clone()).await.unwrap().into_inner();
-            assert!(page.encoded_len() < MESSAGE);
+            assert!(page.encoded_len() < CLIENT_MESSAGE_LIMIT_BYTES);
             bytes += page.encoded_len();
             seen += page.entries.len();
             request.page_token = page.next_page_token;
@@ -92,8 +94,8 @@ async fn pages_fit_the_default_grpc_message_limit() {
                 break;
             }
         }
-        assert_eq!(seen, MANY, "newest first: {newest_first}");
-        assert!(bytes > MESSAGE, "{bytes}");
+        assert_eq!(seen, CUSTOMER_COUNT, "newest first: {newest_first}");
+        assert!(bytes > CLIENT_MESSAGE_LIMIT_BYTES, "{bytes}");
     }
 
     stop(members).await;
@@ -188,18 +190,18 @@ async fn health(member: &Member, service: &str) -> i32 {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_without_a_majority_is_live_but_not_ready() {
-    let mut members = spread(3).await;
-    until("the cluster is ready", async || {
+    let mut members = replicated_cluster(3).await;
+    poll_until("the cluster is ready", async || {
         (probe(&members[0], "/ready").await == 200).then_some(())
     })
     .await;
     stop(members.split_off(1)).await;
-    until("the majority is missed", async || {
+    poll_until("the majority is missed", async || {
         (probe(&members[0], "/ready").await == 503).then_some(())
     })
     .await;
     for service in ["", "sojourn.v1.Signals"] {
-        until("the node stops serving", async || {
+        poll_until("the node stops serving", async || {
             (health(&members[0], service).await == ServingStatus::NotServing as i32).then_some(())
         })
         .await;

@@ -17,9 +17,9 @@ fn tamper(member: &Member, ignored: u64) {
     shard.context.state.lock().ignored = ignored;
 }
 
-async fn until_all_report(members: &[Member], differ: bool) {
+async fn wait_until_all_report(members: &[Member], differ: bool) {
     for member in members {
-        until("the result of the comparison", async || {
+        poll_until("the result of the comparison", async || {
             let problems = status(member).await.problems;
             let reported = problems
                 .iter()
@@ -34,7 +34,7 @@ async fn until_all_report(members: &[Member], differ: bool) {
 /// Marks shard 0 for a backup while the replica of its owner, or of a follower, differs from the
 /// other two.
 async fn mark_with_outlier(members: &[Member], on_owner: bool) -> Result<(), tonic::Status> {
-    until("a mark during which the owner stays", async || {
+    poll_until("a mark during which the owner stays", async || {
         let before = status(&members[0]).await.shards.remove(0);
         let outlier = members.iter().find(|m| (m.node.id == before.owner) == on_owner)?;
         tamper(outlier, 1);
@@ -51,16 +51,16 @@ async fn mark_with_outlier(members: &[Member], on_owner: bool) -> Result<(), ton
 
 #[tokio::test(flavor = "multi_thread")]
 async fn differing_replicas_are_a_problem_until_a_comparison_succeeds() {
-    let members = spread(3).await;
+    let members = replicated_cluster(3).await;
     tamper(&members[2], 1);
     assert!(!verify(&members[0]).await);
-    until_all_report(&members, true).await;
+    wait_until_all_report(&members, true).await;
     tamper(&members[2], 0);
-    until("equal replicas", async || verify(&members[1]).await.then_some(())).await;
-    until_all_report(&members, false).await;
+    poll_until("equal replicas", async || verify(&members[1]).await.then_some(())).await;
+    wait_until_all_report(&members, false).await;
 
     mark_with_outlier(&members, false).await.expect("the majority is backed up");
-    until_all_report(&members, true).await;
+    wait_until_all_report(&members, true).await;
     let refusal = mark_with_outlier(&members, true).await.unwrap_err();
     assert!(refusal.message().contains("cluster transfer 0"), "{refusal}");
     stop(members).await;

@@ -26,14 +26,14 @@ stages:
 
 const CUSTOMERS: i64 = 12;
 /// One hour, in microseconds. Test signals are hours old, but too recent to miss a deadline.
-const HOUR: i64 = 3_600_000_000;
+const HOUR_MICROS: i64 = 3_600_000_000;
 
 /// When customer `n` started. The order deliberately differs from that of their numbers.
-fn started(base: i64, n: i64) -> i64 {
-    base + (n * 5 % CUSTOMERS) * HOUR
+fn start_time(base: i64, n: i64) -> i64 {
+    base + (n * 5 % CUSTOMERS) * HOUR_MICROS
 }
 
-fn at(customer: i64, id: &str, kind: &str, time: i64) -> v1::Signal {
+fn signal_at(customer: i64, id: &str, kind: &str, time: i64) -> v1::Signal {
     v1::Signal {
         time: Some(time),
         data: format!("{{\"n\": {customer}}}").into_bytes().into(),
@@ -44,24 +44,27 @@ fn at(customer: i64, id: &str, kind: &str, time: i64) -> v1::Signal {
 
 /// Two nodes, the first of which has all replicas. Those whose number is a multiple of 3 are in the
 /// second stage, multiples of 4 have ended.
-async fn filled() -> (Vec<Member>, i64) {
+async fn populated_cluster() -> (Vec<Member>, i64) {
     let members = cluster(2).await;
     publish(&members[0], JOURNEY).await;
-    let base = sojourn_engine::clock::wall().0 - 100 * HOUR;
+    let base = sojourn_engine::clock::wall().0 - 100 * HOUR_MICROS;
     for n in 0..CUSTOMERS {
-        send(&members[0], at(n, "a", "t.start", started(base, n))).await;
+        send(&members[0], signal_at(n, "a", "t.start", start_time(base, n))).await;
         if n % 3 == 0 || n % 4 == 0 {
-            send(&members[0], at(n, "b", "t.step", base + (20 + n) * HOUR)).await;
+            send(&members[0], signal_at(n, "b", "t.step", base + (20 + n) * HOUR_MICROS)).await;
         }
         if n % 4 == 0 {
-            send(&members[0], at(n, "c", "t.end", base + 50 * HOUR)).await;
+            send(&members[0], signal_at(n, "c", "t.end", base + 50 * HOUR_MICROS)).await;
         }
     }
     (members, base)
 }
 
 /// The numbers of the customers of a list, page by page, from each node in turn.
-async fn listed(members: &[Member], mut request: v1::ListExecutionsRequest) -> Vec<i64> {
+async fn list_customer_numbers(
+    members: &[Member],
+    mut request: v1::ListExecutionsRequest,
+) -> Vec<i64> {
     let mut numbers = Vec::new();
     for turn in 0.. {
         let mut executions = members[turn % members.len()].executions();
@@ -80,7 +83,7 @@ async fn listed(members: &[Member], mut request: v1::ListExecutionsRequest) -> V
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn executions_are_ordered_both_ways_over_all_shards() {
-    let (members, base) = filled().await;
+    let (members, base) = populated_cluster().await;
     let mut all: Vec<i64> = (0..CUSTOMERS).collect();
     let ordered = |by: By, descending| v1::ListExecutionsRequest {
         page_size: 5,
@@ -88,19 +91,19 @@ async fn executions_are_ordered_both_ways_over_all_shards() {
         descending,
         ..Default::default()
     };
-    all.sort_by_key(|n| started(base, *n));
-    assert_eq!(listed(&members, ordered(By::Started, false)).await, all);
+    all.sort_by_key(|n| start_time(base, *n));
+    assert_eq!(list_customer_numbers(&members, ordered(By::Started, false)).await, all);
     all.reverse();
-    assert_eq!(listed(&members, ordered(By::Started, true)).await, all);
+    assert_eq!(list_customer_numbers(&members, ordered(By::Started, true)).await, all);
 
     // Active executions have no end time, so they sort last in both directions.
     for descending in [false, true] {
-        let ended = listed(&members, ordered(By::Ended, descending)).await;
+        let ended = list_customer_numbers(&members, ordered(By::Ended, descending)).await;
         assert_eq!(ended.len(), all.len());
         assert!(ended[..3].iter().all(|n| n % 4 == 0), "{ended:?}");
     }
     // and only the first stage has a deadline, counted from when each entered it
-    let due = listed(&members, ordered(By::Due, false)).await;
+    let due = list_customer_numbers(&members, ordered(By::Due, false)).await;
     let first = |n: &&i64| **n % 3 != 0 && **n % 4 != 0;
     let expected: Vec<i64> = (0..CUSTOMERS).filter(|n| first(&n)).collect();
     let mut found = due[..expected.len()].to_vec();
@@ -127,7 +130,7 @@ async fn executions_are_ordered_both_ways_over_all_shards() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn count_and_list_agree_for_every_filter() {
-    let (members, base) = filled().await;
+    let (members, base) = populated_cluster().await;
     let active = || vec![v1::Status::Active as i32];
     let range = |from, to| vec![v1::TimeRange { from, to }];
     let filter = v1::ExecutionFilter::default;
@@ -143,7 +146,7 @@ async fn count_and_list_agree_for_every_filter() {
         (v1::ExecutionFilter { outcomes: vec!["converted".into()], ..filter() }, &|n| n % 4 == 0),
         (
             v1::ExecutionFilter {
-                started: range(Some(base + 2 * HOUR), Some(base + 5 * HOUR)),
+                started: range(Some(base + 2 * HOUR_MICROS), Some(base + 5 * HOUR_MICROS)),
                 ..filter()
             },
             &|n| (2..5).contains(&(n * 5 % CUSTOMERS)),
@@ -169,7 +172,7 @@ async fn count_and_list_agree_for_every_filter() {
             page_size: 3,
             ..Default::default()
         };
-        let mut numbers = listed(&members, list).await;
+        let mut numbers = list_customer_numbers(&members, list).await;
         numbers.sort_unstable();
         assert_eq!(numbers, expected, "{filter:?}");
 
@@ -201,7 +204,7 @@ async fn count_and_list_agree_for_every_filter() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_report_shows_each_stages_held_executions_and_waiting_times() {
-    let (members, _) = filled().await;
+    let (members, _) = populated_cluster().await;
     let hold = v1::CommandRequest {
         execution: Some(reference("c1")),
         id: "hold-1".into(),
@@ -235,7 +238,7 @@ async fn a_report_shows_each_stages_held_executions_and_waiting_times() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn customers_are_found_by_a_prefix_of_any_identifier() {
-    let (members, _) = filled().await;
+    let (members, _) = populated_cluster().await;
     let named = v1::Signal {
         identifiers: vec![
             key("c1"),
@@ -279,7 +282,7 @@ async fn customers_are_found_by_a_prefix_of_any_identifier() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_timeline_can_be_read_backwards_and_by_kind() {
-    let (members, _) = filled().await;
+    let (members, _) = populated_cluster().await;
     let hold = v1::CommandRequest {
         execution: Some(reference("c3")),
         id: "hold-1".into(),

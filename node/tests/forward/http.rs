@@ -22,7 +22,7 @@ fn header(response: &Response, name: impl reqwest::header::AsHeaderName) -> &str
 }
 
 /// Asserts that a response has the security headers.
-fn assert_guarded(response: &Response) {
+fn assert_security_headers(response: &Response) {
     let policy = header(response, "content-security-policy");
     for rule in [
         "default-src 'none'",
@@ -44,7 +44,7 @@ async fn the_http_port_serves_the_console() {
     let http = Client::new();
     let member = &members[0];
     let first = get(&http, member, "/", "").await;
-    assert_guarded(&first);
+    assert_security_headers(&first);
     if let Some(why) = sojourn_console::missing() {
         // The error explains how to get the console.
         assert_eq!(first.status(), StatusCode::NOT_FOUND);
@@ -67,7 +67,7 @@ async fn the_http_port_serves_the_console() {
     ] {
         let other = get(&http, member, path, "identity").await;
         assert_eq!(other.status(), status, "{path}");
-        assert_guarded(&other);
+        assert_security_headers(&other);
         assert_eq!(other.text().await.unwrap(), page, "{path}");
     }
 
@@ -86,7 +86,7 @@ async fn the_http_port_serves_the_console() {
     let packed = get(&http, member, script, "gzip, deflate, br").await;
     for script in [&plain, &packed] {
         assert_eq!(script.status(), StatusCode::OK);
-        assert_guarded(script);
+        assert_security_headers(script);
         assert!(header(script, CACHE_CONTROL).contains("immutable"));
         assert!(header(script, CONTENT_TYPE).starts_with("text/javascript"));
     }
@@ -122,7 +122,7 @@ async fn call(http: &Client, to: SocketAddr, headers: &[(&str, &str)]) -> Respon
 }
 
 /// Decodes a response's message and trailers.
-async fn answer(response: Response) -> (v1::ListJourneysResponse, String) {
+async fn decode_response(response: Response) -> (v1::ListJourneysResponse, String) {
     let body = response.bytes().await.unwrap();
     let length = u32::from_be_bytes(body[1..5].try_into().unwrap()) as usize;
     let (message, trailers) = body[5..].split_at(length);
@@ -157,7 +157,7 @@ async fn cross_origin_calls_are_rejected_on_both_ports() {
             let response = call(&http, to, headers).await;
             assert_eq!(response.status(), StatusCode::OK, "{to} {headers:?}");
             assert_eq!(header(&response, "access-control-allow-origin"), "");
-            let (listed, trailers) = answer(response).await;
+            let (listed, trailers) = decode_response(response).await;
             assert_eq!(listed.journeys[0].name, "line");
             assert!(trailers.contains("grpc-status:0"), "{trailers}");
         }

@@ -1,7 +1,7 @@
 //! A node that fails in the background says so, in the status that any node reports and in its
 //! metrics.
 
-use crate::support::{Member, PATIENCE, channel, config, until};
+use crate::support::{Member, WAIT_TIMEOUT, channel, config, poll_until};
 use sojourn_node::node::Node;
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
@@ -40,7 +40,7 @@ async fn metrics(member: &Member) -> Vec<String> {
     text.lines().map(str::to_owned).collect()
 }
 
-fn has(metrics: &[String], sample: &str) -> bool {
+fn has_sample(metrics: &[String], sample: &str) -> bool {
     metrics.iter().any(|line| line == sample)
 }
 
@@ -55,7 +55,7 @@ async fn a_job_that_panics_is_reported_and_restarted() {
     });
     let second = start(Some(first.node.peer), |registry| registry.add_job(job)).await;
 
-    let problem = until("the other node reports the panic", async || {
+    let problem = poll_until("the other node reports the panic", async || {
         problems(&first, "job_failed").await.pop()
     })
     .await;
@@ -66,7 +66,8 @@ async fn a_job_that_panics_is_reported_and_restarted() {
     );
     assert_eq!(problem.level(), v1::HealthLevel::Degraded);
 
-    until("the job runs again", async || (starts.load(Ordering::SeqCst) == 2).then_some(())).await;
+    poll_until("the job runs again", async || (starts.load(Ordering::SeqCst) == 2).then_some(()))
+        .await;
     let metrics = metrics(&second).await;
     for sample in [
         r#"sojourn_job_panics_total{name="fragile"} 1"#,
@@ -75,7 +76,7 @@ async fn a_job_that_panics_is_reported_and_restarted() {
         r#"sojourn_job_running{name="erasure_records"} 1"#,
         r#"sojourn_problems{kind="job_failed"} 1"#,
     ] {
-        assert!(has(&metrics, sample), "{sample} is missing from {metrics:#?}");
+        assert!(has_sample(&metrics, sample), "{sample} is missing from {metrics:#?}");
     }
     crate::support::stop(vec![first, second]).await;
 }
@@ -91,7 +92,10 @@ async fn an_essential_job_that_panics_stops_the_node() {
     let member = start(None, |registry| registry.add_job(job)).await;
 
     trigger.notify_one();
-    let error = tokio::time::timeout(PATIENCE, member.node.failed()).await.unwrap().to_string();
+    let error = tokio::time::timeout(WAIT_TIMEOUT, member.node.wait_for_failure())
+        .await
+        .unwrap()
+        .to_string();
     assert!(error.starts_with("the background job vital panicked: its state is lost"), "{error}");
     member.node.stop().await;
 }
@@ -101,7 +105,7 @@ async fn an_essential_job_that_panics_stops_the_node() {
 async fn a_replica_that_fails_to_open_is_reported_until_it_opens() {
     let member = start(None, |_| ()).await;
     // A replica that closes again soon after it was reopened stays closed for a while.
-    let problem = until("the replica stays closed", async || {
+    let problem = poll_until("the replica stays closed", async || {
         member.node.shards().local(1)?.group.close().await;
         problems(&member, "replica_failed").await.pop()
     })
@@ -109,13 +113,13 @@ async fn a_replica_that_fails_to_open_is_reported_until_it_opens() {
     let expected =
         "node 1 (test) cannot open or remove its replica of shard 1: it closed itself again";
     assert!(problem.text.starts_with(expected), "{problem:?}");
-    assert!(has(&metrics(&member).await, "sojourn_replicas_failing 1"));
+    assert!(has_sample(&metrics(&member).await, "sojourn_replicas_failing 1"));
 
-    until("the replica is open again", async || {
+    poll_until("the replica is open again", async || {
         problems(&member, "replica_failed").await.is_empty().then_some(())
     })
     .await;
-    assert!(has(&metrics(&member).await, "sojourn_replicas_failing 0"));
+    assert!(has_sample(&metrics(&member).await, "sojourn_replicas_failing 0"));
     member.node.stop().await;
 }
 

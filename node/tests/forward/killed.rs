@@ -1,6 +1,8 @@
 //! The owner is a process that is killed while signals are on their way to it.
 
-use crate::support::{JOURNEY, Member, PATIENCE, publish, send, signal, stop, timeline, until};
+use crate::support::{
+    JOURNEY, Member, WAIT_TIMEOUT, poll_until, publish, send, signal, stop, timeline,
+};
 use prost::Message;
 use sojourn_proto::v1;
 use std::collections::HashMap;
@@ -49,9 +51,9 @@ fn ports() -> [SocketAddr; 3] {
         .map(|listener| listener.local_addr().unwrap())
 }
 
-async fn ready(http: SocketAddr) {
+async fn wait_until_ready(http: SocketAddr) {
     let client = reqwest::Client::builder().timeout(Duration::from_secs(2)).build().unwrap();
-    until("the owner is ready", async || {
+    poll_until("the owner is ready", async || {
         let answer = client.get(format!("http://{http}/ready")).send().await.ok()?;
         answer.status().is_success().then_some(())
     })
@@ -62,7 +64,7 @@ async fn ready(http: SocketAddr) {
 #[ignore = "slow"]
 async fn signals_in_flight_to_a_killed_owner_have_an_unknown_outcome_and_are_safe_to_resend() {
     const CUSTOMERS: usize = 40;
-    const EACH: usize = 12;
+    const SIGNALS_PER_CUSTOMER: usize = 12;
 
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("owner");
@@ -71,14 +73,14 @@ async fn signals_in_flight_to_a_killed_owner_have_an_unknown_outcome_and_are_saf
     // reqwest needs a TLS provider. In other tests, an in-process node installs it.
     #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let _ = rustls::crypto::ring::default_provider().install_default();
-    ready(ports[1]).await;
+    wait_until_ready(ports[1]).await;
     let member = Member::start(Some(ports[2]), false).await;
     publish(&member, JOURNEY).await;
     for n in 0..CUSTOMERS {
         send(&member, signal(&format!("c{n}"), "start", "t.start")).await;
     }
 
-    let signals: Vec<v1::Signal> = (0..CUSTOMERS * EACH)
+    let signals: Vec<v1::Signal> = (0..CUSTOMERS * SIGNALS_PER_CUSTOMER)
         .map(|n| signal(&format!("c{}", n % CUSTOMERS), &format!("s{n}"), "t.step"))
         .collect();
     let (tx, rx) = tokio::sync::mpsc::unbounded_channel();
@@ -128,7 +130,7 @@ async fn signals_in_flight_to_a_killed_owner_have_an_unknown_outcome_and_are_saf
             }
         }
     };
-    tokio::time::timeout(PATIENCE, all).await.expect("all answered");
+    tokio::time::timeout(WAIT_TIMEOUT, all).await.expect("all answered");
 
     assert!(unknown > 0, "nothing was under way when it was killed");
     assert!(nothing_done > 0, "nothing waited");
@@ -136,7 +138,7 @@ async fn signals_in_flight_to_a_killed_owner_have_an_unknown_outcome_and_are_saf
     assert!(unknown <= CUSTOMERS, "{unknown} unknown");
 
     let _owner = Owner::start(&data, ports);
-    ready(ports[1]).await;
+    wait_until_ready(ports[1]).await;
     // the same ids again: what was applied is a duplicate, the rest is done now
     for (number, signal) in signals.iter().enumerate() {
         let receipt = send(&member, signal.clone()).await;
@@ -149,7 +151,7 @@ async fn signals_in_flight_to_a_killed_owner_have_an_unknown_outcome_and_are_saf
     for n in 0..CUSTOMERS {
         let went = timeline(&member, &format!("c{n}")).await;
         let mut expected: Vec<String> =
-            (0..EACH).map(|i| format!("s{}", i * CUSTOMERS + n)).collect();
+            (0..SIGNALS_PER_CUSTOMER).map(|i| format!("s{}", i * CUSTOMERS + n)).collect();
         expected.push("start".into());
         expected.sort();
         let mut found = went.clone();

@@ -1,24 +1,24 @@
 //! Owners change and stop while signals arrive through other nodes.
 
 use crate::support::{
-    JOURNEY, Member, PATIENCE, SHARDS, publish, reference, send, signal, spread, stop, timeline,
-    until,
+    JOURNEY, Member, SHARDS, WAIT_TIMEOUT, poll_until, publish, reference, replicated_cluster,
+    send, signal, stop, timeline,
 };
 use prost::Message;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
 const CUSTOMERS: usize = 12;
-const EACH: usize = 24;
+const SIGNALS_PER_CUSTOMER: usize = 24;
 /// The maximum number of signals in flight. Each signal's deadline starts when it is sent.
-const AT_ONCE: usize = 8 * CUSTOMERS;
+const MAX_SIGNALS_IN_FLIGHT: usize = 8 * CUSTOMERS;
 
 /// Sends signals to all customers in order through one node, and returns those without a receipt.
 async fn stream(
     member: &Member,
     acked: tokio::sync::mpsc::UnboundedSender<usize>,
 ) -> Vec<(String, String)> {
-    let signals: Vec<v1::Signal> = (0..CUSTOMERS * EACH)
+    let signals: Vec<v1::Signal> = (0..CUSTOMERS * SIGNALS_PER_CUSTOMER)
         .map(|n| signal(&format!("c{}", n % CUSTOMERS), &format!("s{n:05}"), "t.step"))
         .collect();
 
@@ -28,7 +28,7 @@ async fn stream(
         workspace: String::new(),
         signal: signal.encode_to_vec().into(),
     });
-    for request in requests.by_ref().take(AT_ONCE) {
+    for request in requests.by_ref().take(MAX_SIGNALS_IN_FLIGHT) {
         tx.send(request).unwrap();
     }
     let outgoing = tokio_stream::wrappers::UnboundedReceiverStream::new(rx);
@@ -47,7 +47,7 @@ async fn stream(
             }
         }
     };
-    tokio::time::timeout(PATIENCE, all).await.expect("all answered");
+    tokio::time::timeout(WAIT_TIMEOUT, all).await.expect("all answered");
 
     let errors = answers.into_iter().filter_map(|(number, result)| match result.result {
         Some(v1::item_result::Result::Receipt(_)) => None,
@@ -61,7 +61,7 @@ async fn stream(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn signals_keep_their_order_while_their_owners_change() {
-    let members = spread(3).await;
+    let members = replicated_cluster(3).await;
     publish(&members[1], JOURNEY).await;
     for n in 0..CUSTOMERS {
         send(&members[n % 3], signal(&format!("c{n}"), "start", "t.start")).await;
@@ -93,7 +93,7 @@ async fn signals_keep_their_order_while_their_owners_change() {
     for n in 0..CUSTOMERS {
         let went = timeline(&members[n % 3], &format!("c{n}")).await;
         let mut expected = vec!["start".to_owned()];
-        expected.extend((0..EACH).map(|i| format!("s{:05}", i * CUSTOMERS + n)));
+        expected.extend((0..SIGNALS_PER_CUSTOMER).map(|i| format!("s{:05}", i * CUSTOMERS + n)));
         assert_eq!(went, expected);
     }
     stop(members).await;
@@ -102,7 +102,7 @@ async fn signals_keep_their_order_while_their_owners_change() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn stopping_an_owner_fails_no_request_through_another_node() {
-    let mut members = spread(3).await;
+    let mut members = replicated_cluster(3).await;
     publish(&members[0], JOURNEY).await;
     for n in 0..CUSTOMERS {
         send(&members[0], signal(&format!("c{n}"), "start", "t.start")).await;
@@ -122,7 +122,7 @@ async fn stopping_an_owner_fails_no_request_through_another_node() {
         let who = format!("c{n}");
         for member in &members {
             let went = timeline(member, &who).await;
-            assert_eq!(went.len(), EACH + 1, "{went:?}");
+            assert_eq!(went.len(), SIGNALS_PER_CUSTOMER + 1, "{went:?}");
             let stale = v1::GetExecutionRequest {
                 execution: Some(reference(&who)),
                 options: Some(v1::ReadOptions { stale: true, at_least: None }),
@@ -146,7 +146,7 @@ async fn stopping_an_owner_fails_no_request_through_another_node() {
     let mut reports = Vec::new();
     for member in &members {
         reports.push(
-            until("a report", async || {
+            poll_until("a report", async || {
                 Some(member.journeys().report(report.clone()).await.ok()?.into_inner())
             })
             .await,

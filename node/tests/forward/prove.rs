@@ -1,7 +1,7 @@
 //! What comes before a publish: trials, plans, drafts and replays.
 
 use crate::support::{
-    JOURNEY, channel, cluster, config, key, publish, reference, send, signal, stop, until,
+    JOURNEY, channel, cluster, config, key, poll_until, publish, reference, send, signal, stop,
 };
 use sojourn_client::cli::{Exit, Output, Standalone};
 use sojourn_node::node::Node;
@@ -24,7 +24,7 @@ tests:
       - signal: t.end
 ";
 
-fn publishing(text: &str) -> v1::PublishRequest {
+fn publish_request(text: &str) -> v1::PublishRequest {
     v1::PublishRequest { text: text.into(), actor: "ann".into(), ..Default::default() }
 }
 
@@ -127,7 +127,7 @@ async fn a_planned_publish_is_rejected_if_the_live_version_has_changed() {
         expected_live: Some(planned.live_version),
         note: "nobody waits".into(),
         tests: TESTS.into(),
-        ..publishing(&text)
+        ..publish_request(&text)
     };
     let refused = client.publish(request.clone()).await.unwrap_err();
     assert_eq!(refused.code(), Code::FailedPrecondition);
@@ -143,7 +143,7 @@ async fn a_planned_publish_is_rejected_if_the_live_version_has_changed() {
     assert_eq!((again.version, again.unchanged), (3, true));
 
     for member in &members {
-        until("the note is on every node", async || {
+        poll_until("the note is on every node", async || {
             let mut client = member.journeys();
             let get = v1::GetJourneyRequest { journey: "line".into(), ..Default::default() };
             let found = client.get(get).await.ok()?.into_inner();
@@ -166,7 +166,7 @@ fn draft(text: &str, revision: u64, actor: &str) -> v1::PutDraftRequest {
     }
 }
 
-async fn drafted(client: &mut JourneysClient<tonic::transport::Channel>) -> Option<v1::Draft> {
+async fn fetch_draft(client: &mut JourneysClient<tonic::transport::Channel>) -> Option<v1::Draft> {
     let get = v1::GetDraftRequest { journey: "line".into(), ..Default::default() };
     client.get_draft(get).await.unwrap().into_inner().draft
 }
@@ -197,8 +197,8 @@ async fn a_draft_is_not_saved_or_deleted_with_a_stale_revision() {
     let listed =
         client.list_drafts(v1::ListDraftsRequest::default()).await.unwrap().into_inner().drafts;
     assert_eq!((listed.len(), listed[0].text.as_str()), (1, ""));
-    until("the other node has it too", async || {
-        let found = drafted(&mut members[0].journeys()).await;
+    poll_until("the other node has it too", async || {
+        let found = fetch_draft(&mut members[0].journeys()).await;
         (found.as_ref() == Some(&second)).then_some(())
     })
     .await;
@@ -239,7 +239,7 @@ async fn a_draft_outlives_a_restart() {
     config.cluster.bootstrap = false;
     let node = Node::start(&config).await.unwrap();
     let mut client = JourneysClient::new(channel(node.grpc));
-    assert_eq!(drafted(&mut client).await, saved);
+    assert_eq!(fetch_draft(&mut client).await, saved);
     assert!(saved.is_some());
     node.stop().await;
 }

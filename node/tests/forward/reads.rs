@@ -1,7 +1,8 @@
 //! Reads and commands through nodes that have no replica answer as the owner does.
 
 use crate::support::{
-    JOURNEY, Member, cluster, key, publish, reference, send, signal, spread, stop, until,
+    JOURNEY, Member, cluster, key, poll_until, publish, reference, replicated_cluster, send,
+    signal, stop,
 };
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
@@ -9,7 +10,7 @@ use v1::watch_response::What;
 
 const CUSTOMERS: usize = 25;
 
-async fn filled() -> Vec<Member> {
+async fn populated_cluster() -> Vec<Member> {
     let members = cluster(2).await;
     publish(&members[0], JOURNEY).await;
     for n in 0..CUSTOMERS {
@@ -26,7 +27,7 @@ async fn filled() -> Vec<Member> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn forwarded_reads_return_the_same_as_reads_at_the_owner() {
-    let members = filled().await;
+    let members = populated_cluster().await;
     let [first, second] = &members[..] else {
         panic!("two members");
     };
@@ -82,7 +83,7 @@ async fn forwarded_reads_return_the_same_as_reads_at_the_owner() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_page_token_from_one_node_works_on_another() {
-    let members = filled().await;
+    let members = populated_cluster().await;
     for first in 0..2 {
         let mut ids = Vec::new();
         let mut token = String::new();
@@ -142,11 +143,11 @@ async fn a_page_token_from_one_node_works_on_another() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reports_are_equal_at_every_node() {
-    let members = filled().await;
+    let members = populated_cluster().await;
     let request = v1::ReportRequest { journey: "line".into(), ..Default::default() };
     let here = members[0].journeys().report(request.clone()).await.unwrap();
     // a node knows the journey when the catalog has reached it
-    let there = until("the journey at the other node", async || {
+    let there = poll_until("the journey at the other node", async || {
         members[1].journeys().report(request.clone()).await.ok()
     })
     .await;
@@ -164,7 +165,7 @@ async fn reports_are_equal_at_every_node() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn every_replica_can_explain_executions_of_a_newly_published_journey() {
-    let members = spread(3).await;
+    let members = replicated_cluster(3).await;
     publish(&members[0], JOURNEY).await;
     send(&members[0], signal("c1", "a", "t.start")).await;
     for member in &members {
@@ -173,14 +174,15 @@ async fn every_replica_can_explain_executions_of_a_newly_published_journey() {
             options: Some(v1::ReadOptions { stale: true, ..Default::default() }),
         };
         // A follower has the data once it catches up.
-        until("an explanation", async || member.executions().why(request.clone()).await.ok()).await;
+        poll_until("an explanation", async || member.executions().why(request.clone()).await.ok())
+            .await;
     }
     stop(members).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_command_through_another_node_is_done_once() {
-    let members = filled().await;
+    let members = populated_cluster().await;
     let hold = v1::CommandRequest {
         execution: Some(reference("c1")),
         id: "hold-1".into(),
@@ -200,7 +202,7 @@ async fn a_command_through_another_node_is_done_once() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_watch_through_another_node_receives_events() {
-    let members = filled().await;
+    let members = populated_cluster().await;
     let request = v1::WatchRequest { customer: Some(key("c1")), ..Default::default() };
     let mut watch = members[1].executions().watch(request).await.unwrap().into_inner();
     let first = watch.message().await.unwrap().unwrap().what;

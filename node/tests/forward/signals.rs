@@ -1,7 +1,7 @@
 //! Signals through nodes that do not own their shard.
 
 use crate::support::{
-    JOURNEY, Member, PATIENCE, cluster, publish, send, sending, signal, stop, timeline,
+    JOURNEY, Member, WAIT_TIMEOUT, cluster, publish, send, send_request, signal, stop, timeline,
 };
 use prost::Message;
 use sojourn_proto::v1;
@@ -38,7 +38,7 @@ async fn a_stopping_node_ends_a_busy_signal_stream_cleanly() {
     let mut stopping = Some(member);
     let mut stopped = None;
     let ended = loop {
-        match tokio::time::timeout(PATIENCE, acks.message()).await.unwrap() {
+        match tokio::time::timeout(WAIT_TIMEOUT, acks.message()).await.unwrap() {
             Ok(Some(response)) => {
                 for _ in response.acks {
                     step(next);
@@ -109,7 +109,7 @@ async fn stream(member: &Member, signals: Vec<v1::Signal>) -> BTreeMap<u64, v1::
             }
         }
     };
-    tokio::time::timeout(PATIENCE, all).await.expect("all answered");
+    tokio::time::timeout(WAIT_TIMEOUT, all).await.expect("all answered");
     answers
 }
 
@@ -167,7 +167,7 @@ async fn the_forwarded_header_prevents_a_second_hop_and_is_trusted_only_from_nod
     let members = cluster(2).await;
     publish(&members[0], JOURNEY).await;
     let forwarded = |id: &str, kind: &str| {
-        let mut request = tonic::Request::new(sending(signal("ann", id, kind)));
+        let mut request = tonic::Request::new(send_request(signal("ann", id, kind)));
         let metadata = request.metadata_mut();
         metadata.insert("sojourn-forwarded", "1".parse().unwrap());
         request
@@ -186,7 +186,7 @@ async fn the_forwarded_header_prevents_a_second_hop_and_is_trusted_only_from_nod
     assert!(details.retry_info().is_some_and(|r| r.retry_delay.is_some()));
     assert_eq!(timeline(&members[0], "ann").await, ["a"]);
     // a program that was given the wrong port
-    let plain = peer.send(sending(signal("ann", "c", "t.step"))).await;
+    let plain = peer.send(send_request(signal("ann", "c", "t.step"))).await;
     assert_eq!(plain.unwrap_err().code(), Code::Unimplemented);
     stop(members).await;
 }

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use tonic::transport::{Channel, Endpoint};
 
 /// The timeout for every wait.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 pub const SHARDS: u16 = 4;
 
 pub const JOURNEY: &str = "journey: line
@@ -101,13 +101,13 @@ impl Member {
 
 /// Starts a cluster whose first node has all replicas.
 pub async fn cluster(nodes: usize) -> Vec<Member> {
-    grown(nodes, false).await
+    start_cluster(nodes, false).await
 }
 
 /// Starts a cluster with three replicas of each shard, spread over all nodes.
-pub async fn spread(nodes: usize) -> Vec<Member> {
-    let members = grown(nodes, true).await;
-    until("three voters of each shard", async || {
+pub async fn replicated_cluster(nodes: usize) -> Vec<Member> {
+    let members = start_cluster(nodes, true).await;
+    poll_until("three voters of each shard", async || {
         let mut client = members[0].cluster();
         let status = client.get_status(v1::GetClusterStatusRequest {}).await.ok()?.into_inner();
         let done = status.change.is_none_or(|c| c.state() != v1::ChangeState::Running);
@@ -120,7 +120,7 @@ pub async fn spread(nodes: usize) -> Vec<Member> {
     members
 }
 
-async fn grown(nodes: usize, rebalance: bool) -> Vec<Member> {
+async fn start_cluster(nodes: usize, rebalance: bool) -> Vec<Member> {
     let mut members = vec![Member::start(None, rebalance).await];
     while members.len() < nodes {
         let first = members[0].node.peer;
@@ -159,13 +159,13 @@ pub fn signal(customer: &str, id: &str, kind: &str) -> v1::Signal {
     }
 }
 
-pub fn sending(signal: v1::Signal) -> v1::SendRequest {
+pub fn send_request(signal: v1::Signal) -> v1::SendRequest {
     v1::SendRequest { workspace: String::new(), signal: Some(signal) }
 }
 
 /// Sends a signal and returns its receipt.
 pub async fn send(member: &Member, signal: v1::Signal) -> v1::Receipt {
-    member.signals().send(sending(signal)).await.unwrap().into_inner().receipt.unwrap()
+    member.signals().send(send_request(signal)).await.unwrap().into_inner().receipt.unwrap()
 }
 
 pub fn reference(customer: &str) -> v1::ExecutionRef {
@@ -198,13 +198,13 @@ pub async fn timeline(member: &Member, customer: &str) -> Vec<String> {
 }
 
 /// Polls until `look` returns a value.
-pub async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
-    let end = Instant::now() + PATIENCE;
+pub async fn poll_until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
+    let end = Instant::now() + WAIT_TIMEOUT;
     loop {
         if let Some(found) = look().await {
             return found;
         }
-        assert!(Instant::now() < end, "{what}: not within {PATIENCE:?}");
+        assert!(Instant::now() < end, "{what}: not within {WAIT_TIMEOUT:?}");
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }

@@ -8,15 +8,15 @@
 mod process;
 
 use process::{Folder, Net, Process};
-use sojourn_node::identity::founder::Obstacle;
+use sojourn_node::identity::founder::FoundingError;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The time allowed for recovering from a fault. It spans several beats, so that an earlier copy is
 /// recognised.
-const SETTLED_AFTER: Duration = Duration::from_secs(25);
+const RECOVERY_TIME: Duration = Duration::from_secs(25);
 
-struct World {
+struct Simulation {
     net: Arc<Net>,
     nodes: Vec<Arc<Process>>,
     /// Their `--join`.
@@ -24,16 +24,17 @@ struct World {
     /// The folders of all nodes at earlier times.
     copies: Vec<Vec<Folder>>,
     /// The seed, and the faults so far.
-    story: String,
+    description: String,
 }
 
-impl World {
+impl Simulation {
     /// Every node is asked to begin the cluster.
-    async fn begin(seed: u64) -> World {
+    async fn create_cluster(seed: u64) -> Simulation {
         let net = Net::new(seed);
-        let seeds: Vec<String> = (1..=3 + net.below(3)).map(|n| format!("first-{n}")).collect();
+        let seeds: Vec<String> =
+            (1..=3 + net.random_below(3)).map(|n| format!("first-{n}")).collect();
         let answers = futures::future::join_all(
-            seeds.iter().map(|address| net.found(address, &seeds, 2_000)),
+            seeds.iter().map(|address| net.try_create_cluster(address, &seeds, 2_000)),
         )
         .await;
         assert!(answers.iter().flatten().count() <= 1, "seed {seed}: two clusters were begun");
@@ -48,15 +49,15 @@ impl World {
                 net.start(Folder { node, ..folder.clone() }, address, seeds.clone())
             })
             .collect();
-        World { net, nodes, seeds, copies: Vec::new(), story: format!("seed {seed}") }
+        Simulation { net, nodes, seeds, copies: Vec::new(), description: format!("seed {seed}") }
     }
 
-    fn below(&self, bound: usize) -> usize {
-        self.net.below(bound as u64) as usize
+    fn random_below(&self, bound: usize) -> usize {
+        self.net.random_below(bound as u64) as usize
     }
 
     fn new_address(&self) -> String {
-        format!("host-{}", self.net.below(u64::MAX))
+        format!("host-{}", self.net.random_below(u64::MAX))
     }
 
     fn addresses(&self) -> Vec<String> {
@@ -72,12 +73,12 @@ impl World {
     async fn settle(&mut self) {
         let before = self.nodes.iter().map(|node| node.folder.lock().clone());
         self.copies.push(before.collect());
-        tokio::time::sleep(SETTLED_AFTER).await;
+        tokio::time::sleep(RECOVERY_TIME).await;
         for node in &self.nodes {
             assert!(
-                node.runs(),
+                node.is_running(),
                 "{}: a sound node has stopped: {:?}",
-                self.story,
+                self.description,
                 node.refusal.lock()
             );
         }
@@ -86,7 +87,7 @@ impl World {
                 assert!(
                     node.reaches(other),
                     "{}: {} has not found {}",
-                    self.story,
+                    self.description,
                     node.address,
                     other.address
                 );
@@ -97,10 +98,10 @@ impl World {
     }
 
     async fn restarts(&mut self) {
-        self.story += ", restarts";
-        let moves = self.below(self.nodes.len());
-        for _ in 0..=self.below(6) {
-            let place = self.below(self.nodes.len());
+        self.description += ", restarts";
+        let moves = self.random_below(self.nodes.len());
+        for _ in 0..=self.random_below(6) {
+            let place = self.random_below(self.nodes.len());
             let address =
                 if place == moves { self.new_address() } else { self.nodes[place].address.clone() };
             self.restart(place, address).await;
@@ -110,15 +111,15 @@ impl World {
 
     /// Restarts all nodes at new addresses, some of which others had. `--join` names one of them.
     async fn change_addresses(&mut self) {
-        self.story += ", new addresses";
+        self.description += ", new addresses";
         let mut free = self.addresses();
         for node in &self.nodes {
             node.kill();
             free.push(self.new_address());
         }
         let new: Vec<String> =
-            self.nodes.iter().map(|_| free.swap_remove(self.below(free.len()))).collect();
-        self.seeds = vec![new[self.below(new.len())].clone()];
+            self.nodes.iter().map(|_| free.swap_remove(self.random_below(free.len()))).collect();
+        self.seeds = vec![new[self.random_below(new.len())].clone()];
         for (place, address) in new.into_iter().enumerate() {
             self.restart(place, address).await;
         }
@@ -126,10 +127,10 @@ impl World {
 
     /// Copies of some folders are started beside the cluster, or one in the place of its node.
     async fn start_copies(&mut self) {
-        let in_place = self.below(2) == 0;
-        self.story += if in_place { ", a copy in place" } else { ", copies" };
-        let folders = &self.copies[self.below(self.copies.len())];
-        let place = self.below(self.nodes.len());
+        let in_place = self.random_below(2) == 0;
+        self.description += if in_place { ", a copy in place" } else { ", copies" };
+        let folders = &self.copies[self.random_below(self.copies.len())];
+        let place = self.random_below(self.nodes.len());
         let addresses: Vec<String> = if in_place {
             self.nodes[place].kill();
             vec![self.nodes[place].address.clone()]
@@ -143,14 +144,14 @@ impl World {
             .zip(&addresses)
             .map(|(folder, address)| self.net.start(folder.clone(), address, seeds.clone()))
             .collect();
-        tokio::time::sleep(SETTLED_AFTER).await;
+        tokio::time::sleep(RECOVERY_TIME).await;
 
         for copy in copies {
             let admissions = self.net.admissions.lock();
             let admitted =
                 self.nodes.iter().any(|node| admissions.contains(&(node.start, copy.start)));
-            assert!(!admitted, "{}: a copy was admitted", self.story);
-            assert!(!copy.runs(), "{}: a copy still runs", self.story);
+            assert!(!admitted, "{}: a copy was admitted", self.description);
+            assert!(!copy.is_running(), "{}: a copy still runs", self.description);
         }
         if in_place {
             self.restart(place, addresses[0].clone()).await;
@@ -160,18 +161,20 @@ impl World {
     /// A node starts with `--bootstrap` on an empty folder, while the others run or before they do.
     /// Then it joins as a new node.
     async fn lose_disk(&mut self) {
-        let alone = self.below(2) == 0;
-        self.story += if alone { ", a disk lost in an outage" } else { ", a disk lost" };
-        let lost = self.nodes.remove(self.below(self.nodes.len()));
+        let alone = self.random_below(2) == 0;
+        self.description += if alone { ", a disk lost in an outage" } else { ", a disk lost" };
+        let lost = self.nodes.remove(self.random_below(self.nodes.len()));
         let old = lost.kill();
         if alone {
             self.nodes.iter().for_each(|node| drop(node.kill()));
         }
 
-        let seeds = &self.seeds.clone()[..self.below(2)];
-        let begins =
-            !matches!(self.net.found(&lost.address, seeds, 1).await, Err(Obstacle::Cluster(_)));
-        assert!(alone || !begins, "{}: a second cluster was begun", self.story);
+        let seeds = &self.seeds.clone()[..self.random_below(2)];
+        let begins = !matches!(
+            self.net.try_create_cluster(&lost.address, seeds, 1).await,
+            Err(FoundingError::ClusterExists(_))
+        );
+        assert!(alone || !begins, "{}: a second cluster was begun", self.description);
 
         if alone {
             let folder = Folder {
@@ -184,8 +187,8 @@ impl World {
             for (place, address) in self.addresses().into_iter().enumerate() {
                 self.restart(place, address).await;
             }
-            tokio::time::sleep(SETTLED_AFTER).await;
-            assert!(!second.runs(), "{}: a second cluster still runs", self.story);
+            tokio::time::sleep(RECOVERY_TIME).await;
+            assert!(!second.is_running(), "{}: a second cluster still runs", self.description);
         }
 
         let node = old.listed.len() as u64 + 1;
@@ -212,10 +215,10 @@ fn after_faults_nodes_reconnect_as_one_cluster_and_reject_copied_data_directorie
         runtime.rng_seed(tokio::runtime::RngSeed::from_bytes(&seed.to_le_bytes()));
         let runtime = runtime.enable_time().start_paused(true).build();
         runtime.expect("a runtime").block_on(async {
-            let mut world = World::begin(seed).await;
+            let mut world = Simulation::create_cluster(seed).await;
             world.settle().await;
             for _ in 0..4 {
-                match world.below(4) {
+                match world.random_below(4) {
                     0 => world.restarts().await,
                     1 => world.change_addresses().await,
                     2 => world.start_copies().await,

@@ -4,7 +4,7 @@
 use super::Path;
 
 /// The results of solving the Markov chain.
-pub(super) struct Chain {
+pub(super) struct MarkovSolution {
     /// The probability that a path ends in a conversion.
     pub conversion: f64,
     /// Each channel's removal effect: the fraction of conversions lost if paths that reach the
@@ -12,8 +12,8 @@ pub(super) struct Chain {
     pub effects: Vec<f64>,
 }
 
-impl Chain {
-    pub fn new(paths: &[Path], channels: usize) -> Chain {
+impl MarkovSolution {
+    pub fn new(paths: &[Path], channels: usize) -> MarkovSolution {
         // The start state is numbered after the channels.
         let size = channels + 1;
         let mut steps = vec![vec![0.0; size]; size];
@@ -39,7 +39,7 @@ impl Chain {
             }
         }
 
-        let visits = visits(&steps);
+        let visits = expected_visits(&steps);
         // The probability of eventually converting from a given state.
         let from = |place: usize| -> f64 {
             visits[place].iter().zip(&converts).map(|(visits, converts)| visits * converts).sum()
@@ -55,14 +55,14 @@ impl Chain {
                 if conversion > 0.0 { gets_there * from(channel) / conversion } else { 0.0 }
             })
             .collect();
-        Chain { conversion, effects }
+        MarkovSolution { conversion, effects }
     }
 }
 
 /// Computes the fundamental matrix `(I - steps)^-1` by Gauss-Jordan elimination. It gives the
 /// expected number of visits to each state from each state. The rows are weakly diagonally
 /// dominant, so pivots stay positive and no rows need swapping.
-fn visits(steps: &[Vec<f64>]) -> Vec<Vec<f64>> {
+fn expected_visits(steps: &[Vec<f64>]) -> Vec<Vec<f64>> {
     let size = steps.len();
     let mut rows: Vec<Vec<f64>> = steps
         .iter()

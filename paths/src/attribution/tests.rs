@@ -4,8 +4,8 @@
 use super::*;
 use serde_json::json;
 
-fn touches(paths: &[(&str, u32, u32)]) -> Touches {
-    let mut touches = Touches::default();
+fn touches(paths: &[(&str, u32, u32)]) -> TouchPaths {
+    let mut touches = TouchPaths::default();
     for (path, conversions, nulls) in paths {
         touches.add(path, f64::from(*conversions), f64::from(*nulls), 0.0).expect("a path");
     }
@@ -48,7 +48,7 @@ fn removing_a_channel_from_the_markov_chain_loses_its_conversions() {
 
 /// The conversion probability with one channel removed, computed by following the chain step by
 /// step.
-fn walked(paths: &[(&str, u32, u32)], without: Option<&str>) -> f64 {
+fn simulated_conversion_rate(paths: &[(&str, u32, u32)], without: Option<&str>) -> f64 {
     let mut from: HashMap<&str, Vec<(&str, f64)>> = HashMap::new();
     for (path, conversions, nulls) in paths {
         let all = f64::from(conversions + nulls);
@@ -94,11 +94,11 @@ fn removal_effects_match_a_step_by_step_simulation() {
         ("news", 0, 6),
     ];
     let report = touches(&paths).report();
-    let all = walked(&paths, None);
+    let all = simulated_conversion_rate(&paths, None);
     let close = |found: &Value, expected: f64| (found.as_f64().unwrap() - expected).abs() < 1e-6;
     assert!(close(&report["markov"]["p_conversion"], all));
     for channel in ["mail", "ads", "shop", "news"] {
-        let expected = 1.0 - walked(&paths, Some(channel)) / all;
+        let expected = 1.0 - simulated_conversion_rate(&paths, Some(channel)) / all;
         let found = &report["markov"]["removal_effect"][channel];
         assert!(close(found, expected), "{channel}: {found}, expected {expected}");
     }
@@ -106,7 +106,7 @@ fn removal_effects_match_a_step_by_step_simulation() {
 
 #[test]
 fn empty_paths_blank_channels_and_negative_counts_are_rejected() {
-    let mut touches = Touches::default();
+    let mut touches = TouchPaths::default();
     assert_eq!(touches.add(" ", 1.0, 0.0, 0.0), Err(PathError::Empty));
     let blank = PathError::Blank("mail >> shop".to_owned());
     assert_eq!(touches.add("mail >> shop", 1.0, 0.0, 0.0), Err(blank));

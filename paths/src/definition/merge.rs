@@ -11,7 +11,7 @@ impl Definition {
     ///
     /// # Errors
     /// `all` is empty, or a stage or variable has conflicting definitions.
-    pub fn merged(name: &str, all: &[Definition]) -> Result<Definition, String> {
+    pub fn merge(name: &str, all: &[Definition]) -> Result<Definition, String> {
         let Some((first, others)) = all.split_first() else {
             return Err("there is nothing to merge".to_owned());
         };
@@ -23,7 +23,9 @@ impl Definition {
                 match merged.stages.iter_mut().find(|one| one.stage == stage.stage) {
                     None => merged.stages.push(stage.clone()),
                     Some(one) if one == stage => {}
-                    Some(one) if is_any_of(one) && is_any_of(stage) => add(&mut one.on, &stage.on),
+                    Some(one) if is_mergeable(one) && is_mergeable(stage) => {
+                        extend_unique(&mut one.on, &stage.on)
+                    }
                     Some(_) => {
                         return Err(format!(
                             "{} and {} define the stage {} differently: rename it in one of them",
@@ -43,8 +45,8 @@ impl Definition {
                 }
             }
 
-            add(&mut merged.touchpoints, &other.touchpoints);
-            add(&mut merged.ends.at, &other.ends.at);
+            extend_unique(&mut merged.touchpoints, &other.touchpoints);
+            extend_unique(&mut merged.ends.at, &other.ends.at);
             // `None` means no timeout, so it wins over any duration.
             merged.ends.after = merged.ends.after.zip(other.ends.after).map(|(a, b)| a.max(b));
             merged.goal = merged.goal.or_else(|| other.goal.clone());
@@ -56,40 +58,40 @@ impl Definition {
     }
 
     /// Serialises the definition as YAML that [`Self::read`] accepts.
-    pub fn text(&self) -> String {
+    pub fn to_yaml(&self) -> String {
         let mut text = format!("paths: {}\n", self.paths);
         let mut line = |line: String| {
             let _ = writeln!(text, "{line}"); // writing to a String does not fail
         };
 
         if !self.title.is_empty() {
-            line(format!("title: {}", quoted(&self.title)));
+            line(format!("title: {}", yaml_string(&self.title)));
         }
         if let Some(goal) = &self.goal {
-            line(format!("goal: {}", quoted(goal)));
+            line(format!("goal: {}", yaml_string(goal)));
         }
 
         if !self.stages.is_empty() {
             line("stages:".to_owned());
         }
         for stage in &self.stages {
-            let mut keys = vec![format!("stage: {}", quoted(&stage.stage))];
+            let mut keys = vec![format!("stage: {}", yaml_string(&stage.stage))];
             for (key, kinds) in
                 [("on", &stage.on), ("all", &stage.all), ("sequence", &stage.sequence)]
             {
                 if !kinds.is_empty() {
-                    keys.push(format!("{key}: {}", list(kinds)));
+                    keys.push(format!("{key}: {}", yaml_list(kinds)));
                 }
             }
-            keys.extend(stage.within.map(|within| format!("within: {}", span(within))));
+            keys.extend(stage.within.map(|within| format!("within: {}", format_duration(within))));
             keys.extend(
-                stage.where_.as_ref().map(|condition| format!("where: {}", quoted(condition))),
+                stage.where_.as_ref().map(|condition| format!("where: {}", yaml_string(condition))),
             );
             line(format!("  - {{ {} }}", keys.join(", ")));
         }
 
         if !self.touchpoints.is_empty() {
-            line(format!("touchpoints: {}", list(&self.touchpoints)));
+            line(format!("touchpoints: {}", yaml_list(&self.touchpoints)));
         }
 
         if !self.variables.is_empty() {
@@ -98,15 +100,15 @@ impl Definition {
         for (name, source) in &self.variables {
             let source = match source {
                 Source::Typed { kind: Some(kind), from } => {
-                    format!("{{ type: {}, from: {} }}", quoted(kind), quoted(from))
+                    format!("{{ type: {}, from: {} }}", yaml_string(kind), yaml_string(from))
                 }
-                Source::From(from) | Source::Typed { from, .. } => quoted(from),
+                Source::From(from) | Source::Typed { from, .. } => yaml_string(from),
             };
-            line(format!("  {}: {source}", quoted(name)));
+            line(format!("  {}: {source}", yaml_string(name)));
         }
 
-        let after = self.ends.after.map_or_else(|| "never".to_owned(), span);
-        line(format!("ends: {{ after: {after}, at: {} }}", list(&self.ends.at)));
+        let after = self.ends.after.map_or_else(|| "never".to_owned(), format_duration);
+        line(format!("ends: {{ after: {after}, at: {} }}", yaml_list(&self.ends.at)));
         if self.repeats == Repeats::Keep {
             line("repeats: keep".to_owned());
         }
@@ -116,11 +118,11 @@ impl Definition {
 
 /// Whether a stage is a plain `on` list without a condition, which can be merged with another such
 /// list.
-fn is_any_of(stage: &Stage) -> bool {
+fn is_mergeable(stage: &Stage) -> bool {
     !stage.on.is_empty() && stage.where_.is_none()
 }
 
-fn add(to: &mut Vec<String>, new: &[String]) {
+fn extend_unique(to: &mut Vec<String>, new: &[String]) {
     for one in new {
         if !to.contains(one) {
             to.push(one.clone());
@@ -129,16 +131,16 @@ fn add(to: &mut Vec<String>, new: &[String]) {
 }
 
 /// Quotes text for YAML, which accepts JSON's string syntax.
-fn quoted(text: &str) -> String {
+fn yaml_string(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 
-fn list(texts: &[String]) -> String {
-    let texts: Vec<String> = texts.iter().map(|text| quoted(text)).collect();
+fn yaml_list(texts: &[String]) -> String {
+    let texts: Vec<String> = texts.iter().map(|text| yaml_string(text)).collect();
     format!("[{}]", texts.join(", "))
 }
 
-fn span(micros: i64) -> String {
+fn format_duration(micros: i64) -> String {
     let units = [(86_400_000_000, "d"), (3_600_000_000, "h"), (60_000_000, "m"), (1_000_000, "s")];
     let unit = units.into_iter().find(|(unit, _)| micros % unit == 0);
     match unit {
@@ -151,7 +153,7 @@ fn span(micros: i64) -> String {
 mod tests {
     use super::*;
 
-    const WEB: &str = "
+    const WEB_DEFINITION: &str = "
 paths: web
 goal: paid
 stages:
@@ -160,7 +162,7 @@ stages:
 variables: { amount: { type: number, from: signal.data.amount } }
 ends: { after: 90m, at: paid }
 ";
-    const DESK: &str = "
+    const DESK_DEFINITION: &str = "
 paths: desk
 title: \"At the \\\"desk\\\"\"
 stages:
@@ -174,16 +176,18 @@ ends: { after: never }
     #[test]
     fn a_merged_definition_combines_its_inputs_and_round_trips_as_yaml() {
         let read = |text: &str| Definition::read(text).expect("it is one");
-        let both = Definition::merged("both", &[read(WEB), read(DESK)]).expect("they fit");
+        let both = Definition::merge("both", &[read(WEB_DEFINITION), read(DESK_DEFINITION)])
+            .expect("they fit");
         assert_eq!(both.stages[0].on, ["web.seen", "desk.came"]);
         assert_eq!(both.stages.len(), 3);
         assert_eq!(both.ends.after, None);
         assert_eq!(both.title, "At the \"desk\"");
-        for one in [read(WEB), read(DESK), both] {
-            assert_eq!(read(&one.text()), one, "{}", one.text());
+        for one in [read(WEB_DEFINITION), read(DESK_DEFINITION), both] {
+            assert_eq!(read(&one.to_yaml()), one, "{}", one.to_yaml());
         }
-        let other = read(&DESK.replace("stage: checked", "stage: paid"));
-        let wrong = Definition::merged("both", &[read(WEB), other]).expect_err("two stages paid");
+        let other = read(&DESK_DEFINITION.replace("stage: checked", "stage: paid"));
+        let wrong =
+            Definition::merge("both", &[read(WEB_DEFINITION), other]).expect_err("two stages paid");
         assert!(wrong.contains("the stage paid"), "{wrong}");
     }
 }

@@ -1,31 +1,32 @@
 //! Applies a definition to a log, producing one case per path, with stages instead of signals.
 
-use super::{Definition, MARK, Repeats, Stage, fits};
+use super::{CONDITION_SEPARATOR, Definition, Repeats, Stage, matches_pattern};
 use crate::log::{Activity, Case, CaseId, CaseRows, Log, LogBuilder};
 use crate::trace::Step;
 use std::collections::HashMap;
 
 impl Definition {
     /// Turns a log of signals into one with a case for each path. Touchpoints get their titles, if
-    /// the log has them ([`LogBuilder::titles`]).
+    /// the log has them ([`LogBuilder::set_titles`]).
     pub fn view(&self, log: &Log) -> Log {
-        let mut paths = LogBuilder::like(log);
+        let mut paths = LogBuilder::with_schema_of(log);
         // Validation guarantees that stage names are unique and not reserved.
         let stages: Vec<Option<Activity>> =
-            self.stages.iter().map(|stage| paths.activity(&stage.stage).ok()).collect();
+            self.stages.iter().map(|stage| paths.intern_activity(&stage.stage).ok()).collect();
 
         let (meanings, ends) = self.resolve_activities(log, &mut paths);
 
         let mut rows = CaseRows::default();
         let mut values: Vec<u32> = Vec::new();
-        let mut patterns: Vec<Pattern<'_>> = self.stages.iter().map(Pattern::new).collect();
+        let mut patterns: Vec<PatternProgress<'_>> =
+            self.stages.iter().map(PatternProgress::new).collect();
 
-        log.each(|case| {
+        log.for_each_case(|case| {
             let mut number = 0;
             // Adds the path whose last event has the index `at`, and returns the index of the first
             // signal after its end.
             let mut finish = |rows: &mut CaseRows, last: Step, at: usize| {
-                let end = self.end(case, at, ends.contains(&last.activity));
+                let end = self.last_signal_index(case, at, ends.contains(&last.activity));
                 values.clear();
                 values.extend_from_slice(case.id.values);
                 if let Some(end) = end {
@@ -42,7 +43,7 @@ impl Definition {
                 end.map_or(case.times.len(), |end| end + 1)
             };
 
-            rows.start(log.columns());
+            rows.start(log.event_column_count());
             // The index of the first signal whose values `rows` has not seen.
             let mut unseen = 0;
             patterns.iter_mut().for_each(|p| p.times.fill(None));
@@ -55,7 +56,7 @@ impl Definition {
                 // The first matching stage counts, but all patterns still advance.
                 let mut reached = meaning.stage;
                 for (stage, parts) in &meaning.parts {
-                    if patterns[*stage].came(parts, time) {
+                    if patterns[*stage].advance(parts, time) {
                         reached = Some(reached.map_or(*stage, |other| other.min(*stage)));
                     }
                 }
@@ -81,7 +82,7 @@ impl Definition {
                     continue;
                 }
 
-                (unseen..=at).for_each(|signal| rows.follow(case.cells(signal)));
+                (unseen..=at).for_each(|signal| rows.inherit_values(case.cells(signal)));
                 unseen = at + 1;
                 rows.add(step);
             }
@@ -100,10 +101,10 @@ impl Definition {
         &self,
         log: &Log,
         paths: &mut LogBuilder,
-    ) -> (Vec<Meaning>, Vec<Activity>) {
+    ) -> (Vec<ActivityRole>, Vec<Activity>) {
         let mut titles: Vec<Option<&str>> = vec![None; log.names().len()];
-        for (title, number) in log.others() {
-            titles[number as usize] = title.split(MARK).next();
+        for (title, number) in log.aliases() {
+            titles[number as usize] = title.split(CONDITION_SEPARATOR).next();
         }
 
         let is_stage = |name: &str| self.stages.iter().any(|stage| stage.stage == name);
@@ -111,10 +112,10 @@ impl Definition {
         let mut meanings = Vec::new();
         for (name, title) in log.names().iter().zip(titles) {
             let title = title.filter(|title| !is_stage(title));
-            meanings.push(self.meaning(name, |kind| {
-                let number = paths.activity(title.unwrap_or(kind)).ok()?;
+            meanings.push(self.activity_role(name, |kind| {
+                let number = paths.intern_activity(title.unwrap_or(kind)).ok()?;
                 if title.is_some() && !is_stage(kind) {
-                    paths.also(number, kind);
+                    paths.add_alias(number, kind);
                 }
                 touchpoints.insert(kind.to_owned(), number);
                 Some(number)
@@ -123,14 +124,14 @@ impl Definition {
 
         let ends = self.ends.at.iter().filter_map(|name| match touchpoints.get(name) {
             Some(number) if !is_stage(name) => Some(*number),
-            _ => paths.activity(name).ok(),
+            _ => paths.intern_activity(name).ok(),
         });
         (meanings, ends.collect())
     }
 
     /// Returns the index of the last signal that sets values for the path whose last event has the
     /// index `at`, or `None` if the path never ends.
-    fn end(&self, case: &Case<'_>, at: usize, is_final: bool) -> Option<usize> {
+    fn last_signal_index(&self, case: &Case<'_>, at: usize, is_final: bool) -> Option<usize> {
         if is_final {
             return Some(at);
         }
@@ -138,21 +139,25 @@ impl Definition {
         Some(case.times.partition_point(|time| *time <= end) - 1)
     }
 
-    fn meaning(&self, name: &str, mut number: impl FnMut(&str) -> Option<Activity>) -> Meaning {
-        let mut parts = name.split(MARK);
+    fn activity_role(
+        &self,
+        name: &str,
+        mut number: impl FnMut(&str) -> Option<Activity>,
+    ) -> ActivityRole {
+        let mut parts = name.split(CONDITION_SEPARATOR);
         let kind = parts.next().unwrap_or_default();
         let marks: Vec<usize> = parts.filter_map(|mark| mark.parse().ok()).collect();
 
-        let mut meaning = Meaning::default();
+        let mut meaning = ActivityRole::default();
         for (at, stage) in self.stages.iter().enumerate() {
             if stage.where_.is_some() && !marks.contains(&at) {
                 continue;
             }
             let places: Vec<usize> = stage
-                .kinds()
+                .signal_types()
                 .iter()
                 .enumerate()
-                .filter(|(_, pattern)| fits(pattern, kind))
+                .filter(|(_, pattern)| matches_pattern(pattern, kind))
                 .map(|(place, _)| place)
                 .collect();
             if places.is_empty() {
@@ -165,7 +170,7 @@ impl Definition {
             }
         }
 
-        if self.touchpoints.iter().any(|pattern| fits(pattern, kind)) {
+        if self.touchpoints.iter().any(|pattern| matches_pattern(pattern, kind)) {
             meaning.touchpoint = number(kind);
         }
         meaning
@@ -174,7 +179,7 @@ impl Definition {
 
 /// How a definition treats the signals that have one activity name.
 #[derive(Default)]
-struct Meaning {
+struct ActivityRole {
     /// The first stage whose `on` matches the signal.
     stage: Option<usize>,
     /// Each stage whose `all` or `sequence` matches the signal, with the matching positions in that
@@ -185,23 +190,23 @@ struct Meaning {
 }
 
 /// A customer's progress through a stage's `all` or `sequence`.
-struct Pattern<'a> {
-    of: &'a Stage,
+struct PatternProgress<'a> {
+    stage: &'a Stage,
     /// One entry per listed type. For `all`, the time at which the type last occurred. For
     /// `sequence`, the start time of the latest partial match that reached this position.
     times: Vec<Option<i64>>,
 }
 
-impl Pattern<'_> {
-    fn new(of: &Stage) -> Pattern<'_> {
-        let parts = if of.on.is_empty() { of.kinds().len() } else { 0 };
-        Pattern { of, times: vec![None; parts] }
+impl PatternProgress<'_> {
+    fn new(of: &Stage) -> PatternProgress<'_> {
+        let parts = if of.on.is_empty() { of.signal_types().len() } else { 0 };
+        PatternProgress { stage: of, times: vec![None; parts] }
     }
 
     /// Records a signal that matches the positions in `parts`. If that completes the pattern,
     /// resets it and returns `true`.
-    fn came(&mut self, parts: &[usize], time: i64) -> bool {
-        let ordered = !self.of.sequence.is_empty();
+    fn advance(&mut self, parts: &[usize], time: i64) -> bool {
+        let ordered = !self.stage.sequence.is_empty();
         // Go backwards, so that one signal cannot advance a sequence by two steps.
         for part in parts.iter().rev() {
             self.times[*part] = match part.checked_sub(1).filter(|_| ordered) {
@@ -216,8 +221,8 @@ impl Pattern<'_> {
             let times: Option<Vec<i64>> = self.times.iter().copied().collect();
             times.and_then(|times| times.into_iter().min())
         };
-        let complete =
-            begin.is_some_and(|begin| self.of.within.is_none_or(|within| time - begin <= within));
+        let complete = begin
+            .is_some_and(|begin| self.stage.within.is_none_or(|within| time - begin <= within));
         if complete {
             self.times.fill(None);
         }
@@ -232,19 +237,21 @@ mod tests {
     /// Returns the channel of each path, for events given as activity, day and channel.
     fn channels(events: &[(&str, i64, &str)]) -> Vec<String> {
         let mut log = LogBuilder::default();
-        log.variables(["channel".to_owned()]);
+        log.declare_event_properties(["channel".to_owned()]);
         for &(activity, day, channel) in events {
             let time = day * 86_400_000_000;
             let event = Event { case: "ann", activity, time, start: None };
             log.add(&event).expect("no reserved name");
             if !channel.is_empty() {
-                log.set("ann", time, 0, channel);
+                log.set_event_value("ann", time, 0, channel);
             }
         }
         let text = "paths: visits\ntouchpoints: [visit, paid]\nends: { at: [paid], after: 30d }";
         let log = Definition::read(text).expect("valid").view(&log.build());
         let mut found = Vec::new();
-        log.each(|path| found.push(log.known(path.id).map(|(_, value)| value).collect()));
+        log.for_each_case(|path| {
+            found.push(log.property_values(path.id).map(|(_, value)| value).collect())
+        });
         found
     }
 

@@ -4,13 +4,13 @@
 use super::{Condition, Credited, Filter};
 use crate::log::Case;
 use crate::query::{
-    After, By, Cohorts, CohortsOf, Counts, EventFilter, Funnel, FunnelMode, SplitAt, Unit,
+    After, Cohorts, CohortsOf, Counts, EventFilter, Funnel, FunnelMode, GroupBy, SplitAt, Unit,
     one_or_many, time_zone,
 };
 use crate::report::axis::{Axis, Matcher};
-use crate::report::cohorts::Follower;
-use crate::report::counter::{Counted, Counter};
-use crate::report::funnel::Walker;
+use crate::report::cohorts::CohortTracker;
+use crate::report::counter::{CountedEvent, EventCounter};
+use crate::report::funnel::FunnelMatcher;
 use crate::report::statistics::micros;
 use crate::report::{ReportError, Scope};
 use crate::span::Span;
@@ -23,7 +23,7 @@ const MAX_AXES: usize = 4;
 
 /// Finds the events of a case that contribute to a number in a report. Returns each event's
 /// position, and any amount that it added, in millionths.
-pub(crate) type Shares = Box<dyn Fn(&Case<'_>) -> Vec<(usize, Option<i128>)>>;
+pub(crate) type ContributionFinder = Box<dyn Fn(&Case<'_>) -> Vec<(usize, Option<i128>)>>;
 
 /// A row or column of a report.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,7 +49,7 @@ pub enum Selector {
 #[serde(default, deny_unknown_fields)]
 pub struct Cell {
     /// The cell's row and column. Totals omit one or both.
-    pub at: Vec<(By, Selector)>,
+    pub at: Vec<(GroupBy, Selector)>,
     /// The metric whose cases to select.
     pub metric: Metric,
     /// The pivot table's `activities`, if it has any.
@@ -109,7 +109,7 @@ pub struct Depth {
     pub lost: Option<usize>,
     /// The group and period, in a funnel that is split.
     #[serde(default)]
-    pub at: Vec<(By, Selector)>,
+    pub at: Vec<(GroupBy, Selector)>,
     /// As in the funnel.
     #[serde(default)]
     pub split_at: SplitAt,
@@ -161,9 +161,9 @@ pub(super) const NEEDS_GOALS: ReportError =
     ReportError::Filter("selecting conversions needs `goals`");
 
 /// Builds the [`Axis`] for each row or column in `at`, with a matcher for the selected key.
-fn axes(
+fn axis_matchers(
     scope: Scope<'_>,
-    at: &[(By, Selector)],
+    at: &[(GroupBy, Selector)],
     zone: &TimeZone,
     counts: Counts,
 ) -> Result<Vec<(Axis, Matcher)>, ReportError> {
@@ -200,7 +200,7 @@ impl Filter {
             || !self.any.is_empty() && self.any.iter().all(Filter::applies_where)
     }
 
-    pub(super) fn on_cells(
+    pub(super) fn add_drill_down_conditions(
         &self,
         scope: Scope<'_>,
         all: &mut Vec<Condition>,
@@ -219,7 +219,7 @@ impl Filter {
         if self.credited.is_some() || self.converted_with_value {
             let needs_value = self.converted_with_value;
             let any = Credited { all: true, ..Credited::default() };
-            let shares = self.credited.as_ref().unwrap_or(&any).shares(scope)?;
+            let shares = self.credited.as_ref().unwrap_or(&any).contribution_finder(scope)?;
             if needs_value && scope.query.measure.is_none() {
                 return Err(ReportError::Filter("`converted_with_value` needs `measure`"));
             }
@@ -229,14 +229,14 @@ impl Filter {
         }
 
         if let Some(wanted) = self.converted {
-            all.push(converted(scope, wanted)?);
+            all.push(conversion_condition(scope, wanted)?);
         }
 
         if let Some(span) = self.converted_at {
             let goals = scope.goals().ok_or(NEEDS_GOALS)?;
             let times = span.resolve(&zone);
             all.push(Box::new(move |case| {
-                goals.first(case).is_some_and(|at| times.contains(&case.times[at]))
+                goals.conversion_index(case).is_some_and(|at| times.contains(&case.times[at]))
             }));
         }
 
@@ -248,7 +248,7 @@ impl Filter {
             let exits = scope.exits();
             let times = span.resolve(&zone);
             all.push(Box::new(move |case| {
-                exits.time(case).is_some_and(|time| times.contains(&time))
+                exits.end_time(case).is_some_and(|time| times.contains(&time))
             }));
         }
 
@@ -260,19 +260,22 @@ impl Filter {
     }
 }
 
-fn converted(scope: Scope<'_>, wanted: bool) -> Result<Condition, ReportError> {
+fn conversion_condition(scope: Scope<'_>, wanted: bool) -> Result<Condition, ReportError> {
     let goals = scope.goals().ok_or(NEEDS_GOALS)?;
-    Ok(Box::new(move |case| !case.is_merged() && goals.first(case).is_some() == wanted))
+    Ok(Box::new(move |case| !case.is_merged() && goals.conversion_index(case).is_some() == wanted))
 }
 
 impl Cell {
     /// Finds the events of a case that the cell's metric counts.
-    pub(crate) fn shares(&self, scope: Scope<'_>) -> Result<Shares, ReportError> {
+    pub(crate) fn contribution_finder(
+        &self,
+        scope: Scope<'_>,
+    ) -> Result<ContributionFinder, ReportError> {
         let zone = self.time_zone.clone().unwrap_or_else(|| scope.query.zone());
-        let counting = scope.query.cell_counting(self);
+        let counting = scope.query.cell_counting_rules(self);
         let metric = self.metric;
-        let axes = axes(scope, &self.at, &zone, counting.counts)?;
-        let counter = Counter::new(scope, counting)?;
+        let axes = axis_matchers(scope, &self.at, &zone, counting.counts)?;
+        let counter = EventCounter::new(scope, counting)?;
 
         let is_amount = matches!(metric, Metric::Value | Metric::Mean);
         if is_amount && counter.measure.is_none() {
@@ -280,7 +283,7 @@ impl Cell {
         }
 
         Ok(Box::new(move |case| {
-            let is_here = |counted: &Counted| {
+            let is_here = |counted: &CountedEvent| {
                 axes.iter().all(|(axis, matches)| matches(axis.code(case, counted.located_by)))
             };
             let mut waited = 0;
@@ -288,7 +291,9 @@ impl Cell {
                 .events(case)
                 .filter(|counted| match metric {
                     Metric::Ended | Metric::Dropped => counted.event + 1 == case.times.len(),
-                    Metric::Wait => counter.wait(case, counted.event, &mut waited).is_some(),
+                    Metric::Wait => {
+                        counter.time_to_next_activity(case, counted.event, &mut waited).is_some()
+                    }
                     _ => true,
                 })
                 .filter(is_here);
@@ -301,7 +306,7 @@ impl Cell {
                 Some(amount) => {
                     shares.extend(events.next().map(|counted| (counted.event, amount.number())))
                 }
-                None => counter.each_amount(case, |counted, amount| {
+                None => counter.for_each_amount(case, |counted, amount| {
                     shares.extend(is_here(&counted).then(|| (counted.located_by, amount.number())));
                 }),
             }
@@ -311,14 +316,14 @@ impl Cell {
     }
 
     fn conditions(&self, scope: Scope<'_>, all: &mut Vec<Condition>) -> Result<(), ReportError> {
-        let shares = self.shares(scope)?;
+        let shares = self.contribution_finder(scope)?;
         let metric = self.metric;
         all.push(Box::new(move |case| !shares(case).is_empty()));
         if metric == Metric::Dropped {
-            all.push(scope.drop_offs());
+            all.push(scope.drop_off_condition());
         }
         if matches!(metric, Metric::Converted | Metric::Conversion) {
-            all.push(converted(scope, true)?);
+            all.push(conversion_condition(scope, true)?);
         }
         Ok(())
     }
@@ -350,9 +355,9 @@ impl Depth {
             (false, true) => FunnelMode::Window,
             (false, false) => FunnelMode::Loose,
         };
-        let walker = RefCell::new(Walker::new(scope, &funnel, mode)?);
+        let walker = RefCell::new(FunnelMatcher::new(scope, &funnel, mode)?);
 
-        let axes = axes(scope, &self.at, &scope.query.zone(), Counts::Events)?;
+        let axes = axis_matchers(scope, &self.at, &scope.query.zone(), Counts::Events)?;
         let split_at = self.split_at;
         let step = depths.start().saturating_sub(1);
         let took = self.took.map(|Took { from_s, to_s }| {
@@ -362,8 +367,9 @@ impl Depth {
         Ok(Box::new(move |case| {
             let mut walker = walker.borrow_mut();
             let periods = || axes.iter().filter(|(axis, _)| axis.is_event_time());
-            let places = walker
-                .walk(case, |at| periods().all(|(axis, matches)| matches(axis.code(case, at))));
+            let places = walker.best_attempt(case, |at| {
+                periods().all(|(axis, matches)| matches(axis.code(case, at)))
+            });
 
             let is_here = |(axis, matches): &(Axis, Matcher)| {
                 !places.is_empty() && matches(axis.code_of_steps(case, places, split_at))
@@ -395,7 +401,7 @@ impl CohortCell {
             started: self.started,
             ..defaults
         };
-        let follower = Follower::new(scope, &options)?;
+        let follower = CohortTracker::new(scope, &options)?;
 
         let times = self.in_.resolve(&scope.query.zone());
         let active_in = self.active_in;
@@ -406,10 +412,11 @@ impl CohortCell {
             let Some(start) = follower.start(case) else {
                 return false;
             };
-            let conversion = follower.converted(case, start);
+            let conversion = follower.conversion_period(case, start);
             times.contains(&case.times[start.event])
-                && active_in
-                    .is_none_or(|wanted| follower.active(case, start).any(|age| age == wanted))
+                && active_in.is_none_or(|wanted| {
+                    follower.active_periods(case, start).any(|age| age == wanted)
+                })
                 && converted_in.is_none_or(|wanted| conversion == Some(wanted))
                 && converted.is_none_or(|wanted| conversion.is_some() == wanted)
         }))

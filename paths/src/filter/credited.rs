@@ -1,10 +1,10 @@
 //! The condition that selects the conversions behind a number in an attribution report.
 
-use super::cells::{NEEDS_GOALS, Shares};
+use super::cells::{ContributionFinder, NEEDS_GOALS};
 use crate::attribution;
 use crate::property::Property;
 use crate::query::{Attribution, one_or_many};
-use crate::report::touches::Channels;
+use crate::report::touches::TouchFinder;
 use crate::report::{ReportError, Scope};
 use serde::Deserialize;
 
@@ -33,16 +33,19 @@ pub struct Credited {
 impl Credited {
     /// Finds a case's conversions for which the channel gets credit, each with the channel's part
     /// of its value.
-    pub(crate) fn shares(&self, scope: Scope<'_>) -> Result<Shares, ReportError> {
+    pub(crate) fn contribution_finder(
+        &self,
+        scope: Scope<'_>,
+    ) -> Result<ContributionFinder, ReportError> {
         let options = Attribution {
             channels: self.channels.clone(),
             channel: self.by.clone(),
             window_s: self.window_s,
             count_cases: false,
         };
-        let channels = Channels::new(scope, &options)?.ok_or(NEEDS_GOALS)?;
+        let channels = TouchFinder::new(scope, &options)?.ok_or(NEEDS_GOALS)?;
         let model = self.model.as_deref().unwrap_or("linear");
-        let weigh = attribution::weights(model).ok_or(ReportError::Filter(
+        let weigh = attribution::weight_function(model).ok_or(ReportError::Filter(
             "`credited` needs the name of an attribution model, such as last_touch",
         ))?;
 

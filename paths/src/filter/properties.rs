@@ -4,9 +4,9 @@
 use super::Filter;
 use crate::log::Log;
 use crate::property::Property;
-use crate::query::{Counts, EventFilter, Wanted, Where};
+use crate::query::{Counts, EventFilter, ValueMatcher, Where};
 use crate::report::ReportError;
-use crate::report::values::Test;
+use crate::report::values::EventPredicate;
 use std::collections::BTreeMap;
 
 impl Filter {
@@ -42,38 +42,43 @@ impl Filter {
     /// Whether it or a nested condition tests single events, one of which may be a repeat that a
     /// definition merges.
     pub(crate) fn tests_events(&self) -> bool {
-        self.parts().into_iter().any(|part| {
-            part.where_.tests_events() || part.event.iter().any(|one| one.where_.tests_changes())
+        self.with_nested().into_iter().any(|part| {
+            part.where_.tests_events()
+                || part.event.iter().any(|one| one.where_.tests_varying_property())
         })
     }
 
     /// The tests for its `vars` and `where`.
-    pub(super) fn own_tests(&self, log: &Log, counts: Counts) -> Result<Vec<Test>, ReportError> {
-        let mut tests = Test::each(log, &self.where_, counts);
+    pub(super) fn property_tests(
+        &self,
+        log: &Log,
+        counts: Counts,
+    ) -> Result<Vec<EventPredicate>, ReportError> {
+        let mut tests = EventPredicate::for_conditions(log, &self.where_, counts);
         for (name, wanted) in &self.vars {
-            if log.variable(name).is_none() {
+            if log.property_column(name).is_none() {
                 let text = "`vars` names something that is not in `variables`";
                 return Err(ReportError::Filter(text));
             }
-            let wanted = Wanted::read(wanted).ok_or(ReportError::Filter(
+            let wanted = ValueMatcher::read(wanted).ok_or(ReportError::Filter(
                 "`vars` needs a value, a list of values, or `min` and `max`, `not` or `contains`",
             ))?;
             let variable = Property::Variable(name.clone());
-            tests.push(Test::value(log, &variable, &wanted, counts));
+            tests.push(EventPredicate::for_property(log, &variable, &wanted, counts));
         }
         Ok(tests)
     }
 
     /// The conditions that can be evaluated on a single event: `vars`, `where`, and an `any` or
     /// `not` made up only of those.
-    pub(crate) fn event_tests(&self, log: &Log) -> Result<Vec<Test>, ReportError> {
-        let all = |filter: &Filter| filter.event_tests(log).map(Test::All);
-        let mut tests = self.own_tests(log, Counts::Events)?;
+    pub(crate) fn event_tests(&self, log: &Log) -> Result<Vec<EventPredicate>, ReportError> {
+        let all = |filter: &Filter| filter.event_tests(log).map(EventPredicate::All);
+        let mut tests = self.property_tests(log, Counts::Events)?;
         if !self.any.is_empty() && self.any.iter().all(Filter::tests_only_properties) {
-            tests.push(Test::Any(self.any.iter().map(all).collect::<Result<_, _>>()?));
+            tests.push(EventPredicate::Any(self.any.iter().map(all).collect::<Result<_, _>>()?));
         }
         if let Some(not) = self.not.as_deref().filter(|not| not.tests_only_properties()) {
-            tests.push(Test::Not(Box::new(all(not)?)));
+            tests.push(EventPredicate::Not(Box::new(all(not)?)));
         }
         Ok(tests)
     }

@@ -4,7 +4,7 @@ use crate::report;
 use serde_json::{Value, json};
 
 /// A seeded random log of similar cases, with repeated activities and equal times.
-fn log(seed: u64) -> Log {
+fn random_log(seed: u64) -> Log {
     let mut state = seed;
     let mut next = |below: u64| {
         state =
@@ -28,14 +28,14 @@ fn log(seed: u64) -> Log {
     log.build()
 }
 
-fn made(log: &Log, name: &str, config: Value) -> Value {
+fn compute_report(log: &Log, name: &str, config: Value) -> Value {
     let query: Query = serde_json::from_value(config).expect("a query");
-    report::make(name, log, &query).expect(name)
+    report::compute(name, log, &query).expect(name)
 }
 
 /// How many cases the filter finds.
-fn found(log: &Log, filter: Value) -> Value {
-    made(log, "cases", json!({ "filter": filter }))["total"].take()
+fn matching_case_count(log: &Log, filter: Value) -> Value {
+    compute_report(log, "cases", json!({ "filter": filter }))["total"].take()
 }
 
 fn rows(value: &Value) -> &[Value] {
@@ -46,9 +46,13 @@ fn rows(value: &Value) -> &[Value] {
 fn every_reported_count_has_a_filter_that_selects_that_many_cases() {
     let mut figures = 0;
     for seed in 1..=4 {
-        let log = log(seed);
+        let log = random_log(seed);
         let mut same = |filter: Value, counted: &Value| {
-            assert_eq!(found(&log, filter.clone()), *counted, "seed {seed}: {filter}");
+            assert_eq!(
+                matching_case_count(&log, filter.clone()),
+                *counted,
+                "seed {seed}: {filter}"
+            );
             figures += 1;
         };
 
@@ -57,7 +61,7 @@ fn every_reported_count_has_a_filter_that_selects_that_many_cases() {
             "anchor_from": "called", "anchor_to": "paid", "goals": "paid",
             "funnel": { "steps": steps, "window_s": 7200 },
         });
-        let all = made(&log, "all", config);
+        let all = compute_report(&log, "all", config);
 
         for (name, row) in all["dropoff"].as_object().expect("an object") {
             same(json!({ "has": name }), &row["cases"]);
@@ -103,7 +107,7 @@ fn every_reported_count_has_a_filter_that_selects_that_many_cases() {
 
         for (columns, key) in [("week", "at"), ("begun_month", "begun")] {
             let asked = json!({ "pivot": { "rows": "activity", "columns": columns } });
-            let table = made(&log, "pivot", asked);
+            let table = compute_report(&log, "pivot", asked);
             for (row, cells) in rows(&table["rows"]).iter().zip(rows(&table["table"])) {
                 let one = json!({ "event": { "is": row["key"] } });
                 same(one.clone(), &cells["all"]["cases"]);
@@ -121,7 +125,8 @@ fn every_reported_count_has_a_filter_that_selects_that_many_cases() {
             }
         }
 
-        let table = made(&log, "pivot", json!({ "pivot": { "rows": "next" }, "goals": "paid" }));
+        let table =
+            compute_report(&log, "pivot", json!({ "pivot": { "rows": "next" }, "goals": "paid" }));
         for (row, cells) in rows(&table["rows"]).iter().zip(rows(&table["table"])) {
             same(json!({ "event": { "next": row["key"] } }), &cells["all"]["cases"]);
         }
@@ -147,9 +152,9 @@ fn every_reported_count_has_a_filter_that_selects_that_many_cases() {
 
 #[test]
 fn filters_combine_with_lists_any_not_and_ranges() {
-    let log = log(7);
-    let all = log.cases() as u64;
-    let count = |filter: Value| found(&log, filter).as_u64().expect("a number");
+    let log = random_log(7);
+    let all = log.case_count() as u64;
+    let count = |filter: Value| matching_case_count(&log, filter).as_u64().expect("a number");
 
     let paid = json!({ "has": "paid" });
     let left = json!({ "has": "left" });
@@ -172,7 +177,7 @@ fn filters_combine_with_lists_any_not_and_ranges() {
     assert_eq!(later(1, 3_599), 0);
 
     let long = json!({ "events": { "min": 3 }, "duration_s": { "min": 3600, "max": 7200 } });
-    let shown = made(&log, "cases", json!({ "filter": long, "cases_top": 1000 }));
+    let shown = compute_report(&log, "cases", json!({ "filter": long, "cases_top": 1000 }));
     assert!(shown["total"].as_u64() > Some(0));
     for row in rows(&shown["cases"]) {
         assert!(row["events"].as_u64() >= Some(3), "{row}");
@@ -203,13 +208,13 @@ fn time_filters_include_their_start_and_exclude_their_end() {
         (json!({ "touching": { "from": "1970-01-01T01:00", "to": "1970-01-02" } }), 1),
         (json!({ "touching": { "to": "1970-01-02" } }), 2),
     ] {
-        assert_eq!(found(&log, filter.clone()), cases, "{filter}");
+        assert_eq!(matching_case_count(&log, filter.clone()), cases, "{filter}");
     }
 }
 
 #[test]
 fn an_invalid_filter_is_rejected_with_the_reason() {
-    let log = log(1);
+    let log = random_log(1);
     for (filter, says) in [
         (json!({ "hass": "paid" }), "unknown field `hass`"),
         (json!({ "begun": { "from": "yesterday" } }), "expected a date such as"),
@@ -222,7 +227,7 @@ fn an_invalid_filter_is_rejected_with_the_reason() {
         let why = match query {
             Err(e) => e.to_string(),
             Ok(query) => {
-                report::make("cases", &log, &query).expect_err("a wrong filter").to_string()
+                report::compute("cases", &log, &query).expect_err("a wrong filter").to_string()
             }
         };
         assert!(why.contains(says), "{filter}: {why}");
@@ -230,7 +235,7 @@ fn an_invalid_filter_is_rejected_with_the_reason() {
 
     let many = json!({ "filter": vec![json!({}); 1_001] });
     let query: Query = serde_json::from_value(many).expect("a query");
-    assert!(report::make("cases", &log, &query).is_err());
+    assert!(report::compute("cases", &log, &query).is_err());
 
     // Excessive nesting is rejected.
     let mut filter = json!({});
@@ -238,5 +243,5 @@ fn an_invalid_filter_is_rejected_with_the_reason() {
         filter = json!({ "not": filter });
     }
     let query: Query = serde_json::from_value(json!({ "filter": filter })).expect("a query");
-    assert!(report::make("cases", &log, &query).is_err());
+    assert!(report::compute("cases", &log, &query).is_err());
 }

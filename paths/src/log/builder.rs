@@ -1,7 +1,7 @@
 //! Builds a log from single events or from whole cases.
 
-use super::cases::Cases;
-use super::names::{Activities, Values};
+use super::cases::CaseColumns;
+use super::names::{Activities, ValueInterner};
 use super::{Activity, Case, CaseId, CaseRows, Ending, Event, Log, ReservedName};
 use crate::trace::{self, Step};
 use std::collections::HashMap;
@@ -12,27 +12,27 @@ use std::sync::Arc;
 pub struct LogBuilder {
     activities: Activities,
     variables: Vec<(String, usize)>,
-    values: Arc<Values>,
+    values: Arc<ValueInterner>,
     /// Cases that were added whole.
-    cases: Cases,
-    /// The index in `arriving` of each case whose events are added one at a time.
+    cases: CaseColumns,
+    /// The index in `unsorted` of each case whose events are added one at a time.
     indexes: HashMap<Box<str>, usize>,
-    arriving: Vec<Arriving>,
+    unsorted: Vec<UnsortedCase>,
     /// The newest values of the case that is being added.
     newest: Vec<u32>,
 }
 
 /// A case whose events arrive in any order.
 #[derive(Default)]
-struct Arriving {
+struct UnsortedCase {
     bytes: Vec<u8>,
     last: i64,
     events: u32,
-    values: Vec<Arrived>,
+    values: Vec<UnsortedValue>,
 }
 
 /// A value of a case whose events arrive in any order.
-struct Arrived {
+struct UnsortedValue {
     time: i64,
     /// How many of the case's events had been added when this value was recorded.
     events: u32,
@@ -51,24 +51,25 @@ impl LogBuilder {
     }
 
     /// Returns a builder for a subset of a log's cases, or for other events of the same cases.
-    pub(crate) fn like(log: &Log) -> LogBuilder {
+    pub(crate) fn with_schema_of(log: &Log) -> LogBuilder {
         LogBuilder {
             variables: log.variables.clone(),
             values: log.values.clone(),
-            cases: Cases::like(&log.cases),
+            cases: CaseColumns::with_schema_of(&log.cases),
             ..LogBuilder::default()
         }
     }
 
     /// Names the properties that events may have. Call it before adding cases.
-    pub fn variables(&mut self, names: impl IntoIterator<Item = String>) {
+    pub fn declare_event_properties(&mut self, names: impl IntoIterator<Item = String>) {
         self.variables = names.into_iter().zip(0..).collect();
         self.cases.variables = self.variables.len();
         self.cases.columns = self.variables.len();
     }
 
-    /// Names the properties that belong to customers. Call it after [`Self::variables`].
-    pub fn constants(&mut self, names: impl IntoIterator<Item = String>) {
+    /// Names the properties that belong to customers. Call it after
+    /// [`Self::declare_event_properties`].
+    pub fn declare_customer_properties(&mut self, names: impl IntoIterator<Item = String>) {
         let first = self.variables.len();
         self.variables.extend(names.into_iter().zip(first..));
         self.cases.variables = self.variables.len();
@@ -76,25 +77,25 @@ impl LogBuilder {
 
     /// Returns the number of a value, for [`CaseId::values`]. The empty text is number 0, which
     /// means unknown.
-    pub fn value(&mut self, text: &str) -> u32 {
+    pub fn intern_value(&mut self, text: &str) -> u32 {
         let known = self.values.get(text);
         known.unwrap_or_else(|| Arc::make_mut(&mut self.values).add(text))
     }
 
     /// Records a value of the event that was just added to a case.
-    pub fn set(&mut self, case: &str, time: i64, variable: usize, text: &str) {
+    pub fn set_event_value(&mut self, case: &str, time: i64, variable: usize, text: &str) {
         self.record(case, time, variable, text, true);
     }
 
     /// Records a value of an event that the log omits. Later events inherit it.
-    pub fn set_between(&mut self, case: &str, time: i64, variable: usize, text: &str) {
+    pub fn set_omitted_event_value(&mut self, case: &str, time: i64, variable: usize, text: &str) {
         self.record(case, time, variable, text, false);
     }
 
     fn record(&mut self, case: &str, time: i64, column: usize, text: &str, is_own: bool) {
-        let value = self.value(text);
+        let value = self.intern_value(text);
         let case = self.case(case);
-        case.values.push(Arrived {
+        case.values.push(UnsortedValue {
             time,
             events: case.events,
             is_own: is_own && case.events > 0 && case.last == time,
@@ -109,7 +110,7 @@ impl LogBuilder {
     /// Its activity is called `__START__` or `__END__`.
     pub fn add(&mut self, event: &Event<'_>) -> Result<(), ReservedName> {
         let step = Step {
-            activity: self.activity(event.activity)?,
+            activity: self.intern_activity(event.activity)?,
             time: event.time,
             start: event.start.unwrap_or(event.time),
         };
@@ -121,31 +122,31 @@ impl LogBuilder {
         Ok(())
     }
 
-    fn case(&mut self, name: &str) -> &mut Arriving {
+    fn case(&mut self, name: &str) -> &mut UnsortedCase {
         let at = self.indexes.get(name).copied().unwrap_or_else(|| {
-            self.indexes.insert(name.into(), self.arriving.len());
-            self.arriving.push(Arriving::default());
-            self.arriving.len() - 1
+            self.indexes.insert(name.into(), self.unsorted.len());
+            self.unsorted.push(UnsortedCase::default());
+            self.unsorted.len() - 1
         });
-        &mut self.arriving[at]
+        &mut self.unsorted[at]
     }
 
     /// Returns the number that an activity has in this builder.
     ///
     /// # Errors
     /// It is called `__START__` or `__END__`.
-    pub fn activity(&mut self, name: &str) -> Result<Activity, ReservedName> {
-        self.activities.number(name)
+    pub fn intern_activity(&mut self, name: &str) -> Result<Activity, ReservedName> {
+        self.activities.intern(name)
     }
 
     /// Lets queries refer to an activity by another name too.
-    pub fn also(&mut self, activity: Activity, name: &str) {
+    pub fn add_alias(&mut self, activity: Activity, name: &str) {
         self.activities.alias(activity, name);
     }
 
     /// Sets the titles of signal types. Queries may use them, and path definitions show them. A
     /// title is ignored if two types have it, or if another type is shown under that name.
-    pub fn titles<'a>(&mut self, titles: impl IntoIterator<Item = (&'a str, &'a str)>) {
+    pub fn set_titles<'a>(&mut self, titles: impl IntoIterator<Item = (&'a str, &'a str)>) {
         self.activities.add_titles(titles);
     }
 
@@ -155,11 +156,11 @@ impl LogBuilder {
     }
 
     /// Adds a separate case, even if another has the same name. `path` numbers a customer's paths
-    /// from 1, and `id.values` has only the values of [`Self::constants`]. A case without events
-    /// is ignored.
+    /// from 1, and `id.values` has only the values of [`Self::declare_customer_properties`]. A case
+    /// without events is ignored.
     pub fn add_rows(&mut self, id: CaseId<'_>, path: u32, rows: &CaseRows) {
         self.newest.clear();
-        self.newest.extend(rows.now.iter().map(|now| now.latest()));
+        self.newest.extend(rows.current_values.iter().map(|now| now.latest()));
         self.newest.extend_from_slice(id.values);
         let id = CaseId { values: &self.newest, ..id };
         let steps = rows.steps.iter().copied();
@@ -175,25 +176,25 @@ impl LogBuilder {
 
     /// Returns the log, with its cases sorted by name.
     pub fn build(mut self) -> Log {
-        self.finish_arriving();
+        self.flush_unsorted_cases();
         let cases = Arc::new(self.cases.sorted());
         Log::new(self.activities, self.variables, self.values, cases)
     }
 
-    fn finish_arriving(&mut self) {
+    fn flush_unsorted_cases(&mut self) {
         let mut names: Vec<_> = std::mem::take(&mut self.indexes).into_iter().collect();
         names.sort_unstable();
 
         let mut steps: Vec<(u32, Step)> = Vec::new();
         let mut rows = CaseRows::default();
         for (name, at) in names {
-            let mut case = std::mem::take(&mut self.arriving[at]);
+            let mut case = std::mem::take(&mut self.unsorted[at]);
             steps.clear();
-            steps.extend((1..).zip(trace::steps_with(&case.bytes, self.cases.with_start)));
+            steps.extend((1..).zip(trace::decode_steps(&case.bytes, self.cases.with_start)));
 
             // The sorts are stable, so whatever has the same time stays in order of arrival.
             steps.sort_by_key(|(_, step)| step.time);
-            let order = |value: &Arrived| (value.time, value.events, !value.is_own);
+            let order = |value: &UnsortedValue| (value.time, value.events, !value.is_own);
             case.values.sort_by_key(order);
 
             let mut values = case.values.iter().peekable();
@@ -228,15 +229,19 @@ impl Log {
     /// Returns a copy without the cases whose key `remove` accepts, and with those that `add` adds.
     /// Values that only the removed cases had are gone too. The time taken is linear in the size of
     /// the log.
-    pub fn updated(&self, remove: impl Fn(u64) -> bool, add: impl FnOnce(&mut LogBuilder)) -> Log {
+    pub fn with_replaced_cases(
+        &self,
+        remove: impl Fn(u64) -> bool,
+        add: impl FnOnce(&mut LogBuilder),
+    ) -> Log {
         let mut builder =
-            LogBuilder { activities: self.activities.clone(), ..LogBuilder::like(self) };
+            LogBuilder { activities: self.activities.clone(), ..LogBuilder::with_schema_of(self) };
         add(&mut builder);
-        builder.finish_arriving();
-        let mut cases = builder.cases.merged(&self.cases, |key| !remove(key));
+        builder.flush_unsorted_cases();
+        let mut cases = builder.cases.merge_with(&self.cases, |key| !remove(key));
         let used = cases.used_values(builder.values.texts.len());
         if used.contains(&false) {
-            let (values, numbers) = builder.values.only(&used);
+            let (values, numbers) = builder.values.compact(&used);
             cases.renumber_values(&numbers);
             builder.values = Arc::new(values);
         }
@@ -245,18 +250,19 @@ impl Log {
     }
 
     /// Returns a copy with only the events of the activities whose names `keep` accepts.
-    pub fn with_only(&self, keep: impl Fn(&str) -> bool) -> Log {
+    pub fn with_only_activities(&self, keep: impl Fn(&str) -> bool) -> Log {
         let kept: Vec<bool> = self.names.iter().map(|name| keep(name)).collect();
         self.select(|_| true, |case, at| kept[case.activities[at] as usize])
     }
 
     /// Returns a copy without the matching events and the values that they set. An execution with a
     /// matching event is dropped entirely.
-    pub(crate) fn without(&self, matches: impl Fn(&Case<'_>, usize) -> bool) -> Log {
-        let mut kept = LogBuilder { activities: self.activities.clone(), ..LogBuilder::like(self) };
+    pub(crate) fn without_events(&self, matches: impl Fn(&Case<'_>, usize) -> bool) -> Log {
+        let mut kept =
+            LogBuilder { activities: self.activities.clone(), ..LogBuilder::with_schema_of(self) };
         let mut rows = CaseRows::default();
-        let columns = self.columns();
-        self.each_row(|case, row| {
+        let columns = self.event_column_count();
+        self.for_each_row(|case, row| {
             let events = 0..case.times.len();
             if !events.clone().any(|at| matches(case, at)) {
                 let steps = events.map(|at| row.step(at));
@@ -284,19 +290,19 @@ impl Log {
         mut case: impl FnMut(&Case<'_>) -> bool,
         event: impl Fn(&Case<'_>, usize) -> bool,
     ) -> Log {
-        let mut cases = Cases::like(&self.cases);
+        let mut cases = CaseColumns::with_schema_of(&self.cases);
         // Reserve room for every case. Untouched memory pages cost nothing, whereas growing would
         // copy the columns repeatedly.
         cases.reserve(&[&self.cases]);
 
         let mut rows = CaseRows::default();
-        self.each_row(|one, row| {
+        self.for_each_row(|one, row| {
             if !case(one) {
                 return;
             }
             rows.start(cases.columns);
             for at in 0..one.times.len() {
-                rows.follow(one.cells(at));
+                rows.inherit_values(one.cells(at));
                 if event(one, at) {
                     rows.add(row.step(at));
                 }
@@ -320,15 +326,19 @@ mod tests {
     fn add(log: &mut LogBuilder, key: u64, [name, coupon, country]: [&str; 3]) {
         let mut rows = CaseRows::default();
         rows.start(1);
-        rows.set(0, log.value(coupon));
-        rows.add(Step { activity: log.activity("order").expect("a free name"), time: 1, start: 1 });
+        rows.set(0, log.intern_value(coupon));
+        rows.add(Step {
+            activity: log.intern_activity("order").expect("a free name"),
+            time: 1,
+            start: 1,
+        });
         let id = CaseId {
             identifier: "user",
             name,
             key,
             version: 0,
             ending: Ending::Unknown,
-            values: &[log.value(country)],
+            values: &[log.intern_value(country)],
         };
         log.add_rows(id, 1, &rows);
     }
@@ -336,15 +346,16 @@ mod tests {
     #[test]
     fn removing_a_case_drops_the_property_values_that_only_it_used() {
         let mut log = LogBuilder::default();
-        log.variables(["coupon".to_owned()]);
-        log.constants(["country".to_owned()]);
+        log.declare_event_properties(["coupon".to_owned()]);
+        log.declare_customer_properties(["country".to_owned()]);
         add(&mut log, 1, ["ann", "ANN10", "IS"]);
         add(&mut log, 2, ["bob", "SPRING", "NL"]);
-        let log = log.build().updated(|key| key == 1, |log| add(log, 3, ["cy", "", "DE"]));
+        let log =
+            log.build().with_replaced_cases(|key| key == 1, |log| add(log, 3, ["cy", "", "DE"]));
         let values: Vec<&str> = log.values().collect();
         assert_eq!(values, ["", "SPRING", "NL", "DE"]);
         let mut found = Vec::new();
-        log.each(|case| {
+        log.for_each_case(|case| {
             let [coupon, country] = [0, 1].map(|at| values[case.value(0, at).own() as usize]);
             found.push(format!("{} {coupon} {country}", case.id.name));
         });

@@ -7,8 +7,8 @@ use std::ops::Range;
 
 /// Cases and their events. Activities are numbered in order of first appearance.
 #[derive(Default)]
-pub(super) struct Cases {
-    heads: Vec<Head>,
+pub(super) struct CaseColumns {
+    heads: Vec<CaseHeader>,
     identifiers: Vec<Box<str>>,
     names: String,
     activities: Vec<Activity>,
@@ -30,7 +30,7 @@ pub(super) struct Cases {
 
 /// A case's fixed-size fields, and where it ends in the other columns.
 #[derive(Clone, Copy, Default)]
-struct Head {
+struct CaseHeader {
     key: u64,
     last_seen: i64,
     name_end: usize,
@@ -58,14 +58,14 @@ impl Row<'_> {
     }
 }
 
-impl Cases {
+impl CaseColumns {
     /// Returns empty columns of the same shape.
-    pub fn like(other: &Cases) -> Cases {
-        Cases {
+    pub fn with_schema_of(other: &CaseColumns) -> CaseColumns {
+        CaseColumns {
             variables: other.variables,
             columns: other.columns,
             with_start: other.with_start,
-            ..Cases::default()
+            ..CaseColumns::default()
         }
     }
 
@@ -73,7 +73,7 @@ impl Cases {
         self.heads.len()
     }
 
-    pub fn events(&self) -> usize {
+    pub fn event_count(&self) -> usize {
         self.times.len()
     }
 
@@ -82,7 +82,7 @@ impl Cases {
     }
 
     /// The memory that the columns occupy.
-    pub fn bytes(&self) -> usize {
+    pub fn memory_bytes(&self) -> usize {
         size_of_val(&self.heads[..])
             + self.names.len()
             + size_of_val(&self.activities[..])
@@ -92,12 +92,12 @@ impl Cases {
             + size_of_val(&self.cells[..])
     }
 
-    fn span(&self, at: usize, end: impl Fn(&Head) -> usize) -> Range<usize> {
+    fn column_range(&self, at: usize, end: impl Fn(&CaseHeader) -> usize) -> Range<usize> {
         at.checked_sub(1).map_or(0, |at| end(&self.heads[at]))..end(&self.heads[at])
     }
 
-    fn order(&self, at: usize) -> (&[u8], u64, u32) {
-        let name = &self.names.as_bytes()[self.span(at, |head| head.name_end)];
+    fn sort_key(&self, at: usize) -> (&[u8], u64, u32) {
+        let name = &self.names.as_bytes()[self.column_range(at, |head| head.name_end)];
         (name, self.heads[at].key, self.heads[at].path)
     }
 
@@ -105,12 +105,12 @@ impl Cases {
     #[inline(always)]
     pub fn row(&self, at: usize) -> Row<'_> {
         let head = &self.heads[at];
-        let events = self.span(at, |head| head.events_end);
+        let events = self.column_range(at, |head| head.events_end);
         let starts = if self.with_start { &self.starts } else { &self.times };
         Row {
             id: CaseId {
                 identifier: &self.identifiers[head.identifier as usize],
-                name: &self.names[self.span(at, |head| head.name_end)],
+                name: &self.names[self.column_range(at, |head| head.name_end)],
                 key: head.key,
                 version: head.version,
                 ending: head.ending,
@@ -134,7 +134,7 @@ impl Cases {
         cells: &[EventValue],
         last_seen: Option<i64>,
     ) {
-        let before = self.events();
+        let before = self.event_count();
         for step in steps {
             if self.used.len() <= step.activity as usize {
                 self.used.resize(step.activity as usize + 1, false);
@@ -146,7 +146,7 @@ impl Cases {
                 self.starts.push(step.start);
             }
         }
-        if self.events() == before {
+        if self.event_count() == before {
             return;
         }
 
@@ -162,14 +162,14 @@ impl Cases {
         self.values.resize((self.len() + 1) * self.variables, 0);
 
         self.cells.extend_from_slice(cells);
-        let all = self.events() * self.columns;
+        let all = self.event_count() * self.columns;
         self.cells.resize(all, EventValue::default());
 
-        self.heads.push(Head {
+        self.heads.push(CaseHeader {
             key: id.key,
-            last_seen: last_seen.unwrap_or(self.times[self.events() - 1]),
+            last_seen: last_seen.unwrap_or(self.times[self.event_count() - 1]),
             name_end: self.names.len(),
-            events_end: self.events(),
+            events_end: self.event_count(),
             identifier: identifier as u32,
             path,
             version: id.version,
@@ -177,7 +177,7 @@ impl Cases {
         });
     }
 
-    fn copy(&mut self, from: &Cases, at: usize) {
+    fn copy_case(&mut self, from: &CaseColumns, at: usize) {
         let row = from.row(at);
         self.push(
             row.id,
@@ -210,12 +210,12 @@ impl Cases {
     }
 
     /// Makes room for all cases of `other`.
-    pub fn reserve(&mut self, other: &[&Cases]) {
-        let sum = |len: fn(&Cases) -> usize| other.iter().map(|cases| len(cases)).sum();
-        self.heads.reserve_exact(sum(Cases::len));
+    pub fn reserve(&mut self, other: &[&CaseColumns]) {
+        let sum = |len: fn(&CaseColumns) -> usize| other.iter().map(|cases| len(cases)).sum();
+        self.heads.reserve_exact(sum(CaseColumns::len));
         self.names.reserve_exact(sum(|c| c.names.len()));
-        self.activities.reserve_exact(sum(Cases::events));
-        self.times.reserve_exact(sum(Cases::events));
+        self.activities.reserve_exact(sum(CaseColumns::event_count));
+        self.times.reserve_exact(sum(CaseColumns::event_count));
         self.starts.reserve_exact(sum(|c| c.starts.len()));
         self.values.reserve_exact(sum(|c| c.values.len()));
         self.cells.reserve_exact(sum(|c| c.cells.len()));
@@ -223,31 +223,31 @@ impl Cases {
 
     fn sorted_indexes(&self) -> Vec<usize> {
         let mut indexes: Vec<usize> = (0..self.len()).collect();
-        indexes.sort_by_cached_key(|at| self.order(*at));
+        indexes.sort_by_cached_key(|at| self.sort_key(*at));
         indexes
     }
 
     /// Sorts the cases by name, key and path.
-    pub fn sorted(self) -> Cases {
-        if (0..self.len()).is_sorted_by_key(|at| self.order(at)) {
+    pub fn sorted(self) -> CaseColumns {
+        if (0..self.len()).is_sorted_by_key(|at| self.sort_key(at)) {
             self
         } else {
-            self.merged(&Cases::like(&self), |_| true)
+            self.merge_with(&CaseColumns::with_schema_of(&self), |_| true)
         }
     }
 
     /// Returns these cases together with those of `sorted` whose key `keep` accepts, all in order.
-    pub fn merged(&self, sorted: &Cases, keep: impl Fn(u64) -> bool) -> Cases {
-        let mut all = Cases::like(self);
+    pub fn merge_with(&self, sorted: &CaseColumns, keep: impl Fn(u64) -> bool) -> CaseColumns {
+        let mut all = CaseColumns::with_schema_of(self);
         all.reserve(&[self, sorted]);
         let mut added = self.sorted_indexes().into_iter().peekable();
         for at in (0..sorted.len()).filter(|at| keep(sorted.heads[*at].key)) {
-            while let Some(new) = added.next_if(|new| self.order(*new) < sorted.order(at)) {
-                all.copy(self, new);
+            while let Some(new) = added.next_if(|new| self.sort_key(*new) < sorted.sort_key(at)) {
+                all.copy_case(self, new);
             }
-            all.copy(sorted, at);
+            all.copy_case(sorted, at);
         }
-        added.for_each(|new| all.copy(self, new));
+        added.for_each(|new| all.copy_case(self, new));
         all
     }
 }

@@ -1,7 +1,7 @@
 //! Numbers the names of activities and the values of variables.
 
 use super::{Activity, END, ReservedName, START};
-use crate::definition::MARK;
+use crate::definition::CONDITION_SEPARATOR;
 use std::collections::{BTreeMap, HashMap};
 
 /// Activities, numbered in order of first appearance.
@@ -13,7 +13,7 @@ pub(super) struct Activities {
 }
 
 impl Activities {
-    pub fn number(&mut self, name: &str) -> Result<Activity, ReservedName> {
+    pub fn intern(&mut self, name: &str) -> Result<Activity, ReservedName> {
         if let Some(number) = self.numbers.get(name) {
             return Ok(*number);
         }
@@ -36,7 +36,8 @@ impl Activities {
         let mut found: BTreeMap<String, Vec<Activity>> = BTreeMap::new();
         for (name, number) in &self.numbers {
             // The type may be followed by a transition, or by the conditions that the signal meets.
-            let (kind, rest) = name.split_at(name.find(['+', MARK]).unwrap_or(name.len()));
+            let (kind, rest) =
+                name.split_at(name.find(['+', CONDITION_SEPARATOR]).unwrap_or(name.len()));
             if let Some(title) = titles.get(kind) {
                 let numbers = found.entry(format!("{title}{rest}")).or_default();
                 numbers.push(*number);
@@ -78,13 +79,13 @@ impl Activities {
 
 /// The values of all variables, numbered from 1. Number 0 means unknown.
 #[derive(Clone, Default)]
-pub(super) struct Values {
+pub(super) struct ValueInterner {
     pub texts: Vec<Box<str>>,
     numbers: HashMap<Box<str>, u32>,
     pub bytes: usize,
 }
 
-impl Values {
+impl ValueInterner {
     pub fn get(&self, text: &str) -> Option<u32> {
         match text {
             "" => Some(0),
@@ -93,8 +94,8 @@ impl Values {
     }
 
     /// Returns the values whose numbers are marked in `keep`, and the new number for each old one.
-    pub fn only(&self, keep: &[bool]) -> (Values, Vec<u32>) {
-        let mut kept = Values::default();
+    pub fn compact(&self, keep: &[bool]) -> (ValueInterner, Vec<u32>) {
+        let mut kept = ValueInterner::default();
         let mut numbers = vec![0];
         for (text, keep) in self.texts.iter().zip(&keep[1..]) {
             numbers.push(if *keep { kept.add(text) } else { 0 });

@@ -13,7 +13,7 @@ const MAX_CONDITIONS: usize = 100;
 /// Conditions on properties, all of which must hold. It is written as a map, or as a list of maps.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(try_from = "Value")]
-pub struct Where(pub(crate) Vec<(Property, Wanted)>);
+pub struct Where(pub(crate) Vec<(Property, ValueMatcher)>);
 
 impl Where {
     /// Whether it has no conditions.
@@ -28,17 +28,17 @@ impl Where {
 
     /// Whether it tests a field of the event's own data.
     pub(crate) fn tests_events(&self) -> bool {
-        self.properties().any(is_of_event)
+        self.properties().any(is_event_property)
     }
 
     /// Whether it tests something that can change from one event to the next.
-    pub(crate) fn tests_changes(&self) -> bool {
+    pub(crate) fn tests_varying_property(&self) -> bool {
         self.properties()
             .any(|property| matches!(property, Property::Event(_) | Property::Variable(_)))
     }
 }
 
-pub(crate) fn is_of_event(property: &Property) -> bool {
+pub(crate) fn is_event_property(property: &Property) -> bool {
     matches!(property, Property::Event(_))
 }
 
@@ -61,7 +61,7 @@ impl TryFrom<Value> for Where {
             };
             for (name, value) in map {
                 let property = name.parse().map_err(|why| format!("where: {why}"))?;
-                let wanted = Wanted::read(&value).ok_or_else(|| {
+                let wanted = ValueMatcher::read(&value).ok_or_else(|| {
 format!("where: {name}: expected a value, a list of values, or `min` and `max`, `not` or `contains`")
 })?;
                 conditions.push((property, wanted));
@@ -102,7 +102,7 @@ impl Number {
 
 /// The values that a condition accepts.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Wanted {
+pub(crate) struct ValueMatcher {
     /// The empty text stands for a missing value.
     texts: BTreeSet<String>,
     flags: Vec<bool>,
@@ -120,7 +120,7 @@ enum Operator {
     Max(Option<Number>),
     /// In lower case.
     Contains(String),
-    Not(Wanted),
+    Not(ValueMatcher),
 }
 
 impl Operator {
@@ -135,7 +135,7 @@ impl Operator {
             ("min", bound) => Some(Operator::Min(bound)),
             ("max", bound) => Some(Operator::Max(bound)),
             ("contains", _) if !text.is_empty() => Some(Operator::Contains(text.to_lowercase())),
-            ("not", _) => Wanted::read(value).map(Operator::Not),
+            ("not", _) => ValueMatcher::read(value).map(Operator::Not),
             _ => None,
         }
     }
@@ -154,18 +154,18 @@ impl Operator {
     }
 }
 
-impl Wanted {
-    pub fn read(value: &Value) -> Option<Wanted> {
-        let mut wanted = Wanted::default();
+impl ValueMatcher {
+    pub fn read(value: &Value) -> Option<ValueMatcher> {
+        let mut wanted = ValueMatcher::default();
         wanted.add(value)?;
         wanted.numbers.sort_unstable_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
-        (wanted.size() <= MAX_CONDITIONS).then_some(wanted)
+        (wanted.operator_map_count() <= MAX_CONDITIONS).then_some(wanted)
     }
 
     /// The number of maps of operators, including nested ones.
-    fn size(&self) -> usize {
+    fn operator_map_count(&self) -> usize {
         let nested = self.operators.iter().flatten().map(|operator| match operator {
-            Operator::Not(wanted) => wanted.size(),
+            Operator::Not(wanted) => wanted.operator_map_count(),
             _ => 0,
         });
         self.operators.len() + nested.sum::<usize>()

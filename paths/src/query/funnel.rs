@@ -1,6 +1,6 @@
 //! The configuration of a funnel.
 
-use super::{By, EventFilter, Unit};
+use super::{EventFilter, GroupBy, Unit};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -21,7 +21,7 @@ pub struct Funnel {
     pub mode: Option<FunnelMode>,
     /// Splits the cases into groups.
     #[serde(default)]
-    pub by: Option<By>,
+    pub by: Option<GroupBy>,
     /// The step at which a property in `by` is read.
     #[serde(default)]
     pub split_at: SplitAt,

@@ -1,14 +1,14 @@
 //! Works out what a query needs from its data source: which properties, and which view of a path
 //! definition.
 
-use super::{After, By, CohortsOf, Counts, EventFilter, Query, Where, is_of_event};
+use super::{After, CohortsOf, Counts, EventFilter, GroupBy, Query, Where, is_event_property};
 use crate::filter::{Cell, Filter};
 use crate::property::Property;
 use std::collections::BTreeSet;
 
 /// How a pivot table, one of its cells or the `totals` report counts.
 #[derive(Clone, Copy)]
-pub(crate) struct Counting<'a> {
+pub(crate) struct CountingRules<'a> {
     /// Empty for all activities.
     pub activities: &'a [String],
     pub after: Option<&'a After>,
@@ -20,7 +20,7 @@ pub(crate) struct Counting<'a> {
 
 /// How a report departs from the paths that a definition describes.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct View {
+pub(crate) struct ViewOptions {
     pub keeps_repeats: bool,
     pub follows_customers: bool,
 }
@@ -54,18 +54,18 @@ impl Query {
     /// The properties that are mentioned outside `filter` and `compare`.
     pub(crate) fn reported_properties(&self) -> impl Iterator<Item = Property> {
         let split = self.funnel.iter().flat_map(|funnel| &funnel.by);
-        let axes = self.pivot_axes().chain(split).filter_map(By::property);
+        let axes = self.pivot_axes().chain(split).filter_map(GroupBy::property);
         let steps = self.steps().flat_map(|step| step.where_.properties());
         let channel = self.attribution.iter().flat_map(|options| &options.channel);
         axes.chain(steps)
             .chain(channel)
             .chain(self.where_.properties())
             .cloned()
-            .chain(self.measured())
+            .chain(self.measured_property())
     }
 
     /// The property that `measure` names. A name without a prefix is a variable's.
-    pub(crate) fn measured(&self) -> Option<Property> {
+    pub(crate) fn measured_property(&self) -> Option<Property> {
         self.measure.as_ref().map(|name| self.property(name))
     }
 
@@ -86,59 +86,60 @@ impl Query {
         funnel.chain(cohorts).chain(after.flat_map(|after| [&after.event, &after.then]))
     }
 
-    pub(crate) fn pivot_axes(&self) -> impl Iterator<Item = &By> {
+    pub(crate) fn pivot_axes(&self) -> impl Iterator<Item = &GroupBy> {
         self.pivot.iter().flat_map(|pivot| std::iter::once(&pivot.rows).chain(&pivot.columns))
     }
 
     /// All conditions on cases, including nested ones.
     fn filters(&self) -> impl Iterator<Item = &Filter> {
         let groups = self.compare.iter().flat_map(|two| two.group.iter().chain(&two.with));
-        self.filter.iter().chain(groups).flat_map(Filter::parts)
+        self.filter.iter().chain(groups).flat_map(Filter::with_nested)
     }
 
     /// Whether the pivot table groups and filters each event by the values that variables had at
     /// that moment.
     pub fn counts_events(&self) -> bool {
-        self.pivot_counting().counts == Counts::Events
+        self.pivot_counting_rules().counts == Counts::Events
     }
 
-    pub(crate) fn totals_counting(&self) -> Counting<'_> {
-        self.counting(&[], None, &[])
+    pub(crate) fn totals_counting_rules(&self) -> CountingRules<'_> {
+        self.counting_rules(&[], None, &[])
     }
 
-    pub(crate) fn pivot_counting(&self) -> Counting<'_> {
+    pub(crate) fn pivot_counting_rules(&self) -> CountingRules<'_> {
         let Some(pivot) = &self.pivot else {
-            return self.totals_counting();
+            return self.totals_counting_rules();
         };
-        let axes: Vec<&By> = self.pivot_axes().collect();
-        self.counting(&pivot.activities, pivot.after.as_ref(), &axes)
+        let axes: Vec<&GroupBy> = self.pivot_axes().collect();
+        self.counting_rules(&pivot.activities, pivot.after.as_ref(), &axes)
     }
 
     /// How a `cell` filter counts. A filter on a total omits one or both axes, so the axes of the
     /// query's `pivot` are added to make it count the same way as the table.
-    pub(crate) fn cell_counting<'a>(&'a self, cell: &'a Cell) -> Counting<'a> {
-        let axes: Vec<&By> = cell.at.iter().map(|(by, _)| by).chain(self.pivot_axes()).collect();
-        self.counting(&cell.activities, cell.after.as_ref(), &axes)
+    pub(crate) fn cell_counting_rules<'a>(&'a self, cell: &'a Cell) -> CountingRules<'a> {
+        let axes: Vec<&GroupBy> =
+            cell.at.iter().map(|(by, _)| by).chain(self.pivot_axes()).collect();
+        self.counting_rules(&cell.activities, cell.after.as_ref(), &axes)
     }
 
-    fn counting<'a>(
+    fn counting_rules<'a>(
         &self,
         activities: &'a [String],
         after: Option<&'a After>,
-        axes: &[&By],
-    ) -> Counting<'a> {
-        let by_event = axes.iter().filter_map(|by| by.property()).any(is_of_event);
+        axes: &[&GroupBy],
+    ) -> CountingRules<'a> {
+        let by_event = axes.iter().filter_map(|by| by.property()).any(is_event_property);
         let sums_events = by_event
             || self.counts == Some(Counts::Events)
             || !activities.is_empty()
             || after.is_some()
-            || axes.contains(&&By::Activity)
+            || axes.contains(&&GroupBy::Activity)
             || self.where_.tests_events()
             || self.filters().any(|filter| filter.where_.tests_events())
-            || self.measured().as_ref().is_some_and(is_of_event);
+            || self.measured_property().as_ref().is_some_and(is_event_property);
         let implied =
             if sums_events && self.measure.is_some() { Counts::Events } else { Counts::Paths };
-        Counting {
+        CountingRules {
             activities,
             after,
             counts: self.counts.unwrap_or(implied),
@@ -148,7 +149,7 @@ impl Query {
     }
 
     /// The view for one report.
-    pub(crate) fn view(&self, report: &str) -> View {
+    pub(crate) fn view(&self, report: &str) -> ViewOptions {
         let own = self.cohorts.as_ref().map(|cohorts| cohorts.of);
         let mut cells = self.filters().filter_map(|filter| filter.cohort.as_ref());
         let of = match report {
@@ -157,7 +158,7 @@ impl Query {
             "incomplete" if self.funnel.is_none() => Some(own.unwrap_or_default()),
             _ => cells.next().map(|cell| cell.of),
         };
-        View {
+        ViewOptions {
             keeps_repeats: self.counts_repeats(report)
                 || self.when.is_bounded()
                 || self.where_.tests_events()
@@ -167,7 +168,7 @@ impl Query {
     }
 
     /// Whether a count or sum depends on single events.
-    fn needs_each_event(&self, counting: Counting<'_>) -> bool {
+    fn needs_each_event(&self, counting: CountingRules<'_>) -> bool {
         counting.counts == Counts::Events
             || counting.by_event
             || counting.after.is_some()
@@ -177,7 +178,7 @@ impl Query {
     }
 
     /// Whether a table's log has repeats that its waits, durations and next activities must ignore.
-    pub(crate) fn has_repeats(&self, counting: Counting<'_>) -> bool {
+    pub(crate) fn has_repeats(&self, counting: CountingRules<'_>) -> bool {
         self.merges_repeats && self.needs_each_event(counting)
     }
 
@@ -186,18 +187,19 @@ impl Query {
     pub(crate) fn counts_repeats(&self, report: &str) -> bool {
         // Only waits, durations and next activities depend on the shape of a path.
         let is_shapeless = self.pivot.iter().any(|pivot| pivot.timings == Some(false))
-            && !self.pivot_axes().any(|by| *by == By::Next);
+            && !self.pivot_axes().any(|by| *by == GroupBy::Next);
 
-        let tabulates = |counting: Counting<'_>| is_shapeless || self.needs_each_event(counting);
+        let tabulates =
+            |counting: CountingRules<'_>| is_shapeless || self.needs_each_event(counting);
         let own = match report {
-            "pivot" => tabulates(self.pivot_counting()),
-            "totals" => self.needs_each_event(self.totals_counting()),
+            "pivot" => tabulates(self.pivot_counting_rules()),
+            "totals" => self.needs_each_event(self.totals_counting_rules()),
             "funnel" | "attribution" | "cohorts" | "retention" | "incomplete" => true,
             "compare" => self.filters().any(Filter::tests_events),
             _ => false,
         };
         own || self.filters().any(|filter| {
-            filter.cell.iter().any(|cell| tabulates(self.cell_counting(cell)))
+            filter.cell.iter().any(|cell| tabulates(self.cell_counting_rules(cell)))
                 || filter.funnel.is_some()
                 || filter.credited.is_some()
                 || filter.cohort.is_some()

@@ -1,6 +1,6 @@
 //! The configuration of a pivot table.
 
-use super::{By, EventFilter, one_or_many, time_zone};
+use super::{EventFilter, GroupBy, one_or_many, time_zone};
 use crate::filter::Metric;
 use crate::span::Span;
 use jiff::tz::TimeZone;
@@ -11,10 +11,10 @@ use serde::Deserialize;
 #[serde(deny_unknown_fields)]
 pub struct Pivot {
     /// The grouping of its rows.
-    pub rows: By,
+    pub rows: GroupBy,
     /// The grouping of its columns, if it has several.
     #[serde(default)]
-    pub columns: Option<By>,
+    pub columns: Option<GroupBy>,
     /// Overrides the query's time zone.
     #[serde(default, deserialize_with = "time_zone")]
     pub time_zone: Option<TimeZone>,

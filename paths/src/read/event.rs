@@ -11,7 +11,7 @@ pub mod key {
     /// The id of the event.
     pub const ID: &str = "identity:id";
     /// The prefix that distinguishes a case's attributes from an event's.
-    pub const OF_CASE: &str = "case:";
+    pub const CASE_PREFIX: &str = "case:";
     /// The name of the case.
     pub const CASE: &str = "case:concept:name";
 }
@@ -53,7 +53,7 @@ impl Value {
             Kind::Time => quoted(text),
             Kind::Int => match text.parse::<i64>() {
                 Ok(number) => number.to_string(),
-                Err(_) if is_whole(text) => quoted(text),
+                Err(_) if is_integer(text) => quoted(text),
                 Err(_) => return Err("is not a whole number"),
             },
             Kind::Float => match text.parse::<f64>() {
@@ -74,7 +74,7 @@ impl Value {
     }
 }
 
-fn is_whole(text: &str) -> bool {
+fn is_integer(text: &str) -> bool {
     let digits = text.strip_prefix(['-', '+']).unwrap_or(text);
     !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())
 }
@@ -139,11 +139,12 @@ impl Event {
         self
     }
 
-    /// Looks up an attribute. Prefix the name with [`key::OF_CASE`] for an attribute of the case.
+    /// Looks up an attribute. Prefix the name with [`key::CASE_PREFIX`] for an attribute of the
+    /// case.
     pub fn get(&self, name: &str) -> Option<&Value> {
         let find =
             |attributes: &'_ [Attribute], name: &str| attributes.iter().position(|a| a.key == name);
-        if let Some((name, case)) = name.strip_prefix(key::OF_CASE).zip(self.case.as_deref()) {
+        if let Some((name, case)) = name.strip_prefix(key::CASE_PREFIX).zip(self.case.as_deref()) {
             if name == key::ACTIVITY {
                 return Some(&case.name);
             }

@@ -1,8 +1,8 @@
 //! A streaming XML reader that tracks line numbers, strips namespace prefixes and limits the size
 //! of each item.
 
-use super::tag::{Simple, Tag};
-use super::{Error, LONGEST};
+use super::tag::{SimpleTagOffsets, Tag};
+use super::{Error, MAX_ELEMENT_BYTES};
 use quick_xml::errors::{Error as XmlError, IllFormedError, SyntaxError};
 use quick_xml::escape::resolve_predefined_entity;
 use quick_xml::events::{BytesRef, Event as Xml};
@@ -10,19 +10,19 @@ use std::borrow::Cow;
 use std::io::{self, BufRead, Read};
 
 /// The maximum nesting depth of elements.
-const DEEPEST: usize = 256;
+const MAX_NESTING_DEPTH: usize = 256;
 
-pub(super) struct Markup<R> {
-    reader: quick_xml::Reader<Lines<R>>,
+pub(super) struct XmlTokenizer<R> {
+    reader: quick_xml::Reader<LineCountingReader<R>>,
     buffer: Vec<u8>,
     /// How many elements are open.
     depth: usize,
-    last: Last,
+    last: PreviousToken,
 }
 
 /// The kind of the previous piece, which decides whether the whitespace after it is significant.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Last {
+enum PreviousToken {
     /// A start tag. Whitespace is kept if it is the element's only content.
     Open,
     /// Text, which any following whitespace continues.
@@ -30,7 +30,7 @@ enum Last {
     Other,
 }
 
-pub(super) enum Piece<'a> {
+pub(super) enum XmlToken<'a> {
     /// A start tag.
     Open(Tag<'a>),
     /// A self-closing tag.
@@ -44,14 +44,14 @@ pub(super) enum Piece<'a> {
     End,
 }
 
-impl<R: BufRead> Markup<R> {
-    pub fn new(reader: R) -> Markup<R> {
-        let lines = Lines { reader, line: 1, left: LONGEST };
-        Markup {
+impl<R: BufRead> XmlTokenizer<R> {
+    pub fn new(reader: R) -> XmlTokenizer<R> {
+        let lines = LineCountingReader { reader, line: 1, left: MAX_ELEMENT_BYTES };
+        XmlTokenizer {
             reader: quick_xml::Reader::from_reader(lines),
             buffer: Vec::new(),
             depth: 0,
-            last: Last::Other,
+            last: PreviousToken::Other,
         }
     }
 
@@ -66,73 +66,74 @@ impl<R: BufRead> Markup<R> {
     }
 
     /// Reads the next piece, skipping whitespace between elements.
-    pub fn next(&mut self) -> Result<Piece<'_>, Error> {
+    pub fn next(&mut self) -> Result<XmlToken<'_>, Error> {
         let lines = self.reader.get_mut();
-        lines.left = LONGEST;
-        if self.last != Last::Text {
-            lines.pass_blanks(self.last == Last::Open);
+        lines.left = MAX_ELEMENT_BYTES;
+        if self.last != PreviousToken::Text {
+            lines.skip_whitespace(self.last == PreviousToken::Open);
         }
         let line = lines.line;
         self.buffer.clear();
 
         // The fast path bypasses the parser, so it is safe only inside the root element, and not
         // while the parser is reading text.
-        if self.last != Last::Text
+        if self.last != PreviousToken::Text
             && self.depth > 0
-            && let Some(simple) = self.simple()
+            && let Some(simple) = self.read_simple_tag()
         {
-            self.last = Last::Other;
+            self.last = PreviousToken::Other;
             let text = std::str::from_utf8(&self.buffer).unwrap_or_default();
-            return Ok(Piece::Empty(Tag::simple(text, simple, line)));
+            return Ok(XmlToken::Empty(Tag::from_offsets(text, simple, line)));
         }
 
         let piece = self
             .reader
             .read_event_into(&mut self.buffer)
-            .map_err(|e| Error::new(line, described(&e)))?;
+            .map_err(|e| Error::new(line, describe_error(&e)))?;
         self.last = match piece {
-            Xml::Start(_) => Last::Open,
-            Xml::Text(_) | Xml::CData(_) | Xml::GeneralRef(_) => Last::Text,
-            _ => Last::Other,
+            Xml::Start(_) => PreviousToken::Open,
+            Xml::Text(_) | Xml::CData(_) | Xml::GeneralRef(_) => PreviousToken::Text,
+            _ => PreviousToken::Other,
         };
 
         Ok(match piece {
             Xml::Start(tag) => {
                 self.depth += 1;
-                if self.depth > DEEPEST {
-                    let text = format!("elements are nested more than {DEEPEST} deep");
+                if self.depth > MAX_NESTING_DEPTH {
+                    let text = format!("elements are nested more than {MAX_NESTING_DEPTH} deep");
                     return Err(Error::new(line, text));
                 }
-                Piece::Open(Tag::any(tag, line))
+                XmlToken::Open(Tag::from_parser(tag, line))
             }
             Xml::End(_) => {
                 self.depth = self.depth.saturating_sub(1);
-                Piece::Close
+                XmlToken::Close
             }
-            Xml::Text(text) => Piece::Text(text.xml10_content()),
-            Xml::CData(text) => Piece::Text(text.xml10_content()),
-            Xml::GeneralRef(entity) => Piece::Text(Cow::Owned(resolved(&entity, line)?)),
-            Xml::Eof if self.depth == 0 => Piece::End,
-            Xml::Eof => return Err(Error::new(line, INCOMPLETE)),
-            Xml::Empty(tag) => Piece::Empty(Tag::any(tag, line)),
-            Xml::Comment(_) | Xml::Decl(_) | Xml::PI(_) | Xml::DocType(_) => Piece::Other,
+            Xml::Text(text) => XmlToken::Text(text.xml10_content()),
+            Xml::CData(text) => XmlToken::Text(text.xml10_content()),
+            Xml::GeneralRef(entity) => XmlToken::Text(Cow::Owned(resolve_entity(&entity, line)?)),
+            Xml::Eof if self.depth == 0 => XmlToken::End,
+            Xml::Eof => return Err(Error::new(line, TRUNCATED_FILE_ERROR)),
+            Xml::Empty(tag) => XmlToken::Empty(Tag::from_parser(tag, line)),
+            Xml::Comment(_) | Xml::Decl(_) | Xml::PI(_) | Xml::DocType(_) => XmlToken::Other,
         })
     }
 
-    /// Consumes the next element into `buffer` if it qualifies for the [`Simple`] fast path.
-    fn simple(&mut self) -> Option<Simple> {
+    /// Consumes the next element into `buffer` if it qualifies for the [`SimpleTagOffsets`] fast
+    /// path.
+    fn read_simple_tag(&mut self) -> Option<SimpleTagOffsets> {
         let lines = self.reader.get_mut();
         let bytes = lines.fill_buf().ok()?;
         bytes.first().filter(|byte| **byte == b'<')?;
         let end = bytes.iter().position(|byte| *byte == b'>')? + 1;
-        let simple = Simple::of(std::str::from_utf8(&bytes[..end]).ok()?)?;
+        let simple = SimpleTagOffsets::parse(std::str::from_utf8(&bytes[..end]).ok()?)?;
         self.buffer.extend_from_slice(&bytes[..end]);
         lines.consume(end);
         Some(simple)
     }
 
     /// Skips ahead until only `depth` elements are open.
-    pub fn leave(&mut self, depth: usize) -> Result<(), Error> {
+    pub fn skip_to_depth(&mut self, depth: usize) -> Result<(), Error> {
         while self.depth > depth {
             self.next()?;
         }
@@ -140,9 +141,9 @@ impl<R: BufRead> Markup<R> {
     }
 }
 
-const INCOMPLETE: &str = "the file ends inside an element; is it complete?";
+const TRUNCATED_FILE_ERROR: &str = "the file ends inside an element; is it complete?";
 
-fn resolved(entity: &BytesRef<'_>, line: u64) -> Result<String, Error> {
+fn resolve_entity(entity: &BytesRef<'_>, line: u64) -> Result<String, Error> {
     let unknown = || Error::new(line, format!("unknown entity &{};", &**entity));
     match entity.resolve_char_ref() {
         Ok(Some(sign)) => Ok(sign.to_string()),
@@ -151,12 +152,12 @@ fn resolved(entity: &BytesRef<'_>, line: u64) -> Result<String, Error> {
     }
 }
 
-fn described(error: &XmlError) -> String {
+fn describe_error(error: &XmlError) -> String {
     match error {
         XmlError::Io(e) => format!("cannot continue reading: {e}"),
         XmlError::Syntax(SyntaxError::InvalidBangMarkup) => "unknown markup after <!".to_owned(),
         // All other syntax errors mean that the input ended inside some markup.
-        XmlError::Syntax(_) => INCOMPLETE.to_owned(),
+        XmlError::Syntax(_) => TRUNCATED_FILE_ERROR.to_owned(),
         XmlError::IllFormed(IllFormedError::MismatchedEndTag { expected, found }) => {
             format!("</{found}> closes an element that is not open, expected </{expected}>")
         }
@@ -171,8 +172,8 @@ fn described(error: &XmlError) -> String {
     }
 }
 
-/// A reader that counts lines, and fails if a single piece exceeds [`LONGEST`].
-struct Lines<R> {
+/// A reader that counts lines, and fails if a single piece exceeds [`MAX_ELEMENT_BYTES`].
+struct LineCountingReader<R> {
     reader: R,
     /// The 1-based line of the next byte.
     line: u64,
@@ -180,10 +181,10 @@ struct Lines<R> {
     left: usize,
 }
 
-impl<R: BufRead> Lines<R> {
+impl<R: BufRead> LineCountingReader<R> {
     /// Skips whitespace that is directly followed by a tag. If `open` says that a start tag came
     /// last, whitespace before an end tag is kept, because it is the element's text.
-    fn pass_blanks(&mut self, open: bool) {
+    fn skip_whitespace(&mut self, open: bool) {
         // Leave I/O errors for the parser's next read to report.
         let Ok(bytes) = self.reader.fill_buf() else {
             return;
@@ -195,13 +196,13 @@ impl<R: BufRead> Lines<R> {
             _ => false,
         };
         if passed {
-            self.line += lines(&bytes[..blank]);
+            self.line += count_newlines(&bytes[..blank]);
             self.reader.consume(blank);
         }
     }
 }
 
-impl<R: BufRead> BufRead for Lines<R> {
+impl<R: BufRead> BufRead for LineCountingReader<R> {
     fn fill_buf(&mut self) -> io::Result<&[u8]> {
         if self.left == 0 {
             return Err(io::Error::other("found no element in 16 MiB of text; is the file XML?"));
@@ -213,14 +214,14 @@ impl<R: BufRead> BufRead for Lines<R> {
     fn consume(&mut self, count: usize) {
         // The bytes being consumed are still buffered, so `fill_buf` returns them again.
         if let Ok(bytes) = self.reader.fill_buf() {
-            self.line += lines(bytes.get(..count).unwrap_or(bytes));
+            self.line += count_newlines(bytes.get(..count).unwrap_or(bytes));
         }
         self.left = self.left.saturating_sub(count);
         self.reader.consume(count);
     }
 }
 
-impl<R: BufRead> Read for Lines<R> {
+impl<R: BufRead> Read for LineCountingReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut bytes = self.fill_buf()?;
         let count = bytes.read(buffer)?;
@@ -230,7 +231,7 @@ impl<R: BufRead> Read for Lines<R> {
 }
 
 /// Counts newlines.
-pub(super) fn lines(bytes: &[u8]) -> u64 {
+pub(super) fn count_newlines(bytes: &[u8]) -> u64 {
     // Fast path: most pieces have no newline.
     if !bytes.contains(&b'\n') {
         return 0;

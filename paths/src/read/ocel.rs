@@ -10,19 +10,19 @@ mod xml;
 
 pub use index::{ObjectType, ObjectTypeError, Objects};
 
-use super::attribute_list::Kept;
+use super::attribute_list::AttributeList;
 use super::event::{Attribute, Case, Event, Kind, key};
-use super::{Error, markup::Markup};
-use json::JsonParts;
+use super::{Error, markup::XmlTokenizer};
+use json::JsonItemReader;
 use std::collections::{HashSet, VecDeque};
 use std::io::BufRead;
 use std::sync::Arc;
-use xml::XmlParts;
+use xml::XmlItemReader;
 
 /// Reads a log's events in order, once for each case that they belong to. Events without a case are
 /// skipped.
 pub struct Ocel<R> {
-    parts: Parts<R>,
+    parts: ItemReader<R>,
     objects: Objects,
     /// The current event, which is returned once for each name left in `cases`.
     event: Event,
@@ -35,7 +35,7 @@ impl<R: BufRead> Ocel<R> {
     /// [`Objects::read`] on the same log.
     pub fn new(reader: R, objects: Objects) -> Ocel<R> {
         Ocel {
-            parts: Parts::new(reader, Wanted::Events),
+            parts: ItemReader::new(reader, ReadPass::Events),
             objects,
             event: Event::default(),
             cases: VecDeque::new(),
@@ -60,7 +60,7 @@ impl<R: BufRead> Ocel<R> {
                 return Ok(Some(event));
             }
             match self.parts.next()? {
-                Some(Part::Event(event)) => self.take(event),
+                Some(OcelItem::Event(event)) => self.queue_event(event),
                 Some(_) => {}
                 None => return Ok(None),
             }
@@ -72,7 +72,7 @@ impl<R: BufRead> Ocel<R> {
         self.unknown
     }
 
-    fn take(&mut self, event: EventPart) {
+    fn queue_event(&mut self, event: RawEvent) {
         let mut seen = HashSet::new();
         for object in &event.objects {
             match self.objects.is_case(object) {
@@ -87,7 +87,7 @@ impl<R: BufRead> Ocel<R> {
 
         let mut attributes = event.attributes.list;
         for attribute in &mut attributes {
-            self.objects.type_of(&event.kind, attribute);
+            self.objects.apply_declared_type(&event.kind, attribute);
         }
 
         let texts = [
@@ -116,19 +116,19 @@ pub fn is_ocel(begin: &[u8]) -> bool {
 
 /// The parts of a file to read. The rest is skipped.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Wanted {
+enum ReadPass {
     Objects,
     Events,
 }
 
 /// An item parsed from either JSON or XML.
-enum Part {
+enum OcelItem {
     Object {
         id: String,
         kind: String,
         line: u64,
     },
-    Event(EventPart),
+    Event(RawEvent),
     /// Declares the name and data type of an attribute of the event type `event`.
     Declared {
         event: String,
@@ -138,33 +138,33 @@ enum Part {
 }
 
 #[derive(Default)]
-struct EventPart {
+struct RawEvent {
     line: u64,
     /// `id`, `kind` and `time` are empty if the event lacks them.
     id: String,
     kind: String,
     time: String,
-    attributes: Kept,
+    attributes: AttributeList,
     objects: Vec<String>,
 }
 
-enum Parts<R> {
+enum ItemReader<R> {
     /// Nothing has been read yet. The first character will decide between JSON and XML.
-    Begin(Option<R>, Wanted),
-    Json(JsonParts<R>),
-    Xml(XmlParts<R>),
+    Begin(Option<R>, ReadPass),
+    Json(JsonItemReader<R>),
+    Xml(XmlItemReader<R>),
 }
 
-impl<R: BufRead> Parts<R> {
-    fn new(reader: R, wanted: Wanted) -> Parts<R> {
-        Parts::Begin(Some(reader), wanted)
+impl<R: BufRead> ItemReader<R> {
+    fn new(reader: R, wanted: ReadPass) -> ItemReader<R> {
+        ItemReader::Begin(Some(reader), wanted)
     }
 
-    fn next(&mut self) -> Result<Option<Part>, Error> {
+    fn next(&mut self) -> Result<Option<OcelItem>, Error> {
         match self {
-            Parts::Json(parts) => parts.next(),
-            Parts::Xml(parts) => parts.next(),
-            Parts::Begin(reader, wanted) => {
+            ItemReader::Json(parts) => parts.next(),
+            ItemReader::Xml(parts) => parts.next(),
+            ItemReader::Begin(reader, wanted) => {
                 let Some(mut reader) = reader.take() else {
                     return Ok(None);
                 };
@@ -176,8 +176,10 @@ impl<R: BufRead> Parts<R> {
                     return Err(Error::new(1, text));
                 }
                 *self = match begin.trim_ascii_start().first() {
-                    Some(b'<') => Parts::Xml(XmlParts::new(Markup::new(reader), *wanted)),
-                    _ => Parts::Json(JsonParts::new(reader, *wanted)),
+                    Some(b'<') => {
+                        ItemReader::Xml(XmlItemReader::new(XmlTokenizer::new(reader), *wanted))
+                    }
+                    _ => ItemReader::Json(JsonItemReader::new(reader, *wanted)),
                 };
                 self.next()
             }
@@ -186,7 +188,7 @@ impl<R: BufRead> Parts<R> {
 }
 
 /// The kind of an attribute, by the name that OCEL has for it.
-fn kind(name: &str) -> Kind {
+fn attribute_kind(name: &str) -> Kind {
     match name {
         "time" | "date" => Kind::Time,
         "integer" | "int" => Kind::Int,

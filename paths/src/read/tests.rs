@@ -10,7 +10,7 @@ fn read_all(log: &str) -> Vec<String> {
     let mut found = Vec::new();
     loop {
         match reader.next_event() {
-            Ok(Some(event)) => found.push(shown(&event)),
+            Ok(Some(event)) => found.push(format_event(&event)),
             Ok(None) => return found,
             Err(e) => {
                 found.push(e.to_string());
@@ -20,7 +20,7 @@ fn read_all(log: &str) -> Vec<String> {
     }
 }
 
-fn shown(event: &Event) -> String {
+fn format_event(event: &Event) -> String {
     let value = |value: &Value| {
         let json = value.json();
         json.map_or_else(str::to_owned, |json| json.unwrap_or("-".to_owned()))

@@ -7,12 +7,12 @@ use std::collections::HashMap;
 /// Names a case by hashing its attributes and first event, so that it gets the same name in every
 /// export. Further cases with the same hash get a numeric suffix.
 #[derive(Default)]
-pub(super) struct Unnamed {
+pub(super) struct CaseNameGenerator {
     /// How often each hash has occurred, by its first eight bytes.
-    made: HashMap<u64, u32>,
+    hash_counts: HashMap<u64, u32>,
 }
 
-impl Unnamed {
+impl CaseNameGenerator {
     /// Generates a name from the attributes of the `case` and of its `first` event.
     pub fn name(&mut self, case: &[Attribute], first: &[Attribute]) -> String {
         let mut hash = Sha256::new();
@@ -28,7 +28,7 @@ impl Unnamed {
         }
         let hash = hash.finalize();
         let begin = hash.iter().take(8).fold(0, |all, byte| all << 8 | u64::from(*byte));
-        let count = self.made.entry(begin).or_default();
+        let count = self.hash_counts.entry(begin).or_default();
         *count += 1;
         let name = format!("unnamed-{}", hex::encode(&hash[..12]));
         match count {

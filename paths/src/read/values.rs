@@ -1,10 +1,10 @@
 //! Streams the values of a JSON object, whose arrays may not fit in memory.
 
-use super::markup::lines;
-use super::{Error, LONGEST};
+use super::markup::count_newlines;
+use super::{Error, MAX_ELEMENT_BYTES};
 use std::io::{self, BufRead};
 
-pub(super) struct Values<R> {
+pub(super) struct JsonScanner<R> {
     reader: R,
     /// The line of the next byte, from 1.
     line: u64,
@@ -14,9 +14,9 @@ pub(super) struct Values<R> {
     begun: bool,
 }
 
-impl<R: BufRead> Values<R> {
-    pub fn new(reader: R) -> Values<R> {
-        Values { reader, line: 1, text: Vec::new(), begun: false }
+impl<R: BufRead> JsonScanner<R> {
+    pub fn new(reader: R) -> JsonScanner<R> {
+        JsonScanner { reader, line: 1, text: Vec::new(), begun: false }
     }
 
     pub fn line(&self) -> u64 {
@@ -27,11 +27,11 @@ impl<R: BufRead> Values<R> {
     fn peek(&mut self) -> Result<Option<u8>, Error> {
         loop {
             let line = self.line;
-            let bytes = self.reader.fill_buf().map_err(|e| broken(line, &e))?;
+            let bytes = self.reader.fill_buf().map_err(|e| read_error(line, &e))?;
             let blank = bytes.len() - bytes.trim_ascii_start().len();
             let end = bytes.is_empty();
             let next = bytes.get(blank).copied();
-            self.line += lines(&bytes[..blank]);
+            self.line += count_newlines(&bytes[..blank]);
             self.reader.consume(blank);
             if end || next.is_some() {
                 return Ok(next);
@@ -48,16 +48,16 @@ impl<R: BufRead> Values<R> {
                 Ok(())
             }
             Some(_) => Err(Error::new(self.line, format!("expected {what}"))),
-            None => Err(self.incomplete()),
+            None => Err(self.truncated_error()),
         }
     }
 
-    fn incomplete(&self) -> Error {
+    fn truncated_error(&self) -> Error {
         Error::new(self.line, "the file ends unexpectedly; is it complete?")
     }
 
     /// Reads the object's next key and its colon. Returns `None` at the closing brace.
-    pub fn key(&mut self) -> Result<Option<String>, Error> {
+    pub fn next_key(&mut self) -> Result<Option<String>, Error> {
         if !self.begun {
             self.expect(b'{', "an event log in OCEL, which starts with { or <")?;
             self.begun = true;
@@ -71,10 +71,10 @@ impl<R: BufRead> Values<R> {
                 }
                 Some(b'"') => break,
                 Some(_) => return Err(Error::new(self.line, "expected a key")),
-                None => return Err(self.incomplete()),
+                None => return Err(self.truncated_error()),
             }
         }
-        let (line, text) = self.value()?;
+        let (line, text) = self.next_value()?;
         let key = serde_json::from_slice(text)
             .map_err(|e| Error::new(line, format!("cannot read a key: {e}")))?;
         self.expect(b':', "a colon after the key")?;
@@ -87,7 +87,7 @@ impl<R: BufRead> Values<R> {
     }
 
     /// Advances to the array's next element, or consumes its closing bracket and returns `false`.
-    pub fn element(&mut self) -> Result<bool, Error> {
+    pub fn next_element(&mut self) -> Result<bool, Error> {
         loop {
             match self.peek()? {
                 Some(b',') => self.reader.consume(1),
@@ -96,13 +96,13 @@ impl<R: BufRead> Values<R> {
                     return Ok(false);
                 }
                 Some(_) => return Ok(true),
-                None => return Err(self.incomplete()),
+                None => return Err(self.truncated_error()),
             }
         }
     }
 
     /// The next value, with the line on which it begins.
-    pub fn value(&mut self) -> Result<(u64, &[u8]), Error> {
+    pub fn next_value(&mut self) -> Result<(u64, &[u8]), Error> {
         self.peek()?;
         let line = self.line;
         self.text.clear();
@@ -111,45 +111,45 @@ impl<R: BufRead> Values<R> {
     }
 
     /// Skips the next value.
-    pub fn pass(&mut self) -> Result<(), Error> {
+    pub fn skip_value(&mut self) -> Result<(), Error> {
         self.peek()?;
         self.scan(false)
     }
 
     fn scan(&mut self, keep: bool) -> Result<(), Error> {
         let begin = self.line;
-        let mut scan = Scan::default();
+        let mut scan = ValueEndFinder::default();
         loop {
             let line = self.line;
-            let bytes = self.reader.fill_buf().map_err(|e| broken(line, &e))?;
+            let bytes = self.reader.fill_buf().map_err(|e| read_error(line, &e))?;
             if bytes.is_empty() {
-                return Err(self.incomplete());
+                return Err(self.truncated_error());
             }
             let taken = bytes.iter().position(|byte| scan.ends_before(*byte));
             let passed = &bytes[..taken.unwrap_or(bytes.len())];
             if keep {
                 self.text.extend_from_slice(passed);
             }
-            self.line += lines(passed);
+            self.line += count_newlines(passed);
             let count = passed.len();
             self.reader.consume(count);
             if taken.is_some() {
                 return Ok(());
             }
-            if self.text.len() > LONGEST {
+            if self.text.len() > MAX_ELEMENT_BYTES {
                 return Err(Error::new(begin, "a value is larger than 16 MiB"));
             }
         }
     }
 }
 
-fn broken(line: u64, error: &io::Error) -> Error {
+fn read_error(line: u64, error: &io::Error) -> Error {
     Error::new(line, format!("cannot continue reading: {error}"))
 }
 
 /// A state machine that finds the end of a JSON value.
 #[derive(Default)]
-struct Scan {
+struct ValueEndFinder {
     depth: usize,
     quoted: bool,
     escaped: bool,
@@ -158,7 +158,7 @@ struct Scan {
     begun: bool,
 }
 
-impl Scan {
+impl ValueEndFinder {
     /// Returns `true` if the value ended before this byte, and otherwise consumes the byte.
     fn ends_before(&mut self, byte: u8) -> bool {
         if self.ended {

@@ -2,11 +2,11 @@
 //! attributes precede its events, so traces do not need to be buffered.
 
 use super::Error;
-use super::attribute_list::Kept;
+use super::attribute_list::AttributeList;
 use super::event::{Attribute, Case, Event, Kind, Value, key};
-use super::markup::{Markup, Piece};
+use super::markup::{XmlToken, XmlTokenizer};
 use super::tag::Tag;
-use super::unnamed::Unnamed;
+use super::unnamed::CaseNameGenerator;
 use std::io::BufRead;
 use std::sync::Arc;
 
@@ -16,32 +16,32 @@ use std::sync::Arc;
 /// skipped, and the log's global attributes supply no defaults. An event outside a trace has no
 /// case.
 pub struct Xes<R> {
-    markup: Markup<R>,
-    trace: Trace,
-    unnamed: Unnamed,
+    markup: XmlTokenizer<R>,
+    trace: TraceState,
+    unnamed: CaseNameGenerator,
     /// Whether the `<log>` tag has been read.
     begun: bool,
 }
 
 /// The state of the trace being read.
-enum Trace {
+enum TraceState {
     None,
     /// Collecting the trace's attributes, before its first event.
-    Begun(Kept),
-    Known(Arc<Case>),
+    ReadingAttributes(AttributeList),
+    ReadingEvents(Arc<Case>),
 }
 
 /// The nesting depths inside `<log>` and inside `<trace>`.
-const LOG: usize = 1;
-const TRACE: usize = 2;
+const LOG_DEPTH: usize = 1;
+const TRACE_DEPTH: usize = 2;
 
 impl<R: BufRead> Xes<R> {
     /// `reader` must supply uncompressed UTF-8.
     pub fn new(reader: R) -> Xes<R> {
         Xes {
-            markup: Markup::new(reader),
-            trace: Trace::None,
-            unnamed: Unnamed::default(),
+            markup: XmlTokenizer::new(reader),
+            trace: TraceState::None,
+            unnamed: CaseNameGenerator::default(),
             begun: false,
         }
     }
@@ -55,20 +55,20 @@ impl<R: BufRead> Xes<R> {
             let depth = self.markup.depth();
             let line = self.markup.line();
             let (tag, empty) = match self.markup.next()? {
-                Piece::Open(tag) => (tag, false),
-                Piece::Empty(tag) => (tag, true),
-                Piece::Close => {
-                    if depth == TRACE {
-                        self.trace = Trace::None;
+                XmlToken::Open(tag) => (tag, false),
+                XmlToken::Empty(tag) => (tag, true),
+                XmlToken::Close => {
+                    if depth == TRACE_DEPTH {
+                        self.trace = TraceState::None;
                     }
                     continue;
                 }
-                Piece::Text(text) if depth == 0 && !text.trim().is_empty() => {
-                    return Err(super::no_markup(&text, line, "not a valid XES file", "<log>"));
+                XmlToken::Text(text) if depth == 0 && !text.trim().is_empty() => {
+                    return Err(super::not_xml_error(&text, line, "not a valid XES file", "<log>"));
                 }
-                Piece::Text(_) | Piece::Other => continue,
-                Piece::End if self.begun => return Ok(None),
-                Piece::End => {
+                XmlToken::Text(_) | XmlToken::Other => continue,
+                XmlToken::End if self.begun => return Ok(None),
+                XmlToken::End => {
                     let text = "the file is empty, expected an event log in XES";
                     return Err(Error::new(line, text));
                 }
@@ -81,28 +81,36 @@ impl<R: BufRead> Xes<R> {
                     let text = format!("not a valid XES file: found <{other}>, expected <log>");
                     return Err(Error::new(line, text));
                 }
-                (LOG, "trace") if empty => {}
-                (LOG, "trace") => self.trace = Trace::Begun(Kept::default()),
-                (LOG | TRACE, "event") => return self.event(line, empty).map(Some),
-                (LOG, "events" | "objects" | "event-types" | "object-types") => {
+                (LOG_DEPTH, "trace") if empty => {}
+                (LOG_DEPTH, "trace") => {
+                    self.trace = TraceState::ReadingAttributes(AttributeList::default())
+                }
+                (LOG_DEPTH | TRACE_DEPTH, "event") => {
+                    return self.read_event_body(line, empty).map(Some);
+                }
+                (LOG_DEPTH, "events" | "objects" | "event-types" | "object-types") => {
                     return Err(Error::new(line, "expected an XES file but found OCEL"));
                 }
-                (TRACE, _) => {
+                (TRACE_DEPTH, _) => {
                     let attribute = attribute(&tag)?;
-                    self.of_trace(line, attribute)?;
-                    self.markup.leave(TRACE)?;
+                    self.add_trace_attribute(line, attribute)?;
+                    self.markup.skip_to_depth(TRACE_DEPTH)?;
                 }
-                _ => self.markup.leave(depth)?,
+                _ => self.markup.skip_to_depth(depth)?,
             }
         }
     }
 
-    fn of_trace(&mut self, line: u64, attribute: Option<Attribute>) -> Result<(), Error> {
+    fn add_trace_attribute(
+        &mut self,
+        line: u64,
+        attribute: Option<Attribute>,
+    ) -> Result<(), Error> {
         let Some(attribute) = attribute else {
             return Ok(());
         };
         match &mut self.trace {
-            Trace::Begun(attributes) => attributes.push(attribute, line),
+            TraceState::ReadingAttributes(attributes) => attributes.push(attribute, line),
             _ => Err(Error::new(
                 line,
                 format!(
@@ -114,25 +122,27 @@ impl<R: BufRead> Xes<R> {
     }
 
     /// Reads the rest of an event after its start tag.
-    fn event(&mut self, line: u64, empty: bool) -> Result<Event, Error> {
+    fn read_event_body(&mut self, line: u64, empty: bool) -> Result<Event, Error> {
         let depth = self.markup.depth();
-        let mut attributes = Kept::default();
+        let mut attributes = AttributeList::default();
         while !empty && self.markup.depth() >= depth {
-            if let Piece::Open(tag) | Piece::Empty(tag) = self.markup.next()? {
+            if let XmlToken::Open(tag) | XmlToken::Empty(tag) = self.markup.next()? {
                 if let Some(attribute) = attribute(&tag)? {
                     attributes.push(attribute, line)?;
                 }
-                self.markup.leave(depth)?;
+                self.markup.skip_to_depth(depth)?;
             }
         }
         let attributes = attributes.list;
-        let case = match std::mem::replace(&mut self.trace, Trace::None) {
-            Trace::None => None,
-            Trace::Known(case) => Some(case),
-            Trace::Begun(of_trace) => Some(Arc::new(self.case(of_trace.list, &attributes))),
+        let case = match std::mem::replace(&mut self.trace, TraceState::None) {
+            TraceState::None => None,
+            TraceState::ReadingEvents(case) => Some(case),
+            TraceState::ReadingAttributes(of_trace) => {
+                Some(Arc::new(self.case(of_trace.list, &attributes)))
+            }
         };
         if let Some(case) = &case {
-            self.trace = Trace::Known(case.clone());
+            self.trace = TraceState::ReadingEvents(case.clone());
         }
         Ok(Event { line, case, attributes })
     }
@@ -157,7 +167,7 @@ fn attribute(tag: &Tag<'_>) -> Result<Option<Attribute>, Error> {
         "boolean" => Kind::Bool,
         _ => return Ok(None),
     };
-    let [key, text] = tag.values(["key", "value"])?;
+    let [key, text] = tag.attribute_values(["key", "value"])?;
     let Some(key) = key else {
         let text = format!("<{}> has no key", tag.name());
         return Err(Error::new(tag.line, text));

@@ -5,14 +5,14 @@ use crate::log::Activity;
 use std::collections::{BTreeMap, VecDeque};
 
 /// The cost of an unreachable state. It leaves headroom, so that adding to it cannot overflow.
-const NEVER: u64 = u64::MAX / 4;
+const UNREACHABLE_COST: u64 = u64::MAX / 4;
 
 /// A model as a graph of states, called places. Place 0 is the start, and each activity has its own
 /// place.
 pub(super) struct Aligner {
     places: BTreeMap<Activity, usize>,
     /// The direct predecessors of each place.
-    before: Vec<Vec<usize>>,
+    predecessors: Vec<Vec<usize>>,
     /// The length of the shortest path between each pair of places.
     distances: Vec<Vec<u64>>,
     /// The places at which the model allows a case to end.
@@ -44,9 +44,9 @@ impl Aligner {
         Aligner {
             distances: (0..size).map(|from| distances(&after, from)).collect(),
             ends: model.ends.iter().map(|end| places[end]).collect(),
-            costs: vec![NEVER; size],
+            costs: vec![UNREACHABLE_COST; size],
             places,
-            before,
+            predecessors: before,
         }
     }
 
@@ -57,8 +57,12 @@ impl Aligner {
         self.costs.copy_from_slice(&self.distances[0]);
         for activity in path {
             let place = self.places.get(activity).copied();
-            let together = place.map_or(NEVER, |place| {
-                self.before[place].iter().map(|from| self.costs[*from]).min().unwrap_or(NEVER)
+            let together = place.map_or(UNREACHABLE_COST, |place| {
+                self.predecessors[place]
+                    .iter()
+                    .map(|from| self.costs[*from])
+                    .min()
+                    .unwrap_or(UNREACHABLE_COST)
             });
             for cost in &mut self.costs {
                 *cost += 1;
@@ -79,12 +83,12 @@ impl Aligner {
 
 /// The shortest distance from one place to every other, by breadth-first search.
 fn distances(after: &[Vec<usize>], from: usize) -> Vec<u64> {
-    let mut found = vec![NEVER; after.len()];
+    let mut found = vec![UNREACHABLE_COST; after.len()];
     found[from] = 0;
     let mut next = VecDeque::from([from]);
     while let Some(place) = next.pop_front() {
         for to in &after[place] {
-            if found[*to] == NEVER {
+            if found[*to] == UNREACHABLE_COST {
                 found[*to] = found[place] + 1;
                 next.push_back(*to);
             }

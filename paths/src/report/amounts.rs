@@ -1,26 +1,26 @@
 //! Reads the amounts that sums add up. They are whole millionths, so a sum does not depend on the
 //! order of the cases.
 
-use super::counter::Counter;
-use super::parts::with_summed;
-use super::scope::identity;
-use super::statistics::{decimal, mean};
+use super::counter::EventCounter;
+use super::parts::with_summed_cases;
+use super::scope::case_hash;
+use super::statistics::{from_millionths, mean};
 use super::types::{AmountRule, Amounts};
-use super::values::{Reader, Test, carriers};
+use super::values::{EventPredicate, PropertyReader, activities_with_values};
 use super::{ReportError, Scope, matching_or_all};
 use crate::filter;
 use crate::log::{Case, SHARED_SIGNAL};
 use crate::property::Property;
-use crate::query::{Counting, Counts};
+use crate::query::{CountingRules, Counts};
 use sojourn_journey::data::reading;
 use std::collections::{HashMap, HashSet};
 
 /// Larger numbers are not summed, so that sums cannot overflow.
-const LARGEST: f64 = 1e20;
+const MAX_AMOUNT: f64 = 1e20;
 
 /// A property's value as a number.
-fn number(text: &str) -> Option<f64> {
-    reading::decimal(text).filter(|number| number.abs() < LARGEST)
+fn parse_amount(text: &str) -> Option<f64> {
+    reading::decimal(text).filter(|number| number.abs() < MAX_AMOUNT)
 }
 
 /// What a path or an event adds to a sum.
@@ -54,21 +54,21 @@ pub(crate) struct Measure {
     /// amount.
     shared: Option<(usize, HashMap<u32, u64>)>,
     /// For each activity, whether its events add only a value that they carry themselves, rather
-    /// than an inherited one. When a variable is summed over executions, [`Measure::of_events`]
+    /// than an inherited one. When a variable is summed over executions, [`Measure::event_amounts`]
     /// decides this per execution instead.
     adds_own: Vec<bool>,
     /// Like `adds_own`, but indexed by the activities of the unfiltered log. Empty unless a
     /// variable is summed per event.
-    carriers: Vec<bool>,
+    adds_own_unfiltered: Vec<bool>,
     /// The paths that enter the query's `during` with a value that was counted before it, and the
     /// start of that range.
-    spent: HashSet<u64>,
+    already_counted_paths: HashSet<u64>,
     since: i64,
 }
 
 /// Whether a path's latest value is still available to be added to a sum.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Latest {
+enum LatestValueState {
     /// It is unknown, or belongs to one of the customer's earlier paths.
     Inherited,
     Uncounted,
@@ -80,14 +80,14 @@ impl Measure {
     /// an attribution.
     pub fn new(
         scope: Scope<'_>,
-        counting: Option<Counting<'_>>,
+        counting: Option<CountingRules<'_>>,
     ) -> Result<Option<Measure>, ReportError> {
         let per_event = counting.is_none_or(|one| one.sums_events);
-        let Some(property) = scope.query.measured() else {
+        let Some(property) = scope.query.measured_property() else {
             return Ok(None);
         };
 
-        let column = scope.log.variable(&property.key());
+        let column = scope.log.property_column(&property.key());
         let mut adds_own = vec![true; scope.log.names().len()];
         let mut carries = Vec::new();
         match (&property, column) {
@@ -100,22 +100,25 @@ impl Measure {
             // in which no order has an amount, orders would inherit earlier amounts and count them
             // again.
             (Property::Variable(_), Some(column)) if per_event => {
-                carries = carriers(scope.whole, &[Reader::Own(column)]).remove(0);
+                carries =
+                    activities_with_values(scope.whole, &[PropertyReader::Own(column)]).remove(0);
                 for (own, name) in adds_own.iter_mut().zip(scope.log.names()) {
-                    let activity = scope.whole.number(name);
+                    let activity = scope.whole.find_activity(name);
                     *own = activity.is_some_and(|activity| carries[activity as usize]);
                 }
             }
             _ => {}
         }
 
-        let millionths = |text: &str| number(text).map_or(f64::NAN, |n| (n * 1e6).round());
+        let millionths = |text: &str| parse_amount(text).map_or(f64::NAN, |n| (n * 1e6).round());
         let shared =
-            scope.log.variable(SHARED_SIGNAL).zip(column).filter(|_| per_event).map(|columns| {
-                with_summed(scope, counting, |summed| {
-                    Ok((columns.0, owners(summed, columns, counting)?))
-                })
-            });
+            scope.log.property_column(SHARED_SIGNAL).zip(column).filter(|_| per_event).map(
+                |columns| {
+                    with_summed_cases(scope, counting, |summed| {
+                        Ok((columns.0, shared_signal_owners(summed, columns, counting)?))
+                    })
+                },
+            );
 
         Ok(Some(Measure {
             column,
@@ -123,28 +126,28 @@ impl Measure {
             shared: shared.transpose()?,
             millionths: scope.log.values().map(millionths).collect(),
             adds_own,
-            carriers: carries,
-            spent: HashSet::new(),
+            adds_own_unfiltered: carries,
+            already_counted_paths: HashSet::new(),
             since: scope.query.during.resolve(&scope.query.zone()).start,
         }))
     }
 
     /// Finds the paths whose current value was already counted by one of these activities before
     /// the query's `during`, so that the same amount does not count in two periods.
-    pub fn skip_spent(&mut self, scope: Scope<'_>, activities: &[String]) {
-        let visible = filter::visible(scope.whole, scope.query);
+    pub fn skip_already_counted(&mut self, scope: Scope<'_>, activities: &[String]) {
+        let visible = filter::visible_activities(scope.whole, scope.query);
         let counted: Vec<bool> = matching_or_all(scope.whole, activities)
             .into_iter()
             .zip(&visible)
             .map(|(named, visible)| named && *visible)
             .collect();
         let Some(column) =
-            self.column.filter(|_| !self.carriers.is_empty() && self.since > i64::MIN)
+            self.column.filter(|_| !self.adds_own_unfiltered.is_empty() && self.since > i64::MIN)
         else {
             return;
         };
 
-        scope.whole.each(|case| {
+        scope.whole.for_each_case(|case| {
             let is_shown = |at: &usize| {
                 case.times[*at] >= self.since && visible[case.activities[*at] as usize]
             };
@@ -156,12 +159,12 @@ impl Measure {
                 let activity = case.activities[at] as usize;
                 counted[activity]
                     && (case.is_execution()
-                        || !self.carriers[activity]
+                        || !self.adds_own_unfiltered[activity]
                         || case.value(at, column).own() != 0)
             };
             let set = (0..=first).rfind(|at| case.value(*at, column).is_new());
             if set.is_some_and(|set| (set..first).any(takes)) {
-                self.spent.insert(identity(case));
+                self.already_counted_paths.insert(case_hash(case));
             }
         });
     }
@@ -175,7 +178,7 @@ impl Measure {
     }
 
     /// A path's newest value.
-    pub fn of_path(&self, case: &Case<'_>) -> Amount {
+    pub fn path_amount(&self, case: &Case<'_>) -> Amount {
         let value = self.column.and_then(|column| case.id.values.get(column));
         self.amount(value.copied().unwrap_or_default())
     }
@@ -183,15 +186,15 @@ impl Measure {
     /// The amount of each event of the `counted` activities, with its position. No amount is given
     /// twice, and other conditions on events have no influence, so the parts of a sum add up to the
     /// whole.
-    pub fn of_events(
+    pub fn event_amounts(
         &self,
         case: &Case<'_>,
         counted: &[bool],
     ) -> impl Iterator<Item = (usize, Amount)> {
-        let mut latest = Latest::Inherited;
-        let is_spent = !self.spent.is_empty()
+        let mut latest = LatestValueState::Inherited;
+        let is_spent = !self.already_counted_paths.is_empty()
             && case.times[0] >= self.since
-            && self.spent.contains(&identity(case));
+            && self.already_counted_paths.contains(&case_hash(case));
 
         let mut carrying: Vec<u32> = Vec::new();
         let decides = self.column.filter(|_| self.is_variable && case.is_execution());
@@ -204,9 +207,9 @@ impl Measure {
         case.activities.iter().enumerate().filter_map(move |(event, activity)| {
             let value = self.column.map(|column| case.value(event, column)).unwrap_or_default();
             if event == 0 && is_spent {
-                latest = Latest::Counted;
+                latest = LatestValueState::Counted;
             } else if value.is_new() {
-                latest = Latest::Uncounted;
+                latest = LatestValueState::Uncounted;
             }
             if !counted[*activity as usize] {
                 return None;
@@ -220,16 +223,16 @@ impl Measure {
                 && value.own() != 0
                 && owners
                     .get(&case.value(event, *column).own())
-                    .is_some_and(|owner| *owner != identity(case))
+                    .is_some_and(|owner| *owner != case_hash(case))
             {
-                latest = Latest::Counted;
+                latest = LatestValueState::Counted;
             }
 
             let amount = match (adds_own, latest) {
                 (true, _) if value.own() == 0 => Amount::Missing,
-                (true, Latest::Counted) => Amount::Repeated,
-                (true, _) | (false, Latest::Uncounted) => {
-                    latest = Latest::Counted;
+                (true, LatestValueState::Counted) => Amount::Repeated,
+                (true, _) | (false, LatestValueState::Uncounted) => {
+                    latest = LatestValueState::Counted;
                     self.amount(value.latest())
                 }
                 (false, _) => Amount::Missing,
@@ -241,26 +244,26 @@ impl Measure {
 
 /// Chooses the execution that adds the amount of each signal that moved several: the first in which
 /// a counted event has that amount.
-fn owners(
+fn shared_signal_owners(
     scope: Scope<'_>,
     (signals, amounts): (usize, usize),
-    counting: Option<Counting<'_>>,
+    counting: Option<CountingRules<'_>>,
 ) -> Result<HashMap<u32, u64>, ReportError> {
     let mut owners = HashMap::new();
     let mut claim = |case: &Case<'_>, at: usize| {
         let signal = case.value(at, signals).own();
         if signal != 0 && case.value(at, amounts).own() != 0 {
-            owners.entry(signal).or_insert_with(|| identity(case));
+            owners.entry(signal).or_insert_with(|| case_hash(case));
         }
     };
     if let Some(counting) = counting {
-        let counter = Counter::without_amounts(scope, counting)?;
-        scope.each(|case| counter.events(case).for_each(|one| claim(case, one.event)));
+        let counter = EventCounter::without_amounts(scope, counting)?;
+        scope.for_each_case(|case| counter.events(case).for_each(|one| claim(case, one.event)));
     } else if let Some(goals) = scope.goals() {
-        let selected = Test::All(Test::of_query(scope, Counts::Events));
-        scope.each(|case| {
+        let selected = EventPredicate::All(EventPredicate::for_query(scope, Counts::Events));
+        scope.for_each_case(|case| {
             (0..case.times.len())
-                .filter(|at| goals.is_at(case, *at) && selected.holds(case, *at))
+                .filter(|at| goals.is_reached_at(case, *at) && selected.holds(case, *at))
                 .for_each(|at| claim(case, at));
         });
     }
@@ -269,7 +272,7 @@ fn owners(
 
 /// Records where the amounts of events came from, and which were left out.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Audit {
+pub(super) struct AmountAudit {
     /// The events of activities that carry the value, and those among them that lack it.
     pub own: u64,
     pub missing: u64,
@@ -281,7 +284,7 @@ pub(super) struct Audit {
     pub repeated: u64,
 }
 
-impl Audit {
+impl AmountAudit {
     pub fn add(&mut self, measure: &Measure, case: &Case<'_>, event: usize, amount: Amount) {
         let is_missing = amount == Amount::Missing;
         let has_own = measure.column.is_some_and(|column| case.value(event, column).own() != 0);
@@ -301,8 +304,8 @@ impl Audit {
         self.own > self.missing || self.carried > 0
     }
 
-    pub fn plus(self, other: Audit) -> Audit {
-        Audit {
+    pub fn merge(self, other: AmountAudit) -> AmountAudit {
+        AmountAudit {
             own: self.own + other.own,
             missing: self.missing + other.missing,
             carried: self.carried + other.carried,
@@ -342,6 +345,10 @@ impl Sum {
     }
 
     pub fn amounts(self) -> Amounts {
-        Amounts { n: self.cases.into(), sum: decimal(self.sum), mean: mean(self.sum, self.amounts) }
+        Amounts {
+            n: self.cases.into(),
+            sum: from_millionths(self.sum),
+            mean: mean(self.sum, self.amounts),
+        }
     }
 }

@@ -1,14 +1,14 @@
 //! Groups events or cases by activity, property, version or period. Reports and the filters that
 //! select their cells use the same code, so they cannot disagree.
 
-use super::statistics::instant;
+use super::statistics::format_timestamp;
 use super::types::AxisEntry;
-use super::values::Reader;
+use super::values::PropertyReader;
 use super::{ReportError, Scope};
 use crate::calendar::Calendar;
 use crate::filter::Selector;
 use crate::log::{Activity, Case, Log};
-use crate::query::{By, Counts, SplitAt};
+use crate::query::{Counts, GroupBy, SplitAt};
 use jiff::tz::TimeZone;
 use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
@@ -25,7 +25,7 @@ pub(crate) enum Axis {
     First,
     Last,
     Version,
-    Property(Reader),
+    Property(PropertyReader),
     Time(Calendar),
     Begun(Calendar),
 }
@@ -34,17 +34,21 @@ pub(crate) enum Axis {
 pub(crate) type Matcher = Box<dyn Fn(i64) -> bool>;
 
 impl Axis {
-    pub fn new(scope: Scope<'_>, by: &By, zone: &TimeZone, counts: Counts) -> Axis {
+    pub fn new(scope: Scope<'_>, by: &GroupBy, zone: &TimeZone, counts: Counts) -> Axis {
         let Scope { log, query, .. } = scope;
         match by {
-            By::Activity => Axis::Activity,
-            By::Next => Axis::Next(log.end(), query.has_repeats(query.pivot_counting())),
-            By::First => Axis::First,
-            By::Last => Axis::Last,
-            By::Version => Axis::Version,
-            By::Property(property) => Axis::Property(Reader::new(log, property, counts)),
-            By::Time(unit) => Axis::Time(Calendar::new(*unit, zone)),
-            By::Begun(unit) => Axis::Begun(Calendar::new(*unit, zone)),
+            GroupBy::Activity => Axis::Activity,
+            GroupBy::Next => {
+                Axis::Next(log.end_marker(), query.has_repeats(query.pivot_counting_rules()))
+            }
+            GroupBy::First => Axis::First,
+            GroupBy::Last => Axis::Last,
+            GroupBy::Version => Axis::Version,
+            GroupBy::Property(property) => {
+                Axis::Property(PropertyReader::new(log, property, counts))
+            }
+            GroupBy::Time(unit) => Axis::Time(Calendar::new(*unit, zone)),
+            GroupBy::Begun(unit) => Axis::Begun(Calendar::new(*unit, zone)),
         }
     }
 
@@ -115,7 +119,7 @@ impl Axis {
             Selector::Before { before } => {
                 let calendar =
                     self.calendar().ok_or(ReportError::Filter("`before` needs a time axis"))?;
-                let end = period(calendar, before)?;
+                let end = parse_period(calendar, before)?;
                 Box::new(move |found| found < end)
             }
         })
@@ -126,7 +130,7 @@ impl Axis {
         let keys = keys.iter().map(String::as_str);
         Ok(match self {
             Axis::Time(calendar) | Axis::Begun(calendar) => {
-                return keys.map(|key| period(calendar, key)).collect();
+                return keys.map(|key| parse_period(calendar, key)).collect();
             }
             Axis::Version => keys.filter_map(|key| key.parse().ok()).collect(),
             Axis::Property(_) => {
@@ -137,12 +141,12 @@ impl Axis {
                     .map(|(code, _)| code)
                     .collect()
             }
-            _ => keys.filter_map(|key| log.number(key)).map(i64::from).collect(),
+            _ => keys.filter_map(|key| log.find_activity(key)).map(i64::from).collect(),
         })
     }
 }
 
-fn period(calendar: &Calendar, key: &str) -> Result<i64, ReportError> {
+fn parse_period(calendar: &Calendar, key: &str) -> Result<i64, ReportError> {
     calendar.parse(key).ok_or_else(|| {
         let example = calendar.key(calendar.period(0));
         ReportError::Invalid(format!(
@@ -152,7 +156,7 @@ fn period(calendar: &Calendar, key: &str) -> Result<i64, ReportError> {
 }
 
 /// Collects the codes that occur on an axis.
-pub(super) struct Tally<'a> {
+pub(super) struct AxisTally<'a> {
     axis: &'a Axis,
     /// On a time axis, the first and last period.
     range: Option<(i64, i64)>,
@@ -164,9 +168,9 @@ pub(super) struct Tally<'a> {
     pub scores: HashMap<usize, i128>,
 }
 
-impl<'a> Tally<'a> {
-    pub fn new(axis: &'a Axis) -> Tally<'a> {
-        Tally { axis, range: None, cases: Vec::new(), scores: HashMap::new() }
+impl<'a> AxisTally<'a> {
+    pub fn new(axis: &'a Axis) -> AxisTally<'a> {
+        AxisTally { axis, range: None, cases: Vec::new(), scores: HashMap::new() }
     }
 
     /// Records that a code occurs in a case. Cases must be numbered from 1.
@@ -193,7 +197,7 @@ impl<'a> Tally<'a> {
     }
 
     /// The codes that occur, in ascending order, unless the axis has an order of its own.
-    pub fn unordered(&self) -> Option<Vec<usize>> {
+    pub fn rankable_codes(&self) -> Option<Vec<usize>> {
         let codes = (0..self.cases.len()).filter(|code| self.cases[*code].0 > 0);
         (!self.cases.is_empty() && !matches!(self.axis, Axis::Version)).then(|| codes.collect())
     }
@@ -220,14 +224,14 @@ impl<'a> Tally<'a> {
 
     /// Shows the newest periods, or else the `limit` newest versions or highest-ranked keys. One
     /// more entry holds the rest.
-    pub fn layout(self, scope: Scope<'_>, limit: usize) -> Layout {
+    pub fn layout(self, scope: Scope<'_>, limit: usize) -> AxisLayout {
         match self.axis.calendar() {
-            Some(calendar) => Layout::of_periods(calendar, self.range, scope),
+            Some(calendar) => AxisLayout::for_periods(calendar, self.range, scope),
             None => self.layout_of_keys(scope.log, limit),
         }
     }
 
-    fn layout_of_keys(self, log: &Log, limit: usize) -> Layout {
+    fn layout_of_keys(self, log: &Log, limit: usize) -> AxisLayout {
         let texts: Vec<&str> = match self.axis {
             Axis::Version => Vec::new(),
             Axis::Property(_) => log.values().collect(),
@@ -264,26 +268,26 @@ impl<'a> Tally<'a> {
 
         let mut entries: Vec<AxisEntry> = keys.iter().cloned().map(key_entry).collect();
         if others > 0 {
-            entries.push(remainder(others as u64, Selector::Not { not: keys }));
+            entries.push(remainder_entry(others as u64, Selector::Not { not: keys }));
         }
-        Layout { entries, first: 0, places }
+        AxisLayout { entries, first: 0, places }
     }
 }
 
 /// The rows or columns of a report, in order.
 #[derive(Default)]
-pub(super) struct Layout {
+pub(super) struct AxisLayout {
     pub entries: Vec<AxisEntry>,
     /// The code of `places[0]`.
     first: i64,
     places: Vec<u32>,
 }
 
-impl Layout {
+impl AxisLayout {
     /// Includes empty periods, both between events and up to the bounds of the query's `during`.
-    fn of_periods(calendar: &Calendar, range: Option<(i64, i64)>, scope: Scope<'_>) -> Layout {
+    fn for_periods(calendar: &Calendar, range: Option<(i64, i64)>, scope: Scope<'_>) -> AxisLayout {
         let Some((oldest, mut last)) = range else {
-            return Layout::default();
+            return AxisLayout::default();
         };
         let mut first = oldest;
         if !calendar.recurs() {
@@ -302,13 +306,13 @@ impl Layout {
         let places = (0..entries.len() as u32).collect();
         if oldest < first {
             let before = calendar.key(first);
-            entries.push(remainder(first.abs_diff(oldest), Selector::Before { before }));
+            entries.push(remainder_entry(first.abs_diff(oldest), Selector::Before { before }));
         }
-        Layout { entries, first, places }
+        AxisLayout { entries, first, places }
     }
 
     /// The index of a tallied code's entry.
-    pub fn place(&self, code: i64) -> usize {
+    pub fn entry_index(&self, code: i64) -> usize {
         let place = self.places.get((code - self.first) as usize);
         place.map_or(self.entries.len() - 1, |place| *place as usize)
     }
@@ -318,11 +322,12 @@ fn key_entry(key: String) -> AxisEntry {
     AxisEntry { key: Some(key), ..AxisEntry::default() }
 }
 
-fn remainder(others: u64, select: Selector) -> AxisEntry {
+fn remainder_entry(others: u64, select: Selector) -> AxisEntry {
     AxisEntry { others: Some(others), select: Some(select), ..AxisEntry::default() }
 }
 
 fn period_entry(calendar: &Calendar, period: i64) -> AxisEntry {
-    let start = |period: i64| (!calendar.recurs()).then(|| instant(calendar.start(period)));
+    let start =
+        |period: i64| (!calendar.recurs()).then(|| format_timestamp(calendar.start(period)));
     AxisEntry { from: start(period), to: start(period + 1), ..key_entry(calendar.key(period)) }
 }

@@ -1,31 +1,31 @@
 //! Lists the cases that match a filter.
 
-use super::statistics::{decimal, instant, seconds};
-use super::totals::customers;
+use super::statistics::{format_timestamp, from_millionths, seconds};
+use super::totals::count_customers;
 use super::types::{self, Cases};
-use super::values::Reader;
+use super::values::PropertyReader;
 use super::{ReportError, Scope};
-use crate::filter::Shares;
+use crate::filter::ContributionFinder;
 use crate::log::{Case, Log};
 use crate::query::Counts;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The default number of cases to list.
-const LISTED: usize = 100;
+const DEFAULT_CASES_LISTED: usize = 100;
 /// The most values of one property in a row.
-const VALUES: usize = 5;
+const MAX_VALUES_PER_PROPERTY: usize = 5;
 
 /// Lists the most recently active cases, breaking ties by name.
 pub(super) fn report(scope: Scope<'_>) -> Result<Cases, ReportError> {
     let Scope { log, query, .. } = scope;
-    let listed = query.cases_top.unwrap_or(LISTED);
+    let listed = query.cases_top.unwrap_or(DEFAULT_CASES_LISTED);
     let part = query.cases_part;
-    let figure = Figure::new(scope)?;
+    let figure = DrillDown::new(scope)?;
 
     let mut newest: BTreeMap<(Reverse<i64>, usize), types::Case> = BTreeMap::new();
     let mut number = 0;
-    log.each(|case| {
+    log.for_each_case(|case| {
         if part.is_some_and(|(k, n)| fnv(case.id.name) % n != k) {
             return;
         }
@@ -45,8 +45,8 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Cases, ReportError> {
     });
 
     Ok(Cases {
-        total: log.cases() as u64,
-        customers: customers(log),
+        total: log.case_count() as u64,
+        customers: count_customers(log),
         cases: newest.into_values().collect(),
     })
 }
@@ -54,28 +54,32 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Cases, ReportError> {
 /// The pivot cell or attribution credit that the query drills down into. Each listed case shows
 /// only the events that were counted there, so that the listed amounts add up to the reported
 /// number.
-struct Figure<'a> {
-    shares: Shares,
+struct DrillDown<'a> {
+    shares: ContributionFinder,
     measure: Option<String>,
-    properties: Vec<(String, Reader)>,
+    properties: Vec<(String, PropertyReader)>,
     texts: Vec<&'a str>,
 }
 
-impl<'a> Figure<'a> {
-    fn new(scope: Scope<'a>) -> Result<Option<Figure<'a>>, ReportError> {
+impl<'a> DrillDown<'a> {
+    fn new(scope: Scope<'a>) -> Result<Option<DrillDown<'a>>, ReportError> {
         let Scope { log, query, .. } = scope;
         let found = query.filter.iter().rev().find_map(|filter| match &filter.cell {
-            Some(cell) => Some((cell.shares(scope), query.cell_counting(cell).counts)),
-            None => Some((filter.credited.as_ref()?.shares(scope), Counts::Events)),
+            Some(cell) => {
+                Some((cell.contribution_finder(scope), query.cell_counting_rules(cell).counts))
+            }
+            None => Some((filter.credited.as_ref()?.contribution_finder(scope), Counts::Events)),
         });
         let Some((shares, counts)) = found else {
             return Ok(None);
         };
-        let properties =
-            query.properties().into_iter().map(|one| (one.key(), Reader::new(log, &one, counts)));
-        Ok(Some(Figure {
+        let properties = query
+            .properties()
+            .into_iter()
+            .map(|one| (one.key(), PropertyReader::new(log, &one, counts)));
+        Ok(Some(DrillDown {
             shares: shares?,
-            measure: query.measured().map(|property| property.key()),
+            measure: query.measured_property().map(|property| property.key()),
             properties: properties.filter(|(_, reader)| reader.is_per_event()).collect(),
             texts: log.values().collect(),
         }))
@@ -89,14 +93,15 @@ impl<'a> Figure<'a> {
                 .map(|(event, _)| self.texts[reader.read(case, *event) as usize])
                 .filter(|text| !text.is_empty())
                 .collect();
-            let more = (texts.len() > VALUES).then_some("…");
+            let more = (texts.len() > MAX_VALUES_PER_PROPERTY).then_some("…");
             vars.insert(
                 name.clone(),
-                Vec::from_iter(texts.into_iter().take(VALUES).chain(more)).join(", "),
+                Vec::from_iter(texts.into_iter().take(MAX_VALUES_PER_PROPERTY).chain(more))
+                    .join(", "),
             );
         }
         let sum = shares.iter().filter_map(|(_, amount)| *amount).reduce(|a, b| a + b);
-        vars.extend(self.measure.clone().zip(sum.map(|sum| decimal(sum).to_string())));
+        vars.extend(self.measure.clone().zip(sum.map(|sum| from_millionths(sum).to_string())));
         vars.retain(|_, text| !text.is_empty());
     }
 }
@@ -110,16 +115,16 @@ fn fnv(name: &str) -> u32 {
 fn row(log: &Log, case: &Case<'_>) -> types::Case {
     let last = case.times.len() - 1;
     let identifier = case.id.identifier;
-    let vars = log.known(case.id);
+    let vars = log.property_values(case.id);
     types::Case {
         case: case.id.name.to_owned(),
         identifier: (!identifier.is_empty()).then(|| identifier.to_owned()),
         path: case.path,
         events: case.times.len() as u64,
         first: log.name(case.activities[0]).to_owned(),
-        first_event: instant(case.times[0]),
+        first_event: format_timestamp(case.times[0]),
         last: log.name(case.activities[last]).to_owned(),
-        last_event: instant(case.times[last]),
+        last_event: format_timestamp(case.times[last]),
         duration_s: seconds(case.duration().into()),
         vars: vars.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
     }

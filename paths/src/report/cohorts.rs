@@ -1,9 +1,9 @@
 //! Cohorts: cases grouped by the period of their start event, and followed through later periods.
 
 use super::scope::Goals;
-use super::statistics::{instant, share};
+use super::statistics::{format_timestamp, share};
 use super::types::{self, RetentionPeriod};
-use super::values::Events;
+use super::values::EventSelector;
 use super::{ReportError, Scope};
 use crate::calendar::Calendar;
 use crate::log::Case;
@@ -15,23 +15,23 @@ use std::ops::Range;
 const MAX_PERIODS: usize = 120;
 
 /// Follows one case from its start event. The `cohort` condition uses it too.
-pub(crate) struct Follower {
+pub(crate) struct CohortTracker {
     calendar: Calendar,
-    start: Events,
+    start: EventSelector,
     started: Range<i64>,
-    returns: Option<Events>,
+    returns: Option<EventSelector>,
     goals: Option<Goals>,
 }
 
 /// A case's start event.
 #[derive(Clone, Copy)]
-pub(crate) struct Start {
+pub(crate) struct CohortStart {
     pub event: usize,
     period: i64,
 }
 
-impl Follower {
-    pub fn new(scope: Scope<'_>, options: &Cohorts) -> Result<Follower, ReportError> {
+impl CohortTracker {
+    pub fn new(scope: Scope<'_>, options: &Cohorts) -> Result<CohortTracker, ReportError> {
         if options.period.recurs() || options.periods > MAX_PERIODS {
             return Err(ReportError::Invalid(format!(
                 "cohorts: expected a `period` of day, week, month, quarter or year, and at most {MAX_PERIODS} `periods`"
@@ -39,45 +39,50 @@ impl Follower {
         }
         let log = scope.log;
         let zone = scope.query.zone();
-        let start = Events::new(log, &options.start.clone().unwrap_or_default());
-        Ok(Follower {
+        let start = EventSelector::new(log, &options.start.clone().unwrap_or_default());
+        Ok(CohortTracker {
             calendar: Calendar::new(options.period, &zone),
-            start: start.selected(scope),
+            start: start.with_query_conditions(scope),
             started: options.started.resolve(&zone),
-            returns: options.return_.as_ref().map(|step| Events::new(log, step)),
+            returns: options.return_.as_ref().map(|step| EventSelector::new(log, step)),
             goals: scope.goals(),
         })
     }
 
     /// Returns `None` for a case that is in no cohort.
-    pub fn start(&self, case: &Case<'_>) -> Option<Start> {
+    pub fn start(&self, case: &Case<'_>) -> Option<CohortStart> {
         let event = (0..case.times.len()).find(|event| self.start.contains(case, *event))?;
         let time = case.times[event];
         (self.started.contains(&time) && !case.is_merged())
-            .then(|| Start { event, period: self.calendar.period(time) })
+            .then(|| CohortStart { event, period: self.calendar.period(time) })
     }
 
     /// The number of periods from the start to an event.
-    fn age(&self, case: &Case<'_>, start: Start, event: usize) -> usize {
+    fn periods_since_start(&self, case: &Case<'_>, start: CohortStart, event: usize) -> usize {
         (self.calendar.period(case.times[event]) - start.period).max(0) as usize
     }
 
     /// The age of each event that makes the case active.
-    pub fn active(&self, case: &Case<'_>, start: Start) -> impl Iterator<Item = usize> {
+    pub fn active_periods(
+        &self,
+        case: &Case<'_>,
+        start: CohortStart,
+    ) -> impl Iterator<Item = usize> {
         let counts = move |event: &usize| match &self.returns {
             Some(returns) => *event > start.event && returns.contains(case, *event),
             None => true,
         };
         (start.event..case.times.len())
             .filter(counts)
-            .map(move |event| self.age(case, start, event))
+            .map(move |event| self.periods_since_start(case, start, event))
     }
 
     /// The age of the first goal since the start.
-    pub fn converted(&self, case: &Case<'_>, start: Start) -> Option<usize> {
+    pub fn conversion_period(&self, case: &Case<'_>, start: CohortStart) -> Option<usize> {
         let goals = self.goals.as_ref()?;
-        let goal = (start.event..case.times.len()).find(|event| goals.is_at(case, *event))?;
-        Some(self.age(case, start, goal))
+        let goal =
+            (start.event..case.times.len()).find(|event| goals.is_reached_at(case, *event))?;
+        Some(self.periods_since_start(case, start, goal))
     }
 }
 
@@ -107,11 +112,11 @@ pub(super) fn shows_progress(scope: Scope<'_>) -> bool {
 impl<'a> Table<'a> {
     pub fn new(scope: Scope<'a>) -> Result<Table<'a>, ReportError> {
         let options = scope.query.cohorts.clone().unwrap_or_default();
-        let follower = Follower::new(scope, &options)?;
+        let follower = CohortTracker::new(scope, &options)?;
         let width = options.periods + 1;
 
         let mut cohorts = BTreeMap::new();
-        scope.each(|case| {
+        scope.for_each_case(|case| {
             let Some(start) = follower.start(case) else {
                 return;
             };
@@ -124,14 +129,14 @@ impl<'a> Table<'a> {
             cohort.size += 1;
 
             let mut uncounted = 0;
-            for age in follower.active(case, start).take_while(|age| *age < width) {
+            for age in follower.active_periods(case, start).take_while(|age| *age < width) {
                 if age >= uncounted {
                     cohort.active_in[age] += 1;
                     uncounted = age + 1;
                 }
             }
 
-            if let Some(age) = follower.converted(case, start) {
+            if let Some(age) = follower.conversion_period(case, start) {
                 cohort.converted += 1;
                 if let Some(converted) = cohort.converted_in.get_mut(age) {
                     *converted += 1;
@@ -143,23 +148,23 @@ impl<'a> Table<'a> {
     }
 
     /// How many of a cohort's periods are over.
-    fn complete(&self, first: i64) -> usize {
+    fn complete_periods(&self, first: i64) -> usize {
         let over = self.calendar.period(self.scope.as_of) - first;
         over.clamp(0, self.width as i64) as usize
     }
 
     /// How many of a cohort's periods are over or in progress.
-    fn started(&self, first: i64) -> usize {
+    fn started_periods(&self, first: i64) -> usize {
         let query = self.scope.query;
         let last = self.scope.as_of.min(query.during.resolve(&query.zone()).end - 1);
         (self.calendar.period(last) + 1 - first).clamp(0, self.width as i64) as usize
     }
 
     /// The number of complete periods of each cohort that has incomplete ones.
-    pub fn incomplete(&self) -> BTreeMap<String, u64> {
+    pub fn incomplete_cohorts(&self) -> BTreeMap<String, u64> {
         self.cohorts
             .keys()
-            .map(|first| (*first, self.complete(*first)))
+            .map(|first| (*first, self.complete_periods(*first)))
             .filter(|(_, complete)| *complete < self.width)
             .map(|(first, complete)| (self.calendar.key(first), complete as u64))
             .collect()
@@ -180,8 +185,8 @@ impl<'a> Table<'a> {
     /// down. If there are none, it uses the one for which the period is in progress.
     fn average(&self, age: usize) -> Option<RetentionPeriod> {
         let mut periods = self.cohorts.keys().copied();
-        let over = periods.clone().rfind(|first| self.complete(*first) > age);
-        let newest = over.or_else(|| periods.rfind(|first| self.started(*first) > age))?;
+        let over = periods.clone().rfind(|first| self.complete_periods(*first) > age);
+        let newest = over.or_else(|| periods.rfind(|first| self.started_periods(*first) > age))?;
         let sum = |count: &dyn Fn(&Cohort) -> u64| -> u64 {
             let pooled = self.cohorts.range(..=newest);
             pooled.map(|(_, cohort)| count(cohort)).sum()
@@ -195,7 +200,7 @@ impl<'a> Table<'a> {
             converted: has_goals.then(|| sum(&|c| c.converted_in[age])),
             rate: share(active, size)?,
             complete: over.is_some(),
-            started_before: instant(self.calendar.start(newest + 1)),
+            started_before: format_timestamp(self.calendar.start(newest + 1)),
         })
     }
 
@@ -222,10 +227,10 @@ impl<'a> Table<'a> {
 
         if with_progress {
             let periods = first..=first + self.width as i64;
-            let bounds = periods.map(|period| instant(self.calendar.start(period)));
+            let bounds = periods.map(|period| format_timestamp(self.calendar.start(period)));
             row.bounds = Some(bounds.collect());
-            row.complete = Some(self.complete(first));
-            row.started = Some(self.started(first));
+            row.complete = Some(self.complete_periods(first));
+            row.started = Some(self.started_periods(first));
         }
         row
     }

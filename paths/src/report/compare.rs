@@ -1,9 +1,9 @@
 //! Compares the frequencies and durations of two groups of cases, and tests the differences for
 //! significance.
 
-use super::counts::Distinct;
-use super::edges::Places;
-use super::significance::{LEAST, Tests, Two, medians, shares};
+use super::counts::FirstOccurrences;
+use super::edges::EdgeIndex;
+use super::significance::{GroupCounts, MIN_SAMPLE_SIZE, SignificanceTests, medians, shares};
 use super::types::{
     ComparedActivity, ComparedDuration, ComparedShare, ComparedStep, Comparison, StepDifference,
 };
@@ -14,37 +14,37 @@ use crate::query::Compare;
 
 /// A directly-follows pair, with its counts in both groups. `to` is `__END__` after a case's last
 /// event.
-struct Pair {
+struct EdgeStats {
     from: Activity,
     to: Activity,
-    times: Two,
-    cases: Two,
+    times: GroupCounts,
+    cases: GroupCounts,
     /// The case that was counted last.
-    last: Two,
+    last: GroupCounts,
     waits: [Vec<i64>; 2],
 }
 
 /// The counts and durations of both groups.
-struct Groups {
-    cases: Two,
-    events: Two,
-    converted: Two,
+struct GroupStats {
+    cases: GroupCounts,
+    events: GroupCounts,
+    converted: GroupCounts,
     /// The denominator of the conversion rate, which excludes executions that a customer merge
     /// ended.
-    rated: Two,
+    rated: GroupCounts,
     durations: [Vec<i64>; 2],
     /// The cases that have each activity.
-    having: Vec<Two>,
+    having: Vec<GroupCounts>,
     /// Sorted by `(from, to)`.
-    pairs: Vec<Pair>,
+    pairs: Vec<EdgeStats>,
 }
 
-impl Groups {
+impl GroupStats {
     fn new(
         scope: Scope<'_>,
         options: &Compare,
         goals: Option<&Goals>,
-    ) -> Result<Groups, ReportError> {
+    ) -> Result<GroupStats, ReportError> {
         let log = scope.log;
         if options.group.is_empty() {
             let text = "`compare` needs conditions in `group`";
@@ -54,7 +54,7 @@ impl Groups {
         let group = filter::conditions(scope, &options.group)?;
         let with = filter::conditions(scope, &options.with)?;
 
-        let mut groups = Groups {
+        let mut groups = GroupStats {
             cases: [0; 2],
             events: [0; 2],
             converted: [0; 2],
@@ -63,11 +63,11 @@ impl Groups {
             having: vec![[0; 2]; log.names().len()],
             pairs: Vec::new(),
         };
-        let mut places = Places::new(log.names().len());
-        let mut distinct = Distinct::new(log);
+        let mut places = EdgeIndex::new(log.names().len());
+        let mut distinct = FirstOccurrences::new(log);
         let mut number = 0;
 
-        log.each(|case| {
+        log.for_each_case(|case| {
             number += 1;
             let first = group.iter().all(|condition| condition(case));
             let second = match &with[..] {
@@ -85,13 +85,13 @@ impl Groups {
                 groups.rated[side] += u64::from(!case.is_merged());
                 groups.events[side] += case.activities.len() as u64;
                 groups.durations[side].push(case.duration());
-                let converted = goals.is_some_and(|g| g.first(case).is_some());
+                let converted = goals.is_some_and(|g| g.conversion_index(case).is_some());
                 groups.converted[side] += u64::from(converted);
 
                 for (at, from) in case.activities.iter().enumerate() {
                     groups.having[*from as usize][side] += u64::from(new[at]);
                     let to = case.activities.get(at + 1).copied();
-                    let pair = groups.pair(&mut places, *from, to.unwrap_or(log.end()));
+                    let pair = groups.pair(&mut places, *from, to.unwrap_or(log.end_marker()));
                     pair.times[side] += 1;
                     pair.cases[side] += u64::from(pair.last[side] != number);
                     pair.last[side] = number;
@@ -110,11 +110,11 @@ impl Groups {
         Ok(groups)
     }
 
-    fn pair(&mut self, places: &mut Places, from: Activity, to: Activity) -> &mut Pair {
+    fn pair(&mut self, places: &mut EdgeIndex, from: Activity, to: Activity) -> &mut EdgeStats {
         let place = places.at(from, to);
-        if *place == Places::NONE {
+        if *place == EdgeIndex::NONE {
             *place = self.pairs.len() as u32;
-            self.pairs.push(Pair {
+            self.pairs.push(EdgeStats {
                 from,
                 to,
                 times: [0; 2],
@@ -130,18 +130,18 @@ impl Groups {
 pub(super) fn report(scope: Scope<'_>, options: &Compare) -> Result<Comparison, ReportError> {
     let log = scope.log;
     let goals = scope.goals();
-    let mut groups = Groups::new(scope, options, goals.as_ref())?;
+    let mut groups = GroupStats::new(scope, options, goals.as_ref())?;
     let cases = groups.cases;
 
-    let mut tests = Tests::default();
-    let duration = tests.times(&groups.durations);
-    let goal = goals.as_ref().and_then(|_| tests.shares(groups.converted, groups.rated));
+    let mut tests = SignificanceTests::default();
+    let duration = tests.compare_durations(&groups.durations);
+    let goal = goals.as_ref().and_then(|_| tests.compare_shares(groups.converted, groups.rated));
     let having: Vec<_> = groups
         .having
         .iter()
         .map(|part| match part {
             [0, 0] => None,
-            part => tests.shares(*part, cases),
+            part => tests.compare_shares(*part, cases),
         })
         .collect();
 
@@ -150,19 +150,19 @@ pub(super) fn report(scope: Scope<'_>, options: &Compare) -> Result<Comparison, 
     let mut left = vec![[0; 2]; groups.having.len()];
     for outgoing in groups.pairs.chunk_by(|a, b| a.from == b.from) {
         let from = outgoing[0].from as usize;
-        let times: Vec<Two> = outgoing.iter().map(|pair| pair.times).collect();
+        let times: Vec<GroupCounts> = outgoing.iter().map(|pair| pair.times).collect();
         left[from] = [0, 1].map(|side| times.iter().map(|times| times[side]).sum());
-        following[from] = tests.add(groups.having[from], || p_values::of_counts(&times));
+        following[from] = tests.add(groups.having[from], || p_values::g_test(&times));
     }
 
-    let waiting: Vec<_> = groups.pairs.iter().map(|p| tests.times(&p.waits)).collect();
-    let test_results = tests.judged();
+    let waiting: Vec<_> = groups.pairs.iter().map(|p| tests.compare_durations(&p.waits)).collect();
+    let test_results = tests.apply_correction();
 
     let took = medians(&mut groups.durations);
-    let compared = |part: Two, cases: Two, test: Option<usize>| ComparedShare {
+    let compared = |part: GroupCounts, cases: GroupCounts, test: Option<usize>| ComparedShare {
         cases: part,
         share: shares(part, cases),
-        p: test_results.probability(test),
+        p: test_results.p_value(test),
         differs: test_results.share_differs(test, part, cases),
     };
 
@@ -182,10 +182,10 @@ pub(super) fn report(scope: Scope<'_>, options: &Compare) -> Result<Comparison, 
             to: log.name(pair.to).to_owned(),
             times: pair.times,
             share: shares(pair.times, left[from]),
-            share_p: test_results.probability(following[from]),
+            share_p: test_results.p_value(following[from]),
             share_differs: test_results.share_differs(following[from], pair.times, left[from]),
             median,
-            wait_p: test_results.probability(waiting),
+            wait_p: test_results.p_value(waiting),
             wait_differs: test_results.time_differs(waiting, &median),
         };
         ComparedStep { cases: pair.cases, step }
@@ -194,10 +194,10 @@ pub(super) fn report(scope: Scope<'_>, options: &Compare) -> Result<Comparison, 
     Ok(Comparison {
         cases,
         events: groups.events,
-        least_cases: LEAST,
+        least_cases: MIN_SAMPLE_SIZE,
         duration: ComparedDuration {
             median: took,
-            p: test_results.probability(duration),
+            p: test_results.p_value(duration),
             differs: test_results.time_differs(duration, &took),
         },
         goal: goals.is_some().then(|| compared(groups.converted, groups.rated, goal)),

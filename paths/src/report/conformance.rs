@@ -10,13 +10,13 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of variants from which the default model is built.
-const MODEL: usize = 10;
+const MAX_MODEL_VARIANTS: usize = 10;
 /// The default number of deviating edges to list.
-const BAD: usize = 50;
+const DEFAULT_DEVIATIONS_LISTED: usize = 50;
 /// The number of variants whose alignment cost is listed.
-const COSTS: usize = 50;
+const MAX_VARIANT_COSTS_LISTED: usize = 50;
 /// By default, alignment is skipped if the total length of all variants exceeds this.
-const LIMIT: u64 = 400_000;
+const DEFAULT_MAX_ALIGNED_EVENTS: u64 = 400_000;
 
 /// The allowed edges, first activities and last activities.
 #[derive(Default)]
@@ -28,19 +28,20 @@ pub(super) struct Model {
 
 impl Model {
     /// Resolves the query's model against a log, dropping the activities that never occur in it.
-    fn given(log: &Log, given: &query::Model) -> Model {
-        let numbers = |names: &[String]| names.iter().filter_map(|name| log.number(name)).collect();
+    fn from_query(log: &Log, given: &query::Model) -> Model {
+        let numbers =
+            |names: &[String]| names.iter().filter_map(|name| log.find_activity(name)).collect();
         let edges = given.edges.iter();
         Model {
             edges: edges
-                .filter_map(|(from, to)| Some((log.number(from)?, log.number(to)?)))
+                .filter_map(|(from, to)| Some((log.find_activity(from)?, log.find_activity(to)?)))
                 .collect(),
             starts: numbers(&given.starts),
             ends: numbers(&given.ends),
         }
     }
 
-    fn of_variants(variants: &[Variant]) -> Model {
+    fn from_variants(variants: &[Variant]) -> Model {
         let mut model = Model::default();
         for variant in variants {
             model.starts.extend(variant.path.first());
@@ -67,13 +68,13 @@ pub(super) fn report(log: &Log, query: &query::Query) -> Conformance {
     let variants = Variants::new(log);
     let (model, shown) = match &query.model {
         Some(given) => {
-            let model = Model::given(log, given);
+            let model = Model::from_query(log, given);
             let shown = model.describe(log);
             (model, shown)
         }
         None => {
-            let top = &variants.all[..variants.needed().min(MODEL)];
-            let model = Model::of_variants(top);
+            let top = &variants.all[..variants.count_covering_80_percent().min(MAX_MODEL_VARIANTS)];
+            let model = Model::from_variants(top);
             let mut shown = model.describe(log);
             shown.from_top_variants = Some(top.len() as u64);
             shown.covers_cases = Some(top.iter().map(|v| v.cases).sum());
@@ -81,10 +82,15 @@ pub(super) fn report(log: &Log, query: &query::Query) -> Conformance {
         }
     };
     let lengths: u64 = variants.all.iter().map(|v| v.path.len() as u64).sum();
-    let can_align = lengths <= query.align_limit.unwrap_or(LIMIT);
+    let can_align = lengths <= query.align_limit.unwrap_or(DEFAULT_MAX_ALIGNED_EVENTS);
     Conformance {
         model: shown,
-        edge_check: edge_check(log, &variants, &model, query.deviations_top.unwrap_or(BAD)),
+        edge_check: edge_check(
+            log,
+            &variants,
+            &model,
+            query.deviations_top.unwrap_or(DEFAULT_DEVIATIONS_LISTED),
+        ),
         alignment: can_align.then(|| alignment(&variants, &model)),
     }
 }
@@ -170,7 +176,7 @@ fn alignment(variants: &Variants, model: &Model) -> Alignment {
         costs.push(cost);
     }
 
-    costs.truncate(COSTS);
+    costs.truncate(MAX_VARIANT_COSTS_LISTED);
     Alignment {
         empty_trace_cost: empty,
         mean_fitness: (cases > 0).then(|| fitness / cases as f64),

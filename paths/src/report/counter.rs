@@ -3,17 +3,17 @@
 
 use super::amounts::{Amount, Measure};
 use super::statistics::micros;
-use super::values::{Events, Test};
+use super::values::{EventPredicate, EventSelector};
 use super::{ReportError, Scope, matching_or_all};
 use crate::log::Case;
-use crate::query::{Counting, Counts};
+use crate::query::{CountingRules, Counts};
 use std::ops::Range;
 
-pub(crate) struct Counter {
+pub(crate) struct EventCounter {
     /// Whether each activity is counted.
     activities: Vec<bool>,
-    tests: Vec<Test>,
-    after: Option<Earlier>,
+    tests: Vec<EventPredicate>,
+    after: Option<PrecedingEventRule>,
     pub measure: Option<Measure>,
     pub sums_events: bool,
     /// Whether the log has repeats that its definition merges. They count as events, but do not end
@@ -22,16 +22,16 @@ pub(crate) struct Counter {
 }
 
 /// A pivot table's `after`.
-struct Earlier {
-    events: Events,
-    then: Events,
+struct PrecedingEventRule {
+    events: EventSelector,
+    then: EventSelector,
     window: i64,
     times: Range<i64>,
 }
 
 /// An event that counts.
 #[derive(Clone, Copy)]
-pub(crate) struct Counted {
+pub(crate) struct CountedEvent {
     pub event: usize,
     /// The position of the event that decides its row and column. Without `after`, it is the event
     /// itself.
@@ -40,38 +40,38 @@ pub(crate) struct Counted {
 
 /// How far a case has been searched for the events in `after`, and the last one found.
 #[derive(Default)]
-struct Search {
+struct PrecedingEventSearch {
     next: usize,
     found: Option<usize>,
 }
 
-impl Counter {
-    pub fn new(scope: Scope<'_>, counting: Counting<'_>) -> Result<Counter, ReportError> {
-        let mut counter = Counter::without_amounts(scope, counting)?;
+impl EventCounter {
+    pub fn new(scope: Scope<'_>, counting: CountingRules<'_>) -> Result<EventCounter, ReportError> {
+        let mut counter = EventCounter::without_amounts(scope, counting)?;
         counter.measure = Measure::new(scope, Some(counting))?;
         if let Some(measure) = &mut counter.measure {
-            measure.skip_spent(scope, counting.activities);
+            measure.skip_already_counted(scope, counting.activities);
         }
         Ok(counter)
     }
 
     pub fn without_amounts(
         scope: Scope<'_>,
-        counting: Counting<'_>,
-    ) -> Result<Counter, ReportError> {
+        counting: CountingRules<'_>,
+    ) -> Result<EventCounter, ReportError> {
         let Scope { log, query, .. } = scope;
-        let mut tests = Test::of_query(scope, counting.counts);
+        let mut tests = EventPredicate::for_query(scope, counting.counts);
         if counting.counts == Counts::Events {
             for filter in &query.filter {
                 tests.extend(filter.event_tests(log)?);
             }
         }
-        Ok(Counter {
+        Ok(EventCounter {
             activities: matching_or_all(log, counting.activities),
             tests,
-            after: counting.after.map(|after| Earlier {
-                events: Events::new(log, &after.event),
-                then: Events::new(log, &after.then),
+            after: counting.after.map(|after| PrecedingEventRule {
+                events: EventSelector::new(log, &after.event),
+                then: EventSelector::new(log, &after.then),
                 window: after.window_s.map_or(i64::MAX, micros),
                 times: after.at.resolve(&query.zone()),
             }),
@@ -87,7 +87,7 @@ impl Counter {
     }
 
     /// The positions of an event and the repeats that it is merged with.
-    fn stay(&self, case: &Case<'_>, event: usize) -> Range<usize> {
+    fn repeat_range(&self, case: &Case<'_>, event: usize) -> Range<usize> {
         let differs =
             |at: &usize| !self.has_repeats || case.activities[*at] != case.activities[event];
         let end = (event + 1..case.times.len()).find(differs).unwrap_or(case.times.len());
@@ -97,24 +97,34 @@ impl Counter {
     /// The time until the next activity. Of several repeats that are merged, only the first that
     /// counts has one, so pass all of a case's counted events in order. `waited` starts at 0 and
     /// tracks the position at which the last wait ended.
-    pub fn wait(&self, case: &Case<'_>, event: usize, waited: &mut usize) -> Option<i64> {
+    pub fn time_to_next_activity(
+        &self,
+        case: &Case<'_>,
+        event: usize,
+        waited: &mut usize,
+    ) -> Option<i64> {
         if event < *waited {
             return None;
         }
-        let stay = self.stay(case, event);
+        let stay = self.repeat_range(case, event);
         *waited = stay.end;
         Some(*case.times.get(stay.end)? - case.times[stay.start])
     }
 
     /// The time from a case's first activity to its last.
     pub fn duration(&self, case: &Case<'_>) -> i64 {
-        case.times[self.stay(case, case.times.len() - 1).start] - case.times[0]
+        case.times[self.repeat_range(case, case.times.len() - 1).start] - case.times[0]
     }
 
     /// Applies the conditions to an event of a counted activity. A case's events must be passed in
     /// order.
     #[inline]
-    fn count(&self, case: &Case<'_>, event: usize, search: &mut Search) -> Option<Counted> {
+    fn count(
+        &self,
+        case: &Case<'_>,
+        event: usize,
+        search: &mut PrecedingEventSearch,
+    ) -> Option<CountedEvent> {
         let located_by = match &self.after {
             None => event,
             Some(after) if !after.then.contains(case, event) => return None,
@@ -129,12 +139,12 @@ impl Counter {
             }
         };
         let passes = self.tests.iter().all(|test| test.holds(case, located_by));
-        passes.then_some(Counted { event, located_by })
+        passes.then_some(CountedEvent { event, located_by })
     }
 
     /// The events that count, in order.
-    pub fn events(&self, case: &Case<'_>) -> impl Iterator<Item = Counted> {
-        let mut search = Search::default();
+    pub fn events(&self, case: &Case<'_>) -> impl Iterator<Item = CountedEvent> {
+        let mut search = PrecedingEventSearch::default();
         let events = 0..case.times.len();
         events
             .filter(move |event| self.activities[case.activities[*event] as usize])
@@ -144,16 +154,16 @@ impl Counter {
     /// The amount that a path adds once, unless amounts are summed per event.
     pub fn path_amount(&self, case: &Case<'_>) -> Option<Amount> {
         let measure = self.measure.as_ref().filter(|_| !self.sums_events);
-        measure.map(|measure| measure.of_path(case))
+        measure.map(|measure| measure.path_amount(case))
     }
 
     /// Visits the events that count with their amounts, if amounts are summed per event.
-    pub fn each_amount(&self, case: &Case<'_>, mut visit: impl FnMut(Counted, Amount)) {
+    pub fn for_each_amount(&self, case: &Case<'_>, mut visit: impl FnMut(CountedEvent, Amount)) {
         let Some(measure) = self.measure.as_ref().filter(|_| self.sums_events) else {
             return;
         };
-        let mut search = Search::default();
-        for (event, amount) in measure.of_events(case, &self.activities) {
+        let mut search = PrecedingEventSearch::default();
+        for (event, amount) in measure.event_amounts(case, &self.activities) {
             if let Some(counted) = self.count(case, event, &mut search) {
                 visit(counted, amount);
             }

@@ -1,7 +1,7 @@
 //! Reports that are counted case by case.
 
 use super::edges;
-use super::statistics::{instant, share, statistics};
+use super::statistics::{format_timestamp, share, sort_and_summarise};
 use super::types::{ActivityCounts, PairCount, Rework, Summary, Timings};
 use super::variants::Variants;
 use crate::log::{Activity, Log};
@@ -9,31 +9,31 @@ use std::collections::BTreeMap;
 
 /// The activity limit for [`eventually_follows`]. More would give too many pairs to read, and the
 /// sets must fit in a `u64`.
-const MOST_ACTIVITIES: usize = 60;
+const MAX_EVENTUALLY_FOLLOWS_ACTIVITIES: usize = 60;
 
 pub(super) fn summary(log: &Log) -> Summary {
     let mut first = None;
     let mut last = None;
     let mut ties = 0_u64;
     let mut most = 0;
-    log.each(|case| {
+    log.for_each_case(|case| {
         first = first.into_iter().chain(case.times.first().copied()).min();
         last = last.into_iter().chain(case.times.last().copied()).max();
         ties += case.times.windows(2).filter(|two| two[0] == two[1]).count() as u64;
         most = most.max(case.times.len());
     });
     Summary {
-        cases: log.cases() as u64,
-        events: log.events(),
+        cases: log.case_count() as u64,
+        events: log.event_count(),
         // The names include the markers for the start and the end.
         activities: log.names().len() as u64 - 2,
         variants: Variants::new(log).len() as u64,
         dfg_edges: edges::Edges::new(log).len() as u64,
-        first_event: first.and_then(instant),
-        last_event: last.and_then(instant),
+        first_event: first.and_then(format_timestamp),
+        last_event: last.and_then(format_timestamp),
         ties_in_case: ties,
         events_per_case_max: most as u64,
-        events_per_case_mean: share(log.events(), log.cases() as u64),
+        events_per_case_mean: share(log.event_count(), log.case_count() as u64),
     }
 }
 
@@ -51,15 +51,15 @@ pub(super) fn by_name<T, V>(
 }
 
 /// Detects the first occurrence of each activity in a case, for counting distinct cases.
-pub(super) struct Distinct {
+pub(super) struct FirstOccurrences {
     /// For each activity, the number of the last case that contained it.
     seen: Vec<usize>,
     case: usize,
 }
 
-impl Distinct {
-    pub fn new(log: &Log) -> Distinct {
-        Distinct { seen: vec![0; log.names().len()], case: 0 }
+impl FirstOccurrences {
+    pub fn new(log: &Log) -> FirstOccurrences {
+        FirstOccurrences { seen: vec![0; log.names().len()], case: 0 }
     }
 
     pub fn next_case(&mut self) {
@@ -75,8 +75,8 @@ impl Distinct {
 
 pub(super) fn activities(log: &Log) -> BTreeMap<String, ActivityCounts> {
     let mut found = vec![(0_u64, 0_u64); log.names().len()];
-    let mut distinct = Distinct::new(log);
-    log.each(|case| {
+    let mut distinct = FirstOccurrences::new(log);
+    log.for_each_case(|case| {
         distinct.next_case();
         for activity in case.activities {
             let (events, cases) = &mut found[*activity as usize];
@@ -88,12 +88,12 @@ pub(super) fn activities(log: &Log) -> BTreeMap<String, ActivityCounts> {
 }
 
 /// Counts cases by their first or last activity, whichever `end` selects.
-pub(super) fn ends(
+pub(super) fn cases_by_boundary_activity(
     log: &Log,
     end: impl Fn(&[Activity]) -> Option<&Activity>,
 ) -> BTreeMap<String, u64> {
     let mut found = vec![0_u64; log.names().len()];
-    log.each(|case| {
+    log.for_each_case(|case| {
         if let Some(activity) = end(case.activities) {
             found[*activity as usize] += 1;
         }
@@ -102,14 +102,14 @@ pub(super) fn ends(
 }
 
 pub(super) fn throughput(log: &Log) -> Timings {
-    let mut durations = Vec::with_capacity(log.cases());
-    log.each(|case| durations.push(case.duration()));
-    statistics(&mut durations)
+    let mut durations = Vec::with_capacity(log.case_count());
+    log.for_each_case(|case| durations.push(case.duration()));
+    sort_and_summarise(&mut durations)
 }
 
 pub(super) fn rework(log: &Log) -> BTreeMap<String, Rework> {
     #[derive(Clone, Default)]
-    struct Again {
+    struct RepeatCounts {
         /// The case that was counted last.
         case: usize,
         cases: u64,
@@ -117,11 +117,11 @@ pub(super) fn rework(log: &Log) -> BTreeMap<String, Rework> {
         loops: u64,
     }
 
-    let mut found = vec![Again::default(); log.names().len()];
-    let mut distinct = Distinct::new(log);
+    let mut found = vec![RepeatCounts::default(); log.names().len()];
+    let mut distinct = FirstOccurrences::new(log);
     let mut number = 0;
 
-    log.each(|case| {
+    log.for_each_case(|case| {
         number += 1;
         distinct.next_case();
         for (at, activity) in case.activities.iter().enumerate() {
@@ -147,20 +147,20 @@ pub(super) fn rework(log: &Log) -> BTreeMap<String, Rework> {
 
 pub(super) fn eventually_follows(log: &Log) -> Option<Vec<PairCount>> {
     let size = log.names().len();
-    if size - 2 > MOST_ACTIVITIES {
+    if size - 2 > MAX_EVENTUALLY_FOLLOWS_ACTIVITIES {
         return None;
     }
     let mut cases: BTreeMap<(Activity, Activity), u64> = BTreeMap::new();
     // For each activity, a bit set of the activities that follow its first occurrence in the case.
     let mut after = vec![0_u64; size];
-    log.each(|case| {
+    log.for_each_case(|case| {
         let mut all = 0_u64;
         for activity in case.activities.iter().rev() {
             after[*activity as usize] = all;
             all |= 1 << activity;
         }
-        for activity in bits(all) {
-            for other in bits(after[activity as usize]) {
+        for activity in activities_in_bitset(all) {
+            for other in activities_in_bitset(after[activity as usize]) {
                 *cases.entry((activity, other)).or_default() += 1;
             }
         }
@@ -171,7 +171,7 @@ pub(super) fn eventually_follows(log: &Log) -> Option<Vec<PairCount>> {
     Some(rows.collect())
 }
 
-fn bits(mut set: u64) -> impl Iterator<Item = Activity> {
+fn activities_in_bitset(mut set: u64) -> impl Iterator<Item = Activity> {
     std::iter::from_fn(move || {
         let next = (set != 0).then(|| set.trailing_zeros());
         set &= set.wrapping_sub(1);

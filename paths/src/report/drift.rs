@@ -4,12 +4,12 @@
 //! A step counts at the time it was completed. A stall counts at the time it became overdue, so
 //! customers who are still within the usual time do not appear to have stopped.
 
-use super::edges::Places;
-use super::significance::{LEAST, Tests, Two, medians, shares};
-use super::statistics::{instant, seconds};
+use super::edges::EdgeIndex;
+use super::significance::{GroupCounts, MIN_SAMPLE_SIZE, SignificanceTests, medians, shares};
+use super::statistics::{format_timestamp, seconds};
 use super::types::{self, StepDifference};
 use super::{Scope, p_values};
-use crate::calendar::DAY;
+use crate::calendar::MICROS_PER_DAY;
 use crate::log::{Activity, Log};
 use crate::query::Drift;
 use std::cmp::Reverse;
@@ -25,7 +25,7 @@ struct Periods {
 
 impl Periods {
     /// 0 for the earlier period and 1 for the recent one.
-    fn side(self, time: i64) -> Option<usize> {
+    fn index_of(self, time: i64) -> Option<usize> {
         (time > self.before && time <= self.until).then_some(usize::from(time > self.since))
     }
 }
@@ -34,24 +34,24 @@ impl Periods {
 struct Stall {
     /// The 95th percentile of the wait after the activity, in the earlier period.
     usual: i64,
-    due: Two,
-    stalled: Two,
+    due: GroupCounts,
+    stalled: GroupCounts,
 }
 
 /// A directly-follows pair, with its counts and waits in both periods.
 struct Step {
     from: Activity,
     to: Activity,
-    times: Two,
+    times: GroupCounts,
     waits: [Vec<i64>; 2],
 }
 
 pub(super) fn report(scope: Scope<'_>, options: &Drift) -> types::Drift {
     let log = scope.log;
-    let days = |days: u32| i64::from(days.max(1)).saturating_mul(DAY);
+    let days = |days: u32| i64::from(days.max(1)).saturating_mul(MICROS_PER_DAY);
     let (until, strays) = match scope.query.as_of {
         Some(_) => (scope.as_of, 0),
-        None => end(log, days(options.days) / 2),
+        None => end_without_outliers(log, days(options.days) / 2),
     };
     let since = until.saturating_sub(days(options.days));
     let before = since.saturating_sub(days(options.before));
@@ -59,25 +59,25 @@ pub(super) fn report(scope: Scope<'_>, options: &Drift) -> types::Drift {
 
     let mut steps = steps(log, periods);
     let stalls = stalls(log, periods, &steps);
-    let totals: Two = [0, 1].map(|side| steps.iter().map(|step| step.times[side]).sum());
+    let totals: GroupCounts = [0, 1].map(|side| steps.iter().map(|step| step.times[side]).sum());
 
     let mut too_few = Vec::new();
-    let mut tests = Tests::default();
+    let mut tests = SignificanceTests::default();
     let mut following = Vec::new();
     for outgoing in steps.chunk_by(|a, b| a.from == b.from) {
-        let times: Vec<Two> = outgoing.iter().map(|step| step.times).collect();
+        let times: Vec<GroupCounts> = outgoing.iter().map(|step| step.times).collect();
         let all = [0, 1].map(|side| times.iter().map(|times| times[side]).sum());
-        let test = tests.add(all, || p_values::of_counts(&times));
+        let test = tests.add(all, || p_values::g_test(&times));
         if test.is_none() {
             too_few.push(log.name(outgoing[0].from).to_owned());
         }
         following.extend(outgoing.iter().map(|_| (test, all)));
     }
 
-    let waiting: Vec<_> = steps.iter().map(|step| tests.times(&step.waits)).collect();
+    let waiting: Vec<_> = steps.iter().map(|step| tests.compare_durations(&step.waits)).collect();
     let stalling: Vec<_> =
-        stalls.iter().map(|(_, stall)| tests.shares(stall.stalled, stall.due)).collect();
-    let test_results = tests.judged();
+        stalls.iter().map(|(_, stall)| tests.compare_shares(stall.stalled, stall.due)).collect();
+    let test_results = tests.apply_correction();
 
     let follows: Vec<StepDifference> = steps
         .iter_mut()
@@ -89,10 +89,10 @@ pub(super) fn report(scope: Scope<'_>, options: &Drift) -> types::Drift {
                 to: log.name(step.to).to_owned(),
                 times: step.times,
                 share: shares(step.times, all),
-                share_p: test_results.probability(test),
+                share_p: test_results.p_value(test),
                 share_differs: test_results.share_differs(test, step.times, all),
                 median,
-                wait_p: test_results.probability(waiting),
+                wait_p: test_results.p_value(waiting),
                 wait_differs: test_results.time_differs(waiting, &median),
             }
         })
@@ -107,14 +107,14 @@ pub(super) fn report(scope: Scope<'_>, options: &Drift) -> types::Drift {
             due: stall.due,
             stalled: stall.stalled,
             share: shares(stall.stalled, stall.due),
-            p: test_results.probability(test),
+            p: test_results.p_value(test),
             differs: test_results.share_differs(test, stall.stalled, stall.due),
         })
         .collect();
 
     let changed_steps = follows.iter().filter(|step| step.share_differs || step.wait_differs);
     let changed = changed_steps.count() + stalls.iter().filter(|stall| stall.differs).count();
-    let time = |time: i64| instant(time).filter(|_| log.cases() > 0);
+    let time = |time: i64| format_timestamp(time).filter(|_| log.case_count() > 0);
     types::Drift {
         before: time(before),
         since: time(since),
@@ -123,8 +123,8 @@ pub(super) fn report(scope: Scope<'_>, options: &Drift) -> types::Drift {
         follows,
         stalls,
         steps: Some(totals),
-        least_steps: LEAST,
-        tests: Some(test_results.tests() as u64),
+        least_steps: MIN_SAMPLE_SIZE,
+        tests: Some(test_results.test_count() as u64),
         too_few_steps: Some(too_few),
         ignored_events: Some(strays as u64),
     }
@@ -133,10 +133,10 @@ pub(super) fn report(scope: Scope<'_>, options: &Drift) -> types::Drift {
 /// The time of the last event, and the number of stray events after it. A few events that follow a
 /// gap longer than `gap` are strays: they are too few to judge, and would move the recent period
 /// away from all other events.
-fn end(log: &Log, gap: i64) -> (i64, usize) {
-    let most = (log.events() / 20).min(LEAST - 1) as usize;
+fn end_without_outliers(log: &Log, gap: i64) -> (i64, usize) {
+    let most = (log.event_count() / 20).min(MIN_SAMPLE_SIZE - 1) as usize;
     let mut newest = BinaryHeap::new();
-    log.each(|case| {
+    log.for_each_case(|case| {
         for time in case.times.iter().rev() {
             if newest.len() > most {
                 if newest.peek().is_some_and(|Reverse(oldest)| time <= oldest) {
@@ -159,7 +159,7 @@ fn stalls(log: &Log, periods: Periods, steps: &[Step]) -> Vec<(Activity, Stall)>
     for outgoing in steps.chunk_by(|a, b| a.from == b.from) {
         let mut waits: Vec<i64> =
             outgoing.iter().flat_map(|step| &step.waits[0]).copied().collect();
-        if waits.len() as u64 >= LEAST {
+        if waits.len() as u64 >= MIN_SAMPLE_SIZE {
             let rank = (waits.len() * 95).div_ceil(100) - 1;
             stalls[outgoing[0].from as usize] = Some(Stall {
                 usual: *waits.select_nth_unstable(rank).1,
@@ -169,13 +169,13 @@ fn stalls(log: &Log, periods: Periods, steps: &[Step]) -> Vec<(Activity, Stall)>
         }
     }
 
-    log.each(|case| {
+    log.for_each_case(|case| {
         for (at, activity) in case.activities.iter().enumerate() {
             let Some(stall) = &mut stalls[*activity as usize] else {
                 continue;
             };
             let due = case.times[at].saturating_add(stall.usual);
-            if let Some(side) = periods.side(due) {
+            if let Some(side) = periods.index_of(due) {
                 stall.due[side] += 1;
                 stall.stalled[side] +=
                     u64::from(case.times.get(at + 1).is_none_or(|next| *next > due));
@@ -189,15 +189,15 @@ fn stalls(log: &Log, periods: Periods, steps: &[Step]) -> Vec<(Activity, Stall)>
 /// The steps that were completed in either period.
 fn steps(log: &Log, periods: Periods) -> Vec<Step> {
     let mut steps: Vec<Step> = Vec::new();
-    let mut places = Places::new(log.names().len());
-    log.each(|case| {
+    let mut places = EdgeIndex::new(log.names().len());
+    log.for_each_case(|case| {
         for (two, times) in case.activities.windows(2).zip(case.times.windows(2)) {
-            let Some(side) = periods.side(times[1]) else {
+            let Some(side) = periods.index_of(times[1]) else {
                 continue;
             };
 
             let place = places.at(two[0], two[1]);
-            if *place == Places::NONE {
+            if *place == EdgeIndex::NONE {
                 *place = steps.len() as u32;
                 steps.push(Step {
                     from: two[0],

@@ -1,24 +1,24 @@
 //! The directly-follows graph and the durations of its edges.
 
 use super::counts::by_name;
-use super::statistics::{median_twice, seconds, statistics, sum};
+use super::statistics::{doubled_median, seconds, sort_and_summarise, sum};
 use super::types::{Bottlenecks, Edge, Timings, Wait};
 use crate::log::{Activity, Log};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 /// The number of edges in each ranking of bottlenecks.
-const MOST: usize = 20;
+const MAX_BOTTLENECKS: usize = 20;
 
 /// The directly-follows pairs of a log, sorted by `(from, to)`.
 pub(super) struct Edges {
-    pairs: Vec<Pair>,
+    pairs: Vec<EdgeCounts>,
     /// Maps `(from, to)` to an index in `pairs`.
-    places: Places,
+    places: EdgeIndex,
 }
 
 #[derive(Clone, Copy)]
-struct Pair {
+struct EdgeCounts {
     from: Activity,
     to: Activity,
     events: usize,
@@ -29,16 +29,22 @@ struct Pair {
 
 impl Edges {
     pub fn new(log: &Log) -> Edges {
-        let mut pairs: Vec<Pair> = Vec::new();
-        let mut places = Places::new(log.names().len());
+        let mut pairs: Vec<EdgeCounts> = Vec::new();
+        let mut places = EdgeIndex::new(log.names().len());
         let mut number = 0;
-        log.each(|case| {
+        log.for_each_case(|case| {
             number += 1;
             for two in case.activities.windows(2) {
                 let place = places.at(two[0], two[1]);
-                if *place == Places::NONE {
+                if *place == EdgeIndex::NONE {
                     *place = pairs.len() as u32;
-                    pairs.push(Pair { from: two[0], to: two[1], events: 0, cases: 0, last: 0 });
+                    pairs.push(EdgeCounts {
+                        from: two[0],
+                        to: two[1],
+                        events: 0,
+                        cases: 0,
+                        last: 0,
+                    });
                 }
                 let pair = &mut pairs[*place as usize];
                 pair.events += 1;
@@ -67,7 +73,7 @@ impl Edges {
             all += pair.events;
         }
         let mut durations = vec![0; all];
-        log.each(|case| {
+        log.for_each_case(|case| {
             let pairs = case.activities.windows(2).zip(case.times.windows(2));
             for (two, times) in pairs {
                 let next = &mut next[*self.places.at(two[0], two[1]) as usize];
@@ -79,32 +85,32 @@ impl Edges {
     }
 }
 
-/// A square matrix that maps a pair of activities to an index, or to [`Places::NONE`]. Rows are
+/// A square matrix that maps a pair of activities to an index, or to [`EdgeIndex::NONE`]. Rows are
 /// allocated on first use.
-pub(super) struct Places {
+pub(super) struct EdgeIndex {
     size: usize,
     rows: Vec<Vec<u32>>,
 }
 
-impl Places {
+impl EdgeIndex {
     pub const NONE: u32 = u32::MAX;
 
-    pub fn new(size: usize) -> Places {
-        Places { size, rows: vec![Vec::new(); size] }
+    pub fn new(size: usize) -> EdgeIndex {
+        EdgeIndex { size, rows: vec![Vec::new(); size] }
     }
 
     #[inline]
     pub fn at(&mut self, from: Activity, to: Activity) -> &mut u32 {
         let row = &mut self.rows[from as usize];
         if row.is_empty() {
-            row.resize(self.size, Places::NONE);
+            row.resize(self.size, EdgeIndex::NONE);
         }
         &mut row[to as usize]
     }
 }
 
 /// Splits the first `events` durations off `rest`.
-fn part<'a>(rest: &mut &'a mut [i64], events: usize) -> &'a mut [i64] {
+fn take_durations<'a>(rest: &mut &'a mut [i64], events: usize) -> &'a mut [i64] {
     let (part, behind) = std::mem::take(rest).split_at_mut(events);
     *rest = behind;
     part
@@ -118,12 +124,12 @@ pub(crate) fn dfg(log: &Log) -> Vec<Edge> {
         from: log.name(pair.from).to_owned(),
         to: log.name(pair.to).to_owned(),
         cases: pair.cases as u64,
-        timings: statistics(part(&mut rest, pair.events)),
+        timings: sort_and_summarise(take_durations(&mut rest, pair.events)),
     });
     rows.collect()
 }
 
-pub(super) fn dwell(log: &Log) -> BTreeMap<String, Timings> {
+pub(super) fn dwell_times(log: &Log) -> BTreeMap<String, Timings> {
     let mut edges = Edges::new(log);
     let mut durations = edges.durations(log);
     let mut events = vec![0; log.names().len()];
@@ -131,14 +137,16 @@ pub(super) fn dwell(log: &Log) -> BTreeMap<String, Timings> {
         events[pair.from as usize] += pair.events;
     }
     let mut rest = &mut durations[..];
-    let found: Vec<Timings> =
-        events.into_iter().map(|events| statistics(part(&mut rest, events))).collect();
+    let found: Vec<Timings> = events
+        .into_iter()
+        .map(|events| sort_and_summarise(take_durations(&mut rest, events)))
+        .collect();
     by_name(log, found, |found| (found.n > 0).then_some(found))
 }
 
 pub(super) fn bottlenecks(log: &Log) -> Bottlenecks {
-    struct Ranked {
-        pair: Pair,
+    struct EdgeWait {
+        pair: EdgeCounts,
         sum: i128,
         median_twice: i128,
     }
@@ -146,28 +154,29 @@ pub(super) fn bottlenecks(log: &Log) -> Bottlenecks {
     let mut edges = Edges::new(log);
     let mut durations = edges.durations(log);
     let mut rest = &mut durations[..];
-    let mut waits: Vec<Ranked> = edges
+    let mut waits: Vec<EdgeWait> = edges
         .pairs
         .iter()
         .map(|pair| {
-            let durations = part(&mut rest, pair.events);
+            let durations = take_durations(&mut rest, pair.events);
             durations.sort_unstable();
-            Ranked { pair: *pair, sum: sum(durations), median_twice: median_twice(durations) }
+            EdgeWait { pair: *pair, sum: sum(durations), median_twice: doubled_median(durations) }
         })
         .collect();
 
-    let row = |wait: &Ranked, value: i128| {
-        let Pair { from, to, events, .. } = wait.pair;
+    let row = |wait: &EdgeWait, value: i128| {
+        let EdgeCounts { from, to, events, .. } = wait.pair;
         Wait(log.name(from).to_owned(), log.name(to).to_owned(), events as u64, seconds(value))
     };
     // The sort is stable, so equal waits stay in the order of their names.
     waits.sort_by_key(|wait| Reverse(wait.sum));
-    let by_total_wait = waits.iter().take(MOST).map(|w| row(w, w.sum)).collect();
+    let by_total_wait = waits.iter().take(MAX_BOTTLENECKS).map(|w| row(w, w.sum)).collect();
 
-    let least = log.cases().div_ceil(100).max(10);
+    let least = log.case_count().div_ceil(100).max(10);
     waits.retain(|wait| wait.pair.events >= least);
     waits.sort_by_key(|wait| (Reverse(wait.median_twice), wait.pair.from, wait.pair.to));
-    let by_median_wait = waits.iter().take(MOST).map(|w| row(w, w.median_twice / 2)).collect();
+    let by_median_wait =
+        waits.iter().take(MAX_BOTTLENECKS).map(|w| row(w, w.median_twice / 2)).collect();
 
     Bottlenecks { by_total_wait, by_median_wait, min_n_for_median_rank: least as u64 }
 }

@@ -7,9 +7,9 @@ use crate::log::{Activity, END, Log};
 use std::collections::HashMap;
 
 /// The number of steps shown from the start.
-const STEPS: usize = 10;
+const MAX_SANKEY_STEPS: usize = 10;
 /// The number of steps shown before or after an anchor activity.
-const ANCHOR_STEPS: usize = 5;
+const MAX_STEPS_FROM_ANCHOR: usize = 5;
 
 /// Counts links between steps.
 struct Flows {
@@ -47,14 +47,14 @@ impl Flows {
 }
 
 pub(super) fn sankey(log: &Log) -> Vec<Link> {
-    let mut flows = Flows::new(log.end(), STEPS);
-    log.each(|case| flows.add(case.activities.iter().copied()));
+    let mut flows = Flows::new(log.end_marker(), MAX_SANKEY_STEPS);
+    log.for_each_case(|case| flows.add(case.activities.iter().copied()));
     flows.rows(log)
 }
 
 pub(super) fn sankey_collapsed(log: &Log) -> Vec<Link> {
-    let mut flows = Flows::new(log.end(), STEPS);
-    log.each(|case| {
+    let mut flows = Flows::new(log.end_marker(), MAX_SANKEY_STEPS);
+    log.for_each_case(|case| {
         let mut last = None;
         let changes = |activity: &Activity| last.replace(*activity) != Some(*activity);
         flows.add(case.activities.iter().copied().filter(changes));
@@ -64,9 +64,9 @@ pub(super) fn sankey_collapsed(log: &Log) -> Vec<Link> {
 
 pub(super) fn paths_from(log: &Log, anchor: Option<&str>) -> Option<AnchoredFlows> {
     let anchor = anchor?;
-    let mut flows = Flows::new(log.end(), ANCHOR_STEPS);
+    let mut flows = Flows::new(log.end_marker(), MAX_STEPS_FROM_ANCHOR);
     let mut cases = 0;
-    each_with(log, anchor, |activities, at| {
+    for_each_case_with(log, anchor, |activities, at| {
         cases += 1;
         flows.add(activities[at..].iter().copied());
     });
@@ -75,9 +75,9 @@ pub(super) fn paths_from(log: &Log, anchor: Option<&str>) -> Option<AnchoredFlow
 
 pub(super) fn paths_to(log: &Log, anchor: Option<&str>) -> Option<AnchoredFlows> {
     let anchor = anchor?;
-    let mut flows = Flows::new(log.start(), ANCHOR_STEPS);
+    let mut flows = Flows::new(log.start_marker(), MAX_STEPS_FROM_ANCHOR);
     let mut cases = 0;
-    each_with(log, anchor, |activities, at| {
+    for_each_case_with(log, anchor, |activities, at| {
         cases += 1;
         flows.add(activities[..=at].iter().rev().copied());
     });
@@ -93,7 +93,7 @@ pub(super) fn in_progress(scope: Scope<'_>) -> InProgress {
     let ends = |links: Vec<Link>| links.into_iter().filter(|link| link.2 == END).collect();
     let anchored = paths_from(&open, scope.query.anchor_from.as_deref());
     InProgress {
-        cases: Some(open.cases() as u64),
+        cases: Some(open.case_count() as u64),
         sankey: ends(sankey(&open)),
         sankey_collapsed: ends(sankey_collapsed(&open)),
         paths_from: ends(anchored.map(|flows| flows.links).unwrap_or_default()),
@@ -101,11 +101,11 @@ pub(super) fn in_progress(scope: Scope<'_>) -> InProgress {
 }
 
 /// Visits each case that contains the activity `name`, with the position of its first occurrence.
-fn each_with(log: &Log, name: &str, mut visit: impl FnMut(&[Activity], usize)) {
-    let Some(anchor) = log.number(name) else {
+fn for_each_case_with(log: &Log, name: &str, mut visit: impl FnMut(&[Activity], usize)) {
+    let Some(anchor) = log.find_activity(name) else {
         return;
     };
-    log.each(|case| {
+    log.for_each_case(|case| {
         if let Some(at) = case.activities.iter().position(|a| *a == anchor) {
             visit(case.activities, at);
         }
@@ -113,14 +113,14 @@ fn each_with(log: &Log, name: &str, mut visit: impl FnMut(&[Activity], usize)) {
 }
 
 /// Whether a case takes the link of a report.
-pub(crate) fn takes(log: &Log, flow: &Flow) -> Condition {
+pub(crate) fn link_condition(log: &Log, flow: &Flow) -> Condition {
     let (step, from, to) = &flow.link;
     let step = *step;
-    let from = log.number(from);
-    let to = log.number(to);
-    let anchor = flow.anchor.as_ref().and_then(|name| log.number(name));
-    let start = log.start();
-    let end = log.end();
+    let from = log.find_activity(from);
+    let to = log.find_activity(to);
+    let anchor = flow.anchor.as_ref().and_then(|name| log.find_activity(name));
+    let start = log.start_marker();
+    let end = log.end_marker();
     let report = flow.report;
 
     Box::new(move |case| {

@@ -3,26 +3,26 @@
 mod histogram;
 mod walk;
 
-use super::axis::{Axis, Layout, Tally};
+use super::axis::{Axis, AxisLayout, AxisTally};
 use super::pivot::MAX_COLUMNS;
 use super::statistics::{seconds, share, timings};
 use super::types::{self, AxisEntry, FunnelGroup, FunnelStep};
-use super::values::Reader;
+use super::values::PropertyReader;
 use super::{ReportError, Scope};
 use crate::log::Case;
-use crate::query::{self, By, Funnel, FunnelMode};
-pub(crate) use walk::Walker;
+use crate::query::{self, Funnel, FunnelMode, GroupBy};
+pub(crate) use walk::FunnelMatcher;
 
 /// For each step, the cases that got no further, and those among them that still have time.
 #[derive(Clone)]
-struct Counts {
+struct StepCounts {
     stopped: Vec<u64>,
     in_progress: Option<Vec<u64>>,
 }
 
-impl Counts {
-    fn new(steps: usize, with_progress: bool) -> Counts {
-        Counts { stopped: vec![0; steps], in_progress: with_progress.then(|| vec![0; steps]) }
+impl StepCounts {
+    fn new(steps: usize, with_progress: bool) -> StepCounts {
+        StepCounts { stopped: vec![0; steps], in_progress: with_progress.then(|| vec![0; steps]) }
     }
 
     fn add(&mut self, step: usize, is_in_progress: bool) {
@@ -65,7 +65,7 @@ pub(super) fn report(
         }
         None => vec![FunnelMode::Loose, FunnelMode::Strict],
     };
-    modes.into_iter().map(|mode| in_mode(scope, options, mode)).collect()
+    modes.into_iter().map(|mode| compute_for_mode(scope, options, mode)).collect()
 }
 
 /// Whether the report includes `in_progress`. Queries without these options omit it, for backward
@@ -81,10 +81,10 @@ pub(super) fn shows_progress(scope: Scope<'_>, options: &Funnel) -> bool {
 
 /// For each step, the cases that stopped there but are still within the window.
 pub(super) fn in_progress(scope: Scope<'_>, options: &Funnel) -> Result<Vec<u64>, ReportError> {
-    let mut walker = Walker::new(scope, options, FunnelMode::Window)?;
+    let mut walker = FunnelMatcher::new(scope, options, FunnelMode::Window)?;
     let mut counts = vec![0; options.steps.len()];
-    scope.each(|case| {
-        let depth = walker.walk(case, |_| true).len();
+    scope.for_each_case(|case| {
+        let depth = walker.best_attempt(case, |_| true).len();
         if walker.is_in_progress(case) {
             counts[depth - 1] += 1;
         }
@@ -94,20 +94,24 @@ pub(super) fn in_progress(scope: Scope<'_>, options: &Funnel) -> Result<Vec<u64>
 
 /// Counts the cases whose `by` property was set only after the first step. They inflate their
 /// group's conversion rate, because cases that dropped off earlier never joined the group.
-pub(super) fn grouped_late(scope: Scope<'_>, options: &Funnel) -> Result<u64, ReportError> {
+pub(super) fn count_late_grouped_cases(
+    scope: Scope<'_>,
+    options: &Funnel,
+) -> Result<u64, ReportError> {
     let zone = scope.query.zone();
     let axis = options.by.as_ref().map(|by| Axis::new(scope, by, &zone, query::Counts::Events));
-    let Some(axis @ Axis::Property(Reader::Own(_) | Reader::Latest(_))) = axis else {
+    let Some(axis @ Axis::Property(PropertyReader::Own(_) | PropertyReader::Latest(_))) = axis
+    else {
         return Ok(0);
     };
     let mode = options.mode.unwrap_or(FunnelMode::Loose);
-    let mut walker = Walker::new(scope, options, mode)?;
+    let mut walker = FunnelMatcher::new(scope, options, mode)?;
     let mut count = 0;
-    scope.each(|case| {
+    scope.for_each_case(|case| {
         if walker.entries(case).all(|at| axis.code(case, at) != 0) {
             return;
         }
-        let places = walker.walk(case, |_| true);
+        let places = walker.best_attempt(case, |_| true);
         let starts_unknown = places.first().is_some_and(|at| axis.code(case, *at) == 0);
         count +=
             u64::from(starts_unknown && axis.code_of_steps(case, places, options.split_at) != 0);
@@ -115,14 +119,14 @@ pub(super) fn grouped_late(scope: Scope<'_>, options: &Funnel) -> Result<u64, Re
     Ok(count)
 }
 
-fn in_mode(
+fn compute_for_mode(
     scope: Scope<'_>,
     options: &Funnel,
     mode: FunnelMode,
 ) -> Result<types::Funnel, ReportError> {
-    let mut walker = Walker::new(scope, options, mode)?;
+    let mut walker = FunnelMatcher::new(scope, options, mode)?;
     let zone = scope.query.zone();
-    let axes = [options.by.clone(), options.over.map(By::Time)];
+    let axes = [options.by.clone(), options.over.map(GroupBy::Time)];
     let [by, over] =
         axes.map(|by| by.map(|by| Axis::new(scope, &by, &zone, query::Counts::Events)));
 
@@ -130,7 +134,7 @@ fn in_mode(
         FunnelMode::Window => shows_progress(scope, options),
         FunnelMode::Loose | FunnelMode::Strict => scope.query.ends.is_some(),
     };
-    let empty = Counts::new(options.steps.len(), with_progress);
+    let empty = StepCounts::new(options.steps.len(), with_progress);
     let mut total = empty.clone();
     let mut durations = Vec::new();
     let grouping = by.as_ref().filter(|axis| !axis.is_event_time());
@@ -138,8 +142,8 @@ fn in_mode(
     // For each step, the times since the previous step and since the first.
     let mut waits = vec![[Vec::new(), Vec::new()]; options.steps.len()];
 
-    scope.each(|case| {
-        let places = walker.walk(case, |_| true);
+    scope.for_each_case(|case| {
+        let places = walker.best_attempt(case, |_| true);
         let Some(&first) = places.first() else {
             return;
         };
@@ -162,7 +166,7 @@ fn in_mode(
     let mut found = types::Funnel {
         mode,
         window_s: walker.window().map(|window| seconds(window.into())),
-        cases: scope.cases(),
+        cases: scope.case_count(),
         steps: rows(options, &total, waits),
         groups: None,
         periods: None,
@@ -172,9 +176,10 @@ fn in_mode(
         },
     };
 
-    let mut splitter = Splitter { scope, walker, split_at: options.split_at, empty, overall };
-    let over = over.map(|axis| splitter.side(axis, None));
-    let by = by.map(|axis| splitter.side(axis, over.as_ref()));
+    let mut splitter =
+        BreakdownCounter { scope, walker, split_at: options.split_at, empty, overall };
+    let over = over.map(|axis| splitter.lay_out_axis(axis, None));
+    let by = by.map(|axis| splitter.lay_out_axis(axis, over.as_ref()));
     found.periods = over.as_ref().map(|over| describe(over, &splitter.count(&[over])));
     found.groups = by.as_ref().map(|by| describe(by, &splitter.count(&[by])));
     if let Some(by) = &by
@@ -189,7 +194,7 @@ fn in_mode(
     Ok(found)
 }
 
-fn rows(options: &Funnel, counts: &Counts, waits: Vec<[Vec<i64>; 2]>) -> Vec<FunnelStep> {
+fn rows(options: &Funnel, counts: &StepCounts, waits: Vec<[Vec<i64>; 2]>) -> Vec<FunnelStep> {
     let reached = counts.reached();
     let rows = waits.into_iter().enumerate().map(|(at, waits)| {
         let [from_prev, from_first] = waits.map(|mut waits| (at > 0).then(|| timings(&mut waits)));
@@ -212,40 +217,44 @@ fn rows(options: &Funnel, counts: &Counts, waits: Vec<[Vec<i64>; 2]>) -> Vec<Fun
 }
 
 /// The groups or the periods of a funnel.
-type Side = (Axis, Layout);
+type BreakdownAxis = (Axis, AxisLayout);
 
-fn describe((_, layout): &Side, counts: &[Counts]) -> Vec<FunnelGroup> {
+fn describe((_, layout): &BreakdownAxis, counts: &[StepCounts]) -> Vec<FunnelGroup> {
     layout.entries.iter().zip(counts).map(|(entry, counts)| counts.describe(entry)).collect()
 }
 
 /// The position of a group and period in a table that is stored row by row.
-fn position(sides: &[&Side], code: impl Fn(&Axis) -> i64) -> usize {
+fn position(sides: &[&BreakdownAxis], code: impl Fn(&Axis) -> i64) -> usize {
     sides
         .iter()
-        .fold(0, |row, (axis, layout)| row * layout.entries.len() + layout.place(code(axis)))
+        .fold(0, |row, (axis, layout)| row * layout.entries.len() + layout.entry_index(code(axis)))
 }
 
 /// Counts a case once in each period in which it entered, so that later attempts never change an
 /// earlier period.
-struct Splitter<'a> {
+struct BreakdownCounter<'a> {
     scope: Scope<'a>,
-    walker: Walker,
+    walker: FunnelMatcher,
     split_at: query::SplitAt,
-    empty: Counts,
+    empty: StepCounts,
     /// Each case's best attempt overall: its group's code, its last step and whether it is in
     /// progress. Empty unless the funnel is split by something other than event time.
     overall: Vec<(i64, usize, bool)>,
 }
 
-impl Splitter<'_> {
+impl BreakdownCounter<'_> {
     /// Visits a case's best attempt in each of its periods, and says whether that is in progress.
-    fn attempts(&mut self, sides: &[&Side], mut visit: impl FnMut(&Case<'_>, &[usize], bool)) {
+    fn for_each_attempt(
+        &mut self,
+        sides: &[&BreakdownAxis],
+        mut visit: impl FnMut(&Case<'_>, &[usize], bool),
+    ) {
         let times = Vec::from_iter(sides.iter().copied().filter(|(axis, _)| axis.is_event_time()));
         let mut period_of = Vec::new();
         let mut periods = Vec::new();
         let mut steps = Vec::new();
         let walker = &mut self.walker;
-        self.scope.each(|case| {
+        self.scope.for_each_case(|case| {
             period_of.resize(case.times.len(), 0);
             for at in walker.entries(case) {
                 period_of[at] = position(&times, |axis| axis.code(case, at));
@@ -254,26 +263,26 @@ impl Splitter<'_> {
             periods.sort_unstable();
             periods.dedup();
             for period in periods.drain(..) {
-                walker.walk(case, |at| period_of[at] == period).clone_into(&mut steps);
+                walker.best_attempt(case, |at| period_of[at] == period).clone_into(&mut steps);
                 visit(case, &steps, walker.is_in_progress(case));
             }
         });
     }
 
     /// Lays out the codes that occur on an axis, overall or in any of the `periods`.
-    fn side(&mut self, axis: Axis, periods: Option<&Side>) -> Side {
-        let mut tally = Tally::new(&axis);
+    fn lay_out_axis(&mut self, axis: Axis, periods: Option<&BreakdownAxis>) -> BreakdownAxis {
+        let mut tally = AxisTally::new(&axis);
         let mut number = 0;
         let split_at = self.split_at;
         if axis.is_event_time() {
-            self.scope.each(|case| tally.add_events(case, self.walker.entries(case), 0));
+            self.scope.for_each_case(|case| tally.add_events(case, self.walker.entries(case), 0));
         } else {
             for &(code, ..) in &self.overall {
                 number += 1;
                 tally.add(code, number);
             }
             if let Some(periods) = periods {
-                self.attempts(&[periods], |case, steps, _| {
+                self.for_each_attempt(&[periods], |case, steps, _| {
                     number += 1;
                     tally.add(axis.code_of_steps(case, steps, split_at), number);
                 });
@@ -283,7 +292,7 @@ impl Splitter<'_> {
         (axis, layout)
     }
 
-    fn count(&mut self, sides: &[&Side]) -> Vec<Counts> {
+    fn count(&mut self, sides: &[&BreakdownAxis]) -> Vec<StepCounts> {
         let size = sides.iter().map(|(_, layout)| layout.entries.len()).product();
         let mut counts = vec![self.empty.clone(); size];
         let split_at = self.split_at;
@@ -291,11 +300,11 @@ impl Splitter<'_> {
             && !axis.is_event_time()
         {
             for &(code, step, is_in_progress) in &self.overall {
-                counts[layout.place(code)].add(step, is_in_progress);
+                counts[layout.entry_index(code)].add(step, is_in_progress);
             }
             return counts;
         }
-        self.attempts(sides, |case, steps, is_in_progress| {
+        self.for_each_attempt(sides, |case, steps, is_in_progress| {
             let at = position(sides, |axis| axis.code_of_steps(case, steps, split_at));
             counts[at].add(steps.len() - 1, is_in_progress);
         });

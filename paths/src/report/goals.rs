@@ -1,6 +1,6 @@
 //! Conversion and drop-off: which cases reach a goal and when, and where the others end.
 
-use super::counts::{Distinct, by_name};
+use super::counts::{FirstOccurrences, by_name};
 use super::statistics::{share, timings};
 use super::types::{Conversion, Dropoff};
 use super::{Goals, Scope};
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 pub(super) fn dropoff(scope: Scope<'_>) -> BTreeMap<String, Dropoff> {
     #[derive(Clone, Default)]
-    struct Found {
+    struct DropoffCounts {
         cases: u64,
         ends: u64,
         lost: u64,
@@ -22,11 +22,11 @@ pub(super) fn dropoff(scope: Scope<'_>) -> BTreeMap<String, Dropoff> {
     let goals = scope.goals();
     let exits = scope.known_exits();
     let goals = goals.as_ref();
-    let has_dropped = scope.drop_offs();
+    let has_dropped = scope.drop_off_condition();
 
-    let mut found = vec![Found::default(); log.names().len()];
-    let mut distinct = Distinct::new(log);
-    log.each(|case| {
+    let mut found = vec![DropoffCounts::default(); log.names().len()];
+    let mut distinct = FirstOccurrences::new(log);
+    log.for_each_case(|case| {
         distinct.next_case();
         for activity in case.activities {
             found[*activity as usize].cases += u64::from(distinct.is_new(*activity));
@@ -34,7 +34,7 @@ pub(super) fn dropoff(scope: Scope<'_>) -> BTreeMap<String, Dropoff> {
         if let Some(last) = case.activities.last() {
             let last = &mut found[*last as usize];
             last.ends += 1;
-            let converted = goals.is_some_and(|goals| goals.first(case).is_some());
+            let converted = goals.is_some_and(|goals| goals.conversion_index(case).is_some());
             let is_open = exits.as_ref().is_some_and(|exits| exits.is_open(case));
             last.lost += u64::from(!converted && !case.is_merged());
             last.in_progress += u64::from(is_open);
@@ -59,9 +59,9 @@ pub(super) fn conversion(log: &Log, goals: &Goals, query: &Query) -> Conversion 
     let mut first = vec![0_u64; log.names().len()];
     let mut times = Vec::new();
     let mut cases = 0;
-    log.each(|case| {
+    log.for_each_case(|case| {
         cases += u64::from(!case.is_merged());
-        if let Some(at) = goals.first(case) {
+        if let Some(at) = goals.conversion_index(case) {
             first[case.activities[at] as usize] += 1;
             times.push(case.times[at] - case.times[0]);
         }

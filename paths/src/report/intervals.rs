@@ -1,7 +1,7 @@
 //! Activity durations and waiting times, for logs whose events have start times.
 
 use super::counts::by_name;
-use super::statistics::statistics;
+use super::statistics::sort_and_summarise;
 use super::types::Intervals;
 use crate::log::{Activity, Log};
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ pub(super) fn report(log: &Log) -> Intervals {
     let mut waits: BTreeMap<(Activity, Activity), Vec<i64>> = BTreeMap::new();
     let mut order: Vec<usize> = Vec::new();
 
-    log.each(|case| {
+    log.for_each_case(|case| {
         order.clear();
         order.extend(0..case.activities.len());
         // The sort is stable, so events with equal start times stay ordered by completion, and then
@@ -34,7 +34,7 @@ pub(super) fn report(log: &Log) -> Intervals {
     let mut unclipped = BTreeMap::new();
     for ((from, to), mut waits) in waits {
         let name = format!("{}\u{1f}{}", log.name(from), log.name(to));
-        let mean = statistics(&mut waits).mean;
+        let mean = sort_and_summarise(&mut waits).mean;
         unclipped.extend(mean.map(|mean| (name.clone(), mean)));
         let below = waits.iter().filter(|wait| **wait < 0).count();
         if below > 0 {
@@ -43,11 +43,13 @@ pub(super) fn report(log: &Log) -> Intervals {
         for wait in &mut waits {
             *wait = (*wait).max(0);
         }
-        dfg_wait.insert(name, statistics(&mut waits));
+        dfg_wait.insert(name, sort_and_summarise(&mut waits));
     }
 
     Intervals {
-        service: by_name(log, service, |mut all| (!all.is_empty()).then(|| statistics(&mut all))),
+        service: by_name(log, service, |mut all| {
+            (!all.is_empty()).then(|| sort_and_summarise(&mut all))
+        }),
         dfg_wait,
         overlapping,
         unclipped_mean: unclipped,

@@ -4,7 +4,7 @@ use std::f64::consts::SQRT_2;
 
 /// The p-value of a G-test (likelihood-ratio test) that two groups have the same distribution of
 /// outcomes. Each row has one outcome's count in both groups.
-pub(super) fn of_counts(rows: &[[u64; 2]]) -> f64 {
+pub(super) fn g_test(rows: &[[u64; 2]]) -> f64 {
     let totals = rows
         .iter()
         .fold([0.0, 0.0], |sums, row| [sums[0] + row[0] as f64, sums[1] + row[1] as f64]);
@@ -29,7 +29,7 @@ pub(super) fn of_counts(rows: &[[u64; 2]]) -> f64 {
 
 /// The p-value of a two-sample Kolmogorov-Smirnov test, using Stephens' approximation. Both samples
 /// must be sorted.
-pub(super) fn of_times(a: &[i64], b: &[i64]) -> f64 {
+pub(super) fn kolmogorov_smirnov(a: &[i64], b: &[i64]) -> f64 {
     if a.is_empty() || b.is_empty() {
         return 1.0;
     }
@@ -59,7 +59,7 @@ pub(super) fn of_times(a: &[i64], b: &[i64]) -> f64 {
 
 /// Which of these p-values are significant at `level`, after Holm's correction for multiple
 /// comparisons.
-pub(super) fn holm(tests: &[f64], level: f64) -> Vec<bool> {
+pub(super) fn holm_correction(tests: &[f64], level: f64) -> Vec<bool> {
     let mut order: Vec<usize> = (0..tests.len()).collect();
     order.sort_by(|a, b| tests[*a].total_cmp(&tests[*b]));
     let mut counts = vec![false; tests.len()];
@@ -103,7 +103,7 @@ fn chi_square(value: f64, degrees: u32) -> f64 {
 mod tests {
     use super::*;
 
-    fn near(value: f64, expected: f64) {
+    fn assert_near(value: f64, expected: f64) {
         assert!((value - expected).abs() < 2e-4, "{value} is not {expected}");
     }
 
@@ -119,20 +119,20 @@ mod tests {
             (200, 233.994),
             (300, 341.395),
         ] {
-            near(chi_square(value, degrees), 0.05);
+            assert_near(chi_square(value, degrees), 0.05);
         }
-        near(chi_square(0.0, 1), 1.0);
-        near(chi_square(0.0, 4), 1.0);
-        near(chi_square(1e6, 5), 0.0);
+        assert_near(chi_square(0.0, 1), 1.0);
+        assert_near(chi_square(0.0, 4), 1.0);
+        assert_near(chi_square(1e6, 5), 0.0);
     }
 
     #[test]
     fn the_g_test_separates_different_shares_from_noise() {
         // G = 2 (20 ln(20/15) + 30 ln(30/35) + 10 ln(10/15) + 40 ln(40/35)) = 4.8313
-        near(of_counts(&[[20, 10], [30, 40]]), 0.02795);
-        near(of_counts(&[[20, 20], [30, 30], [0, 0]]), 1.0);
-        near(of_counts(&[[20, 10]]), 1.0);
-        near(of_counts(&[]), 1.0);
+        assert_near(g_test(&[[20, 10], [30, 40]]), 0.02795);
+        assert_near(g_test(&[[20, 20], [30, 30], [0, 0]]), 1.0);
+        assert_near(g_test(&[[20, 10]]), 1.0);
+        assert_near(g_test(&[]), 1.0);
     }
 
     #[test]
@@ -141,17 +141,17 @@ mod tests {
         let b: Vec<i64> = (20..120).collect();
         // The distributions differ by D = 0.2, which scales to (7.0711 + 0.12 + 0.0156) * 0.2 =
         // 1.4413.
-        near(of_times(&a, &b), 0.03136);
-        near(of_times(&a, &a), 1.0);
-        near(of_times(&a, &[]), 1.0);
-        assert!(of_times(&[5; 50], &[6; 50]) < 1e-9);
+        assert_near(kolmogorov_smirnov(&a, &b), 0.03136);
+        assert_near(kolmogorov_smirnov(&a, &a), 1.0);
+        assert_near(kolmogorov_smirnov(&a, &[]), 1.0);
+        assert!(kolmogorov_smirnov(&[5; 50], &[6; 50]) < 1e-9);
     }
 
     #[test]
     fn the_holm_correction_discounts_small_p_values_among_many_tests() {
         let tests = [0.001, 0.2, 0.004, 0.0051];
-        assert_eq!(holm(&tests, 0.01), [true, false, false, false]);
-        assert_eq!(holm(&[0.001, 0.2, 0.0033, 0.0049], 0.01), [true, false, true, true]);
-        assert!(holm(&[], 0.01).is_empty());
+        assert_eq!(holm_correction(&tests, 0.01), [true, false, false, false]);
+        assert_eq!(holm_correction(&[0.001, 0.2, 0.0033, 0.0049], 0.01), [true, false, true, true]);
+        assert!(holm_correction(&[], 0.01).is_empty());
     }
 }

@@ -1,10 +1,10 @@
 //! Pivot tables, which group events or whole cases into rows and columns.
 
-use super::amounts::{Amount, Audit, Sum};
-use super::axis::{Axis, Layout, Tally};
-use super::counter::Counter;
+use super::amounts::{Amount, AmountAudit, Sum};
+use super::axis::{Axis, AxisLayout, AxisTally};
+use super::counter::EventCounter;
 use super::statistics::{share, spread};
-use super::totals::Customers;
+use super::totals::CustomerNumbering;
 use super::types::{self, AmountRule, PivotCell, PivotRow};
 use super::{ReportError, Scope};
 use crate::filter::Metric;
@@ -17,12 +17,12 @@ pub(super) const MAX_COLUMNS: usize = 60;
 
 /// Counts the distinct numbers in an ascending sequence that starts at 1.
 #[derive(Clone, Copy, Default)]
-struct Distinct {
+struct DistinctCounter {
     count: u32,
     last: u32,
 }
 
-impl Distinct {
+impl DistinctCounter {
     /// Returns whether the number is new.
     fn add(&mut self, number: u32) -> bool {
         let is_new = std::mem::replace(&mut self.last, number) != number;
@@ -33,8 +33,8 @@ impl Distinct {
 
 #[derive(Clone, Default)]
 struct Cell {
-    cases: Distinct,
-    customers: Distinct,
+    cases: DistinctCounter,
+    customers: DistinctCounter,
     converted: u32,
     ended: u32,
     in_progress: u32,
@@ -48,7 +48,7 @@ struct Cell {
 }
 
 /// What a case adds to each cell in which it has an event.
-struct Facts {
+struct CaseContribution {
     number: u32,
     customer: u32,
     converted: bool,
@@ -61,7 +61,7 @@ struct Facts {
 }
 
 impl Cell {
-    fn add(&mut self, facts: &Facts, events: usize, has_last: bool) {
+    fn add(&mut self, facts: &CaseContribution, events: usize, has_last: bool) {
         self.times += events as u64;
         self.ended += u32::from(has_last);
         self.in_progress += u32::from(has_last && facts.is_open);
@@ -87,7 +87,7 @@ struct Grid {
     has_goals: bool,
     has_measure: bool,
     has_ends: bool,
-    audit: Audit,
+    audit: AmountAudit,
 }
 
 impl Grid {
@@ -114,7 +114,7 @@ impl Grid {
     /// `varies` says whether they can differ within a case.
     fn count(
         scope: Scope<'_>,
-        counter: &Counter,
+        counter: &EventCounter,
         (rows, columns): (usize, usize),
         timings: bool,
         varies: bool,
@@ -122,7 +122,7 @@ impl Grid {
     ) -> Grid {
         let goals = scope.goals();
         let exits = scope.known_exits();
-        let has_dropped = scope.drop_offs();
+        let has_dropped = scope.drop_off_condition();
         let mut grid = Grid {
             cells: vec![Cell::default(); (rows + 1) * (columns + 1)],
             rows,
@@ -131,23 +131,25 @@ impl Grid {
             has_goals: goals.is_some(),
             has_measure: counter.measure.is_some(),
             has_ends: exits.is_some(),
-            audit: Audit::default(),
+            audit: AmountAudit::default(),
         };
 
         let per_event = varies || timings || counter.is_selective();
         let mut number = 0;
-        let mut customers = Customers::default();
-        scope.each(|case| {
+        let mut customers = CustomerNumbering::default();
+        scope.for_each_case(|case| {
             let mut events = counter.events(case).peekable();
             if events.peek().is_none() {
                 return;
             }
 
             number += 1;
-            let facts = Facts {
+            let facts = CaseContribution {
                 number,
                 customer: customers.number(case),
-                converted: goals.as_ref().is_some_and(|goals| goals.first(case).is_some()),
+                converted: goals
+                    .as_ref()
+                    .is_some_and(|goals| goals.conversion_index(case).is_some()),
                 is_open: exits.as_ref().is_some_and(|exits| exits.is_open(case)),
                 has_dropped: has_dropped(case),
                 is_merged: case.is_merged(),
@@ -163,7 +165,7 @@ impl Grid {
                     grid.update((row, column), |cell| cell.add(&facts, 1, is_last));
                     if timings {
                         let index = grid.index(row, column);
-                        let wait = counter.wait(case, counted.event, &mut waited);
+                        let wait = counter.time_to_next_activity(case, counted.event, &mut waited);
                         grid.cells[index].waits.extend(wait);
                     }
                 }
@@ -171,7 +173,7 @@ impl Grid {
                 grid.update(place(case, 0), |cell| cell.add(&facts, case.times.len(), true));
             }
 
-            counter.each_amount(case, |counted, amount| {
+            counter.for_each_amount(case, |counted, amount| {
                 if let Some(amount) = amount.number() {
                     grid.update(place(case, counted.located_by), |cell| {
                         cell.value.add(amount, number)
@@ -234,11 +236,11 @@ impl Grid {
 
 pub(super) fn report(scope: Scope<'_>, options: &Pivot) -> Result<types::Pivot, ReportError> {
     let zone = options.time_zone.clone().unwrap_or_else(|| scope.query.zone());
-    let counting = scope.query.pivot_counting();
+    let counting = scope.query.pivot_counting_rules();
     let axis = |by| Axis::new(scope, by, &zone, counting.counts);
     let row_axis = axis(&options.rows);
     let column_axis = options.columns.as_ref().map(axis);
-    let counter = Counter::new(scope, counting)?;
+    let counter = EventCounter::new(scope, counting)?;
 
     let lay_out = |axis: &Axis, most| layout(scope, &counter, axis, options.rank.as_ref(), most);
     let rows = lay_out(&row_axis, MAX_ROWS)?;
@@ -253,8 +255,8 @@ pub(super) fn report(scope: Scope<'_>, options: &Pivot) -> Result<types::Pivot, 
     let varies = row_axis.is_per_event() || column_axis.as_ref().is_some_and(Axis::is_per_event);
     let timings = options.timings.unwrap_or(true);
     let place = |case: &Case<'_>, at: usize| {
-        let column = column_axis.as_ref().map(|axis| columns.place(axis.code(case, at)));
-        (rows.place(row_axis.code(case, at)), column.unwrap_or(width))
+        let column = column_axis.as_ref().map(|axis| columns.entry_index(axis.code(case, at)));
+        (rows.entry_index(row_axis.code(case, at)), column.unwrap_or(width))
     };
     let mut grid = Grid::count(scope, &counter, (height, width), timings, varies, place);
 
@@ -271,14 +273,14 @@ pub(super) fn report(scope: Scope<'_>, options: &Pivot) -> Result<types::Pivot, 
 
 fn layout(
     scope: Scope<'_>,
-    counter: &Counter,
+    counter: &EventCounter,
     axis: &Axis,
     rank: Option<&Rank>,
     limit: usize,
-) -> Result<Layout, ReportError> {
-    let mut tally = Tally::new(axis);
+) -> Result<AxisLayout, ReportError> {
+    let mut tally = AxisTally::new(axis);
     let mut number = 0;
-    scope.each(|case| {
+    scope.for_each_case(|case| {
         number += 1;
         tally.add_events(case, counter.events(case).map(|counted| counted.located_by), number);
     });
@@ -287,10 +289,11 @@ fn layout(
     let is_by_events = |rank: &Rank| rank.metric == Metric::Times && rank.measure.is_none();
     if axis.is_per_event() && rank.is_some_and(is_by_events) {
         tally.rank_by_events();
-    } else if let Some((rank, codes)) = rank.zip(tally.unordered()) {
+    } else if let Some((rank, codes)) = rank.zip(tally.rankable_codes()) {
         let measure = rank.measure.clone().or_else(|| scope.query.measure.clone());
         let query = Query { measure, ..scope.query.clone() };
-        let counter = Counter::new(scope.asking(&query), scope.query.pivot_counting())?;
+        let counter =
+            EventCounter::new(scope.with_query(&query), scope.query.pivot_counting_rules())?;
 
         let timings = matches!(rank.metric, Metric::Wait | Metric::Duration);
         let place = |case: &Case<'_>, at: usize| {
@@ -300,14 +303,14 @@ fn layout(
         let mut grid =
             Grid::count(scope, &counter, (codes.len(), 0), timings, axis.is_per_event(), place);
         let scores = (0..codes.len())
-            .map(|row| size(grid.cell(row, 0)?, rank.metric))
+            .map(|row| metric_value(grid.cell(row, 0)?, rank.metric))
             .map(|size| size.map_or(-1, |size| (size.abs() * 1e6) as i128));
         tally.scores = codes.iter().copied().zip(scores).collect();
     }
     Ok(tally.layout(scope, limit))
 }
 
-fn size(cell: PivotCell, metric: Metric) -> Option<f64> {
+fn metric_value(cell: PivotCell, metric: Metric) -> Option<f64> {
     Some(match metric {
         Metric::Cases => cell.cases as f64,
         Metric::Customers => cell.customers as f64,

@@ -1,7 +1,7 @@
 //! What reports and filters both derive from a query: its cases, the goals, the present time and
 //! where paths end.
 
-use super::{chosen, matching};
+use super::{matching_activities, named_activities};
 use crate::filter::{self, Condition};
 use crate::log::{Activity, Case, Ending, Log};
 use crate::query::Query;
@@ -39,24 +39,24 @@ impl<'a> Scope<'a> {
     }
 
     /// The same query applied to a part of the log, if there is one.
-    pub fn on(self, part: Option<&'a Log>) -> Scope<'a> {
+    pub fn with_log(self, part: Option<&'a Log>) -> Scope<'a> {
         Scope { log: part.unwrap_or(self.log), ..self }
     }
 
     /// Another query applied to the same cases.
-    pub fn asking(self, query: &'a Query) -> Scope<'a> {
+    pub fn with_query(self, query: &'a Query) -> Scope<'a> {
         Scope { query, ..self }
     }
 
     /// The same query applied to some of the log's cases.
-    pub fn only(self, selected: &'a [bool]) -> Scope<'a> {
+    pub fn with_selection(self, selected: &'a [bool]) -> Scope<'a> {
         Scope { selected: Some(selected), ..self }
     }
 
     /// Visits the cases that count.
-    pub fn each(self, mut visit: impl FnMut(&Case<'_>)) {
+    pub fn for_each_case(self, mut visit: impl FnMut(&Case<'_>)) {
         let mut selected = self.selected.unwrap_or_default().iter();
-        self.log.each(|case| {
+        self.log.for_each_case(|case| {
             if selected.next() != Some(&false) {
                 visit(case);
             }
@@ -64,35 +64,35 @@ impl<'a> Scope<'a> {
     }
 
     /// The number of cases that count.
-    pub fn cases(self) -> u64 {
+    pub fn case_count(self) -> u64 {
         let count = |selected: &[bool]| selected.iter().filter(|counts| **counts).count();
-        self.selected.map_or(self.log.cases(), count) as u64
+        self.selected.map_or(self.log.case_count(), count) as u64
     }
 
     pub fn goals(self) -> Option<Goals> {
         let goals = &self.query.goals;
         (!goals.is_empty()).then(|| Goals {
-            activities: chosen(self.log, goals),
+            activities: named_activities(self.log, goals),
             of_journey: self.query.goals_of_journey,
         })
     }
 
     /// Tests whether a case has dropped off: it has ended without converting, and not through a
     /// merge. If nothing says when paths end, each ends at its last event.
-    pub fn drop_offs(self) -> Condition {
+    pub fn drop_off_condition(self) -> Condition {
         let goals = self.goals();
         let exits = self.known_exits();
         Box::new(move |case| {
             !case.is_merged()
-                && goals.as_ref().is_none_or(|goals| goals.first(case).is_none())
+                && goals.as_ref().is_none_or(|goals| goals.conversion_index(case).is_none())
                 && exits.as_ref().is_none_or(|exits| !exits.is_open(case))
         })
     }
 
-    pub fn exits(self) -> Exits {
+    pub fn exits(self) -> ExitRules {
         let ends = self.query.ends.clone().unwrap_or_default();
-        Exits {
-            at: matching(self.log, &ends.at),
+        ExitRules {
+            at: matching_activities(self.log, &ends.at),
             after: ends.after_s.map(|seconds| (seconds * 1e6).round() as i64),
             as_of: self.as_of,
             of_journey: self.query.ends_of_journey,
@@ -101,22 +101,22 @@ impl<'a> Scope<'a> {
     }
 
     /// Like [`Self::exits`], but `None` if the query does not say when paths end.
-    pub fn known_exits(self) -> Option<Exits> {
+    pub fn known_exits(self) -> Option<ExitRules> {
         self.query.ends.is_some().then(|| self.exits())
     }
 
     /// When each path that ends with a hidden activity ended. Hiding the end does not reopen it.
     fn hidden_exits(self, ends: &[String]) -> HashMap<u64, i64> {
-        let visible = filter::visible(self.whole, self.query);
-        let ends = matching(self.whole, ends).into_iter().zip(visible);
+        let visible = filter::visible_activities(self.whole, self.query);
+        let ends = matching_activities(self.whole, ends).into_iter().zip(visible);
         let is_hidden_end: Vec<bool> = ends.map(|(ends, visible)| ends && !visible).collect();
         let mut exits = HashMap::new();
         if is_hidden_end.contains(&true) {
             let until = self.query.during.resolve(&self.query.zone()).end;
-            self.whole.each(|case| {
+            self.whole.for_each_case(|case| {
                 let last = case.times.len() - 1;
                 if is_hidden_end[case.activities[last] as usize] && case.times[last] < until {
-                    exits.insert(identity(case), case.times[last]);
+                    exits.insert(case_hash(case), case.times[last]);
                 }
             });
         }
@@ -125,7 +125,7 @@ impl<'a> Scope<'a> {
 }
 
 /// A hash that identifies a case across filtered copies of its log.
-pub(super) fn identity(case: &Case<'_>) -> u64 {
+pub(super) fn case_hash(case: &Case<'_>) -> u64 {
     let mut hasher = DefaultHasher::new();
     (case.id.name, case.id.key, case.path).hash(&mut hasher);
     hasher.finish()
@@ -143,7 +143,7 @@ impl Goals {
     }
 
     /// Whether a case reaches a goal with the event at this position.
-    pub fn is_at(&self, case: &Case<'_>, event: usize) -> bool {
+    pub fn is_reached_at(&self, case: &Case<'_>, event: usize) -> bool {
         let is_last = || !case.activities[event + 1..].iter().any(|later| self.contains(*later));
         self.contains(case.activities[event])
             && match case.id.ending {
@@ -153,13 +153,15 @@ impl Goals {
     }
 
     /// The position at which a case converted.
-    pub fn first(&self, case: &Case<'_>) -> Option<usize> {
-        (0..case.times.len()).find(|event| self.is_at(case, *event)).filter(|_| !case.is_merged())
+    pub fn conversion_index(&self, case: &Case<'_>) -> Option<usize> {
+        (0..case.times.len())
+            .find(|event| self.is_reached_at(case, *event))
+            .filter(|_| !case.is_merged())
     }
 }
 
 /// Decides when paths end.
-pub(crate) struct Exits {
+pub(crate) struct ExitRules {
     at: Vec<bool>,
     after: Option<i64>,
     of_journey: bool,
@@ -167,13 +169,13 @@ pub(crate) struct Exits {
     hidden: HashMap<u64, i64>,
 }
 
-impl Exits {
+impl ExitRules {
     pub fn is_open(&self, case: &Case<'_>) -> bool {
-        self.time(case).is_none()
+        self.end_time(case).is_none()
     }
 
     /// When a path ended, or `None` if it is still open.
-    pub fn time(&self, case: &Case<'_>) -> Option<i64> {
+    pub fn end_time(&self, case: &Case<'_>) -> Option<i64> {
         let is_end = |at: &usize| self.at[case.activities[*at] as usize];
         let last = case.times.len() - 1;
         let end = match (self.of_journey, case.id.ending) {
@@ -187,7 +189,7 @@ impl Exits {
             return Some(case.times[end]);
         }
         if !self.hidden.is_empty()
-            && let Some(time) = self.hidden.get(&identity(case))
+            && let Some(time) = self.hidden.get(&case_hash(case))
         {
             return Some(*time);
         }

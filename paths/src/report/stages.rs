@@ -1,16 +1,16 @@
 //! Groups activities into stages, using the query's regular expressions.
 
 use super::ReportError;
-use super::statistics::statistics;
+use super::statistics::sort_and_summarise;
 use super::types::{PairCount, Stages, Timings};
 use crate::log::{END, Log};
 use regex::RegexBuilder;
 use std::collections::BTreeMap;
 
 /// The stage of activities that no rule names.
-const OTHER: &str = "other";
+const FALLBACK_STAGE: &str = "other";
 /// The maximum size of a compiled regular expression, in bytes.
-const LARGEST: usize = 1 << 20;
+const MAX_REGEX_BYTES: usize = 1 << 20;
 
 pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Stages, ReportError> {
     let (names, stage_of) = stages(log, rules)?;
@@ -21,7 +21,7 @@ pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Stages, Re
     let mut transitions: BTreeMap<(&str, &str), u64> = BTreeMap::new();
     let mut total: Vec<Option<i64>> = vec![None; names.len()];
 
-    log.each(|case| {
+    log.for_each_case(|case| {
         let stage = |at: usize| stage_of[case.activities[at] as usize];
         let mut begin = 0;
         while begin < case.activities.len() {
@@ -46,7 +46,7 @@ pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Stages, Re
             .iter()
             .zip(all)
             .filter(|(_, all)| !all.is_empty())
-            .map(|(name, mut all)| ((*name).to_owned(), statistics(&mut all)))
+            .map(|(name, mut all)| ((*name).to_owned(), sort_and_summarise(&mut all)))
             .collect()
     };
     let transitions =
@@ -75,10 +75,11 @@ fn stages<'a>(
     for (stage, expression) in rules {
         let to_error =
             |why: regex::Error| ReportError::Stage { stage: stage.clone(), why: why.to_string() };
-        let built = RegexBuilder::new(expression).size_limit(LARGEST).build().map_err(to_error)?;
+        let built =
+            RegexBuilder::new(expression).size_limit(MAX_REGEX_BYTES).build().map_err(to_error)?;
         expressions.push((built, place(stage)));
     }
-    let other = place(OTHER);
+    let other = place(FALLBACK_STAGE);
     let of = |name: &str| {
         let mut found = expressions.iter().filter(|(rule, _)| rule.is_match(name));
         found.next().map_or(other, |(_, stage)| *stage)

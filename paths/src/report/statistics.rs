@@ -4,7 +4,7 @@ use super::types::{Spread, Timings};
 
 /// Converts microseconds to the nearest `f64` number of seconds.
 pub(super) fn seconds(micros: i128) -> f64 {
-    decimal(micros)
+    from_millionths(micros)
 }
 
 /// A duration in seconds as microseconds. One that is out of range saturates.
@@ -13,7 +13,7 @@ pub(crate) fn micros(seconds: f64) -> i64 {
 }
 
 /// A number of millionths as a decimal.
-pub(super) fn decimal(micros: i128) -> f64 {
+pub(super) fn from_millionths(micros: i128) -> f64 {
     let sign = if micros < 0 { "-" } else { "" };
     let whole = micros.unsigned_abs() / 1_000_000;
     let rest = micros.unsigned_abs() % 1_000_000;
@@ -28,22 +28,22 @@ pub(super) fn share(part: u64, whole: u64) -> Option<f64> {
 
 /// The mean of `count` numbers that add up to this many millionths.
 pub(super) fn mean(sum: i128, count: u64) -> Option<f64> {
-    (count > 0).then(|| decimal(rounded(sum, count.into())))
+    (count > 0).then(|| from_millionths(divide_rounded(sum, count.into())))
 }
 
 /// Divides and rounds to the nearest integer. `by` must be positive.
-fn rounded(value: i128, by: i128) -> i128 {
+fn divide_rounded(value: i128, by: i128) -> i128 {
     (2 * value + by).div_euclid(2 * by)
 }
 
 /// Sorts the durations and returns their statistics.
-pub(super) fn statistics(durations: &mut [i64]) -> Timings {
+pub(super) fn sort_and_summarise(durations: &mut [i64]) -> Timings {
     durations.sort_unstable();
     describe(durations)
 }
 
-/// Like [`statistics`], but in linear time: it selects only the ranks that it needs instead of
-/// sorting.
+/// Like [`sort_and_summarise`], but in linear time: it selects only the ranks that it needs instead
+/// of sorting.
 pub(super) fn timings(durations: &mut [i64]) -> Timings {
     if let Some(last) = durations.len().checked_sub(1) {
         // Nearest-rank percentiles need no extra selection, since each is one of the two ranks used
@@ -75,7 +75,7 @@ pub(super) fn quantile(sorted: &[i64], percent: usize) -> Option<f64> {
     let low = i128::from(sorted[rank / 100]);
     let high = i128::from(sorted[(rank / 100 + 1).min(last)]);
     let hundredths = low * 100 + (high - low) * (rank % 100) as i128;
-    Some(seconds(rounded(hundredths, 100)))
+    Some(seconds(divide_rounded(hundredths, 100)))
 }
 
 fn describe(durations: &[i64]) -> Timings {
@@ -88,7 +88,7 @@ fn describe(durations: &[i64]) -> Timings {
     Timings {
         n: n as u64,
         sum: Some(seconds(sum)),
-        mean: Some(seconds(rounded(sum, n as i128))),
+        mean: Some(seconds(divide_rounded(sum, n as i128))),
         min: Some(seconds((*min).into())),
         max: Some(seconds((*max).into())),
         median: quantile(durations, 50),
@@ -103,7 +103,7 @@ pub(super) fn sum(durations: &[i64]) -> i128 {
 }
 
 /// Twice the median of sorted durations. Doubling keeps the result an integer.
-pub(super) fn median_twice(sorted: &[i64]) -> i128 {
+pub(super) fn doubled_median(sorted: &[i64]) -> i128 {
     let n = sorted.len();
     if n == 0 {
         return 0;
@@ -112,7 +112,7 @@ pub(super) fn median_twice(sorted: &[i64]) -> i128 {
 }
 
 /// Formats a time like `2010-12-30T13:32:00.000000Z`, or returns `None` if it is out of range.
-pub(super) fn instant(micros: i64) -> Option<String> {
+pub(super) fn format_timestamp(micros: i64) -> Option<String> {
     let time = jiff::Timestamp::from_microsecond(micros).ok()?;
     Some(format!("{time:.6}"))
 }
@@ -126,18 +126,18 @@ mod tests {
     fn interpolated_and_nearest_rank_quantiles_match_the_textbook() {
         // The waits from "check ticket" to "decide" in the textbook example.
         let mut waits = [1_800, 7_440, 79_920, 178_680, 245_280, 578_640].map(|s| s * 1_000_000);
-        let found = json!(statistics(&mut waits));
+        let found = json!(sort_and_summarise(&mut waits));
         assert_eq!(found["median"], 129_300.0);
         assert_eq!(found["p50_nr"], 79_920.0);
         assert_eq!(found["p95_nr"], 578_640.0);
-        assert_eq!(json!(statistics(&mut [])), json!({ "n": 0 }));
+        assert_eq!(json!(sort_and_summarise(&mut [])), json!({ "n": 0 }));
     }
 
     #[test]
     fn quantiles_found_by_selection_match_those_found_by_sorting() {
         for n in 0..300_i64 {
             let mut waits: Vec<i64> = (0..n).map(|at| at * 7_919 % 1_009).collect();
-            assert_eq!(timings(&mut waits.clone()), statistics(&mut waits), "{n}");
+            assert_eq!(timings(&mut waits.clone()), sort_and_summarise(&mut waits), "{n}");
         }
     }
 
@@ -148,6 +148,6 @@ mod tests {
         assert_eq!(json!(share(1, 3)).to_string(), "0.333333");
         assert_eq!(json!(share(2, 3)).to_string(), "0.666667");
         assert_eq!(share(0, 0), None);
-        assert_eq!(instant(0).as_deref(), Some("1970-01-01T00:00:00.000000Z"));
+        assert_eq!(format_timestamp(0).as_deref(), Some("1970-01-01T00:00:00.000000Z"));
     }
 }

@@ -1,18 +1,18 @@
 //! Single numbers for a whole log.
 
 use super::amounts::{Amount, Sum};
-use super::counter::Counter;
-use super::statistics::{decimal, share, spread};
+use super::counter::EventCounter;
+use super::statistics::{from_millionths, share, spread};
 use super::types::{TotalAmounts, Totals};
 use super::{ReportError, Scope};
 use crate::log::{Case, Log};
 
 pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
-    let counter = Counter::new(scope, scope.query.totals_counting())?;
+    let counter = EventCounter::new(scope, scope.query.totals_counting_rules())?;
     let goals = scope.goals();
 
     let mut durations = Vec::new();
-    let mut customers = Customers::default();
+    let mut customers = CustomerNumbering::default();
     let mut events = 0_u64;
     let mut converted = 0_u64;
     let mut not_numeric = 0_u64;
@@ -20,7 +20,7 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
     let mut merged = 0;
     let mut range: Option<(i128, i128)> = None;
 
-    scope.each(|case| {
+    scope.for_each_case(|case| {
         let counted = counter.events(case).count() as u64;
         if counted == 0 {
             return;
@@ -31,7 +31,7 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
         durations.push(counter.duration(case));
         merged += u64::from(case.is_merged());
         if let Some(goals) = &goals {
-            converted += u64::from(goals.first(case).is_some());
+            converted += u64::from(goals.conversion_index(case).is_some());
         }
 
         let mut add = |amount: Amount| {
@@ -44,7 +44,7 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
         };
         match counter.path_amount(case) {
             Some(amount) => add(amount),
-            None => counter.each_amount(case, |_, amount| add(amount)),
+            None => counter.for_each_amount(case, |_, amount| add(amount)),
         }
     });
 
@@ -58,8 +58,8 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
         conversion: goals.map(|_| share(converted, cases - merged)),
         value: counter.measure.map(|_| TotalAmounts {
             amounts: sum.amounts(),
-            min: range.map(|(min, _)| decimal(min)),
-            max: range.map(|(_, max)| decimal(max)),
+            min: range.map(|(min, _)| from_millionths(min)),
+            max: range.map(|(_, max)| from_millionths(max)),
             not_numeric,
         }),
     })
@@ -67,13 +67,13 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
 
 /// Numbers customers from 1, relying on their paths being adjacent in a log.
 #[derive(Default)]
-pub(super) struct Customers {
+pub(super) struct CustomerNumbering {
     count: u32,
     key: Option<u64>,
     name: String,
 }
 
-impl Customers {
+impl CustomerNumbering {
     /// The number of the next case's customer.
     pub fn number(&mut self, case: &Case<'_>) -> u32 {
         if self.key != Some(case.id.key) || self.name != case.id.name {
@@ -87,9 +87,9 @@ impl Customers {
 }
 
 /// Counts distinct customers.
-pub(super) fn customers(log: &Log) -> u64 {
-    let mut customers = Customers::default();
-    log.each(|case| {
+pub(super) fn count_customers(log: &Log) -> u64 {
+    let mut customers = CustomerNumbering::default();
+    log.for_each_case(|case| {
         customers.number(case);
     });
     customers.count.into()

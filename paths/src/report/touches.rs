@@ -1,87 +1,91 @@
 //! Attributes the conversions in a log to the touches that preceded them.
 
 use super::amounts::{Amount, Measure};
-use super::statistics::decimal;
+use super::statistics::from_millionths;
 use super::types;
-use super::values::{Reader, Test};
+use super::values::{EventPredicate, PropertyReader};
 use super::{Goals, ReportError, Scope, matching_or_all};
-use crate::attribution::Touches;
+use crate::attribution::TouchPaths;
 use crate::log::{Case, Log};
 use crate::property::Property;
-use crate::query::{Attribution, Counts, is_of_event};
+use crate::query::{Attribution, Counts, is_event_property};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 
 /// Finds the conversions and the touches of a case. The log must not be cut to the query's
 /// `during`, which selects conversions but not their touches.
-pub(crate) struct Channels {
+pub(crate) struct TouchFinder {
     goals: Goals,
     /// The query's `where` and `when`.
-    selected: Test,
+    selected: EventPredicate,
     pub measure: Option<Measure>,
     /// The part of `where` that a path without a conversion can meet.
-    eligible: Test,
+    eligible: EventPredicate,
     period: Range<i64>,
     window: i64,
     is_touch: Vec<bool>,
-    source: Source,
+    source: ChannelSource,
 }
 
 /// Where the channel of a touch comes from.
 #[derive(Clone, Copy)]
-enum Source {
+enum ChannelSource {
     Activity,
     /// The value that the event carries in this column.
     Column(usize),
     /// A property of the customer, or one that the log lacks.
-    Constant(Reader),
+    Constant(PropertyReader),
 }
 
-impl Channels {
+impl TouchFinder {
     /// `None` if the query has no goals.
-    pub fn new(scope: Scope<'_>, options: &Attribution) -> Result<Option<Channels>, ReportError> {
+    pub fn new(
+        scope: Scope<'_>,
+        options: &Attribution,
+    ) -> Result<Option<TouchFinder>, ReportError> {
         let Scope { log, query, .. } = scope;
         let Some(goals) = scope.goals() else {
             return Ok(None);
         };
-        let lasting = query
-            .where_
-            .0
-            .iter()
-            .filter(|(name, _)| !is_of_event(name))
-            .map(|(name, wanted)| Test::value(log, name, wanted, Counts::Events));
-        let source = |property: &Property| match Reader::new(log, property, Counts::Events) {
-            Reader::Own(column) | Reader::Latest(column) => Source::Column(column),
-            reader => Source::Constant(reader),
+        let lasting =
+            query.where_.0.iter().filter(|(name, _)| !is_event_property(name)).map(
+                |(name, wanted)| EventPredicate::for_property(log, name, wanted, Counts::Events),
+            );
+        let source = |property: &Property| match PropertyReader::new(log, property, Counts::Events)
+        {
+            PropertyReader::Own(column) | PropertyReader::Latest(column) => {
+                ChannelSource::Column(column)
+            }
+            reader => ChannelSource::Constant(reader),
         };
-        Ok(Some(Channels {
+        Ok(Some(TouchFinder {
             goals,
-            selected: Test::All(Test::of_query(scope, Counts::Events)),
+            selected: EventPredicate::All(EventPredicate::for_query(scope, Counts::Events)),
             measure: Measure::new(scope, None)?,
-            eligible: Test::All(lasting.collect()),
+            eligible: EventPredicate::All(lasting.collect()),
             period: query.during.resolve(&query.zone()),
             window: options.window_s.map_or(i64::MAX, |s| (s * 1e6) as i64),
             is_touch: matching_or_all(log, &options.channels),
-            source: options.channel.as_ref().map_or(Source::Activity, source),
+            source: options.channel.as_ref().map_or(ChannelSource::Activity, source),
         }))
     }
 
-    fn in_period(&self, case: &Case<'_>) -> Range<usize> {
+    fn events_in_period(&self, case: &Case<'_>) -> Range<usize> {
         let before = |end: i64| case.times.partition_point(|time| *time < end);
         before(self.period.start)..before(self.period.end)
     }
 
     /// The position and value of each conversion in the period.
     pub fn conversions(&self, case: &Case<'_>) -> Vec<(usize, Amount)> {
-        let period = self.in_period(case);
+        let period = self.events_in_period(case);
         let counts = |(event, _): &(usize, Amount)| {
             period.contains(event)
-                && self.goals.is_at(case, *event)
+                && self.goals.is_reached_at(case, *event)
                 && self.selected.holds(case, *event)
         };
         match &self.measure {
             Some(measure) => {
-                measure.of_events(case, &self.goals.activities).filter(counts).collect()
+                measure.event_amounts(case, &self.goals.activities).filter(counts).collect()
             }
             None => period.clone().map(|event| (event, Amount::Missing)).filter(counts).collect(),
         }
@@ -90,29 +94,29 @@ impl Channels {
     /// The touches that led to a conversion. If the channel is a property, the conversion's own
     /// value is the last of them.
     pub fn touches(&self, case: &Case<'_>, goal: usize) -> impl Iterator<Item = u32> {
-        let end = goal + usize::from(!matches!(self.source, Source::Activity));
-        self.channels(case, self.lookback(case, goal, case.times[goal])..end)
+        let end = goal + usize::from(!matches!(self.source, ChannelSource::Activity));
+        self.channels(case, self.lookback_start(case, goal, case.times[goal])..end)
     }
 
     /// The touches of a case that was active in the period but reached no goal in it.
-    fn fruitless(&self, case: &Case<'_>) -> Option<Vec<u32>> {
-        let mut events = self.in_period(case);
+    fn unconverted_touches(&self, case: &Case<'_>) -> Option<Vec<u32>> {
+        let mut events = self.events_in_period(case);
         let last = events.clone().next_back()?;
         let counts = !case.is_merged()
-            && !events.any(|event| self.goals.is_at(case, event))
+            && !events.any(|event| self.goals.is_reached_at(case, event))
             && self.eligible.holds(case, last);
         let end = last + 1;
         counts.then(|| {
-            self.channels(case, self.lookback(case, end, self.period.start)..end).collect()
+            self.channels(case, self.lookback_start(case, end, self.period.start)..end).collect()
         })
     }
 
     /// The first position before `end` that is within the window before `time`, and after any
     /// previous goal.
-    fn lookback(&self, case: &Case<'_>, end: usize, time: i64) -> usize {
+    fn lookback_start(&self, case: &Case<'_>, end: usize, time: i64) -> usize {
         let earliest = time.saturating_sub(self.window);
         let start = case.times[..end].partition_point(|time| *time < earliest);
-        let previous = (start..end).rfind(|event| self.goals.is_at(case, *event));
+        let previous = (start..end).rfind(|event| self.goals.is_reached_at(case, *event));
         previous.map_or(start, |goal| goal + 1)
     }
 
@@ -123,16 +127,16 @@ impl Channels {
             let activity = case.activities[event];
             let value = match self.source {
                 _ if !self.is_touch[activity as usize] => return None,
-                Source::Activity => return Some(activity),
+                ChannelSource::Activity => return Some(activity),
                 // A signal that causes several events is one touch.
-                Source::Column(column) => {
+                ChannelSource::Column(column) => {
                     let value = case.value(event, column);
                     let repeats_signal = !value.is_new()
                         && event > start
                         && self.is_touch[case.activities[event - 1] as usize];
                     if repeats_signal { 0 } else { value.own() }
                 }
-                Source::Constant(reader) => reader.read(case, event),
+                ChannelSource::Constant(reader) => reader.read(case, event),
             };
             (value != 0).then_some(value)
         })
@@ -141,7 +145,7 @@ impl Channels {
     /// The names of the channels, by their numbers.
     pub fn names<'a>(&self, log: &'a Log) -> Vec<&'a str> {
         match self.source {
-            Source::Activity => log.names().iter().map(|name| &**name).collect(),
+            ChannelSource::Activity => log.names().iter().map(|name| &**name).collect(),
             _ => log.values().collect(),
         }
     }
@@ -149,7 +153,7 @@ impl Channels {
     /// The number of a channel.
     pub fn number(&self, log: &Log, name: &str) -> Option<u32> {
         match self.source {
-            Source::Activity => log.number(name),
+            ChannelSource::Activity => log.find_activity(name),
             _ => log.values().position(|text| text == name).map(|at| at as u32),
         }
     }
@@ -165,14 +169,14 @@ struct Outcomes {
 
 pub(super) fn report(
     scope: Scope<'_>,
-    channels: &Channels,
+    channels: &TouchFinder,
 ) -> Result<types::Attribution, ReportError> {
     let mut sequences: HashMap<Vec<u32>, Outcomes> = HashMap::new();
     let names = channels.names(scope.log);
     let name = |channel: &u32| names[*channel as usize];
 
     let mut cases: BTreeMap<(&str, &str), u64> = BTreeMap::new();
-    scope.each(|case| {
+    scope.for_each_case(|case| {
         let mut counted: BTreeSet<(&str, &str)> = BTreeSet::new();
         for (goal, amount) in channels.conversions(case) {
             let touches: Vec<u32> = channels.touches(case, goal).collect();
@@ -189,7 +193,7 @@ pub(super) fn report(
             outcomes.value += amount.number().unwrap_or_default();
         }
 
-        if let Some(touches) = channels.fruitless(case) {
+        if let Some(touches) = channels.unconverted_touches(case) {
             sequences.entry(touches).or_default().nulls += 1;
         }
     });
@@ -199,7 +203,7 @@ pub(super) fn report(
     let mut sequences: Vec<_> = sequences.into_iter().collect();
     sequences.sort_unstable_by(|a, b| a.0.iter().map(name).cmp(b.0.iter().map(name)));
 
-    let mut touches = Touches::new(channels.measure.is_some());
+    let mut touches = TouchPaths::new(channels.measure.is_some());
     let mut paths = 0;
     for (sequence, found) in sequences {
         paths += found.conversions + found.nulls;
@@ -224,7 +228,7 @@ pub(super) fn report(
     }
     found.unattributed = Some(untouched.conversions);
     if let Some(value) = &mut found.value {
-        value.unattributed = Some(decimal(untouched.value));
+        value.unattributed = Some(from_millionths(untouched.value));
     }
     Ok(found)
 }

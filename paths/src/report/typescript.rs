@@ -6,8 +6,8 @@ use schemars::generate::SchemaSettings;
 use serde_json::Value;
 use std::path::Path;
 
-const FILE: &str = "console/src/api/path-reports.ts";
-const REGENERATE: &str = "SOJOURN_UPDATE=1 cargo test --workspace --lib report::typescript";
+const OUTPUT_FILE: &str = "console/src/api/path-reports.ts";
+const REGENERATE_COMMAND: &str = "SOJOURN_UPDATE=1 cargo test --workspace --lib report::typescript";
 
 fn schema() -> Value {
     let generator = SchemaSettings::draft2020_12().for_serialize().into_generator();
@@ -28,11 +28,12 @@ fn declaration(name: &str, schema: &Value) -> String {
     if schema["properties"].is_null() {
         return format!("\n{comment}export type {name} = {};\n", union(schema));
     }
-    let lines = entries(&schema["properties"]).map(|(key, field)| line(schema, key, field));
+    let lines =
+        entries(&schema["properties"]).map(|(key, field)| property_line(schema, key, field));
     format!("\n{comment}export interface {name} {{\n{}}}\n", lines.collect::<String>())
 }
 
-fn line(object: &Value, key: &str, field: &Value) -> String {
+fn property_line(object: &Value, key: &str, field: &Value) -> String {
     format!("{}  {};\n", comment(field, "  "), property(object, key, field))
 }
 
@@ -63,12 +64,12 @@ fn alternatives(schema: &Value) -> Vec<String> {
         return all.iter().flat_map(alternatives).collect();
     }
     match &schema["type"] {
-        Value::Array(kinds) => kinds.iter().map(|kind| of_kind(kind, schema)).collect(),
-        kind => vec![of_kind(kind, schema)],
+        Value::Array(kinds) => kinds.iter().map(|kind| type_for_kind(kind, schema)).collect(),
+        kind => vec![type_for_kind(kind, schema)],
     }
 }
 
-fn of_kind(kind: &Value, schema: &Value) -> String {
+fn type_for_kind(kind: &Value, schema: &Value) -> String {
     match kind.as_str() {
         Some("integer" | "number") => "number".to_owned(),
         Some(name @ ("string" | "boolean" | "null")) => name.to_owned(),
@@ -103,16 +104,19 @@ fn array(schema: &Value) -> String {
 fn the_generated_typescript_types_are_up_to_date() {
     let schema = schema();
     let mut expected = format!(
-        "// Generated from paths/src/report/types. Do not edit; regenerate with:\n// {REGENERATE}\n"
+        "// Generated from paths/src/report/types. Do not edit; regenerate with:\n// {REGENERATE_COMMAND}\n"
     );
     expected.push_str(&declaration("Reports", &schema));
     expected.extend(entries(&schema["$defs"]).map(|(name, schema)| declaration(name, schema)));
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(FILE);
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(OUTPUT_FILE);
     if std::env::var_os("SOJOURN_UPDATE").is_some() {
-        std::fs::write(&file, &expected).expect(FILE);
+        std::fs::write(&file, &expected).expect(OUTPUT_FILE);
     }
-    let found = std::fs::read_to_string(&file).expect(FILE);
-    assert!(found == expected, "{FILE} is out of date; regenerate it with: {REGENERATE}");
+    let found = std::fs::read_to_string(&file).expect(OUTPUT_FILE);
+    assert!(
+        found == expected,
+        "{OUTPUT_FILE} is out of date; regenerate it with: {REGENERATE_COMMAND}"
+    );
 }
 
 #[test]

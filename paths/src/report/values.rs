@@ -1,15 +1,15 @@
 //! Reads and tests the properties of events. Conditions are resolved against a log's dictionary
 //! once, so testing an event is a lookup.
 
-use super::{Scope, chosen};
+use super::{Scope, named_activities};
 use crate::log::{Case, Log};
 use crate::property::Property;
-use crate::query::{Counts, EventFilter, Wanted, Where};
+use crate::query::{Counts, EventFilter, ValueMatcher, Where};
 use std::ops::Range;
 
 /// Reads the number of a property's value at an event. Number 0 means unknown.
 #[derive(Clone, Copy)]
-pub(crate) enum Reader {
+pub(crate) enum PropertyReader {
     /// The log lacks the property.
     Unknown,
     /// The event's own value in this column.
@@ -20,70 +20,80 @@ pub(crate) enum Reader {
     Newest(usize),
 }
 
-impl Reader {
-    pub fn new(log: &Log, property: &Property, counts: Counts) -> Reader {
-        match (log.variable(&property.key()), property, counts) {
-            (None, ..) => Reader::Unknown,
-            (Some(column), Property::Event(_), _) => Reader::Own(column),
-            (Some(column), Property::Variable(_), Counts::Events) => Reader::Latest(column),
-            (Some(column), ..) => Reader::Newest(column),
+impl PropertyReader {
+    pub fn new(log: &Log, property: &Property, counts: Counts) -> PropertyReader {
+        match (log.property_column(&property.key()), property, counts) {
+            (None, ..) => PropertyReader::Unknown,
+            (Some(column), Property::Event(_), _) => PropertyReader::Own(column),
+            (Some(column), Property::Variable(_), Counts::Events) => PropertyReader::Latest(column),
+            (Some(column), ..) => PropertyReader::Newest(column),
         }
     }
 
     pub fn is_per_event(self) -> bool {
-        matches!(self, Reader::Own(_) | Reader::Latest(_))
+        matches!(self, PropertyReader::Own(_) | PropertyReader::Latest(_))
     }
 
     #[inline]
     pub fn read(self, case: &Case<'_>, event: usize) -> u32 {
         match self {
-            Reader::Unknown => 0,
-            Reader::Own(column) => case.value(event, column).own(),
-            Reader::Latest(column) => case.value(event, column).latest(),
-            Reader::Newest(column) => case.id.values.get(column).copied().unwrap_or_default(),
+            PropertyReader::Unknown => 0,
+            PropertyReader::Own(column) => case.value(event, column).own(),
+            PropertyReader::Latest(column) => case.value(event, column).latest(),
+            PropertyReader::Newest(column) => {
+                case.id.values.get(column).copied().unwrap_or_default()
+            }
         }
     }
 }
 
 /// A condition on the properties of an event.
-pub(crate) enum Test {
+pub(crate) enum EventPredicate {
     /// For each value's number, whether it is accepted.
-    Value(Reader, Vec<bool>),
+    Value(PropertyReader, Vec<bool>),
     Time(Range<i64>),
-    All(Vec<Test>),
-    Any(Vec<Test>),
-    Not(Box<Test>),
+    All(Vec<EventPredicate>),
+    Any(Vec<EventPredicate>),
+    Not(Box<EventPredicate>),
 }
 
-impl Test {
+impl EventPredicate {
     /// One test for each condition.
-    pub fn each(log: &Log, conditions: &Where, counts: Counts) -> Vec<Test> {
+    pub fn for_conditions(log: &Log, conditions: &Where, counts: Counts) -> Vec<EventPredicate> {
         conditions
             .0
             .iter()
-            .map(|(property, wanted)| Test::value(log, property, wanted, counts))
+            .map(|(property, wanted)| EventPredicate::for_property(log, property, wanted, counts))
             .collect()
     }
 
     /// The tests for a query's `where` and `when`.
-    pub fn of_query(scope: Scope<'_>, counts: Counts) -> Vec<Test> {
+    pub fn for_query(scope: Scope<'_>, counts: Counts) -> Vec<EventPredicate> {
         let Scope { log, query, .. } = scope;
-        let when = query.when.is_bounded().then(|| Test::Time(query.when.resolve(&query.zone())));
-        when.into_iter().chain(Test::each(log, &query.where_, counts)).collect()
+        let when = query
+            .when
+            .is_bounded()
+            .then(|| EventPredicate::Time(query.when.resolve(&query.zone())));
+        when.into_iter().chain(EventPredicate::for_conditions(log, &query.where_, counts)).collect()
     }
 
-    pub fn value(log: &Log, property: &Property, wanted: &Wanted, counts: Counts) -> Test {
+    pub fn for_property(
+        log: &Log,
+        property: &Property,
+        wanted: &ValueMatcher,
+        counts: Counts,
+    ) -> EventPredicate {
         let accepted = log.values().map(|text| wanted.accepts(text));
-        Test::Value(Reader::new(log, property, counts), accepted.collect())
+        EventPredicate::Value(PropertyReader::new(log, property, counts), accepted.collect())
     }
 
     pub fn holds(&self, case: &Case<'_>, event: usize) -> bool {
         match self {
-            Test::Value(reader, accepted) => accepted[reader.read(case, event) as usize],
-            Test::Time(times) => times.contains(&case.times[event]),
-            Test::All(tests) => tests.iter().all(|test| test.holds(case, event)),
-            Test::Any(tests) => tests.iter().any(|test| test.holds(case, event)),
-            Test::Not(test) => !test.holds(case, event),
+            EventPredicate::Value(reader, accepted) => accepted[reader.read(case, event) as usize],
+            EventPredicate::Time(times) => times.contains(&case.times[event]),
+            EventPredicate::All(tests) => tests.iter().all(|test| test.holds(case, event)),
+            EventPredicate::Any(tests) => tests.iter().any(|test| test.holds(case, event)),
+            EventPredicate::Not(test) => !test.holds(case, event),
         }
     }
 
@@ -94,23 +104,23 @@ impl Test {
 }
 
 /// Selects events by their activity and properties.
-pub(crate) struct Events {
+pub(crate) struct EventSelector {
     /// Whether each activity is selected.
     pub activities: Vec<bool>,
-    pub tests: Vec<Test>,
+    pub tests: Vec<EventPredicate>,
 }
 
-impl Events {
-    pub fn new(log: &Log, filter: &EventFilter) -> Events {
-        Events {
-            activities: activities(log, filter),
-            tests: Test::each(log, &filter.where_, Counts::Events),
+impl EventSelector {
+    pub fn new(log: &Log, filter: &EventFilter) -> EventSelector {
+        EventSelector {
+            activities: accepted_activities(log, filter),
+            tests: EventPredicate::for_conditions(log, &filter.where_, Counts::Events),
         }
     }
 
     /// Adds the query's `where` and `when`. Variables have the values that they had at the event.
-    pub fn selected(mut self, scope: Scope<'_>) -> Events {
-        self.tests.extend(Test::of_query(scope, Counts::Events));
+    pub fn with_query_conditions(mut self, scope: Scope<'_>) -> EventSelector {
+        self.tests.extend(EventPredicate::for_query(scope, Counts::Events));
         self
     }
 
@@ -122,20 +132,20 @@ impl Events {
 }
 
 /// For each activity, whether a filter accepts it.
-pub(super) fn activities(log: &Log, filter: &EventFilter) -> Vec<bool> {
+pub(super) fn accepted_activities(log: &Log, filter: &EventFilter) -> Vec<bool> {
     match &filter.is {
-        Some(names) => chosen(log, names),
+        Some(names) => named_activities(log, names),
         None => vec![true; log.names().len()],
     }
 }
 
 /// For each of these readers and each activity, whether any event of the activity has a value.
-pub(super) fn carriers(log: &Log, readers: &[Reader]) -> Vec<Vec<bool>> {
+pub(super) fn activities_with_values(log: &Log, readers: &[PropertyReader]) -> Vec<Vec<bool>> {
     let mut carriers = vec![vec![false; log.names().len()]; readers.len()];
     if readers.is_empty() {
         return carriers;
     }
-    log.each(|case| {
+    log.for_each_case(|case| {
         for (carries, reader) in carriers.iter_mut().zip(readers) {
             for (event, activity) in case.activities.iter().enumerate() {
                 carries[*activity as usize] |= reader.read(case, event) != 0;

@@ -1,13 +1,13 @@
 //! Variants: the distinct activity sequences, and the number of cases with each.
 
-use super::statistics::{share, statistics};
+use super::statistics::{share, sort_and_summarise};
 use super::types;
 use crate::log::{Activity, Log};
 use sha2::{Digest as _, Sha256};
 use std::collections::HashMap;
 
 /// The default number of variants to list.
-const LISTED: usize = 200;
+const DEFAULT_VARIANTS_LISTED: usize = 200;
 
 /// All variants, most frequent first. Ties are ordered lexicographically by activity name.
 pub(super) struct Variants {
@@ -25,8 +25,8 @@ impl Variants {
     pub fn new(log: &Log) -> Variants {
         let mut places: HashMap<Box<[Activity]>, u32> = HashMap::new();
         let mut cases: Vec<u64> = Vec::new();
-        let mut of_case = Vec::with_capacity(log.cases());
-        log.each(|case| {
+        let mut of_case = Vec::with_capacity(log.case_count());
+        log.for_each_case(|case| {
             let place = match places.get(case.activities) {
                 Some(place) => *place,
                 None => {
@@ -67,7 +67,7 @@ impl Variants {
     }
 
     /// How many of the most frequent variants are needed to cover 80% of the cases.
-    pub fn needed(&self) -> usize {
+    pub fn count_covering_80_percent(&self) -> usize {
         let all: u64 = self.all.iter().map(|variant| variant.cases).sum();
         let mut covered = 0;
         let enough = self.all.iter().position(|variant| {
@@ -97,11 +97,11 @@ impl Variants {
 
 pub(super) fn report(log: &Log, listed: Option<usize>) -> types::Variants {
     let variants = Variants::new(log);
-    let listed = listed.unwrap_or(LISTED).min(variants.len());
+    let listed = listed.unwrap_or(DEFAULT_VARIANTS_LISTED).min(variants.len());
 
     let mut durations = vec![Vec::new(); listed];
     let mut number = 0;
-    log.each(|case| {
+    log.for_each_case(|case| {
         if let Some(durations) = durations.get_mut(variants.of_case[number] as usize) {
             durations.push(case.duration());
         }
@@ -111,12 +111,12 @@ pub(super) fn report(log: &Log, listed: Option<usize>) -> types::Variants {
     let mut covered = 0;
     let top = variants.all.iter().zip(durations).map(|(variant, mut durations)| {
         covered += variant.cases;
-        let times = statistics(&mut durations);
+        let times = sort_and_summarise(&mut durations);
         // Every variant has a case, so none of these is missing.
         types::Variant {
             path: variant.path.iter().map(|activity| log.name(*activity).to_owned()).collect(),
             count: variant.cases,
-            cum_share: share(covered, log.cases() as u64).unwrap_or_default(),
+            cum_share: share(covered, log.case_count() as u64).unwrap_or_default(),
             mean: times.mean.unwrap_or_default(),
             median: times.median.unwrap_or_default(),
         }
@@ -125,7 +125,7 @@ pub(super) fn report(log: &Log, listed: Option<usize>) -> types::Variants {
     types::Variants {
         total: variants.len() as u64,
         singletons: variants.all.iter().filter(|v| v.cases == 1).count() as u64,
-        needed_for_80pct_cases: variants.needed() as u64,
+        needed_for_80pct_cases: variants.count_covering_80_percent() as u64,
         sha256: variants.hash(log),
         top: top.collect(),
     }

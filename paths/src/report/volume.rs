@@ -1,7 +1,7 @@
 //! How many paths started, ended and converted in each period.
 
 use super::axis::MAX_PERIODS;
-use super::statistics::instant;
+use super::statistics::format_timestamp;
 use super::types::{self, VolumePeriod};
 use super::{ReportError, Scope};
 use crate::calendar::Calendar;
@@ -22,13 +22,13 @@ pub(super) fn report(scope: Scope<'_>, options: &Volume) -> Result<types::Volume
     let goals = scope.goals();
     let exits = scope.exits();
     let mut open = 0_u64;
-    scope.each(|case| {
+    scope.for_each_case(|case| {
         counts[slot(case.times[0])][0] += 1;
-        match exits.time(case) {
+        match exits.end_time(case) {
             Some(time) => counts[slot(time)][1] += 1,
             None => open += 1,
         }
-        if let Some(at) = goals.as_ref().and_then(|goals| goals.first(case)) {
+        if let Some(at) = goals.as_ref().and_then(|goals| goals.conversion_index(case)) {
             counts[slot(case.times[at])][2] += 1;
         }
     });
@@ -38,8 +38,8 @@ pub(super) fn report(scope: Scope<'_>, options: &Volume) -> Result<types::Volume
         let sum = |kind: usize| slots.clone().map(|slot| counts[slot][kind]).sum::<u64>();
         VolumePeriod {
             key,
-            from: instant(range.start),
-            to: instant(range.end),
+            from: format_timestamp(range.start),
+            to: format_timestamp(range.end),
             entered: sum(0),
             exited: sum(1),
             converted: goals.is_some().then(|| sum(2)),

@@ -4,10 +4,10 @@
 mod amounts;
 mod properties;
 
-use super::parts::Parts;
-use super::statistics::instant;
+use super::parts::FilteredLogs;
+use super::statistics::format_timestamp;
 use super::types::{Incomplete, WarningRow};
-use super::{ReportError, Scope, chosen, cohorts, funnel, matching};
+use super::{ReportError, Scope, cohorts, funnel, matching_activities, named_activities};
 use crate::filter::{self, Filter};
 use crate::log::Log;
 use crate::query::{EventFilter, Query};
@@ -15,7 +15,7 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 
 /// The most unknown activities to warn about.
-const MAX_UNKNOWN: usize = 100;
+const MAX_ACTIVITY_WARNINGS: usize = 100;
 
 /// A row of the `warnings` report.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -36,7 +36,7 @@ impl Warning {
         Warning { kind, name: None, message, affects_filter: false }
     }
 
-    fn about(self, name: &str, affects_filter: bool) -> Warning {
+    fn with_subject(self, name: &str, affects_filter: bool) -> Warning {
         Warning { name: Some(name.to_owned()), affects_filter, ..self }
     }
 }
@@ -51,11 +51,11 @@ impl From<Warning> for WarningRow {
 /// `names` are the reports that are computed with the warnings, and `all` says that they were
 /// requested as `all`.
 pub(super) fn report(
-    parts: &Parts<'_>,
+    parts: &FilteredLogs<'_>,
     names: &[&str],
     all: bool,
 ) -> Result<Vec<WarningRow>, ReportError> {
-    let Scope { whole, query, .. } = parts.whole();
+    let Scope { whole, query, .. } = parts.unfiltered();
     let is_alone = names.len() == 1;
     if is_alone {
         // Validate the filter here, since no other report was requested that would do so.
@@ -72,12 +72,12 @@ pub(super) fn report(
     }
 
     if let Some(options) = query.funnel.as_ref().filter(|_| names.contains(&"funnel")) {
-        let count = funnel::grouped_late(parts.scope("funnel")?, options)?;
+        let count = funnel::count_late_grouped_cases(parts.scope("funnel")?, options)?;
         if count > 0 {
             let message = format!(
                 "{} no group until after the first step; paths that dropped off sooner are in no group, so the groups' \
                  rates may be too high",
-                have(count, "path")
+                count_have_phrase(count, "path")
             );
             found.push(Warning::new("late_groups", message));
         }
@@ -86,9 +86,9 @@ pub(super) fn report(
     // Skip the following warnings for `all`, whose `incomplete` report gives the same information.
     let is_named = |name: &str| !all && names.contains(&name);
     let timed = query.funnel.as_ref().filter(|options| options.has_window());
-    if let Some(options) = timed
-        .filter(|options| is_named("funnel") && !funnel::shows_progress(parts.whole(), options))
-    {
+    if let Some(options) = timed.filter(|options| {
+        is_named("funnel") && !funnel::shows_progress(parts.unfiltered(), options)
+    }) {
         let count: u64 = funnel::in_progress(parts.scope("funnel")?, options)?.iter().sum();
         if count > 0 {
             let message = format!(
@@ -99,8 +99,8 @@ pub(super) fn report(
         }
     }
 
-    if is_named("cohorts") && !cohorts::shows_progress(parts.whole()) {
-        let incomplete = cohorts::Table::new(parts.scope("cohorts")?)?.incomplete();
+    if is_named("cohorts") && !cohorts::shows_progress(parts.unfiltered()) {
+        let incomplete = cohorts::Table::new(parts.scope("cohorts")?)?.incomplete_cohorts();
         if let Some(first) = incomplete.keys().next() {
             let message = format!(
                 "the cohorts from {first} onwards include months that were not over at the last event; the `incomplete` \
@@ -114,61 +114,61 @@ pub(super) fn report(
 }
 
 /// The `incomplete` report: what is too early to judge in the funnel and the cohorts.
-pub(super) fn incomplete(scope: Scope<'_>) -> Result<Incomplete, ReportError> {
+pub(super) fn incomplete_report(scope: Scope<'_>) -> Result<Incomplete, ReportError> {
     let timed = scope.query.funnel.as_ref().filter(|options| options.has_window());
     Ok(Incomplete {
-        as_of: instant(scope.as_of).filter(|_| scope.cases() > 0),
-        cohorts: cohorts::Table::new(scope)?.incomplete(),
+        as_of: format_timestamp(scope.as_of).filter(|_| scope.case_count() > 0),
+        cohorts: cohorts::Table::new(scope)?.incomplete_cohorts(),
         funnel: timed.map(|options| funnel::in_progress(scope, options)).transpose()?,
     })
 }
 
 /// Warns about the activities and properties in a query that match nothing in a log.
 pub fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
-    let mut found = activities(log, query);
+    let mut found = activity_warnings(log, query);
     found.extend(properties::warnings(log, query));
     found
 }
 
-fn activities(log: &Log, query: &Query) -> Vec<Warning> {
+fn activity_warnings(log: &Log, query: &Query) -> Vec<Warning> {
     let steps = query.steps().flat_map(EventFilter::names);
     let anchors = query.anchor_from.iter().chain(&query.anchor_to);
     let groups = query.compare.iter().flat_map(|two| two.group.iter().chain(&two.with));
     // The user did not write a journey's goals, so they cannot be misspelt.
     let goals = || query.goals.iter().filter(|_| !query.goals_of_journey);
-    let others = goals().chain(anchors).chain(steps).chain(groups.flat_map(Filter::names));
+    let others = goals().chain(anchors).chain(steps).chain(groups.flat_map(Filter::activity_names));
 
     // Each name, and whether the filter depends on it.
     let mut names: BTreeMap<&String, bool> = others.map(|name| (name, false)).collect();
-    names.extend(query.filter.iter().flat_map(Filter::names).map(|name| (name, true)));
-    if query.filter.iter().flat_map(Filter::parts).any(Filter::uses_goals) {
+    names.extend(query.filter.iter().flat_map(Filter::activity_names).map(|name| (name, true)));
+    if query.filter.iter().flat_map(Filter::with_nested).any(Filter::uses_goals) {
         names.extend(goals().map(|name| (name, true)));
     }
 
-    let visible = filter::visible(log, query);
+    let visible = filter::visible_activities(log, query);
     let literal: Vec<&String> = query
         .filter
         .iter()
-        .flat_map(Filter::parts)
+        .flat_map(Filter::with_nested)
         .flat_map(|filter| &filter.path)
         .chain(&query.anchor_from)
         .chain(&query.anchor_to)
         .collect();
     let named = names.into_iter().filter_map(|(name, in_filter)| {
         let best = (0..)
-            .zip(chosen(log, std::slice::from_ref(name)))
+            .zip(named_activities(log, std::slice::from_ref(name)))
             .filter(|(_, is_chosen)| *is_chosen && !literal.contains(&name))
             .map(|(number, _)| number)
             .max_by_key(|number: &u32| visible[*number as usize]);
-        let warning = match log.number(name).or(best) {
-            None => unknown(log, name),
+        let warning = match log.find_activity(name).or(best) {
+            None => unknown_activity_warning(log, name),
             Some(number) if visible[number as usize] => return None,
             Some(_) => Warning::new(
                 "hidden_activity",
                 format!("the activity {name:?} is hidden, so no path contains it"),
             ),
         };
-        Some(warning.about(name, in_filter))
+        Some(warning.with_subject(name, in_filter))
     });
 
     let channels = query.attribution.iter().flat_map(|options| &options.channels);
@@ -178,22 +178,24 @@ fn activities(log: &Log, query: &Query) -> Vec<Warning> {
         .iter()
         .map(|pattern| (pattern, true))
         .chain(channels.chain(counted).map(|pattern| (pattern, false)))
-        .filter(|(pattern, _)| !matching(log, std::slice::from_ref(*pattern)).contains(&true))
+        .filter(|(pattern, _)| {
+            !matching_activities(log, std::slice::from_ref(*pattern)).contains(&true)
+        })
         .map(|(pattern, in_filter)| {
             let message = format!("the log has no activity that matches {pattern:?}");
-            Warning::new("unknown_activity", message).about(pattern, in_filter)
+            Warning::new("unknown_activity", message).with_subject(pattern, in_filter)
         });
 
-    named.chain(unmatched).take(MAX_UNKNOWN).collect()
+    named.chain(unmatched).take(MAX_ACTIVITY_WARNINGS).collect()
 }
 
-fn unknown(log: &Log, name: &str) -> Warning {
+fn unknown_activity_warning(log: &Log, name: &str) -> Warning {
     let folded = name.trim().to_lowercase();
     let mut known =
-        log.names().iter().map(|name| &**name).chain(log.others().map(|(name, _)| name));
+        log.names().iter().map(|name| &**name).chain(log.aliases().map(|(name, _)| name));
     let hint = match known.find(|other| other.to_lowercase() == folded) {
         Some(other) => format!("; did you mean {other:?}?"),
-        None if matching(log, &[name.to_owned()]).contains(&true) => {
+        None if matching_activities(log, &[name.to_owned()]).contains(&true) => {
             "; patterns are not supported here, so list the activities".to_owned()
         }
         None => String::new(),
@@ -202,7 +204,7 @@ fn unknown(log: &Log, name: &str) -> Warning {
 }
 
 /// The start of a sentence, such as "2 paths have".
-fn have(count: u64, noun: &str) -> String {
+fn count_have_phrase(count: u64, noun: &str) -> String {
     match count {
         1 => format!("1 {noun} has"),
         count => format!("{count} {noun}s have"),

@@ -1,8 +1,8 @@
 //! Writes CSV. Text that a spreadsheet would run as a formula is written as a formula that returns
 //! the text.
 
-use super::outline::{Outline, unseen};
-use super::plain::plain;
+use super::outline::{Outline, undeclared_error};
+use super::plain::canonical_value;
 use crate::read::{Event, Kind, Value, key};
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -24,7 +24,7 @@ impl<W: Write> Csv<W> {
     pub fn write(&mut self, event: &Event) -> io::Result<()> {
         let mut values: Vec<Option<&Value>> = vec![None; self.columns.len()];
         let mut put = |name: &str, value| {
-            let at = self.columns.get(name).ok_or_else(unseen)?;
+            let at = self.columns.get(name).ok_or_else(undeclared_error)?;
             // If two attributes have the same name, the first wins, as it does when reading.
             values[*at] = values[*at].or(Some(value));
             io::Result::Ok(())
@@ -33,7 +33,7 @@ impl<W: Write> Csv<W> {
         if let Some(case) = &event.case {
             put(key::CASE, &case.name)?;
             for attribute in &case.attributes {
-                put(&format!("{}{}", key::OF_CASE, attribute.key), &attribute.value)?;
+                put(&format!("{}{}", key::CASE_PREFIX, attribute.key), &attribute.value)?;
             }
         }
         for attribute in &event.attributes {
@@ -44,7 +44,7 @@ impl<W: Write> Csv<W> {
             let Some(value) = value else {
                 return Cow::Borrowed("");
             };
-            match plain(value) {
+            match canonical_value(value) {
                 (kind, Cow::Borrowed(text)) => cell(kind, text),
                 (kind, Cow::Owned(text)) => Cow::Owned(cell(kind, &text).into_owned()),
             }
@@ -72,33 +72,33 @@ fn write_row<'a>(
 
 /// A CSV cell that a spreadsheet shows as this very text. It also keeps the `+` of a phone number.
 pub fn text_cell(text: &str) -> Cow<'_, str> {
-    if text.starts_with('+') { Cow::Owned(formula(text)) } else { cell(Kind::Text, text) }
+    if text.starts_with('+') { Cow::Owned(text_formula(text)) } else { cell(Kind::Text, text) }
 }
 
-fn doubled(text: &str) -> String {
+fn escape_quotes(text: &str) -> String {
     text.replace('"', "\"\"")
 }
 
 /// A cell with a formula whose result is the text.
-fn formula(text: &str) -> String {
-    let formula = format!("=\"{}\"", doubled(text));
-    format!("\"{}\"", doubled(&formula))
+fn text_formula(text: &str) -> String {
+    let formula = format!("=\"{}\"", escape_quotes(text));
+    format!("\"{}\"", escape_quotes(&formula))
 }
 
 /// The text of a value as a cell.
 fn cell(kind: Kind, text: &str) -> Cow<'_, str> {
-    if kind == Kind::Text && is_run(text) {
-        return Cow::Owned(formula(text));
+    if kind == Kind::Text && needs_escaping(text) {
+        return Cow::Owned(text_formula(text));
     }
     if text.contains(['"', ',', ';', '\t', '\r', '\n']) {
-        return Cow::Owned(format!("\"{}\"", doubled(text)));
+        return Cow::Owned(format!("\"{}\"", escape_quotes(text)));
     }
     Cow::Borrowed(text)
 }
 
 /// Whether text needs escaping because a spreadsheet would run it as a formula, or a database would
 /// read it as null. Signed numbers are safe.
-fn is_run(text: &str) -> bool {
+fn needs_escaping(text: &str) -> bool {
     let signs = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
     let trimmed = text.trim();
     let begins = trimmed.starts_with(signs) || text.starts_with(['\t', '\r']);

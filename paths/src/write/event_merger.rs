@@ -4,19 +4,19 @@ use crate::read::{Event, key};
 use std::collections::HashSet;
 
 #[derive(Default)]
-pub(super) struct Together {
-    last: Option<Shared>,
+pub(super) struct EventMerger {
+    last: Option<MultiCaseEvent>,
     count: u64,
 }
 
 /// An event with all its cases.
-pub(super) struct Shared {
+pub(super) struct MultiCaseEvent {
     pub id: String,
     pub event: Event,
     cases: Vec<String>,
 }
 
-impl Shared {
+impl MultiCaseEvent {
     /// The names of its cases, each once.
     pub fn cases(&self) -> impl Iterator<Item = &str> {
         let mut seen = HashSet::new();
@@ -24,10 +24,10 @@ impl Shared {
     }
 }
 
-impl Together {
+impl EventMerger {
     /// Merges an event into the pending one if it is a copy. Otherwise, returns the pending event
     /// and holds the new one.
-    pub fn add(&mut self, event: &Event) -> Option<Shared> {
+    pub fn add(&mut self, event: &Event) -> Option<MultiCaseEvent> {
         let case = event.case.iter().map(|case| case.name.text.clone());
         let id = event.get(key::ID).filter(|id| !id.text.is_empty());
         if let Some(last) = &mut self.last
@@ -38,7 +38,7 @@ impl Together {
             return None;
         }
         self.count += 1;
-        let next = Shared {
+        let next = MultiCaseEvent {
             id: id.map_or_else(|| format!("event-{}", self.count), |id| id.text.clone()),
             event: event.clone(),
             cases: case.collect(),
@@ -47,7 +47,7 @@ impl Together {
     }
 
     /// Returns the event that is still pending at the end of the log.
-    pub fn end(&mut self) -> Option<Shared> {
+    pub fn finish(&mut self) -> Option<MultiCaseEvent> {
         self.last.take()
     }
 }

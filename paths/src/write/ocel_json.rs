@@ -1,63 +1,66 @@
 //! Writes OCEL 2.0 as JSON.
 
-use super::event_merger::{Shared, Together};
-use super::outline::{Kinds, Outline, activity, kind_name, own};
-use super::plain::plain;
+use super::event_merger::{EventMerger, MultiCaseEvent};
+use super::outline::{AttributeKinds, Outline, activity, custom_attributes, kind_name};
+use super::plain::canonical_value;
 use crate::read::{Attribute, Event, Kind, Value, key};
 use serde_json::{Map, Value as Json, json};
 use std::io::{self, Write};
 
 /// The timestamp that OCEL uses for object attributes that never change.
-pub(super) const ALWAYS: &str = "1970-01-01T00:00:00Z";
+pub(super) const STATIC_ATTRIBUTE_TIME: &str = "1970-01-01T00:00:00Z";
 
 pub(super) struct OcelJson<W> {
     out: W,
     outline: Outline,
-    together: Together,
+    merger: EventMerger,
     /// The separator to write before the next event.
-    mark: &'static str,
+    separator: &'static str,
 }
 
 impl<W: Write> OcelJson<W> {
     pub fn new(mut out: W, outline: Outline) -> io::Result<OcelJson<W>> {
-        let declared = |name: &str, kinds: &Kinds| {
+        let declared = |name: &str, kinds: &AttributeKinds| {
             let kinds =
                 kinds.iter().map(|(name, kind)| json!({ "name": name, "type": kind_name(*kind) }));
             json!({ "name": name, "attributes": kinds.collect::<Vec<_>>() })
         };
-        let objects = declared(&outline.object_type, &outline.of_cases);
+        let objects = declared(&outline.object_type, &outline.case_attributes);
         write!(out, "{{\"objectTypes\":[{objects}],\n\"eventTypes\":[")?;
-        list(&mut out, outline.events.iter().map(|(name, kinds)| declared(name, kinds)))?;
+        write_array(
+            &mut out,
+            outline.attributes_by_event_type.iter().map(|(name, kinds)| declared(name, kinds)),
+        )?;
         write!(out, "],\n\"objects\":[")?;
         let objects = outline.cases.iter().map(|case| {
             let attributes: Vec<Json> = case
                 .attributes
                 .iter()
                 .filter_map(|attribute| {
-                    let mut object = named(attribute)?;
-                    object.insert("time".to_owned(), ALWAYS.into());
+                    let mut object = attribute_json(attribute)?;
+                    object.insert("time".to_owned(), STATIC_ATTRIBUTE_TIME.into());
                     Some(Json::Object(object))
                 })
                 .collect();
             json!({ "id": case.name.text, "type": outline.object_type, "attributes": attributes })
         });
-        list(&mut out, objects)?;
+        write_array(&mut out, objects)?;
         write!(out, "],\n\"events\":[")?;
-        Ok(OcelJson { out, outline, together: Together::default(), mark: "\n" })
+        Ok(OcelJson { out, outline, merger: EventMerger::default(), separator: "\n" })
     }
 
     pub fn write(&mut self, event: &Event) -> io::Result<()> {
         self.outline.check(event)?;
-        match self.together.add(event) {
-            Some(shared) => self.event(&shared),
+        match self.merger.add(event) {
+            Some(shared) => self.write_event(&shared),
             None => Ok(()),
         }
     }
 
-    fn event(&mut self, shared: &Shared) -> io::Result<()> {
+    fn write_event(&mut self, shared: &MultiCaseEvent) -> io::Result<()> {
         let event = &shared.event;
-        let time = event.get(key::TIME).map(|time| plain(time).1);
-        let attributes = own(event).filter_map(named).map(Json::Object);
+        let time = event.get(key::TIME).map(|time| canonical_value(time).1);
+        let attributes = custom_attributes(event).filter_map(attribute_json).map(Json::Object);
         let cases = shared.cases().map(|name| json!({ "objectId": name, "qualifier": "" }));
         let json = json!({
             "id": shared.id,
@@ -66,19 +69,19 @@ impl<W: Write> OcelJson<W> {
             "attributes": attributes.collect::<Vec<_>>(),
             "relationships": cases.collect::<Vec<_>>(),
         });
-        write!(self.out, "{}{json}", std::mem::replace(&mut self.mark, ",\n"))
+        write!(self.out, "{}{json}", std::mem::replace(&mut self.separator, ",\n"))
     }
 
     pub fn finish(mut self) -> io::Result<W> {
-        if let Some(shared) = self.together.end() {
-            self.event(&shared)?;
+        if let Some(shared) = self.merger.finish() {
+            self.write_event(&shared)?;
         }
         self.out.write_all(b"]}\n")?;
         Ok(self.out)
     }
 }
 
-fn list(out: &mut impl Write, values: impl Iterator<Item = Json>) -> io::Result<()> {
+fn write_array(out: &mut impl Write, values: impl Iterator<Item = Json>) -> io::Result<()> {
     for (at, value) in values.enumerate() {
         write!(out, "{}{value}", if at == 0 { "\n" } else { ",\n" })?;
     }
@@ -86,8 +89,8 @@ fn list(out: &mut impl Write, values: impl Iterator<Item = Json>) -> io::Result<
 }
 
 /// The name and value of an attribute; `None` where it has no value.
-fn named(attribute: &Attribute) -> Option<Map<String, Json>> {
-    let (kind, text) = plain(&attribute.value);
+fn attribute_json(attribute: &Attribute) -> Option<Map<String, Json>> {
+    let (kind, text) = canonical_value(&attribute.value);
     let value = match kind {
         Kind::Text | Kind::Time => Json::from(text),
         _ => {

@@ -1,24 +1,24 @@
 //! Writes OCEL 2.0 as XML, in the order that other programs require: types, objects and then
 //! events.
 
-use super::event_merger::{Shared, Together};
-use super::ocel_json::ALWAYS;
-use super::outline::{Kinds, Outline, activity, kind_name, own};
-use super::plain::{for_xml, plain};
+use super::event_merger::{EventMerger, MultiCaseEvent};
+use super::ocel_json::STATIC_ATTRIBUTE_TIME;
+use super::outline::{AttributeKinds, Outline, activity, custom_attributes, kind_name};
+use super::plain::{canonical_value, sanitize_for_xml};
 use crate::read::{Attribute, Event, Kind, key};
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesEnd, BytesStart, BytesText, Event as Xml};
 use std::io::{self, Write};
 
 pub(super) struct OcelXml<W: Write> {
-    out: Elements<W>,
+    out: ElementWriter<W>,
     outline: Outline,
-    together: Together,
+    merger: EventMerger,
 }
 
-struct Elements<W: Write>(Writer<W>);
+struct ElementWriter<W: Write>(Writer<W>);
 
-impl<W: Write> Elements<W> {
+impl<W: Write> ElementWriter<W> {
     fn open(&mut self, name: &str, values: &[(&str, &str)]) -> io::Result<()> {
         self.0.write_event(Xml::Start(element(name, values)))
     }
@@ -31,7 +31,12 @@ impl<W: Write> Elements<W> {
         self.0.write_event(Xml::End(BytesEnd::new(name)))
     }
 
-    fn kind(&mut self, element: &str, name: &str, kinds: &Kinds) -> io::Result<()> {
+    fn declare_type(
+        &mut self,
+        element: &str,
+        name: &str,
+        kinds: &AttributeKinds,
+    ) -> io::Result<()> {
         self.open(element, &[("name", name)])?;
         self.open("attributes", &[])?;
         for (name, kind) in kinds {
@@ -41,18 +46,18 @@ impl<W: Write> Elements<W> {
         self.close(element)
     }
 
-    /// Writes an attribute. `always` adds the timestamp [`ALWAYS`], because an object's attributes
-    /// need a time.
+    /// Writes an attribute. `always` adds the timestamp [`STATIC_ATTRIBUTE_TIME`], because an
+    /// object's attributes need a time.
     fn attribute(&mut self, attribute: &Attribute, always: bool) -> io::Result<()> {
-        let (kind, text) = plain(&attribute.value);
+        let (kind, text) = canonical_value(&attribute.value);
         let text = match (kind, &*text) {
             (Kind::Bool, "true") => "1",
             (Kind::Bool, "false") => "0",
             (_, text) => text,
         };
-        let values = [("name", attribute.key.as_str()), ("time", ALWAYS)];
+        let values = [("name", attribute.key.as_str()), ("time", STATIC_ATTRIBUTE_TIME)];
         self.open("attribute", &values[..if always { 2 } else { 1 }])?;
-        self.0.write_event(Xml::Text(BytesText::new(&for_xml(text))))?;
+        self.0.write_event(Xml::Text(BytesText::new(&sanitize_for_xml(text))))?;
         self.close("attribute")
     }
 }
@@ -60,22 +65,22 @@ impl<W: Write> Elements<W> {
 fn element<'a>(name: &'a str, values: &[(&str, &str)]) -> BytesStart<'a> {
     let mut element = BytesStart::new(name);
     for (name, value) in values {
-        element.push_attribute((*name, &*for_xml(value)));
+        element.push_attribute((*name, &*sanitize_for_xml(value)));
     }
     element
 }
 
 impl<W: Write> OcelXml<W> {
     pub fn new(out: W, outline: Outline) -> io::Result<OcelXml<W>> {
-        let mut out = Elements(Writer::new_with_indent(out, b' ', 1));
+        let mut out = ElementWriter(Writer::new_with_indent(out, b' ', 1));
         out.0.write_event(Xml::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
         out.open("log", &[])?;
         out.open("object-types", &[])?;
-        out.kind("object-type", &outline.object_type, &outline.of_cases)?;
+        out.declare_type("object-type", &outline.object_type, &outline.case_attributes)?;
         out.close("object-types")?;
         out.open("event-types", &[])?;
-        for (name, kinds) in &outline.events {
-            out.kind("event-type", name, kinds)?;
+        for (name, kinds) in &outline.attributes_by_event_type {
+            out.declare_type("event-type", name, kinds)?;
         }
         out.close("event-types")?;
         out.open("objects", &[])?;
@@ -90,24 +95,25 @@ impl<W: Write> OcelXml<W> {
         }
         out.close("objects")?;
         out.open("events", &[])?;
-        Ok(OcelXml { out, outline, together: Together::default() })
+        Ok(OcelXml { out, outline, merger: EventMerger::default() })
     }
 
     pub fn write(&mut self, event: &Event) -> io::Result<()> {
         self.outline.check(event)?;
-        match self.together.add(event) {
-            Some(shared) => self.event(&shared),
+        match self.merger.add(event) {
+            Some(shared) => self.write_event(&shared),
             None => Ok(()),
         }
     }
 
-    fn event(&mut self, shared: &Shared) -> io::Result<()> {
+    fn write_event(&mut self, shared: &MultiCaseEvent) -> io::Result<()> {
         let event = &shared.event;
-        let time = event.get(key::TIME).map_or_else(Default::default, |time| plain(time).1);
+        let time =
+            event.get(key::TIME).map_or_else(Default::default, |time| canonical_value(time).1);
         let values = [("id", &*shared.id), ("type", activity(event)), ("time", &time)];
         self.out.open("event", &values)?;
         self.out.open("attributes", &[])?;
-        for attribute in own(event) {
+        for attribute in custom_attributes(event) {
             self.out.attribute(attribute, false)?;
         }
         self.out.close("attributes")?;
@@ -120,8 +126,8 @@ impl<W: Write> OcelXml<W> {
     }
 
     pub fn finish(mut self) -> io::Result<W> {
-        if let Some(shared) = self.together.end() {
-            self.event(&shared)?;
+        if let Some(shared) = self.merger.finish() {
+            self.write_event(&shared)?;
         }
         self.out.close("events")?;
         self.out.close("log")?;

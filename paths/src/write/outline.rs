@@ -1,7 +1,7 @@
 //! The declarations that a format needs before the first event.
 
 use super::Format;
-use super::plain::plain;
+use super::plain::canonical_value;
 use crate::read::{Attribute, Case, Event, Kind, key};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::io;
@@ -19,27 +19,27 @@ pub struct Outline {
     pub(super) cases: Vec<Arc<Case>>,
     names: HashSet<String>,
     /// The attributes of each type of events.
-    pub(super) events: BTreeMap<String, Kinds>,
-    pub(super) of_cases: Kinds,
+    pub(super) attributes_by_event_type: BTreeMap<String, AttributeKinds>,
+    pub(super) case_attributes: AttributeKinds,
 }
 
 /// Attributes with their kinds.
-pub(super) type Kinds = BTreeMap<String, Kind>;
+pub(super) type AttributeKinds = BTreeMap<String, Kind>;
 
 /// The first columns of every CSV file.
-const COLUMNS: [&str; 3] = [key::CASE, key::ACTIVITY, key::TIME];
+const LEADING_COLUMNS: [&str; 3] = [key::CASE, key::ACTIVITY, key::TIME];
 
 impl Outline {
     pub fn new(format: Format) -> Outline {
-        let columns = (0..).zip(COLUMNS);
+        let columns = (0..).zip(LEADING_COLUMNS);
         Outline {
             format,
             columns: columns.map(|(at, name)| (name.to_owned(), at)).collect(),
             object_type: "case".to_owned(),
             cases: Vec::new(),
             names: HashSet::new(),
-            events: BTreeMap::new(),
-            of_cases: Kinds::new(),
+            attributes_by_event_type: BTreeMap::new(),
+            case_attributes: AttributeKinds::new(),
         }
     }
 
@@ -65,43 +65,43 @@ impl Outline {
 
     /// Records what an event needs declared. Call it for every event before writing, unless the
     /// format is XES.
-    pub fn see(&mut self, event: &Event) {
+    pub fn declare_event(&mut self, event: &Event) {
         match self.format {
             Format::Xes => {}
             Format::Csv => {
                 let of_case = event.case.iter().flat_map(|case| &case.attributes);
                 for attribute in of_case {
-                    self.column(format!("{}{}", key::OF_CASE, attribute.key));
+                    self.declare_column(format!("{}{}", key::CASE_PREFIX, attribute.key));
                 }
                 for attribute in &event.attributes {
                     if !self.columns.contains_key(&attribute.key) {
-                        self.column(attribute.key.clone());
+                        self.declare_column(attribute.key.clone());
                     }
                 }
             }
-            Format::OcelJson | Format::OcelXml => self.see_object(event),
+            Format::OcelJson | Format::OcelXml => self.declare_object(event),
         }
     }
 
-    fn column(&mut self, name: String) {
+    fn declare_column(&mut self, name: String) {
         let next = self.columns.len();
         self.columns.entry(name).or_insert(next);
     }
 
-    fn see_object(&mut self, event: &Event) {
+    fn declare_object(&mut self, event: &Event) {
         if let Some(case) = &event.case
             && !self.names.contains(&case.name.text)
         {
             self.names.insert(case.name.text.clone());
             self.cases.push(case.clone());
-            case.attributes.iter().for_each(|a| add(&mut self.of_cases, a));
+            case.attributes.iter().for_each(|a| declare_attribute(&mut self.case_attributes, a));
         }
         let name = activity(event);
-        if !self.events.contains_key(name) {
-            self.events.insert(name.to_owned(), Kinds::new());
+        if !self.attributes_by_event_type.contains_key(name) {
+            self.attributes_by_event_type.insert(name.to_owned(), AttributeKinds::new());
         }
-        if let Some(kinds) = self.events.get_mut(name) {
-            own(event).for_each(|attribute| add(kinds, attribute));
+        if let Some(kinds) = self.attributes_by_event_type.get_mut(name) {
+            custom_attributes(event).for_each(|attribute| declare_attribute(kinds, attribute));
         }
     }
 
@@ -112,22 +112,23 @@ impl Outline {
             .as_ref()
             .map(|case| &case.name.text)
             .is_none_or(|name| self.names.contains(name));
-        let kinds = self.events.get(activity(event));
-        let declared = kinds.is_some_and(|kinds| own(event).all(|a| kinds.contains_key(&a.key)));
-        if known && declared { Ok(()) } else { Err(unseen()) }
+        let kinds = self.attributes_by_event_type.get(activity(event));
+        let declared =
+            kinds.is_some_and(|kinds| custom_attributes(event).all(|a| kinds.contains_key(&a.key)));
+        if known && declared { Ok(()) } else { Err(undeclared_error()) }
     }
 }
 
 /// The error for an event that needs a declaration which the first pass did not collect.
-pub(super) fn unseen() -> io::Error {
+pub(super) fn undeclared_error() -> io::Error {
     io::Error::new(
         io::ErrorKind::InvalidInput,
         "an event has a field that was not there when the log was first scanned",
     )
 }
 
-fn add(kinds: &mut Kinds, attribute: &Attribute) {
-    let kind = plain(&attribute.value).0;
+fn declare_attribute(kinds: &mut AttributeKinds, attribute: &Attribute) {
+    let kind = canonical_value(&attribute.value).0;
     match kinds.get_mut(&attribute.key) {
         None => drop(kinds.insert(attribute.key.clone(), kind)),
         Some(other) if *other == kind => {}
@@ -144,7 +145,7 @@ pub(super) fn activity(event: &Event) -> &str {
 }
 
 /// An event's attributes other than its activity, time and ID, which have dedicated fields in OCEL.
-pub(super) fn own(event: &Event) -> impl Iterator<Item = &Attribute> {
+pub(super) fn custom_attributes(event: &Event) -> impl Iterator<Item = &Attribute> {
     let named = [key::ACTIVITY, key::TIME, key::ID];
     event.attributes.iter().filter(move |attribute| !named.contains(&attribute.key.as_str()))
 }

@@ -1,6 +1,6 @@
 //! Writes XES (IEEE 1849).
 
-use super::plain::{for_xml, plain};
+use super::plain::{canonical_value, sanitize_for_xml};
 use crate::read::{Attribute, Case, Event, Kind, Value, key};
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesEnd, BytesStart, Event as Xml};
@@ -69,7 +69,7 @@ impl<W: Write> Xes<W> {
     }
 
     fn attribute(&mut self, key: &str, value: &Value) -> io::Result<()> {
-        let (kind, text) = plain(value);
+        let (kind, text) = canonical_value(value);
         let name = match kind {
             Kind::Text => "string",
             Kind::Time => "date",
@@ -77,8 +77,8 @@ impl<W: Write> Xes<W> {
             Kind::Float => "float",
             Kind::Bool => "boolean",
         };
-        let key = for_xml(key);
-        let text = for_xml(&text);
+        let key = sanitize_for_xml(key);
+        let text = sanitize_for_xml(&text);
         let values = [("key", &*key), ("value", &*text)];
         let element = BytesStart::new(name).with_attributes(values);
         self.out.write_event(Xml::Empty(element))

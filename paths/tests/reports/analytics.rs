@@ -1,8 +1,8 @@
 //! Pivot tables, funnels, cohorts, attribution, totals and volume against naive references. Each
 //! number's filter must also select exactly the cases that the reference counted.
 
-use super::sample::{GOAL, Path, Sample, TICK, ZONES, assert_near, list, paths};
-use super::{NAMES, best};
+use super::sample::{EVENT_SPACING_SECONDS, GOAL, Path, Sample, ZONES, assert_near, list, paths};
+use super::{NAMES, best_funnel_attempt};
 use jiff::ToSpan as _;
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -132,7 +132,9 @@ fn check_funnel(
         events[places[places.len() - 1]].1 - events[places[0]].1 <= window
             && waits.all(|(wait, limit)| limit.is_none_or(|limit| wait <= limit))
     };
-    let depth = |events: &[(usize, i64)]| best(events, steps, &|places| fits(events, places)).len();
+    let depth = |events: &[(usize, i64)]| {
+        best_funnel_attempt(events, steps, &|places| fits(events, places)).len()
+    };
     // A path is in progress if taking the next step right now would count.
     let in_progress = |path: &Path| {
         let reached = depth(&path.events);
@@ -177,7 +179,7 @@ fn check_funnel(
                         fits(&path.events, places)
                             && period["key"] == sample.key("month", path, places[0])
                     };
-                    is_in(path) && best(&path.events, steps, &counts).len() >= step
+                    is_in(path) && best_funnel_attempt(&path.events, steps, &counts).len() >= step
                 });
             }
         }
@@ -351,10 +353,10 @@ proptest! {
         zone in select(&ZONES[..]),
         steps in vec(vec(0..NAMES.len(), 1..4), 2..5),
         window in 0..16_i64,
-        limits in prop::option::of(vec(prop::option::of((0..6_i64).prop_map(|ticks| ticks * TICK)), 3)),
+        limits in prop::option::of(vec(prop::option::of((0..6_i64).prop_map(|ticks| ticks * EVENT_SPACING_SECONDS)), 3)),
     ) {
         let limits = limits.map(|limits| limits[..steps.len() - 1].to_vec());
-        check_funnel(paths, zone, &steps, window * TICK, &limits.unwrap_or_default());
+        check_funnel(paths, zone, &steps, window * EVENT_SPACING_SECONDS, &limits.unwrap_or_default());
     }
 
     #[test]
@@ -364,12 +366,12 @@ proptest! {
 
     #[test]
     fn attribution_credits_the_touches_before_each_goal(paths in paths(), window in 0..12_i64) {
-        check_attribution(paths, window * TICK);
+        check_attribution(paths, window * EVENT_SPACING_SECONDS);
     }
 
     #[test]
     fn volume_counts_paths_when_they_start_and_end(paths in paths(), zone in select(&ZONES[..]), after in 1..20_i64) {
-        check_volume(paths, zone, after * TICK);
+        check_volume(paths, zone, after * EVENT_SPACING_SECONDS);
     }
 
     #[test]

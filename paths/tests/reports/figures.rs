@@ -10,30 +10,32 @@ use std::collections::BTreeMap;
 const CUSTOMERS: usize = 10;
 const HOUR: i64 = 3_600_000_000;
 /// 1 January 2026.
-const ORIGIN: i64 = 1_767_225_600_000_000;
+const START_MICROS: i64 = 1_767_225_600_000_000;
 const DEFINITION: &str =
     "paths: shop\ntouchpoints: [visit, cart, paid, shipped]\nends: { at: shipped, after: 20d }";
 
-fn shop(mut seed: u64) -> Log {
+fn random_shop_log(mut seed: u64) -> Log {
     let mut below = |limit: usize| {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (seed >> 33) as usize % limit
     };
 
     let mut log = LogBuilder::default();
-    log.variables(["event.amount", "amount", "event.source", "source"].map(str::to_owned));
-    log.constants(["customer.id", "customer.country"].map(str::to_owned));
+    log.declare_event_properties(
+        ["event.amount", "amount", "event.source", "source"].map(str::to_owned),
+    );
+    log.declare_customer_properties(["customer.id", "customer.country"].map(str::to_owned));
 
     let mut rows = CaseRows::default();
     for customer in 0..CUSTOMERS {
         rows.start(4);
-        let mut time = ORIGIN + below(900) as i64 * HOUR;
+        let mut time = START_MICROS + below(900) as i64 * HOUR;
         for _ in 0..=below(14) {
             let name = ["visit", "visit", "cart", "paid", "paid", "shipped", "other"][below(7)];
             let amount = ["", "20", "20", "150.5", "1,250.00"][below(5)];
             let source = ["", "ads", "mail"][below(3)];
-            let amount = log.value(if name == "paid" { amount } else { "" });
-            let source = log.value(if name == "shipped" { "" } else { source });
+            let amount = log.intern_value(if name == "paid" { amount } else { "" });
+            let source = log.intern_value(if name == "shipped" { "" } else { source });
 
             rows.end_signal();
             for (column, value) in [amount, amount, source, source].into_iter().enumerate() {
@@ -41,7 +43,7 @@ fn shop(mut seed: u64) -> Log {
             }
             time += [0, 1, 30, 200, 600][below(5)] * HOUR;
             rows.add(Step {
-                activity: log.activity(name).expect("no reserved name"),
+                activity: log.intern_activity(name).expect("no reserved name"),
                 time,
                 start: time,
             });
@@ -54,7 +56,7 @@ fn shop(mut seed: u64) -> Log {
             key: customer as u64,
             version: 0,
             ending: Default::default(),
-            values: &[log.value(name), log.value(["", "NL", "BE"][below(3)])],
+            values: &[log.intern_value(name), log.intern_value(["", "NL", "BE"][below(3)])],
         };
         log.add_rows(id, 1, &rows);
     }
@@ -62,18 +64,18 @@ fn shop(mut seed: u64) -> Log {
 }
 
 /// Each figure's condition, with its number of cases.
-type Figures = Vec<(Value, u64)>;
+type DrillDownCounts = Vec<(Value, u64)>;
 
 fn count(value: &Value) -> u64 {
     value.as_u64().unwrap_or_default()
 }
 
-fn with(mut object: Value, key: &str, value: impl Into<Value>) -> Value {
+fn with_key(mut object: Value, key: &str, value: impl Into<Value>) -> Value {
     object[key] = value.into();
     object
 }
 
-fn pivot(config: &Value, found: &Value) -> Figures {
+fn pivot(config: &Value, found: &Value) -> DrillDownCounts {
     let asked = &config["pivot"];
     let places = |axis: &str| -> Vec<Option<Value>> {
         list(&found[axis])
@@ -83,7 +85,7 @@ fn pivot(config: &Value, found: &Value) -> Figures {
             .collect()
     };
 
-    let mut figures = Figures::new();
+    let mut figures = DrillDownCounts::new();
     let lines = list(&found["table"]).iter().chain([&found["all"]]);
     for (row, line) in places("rows").iter().zip(lines) {
         let cells = list(&line["cells"]).iter().chain([&line["all"]]);
@@ -91,12 +93,13 @@ fn pivot(config: &Value, found: &Value) -> Figures {
             let at = Vec::from_iter(row.iter().chain(column));
             let place =
                 json!({ "at": at, "activities": asked["activities"], "after": asked["after"] });
-            let filter = |metric: &str| json!({ "cell": with(place.clone(), "metric", metric) });
+            let filter =
+                |metric: &str| json!({ "cell": with_key(place.clone(), "metric", metric) });
             for metric in ["cases", "ended", "converted"] {
                 figures.push((filter(metric), count(&cell[metric])));
             }
             if let Some(open) = cell["in_progress"].as_u64() {
-                figures.push((with(filter("ended"), "open", true), open));
+                figures.push((with_key(filter("ended"), "open", true), open));
             }
             if config["measure"].is_string() {
                 figures.push((filter("value"), count(&cell["value"]["n"])));
@@ -106,41 +109,41 @@ fn pivot(config: &Value, found: &Value) -> Figures {
     figures
 }
 
-fn funnel(config: &Value, found: &Value) -> Figures {
+fn funnel(config: &Value, found: &Value) -> DrillDownCounts {
     let asked = &config["funnel"];
     let found = &found[0];
     let depth = json!({
         "steps": asked["steps"], "window_s": asked["window_s"], "split_at": asked["split_at"],
         "strict": asked["mode"] == "strict",
     });
-    let mut figures = Figures::new();
+    let mut figures = DrillDownCounts::new();
     for group in list(&found["groups"]) {
-        let depth = with(depth.clone(), "at", json!([[asked["by"], group["key"]]]));
+        let depth = with_key(depth.clone(), "at", json!([[asked["by"], group["key"]]]));
         for state in ["reached", "in_progress"] {
             for (cases, step) in group[state].as_array().into_iter().flatten().zip(1..) {
-                let filter = json!({ "funnel": with(depth.clone(), state, step) });
+                let filter = json!({ "funnel": with_key(depth.clone(), state, step) });
                 figures.push((filter, count(cases)));
             }
         }
     }
-    let completed = with(depth, "reached", list(&asked["steps"]).len());
+    let completed = with_key(depth, "reached", list(&asked["steps"]).len());
     for bin in list(&found["time_to_convert"]["bins"]) {
         let took = json!({ "from_s": bin["from_s"], "to_s": bin["to_s"] });
-        let filter = json!({ "funnel": with(completed.clone(), "took", took) });
+        let filter = json!({ "funnel": with_key(completed.clone(), "took", took) });
         figures.push((filter, count(&bin["cases"])));
     }
     figures
 }
 
-fn retention(config: &Value, found: &Value) -> Figures {
-    let mut figures = Figures::new();
+fn retention(config: &Value, found: &Value) -> DrillDownCounts {
+    let mut figures = DrillDownCounts::new();
     for row in list(&found["cohorts"]) {
         let range = json!({ "from": row["bounds"][0], "to": row["bounds"][1] });
-        let members = with(config["cohorts"].clone(), "in", range);
+        let members = with_key(config["cohorts"].clone(), "in", range);
         figures.push((json!({ "cohort": members }), count(&row["size"])));
         for key in ["active_in", "converted_in"] {
             for (age, cases) in list(&row[format!("{key}_month")]).iter().enumerate() {
-                let filter = json!({ "cohort": with(members.clone(), key, age) });
+                let filter = json!({ "cohort": with_key(members.clone(), key, age) });
                 figures.push((filter, count(cases)));
             }
         }
@@ -148,20 +151,21 @@ fn retention(config: &Value, found: &Value) -> Figures {
     figures
 }
 
-fn attribution(config: &Value, found: &Value) -> Figures {
+fn attribution(config: &Value, found: &Value) -> DrillDownCounts {
     let asked = &config["attribution"];
     let credited = json!({ "by": asked["channel"], "window_s": asked["window_s"] });
     let unattributed = count(&found["unattributed"]);
     let mut figures = vec![
         (json!({ "credited": credited }), unattributed),
         (
-            json!({ "credited": with(credited.clone(), "all", true) }),
+            json!({ "credited": with_key(credited.clone(), "all", true) }),
             count(&found["conversions"]) + unattributed,
         ),
     ];
     for model in ["first_touch", "last_touch"] {
         for (channel, credit) in found["models"][model].as_object().expect("credits") {
-            let credited = with(with(credited.clone(), "model", model), "channel", &**channel);
+            let credited =
+                with_key(with_key(credited.clone(), "model", model), "channel", &**channel);
             let cases = credit.as_f64().expect("a number") as u64;
             figures.push((json!({ "credited": credited }), cases));
         }
@@ -169,7 +173,7 @@ fn attribution(config: &Value, found: &Value) -> Figures {
     figures
 }
 
-fn in_progress(_: &Value, found: &Value) -> Figures {
+fn in_progress(_: &Value, found: &Value) -> DrillDownCounts {
     let links = ["sankey", "sankey_collapsed"].into_iter().flat_map(|report| {
         list(&found[report]).iter().map(move |link| {
             let flow = json!({ "report": report, "link": [link[0], link[1], link[2]] });
@@ -179,8 +183,8 @@ fn in_progress(_: &Value, found: &Value) -> Figures {
     links.collect()
 }
 
-fn dropoff(_: &Value, found: &Value) -> Figures {
-    let mut figures = Figures::new();
+fn dropoff(_: &Value, found: &Value) -> DrillDownCounts {
+    let mut figures = DrillDownCounts::new();
     for (name, row) in found.as_object().expect("rows") {
         if let Some(open) = row["in_progress"].as_u64() {
             figures.push((json!({ "ends": name, "open": true }), open));
@@ -198,7 +202,7 @@ struct Source {
 
 impl Source {
     fn report(&self, name: &str, config: &Value, filter: &Value) -> Value {
-        let mut config = with(config.clone(), "goals", "paid");
+        let mut config = with_key(config.clone(), "goals", "paid");
         config["as_of"] = json!("2026-04-10");
         config["filter"] = match config["filter"].take() {
             Value::Null => json!([filter]),
@@ -208,15 +212,25 @@ impl Source {
         let found = match &self.definition {
             Some(definition) => {
                 let view = |needed: &Definition| needed.view(&self.log);
-                report::make_with_definition(name, definition, &definition.asked(query), view)
+                report::compute_with_definition(
+                    name,
+                    definition,
+                    &definition.apply_defaults(query),
+                    view,
+                )
             }
-            None => report::make(name, &self.log, &query),
+            None => report::compute(name, &self.log, &query),
         };
         found.expect("a report")
     }
 
     /// Returns how many cases the figures had in all.
-    fn check(&self, name: &str, config: &Value, figures: fn(&Value, &Value) -> Figures) -> u64 {
+    fn check(
+        &self,
+        name: &str,
+        config: &Value,
+        figures: fn(&Value, &Value) -> DrillDownCounts,
+    ) -> u64 {
         // For each condition, the number of cases of each customer that it should select.
         let mut expected: BTreeMap<String, BTreeMap<String, u64>> = BTreeMap::new();
         for customer in 0..CUSTOMERS {
@@ -258,11 +272,11 @@ impl Source {
 fn sources() -> impl Iterator<Item = Source> {
     (1..=3).flat_map(|seed| {
         let definition = Definition::read(DEFINITION).expect("a definition");
-        [None, Some(definition)].map(|definition| Source { log: shop(seed), definition })
+        [None, Some(definition)].map(|definition| Source { log: random_shop_log(seed), definition })
     })
 }
 
-fn check(name: &str, figures: fn(&Value, &Value) -> Figures, configs: Value) {
+fn check(name: &str, figures: fn(&Value, &Value) -> DrillDownCounts, configs: Value) {
     for config in list(&configs) {
         let checked = sources().map(|source| source.check(name, config, figures));
         assert!(checked.sum::<u64>() > 0, "{config} counted nothing");

@@ -6,22 +6,22 @@ use sojourn_paths::{Definition, Event, Log, LogBuilder, Query, report};
 
 const DAY: i64 = 86_400;
 /// 1 January 2026.
-const ORIGIN: i64 = 1_767_225_600;
+const START_SECONDS: i64 = 1_767_225_600;
 
-/// Each event is a customer's number, an activity and the seconds since `ORIGIN`.
+/// Each event is a customer's number, an activity and the seconds since `START_SECONDS`.
 fn log(events: impl IntoIterator<Item = (i64, &'static str, i64)>) -> Log {
     let mut log = LogBuilder::default();
     for (case, activity, seconds) in events {
         let case = &case.to_string();
-        let time = (ORIGIN + seconds) * 1_000_000;
+        let time = (START_SECONDS + seconds) * 1_000_000;
         log.add(&Event { case, activity, time, start: None }).expect("no reserved name");
     }
     log.build()
 }
 
-fn make(names: &str, log: &Log, config: Value) -> Value {
+fn compute_reports(names: &str, log: &Log, config: Value) -> Value {
     let query: Query = serde_json::from_value(config).expect("a query");
-    report::make(names, log, &query).expect("a report")
+    report::compute(names, log, &query).expect("a report")
 }
 
 #[test]
@@ -35,7 +35,7 @@ fn names_that_match_nothing_get_a_warning() {
         (json!({ "filter": { "lacks": "paid" }, "goals": "payed" }), "\"payed\"", false),
         (json!({ "pivot": { "rows": "vars.plan" } }), "no variable called \"plan\"", false),
     ] {
-        let found = make("warnings", &log, config);
+        let found = compute_reports("warnings", &log, config);
         assert_eq!(found.as_array().map(Vec::len), Some(1), "{found}");
         assert!(
             found[0]["message"].as_str().is_some_and(|message| message.contains(says)),
@@ -45,12 +45,12 @@ fn names_that_match_nothing_get_a_warning() {
     }
     // The filter removes every `paid` event, but the name is right.
     let config = json!({ "filter": { "lacks": "paid" }, "goals": "paid" });
-    assert_eq!(make("warnings", &log, config), json!([]));
+    assert_eq!(compute_reports("warnings", &log, config), json!([]));
 }
 
 /// Twenty checkouts a day for five weeks. Each is paid three minutes later, but only on the first
 /// days.
-fn shop(days_with_payments: i64) -> Vec<(i64, &'static str, i64)> {
+fn checkout_events(days_with_payments: i64) -> Vec<(i64, &'static str, i64)> {
     let events = (0..35 * 20).flat_map(|case| {
         let paid = (case < days_with_payments * 20).then_some((case, "paid", case * 4_320 + 180));
         std::iter::once((case, "checkout", case * 4_320)).chain(paid)
@@ -60,12 +60,13 @@ fn shop(days_with_payments: i64) -> Vec<(i64, &'static str, i64)> {
 
 #[test]
 fn drift_detects_a_step_that_no_longer_occurs_despite_a_stray_event() {
-    let drift =
-        |events: Vec<(i64, &'static str, i64)>| make("drift", &log(events), json!({ "drift": {} }));
-    let steady = drift(shop(35));
+    let drift = |events: Vec<(i64, &'static str, i64)>| {
+        compute_reports("drift", &log(events), json!({ "drift": {} }))
+    };
+    let steady = drift(checkout_events(35));
     assert_eq!((&steady["changed"], &steady["ignored_events"]), (&json!(0), &json!(0)));
     assert_ne!(steady["tests"], 0);
-    let mut events = shop(28);
+    let mut events = checkout_events(28);
     let broken = drift(events.clone());
     assert_eq!(broken["changed"], 1, "{broken}");
     assert_eq!(broken["stalls"][0]["activity"], "checkout");
@@ -76,14 +77,22 @@ fn drift_detects_a_step_that_no_longer_occurs_despite_a_stray_event() {
         (&with_stray["until"], &with_stray["stalls"]),
         (&broken["until"], &broken["stalls"])
     );
-    let later = make("drift", &log(shop(35)), json!({ "drift": {}, "as_of": "2026-02-20" }));
+    let later = compute_reports(
+        "drift",
+        &log(checkout_events(35)),
+        json!({ "drift": {}, "as_of": "2026-02-20" }),
+    );
     assert_eq!((&later["tests"], &later["too_few_steps"]), (&json!(0), &json!(["checkout"])));
 }
 
 #[test]
 fn a_time_axis_holds_a_year_of_days_and_a_remainder() {
     let log = log([(1, "a", 0), (2, "a", 10 * DAY), (3, "a", 200 * DAY), (4, "a", 499 * DAY)]);
-    let found = make("pivot", &log, json!({ "pivot": { "rows": "activity", "columns": "day" } }));
+    let found = compute_reports(
+        "pivot",
+        &log,
+        json!({ "pivot": { "rows": "activity", "columns": "day" } }),
+    );
     let columns = &found["columns"];
     let cells = &found["all"]["cells"];
     assert_eq!(
@@ -93,28 +102,30 @@ fn a_time_axis_holds_a_year_of_days_and_a_remainder() {
     assert_eq!((&cells[99], &cells[100]["cases"]), (&Value::Null, &json!(1)));
     assert_eq!((&columns[400]["key"], &cells[400]["cases"]), (&Value::Null, &json!(2)));
     let older = json!({ "cell": { "at": [["day", columns[400]["select"]]] } });
-    assert_eq!(make("cases", &log, json!({ "filter": older }))["total"], 2);
+    assert_eq!(compute_reports("cases", &log, json!({ "filter": older }))["total"], 2);
     // The axis covers the requested days, even those without events at either end.
     let during = json!({ "from": "2026-01-09", "to": "2026-01-14" });
-    let found = make("pivot", &log, json!({ "pivot": { "rows": "day" }, "during": during }));
+    let found =
+        compute_reports("pivot", &log, json!({ "pivot": { "rows": "day" }, "during": during }));
     assert_eq!(found["rows"].as_array().map(Vec::len), Some(5));
 }
 
 #[test]
 fn the_remainder_of_an_axis_selects_its_own_paths() {
     let mut log = LogBuilder::default();
-    log.variables(["city".to_owned()]);
+    log.declare_event_properties(["city".to_owned()]);
     for number in 0..70 {
         let case = &number.to_string();
         log.add(&Event { case, activity: "a", time: 0, start: None }).expect("no reserved name");
-        log.set(case, 0, 0, case);
+        log.set_event_value(case, 0, 0, case);
     }
     let log = log.build();
-    let found = make("funnel", &log, json!({ "funnel": { "steps": ["a"], "by": "vars.city" } }));
+    let found =
+        compute_reports("funnel", &log, json!({ "funnel": { "steps": ["a"], "by": "vars.city" } }));
     let rest = &found[0]["groups"][60];
     assert_eq!((&rest["others"], &rest["reached"]), (&json!(10), &json!([10])));
     let filter = json!({ "funnel": { "steps": ["a"], "reached": 1, "at": [["vars.city", rest["select"]]] } });
-    assert_eq!(make("cases", &log, json!({ "filter": filter }))["total"], 10);
+    assert_eq!(compute_reports("cases", &log, json!({ "filter": filter }))["total"], 10);
 }
 
 #[test]
@@ -122,12 +133,12 @@ fn incomplete_funnels_and_cohorts_are_flagged_without_changing_the_basic_reports
     let log =
         log([(1, "asked", 0), (2, "asked", 40 * DAY), (3, "asked", DAY), (3, "paid", 2 * DAY)]);
     let config = json!({ "funnel": { "steps": ["asked", "paid"], "window_s": 31 * DAY } });
-    let all = make("all", &log, config.clone());
+    let all = compute_reports("all", &log, config.clone());
     assert_eq!(all["funnel"][1]["steps"][0]["dropped"], 2);
     assert_eq!(all["incomplete"]["funnel"], json!([1, 0]));
     assert_eq!(all["incomplete"]["cohorts"], json!({ "2026-01": 1, "2026-02": 0 }));
     assert_eq!(all["cohorts"][0]["size"], 2, "cohorts need no goal");
-    let warned = make("funnel,cohorts,warnings", &log, config);
+    let warned = compute_reports("funnel,cohorts,warnings", &log, config);
     assert_eq!(warned["warnings"][0]["kind"], "in_progress");
     assert_eq!(warned["warnings"][1]["kind"], "incomplete_periods");
 }
@@ -140,8 +151,8 @@ fn paths_of_a_definition_end_after_their_last_touchpoint() {
     // paths.
     let visits = [(1, 0), (1, 9), (1, 18), (2, 0), (2, 20)];
     let log = definition.view(&log(visits.map(|(case, day)| (case, "seen", day * DAY))));
-    let query = definition.asked(Query::default());
-    let found = report::make("totals,volume", &log, &query).expect("reports");
+    let query = definition.apply_defaults(Query::default());
+    let found = report::compute("totals,volume", &log, &query).expect("reports");
     assert_eq!((&found["totals"]["cases"], &found["totals"]["customers"]), (&json!(3), &json!(2)));
     assert_eq!(found["volume"]["open"], 2);
 }
@@ -149,20 +160,20 @@ fn paths_of_a_definition_end_after_their_last_touchpoint() {
 #[test]
 fn a_sum_warns_of_amounts_that_are_left_over_from_an_earlier_path() {
     let mut log = LogBuilder::default();
-    log.variables(["amount".to_owned()]);
+    log.declare_event_properties(["amount".to_owned()]);
     for (time, activity) in (0..).zip(["seen", "paid", "seen", "paid", "seen"]) {
         log.add(&Event { case: "ann", activity, time, start: None }).expect("no reserved name");
         if activity == "paid" {
-            log.set("ann", time, 0, "25");
+            log.set_event_value("ann", time, 0, "25");
         }
     }
     let text = "paths: orders\ntouchpoints: [seen, paid]\nends: { at: paid }";
     let log = Definition::read(text).expect("a definition").view(&log.build());
     let mut config = json!({ "goals": "paid", "measure": "amount" });
-    let found = make("totals,warnings", &log, config.clone());
+    let found = compute_reports("totals,warnings", &log, config.clone());
     assert_eq!(found["warnings"][0]["kind"], "inherited_values", "{found}");
     config["filter"] = json!({ "converted": true });
-    let found = make("totals,warnings", &log, config);
+    let found = compute_reports("totals,warnings", &log, config);
     assert_eq!(found["totals"]["value"]["sum"], 50.0);
     assert_eq!(found["warnings"], json!([]));
 }
@@ -171,7 +182,7 @@ fn a_sum_warns_of_amounts_that_are_left_over_from_an_earlier_path() {
 fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
     const DAY: i64 = 86_400_000_000;
     let mut log = LogBuilder::default();
-    log.variables(["amount".to_owned()]);
+    log.declare_event_properties(["amount".to_owned()]);
     // The export has only dates, so several events share a time.
     for (day, activity, amount) in [
         (0, "seen", "999"),
@@ -183,7 +194,7 @@ fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
     ] {
         let event = Event { case: "ann", activity, time: day * DAY, start: None };
         log.add(&event).expect("no reserved name");
-        log.set("ann", event.time, 0, amount);
+        log.set_event_value("ann", event.time, 0, amount);
     }
     let log = log.build();
 
@@ -196,7 +207,7 @@ fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
         [(&log, json!([])), (&log, json!("seen")), (&orders, json!([])), (&visits, json!([]))]
     {
         let config = json!({ "goals": "paid", "measure": "amount", "pivot": pivot, "hide": hide });
-        let found = make("pivot,warnings", log, config);
+        let found = compute_reports("pivot,warnings", log, config);
         let month = |at: usize| &found["pivot"]["table"][at]["all"]["value"];
         assert_eq!(
             [&month(0)["sum"], &month(0)["mean"], &month(1)["sum"]],
@@ -206,7 +217,7 @@ fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
         assert_eq!(found["warnings"], json!([]));
     }
 
-    let found = make(
+    let found = compute_reports(
         "attribution",
         &log,
         json!({ "goals": "paid", "measure": "amount", "attribution": {} }),
@@ -216,8 +227,11 @@ fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
     assert_eq!(found["value"]["unattributed"], 20.0, "{found}");
 
     let filter = json!({ "converted_with_value": true });
-    let found =
-        make("cases", &log, json!({ "goals": "paid", "measure": "amount", "filter": filter }));
+    let found = compute_reports(
+        "cases",
+        &log,
+        json!({ "goals": "paid", "measure": "amount", "filter": filter }),
+    );
     assert_eq!(found["total"], 1);
 }
 
@@ -239,7 +253,7 @@ fn invalid_queries_say_what_to_change() {
         ("cases", json!({ "filter": { "cell": { "at": [["week", "May"]] } } }), "such as 1970-W01"),
     ] {
         let query: Query = serde_json::from_value(config).expect("a query");
-        let error = report::make(name, &log, &query).expect_err(says).to_string();
+        let error = report::compute(name, &log, &query).expect_err(says).to_string();
         assert!(error.contains(says), "{error}");
     }
 }

@@ -1,7 +1,10 @@
 //! Event properties in conditions, funnels, cohorts and pivot tables.
 
 use super::sample::list;
-use super::shops::{DAY, SHOP, log, make, make_with, query, revenue, rows, sum, warned};
+use super::shops::{
+    DAY, SHOP, compute_for_definition, compute_reports, log, query, revenue_config, rows, sum,
+    warning_summaries,
+};
 use serde_json::{Value, json};
 use sojourn_paths::report;
 
@@ -12,7 +15,7 @@ fn a_true_condition_matches_1_and_an_empty_string_matches_a_missing_value() {
     );
     for (wanted, events) in [(json!(true), 2), (json!([false, ""]), 2), (json!("true"), 1)] {
         let config = json!({ "where": { "event.amount": wanted } });
-        assert_eq!(make("totals", &log, config)["events"], events, "{wanted}");
+        assert_eq!(compute_reports("totals", &log, config)["events"], events, "{wanted}");
     }
 }
 
@@ -24,7 +27,7 @@ fn event_counts_read_a_variable_at_event_time_and_path_counts_read_its_latest_va
         ann visit 02-01 source=mail");
     let count = |by: &str, counts: &str, number: &str| {
         let config = json!({ "pivot": { "rows": by }, "counts": counts });
-        rows(&make("pivot", &log, config), number)
+        rows(&compute_reports("pivot", &log, config), number)
     };
     assert_eq!(count("vars.source", "events", "/times"), json!({ "ads": 2, "mail": 1 }));
     assert_eq!(count("vars.source", "paths", "/cases"), json!({ "mail": 1 }));
@@ -38,13 +41,18 @@ fn merging_repeats_changes_path_shapes_but_not_event_metrics() {
         ann paid 01-01 amount=20
         ann paid 01-08 amount=30
         ann paid 01-15 amount=40");
-    let found = make_with(SHOP, "all,warnings", &log, revenue("year", "amount"));
+    let found =
+        compute_for_definition(SHOP, "all,warnings", &log, revenue_config("year", "amount"));
     assert_eq!(sum(&found["pivot"]), 90.0);
     assert_eq!(found["variants"]["top"][0]["path"], json!(["paid"]));
     let config = json!({ "pivot": { "rows": "activity" }, "counts": "events" });
-    assert_eq!(rows(&make_with(SHOP, "pivot", &log, config), "/times"), json!({ "paid": 3 }));
+    assert_eq!(
+        rows(&compute_for_definition(SHOP, "pivot", &log, config), "/times"),
+        json!({ "paid": 3 })
+    );
     let large = json!({ "is": "paid", "where": { "event.amount": { "min": 40 } } });
-    let found = make_with(SHOP, "funnel", &log, json!({ "funnel": { "steps": [large] } }));
+    let found =
+        compute_for_definition(SHOP, "funnel", &log, json!({ "funnel": { "steps": [large] } }));
     assert_eq!(found[0]["steps"][0]["reached"], 1);
 }
 
@@ -55,24 +63,24 @@ fn path_filters_see_merged_repeats_while_property_filters_see_every_event() {
         ann paid 01-30 amount=20
         ann paid 02-08 amount=300
         bob paid 01-01 amount=5");
-    let mut config = revenue("year", "amount");
+    let mut config = revenue_config("year", "amount");
     config["filter"] = json!({ "path": ["visit", "paid"] });
-    assert_eq!(sum(&make_with(SHOP, "pivot", &log, config)), 320.0);
+    assert_eq!(sum(&compute_for_definition(SHOP, "pivot", &log, config)), 320.0);
     let large = json!({ "event.amount": { "min": 100 } });
     for config in [json!({ "where": large }), json!({ "filter": { "where": large } })] {
-        let found = make_with(SHOP, "variants", &log, config);
+        let found = compute_for_definition(SHOP, "variants", &log, config);
         assert_eq!(found["total"], 1);
         assert_eq!(found["top"][0]["path"], json!(["visit", "paid"]));
     }
     let buyers = json!({ "pivot": { "rows": "month", "activities": "paid", "timings": false } });
-    let found = make_with(SHOP, "pivot", &log, buyers);
+    let found = compute_for_definition(SHOP, "pivot", &log, buyers);
     assert_eq!(rows(&found, "/customers"), json!({ "2026-01": 2, "2026-02": 1 }));
 }
 
 #[test]
 fn a_cell_counts_a_customer_with_several_paths_once() {
     let log = log("ann visit 01-01\nann visit 06-01\nbob visit 01-01");
-    let found = make_with(SHOP, "pivot", &log, json!({ "pivot": { "rows": "year" } }));
+    let found = compute_for_definition(SHOP, "pivot", &log, json!({ "pivot": { "rows": "year" } }));
     assert_eq!(rows(&found, "/cases"), json!({ "2026": 3 }));
     assert_eq!(rows(&found, "/customers"), json!({ "2026": 2 }));
 }
@@ -95,7 +103,7 @@ fn a_funnel_is_split_by_a_value_at_its_steps() {
     ] {
         for by in ["vars.source", "event.source"] {
             let funnel = json!({ "steps": ["visit", "paid"], "by": by, "split_at": split_at });
-            let found = make("funnel", &log, json!({ "funnel": funnel }));
+            let found = compute_reports("funnel", &log, json!({ "funnel": funnel }));
             let groups = list(&found[0]["groups"])
                 .iter()
                 .map(|one| (one["key"].as_str().expect("a key"), one["reached"].clone()));
@@ -106,7 +114,7 @@ fn a_funnel_is_split_by_a_value_at_its_steps() {
     // The query's `where` applies to the first step only.
     let config =
         json!({ "funnel": { "steps": ["visit", "paid"] }, "where": { "event.source": "ads" } });
-    let steps = &make("funnel", &log, config)[0]["steps"];
+    let steps = &compute_reports("funnel", &log, config)[0]["steps"];
     assert_eq!([&steps[0]["reached"], &steps[1]["reached"]], [1, 1]);
 }
 
@@ -119,7 +127,9 @@ fn the_time_to_convert_has_percentiles_and_half_open_bins() {
         dan visit 01-01");
     let histogram = |bins: Value| {
         let funnel = json!({ "steps": ["visit", "paid"], "histogram": bins });
-        let found = make("funnel", &log, json!({ "funnel": funnel }))[0]["time_to_convert"].take();
+        let found =
+            compute_reports("funnel", &log, json!({ "funnel": funnel }))[0]["time_to_convert"]
+                .take();
         let days = |bin: &Value| bin["from_s"].as_f64().expect("seconds") as i64 / DAY;
         let bins = list(&found["bins"]).iter().map(|bin| json!([days(bin), bin["cases"]]));
         (bins.collect::<Value>(), found)
@@ -135,7 +145,7 @@ fn the_time_to_convert_has_percentiles_and_half_open_bins() {
 fn cohorts_follow_customers_unless_they_ask_for_paths() {
     let log = log("ann visit 01-10\nann visit 03-10\nbob visit 01-10");
     let active = |cohorts: Value| -> Value {
-        let found = make_with(SHOP, "cohorts", &log, json!({ "cohorts": cohorts }));
+        let found = compute_for_definition(SHOP, "cohorts", &log, json!({ "cohorts": cohorts }));
         list(&found).iter().map(|row| row["active_in_month"].clone()).collect()
     };
     assert_eq!(active(json!({ "periods": 2 })), json!([[2, 0, 1]]));
@@ -160,7 +170,7 @@ fn average_retention_pools_only_the_periods_that_are_over() {
     let again = json!({ "is": "paid", "where": { "event.amount": { "min": 1 } } });
     let cohorts = json!({ "start": "paid", "return": again, "periods": 4 });
     let config = json!({ "cohorts": cohorts, "as_of": "2026-03-05" });
-    let found = make("retention", &log, config.clone());
+    let found = compute_reports("retention", &log, config.clone());
     assert_eq!(found["cohorts"][0]["active_in_month"], json!([1, 1, 1, 0, 0]));
     assert_eq!(found["cohorts"][1]["active_in_month"], json!([0, 1, 0, 0, 0]));
 
@@ -172,9 +182,9 @@ fn average_retention_pools_only_the_periods_that_are_over() {
         let mut config = config.clone();
         config["filter"] = json!({ "cohort": cohorts });
         config["filter"]["cohort"]["in"] = json!({ "to": period["started_before"] });
-        assert_eq!(make("cases", &log, config.clone())["total"], period["size"]);
+        assert_eq!(compute_reports("cases", &log, config.clone())["total"], period["size"]);
         config["filter"]["cohort"]["active_in"] = json!(age);
-        assert_eq!(make("cases", &log, config)["total"], period["active"]);
+        assert_eq!(compute_reports("cases", &log, config)["total"], period["active"]);
     }
 }
 
@@ -188,7 +198,7 @@ fn open_paths_are_in_progress_rather_than_dropped() {
         "goals": "paid", "ends": { "at": ["lost", "paid"] },
         "funnel": { "steps": ["cart", "paid"] }, "pivot": { "rows": "activity" },
     });
-    let found = make("all", &log, config.clone());
+    let found = compute_reports("all", &log, config.clone());
     assert_eq!(found["in_progress"]["sankey"], json!([[1, "cart", "__END__", 1]]));
     let dropoff = |name: &str| ["in_progress", "dropped"].map(|key| &found["dropoff"][name][key]);
     assert_eq!(["cart", "lost", "paid"].map(dropoff), [[1, 0], [0, 1], [0, 0]]);
@@ -198,8 +208,8 @@ fn open_paths_are_in_progress_rather_than_dropped() {
         assert_eq!([&step["dropped"], &step["in_progress"]], [2, 1]);
     }
     config["hide"] = json!("lost");
-    assert_eq!(make("in_progress", &log, config)["cases"], 1);
-    assert_eq!(make("in_progress", &log, json!({}))["cases"], Value::Null);
+    assert_eq!(compute_reports("in_progress", &log, config)["cases"], 1);
+    assert_eq!(compute_reports("in_progress", &log, json!({}))["cases"], Value::Null);
 }
 
 #[test]
@@ -211,10 +221,10 @@ fn a_property_that_the_counted_events_lack_gets_a_warning() {
         ("customer.country", "unknown_variable: no customer"),
         ("vars.plan", "unknown_variable: there is"),
     ] {
-        let mut config = revenue("year", "event.amount");
+        let mut config = revenue_config("year", "event.amount");
         config["where"] = json!({ property: "x" });
-        let found = make("pivot,warnings", &log, config);
-        assert_eq!(warned(&found), [expected]);
+        let found = compute_reports("pivot,warnings", &log, config);
+        assert_eq!(warning_summaries(&found), [expected]);
         assert_eq!(found["warnings"][0]["affects_filter"], true);
     }
 }
@@ -251,7 +261,7 @@ fn invalid_conditions_say_what_to_change() {
         (json!({ "funnel": { "steps": ["visit"], "histogram": [60, 5] } }), "ascending order"),
     ] {
         let why = match serde_json::from_value(config) {
-            Ok(query) => report::make("funnel", &log, &query).expect_err(says).to_string(),
+            Ok(query) => report::compute("funnel", &log, &query).expect_err(says).to_string(),
             Err(error) => error.to_string(),
         };
         assert!(why.contains(says), "{why}");

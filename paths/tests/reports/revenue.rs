@@ -1,7 +1,10 @@
 //! Which amounts count, and where attribution credits them.
 
 use super::sample::list;
-use super::shops::{DAY, SHOP, log, make, make_with, revenue, rows, sum, warned};
+use super::shops::{
+    DAY, SHOP, compute_for_definition, compute_reports, log, revenue_config, rows, sum,
+    warning_summaries,
+};
 use serde_json::{Value, json};
 
 #[test]
@@ -10,7 +13,7 @@ fn each_payment_counts_under_its_own_currency() {
         ann paid 01-01 amount=16000 currency=JPY
         ann paid 02-01 amount=20 currency=EUR");
     for (by, measure) in [("vars.currency", "amount"), ("event.currency", "event.amount")] {
-        let found = make("pivot", &log, revenue(by, measure));
+        let found = compute_reports("pivot", &log, revenue_config(by, measure));
         assert_eq!(rows(&found, "/value/sum"), json!({ "EUR": 20.0, "JPY": 16000.0 }));
     }
     for (key, condition, expected) in [
@@ -21,12 +24,12 @@ fn each_payment_counts_under_its_own_currency() {
         ("where", json!({ "vars.currency": ["JPY"] }), 16000.0),
         ("where", json!({ "event.amount": { "max": 100 } }), 20.0),
     ] {
-        let mut config = revenue("year", "amount");
+        let mut config = revenue_config("year", "amount");
         config[key] = condition;
-        assert_eq!(sum(&make("pivot", &log, config.clone())), expected, "{config}");
+        assert_eq!(sum(&compute_reports("pivot", &log, config.clone())), expected, "{config}");
     }
     let config = json!({ "measure": "event.amount", "where": { "event.currency": "JPY" } });
-    let totals = make("totals", &log, config);
+    let totals = compute_reports("totals", &log, config);
     assert_eq!((&totals["events"], &totals["value"]["sum"]), (&json!(1), &json!(16000.0)));
 }
 
@@ -40,16 +43,16 @@ fn orders_without_a_numeric_amount_add_nothing_and_are_reported() {
         cat paid 01-01 amount=1,250.00
         cat paid 01-02 amount=20.00");
     for measure in ["amount", "event.amount"] {
-        let found = make("pivot,warnings", &log, revenue("year", measure));
+        let found = compute_reports("pivot,warnings", &log, revenue_config("year", measure));
         let value = json!({ "n": 2, "sum": 620.0, "mean": 310.0 });
         assert_eq!(found["pivot"]["all"]["all"]["value"], value);
         assert_eq!(found["pivot"]["amount_rule"], "own");
-        assert_eq!(warned(&found), ["missing_amount: 2 events", "not_numeric: 1 event"]);
+        assert_eq!(warning_summaries(&found), ["missing_amount: 2 events", "not_numeric: 1 event"]);
     }
     // No payment in February has an amount, which must not change the rule.
-    let mut config = revenue("year", "amount");
+    let mut config = revenue_config("year", "amount");
     config["during"] = json!({ "from": "2026-02-01" });
-    assert_eq!(sum(&make("pivot", &log, config)), 0.0);
+    assert_eq!(sum(&compute_reports("pivot", &log, config)), 0.0);
 }
 
 #[test]
@@ -63,13 +66,13 @@ fn an_amount_carried_to_a_later_stage_is_summed_once() {
         bob paid 01-01 amount=15
         bob shipped 06-01");
     let config = |activities: Value| json!({ "pivot": { "rows": "activity", "activities": activities }, "measure": "amount" });
-    let found = make("pivot,warnings", &log, config(json!("shipped")));
+    let found = compute_reports("pivot,warnings", &log, config(json!("shipped")));
     assert_eq!(sum(&found["pivot"]), 1815.0);
     assert_eq!(found["pivot"]["amount_rule"], "carried");
-    assert_eq!(warned(&found), ["carried_amount: 3 events", "missing_amount: 1 event"]);
+    assert_eq!(warning_summaries(&found), ["carried_amount: 3 events", "missing_amount: 1 event"]);
     // Bob's shipment is a path of its own, and the amount belongs to his previous one.
-    assert_eq!(sum(&make_with(SHOP, "pivot", &log, config(json!("shipped")))), 1800.0);
-    let found = make("pivot,warnings", &log, config(Value::Null));
+    assert_eq!(sum(&compute_for_definition(SHOP, "pivot", &log, config(json!("shipped")))), 1800.0);
+    let found = compute_reports("pivot,warnings", &log, config(Value::Null));
     assert_eq!(rows(&found["pivot"], "/value/sum"), json!({ "paid": 1815.0, "shipped": 0.0 }));
     assert_eq!(found["warnings"], json!([]));
 }
@@ -82,9 +85,9 @@ fn an_amount_summed_in_one_period_does_not_count_again_in_the_next() {
         ann paid 07-02
         bob visit 06-30 amount=7
         bob paid 07-01");
-    let mut config = revenue("month", "amount");
+    let mut config = revenue_config("month", "amount");
     config["during"] = json!({ "from": "2026-07-01" });
-    assert_eq!(sum(&make("pivot", &log, config)), 7.0);
+    assert_eq!(sum(&compute_reports("pivot", &log, config)), 7.0);
 }
 
 #[test]
@@ -98,18 +101,21 @@ fn funnels_and_attribution_see_merged_repeats() {
     for conditions in [json!({}), json!({ "event.source": "ads" })] {
         let funnel = json!({ "steps": ["visit", "paid", "shipped"], "window_s": 15 * DAY });
         let config = json!({ "funnel": funnel, "where": conditions });
-        for mode in list(&make_with(SHOP, "funnel", &log, config)) {
+        for mode in list(&compute_for_definition(SHOP, "funnel", &log, config)) {
             assert_eq!(mode["steps"][2]["reached"], 1, "{mode}");
         }
     }
     let mut config =
         json!({ "goals": "paid", "measure": "amount", "attribution": { "window_s": 7 * DAY } });
-    let found = make_with(SHOP, "attribution,warnings", &log, config.clone());
+    let found = compute_for_definition(SHOP, "attribution,warnings", &log, config.clone());
     assert_eq!(found["attribution"]["value"]["total"], 20.0);
     assert_eq!(found["attribution"]["value"]["unattributed"], 30.0);
     assert_eq!(found["warnings"], json!([]));
     config["during"] = json!({ "from": "2026-02-01" });
-    assert_eq!(make_with(SHOP, "attribution", &log, config)["value"]["unattributed"], 30.0);
+    assert_eq!(
+        compute_for_definition(SHOP, "attribution", &log, config)["value"]["unattributed"],
+        30.0
+    );
 }
 
 #[test]
@@ -144,7 +150,10 @@ fn reports_warn_when_only_some_of_their_events_have_a_property() {
             vec!["missing_amount: 1 event", "several_activities: sums combine"],
         ),
     ] {
-        assert_eq!(warned(&make(&format!("{report},warnings"), &log, config)), expected);
+        assert_eq!(
+            warning_summaries(&compute_reports(&format!("{report},warnings"), &log, config)),
+            expected
+        );
     }
 }
 
@@ -159,10 +168,10 @@ fn purchases_are_credited_to_the_last_event_before_them() {
         bob sent 01-30 source=offer
         bob sent 02-01 source=reminder
         bob paid 02-02 amount=5000");
-    let mut config = revenue("event.source", "event.amount");
+    let mut config = revenue_config("event.source", "event.amount");
     config["pivot"]["after"] =
         json!({ "event": "sent", "window_s": 7 * DAY, "at": { "to": "2026-02-01" } });
-    let found = make("pivot,warnings", &log, config);
+    let found = compute_reports("pivot,warnings", &log, config);
     assert_eq!(rows(&found["pivot"], "/value/sum"), json!({ "offer": 30.0 }));
     assert_eq!(found["warnings"], json!([]));
 }
@@ -185,7 +194,7 @@ fn a_period_selects_conversions_whose_touches_may_be_older() {
         "goals": "paid", "measure": "event.amount", "during": { "from": "2026-02-01", "to": "2026-03-01" },
         "attribution": { "channel": "event.source", "window_s": 30 * DAY },
     });
-    let found = make("attribution", &log, config);
+    let found = compute_reports("attribution", &log, config);
     assert_eq!(found["value"]["models"]["first_touch"], json!({ "ads": 100.0, "mail": 30.0 }));
     // Cat's touch led to her earlier order, and Dan had not converted by the end of February.
     assert_eq!(found["value"]["unattributed"], 5.0);

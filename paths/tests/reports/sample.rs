@@ -11,9 +11,9 @@ use sojourn_paths::{Event, Log, LogBuilder, report};
 use std::collections::BTreeSet;
 
 /// 20 December 2025. Logs run across a new year and changes to daylight saving time.
-const ORIGIN: i64 = 1_766_188_800;
+const START_SECONDS: i64 = 1_766_188_800;
 /// Events are multiples of this many seconds apart, so that waits often equal a window.
-pub const TICK: i64 = 37 * 3_600 + 900;
+pub const EVENT_SPACING_SECONDS: i64 = 37 * 3_600 + 900;
 pub const GOAL: usize = 1;
 pub const ZONES: [&str; 4] = ["UTC", "Asia/Kathmandu", "America/Santiago", "Europe/Amsterdam"];
 
@@ -51,7 +51,7 @@ pub fn paths() -> impl Strategy<Value = Vec<Path>> {
         (0..70_i64, vec((0..NAMES.len(), 0..5_i64), 1..8)).prop_map(|(mut tick, events)| {
             let timed = events.into_iter().map(|(activity, wait)| {
                 tick += wait;
-                (activity, ORIGIN + tick * TICK)
+                (activity, START_SECONDS + tick * EVENT_SPACING_SECONDS)
             });
             timed.collect::<Vec<_>>()
         });
@@ -78,11 +78,11 @@ pub fn assert_near(found: &Value, expected: f64) {
 impl Sample {
     pub fn new(paths: Vec<Path>, zone: &str, mut config: Value) -> Sample {
         let mut log = LogBuilder::default();
-        log.variables(["amount".to_owned(), "plan".to_owned()]);
+        log.declare_event_properties(["amount".to_owned(), "plan".to_owned()]);
         for (number, path) in paths.iter().enumerate() {
             let case = &number.to_string();
-            log.set(case, path.events[0].1 * 1_000_000, 0, path.amount);
-            log.set(case, path.events[0].1 * 1_000_000, 1, path.plan);
+            log.set_event_value(case, path.events[0].1 * 1_000_000, 0, path.amount);
+            log.set_event_value(case, path.events[0].1 * 1_000_000, 1, path.plan);
             for (activity, time) in &path.events {
                 let activity = NAMES[*activity];
                 let time = time * 1_000_000;
@@ -99,7 +99,7 @@ impl Sample {
         let mut config = self.config.clone();
         config["filter"] = filter;
         let query = serde_json::from_value(config).expect("a query");
-        report::make(name, &self.log, &query).expect("a report")
+        report::compute(name, &self.log, &query).expect("a report")
     }
 
     /// Checks a count, and the filter behind it, against the paths that `counts` accepts.

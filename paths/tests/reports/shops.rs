@@ -13,7 +13,7 @@ pub const SHOP: &str = "paths: shop\ntouchpoints: [visit, paid, shipped]";
 pub fn log(lines: &str) -> Log {
     let mut log = LogBuilder::default();
     let names = |field: &str| [field.to_owned(), format!("event.{field}")];
-    log.variables(FIELDS.into_iter().flat_map(names));
+    log.declare_event_properties(FIELDS.into_iter().flat_map(names));
     for line in lines.trim().lines() {
         let words: Vec<&str> = line.split_whitespace().collect();
         let time: jiff::Timestamp = format!("2026-{}T12:00Z", words[2]).parse().expect(line);
@@ -23,8 +23,8 @@ pub fn log(lines: &str) -> Log {
         for word in &words[3..] {
             let (field, text) = word.split_once('=').expect(line);
             let column = 2 * FIELDS.iter().position(|known| *known == field).expect(line);
-            log.set(event.case, event.time, column, text);
-            log.set(event.case, event.time, column + 1, text);
+            log.set_event_value(event.case, event.time, column, text);
+            log.set_event_value(event.case, event.time, column + 1, text);
         }
     }
     log.build()
@@ -34,14 +34,14 @@ pub fn query(config: Value) -> Query {
     serde_json::from_value(config).expect("a query")
 }
 
-pub fn make(names: &str, log: &Log, config: Value) -> Value {
-    report::make(names, log, &query(config)).expect("a report")
+pub fn compute_reports(names: &str, log: &Log, config: Value) -> Value {
+    report::compute(names, log, &query(config)).expect("a report")
 }
 
-pub fn make_with(definition: &str, names: &str, log: &Log, config: Value) -> Value {
+pub fn compute_for_definition(definition: &str, names: &str, log: &Log, config: Value) -> Value {
     let definition = Definition::read(definition).expect("a definition");
-    let query = definition.asked(query(config));
-    report::make_with_definition(names, &definition, &query, |d| d.view(log)).expect("a report")
+    let query = definition.apply_defaults(query(config));
+    report::compute_with_definition(names, &definition, &query, |d| d.view(log)).expect("a report")
 }
 
 /// Maps the key of each row of a pivot table to a number in its total.
@@ -61,7 +61,7 @@ pub fn sum(pivot: &Value) -> &Value {
 }
 
 /// The kind of each warning, with the first words of its message.
-pub fn warned(reports: &Value) -> Vec<String> {
+pub fn warning_summaries(reports: &Value) -> Vec<String> {
     let summary = |warning: &Value| {
         let words = warning["message"].as_str().expect("a message").split(' ');
         let kind = warning["kind"].as_str().expect("a kind");
@@ -70,6 +70,6 @@ pub fn warned(reports: &Value) -> Vec<String> {
     list(&reports["warnings"]).iter().map(summary).collect()
 }
 
-pub fn revenue(rows: &str, measure: &str) -> Value {
+pub fn revenue_config(rows: &str, measure: &str) -> Value {
     json!({ "pivot": { "rows": rows, "activities": "paid" }, "measure": measure })
 }

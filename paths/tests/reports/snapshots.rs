@@ -11,7 +11,7 @@ use sojourn_paths::{Event, Log, LogBuilder, Query};
 use std::collections::BTreeSet;
 
 /// The longest report that is stored in full, in bytes.
-const MAX_STORED: usize = 1_000;
+const MAX_STORED_REPORT_BYTES: usize = 1_000;
 
 const PATHS: [&[&str]; 5] = [
     &["ad", "visit", "cart", "paid"],
@@ -26,7 +26,7 @@ const PATHS: [&[&str]; 5] = [
 fn log(query: &Query) -> Log {
     let has_starts = query.start_key.is_some();
     let mut log = if has_starts { LogBuilder::with_start() } else { LogBuilder::default() };
-    log.variables(query.variables.keys().cloned());
+    log.declare_event_properties(query.variables.keys().cloned());
     for (number, path) in (0..130_i64).zip(PATHS.iter().cycle()) {
         let case = format!("c{number}");
         let amount = match number % 11 {
@@ -40,7 +40,7 @@ fn log(query: &Query) -> Log {
             let event = Event { case: &case, activity, time, start };
             log.add(&event).expect("no reserved name");
             if !query.variables.is_empty() {
-                log.set(&case, time, 0, &amount);
+                log.set_event_value(&case, time, 0, &amount);
             }
         }
     }
@@ -54,7 +54,7 @@ fn each_snapshot(mut check: impl FnMut(&'static str, Value, &str)) {
         match line.split_once(' ').expect(line) {
             ("query", text) => query = serde_json::from_str(text).expect(line),
             (name, snapshot) => {
-                check(name, report::make(name, &log(&query), &query).expect(name), snapshot)
+                check(name, report::compute(name, &log(&query), &query).expect(name), snapshot)
             }
         }
     }
@@ -66,7 +66,7 @@ fn reports_match_their_snapshots() {
     each_snapshot(|name, report, snapshot| {
         let text = report.to_string();
         let found = match text.len() {
-            ..=MAX_STORED => text.clone(),
+            ..=MAX_STORED_REPORT_BYTES => text.clone(),
             _ => format!("sha256:{}", hex::encode(Sha256::digest(&text))),
         };
         assert_eq!(found, snapshot, "the report {name} is now {text}");

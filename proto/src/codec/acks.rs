@@ -5,15 +5,15 @@ use super::Writer;
 use crate::v1::{Ack, ItemResult, Receipt, ReceiptPart, fate, item_result};
 
 /// Most receipts fit in this many bytes, apart from their parts.
-const RECEIPT_BYTES: usize = 192;
+const TYPICAL_RECEIPT_BYTES: usize = 192;
 /// Most parts fit in this many bytes.
-const PART_BYTES: usize = 80;
+const TYPICAL_PART_BYTES: usize = 80;
 
 /// Encodes a `StreamResponse` with one acknowledgement, exactly as prost would.
 pub fn encode_ack(ack @ Ack { number, result: _ }: &Ack) -> Vec<u8> {
     let receipt = receipt_of(ack);
     let parts = receipt.map_or(0, |receipt| receipt.parts.len());
-    let mut out = Writer::with_capacity(RECEIPT_BYTES + PART_BYTES * parts);
+    let mut out = Writer::with_capacity(TYPICAL_RECEIPT_BYTES + TYPICAL_PART_BYTES * parts);
     match receipt {
         Some(receipt) => out.nested(1, |out| {
             out.varint(1, *number);

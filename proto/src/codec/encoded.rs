@@ -14,14 +14,14 @@ pub struct Encoded<T> {
 
 impl<T> Encoded<T> {
     /// Joins several encoded `T`s. In protobuf, this appends their repeated fields to each other.
-    pub fn joined(pieces: Vec<Vec<u8>>) -> Encoded<T> {
+    pub fn concat(pieces: Vec<Vec<u8>>) -> Encoded<T> {
         Encoded { pieces, message: PhantomData }
     }
 }
 
 impl<T: Message> From<T> for Encoded<T> {
     fn from(message: T) -> Encoded<T> {
-        Encoded::joined(vec![message.encode_to_vec()])
+        Encoded::concat(vec![message.encode_to_vec()])
     }
 }
 

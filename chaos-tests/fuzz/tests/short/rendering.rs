@@ -7,20 +7,20 @@ use sojourn_journey::language::template::Syntax;
 use std::process::Command;
 
 /// The memory limit. It also covers reserved memory, including 64 MiB for the parser's stack.
-const CAP_MIB: usize = 256;
+const MEMORY_CAP_MIB: usize = 256;
 const RANDOM_TEMPLATES: usize = 24;
 
 /// Reruns the calling test in a child process with a memory limit, and calls `work` there.
-fn capped(work: fn()) {
-    const CHILD: &str = "FUZZ_MEMORY_IS_CAPPED";
-    if std::env::var_os(CHILD).is_some() {
+fn run_with_memory_cap(work: fn()) {
+    const CHILD_MARKER_ENV: &str = "FUZZ_MEMORY_IS_CAPPED";
+    if std::env::var_os(CHILD_MARKER_ENV).is_some() {
         return work();
     }
     let output = Command::new("sh")
-        .args(["-c", &format!("ulimit -d {} && exec \"$0\" \"$@\"", CAP_MIB << 10)])
+        .args(["-c", &format!("ulimit -d {} && exec \"$0\" \"$@\"", MEMORY_CAP_MIB << 10)])
         .arg(std::env::current_exe().unwrap())
         .args([std::thread::current().name().unwrap(), "--exact", "--nocapture"])
-        .env(CHILD, "1")
+        .env(CHILD_MARKER_ENV, "1")
         .output()
         .unwrap();
     let printed = [output.stdout, output.stderr].concat();
@@ -33,39 +33,49 @@ fn render(body: &str) -> Result<usize, String> {
     render_email(&format!("Subject: Hi\n\n{body}"), Syntax::Liquid).map(|mime| mime.len())
 }
 
-fn times(count: usize, text: &str) -> String {
+fn repeat_in_template(count: usize, text: &str) -> String {
     format!("{{% for i in (1..{count}) %}}{text}{{% endfor %}}")
 }
 
 /// Sets `a` to a text that is doubled this many times.
-fn doubled(count: usize, text: &str) -> String {
-    let doubling = times(count, "{% capture a %}{{ a }}{{ a }}{% endcapture %}");
+fn doubling_template(count: usize, text: &str) -> String {
+    let doubling = repeat_in_template(count, "{% capture a %}{{ a }}{{ a }}{% endcapture %}");
     format!("{{% capture a %}}{text}{{% endcapture %}}{doubling}")
 }
 
 #[test]
 fn every_step_that_multiplies_its_input_stops_at_the_budget() {
-    capped(|| {
+    run_with_memory_cap(|| {
         let sparse_table = ["|a".repeat(500), "|-".repeat(500), "a\n".repeat(500)].join("\n");
-        let copies = times(220, "{% assign a = vars.long %}");
+        let copies = repeat_in_template(220, "{% assign a = vars.long %}");
 
         for body in [
-            times(9_000, "<ul><li>a<ul><li>b"),
-            times(9_000, "<blockquote>") + "<pre>" + &times(999, &"a\n".repeat(99)),
-            times(9_000, "[r] ") + "\n\n[r]: https://a.test/ \"{{ vars.long }}\"",
-            "{{ vars.long }} ".to_owned() + &times(9_000, "&#xFDD0;0&#xFDD1; "),
-            times(150, &format!("\n{sparse_table}")),
-            " ".repeat(100_000) + "|a|\n|-|\n" + &times(9_000, "|a|\n"),
-            "- ".repeat(20_000) + "a\n" + &times(9_000, "{% raw %}\n\n\n{% endraw %}") + "b",
-            times(9_000, &"*a* ".repeat(14)),
-            "<a href=\"https://a.test/".to_owned() + &times(9_000, " {{ vars.v }}") + "\">",
-            doubled(13, &"x".repeat(1_000)) + "{{ a | split: '' }}",
-            doubled(30, "{{ nil }}"),
+            repeat_in_template(9_000, "<ul><li>a<ul><li>b"),
+            repeat_in_template(9_000, "<blockquote>")
+                + "<pre>"
+                + &repeat_in_template(999, &"a\n".repeat(99)),
+            repeat_in_template(9_000, "[r] ") + "\n\n[r]: https://a.test/ \"{{ vars.long }}\"",
+            "{{ vars.long }} ".to_owned() + &repeat_in_template(9_000, "&#xFDD0;0&#xFDD1; "),
+            repeat_in_template(150, &format!("\n{sparse_table}")),
+            " ".repeat(100_000) + "|a|\n|-|\n" + &repeat_in_template(9_000, "|a|\n"),
+            "- ".repeat(20_000)
+                + "a\n"
+                + &repeat_in_template(9_000, "{% raw %}\n\n\n{% endraw %}")
+                + "b",
+            repeat_in_template(9_000, &"*a* ".repeat(14)),
+            "<a href=\"https://a.test/".to_owned()
+                + &repeat_in_template(9_000, " {{ vars.v }}")
+                + "\">",
+            doubling_template(13, &"x".repeat(1_000)) + "{{ a | split: '' }}",
+            doubling_template(30, "{{ nil }}"),
             "{% assign a = [{'a': {'a': {'a': 1}}}, 1] %}".to_owned()
-                + &times(30, "{% assign a = a | concat: a %}"),
+                + &repeat_in_template(30, "{% assign a = a | concat: a %}"),
             // The template and the layout each fit the rendering budget, but together they exceed
             // it.
-            format!("{copies}{}\n===\n{copies}{{{{ content }}}}", times(2_500, "<ul><li>a")),
+            format!(
+                "{copies}{}\n===\n{copies}{{{{ content }}}}",
+                repeat_in_template(2_500, "<ul><li>a")
+            ),
         ] {
             let why = render(&body).unwrap_err();
             assert!(why.contains("exceeds the budget"), "{why}");
@@ -87,18 +97,18 @@ fn every_step_that_multiplies_its_input_stops_at_the_budget() {
 #[test]
 fn an_email_far_larger_than_real_ones_is_within_the_budget() {
     let row = "| {{ i }} | **{{ vars.v }}** | [Buy](https://a.test/{{ i }}){.button} |\n";
-    let table = format!("|a|b|c|\n|-|-|-|\n{}", times(2_500, row));
+    let table = format!("|a|b|c|\n|-|-|-|\n{}", repeat_in_template(2_500, row));
     assert!(render(&table).unwrap() > 1_500_000);
 }
 
 #[test]
 fn random_repetitions_stay_under_the_memory_cap() {
-    const PIECES: &str = "<ul><li>a¦<blockquote>¦<pre>¦> ¦- ¦1. ¦\n¦\n\n¦    ¦|a¦|-¦*a¦`¦[r]¦![r]¦{.button}¦<div>¦<a href=\"¦\">¦\
+    const TEMPLATE_FRAGMENTS: &str = "<ul><li>a¦<blockquote>¦<pre>¦> ¦- ¦1. ¦\n¦\n\n¦    ¦|a¦|-¦*a¦`¦[r]¦![r]¦{.button}¦<div>¦<a href=\"¦\">¦\
         https://a.test/?q=¦ onclick=¦(unsubscribe:)¦&quot;¦<{{ vars.v }}>¦{{ vars.v }}¦{{ a }}¦\
         \n\n[r]: https://a.test/{{ vars.long }}\n\n¦{% capture a %}{{ a }}?q={{ vars.v }}{% endcapture %}¦\
         {% assign a = a | append: a | escape %}";
-    capped(|| {
-        let pieces: Vec<&str> = PIECES.split('¦').collect();
+    run_with_memory_cap(|| {
+        let pieces: Vec<&str> = TEMPLATE_FRAGMENTS.split('¦').collect();
         for seed in 0..crate::scale::scaled(RANDOM_TEMPLATES) {
             let mut dice = SmallRng::seed_from_u64(seed as u64);
             let mut body = String::new();
@@ -109,7 +119,7 @@ fn random_repetitions_stay_under_the_memory_cap() {
                 let run: String = (0..dice.random_range(1..4))
                     .map(|_| pieces[dice.random_range(0..pieces.len())])
                     .collect();
-                body += &times([1, 1, 40, 3_000][dice.random_range(0..4)], &run);
+                body += &repeat_in_template([1, 1, 40, 3_000][dice.random_range(0..4)], &run);
             }
             drop(render(&body));
         }

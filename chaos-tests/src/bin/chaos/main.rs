@@ -8,8 +8,8 @@ use anyhow::{Context, Result};
 use clap::Parser;
 use sojourn_chaos_tests::binary;
 use sojourn_chaos_tests::chaos::clients::Load;
-use sojourn_chaos_tests::chaos::nemesis::About;
-use sojourn_chaos_tests::chaos::plan::Kind;
+use sojourn_chaos_tests::chaos::nemesis::ViolationKind;
+use sojourn_chaos_tests::chaos::plan::FaultKind;
 use sojourn_chaos_tests::chaos::{Plan, report, run};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
@@ -52,16 +52,19 @@ async fn main() -> ExitCode {
         return ExitCode::from(2);
     }
 
-    let kinds: Vec<Kind> = Kind::ALL
+    let kinds: Vec<FaultKind> = FaultKind::ALL
         .into_iter()
         .filter(|k| {
-            args.only.is_empty() || args.only.iter().any(|o| k.words().starts_with(o.as_str()))
+            args.only.is_empty()
+                || args.only.iter().any(|o| k.description().starts_with(o.as_str()))
         })
         .collect();
-    if let Some(unknown) =
-        args.only.iter().find(|only| !kinds.iter().any(|kind| kind.words().starts_with(*only)))
+    if let Some(unknown) = args
+        .only
+        .iter()
+        .find(|only| !kinds.iter().any(|kind| kind.description().starts_with(*only)))
     {
-        let words: Vec<&str> = Kind::ALL.iter().map(|k| k.words()).collect();
+        let words: Vec<&str> = FaultKind::ALL.iter().map(|k| k.description()).collect();
         eprintln!("error: --only {unknown} names none of: {}", words.join("; "));
         return ExitCode::from(2);
     }
@@ -87,8 +90,8 @@ async fn main() -> ExitCode {
 
     match run_and_report(&plan, &args.report).await {
         Ok(None) => ExitCode::SUCCESS,
-        Ok(Some(About::Safety)) => ExitCode::from(10),
-        Ok(Some(About::Liveness)) => ExitCode::from(11),
+        Ok(Some(ViolationKind::Safety)) => ExitCode::from(10),
+        Ok(Some(ViolationKind::Liveness)) => ExitCode::from(11),
         Err(error) => {
             eprintln!("error: {error:#}");
             ExitCode::from(12)
@@ -97,7 +100,7 @@ async fn main() -> ExitCode {
 }
 
 /// Runs the plan and writes the report, even if the harness fails.
-async fn run_and_report(plan: &Plan, to: &Path) -> Result<Option<About>> {
+async fn run_and_report(plan: &Plan, to: &Path) -> Result<Option<ViolationKind>> {
     let write = |text: &str| {
         std::fs::write(to, text)
             .with_context(|| format!("the report cannot be written to {}", to.display()))
@@ -106,7 +109,7 @@ async fn run_and_report(plan: &Plan, to: &Path) -> Result<Option<About>> {
         Ok(outcome) => {
             write(&report::markdown(plan, &outcome, &commit()))?;
             eprintln!("{}; see {}", report::verdict(&outcome), to.display());
-            Ok(outcome.worst())
+            Ok(outcome.worst_violation())
         }
         Err(error) => {
             write(&format!(

@@ -5,9 +5,9 @@
 
 use anyhow::Context;
 use clap::Parser;
-use sojourn_chaos_tests::simulation::seed::{Of, Plan};
+use sojourn_chaos_tests::simulation::seed::{MachineKind, Plan};
 use sojourn_chaos_tests::simulation::shrink::{self, Setting};
-use sojourn_chaos_tests::simulation::{self, Ended, SimulationCounts, Verdict};
+use sojourn_chaos_tests::simulation::{self, SimulationCounts, SimulationResult, Verdict};
 use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
@@ -66,7 +66,7 @@ struct SimulatedTime;
 
 impl FormatTime for SimulatedTime {
     fn format_time(&self, out: &mut Writer<'_>) -> std::fmt::Result {
-        match simulation::node::running() {
+        match simulation::node::current_node_and_time() {
             Some((node, now)) => write!(out, "{:>10.3} node {node}", now as f64 / 1e3),
             None => write!(out, "{:>17}", "-"),
         }
@@ -147,8 +147,8 @@ fn put_back(_args: &Args) -> bool {
 
 /// The kind of failure. The most serious one becomes the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Bad {
-    Not = 0,
+enum FailureKind {
+    None = 0,
     Replay = 13,
     Crash = 12,
     Liveness = 11,
@@ -175,8 +175,8 @@ fn main() -> ExitCode {
 /// bug.
 fn plans(args: &Args, seed: u64) -> Vec<Plan> {
     let of = args.of.or_else(|| where_to_look(args));
-    let lists = (of != Some(OfArg::Shards)).then(|| Plan::of(seed));
-    let shards = (of != Some(OfArg::Lists)).then(|| Plan::of_shards(seed));
+    let lists = (of != Some(OfArg::Shards)).then(|| Plan::for_lists(seed));
+    let shards = (of != Some(OfArg::Lists)).then(|| Plan::for_shards(seed));
     let set = |mut plan: Plan| {
         for setting in &args.set {
             shrink::set(&mut plan, *setting);
@@ -187,17 +187,17 @@ fn plans(args: &Args, seed: u64) -> Vec<Plan> {
 }
 
 /// The command that reproduces a simulation.
-fn again(plan: &Plan, settings: &[Setting]) -> String {
-    let of = of(plan);
+fn reproduction_command(plan: &Plan, settings: &[Setting]) -> String {
+    let of = machine_name(plan);
     let set: String =
         settings.iter().map(|(name, number)| format!(" --set {name}={number}")).collect();
     format!("cargo run --release -p chaos-tests -- --seed {} --of {of}{set} --verbose", plan.seed)
 }
 
-fn of(plan: &Plan) -> &'static str {
+fn machine_name(plan: &Plan) -> &'static str {
     match plan.of {
-        Of::Lists => "lists",
-        Of::Shards => "shards",
+        MachineKind::Lists => "lists",
+        MachineKind::Shards => "shards",
     }
 }
 
@@ -214,7 +214,7 @@ fn where_to_look(_args: &Args) -> Option<OfArg> {
     None
 }
 
-fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
+fn run(args: &Args, first: u64) -> anyhow::Result<FailureKind> {
     let mut out = std::io::stdout();
     let mut sum = SimulationCounts::default();
     let mut worst = Vec::new();
@@ -226,26 +226,26 @@ fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
     for plan in seeds.flat_map(|seed| plans(args, seed)) {
         let seed = plan.seed;
         worlds += 1;
-        let mut bad = Bad::Not;
+        let mut bad = FailureKind::None;
         let mut words = Vec::new();
-        match once(&plan) {
-            Err(why) => (bad, words) = (Bad::Crash, vec![why]),
+        match run_once(&plan) {
+            Err(why) => (bad, words) = (FailureKind::Crash, vec![why]),
             Ok(ended) => {
                 match ended.verdict.clone() {
                     Verdict::Clean => {}
-                    Verdict::Safety(broken) => (bad, words) = (Bad::Safety, broken),
-                    Verdict::Liveness(waits) => (bad, words) = (Bad::Liveness, waits),
+                    Verdict::Safety(broken) => (bad, words) = (FailureKind::Safety, broken),
+                    Verdict::Liveness(waits) => (bad, words) = (FailureKind::Liveness, waits),
                 }
                 if args.twice {
-                    match once(&plan) {
+                    match run_once(&plan) {
                         Ok(again) if again.seen == ended.seen => {}
                         again => {
                             let again = again.map(|a| a.seen);
                             words.push(format!("first {:?}, then {again:?}", ended.seen));
                             // Report nondeterminism only if the run had no other failure, since all
                             // others are more serious.
-                            if bad == Bad::Not {
-                                bad = Bad::Replay;
+                            if bad == FailureKind::None {
+                                bad = FailureKind::Replay;
                             }
                         }
                     }
@@ -253,20 +253,20 @@ fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
                 if args.verbose {
                     writeln!(out, "{plan:?}\n  {:?}", ended.seen)?;
                 }
-                add(&mut sum, &ended.seen);
+                add_counts(&mut sum, &ended.seen);
             }
         }
 
-        if bad != Bad::Not {
-            writeln!(out, "seed {seed} of {}: {bad:?}", of(&plan))?;
+        if bad != FailureKind::None {
+            writeln!(out, "seed {seed} of {}: {bad:?}", machine_name(&plan))?;
             for word in words.iter().take(10) {
                 writeln!(out, "  {word}")?;
             }
-            writeln!(out, "  again: {}", again(&plan, &args.set))?;
-            if args.shrink && bad != Bad::Replay {
+            writeln!(out, "  again: {}", reproduction_command(&plan, &args.set))?;
+            if args.shrink && bad != FailureKind::Replay {
                 let mut settings = args.set.clone();
-                settings.extend(shrink::shrink(&plan, |plan| how_bad(plan) == bad));
-                writeln!(out, "  smaller: {}", again(&plan, &settings))?;
+                settings.extend(shrink::shrink(&plan, |plan| failure_kind(plan) == bad));
+                writeln!(out, "  smaller: {}", reproduction_command(&plan, &settings))?;
             }
             worst.push(bad);
             if hunting {
@@ -296,20 +296,20 @@ fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
         worst.len()
     )?;
     // The lowest code is the most serious: safety, then liveness, then a crash.
-    Ok(worst.into_iter().min_by_key(|bad| *bad as u8).unwrap_or(Bad::Not))
+    Ok(worst.into_iter().min_by_key(|bad| *bad as u8).unwrap_or(FailureKind::None))
 }
 
-fn how_bad(plan: &Plan) -> Bad {
-    match once(plan).map(|ended| ended.verdict) {
-        Ok(Verdict::Clean) => Bad::Not,
-        Ok(Verdict::Safety(_)) => Bad::Safety,
-        Ok(Verdict::Liveness(_)) => Bad::Liveness,
-        Err(_) => Bad::Crash,
+fn failure_kind(plan: &Plan) -> FailureKind {
+    match run_once(plan).map(|ended| ended.verdict) {
+        Ok(Verdict::Clean) => FailureKind::None,
+        Ok(Verdict::Safety(_)) => FailureKind::Safety,
+        Ok(Verdict::Liveness(_)) => FailureKind::Liveness,
+        Err(_) => FailureKind::Crash,
     }
 }
 
 /// Runs one simulation, and reports a panic as a crash.
-fn once(plan: &Plan) -> Result<Ended, String> {
+fn run_once(plan: &Plan) -> Result<SimulationResult, String> {
     let ended = catch_unwind(AssertUnwindSafe(|| simulation::run(plan)));
     match ended {
         Ok(Ok(ended)) => Ok(ended),
@@ -324,7 +324,7 @@ fn once(plan: &Plan) -> Result<Ended, String> {
     }
 }
 
-fn add(sum: &mut SimulationCounts, seen: &SimulationCounts) {
+fn add_counts(sum: &mut SimulationCounts, seen: &SimulationCounts) {
     sum.acknowledged += seen.acknowledged;
     sum.reads += seen.reads;
     sum.unknown += seen.unknown;

@@ -1,7 +1,7 @@
 //! Sends webhooks to a real receiver while shard owners are killed. Every webhook must arrive at
 //! least once.
 
-use crate::machine::{load, say, shown};
+use crate::machine::{format_duration, load_averages, print_line};
 use crate::senders::start_all;
 use anyhow::{Result, ensure};
 use rand::RngExt;
@@ -22,7 +22,7 @@ stages:
     end: done
 "#;
 /// The timeout for the webhooks to arrive.
-const WITHIN: Duration = Duration::from_secs(600);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(600);
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
@@ -52,7 +52,7 @@ pub async fn run(args: &Args) -> Result<bool> {
 
     let begun = Instant::now();
     let count = args.actions;
-    let mut chance = chance::chance("actions")?;
+    let mut chance = chance::rng_for_test("actions")?;
     let mut sent = 0;
     let mut interruptions = 0;
 
@@ -68,11 +68,11 @@ pub async fn run(args: &Args) -> Result<bool> {
             cluster.kill(owner)?;
             let arrived = arrivals(&hook).len();
             interruptions += usize::from(arrived < sent);
-            say(format_args!(
+            print_line(format_args!(
                 "owner {owner} killed; {arrived} of {sent} webhooks have arrived ({})",
-                load()?
+                load_averages()?
             ))?;
-            cluster.again(owner).await
+            cluster.restart(owner).await
         };
         tokio::try_join!(start_all(&client, "t.start", customers, None), killing)?;
     }
@@ -81,11 +81,11 @@ pub async fn run(args: &Args) -> Result<bool> {
     let all = wait_for(&hook, count).await;
     let arrived = arrivals(&hook);
     let repeats: usize = arrived.values().map(|times| times - 1).sum();
-    say(format_args!(
+    print_line(format_args!(
         "{count} webhooks, {} owners killed: {} arrived, {repeats} of them again, within {}",
         args.kills,
         arrived.len(),
-        shown(begun.elapsed())
+        format_duration(begun.elapsed())
     ))?;
     ensure!(
         args.kills == 0 || interruptions > 0,
@@ -97,13 +97,15 @@ pub async fn run(args: &Args) -> Result<bool> {
 /// How often each webhook has arrived, by its idempotency key.
 fn arrivals(hook: &Hook) -> BTreeMap<String, usize> {
     let mut arrived = BTreeMap::new();
-    for got in hook.got() {
+    for got in hook.received() {
         *arrived.entry(got.key).or_default() += 1;
     }
     arrived
 }
 
 async fn wait_for(hook: &Hook, count: usize) -> Result<()> {
-    until("the webhooks arrive", WITHIN, async || Ok((arrivals(hook).len() >= count).then_some(())))
-        .await
+    until("the webhooks arrive", WAIT_TIMEOUT, async || {
+        Ok((arrivals(hook).len() >= count).then_some(()))
+    })
+    .await
 }

@@ -3,7 +3,7 @@
 //! Each configuration has its own node. The nodes take turns, and each ratio is the median over all
 //! rounds, so a change in the machine's speed affects all configurations equally.
 
-use crate::machine::{cpu, quartiles, say};
+use crate::machine::{print_line, process_cpu_seconds, quartiles};
 use anyhow::{Context, Result, ensure};
 use futures::{StreamExt, TryStreamExt, stream};
 use serde_json::json;
@@ -16,7 +16,7 @@ use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Channel;
 
 const CUSTOMERS: u64 = 2_000;
-const IN_FLIGHT: usize = 64;
+const MAX_IN_FLIGHT: usize = 64;
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
@@ -33,7 +33,7 @@ pub struct Args {
     pub cluster: crate::Cluster,
 }
 
-struct Subject {
+struct MeasuredServer {
     name: &'static str,
     server: Server,
     client: SignalsClient<Channel>,
@@ -44,11 +44,11 @@ struct Subject {
     costs: Vec<f64>,
 }
 
-impl Subject {
-    async fn start(name: &'static str, setup: Setup) -> Result<Subject> {
+impl MeasuredServer {
+    async fn start(name: &'static str, setup: Setup) -> Result<MeasuredServer> {
         let server = Server::start(setup).await?;
         server.client()?.publish(JOURNEY, "").await?;
-        Ok(Subject {
+        Ok(MeasuredServer {
             name,
             client: SignalsClient::connect(server.url()).await?,
             server,
@@ -60,15 +60,15 @@ impl Subject {
 
     /// Gives every customer a second identifier, and sends the measured signals through
     /// `identifier`.
-    async fn linked(mut self, identifier: &'static str) -> Result<Subject> {
+    async fn with_linking(mut self, identifier: &'static str) -> Result<MeasuredServer> {
         let settings = ["identity", "put", "crm_id", "visitor"];
-        self.server.commands().ends(0, &settings).await?;
+        self.server.commands().expect_exit(0, &settings).await?;
         let client = self.server.client()?;
         let links = stream::iter(0..CUSTOMERS).map(|number| {
             let signal = Signal::new("l.tick").customer("crm_id", format!("c{number}"));
             client.send(signal.customer("visitor", format!("c{number}")))
         });
-        let outcomes: Vec<_> = links.buffered(IN_FLIGHT).try_collect().await?;
+        let outcomes: Vec<_> = links.buffered(MAX_IN_FLIGHT).try_collect().await?;
         let done = |outcome| matches!(outcome, &sojourn_client::Outcome::Done(_));
         ensure!(outcomes.iter().all(done), "a link failed");
         self.identifier = identifier;
@@ -76,7 +76,7 @@ impl Subject {
     }
 
     /// Turns on access control, and sends the measured signals with a token.
-    async fn guarded(mut self) -> Result<Subject> {
+    async fn with_access_control(mut self) -> Result<MeasuredServer> {
         let token = crate::access::enable(&self.server, "sender").await?;
         self.authorization = Some(format!("Bearer {token}").parse()?);
         Ok(self)
@@ -84,12 +84,12 @@ impl Subject {
 
     /// Sends one round of unary calls, and returns the microseconds of CPU per signal.
     async fn round(&self, round: usize, signals: u64) -> Result<f64> {
-        let before = cpu(self.server.process())?;
+        let before = process_cpu_seconds(self.server.process())?;
         let calls = stream::iter(0..signals)
             .map(|number| self.send(round, number))
-            .buffer_unordered(IN_FLIGHT);
+            .buffer_unordered(MAX_IN_FLIGHT);
         calls.try_collect::<()>().await?;
-        Ok((cpu(self.server.process())? - before) * 1e6 / signals as f64)
+        Ok((process_cpu_seconds(self.server.process())? - before) * 1e6 / signals as f64)
     }
 
     async fn send(&self, round: usize, number: u64) -> Result<()> {
@@ -124,17 +124,17 @@ impl Subject {
 /// The `--against` build, if any, comes first.
 pub async fn measure(args: &Args) -> Result<Vec<(&'static str, Vec<f64>)>> {
     ensure!(args.rounds > 0 && args.signals > 0, "nothing to measure");
-    let start = |name| Subject::start(name, args.cluster.setup());
+    let start = |name| MeasuredServer::start(name, args.cluster.setup());
     let mut subjects = Vec::new();
     if args.against.is_some() {
         let setup = Setup { binary: args.against.clone(), ..args.cluster.setup() };
-        subjects.push(Subject::start("The other build", setup).await?);
+        subjects.push(MeasuredServer::start("The other build", setup).await?);
     }
     subjects.extend([
         start("One identifier").await?,
-        start("Linking on, the key").await?.linked("crm_id").await?,
-        start("Through a link").await?.linked("visitor").await?,
-        start("With a token").await?.guarded().await?,
+        start("Linking on, the key").await?.with_linking("crm_id").await?,
+        start("Through a link").await?.with_linking("visitor").await?,
+        start("With a token").await?.with_access_control().await?,
     ]);
     // Round 0 warms up the nodes.
     for round in 0..=args.rounds {
@@ -148,14 +148,14 @@ pub async fn measure(args: &Args) -> Result<Vec<(&'static str, Vec<f64>)>> {
 
 pub async fn run(args: &Args) -> Result<bool> {
     let measured = measure(args).await?;
-    say(format_args!(
+    print_line(format_args!(
         "| Configuration | CPU per signal | Ratio to the first row | Quartiles |\n| --- | --- | --- | --- |"
     ))?;
     for (name, costs) in &measured {
         let [_, cost, _] = quartiles(costs.iter().copied());
         let pairs = costs.iter().zip(&measured[0].1);
         let [low, ratio, high] = quartiles(pairs.map(|(cost, first)| cost / first));
-        say(format_args!("| {name} | {cost:.0} µs | {ratio:.3} | {low:.3} to {high:.3} |"))?;
+        print_line(format_args!("| {name} | {cost:.0} µs | {ratio:.3} | {low:.3} to {high:.3} |"))?;
     }
     Ok(true)
 }

@@ -1,7 +1,7 @@
 //! Measures a dashboard of eight cards on one node, and DuckDB on the same events.
 
-use crate::machine::{say, shown};
-use crate::senders::{ticking, times};
+use crate::machine::{format_duration, print_line};
+use crate::senders::{latency_percentiles, start_steady_load};
 use anyhow::{Context, Result, bail, ensure};
 use futures::{StreamExt, TryStreamExt, stream};
 use serde_json::{Value, json};
@@ -15,7 +15,7 @@ const PATHS: &str = "paths: shop\ntouchpoints: [web.*, shop.*, mail.*]";
 const TYPES: [&str; 6] =
     ["web.visited", "web.searched", "mail.opened", "shop.added", "shop.removed", "shop.paid"];
 const COUNTRIES: [&str; 5] = ["DE", "FR", "JP", "NL", "US"];
-const EVENTS: u64 = 5;
+const EVENTS_PER_CUSTOMER: u64 = 5;
 const DAY: u64 = 86_400;
 /// 1 January 2025.
 const FIRST_DAY: u64 = 1_735_689_600;
@@ -47,7 +47,7 @@ struct Event {
 
 fn events(customer: u64) -> impl Iterator<Item = Event> {
     let draw = move |salt: u64| xxh3_64(&(customer * 16 + salt).to_le_bytes());
-    (0..EVENTS).map(move |step| {
+    (0..EVENTS_PER_CUSTOMER).map(move |step| {
         let kind = TYPES[if step == 0 { 0 } else { draw(step) as usize % TYPES.len() }];
         Event {
             customer,
@@ -133,7 +133,7 @@ async fn load(
 
 /// Runs the same cards in DuckDB. Returns its time in seconds, and the customers, revenue and
 /// completed funnels.
-fn duckdb(customers: u64) -> Result<(f64, Value)> {
+fn run_in_duckdb(customers: u64) -> Result<(f64, Value)> {
     let file = tempfile::Builder::new().suffix(".csv").tempfile()?;
     let mut out = std::io::BufWriter::new(file.as_file());
     writeln!(out, "customer,activity,t,country,amount")?;
@@ -171,10 +171,14 @@ pub async fn run(args: &Args) -> Result<bool> {
     // The node writes its history in the background for a while after a load.
     tokio::time::sleep(Duration::from_secs(args.seconds)).await;
     let total = args.customers + 100 * ROUNDS as u64;
-    let (reference, expected) = duckdb(total)?;
-    say(format_args!("| Measurement | Time | Ratio to DuckDB |\n| --- | --- | --- |"))?;
+    let (reference, expected) = run_in_duckdb(total)?;
+    print_line(format_args!("| Measurement | Time | Ratio to DuckDB |\n| --- | --- | --- |"))?;
     let row = |name: &str, time: Duration| {
-        say(format_args!("| {name} | {} | {:.3} |", shown(time), time.as_secs_f64() / reference))
+        print_line(format_args!(
+            "| {name} | {} | {:.3} |",
+            format_duration(time),
+            time.as_secs_f64() / reference
+        ))
     };
     row("DuckDB, eight cards", Duration::from_secs_f64(reference))?;
 
@@ -199,18 +203,22 @@ pub async fn run(args: &Args) -> Result<bool> {
     let found =
         [&reports[0]["cases"], &reports[6]["value"]["sum"], &reports[1][0]["steps"][2]["reached"]];
     let is_exact = (0..3).all(|at| found[at].as_f64() == expected[at].as_f64());
-    say(format_args!(
+    print_line(format_args!(
         "\nCustomers, revenue and completed funnels: {}; DuckDB: {expected}",
         json!(found)
     ))?;
-    latency(args, &client, &all).await?;
+    compare_signal_latency(args, &client, &all).await?;
     Ok(is_exact)
 }
 
 /// Compares the latency of signals with and without a dashboard that reloads continuously.
-async fn latency(args: &Args, client: &Client, cards: &[wire::PathReportRequest]) -> Result<()> {
+async fn compare_signal_latency(
+    args: &Args,
+    client: &Client,
+    cards: &[wire::PathReportRequest],
+) -> Result<()> {
     client.publish(sojourn_chaos_tests::load::JOURNEY, "trial").await?;
-    let ticks = ticking(client.clone(), args.rate, "tick");
+    let ticks = start_steady_load(client.clone(), args.rate, "tick");
     let period = Duration::from_secs(args.seconds);
     tokio::time::sleep(period / 5).await;
     let quiet = Instant::now();
@@ -220,13 +228,13 @@ async fn latency(args: &Args, client: &Client, cards: &[wire::PathReportRequest]
     while loads.is_empty() || busy.elapsed() < period {
         loads.push(load(client, cards).await?.1);
     }
-    let before = times(&ticks, quiet, busy).1;
-    let during = times(&ticks, busy, Instant::now()).1;
+    let before = latency_percentiles(&ticks, quiet, busy).1;
+    let during = latency_percentiles(&ticks, busy, Instant::now()).1;
     ticks.finish().await?;
-    say(format_args!(
+    print_line(format_args!(
         "At {} signals per second, the dashboard takes {}. Signal p99 is {before:.1?} without it and {during:.1?} with it, a ratio of {:.2}.",
         args.rate,
-        shown(median(loads)),
+        format_duration(median(loads)),
         during.as_secs_f64() / before.as_secs_f64(),
     ))
 }

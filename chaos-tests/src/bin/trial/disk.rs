@@ -1,6 +1,6 @@
 //! Measures the long-term disk use per signal, and the cost of a backup and a restore.
 
-use crate::machine::say;
+use crate::machine::print_line;
 use anyhow::{Result, ensure};
 use rand::RngExt;
 use sojourn_chaos_tests::load::JOURNEY;
@@ -46,7 +46,7 @@ pub async fn run(args: &Args) -> Result<bool> {
     let mut server =
         Server::start(args.cluster.setup().env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "2")).await?;
     let client = server.client()?;
-    let mut chance = chance::of(1);
+    let mut chance = chance::rng_from_seed(1);
     let signals = args.thousands * 1_000;
     client.publish(JOURNEY, "trial").await?;
 
@@ -62,17 +62,21 @@ pub async fn run(args: &Args) -> Result<bool> {
 
     // Let compactions finish. The restart then deletes the tables that they replaced.
     tokio::time::sleep(Duration::from_secs(15)).await;
-    server.crash().await?;
+    server.kill_and_restart().await?;
     for part in ["history/keyspaces", "history", "checkpoints", "log"] {
         let bytes = bytes_in(&server.data().join(part))?;
-        say(format_args!("{part}: {} MB, {} B a signal", bytes / 1_000_000, bytes / signals))?;
+        print_line(format_args!(
+            "{part}: {} MB, {} B a signal",
+            bytes / 1_000_000,
+            bytes / signals
+        ))?;
     }
 
     let place = server.scratch().join("backups");
     let begun = Instant::now();
     let backup =
         server.commands().json(&["backup", "now", "--to", &place.display().to_string()]).await?;
-    say(format_args!(
+    print_line(format_args!(
         "backup: {:.1?}, {} B a signal",
         begun.elapsed(),
         bytes_in(&place)? / signals
@@ -80,7 +84,7 @@ pub async fn run(args: &Args) -> Result<bool> {
 
     let begun = Instant::now();
     let (restored, _) =
-        restore::restored(&place.display().to_string(), args.cluster.setup()).await?;
-    say(format_args!("restore and start: {:.1?}", begun.elapsed()))?;
-    restore::has_hashes_of(&restored, &backup).await.map(|()| true)
+        restore::restore_server(&place.display().to_string(), args.cluster.setup()).await?;
+    print_line(format_args!("restore and start: {:.1?}", begun.elapsed()))?;
+    restore::check_hashes_match(&restored, &backup).await.map(|()| true)
 }

@@ -1,6 +1,6 @@
 //! Repeatedly kills owners under load, and measures how long clients go without a response.
 
-use crate::machine::{load, middle_and_worst, say, shown};
+use crate::machine::{format_duration, format_median_and_max, load_averages, print_line};
 use anyhow::{Context, Result, ensure};
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -12,15 +12,15 @@ use sojourn_chaos_tests::wait::until;
 use std::time::{Duration, Instant};
 
 /// How long to measure the maximum throughput.
-const MEASURE: Duration = Duration::from_secs(8);
+const MEASUREMENT_TIME: Duration = Duration::from_secs(8);
 /// The unmeasured warm-up, during which connections are opened and executions start.
-const WARM: Duration = Duration::from_secs(3);
+const WARM_UP_TIME: Duration = Duration::from_secs(3);
 /// The minimum downtime of a killed node.
-const AWAY: Duration = Duration::from_secs(3);
+const MIN_DOWNTIME: Duration = Duration::from_secs(3);
 /// The timeout for every shard to respond again.
-const ANSWERS: Duration = Duration::from_secs(60);
+const SHARD_RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to keep measuring after recovery, while shards return to their preferred owners.
-const AFTER: Duration = Duration::from_secs(4);
+const POST_RECOVERY_TIME: Duration = Duration::from_secs(4);
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
@@ -55,7 +55,7 @@ impl Args {
     }
 }
 
-struct Kill {
+struct KillTimings {
     gap: Duration,
     slowest: Duration,
     back: Duration,
@@ -63,18 +63,18 @@ struct Kill {
 }
 
 pub async fn run(args: &Args) -> Result<bool> {
-    let mut chance = chance::chance("gaps")?;
+    let mut chance = chance::rng_for_test("gaps")?;
     let mut cluster = Cluster::start(3, args.cluster.setup()).await?;
     let client = cluster.client()?;
     let published = client.publish(JOURNEY, "trial").await?;
     ensure!(published.live, "the journey is not live: {published:?}");
 
     let full = measure(args, &cluster).await?;
-    say(format_args!(
+    print_line(format_args!(
         "three nodes, {} shards, through the SDK: {full:.0} signals a second with {} in flight ({})",
         args.cluster.shards,
         args.in_flight,
-        load()?
+        load_averages()?
     ))?;
 
     let rate = args.rate.unwrap_or(full / 2.0);
@@ -87,17 +87,17 @@ pub async fn run(args: &Args) -> Result<bool> {
             continue;
         }
         let plan = args.plan(pace, name);
-        let series = series(args.kills, &mut cluster, plan, &about, &mut chance).await?;
+        let series = run_kill_series(args.kills, &mut cluster, plan, &about, &mut chance).await?;
         whole &= series.failed == 0;
     }
 
     cluster.verify().await.context("after all kills")?;
-    say(format_args!("the replicas are equal"))?;
+    print_line(format_args!("the replicas are equal"))?;
     Ok(whole)
 }
 
 /// The result of killing owners under an open-loop load.
-pub struct Killed {
+pub struct FailoverResult {
     /// The median and the maximum, over all kills, of the longest gap in service.
     pub gap: (Duration, Duration),
     /// The number of signals that got no receipt.
@@ -105,7 +105,7 @@ pub struct Killed {
 }
 
 /// Kills owners while sending at half the maximum throughput.
-pub async fn open_loop(kills: u32, setup: Setup) -> Result<Killed> {
+pub async fn open_loop(kills: u32, setup: Setup) -> Result<FailoverResult> {
     let args = Args {
         kills,
         in_flight: 64,
@@ -114,17 +114,17 @@ pub async fn open_loop(kills: u32, setup: Setup) -> Result<Killed> {
         open_only: true,
         cluster: crate::Cluster { shards: setup.shards },
     };
-    let mut chance = chance::chance("gaps")?;
+    let mut chance = chance::rng_for_test("gaps")?;
     let mut cluster = Cluster::start(3, setup).await?;
     cluster.client()?.publish(JOURNEY, "trial").await?;
     let rate = measure(&args, &cluster).await? / 2.0;
     let plan = args.plan(Pace::Rate(rate), "open");
     let about = "open loop";
-    let series = series(kills, &mut cluster, plan, about, &mut chance).await?;
+    let series = run_kill_series(kills, &mut cluster, plan, about, &mut chance).await?;
     cluster.verify().await.context("after all kills")?;
     let mut gaps: Vec<Duration> = series.kills.iter().map(|k| k.gap).collect();
     gaps.sort_unstable();
-    Ok(Killed {
+    Ok(FailoverResult {
         gap: (
             gaps.get(gaps.len() / 2).copied().unwrap_or_default(),
             gaps.last().copied().unwrap_or_default(),
@@ -137,9 +137,9 @@ pub async fn open_loop(kills: u32, setup: Setup) -> Result<Killed> {
 async fn measure(args: &Args, cluster: &Cluster) -> Result<f64> {
     let plan = args.plan(Pace::InFlight(args.in_flight), "measure");
     let loading = Load::start(cluster.client()?, plan);
-    tokio::time::sleep(WARM).await;
+    tokio::time::sleep(WARM_UP_TIME).await;
     let from = Instant::now();
-    tokio::time::sleep(MEASURE).await;
+    tokio::time::sleep(MEASUREMENT_TIME).await;
     let until = Instant::now();
     let books = loading.finish().await?;
     let failed = books.failed.first();
@@ -147,50 +147,53 @@ async fn measure(args: &Args, cluster: &Cluster) -> Result<f64> {
     Ok(books.rate(from, until))
 }
 
-struct Series {
-    kills: Vec<Kill>,
+struct KillSeries {
+    kills: Vec<KillTimings>,
     failed: usize,
 }
 
-async fn series(
+async fn run_kill_series(
     times: u32,
     cluster: &mut Cluster,
     plan: Plan,
     about: &str,
     chance: &mut StdRng,
-) -> Result<Series> {
-    say(format_args!("{about}:"))?;
+) -> Result<KillSeries> {
+    print_line(format_args!("{about}:"))?;
     let loading = Load::start(cluster.client()?, plan);
-    tokio::time::sleep(WARM).await;
+    tokio::time::sleep(WARM_UP_TIME).await;
     let calm = Instant::now();
-    tokio::time::sleep(WARM).await;
-    let calm_gap = loading.look(|b| b.longest_gap(calm, Instant::now()));
-    let calm_rate = loading.look(|b| b.rate(calm, Instant::now()));
-    say(format_args!(
+    tokio::time::sleep(WARM_UP_TIME).await;
+    let calm_gap = loading.inspect(|b| b.longest_gap(calm, Instant::now()));
+    let calm_rate = loading.inspect(|b| b.rate(calm, Instant::now()));
+    print_line(format_args!(
         "  calm: {calm_rate:.0} a second, longest gap of a shard {}",
-        calm_gap
-            .map_or_else(|| "-".into(), |(gap, shard)| format!("{} (shard {shard})", shown(gap)))
+        calm_gap.map_or_else(
+            || "-".into(),
+            |(gap, shard)| format!("{} (shard {shard})", format_duration(gap))
+        )
     ))?;
 
     let mut kills = Vec::new();
     for number in 1..=times {
-        let kill = one(cluster, &loading, number, chance).await?;
-        say(format_args!(
+        let kill = kill_and_restart_node(cluster, &loading, number, chance).await?;
+        print_line(format_args!(
             "  kill {number}: gap {}, slowest call {}; back again: gap {}; whole after {}",
-            shown(kill.gap),
-            shown(kill.slowest),
-            shown(kill.back),
-            shown(kill.whole)
+            format_duration(kill.gap),
+            format_duration(kill.slowest),
+            format_duration(kill.back),
+            format_duration(kill.whole)
         ))?;
         kills.push(kill);
     }
 
     let books = loading.finish().await?;
-    let of = |get: fn(&Kill) -> Duration| middle_and_worst(kills.iter().map(get).collect());
-    say(format_args!(
+    let of =
+        |get: fn(&KillTimings) -> Duration| format_median_and_max(kills.iter().map(get).collect());
+    print_line(format_args!(
         "  {} kills, {about}, {}: longest gap of a shard {}; slowest call {}; the way back {}; {} answered, {} not{}",
         kills.len(),
-        load()?,
+        load_averages()?,
         of(|k| k.gap),
         of(|k| k.slowest),
         of(|k| k.back),
@@ -198,18 +201,18 @@ async fn series(
         books.failed.len(),
         books.failed.first().map_or_else(String::new, |f| format!(", the first: {f}"))
     ))?;
-    Ok(Series { kills, failed: books.failed.len() })
+    Ok(KillSeries { kills, failed: books.failed.len() })
 }
 
 /// Kills one node, restarts it once all shards respond, and waits until the cluster is healthy.
-async fn one(
+async fn kill_and_restart_node(
     cluster: &mut Cluster,
     loading: &Load,
     number: u32,
     chance: &mut StdRng,
-) -> Result<Kill> {
+) -> Result<KillTimings> {
     let place = if number.is_multiple_of(2) {
-        chance.random_range(0..cluster.places())
+        chance.random_range(0..cluster.node_count())
     } else {
         cluster.busiest().await?
     };
@@ -218,8 +221,8 @@ async fn one(
     let killed = Instant::now();
     cluster.kill(place)?;
     let down = Instant::now();
-    until("every shard answers again", ANSWERS, async || {
-        let answering = loading.look(|books| {
+    until("every shard answers again", SHARD_RECOVERY_TIMEOUT, async || {
+        let answering = loading.inspect(|books| {
             let mut shards: Vec<u32> =
                 books.acks.iter().rev().take_while(|a| a.at > down).map(|a| a.shard).collect();
             shards.sort_unstable();
@@ -230,15 +233,15 @@ async fn one(
     })
     .await?;
 
-    tokio::time::sleep_until((killed + AWAY).into()).await;
+    tokio::time::sleep_until((killed + MIN_DOWNTIME).into()).await;
     let start = Instant::now();
-    cluster.again(place).await?;
-    cluster.whole(3).await?;
+    cluster.restart(place).await?;
+    cluster.wait_until_healthy(3).await?;
     let whole = start.elapsed();
 
-    tokio::time::sleep(AFTER).await;
+    tokio::time::sleep(POST_RECOVERY_TIME).await;
     let end = Instant::now();
-    Ok(loading.look(|books| Kill {
+    Ok(loading.inspect(|books| KillTimings {
         gap: books.longest_gap(killed, start).map_or(Duration::ZERO, |(gap, _)| gap),
         slowest: books.slowest(killed, start).unwrap_or_default(),
         back: books.longest_gap(start, end).map_or(Duration::ZERO, |(gap, _)| gap),

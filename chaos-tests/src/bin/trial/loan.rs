@@ -1,13 +1,15 @@
 //! Imports the whole loan file into three nodes, with each kind of incident midway.
 
-use crate::machine::{load, say, shown};
+use crate::machine::{format_duration, load_averages, print_line};
 use anyhow::{Context, Result, ensure};
 use rand::RngExt;
 use sojourn_chaos_tests::chance;
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::data::find_loan_file;
-use sojourn_chaos_tests::incident::{Closeness, Incident, import_again, import_under};
-use sojourn_chaos_tests::loan::Part;
+use sojourn_chaos_tests::incident::{
+    Incident, SamplingIntervals, import_again, import_during_incident,
+};
+use sojourn_chaos_tests::loan::LoanSample;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -49,8 +51,10 @@ enum LoanScenario {
 
 pub async fn run(args: &Args) -> Result<bool> {
     let (source, part) = match args.synthetic {
-        None if find_loan_file()?.is_some() => ("the loan file", Part::of_bank(args.part)?),
-        count => ("a synthetic log", Part::synthetic(count.unwrap_or(2_000))?),
+        None if find_loan_file()?.is_some() => {
+            ("the loan file", LoanSample::from_bank_log(args.part)?)
+        }
+        count => ("a synthetic log", LoanSample::synthetic(count.unwrap_or(2_000))?),
     };
     ensure!(
         args.from.is_some() || !args.only.contains(&LoanScenario::Upgrade),
@@ -62,9 +66,9 @@ pub async fn run(args: &Args) -> Result<bool> {
             .arg("--version")
             .output()
             .with_context(|| format!("{} does not run", from.display()))?;
-        say(format_args!("from {}", String::from_utf8_lossy(&version.stdout).trim()))?;
+        print_line(format_args!("from {}", String::from_utf8_lossy(&version.stdout).trim()))?;
     }
-    say(format_args!(
+    print_line(format_args!(
         "{source}, {} rows of {} applications, into three nodes with {} shards",
         part.rows.len(),
         part.expected.applications.len(),
@@ -72,7 +76,7 @@ pub async fn run(args: &Args) -> Result<bool> {
     ))?;
 
     // Each run prints its own seed, so that it can be repeated alone.
-    let mut seeds = chance::of(chance::seed()?);
+    let mut seeds = chance::rng_from_seed(chance::seed()?);
     let mut exact = true;
     for (what, incident) in [
         (LoanScenario::Calm, Incident::Calm),
@@ -92,17 +96,17 @@ pub async fn run(args: &Args) -> Result<bool> {
                 None => seeds.random(),
             };
             let begun = Instant::now();
-            let came = once(args, incident, &part, seed).await;
+            let came = run_scenario(args, incident, &part, seed).await;
 
-            let words = incident.words();
-            let took = shown(begun.elapsed());
+            let words = incident.description();
+            let took = format_duration(begun.elapsed());
             let about = format!("{words}, {time} of {}", args.times);
-            let run = format!("SOJOURN_SEED={seed}, {took}, {}", load()?);
+            let run = format!("SOJOURN_SEED={seed}, {took}, {}", load_averages()?);
             match came {
-                Ok(row) => say(format_args!("exact    {about}: at receipt {row} ({run})"))?,
+                Ok(row) => print_line(format_args!("exact    {about}: at receipt {row} ({run})"))?,
                 Err(error) => {
                     exact = false;
-                    say(format_args!("DIFFERS  {about} ({run}): {error:#}"))?;
+                    print_line(format_args!("DIFFERS  {about} ({run}): {error:#}"))?;
                 }
             }
         }
@@ -110,8 +114,13 @@ pub async fn run(args: &Args) -> Result<bool> {
     Ok(exact)
 }
 
-async fn once(args: &Args, incident: Incident, part: &Part, seed: u64) -> Result<u64> {
-    let mut chance = chance::of(seed);
+async fn run_scenario(
+    args: &Args,
+    incident: Incident,
+    part: &LoanSample,
+    seed: u64,
+) -> Result<u64> {
+    let mut chance = chance::rng_from_seed(seed);
     let mut setup = args.cluster.setup();
     if incident == Incident::Upgrade {
         setup.binary = args.from.as_ref().map(std::path::absolute).transpose()?;
@@ -119,11 +128,11 @@ async fn once(args: &Args, incident: Incident, part: &Part, seed: u64) -> Result
     let mut cluster = Cluster::start(3, setup).await?;
     // After a replacement or an upgrade, check every timeline and receipt instead of a sample.
     let replaced = matches!(incident, Incident::Replace | Incident::Upgrade);
-    let look = Closeness {
+    let look = SamplingIntervals {
         timelines: if replaced { 1 } else { 20 },
         receipts: if replaced { 1 } else { 50 },
     };
-    let row = import_under(incident, &mut cluster, part, &mut chance, look).await?;
+    let row = import_during_incident(incident, &mut cluster, part, &mut chance, look).await?;
     if matches!(incident, Incident::Calm | Incident::Replace | Incident::Upgrade) {
         import_again(&cluster, part).await?;
         cluster.verify().await?;

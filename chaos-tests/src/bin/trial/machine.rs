@@ -7,18 +7,18 @@ use std::process::Command;
 use std::time::Duration;
 
 /// Prints and flushes a line of the report.
-pub fn say(line: std::fmt::Arguments<'_>) -> Result<()> {
+pub fn print_line(line: std::fmt::Arguments<'_>) -> Result<()> {
     let mut out = std::io::stdout().lock();
     writeln!(out, "{line}")?;
     Ok(out.flush()?)
 }
 
-pub fn head() -> Result<()> {
-    say(format_args!("{}", about()?))
+pub fn print_header() -> Result<()> {
+    print_line(format_args!("{}", describe_environment()?))
 }
 
 /// Describes the commit, the build, the machine and the current time.
-pub fn about() -> Result<String> {
+pub fn describe_environment() -> Result<String> {
     let git = |args: &[&str]| -> Result<String> {
         let output = Command::new("git")
             .current_dir(binary::workspace())
@@ -41,20 +41,20 @@ pub fn about() -> Result<String> {
     Ok(format!(
         "commit {}{changed}, {build}, {processors} processors, {}, {}",
         git(&["rev-parse", "--short", "HEAD"])?,
-        load()?,
+        load_averages()?,
         jiff::Timestamp::now().strftime("%F %TZ")
     ))
 }
 
 /// The machine's load averages.
-pub fn load() -> Result<String> {
+pub fn load_averages() -> Result<String> {
     let text = std::fs::read_to_string("/proc/loadavg")?;
     let figures: Vec<&str> = text.split(' ').take(3).collect();
     Ok(format!("load {}", figures.join(" ")))
 }
 
 /// Formats a duration in milliseconds, or in seconds if it is at least ten seconds.
-pub fn shown(time: Duration) -> String {
+pub fn format_duration(time: Duration) -> String {
     if time < Duration::from_secs(10) {
         format!("{} ms", time.as_millis())
     } else {
@@ -63,18 +63,18 @@ pub fn shown(time: Duration) -> String {
 }
 
 /// Formats the median and the maximum, or `-` if there are no values.
-pub fn middle_and_worst(mut times: Vec<Duration>) -> String {
+pub fn format_median_and_max(mut times: Vec<Duration>) -> String {
     times.sort_unstable();
     match (times.get(times.len().saturating_sub(1) / 2), times.last()) {
         (Some(middle), Some(worst)) => {
-            format!("p50 {}, worst {}", shown(*middle), shown(*worst))
+            format!("p50 {}, worst {}", format_duration(*middle), format_duration(*worst))
         }
         _ => "-".to_owned(),
     }
 }
 
 /// The CPU time that a process has used, in seconds.
-pub fn cpu(process: Option<u32>) -> Result<f64> {
+pub fn process_cpu_seconds(process: Option<u32>) -> Result<f64> {
     let process = process.context("the server does not run")?;
     let stat = std::fs::read_to_string(format!("/proc/{process}/stat"))?;
     // The process name may contain spaces, so fields are counted from its closing bracket.

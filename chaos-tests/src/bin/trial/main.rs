@@ -72,7 +72,7 @@ impl Cluster {
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
 async fn main() -> ExitCode {
     let trial = Trial::parse();
-    let outcome = match machine::head() {
+    let outcome = match machine::print_header() {
         Ok(()) => match trial.kind {
             Kind::Loan(args) => loan::run(&args).await,
             Kind::Gaps(args) => gaps::run(&args).await,

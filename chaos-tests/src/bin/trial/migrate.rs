@@ -1,7 +1,7 @@
 //! A migration under load, with a node killed midway: its duration, and its effect on the latency
 //! of signals.
 
-use crate::machine::{load, say, shown};
+use crate::machine::{format_duration, load_averages, print_line};
 use anyhow::Result;
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::migration::{self, Scenario};
@@ -32,21 +32,21 @@ pub async fn run(args: &Args) -> Result<bool> {
     };
     let timings = migration::run(&mut cluster, scenario).await?;
 
-    say(format_args!(
+    print_line(format_args!(
         "{} executions migrated exactly once in {}, with their timers ({})",
         args.executions,
-        shown(timings.duration),
-        load()?
+        format_duration(timings.duration),
+        load_averages()?
     ))?;
     for (when, p99) in [
         ("until the kill", timings.migrating),
         ("including the kill and restart", timings.with_kill),
     ] {
-        say(format_args!(
+        print_line(format_args!(
             "signal p99 {when}: {}, which is {:.1} times the quiet {}",
-            shown(p99),
+            format_duration(p99),
             p99.div_duration_f64(timings.quiet),
-            shown(timings.quiet)
+            format_duration(timings.quiet)
         ))?;
     }
     Ok(true)

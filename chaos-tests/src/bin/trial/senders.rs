@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 /// The maximum number of unacknowledged signals.
-const IN_FLIGHT: usize = 256;
+const MAX_IN_FLIGHT: usize = 256;
 
 /// Sends one signal for each numbered customer. `when` is a time to put in its data.
 pub async fn start_all(
@@ -18,8 +18,10 @@ pub async fn start_all(
     when: Option<&str>,
 ) -> Result<()> {
     let each = stream::iter(customers.map(Ok::<_, anyhow::Error>));
-    each.try_for_each_concurrent(IN_FLIGHT, async |number| start(client, kind, number, when).await)
-        .await
+    each.try_for_each_concurrent(MAX_IN_FLIGHT, async |number| {
+        start(client, kind, number, when).await
+    })
+    .await
 }
 
 async fn start(client: &Client, kind: &str, number: usize, when: Option<&str>) -> Result<()> {
@@ -41,7 +43,7 @@ async fn start(client: &Client, kind: &str, number: usize, when: Option<&str>) -
 }
 
 /// Starts sending signals at a fixed rate.
-pub fn ticking(client: Client, rate: f64, name: &str) -> Load {
+pub fn start_steady_load(client: Client, rate: f64, name: &str) -> Load {
     let plan = Plan {
         pace: Pace::Rate(rate),
         customers: 500,
@@ -53,8 +55,8 @@ pub fn ticking(client: Client, rate: f64, name: &str) -> Load {
 }
 
 /// Returns the p50 and p99 latency of the signals that were due in a period.
-pub fn times(load: &Load, from: Instant, to: Instant) -> (Duration, Duration) {
-    load.look(|books| {
+pub fn latency_percentiles(load: &Load, from: Instant, to: Instant) -> (Duration, Duration) {
+    load.inspect(|books| {
         let mut times: Vec<Duration> = books
             .acks
             .iter()

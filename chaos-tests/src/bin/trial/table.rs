@@ -139,7 +139,7 @@ impl Args {
 }
 
 /// Formats a cluster size for a row's label.
-fn size(nodes: usize) -> String {
+fn cluster_size_label(nodes: usize) -> String {
     match nodes {
         1 => "1 node".to_owned(),
         _ => format!("{nodes} nodes"),
@@ -148,7 +148,7 @@ fn size(nodes: usize) -> String {
 
 /// The Markdown table of results. Each row is printed as soon as it is added.
 #[derive(Default)]
-struct Page(String);
+struct ResultsTable(String);
 
 /// The performance target for a row's value, or for its ratio to the `--against` build.
 #[derive(Clone, Copy)]
@@ -169,10 +169,10 @@ impl Target {
     }
 }
 
-impl Page {
+impl ResultsTable {
     fn line(&mut self, line: &str) -> Result<()> {
         self.0.extend([line, "\n"]);
-        machine::say(format_args!("{line}"))
+        machine::print_line(format_args!("{line}"))
     }
 
     /// Adds a row. `values` has this build's result, followed by that of the `--against` build if
@@ -190,12 +190,13 @@ impl Page {
         let target = verdict.map_or_else(String::new, |(text, is_met)| {
             format!("{text}, {}", if is_met { "met" } else { "**missed**" })
         });
-        let [ours, theirs, ratio] = [ours, theirs, ratio].map(|n| n.map(shown).unwrap_or_default());
+        let [ours, theirs, ratio] =
+            [ours, theirs, ratio].map(|n| n.map(format_number).unwrap_or_default());
         self.line(&format!("| {what} | {ours} | {theirs} | {ratio} | {target} |"))
     }
 }
 
-fn shown(number: f64) -> String {
+fn format_number(number: f64) -> String {
     match number {
         ..10.0 => format!("{number:.2}"),
         10.0..100.0 => format!("{number:.1}"),
@@ -212,21 +213,21 @@ fn medians(builds: Vec<Vec<f64>>) -> Vec<f64> {
     builds.into_iter().map(Vec::into_iter).map(median).collect()
 }
 
-async fn measure(part: Part, args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
+async fn measure(part: Part, args: &Args, nodes: usize, page: &mut ResultsTable) -> Result<()> {
     match part {
-        Part::Signals => rates::signals(args, nodes, page).await,
-        Part::Latency => traffic::latency(args, nodes, page).await,
-        Part::Imports => imports::plain(args, nodes, page).await,
-        Part::Identifiers => imports::identifiers(args, nodes, page).await,
-        Part::Capped => imports::capped(args, nodes, page).await,
+        Part::Signals => rates::measure_signal_rates(args, nodes, page).await,
+        Part::Latency => traffic::measure_latency(args, nodes, page).await,
+        Part::Imports => imports::measure_plain_import(args, nodes, page).await,
+        Part::Identifiers => imports::measure_linked_import(args, nodes, page).await,
+        Part::Capped => imports::measure_capped_import(args, nodes, page).await,
         Part::Emails => emails::run(args, nodes, page).await,
-        Part::Timers => traffic::timers(args, nodes, page).await,
-        Part::Memory => resources::memory(args, nodes, page).await,
-        Part::Failover => resources::failover(args, page).await,
-        Part::Idle => resources::idle(args, page).await,
-        Part::References => rates::references(args, page).await,
-        Part::Cold => traffic::cold(args, page).await,
-        Part::Links => traffic::links(args, page).await,
+        Part::Timers => traffic::measure_timer_burst(args, nodes, page).await,
+        Part::Memory => resources::measure_memory(args, nodes, page).await,
+        Part::Failover => resources::measure_failover(args, page).await,
+        Part::Idle => resources::measure_idle_nodes(args, page).await,
+        Part::References => rates::measure_reference_rates(args, page).await,
+        Part::Cold => traffic::measure_cold_traffic(args, page).await,
+        Part::Links => traffic::measure_linking_cost(args, page).await,
         Part::Growth => growth::run(args, page).await,
         Part::Aged => Box::pin(aged::run(args, page)).await,
         Part::Audiences => audiences::run(args, page).await,
@@ -238,7 +239,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         !cfg!(debug_assertions) || std::env::var_os("SOJOURN_BIN").is_some(),
         "a debug build is too slow to measure; run this with --release, or name a release build in SOJOURN_BIN"
     );
-    let page = &mut Page::default();
+    let page = &mut ResultsTable::default();
     page.line("| Measurement | This build | Other build | Ratio | Target |")?;
     page.line("| --- | --- | --- | --- | --- |")?;
     let all = <Part as clap::ValueEnum>::value_variants();
@@ -251,7 +252,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         }
     }
     if let Some(file) = &args.report {
-        let text = format!("{}\n\n{}", machine::about()?, page.0);
+        let text = format!("{}\n\n{}", machine::describe_environment()?, page.0);
         std::fs::write(file, text).with_context(|| file.display().to_string())?;
     }
     Ok(true)

@@ -1,8 +1,8 @@
 //! Checks that a burst of timers fires completely while signals are still served. The timers are
 //! first due in the same second, and then overdue after downtime.
 
-use crate::machine::{load, say, shown};
-use crate::senders::{start_all, ticking, times};
+use crate::machine::{format_duration, load_averages, print_line};
+use crate::senders::{latency_percentiles, start_all, start_steady_load};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::faults::micros;
 use sojourn_chaos_tests::load::Load;
@@ -20,13 +20,13 @@ stages:
   - { stage: fired, end: done }
 "#;
 /// How long to measure the baseline latency of signals.
-const CALM: Duration = Duration::from_secs(8);
+const BASELINE_TIME: Duration = Duration::from_secs(8);
 /// The unmeasured warm-up.
-const WARM: Duration = Duration::from_secs(3);
+const WARM_UP_TIME: Duration = Duration::from_secs(3);
 /// The timeout for all timers to fire.
-const WITHIN: Duration = Duration::from_secs(900);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(900);
 /// The simulated downtime.
-const DOWN: Duration = Duration::from_secs(3_600);
+const SIMULATED_DOWNTIME: Duration = Duration::from_secs(3_600);
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
@@ -45,11 +45,11 @@ pub struct Args {
 
 /// How many timers have not fired. A report reads counters, whereas a count would scan every
 /// execution.
-async fn waiting(client: &Client) -> Result<u64> {
+async fn pending_timer_count(client: &Client) -> Result<u64> {
     Ok(client.report("due", None).await?.active)
 }
 
-fn after(seconds: u64) -> Result<(String, Duration)> {
+fn due_time_after(seconds: u64) -> Result<(String, Duration)> {
     let now = jiff::Timestamp::now();
     let when = now + Duration::from_secs(seconds);
     let when = jiff::Timestamp::from_second(when.as_second())?;
@@ -59,7 +59,7 @@ fn after(seconds: u64) -> Result<(String, Duration)> {
 
 /// Creates timers that are due in the same second, and waits until they have fired. `create` sends
 /// a `t.now` signal for each, with its argument in the field `when`.
-pub async fn together(
+pub async fn run_timer_burst(
     client: &Client,
     args: &Args,
     create: impl AsyncFnOnce(&str) -> Result<()>,
@@ -70,26 +70,31 @@ pub async fn together(
     }
 
     let begun = Instant::now();
-    let (when, left) = after(args.making)?;
+    let (when, left) = due_time_after(args.making)?;
     create(&when).await?;
-    let created = waiting(client).await?;
+    let created = pending_timer_count(client).await?;
     ensure!(
         created == args.timers as u64,
         "only {created} timers are waiting; allow more time before they are due"
     );
-    say(format_args!("{} timers made in {} ({})", args.timers, shown(begun.elapsed()), load()?))?;
+    print_line(format_args!(
+        "{} timers made in {} ({})",
+        args.timers,
+        format_duration(begun.elapsed()),
+        load_averages()?
+    ))?;
     ensure!(
-        begun.elapsed() + WARM + CALM < left,
+        begun.elapsed() + WARM_UP_TIME + BASELINE_TIME < left,
         "creating the timers took too long; allow more time before they are due"
     );
 
-    let ticks = ticking(client.clone(), args.rate, "tick");
+    let ticks = start_steady_load(client.clone(), args.rate, "tick");
     let due = begun + left;
-    tokio::time::sleep_until((due - CALM).into()).await;
+    tokio::time::sleep_until((due - BASELINE_TIME).into()).await;
     let calm_from = Instant::now();
     tokio::time::sleep_until(due.into()).await;
-    let calm = times(&ticks, calm_from, Instant::now());
-    let burst = fired(client, &ticks, due, calm).await?;
+    let calm = latency_percentiles(&ticks, calm_from, Instant::now());
+    let burst = wait_until_all_fired(client, &ticks, due, calm).await?;
     ticks.finish().await?;
     Ok(burst)
 }
@@ -99,38 +104,42 @@ pub async fn run(args: &Args) -> Result<bool> {
     let mut server = Server::start(setup).await?;
     let client = server.client()?;
     let create = async |when: &str| start_all(&client, "t.now", 0..args.timers, Some(when)).await;
-    let burst = together(&client, args, create).await?;
+    let burst = run_timer_burst(&client, args, create).await?;
     let mut good = burst.report("due in the same second")?;
 
-    let (when, left) = after(args.making)?;
+    let (when, left) = due_time_after(args.making)?;
     let begun = Instant::now();
     start_all(&client, "t.later", 0..args.timers, Some(&when)).await?;
     ensure!(begun.elapsed() < left, "making them took too long: give --making");
     server.kill()?;
-    server.faults().context("the clock can be set")?.clock(micros(DOWN))?;
+    server.faults().context("the clock can be set")?.set_clock_ahead(micros(SIMULATED_DOWNTIME))?;
     let down = Instant::now();
-    server.again().await?;
+    server.restart().await?;
     let client = server.client()?;
-    say(format_args!("an hour later, ready after {}", shown(down.elapsed())))?;
-    let ticks = ticking(client.clone(), args.rate, "tock");
-    let overdue = fired(&client, &ticks, Instant::now(), burst.calm).await?;
+    print_line(format_args!("an hour later, ready after {}", format_duration(down.elapsed())))?;
+    let ticks = start_steady_load(client.clone(), args.rate, "tock");
+    let overdue = wait_until_all_fired(&client, &ticks, Instant::now(), burst.calm).await?;
     good &= overdue.report("overdue after an hour of downtime")?;
     ticks.finish().await?;
     Ok(good)
 }
 
 /// Waits until all timers have fired.
-async fn fired(
+async fn wait_until_all_fired(
     client: &Client,
     ticks: &Load,
     from: Instant,
     calm: (Duration, Duration),
 ) -> Result<Burst> {
-    while waiting(client).await? > 0 {
-        ensure!(from.elapsed() < WITHIN, "some timers have not fired");
+    while pending_timer_count(client).await? > 0 {
+        ensure!(from.elapsed() < WAIT_TIMEOUT, "some timers have not fired");
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
-    Ok(Burst { took: from.elapsed(), latency: times(ticks, from, Instant::now()), calm })
+    Ok(Burst {
+        took: from.elapsed(),
+        latency: latency_percentiles(ticks, from, Instant::now()),
+        calm,
+    })
 }
 
 /// The measurements taken while many timers fired together.
@@ -147,15 +156,15 @@ impl Burst {
     /// value.
     fn report(&self, what: &str) -> Result<bool> {
         let twice = self.latency.0 <= self.calm.0 * 2;
-        say(format_args!(
+        print_line(format_args!(
             "{what}: all fired within {}; signals were answered in {:.1?} (p99 {:.1?}), in calm in {:.1?} ({:.1?}): {} twice ({})",
-            shown(self.took),
+            format_duration(self.took),
             self.latency.0,
             self.latency.1,
             self.calm.0,
             self.calm.1,
             if twice { "within" } else { "NOT within" },
-            load()?
+            load_averages()?
         ))?;
         Ok(twice)
     }

@@ -1,12 +1,12 @@
 //! **Applied at most once.** No signal or timer occurs twice in a customer's timeline, however
 //! often clients resend. Each execution's events are numbered consecutively.
 
-use crate::history::{Finals, History};
-use crate::invariants::once::once;
+use crate::history::{FinalState, History};
+use crate::invariants::once::check_applied_once;
 
-pub fn check(history: &History, finals: &Finals) -> Vec<String> {
+pub fn check(history: &History, finals: &FinalState) -> Vec<String> {
     let each = finals.timelines.iter().filter_map(|(customer, entries)| {
-        let found = once(&history.name(*customer), entries);
+        let found = check_applied_once(&history.name(*customer), entries);
         found.err().map(|error| format!("at most once: {error:#}"))
     });
     each.collect()

@@ -1,17 +1,17 @@
 //! **Every pending action is settled.** Each webhook in a timeline arrives at least once after its
 //! decision, always with the same key and body, and is settled. No other webhook arrives.
 
-use crate::history::{Finals, History};
-use crate::hook::Got;
-use crate::invariants::commit_then_act::acted;
+use crate::history::{FinalState, History};
+use crate::hook::ReceivedWebhook;
+use crate::invariants::commit_then_act::check_webhooks_against_timeline;
 use crate::invariants::events;
 use sojourn_client::wire::event::{What, action_outcome::Outcome};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub fn check(history: &History, finals: &Finals) -> Vec<String> {
+pub fn check(history: &History, finals: &FinalState) -> Vec<String> {
     let mut broken = Vec::new();
     // An idempotency key has the form `EXECUTION.EVENT_NUMBER.ACTION_INDEX`.
-    let mut arrived: BTreeMap<&str, Vec<Got>> = BTreeMap::new();
+    let mut arrived: BTreeMap<&str, Vec<ReceivedWebhook>> = BTreeMap::new();
     for got in &finals.got {
         let execution = got.key.split('.').next().unwrap_or_default();
         arrived.entry(execution).or_default().push(got.clone());
@@ -21,7 +21,9 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
         let name = history.name(*customer);
         for (execution, entries) in finals.executions(*customer) {
             let got = arrived.remove(execution).unwrap_or_default();
-            if let Err(error) = acted(&name, execution, &entries, &got, finals.ahead) {
+            if let Err(error) =
+                check_webhooks_against_timeline(&name, execution, &entries, &got, finals.ahead)
+            {
                 broken.push(format!("effects: {error:#}"));
             }
 
@@ -68,7 +70,7 @@ mod tests {
 
     #[test]
     fn detects_missing_and_unexpected_webhooks() {
-        type Change = fn(&mut Finals);
+        type Change = fn(&mut FinalState);
         let cases: [(&str, Change, usize); 8] = [
             ("done", |_| (), 0),
             ("twice, the same", |f| f.got.push(f.got[0].clone()), 0),

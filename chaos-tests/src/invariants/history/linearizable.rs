@@ -7,11 +7,11 @@
 //! Timers and action results are not client calls, and have no interval. A read's log position must
 //! also not precede that of a receipt issued before the read started.
 
-use crate::history::{ExecutionRead, Finals, History, place_after};
+use crate::history::{ExecutionRead, FinalState, History, execution_state_after};
 use std::collections::BTreeMap;
 
 /// A call and its position in the total order.
-struct Placed {
+struct OrderedCall {
     begun: u64,
     ended: u64,
     /// The execution's progress, and whether this is a read. A read sorts after the signal whose
@@ -22,20 +22,20 @@ struct Placed {
     what: String,
 }
 
-pub fn check(history: &History, finals: &Finals) -> Vec<String> {
+pub fn check(history: &History, finals: &FinalState) -> Vec<String> {
     let mut broken = Vec::new();
-    let mut customers: BTreeMap<usize, Vec<Placed>> = BTreeMap::new();
-    let places = finals.places();
+    let mut customers: BTreeMap<usize, Vec<OrderedCall>> = BTreeMap::new();
+    let places = finals.signal_indexes();
     for ((customer, id), attempts) in history.by_signal() {
         let at = places.get(&(customer, id)).and_then(|at| at.first());
-        let entry = at.and_then(|at| finals.of(customer).get(*at));
+        let entry = at.and_then(|at| finals.timeline_of(customer).get(*at));
         // `never_lost` reports missing signals.
-        let Some((entry, place)) = entry.and_then(|e| Some((e, place_after(e)?))) else {
+        let Some((entry, place)) = entry.and_then(|e| Some((e, execution_state_after(e)?))) else {
             continue;
         };
         let ended =
-            attempts.iter().filter(|a| a.answer.recorded().is_some()).map(|a| a.ended).min();
-        customers.entry(customer).or_default().push(Placed {
+            attempts.iter().filter(|a| a.answer.stored_receipt().is_some()).map(|a| a.ended).min();
+        customers.entry(customer).or_default().push(OrderedCall {
             begun: attempts.iter().map(|a| a.begun).min().unwrap_or_default(),
             ended: ended.unwrap_or(u64::MAX),
             place: (place, false),
@@ -44,9 +44,9 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
         });
     }
 
-    for look in &history.looks {
+    for look in &history.reads {
         if let Ok((place, index)) = &look.saw {
-            customers.entry(look.customer).or_default().push(Placed {
+            customers.entry(look.customer).or_default().push(OrderedCall {
                 begun: look.begun,
                 ended: look.ended,
                 place: (*place, true),
@@ -61,8 +61,8 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
         let name = history.name(customer);
         // A call is out of order if it started after one of its successors had returned.
         placed.sort_by_key(|p| (p.place, p.begun));
-        let wrong = |p: &Placed, first: &Placed| first.place > p.place;
-        broken.extend(backwards(&placed, wrong).map(|(later, first)| {
+        let wrong = |p: &OrderedCall, first: &OrderedCall| first.place > p.place;
+        broken.extend(out_of_order_pairs(&placed, wrong).map(|(later, first)| {
             format!(
                 "linearizable: of {name}: {} began at {} µs, after {} had ended at {} µs, and comes before it",
                 later.what, later.begun, first.what, first.ended
@@ -71,8 +71,8 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
 
         placed.retain(|p| p.index.is_some());
         placed.sort_by_key(|p| (p.index, p.begun));
-        let wrong = |p: &Placed, first: &Placed| p.place.1 && first.index > p.index;
-        broken.extend(backwards(&placed, wrong).map(|(later, first)| {
+        let wrong = |p: &OrderedCall, first: &OrderedCall| p.place.1 && first.index > p.index;
+        broken.extend(out_of_order_pairs(&placed, wrong).map(|(later, first)| {
             format!(
                 "linearizable: of {name}: {} began at {} µs at position {:?}, after {} had ended at {} µs at {:?}",
                 later.what, later.begun, later.index, first.what, first.ended, first.index
@@ -83,11 +83,11 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
 }
 
 /// Pairs each out-of-order call with whichever of its successors returned first.
-fn backwards<'a>(
-    sorted: &'a [Placed],
-    wrong: impl Fn(&Placed, &Placed) -> bool + 'a,
-) -> impl Iterator<Item = (&'a Placed, &'a Placed)> {
-    let mut first_end: Option<&Placed> = None;
+fn out_of_order_pairs<'a>(
+    sorted: &'a [OrderedCall],
+    wrong: impl Fn(&OrderedCall, &OrderedCall) -> bool + 'a,
+) -> impl Iterator<Item = (&'a OrderedCall, &'a OrderedCall)> {
+    let mut first_end: Option<&OrderedCall> = None;
     sorted.iter().rev().filter_map(move |later| {
         let first = first_end;
         if first_end.is_none_or(|first| later.ended < first.ended) {
@@ -115,15 +115,15 @@ mod tests {
         }
     }
 
-    fn found(attempts: Vec<Attempt>, looks: Vec<CustomerRead>) -> Vec<String> {
+    fn violations(attempts: Vec<Attempt>, looks: Vec<CustomerRead>) -> Vec<String> {
         let mut history = history(attempts);
-        history.looks = looks;
+        history.reads = looks;
         check(&history, &finals(&["a", "b"]))
     }
 
     #[test]
     fn detects_violations_of_real_time_order() {
-        let two = || vec![sent("a", 0, Some(10)), sent("b", 20, Some(30))];
+        let two = || vec![send_attempt("a", 0, Some(10)), send_attempt("b", 20, Some(30))];
         for (what, looks, wanted) in [
             ("one after the other", vec![read(1, 11, 15), read(2, 31, 40)], 0),
             ("beside a signal it may show it or not", vec![read(1, 21, 40), read(2, 21, 29)], 0),
@@ -133,15 +133,15 @@ mod tests {
             ("a read from the future", vec![read(2, 11, 15)], 1),
             ("two reads backwards", vec![read(2, 21, 24), read(1, 25, 28)], 2),
         ] {
-            let found = found(two(), looks);
+            let found = violations(two(), looks);
             assert_eq!(found.len(), wanted, "{what}: {found:?}");
         }
-        let unknown = vec![sent("a", 0, Some(10)), sent("b", 20, None)];
-        let late = found(unknown, vec![read(1, 31, 40), read(2, 50, 60)]);
+        let unknown = vec![send_attempt("a", 0, Some(10)), send_attempt("b", 20, None)];
+        let late = violations(unknown, vec![read(1, 31, 40), read(2, 50, 60)]);
         assert_eq!(late, Vec::<String>::new(), "one that is unknown came later");
         let mut lies = read(2, 31, 40);
         lies.saw = Ok((ExecutionRead { run: 1, events: 2 }, 1));
-        let found = found(two(), vec![lies]);
+        let found = violations(two(), vec![lies]);
         assert_eq!(found.len(), 1, "a position that lies: {found:?}");
     }
 }

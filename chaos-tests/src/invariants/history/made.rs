@@ -1,7 +1,7 @@
 //! Fixtures for the checkers' tests: a single customer, with one event per timeline entry.
 
-use crate::history::{Answer, Attempt, Finals, History, SOURCE};
-use crate::hook::Got;
+use crate::history::{Answer, Attempt, FinalState, History, SOURCE};
+use crate::hook::ReceivedWebhook;
 use sojourn_client::wire::event::{
     ActionOutcome, Settled, Started, TimerArmed, TimerRef, What, action_outcome,
 };
@@ -15,10 +15,10 @@ use std::collections::BTreeMap;
 /// The ID of the customer's execution.
 const EXECUTION: &str = "c-j-1";
 /// When the timer of [`with_timer`] is due.
-pub const DUE: i64 = 5_000_000;
+pub const TIMER_DUE_AT: i64 = 5_000_000;
 
 /// An attempt by client 0. Without `answered`, its outcome is unknown.
-pub fn sent(id: &str, begun: u64, answered: Option<u64>) -> Attempt {
+pub fn send_attempt(id: &str, begun: u64, answered: Option<u64>) -> Attempt {
     let answer = match answered {
         Some(_) => Answer::Receipt(Box::new(receipt(id))),
         None => Answer::Unknown("no answer".into()),
@@ -60,7 +60,7 @@ fn receipt(id: &str) -> Receipt {
 }
 
 pub fn history(attempts: Vec<Attempt>) -> History {
-    History { customers: vec![Identifier::new("id", "Zoë")], attempts, looks: Vec::new() }
+    History { customers: vec![Identifier::new("id", "Zoë")], attempts, reads: Vec::new() }
 }
 
 fn record(place: usize, cause: cause::Cause, what: What) -> TimelineEntry {
@@ -94,29 +94,33 @@ fn signal(place: usize, id: &str, what: What) -> TimelineEntry {
     record(place, cause::Cause::Signal(signal), what)
 }
 
-fn of(entries: Vec<TimelineEntry>) -> Finals {
-    Finals { timelines: BTreeMap::from([(0, entries)]), read_at: 100_000_000, ..Finals::default() }
+fn final_state_with(entries: Vec<TimelineEntry>) -> FinalState {
+    FinalState {
+        timelines: BTreeMap::from([(0, entries)]),
+        read_at: 100_000_000,
+        ..FinalState::default()
+    }
 }
 
 /// A timeline with these signals.
-pub fn finals(ids: &[&str]) -> Finals {
+pub fn finals(ids: &[&str]) -> FinalState {
     let each = ids
         .iter()
         .enumerate()
         .map(|(place, id)| signal(place, id, What::Started(Started::default())));
-    of(each.collect())
+    final_state_with(each.collect())
 }
 
 /// A timeline with a webhook that was delivered and settled.
-pub fn with_effect() -> Finals {
+pub fn with_effect() -> FinalState {
     let owed = Action { kind: "webhook".into(), body: b"{}".to_vec().into(), ..Action::default() };
     let done = ActionOutcome { outcome: Some(action_outcome::Outcome::Done(String::new())) };
     let settled = Settled { action: 0, attempt: 1, outcome: Some(done) };
-    let mut finals = of(vec![
+    let mut finals = final_state_with(vec![
         signal(0, "a", What::Action(owed)),
         record(1, cause::Cause::Action(0), What::Settled(settled)),
     ]);
-    finals.got.push(Got {
+    finals.got.push(ReceivedWebhook {
         key: format!("{EXECUTION}.0.0"),
         timestamp: 0,
         path: String::new(),
@@ -129,23 +133,23 @@ pub fn with_effect() -> Finals {
 }
 
 /// A timer that was armed and fired in time.
-pub fn with_timer() -> Finals {
-    let timer = Timer { visit: 1, place: "p".into(), due: DUE, ..Timer::default() };
+pub fn with_timer() -> FinalState {
+    let timer = Timer { visit: 1, place: "p".into(), due: TIMER_DUE_AT, ..Timer::default() };
     let fired = TimerRef { visit: 1, place: "p".into(), round: 0 };
     let armed = TimerArmed { timer: Some(timer) };
-    let mut finals = of(vec![
+    let mut finals = final_state_with(vec![
         signal(0, "a", What::TimerArmed(armed)),
         record(1, cause::Cause::Timer(fired.clone()), What::TimerFired(fired)),
     ]);
     change_event(&mut finals, |event| {
         if matches!(event.what, Some(What::TimerFired(_))) {
-            event.at = DUE;
+            event.at = TIMER_DUE_AT;
         }
     });
     finals
 }
 
-pub fn change_event(finals: &mut Finals, change: impl Fn(&mut Event)) {
+pub fn change_event(finals: &mut FinalState, change: impl Fn(&mut Event)) {
     finals
         .timelines
         .values_mut()
@@ -156,7 +160,7 @@ pub fn change_event(finals: &mut Finals, change: impl Fn(&mut Event)) {
 }
 
 /// Removes the entries that contain a matching event.
-pub fn drop_event(finals: &mut Finals, which: fn(&What) -> bool) {
+pub fn drop_event(finals: &mut FinalState, which: fn(&What) -> bool) {
     for entries in finals.timelines.values_mut() {
         entries.retain(|entry| {
             let mut events = entry.parts.iter().flat_map(|p| &p.events);

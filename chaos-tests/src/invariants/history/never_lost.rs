@@ -2,11 +2,11 @@
 //! timeline, before any signal that was sent after its acknowledgement. Signals that one client
 //! pipelines keep their order if their first attempts succeed.
 
-use crate::history::{Answer, Attempt, Finals, History};
+use crate::history::{Answer, Attempt, FinalState, History};
 use std::collections::BTreeMap;
 
 /// A signal and its index in the timeline.
-struct Placed<'a> {
+struct OrderedSignal<'a> {
     id: &'a str,
     place: usize,
     /// When it was first sent.
@@ -16,16 +16,16 @@ struct Placed<'a> {
 }
 
 /// A signal's sequence number in its client, its index in the timeline and its ID.
-type Given<'a> = (u64, usize, &'a str);
+type EnqueuedSignal<'a> = (u64, usize, &'a str);
 
-pub fn check(history: &History, finals: &Finals) -> Vec<String> {
+pub fn check(history: &History, finals: &FinalState) -> Vec<String> {
     let mut broken = Vec::new();
-    let places = finals.places();
+    let places = finals.signal_indexes();
     let signals = history.by_signal();
-    let mut placed: BTreeMap<usize, Vec<Placed<'_>>> = BTreeMap::new();
-    let mut queues: BTreeMap<(usize, usize), Vec<Given<'_>>> = BTreeMap::new();
+    let mut placed: BTreeMap<usize, Vec<OrderedSignal<'_>>> = BTreeMap::new();
+    let mut queues: BTreeMap<(usize, usize), Vec<EnqueuedSignal<'_>>> = BTreeMap::new();
     for ((customer, id), attempts) in &signals {
-        let given = |a: &&&Attempt| a.answer.recorded().is_some();
+        let given = |a: &&&Attempt| a.answer.stored_receipt().is_some();
         let first = attempts.iter().filter(given).min_by_key(|a| a.ended);
         let there = places.get(&(*customer, *id)).map_or(&[][..], Vec::as_slice);
         let [place] = there else {
@@ -43,7 +43,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
         };
 
         let begun = attempts.iter().map(|a| a.begun).min().unwrap_or_default();
-        placed.entry(*customer).or_default().push(Placed {
+        placed.entry(*customer).or_default().push(OrderedSignal {
             id,
             place: *place,
             begun,
@@ -61,7 +61,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
 
     for (customer, mut placed) in placed {
         placed.sort_by_key(|p| p.place);
-        let mut earliest: Option<&Placed<'_>> = None;
+        let mut earliest: Option<&OrderedSignal<'_>> = None;
         for one in placed.iter().rev() {
             if let Some(later) = earliest
                 && later.ended < one.begun
@@ -104,8 +104,8 @@ mod tests {
 
     #[test]
     fn detects_lost_repeated_and_reordered_signals() {
-        let two = || vec![sent("a", 0, Some(10)), sent("b", 20, Some(30))];
-        let together = || vec![sent("a", 0, Some(30)), sent("b", 1, Some(30))];
+        let two = || vec![send_attempt("a", 0, Some(10)), send_attempt("b", 20, Some(30))];
+        let together = || vec![send_attempt("a", 0, Some(30)), send_attempt("b", 1, Some(30))];
         for (what, attempts, records, wanted) in [
             ("all there", two(), vec!["a", "b"], 0),
             ("one is lost", two(), vec!["a"], 1),
@@ -116,13 +116,13 @@ mod tests {
             ("together, in the wrong order", together(), vec!["b", "a"], 1),
             (
                 "one that is unknown comes later",
-                vec![sent("a", 0, None), sent("b", 20, Some(30))],
+                vec![send_attempt("a", 0, None), send_attempt("b", 20, Some(30))],
                 vec!["b", "a"],
                 0,
             ),
             (
                 "one that is unknown does not come",
-                vec![sent("a", 0, None), sent("b", 20, Some(30))],
+                vec![send_attempt("a", 0, None), send_attempt("b", 20, Some(30))],
                 vec!["b"],
                 0,
             ),

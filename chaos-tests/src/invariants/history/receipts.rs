@@ -2,27 +2,27 @@
 //! duplicate if the original had already been returned. A receipt's position, decision and outcome
 //! match the timeline.
 
-use crate::history::{Answer, Finals, History};
-use crate::invariants::receipts::true_of;
+use crate::history::{Answer, FinalState, History};
+use crate::invariants::receipts::check_receipt;
 use sojourn_client::Receipt;
 
-fn bare(receipt: &Receipt) -> Receipt {
+fn normalise_receipt(receipt: &Receipt) -> Receipt {
     Receipt { duplicate: false, ..receipt.clone() }
 }
 
-pub fn check(history: &History, finals: &Finals) -> Vec<String> {
+pub fn check(history: &History, finals: &FinalState) -> Vec<String> {
     let mut broken = Vec::new();
     for ((customer, id), attempts) in history.by_signal() {
         let name = history.name(customer);
         let mut given: Vec<_> =
-            attempts.iter().filter_map(|a| Some((a, a.answer.recorded()?))).collect();
+            attempts.iter().filter_map(|a| Some((a, a.answer.stored_receipt()?))).collect();
         given.sort_by_key(|(a, _)| a.ended);
         let Some((first, answer)) = given.first() else {
             continue;
         };
 
         for (later, again) in &given[1..] {
-            if bare(again) != bare(answer) {
+            if normalise_receipt(again) != normalise_receipt(answer) {
                 broken.push(format!(
                     "receipts: signal {id} of {name} was answered {answer:?}, and again {again:?}"
                 ));
@@ -43,7 +43,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
                 first.ended, forgotten.begun
             ));
         }
-        if let Err(error) = true_of(&name, answer, finals.of(customer)) {
+        if let Err(error) = check_receipt(&name, answer, finals.timeline_of(customer)) {
             broken.push(format!("receipts: {error:#}"));
         }
     }
@@ -57,9 +57,9 @@ mod tests {
 
     #[test]
     fn detects_inconsistent_receipts() {
-        let first = sent("a", 0, Some(10));
+        let first = send_attempt("a", 0, Some(10));
         let again = |change: fn(&mut Receipt)| {
-            let mut again = sent("a", 20, Some(30));
+            let mut again = send_attempt("a", 20, Some(30));
             if let Answer::Receipt(receipt) = &mut again.answer {
                 receipt.duplicate = true;
                 change(receipt);

@@ -1,17 +1,17 @@
 //! **Timers are neither lost nor early.** Unless it is cancelled, each timer fires exactly once,
 //! and its recorded time is not before its due time. No timer fires after its visit has ended.
 
-use crate::history::{Finals, History};
+use crate::history::{FinalState, History};
 use crate::invariants::events;
-use crate::invariants::timers::timers;
+use crate::invariants::timers::check_timers;
 use sojourn_client::wire::event::What;
 
 /// The timers that fired early, twice, after their visit, or not at all.
-pub fn check(history: &History, finals: &Finals) -> Vec<String> {
+pub fn check(history: &History, finals: &FinalState) -> Vec<String> {
     let mut broken = Vec::new();
     for customer in finals.timelines.keys() {
         for (execution, entries) in finals.executions(*customer) {
-            if let Err(error) = timers(&history.name(*customer), &entries, finals.read_at) {
+            if let Err(error) = check_timers(&history.name(*customer), &entries, finals.read_at) {
                 broken.push(format!("timers: {execution}: {error:#}"));
             }
         }
@@ -20,7 +20,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
 }
 
 /// The number of timers that fired.
-pub fn fired(finals: &Finals) -> usize {
+pub fn count_fired(finals: &FinalState) -> usize {
     finals
         .timelines
         .values()
@@ -36,7 +36,7 @@ mod tests {
 
     #[test]
     fn detects_early_lost_and_stale_timers() {
-        type Change = fn(&mut Finals);
+        type Change = fn(&mut FinalState);
         let cases: [(&str, Change, usize); 5] = [
             ("in time", |_| (), 0),
             ("lost", |f| drop_event(f, |w| matches!(w, What::TimerFired(_))), 1),
@@ -67,7 +67,7 @@ mod tests {
 
         for (what, change, wanted) in cases {
             let mut finals = with_timer();
-            assert_eq!(fired(&finals), 1);
+            assert_eq!(count_fired(&finals), 1);
             change(&mut finals);
             let found = check(&history(Vec::new()), &finals);
             assert_eq!(found.len(), wanted, "{what}: {found:?}");
@@ -75,7 +75,7 @@ mod tests {
 
         let mut soon = with_timer();
         drop_event(&mut soon, |w| matches!(w, What::TimerFired(_)));
-        soon.read_at = DUE;
+        soon.read_at = TIMER_DUE_AT;
         assert_eq!(check(&history(Vec::new()), &soon), Vec::<String>::new());
     }
 }

@@ -2,12 +2,12 @@
 //! refused, it is in no timeline. Nor is any signal that no client sent, and invalid signals get no
 //! receipt.
 
-use crate::history::{Answer, Attempt, Finals, History, signal_of};
+use crate::history::{Answer, Attempt, FinalState, History, signal_of};
 
-pub fn check(history: &History, finals: &Finals) -> Vec<String> {
+pub fn check(history: &History, finals: &FinalState) -> Vec<String> {
     let mut broken = Vec::new();
     let signals = history.by_signal();
-    let places = finals.places();
+    let places = finals.signal_indexes();
     let refused = |a: &&Attempt| matches!(a.answer, Answer::Refused(_));
 
     for ((customer, id), attempts) in &signals {
@@ -18,7 +18,9 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
                 history.name(*customer)
             ));
         }
-        if let Some(taken) = attempts.iter().find(|a| a.wrong && a.answer.recorded().is_some()) {
+        if let Some(taken) =
+            attempts.iter().find(|a| a.wrong && a.answer.stored_receipt().is_some())
+        {
             broken.push(format!(
                 "unknown is not failed: signal {id} of {} is not valid and got a receipt: {:?}",
                 history.name(*customer),
@@ -46,7 +48,7 @@ mod tests {
     use super::*;
 
     fn refused(id: &str) -> Attempt {
-        let mut attempt = sent(id, 0, None);
+        let mut attempt = send_attempt(id, 0, None);
         attempt.answer = Answer::Refused("no node took it".into());
         attempt
     }
@@ -56,15 +58,20 @@ mod tests {
         for (what, attempts, records, wanted) in [
             ("refused and not there", vec![refused("a")], vec![], 0),
             ("refused and there", vec![refused("a")], vec!["a"], 1),
-            ("unknown and there", vec![sent("a", 0, None)], vec!["a"], 0),
-            ("unknown and not there", vec![sent("a", 0, None)], vec![], 0),
-            ("refused, then taken", vec![refused("a"), sent("a", 20, Some(30))], vec!["a"], 0),
+            ("unknown and there", vec![send_attempt("a", 0, None)], vec!["a"], 0),
+            ("unknown and not there", vec![send_attempt("a", 0, None)], vec![], 0),
+            (
+                "refused, then taken",
+                vec![refused("a"), send_attempt("a", 20, Some(30))],
+                vec!["a"],
+                0,
+            ),
             ("out of nowhere", vec![], vec!["a"], 1),
         ] {
             let found = check(&history(attempts), &finals(&records));
             assert_eq!(found.len(), wanted, "{what}: {found:?}");
         }
-        let mut wrong = sent("a", 0, Some(10));
+        let mut wrong = send_attempt("a", 0, Some(10));
         wrong.wrong = true;
         let found = check(&history(vec![wrong]), &finals(&["a"]));
         assert_eq!(found.len(), 1, "{found:?}");

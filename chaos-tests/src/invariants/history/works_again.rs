@@ -21,7 +21,7 @@ pub fn check(history: &History, calm: u64) -> Vec<String> {
         }
     }
 
-    for look in history.looks.iter().filter(|l| l.begun >= calm) {
+    for look in history.reads.iter().filter(|l| l.begun >= calm) {
         count += 1;
         if let Err(why) = &look.saw {
             broken.push(format!(
@@ -47,11 +47,12 @@ mod tests {
 
     #[test]
     fn detects_failed_calls_after_recovery() {
-        let mut history = history(vec![sent("a", 0, None), sent("b", 20, Some(30))]);
+        let mut history =
+            history(vec![send_attempt("a", 0, None), send_attempt("b", 20, Some(30))]);
         assert_eq!(check(&history, 10), Vec::<String>::new());
         assert_eq!(check(&history, 0).len(), 1);
         assert_eq!(check(&history, 40).len(), 1, "nothing was asked");
-        history.looks.push(CustomerRead {
+        history.reads.push(CustomerRead {
             customer: 0,
             client: 0,
             begun: 20,

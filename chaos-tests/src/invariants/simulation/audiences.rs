@@ -5,7 +5,7 @@
 //! must be true, alternate between joining and leaving, and be processed once. Only notices and
 //! dates may start executions, and notices must respect `per_day`.
 
-use sojourn_journey::customers::audience::{Key, notice_of};
+use sojourn_journey::customers::audience::{AudienceKey, parse_notice_type};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +14,7 @@ use std::ops::RangeInclusive;
 
 /// The tolerance when a condition is compared with the engine's result. The engine counts signals
 /// in time buckets, and evaluates memberships slightly before the time of its decision.
-const SLACK: Span = Span(100_000);
+const TIME_TOLERANCE: Span = Span(100_000);
 /// The type of the signals that have an amount.
 pub const ORDER: &str = "app.order";
 
@@ -61,7 +61,7 @@ pub struct Definition {
 
 /// A client's signal, as recorded in history.
 #[derive(Clone, Debug, Default)]
-pub struct Sent {
+pub struct SentSignal {
     pub kind: String,
     pub at: Time,
     pub amount: i64,
@@ -74,7 +74,7 @@ pub struct Sent {
 /// A signal that the engine raised itself, because a customer joined or left an audience (a notice)
 /// or a date became due.
 #[derive(Clone, Debug)]
-pub struct Raised {
+pub struct RaisedSignal {
     pub id: String,
     pub kind: String,
     /// When the signal was processed.
@@ -89,9 +89,9 @@ pub struct Raised {
 #[derive(Clone, Debug)]
 pub enum Entry {
     /// A client's signal.
-    Sent(Sent),
+    Sent(SentSignal),
     /// A signal that the engine raised for an audience or a date.
-    Raised(Raised),
+    Raised(RaisedSignal),
     /// The step of a merge that brings in another record, with its pending notices.
     Adopted,
     /// Any other step of a merge, or a repair of the record's time. Both can change memberships
@@ -117,12 +117,12 @@ pub struct Person {
 
 /// The checker's input.
 #[derive(Clone, Debug)]
-pub struct Observed {
+pub struct ObservedAudiences {
     /// The audiences, each with its last condition.
     pub audiences: Vec<(Definition, Condition)>,
     pub people: Vec<Person>,
     /// The number of members that the shards report for each audience.
-    pub counts: BTreeMap<Key, u64>,
+    pub counts: BTreeMap<AudienceKey, u64>,
     /// The end of the simulation, as a range that allows for clock skew and processing delay. Each
     /// membership must be correct at some time in it.
     pub end: RangeInclusive<Time>,
@@ -130,14 +130,14 @@ pub struct Observed {
 
 /// The data on which conditions are evaluated.
 struct Facts<'a> {
-    signals: Vec<&'a Sent>,
+    signals: Vec<&'a SentSignal>,
     plan: Option<String>,
     known_since: Option<Time>,
 }
 
 impl<'a> Facts<'a> {
-    fn of(signals: impl IntoIterator<Item = &'a Sent>) -> Facts<'a> {
-        let signals: Vec<&Sent> = signals.into_iter().collect();
+    fn from_signals(signals: impl IntoIterator<Item = &'a SentSignal>) -> Facts<'a> {
+        let signals: Vec<&SentSignal> = signals.into_iter().collect();
         Facts {
             plan: signals.iter().rev().find_map(|signal| signal.plan.clone()),
             known_since: signals.iter().map(|signal| signal.at).min(),
@@ -166,19 +166,19 @@ impl<'a> Facts<'a> {
     /// Whether the condition has this value at some time in a range. Checking both ends is enough,
     /// because a condition changes at most once while no signals arrive.
     fn can_be(&self, value: bool, condition: Condition, times: &RangeInclusive<Time>) -> bool {
-        let ends = [times.start().plus(Span(-SLACK.0)), *times.end()];
+        let ends = [times.start().plus(Span(-TIME_TOLERANCE.0)), *times.end()];
         ends.into_iter().any(|t| self.holds(condition, t) == value)
     }
 }
 
-fn sent(entries: &[Entry]) -> impl Iterator<Item = &Sent> {
+fn sent_signals(entries: &[Entry]) -> impl Iterator<Item = &SentSignal> {
     entries.iter().filter_map(|entry| match entry {
         Entry::Sent(sent) => Some(sent),
         _ => None,
     })
 }
 
-fn raised(entries: &[Entry]) -> impl Iterator<Item = &Raised> {
+fn raised_signals(entries: &[Entry]) -> impl Iterator<Item = &RaisedSignal> {
     entries.iter().filter_map(|entry| match entry {
         Entry::Raised(raised) => Some(raised),
         _ => None,
@@ -187,7 +187,7 @@ fn raised(entries: &[Entry]) -> impl Iterator<Item = &Raised> {
 
 impl Person {
     /// The customer's timeline, or `None` if a merge or a clock repair has affected their record.
-    fn undisturbed(&self) -> Option<&[Entry]> {
+    fn undisturbed_timeline(&self) -> Option<&[Entry]> {
         let [timeline] = self.timelines.as_slice() else {
             return None;
         };
@@ -198,47 +198,47 @@ impl Person {
 
 /// Returns the violations. Call this only after all audiences have been computed and no membership
 /// update is overdue.
-pub fn check(observed: &Observed) -> Vec<String> {
+pub fn check(observed: &ObservedAudiences) -> Vec<String> {
     let mut broken = Vec::new();
     for person in &observed.people {
         let mut wrong = Vec::new();
         for (definition, condition) in &observed.audiences {
-            wrong.extend(membership(person, definition, *condition, &observed.end));
+            wrong.extend(check_membership(person, definition, *condition, &observed.end));
             for timeline in &person.timelines {
-                wrong.extend(alternation(timeline, definition));
+                wrong.extend(check_notices_alternate(timeline, definition));
             }
-            if let Some(timeline) = person.undisturbed() {
-                wrong.extend(truth(timeline, definition));
-                wrong.extend(completeness(&person.customer, timeline, definition));
+            if let Some(timeline) = person.undisturbed_timeline() {
+                wrong.extend(check_notices_are_true(timeline, definition));
+                wrong.extend(check_announced_flag(&person.customer, timeline, definition));
             }
         }
-        wrong.extend(person.timelines.iter().filter_map(|t| once(t)));
-        let timeline = person.undisturbed();
-        wrong.extend(timeline.and_then(|timeline| dates(timeline, &observed.end)));
+        wrong.extend(person.timelines.iter().filter_map(|t| check_raised_once(t)));
+        let timeline = person.undisturbed_timeline();
+        wrong.extend(timeline.and_then(|timeline| check_renewal_dates(timeline, &observed.end)));
         let key = &person.customer.key;
         broken.extend(wrong.into_iter().map(|why| format!("{key}: {why}")));
     }
-    broken.extend(counts(observed));
-    broken.extend(ceilings(observed));
+    broken.extend(check_member_counts(observed));
+    broken.extend(check_entry_limits(observed));
     broken
 }
 
-fn membership(
+fn check_membership(
     person: &Person,
     definition: &Definition,
     condition: Condition,
     end: &RangeInclusive<Time>,
 ) -> Option<String> {
-    let mut facts = Facts::of(person.timelines.iter().flat_map(|t| sent(t)));
+    let mut facts = Facts::from_signals(person.timelines.iter().flat_map(|t| sent_signals(t)));
     let memberships = &person.customer.audiences;
-    if person.undisturbed().is_none() {
+    if person.undisturbed_timeline().is_none() {
         let plan = person.customer.attributes.get("plan");
         facts.plan = plan.map(|plan| plan.value.to_text());
         let known = facts.known_since.into_iter();
         facts.known_since = known.chain(memberships.record().known_since).min();
     }
     let name = definition.name;
-    let member = memberships.counted_in().any(|key| key == Key::of(name));
+    let member = memberships.recorded_audiences().any(|key| key == AudienceKey::from_name(name));
     (!facts.can_be(member, condition, end))
         .then(|| format!("membership of {name} is {member}, but `{condition}` is not"))
 }
@@ -248,20 +248,21 @@ fn membership(
 fn notices<'a>(
     timeline: &'a [Entry],
     name: &'a str,
-) -> impl Iterator<Item = (usize, &'a Raised, bool)> {
+) -> impl Iterator<Item = (usize, &'a RaisedSignal, bool)> {
     timeline.iter().enumerate().filter_map(move |(index, entry)| {
         let Entry::Raised(notice) = entry else {
             return None;
         };
-        let (_, joined) = notice_of(&notice.kind).filter(|(audience, _)| *audience == name)?;
+        let (_, joined) =
+            parse_notice_type(&notice.kind).filter(|(audience, _)| *audience == name)?;
         Some((index, notice, joined))
     })
 }
 
-fn alternation(timeline: &[Entry], definition: &Definition) -> Option<String> {
+fn check_notices_alternate(timeline: &[Entry], definition: &Definition) -> Option<String> {
     timeline.split(Entry::disturbs).find_map(|stretch| {
         let all: Vec<_> = notices(stretch, definition.name).collect();
-        let repeats = |pair: &&[(usize, &Raised, bool)]| {
+        let repeats = |pair: &&[(usize, &RaisedSignal, bool)]| {
             pair[0].2 == pair[1].2 && pair[0].1.revision == pair[1].1.revision
         };
         let pair = all.windows(2).find(repeats)?;
@@ -271,15 +272,15 @@ fn alternation(timeline: &[Entry], definition: &Definition) -> Option<String> {
 
 /// Checks that each joined or left notice was true when it was raised. The change must also have
 /// been caused by a signal or by the passage of time, and have lasted for `settle`.
-fn truth(timeline: &[Entry], definition: &Definition) -> Option<String> {
+fn check_notices_are_true(timeline: &[Entry], definition: &Definition) -> Option<String> {
     notices(timeline, definition.name).find_map(|(index, notice, joined)| {
-        let Raised { id, at, .. } = notice;
-        let signals: Vec<&Sent> = sent(&timeline[..index]).collect();
+        let RaisedSignal { id, at, .. } = notice;
+        let signals: Vec<&SentSignal> = sent_signals(&timeline[..index]).collect();
         let since = id.rsplit_once('/').and_then(|(_, time)| time.parse().ok());
         let (Some(since), Some((_, condition))) = (since.map(Time), notice.revision) else {
             return Some(format!("{id} is not a notice of a saved audience"));
         };
-        let facts = |length: usize| Facts::of(signals[..length].iter().copied());
+        let facts = |length: usize| Facts::from_signals(signals[..length].iter().copied());
         if !facts(signals.len()).can_be(joined, condition, &(*at..=*at)) {
             return Some(format!("{id} was not true at {at}, by `{condition}`"));
         }
@@ -300,13 +301,13 @@ fn truth(timeline: &[Entry], definition: &Definition) -> Option<String> {
 }
 
 /// Checks that the record's `announced` flag agrees with the last notice.
-fn completeness(
+fn check_announced_flag(
     customer: &Customer,
     timeline: &[Entry],
     definition: &Definition,
 ) -> Option<String> {
     let Definition { name, .. } = definition;
-    let entry = customer.audiences.get(Key::of(name));
+    let entry = customer.audiences.get(AudienceKey::from_name(name));
     let announced = entry.is_some_and(|entry| entry.announced);
     let told = notices(timeline, name).last().is_some_and(|last| last.2);
     let is_checked = definition.conditions.len() == 1 && definition.per_day.is_some();
@@ -314,7 +315,7 @@ fn completeness(
         .then(|| format!("{name} is announced as {announced}, but the notices say {told}"))
 }
 
-fn once(timeline: &[Entry]) -> Option<String> {
+fn check_raised_once(timeline: &[Entry]) -> Option<String> {
     if timeline.iter().any(|e| matches!(e, Entry::StrayStart)) {
         return Some("an execution started without a notice or a date".to_owned());
     }
@@ -325,12 +326,12 @@ fn once(timeline: &[Entry]) -> Option<String> {
             // A merge brings in the other record's pending notices. If both records changed at the
             // same instant, such a notice legitimately repeats an ID that this timeline already
             // has.
-            seen.retain(|(kind, _)| notice_of(kind).is_none());
+            seen.retain(|(kind, _)| parse_notice_type(kind).is_none());
         }
         let Entry::Raised(raised) = entry else {
             return None;
         };
-        let audience = notice_of(&raised.kind).filter(|_| raised.started);
+        let audience = parse_notice_type(&raised.kind).filter(|_| raised.started);
         if !seen.insert((&raised.kind, &raised.id)) {
             Some(format!("{} was processed twice", raised.id))
         } else if audience.is_some_and(|(name, _)| !entered.insert(name)) {
@@ -343,15 +344,17 @@ fn once(timeline: &[Entry]) -> Option<String> {
 
 /// Checks that the renewal date never fired early, and that it did fire if it was in the future
 /// when it was set.
-fn dates(timeline: &[Entry], end: &RangeInclusive<Time>) -> Option<String> {
+fn check_renewal_dates(timeline: &[Entry], end: &RangeInclusive<Time>) -> Option<String> {
     let mut armed = None;
     let mut has_fired = false;
     for entry in timeline {
         match entry {
-            Entry::Sent(Sent { renews: Some(renews), at, .. }) => {
+            Entry::Sent(SentSignal { renews: Some(renews), at, .. }) => {
                 armed = Some(*renews).filter(|renews| renews > at)
             }
-            Entry::Raised(Raised { id, kind, at, .. }) if notice_of(kind).is_none() => {
+            Entry::Raised(RaisedSignal { id, kind, at, .. })
+                if parse_notice_type(kind).is_none() =>
+            {
                 if armed.is_none_or(|due| due > *at) {
                     return Some(format!("{id} fired at {at}, but the date was {armed:?}"));
                 }
@@ -365,21 +368,21 @@ fn dates(timeline: &[Entry], end: &RangeInclusive<Time>) -> Option<String> {
         .map(|due| format!("the date {due} never fired"))
 }
 
-fn counts(observed: &Observed) -> Option<String> {
-    let mut members: BTreeMap<Key, u64> = BTreeMap::new();
+fn check_member_counts(observed: &ObservedAudiences) -> Option<String> {
+    let mut members: BTreeMap<AudienceKey, u64> = BTreeMap::new();
     let people = observed.people.iter();
-    for key in people.flat_map(|person| person.customer.audiences.counted_in()) {
+    for key in people.flat_map(|person| person.customer.audiences.recorded_audiences()) {
         *members.entry(key).or_default() += 1;
     }
     let counts = &observed.counts;
     (members != *counts).then(|| format!("the members are {members:?}, but the counts {counts:?}"))
 }
 
-fn ceilings(observed: &Observed) -> Vec<String> {
+fn check_entry_limits(observed: &ObservedAudiences) -> Vec<String> {
     let mut entries: BTreeMap<(&str, bool), usize> = BTreeMap::new();
     let timelines = observed.people.iter().flat_map(|person| &person.timelines);
-    for notice in timelines.flat_map(|t| raised(t)).filter(|r| r.started) {
-        if let Some(rule) = notice_of(&notice.kind) {
+    for notice in timelines.flat_map(|t| raised_signals(t)).filter(|r| r.started) {
+        if let Some(rule) = parse_notice_type(&notice.kind) {
             *entries.entry(rule).or_default() += 1;
         }
     }
@@ -401,7 +404,9 @@ fn ceilings(observed: &Observed) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sojourn_journey::customers::audience::{Cause, Membership, Record, joined};
+    use sojourn_journey::customers::audience::{
+        ChangeCause, Membership, MembershipRecord, joined_signal_type,
+    };
     use sojourn_journey::data::signal::Identifier;
 
     const DORMANT: Definition = Definition {
@@ -416,13 +421,17 @@ mod tests {
     }
 
     fn login(at: i64) -> Entry {
-        Entry::Sent(Sent { kind: "app.login".to_owned(), at: second(at), ..Sent::default() })
+        Entry::Sent(SentSignal {
+            kind: "app.login".to_owned(),
+            at: second(at),
+            ..SentSignal::default()
+        })
     }
 
     fn notice(since: i64, at: i64) -> Entry {
-        Entry::Raised(Raised {
+        Entry::Raised(RaisedSignal {
             id: format!("joined/{}", second(since).0 + 1),
-            kind: joined("dormant"),
+            kind: joined_signal_type("dormant"),
             at: second(at),
             revision: Some((1, DORMANT.conditions[0])),
             started: true,
@@ -431,7 +440,7 @@ mod tests {
 
     /// Checks customers who all have this timeline, and are members at 20 seconds.
     fn problems(timeline: &[Entry], people: usize, counted: u64) -> String {
-        let key = Key::of("dormant");
+        let key = AudienceKey::from_name("dormant");
         let mut customer = Customer::new(Identifier::new("id", "1").expect("an identifier"));
         let entries = vec![Membership {
             key,
@@ -439,11 +448,11 @@ mod tests {
             announced: true,
             since: second(5),
             next: None,
-            cause: Cause::Live,
+            cause: ChangeCause::Live,
         }];
-        customer.audiences = Record { entries, ..Record::default() }.into();
+        customer.audiences = MembershipRecord { entries, ..MembershipRecord::default() }.into();
         let timelines = vec![timeline.to_vec()];
-        let observed = Observed {
+        let observed = ObservedAudiences {
             audiences: vec![(DORMANT, DORMANT.conditions[0])],
             people: vec![Person { customer, timelines }; people],
             counts: BTreeMap::from([(key, counted)]),

@@ -13,7 +13,7 @@ use sojourn_proto::v1::{BatchOutcome, BatchState};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A batch that has ended.
-pub struct Observed {
+pub struct ObservedBatch {
     /// The batch's final record in the catalog.
     pub batch: CatalogBatch,
     /// The batch's record at each catalog position, or `None` before it was created.
@@ -24,16 +24,16 @@ pub struct Observed {
     pub results: Vec<(ExecutionId, BatchOutcome)>,
 }
 
-pub fn check(observed: &Observed, history: &History) -> Vec<String> {
+pub fn check(observed: &ObservedBatch, history: &History) -> Vec<String> {
     let mut broken = Vec::new();
-    listing(observed, history, &mut broken);
-    counts(observed, &mut broken);
-    changes(observed, history, &mut broken);
+    check_listing(observed, history, &mut broken);
+    check_counts(observed, &mut broken);
+    check_changes(observed, history, &mut broken);
     let number = observed.batch.number;
     broken.into_iter().map(|what| format!("batch {number}: {what}")).collect()
 }
 
-fn listing(observed: &Observed, history: &History, broken: &mut Vec<String>) {
+fn check_listing(observed: &ObservedBatch, history: &History, broken: &mut Vec<String>) {
     let mut listed = BTreeSet::new();
     for (id, _) in &observed.results {
         if !listed.insert(*id) {
@@ -75,7 +75,7 @@ fn listing(observed: &Observed, history: &History, broken: &mut Vec<String>) {
     }
 }
 
-fn counts(Observed { batch, results, .. }: &Observed, broken: &mut Vec<String>) {
+fn check_counts(ObservedBatch { batch, results, .. }: &ObservedBatch, broken: &mut Vec<String>) {
     use BatchOutcome::{Cancelled, Done, Refused, Skipped};
     let count = |outcome| results.iter().filter(|r| r.1 == outcome).count() as u64;
     let found = [Done, Skipped, Refused, Cancelled].map(count);
@@ -93,7 +93,7 @@ fn counts(Observed { batch, results, .. }: &Observed, broken: &mut Vec<String>) 
     }
 }
 
-fn changes(observed: &Observed, history: &History, broken: &mut Vec<String>) {
+fn check_changes(observed: &ObservedBatch, history: &History, broken: &mut Vec<String>) {
     let name = format!("batch/{}", observed.batch.number);
     let prefix = format!("{name}/");
     let is_own = |decision: &&Decision| match &decision.cause {

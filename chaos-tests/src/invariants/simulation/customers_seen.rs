@@ -6,11 +6,11 @@
 //! History gives the order of the decisions. Otherwise, the check works like
 //! [`super::linearizable`].
 
-use super::linearizable::{Placed, in_wrong_order};
-use crate::simulation::shards::books::{Answer, Call, Finals, ObservedEvent, Request};
+use super::linearizable::{OrderedCall, out_of_order_pairs};
+use crate::simulation::shards::books::{Answer, Call, FinalHistories, ObservedEvent, Request};
 use std::collections::BTreeMap;
 
-pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
+pub fn check(calls: &[Call], finals: &FinalHistories) -> Vec<String> {
     let mut broken = Vec::new();
     let mut customers: BTreeMap<_, Vec<&Call>> = BTreeMap::new();
     for call in calls.iter().filter(|c| finals.contains_key(&c.group)) {
@@ -30,7 +30,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
         let mut without = Vec::new();
         for call in calls {
             let mut shown = |at: u64, place: usize, what: &str| {
-                placed.push(Placed {
+                placed.push(OrderedCall {
                     begun: call.begun,
                     ended: at,
                     place: 2 * place,
@@ -43,7 +43,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
                     *begun = call.begun.min(*begun);
                     match answer {
                         Some((at, Answer::Receipt { .. })) => *ended = (*at).min(*ended),
-                        Some((at, Answer::NoCustomer)) => without.push(Placed {
+                        Some((at, Answer::NoCustomer)) => without.push(OrderedCall {
                             begun: call.begun,
                             ended: *at,
                             place: 0,
@@ -52,10 +52,10 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
                         _ => {}
                     }
                 }
-                (Request::Look, Some((at, Answer::Seen(None)))) => {
+                (Request::Read, Some((at, Answer::Seen(None)))) => {
                     shown(*at, 0, "a look that found no customer")
                 }
-                (Request::Look, Some((at, Answer::Seen(Some(last))))) => {
+                (Request::Read, Some((at, Answer::Seen(Some(last))))) => {
                     match places.get(last.as_str()) {
                         Some(place) => shown(*at, place + 1, &format!("a look at {last}")),
                         None => broken.push(format!(
@@ -65,7 +65,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
                         )),
                     }
                 }
-                (Request::Look, _) => {}
+                (Request::Read, _) => {}
             }
         }
 
@@ -77,7 +77,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
             if let Some((begun, ended)) = times
                 && let Some(place) = places.get(line.decision.as_str())
             {
-                let input = Placed {
+                let input = OrderedCall {
                     begun: *begun,
                     ended: *ended,
                     place: 2 * place + 1,
@@ -90,7 +90,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
             }
         }
 
-        let wrong = in_wrong_order(placed).into_iter().chain(in_wrong_order(without));
+        let wrong = out_of_order_pairs(placed).into_iter().chain(out_of_order_pairs(without));
         for (first, later) in wrong {
             broken.push(format!(
                 "customers seen: customer {who} of {group}: {} began at {} µs, after {} had ended at {} µs, and comes before it",
@@ -105,24 +105,24 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
 mod tests {
     use super::*;
     use crate::invariants::simulation::testing::{
-        event, finals, line, look_call, of_signal, signal_call,
+        caused_by_signal, event, finals, line, read_call, signal_call,
     };
-    use crate::simulation::shards::books::Line;
+    use crate::simulation::shards::books::ObservedDecision;
 
     fn receipt(decision: &str, index: u64) -> Answer {
         Answer::Receipt { decision: decision.to_owned(), index, again: false }
     }
 
-    fn begins(line: Line) -> Line {
+    fn with_start_event(line: ObservedDecision) -> ObservedDecision {
         let begun = event(1, 1, ObservedEvent::Started { version: 1 });
-        Line { events: vec![begun], ..line }
+        ObservedDecision { events: vec![begun], ..line }
     }
 
     #[test]
     fn a_stored_signal_does_not_imply_an_execution() {
         let there = finals([
-            of_signal(line(1, "a", None), 7),
-            begins(of_signal(line(2, "b", Some("a")), 8)),
+            caused_by_signal(line(1, "a", None), 7),
+            with_start_event(caused_by_signal(line(2, "b", Some("a")), 8)),
         ]);
         let remembered = signal_call(7, 0, Some((10, receipt("a", 1))));
         let begun = signal_call(8, 40, Some((50, receipt("b", 2))));
@@ -136,22 +136,22 @@ mod tests {
     #[test]
     fn detects_stale_reads() {
         let there = finals([
-            begins(of_signal(line(1, "a", None), 7)),
-            of_signal(line(2, "b", Some("a")), 8),
+            with_start_event(caused_by_signal(line(1, "a", None), 7)),
+            caused_by_signal(line(2, "b", Some("a")), 8),
         ]);
         let acknowledged = || signal_call(7, 0, Some((10, receipt("a", 1))));
         for (what, call, broken) in [
-            ("what was", look_call(20, 30, Some("a")), 0),
-            ("no customer, before", look_call(5, 30, None), 0),
-            ("no customer, after", look_call(20, 30, None), 1),
+            ("what was", read_call(20, 30, Some("a")), 0),
+            ("no customer, before", read_call(5, 30, None), 0),
+            ("no customer, after", read_call(20, 30, None), 1),
             ("not found, after", signal_call(9, 20, Some((30, Answer::NoCustomer))), 1),
             ("not found, beside", signal_call(9, 5, Some((30, Answer::NoCustomer))), 0),
-            ("what is not there", look_call(20, 30, Some("z")), 1),
+            ("what is not there", read_call(20, 30, Some("z")), 1),
         ] {
             let found = check(&[acknowledged(), call], &there);
             assert_eq!(found.len(), broken, "{what}: {found:?}");
         }
-        let early = look_call(0, 5, Some("b"));
+        let early = read_call(0, 5, Some("b"));
         let later = signal_call(8, 20, Some((30, receipt("b", 2))));
         assert_eq!(check(&[acknowledged(), early, later], &there).len(), 1);
     }

@@ -2,23 +2,23 @@
 //! and its signals are queued until it is resumed. Holds and resumes alternate. Queued signals must
 //! be processed after a resume, but their order is not checked.
 
-use crate::simulation::shards::books::{Bounds, Customer, Finals, ObservedEvent};
+use crate::simulation::shards::books::{Customer, FinalHistories, ObservedEvent, TimeBounds};
 use std::collections::BTreeMap;
 
 /// How long a signal may stay queued after the faults before it counts as lost, in microseconds.
-const FORGOTTEN: i64 = 12_000_000;
+const MAX_QUEUED_MICROS: i64 = 12_000_000;
 
 /// The hold state of one execution.
 #[derive(Default)]
-struct Run {
+struct HoldState {
     held: bool,
     waiting: u64,
     /// When the execution was last resumed, by the owner's clock.
     resumed: i64,
 }
 
-fn runs(customer: &Customer) -> (BTreeMap<u32, Run>, Vec<String>) {
-    let mut runs: BTreeMap<u32, Run> = BTreeMap::new();
+fn replay_holds(customer: &Customer) -> (BTreeMap<u32, HoldState>, Vec<String>) {
+    let mut runs: BTreeMap<u32, HoldState> = BTreeMap::new();
     let mut wrong = Vec::new();
     for line in &customer.lines {
         for event in &line.events {
@@ -48,7 +48,7 @@ fn runs(customer: &Customer) -> (BTreeMap<u32, Run>, Vec<String>) {
                 ObservedEvent::Heard if run.held => Some("given a signal"),
                 ObservedEvent::Fired(_) if run.held => Some("moved on by a timer"),
                 ObservedEvent::Ended { .. } => {
-                    *run = Run::default();
+                    *run = HoldState::default();
                     None
                 }
                 _ => None,
@@ -67,11 +67,11 @@ fn runs(customer: &Customer) -> (BTreeMap<u32, Run>, Vec<String>) {
     (runs, wrong)
 }
 
-pub fn check(finals: &Finals) -> Vec<String> {
+pub fn check(finals: &FinalHistories) -> Vec<String> {
     let mut broken = Vec::new();
     for (group, customers) in finals {
         for (who, customer) in customers {
-            for wrong in runs(customer).1 {
+            for wrong in replay_holds(customer).1 {
                 broken.push(format!("holds: customer {who} of {group}: {wrong}"));
             }
         }
@@ -80,11 +80,11 @@ pub fn check(finals: &Finals) -> Vec<String> {
 }
 
 /// Reports signals that are still queued over `ago` microseconds after a resume.
-pub fn left(finals: &Finals, bounds: &Bounds, ago: i64) -> Vec<String> {
+pub fn still_queued_signals(finals: &FinalHistories, bounds: &TimeBounds, ago: i64) -> Vec<String> {
     let mut left = Vec::new();
     for (group, customers) in finals {
         for (who, customer) in customers {
-            for (number, run) in runs(customer).0 {
+            for (number, run) in replay_holds(customer).0 {
                 let late = run.resumed + ago + bounds.skew < bounds.end.1;
                 if !run.held && run.waiting > 0 && late {
                     left.push(format!(
@@ -100,12 +100,12 @@ pub fn left(finals: &Finals, bounds: &Bounds, ago: i64) -> Vec<String> {
 
 /// Reports signals that are still queued long after the faults, although their execution is not
 /// held.
-pub fn forgotten(finals: &Finals, bounds: &Bounds) -> Vec<String> {
+pub fn lost_signals(finals: &FinalHistories, bounds: &TimeBounds) -> Vec<String> {
     let calm = i64::try_from(bounds.end.0.saturating_sub(bounds.calm)).unwrap_or(0);
-    if calm < FORGOTTEN {
+    if calm < MAX_QUEUED_MICROS {
         return Vec::new();
     }
-    left(finals, bounds, FORGOTTEN)
+    still_queued_signals(finals, bounds, MAX_QUEUED_MICROS)
 }
 
 #[cfg(test)]
@@ -113,7 +113,7 @@ mod tests {
     use super::*;
     use crate::invariants::simulation::testing::{event, finals, line};
 
-    fn of(events: &[ObservedEvent]) -> Finals {
+    fn history_with(events: &[ObservedEvent]) -> FinalHistories {
         let mut line = line(1, "a", None);
         line.events =
             (1..).zip(events).map(|(number, what)| event(1, number, what.clone())).collect();
@@ -141,7 +141,7 @@ mod tests {
             ("let go of, not held", vec![Resumed], 1),
             ("ended while it was held", vec![Held, Waits, ObservedEvent::Ended { run: 1 }], 0),
         ] {
-            let found = check(&of(&events));
+            let found = check(&history_with(&events));
             assert_eq!(found.len(), broken, "{what}: {found:?}");
         }
     }
@@ -149,13 +149,13 @@ mod tests {
     #[test]
     fn detects_signals_that_stay_queued_after_a_resume() {
         use ObservedEvent::{Held, Resumed, Taken, Waits};
-        let bounds = Bounds { end: (20_000_000, 20_000_000), calm: 0, skew: 0 };
+        let bounds = TimeBounds { end: (20_000_000, 20_000_000), calm: 0, skew: 0 };
         for (events, found) in [
             (vec![Held, Waits], 0),
             (vec![Held, Waits, Resumed], 1),
             (vec![Held, Waits, Resumed, Taken], 0),
         ] {
-            assert_eq!(forgotten(&of(&events), &bounds).len(), found, "{events:?}");
+            assert_eq!(lost_signals(&history_with(&events), &bounds).len(), found, "{events:?}");
         }
     }
 }

@@ -6,8 +6,8 @@
 //! response, or forever if it has none. The order exists exactly when no pair of these intervals
 //! contradicts it (Herlihy and Wing, *Linearizability*, 1990).
 
-use super::places;
-use crate::simulation::judge::Finals;
+use super::first_indexes_and_counts;
+use crate::simulation::judge::FinalLists;
 use crate::simulation::record::{Answer, Call, Request};
 use sojourn_cluster::GroupId;
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use std::rc::Rc;
 
 /// A call and its position in the total order.
 #[derive(Clone)]
-pub(super) struct Placed {
+pub(super) struct OrderedCall {
     pub begun: u64,
     pub ended: u64,
     /// `2 * i + 1` for the append at index `i`, and `2 * n` for a read of `n` IDs.
@@ -25,10 +25,12 @@ pub(super) struct Placed {
 
 /// Finds where the total order contradicts real time. In each pair `(a, b)`, `a` returned before
 /// `b` started, yet `b` is ordered first.
-pub(super) fn in_wrong_order(mut placed: Vec<Placed>) -> Vec<(Rc<Placed>, Rc<Placed>)> {
+pub(super) fn out_of_order_pairs(
+    mut placed: Vec<OrderedCall>,
+) -> Vec<(Rc<OrderedCall>, Rc<OrderedCall>)> {
     placed.sort_by_key(|p| (p.place, p.begun));
     let mut wrong = Vec::new();
-    let mut first_end: Option<Rc<Placed>> = None;
+    let mut first_end: Option<Rc<OrderedCall>> = None;
     for later in placed.into_iter().rev().map(Rc::new) {
         if let Some(first) = &first_end
             && first.place > later.place
@@ -43,7 +45,7 @@ pub(super) fn in_wrong_order(mut placed: Vec<Placed>) -> Vec<(Rc<Placed>, Rc<Pla
     wrong
 }
 
-pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
+pub fn check(calls: &[Call], finals: &FinalLists) -> Vec<String> {
     let mut broken = Vec::new();
     let mut lists: BTreeMap<(GroupId, u64), Vec<&Call>> = BTreeMap::new();
     for call in calls {
@@ -53,7 +55,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
     for ((group, list), calls) in lists {
         let empty = Vec::new();
         let ids = finals.get(&group).and_then(|lists| lists.get(&list)).unwrap_or(&empty);
-        let places = places(ids);
+        let places = first_indexes_and_counts(ids);
         let mut placed = Vec::new();
         for call in calls {
             match (call.request, &call.answer) {
@@ -65,7 +67,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
                         Some((at, Answer::Appended(_))) => *at,
                         _ => u64::MAX,
                     };
-                    placed.push(Placed {
+                    placed.push(OrderedCall {
                         begun: call.begun,
                         ended,
                         place: 2 * place + 1,
@@ -83,7 +85,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
                         ));
                         continue;
                     }
-                    placed.push(Placed {
+                    placed.push(OrderedCall {
                         begun: call.begun,
                         ended: *at,
                         place: 2 * seen.len(),
@@ -94,7 +96,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
             }
         }
 
-        for (first, later) in in_wrong_order(placed) {
+        for (first, later) in out_of_order_pairs(placed) {
             broken.push(format!(
                 "linearizable: list {list} of {group}: {} began at {} µs, after {} had ended at {} µs, and comes before it",
                 later.what, later.begun, first.what, first.ended
@@ -128,7 +130,7 @@ mod tests {
 
     #[test]
     fn detects_violations_of_real_time_order() {
-        let finals = Finals::from([(GROUP, BTreeMap::from([(0, vec![1, 2, 3])]))]);
+        let finals = FinalLists::from([(GROUP, BTreeMap::from([(0, vec![1, 2, 3])]))]);
         for (what, calls, broken) in [
             (
                 "one after the other",

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A signal that has a receipt.
 #[derive(Clone, Debug)]
-pub struct Acknowledged {
+pub struct AcknowledgedSignal {
     pub id: String,
     /// The signal's highest-priority identifier.
     pub strongest: Identifier,
@@ -58,12 +58,12 @@ impl History {
 /// unlink a resend can reach a different customer.
 pub fn check(
     history: &History,
-    acknowledged: &[Acknowledged],
+    acknowledged: &[AcknowledgedSignal],
     repeatable: &BTreeSet<String>,
 ) -> Vec<String> {
     let mut broken = audit::disagreements(&history.records);
-    signals(history, acknowledged, repeatable, &mut broken);
-    executions(history, &mut broken);
+    check_signals(history, acknowledged, repeatable, &mut broken);
+    check_executions(history, &mut broken);
     for claim in history.decisions.iter().filter(|d| d.is_claim()) {
         if claim.previous.is_some() {
             let key = &claim.customer;
@@ -78,9 +78,9 @@ pub fn check(
     broken
 }
 
-fn signals(
+fn check_signals(
     history: &History,
-    acknowledged: &[Acknowledged],
+    acknowledged: &[AcknowledgedSignal],
     repeatable: &BTreeSet<String>,
     broken: &mut Vec<String>,
 ) {
@@ -100,7 +100,7 @@ fn signals(
         }
     }
 
-    for Acknowledged { id, strongest, opts_out } in acknowledged {
+    for AcknowledgedSignal { id, strongest, opts_out } in acknowledged {
         if !decided.contains_key(id.as_str()) {
             broken.push(format!("signal {id} was acknowledged but is in no timeline"));
         }
@@ -111,7 +111,7 @@ fn signals(
     }
 }
 
-fn executions(history: &History, broken: &mut Vec<String>) {
+fn check_executions(history: &History, broken: &mut Vec<String>) {
     let mut timelines: BTreeMap<ExecutionId, Vec<&Event>> = BTreeMap::new();
     for decision in &history.decisions {
         for part in decision.parts.iter().filter(|part| !part.events.is_empty()) {

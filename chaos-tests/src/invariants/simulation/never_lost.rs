@@ -1,9 +1,9 @@
 //! **Acknowledged writes are never lost.** Every acknowledged append is in the final list.
 
-use crate::simulation::judge::Finals;
+use crate::simulation::judge::FinalLists;
 use crate::simulation::record::{Answer, Call, Request};
 
-pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
+pub fn check(calls: &[Call], finals: &FinalLists) -> Vec<String> {
     let mut broken = Vec::new();
     for call in calls {
         let Request::Append { list, id } = call.request else { continue };

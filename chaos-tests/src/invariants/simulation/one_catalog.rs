@@ -2,13 +2,14 @@
 //! when the owner changes. An execution starts on the live version, and keeps that version's
 //! timers.
 
-use crate::simulation::shards::books::{Finals, ObservedEvent};
+use crate::simulation::shards::books::{FinalHistories, ObservedEvent};
 use crate::simulation::shards::journey::due_after;
 use std::collections::BTreeMap;
 
-/// Returns the violations. [`Line::catalog`](crate::simulation::shards::books::Line::catalog) holds
+/// Returns the violations.
+/// [`ObservedDecision::catalog`](crate::simulation::shards::books::ObservedDecision::catalog) holds
 /// the journey's live version, which stands in for the catalog's position.
-pub fn check(finals: &Finals) -> Vec<String> {
+pub fn check(finals: &FinalHistories) -> Vec<String> {
     let mut broken = Vec::new();
     for (group, customers) in finals {
         for (who, customer) in customers {

@@ -1,11 +1,11 @@
 //! **A decision is applied to exactly the state on which it was made.** Each of a customer's
 //! decisions names its predecessor, and an execution's events are numbered consecutively.
 
-use crate::simulation::shards::books::Finals;
+use crate::simulation::shards::books::FinalHistories;
 use std::collections::BTreeMap;
 
 /// Reports decisions with the wrong predecessor, and events that are out of sequence.
-pub fn check(finals: &Finals) -> Vec<String> {
+pub fn check(finals: &FinalHistories) -> Vec<String> {
     let mut broken = Vec::new();
     for (group, customers) in finals {
         for (who, customer) in customers {

@@ -1,20 +1,20 @@
 //! Fixtures for the checkers' tests, with one customer in one group.
 
 use crate::simulation::shards::books::{
-    Answer, Call, Customer, Event, Finals, Line, ObservedEvent, Request,
+    Answer, Call, Customer, Event, FinalHistories, ObservedDecision, ObservedEvent, Request,
 };
 use sojourn_cluster::GroupId;
 use std::collections::BTreeMap;
 
 pub const GROUP: GroupId = GroupId(1);
 
-pub fn finals(lines: impl IntoIterator<Item = Line>) -> Finals {
+pub fn finals(lines: impl IntoIterator<Item = ObservedDecision>) -> FinalHistories {
     let lines = lines.into_iter().collect();
-    Finals::from([(GROUP, BTreeMap::from([(0, Customer { lines })]))])
+    FinalHistories::from([(GROUP, BTreeMap::from([(0, Customer { lines })]))])
 }
 
-pub fn line(index: u64, decision: &str, previous: Option<&str>) -> Line {
-    Line {
+pub fn line(index: u64, decision: &str, previous: Option<&str>) -> ObservedDecision {
+    ObservedDecision {
         index,
         decision: decision.to_owned(),
         previous: previous.map(str::to_owned),
@@ -26,8 +26,8 @@ pub fn line(index: u64, decision: &str, previous: Option<&str>) -> Line {
     }
 }
 
-pub fn of_signal(line: Line, signal: u64) -> Line {
-    Line { input: Some(signal), ..line }
+pub fn caused_by_signal(line: ObservedDecision, signal: u64) -> ObservedDecision {
+    ObservedDecision { input: Some(signal), ..line }
 }
 
 pub fn event(run: u32, number: u64, what: ObservedEvent) -> Event {
@@ -42,7 +42,7 @@ pub fn signal_call(id: u64, begun: u64, answer: Option<(u64, Answer)>) -> Call {
     call(Request::Input { id }, begun, answer)
 }
 
-pub fn look_call(begun: u64, ended: u64, seen: Option<&str>) -> Call {
+pub fn read_call(begun: u64, ended: u64, seen: Option<&str>) -> Call {
     let answer = Answer::Seen(seen.map(str::to_owned));
-    call(Request::Look, begun, Some((ended, answer)))
+    call(Request::Read, begun, Some((ended, answer)))
 }

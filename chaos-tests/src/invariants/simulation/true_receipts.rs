@@ -1,11 +1,11 @@
 //! **Receipts are accurate.** A receipt's decision is in history at the stated index, a refused
 //! signal is never applied, and at most one receipt per signal is not marked as a duplicate.
 
-use crate::simulation::shards::books::{Answer, Call, Finals, Request};
+use crate::simulation::shards::books::{Answer, Call, FinalHistories, Request};
 use sojourn_cluster::GroupId;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
+pub fn check(calls: &[Call], finals: &FinalHistories) -> Vec<String> {
     let mut broken = Vec::new();
     let mut decided: BTreeMap<(GroupId, u64), (u64, &str)> = BTreeMap::new();
     for (group, customers) in finals {
@@ -64,7 +64,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::invariants::simulation::testing::{finals, line, of_signal, signal_call};
+    use crate::invariants::simulation::testing::{caused_by_signal, finals, line, signal_call};
 
     fn receipt(decision: &str, index: u64, again: bool) -> Answer {
         Answer::Receipt { decision: decision.to_owned(), index, again }
@@ -72,8 +72,10 @@ mod tests {
 
     #[test]
     fn detects_inaccurate_receipts() {
-        let there =
-            finals([of_signal(line(1, "a", None), 7), of_signal(line(2, "b", Some("a")), 8)]);
+        let there = finals([
+            caused_by_signal(line(1, "a", None), 7),
+            caused_by_signal(line(2, "b", Some("a")), 8),
+        ]);
         for (what, answers, broken) in [
             ("the truth", vec![(7, receipt("a", 1, false))], 0),
             ("the truth, again", vec![(7, receipt("a", 1, false)), (7, receipt("a", 1, true))], 0),

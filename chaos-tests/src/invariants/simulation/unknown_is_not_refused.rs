@@ -1,10 +1,10 @@
 //! **An unknown outcome is never reported as a failure.** A refused append never appears in the
 //! list, so a client can safely resend it with another ID.
 
-use crate::simulation::judge::Finals;
+use crate::simulation::judge::FinalLists;
 use crate::simulation::record::{Answer, Call, Request};
 
-pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
+pub fn check(calls: &[Call], finals: &FinalLists) -> Vec<String> {
     let mut broken = Vec::new();
     for call in calls {
         let Request::Append { list, id } = call.request else { continue };

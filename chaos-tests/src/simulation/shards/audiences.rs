@@ -10,17 +10,17 @@ pub mod places;
 
 use super::journey::SOURCE;
 use super::merges::exchange::Exchange;
-use super::replica::{Common, EPOCH};
+use super::replica::{EPOCH, SharedSimulationState};
 use crate::invariants::simulation::audiences::{Condition, Definition, ORDER};
-use crate::simulation::{STEP, Simulation};
+use crate::simulation::{STEP_MICROS, Simulation};
 use anyhow::{Result, ensure};
 use sojourn_cluster::sim::Dice;
 use sojourn_engine::catalog::{CatalogState, View};
 use sojourn_engine::linking::route::Router;
-use sojourn_engine::request::Input;
+use sojourn_engine::request::CustomerInput;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::executions::event::By;
+use sojourn_journey::executions::event::Attribution;
 use sojourn_journey::linking::Settings;
 use sojourn_proto::{stored, v1};
 use std::sync::Arc;
@@ -30,16 +30,16 @@ use tokio::time::Instant;
 /// The workspace that has audiences.
 pub const WORKSPACE: &str = "audiences";
 /// The names of the linked identifiers, in order of priority.
-const NAMES: [&str; 2] = ["crm", "visitor"];
+const IDENTIFIER_NAMES: [&str; 2] = ["crm", "visitor"];
 const LOGIN: &str = "app.login";
-/// A signal type that only one of the conditions of [`EDITED`] uses.
+/// A signal type that only one of the conditions of [`EDITED_AUDIENCE`] uses.
 const VIEW: &str = "app.view";
 /// The timeout of a request.
 const DEADLINE: Duration = Duration::from_secs(3);
 /// A new customer appears this often, in microseconds.
-const NEW_CUSTOMER: u64 = 400_000;
+const NEW_CUSTOMER_INTERVAL_MICROS: u64 = 400_000;
 
-const EDITED: Definition = Definition {
+const EDITED_AUDIENCE: Definition = Definition {
     name: "edited",
     conditions: &[
         Condition::PlanIsNot("pro"),
@@ -77,7 +77,7 @@ const DEFINITIONS: [Definition; 5] = [
         settle: 1,
         per_day: None,
     },
-    EDITED,
+    EDITED_AUDIENCE,
 ];
 
 /// The template for an audience's journey. Both joining and leaving are entry rules, so that
@@ -96,7 +96,7 @@ stages:
   - { stage: done, end: done }
 ";
 
-const RENEWAL: &str = "
+const RENEWAL_JOURNEY: &str = "
 journey: renewal
 reentry: { mode: after_exit }
 entry: [{ date: customer.renews, per_day: 100 }]
@@ -104,7 +104,7 @@ stages: [{ stage: done, end: done }]
 ";
 
 fn settings() -> Settings {
-    Settings { names: NAMES.map(str::to_owned).into(), ..Settings::default() }
+    Settings { names: IDENTIFIER_NAMES.map(str::to_owned).into(), ..Settings::default() }
 }
 
 fn text(definition: &Definition, condition: Condition) -> String {
@@ -127,7 +127,7 @@ fn put(state: &mut CatalogState, definition: &Definition, condition: Condition, 
 
 /// Adds the workspace's audiences, journeys and identity settings to the initial catalog.
 pub fn set_up(state: &mut CatalogState) {
-    let mut journeys = vec![("renewal", RENEWAL.to_owned())];
+    let mut journeys = vec![("renewal", RENEWAL_JOURNEY.to_owned())];
     for definition in &DEFINITIONS {
         if let [condition] = definition.conditions {
             put(state, definition, *condition, EPOCH);
@@ -182,7 +182,7 @@ pub struct Clients {
 }
 
 fn identifier(kind: usize, customer: u64) -> Identifier {
-    Identifier { name: NAMES[kind].to_owned(), value: customer.to_string() }
+    Identifier { name: IDENTIFIER_NAMES[kind].to_owned(), value: customer.to_string() }
 }
 
 impl Clients {
@@ -190,7 +190,7 @@ impl Clients {
     /// simulation's random numbers.
     pub fn new(seed: u64) -> Clients {
         Clients {
-            dice: Dice::new(seed ^ super::OPERATORS.rotate_left(53)),
+            dice: Dice::new(seed ^ super::OPERATOR_SEED_SALT.rotate_left(53)),
             signals: Vec::new(),
             merges: 0,
         }
@@ -198,7 +198,7 @@ impl Clients {
 
     /// Picks a customer, usually one of the newest.
     fn customer(&mut self, now: u64) -> u64 {
-        let newest = now / NEW_CUSTOMER;
+        let newest = now / NEW_CUSTOMER_INTERVAL_MICROS;
         if self.dice.once_in(8) {
             self.dice.below(newest + 1)
         } else {
@@ -256,14 +256,14 @@ impl Simulation {
         let now = self.now;
         let rate = self.plan.audiences * 1_000;
         let is_on = rate > 0 && now < self.plan.fault_phase * 1_000;
-        let Some(Common { catalog, exchange, .. }) =
+        let Some(SharedSimulationState { catalog, exchange, .. }) =
             self.common.as_ref().filter(|_| is_on).cloned()
         else {
             return;
         };
 
         let clients = &mut self.segmenting;
-        if clients.dice.below(rate) >= STEP {
+        if clients.dice.below(rate) >= STEP_MICROS {
             return;
         }
         let Some(node) = self.nodes.get(&(1 + clients.dice.below(self.plan.nodes))) else {
@@ -273,10 +273,10 @@ impl Simulation {
         let customer = clients.customer(now);
         match clients.dice.below(50) {
             0 => {
-                let drawn = clients.dice.below(EDITED.conditions.len() as u64);
+                let drawn = clients.dice.below(EDITED_AUDIENCE.conditions.len() as u64);
                 catalog.change(|state| {
-                    let condition = EDITED.conditions[drawn as usize];
-                    put(state, &EDITED, condition, EPOCH + now.cast_signed());
+                    let condition = EDITED_AUDIENCE.conditions[drawn as usize];
+                    put(state, &EDITED_AUDIENCE, condition, EPOCH + now.cast_signed());
                     true
                 });
                 self.count("audience saved");
@@ -292,7 +292,7 @@ impl Simulation {
 }
 
 async fn merge(exchange: Arc<Exchange>, (from, into): (u64, u64), number: u64) {
-    let by = By { actor: "operator".to_owned(), reason: "simulation".to_owned() };
+    let by = Attribution { actor: "operator".to_owned(), reason: "simulation".to_owned() };
     let from = identifier(0, from);
     let into = identifier(0, into);
     let id = number.to_string();
@@ -302,11 +302,11 @@ async fn merge(exchange: Arc<Exchange>, (from, into): (u64, u64), number: u64) {
 }
 
 async fn send(exchange: Arc<Exchange>, signal: v1::Signal) {
-    let Ok((_, input)) = Input::signal(WORKSPACE, signal) else {
+    let Ok((_, input)) = CustomerInput::signal(WORKSPACE, signal) else {
         return;
     };
     let route = match &input {
-        Input::Signal { signal, .. } => settings().route(&signal.identifiers),
+        CustomerInput::Signal { signal, .. } => settings().route(&signal.identifiers),
         _ => Ok(None),
     };
     let Ok(Some(route)) = route else { return };

@@ -91,10 +91,10 @@ fn restore(shard: u16, segments: &[Segment], state: &[Bytes], hash: &str) -> Res
     let store = Arc::new(Store::in_memory(Arc::default()).map_err(|e| e.to_string())?);
     let machine = import::empty_shard(shard, store.clone());
     for segment in segments {
-        import::take_pages(&machine, &segment.pages.concat())?;
-        store.taken(shard, segment.up_to)?;
+        import::apply_pages(&machine, &segment.pages.concat())?;
+        store.finish_transfer(shard, segment.up_to)?;
     }
-    let mark = import::take_pages(&machine, &state.concat())?.ok_or("it has no mark")?;
+    let mark = import::apply_pages(&machine, &state.concat())?.ok_or("it has no mark")?;
     let of_state = hash_text(machine.hash());
     // Rebuilding from history alone must give the same state.
     machine.cut(mark, true).before(&[])?;

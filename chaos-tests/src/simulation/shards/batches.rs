@@ -4,10 +4,10 @@
 
 use super::journey::JOURNEY;
 use super::merges::WORKSPACE;
-use super::replica::{Common, EPOCH};
-use crate::invariants::simulation::batches::{self as invariants, Observed};
+use super::replica::{EPOCH, SharedSimulationState};
+use crate::invariants::simulation::batches::{self as invariants, ObservedBatch};
 use crate::invariants::simulation::merges::History;
-use crate::simulation::{PATIENCE, STEP, Simulation};
+use crate::simulation::{CALL_TIMEOUT, STEP_MICROS, Simulation};
 use futures::future::BoxFuture;
 use sojourn_cluster::runtime::Rng;
 use sojourn_cluster::sim::Dice;
@@ -15,7 +15,7 @@ use sojourn_cluster::{GroupId, NodeId};
 use sojourn_engine::batch::coordinator::{self, Cluster, Update};
 use sojourn_engine::batch::owner;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::batches::{Control, has_ended};
+use sojourn_engine::catalog::batches::{BatchControl, has_ended};
 use sojourn_engine::owner::Shard;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::time::Time;
@@ -30,9 +30,9 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 /// The maximum number of unfinished batches.
-const UNFINISHED: usize = 4;
+const MAX_UNFINISHED_BATCHES: usize = 4;
 /// The pause between two rounds of a coordinator.
-const ROUND: Duration = Duration::from_millis(40);
+const COORDINATOR_INTERVAL: Duration = Duration::from_millis(40);
 
 pub struct Operator {
     dice: Dice,
@@ -50,7 +50,7 @@ impl Operator {
     /// simulation's random numbers.
     pub fn new(seed: u64) -> Operator {
         Operator {
-            dice: Dice::new(seed ^ super::OPERATORS.rotate_left(41)),
+            dice: Dice::new(seed ^ super::OPERATOR_SEED_SALT.rotate_left(41)),
             coordinator: None,
             generation: Arc::default(),
             active: BTreeMap::new(),
@@ -105,7 +105,7 @@ impl Operator {
     }
 }
 
-fn control(common: &Common, number: u64, control: Control) -> bool {
+fn control(common: &SharedSimulationState, number: u64, control: BatchControl) -> bool {
     common.catalog.change(|state| {
         let batch = state.batches.get(number);
         batch
@@ -133,9 +133,11 @@ impl Simulation {
             let is_paused = batch.state() == BatchState::Paused;
             let drawn = dice.below(3_000);
             let (change, name) = match drawn {
-                _ if is_paused && (is_calm || drawn < 45) => (Control::Resume(0), "batch resumed"),
-                0 if !is_calm => (Control::Cancel, "batch cancelled"),
-                1..=3 if !is_calm => (Control::Pause, "batch paused"),
+                _ if is_paused && (is_calm || drawn < 45) => {
+                    (BatchControl::Resume(0), "batch resumed")
+                }
+                0 if !is_calm => (BatchControl::Cancel, "batch cancelled"),
+                1..=3 if !is_calm => (BatchControl::Pause, "batch paused"),
                 _ => continue,
             };
             if control(&common, batch.number, change) {
@@ -143,10 +145,10 @@ impl Simulation {
             }
         }
 
-        let is_due = dice.below(self.plan.batches * 1_000) < STEP;
-        if is_due && !is_calm && unfinished.len() < UNFINISHED {
+        let is_due = dice.below(self.plan.batches * 1_000) < STEP_MICROS;
+        if is_due && !is_calm && unfinished.len() < MAX_UNFINISHED_BATCHES {
             let live = common.catalog.live_at(state.position) as u32;
-            let batch = self.batching.batch(state.batches.last() + 1, live);
+            let batch = self.batching.batch(state.batches.last_number() + 1, live);
             let active = self.active_executions();
             self.batching.active.insert(batch.number, active);
             common.catalog.change(|state| {
@@ -159,14 +161,14 @@ impl Simulation {
 
     /// Starts a new coordinator if the current one's node has crashed or is paused. A paused
     /// coordinator later resumes, and briefly runs concurrently with its successor.
-    fn keep_coordinator(&mut self, common: &Common) {
+    fn keep_coordinator(&mut self, common: &SharedSimulationState) {
         let works = |id: NodeId| {
             let node = self.nodes.get(&id)?;
-            (node.runs() && node.paused_until.is_none()).then_some(node)
+            (node.is_running() && node.paused_until.is_none()).then_some(node)
         };
         let operator = &mut self.batching;
         if let Some((id, life)) = operator.coordinator
-            && works(id).is_some_and(|node| node.life() == life)
+            && works(id).is_some_and(|node| node.incarnation() == life)
         {
             return;
         }
@@ -175,7 +177,7 @@ impl Simulation {
             return;
         };
 
-        operator.coordinator = Some((node.id, node.life()));
+        operator.coordinator = Some((node.id, node.incarnation()));
         let own = operator.generation.fetch_add(1, Ordering::Relaxed) + 1;
         for lists in [true, false] {
             let common = common.clone();
@@ -187,7 +189,7 @@ impl Simulation {
                     } else {
                         coordinator::finish(&common).await;
                     }
-                    tokio::time::sleep(ROUND).await;
+                    tokio::time::sleep(COORDINATOR_INTERVAL).await;
                 }
             });
         }
@@ -214,7 +216,7 @@ impl Simulation {
     }
 
     /// The batches that have not ended.
-    pub(super) fn unfinished_batches(&self, common: &Common) -> Vec<String> {
+    pub(super) fn unfinished_batches(&self, common: &SharedSimulationState) -> Vec<String> {
         let state = common.catalog.state();
         state
             .batches
@@ -225,7 +227,7 @@ impl Simulation {
     }
 
     /// Returns the violations of the batch invariants. Call this only after all batches have ended.
-    pub(super) fn judge_batches(&mut self, history: &History) -> Vec<String> {
+    pub(super) fn batch_violations(&mut self, history: &History) -> Vec<String> {
         let Some(common) = self.common.clone() else {
             return Vec::new();
         };
@@ -252,7 +254,7 @@ impl Simulation {
 
             let done = results.iter().filter(|r| r.1 == BatchOutcome::Done).count();
             *self.faults.entry("changed by a batch").or_default() += done as u64;
-            let observed = Observed {
+            let observed = ObservedBatch {
                 batch: batch.clone(),
                 records,
                 active: self.batching.active.remove(&batch.number).unwrap_or_default(),
@@ -264,7 +266,7 @@ impl Simulation {
     }
 }
 
-impl Cluster for Common {
+impl Cluster for SharedSimulationState {
     fn shards(&self) -> u16 {
         self.shards as u16
     }
@@ -289,7 +291,7 @@ impl Cluster for Common {
         let handle = move |shard: Arc<Shard>| {
             let request = request.clone();
             async move {
-                let until = Instant::now() + PATIENCE;
+                let until = Instant::now() + CALL_TIMEOUT;
                 shard.group.read_index(until).await.ok()?;
                 Some(owner::answer(&shard, &request, &Semaphore::new(1), until).await)
             }
@@ -298,7 +300,7 @@ impl Cluster for Common {
         Box::pin(async move {
             // Retry a request that got no response, as a real node does.
             for _ in 0..3 {
-                let until = Instant::now() + PATIENCE;
+                let until = Instant::now() + CALL_TIMEOUT;
                 let call = self.exchange.call(group, may_repeat, until, handle.clone());
                 if let Some(answer) = call.await {
                     return answer;

@@ -11,7 +11,7 @@ pub enum Request {
     /// Sends a signal or a command.
     Input { id: u64 },
     /// Reads the customer's current state.
-    Look,
+    Read,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,7 +103,7 @@ pub struct Event {
 
 /// A decision in a customer's history.
 #[derive(Clone, Debug)]
-pub struct Line {
+pub struct ObservedDecision {
     /// The index of the log entry that contains the decision.
     pub index: u64,
     /// The decision's ID.
@@ -125,15 +125,15 @@ pub struct Line {
 #[derive(Clone, Debug, Default)]
 pub struct Customer {
     /// The customer's decisions, in log order.
-    pub lines: Vec<Line>,
+    pub lines: Vec<ObservedDecision>,
 }
 
 /// The final histories, by group and customer.
-pub type Finals = BTreeMap<GroupId, BTreeMap<u64, Customer>>;
+pub type FinalHistories = BTreeMap<GroupId, BTreeMap<u64, Customer>>;
 
 /// A request to the endpoint.
 #[derive(Clone, Debug)]
-pub struct Sent {
+pub struct EndpointRequest {
     pub group: GroupId,
     pub customer: u64,
     pub action: ActionId,
@@ -146,7 +146,7 @@ pub struct Sent {
 
 /// The times and clock tolerance that the checkers need.
 #[derive(Clone, Copy, Debug)]
-pub struct Bounds {
+pub struct TimeBounds {
     /// The end of the simulation, in simulated time and on a correct wall clock.
     pub end: (u64, i64),
     /// When the faults ended.
@@ -167,7 +167,7 @@ pub enum Operation {
 
 /// A signal or command that clients can resend.
 #[derive(Clone, Copy, Debug)]
-pub struct Known {
+pub struct ClientInput {
     pub id: u64,
     pub group: GroupId,
     pub customer: u64,
@@ -178,19 +178,19 @@ pub struct Known {
 #[derive(Default)]
 struct Inner {
     calls: Vec<Call>,
-    sent: Vec<Sent>,
+    sent: Vec<EndpointRequest>,
     /// When an entry was first applied by any replica.
     applied: BTreeMap<(GroupId, u64), u64>,
-    inputs: Vec<Known>,
+    inputs: Vec<ClientInput>,
 }
 
 /// The observations of one simulation of shards.
 #[derive(Default)]
-pub struct Books {
+pub struct ShardObservations {
     inner: Mutex<Inner>,
 }
 
-impl Books {
+impl ShardObservations {
     /// Records the start of a call, and returns its number.
     pub fn begin(&self, call: Call) -> usize {
         let mut inner = self.inner.lock();
@@ -206,15 +206,20 @@ impl Books {
     }
 
     /// Whether a call has returned.
-    pub fn is_over(&self, call: usize) -> bool {
+    pub fn has_returned(&self, call: usize) -> bool {
         let inner = self.inner.lock();
         inner.calls.get(call).is_none_or(|call| call.answer.is_some())
     }
 
     /// Registers a signal or command with a new ID.
-    pub fn new_input(&self, group: GroupId, customer: u64, operation: Option<Operation>) -> Known {
+    pub fn new_input(
+        &self,
+        group: GroupId,
+        customer: u64,
+        operation: Option<Operation>,
+    ) -> ClientInput {
         let mut inner = self.inner.lock();
-        let known = Known { id: inner.inputs.len() as u64, group, customer, operation };
+        let known = ClientInput { id: inner.inputs.len() as u64, group, customer, operation };
         inner.inputs.push(known);
         known
     }
@@ -225,13 +230,13 @@ impl Books {
     }
 
     /// A signal or command that was sent before.
-    pub fn input(&self, id: u64) -> Option<Known> {
+    pub fn input(&self, id: u64) -> Option<ClientInput> {
         let inner = self.inner.lock();
         inner.inputs.get(usize::try_from(id).ok()?).copied()
     }
 
     /// Records when an entry is first applied by any replica.
-    pub fn applied(&self, group: GroupId, index: u64, now: u64) {
+    pub fn record_applied(&self, group: GroupId, index: u64, now: u64) {
         let mut inner = self.inner.lock();
         inner.applied.entry((group, index)).or_insert(now);
     }
@@ -243,7 +248,7 @@ impl Books {
     }
 
     /// Records a request to the endpoint.
-    pub fn sent(&self, sent: Sent) {
+    pub fn record_request(&self, sent: EndpointRequest) {
         self.inner.lock().sent.push(sent);
     }
 
@@ -252,7 +257,7 @@ impl Books {
     }
 
     /// All requests to the endpoint.
-    pub fn all_sent(&self) -> Vec<Sent> {
+    pub fn endpoint_requests(&self) -> Vec<EndpointRequest> {
         self.inner.lock().sent.clone()
     }
 

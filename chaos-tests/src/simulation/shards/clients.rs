@@ -1,13 +1,13 @@
 //! The clients of simulated shards, which send and resend signals and commands, and read customers.
 
-use super::books::{Answer, Books, Call, Known, Operation, Request};
-use super::journey::{JOURNEY, KINDS, SOURCE};
-use super::replica::{key_of, last_of};
-use crate::simulation::{PATIENCE, Simulation};
+use super::books::{Answer, Call, ClientInput, Operation, Request, ShardObservations};
+use super::journey::{JOURNEY, SIGNAL_TYPES, SOURCE};
+use super::replica::{key_of, last_decision_id};
+use crate::simulation::{CALL_TIMEOUT, Simulation};
 use sojourn_cluster::{Group, GroupId, NodeId};
-use sojourn_engine::convert::signal::signal_from;
+use sojourn_engine::convert::signal::validate_signal;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::request::{ExecutionKey, Input, Reply, Responder};
+use sojourn_engine::request::{CustomerInput, ExecutionKey, Reply, Responder};
 use sojourn_journey::executions::decide::{Command, CommandKind};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -16,10 +16,10 @@ use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Builds the shard's input for a signal or command.
-fn input(known: Known) -> Option<Input> {
+fn input(known: ClientInput) -> Option<CustomerInput> {
     let Some(operation) = known.operation else {
-        let checked = signal_from(signal(known.group, known.customer, known.id)).ok()?;
-        return Some(Input::Signal {
+        let checked = validate_signal(signal(known.group, known.customer, known.id)).ok()?;
+        return Some(CustomerInput::Signal {
             signal: Box::new(checked.signal),
             sent: Box::new(checked.sent),
             content: checked.content,
@@ -33,7 +33,7 @@ fn input(known: Known) -> Option<Input> {
         Operation::Stop => CommandKind::Stop { outcome: Some("stopped".to_owned()) },
         Operation::Override(to) => CommandKind::Override { to: to.to_owned(), run_actions: false },
     };
-    Some(Input::Command {
+    Some(CustomerInput::Command {
         execution: ExecutionKey {
             journey: JOURNEY.to_owned(),
             instance: None,
@@ -53,7 +53,8 @@ fn input(known: Known) -> Option<Input> {
 
 /// Builds a signal whose content depends only on the arguments, so that a resend is identical.
 fn signal(group: GroupId, customer: u64, id: u64) -> v1::Signal {
-    let kind = KINDS[(id.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) as usize % KINDS.len()];
+    let kind =
+        SIGNAL_TYPES[(id.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) as usize % SIGNAL_TYPES.len()];
     let key = key_of(group, customer).key;
     v1::Signal {
         id: id.to_string(),
@@ -87,7 +88,7 @@ impl Simulation {
 
     /// After the faults, every customer is sent resume commands so that no execution stays on hold.
     /// Half of the calls to this function return the next such command, until none is left.
-    fn resumed(&mut self, books: &Books, all: u64) -> Option<Known> {
+    fn next_resume_command(&mut self, books: &ShardObservations, all: u64) -> Option<ClientInput> {
         if self.resumes == 0 || !self.operators.once_in(2) {
             return None;
         }
@@ -133,7 +134,7 @@ impl Simulation {
         };
         let goes_on = |operation| matches!(operation, None | Some(Operation::Resume));
         let known = known.filter(|k| !calm || (k.customer % 2 == 0 && goes_on(k.operation)));
-        let resumed = if calm { self.resumed(books.as_ref(), all) } else { None };
+        let resumed = if calm { self.next_resume_command(books.as_ref(), all) } else { None };
         let known = resumed.or(known);
 
         let group = known.map_or(group, |known| known.group);
@@ -145,7 +146,7 @@ impl Simulation {
         let operation = self.operation(calm);
         let node = self.nodes.get(&node)?;
         let replica = node.replica(group)?;
-        let shard = replica.lead()?.shard.clone();
+        let shard = replica.running_shard()?.shard.clone();
 
         let begin = |customer, request, by_hand| {
             books.begin(Call {
@@ -162,9 +163,9 @@ impl Simulation {
         let books = books.clone();
 
         if looks && known.is_none() {
-            let call = begin(customer, Request::Look, false);
+            let call = begin(customer, Request::Read, false);
             node.spawn(async move {
-                let seen = look(&replica.group, &shard, group, customer).await;
+                let seen = read_customer(&replica.group, &shard, group, customer).await;
                 books.end(call, clock(), seen);
             });
             return Some(call);
@@ -184,19 +185,19 @@ impl Simulation {
     }
 }
 
-async fn look(group: &Group, shard: &Shard, id: GroupId, customer: u64) -> Answer {
-    let until = Instant::now() + PATIENCE;
+async fn read_customer(group: &Group, shard: &Shard, id: GroupId, customer: u64) -> Answer {
+    let until = Instant::now() + CALL_TIMEOUT;
     if group.read_index(until).await.is_err() {
         return Answer::Refused;
     }
-    match last_of(shard, id, customer) {
+    match last_decision_id(shard, id, customer) {
         Ok(last) => Answer::Seen(last),
         // The read can fail if the customer is evicted at the same time.
         Err(_) => Answer::Refused,
     }
 }
 
-async fn send(shard: &Shard, known: Known, input: Input) -> Answer {
+async fn send(shard: &Shard, known: ClientInput, input: CustomerInput) -> Answer {
     let (tx, rx) = oneshot::channel();
     let who = key_of(known.group, known.customer);
     if shard.history_full() {
@@ -207,7 +208,7 @@ async fn send(shard: &Shard, known: Known, input: Input) -> Answer {
         return Answer::Refused;
     }
 
-    match tokio::time::timeout(PATIENCE, rx).await {
+    match tokio::time::timeout(CALL_TIMEOUT, rx).await {
         Ok(Ok(Reply::Receipt(r))) if r.decision.is_empty() && known.operation.is_none() => {
             Answer::NoCustomer
         }

@@ -11,7 +11,7 @@ pub const WORKSPACE: &str = "default";
 pub const JOURNEY: &str = "round";
 pub const SOURCE: &str = "app";
 
-const TEXT: &str = r#"
+const JOURNEY_TEMPLATE: &str = r#"
 journey: round
 reentry: { mode: after_exit }
 entry:
@@ -48,7 +48,7 @@ stages:
 "#;
 
 /// The signal types. Repeats make a type more likely.
-pub const KINDS: [&str; 8] = [
+pub const SIGNAL_TYPES: [&str; 8] = [
     "app.begin",
     "app.begin",
     "app.go",
@@ -60,14 +60,14 @@ pub const KINDS: [&str; 8] = [
 ];
 
 /// Each version's timers in `open` and `called`, in seconds.
-const AFTER: [(i64, i64); 4] = [(1, 3), (2, 2), (1, 1), (3, 2)];
+const TIMER_SECONDS_BY_VERSION: [(i64, i64); 4] = [(1, 3), (2, 2), (1, 1), (3, 2)];
 
-pub const VERSIONS: usize = AFTER.len();
+pub const VERSIONS: usize = TIMER_SECONDS_BY_VERSION.len();
 
 /// The duration of a version's timer, in microseconds. Returns `None` for other timers and unknown
 /// versions.
 pub fn due_after(version: u32, place: &str) -> Option<i64> {
-    let (open, called) = AFTER.get((version as usize).checked_sub(1)?)?;
+    let (open, called) = TIMER_SECONDS_BY_VERSION.get((version as usize).checked_sub(1)?)?;
     match place {
         "stage/open/transition/1" => Some(open * 1_000_000),
         "stage/called/transition/2" => Some(called * 1_000_000),
@@ -76,8 +76,8 @@ pub fn due_after(version: u32, place: &str) -> Option<i64> {
 }
 
 fn text(version: u32) -> String {
-    let (open, called) = AFTER[version as usize - 1];
-    TEXT.replace("OPEN", &format!("{open}s")).replace("CALLED", &format!("{called}s"))
+    let (open, called) = TIMER_SECONDS_BY_VERSION[version as usize - 1];
+    JOURNEY_TEMPLATE.replace("OPEN", &format!("{open}s")).replace("CALLED", &format!("{called}s"))
 }
 
 /// Publishes the versions up to `newest` in both workspaces.
@@ -97,7 +97,7 @@ pub fn publish(state: &mut CatalogState, newest: u32) {
     let identity = stored::CatalogIdentity {
         workspace: merges::WORKSPACE.to_owned(),
         settings: Some(v1::IdentitySettings {
-            names: merges::NAMES.map(|(name, _)| name.to_owned()).into(),
+            names: merges::IDENTIFIER_NAMES.map(|(name, _)| name.to_owned()).into(),
             ..Default::default()
         }),
         ..Default::default()

@@ -1,12 +1,17 @@
 //! Runs the checkers in [`crate::invariants::simulation`] that apply to shards.
 
-use super::books::{Books, Bounds, Finals, ObservedEvent};
+use super::books::{FinalHistories, ObservedEvent, ShardObservations, TimeBounds};
 use crate::invariants::simulation as promises;
 
 /// Returns the violations. `complete` says that the shards finished all their pending work.
-pub fn judge(books: &Books, finals: &Finals, bounds: &Bounds, complete: bool) -> Vec<String> {
+pub fn find_violations(
+    books: &ShardObservations,
+    finals: &FinalHistories,
+    bounds: &TimeBounds,
+    complete: bool,
+) -> Vec<String> {
     let calls = books.calls();
-    let sent = books.all_sent();
+    let sent = books.endpoint_requests();
     let mut broken = Vec::new();
     broken.extend(promises::one_chain::check(finals));
     broken.extend(promises::decided_once::check(finals));
@@ -17,15 +22,15 @@ pub fn judge(books: &Books, finals: &Finals, bounds: &Bounds, complete: bool) ->
     broken.extend(promises::timers::check(finals, bounds));
     broken.extend(promises::effects::check(&sent, finals));
     if !complete {
-        broken.extend(promises::timers::lost(finals, bounds));
-        broken.extend(promises::holds::forgotten(finals, bounds));
-        broken.extend(promises::effects::forgotten(finals, bounds));
+        broken.extend(promises::timers::lost_timers(finals, bounds));
+        broken.extend(promises::holds::lost_signals(finals, bounds));
+        broken.extend(promises::effects::lost_actions(finals, bounds));
     }
     broken
 }
 
 /// How many timers fired, and how many actions were settled.
-pub fn count(finals: &Finals) -> (u64, u64) {
+pub fn count_fired_and_settled(finals: &FinalHistories) -> (u64, u64) {
     let mut fired = 0;
     let mut settled = 0;
     let customers = finals.values().flat_map(|all| all.values());
@@ -37,9 +42,9 @@ pub fn count(finals: &Finals) -> (u64, u64) {
 }
 
 /// Lists the timers, queued signals and actions that are overdue.
-pub fn left_to_do(finals: &Finals, bounds: &Bounds) -> Vec<String> {
-    let mut left = promises::timers::overdue(finals, bounds, 1_500_000);
-    left.extend(promises::holds::left(finals, bounds, 1_500_000));
-    left.extend(promises::effects::unsettled(finals, bounds, 3_000_000));
+pub fn overdue_work(finals: &FinalHistories, bounds: &TimeBounds) -> Vec<String> {
+    let mut left = promises::timers::overdue_timers(finals, bounds, 1_500_000);
+    left.extend(promises::holds::still_queued_signals(finals, bounds, 1_500_000));
+    left.extend(promises::effects::unsettled_actions(finals, bounds, 3_000_000));
     left
 }

@@ -9,11 +9,11 @@
 pub mod claims;
 pub mod exchange;
 
-use super::journey::{KINDS, SOURCE};
-use crate::invariants::simulation::merges::{self as invariants, Acknowledged, History};
+use super::journey::{SIGNAL_TYPES, SOURCE};
+use crate::invariants::simulation::merges::{self as invariants, AcknowledgedSignal, History};
 use crate::simulation::record::Record;
-use crate::simulation::{STEP, Simulation};
-use claims::{Crashing, Victim};
+use crate::simulation::{STEP_MICROS, Simulation};
+use claims::{CrashingExchange, Victim};
 use exchange::Exchange;
 use sojourn_cluster::GroupId;
 use sojourn_cluster::sim::Dice;
@@ -22,11 +22,11 @@ use sojourn_engine::bugs::{self, Bug};
 use sojourn_engine::linking::audit;
 use sojourn_engine::linking::route::Router;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::request::{Input, Reply};
+use sojourn_engine::request::{CustomerInput, Reply};
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::executions::event::By;
+use sojourn_journey::executions::event::Attribution;
 use sojourn_journey::linking::Settings;
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -37,15 +37,15 @@ use tokio::time::Instant;
 pub const WORKSPACE: &str = "linked";
 /// The names of the linked identifiers in order of priority, each with its number of values per
 /// family (pool of identifiers).
-pub const NAMES: [(&str, u64); 3] = [("crm", 2), ("email", 2), ("visitor", 3)];
+pub const IDENTIFIER_NAMES: [(&str, u64); 3] = [("crm", 2), ("email", 2), ("visitor", 3)];
 /// The timeout of a request.
 const DEADLINE: Duration = Duration::from_secs(3);
 /// How often the clients move on to a new pool of identifiers, in microseconds.
-const NEW_FAMILY: u64 = 1_200_000;
+const NEW_FAMILY_INTERVAL_MICROS: u64 = 1_200_000;
 
 fn settings() -> Settings {
     Settings {
-        names: NAMES.iter().map(|(name, _)| (*name).to_owned()).collect(),
+        names: IDENTIFIER_NAMES.iter().map(|(name, _)| (*name).to_owned()).collect(),
         ..Settings::default()
     }
 }
@@ -68,7 +68,7 @@ impl Clients {
     /// simulation's random numbers.
     pub fn new(seed: u64) -> Clients {
         Clients {
-            dice: Dice::new(seed ^ super::OPERATORS.rotate_left(29)),
+            dice: Dice::new(seed ^ super::OPERATOR_SEED_SALT.rotate_left(29)),
             signals: Vec::new(),
             commands: 0,
         }
@@ -83,7 +83,7 @@ impl Clients {
     }
 
     fn any_identifier(&mut self, family: u64) -> Identifier {
-        let name = NAMES[self.dice.below(3) as usize];
+        let name = IDENTIFIER_NAMES[self.dice.below(3) as usize];
         self.identifier(family, name)
     }
 
@@ -98,7 +98,7 @@ impl Clients {
         let first = self.dice.below(3) as usize;
         let count = [1, 1, 1, 1, 2, 2, 3][self.dice.below(7) as usize];
         let identifiers = (first..first + count).map(|n| {
-            let Identifier { name, value } = self.identifier(family, NAMES[n % 3]);
+            let Identifier { name, value } = self.identifier(family, IDENTIFIER_NAMES[n % 3]);
             v1::Identifier { name, value }
         });
         let mut signal = v1::Signal {
@@ -112,12 +112,13 @@ impl Clients {
         if self.dice.once_in(4) {
             // Add a new visitor ID. Up to four consecutive signals get the same one, so that two
             // customers may compete for it.
-            let name = NAMES[2].0.to_owned();
+            let name = IDENTIFIER_NAMES[2].0.to_owned();
             let value = format!("f{family}-new-{}", sent / 4);
             signal.identifiers.retain(|other| other.name != name);
             signal.identifiers.push(v1::Identifier { name, value });
         }
-        KINDS[self.dice.below(KINDS.len() as u64) as usize].clone_into(&mut signal.r#type);
+        SIGNAL_TYPES[self.dice.below(SIGNAL_TYPES.len() as u64) as usize]
+            .clone_into(&mut signal.r#type);
         if self.dice.once_in(10) {
             signal.attributes = r#"{"unsubscribed": true}"#.into();
         }
@@ -150,7 +151,7 @@ impl Simulation {
                 stray.or_else(|| self.owner(request.group)).and_then(|id| self.nodes.get(&id));
             let replica = node.and_then(|node| node.replica(request.group));
             if let Some(node) = node
-                && let Some(running) = replica.as_ref().and_then(|r| r.lead())
+                && let Some(running) = replica.as_ref().and_then(|r| r.running_shard())
             {
                 node.spawn((request.handle)(running.shard.clone()));
             }
@@ -160,7 +161,7 @@ impl Simulation {
         let rate = self.plan.merges * 1_000;
         if rate == 0
             || self.now >= self.plan.fault_phase * 1_000
-            || clients.dice.below(rate) >= STEP
+            || clients.dice.below(rate) >= STEP_MICROS
         {
             return;
         }
@@ -168,12 +169,12 @@ impl Simulation {
             return;
         };
 
-        let family = (self.now / NEW_FAMILY).saturating_sub(clients.dice.below(2));
+        let family = (self.now / NEW_FAMILY_INTERVAL_MICROS).saturating_sub(clients.dice.below(2));
         clients.commands += 1;
         let id = clients.commands.to_string();
         let one = clients.any_identifier(family);
         let other = clients.any_identifier(family);
-        let by = By { actor: "operator".to_owned(), reason: "simulation".to_owned() };
+        let by = Attribution { actor: "operator".to_owned(), reason: "simulation".to_owned() };
 
         match clients.dice.below(30) {
             0 => node.spawn(back_up(exchange, self.plan.shards, self.record.clone())),
@@ -190,7 +191,7 @@ impl Simulation {
                 }
             }),
             _ => {
-                let records = Crashing { exchange, node: node.id };
+                let records = CrashingExchange { exchange, node: node.id };
                 node.spawn(send(records, clients.signal(family).1));
             }
         }
@@ -210,14 +211,14 @@ impl Simulation {
             .iter()
             .filter_map(|group| self.owned_shard(*group))
             .flat_map(|shard| audit::linked_records(&*shard).unwrap_or_default())
-            .filter(|record| record.linking.owes())
+            .filter(|record| record.linking.has_unfinished_steps())
             .map(|record| format!("{} is still {:?}", record.customer.key, record.linking))
             .collect()
     }
 
     /// Returns the violations of the merge and batch invariants. Call this only after all merges
     /// and batches have finished.
-    pub(in crate::simulation) fn judge_merges(&mut self) -> Vec<String> {
+    pub(in crate::simulation) fn merge_violations(&mut self) -> Vec<String> {
         let Some(common) = self.common.as_ref().filter(|_| self.plan.merges > 0) else {
             return Vec::new();
         };
@@ -225,7 +226,7 @@ impl Simulation {
             Ok(history) => history,
             Err(error) => return vec![format!("history can be read: {error}")],
         };
-        let books = common.exchange.books();
+        let books = common.exchange.results();
         let repeatable = self
             .linking
             .signals
@@ -239,19 +240,19 @@ impl Simulation {
         let claims = history.decisions.iter().filter(|d| d.is_claim());
         self.faults.insert("claimed", claims.count() as u64);
         let mut broken = invariants::check(&history, &books.acknowledged, &repeatable);
-        broken.extend(self.judge_batches(&history));
+        broken.extend(self.batch_violations(&history));
         broken
     }
 }
 
-async fn send(records: Crashing, signal: v1::Signal) {
+async fn send(records: CrashingExchange, signal: v1::Signal) {
     let id = signal.id.clone();
     let opts_out = !signal.attributes.is_empty();
-    let Ok((_, input)) = Input::signal(WORKSPACE, signal) else {
+    let Ok((_, input)) = CustomerInput::signal(WORKSPACE, signal) else {
         return;
     };
     let route = match &input {
-        Input::Signal { signal, .. } => settings().route(&signal.identifiers),
+        CustomerInput::Signal { signal, .. } => settings().route(&signal.identifiers),
         _ => Ok(None),
     };
     let Ok(Some(route)) = route else { return };
@@ -260,7 +261,7 @@ async fn send(records: Crashing, signal: v1::Signal) {
         // A signal that matches no customer is not stored, and its receipt has no decision.
         && !receipt.decision.is_empty()
     {
-        records.exchange.acknowledge(Acknowledged {
+        records.exchange.acknowledge(AcknowledgedSignal {
             id,
             strongest: route.identifiers[0].clone(),
             opts_out,

@@ -1,7 +1,7 @@
 //! A simulated endpoint, which accepts a request, rejects it, or accepts it and loses the response.
 
-use super::audiences::places::Places;
-use super::books::{Books, Sent};
+use super::audiences::places::EntryReservations;
+use super::books::{EndpointRequest, ShardObservations};
 use super::journey::WORKSPACE;
 use super::merges::exchange::Exchange;
 use super::replica::customer_of;
@@ -9,7 +9,7 @@ use futures::future::BoxFuture;
 use sojourn_cluster::GroupId;
 use sojourn_cluster::runtime::Rng;
 use sojourn_engine::actions::attempt::{ActionRunner, Attempt};
-use sojourn_engine::actions::endpoint_limiter::{EndpointLimiter, Ticket};
+use sojourn_engine::actions::endpoint_limiter::{EndpointLimiter, QueueTicket};
 use sojourn_engine::clock::Clock;
 use sojourn_engine::linking::Records;
 use sojourn_engine::shard::leader::context::Remote;
@@ -25,13 +25,13 @@ use xxhash_rust::xxh3::xxh3_64;
 /// One replica's connection to the endpoint.
 pub struct Endpoint {
     pub group: GroupId,
-    pub books: Arc<Books>,
+    pub books: Arc<ShardObservations>,
     /// Set once the faults have ended.
     pub calm: Arc<AtomicBool>,
     /// Carries requests between shards during merges.
     pub exchange: Arc<Exchange>,
     /// Enforces limits on journey entries, such as `per_day`.
-    pub places: Arc<Places>,
+    pub places: Arc<EntryReservations>,
     /// Limits how many of the node's shards fire timers at once.
     pub turns: Arc<Semaphore>,
     /// The node's clock.
@@ -63,7 +63,7 @@ impl ActionRunner for Endpoint {
     fn make<'a>(
         &'a self,
         attempt: &'a Attempt,
-        _place: Option<Ticket>,
+        _place: Option<QueueTicket>,
     ) -> BoxFuture<'a, AttemptResult> {
         Box::pin(async move {
             let calm = self.calm.load(Ordering::Relaxed);
@@ -76,7 +76,7 @@ impl ActionRunner for Endpoint {
             tokio::time::sleep(micros(there)).await;
             let taken = calm || kind > 1;
             if *attempt.customer.workspace == *WORKSPACE {
-                self.books.sent(Sent {
+                self.books.record_request(EndpointRequest {
                     group: self.group,
                     customer: customer_of(&attempt.customer.key.value),
                     action: (attempt.key.run, attempt.number),

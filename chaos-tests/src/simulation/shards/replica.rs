@@ -1,8 +1,8 @@
 //! Runs shards on a simulated node as a real node does, with a shared history store, actor
 //! supervisor and slightly skewed clock.
 
-use super::audiences::places::Places;
-use super::books::{Books, Customer, Event, Line, ObservedEvent};
+use super::audiences::places::EntryReservations;
+use super::books::{Customer, Event, ObservedDecision, ObservedEvent, ShardObservations};
 use super::catalog::Catalog;
 use super::journey::WORKSPACE;
 use super::merges::exchange::Exchange;
@@ -17,10 +17,10 @@ use sojourn_engine::actors::active_customers::ActiveCustomers;
 use sojourn_engine::actors::node::Supervisor;
 use sojourn_engine::catalog::View;
 use sojourn_engine::clock::Clock;
-use sojourn_engine::history::{Keep, Memory, Store};
+use sojourn_engine::history::{RetentionLimits, SimulatedDisk, Store};
 use sojourn_engine::level::ClusterLevel;
 use sojourn_engine::owner::{Shard, ShardParts};
-use sojourn_engine::request::{CustomerKey, InFlight};
+use sojourn_engine::request::{CustomerKey, InFlightCounter};
 use sojourn_engine::shard::decision::{Decision, DecisionPart};
 use sojourn_engine::shard::env::ShardEnv;
 use sojourn_engine::shard::queries::read;
@@ -41,16 +41,16 @@ use tokio_util::sync::CancellationToken;
 /// The true wall-clock time at the start of a simulation, in microseconds.
 pub const EPOCH: i64 = 1_700_000_000_000_000;
 /// Idle customers are evicted after this long.
-const WINDOW: Span = Span::from_seconds(3);
+const EVICTION_WINDOW: Span = Span::from_seconds(3);
 /// Replicas compare their state hashes once in this many log entries.
-const HASH_EVERY: u64 = 8;
+const ENTRIES_PER_HASH_CHECK: u64 = 8;
 
 /// The state that all simulated nodes share.
 #[derive(Clone)]
-pub struct Common {
+pub struct SharedSimulationState {
     pub catalog: Arc<Catalog>,
     /// The observations of clients, replicas and the endpoint, for the checkers.
-    pub books: Arc<Books>,
+    pub books: Arc<ShardObservations>,
     /// Set once the faults have ended.
     pub calm: Arc<AtomicBool>,
     pub shards: u64,
@@ -59,14 +59,14 @@ pub struct Common {
     /// Carries the requests of merges and batches to the shards.
     pub exchange: Arc<Exchange>,
     /// Enforces limits on journey entries, such as `per_day`.
-    pub places: Arc<Places>,
+    pub places: Arc<EntryReservations>,
 }
 
-impl Common {
+impl SharedSimulationState {
     /// Fails if the simulated journeys do not compile.
-    pub fn new(plan: &Plan) -> Result<Common> {
+    pub fn new(plan: &Plan) -> Result<SharedSimulationState> {
         let calm = Arc::<AtomicBool>::default();
-        Ok(Common {
+        Ok(SharedSimulationState {
             catalog: Arc::new(Catalog::new(plan.audiences > 0)?),
             places: Arc::default(),
             books: Arc::default(),
@@ -80,10 +80,10 @@ impl Common {
 
 /// The resources that a node's shards share until it crashes.
 pub struct NodeShards {
-    common: Common,
+    common: SharedSimulationState,
     store: Arc<Store>,
     root: Supervisor,
-    in_flight: Arc<InFlight>,
+    in_flight: Arc<InFlightCounter>,
     turns: Arc<Semaphore>,
     executor: Executor,
     clock: Clock,
@@ -96,8 +96,8 @@ pub struct NodeShards {
 impl NodeShards {
     /// Opens the node's existing history. This must run on the node's runtime.
     pub async fn begin(
-        common: Common,
-        memory: Arc<Memory>,
+        common: SharedSimulationState,
+        memory: Arc<SimulatedDisk>,
         executor: Executor,
         clocks: Arc<NodeClock>,
         now: Arc<dyn Fn() -> u64 + Send + Sync>,
@@ -114,7 +114,7 @@ impl NodeShards {
             store: Arc::new(store),
             root,
             in_flight: Arc::default(),
-            turns: sojourn_engine::actions::scheduler::turns::at_once(1),
+            turns: sojourn_engine::actions::scheduler::turns::semaphore_for(1),
             executor,
             clock,
             now,
@@ -124,7 +124,7 @@ impl NodeShards {
     }
 
     /// Adopts a view of the catalog, if it is newer than the current one.
-    pub fn learn(&self, view: &Arc<View>) {
+    pub fn receive_catalog(&self, view: &Arc<View>) {
         self.catalog.send_if_modified(|known| {
             let newer = known.position < view.position;
             if newer {
@@ -136,15 +136,20 @@ impl NodeShards {
 
     /// Whether a history write has failed, which would stop a real process.
     pub fn has_failed(&self) -> bool {
-        self.store.failed().borrow().is_some()
+        self.store.watch_failure().borrow().is_some()
     }
 
     /// Creates a shard's state machine.
-    pub fn machine(&self, group: GroupId, record: &Arc<Record>, node: NodeId) -> Arc<Watched> {
-        let keep = Keep { ended: None, window: WINDOW, bytes: u64::MAX };
+    pub fn machine(
+        &self,
+        group: GroupId,
+        record: &Arc<Record>,
+        node: NodeId,
+    ) -> Arc<RecordedShardMachine> {
+        let keep = RetentionLimits { ended: None, window: EVICTION_WINDOW, bytes: u64::MAX };
         let env = ShardEnv { clock: self.clock.clone(), executor: self.executor.clone() };
         let number = group.shard().map_or(0, |shard| shard.0);
-        Arc::new(Watched {
+        Arc::new(RecordedShardMachine {
             inner: Arc::new(ShardMachine::new(number, self.store.clone(), keep, env)),
             interceptor: Recorder {
                 node,
@@ -157,7 +162,7 @@ impl NodeShards {
     }
 
     /// Starts the shard of an open group.
-    pub fn run(&self, machine: &Watched, group: Group) -> RunningShard {
+    pub fn run(&self, machine: &RecordedShardMachine, group: Group) -> RunningShard {
         let outside = Endpoint {
             group: group.id(),
             books: self.common.books.clone(),
@@ -219,7 +224,11 @@ pub fn customer_of(value: &str) -> u64 {
 }
 
 /// The ID of the customer's last decision on this replica.
-pub fn last_of(shard: &Shard, group: GroupId, customer: u64) -> Result<Option<String>, String> {
+pub fn last_decision_id(
+    shard: &Shard,
+    group: GroupId,
+    customer: u64,
+) -> Result<Option<String>, String> {
     let who = key_of(group, customer);
     let (bucket, _) = read::bucket(shard, who.hash).map_err(|e| e.to_string())?;
     let known = bucket.iter().find(|c| c.customer.key == who.key);
@@ -231,7 +240,7 @@ pub fn customers_of(
     shard: &Shard,
     group: GroupId,
     customers: u64,
-    common: &Common,
+    common: &SharedSimulationState,
 ) -> Result<BTreeMap<u64, Customer>, String> {
     let mut all = BTreeMap::new();
     for customer in 0..customers {
@@ -240,7 +249,7 @@ pub fn customers_of(
         let mut lines = Vec::with_capacity(records.len());
         for record in records {
             let decision = Decision::decode(&record.bytes).map_err(|e| e.to_string())?;
-            lines.push(line_of(
+            lines.push(observe_decision(
                 &decision,
                 record.index,
                 common.books.applied_at(group, record.index),
@@ -254,13 +263,18 @@ pub fn customers_of(
     Ok(all)
 }
 
-fn line_of(decision: &Decision, index: u64, applied: u64, catalog: u64) -> Line {
+fn observe_decision(
+    decision: &Decision,
+    index: u64,
+    applied: u64,
+    catalog: u64,
+) -> ObservedDecision {
     let input = match &decision.cause {
         Cause::Signal(signal) => signal.id.parse().ok(),
         Cause::Command(command) => command.id.parse().ok(),
         _ => None,
     };
-    Line {
+    ObservedDecision {
         index,
         decision: decision.id.to_string(),
         previous: decision.previous.map(|id| id.to_string()),
@@ -296,7 +310,7 @@ fn events_of(part: &DecisionPart) -> impl Iterator<Item = Event> + '_ {
             EventKind::SignalTaken => ObservedEvent::Taken,
             // The engine writes this internal fact when it queues a signal during a hold. It does
             // not mean that the signal was processed.
-            EventKind::Fact { path, .. } if NoteKey::of(path) == Some(NoteKey::Untimed) => {
+            EventKind::Fact { path, .. } if NoteKey::from_path(path) == Some(NoteKey::Untimed) => {
                 ObservedEvent::Other
             }
             EventKind::Fact { .. } | EventKind::Unmatched { .. } => ObservedEvent::Heard,
@@ -315,24 +329,24 @@ fn events_of(part: &DecisionPart) -> impl Iterator<Item = Event> + '_ {
 }
 
 /// A shard's state machine, wrapped so that every applied entry is recorded.
-pub type Watched = Intercepted<ShardMachine, Recorder>;
+pub type RecordedShardMachine = Intercepted<ShardMachine, Recorder>;
 
 /// Records applied entries and state hashes.
 pub struct Recorder {
     node: NodeId,
     group: GroupId,
     record: Arc<Record>,
-    books: Arc<Books>,
+    books: Arc<ShardObservations>,
     now: Arc<dyn Fn() -> u64 + Send + Sync>,
 }
 
 impl Interceptor for Recorder {
     fn after_apply(&self, machine: &dyn Machine, at: Position) {
-        self.books.applied(self.group, at.index, (self.now)());
-        if at.index.is_multiple_of(HASH_EVERY) {
+        self.books.record_applied(self.group, at.index, (self.now)());
+        if at.index.is_multiple_of(ENTRIES_PER_HASH_CHECK) {
             let hash = machine.hash();
             let folded = (hash >> 64) as u64 ^ hash as u64;
-            self.record.applied(self.node, self.group, at, folded);
+            self.record.check_applied(self.node, self.group, at, folded);
         }
     }
 }

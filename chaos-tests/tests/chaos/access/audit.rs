@@ -2,17 +2,17 @@
 
 mod coverage;
 
-use crate::support::guarded::{self, Guarded};
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::guarded::{self, GuardedCluster};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use futures::StreamExt;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::invariants::latest;
 use sojourn_chaos_tests::load::JOURNEY;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::{has_hashes_of, restored};
+use sojourn_chaos_tests::restore::{check_hashes_match, restore_server};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::{AuditFilter, AuditRow, ListAuditRequest, WatchAuditRequest};
 use sojourn_client::{Client, Command};
@@ -43,7 +43,7 @@ async fn rows(client: &Client, workspace: &str, operation: &str) -> Result<Vec<A
 
 /// Performs two audited operations for each of `count` new customers: one that a shard records, and
 /// one that the catalog records.
-async fn operate(client: &Client, name: &str, count: usize) -> Result<()> {
+async fn perform_audited_operations(client: &Client, name: &str, count: usize) -> Result<()> {
     for number in 0..count {
         let name = format!("{name}{number}");
         let who = customer(&name);
@@ -55,8 +55,8 @@ async fn operate(client: &Client, name: &str, count: usize) -> Result<()> {
     Ok(())
 }
 
-/// The audit rows that [`operate`] has produced.
-async fn operated(client: &Client) -> Result<Vec<AuditRow>> {
+/// The audit rows that [`perform_audited_operations`] has produced.
+async fn audited_operation_rows(client: &Client) -> Result<Vec<AuditRow>> {
     let mut all = rows(client, "", "Executions.Hold").await?;
     all.extend(rows(client, "", "Views.Put").await?);
     Ok(all)
@@ -66,7 +66,7 @@ async fn operated(client: &Client) -> Result<Vec<AuditRow>> {
 async fn export_verifies(server: &Server) -> Result<String> {
     let file = server.scratch().join("audit.jsonl").display().to_string();
     let cli = server.commands();
-    cli.ends(0, &["audit", "export", "--all", "-o", &file]).await?;
+    cli.expect_exit(0, &["audit", "export", "--all", "-o", &file]).await?;
     let report = cli.json(&["audit", "verify", "--online", &file]).await?;
     let chains = report["chains"].as_array().context("no chains")?;
     ensure!(chains.iter().all(|chain| chain["first"] == 1), "{report}");
@@ -79,33 +79,33 @@ async fn audit_rows_survive_a_kill_a_restore_and_a_move_to_a_new_node() -> Resul
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
-    operate(&client, "first", 4).await?;
-    let before = operated(&client).await?;
+    perform_audited_operations(&client, "first", 4).await?;
+    let before = audited_operation_rows(&client).await?;
     ensure!(before.len() == 8, "{before:#?}");
-    server.crash().await?;
-    ensure!(operated(&client).await? == before);
+    server.kill_and_restart().await?;
+    ensure!(audited_operation_rows(&client).await? == before);
 
     // The second backup is incremental.
     let place = server.scratch().join("backups").display().to_string();
     let backup = ["backup", "now", "--to", &place];
     server.commands().json(&backup).await?;
-    operate(&client, "second", 4).await?;
+    perform_audited_operations(&client, "second", 4).await?;
     let made = server.commands().json(&backup).await?;
     ensure!(made["full"] == false, "{made}");
-    let before = operated(&client).await?;
+    let before = audited_operation_rows(&client).await?;
     ensure!(before.len() == 16);
     server.kill()?;
 
-    let (mut copy, _) = restored(&place, Setup::default()).await?;
-    has_hashes_of(&copy, &made).await?;
-    ensure!(operated(&copy.client()?).await? == before);
-    copy.commands().ends(0, &["cluster", "begin-restored"]).await?;
+    let (mut copy, _) = restore_server(&place, Setup::default()).await?;
+    check_hashes_match(&copy, &made).await?;
+    ensure!(audited_operation_rows(&copy.client()?).await? == before);
+    copy.commands().expect_exit(0, &["cluster", "begin-restored"]).await?;
     // The audit hash chains must also continue after the state has been rebuilt from history.
     copy.kill()?;
     std::fs::remove_dir_all(copy.data().join("checkpoints"))?;
-    copy.again().await?;
-    operate(&copy.client()?, "third", 2).await?;
-    let before = operated(&copy.client()?).await?;
+    copy.restart().await?;
+    perform_audited_operations(&copy.client()?, "third", 2).await?;
+    let before = audited_operation_rows(&copy.client()?).await?;
 
     // A restored cluster has no log entries from before the backup, so the new node must get the
     // older audit rows through snapshots.
@@ -113,8 +113,8 @@ async fn audit_rows_survive_a_kill_a_restore_and_a_move_to_a_new_node() -> Resul
     ensure!(cluster.verify().await?.equal);
     cluster.drain(0).await?;
     cluster.remove(0).await?;
-    cluster.gone(0).await?;
-    ensure!(operated(&cluster.node(1).client()?).await? == before);
+    cluster.wait_for_removed_node_exit(0).await?;
+    ensure!(audited_operation_rows(&cluster.node(1).client()?).await? == before);
     for operation in ["Backups.Finish", "Setup.BeginRestored", "System.AddNode", "Cluster.Apply"] {
         let found = rows(&cluster.node(1).client()?, "*", operation).await?;
         ensure!(!found.is_empty(), "no row for {operation}");
@@ -124,7 +124,7 @@ async fn audit_rows_survive_a_kill_a_restore_and_a_move_to_a_new_node() -> Resul
 
 /// Recomputes an export's trailer (row count and checksum) after an edit, as a careful forger
 /// would.
-fn resealed(mut lines: Vec<String>) -> Vec<String> {
+fn recompute_trailer(mut lines: Vec<String>) -> Vec<String> {
     lines.pop();
     let sha256 = Sha256::digest(lines.join("\n") + "\n");
     let sha256: String = sha256.iter().map(|byte| format!("{byte:02x}")).collect();
@@ -141,7 +141,7 @@ async fn an_audit_export_with_a_changed_or_removed_row_fails_verification() -> R
     let client = server.client()?;
     let cli = server.commands();
     publish(&client, JOURNEY).await?;
-    operate(&client, "customer", 3).await?;
+    perform_audited_operations(&client, "customer", 3).await?;
     let file = export_verifies(&server).await?;
 
     let lines_of = |file: &str| -> Result<Vec<String>> {
@@ -151,7 +151,7 @@ async fn an_audit_export_with_a_changed_or_removed_row_fails_verification() -> R
         |lines: &[String]| lines.iter().position(|l| l.contains("\"customer1\"")).context("no row");
     let verify = async |lines: Vec<String>, code: i32, flags: &[&str]| -> Result<String> {
         std::fs::write(&file, lines.join("\n") + "\n")?;
-        cli.ends(code, &[&["audit", "verify", file.as_str()], flags].concat()).await
+        cli.expect_exit(code, &[&["audit", "verify", file.as_str()], flags].concat()).await
     };
     let lines = lines_of(&file)?;
     let at = view(&lines)?;
@@ -165,28 +165,31 @@ async fn an_audit_export_with_a_changed_or_removed_row_fails_verification() -> R
         lines
     };
 
-    says(&verify(resealed(lines.clone()), 0, &[]).await?, "is intact")?;
+    ensure_contains(&verify(recompute_trailer(lines.clone()), 0, &[]).await?, "is intact")?;
     for (lines, problem) in [
-        (resealed(edited("customer1", "customer9")), "was changed"),
+        (recompute_trailer(edited("customer1", "customer9")), "was changed"),
         (edited(r#""actor":"""#, r#""actor":"bob""#), "checksum"),
-        (resealed(without(lines.clone(), at)), "is missing"),
+        (recompute_trailer(without(lines.clone(), at)), "is missing"),
         (without(lines.clone(), lines.len() - 2), "were exported"),
         (without(lines.clone(), lines.len() - 1), "no trailer"),
     ] {
-        says(&verify(lines, 1, &[]).await?, problem)?;
+        ensure_contains(&verify(lines, 1, &[]).await?, problem)?;
     }
 
     // A single workspace's export has legitimate gaps in its hash chains. If a row is removed and
     // the trailer is recomputed, only an online check against the cluster can detect it.
-    cli.ends(0, &["audit", "export", "-o", &file]).await?;
+    cli.expect_exit(0, &["audit", "export", "-o", &file]).await?;
     let own = lines_of(&file)?;
     let shortened = without(own.clone(), view(&own)?);
-    says(&verify(own, 0, &["--online"]).await?, "matches the cluster")?;
-    says(&verify(shortened.clone(), 1, &[]).await?, "were exported")?;
-    says(&verify(resealed(shortened), 1, &["--online"]).await?, "not in the file")?;
+    ensure_contains(&verify(own, 0, &["--online"]).await?, "matches the cluster")?;
+    ensure_contains(&verify(shortened.clone(), 1, &[]).await?, "were exported")?;
+    ensure_contains(
+        &verify(recompute_trailer(shortened), 1, &["--online"]).await?,
+        "not in the file",
+    )?;
 
-    for row in operated(&client).await? {
-        until("the row is logged", WHOLE, async || {
+    for row in audited_operation_rows(&client).await? {
+        until("the row is logged", HEALTHY_TIMEOUT, async || {
             Ok(server.stderr().contains(&row.hash).then_some(()))
         })
         .await?;
@@ -199,7 +202,7 @@ async fn audit_pages_and_watches_return_each_row_once_and_in_order() -> Result<(
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
-    operate(&client, "early", 9).await?;
+    perform_audited_operations(&client, "early", 9).await?;
     let filter = Some(AuditFilter { operation: "executions".to_owned(), ..Default::default() });
     let newest_first = rows(&client, "", "executions").await?;
     ensure!(newest_first.len() == 9 && newest_first.is_sorted_by_key(|row| -row.at));
@@ -223,13 +226,13 @@ async fn audit_pages_and_watches_return_each_row_once_and_in_order() -> Result<(
     for round in 0..2 {
         let mut watch = Box::pin(client.watch_audit(request.clone()).await?);
         watch.next().await.context("no first response")??;
-        operate(&client, &format!("during{round}"), 1).await?;
-        let next = tokio::time::timeout(WHOLE, watch.next()).await?;
+        perform_audited_operations(&client, &format!("during{round}"), 1).await?;
+        let next = tokio::time::timeout(HEALTHY_TIMEOUT, watch.next()).await?;
         let response = next.context("the watch ended")??;
         watched.extend(response.rows);
         request.resume_token = response.resume_token;
         drop(watch);
-        operate(&client, &format!("between{round}"), 1).await?;
+        perform_audited_operations(&client, &format!("between{round}"), 1).await?;
     }
     watched.reverse();
     let all = rows(&client, "", "executions").await?;
@@ -240,7 +243,7 @@ async fn audit_pages_and_watches_return_each_row_once_and_in_order() -> Result<(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_grant_in_one_workspace_shows_only_its_audit_rows_including_refusals_and_reads()
 -> Result<()> {
-    let mut guarded = Guarded::start().await?;
+    let mut guarded = GuardedCluster::start().await?;
     guarded.workspace("acme").await?;
     let admin = guarded.token("acme", "admin").await?;
     let viewer = guarded.token("acme", "viewer").await?;
@@ -248,11 +251,11 @@ async fn a_grant_in_one_workspace_shows_only_its_audit_rows_including_refusals_a
     let acme = guarded.client(&admin)?.with_workspace("acme");
     for client in [&root, &acme] {
         publish(client, JOURNEY).await?;
-        operate(client, client.workspace(), 1).await?;
+        perform_audited_operations(client, client.workspace(), 1).await?;
     }
     let run = async |token: &str, code: i32, line: &str| {
         let args: Vec<_> = line.split(' ').chain(["--workspace", "acme"]).collect();
-        guarded.ends(token, code, &args).await
+        guarded.expect_exit(token, code, &args).await
     };
     run(&viewer, 0, "customer show id=acme0").await?;
     ensure!(rows(&acme, "", "Customers.Get").await?.is_empty());
@@ -294,9 +297,10 @@ async fn a_grant_in_one_workspace_shows_only_its_audit_rows_including_refusals_a
     run(&admin, 0, &format!("token revoke {id}")).await?;
     run(&viewer, 1, "view list").await?;
     guarded.cluster.stop(0).await?;
-    guarded.cluster.again(0).await?;
+    guarded.cluster.restart(0).await?;
     let refused = ["audit", "list", "--all", "--outcome", "unauthenticated", "--json"];
-    let refused = guarded::ends(&guarded.cluster.commands(), &guarded.root, 0, &refused).await?;
+    let refused =
+        guarded::expect_exit(&guarded.cluster.commands(), &guarded.root, 0, &refused).await?;
     let refused: Vec<Value> = serde_json::from_str(&refused)?;
     ensure!(refused.iter().any(|row| row["credential"] == id), "{refused:#?}");
     let all = rows(&root, "*", "").await?;
@@ -309,7 +313,7 @@ async fn a_grant_in_one_workspace_shows_only_its_audit_rows_including_refusals_a
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_actor_filter_never_picks_another_workspaces_account() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     let root = guarded.admin()?;
     for workspace in ["acme", "globex"] {
         guarded.workspace(workspace).await?;
@@ -332,10 +336,10 @@ async fn the_actor_filter_never_picks_another_workspaces_account() -> Result<()>
     ensure!(found.len() == 1 && found[0].operation == "Views.Put", "{found:#?}");
     ensure!(!by_actor("globex", "root").await?.is_empty());
 
-    says(
+    ensure_contains(
         &format!("{:?}", by_actor("default", "shop").await),
         "no person or service account has this name",
     )?;
     let choice = format!("{} (in globex)", found[0].principal);
-    says(&format!("{:?}", by_actor("*", "shop").await), &choice)
+    ensure_contains(&format!("{:?}", by_actor("*", "shop").await), &choice)
 }

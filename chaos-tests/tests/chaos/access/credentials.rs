@@ -1,8 +1,8 @@
 //! How the SDK and CLI find their token, and what they do when it is replaced or rejected.
 
 use crate::access::tls::{JOURNEY, admin};
-use crate::support::certificates::{exits, text};
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::certificates::{expect_exit, text};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
@@ -12,29 +12,29 @@ use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
 use std::time::Duration;
 
-async fn guarded() -> Result<Server> {
+async fn start_with_access_control() -> Result<Server> {
     Server::start(Setup::default().env("SOJOURN_ACCESS__ENABLED", "true")).await
 }
 
 async fn create_account(server: &Server, name: &str, profile: &str) -> Result<String> {
     let create = ["account", "create", name, "--profile", profile];
-    admin(server).ends(0, &create).await?;
+    admin(server).expect_exit(0, &create).await?;
     new_token(server, name).await
 }
 
 async fn new_token(server: &Server, account: &str) -> Result<String> {
-    exits(0, admin(server).command(["token", "new", account])?).await
+    expect_exit(0, admin(server).command(["token", "new", account])?).await
 }
 
 async fn revoke(server: &Server, token: &str) -> Result<()> {
     let id = &token[..16];
-    admin(server).ends(0, &["token", "revoke", id]).await?;
+    admin(server).expect_exit(0, &["token", "revoke", id]).await?;
     Ok(())
 }
 
 #[tokio::test]
 async fn no_call_fails_while_a_token_file_is_rotated() -> Result<()> {
-    let server = guarded().await?;
+    let server = start_with_access_control().await?;
     let mut token = create_account(&server, "shop", "admin").await?;
     let file = server.scratch().join("token");
     std::fs::write(&file, format!("{token}\n"))?;
@@ -74,7 +74,7 @@ async fn no_call_fails_while_a_token_file_is_rotated() -> Result<()> {
     revoke(&server, &token).await?;
     let error = client.journeys().await.err().context("it was admitted")?;
     assert!(error.is_unauthenticated() && !error.is_unknown(), "{error}");
-    says(error.message(), &text(&file))?;
+    ensure_contains(error.message(), &text(&file))?;
     let late = signal("web.signup", &customer("late"), "late");
     match client.send(late).await {
         Ok(Outcome::Done(_)) => anyhow::bail!("a revoked token sent a signal"),
@@ -87,7 +87,7 @@ async fn no_call_fails_while_a_token_file_is_rotated() -> Result<()> {
 
 #[tokio::test]
 async fn commands_use_the_first_token_that_they_find() -> Result<()> {
-    let server = guarded().await?;
+    let server = start_with_access_control().await?;
     let home = server.scratch();
     let command = |args: &[&str], variables: &[(&str, &str)]| {
         let mut command = server.cli(args)?;
@@ -100,7 +100,7 @@ async fn commands_use_the_first_token_that_they_find() -> Result<()> {
         &["signal", "send", "web.signup", "--customer", "id=ada"],
         &["worker", "score", "--", "true"],
     ] {
-        says(&exits(1, command(args, &[])?).await?, "sojourn login")?;
+        ensure_contains(&expect_exit(1, command(args, &[])?).await?, "sojourn login")?;
     }
 
     let saved = create_account(&server, "saved", "viewer").await?;
@@ -109,7 +109,7 @@ async fn commands_use_the_first_token_that_they_find() -> Result<()> {
     let entry = format!("[servers.{:?}]\ntoken = {saved:?}\n", server.url());
     std::fs::write(&credentials, entry)?;
     std::fs::set_permissions(&credentials, Permissions::from_mode(0o644))?;
-    says(&exits(2, command(&["whoami"], &[])?).await?, "chmod 600")?;
+    ensure_contains(&expect_exit(2, command(&["whoami"], &[])?).await?, "chmod 600")?;
     std::fs::set_permissions(&credentials, Permissions::from_mode(0o600))?;
     let file = text(&home.join("token"));
     std::fs::write(&file, create_account(&server, "mounted", "viewer").await?)?;
@@ -117,15 +117,15 @@ async fn commands_use_the_first_token_that_they_find() -> Result<()> {
     let variables = [("SOJOURN_TOKEN_FILE", &*file), ("SOJOURN_TOKEN", &*exported)];
     for (count, account) in ["saved", "mounted", "exported"].into_iter().enumerate() {
         let whoami = command(&["whoami"], &variables[..count])?;
-        says(&exits(0, whoami).await?, account)?;
+        ensure_contains(&expect_exit(0, whoami).await?, account)?;
     }
 
     let worker = command(&["worker", "score", "--", "true"], &variables)?;
-    says(&exits(1, worker).await?, "actions.work")?;
+    ensure_contains(&expect_exit(1, worker).await?, "actions.work")?;
     let malformed = format!("{exported} and more");
     let whoami = command(&["whoami"], &[("SOJOURN_TOKEN", &malformed)])?;
-    let error = exits(2, whoami).await?;
-    says(&error, "SOJOURN_TOKEN")?;
+    let error = expect_exit(2, whoami).await?;
+    ensure_contains(&error, "SOJOURN_TOKEN")?;
     assert!(!error.contains(&exported), "the error shows the token");
     Ok(())
 }

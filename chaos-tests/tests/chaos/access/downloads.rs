@@ -2,11 +2,11 @@
 //! `customers.download`.
 
 use crate::customers::merges::signal;
-use crate::support::guarded::Guarded;
-use crate::support::{says, send};
+use crate::support::guarded::GuardedCluster;
+use crate::support::{ensure_contains, send};
 use anyhow::{Result, ensure};
 use serde_json::json;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::ListSuppressionsRequest;
 use sojourn_client::{Client, Error};
@@ -30,7 +30,7 @@ async fn page_through(client: &Client) -> Result<usize, Error> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn downloads_are_audited_and_can_be_restricted() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     let root = guarded.root.as_str();
     let ann = signal("shop.signup", "1", "email=ann@example.org");
     send(&guarded.admin()?, ann.attributes(&json!({ "name": "Ann" }))?).await?;
@@ -39,7 +39,7 @@ async fn downloads_are_audited_and_can_be_restricted() -> Result<()> {
         ["list.txt", "table.csv"].map(|name| scratch.join(name).display().to_string());
     let addresses = (0..2_001).map(|n| format!("n{n}@example.org\n"));
     std::fs::write(&list, addresses.collect::<String>())?;
-    guarded.ends(root, 0, &["suppression", "import", &list]).await?;
+    guarded.expect_exit(root, 0, &["suppression", "import", &list]).await?;
     let viewer = guarded.token("default", "viewer").await?;
     let developer = guarded.token("default", "developer").await?;
     let downloads: [(&str, &[&str]); 5] = [
@@ -51,39 +51,40 @@ async fn downloads_are_audited_and_can_be_restricted() -> Result<()> {
     ];
 
     for (token, command) in downloads {
-        guarded.ends(token, 0, command).await?;
+        guarded.expect_exit(token, 0, command).await?;
     }
-    let rows = guarded.ends(root, 0, &["audit", "list", "--operation", "Downloads.Start"]).await?;
+    let rows =
+        guarded.expect_exit(root, 0, &["audit", "list", "--operation", "Downloads.Start"]).await?;
     for list in ["suppressions", "customers", "executions", "path customers"] {
-        says(&rows, &format!("export {list}"))?;
+        ensure_contains(&rows, &format!("export {list}"))?;
     }
-    until("the long list is in the audit trail", WHOLE, async || {
-        let rows = guarded.ends(root, 0, &["audit", "list", "--json"]).await?;
+    until("the long list is in the audit trail", HEALTHY_TIMEOUT, async || {
+        let rows = guarded.expect_exit(root, 0, &["audit", "list", "--json"]).await?;
         Ok(rows.contains("Downloads.Detected").then_some(()))
     })
     .await?;
 
-    guarded.ends(&viewer, 1, &["customer", "downloads", "restrict"]).await?;
-    guarded.ends(root, 0, &["customer", "downloads", "restrict"]).await?;
-    says(
-        &guarded.ends(root, 0, &["audit", "list", "--limit", "5"]).await?,
+    guarded.expect_exit(&viewer, 1, &["customer", "downloads", "restrict"]).await?;
+    guarded.expect_exit(root, 0, &["customer", "downloads", "restrict"]).await?;
+    ensure_contains(
+        &guarded.expect_exit(root, 0, &["audit", "list", "--limit", "5"]).await?,
         "Downloads.SetSettings",
     )?;
     std::fs::remove_file(&table)?;
     for (token, command) in downloads {
-        says(&guarded.ends(token, 1, command).await?, "customers.download")?;
+        ensure_contains(&guarded.expect_exit(token, 1, command).await?, "customers.download")?;
     }
     let reader = guarded.token("default", "standard").await?;
-    guarded.ends(&reader, 0, &["customer", "list"]).await?;
+    guarded.expect_exit(&reader, 0, &["customer", "list"]).await?;
     let refused = page_through(&guarded.client(&reader)?).await;
     ensure!(refused.as_ref().is_err_and(|e| e.cause() == "download_restricted"), "{refused:?}");
-    guarded.ends(&reader, 0, &["suppression", "list"]).await?;
+    guarded.expect_exit(&reader, 0, &["suppression", "list"]).await?;
     let permitted =
         guarded.token_with("default", &["executions.read", "customers.download"]).await?;
     ensure!(page_through(&guarded.client(&permitted)?).await? == 2_001);
-    guarded.ends(&permitted, 0, &["suppression", "export"]).await?;
+    guarded.expect_exit(&permitted, 0, &["suppression", "export"]).await?;
 
-    guarded.ends(root, 0, &["customer", "downloads", "allow"]).await?;
+    guarded.expect_exit(root, 0, &["customer", "downloads", "allow"]).await?;
     ensure!(page_through(&guarded.client(&reader)?).await? == 2_001);
     Ok(())
 }

@@ -2,8 +2,8 @@
 //! its own.
 
 use crate::access::tls::JOURNEY;
-use crate::support::certificates::{Authority, exits, text, works};
-use crate::support::says;
+use crate::support::certificates::{Authority, command_succeeds, expect_exit, text};
+use crate::support::ensure_contains;
 use anyhow::{Context, Result};
 use sojourn_chaos_tests::binary;
 use sojourn_chaos_tests::cli::output;
@@ -18,7 +18,7 @@ use tokio::process::Child;
 
 /// An address that is reserved for documentation, and exists only in the namespace.
 const HOST: &str = "192.0.2.1";
-const WITHIN: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 const SOCKET: &str = "--server unix:data/admin.sock";
 
 /// A network namespace with a working directory.
@@ -29,7 +29,7 @@ struct Machine {
 
 impl Machine {
     async fn create() -> Result<Option<Machine>> {
-        if !works("command -v curl && unshare --map-root-user --net ip link set lo up") {
+        if !command_succeeds("command -v curl && unshare --map-root-user --net ip link set lo up") {
             skipped("it needs curl, iproute2 and user namespaces");
             return Ok(None);
         }
@@ -62,7 +62,7 @@ impl Machine {
     }
 
     async fn exits(&self, code: i32, line: &str) -> Result<String> {
-        exits(code, self.shell(line)?).await
+        expect_exit(code, self.shell(line)?).await
     }
 
     fn write(&self, name: &str, contents: &str) -> Result<()> {
@@ -76,7 +76,7 @@ impl Machine {
         command.stderr(File::create(&log)?);
         let mut command = tokio::process::Command::from(command);
         let server = command.kill_on_drop(true).spawn()?;
-        let printed = until("the server starts", WITHIN, async || {
+        let printed = until("the server starts", WAIT_TIMEOUT, async || {
             let printed = std::fs::read_to_string(&log)?;
             anyhow::ensure!(!printed.contains("error: "), "{printed}");
             Ok(printed.contains(started).then_some(printed))
@@ -97,28 +97,28 @@ async fn an_exposed_cluster_warns_until_access_control_is_enabled_and_then_requi
     for check in ["", "--check"] {
         let guarded = format!("SOJOURN_ACCESS__ENABLED=true sojourn {serve} {check}");
         let refusal = machine.exits(2, &guarded).await?;
-        says(&refusal, findings[0]).and(says(&refusal, findings[1]))?;
+        ensure_contains(&refusal, findings[0]).and(ensure_contains(&refusal, findings[1]))?;
     }
     let checked = output(machine.shell(&format!("sojourn {serve} --check"))?).await?;
     assert!(checked.status.success());
     let (mut node, log) = machine.start(&serve, "for other nodes on").await?;
     for finding in findings {
-        says(&String::from_utf8_lossy(&checked.stderr), finding)?;
-        says(&log, finding)?;
+        ensure_contains(&String::from_utf8_lossy(&checked.stderr), finding)?;
+        ensure_contains(&log, finding)?;
     }
     let curl = format!("curl -fsS --noproxy '*' http://{HOST}:7411/metrics");
     let metrics = machine.exits(0, &curl).await?;
-    says(&metrics, "\nsojourn_open_to_all 1")?;
-    says(&metrics, "\nsojourn_node{what=\"open_to_all\"} 1")?;
+    ensure_contains(&metrics, "\nsojourn_open_to_all 1")?;
+    ensure_contains(&metrics, "\nsojourn_node{what=\"open_to_all\"} 1")?;
 
     let list = format!("sojourn --server http://{HOST}:7410 journey list");
     machine.exits(0, &list).await?;
     let with_token = format!("SOJOURN_TOKEN=sjs_wrong {list}");
-    says(&machine.exits(2, &with_token).await?, "not encrypted")?;
+    ensure_contains(&machine.exits(2, &with_token).await?, "not encrypted")?;
     let allowed = format!("SOJOURN_ALLOW_PLAIN=1 {with_token}");
-    says(&machine.exits(1, &allowed).await?, "came from SOJOURN_TOKEN")?;
+    ensure_contains(&machine.exits(1, &allowed).await?, "came from SOJOURN_TOKEN")?;
     let enable = format!("sojourn {SOCKET} --deadline 30s access enable >&2");
-    says(&machine.exits(1, &enable).await?, findings[0])?;
+    ensure_contains(&machine.exits(1, &enable).await?, findings[0])?;
     node.kill().await?;
 
     let ca = Authority::new("example")?;
@@ -131,7 +131,7 @@ async fn an_exposed_cluster_warns_until_access_control_is_enabled_and_then_requi
     let (mut node, log) = machine.start(&secured, "for other nodes on").await?;
     assert!(!log.contains("without TLS"), "{log}");
     machine.exits(0, &enable).await?;
-    until("the first administrator's code exists", WITHIN, async || {
+    until("the first administrator's code exists", WAIT_TIMEOUT, async || {
         let exist = "test -s data/first-administrator -a -e data/rules";
         Ok(machine.exits(0, exist).await.ok())
     })
@@ -146,7 +146,7 @@ async fn an_exposed_cluster_warns_until_access_control_is_enabled_and_then_requi
         "user accept --code-file data/first-administrator --email ada@example.org --name Ada";
     machine.exits(0, &format!("{sojourn} {accept} < password")).await?;
     machine.exits(0, &format!("{sojourn} logout")).await?;
-    says(&machine.exits(1, &publish).await?, "sojourn login")?;
+    ensure_contains(&machine.exits(1, &publish).await?, "sojourn login")?;
     let login = format!("{sojourn} login ada@example.org < password");
     machine.exits(0, &login).await?;
     machine.exits(0, &publish).await?;
@@ -154,12 +154,12 @@ async fn an_exposed_cluster_warns_until_access_control_is_enabled_and_then_requi
     let join = format!(
         "sojourn serve --config peers.toml --data second --join {HOST}:7412 --listen {HOST}:0 --http {HOST}:0 --peer {HOST}:0"
     );
-    says(&machine.exits(1, &join).await?, findings[0])?;
+    ensure_contains(&machine.exits(1, &join).await?, findings[0])?;
     let nodes = machine.exits(0, &format!("{sojourn} --json cluster status")).await?;
     let status: serde_json::Value = serde_json::from_str(&nodes)?;
     assert_eq!(status["nodes"].as_array().map(Vec::len), Some(1));
     node.kill().await?;
-    says(&machine.exits(2, &format!("sojourn {serve}")).await?, findings[0])
+    ensure_contains(&machine.exits(2, &format!("sojourn {serve}")).await?, findings[0])
 }
 
 #[tokio::test]

@@ -2,11 +2,11 @@
 //! raise an incident.
 
 use crate::access::offboarding::command;
-use crate::access::people::{WAIT, accept, invitation};
-use crate::support::guarded::Guarded;
+use crate::access::people::{WAIT_TIMEOUT, accept, invitation};
+use crate::support::guarded::GuardedCluster;
 use crate::support::mailing::with_relay;
 use crate::support::mock_api::MockApi;
-use crate::support::{customer, publish, says, send, signal, until_execution};
+use crate::support::{customer, ensure_contains, publish, send, signal, until_execution};
 use anyhow::{Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::mail::MailRelay;
@@ -14,7 +14,7 @@ use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::wait::until;
 
 const ADA: &str = "ada@example.com";
-const LEAD: &str = r#"
+const LEAD_JOURNEY: &str = r#"
 journey: lead
 owner: Ada <Ada@example.com>
 entry: [{ on: lead.created }]
@@ -33,7 +33,7 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn emails_tasks_and_reports_stop_when_a_colleague_leaves() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
-    let guarded = Guarded::start_with(1, with_relay(Setup::default(), &relay.url())).await?;
+    let guarded = GuardedCluster::start_with(1, with_relay(Setup::default(), &relay.url())).await?;
     let root = guarded.root.as_str();
     let admin = guarded.admin()?;
     let run = async |line: &str| command(&guarded, root, line).await;
@@ -49,7 +49,7 @@ async fn emails_tasks_and_reports_stop_when_a_colleague_leaves() -> Result<()> {
     std::fs::write(&dashboard, "dashboard: sales\ntitle: Sales\n")?;
     run(&format!("dashboard put {}", dashboard.display())).await?;
     run("dashboard schedule sales --to ada@home.example --every month").await?;
-    publish(&admin, LEAD).await?;
+    publish(&admin, LEAD_JOURNEY).await?;
     guarded.workspace("other").await?;
     join().await?;
     admin.grant_person("other", ADA, "standard").await?;
@@ -57,7 +57,7 @@ async fn emails_tasks_and_reports_stop_when_a_colleague_leaves() -> Result<()> {
     admin.invite(invitation("other", "sales@example.com", "standard")).await?;
     admin.remove_person("other", "sales@example.com", false).await?;
 
-    let hers = || relay.got().iter().filter(|mail| mail.to.eq_ignore_ascii_case(ADA)).count();
+    let hers = || relay.received().iter().filter(|mail| mail.to.eq_ignore_ascii_case(ADA)).count();
     let lead = async |name: &str, is_sent: bool| {
         let who = customer(name);
         let before = hers();
@@ -70,7 +70,7 @@ async fn emails_tasks_and_reports_stop_when_a_colleague_leaves() -> Result<()> {
         })
         .await?;
         let report = ["dashboard", "send", "sales", "--to", ADA];
-        guarded.ends(root, i32::from(!is_sent), &report).await?;
+        guarded.expect_exit(root, i32::from(!is_sent), &report).await?;
         ensure!(hers() - before == 3 * usize::from(is_sent), "{name}");
         Ok(settled)
     };
@@ -84,7 +84,7 @@ async fn emails_tasks_and_reports_stop_when_a_colleague_leaves() -> Result<()> {
     lead("removed", false).await?;
     admin.remove_person("other", ADA, true).await?;
     let deleted = lead("deleted", false).await?;
-    says(&format!("{:?}", deleted.incident), "no longer a member")?;
+    ensure_contains(&format!("{:?}", deleted.incident), "no longer a member")?;
 
     // Ada's existing task stays open, and retrying the failed task opens it, so both can be
     // reassigned.
@@ -96,7 +96,7 @@ async fn emails_tasks_and_reports_stop_when_a_colleague_leaves() -> Result<()> {
     let task = deleted.failed.iter().map(|action| action.number).min().unwrap_or(0);
     run(&format!("execution retry --customer id=deleted --journey lead {task} --reason reassign"))
         .await?;
-    until("two tasks are open", WAIT, async || {
+    until("two tasks are open", WAIT_TIMEOUT, async || {
         Ok((admin.tasks("", "", 10).await?.tasks.len() == 2).then_some(()))
     })
     .await?;

@@ -1,19 +1,21 @@
 //! Access control over a cluster's life: turning it on, revoking across nodes, outages, backups and
 //! upgrades.
 
-use crate::support::guarded::{Guarded, connect, ends, new_token};
-use crate::support::load::{all_there_once, load, more, there_once};
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::guarded::{GuardedCluster, connect, expect_exit, new_token};
+use crate::support::load::{
+    check_acknowledged_applied_once, check_all_applied_once, start_load, wait_for_more_receipts,
+};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use flate2::read::GzDecoder;
 use prost::Message;
 use sojourn_chaos_tests::cli::Cli;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::load::JOURNEY;
 use sojourn_chaos_tests::process::{Addresses, Server, Setup};
 use sojourn_chaos_tests::raw;
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, TokenLifetime, wire};
 use std::path::Path;
@@ -30,17 +32,17 @@ async fn watch(server: &Server, token: &str) -> Result<Streaming<Bytes>> {
 }
 
 /// Reads a stream until it fails.
-async fn failure<T>(mut stream: Streaming<T>) -> Result<Status> {
+async fn read_until_failure<T>(mut stream: Streaming<T>) -> Result<Status> {
     loop {
-        match tokio::time::timeout(WHOLE, stream.message()).await? {
+        match tokio::time::timeout(HEALTHY_TIMEOUT, stream.message()).await? {
             Ok(message) => ensure!(message.is_some(), "the stream ended without an error"),
             Err(status) => return Ok(status),
         }
     }
 }
 
-fn socket(server: &Server) -> Cli {
-    Cli::of(format!("unix:{}/admin.sock", server.data().display()))
+fn admin_socket_cli(server: &Server) -> Cli {
+    Cli::new(format!("unix:{}/admin.sock", server.data().display()))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -49,23 +51,23 @@ async fn a_cluster_from_an_earlier_release_stays_open_until_access_control_is_en
     let mut server = Server::new(Setup::default())?;
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/0.1.0+7/data.tar.gz");
     tar::Archive::new(GzDecoder::new(std::fs::File::open(kept)?)).unpack(server.data())?;
-    server.again().await?;
+    server.restart().await?;
     let open = server.client()?;
     let cli = server.commands();
     let ann = customer("ann");
     send(&open, signal("a.b", &ann, "before")).await?;
     let create = ["account", "create", "early", "--profile", "sender"];
-    says(&cli.ends(1, &create).await?, "upgrade --finish")?;
-    cli.ends(0, &["cluster", "upgrade", "--finish"]).await?;
+    ensure_contains(&cli.expect_exit(1, &create).await?, "upgrade --finish")?;
+    cli.expect_exit(0, &["cluster", "upgrade", "--finish"]).await?;
     send(&open, signal("a.b", &ann, "after")).await?;
 
     let root = new_token(&open.with_workspace("*"), "root", "super_admin").await?;
     let sender = new_token(&open, "shop", "sender").await?;
     // Even before access control is enabled, a request that carries a token is limited to that
     // token's permissions.
-    says(&ends(&cli, &sender, 1, &["journey", "list"]).await?, "journeys.read")?;
-    let unknown = cli.ends(0, &["token", "new", "--offline"]).await?;
-    says(&ends(&cli, unknown.trim(), 1, &["journey", "list"]).await?, "revoked")?;
+    ensure_contains(&expect_exit(&cli, &sender, 1, &["journey", "list"]).await?, "journeys.read")?;
+    let unknown = cli.expect_exit(0, &["token", "new", "--offline"]).await?;
+    ensure_contains(&expect_exit(&cli, unknown.trim(), 1, &["journey", "list"]).await?, "revoked")?;
 
     let anonymous = watch(&server, "").await?;
     let report = cli.json(&["access", "enable", "--dry-run"]).await?;
@@ -77,12 +79,12 @@ async fn a_cluster_from_an_earlier_release_stays_open_until_access_control_is_en
             && c["address"] != ""),
         "{report}"
     );
-    cli.ends(0, &["access", "enable"]).await?;
-    ensure!(failure(anonymous).await?.code() == Code::Unauthenticated);
+    cli.expect_exit(0, &["access", "enable"]).await?;
+    ensure!(read_until_failure(anonymous).await?.code() == Code::Unauthenticated);
 
-    server.crash().await?;
-    says(&cli.ends(1, &["journey", "list"]).await?, "requires credentials")?;
-    says(&ends(&cli, &root, 0, &["journey", "list"]).await?, "aufnahme")?;
+    server.kill_and_restart().await?;
+    ensure_contains(&cli.expect_exit(1, &["journey", "list"]).await?, "requires credentials")?;
+    ensure_contains(&expect_exit(&cli, &root, 0, &["journey", "list"]).await?, "aufnahme")?;
     let shop = connect(&server.url(), &sender)?;
     send(&shop, signal("a.b", &ann, "guarded")).await.map(drop)
 }
@@ -91,22 +93,25 @@ async fn a_cluster_from_an_earlier_release_stays_open_until_access_control_is_en
 async fn a_new_cluster_can_start_with_access_control_enabled() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("token");
-    let offline = Cli::of("http://127.0.0.1:1");
-    let token = offline.ends(0, &["token", "new", "--offline"]).await?;
+    let offline = Cli::new("http://127.0.0.1:1");
+    let token = offline.expect_exit(0, &["token", "new", "--offline"]).await?;
     std::fs::write(&file, &token)?;
     let setup = Setup::default()
         .env("SOJOURN_ACCESS__ENABLED", "true")
         .env("SOJOURN_ACCESS__FIRST_TOKEN_FILE", &file.display().to_string());
     let mut server = Server::start(setup).await?;
-    says(&server.commands().ends(1, &["whoami"]).await?, "requires credentials")?;
+    ensure_contains(&server.commands().expect_exit(1, &["whoami"]).await?, "requires credentials")?;
     let first = connect(&server.url(), token.trim())?;
     let me = first.who_am_i().await?;
     let left = me.expires_at.context("it never expires")? - crate::support::now();
     ensure!(me.guarded && (23..24).contains(&(left / 3_600_000_000)), "{me:?}");
     // A restart must not recreate the initial token after it has been revoked.
     first.with_workspace("*").revoke_token(&me.credential, "test").await?;
-    server.crash().await?;
-    says(&ends(&server.commands(), token.trim(), 1, &["whoami"]).await?, "revoked")?;
+    server.kill_and_restart().await?;
+    ensure_contains(
+        &expect_exit(&server.commands(), token.trim(), 1, &["whoami"]).await?,
+        "revoked",
+    )?;
 
     let addresses = Addresses::fixed()?;
     let mut waiting = Server::new(Setup {
@@ -115,20 +120,20 @@ async fn a_new_cluster_can_start_with_access_control_enabled() -> Result<()> {
         ..Setup::default()
     })?;
     waiting.launch()?;
-    until("it waits", WHOLE, async || {
+    until("it waits", HEALTHY_TIMEOUT, async || {
         let probe = waiting.http("/ready/node").await.ok();
         Ok(probe.filter(|(_, text)| text.contains("cluster init")))
     })
     .await?;
     let cli = waiting.commands();
     ensure!(cli.json(&["cluster", "init", "--secure"]).await?["guarded"] == true);
-    waiting.ready().await?;
-    says(&cli.ends(1, &["journey", "list"]).await?, "requires credentials")
+    waiting.wait_until_ready().await?;
+    ensure_contains(&cli.expect_exit(1, &["journey", "list"]).await?, "requires credentials")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rotation_loses_no_call_and_revocation_reaches_every_node() -> Result<()> {
-    let mut guarded = Guarded::start_with(3, Setup::default()).await?;
+    let mut guarded = GuardedCluster::start_with(3, Setup::default()).await?;
     let admin = guarded.admin()?;
     publish(&admin, JOURNEY).await?;
     let old = new_token(&admin, "shop", "admin").await?;
@@ -137,16 +142,16 @@ async fn rotation_loses_no_call_and_revocation_reaches_every_node() -> Result<()
     let builder = Client::builder(guarded.cluster.seeds()).deadline(Duration::from_secs(30));
     let shop = builder.token_file(&file).connect().await?;
 
-    let rotating = load(shop.clone(), "rotating");
-    more(&rotating, 20).await?;
+    let rotating = start_load(shop.clone(), "rotating");
+    wait_for_more_receipts(&rotating, 20).await?;
     let hour = Duration::from_secs(3_600);
     let new = admin.rotate_token(&old[..16], hour, TokenLifetime::Default, "test").await?.secret;
     std::fs::write(file.with_extension("new"), &new)?;
     std::fs::rename(file.with_extension("new"), &file)?;
-    more(&rotating, 10).await?;
+    wait_for_more_receipts(&rotating, 10).await?;
     admin.revoke_token(&old[..16], "test").await?;
-    more(&rotating, 20).await?;
-    all_there_once(&admin, "rotating", &rotating.finish().await?).await?;
+    wait_for_more_receipts(&rotating, 20).await?;
+    check_all_applied_once(&admin, "rotating", &rotating.finish().await?).await?;
 
     let mut watches = Vec::new();
     let mut workers = Vec::new();
@@ -170,8 +175,8 @@ async fn rotation_loses_no_call_and_revocation_reaches_every_node() -> Result<()
         workers.push(service.work(request).await?.into_inner());
     }
 
-    let revoking = load(shop, "revoking");
-    more(&revoking, 20).await?;
+    let revoking = start_load(shop, "revoking");
+    wait_for_more_receipts(&revoking, 20).await?;
     let revoked = admin.revoke_token(&new[..16], "test").await?;
     ensure!(revoked.revoked && revoked.unconfirmed_nodes.is_empty(), "{revoked:?}");
 
@@ -180,14 +185,14 @@ async fn rotation_loses_no_call_and_revocation_reaches_every_node() -> Result<()
         ensure!(watch(guarded.cluster.node(place), &new).await.is_err());
     }
     for (watch, worker) in watches.into_iter().zip(workers) {
-        ensure!(failure(watch).await?.code() == Code::Unauthenticated);
-        ensure!(failure(worker).await?.code() == Code::Unauthenticated);
+        ensure!(read_until_failure(watch).await?.code() == Code::Unauthenticated);
+        ensure!(read_until_failure(worker).await?.code() == Code::Unauthenticated);
     }
-    until("signals are refused", WHOLE, async || {
-        Ok(revoking.look(|books| books.failed.first().cloned()))
+    until("signals are refused", HEALTHY_TIMEOUT, async || {
+        Ok(revoking.inspect(|books| books.failed.first().cloned()))
     })
     .await?;
-    there_once(&admin, "revoking", &revoking.finish().await?).await?;
+    check_acknowledged_applied_once(&admin, "revoking", &revoking.finish().await?).await?;
 
     let spare = guarded.token("default", "sender").await?;
     guarded.cluster.kill(2)?;
@@ -198,9 +203,12 @@ async fn rotation_loses_no_call_and_revocation_reaches_every_node() -> Result<()
     guarded.cluster.kill(1)?;
     let server = guarded.server();
     let root = guarded.root.as_str();
-    says(&guarded.ends(root, 0, &["whoami"]).await?, "service account root")?;
-    says(&guarded.ends(&spare, 1, &["whoami"]).await?, "revoked")?;
-    says(&socket(server).ends(0, &["whoami"]).await?, "local administrator")?;
+    ensure_contains(&guarded.expect_exit(root, 0, &["whoami"]).await?, "service account root")?;
+    ensure_contains(&guarded.expect_exit(&spare, 1, &["whoami"]).await?, "revoked")?;
+    ensure_contains(
+        &admin_socket_cli(server).expect_exit(0, &["whoami"]).await?,
+        "local administrator",
+    )?;
     let hurried = guarded.admin()?.with_deadline(Duration::from_secs(2));
     ensure!(new_token(&hurried, "late", "sender").await.is_err());
     Ok(())
@@ -213,10 +221,10 @@ async fn a_restore_keeps_accounts_and_tokens_unless_it_is_told_not_to() -> Resul
     let setup = Setup::default()
         .env("SOJOURN_BACKUP__TO", &place)
         .env("SOJOURN_BACKUP__EVERY_SECONDS", "1");
-    let guarded = Guarded::start_with(1, setup).await?;
+    let guarded = GuardedCluster::start_with(1, setup).await?;
     let admin = guarded.admin()?;
     let guarded_at = crate::support::now();
-    let backup = until("a scheduled backup is made", WHOLE, async || {
+    let backup = until("a scheduled backup is made", HEALTHY_TIMEOUT, async || {
         let last = admin.cluster_status().await?.last_backup;
         Ok(last.filter(|backup| backup.at > guarded_at + 1_000_000))
     })
@@ -224,17 +232,17 @@ async fn a_restore_keeps_accounts_and_tokens_unless_it_is_told_not_to() -> Resul
     let root = guarded.root.clone();
     drop(guarded);
 
-    let (copy, _) = restored(&place, Setup::default()).await?;
-    says(&copy.commands().ends(1, &["whoami"]).await?, "requires credentials")?;
-    ends(&copy.commands(), &root, 0, &["cluster", "begin-restored"]).await?;
+    let (copy, _) = restore_server(&place, Setup::default()).await?;
+    ensure_contains(&copy.commands().expect_exit(1, &["whoami"]).await?, "requires credentials")?;
+    expect_exit(&copy.commands(), &root, 0, &["cluster", "begin-restored"]).await?;
 
     let mut copy = Server::new(Setup::default())?;
     let data = copy.data().display().to_string();
     let restore = ["restore", &place, "--at", &backup.id, "--data", &data, "--no-access"];
-    copy.commands().ends(0, &restore).await?;
+    copy.commands().expect_exit(0, &restore).await?;
     copy.launch()?;
-    copy.listening().await?;
+    copy.wait_until_listening().await?;
     let status = copy.commands().json(&["access", "status"]).await?;
     ensure!(status["guarded"] == false && status["accounts"] == 0, "{status}");
-    says(&ends(&copy.commands(), &root, 1, &["whoami"]).await?, "revoked")
+    ensure_contains(&expect_exit(&copy.commands(), &root, 1, &["whoami"]).await?, "revoked")
 }

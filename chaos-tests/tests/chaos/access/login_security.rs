@@ -2,10 +2,10 @@
 
 use crate::access::offboarding::{command, trail};
 use crate::access::people::{
-    OTHER_PASSWORD, PASSWORD, WAIT, accept, anonymous, cause, code, credentials,
+    OTHER_PASSWORD, PASSWORD, WAIT_TIMEOUT, accept, anonymous, code, credentials, refusal_cause,
 };
-use crate::access::people::{invitation, service, terminal};
-use crate::support::guarded::Guarded;
+use crate::access::people::{invitation, run_as_person, service};
+use crate::support::guarded::GuardedCluster;
 use anyhow::{Context, Result};
 use ring::hmac;
 use sojourn_chaos_tests::faults::micros;
@@ -45,7 +45,7 @@ fn with_code(password: &str, code: &str) -> LoginRequest {
     LoginRequest { one_time_code: code.to_owned(), ..credentials(ADA, password) }
 }
 
-async fn join(guarded: &Guarded, email: &str) -> Result<Client> {
+async fn join(guarded: &GuardedCluster, email: &str) -> Result<Client> {
     let request = InviteRequest { link_only: true, ..invitation("*", email, "super_admin") };
     let link = guarded.admin()?.invite(request).await?.link;
     guarded.client(&accept(guarded, &link).await?)
@@ -68,17 +68,18 @@ async fn enable_codes(ada: &Client) -> Result<(String, Vec<String>)> {
 
 #[tokio::test]
 async fn one_time_codes_work_once_and_can_be_required_and_reset() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     let root = guarded.admin()?;
     let visitor = anonymous(&guarded)?;
     let ada = join(&guarded, ADA).await?;
     let bob = join(&guarded, "bob@example.com").await?;
     let require = UpdateLoginPolicyRequest { require_codes: Some(true), ..Default::default() };
-    assert_eq!(cause(ada.update_login_policy(require).await), "locks_out");
+    assert_eq!(refusal_cause(ada.update_login_policy(require).await), "locks_out");
     let (key, recovery) = enable_codes(&ada).await?;
 
-    let login =
-        async |password: &str, code: &str| cause(visitor.login(with_code(password, code)).await);
+    let login = async |password: &str, code: &str| {
+        refusal_cause(visitor.login(with_code(password, code)).await)
+    };
     let next = app_code(&key, 1)?;
     assert_eq!(login(PASSWORD, "").await, "code_required");
     assert_eq!(login(OTHER_PASSWORD, &next).await, "wrong_password");
@@ -90,7 +91,7 @@ async fn one_time_codes_work_once_and_can_be_required_and_reset() -> Result<()> 
     let home = tempfile::tempdir()?;
     let typed = format!("{PASSWORD}\n{}", recovery[0].to_uppercase());
     for exit in [0, 1] {
-        terminal(guarded.server(), home.path(), &typed, exit, "login ada@example.com").await?;
+        run_as_person(guarded.server(), home.path(), &typed, exit, "login ada@example.com").await?;
     }
     let renewed = ada.renew_recovery_codes(PASSWORD, &recovery[1]).await?;
     assert_eq!(login(PASSWORD, &recovery[2]).await, "wrong_one_time_code");
@@ -99,16 +100,19 @@ async fn one_time_codes_work_once_and_can_be_required_and_reset() -> Result<()> 
     let (_, recovery) = enable_codes(&ada).await?;
 
     ada.update_login_policy(require).await?;
-    assert_eq!(cause(bob.current_person().await), "session_ended");
-    assert_eq!(cause(ada.disable_one_time_codes(PASSWORD, &recovery[0]).await), "codes_required");
-    assert_eq!(cause(ada.reset_one_time_codes("*", ADA).await), "own_account");
+    assert_eq!(refusal_cause(bob.current_person().await), "session_ended");
+    assert_eq!(
+        refusal_cause(ada.disable_one_time_codes(PASSWORD, &recovery[0]).await),
+        "codes_required"
+    );
+    assert_eq!(refusal_cause(ada.reset_one_time_codes("*", ADA).await), "own_account");
 
     // Knowing the password does not allow replacing the key, and does not reset the count of wrong
     // codes.
     let key = visitor.generate_authenticator_key(ADA).await?.key;
     let setting_up =
         LoginRequest { authenticator_key: key.clone(), ..with_code(PASSWORD, &app_code(&key, 1)?) };
-    until("a delay", WAIT, async || {
+    until("a delay", WAIT_TIMEOUT, async || {
         let refused = service(guarded.server())?.login(setting_up.clone()).await;
         let code = refused.err().context("the key was replaced")?.code();
         Ok((code == tonic::Code::ResourceExhausted).then_some(()))
@@ -116,7 +120,7 @@ async fn one_time_codes_work_once_and_can_be_required_and_reset() -> Result<()> 
     .await?;
 
     root.reset_one_time_codes("*", ADA).await?;
-    assert_eq!(cause(ada.current_person().await), "session_ended");
+    assert_eq!(refusal_cause(ada.current_person().await), "session_ended");
     assert_eq!(login(PASSWORD, &recovery[1]).await, "code_setup_required");
     let request = LoginRequest { one_time_code: app_code(&key, 0)?, ..setting_up };
     assert_eq!(visitor.login(request).await?.recovery_codes.len(), 10);
@@ -136,13 +140,15 @@ async fn an_emailed_reset_link_works_once_and_still_needs_a_code() -> Result<()>
         .with_faults()
         .env("SOJOURN_EMAIL__RELAY", &relay.url())
         .env("SOJOURN_EMAIL__FROM", "sojourn@example.org");
-    let guarded = Guarded::start_with(1, setup).await?;
+    let guarded = GuardedCluster::start_with(1, setup).await?;
     let visitor = anonymous(&guarded)?;
     let ada = join(&guarded, ADA).await?;
     let (_, recovery) = enable_codes(&ada).await?;
     let emailed_code = async |count: usize| {
-        let mail =
-            until("an email", WAIT, async || Ok(relay.got().into_iter().nth(count - 1))).await?;
+        let mail = until("an email", WAIT_TIMEOUT, async || {
+            Ok(relay.received().into_iter().nth(count - 1))
+        })
+        .await?;
         assert_eq!(mail.to, ADA);
         anyhow::Ok(code(&mail.part("text/plain")))
     };
@@ -162,13 +168,13 @@ async fn an_emailed_reset_link_works_once_and_still_needs_a_code() -> Result<()>
         };
         visitor.accept_invitation(request).await
     };
-    assert_eq!(cause(reset("").await), "code_required");
-    assert_eq!(cause(reset(&recovery[0]).await), "wrong_one_time_code");
+    assert_eq!(refusal_cause(reset("").await), "code_required");
+    assert_eq!(refusal_cause(reset(&recovery[0]).await), "wrong_one_time_code");
     let session = guarded.client(&reset(&recovery[1]).await?.token)?;
-    assert_eq!(cause(reset(&recovery[2]).await), "unknown_invitation");
-    assert_eq!(cause(ada.current_person().await), "session_ended");
-    assert_eq!(cause(visitor.login(credentials(ADA, PASSWORD)).await), "wrong_password");
-    assert_eq!(relay.got().len(), 1);
+    assert_eq!(refusal_cause(reset(&recovery[2]).await), "unknown_invitation");
+    assert_eq!(refusal_cause(ada.current_person().await), "session_ended");
+    assert_eq!(refusal_cause(visitor.login(credentials(ADA, PASSWORD)).await), "wrong_password");
+    assert_eq!(relay.received().len(), 1);
     assert!(trail(&guarded, "--operation Logins.RequestReset").await?.contains(ADA));
 
     // Shortening the session length also affects existing sessions.
@@ -177,14 +183,18 @@ async fn an_emailed_reset_link_works_once_and_still_needs_a_code() -> Result<()>
     visitor.invitation(&second).await?;
     command(&guarded, &guarded.root, "user policy --session-length 30m").await?;
     session.current_person().await?;
-    guarded.server().faults()?.clock(micros(Duration::from_secs(61 * 60)))?;
-    until("the session's end", WAIT, async || Ok(session.current_person().await.err())).await?;
-    assert_eq!(cause(visitor.invitation(&second).await), "unknown_invitation");
+    guarded.server().faults()?.set_clock_ahead(micros(Duration::from_secs(61 * 60)))?;
+    until("the session's end", WAIT_TIMEOUT, async || Ok(session.current_person().await.err()))
+        .await?;
+    assert_eq!(refusal_cause(visitor.invitation(&second).await), "unknown_invitation");
 
     command(&guarded, &guarded.root, "user policy --email-reset false").await?;
-    assert_eq!(cause(visitor.request_password_reset(ADA).await), "no_email_reset");
+    assert_eq!(refusal_cause(visitor.request_password_reset(ADA).await), "no_email_reset");
     let provider_only =
         UpdateLoginPolicyRequest { provider_only: Some(true), ..Default::default() };
-    assert_eq!(cause(guarded.admin()?.update_login_policy(provider_only).await), "no_provider");
+    assert_eq!(
+        refusal_cause(guarded.admin()?.update_login_policy(provider_only).await),
+        "no_provider"
+    );
     Ok(())
 }

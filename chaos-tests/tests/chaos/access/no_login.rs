@@ -1,9 +1,9 @@
 //! The warnings of a cluster that other machines can use without logging in.
 
-use crate::support::says;
+use crate::support::ensure_contains;
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::cli::Cli;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
@@ -29,20 +29,20 @@ async fn a_saved_public_url_raises_a_notice_until_access_control_is_enabled() ->
     const WARNING: &str = "anyone who can reach https://journeys.example.org has full access";
     let server = Server::start(Setup::default()).await?;
     let cli = server.commands();
-    says(&cli.ends(0, STATUS).await?, "all well")?;
+    ensure_contains(&cli.expect_exit(0, STATUS).await?, "all well")?;
 
-    says(&cli.ends(0, SAVE_URL).await?, WARNING)?;
-    let status = cli.ends(0, STATUS).await?;
-    says(&status, &format!("notice: {WARNING}"))?;
-    says(&status, "sojourn access enable")?;
+    ensure_contains(&cli.expect_exit(0, SAVE_URL).await?, WARNING)?;
+    let status = cli.expect_exit(0, STATUS).await?;
+    ensure_contains(&status, &format!("notice: {WARNING}"))?;
+    ensure_contains(&status, "sojourn access enable")?;
     ensure!(!status.contains("all well"), "{status}");
     ensure!(server.gauge("sojourn_notices{kind=\"no_login\"}").await? == 1);
     ensure!(server.gauge("sojourn_problems{kind=\"no_login\"}").await? == 0);
 
     let socket = format!("unix:{}/admin.sock", server.data().display());
-    let administrator = Cli::of(socket);
-    administrator.ends(0, &["access", "enable", "--yes"]).await?;
-    says(&administrator.ends(0, STATUS).await?, "all well")
+    let administrator = Cli::new(socket);
+    administrator.expect_exit(0, &["access", "enable", "--yes"]).await?;
+    ensure_contains(&administrator.expect_exit(0, STATUS).await?, "all well")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -50,13 +50,13 @@ async fn a_forwarded_request_to_one_node_is_reported_by_the_other() -> Result<()
     let cluster = Cluster::start(2, Setup::default()).await?;
     send_forwarded_request(cluster.node(1)).await?;
 
-    let notice = until("the first node has the notice", WHOLE, async || {
+    let notice = until("the first node has the notice", HEALTHY_TIMEOUT, async || {
         let mut problems = cluster.status(0).await?.problems.into_iter();
         Ok(problems.find(|problem| problem.kind == "no_login"))
     })
     .await?;
     let node = cluster.names(0).await?.node(cluster.id(1));
-    says(&notice.text, &format!("forwarded requests to {node}"))
+    ensure_contains(&notice.text, &format!("forwarded requests to {node}"))
 }
 
 #[tokio::test]
@@ -64,9 +64,9 @@ async fn a_cluster_with_access_open_gives_no_warning() -> Result<()> {
     let server = Server::start(Setup::default().env("SOJOURN_ACCESS__OPEN", "true")).await?;
     let cli = server.commands();
 
-    let saved = cli.ends(0, SAVE_URL).await?;
+    let saved = cli.expect_exit(0, SAVE_URL).await?;
     send_forwarded_request(&server).await?;
 
     ensure!(!saved.contains("warning"), "{saved}");
-    says(&cli.ends(0, STATUS).await?, "all well")
+    ensure_contains(&cli.expect_exit(0, STATUS).await?, "all well")
 }

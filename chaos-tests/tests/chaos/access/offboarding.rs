@@ -1,9 +1,9 @@
 //! Taking away a person's access, and inviting someone who belongs to another workspace.
 
 use crate::access::people::{
-    PASSWORD, WAIT, accept, anonymous, cause, credentials, invitation, join,
+    PASSWORD, WAIT_TIMEOUT, accept, anonymous, credentials, invitation, join, refusal_cause,
 };
-use crate::support::guarded::{self, Guarded};
+use crate::support::guarded::{self, GuardedCluster};
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::process::Setup;
@@ -13,7 +13,7 @@ use sojourn_client::wire::PersonalSettings;
 const ADA: &str = "ada@example.com";
 
 /// Runs a command that must succeed, and returns its JSON output, or null if it has none.
-pub async fn command(guarded: &Guarded, token: &str, line: &str) -> Result<Value> {
+pub async fn command(guarded: &GuardedCluster, token: &str, line: &str) -> Result<Value> {
     let args: Vec<_> = line.split(' ').chain(["--json"]).collect();
     let output = guarded::run(&guarded.cluster.commands(), token, &args).await?;
     if output.status.success() && output.stdout.is_empty() {
@@ -23,16 +23,16 @@ pub async fn command(guarded: &Guarded, token: &str, line: &str) -> Result<Value
 }
 
 /// The text of the cluster's audit rows that match some flags.
-pub async fn trail(guarded: &Guarded, flags: &str) -> Result<String> {
+pub async fn trail(guarded: &GuardedCluster, flags: &str) -> Result<String> {
     let line = format!("audit list --all {flags}");
     let args: Vec<_> = line.split(' ').collect();
-    guarded.ends(&guarded.root, 0, &args).await
+    guarded.expect_exit(&guarded.root, 0, &args).await
 }
 
 #[tokio::test]
 async fn a_removed_person_loses_all_access_but_stays_named_in_the_audit_trail() -> Result<()> {
     // With two nodes, some requests are forwarded and some tasks are on the other node.
-    let guarded = Guarded::start_with(2, Setup::default()).await?;
+    let guarded = GuardedCluster::start_with(2, Setup::default()).await?;
     let root = guarded.root.as_str();
     let admin = guarded.admin()?;
     let as_root = async |line: &str| command(&guarded, root, line).await;
@@ -48,7 +48,8 @@ async fn a_removed_person_loses_all_access_but_stays_named_in_the_audit_trail() 
     let session = accept(&guarded, &invited.link).await?;
     let as_ada = async |line: &str| command(&guarded, &session, line).await;
     let task =
-        until("a task", WAIT, async || Ok(admin.tasks("", "", 1).await?.tasks.pop())).await?;
+        until("a task", WAIT_TIMEOUT, async || Ok(admin.tasks("", "", 1).await?.tasks.pop()))
+            .await?;
     as_ada(&format!("task claim {}", task.id)).await?;
     as_ada("account create deploy --profile admin").await?;
     let first = as_ada("token new deploy --expires never").await?;
@@ -56,7 +57,7 @@ async fn a_removed_person_loses_all_access_but_stays_named_in_the_audit_trail() 
     // A token created with one of Ada's tokens is also attributed to her.
     let second = command(&guarded, first, "token new deploy").await?;
     let unrelated = as_root("token new deploy").await?;
-    let listed = guarded.ends(root, 0, &["token", "list"]).await?;
+    let listed = guarded.expect_exit(root, 0, &["token", "list"]).await?;
     assert!(listed.contains(ADA), "{listed}");
     let ada = guarded.client(&session)?;
     let hers = ada.invite(invitation("default", "eve@example.com", "admin")).await?;
@@ -84,14 +85,14 @@ async fn a_removed_person_loses_all_access_but_stays_named_in_the_audit_trail() 
     removed["dry_run"] = true.into();
     assert_eq!(removed, preview);
 
-    assert_eq!(cause(ada.current_person().await), "session_ended");
+    assert_eq!(refusal_cause(ada.current_person().await), "session_ended");
     for (token, outcome) in [
         (Some(first), "invalid_credentials"),
         (second["token"].as_str(), "invalid_credentials"),
         (unrelated["token"].as_str(), "not refused"),
     ] {
         let client = guarded.client(token.context("no token")?)?;
-        assert_eq!(cause(client.who_am_i().await), outcome);
+        assert_eq!(refusal_cause(client.who_am_i().await), outcome);
     }
     assert!(accept(&guarded, &hers.link).await.is_err());
     accept(&guarded, &other.link).await?;
@@ -116,7 +117,7 @@ async fn a_removed_person_loses_all_access_but_stays_named_in_the_audit_trail() 
     // the audit trail.
     let visitor = sojourn_client::Client::builder(guarded.server().url());
     let asked = visitor.no_token().connect_lazy()?.who_am_i().await;
-    assert_eq!(cause(asked), "no_credentials");
+    assert_eq!(refusal_cause(asked), "no_credentials");
     let refusals = trail(&guarded, "--operation WhoAmI").await?;
     assert!(!refusals.contains("no credentials"), "{refusals}");
     Ok(())
@@ -124,7 +125,7 @@ async fn a_removed_person_loses_all_access_but_stays_named_in_the_audit_trail() 
 
 #[tokio::test]
 async fn another_workspace_gains_nothing_until_its_invitation_is_accepted() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     guarded.workspace("other").await?;
     let root = guarded.admin()?;
     let home = guarded.client(&guarded.token("default", "admin").await?)?;
@@ -144,8 +145,8 @@ async fn another_workspace_gains_nothing_until_its_invitation_is_accepted() -> R
     assert_eq!((shown.id, shown.last_login_at), (0, None));
     assert_eq!(shown.settings, Some(PersonalSettings::default()));
     assert_eq!(neighbour.people("other").await?, [shown]);
-    assert_eq!(cause(neighbour.person("other", ADA).await), "no_person");
-    assert_eq!(cause(neighbour.disable_person("other", ADA, false).await), "no_person");
+    assert_eq!(refusal_cause(neighbour.person("other", ADA).await), "no_person");
+    assert_eq!(refusal_cause(neighbour.disable_person("other", ADA, false).await), "no_person");
 
     // While the invitation is pending, the administrator of Ada's original workspace can still
     // manage her account.
@@ -155,18 +156,18 @@ async fn another_workspace_gains_nothing_until_its_invitation_is_accepted() -> R
     assert_eq!(home.sessions_of("default", ADA).await?.len(), 1);
     let disabled = home.disable_person("default", ADA, false).await?;
     assert_eq!(disabled.person.context("no person")?.status, "disabled");
-    assert_eq!(cause(ada.current_person().await), "session_ended");
+    assert_eq!(refusal_cause(ada.current_person().await), "session_ended");
     let refused = anonymous(&guarded)?.login(credentials(ADA, PASSWORD)).await;
-    assert_eq!(cause(refused), "account_disabled");
+    assert_eq!(refusal_cause(refused), "account_disabled");
     home.enable_person("default", ADA).await?;
     let ada = guarded.client(&login().await?.token)?;
     assert_eq!(home.end_sessions_of("default", ADA, None).await?.ended, 1);
-    assert_eq!(cause(ada.current_person().await), "session_ended");
+    assert_eq!(refusal_cause(ada.current_person().await), "session_ended");
     let ada = guarded.client(&login().await?.token)?;
 
     let answer = |accept: bool| ada.answer_workspace_invitation("other", accept);
     neighbour.remove_person("other", ADA, false).await?;
-    assert_eq!(cause(answer(true).await), "unknown_invitation");
+    assert_eq!(refusal_cause(answer(true).await), "unknown_invitation");
     invite().await?;
     assert_eq!(answer(false).await?.grants.len(), 1);
     assert!(neighbour.people("other").await?.is_empty());
@@ -174,7 +175,7 @@ async fn another_workspace_gains_nothing_until_its_invitation_is_accepted() -> R
     assert_eq!(ada.workspace_invitations().await?[0].profile, "developer");
     assert_eq!(answer(true).await?.grants.len(), 2);
     assert!(trail(&guarded, "--operation Members.AnswerInvitation").await?.contains("developer"));
-    assert_eq!(cause(neighbour.disable_person("other", ADA, false).await), "escalation");
+    assert_eq!(refusal_cause(neighbour.disable_person("other", ADA, false).await), "escalation");
 
     let removed = neighbour.remove_person("other", ADA, false).await?;
     assert!(removed.has_other_access && removed.remaining_workspaces.is_empty());

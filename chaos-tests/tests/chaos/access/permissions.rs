@@ -1,8 +1,8 @@
 //! Calls every RPC and route without credentials, without its permission, from another workspace,
 //! and correctly.
 
-use crate::support::guarded::{Guarded, http};
-use crate::support::says;
+use crate::support::ensure_contains;
+use crate::support::guarded::{GuardedCluster, http};
 use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use prost::Message;
@@ -32,7 +32,7 @@ static REGISTRATIONS: LazyLock<String> = LazyLock::new(|| {
 
 /// The RPCs that need no credentials. Adding one must be a deliberate decision, so the list is
 /// repeated here.
-const PUBLIC: &[&str] = &[
+const PUBLIC_RPCS: &[&str] = &[
     "People/GetLoginOptions",
     "People/Login",
     "People/BeginLogin",
@@ -79,7 +79,7 @@ fn rules() -> HashMap<(&'static str, &'static str), &'static str> {
 }
 
 /// Encodes a message in which only the workspace is set, however deeply that field is nested.
-fn in_acme(
+fn encode_workspace_only_request(
     messages: &HashMap<String, &DescriptorProto>,
     name: &str,
     depth: u32,
@@ -93,7 +93,9 @@ fn in_acme(
     let own = fields.clone().find(|field| field.name() == "workspace");
     let (field, value) = match own {
         Some(field) => (field, b"acme".to_vec()),
-        None => fields.find_map(|f| Some((f, in_acme(messages, f.type_name(), depth + 1)?)))?,
+        None => fields.find_map(|f| {
+            Some((f, encode_workspace_only_request(messages, f.type_name(), depth + 1)?))
+        })?,
     };
     let mut encoded = Vec::new();
     prost::encoding::bytes::encode(field.number() as u32, &value, &mut encoded);
@@ -116,7 +118,8 @@ fn rpcs() -> Result<Vec<Rpc>> {
             let module = service.name().to_lowercase();
             let mut row = rules.iter().filter(|(key, _)| key.0 == module && key.1 == method.name());
             let (_, rule) = row.next().with_context(|| format!("{path} has no row"))?;
-            let request = in_acme(&messages, method.input_type(), 0).unwrap_or_default();
+            let request = encode_workspace_only_request(&messages, method.input_type(), 0)
+                .unwrap_or_default();
             rpcs.push(Rpc { path, rule: rule.to_string(), request: request.into() });
         }
     }
@@ -155,7 +158,7 @@ async fn refusal(channel: &Channel, rpc: &Rpc, token: &str) -> Result<Option<(Co
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_rpc_enforces_its_access_rule() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     guarded.workspace("acme").await?;
     guarded.workspace("other").await?;
     let outsider = guarded.token("other", "super_admin").await?;
@@ -185,7 +188,7 @@ async fn every_rpc_enforces_its_access_rule() -> Result<()> {
     let mut failures = Vec::new();
     for rpc in &rpcs {
         let name = rpc.path.trim_start_matches("/sojourn.v1.");
-        ensure!(PUBLIC.contains(&name) == (rpc.rule == "Public"), "update PUBLIC for {name}");
+        ensure!(PUBLIC_RPCS.contains(&name) == (rpc.rule == "Public"), "update PUBLIC for {name}");
 
         let mut cases = match (rpc.rule.as_str(), rpc.permission()) {
             ("Public", _) => vec![("no credentials", &grpc, "", None)],
@@ -236,7 +239,7 @@ async fn every_rpc_enforces_its_access_rule() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
     use v1::SuppressionReason::{Complaint, HardBounce, Manual, Unsubscribed};
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     let token = guarded.token("default", "sender").await?;
     let sender = guarded.client(&token)?;
     for reason in [Unsubscribed, HardBounce, Complaint, Manual] {
@@ -253,9 +256,9 @@ async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
         ensure!(found == (reason != Manual).then_some((1, reason == Unsubscribed)));
     }
     let remove = ["suppression", "remove", "+447700900101"];
-    says(&guarded.ends(&token, 1, &remove).await?, "executions.act")?;
-    let trail = guarded.ends(&guarded.root, 0, &["audit", "list"]).await?;
-    says(&trail, "Suppressions.AddOptOuts")?;
+    ensure_contains(&guarded.expect_exit(&token, 1, &remove).await?, "executions.act")?;
+    let trail = guarded.expect_exit(&guarded.root, 0, &["audit", "list"]).await?;
+    ensure_contains(&trail, "Suppressions.AddOptOuts")?;
     let admin = guarded.admin()?;
     ensure!(admin.remove_suppression(remove[2], None, "test").await? == 1);
 
@@ -268,7 +271,7 @@ async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
         file.display()
     );
     for (token, reason) in [(&token, Unsubscribed), (&guarded.root, HardBounce)] {
-        let printed = guarded.ends(token, 0, &Vec::from_iter(import.split(' '))).await?;
+        let printed = guarded.expect_exit(token, 0, &Vec::from_iter(import.split(' '))).await?;
         ensure!(printed.contains("executions.act") == (reason == Unsubscribed), "{printed}");
         let listed = admin.suppressions(Default::default()).await?.suppressions;
         ensure!(listed.len() == 1 && listed[0].reason() == reason, "{listed:?}");
@@ -287,14 +290,14 @@ async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
     let hashed = sojourn_engine::erasure::hashed_address("default", bo);
     for refused in [entry(&hashed, "", "", 1), entry(bo, "news", "", 1), entry(bo, "", "note", 1)] {
         let error = sender.add_opt_outs(vec![refused], "import").await.err();
-        says(&format!("{error:?}"), "use Suppressions.Add")?;
+        ensure_contains(&format!("{error:?}"), "use Suppressions.Add")?;
     }
     admin.add_suppressions(vec![entry(bo, "", "by letter", 1)], "test").await?;
     let quota = ["workspace", "quota", "default", "--signals-per-second", "1"];
-    guarded.ends(&guarded.root, 0, &quota).await?;
+    guarded.expect_exit(&guarded.root, 0, &quota).await?;
     let repeated = vec![entry("+44 7700 900102", "", "", 0); 1_000];
     sender.add_opt_outs(repeated.clone(), "import").await?;
-    let list = guarded.ends(&guarded.root, 0, &["suppression", "list", "--json"]).await?;
+    let list = guarded.expect_exit(&guarded.root, 0, &["suppression", "list", "--json"]).await?;
     ensure!(list.contains("by letter") && !list.contains("1970-"), "{list}");
     let hasty = sender.with_deadline(std::time::Duration::from_secs(1));
     ensure!(hasty.add_opt_outs(repeated, "import").await.is_err());
@@ -303,7 +306,7 @@ async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_http_route_enforces_its_access_rule() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     guarded.workspace("acme").await?;
     let server = guarded.server();
     let outsider = guarded.token("default", "super_admin").await?;
@@ -334,7 +337,7 @@ async fn every_http_route_enforces_its_access_rule() -> Result<()> {
             let (status, text) = http(server, request, token, &headers, body).await?;
             ensure!(status == expected, "{request}: expected {expected}: {text}");
             if status == 401 {
-                says(&text, "www-authenticate: Bearer")?;
+                ensure_contains(&text, "www-authenticate: Bearer")?;
             }
         }
     }

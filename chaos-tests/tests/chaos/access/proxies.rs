@@ -1,7 +1,7 @@
 //! Client addresses behind `listen.trusted_proxies`. The console's tests run the manual's nginx and
 //! Caddy configurations.
 
-use crate::support::guarded::Guarded;
+use crate::support::guarded::GuardedCluster;
 use anyhow::{Context, Result};
 use serde_json::json;
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -45,7 +45,7 @@ async fn call(
 async fn the_audit_trail_and_the_login_throttle_see_the_client_behind_a_trusted_proxy() -> Result<()>
 {
     let setup = Setup::default().env("SOJOURN_LISTEN__TRUSTED_PROXIES", r#"["127.0.0.1/32"]"#);
-    let guarded = Guarded::start_with(2, setup).await?;
+    let guarded = GuardedCluster::start_with(2, setup).await?;
     // One of the two nodes forwards these calls to the catalog's owner.
     let nodes = [guarded.cluster.node(0), guarded.cluster.node(1)];
     let invite = ("people/invite", guarded.root.as_str());

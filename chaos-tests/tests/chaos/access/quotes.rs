@@ -1,11 +1,11 @@
 //! Replies and payloads of other systems are shown only to callers who may view customer data.
 
 use crate::access::offboarding::command;
-use crate::access::people::WAIT;
-use crate::support::guarded::{self, Guarded};
+use crate::access::people::WAIT_TIMEOUT;
+use crate::support::guarded::{self, GuardedCluster};
 use crate::support::mailing::with_relay;
 use crate::support::mock_api::MockApi;
-use crate::support::{publish, says};
+use crate::support::{ensure_contains, publish};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::http;
@@ -20,7 +20,7 @@ async fn errors_and_payloads_hide_customers_from_those_who_cannot_view_them() ->
     let relay = MailRelay::listen(0).await?;
     relay.refuse("ann", "421 4.3.2 <ann@example.org>: shutting down");
     let api = MockApi::start(|_| (503, json!({ "error": ANN }))).await?;
-    let guarded = Guarded::start_with(1, with_relay(Setup::default(), &relay.url())).await?;
+    let guarded = GuardedCluster::start_with(1, with_relay(Setup::default(), &relay.url())).await?;
     let run = async |line: &str| command(&guarded, &guarded.root, line).await;
 
     run(&format!("endpoint put crm --url {}", api.url)).await?;
@@ -54,9 +54,10 @@ async fn errors_and_payloads_hide_customers_from_those_who_cannot_view_them() ->
             let output = guarded::run(&guarded.cluster.commands(), token, &args).await?;
             anyhow::Ok(String::from_utf8(output.stdout)?)
         };
-        until(line, WAIT, async || Ok(output(&reader).await?.contains(ANN).then_some(()))).await?;
+        until(line, WAIT_TIMEOUT, async || Ok(output(&reader).await?.contains(ANN).then_some(())))
+            .await?;
         let shown = output(&blind).await?;
-        says(&shown, kept)?;
+        ensure_contains(&shown, kept)?;
         ensure!(!shown.contains(ANN), "{shown}");
     }
     Ok(())

@@ -3,7 +3,7 @@
 
 use crate::support::guarded::{http, new_token};
 use anyhow::{Context, Result, ensure};
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Client;
@@ -16,7 +16,7 @@ async fn status(server: &Server, token: &str) -> Result<u16> {
     Ok(response.await?.0)
 }
 
-fn joining(founder: &Server) -> Setup {
+fn joining_node_setup(founder: &Server) -> Setup {
     Setup { join: vec![founder.addresses().peer.to_string()], ..Setup::default() }
 }
 
@@ -43,9 +43,10 @@ async fn a_joining_node_enforces_the_current_rules_from_its_first_response() -> 
     // Also test with `access.enabled` set. A joining node that acted on the catalog's early state
     // would try to enable access control itself, and exit.
     for enabled in ["false", "true"] {
-        let mut node = Server::new(joining(&founder).env("SOJOURN_ACCESS__ENABLED", enabled))?;
+        let mut node =
+            Server::new(joining_node_setup(&founder).env("SOJOURN_ACCESS__ENABLED", enabled))?;
         node.launch()?;
-        node.listening().await?;
+        node.wait_until_listening().await?;
         let statuses =
             tokio::try_join!(status(&node, ""), status(&node, &revoked), status(&node, &root))?;
         ensure!(statuses == (401, 401, 200), "{enabled}: {statuses:?}");
@@ -66,10 +67,10 @@ async fn a_node_that_crashes_as_access_is_enabled_does_not_come_back_open() -> R
 
 async fn crash_as_access_is_enabled() -> Result<()> {
     let mut founder = Server::start(Setup::default()).await?;
-    let mut follower = Server::start(joining(&founder)).await?;
+    let mut follower = Server::start(joining_node_setup(&founder)).await?;
     let open = founder.client()?;
     new_token(&open.with_workspace("*"), "root", "super_admin").await?;
-    until("the founder reaches the follower", WHOLE, async || {
+    until("the founder reaches the follower", HEALTHY_TIMEOUT, async || {
         let report = open.enable_access(true, "test").await?.report;
         Ok(report.filter(|report| report.obstacles.is_empty()))
     })
@@ -83,7 +84,7 @@ async fn crash_as_access_is_enabled() -> Result<()> {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     };
-    let guarded = tokio::time::timeout(WHOLE, guarded).await;
+    let guarded = tokio::time::timeout(HEALTHY_TIMEOUT, guarded).await;
     guarded.context("the follower never enabled access control")?;
     follower.kill()?;
     founder.kill()?;
@@ -98,7 +99,7 @@ async fn crash_as_access_is_enabled() -> Result<()> {
     }
     founder.launch()?;
     for node in [&mut founder, &mut follower] {
-        node.listening().await?;
+        node.wait_until_listening().await?;
         ensure!(status(node, "").await? == 401);
     }
     Ok(())

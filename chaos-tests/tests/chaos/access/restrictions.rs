@@ -1,11 +1,11 @@
 //! A workspace's allowed senders and destinations. Every destination here is a loopback mock that
 //! the test starts.
 
-use crate::support::guarded::Guarded;
+use crate::support::guarded::GuardedCluster;
 use crate::support::mailing::Shop;
-use crate::support::mock_api::{Bench, Files, MockApi};
+use crate::support::mock_api::{EndpointFixture, Files, MockApi};
 use crate::support::senders::{post, put_hook};
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Result, ensure};
 use axum::response::Redirect;
 use serde_json::json;
@@ -25,7 +25,7 @@ async fn a_restricted_workspace_reaches_only_its_allowed_destinations() -> Resul
         axum::Router::new().fallback(move || std::future::ready(Redirect::temporary(&target)));
     let server = tokio::spawn(async move { drop(axum::serve(listener, router).await) });
 
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     let by_name = |api: &MockApi| format!("http://localhost:{}", port(&api.url));
     for (name, url) in [
         ("other", other.url.clone()),
@@ -48,17 +48,23 @@ async fn a_restricted_workspace_reaches_only_its_allowed_destinations() -> Resul
          --allow-destination 127.0.0.0/8:{}",
         port(&allowed.url)
     );
-    says(&bench.run(0, &format!("{restrict} --dry-run")).await?, "endpoint other: 127.0.0.1")?;
-    says(&bench.run(0, "workspace restrict").await?, "allowed destinations  any")?;
+    ensure_contains(
+        &bench.run(0, &format!("{restrict} --dry-run")).await?,
+        "endpoint other: 127.0.0.1",
+    )?;
+    ensure_contains(&bench.run(0, "workspace restrict").await?, "allowed destinations  any")?;
     bench.run(0, &restrict).await?;
 
     const REFUSED: &str = "not an allowed destination";
     bench.run(0, "endpoint try allowed_name").await?;
     for endpoint in ["other", "other_name", "api"] {
-        says(&bench.run(1, &format!("endpoint try {endpoint}")).await?, REFUSED)?;
+        ensure_contains(&bench.run(1, &format!("endpoint try {endpoint}")).await?, REFUSED)?;
     }
-    says(&bench.run(1, "endpoint try redirecting").await?, "< 307")?;
-    says(&bench.run(1, &format!("endpoint put new --url {}", other.url)).await?, REFUSED)?;
+    ensure_contains(&bench.run(1, "endpoint try redirecting").await?, "< 307")?;
+    ensure_contains(
+        &bench.run(1, &format!("endpoint put new --url {}", other.url)).await?,
+        REFUSED,
+    )?;
 
     bench.journey("call", "webhook: { to: other, await: it }", "true").await?;
     send(&bench.client, signal("call.go", &customer("ann"), "1")).await?;
@@ -67,7 +73,7 @@ async fn a_restricted_workspace_reaches_only_its_allowed_destinations() -> Resul
     })
     .await?;
     bench.run(0, "alert recipient add --endpoint other").await?;
-    says(&bench.run(1, "alert test").await?, REFUSED)?;
+    ensure_contains(&bench.run(1, "alert test").await?, REFUSED)?;
 
     let verify = format!("by: jwt, given: body.token, jwks: '{}', claims: {{ aud: a }}", other.url);
     let document =
@@ -77,7 +83,7 @@ async fn a_restricted_workspace_reaches_only_its_allowed_destinations() -> Resul
     // The token's header asks for RS256, so the hook needs the sender's keys.
     let event = json!({ "id": "ann", "token": "eyJhbGciOiJSUzI1NiJ9.e30.AAAA" });
     post(&hook, &[], &event).await?.with_status(503)?;
-    says(&bench.run(0, "hook show signed --json").await?, REFUSED)?;
+    ensure_contains(&bench.run(0, "hook show signed --json").await?, REFUSED)?;
     ensure!(other.requests("").len() == 1, "{:?}", other.requests(""));
 
     // Other workspaces are not affected, and the refused webhook is sent once it is allowed.
@@ -91,7 +97,7 @@ async fn a_restricted_workspace_reaches_only_its_allowed_destinations() -> Resul
     Ok(())
 }
 
-const NEWS: &str = r#"
+const NEWS_JOURNEY: &str = r#"
 journey: news
 entry: [{ on: shop.news }]
 stages:
@@ -111,43 +117,43 @@ async fn a_restricted_workspace_sends_email_only_from_its_allowed_senders() -> R
         shop.run(&["template", "put", name, &file]).await
     };
     let set = shop.run(&["workspace", "restrict", "--allow-sender", "shop.example"]).await?;
-    says(&set, "the default sender shop@example.org is not allowed")?;
+    ensure_contains(&set, "the default sender shop@example.org is not allowed")?;
 
-    says(&put("frame", "From: news@bank.example\n\n{{ content }}").await?, REFUSED)?;
-    says(&put("news", "Subject: News\n\nHello").await?, "from shop@example.org")?;
+    ensure_contains(&put("frame", "From: news@bank.example\n\n{{ content }}").await?, REFUSED)?;
+    ensure_contains(&put("news", "Subject: News\n\nHello").await?, "from shop@example.org")?;
     let framed = "From: {{ customer.id }}\nLayout: frame\nSubject: News\n\nHello";
-    says(&put("news", framed).await?, "from news@bank.example")?;
-    let problems = shop.client.validate(NEWS).await?.problems;
-    says(&format!("{problems:?}"), "emails with the template `news` will fail")?;
+    ensure_contains(&put("news", framed).await?, "from news@bank.example")?;
+    let problems = shop.client.validate(NEWS_JOURNEY).await?.problems;
+    ensure_contains(&format!("{problems:?}"), "emails with the template `news` will fail")?;
     let test = ["template", "test", "news", "--to", "me@example.org"];
-    says(&shop.server.commands().ends(1, &test).await?, REFUSED)?;
+    ensure_contains(&shop.server.commands().expect_exit(1, &test).await?, REFUSED)?;
 
     let computed =
         put("news", "From: Shop <news@{{ customer.brand }}>\nSubject: News\n\nHello").await?;
     ensure!(!computed.contains(REFUSED), "{computed}");
-    publish(&shop.client, NEWS).await?;
+    publish(&shop.client, NEWS_JOURNEY).await?;
     for (who, brand) in [("ann", "bank.example"), ("bo", "shop.example")] {
         let attributes = json!({ "email": format!("{who}@example.org"), "brand": brand });
-        shop.tell("shop.news", who, attributes).await?;
+        shop.send_with_attributes("shop.news", who, attributes).await?;
     }
-    shop.settled("bo", "news").await?;
+    shop.wait_until_settled("bo", "news").await?;
     until("ann's email is refused", Duration::from_secs(30), async || {
         Ok(shop.timeline("ann", "news").await?.contains(REFUSED).then_some(()))
     })
     .await?;
-    ensure!(shop.relay.asked() == ["bo@example.org"]);
+    ensure!(shop.relay.attempted_recipients() == ["bo@example.org"]);
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_a_cluster_administrator_changes_the_restrictions() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     let admin = guarded.token("default", "admin").await?;
     let restrict =
         ["workspace", "restrict", "--clear-destinations", "--allow-sender", "Shop.example"];
-    guarded.ends(&guarded.root, 0, &restrict).await?;
+    guarded.expect_exit(&guarded.root, 0, &restrict).await?;
     let lift = ["workspace", "restrict", "--any-destination"];
-    says(&guarded.ends(&admin, 1, &lift).await?, "cluster.access")?;
+    ensure_contains(&guarded.expect_exit(&admin, 1, &lift).await?, "cluster.access")?;
     let updated = guarded.json(&admin, &["workspace", "update", "--title", "Shop"]).await?;
     ensure!(
         updated["allowed_destinations"] == json!([])

@@ -1,8 +1,8 @@
 //! Nothing leaves a sandbox workspace, and journeys are copied between workspaces as drafts.
 
-use crate::support::guarded::Guarded;
+use crate::support::guarded::GuardedCluster;
 use crate::support::mailing::{eventually, with_relay};
-use crate::support::{customer, publish, says, send, signal, until_execution};
+use crate::support::{customer, ensure_contains, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::cluster::Cluster;
@@ -23,7 +23,7 @@ use std::time::Duration;
 
 /// A journey with every kind of action. It ends once the call has finished and its own signal has
 /// arrived.
-const EVERYTHING: &str = r#"
+const EVERYTHING_JOURNEY: &str = r#"
 journey: everything
 entry: [{ on: shop.ordered }]
 stages:
@@ -52,10 +52,10 @@ operations:
     form: { content: "{{ text }}" }
 "#;
 
-const THANKS: &str = "Subject: Thanks, {{ customer.id }}\n\nWe have your order.\n";
+const THANKS_TEMPLATE: &str = "Subject: Thanks, {{ customer.id }}\n\nWe have your order.\n";
 
-/// The number of outgoing actions in [`EVERYTHING`].
-const OUTGOING: usize = 8;
+/// The number of outgoing actions in [`EVERYTHING_JOURNEY`].
+const OUTGOING_ACTION_COUNT: usize = 8;
 
 async fn install(client: &Client, url: &str) -> Result<()> {
     for (name, definition) in [("crm", ""), ("api", API)] {
@@ -67,8 +67,8 @@ async fn install(client: &Client, url: &str) -> Result<()> {
         };
         client.put_endpoint(endpoint, "test").await?;
     }
-    client.put_template("thanks", THANKS, None, "test").await?;
-    publish(client, EVERYTHING).await
+    client.put_template("thanks", THANKS_TEMPLATE, None, "test").await?;
+    publish(client, EVERYTHING_JOURNEY).await
 }
 
 async fn order(client: &Client, name: &str) -> Result<()> {
@@ -76,7 +76,7 @@ async fn order(client: &Client, name: &str) -> Result<()> {
 }
 
 /// Waits until a customer's only pending action is the task.
-async fn settled(client: &Client, name: &str) -> Result<()> {
+async fn wait_until_only_task_pending(client: &Client, name: &str) -> Result<()> {
     let who = customer(name);
     let done = until_execution(client, &who, "everything", "has acted", |e| {
         e.stage == "done" && e.owed.len() == 1
@@ -98,7 +98,7 @@ fn worker(client: &Client) -> Arc<AtomicUsize> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
     for kind in ActionKind::ALL {
-        says(EVERYTHING, &format!("- {kind}:"))?;
+        ensure_contains(EVERYTHING_JOURNEY, &format!("- {kind}:"))?;
     }
     let relay = MailRelay::listen(0).await?;
     let endpoint = Hook::listen(b"").await?;
@@ -106,16 +106,16 @@ async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
     let real = cluster.client()?;
     let cli = cluster.commands();
     let sandbox = real.with_workspace("rehearsal");
-    cli.ends(0, &["workspace", "create", "rehearsal", "--sandbox"]).await?;
+    cli.expect_exit(0, &["workspace", "create", "rehearsal", "--sandbox"]).await?;
     install(&real, endpoint.url()).await?;
     install(&sandbox, endpoint.url()).await?;
     let real_calls = worker(&real);
     let leaked_calls = worker(&sandbox);
 
     order(&sandbox, "ada").await?;
-    settled(&sandbox, "ada").await?;
+    wait_until_only_task_pending(&sandbox, "ada").await?;
     let inbox = sandbox.inbox("", 0).await?;
-    ensure!(inbox.sandbox && inbox.messages.len() == OUTGOING, "{inbox:?}");
+    ensure!(inbox.sandbox && inbox.messages.len() == OUTGOING_ACTION_COUNT, "{inbox:?}");
     let kinds: BTreeSet<&str> = inbox
         .messages
         .iter()
@@ -130,10 +130,10 @@ async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
     ] {
         let found = sandbox.inbox(to, 0).await?.messages.pop().context(to)?;
         let show = ["inbox", "show", &found.id, "--workspace", "rehearsal"];
-        says(&cli.ends(0, &show).await?, words)?;
+        ensure_contains(&cli.expect_exit(0, &show).await?, words)?;
     }
-    let list = cli.ends(0, &["inbox", "list", "--workspace", "rehearsal"]).await?;
-    says(&list, "rehearsal is a sandbox")?;
+    let list = cli.expect_exit(0, &["inbox", "list", "--workspace", "rehearsal"]).await?;
+    ensure_contains(&list, "rehearsal is a sandbox")?;
     let preview =
         PreviewTemplateRequest { text: "Subject: Test\n\nHello".to_owned(), ..Default::default() };
     let test = sandbox.send_test_email(preview, "staff@example.org").await?;
@@ -145,18 +145,18 @@ async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
     futures::future::try_join_all(names.iter().map(|name| order(&sandbox, name))).await?;
     cluster.kill(cluster.busiest().await?)?;
     for name in &names {
-        settled(&sandbox, name).await?;
+        wait_until_only_task_pending(&sandbox, name).await?;
     }
     ensure!(relay.greetings().is_empty(), "the relay was contacted");
-    ensure!(endpoint.got().is_empty(), "{:?}", endpoint.got());
+    ensure!(endpoint.received().is_empty(), "{:?}", endpoint.received());
     ensure!(leaked_calls.load(Ordering::Relaxed) == 0);
 
     // As a control, check that the same journey reaches the relay, the endpoint and the worker
     // outside the sandbox.
     order(&real, "bo").await?;
     eventually("the real actions arrive", || {
-        relay.got().len() == 1
-            && endpoint.got().len() == 6
+        relay.received().len() == 1
+            && endpoint.received().len() == 6
             && real_calls.load(Ordering::Relaxed) >= 1
     })
     .await?;
@@ -171,37 +171,44 @@ async fn a_sandbox_stays_a_sandbox_and_forgets_erased_customers() -> Result<()> 
     let real = server.client()?;
     let cli = server.commands();
     let sandbox = real.with_workspace("rehearsal");
-    cli.ends(0, &["workspace", "create", "rehearsal", "--sandbox"]).await?;
+    cli.expect_exit(0, &["workspace", "create", "rehearsal", "--sandbox"]).await?;
     install(&sandbox, endpoint.url()).await?;
     let mistyped = "journey copy everything --workspace rehearsal --to defualt";
-    says(&cli.ends(1, &mistyped.split(' ').collect::<Vec<_>>()).await?, "does not exist")?;
+    ensure_contains(
+        &cli.expect_exit(1, &mistyped.split(' ').collect::<Vec<_>>()).await?,
+        "does not exist",
+    )?;
     for (name, wanted) in [("rehearsal", false), ("default", true)] {
         let settings = WorkspaceSettings { sandbox: Some(wanted), ..Default::default() };
         let refused = real.update_workspace(name, settings, "test").await.err();
-        says(&refused.context("it was changed")?.to_string(), "fixed when a workspace is created")?;
+        ensure_contains(
+            &refused.context("it was changed")?.to_string(),
+            "fixed when a workspace is created",
+        )?;
     }
-    cli.ends(0, &["workspace", "update", "rehearsal", "--title", "Rehearsal"]).await?;
-    server.crash().await?;
+    cli.expect_exit(0, &["workspace", "update", "rehearsal", "--title", "Rehearsal"]).await?;
+    server.kill_and_restart().await?;
 
     for name in ["ada", "bo"] {
         order(&sandbox, name).await?;
-        settled(&sandbox, name).await?;
+        wait_until_only_task_pending(&sandbox, name).await?;
     }
-    ensure!(sandbox.inbox("", 0).await?.messages.len() == 2 * OUTGOING);
+    ensure!(sandbox.inbox("", 0).await?.messages.len() == 2 * OUTGOING_ACTION_COUNT);
     let erase = "customer erase id=ada --reason asked --yes --workspace rehearsal";
-    cli.ends(0, &erase.split(' ').collect::<Vec<_>>()).await?;
+    cli.expect_exit(0, &erase.split(' ').collect::<Vec<_>>()).await?;
     until("only bo's actions are left", Duration::from_secs(30), async || {
         let left = sandbox.inbox("", 0).await?.messages;
         let of_bo = left.iter().filter(|m| m.customer.as_ref().is_some_and(|c| c.value == "bo"));
-        Ok((left.len() == OUTGOING && of_bo.count() == OUTGOING).then_some(()))
+        Ok((left.len() == OUTGOING_ACTION_COUNT && of_bo.count() == OUTGOING_ACTION_COUNT)
+            .then_some(()))
     })
     .await?;
-    ensure!(endpoint.got().is_empty(), "{:?}", endpoint.got());
+    ensure!(endpoint.received().is_empty(), "{:?}", endpoint.received());
     Ok(())
 }
 
 /// A client in `rehearsal` whose account has these profiles, by workspace.
-async fn member(guarded: &Guarded, name: &str, profiles: &[(&str, &str)]) -> Result<Client> {
+async fn member(guarded: &GuardedCluster, name: &str, profiles: &[(&str, &str)]) -> Result<Client> {
     let grants = profiles.iter().map(|(workspace, profile)| Grant {
         workspace: (*workspace).to_owned(),
         profile: (*profile).to_owned(),
@@ -220,10 +227,10 @@ async fn member(guarded: &Guarded, name: &str, profiles: &[(&str, &str)]) -> Res
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn copying_between_workspaces_creates_a_draft_and_needs_permission_in_both() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     let endpoint = Hook::listen(b"").await?;
     let create = ["workspace", "create", "rehearsal", "--sandbox"];
-    guarded.ends(&guarded.root, 0, &create).await?;
+    guarded.expect_exit(&guarded.root, 0, &create).await?;
     let real = guarded.admin()?;
     let sandbox = real.with_workspace("rehearsal");
     install(&sandbox, endpoint.url()).await?;
@@ -232,7 +239,7 @@ async fn copying_between_workspaces_creates_a_draft_and_needs_permission_in_both
         tests: "tests: []\n".to_owned(),
         ..Default::default()
     };
-    sandbox.publish_version(with_tests(EVERYTHING)).await?;
+    sandbox.publish_version(with_tests(EVERYTHING_JOURNEY)).await?;
     let request = CopyJourneyRequest {
         workspace: "default".to_owned(),
         journey: "everything".to_owned(),
@@ -254,7 +261,7 @@ async fn copying_between_workspaces_creates_a_draft_and_needs_permission_in_both
         ("brand", "{{ content }}"),
         ("brand.de", "{{ content }}"),
         ("thanks.de", "Layout: brand\nSubject: Danke"),
-        ("unrelated", THANKS),
+        ("unrelated", THANKS_TEMPLATE),
     ] {
         sandbox.put_template(name, text, None, "test").await?;
     }
@@ -263,22 +270,22 @@ async fn copying_between_workspaces_creates_a_draft_and_needs_permission_in_both
     ensure!(copied.missing_templates.is_empty(), "{copied:?}");
     ensure!(copied.copied_templates == ["brand", "brand.de", "thanks", "thanks.de"]);
     let draft = real.draft("everything").await?.context("no draft")?;
-    ensure!(draft.text == EVERYTHING && draft.tests == "tests: []\n", "{draft:?}");
+    ensure!(draft.text == EVERYTHING_JOURNEY && draft.tests == "tests: []\n", "{draft:?}");
     ensure!(real.journeys().await?.is_empty());
 
-    let changed = EVERYTHING.replace("title: Call", "title: Visit");
+    let changed = EVERYTHING_JOURNEY.replace("title: Call", "title: Visit");
     sandbox.publish_version(with_tests(&changed)).await?;
     real.put_template("thanks", "Subject: Live", None, "test").await?;
     real.delete_template("thanks.de", "test").await?;
     let copy = ["journey", "copy", "everything", "--workspace", "rehearsal", "--to", "default"];
-    says(&guarded.ends(&guarded.root, 1, &copy).await?, "--replace")?;
+    ensure_contains(&guarded.expect_exit(&guarded.root, 1, &copy).await?, "--replace")?;
     let replaced = guarded.json(&guarded.root, &[&copy[..], &["--replace"]].concat()).await?;
     ensure!(replaced["missing_templates"] == json!([]), "{replaced}");
     ensure!(replaced["kept_templates"] == json!(["thanks", "thanks.de"]), "{replaced}");
     ensure!(real.template("thanks").await?.is_some_and(|t| t.subject == "Live"));
     both.copy_journey(CopyJourneyRequest { replace: true, replace_templates: true, ..request })
         .await?;
-    ensure!(real.template("thanks").await?.is_some_and(|t| t.text == THANKS));
+    ensure!(real.template("thanks").await?.is_some_and(|t| t.text == THANKS_TEMPLATE));
     ensure!(real.template_history("thanks").await?[1].subject == "Live");
     ensure!(real.draft("everything").await?.is_some_and(|draft| draft.text == changed));
     Ok(())

@@ -2,13 +2,13 @@
 //! being read back.
 
 use crate::support::disk_search::search;
-use crate::support::guarded::Guarded;
+use crate::support::guarded::GuardedCluster;
 use crate::support::mock_api::{Files, MockApi};
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use sojourn_chaos_tests::cli::{self, Cli};
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::hook::hmac_sha256;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
@@ -30,7 +30,7 @@ stages:
   - { stage: done, end: converted }";
 
 async fn run(cli: &Cli, code: i32, command: &str) -> Result<String> {
-    cli.ends(code, &Vec::from_iter(command.split_whitespace())).await
+    cli.expect_exit(code, &Vec::from_iter(command.split_whitespace())).await
 }
 
 /// Runs `secret set` with a value on standard input.
@@ -47,7 +47,7 @@ async fn set(cli: &Cli, code: i32, args: &str, value: &str) -> Result<String> {
 
 /// Repeats a command until its output does, or does not, contain some words.
 async fn until_output(cli: &Cli, command: &str, words: &str, contains: bool) -> Result<String> {
-    until(words, WHOLE, async || {
+    until(words, HEALTHY_TIMEOUT, async || {
         let output = cli.run(command.split(' ')).await?;
         let text = String::from_utf8([output.stdout, output.stderr].concat())?;
         Ok((text.contains(words) == contains).then_some(text))
@@ -87,13 +87,13 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
 
     // A secret is refused unless every node has the key to decrypt it.
     until_output(&cli, "cluster status", "cannot read the key file", true).await?;
-    says(&set(&cli, 1, "token", &token).await?, "key")?;
+    ensure_contains(&set(&cli, 1, "token", &token).await?, "key")?;
     write_keys(OLD_KEY, NEW_KEY)?;
-    says(&set(&cli, 1, "token", &token).await?, "lacks the key")?;
+    ensure_contains(&set(&cli, 1, "token", &token).await?, "lacks the key")?;
     write_keys(OLD_KEY, OLD_KEY)?;
-    says(&set(&cli, 1, MARKER, &token).await?, "lowercase")?;
-    says(&set(&cli, 1, "token", &MARKER.repeat(2_000)).await?, "at most")?;
-    says(&set(&cli, 1, "token", "  \n").await?, "blank")?;
+    ensure_contains(&set(&cli, 1, MARKER, &token).await?, "lowercase")?;
+    ensure_contains(&set(&cli, 1, "token", &MARKER.repeat(2_000)).await?, "at most")?;
+    ensure_contains(&set(&cli, 1, "token", "  \n").await?, "blank")?;
 
     // An endpoint can refer to a secret that is not set yet. Its requests wait until it is.
     let definition = files.write("api.yaml", DEFINITION)?;
@@ -102,13 +102,13 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
          --backoff-first 20ms --backoff-max 100ms --breaker-failures 100000",
         api.url
     );
-    says(&run(&cli, 0, &put).await?, "the secret token has not been set")?;
+    ensure_contains(&run(&cli, 0, &put).await?, "the secret token has not been set")?;
 
     let hook = "hook put shop --type shop.paid --customer id=/id --hmac x-mac --secret-file secret:sender --json";
     let hook = cli::json(&cli.run(hook.split(' ')).await?)?;
     let url = hook["address"].as_str().context("no address")?;
     let delivery_gets = async |secret: &str, status: u16| {
-        until(&format!("status {status}"), WHOLE, async || {
+        until(&format!("status {status}"), HEALTHY_TIMEOUT, async || {
             Ok((deliver(url, secret).await? == status).then_some(()))
         })
         .await
@@ -124,18 +124,18 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     set(&cli, 0, "token --workspace other", &new_token).await?;
     set(&cli, 0, "token --cluster", &new_token).await?;
     let mut seen = until_output(&cli, &timeline("ann"), "has not been set", true).await?;
-    says(&run(&cli, 0, "secret list").await?, "not set")?;
+    ensure_contains(&run(&cli, 0, "secret list").await?, "not set")?;
 
     let saved = set(&cli, 0, "token", &format!("{token}\n")).await?;
-    says(&saved, "used by endpoint api")?;
-    says(&set(&cli, 1, "signing", "whsec_***").await?, "base64")?;
+    ensure_contains(&saved, "used by endpoint api")?;
+    ensure_contains(&set(&cli, 1, "signing", "whsec_***").await?, "base64")?;
     set(&cli, 0, "signing", &signing).await?;
     set(&cli, 0, "sender", &sender).await?;
     ensure!(api.until("POST", 1).await?[0].header("x-key") == token);
     delivery_gets(&sender, 200).await?;
     ensure!(deliver(url, &token).await? == 401);
 
-    says(&run(&cli, 1, "secret remove token").await?, "endpoint api")?;
+    ensure_contains(&run(&cli, 1, "secret remove token").await?, "endpoint api")?;
     set(&cli, 0, "token", &new_token).await?;
 
     // Without the key, nothing is sent or accepted.
@@ -144,16 +144,16 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     call("bob").await?;
     seen += &until_output(&cli, &timeline("bob"), "cannot decrypt the secret", true).await?;
     ensure!(deliver(url, &sender).await? == 503 && api.bodies_with("bob").is_empty());
-    says(&run(&cli, 1, "secret rekey").await?, "default/token")?;
+    ensure_contains(&run(&cli, 1, "secret rekey").await?, "default/token")?;
 
     // A rotation waits until every node has the new key, and leaves the secrets' dates alone.
     let both = format!("{NEW_KEY}\n{OLD_KEY}\n");
     write_keys(&both, &both)?;
     let before = cli.json(&["secret", "list"]).await?;
-    let owner = cluster.place_of(cluster.view().await?.catalog_owner)?;
+    let owner = cluster.index_of(cluster.any_status().await?.catalog_owner)?;
     let follower = ["second.key", "first.key"][owner];
     files.write(follower, OLD_KEY)?;
-    says(&run(&cli, 1, "secret rekey").await?, "lacks the key")?;
+    ensure_contains(&run(&cli, 1, "secret rekey").await?, "lacks the key")?;
 
     write_keys(&both, &both)?;
     ensure!(cli.json(&["secret", "rekey"]).await?["encrypted"] == 5);
@@ -175,19 +175,19 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     let backup = files.path("backup");
     run(&cli, 0, &format!("pull {pulled}")).await?;
     let endpoint = std::fs::read_to_string(files.path("pulled/endpoints/api.yaml"))?;
-    says(&endpoint, "stored: token")?;
+    ensure_contains(&endpoint, "stored: token")?;
     run(&cli, 0, &format!("apply {pulled}")).await?;
     ensure!(cli.json(&["secret", "list"]).await? == after);
     seen += &endpoint;
 
     let trail = run(&cli, 0, "audit list --json").await?;
-    says(&trail, "Secrets.Rekey")?;
+    ensure_contains(&trail, "Secrets.Rekey")?;
     seen += &trail;
     seen += &after.to_string();
 
     // A restore needs the same key.
     run(&cli, 0, &format!("backup now --to {backup}")).await?;
-    let (restored, _) = restore::restored(&backup, with_keys("restored.key")).await?;
+    let (restored, _) = restore::restore_server(&backup, with_keys("restored.key")).await?;
     let restored = restored.commands();
     until_output(&restored, "secret list", "cannot decrypt the secret", true).await?;
     files.write("restored.key", NEW_KEY)?;
@@ -209,17 +209,17 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stored_secret_gives_no_access_to_the_servers_own_secrets() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     let admin = guarded.token("default", "admin").await?;
     let cli = guarded.cluster.commands().with_token(admin.clone());
-    says(&set(&cli, 1, "token", MARKER).await?, "secrets.key_file")?;
-    says(&run(&cli, 0, "secret list").await?, "secrets.key_file")?;
-    says(&set(&cli, 1, "token --cluster", MARKER).await?, "cluster.access")?;
+    ensure_contains(&set(&cli, 1, "token", MARKER).await?, "secrets.key_file")?;
+    ensure_contains(&run(&cli, 0, "secret list").await?, "secrets.key_file")?;
+    ensure_contains(&set(&cli, 1, "token --cluster", MARKER).await?, "cluster.access")?;
 
     let api = MockApi::start(|_| (200, Value::Null)).await?;
     let put = format!("endpoint put api --url {} --secret-file", api.url);
     run(&cli, 0, &format!("{put} secret:signing")).await?;
-    says(&run(&cli, 1, &format!("{put} secret:../x")).await?, "lowercase")?;
+    ensure_contains(&run(&cli, 1, &format!("{put} secret:../x")).await?, "lowercase")?;
     let request = serde_json::json!({ "endpoint": {
         "name": "api", "url": api.url, "secret_env": "OPERATORS_KEY", "secret_file": "secret:other",
     } });
@@ -229,5 +229,5 @@ async fn a_stored_secret_gives_no_access_to_the_servers_own_secrets() -> Result<
     let (status, text) =
         crate::support::guarded::http(guarded.server(), path, &admin, &headers, &body).await?;
     ensure!(status == 400, "{text}");
-    says(&text, "not both")
+    ensure_contains(&text, "not both")
 }

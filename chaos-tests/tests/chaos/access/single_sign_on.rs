@@ -2,7 +2,7 @@
 //! a load balancer.
 
 use crate::access::people::{code, invitation, service};
-use crate::support::guarded::Guarded;
+use crate::support::guarded::GuardedCluster;
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::process::Setup;
@@ -48,11 +48,17 @@ impl Provider {
 
     /// Logs in at the provider with these claims, and returns what the browser would then send to
     /// Sojourn.
-    async fn authorize(&self, guarded: &Guarded, claims: Value) -> Result<FinishLoginRequest> {
+    async fn authorize(
+        &self,
+        guarded: &GuardedCluster,
+        claims: Value,
+    ) -> Result<FinishLoginRequest> {
         http::post(&format!("{}/test/account", self.issuer), &[], &claims.to_string()).await?;
         let begin = BeginLoginRequest { provider: "corp".to_owned() };
-        let begun =
-            service(guarded.cluster.node(0))?.begin_login(patient(begin)).await?.into_inner();
+        let begun = service(guarded.cluster.node(0))?
+            .begin_login(with_long_timeout(begin))
+            .await?
+            .into_inner();
         let back = http::post(&format!("{}/test/visit", self.issuer), &[], &begun.url).await?.body;
         let query = back.strip_prefix(&format!("{REDIRECT_URL}?")).with_context(|| back.clone())?;
         let parameter = |name: &str| {
@@ -68,19 +74,19 @@ impl Provider {
         })
     }
 
-    async fn login(&self, guarded: &Guarded, claims: Value) -> Result<LoginResponse> {
+    async fn login(&self, guarded: &GuardedCluster, claims: Value) -> Result<LoginResponse> {
         finish(guarded, self.authorize(guarded, claims).await?).await
     }
 }
 
-fn patient<T>(message: T) -> tonic::Request<T> {
+fn with_long_timeout<T>(message: T) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);
     request.set_timeout(Duration::from_secs(30));
     request
 }
 
-async fn finish(guarded: &Guarded, request: FinishLoginRequest) -> Result<LoginResponse> {
-    let finished = service(guarded.cluster.node(1))?.finish_login(patient(request)).await;
+async fn finish(guarded: &GuardedCluster, request: FinishLoginRequest) -> Result<LoginResponse> {
+    let finished = service(guarded.cluster.node(1))?.finish_login(with_long_timeout(request)).await;
     Ok(finished?.into_inner())
 }
 
@@ -102,7 +108,8 @@ async fn accounts_follow_email_and_group_changes_at_the_identity_provider() -> R
     let Some(provider) = Provider::start().await? else {
         return Ok(());
     };
-    let guarded = Guarded::start_with(2, Setup::default().env("CORP_SECRET", "s3cret")).await?;
+    let guarded =
+        GuardedCluster::start_with(2, Setup::default().env("CORP_SECRET", "s3cret")).await?;
     guarded.workspace("other").await?;
     let root = guarded.admin()?;
     let put = async |exit: i32, more: &str| {
@@ -110,7 +117,7 @@ async fn accounts_follow_email_and_group_changes_at_the_identity_provider() -> R
             "provider put corp --issuer {} --client-id sojourn --scope groups --redirect-url {REDIRECT_URL} {more}",
             provider.issuer
         );
-        guarded.ends(&guarded.root, exit, &command.split(' ').collect::<Vec<_>>()).await
+        guarded.expect_exit(&guarded.root, exit, &command.split(' ').collect::<Vec<_>>()).await
     };
     assert!(put(1, "--secret-env MISSING").await?.contains("MISSING is not set"));
     assert!(put(1, "--rule groups=it:*:super_admin").await?.contains("permissions of admin"));

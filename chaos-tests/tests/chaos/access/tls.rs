@@ -1,12 +1,12 @@
 //! TLS on the client and peer ports, the public port and the admin socket.
 
-use crate::support::certificates::{Authority, exits, text, works};
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::certificates::{Authority, command_succeeds, expect_exit, text};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::binary;
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::Cluster;
-use sojourn_chaos_tests::http::{ask, post};
+use sojourn_chaos_tests::http::{get, post};
 use sojourn_chaos_tests::process::{Addresses, Server, Setup};
 use sojourn_chaos_tests::skip::skipped;
 use sojourn_chaos_tests::wait::until;
@@ -18,7 +18,7 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpStream;
 
-const WITHIN: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 pub const JOURNEY: &str = "journey: welcome\nentry: [{ on: web.signup }]\n\
     stages: [{ stage: new, transitions: [{ to: done, on: web.paid }] }, { stage: done, end: paid }]\n";
 
@@ -26,7 +26,7 @@ pub const JOURNEY: &str = "journey: welcome\nentry: [{ on: web.signup }]\n\
 async fn start(setup: Setup) -> Result<Server> {
     let mut server = Server::new(setup)?;
     server.launch()?;
-    server.listening().await?;
+    server.wait_until_listening().await?;
     Ok(server)
 }
 
@@ -35,7 +35,7 @@ fn https(server: &Server) -> String {
 }
 
 pub fn admin(server: &Server) -> Cli {
-    Cli::of(format!("unix:{}/admin.sock", server.data().display()))
+    Cli::new(format!("unix:{}/admin.sock", server.data().display()))
 }
 
 async fn connect(server: &Server, ca: &Authority) -> Result<Client, sojourn_client::Error> {
@@ -47,7 +47,7 @@ async fn curl(ca: &Authority, version: &str, address: SocketAddr, path: &str) ->
     let mut curl = Command::new("curl");
     curl.args(["-fsS", "--noproxy", "*", version, "--cacert"]);
     curl.arg(ca.pem()).arg(format!("https://{address}{path}"));
-    exits(0, curl).await
+    expect_exit(0, curl).await
 }
 
 fn metric(metrics: &str, name: &str) -> Result<f64> {
@@ -57,7 +57,7 @@ fn metric(metrics: &str, name: &str) -> Result<f64> {
 
 #[tokio::test]
 async fn both_ports_require_tls_and_pick_up_new_certificates() -> Result<()> {
-    if !works("curl --version | grep -q HTTP2") {
+    if !command_succeeds("curl --version | grep -q HTTP2") {
         skipped("it needs curl");
         return Ok(());
     }
@@ -80,16 +80,16 @@ async fn both_ports_require_tls_and_pick_up_new_certificates() -> Result<()> {
         assert_eq!(curl(&ca, version, http, "/health").await?, "ok");
     }
 
-    let (status, body) = ask(http, "/metrics").await?;
+    let (status, body) = get(http, "/metrics").await?;
     assert_eq!(status, 400);
-    says(&body, "https://")?;
-    let plain = server.commands().ends(1, &["journey", "list"]).await?;
-    says(&plain, "requires TLS")?;
-    let untrusted = Cli::of(https(&server)).ends(4, &["journey", "list"]).await?;
-    says(&untrusted, "SOJOURN_CA")?;
+    ensure_contains(&body, "https://")?;
+    let plain = server.commands().expect_exit(1, &["journey", "list"]).await?;
+    ensure_contains(&plain, "requires TLS")?;
+    let untrusted = Cli::new(https(&server)).expect_exit(4, &["journey", "list"]).await?;
+    ensure_contains(&untrusted, "SOJOURN_CA")?;
 
     std::fs::write(&files.cert, "not a certificate")?;
-    until("the broken file is reported", WITHIN, async || {
+    until("the broken file is reported", WAIT_TIMEOUT, async || {
         let metrics = curl(&ca, "--http2", http, "/metrics").await?;
         Ok((metric(&metrics, "sojourn_tls_failing")? == 1.0).then_some(()))
     })
@@ -98,8 +98,10 @@ async fn both_ports_require_tls_and_pick_up_new_certificates() -> Result<()> {
     let renewed = next.issue(&grpc.ip().to_string())?;
     std::fs::copy(&renewed.key, &files.key)?;
     std::fs::copy(&renewed.cert, &files.cert)?;
-    until("the new certificate is served", WITHIN, async || Ok(connect(&server, &next).await.ok()))
-        .await?;
+    until("the new certificate is served", WAIT_TIMEOUT, async || {
+        Ok(connect(&server, &next).await.ok())
+    })
+    .await?;
     let metrics = curl(&next, "--http2", http, "/metrics").await?;
     assert_eq!(metric(&metrics, "sojourn_tls_reloads_total")?, 1.0);
     assert!(metric(&metrics, "sojourn_tls_expiry_timestamp_seconds")? > 0.0);
@@ -120,7 +122,7 @@ async fn a_cluster_switches_to_tls_one_node_at_a_time() -> Result<()> {
     let plain = cluster.client()?;
     publish(&plain, JOURNEY).await?;
     let refused = connect(cluster.node(0), &ca).await.err();
-    says(refused.context("it connected")?.message(), "does not use TLS")?;
+    ensure_contains(refused.context("it connected")?.message(), "does not use TLS")?;
 
     let identity = format!("cert = {:?}, key = {:?}", files.cert, files.key);
     for peer_plain in [true, false] {
@@ -132,14 +134,14 @@ async fn a_cluster_switches_to_tls_one_node_at_a_time() -> Result<()> {
         std::fs::write(&config, settings)?;
         for place in 0..2 {
             cluster.stop(place).await?;
-            cluster.again(place).await?;
+            cluster.restart(place).await?;
             // A two-node cluster needs both nodes for a majority, so this signal proves that they
             // can communicate.
             let name = format!("{peer_plain}-{place}");
             send(&plain, signal("web.signup", &customer(&name), &name)).await?;
             // Only the first node to switch has a peer without TLS.
             let has_plain_peer = peer_plain && place == 0;
-            until("plain connections are counted", WITHIN, async || {
+            until("plain connections are counted", WAIT_TIMEOUT, async || {
                 let (_, metrics) = cluster.node(place).http("/metrics").await?;
                 let count = |port| {
                     let name = format!("sojourn_plain_connections_total{{port=\"{port}\"}}");
@@ -154,7 +156,7 @@ async fn a_cluster_switches_to_tls_one_node_at_a_time() -> Result<()> {
 
     let secure = connect(cluster.node(0), &ca).await?;
     let expected = [0, 1].map(|place| https(cluster.node(place)));
-    until("both nodes are reached over TLS", WITHIN, async || {
+    until("both nodes are reached over TLS", WAIT_TIMEOUT, async || {
         let view = secure.nodes().view();
         let known = view.all().map(ToString::to_string);
         Ok(known.eq(expected.clone()).then_some(()))
@@ -171,7 +173,7 @@ async fn commands_work_inside_a_worker(
     ca: &Authority,
     clients: &Authority,
 ) -> Result<()> {
-    const CALLING: &str = "journey: calling\nentry: [{ on: asked }]\nstages:\n\
+    const CALLING_JOURNEY: &str = "journey: calling\nentry: [{ on: asked }]\nstages:\n\
         - { stage: new, enter: [{ call: { to: ask } }], transitions: [{ to: done, on: paid }] }\n\
         - { stage: done, end: paid }\n";
     // The first command uses the worker's certificate, and the second has none.
@@ -184,28 +186,28 @@ async fn commands_work_inside_a_worker(
     let name = "scorer.example.org";
     let create = ["account", "create", "scorer", "--profile", "admin"];
     let create = [&create[..], &["--certificate-name", name]].concat();
-    admin(server).ends(0, &create).await?;
+    admin(server).expect_exit(0, &create).await?;
     let files = clients.issue(name)?;
     let client = Client::builder(https(server))
         .ca_file(ca.pem())
         .client_certificate(files.cert.clone(), files.key.clone())
         .deadline(Duration::from_secs(20))
         .connect_lazy()?;
-    publish(&client, CALLING).await?;
+    publish(&client, CALLING_JOURNEY).await?;
     send(&client, signal("asked", &customer("ada"), "1")).await?;
 
     let directory = tempfile::tempdir()?;
     let report = directory.path().join("report");
-    let mut worker = Cli::of(https(server)).command(["worker", "ask", "--", "sh", "-c"])?;
+    let mut worker = Cli::new(https(server)).command(["worker", "ask", "--", "sh", "-c"])?;
     worker.arg(PROGRAM).arg(binary::sojourn()?).arg(&report);
     worker.env("SOJOURN_SERVER", https(server));
     worker.env("SOJOURN_CA", ca.pem());
     worker.envs([("SOJOURN_CERT", files.cert), ("SOJOURN_KEY", files.key)]);
     let _worker = (tokio::process::Command::from(worker).kill_on_drop(true)).spawn()?;
     let read = async || Ok(std::fs::read_to_string(&report).ok());
-    let printed = until("the worker's program has run", WITHIN, read).await?;
-    says(&printed, "scorer")?;
-    says(&printed, "same keys")?;
+    let printed = until("the worker's program has run", WAIT_TIMEOUT, read).await?;
+    ensure_contains(&printed, "scorer")?;
+    ensure_contains(&printed, "same keys")?;
     ensure!(!printed.contains("needs both"), "{printed}");
     Ok(())
 }
@@ -223,12 +225,12 @@ async fn a_client_certificate_identifies_a_service_account() -> Result<()> {
     for (account, name) in ["shop", "crm"].into_iter().zip(names) {
         let create = ["account", "create", account, "--profile", "viewer"];
         let create = [&create[..], &["--certificate-name", name]].concat();
-        admin(&server).ends(0, &create).await?;
+        admin(&server).expect_exit(0, &create).await?;
         let files = clients.issue(name)?;
-        let mut whoami = Cli::of(https(&server)).command(["whoami"])?;
+        let mut whoami = Cli::new(https(&server)).command(["whoami"])?;
         whoami.env("SOJOURN_CA", ca.pem());
         whoami.envs([("SOJOURN_CERT", files.cert), ("SOJOURN_KEY", files.key)]);
-        says(&exits(0, whoami).await?, account)?;
+        ensure_contains(&expect_exit(0, whoami).await?, account)?;
     }
 
     commands_work_inside_a_worker(&server, &ca, &clients).await?;
@@ -253,7 +255,7 @@ async fn a_client_certificate_identifies_a_service_account() -> Result<()> {
     let unstarted = Server::new(shared)?;
     let mut check = unstarted.command()?;
     check.arg("--check");
-    says(&exits(2, check).await?, "shares an authority")
+    ensure_contains(&expect_exit(2, check).await?, "shares an authority")
 }
 
 #[tokio::test]
@@ -262,32 +264,32 @@ async fn the_public_port_serves_only_intake_and_email_links() -> Result<()> {
     let server = Server::start(setup).await?;
     publish(&server.client()?, JOURNEY).await?;
     let put = ["hook", "put", "shop", "--type", "web.signup", "--customer", "id=/id"];
-    let printed = server.commands().ends(0, &put).await?;
+    let printed = server.commands().expect_exit(0, &put).await?;
     let mut words = printed.split_whitespace();
     let url = words.find(|word| word.contains("/hooks/")).context("no URL was printed")?;
     let public: SocketAddr = url.split('/').nth(2).context("no host")?.parse()?;
     assert_ne!(public, server.http_address());
-    says(&server.stderr(), &format!("email links on {public}"))?;
+    ensure_contains(&server.stderr(), &format!("email links on {public}"))?;
 
     let json = [("content-type", "application/json")];
     let delivered = post(url, &json, r#"{"id": "ada"}"#).await?;
     assert_eq!(delivered.status, 200, "{}", delivered.body);
-    says(&delivered.body, "started")?;
+    ensure_contains(&delivered.body, "started")?;
     let event = r#"{"specversion": "1.0", "id": "1", "source": "shop", "type": "web.paid", "customer": "id=ada"}"#;
     let events = format!("http://{public}/events");
     let structured = ("content-type", "application/cloudevents+json");
     assert_eq!(post(&events, &[structured], event).await?.status, 401);
     let create = ["account", "create", "shop", "--profile", "sender"];
-    server.commands().ends(0, &create).await?;
-    let token = exits(0, server.cli(["token", "new", "shop"])?).await?;
+    server.commands().expect_exit(0, &create).await?;
+    let token = expect_exit(0, server.cli(["token", "new", "shop"])?).await?;
     let bearer = format!("Bearer {token}");
     let accepted = post(&events, &[structured, ("authorization", &bearer)], event).await?;
     assert_eq!(accepted.status, 200, "{}", accepted.body);
     let link = "/mail/u/unknown";
-    assert_eq!(ask(public, link).await?, server.http(link).await?);
+    assert_eq!(get(public, link).await?, server.http(link).await?);
 
     for path in ["/", "/metrics", "/ready", "/login", "/api/v1/openapi.json"] {
-        assert_eq!(ask(public, path).await?, (404, String::new()), "{path}");
+        assert_eq!(get(public, path).await?, (404, String::new()), "{path}");
     }
     for path in ["/sojourn.v1.Journeys/List", "/api/v1/journeys/list"] {
         let answer = post(&format!("http://{public}{path}"), &json, "{}").await?;
@@ -308,9 +310,9 @@ async fn the_admin_socket_works_in_a_deep_directory_and_after_a_kill() -> Result
         .env("SOJOURN_BACKUP__TO", &text(&backups));
     let data = scratch.path().join("deep, ".repeat(30)).join("data");
     let socket = data.join("admin.sock");
-    let admin = Cli::of(format!("unix:{}", socket.display()));
-    let missing = admin.ends(4, &["journey", "list"]).await?;
-    says(&missing, "check that a node is running")?;
+    let admin = Cli::new(format!("unix:{}", socket.display()));
+    let missing = admin.expect_exit(4, &["journey", "list"]).await?;
+    ensure_contains(&missing, "check that a node is running")?;
 
     for _ in 0..2 {
         let mut serve = tokio::process::Command::new(binary::sojourn()?);
@@ -319,18 +321,18 @@ async fn the_admin_socket_works_in_a_deep_directory_and_after_a_kill() -> Result
         serve.args(["--listen=127.0.0.1:0", "--http=127.0.0.1:0"]);
         serve.stderr(std::process::Stdio::null());
         let mut node = serve.kill_on_drop(true).spawn()?;
-        until("the socket answers", WITHIN, async || {
+        until("the socket answers", WAIT_TIMEOUT, async || {
             let mut list = admin.command(["journey", "list"])?;
             list.env("SOJOURN_TOKEN", "expired");
-            Ok(exits(0, list).await.ok())
+            Ok(expect_exit(0, list).await.ok())
         })
         .await?;
         let mode = socket.metadata()?.permissions().mode();
         assert_eq!(mode & 0o777, 0o600);
         // Scheduled backups must work without a token or the CA's certificate.
-        until("a backup exists", WITHIN, async || {
+        until("a backup exists", WAIT_TIMEOUT, async || {
             let check = admin.command(["backup", "check", "--from", &text(&backups)])?;
-            Ok(exits(0, check).await.ok())
+            Ok(expect_exit(0, check).await.ok())
         })
         .await?;
         node.kill().await?;
@@ -345,7 +347,7 @@ async fn a_stopping_node_lingers_after_it_reports_that_it_is_not_ready() -> Resu
     let mut server = Server::start(setup).await?;
     publish(&server.client()?, JOURNEY).await?;
     server.terminate()?;
-    until("the node is not ready", WITHIN, async || {
+    until("the node is not ready", WAIT_TIMEOUT, async || {
         Ok((server.http("/ready/node").await?.0 == 503).then_some(()))
     })
     .await?;
@@ -354,14 +356,14 @@ async fn a_stopping_node_lingers_after_it_reports_that_it_is_not_ready() -> Resu
         let id = number.to_string();
         send(&new_connection, signal("web.signup", &customer(&id), &id)).await?;
     }
-    assert!(server.lives());
+    assert!(server.is_alive());
     Ok(())
 }
 
 #[tokio::test]
 async fn an_expired_authority_degrades_the_status_although_the_nodes_certificate_is_valid()
 -> Result<()> {
-    let authority = Authority::until("old", 2020)?;
+    let authority = Authority::expiring_in("old", 2020)?;
     let addresses = Addresses::free();
     let files = authority.issue(&addresses.peer.ip().to_string())?;
     let setup = Setup { addresses: Some(addresses), ..Setup::default() }
@@ -371,8 +373,9 @@ async fn an_expired_authority_degrades_the_status_although_the_nodes_certificate
         .env("SOJOURN_LISTEN__PEER_TLS__CA", &text(&authority.pem()));
     let server = Server::start(setup).await?;
 
-    let status = crate::cluster::health::reports(&server, 1, &["certificate"]).await?;
-    says(&status, "a CA certificate of node 1 (oslo) expired on 2020-01-01")?;
+    let status =
+        crate::cluster::health::wait_for_reported_health(&server, 1, &["certificate"]).await?;
+    ensure_contains(&status, "a CA certificate of node 1 (oslo) expired on 2020-01-01")?;
     let expiry = server.gauge("sojourn_tls_ca_expiry_timestamp_seconds").await?;
     assert_eq!(expiry, 1_577_836_800);
     Ok(())

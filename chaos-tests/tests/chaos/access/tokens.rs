@@ -1,15 +1,15 @@
 //! Service accounts, tokens and profiles on one node.
 
-use crate::support::guarded::{Guarded, http, new_token};
-use crate::support::{customer, execution, publish, says, send, signal};
+use crate::support::guarded::{GuardedCluster, http, new_token};
+use crate::support::{customer, ensure_contains, execution, publish, send, signal};
 use anyhow::{Context, Result, bail, ensure};
 use futures::{StreamExt, TryStreamExt};
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Code, Command, Error, ExecutionRef, Outcome, Read, Signal, wire};
 use tonic::Request;
 
-const ORDER: &str = r#"
+const ORDER_JOURNEY: &str = r#"
 journey: order
 entry: [{ on: o.placed }]
 stages:
@@ -32,7 +32,7 @@ async fn rejection(client: &Client, signal: Signal) -> Result<Error> {
 /// Sends a signal with a token that has just become invalid, and returns the error. The server
 /// closes the token's stream, so the client may report an unknown outcome. The caller must
 /// therefore check that the signal was not accepted.
-async fn lockout(client: &Client, signal: Signal) -> Result<Error> {
+async fn error_after_invalidation(client: &Client, signal: Signal) -> Result<Error> {
     match client.send(signal).await {
         Err(error) | Ok(Outcome::Refused(error) | Outcome::Unknown(error)) => Ok(error),
         Ok(Outcome::Done(receipt)) => bail!("expected a refusal, found {receipt:?}"),
@@ -44,19 +44,19 @@ fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()
 }
 
-async fn token_from(guarded: &Guarded, by: &str, command: &str) -> Result<String> {
+async fn token_from(guarded: &GuardedCluster, by: &str, command: &str) -> Result<String> {
     let created = guarded.json(by, &words(command)).await?;
     Ok(created["token"].as_str().context("no token")?.to_owned())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_application_sends_only_its_own_sources_and_only_while_it_is_enabled() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     let root = guarded.root.as_str();
     let ann = customer("ann");
-    publish(&guarded.admin()?, ORDER).await?;
+    publish(&guarded.admin()?, ORDER_JOURNEY).await?;
     let create = words("account create shop --profile application --source shop,till");
-    guarded.ends(root, 0, &create).await?;
+    guarded.expect_exit(root, 0, &create).await?;
     let token = token_from(&guarded, root, "token new shop").await?;
     let shop = guarded.client(&token)?;
     let from = |source: &str, id: &str| signal("o.placed", &ann, id).source(source);
@@ -70,60 +70,68 @@ async fn an_application_sends_only_its_own_sources_and_only_while_it_is_enabled(
     send(&till, from("till", "3")).await?;
     rejection(&till, from("shop", "4")).await?;
     let error = execution(&till, &ann, "order").await.err();
-    says(&error.context("it was read")?.to_string(), "this token is restricted")?;
+    ensure_contains(&error.context("it was read")?.to_string(), "this token is restricted")?;
     for wider in ["--source crm", "--permission journeys.read", "--only-workspace acme"] {
         let command = format!("token new shop {wider}");
-        says(&guarded.ends(root, 1, &words(&command)).await?, "service account shop")?;
+        ensure_contains(
+            &guarded.expect_exit(root, 1, &words(&command)).await?,
+            "service account shop",
+        )?;
     }
 
-    guarded.ends(root, 0, &words("account disable shop")).await?;
-    says(lockout(&shop, from("shop", "5")).await?.message(), "is disabled")?;
-    guarded.ends(root, 0, &words("account enable shop")).await?;
+    guarded.expect_exit(root, 0, &words("account disable shop")).await?;
+    ensure_contains(
+        error_after_invalidation(&shop, from("shop", "5")).await?.message(),
+        "is disabled",
+    )?;
+    guarded.expect_exit(root, 0, &words("account enable shop")).await?;
     ensure!(!send(&shop, from("shop", "5")).await?.duplicate);
 
-    until("the use is recorded", WHOLE, async || {
+    until("the use is recorded", HEALTHY_TIMEOUT, async || {
         let tokens = guarded.admin()?.tokens(Some("shop")).await?;
         Ok(tokens.iter().all(|t| t.last_used_at.is_some()).then_some(()))
     })
     .await?;
-    let listed = guarded.ends(root, 0, &words("token list --json")).await?;
+    let listed = guarded.expect_exit(root, 0, &words("token list --json")).await?;
     ensure!(listed.contains(&token[..16]) && !listed.contains(&token[16..]));
-    guarded.ends(root, 0, &words("account delete shop")).await?;
-    ensure!(lockout(&shop, from("shop", "6")).await?.is_unauthenticated());
+    guarded.expect_exit(root, 0, &words("account delete shop")).await?;
+    ensure!(error_after_invalidation(&shop, from("shop", "6")).await?.is_unauthenticated());
     ensure!(!send(&guarded.admin()?, from("shop", "6")).await?.duplicate);
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_sender_can_import_history_but_cannot_read_customers() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     guarded.workspace("acme").await?;
     let root = guarded.root.as_str();
-    publish(&guarded.admin()?, ORDER).await?;
-    guarded.ends(root, 0, &words("account create shop --profile sender --source shop")).await?;
+    publish(&guarded.admin()?, ORDER_JOURNEY).await?;
+    guarded
+        .expect_exit(root, 0, &words("account create shop --profile sender --source shop"))
+        .await?;
     let token = token_from(&guarded, root, "token new shop").await?;
     let file = guarded.server().scratch().join("orders.csv");
     std::fs::write(&file, "id,type,time\nann,o.placed,2020-01-01T00:00:00Z\n")?;
     let mut import =
         words("signal import --history --source shop --customer id=id --type type --time time");
     import.push(file.to_str().context("the path is not UTF-8")?);
-    guarded.ends(&token, 0, &import).await?;
+    guarded.expect_exit(&token, 0, &import).await?;
     execution(&guarded.admin()?, &customer("ann"), "order").await?;
 
-    let text = guarded.ends(&token, 1, &words("customer show id=ann")).await?;
-    says(&text, "executions.read")?;
+    let text = guarded.expect_exit(&token, 1, &words("customer show id=ann")).await?;
+    ensure_contains(&text, "executions.read")?;
     let elsewhere = guarded.client(&token)?.with_workspace("acme").identity().await;
     ensure!(elsewhere.is_err_and(|error| error.cause() == "no_workspace"));
     let typo = words("account create typo --cluster --profile acne:viewer");
-    says(&guarded.ends(root, 1, &typo).await?, "does not exist")
+    ensure_contains(&guarded.expect_exit(root, 1, &typo).await?, "does not exist")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cloud_events_get_the_workspace_and_source_of_their_token() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     guarded.workspace("acme").await?;
     let acme = guarded.admin()?.with_workspace("acme");
-    publish(&acme, ORDER).await?;
+    publish(&acme, ORDER_JOURNEY).await?;
     let shop = new_token(&acme, "shop", "sender").await?;
     let crm = new_token(&acme, "crm", "sender").await?;
     let headers = [("content-type", "application/cloudevents+json")];
@@ -136,22 +144,22 @@ async fn cloud_events_get_the_workspace_and_source_of_their_token() -> Result<()
         let body = event.to_string();
         let (status, text) = http(guarded.server(), "POST /events", token, &headers, &body).await?;
         ensure!(status == 200, "{text}");
-        says(&text, &format!("\"duplicate\":{duplicate}"))?;
+        ensure_contains(&text, &format!("\"duplicate\":{duplicate}"))?;
     }
     execution(&acme, &customer("ann"), "order").await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nobody_can_grant_or_revoke_permissions_beyond_their_own() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     guarded.workspace("acme").await?;
     let root = guarded.root.as_str();
     let permissions = ["members.read", "members.write", "signals.send"];
     let clerk = guarded.token_with("default", &permissions).await?;
     let boss = new_token(&guarded.admin()?, "boss", "admin").await?;
 
-    guarded.ends(&clerk, 0, &words("account create shop --profile sender")).await?;
-    guarded.ends(&clerk, 0, &words("profile put mine --permission signals.send")).await?;
+    guarded.expect_exit(&clerk, 0, &words("account create shop --profile sender")).await?;
+    guarded.expect_exit(&clerk, 0, &words("profile put mine --permission signals.send")).await?;
     for command in [
         "account create spy --profile viewer",
         "account update shop --profile admin",
@@ -163,8 +171,8 @@ async fn nobody_can_grant_or_revoke_permissions_beyond_their_own() -> Result<()>
         &format!("token revoke {}", &boss[..16]),
         "profile put mine --permission signals.send,executions.read",
     ] {
-        let text = guarded.ends(&clerk, 1, &words(command)).await?;
-        says(&text, "exceeds your own")?;
+        let text = guarded.expect_exit(&clerk, 1, &words(command)).await?;
+        ensure_contains(&text, "exceeds your own")?;
     }
 
     for (command, refusal) in [
@@ -178,26 +186,29 @@ async fn nobody_can_grant_or_revoke_permissions_beyond_their_own() -> Result<()>
         ("profile put admin --permission signals.send", "built-in"),
         ("profile put mine --permission everything", "there is no permission"),
     ] {
-        says(&guarded.ends(&boss, 1, &words(command)).await?, refusal)?;
+        ensure_contains(&guarded.expect_exit(&boss, 1, &words(command)).await?, refusal)?;
     }
 
-    guarded.ends(&boss, 0, &words("account update shop --profile mine")).await?;
-    says(&guarded.ends(&boss, 1, &words("profile delete mine")).await?, "shop still has")?;
+    guarded.expect_exit(&boss, 0, &words("account update shop --profile mine")).await?;
+    ensure_contains(
+        &guarded.expect_exit(&boss, 1, &words("profile delete mine")).await?,
+        "shop still has",
+    )?;
 
     for command in ["delete root", "disable root", "update root --profile operator"] {
         let command = format!("account {command} --cluster");
-        let text = guarded.ends(root, 1, &words(&command)).await?;
-        says(&text, "last super administrator")?;
+        let text = guarded.expect_exit(root, 1, &words(&command)).await?;
+        ensure_contains(&text, "last super administrator")?;
     }
 
     let successor = guarded.token("*", "super_admin").await?;
-    guarded.ends(&successor, 0, &words("account delete root --cluster")).await?;
-    says(&guarded.ends(root, 1, &["whoami"]).await?, "revoked")
+    guarded.expect_exit(&successor, 0, &words("account delete root --cluster")).await?;
+    ensure_contains(&guarded.expect_exit(root, 1, &["whoami"]).await?, "revoked")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_token_expires_with_its_streams_and_rotation_never_extends_it() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     let root = guarded.root.as_str();
     new_token(&guarded.admin()?, "reader", "viewer").await?;
     let old = token_from(&guarded, root, "token new reader --expires 1h").await?;
@@ -206,7 +217,10 @@ async fn a_token_expires_with_its_streams_and_rotation_never_extends_it() -> Res
     let new = token_from(&guarded, root, &rotate).await?;
     ensure!(expires.is_some() && guarded.client(&old)?.who_am_i().await?.expires_at == expires);
     ensure!(guarded.client(&new)?.who_am_i().await?.expires_at.is_none());
-    says(&guarded.ends(root, 1, &words(&rotate)).await?, "already been replaced")?;
+    ensure_contains(
+        &guarded.expect_exit(root, 1, &words(&rotate)).await?,
+        "already been replaced",
+    )?;
 
     let mut service =
         wire::executions_client::ExecutionsClient::connect(guarded.server().url()).await?;
@@ -215,30 +229,31 @@ async fn a_token_expires_with_its_streams_and_rotation_never_extends_it() -> Res
     let watch = service.watch(request).await?.into_inner();
     let rotate = format!("token rotate {} --overlap 2s", &new[..16]);
     token_from(&guarded, root, &rotate).await?;
-    let ended = tokio::time::timeout(WHOLE, watch.try_collect::<Vec<_>>()).await?;
-    says(ended.err().context("no error")?.message(), "expired")?;
-    says(&guarded.ends(&new, 1, &["whoami"]).await?, "sojourn token rotate")?;
-    says(&guarded.ends(&old[..50], 1, &["whoami"]).await?, "incomplete")
+    let ended = tokio::time::timeout(HEALTHY_TIMEOUT, watch.try_collect::<Vec<_>>()).await?;
+    ensure_contains(ended.err().context("no error")?.message(), "expired")?;
+    ensure_contains(&guarded.expect_exit(&new, 1, &["whoami"]).await?, "sojourn token rotate")?;
+    ensure_contains(&guarded.expect_exit(&old[..50], 1, &["whoami"]).await?, "incomplete")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn ids_and_page_tokens_of_one_workspace_find_nothing_in_another() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     guarded.workspace("acme").await?;
     let ann = customer("ann");
     let acme = guarded.admin()?.with_workspace("acme");
     let outsider = guarded.token("default", "admin").await?;
     let other = guarded.client(&outsider)?;
-    publish(&acme, ORDER).await?;
-    publish(&other, ORDER).await?;
+    publish(&acme, ORDER_JOURNEY).await?;
+    publish(&other, ORDER_JOURNEY).await?;
     for name in ["ann", "bob", "cat"] {
         send(&acme, signal("o.placed", &customer(name), "placed")).await?;
     }
     let id = execution(&acme, &ann, "order").await?.id;
-    let task =
-        until("a task exists", WHOLE, async || Ok(acme.tasks("", "", 10).await?.tasks.pop()))
-            .await?
-            .id;
+    let task = until("a task exists", HEALTHY_TIMEOUT, async || {
+        Ok(acme.tasks("", "", 10).await?.tasks.pop())
+    })
+    .await?
+    .id;
 
     let by_id = ExecutionRef::Id(id.clone());
     let command = Command::new("eve", "curious");
@@ -275,7 +290,7 @@ async fn ids_and_page_tokens_of_one_workspace_find_nothing_in_another() -> Resul
     request.workspace = String::new();
     ensure!(!request.page_token.is_empty());
     let next = executions(channel.clone(), with(&outsider)?).list(request).await;
-    says(next.err().context("the page token was accepted")?.message(), "page_token")?;
+    ensure_contains(next.err().context("the page token was accepted")?.message(), "page_token")?;
 
     let workers = wire::workers_client::WorkersClient::with_interceptor;
     let mut take = wire::TakeCallsRequest { names: vec!["score".into()], ..Default::default() };
@@ -295,7 +310,7 @@ async fn ids_and_page_tokens_of_one_workspace_find_nothing_in_another() -> Resul
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn previewing_a_template_for_a_customer_needs_permission_to_read_customers() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     let developer = guarded.token("default", "developer").await?;
     let mut service =
         wire::templates_client::TemplatesClient::connect(guarded.server().url()).await?;

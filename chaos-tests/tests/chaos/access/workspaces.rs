@@ -1,18 +1,20 @@
 //! Workspace records: their settings, deletion and restoration.
 
-use crate::compatibility::upgrade::start_on_kept;
-use crate::support::guarded::{Guarded, new_token};
-use crate::support::{customer, execution, now, publish, says, send, signal, until_execution};
+use crate::compatibility::upgrade::start_on_fixture;
+use crate::support::guarded::{GuardedCluster, new_token};
+use crate::support::{
+    customer, ensure_contains, execution, now, publish, send, signal, until_execution,
+};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 
 const DAY: i64 = 86_400_000_000;
 
-const TRIAL: &str = "
+const TRIAL_JOURNEY: &str = "
 journey: trial
 entry: [{ on: trial.started }]
 stages:
@@ -23,7 +25,7 @@ stages:
 
 /// Runs a command whose arguments contain no spaces.
 async fn run(cli: &Cli, code: i32, command: &str) -> Result<String> {
-    cli.ends(code, &command.split(' ').collect::<Vec<_>>()).await
+    cli.expect_exit(code, &command.split(' ').collect::<Vec<_>>()).await
 }
 
 async fn names(cli: &Cli) -> Result<Vec<Value>> {
@@ -37,12 +39,12 @@ async fn settings_are_validated_and_survive_a_kill() -> Result<()> {
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client.with_workspace("by-journey"), TRIAL).await?;
+    publish(&client.with_workspace("by-journey"), TRIAL_JOURNEY).await?;
     let viewed = signal("page.viewed", &customer("ada"), "1");
     send(&client.with_workspace("by-signal"), viewed).await?;
     run(&cli, 0, "workspace create acme --title Acme --time-zone europe/amsterdam --company Acme --allow-origin https://old.example").await?;
     ensure!(names(&cli).await? == ["acme", "by-journey", "by-signal", "default"]);
-    says(&run(&cli, 1, "workspace create by-journey").await?, "already exists")?;
+    ensure_contains(&run(&cli, 1, "workspace create by-journey").await?, "already exists")?;
 
     run(&cli, 0, "workspace update acme --locale nl-NL --phone 0201234567 --allow-origin HTTPS://Shop.Example:443/ --remove-origin https://old.example").await?;
     for (option, expected) in [
@@ -54,9 +56,9 @@ async fn settings_are_validated_and_survive_a_kill() -> Result<()> {
         ("--email nobody", "email address"),
     ] {
         let command = format!("workspace update acme {option}");
-        says(&run(&cli, 1, &command).await?, expected)?;
+        ensure_contains(&run(&cli, 1, &command).await?, expected)?;
     }
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let acme = cli.json(&["workspace", "show", "acme"]).await?;
     ensure!(
         acme["title"] == "Acme"
@@ -73,11 +75,11 @@ async fn settings_are_validated_and_survive_a_kill() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_released_data_folder_lists_its_workspaces_before_the_upgrade_is_finished() -> Result<()>
 {
-    let server = start_on_kept("0.1.0-dev").await?;
+    let server = start_on_fixture("0.1.0-dev").await?;
     let cli = server.commands();
     let before = names(&cli).await?;
     ensure!(before.contains(&json!("default")), "{before:?}");
-    says(&run(&cli, 1, "workspace update --title Old").await?, "feature level 8")?;
+    ensure_contains(&run(&cli, 1, "workspace update --title Old").await?, "feature level 8")?;
     run(&cli, 0, "cluster upgrade --finish").await?;
     run(&cli, 0, "workspace update --title Old").await?;
     ensure!(names(&cli).await? == before);
@@ -92,19 +94,22 @@ async fn a_deleted_workspace_stops_at_once_and_can_be_restored_for_30_days() -> 
     let ada = customer("ada");
     let acme = client.with_workspace("acme");
     for workspace in [&client, &acme] {
-        publish(workspace, TRIAL).await?;
+        publish(workspace, TRIAL_JOURNEY).await?;
         send(workspace, signal("trial.started", &ada, "1")).await?;
     }
-    says(&run(&cli, 2, "workspace delete acme").await?, "add --yes")?;
-    says(&run(&cli, 1, "workspace delete amce --yes").await?, "does not exist")?;
-    says(&run(&cli, 1, "workspace delete default --yes").await?, "cannot be deleted")?;
+    ensure_contains(&run(&cli, 2, "workspace delete acme").await?, "add --yes")?;
+    ensure_contains(&run(&cli, 1, "workspace delete amce --yes").await?, "does not exist")?;
+    ensure_contains(&run(&cli, 1, "workspace delete default --yes").await?, "cannot be deleted")?;
     run(&cli, 0, "workspace delete acme --yes").await?;
     ensure!(names(&cli).await? == ["default"]);
     let refused = send(&acme, signal("trial.started", &customer("bob"), "2")).await;
-    says(&format!("{refused:?}"), "workspace acme has been deleted")?;
-    says(&run(&cli, 1, "--workspace acme journey list").await?, "workspace restore acme")?;
+    ensure_contains(&format!("{refused:?}"), "workspace acme has been deleted")?;
+    ensure_contains(
+        &run(&cli, 1, "--workspace acme journey list").await?,
+        "workspace restore acme",
+    )?;
 
-    server.faults()?.clock(29 * DAY)?;
+    server.faults()?.set_clock_ahead(29 * DAY)?;
     until_execution(&client, &ada, "trial", "is over", |e| e.stage == "over").await?;
     let restored_at = now() + 29 * DAY;
     run(&cli, 0, "workspace restore acme").await?;
@@ -112,9 +117,9 @@ async fn a_deleted_workspace_stops_at_once_and_can_be_restored_for_30_days() -> 
     ensure!(over.entered_at >= restored_at, "the timer fired while the workspace was deleted");
 
     run(&cli, 0, "workspace delete acme --yes").await?;
-    server.faults()?.clock(60 * DAY)?;
-    says(&run(&cli, 1, "workspace restore acme").await?, "cannot be restored")?;
-    until("acme is erased", WHOLE, async || {
+    server.faults()?.set_clock_ahead(60 * DAY)?;
+    ensure_contains(&run(&cli, 1, "workspace restore acme").await?, "cannot be restored")?;
+    until("acme is erased", HEALTHY_TIMEOUT, async || {
         let shown = cli.json(&["workspace", "show", "acme"]).await?;
         let receipts = acme.erasures(10, "").await?.erasures;
         let is_erased = receipts.len() == 1 && receipts[0].erased_at.is_some();
@@ -129,7 +134,7 @@ async fn a_deleted_workspace_stops_at_once_and_can_be_restored_for_30_days() -> 
         })
         .filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok());
     ensure!(counts.sum::<u64>() == 1, "only the other workspace's customer remains");
-    says(&run(&cli, 1, "workspace create acme").await?, "cannot be reused")?;
+    ensure_contains(&run(&cli, 1, "workspace create acme").await?, "cannot be reused")?;
     execution(&client, &ada, "trial").await.map(drop)
 }
 
@@ -142,15 +147,15 @@ async fn a_guarded_cluster_keeps_workspaces_in_use_and_creates_others_only_on_re
     send(&open.with_workspace("old"), viewed("1")).await?;
     let root = new_token(&open.with_workspace("*"), "root", "super_admin").await?;
     open.enable_access(false, "test").await?;
-    let guarded = Guarded { cluster, root };
+    let guarded = GuardedCluster { cluster, root };
     let admin = guarded.admin()?;
     send(&admin.with_workspace("old"), viewed("2")).await?;
 
     let acme = admin.with_workspace("acme");
-    says(&format!("{:?}", send(&acme, viewed("3")).await), "does not exist")?;
-    says(&format!("{:?}", publish(&acme, TRIAL).await), "does not exist")?;
+    ensure_contains(&format!("{:?}", send(&acme, viewed("3")).await), "does not exist")?;
+    ensure_contains(&format!("{:?}", publish(&acme, TRIAL_JOURNEY).await), "does not exist")?;
     guarded.workspace("acme").await?;
-    publish(&acme, TRIAL).await?;
+    publish(&acme, TRIAL_JOURNEY).await?;
 
     let token = guarded.token("acme", "admin").await?;
     let listed = guarded.client(&token)?.workspaces(true).await?;
@@ -165,24 +170,24 @@ async fn a_guarded_cluster_keeps_workspaces_in_use_and_creates_others_only_on_re
         (1, "show new", "does not exist, or you do not have access"),
     ] {
         let args: Vec<&str> = ["workspace"].into_iter().chain(command.split(' ')).collect();
-        says(&guarded.ends(&token, code, &args).await?, expected)?;
+        ensure_contains(&guarded.expect_exit(&token, code, &args).await?, expected)?;
     }
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn people_beyond_the_quota_are_refused_but_service_accounts_are_not() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     guarded.workspace("acme").await?;
     let run = async |code: i32, command: &str| {
         let args: Vec<&str> =
             ["--workspace", "acme"].into_iter().chain(command.split(' ')).collect();
-        guarded.ends(&guarded.root, code, &args).await
+        guarded.expect_exit(&guarded.root, code, &args).await
     };
     run(0, "workspace quota --people 1").await?;
     run(0, "user invite ada@example.com --profile standard").await?;
     let second = "user invite bob@example.com --profile standard";
-    says(&run(1, second).await?, "has reached its quota of people (1)")?;
+    ensure_contains(&run(1, second).await?, "has reached its quota of people (1)")?;
     guarded.token("acme", "sender").await?;
     run(0, "workspace quota --people 2").await?;
     run(0, second).await.map(drop)

@@ -11,7 +11,7 @@ use sojourn_client::wire::Endpoint;
 use std::time::Duration;
 
 /// A journey whose end stage sends a webhook, and which customers can re-enter.
-const GOODBYE: &str = r#"
+const GOODBYE_JOURNEY: &str = r#"
 journey: goodbye
 entry: [{ on: g.start }]
 stages:
@@ -43,7 +43,7 @@ async fn an_ended_executions_webhook_is_delivered_once_after_reentry() -> Result
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     endpoint(&client, "parting", hook.url(), 300).await?;
-    publish(&client, GOODBYE).await?;
+    publish(&client, GOODBYE_JOURNEY).await?;
 
     // Fail the first two attempts, so that the customer re-enters while the webhook is still
     // pending.
@@ -54,7 +54,7 @@ async fn an_ended_executions_webhook_is_delivered_once_after_reentry() -> Result
     send(&client, signal("g.start", &who, "3")).await?;
     ensure!(execution(&client, &who, "goodbye").await?.run == 2, "the second run");
     until("the webhook is delivered", Duration::from_secs(20), async || {
-        Ok(hook.got().iter().any(|g| g.answered == 200).then_some(()))
+        Ok(hook.received().iter().any(|g| g.answered == 200).then_some(()))
     })
     .await?;
 
@@ -62,18 +62,18 @@ async fn an_ended_executions_webhook_is_delivered_once_after_reentry() -> Result
     // have arrived by then.
     send(&client, signal("g.leave", &who, "4")).await?;
     until("the second run's is too", Duration::from_secs(20), async || {
-        Ok((hook.got().iter().filter(|g| g.answered == 200).count() >= 2).then_some(()))
+        Ok((hook.received().iter().filter(|g| g.answered == 200).count() >= 2).then_some(()))
     })
     .await?;
 
-    let got = hook.got();
+    let got = hook.received();
     let keys: std::collections::BTreeSet<_> = got.iter().map(|g| g.key.clone()).collect();
     ensure!(got.len() == 4 && keys.len() == 2, "{got:?}");
     Ok(())
 }
 
 /// A stage with both a two-second timer and a webhook to an endpoint that never responds.
-const STUCK: &str = r#"
+const STUCK_JOURNEY: &str = r#"
 journey: stuck
 entry: [{ on: s.start }]
 stages:
@@ -100,7 +100,7 @@ async fn a_hanging_endpoint_delays_neither_timers_nor_other_endpoints() -> Resul
     let client = server.client()?;
     endpoint(&client, "silent", &url, 300).await?;
     endpoint(&client, "alive", hook.url(), 300).await?;
-    publish(&client, STUCK).await?;
+    publish(&client, STUCK_JOURNEY).await?;
     let many = 400;
     for i in 0..many {
         let who = customer(&format!("c{i}"));
@@ -110,7 +110,7 @@ async fn a_hanging_endpoint_delays_neither_timers_nor_other_endpoints() -> Resul
     until_execution(&client, &last, "stuck", "is moved by its timer", |e| e.stage == "second")
         .await?;
     until("all that can be delivered is", Duration::from_secs(30), async || {
-        Ok((hook.got().len() >= many).then_some(()))
+        Ok((hook.received().len() >= many).then_some(()))
     })
     .await
 }

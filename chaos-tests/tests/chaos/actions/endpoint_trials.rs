@@ -1,7 +1,7 @@
 //! `endpoint try`, and the authentication and response rules that are easiest to observe with it.
 
-use crate::support::mock_api::{Bench, MockApi};
-use crate::support::{customer, says, send, signal};
+use crate::support::mock_api::{EndpointFixture, MockApi};
+use crate::support::{customer, ensure_contains, send, signal};
 use anyhow::{Context, Result, ensure};
 use base64::Engine as _;
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
@@ -26,7 +26,8 @@ operations:
     form: { To: "{{ number }}" }
     unsubscribed: body.code == 21610
 "#;
-const CREATE: &str = r#"endpoint try api create -i record=portal/sessions -i fields={"a":1}"#;
+const TRY_CREATE_COMMAND: &str =
+    r#"endpoint try api create -i record=portal/sessions -i fields={"a":1}"#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn trying_an_endpoint_hides_secrets_and_obeys_all_sending_restrictions() -> Result<()> {
@@ -38,18 +39,18 @@ async fn trying_an_endpoint_hides_secrets_and_obeys_all_sending_restrictions() -
         }
     })
     .await?;
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     bench.files.write("default/url", &format!("{}/T0/hidden-part-of-url", api.url))?;
     bench.files.write("default/signing", &format!("whsec_{}", "A".repeat(40)))?;
     let secrets = "--credential token=token --credential url=url --secret-file signing";
     bench.endpoint(&api.url, API, secrets).await?;
 
-    let previewed = bench.run(0, &format!("{CREATE} --dry-run")).await?;
-    says(&previewed, &format!("> POST {}/[redacted]/v1/portal/sessions", api.url))?;
-    says(&previewed, "> x-key: [redacted]")?;
+    let previewed = bench.run(0, &format!("{TRY_CREATE_COMMAND} --dry-run")).await?;
+    ensure_contains(&previewed, &format!("> POST {}/[redacted]/v1/portal/sessions", api.url))?;
+    ensure_contains(&previewed, "> x-key: [redacted]")?;
     ensure!(api.requests("").is_empty());
 
-    let text = bench.run(0, &format!("{CREATE} --json")).await?;
+    let text = bench.run(0, &format!("{TRY_CREATE_COMMAND} --json")).await?;
     let tried: Value = serde_json::from_str(&text)?;
     let sent = api.requests("").remove(0);
     ensure!(sent.line == "POST /T0/hidden-part-of-url/v1/portal/sessions");
@@ -61,33 +62,39 @@ async fn trying_an_endpoint_hides_secrets_and_obeys_all_sending_restrictions() -
     for secret in ["secret-token", "hidden-part", sent.header("webhook-signature")] {
         ensure!(!text.contains(secret), "{secret} is in {text}");
     }
-    says(&bench.run(0, "audit list").await?, "Endpoints.Try")?;
+    ensure_contains(&bench.run(0, "audit list").await?, "Endpoints.Try")?;
 
     let sms = async |number: &str| {
         bench.run(1, &format!("endpoint try api sms -i number={number}")).await
     };
-    says(&sms("+15005550199").await?, "now on the suppression list")?;
-    says(&sms("15005550199").await?, "is on the suppression list")?;
-    says(&sms("1.50056E+10").await?, "not a readable phone number")?;
-    says(&bench.run(1, "endpoint try api").await?, "create, sms")?;
-    says(&bench.run(1, &CREATE.replace("portal", "..")).await?, "not allowed in a path")?;
+    ensure_contains(&sms("+15005550199").await?, "now on the suppression list")?;
+    ensure_contains(&sms("15005550199").await?, "is on the suppression list")?;
+    ensure_contains(&sms("1.50056E+10").await?, "not a readable phone number")?;
+    ensure_contains(&bench.run(1, "endpoint try api").await?, "create, sms")?;
+    ensure_contains(
+        &bench.run(1, &TRY_CREATE_COMMAND.replace("portal", "..")).await?,
+        "not allowed in a path",
+    )?;
     bench.run(0, &format!("endpoint put plain --url {}", api.url)).await?;
     let plain = r#"endpoint try plain --data {"to":"+15005550199"}"#;
-    says(&bench.run(1, plain).await?, "is on the suppression list")?;
+    ensure_contains(&bench.run(1, plain).await?, "is on the suppression list")?;
 
     bench.run(0, "workspace create staging --sandbox").await?;
     bench.run(0, &format!("--workspace staging endpoint put plain --url {}", api.url)).await?;
-    says(&bench.run(0, "--workspace staging endpoint try plain").await?, "this is a sandbox")?;
-    says(&bench.run(0, "--workspace staging inbox list").await?, "plain")?;
+    ensure_contains(
+        &bench.run(0, "--workspace staging endpoint try plain").await?,
+        "this is a sandbox",
+    )?;
+    ensure_contains(&bench.run(0, "--workspace staging inbox list").await?, "plain")?;
 
     // This socket takes the request and never answers.
     let mute = std::net::TcpListener::bind("127.0.0.1:0")?;
     let put = format!("endpoint put mute --url http://{} --timeout 3s", mute.local_addr()?);
     bench.run(0, &put).await?;
-    says(&bench.run(3, "endpoint try mute").await?, "may have taken effect")?;
+    ensure_contains(&bench.run(3, "endpoint try mute").await?, "may have taken effect")?;
 
     bench.run(0, "sending pause").await?;
-    says(&bench.run(1, CREATE).await?, "sending is paused")?;
+    ensure_contains(&bench.run(1, TRY_CREATE_COMMAND).await?, "sending is paused")?;
     ensure!(api.requests("").len() == 2, "{:?}", api.requests(""));
     Ok(())
 }
@@ -130,7 +137,7 @@ async fn each_authentication_scheme_and_a_vendors_own_status_codes_work() -> Res
         _ => (200, json!({ "echo": request.header("authorization") })),
     })
     .await?;
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
 
     let authorization = async |auth: &str, flags: &str| {
         bench.endpoint(&format!("{}/api", api.url), &format!("auth: {auth}"), flags).await?;
@@ -151,7 +158,7 @@ async fn each_authentication_scheme_and_a_vendors_own_status_codes_work() -> Res
             "client_id: a, grant: client_credentials, params: {{ audience: {audience} }}"
         ));
         authorization(&auth0, "--credential client_secret=client_secret").await?;
-        says(
+        ensure_contains(
             &token_request(),
             &format!("grant_type=client_credentials&audience={audience}&client_id=a"),
         )?;

@@ -2,7 +2,7 @@
 
 use crate::support::{customer, execution, json, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
-use sojourn_chaos_tests::hook::{Got, Hook};
+use sojourn_chaos_tests::hook::{Hook, ReceivedWebhook};
 use sojourn_chaos_tests::invariants::{commit_then_act, events, timeline};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
@@ -12,7 +12,7 @@ use sojourn_client::{Client, Code, SendingScope};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-const PING: &str = r#"
+const PING_JOURNEY: &str = r#"
 journey: ping
 entry: [{ on: p.start }]
 stages:
@@ -23,13 +23,13 @@ stages:
   - { stage: two, end: done }
 "#;
 
-async fn begun(setup: Setup, endpoint: Endpoint) -> Result<(Server, Hook, Client)> {
+async fn start_with_endpoint(setup: Setup, endpoint: Endpoint) -> Result<(Server, Hook, Client)> {
     let hook = Hook::listen(b"none").await?;
     let server = Server::start(setup).await?;
     let client = server.client()?;
     let endpoint = Endpoint { name: "hook".into(), url: hook.url().into(), ..endpoint };
     client.put_endpoint(endpoint, "story").await?;
-    publish(&client, PING).await?;
+    publish(&client, PING_JOURNEY).await?;
     Ok((server, hook, client))
 }
 
@@ -39,9 +39,9 @@ async fn state(client: &Client) -> Result<EndpointState> {
     state.context("the state of the endpoint")
 }
 
-async fn arrived(hook: &Hook, many: usize) -> Result<Vec<Got>> {
+async fn wait_for_webhooks(hook: &Hook, many: usize) -> Result<Vec<ReceivedWebhook>> {
     until(&format!("{many} arrived"), Duration::from_secs(60), async || {
-        let got = hook.got();
+        let got = hook.received();
         let whole: BTreeSet<&str> =
             got.iter().filter(|g| g.answered == 200).map(|g| g.key.as_str()).collect();
         Ok((whole.len() >= many).then(|| got.clone()))
@@ -54,7 +54,7 @@ async fn rate_limited_webhooks_keep_their_order_across_a_crash() -> Result<()> {
     let rate = 20.0;
     let one_at_a_time = Endpoint { rate, concurrency: 1, ..Endpoint::default() };
     let setup = Setup { shards: 1, ..Setup::default() };
-    let (mut server, hook, client) = begun(setup, one_at_a_time).await?;
+    let (mut server, hook, client) = start_with_endpoint(setup, one_at_a_time).await?;
     let names: Vec<String> = (0..80).map(|n| format!("c{n}")).collect();
 
     // Pause sending to build up a queue. On a busy machine, the signals alone would arrive too
@@ -66,7 +66,7 @@ async fn rate_limited_webhooks_keep_their_order_across_a_crash() -> Result<()> {
     client.resume_sending(SendingScope::Workspace, "ann").await?;
 
     let got = until("half of them arrived", Duration::from_secs(30), async || {
-        let got = hook.got();
+        let got = hook.received();
         Ok((got.len() >= 50).then_some(got))
     })
     .await?;
@@ -85,8 +85,8 @@ async fn rate_limited_webhooks_keep_their_order_across_a_crash() -> Result<()> {
     ensure!(state(&client).await?.waiting > 0, "the others wait");
 
     server.kill()?;
-    server.again().await?;
-    let got = arrived(&hook, names.len()).await?;
+    server.restart().await?;
+    let got = wait_for_webhooks(&hook, names.len()).await?;
     for name in [&names[0], &names[49], &names[79]] {
         commit_then_act(&client, &customer(name), "ping", &got).await?;
     }
@@ -99,7 +99,7 @@ async fn webhooks_keep_their_order_when_the_queue_overflows() -> Result<()> {
     // At this rate, only the first webhook is sent, and the rest stay queued.
     let shut = Endpoint { rate: 0.001, concurrency: 1, ..Endpoint::default() };
     let setup = Setup { shards: 1, ..Setup::default() };
-    let (_server, hook, client) = begun(setup, shut).await?;
+    let (_server, hook, client) = start_with_endpoint(setup, shut).await?;
 
     let names: Vec<String> = (0..1_300).map(|n| format!("c{n}")).collect();
     for name in &names {
@@ -111,7 +111,7 @@ async fn webhooks_keep_their_order_when_the_queue_overflows() -> Result<()> {
         Ok((state.done == 1 && state.running == 0 && state.waiting == all).then_some(()))
     })
     .await?;
-    ensure!(hook.got().len() == 1, "{:?}", hook.got());
+    ensure!(hook.received().len() == 1, "{:?}", hook.received());
 
     let open = Endpoint {
         name: "hook".into(),
@@ -121,7 +121,7 @@ async fn webhooks_keep_their_order_when_the_queue_overflows() -> Result<()> {
     };
     client.put_endpoint(open, "story").await?;
 
-    let got = arrived(&hook, names.len()).await?;
+    let got = wait_for_webhooks(&hook, names.len()).await?;
     let order: Vec<&str> = got.iter().filter_map(|g| g.body["who"].as_str()).collect();
     let first = order.iter().zip(&names).position(|(a, b)| a != b);
     let around: Vec<_> = first
@@ -144,7 +144,7 @@ async fn an_open_breaker_allows_one_probe_and_waiting_uses_no_attempts() -> Resu
         breaker_pause_ms: 400,
         ..Endpoint::default()
     };
-    let (server, hook, client) = begun(Setup::default(), fragile).await?;
+    let (server, hook, client) = start_with_endpoint(Setup::default(), fragile).await?;
 
     hook.answer_always(503);
     let names: Vec<String> = (0..40).map(|n| format!("c{n}")).collect();
@@ -184,19 +184,19 @@ async fn an_open_breaker_allows_one_probe_and_waiting_uses_no_attempts() -> Resu
     ensure!(waiting > 0, "{metrics}");
 
     // An open breaker lets one trial request through per pause.
-    let before = hook.got();
+    let before = hook.received();
     until("three trials", Duration::from_secs(20), async || {
-        Ok((hook.got().len() >= before.len() + 3).then_some(()))
+        Ok((hook.received().len() >= before.len() + 3).then_some(()))
     })
     .await?;
-    let trials: Vec<i64> = hook.got().iter().skip(before.len()).map(|g| g.at).collect();
+    let trials: Vec<i64> = hook.received().iter().skip(before.len()).map(|g| g.at).collect();
     for pair in trials.windows(2) {
         let apart = (pair[1] - pair[0]) / 1_000;
         ensure!(apart >= 350, "two trials {apart} ms apart: {trials:?}");
     }
 
     hook.answer_always(200);
-    let got = arrived(&hook, names.len()).await?;
+    let got = wait_for_webhooks(&hook, names.len()).await?;
     let closed = until("all are settled", Duration::from_secs(20), async || {
         let state = state(&client).await?;
         Ok((state.running == 0 && state.waiting == 0).then_some(state))
@@ -236,7 +236,7 @@ async fn a_repaired_endpoint_gets_its_backlog_immediately() -> Result<()> {
         breaker_pause_ms: 3_600_000,
         ..Endpoint::default()
     };
-    let (server, hook, client) = begun(Setup::default(), fragile.clone()).await?;
+    let (server, hook, client) = start_with_endpoint(Setup::default(), fragile.clone()).await?;
 
     hook.answer_always(500);
     for name in ["a", "b", "c"] {
@@ -263,7 +263,7 @@ async fn a_repaired_endpoint_gets_its_backlog_immediately() -> Result<()> {
         ])
         .await?;
     ensure!(put.status.success(), "{put:?}");
-    arrived(&repaired, 3).await?;
+    wait_for_webhooks(&repaired, 3).await?;
     Ok(())
 }
 
@@ -296,7 +296,8 @@ async fn an_invalid_rate_is_refused() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn deleting_a_used_endpoint_and_secrets_in_urls_are_refused() -> Result<()> {
-    let (_server, _hook, client) = begun(Setup::default(), Endpoint::default()).await?;
+    let (_server, _hook, client) =
+        start_with_endpoint(Setup::default(), Endpoint::default()).await?;
     let refused = client.delete_endpoint("hook", "story").await;
     let error = refused.err().context("it was deleted")?;
     ensure!(error.message().contains("used by the live version of ping"), "{error}");
@@ -320,7 +321,7 @@ async fn deleting_a_used_endpoint_and_secrets_in_urls_are_refused() -> Result<()
         ensure!(named.as_deref() == Some(field), "{error:?}");
     }
 
-    let bare = PING.replace(
+    let bare = PING_JOURNEY.replace(
         "      - webhook: { to: hook, body: { who: \"{{ customer.id }}\" } }\n",
         "      - log: hello\n",
     );
@@ -335,9 +336,9 @@ async fn missing_ca_certificates_fail_only_https_endpoints_until_they_are_instal
     let certificates = tempfile::NamedTempFile::new()?;
     let path = certificates.path().to_string_lossy().into_owned();
     let setup = Setup::default().env("SSL_CERT_FILE", &path).env("SSL_CERT_DIR", "");
-    let (_server, hook, client) = begun(setup, Endpoint::default()).await?;
+    let (_server, hook, client) = start_with_endpoint(setup, Endpoint::default()).await?;
     send(&client, signal("p.start", &customer("http"), "1")).await?;
-    arrived(&hook, 1).await?;
+    wait_for_webhooks(&hook, 1).await?;
 
     let secure = Endpoint {
         name: "hook".into(),
@@ -363,6 +364,6 @@ async fn missing_ca_certificates_fail_only_https_endpoints_until_they_are_instal
     std::fs::write(&path, installed.cert.pem())?;
     let with = error("installed").await?;
     ensure!(!with.contains("certificate"), "{with}");
-    ensure!(hook.got().len() == 1, "only http arrived");
+    ensure!(hook.received().len() == 1, "only http arrived");
     Ok(())
 }

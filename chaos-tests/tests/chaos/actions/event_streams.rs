@@ -2,12 +2,12 @@
 
 mod recovery;
 
-use crate::support::mock_api::{Bench, MockApi};
-use crate::support::{customer, now, publish, says, send, signal};
+use crate::support::mock_api::{EndpointFixture, MockApi};
+use crate::support::{customer, ensure_contains, now, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::hook::hmac_sha256;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::{EventStreamInfo, EventStreamState};
@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-const ORDER: &str = "
+const ORDER_JOURNEY: &str = "
 journey: order
 entry: [{ on: order.placed }]
 stages:
@@ -31,7 +31,7 @@ const WHOLE_ORDER: [&str; 4] = ["started placed", "moved paid", "moved done", "e
 /// Runs a command whose arguments contain no spaces.
 async fn run(cli: &Cli, code: i32, command: &str) -> Result<String> {
     let args: Vec<_> = command.split_whitespace().collect();
-    cli.ends(code, &args).await
+    cli.expect_exit(code, &args).await
 }
 
 /// Sends `order.STEP` for each step.
@@ -87,7 +87,7 @@ impl Receiver {
     /// Waits for `count` distinct events, and returns them without duplicates.
     async fn until(&self, stream: &str, count: usize) -> Result<Vec<Value>> {
         let what = format!("{count} events of {stream}");
-        let waited = until(&what, WHOLE, async || {
+        let waited = until(&what, HEALTHY_TIMEOUT, async || {
             let mut events = self.all(stream);
             let mut seen = BTreeSet::new();
             events.retain(|event| seen.insert(event["id"].to_string()));
@@ -118,7 +118,7 @@ async fn status(
     is_wanted: impl Fn(&EventStreamInfo) -> bool,
 ) -> Result<EventStreamInfo> {
     let mut last = Vec::new();
-    let waited = until("the stream's status", WHOLE, async || {
+    let waited = until("the stream's status", HEALTHY_TIMEOUT, async || {
         last = client.event_streams().await?;
         let is_it = |info: &&EventStreamInfo| info.stream.as_ref().is_some_and(|s| s.name == name);
         Ok(last.iter().find(is_it).filter(|i| is_wanted(i)).cloned())
@@ -129,15 +129,15 @@ async fn status(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     let client = &bench.client;
     let cli = &bench.server.commands();
     let key = "the stream's signing key";
     let secret = format!("whsec_{}", base64(key.as_bytes()));
     bench.files.write("default/signing", &secret)?;
     let sink = Receiver::start(cli, "--secret-file signing").await?;
-    publish(client, ORDER).await?;
-    publish(client, &ORDER.replace("journey: order", "journey: other")).await?;
+    publish(client, ORDER_JOURNEY).await?;
+    publish(client, &ORDER_JOURNEY.replace("journey: order", "journey: other")).await?;
     order(client, "before", &["placed"]).await?;
     for (flags, why) in [
         ("--endpoint snik", "there is no endpoint"),
@@ -146,12 +146,12 @@ async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     ] {
         let output = cli.run(format!("stream put all {flags}").split(' ')).await?;
         ensure!(!output.status.success());
-        says(&String::from_utf8_lossy(&output.stderr), why)?;
+        ensure_contains(&String::from_utf8_lossy(&output.stderr), why)?;
     }
     run(cli, 0, "stream put all --endpoint sink --journey order").await?;
     let ends = "stream put ends --endpoint sink --type execution.ended --include-imported";
     run(cli, 0, &format!("{ends} --batch-size 1")).await?;
-    says(&run(cli, 1, "endpoint delete sink").await?, "event stream")?;
+    ensure_contains(&run(cli, 1, "endpoint delete sink").await?, "event stream")?;
 
     for step in ["placed", "paid", "shipped"] {
         let old = signal(&format!("order.{step}"), &customer("old"), step)
@@ -187,7 +187,7 @@ async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     order(client, "held", &["paid"]).await?;
     run(cli, 0, &format!("execution resume {held}")).await?;
     order(client, "erased", &["placed"]).await?;
-    publish(client, &ORDER.replace("converted", "shipped")).await?;
+    publish(client, &ORDER_JOURNEY.replace("converted", "shipped")).await?;
     let migrate = "--customer id=before --journey order --from 1 --to 2 --reason test";
     run(cli, 0, &format!("execution migrate {migrate}")).await?;
     run(cli, 0, "customer erase id=erased --reason test").await?;
@@ -195,7 +195,7 @@ async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     ensure!(info.state() == EventStreamState::Paused && info.delivered == 4);
     run(cli, 0, "sending pause").await?;
     run(cli, 0, "stream resume all").await?;
-    says(&run(cli, 0, "stream list").await?, "waiting")?;
+    ensure_contains(&run(cli, 0, "stream list").await?, "waiting")?;
     let lag_ms = status(client, "all", |_| true).await?.lag_ms;
     status(client, "all", |info| info.lag_ms > lag_ms + 1_200).await?;
     ensure!(sink.all("all").len() == 4);
@@ -209,7 +209,7 @@ async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     ensure!(error.contains("500") && !error.contains("held"), "{error}");
     let (_, metrics) = bench.server.http("/metrics").await?;
     let failing = r#"sojourn_event_stream_failing{stream="all",workspace="default"} 1"#;
-    says(&metrics, failing)?;
+    ensure_contains(&metrics, failing)?;
     sink.set_down(false);
     let events = sink.until("all", 7).await?;
     ensure!(summaries(&events, "held") == WHOLE_ORDER[..2]);
@@ -228,7 +228,7 @@ async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     a_sandbox_captures_its_stream(&bench, &sink).await
 }
 
-async fn a_sandbox_captures_its_stream(bench: &Bench, sink: &Receiver) -> Result<()> {
+async fn a_sandbox_captures_its_stream(bench: &EndpointFixture, sink: &Receiver) -> Result<()> {
     let url = &sink.api.url;
     bench.run(0, "workspace create trial --sandbox").await?;
     let put = format!("endpoint put sink --url {url} --workspace trial");
@@ -236,7 +236,7 @@ async fn a_sandbox_captures_its_stream(bench: &Bench, sink: &Receiver) -> Result
     let put = "stream put captured --endpoint sink --workspace trial";
     bench.run(0, put).await?;
     let sandbox = bench.client.with_workspace("trial");
-    publish(&sandbox, ORDER).await?;
+    publish(&sandbox, ORDER_JOURNEY).await?;
     let placed = Signal::with_id("order.placed", "1").source("story");
     send(&sandbox, placed.customer("id", "tester")).await?;
     status(&sandbox, "captured", |info| info.delivered == 1).await?;

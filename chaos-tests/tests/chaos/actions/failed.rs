@@ -1,7 +1,9 @@
 //! Failed actions survive a crash, and can be retried or skipped manually, even after their
 //! execution has ended.
 
-use crate::support::{customer, execution, happened, json, publish, send, signal, until_execution};
+use crate::support::{
+    customer, execution, json, publish, send, signal, stage_activities_report, until_execution,
+};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::invariants::{commit_then_act, events, latest, timeline};
@@ -11,7 +13,7 @@ use sojourn_client::wire::{Endpoint, Status};
 use sojourn_client::{Client, Code, Command, Identifier};
 
 /// A journey that waits for the result of a webhook.
-const SCORE: &str = r#"
+const SCORE_JOURNEY: &str = r#"
 journey: score
 entry: [{ on: a.start }]
 stages:
@@ -29,7 +31,7 @@ stages:
 
 /// A journey whose end stage sends a webhook, which can therefore fail after the execution has
 /// ended.
-const GOODBYE: &str = r#"
+const GOODBYE_JOURNEY: &str = r#"
 journey: goodbye
 entry: [{ on: g.start }]
 stages:
@@ -41,7 +43,7 @@ stages:
       - webhook: { to: scoring, body: { who: "{{ customer.id }}" } }
 "#;
 
-async fn begun(text: &str, setup: Setup) -> Result<(Server, Hook, Client)> {
+async fn start_with_journey(text: &str, setup: Setup) -> Result<(Server, Hook, Client)> {
     let hook = Hook::listen(b"none").await?;
     let server = Server::start(setup).await?;
     let client = server.client()?;
@@ -86,7 +88,7 @@ fn code<T: std::fmt::Debug>(answer: Result<T, sojourn_client::Error>) -> Result<
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_manual_retry_after_a_crash_keeps_the_idempotency_key() -> Result<()> {
-    let (mut server, hook, client) = begun(SCORE, Setup::default()).await?;
+    let (mut server, hook, client) = start_with_journey(SCORE_JOURNEY, Setup::default()).await?;
     let who = customer("ann");
     let other = customer("bob");
     for one in [&who, &other] {
@@ -95,10 +97,10 @@ async fn a_manual_retry_after_a_crash_keeps_the_idempotency_key() -> Result<()> 
     let number = until_failed(&client, &who, "score").await?;
     let others = until_failed(&client, &other, "score").await?;
     server.kill()?;
-    server.again().await?;
+    server.restart().await?;
     let kept = execution(&client, &who, "score").await?;
     ensure!(kept.failed.len() == 1, "kept over the kill: {kept:?}");
-    let before = hook.got().len();
+    let before = hook.received().len();
     ensure!(before == 4, "two attempts each: {before}");
 
     // `execution show` lists the failure, and `execution why` explains how to resolve it.
@@ -136,14 +138,14 @@ async fn a_manual_retry_after_a_crash_keeps_the_idempotency_key() -> Result<()> 
     let second = json(&server.run(retry).await?)?;
     ensure!(second["duplicate"] == true, "{second}");
     ensure!(execution(&client, &who, "score").await?.events == again.events);
-    ensure!(hook.got().len() == before + 2, "{:?}", hook.got());
+    ensure!(hook.received().len() == before + 2, "{:?}", hook.received());
 
     hook.answer_always(200);
     let there = latest(&who, "score");
     client.retry_action(&there, number, false, &command("second")).await?;
     let done = until_execution(&client, &who, "score", "is done", |e| e.stage == "two").await?;
     ensure!(done.incident.is_none() && done.failed.is_empty(), "{done:?}");
-    let got: Vec<_> = hook.got();
+    let got: Vec<_> = hook.received();
     let mine: Vec<_> = got.iter().filter(|g| g.key.starts_with(&kept.id)).collect();
     ensure!(mine.len() == 5, "{mine:?}");
     ensure!(mine.iter().all(|g| g.key == mine[0].key), "{mine:?}");
@@ -155,9 +157,9 @@ async fn a_manual_retry_after_a_crash_keeps_the_idempotency_key() -> Result<()> 
     hook.answer_next(&[500]);
     client.retry_action(&there, others, true, &command("third")).await?;
     server.kill()?;
-    server.again().await?;
+    server.restart().await?;
     until_execution(&client, &other, "score", "is done", |e| e.stage == "two").await?;
-    let got = hook.got();
+    let got = hook.received();
     let id = execution(&client, &other, "score").await?.id;
     let mut keys: Vec<&str> =
         got.iter().filter(|g| g.key.starts_with(&id)).map(|g| g.key.as_str()).collect();
@@ -175,11 +177,11 @@ async fn a_manual_retry_after_a_crash_keeps_the_idempotency_key() -> Result<()> 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn skipping_a_failed_action_lets_the_journey_continue() -> Result<()> {
-    let (server, hook, client) = begun(SCORE, Setup::default()).await?;
+    let (server, hook, client) = start_with_journey(SCORE_JOURNEY, Setup::default()).await?;
     let who = customer("ann");
     send(&client, signal("a.start", &who, "s")).await?;
     let number = until_failed(&client, &who, "score").await?;
-    let seen = happened(&client, "score").await?;
+    let seen = stage_activities_report(&client, "score").await?;
     ensure!(seen["(action failed)"]["cases"] == 1, "{seen}");
     let there = latest(&who, "score");
     let (conflict, text) = code(client.skip_action(&there, 99, &command("wrong")).await)?;
@@ -219,13 +221,14 @@ async fn skipping_a_failed_action_lets_the_journey_continue() -> Result<()> {
     let shown = server.run(["execution", "timeline", &id]).await?;
     let shown = String::from_utf8(shown.stdout)?;
     ensure!(shown.contains(&format!("action {number} skipped by")), "{shown}");
-    ensure!(hook.got().len() == 2, "nothing more was sent");
+    ensure!(hook.received().len() == 2, "nothing more was sent");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_ended_execution_keeps_failed_actions_until_they_are_resolved() -> Result<()> {
-    let (mut server, hook, client) = begun(GOODBYE, Setup::default().many_checkpoints()).await?;
+    let (mut server, hook, client) =
+        start_with_journey(GOODBYE_JOURNEY, Setup::default().many_checkpoints()).await?;
     let ann = customer("ann");
     let bob = customer("bob");
     for who in [&ann, &bob] {
@@ -239,11 +242,11 @@ async fn an_ended_execution_keeps_failed_actions_until_they_are_resolved() -> Re
     // The failed action must survive both a re-entry and a crash.
     send(&client, signal("g.start", &ann, "3")).await?;
     server.kill()?;
-    server.again().await?;
+    server.restart().await?;
 
     // The first execution is no longer Ann's latest, so refer to it by ID.
     hook.answer_always(200);
-    let before = hook.got().len();
+    let before = hook.received().len();
     let by_id = sojourn_client::ExecutionRef::Id(first.id.clone());
     let answer = client.retry_action(&by_id, number, false, &command("ann")).await?;
     ensure!(answer.execution.context("an execution")?.run == 1);
@@ -260,7 +263,7 @@ async fn an_ended_execution_keeps_failed_actions_until_they_are_resolved() -> Re
         },
     )
     .await?;
-    let got = hook.got();
+    let got = hook.received();
     ensure!(got.len() == before + 1, "{got:?}");
     ensure!(got[before].key.starts_with(&first.id), "{got:?}");
     let latest_run = execution(&client, &ann, "goodbye").await?;
@@ -278,6 +281,6 @@ async fn an_ended_execution_keeps_failed_actions_until_they_are_resolved() -> Re
         .execution
         .context("an execution")?;
     ensure!(answer.failed.is_empty() && answer.incident.is_none());
-    ensure!(hook.got().len() == before + 1, "nothing was sent for a skip");
+    ensure!(hook.received().len() == before + 1, "nothing was sent for a skip");
     Ok(())
 }

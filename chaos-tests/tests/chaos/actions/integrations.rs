@@ -1,9 +1,9 @@
 //! Integrations: every operation of every preset against a mock, custom presets, and the onboarding
 //! example.
 
-use crate::support::guarded::Guarded;
-use crate::support::mock_api::{Bench, Files, MockApi};
-use crate::support::{customer, says, send, signal, until_execution};
+use crate::support::guarded::GuardedCluster;
+use crate::support::mock_api::{EndpointFixture, Files, MockApi};
+use crate::support::{customer, ensure_contains, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -33,7 +33,7 @@ async fn every_operation_of_every_preset_makes_the_documented_request() -> Resul
         }
     })
     .await?;
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     bench.files.write("default/url", &format!("{}/services/T0/B0/secret", api.url))?;
     let calls = sojourn_journey::language::document::to_json(CALLS).context("the file is YAML")?;
     let calls: Value = serde_json::from_str(&calls)?;
@@ -89,7 +89,7 @@ async fn every_operation_of_every_preset_makes_the_documented_request() -> Resul
         *response.lock() = (status.try_into()?, refusal["response"].clone());
         let journey = format!("{name}_{}", preset.operations[0].name);
         ensure!(bench.call(&journey, name).await?.stage == "other", "{name}");
-        says(&bench.timeline(name).await?, text(&refusal["says"]))?;
+        ensure_contains(&bench.timeline(name).await?, text(&refusal["says"]))?;
     }
     let tokens: BTreeSet<String> = api.requests("/oauth/").into_iter().map(|r| r.line).collect();
     let expected = ["POST /admin/oauth/access_token", "POST /oauth/tokens", "POST /oauth/v2/token"];
@@ -116,7 +116,7 @@ async fn every_operation_of_every_preset_makes_the_documented_request() -> Resul
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn text_messages_follow_opt_outs_suppressions_and_caps() -> Result<()> {
     let api = MockApi::start(|_| (201, json!({ "sid": "SM1", "status": "queued" }))).await?;
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     let flags = "--only outgoing --set account_sid=AC1 --set from=+15550100000 --credential password=password";
     bench.run(0, &format!("integration add twilio --url {} {flags}", api.url)).await?;
     let sms = "webhook: { to: twilio, operation: send_sms, body: { to: '{{ customer.id }}', text: Hello }, await: it }";
@@ -128,7 +128,7 @@ async fn text_messages_follow_opt_outs_suppressions_and_caps() -> Result<()> {
     send(&bench.client, signal("email.unsubscribed", &customer("+15550100002"), "1")).await?;
     for (who, why) in [("+15550100001", "suppression list"), ("+15550100002", "has unsubscribed")] {
         ensure!(bench.call("first", who).await?.stage == "other");
-        says(&bench.timeline(who).await?, why)?;
+        ensure_contains(&bench.timeline(who).await?, why)?;
     }
     let cap = "caps: [{ of: twilio, at_most: 1, within: 1d }]";
     bench.client.put_contact_policy(cap, "test").await?;
@@ -141,7 +141,7 @@ async fn text_messages_follow_opt_outs_suppressions_and_caps() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_custom_preset_is_added_updated_and_removed() -> Result<()> {
     let api = MockApi::start(|_| (200, json!({ "ok": true }))).await?;
-    let mut bench = Bench::start().await?;
+    let mut bench = EndpointFixture::start().await?;
     let files = &bench.files;
     files.write("erp/preset.yaml", "title: ERP\nsettings: [{ name: tenant }]")?;
     files.write(
@@ -154,21 +154,21 @@ async fn a_custom_preset_is_added_updated_and_removed() -> Result<()> {
     let add = format!("integration add erp --from {} --url {}", files.path("erp"), api.url);
 
     // A rejected `integration add` creates nothing, and never overwrites an existing endpoint.
-    says(&bench.run(1, &add).await?, "--credential password=FILE")?;
+    ensure_contains(&bench.run(1, &add).await?, "--credential password=FILE")?;
     let add = format!("{add} --credential password=password");
-    says(&bench.run(1, &add).await?, "--set tenant=VALUE")?;
-    says(&bench.run(1, &format!("{add} --set tenant=a'b")).await?, "letters, digits")?;
+    ensure_contains(&bench.run(1, &add).await?, "--set tenant=VALUE")?;
+    ensure_contains(&bench.run(1, &format!("{add} --set tenant=a'b")).await?, "letters, digits")?;
     ensure!(
         bench.client.integrations().await?.is_empty() && bench.client.endpoints().await?.is_empty()
     );
     bench.run(0, &format!("endpoint put erp --url {}", api.url)).await?;
-    says(&bench.run(1, &format!("{add} --set tenant=one")).await?, "already exists")?;
+    ensure_contains(&bench.run(1, &format!("{add} --set tenant=one")).await?, "already exists")?;
     bench.run(0, "endpoint delete erp").await?;
 
-    says(&bench.run(0, &format!("{add} --set tenant=one")).await?, "/hooks/")?;
-    bench.server.crash().await?;
+    ensure_contains(&bench.run(0, &format!("{add} --set tenant=one")).await?, "/hooks/")?;
+    bench.server.kill_and_restart().await?;
     bench.run(0, "integration add erp --set tenant=two").await?;
-    says(&bench.run(0, "integration show erp").await?, "Order shipped")?;
+    ensure_contains(&bench.run(0, "integration show erp").await?, "Order shipped")?;
     bench
         .journey("ping", "webhook: { to: erp, operation: ping, await: it }", "action.it.result.ok")
         .await?;
@@ -178,7 +178,10 @@ async fn a_custom_preset_is_added_updated_and_removed() -> Result<()> {
             == "Basic bWU6c2VjcmV0LXBhc3N3b3Jk"
     );
 
-    says(&bench.run(1, "integration remove erp").await?, "is used by the live version of ping")?;
+    ensure_contains(
+        &bench.run(1, "integration remove erp").await?,
+        "is used by the live version of ping",
+    )?;
     bench.run(0, "hook show erp").await?;
     bench.journey("ping", "log: { await: it }", "true").await?;
     bench.run(0, "integration remove erp").await?;
@@ -193,22 +196,28 @@ async fn a_custom_preset_is_added_updated_and_removed() -> Result<()> {
 async fn an_integration_needs_the_permissions_of_its_parts() -> Result<()> {
     let files = Files::new()?;
     let api = MockApi::start(|_| (200, Value::Null)).await?;
-    let guarded = Guarded::start_with(1, files.setup()).await?;
+    let guarded = GuardedCluster::start_with(1, files.setup()).await?;
     let narrow = guarded.token_with("default", &["endpoints.read", "endpoints.write"]).await?;
     let admin = guarded.token("default", "admin").await?;
     let add = async |token: &str, code: i32, flags: &str| {
         let command =
             format!("integration add stripe --url {} --credential token=key {flags}", api.url);
         let args: Vec<&str> = command.split_whitespace().collect();
-        guarded.ends(token, code, &args).await
+        guarded.expect_exit(token, code, &args).await
     };
-    says(&add(&narrow, 1, "--credential webhook_secret=signing").await?, "signals.define")?;
-    says(&add(&admin, 1, "--credential-env webhook_secret=SIGNING").await?, "cluster.access")?;
+    ensure_contains(
+        &add(&narrow, 1, "--credential webhook_secret=signing").await?,
+        "signals.define",
+    )?;
+    ensure_contains(
+        &add(&admin, 1, "--credential-env webhook_secret=SIGNING").await?,
+        "cluster.access",
+    )?;
     ensure!(guarded.admin()?.endpoints().await?.is_empty());
     add(&narrow, 0, "--only outgoing").await?;
     add(&admin, 0, "--only both --credential webhook_secret=signing").await?;
-    let removed = guarded.ends(&narrow, 1, &["integration", "remove", "stripe"]).await?;
-    says(&removed, "signals.define")
+    let removed = guarded.expect_exit(&narrow, 1, &["integration", "remove", "stripe"]).await?;
+    ensure_contains(&removed, "signals.define")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

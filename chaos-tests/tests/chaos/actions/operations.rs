@@ -1,8 +1,8 @@
 //! Endpoints with operations and authentication, against a mock API.
 
-use crate::support::guarded::Guarded;
-use crate::support::mock_api::{Bench, Files, MockApi};
-use crate::support::{customer, publish, says, send, signal, until_execution};
+use crate::support::guarded::GuardedCluster;
+use crate::support::mock_api::{EndpointFixture, Files, MockApi};
+use crate::support::{customer, ensure_contains, publish, send, signal, until_execution};
 use anyhow::{Result, ensure};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -40,7 +40,7 @@ async fn the_response_decides_success_and_becomes_the_result() -> Result<()> {
         _ => (200, json!({ "ok": true, "record": { "points": 700 } })),
     })
     .await?;
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     bench.endpoint(&format!("{}/v2/", api.url), RECORDS, "--credential token=token").await?;
     bench.journey("score", UPDATE, "action.it.result.points > 600").await?;
     for (who, stage, attempts, explanation) in [
@@ -55,7 +55,7 @@ async fn the_response_decides_success_and_becomes_the_result() -> Result<()> {
         let requests = api.requests(&format!("PUT /v2/records/{who}"));
         ensure!(requests.len() == attempts, "{who}: {requests:?}");
         ensure!(requests[0].header("x-key") == "secret-token");
-        says(&bench.timeline(who).await?, explanation)?;
+        ensure_contains(&bench.timeline(who).await?, explanation)?;
     }
 
     // `endpoint put` without `--file`, as older scripts call it, must keep the endpoint's
@@ -63,19 +63,22 @@ async fn the_response_decides_success_and_becomes_the_result() -> Result<()> {
     bench.run(0, &format!("endpoint put api --url {}/v3", api.url)).await?;
     ensure!(bench.call("score", "later").await?.stage == "expected");
     ensure!(api.requests("PUT /v3/records/later")[0].header("x-key") == "secret-token");
-    says(&bench.run(0, "endpoint show api").await?, "id [note]")?;
+    ensure_contains(&bench.run(0, "endpoint show api").await?, "id [note]")?;
 
     let unknown =
         bench.journey("wrong", "update: { to: api, id: 1, notes: x, await: it }", "true").await;
-    says(&format!("{:#}", unknown.expect_err("it has an unknown input")), "did you mean `note`?")?;
+    ensure_contains(
+        &format!("{:#}", unknown.expect_err("it has an unknown input")),
+        "did you mean `note`?",
+    )?;
     let renamed = bench.endpoint(&api.url, &RECORDS.replace("update:", "change:"), "").await?;
-    says(&renamed, "an action of journey score will fail")
+    ensure_contains(&renamed, "an action of journey score will fail")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn customer_data_cannot_leave_the_path_or_add_a_header() -> Result<()> {
     let api = MockApi::start(|_| (200, json!({ "ok": true, "record": 1 }))).await?;
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     bench.endpoint(&api.url, RECORDS, "--credential token=token").await?;
     bench.journey("path", UPDATE, "true").await?;
     let header =
@@ -126,7 +129,7 @@ async fn one_token_refresh_serves_all_waiting_calls() -> Result<()> {
     })
     .await?;
 
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     bench.endpoint(&api.url, &oauth(&format!("{}/token", api.url)), OAUTH_FLAGS).await?;
     bench.journey("sync", UPDATE, "true").await?;
 
@@ -150,8 +153,8 @@ async fn one_token_refresh_serves_all_waiting_calls() -> Result<()> {
         bench.files.write("invalid.yaml", &oauth(&api.url.replace("//", "//user:password@")))?;
     let refused =
         bench.run(1, &format!("endpoint put unused --url {} --file {file}", api.url)).await?;
-    says(&refused, "token_url")?;
-    says(&refused, "contains a user name")
+    ensure_contains(&refused, "token_url")?;
+    ensure_contains(&refused, "contains a user name")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -172,7 +175,7 @@ async fn secrets_that_a_receiver_echoes_reach_no_timeline_status_or_log() -> Res
     })
     .await?;
 
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     bench.files.write("default/url", &format!("{}/hooks/secret-path-0123", api.url))?;
     let flags = format!("{OAUTH_FLAGS} --credential url=url");
     bench.endpoint(&api.url, &oauth(&format!("{}/token", api.url)), &flags).await?;
@@ -212,7 +215,7 @@ async fn secrets_that_a_receiver_echoes_reach_no_timeline_status_or_log() -> Res
     Ok(())
 }
 
-const LEAD: &str = "
+const LEAD_JOURNEY: &str = "
 journey: lead
 entry: [{ on: lead.created }]
 stages:
@@ -225,7 +228,7 @@ stages:
 ";
 /// This journey's name sorts before `lead`, so its update comes last only if updates are ordered by
 /// time.
-const CHURN: &str = "
+const CHURN_JOURNEY: &str = "
 journey: churn
 entry: [{ on: lead.churned }]
 stages:
@@ -254,12 +257,12 @@ async fn updates_of_one_record_keep_their_order_across_journeys_and_a_crash() ->
     })
     .await?;
 
-    let mut bench = Bench::start().await?;
+    let mut bench = EndpointFixture::start().await?;
     let put =
         format!("endpoint put crm --url {} --backoff-first 100ms --backoff-max 100ms", api.url);
     bench.run(0, &put).await?;
-    publish(&bench.client, LEAD).await?;
-    publish(&bench.client, CHURN).await?;
+    publish(&bench.client, LEAD_JOURNEY).await?;
+    publish(&bench.client, CHURN_JOURNEY).await?;
 
     let ann = customer("ann");
     for kind in ["lead.created", "lead.won", "lead.churned", "lead.noted"] {
@@ -270,7 +273,7 @@ async fn updates_of_one_record_keep_their_order_across_journeys_and_a_crash() ->
     })
     .await?;
 
-    bench.server.crash().await?;
+    bench.server.kill_and_restart().await?;
     api.until("", api.requests("").len() + 2).await?;
     is_failing.store(false, SeqCst);
     until_execution(&bench.server.client()?, &ann, "churn", "is settled", |e| e.owed.is_empty())
@@ -290,12 +293,13 @@ async fn a_guarded_workspace_can_use_only_its_own_secrets() -> Result<()> {
     let foreign = files.write("default_2/key", "secret-foreign")?;
     let definition = files.write("endpoint.yaml", RECORDS)?;
     let guarded =
-        Guarded::start_with(1, files.setup().env("CRM_KEY", "secret-of-the-operator")).await?;
+        GuardedCluster::start_with(1, files.setup().env("CRM_KEY", "secret-of-the-operator"))
+            .await?;
     let admin = guarded.token("default", "admin").await?;
     let put = async |token: &str, code: i32, url: &str, flags: &str| {
         let command = format!("endpoint put api --url {url} {flags}");
         let args: Vec<&str> = command.split_whitespace().collect();
-        guarded.ends(token, code, &args).await
+        guarded.expect_exit(token, code, &args).await
     };
     let with = |flags: &str| format!("--file {definition} {flags}");
 
@@ -306,7 +310,7 @@ async fn a_guarded_workspace_can_use_only_its_own_secrets() -> Result<()> {
         with("--credential token=../default_2/key"),
         with("--credential-env token=CRM_KEY"),
     ] {
-        says(&put(&admin, 1, &api.url, &flags).await?, "cluster.access")?;
+        ensure_contains(&put(&admin, 1, &api.url, &flags).await?, "cluster.access")?;
     }
     put(&admin, 0, &api.url, &with("--credential token=own")).await?;
     put(&admin, 0, &other_api.url, "").await?;
@@ -317,11 +321,11 @@ async fn a_guarded_workspace_can_use_only_its_own_secrets() -> Result<()> {
     put(&guarded.root, 0, &api.url, &operators).await?;
     put(&admin, 0, &format!("{}/v2", api.url), "--secret-env CRM_KEY --rate 5").await?;
     for flags in ["", "--credential token=own --secret-env CRM_KEY"] {
-        says(&put(&admin, 1, &other_api.url, flags).await?, "cluster.access")?;
+        ensure_contains(&put(&admin, 1, &other_api.url, flags).await?, "cluster.access")?;
     }
     let file = files.write("oauth.yaml", &oauth(&api.url))?;
     let secrets = "--credential-env client_secret=CRM_KEY --credential refresh_token=own";
     put(&guarded.root, 0, &api.url, &format!("--file {file} {secrets}")).await?;
     files.write("oauth.yaml", &oauth(&other_api.url))?;
-    says(&put(&admin, 1, &api.url, &format!("--file {file}")).await?, "cluster.access")
+    ensure_contains(&put(&admin, 1, &api.url, &format!("--file {file}")).await?, "cluster.access")
 }

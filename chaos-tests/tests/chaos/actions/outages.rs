@@ -3,14 +3,14 @@
 
 use crate::support::{customer, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
-use sojourn_chaos_tests::hook::{Got, Hook};
+use sojourn_chaos_tests::hook::{Hook, ReceivedWebhook};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::{Endpoint, EndpointState, Execution};
 use sojourn_client::{Client, Command, ExecutionRef};
 use std::time::Duration;
 
-const PING: &str = r#"
+const PING_JOURNEY: &str = r#"
 journey: ping
 entry: [{ on: p.start }]
 stages:
@@ -24,7 +24,7 @@ stages:
 const HOUR: u32 = 3_600_000;
 
 /// An endpoint with a single attempt and negligible backoff.
-fn once() -> Endpoint {
+fn single_attempt_endpoint() -> Endpoint {
     Endpoint {
         name: "hook".into(),
         attempts: 1,
@@ -40,12 +40,12 @@ async fn put(client: &Client, url: &str, endpoint: Endpoint) -> Result<()> {
     Ok(())
 }
 
-async fn begun(endpoint: Endpoint) -> Result<(Server, Hook, Client)> {
+async fn start_with_endpoint(endpoint: Endpoint) -> Result<(Server, Hook, Client)> {
     let hook = Hook::listen(b"none").await?;
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     put(&client, hook.url(), endpoint).await?;
-    publish(&client, PING).await?;
+    publish(&client, PING_JOURNEY).await?;
     Ok((server, hook, client))
 }
 
@@ -67,9 +67,9 @@ async fn until_state(
 }
 
 /// Waits until the receiver has accepted a webhook for each of these customers.
-async fn taken(hook: &Hook, names: &[&str]) -> Result<Vec<Got>> {
+async fn wait_until_accepted(hook: &Hook, names: &[&str]) -> Result<Vec<ReceivedWebhook>> {
     until("they are taken", Duration::from_secs(30), async || {
-        let got = hook.got();
+        let got = hook.received();
         let took = |who: &str| got.iter().any(|g| g.answered == 200 && g.body["who"] == who);
         Ok(names.iter().all(|who| took(who)).then_some(got))
     })
@@ -78,10 +78,10 @@ async fn taken(hook: &Hook, names: &[&str]) -> Result<Vec<Got>> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_busy_endpoint_uses_up_no_attempts() -> Result<()> {
-    let (_server, hook, client) = begun(once()).await?;
+    let (_server, hook, client) = start_with_endpoint(single_attempt_endpoint()).await?;
     hook.answer_next(&[503, 429, 503]);
     start(&client, "ann").await?;
-    let got = taken(&hook, &["ann"]).await?;
+    let got = wait_until_accepted(&hook, &["ann"]).await?;
     let answers: Vec<u16> = got.iter().map(|g| g.answered).collect();
     ensure!(answers == [503, 429, 503, 200], "{answers:?}");
     Ok(())
@@ -89,7 +89,7 @@ async fn a_busy_endpoint_uses_up_no_attempts() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_gone_endpoint_stays_disabled_across_restarts_until_it_is_saved() -> Result<()> {
-    let (mut server, hook, client) = begun(once()).await?;
+    let (mut server, hook, client) = start_with_endpoint(single_attempt_endpoint()).await?;
     hook.answer_next(&[410]);
     start(&client, "ann").await?;
     let failed = |e: &Execution| e.failed.len() == 1 && e.incident.is_some();
@@ -101,7 +101,7 @@ async fn a_gone_endpoint_stays_disabled_across_restarts_until_it_is_saved() -> R
     .await?;
 
     server.kill()?;
-    server.again().await?;
+    server.restart().await?;
     start(&client, "bob").await?;
     let gone = until_state(&client, "bob waits", |s| s.disabled && s.waiting == 1).await?;
     ensure!(gone.error.contains("410") && gone.failing_since.is_some(), "{gone:?}");
@@ -112,24 +112,24 @@ async fn a_gone_endpoint_stays_disabled_across_restarts_until_it_is_saved() -> R
     let show = ["execution", "show", "--customer", "id=bob", "--journey", "ping"];
     let shown = String::from_utf8(server.run(show).await?.stdout)?;
     ensure!(shown.contains("endpoint   hook: disabled since"), "{shown}");
-    ensure!(hook.got().len() == 1, "nothing is sent: {:?}", hook.got());
+    ensure!(hook.received().len() == 1, "nothing is sent: {:?}", hook.received());
 
     // Saving the endpoint again re-enables it, even with unchanged settings.
-    put(&client, hook.url(), once()).await?;
-    taken(&hook, &["bob"]).await?;
+    put(&client, hook.url(), single_attempt_endpoint()).await?;
+    wait_until_accepted(&hook, &["bob"]).await?;
 
     let again = Command::new("ann", "the receiver is back");
     let there = ExecutionRef::Id(ann.id);
     let number = ann.failed[0].number;
     client.retry_action(&there, number, false, &again).await?;
-    taken(&hook, &["ann"]).await?;
+    wait_until_accepted(&hook, &["ann"]).await?;
     until_state(&client, "it is as ever", |s| !s.disabled && s.failures == 0).await?;
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn retry_after_is_respected() -> Result<()> {
-    let (_server, hook, client) = begun(once()).await?;
+    let (_server, hook, client) = start_with_endpoint(single_attempt_endpoint()).await?;
     hook.retry_after("300");
     hook.answer_next(&[503]);
     start(&client, "ann").await?;
@@ -139,14 +139,19 @@ async fn retry_after_is_respected() -> Result<()> {
     ensure!((290..=300).contains(&seconds), "{seconds} s");
     start(&client, "bob").await?;
     until_state(&client, "others wait too", |s| s.waiting == 1).await?;
-    ensure!(hook.got().len() == 1, "{:?}", hook.got());
+    ensure!(hook.received().len() == 1, "{:?}", hook.received());
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn saving_an_endpoint_retries_its_pending_webhooks_immediately() -> Result<()> {
-    let patient = Endpoint { attempts: 9, backoff_first_ms: HOUR, backoff_max_ms: HOUR, ..once() };
-    let (_server, hook, client) = begun(patient.clone()).await?;
+    let patient = Endpoint {
+        attempts: 9,
+        backoff_first_ms: HOUR,
+        backoff_max_ms: HOUR,
+        ..single_attempt_endpoint()
+    };
+    let (_server, hook, client) = start_with_endpoint(patient.clone()).await?;
     hook.answer_next(&[500, 500]);
     start(&client, "ann").await?;
     start(&client, "bob").await?;
@@ -156,7 +161,7 @@ async fn saving_an_endpoint_retries_its_pending_webhooks_immediately() -> Result
     }
     let replaced = Hook::listen(b"none").await?;
     put(&client, replaced.url(), patient).await?;
-    taken(&replaced, &["ann", "bob"]).await?;
+    wait_until_accepted(&replaced, &["ann", "bob"]).await?;
     Ok(())
 }
 
@@ -168,20 +173,20 @@ async fn a_signing_secret_can_be_rotated_without_downtime() -> Result<()> {
     let old = "whsec_c2VjcmV0cw==";
     let new = "whsec_dGhlIG5ldyBvbmU=";
     std::fs::write(&path, old)?;
-    let signed = Endpoint { secret_file: path.clone(), ..once() };
-    let (_server, hook, client) = begun(signed).await?;
+    let signed = Endpoint { secret_file: path.clone(), ..single_attempt_endpoint() };
+    let (_server, hook, client) = start_with_endpoint(signed).await?;
     hook.expect_secret(b"secrets");
     start(&client, "ann").await?;
-    taken(&hook, &["ann"]).await?;
+    wait_until_accepted(&hook, &["ann"]).await?;
     std::fs::write(&path, format!("{new}\n{old}\n"))?;
     start(&client, "bob").await?;
-    taken(&hook, &["ann", "bob"]).await?;
+    wait_until_accepted(&hook, &["ann", "bob"]).await?;
     hook.expect_secret(b"the new one");
     start(&client, "cas").await?;
-    taken(&hook, &["cas"]).await?;
+    wait_until_accepted(&hook, &["cas"]).await?;
     std::fs::write(&path, new)?;
     start(&client, "dan").await?;
-    let got = taken(&hook, &["dan"]).await?;
+    let got = wait_until_accepted(&hook, &["dan"]).await?;
     ensure!(got.len() == 4 && got.iter().all(|g| g.signed == Some(true)), "{got:?}");
     Ok(())
 }
@@ -189,8 +194,11 @@ async fn a_signing_secret_can_be_rotated_without_downtime() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_empty_secret_is_refused() -> Result<()> {
     let server = Server::start(Setup::default().env("STORY_EMPTY", "")).await?;
-    let endpoint =
-        Endpoint { url: "http://localhost/".into(), secret_env: "STORY_EMPTY".into(), ..once() };
+    let endpoint = Endpoint {
+        url: "http://localhost/".into(),
+        secret_env: "STORY_EMPTY".into(),
+        ..single_attempt_endpoint()
+    };
     let put = server.client()?.put_endpoint(endpoint, "story").await;
     let error = put.err().context("it was taken")?;
     let field = error.violations().first().map(|v| v.field.as_str());

@@ -1,11 +1,11 @@
 //! A node that cannot commit results stops sending, and repeats nothing.
 
-use crate::support::mailing::{OFFER, eventually, with_relay};
+use crate::support::mailing::{OFFER_JOURNEY, eventually, with_relay};
 use crate::support::{customer, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
 use serde_json::json;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::mail::{MailRelay, Step};
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -14,7 +14,7 @@ use sojourn_client::SendingScope;
 use sojourn_client::wire::Endpoint;
 use std::time::Duration;
 
-const VOUCHER: &str = r#"
+const VOUCHER_JOURNEY: &str = r#"
 journey: voucher
 entry: [{ on: web.signup }]
 stages: [{ stage: issued, enter: [{ webhook: { to: vouchers } }], end: done }]
@@ -34,23 +34,23 @@ async fn a_stalled_disk_repeats_no_webhook() -> Result<()> {
         ..Endpoint::default()
     };
     client.put_endpoint(endpoint, "ann").await?;
-    publish(&client, VOUCHER).await?;
+    publish(&client, VOUCHER_JOURNEY).await?;
     let all: Vec<_> = (0..60).map(|n| customer(&format!("c{n}"))).collect();
     try_join_all(all.iter().map(|who| send(&client, signal("web.signup", who, "1")))).await?;
 
-    server.faults()?.sync_takes(Duration::MAX)?;
-    let before = hook.got().len();
+    server.faults()?.set_sync_delay(Duration::MAX)?;
+    let before = hook.received().len();
     eventually("two commits have timed out", || {
         server.stderr().matches("proposed entry is unknown").count() >= 2
     })
     .await?;
-    ensure!(hook.got().len() <= before + 16, "{}", hook.got().len());
-    server.faults()?.sync_takes(Duration::ZERO)?;
-    eventually("all have arrived", || hook.got().len() >= all.len()).await?;
+    ensure!(hook.received().len() <= before + 16, "{}", hook.received().len());
+    server.faults()?.set_sync_delay(Duration::ZERO)?;
+    eventually("all have arrived", || hook.received().len() >= all.len()).await?;
     for who in &all {
         until_execution(&client, who, "voucher", "is settled", |e| e.owed.is_empty()).await?;
     }
-    ensure!(hook.got().len() == all.len(), "{}", hook.got().len());
+    ensure!(hook.received().len() == all.len(), "{}", hook.received().len());
     Ok(())
 }
 
@@ -60,10 +60,10 @@ async fn an_owner_that_was_cut_off_forwards_its_result() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let setup = Setup { shards: 1, ..Setup::default() };
     let cluster = Cluster::with_links(3, with_relay(setup, &relay.url())).await?;
-    cluster.whole(3).await?;
+    cluster.wait_until_healthy(3).await?;
     let client = cluster.client()?;
     let ann = customer("ann");
-    publish(&client, OFFER).await?;
+    publish(&client, OFFER_JOURNEY).await?;
     relay.stall(Some(Step::End));
     let address = json!({ "email": "ann@example.org" });
     send(&client, signal("shop.offer", &ann, "1").attributes(&address)?).await?;
@@ -74,9 +74,9 @@ async fn an_owner_that_was_cut_off_forwards_its_result() -> Result<()> {
 
     let owner = cluster.owners().await?[0].context("an owner")?;
     let others = [1, 2].map(|n| (owner + n) % 3);
-    cluster.links()?.part(&[owner], &others);
+    cluster.links()?.partition(&[owner], &others);
     relay.stall(None);
-    until("another node owns the shard", WHOLE, async || {
+    until("another node owns the shard", HEALTHY_TIMEOUT, async || {
         let status = cluster.status(others[0]).await.unwrap_or_default();
         let mut owners = status.shards.iter().map(|shard| shard.owner);
         Ok(owners.find(|id| ![0, cluster.id(owner)].contains(id)))
@@ -87,6 +87,6 @@ async fn an_owner_that_was_cut_off_forwards_its_result() -> Result<()> {
         e.owed.is_empty() && e.stage == "sent"
     })
     .await?;
-    ensure!(relay.got().len() == 1);
+    ensure!(relay.received().len() == 1);
     Ok(())
 }

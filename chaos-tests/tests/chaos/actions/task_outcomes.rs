@@ -1,6 +1,6 @@
 //! The outcomes and notes of tasks, through the commands.
 
-use crate::support::{customer, execution, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, execution, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
@@ -9,7 +9,7 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use std::time::Duration;
 
-const SALE: &str = r#"
+const SALE_JOURNEY: &str = r#"
 journey: sale
 entry: [{ on: s.asked }]
 stages:
@@ -40,7 +40,7 @@ async fn an_outcome_is_previewed_checked_and_recorded_with_its_notes() -> Result
     let client = server.client()?;
     let cli = server.commands();
     let ann = customer("ann");
-    publish(&client, SALE).await?;
+    publish(&client, SALE_JOURNEY).await?;
     send(&client, signal("s.asked", &ann, "asked")).await?;
     let task = tasks(&cli, "sales", 1).await?.remove(0);
     ensure!(task["outcomes"] == json!(["won", "lost"]) && task["stale_reason"] == "", "{task}");
@@ -48,17 +48,17 @@ async fn an_outcome_is_previewed_checked_and_recorded_with_its_notes() -> Result
 
     let refused = cli.run(["task", "complete", id, "--outcome", "maybe"]).await?;
     ensure!(!refused.status.success());
-    says(&String::from_utf8_lossy(&refused.stderr), "expected one of won, lost")?;
+    ensure_contains(&String::from_utf8_lossy(&refused.stderr), "expected one of won, lost")?;
     let preview = cli.json(&["task", "complete", id, "--outcome", "LOST", "--dry-run"]).await?;
     let expected = json!({ "stage": "lost", "moves": true, "status": "completed", "outcome": "lost", "outdated": false });
     ensure!(preview == expected, "{preview}");
     ensure!(execution(&client, &ann, "sale").await?.stage == "calling");
 
-    cli.ends(0, &["task", "complete", id, "--outcome", "Won", "--notes", "Signs on Monday"])
+    cli.expect_exit(0, &["task", "complete", id, "--outcome", "Won", "--notes", "Signs on Monday"])
         .await?;
     ensure!(execution(&client, &ann, "sale").await?.stage == "bought");
     let events = events(&timeline(&client, &ann, "sale").await?);
-    says(&format!("{events:?}"), "chose won: Signs on Monday")
+    ensure_contains(&format!("{events:?}"), "chose won: Signs on Monday")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -67,7 +67,7 @@ async fn a_purchase_cancels_one_task_and_marks_the_other() -> Result<()> {
     let client = server.client()?;
     let cli = server.commands();
     let bob = customer("bob");
-    publish(&client, SALE).await?;
+    publish(&client, SALE_JOURNEY).await?;
     send(&client, signal("s.asked", &bob, "asked")).await?;
     tasks(&cli, "sales", 1).await?;
     send(&client, signal("s.paid", &bob, "paid")).await?;

@@ -1,10 +1,10 @@
 //! A signal's `traceparent` reaches the webhooks and calls that it causes.
 
 use crate::support::mock_api::MockApi;
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::http::post;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The second stage's transition has only a condition, so the next webhook is rendered without a
 /// triggering signal.
-const TRACED: &str = r#"
+const TRACED_JOURNEY: &str = r#"
 journey: traced
 entry: [{ on: lead.created }]
 stages:
@@ -47,9 +47,9 @@ async fn a_trace_follows_its_signal_through_retries_a_crash_and_a_hold() -> Resu
     let delays = "--backoff-first 100ms --backoff-max 200ms --breaker-failures 1000";
     let put = format!("endpoint put crm --url {} {delays}", crm.url);
     let put: Vec<&str> = put.split(' ').collect();
-    server.commands().ends(0, &put).await?;
+    server.commands().expect_exit(0, &put).await?;
     let client = server.client()?;
-    publish(&client, TRACED).await?;
+    publish(&client, TRACED_JOURNEY).await?;
 
     let created = |who: &str| {
         let data = json!({ "who": who }).to_string();
@@ -88,7 +88,7 @@ async fn a_trace_follows_its_signal_through_retries_a_crash_and_a_hold() -> Resu
     }
 
     crm.until("POST", 1).await?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let failed = crm.requests("POST").len();
     is_down.store(false, Ordering::Relaxed);
 
@@ -111,22 +111,22 @@ async fn a_trace_follows_its_signal_through_retries_a_crash_and_a_hold() -> Resu
     let cli = server.commands();
     let target = ["--customer", "id=none", "--journey", "traced"];
     let command = |verb| [&["execution", verb, "--reason", "test"], &target[..]].concat();
-    cli.ends(0, &command("hold")).await?;
+    cli.expect_exit(0, &command("hold")).await?;
     let checked = signal("lead.checked", &customer("none"), "2");
     send(&client, checked.traceparent(trace(5))).await?;
-    cli.ends(0, &command("resume")).await?;
+    cli.expect_exit(0, &command("resume")).await?;
 
     let worker = cli.command(["worker", "score", "--", "printenv", "TRACEPARENT"])?;
     let mut worker = tokio::process::Command::from(worker);
     let _worker = worker.kill_on_drop(true).spawn()?;
     has_trace(&crm, &format!("scored {}", trace(5)), &trace(5)).await?;
     let timeline = [&["execution", "timeline"], &target[..]].concat();
-    says(&cli.ends(0, &timeline).await?, &trace(5))
+    ensure_contains(&cli.expect_exit(0, &timeline).await?, &trace(5))
 }
 
 /// Waits for a webhook, and checks the header of each of its attempts.
 async fn has_trace(crm: &MockApi, step: &str, expected: &str) -> Result<()> {
-    let attempts = until(step, WHOLE, async || {
+    let attempts = until(step, HEALTHY_TIMEOUT, async || {
         let mut requests = crm.requests("POST");
         requests.retain(|request| request.body.contains(step));
         Ok(Some(requests).filter(|found| !found.is_empty()))

@@ -17,7 +17,7 @@ use std::time::Duration;
 const SECRET: &str = "whsec_c29qb3VybidzIHNlY3JldCBvZiB0aGUgdGVzdHM=";
 const SECRET_BYTES: &[u8] = b"sojourn's secret of the tests";
 
-const SCORE: &str = r#"
+const SCORE_JOURNEY: &str = r#"
 journey: score
 entry: [{ on: a.start }]
 stages:
@@ -56,13 +56,13 @@ fn endpoint(name: &str, url: &str) -> Endpoint {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_webhook_is_signed_and_retried_with_the_same_idempotency_key() -> Result<()> {
     let (_server, hook, client) = with_hook().await?;
-    publish(&client, SCORE).await?;
+    publish(&client, SCORE_JOURNEY).await?;
     hook.answer_next(&[500, 502]);
     let who = customer("ann");
     send(&client, signal("a.start", &who, "s")).await?;
     until_execution(&client, &who, "score", "has its score", |e| e.stage == "two").await?;
 
-    let got = hook.got();
+    let got = hook.received();
     let answers: Vec<u16> = got.iter().map(|g| g.answered).collect();
     ensure!(answers == [500, 502, 200], "it answered {answers:?}");
     for one in &got {
@@ -93,7 +93,7 @@ async fn a_webhook_is_signed_and_retried_with_the_same_idempotency_key() -> Resu
     commit_then_act(&client, &who, "score", &got).await
 }
 
-const WATER: &str = r#"
+const WATER_JOURNEY: &str = r#"
 journey: water
 entry: [{ on: a.start }]
 stages:
@@ -117,9 +117,9 @@ async fn a_failing_webhook_does_not_block_later_repeats_or_visits() -> Result<()
         ..endpoint("slow", hook.url())
     };
     client.put_endpoint(slow, "story").await?;
-    publish(&client, WATER).await?;
+    publish(&client, WATER_JOURNEY).await?;
     let keys = |what: &str| -> BTreeSet<String> {
-        hook.got().into_iter().filter(|g| g.body["what"] == what).map(|g| g.key).collect()
+        hook.received().into_iter().filter(|g| g.body["what"] == what).map(|g| g.key).collect()
     };
     let several = async |what: &str| {
         until(what, Duration::from_secs(20), async || Ok((keys(what).len() > 1).then_some(())))
@@ -130,7 +130,7 @@ async fn a_failing_webhook_does_not_block_later_repeats_or_visits() -> Result<()
     hook.answer_next(&[500, 500]);
     send(&client, signal("a.start", &who, "s1")).await?;
     several("round").await?;
-    ensure!(keys("entered").len() == 1, "{:?}", hook.got());
+    ensure!(keys("entered").len() == 1, "{:?}", hook.received());
     send(&client, signal("a.again", &who, "s2")).await?;
     several("entered").await
 }
@@ -138,7 +138,7 @@ async fn a_failing_webhook_does_not_block_later_repeats_or_visits() -> Result<()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_webhook_fails_after_its_last_attempt_and_the_journey_handles_it() -> Result<()> {
     let (_server, hook, client) = with_hook().await?;
-    publish(&client, SCORE).await?;
+    publish(&client, SCORE_JOURNEY).await?;
     hook.answer_always(500);
     let who = customer("ann");
     send(&client, signal("a.start", &who, "s")).await?;
@@ -146,7 +146,7 @@ async fn a_webhook_fails_after_its_last_attempt_and_the_journey_handles_it() -> 
         until_execution(&client, &who, "score", "has no score", |e| e.stage == "three").await?;
     ensure!(ended.outcome.as_deref() == Some("failed"), "{ended:?}");
     ensure!(ended.kept.contains_key("why"), "the failure's text is kept: {:?}", ended.kept);
-    ensure!(hook.got().len() == 4, "it was tried {} times, expected 4", hook.got().len());
+    ensure!(hook.received().len() == 4, "it was tried {} times, expected 4", hook.received().len());
     let report = client.report("score", None).await?;
     ensure!(report.incidents == 1, "{} incidents", report.incidents);
 
@@ -155,7 +155,7 @@ async fn a_webhook_fails_after_its_last_attempt_and_the_journey_handles_it() -> 
     let bob = customer("bob");
     send(&client, signal("a.start", &bob, "s")).await?;
     until_execution(&client, &bob, "score", "has no score", |e| e.stage == "three").await?;
-    ensure!(hook.got().len() == 5, "410 is final: {}", hook.got().len());
+    ensure!(hook.received().len() == 5, "410 is final: {}", hook.received().len());
     Ok(())
 }
 
@@ -179,7 +179,7 @@ stages:
     let who = customer("ann");
     send(&client, signal("a.start", &who, "s")).await?;
     until_execution(&client, &who, "list", "is through", |e| e.stage == "two").await?;
-    let got = hook.got();
+    let got = hook.received();
     let order: Vec<i64> = got.iter().filter_map(|g| g.body["n"].as_i64()).collect();
     ensure!(order == [1, 1, 1, 2, 2, 3], "they arrived as {order:?}");
     let mut keys: Vec<&str> = got.iter().map(|g| g.key.as_str()).collect();
@@ -191,7 +191,7 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_committed_webhook_is_delivered_after_a_crash() -> Result<()> {
     let (mut server, hook, client) = with_hook().await?;
-    publish(&client, SCORE).await?;
+    publish(&client, SCORE_JOURNEY).await?;
 
     // Ann's webhook fails first, so that a retry is pending when the server is killed.
     hook.answer_always(500);
@@ -201,7 +201,7 @@ async fn a_committed_webhook_is_delivered_after_a_crash() -> Result<()> {
     let ann = customer("ann");
     send(&client, signal("a.start", &ann, "s")).await?;
     until("the first attempt", Duration::from_secs(20), async || {
-        Ok((!hook.got().is_empty()).then_some(()))
+        Ok((!hook.received().is_empty()).then_some(()))
     })
     .await?;
 
@@ -216,17 +216,17 @@ async fn a_committed_webhook_is_delivered_after_a_crash() -> Result<()> {
     }
 
     server.kill()?;
-    let before = hook.got().len();
+    let before = hook.received().len();
     hook.answer_always(200);
-    server.again().await?;
+    server.restart().await?;
 
     for who in many.iter().chain([&ann]) {
         let ended =
             until_execution(&client, who, "score", "has its score", |e| e.stage == "two").await?;
         ensure!(ended.status() == Status::Completed);
-        commit_then_act(&client, who, "score", &hook.got()).await?;
+        commit_then_act(&client, who, "score", &hook.received()).await?;
     }
-    let got = hook.got();
+    let got = hook.received();
     ensure!(got.len() > before, "nothing was sent after the restart");
     ensure!(got.iter().all(|g| g.signed == Some(true)), "all are signed");
 
@@ -242,7 +242,7 @@ async fn a_committed_webhook_is_delivered_after_a_crash() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_unknown_endpoint_is_reported_with_its_location() -> Result<()> {
     let (_server, _hook, client) = with_hook().await?;
-    let text = SCORE.replace("to: scoring", "to: scorign");
+    let text = SCORE_JOURNEY.replace("to: scoring", "to: scorign");
     let error = match client.publish(&text, "story").await {
         Err(error) => error,
         Ok(published) => anyhow::bail!("it was published: {published:?}"),

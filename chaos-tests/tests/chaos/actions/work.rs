@@ -18,7 +18,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tonic::Streaming;
 
-const CHECK: &str = r#"
+const CHECK_JOURNEY: &str = r#"
 journey: check
 entry: [{ on: a.start }]
 variables: { amount: { type: number, from: signal.data.amount } }
@@ -40,7 +40,7 @@ stages:
   - { stage: bad, end: lost }
 "#;
 
-async fn ask(client: &Client, who: &str, amount: u64) -> Result<()> {
+async fn request_check(client: &Client, who: &str, amount: u64) -> Result<()> {
     let asked = signal("a.start", &customer(who), who).data(&json!({ "amount": amount }))?;
     send(client, asked).await?;
     Ok(())
@@ -52,11 +52,11 @@ async fn ask(client: &Client, who: &str, amount: u64) -> Result<()> {
 async fn a_busy_worker_loses_no_calls() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
-    publish(&client, CHECK).await?;
+    publish(&client, CHECK_JOURNEY).await?;
     let names: Vec<_> = (0..60).map(|n| format!("c{n}")).collect();
     let worker = client.worker(["score"]).capacity(8).lease(Duration::from_secs(3_600));
     let working = tokio::spawn(worker.run(async |_| Ok(json!({ "points": 700 }))));
-    futures::future::try_join_all(names.iter().map(|name| ask(&client, name, 1))).await?;
+    futures::future::try_join_all(names.iter().map(|name| request_check(&client, name, 1))).await?;
     for name in &names {
         until_execution(&client, &customer(name), "check", "is good", |e| e.stage == "good")
             .await?;
@@ -69,7 +69,7 @@ async fn a_busy_worker_loses_no_calls() -> Result<()> {
 async fn a_worker_handles_calls_and_a_person_completes_the_remaining_task() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
-    publish(&client, CHECK).await?;
+    publish(&client, CHECK_JOURNEY).await?;
     let worker = client.worker(["score"]).capacity(4).named("scorer");
     let working = tokio::spawn(worker.run(async |call: Call| {
         let data: Value = serde_json::from_slice(&call.data).map_err(|e| e.to_string())?;
@@ -80,7 +80,7 @@ async fn a_worker_handles_calls_and_a_person_completes_the_remaining_task() -> R
         }
     }));
     for (who, amount) in [("ann", 10), ("bob", 900), ("cleo", 7)] {
-        ask(&client, who, amount).await?;
+        request_check(&client, who, amount).await?;
     }
     for who in ["ann", "cleo"] {
         until_execution(&client, &customer(who), "check", "is good", |e| e.stage == "good").await?;
@@ -100,7 +100,7 @@ async fn a_worker_handles_calls_and_a_person_completes_the_remaining_task() -> R
     ensure!(taken.is_err(), "two have it");
     // The task's assignee survives a crash.
     server.kill()?;
-    server.again().await?;
+    server.restart().await?;
     let client = server.client()?;
     let listed = async || client.tasks("", "eve", 0).await;
     let listed = sojourn_chaos_tests::wait::until(
@@ -153,7 +153,7 @@ async fn next_call(heard: &mut Streaming<sojourn_client::wire::WorkResponse>) ->
     }
 }
 
-fn done(call: &Call, points: u32) -> WorkRequest {
+fn completion_request(call: &Call, points: u32) -> WorkRequest {
     let result = json!({ "points": points }).to_string();
     let what = Some(call_result::What::Done(result.into()));
     let id = call.id.clone();
@@ -165,9 +165,9 @@ fn done(call: &Call, points: u32) -> WorkRequest {
 async fn an_expired_call_is_reassigned_and_its_late_result_is_rejected() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
-    publish(&client, CHECK).await?;
-    ask(&client, "ann", 1).await?;
-    ask(&client, "bob", 2).await?;
+    publish(&client, CHECK_JOURNEY).await?;
+    request_check(&client, "ann", 1).await?;
+    request_check(&client, "bob", 2).await?;
 
     let (say, mut heard) = worker(&server.url(), 1, 4_000).await?;
     let first = next_call(&mut heard).await?;
@@ -177,7 +177,7 @@ async fn an_expired_call_is_reassigned_and_its_late_result_is_rejected() -> Resu
     let (other, mut others) = worker(&server.url(), 1, 60_000).await?;
     let second = next_call(&mut others).await?;
     ensure!(second.customer != first.customer, "two have one call");
-    other.send(done(&second, 900)).await?;
+    other.send(completion_request(&second, 900)).await?;
 
     let mut again = None;
     while again.is_none() {
@@ -189,7 +189,7 @@ async fn an_expired_call_is_reassigned_and_its_late_result_is_rejected() -> Resu
     let again = again.context("it comes again")?;
     ensure!(again.key == first.key && again.attempt == 2, "{again:?}");
 
-    say.send(done(&first, 1)).await?;
+    say.send(completion_request(&first, 1)).await?;
     loop {
         let next = tokio::time::timeout(Duration::from_secs(20), heard.message()).await??;
         if let Some(Heard::Settled(settled)) = next.and_then(|heard| heard.what) {
@@ -198,7 +198,7 @@ async fn an_expired_call_is_reassigned_and_its_late_result_is_rejected() -> Resu
         }
     }
 
-    other.send(done(&again, 900)).await?;
+    other.send(completion_request(&again, 900)).await?;
     for who in ["ann", "bob"] {
         until_execution(&client, &customer(who), "check", "is good", |e| e.stage == "good").await?;
     }
@@ -210,7 +210,7 @@ async fn an_expired_call_is_reassigned_and_its_late_result_is_rejected() -> Resu
 async fn workers_on_one_node_handle_all_calls_while_owners_crash() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
-    publish(&client, CHECK).await?;
+    publish(&client, CHECK_JOURNEY).await?;
 
     let calls = Arc::new(AtomicUsize::new(0));
     let counted = calls.clone();
@@ -220,21 +220,21 @@ async fn workers_on_one_node_handle_all_calls_while_owners_crash() -> Result<()>
         async { Ok(json!({ "points": 700 })) }
     }));
 
-    const MANY: usize = 60;
-    for n in 0..MANY {
-        ask(&client, &format!("c{n}"), 1).await?;
-        if n == MANY / 2 {
+    const CUSTOMER_COUNT: usize = 60;
+    for n in 0..CUSTOMER_COUNT {
+        request_check(&client, &format!("c{n}"), 1).await?;
+        if n == CUSTOMER_COUNT / 2 {
             cluster.kill(2)?;
         }
     }
 
-    for n in 0..MANY {
+    for n in 0..CUSTOMER_COUNT {
         let who = customer(&format!("c{n}"));
         until_execution(&client, &who, "check", "is good", |e| e.stage == "good").await?;
     }
     working.abort();
     let calls = calls.load(Ordering::Relaxed);
-    ensure!(calls >= MANY, "{calls} calls");
+    ensure!(calls >= CUSTOMER_COUNT, "{calls} calls");
     ensure!(execution(&client, &customer("c0"), "check").await?.incident.is_none());
     Ok(())
 }
@@ -273,9 +273,9 @@ async fn a_python_worker_generated_from_the_schemas_handles_calls() -> Result<()
     };
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
-    publish(&client, CHECK).await?;
+    publish(&client, CHECK_JOURNEY).await?;
     for n in 0..10 {
-        ask(&client, &format!("p{n}"), 1).await?;
+        request_check(&client, &format!("p{n}"), 1).await?;
     }
     let root = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
     let worker = tokio::process::Command::new(python)

@@ -23,7 +23,7 @@ async fn values(client: &Client, text: &str) -> Result<Value> {
     Ok(json!(tables))
 }
 
-const SALES: &str = "
+const SALES_DASHBOARD: &str = "
 dashboard: sales
 period: 2026-02-01..2026-03-31
 exclude: { event.source: test }
@@ -57,7 +57,7 @@ async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived()
             link_identifiers(client).await?;
             client.publish_paths("paths: all\ntouchpoints: [cart, paid]", "", "test").await?;
         }
-        early.put_dashboard(SALES, None, "test").await?;
+        early.put_dashboard(SALES_DASHBOARD, None, "test").await?;
         let hook = folder.path().join("hook.yaml");
         std::fs::write(&hook, HOOK)?;
         let words = format!("shop --workspace {} --file {}", names[3], hook.display());
@@ -105,7 +105,7 @@ async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived()
         }
 
         for some in signals.chunks(20) {
-            values(&early, SALES).await?;
+            values(&early, SALES_DASHBOARD).await?;
             for one in some {
                 send(&early, one.clone()).await?;
             }
@@ -122,17 +122,17 @@ async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived()
         let command = ["--workspace", names[2].as_str(), "signal", "import", path.as_str()];
         json(&server.run(Vec::from_iter(command.into_iter().chain(flags.split(' ')))).await?)?;
 
-        let expected = values(&early, SALES).await?;
+        let expected = values(&early, SALES_DASHBOARD).await?;
         ensure!(expected[1][0].as_f64() > Some(0.0), "{expected}");
         for (name, client) in names[1..].iter().zip([&late, &file, &hooked, &uploaded]) {
-            let found = values(client, SALES).await?;
+            let found = values(client, SALES_DASHBOARD).await?;
             ensure!(found == expected, "{name}: {found}\nexpected {expected}");
         }
     }
     Ok(())
 }
 
-const BROWSE: &str = "
+const BROWSE_JOURNEY: &str = "
 journey: browse
 entry: [{ on: visit }]
 stages:
@@ -146,7 +146,7 @@ async fn executions_count_by_their_own_outcome_and_at_its_event_time() -> Result
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     link_identifiers(&client).await?;
-    publish(&client, BROWSE).await?;
+    publish(&client, BROWSE_JOURNEY).await?;
 
     // Three weeks ago, Ann used two devices and bought, and Bob left. Her events are imported, and
     // his are late.
@@ -165,8 +165,11 @@ async fn executions_count_by_their_own_outcome_and_at_its_event_time() -> Result
     }
 
     // In the next version, buying is no longer the end, so Cy is in progress.
-    publish(&client, &BROWSE.replace("end: converted", "transitions: [{ to: gone, on: left }]"))
-        .await?;
+    publish(
+        &client,
+        &BROWSE_JOURNEY.replace("end: converted", "transitions: [{ to: gone, on: left }]"),
+    )
+    .await?;
     for kind in ["visit", "paid"] {
         send(&client, signal(kind, kind, "crm=cy")).await?;
     }

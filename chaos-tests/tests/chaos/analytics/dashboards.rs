@@ -4,9 +4,9 @@ mod calculations;
 mod properties;
 
 use crate::access::people::invitation;
-use crate::support::guarded::Guarded;
+use crate::support::guarded::GuardedCluster;
 use crate::support::mailing::{Shop, eventually, with_relay};
-use crate::support::{customer, says, send, signal};
+use crate::support::{customer, ensure_contains, send, signal};
 use anyhow::{Context, Result, ensure};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
@@ -28,7 +28,7 @@ variables: { amount: signal.data.amount, plan: signal.data.plan }
 ends: { after: never }
 ";
 
-const SALES: &str = "
+const SALES_DASHBOARD: &str = "
 dashboard: sales
 title: Sales <b>& more</b>
 period: 2020-03-01..2020-03-04
@@ -40,9 +40,9 @@ cards:
   - { title: Credit, type: attribution, paths: shop, model: first_touch, variable: amount }
 ";
 
-const EMPTY: &str = "{ dashboard: empty, cards: [{ title: All, type: number }] }";
+const EMPTY_DASHBOARD: &str = "{ dashboard: empty, cards: [{ title: All, type: number }] }";
 
-async fn fill(client: &Client) -> Result<()> {
+async fn send_sample_events(client: &Client) -> Result<()> {
     client.publish_paths(PATHS, "", "test").await?;
     let events = [
         ("ann", "ad", "01T09", json!({ "plan": "pro" })),
@@ -58,7 +58,7 @@ async fn fill(client: &Client) -> Result<()> {
         let time: Timestamp = format!("2020-03-{time}:00Z").parse()?;
         send(client, event.time(time).data(&data)?).await?;
     }
-    client.put_dashboard(SALES, Some(0), "test").await?;
+    client.put_dashboard(SALES_DASHBOARD, Some(0), "test").await?;
     Ok(())
 }
 
@@ -73,7 +73,7 @@ fn rows(card: &CardResult) -> Vec<String> {
 }
 
 /// A daily schedule that is due in a few seconds.
-fn soon(to: &[&str]) -> DashboardSchedule {
+fn schedule_due_soon(to: &[&str]) -> DashboardSchedule {
     let due = Timestamp::now() + SignedDuration::from_secs(6);
     DashboardSchedule {
         to: to.iter().map(ToString::to_string).collect(),
@@ -84,7 +84,7 @@ fn soon(to: &[&str]) -> DashboardSchedule {
 }
 
 /// Waits until the deliveries of a dashboard's latest report all meet a condition.
-async fn delivered(
+async fn wait_for_deliveries(
     client: &Client,
     name: &str,
     holds: impl Fn(&DashboardDelivery) -> bool,
@@ -101,7 +101,7 @@ async fn delivered(
 #[tokio::test(flavor = "multi_thread")]
 async fn cards_have_the_right_numbers_in_any_time_zone_and_in_an_email() -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
-    fill(&shop.client).await?;
+    send_sample_events(&shop.client).await?;
     let run = |time_zone: &str| {
         shop.client.run_dashboard(RunDashboardRequest {
             name: "sales".to_owned(),
@@ -126,18 +126,18 @@ async fn cards_have_the_right_numbers_in_any_time_zone_and_in_an_email() -> Resu
     shop.run(&["dashboard", "send", "sales", "--to", to]).await?;
     let subject = "Sales <b>& more</b>: 2020-03-01 to 2020-03-04";
     assert_eq!(shop.subjects("ann@example.org"), [subject]);
-    let got = shop.relay.got();
+    let got = shop.relay.received();
     assert_eq!(got.len(), 1);
     let html = got[0].part("text/html");
     ensure!(html.contains("1,240.50") && html.contains("Sales &lt;b&gt;&amp; more"), "{html}");
     ensure!(got[0].part("text/plain").contains("/w/default/analytics/sales"));
-    Box::pin(calculations::match_the_raw_events(&shop)).await?;
-    Box::pin(properties::are_those_of_each_event(&shop)).await?;
+    Box::pin(calculations::check_against_raw_events(&shop)).await?;
+    Box::pin(properties::check_per_event_properties(&shop)).await?;
     shop.relay.refuse("gone", "550 no such user");
     let refused = ["dashboard", "send", "sales", "--to", "gone@example.org"];
-    ensure!(shop.server.commands().ends(1, &refused).await?.contains("no such user"));
+    ensure!(shop.server.commands().expect_exit(1, &refused).await?.contains("no such user"));
     shop.run(&["sending", "pause"]).await?;
-    let error = shop.server.commands().ends(1, &refused).await?;
+    let error = shop.server.commands().expect_exit(1, &refused).await?;
     ensure!(error.contains("sending is paused"), "{error}");
     Ok(())
 }
@@ -196,7 +196,7 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
     let saved = client.put_dashboard(broken, Some(0), "test").await?;
     ensure!(saved.warnings[0].contains("gone"));
     ensure!(!client.put_dashboard("dashboard: b", Some(0), "test").await?.saved);
-    let printed = shop.server.commands().ends(1, &["dashboard", "run", "b"]).await?;
+    let printed = shop.server.commands().expect_exit(1, &["dashboard", "run", "b"]).await?;
     ensure!(printed.contains("1 of 2 cards"), "{printed}");
 
     let file = shop.server.scratch().join("a.yaml");
@@ -214,12 +214,12 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
         ("dashboard: b", "`dashboard` appears twice"),
     ] {
         std::fs::write(&file, format!("dashboard: a\n{rest}\n"))?;
-        let printed = shop.server.commands().ends(1, &["dashboard", "put", &name]).await?;
-        says(&printed, "a.yaml: line 2, column ")?;
-        says(&printed, message)?;
+        let printed = shop.server.commands().expect_exit(1, &["dashboard", "put", &name]).await?;
+        ensure_contains(&printed, "a.yaml: line 2, column ")?;
+        ensure_contains(&printed, message)?;
     }
     let run = ["dashboard", "run", "--file", &name];
-    says(&shop.server.commands().ends(1, &run).await?, "a.yaml: line 2")?;
+    ensure_contains(&shop.server.commands().expect_exit(1, &run).await?, "a.yaml: line 2")?;
 
     std::fs::write(&file, "# Kept\ndashboard: a\n")?;
     shop.run(&["dashboard", "put", &file.to_string_lossy()]).await?;
@@ -241,12 +241,12 @@ async fn a_scheduled_report_arrives_once_despite_refusals_and_restarts() -> Resu
     let relay = MailRelay::listen(0).await?;
     let mut cluster = Cluster::start(3, with_relay(Setup::default(), &relay.url())).await?;
     let client = cluster.client()?;
-    fill(&client).await?;
+    send_sample_events(&client).await?;
     relay.refuse("bob", "451 try again later");
-    let schedule = soon(&["ann@example.org", "bob@example.org"]);
+    let schedule = schedule_due_soon(&["ann@example.org", "bob@example.org"]);
     client.schedule_dashboard("sales", Some(schedule.clone()), "test").await?;
-    delivered(&client, "sales", |one| one.sent || one.error.contains("451")).await?;
-    eventually("Ann has the report", || !relay.got().is_empty()).await?;
+    wait_for_deliveries(&client, "sales", |one| one.sent || one.error.contains("451")).await?;
+    eventually("Ann has the report", || !relay.received().is_empty()).await?;
 
     // Bob's retry happens after the restart, which shows that the new owner has looked at the
     // schedule.
@@ -255,26 +255,26 @@ async fn a_scheduled_report_arrives_once_despite_refusals_and_restarts() -> Resu
     }
     relay.accept_all();
     for place in 0..3 {
-        cluster.begin_again(place)?;
+        cluster.relaunch(place)?;
     }
     for place in 0..3 {
-        cluster.there(place).await?;
+        cluster.wait_until_ready(place).await?;
     }
-    delivered(&client, "sales", |one| one.sent).await?;
+    wait_for_deliveries(&client, "sales", |one| one.sent).await?;
 
     // Moving the time to later today must not repeat the report. Another dashboard's report marks
     // that time.
-    client.put_dashboard(EMPTY, None, "test").await?;
-    let later = soon(&["ann@example.org", "bob@example.org"]);
+    client.put_dashboard(EMPTY_DASHBOARD, None, "test").await?;
+    let later = schedule_due_soon(&["ann@example.org", "bob@example.org"]);
     let is_same_day = later.at > schedule.at;
     let marker = DashboardSchedule { to: vec!["cyd@example.org".to_owned()], ..later.clone() };
     if is_same_day {
         client.schedule_dashboard("sales", Some(later), "test").await?;
     }
     client.schedule_dashboard("empty", Some(marker), "test").await?;
-    delivered(&client, "empty", |one| one.sent).await?;
+    wait_for_deliveries(&client, "empty", |one| one.sent).await?;
 
-    let got = relay.got();
+    let got = relay.received();
     let recipients: Vec<&str> = got.iter().map(|mail| mail.to.as_str()).collect();
     assert_eq!(recipients, ["ann@example.org", "bob@example.org", "cyd@example.org"]);
     ensure!(got[..2].iter().all(|mail| mail.part("text/plain").contains("1,240.50")));
@@ -284,7 +284,7 @@ async fn a_scheduled_report_arrives_once_despite_refusals_and_restarts() -> Resu
 #[tokio::test(flavor = "multi_thread")]
 async fn only_administrators_send_reports_outside_the_workspace() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
-    let guarded = Guarded::start_with(1, with_relay(Setup::default(), &relay.url())).await?;
+    let guarded = GuardedCluster::start_with(1, with_relay(Setup::default(), &relay.url())).await?;
     let admin = guarded.admin()?;
     let [kim, lee, dev, guest] =
         ["kim@x.example", "lee@x.example", "dev@x.example", "guest@y.example"];
@@ -292,7 +292,7 @@ async fn only_administrators_send_reports_outside_the_workspace() -> Result<()> 
         let request = InviteRequest { link_only: true, ..invitation("default", email, profile) };
         admin.invite(request).await?;
     }
-    admin.put_dashboard(EMPTY, None, "test").await?;
+    admin.put_dashboard(EMPTY_DASHBOARD, None, "test").await?;
     let standard = guarded.token("default", "standard").await?;
     let viewer = guarded.token("default", "viewer").await?;
     let writer = guarded.token_with("default", &["reports.write"]).await?;
@@ -303,7 +303,8 @@ async fn only_administrators_send_reports_outside_the_workspace() -> Result<()> 
         (&writer, kim, "reports.read"),
     ] {
         let client = guarded.client(token)?;
-        let scheduled = client.schedule_dashboard("empty", Some(soon(&[to])), "").await;
+        let scheduled =
+            client.schedule_dashboard("empty", Some(schedule_due_soon(&[to])), "").await;
         let error = scheduled.err().context("the schedule was accepted")?;
         ensure!(error.to_string().contains(missing), "{error}");
         let send = ["dashboard", "send", "empty", "--to", to];
@@ -315,15 +316,15 @@ async fn only_administrators_send_reports_outside_the_workspace() -> Result<()> 
     // even if an administrator saves the schedule again.
     let far = |to: &[&str]| DashboardSchedule {
         at: (Timestamp::now() + SignedDuration::from_hours(2)).strftime("%H:%M").to_string(),
-        ..soon(to)
+        ..schedule_due_soon(to)
     };
     admin.schedule_dashboard("empty", Some(far(&[guest])), "").await?;
     let standard = guarded.client(&standard)?;
     standard.schedule_dashboard("empty", Some(far(&[guest, kim, lee])), "").await?;
     admin.remove_person("default", lee, false).await?;
-    admin.schedule_dashboard("empty", Some(soon(&[guest, kim, lee])), "").await?;
-    delivered(&admin, "empty", |one| one.sent || one.error.contains("no longer")).await?;
-    let mut recipients: Vec<String> = relay.got().into_iter().map(|mail| mail.to).collect();
+    admin.schedule_dashboard("empty", Some(schedule_due_soon(&[guest, kim, lee])), "").await?;
+    wait_for_deliveries(&admin, "empty", |one| one.sent || one.error.contains("no longer")).await?;
+    let mut recipients: Vec<String> = relay.received().into_iter().map(|mail| mail.to).collect();
     recipients.sort();
     assert_eq!(recipients, [guest, kim]);
     Ok(())

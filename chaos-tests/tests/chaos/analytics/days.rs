@@ -1,7 +1,7 @@
 //! Daily counts follow the calendar of a time zone, count each thing once, and survive a restart.
 
-use crate::support::mailing::{OFFER, Shop};
-use crate::support::{customer, now, publish, says, send, signal};
+use crate::support::mailing::{OFFER_JOURNEY, Shop};
+use crate::support::{customer, ensure_contains, now, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use jiff::Timestamp;
 use serde_json::json;
@@ -13,7 +13,7 @@ use sojourn_client::{Client, History};
 const HOUR: i64 = 3_600_000_000;
 const DAY: i64 = 24 * HOUR;
 
-const SALE: &str = "
+const SALE_JOURNEY: &str = "
 journey: sale
 entry: [{ on: sale.opened }]
 stages:
@@ -38,7 +38,7 @@ async fn days_start_at_midnight_in_the_time_zone_and_survive_a_restart() -> Resu
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let client = cluster.client()?;
     let cli = cluster.commands();
-    publish(&client, SALE).await?;
+    publish(&client, SALE_JOURNEY).await?;
     let midnight = now() / DAY * DAY - 5 * DAY;
     let times = [-DAY - 20 * HOUR, -10 * HOUR, -1, 0, HOUR];
     for (who, after) in ["a", "b", "c", "d", "e"].into_iter().zip(times) {
@@ -70,19 +70,22 @@ async fn days_start_at_midnight_in_the_time_zone_and_survive_a_restart() -> Resu
     for who in ["a", "c"] {
         let key = format!("id={who}");
         let erase = ["customer", "erase", &key, "--reason", "asked", "--yes"];
-        cli.ends(0, &erase).await?;
+        cli.expect_exit(0, &erase).await?;
     }
     ensure!(totals(&client).await? == [5, 3, 1, 0]);
     let daily = cli.json(&["execution", "daily", "--journey", "sale"]).await?;
     ensure!(daily["current"]["journeys"]["sale"]["entered"] == 5, "{daily}");
     let other = cli.json(&["execution", "daily", "--journey", "other"]).await?;
     ensure!(other["current"]["total"]["entered"] == 0, "{other}");
-    says(&cli.ends(1, &["execution", "daily", "--days", "91"]).await?, "at most 90")?;
+    ensure_contains(
+        &cli.expect_exit(1, &["execution", "daily", "--days", "91"]).await?,
+        "at most 90",
+    )?;
 
     for place in 0..3 {
         cluster.stop(place).await?;
-        cluster.again(place).await?;
-        cluster.whole(3).await?;
+        cluster.restart(place).await?;
+        cluster.wait_until_healthy(3).await?;
     }
     ensure!(totals(&cluster.client()?).await? == [5, 3, 1, 0]);
     Ok(())
@@ -91,13 +94,13 @@ async fn days_start_at_midnight_in_the_time_zone_and_survive_a_restart() -> Resu
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn imported_history_counts_its_entries_and_explains_its_unsent_emails() -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
-    publish(&shop.client, OFFER).await?;
+    publish(&shop.client, OFFER_JOURNEY).await?;
     let old = signal("shop.offer", &customer("ann"), "1")
         .attributes(&json!({ "email": "ann@example.org" }))?
         .time(Timestamp::from_microsecond(now() - 10 * DAY)?);
     send(&shop.client, old.history(History::Last)).await?;
     let started = now();
-    ensure!(shop.offer("bo", "bo@example.org").await?);
+    ensure!(shop.send_offer("bo", "bo@example.org").await?);
     let [entered, .., sent] = totals(&shop.client).await?;
     ensure!((entered, sent) == (2, 1));
     let request = GetDailyCountsRequest::default();

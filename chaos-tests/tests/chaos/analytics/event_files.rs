@@ -1,7 +1,7 @@
 //! Event logs in the files that analysts have: their formats, their activity names, and importing
 //! them again.
 
-use crate::support::says;
+use crate::support::ensure_contains;
 use crate::support::senders::{python, run_script};
 use anyhow::{Result, ensure};
 use proptest::prelude::*;
@@ -210,7 +210,7 @@ async fn an_order_keeps_its_first_row(cli: &Cli, dir: &TempDir) -> Result<()> {
     let of_file = [&[file.as_str()], &flags[..]].concat();
     ensure!(report(cli, "end_activities", &of_file).await? == expected);
     let exported =
-        cli.ends(0, &[&["path", "export", "--to", "csv"], &of_file[..]].concat()).await?;
+        cli.expect_exit(0, &[&["path", "export", "--to", "csv"], &of_file[..]].concat()).await?;
     ensure!(exported.matches(",paid,").count() == 3 && !exported.contains(",item,"), "{exported}");
     for (workspace, mode) in [("live", "--yes"), ("history", "--history")] {
         let summary = import(cli, workspace, &file, &[&flags[..], &[mode]].concat()).await?;
@@ -241,7 +241,7 @@ async fn a_later_export_of_deals_adds_only_the_stages_reached_since() -> Result<
     server.client()?.publish_paths("paths: log\ntouchpoints: New\n", "", "").await?;
     let april = write(&dir, "april.csv", &april)?;
     let again = [&["signal", "import", april.as_str(), "--paths", "log"], &flags[..]].concat();
-    says(&cli.ends(1, &again).await?, "does not include the signal type Won")?;
+    ensure_contains(&cli.expect_exit(1, &again).await?, "does not include the signal type Won")?;
 
     let request = EventLogRequest {
         file: std::fs::read(april)?.into(),
@@ -263,20 +263,24 @@ async fn a_later_export_of_deals_adds_only_the_stages_reached_since() -> Result<
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn missing_values_are_reported_by_cause_and_can_be_named() -> Result<()> {
-    let cli = Cli::of("http://127.0.0.1:1");
+    let cli = Cli::new("http://127.0.0.1:1");
     let dir = TempDir::new()?;
     let rows = "user,step,time,amount\nNA,a,2026031409,n/a\nNULL,a,202603140900,NaN\n(not set),a,20260314090000,1\n\
                 ,a,2026-03-14,1\n1.23457E+17,a,2026-03-14,1\n1.5E+20,a,2026-03-14,1\n";
     let file = write(&dir, "log.csv", rows)?;
     let command = ["path", "export", file.as_str(), "--to", "csv", "--data", "amount:number"];
     let command = [&command[..], &COLUMNS[..]].concat();
-    let text = cli.ends(0, &command).await?;
+    let text = cli.expect_exit(0, &command).await?;
     ensure!(text.matches("2026-03-14T09:00:00Z").count() == 3, "{text}");
-    says(&text, "2 rows have the customer (not set) or NULL")?;
-    says(&text, "1 event is left out, the first on line 5: column user: it is empty")?;
-    says(&text, "2 events are left out, the first on line 6: column user: \"1.23457E+17\"")?;
-    let text = cli.ends(0, &[&command[..], &["--missing", "NULL,(not set)"]].concat()).await?;
-    says(&text, "3 events are left out, the first on line 3")?;
+    ensure_contains(&text, "2 rows have the customer (not set) or NULL")?;
+    ensure_contains(&text, "1 event is left out, the first on line 5: column user: it is empty")?;
+    ensure_contains(
+        &text,
+        "2 events are left out, the first on line 6: column user: \"1.23457E+17\"",
+    )?;
+    let text =
+        cli.expect_exit(0, &[&command[..], &["--missing", "NULL,(not set)"]].concat()).await?;
+    ensure_contains(&text, "3 events are left out, the first on line 3")?;
     ensure!(text.contains("NA,a,") && !text.contains("NULL"), "{text}");
     Ok(())
 }

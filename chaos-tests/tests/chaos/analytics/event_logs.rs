@@ -6,8 +6,8 @@ use anyhow::{Result, ensure};
 use jiff::Timestamp;
 use rand::RngExt;
 use serde_json::{Value, json};
-use sojourn_chaos_tests::chance::chance;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::chance::rng_for_test;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Paths;
@@ -15,7 +15,7 @@ use sojourn_paths::{Event, Log, LogBuilder, Query, report};
 use std::fmt::Write as _;
 use std::path::Path;
 
-const DEFINITION: &str = "
+const DEFINITION_PATHS: &str = "
 paths: orders
 goal: Send_bill
 variables: { land: signal.data.Country, amount: { type: number, from: signal.data.Amount } }
@@ -93,7 +93,7 @@ async fn server_reports_match_reports_on_the_imported_file() -> Result<()> {
         ensure!(of_file == of_server, "{of_file}\n{of_server}");
     }
 
-    let definition = write("d.yaml", DEFINITION)?;
+    let definition = write("d.yaml", DEFINITION_PATHS)?;
     let journey = write("j.yaml", JOURNEY)?;
     let elsewhere = r#"{ "not": { "vars": { "land": "NL" } } }"#;
     for (flag, file, filter) in
@@ -136,7 +136,7 @@ async fn server_reports_match_reports_on_the_imported_file() -> Result<()> {
 
 /// An event that the server accepted.
 #[derive(Clone)]
-struct Sent {
+struct SentEvent {
     who: String,
     kind: String,
     time: Timestamp,
@@ -144,14 +144,14 @@ struct Sent {
     group: String,
 }
 
-fn log(sent: &[Sent]) -> Result<Log> {
+fn log(sent: &[SentEvent]) -> Result<Log> {
     let mut log = LogBuilder::default();
-    log.variables(["group".to_owned()]);
+    log.declare_event_properties(["group".to_owned()]);
     for one in sent {
         let time = one.time.as_microsecond();
         log.add(&Event { case: &one.who, activity: &one.kind, time, start: None })?;
         if !one.group.is_empty() {
-            log.set(&one.who, time, 0, &one.group);
+            log.set_event_value(&one.who, time, 0, &one.group);
         }
     }
     Ok(log.build())
@@ -159,7 +159,10 @@ fn log(sent: &[Sent]) -> Result<Log> {
 
 /// Checks that the server's reports equal those computed directly from `sent`, both with and
 /// without variables.
-async fn as_a_fresh_scan(client: &sojourn_client::Client, sent: &[Sent]) -> Result<()> {
+async fn check_matches_fresh_scan(
+    client: &sojourn_client::Client,
+    sent: &[SentEvent],
+) -> Result<()> {
     const CONFIG: &str = r#"{
         "variables": { "group": "signal.data.group" },
         "goals": "s.paid",
@@ -169,28 +172,28 @@ async fn as_a_fresh_scan(client: &sojourn_client::Client, sent: &[Sent]) -> Resu
         let query: Query = serde_json::from_str(config)?;
         let answer = client.path_report("all", config, Paths::All).await?;
         let found: Value = serde_json::from_str(&answer.report)?;
-        let expected = report::make("all", &log(sent)?, &query)?;
+        let expected = report::compute("all", &log(sent)?, &query)?;
         ensure!(found == expected, "of {} events: {found:#}\n{expected:#}", sent.len());
     }
     Ok(())
 }
 
 /// Starts an execution that never ends, so that retention does not delete the customer's events.
-async fn stay(client: &sojourn_client::Client, who: &str) -> Result<Sent> {
+async fn start_endless_execution(client: &sojourn_client::Client, who: &str) -> Result<SentEvent> {
     let time = Timestamp::from_second(1_770_001_000)?;
     send(client, signal("s.stay", &customer(who), "stay").time(time)).await?;
-    Ok(Sent { who: who.to_owned(), kind: "s.stay".to_owned(), time, group: String::new() })
+    Ok(SentEvent { who: who.to_owned(), kind: "s.stay".to_owned(), time, group: String::new() })
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn reports_match_a_fresh_scan_after_late_repeated_and_erased_events() -> Result<()> {
-    let mut chance = chance("late and repeated events")?;
+    let mut chance = rng_for_test("late and repeated events")?;
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     client.publish_paths("{ paths: all, touchpoints: s.* }", "", "story").await?;
 
-    let mut sent: Vec<Sent> = Vec::new();
+    let mut sent: Vec<SentEvent> = Vec::new();
     for round in 0..25 {
         for _ in 0..chance.random_range(1..8) {
             let again = !sent.is_empty() && chance.random_bool(0.2);
@@ -199,7 +202,7 @@ async fn reports_match_a_fresh_scan_after_late_repeated_and_erased_events() -> R
                 // Use a narrow range of times, so that some events are out of order and some are
                 // simultaneous.
                 let minute = chance.random_range(0..40);
-                sent.push(Sent {
+                sent.push(SentEvent {
                     who: format!("c{}", chance.random_range(0..6)),
                     kind: ["s.seen", "s.asked", "s.paid"][chance.random_range(0..3)].to_owned(),
                     time: Timestamp::from_second(1_770_000_000 + 60 * minute)?,
@@ -216,9 +219,9 @@ async fn reports_match_a_fresh_scan_after_late_repeated_and_erased_events() -> R
             ensure!((receipt.word() == "duplicate") == again, "{receipt:?}");
         }
         if round % 10 == 9 {
-            server.crash().await?;
+            server.kill_and_restart().await?;
         }
-        as_a_fresh_scan(&client, &sent).await?;
+        check_matches_fresh_scan(&client, &sent).await?;
     }
 
     let stays = "{ journey: stays, entry: [{ on: s.stay }], stages: [{ stage: here, transitions: [{ to: gone, on: s.left }] }, { stage: gone, end: left }] }";
@@ -226,20 +229,22 @@ async fn reports_match_a_fresh_scan_after_late_repeated_and_erased_events() -> R
     let all: Vec<String> = (0..6).map(|n| format!("c{n}")).collect();
     let (kept, erased) = all.split_at(chance.random_range(1..5));
     for who in kept {
-        sent.push(stay(&client, who).await?);
+        sent.push(start_endless_execution(&client, who).await?);
     }
     server.set_env("SOJOURN_LIMITS__DEDUP_SECONDS", "1");
     server.set_env("SOJOURN_RETENTION__ENDED", "2s");
     server.set_env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "1");
-    server.crash().await?;
+    server.kill_and_restart().await?;
     sent.retain(|one| kept.contains(&one.who));
     // The first reports still include everyone and fill the node's cache, which must then drop the
     // expired customers.
-    until("the others are erased", WHOLE, async || Ok(as_a_fresh_scan(&client, &sent).await.ok()))
-        .await?;
+    until("the others are erased", HEALTHY_TIMEOUT, async || {
+        Ok(check_matches_fresh_scan(&client, &sent).await.ok())
+    })
+    .await?;
     for who in erased {
-        sent.push(stay(&client, who).await?);
-        as_a_fresh_scan(&client, &sent).await?;
+        sent.push(start_endless_execution(&client, who).await?);
+        check_matches_fresh_scan(&client, &sent).await?;
     }
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! Splits and gradual rollouts on running servers.
 
-use crate::support::{customer, execution, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, execution, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
 use serde_json::{Value, json};
@@ -13,7 +13,7 @@ use sojourn_journey::data::draw::{draw, is_in_share};
 use sojourn_journey::data::signal::Identifier;
 use std::ops::Range;
 
-fn trial(control: u32) -> String {
+fn trial_journey(control: u32) -> String {
     format!(
         "
 journey: trial
@@ -37,12 +37,12 @@ stages:
 
 /// The trial journey with experiment metrics. Only a metric uses `shop.paid`, and the
 /// `trial.started` signal that leads to the split must not count towards `Refunds`.
-fn measured(control: u32) -> String {
+fn journey_with_metrics(control: u32) -> String {
     let metrics = "      metrics:
         - { title: Revenue, on: shop.paid, sum: signal.data.amount, where: signal.data.currency == 'EUR', within: 14d }
         - { title: Refunds, on: [shop.refunded, trial.started], where: signal.id.contains('-1-'), better: lower }
       groups:";
-    trial(control).replace("      groups:", metrics)
+    trial_journey(control).replace("      groups:", metrics)
 }
 
 /// Pays in euros, some days ago.
@@ -77,7 +77,7 @@ fn names(numbers: Range<u32>) -> Vec<String> {
     numbers.map(|n| format!("c{n}")).collect()
 }
 
-async fn tell(client: &Client, kind: &str, round: u32, names: &[String]) -> Result<()> {
+async fn send_to_each(client: &Client, kind: &str, round: u32, names: &[String]) -> Result<()> {
     let one = |name: &String| {
         send(client, signal(kind, &customer(name), &format!("{kind}-{round}-{name}")))
     };
@@ -99,29 +99,29 @@ fn counts(period: &ExperimentPeriod) -> Vec<(usize, usize)> {
 async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let client = cluster.client()?.with_workspace("shop");
-    publish(&client, &measured(50)).await?;
+    publish(&client, &journey_with_metrics(50)).await?;
     let everyone = names(0..300);
     let (control, discount): (Vec<String>, Vec<String>) =
         everyone.iter().cloned().partition(|name| is_held_out("shop", "id", name));
-    tell(&client, "trial.started", 1, &everyone).await?;
-    tell(&client, "order.paid", 1, &control[..10]).await?;
-    tell(&client, "order.paid", 1, &discount[..90]).await?;
+    send_to_each(&client, "trial.started", 1, &everyone).await?;
+    send_to_each(&client, "order.paid", 1, &control[..10]).await?;
+    send_to_each(&client, "order.paid", 1, &discount[..90]).await?;
 
     // The remaining executions are still active when the shares change. They count towards the
     // period in which they were assigned.
-    publish(&client, &measured(10)).await?;
+    publish(&client, &journey_with_metrics(10)).await?;
     cluster.kill(1)?;
-    tell(&client, "order.paid", 2, &discount[90..100]).await?;
-    tell(&client, "trial.left", 1, &everyone).await?;
-    tell(&client, "trial.started", 2, &everyone).await?;
+    send_to_each(&client, "order.paid", 2, &discount[90..100]).await?;
+    send_to_each(&client, "trial.left", 1, &everyone).await?;
+    send_to_each(&client, "trial.started", 2, &everyone).await?;
     for name in &control {
         let stage = execution(&client, &customer(name), "trial").await?.stage;
         ensure!(stage == "waiting", "{name} moved to {stage}");
     }
-    tell(&client, "order.paid", 3, &everyone).await?;
-    tell(&client, "trial.started", 1, &names(300..320)).await?;
-    cluster.again(1).await?;
-    cluster.whole(3).await?;
+    send_to_each(&client, "order.paid", 3, &everyone).await?;
+    send_to_each(&client, "trial.started", 1, &names(300..320)).await?;
+    cluster.restart(1).await?;
+    cluster.wait_until_healthy(3).await?;
     cluster.verify().await?;
 
     let found = periods(&client).await?;
@@ -136,9 +136,9 @@ async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()>
     let cli = cluster.commands();
     let command =
         ["journey", "experiment", "trial", "offer", "--workspace", "shop", "--deadline", "60s"];
-    let text = cli.ends(0, &command).await?;
-    says(&text, "nothing has counted towards Revenue yet")?;
-    says(&text, "discount leads on the goal; check the metrics")?;
+    let text = cli.expect_exit(0, &command).await?;
+    ensure_contains(&text, "nothing has counted towards Revenue yet")?;
+    ensure_contains(&text, "discount leads on the goal; check the metrics")?;
     let printed = cli.json(&command).await?;
     ensure!(printed["experiments"][0]["periods"][0]["groups"][1]["goals"] == 100, "{printed}");
 
@@ -155,7 +155,7 @@ async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()>
     }
     let dollars = signal("shop.paid", &customer(&discount[1]), "dollars");
     send(&client, dollars.data(&json!({ "amount": 5_000, "currency": "USD" }))?).await?;
-    tell(&client, "shop.refunded", 1, &control[..2]).await?;
+    send_to_each(&client, "shop.refunded", 1, &control[..2]).await?;
     let printed = cli.json(&command).await?;
     let periods = &printed["experiments"][0]["periods"];
     let revenue = &periods[0]["metrics"][0];
@@ -171,15 +171,15 @@ async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()>
             && periods[1]["metrics"][0]["groups"][1]["customers"] == second.groups[1].customers,
         "{printed}"
     );
-    let text = cli.ends(0, &command).await?;
-    says(&text, "discount leads on the goal, but is behind on Revenue")?;
-    says(&text, "add nothing (1 in group control)")?;
+    let text = cli.expect_exit(0, &command).await?;
+    ensure_contains(&text, "discount leads on the goal, but is behind on Revenue")?;
+    ensure_contains(&text, "add nothing (1 in group control)")?;
     ensure!(!text.contains("winner: discount"), "{text}");
     pay(&client, &key("id", &discount[2]), json!(2_000), 0).await?;
-    says(&cli.ends(0, &command).await?, "winner: discount")?;
+    ensure_contains(&cli.expect_exit(0, &command).await?, "winner: discount")?;
 
     let misspelt = ["journey", "experiment", "trial", "ofer", "--workspace", "shop"];
-    says(&cli.ends(1, &misspelt).await?, "expected one of offer")
+    ensure_contains(&cli.expect_exit(1, &misspelt).await?, "expected one of offer")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -187,13 +187,13 @@ async fn one_signal_that_takes_two_runs_through_a_split_counts_the_customer_once
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
     let client = server.client()?;
     let first = "reentry: { mode: concurrent }\nstages:\n  - { stage: new, transitions: [{ to: choose, on: trial.used }] }\n";
-    publish(&client, &trial(50).replace("stages:\n", first)).await?;
+    publish(&client, &trial_journey(50).replace("stages:\n", first)).await?;
     let ada = ["ada".to_owned()];
-    tell(&client, "trial.started", 1, &ada).await?;
-    tell(&client, "trial.started", 2, &ada).await?;
-    tell(&client, "trial.used", 1, &ada).await?;
-    server.crash().await?;
-    tell(&client, "order.paid", 1, &ada).await?;
+    send_to_each(&client, "trial.started", 1, &ada).await?;
+    send_to_each(&client, "trial.started", 2, &ada).await?;
+    send_to_each(&client, "trial.used", 1, &ada).await?;
+    server.kill_and_restart().await?;
+    send_to_each(&client, "order.paid", 1, &ada).await?;
     let mut found = counts(&periods(&client).await?[0]);
     found.sort_unstable();
     ensure!(found == [(0, 0), (1, 1)], "{found:?}");
@@ -205,8 +205,8 @@ async fn merged_customers_keep_the_earlier_group() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    cli.ends(0, &["identity", "put", "id", "device"]).await?;
-    publish(&client, &measured(50)).await?;
+    cli.expect_exit(0, &["identity", "put", "id", "device"]).await?;
+    publish(&client, &journey_with_metrics(50)).await?;
     let pick = |name: &str, held_out: bool| {
         names(0..100).into_iter().find(|value| is_held_out("default", name, value) == held_out)
     };
@@ -223,8 +223,8 @@ async fn merged_customers_keep_the_earlier_group() -> Result<()> {
     ensure!(stage == "waiting", "the merged customer is in {stage}");
     let period = periods(&client).await?.remove(0);
     ensure!(period.merges_across == 1 && counts(&period) == [(1, 0), (1, 0)], "{period:?}");
-    let exported = cli.ends(0, &["customer", "export", &format!("id={id}")]).await?;
-    says(&exported, r#""group":"control""#)?;
+    let exported = cli.expect_exit(0, &["customer", "export", &format!("id={id}")]).await?;
+    ensure_contains(&exported, r#""group":"control""#)?;
 
     // An anonymous visitor's payments are stored because a metric uses them, and count once the
     // visitor is identified. The metric's window starts at the earlier of the merged customer's two
@@ -236,12 +236,12 @@ async fn merged_customers_keep_the_earlier_group() -> Result<()> {
     send(&client, linking).await?;
     // When the control group's share drops to 0, the customer is reassigned, but still counts in
     // their original group and period.
-    publish(&client, &measured(0)).await?;
+    publish(&client, &journey_with_metrics(0)).await?;
     send(&client, signal("trial.started", &customer(&id), "6")).await?;
     ensure!(execution(&client, &customer(&id), "trial").await?.stage == "offered");
     let report = ["journey", "experiment", "trial", "--deadline", "60s"];
     let printed = cli.json(&report).await?;
-    says(&printed.to_string(), "leave out 1 of 1 customers in discount")?;
+    ensure_contains(&printed.to_string(), "leave out 1 of 1 customers in discount")?;
     let revenue =
         |period: usize| totals(&printed["experiments"][0]["periods"][period]["metrics"][0]);
     ensure!(
@@ -258,7 +258,7 @@ async fn a_simulation_assigns_the_same_experiment_groups_as_its_workspace() -> R
     let journey = dir.path().join("trial.yaml");
     let input = dir.path().join("in.csv");
     let everyone = names(0..500);
-    std::fs::write(&journey, trial(50))?;
+    std::fs::write(&journey, trial_journey(50))?;
     std::fs::write(&input, format!("who\n{}\n", everyone.join("\n")))?;
     let journey = journey.to_string_lossy();
     let input = input.to_string_lossy();
@@ -268,7 +268,7 @@ async fn a_simulation_assigns_the_same_experiment_groups_as_its_workspace() -> R
         command.extend(["--workspace", workspace]);
         command.extend(mapping.split(' '));
         // `simulate` calls no server.
-        let printed = Cli::of("http://127.0.0.1:0").json(&command).await?;
+        let printed = Cli::new("http://127.0.0.1:0").json(&command).await?;
         let held_out = everyone.iter().filter(|n| is_held_out(workspace, "id", n));
         let waiting = &printed["reports"][0]["stages"][2];
         ensure!(waiting["here"] == held_out.count(), "{workspace}: {waiting}");
@@ -276,7 +276,7 @@ async fn a_simulation_assigns_the_same_experiment_groups_as_its_workspace() -> R
     Ok(())
 }
 
-fn welcome(entry: &str) -> String {
+fn welcome_journey(entry: &str) -> String {
     format!(
         "{{ journey: welcome, entry: [{{ on: {entry} }}], reentry: {{ mode: concurrent }},
            stages: [{{ stage: new, transitions: [{{ to: over, on: a.end }}] }}, {{ stage: over, end: done }}] }}"
@@ -286,7 +286,7 @@ fn welcome(entry: &str) -> String {
 /// Enters 60 customers, and checks that `share` percent get version 2 and the rest version 1.
 async fn expect_share(client: &Client, round: u32, share: u32) -> Result<()> {
     let names = names(0..60);
-    tell(client, "a.start", round, &names).await?;
+    send_to_each(client, "a.start", round, &names).await?;
     for name in &names {
         let is_new = is_in_share("default", "welcome", 2, &key("id", name), share);
         let found = execution(client, &customer(name), "welcome").await?.version;
@@ -300,22 +300,22 @@ async fn a_version_is_rolled_out_by_share() -> Result<()> {
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    let old = welcome("[a.start, a.old]");
-    let new = welcome("[a.start, a.new]");
+    let old = welcome_journey("[a.start, a.old]");
+    let new = welcome_journey("[a.start, a.new]");
     let refusal = async |text: &str, share: u32| {
         let refused = client.publish_share(text, share, "test").await.err();
         refused.map(|error| error.to_string()).unwrap_or_default()
     };
-    says(&refusal(&old, 10).await, "without a share first")?;
+    ensure_contains(&refusal(&old, 10).await, "without a share first")?;
     publish(&client, &old).await?;
-    says(&refusal(&old, 10).await, "already live for everyone")?;
-    says(&refusal(&new, 101).await, "0 to 100")?;
+    ensure_contains(&refusal(&old, 10).await, "already live for everyone")?;
+    ensure_contains(&refusal(&new, 101).await, "0 to 100")?;
 
     ensure!(!client.publish_share(&new, 25, "test").await?.unchanged);
     ensure!(client.publish_share(&new, 25, "test").await?.unchanged);
     let delete = ["journey", "delete", "welcome", "--version", "1"];
-    says(&cli.ends(1, &delete).await?, "version 1 is live")?;
-    server.crash().await?;
+    ensure_contains(&cli.expect_exit(1, &delete).await?, "version 1 is live")?;
+    server.kill_and_restart().await?;
     expect_share(&client, 1, 25).await?;
     let shown = cli.json(&["journey", "show", "welcome"]).await?;
     ensure!(shown["rollout"] == json!({ "share": 25, "previous_version": 1 }), "{shown}");
@@ -345,23 +345,23 @@ async fn planning_and_publishing_say_when_a_rollout_ends() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, &welcome("[a.old]")).await?;
+    publish(&client, &welcome_journey("[a.old]")).await?;
     let file = server.scratch().join("welcome.yaml");
-    std::fs::write(&file, welcome("[a.new]"))?;
+    std::fs::write(&file, welcome_journey("[a.new]"))?;
     let file = file.display().to_string();
     let plan = ["journey", "plan", &file];
     let to_all = ["journey", "publish", &file];
-    ensure!(!cli.ends(0, &plan).await?.contains("rollout"));
+    ensure!(!cli.expect_exit(0, &plan).await?.contains("rollout"));
     for share in ["10", "25"] {
         let to_some = ["journey", "publish", &file, "--share", share];
-        ensure!(!cli.ends(0, &to_some).await?.contains("ended"));
+        ensure!(!cli.expect_exit(0, &to_some).await?.contains("ended"));
     }
-    says(&cli.ends(0, &plan).await?, "ends the rollout of version 2 to 25%")?;
+    ensure_contains(&cli.expect_exit(0, &plan).await?, "ends the rollout of version 2 to 25%")?;
     ensure!(cli.json(&plan).await?["rollout"]["share"] == 25);
-    says(&cli.ends(0, &to_all).await?, "ended the rollout to 25%")?;
-    ensure!(!cli.ends(0, &to_all).await?.contains("rollout"));
+    ensure_contains(&cli.expect_exit(0, &to_all).await?, "ended the rollout to 25%")?;
+    ensure!(!cli.expect_exit(0, &to_all).await?.contains("rollout"));
 
-    client.publish_share(&welcome("[a.newer]"), 5, "test").await?;
+    client.publish_share(&welcome_journey("[a.newer]"), 5, "test").await?;
     let ended = json!({ "share": 5, "previous_version": 2 });
     ensure!(cli.json(&to_all).await?["ended_rollout"] == ended);
     Ok(())

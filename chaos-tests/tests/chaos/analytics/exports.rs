@@ -1,9 +1,9 @@
 //! The values, filters, positions and permissions of `sojourn export`.
 
 use crate::customers::merges::{link_identifiers, signal};
-use crate::support::guarded::{self, Guarded};
+use crate::support::guarded::{self, GuardedCluster};
 use crate::support::senders::{python, run_script};
-use crate::support::{customer, publish, says, send};
+use crate::support::{customer, ensure_contains, publish, send};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
@@ -11,7 +11,7 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::wire::{self, ExportRow, ExportSelection, ExportTable};
 use sojourn_client::{Client, Paths, Signal};
 
-pub const SHOP: &str = r#"
+pub const SHOP_JOURNEY: &str = r#"
 journey: shop
 entry: [{ on: shop.opened }]
 exit: [{ on: shop.cancelled, outcome: cancelled }]
@@ -44,8 +44,8 @@ pub fn text(row: &ExportRow, column: usize) -> String {
     }
 }
 
-async fn ends(cli: &Cli, code: i32, line: &str) -> Result<String> {
-    cli.ends(code, &line.split(' ').collect::<Vec<_>>()).await
+async fn expect_exit(cli: &Cli, code: i32, line: &str) -> Result<String> {
+    cli.expect_exit(code, &line.split(' ').collect::<Vec<_>>()).await
 }
 
 /// Runs a command that prints JSON Lines, and returns these fields of each line, sorted.
@@ -62,7 +62,7 @@ async fn lines(cli: &Cli, line: &str, fields: &str) -> Result<Vec<String>> {
     Ok(rows)
 }
 
-async fn tell(client: &Client, who: &str, kind: &str, time: &str) -> Result<()> {
+async fn send_signal_at(client: &Client, who: &str, kind: &str, time: &str) -> Result<()> {
     let signal = crate::support::signal(kind, &customer(who), time);
     send(client, signal.time(time.parse()?)).await.map(drop)
 }
@@ -76,7 +76,7 @@ async fn every_format_keeps_identifiers_and_data_as_they_are() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, SHOP).await?;
+    publish(&client, SHOP_JOURNEY).await?;
     let names = ["+15550100", "-Nx4_a", "007", "1e5", "=1+1", "a,\"b\"; ü"];
     let data = json!({ "note": "two\nlines", "amount": 12.5 });
     for name in names {
@@ -86,7 +86,7 @@ async fn every_format_keeps_identifiers_and_data_as_they_are() -> Result<()> {
 
     for format in ["csv", "jsonl", "parquet", "xlsx"] {
         let file = format!("{}/signals.{format}", server.scratch().display());
-        ends(&cli, 0, &format!("export signals --exact -o {file}")).await?;
+        expect_exit(&cli, 0, &format!("export signals --exact -o {file}")).await?;
         let Some(script) = python("read_export.py") else {
             break;
         };
@@ -104,9 +104,9 @@ async fn every_format_keeps_identifiers_and_data_as_they_are() -> Result<()> {
         ensure!(found == names, "{format}: {found:?}");
     }
 
-    let guarded = ends(&cli, 0, "export signals").await?;
+    let guarded = expect_exit(&cli, 0, "export signals").await?;
     for part in [r#","=""=1+1""","#, ",+15550100,", "(1 in all)", "--exact"] {
-        says(&guarded, part)?;
+        ensure_contains(&guarded, part)?;
     }
     Ok(())
 }
@@ -116,12 +116,12 @@ async fn every_command_accepts_every_form_of_time() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, SHOP).await?;
+    publish(&client, SHOP_JOURNEY).await?;
     let file = format!("{}/shop.yaml", server.scratch().display());
-    std::fs::write(&file, SHOP)?;
+    std::fs::write(&file, SHOP_JOURNEY)?;
     let opened = "signal send shop.opened --customer";
-    ends(&cli, 0, &format!("{opened} id=ann --time 2026-03-01T09:00")).await?;
-    ends(&cli, 0, &format!("{opened} id=bo --time 1h")).await?;
+    expect_exit(&cli, 0, &format!("{opened} id=ann --time 2026-03-01T09:00")).await?;
+    expect_exit(&cli, 0, &format!("{opened} id=bo --time 1h")).await?;
 
     let replay = format!("journey replay {file}");
     for (time, customers) in [
@@ -143,24 +143,24 @@ async fn every_command_accepts_every_form_of_time() -> Result<()> {
             let rows = cli.json(&audit).await?;
             ensure!(rows.as_array().map(Vec::len) == Some(count), "{flag} {time}: {rows}");
         }
-        ends(&cli, 0, &format!("path overview --since {time}")).await?;
-        ends(&cli, 0, &format!("execution weekly --at {time}")).await?;
+        expect_exit(&cli, 0, &format!("path overview --since {time}")).await?;
+        expect_exit(&cli, 0, &format!("execution weekly --at {time}")).await?;
     }
     for (command, code) in
         [("audit list", 2), (replay.as_str(), 2), ("export signals", 2), ("path overview", 1)]
     {
-        let error = ends(&cli, code, &format!("{command} --since soon")).await?;
-        says(&error, "is not a valid time; expected a date")?;
+        let error = expect_exit(&cli, code, &format!("{command} --since soon")).await?;
+        ensure_contains(&error, "is not a valid time; expected a date")?;
     }
 
     // `--since 7d` resolves to a different time in each run, but repeating the command must not
     // send the signals again.
     for _ in 0..2 {
-        ends(&cli, 0, "path signal shop.added --since 7d --yes").await?;
+        expect_exit(&cli, 0, "path signal shop.added --since 7d --yes").await?;
     }
     ensure!(lines(&cli, "export signals --type shop.added", "customer").await? == ["bo"]);
-    let again = ends(&cli, 0, "path signal shop.added --since 7d --yes").await?;
-    says(&again, "duplicate")?;
+    let again = expect_exit(&cli, 0, "path signal shop.added --since 7d --yes").await?;
+    ensure_contains(&again, "duplicate")?;
     Ok(())
 }
 
@@ -169,15 +169,15 @@ async fn filters_select_rows_and_a_position_continues_only_the_same_export() -> 
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, SHOP).await?;
-    publish(&client, &SHOP.replace("shop", "kiosk")).await?;
-    tell(&client, "ann", "shop.opened", "2026-02-28T23:00:00Z").await?;
-    tell(&client, "ann", "shop.added", "2026-03-01T01:00:00Z").await?;
-    tell(&client, "bo", "kiosk.opened", "2026-03-02T00:00:00Z").await?;
-    ends(&cli, 0, "workspace create other").await?;
+    publish(&client, SHOP_JOURNEY).await?;
+    publish(&client, &SHOP_JOURNEY.replace("shop", "kiosk")).await?;
+    send_signal_at(&client, "ann", "shop.opened", "2026-02-28T23:00:00Z").await?;
+    send_signal_at(&client, "ann", "shop.added", "2026-03-01T01:00:00Z").await?;
+    send_signal_at(&client, "bo", "kiosk.opened", "2026-03-02T00:00:00Z").await?;
+    expect_exit(&cli, 0, "workspace create other").await?;
     let other = client.with_workspace("other");
-    publish(&other, SHOP).await?;
-    tell(&other, "cy", "shop.opened", "2026-03-02T00:00:00Z").await?;
+    publish(&other, SHOP_JOURNEY).await?;
+    send_signal_at(&other, "cy", "shop.opened", "2026-03-02T00:00:00Z").await?;
 
     let visits = "customer stage state duration_s next_stage left_by";
     let found = lines(&cli, "export visits --journey shop", visits).await?;
@@ -209,9 +209,9 @@ async fn filters_select_rows_and_a_position_continues_only_the_same_export() -> 
 
     let at = server.scratch().display();
     let nightly = format!("export visits --since 2026-01-01 --state {at}/state");
-    ends(&cli, 0, &format!("{nightly} -o {at}/first.csv")).await?;
-    tell(&client, "bo", "kiosk.paid", "2026-03-03T00:00:00Z").await?;
-    tell(&client, "ann", "shop.paid", "2026-03-01T01:01:00Z").await?;
+    expect_exit(&cli, 0, &format!("{nightly} -o {at}/first.csv")).await?;
+    send_signal_at(&client, "bo", "kiosk.paid", "2026-03-03T00:00:00Z").await?;
+    send_signal_at(&client, "ann", "shop.paid", "2026-03-01T01:01:00Z").await?;
     for (line, code, reason) in [
         (format!("{nightly} -o {at}/first.csv"), 1, "--overwrite"),
         (format!("{nightly} --journey shop"), 1, "other journeys"),
@@ -224,7 +224,7 @@ async fn filters_select_rows_and_a_position_continues_only_the_same_export() -> 
         ("export visits --since yesterday".into(), 2, "not a valid time"),
         (format!("export visits -o {at}/visits.txt"), 2, "--format"),
     ] {
-        says(&ends(&cli, code, &line).await?, reason)?;
+        ensure_contains(&expect_exit(&cli, code, &line).await?, reason)?;
     }
     let found = lines(&cli, &nightly, visits).await?;
     let expected = ["ann cart left 60.0 paid signal", "ann paid final null null null"];
@@ -244,9 +244,9 @@ async fn a_visit_continues_across_a_migration_and_a_split_is_a_visit() -> Result
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, SHOP).await?;
-    tell(&client, "ann", "shop.opened", "2026-03-01T00:00:00Z").await?;
-    tell(&client, "ann", "shop.added", "2026-03-01T00:01:00Z").await?;
+    publish(&client, SHOP_JOURNEY).await?;
+    send_signal_at(&client, "ann", "shop.opened", "2026-03-01T00:00:00Z").await?;
+    send_signal_at(&client, "ann", "shop.added", "2026-03-01T00:01:00Z").await?;
     let nightly = format!("export visits --state {}/state", server.scratch().display());
     let fields = "visit version stage state duration_s left_by";
     ensure!(lines(&cli, &nightly, fields).await?.len() == 2);
@@ -256,7 +256,7 @@ async fn a_visit_continues_across_a_migration_and_a_split_is_a_visit() -> Result
       name: offer
       groups: [{ group: a, share: 50, to: paid }, { group: b, share: 50, to: paid }]
 ";
-    let second = SHOP.replace("cart", "basket").replace("to: paid", "to: choose") + split;
+    let second = SHOP_JOURNEY.replace("cart", "basket").replace("to: paid", "to: choose") + split;
     publish(&client, &second).await?;
     let request = json!({
         "command": {
@@ -273,7 +273,7 @@ async fn a_visit_continues_across_a_migration_and_a_split_is_a_visit() -> Result
     let found = lines(&cli, &nightly, fields).await?;
     ensure!(found == ["2 2 basket current null null"], "{found:?}");
 
-    tell(&client, "ann", "shop.paid", "2026-03-01T00:03:00Z").await?;
+    send_signal_at(&client, "ann", "shop.paid", "2026-03-01T00:03:00Z").await?;
     let found = lines(&cli, "export visits", fields).await?;
     let expected = [
         "1 1 browsing left 60.0 signal",
@@ -291,10 +291,10 @@ async fn a_visit_continues_across_a_migration_and_a_split_is_a_visit() -> Result
 async fn a_path_list_exported_in_parts_contains_each_path_once() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
-    publish(&client, SHOP).await?;
+    publish(&client, SHOP_JOURNEY).await?;
     let mut names: Vec<String> = (0..30).map(|n| format!("c{n}")).collect();
     for name in &names {
-        tell(&client, name, "shop.opened", "2026-03-01T00:00:00Z").await?;
+        send_signal_at(&client, name, "shop.opened", "2026-03-01T00:00:00Z").await?;
     }
     let mut found = Vec::new();
     for part in 0..3 {
@@ -314,15 +314,15 @@ async fn a_path_list_exported_in_parts_contains_each_path_once() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_needs_a_permission_and_is_audited() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     let admin = guarded.admin()?;
-    publish(&admin, SHOP).await?;
-    tell(&admin, "ann", "shop.opened", "2026-03-01T00:00:00Z").await?;
+    publish(&admin, SHOP_JOURNEY).await?;
+    send_signal_at(&admin, "ann", "shop.opened", "2026-03-01T00:00:00Z").await?;
     let args = ["export", "visits", "--journey", "shop"];
     let developer = guarded.token("default", "developer").await?;
-    says(&guarded.ends(&developer, 1, &args).await?, "executions.read")?;
+    ensure_contains(&guarded.expect_exit(&developer, 1, &args).await?, "executions.read")?;
     let viewer = guarded.token("default", "viewer").await?;
-    says(&guarded.ends(&viewer, 0, &args).await?, ",ann,")?;
+    ensure_contains(&guarded.expect_exit(&viewer, 0, &args).await?, ",ann,")?;
 
     // Knowing an export's cursor must not give another workspace access to it.
     let selection = ExportSelection { table: ExportTable::Signals.into(), ..Default::default() };

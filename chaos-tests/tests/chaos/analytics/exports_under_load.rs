@@ -1,7 +1,7 @@
 //! Exports lose and repeat nothing while customers move, merge and leave memory, and while exports
 //! and nodes are killed.
 
-use crate::analytics::exports::{SHOP, read_all, text};
+use crate::analytics::exports::{SHOP_JOURNEY, read_all, text};
 use crate::customers::merges::{link_identifiers, signal};
 use crate::support::senders::{python, run_script};
 use crate::support::{publish, send};
@@ -10,7 +10,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::scale::scaled;
 use sojourn_chaos_tests::wait::until;
@@ -24,7 +24,7 @@ use std::time::{Duration, Instant};
 
 const FORMATS: [&str; 3] = ["csv", "jsonl", "parquet"];
 const TABLES: [&str; 3] = ["signals", "visits", "executions"];
-const AT_ONCE: usize = 4;
+const CONCURRENCY: usize = 4;
 
 /// Sends the signals of shoppers, and remembers the IDs of those that were recorded.
 struct Shoppers {
@@ -33,7 +33,7 @@ struct Shoppers {
 }
 
 impl Shoppers {
-    async fn tell(&self, n: usize, step: &str, kind: &str, identifiers: &str) -> Result<()> {
+    async fn send_step(&self, n: usize, step: &str, kind: &str, identifiers: &str) -> Result<()> {
         let id = format!("s{n}-{step}");
         let begun = Instant::now();
         loop {
@@ -42,7 +42,7 @@ impl Shoppers {
                     self.recorded.lock().extend((!receipt.no_match).then_some(id));
                     return Ok(());
                 }
-                failure if begun.elapsed() > WHOLE => bail!("{id}: {failure:?}"),
+                failure if begun.elapsed() > HEALTHY_TIMEOUT => bail!("{id}: {failure:?}"),
                 _ => tokio::time::sleep(Duration::from_millis(100)).await,
             }
         }
@@ -51,9 +51,9 @@ impl Shoppers {
     async fn arrive(&self, n: usize) -> Result<()> {
         let visitor = format!("visitor=v{n}");
         let crm = format!("crm=c{n}");
-        self.tell(n, "open", "shop.opened", &visitor).await?;
+        self.send_step(n, "open", "shop.opened", &visitor).await?;
         if n.is_multiple_of(3) {
-            self.tell(n, "open-crm", "shop.opened", &crm).await?;
+            self.send_step(n, "open-crm", "shop.opened", &crm).await?;
         }
         Ok(())
     }
@@ -71,7 +71,7 @@ impl Shoppers {
         for (at, step) in steps.iter().enumerate() {
             let identifiers = if *step == "login" { &both } else { &visitor };
             let kind = format!("shop.{step}");
-            self.tell(n, &at.to_string(), &kind, identifiers).await?;
+            self.send_step(n, &at.to_string(), &kind, identifiers).await?;
         }
         Ok(())
     }
@@ -113,7 +113,7 @@ async fn interrupt(cli: &Cli, directory: &Path, table: &str, format: &str) -> Re
 }
 
 /// Runs or resumes one night's exports, and returns their summaries.
-async fn load(cli: &Cli, directory: &Path, night: usize) -> Result<Vec<Value>> {
+async fn run_nightly_exports(cli: &Cli, directory: &Path, night: usize) -> Result<Vec<Value>> {
     let mut summaries = Vec::new();
     for format in FORMATS {
         for table in TABLES {
@@ -127,7 +127,11 @@ async fn load(cli: &Cli, directory: &Path, night: usize) -> Result<Vec<Value>> {
 
 /// Checks that DuckDB computes this report from the files of each format, and finds each of these
 /// signals once.
-async fn reproduces(directory: &Path, report: &Value, signals: &BTreeSet<String>) -> Result<()> {
+async fn check_duckdb_reproduces(
+    directory: &Path,
+    report: &Value,
+    signals: &BTreeSet<String>,
+) -> Result<()> {
     let list = |of: &Value, name: &str| of[name].as_array().cloned().unwrap_or_default();
     let fields = |of: &Value, name: &str, fields: &[&str]| -> BTreeSet<String> {
         list(of, name)
@@ -181,7 +185,7 @@ async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed(
     let scratch = tempfile::tempdir()?;
     let directory = scratch.path();
     let shoppers = Shoppers { client: cluster.client()?, recorded: Mutex::default() };
-    publish(&shoppers.client, SHOP).await?;
+    publish(&shoppers.client, SHOP_JOURNEY).await?;
     link_identifiers(&shoppers.client).await?;
     let finished = scaled(30);
     let arrived = scaled(60);
@@ -189,10 +193,10 @@ async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed(
         shoppers.arrive(n).await?;
         if n < finished { shoppers.shop(n).await } else { Ok(()) }
     });
-    first.buffer_unordered(AT_ONCE).try_collect::<()>().await?;
+    first.buffer_unordered(CONCURRENCY).try_collect::<()>().await?;
     let stop = "execution stop --journey shop --customer visitor=v1 --outcome lost --reason test";
-    cli.ends(0, &stop.split(' ').collect::<Vec<_>>()).await?;
-    until("customers are evicted", WHOLE, async || {
+    cli.expect_exit(0, &stop.split(' ').collect::<Vec<_>>()).await?;
+    until("customers are evicted", HEALTHY_TIMEOUT, async || {
         let (_, metrics) = cluster.node(0).http("/metrics").await?;
         let evicted =
             metrics.lines().find_map(|line| line.strip_prefix("sojourn_customers_evicted "));
@@ -220,21 +224,21 @@ async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed(
     let nights = async {
         let victim = cluster.busiest().await?;
         cluster.kill(victim)?;
-        for summary in load(&cli, directory, 0).await? {
+        for summary in run_nightly_exports(&cli, directory, 0).await? {
             let resumed = summary["resumed_rows"].as_u64();
             ensure!(resumed > Some(0), "{summary}");
         }
-        cluster.again(victim).await?;
-        reproduces(directory, &report, &signals).await?;
-        load(&cli, directory, 1).await?;
+        cluster.restart(victim).await?;
+        check_duckdb_reproduces(directory, &report, &signals).await?;
+        run_nightly_exports(&cli, directory, 1).await?;
         is_done.store(true, Relaxed);
         anyhow::Ok(())
     };
     tokio::try_join!(traffic.buffer_unordered(scaled(1)).try_collect::<()>(), nights)?;
-    load(&cli, directory, 2).await?;
+    run_nightly_exports(&cli, directory, 2).await?;
     let report = cli.json(&["journey", "report", "shop"]).await?;
     let signals = shoppers.recorded.lock().clone();
-    reproduces(directory, &report, &signals).await?;
+    check_duckdb_reproduces(directory, &report, &signals).await?;
     for table in TABLES {
         let args = arguments(directory, table, "csv", 3);
         let summary = cli.json(&args.iter().map(String::as_str).collect::<Vec<_>>()).await?;
@@ -249,7 +253,7 @@ async fn an_export_that_starts_during_merges_has_each_execution_once() -> Result
     let server = Server::start(Setup::default().many_checkpoints()).await?;
     let client = server.client()?;
     let count = scaled(40);
-    publish(&client, SHOP).await?;
+    publish(&client, SHOP_JOURNEY).await?;
     link_identifiers(&client).await?;
     let mut ids = Vec::new();
     for n in 0..count {
@@ -266,7 +270,7 @@ async fn an_export_that_starts_during_merges_has_each_execution_once() -> Result
             send(&client, signal("shop.login", "3", &format!("{email} crm=c{n}"))).await?;
             anyhow::Ok(())
         });
-        chains.buffer_unordered(AT_ONCE).try_collect::<()>().await?;
+        chains.buffer_unordered(CONCURRENCY).try_collect::<()>().await?;
         is_done.store(true, Relaxed);
         anyhow::Ok(())
     };

@@ -1,6 +1,6 @@
 //! An event table keeps short properties that no report has asked for yet, if there is room.
 
-use crate::customers::merges::{signal, who};
+use crate::customers::merges::{parse_identifier, signal};
 use crate::support::{publish, send};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -9,7 +9,7 @@ use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Command, Paths};
 use std::time::Duration;
 
-const ORDERS: &str = "
+const ORDERS_JOURNEY: &str = "
 journey: orders
 entry: [{ on: shop.ordered }]
 stages:
@@ -21,12 +21,12 @@ async fn start(setup: Setup) -> Result<(Server, Client)> {
     let log = "warn,sojourn_node_insight::paths::cache=debug";
     let server = Server::start(setup.env("SOJOURN_LOG", log)).await?;
     let client = server.client()?;
-    publish(&client, ORDERS).await?;
+    publish(&client, ORDERS_JOURNEY).await?;
     Ok((server, client))
 }
 
 /// Checks the revenue for each value of a property.
-async fn revenue(client: &Client, paths: Paths<'_>, by: &str, expected: Value) -> Result<()> {
+async fn check_revenue(client: &Client, paths: Paths<'_>, by: &str, expected: Value) -> Result<()> {
     let config = json!({ "measure": "event.total", "pivot": { "rows": by } }).to_string();
     let report = client.path_report("pivot", &config, paths).await?.report;
     let report: Value = serde_json::from_str(&report)?;
@@ -41,9 +41,9 @@ async fn revenue(client: &Client, paths: Paths<'_>, by: &str, expected: Value) -
 
 /// Counts the event tables that the server has loaded, according to its log. A final report on
 /// another workspace serves as a sentinel, to show that the log has been read completely.
-async fn loads(server: &Server) -> Result<usize> {
+async fn count_table_loads(server: &Server) -> Result<usize> {
     let other = server.client()?.with_workspace("sentinel");
-    publish(&other, ORDERS).await?;
+    publish(&other, ORDERS_JOURNEY).await?;
     other.path_report("summary", "", Paths::All).await?;
     until("the log is complete", Duration::from_secs(60), async || {
         let log = server.stderr();
@@ -67,25 +67,25 @@ async fn a_report_on_another_property_does_not_read_history_again() -> Result<()
     }
 
     let stages = Paths::Stages { journey: "orders", version: 0 };
-    revenue(&client, stages, "activity", json!({ "placed": 123.0 })).await?;
+    check_revenue(&client, stages, "activity", json!({ "placed": 123.0 })).await?;
     for paths in [stages, Paths::All] {
         for (by, expected) in [
             ("event.device", json!({ "phone": 120.0, "laptop": 3.0 })),
             ("event.box.size", json!({ "S": 100.0, "L": 23.0 })),
         ] {
-            revenue(&client, paths, by, expected).await?;
+            check_revenue(&client, paths, by, expected).await?;
         }
     }
 
     let command = Command::new("ann", "test");
-    client.erase_customer(&who("crm=cat"), &command, Default::default()).await?;
+    client.erase_customer(&parse_identifier("crm=cat"), &command, Default::default()).await?;
     for (by, expected) in [
         ("customer.city", json!({ "York": 100.0, "Bath": 20.0 })),
         ("event.device", json!({ "phone": 120.0 })),
     ] {
-        revenue(&client, Paths::All, by, expected).await?;
+        check_revenue(&client, Paths::All, by, expected).await?;
     }
-    ensure!(loads(&server).await? == 1, "{}", server.stderr());
+    ensure!(count_table_loads(&server).await? == 1, "{}", server.stderr());
     Ok(())
 }
 
@@ -101,10 +101,10 @@ async fn extra_columns_that_exceed_the_memory_limit_are_attempted_only_once() ->
         let order = signal("shop.ordered", &number.to_string(), "crm=ada");
         send(&client, order.data(&data)?).await?;
     }
-    revenue(&client, Paths::All, "activity", json!({ "shop.ordered": 60.0 })).await?;
-    revenue(&client, Paths::All, "event.device", json!({ "phone": 60.0 })).await?;
+    check_revenue(&client, Paths::All, "activity", json!({ "shop.ordered": 60.0 })).await?;
+    check_revenue(&client, Paths::All, "event.device", json!({ "phone": 60.0 })).await?;
     // The first load tries to include the extra columns. They do not fit, so each report then loads
     // its own table.
-    ensure!(loads(&server).await? == 3, "{}", server.stderr());
+    ensure!(count_table_loads(&server).await? == 3, "{}", server.stderr());
     Ok(())
 }

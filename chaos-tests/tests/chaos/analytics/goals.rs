@@ -1,13 +1,13 @@
 //! The timing of goals in commands and exports, across an upgrade and a restore.
 
 use crate::analytics::exports::read_all;
-use crate::compatibility::upgrade::start_on_kept;
-use crate::support::{customer, publish, says, send, signal};
+use crate::compatibility::upgrade::start_on_fixture;
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::process::Setup;
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_client::Client;
 use sojourn_client::wire::{ExportSelection, ExportTable};
 
@@ -28,7 +28,7 @@ async fn pay(client: &Client, who: &str, days: i64) -> Result<()> {
 }
 
 async fn run(cli: &Cli, line: &str) -> Result<String> {
-    cli.ends(0, &line.split(' ').collect::<Vec<_>>()).await
+    cli.expect_exit(0, &line.split(' ').collect::<Vec<_>>()).await
 }
 
 async fn check_outputs(cli: &Cli) -> Result<()> {
@@ -45,7 +45,7 @@ async fn check_outputs(cli: &Cli) -> Result<()> {
         ensure!(last == Some(flag), "{who}: {list}");
 
         let show = format!("execution show --customer id={who} --journey invoice");
-        says(&run(cli, &show).await?, words)?;
+        ensure_contains(&run(cli, &show).await?, words)?;
         let shown = cli.json(&show.split(' ').collect::<Vec<_>>()).await?;
         let is_right = |e: &Value| e["goal_at"].is_string() && e["goal_in_time"] == in_time;
         ensure!(is_right(&shown), "{shown}");
@@ -57,7 +57,7 @@ async fn check_outputs(cli: &Cli) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn outputs_distinguish_late_on_time_and_pre_upgrade_goals() -> Result<()> {
-    let mut server = start_on_kept("0.2.0").await?;
+    let mut server = start_on_fixture("0.2.0").await?;
     let client = server.client()?;
     let cli = server.commands();
     publish(&client, JOURNEY).await?;
@@ -79,10 +79,10 @@ async fn outputs_distinguish_late_on_time_and_pre_upgrade_goals() -> Result<()> 
     check_outputs(&cli).await?;
 
     let place = server.scratch().join("backups").display().to_string();
-    cli.ends(0, &["backup", "now", "--to", &place]).await?;
+    cli.expect_exit(0, &["backup", "now", "--to", &place]).await?;
     server.kill()?;
-    let (copy, _) = restored(&place, Setup::default()).await?;
+    let (copy, _) = restore_server(&place, Setup::default()).await?;
     run(&copy.commands(), "cluster begin-restored").await?;
-    copy.ready().await?;
+    copy.wait_until_ready().await?;
     check_outputs(&copy.commands()).await
 }

@@ -1,7 +1,7 @@
 //! A node updates its copy of the paths incrementally. Its reports must equal those of a complete
 //! scan.
 
-use crate::customers::merges::{link_identifiers, signal, who};
+use crate::customers::merges::{link_identifiers, parse_identifier, signal};
 use crate::support::{publish, send};
 use anyhow::{Context, Result, ensure};
 use futures::{TryStreamExt, stream};
@@ -14,7 +14,7 @@ use sojourn_client::wire::paths_client::PathsClient;
 use sojourn_client::{Client, Command, Paths, Signal, wire};
 use std::time::Duration;
 
-const VISITS: &str = "
+const VISITS_PATHS: &str = "
 paths: visits
 touchpoints: [web.visit, shop.paid]
 goal: shop.paid
@@ -22,7 +22,7 @@ ends: { at: [shop.paid], after: 30d }
 variables: { channel: signal.data.channel }
 ";
 
-const PURCHASE: &str = "
+const PURCHASE_JOURNEY: &str = "
 journey: purchase
 entry: [{ on: web.visit }]
 reentry: { mode: after_exit }
@@ -32,8 +32,8 @@ stages:
 ";
 
 async fn prepare(client: &Client) -> Result<()> {
-    publish(client, PURCHASE).await?;
-    client.publish_paths(VISITS, "", "test").await?;
+    publish(client, PURCHASE_JOURNEY).await?;
+    client.publish_paths(VISITS_PATHS, "", "test").await?;
     Ok(())
 }
 
@@ -60,7 +60,7 @@ async fn reports(
 
 /// Detailed reports on the signals, paths and stages. A new `salt` adds an empty variable that no
 /// earlier request had, which forces a complete scan.
-async fn everything(client: &Client, salt: Option<usize>) -> Result<Vec<Value>> {
+async fn detailed_reports(client: &Client, salt: Option<usize>) -> Result<Vec<Value>> {
     let mut variables = json!({ "channel": "signal.data.channel" });
     if let Some(salt) = salt {
         variables["unused"] = format!("signal.data.unused{salt}").into();
@@ -187,9 +187,11 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
                     .await?;
                 }
             } else if round == 1 && workspace == "linked" {
-                sender.unlink(&who("visitor=unlinked"), &command()).await?;
+                sender.unlink(&parse_identifier("visitor=unlinked"), &command()).await?;
             } else if round == 2 {
-                sender.erase_customer(&who("crm=erased"), &command(), Default::default()).await?;
+                sender
+                    .erase_customer(&parse_identifier("crm=erased"), &command(), Default::default())
+                    .await?;
             }
 
             // A merge finishes in the background, so compare only while the complete scan stays the
@@ -199,9 +201,9 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
             let mut salt = round * 1_000;
             let (found, expected) = loop {
                 salt += 2;
-                let expected = everything(&fresh, Some(salt)).await?;
-                let found = everything(&kept, None).await?;
-                if everything(&fresh, Some(salt + 1)).await? == expected {
+                let expected = detailed_reports(&fresh, Some(salt)).await?;
+                let found = detailed_reports(&kept, None).await?;
+                if detailed_reports(&fresh, Some(salt + 1)).await? == expected {
                     break (found, expected);
                 }
             };
@@ -261,7 +263,7 @@ async fn reports_count_every_acknowledged_signal_while_more_arrive() -> Result<(
     let setup = Setup { shards: 1, ..Setup::default() };
     let server = Server::start(setup).await?;
     let client = server.client()?.with_deadline(Duration::from_secs(60));
-    client.publish_paths(VISITS, "", "test").await?;
+    client.publish_paths(VISITS_PATHS, "", "test").await?;
     // Each round changes more customers than a shard reads in one batch.
     let visit = async |round: i64| {
         let customers = stream::iter((0..1_200).map(anyhow::Ok));
@@ -296,7 +298,7 @@ async fn reports_count_every_acknowledged_signal_while_more_arrive() -> Result<(
     Ok(())
 }
 
-const ORDERS: &str = "
+const ORDERS_JOURNEY: &str = "
 journey: orders
 instance_key: signal.data.order
 entry: [{ on: shop.ordered }]
@@ -312,7 +314,7 @@ async fn an_execution_has_its_own_values_and_a_table_must_fit_in_memory() -> Res
     let limit = Setup::default().env("SOJOURN_REPORTS__MEMORY_BYTES", "65536");
     let server = Server::start(limit).await?;
     let client = server.client()?;
-    publish(&client, ORDERS).await?;
+    publish(&client, ORDERS_JOURNEY).await?;
     let order = |kind: &str, number: usize, data: Value| {
         signal(kind, &format!("{kind} {number}"), "crm=7").data(&data)
     };

@@ -30,7 +30,7 @@ const CONFIG: &str = r#"{
 }"#;
 
 /// A server with the imported log, and the directory that holds the file.
-async fn imported() -> Result<(Server, TempDir, String)> {
+async fn start_with_imported_log() -> Result<(Server, TempDir, String)> {
     let server = Server::start(Setup::default()).await?;
     let dir = tempfile::tempdir()?;
     let log = dir.path().join("log.csv").display().to_string();
@@ -47,7 +47,7 @@ fn stderr(output: &Output) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn analytics_are_the_same_for_a_file_and_a_server() -> Result<()> {
-    let (server, dir, log) = imported().await?;
+    let (server, dir, log) = start_with_imported_log().await?;
     let config = dir.path().join("config.json").display().to_string();
     std::fs::write(&config, CONFIG)?;
     let report = [
@@ -90,7 +90,7 @@ async fn analytics_are_the_same_for_a_file_and_a_server() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_misspelt_filter_sends_nothing_unless_allowed() -> Result<()> {
-    let (server, ..) = imported().await?;
+    let (server, ..) = start_with_imported_log().await?;
     let send = ["--json", "path", "signal", "reminder", "--yes", "--filter"];
     for filter in [
         &[r#"{"lacks": "Paid"}"#][..],

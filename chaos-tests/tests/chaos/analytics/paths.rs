@@ -9,7 +9,7 @@ use sojourn_client::wire::paths_client::PathsClient;
 use sojourn_client::wire::{DefinitionChange, TracesRequest};
 use sojourn_client::{Client, Paths};
 
-const VISITS: &str = "
+const VISITS_PATHS: &str = "
 paths: visits
 goal: bought
 stages:
@@ -39,7 +39,7 @@ async fn paths_are_recorded_once_defined_and_survive_a_crash() -> Result<()> {
     ensure!(receipt.word() == "no_match", "{receipt:?}");
     ensure!(report(&client, "summary", Paths::All).await?["events"] == 0);
 
-    let published = client.publish_paths(VISITS, "", "story").await?;
+    let published = client.publish_paths(VISITS_PATHS, "", "story").await?;
     ensure!(!published.unchanged);
     // The second signal is out of order, and the last matches no stage.
     for (kind, minute) in
@@ -77,7 +77,7 @@ async fn paths_are_recorded_once_defined_and_survive_a_crash() -> Result<()> {
     ensure!(names == ["own.thing"], "{names:?}");
 
     server.kill()?;
-    server.again().await?;
+    server.restart().await?;
     let client = server.client()?;
     ensure!(report(&client, "journeys", Paths::All).await? == all);
 
@@ -118,7 +118,7 @@ async fn a_path_draft_survives_a_crash_checks_its_revision_and_can_be_published(
 
     // The draft survives a crash, and overwriting it requires its current revision.
     server.kill()?;
-    server.again().await?;
+    server.restart().await?;
     let refused: Value = serde_json::from_str(&run(&server, &["put", &done], 1).await?)?;
     ensure!(refused["saved"] == false, "{refused}");
     let revision = saved["draft"]["revision"].to_string();
@@ -135,7 +135,7 @@ async fn a_path_draft_survives_a_crash_checks_its_revision_and_can_be_published(
     Ok(())
 }
 
-const SHOP: &str = "
+const SHOP_JOURNEY: &str = "
 journey: shop
 entry: [{ on: shop.seen }]
 stages:
@@ -149,7 +149,7 @@ stages:
 async fn customers_selected_from_a_report_get_a_signal_once() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
-    publish(&client, SHOP).await?;
+    publish(&client, SHOP_JOURNEY).await?;
     for name in ["ann", "bob", "cleo"] {
         send(&client, signal("shop.seen", &customer(name), "seen")).await?;
     }

@@ -1,14 +1,14 @@
 //! Weekly counts follow a time zone's calendar, and match the number of executions that each week's
 //! filter selects.
 
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use jiff::Timestamp;
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::Setup;
 use sojourn_client::wire::{CountByWeekRequest, ExecutionFilter, TimeRange};
 
-const SALE: &str = "
+const SALE_JOURNEY: &str = "
 journey: sale
 entry: [{ on: sale.opened }]
 deadline: { after: 7d, move: lost }
@@ -24,7 +24,7 @@ async fn weeks_start_on_monday_in_the_time_zone() -> Result<()> {
     let cluster = Cluster::start(2, Setup::default()).await?;
     let client = cluster.client()?;
     let cli = cluster.commands();
-    publish(&client, SALE).await?;
+    publish(&client, SALE_JOURNEY).await?;
     // Berlin's clocks went forward on Sunday 30 March 2025.
     let times = [
         "2025-03-23T22:59:59Z",
@@ -39,16 +39,16 @@ async fn weeks_start_on_monday_in_the_time_zone() -> Result<()> {
     }
     let weekly = ["execution", "weekly", "--weeks=3", "--at=2025-04-02T11:00:00Z"];
     for (zone, expected) in [("UTC", [2, 3, 0, 0]), ("Europe/Berlin", [1, 3, 1, 2])] {
-        cli.ends(0, &["workspace", "update", "--time-zone", zone]).await?;
+        cli.expect_exit(0, &["workspace", "update", "--time-zone", zone]).await?;
         let all = cli.json(&weekly).await?;
         let weeks = &all["weeks"];
         let periods = [&weeks[0], &weeks[1], &weeks[2], &all["previous_to_date"]];
         let entered = periods.map(|period| period["total"]["entered"].as_u64());
         ensure!(entered == expected.map(Some), "{all:#}");
     }
-    says(&cli.ends(0, &weekly).await?, "2025-03-31")?;
+    ensure_contains(&cli.expect_exit(0, &weekly).await?, "2025-03-31")?;
     let unknown = ["execution", "weekly", "--time-zone", "Berlin"];
-    says(&cli.ends(1, &unknown).await?, "not a known time zone")?;
+    ensure_contains(&cli.expect_exit(1, &unknown).await?, "not a known time zone")?;
 
     for (who, end) in [("a", "sale.won"), ("b", "sale.lost"), ("c", "sale.other")] {
         send(&client, signal("sale.opened", &customer(who), "1")).await?;

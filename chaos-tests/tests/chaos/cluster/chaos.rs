@@ -3,7 +3,7 @@
 
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::chaos::clients::Load;
-use sojourn_chaos_tests::chaos::plan::Kind;
+use sojourn_chaos_tests::chaos::plan::FaultKind;
 use sojourn_chaos_tests::chaos::{Plan, report, run};
 use sojourn_chaos_tests::scale::scaled;
 use std::time::Duration;
@@ -22,16 +22,16 @@ async fn a_chaos_run_violates_no_invariant() -> Result<()> {
         // Use only brief faults. The others wait for a healthy cluster, which takes an
         // unpredictable time.
         kinds: vec![
-            Kind::Kill,
-            Kind::Standstill,
-            Kind::Apart,
-            Kind::OneWay,
-            Kind::ClockStep,
-            Kind::Transfer,
-            Kind::Publish,
-            Kind::SyncFails,
-            Kind::Firewall,
-            Kind::DiskStalls,
+            FaultKind::Kill,
+            FaultKind::Standstill,
+            FaultKind::Apart,
+            FaultKind::OneWay,
+            FaultKind::ClockStep,
+            FaultKind::Transfer,
+            FaultKind::Publish,
+            FaultKind::SyncFails,
+            FaultKind::Firewall,
+            FaultKind::DiskStalls,
         ],
         strict: false,
         verbose: true,
@@ -39,11 +39,11 @@ async fn a_chaos_run_violates_no_invariant() -> Result<()> {
 
     let outcome = run(&plan).await?;
     let report = report::markdown(&plan, &outcome, "this work tree");
-    ensure!(outcome.worst().is_none(), "{report}");
+    ensure!(outcome.worst_violation().is_none(), "{report}");
 
     // Guard against passing because nothing happened.
     let acknowledged =
-        outcome.history.attempts.iter().filter(|a| a.answer.recorded().is_some()).count();
+        outcome.history.attempts.iter().filter(|a| a.answer.stored_receipt().is_some()).count();
     ensure!(outcome.injected.len() >= 3 && acknowledged >= 100, "{report}");
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Invalid cluster commands are refused with a reason, and a journey published through any node
 //! goes live on all of them.
 
-use crate::support::load::refused;
+use crate::support::load::expect_error_status;
 use crate::support::{customer, execution, publish, signal};
 use anyhow::{Context, Result, bail, ensure};
 use sojourn_chaos_tests::cluster::{Cluster, drain, remove};
@@ -19,13 +19,17 @@ fn journey(version: u32) -> String {
     )
 }
 
-async fn wish(cluster: &Cluster, place: usize, wishes: Vec<Wish>) -> Result<(Code, String)> {
+async fn expect_change_refused(
+    cluster: &Cluster,
+    place: usize,
+    wishes: Vec<Wish>,
+) -> Result<(Code, String)> {
     let apply =
         ApplyRequest { wishes: wishes.clone(), actor: "story".into(), ..Default::default() };
-    let done = refused(cluster.service(place)?.apply(apply).await)?;
+    let done = expect_error_status(cluster.service(place)?.apply(apply).await)?;
     // A dry run must fail with the same error.
     let plan = cluster.service(place)?.plan(PlanRequest { wishes }).await;
-    let (code, text) = refused(plan)?;
+    let (code, text) = expect_error_status(plan)?;
     ensure!(
         (code, &text) == (done.0, &done.1),
         "applied it is refused with {done:?}, planned with {code:?} {text}"
@@ -38,7 +42,7 @@ async fn wish(cluster: &Cluster, place: usize, wishes: Vec<Wish>) -> Result<(Cod
 async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let all: Vec<u64> = (0..3).map(|place| cluster.id(place)).collect();
-    let before = cluster.view().await?;
+    let before = cluster.any_status().await?;
 
     every_node_refuses_invalid_requests(&cluster, &all).await?;
 
@@ -73,20 +77,20 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
 
     // A shard cannot be transferred to a node that has no replica of it.
     let place = cluster.add().await?;
-    let status = cluster.whole(4).await?;
+    let status = cluster.wait_until_healthy(4).await?;
     let fourth = cluster.id(place);
     let stranger = status.shards.iter().find_map(|s| {
         Some((s.shard, *[all[0], all[1], all[2], fourth].iter().find(|n| !s.voters.contains(n))?))
     });
     let (shard, node) = stranger.context("three of four hold each shard")?;
     let transfer = TransferRequest { shard, to: node, actor: "story".into() };
-    let (code, text) = refused(cluster.service(0)?.transfer(transfer).await)?;
+    let (code, text) = expect_error_status(cluster.service(0)?.transfer(transfer).await)?;
     ensure!(
         code == Code::FailedPrecondition && text.contains(&node.to_string()),
         "a transfer to a stranger: {code:?} {text}"
     );
 
-    let now = cluster.view().await?;
+    let now = cluster.any_status().await?;
     ensure!(
         now.nodes.len() == before.nodes.len() + 1,
         "no node was drained or removed: {:?}",
@@ -94,10 +98,10 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
     );
 
     cluster.remove(place).await?;
-    cluster.gone(place).await?;
-    let status = cluster.whole(3).await?;
+    cluster.wait_for_removed_node_exit(place).await?;
+    let status = cluster.wait_until_healthy(3).await?;
     // A removed node cannot rejoin under its old ID.
-    let ended = cluster.comes_back_not(place).await?;
+    let ended = cluster.expect_restart_refused(place).await?;
     ensure!(
         ended.contains(&format!("node {fourth} was removed from the cluster")),
         "started again, the removed node logged:\n{ended}"
@@ -112,7 +116,7 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
     ensure!(given.owner == to, "asked for {to}: {given:?}");
 
     // A removed node cannot be drained.
-    let (code, text) = wish(&cluster, 0, vec![drain(fourth)]).await?;
+    let (code, text) = expect_change_refused(&cluster, 0, vec![drain(fourth)]).await?;
     ensure!(
         code == Code::FailedPrecondition && text.contains("has already been removed"),
         "{code:?} {text}"
@@ -120,9 +124,9 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
 
     removal_needs_a_majority(&mut cluster, &all).await?;
 
-    cluster.again(1).await?;
-    cluster.again(2).await?;
-    cluster.whole(3).await?;
+    cluster.restart(1).await?;
+    cluster.restart(2).await?;
+    cluster.wait_until_healthy(3).await?;
     cluster.verify().await.map(drop)
 }
 
@@ -136,7 +140,7 @@ async fn every_node_refuses_invalid_requests(cluster: &Cluster, all: &[u64]) -> 
             (vec![drain(all[0]), remove(all[0])], "two changes were requested for node"),
             (vec![Wish::default()], "a requested change is empty"),
         ] {
-            let (code, text) = wish(cluster, place, wishes.clone()).await?;
+            let (code, text) = expect_change_refused(cluster, place, wishes.clone()).await?;
             ensure!(
                 code == Code::FailedPrecondition && text.contains(says),
                 "{wishes:?}: {code:?} {text}"
@@ -148,21 +152,21 @@ async fn every_node_refuses_invalid_requests(cluster: &Cluster, all: &[u64]) -> 
             kind: ControlKind::Pause.into(),
             ..Default::default()
         };
-        let (code, text) = refused(cluster.service(place)?.control(unknown).await)?;
+        let (code, text) = expect_error_status(cluster.service(place)?.control(unknown).await)?;
         ensure!(
             code == Code::FailedPrecondition && text.contains("there is no change 00000000"),
             "{code:?} {text}"
         );
 
         let unknown = TransferRequest { shard: 0, to: 9, actor: "story".into() };
-        let (code, text) = refused(cluster.service(place)?.transfer(unknown).await)?;
+        let (code, text) = expect_error_status(cluster.service(place)?.transfer(unknown).await)?;
         ensure!(
             code == Code::FailedPrecondition && text.contains('9'),
             "a transfer to an unknown node: {code:?} {text}"
         );
 
         let nowhere = TransferRequest { shard: 4, to: all[0], actor: "story".into() };
-        let (code, text) = refused(cluster.service(place)?.transfer(nowhere).await)?;
+        let (code, text) = expect_error_status(cluster.service(place)?.transfer(nowhere).await)?;
         ensure!(
             code == Code::InvalidArgument && text.contains("expected 0 to 3"),
             "{code:?} {text}"
@@ -202,7 +206,7 @@ async fn removal_needs_a_majority(cluster: &mut Cluster, all: &[u64]) -> Result<
         ..Default::default()
     });
     apply.set_timeout(std::time::Duration::from_secs(3));
-    let (code, text) = refused(cluster.service(0)?.apply(apply).await)?;
+    let (code, text) = expect_error_status(cluster.service(0)?.apply(apply).await)?;
     ensure!(
         code == Code::Unavailable && (text.contains("majority") || text.contains("no known owner")),
         "{code:?} {text}"
@@ -211,7 +215,7 @@ async fn removal_needs_a_majority(cluster: &mut Cluster, all: &[u64]) -> Result<
 }
 
 /// Starts an execution, and returns its journey version and its shard.
-async fn starts_with(client: &Client, name: &str) -> Result<(u32, u32)> {
+async fn start_execution(client: &Client, name: &str) -> Result<(u32, u32)> {
     let who = customer(name);
     match client.send(signal("n.start", &who, "start")).await? {
         Outcome::Done(receipt) => {
@@ -232,7 +236,7 @@ async fn a_journey_published_through_any_node_is_live_on_all() -> Result<()> {
         let through = cluster.node(place).client()?;
         publish(&through, &journey(version)).await?;
         for n in 0..8 {
-            let (found, shard) = starts_with(&client, &format!("v{version}-{n}")).await?;
+            let (found, shard) = start_execution(&client, &format!("v{version}-{n}")).await?;
             ensure!(
                 found == version,
                 "shard {shard} decides with version {found} after {version} was live"
@@ -247,8 +251,8 @@ async fn a_journey_published_through_any_node_is_live_on_all() -> Result<()> {
     cluster.kill(away)?;
     let there = cluster.running();
     publish(&cluster.node(there[0]).client()?, &journey(4)).await?;
-    cluster.again(away).await?;
-    cluster.whole(3).await?;
+    cluster.restart(away).await?;
+    cluster.wait_until_healthy(3).await?;
     sojourn_chaos_tests::wait::until(
         "it owns again what it owned",
         std::time::Duration::from_secs(60),
@@ -259,7 +263,7 @@ async fn a_journey_published_through_any_node_is_live_on_all() -> Result<()> {
     let through = cluster.node(away).client()?;
     let mut decided = 0;
     for n in 0..16 {
-        let (found, shard) = starts_with(&through, &format!("back-{n}")).await?;
+        let (found, shard) = start_execution(&through, &format!("back-{n}")).await?;
         decided += u32::from(owned[shard as usize] == Some(away));
         ensure!(found == 4, "back again, the owner of shard {shard} decides with version {found}");
     }

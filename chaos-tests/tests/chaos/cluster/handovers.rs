@@ -6,9 +6,9 @@ use crate::support::{customer, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
 use serde_json::json;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::mail::{MailRelay, Step};
-use sojourn_chaos_tests::process::{STOP, Setup};
+use sojourn_chaos_tests::process::{STOP_TIMEOUT, Setup};
 use sojourn_chaos_tests::scale::scaled;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, DEADLINE_MAX, SendingScope};
@@ -19,7 +19,7 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 
-pub const NEWS: &str = r#"
+pub const NEWS_JOURNEY: &str = r#"
 journey: news
 entry: [{ on: shop.news }]
 stages:
@@ -29,7 +29,7 @@ stages:
   - { stage: over, end: done }
 "#;
 
-pub const SCORE: &str = r#"
+pub const SCORE_JOURNEY: &str = r#"
 journey: score
 entry: [{ on: shop.score }]
 stages:
@@ -40,7 +40,7 @@ stages:
 "#;
 
 /// How many customers are enrolled at a time. This is enough to keep every node sending.
-const BATCH: usize = 50;
+const CUSTOMERS_PER_BATCH: usize = 50;
 
 /// A worker whose calls each last until the test adds a permit.
 pub struct SlowWorker {
@@ -77,8 +77,8 @@ impl Drop for SlowWorker {
 }
 
 /// Waits until no message is pending, after which none can be repeated.
-pub async fn all_settled(client: &Client) -> Result<()> {
-    until("no message is pending", WHOLE, async || {
+pub async fn wait_until_all_settled(client: &Client) -> Result<()> {
+    until("no message is pending", HEALTHY_TIMEOUT, async || {
         let status = client.sending_status(SendingScope::Workspace, true).await;
         let is_idle = status.is_ok_and(|s| !s.partial && s.waiting.is_empty() && s.in_flight == 0);
         Ok(is_idle.then_some(()))
@@ -98,26 +98,30 @@ impl Mailing {
         let setup = Setup { shards: 4, ..with_relay(Setup::default(), &relay.url()) };
         let cluster = Cluster::start(3, setup).await?;
         let client = cluster.client()?.with_deadline(DEADLINE_MAX);
-        publish(&client, NEWS).await?;
+        publish(&client, NEWS_JOURNEY).await?;
         let mailing = Mailing { client, relay, enrolled: 0 };
         Ok((cluster, mailing))
     }
 
     async fn enrol(&mut self) -> Result<()> {
         let mut signals = Vec::new();
-        for n in self.enrolled..self.enrolled + BATCH {
+        for n in self.enrolled..self.enrolled + CUSTOMERS_PER_BATCH {
             let address = json!({ "email": format!("c{n}@example.org") });
             let news = signal("shop.news", &customer(&format!("c{n}")), &n.to_string());
             signals.push(send(&self.client, news.attributes(&address)?));
         }
         try_join_all(signals).await?;
-        self.enrolled += BATCH;
+        self.enrolled += CUSTOMERS_PER_BATCH;
         Ok(())
     }
 
     /// Keeps a slow mailing going for the whole of a change, and checks that every email arrives
     /// once.
-    async fn during(&mut self, name: &str, change: impl Future<Output = Result<()>>) -> Result<()> {
+    async fn run_during_change(
+        &mut self,
+        name: &str,
+        change: impl Future<Output = Result<()>>,
+    ) -> Result<()> {
         self.relay.delay(Duration::from_millis(600));
         // The pause keeps the whole mailing pending until the change begins.
         let scope = SendingScope::Workspace;
@@ -135,7 +139,7 @@ impl Mailing {
         };
         let topping_up = async {
             while !is_done.load(Ordering::SeqCst) {
-                if self.relay.got().len() + BATCH > self.enrolled {
+                if self.relay.received().len() + CUSTOMERS_PER_BATCH > self.enrolled {
                     self.enrol().await?;
                 }
                 tokio::time::sleep(Duration::from_millis(100)).await;
@@ -152,14 +156,14 @@ impl Mailing {
     async fn each_arrives_once(&self, name: &str) -> Result<()> {
         self.relay.delay(Duration::ZERO);
         // Each batch gets its own timeout, so that only a mailing that stalls fails.
-        for count in (BATCH..=self.enrolled).step_by(BATCH) {
-            until(&format!("{name}: {count} emails arrive"), WHOLE, async || {
-                Ok((self.relay.got().len() >= count).then_some(()))
+        for count in (CUSTOMERS_PER_BATCH..=self.enrolled).step_by(CUSTOMERS_PER_BATCH) {
+            until(&format!("{name}: {count} emails arrive"), HEALTHY_TIMEOUT, async || {
+                Ok((self.relay.received().len() >= count).then_some(()))
             })
             .await?;
         }
-        all_settled(&self.client).await?;
-        let got = self.relay.got();
+        wait_until_all_settled(&self.client).await?;
+        let got = self.relay.received();
         let recipients = BTreeSet::from_iter(got.iter().map(|mail| &mail.to)).len();
         let emails = got.len();
         let wanted = self.enrolled;
@@ -176,17 +180,17 @@ impl Mailing {
 async fn planned_changes_during_a_mailing_deliver_each_email_once() -> Result<()> {
     let (mut cluster, mut mailing) = Mailing::start().await?;
     let client = mailing.client.clone();
-    publish(&client, SCORE).await?;
+    publish(&client, SCORE_JOURNEY).await?;
 
     let restart = async {
         for place in 0..3 {
             cluster.stop(place).await?;
-            cluster.again(place).await?;
-            cluster.whole(3).await?;
+            cluster.restart(place).await?;
+            cluster.wait_until_healthy(3).await?;
         }
         Ok(())
     };
-    mailing.during("rolling restart", Box::pin(restart)).await?;
+    mailing.run_during_change("rolling restart", Box::pin(restart)).await?;
 
     // Stop the whole cluster. The last node needs a majority to commit its delivery results, so the
     // other two must wait for it.
@@ -194,20 +198,20 @@ async fn planned_changes_during_a_mailing_deliver_each_email_once() -> Result<()
     mailing.enrol().await?;
     cluster.node(1).terminate()?;
     cluster.stop(0).await?;
-    cluster.ended(1).await?;
+    cluster.wait_for_exit(1).await?;
     cluster.stop(2).await?;
-    (0..3).try_for_each(|place| cluster.begin_again(place))?;
+    (0..3).try_for_each(|place| cluster.relaunch(place))?;
     for place in 0..3 {
-        cluster.there(place).await?;
+        cluster.wait_until_ready(place).await?;
     }
     mailing.each_arrives_once("full stop").await?;
-    cluster.whole(3).await?;
+    cluster.wait_until_healthy(3).await?;
 
     let rebalance = async {
         cluster.add().await?;
-        cluster.whole(4).await.map(drop)
+        cluster.wait_until_healthy(4).await.map(drop)
     };
-    mailing.during("rebalance", Box::pin(rebalance)).await?;
+    mailing.run_during_change("rebalance", Box::pin(rebalance)).await?;
 
     // These calls outlast the drain, so their leases have to move with the shards.
     let worker = SlowWorker::start(&client);
@@ -221,7 +225,7 @@ async fn planned_changes_during_a_mailing_deliver_each_email_once() -> Result<()
         worker.permits.add_permits(100);
         Ok(())
     };
-    mailing.during("drain", Box::pin(drain)).await?;
+    mailing.run_during_change("drain", Box::pin(drain)).await?;
     ensure!(worker.calls() == 16, "{} calls", worker.calls());
     Ok(())
 }
@@ -229,29 +233,29 @@ async fn planned_changes_during_a_mailing_deliver_each_email_once() -> Result<()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_single_node_finishes_its_attempts_before_it_stops() -> Result<()> {
     let mut shop = Shop::open(Setup::default().env("SOJOURN_EMAIL__CONNECTIONS", "1")).await?;
-    publish(&shop.client, NEWS).await?;
-    publish(&shop.client, SCORE).await?;
+    publish(&shop.client, NEWS_JOURNEY).await?;
+    publish(&shop.client, SCORE_JOURNEY).await?;
     let worker = SlowWorker::start(&shop.client);
     shop.relay.stall(Some(Step::End));
-    shop.start("shop.score", "ann").await?;
-    shop.start("shop.news", "ann").await?;
-    shop.start("shop.news", "bob").await?;
+    shop.send_with_address("shop.score", "ann").await?;
+    shop.send_with_address("shop.news", "ann").await?;
+    shop.send_with_address("shop.news", "bob").await?;
     eventually("two attempts are running", || shop.relay.stalled() == 1 && worker.calls() == 1)
         .await?;
 
     shop.server.terminate()?;
-    until("the queued email is recalled", STOP, async || {
+    until("the queued email is recalled", STOP_TIMEOUT, async || {
         let (_, metrics) = shop.server.http("/metrics").await?;
         Ok(metrics.contains("\nsojourn_email_waiting 0").then_some(()))
     })
     .await?;
     shop.relay.stall(None);
     worker.permits.add_permits(100);
-    ensure!(shop.server.ended(STOP).await?.success());
+    ensure!(shop.server.wait_for_exit(STOP_TIMEOUT).await?.success());
 
-    shop.server.again().await?;
-    all_settled(&shop.client).await?;
-    ensure!((shop.relay.got().len(), worker.calls()) == (2, 1));
+    shop.server.restart().await?;
+    wait_until_all_settled(&shop.client).await?;
+    ensure!((shop.relay.received().len(), worker.calls()) == (2, 1));
     Ok(())
 }
 
@@ -260,7 +264,7 @@ async fn a_single_node_finishes_its_attempts_before_it_stops() -> Result<()> {
 async fn a_drain_waits_longer_than_a_stop() -> Result<()> {
     let (mut cluster, mut mailing) = Mailing::start().await?;
     cluster.add().await?;
-    cluster.whole(4).await?;
+    cluster.wait_until_healthy(4).await?;
     let busiest = cluster.busiest().await?;
     mailing.relay.stall(Some(Step::End));
     mailing.enrol().await?;

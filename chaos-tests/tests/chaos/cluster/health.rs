@@ -1,10 +1,10 @@
 //! `cluster status`, its exit code, `/ready` and the metrics agree about the cluster's health, and
 //! the suggested fixes work.
 
-use crate::support::load::{all_there_once, load, more};
-use crate::support::{publish, says};
+use crate::support::load::{check_all_applied_once, start_load, wait_for_more_receipts};
+use crate::support::{ensure_contains, publish};
 use anyhow::{Context, Result, ensure};
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::load::JOURNEY;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
@@ -12,9 +12,9 @@ use std::time::Duration;
 
 /// Waits until `cluster status`, its exit code, `/ready` and the metrics all report this severity
 /// (0 is healthy) and these problems.
-pub async fn reports(node: &Server, level: u8, kinds: &[&str]) -> Result<String> {
+pub async fn wait_for_reported_health(node: &Server, level: u8, kinds: &[&str]) -> Result<String> {
     let mut text = String::new();
-    let agree = until("all agree", WHOLE, async || {
+    let agree = until("all agree", HEALTHY_TIMEOUT, async || {
         let (_, metrics) = node.http("/metrics").await?;
         let found: Vec<&str> = metrics
             .lines()
@@ -47,38 +47,51 @@ async fn missing_replicas_and_owners_are_reported_alike_everywhere() -> Result<(
             .env("SOJOURN_CLUSTER__NAME", "oslo"),
     )
     .await?;
-    reports(cluster.node(0), 0, &[]).await?;
+    wait_for_reported_health(cluster.node(0), 0, &[]).await?;
 
     cluster.add().await?;
     cluster.add().await?;
-    until("all are active", WHOLE, async || {
-        Ok(reports(cluster.node(0), 1, &["under_replicated"])
+    until("all are active", HEALTHY_TIMEOUT, async || {
+        Ok(wait_for_reported_health(cluster.node(0), 1, &["under_replicated"])
             .await?
             .contains("1 of 3")
             .then_some(()))
     })
     .await?;
-    cluster.done(&cluster.apply(Vec::new()).await?).await?;
-    reports(cluster.node(0), 0, &[]).await?;
+    cluster.wait_for_change(&cluster.apply(Vec::new()).await?).await?;
+    wait_for_reported_health(cluster.node(0), 0, &[]).await?;
     // The cluster is healthy only once the catalog can also survive the loss of any node.
     ensure!(cluster.status(0).await?.catalog_voters.len() == 3);
 
     let all = sojourn_client::Client::connect(cluster.seeds()).await?;
     cluster.kill(1)?;
-    let status = reports(cluster.node(0), 1, &["node_away", "under_replicated"]).await?;
-    says(&status, "node 2 (oslo) cannot be reached")?;
+    let status =
+        wait_for_reported_health(cluster.node(0), 1, &["node_away", "under_replicated"]).await?;
+    ensure_contains(&status, "node 2 (oslo) cannot be reached")?;
 
     cluster.kill(2)?;
-    reports(cluster.node(0), 2, &["no_owner", "no_catalog_owner", "node_away", "under_replicated"])
-        .await?;
-    crate::cluster::ownership::probe(cluster.node(0), 503, "cannot reach a majority").await?;
+    wait_for_reported_health(
+        cluster.node(0),
+        2,
+        &["no_owner", "no_catalog_owner", "node_away", "under_replicated"],
+    )
+    .await?;
+    crate::cluster::ownership::wait_for_readiness_status(
+        cluster.node(0),
+        503,
+        "cannot reach a majority",
+    )
+    .await?;
     let unread = crate::support::execution(
         &all.with_deadline(Duration::from_secs(3)),
         &crate::support::customer("ann"),
         "load",
     )
     .await;
-    says(&format!("{unread:?}"), "has no owner: nodes 2 (oslo) and 3 (oslo) are unreachable")
+    ensure_contains(
+        &format!("{unread:?}"),
+        "has no owner: nodes 2 (oslo) and 3 (oslo) are unreachable",
+    )
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -91,34 +104,35 @@ async fn one_node_low_on_disk_gives_up_its_shards_and_two_cause_signals_to_be_re
     let shorten = async |cluster: &mut Cluster, place| {
         cluster.kill(place)?;
         cluster.node_mut(place).set_env("SOJOURN_LIMITS__DISK_FREE_MIN", &i64::MAX.to_string());
-        cluster.begin_again(place)
+        cluster.relaunch(place)
     };
 
     shorten(&mut cluster, 1).await?;
-    reports(cluster.node(0), 1, &["disk_short"]).await?;
+    wait_for_reported_health(cluster.node(0), 1, &["disk_short"]).await?;
 
     // A node that is low on disk space must not keep a shard, whether it gets one by transfer or by
     // election.
     drop(client.cluster_transfer(0, cluster.id(1), "story").await);
-    let loading = load(client.clone(), "short");
-    more(&loading, 48).await?;
-    all_there_once(&client, "short", &loading.finish().await?).await?;
-    cluster.owns_nothing(1).await?;
+    let loading = start_load(client.clone(), "short");
+    wait_for_more_receipts(&loading, 48).await?;
+    check_all_applied_once(&client, "short", &loading.finish().await?).await?;
+    cluster.wait_until_owns_nothing(1).await?;
 
     shorten(&mut cluster, 2).await?;
-    reports(cluster.node(0), 2, &["no_room", "disk_short"]).await?;
-    until("signals are refused", WHOLE, async || {
+    wait_for_reported_health(cluster.node(0), 2, &["no_room", "disk_short"]).await?;
+    until("signals are refused", HEALTHY_TIMEOUT, async || {
         let signal = sojourn_client::Signal::new("l.tick").customer("id", "ann");
         let sent = client.with_deadline(Duration::from_secs(1)).send(signal).await;
         Ok(sent.err().filter(|error| error.cause() == "overloaded_disk").map(drop))
     })
     .await?;
-    crate::cluster::ownership::probe(cluster.node(1), 503, "nearly full").await?;
+    crate::cluster::ownership::wait_for_readiness_status(cluster.node(1), 503, "nearly full")
+        .await?;
 
     shorten(&mut cluster, 0).await?;
     // Reads still work, so a load balancer must be left with nodes to send them to.
     for place in 0..3 {
-        crate::cluster::ownership::probe(cluster.node(place), 200, "").await?;
+        crate::cluster::ownership::wait_for_readiness_status(cluster.node(place), 200, "").await?;
     }
     Ok(())
 }

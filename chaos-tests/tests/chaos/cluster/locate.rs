@@ -1,7 +1,7 @@
 //! `cluster locate` names the shard that actually takes a customer's signals.
 
 use crate::customers::merges::{link_identifiers, signal};
-use crate::support::{publish, says, send};
+use crate::support::{ensure_contains, publish, send};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::load::JOURNEY;
@@ -30,6 +30,6 @@ async fn a_customer_and_an_execution_are_located_before_and_after_a_merge() -> R
     ensure!(found["owner"] == 1 && found["replicas"] == json!([1]), "{found}");
     ensure!(locate(id).await? == found && locate("email=ada@example.com").await? == found);
 
-    says(&cli.ends(0, &["cluster", "locate", id]).await?, "customer  crm=7")?;
-    says(&cli.ends(2, &["cluster", "locate", "ada"]).await?, "NAME=VALUE")
+    ensure_contains(&cli.expect_exit(0, &["cluster", "locate", id]).await?, "customer  crm=7")?;
+    ensure_contains(&cli.expect_exit(2, &["cluster", "locate", "ada"]).await?, "NAME=VALUE")
 }

@@ -1,7 +1,7 @@
 //! Edge cases of membership changes: cancelling a change that waits for a paused node, and removing
 //! the catalog's owner.
 
-use crate::support::load::{all_there_once, load, more};
+use crate::support::load::{check_all_applied_once, start_load, wait_for_more_receipts};
 use crate::support::publish;
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::cluster::{Cluster, drain};
@@ -16,11 +16,11 @@ use std::time::Duration;
 async fn a_blocked_change_names_the_node_and_can_be_cancelled() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let fourth = cluster.add().await?;
-    cluster.whole(4).await?;
+    cluster.wait_until_healthy(4).await?;
     let client = cluster.client()?;
     publish(&client, JOURNEY).await?;
-    let loading = load(client.clone(), "given up");
-    more(&loading, 30).await?;
+    let loading = start_load(client.clone(), "given up");
+    wait_for_more_receipts(&loading, 30).await?;
 
     // Start the change before the cluster notices that a node it needs is paused.
     cluster.node(fourth).pause()?;
@@ -36,7 +36,7 @@ async fn a_blocked_change_names_the_node_and_can_be_cancelled() -> Result<()> {
         Ok(note.contains(&says).then_some(()))
     })
     .await?;
-    more(&loading, 30).await?;
+    wait_for_more_receipts(&loading, 30).await?;
 
     let cancel = ControlRequest {
         id: change.id.clone(),
@@ -54,12 +54,12 @@ async fn a_blocked_change_names_the_node_and_can_be_cancelled() -> Result<()> {
         listening.shards
     );
 
-    more(&loading, 30).await?;
+    wait_for_more_receipts(&loading, 30).await?;
     cluster.node(fourth).resume()?;
-    cluster.whole(4).await?;
+    cluster.wait_until_healthy(4).await?;
     let books = loading.finish().await?;
     cluster.verify().await?;
-    all_there_once(&client, "given up", &books).await
+    check_all_applied_once(&client, "given up", &books).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -68,19 +68,19 @@ async fn the_catalog_owner_can_be_removed_from_a_two_node_cluster() -> Result<()
     let mut cluster = Cluster::start(2, Setup::default()).await?;
     let client = cluster.client()?;
     publish(&client, JOURNEY).await?;
-    let loading = load(client.clone(), "of two");
-    more(&loading, 30).await?;
-    let owner = cluster.view().await?.catalog_owner;
-    let place = cluster.place_of(owner)?;
+    let loading = start_load(client.clone(), "of two");
+    wait_for_more_receipts(&loading, 30).await?;
+    let owner = cluster.any_status().await?.catalog_owner;
+    let place = cluster.index_of(owner)?;
     cluster.remove(place).await?;
-    cluster.gone(place).await?;
-    let status = cluster.whole(1).await?;
+    cluster.wait_for_removed_node_exit(place).await?;
+    let status = cluster.wait_until_healthy(1).await?;
     ensure!(
         status.catalog_voters.len() == 1 && status.catalog_voters[0] != owner,
         "{:?}",
         status.catalog_voters
     );
-    more(&loading, 30).await?;
+    wait_for_more_receipts(&loading, 30).await?;
     let books = loading.finish().await?;
-    all_there_once(&client, "of two", &books).await
+    check_all_applied_once(&client, "of two", &books).await
 }

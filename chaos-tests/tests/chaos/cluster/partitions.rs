@@ -1,7 +1,7 @@
 //! Partitions one node from the other two. The isolated node must serve no writes or linearizable
 //! reads, the majority must keep working, and all replicas must agree after the partition heals.
 
-use crate::support::load::{all_there_once, load, more};
+use crate::support::load::{check_all_applied_once, start_load, wait_for_more_receipts};
 use crate::support::{customer, publish, signal};
 use anyhow::{Context, Result, bail, ensure};
 use sojourn_chaos_tests::cluster::Cluster;
@@ -21,10 +21,10 @@ use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status};
 
 /// The timeout of requests to the isolated node.
-const PATIENCE: Duration = Duration::from_secs(3);
+const ISOLATED_REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Converts an identifier to its protobuf form.
-pub fn wire(who: &Identifier) -> WireIdentifier {
+pub fn to_proto(who: &Identifier) -> WireIdentifier {
     WireIdentifier { name: who.name.clone(), value: who.value.clone() }
 }
 
@@ -33,15 +33,15 @@ async fn read(node: Channel, who: &Identifier, options: ReadOptions) -> Result<i
     let mut request = Request::new(GetExecutionRequest {
         execution: Some(ExecutionRef {
             workspace: "default".into(),
-            customer: Some(wire(who)),
+            customer: Some(to_proto(who)),
             journey: "load".into(),
             ..Default::default()
         }),
         options: Some(options),
     });
-    request.set_timeout(PATIENCE);
+    request.set_timeout(ISOLATED_REQUEST_TIMEOUT);
     let mut node = ExecutionsClient::new(node);
-    match tokio::time::timeout(PATIENCE * 2, node.get(request)).await {
+    match tokio::time::timeout(ISOLATED_REQUEST_TIMEOUT * 2, node.get(request)).await {
         Ok(answer) => Ok(answer?.into_inner().age_ms),
         Err(_) => Err(Status::deadline_exceeded("no answer")),
     }
@@ -55,13 +55,13 @@ async fn send(node: Channel, who: &Identifier, kind: &str, id: &str) -> Result<(
             id: id.into(),
             source: "story".into(),
             r#type: kind.into(),
-            identifiers: vec![wire(who)],
+            identifiers: vec![to_proto(who)],
             ..Default::default()
         }),
     });
-    request.set_timeout(PATIENCE);
+    request.set_timeout(ISOLATED_REQUEST_TIMEOUT);
     let mut node = SignalsClient::new(node);
-    match tokio::time::timeout(PATIENCE * 2, node.send(request)).await {
+    match tokio::time::timeout(ISOLATED_REQUEST_TIMEOUT * 2, node.send(request)).await {
         Ok(answer) => answer.map(drop),
         Err(_) => Err(Status::deadline_exceeded("no answer")),
     }
@@ -69,7 +69,7 @@ async fn send(node: Channel, who: &Identifier, kind: &str, id: &str) -> Result<(
 
 /// Checks that a call failed with a transient error. A definite failure would be wrong, because the
 /// request may still be applied.
-fn open_or_refused(what: &str, answer: &Result<impl std::fmt::Debug, Status>) -> Result<()> {
+fn expect_transient_error(what: &str, answer: &Result<impl std::fmt::Debug, Status>) -> Result<()> {
     match answer {
         Ok(answer) => bail!("{what} was answered by a minority: {answer:?}"),
         Err(status) => ensure!(
@@ -88,7 +88,11 @@ fn open_or_refused(what: &str, answer: &Result<impl std::fmt::Debug, Status>) ->
 }
 
 /// Sends a signal that moves its customer.
-pub async fn once(client: &Client, who: &Identifier, id: &str) -> Result<sojourn_client::Receipt> {
+pub async fn send_moving_signal(
+    client: &Client,
+    who: &Identifier,
+    id: &str,
+) -> Result<sojourn_client::Receipt> {
     match client.send(signal("l.tick", who, id)).await? {
         // A signal that matches no customer is not stored, so it would prove nothing.
         Outcome::Done(receipt) if !receipt.no_match => Ok(receipt),
@@ -103,7 +107,7 @@ async fn a_partitioned_minority_serves_no_requests_and_converges_after_healing()
     // Isolate the node that owns the most shards.
     let alone = cluster.busiest().await?;
     let others: Vec<usize> = cluster.running().into_iter().filter(|p| *p != alone).collect();
-    let auditor = Auditor::of(cluster.running().into_iter().map(|p| cluster.node(p).url()))?;
+    let auditor = Auditor::start(cluster.running().into_iter().map(|p| cluster.node(p).url()))?;
     // Connect only to the majority, so that the client does not spend time on the isolated node.
     let urls: Vec<String> = others.iter().map(|p| cluster.node(*p).url()).collect();
     let client =
@@ -112,7 +116,7 @@ async fn a_partitioned_minority_serves_no_requests_and_converges_after_healing()
     let customers: Vec<Identifier> = (0..12).map(|n| customer(&format!("c{n}"))).collect();
     let mut receipts = Vec::new();
     for who in &customers {
-        receipts.push(once(&client, who, "before").await?);
+        receipts.push(send_moving_signal(&client, who, "before").await?);
     }
     let shards: std::collections::BTreeSet<_> =
         receipts.iter().filter_map(|r| r.position).map(|p| p.shard).collect();
@@ -123,8 +127,8 @@ async fn a_partitioned_minority_serves_no_requests_and_converges_after_healing()
         cluster.id(alone)
     );
 
-    cluster.links()?.part(&[alone], &others);
-    let loading = load(client.clone(), "majority");
+    cluster.links()?.partition(&[alone], &others);
+    let loading = start_load(client.clone(), "majority");
     let minority = Endpoint::from_shared(cluster.node(alone).url())?.connect().await?;
     let asked = customers.iter().map(|who| {
         let minority = minority.clone();
@@ -133,11 +137,11 @@ async fn a_partitioned_minority_serves_no_requests_and_converges_after_healing()
             // created on the other side.
             let stranger = customer(&format!("stranger-{}", who.value));
             let sent = send(minority.clone(), &stranger, "l.nothing", "apart").await;
-            open_or_refused(&format!("a signal of {stranger}"), &sent)?;
+            expect_transient_error(&format!("a signal of {stranger}"), &sent)?;
             let sent = send(minority.clone(), who, "l.tick", "apart").await;
-            open_or_refused(&format!("a signal of {who}"), &sent)?;
+            expect_transient_error(&format!("a signal of {who}"), &sent)?;
             let got = read(minority, who, ReadOptions::default()).await;
-            open_or_refused(&format!("a read of {who}"), &got)
+            expect_transient_error(&format!("a read of {who}"), &got)
         }
     });
     futures::future::try_join_all(asked).await?;
@@ -151,20 +155,20 @@ async fn a_partitioned_minority_serves_no_requests_and_converges_after_healing()
     let age = read(minority.clone(), &who, stale).await?;
     ensure!(age > 0, "cut off for seconds, it says that it is {age} ms old");
     // The majority keeps serving every customer.
-    more(&loading, 60).await?;
+    wait_for_more_receipts(&loading, 60).await?;
     for who in &customers {
-        receipts.push(once(&client, who, "meanwhile").await?);
+        receipts.push(send_moving_signal(&client, who, "meanwhile").await?);
     }
     let books = loading.finish().await?;
 
     cluster.links()?.heal();
-    cluster.whole(3).await?;
+    cluster.wait_until_healthy(3).await?;
     cluster.verify().await?;
     acknowledged_is_never_lost(&client, &receipts).await?;
-    all_there_once(&client, "majority", &books).await?;
+    check_all_applied_once(&client, "majority", &books).await?;
     // Resend the signals whose outcome was unknown. Each must end up applied exactly once.
     for who in &customers {
-        once(&client, who, "apart").await?;
+        send_moving_signal(&client, who, "apart").await?;
         applied_at_most_once(&client, std::slice::from_ref(who)).await?;
         let kept = records(&client, who).await?.len();
         ensure!(kept == 3, "{who} has {kept} records of three signals");

@@ -1,7 +1,7 @@
 //! Freezes one of three nodes. Clients must fail over within their deadlines, and the node must not
 //! serve stale data when it resumes.
 
-use crate::cluster::partitions::{once, wire};
+use crate::cluster::partitions::{send_moving_signal, to_proto};
 use crate::support::{customer, publish};
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::cluster::Cluster;
@@ -16,14 +16,14 @@ use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Status};
 
 /// Sends a signal that triggers no transition to one node, without the SDK's failover.
-async fn unmoving(node: Channel, who: Identifier) -> Result<Option<Receipt>, Status> {
+async fn send_unmatched_signal(node: Channel, who: Identifier) -> Result<Option<Receipt>, Status> {
     let mut request = Request::new(SendRequest {
         workspace: "default".into(),
         signal: Some(Signal {
             id: "unmoving".into(),
             source: "story".into(),
             r#type: "l.other".into(),
-            identifiers: vec![wire(&who)],
+            identifiers: vec![to_proto(&who)],
             ..Default::default()
         }),
     });
@@ -41,13 +41,13 @@ async fn clients_fail_over_from_a_frozen_node_and_it_serves_nothing_stale() -> R
     publish(&client, JOURNEY).await?;
     let mut receipts = Vec::new();
     for n in 0..12 {
-        receipts.push(once(&client, &customer(&format!("c{n}")), "before").await?);
+        receipts.push(send_moving_signal(&client, &customer(&format!("c{n}")), "before").await?);
     }
     let mut seeds = vec![cluster.node(stopped).url()];
     let others = cluster.running().into_iter().filter(|p| *p != stopped);
     seeds.extend(others.map(|p| cluster.node(p).url()));
     let channel = Endpoint::from_shared(cluster.node(stopped).url())?.connect().await?;
-    unmoving(channel.clone(), customer("c0")).await?;
+    send_unmatched_signal(channel.clone(), customer("c0")).await?;
 
     cluster.node(stopped).pause()?;
     // Both new and existing clients must fail over from the frozen node within their deadlines.
@@ -59,11 +59,13 @@ async fn clients_fail_over_from_a_frozen_node_and_it_serves_nothing_stale() -> R
     // Create customers that the frozen node does not know about.
     let newcomers: Vec<Identifier> = (0..12).map(|n| customer(&format!("n{n}"))).collect();
     for who in &newcomers {
-        receipts.push(once(&client, who, "before").await?);
+        receipts.push(send_moving_signal(&client, who, "before").await?);
     }
     // Queue requests on the frozen node's socket, so that it may handle them before it learns that
     // it has lost its shards.
-    let sent = newcomers.iter().map(|who| tokio::spawn(unmoving(channel.clone(), who.clone())));
+    let sent = newcomers
+        .iter()
+        .map(|who| tokio::spawn(send_unmatched_signal(channel.clone(), who.clone())));
     let mut sent = futures::future::join_all(sent);
     let early = tokio::time::timeout(Duration::from_millis(300), &mut sent).await;
     ensure!(early.is_err(), "a stopped node answered");
@@ -74,7 +76,7 @@ async fn clients_fail_over_from_a_frozen_node_and_it_serves_nothing_stale() -> R
             ensure!(!receipt.no_match, "{who} was admitted, and unknown afterwards: {receipt:?}");
         }
     }
-    cluster.whole(3).await?;
+    cluster.wait_until_healthy(3).await?;
     cluster.verify().await?;
     acknowledged_is_never_lost(&client, &receipts).await?;
     for who in &newcomers {

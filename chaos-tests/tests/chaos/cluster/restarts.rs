@@ -1,8 +1,8 @@
 //! Restarts, kills, freezes and wipes nodes of a three-node cluster under load. No signal may be
 //! lost, and clients must ride out each outage within their deadlines.
 
-use crate::support::load::{all_there_once, load, more};
-use crate::support::{chance, publish};
+use crate::support::load::{check_all_applied_once, start_load, wait_for_more_receipts};
+use crate::support::{publish, rng_for_test};
 use anyhow::{Context, Result, ensure};
 use rand::RngExt;
 use sojourn_chaos_tests::cluster::Cluster;
@@ -20,16 +20,16 @@ async fn a_rolling_restart_under_load_causes_no_client_errors() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
     publish(&client, JOURNEY).await?;
-    let auditor = Auditor::of(cluster.running().into_iter().map(|p| cluster.node(p).url()))?;
-    let loading = load(client.clone(), "rolling");
+    let auditor = Auditor::start(cluster.running().into_iter().map(|p| cluster.node(p).url()))?;
+    let loading = start_load(client.clone(), "rolling");
     let plain = plain_client(&cluster).await?;
-    more(&loading, 60).await?;
-    for place in 0..cluster.places() {
+    wait_for_more_receipts(&loading, 60).await?;
+    for place in 0..cluster.node_count() {
         cluster.stop(place).await?;
-        more(&loading, 30).await?;
-        cluster.again(place).await?;
-        cluster.whole(3).await?;
-        more(&loading, 30).await?;
+        wait_for_more_receipts(&loading, 30).await?;
+        cluster.restart(place).await?;
+        cluster.wait_until_healthy(3).await?;
+        wait_for_more_receipts(&loading, 30).await?;
     }
     if let Some(mut plain) = plain {
         // `wait` closes the client's stdin, which tells it to stop.
@@ -38,63 +38,63 @@ async fn a_rolling_restart_under_load_causes_no_client_errors() -> Result<()> {
     let books = loading.finish().await?;
     cluster.verify().await?;
     auditor.finish()?;
-    all_there_once(&client, "rolling", &books).await
+    check_all_applied_once(&client, "rolling", &books).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn kills_and_freezes_under_load_cause_no_data_loss_or_second_owner() -> Result<()> {
-    let mut chance = chance("kills and standstills")?;
+    let mut chance = rng_for_test("kills and standstills")?;
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let client = cluster.client()?;
     publish(&client, JOURNEY).await?;
-    let auditor = Auditor::of(cluster.running().into_iter().map(|p| cluster.node(p).url()))?;
-    let loading = load(client.clone(), "kills");
+    let auditor = Auditor::start(cluster.running().into_iter().map(|p| cluster.node(p).url()))?;
+    let loading = start_load(client.clone(), "kills");
 
     for round in 0..sojourn_chaos_tests::scale::scaled(2) {
-        more(&loading, chance.random_range(10..60)).await?;
+        wait_for_more_receipts(&loading, chance.random_range(10..60)).await?;
         let place = if round == 0 {
             cluster.busiest().await?
         } else {
-            chance.random_range(0..cluster.places())
+            chance.random_range(0..cluster.node_count())
         };
         if round % 2 == 0 {
             cluster.kill(place)?;
-            more(&loading, 30).await?;
-            cluster.again(place).await?;
+            wait_for_more_receipts(&loading, 30).await?;
+            cluster.restart(place).await?;
         } else {
             cluster.node(place).pause()?;
             // Resume the node only after the others have taken over its shards.
-            more(&loading, 120).await?;
+            wait_for_more_receipts(&loading, 120).await?;
             cluster.node(place).resume()?;
         }
-        cluster.whole(3).await?;
+        cluster.wait_until_healthy(3).await?;
     }
 
     let books = loading.finish().await?;
     cluster.verify().await?;
     let audit = auditor.finish()?;
     ensure!(audit.terms > 4, "ownership never moved: {audit:?}");
-    all_there_once(&client, "kills", &books).await
+    check_all_applied_once(&client, "kills", &books).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
-    let mut chance = chance("a node that lost its disk")?;
+    let mut chance = rng_for_test("a node that lost its disk")?;
     let manual = Setup::default().env("SOJOURN_CLUSTER__REPLACE_AFTER_SECONDS", "0");
     let mut cluster = Cluster::start(3, manual).await?;
     let client = cluster.client()?;
     publish(&client, JOURNEY).await?;
-    let loading = load(client.clone(), "disk");
-    more(&loading, 60).await?;
+    let loading = start_load(client.clone(), "disk");
+    wait_for_more_receipts(&loading, 60).await?;
 
-    let place = chance.random_range(0..cluster.places());
+    let place = chance.random_range(0..cluster.node_count());
     let old = cluster.id(place);
     let addresses = cluster.node(place).addresses();
     cluster.kill(place)?;
     cluster.lose_disk(place)?;
-    cluster.begin_again(place)?;
-    cluster.node_mut(place).listening().await?;
+    cluster.relaunch(place)?;
+    cluster.node_mut(place).wait_until_listening().await?;
 
     let new = cluster.id(place);
     ensure!(new > 3, "node {old} lost its disk and came back as node {new}");
@@ -102,12 +102,12 @@ async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
         cluster.node(place).addresses() == addresses,
         "it is at the same addresses, and another node all the same"
     );
-    more(&loading, 30).await?;
+    wait_for_more_receipts(&loading, 30).await?;
 
     // The wiped node must join under a new ID, and not be mistaken for the member that it used to
     // be.
     until("the new node is active", Duration::from_secs(60), async || {
-        let status = cluster.view().await?;
+        let status = cluster.any_status().await?;
         let state = |id: u64| {
             status
                 .nodes
@@ -123,7 +123,7 @@ async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
     .await?;
 
     let lost = until("the old node is missed", Duration::from_secs(60), async || {
-        let status = cluster.view().await?;
+        let status = cluster.any_status().await?;
         let found = status.nodes.into_iter().find(|n| n.info.as_ref().is_some_and(|i| i.id == old));
         let node = found.context("it is still a member")?;
         Ok((!node.reachable).then_some(node))
@@ -132,8 +132,8 @@ async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
     ensure!(!lost.why.is_empty(), "{lost:?}");
 
     let change = cluster.apply(vec![sojourn_chaos_tests::cluster::remove(old)]).await?;
-    cluster.done(&change).await?;
-    let status = cluster.whole(3).await?;
+    cluster.wait_for_change(&change).await?;
+    let status = cluster.wait_until_healthy(3).await?;
     ensure!(
         status.shards.iter().all(|s| !s.voters.contains(&old) && s.voters.contains(&new)),
         "{:#?}",
@@ -142,7 +142,7 @@ async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
 
     let books = loading.finish().await?;
     cluster.verify().await?;
-    all_there_once(&client, "disk", &books).await
+    check_all_applied_once(&client, "disk", &books).await
 }
 
 /// Starts a plain gRPC client that sends 30 signals per second, times `SOJOURN_LOAD`, and never

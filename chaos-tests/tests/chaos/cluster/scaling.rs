@@ -1,10 +1,10 @@
 //! Scaling down with the script for Kubernetes, and the return of a removed node.
 
-use crate::support::certificates::exits;
-use crate::support::{customer, execution, publish, says, send, signal};
+use crate::support::certificates::expect_exit;
+use crate::support::{customer, ensure_contains, execution, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::binary;
-use sojourn_chaos_tests::cluster::{self, LEAVE, WHOLE};
+use sojourn_chaos_tests::cluster::{self, HEALTHY_TIMEOUT, LEAVE_TIMEOUT};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::skip::skipped;
 use sojourn_chaos_tests::wait::until;
@@ -20,10 +20,10 @@ stages: [{ stage: new, transitions: [{ to: done, on: p.end }] }, { stage: done, 
 ";
 
 /// Waits until the cluster has this many nodes, each with replicas, and no problem or change.
-async fn settled(first: &Server, nodes: usize) -> Result<()> {
+async fn wait_until_settled(first: &Server, nodes: usize) -> Result<()> {
     let mut service = cluster::service(&first.url())?;
     let mut last = None;
-    let settled = until("the cluster has settled", WHOLE, async || {
+    let settled = until("the cluster has settled", HEALTHY_TIMEOUT, async || {
         last = cluster::status(&mut service).await.ok();
         let is_settled = last.as_ref().is_some_and(|status| {
             status.nodes.len() == nodes
@@ -56,13 +56,13 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
         let mut server =
             Server::new(setup.env("SOJOURN_CLUSTER__NAME", &format!("sojourn-{pod}")))?;
         server.launch()?;
-        server.listening().await?;
+        server.wait_until_listening().await?;
         let process = server.process().context("a process")?;
         fs::write(dir.join(format!("pid-{pod}")), process.to_string())?;
         fs::write(claim(pod), "")?;
         pods.push(server);
     }
-    settled(&pods[0], 5).await?;
+    wait_until_settled(&pods[0], 5).await?;
     let client = pods[0].client()?;
     publish(&client, JOURNEY).await?;
     let customers = Vec::from_iter((0..12).map(|n| customer(&format!("c{n}"))));
@@ -78,15 +78,15 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
         script.env("SOJOURN", binary::sojourn()?).env("SOJOURN_SERVER", &url);
         Ok(script)
     };
-    says(&exits(2, scale("2")?).await?, "from 3 to 64")?;
-    says(&exits(1, scale("3")?).await?, "connection lost")?;
+    ensure_contains(&expect_exit(2, scale("2")?).await?, "from 3 to 64")?;
+    ensure_contains(&expect_exit(1, scale("3")?).await?, "connection lost")?;
     for pod in &mut pods[3..] {
-        ensure!(pod.ended(LEAVE).await?.success(), "{}", pod.stderr());
+        ensure!(pod.wait_for_exit(LEAVE_TIMEOUT).await?.success(), "{}", pod.stderr());
     }
     ensure!((0..5).all(|pod| claim(pod).exists()));
-    says(&exits(0, scale("3")?).await?, "The cluster has 3 pods")?;
+    ensure_contains(&expect_exit(0, scale("3")?).await?, "The cluster has 3 pods")?;
     ensure!((0..5).all(|pod| claim(pod).exists() == (pod < 3)));
-    settled(&pods[0], 3).await?;
+    wait_until_settled(&pods[0], 3).await?;
     let client = pods[0].client()?;
     for who in &customers {
         execution(&client, who, "stay").await?;
@@ -95,16 +95,16 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
     let old = pods[3].node();
     let aside = pods[3].data().join("removed-node");
     pods[3].launch()?;
-    ensure!(pods[3].ended(LEAVE).await?.code() == Some(1) && !aside.exists());
+    ensure!(pods[3].wait_for_exit(LEAVE_TIMEOUT).await?.code() == Some(1) && !aside.exists());
     pods[3].set_env("SOJOURN_CLUSTER__REMOVED_EXIT_CODE", "5");
     pods[3].launch()?;
-    ensure!(pods[3].ended(LEAVE).await?.code() == Some(5) && !aside.exists());
+    ensure!(pods[3].wait_for_exit(LEAVE_TIMEOUT).await?.code() == Some(5) && !aside.exists());
     let own = fs::read_dir(pods[3].data())?.collect::<Result<Vec<_>, _>>()?;
     let foreign = pods[3].data().join("peers.pem");
     fs::write(&foreign, "The operator's file")?;
     pods[3].set_env("SOJOURN_CLUSTER__REJOIN", "true");
     pods[3].launch()?;
-    settled(&pods[0], 4).await?;
+    wait_until_settled(&pods[0], 4).await?;
     ensure!(foreign.exists());
     for name in own.iter().map(fs::DirEntry::file_name) {
         // The lock file is not moved, and the socket and temporary files may have disappeared.
@@ -116,8 +116,9 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
 
     // The data that was set aside could contain any customer, so an erasure must delete it.
     let erase = ["customer", "erase", "id=c0", "--now", "--yes", "--reason=test"];
-    pods[0].commands().ends(0, &erase).await?;
-    until("the old data is deleted", WHOLE, async || Ok((!aside.exists()).then_some(()))).await?;
+    pods[0].commands().expect_exit(0, &erase).await?;
+    until("the old data is deleted", HEALTHY_TIMEOUT, async || Ok((!aside.exists()).then_some(())))
+        .await?;
 
     // After a lost volume, the cluster settles well before the replacement delay. Removing the old
     // ID still succeeds.
@@ -126,8 +127,8 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
     pods[2].kill()?;
     pods[2].lose_disk(seeds)?;
     pods[2].launch()?;
-    pods[2].listening().await?;
-    settled(&pods[0], 4).await?;
+    pods[2].wait_until_listening().await?;
+    wait_until_settled(&pods[0], 4).await?;
     let remove = ["cluster", "remove", &old.to_string(), "--wait"];
-    pods[0].commands().ends(0, &remove).await.map(drop)
+    pods[0].commands().expect_exit(0, &remove).await.map(drop)
 }

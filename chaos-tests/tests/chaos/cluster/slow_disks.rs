@@ -4,7 +4,7 @@
 use super::ownership::accept_signals;
 use crate::support::{customer, publish, send, signal};
 use anyhow::{Context, Result, ensure};
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::load::JOURNEY;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
@@ -13,7 +13,7 @@ use std::time::Duration;
 pub const SLOW_SYNC: Duration = Duration::from_millis(500);
 const DAY: Duration = Duration::from_hours(24);
 /// Creating a keyspace on a slow disk queues behind the checkpoints of all shards.
-const PATIENCE: Duration = Duration::from_secs(120);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Nodes with frequent checkpoints and one worker, so that a single blocked task freezes them.
 pub fn setup() -> Setup {
@@ -39,7 +39,7 @@ fn keyspace_directories(server: &Server) -> Result<usize> {
 pub async fn accept_signals_through_midnight(cluster: &Cluster, places: &[usize]) -> Result<()> {
     let mut round = 0;
     for days in 1..=2 {
-        until("every node has started the day", PATIENCE, async || {
+        until("every node has started the day", WAIT_TIMEOUT, async || {
             round += 1;
             accept_signals(cluster, places, &format!("round-{round}")).await?;
             for place in places {
@@ -69,14 +69,14 @@ async fn a_node_answers_while_its_disk_stalls_in_the_first_checkpoint_of_a_day()
     for day in 1..=2 {
         faults.skip_to_noon()?;
         // Slow syncs leave time to stall the disk before the keyspace is complete.
-        faults.sync_takes(Duration::from_millis(100))?;
+        faults.set_sync_delay(Duration::from_millis(100))?;
         let directories = keyspace_directories(&server)?;
         send(&client, signal("l.tick", &ann, &format!("first-{day}"))).await?;
-        until("a checkpoint starts the day", WHOLE, async || {
+        until("a checkpoint starts the day", HEALTHY_TIMEOUT, async || {
             Ok((keyspace_directories(&server)? > directories).then_some(()))
         })
         .await?;
-        faults.sync_takes(Duration::MAX)?;
+        faults.set_sync_delay(Duration::MAX)?;
 
         // The signal's ID is looked up at once, but its receipt has to wait for the disk.
         let sending = send(&client, signal("l.tick", &ann, &format!("stalled-{day}")));
@@ -85,11 +85,11 @@ async fn a_node_answers_while_its_disk_stalls_in_the_first_checkpoint_of_a_day()
                 client.cluster_status().await.context("the status")?;
                 ensure!(server.http("/health").await?.0 == 200);
             }
-            faults.sync_takes(Duration::ZERO)
+            faults.set_sync_delay(Duration::ZERO)
         };
         tokio::try_join!(sending, probing)?;
 
-        until("the day is complete", WHOLE, async || {
+        until("the day is complete", HEALTHY_TIMEOUT, async || {
             Ok((receipt_days(&server)? == day).then_some(()))
         })
         .await?;
@@ -104,17 +104,17 @@ async fn a_cluster_of_slow_disks_keeps_its_owners_through_a_checkpoint_and_midni
     let cluster = Cluster::start(3, setup()).await?;
     publish(&cluster.client()?, JOURNEY).await?;
     let places = cluster.running();
-    cluster.whole(3).await?;
+    cluster.wait_until_healthy(3).await?;
     let owners = cluster.owners().await?;
 
     for place in &places {
-        cluster.faults(*place)?.sync_takes(SLOW_SYNC)?;
+        cluster.faults(*place)?.set_sync_delay(SLOW_SYNC)?;
     }
     accept_signals_through_midnight(&cluster, &places).await?;
     ensure!(cluster.owners().await? == owners, "{}", cluster.stderr());
 
     for place in &places {
-        cluster.faults(*place)?.sync_takes(Duration::ZERO)?;
+        cluster.faults(*place)?.set_sync_delay(Duration::ZERO)?;
     }
     cluster.verify().await.map(drop)
 }

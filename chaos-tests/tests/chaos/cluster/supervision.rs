@@ -2,8 +2,10 @@
 //! failpoints that inject them.
 #![cfg(debug_assertions)]
 
-use crate::support::load::{all_there_once, load, more};
-use crate::support::{customer, execution, publish, says, send, signal, until_execution};
+use crate::support::load::{check_all_applied_once, start_load, wait_for_more_receipts};
+use crate::support::{
+    customer, ensure_contains, execution, publish, send, signal, until_execution,
+};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::load::{JOURNEY, Load, Pace, Plan};
@@ -14,9 +16,9 @@ use sojourn_client::{Client, Command, ExecutionRef};
 use std::time::Duration;
 use tempfile::TempDir;
 
-const WITHIN: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
-const ORDER: &str = "
+const ORDER_JOURNEY: &str = "
 journey: order
 entry: [{ on: o.placed }]
 stages:
@@ -27,14 +29,14 @@ stages:
 ";
 
 /// A server whose actors panic on demand.
-struct Fragile {
+struct PanickingServer {
     server: Server,
     client: Client,
     points: TempDir,
 }
 
-impl Fragile {
-    async fn start() -> Result<Fragile> {
+impl PanickingServer {
+    async fn start() -> Result<PanickingServer> {
         let points = tempfile::tempdir()?;
         let setup = Setup::default()
             .with_faults()
@@ -43,11 +45,11 @@ impl Fragile {
         let server = Server::start(setup).await?;
         let client = server.client()?;
         publish(&client, JOURNEY).await?;
-        publish(&client, ORDER).await?;
-        Ok(Fragile { server, client, points })
+        publish(&client, ORDER_JOURNEY).await?;
+        Ok(PanickingServer { server, client, points })
     }
 
-    fn break_at(&self, point: &str) -> Result<()> {
+    fn panic_at(&self, point: &str) -> Result<()> {
         Ok(std::fs::write(self.points.path().join(point), "")?)
     }
 
@@ -59,7 +61,7 @@ impl Fragile {
     }
 
     async fn until_metric(&self, sample: &str) -> Result<()> {
-        until(sample, WITHIN, async || {
+        until(sample, WAIT_TIMEOUT, async || {
             let (_, metrics) = self.server.http("/metrics").await?;
             Ok(metrics.lines().any(|line| line == sample).then_some(()))
         })
@@ -71,7 +73,7 @@ impl Fragile {
     }
 
     /// Sends a customer's only signal of this type, and returns its fate in a journey.
-    async fn fate(&self, kind: &str, name: &str, journey: &str) -> Result<&'static str> {
+    async fn send_for_fate(&self, kind: &str, name: &str, journey: &str) -> Result<&'static str> {
         let receipt = send(&self.client, signal(kind, &customer(name), kind)).await?;
         let part = receipt.parts.iter().find(|part| part.journey == journey);
         Ok(part.and_then(|part| part.fate.as_ref()).context("no fate")?.word())
@@ -99,7 +101,7 @@ fn is_set_aside(execution: &Execution) -> bool {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn actors_that_panic_under_load_restart_and_lose_nothing() -> Result<()> {
-    let node = Fragile::start().await?;
+    let node = PanickingServer::start().await?;
     let plan = Plan {
         pace: Pace::InFlight(16),
         customers: 32,
@@ -108,58 +110,58 @@ async fn actors_that_panic_under_load_restart_and_lose_nothing() -> Result<()> {
         keep: true,
     };
     let busy = Load::start(node.client.clone(), plan);
-    more(&busy, 32).await?;
+    wait_for_more_receipts(&busy, 32).await?;
     for round in 1..=2 {
-        node.break_at("execution-load.once")?;
+        node.panic_at("execution-load.once")?;
         node.until_panics("execution", round).await?;
-        more(&busy, 32).await?;
+        wait_for_more_receipts(&busy, 32).await?;
     }
-    node.break_at("leadership.once")?;
+    node.panic_at("leadership.once")?;
     node.until_panics("shard", 1).await?;
-    more(&busy, 32).await?;
+    wait_for_more_receipts(&busy, 32).await?;
     // The shard's actor reaches its failpoint only when a child starts or fails, so make a child
     // panic too.
-    node.break_at("shard.once")?;
-    node.break_at("execution-load.once")?;
+    node.panic_at("shard.once")?;
+    node.panic_at("execution-load.once")?;
     node.until_panics("shard", 2).await?;
-    more(&busy, 32).await?;
+    wait_for_more_receipts(&busy, 32).await?;
 
     let books = busy.finish().await?;
-    all_there_once(&node.client, "busy", &books).await?;
+    check_all_applied_once(&node.client, "busy", &books).await?;
     for receipt in &books.receipts {
         ensure!(matches!(receipt.first_word(), "started" | "moved"), "{receipt:?}");
     }
     node.until_metric("sojourn_executions_set_aside_total 0").await?;
     node.until_metric("sojourn_problems{kind=\"actor_failed\"} 2").await?;
-    let status = node.server.commands().ends(1, &["cluster", "status"]).await?;
-    says(&status, "restarted at least one execution")?;
-    says(&status, "restarted at least one shard")
+    let status = node.server.commands().expect_exit(1, &["cluster", "status"]).await?;
+    ensure_contains(&status, "restarted at least one execution")?;
+    ensure_contains(&status, "restarted at least one shard")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_execution_that_keeps_panicking_is_held_with_its_signals_while_others_continue()
 -> Result<()> {
-    let mut node = Fragile::start().await?;
-    publish(&node.client, &ORDER.replace("journey: order", "journey: twin")).await?;
-    let others = load(node.client.clone(), "others");
-    node.fate("o.placed", "ada", "order").await?;
+    let mut node = PanickingServer::start().await?;
+    publish(&node.client, &ORDER_JOURNEY.replace("journey: order", "journey: twin")).await?;
+    let others = start_load(node.client.clone(), "others");
+    node.send_for_fate("o.placed", "ada", "order").await?;
 
-    node.break_at("execution-order")?;
-    ensure!(node.fate("o.paid", "ada", "order").await? == "held");
+    node.panic_at("execution-order")?;
+    ensure!(node.send_for_fate("o.paid", "ada", "order").await? == "held");
     node.until_panics("execution", 3).await?;
-    node.break_at("held-order")?;
-    ensure!(node.fate("o.shipped", "ada", "order").await? == "held");
-    ensure!(node.fate("o.placed", "bob", "order").await? == "refused");
+    node.panic_at("held-order")?;
+    ensure!(node.send_for_fate("o.shipped", "ada", "order").await? == "held");
+    ensure!(node.send_for_fate("o.placed", "bob", "order").await? == "refused");
     node.until("ada", "twin", |e| e.stage == "shipped").await?;
     node.until("bob", "twin", |e| e.stage == "placed").await?;
     node.until_metric("sojourn_executions_set_aside_total 1").await?;
-    more(&others, 10).await?;
+    wait_for_more_receipts(&others, 10).await?;
     let books = others.finish().await?;
 
     node.server.kill()?;
     node.repair()?;
-    node.server.again().await?;
-    all_there_once(&node.client, "others", &books).await?;
+    node.server.restart().await?;
+    check_all_applied_once(&node.client, "others", &books).await?;
     let held = node.until("ada", "order", is_set_aside).await?;
     ensure!(held.stage == "placed" && held.waiting == 2, "{held:?}");
     node.resume(&held).await?;
@@ -169,24 +171,24 @@ async fn an_execution_that_keeps_panicking_is_held_with_its_signals_while_others
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_command_that_panics_returns_an_error_and_can_be_repeated() -> Result<()> {
-    let node = Fragile::start().await?;
+    let node = PanickingServer::start().await?;
     let client = &node.client;
     let ada = customer("ada");
-    node.fate("o.placed", "ada", "order").await?;
+    node.send_for_fate("o.placed", "ada", "order").await?;
     let before = execution(client, &ada, "order").await?;
     let id = ExecutionRef::Id(before.id.clone());
     let command = Command::new("ann", "check");
 
-    node.break_at("execution-order")?;
+    node.panic_at("execution-order")?;
     let error = client.hold(&id, &command).await.err().context("the command succeeded")?;
-    says(&error.to_string(), "a bug in Sojourn")?;
+    ensure_contains(&error.to_string(), "a bug in Sojourn")?;
     ensure!(execution(client, &ada, "order").await?.events == before.events);
 
     // A restarted actor can also refuse a command for an ordinary reason.
     node.repair()?;
-    node.break_at("execution-order.once")?;
+    node.panic_at("execution-order.once")?;
     let error = node.resume(&before).await.err().context("it was resumed")?;
-    says(&error.to_string(), "not held")?;
+    ensure_contains(&error.to_string(), "not held")?;
     ensure!(!client.hold(&id, &command).await?.duplicate);
     ensure!(execution(client, &ada, "order").await?.status() == Status::Held);
     Ok(())
@@ -194,12 +196,12 @@ async fn a_command_that_panics_returns_an_error_and_can_be_repeated() -> Result<
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_timer_that_panics_fires_after_the_execution_is_resumed() -> Result<()> {
-    let node = Fragile::start().await?;
+    let node = PanickingServer::start().await?;
     for (name, points) in
         [("ada", &["execution-order"][..]), ("bob", &["execution-order", "held-order"])]
     {
-        node.fate("o.placed", name, "order").await?;
-        points.iter().try_for_each(|point| node.break_at(point))?;
+        node.send_for_fate("o.placed", name, "order").await?;
+        points.iter().try_for_each(|point| node.panic_at(point))?;
         node.server.faults()?.skip(Duration::from_hours(25))?;
         // Publishing a journey wakes the schedulers, so that they notice the clock change.
         publish(&node.client, &JOURNEY.replace("load", name)).await?;
@@ -213,7 +215,7 @@ async fn a_timer_that_panics_fires_after_the_execution_is_resumed() -> Result<()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_action_whose_result_panics_is_not_sent_again() -> Result<()> {
-    let node = Fragile::start().await?;
+    let node = PanickingServer::start().await?;
     let hook = Hook::listen(b"").await?;
     let endpoint = Endpoint { name: "crm".into(), url: hook.url().into(), ..Endpoint::default() };
     node.client.put_endpoint(endpoint, "test").await?;
@@ -230,14 +232,14 @@ stages:
     for (name, points, failed) in
         [("ada", &["execution-notify"][..], 0), ("bob", &["execution-notify", "held-notify"], 1)]
     {
-        cli.ends(0, &["sending", "pause", "--reason", "test"]).await?;
-        node.fate("n.start", name, "notify").await?;
-        points.iter().try_for_each(|point| node.break_at(point))?;
-        cli.ends(0, &["sending", "resume"]).await?;
+        cli.expect_exit(0, &["sending", "pause", "--reason", "test"]).await?;
+        node.send_for_fate("n.start", name, "notify").await?;
+        points.iter().try_for_each(|point| node.panic_at(point))?;
+        cli.expect_exit(0, &["sending", "resume"]).await?;
         let held = node.until(name, "notify", is_set_aside).await?;
         ensure!(held.owed.is_empty() && held.failed.len() == failed, "{held:?}");
         node.repair()?;
     }
-    ensure!(hook.got().len() == 2);
+    ensure!(hook.received().len() == 2);
     Ok(())
 }

@@ -13,7 +13,7 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_client::Client;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -39,16 +39,16 @@ stages:
 
 /// Whose stories are kept: one waits in a stage, one is held with a signal waiting, one has ended,
 /// one has two instances and a pattern that saw its first signal.
-const WHO: [&str; 4] = ["waits", "größe", "ended", "two"];
+const CUSTOMERS: [&str; 4] = ["waits", "größe", "ended", "two"];
 
-fn folder() -> PathBuf {
+fn fixtures_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures")
 }
 
 /// All their timelines, without what time changes.
 async fn timelines(server: &Server) -> Result<serde_json::Value> {
     let mut all = serde_json::Map::new();
-    for who in WHO {
+    for who in CUSTOMERS {
         let key = format!("id={who}");
         let args = ["execution", "timeline", "--customer", &key, "--json"];
         let output = server.run(args).await?;
@@ -74,7 +74,7 @@ const COMMANDS: [&[&str]; 8] = [
 ];
 
 /// What differs from one start to the next; of these only the kind of value is compared.
-const PASSING: [&str; 17] = [
+const VOLATILE_FIELDS: [&str; 17] = [
     "age_ms",
     "applied",
     "at",
@@ -95,7 +95,7 @@ const PASSING: [&str; 17] = [
 ];
 
 /// The answers of [`COMMANDS`], by command.
-async fn answers(server: &Server) -> Result<serde_json::Value> {
+async fn command_outputs(server: &Server) -> Result<serde_json::Value> {
     let mut all = serde_json::Map::new();
     for command in COMMANDS {
         let output = server.run(command.iter().copied().chain(["--json"])).await?;
@@ -111,7 +111,7 @@ async fn answers(server: &Server) -> Result<serde_json::Value> {
 
 /// Corrects a wrong result in the recorded answers: `why` said that `signal.data.n` had never
 /// arrived, although it had.
-fn corrected(mut answers: serde_json::Value) -> serde_json::Value {
+fn correct_known_errors(mut answers: serde_json::Value) -> serde_json::Value {
     let way = &mut answers["execution why --customer id=waits --journey aufnahme"][0]["ways"][0];
     way["text"] =
         "to `two`: waits for a signal `k.up`, when `signal.data.n > 1` (checked on each signal)"
@@ -123,26 +123,26 @@ fn corrected(mut answers: serde_json::Value) -> serde_json::Value {
 }
 
 /// What is missing or different in `now`: there may be more in it than there was, but not less.
-fn missing(place: &str, then: &serde_json::Value, now: &serde_json::Value) -> Vec<String> {
+fn missing_values(place: &str, then: &serde_json::Value, now: &serde_json::Value) -> Vec<String> {
     use serde_json::Value as V;
     let key = place.rsplit('/').next().unwrap_or_default();
     // These describe the running release, not the data.
     let is_release =
         place.ends_with("/nodes/version") || matches!(key, "max_feature_level" | "upgrade_pending");
-    let passing = PASSING.contains(&key) || is_release;
+    let passing = VOLATILE_FIELDS.contains(&key) || is_release;
     match (then, now) {
         (V::Object(then), V::Object(now)) => {
             let of = |(key, then)| {
                 let place = format!("{place}/{key}");
                 match now.get(key) {
-                    Some(now) => missing(&place, then, now),
+                    Some(now) => missing_values(&place, then, now),
                     None => vec![format!("{place} is gone")],
                 }
             };
             then.iter().flat_map(of).collect()
         }
         (V::Array(then), V::Array(now)) if then.len() == now.len() => {
-            then.iter().zip(now).flat_map(|(then, now)| missing(place, then, now)).collect()
+            then.iter().zip(now).flat_map(|(then, now)| missing_values(place, then, now)).collect()
         }
         (V::Number(_), V::Number(_)) | (V::String(_), V::String(_)) if passing => Vec::new(),
         (V::Bool(_), V::Bool(_)) if is_release => Vec::new(),
@@ -176,10 +176,10 @@ async fn metrics(server: &Server) -> Result<Vec<String>> {
 }
 
 /// Who sends what, under which id, with which data.
-type Sent = (&'static str, &'static str, &'static str, &'static str);
+type SignalRow = (&'static str, &'static str, &'static str, &'static str);
 
 /// Before the checkpoint.
-const FIRST: [Sent; 7] = [
+const SIGNALS_BEFORE_CHECKPOINT: [SignalRow; 7] = [
     ("waits", "k.start", "1", r#"{"number": "1", "plan": "pro"}"#),
     ("größe", "k.start", "1", r#"{"number": "ü"}"#),
     ("ended", "k.start", "1", r#"{"number": "1"}"#),
@@ -190,7 +190,7 @@ const FIRST: [Sent; 7] = [
 ];
 
 /// Behind it, in the log only.
-const SECOND: [Sent; 6] = [
+const SIGNALS_AFTER_CHECKPOINT: [SignalRow; 6] = [
     ("größe", "k.up", "5", r#"{"number": "ü", "n": 2}"#),
     ("two", "k.start", "5", r#"{"number": "2"}"#),
     ("two", "k.up", "6", r#"{"number": "1", "n": 7}"#),
@@ -199,7 +199,7 @@ const SECOND: [Sent; 6] = [
     ("waits", "k.nobody", "6", "{}"),
 ];
 
-async fn send_all(client: &Client, all: &[Sent]) -> Result<Vec<&'static str>> {
+async fn send_all(client: &Client, all: &[SignalRow]) -> Result<Vec<&'static str>> {
     let mut words = Vec::new();
     for (who, kind, id, carried) in all {
         let carried: serde_json::Value = serde_json::from_str(carried)?;
@@ -210,7 +210,7 @@ async fn send_all(client: &Client, all: &[Sent]) -> Result<Vec<&'static str>> {
 }
 
 /// Holds the one that is held, or lets it go on.
-async fn by_hand(server: &Server, command: &str) -> Result<()> {
+async fn hold_or_resume(server: &Server, command: &str) -> Result<()> {
     let whose = ["--customer", "id=größe", "--journey", "aufnahme"];
     let which = ["--instance", "ü", "--reason", "to be kept"];
     let words = ["execution", command].into_iter().chain(whose).chain(which);
@@ -220,13 +220,13 @@ async fn by_hand(server: &Server, command: &str) -> Result<()> {
 }
 
 /// Starts this version on what is kept in a folder.
-async fn read(place: &Path) -> Result<()> {
+async fn check_fixture(place: &Path) -> Result<()> {
     // A checkpoint would expire the receipts, which are older than the window for duplicates.
     let setup = Setup::default().env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "3600");
     let mut server = Server::new(setup)?;
     let data = GzDecoder::new(File::open(place.join("data.tar.gz"))?);
     tar::Archive::new(data).unpack(server.data())?;
-    server.again().await?;
+    server.restart().await?;
 
     let then: serde_json::Value =
         serde_json::from_reader(File::open(place.join("timelines.json"))?)?;
@@ -236,22 +236,22 @@ async fn read(place: &Path) -> Result<()> {
     if let Ok(backup) = File::open(place.join("backup.tar.gz")) {
         let from = server.scratch().join("backups");
         tar::Archive::new(GzDecoder::new(backup)).unpack(&from)?;
-        let (new, _) = restored(&from.display().to_string(), Setup::default()).await?;
-        new.commands().ends(0, &["cluster", "begin-restored"]).await?;
+        let (new, _) = restore_server(&from.display().to_string(), Setup::default()).await?;
+        new.commands().expect_exit(0, &["cluster", "begin-restored"]).await?;
         let now = timelines(&new).await?;
         ensure!(now == then, "restored: {now}");
     }
 
     // programs read the same answers and metrics; the oldest folder has none
     if let Ok(then) = File::open(place.join("answers.json")) {
-        let then = corrected(serde_json::from_reader(then)?);
-        let gone = missing("", &then, &answers(&server).await?);
+        let then = correct_known_errors(serde_json::from_reader(then)?);
+        let gone = missing_values("", &then, &command_outputs(&server).await?);
         ensure!(gone.is_empty(), "{gone:#?}");
     }
 
     // what was acknowledged then is a duplicate when it is sent again
     let client = server.client()?;
-    for all in [&FIRST[..], &SECOND[..]] {
+    for all in [&SIGNALS_BEFORE_CHECKPOINT[..], &SIGNALS_AFTER_CHECKPOINT[..]] {
         let words = send_all(&client, all).await?;
         ensure!(words.iter().all(|w| *w == "duplicate"), "{words:?}");
     }
@@ -259,7 +259,7 @@ async fn read(place: &Path) -> Result<()> {
     // and all go on
     let on = send_all(&client, &[("two", "k.b", "8", r#"{"number": "1"}"#)]).await?;
     ensure!(on == ["moved"], "{on:?}");
-    by_hand(&server, "resume").await?;
+    hold_or_resume(&server, "resume").await?;
 
     if place.join("metrics.txt").exists() {
         let then = std::fs::read_to_string(place.join("metrics.txt"))?;
@@ -268,23 +268,23 @@ async fn read(place: &Path) -> Result<()> {
         ensure!(gone.is_empty(), "metrics that are gone: {gone:#?}");
     }
 
-    server.crash().await
+    server.kill_and_restart().await
 }
 
 /// Keeps in a folder what this version writes.
-async fn keep(place: &Path) -> Result<()> {
+async fn record_fixture(place: &Path) -> Result<()> {
     std::fs::create_dir_all(place)?;
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
-    send_all(&client, &FIRST).await?;
-    by_hand(&server, "hold").await?;
+    send_all(&client, &SIGNALS_BEFORE_CHECKPOINT).await?;
+    hold_or_resume(&server, "hold").await?;
     // a checkpoint, and then a log behind it
     server.stop().await?;
-    server.again().await?;
-    send_all(&client, &SECOND).await?;
+    server.restart().await?;
+    send_all(&client, &SIGNALS_AFTER_CHECKPOINT).await?;
     let timelines = timelines(&server).await?;
-    let answers = answers(&server).await?;
+    let answers = command_outputs(&server).await?;
     serde_json::to_writer_pretty(File::create(place.join("answers.json"))?, &answers)?;
     std::fs::write(place.join("metrics.txt"), metrics(&server).await?.join("\n"))?;
     server.kill()?;
@@ -292,9 +292,12 @@ async fn keep(place: &Path) -> Result<()> {
     // A killed node leaves its socket behind, which an archive cannot hold.
     std::fs::remove_file(server.data().join("admin.sock"))?;
     pack(&server.data(), &place.join("data.tar.gz"))?;
-    server.again().await?;
+    server.restart().await?;
     let backups = server.scratch().join("backups");
-    server.commands().ends(0, &["backup", "now", "--to", &backups.display().to_string()]).await?;
+    server
+        .commands()
+        .expect_exit(0, &["backup", "now", "--to", &backups.display().to_string()])
+        .await?;
     // A running node keeps replacing the files of its consent log.
     server.stop().await?;
     pack(&backups, &place.join("backup.tar.gz"))
@@ -310,12 +313,12 @@ fn pack(folder: &Path, file: &Path) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn data_from_earlier_releases_opens_with_the_same_results() -> Result<()> {
     let mut kept = 0;
-    for entry in std::fs::read_dir(folder())? {
+    for entry in std::fs::read_dir(fixtures_dir())? {
         let place = entry?.path();
         kept += 1;
-        read(&place).await.with_context(|| place.display().to_string())?;
+        check_fixture(&place).await.with_context(|| place.display().to_string())?;
     }
-    ensure!(kept > 0, "nothing is kept in {}", folder().display());
+    ensure!(kept > 0, "nothing is kept in {}", fixtures_dir().display());
     Ok(())
 }
 
@@ -324,9 +327,9 @@ async fn data_from_earlier_releases_opens_with_the_same_results() -> Result<()> 
 async fn data_from_this_version_opens_with_the_same_results() -> Result<()> {
     let scratch = tempfile::tempdir()?;
     let place = match std::env::var("SOJOURN_KEEP") {
-        Ok(name) => folder().join(name),
+        Ok(name) => fixtures_dir().join(name),
         Err(_) => scratch.path().to_owned(),
     };
-    keep(&place).await?;
-    read(&place).await
+    record_fixture(&place).await?;
+    check_fixture(&place).await
 }

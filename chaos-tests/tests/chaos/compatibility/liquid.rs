@@ -1,12 +1,12 @@
 //! Journeys and templates from before Liquid keep their parser until they are edited, and formats
 //! follow the workspace.
 
-use super::upgrade::start_on_kept;
+use super::upgrade::start_on_fixture;
 use crate::support::mailing::{Shop, eventually, with_relay};
-use crate::support::{publish, says};
+use crate::support::{ensure_contains, publish};
 use anyhow::{Context, Result, ensure};
 use flate2::read::GzDecoder;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -14,12 +14,12 @@ use sojourn_chaos_tests::wait::until;
 
 /// A data directory at feature level 8. Its journeys `offer` and `broken` send emails with the
 /// subjects below, and `refund` with `Total {{- 40 }}`.
-const EARLIER: &[u8] = include_bytes!("liquid/earlier.tar.gz");
-const OFFER: &str = "Hi{% if customer.pro %} PRO50{% endif %}";
-const BROKEN: &str = "{% wave %} *|FNAME|*";
+const LEVEL_8_ARCHIVE: &[u8] = include_bytes!("liquid/earlier.tar.gz");
+const OFFER_SUBJECT: &str = "Hi{% if customer.pro %} PRO50{% endif %}";
+const BROKEN_SUBJECT: &str = "{% wave %} *|FNAME|*";
 
-async fn sends(shop: &Shop, kind: &str, who: &str, subject: &str) -> Result<()> {
-    shop.start(kind, who).await?;
+async fn expect_subject(shop: &Shop, kind: &str, who: &str, subject: &str) -> Result<()> {
+    shop.send_with_address(kind, who).await?;
     let subjects = || shop.subjects(&format!("{who}@example.org"));
     eventually("the email arrives", || !subjects().is_empty()).await?;
     ensure!(subjects()[0] == subject, "{who}: {:?}", subjects());
@@ -30,28 +30,28 @@ async fn sends(shop: &Shop, kind: &str, who: &str, subject: &str) -> Result<()> 
 async fn liquid_tags_in_a_level_8_journey_stay_literal_until_it_is_edited() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let mut server = Server::new(with_relay(Setup::default(), &relay.url()))?;
-    tar::Archive::new(GzDecoder::new(EARLIER)).unpack(server.data())?;
-    server.again().await?;
+    tar::Archive::new(GzDecoder::new(LEVEL_8_ARCHIVE)).unpack(server.data())?;
+    server.restart().await?;
     let client = server.client()?;
     let mut shop = Shop { server, relay, client };
-    sends(&shop, "web.left", "ann", BROKEN).await?;
+    expect_subject(&shop, "web.left", "ann", BROKEN_SUBJECT).await?;
     let offer = shop.client.journey("offer", None).await?;
     ensure!(offer.literal_tags);
     ensure!(shop.client.publish(&offer.text, "test").await?.unchanged);
     let edited = format!("{}\n# edited", offer.text);
     let refused = shop.client.publish(&edited, "test").await.err();
-    says(&refused.context("a refusal")?.to_string(), "feature level 9")?;
+    ensure_contains(&refused.context("a refusal")?.to_string(), "feature level 9")?;
     let other = |subject| {
         offer
             .text
             .replace("offer", "other")
             .replace("web.joined", "web.booked")
-            .replace(OFFER, subject)
+            .replace(OFFER_SUBJECT, subject)
     };
     let without_tags = other("{{ customer.email }}");
     publish(&shop.client, &without_tags).await?;
 
-    until("the upgrade is finished", WHOLE, async || {
+    until("the upgrade is finished", HEALTHY_TIMEOUT, async || {
         let finished = shop.server.run(["cluster", "upgrade", "--finish"]).await?;
         Ok(finished.status.success().then_some(()))
     })
@@ -61,44 +61,44 @@ async fn liquid_tags_in_a_level_8_journey_stay_literal_until_it_is_edited() -> R
         ensure!(shop.client.validate(&text).await?.valid);
         let again = shop.client.publish(&text, "test").await?;
         ensure!(again.unchanged, "{again:?}");
-        says(&format!("{:?}", again.problems), "not read as Liquid")?;
+        ensure_contains(&format!("{:?}", again.problems), "not read as Liquid")?;
     }
-    sends(&shop, "till.refund", "al", "Total -40").await?;
-    sends(&shop, "web.joined", "bo", OFFER).await?;
+    expect_subject(&shop, "till.refund", "al", "Total -40").await?;
+    expect_subject(&shop, "web.joined", "bo", OFFER_SUBJECT).await?;
     ensure!(shop.client.publish(&without_tags, "test").await?.unchanged);
     publish(&shop.client, &edited).await?;
     let again = shop.client.publish(&edited, "test").await?;
     ensure!(again.unchanged && again.version == 2, "{again:?}");
 
     shop.server.kill()?;
-    shop.server.again().await?;
+    shop.server.restart().await?;
     shop.client = shop.server.client()?;
-    sends(&shop, "web.joined", "cy", "Hi").await?;
+    expect_subject(&shop, "web.joined", "cy", "Hi").await?;
     ensure!(shop.client.journey("offer", Some(1)).await?.literal_tags);
     ensure!(!shop.client.journey("offer", None).await?.literal_tags);
 
     publish(&shop.client, &other("{{ 0 | date: '%B %R' }}")).await?;
-    sends(&shop, "web.booked", "di", "January 00:00").await?;
+    expect_subject(&shop, "web.booked", "di", "January 00:00").await?;
     let update = "workspace update default --time-zone Europe/Berlin --locale de";
     shop.run(&Vec::from_iter(update.split(' '))).await?;
     // Publishing waits until every shard has caught up with the catalog.
-    publish(&shop.client, &offer.text.replace(OFFER, "Hello")).await?;
-    sends(&shop, "web.booked", "ed", "Januar 01:00").await
+    publish(&shop.client, &offer.text.replace(OFFER_SUBJECT, "Hello")).await?;
+    expect_subject(&shop, "web.booked", "ed", "Januar 01:00").await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_earlier_template_keeps_its_meaning_when_it_is_saved_or_restored() -> Result<()> {
     const TEXT: &str = "Subject: {{ vars.items.size | default: 'some' }} items\n\nHello";
-    let server = start_on_kept("0.2.0").await?;
+    let server = start_on_fixture("0.2.0").await?;
     let client = server.client()?;
     let cli = server.commands();
     client.put_template("cart", TEXT, None, "test").await?;
-    cli.ends(0, &["cluster", "upgrade", "--finish"]).await?;
+    cli.expect_exit(0, &["cluster", "upgrade", "--finish"]).await?;
     let preview = ["template", "preview", "cart", "--vars", r#"{"items":[1,2]}"#];
     for (edit, subject) in [("", "some items"), ("!", "2 items"), ("", "some items")] {
         let text = format!("{TEXT}{edit}");
         client.put_template("cart", &text, None, "test").await?;
-        says(&cli.ends(0, &preview).await?, subject)?;
+        ensure_contains(&cli.expect_exit(0, &preview).await?, subject)?;
     }
     Ok(())
 }
@@ -108,11 +108,11 @@ async fn mail_relay_tags_are_rejected_only_at_feature_level_9() -> Result<()> {
     const JOURNEY: &str = include_str!("fixtures/programs/relay.yaml");
     const TEMPLATE: &str = include_str!("fixtures/programs/relay.txt");
     for (release, is_refused) in [("0.2.0", false), ("0.3.0", true)] {
-        let server = start_on_kept(release).await?;
+        let server = start_on_fixture(release).await?;
         let client = server.client()?;
         let cli = server.commands();
         let receiver = Hook::listen(b"").await?;
-        cli.ends(0, &["endpoint", "put", "crm", "--url", receiver.url()]).await?;
+        cli.expect_exit(0, &["endpoint", "put", "crm", "--url", receiver.url()]).await?;
         client.put_template("relay", "Subject: Hi\n\nHi", None, "test").await?;
         let saved = client.put_template("relay", TEMPLATE, None, "test").await;
         for refusal in [saved.err(), client.publish(JOURNEY, "test").await.err()] {

@@ -1,14 +1,14 @@
 //! The feature level, with data folders of earlier releases. The trial `loan --only upgrade` runs
 //! their binaries too.
 
-use crate::support::says;
+use crate::support::ensure_contains;
 use anyhow::{Context, Result, ensure};
 use flate2::read::GzDecoder;
 use sojourn_chaos_tests::cli::Cli;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_journey::feature::{LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
 use sojourn_proto::cluster::identity_client::IdentityClient;
@@ -19,9 +19,9 @@ use tonic::transport::server::TcpIncoming;
 use tonic::{Code, Request, Response, Status};
 
 /// The only `FORMAT` file that releases before level 8 accept.
-const UNMARKED: &str = "sojourn 1\n";
-const CHECK: &[&str] = &["cluster", "upgrade", "--check"];
-const FINISH: &[&str] = &["cluster", "upgrade", "--finish"];
+const FORMAT_WITHOUT_LEVEL: &str = "sojourn 1\n";
+const CHECK_UPGRADE_ARGS: &[&str] = &["cluster", "upgrade", "--check"];
+const FINISH_UPGRADE_ARGS: &[&str] = &["cluster", "upgrade", "--finish"];
 const PUT_HOOK: &str = "hook put shop --type web.signup --customer email=/email";
 /// `only_in_stage` needs level 8: the previous release would ignore it and send the email anyway.
 const LEVEL_8_JOURNEY: &str = "journey: reminder
@@ -34,20 +34,20 @@ stages:
 ";
 
 /// Starts this version on a folder from `chaos-tests/fixtures`.
-pub async fn start_on_kept(name: &str) -> Result<Server> {
-    start_on_kept_with(name, Setup::default()).await
+pub async fn start_on_fixture(name: &str) -> Result<Server> {
+    start_on_fixture_with(name, Setup::default()).await
 }
 
-pub async fn start_on_kept_with(name: &str, setup: Setup) -> Result<Server> {
+pub async fn start_on_fixture_with(name: &str, setup: Setup) -> Result<Server> {
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(name);
     let mut server = Server::new(setup)?;
     let data = GzDecoder::new(std::fs::File::open(kept.join("data.tar.gz"))?);
     tar::Archive::new(data).unpack(server.data())?;
-    server.again().await?;
+    server.restart().await?;
     Ok(server)
 }
 
-fn marked(level: u32) -> String {
+fn format_with_level(level: u32) -> String {
     format!("sojourn 1 level {level}\n")
 }
 
@@ -56,18 +56,18 @@ fn format_of(server: &Server) -> Result<String> {
 }
 
 /// Checks the level that a node reports, and whether its folder locks out the released binaries.
-async fn is_at_level(server: &Server, level: u32) -> Result<()> {
+async fn assert_at_level(server: &Server, level: u32) -> Result<()> {
     let status = server.commands().json(&["cluster", "status"]).await?;
     let pending = level < NEWEST_LEVEL;
     ensure!(status["feature_level"] == level && status["upgrade_pending"] == pending, "{status}");
     let (_, metrics) = server.http("/metrics").await?;
-    says(&metrics, &format!("\nsojourn_feature_level {level}\n"))?;
+    ensure_contains(&metrics, &format!("\nsojourn_feature_level {level}\n"))?;
     let pending_metric = format!("\nsojourn_upgrade_pending {}\n", u8::from(pending));
-    says(&metrics, &pending_metric)?;
+    ensure_contains(&metrics, &pending_metric)?;
     let format = format_of(server)?;
     let expected = match level {
-        LAST_AUTOMATIC_LEVEL => UNMARKED.to_owned(),
-        _ => marked(level),
+        LAST_AUTOMATIC_LEVEL => FORMAT_WITHOUT_LEVEL.to_owned(),
+        _ => format_with_level(level),
     };
     ensure!(format == expected, "{format}");
     Ok(())
@@ -75,8 +75,8 @@ async fn is_at_level(server: &Server, level: u32) -> Result<()> {
 
 /// Runs a command until it succeeds. Elections may delay it, but the feature level must never
 /// refuse it.
-async fn succeeds(cli: &Cli, command: &str) -> Result<()> {
-    until(command, WHOLE, async || {
+async fn run_until_success(cli: &Cli, command: &str) -> Result<()> {
+    until(command, HEALTHY_TIMEOUT, async || {
         let output = cli.run(command.split(' ')).await?;
         let stderr = String::from_utf8_lossy(&output.stderr);
         ensure!(!stderr.contains("feature level"), "{command}: {stderr}");
@@ -86,7 +86,7 @@ async fn succeeds(cli: &Cli, command: &str) -> Result<()> {
 }
 
 /// Kills the third node and restarts the other two, running `while_stopped` on the folder of each.
-async fn restart_without_the_third(
+async fn restart_without_third_node(
     cluster: &mut Cluster,
     while_stopped: impl Fn(&Path) -> std::io::Result<()>,
 ) -> Result<()> {
@@ -94,13 +94,13 @@ async fn restart_without_the_third(
     for place in [0, 1] {
         cluster.stop(place).await?;
         while_stopped(&cluster.node(place).data())?;
-        cluster.again(place).await?;
+        cluster.restart(place).await?;
     }
     Ok(())
 }
 
 /// Backs a cluster up, and checks the level in the manifest and the level of the restored cluster.
-async fn backup_keeps_level(cluster: &Cluster, level: u32) -> Result<()> {
+async fn assert_backup_keeps_level(cluster: &Cluster, level: u32) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let place = folder.path().display().to_string();
     let cli = cluster.commands();
@@ -109,46 +109,53 @@ async fn backup_keeps_level(cluster: &Cluster, level: u32) -> Result<()> {
     let manifest = std::fs::read(folder.path().join(id).join("manifest.json"))?;
     let manifest: serde_json::Value = serde_json::from_slice(&manifest)?;
     ensure!(manifest["level"] == level, "{}", manifest["level"]);
-    let (server, summary) = restored(&place, Setup::default()).await?;
+    let (server, summary) = restore_server(&place, Setup::default()).await?;
     ensure!(summary["feature_level"] == level, "{summary}");
-    is_at_level(&server, level).await
+    assert_at_level(&server, level).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_cluster_has_the_newest_level_and_keeps_it_while_a_node_is_down() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let cli = cluster.node(0).commands();
-    says(&cli.ends(0, &["--version"]).await?, &format!(" (feature level {NEWEST_LEVEL})"))?;
-    is_at_level(cluster.node(2), NEWEST_LEVEL).await?;
-    says(&cli.ends(0, FINISH).await?, &format!("already at feature level {NEWEST_LEVEL}"))?;
-    succeeds(&cli, PUT_HOOK).await?;
-    restart_without_the_third(&mut cluster, |_| Ok(())).await?;
-    succeeds(&cli, "hook renew shop --now").await?;
-    is_at_level(cluster.node(0), NEWEST_LEVEL).await
+    ensure_contains(
+        &cli.expect_exit(0, &["--version"]).await?,
+        &format!(" (feature level {NEWEST_LEVEL})"),
+    )?;
+    assert_at_level(cluster.node(2), NEWEST_LEVEL).await?;
+    ensure_contains(
+        &cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?,
+        &format!("already at feature level {NEWEST_LEVEL}"),
+    )?;
+    run_until_success(&cli, PUT_HOOK).await?;
+    restart_without_third_node(&mut cluster, |_| Ok(())).await?;
+    run_until_success(&cli, "hook renew shop --now").await?;
+    assert_at_level(cluster.node(0), NEWEST_LEVEL).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() -> Result<()> {
-    let mut cluster = Cluster::grow(start_on_kept("0.1.0+7").await?, 3, Setup::default()).await?;
+    let mut cluster =
+        Cluster::grow(start_on_fixture("0.1.0+7").await?, 3, Setup::default()).await?;
     let cli = cluster.node(1).commands();
-    succeeds(&cli, PUT_HOOK).await?;
-    let status = cli.ends(0, &["cluster", "status"]).await?;
-    says(&status, "sojourn cluster upgrade --finish")?;
+    run_until_success(&cli, PUT_HOOK).await?;
+    let status = cli.expect_exit(0, &["cluster", "status"]).await?;
+    ensure_contains(&status, "sojourn cluster upgrade --finish")?;
     let journey = cluster.node(1).scratch().join("reminder.yaml");
     std::fs::write(&journey, LEVEL_8_JOURNEY)?;
     let journey = journey.display().to_string();
     let level_8_commands =
         [["journey", "publish", &journey], ["suppression", "add", "ann@example.org"]];
     for command in &level_8_commands {
-        let refusal = cli.ends(1, command).await?;
-        says(&refusal, "feature level 8 is required")?;
-        says(&refusal, "sojourn cluster upgrade --finish")?;
+        let refusal = cli.expect_exit(1, command).await?;
+        ensure_contains(&refusal, "feature level 8 is required")?;
+        ensure_contains(&refusal, "sojourn cluster upgrade --finish")?;
     }
     let level_9_commands =
         ["execution daily", "execution list --batch 1", "execution count --batch 1"];
     for command in level_9_commands {
-        let refusal = cli.ends(1, &Vec::from_iter(command.split(' '))).await?;
-        says(&refusal, "feature level 9 is required")?;
+        let refusal = cli.expect_exit(1, &Vec::from_iter(command.split(' '))).await?;
+        ensure_contains(&refusal, "feature level 9 is required")?;
     }
     // The server checks too, for callers without the SDK.
     let api = cluster.node(1).http_address();
@@ -156,62 +163,74 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
     for method in ["list", "count"] {
         let url = format!("http://{api}/api/v1/executions/{method}");
         let refusal = http::post(&url, &[], body).await?;
-        says(&refusal.body, "feature level 9 is required")?;
+        ensure_contains(&refusal.body, "feature level 9 is required")?;
     }
-    backup_keeps_level(&cluster, 7).await?;
+    assert_backup_keeps_level(&cluster, 7).await?;
 
     // The level 7 release leaves no `level` file, so this is how the first start after it goes.
-    restart_without_the_third(&mut cluster, |data| std::fs::remove_file(data.join("level")))
+    restart_without_third_node(&mut cluster, |data| std::fs::remove_file(data.join("level")))
         .await?;
-    succeeds(&cli, "hook renew shop --now").await?;
-    says(&cli.ends(1, CHECK).await?, "cannot reach node 3")?;
+    run_until_success(&cli, "hook renew shop --now").await?;
+    ensure_contains(&cli.expect_exit(1, CHECK_UPGRADE_ARGS).await?, "cannot reach node 3")?;
     let third = cluster.names(0).await?.node(3);
-    says(&cli.ends(1, FINISH).await?, &format!("{third} is unreachable"))?;
-    cluster.again(2).await?;
-    cluster.whole(3).await?;
+    ensure_contains(
+        &cli.expect_exit(1, FINISH_UPGRADE_ARGS).await?,
+        &format!("{third} is unreachable"),
+    )?;
+    cluster.restart(2).await?;
+    cluster.wait_until_healthy(3).await?;
     for place in 0..3 {
-        is_at_level(cluster.node(place), 7).await?;
+        assert_at_level(cluster.node(place), 7).await?;
     }
 
-    until("the upgrade can be finished", WHOLE, async || {
-        Ok((cli.json(CHECK).await?["can_finish"] == true).then_some(()))
+    until("the upgrade can be finished", HEALTHY_TIMEOUT, async || {
+        Ok((cli.json(CHECK_UPGRADE_ARGS).await?["can_finish"] == true).then_some(()))
     })
     .await?;
-    says(&cli.ends(0, FINISH).await?, &format!("rose from 7 to {NEWEST_LEVEL}"))?;
+    ensure_contains(
+        &cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?,
+        &format!("rose from 7 to {NEWEST_LEVEL}"),
+    )?;
     for place in 0..3 {
-        ensure!(format_of(cluster.node(place))? == marked(NEWEST_LEVEL), "place {place}");
+        ensure!(
+            format_of(cluster.node(place))? == format_with_level(NEWEST_LEVEL),
+            "place {place}"
+        );
     }
     for command in &level_8_commands {
-        cli.ends(0, command).await?;
+        cli.expect_exit(0, command).await?;
     }
     for command in level_9_commands {
-        succeeds(&cli, command).await?;
+        run_until_success(&cli, command).await?;
     }
-    backup_keeps_level(&cluster, NEWEST_LEVEL).await?;
+    assert_backup_keeps_level(&cluster, NEWEST_LEVEL).await?;
 
     // The catalog has the level, even if every node loses its own record of it.
-    restart_without_the_third(&mut cluster, |data| std::fs::remove_file(data.join("level")))
+    restart_without_third_node(&mut cluster, |data| std::fs::remove_file(data.join("level")))
         .await?;
     for place in [0, 1] {
-        is_at_level(cluster.node(place), NEWEST_LEVEL).await?;
+        assert_at_level(cluster.node(place), NEWEST_LEVEL).await?;
     }
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_folder_of_the_first_release_reaches_level_7_and_locks_that_release_out() -> Result<()> {
-    let server = start_on_kept("0.1.0").await?;
+    let server = start_on_fixture("0.1.0").await?;
     let cli = server.commands();
-    succeeds(&cli, PUT_HOOK).await?;
+    run_until_success(&cli, PUT_HOOK).await?;
     ensure!(format_of(&server)? == "sojourn 1 level 7\n");
-    says(&cli.ends(0, FINISH).await?, &format!("rose from 7 to {NEWEST_LEVEL}"))?;
-    is_at_level(&server, NEWEST_LEVEL).await
+    ensure_contains(
+        &cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?,
+        &format!("rose from 7 to {NEWEST_LEVEL}"),
+    )?;
+    assert_at_level(&server, NEWEST_LEVEL).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_at_level_9_keeps_its_features_and_its_level_until_the_upgrade_is_finished()
 -> Result<()> {
-    let cluster = Cluster::grow(start_on_kept("0.3.0").await?, 1, Setup::default()).await?;
+    let cluster = Cluster::grow(start_on_fixture("0.3.0").await?, 1, Setup::default()).await?;
     let cli = cluster.commands();
     for command in [
         "execution daily",
@@ -222,27 +241,27 @@ async fn a_cluster_at_level_9_keeps_its_features_and_its_level_until_the_upgrade
         "journey publish examples/cart/journey.yaml",
         "sending pause --reason upgrade",
     ] {
-        succeeds(&cli, command).await?;
+        run_until_success(&cli, command).await?;
     }
-    is_at_level(cluster.node(0), 9).await?;
-    backup_keeps_level(&cluster, 9).await?;
-    says(&cli.ends(0, FINISH).await?, "rose from 9 to")?;
-    is_at_level(cluster.node(0), NEWEST_LEVEL).await
+    assert_at_level(cluster.node(0), 9).await?;
+    assert_backup_keeps_level(&cluster, 9).await?;
+    ensure_contains(&cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?, "rose from 9 to")?;
+    assert_at_level(cluster.node(0), NEWEST_LEVEL).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_at_level_10_keeps_its_features_and_its_level_until_the_upgrade_is_finished()
 -> Result<()> {
-    let cluster = Cluster::grow(start_on_kept("0.4.0").await?, 1, Setup::default()).await?;
+    let cluster = Cluster::grow(start_on_fixture("0.4.0").await?, 1, Setup::default()).await?;
     let cli = cluster.commands();
     for command in ["customer messages id=waits", "journey deactivate aufnahme --mode pause"] {
-        succeeds(&cli, command).await?;
+        run_until_success(&cli, command).await?;
     }
-    is_at_level(cluster.node(0), 10).await?;
-    backup_keeps_level(&cluster, 10).await?;
+    assert_at_level(cluster.node(0), 10).await?;
+    assert_backup_keeps_level(&cluster, 10).await?;
 
-    says(&cli.ends(0, FINISH).await?, "rose from 10 to")?;
-    is_at_level(cluster.node(0), NEWEST_LEVEL).await
+    ensure_contains(&cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?, "rose from 10 to")?;
+    assert_at_level(cluster.node(0), NEWEST_LEVEL).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -250,8 +269,8 @@ async fn a_folder_of_a_later_level_is_refused() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     server.stop().await?;
     let later = NEWEST_LEVEL + 1;
-    std::fs::write(server.data().join("FORMAT"), marked(later))?;
-    server.is_refused(&format!("it is at feature level {later}")).await
+    std::fs::write(server.data().join("FORMAT"), format_with_level(later))?;
+    server.expect_start_refused(&format!("it is at feature level {later}")).await
 }
 
 /// The status service of a node that runs the level 7 release.
@@ -277,7 +296,7 @@ impl tonic::server::UnaryService<wire::StatusRequest> for OldNodeStatus {
 }
 
 /// The request with which the level 7 release joins.
-fn old_join(peer: &str) -> wire::JoinRequest {
+fn level_7_join_request(peer: &str) -> wire::JoinRequest {
     wire::JoinRequest {
         peer: peer.to_owned(),
         grpc: peer.to_owned(),
@@ -293,7 +312,7 @@ fn peer_url(server: &Server) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_upgrade_cannot_be_finished_while_a_node_runs_the_previous_release() -> Result<()> {
-    let server = start_on_kept("0.1.0+7").await?;
+    let server = start_on_fixture("0.1.0+7").await?;
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let address = listener.local_addr()?.to_string();
     let status = axum::routing::post(async |request: axum::extract::Request| {
@@ -304,20 +323,20 @@ async fn the_upgrade_cannot_be_finished_while_a_node_runs_the_previous_release()
     let old_node = tonic::transport::Server::builder().add_routes(routes.into());
     tokio::spawn(old_node.serve_with_incoming(TcpIncoming::from(listener)));
     let mut nodes = NodesClient::connect(peer_url(&server)).await?;
-    ensure!(nodes.join(old_join(&address)).await?.into_inner().level == 7);
+    ensure!(nodes.join(level_7_join_request(&address)).await?.into_inner().level == 7);
 
     let cli = server.commands();
-    until("the old node is named", WHOLE, async || {
-        let refusal = cli.ends(1, FINISH).await?;
+    until("the old node is named", HEALTHY_TIMEOUT, async || {
+        let refusal = cli.expect_exit(1, FINISH_UPGRADE_ARGS).await?;
         Ok(refusal.contains("node 2 runs an earlier version").then_some(()))
     })
     .await?;
-    let report = cli.json(CHECK).await?;
+    let report = cli.json(CHECK_UPGRADE_ARGS).await?;
     ensure!(
         report["nodes_to_upgrade"] == serde_json::json!([2]) && report["can_finish"] == false,
         "{report}"
     );
-    ensure!(format_of(&server)? == UNMARKED);
+    ensure!(format_of(&server)? == FORMAT_WITHOUT_LEVEL);
     Ok(())
 }
 
@@ -332,12 +351,12 @@ async fn a_cluster_refuses_nodes_below_its_level() -> Result<()> {
 
     let mut nodes = NodesClient::connect(peer_url(&server)).await?;
     let status = wire::StatusRequest { cluster: cluster.clone(), from: 2, ..Default::default() };
-    let joined = nodes.join(old_join(&address)).await.err();
+    let joined = nodes.join(level_7_join_request(&address)).await.err();
     for refusal in [joined, nodes.status(status).await.err()] {
         // the code on which the released binaries exit
         let refusal = refusal.context("the request was accepted")?;
         ensure!(refusal.code() == Code::FailedPrecondition, "{refusal}");
-        says(refusal.message(), &expected)?;
+        ensure_contains(refusal.message(), &expected)?;
     }
     let introduction = wire::Introduction {
         cluster,
@@ -347,7 +366,7 @@ async fn a_cluster_refuses_nodes_below_its_level() -> Result<()> {
     };
     let mut identity = IdentityClient::connect(peer_url(&server)).await?;
     let answer = identity.introduce(introduction).await?.into_inner();
-    says(&answer.refusal, &expected)?;
+    ensure_contains(&answer.refusal, &expected)?;
     ensure!(server.client()?.cluster_status().await?.nodes.len() == 1);
     Ok(())
 }

@@ -2,18 +2,20 @@
 //! upgrade.
 
 use crate::actions::task_outcomes::tasks;
-use crate::compatibility::upgrade::start_on_kept_with;
+use crate::compatibility::upgrade::start_on_fixture_with;
 use crate::support::mailing::{eventually, with_relay};
-use crate::support::{customer, execution, publish, says, send, signal, until_execution};
+use crate::support::{
+    customer, ensure_contains, execution, publish, send, signal, until_execution,
+};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::wait::until;
 
 /// A customer who submits again gets a second task with the same `await` name.
-const REVIEW: &str = r#"
+const REVIEW_JOURNEY: &str = r#"
 journey: review
 entry: [{ on: loan.submitted }]
 stages:
@@ -36,15 +38,15 @@ const PEOPLE: [&str; 4] = ["ann", "bo", "cy", "di"];
 async fn waiting_messages_and_open_tasks_survive_the_upgrade_from_level_8() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let setup = || with_relay(Setup::default(), &relay.url());
-    let first = start_on_kept_with("0.2.0", setup()).await?;
+    let first = start_on_fixture_with("0.2.0", setup()).await?;
     let mut cluster = Cluster::grow(first, 3, setup()).await?;
     let client = cluster.client()?;
     let cli = cluster.commands();
     ensure!(cli.json(&["cluster", "status"]).await?["feature_level"] == 8);
-    let quiet = crate::messaging::sending::quiet_now("email")?;
+    let quiet = crate::messaging::sending::current_quiet_hours("email")?;
     client.put_contact_policy(&quiet, "test").await?;
     // Publishing waits until every shard has caught up with the catalog, and so has the policy.
-    publish(&client, REVIEW).await?;
+    publish(&client, REVIEW_JOURNEY).await?;
     for name in PEOPLE {
         let who = customer(name);
         let address = format!("{name}@example.org");
@@ -58,16 +60,16 @@ async fn waiting_messages_and_open_tasks_survive_the_upgrade_from_level_8() -> R
     send(&client, signal("loan.changed", &customer("di"), "again")).await?;
     let before = tasks(&cli, "clerks", 5).await?;
 
-    until("the upgrade is finished", WHOLE, async || {
+    until("the upgrade is finished", HEALTHY_TIMEOUT, async || {
         let finished = cli.run(["cluster", "upgrade", "--finish"]).await?;
         Ok(finished.status.success().then_some(()))
     })
     .await?;
     cluster.kill(0)?;
-    cluster.again(0).await?;
-    cluster.whole(3).await?;
+    cluster.restart(0).await?;
+    cluster.wait_until_healthy(3).await?;
     ensure!(tasks(&cli, "clerks", 5).await? == before);
-    ensure!(relay.got().is_empty(), "{:?}", relay.got());
+    ensure!(relay.received().is_empty(), "{:?}", relay.received());
 
     // A retry by hand saves waiting for the morning.
     client.put_contact_policy("quiet: []", "test").await?;
@@ -76,15 +78,15 @@ async fn waiting_messages_and_open_tasks_survive_the_upgrade_from_level_8() -> R
         let waiting = run.owed.iter().find(|action| action.next.is_some());
         let number = waiting.context("a waiting message")?.number.to_string();
         let retry = ["execution", "retry", &run.id, &number, "--reason", "test"];
-        cli.ends(0, &retry).await?;
+        cli.expect_exit(0, &retry).await?;
     }
-    eventually("the messages arrive", || relay.got().len() >= 8).await?;
+    eventually("the messages arrive", || relay.received().len() >= 8).await?;
 
     for task in &before {
         let id = task["id"].as_str().context("an ID")?;
-        let said = cli.ends(0, &["task", "complete", id, "--outcome", "ok"]).await?;
+        let said = cli.expect_exit(0, &["task", "complete", id, "--outcome", "ok"]).await?;
         let is_outdated = task["outdated"] == true;
-        says(&said, if is_outdated { "decides nothing" } else { "approved" })?;
+        ensure_contains(&said, if is_outdated { "decides nothing" } else { "approved" })?;
     }
     ensure!(before.iter().filter(|t| t["outdated"] == true).count() == 1);
     for name in PEOPLE {
@@ -92,7 +94,7 @@ async fn waiting_messages_and_open_tasks_survive_the_upgrade_from_level_8() -> R
             e.stage == "approved" && e.owed.is_empty()
         })
         .await?;
-        let mail = relay.got().into_iter();
+        let mail = relay.received().into_iter();
         let mail = mail.filter(|mail| mail.to == format!("{name}@example.org"));
         let subjects: Vec<String> = mail.map(|mail| mail.header("Subject")).collect();
         ensure!(subjects == ["Received", "Next steps"], "{name}: {subjects:?}");

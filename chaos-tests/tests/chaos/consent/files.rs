@@ -2,13 +2,13 @@
 
 mod columns;
 
-use crate::support::mailing::{OFFER, Shop};
-use crate::support::{publish, says};
+use crate::support::mailing::{OFFER_JOURNEY, Shop};
+use crate::support::{ensure_contains, publish};
 use anyhow::{Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::process::Setup;
 
-const TEXT: &str = r#"
+const TEXT_JOURNEY: &str = r#"
 journey: text
 entry: [{ on: shop.text }]
 stages:
@@ -19,18 +19,18 @@ stages:
 "#;
 
 /// Runs a command on a file with this content, and returns its output.
-async fn read(shop: &Shop, code: i32, command: &str, content: &str) -> Result<String> {
+async fn run_on_file(shop: &Shop, code: i32, command: &str, content: &str) -> Result<String> {
     let path = shop.server.scratch().join("people.csv").display().to_string();
     std::fs::write(&path, content)?;
     let args = Vec::from_iter(command.split(' ').chain([path.as_str()]));
-    shop.server.commands().ends(code, &args).await
+    shop.server.commands().expect_exit(code, &args).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn opt_outs_in_files_stop_messages_and_unclear_files_change_nothing() -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
-    publish(&shop.client, OFFER).await?;
-    publish(&shop.client, TEXT).await?;
+    publish(&shop.client, OFFER_JOURNEY).await?;
+    publish(&shop.client, TEXT_JOURNEY).await?;
     let import = "signal import --no-resume --yes --customer id=id --attributes email --type-const";
     let offers = format!("{import} shop.offer");
     let sync = format!("{import} crm.synced --id id");
@@ -38,10 +38,13 @@ async fn opt_outs_in_files_stop_messages_and_unclear_files_change_nothing() -> R
     let rows = String::from_iter((0..1_200).map(|n| format!("{n},p{n}@example.org,no\n")));
     let unclear = format!("id,email,consent\na,a@example.org,yes\n{rows}z,z@example.org,paused\n");
     for command in [&offers, "suppression import", "customer enrol offer --yes"] {
-        says(&read(&shop, 2, command, &unclear).await?, "\"paused\" (line 1203)")?;
+        ensure_contains(
+            &run_on_file(&shop, 2, command, &unclear).await?,
+            "\"paused\" (line 1203)",
+        )?;
     }
     ensure!(shop.client.list_customers("", 0, "").await?.customers.is_empty());
-    says(&shop.run(&["suppression", "list"]).await?, "no suppressed addresses")?;
+    ensure_contains(&shop.run(&["suppression", "list"]).await?, "no suppressed addresses")?;
 
     // Bo's opt-out comes after the row that would send the offer. Cy refuses only SMS.
     let contacts = "id,email,phone,Accepts Email Marketing,Accepts SMS Marketing\n\
@@ -54,17 +57,17 @@ async fn opt_outs_in_files_stop_messages_and_unclear_files_change_nothing() -> R
         [("offer", "opted out on line 6"), ("text", "Accepts SMS Marketing is \"no\"")]
     {
         let review =
-            read(&shop, 1, &format!("customer enrol {journey} --dry-run"), contacts).await?;
-        says(&review, "2 to enrol")?;
-        says(&review, expected)?;
+            run_on_file(&shop, 1, &format!("customer enrol {journey} --dry-run"), contacts).await?;
+        ensure_contains(&review, "2 to enrol")?;
+        ensure_contains(&review, expected)?;
     }
-    read(&shop, 0, &format!("{offers} --attributes phone"), contacts).await?;
+    run_on_file(&shop, 0, &format!("{offers} --attributes phone"), contacts).await?;
     for (who, emails) in [("cy", 1), ("ed", 1), ("di", 0), ("bo", 0)] {
-        shop.settled(who, "offer").await?;
+        shop.wait_until_settled(who, "offer").await?;
         ensure!(shop.subjects(&format!("{who}@example.org")).len() == emails, "{who}");
     }
-    says(
-        &read(&shop, 0, "suppression import", contacts).await?,
+    ensure_contains(
+        &run_on_file(&shop, 0, "suppression import", contacts).await?,
         "2 added, 1 already listed, 0 rejected",
     )?;
 
@@ -75,20 +78,21 @@ async fn opt_outs_in_files_stop_messages_and_unclear_files_change_nothing() -> R
         (&sync, "unsubscribed", false),
         (&offers, "subscribed", false),
     ] {
-        read(&shop, 0, command, &format!("id,email,status\nflo,flo@example.org,{value}")).await?;
-        ensure!(shop.offer("flo", "flo@example.org").await? == arrives, "{value}");
+        run_on_file(&shop, 0, command, &format!("id,email,status\nflo,flo@example.org,{value}"))
+            .await?;
+        ensure!(shop.send_offer("flo", "flo@example.org").await? == arrives, "{value}");
     }
 
     // An opt-out in imported history applies even if its row is invalid, unless the customer has
     // consented since.
-    shop.tell("email.subscribed", "hal", json!({})).await?;
+    shop.send_with_attributes("email.subscribed", "hal", json!({})).await?;
     let history = "id,email,at,opt_out\ngil,,2020-01-05T10:00:00Z,Y\nhal,,2020-01-05T10:00:00Z,Y\nivy,,some day,Y";
     for (flags, stops) in [("--history --strict", true), ("--history", false)] {
-        let output = read(&shop, 1, &format!("{sync} --time at {flags}"), history).await?;
+        let output = run_on_file(&shop, 1, &format!("{sync} --time at {flags}"), history).await?;
         ensure!(output.contains("opt-outs may not be recorded") == stops, "{output}");
     }
     for (who, arrives) in [("gil", false), ("hal", true), ("ivy", false)] {
-        ensure!(shop.offer(who, &format!("{who}@example.org")).await? == arrives, "{who}");
+        ensure!(shop.send_offer(who, &format!("{who}@example.org")).await? == arrives, "{who}");
     }
     Ok(())
 }

@@ -3,11 +3,11 @@
 
 mod unacknowledged;
 
-use crate::compatibility::upgrade::start_on_kept;
-use crate::consent::vendors::{Covers, Vendors, new_id, preset_of, section, table};
-use crate::support::mock_api::{Bench, MockApi};
+use crate::compatibility::upgrade::start_on_fixture;
+use crate::consent::vendors::{OptOutScope, Vendors, new_id, preset_of, section, vendor_opt_outs};
+use crate::support::mock_api::{EndpointFixture, MockApi};
 use crate::support::senders::{post, put_hook};
-use crate::support::{says, send};
+use crate::support::{ensure_contains, send};
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
 use serde_json::{Value, json};
@@ -21,7 +21,7 @@ use std::time::Duration;
 
 async fn run(server: &Server, command: &str) -> Result<String> {
     let args: Vec<&str> = command.split(' ').collect();
-    server.commands().ends(0, &args).await
+    server.commands().expect_exit(0, &args).await
 }
 
 fn new_person() -> (u64, String, String) {
@@ -30,15 +30,19 @@ fn new_person() -> (u64, String, String) {
 }
 
 /// The kinds of message that the suppression list blocks for this email address and phone number.
-async fn covered(client: &Client, email: &str, phone: &str) -> Result<Vec<Covers>> {
+async fn blocked_message_kinds(
+    client: &Client,
+    email: &str,
+    phone: &str,
+) -> Result<Vec<OptOutScope>> {
     let mut all = Vec::new();
     for address in [email, phone] {
         let request = ListSuppressionsRequest { address: address.to_owned(), ..Default::default() };
         for entry in client.suppressions(request).await?.suppressions {
             all.push(match entry.reason() {
-                SuppressionReason::Unsubscribed if address == phone => Covers::Phone,
-                SuppressionReason::Unsubscribed => Covers::Email,
-                _ => Covers::AllEmail,
+                SuppressionReason::Unsubscribed if address == phone => OptOutScope::Phone,
+                SuppressionReason::Unsubscribed => OptOutScope::Email,
+                _ => OptOutScope::AllEmail,
             });
         }
     }
@@ -51,10 +55,10 @@ async fn is_unsubscribed(client: &Client, name: &str, value: &str) -> Result<boo
 }
 
 async fn every_opt_out_is_listed(client: &Client, vendors: &Vendors) -> Result<()> {
-    for row in table()? {
+    for row in vendor_opt_outs()? {
         let (_, email, phone) = new_person();
         vendors.deliver(&row, &email, &phone).await?;
-        let found = covered(client, &email, &phone).await?;
+        let found = blocked_message_kinds(client, &email, &phone).await?;
         ensure!(found == [row.covers], "{}: {found:?}", row.name);
     }
     Ok(())
@@ -66,7 +70,7 @@ async fn nothing_else_is_listed(client: &Client, vendors: &Vendors) -> Result<()
         for event in requests.as_array().context("not a list")? {
             vendors.send(preset_of(&name), event, (id, &email, &phone)).await?.with_status(200)?;
         }
-        let found = covered(client, &email, &phone).await?;
+        let found = blocked_message_kinds(client, &email, &phone).await?;
         ensure!(found.is_empty(), "{name}: {found:?}");
         let failures = client.hook(&format!("{}_events", preset_of(&name))).await?.failures;
         ensure!(failures.is_empty(), "{name}: {failures:?}");
@@ -85,7 +89,7 @@ async fn only_newer_consent_lifts_an_opt_out(server: &Server, vendors: &Vendors)
 
     let mail = "customers_email_marketing_consent/update";
     let sms = "customers_marketing_consent/update";
-    let both = [Covers::Email, Covers::Phone];
+    let both = [OptOutScope::Email, OptOutScope::Phone];
     let send = async |topic: &str, state: &str, year: Option<u16>| {
         let time = year.map(|year| format!("{year}-01-01T00:00:00Z"));
         let consent = json!({ "state": state, "consent_updated_at": time });
@@ -96,7 +100,7 @@ async fn only_newer_consent_lifts_an_opt_out(server: &Server, vendors: &Vendors)
         };
         let event = json!({ "topic": topic, "body": body });
         vendors.send("shopify", &event, person).await?.with_status(200)?;
-        covered(&client, &email, &phone).await
+        blocked_message_kinds(&client, &email, &phone).await
     };
 
     for (topic, state, year, expected) in [
@@ -115,7 +119,7 @@ async fn only_newer_consent_lifts_an_opt_out(server: &Server, vendors: &Vendors)
         let found = send(topic, state, year).await?;
         let is_out = is_unsubscribed(&client, "email", &email).await?;
         ensure!(
-            found == expected && is_out == expected.contains(&Covers::Email),
+            found == expected && is_out == expected.contains(&OptOutScope::Email),
             "{topic} {state} {year:?}: {found:?}, {is_out}"
         );
     }
@@ -126,7 +130,7 @@ async fn only_newer_consent_lifts_an_opt_out(server: &Server, vendors: &Vendors)
     let body =
         json!({ "customer_id": id, "email_address": email, "email_marketing_consent": consent });
     vendors.send("shopify", &json!({ "topic": mail, "body": body }), person).await?;
-    ensure!(covered(&client, &email, &phone).await? == [Covers::AllEmail]);
+    ensure!(blocked_message_kinds(&client, &email, &phone).await? == [OptOutScope::AllEmail]);
     Ok(())
 }
 
@@ -163,7 +167,7 @@ async fn notices_do_not_recreate_an_erased_customer(
         let record = client.customer(&key, Read::default()).await;
         ensure!(record.is_err(), "{topic}: {record:?}");
     }
-    ensure!(covered(&client, &email, &phone).await? == [Covers::Email]);
+    ensure!(blocked_message_kinds(&client, &email, &phone).await? == [OptOutScope::Email]);
     ensure!(!run(server, "hook show shopify_events").await?.contains(&email));
     Ok(())
 }
@@ -212,7 +216,7 @@ async fn presets_suppress_vendor_opt_outs_with_and_without_linking() -> Result<(
     post(&app, &[], &json!({ "email": email, "id": id, "plan": "gold" })).await?;
     let opt_out = json!([{ "propertyName": "hs_email_optout", "propertyValue": "true" }]);
     vendors.send("hubspot", &opt_out, person).await?;
-    ensure!(covered(&client, &email, &phone).await? == [Covers::Email]);
+    ensure!(blocked_message_kinds(&client, &email, &phone).await? == [OptOutScope::Email]);
 
     // A copy of an old opt-out does not undo later consent.
     run(&server, &format!("customer subscribe email={email}")).await?;
@@ -245,7 +249,7 @@ async fn no_limit_or_invalid_field_drops_an_opt_out() -> Result<()> {
         let reply = json!({ "SmsStatus": "received", "From": phone, "Body": text });
         vendors.send("twilio", &reply, (id, &email, &phone)).await?.with_status(status)?;
     }
-    ensure!(covered(&client, &email, &phone).await? == [Covers::Phone]);
+    ensure!(blocked_message_kinds(&client, &email, &phone).await? == [OptOutScope::Phone]);
 
     let file = server.scratch().join("hook.yaml");
     let document = "each: body\nwhere: '!has(item.skip)'\ntype: item.type\ncustomer: { id: item.id }\ntime: item.at\n\
@@ -261,7 +265,10 @@ async fn no_limit_or_invalid_field_drops_an_opt_out() -> Result<()> {
         let (_, email, phone) = new_person();
         (event["to"], event["why"]) = (json!(email), json!("unsubscribed"));
         post(&url, &[], &json!([7, { "why": "unknown" }, event])).await?.with_status(200)?;
-        ensure!(covered(&client, &email, &phone).await? == [Covers::Email], "{event}");
+        ensure!(
+            blocked_message_kinds(&client, &email, &phone).await? == [OptOutScope::Email],
+            "{event}"
+        );
     }
     let flags = "crm --type crm.edited --customer id=/id --id-at /id --time-at /at --attribute unsubscribed=/out";
     let url = put_hook(&commands, flags).await?;
@@ -319,7 +326,7 @@ async fn an_opt_out_by_id_finds_an_evicted_customer_among_similar_ids() -> Resul
     };
     join("zoe@example.org".into(), "7".into()).await?;
     ensure!(!is_unsubscribed(client, "email", "zoe@example.org").await?);
-    server.evicts_all_but(0).await?;
+    server.wait_for_eviction(0).await?;
     try_join_all((0..120).map(|n| join(format!("a{n}@example.org"), format!("7{n}")))).await?;
 
     let file = server.scratch().join("hook.yaml");
@@ -346,7 +353,7 @@ async fn a_number_that_twilio_rejects_as_unsubscribed_is_suppressed() -> Result<
         (400, json!({ "code": code, "message": "Refused" }))
     })
     .await?;
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     let flags = "--only outgoing --set account_sid=AC1 --set from=+15005559999 --credential password=password";
     bench.run(0, &format!("integration add twilio --url {} {flags}", api.url)).await?;
     let sms = "webhook: { to: twilio, operation: send_sms, body: { to: '{{ customer.id }}', text: Hello }, await: it }";
@@ -356,12 +363,12 @@ async fn a_number_that_twilio_rejects_as_unsubscribed_is_suppressed() -> Result<
         bench.call(journey, "+15005550102").await?;
         ensure!(api.requests("").len() == requests, "{journey}");
     }
-    says(&bench.timeline("+15005550101").await?, "suppression list (unsubscribed)")
+    ensure_contains(&bench.timeline("+15005550101").await?, "suppression list (unsubscribed)")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_integration_from_level_8_honours_opt_outs_and_asks_for_an_update() -> Result<()> {
-    let server = start_on_kept("0.2.0").await?;
+    let server = start_on_fixture("0.2.0").await?;
     let client = server.client()?;
     let vendors = Vendors::connect(&server, "default").await?;
     let stored = run(&server, "hook show shopify_events --document").await?;
@@ -369,12 +376,15 @@ async fn an_integration_from_level_8_honours_opt_outs_and_asks_for_an_update() -
     every_opt_out_is_listed(&client, &vendors).await?;
     let file = workspace().join("formats/presets/shopify/hook.yaml");
     let flags = format!("own --secret-env SECRET --file {}", file.display());
-    says(&format!("{:?}", put_hook(&server.commands(), &flags).await), "feature level 9")?;
+    ensure_contains(
+        &format!("{:?}", put_hook(&server.commands(), &flags).await),
+        "feature level 9",
+    )?;
 
     run(&server, "cluster upgrade --finish").await?;
     let update = "integration add shopify_events";
-    says(&run(&server, "integration list").await?, update)?;
-    says(&run(&server, "hook show shopify_events").await?, update)?;
+    ensure_contains(&run(&server, "integration list").await?, update)?;
+    ensure_contains(&run(&server, "hook show shopify_events").await?, update)?;
     run(&server, update).await?;
     ensure!(!run(&server, "integration list").await?.contains(update));
     Ok(())
@@ -397,11 +407,11 @@ async fn an_opt_out_during_an_outage_is_recorded_without_a_second_delivery() -> 
     cluster.kill(1)?;
     cluster.kill(2)?;
     change("hs_email_optout", "true").await?.with_status(503)?;
-    cluster.again(1).await?;
+    cluster.restart(1).await?;
     let client = cluster.node(0).client()?;
     until("the address is listed", patience, async || {
-        let found = covered(&client, &email, &phone).await.unwrap_or_default();
-        Ok((found == [Covers::Email]).then_some(()))
+        let found = blocked_message_kinds(&client, &email, &phone).await.unwrap_or_default();
+        Ok((found == [OptOutScope::Email]).then_some(()))
     })
     .await
 }

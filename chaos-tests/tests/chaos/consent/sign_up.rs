@@ -1,10 +1,12 @@
 //! Public forms and double opt-in, with the files in examples/signup.
 
 use super::restores::{backup, restore};
-use crate::cluster::handovers::all_settled;
+use crate::cluster::handovers::wait_until_all_settled;
 use crate::support::mailing::{Shop, eventually};
-use crate::support::senders::{FORM, Response, described, put_hook, received, request};
-use crate::support::{publish, says, send, signal, until_execution};
+use crate::support::senders::{
+    FORM, Response, describe_signals, put_hook, received_signals, request,
+};
+use crate::support::{ensure_contains, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::binary::workspace;
 use sojourn_chaos_tests::process::Setup;
@@ -14,7 +16,7 @@ const PUBLIC_URL: &str = "http://sojourn.test";
 const CONFIRM: &str = "action=confirm";
 
 async fn run(shop: &Shop, code: i32, line: &str) -> Result<String> {
-    shop.server.commands().ends(code, &Vec::from_iter(line.split(' '))).await
+    shop.server.commands().expect_exit(code, &Vec::from_iter(line.split(' '))).await
 }
 
 /// Starts a server with the example, and returns the form's URL.
@@ -37,15 +39,16 @@ async fn browse(shop: &Shop, method: &str, url: &str, body: &str) -> Result<Resp
 /// Submits the form, and returns the link in the email.
 async fn sign_up(shop: &Shop, url: &str, address: &str) -> Result<String> {
     let sent = browse(shop, "POST", url, &format!("email={address}")).await?.with_status(303)?;
-    says(&sent.head, "location: https://example.org/check-your-inbox")?;
+    ensure_contains(&sent.head, "location: https://example.org/check-your-inbox")?;
     eventually("the email", || !shop.subjects(address).is_empty()).await?;
-    let mail = shop.relay.got().into_iter().find(|mail| mail.to == address).context("no email")?;
+    let mail =
+        shop.relay.received().into_iter().find(|mail| mail.to == address).context("no email")?;
     let text = mail.part("text/plain");
     let link = text
         .split(['(', ')'])
         .find(|part| part.ends_with("/subscribe/newsletter"))
         .context(text.clone())?;
-    says(&mail.part("text/html"), link)?;
+    ensure_contains(&mail.part("text/html"), link)?;
     Ok(link.to_owned())
 }
 
@@ -62,7 +65,7 @@ async fn only_the_button_behind_the_emailed_link_subscribes() -> Result<()> {
     let link = &sign_up(shop, url, ann).await?;
     for (method, body) in [("GET", CONFIRM), ("POST", ""), ("POST", "List-Unsubscribe=One-Click")] {
         let page = browse(shop, method, &format!("{link}?{CONFIRM}"), body).await?;
-        says(&page.body, "Subscribe to “Newsletter”?")?;
+        ensure_contains(&page.body, "Subscribe to “Newsletter”?")?;
     }
     ensure!(!is_subscribed(shop, ann).await?);
     browse(shop, "POST", link, CONFIRM).await?.with_status(200)?;
@@ -103,10 +106,10 @@ async fn a_form_takes_only_its_fields_within_its_limits() -> Result<()> {
     ] {
         browse(shop, "POST", url, body).await?.with_status(status).context(body)?;
     }
-    let signals = received(&shop.client, "signup").await?;
+    let signals = received_signals(&shop.client, "signup").await?;
     let expected =
         ["ann+1", "ann", "bo"].map(|name| format!("newsletter.requested email={name}@example.org"));
-    ensure!(described(&signals) == expected, "{signals:?}");
+    ensure!(describe_signals(&signals) == expected, "{signals:?}");
     ensure!(signals.iter().all(|s| s.attributes.is_empty() && s.data == r#"{"page":"home"}"#));
 
     // The form's token is public, so it must never work as an ordinary hook token.
@@ -118,8 +121,11 @@ async fn a_form_takes_only_its_fields_within_its_limits() -> Result<()> {
     request("POST", &as_hook, &[], b"{}").await?.with_status(404)?;
     let as_webhook =
         run(shop, 1, "hook put signup --type newsletter.requested --customer email=/email").await?;
-    says(&as_webhook, "is a public form")?;
-    says(&run(shop, 1, &format!("hook put {form} --type email.subscribed")).await?, "not allowed")
+    ensure_contains(&as_webhook, "is a public form")?;
+    ensure_contains(
+        &run(shop, 1, &format!("hook put {form} --type email.subscribed")).await?,
+        "not allowed",
+    )
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -161,7 +167,7 @@ async fn a_broadcast_skips_unconfirmed_addresses_also_after_an_erasure_and_a_res
     sign_up(&restored, url, "new@example.org").await.map(drop)
 }
 
-const PITCH: &str = r#"
+const PITCH_JOURNEY: &str = r#"
 journey: pitch
 entry: [{ joins: curious, per_day: 10 }]
 stages:
@@ -183,7 +189,7 @@ async fn an_audience_journey_skips_only_the_customers_that_a_form_created() -> R
     let audience = "audience: curious\nwhen: happened(\"newsletter.requested\")\nsettle: 0s\n";
     let saved = shop.client.put_audience(audience, None, "ann").await?;
     ensure!(saved.audience.is_some(), "{saved:?}");
-    publish(&shop.client, PITCH).await?;
+    publish(&shop.client, PITCH_JOURNEY).await?;
     // Without `--at-most`, this only previews the enrolment, which waits until the audience is
     // ready.
     run(shop, 0, "audience enrol curious pitch").await?;
@@ -192,12 +198,15 @@ async fn an_audience_journey_skips_only_the_customers_that_a_form_created() -> R
     for (address, expected) in [(known, &all[..]), (stranger, &all[1..])] {
         browse(shop, "POST", url, &format!("email={address}")).await?.with_status(303)?;
         eventually("the emails", || shop.subjects(address).len() >= expected.len()).await?;
-        all_settled(&shop.client).await?;
+        wait_until_all_settled(&shop.client).await?;
         let mut subjects = shop.subjects(address);
         subjects.sort();
         ensure!(subjects == expected, "{address}: {subjects:?}");
     }
-    says(&run(shop, 0, "customer show email=stranger@example.org").await?, "sign-up not confirmed")
+    ensure_contains(
+        &run(shop, 0, "customer show email=stranger@example.org").await?,
+        "sign-up not confirmed",
+    )
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,7 +1,7 @@
 //! Opt-outs cannot be lost, and the suppression list stops mail by address.
 
-use crate::support::mailing::{OFFER, Shop};
-use crate::support::{publish, says};
+use crate::support::mailing::{OFFER_JOURNEY, Shop};
+use crate::support::{ensure_contains, publish};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::http;
@@ -12,7 +12,7 @@ use sojourn_client::wire::{ImportSuppressionsRequest, ListSuppressionsRequest};
 async fn open() -> Result<Shop> {
     let shop =
         Shop::open(Setup::default().env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost")).await?;
-    publish(&shop.client, OFFER).await?;
+    publish(&shop.client, OFFER_JOURNEY).await?;
     Ok(shop)
 }
 
@@ -34,25 +34,25 @@ async fn an_opt_out_survives_spreadsheets_syncs_and_a_full_record() -> Result<()
         "unsubscribed",
         "--no-resume",
     ];
-    says(&shop.server.commands().ends(1, &import).await?, "maybe")?;
+    ensure_contains(&shop.server.commands().expect_exit(1, &import).await?, "maybe")?;
     for (who, arrives) in [("a", false), ("b", false), ("c", false), ("d", true), ("e", true)] {
-        ensure!(shop.offer(who, &format!("{who}@example.org")).await? == arrives, "{who}");
+        ensure!(shop.send_offer(who, &format!("{who}@example.org")).await? == arrives, "{who}");
     }
 
-    says(
-        &shop.tell("crm.synced", "a", json!({ "unsubscribed": false })).await?,
+    ensure_contains(
+        &shop.send_with_attributes("crm.synced", "a", json!({ "unsubscribed": false })).await?,
         "email.subscribed",
     )?;
-    shop.tell("crm.synced", "a", json!({ "unsubscribed": null })).await?;
-    ensure!(!shop.offer("a", "a@example.org").await?);
-    shop.tell("email.subscribed", "a", json!({})).await?;
-    ensure!(shop.offer("a", "a@example.org").await?);
+    shop.send_with_attributes("crm.synced", "a", json!({ "unsubscribed": null })).await?;
+    ensure!(!shop.send_offer("a", "a@example.org").await?);
+    shop.send_with_attributes("email.subscribed", "a", json!({})).await?;
+    ensure!(shop.send_offer("a", "a@example.org").await?);
 
     let mut full: serde_json::Map<_, _> = (1..64).map(|n| (format!("a{n}"), json!(n))).collect();
     full.insert("email".into(), json!("full@example.org"));
-    shop.tell("crm.synced", "full", full.into()).await?;
-    shop.tell("crm.synced", "full", json!({ "Unsubscribed": "true" })).await?;
-    ensure!(!shop.offer("full", "full@example.org").await?);
+    shop.send_with_attributes("crm.synced", "full", full.into()).await?;
+    shop.send_with_attributes("crm.synced", "full", json!({ "Unsubscribed": "true" })).await?;
+    ensure!(!shop.send_offer("full", "full@example.org").await?);
     Ok(())
 }
 
@@ -60,8 +60,8 @@ async fn an_opt_out_survives_spreadsheets_syncs_and_a_full_record() -> Result<()
 async fn the_unsubscribe_link_is_reusable_and_covers_every_customer_with_the_address() -> Result<()>
 {
     let mut shop = open().await?;
-    ensure!(shop.offer("order1", "ann@example.org").await?);
-    let header = shop.relay.got()[0].header("List-Unsubscribe");
+    ensure!(shop.send_offer("order1", "ann@example.org").await?);
+    let header = shop.relay.received()[0].header("List-Unsubscribe");
     let path = header
         .trim_matches(['<', '>'])
         .strip_prefix("http://localhost")
@@ -71,22 +71,25 @@ async fn the_unsubscribe_link_is_reusable_and_covers_every_customer_with_the_add
     for _ in 0..2 {
         let url = format!("http://{}{path}", shop.server.http_address());
         ensure!(http::post(&url, &[], "List-Unsubscribe=One-Click").await?.status == 200);
-        shop.server.crash().await?;
+        shop.server.kill_and_restart().await?;
         shop.client = shop.server.client()?;
-        shop.tell("crm.synced", "order1", json!({ "unsubscribed": false })).await?;
-        ensure!(!shop.offer("order1", "ann@example.org").await?);
-        ensure!(!shop.offer("order2", "Ann Lee <ANN@example.org>").await?);
-        says(&shop.timeline("order2", "offer").await?, "on the suppression list (unsubscribed)")?;
+        shop.send_with_attributes("crm.synced", "order1", json!({ "unsubscribed": false })).await?;
+        ensure!(!shop.send_offer("order1", "ann@example.org").await?);
+        ensure!(!shop.send_offer("order2", "Ann Lee <ANN@example.org>").await?);
+        ensure_contains(
+            &shop.timeline("order2", "offer").await?,
+            "on the suppression list (unsubscribed)",
+        )?;
 
         shop.run(&["customer", "subscribe", "id=order1"]).await?;
-        ensure!(shop.offer("order1", "ann@example.org").await?);
-        ensure!(shop.offer("order2", "ann@example.org").await?);
+        ensure!(shop.send_offer("order1", "ann@example.org").await?);
+        ensure!(shop.send_offer("order2", "ann@example.org").await?);
     }
 
     shop.run(&["customer", "unsubscribe", "id=order2"]).await?;
-    ensure!(!shop.offer("order3", "ann@example.org").await?);
-    shop.tell("email.subscribed", "order3", json!({})).await?;
-    ensure!(shop.offer("order3", "ann@example.org").await?);
+    ensure!(!shop.send_offer("order3", "ann@example.org").await?);
+    shop.send_with_attributes("email.subscribed", "order3", json!({})).await?;
+    ensure!(shop.send_offer("order3", "ann@example.org").await?);
     ensure!(shop.client.suppressions(ListSuppressionsRequest::default()).await?.total == 0);
     Ok(())
 }
@@ -98,7 +101,7 @@ async fn the_reported_consent_agrees_with_what_is_sent() -> Result<()> {
     let show = ["customer", "show", "id=order1"];
     for who in ["order1", "order2"] {
         let email = json!({ "email": "ann@example.org" });
-        shop.tell("crm.synced", who, email).await?;
+        shop.send_with_attributes("crm.synced", who, email).await?;
     }
     // The opt-out of order2 reaches order1 only through the suppression list.
     for (change, unsubscribed, blocks, text) in [
@@ -111,8 +114,8 @@ async fn the_reported_consent_agrees_with_what_is_sent() -> Result<()> {
         let consent = cli.json(&show).await?["consent"].take();
         ensure!(consent["unsubscribed_at"].is_string() == unsubscribed, "{change}: {consent}");
         ensure!(consent["blocks"].as_array().map(Vec::len) == Some(blocks), "{change}: {consent}");
-        says(&shop.run(&show).await?, text)?;
-        let arrived = shop.offer("order1", "ann@example.org").await?;
+        ensure_contains(&shop.run(&show).await?, text)?;
+        let arrived = shop.send_offer("order1", "ann@example.org").await?;
         ensure!(arrived == (!unsubscribed && blocks == 0), "{change}");
     }
     Ok(())
@@ -124,17 +127,20 @@ async fn an_address_that_does_not_exist_is_tried_once() -> Result<()> {
     shop.relay.refuse("gone", "550 5.1.1 no such user");
     shop.relay.refuse("full", "552 5.2.2 mailbox full");
     for who in ["one", "two"] {
-        ensure!(!shop.offer(who, "gone@example.org").await?);
-        ensure!(!shop.offer(who, "full@example.org").await?);
+        ensure!(!shop.send_offer(who, "gone@example.org").await?);
+        ensure!(!shop.send_offer(who, "full@example.org").await?);
     }
-    ensure!(shop.relay.asked() == ["gone@example.org", "full@example.org", "full@example.org"]);
-    says(&shop.run(&["suppression", "list", "gone"]).await?, "no such user")?;
+    ensure!(
+        shop.relay.attempted_recipients()
+            == ["gone@example.org", "full@example.org", "full@example.org"]
+    );
+    ensure_contains(&shop.run(&["suppression", "list", "gone"]).await?, "no such user")?;
     // Consent does not make an address deliverable.
     shop.relay.accept_all();
-    shop.tell("email.subscribed", "one", json!({})).await?;
-    ensure!(!shop.offer("one", "gone@example.org").await?);
+    shop.send_with_attributes("email.subscribed", "one", json!({})).await?;
+    ensure!(!shop.send_offer("one", "gone@example.org").await?);
     shop.run(&["suppression", "remove", "Gone@example.org"]).await?;
-    ensure!(shop.offer("one", "gone@example.org").await?);
+    ensure!(shop.send_offer("one", "gone@example.org").await?);
     Ok(())
 }
 
@@ -155,7 +161,7 @@ async fn an_exported_list_imports_unchanged_into_another_workspace() -> Result<(
         (imported.added, imported.rejected_count, imported.rejected[0].position) == (2_501, 1, 3),
         "{imported:?}"
     );
-    ensure!(!shop.offer("c7", "c7@example.org").await?);
+    ensure!(!shop.send_offer("c7", "c7@example.org").await?);
     shop.run(&[
         "suppression",
         "add",
@@ -182,8 +188,8 @@ async fn an_exported_list_imports_unchanged_into_another_workspace() -> Result<(
         "--actor",
         "ann",
     ];
-    says(&shop.run(&import).await?, "2502 added, 0 already listed")?;
-    says(&shop.run(&import).await?, "0 added, 2502 already listed")?;
+    ensure_contains(&shop.run(&import).await?, "2502 added, 0 already listed")?;
+    ensure_contains(&shop.run(&import).await?, "0 added, 2502 already listed")?;
     ensure!(shop.run(&["--workspace", "other", "suppression", "export"]).await? == exported);
     Ok(())
 }

@@ -17,7 +17,7 @@ const SECRET: &str = "shared-with-the-vendor";
 
 /// The messages that an opt-out must stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Covers {
+pub enum OptOutScope {
     /// Messages to the address and to its customer, unless they are `required`.
     Email,
     /// All email to the address, as after a bounce or complaint.
@@ -29,7 +29,7 @@ pub enum Covers {
 #[derive(Clone, Debug)]
 pub struct VendorOptOut {
     pub name: String,
-    pub covers: Covers,
+    pub covers: OptOutScope,
     pub preset: String,
     /// The requests in order, in the format of `vendor_events.yaml`.
     pub requests: Vec<Value>,
@@ -47,11 +47,13 @@ pub fn preset_of(name: &str) -> &str {
     name.split('-').next().unwrap_or(name)
 }
 
-pub fn table() -> Result<Vec<VendorOptOut>> {
+pub fn vendor_opt_outs() -> Result<Vec<VendorOptOut>> {
     let mut rows = Vec::new();
-    for (heading, covers) in
-        [("email", Covers::Email), ("all_email", Covers::AllEmail), ("phone", Covers::Phone)]
-    {
+    for (heading, covers) in [
+        ("email", OptOutScope::Email),
+        ("all_email", OptOutScope::AllEmail),
+        ("phone", OptOutScope::Phone),
+    ] {
         for (name, requests) in section(heading)? {
             rows.push(VendorOptOut {
                 preset: preset_of(&name).to_owned(),
@@ -65,8 +67,8 @@ pub fn table() -> Result<Vec<VendorOptOut>> {
 }
 
 pub fn new_id() -> u64 {
-    static NEXT: AtomicU64 = AtomicU64::new(100_000);
-    NEXT.fetch_add(1, Ordering::Relaxed)
+    static NEXT_ID: AtomicU64 = AtomicU64::new(100_000);
+    NEXT_ID.fetch_add(1, Ordering::Relaxed)
 }
 
 fn mac(algorithm: hmac::Algorithm, text: &str) -> String {

@@ -6,7 +6,7 @@ use serde_json::json;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::{ExecutionRef, Fate, Read};
 
-const CARD: &str = r#"
+const CARD_JOURNEY: &str = r#"
 journey: card
 entry:
   - on: shop.order.placed
@@ -25,7 +25,7 @@ async fn an_attribute_change_moves_all_of_a_customers_executions_and_survives_a_
 {
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
-    publish(&client, CARD).await?;
+    publish(&client, CARD_JOURNEY).await?;
     let who = customer("ann");
     for order in ["o-1", "o-2", "o-3"] {
         let placed = signal("shop.order.placed", &who, order).data(&json!({ "order": order }))?;
@@ -59,7 +59,7 @@ async fn an_attribute_change_moves_all_of_a_customers_executions_and_survives_a_
         "{receipt:?}"
     );
 
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let again = send(&client, checked()?).await?;
     ensure!(
         again.duplicate && again.parts.len() == 3,

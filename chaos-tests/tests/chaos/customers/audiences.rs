@@ -9,24 +9,24 @@ mod records;
 mod values;
 mod versions;
 
-use crate::compatibility::upgrade::start_on_kept;
+use crate::compatibility::upgrade::start_on_fixture;
 use crate::journeys::batches::{count, words};
-use crate::support::{customer, now, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, now, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Code, Signal, wire};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 const DAY: i64 = 86_400_000_000;
-const PRO: &str = "customer.plan == \"pro\"";
+const PRO_CONDITION: &str = "customer.plan == \"pro\"";
 
 /// A journey that every customer enters.
-const EVERYONE: &str = "
+const EVERYONE_JOURNEY: &str = "
 journey: everyone
 entry: [{ on: crm.synced }]
 stages:
@@ -35,7 +35,7 @@ stages:
 ";
 
 /// Writes an audience file, and returns its path.
-fn file(server: &Server, name: &str, when: &str) -> Result<String> {
+fn write_audience_file(server: &Server, name: &str, when: &str) -> Result<String> {
     let path = server.scratch().join(format!("{name}.yaml"));
     let text = format!("audience: {name}\nsettle: 0s\nwhen: '{when}'\n");
     std::fs::write(&path, text)?;
@@ -43,8 +43,8 @@ fn file(server: &Server, name: &str, when: &str) -> Result<String> {
 }
 
 /// Saves an audience, and returns its number of members once it is ready.
-async fn put(server: &Server, name: &str, when: &str) -> Result<Value> {
-    let args = ["audience", "put", &file(server, name, when)?, "--wait"];
+async fn save_audience(server: &Server, name: &str, when: &str) -> Result<Value> {
+    let args = ["audience", "put", &write_audience_file(server, name, when)?, "--wait"];
     let saved = server.commands().json(&args).await?;
     ensure!(saved["state"] == "ready", "{saved}");
     Ok(saved["members"].clone())
@@ -52,7 +52,7 @@ async fn put(server: &Server, name: &str, when: &str) -> Result<Value> {
 
 /// A preview's `members`, `unknown`, `added` and `removed`.
 async fn preview(server: &Server, name: &str, when: &str) -> Result<Value> {
-    let args = ["audience", "preview", &file(server, name, when)?];
+    let args = ["audience", "preview", &write_audience_file(server, name, when)?];
     let found = server.commands().json(&args).await?;
     let fields = ["members", "unknown", "added", "removed"];
     Ok(fields.map(|field| found[field].clone()).into_iter().collect())
@@ -60,10 +60,10 @@ async fn preview(server: &Server, name: &str, when: &str) -> Result<Value> {
 
 /// Waits until an audience is ready and has these keys as its members, which must also be its
 /// count.
-async fn has_members(cli: &Cli, name: &str, expected: &[&str]) -> Result<()> {
+async fn wait_for_members(cli: &Cli, name: &str, expected: &[&str]) -> Result<()> {
     let mut last = (Value::Null, Vec::new());
-    let waited = until("the expected members", WHOLE, async || {
-        let listed = cli.ends(0, &["audience", "members", name]).await?;
+    let waited = until("the expected members", HEALTHY_TIMEOUT, async || {
+        let listed = cli.expect_exit(0, &["audience", "members", name]).await?;
         let mut listed: Vec<String> = listed.lines().map(str::to_owned).collect();
         listed.sort();
         last = (cli.json(&["audience", "show", name]).await?, listed);
@@ -78,8 +78,8 @@ async fn why(cli: &Cli, audience: &str, customer: &str) -> Result<Value> {
 }
 
 fn event(kind: &str, who: &str) -> Signal {
-    static NEXT: AtomicU64 = AtomicU64::new(0);
-    let id = NEXT.fetch_add(1, Ordering::Relaxed).to_string();
+    static NEXT_ID: AtomicU64 = AtomicU64::new(0);
+    let id = NEXT_ID.fetch_add(1, Ordering::Relaxed).to_string();
     signal(kind, &customer(who), &id)
 }
 
@@ -97,7 +97,7 @@ async fn three_nodes_agree_on_previews_counts_members_and_filters() -> Result<()
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
     let cli = cluster.commands();
-    publish(&client, EVERYONE).await?;
+    publish(&client, EVERYONE_JOURNEY).await?;
     let mut pros = Vec::new();
     for n in 10..40 {
         let who = format!("c{n}");
@@ -111,11 +111,11 @@ async fn three_nodes_agree_on_previews_counts_members_and_filters() -> Result<()
         }
     }
     let mut pros: Vec<&str> = pros.iter().map(String::as_str).collect();
-    ensure!(preview(cluster.node(1), "pro", PRO).await? == json!([10, 10, 10, 0]));
+    ensure!(preview(cluster.node(1), "pro", PRO_CONDITION).await? == json!([10, 10, 10, 0]));
     ensure!(cli.json(&words("audience list")).await? == json!([]));
-    ensure!(put(cluster.node(2), "pro", PRO).await? == 10);
+    ensure!(save_audience(cluster.node(2), "pro", PRO_CONDITION).await? == 10);
     for place in 0..3 {
-        has_members(&cluster.node(place).commands(), "pro", &pros).await?;
+        wait_for_members(&cluster.node(place).commands(), "pro", &pros).await?;
     }
     // Customers without a plan are excluded even under `!=`.
     let not_pro = "customer.plan != \"pro\"";
@@ -143,8 +143,8 @@ async fn three_nodes_agree_on_previews_counts_members_and_filters() -> Result<()
     ensure!(paged == pros, "{paged:?}");
 
     ensure!(count(&cli, "--audience pro").await? == 10);
-    let typo = cli.ends(1, &words("execution list --audience pros")).await?;
-    says(&typo, "no audience \"pros\"")?;
+    let typo = cli.expect_exit(1, &words("execution list --audience pros")).await?;
+    ensure_contains(&typo, "no audience \"pros\"")?;
     ensure!(
         crate::journeys::batches::run(&cli, "hold --audience pro").await? == json!([10, 10, 0, 0])
     );
@@ -160,7 +160,7 @@ async fn three_nodes_agree_on_previews_counts_members_and_filters() -> Result<()
     pros.remove(0);
     cluster.verify().await?;
     cluster.kill(cluster.busiest().await?)?;
-    has_members(&cluster.commands(), "pro", &pros).await
+    wait_for_members(&cluster.commands(), "pro", &pros).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -168,7 +168,7 @@ async fn files_are_read_as_people_save_them_and_mistakes_are_explained() -> Resu
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, EVERYONE).await?;
+    publish(&client, EVERYONE_JOURNEY).await?;
     set_plan(&client, "ann", "pro").await?;
     let text = "\u{feff}audience: pro\r\ntitle: Größte\r\nwhen: customer.plan == \"pro\"\r\n";
     let path = server.scratch().join("saved.yaml").display().to_string();
@@ -185,30 +185,30 @@ async fn files_are_read_as_people_save_them_and_mistakes_are_explained() -> Resu
     let conflict = client.put_audience(other, Some(0), "test").await.err();
     ensure!(conflict.is_some_and(|error| error.code() == Code::Conflict));
     for command in ["preview", "put"] {
-        let broken = file(&server, "broken", "customer.plan ==")?;
-        let refused = cli.ends(1, &["audience", command, &broken]).await?;
-        says(&refused, "broken.yaml:3:")?;
-        let typo = file(&server, "typo", "happened(crm.sinced, 1d)")?;
-        let warned = cli.ends(0, &["audience", command, &typo]).await?;
-        says(&warned, "typo.yaml:3:7: warning")?;
-        says(&warned, "no signal of type `crm.sinced`")?;
+        let broken = write_audience_file(&server, "broken", "customer.plan ==")?;
+        let refused = cli.expect_exit(1, &["audience", command, &broken]).await?;
+        ensure_contains(&refused, "broken.yaml:3:")?;
+        let typo = write_audience_file(&server, "typo", "happened(crm.sinced, 1d)")?;
+        let warned = cli.expect_exit(0, &["audience", command, &typo]).await?;
+        ensure_contains(&warned, "typo.yaml:3:7: warning")?;
+        ensure_contains(&warned, "no signal of type `crm.sinced`")?;
     }
     // An import suggests `--paths` only if it has signal types that nothing uses.
     let rows = server.scratch().join("rows.csv").display().to_string();
     let import = "--no-resume --type type --customer id=who";
     let import = [&["signal", "import", &rows][..], &words(import)].concat();
     std::fs::write(&rows, "type,who\ncrm.sinced,cem\n")?;
-    let used = cli.ends(0, &import).await?;
+    let used = cli.expect_exit(0, &import).await?;
     ensure!(!used.contains("--paths"), "{used}");
     std::fs::write(&rows, "type,who\ncrm.sinced,dee\napp.other,eve\n")?;
-    says(&cli.ends(0, &import).await?, "uses 1 of these signals")?;
-    cli.ends(0, &words("audience delete typo")).await?;
+    ensure_contains(&cli.expect_exit(0, &import).await?, "uses 1 of these signals")?;
+    cli.expect_exit(0, &words("audience delete typo")).await?;
     for command in ["show", "members", "delete"] {
-        let missing = cli.ends(1, &["audience", command, "typo"]).await?;
-        says(&missing, "no audience \"typo\"")?;
+        let missing = cli.expect_exit(1, &["audience", command, "typo"]).await?;
+        ensure_contains(&missing, "no audience \"typo\"")?;
     }
     let stranger = words("audience why pro --customer id=bob");
-    says(&cli.ends(1, &stranger).await?, "no customer")?;
+    ensure_contains(&cli.expect_exit(1, &stranger).await?, "no customer")?;
     let elsewhere = cli.json(&words("--workspace other audience list")).await?;
     ensure!(elsewhere == json!([]));
     Ok(())
@@ -216,22 +216,22 @@ async fn files_are_read_as_people_save_them_and_mistakes_are_explained() -> Resu
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn audiences_are_refused_until_the_upgrade_is_finished() -> Result<()> {
-    let server = start_on_kept("0.2.0").await?;
+    let server = start_on_fixture("0.2.0").await?;
     let cli = server.commands();
-    let path = file(&server, "pro", PRO)?;
+    let path = write_audience_file(&server, "pro", PRO_CONDITION)?;
     for command in [
         &["audience", "put", &path][..],
         &["audience", "preview", &path],
         &["execution", "count", "--audience", "pro"],
         &["alert", "set", "ceiling", "--off"],
     ] {
-        says(&cli.ends(1, command).await?, "cluster upgrade --finish")?;
+        ensure_contains(&cli.expect_exit(1, command).await?, "cluster upgrade --finish")?;
     }
     ensure!(cli.json(&words("audience list")).await? == json!([]));
-    cli.ends(0, &words("cluster upgrade --finish")).await?;
+    cli.expect_exit(0, &words("cluster upgrade --finish")).await?;
     // Customers created by the earlier release are included in new audiences.
     let all = cli.json(&words("customer list --count")).await?["count"].clone();
     ensure!(all.as_u64() > Some(0));
-    ensure!(put(&server, "all", "!happened(never.sent)").await? == all);
+    ensure!(save_audience(&server, "all", "!happened(never.sent)").await? == all);
     Ok(())
 }

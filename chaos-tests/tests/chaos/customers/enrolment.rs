@@ -1,7 +1,7 @@
 //! Enrolling the people in a file.
 
 use crate::support::mailing::with_relay;
-use crate::support::{publish, says, send};
+use crate::support::{ensure_contains, publish, send};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
@@ -12,7 +12,7 @@ use sojourn_client::{Client, Deactivation, Identifier, Read, Signal, wire};
 
 /// In this journey, a duplicate invitation would move an enrolled customer and email them again,
 /// which makes it visible.
-const WEBINAR: &str = r#"
+const WEBINAR_JOURNEY: &str = r#"
 journey: webinar
 entry: [{ on: webinar.invited, when: customer.country != "XX" }]
 instance_key: signal.data.webinar
@@ -34,7 +34,7 @@ const PEOPLE: &str = "Email,Name,Country\n\
                       di@example.org,Di,XX\n\
                       ed,Ed,US\n";
 
-fn about(kind: &str, name: &str) -> Signal {
+fn signal_for(kind: &str, name: &str) -> Signal {
     Signal::new(kind).customer("email", format!("{name}@example.org"))
 }
 
@@ -59,17 +59,17 @@ async fn a_file_enrols_each_person_once_however_often_it_is_used() -> Result<()>
     let cluster = Cluster::start(2, with_relay(Setup::default(), &relay.url())).await?;
     let client = cluster.client()?;
     let cli = cluster.commands();
-    publish(&client, WEBINAR).await?;
-    send(&client, about("email.unsubscribed", "bo")).await?;
-    cli.ends(0, &["suppression", "add", "cy@example.org"]).await?;
+    publish(&client, WEBINAR_JOURNEY).await?;
+    send(&client, signal_for("email.unsubscribed", "bo")).await?;
+    cli.expect_exit(0, &["suppression", "add", "cy@example.org"]).await?;
     let path = cluster.node(0).scratch().join("people.csv");
     let file = &path.display().to_string();
     std::fs::write(&path, PEOPLE)?;
 
     let first = json!([3, 1, 0, [5, 6]]);
     ensure!(enrol(&cli, file, "may", &["--dry-run"]).await? == first);
-    let unconfirmed = cli.ends(2, &["customer", "enrol", "webinar", file]).await?;
-    says(&unconfirmed, "3 to enrol, of whom 1 will be contacted")?;
+    let unconfirmed = cli.expect_exit(2, &["customer", "enrol", "webinar", file]).await?;
+    ensure_contains(&unconfirmed, "3 to enrol, of whom 1 will be contacted")?;
     ensure!(runs(&client, "bo").await?.is_empty());
     ensure!(enrol(&cli, file, "may", &["--yes"]).await? == first);
 
@@ -77,9 +77,9 @@ async fn a_file_enrols_each_person_once_however_often_it_is_used() -> Result<()>
     // the signals' IDs.
     let nobody = json!([0, 0, 3, [5, 6]]);
     std::fs::write(&path, PEOPLE.replace(',', ";").replace("ann@", "ANN@"))?;
-    publish(&client, &WEBINAR.replace("Join us", "Come")).await?;
+    publish(&client, &WEBINAR_JOURNEY.replace("Join us", "Come")).await?;
     ensure!(enrol(&cli, file, "may", &["--yes"]).await? == nobody);
-    send(&client, about("webinar.attended", "ann")).await?;
+    send(&client, signal_for("webinar.attended", "ann")).await?;
     ensure!(enrol(&cli, file, "may", &["--yes"]).await? == nobody);
     let invitations =
         wire::ListRecentSignalsRequest { r#type: "invited".to_owned(), ..Default::default() };
@@ -91,7 +91,7 @@ async fn a_file_enrols_each_person_once_however_often_it_is_used() -> Result<()>
     // Customers who have finished the journey re-enter only with `--again`, and only once.
     let again = ["--yes", "--again"];
     ensure!(enrol(&cli, file, "may", &again).await? == json!([1, 1, 2, [5, 6]]));
-    send(&client, about("webinar.attended", "ann")).await?;
+    send(&client, signal_for("webinar.attended", "ann")).await?;
     ensure!(enrol(&cli, file, "may", &again).await? == nobody);
 
     ensure!(enrol(&cli, file, "june", &["--yes"]).await? == first);
@@ -104,8 +104,8 @@ async fn other_journeys_and_unusable_input_are_reported_before_anything_is_sent(
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, WEBINAR).await?;
-    publish(&client, &WEBINAR.replace("journey: webinar", "journey: echo")).await?;
+    publish(&client, WEBINAR_JOURNEY).await?;
+    publish(&client, &WEBINAR_JOURNEY.replace("journey: webinar", "journey: echo")).await?;
     let path = server.scratch().join("people.csv");
     let file = &path.display().to_string();
     std::fs::write(&path, PEOPLE)?;
@@ -116,18 +116,18 @@ async fn other_journeys_and_unusable_input_are_reported_before_anything_is_sent(
         (2, ["--column", "name=attribute:country"], "both imported as"),
         (1, ["--type", "webinar.attended"], "entry signals: webinar.invited"),
     ] {
-        says(&cli.ends(code, &[&command[..], &flags].concat()).await?, expected)?;
+        ensure_contains(&cli.expect_exit(code, &[&command[..], &flags].concat()).await?, expected)?;
     }
     std::fs::write(&path, "email,country,starts\nann@example.org,US,05/03/2027 10:00")?;
-    let text = cli.ends(1, &command).await?;
-    says(&text, "looks like dates")?;
-    says(&text, "the journey would fail")?;
-    says(&text, "the journey reads the field \"webinar\"")?;
+    let text = cli.expect_exit(1, &command).await?;
+    ensure_contains(&text, "looks like dates")?;
+    ensure_contains(&text, "the journey would fail")?;
+    ensure_contains(&text, "the journey reads the field \"webinar\"")?;
     let dated = ["--column", "starts=data::day-first", "--time-zone", "UTC"];
     let dated = [&command[..], &dated].concat();
-    says(&cli.ends(0, &dated).await?, "1 to enrol")?;
+    ensure_contains(&cli.expect_exit(0, &dated).await?, "1 to enrol")?;
     std::fs::write(&path, vec![b'a'; (8 << 20) + 1])?;
-    says(&cli.ends(1, &command).await?, "larger than 8 MiB")?;
+    ensure_contains(&cli.expect_exit(1, &command).await?, "larger than 8 MiB")?;
     ensure!(client.list_customers("", 0, "").await?.customers.is_empty());
 
     // A journey that drops signals does not react, although its `idle` trigger counts them.
@@ -137,7 +137,7 @@ stages:
   - { stage: active, transitions: [{ to: gone, idle: webinar.invited, for: 14d }] }
   - { stage: gone, end: lost }";
     publish(&client, quiet).await?;
-    send(&client, about("app.opened", "ann")).await?;
+    send(&client, signal_for("app.opened", "ann")).await?;
     std::fs::write(&path, PEOPLE)?;
     ensure!(cli.json(&command).await?["other_journeys"] == json!({ "echo": 3, "quiet": 1 }));
     client.deactivate("quiet", Deactivation::Drop, "test").await?;
@@ -153,8 +153,8 @@ async fn a_person_who_is_known_under_another_key_is_neither_enrolled_nor_listed_
     let cluster = Cluster::start(2, with_relay(Setup::default(), &relay.url())).await?;
     let client = cluster.client()?;
     let cli = cluster.commands();
-    publish(&client, WEBINAR).await?;
-    cli.ends(0, &["identity", "put", "crm_id", "email"]).await?;
+    publish(&client, WEBINAR_JOURNEY).await?;
+    cli.expect_exit(0, &["identity", "put", "crm_id", "email"]).await?;
     for name in ["ann", "bo", "cy"] {
         let invited = Signal::new("webinar.invited")
             .customer("crm_id", name)

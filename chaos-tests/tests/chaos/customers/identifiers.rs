@@ -2,7 +2,7 @@
 
 mod claims;
 
-use crate::support::{execution, publish, says, send};
+use crate::support::{ensure_contains, execution, publish, send};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
@@ -13,11 +13,11 @@ use sojourn_client::wire::{self, executions_client::ExecutionsClient};
 use sojourn_client::{Client, Identifier, Outcome, Read, Receipt, Signal};
 
 const LEAD: &str = include_str!("../../../../examples/lead/journey.yaml");
-const PUT: &str = "identity put crm_id email phone visitor --shared visitor";
+const IDENTITY_PUT_COMMAND: &str = "identity put crm_id email phone visitor --shared visitor";
 const MAPPING: &str = "--map examples/lead/map.toml";
 
 async fn run(cli: &Cli, code: i32, line: &str) -> Result<String> {
-    cli.ends(code, &line.split(' ').collect::<Vec<_>>()).await
+    cli.expect_exit(code, &line.split(' ').collect::<Vec<_>>()).await
 }
 
 async fn read(cli: &Cli, line: &str) -> Result<Value> {
@@ -49,7 +49,7 @@ async fn start() -> Result<(Server, Client, Cli)> {
 }
 
 /// The causes of a timeline's entries, read two at a time.
-async fn causes(
+async fn timeline_causes(
     url: String,
     customer: &str,
     journey: &str,
@@ -100,7 +100,7 @@ async fn the_example_crosses_four_applications_on_three_nodes() -> Result<()> {
     let cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
     let cli = cluster.commands();
-    run(&cli, 0, PUT).await?;
+    run(&cli, 0, IDENTITY_PUT_COMMAND).await?;
     publish(&client, LEAD).await?;
     let import = format!("signal import examples/lead/signals.csv {MAPPING} --history --no-resume");
     run(&cli, 0, &import).await?;
@@ -118,11 +118,11 @@ async fn the_example_crosses_four_applications_on_three_nodes() -> Result<()> {
                     phone.call.completed crm.deal.won";
     for node in 0..3 {
         let url = || cluster.node(node).url();
-        ensure!(causes(url(), ada[node], "", false).await?.join(" ") == expected);
-        let mut reversed = causes(url(), ada[3], "", true).await?;
+        ensure!(timeline_causes(url(), ada[node], "", false).await?.join(" ") == expected);
+        let mut reversed = timeline_causes(url(), ada[3], "", true).await?;
         reversed.reverse();
         ensure!(reversed.join(" ") == expected, "{reversed:?}");
-        let own = causes(url(), ada[node], "lead", false).await?.join(" ");
+        let own = timeline_causes(url(), ada[node], "lead", false).await?.join(" ");
         ensure!(own == expected.replace("linked ", ""), "{own}");
     }
     assert_eq!(path_lengths(&cli, "").await?, [2, 6, 7]);
@@ -167,10 +167,13 @@ async fn new_identifiers_go_to_one_customer_each(client: &Client) -> Result<()> 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn conflicts_are_listed_merged_and_unlinked() -> Result<()> {
     let (server, client, cli) = start().await?;
-    says(&run(&cli, 1, "customer link crm_id=7 phone=555 --reason call").await?, "identity put")?;
+    ensure_contains(
+        &run(&cli, 1, "customer link crm_id=7 phone=555 --reason call").await?,
+        "identity put",
+    )?;
     run(&cli, 0, "identity put crm_id email").await?;
-    says(&run(&cli, 1, "identity put email crm_id").await?, "reordered")?;
-    run(&cli, 0, PUT).await?;
+    ensure_contains(&run(&cli, 1, "identity put email crm_id").await?, "reordered")?;
+    run(&cli, 0, IDENTITY_PUT_COMMAND).await?;
     for (who, city) in [("crm_id=7", "Delft"), ("crm_id=8", "Leiden")] {
         let seen = signal("web.pricing.viewed", &format!("{who} email=ada@example.com"));
         send(&client, seen.attributes(&json!({ "city": city }))?).await?;
@@ -197,7 +200,7 @@ async fn conflicts_are_listed_merged_and_unlinked() -> Result<()> {
     let merged = read(&cli, "customer merge crm_id=8 --into crm_id=7 --reason duplicate").await?;
     assert_eq!(merged["superseded"], superseded);
     assert_eq!(execution(&client, &id("crm_id=8"), "lead").await?.id, older);
-    says(&run(&cli, 0, "identity conflicts").await?, "no conflicts")?;
+    ensure_contains(&run(&cli, 0, "identity conflicts").await?, "no conflicts")?;
 
     emit(&client, "web.pricing.viewed", "phone=555").await?;
     run(&cli, 0, "customer link phone=555 crm_id=8 --reason call").await?;
@@ -209,11 +212,11 @@ async fn conflicts_are_listed_merged_and_unlinked() -> Result<()> {
         assert_eq!(unlinked["customer"]["attributes"]["unsubscribed"]["value"], true);
     }
     assert_eq!(
-        causes(server.url(), "phone=555", "", false).await?,
+        timeline_causes(server.url(), "phone=555", "", false).await?,
         ["web.pricing.viewed", "unlinked"]
     );
     let receipt = emit(&client, "phone.call.completed", "crm_id=7 phone=555").await?;
-    says(&receipt.notes.join(" "), "was unlinked")?;
+    ensure_contains(&receipt.notes.join(" "), "was unlinked")?;
     Ok(())
 }
 
@@ -224,7 +227,7 @@ async fn a_backfill_links_what_earlier_signals_carried() -> Result<()> {
     emit(&client, "web.pricing.viewed", "crm_id=7 email=ada@example.com").await?;
     emit(&client, "web.pricing.viewed", "crm_id=8 email=ada@example.com phone=null").await?;
     emit(&client, "web.pricing.viewed", "loan=1 email=ada@example.com").await?;
-    run(&cli, 0, PUT).await?;
+    run(&cli, 0, IDENTITY_PUT_COMMAND).await?;
     assert_eq!(read(&cli, "identity backfill").await?["identifiers"], 3);
     assert_eq!(key_of(&client, "visitor=v").await?, "visitor=v");
     let done = read(&cli, "identity backfill --yes").await?;
@@ -241,7 +244,7 @@ async fn a_backfill_links_what_earlier_signals_carried() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_sdk_and_imports_keep_connected_signals_in_order() -> Result<()> {
     let (server, client, cli) = start().await?;
-    run(&cli, 0, PUT).await?;
+    run(&cli, 0, IDENTITY_PUT_COMMAND).await?;
 
     let mut pending = Vec::new();
     let mut rows = "id,time,type,crm_id,email,phone,visitor\n".to_owned();
@@ -288,7 +291,7 @@ async fn an_empty_identifier_is_skipped_if_there_is_another() -> Result<()> {
         "id,type,crm_id,email\n1,web.pricing.viewed, ,ada@example.com\n2,web.pricing.viewed,,\n";
     std::fs::write(&file, rows)?;
     let flags = "--id id --type type --customer crm_id=crm_id --customer email=email";
-    says(
+    ensure_contains(
         &run(&cli, 1, &format!("signal import {} {flags}", file.display())).await?,
         "it is empty",
     )?;
@@ -307,7 +310,7 @@ async fn an_empty_identifier_is_skipped_if_there_is_another() -> Result<()> {
     // with the problem in its body.
     let dropped = http::post(url, &[], r#"{"crm": ""}"#).await?;
     ensure!(dropped.status == 200, "{dropped:?}");
-    says(&dropped.body, r#""outcome":"no_customer""#)?;
+    ensure_contains(&dropped.body, r#""outcome":"no_customer""#)?;
     Ok(())
 }
 
@@ -315,8 +318,8 @@ async fn an_empty_identifier_is_skipped_if_there_is_another() -> Result<()> {
 async fn an_identify_by_that_contradicts_the_settings_gets_a_warning() -> Result<()> {
     let (_server, client, cli) = start().await?;
     let warning = "`identify_by` differs";
-    says(&run(&cli, 0, "identity put crm_id email phone").await?, warning)?;
-    ensure!(!run(&cli, 0, PUT).await?.contains(warning));
+    ensure_contains(&run(&cli, 0, "identity put crm_id email phone").await?, warning)?;
+    ensure!(!run(&cli, 0, IDENTITY_PUT_COMMAND).await?.contains(warning));
     let reversed = LEAD.replace("[crm_id, email,", "[email, crm_id,");
     let problems = client.publish(&reversed, "test").await?.problems;
     ensure!(problems.iter().any(|p| p.message.contains(warning)), "{problems:?}");

@@ -1,6 +1,6 @@
 //! Importing contact lists.
 
-use crate::support::{publish, says, send};
+use crate::support::{ensure_contains, publish, send};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
@@ -17,7 +17,7 @@ struct Workspace {
     file: PathBuf,
 }
 
-fn about(kind: &str, name: &str) -> Signal {
+fn signal_for(kind: &str, name: &str) -> Signal {
     Signal::new(kind).customer("email", format!("{name}@x.org"))
 }
 
@@ -30,7 +30,7 @@ fn counts(out: &Value) -> [u64; 4] {
 impl Workspace {
     /// Sets up three journeys: one welcomes Pro customers, one is for birthdays, and one waits for
     /// an upgrade.
-    async fn on(server: &Server) -> Result<Workspace> {
+    async fn set_up(server: &Server) -> Result<Workspace> {
         let client = server.client()?;
         let cli = server.commands();
         client.put_audience("audience: pro\nwhen: customer.plan == 'pro'", None, "test").await?;
@@ -87,8 +87,8 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_import_does_what_its_preview_says_and_the_newest_file_wins() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let space = Workspace::on(&server).await?;
-    send(&space.client, about("app.joined", "bo")).await?;
+    let space = Workspace::set_up(&server).await?;
+    send(&space.client, signal_for("app.joined", "bo")).await?;
     let text = "Email,Plan,Birthday\nann@x.org,pro,31/12/1990\nbo@x.org,pro,\ncy@x.org,,\ndi,pro,";
     let mut preview = space.run(&["import", "--dry-run"], text).await?;
     ensure!(counts(&preview) == [2, 1, 0, 1], "{preview}");
@@ -96,8 +96,8 @@ async fn an_import_does_what_its_preview_says_and_the_newest_file_wins() -> Resu
     ensure!(preview["running_journeys"] == json!({ "trial": 1 }));
     let file = space.file.display().to_string();
     let rejected = server.scratch().join("rejected.csv").display().to_string();
-    says(
-        &space.cli.ends(2, &["customer", "import", &file, "--rejected", &rejected]).await?,
+    ensure_contains(
+        &space.cli.expect_exit(2, &["customer", "import", &file, "--rejected", &rejected]).await?,
         "add --yes",
     )?;
     ensure!(std::fs::read_to_string(rejected)?.contains("5,di,"));
@@ -114,11 +114,11 @@ async fn an_import_does_what_its_preview_says_and_the_newest_file_wins() -> Resu
     }
 
     // An import neither advances a journey that is on hold nor recreates an erased customer.
-    send(&space.client, about("app.joined", "cy")).await?;
+    send(&space.client, signal_for("app.joined", "cy")).await?;
     space.client.deactivate("trial", Deactivation::Hold, "test").await?;
     space
         .cli
-        .ends(0, &["customer", "erase", "email=ann@x.org", "--reason", "request", "--yes"])
+        .expect_exit(0, &["customer", "erase", "email=ann@x.org", "--reason", "request", "--yes"])
         .await?;
     ensure!(
         counts(&space.run(IMPORT, "Email,Plan\nann@x.org,pro\ncy@x.org,pro").await?)
@@ -146,8 +146,8 @@ async fn an_import_records_opt_outs_and_never_lifts_one() -> Result<()> {
         file: server.scratch().join("contacts.csv"),
     };
     space.run(IMPORT, "leaves@x.org\nblank@x.org\npending@x.org").await?;
-    send(&space.client, about("email.unsubscribed", "left")).await?;
-    send(&space.client, about("email.subscribed", "back")).await?;
+    send(&space.client, signal_for("email.unsubscribed", "left")).await?;
+    send(&space.client, signal_for("email.subscribed", "back")).await?;
     let text = format!(
         "Email,Consent,Unsubscribed at,Note\nleaves@x.org,no\nblank@x.org,\npending@x.org,pending\nnew@x.org,pending\n\
          left@x.org,yes\nback@x.org,unsubscribed,2020-01-05\ngone@x.org,bounced\nlong@x.org,no,,{}",
@@ -194,8 +194,8 @@ async fn an_import_records_opt_outs_and_never_lifts_one() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_import_finds_and_merges_linked_customers_quietly_on_any_node() -> Result<()> {
     let cluster = Cluster::start(2, Setup::default()).await?;
-    let space = Workspace::on(cluster.node(0)).await?;
-    space.cli.ends(0, &["identity", "put", "crm_id", "email"]).await?;
+    let space = Workspace::set_up(cluster.node(0)).await?;
+    space.cli.expect_exit(0, &["identity", "put", "crm_id", "email"]).await?;
     let file = |header: &str, row: &str| {
         header.to_owned() + &String::from_iter((1..=8).map(|n| row.replace('#', &n.to_string())))
     };
@@ -215,7 +215,10 @@ async fn an_import_finds_and_merges_linked_customers_quietly_on_any_node() -> Re
     ensure!(space.joined_quietly("1").await?);
 
     // A different identifier must not let an erased person or a duplicate row be imported.
-    space.cli.ends(0, &["customer", "erase", "crm_id=c1", "--reason", "request", "--yes"]).await?;
+    space
+        .cli
+        .expect_exit(0, &["customer", "erase", "crm_id=c1", "--reason", "request", "--yes"])
+        .await?;
     let text = "CRM ID,Email,City,Consent\nnew,1@x.org,Rome,no\nc2,,Rome,yes\n,2@x.org,Bern,yes";
     for expected in [[0, 1, 0, 2], [0, 0, 1, 2]] {
         let out = space.run(IMPORT, text).await?;
@@ -227,7 +230,7 @@ async fn an_import_finds_and_merges_linked_customers_quietly_on_any_node() -> Re
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_enrolment_names_every_journey_and_records_opt_outs_on_request() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let space = Workspace::on(&server).await?;
+    let space = Workspace::set_up(&server).await?;
     space.run(IMPORT, "ann@x.org\nbo@x.org\ncy@x.org").await?;
     let text = "Email,Plan,Birthday,Consent\nann@x.org,pro,1990-12-31,yes\nbo@x.org,,,no\ncy@x.org,,,\ndi@x.org,pro,,yes";
     let out = space.run(&["enrol", "trial", "--yes"], text).await?;

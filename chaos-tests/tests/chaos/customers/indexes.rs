@@ -5,7 +5,7 @@ use crate::support::{customer, publish, send, signal};
 use anyhow::{Result, ensure};
 use futures::{StreamExt, TryStreamExt, stream};
 use serde_json::json;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Client;
@@ -14,7 +14,7 @@ use sojourn_client::wire::{
 };
 use std::cmp::Reverse;
 
-const SALE: &str = "
+const SALE_JOURNEY: &str = "
 journey: sale
 entry: [{ on: sale.opened }]
 deadline: { after: 7d, move: lost }
@@ -30,7 +30,10 @@ stages:
 const CUSTOMERS: usize = 560;
 
 /// The count by stage, and the IDs of the first two pages in one order.
-async fn view(client: &Client, filter: ExecutionFilter) -> Result<(Vec<String>, Vec<String>)> {
+async fn counts_and_first_pages(
+    client: &Client,
+    filter: ExecutionFilter,
+) -> Result<(Vec<String>, Vec<String>)> {
     let counted = client.count(filter.clone(), true).await?;
     ensure!(!counted.at_least);
     let stages = counted
@@ -67,9 +70,9 @@ async fn stages(client: &Client) -> Result<String> {
             r#where: condition.to_owned(),
             ..Default::default()
         };
-        let indexed = view(client, filter("")).await?;
+        let indexed = counts_and_first_pages(client, filter("")).await?;
         // The index cannot evaluate a `where` condition, so this forces a scan.
-        let scanned = view(client, filter("1 == 1")).await?;
+        let scanned = counts_and_first_pages(client, filter("1 == 1")).await?;
         ensure!(indexed == scanned, "{indexed:#?} {scanned:#?}");
         counts = indexed.0;
     }
@@ -96,14 +99,14 @@ async fn count_customers(client: &Client, search: &str) -> Result<u64> {
 }
 
 /// The number of all customers, and of those who match each of four searches.
-async fn searches(client: &Client) -> Result<Vec<u64>> {
+async fn search_counts(client: &Client) -> Result<Vec<u64>> {
     let searches = stream::iter(["", "MALMO", "city=lund", "name=lund", "c55 lund"]);
     let counts = searches.then(|search| count_customers(client, search));
     counts.try_collect().await
 }
 
 /// The keys of the customers that a search lists, three to a page, sorted.
-async fn listed(client: &Client, search: &str) -> Result<String> {
+async fn listed_keys(client: &Client, search: &str) -> Result<String> {
     let mut keys = Vec::new();
     let mut page_token = String::new();
     loop {
@@ -136,7 +139,7 @@ async fn indexes_follow_moves_merges_erasures_and_evictions() -> Result<()> {
     let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
     let client = &server.client()?;
     let cli = server.commands();
-    publish(client, SALE).await?;
+    publish(client, SALE_JOURNEY).await?;
     let opened = stream::iter(0..CUSTOMERS).map(async |number| {
         // The second customer's text is too long for the index.
         let notes = "x".repeat(if number == 1 { 3_000 } else { 1 });
@@ -148,11 +151,11 @@ async fn indexes_follow_moves_merges_erasures_and_evictions() -> Result<()> {
     });
     let _: Vec<_> = opened.buffer_unordered(32).try_collect().await?;
     ensure!(stages(client).await? == "open 560 0");
-    ensure!(searches(client).await? == [560, 10, 550, 0, 11]);
-    ensure!(listed(client, "malmo").await? == "c0 c1 c2 c3 c4 c5 c6 c7 c8 c9");
-    ensure!(listed(client, "xx").await? == "c1");
-    ensure!(listed(client, "buyer1@example.org xx").await? == "c1");
-    ensure!(listed(client, "buyer20@example.org").await? == "c20");
+    ensure!(search_counts(client).await? == [560, 10, 550, 0, 11]);
+    ensure!(listed_keys(client, "malmo").await? == "c0 c1 c2 c3 c4 c5 c6 c7 c8 c9");
+    ensure!(listed_keys(client, "xx").await? == "c1");
+    ensure!(listed_keys(client, "buyer1@example.org xx").await? == "c1");
+    ensure!(listed_keys(client, "buyer20@example.org").await? == "c20");
     ensure!(keys(client, "c").await? == "c0 c1 c10 …");
     ensure!(keys(client, "C55").await? == "c55 c550 c551 …");
     ensure!(keys(client, "id=c559").await? == "c559" && keys(client, "id").await?.is_empty());
@@ -161,14 +164,14 @@ async fn indexes_follow_moves_merges_erasures_and_evictions() -> Result<()> {
     let won = signal("sale.won", &customer("c559"), "2");
     send(client, won.attributes(&json!({ "city": "Malmö" }))?).await?;
     let hold = "execution hold --journey sale --customer id=c3 --reason test";
-    cli.ends(0, &Vec::from_iter(hold.split(' '))).await?;
+    cli.expect_exit(0, &Vec::from_iter(hold.split(' '))).await?;
     ensure!(stages(client).await? == "open 558 1, quoted 1 0, won 1 0");
-    ensure!(searches(client).await? == [560, 11, 549, 0, 10]);
-    ensure!(listed(client, "malmo c5").await? == "c5 c559");
-    ensure!(listed(client, "xx").await? == "c1");
+    ensure!(search_counts(client).await? == [560, 11, 549, 0, 10]);
+    ensure!(listed_keys(client, "malmo c5").await? == "c5 c559");
+    ensure!(listed_keys(client, "xx").await? == "c1");
 
     // A visitor's execution is adopted by a customer who has none, and keeps its ID.
-    cli.ends(0, &["identity", "put", "id", "device"]).await?;
+    cli.expect_exit(0, &["identity", "put", "id", "device"]).await?;
     let visit = |kind| sojourn_client::Signal::new(kind).source("test");
     send(client, visit("sale.opened").customer("device", "tablet")).await?;
     ensure!(stages(client).await? == "open 559 1, quoted 1 0, won 1 0");
@@ -179,16 +182,16 @@ async fn indexes_follow_moves_merges_erasures_and_evictions() -> Result<()> {
     ensure!(keys(client, "tab").await? == "ann");
 
     let erase = ["customer", "erase", "id=c2", "--reason", "asked", "--yes"];
-    cli.ends(0, &erase).await?;
-    until("the erasure", WHOLE, async || {
+    cli.expect_exit(0, &erase).await?;
+    until("the erasure", HEALTHY_TIMEOUT, async || {
         Ok((count_customers(client, "").await? == 560).then_some(()))
     })
     .await?;
     ensure!(keys(client, "c2").await? == "c20 c200 c201 …");
-    server.evicts_all_but(559).await?;
+    server.wait_for_eviction(559).await?;
     ensure!(keys(client, "c559").await? == "c559");
     ensure!(stages(client).await? == "open 558 1, quoted 1 0, won 1 0");
-    ensure!(searches(client).await? == [560, 10, 549, 0, 10]);
+    ensure!(search_counts(client).await? == [560, 10, 549, 0, 10]);
     Ok(())
 }
 
@@ -196,7 +199,7 @@ async fn indexes_follow_moves_merges_erasures_and_evictions() -> Result<()> {
 async fn a_sorted_page_has_the_first_executions_of_all_shards() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = &server.client()?;
-    publish(client, SALE).await?;
+    publish(client, SALE_JOURNEY).await?;
     // Give each shard more than a page of executions, so that the shards read last can skip rows
     // that sort after the page.
     let opened = stream::iter(0..120).map(|number| {
@@ -213,15 +216,15 @@ async fn a_restart_indexes_evicted_customers_before_anyone_asks() -> Result<()> 
     let setup = Setup { shards: 2, ..Setup::default() };
     let mut server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
     let client = &server.client()?;
-    publish(client, SALE).await?;
+    publish(client, SALE_JOURNEY).await?;
     for who in (0..12).map(|number| customer(&format!("c{number}"))) {
         send(client, signal("sale.opened", &who, "1")).await?;
         send(client, signal("sale.won", &who, "2")).await?;
     }
-    server.evicts_all_but(0).await?;
+    server.wait_for_eviction(0).await?;
     server.stop().await?;
-    server.again().await?;
-    until("the indexes", WHOLE, async || {
+    server.restart().await?;
+    until("the indexes", HEALTHY_TIMEOUT, async || {
         Ok((server.gauge("sojourn_shards_indexed").await? == 2).then_some(()))
     })
     .await?;
@@ -232,7 +235,7 @@ async fn a_restart_indexes_evicted_customers_before_anyone_asks() -> Result<()> 
     Ok(())
 }
 
-const CALLS: &str = r#"
+const CALLS_JOURNEY: &str = r#"
 journey: calls
 entry: [{ on: call.wanted }]
 stages:
@@ -249,14 +252,14 @@ stages:
 async fn a_page_of_tasks_has_the_most_urgent_of_all_shards() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = &server.client()?;
-    publish(client, CALLS).await?;
+    publish(client, CALLS_JOURNEY).await?;
     for number in 0..9 {
         let who = customer(&format!("c{number}"));
         let kind = ["call.any", "call.later", "call.soon"][number % 3];
         send(client, signal("call.wanted", &who, "1")).await?;
         send(client, signal(kind, &who, "2")).await?;
     }
-    until("the tasks", WHOLE, async || {
+    until("the tasks", HEALTHY_TIMEOUT, async || {
         Ok((client.tasks("", "", 0).await?.tasks.len() == 9).then_some(()))
     })
     .await?;

@@ -1,6 +1,6 @@
 //! Browsing, searching and editing customers.
 
-use crate::support::{customer, says, send, signal};
+use crate::support::{customer, ensure_contains, send, signal};
 use anyhow::{Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::cluster::Cluster;
@@ -51,10 +51,10 @@ async fn pages_list_every_customer_once_and_search_terms_filter_them() -> Result
     ensure!(client.list_customers("rome", 1, &token).await.is_err());
 
     let cli = cluster.commands();
-    let other = cli.ends(0, &["--workspace", "other", "customer", "list"]);
-    says(&other.await?, "no customers")?;
+    let other = cli.expect_exit(0, &["--workspace", "other", "customer", "list"]);
+    ensure_contains(&other.await?, "no customers")?;
     let set = ["customer", "set", "id=c11", "zip=01234", "points:=120"];
-    cli.ends(0, &set).await?;
+    cli.expect_exit(0, &set).await?;
     let found = cli.json(&["customer", "list", "01234", "points=120"]).await?;
     ensure!(found["name"] == "Zoë Müller", "{found}");
     ensure!(found["attributes"]["city"] == "Paris" && found["last_activity_at"].is_string());
@@ -62,7 +62,7 @@ async fn pages_list_every_customer_once_and_search_terms_filter_them() -> Result
         let counted = cli.json(&["customer", "list", "--count", words]).await?;
         ensure!(counted["count"] == count, "{words}: {counted}");
     }
-    cli.ends(1, &["customer", "set", "id=c1", "zip=1"]).await?;
+    cli.expect_exit(1, &["customer", "set", "id=c1", "zip=1"]).await?;
     ensure!(search(&client, "").await? == all);
     Ok(())
 }
@@ -75,7 +75,7 @@ async fn search_finds_an_evicted_customer() -> Result<()> {
     let client = server.client()?;
     let synced = signal("crm.synced", &customer("ann"), "1");
     send(&client, synced.attributes(&json!({ "name": "Ann Lee" }))?).await?;
-    server.evicts_all_but(0).await?;
+    server.wait_for_eviction(0).await?;
     ensure!(search(&client, "lee").await? == ["ann"]);
     Ok(())
 }

@@ -1,14 +1,14 @@
 //! Pairs of customers are merged on three nodes, while a node is killed and a backup is made.
 
-use crate::consent::restores::logged;
-use crate::customers::merges::{by_id, link_identifiers, signal, who};
+use crate::consent::restores::wait_until_consent_logged;
+use crate::customers::merges::{execution_by_id, link_identifiers, parse_identifier, signal};
 use crate::support::publish;
 use anyhow::{Context, Result, bail, ensure};
 use futures::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::Setup;
-use sojourn_chaos_tests::restore::{has_hashes_of, restored};
+use sojourn_chaos_tests::restore::{check_hashes_match, restore_server};
 use sojourn_chaos_tests::scale::scaled;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::timeline_entry::cause::Cause;
@@ -18,7 +18,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-const VISIT: &str = r#"
+const VISIT_JOURNEY: &str = r#"
 journey: visit
 entry: [{ on: app.opened }]
 stages:
@@ -28,8 +28,8 @@ stages:
 "#;
 
 /// How many pairs are sent or checked at a time.
-const AT_ONCE: usize = 16;
-const PATIENCE: Duration = Duration::from_secs(300);
+const CONCURRENCY: usize = 16;
+const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The receipts of each pair, by signal ID.
 type Receipts = BTreeMap<usize, BTreeMap<String, Receipt>>;
@@ -40,7 +40,7 @@ async fn deliver(client: &Client, signal: Signal) -> Result<Receipt> {
     loop {
         match client.send(signal.clone()).await {
             Ok(Outcome::Done(receipt)) => return Ok(receipt),
-            failure if begun.elapsed() > PATIENCE => bail!("{signal:?}: {failure:?}"),
+            failure if begun.elapsed() > WAIT_TIMEOUT => bail!("{signal:?}: {failure:?}"),
             _ => tokio::time::sleep(Duration::from_millis(100)).await,
         }
     }
@@ -78,7 +78,8 @@ async fn check_pair(
     pair: usize,
     receipts: &BTreeMap<String, Receipt>,
 ) -> Result<()> {
-    let visitor = client.customer(&who(&format!("visitor=v{pair}")), Read::default()).await?;
+    let visitor =
+        client.customer(&parse_identifier(&format!("visitor=v{pair}")), Read::default()).await?;
     let is_merged = visitor.identifiers[0].name == "crm";
     ensure!(is_merged || !receipts.contains_key("link"), "{visitor:?}");
     let opt_out = visitor.attributes.contains_key("unsubscribed");
@@ -88,7 +89,8 @@ async fn check_pair(
     sides.extend((!is_merged && receipts.contains_key("crm")).then(|| format!("crm=c{pair}")));
     let mut decided = Vec::new();
     for side in sides {
-        let timeline = client.timeline(ExecutionRef::Customer(who(&side)), Read::default());
+        let timeline =
+            client.timeline(ExecutionRef::Customer(parse_identifier(&side)), Read::default());
         for entry in timeline.try_collect::<Vec<_>>().await? {
             if let Some(Cause::Signal(signal)) = entry.cause.and_then(|cause| cause.cause) {
                 decided.push(signal.id);
@@ -104,7 +106,7 @@ async fn check_pair(
 
     let mut ended = Vec::new();
     for receipt in ["visitor", "crm"].map(|id| receipts.get(id)).into_iter().flatten() {
-        let execution = by_id(client, &receipt.parts[0].execution).await?;
+        let execution = execution_by_id(client, &receipt.parts[0].execution).await?;
         let is_ended = execution.outcome() == "merged";
         let is_paid = execution.stage == "paid";
         ensure!(is_ended || is_paid || !receipts.contains_key("paid"), "{execution:?}");
@@ -122,9 +124,9 @@ async fn check(client: &Client, receipts: &Receipts) -> Result<usize> {
     let checks = futures::stream::iter(receipts).map(async |(pair, receipts)| {
         check_pair(client, *pair, receipts).await.with_context(|| format!("pair {pair}"))
     });
-    checks.buffer_unordered(AT_ONCE).try_collect::<()>().await?;
+    checks.buffer_unordered(CONCURRENCY).try_collect::<()>().await?;
     // A list shows an execution twice while its merge finishes.
-    until("every execution is listed once", PATIENCE, async || {
+    until("every execution is listed once", WAIT_TIMEOUT, async || {
         let listed: Vec<_> = client.list(Filter::default()).try_collect().await?;
         let ids: BTreeSet<&String> = listed.iter().map(|execution| &execution.id).collect();
         Ok((ids.len() == listed.len()).then_some(ids.len()))
@@ -138,13 +140,13 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
     let pairs = scaled(250);
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let client = cluster.client()?;
-    publish(&client, VISIT).await?;
+    publish(&client, VISIT_JOURNEY).await?;
     link_identifiers(&client).await?;
 
     let receipts = Arc::new(Mutex::new(Receipts::new()));
     let load = futures::stream::iter(0..pairs)
         .map(|pair| run_pair(&client, pair, &receipts))
-        .buffer_unordered(AT_ONCE)
+        .buffer_unordered(CONCURRENCY)
         .try_collect::<()>();
 
     let place = cluster.node(0).scratch().join("backups").display().to_string();
@@ -152,7 +154,7 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
         let reached = async |fifths: usize| {
             let has_begun =
                 async || Ok((receipts.lock().len() * 5 >= pairs * fifths).then_some(()));
-            until("the load advances", PATIENCE, has_begun).await
+            until("the load advances", WAIT_TIMEOUT, has_begun).await
         };
         reached(1).await?;
         let victim = cluster.busiest().await?;
@@ -161,18 +163,18 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
         reached(2).await?;
         let before = receipts.lock().clone();
         let made = cluster.commands().json(&["backup", "now", "--to", &place]).await?;
-        cluster.again(victim).await?;
+        cluster.restart(victim).await?;
 
         reached(4).await?;
-        cluster.whole(3).await?;
+        cluster.wait_until_healthy(3).await?;
         let victim = (victim + 1) % 3;
         cluster.kill(victim)?;
-        cluster.again(victim).await?;
+        cluster.restart(victim).await?;
         anyhow::Ok((before, made))
     };
 
     let ((), (before, made)) = tokio::try_join!(load, faults)?;
-    cluster.whole(3).await?;
+    cluster.wait_until_healthy(3).await?;
 
     let all = receipts.lock().clone();
     ensure!(check(&client, &all).await? == 2 * pairs);
@@ -186,17 +188,17 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
     ensure!(here == [0, pairs as u64, 0], "{report}");
     cluster.verify().await?;
 
-    logged(cluster.node(0)).await?;
+    wait_until_consent_logged(cluster.node(0)).await?;
     for node in cluster.running() {
         cluster.kill(node)?;
     }
 
-    let (new, _) = restored(&place, Setup::default()).await?;
+    let (new, _) = restore_server(&place, Setup::default()).await?;
     // A restore replays the opt-outs made after the backup, which changes the hashes. Delete the
     // consent log in order to compare them.
     std::fs::remove_dir_all(Path::new(&place).join("consent"))?;
-    let (plain, _) = restored(&place, Setup::default()).await?;
-    has_hashes_of(&plain, &made).await?;
+    let (plain, _) = restore_server(&place, Setup::default()).await?;
+    check_hashes_match(&plain, &made).await?;
     plain.client()?.cluster_begin_restored("test").await?;
     check(&plain.client()?, &before).await?;
     drop(plain);
@@ -208,7 +210,7 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
     // Senders repeat everything, and the restored cluster ends up like the original.
     let receipts = Mutex::new(Receipts::new());
     let again = futures::stream::iter(0..pairs).map(|pair| run_pair(&client, pair, &receipts));
-    again.buffer_unordered(AT_ONCE).try_collect::<()>().await?;
+    again.buffer_unordered(CONCURRENCY).try_collect::<()>().await?;
     ensure!(check(&client, &receipts.into_inner()).await? == 2 * pairs);
     Ok(())
 }

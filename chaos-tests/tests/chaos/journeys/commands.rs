@@ -1,7 +1,9 @@
 //! The operator commands override, hold, resume and stop, including repeated and outdated commands
 //! and crashes.
 
-use crate::support::{customer, execution, happened, publish, send, signal, until_execution};
+use crate::support::{
+    customer, execution, publish, send, signal, stage_activities_report, until_execution,
+};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::invariants::{applied_at_most_once, events, latest, stages, timeline};
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -26,7 +28,7 @@ stages:
   - { stage: end, end: done }
 "#;
 
-async fn begun(names: &[&str]) -> Result<(Server, Client)> {
+async fn start_with_customers(names: &[&str]) -> Result<(Server, Client)> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
@@ -54,7 +56,7 @@ async fn actions(client: &Client, who: &Identifier) -> Result<Vec<String>> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_override_applies_once_and_only_to_the_expected_visit() -> Result<()> {
-    let (mut server, client) = begun(&["bare", "full"]).await?;
+    let (mut server, client) = start_with_customers(&["bare", "full"]).await?;
     let bare = customer("bare");
     let full = customer("full");
     let there = latest(&bare, "hand");
@@ -91,7 +93,7 @@ async fn an_override_applies_once_and_only_to_the_expected_visit() -> Result<()>
     let did = actions(&client, &full).await?;
     ensure!(did.iter().any(|p| p.contains("/transition/0/do/")), "the transition's too: {did:?}");
 
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let again = client.override_(&there, "two", false, &given).await?;
     ensure!(again.duplicate, "the command is known after a crash");
     let moved = events(&timeline(&client, &bare, "hand").await?);
@@ -106,14 +108,14 @@ async fn an_override_applies_once_and_only_to_the_expected_visit() -> Result<()>
     let who = by[0].by.as_ref().context("an actor")?;
     ensure!(who.actor == "ann" && who.reason == "the customer called");
     ensure!(client.report("hand", None).await?.overrides == 2);
-    let seen = happened(&client, "hand").await?;
+    let seen = stage_activities_report(&client, "hand").await?;
     ensure!(seen["(moved by hand)"]["events"] == 2 && seen["one"]["events"] == 2, "{seen}");
     applied_at_most_once(&client, &[bare, full]).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn signals_queued_during_a_hold_survive_a_kill_and_are_released_in_order() -> Result<()> {
-    let (mut server, client) = begun(&["ann"]).await?;
+    let (mut server, client) = start_with_customers(&["ann"]).await?;
     let ann = customer("ann");
     let there = latest(&ann, "hand");
     client.hold(&there, &command("hold")).await?;
@@ -125,7 +127,7 @@ async fn signals_queued_during_a_hold_survive_a_kill_and_are_released_in_order()
     }
     let held = execution(&client, &ann, "hand").await?;
     ensure!(held.status() == Status::Held && held.stage == "one" && held.waiting == 4, "{held:?}");
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let held = execution(&client, &ann, "hand").await?;
     ensure!(held.status() == Status::Held && held.waiting == 4, "after a kill: {held:?}");
     let twice = client.hold(&there, &command("hold again")).await;
@@ -159,14 +161,14 @@ async fn signals_queued_during_a_hold_survive_a_kill_and_are_released_in_order()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stopped_execution_stays_stopped() -> Result<()> {
-    let (mut server, client) = begun(&["ann", "bob"]).await?;
+    let (mut server, client) = start_with_customers(&["ann", "bob"]).await?;
     let ann = customer("ann");
     let bob = customer("bob");
     let there = latest(&ann, "hand");
     let error = client.stop(&there, Some("Not A Slug"), &command("bad")).await;
     ensure!(error.as_ref().is_err_and(|e| e.message().contains("not a valid name")), "{error:?}");
     client.stop(&there, Some("gave_up"), &command("stop")).await?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let stopped = execution(&client, &ann, "hand").await?;
     ensure!(
         stopped.status() == Status::Stopped && stopped.outcome.as_deref() == Some("gave_up"),

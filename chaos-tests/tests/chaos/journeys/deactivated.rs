@@ -1,7 +1,9 @@
 //! Deactivating a journey in each mode, reactivating it and deleting it, including across crashes.
 
 use crate::support::mailing::{Shop, eventually};
-use crate::support::{customer, execution, publish, says, send, signal, until_execution};
+use crate::support::{
+    customer, ensure_contains, execution, publish, send, signal, until_execution,
+};
 use anyhow::{Context, Result, bail, ensure};
 use sojourn_chaos_tests::invariants::{
     events, records, stages, timeline, timers_are_neither_lost_nor_early,
@@ -26,7 +28,7 @@ stages:
   - { stage: end, end: done }
 "#;
 
-const PROJECTS: &str = "journey: projects
+const PROJECTS_JOURNEY: &str = "journey: projects
 instance_key: signal.data.project
 entry: [{ on: app.created }]
 stages:
@@ -35,7 +37,7 @@ stages:
   - { stage: dormant, end: lost }
 ";
 
-async fn begun(names: &[&str]) -> Result<(Server, Client)> {
+async fn start_with_customers(names: &[&str]) -> Result<(Server, Client)> {
     let server = Server::start(Setup::default().with_faults()).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
@@ -55,7 +57,7 @@ fn fate(receipt: &Receipt) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn held_signals_and_timers_are_processed_in_order_on_reactivation() -> Result<()> {
-    let (mut server, client) = begun(&["ann", "bob"]).await?;
+    let (mut server, client) = start_with_customers(&["ann", "bob"]).await?;
     let ann = customer("ann");
     let bob = customer("bob");
     let info = client.deactivate("steps", Deactivation::Hold, "story").await?;
@@ -74,7 +76,7 @@ async fn held_signals_and_timers_are_processed_in_order_on_reactivation() -> Res
         "{}",
         why.summary
     );
-    server.crash().await?;
+    server.kill_and_restart().await?;
     // Bob's timer becomes due while the journey is held, so it is queued.
     server.faults()?.skip(Duration::from_hours(1))?;
     until("bob's timer waits", Duration::from_secs(20), async || {
@@ -103,10 +105,10 @@ async fn held_signals_and_timers_are_processed_in_order_on_reactivation() -> Res
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn deactivating_with_drop_discards_signals_but_keeps_timers() -> Result<()> {
-    let (mut server, client) = begun(&["ann"]).await?;
+    let (mut server, client) = start_with_customers(&["ann"]).await?;
     let ann = customer("ann");
     client.deactivate("steps", Deactivation::Drop, "story").await?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
     server.faults()?.skip(Duration::from_hours(1))?;
     let dropped = fate(&send(&client, signal("a.up", &ann, "up")).await?);
     ensure!(dropped.contains("drops signals"), "{dropped}");
@@ -119,7 +121,7 @@ async fn deactivating_with_drop_discards_signals_but_keeps_timers() -> Result<()
 }
 
 async fn dropped_activity_restarts_idle(server: &Server, client: &Client) -> Result<()> {
-    publish(client, PROJECTS).await?;
+    publish(client, PROJECTS_JOURNEY).await?;
     let cli = server.commands();
     let emit = async |kind: &str, project: &str, by: &str| {
         let data = format!(r#"{{"project":"{project}","by":"{by}"}}"#);
@@ -147,8 +149,8 @@ async fn dropped_activity_restarts_idle(server: &Server, client: &Client) -> Res
     let before = (due("used").await?, due("unused").await?);
 
     client.deactivate("projects", Deactivation::Drop, "story").await?;
-    says(&emit("app.edited", "used", "user").await?, "drops signals")?;
-    says(&emit("app.edited", "unused", "bot").await?, "drops signals")?;
+    ensure_contains(&emit("app.edited", "used", "user").await?, "drops signals")?;
+    ensure_contains(&emit("app.edited", "unused", "bot").await?, "drops signals")?;
     client.activate("projects", "story").await?;
 
     ensure!(due("used").await? > before.0, "the edit did not count");
@@ -158,10 +160,10 @@ async fn dropped_activity_restarts_idle(server: &Server, client: &Client) -> Res
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn draining_finishes_active_executions_and_refuses_new_ones() -> Result<()> {
-    let (mut server, client) = begun(&["ann"]).await?;
+    let (mut server, client) = start_with_customers(&["ann"]).await?;
     let ann = customer("ann");
     client.deactivate("steps", Deactivation::Drain, "story").await?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let closed = fate(&send(&client, signal("a.start", &customer("new"), "start")).await?);
     ensure!(closed.contains("draining"), "{closed}");
     server.faults()?.skip(Duration::from_hours(1))?;
@@ -176,7 +178,7 @@ async fn draining_finishes_active_executions_and_refuses_new_ones() -> Result<()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_journey_without_active_executions_can_be_deleted_and_republished() -> Result<()> {
-    let (mut server, client) = begun(&["ann"]).await?;
+    let (mut server, client) = start_with_customers(&["ann"]).await?;
     let ann = customer("ann");
     let names = async |client: &Client| -> Result<Vec<String>> {
         let journeys = client.journeys().await?;
@@ -192,7 +194,7 @@ async fn a_journey_without_active_executions_can_be_deleted_and_republished() ->
     client.delete_journey("steps", None, "story").await?;
     ensure!(names(&client).await?.is_empty());
 
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let client = server.client()?;
     ensure!(names(&client).await?.is_empty());
     let receipt = send(&client, signal("a.start", &customer("new"), "start")).await?;
@@ -233,7 +235,7 @@ async fn a_journey_without_active_executions_can_be_deleted_and_republished() ->
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn a_journey_stays_live_if_a_concurrent_entry_blocks_its_deletion() -> Result<()> {
-    let (_server, client) = begun(&[]).await?;
+    let (_server, client) = start_with_customers(&[]).await?;
     let mut refused = 0;
     for round in 0..60 {
         publish(&client, JOURNEY).await?;
@@ -269,7 +271,7 @@ async fn a_journey_stays_live_if_a_concurrent_entry_blocks_its_deletion() -> Res
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_pause_keeps_entries_and_a_hold_counts_those_it_refuses() -> Result<()> {
-    let (mut server, client) = begun(&[]).await?;
+    let (mut server, client) = start_with_customers(&[]).await?;
     let cli = server.commands();
     let run = async |line: &str| cli.json(&Vec::from_iter(line.split(' '))).await;
     let sent = async |kind: &str, name: &str| {
@@ -288,7 +290,7 @@ async fn a_pause_keeps_entries_and_a_hold_counts_those_it_refuses() -> Result<()
         ensure!(sent(kind, name).await? == "held");
     }
     run(&format!("customer erase {} --yes --reason test", customer("eve"))).await?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
     ensure!(sent("a.start", "bob").await? == "held");
     let shown = run(&format!("customer show {}", customer("bob"))).await?;
     ensure!(shown["waiting_entries"][0]["journey"] == "steps", "{shown}");
@@ -308,7 +310,7 @@ async fn a_pause_keeps_entries_and_a_hold_counts_those_it_refuses() -> Result<()
         run("journey deactivate steps --mode pause").await?;
         sent("a.start", waits).await?;
         run("journey deactivate steps --mode hold").await?;
-        says(&sent("a.start", refused).await?, "--mode pause")?;
+        ensure_contains(&sent("a.start", refused).await?, "--mode pause")?;
         let activated = run("journey activate steps --discard-entries").await?;
         ensure!(activated["waited"] == 1 && activated["refused"] == 1, "{activated}");
         nobody_waits().await?;
@@ -320,21 +322,21 @@ async fn a_pause_keeps_entries_and_a_hold_counts_those_it_refuses() -> Result<()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_signal_queued_during_a_pause_reaches_only_its_own_execution_despite_crashes()
 -> Result<()> {
-    const CARTS: &str = "journey: carts
+    const CARTS_JOURNEY: &str = "journey: carts
 reentry: { mode: concurrent }
 entry: [{ on: cart.opened }]
 stages:
   - { stage: new, transitions: [{ to: open, after: 1h }] }
   - { stage: open, transitions: [{ to: paid, on: order.placed }] }
   - { stage: paid, end: converted }";
-    let (mut server, client) = begun(&[]).await?;
+    let (mut server, client) = start_with_customers(&[]).await?;
     let ann = customer("ann");
-    publish(&client, CARTS).await?;
+    publish(&client, CARTS_JOURNEY).await?;
 
     client.pause_journey("carts", "test").await?;
     send(&client, signal("cart.opened", &ann, "first")).await?;
     server.faults()?.skip(Duration::from_hours(5))?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
     send(&client, signal("order.placed", &ann, "order")).await?;
     send(&client, signal("cart.opened", &ann, "second")).await?;
 
@@ -349,7 +351,7 @@ stages:
     };
     until_counts((2, 2)).await?;
 
-    server.crash().await?;
+    server.kill_and_restart().await?;
     server.faults()?.skip(Duration::from_hours(1))?;
     until_counts((2, 1)).await?;
     until_execution(&client, &ann, "carts", "stays unpaid", |e| e.stage == "open").await?;
@@ -358,7 +360,7 @@ stages:
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_purchase_during_a_pause_comes_before_its_overdue_reminder() -> Result<()> {
-    const CART: &str = r#"journey: cart
+    const CART_JOURNEY: &str = r#"journey: cart
 entry: [{ on: cart.opened }]
 stages:
   - { stage: open, transitions: [{ to: paid, on: order.placed }, { to: reminded, after: 1h }] }
@@ -366,17 +368,17 @@ stages:
   - { stage: paid, end: converted }"#;
     let shop = Shop::open(Setup::default().with_faults()).await?;
     // The second journey keeps running, and shows when the timers have come due.
-    publish(&shop.client, CART).await?;
-    let clock = CART.replace("journey: cart", "journey: clock").replace("Reminder", "Due");
+    publish(&shop.client, CART_JOURNEY).await?;
+    let clock = CART_JOURNEY.replace("journey: cart", "journey: clock").replace("Reminder", "Due");
     publish(&shop.client, &clock).await?;
     for who in ["buyer", "idler"] {
-        shop.start("cart.opened", who).await?;
+        shop.send_with_address("cart.opened", who).await?;
     }
 
     shop.client.pause_journey("cart", "test").await?;
     shop.server.faults()?.skip(Duration::from_hours(2))?;
-    eventually("the timers are due", || shop.relay.got().len() == 2).await?;
-    shop.start("order.placed", "buyer").await?;
+    eventually("the timers are due", || shop.relay.received().len() == 2).await?;
+    shop.send_with_address("order.placed", "buyer").await?;
     shop.client.activate("cart", "test").await?;
 
     for (who, stage, emails) in [("buyer", "paid", 1), ("idler", "reminded", 2)] {

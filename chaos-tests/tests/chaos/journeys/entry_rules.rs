@@ -1,17 +1,17 @@
 //! Entry caps, `happened` and message counts, which depend on state outside one execution.
 
-use crate::compatibility::upgrade::start_on_kept;
-use crate::support::{customer, execution, publish, says, send, signal};
+use crate::compatibility::upgrade::start_on_fixture;
+use crate::support::{customer, ensure_contains, execution, publish, send, signal};
 use anyhow::{Result, ensure};
 use futures::future::try_join_all;
 use serde_json::json;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Fate, Outcome};
 use std::ops::Range;
 
-const LAUNCH: &str = "
+const LAUNCH_JOURNEY: &str = "
 journey: launch
 entry:
   - { on: web.joined, stage: early, at_most: 7 }
@@ -30,7 +30,7 @@ stages:
 async fn join(client: &Client, customers: Range<u32>) -> Result<[usize; 3]> {
     let fates = customers.map(async |n| {
         let joined = signal("web.joined", &customer(&format!("c{n}")), "joined");
-        until("the signal has a receipt", WHOLE, async || {
+        until("the signal has a receipt", HEALTHY_TIMEOUT, async || {
             Ok(match client.send(joined.clone()).await? {
                 Outcome::Done(mut receipt) => receipt.parts.remove(0).fate,
                 Outcome::Refused(_) | Outcome::Unknown(_) => None,
@@ -43,7 +43,7 @@ async fn join(client: &Client, customers: Range<u32>) -> Result<[usize; 3]> {
         match fate {
             Fate::Started { stage, .. } => counts[usize::from(stage == "regular")] += 1,
             other => {
-                says(&format!("{other:?}"), "entry rule 2 is full")?;
+                ensure_contains(&format!("{other:?}"), "entry rule 2 is full")?;
                 counts[2] += 1;
             }
         }
@@ -56,7 +56,7 @@ async fn caps_are_exact_across_nodes_restarts_and_versions() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let client = cluster.client()?;
     let cli = cluster.commands();
-    publish(&client, LAUNCH).await?;
+    publish(&client, LAUNCH_JOURNEY).await?;
     let first = join(&client, 0..15).await?;
     ensure!(first == [7, 8, 0], "{first:?}");
 
@@ -66,20 +66,20 @@ async fn caps_are_exact_across_nodes_restarts_and_versions() -> Result<()> {
         cluster.kill(node)?;
         let counts = join(&client, customers).await?;
         rest = [0, 1, 2].map(|n| rest[n] + counts[n]);
-        cluster.again(node).await?;
-        cluster.whole(3).await?;
+        cluster.restart(node).await?;
+        cluster.wait_until_healthy(3).await?;
     }
     ensure!(rest == [0, 12, 43], "{rest:?}");
     let why = ["execution", "why", "--journey", "launch", "--customer", "id=c65"];
-    let why = cli.ends(1, &why).await?;
-    says(&why, "refused the signal `web.joined`")?;
-    says(&why, "entry rule 2 is full (`at_most: 20`)")?;
+    let why = cli.expect_exit(1, &why).await?;
+    ensure_contains(&why, "refused the signal `web.joined`")?;
+    ensure_contains(&why, "entry rule 2 is full (`at_most: 20`)")?;
 
-    publish(&client, &LAUNCH.replace("at_most: 20", "at_most: 23")).await?;
+    publish(&client, &LAUNCH_JOURNEY.replace("at_most: 20", "at_most: 23")).await?;
     let raised = join(&client, 70..90).await?;
     ensure!(raised == [0, 3, 17], "{raised:?}");
 
-    let report = until("every email is skipped", WHOLE, async || {
+    let report = until("every email is skipped", HEALTHY_TIMEOUT, async || {
         let report = cli.json(&["journey", "report", "launch"]).await?;
         Ok((report["messages"][0]["skipped"] == 23).then_some(report))
     })
@@ -93,7 +93,7 @@ async fn caps_are_exact_across_nodes_restarts_and_versions() -> Result<()> {
     cluster.verify().await?;
 
     cluster.kill(cluster.busiest().await?)?;
-    let again = until("other replicas report", WHOLE, async || {
+    let again = until("other replicas report", HEALTHY_TIMEOUT, async || {
         Ok(cli.json(&["journey", "report", "launch"]).await.ok())
     })
     .await?;
@@ -101,7 +101,7 @@ async fn caps_are_exact_across_nodes_restarts_and_versions() -> Result<()> {
     Ok(())
 }
 
-const OFFER: &str = "
+const OFFER_JOURNEY: &str = "
 journey: offer
 entry: [{ on: shop.visited }]
 stages:
@@ -123,7 +123,7 @@ async fn happened_sees_signals_from_before_the_journey_was_published() -> Result
         send(&client, bought.attributes(&json!({ "plan": "gold" }))?).await
     };
     bought("evicted").await?;
-    until("the customer leaves memory", WHOLE, async || {
+    until("the customer leaves memory", HEALTHY_TIMEOUT, async || {
         let (_, metrics) = server.http("/metrics").await?;
         let mut lines = metrics.lines();
         let evicted =
@@ -132,7 +132,7 @@ async fn happened_sees_signals_from_before_the_journey_was_published() -> Result
     })
     .await?;
     bought("recent").await?;
-    publish(&client, OFFER).await?;
+    publish(&client, OFFER_JOURNEY).await?;
     // Now that a journey uses this signal type, it is stored even without an attribute.
     send(&client, signal("shop.bought", &customer("new"), "bought")).await?;
 
@@ -147,9 +147,9 @@ async fn happened_sees_signals_from_before_the_journey_was_published() -> Result
 
     let cli = server.commands();
     let why = ["execution", "why", "--journey", "offer", "--customer", "id=never"];
-    let text = cli.ends(0, &why).await?;
-    says(&text, "does not hold (has never happened)")?;
-    says(&text, "does not hold (is `gold`, expected `Gold`)")?;
+    let text = cli.expect_exit(0, &why).await?;
+    ensure_contains(&text, "does not hold (has never happened)")?;
+    ensure_contains(&text, "does not hold (is `gold`, expected `Gold`)")?;
     let condition = &cli.json(&why).await?["ways"][1]["conditions"][0];
     ensure!(condition["actual"] == "gold" && condition["expected"] == "Gold", "{condition}");
     Ok(())
@@ -157,16 +157,16 @@ async fn happened_sees_signals_from_before_the_journey_was_published() -> Result
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn moves_that_an_earlier_release_did_not_count_by_transition_are_reported() -> Result<()> {
-    let server = start_on_kept("0.1.0-dev").await?;
+    let server = start_on_fixture("0.1.0-dev").await?;
     let client = server.client()?;
     let before = client.report("aufnahme", None).await?;
     let flows: Vec<_> = before.flows.iter().map(|f| (f.count, f.uncounted)).collect();
     ensure!(flows == [(2, 1), (1, 1)], "{before:?}");
     let finish = ["cluster", "upgrade", "--finish"];
-    server.commands().ends(0, &finish).await?;
+    server.commands().expect_exit(0, &finish).await?;
     // After the upgrade, the replicas adopt the owner's transition counts through a log entry. That
     // must not change the report.
-    let after = until("the counts are adopted", WHOLE, async || {
+    let after = until("the counts are adopted", HEALTHY_TIMEOUT, async || {
         let report = client.report("aufnahme", None).await?;
         Ok((report.positions != before.positions).then_some(report))
     })

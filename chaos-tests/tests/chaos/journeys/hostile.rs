@@ -1,7 +1,7 @@
 //! Malformed and malicious journey definitions are refused with a line and a column, while the
 //! server keeps processing signals.
 
-use crate::support::{customer, execution, healthy, publish, send, signal};
+use crate::support::{customer, ensure_healthy, execution, publish, send, signal};
 use anyhow::{Result, bail, ensure};
 use sojourn_chaos_tests::invariants::{events, timeline};
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -10,13 +10,13 @@ use sojourn_client::{Client, Code};
 use std::time::{Duration, Instant};
 
 /// A valid start of a journey, to which the test cases append their stages.
-const AROUND: &str = "journey: j\nentry: [{ on: a.b }]\nstages:\n";
+const JOURNEY_PREFIX: &str = "journey: j\nentry: [{ on: a.b }]\nstages:\n";
 
 /// Each case has an invalid definition, the line of its error (0 for any line), and a part of the
 /// message.
 fn cases() -> Vec<(String, u32, &'static str)> {
     let stage = |inside: &str| {
-        format!("{AROUND}  - stage: x\n    {inside}\n  - {{ stage: y, end: done }}\n")
+        format!("{JOURNEY_PREFIX}  - stage: x\n    {inside}\n  - {{ stage: y, end: done }}\n")
     };
     let when = |expression: String| {
         let quoted = serde_json::Value::from(expression);
@@ -63,7 +63,7 @@ fn cases() -> Vec<(String, u32, &'static str)> {
         (stage(&format!("transitions: [{}]", vec!["{ to: y, on: c.d }"; 65].join(", "))), 4, "64"),
         (
             format!(
-                "{AROUND}{}  - {{ stage: z, end: done }}\n",
+                "{JOURNEY_PREFIX}{}  - {{ stage: z, end: done }}\n",
                 (0..1_001)
                     .map(|n| format!(
                         "  - {{ stage: s{n}, transitions: [{{ to: z, on: c.d }}] }}\n"
@@ -95,7 +95,7 @@ fn cases() -> Vec<(String, u32, &'static str)> {
 
 /// Checks that both publishing and validation reject `text`, with an error at `line` that contains
 /// `says`.
-async fn refused(client: &Client, text: &str, line: u32, says: &str) -> Result<()> {
+async fn expect_rejected(client: &Client, text: &str, line: u32, says: &str) -> Result<()> {
     let begun = Instant::now();
     let error = match client.publish(text, "story").await {
         Ok(published) => bail!("it was published: {published:?}"),
@@ -136,7 +136,7 @@ async fn refused(client: &Client, text: &str, line: u32, says: &str) -> Result<(
 async fn invalid_journeys_are_refused_with_a_location_and_signals_continue() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
-    let good = format!("{AROUND}  - stage: x\n    transitions: [{{ to: x, on: c.d }}]\n")
+    let good = format!("{JOURNEY_PREFIX}  - stage: x\n    transitions: [{{ to: x, on: c.d }}]\n")
         .replace("journey: j", "journey: good");
     publish(&client, &good).await?;
     let ann = customer("ann");
@@ -144,7 +144,7 @@ async fn invalid_journeys_are_refused_with_a_location_and_signals_continue() -> 
     let cases = cases();
     let mut wrong = Vec::new();
     for (n, (text, line, says)) in cases.iter().enumerate() {
-        if let Err(error) = refused(&client, text, *line, says).await {
+        if let Err(error) = expect_rejected(&client, text, *line, says).await {
             let shown: String = text.chars().take(80).collect();
             wrong.push(format!("case {n} {shown:?}: {error:#}"));
         }
@@ -153,7 +153,7 @@ async fn invalid_journeys_are_refused_with_a_location_and_signals_continue() -> 
         ensure!(receipt.word() == "moved", "after case {n}: {receipt:?}");
     }
     ensure!(wrong.is_empty(), "{}", wrong.join("\n"));
-    healthy(&mut server).await?;
+    ensure_healthy(&mut server).await?;
     let names: Vec<String> = client.journeys().await?.into_iter().map(|j| j.name).collect();
     ensure!(names == ["good"], "published: {names:?}");
     ensure!(execution(&client, &ann, "good").await?.visit == cases.len() as u32 + 1);
@@ -161,7 +161,7 @@ async fn invalid_journeys_are_refused_with_a_location_and_signals_continue() -> 
 }
 
 /// A journey that loops forever without waiting for a signal or a timer.
-const CIRCLE: &str = r#"
+const CIRCLE_JOURNEY: &str = r#"
 journey: circle
 entry: [{ on: a.start }]
 variables: { n: { type: number, from: signal.data.n } }
@@ -177,7 +177,7 @@ stages:
 async fn an_infinite_loop_gets_a_warning_and_stops_with_an_incident() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let client: Client = server.client()?;
-    let published = client.publish(CIRCLE, "story").await?;
+    let published = client.publish(CIRCLE_JOURNEY, "story").await?;
     ensure!(
         published.problems.iter().any(|p| p.warning && p.line > 0),
         "it is published, and warned of: {published:?}"
@@ -185,11 +185,11 @@ async fn an_infinite_loop_gets_a_warning_and_stops_with_an_incident() -> Result<
     let ann = customer("ann");
     let start = signal("a.start", &ann, "start").data(&serde_json::json!({ "n": 1 }))?;
     send(&client, start).await?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let stopped = execution(&client, &ann, "circle").await?;
     ensure!(stopped.incident.is_some(), "an incident: {stopped:?}");
     let moved = events(&timeline(&client, &ann, "circle").await?);
     let moves = moved.iter().filter(|(_, _, w)| matches!(w, What::Moved(_))).count();
     ensure!(moves == 64, "it went {moves} times round");
-    healthy(&mut server).await
+    ensure_healthy(&mut server).await
 }

@@ -5,10 +5,10 @@ use crate::privacy::erasure::erase;
 use crate::support::{customer, execution, now, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
 use jiff::Timestamp;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::invariants::timers_are_neither_lost_nor_early;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Identifier};
 use std::fmt::Write;
@@ -20,7 +20,7 @@ stages:
     transitions: [{ to: dormant, idle: app.login, for: 1h }]
   - { stage: dormant, end: lost }
 ";
-const PERIOD: i64 = 3_600_000_000;
+const IDLE_PERIOD_MICROS: i64 = 3_600_000_000;
 
 /// Sends a login, checks that it restarted the idle timer no earlier than `before`, and returns the
 /// timer's due time.
@@ -29,7 +29,7 @@ async fn log_in(client: &Client, who: &Identifier, id: &str, before: i64) -> Res
     let timers = execution(client, who, "quiet").await?.timers;
     ensure!(timers.len() == 1, "{timers:?}");
     let due = timers.first().context("a timer")?.due;
-    ensure!(due >= before + PERIOD, "the login did not restart {timers:?}");
+    ensure!(due >= before + IDLE_PERIOD_MICROS, "the login did not restart {timers:?}");
     Ok(due)
 }
 
@@ -57,7 +57,7 @@ async fn a_restarted_idle_timer_survives_a_kill_but_not_an_erasure() -> Result<(
     send(&client, signal("app.signup", &ann, "ann-0")).await?;
     log_in(&client, &ann, "ann-1", now()).await?;
     let due = log_in(&client, &ann, "ann-2", now()).await?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
 
     fires_once_at(&server, &ann, due).await?;
     let erased = execution(&client, &bo, "quiet").await;
@@ -70,7 +70,7 @@ async fn after_a_merge_the_idle_timer_counts_only_logins_that_match_its_filter()
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    cli.ends(0, &["identity", "put", "id", "device"]).await?;
+    cli.expect_exit(0, &["identity", "put", "id", "device"]).await?;
     let filtered = JOURNEY.replace("for: 1h", "for: 1h, where: signal.data.human");
     publish(&client, &filtered).await?;
     let due = async |who: &Identifier| {
@@ -91,11 +91,11 @@ async fn after_a_merge_the_idle_timer_counts_only_logins_that_match_its_filter()
         let after = now();
         send(&client, signal("app.login", outside, &id(4))).await?;
         send(&client, signal("app.login", inside, &id(2))).await?;
-        ensure!(due(inside).await? <= before + PERIOD);
+        ensure!(due(inside).await? <= before + IDLE_PERIOD_MICROS);
 
         let link = signal("app.linked", &both[0], &id(3)).customer("device", name);
         send(&client, link).await?;
-        let restarted = due(&both[0]).await? - PERIOD;
+        let restarted = due(&both[0]).await? - IDLE_PERIOD_MICROS;
         ensure!((before..=after).contains(&restarted), "{name}: {restarted}");
     }
     Ok(())
@@ -121,7 +121,7 @@ async fn an_import_counts_earlier_logins_up_to_their_first_gap() -> Result<()> {
     };
     // All three customers have the same first and last login times.
     log_in_on("evicted", [30, 20, 10, 1]).await?;
-    until("the customer leaves memory", WHOLE, async || {
+    until("the customer leaves memory", HEALTHY_TIMEOUT, async || {
         let (_, metrics) = server.http("/metrics").await?;
         let is_evicted = metrics.lines().any(|l| l == "sojourn_customers_evicted 1");
         Ok(is_evicted.then_some(()))
@@ -143,7 +143,7 @@ async fn an_import_counts_earlier_logins_up_to_their_first_gap() -> Result<()> {
     let file = file.display().to_string();
     let mut import = vec!["signal", "import", "--history", &file];
     import.extend("--time time --type type --customer id=who".split(' '));
-    cli.ends(0, &import).await?;
+    cli.expect_exit(0, &import).await?;
 
     for name in ["evicted", "regular"] {
         let run = execution(&client, &customer(name), "quiet").await?;
@@ -166,20 +166,20 @@ async fn a_hold_after_a_restore_lets_resent_activity_count() -> Result<()> {
     publish(&client, JOURNEY).await?;
     send(&client, signal("app.signup", &ann, "0")).await?;
     let due = log_in(&client, &ann, "1", now()).await?;
-    server.commands().ends(0, &["backup", "now", "--to", &place]).await?;
+    server.commands().expect_exit(0, &["backup", "now", "--to", &place]).await?;
     drop(server);
 
-    let (copy, _) = restored(&place, Setup::default().with_faults()).await?;
+    let (copy, _) = restore_server(&place, Setup::default().with_faults()).await?;
     let client = copy.client()?;
     let cli = copy.commands();
-    cli.ends(0, &["journey", "deactivate", "quiet", "--mode", "hold"]).await?;
-    cli.ends(0, &["cluster", "begin-restored"]).await?;
+    cli.expect_exit(0, &["journey", "deactivate", "quiet", "--mode", "hold"]).await?;
+    cli.expect_exit(0, &["cluster", "begin-restored"]).await?;
     copy.faults()?.skip_to(due)?;
     until_execution(&client, &ann, "quiet", "has an overdue timer", |e| {
         e.timers.iter().any(|timer| timer.waits && timer.due == due)
     })
     .await?;
     let due = log_in(&client, &ann, "2", due).await?;
-    cli.ends(0, &["journey", "activate", "quiet"]).await?;
+    cli.expect_exit(0, &["journey", "activate", "quiet"]).await?;
     fires_once_at(&copy, &ann, due).await
 }

@@ -7,7 +7,7 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::{Code, Command, ExecutionRef};
 
 /// The end stage's action uses a value that is never set, which raises an incident.
-const LOST: &str = r#"
+const LOST_JOURNEY: &str = r#"
 journey: lost
 reentry: { mode: after_exit }
 entry: [{ on: l.start }]
@@ -24,7 +24,7 @@ stages:
 async fn clearing_an_ended_executions_incident_survives_a_restart() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
-    publish(&client, LOST).await?;
+    publish(&client, LOST_JOURNEY).await?;
     let who = customer("ann");
     for round in ["1", "2"] {
         send(&client, signal("l.start", &who, &format!("s{round}"))).await?;
@@ -48,7 +48,7 @@ async fn clearing_an_ended_executions_incident_survives_a_restart() -> Result<()
     }
 
     server.kill()?;
-    server.again().await?;
+    server.restart().await?;
     let left = server.run(["execution", "list", "--incident", "--json"]).await?;
     ensure!(left.status.success() && left.stdout.trim_ascii().is_empty(), "{left:?}");
     Ok(())

@@ -1,7 +1,10 @@
 //! Migrations of running executions, through the CLI and the SDK.
 
-use crate::customers::merges::{self, by_id, link_identifiers};
-use crate::support::{customer, execution, happened, publish, says, send, signal, until_execution};
+use crate::customers::merges::{self, execution_by_id, link_identifiers};
+use crate::support::{
+    customer, ensure_contains, execution, publish, send, signal, stage_activities_report,
+    until_execution,
+};
 use anyhow::{Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::cluster::Cluster;
@@ -14,7 +17,7 @@ use sojourn_client::wire::{Execution, ExecutionFilter, Migration};
 use sojourn_client::{Client, Command, ExecutionRef};
 use std::time::Duration;
 
-const FIRST: &str = r#"
+const JOURNEY_V1: &str = r#"
 journey: trial
 entry: [{ on: web.trial.started }]
 stages:
@@ -24,7 +27,7 @@ stages:
 "#;
 
 /// Version 2 uses signal data and a signal type that version 1 ignored.
-const SECOND: &str = r#"
+const JOURNEY_V2: &str = r#"
 journey: trial
 entry: [{ on: web.trial.started }]
 stages:
@@ -73,7 +76,7 @@ async fn the_plan_predicts_the_migration_and_a_rollback_reverses_it() -> Result<
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, FIRST).await?;
+    publish(&client, JOURNEY_V1).await?;
     for (name, seats) in [("ann", 2), ("bob", 50), ("cat", 50)] {
         enter(&client, name, seats).await?;
     }
@@ -81,7 +84,7 @@ async fn the_plan_predicts_the_migration_and_a_rollback_reverses_it() -> Result<
     let command = Command::new("ann", "check");
     client.hold(&cat, &command).await?;
     let before = execution(&client, &customer("ann"), "trial").await?;
-    publish(&client, SECOND).await?;
+    publish(&client, JOURNEY_V2).await?;
 
     let migrate = "journey migrate trial --from 1 --to 2";
     let run = "--reason fix --yes --wait";
@@ -92,7 +95,7 @@ async fn the_plan_predicts_the_migration_and_a_rollback_reverses_it() -> Result<
     ] {
         let output = cli.run(words(&format!("{migrate}{map} {run}"))).await?;
         ensure!(!output.status.success(), "{output:?}");
-        says(&String::from_utf8_lossy(&output.stderr), problem)?;
+        ensure_contains(&String::from_utf8_lossy(&output.stderr), problem)?;
     }
     let migrate = format!("{migrate} --map waiting=trying");
     let plan = cli.json(&words(&migrate)).await?;
@@ -103,33 +106,33 @@ async fn the_plan_predicts_the_migration_and_a_rollback_reverses_it() -> Result<
     let names = ["ann", "bob", "cat"];
     ensure!(positions(&client, &names).await? == ["1 waiting"; 3]);
 
-    cli.ends(0, &words(&format!("{migrate} {run}"))).await?;
+    cli.expect_exit(0, &words(&format!("{migrate} {run}"))).await?;
     // The state is rebuilt from the log.
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let client = server.client()?;
     let cli = server.commands();
     ensure!(positions(&client, &names).await? == ["2 trying", "2 offered", "2 trying"]);
     let report = cli.json(&words("journey report trial --version 2")).await?;
     ensure!([&report["active"], &report["migrated_in"]] == [3, 3], "{report}");
-    let stages = happened(&client, "trial").await?.to_string();
+    let stages = stage_activities_report(&client, "trial").await?.to_string();
     ensure!(stages.contains("(migrated)") && !stages.contains("waiting"), "{stages}");
     let ann = "--customer id=ann --journey trial";
-    let timeline = cli.ends(0, &words(&format!("execution timeline {ann}"))).await?;
-    says(&timeline, "migrated from version 1 (waiting) to version 2 (trying)")?;
-    let why = cli.ends(0, &words(&format!("execution why {ann}"))).await?;
-    says(&why, "web.trial.seats > 10")?;
-    says(&why, "kept from an earlier version")?;
+    let timeline = cli.expect_exit(0, &words(&format!("execution timeline {ann}"))).await?;
+    ensure_contains(&timeline, "migrated from version 1 (waiting) to version 2 (trying)")?;
+    let why = cli.expect_exit(0, &words(&format!("execution why {ann}"))).await?;
+    ensure_contains(&why, "web.trial.seats > 10")?;
+    ensure_contains(&why, "kept from an earlier version")?;
 
     let rollback = format!("journey rollback trial --to 1 --map trying=waiting {run}");
-    says(&cli.ends(1, &words(&rollback)).await?, "`offered` has no counterpart")?;
+    ensure_contains(&cli.expect_exit(1, &words(&rollback)).await?, "`offered` has no counterpart")?;
     ensure!(client.journey("trial", None).await?.version == 2);
     let rollback = format!("{rollback} --map offered=waiting");
-    cli.ends(0, &words(&rollback)).await?;
+    cli.expect_exit(0, &words(&rollback)).await?;
     ensure!(client.journey("trial", None).await?.version == 1);
     ensure!(positions(&client, &names).await? == ["1 waiting"; 3]);
     let after = execution(&client, &customer("ann"), "trial").await?;
     ensure!(after.timers == before.timers, "{before:?} {after:?}");
-    cli.ends(0, &words("journey delete trial --version 2")).await?;
+    cli.expect_exit(0, &words("journey delete trial --version 2")).await?;
     Ok(())
 }
 
@@ -138,18 +141,18 @@ async fn a_percentage_migration_selects_the_same_customers_every_time() -> Resul
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, FIRST).await?;
+    publish(&client, JOURNEY_V1).await?;
     for number in 0..40 {
         enter(&client, &format!("c{number}"), 1).await?;
     }
-    publish(&client, SECOND).await?;
+    publish(&client, JOURNEY_V2).await?;
     let migration = Migration { share: 50, ..first_to_second() };
     let planned =
         client.plan_migration("trial", &migration, ExecutionFilter::default()).await?.executions;
     ensure!((1..40).contains(&planned), "{planned}");
     let line = "journey migrate trial --from 1 --to 2 --map waiting=trying --share 50 --reason try --yes --wait";
     for _ in 0..2 {
-        cli.ends(0, &words(line)).await?;
+        cli.expect_exit(0, &words(line)).await?;
         ensure!(client.report("trial", Some(2)).await?.active == planned);
     }
     Ok(())
@@ -165,7 +168,7 @@ async fn a_waiting_email_is_sent_by_the_rules_of_its_own_version() -> Result<()>
     let client = server.client()?;
 
     let welcome = r#"    enter: [{ email: { to: "{{ customer.id }}@example.org", subject: Welcome, text: Hi, only_in_stage: true } }]"#;
-    let first = FIRST.replace("waiting\n", &format!("waiting\n{welcome}\n"));
+    let first = JOURNEY_V1.replace("waiting\n", &format!("waiting\n{welcome}\n"));
     publish(&client, &first).await?;
     relay.refuse("ann", "451 try again later");
     enter(&client, "ann", 1).await?;
@@ -173,7 +176,7 @@ async fn a_waiting_email_is_sent_by_the_rules_of_its_own_version() -> Result<()>
     let was_tried = |e: &Execution| e.owed.iter().any(|owed| owed.next.is_some());
     let waiting = until_execution(&client, &ann, "trial", "is retried", was_tried).await?;
 
-    publish(&client, SECOND).await?;
+    publish(&client, JOURNEY_V2).await?;
     let reference = latest(&ann, "trial");
     let command = Command::new("ann", "fix");
     client.migrate(&reference, &first_to_second(), &command).await?;
@@ -186,7 +189,7 @@ async fn a_waiting_email_is_sent_by_the_rules_of_its_own_version() -> Result<()>
     server.commands().run(words(&retry)).await?;
     until_execution(&client, &ann, "trial", "is settled", |e| e.owed.is_empty()).await?;
 
-    let subjects: Vec<String> = relay.got().iter().map(|m| m.header("Subject")).collect();
+    let subjects: Vec<String> = relay.received().iter().map(|m| m.header("Subject")).collect();
     ensure!(subjects == ["Welcome"], "{subjects:?}");
     ensure!(client.report("trial", Some(1)).await?.messages[0].sent == 1);
     Ok(())
@@ -196,18 +199,18 @@ async fn a_waiting_email_is_sent_by_the_rules_of_its_own_version() -> Result<()>
 async fn a_migration_backfills_facts_from_history_before_a_merge() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
-    publish(&client, FIRST).await?;
+    publish(&client, JOURNEY_V1).await?;
     link_identifiers(&client).await?;
     let started = merges::signal("web.trial.started", "1", "visitor=v1");
     let receipt = send(&client, started.data(&json!({ "seats": 50 }))?).await?;
     let id = receipt.parts[0].execution.clone();
     send(&client, merges::signal("web.login", "2", "visitor=v1 email=ada@example.org")).await?;
     send(&client, merges::signal("web.demo.booked", "3", "email=ada@example.org crm=7")).await?;
-    publish(&client, SECOND).await?;
+    publish(&client, JOURNEY_V2).await?;
     let reference = ExecutionRef::Id(id.clone());
     let command = Command::new("ann", "fix");
     client.migrate(&reference, &first_to_second(), &command).await?;
-    let found = by_id(&client, &id).await?;
+    let found = execution_by_id(&client, &id).await?;
     ensure!(found.stage == "offered" && found.version == 2, "{found:?}");
     ensure!(client.report("trial", Some(1)).await?.active == 0);
     ensure!(client.report("trial", Some(2)).await?.active == 1);

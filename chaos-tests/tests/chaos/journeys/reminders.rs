@@ -16,9 +16,9 @@ use std::time::Duration;
 
 const SECOND: i64 = 1_000_000;
 const HOUR: i64 = 3_600 * SECOND;
-const PATIENCE: Duration = Duration::from_secs(120);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
-const WEBINAR: &str = r#"
+const WEBINAR_JOURNEY: &str = r#"
 journey: webinar
 entry: [{ on: w.registered }]
 variables: { starts: { type: time, from: signal.data.starts } }
@@ -48,7 +48,7 @@ async fn start() -> Result<(Server, Client, MailRelay, Hook)> {
     client.put_endpoint(crm, "test").await?;
     let template = "Subject: Reminder {{ round }}\n\nSee you soon.";
     client.put_template("soon", template, None, "test").await?;
-    publish(&client, WEBINAR).await?;
+    publish(&client, WEBINAR_JOURNEY).await?;
     Ok((server, client, relay, hook))
 }
 
@@ -66,7 +66,7 @@ fn next_round(execution: &Execution) -> Option<u32> {
 
 /// Waits until reminder round `next` is scheduled and no email is pending. Returns the subjects
 /// that the customer has received.
-async fn received(
+async fn wait_for_subjects(
     client: &Client,
     relay: &MailRelay,
     who: &str,
@@ -74,7 +74,7 @@ async fn received(
 ) -> Result<Vec<String>> {
     let settled = |e: &Execution| next_round(e) == next && e.owed.is_empty();
     until_execution(client, &customer(who), "webinar", "is reminded", settled).await?;
-    let mails = relay.got().into_iter().filter(|mail| mail.to.starts_with(who));
+    let mails = relay.received().into_iter().filter(|mail| mail.to.starts_with(who));
     Ok(mails.map(|mail| mail.header("Subject")).collect())
 }
 
@@ -99,7 +99,7 @@ async fn reminders_are_sent_once_across_restarts_and_follow_the_date() -> Result
     server.faults()?.skip_to(down + SECOND)?;
 
     for _restart in 0..2 {
-        server.again().await?;
+        server.restart().await?;
         for (who, next, expected) in [
             ("ann", Some(2), &["Reminder 1"][..]),
             ("bob", Some(3), &["Reminder 2"]),
@@ -107,16 +107,16 @@ async fn reminders_are_sent_once_across_restarts_and_follow_the_date() -> Result
             ("dan", Some(1), &[]),
             ("eve", None, &[]),
         ] {
-            let subjects = received(&client, &relay, who, next).await?;
+            let subjects = wait_for_subjects(&client, &relay, who, next).await?;
             ensure!(subjects == expected, "{who}: {subjects:?}");
         }
         server.kill()?;
     }
 
-    server.again().await?;
+    server.restart().await?;
     set_date(&client, "w.moved", "ann", down + 3 * HOUR).await?;
     server.faults()?.skip_to(down + HOUR)?;
-    let subjects = received(&client, &relay, "ann", Some(2)).await?;
+    let subjects = wait_for_subjects(&client, &relay, "ann", Some(2)).await?;
     ensure!(subjects == ["Reminder 1"; 2], "a new date is announced again: {subjects:?}");
     Ok(())
 }
@@ -131,7 +131,7 @@ async fn a_reminder_that_waits_for_the_relay_is_withdrawn_when_the_date_moves() 
     let tried = |e: &Execution| e.owed.iter().any(|owed| owed.next.is_some());
     until_execution(&client, &customer("ann"), "webinar", "was deferred", tried).await?;
     set_date(&client, "w.moved", "ann", now() + 9 * HOUR).await?;
-    ensure!(received(&client, &relay, "ann", Some(1)).await?.is_empty());
+    ensure!(wait_for_subjects(&client, &relay, "ann", Some(1)).await?.is_empty());
     let events = events(&timeline(&client, &customer("ann"), "webinar").await?);
     let withdrawn = |what: &What| format!("{what:?}").contains("the reminder's date has moved");
     ensure!(events.iter().any(|(_, _, what)| withdrawn(what)), "{events:?}");
@@ -147,9 +147,10 @@ async fn acting_without_a_move_keeps_the_timers_and_sends_typed_values() -> Resu
     let asked = signal("w.asked", &ann, "asked").data(&json!({ "seats": 3 }))?;
     let receipt = send(&client, asked).await?;
     ensure!(receipt.parts[0].fate == Some(Fate::Recorded), "{receipt:?}");
-    let got = until("the webhook arrives", PATIENCE, async || Ok(hook.got().pop())).await?;
+    let got =
+        until("the webhook arrives", WAIT_TIMEOUT, async || Ok(hook.received().pop())).await?;
     ensure!(got.body == json!({ "seats": 3, "text": "3" }), "{:?}", got.body);
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let after =
         until_execution(&client, &ann, "webinar", "is settled", |e| e.owed.is_empty()).await?;
     ensure!(after.visit == before.visit && after.timers == before.timers, "{after:?}");

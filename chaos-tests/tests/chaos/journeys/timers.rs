@@ -3,7 +3,7 @@
 
 use crate::support::{customer, execution, publish, send, signal, until_execution};
 use anyhow::{Result, ensure};
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::invariants::{
     applied_at_most_once, events, stages, timeline, timers_are_neither_lost_nor_early,
 };
@@ -51,7 +51,7 @@ const JOURNEYS: [(&str, &str); 8] = [
     ),
 ];
 
-async fn started() -> Result<Server> {
+async fn start_server() -> Result<Server> {
     let server = Server::start(Setup::default().with_faults()).await?;
     let client = server.client()?;
     for (name, rest) in JOURNEYS {
@@ -74,7 +74,7 @@ async fn next_due(client: &Client) -> Result<Option<i64>> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Result<()> {
-    let mut server = started().await?;
+    let mut server = start_server().await?;
     let client = server.client()?;
     for (name, _) in JOURNEYS {
         let who = customer(name);
@@ -90,7 +90,7 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
     send(&client, signal("t.opened", &opened, "opened")).await?;
     server.kill()?;
     server.faults()?.skip(Duration::from_hours(1))?;
-    server.again().await?;
+    server.restart().await?;
     // Let the last two seconds before each remaining timer pass in real time, so that one that
     // fires early is caught.
     for _timer in 0..20 {
@@ -100,9 +100,9 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
         if due > server.faults()?.now()? + 600 * SECOND {
             server.kill()?;
             server.faults()?.skip_to(due - 2 * SECOND)?;
-            server.again().await?;
+            server.restart().await?;
         }
-        until("the timer fires", WHOLE, async || {
+        until("the timer fires", HEALTHY_TIMEOUT, async || {
             Ok((next_due(&client).await? != Some(due)).then_some(()))
         })
         .await?;
@@ -163,7 +163,7 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn all_timers_that_became_due_during_downtime_fire() -> Result<()> {
-    let mut server = started().await?;
+    let mut server = start_server().await?;
     let client = server.client()?;
     let many: Vec<_> = (0..scaled(300)).map(|n| customer(&format!("c{n}"))).collect();
     let mut pending = Vec::new();
@@ -175,7 +175,7 @@ async fn all_timers_that_became_due_during_downtime_fire() -> Result<()> {
     }
     server.kill()?;
     server.faults()?.skip(Duration::from_hours(2))?;
-    server.again().await?;
+    server.restart().await?;
     for who in &many {
         until_execution(&client, who, "soon", "has ended", |e| e.stage == "end").await?;
         let fired =

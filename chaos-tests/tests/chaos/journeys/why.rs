@@ -5,7 +5,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::binary;
 use sojourn_chaos_tests::invariants::latest;
-use sojourn_chaos_tests::oracle::Expected;
+use sojourn_chaos_tests::oracle::ExpectedResults;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::wire::Endpoint;
 use sojourn_client::wire::condition::State;
@@ -26,14 +26,14 @@ async fn why_lists_the_four_transitions_from_offer_sent() -> Result<()> {
         send(&client, signal.time(occurred)).await?;
         occurred += jiff::SignedDuration::from_hours(1);
     }
-    server.crash().await?;
+    server.kill_and_restart().await?;
 
     let why = client.why(&latest(&who, "loan"), Read::default()).await?;
     ensure!(why.execution.as_ref().is_some_and(|e| e.stage == "offer_sent"), "{why:?}");
 
     let ways: Vec<(String, Vec<String>)> =
         why.ways.iter().map(|w| (w.to.clone(), w.waits_for.clone())).collect();
-    let table: Vec<(String, Vec<String>)> = Expected::ways_out("offer_sent")
+    let table: Vec<(String, Vec<String>)> = ExpectedResults::transitions_from("offer_sent")
         .into_iter()
         .map(|(on, to)| (to.to_owned(), vec![format!("bank.{on}")]))
         .collect();
@@ -58,7 +58,7 @@ async fn why_lists_the_four_transitions_from_offer_sent() -> Result<()> {
         .run(["execution", "why", "--customer", "application_id=1", "--journey", "loan"])
         .await?;
     let shown = String::from_utf8_lossy(&shown.stdout).into_owned();
-    for (on, to) in Expected::ways_out("offer_sent") {
+    for (on, to) in ExpectedResults::transitions_from("offer_sent") {
         ensure!(
             shown.contains(&format!("bank.{on}")) && shown.contains(to),
             "{on} and {to} are not in:\n{shown}"
@@ -112,7 +112,7 @@ async fn why_shows_which_part_of_a_condition_over_two_applications_is_true() -> 
     ensure!(way.conditions.iter().all(|c| c.state() == State::Unknown), "{way:?}");
 
     send(&client, with("Books.Invoice.updated", json!({ "Status": "Paid" }))?).await?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let way = condition().await?;
     let states: Vec<(&str, State)> =
         way.conditions.iter().map(|c| (c.source.as_str(), c.state())).collect();

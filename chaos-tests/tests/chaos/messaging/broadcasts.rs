@@ -9,10 +9,10 @@ mod pace;
 mod review;
 mod schedules;
 
-use crate::customers::merges::{link_identifiers, signal, who};
+use crate::customers::merges::{link_identifiers, parse_identifier, signal};
 use crate::journeys::batches::words;
 use crate::support::mailing::{Shop, email_events, with_relay};
-use crate::support::{says, send};
+use crate::support::{ensure_contains, send};
 use anyhow::{Context, Result, ensure};
 use futures::{StreamExt, TryStreamExt};
 use serde_json::{Value, json};
@@ -21,7 +21,7 @@ use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::Setup;
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::scale::scaled;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::{self, BroadcastState};
@@ -30,11 +30,11 @@ use std::collections::{BTreeSet, HashMap};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-const WITHIN: Duration = Duration::from_secs(120);
-const PRO: &str = "audience: pro\nwhen: customer.plan == \"pro\"\n";
-const NEWS: &str =
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
+const PRO_AUDIENCE: &str = "audience: pro\nwhen: customer.plan == \"pro\"\n";
+const NEWS_TEMPLATE: &str =
     "Subject: News\n\n[Read on](https://shop.example/news) or [unsubscribe](unsubscribe:).\n";
-const SEND: &str = "broadcast send news --audience pro --template news";
+const SEND_COMMAND: &str = "broadcast send news --audience pro --template news";
 
 fn setup() -> Setup {
     Setup { shards: 4, ..Setup::default() }
@@ -52,19 +52,21 @@ fn addresses(numbers: impl IntoIterator<Item = usize>) -> Vec<String> {
 
 /// The recipient of every email that has arrived, sorted.
 fn recipients(relay: &MailRelay) -> Vec<String> {
-    let mut all: Vec<String> = relay.got().into_iter().map(|mail| mail.to).collect();
+    let mut all: Vec<String> = relay.received().into_iter().map(|mail| mail.to).collect();
     all.sort();
     all
 }
 
-async fn set(client: &Client, identifier: &str, attributes: Value) -> Result<Receipt> {
+async fn set_attributes(client: &Client, identifier: &str, attributes: Value) -> Result<Receipt> {
     let id = attributes.to_string();
     send(client, signal("crm.updated", &id, identifier).attributes(&attributes)?).await
 }
 
 async fn add_members(client: &Client, numbers: Range<usize>) -> Result<()> {
     let added = futures::stream::iter(numbers).map(|n| async move {
-        set(client, &format!("email={}", address(n)), json!({ "plan": "pro" })).await.map(drop)
+        set_attributes(client, &format!("email={}", address(n)), json!({ "plan": "pro" }))
+            .await
+            .map(drop)
     });
     added.buffer_unordered(64).try_collect().await
 }
@@ -73,15 +75,15 @@ async fn add_members(client: &Client, numbers: Range<usize>) -> Result<()> {
 /// to wait for the audience.
 async fn prepare(client: &Client, members: usize) -> Result<()> {
     add_members(client, 0..members).await?;
-    client.put_template("news", NEWS, None, "ann").await?;
+    client.put_template("news", NEWS_TEMPLATE, None, "ann").await?;
     let settings = wire::AlertSettings { fire_after_seconds: Some(0), ..Default::default() };
     client.put_alert_settings(settings, "ann").await?;
-    let saved = client.put_audience(PRO, None, "ann").await?;
+    let saved = client.put_audience(PRO_AUDIENCE, None, "ann").await?;
     ensure!(saved.audience.is_some(), "{saved:?}");
     Ok(())
 }
 
-async fn shop(setup: Setup, members: usize) -> Result<(Shop, Cli)> {
+async fn open_shop_with_members(setup: Setup, members: usize) -> Result<(Shop, Cli)> {
     let shop = Shop::open(setup).await?;
     prepare(&shop.client, members).await?;
     let cli = shop.server.commands();
@@ -89,16 +91,16 @@ async fn shop(setup: Setup, members: usize) -> Result<(Shop, Cli)> {
 }
 
 async fn run(cli: &Cli, code: i32, line: &str) -> Result<String> {
-    cli.ends(code, &words(line)).await
+    cli.expect_exit(code, &words(line)).await
 }
 
-async fn until_news(
+async fn until_broadcast(
     client: &Client,
     what: &str,
     wanted: impl Fn(BroadcastState, wire::BroadcastCounts) -> bool,
 ) -> Result<wire::Broadcast> {
     let mut last = None;
-    let found = until(what, WITHIN * scaled(1) as u32, async || {
+    let found = until(what, WAIT_TIMEOUT * scaled(1) as u32, async || {
         last = client.broadcast("news").await.ok();
         Ok(last.clone().filter(|b| wanted(b.state(), b.counts.unwrap_or_default())))
     });
@@ -106,8 +108,8 @@ async fn until_news(
 }
 
 /// Waits until the broadcast has been sent, and returns its counts.
-async fn sent(client: &Client) -> Result<wire::BroadcastCounts> {
-    until_news(client, "it is sent", |state, _| state == BroadcastState::Sent)
+async fn wait_until_sent(client: &Client) -> Result<wire::BroadcastCounts> {
+    until_broadcast(client, "it is sent", |state, _| state == BroadcastState::Sent)
         .await?
         .counts
         .context("counts")
@@ -119,16 +121,16 @@ async fn a_broadcast_requires_a_recipient_limit_and_reaches_each_eligible_member
     let tracked = setup()
         .env("SOJOURN_EMAIL__TRACKING", "true")
         .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
-    let (shop, cli) = shop(tracked, 5).await?;
+    let (shop, cli) = open_shop_with_members(tracked, 5).await?;
     let client = &shop.client;
     client.put_contact_policy("topics: [{ topic: letters }]", "ann").await?;
-    set(client, "crm=7", json!({ "plan": "pro" })).await?;
-    set(client, "email=free@example.org", json!({ "plan": "free" })).await?;
+    set_attributes(client, "crm=7", json!({ "plan": "pro" })).await?;
+    set_attributes(client, "email=free@example.org", json!({ "plan": "free" })).await?;
     run(&cli, 0, "customer unsubscribe email=c2@example.org").await?;
     run(&cli, 0, "suppression add c3@example.org").await?;
     run(&cli, 0, "customer unsubscribe email=c4@example.org --topic letters").await?;
 
-    let send = format!("{SEND} --topic letters");
+    let send = format!("{SEND_COMMAND} --topic letters");
     let dry = cli.json(&words(&send)).await?;
     ensure!(dry["members"] == 6 && dry["reached"] == 2 && dry["warnings"] == json!([]), "{dry}");
     let excluded = dry["excluded"].as_array().context("reasons")?;
@@ -137,15 +139,15 @@ async fn a_broadcast_requires_a_recipient_limit_and_reaches_each_eligible_member
     ensure!(json!(codes) == expected, "{dry}");
     for (line, problem) in [
         (format!("{send} --at-most 5"), "has 6 members"),
-        (format!("{SEND} --topic leters --at-most 6"), "leters"),
-        (format!("{SEND}x --at-most 6"), "no template"),
-        (format!("{SEND} --at 2020-01-01T09:00 --at-most 6"), "has already passed"),
-        (format!("{} --at-most 6", SEND.replace("pro", "pros")), "no audience"),
-        (format!("{} --at-most 6", SEND.replace("send news", "send News")), "lower-case"),
+        (format!("{SEND_COMMAND} --topic leters --at-most 6"), "leters"),
+        (format!("{SEND_COMMAND}x --at-most 6"), "no template"),
+        (format!("{SEND_COMMAND} --at 2020-01-01T09:00 --at-most 6"), "has already passed"),
+        (format!("{} --at-most 6", SEND_COMMAND.replace("pro", "pros")), "no audience"),
+        (format!("{} --at-most 6", SEND_COMMAND.replace("send news", "send News")), "lower-case"),
     ] {
-        says(&run(&cli, 1, &line).await?, problem)?;
+        ensure_contains(&run(&cli, 1, &line).await?, problem)?;
     }
-    ensure!(client.broadcasts().await?.is_empty() && shop.relay.asked().is_empty());
+    ensure!(client.broadcasts().await?.is_empty() && shop.relay.attempted_recipients().is_empty());
 
     // This audience is the only definition that uses `email.sent`.
     let readers =
@@ -155,26 +157,29 @@ async fn a_broadcast_requires_a_recipient_limit_and_reaches_each_eligible_member
     let shown = cli.json(&words(&send)).await?;
     let counts = ["state", "listed", "sent", "skipped", "waiting"].map(|name| shown[name].clone());
     ensure!(json!(counts) == json!(["sent", 6, 2, 4, 0]), "{shown}");
-    says(&run(&cli, 0, &send).await?, "not sent again")?;
-    says(&run(&cli, 1, &format!("{SEND} --at-most 6")).await?, "sent only once")?;
+    ensure_contains(&run(&cli, 0, &send).await?, "not sent again")?;
+    ensure_contains(
+        &run(&cli, 1, &format!("{SEND_COMMAND} --at-most 6")).await?,
+        "sent only once",
+    )?;
     ensure!(recipients(&shop.relay) == addresses(0..2));
     ensure!(client.journeys().await?.is_empty());
     let timeline = "execution timeline --customer email=c3@example.org --journey broadcast.news";
-    says(&run(&cli, 0, timeline).await?, "suppression list")?;
-    let later = set(client, "email=c0@example.org", json!({ "seats": 3 })).await?;
+    ensure_contains(&run(&cli, 0, timeline).await?, "suppression list")?;
+    let later = set_attributes(client, "email=c0@example.org", json!({ "seats": 3 })).await?;
     ensure!(later.parts.is_empty(), "{later:?}");
 
-    let mails = shop.relay.got();
+    let mails = shop.relay.received();
     let site = shop.server.http_address();
     let html = mails[0].part("text/html");
     let click = &html[html.find("/mail/c/").context("a tracked link")?..];
-    http::ask(site, click.split('"').next().unwrap_or_default()).await?;
+    http::get(site, click.split('"').next().unwrap_or_default()).await?;
     let header = mails[1].header("List-Unsubscribe");
     let link = header.trim_matches(['<', '>']).replace("localhost", &site.to_string());
     for _ in 0..2 {
         ensure!(http::post(&link, &[], "List-Unsubscribe=One-Click").await?.status == 200);
     }
-    until_news(client, "the readers are counted", |_, counts| {
+    until_broadcast(client, "the readers are counted", |_, counts| {
         (counts.opened, counts.clicked, counts.unsubscribed) == (1, 1, 1)
     })
     .await?;
@@ -183,7 +188,7 @@ async fn a_broadcast_requires_a_recipient_limit_and_reaches_each_eligible_member
         let found = email_events(client, "sent", "broadcast", outcome).await?;
         ensure!(found == json!({ "news": total }), "{outcome:?}: {found}");
     }
-    until("the reader is in the audience", WITHIN, async || {
+    until("the reader is in the audience", WAIT_TIMEOUT, async || {
         let members = run(&cli, 0, "audience members readers").await?;
         Ok((members.trim() == format!("email={}", mails[0].to)).then_some(()))
     })
@@ -194,56 +199,56 @@ async fn a_broadcast_requires_a_recipient_limit_and_reaches_each_eligible_member
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pausing_and_cancelling_stop_the_emails_of_those_who_have_entered() -> Result<()> {
-    let (shop, cli) = shop(setup(), 200).await?;
+    let (shop, cli) = open_shop_with_members(setup(), 200).await?;
     let client = &shop.client;
     run(&cli, 0, "sending pause --reason test").await?;
-    run(&cli, 0, &format!("{SEND} --at-most 200 --rate 5")).await?;
-    until_news(client, "some have entered", |_, counts| counts.entered >= 4).await?;
-    says(&run(&cli, 1, "batch cancel 1").await?, "belongs to broadcast news")?;
+    run(&cli, 0, &format!("{SEND_COMMAND} --at-most 200 --rate 5")).await?;
+    until_broadcast(client, "some have entered", |_, counts| counts.entered >= 4).await?;
+    ensure_contains(&run(&cli, 1, "batch cancel 1").await?, "belongs to broadcast news")?;
     run(&cli, 0, "broadcast pause news").await?;
     run(&cli, 0, "sending resume").await?;
     let entered = client.broadcast("news").await?.counts.context("counts")?.entered;
     tokio::time::sleep(Duration::from_secs(2)).await;
     let counts = client.broadcast("news").await?.counts.context("counts")?;
     ensure!((counts.entered, counts.waiting) == (entered, 200), "{counts:?}");
-    ensure!(shop.relay.asked().is_empty());
+    ensure!(shop.relay.attempted_recipients().is_empty());
 
     run(&cli, 0, "broadcast resume news").await?;
-    until_news(client, "it continues", |_, counts| counts.sent > entered).await?;
+    until_broadcast(client, "it continues", |_, counts| counts.sent > entered).await?;
     run(&cli, 0, "sending pause --reason test").await?;
-    until_news(client, "emails wait", |_, c| c.entered >= c.sent + 3).await?;
-    let arrived = shop.relay.got().len() as u64;
+    until_broadcast(client, "emails wait", |_, c| c.entered >= c.sent + 3).await?;
+    let arrived = shop.relay.received().len() as u64;
     run(&cli, 0, "broadcast cancel news").await?;
     run(&cli, 0, "sending resume").await?;
-    crate::cluster::handovers::all_settled(client).await?;
+    crate::cluster::handovers::wait_until_all_settled(client).await?;
     client.wait_for_batch(1).await?;
     let counts = client.broadcast("news").await?.counts.context("counts")?;
     ensure!(
         (counts.sent, counts.skipped, counts.waiting) == (arrived, 200 - arrived, 0),
         "{counts:?}"
     );
-    ensure!(counts.entered < 200 && shop.relay.got().len() as u64 == arrived);
-    says(&run(&cli, 1, "broadcast resume news").await?, "already ended")?;
-    run(&cli, 1, &format!("{SEND} --at-most 200")).await.map(drop)
+    ensure!(counts.entered < 200 && shop.relay.received().len() as u64 == arrived);
+    ensure_contains(&run(&cli, 1, "broadcast resume news").await?, "already ended")?;
+    run(&cli, 1, &format!("{SEND_COMMAND} --at-most 200")).await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn waiting_emails_follow_departures_merges_and_erasures() -> Result<()> {
-    let (shop, cli) = shop(setup(), 5).await?;
+    let (shop, cli) = open_shop_with_members(setup(), 5).await?;
     let client = &shop.client;
     link_identifiers(client).await?;
     run(&cli, 0, "sending pause --reason test").await?;
-    run(&cli, 0, &format!("{SEND} --at-most 5")).await?;
-    until_news(client, "all have entered", |_, counts| counts.entered == 5).await?;
-    set(client, "email=c1@example.org", json!({ "plan": "free" })).await?;
+    run(&cli, 0, &format!("{SEND_COMMAND} --at-most 5")).await?;
+    until_broadcast(client, "all have entered", |_, counts| counts.entered == 5).await?;
+    set_attributes(client, "email=c1@example.org", json!({ "plan": "free" })).await?;
     let merge = "customer merge email=c2@example.org --into email=c3@example.org --reason test";
     run(&cli, 0, merge).await?;
-    let gone = who("email=c4@example.org");
+    let gone = parse_identifier("email=c4@example.org");
     let command = Command::new("ann", "test");
     client.erase_customer(&gone, &command, EraseOptions::default()).await?;
     run(&cli, 0, "sending resume").await?;
-    let counts = sent(client).await?;
+    let counts = wait_until_sent(client).await?;
     ensure!((counts.sent, counts.skipped) == (2, 3), "{counts:?}");
     ensure!(recipients(&shop.relay) == addresses([0, 3]), "{:?}", recipients(&shop.relay));
     Ok(())
@@ -251,21 +256,21 @@ async fn waiting_emails_follow_departures_merges_and_erasures() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_waiting_email_is_withdrawn_by_a_merge_with_someone_who_has_had_it() -> Result<()> {
-    let (shop, cli) = shop(setup(), 4).await?;
+    let (shop, cli) = open_shop_with_members(setup(), 4).await?;
     let client = &shop.client;
     link_identifiers(client).await?;
     for waiting in ["c1", "c2"] {
         shop.relay.refuse(waiting, "451 4.7.1 try again later");
     }
-    run(&cli, 0, &format!("{SEND} --at-most 4")).await?;
-    until_news(client, "two wait", |_, c| (c.sent, c.entered) == (2, 4)).await?;
+    run(&cli, 0, &format!("{SEND_COMMAND} --at-most 4")).await?;
+    until_broadcast(client, "two wait", |_, c| (c.sent, c.entered) == (2, 4)).await?;
     // The record with the pending email is the survivor in one merge, and is merged away in the
     // other.
     for (from, into) in [(1, 0), (2, 3)].map(|(from, into)| (address(from), address(into))) {
         let merge = format!("customer merge email={from} --into email={into} --reason test");
         run(&cli, 0, &merge).await?;
     }
-    let counts = sent(client).await?;
+    let counts = wait_until_sent(client).await?;
     ensure!((counts.sent, counts.skipped) == (2, 2), "{counts:?}");
     ensure!(recipients(&shop.relay) == addresses([0, 3]));
     Ok(())
@@ -279,24 +284,29 @@ async fn on_three_nodes_each_member_enters_once_despite_a_kill_and_opt_outs() ->
     let mut cluster = Cluster::start(3, with_relay(setup(), &relay.url())).await?;
     let client = cluster.client()?.with_deadline(DEADLINE_MAX);
     prepare(&client, members).await?;
-    let line = format!("{SEND} --at-most {members} --rate {}", (members / 12).min(1_000));
+    let line = format!("{SEND_COMMAND} --at-most {members} --rate {}", (members / 12).min(1_000));
     run(&cluster.commands(), 0, &line).await?;
-    until_news(&client, "it is under way", |_, c| c.sent >= members as u64 / 10).await?;
+    until_broadcast(&client, "it is under way", |_, c| c.sent >= members as u64 / 10).await?;
 
     let victim = cluster.busiest().await?;
     cluster.kill(victim)?;
     let leaving = futures::stream::iter((0..members).step_by(10)).map(|n| {
         let client = &client;
         async move {
-            set(client, &format!("email={}", address(n)), json!({ "unsubscribed": true })).await?;
+            set_attributes(
+                client,
+                &format!("email={}", address(n)),
+                json!({ "unsubscribed": true }),
+            )
+            .await?;
             anyhow::Ok((address(n), Instant::now()))
         }
     });
     let opt_outs: Vec<(String, Instant)> = leaving.buffer_unordered(16).try_collect().await?;
-    cluster.again(victim).await?;
-    let counts = sent(&client).await?;
+    cluster.restart(victim).await?;
+    let counts = wait_until_sent(&client).await?;
 
-    let mails = relay.got();
+    let mails = relay.received();
     let left: HashMap<String, Instant> = opt_outs.into_iter().collect();
     let late =
         mails.iter().find(|mail| left.get(&mail.to).is_some_and(|at| mail.offered > Some(*at)));
@@ -319,25 +329,28 @@ async fn on_three_nodes_each_member_enters_once_despite_a_kill_and_opt_outs() ->
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn a_restored_broadcast_is_paused_with_its_waiting_emails() -> Result<()> {
-    let (shop, cli) = shop(setup(), 30).await?;
+    let (shop, cli) = open_shop_with_members(setup(), 30).await?;
     run(&cli, 0, "sending pause --reason test").await?;
-    run(&cli, 0, &format!("{SEND} --at-most 30 --rate 3")).await?;
-    until_news(&shop.client, "some have entered", |_, counts| counts.entered >= 3).await?;
+    run(&cli, 0, &format!("{SEND_COMMAND} --at-most 30 --rate 3")).await?;
+    until_broadcast(&shop.client, "some have entered", |_, counts| counts.entered >= 3).await?;
     let place = shop.server.scratch().join("backups").display().to_string();
     cli.json(&["backup", "now", "--to", &place]).await?;
 
     let relay = MailRelay::listen(0).await?;
-    let (server, _) = restored(&place, with_relay(setup(), &relay.url())).await?;
+    let (server, _) = restore_server(&place, with_relay(setup(), &relay.url())).await?;
     let client = server.client()?;
     let cli = server.commands();
     client.cluster_begin_restored("test").await?;
     run(&cli, 0, "sending resume").await?;
     tokio::time::sleep(Duration::from_secs(2)).await;
     let paused = client.broadcast("news").await?;
-    ensure!(paused.state() == BroadcastState::Paused && relay.asked().is_empty(), "{paused:?}");
-    says(&paused.note, "restored")?;
+    ensure!(
+        paused.state() == BroadcastState::Paused && relay.attempted_recipients().is_empty(),
+        "{paused:?}"
+    );
+    ensure_contains(&paused.note, "restored")?;
     run(&cli, 0, "broadcast resume news").await?;
-    ensure!(sent(&client).await?.entered == 30);
+    ensure!(wait_until_sent(&client).await?.entered == 30);
     ensure!(recipients(&relay) == addresses(0..30));
     Ok(())
 }

@@ -2,7 +2,7 @@
 //! killed.
 
 use crate::support::mailing::with_relay;
-use crate::support::{chance, customer, publish, signal, until_execution};
+use crate::support::{customer, publish, rng_for_test, signal, until_execution};
 use anyhow::{Result, ensure};
 use futures::{StreamExt, TryStreamExt, stream};
 use rand::seq::SliceRandom;
@@ -16,7 +16,7 @@ use sojourn_client::{Client, Outcome, Signal};
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
-const CART: &str = r#"
+const CART_JOURNEY: &str = r#"
 journey: cart
 entry: [{ on: shop.left }]
 exit: [{ on: shop.paid, outcome: converted }]
@@ -26,14 +26,14 @@ stages:
     transitions: [{ to: lost, after: 7d }]
   - { stage: lost, end: lost }
 "#;
-const PATIENCE: Duration = Duration::from_secs(300);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
 fn address(n: usize) -> String {
     format!("c{n}@example.org")
 }
 
-async fn acknowledged(client: &Client, signal: Signal) -> Result<()> {
-    until("a receipt", PATIENCE, async || {
+async fn send_until_acknowledged(client: &Client, signal: Signal) -> Result<()> {
+    until("a receipt", WAIT_TIMEOUT, async || {
         Ok(matches!(client.send(signal.clone()).await?, Outcome::Done(_)).then_some(()))
     })
     .await
@@ -43,8 +43,8 @@ async fn acknowledged(client: &Client, signal: Signal) -> Result<()> {
 async fn leave(client: &Client, n: usize) -> Result<(String, Instant)> {
     let who = customer(&format!("c{n}"));
     match n % 3 {
-        0 => acknowledged(client, signal("shop.paid", &who, "paid")).await?,
-        1 => acknowledged(client, signal("email.unsubscribed", &who, "out")).await?,
+        0 => send_until_acknowledged(client, signal("shop.paid", &who, "paid")).await?,
+        1 => send_until_acknowledged(client, signal("email.unsubscribed", &who, "out")).await?,
         _ => {
             let entry = Suppression {
                 address: address(n),
@@ -53,7 +53,7 @@ async fn leave(client: &Client, n: usize) -> Result<(String, Instant)> {
             };
             let added =
                 async || Ok(client.add_suppressions(vec![entry.clone()], "test").await.ok());
-            until("the entry is added", PATIENCE, added).await?;
+            until("the entry is added", WAIT_TIMEOUT, added).await?;
         }
     }
     Ok((address(n), Instant::now()))
@@ -81,12 +81,14 @@ async fn run_campaign(count: usize, early_leavers: usize) -> Result<()> {
     relay.stall(Some(Step::End));
     let mut cluster = Cluster::start(3, with_relay(Setup::default(), &relay.url())).await?;
     let client = cluster.client()?;
-    publish(&client, CART).await?;
-    let enter = |n| acknowledged(&client, signal("shop.left", &customer(&format!("c{n}")), "left"));
+    publish(&client, CART_JOURNEY).await?;
+    let enter = |n| {
+        send_until_acknowledged(&client, signal("shop.left", &customer(&format!("c{n}")), "left"))
+    };
     stream::iter(0..count).map(enter).buffer_unordered(32).try_collect::<()>().await?;
 
     let mut leavers: Vec<usize> = (0..count).step_by(4).collect();
-    leavers.shuffle(&mut chance("campaign")?);
+    leavers.shuffle(&mut rng_for_test("campaign")?);
     let mut left: HashMap<String, Instant> = stream::iter(leavers.drain(..early_leavers))
         .map(|n| leave(&client, n))
         .buffer_unordered(8)
@@ -96,8 +98,8 @@ async fn run_campaign(count: usize, early_leavers: usize) -> Result<()> {
     relay.stall(None);
     let leaving = stream::iter(leavers).map(|n| leave(&client, n)).buffer_unordered(2);
     let asked = async |least: usize| {
-        until("the relay is asked", PATIENCE, async || {
-            Ok((relay.asked().len() >= least).then_some(()))
+        until("the relay is asked", WAIT_TIMEOUT, async || {
+            Ok((relay.attempted_recipients().len() >= least).then_some(()))
         })
         .await
     };
@@ -106,19 +108,19 @@ async fn run_campaign(count: usize, early_leavers: usize) -> Result<()> {
         let place = cluster.busiest().await?;
         cluster.kill(place)?;
         asked(count / 3).await?;
-        cluster.again(place).await
+        cluster.restart(place).await
     };
     let (left_later, ()) = tokio::try_join!(leaving.try_collect::<Vec<_>>(), failing)?;
     left.extend(left_later);
 
     let others: Vec<String> = (0..count).map(address).filter(|to| !left.contains_key(to)).collect();
-    until("every other message arrives", PATIENCE, async || {
+    until("every other message arrives", WAIT_TIMEOUT, async || {
         tokio::time::sleep(Duration::from_millis(500)).await;
-        let arrived: HashSet<String> = relay.got().into_iter().map(|mail| mail.to).collect();
+        let arrived: HashSet<String> = relay.received().into_iter().map(|mail| mail.to).collect();
         Ok(others.iter().all(|to| arrived.contains(to)).then_some(()))
     })
     .await?;
-    cluster.whole(3).await?;
+    cluster.wait_until_healthy(3).await?;
     let settled = async |n: usize| {
         until_execution(
             &client,
@@ -132,7 +134,7 @@ async fn run_campaign(count: usize, early_leavers: usize) -> Result<()> {
     };
     stream::iter(0..count).map(settled).buffer_unordered(16).try_collect::<()>().await?;
 
-    let got = relay.got();
+    let got = relay.received();
     let mut ids = HashMap::new();
     for mail in &got {
         let late =

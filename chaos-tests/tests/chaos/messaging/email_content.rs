@@ -3,7 +3,9 @@
 
 mod source;
 
-use crate::support::{customer, execution, publish, says, send, signal, until_execution};
+use crate::support::{
+    customer, ensure_contains, execution, publish, send, signal, until_execution,
+};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::binary;
@@ -19,9 +21,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 const PUBLIC_URL: &str = "http://localhost";
-const PATIENCE: Duration = Duration::from_secs(120);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
-const ORDER: &str = r#"
+const ORDER_JOURNEY: &str = r#"
 journey: order
 entry: [{ on: shop.ordered }]
 instance_key: signal.data.order
@@ -41,7 +43,7 @@ stages:
   - { stage: clicked, end: converted }
 "#;
 
-const THANKS: &str = r#"Subject: Thanks, {{ customer.name | default: "friend" }}
+const THANKS_TEMPLATE: &str = r#"Subject: Thanks, {{ customer.name | default: "friend" }}
 
 Dear **{{ customer.name | default: "there" }}**,
 
@@ -64,8 +66,8 @@ async fn start(tracking: bool) -> Result<(Server, MailRelay, Client)> {
         .env("SOJOURN_LISTEN__PUBLIC_URL", PUBLIC_URL);
     let server = Server::start(setup).await?;
     let client = server.client()?;
-    client.put_template("thanks", THANKS, None, "test").await?;
-    publish(&client, ORDER).await?;
+    client.put_template("thanks", THANKS_TEMPLATE, None, "test").await?;
+    publish(&client, ORDER_JOURNEY).await?;
     Ok((server, relay, client))
 }
 
@@ -97,7 +99,7 @@ fn parts(mail: &Mail) -> [String; 2] {
 async fn the_preview_is_what_the_relay_receives() -> Result<()> {
     let (server, relay, client) = start(false).await?;
     order(&client, "ann", "a").await?;
-    let mail = relay.got().remove(0);
+    let mail = relay.received().remove(0);
     ensure!(mail.to == "ann+x@example.org", "{mail:?}");
     ensure!(mail.header("To") == "\"Smith, Ann (Sales)\" <ann+x@example.org>");
     ensure!(mail.header("List-Unsubscribe").contains("/mail/u/"));
@@ -113,7 +115,7 @@ async fn the_preview_is_what_the_relay_receives() -> Result<()> {
         "Dear Smith, Ann (Sales),\n\nYour order ({LINK})\n\nBest wishes,\nThe shop\n\nUnsubscribe ({PUBLIC_URL}/mail/preview)"
     );
     ensure!(field("text") == expected, "{preview}");
-    says(&server.http("/mail/preview").await?.1, "Nobody was unsubscribed")?;
+    ensure_contains(&server.http("/mail/preview").await?.1, "Nobody was unsubscribed")?;
 
     // In a preview for a sample customer, missing values use their fallback. Those without one are
     // reported.
@@ -125,11 +127,11 @@ async fn the_preview_is_what_the_relay_receives() -> Result<()> {
     let sample = client.preview_template(sample).await?;
     ensure!(sample.missing == ["vars.path"], "{sample:?}");
     ensure!(sample.email.is_some_and(|email| email.subject == "Thanks, friend"));
-    cli.ends(1, &["template", "preview", "thanks"]).await?;
-    cli.ends(1, &["template", "preview", "thanks", "--customer", "id=nobody"]).await?;
-    cli.ends(1, &["template", "test", "thanks", "--to", "me@example.org"]).await?;
-    cli.ends(1, &["inbox", "list"]).await?;
-    ensure!(relay.got().len() == 1, "{:?}", relay.got());
+    cli.expect_exit(1, &["template", "preview", "thanks"]).await?;
+    cli.expect_exit(1, &["template", "preview", "thanks", "--customer", "id=nobody"]).await?;
+    cli.expect_exit(1, &["template", "test", "thanks", "--to", "me@example.org"]).await?;
+    cli.expect_exit(1, &["inbox", "list"]).await?;
+    ensure!(relay.received().len() == 1, "{:?}", relay.received());
     Ok(())
 }
 
@@ -149,7 +151,7 @@ async fn a_test_email_is_not_tracked_and_not_capped() -> Result<()> {
     for _ in 0..3 {
         client.send_test_email(request.clone(), "me@example.org").await?;
     }
-    let test = relay.got().remove(3);
+    let test = relay.received().remove(3);
     ensure!(test.to == "me@example.org", "{test:?}");
     ensure!(test.part("text/html").trim_end() == preview.html().trim_end(), "{test:?}");
     ensure!(!preview.html().contains("/mail/c/") && !preview.html().contains("/mail/o/"));
@@ -160,8 +162,8 @@ async fn a_test_email_is_not_tracked_and_not_capped() -> Result<()> {
     ensure!(two.is_err_and(|error| error.is_invalid()));
     relay.refuse("gone", "550 5.1.1 no such user");
     let refused = client.send_test_email(request, "gone@example.org").await;
-    says(&refused.err().context("it was sent")?.to_string(), "no such user")?;
-    ensure!(relay.got().len() == 5, "{:?}", relay.got());
+    ensure_contains(&refused.err().context("it was sent")?.to_string(), "no such user")?;
+    ensure!(relay.received().len() == 5, "{:?}", relay.received());
     Ok(())
 }
 
@@ -173,30 +175,30 @@ async fn a_layout_reaches_the_relay_and_its_button_is_tracked() -> Result<()> {
     let (server, relay, client) = start(true).await?;
     let put = async |name: &str, text: &str| client.put_template(name, text, None, "test").await;
     let early = put("thanks", thanks).await.err().context("it was saved")?;
-    says(&early.to_string(), "layout `brand` does not exist")?;
+    ensure_contains(&early.to_string(), "layout `brand` does not exist")?;
     put("brand", brand).await?;
     put("thanks", thanks).await?;
 
     order(&client, "ann", "a").await?;
-    let mail = relay.got().remove(0);
+    let mail = relay.received().remove(0);
     ensure!(mail.header("From") == "Maya <news@example.org>", "{mail:?}");
     ensure!(mail.header("Reply-To") == "maya@example.org", "{mail:?}");
     let [text, html] = parts(&mail);
     let url = "https://example.org/men's/a";
     let expected = format!("Acme\n\nTrack it: {url}\n\nUnsubscribe ({PUBLIC_URL}/mail/preview)");
     ensure!(text == expected, "{text}");
-    says(&html, "On its way")?;
-    says(&html, "background-color:#0f766e")?;
-    says(&visit(&server, &mail, "GET", "c", "Reader").await?, url)?;
+    ensure_contains(&html, "On its way")?;
+    ensure_contains(&html, "background-color:#0f766e")?;
+    ensure_contains(&visit(&server, &mail, "GET", "c", "Reader").await?, url)?;
 
     // A change to the layout reaches the next message.
     put("brand", &brand.replace("# Acme", "# Acme Ltd")).await?;
     order(&client, "bob", "b").await?;
-    says(&relay.got()[1].part("text/plain"), "Acme Ltd")?;
+    ensure_contains(&relay.received()[1].part("text/plain"), "Acme Ltd")?;
 
     let used = client.delete_template("brand", "test").await.err();
-    says(&used.context("it was deleted")?.to_string(), "used by thanks")?;
-    ensure!(put("brand", THANKS).await.is_err() && put("thanks", brand).await.is_err());
+    ensure_contains(&used.context("it was deleted")?.to_string(), "used by thanks")?;
+    ensure!(put("brand", THANKS_TEMPLATE).await.is_err() && put("thanks", brand).await.is_err());
     let listed = server.commands().json(&["template", "list"]).await?;
     ensure!(listed[0]["is_layout"] == true && listed[1]["layout"] == "brand", "{listed}");
     Ok(())
@@ -219,7 +221,7 @@ async fn visit(
     let mut stream = TcpStream::connect(server.http_address()).await?;
     stream.write_all(request.as_bytes()).await?;
     let mut response = Vec::new();
-    tokio::time::timeout(PATIENCE, stream.read_to_end(&mut response)).await??;
+    tokio::time::timeout(WAIT_TIMEOUT, stream.read_to_end(&mut response)).await??;
     Ok(String::from_utf8_lossy(&response).into_owned())
 }
 
@@ -228,7 +230,7 @@ async fn opens_and_clicks_move_only_the_sending_execution_and_ignore_scanners() 
     let (server, relay, client) = start(true).await?;
     order(&client, "ann", "a").await?;
     order(&client, "ann", "b").await?;
-    let mail = relay.got().remove(0);
+    let mail = relay.received().remove(0);
 
     let stages = async || -> Result<Vec<String>> {
         let mut stages = Vec::new();
@@ -254,7 +256,7 @@ async fn opens_and_clicks_move_only_the_sending_execution_and_ignore_scanners() 
     ] {
         let response = visit(&server, &mail, method, kind, agent).await?;
         if kind == "c" {
-            says(&response, &format!("location: {LINK}\r\n"))?;
+            ensure_contains(&response, &format!("location: {LINK}\r\n"))?;
         }
         let found = stages().await?;
         ensure!(found == [stage, "mailed"], "{method} {kind} {agent}: {found:?}");
@@ -268,11 +270,11 @@ async fn the_report_counts_each_email_once_and_follows_it_to_a_new_version() -> 
     for who in ["ann", "bo", "cy"] {
         order(&client, who, "a").await?;
     }
-    let moved = ORDER.replace("enter: [{ email", "enter: [{ log: placed }, { email");
+    let moved = ORDER_JOURNEY.replace("enter: [{ email", "enter: [{ log: placed }, { email");
     publish(&client, &moved).await?;
     order(&client, "di", "a").await?;
 
-    let mails = relay.got();
+    let mails = relay.received();
     for (mail, kind, agent) in [
         (0, "o", "Phone"),
         (0, "o", "Laptop"),
@@ -297,12 +299,12 @@ async fn the_report_counts_each_email_once_and_follows_it_to_a_new_version() -> 
     ensure!(all == ["stage/placed/enter/1 thanks 4 3 2"], "{all:?}");
     ensure!(first == ["stage/placed/enter/0 thanks 3 2 2"], "{first:?}");
 
-    let text = server.commands().ends(0, &["journey", "report", "order"]).await?;
-    says(&text, "email thanks  placed/enter/1     4       3        2        0       0")?;
+    let text = server.commands().expect_exit(0, &["journey", "report", "order"]).await?;
+    ensure_contains(&text, "email thanks  placed/enter/1     4       3        2        0       0")?;
     source::agrees_with_the_counts(&server, &relay, &client).await
 }
 
-const WELCOME: &str = r#"
+const WELCOME_JOURNEY: &str = r#"
 journey: welcome
 entry: [{ on: web.signup }]
 stages:
@@ -320,7 +322,7 @@ async fn try_renders_templates_and_fails_as_production_would() -> Result<()> {
         let tests = format!(
             "tests: [{{ test: t, customer: {{ id: ann }}, steps: [{{ signal: web.signup, attributes: {attributes} }}] }}]"
         );
-        let mut tried = client.try_journey(WELCOME, &tests).await?;
+        let mut tried = client.try_journey(WELCOME_JOURNEY, &tests).await?;
         let mut step = tried.tests.remove(0).steps.remove(0);
         let stage = step.why.and_then(|why| why.execution).unwrap_or_default().stage;
         Ok((tried.passed, step.actions.remove(0), stage))
@@ -332,7 +334,7 @@ async fn try_renders_templates_and_fails_as_production_would() -> Result<()> {
     client.put_template("hello", hello, None, "test").await?;
     let (passed, email, stage) = attempt("{}").await?;
     ensure!(!passed && stage == "lost", "{stage}");
-    says(&email.error, "customer.name has never arrived")?;
+    ensure_contains(&email.error, "customer.name has never arrived")?;
     let (passed, email, stage) = attempt("{ name: Ann }").await?;
     ensure!(passed && stage == "greeted" && email.subject == "Hello Ann", "{email:?}");
     let (passed, email, _) = attempt("{ name: null }").await?;
@@ -343,9 +345,9 @@ async fn try_renders_templates_and_fails_as_production_would() -> Result<()> {
 }
 
 /// A running `sojourn dev`, which is killed when dropped.
-struct Dev(Child);
+struct DevServer(Child);
 
-impl Drop for Dev {
+impl Drop for DevServer {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
@@ -362,17 +364,17 @@ async fn collects_mail(nodes: &str) -> Result<()> {
         .args(["--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"])
         .stdin(Stdio::null())
         .stderr(std::fs::File::create(&log)?);
-    let _dev = Dev(command.spawn()?);
-    let url = until("dev has started", PATIENCE, async || {
+    let _dev = DevServer(command.spawn()?);
+    let url = until("dev has started", WAIT_TIMEOUT, async || {
         let log = std::fs::read_to_string(&log)?;
         let rest = log.split_once(" --server ").map(|(_, rest)| rest);
         Ok(rest.and_then(|rest| Some(rest.split_once(' ')?.0.to_owned())))
     })
     .await?;
     let client = Client::connect(&url).await?;
-    let cli = Cli::of(&url);
-    client.put_template("thanks", THANKS, None, "test").await?;
-    let published = client.publish(ORDER, "test").await?;
+    let cli = Cli::new(&url);
+    client.put_template("thanks", THANKS_TEMPLATE, None, "test").await?;
+    let published = client.publish(ORDER_JOURNEY, "test").await?;
     ensure!(published.problems.is_empty(), "{:?}", published.problems);
     for n in 0..8 {
         order(&client, &format!("c{n}"), "a").await?;
@@ -383,19 +385,19 @@ async fn collects_mail(nodes: &str) -> Result<()> {
     for summary in listed {
         let id = summary["id"].as_str().unwrap_or_default();
         let message = client.inbox_message(id).await?;
-        says(message.email.unwrap_or_default().text(), "Dear Smith")?;
+        ensure_contains(message.email.unwrap_or_default().text(), "Dear Smith")?;
     }
     ensure!(client.inbox("C3+", 0).await?.messages.len() == 1);
 
     let test = ["template", "test", "thanks", "--customer", "id=c1", "--to", "me@example.org"];
     let sent = cli.json(&test).await?;
-    says(&sent["warnings"].to_string(), "listen.public_url")?;
+    ensure_contains(&sent["warnings"].to_string(), "listen.public_url")?;
     let newest = cli.json(&["inbox", "show"]).await?;
     ensure!(newest["id"] == sent["inbox_id"] && newest["test"] == true, "{newest}");
     ensure!(newest["email"] == sent["email"], "{newest}");
 
-    cli.ends(0, &["customer", "erase", "id=c1", "--reason", "request"]).await?;
-    until("their message and the test are gone", PATIENCE, async || {
+    cli.expect_exit(0, &["customer", "erase", "id=c1", "--reason", "request"]).await?;
+    until("their message and the test are gone", WAIT_TIMEOUT, async || {
         let left = client.inbox("", 0).await?.messages;
         let is_theirs =
             left.iter().any(|m| m.test || m.customer.as_ref().is_some_and(|c| c.value == "c1"));

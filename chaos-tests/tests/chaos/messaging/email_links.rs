@@ -1,10 +1,10 @@
 //! Which customer an email's tracking and unsubscribe links affect. Links from before an erasure
 //! must not recreate the customer.
 
-use crate::compatibility::upgrade::start_on_kept_with;
+use crate::compatibility::upgrade::start_on_fixture_with;
 use crate::privacy::erasure::is_refused;
 use crate::support::mailing::{Shop, eventually, with_relay};
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use jiff::{SignedDuration, Timestamp};
@@ -17,7 +17,7 @@ use sojourn_client::{Identifier, Read};
 use std::time::Duration;
 
 /// A journey that every email event starts, which shows whom the event was attributed to.
-const LISTENER: &str = "
+const LISTENER_JOURNEY: &str = "
 journey: listener
 entry: [{ on: [email.opened, email.clicked, email.bounced, email.sent, sendgrid.open, friend.thanked] }]
 stages: [{ stage: heard, end: done }]
@@ -51,9 +51,9 @@ async fn open() -> Result<Shop> {
         .env("SOJOURN_EMAIL__TRACKING", "true")
         .env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")
         .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
-    let server = start_on_kept_with("0.2.0", setup).await?;
+    let server = start_on_fixture_with("0.2.0", setup).await?;
     let client = server.client()?;
-    publish(&client, LISTENER).await?;
+    publish(&client, LISTENER_JOURNEY).await?;
     for (name, keys, ..) in READERS {
         publish(&client, &journey(name, &format!("{keys}, {CONTENT}"))).await?;
     }
@@ -79,11 +79,11 @@ async fn mail(shop: &Shop, journey: &str, who: &str) -> Result<Option<Mail>> {
         "unclear" => json!({}),
         _ => json!({ "email": home, format!("{journey}_email"): to }),
     };
-    let before = shop.relay.got().len();
+    let before = shop.relay.received().len();
     let news = event(&format!("news.{journey}"), &customer(who));
     send(&shop.client, news.data(&json!({ "to": to }))?.attributes(&attributes)?).await?;
-    shop.settled(who, journey).await?;
-    Ok(shop.relay.got().into_iter().nth(before))
+    shop.wait_until_settled(who, journey).await?;
+    Ok(shop.relay.received().into_iter().nth(before))
 }
 
 fn token(mail: &Mail, kind: &str) -> Option<String> {
@@ -100,7 +100,7 @@ async fn use_links(shop: &Shop, mail: &Mail) -> Result<()> {
         }
     }
     let token = token(mail, "u").context("an unsubscribe link")?;
-    says(&mail.part("text/plain"), &token)?;
+    ensure_contains(&mail.part("text/plain"), &token)?;
     let url = format!("http://{}/mail/u/{token}", shop.server.http_address());
     ensure!(http::post(&url, &[], "").await?.status == 200);
     Ok(())
@@ -132,20 +132,21 @@ async fn links_act_for_the_person_who_received_them() -> Result<()> {
     }
     for ((name, _, opens, opts_out), who, received) in sent {
         if name == "own" {
-            shop.tell("crm.changed", &who, json!({ "email": "moved@example.org" })).await?;
+            shop.send_with_attributes("crm.changed", &who, json!({ "email": "moved@example.org" }))
+                .await?;
         }
         use_links(&shop, &received).await?;
         let timeline = run(&shop, &format!("execution timeline --customer id={who}")).await?;
         ensure!(timeline.contains("email.opened") == opens, "{timeline}");
         ensure!(has_opted_out(&shop, &customer(&who)).await? == opts_out, "{who}");
         if !opts_out {
-            shop.tell("email.subscribed", &who, json!({})).await?;
+            shop.send_with_attributes("email.subscribed", &who, json!({})).await?;
         }
         ensure!(mail(&shop, name, &who).await?.is_none(), "{who} got more mail");
     }
 
     let merged = mail(&shop, "own", "merged").await?.context("an email")?;
-    shop.start("crm.changed", "survivor").await?;
+    shop.send_with_address("crm.changed", "survivor").await?;
     run(&shop, "customer merge id=merged --into id=survivor --reason test").await?;
     use_links(&shop, &merged).await?;
     ensure!(has_opted_out(&shop, &customer("survivor")).await?);
@@ -159,7 +160,7 @@ async fn links_act_for_the_person_who_received_them() -> Result<()> {
     Ok(())
 }
 
-const REFERRAL: &str = r#"
+const REFERRAL_JOURNEY: &str = r#"
 journey: referral
 entry: [{ on: friend.joined }]
 stages:
@@ -176,8 +177,8 @@ async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()>
     let shop = open().await?;
     let client = &shop.client;
     let before = Timestamp::now();
-    publish(client, REFERRAL).await?;
-    shop.tell("friend.joined", "friend", json!({ "referrer": "gone8" })).await?;
+    publish(client, REFERRAL_JOURNEY).await?;
+    shop.send_with_attributes("friend.joined", "friend", json!({ "referrer": "gone8" })).await?;
     let mut sent = Vec::new();
     let readers = ["gone8", "back8", "gone9", "back9", "gone-merged"];
     for who in readers {
@@ -189,14 +190,14 @@ async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()>
     let others =
         ["gone-survivor", "gone-by-key", "gone-by-address", "gone-earlier", "gone-bounced"];
     for who in others {
-        shop.start("crm.changed", who).await?;
+        shop.send_with_address("crm.changed", who).await?;
     }
     run(&shop, "customer merge id=gone-merged --into id=gone-survivor --reason test").await?;
     let national = json!({ "phone": "(500) 555-0199" });
-    shop.tell("crm.changed", "gone-by-address", national).await?;
+    shop.send_with_attributes("crm.changed", "gone-by-address", national).await?;
     shop.relay.refuse("gone-bounced", "550 5.1.1 gone-bounced@example.org is unknown");
     shop.relay.stall(Some(Step::Recipient));
-    shop.start("news.own", "gone-bounced").await?;
+    shop.send_with_address("news.own", "gone-bounced").await?;
     eventually("the relay is asked", || shop.relay.stalled() == 1).await?;
     for who in readers[..4].iter().chain(&others) {
         run(&shop, &format!("customer erase id={who} --reason test")).await?;
@@ -206,7 +207,7 @@ async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()>
     eventually("the deduplication window ends", || Timestamp::now() > window_ends).await?;
 
     for who in ["back8", "back9"] {
-        shop.start("crm.changed", who).await?;
+        shop.send_with_address("crm.changed", who).await?;
     }
     for mail in &sent {
         use_links(&shop, mail).await?;
@@ -221,13 +222,16 @@ async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()>
         event("sms.delivered", &Identifier::new("phone", "+15005550199")),
         old_row.attributes(&json!({ "unsubscribed": true, "name": "Ann" }))?,
     ] {
-        says(&send(client, late).await?.notes.concat(), "has been erased")?;
+        ensure_contains(&send(client, late).await?.notes.concat(), "has been erased")?;
     }
     run(&shop, "customer unsubscribe id=gone-by-key").await?;
     run(&shop, "suppression add +15005550199").await?;
     ensure!(!run(&shop, "suppression export").await?.contains("5005550199"));
-    shop.tell("friend.paid", "friend", json!({})).await?;
-    says(&shop.settled("friend", "referral").await?, "the recipient has been erased")?;
+    shop.send_with_attributes("friend.paid", "friend", json!({})).await?;
+    ensure_contains(
+        &shop.wait_until_settled("friend", "referral").await?,
+        "the recipient has been erased",
+    )?;
 
     let hook = run(&shop, "hook put opens --type email.opened --customer email=/to").await?;
     let secret = hook.split("/hooks/").nth(1).and_then(|rest| rest.split_whitespace().next());
@@ -258,10 +262,10 @@ async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()>
     use_links(&shop, &new).await?;
     let named = event("friend.named", &customer("friend"));
     send(client, named.data(&json!({ "id": "gone-survivor" }))?).await?;
-    shop.settled("friend", "referral").await?;
+    shop.wait_until_settled("friend", "referral").await?;
     let timeline = run(&shop, "execution timeline --customer id=gone-survivor").await?;
     for kind in ["email.sent", "email.clicked", "email.unsubscribed", "friend.thanked"] {
-        says(&timeline, kind)?;
+        ensure_contains(&timeline, kind)?;
     }
     Ok(())
 }
@@ -297,7 +301,7 @@ async fn lint_finds_marketing_email_without_an_unsubscribe_link() -> Result<()> 
             published.live && published.problems.len() == expected.iter().len(),
             "{keys}: {found}"
         );
-        says(&found, expected.unwrap_or("[]"))?;
+        ensure_contains(&found, expected.unwrap_or("[]"))?;
     }
     Ok(())
 }

@@ -8,7 +8,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 /// A second open, or a click with no open before it, leads to the stage `wrong`.
-const NEWS: &str = r#"
+const NEWS_JOURNEY: &str = r#"
 journey: news
 entry: [{ on: web.signup }]
 stages:
@@ -26,9 +26,9 @@ stages:
 
 /// Sends a customer the email, and returns the paths of its tracking image and its two links.
 async fn links(shop: &Shop, who: &str) -> Result<[String; 3]> {
-    shop.start("web.signup", who).await?;
-    shop.settled(who, "news").await?;
-    let html = shop.relay.got().pop().context("an email")?.part("text/html");
+    shop.send_with_address("web.signup", who).await?;
+    shop.wait_until_settled(who, "news").await?;
+    let html = shop.relay.received().pop().context("an email")?.part("text/html");
     let path = |route: &str, n: usize| {
         let rest = html.split(route).nth(n).with_context(|| html.clone())?;
         anyhow::Ok(format!("{route}{}", rest.split('"').next().unwrap_or_default()))
@@ -51,7 +51,7 @@ async fn a_click_is_preceded_by_one_open() -> Result<()> {
         .env("SOJOURN_EMAIL__TRACKING", "true")
         .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost/");
     let shop = Shop::open(setup).await?;
-    publish(&shop.client, NEWS).await?;
+    publish(&shop.client, NEWS_JOURNEY).await?;
 
     let [image, first, second] = links(&shop, "ann").await?;
     for (path, agent) in [(&first, "laptop"), (&second, "phone"), (&image, "laptop")] {

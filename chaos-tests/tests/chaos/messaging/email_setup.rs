@@ -1,20 +1,20 @@
 //! Saved email settings, and uploaded pictures.
 
-use crate::support::mailing::{OFFER, Shop, eventually, with_relay};
-use crate::support::{publish, says};
+use crate::support::mailing::{OFFER_JOURNEY, Shop, eventually, with_relay};
+use crate::support::{ensure_contains, publish};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::cli::Cli;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::mail::{MailRelay, Step};
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::DEADLINE_MAX;
 use sojourn_client::wire::EmailSettings;
 
 async fn run(cli: &Cli, code: i32, command: &str) -> Result<String> {
-    cli.ends(code, &Vec::from_iter(command.split_whitespace())).await
+    cli.expect_exit(code, &Vec::from_iter(command.split_whitespace())).await
 }
 
 async fn without_relay() -> Result<Shop> {
@@ -34,25 +34,25 @@ async fn use_relay(cli: &Cli, code: i32, relay: &MailRelay) -> Result<String> {
 async fn waiting_email_follows_the_saved_settings() -> Result<()> {
     let shop = without_relay().await?;
     let cli = shop.server.commands();
-    publish(&shop.client, OFFER).await?;
-    ensure!(!shop.offer("ann", "ann@example.org").await?);
+    publish(&shop.client, OFFER_JOURNEY).await?;
+    ensure!(!shop.send_offer("ann", "ann@example.org").await?);
     use_relay(&cli, 0, &shop.relay).await?;
     run(&cli, 0, "relay test --to me@example.org").await?;
-    says(&run(&cli, 0, "audit list --all").await?, "EmailSetup.SendTest")?;
+    ensure_contains(&run(&cli, 0, "audit list --all").await?, "EmailSetup.SendTest")?;
 
     shop.relay.stall(Some(Step::End));
-    shop.start("shop.offer", "bo").await?;
+    shop.send_with_address("shop.offer", "bo").await?;
     eventually("an email has started", || shop.relay.stalled() == 1).await?;
-    shop.start("shop.offer", "cy").await?;
+    shop.send_with_address("shop.offer", "cy").await?;
     let next = MailRelay::listen(0).await?;
     use_relay(&cli, 0, &next).await?;
     shop.relay.stall(None);
-    shop.settled("cy", "offer").await?;
-    ensure!(shop.relay.asked() == ["me@example.org", "bo@example.org"]);
+    shop.wait_until_settled("cy", "offer").await?;
+    ensure!(shop.relay.attempted_recipients() == ["me@example.org", "bo@example.org"]);
 
     run(&cli, 0, "relay delete").await?;
-    ensure!(!shop.offer("dan", "dan@example.org").await?);
-    ensure!(next.asked() == ["cy@example.org"]);
+    ensure!(!shop.send_offer("dan", "dan@example.org").await?);
+    ensure!(next.attempted_recipients() == ["cy@example.org"]);
     Ok(())
 }
 
@@ -72,8 +72,8 @@ async fn a_relay_password_requires_an_encryption_key_and_is_not_reused_for_anoth
 
     let first = settings(shop.relay.url(), "shop");
     ensure!(client.put_email_setup(first.clone(), "violet", "test").await.is_err());
-    says(&run(&cli, 0, "secret create-key").await?, "backups omit it")?;
-    says(&run(&cli, 0, "audit list --all").await?, "Secrets.CreateKey")?;
+    ensure_contains(&run(&cli, 0, "secret create-key").await?, "backups omit it")?;
+    ensure_contains(&run(&cli, 0, "audit list --all").await?, "Secrets.CreateKey")?;
     client.put_email_setup(first.clone(), "violet", "test").await?;
     run(&cli, 0, "secret create-key").await?;
     ensure!(client.put_email_setup(first, "", "test").await?.has_password);
@@ -84,10 +84,16 @@ async fn a_relay_password_requires_an_encryption_key_and_is_not_reused_for_anoth
         settings(shop.relay.url(), "other"),
     ] {
         let refused = client.put_email_setup(changed, "", "test").await.err();
-        says(&refused.context("the password was kept")?.to_string(), "enter the password")?;
+        ensure_contains(
+            &refused.context("the password was kept")?.to_string(),
+            "enter the password",
+        )?;
     }
 
-    says(&run(&cli, 1, "secret remove email_relay_password --cluster").await?, "used by relay")?;
+    ensure_contains(
+        &run(&cli, 1, "secret remove email_relay_password --cluster").await?,
+        "used by relay",
+    )?;
     run(&cli, 0, "relay set --user=").await?;
     ensure!(!client.email_setup().await?.has_password);
     Ok(())
@@ -102,9 +108,9 @@ async fn pictures_are_sent_pulled_and_restored() -> Result<()> {
     use_relay(&cli, 0, &shop.relay).await?;
     std::fs::write(format!("{dir}/t.md"), "Subject: Hi\n\n![Logo](picture:logo.gif)")?;
     run(&cli, 0, &format!("template put hello {dir}/t.md")).await?;
-    says(&run(&cli, 1, "template preview hello").await?, "`logo.gif` does not exist")?;
+    ensure_contains(&run(&cli, 1, "template preview hello").await?, "`logo.gif` does not exist")?;
     let path = client.put_picture("logo.gif", b"GIF89a one".to_vec(), false, "test").await?.path;
-    says(&run(&cli, 1, "template preview hello").await?, "without a public URL")?;
+    ensure_contains(&run(&cli, 1, "template preview hello").await?, "without a public URL")?;
     let mut largest = b"\x89PNG\r\n\x1a\n".to_vec();
     largest.resize(1 << 20, 0xff);
     client.put_picture("large.png", largest.clone(), false, "test").await?;
@@ -116,22 +122,22 @@ async fn pictures_are_sent_pulled_and_restored() -> Result<()> {
     ] {
         ensure!(client.put_picture(name, data, false, "test").await.is_err(), "{name}");
     }
-    says(&run(&cli, 1, "picture delete logo.gif").await?, "`hello` uses")?;
+    ensure_contains(&run(&cli, 1, "picture delete logo.gif").await?, "`hello` uses")?;
 
     run(&cli, 0, "relay set --public-url https://mail.example.org/").await?;
-    publish(client, &OFFER.replace("subject: Offer, text: x", "template: hello")).await?;
-    ensure!(shop.offer("ann", "ann@example.org").await?);
+    publish(client, &OFFER_JOURNEY.replace("subject: Offer, text: x", "template: hello")).await?;
+    ensure!(shop.send_offer("ann", "ann@example.org").await?);
     let cleared = cli.run(["relay", "set", "--public-url="]).await?;
-    says(&String::from_utf8_lossy(&cleared.stderr), "need a public URL")?;
-    let mail = shop.relay.got().remove(0);
-    says(&mail.part("text/html"), &format!("src=\"https://mail.example.org{path}\""))?;
-    says(&mail.header("List-Unsubscribe"), "https://mail.example.org/mail/u/")?;
+    ensure_contains(&String::from_utf8_lossy(&cleared.stderr), "need a public URL")?;
+    let mail = shop.relay.received().remove(0);
+    ensure_contains(&mail.part("text/html"), &format!("src=\"https://mail.example.org{path}\""))?;
+    ensure_contains(&mail.header("List-Unsubscribe"), "https://mail.example.org/mail/u/")?;
     client.put_picture("logo.gif", b"GIF89a two".to_vec(), true, "test").await?;
 
     run(&cli, 0, &format!("pull {dir}/files")).await?;
     ensure!(std::fs::read(format!("{dir}/files/uploaded-pictures/large.png"))? == largest);
     client.delete_picture("large.png", "test").await?;
-    says(&run(&cli, 0, &format!("apply {dir}/files")).await?, "1 change applied")?;
+    ensure_contains(&run(&cli, 0, &format!("apply {dir}/files")).await?, "1 change applied")?;
     std::fs::remove_dir_all(format!("{dir}/files/uploaded-pictures"))?;
     run(&cli, 0, &format!("apply {dir}/files --prune")).await?;
     ensure!(client.picture("large.png").await?.data == largest);
@@ -141,9 +147,12 @@ async fn pictures_are_sent_pulled_and_restored() -> Result<()> {
     let other = client.with_workspace("other");
     ensure!(other.pictures().await?.len() == 1);
     other.put_picture("logo.gif", b"GIF89a own".to_vec(), true, "test").await?;
-    says(&run(&cli, 0, "journey copy offer --to other --replace").await?, "picture:logo.gif")?;
+    ensure_contains(
+        &run(&cli, 0, "journey copy offer --to other --replace").await?,
+        "picture:logo.gif",
+    )?;
     ensure!(other.picture("logo.gif").await?.data == "GIF89a own");
-    let inline = OFFER
+    let inline = OFFER_JOURNEY
         .replace("journey: offer", "journey: inline")
         .replace("text: x", r#"text: x, html: '<img src="picture:large.png">'"#);
     publish(client, &inline).await?;
@@ -154,21 +163,21 @@ async fn pictures_are_sent_pulled_and_restored() -> Result<()> {
         [("workspace delete other --yes", 404), ("workspace restore other", 200)]
     {
         run(&cli, 0, command).await?;
-        ensure!(http::ask(shop.server.http_address(), &own).await?.0 == status);
+        ensure!(http::get(shop.server.http_address(), &own).await?.0 == status);
     }
 
     let place = format!("{dir}/backups");
     run(&cli, 0, &format!("backup now --to {place}")).await?;
-    let (copy, _) = restored(&place, Setup::default()).await?;
-    says(&http::ask(copy.http_address(), &path).await?.1, "GIF89a two")?;
-    ensure!(http::ask(copy.http_address(), "/mail/i/default/0/logo.gif").await?.0 == 404);
-    says(&run(&copy.commands(), 0, "relay show").await?, &shop.relay.url())?;
+    let (copy, _) = restore_server(&place, Setup::default()).await?;
+    ensure_contains(&http::get(copy.http_address(), &path).await?.1, "GIF89a two")?;
+    ensure!(http::get(copy.http_address(), "/mail/i/default/0/logo.gif").await?.0 == 404);
+    ensure_contains(&run(&copy.commands(), 0, "relay show").await?, &shop.relay.url())?;
 
     let configured = MailRelay::listen(0).await?;
-    let (copy, _) = restored(&place, with_relay(Setup::default(), &configured.url())).await?;
+    let (copy, _) = restore_server(&place, with_relay(Setup::default(), &configured.url())).await?;
     let cli = copy.commands();
-    says(&run(&cli, 0, "relay show").await?, &configured.url())?;
-    says(&use_relay(&cli, 1, &shop.relay).await?, "takes precedence")
+    ensure_contains(&run(&cli, 0, "relay show").await?, &configured.url())?;
+    ensure_contains(&use_relay(&cli, 1, &shop.relay).await?, "takes precedence")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -178,16 +187,16 @@ async fn every_node_has_the_settings_and_serves_the_pictures() -> Result<()> {
     let client = cluster.client()?.with_deadline(DEADLINE_MAX);
     let relay = MailRelay::listen(0).await?;
     let cli = cluster.node(0).commands();
-    says(&run(&cli, 1, "secret create-key").await?, "several nodes")?;
+    ensure_contains(&run(&cli, 1, "secret create-key").await?, "several nodes")?;
     use_relay(&cli, 0, &relay).await?;
     let path = client.put_picture("logo.gif", b"GIF89a".to_vec(), false, "test").await?.path;
     for index in 0..2 {
         let node = cluster.node(index);
-        until("the node serves the picture", WHOLE, async || {
-            Ok((http::ask(node.http_address(), &path).await?.0 == 200).then_some(()))
+        until("the node serves the picture", HEALTHY_TIMEOUT, async || {
+            Ok((http::get(node.http_address(), &path).await?.0 == 200).then_some(()))
         })
         .await?;
-        says(&run(&node.commands(), 0, "relay show").await?, &relay.url())?;
+        ensure_contains(&run(&node.commands(), 0, "relay show").await?, &relay.url())?;
     }
     Ok(())
 }

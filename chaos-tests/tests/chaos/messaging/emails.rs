@@ -21,11 +21,11 @@ async fn with_relay() -> Result<(Server, MailRelay, Client)> {
 }
 
 /// A sign-up signal with these attributes.
-fn signed_up(who: &str, attributes: &serde_json::Value) -> Result<Signal> {
+fn sign_up_signal(who: &str, attributes: &serde_json::Value) -> Result<Signal> {
     Ok(signal("web.signup", &customer(who), who).attributes(attributes)?)
 }
 
-const WELCOME: &str = r#"
+const WELCOME_JOURNEY: &str = r#"
 journey: welcome
 entry: [{ on: web.signup }]
 stages:
@@ -44,7 +44,7 @@ stages:
   - { stage: lost, end: lost }
 "#;
 
-const HELLO: &str = "Subject: Hello {{ customer.name }}\n\nDear **{{ customer.name }}**, your code is [{{ vars.code }}](https://example.org/{{ vars.code }}).\n";
+const HELLO_TEMPLATE: &str = "Subject: Hello {{ customer.name }}\n\nDear **{{ customer.name }}**, your code is [{{ vars.code }}](https://example.org/{{ vars.code }}).\n";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_email_matches_its_template_and_customer_text_is_escaped() -> Result<()> {
@@ -52,19 +52,19 @@ async fn an_email_matches_its_template_and_customer_text_is_escaped() -> Result<
     relay.refuse("gone", "550 nobody of that name");
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("hello.md");
-    std::fs::write(&file, HELLO)?;
+    std::fs::write(&file, HELLO_TEMPLATE)?;
     let put = ["template", "put", "hello", &file.display().to_string()];
     let put = server.run(put).await?;
     ensure!(put.status.success(), "{put:?}");
-    publish(&client, WELCOME).await?;
+    publish(&client, WELCOME_JOURNEY).await?;
     let name = "Ann <b>\r\nBcc: all@example.org";
     let ann = serde_json::json!({ "email": "ann@example.org", "name": name });
-    send(&client, signed_up("ann", &ann)?).await?;
+    send(&client, sign_up_signal("ann", &ann)?).await?;
     until_execution(&client, &customer("ann"), "welcome", "has both", |e| {
         e.status() == Status::Completed && e.owed.is_empty()
     })
     .await?;
-    let got = relay.got();
+    let got = relay.received();
     ensure!(got.len() == 2, "{got:?}");
     let first = &got[0];
     let second = &got[1];
@@ -80,7 +80,7 @@ async fn an_email_matches_its_template_and_customer_text_is_escaped() -> Result<
     ensure!(second.header("Subject").starts_with("Your name, Ann"), "{}", second.raw);
 
     let gone = serde_json::json!({ "email": "gone@example.org", "name": "Gone" });
-    send(&client, signed_up("gone", &gone)?).await?;
+    send(&client, sign_up_signal("gone", &gone)?).await?;
     // The bounce signal is processed before the action's failure, so wait for both the stage and
     // the incident.
     until_execution(&client, &customer("gone"), "welcome", "is lost", |e| {
@@ -89,18 +89,18 @@ async fn an_email_matches_its_template_and_customer_text_is_escaped() -> Result<
     .await?;
     // An unsubscribed customer gets no email, and the timeline records why.
     let no = serde_json::json!({ "email": "eve@example.org", "name": "Eve", "unsubscribed": true });
-    send(&client, signed_up("eve", &no)?).await?;
+    send(&client, sign_up_signal("eve", &no)?).await?;
     let eve = customer("eve");
     until_execution(&client, &eve, "welcome", "owes nothing", |e| e.owed.is_empty()).await?;
     ensure!(execution(&client, &eve, "welcome").await?.stage == "greeted");
-    ensure!(relay.got().len() == 2, "{:?}", relay.got());
+    ensure!(relay.received().len() == 2, "{:?}", relay.received());
     let shown = server.run(["execution", "timeline", "--customer", "id=eve"]).await?;
     let shown = String::from_utf8_lossy(&shown.stdout).into_owned();
     ensure!(shown.contains("unsubscribed"), "{shown}");
     Ok(())
 }
 
-const ORDER: &str = r#"
+const ORDER_JOURNEY: &str = r#"
 journey: order
 entry: [{ on: shop.paid }]
 stages:
@@ -118,7 +118,7 @@ stages:
   - { stage: thanked, end: done }
 "#;
 
-const BOSS: &str = r#"
+const BOSS_JOURNEY: &str = r#"
 journey: boss
 entry: [{ on: shop.order.ready }]
 instance_key: signal.data.of
@@ -135,8 +135,8 @@ async fn a_relay_outage_blocks_no_other_action_and_mail_is_delivered_after_recov
     let hook = Hook::listen(b"").await?;
     let crm = Endpoint { name: "crm".into(), url: hook.url().into(), ..Endpoint::default() };
     client.put_endpoint(crm, "story").await?;
-    publish(&client, BOSS).await?;
-    publish(&client, ORDER).await?;
+    publish(&client, BOSS_JOURNEY).await?;
+    publish(&client, ORDER_JOURNEY).await?;
 
     for n in 0..20 {
         let who = customer(&format!("c{n}"));
@@ -149,7 +149,7 @@ async fn a_relay_outage_blocks_no_other_action_and_mail_is_delivered_after_recov
         until_execution(&client, &who, "order", "goes on", |e| e.stage == "thanked").await?;
     }
 
-    let got = hook.got();
+    let got = hook.received();
     ensure!(got.len() == 20, "{} updates", got.len());
     let one = got.iter().find(|g| g.body["id"] == "c7").map(|g| &g.body);
     let expected = serde_json::json!({
@@ -163,15 +163,15 @@ async fn a_relay_outage_blocks_no_other_action_and_mail_is_delivered_after_recov
     ensure!(boss.runs.len() == 20, "{:?}", boss.runs);
 
     let relay = MailRelay::listen(port).await?;
-    let all = || async { Ok((relay.got().len() >= 20).then_some(())) };
+    let all = || async { Ok((relay.received().len() >= 20).then_some(())) };
     sojourn_chaos_tests::wait::until("all mail arrives", Duration::from_secs(60), all).await?;
     let ids: std::collections::BTreeSet<String> =
-        relay.got().iter().map(|m| m.header("Message-ID")).collect();
+        relay.received().iter().map(|m| m.header("Message-ID")).collect();
     ensure!(ids.len() == 20, "{ids:?}");
     Ok(())
 }
 
-const READER: &str = r#"
+const READER_JOURNEY: &str = r#"
 journey: reader
 entry: [{ on: web.signup }]
 reentry: { mode: after_exit }
@@ -187,7 +187,7 @@ stages:
     end: done
 "#;
 
-const BILL: &str = r#"
+const BILL_JOURNEY: &str = r#"
 journey: bill
 entry: [{ on: shop.billed }]
 reentry: { mode: after_exit }
@@ -211,15 +211,15 @@ async fn opens_clicks_and_unsubscribes_reach_the_journey() -> Result<()> {
     let client = server.client()?;
     let ask = "Subject: Hello\n\n[Look](https://example.org/?a=1&b=2), or [no more](unsubscribe:)";
     client.put_template("ask", ask, None, "story").await?;
-    publish(&client, READER).await?;
-    publish(&client, BILL).await?;
+    publish(&client, READER_JOURNEY).await?;
+    publish(&client, BILL_JOURNEY).await?;
 
     let known = serde_json::json!({ "email": "ann@example.org" });
-    send(&client, signed_up("ann", &known)?).await?;
+    send(&client, sign_up_signal("ann", &known)?).await?;
     let ann = customer("ann");
     until_execution(&client, &ann, "reader", "has its e-mail", |e| e.owed.is_empty()).await?;
 
-    let mail = relay.got().remove(0);
+    let mail = relay.received().remove(0);
     let html = mail.part("text/html");
     let link = |kind: &str| -> Result<String> {
         let from = format!("http://localhost/mail/{kind}/");
@@ -245,10 +245,10 @@ async fn opens_clicks_and_unsubscribes_reach_the_journey() -> Result<()> {
     // does.
     ensure!(server.http(&link("u")?).await?.0 == 200);
     let bill = async |id: &str| -> Result<Vec<String>> {
-        let before = relay.got().len();
+        let before = relay.received().len();
         send(&client, signal("shop.billed", &ann, id)).await?;
         until_execution(&client, &ann, "bill", "owes nothing", |e| e.owed.is_empty()).await?;
-        Ok(relay.got()[before..].iter().map(|m| m.header("Subject")).collect())
+        Ok(relay.received()[before..].iter().map(|m| m.header("Subject")).collect())
     };
     ensure!(bill("b1").await? == ["News", "Bill"]);
 
@@ -283,13 +283,13 @@ async fn caps_and_quiet_hours_apply_across_journeys_and_restarts() -> Result<()>
     // Four journeys send an email at once, but the cap allows only two.
     send(&client, signal("web.news", &ann, "n1")).await?;
     all_done(&client, &ann).await?;
-    ensure!(relay.got().len() == 2, "{:?}", relay.got());
+    ensure!(relay.received().len() == 2, "{:?}", relay.received());
     server.kill()?;
-    server.again().await?;
+    server.restart().await?;
     let client = server.client()?;
     send(&client, signal("web.more", &ann, "n2")).await?;
     all_done(&client, &ann).await?;
-    ensure!(relay.got().len() == 2, "{:?}", relay.got());
+    ensure!(relay.received().len() == 2, "{:?}", relay.received());
     let shown = server.run(["execution", "timeline", "--customer", "id=ann"]).await?;
     let shown = String::from_utf8_lossy(&shown.stdout).into_owned();
     ensure!(shown.matches("at most 2 are allowed").count() == 6, "{shown}");
@@ -312,6 +312,6 @@ async fn caps_and_quiet_hours_apply_across_journeys_and_restarts() -> Result<()>
     let next = waits.owed[0].next.unwrap_or_default();
     let minutes = (next - now.timestamp().as_microsecond()) / 60_000_000;
     ensure!((28..=30).contains(&minutes), "{minutes} minutes: {waits:?}");
-    ensure!(relay.got().len() == 2, "{:?}", relay.got());
+    ensure!(relay.received().len() == 2, "{:?}", relay.received());
     Ok(())
 }

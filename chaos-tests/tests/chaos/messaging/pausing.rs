@@ -1,21 +1,21 @@
 //! Pausing, resuming and discarding outgoing messages.
 
-use crate::cluster::handovers::{NEWS, SCORE, SlowWorker, all_settled};
+use crate::cluster::handovers::{NEWS_JOURNEY, SCORE_JOURNEY, SlowWorker, wait_until_all_settled};
 use crate::support::mailing::{Shop, eventually, with_relay};
-use crate::support::{customer, execution, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, execution, publish, send, signal};
 use anyhow::{Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::cli::Cli;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::mail::{MailRelay, Step};
 use sojourn_chaos_tests::process::Setup;
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{DEADLINE_MAX, SendingScope};
 use std::time::Duration;
 
-const SYNC: &str = r#"
+const SYNC_JOURNEY: &str = r#"
 journey: sync
 entry: [{ on: shop.sync }]
 stages:
@@ -25,7 +25,7 @@ stages:
   - { stage: over, end: done }
 "#;
 
-const WELCOME: &str = r#"
+const WELCOME_JOURNEY: &str = r#"
 journey: welcome
 entry: [{ on: shop.joined }]
 stages:
@@ -42,11 +42,11 @@ stages:
 
 async fn run(cli: &Cli, code: i32, line: &str) -> Result<String> {
     let args: Vec<_> = line.split(' ').chain(["--deadline", "60s"]).collect();
-    cli.ends(code, &args).await
+    cli.expect_exit(code, &args).await
 }
 
 async fn until_status(cli: &Cli, words: &str) -> Result<()> {
-    until(words, WHOLE, async || {
+    until(words, HEALTHY_TIMEOUT, async || {
         let status = run(cli, 0, "sending status").await.unwrap_or_default();
         Ok(status.lines().any(|line| line == words).then_some(()))
     })
@@ -59,66 +59,66 @@ async fn paused_messages_wait_until_they_are_resumed_or_discarded() -> Result<()
     let cli = shop.server.commands();
     let hook = Hook::listen(b"").await?;
     run(&cli, 0, &format!("endpoint put crm --url {}", hook.url())).await?;
-    for journey in [NEWS, SCORE, SYNC] {
+    for journey in [NEWS_JOURNEY, SCORE_JOURNEY, SYNC_JOURNEY] {
         publish(&shop.client, journey).await?;
     }
-    says(&run(&cli, 1, "sending discard --yes").await?, "no pause")?;
-    says(&run(&cli, 1, "sending pause --workspace defualt").await?, "no workspace")?;
+    ensure_contains(&run(&cli, 1, "sending discard --yes").await?, "no pause")?;
+    ensure_contains(&run(&cli, 1, "sending pause --workspace defualt").await?, "no workspace")?;
 
     // Ann's email is in progress but can still be cancelled. The other emails are queued, and a
     // call is waiting for a worker.
     shop.relay.stall(Some(Step::Recipient));
-    shop.start("shop.news", "ann").await?;
+    shop.send_with_address("shop.news", "ann").await?;
     eventually("an email has started", || shop.relay.stalled() == 1).await?;
-    shop.start("shop.news", "bob").await?;
-    shop.start("shop.news", "cat").await?;
-    shop.start("shop.score", "ann").await?;
+    shop.send_with_address("shop.news", "bob").await?;
+    shop.send_with_address("shop.news", "cat").await?;
+    shop.send_with_address("shop.score", "ann").await?;
     let paused = run(&cli, 0, "sending pause --reason typo").await?;
-    says(&paused, "reason: typo\n3 waiting messages, 1 in flight")?;
+    ensure_contains(&paused, "reason: typo\n3 waiting messages, 1 in flight")?;
     shop.relay.stall(None);
     let worker = SlowWorker::start(&shop.client);
     worker.permits.add_permits(100);
-    shop.start("shop.sync", "ann").await?;
+    shop.send_with_address("shop.sync", "ann").await?;
     until_status(&cli, "6 waiting messages, 0 in flight").await?;
-    says(&run(&cli, 0, "cluster status").await?, "sending is paused")?;
+    ensure_contains(&run(&cli, 0, "cluster status").await?, "sending is paused")?;
 
     shop.server.kill()?;
-    shop.server.again().await?;
+    shop.server.restart().await?;
     until_status(&cli, "6 waiting messages, 0 in flight").await?;
-    says(&run(&cli, 1, "sending discard").await?, "use --yes")?;
+    ensure_contains(&run(&cli, 1, "sending discard").await?, "use --yes")?;
     run(&cli, 1, "sending discard --journey snyc --yes").await?;
     let discarded = run(&cli, 0, "sending discard --journey sync --yes").await?;
-    says(&discarded, "discarded: 2\n4 waiting messages")?;
-    says(&shop.timeline("ann", "sync").await?, "discarded while sending was paused")?;
-    shop.start("shop.sync", "bob").await?;
+    ensure_contains(&discarded, "discarded: 2\n4 waiting messages")?;
+    ensure_contains(&shop.timeline("ann", "sync").await?, "discarded while sending was paused")?;
+    shop.send_with_address("shop.sync", "bob").await?;
     run(&cli, 0, "suppression add cat@example.org").await?;
 
     run(&cli, 0, "sending pause --cluster").await?;
-    says(&run(&cli, 1, "sending resume").await?, "still paused")?;
+    ensure_contains(&run(&cli, 1, "sending resume").await?, "still paused")?;
     for who in ["ann", "bob"] {
         let pending = execution(&shop.client, &customer(who), "news").await?.owed;
         ensure!(pending[0].attempts == 0, "{pending:?}");
     }
-    let sent = || (shop.relay.got().len(), hook.got().len(), worker.calls());
+    let sent = || (shop.relay.received().len(), hook.received().len(), worker.calls());
     ensure!(sent() == (0, 0, 0), "{:?}", sent());
     run(&cli, 0, "sending resume --cluster").await?;
-    all_settled(&shop.client).await?;
+    wait_until_all_settled(&shop.client).await?;
     ensure!(sent() == (2, 2, 1), "{:?}", sent());
     ensure!(shop.subjects("cat@example.org").is_empty());
 
     // The backup records Dan's email as pending, although the original server then delivers it.
     shop.relay.stall(Some(Step::End));
-    shop.start("shop.news", "dan").await?;
+    shop.send_with_address("shop.news", "dan").await?;
     let place = shop.server.scratch().join("backups").display().to_string();
-    cli.ends(0, &["backup", "now", "--to", &place]).await?;
+    cli.expect_exit(0, &["backup", "now", "--to", &place]).await?;
     shop.relay.stall(None);
-    all_settled(&shop.client).await?;
-    let (copy, _) = restored(&place, with_relay(Setup::default(), &shop.relay.url())).await?;
+    wait_until_all_settled(&shop.client).await?;
+    let (copy, _) = restore_server(&place, with_relay(Setup::default(), &shop.relay.url())).await?;
     let cli = copy.commands();
     run(&cli, 0, "cluster begin-restored --pause-sending").await?;
-    says(&run(&cli, 0, "sending discard --cluster --yes").await?, "discarded: 1")?;
+    ensure_contains(&run(&cli, 0, "sending discard --cluster --yes").await?, "discarded: 1")?;
     run(&cli, 0, "sending resume --cluster").await?;
-    all_settled(&copy.client()?).await?;
+    wait_until_all_settled(&copy.client()?).await?;
     ensure!(shop.subjects("dan@example.org").len() == 1);
 
     // Waiting messages can still be discarded after a merge, a migration or a hold. An erasure
@@ -129,7 +129,7 @@ async fn paused_messages_wait_until_they_are_resumed_or_discarded() -> Result<()
     for who in ["merged", "migrated", "held", "erased"] {
         send(&client, signal("shop.sync", &customer(who), who)).await?;
     }
-    publish(&client, &SYNC.replace("7d", "8d")).await?;
+    publish(&client, &SYNC_JOURNEY.replace("7d", "8d")).await?;
     for change in [
         "customer merge id=merged --into id=dan",
         "execution migrate --customer id=migrated --journey sync --from 1 --to 2",
@@ -139,8 +139,8 @@ async fn paused_messages_wait_until_they_are_resumed_or_discarded() -> Result<()
         run(&cli, 0, &format!("{change} --reason test")).await?;
     }
     until_status(&cli, "6 waiting messages, 0 in flight").await?;
-    says(&run(&cli, 0, "sending discard --yes").await?, "discarded: 6")?;
-    ensure!(hook.got().len() == 2);
+    ensure_contains(&run(&cli, 0, "sending discard --yes").await?, "discarded: 6")?;
+    ensure!(hook.received().len() == 2);
     Ok(())
 }
 
@@ -153,8 +153,8 @@ async fn a_pause_and_its_discard_survive_a_failover() -> Result<()> {
     let client = cluster.client()?.with_deadline(DEADLINE_MAX);
     let other = client.with_workspace("other");
     let scope = SendingScope::Workspace;
-    publish(&client, NEWS).await?;
-    publish(&other, NEWS).await?;
+    publish(&client, NEWS_JOURNEY).await?;
+    publish(&other, NEWS_JOURNEY).await?;
     let news = |who: &str| {
         let address = json!({ "email": format!("{who}@example.org") });
         signal("shop.news", &customer(who), who).attributes(&address)
@@ -165,15 +165,17 @@ async fn a_pause_and_its_discard_survive_a_failover() -> Result<()> {
         send(&client, news(&format!("c{n}"))?).await?;
     }
     send(&other, news("unaffected")?).await?;
-    all_settled(&other).await?;
+    wait_until_all_settled(&other).await?;
     until_status(&cluster.commands(), "20 waiting messages, 0 in flight").await?;
 
-    let coordinator = cluster.place_of(cluster.view().await?.catalog_owner)?;
+    let coordinator = cluster.index_of(cluster.any_status().await?.catalog_owner)?;
     client.discard_messages(&paused.pauses[0], None, "test").await?;
     cluster.kill(coordinator)?;
     // However early it is tried, a resume cannot release the messages that are being discarded.
-    until("sending resumes", WHOLE, async || Ok(client.resume_sending(scope, "test").await.ok()))
-        .await?;
+    until("sending resumes", HEALTHY_TIMEOUT, async || {
+        Ok(client.resume_sending(scope, "test").await.ok())
+    })
+    .await?;
     ensure!(client.discard_messages(&paused.pauses[0], None, "test").await.is_err());
 
     // A handover that fails must not leave its shard paused.
@@ -182,8 +184,8 @@ async fn a_pause_and_its_discard_survive_a_failover() -> Result<()> {
     let transfers = (0..4).map(|shard| impatient.cluster_transfer(shard, dead, "test"));
     ensure!(futures::future::join_all(transfers).await.iter().any(Result::is_err));
     send(&client, news("later")?).await?;
-    all_settled(&client).await?;
-    let mut got: Vec<_> = relay.got().into_iter().map(|mail| mail.to).collect();
+    wait_until_all_settled(&client).await?;
+    let mut got: Vec<_> = relay.received().into_iter().map(|mail| mail.to).collect();
     got.dedup();
     ensure!(got == ["unaffected@example.org", "later@example.org"], "{got:?}");
     Ok(())
@@ -198,29 +200,29 @@ async fn a_long_pause_keeps_messages_in_order_and_a_merge_does_not_delay_them() 
     let hook = Hook::listen(b"").await?;
     run(&cli, 0, &format!("endpoint put crm --url {}", hook.url())).await?;
     run(&cli, 0, "identity put id").await?;
-    publish(&shop.client, WELCOME).await?;
-    publish(&shop.client, NEWS).await?;
+    publish(&shop.client, WELCOME_JOURNEY).await?;
+    publish(&shop.client, NEWS_JOURNEY).await?;
     run(&cli, 0, "sending pause").await?;
-    shop.start("shop.joined", "ann").await?;
-    shop.server.faults()?.clock(3_600_000_000)?;
+    shop.send_with_address("shop.joined", "ann").await?;
+    shop.server.faults()?.set_clock_ahead(3_600_000_000)?;
     until_status(&cli, "3 waiting messages, 0 in flight").await?;
     run(&cli, 0, "sending resume").await?;
-    all_settled(&shop.client).await?;
-    let subjects = Vec::from_iter(shop.relay.got().iter().map(|mail| mail.header("Subject")));
+    wait_until_all_settled(&shop.client).await?;
+    let subjects = Vec::from_iter(shop.relay.received().iter().map(|mail| mail.header("Subject")));
     ensure!(subjects == ["Welcome", "Reminder"], "{subjects:?}");
 
     // Cat is merged while her email is queued behind Bob's. The pause must still take it out of the
     // queue.
     shop.relay.stall(Some(Step::End));
-    shop.start("shop.news", "bob").await?;
+    shop.send_with_address("shop.news", "bob").await?;
     eventually("an email has started", || shop.relay.stalled() == 1).await?;
-    shop.start("shop.news", "cat").await?;
+    shop.send_with_address("shop.news", "cat").await?;
     run(&cli, 0, "customer merge id=cat --into id=ann --reason test").await?;
     run(&cli, 0, "sending pause").await?;
     shop.relay.stall(None);
     run(&cli, 0, "sending resume").await?;
-    all_settled(&shop.client).await?;
-    ensure!(shop.relay.got().len() == 4);
+    wait_until_all_settled(&shop.client).await?;
+    ensure!(shop.relay.received().len() == 4);
     Ok(())
 }
 
@@ -235,18 +237,18 @@ async fn test_messages_and_invitations_are_not_sent_during_a_pause() -> Result<(
     for scope in ["", " --cluster"] {
         run(&cli, 0, &format!("sending pause{scope}")).await?;
         for line in [&test_email, "alert test"] {
-            says(&run(&cli, 1, line).await?, "was not sent because sending is paused")?;
+            ensure_contains(&run(&cli, 1, line).await?, "was not sent because sending is paused")?;
         }
         if !scope.is_empty() {
             let invited = run(&cli, 0, "user invite bob@example.org --profile standard").await?;
-            says(&invited, "sending is paused for the cluster")?;
+            ensure_contains(&invited, "sending is paused for the cluster")?;
         }
         run(&cli, 0, &format!("sending resume{scope}")).await?;
     }
-    ensure!(shop.relay.asked().is_empty());
+    ensure!(shop.relay.attempted_recipients().is_empty());
     for line in [&test_email, "alert test"] {
         run(&cli, 0, line).await?;
     }
-    ensure!(shop.relay.got().len() == 2);
+    ensure!(shop.relay.received().len() == 2);
     Ok(())
 }

@@ -2,7 +2,7 @@
 //! inject headers.
 
 use crate::support::mailing::{Shop, eventually};
-use crate::support::{publish, says};
+use crate::support::{ensure_contains, publish};
 use anyhow::{Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::process::Setup;
@@ -10,7 +10,7 @@ use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::PreviewTemplateRequest;
 use std::time::Duration;
 
-const ORDER: &str = r#"
+const ORDER_JOURNEY: &str = r#"
 journey: order
 entry: [{ on: shop.order }]
 stages:
@@ -31,7 +31,7 @@ Subject: Grüße an {{ customer.name }} – schöne Äpfel für Sie
 async fn only_the_message_that_exceeds_its_budget_fails() -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
     shop.client.put_template("order", TEMPLATE, None, "test").await?;
-    publish(&shop.client, ORDER).await?;
+    publish(&shop.client, ORDER_JOURNEY).await?;
     let name = "=?utf-8?q?hidden?=";
     let attributes = |items: u32| json!({ "name": name, "email": format!("{items}@example.org"), "items": items });
     let preview = |items| {
@@ -41,22 +41,22 @@ async fn only_the_message_that_exceeds_its_budget_fails() -> Result<()> {
             ..Default::default()
         })
     };
-    says(&preview(9_000).await?.error, "exceeds the budget")?;
-    says(&preview(2).await?.warnings.concat(), "builds a URL with `+`")?;
+    ensure_contains(&preview(9_000).await?.error, "exceeds the budget")?;
+    ensure_contains(&preview(2).await?.warnings.concat(), "builds a URL with `+`")?;
 
-    shop.tell("shop.order", "ann", attributes(9_000)).await?;
+    shop.send_with_attributes("shop.order", "ann", attributes(9_000)).await?;
     until("the timeline has the reason", Duration::from_secs(60), async || {
         let timeline = shop.timeline("ann", "order").await?;
         Ok(timeline.contains("exceeds the budget").then_some(()))
     })
     .await?;
-    shop.tell("shop.order", "bob", attributes(2)).await?;
+    shop.send_with_attributes("shop.order", "bob", attributes(2)).await?;
     eventually("the other message arrives", || shop.relay.count() == 1).await?;
-    let mail = shop.relay.got().remove(0);
+    let mail = shop.relay.received().remove(0);
     ensure!(mail.to == "2@example.org");
     ensure!(mail.header("Subject") == format!("Grüße an {name} – schöne Äpfel für Sie"));
     for header in ["From", "To", "Reply-To"] {
-        says(&mail.header(header), name)?;
+        ensure_contains(&mail.header(header), name)?;
     }
     Ok(())
 }
@@ -67,15 +67,15 @@ async fn an_author_can_encode_a_subject_but_a_value_cannot() -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
     let template = format!("Subject: {SUBJECT}\n\nHello");
     shop.client.put_template("order", &template, None, "test").await?;
-    publish(&shop.client, ORDER).await?;
-    let inline = ORDER.replace("journey: order", "journey: inline");
+    publish(&shop.client, ORDER_JOURNEY).await?;
+    let inline = ORDER_JOURNEY.replace("journey: order", "journey: inline");
     let keys = format!("subject: '{SUBJECT}', text: Hello");
     publish(&shop.client, &inline.replace("template: order", &keys)).await?;
 
     let attributes = json!({ "name": "=?utf-8?q?hidden?=", "email": "ann@example.org" });
-    shop.tell("shop.order", "ann", attributes).await?;
+    shop.send_with_attributes("shop.order", "ann", attributes).await?;
     eventually("both messages arrive", || shop.relay.count() == 2).await?;
-    for mail in shop.relay.got() {
+    for mail in shop.relay.received() {
         let subject = mail.header("Subject");
         ensure!(subject == "Grüße an =?utf-8?q?hidden?=", "{subject}");
     }

@@ -1,7 +1,9 @@
 //! The SMTP client: classifying rejections, timeouts, TLS, authentication and the relay's health.
 
-use crate::support::mailing::{OFFER, Shop, eventually, with_relay};
-use crate::support::{customer, execution, publish, says, send, signal, until_execution};
+use crate::support::mailing::{OFFER_JOURNEY, Shop, eventually, with_relay};
+use crate::support::{
+    customer, ensure_contains, execution, publish, send, signal, until_execution,
+};
 use anyhow::{Context, Result, ensure};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use sojourn_chaos_tests::mail::Step;
@@ -12,14 +14,14 @@ use sojourn_client::wire::Execution;
 use std::process::Stdio;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-async fn retried(client: &Client, who: &str) -> Result<Execution> {
+async fn wait_for_retry(client: &Client, who: &str) -> Result<Execution> {
     until_execution(client, &customer(who), "offer", "is retried", |e| {
         e.owed.iter().any(|o| o.attempts > 0)
     })
     .await
 }
 
-async fn reaches(client: &Client, who: &str, stage: &str) -> Result<Execution> {
+async fn wait_for_stage(client: &Client, who: &str, stage: &str) -> Result<Execution> {
     until_execution(client, &customer(who), "offer", stage, |e| e.stage == stage).await
 }
 
@@ -27,7 +29,7 @@ async fn reaches(client: &Client, who: &str, stage: &str) -> Result<Execution> {
 async fn a_relay_error_is_reported_and_retried_instead_of_counting_as_a_bounce() -> Result<()> {
     let shop =
         Shop::open(Setup::default().env("SOJOURN_EMAIL__HELLO", "node1.example.org")).await?;
-    publish(&shop.client, OFFER).await?;
+    publish(&shop.client, OFFER_JOURNEY).await?;
     for (who, step, reply) in [
         ("ann", Step::Sender, "553 5.7.1 sender not verified"),
         ("bo", Step::Recipient, "554 5.7.1 relaying denied"),
@@ -35,18 +37,21 @@ async fn a_relay_error_is_reported_and_retried_instead_of_counting_as_a_bounce()
         ("di", Step::End, "354 out of step"),
     ] {
         shop.relay.refuse_at(step, "", reply);
-        shop.start("shop.offer", who).await?;
-        ensure!(retried(&shop.client, who).await?.stage == "offered", "{reply}");
-        says(&shop.server.commands().ends(1, &["cluster", "status"]).await?, reply)?;
-        says(&shop.server.http("/metrics").await?.1, "sojourn_email_relay_failing 1")?;
+        shop.send_with_address("shop.offer", who).await?;
+        ensure!(wait_for_retry(&shop.client, who).await?.stage == "offered", "{reply}");
+        ensure_contains(
+            &shop.server.commands().expect_exit(1, &["cluster", "status"]).await?,
+            reply,
+        )?;
+        ensure_contains(&shop.server.http("/metrics").await?.1, "sojourn_email_relay_failing 1")?;
         shop.relay.accept_all();
-        reaches(&shop.client, who, "sent").await?;
+        wait_for_stage(&shop.client, who, "sent").await?;
         shop.run(&["cluster", "status"]).await?;
     }
-    says(&shop.server.http("/metrics").await?.1, "sojourn_email_sent_total 4")?;
+    ensure_contains(&shop.server.http("/metrics").await?.1, "sojourn_email_sent_total 4")?;
     shop.relay.refuse("eve", "501 5.1.3 bad address syntax");
-    shop.start("shop.offer", "eve").await?;
-    reaches(&shop.client, "eve", "bounced").await?;
+    shop.send_with_address("shop.offer", "eve").await?;
+    wait_for_stage(&shop.client, "eve", "bounced").await?;
     shop.run(&["cluster", "status"]).await?;
     ensure!(shop.relay.greetings().iter().all(|name| name == "node1.example.org"));
     Ok(())
@@ -56,17 +61,17 @@ async fn a_relay_error_is_reported_and_retried_instead_of_counting_as_a_bounce()
 #[ignore = "slow"]
 async fn a_late_reply_is_never_taken_for_the_reply_to_another_message() -> Result<()> {
     let shop = Shop::open(Setup::default().env("SOJOURN_EMAIL__TIMEOUT_SECONDS", "2")).await?;
-    publish(&shop.client, OFFER).await?;
+    publish(&shop.client, OFFER_JOURNEY).await?;
     shop.relay.refuse_at(Step::End, "bo", "451 4.3.0 try later");
     shop.relay.stall(Some(Step::End));
-    shop.start("shop.offer", "ann").await?;
-    retried(&shop.client, "ann").await?;
-    says(&shop.timeline("ann", "offer").await?, "timed out")?;
+    shop.send_with_address("shop.offer", "ann").await?;
+    wait_for_retry(&shop.client, "ann").await?;
+    ensure_contains(&shop.timeline("ann", "offer").await?, "timed out")?;
     shop.relay.stall(None);
-    reaches(&shop.client, "ann", "sent").await?;
-    shop.start("shop.offer", "bo").await?;
-    ensure!(retried(&shop.client, "bo").await?.stage == "offered");
-    says(&shop.timeline("bo", "offer").await?, "451 4.3.0")?;
+    wait_for_stage(&shop.client, "ann", "sent").await?;
+    shop.send_with_address("shop.offer", "bo").await?;
+    ensure!(wait_for_retry(&shop.client, "bo").await?.stage == "offered");
+    ensure_contains(&shop.timeline("bo", "offer").await?, "451 4.3.0")?;
     ensure!(shop.subjects("bo@example.org").is_empty());
     Ok(())
 }
@@ -74,10 +79,10 @@ async fn a_late_reply_is_never_taken_for_the_reply_to_another_message() -> Resul
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_address_that_the_relay_does_not_support_fails_only_its_own_email() -> Result<()> {
     let shop = Shop::open(Setup::default().env("SOJOURN_EMAIL__CONNECTIONS", "2")).await?;
-    publish(&shop.client, OFFER).await?;
+    publish(&shop.client, OFFER_JOURNEY).await?;
     for n in 0..12 {
         let who = format!("c{n}");
-        ensure!(!shop.offer(&who, &format!("jörg{n}@example.org")).await?);
+        ensure!(!shop.send_offer(&who, &format!("jörg{n}@example.org")).await?);
         let failed = execution(&shop.client, &customer(&who), "offer").await?;
         ensure!(
             failed.stage == "offered" && failed.failed[0].error.contains("SMTPUTF8"),
@@ -85,15 +90,15 @@ async fn an_address_that_the_relay_does_not_support_fails_only_its_own_email() -
         );
     }
     shop.run(&["cluster", "status"]).await?;
-    ensure!(shop.offer("ann", "ann@müller.example").await?);
-    ensure!(shop.relay.asked() == ["ann@xn--mller-kva.example"]);
+    ensure!(shop.send_offer("ann", "ann@müller.example").await?);
+    ensure!(shop.relay.attempted_recipients() == ["ann@xn--mller-kva.example"]);
 
     shop.relay.stall(Some(Step::End));
     for n in 0..6 {
-        shop.start("shop.offer", &format!("d{n}")).await?;
+        shop.send_with_address("shop.offer", &format!("d{n}")).await?;
     }
     eventually("both connections are busy", || shop.relay.stalled() >= 2).await?;
-    says(&shop.server.http("/metrics").await?.1, "sojourn_email_sending 2")?;
+    ensure_contains(&shop.server.http("/metrics").await?.1, "sojourn_email_sending 2")?;
     Ok(())
 }
 
@@ -139,22 +144,28 @@ async fn starttls_and_login_work_with_a_third_party_server() -> Result<()> {
             .env("SSL_CERT_FILE", &write("ca.pem", &ca)?);
         let server = Server::start(setup).await?;
         let client = server.client()?;
-        publish(&client, OFFER).await?;
+        publish(&client, OFFER_JOURNEY).await?;
         let address = serde_json::json!({ "email": format!("{who}@example.org") });
         send(&client, signal("shop.offer", &customer(who), who).attributes(&address)?).await?;
         anyhow::Ok((server, client))
     };
     let url = format!("smtp://127.0.0.1:{starttls}?tls=required");
     let (server, client) = offer(url.clone(), authority()?.pem(), "eve").await?;
-    retried(&client, "eve").await?;
-    says(&server.commands().ends(1, &["cluster", "status"]).await?, "STARTTLS failed")?;
+    wait_for_retry(&client, "eve").await?;
+    ensure_contains(
+        &server.commands().expect_exit(1, &["cluster", "status"]).await?,
+        "STARTTLS failed",
+    )?;
     drop(server);
 
     let (server, client) = offer(url, trusted.pem(), "ann").await?;
-    retried(&client, "ann").await?;
-    says(&server.commands().ends(1, &["cluster", "status"]).await?, "logging in was refused: 535")?;
+    wait_for_retry(&client, "ann").await?;
+    ensure_contains(
+        &server.commands().expect_exit(1, &["cluster", "status"]).await?,
+        "logging in was refused: 535",
+    )?;
     write("password", "s3cret pass\n")?;
-    reaches(&client, "ann", "sent").await?;
+    wait_for_stage(&client, "ann", "sent").await?;
     ensure!(
         lines.next_line().await?.as_deref()
             == Some("ann@example.org encrypted=True authenticated=True")
@@ -162,7 +173,7 @@ async fn starttls_and_login_work_with_a_third_party_server() -> Result<()> {
 
     let (_server, client) =
         offer(format!("smtps://127.0.0.1:{implicit}"), trusted.pem(), "bo").await?;
-    reaches(&client, "bo", "sent").await?;
+    wait_for_stage(&client, "bo", "sent").await?;
     ensure!(
         lines.next_line().await?.as_deref()
             == Some("bo@example.org encrypted=True authenticated=True")

@@ -1,6 +1,6 @@
 //! Liquid in templates and layouts, HTML documents, broken links and language variants.
 
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::mail::{Mail, MailRelay};
@@ -28,7 +28,7 @@ const DOCUMENT: &str = r#"<!-- Spring -->
 </html>
 "#;
 
-const VISIT: &str = r#"
+const VISIT_JOURNEY: &str = r#"
 journey: visit
 zone: Europe/Berlin
 entry: [{ on: slot.booked }]
@@ -49,10 +49,10 @@ async fn templates_support_control_flow_html_documents_and_translations() -> Res
         .env("SOJOURN_EMAIL__FROM", "shop@example.org");
     let server = Server::start(setup).await?;
     let client = server.client()?;
-    Box::pin(markup(&client)).await?;
-    Box::pin(mistakes(&client)).await?;
-    Box::pin(languages(&client, &relay)).await?;
-    Box::pin(migration(&server, &relay)).await
+    Box::pin(check_markup(&client)).await?;
+    Box::pin(check_template_errors(&client)).await?;
+    Box::pin(check_languages(&client, &relay)).await?;
+    Box::pin(check_rendering_after_migration(&server, &relay)).await
 }
 
 async fn render(client: &Client, text: String) -> Result<Email> {
@@ -63,7 +63,7 @@ async fn render(client: &Client, text: String) -> Result<Email> {
     preview.email.context("no email")
 }
 
-async fn markup(client: &Client) -> Result<()> {
+async fn check_markup(client: &Client) -> Result<()> {
     for (body, text, html) in [
         (
             "[A](https://a.test/)[B](https://b.test/)",
@@ -98,7 +98,7 @@ async fn markup(client: &Client) -> Result<()> {
     ] {
         let email = render(client, format!("Subject: Hi\n\n{body}")).await?;
         ensure!(email.text().trim_end() == text, "{body}: {email:?}");
-        says(email.html(), html)?;
+        ensure_contains(email.html(), html)?;
     }
 
     let document = DOCUMENT.replace("NAME", "{{ vars.items[0] }}");
@@ -118,17 +118,17 @@ async fn markup(client: &Client) -> Result<()> {
     let email = render(client, layout("true")).await?;
     ensure!(email.text().starts_with("A heading") && email.text().ends_with("End\n"));
     let hidden = render(client, layout("false")).await;
-    says(&format!("{hidden:?}"), "exactly once")
+    ensure_contains(&format!("{hidden:?}"), "exactly once")
 }
 
-async fn mistakes(client: &Client) -> Result<()> {
+async fn check_template_errors(client: &Client) -> Result<()> {
     for (name, text, expected) in [
         ("a", "From: A\nSubject: Hi\n\nOne\n{% include 'b' %}", "(line 5)"),
         ("a", "Layout: b\nSubject: Hi\n\n<html></html>", "cannot have a layout"),
         ("a.v2", "Subject: Hi", "not a valid language"),
     ] {
         let refused = client.put_template(name, text, None, "test").await.err();
-        says(&refused.context(text)?.to_string(), expected)?;
+        ensure_contains(&refused.context(text)?.to_string(), expected)?;
     }
 
     for (body, expected) in [
@@ -147,15 +147,16 @@ async fn mistakes(client: &Client) -> Result<()> {
         let text = format!("Subject: Hi\n\n{body}");
         let warnings = client.put_template("a", &text, None, "test").await?.warnings;
         ensure!(warnings.is_empty() == expected.is_empty(), "{body}: {warnings:?}");
-        says(&warnings.concat(), expected)?;
+        ensure_contains(&warnings.concat(), expected)?;
     }
 
-    let inline = VISIT.replace("template: visit", "subject: Hi, html: '<a href=\"/sale\">A</a>'");
+    let inline =
+        VISIT_JOURNEY.replace("template: visit", "subject: Hi, html: '<a href=\"/sale\">A</a>'");
     let published = client.publish(&inline, "test").await?;
-    says(&format!("{:?}", published.problems), "cannot work in an email")
+    ensure_contains(&format!("{:?}", published.problems), "cannot work in an email")
 }
 
-async fn languages(client: &Client, relay: &MailRelay) -> Result<()> {
+async fn check_languages(client: &Client, relay: &MailRelay) -> Result<()> {
     let put = async |name: &str, text: &str| client.put_template(name, text, None, "test").await;
     let visit = |word: &str| {
         format!("Layout: brand\nSubject: Hi\n\n{word} {{{{ vars.starts | date: '%B %H:%M' }}}}")
@@ -167,7 +168,7 @@ async fn languages(client: &Client, relay: &MailRelay) -> Result<()> {
     put("visit.de_at", &visit("Servus")).await?;
     put("visit.ar", "Subject: Hi\n\nMarhaba").await?;
     ensure!(put("visit.fr", "{{ content }}").await.is_err());
-    publish(client, VISIT).await?;
+    publish(client, VISIT_JOURNEY).await?;
 
     for (who, language, text, root) in [
         ("a", "de-DE", "Hallo Juli 14:30 Bis bald", r#"lang="de" dir="ltr""#),
@@ -186,15 +187,15 @@ async fn languages(client: &Client, relay: &MailRelay) -> Result<()> {
             .attributes(&json!({ "language": language }))?;
         send(client, booked).await?;
 
-        let mail = received(relay, who).await?;
+        let mail = wait_for_mail(relay, who).await?;
         let got = mail.part("text/plain");
         ensure!(got.split_whitespace().eq(text.split(' ')), "{language}: {got}");
-        says(&mail.part("text/html"), root)?;
+        ensure_contains(&mail.part("text/html"), root)?;
     }
-    says(&received(relay, "staff-a").await?.part("text/plain"), "Hello July")
+    ensure_contains(&wait_for_mail(relay, "staff-a").await?.part("text/plain"), "Hello July")
 }
 
-const MOVING: &str = "
+const MOVING_JOURNEY: &str = "
 journey: moving
 entry: [{ on: move.started }]
 stages:
@@ -206,24 +207,24 @@ stages:
 ";
 
 /// An email that is pending during a migration is rendered with the execution's new stage.
-async fn migration(server: &Server, relay: &MailRelay) -> Result<()> {
+async fn check_rendering_after_migration(server: &Server, relay: &MailRelay) -> Result<()> {
     let client = server.client()?;
     let text = "Subject: Hi\n\n{{ execution.stage_title }}";
     client.put_template("stage", text, None, "test").await?;
-    publish(&client, MOVING).await?;
+    publish(&client, MOVING_JOURNEY).await?;
     client.pause_sending(SendingScope::Workspace, "test", "test").await?;
     send(&client, signal("move.started", &customer("m"), "1")).await?;
-    publish(&client, &MOVING.replace("old", "new")).await?;
+    publish(&client, &MOVING_JOURNEY.replace("old", "new")).await?;
     let migrate = "journey migrate moving --from 1 --to 2 --map old=new --reason test --yes --wait";
-    server.commands().ends(0, &Vec::from_iter(migrate.split(' '))).await?;
+    server.commands().expect_exit(0, &Vec::from_iter(migrate.split(' '))).await?;
     client.resume_sending(SendingScope::Workspace, "test").await?;
-    says(&received(relay, "moved").await?.part("text/plain"), "The new stage")
+    ensure_contains(&wait_for_mail(relay, "moved").await?.part("text/plain"), "The new stage")
 }
 
-async fn received(relay: &MailRelay, who: &str) -> Result<Mail> {
+async fn wait_for_mail(relay: &MailRelay, who: &str) -> Result<Mail> {
     let to = format!("{who}@example.org");
     until("the email has arrived", Duration::from_secs(120), async || {
-        Ok(relay.got().into_iter().find(|mail| mail.to == to))
+        Ok(relay.received().into_iter().find(|mail| mail.to == to))
     })
     .await
 }

@@ -1,7 +1,7 @@
 //! A template is in use for as long as a journey can still send it, and its earlier revisions can
 //! be restored.
 
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -9,7 +9,7 @@ use sojourn_chaos_tests::wait::until;
 use sojourn_client::SendingScope;
 use std::time::Duration;
 
-const CART: &str = "
+const CART_JOURNEY: &str = "
 journey: cart
 entry: [{ on: cart.filled }]
 stages:
@@ -35,17 +35,23 @@ async fn an_earlier_version_uses_its_template_until_its_customers_have_left() ->
     for name in ["old", "new", "unused"] {
         client.put_template(name, "Subject: Hi\n\nHello", None, "test").await?;
     }
-    publish(&client, &CART.replace("NAME", "old")).await?;
+    publish(&client, &CART_JOURNEY.replace("NAME", "old")).await?;
     ensure!(versions("old").await? == [1] && versions("new").await?.is_empty());
     send(&client, signal("cart.filled", &customer("ann"), "1")).await?;
-    publish(&client, &CART.replace("NAME", "new")).await?;
+    publish(&client, &CART_JOURNEY.replace("NAME", "new")).await?;
     ensure!(versions("old").await? == [1] && versions("new").await? == [2]);
-    says(&cli.ends(1, &["template", "delete", "old"]).await?, "used by journey cart")?;
+    ensure_contains(
+        &cli.expect_exit(1, &["template", "delete", "old"]).await?,
+        "used by journey cart",
+    )?;
     client.pause_sending(SendingScope::Workspace, "test", "test").await?;
     send(&client, signal("cart.paid", &customer("ann"), "2")).await?;
     ensure!(versions("old").await?.is_empty());
 
-    says(&cli.ends(1, &["template", "delete", "old"]).await?, "needed by 1 waiting email")?;
+    ensure_contains(
+        &cli.expect_exit(1, &["template", "delete", "old"]).await?,
+        "needed by 1 waiting email",
+    )?;
     // Some of these deadlines expire during the search for pending emails. An incomplete search
     // must not allow the deletion.
     for millis in 1..=40 {
@@ -55,28 +61,37 @@ async fn an_earlier_version_uses_its_template_until_its_customers_have_left() ->
     // After a restart, the search must also find the email in a customer record that has not been
     // decoded yet.
     server.stop().await?;
-    server.again().await?;
+    server.restart().await?;
     let client = server.client()?;
     let cli = server.commands();
-    says(&cli.ends(1, &["template", "delete", "old"]).await?, "needed by 1 waiting email")?;
-    cli.ends(0, &["template", "delete", "unused"]).await?;
+    ensure_contains(
+        &cli.expect_exit(1, &["template", "delete", "old"]).await?,
+        "needed by 1 waiting email",
+    )?;
+    cli.expect_exit(0, &["template", "delete", "unused"]).await?;
     client.resume_sending(SendingScope::Workspace, "test").await?;
     until("the template is deleted", Duration::from_secs(120), async || {
         Ok(client.delete_template("old", "test").await.ok())
     })
     .await?;
-    until("the email has arrived", Duration::from_secs(120), async || Ok(relay.got().pop()))
+    until("the email has arrived", Duration::from_secs(120), async || Ok(relay.received().pop()))
         .await?;
-    says(&cli.ends(1, &["template", "delete", "new"]).await?, "used by journey cart")?;
+    ensure_contains(
+        &cli.expect_exit(1, &["template", "delete", "new"]).await?,
+        "used by journey cart",
+    )?;
 
     for name in ["new.de", "offer_pro"] {
         client.put_template(name, "Subject: Hi", None, "test").await?;
     }
     for computed in ["'offer_{{ customer.plan }}'", r#"'{{ "offer_" + customer.plan }}'"#] {
-        publish(&client, &CART.replace("NAME", computed)).await?;
+        publish(&client, &CART_JOURNEY.replace("NAME", computed)).await?;
         ensure!(client.delete_template("offer_pro", "test").await.is_err());
     }
-    says(&cli.ends(1, &["template", "delete", "new"]).await?, "default for new.de")?;
+    ensure_contains(
+        &cli.expect_exit(1, &["template", "delete", "new"]).await?,
+        "default for new.de",
+    )?;
     ensure!(client.delete_template("new.de", "test").await?);
 
     for n in 0..=51 {
@@ -87,8 +102,11 @@ async fn an_earlier_version_uses_its_template_until_its_customers_have_left() ->
     let zero = client.template_revision("new", 0).await;
     ensure!(zero.is_err_and(|error| error.is_not_found()));
     let oldest = history[50].revision.to_string();
-    cli.ends(0, &["template", "restore", "new", &oldest]).await?;
+    cli.expect_exit(0, &["template", "restore", "new", &oldest]).await?;
     let history = cli.json(&["template", "history", "new"]).await?;
     ensure!(history[0]["subject"] == "1" && history[1]["subject"] == "51");
-    says(&cli.ends(1, &["template", "restore", "new", &oldest]).await?, "has no revision")
+    ensure_contains(
+        &cli.expect_exit(1, &["template", "restore", "new", &oldest]).await?,
+        "has no revision",
+    )
 }

@@ -1,9 +1,9 @@
 //! `apply` and `pull`. One invalid file prevents all changes, and state that the files do not
 //! describe is preserved.
 
-use crate::support::guarded::Guarded;
-use crate::support::mock_api::{Bench, Files, MockApi};
-use crate::support::{customer, says, send, signal};
+use crate::support::guarded::GuardedCluster;
+use crate::support::mock_api::{EndpointFixture, Files, MockApi};
+use crate::support::{customer, ensure_contains, send, signal};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
@@ -62,7 +62,7 @@ pub fn write_directory(files: &Files) -> Result<String> {
 /// Writes a file of the directory with one part of its original text replaced.
 pub fn edit(files: &Files, path: &str, from: &str, to: &str) -> Result<()> {
     let text = original(path)?;
-    says(text, from)?;
+    ensure_contains(text, from)?;
     let edited = text.replacen(from, to, 1);
     files.write(&format!("site/{path}"), &edited).map(drop)
 }
@@ -85,7 +85,7 @@ pub async fn pull(cli: &Cli) -> Result<(Files, BTreeMap<String, String>)> {
     let files = Files::new()?;
     let mut texts = BTreeMap::new();
     let root = files.path("");
-    cli.ends(0, &["pull", &root]).await?;
+    cli.expect_exit(0, &["pull", &root]).await?;
     read_all(Path::new(&root), Path::new(&root), &mut texts)?;
     Ok((files, texts))
 }
@@ -94,11 +94,11 @@ pub async fn pull(cli: &Cli) -> Result<(Files, BTreeMap<String, String>)> {
 pub async fn copy(from: &Cli, to: &Cli) -> Result<BTreeMap<String, String>> {
     let (directory, texts) = pull(from).await?;
     let apply = ["apply", &directory.path(""), "--prune"];
-    to.ends(0, &apply).await?;
+    to.expect_exit(0, &apply).await?;
     let copied = pull(to).await?.1;
     ensure!(copied == texts, "{copied:#?}\n{texts:#?}");
     for cli in [from, to] {
-        says(&cli.ends(0, &apply).await?, "no changes")?;
+        ensure_contains(&cli.expect_exit(0, &apply).await?, "no changes")?;
     }
     Ok(texts)
 }
@@ -118,7 +118,7 @@ fn changes(output: &Value) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn a_directory_with_one_error_changes_nothing() -> Result<()> {
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     let cli = bench.server.commands();
     let files = &bench.files;
     let site = write_directory(files)?;
@@ -127,8 +127,8 @@ async fn a_directory_with_one_error_changes_nothing() -> Result<()> {
     for (path, from, to, error) in MISTAKES {
         edit(files, path, from, to)?;
         let printed = bench.run(1, &apply).await?;
-        says(&printed, error)?;
-        says(&printed, "nothing was changed")?;
+        ensure_contains(&printed, error)?;
+        ensure_contains(&printed, "nothing was changed")?;
         ensure!(!printed.contains("sk_live_1"), "{printed}");
         edit(files, path, from, from)?;
     }
@@ -137,21 +137,21 @@ async fn a_directory_with_one_error_changes_nothing() -> Result<()> {
         ("journeys/gone.test.yaml", "there is no journey for this file"),
     ] {
         let stray = files.write(&format!("site/{path}"), original("journeys/welcome.yaml")?)?;
-        says(&bench.run(1, &apply).await?, error)?;
+        ensure_contains(&bench.run(1, &apply).await?, error)?;
         std::fs::remove_file(stray)?;
     }
     files.write("typo/journey/welcome.yaml", "")?;
     for (directory, error) in [("typo", "to `journeys`"), ("default", "no definitions")] {
         let prune = format!("apply {} --prune", files.path(directory));
-        says(&bench.run(1, &prune).await?, error)?;
+        ensure_contains(&bench.run(1, &prune).await?, error)?;
     }
     let preview = bench.run(0, &format!("{apply} --dry-run")).await?;
-    says(&preview, "create journey welcome")?;
+    ensure_contains(&preview, "create journey welcome")?;
     ensure!(!preview.contains("growth.yaml: warning"), "{preview}");
     ensure!(pull(&cli).await?.1 == empty);
 
-    says(&bench.run(0, &apply).await?, "created journey welcome")?;
-    says(&bench.run(0, &apply).await?, "no changes")?;
+    ensure_contains(&bench.run(0, &apply).await?, "created journey welcome")?;
+    ensure_contains(&bench.run(0, &apply).await?, "no changes")?;
     a_checkout_on_windows_changes_nothing(&bench).await?;
     edits_are_kept_and_copied(&bench).await?;
     state_survives_an_update(&bench, &site).await?;
@@ -160,7 +160,7 @@ async fn a_directory_with_one_error_changes_nothing() -> Result<()> {
     a_broken_connection_is_reported(&bench).await
 }
 
-async fn a_checkout_on_windows_changes_nothing(bench: &Bench) -> Result<()> {
+async fn a_checkout_on_windows_changes_nothing(bench: &EndpointFixture) -> Result<()> {
     for (path, text) in DIRECTORY.split("=== ").filter_map(|f| f.split_once('\n')) {
         let path = if path.contains("-v1") {
             path.to_owned()
@@ -183,7 +183,7 @@ async fn a_checkout_on_windows_changes_nothing(bench: &Bench) -> Result<()> {
 
 /// `endpoint put`, `hook put` and `integration add` keep each other's settings, and `pull` has them
 /// all.
-async fn edits_are_kept_and_copied(bench: &Bench) -> Result<()> {
+async fn edits_are_kept_and_copied(bench: &EndpointFixture) -> Result<()> {
     let url = "http://127.0.0.1:9";
     let secrets = "--credential token=token --credential webhook_secret=webhook_secret";
     let add = format!("integration add stripe --url {url} {secrets}");
@@ -204,19 +204,19 @@ async fn edits_are_kept_and_copied(bench: &Bench) -> Result<()> {
     let file = bench.files.write("hook.yaml", document)?;
     bench.run(0, &format!("hook put stripe --file {file}")).await?;
     let again = bench.run(0, "integration add stripe --rate 5").await?;
-    says(&again, "kept your changes to the hook and the endpoint's URL")?;
-    says(&bench.run(0, "hook show stripe --document").await?, "pay.")?;
+    ensure_contains(&again, "kept your changes to the hook and the endpoint's URL")?;
+    ensure_contains(&bench.run(0, "hook show stripe --document").await?, "pay.")?;
     let kept = endpoint().await?;
     ensure!(rate > 0.0 && (kept.rate, kept.timeout_ms) == (rate, 30_000));
     ensure!(kept.url.ends_with("/v2"), "{kept:?}");
 
-    let other = Bench::start().await?;
+    let other = EndpointFixture::start().await?;
     let texts = copy(&bench.server.commands(), &other.server.commands()).await?;
-    says(&texts["integrations/stripe.yaml"], "timeout: 30s")?;
-    says(&texts["endpoints/crm.yaml"], "file: token\n")?;
+    ensure_contains(&texts["integrations/stripe.yaml"], "timeout: 30s")?;
+    ensure_contains(&texts["endpoints/crm.yaml"], "file: token\n")?;
     ensure!(texts.values().all(|text| !text.contains("secret-token")));
     let reset = other.run(0, &format!("endpoint put crm --url {url}")).await?;
-    says(&reset, "repeat the command with --timeout 30s --rate 2.5")?;
+    ensure_contains(&reset, "repeat the command with --timeout 30s --rate 2.5")?;
 
     let reset = "integration add stripe --reset --credential webhook_secret=webhook_secret";
     bench.run(0, reset).await?;
@@ -224,7 +224,7 @@ async fn edits_are_kept_and_copied(bench: &Bench) -> Result<()> {
     bench.run(0, "integration remove stripe").await.map(drop)
 }
 
-async fn state_survives_an_update(bench: &Bench, site: &str) -> Result<()> {
+async fn state_survives_an_update(bench: &EndpointFixture, site: &str) -> Result<()> {
     let files = &bench.files;
     let apply = format!("apply {site}");
     let url = bench.client.hook("form").await?.address;
@@ -234,7 +234,7 @@ async fn state_survives_an_update(bench: &Bench, site: &str) -> Result<()> {
     edit(files, "paths/signups.yaml", "Signup", "Joined")?;
     edit(files, "hooks/form.yaml", "/email", "/mail")?;
     let preview = bench.run(0, &format!("{apply} --dry-run")).await?;
-    says(&preview, "    -   email: /email\n    +   email: /mail")?;
+    ensure_contains(&preview, "    -   email: /email\n    +   email: /mail")?;
     bench.run(0, &apply).await?;
     let journey = bench.client.journeys().await?.remove(0);
     ensure!(journey.live_version == 2 && journey.state().as_str_name().ends_with("DRAINING"));
@@ -245,18 +245,18 @@ async fn state_survives_an_update(bench: &Bench, site: &str) -> Result<()> {
     edit(files, "journeys/welcome.yaml", "after: 1d", "after: 3d")?;
     let publish = format!("journey publish {site}/journeys/welcome.yaml --share 10");
     bench.run(0, &publish).await?;
-    says(&bench.run(0, &apply).await?, "updated journey welcome")?;
+    ensure_contains(&bench.run(0, &apply).await?, "updated journey welcome")?;
     edit(files, "journeys/welcome.yaml", "after: 1d", "after: 2d")?;
-    says(&bench.run(1, &apply).await?, "rolled out to 10%")?;
+    ensure_contains(&bench.run(1, &apply).await?, "rolled out to 10%")?;
     let rollout = bench.client.journeys().await?.remove(0).rollout;
     ensure!(rollout.is_some_and(|r| (r.share, r.previous_version) == (10, 2)));
 
-    says(&bench.run(1, &format!("pull {site}")).await?, "--force")?;
+    ensure_contains(&bench.run(1, &format!("pull {site}")).await?, "--force")?;
     bench.run(0, &format!("pull {site} --force")).await?;
-    says(&bench.run(0, &apply).await?, "no changes")
+    ensure_contains(&bench.run(0, &apply).await?, "no changes")
 }
 
-async fn only_prune_deletes(bench: &Bench, site: &str) -> Result<()> {
+async fn only_prune_deletes(bench: &EndpointFixture, site: &str) -> Result<()> {
     let cli = bench.server.commands();
     let files = &bench.files;
     bench.journey("busy", "call: { to: nobody, await: it }", "true").await?;
@@ -268,20 +268,20 @@ async fn only_prune_deletes(bench: &Bench, site: &str) -> Result<()> {
     ensure!(kept["changes"] == json!([]), "{kept}");
     ensure!(kept["unlisted"].as_array().map(Vec::len) == Some(3), "{kept}");
     let prune = format!("apply {site} --prune");
-    says(&bench.run(1, &prune).await?, "busy still has 1 active")?;
+    ensure_contains(&bench.run(1, &prune).await?, "busy still has 1 active")?;
     bench.run(0, "hook show form").await?;
     let stop = "execution stop --customer id=ann --journey busy --reason test";
     bench.run(0, stop).await?;
     let misnamed = files.write("site/hooks/form.yam", "")?;
-    says(&bench.run(1, &prune).await?, "form.yam: error: skipped")?;
+    ensure_contains(&bench.run(1, &prune).await?, "form.yam: error: skipped")?;
     std::fs::remove_file(misnamed)?;
     let pruned = changes(&cli.json(&["apply", site, "--prune"]).await?);
     let deleted = ["hook form", "journey busy", "template hello.de"];
     ensure!(pruned == deleted.map(|one| format!("applied delete {one}")), "{pruned:?}");
-    says(&bench.run(0, &prune).await?, "no changes")
+    ensure_contains(&bench.run(0, &prune).await?, "no changes")
 }
 
-async fn a_disabled_endpoint_stays_disabled(bench: &Bench) -> Result<()> {
+async fn a_disabled_endpoint_stays_disabled(bench: &EndpointFixture) -> Result<()> {
     let api = MockApi::start(|_| (410, Value::Null)).await?;
     let text = format!("endpoint: gone\nurl: {}/in?key=hush\n", api.url);
     let files = &bench.files;
@@ -301,21 +301,21 @@ async fn a_disabled_endpoint_stays_disabled(bench: &Bench) -> Result<()> {
         Ok(all.find_map(|endpoint| endpoint.disabled))
     })
     .await?;
-    says(&bench.run(0, &apply).await?, "no changes")?;
+    ensure_contains(&bench.run(0, &apply).await?, "no changes")?;
     files.write("gone/endpoints/gone.yaml", &format!("{text}rate: 1\n"))?;
-    says(&bench.run(1, &apply).await?, "--enable-endpoints")?;
+    ensure_contains(&bench.run(1, &apply).await?, "--enable-endpoints")?;
     let allowed = bench.run(0, &format!("{apply} --enable-endpoints")).await?;
-    says(&allowed, "updated endpoint gone")
+    ensure_contains(&allowed, "updated endpoint gone")
 }
 
 /// Connects through a proxy that drops the connection when the second template is sent for real.
-async fn a_broken_connection_is_reported(bench: &Bench) -> Result<()> {
+async fn a_broken_connection_is_reported(bench: &EndpointFixture) -> Result<()> {
     for name in ["a", "b", "c"] {
         let text = format!("Subject: Hi\n\nmarker-{name}\n");
         (bench.files).write(&format!("three/templates/{name}.md"), &text)?;
     }
     let listener = TcpListener::bind("127.0.0.1:0").await?;
-    let cli = Cli::of(format!("http://{}", listener.local_addr()?));
+    let cli = Cli::new(format!("http://{}", listener.local_addr()?));
     let server = bench.server.url();
     let seen = Arc::new(AtomicUsize::new(0));
     let proxy = tokio::spawn(async move {
@@ -359,7 +359,7 @@ async fn relay(client: TcpStream, server: String, seen: Arc<AtomicUsize>) -> std
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_missing_permission_is_found_before_anything_changes() -> Result<()> {
     let files = Files::new()?;
-    let guarded = Guarded::start_with(2, files.setup()).await?;
+    let guarded = GuardedCluster::start_with(2, files.setup()).await?;
     let site = write_directory(&files)?;
     let mut permissions = Vec::from_iter(
         "journeys.read journeys.draft journeys.publish endpoints.read endpoints.write signals.read signals.define \
@@ -367,13 +367,16 @@ async fn a_missing_permission_is_found_before_anything_changes() -> Result<()> {
             .split(' '),
     );
     let narrow = guarded.token_with("default", &permissions).await?;
-    let refused = guarded.ends(&narrow, 1, &["apply", &site]).await?;
-    says(&refused, "cannot save dashboard growth")?;
-    says(&refused, "reports.write")?;
+    let refused = guarded.expect_exit(&narrow, 1, &["apply", &site]).await?;
+    ensure_contains(&refused, "cannot save dashboard growth")?;
+    ensure_contains(&refused, "reports.write")?;
     ensure!(guarded.admin()?.templates().await?.is_empty());
     permissions.push("reports.write");
     let enough = guarded.token_with("default", &permissions).await?;
-    says(&guarded.ends(&enough, 0, &["apply", &site]).await?, "created dashboard growth")
+    ensure_contains(
+        &guarded.expect_exit(&enough, 0, &["apply", &site]).await?,
+        "created dashboard growth",
+    )
 }
 
 #[tokio::test]
@@ -381,7 +384,7 @@ async fn a_hook_document_can_be_tried_without_a_server() -> Result<()> {
     let closed = TcpListener::bind("127.0.0.1:0").await?.local_addr()?;
     let command = "hook try shop examples/hooks/orders.json --document examples/hooks/orders.yaml";
     let args = Vec::from_iter(command.split(' '));
-    let cli = Cli::of(format!("http://{closed}"));
-    says(&cli.ends(0, &args).await?, "\"type\": \"shop.")?;
-    cli.ends(4, &args[..4]).await.map(drop)
+    let cli = Cli::new(format!("http://{closed}"));
+    ensure_contains(&cli.expect_exit(0, &args).await?, "\"type\": \"shop.")?;
+    cli.expect_exit(4, &args[..4]).await.map(drop)
 }

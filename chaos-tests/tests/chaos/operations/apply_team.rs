@@ -2,9 +2,9 @@
 //! several versions share.
 
 use super::apply::{edit, pull, write_directory};
-use crate::support::guarded::Guarded;
-use crate::support::mock_api::{Bench, Files};
-use crate::support::{customer, says, send, signal};
+use crate::support::guarded::GuardedCluster;
+use crate::support::mock_api::{EndpointFixture, Files};
+use crate::support::{customer, ensure_contains, send, signal};
 use anyhow::{Result, ensure};
 use std::collections::BTreeSet;
 
@@ -35,7 +35,7 @@ const EDITS: &[(&str, &str)] = &[
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn changes_made_elsewhere_are_reported_kept_or_overwritten() -> Result<()> {
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     let cli = bench.server.commands();
     let files = &bench.files;
     let site = write_directory(files)?;
@@ -57,7 +57,7 @@ async fn changes_made_elsewhere_are_reported_kept_or_overwritten() -> Result<()>
         edit(files, path, from, to)?;
     }
     std::fs::remove_file(files.path("site/hooks/site.yaml"))?;
-    says(&bench.run(0, &stop).await?, "9 changes applied")?;
+    ensure_contains(&bench.run(0, &stop).await?, "9 changes applied")?;
 
     let (copy, mut deployed) = pull(&cli).await?;
     for path in ["contact.yaml", "audiences/pro.yaml", "paths/signups.yaml"] {
@@ -69,11 +69,14 @@ async fn changes_made_elsewhere_are_reported_kept_or_overwritten() -> Result<()>
     }
     let mut edited = pull(&cli).await?.1;
     files.write("site/titles.yaml", "web.signup: Signed up\nweb.visit: Visited\n")?;
-    says(&bench.run(1, &stop).await?, "journey welcome was changed outside `apply`, by mia")?;
+    ensure_contains(
+        &bench.run(1, &stop).await?,
+        "journey welcome was changed outside `apply`, by mia",
+    )?;
     ensure!(pull(&cli).await?.1 == edited);
 
     // Drift that was kept must be reported again by the next `apply`.
-    says(&bench.run(0, &keep).await?, "1 change applied")?;
+    ensure_contains(&bench.run(0, &keep).await?, "1 change applied")?;
     let again = cli.json(&["apply", &site, "--prune", "--on-drift", "keep"]).await?;
     let drift = again["drift"].as_array().into_iter().flatten();
     let keys = ["editor", "change", "kind", "name"];
@@ -87,15 +90,18 @@ async fn changes_made_elsewhere_are_reported_kept_or_overwritten() -> Result<()>
     }
     ensure!(pull(&cli).await?.1 == edited);
 
-    says(&bench.run(0, &apply).await?, "warning: hook form was deleted outside `apply`, by mia")?;
+    ensure_contains(
+        &bench.run(0, &apply).await?,
+        "warning: hook form was deleted outside `apply`, by mia",
+    )?;
     ensure!(pull(&cli).await?.1 == deployed);
-    says(&bench.run(0, &stop).await?, "no changes")
+    ensure_contains(&bench.run(0, &stop).await?, "no changes")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn updating_the_drift_baseline_requires_permission_to_change_the_definition() -> Result<()> {
     let files = Files::new()?;
-    let guarded = Guarded::start_with(2, files.setup()).await?;
+    let guarded = GuardedCluster::start_with(2, files.setup()).await?;
     files.write("site/templates/a.md", "Subject: One\n\nHello\n")?;
     let site = files.path("site");
     let edit = files.write("mine/templates/a.md", "Subject: Two\n\nHello\n")?;
@@ -103,24 +109,24 @@ async fn updating_the_drift_baseline_requires_permission_to_change_the_definitio
     let reader = guarded.token_with("default", &["journeys.read"]).await?;
     let stop = ["apply", &site, "--on-drift", "stop"];
     let adopt = ["apply", &files.path("mine")];
-    guarded.ends(&writer, 0, &stop).await?;
-    guarded.ends(&writer, 0, &["template", "put", "a", &edit]).await?;
-    says(&guarded.ends(&reader, 0, &adopt).await?, "no changes")?;
-    says(&guarded.ends(&writer, 1, &stop).await?, "template a was changed")?;
+    guarded.expect_exit(&writer, 0, &stop).await?;
+    guarded.expect_exit(&writer, 0, &["template", "put", "a", &edit]).await?;
+    ensure_contains(&guarded.expect_exit(&reader, 0, &adopt).await?, "no changes")?;
+    ensure_contains(&guarded.expect_exit(&writer, 1, &stop).await?, "template a was changed")?;
     // Once a directory with the same edit has been applied, the edit no longer counts as drift.
-    says(&guarded.ends(&writer, 0, &adopt).await?, "no changes")?;
-    says(&guarded.ends(&writer, 0, &stop).await?, "updated template a")
+    ensure_contains(&guarded.expect_exit(&writer, 0, &adopt).await?, "no changes")?;
+    ensure_contains(&guarded.expect_exit(&writer, 0, &stop).await?, "updated template a")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_directory_serves_several_workspaces() -> Result<()> {
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     let text = "endpoint: crm\nurl:\n  per_workspace:\n    staging: http://127.0.0.1:9/test\n    default: http://127.0.0.1:9/live\n\
                 attempts: { per_workspace: { staging: 1, '*': 5 } }\n";
     let file = bench.files.write("site/endpoints/crm.yaml", text)?;
     let site = bench.files.path("site");
 
-    says(
+    ensure_contains(
         &bench.run(1, &format!("apply {site} --workspace other")).await?,
         "crm.yaml:3:3: error: `per_workspace` has no value for `other`",
     )?;
@@ -130,23 +136,29 @@ async fn one_directory_serves_several_workspaces() -> Result<()> {
         ("other", "--values-for staging", "/test"),
     ] {
         bench.run(0, &format!("apply {site} --workspace {workspace} {flag}")).await?;
-        says(&bench.run(0, &format!("endpoint show crm --workspace {workspace}")).await?, url)?;
+        ensure_contains(
+            &bench.run(0, &format!("endpoint show crm --workspace {workspace}")).await?,
+            url,
+        )?;
     }
     ensure!(bench.client.endpoints().await?[0].attempts == 5);
 
     bench.run(0, &format!("pull {site}")).await?;
     bench.run(0, "endpoint put crm --url http://127.0.0.1:9/new").await?;
-    says(&bench.run(1, &format!("pull {site} --force")).await?, "not overwritten")?;
+    ensure_contains(&bench.run(1, &format!("pull {site} --force")).await?, "not overwritten")?;
     ensure!(std::fs::read_to_string(file)? == text);
 
     bench.files.write(
         "site/journeys/trial.yaml",
-        &TRIAL.replace("days: 3", "days: { per_workspace: { default: 3 } }"),
+        &TRIAL_JOURNEY.replace("days: 3", "days: { per_workspace: { default: 3 } }"),
     )?;
-    says(&bench.run(1, &format!("apply {site}")).await?, "a journey cannot use `per_workspace`")
+    ensure_contains(
+        &bench.run(1, &format!("apply {site}")).await?,
+        "a journey cannot use `per_workspace`",
+    )
 }
 
-const TRIAL: &str = "journey: trial
+const TRIAL_JOURNEY: &str = "journey: trial
 entry: [{ on: app.signup }]
 variables: { NAME: { from: signal.id } }
 stages:
@@ -156,12 +168,12 @@ stages:
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn templates_are_checked_against_every_version_in_use() -> Result<()> {
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     let files = &bench.files;
     let site = bench.files.path("site");
     files.write("site/templates/brand.md", "{{ content }}")?;
     let deploy = async |variable: &str, value: &str| {
-        files.write("site/journeys/trial.yaml", &TRIAL.replace("NAME", variable))?;
+        files.write("site/journeys/trial.yaml", &TRIAL_JOURNEY.replace("NAME", variable))?;
         let text = "Layout: brand\nSubject: {{ VALUE }}\n\n{{ vars.days }} days\n";
         files.write("site/templates/bye.md", &text.replace("VALUE", value))?;
         bench.run(0, &format!("apply {site}")).await
@@ -174,12 +186,12 @@ async fn templates_are_checked_against_every_version_in_use() -> Result<()> {
     let printed = deploy("tier", "vars.tier").await?;
     ensure!(printed.matches(old).count() == 1, "{printed}");
     let publish = format!("journey publish {site}/journeys/trial.yaml");
-    says(&bench.run(0, &publish).await?, old)?;
+    ensure_contains(&bench.run(0, &publish).await?, old)?;
     ensure!(is_quiet(deploy("tier", "vars.tier | default: vars.plan").await?));
     bench.run(0, "journey rollback trial --to 2 --reason mistake --yes --wait").await?;
     files.write("site/templates/bye.md", "Subject: {{ vars.tier }}\n\nBye\n")?;
-    says(&bench.run(1, &format!("apply {site} --on-drift keep")).await?, old)?;
-    says(&deploy("tier", "vars.tier").await?, old)?;
+    ensure_contains(&bench.run(1, &format!("apply {site} --on-drift keep")).await?, old)?;
+    ensure_contains(&deploy("tier", "vars.tier").await?, old)?;
 
     for (name, text, value) in [
         ("brand", "{{ content }} {{ vars.nope }}", "vars.nope"),
@@ -187,9 +199,12 @@ async fn templates_are_checked_against_every_version_in_use() -> Result<()> {
         ("bye.de", "Subject: Hallo\n\n{{ Shop.Order.total }}", "Shop.Order.total"),
     ] {
         let put = format!("template put {name} {}", files.write("new.md", text)?);
-        says(&bench.run(0, &put).await?, &format!("`{name}` reads `{value}`, which version 3"))?;
+        ensure_contains(
+            &bench.run(0, &put).await?,
+            &format!("`{name}` reads `{value}`, which version 3"),
+        )?;
     }
-    says(
+    ensure_contains(
         &bench.run(0, &publish).await?,
         "stages[1].enter[0].email.template: layout `brand` reads `vars.nope`, which this journey",
     )

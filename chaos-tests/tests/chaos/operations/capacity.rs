@@ -18,7 +18,8 @@ const WORKSPACE: &str = "default";
 /// The suppressions and erasures for each unit of `SOJOURN_LOAD`.
 const SUPPRESSIONS: usize = 400;
 const ERASURES: usize = 100;
-const LISTED: &str = r#"sojourn_capacity_used{resource="suppressions",workspace=""}"#;
+const SUPPRESSION_COUNT_SERIES: &str =
+    r#"sojourn_capacity_used{resource="suppressions",workspace=""}"#;
 
 async fn metric(server: &Server, series: &str) -> Result<usize> {
     let (_, text) = server.http("/metrics").await?;
@@ -45,7 +46,7 @@ async fn a_limit_is_reported_from_80_percent_until_there_is_room_again() -> Resu
         client.put_titles(titles, false, "ann").await?;
         before = count;
 
-        let status = server.commands().ends(0, &["cluster", "status"]).await?;
+        let status = server.commands().expect_exit(0, &["cluster", "status"]).await?;
         let expected = warning.map(|words| {
             format!("notice: workspace default {words} its limit of 4096 signal type titles")
         });
@@ -59,7 +60,7 @@ async fn a_limit_is_reported_from_80_percent_until_there_is_room_again() -> Resu
     Ok(())
 }
 
-fn patience() -> Duration {
+fn scaled_timeout() -> Duration {
     Duration::from_secs(60 + scaled(1) as u64)
 }
 
@@ -131,7 +132,7 @@ fn erasure(n: usize, cluster: &str) -> stored::Erasure {
 
 /// Adds the entries to a stopped node's log, because erasing that many customers through the API
 /// would take hours.
-async fn fill(dir: PathBuf) -> Result<()> {
+async fn fill_catalog(dir: PathBuf) -> Result<()> {
     let history = Store::open(&dir.join("history"))?;
     let machine = Arc::new(CatalogMachine::new(Arc::new(history)));
     let config = HostConfig {
@@ -146,7 +147,7 @@ async fn fill(dir: PathBuf) -> Result<()> {
     role.wait_for(|role| matches!(role, Role::Owner { .. })).await?;
 
     let catalog = Catalog::new(machine, group, "");
-    let cluster = catalog.facts().context("no cluster")?.cluster;
+    let cluster = catalog.bootstrap_record().context("no cluster")?.cluster;
     for unit in 0..scaled(1) {
         let numbers = |count| unit * count..(unit + 1) * count;
         let change = Change::Erasure(stored::ErasureChange {
@@ -155,7 +156,9 @@ async fn fill(dir: PathBuf) -> Result<()> {
             updates: numbers(ERASURES).map(|n| erasure(n, &cluster)).collect(),
             ..Default::default()
         });
-        catalog.change_unviewed("test", patience(), |_| Ok(Some(change))).await?;
+        catalog
+            .change_without_awaiting_view("test", scaled_timeout(), |_| Ok(Some(change)))
+            .await?;
     }
 
     catalog.group().checkpoint_now().await??;
@@ -167,12 +170,12 @@ async fn fill(dir: PathBuf) -> Result<()> {
 /// build.
 async fn start(server: &mut Server) -> Result<()> {
     server.launch()?;
-    until("the catalog is loaded", patience(), async || {
-        ensure!(server.lives(), "{}", server.stderr());
+    until("the catalog is loaded", scaled_timeout(), async || {
+        ensure!(server.is_alive(), "{}", server.stderr());
         Ok(server.client()?.suppressions(Default::default()).await.ok())
     })
     .await?;
-    server.listening().await
+    server.wait_until_listening().await
 }
 
 async fn report(server: &Server, stage: &str) -> Result<()> {
@@ -200,10 +203,10 @@ async fn a_large_catalog_takes_opt_outs_and_erasures_and_is_restored() -> Result
     server.stop().await?;
     // Use a separate runtime, because the stores close only once all its tasks have been dropped.
     let dir = server.data();
-    let filling = move || tokio::runtime::Runtime::new()?.block_on(fill(dir));
+    let filling = move || tokio::runtime::Runtime::new()?.block_on(fill_catalog(dir));
     tokio::task::spawn_blocking(filling).await??;
     start(&mut server).await?;
-    server.ready().await?;
+    server.wait_until_ready().await?;
     report(&server, "started").await?;
 
     let client = server.client()?;
@@ -213,18 +216,18 @@ async fn a_large_catalog_takes_opt_outs_and_erasures_and_is_restored() -> Result
     ensure!(client.add_suppressions(vec![new.clone()], "ann").await?.added == 1);
     let customer = format!("email={erased}");
     let flags = ["--reason", "ticket", "--allow-unknown", "--yes"];
-    cli.ends(0, &[&["customer", "erase", &customer], &flags[..]].concat()).await?;
+    cli.expect_exit(0, &[&["customer", "erase", &customer], &flags[..]].concat()).await?;
     let place = server.scratch().join("backups").display().to_string();
-    cli.ends(0, &["backup", "now", "--to", &place]).await?;
+    cli.expect_exit(0, &["backup", "now", "--to", &place]).await?;
     report(&server, "backed up").await?;
 
     server.kill()?;
     std::fs::remove_dir_all(server.data())?;
     let data = server.data().display().to_string();
-    cli.ends(0, &["restore", &place, "--data", &data]).await?;
+    cli.expect_exit(0, &["restore", &place, "--data", &data]).await?;
     start(&mut server).await?;
     report(&server, "restored").await?;
-    ensure!(metric(&server, LISTED).await? == scaled(SUPPRESSIONS) + 1);
+    ensure!(metric(&server, SUPPRESSION_COUNT_SERIES).await? == scaled(SUPPRESSIONS) + 1);
     ensure!(metric(&server, "sojourn_erasure_receipts").await? == scaled(ERASURES) + 1);
     let client = server.client()?;
     let hashed = hashed_address(WORKSPACE, &erased);

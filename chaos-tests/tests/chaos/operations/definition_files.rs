@@ -1,8 +1,8 @@
 //! Commands refuse an oversized definition without loading it.
 
-use crate::support::says;
+use crate::support::ensure_contains;
 use anyhow::{Result, ensure};
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::{Server, Setup};
 use std::fs::File;
 
@@ -24,7 +24,7 @@ async fn oversized_files_and_streams_are_refused() -> Result<()> {
         let mut command = server.commands().command(words.split(' ').chain([source]))?;
         let output = command.stdin(File::open(&path)?).output()?;
         ensure!(!output.status.success(), "{words}");
-        says(&String::from_utf8_lossy(&output.stderr), "the limit is 16 MiB")?;
+        ensure_contains(&String::from_utf8_lossy(&output.stderr), "the limit is 16 MiB")?;
     }
     Ok(())
 }
@@ -42,7 +42,7 @@ async fn a_journey_with_thousands_of_large_patterns_is_refused() -> Result<()> {
         );
     }
     text += "- { stage: s100, end: done }";
-    let client = server.client()?.with_deadline(WHOLE);
+    let client = server.client()?.with_deadline(HEALTHY_TIMEOUT);
     let refusal = client.publish(&text, "test").await;
-    says(&format!("{refusal:?}"), "need more than 32 MiB")
+    ensure_contains(&format!("{refusal:?}"), "need more than 32 MiB")
 }

@@ -1,7 +1,7 @@
 //! `sojourn demo` loads a sample company through the engine, keeps generating activity, and never
 //! changes a user's own data.
 
-use crate::support::says;
+use crate::support::ensure_contains;
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::binary;
 use sojourn_chaos_tests::cli::Cli;
@@ -13,18 +13,18 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_secs(180);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(180);
 const CUSTOMERS: u64 = 120;
 const SAMPLE_JOURNEYS: [&str; 5] =
     ["abandoned_cart", "home_loan", "onboarding", "property_sale", "webinar"];
 
 /// A server that is killed when it is dropped.
-struct Running {
+struct RunningDemo {
     child: Child,
     log: String,
 }
 
-impl Drop for Running {
+impl Drop for RunningDemo {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
@@ -45,13 +45,13 @@ fn command(verb: &str, folder: &Path) -> Result<Command> {
 }
 
 /// Starts a server, and waits until it has printed its getting-started instructions.
-async fn start(command: &mut Command, folder: &Path) -> Result<(Running, Client)> {
+async fn start(command: &mut Command, folder: &Path) -> Result<(RunningDemo, Client)> {
     let path = folder.join("log");
     let file = std::fs::File::create(&path)?;
     let child = command.stdout(file.try_clone()?).stderr(file).spawn()?;
     let log = String::new();
-    let mut running = Running { child, log };
-    running.log = until("the server is ready", PATIENCE, async || {
+    let mut running = RunningDemo { child, log };
+    running.log = until("the server is ready", WAIT_TIMEOUT, async || {
         let log = std::fs::read_to_string(&path)?;
         ensure!(!log.contains("error: "), "{log}");
         Ok(log.contains("Ctrl-C stops it").then_some(log))
@@ -74,7 +74,7 @@ async fn entries(client: &Client) -> Result<u64> {
 }
 
 async fn an_email_is_opened(client: &Client) -> Result<()> {
-    until("a customer has opened an email", PATIENCE, async || {
+    until("a customer has opened an email", WAIT_TIMEOUT, async || {
         let mut opened = 0;
         for journey in SAMPLE_JOURNEYS {
             let messages = client.report(journey, None).await?.messages;
@@ -90,8 +90,8 @@ async fn an_email_is_opened(client: &Client) -> Result<()> {
 async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let (demo, client) = start(&mut command("demo", folder.path())?, folder.path()).await?;
-    says(&demo.log, "sample data")?;
-    says(&demo.log, "33 % (1 of 3)")?;
+    ensure_contains(&demo.log, "sample data")?;
+    ensure_contains(&demo.log, "33 % (1 of 3)")?;
     let printed = demo.log.lines().filter(|line| !line.contains(" WARN "));
     ensure!(printed.count() < 25, "{}", demo.log);
 
@@ -121,20 +121,20 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
         ensure!(cells.any(|cell| cell.records.is_some()), "{card:?}");
     }
 
-    until("an underwriter has a task", PATIENCE, async || {
+    until("an underwriter has a task", WAIT_TIMEOUT, async || {
         let tasks = client.tasks("underwriting", "", 0).await?.tasks;
         Ok((!tasks.is_empty()).then_some(()))
     })
     .await?;
     an_email_is_opened(&client).await?;
-    until("a new customer has arrived", PATIENCE, async || {
+    until("a new customer has arrived", WAIT_TIMEOUT, async || {
         Ok((entries(&client).await? > loaded).then_some(()))
     })
     .await?;
 
     let empty = Server::start(Setup::default()).await?;
     let files =
-        crate::operations::apply::copy(&Cli::of(client.server()), &empty.commands()).await?;
+        crate::operations::apply::copy(&Cli::new(client.server()), &empty.commands()).await?;
     for file in ["journeys/webinar.test.yaml", "templates/brand.de.md"] {
         ensure!(files.contains_key(file), "{:?}", files.keys());
     }
@@ -142,8 +142,8 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
 
     let again = command("demo", folder.path())?.arg("--once").output()?;
     ensure!(again.status.success(), "{again:?}");
-    says(&String::from_utf8(again.stderr)?, "Continuing with the sample data")?;
-    says(&String::from_utf8(again.stdout)?, "33 % (1 of 3)")
+    ensure_contains(&String::from_utf8(again.stderr)?, "Continuing with the sample data")?;
+    ensure_contains(&String::from_utf8(again.stdout)?, "33 % (1 of 3)")
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -155,12 +155,12 @@ async fn a_real_relay_gets_no_sample_email() -> Result<()> {
     let (_demo, client) = start(&mut demo, folder.path()).await?;
     let request = wire::ListSuppressionsRequest::default();
     ensure!(client.suppressions(request).await?.total == CUSTOMERS);
-    until("a loan applicant's email is skipped", PATIENCE, async || {
+    until("a loan applicant's email is skipped", WAIT_TIMEOUT, async || {
         let messages = client.report("home_loan", None).await?.messages;
         Ok(messages.iter().any(|m| m.skipped > 0).then_some(()))
     })
     .await?;
-    ensure!(relay.asked().is_empty());
+    ensure!(relay.attempted_recipients().is_empty());
     Ok(())
 }
 
@@ -180,7 +180,7 @@ async fn a_directory_with_its_own_journeys_gets_no_sample_company() -> Result<()
     drop((dev, client));
 
     let (demo, client) = start(&mut command("demo", folder.path())?, folder.path()).await?;
-    says(&demo.log, "was not added")?;
+    ensure_contains(&demo.log, "was not added")?;
     let journeys = client.journeys().await?;
     let names: Vec<&str> = journeys.iter().map(|j| j.name.as_str()).collect();
     ensure!(names == ["loan", "welcome"], "{names:?}");

@@ -2,8 +2,8 @@
 //! engine.
 
 use crate::access::tls::JOURNEY;
-use crate::support::certificates::{exits, text, works};
-use crate::support::says;
+use crate::support::certificates::{command_succeeds, expect_exit, text};
+use crate::support::ensure_contains;
 use anyhow::{Context, Result};
 use sojourn_chaos_tests::binary;
 use sojourn_chaos_tests::skip::skipped;
@@ -15,7 +15,7 @@ use std::time::Duration;
 use tokio::net::UnixDatagram;
 use tokio::process::Child;
 
-const WITHIN: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 fn command(program: impl AsRef<Path>, args: &[&str]) -> Command {
     let mut command = Command::new(program.as_ref());
@@ -31,15 +31,15 @@ fn spawn(command: Command) -> Result<Child> {
 
 async fn terminate(node: &mut Child) -> Result<()> {
     let id = node.id().context("it has ended")?;
-    exits(0, command("sh", &["-c", &format!("kill {id}")])).await?;
-    assert!(tokio::time::timeout(WITHIN, node.wait()).await??.success());
+    expect_exit(0, command("sh", &["-c", &format!("kill {id}")])).await?;
+    assert!(tokio::time::timeout(WAIT_TIMEOUT, node.wait()).await??.success());
     Ok(())
 }
 
-async fn notified(manager: &UnixDatagram, expected: &str) -> Result<()> {
+async fn expect_notification(manager: &UnixDatagram, expected: &str) -> Result<()> {
     let mut buffer = [0; 512];
-    let length = tokio::time::timeout(WITHIN, manager.recv(&mut buffer)).await??;
-    says(&String::from_utf8_lossy(&buffer[..length]), expected)
+    let length = tokio::time::timeout(WAIT_TIMEOUT, manager.recv(&mut buffer)).await??;
+    ensure_contains(&String::from_utf8_lossy(&buffer[..length]), expected)
 }
 
 /// Runs dpkg on a scratch root, which has none of the package's dependencies.
@@ -48,7 +48,7 @@ async fn dpkg(root: &Path, action: &str, package: &str) -> Result<String> {
     let log = text(&root.join("dpkg.log"));
     let mut dpkg = command("fakeroot", &["dpkg", "--root", &at, "--log", &log]);
     dpkg.args(["--force-depends,script-chrootless,bad-path,unsafe-io", action, package]);
-    exits(0, dpkg).await
+    expect_exit(0, dpkg).await
 }
 
 /// Starts the unit's command on the scratch root, in a network namespace of its own.
@@ -68,7 +68,9 @@ fn start_service(root: &Path, notify: &Path) -> Result<Child> {
 #[ignore = "slow: builds and installs two packages of the large debug binary"]
 async fn the_package_installs_starts_upgrades_and_is_purged_without_touching_data() -> Result<()> {
     let tools = "for tool in dpkg-shlibdeps fakeroot systemd-analyze systemd-sysusers; do command -v $tool || exit; done";
-    if !works(tools) || !works("unshare --map-root-user --net ip link set lo up") {
+    if !command_succeeds(tools)
+        || !command_succeeds("unshare --map-root-user --net ip link set lo up")
+    {
         let why = "it needs dpkg-dev, fakeroot, systemd, iproute2 and user namespaces";
         skipped(why);
         return Ok(());
@@ -82,11 +84,11 @@ async fn the_package_installs_starts_upgrades_and_is_purged_without_touching_dat
         let output = text(scratch.path());
         let mut build = command(script, &[&binary, &output, revision]);
         build.env("DPKG_DEB_COMPRESSOR_TYPE", "none");
-        exits(0, build).await
+        expect_exit(0, build).await
     };
     let installed = dpkg(&root, "--install", &build("1").await?).await?;
-    says(&installed, "systemctl enable --now sojourn")?;
-    says(&std::fs::read_to_string(root.join("etc/passwd"))?, "sojourn:")?;
+    ensure_contains(&installed, "systemctl enable --now sojourn")?;
+    ensure_contains(&std::fs::read_to_string(root.join("etc/passwd"))?, "sojourn:")?;
     let config = root.join("etc/sojourn/sojourn.toml");
     assert_eq!(config.metadata()?.permissions().mode() & 0o777, 0o640);
     let data = root.join("var/lib/sojourn");
@@ -106,12 +108,12 @@ async fn the_package_installs_starts_upgrades_and_is_purged_without_touching_dat
     let sojourn = async |args: &[&str]| {
         let mut command = command(root.join("usr/bin/sojourn"), args);
         command.args(["--server", &socket, "--deadline", "30s"]);
-        exits(0, command).await
+        expect_exit(0, command).await
     };
     let mut node = start_service(&root, &notify)?;
-    notified(&manager, "READY=1\nSTATUS=Waiting").await?;
+    expect_notification(&manager, "READY=1\nSTATUS=Waiting").await?;
     sojourn(&["cluster", "init"]).await?;
-    notified(&manager, "READY=1\nSTATUS=Node 1").await?;
+    expect_notification(&manager, "READY=1\nSTATUS=Node 1").await?;
     let journey = text(&scratch.path().join("welcome.yaml"));
     std::fs::write(&journey, JOURNEY)?;
     sojourn(&["journey", "publish", &journey]).await?;
@@ -121,19 +123,19 @@ async fn the_package_installs_starts_upgrades_and_is_purged_without_touching_dat
     dpkg(&root, "--install", &build("2").await?).await?;
     assert_eq!(std::fs::read_to_string(&config)?, edited);
     terminate(&mut node).await?;
-    notified(&manager, "STOPPING=1").await?;
+    expect_notification(&manager, "STOPPING=1").await?;
     let mut node = start_service(&root, &notify)?;
-    notified(&manager, "READY=1\nSTATUS=Node 1").await?;
-    says(&sojourn(&["journey", "list"]).await?, "welcome")?;
+    expect_notification(&manager, "READY=1\nSTATUS=Node 1").await?;
+    ensure_contains(&sojourn(&["journey", "list"]).await?, "welcome")?;
     terminate(&mut node).await?;
 
     let checksums = async || {
         let mut find = command("find", &["-type", "f", "-exec", "cksum", "{}", "+"]);
         find.current_dir(root.join("var/lib/sojourn"));
-        exits(0, find).await
+        expect_exit(0, find).await
     };
     let before = checksums().await?;
-    says(&before, "./rules")?;
+    ensure_contains(&before, "./rules")?;
     dpkg(&root, "--purge", "sojourn").await?;
     assert!(!root.join("usr/bin/sojourn").exists() && !config.exists());
     assert_eq!(checksums().await?, before);
@@ -144,7 +146,9 @@ async fn the_package_installs_starts_upgrades_and_is_purged_without_touching_dat
 async fn the_image_has_everything_that_a_node_needs() -> Result<()> {
     let isolated = ["--map-user=10001", "--map-group=10001", "--net"];
     let probe = format!("unshare {} true", isolated.join(" "));
-    if !works(&probe) || !works("command -v fakeroot && test -d /usr/share/zoneinfo") {
+    if !command_succeeds(&probe)
+        || !command_succeeds("command -v fakeroot && test -d /usr/share/zoneinfo")
+    {
         let why = "it needs fakeroot, tzdata and user namespaces";
         skipped(why);
         return Ok(());
@@ -157,7 +161,7 @@ async fn the_image_has_everything_that_a_node_needs() -> Result<()> {
     // namespace.
     let mut assemble = command("fakeroot", &[&script, &binary, &directory]);
     assemble.env("FAKEROOTDONTTRYCHOWN", "1");
-    exits(0, assemble).await?;
+    expect_exit(0, assemble).await?;
     let inside = |args: &[&str]| {
         let mut unshare = command("unshare", &isolated);
         unshare.args(["--root", &directory, "/usr/bin/sojourn"]);
@@ -167,20 +171,20 @@ async fn the_image_has_everything_that_a_node_needs() -> Result<()> {
     };
 
     let serve = ["serve", "--config", "/etc/sojourn/sojourn.toml"];
-    says(&exits(2, inside(&serve)).await?, "listen.tls")?;
+    ensure_contains(&expect_exit(2, inside(&serve)).await?, "listen.tls")?;
     let mut node = inside(&serve);
     node.args(["--bootstrap", "--shards", "2"]);
     node.env("SOJOURN_LISTEN__PLAIN", "true");
     node.env("SOJOURN_LISTEN__PEER_PLAIN", "true");
     let mut node = spawn(node)?;
-    until("the node is healthy", WITHIN, async || {
-        Ok(exits(0, inside(&["cluster", "status"])).await.ok())
+    until("the node is healthy", WAIT_TIMEOUT, async || {
+        Ok(expect_exit(0, inside(&["cluster", "status"])).await.ok())
     })
     .await?;
     let journey = format!("zone: Europe/Berlin\n{JOURNEY}");
     std::fs::write(root.path().join("tmp/welcome.yaml"), journey)?;
-    exits(0, inside(&["journey", "publish", "/tmp/welcome.yaml"])).await?;
+    expect_exit(0, inside(&["journey", "publish", "/tmp/welcome.yaml"])).await?;
     let send = ["signal", "send", "web.signup", "--customer", "id=ada"];
-    says(&exits(0, inside(&send)).await?, "started")?;
+    ensure_contains(&expect_exit(0, inside(&send)).await?, "started")?;
     terminate(&mut node).await
 }

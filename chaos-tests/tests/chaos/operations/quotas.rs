@@ -1,11 +1,13 @@
 //! Quotas delay work without losing or reordering it.
 
-use crate::support::{customer, execution, now, publish, says, send, signal, until_execution};
+use crate::support::{
+    customer, ensure_contains, execution, now, publish, send, signal, until_execution,
+};
 use anyhow::{Context, Result, bail, ensure};
 use futures::future::try_join_all;
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::http::post;
 use sojourn_chaos_tests::invariants::{stages, timeline};
@@ -18,7 +20,7 @@ use std::time::Duration;
 const HOUR: i64 = 3_600_000_000;
 
 /// Reaches its end only if its three signals are processed in order.
-const ORDER: &str = "
+const ORDER_JOURNEY: &str = "
 journey: order
 entry: [{ on: order.placed }]
 reentry: { mode: after_exit }
@@ -35,22 +37,22 @@ stages:
 const STEPS: [&str; 4] = ["placed", "paid", "shipped", "delivered"];
 
 /// Sets a quota, and a time zone in which it is noon, so that the day does not end during the test.
-async fn limit(cli: &Cli, quota: &str, limit: u32) -> Result<()> {
+async fn set_quota(cli: &Cli, quota: &str, limit: u32) -> Result<()> {
     let zone = format!("Etc/GMT{:+}", now() / HOUR % 24 - 12);
-    cli.ends(0, &["workspace", "update", "--time-zone", &zone]).await?;
-    raise(cli, quota, limit).await
+    cli.expect_exit(0, &["workspace", "update", "--time-zone", &zone]).await?;
+    raise_quota(cli, quota, limit).await
 }
 
-async fn raise(cli: &Cli, quota: &str, limit: u32) -> Result<()> {
+async fn raise_quota(cli: &Cli, quota: &str, limit: u32) -> Result<()> {
     let set = ["workspace", "quota", quota, &limit.to_string()];
-    cli.ends(0, &set).await.map(drop)
+    cli.expect_exit(0, &set).await.map(drop)
 }
 
 /// Waits until a node reports this usage.
 async fn until_used(cli: &Cli, quota: &str, used: u64) -> Result<Value> {
     let mut last = Value::Null;
     let what = format!("{quota} is {used}");
-    let reached = until(&what, WHOLE, async || {
+    let reached = until(&what, HEALTHY_TIMEOUT, async || {
         last = cli.json(&["workspace", "quota"]).await?["usage"][quota].take();
         Ok((last["used"] == used).then_some(()))
     })
@@ -84,8 +86,8 @@ async fn moves_over_the_quota_survive_restarts_and_continue_in_order_the_next_da
     let mut server = Server::start(Setup::default().with_faults()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, ORDER).await?;
-    limit(&cli, "--moves-per-day", 5).await?;
+    publish(&client, ORDER_JOURNEY).await?;
+    set_quota(&cli, "--moves-per-day", 5).await?;
     until_used(&cli, "moves_per_day", 0).await?;
     for name in STEPS {
         ensure!(!is_held(&step(&client, name, "ada").await?));
@@ -96,15 +98,18 @@ async fn moves_over_the_quota_survive_restarts_and_continue_in_order_the_next_da
     let usage = until_used(&cli, "moves_per_day", 4).await?;
     ensure!(usage["warning"] == true && usage["reached"] == false, "{usage}");
     let (_, metrics) = server.http("/metrics").await?;
-    says(&metrics, "sojourn_quota_warning{quota=\"moves_per_day\",workspace=\"default\"} 1")?;
+    ensure_contains(
+        &metrics,
+        "sojourn_quota_warning{quota=\"moves_per_day\",workspace=\"default\"} 1",
+    )?;
 
     step(&client, "shipped", "bob").await?;
     let held = step(&client, "delivered", "bob").await?;
     ensure!(is_held(&held), "{held:?}");
-    says(&held.notes.join(" "), "has reached its quota of 5 moves per day")?;
+    ensure_contains(&held.notes.join(" "), "has reached its quota of 5 moves per day")?;
     let why = "execution why --journey order --customer id=bob".split(' ');
     let why = cli.json(&why.collect::<Vec<_>>()).await?;
-    says(&why["quota"].to_string(), "5 moves per day")?;
+    ensure_contains(&why["quota"].to_string(), "5 moves per day")?;
     // The quota on moves does not block entries. Cy pays before his timer is due, and Di pays after
     // hers.
     for who in ["cy", "di"] {
@@ -113,10 +118,10 @@ async fn moves_over_the_quota_survive_restarts_and_continue_in_order_the_next_da
     ensure!(is_held(&step(&client, "paid", "cy").await?));
 
     server.stop().await?;
-    server.again().await?;
+    server.restart().await?;
     until_used(&cli, "moves_per_day", 5).await?;
-    server.faults()?.clock(3 * HOUR)?;
-    until("di's timer waits", WHOLE, async || {
+    server.faults()?.set_clock_ahead(3 * HOUR)?;
+    until("di's timer waits", HEALTHY_TIMEOUT, async || {
         let entries = timeline(&client, &customer("di"), "order").await?;
         Ok(format!("{entries:?}").contains("TimerWaits").then_some(()))
     })
@@ -124,12 +129,12 @@ async fn moves_over_the_quota_survive_restarts_and_continue_in_order_the_next_da
     for (name, who) in [("paid", "di"), ("shipped", "cy"), ("delivered", "cy")] {
         ensure!(is_held(&step(&client, name, who).await?));
     }
-    server.crash().await?;
+    server.kill_and_restart().await?;
     until_used(&cli, "moves_per_day", 5).await?;
     ensure!(execution(&client, &customer("cy"), "order").await?.waiting == 3);
 
     let resets_at = client.get_workspace("default").await?.resets_at;
-    server.faults()?.clock(resets_at - now())?;
+    server.faults()?.set_clock_ahead(resets_at - now())?;
     until_stages(&client, "bob", &STEPS).await?;
     until_stages(&client, "cy", &STEPS).await?;
     until_stages(&client, "di", &["placed", "lapsed"]).await?;
@@ -142,8 +147,8 @@ async fn usage_is_shared_by_nodes_and_a_higher_quota_releases_the_backlog() -> R
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let client = cluster.client()?;
     let cli = cluster.commands();
-    publish(&client, ORDER).await?;
-    limit(&cli, "--moves-per-day", 12).await?;
+    publish(&client, ORDER_JOURNEY).await?;
+    set_quota(&cli, "--moves-per-day", 12).await?;
     let customers: Vec<String> = (0..12).map(|n| format!("c{n}")).collect();
     let everyone = async |name: &str| {
         let sent = customers.iter().map(|who| step(&client, name, who));
@@ -158,12 +163,12 @@ async fn usage_is_shared_by_nodes_and_a_higher_quota_releases_the_backlog() -> R
 
     let busiest = cluster.busiest().await?;
     cluster.kill(busiest)?;
-    cluster.again(busiest).await?;
-    cluster.whole(3).await?;
+    cluster.restart(busiest).await?;
+    cluster.wait_until_healthy(3).await?;
     ensure!(everyone("delivered").await?.iter().all(is_held));
     until_used(&cluster.node(busiest).commands(), "moves_per_day", 12).await?;
 
-    raise(&cli, "--moves-per-day", 100).await?;
+    raise_quota(&cli, "--moves-per-day", 100).await?;
     for who in &customers {
         until_stages(&client, who, &STEPS).await?;
     }
@@ -178,7 +183,7 @@ async fn opt_out(client: &Client, who: &str) -> Result<Receipt> {
 }
 
 /// Sends a signal that the quota must reject, and returns the error.
-async fn turned_away(client: &Client, signal: Signal) -> Result<String> {
+async fn expect_quota_rejection(client: &Client, signal: Signal) -> Result<String> {
     let impatient = client.with_deadline(Duration::from_secs(2));
     match impatient.send(signal).await {
         Err(error) | Ok(Outcome::Refused(error)) => Ok(error.to_string()),
@@ -192,8 +197,8 @@ async fn a_signal_that_cannot_be_queued_stays_with_its_sender() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, ORDER).await?;
-    limit(&cli, "--moves-per-day", 1).await?;
+    publish(&client, ORDER_JOURNEY).await?;
+    set_quota(&cli, "--moves-per-day", 1).await?;
     until_used(&cli, "moves_per_day", 0).await?;
     for name in STEPS {
         step(&client, name, "ada").await?;
@@ -201,18 +206,24 @@ async fn a_signal_that_cannot_be_queued_stays_with_its_sender() -> Result<()> {
     // Ada's queued signals will end her first execution. Her second order would be lost in that
     // queue, so it must be rejected.
     let second = order("placed", "ada").id("second");
-    says(&turned_away(&client, second.clone()).await?, "overloaded: quota")?;
+    ensure_contains(&expect_quota_rejection(&client, second.clone()).await?, "overloaded: quota")?;
 
     step(&client, "placed", "bob").await?;
     let large = |name: &str| order(name, "bob").data(&json!({ "text": "x".repeat(150_000) }));
     ensure!(is_held(&send(&client, large("paid")?).await?));
-    says(&turned_away(&client, large("shipped")?).await?, "overloaded: quota")?;
+    ensure_contains(
+        &expect_quota_rejection(&client, large("shipped")?).await?,
+        "overloaded: quota",
+    )?;
     // This small signal would fit in the queue, but must not overtake the one that was just
     // rejected.
-    says(&turned_away(&client, order("delivered", "bob")).await?, "overloaded: quota")?;
+    ensure_contains(
+        &expect_quota_rejection(&client, order("delivered", "bob")).await?,
+        "overloaded: quota",
+    )?;
     opt_out(&client, "bob").await?;
 
-    raise(&cli, "--moves-per-day", 0).await?;
+    raise_quota(&cli, "--moves-per-day", 0).await?;
     send(&client, large("shipped")?).await?;
     step(&client, "delivered", "bob").await?;
     until_stages(&client, "bob", &STEPS).await?;
@@ -222,7 +233,7 @@ async fn a_signal_that_cannot_be_queued_stays_with_its_sender() -> Result<()> {
     Ok(())
 }
 
-const NOTIFY: &str = "
+const NOTIFY_JOURNEY: &str = "
 journey: notify
 entry: [{ on: order.placed }]
 stages:
@@ -244,29 +255,30 @@ async fn actions_stay_pending_and_run_in_order_when_the_quota_is_raised() -> Res
     let cli = server.commands();
     let endpoint = Endpoint { name: "crm".into(), url: hook.url().into(), ..Endpoint::default() };
     client.put_endpoint(endpoint, "test").await?;
-    publish(&client, NOTIFY).await?;
-    limit(&cli, "--actions-per-day", 1).await?;
+    publish(&client, NOTIFY_JOURNEY).await?;
+    set_quota(&cli, "--actions-per-day", 1).await?;
     let ada = customer("ada");
     let until_pending = async |count: usize| {
         until_execution(&client, &ada, "notify", "waits", |e| e.owed.len() == count).await
     };
-    let bodies = || -> Vec<Value> { hook.got().iter().map(|got| got.body["n"].clone()).collect() };
+    let bodies =
+        || -> Vec<Value> { hook.received().iter().map(|got| got.body["n"].clone()).collect() };
     step(&client, "placed", "ada").await?;
     until_pending(3).await?;
 
     server.stop().await?;
-    server.again().await?;
+    server.restart().await?;
     until_used(&cli, "actions_per_day", 1).await?;
     ensure!(bodies() == [1], "{:?}", bodies());
     let why = "execution why --journey notify --customer id=ada".split(' ');
-    says(&cli.ends(0, &why.collect::<Vec<_>>()).await?, "actions per day")?;
+    ensure_contains(&cli.expect_exit(0, &why.collect::<Vec<_>>()).await?, "actions per day")?;
     let worker = client.worker(["score"]).run(|_| async { Ok(json!(7)) });
     let raised = async {
-        raise(&cli, "--actions-per-day", 3).await?;
+        raise_quota(&cli, "--actions-per-day", 3).await?;
         until_pending(1).await?;
         until_used(&cli, "actions_per_day", 3).await?;
         ensure!(bodies() == [1, 2, 3], "{:?}", bodies());
-        raise(&cli, "--actions-per-day", 10).await?;
+        raise_quota(&cli, "--actions-per-day", 10).await?;
         until_pending(0).await?;
         until_used(&cli, "actions_per_day", 4).await.map(drop)
     };
@@ -281,8 +293,8 @@ async fn senders_over_the_signal_rate_are_told_to_retry() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, ORDER).await?;
-    raise(&cli, "--signals-per-second", 2).await?;
+    publish(&client, ORDER_JOURNEY).await?;
+    raise_quota(&cli, "--signals-per-second", 2).await?;
     let sent = STEPS.map(|name| step(&client, name, "ada"));
     try_join_all(sent).await?;
     until_stages(&client, "ada", &STEPS).await?;
@@ -296,20 +308,20 @@ async fn senders_over_the_signal_rate_are_told_to_retry() -> Result<()> {
     let batch = Value::from_iter(events).to_string();
     let url = format!("http://{}/events", server.http_address());
     let headers = [("content-type", "application/cloudevents-batch+json")];
-    until("the batch is admitted", WHOLE, async || {
+    until("the batch is admitted", HEALTHY_TIMEOUT, async || {
         Ok((post(&url, &headers, &batch).await?.status == 200).then_some(()))
     })
     .await?;
     let refused = post(&url, &headers, &batch).await?;
     ensure!(refused.status == 429, "{refused:?}");
-    says(&refused.body, "overloaded_workspace")?;
+    ensure_contains(&refused.body, "overloaded_workspace")?;
     opt_out(&client, "bob").await?;
     let alone = json!([{
         "specversion": "1.0", "id": "stop", "source": "shop", "type": "email.unsubscribed", "customer": "id=ada",
     }]);
     ensure!(post(&url, &headers, &alone.to_string()).await?.status == 200);
     send(&client.with_workspace("other"), order("placed", "cy")).await?;
-    raise(&cli, "--signals-per-second", 0).await?;
+    raise_quota(&cli, "--signals-per-second", 0).await?;
     ensure!(post(&url, &headers, &batch).await?.status == 200);
     Ok(())
 }
@@ -319,13 +331,13 @@ async fn journeys_beyond_the_quota_are_refused_but_new_versions_are_not() -> Res
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    raise(&cli, "--journeys", 1).await?;
-    publish(&client, ORDER).await?;
-    publish(&client, &ORDER.replace("2h", "3h")).await?;
-    let second = ORDER.replace("journey: order", "journey: second");
+    raise_quota(&cli, "--journeys", 1).await?;
+    publish(&client, ORDER_JOURNEY).await?;
+    publish(&client, &ORDER_JOURNEY.replace("2h", "3h")).await?;
+    let second = ORDER_JOURNEY.replace("journey: order", "journey: second");
     let refused =
         client.publish(&second, "test").await.err().context("the second journey was published")?;
-    says(&refused.to_string(), "has reached its quota of journeys (1)")?;
-    raise(&cli, "--journeys", 2).await?;
+    ensure_contains(&refused.to_string(), "has reached its quota of journeys (1)")?;
+    raise_quota(&cli, "--journeys", 2).await?;
     publish(&client, &second).await
 }

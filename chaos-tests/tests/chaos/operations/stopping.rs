@@ -3,8 +3,8 @@
 
 use crate::support::{customer, publish, signal};
 use anyhow::{Context, Result, ensure};
-use sojourn_chaos_tests::invariants::{acknowledged_is_never_lost, figures};
-use sojourn_chaos_tests::process::{Addresses, STOP, Server, Setup};
+use sojourn_chaos_tests::invariants::{acknowledged_is_never_lost, journey_snapshot};
+use sojourn_chaos_tests::process::{Addresses, STOP_TIMEOUT, Server, Setup};
 use sojourn_client::Outcome;
 use std::time::{Duration, Instant};
 
@@ -37,9 +37,9 @@ async fn sigterm_loses_no_in_flight_signals_and_the_next_start_is_quick() -> Res
     let begun = Instant::now();
     let status = server.stop().await?;
     ensure!(status.code() == Some(0), "it ended with {status}: {}", server.stderr());
-    ensure!(begun.elapsed() < STOP, "it took {:?}", begun.elapsed());
+    ensure!(begun.elapsed() < STOP_TIMEOUT, "it took {:?}", begun.elapsed());
 
-    let took = server.again().await?;
+    let took = server.restart().await?;
     ensure!(took < Duration::from_secs(20), "the start took {took:?}");
 
     // The restarted server processes the remaining signals, each exactly once.
@@ -51,13 +51,13 @@ async fn sigterm_loses_no_in_flight_signals_and_the_next_start_is_quick() -> Res
         }
     }
     acknowledged_is_never_lost(&client, &receipts).await?;
-    let now = figures(&client, "short").await?;
+    let now = journey_snapshot(&client, "short").await?;
     ensure!(now.report.started == 600 && now.executions.len() == 600, "{:?}", now.report);
 
     // Restart again, this time with no log entries to replay.
     server.stop().await?;
-    server.again().await?;
-    ensure!(figures(&client, "short").await? == now);
+    server.restart().await?;
+    ensure!(journey_snapshot(&client, "short").await? == now);
     Ok(())
 }
 

@@ -1,18 +1,18 @@
 //! Which records and addresses an export or erasure covers, and which it must leave alone.
 
-use crate::customers::merges::{link_identifiers, signal, who};
+use crate::customers::merges::{link_identifiers, parse_identifier, signal};
 use crate::privacy::erasure::{is_complete, until_receipt};
-use crate::support::mailing::{OFFER, Shop, eventually};
+use crate::support::mailing::{OFFER_JOURNEY, Shop, eventually};
 use crate::support::mock_api::{Files, MockApi};
-use crate::support::{publish, says, send};
+use crate::support::{ensure_contains, publish, send};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Command, EraseOptions, Read};
 
-const ORDER: &str = r#"
+const ORDER_JOURNEY: &str = r#"
 journey: order
 entry: [{ on: shop.ordered }]
 stages:
@@ -79,7 +79,7 @@ country=NL||user=1|";
 /// Runs a command whose arguments have no spaces.
 pub async fn run(shop: &Shop, code: i32, command: &str) -> Result<String> {
     let args: Vec<&str> = command.split(' ').collect();
-    shop.server.commands().ends(code, &args).await
+    shop.server.commands().expect_exit(code, &args).await
 }
 
 pub async fn erase(shop: &Shop, arguments: &str) -> Result<Value> {
@@ -103,7 +103,7 @@ pub async fn open(setup: Setup) -> Result<(Shop, MockApi)> {
     let shop = Shop::open(Setup { shards: 2, ..setup }).await?;
     let sms = MockApi::start(|_| (200, json!({}))).await?;
     run(&shop, 0, &format!("endpoint put sms --url {}", sms.url)).await?;
-    publish(&shop.client, ORDER).await?;
+    publish(&shop.client, ORDER_JOURNEY).await?;
     Ok((shop, sms))
 }
 
@@ -125,7 +125,7 @@ async fn erasure_by_address_finds_the_persons_records_and_spares_other_people() 
     for key in ["cart=1", "member=8"] {
         send(client, signal("shop.ordered", key, key).data(&data)?).await?;
     }
-    shop.server.evicts_all_but(3).await?;
+    shop.server.wait_for_eviction(3).await?;
 
     for (identifier, expected) in MATCHES.lines().filter_map(|line| line.split_once('|')) {
         let found = erase(&shop, &format!("{identifier} --dry-run")).await?;
@@ -139,19 +139,22 @@ async fn erasure_by_address_finds_the_persons_records_and_spares_other_people() 
         "{lines}"
     );
     ensure!(lines.matches(r#""kind":"signal""#).count() == 3, "{lines}");
-    says(&String::from_utf8(export.stderr)?, "landlord_email")?;
-    says(&run(&shop, 0, "customer export email=dee@example.org").await?, "shop.unknown")?;
+    ensure_contains(&String::from_utf8(export.stderr)?, "landlord_email")?;
+    ensure_contains(
+        &run(&shop, 0, "customer export email=dee@example.org").await?,
+        "shop.unknown",
+    )?;
     for command in [
         "customer export email=home@example.org",
         "customer erase email=home@example.org --reason request --allow-unknown",
     ] {
-        says(&run(&shop, 1, command).await?, "member=2")?;
+        ensure_contains(&run(&shop, 1, command).await?, "member=2")?;
     }
 
     // A single erase call through the SDK searches for matching records just as the CLI does.
-    let phone = who("phone=+31612345678");
+    let phone = parse_identifier("phone=+31612345678");
     let command = Command::new("test", "request");
-    let patient = client.with_deadline(WHOLE);
+    let patient = client.with_deadline(HEALTHY_TIMEOUT);
     patient.erase_customer(&phone, &command, EraseOptions::default()).await?;
     let receipt = erase(&shop, "email=ann@example.org --now").await?;
     ensure!(keys(&receipt, "own") == "order=1 order=2 order=3", "{receipt}");
@@ -159,13 +162,13 @@ async fn erasure_by_address_finds_the_persons_records_and_spares_other_people() 
     let purged = until_receipt(&cli, id, |receipt| receipt["state"] != "purging").await?;
     ensure!(purged["state"] == "action_needed", "{purged}");
     let verify = format!("customer erasure {id} --verify email=ann@example.org");
-    says(&run(&shop, 1, &verify).await?, "landlord_email")?;
+    ensure_contains(&run(&shop, 1, &verify).await?, "landlord_email")?;
     erase(&shop, "email=ann@example.org --all").await?;
     run(&shop, 0, &verify).await?;
     ensure!(is_complete(&cli.json(&["customer", "erasure", id, "--confirm", "done"]).await?));
     for key in RECORDS.lines().filter_map(|line| line.split(' ').next()) {
         let is_erased = key.starts_with("order") || ("caller=1"..="caller=3").contains(&key);
-        let found = client.customer(&who(key), Read::default()).await;
+        let found = client.customer(&parse_identifier(key), Read::default()).await;
         ensure!(found.is_err_and(|error| error.is_not_found()) == is_erased, "{key}");
     }
 
@@ -182,7 +185,7 @@ async fn erasure_by_address_finds_the_persons_records_and_spares_other_people() 
         send(client, signal("shop.ordered", couple, couple)).await?;
     }
     ensure!(keys(&erase(&shop, "email=us@example.org").await?, "mention") == "crm=2");
-    until("the conflict is dropped", WHOLE, async || {
+    until("the conflict is dropped", HEALTHY_TIMEOUT, async || {
         let refusal = run(&shop, 1, "customer erase email=us@example.org --reason request").await?;
         Ok(refusal.contains("crm=2").then_some(()))
     })
@@ -195,7 +198,7 @@ async fn an_opt_out_outlasts_the_erasure_for_every_address_but_not_for_colleague
     let client = &shop.client;
     let files = Files::new()?;
     shop.run(&["contact", "put", &files.write("contact.yaml", "channels: [sms]")?]).await?;
-    publish(client, OFFER).await?;
+    publish(client, OFFER_JOURNEY).await?;
     link_identifiers(client).await?;
 
     let details = json!({
@@ -213,7 +216,7 @@ async fn an_opt_out_outlasts_the_erasure_for_every_address_but_not_for_colleague
     for kind in ["shop.ordered", "shop.shipped", "shop.billed"] {
         send(client, signal(kind, kind, "visitor=1").attributes(&details)?.data(&data)?).await?;
     }
-    eventually("the emails are sent", || shop.relay.got().len() == 4).await?;
+    eventually("the emails are sent", || shop.relay.received().len() == 4).await?;
     sms.until("POST", 4).await?;
 
     // The messages stay in the history of the record that is merged away.
@@ -242,12 +245,12 @@ async fn an_opt_out_outlasts_the_erasure_for_every_address_but_not_for_colleague
     }
     ensure!(list.contains("desk@") && list.matches("+1500555010").count() == 3, "{list}");
     for address in ["old@ann", "new@ann", "work@ann", "parcel@ann", "listed@bo", "rep@shop"] {
-        let arrived = shop.offer(address, &format!("{address}.example")).await?;
+        let arrived = shop.send_offer(address, &format!("{address}.example")).await?;
         ensure!(arrived == (address == "rep@shop"), "{address}");
     }
 
-    shop.tell("crm.synced", "back", json!({ "phone": "0031612345678" })).await?;
-    let back = client.customer(&who("id=back"), Read::default()).await?;
+    shop.send_with_attributes("crm.synced", "back", json!({ "phone": "0031612345678" })).await?;
+    let back = client.customer(&parse_identifier("id=back"), Read::default()).await?;
     let consent = back.consent.unwrap_or_default();
     ensure!(consent.unsubscribed_at.is_some() && consent.blocks.len() == 1, "{consent:?}");
     Ok(())

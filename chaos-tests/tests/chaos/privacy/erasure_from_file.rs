@@ -1,7 +1,7 @@
 //! `customer erase --file` gives each row a result, and is safe to run again.
 
 use crate::customers::merges::signal;
-use crate::support::{says, send};
+use crate::support::{ensure_contains, send};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
@@ -42,13 +42,13 @@ async fn each_row_gets_a_result_and_a_second_run_erases_nothing() -> Result<()> 
         let expected =
             format!("4 {ann}, 6 {bo}, 7 not_found, 8 invalid, 9 duplicate, 10 ambiguous");
         ensure!(found == expected, "{found}");
-        let count = cli.ends(0, &["customer", "list", "--count"]).await?;
+        let count = cli.expect_exit(0, &["customer", "list", "--count"]).await?;
         ensure!(count.starts_with(customers), "{count}");
         anyhow::Ok(())
     };
 
     let unconfirmed = ["customer", "erase", "--file", &file, "--reason", "ticket 7"];
-    says(&cli.ends(2, &unconfirmed).await?, "--yes")?;
+    ensure_contains(&cli.expect_exit(2, &unconfirmed).await?, "--yes")?;
     expect(&["--dry-run"], "would_erase", "would_erase", "4").await?;
     let flags = ["--reason", "ticket 7", "--yes"];
     expect(&flags, "erased", "erased", "2").await?;
@@ -57,7 +57,7 @@ async fn each_row_gets_a_result_and_a_second_run_erases_nothing() -> Result<()> 
     expect(&flags, "returned", "already_erased", "3").await?;
     expect(&["--reason", "ticket 8", "--yes"], "erased", "already_erased", "2").await?;
 
-    let rows = cli.ends(0, &["audit", "list", "--json"]).await?;
+    let rows = cli.expect_exit(0, &["audit", "list", "--json"]).await?;
     ensure!(rows.matches("ErasureLists.Erase").count() == 3, "{rows}");
     Ok(())
 }

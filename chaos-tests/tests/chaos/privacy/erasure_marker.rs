@@ -9,13 +9,13 @@ use crate::privacy::erasure_by_address::run;
 use crate::support::disk_search::search;
 use crate::support::mailing::{Shop, eventually};
 use crate::support::mock_api::{Files, MockApi};
-use crate::support::{publish, says};
+use crate::support::{ensure_contains, publish};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use std::collections::BTreeSet;
 
@@ -24,7 +24,7 @@ const MARKER: &str = "vq7zk3xw9jh";
 /// The server's public URL. The test sends the requests for it straight to the server.
 const ORIGIN: &str = "https://links.shop.example";
 
-const SALE: &str = r#"
+const SALE_JOURNEY: &str = r#"
 journey: sale
 instance_key: signal.data.deal
 variables:
@@ -49,7 +49,7 @@ stages:
   - { stage: won, end: converted }
 "#;
 
-const READER: &str = r#"
+const READER_JOURNEY: &str = r#"
 journey: reader
 entry: [{ on: email.clicked }, { on: email.bounced }, { on: news.joined }]
 stages:
@@ -116,7 +116,7 @@ audit export --all";
 
 /// The reads that must show the marker before the erasure, so that the test cannot pass by planting
 /// nothing.
-const PLANTED: &str = "customers/list,executions/list,tasks/list,suppressions/list,journeys/list-endpoints,\
+const READS_THAT_SHOW_MARKER: &str = "customers/list,executions/list,tasks/list,suppressions/list,journeys/list-endpoints,\
     cluster/get-status,signal-catalogue/list-types,signal-catalogue/list-recent,hook show,path customers,batch results,\
     export signals,export executions,export merges";
 
@@ -135,7 +135,7 @@ async fn reads_with_marker(server: &Server) -> Result<BTreeSet<String>> {
     }
     for command in COMMANDS.lines() {
         let args: Vec<&str> = command.split(' ').chain(["--json"]).collect();
-        responses.push((command, server.commands().ends(0, &args).await?));
+        responses.push((command, server.commands().expect_exit(0, &args).await?));
     }
     responses.retain(|(_, text)| text.contains(MARKER));
     Ok(responses.iter().map(|(read, _)| (*read).to_owned()).collect())
@@ -144,7 +144,7 @@ async fn reads_with_marker(server: &Server) -> Result<BTreeSet<String>> {
 async fn has_no_marker(server: &mut Server) -> Result<()> {
     let reads = reads_with_marker(server).await?;
     ensure!(reads.is_empty(), "{reads:?}");
-    server.commands().ends(0, &["customer", "show", "crm=bob"]).await?;
+    server.commands().expect_exit(0, &["customer", "show", "crm=bob"]).await?;
     server.kill()?;
     let files = search(&server.data(), &[MARKER], &[])?.places;
     ensure!(files.is_empty(), "{files:?}");
@@ -152,20 +152,22 @@ async fn has_no_marker(server: &mut Server) -> Result<()> {
     Ok(())
 }
 
-fn direct(shop: &Shop, text: &str) -> String {
+fn rewrite_to_server_url(shop: &Shop, text: &str) -> String {
     text.replace(ORIGIN, &format!("http://{}", shop.server.http_address()))
 }
 
 /// Loads the image and follows the links of the customer's email, and unsubscribes.
 async fn read_email(shop: &Shop) -> Result<()> {
-    let mail = until("the email arrives", WHOLE, async || Ok(shop.relay.got().pop())).await?;
+    let mail =
+        until("the email arrives", HEALTHY_TIMEOUT, async || Ok(shop.relay.received().pop()))
+            .await?;
     let html = mail.part("text/html");
     let paths: Vec<&str> = html.split('"').filter_map(|url| url.strip_prefix(ORIGIN)).collect();
     ensure!(paths.len() >= 2, "{html}");
     for path in paths {
         ensure!(shop.server.http(path).await?.0 < 400, "{path}");
     }
-    let link = direct(shop, &mail.header("List-Unsubscribe"));
+    let link = rewrite_to_server_url(shop, &mail.header("List-Unsubscribe"));
     let answer =
         http::post(link.trim_matches(['<', '>', ' ']), &[], "List-Unsubscribe=One-Click").await?;
     ensure!(answer.status == 200, "{answer:?}");
@@ -173,7 +175,7 @@ async fn read_email(shop: &Shop) -> Result<()> {
 }
 
 async fn until_shown(shop: &Shop, command: &str, text: &str) -> Result<()> {
-    until(command, WHOLE, async || {
+    until(command, HEALTHY_TIMEOUT, async || {
         let shown = shop.server.run(command.split(' ')).await?;
         Ok(String::from_utf8(shown.stdout)?.contains(text).then_some(()))
     })
@@ -192,10 +194,10 @@ async fn disable_with_quote(server: &Server, name: &str) -> Result<()> {
     });
     let answer = post(server, "/api/v1/journeys/put-endpoint", &request).await?;
     ensure!(answer.status == 200, "{answer:?}");
-    says(&server.commands().ends(0, &["endpoint", "list"]).await?, MARKER)
+    ensure_contains(&server.commands().expect_exit(0, &["endpoint", "list"]).await?, MARKER)
 }
 
-async fn plant(shop: &Shop, api: &MockApi) -> Result<()> {
+async fn plant_marker(shop: &Shop, api: &MockApi) -> Result<()> {
     let files = Files::new()?;
     let fill = |text: &str| text.replace("MARK", MARKER).replace("DIR/", &files.path(""));
     for (name, text) in FILES {
@@ -211,7 +213,7 @@ async fn plant(shop: &Shop, api: &MockApi) -> Result<()> {
     shop.relay
         .refuse("refused", &fill("554 5.7.1 <refused.MARK@example.org>: relay access denied"));
 
-    for journey in [SALE, READER] {
+    for journey in [SALE_JOURNEY, READER_JOURNEY] {
         publish(&shop.client, journey).await?;
     }
     for step in FIRST_STEPS.lines() {
@@ -224,7 +226,7 @@ async fn plant(shop: &Shop, api: &MockApi) -> Result<()> {
     }
 
     let hook = run(shop, 0, "hook put form --type news.joined --customer crm=/id").await?;
-    let hook = direct(shop, &hook);
+    let hook = rewrite_to_server_url(shop, &hook);
     let url = hook.split_whitespace().find(|word| word.starts_with("http://"));
     for body in [r#"{"id":"MARK"}"#, r#"{"unmapped":"MARK"}"#] {
         http::post(url.context("the hook's URL")?, &[], &fill(body)).await?;
@@ -246,9 +248,9 @@ async fn erased_data_appears_in_no_response_file_log_or_restore() -> Result<()> 
         (status, json!({ "cannot process": request.body }))
     })
     .await?;
-    plant(&shop, &api).await?;
+    plant_marker(&shop, &api).await?;
     let reads = reads_with_marker(&shop.server).await?;
-    for planted in PLANTED.split(',') {
+    for planted in READS_THAT_SHOW_MARKER.split(',') {
         ensure!(reads.iter().any(|read| read.contains(planted)), "{planted} is not in {reads:?}");
     }
     let place = shop.server.scratch().join("backups").display().to_string();
@@ -264,7 +266,7 @@ async fn erased_data_appears_in_no_response_file_log_or_restore() -> Result<()> 
     shop.run(&["customer", "erasure", &id, "--verify", &address]).await?;
     has_no_marker(&mut shop.server).await?;
 
-    let (mut new, _) = restored(&place, Setup::default()).await?;
+    let (mut new, _) = restore_server(&place, Setup::default()).await?;
     new.client()?.cluster_begin_restored("test").await?;
     has_no_marker(&mut new).await
 }

@@ -1,19 +1,19 @@
 //! Export, erasure and verification agree on which records belong to a person, and leave other
 //! people's alone.
 
-use crate::compatibility::upgrade::start_on_kept;
-use crate::customers::merges::{link_identifiers, signal, who};
+use crate::compatibility::upgrade::start_on_fixture;
+use crate::customers::merges::{link_identifiers, parse_identifier, signal};
 use crate::privacy::erasure::{is_complete, until_receipt};
 use crate::privacy::erasure_by_address::{erase, keys, open, run};
 use crate::support::mailing::Shop;
 use crate::support::mock_api::Files;
 use crate::support::senders::{post, put_hook};
-use crate::support::{publish, says, send};
+use crate::support::{ensure_contains, publish, send};
 use anyhow::{Result, ensure};
 use serde_json::json;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::Setup;
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_client::{Command, EraseOptions};
 use sojourn_journey::feature::Feature;
 
@@ -51,14 +51,14 @@ async fn an_erasure_script_written_for_0_2_0_spares_people_who_share_the_address
         send(&shop.client, signal("shop.ordered", keys, keys)).await?;
     }
     run(&shop, 0, "customer erase email=cli@example.org --reason asked --yes").await?;
-    let key = who("email=sdk@example.org");
+    let key = parse_identifier("email=sdk@example.org");
     let command = Command::new("test", "asked");
-    let patient = shop.client.with_deadline(WHOLE);
+    let patient = shop.client.with_deadline(HEALTHY_TIMEOUT);
     patient.erase_customer(&key, &command, EraseOptions::default()).await?;
     // No record has this address as its key, so the request could mean either member.
     let flat = "customer erase email=flat@example.org --reason asked --yes";
     for command in [flat, "customer export email=flat@example.org"] {
-        says(&run(&shop, 1, command).await?, "member=6")?;
+        ensure_contains(&run(&shop, 1, command).await?, "member=6")?;
     }
     for member in 1..=6 {
         run(&shop, 0, &format!("customer show member={member}")).await?;
@@ -69,7 +69,7 @@ async fn an_erasure_script_written_for_0_2_0_spares_people_who_share_the_address
     let receipt = erase(&shop, "member=5 --now").await?;
     let id = receipt["id"].as_str().unwrap_or_default();
     let verify = format!("customer erasure {id} --wait 60 --verify email=flat@example.org");
-    says(&run(&shop, 0, &verify).await?, "member=6")?;
+    ensure_contains(&run(&shop, 0, &verify).await?, "member=6")?;
     let found = erase(&shop, "email=flat@example.org --dry-run").await?;
     ensure!(keys(&found, "possible") == "member=6 order=1", "{found}");
     erase(&shop, "order=2").await?;
@@ -97,7 +97,7 @@ async fn people_who_share_an_address_are_listed_and_kept() -> Result<()> {
     let verify = format!("customer erasure {id} --wait 60 --verify {home}");
     let verified = run(&shop, 0, &verify).await?;
     for text in ["2 other customers", "someone else's: 1", "member=1", "member=2"] {
-        says(&verified, text)?;
+        ensure_contains(&verified, text)?;
     }
     run(&shop, 1, &format!("customer erase {home} --reason again")).await?;
     run(&shop, 0, "customer show member=2").await?;
@@ -156,19 +156,22 @@ async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
         "{lines}"
     );
     let notes = String::from_utf8(export.stderr)?;
-    says(&notes, "leaves out 6")?;
-    says(&notes, "In 1 of the hook events")?;
-    says(&run(&shop, 0, "customer export email=cy@example.org").await?, "other-5")?;
+    ensure_contains(&notes, "leaves out 6")?;
+    ensure_contains(&notes, "In 1 of the hook events")?;
+    ensure_contains(&run(&shop, 0, "customer export email=cy@example.org").await?, "other-5")?;
 
     let place = shop.server.scratch().join("backups").display().to_string();
     shop.run(&["backup", "now", "--to", &place]).await?;
     let receipt = erase(&shop, "member=70412 --now").await?;
     let id = receipt["id"].as_str().unwrap_or_default();
     let verify = format!("customer erasure {id} --wait 60 --verify member=70412");
-    says(&run(&shop, 0, &verify).await?, "someone else's: 4")?;
-    says(&until_receipt(&cli, id, is_complete).await?.to_string(), "kept 4 of the waiting")?;
+    ensure_contains(&run(&shop, 0, &verify).await?, "someone else's: 4")?;
+    ensure_contains(
+        &until_receipt(&cli, id, is_complete).await?.to_string(),
+        "kept 4 of the waiting",
+    )?;
 
-    let (new, _) = restored(&place, Setup::default()).await?;
+    let (new, _) = restore_server(&place, Setup::default()).await?;
     new.client()?.cluster_begin_restored("test").await?;
     for server in [&shop.server, &new] {
         let kept = server.commands().json(&["hook", "events", "shop"]).await?;
@@ -179,7 +182,7 @@ async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn level_9_erases_events_by_key_and_its_backups_take_later_erasures() -> Result<()> {
-    let server = start_on_kept("0.3.0").await?;
+    let server = start_on_fixture("0.3.0").await?;
     let cli = server.commands();
     let files = Files::new()?;
     let arguments = format!("refunds --file {}", files.write("hook.yaml", HOOK)?);
@@ -193,13 +196,13 @@ async fn level_9_erases_events_by_key_and_its_backups_take_later_erasures() -> R
     ensure!(cli.json(&["hook", "events", "refunds"]).await?["waiting"] == 1);
 
     let place = server.scratch().join("backups").display().to_string();
-    cli.ends(0, &["backup", "now", "--to", &place]).await?;
-    cli.ends(0, &["cluster", "upgrade", "--finish"]).await?;
+    cli.expect_exit(0, &["backup", "now", "--to", &place]).await?;
+    cli.expect_exit(0, &["cluster", "upgrade", "--finish"]).await?;
     let receipt = cli.json(&[&erase("member=70413")[..], &["--now"]].concat()).await?;
     let id = receipt["id"].as_str().unwrap_or_default();
     until_receipt(&cli, id, |receipt| is_complete(receipt) || receipt["state"] == "action_needed")
         .await?;
-    let (_new, summary) = restored(&place, Setup::default()).await?;
+    let (_new, summary) = restore_server(&place, Setup::default()).await?;
     // The restore raises the level only as far as the later erasure requires.
     let required = Feature::ErasureMatching.min_level();
     ensure!(summary["feature_level"] == required, "{summary}");
@@ -208,7 +211,7 @@ async fn level_9_erases_events_by_key_and_its_backups_take_later_erasures() -> R
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn level_9_verifies_an_erasure_that_spared_a_household() -> Result<()> {
-    let server = start_on_kept("0.3.0").await?;
+    let server = start_on_fixture("0.3.0").await?;
     let cli = server.commands();
     let client = server.client()?;
     publish(
@@ -234,8 +237,9 @@ async fn level_9_verifies_an_erasure_that_spared_a_household() -> Result<()> {
         })
         .await?;
         ensure!(!settled["todo"].to_string().contains("records"), "{settled}");
-        let verified = cli.ends(code, &["customer", "erasure", id, "--verify", address]).await?;
-        says(&verified, others[1])?;
+        let verified =
+            cli.expect_exit(code, &["customer", "erasure", id, "--verify", address]).await?;
+        ensure_contains(&verified, others[1])?;
     }
     Ok(())
 }

@@ -10,7 +10,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use rand::RngExt;
 use serde_json::json;
 use sojourn_chaos_tests::chance;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::scale::scaled;
 use sojourn_chaos_tests::wait::until;
@@ -19,12 +19,12 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_secs(1_800);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(1_800);
 const MB: u64 = 1_000_000;
-const ORDERS: &str =
+const ORDERS_JOURNEY: &str =
     "{ journey: orders, entry: [{ on: shop.order }], stages: [{ stage: done, end: done }] }";
 /// Keeps every customer active.
-const MEMBERS: &str = "
+const MEMBERS_JOURNEY: &str = "
 journey: members
 entry: [{ on: web.signup }]
 stages: [{ stage: member, transitions: [{ to: gone, on: web.left }] }, { stage: gone, end: left }]
@@ -37,7 +37,7 @@ pub async fn keep_history(client: &Client, days: u32) -> Result<()> {
 }
 
 /// Sends signals with `bytes` of incompressible data to the customers in turn.
-async fn fill(
+async fn send_bulk_signals(
     client: &Client,
     kind: &str,
     numbers: Range<usize>,
@@ -45,7 +45,7 @@ async fn fill(
     bytes: usize,
 ) -> Result<()> {
     let mut noise = vec![0_u8; 6 << 20];
-    chance::of(1).fill(noise.as_mut_slice());
+    chance::rng_from_seed(1).fill(noise.as_mut_slice());
     let noise = &BASE64_STANDARD.encode(noise);
     let each = numbers.map(|n| async move {
         let data = json!({ "note": noise[n * 104_729 % (noise.len() - bytes)..][..bytes] });
@@ -105,7 +105,7 @@ async fn a_purge_finds_a_customer_and_a_workspace_in_older_tables() -> Result<()
     let server = Server::start(Setup::default().with_faults()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    cli.ends(0, &words("workspace create shop")).await?;
+    cli.expect_exit(0, &words("workspace create shop")).await?;
     let person = "Zq7Xw2Kv9Jp4";
     let shopper = "Hy5Tb8Rn3Mf6";
     for (client, who) in [
@@ -113,8 +113,8 @@ async fn a_purge_finds_a_customer_and_a_workspace_in_older_tables() -> Result<()
         (client.clone(), person),
         (client.with_workspace("shop"), shopper),
     ] {
-        publish(&client, ORDERS).await?;
-        publish(&client, MEMBERS).await?;
+        publish(&client, ORDERS_JOURNEY).await?;
+        publish(&client, MEMBERS_JOURNEY).await?;
         for kind in ["web.signup", "shop.order"] {
             send(&client, signal(kind, &customer(who), kind)).await?;
         }
@@ -134,8 +134,8 @@ async fn a_purge_finds_a_customer_and_a_workspace_in_older_tables() -> Result<()
     until_receipt(&cli, &erase(&cli, &format!("id={person}")).await?, is_complete).await?;
     ensure!(!is_on_disk(person) && is_on_disk(shopper));
 
-    cli.ends(0, &words("workspace delete shop --erase-now --yes")).await?;
-    until("the workspace has left the files", WHOLE, async || {
+    cli.expect_exit(0, &words("workspace delete shop --erase-now --yes")).await?;
+    until("the workspace has left the files", HEALTHY_TIMEOUT, async || {
         // Nodes delay a purge in order to batch erasures, so skip ahead.
         server.faults()?.skip(Duration::from_hours(2))?;
         Ok((!is_on_disk(shopper)).then_some(()))
@@ -149,8 +149,8 @@ async fn one_erasure_rewrites_a_bounded_part_of_the_history() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, ORDERS).await?;
-    fill(&client, "shop.order", 0..scaled(8_400), 1_000, 60_000).await?;
+    publish(&client, ORDERS_JOURNEY).await?;
+    send_bulk_signals(&client, "shop.order", 0..scaled(8_400), 1_000, 60_000).await?;
 
     // The first purge also writes the history that was still waiting for a checkpoint or a
     // compaction.
@@ -158,7 +158,7 @@ async fn one_erasure_rewrites_a_bounded_part_of_the_history() -> Result<()> {
     for who in ["id=c1", "id=c2"] {
         let before = written_so_far(&server)?;
         let id = erase(&cli, who).await?;
-        until("the purge is complete", PATIENCE, async || {
+        until("the purge is complete", WAIT_TIMEOUT, async || {
             Ok(is_complete(&cli.json(&["customer", "erasure", &id]).await?).then_some(()))
         })
         .await?;
@@ -188,17 +188,24 @@ async fn disk_and_memory_level_off_under_a_retention_period() -> Result<()> {
     let client = server.client()?;
     let customers = scaled(100);
     let batch = scaled(500);
-    publish(&client, ORDERS).await?;
-    publish(&client, MEMBERS).await?;
-    fill(&client, "web.signup", 0..customers, customers, 0).await?;
+    publish(&client, ORDERS_JOURNEY).await?;
+    publish(&client, MEMBERS_JOURNEY).await?;
+    send_bulk_signals(&client, "web.signup", 0..customers, customers, 0).await?;
     keep_history(&client, 30).await?;
 
     // The mean size of the tables and of the heap in each period. Both swing with every compaction.
     let mut means = [[0; 2]; 10];
     for step in 0..10 * STEPS {
-        fill(&client, "shop.order", step * batch..(step + 1) * batch, customers, 40_000).await?;
+        send_bulk_signals(
+            &client,
+            "shop.order",
+            step * batch..(step + 1) * batch,
+            customers,
+            40_000,
+        )
+        .await?;
         server.faults()?.skip(Duration::from_hours(30 * 24) / STEPS as u32)?;
-        until("the oldest orders have expired", PATIENCE, async || {
+        until("the oldest orders have expired", WAIT_TIMEOUT, async || {
             let left = client.count(Default::default(), false).await?.count;
             Ok((left <= (customers + (STEPS - 1) * batch) as u64).then_some(()))
         })

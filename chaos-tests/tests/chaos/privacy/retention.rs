@@ -4,14 +4,14 @@
 use crate::support::{customer, execution, publish, send, signal};
 use anyhow::{Result, ensure};
 use futures::TryStreamExt;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::invariants::records;
 use sojourn_chaos_tests::process::Setup;
-use sojourn_chaos_tests::restore::{has_hashes_of, restored};
+use sojourn_chaos_tests::restore::{check_hashes_match, restore_server};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Filter};
 
-const VISITS: &str = r#"
+const VISITS_JOURNEY: &str = r#"
 journey: visits
 entry: [{ on: shop.opened }]
 stages:
@@ -42,35 +42,36 @@ async fn ended_executions_expire_everywhere_but_their_customer_is_remembered() -
     let client = cluster.client()?;
     let ann = customer("ann");
     let place = cluster.node(0).scratch().join("backups").display().to_string();
-    publish(&client, VISITS).await?;
+    publish(&client, VISITS_JOURNEY).await?;
     send(
         &client,
         signal("shop.opened", &ann, "1").attributes(&serde_json::json!({ "name": "Ann" }))?,
     )
     .await?;
     send(&client, signal("shop.opened", &customer("bo"), "1")).await?;
-    cluster.commands().ends(0, &["backup", "now", "--to", &place]).await?;
+    cluster.commands().expect_exit(0, &["backup", "now", "--to", &place]).await?;
     cluster.kill(2)?;
     send(&client, signal("shop.closed", &ann, "2")).await?;
-    until("it expires", WHOLE, async || Ok(has_expired(&client).await?.then_some(()))).await?;
+    until("it expires", HEALTHY_TIMEOUT, async || Ok(has_expired(&client).await?.then_some(())))
+        .await?;
     for command in ["show", "timeline"] {
         let args = ["execution", command, "--journey", "visits", "--customer", "id=ann"];
-        let refusal = cluster.commands().ends(1, &args).await?;
+        let refusal = cluster.commands().expect_exit(1, &args).await?;
         ensure!(refusal.contains("deleted by retention"), "{refusal}");
     }
-    cluster.again(2).await?;
+    cluster.restart(2).await?;
     cluster.verify().await?;
 
     // The first backup has the start of Ann's execution, and this incremental one has its expiry.
     // Neither has the event that ended it.
     let backup = cluster.commands().json(&["backup", "now", "--to", &place]).await?;
     ensure!(backup["full"] == false, "{backup}");
-    let (mut new, _) = restored(&place, Setup::default()).await?;
+    let (mut new, _) = restore_server(&place, Setup::default()).await?;
     new.kill()?;
     std::fs::remove_dir_all(new.data().join("checkpoints"))?;
     new.launch()?;
-    new.listening().await?;
-    has_hashes_of(&new, &backup).await?;
+    new.wait_until_listening().await?;
+    check_hashes_match(&new, &backup).await?;
     ensure!(has_expired(&new.client()?).await?);
 
     send(&client, signal("shop.opened", &ann, "1")).await?;

@@ -1,7 +1,7 @@
 //! `POST /events` against the CloudEvents specification: numbers, headers, ids, data and status
 //! codes.
 
-use crate::support::{publish, says, until_execution};
+use crate::support::{ensure_contains, publish, until_execution};
 use anyhow::{Result, ensure};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -51,7 +51,7 @@ impl Shop {
         Ok(serde_json::from_str(&answer.body)?)
     }
 
-    async fn binary(&self, subject: &str, media: &str, data: &str) -> Result<Answer> {
+    async fn post_binary(&self, subject: &str, media: &str, data: &str) -> Result<Answer> {
         let headers = [
             ("content-type", media),
             ("ce-specversion", "\"1.0\""),
@@ -63,7 +63,7 @@ impl Shop {
         self.post(&headers, data).await
     }
 
-    async fn reaches(&self, subject: &str, stage: &str) -> Result<()> {
+    async fn expect_stage(&self, subject: &str, stage: &str) -> Result<()> {
         let client = self.0.client()?;
         let who = Identifier::new("subject", subject);
         until_execution(&client, &who, "read", stage, |e| e.stage == stage).await?;
@@ -88,20 +88,20 @@ async fn data_arrives_unchanged_in_every_mode() -> Result<()> {
         let [binary, structured, batch, base64] = &names;
         let plain = format!(r#""data":{data}"#);
         let packed = format!(r#""data_base64":"{}""#, BASE64_STANDARD.encode(data));
-        ensure!(shop.binary(binary, "application/json", data).await?.status == 200);
+        ensure!(shop.post_binary(binary, "application/json", data).await?.status == 200);
         shop.send(STRUCTURED, &event("1", structured, &plain), 200).await?;
         let events = [event("2", batch, &plain), event("3", base64, &packed)];
         shop.send(BATCH, &format!("[{}]", events.join(",")), 200).await?;
         for name in &names {
-            shop.reaches(name, stage).await?;
+            shop.expect_stage(name, stage).await?;
         }
     }
-    ensure!(shop.binary("plain", "text/plain; charset=utf-8", "hello").await?.status == 200);
-    shop.reaches("plain", "text").await?;
+    ensure!(shop.post_binary("plain", "text/plain; charset=utf-8", "hello").await?.status == 200);
+    shop.expect_stage("plain", "text").await?;
     for media in ["text/plain", "application/x-www-form-urlencoded"] {
-        let mislabelled = shop.binary("mislabelled", media, r#"{"card":1}"#).await?;
+        let mislabelled = shop.post_binary("mislabelled", media, r#"{"card":1}"#).await?;
         ensure!(mislabelled.status == 422, "{mislabelled:?}");
-        says(&mislabelled.body, "application/json")?;
+        ensure_contains(&mislabelled.body, "application/json")?;
     }
     Ok(())
 }
@@ -116,9 +116,9 @@ async fn headers_are_unquoted_and_then_percent_decoded() -> Result<()> {
         (r#""Di" and "Ed""#, r#""Di" and "Ed""#),
         ("100%+1", "100%+1"),
     ] {
-        let answer = shop.binary(header, "", "").await?;
+        let answer = shop.post_binary(header, "", "").await?;
         ensure!(answer.status == 200, "{header}: {answer:?}");
-        shop.reaches(subject, "seen").await?;
+        shop.expect_stage(subject, "seen").await?;
     }
     Ok(())
 }

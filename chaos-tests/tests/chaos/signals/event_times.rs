@@ -1,6 +1,6 @@
 //! A signal's time in seconds, in milliseconds or in RFC 3339, on each route that accepts signals.
 
-use crate::support::{customer, execution, now, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, execution, now, publish, send, signal};
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cluster::Cluster;
@@ -11,7 +11,7 @@ use sojourn_client::wire::{SendBatchRequest, SendRequest, item_result};
 use sojourn_client::{Command, EraseOptions, History, Signal};
 use std::time::Duration;
 
-const ORDER: &str = r#"
+const ORDER_JOURNEY: &str = r#"
 journey: order
 entry: [{ on: shop.order.placed }]
 stages:
@@ -20,7 +20,7 @@ stages:
 "#;
 
 /// An order whose time is a bare number, as a client without the SDK sends it.
-fn placed(who: &str, time: i64) -> Signal {
+fn order_signal(who: &str, time: i64) -> Signal {
     let mut order = signal("shop.order.placed", &customer(who), "placed");
     order.wire.time = Some(time);
     order
@@ -30,12 +30,12 @@ fn placed(who: &str, time: i64) -> Signal {
 async fn seconds_and_milliseconds_are_recognised_on_every_route() -> Result<()> {
     let cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
-    publish(&client, ORDER).await?;
+    publish(&client, ORDER_JOURNEY).await?;
     // Send to a single node, which has to forward most signals to their owners.
     let mut grpc = SignalsClient::connect(cluster.node(0).url()).await?;
     let time = (now() / 1_000_000 - 3_600) * 1_000_000;
     for (unit, micros) in [("seconds", 1_000_000), ("milliseconds", 1_000)] {
-        let order = |route: &str| placed(&format!("{route}-{unit}"), time / micros);
+        let order = |route: &str| order_signal(&format!("{route}-{unit}"), time / micros);
         let note = format!("was read as {unit}");
 
         let request = SendRequest { signal: Some(order("unary").wire), ..Default::default() };
@@ -53,14 +53,14 @@ async fn seconds_and_milliseconds_are_recognised_on_every_route() -> Result<()> 
         }
         for receipt in receipts {
             ensure!(receipt.occurred == time, "{receipt:?}");
-            says(&receipt.notes.concat(), &note)?;
+            ensure_contains(&receipt.notes.concat(), &note)?;
         }
 
         // The SDK uses the stream.
         for duplicate in [false, true] {
             let receipt = send(&client, order("stream")).await?;
             ensure!(receipt.duplicate == duplicate && !receipt.content_differs);
-            says(&receipt.notes.concat(), &note)?;
+            ensure_contains(&receipt.notes.concat(), &note)?;
         }
     }
     Ok(())
@@ -71,7 +71,7 @@ async fn a_time_in_milliseconds_is_newer_than_earlier_facts_and_erasures() -> Re
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let ann = customer("ann");
-    publish(&client, ORDER).await?;
+    publish(&client, ORDER_JOURNEY).await?;
     let in_a_moment = async || {
         tokio::time::sleep(Duration::from_millis(20)).await;
         now() / 1_000
@@ -86,7 +86,7 @@ async fn a_time_in_milliseconds_is_newer_than_earlier_facts_and_erasures() -> Re
     let erase = Command::new("ann", "request");
     let options = EraseOptions::default();
     client.erase_customer(&ann, &erase, options).await?;
-    send(&client, placed("ann", in_a_moment().await)).await?;
+    send(&client, order_signal("ann", in_a_moment().await)).await?;
     ensure!(execution(&client, &ann, "order").await?.stage == "open");
     Ok(())
 }
@@ -95,7 +95,7 @@ async fn a_time_in_milliseconds_is_newer_than_earlier_facts_and_erasures() -> Re
 async fn dates_and_history_are_never_reinterpreted() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
-    publish(&client, ORDER).await?;
+    publish(&client, ORDER_JOURNEY).await?;
     // As microseconds, this is a time in January 1970.
     let number = now() / 1_000;
     let date = jiff::Timestamp::from_microsecond(number)?;
@@ -121,10 +121,10 @@ async fn dates_and_history_are_never_reinterpreted() -> Result<()> {
     for wrong in [json!("2023-11-14T23:13:20"), json!(1.5), json!(true)] {
         let error = &post("wrong", wrong).await?["fields"][0];
         ensure!(error["field"] == "signal.time", "{error}");
-        says(&error["problem"].to_string(), "RFC 3339")?;
+        ensure_contains(&error["problem"].to_string(), "RFC 3339")?;
     }
 
-    send(&client, placed("history", number).history(History::Last)).await?;
+    send(&client, order_signal("history", number).history(History::Last)).await?;
     let file = server.scratch().join("orders.jsonl");
     let event = json!({
         "specversion": "1.0", "id": "1", "source": "shop", "type": "shop.order.placed", "subject": "file",
@@ -132,7 +132,7 @@ async fn dates_and_history_are_never_reinterpreted() -> Result<()> {
     });
     std::fs::write(&file, format!("{event}\n"))?;
     let cli = server.commands();
-    cli.ends(0, &["signal", "import", &file.display().to_string(), "--yes"]).await?;
+    cli.expect_exit(0, &["signal", "import", &file.display().to_string(), "--yes"]).await?;
     for who in ["id=history", "subject=file"] {
         let line = format!("execution count --customer {who} --started 1970-01-01..1970-12-31");
         let counted = cli.json(&Vec::from_iter(line.split(' '))).await?;

@@ -1,8 +1,8 @@
 //! What a client that is generated from the schemas can do without an SDK. `.ci/slow recipes` tries
 //! other languages.
 
-use crate::support::guarded::Guarded;
-use crate::support::{publish, says};
+use crate::support::guarded::GuardedCluster;
+use crate::support::{ensure_contains, publish};
 use anyhow::{Context, Result};
 use sojourn_proto::v1::executions_client::ExecutionsClient;
 use sojourn_proto::v1::item_result::Result as Item;
@@ -17,7 +17,7 @@ const COUNTER: &str = include_str!("../../../../client/tests/sdk/counter.yaml");
 /// A generated gRPC client that compresses its requests and relies on its token to select the
 /// workspace.
 struct Shop {
-    guarded: Guarded,
+    guarded: GuardedCluster,
     token: String,
     signals: SignalsClient<Channel>,
     executions: ExecutionsClient<Channel>,
@@ -51,7 +51,7 @@ fn number(execution: &v1::Execution) -> Option<i64> {
 
 impl Shop {
     async fn start() -> Result<Shop> {
-        let guarded = Guarded::start().await?;
+        let guarded = GuardedCluster::start().await?;
         guarded.workspace("shop").await?;
         publish(&guarded.admin()?.with_workspace("shop"), COUNTER).await?;
         let channel = Endpoint::from_shared(guarded.server().url())?.connect().await?;
@@ -73,7 +73,7 @@ impl Shop {
 
     async fn run(&self, command: &str) -> Result<String> {
         let args = Vec::from_iter(command.split(' ').chain(["--workspace", "shop"]));
-        self.guarded.ends(&self.guarded.root, 0, &args).await
+        self.guarded.expect_exit(&self.guarded.root, 0, &args).await
     }
 
     /// Streams signals, and describes the result of each.
@@ -182,7 +182,7 @@ async fn a_query_finds_the_customer_whom_a_signal_would_reach() -> Result<()> {
     assert_eq!(listed.len(), 2, "one execution continues, and one has ended");
 
     for command in ["execution list --journey countr", "execution count --journey countr"] {
-        says(&shop.run(command).await?, "there is no journey countr")?;
+        ensure_contains(&shop.run(command).await?, "there is no journey countr")?;
     }
     Ok(())
 }

@@ -1,8 +1,10 @@
 //! `signal import --history` rebuilds state without acting on the past, and an ordinary import
 //! warns before it does.
 
-use crate::compatibility::upgrade::start_on_kept;
-use crate::support::{customer, execution, now, publish, says, send, signal, until_execution};
+use crate::compatibility::upgrade::start_on_fixture;
+use crate::support::{
+    customer, ensure_contains, execution, now, publish, send, signal, until_execution,
+};
 use anyhow::{Context, Result, ensure};
 use jiff::Timestamp;
 use sojourn_chaos_tests::cli::{Cli, output};
@@ -17,7 +19,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-const TRIAL: &str = r#"
+const TRIAL_JOURNEY: &str = r#"
 journey: trial
 entry: [{ on: web.signup }]
 stages:
@@ -42,7 +44,7 @@ stages:
 const MAPPING: &str = "--id id --time time --type type --customer id=who";
 const SECOND: i64 = 1_000_000;
 const DAY: i64 = 86_400 * SECOND;
-const PATIENCE: Duration = Duration::from_secs(120);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
 fn with_relay(relay: &MailRelay) -> Setup {
     Setup::default()
@@ -54,7 +56,7 @@ async fn start() -> Result<(Server, MailRelay, Client)> {
     let relay = MailRelay::listen(0).await?;
     let server = Server::start(with_relay(&relay).with_faults()).await?;
     let client = server.client()?;
-    publish(&client, TRIAL).await?;
+    publish(&client, TRIAL_JOURNEY).await?;
     Ok((server, relay, client))
 }
 
@@ -78,9 +80,9 @@ fn import<'a>(args: &[&'a str]) -> Vec<&'a str> {
 /// Waits until the relay has the expected messages, each written as `customer subject`, and checks
 /// that it has no others.
 async fn expect_mail(relay: &MailRelay, expected: &[&str]) -> Result<()> {
-    let found = until("the messages arrive", PATIENCE, async || {
+    let found = until("the messages arrive", WAIT_TIMEOUT, async || {
         let mut got: Vec<String> = relay
-            .got()
+            .received()
             .into_iter()
             .map(|mail| {
                 format!("{} {}", mail.to.replace("@example.org", ""), mail.header("Subject"))
@@ -123,13 +125,13 @@ async fn imported_history_rebuilds_state_without_sending_past_emails() -> Result
     let signups = write(server.scratch(), "signups.csv", &signups)?;
     let later = write(server.scratch(), "later.csv", &later)?;
     // One row fails, hence the exit code.
-    let said = server.commands().ends(1, &import(&["--history", &later, &signups])).await?;
+    let said = server.commands().expect_exit(1, &import(&["--history", &later, &signups])).await?;
     ensure!(!said.contains("more than a day old"), "{said}");
 
     // The state is final once the command returns, and the log gives the same state again.
     for restart in [false, true] {
         if restart {
-            server.crash().await?;
+            server.kill_and_restart().await?;
         }
         for (who, stage, visit, since) in [
             ("quick", "paid", 2, 6),
@@ -145,7 +147,7 @@ async fn imported_history_rebuilds_state_without_sending_past_emails() -> Result
         ensure!(e.stage == "trial" && e.timers == live.timers, "{e:?}");
     }
     let timeline = ["execution", "timeline", "--customer", "id=never"];
-    says(&server.commands().ends(0, &timeline).await?, "history import")?;
+    ensure_contains(&server.commands().expect_exit(0, &timeline).await?, "history import")?;
 
     for who in ["never", "left"] {
         send(&client, signal("shop.paid", &customer(who), "today")).await?;
@@ -172,9 +174,9 @@ async fn unfinished_and_held_history_survives_a_kill() -> Result<()> {
         send(&client, row("web.signup", who, old, History::More)?).await?;
     }
     let held = execution(&client, &customer("held"), "trial").await?.id;
-    server.commands().ends(0, &["execution", "hold", &held, "--reason", "test"]).await?;
+    server.commands().expect_exit(0, &["execution", "hold", &held, "--reason", "test"]).await?;
     send(&client, row("shop.paid", "held", old + 8 * DAY, History::Last)?).await?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
 
     // Once this live email has arrived, the scheduler has run, and would have sent any emails that
     // the import wrongly caused.
@@ -184,7 +186,7 @@ async fn unfinished_and_held_history_survives_a_kill() -> Result<()> {
     ensure!(returned.visit == 4, "{returned:?}");
 
     send(&client, row("shop.paid", "continued", old + DAY, History::Last)?).await?;
-    server.commands().ends(0, &["execution", "resume", &held, "--reason", "test"]).await?;
+    server.commands().expect_exit(0, &["execution", "resume", &held, "--reason", "test"]).await?;
     for (who, visit, days) in [("continued", 2, 1), ("held", 3, 8)] {
         let e =
             until_execution(&client, &customer(who), "trial", "has paid", |e| e.stage == "paid")
@@ -197,11 +199,11 @@ async fn unfinished_and_held_history_survives_a_kill() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn history_is_refused_until_an_upgrade_is_finished() -> Result<()> {
     const ADVICE: &str = "sojourn cluster upgrade --finish";
-    let server = start_on_kept("0.1.0+7").await?;
+    let server = start_on_fixture("0.1.0+7").await?;
     let rows = [(now() - 900 * DAY, "web.signup", "ann")];
     let file = write(server.scratch(), "rows.csv", &rows)?;
     let args = import(&["--history", &file]);
-    says(&server.commands().ends(1, &args).await?, ADVICE)?;
+    ensure_contains(&server.commands().expect_exit(1, &args).await?, ADVICE)?;
 
     // The server refuses it too, for clients that don't check.
     let signal = wire::Signal {
@@ -214,18 +216,22 @@ async fn history_is_refused_until_an_upgrade_is_finished() -> Result<()> {
     };
     let request = wire::SendRequest { workspace: String::new(), signal: Some(signal) };
     let sent = SignalsClient::connect(server.url()).await?.send(request).await;
-    says(sent.err().context("it was accepted")?.message(), ADVICE)?;
+    ensure_contains(sent.err().context("it was accepted")?.message(), ADVICE)?;
 
-    server.commands().ends(0, &["cluster", "upgrade", "--finish"]).await?;
-    server.commands().ends(0, &args).await.map(drop)
+    server.commands().expect_exit(0, &["cluster", "upgrade", "--finish"]).await?;
+    server.commands().expect_exit(0, &args).await.map(drop)
 }
 
 /// Starts an import, and returns once the cluster has answered `receipts` more signals.
-async fn importing(cluster: &Cluster, args: &[&str], receipts: u64) -> Result<std::process::Child> {
+async fn start_import(
+    cluster: &Cluster,
+    args: &[&str],
+    receipts: u64,
+) -> Result<std::process::Child> {
     let wanted = cluster.receipts().await? + receipts;
     let mut command = cluster.commands().command(args)?;
     let child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
-    until("the import is in progress", PATIENCE, async || {
+    until("the import is in progress", WAIT_TIMEOUT, async || {
         Ok((cluster.receipts().await? >= wanted).then_some(()))
     })
     .await?;
@@ -239,7 +245,7 @@ async fn an_import_equals_the_simulation_although_an_owner_and_the_importer_are_
     let relay = MailRelay::listen(0).await?;
     let mut cluster = Cluster::start(3, with_relay(&relay)).await?;
     let client = cluster.client()?;
-    publish(&client, TRIAL).await?;
+    publish(&client, TRIAL_JOURNEY).await?;
     let folder = tempfile::tempdir()?;
     let old = now() - 900 * DAY;
     let mut rows = Vec::new();
@@ -253,18 +259,18 @@ async fn an_import_equals_the_simulation_although_an_owner_and_the_importer_are_
     let file = write(folder.path(), "rows.csv", &rows)?;
     let args = import(&["--history", "--patience", "60s", &file]);
 
-    let mut child = importing(&cluster, &args, 200).await?;
+    let mut child = start_import(&cluster, &args, 200).await?;
     let owner = cluster.busiest().await?;
     cluster.kill(owner)?;
     child.kill()?;
     child.wait()?;
-    cluster.commands().ends(0, &args).await?;
-    cluster.again(owner).await?;
-    cluster.whole(3).await?;
+    cluster.commands().expect_exit(0, &args).await?;
+    cluster.restart(owner).await?;
+    cluster.wait_until_healthy(3).await?;
     cluster.verify().await?;
 
     let journey = folder.path().join("trial.yaml");
-    std::fs::write(&journey, TRIAL)?;
+    std::fs::write(&journey, TRIAL_JOURNEY)?;
     let journey = journey.display().to_string();
     let until = Timestamp::now().to_string();
     let simulate = ["simulate", &journey, "--input", &file, "--until", &until];
@@ -319,24 +325,24 @@ async fn old_rows_that_would_act_get_a_prompt_or_a_warning() -> Result<()> {
     for (who, answer, code) in [("declined", "\n", 1), ("accepted", "y\n", 0)] {
         let (exit, said) =
             on_terminal(&cli, &import(&[&file(who, old, "web.signup")?]), answer).await?;
-        says(&said, WARNING)?;
-        says(&said, "[y/N]")?;
+        ensure_contains(&said, WARNING)?;
+        ensure_contains(&said, "[y/N]")?;
         ensure!(exit == Some(code), "{exit:?}: {said}");
     }
     let (exit, said) =
         on_terminal(&cli, &import(&["--yes", &file("forced", old, "web.signup")?]), "").await?;
     ensure!(exit == Some(0) && !said.contains(WARNING), "{exit:?}: {said}");
 
-    let said = cli.ends(0, &import(&[&file("script", old, "web.signup")?])).await?;
-    says(&said, "warning: 1 row is more than a day old")?;
-    says(&said, WARNING)?;
+    let said = cli.expect_exit(0, &import(&[&file("script", old, "web.signup")?])).await?;
+    ensure_contains(&said, "warning: 1 row is more than a day old")?;
+    ensure_contains(&said, WARNING)?;
     let mut piped = cli.command(import(&["-", "--format", "csv"]))?;
     piped.stdin(std::fs::File::open(file("piped", old, "web.signup")?)?);
-    says(&String::from_utf8_lossy(&output(piped).await?.stderr), WARNING)?;
+    ensure_contains(&String::from_utf8_lossy(&output(piped).await?.stderr), WARNING)?;
 
     for (who, time, kind) in [("fresh", now() - DAY / 2, "web.signup"), ("idle", old, "app.opened")]
     {
-        let said = cli.ends(0, &import(&[&file(who, time, kind)?])).await?;
+        let said = cli.expect_exit(0, &import(&[&file(who, time, kind)?])).await?;
         ensure!(!said.contains("more than a day old"), "{said}");
     }
     let welcomed =

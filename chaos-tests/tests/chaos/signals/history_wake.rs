@@ -1,11 +1,11 @@
 //! Imported history does not affect running executions, unless the import is asked to wake them.
 
 use crate::support::mailing::Shop;
-use crate::support::{customer, execution, publish, says};
+use crate::support::{customer, ensure_contains, execution, publish};
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::process::Setup;
 
-const UPSELL: &str = r#"
+const UPSELL_JOURNEY: &str = r#"
 journey: upsell
 entry: [{ on: web.signup }]
 stages:
@@ -27,9 +27,9 @@ const ROWS: &str = "id,time,type,who,plan
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_import_wakes_live_executions_once_and_only_within_its_limit() -> Result<()> {
     let mut shop = Shop::open(Setup::default()).await?;
-    publish(&shop.client, UPSELL).await?;
+    publish(&shop.client, UPSELL_JOURNEY).await?;
     for who in ["ann", "bo", "cy"] {
-        shop.start("web.signup", who).await?;
+        shop.send_with_address("web.signup", who).await?;
     }
     let file = shop.server.scratch().join("plans.csv");
     std::fs::write(&file, ROWS)?;
@@ -39,7 +39,7 @@ async fn an_import_wakes_live_executions_once_and_only_within_its_limit() -> Res
             file.display()
         );
         let args: Vec<&str> = command.split_whitespace().collect();
-        shop.server.commands().ends(code, &args).await
+        shop.server.commands().expect_exit(code, &args).await
     };
     let stages = async |shop: &Shop| {
         let mut stages = Vec::new();
@@ -50,18 +50,18 @@ async fn an_import_wakes_live_executions_once_and_only_within_its_limit() -> Res
         anyhow::Ok(stages)
     };
 
-    says(&import(&shop, 0, "").await?, "--wake-at-most 3")?;
-    says(&import(&shop, 1, "--wake-at-most 2").await?, "nothing was woken")?;
+    ensure_contains(&import(&shop, 0, "").await?, "--wake-at-most 3")?;
+    ensure_contains(&import(&shop, 1, "--wake-at-most 2").await?, "nothing was woken")?;
     ensure!(stages(&shop).await? == ["free", "free", "free"]);
-    ensure!(shop.relay.asked().is_empty());
+    ensure!(shop.relay.attempted_recipients().is_empty());
 
-    shop.server.crash().await?;
+    shop.server.kill_and_restart().await?;
     shop.client = shop.server.client()?;
-    says(&import(&shop, 0, "--wake-at-most 3").await?, "woke 3")?;
-    says(&import(&shop, 0, "--wake-at-most 3").await?, "woke 0 of 3")?;
+    ensure_contains(&import(&shop, 0, "--wake-at-most 3").await?, "woke 3")?;
+    ensure_contains(&import(&shop, 0, "--wake-at-most 3").await?, "woke 0 of 3")?;
     ensure!(stages(&shop).await? == ["gold", "free", "gold"]);
     for (who, count) in [("ann", 1), ("bo", 0), ("cy", 1)] {
-        shop.settled(who, "upsell").await?;
+        shop.wait_until_settled(who, "upsell").await?;
         ensure!(shop.subjects(&format!("{who}@example.org")).len() == count);
     }
     Ok(())

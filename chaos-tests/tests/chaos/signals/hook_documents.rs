@@ -1,10 +1,10 @@
 //! General hooks: batches, encodings, IDs, documents and their checks.
 
-use crate::support::guarded::Guarded;
+use crate::support::guarded::GuardedCluster;
 use crate::support::senders::{
-    FORM, GZIP, described, gzip, post, put_hook, received, request, use_types,
+    FORM, GZIP, describe_signals, gzip, post, put_hook, received_signals, request, use_types,
 };
-use crate::support::{publish, says, until_execution};
+use crate::support::{ensure_contains, publish, until_execution};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::hook::hmac_sha256;
@@ -41,7 +41,7 @@ async fn a_batch_keeps_its_good_events_and_lists_the_others() -> Result<()> {
     let first = post(&url, &[], &batch).await?.with_status(200)?.json();
     let expected = json!({ "accepted": 2, "no_customer": 1, "invalid": 1, "conflict": 1 });
     ensure!(first["counts"] == expected, "{first}");
-    let signals = described(&received(&client, "mail").await?);
+    let signals = describe_signals(&received_signals(&client, "mail").await?);
     ensure!(
         signals == ["mail.click email=a@example.org crm=7", "mail.open email=a@example.org"],
         "{signals:?}"
@@ -51,17 +51,17 @@ async fn a_batch_keeps_its_good_events_and_lists_the_others() -> Result<()> {
     for _ in 0..40 {
         request("GET", &url, &[], b"").await?.with_status(200)?;
     }
-    let shown = commands.ends(0, &["hook", "show", "mail"]).await?;
-    says(&shown, "/email: it is missing")?;
-    says(&shown, "same ID but different content")?;
+    let shown = commands.expect_exit(0, &["hook", "show", "mail"]).await?;
+    ensure_contains(&shown, "/email: it is missing")?;
+    ensure_contains(&shown, "same ID but different content")?;
     let (_, metrics) = server.http("/metrics").await?;
-    says(
+    ensure_contains(
         &metrics,
         r#"sojourn_hook_events_total{hook="mail",outcome="no_customer",workspace="default"} 1"#,
     )?;
 
     server.kill()?;
-    server.again().await?;
+    server.restart().await?;
     let retry = post(&url, &[], &batch).await?.with_status(200)?.json();
     ensure!(retry["counts"]["duplicate"] == 2, "{retry}");
 
@@ -75,7 +75,7 @@ async fn a_batch_keeps_its_good_events_and_lists_the_others() -> Result<()> {
     let accepted = post(&url, &[], &large).await?.with_status(200)?.json();
     ensure!(accepted["counts"] == json!({ "unused": 1_200 }), "{accepted}");
     let limited = post(&url, &[], &large).await?.with_status(429)?;
-    says(&limited.head, "retry-after: 1")
+    ensure_contains(&limited.head, "retry-after: 1")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -113,7 +113,7 @@ async fn forms_multipart_and_gzip_are_decoded_within_limits() -> Result<()> {
     let sent = request("POST", &url, &[FORM, GZIP, id], &gzip(plain)?).await?;
     sent.with_status(200)?;
 
-    let signals = received(&client, "list").await?;
+    let signals = received_signals(&client, "list").await?;
     ensure!(signals.len() == 3, "{signals:?}");
     ensure!(signals.iter().all(|s| s.time == Some(1_772_445_600_000_000)));
     let of = |kind: &str| signals.iter().find(|s| s.r#type == kind).context("missing");
@@ -145,7 +145,7 @@ async fn an_identical_body_without_an_id_is_a_retry_only_for_a_while() -> Result
     for (minutes, outcome) in
         [(0, "accepted"), (5, "duplicate"), (31, "accepted"), (35, "duplicate")]
     {
-        server.faults()?.clock(minutes * 60_000_000)?;
+        server.faults()?.set_clock_ahead(minutes * 60_000_000)?;
         let answer = post(&url, &[], &json!({ "id": 1 })).await?.json();
         ensure!(answer["outcome"] == outcome, "{minutes}: {answer}");
     }
@@ -182,7 +182,7 @@ stages:
 
     let echoed = request("GET", &format!("{url}?challenge=%3Cb%3E"), &[], b"").await?;
     ensure!(echoed.body == "<b>", "{echoed:?}");
-    says(&echoed.head, "content-type: text/plain")?;
+    ensure_contains(&echoed.head, "content-type: text/plain")?;
     for method in ["GET", "HEAD", "POST"] {
         request(method, &url, &[], b"").await?.with_status(200)?;
     }
@@ -191,7 +191,7 @@ stages:
     let body =
         |token: &str| json!({ "token": token, "owner": "ann@example.org", "changes": changes });
     post(&url, &[], &body("near-secret")).await?.with_status(401)?;
-    ensure!(received(&client, "desk").await?.is_empty());
+    ensure!(received_signals(&client, "desk").await?.is_empty());
     let answer = post(&url, &[], &body("new-secret")).await?.with_status(202)?;
     ensure!(answer.body == "<ok/>", "{answer:?}");
     let ann = Identifier::new("email", "ann@example.org");
@@ -202,9 +202,9 @@ stages:
     let shown = commands.json(&["hook", "show", "desk"]).await?;
     let counts = json!({ "accepted": 3, "ignored": 1, "handshake": 4, "unauthorized": 1 });
     ensure!(shown["counts"] == counts, "{shown}");
-    let everything = format!("{shown} {:?}", received(&client, "desk").await?);
+    let everything = format!("{shown} {:?}", received_signals(&client, "desk").await?);
     ensure!(!everything.contains("-secret"), "{everything}");
-    says(&everything, "[hidden]")?;
+    ensure_contains(&everything, "[hidden]")?;
 
     // The size limit also covers a value that is copied into each event's identifier.
     let copying = "each: body.events\ntype: body.type\ncustomer: { id: body.owner }\n";
@@ -213,8 +213,8 @@ stages:
     post(&copying, &[], &large).await?.with_status(413)?;
 
     let update = ["hook", "put", "desk", "--type", "a.b", "--customer", "id=/id"];
-    says(&commands.ends(0, &update).await?, "no longer checks signatures")?;
-    commands.ends(0, &["hook", "delete", "desk"]).await?;
+    ensure_contains(&commands.expect_exit(0, &update).await?, "no longer checks signatures")?;
+    commands.expect_exit(0, &["hook", "delete", "desk"]).await?;
     ensure!(put_document(&server, "desk", TICKETS, "--secret-env DESK").await? != url);
     Ok(())
 }
@@ -272,7 +272,7 @@ async fn mistakes_in_a_document_are_refused_with_their_line() -> Result<()> {
         ("answer: { type: text/html }", "not one of text/plain"),
     ] {
         let refused = put_document(&server, "bad", &format!("{valid}{more}\n"), "").await;
-        says(&format!("{:?}", refused.err().context(more)?), message)?;
+        ensure_contains(&format!("{:?}", refused.err().context(more)?), message)?;
     }
     Ok(())
 }
@@ -302,7 +302,7 @@ async fn a_cloud_event_sets_attributes() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_guarded_cluster_accepts_hooks_and_write_keys_but_limits_their_secrets() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     use_types(&guarded.admin()?, &["shop.seen", "app.Seen"]).await?;
     let token = guarded.token_with("default", &["signals.define"]).await?;
     let put = ["hook", "put", "shop", "--type", "shop.seen", "--customer", "id=/id"];
@@ -319,7 +319,7 @@ async fn a_guarded_cluster_accepts_hooks_and_write_keys_but_limits_their_secrets
     ensure!(answer["counts"]["accepted"] == 1, "{answer}");
 
     let with_secret = [&put[..], &["--hmac", "X-Signature", "--secret-env", "OTHER"]].concat();
-    says(&guarded.ends(&token, 1, &with_secret).await?, "cluster.access")
+    ensure_contains(&guarded.expect_exit(&token, 1, &with_secret).await?, "cluster.access")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -333,9 +333,9 @@ async fn an_erasure_removes_payloads_from_the_deliveries() -> Result<()> {
     let batch = json!({ "events": [{ "id": "lovelace" }, { "name": "lovelace" }] });
     post(&url, &[], &batch).await?.with_status(200)?;
     let shown = async || anyhow::Ok(format!("{:?}", client.hook("shop").await?));
-    says(&shown().await?, "lovelace")?;
+    ensure_contains(&shown().await?, "lovelace")?;
     let erase = ["customer", "erase", "id=lovelace", "--reason", "request"];
-    commands.ends(0, &erase).await?;
+    commands.expect_exit(0, &erase).await?;
     until("the payloads are gone", Duration::from_secs(30), async || {
         Ok((!shown().await?.contains("lovelace")).then_some(()))
     })

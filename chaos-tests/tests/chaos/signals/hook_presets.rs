@@ -1,8 +1,9 @@
 //! The presets' hooks, tested with signatures that the vendors' own libraries created or accepted.
 
-use crate::support::says;
+use crate::support::ensure_contains;
 use crate::support::senders::{
-    FORM, described, node, put_hook, python, received, request, run_script, use_types,
+    FORM, describe_signals, node, put_hook, python, received_signals, request, run_script,
+    use_types,
 };
 use anyhow::{Context, Result, ensure};
 use serde_json::{Map, Value, json};
@@ -116,15 +117,15 @@ async fn each_preset_accepts_its_vendors_signature_and_no_other() -> Result<()> 
         if !["zoho_crm", "zoho_desk"].contains(&name) {
             send(name, &headers, ("0", "1")).await?.with_status(401).context(name)?;
         }
-        ensure!(received(&client, name).await?.is_empty(), "{name}");
+        ensure!(received_signals(&client, name).await?.is_empty(), "{name}");
         for _retry in 0..2 {
             send(name, &headers, unchanged).await?.with_status(200).context(name)?;
         }
-        let signals = received(&client, name).await?;
-        ensure!(described(&signals) == expected, "{:?}", client.hook(name).await?);
+        let signals = received_signals(&client, name).await?;
+        ensure!(describe_signals(&signals) == expected, "{:?}", client.hook(name).await?);
         let offered = read(name, "signals.yaml")?;
         for signal in &signals {
-            says(&offered, &format!("type: {}\n", signal.r#type))?;
+            ensure_contains(&offered, &format!("type: {}\n", signal.r#type))?;
         }
     }
     for (flaw, token) in headers(&signed["bad_tokens"]) {

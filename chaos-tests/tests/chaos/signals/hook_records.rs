@@ -2,8 +2,8 @@
 //! the replay of dropped events.
 
 use crate::consent::restores::{backup, restore};
-use crate::support::senders::{post, put_hook, received};
-use crate::support::{now, publish, says, until_execution};
+use crate::support::senders::{post, put_hook, received_signals};
+use crate::support::{ensure_contains, now, publish, until_execution};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
@@ -13,7 +13,7 @@ use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Identifier};
 use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 const SHOP: &str = r#"
 each: body
@@ -49,26 +49,26 @@ async fn put_document(server: &Server, name: &str, text: &str, flags: &str) -> R
 }
 
 /// Rewrites a hook's URL to point at another server.
-fn at(server: &Server, url: &str) -> Result<String> {
+fn rewrite_url_for(server: &Server, url: &str) -> Result<String> {
     let (_, token) = url.rsplit_once('/').context("no token")?;
     Ok(format!("http://{}/hooks/{token}", server.http_address()))
 }
 
-async fn expect(url: &str, events: Value, counts: Value) -> Result<()> {
+async fn post_and_expect_counts(url: &str, events: Value, counts: Value) -> Result<()> {
     let response = post(url, &[], &events).await?.with_status(200)?.json();
     ensure!(response["counts"] == counts, "{events}: {response}");
     Ok(())
 }
 
-async fn reaches(client: &Client, name: &str, stage: &str) -> Result<()> {
+async fn wait_for_stage(client: &Client, name: &str, stage: &str) -> Result<()> {
     let who = Identifier::new("email", format!("{name}@example.org"));
     until_execution(client, &who, "order", stage, |e| e.stage == stage).await?;
     Ok(())
 }
 
-async fn keeps(cli: &Cli, hook: &str, waiting: u64, dropped: u64) -> Result<Value> {
+async fn expect_kept_events(cli: &Cli, hook: &str, waiting: u64, dropped: u64) -> Result<Value> {
     let what = format!("{hook} has {waiting} waiting and {dropped} dropped events");
-    until(&what, PATIENCE, async || {
+    until(&what, WAIT_TIMEOUT, async || {
         let kept = cli.json(&["hook", "events", hook]).await.unwrap_or_default();
         Ok((kept["waiting"] == waiting && kept["dropped"] == dropped).then_some(kept))
     })
@@ -93,28 +93,30 @@ async fn an_event_about_a_record_reaches_its_customer_once_through_any_node() ->
     // The refund arrives twice before its order, and must survive a restart of every node. Order 17
     // from another hook must not match it.
     let early = refund(1, json!("17"), 10);
-    expect(&shop, json!([early, early]), json!({ "waiting": 2 })).await?;
-    expect(&other, order(1, "cy", 17, 0), json!({ "accepted": 1 })).await?;
+    post_and_expect_counts(&shop, json!([early, early]), json!({ "waiting": 2 })).await?;
+    post_and_expect_counts(&other, order(1, "cy", 17, 0), json!({ "accepted": 1 })).await?;
     for place in 0..3 {
         cluster.kill(place)?;
-        cluster.again(place).await?;
+        cluster.restart(place).await?;
     }
-    cluster.whole(3).await?;
-    let kept = keeps(&cli, "shop", 1, 0).await?;
-    says(&kept.to_string(), "the customer of order 17 has not been determined")?;
-    let urls = (0..3).map(|place| at(cluster.node(place), &shop)).collect::<Result<Vec<_>>>()?;
-    expect(&urls[1], order(2, "ann", 17, 0), json!({ "accepted": 1 })).await?;
-    keeps(&cli, "shop", 0, 0).await?;
-    reaches(&client, "ann", "one").await?;
+    cluster.wait_until_healthy(3).await?;
+    let kept = expect_kept_events(&cli, "shop", 1, 0).await?;
+    ensure_contains(&kept.to_string(), "the customer of order 17 has not been determined")?;
+    let urls = (0..3)
+        .map(|place| rewrite_url_for(cluster.node(place), &shop))
+        .collect::<Result<Vec<_>>>()?;
+    post_and_expect_counts(&urls[1], order(2, "ann", 17, 0), json!({ "accepted": 1 })).await?;
+    expect_kept_events(&cli, "shop", 0, 0).await?;
+    wait_for_stage(&client, "ann", "one").await?;
 
     // After the order is reassigned to Bob, new events go to him, but a resent earlier event is
     // still a duplicate.
     let reassigned = json!([refund(3, json!(17), 30), order(4, "bob", 17, 20)]);
-    expect(&urls[2], reassigned, json!({ "accepted": 2 })).await?;
+    post_and_expect_counts(&urls[2], reassigned, json!({ "accepted": 2 })).await?;
     for url in &urls {
-        expect(url, early.clone(), json!({ "duplicate": 1 })).await?;
+        post_and_expect_counts(url, early.clone(), json!({ "duplicate": 1 })).await?;
     }
-    reaches(&client, "bob", "one").await?;
+    wait_for_stage(&client, "bob", "one").await?;
 
     // A deal remains a separate customer, and each of its current contacts gets a copy of its
     // events.
@@ -132,9 +134,9 @@ async fn an_event_about_a_record_reaches_its_customer_once_through_any_node() ->
     let second_contact = contact(8, "bob", false, 42);
     post(&urls[2], &[], &second_contact).await?.with_status(200)?;
     post(&urls[1], &[], &deal).await?.with_status(200)?;
-    reaches(&client, "ann", "two").await?;
-    reaches(&client, "bob", "two").await?;
-    reaches(&client, "cy", "none").await?;
+    wait_for_stage(&client, "ann", "two").await?;
+    wait_for_stage(&client, "bob", "two").await?;
+    wait_for_stage(&client, "cy", "none").await?;
     cluster.verify().await?;
     Ok(())
 }
@@ -145,7 +147,7 @@ async fn records_follow_a_merge_and_vanish_with_an_erasure_even_from_a_backup() 
     let client = server.client()?;
     let cli = server.commands();
     publish(&client, JOURNEY).await?;
-    cli.ends(0, &["identity", "put", "crm", "email"]).await?;
+    cli.expect_exit(0, &["identity", "put", "crm", "email"]).await?;
     let shop = put_document(&server, "shop", SHOP, "").await?;
     let events = json!([
         { "type": "cart", "id": 1, "crm": "c-1001", "placed": 1 },
@@ -154,25 +156,25 @@ async fn records_follow_a_merge_and_vanish_with_an_erasure_even_from_a_backup() 
     ]);
     post(&shop, &[], &events).await?.with_status(200)?;
     let link = "customer link email=ann@example.org crm=c-1001 --reason login";
-    cli.ends(0, &Vec::from_iter(link.split(' '))).await?;
+    cli.expect_exit(0, &Vec::from_iter(link.split(' '))).await?;
     let refund = |id: u32, order: u32| json!({ "type": "refund", "id": id, "order": order });
-    expect(&shop, refund(4, 1), json!({ "accepted": 1 })).await?;
-    expect(&shop, refund(4, 1), json!({ "duplicate": 1 })).await?;
-    reaches(&client, "ann", "one").await?;
+    post_and_expect_counts(&shop, refund(4, 1), json!({ "accepted": 1 })).await?;
+    post_and_expect_counts(&shop, refund(4, 1), json!({ "duplicate": 1 })).await?;
+    wait_for_stage(&client, "ann", "one").await?;
 
     let undelivered = json!([
         { "type": "note", "id": 5, "name": "Ann Smith" },
         { "type": "refund", "id": 6, "order": 8, "from": "ann@example.org" },
         refund(7, 9),
     ]);
-    expect(&shop, undelivered, json!({ "no_customer": 1, "waiting": 2 })).await?;
-    keeps(&cli, "shop", 2, 1).await?;
+    post_and_expect_counts(&shop, undelivered, json!({ "no_customer": 1, "waiting": 2 })).await?;
+    expect_kept_events(&cli, "shop", 2, 1).await?;
     let place = server.scratch().join("backups").display().to_string();
     let id = backup(&server, &place).await?;
     let erase = ["customer", "erase", "email=ann@example.org", "--reason", "asked", "--yes"];
-    cli.ends(0, &erase).await?;
+    cli.expect_exit(0, &erase).await?;
     let recorded = server.scratch().join("backups/erasures");
-    until("the backup location has the erasure", PATIENCE, async || {
+    until("the backup location has the erasure", WAIT_TIMEOUT, async || {
         let mut names = std::fs::read_dir(&recorded)
             .into_iter()
             .flatten()
@@ -186,22 +188,22 @@ async fn records_follow_a_merge_and_vanish_with_an_erasure_even_from_a_backup() 
     for server in [&server, &restored.server] {
         let client = server.client()?;
         let cli = server.commands();
-        let url = at(server, &shop)?;
-        let kept = keeps(&cli, "shop", 1, 0).await?;
+        let url = rewrite_url_for(server, &shop)?;
+        let kept = expect_kept_events(&cli, "shop", 1, 0).await?;
         ensure!(!kept.to_string().contains("ann@"), "{kept}");
         let later = json!([refund(8, 1), refund(9, 2)]);
-        expect(&url, later, json!({ "accepted": 1, "ignored": 1 })).await?;
+        post_and_expect_counts(&url, later, json!({ "accepted": 1, "ignored": 1 })).await?;
         let order = json!({ "type": "order", "id": 10, "email": "bob@example.org", "placed": 9 });
-        expect(&url, order, json!({ "accepted": 1 })).await?;
-        reaches(&client, "bob", "two").await?;
+        post_and_expect_counts(&url, order, json!({ "accepted": 1 })).await?;
+        wait_for_stage(&client, "bob", "two").await?;
     }
 
     // This person exists only in the hook's stored records, but can still be erased.
     let cart = json!({ "type": "cart", "id": 11, "email": "di@example.org", "placed": 3 });
-    expect(&shop, cart, json!({ "unused": 1 })).await?;
+    post_and_expect_counts(&shop, cart, json!({ "unused": 1 })).await?;
     let erase = "customer erase email=di@example.org --reason asked --yes";
-    cli.ends(0, &Vec::from_iter(erase.split(' '))).await?;
-    expect(&shop, refund(12, 3), json!({ "ignored": 1 })).await?;
+    cli.expect_exit(0, &Vec::from_iter(erase.split(' '))).await?;
+    post_and_expect_counts(&shop, refund(12, 3), json!({ "ignored": 1 })).await?;
     Ok(())
 }
 
@@ -222,39 +224,48 @@ async fn dropped_events_are_replayed_once_with_their_original_time() -> Result<(
     let mixed = json!({ "token": "open-sesame", "events": [
         { "email": "ann@example.org" }, { "mail": "bob@example.org" }, { "name": "nobody" },
     ] });
-    expect(&url, mixed, json!({ "unused": 1, "no_customer": 2 })).await?;
+    post_and_expect_counts(&url, mixed, json!({ "unused": 1, "no_customer": 2 })).await?;
     let renamed = json!({ "token": "open-sesame", "items": [{ "mail": "cy@example.org" }, { "mail": "di@example.org" }] });
-    expect(&url, renamed, json!({ "invalid": 1 })).await?;
+    post_and_expect_counts(&url, renamed, json!({ "invalid": 1 })).await?;
     let unverified = json!({ "token": "wrong", "events": [{ "mail": "eve@example.org" }] });
     post(&url, &[], &unverified).await?.with_status(401)?;
     let after = now();
 
     server.kill()?;
-    server.again().await?;
-    let kept = keeps(&cli, "shop", 0, 3).await?;
+    server.restart().await?;
+    let kept = expect_kept_events(&cli, "shop", 0, 3).await?;
     ensure!(!kept.to_string().contains("sesame"), "{kept}");
     let replay = ["hook", "replay", "shop"];
-    says(&cli.ends(1, &replay).await?, "0 delivered, 0 skipped, 3 still failing")?;
+    ensure_contains(
+        &cli.expect_exit(1, &replay).await?,
+        "0 delivered, 0 skipped, 3 still failing",
+    )?;
 
     // The fix also changes the signal type, so deduplication would not catch Ann's event. The
     // replay must resend only the items that failed.
     let fixed = document("[body.events, body.items]", "[item.email, item.mail]", "shop.order");
     put_document(&server, "shop", &fixed, "--secret-env TOKEN").await?;
-    let tried = cli.ends(1, &["hook", "replay", "shop", "--dry-run"]).await?;
-    says(&tried, "3 would be delivered, 0 skipped, 1 still failing")?;
-    ensure!(received(&client, "shop").await?.is_empty());
-    says(&cli.ends(1, &replay).await?, "3 delivered, 0 skipped, 1 still failing")?;
-    says(&cli.ends(1, &replay).await?, "0 delivered, 0 skipped, 1 still failing")?;
-    let signals = received(&client, "shop").await?;
+    let tried = cli.expect_exit(1, &["hook", "replay", "shop", "--dry-run"]).await?;
+    ensure_contains(&tried, "3 would be delivered, 0 skipped, 1 still failing")?;
+    ensure!(received_signals(&client, "shop").await?.is_empty());
+    ensure_contains(
+        &cli.expect_exit(1, &replay).await?,
+        "3 delivered, 0 skipped, 1 still failing",
+    )?;
+    ensure_contains(
+        &cli.expect_exit(1, &replay).await?,
+        "0 delivered, 0 skipped, 1 still failing",
+    )?;
+    let signals = received_signals(&client, "shop").await?;
     let on_time = |time: i64| (before..=after).contains(&time);
     ensure!(
         signals.len() == 3 && signals.iter().all(|s| s.time.is_some_and(on_time)),
         "{signals:?}"
     );
     for name in ["bob", "cy", "di"] {
-        reaches(&client, name, "none").await?;
+        wait_for_stage(&client, name, "none").await?;
     }
     let discarded = cli.json(&["hook", "discard", "shop"]).await?;
     ensure!(discarded["discarded"] == 1, "{discarded}");
-    says(&cli.ends(0, &replay).await?, "0 delivered")
+    ensure_contains(&cli.expect_exit(0, &replay).await?, "0 delivered")
 }

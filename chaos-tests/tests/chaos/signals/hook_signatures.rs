@@ -2,8 +2,8 @@
 //! makes the public-key signatures.
 
 use crate::signals::preset_sequences::{KeyHost, TOPIC};
-use crate::support::mock_api::{Bench, MockApi};
-use crate::support::says;
+use crate::support::ensure_contains;
+use crate::support::mock_api::{EndpointFixture, MockApi};
 use crate::support::senders::{post, put_hook, python, request, run_script};
 use anyhow::{Context, Result, ensure};
 use base64::Engine as _;
@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 
 const MAPPING: &str = "type: '\"app.paid\"'\ncustomer: { id: body.id }";
 
-async fn hook(bench: &Bench, verify: &str, secret: &str) -> Result<String> {
+async fn hook(bench: &EndpointFixture, verify: &str, secret: &str) -> Result<String> {
     let document = format!("verify: {verify}\n{MAPPING}\ndata: headers");
     let file = bench.files.write("hook.yaml", &document)?;
     bench.files.write("default/key", secret)?;
@@ -21,7 +21,7 @@ async fn hook(bench: &Bench, verify: &str, secret: &str) -> Result<String> {
     put_hook(&bench.server.commands(), &words).await
 }
 
-async fn each_algorithm_accepts_only_its_own_signature(bench: &Bench) -> Result<()> {
+async fn each_algorithm_accepts_only_its_own_signature(bench: &EndpointFixture) -> Result<()> {
     let Some(signer) = python("signatures.py") else {
         return Ok(());
     };
@@ -40,7 +40,7 @@ async fn each_algorithm_accepts_only_its_own_signature(bench: &Bench) -> Result<
     Ok(())
 }
 
-async fn basic_authentication_is_checked_and_hidden(bench: &Bench) -> Result<()> {
+async fn basic_authentication_is_checked_and_hidden(bench: &EndpointFixture) -> Result<()> {
     let url = hook(bench, "{ by: basic }", "app:old\napp:new:password").await?;
     let body = json!({ "id": "ann" });
     post(&url, &[], &body).await?.with_status(401)?;
@@ -52,7 +52,7 @@ async fn basic_authentication_is_checked_and_hidden(bench: &Bench) -> Result<()>
         let response = post(&url, &[("authorization", &header)], &body).await?;
         response.with_status(status).context(credentials)?;
     }
-    let signals = crate::support::senders::received(&bench.client, "app").await?;
+    let signals = crate::support::senders::received_signals(&bench.client, "app").await?;
     let data = signals
         .iter()
         .map(|s| serde_json::from_slice(&s.data))
@@ -62,7 +62,7 @@ async fn basic_authentication_is_checked_and_hidden(bench: &Bench) -> Result<()>
     Ok(())
 }
 
-async fn sns_trusts_only_its_topic_and_service(bench: &Bench) -> Result<()> {
+async fn sns_trusts_only_its_topic_and_service(bench: &EndpointFixture) -> Result<()> {
     let Some(signer) = python("vendors.py") else {
         return Ok(());
     };
@@ -70,7 +70,7 @@ async fn sns_trusts_only_its_topic_and_service(bench: &Bench) -> Result<()> {
     let elsewhere = MockApi::start(|_| (200, Value::Null)).await?;
 
     let refused = "integration add amazon_ses --set topic=arn:aws:sns:s3-us-west-2:1:mail";
-    says(&bench.run(1, refused).await?, "expected a topic's ARN")?;
+    ensure_contains(&bench.run(1, refused).await?, "expected a topic's ARN")?;
 
     let add = format!("integration add amazon_ses --set topic={TOPIC} --url");
     let args: Vec<&str> = add.split(' ').chain([host.url.as_str()]).collect();
@@ -145,7 +145,7 @@ async fn sns_trusts_only_its_topic_and_service(bench: &Bench) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn hooks_verify_public_keys_passwords_and_sns_messages() -> Result<()> {
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     each_algorithm_accepts_only_its_own_signature(&bench).await?;
     basic_authentication_is_checked_and_hidden(&bench).await?;
     sns_trusts_only_its_topic_and_service(&bench).await
@@ -153,7 +153,7 @@ async fn hooks_verify_public_keys_passwords_and_sns_messages() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn hooks_refuse_token_extensions_and_warn_without_an_audience() -> Result<()> {
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     bench.files.write("default/key", "shared")?;
 
     let sign = |header: &Value, audience: &str| {

@@ -13,7 +13,7 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::Identifier;
 use sojourn_client::wire::Hook;
 
-const SHOP: &str = r#"
+const SHOP_JOURNEY: &str = r#"
 journey: shop
 entry: [{ on: [pay.order_created, shop.seen] }]
 stages:
@@ -34,7 +34,7 @@ async fn hooks_from_shops_mailers_and_forms_reach_one_customer() -> Result<()> {
         .env("MAIL_SECRET", "whsec_b2YgdGhlIG1haWxlcg==");
     let server = Server::start(setup).await?;
     let client = server.client()?;
-    publish(&client, SHOP).await?;
+    publish(&client, SHOP_JOURNEY).await?;
     let put = async |words: &str| -> Result<String> {
         let command: Vec<&str> =
             ["--json", "hook", "put"].into_iter().chain(words.split(' ')).collect();
@@ -107,7 +107,7 @@ fn hex_of(body: &[u8]) -> String {
 async fn cloud_events_in_all_three_modes_are_accepted_by_any_node_and_deduplicated() -> Result<()> {
     let cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
-    publish(&client, SHOP).await?;
+    publish(&client, SHOP_JOURNEY).await?;
     let event = |id: &str, kind: &str, who: &str| json!({ "specversion": "1.0", "id": id, "source": "https://shop.example/", "type": kind, "customer": format!("id={who}") });
     let address = |place: usize| format!("http://{}/events", cluster.node(place).http_address());
     let structured = ("content-type", "application/cloudevents+json; charset=utf-8");

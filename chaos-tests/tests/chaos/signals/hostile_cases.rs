@@ -4,7 +4,7 @@ use bytes::Bytes;
 use sojourn_client::wire as v1;
 
 /// A valid signal that moves the customer `good`. Each test case corrupts it in one way.
-pub fn honest() -> v1::Signal {
+pub fn valid_signal() -> v1::Signal {
     v1::Signal {
         id: "hostile".into(),
         source: "story".into(),
@@ -22,18 +22,18 @@ pub fn identifier(name: &str, value: &str) -> v1::Identifier {
 /// a part of its message.
 pub type Case = (&'static str, Box<dyn Fn(&mut v1::Signal)>, &'static str, &'static str);
 
-fn data(name: &'static str, json: impl Into<Bytes>, says: &'static str) -> Case {
+fn data_case(name: &'static str, json: impl Into<Bytes>, says: &'static str) -> Case {
     let json = json.into();
     let change = move |s: &mut v1::Signal| s.data = json.clone();
     (name, Box::new(change), "signal.data", says)
 }
 
-fn value(name: &'static str, value: String, says: &'static str) -> Case {
+fn identifier_value_case(name: &'static str, value: String, says: &'static str) -> Case {
     let change = move |s: &mut v1::Signal| s.identifiers[0].value.clone_from(&value);
     (name, Box::new(change), "signal.identifiers", says)
 }
 
-fn kind(kind: &'static str, says: &'static str) -> Case {
+fn signal_type_case(kind: &'static str, says: &'static str) -> Case {
     let change = move |s: &mut v1::Signal| s.r#type = kind.into();
     (kind, Box::new(change), "signal.type", says)
 }
@@ -125,50 +125,54 @@ pub fn cases() -> Vec<Case> {
     ];
 
     cases.extend([
-        kind("", "expected 1 to 128"),
-        kind("h up", "characters"),
-        kind("h.úp", "characters"),
-        kind("h.up\u{0}", "characters"),
-        kind("signal.up", "is reserved"),
-        kind("customer.up", "is reserved"),
-        kind("vars.up", "is reserved"),
-        kind("execution", "is reserved"),
-        kind("now", "is reserved"),
-        kind("action.failed", "is reserved"),
+        signal_type_case("", "expected 1 to 128"),
+        signal_type_case("h up", "characters"),
+        signal_type_case("h.úp", "characters"),
+        signal_type_case("h.up\u{0}", "characters"),
+        signal_type_case("signal.up", "is reserved"),
+        signal_type_case("customer.up", "is reserved"),
+        signal_type_case("vars.up", "is reserved"),
+        signal_type_case("execution", "is reserved"),
+        signal_type_case("now", "is reserved"),
+        signal_type_case("action.failed", "is reserved"),
     ]);
 
     cases.extend([
-        value("empty value", String::new(), "empty value"),
-        value("blank value", " \t\u{2003} ".into(), "empty value"),
-        value("long value", "v".repeat(257), "257 bytes"),
-        value("a value of a megabyte", "v".repeat(1 << 20), "bytes: expected at most 256"),
-        value("nul", "go\u{0}od".into(), "U+0000"),
-        value("bell", "go\u{7}od".into(), "U+0007"),
-        value("next line", "go\u{85}od".into(), "U+0085"),
+        identifier_value_case("empty value", String::new(), "empty value"),
+        identifier_value_case("blank value", " \t\u{2003} ".into(), "empty value"),
+        identifier_value_case("long value", "v".repeat(257), "257 bytes"),
+        identifier_value_case(
+            "a value of a megabyte",
+            "v".repeat(1 << 20),
+            "bytes: expected at most 256",
+        ),
+        identifier_value_case("nul", "go\u{0}od".into(), "U+0000"),
+        identifier_value_case("bell", "go\u{7}od".into(), "U+0007"),
+        identifier_value_case("next line", "go\u{85}od".into(), "U+0085"),
     ]);
 
     let deep = format!("{{\"a\":{}1{}}}", "[".repeat(10_000), "]".repeat(10_000));
     let objects = format!("{}1{}", "{\"a\":".repeat(10_000), "}".repeat(10_000));
     let long = |bytes: usize| format!("{{\"a\":\"{}\"}}", "x".repeat(bytes));
     cases.extend([
-        data("5 MB", long(5_000_000), "expected at most 262144"),
-        data("300 KiB", long(300 << 10), "expected at most 262144"),
-        data("one byte too many", long((256 << 10) - 7), "262145 bytes"),
-        data("no JSON", "{\"a\":", "cannot be read"),
-        data("two values", "{} {}", "cannot be read"),
-        data("a list", "[1]", "not an object"),
-        data("null", "null", "not an object"),
-        data("not a number", "{\"a\":NaN}", "cannot be read"),
-        data("infinity", "{\"a\":-Infinity}", "cannot be read"),
-        data("beyond a double", "{\"a\":1e999}", "out of range"),
-        data("fit in 64 bits", "{\"a\":9223372036854775808}", "fit in 64 bits"),
-        data("below 64 bits", "{\"a\":[-9223372036854775809]}", "fit in 64 bits"),
-        data("deep lists", deep, "deeper than 64"),
-        data("deep objects", objects, "deeper than 64"),
-        data("half a character", &b"{\"a\":\"\xff\"}"[..], "not UTF-8"),
-        data("half a pair", "{\"a\":\"\\ud800\"}", "cannot be read"),
-        data("a bare control character", "{\"a\":\"\u{1}\"}", "cannot be read"),
-        data("a byte order mark", "\u{feff}{}", "cannot be read"),
+        data_case("5 MB", long(5_000_000), "expected at most 262144"),
+        data_case("300 KiB", long(300 << 10), "expected at most 262144"),
+        data_case("one byte too many", long((256 << 10) - 7), "262145 bytes"),
+        data_case("no JSON", "{\"a\":", "cannot be read"),
+        data_case("two values", "{} {}", "cannot be read"),
+        data_case("a list", "[1]", "not an object"),
+        data_case("null", "null", "not an object"),
+        data_case("not a number", "{\"a\":NaN}", "cannot be read"),
+        data_case("infinity", "{\"a\":-Infinity}", "cannot be read"),
+        data_case("beyond a double", "{\"a\":1e999}", "out of range"),
+        data_case("fit in 64 bits", "{\"a\":9223372036854775808}", "fit in 64 bits"),
+        data_case("below 64 bits", "{\"a\":[-9223372036854775809]}", "fit in 64 bits"),
+        data_case("deep lists", deep, "deeper than 64"),
+        data_case("deep objects", objects, "deeper than 64"),
+        data_case("half a character", &b"{\"a\":\"\xff\"}"[..], "not UTF-8"),
+        data_case("half a pair", "{\"a\":\"\\ud800\"}", "cannot be read"),
+        data_case("a bare control character", "{\"a\":\"\u{1}\"}", "cannot be read"),
+        data_case("a byte order mark", "\u{feff}{}", "cannot be read"),
     ]);
     cases
 }

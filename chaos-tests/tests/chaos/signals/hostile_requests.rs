@@ -1,8 +1,8 @@
 //! Invalid requests other than signals: execution references, page tokens and commands.
 
 use crate::signals::hostile_cases::identifier;
-use crate::signals::hostile_signals::{begun, violation};
-use crate::support::{customer, healthy, send, signal};
+use crate::signals::hostile_signals::{start_with_customer, violation};
+use crate::support::{customer, ensure_healthy, send, signal};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::invariants::latest;
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -12,7 +12,7 @@ use sojourn_client::wire as v1;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn invalid_references_page_tokens_and_commands_are_rejected_with_the_field_name() -> Result<()>
 {
-    let (mut server, client, channel) = begun().await?;
+    let (mut server, client, channel) = start_with_customer().await?;
     let mut executions = v1::executions_client::ExecutionsClient::new(channel);
     for n in 0..5 {
         send(&client, signal("h.start", &customer(&format!("c{n}")), "start")).await?;
@@ -106,7 +106,7 @@ async fn invalid_references_page_tokens_and_commands_are_rejected_with_the_field
 
     let found = client.get(&latest(&customer("good"), "steps"), Read::default()).await?;
     ensure!(found.execution.is_some_and(|e| e.stage == "one" && e.visit == 1));
-    healthy(&mut server).await
+    ensure_healthy(&mut server).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,12 +1,12 @@
 //! Invalid and malicious signals. Each gets an error that names the field, changes nothing and
 //! leaves the server healthy.
 
-use crate::signals::hostile_cases::{cases, honest};
-use crate::support::{customer, execution, healthy, publish, send, signal};
+use crate::signals::hostile_cases::{cases, valid_signal};
+use crate::support::{customer, ensure_healthy, execution, publish, send, signal};
 use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use prost::Message as _;
-use sojourn_chaos_tests::invariants::{figures, records};
+use sojourn_chaos_tests::invariants::{journey_snapshot, records};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::raw;
 use sojourn_client::wire::signals_client::SignalsClient;
@@ -29,7 +29,7 @@ stages:
 
 /// Starts a server with one customer in the stage `one`. Also returns an SDK client and a raw
 /// channel.
-pub async fn begun() -> Result<(Server, Client, Channel)> {
+pub async fn start_with_customer() -> Result<(Server, Client, Channel)> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
@@ -65,11 +65,11 @@ pub fn violation(status: &tonic::Status, field: &str) -> Result<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_invalid_signal_is_rejected_with_the_field_name_and_changes_nothing() -> Result<()> {
-    let (mut server, client, channel) = begun().await?;
-    let before = figures(&client, "steps").await?;
+    let (mut server, client, channel) = start_with_customer().await?;
+    let before = journey_snapshot(&client, "steps").await?;
     let mut signals = SignalsClient::new(channel.clone());
     for (name, change, field, says) in cases() {
-        let mut hostile = honest();
+        let mut hostile = valid_signal();
         change(&mut hostile);
         let request = v1::SendRequest { signal: Some(hostile), ..v1::SendRequest::default() };
         match signals.send(request).await {
@@ -82,11 +82,12 @@ async fn an_invalid_signal_is_rejected_with_the_field_name_and_changes_nothing()
     }
     let nothing = signals.send(v1::SendRequest::default()).await;
     violation(&nothing.err().context("no signal")?, "signal")?;
-    let elsewhere = v1::SendRequest { workspace: "Not a Slug".into(), signal: Some(honest()) };
+    let elsewhere =
+        v1::SendRequest { workspace: "Not a Slug".into(), signal: Some(valid_signal()) };
     let elsewhere = signals.send(elsewhere).await;
     violation(&elsewhere.err().context("no workspace")?, "workspace")?;
     // If several fields are invalid, the error names them all.
-    let mut both = honest();
+    let mut both = valid_signal();
     both.id.clear();
     both.data = "[".into();
     let status =
@@ -95,8 +96,8 @@ async fn an_invalid_signal_is_rejected_with_the_field_name_and_changes_nothing()
     violation(&status, "signal.id")?;
     violation(&status, "signal.data")?;
 
-    healthy(&mut server).await?;
-    ensure!(figures(&client, "steps").await? == before, "something was half done");
+    ensure_healthy(&mut server).await?;
+    ensure!(journey_snapshot(&client, "steps").await? == before, "something was half done");
     // The rejected signals did not use up their ID.
     let receipt = send(&client, signal("h.up", &customer("good"), "hostile")).await?;
     ensure!(!receipt.duplicate && receipt.word() == "moved", "{receipt:?}");
@@ -125,8 +126,8 @@ fn broken_signal() -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn undecodable_messages_get_an_error_that_names_the_field() -> Result<()> {
-    let (mut server, client, channel) = begun().await?;
-    let before = figures(&client, "steps").await?;
+    let (mut server, client, channel) = start_with_customer().await?;
+    let before = journey_snapshot(&client, "steps").await?;
     let send = "/sojourn.v1.Signals/Send";
 
     let request = Bytes::from(field(2, &broken_signal()));
@@ -167,22 +168,22 @@ async fn undecodable_messages_get_an_error_that_names_the_field() -> Result<()> 
         "{status:?}"
     );
 
-    healthy(&mut server).await?;
-    ensure!(figures(&client, "steps").await? == before, "something was half done");
+    ensure_healthy(&mut server).await?;
+    ensure!(journey_snapshot(&client, "steps").await? == before, "something was half done");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stream_rejects_invalid_signals_individually_and_continues() -> Result<()> {
-    let (mut server, client, channel) = begun().await?;
+    let (mut server, client, channel) = start_with_customer().await?;
     let cases = cases();
     let mut messages: Vec<Bytes> = Vec::new();
     for n in 0..cases.len() as u64 {
         // Precede each invalid signal with a valid one, which moves the customer back and forth.
-        let mut good = honest();
+        let mut good = valid_signal();
         good.id = format!("good{n}");
         good.r#type = if n % 2 == 0 { "h.up" } else { "h.back" }.into();
-        let mut bad = honest();
+        let mut bad = valid_signal();
         cases[n as usize].1(&mut bad);
         for (number, signal) in [(2 * n, good), (2 * n + 1, bad)] {
             let request = v1::StreamRequest {
@@ -200,7 +201,7 @@ async fn a_stream_rejects_invalid_signals_individually_and_continues() -> Result
     prost::encoding::encode_varint(last, &mut number);
     messages.push([number, field(3, &broken_signal())].concat().into());
 
-    let mut good = honest();
+    let mut good = valid_signal();
     good.id = "after all".into();
     good.r#type = "h.nothing".into();
     let after = v1::StreamRequest {
@@ -259,7 +260,7 @@ async fn a_stream_rejects_invalid_signals_individually_and_continues() -> Result
     let after = &results[&(last + 1)];
     ensure!(matches!(after, item_result::Result::Receipt(_)), "{after:?}");
 
-    healthy(&mut server).await?;
+    ensure_healthy(&mut server).await?;
     let visits = cases.len() as u32 + 1;
     ensure!(execution(&client, &customer("good"), "steps").await?.visit == visits);
     Ok(())
@@ -267,7 +268,7 @@ async fn a_stream_rejects_invalid_signals_individually_and_continues() -> Result
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_batch_enforces_its_size_limits_and_returns_a_result_per_signal() -> Result<()> {
-    let (mut server, client, channel) = begun().await?;
+    let (mut server, client, channel) = start_with_customer().await?;
     let mut signals = SignalsClient::new(channel);
     let many = |count: usize, data: usize| v1::SendBatchRequest {
         workspace: String::new(),
@@ -275,7 +276,7 @@ async fn a_batch_enforces_its_size_limits_and_returns_a_result_per_signal() -> R
             .map(|n| v1::Signal {
                 id: format!("b{n}"),
                 data: format!("{{\"x\":\"{}\"}}", "y".repeat(data)).into(),
-                ..honest()
+                ..valid_signal()
             })
             .collect(),
     };
@@ -306,12 +307,12 @@ async fn a_batch_enforces_its_size_limits_and_returns_a_result_per_signal() -> R
     }
 
     ensure!(records(&client, &customer("good")).await?.len() == 998);
-    healthy(&mut server).await
+    ensure_healthy(&mut server).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn equivalent_spellings_of_an_identifier_resolve_to_one_customer() -> Result<()> {
-    let (mut server, client, _) = begun().await?;
+    let (mut server, client, _) = start_with_customer().await?;
     // These cover composed and decomposed accents, surrounding whitespace, right-to-left text and
     // joined emoji.
     for (n, (written, also)) in [
@@ -335,7 +336,7 @@ async fn equivalent_spellings_of_an_identifier_resolve_to_one_customer() -> Resu
         ensure!(second.word() == "moved", "{also:?} is another than {written:?}: {second:?}");
         ensure!(first.customer == second.customer, "{first:?} and {second:?}");
 
-        server.crash().await?;
+        server.kill_and_restart().await?;
         let found = execution(&client, &two, "steps").await?;
         ensure!(found.stage == "two", "after a crash {also:?} is in {}", found.stage);
     }
@@ -348,19 +349,19 @@ async fn equivalent_spellings_of_an_identifier_resolve_to_one_customer() -> Resu
     // Unlike email addresses, `id` values are case-sensitive.
     let upper = send(&client, signal("h.up", &customer("GOOD"), "case")).await?;
     ensure!(upper.no_match, "{upper:?}");
-    healthy(&mut server).await
+    ensure_healthy(&mut server).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unusual_but_valid_data_is_stored_unchanged() -> Result<()> {
-    let (mut server, client, _) = begun().await?;
+    let (mut server, client, _) = start_with_customer().await?;
     let good = customer("good");
     let odd = r#"{"x":"nul \u0000, bell \u0007, \ud83d\ude00","x2":9223372036854775807,"":{"a":[null]},"d":1,"d":2}"#;
     let up = signal("h.up", &good, "odd").data_bytes(odd);
     let receipt = send(&client, up.clone()).await?;
     ensure!(receipt.word() == "moved", "{receipt:?}");
 
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let kept = execution(&client, &good, "steps").await?.kept;
     let text = match kept.get("x").and_then(|v| v.kind.clone()) {
         Some(v1::value::Kind::String(text)) => text,

@@ -1,8 +1,8 @@
 //! The JSON API: its encoding, its errors, its permissions, and the examples in
 //! docs/reference/api.md.
 
-use crate::support::guarded::Guarded;
-use crate::support::{publish, says};
+use crate::support::guarded::GuardedCluster;
+use crate::support::{ensure_contains, publish};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::skip::skipped;
@@ -12,7 +12,7 @@ use tokio::process::Command;
 
 const WELCOME: &str = include_str!("../../../../examples/welcome/journey.yaml");
 
-const ORDER: &str = r#"
+const ORDER_JOURNEY: &str = r#"
 journey: order
 entry: [{ on: shop.ordered }]
 variables:
@@ -26,14 +26,14 @@ stages:
 "#;
 
 struct Api {
-    guarded: Guarded,
+    guarded: GuardedCluster,
     token: String,
 }
 
 impl Api {
     /// Publishes a journey, and calls the API with a token that has this profile.
     async fn start(journey: &str, profile: &str) -> Result<Api> {
-        let guarded = Guarded::start().await?;
+        let guarded = GuardedCluster::start().await?;
         publish(&guarded.admin()?, journey).await?;
         let token = guarded.token("default", profile).await?;
         Ok(Api { guarded, token })
@@ -59,7 +59,7 @@ impl Api {
 
 #[tokio::test]
 async fn data_and_variables_are_plain_json_and_large_numbers_stay_exact() -> Result<()> {
-    let api = Api::start(ORDER, "standard").await?;
+    let api = Api::start(ORDER_JOURNEY, "standard").await?;
     let send = r#"{"signal": {"id": "1", "source": "shop", "type": "shop.ordered", "time": "1700000000000000",
         "schemaVersion": null, "identifiers": [{"name": "email", "value": "zoë@example.com"}],
         "data": {"card": 9007199254740993, "lines": [{"sku": "a\"b", "price": 1.5, "gift": null}]}}}"#;
@@ -92,7 +92,7 @@ async fn data_and_variables_are_plain_json_and_large_numbers_stay_exact() -> Res
 
 #[tokio::test]
 async fn a_mistake_is_refused_with_the_field_that_caused_it() -> Result<()> {
-    let api = Api::start(ORDER, "standard").await?;
+    let api = Api::start(ORDER_JOURNEY, "standard").await?;
     let many = json!({ "filter": { "versions": vec![1; 100_001] } }).to_string();
     #[rustfmt::skip]
     let mistakes = [
@@ -112,11 +112,11 @@ async fn a_mistake_is_refused_with_the_field_that_caused_it() -> Result<()> {
         let error = api.post(operation, body, 400).await?;
         assert_eq!(error["code"], "INVALID_ARGUMENT");
         assert_eq!(error["fields"][0]["field"], field, "{error}");
-        says(&error["fields"][0]["problem"].to_string(), problem)?;
+        ensure_contains(&error["fields"][0]["problem"].to_string(), problem)?;
     }
 
     let unknown = api.post("executions/wyh", "{}", 404).await?;
-    says(&unknown.to_string(), "did you mean /api/v1/executions/why?")?;
+    ensure_contains(&unknown.to_string(), "did you mean /api/v1/executions/why?")?;
     let missing = api.post("journeys/get", r#"{"journey": "nope"}"#, 404);
     assert_eq!(missing.await?["reason"], "not_found");
     let large = " ".repeat((4 << 20) + 1);
@@ -133,7 +133,7 @@ async fn a_mistake_is_refused_with_the_field_that_caused_it() -> Result<()> {
 #[tokio::test]
 async fn the_document_gives_each_operations_permission_description_and_required_fields()
 -> Result<()> {
-    let mut api = Api::start(ORDER, "sender").await?;
+    let mut api = Api::start(ORDER_JOURNEY, "sender").await?;
     let (status, document) = api.guarded.server().http("/api/v1/openapi.json").await?;
     assert_eq!(status, 200);
     let document: Value = serde_json::from_str(&document)?;
@@ -151,7 +151,7 @@ async fn the_document_gives_each_operations_permission_description_and_required_
         if permission != "signals.send" {
             api.token.clone_from(&sender);
             let error = api.post(operation, "{}", 403).await?;
-            says(&error["error"].to_string(), permission)?;
+            ensure_contains(&error["error"].to_string(), permission)?;
         }
     }
     for permission in ["signals.send", "executions.read", "cluster.change"] {
@@ -238,7 +238,7 @@ async fn the_examples_of_the_api_guide_work() -> Result<()> {
     let stage = why["execution"]["stage"].as_str().context("no stage")?;
     ensure!(["signed_up", "nudged"].contains(&stage), "{why}");
     assert_eq!(why["ways"][0]["waits_for"], json!(["web.email.confirmed"]));
-    says(&why["ways"][0]["text"].to_string(), "web.email.confirmed")?;
+    ensure_contains(&why["ways"][0]["text"].to_string(), "web.email.confirmed")?;
 
     let sent = run("python", &python, &["-c"]).await?;
     assert_eq!(sent, "grace accepted\nalan accepted\ngrace duplicate\n");

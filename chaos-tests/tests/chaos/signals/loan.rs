@@ -2,17 +2,18 @@
 //! Most tests use a synthetic log. Two use a real bank's log, and are skipped if it is missing.
 //! `trial loan` imports all of it (`docs/develop/deep-testing.md`).
 
-use crate::support::{chance, json};
+use crate::support::{json, rng_for_test};
 use anyhow::{Result, ensure};
 use rand::RngExt;
 use sojourn_chaos_tests::binary;
 use sojourn_chaos_tests::cli::output;
 use sojourn_chaos_tests::data::{self, Log, Row, synthetic};
-use sojourn_chaos_tests::invariants::figures;
+use sojourn_chaos_tests::invariants::journey_snapshot;
 use sojourn_chaos_tests::loan::{
-    self, Importing, JOURNEY, MAP, Part, check_again, check_fates, check_report, import_whole,
+    self, JOURNEY, LoanSample, MAPPING_FILE, RunningImport, check_fates, check_repeated_import,
+    check_report, import_whole,
 };
-use sojourn_chaos_tests::oracle::Expected;
+use sojourn_chaos_tests::oracle::ExpectedResults;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::scale::scaled;
 use sojourn_chaos_tests::skip::skipped;
@@ -22,7 +23,7 @@ use std::process::Command;
 /// The reason given when a test that needs the bank's log is skipped.
 const NO_FILE: &str = "the public data set loan.csv.gz is missing";
 
-async fn published(setup: Setup) -> Result<Server> {
+async fn start_with_journey(setup: Setup) -> Result<Server> {
     let server = Server::start(setup).await?;
     loan::publish(&server.commands()).await?;
     Ok(server)
@@ -36,27 +37,27 @@ async fn report(server: &Server) -> Result<serde_json::Value> {
     loan::report(&server.commands()).await
 }
 
-async fn check_places(server: &Server, expected: &Expected) -> Result<()> {
-    loan::check_places(&server.client()?, expected, 40).await
+async fn check_server_executions(server: &Server, expected: &ExpectedResults) -> Result<()> {
+    loan::check_executions(&server.client()?, expected, 40).await
 }
 
 /// Imports a file into a new server, and checks the summary, reports, paths and timelines.
-async fn check_import(file: &Path, expected: &Expected) -> Result<()> {
-    let server = published(Setup { shards: 32, ..Setup::default() }).await?;
+async fn check_import(file: &Path, expected: &ExpectedResults) -> Result<()> {
+    let server = start_with_journey(Setup { shards: 32, ..Setup::default() }).await?;
     let summary = import_whole(&server.commands(), file).await?;
     check_fates(&summary, "fates", expected)?;
     check_report(&report(&server).await?, expected)?;
     loan::check_paths(&server.commands(), file).await?;
     loan::check_stage_paths(&server.commands(), expected).await?;
-    check_places(&server, expected).await
+    check_server_executions(&server, expected).await
 }
 
 /// Runs `sojourn simulate` in file order or time order, and checks its results.
-async fn check_simulation(file: &Path, file_order: bool, expected: &Expected) -> Result<()> {
+async fn check_simulation(file: &Path, file_order: bool, expected: &ExpectedResults) -> Result<()> {
     let mut command = Command::new(binary::sojourn()?);
     command
         .current_dir(binary::workspace())
-        .args(["--json", "simulate", JOURNEY, "--map", MAP, "--input"])
+        .args(["--json", "simulate", JOURNEY, "--map", MAPPING_FILE, "--input"])
         .arg(file)
         .args(file_order.then_some("--file-order"));
     let simulated = json(&output(command).await?)?;
@@ -71,7 +72,7 @@ async fn a_sample_of_the_bank_log_matches_the_oracle() -> Result<()> {
         skipped(NO_FILE);
         return Ok(());
     }
-    let part = Part::of_bank(20)?;
+    let part = LoanSample::from_bank_log(20)?;
     check_simulation(&part.file, false, &part.expected).await?;
     check_import(&part.file, &part.expected).await
 }
@@ -83,26 +84,26 @@ async fn simulating_the_whole_bank_log_matches_the_oracle() -> Result<()> {
         skipped(NO_FILE);
         return Ok(());
     };
-    check_simulation(&file, false, &Expected::of(&Log::read(&file)?.rows)?).await
+    check_simulation(&file, false, &ExpectedResults::from_rows(&Log::read(&file)?.rows)?).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn an_import_matches_the_oracle() -> Result<()> {
-    let part = Part::synthetic(500)?;
+    let part = LoanSample::synthetic(500)?;
     check_import(&part.file, &part.expected).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn out_of_order_rows_are_imported_in_time_order_and_match_the_simulation() -> Result<()> {
-    let log = synthetic::log(chance("imported by time")?.random(), 500);
-    let part = Part::of(log.clone())?;
-    let sorted = Expected::of(&log.by_time()?.rows)?;
+    let log = synthetic::log(rng_for_test("imported by time")?.random(), 500);
+    let part = LoanSample::from_log(log.clone())?;
+    let sorted = ExpectedResults::from_rows(&log.sorted_by_time()?.rows)?;
     ensure!(sorted != part.expected, "no event was reported late");
-    let server = published(Setup::default()).await?;
+    let server = start_with_journey(Setup::default()).await?;
     let mut command = server.commands().command(["--json", "signal", "import"])?;
-    command.arg(&part.file).args(["--map", MAP]);
+    command.arg(&part.file).args(["--map", MAPPING_FILE]);
     let summary = json(&output(command).await?)?;
     check_fates(&summary, "fates", &sorted)?;
     check_report(&report(&server).await?, &sorted)
@@ -111,12 +112,12 @@ async fn out_of_order_rows_are_imported_in_time_order_and_match_the_simulation()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn a_simulation_matches_the_oracle_in_either_order() -> Result<()> {
-    let mut chance = chance("simulations")?;
+    let mut chance = rng_for_test("simulations")?;
     for _ in 0..scaled(2) {
         let log = synthetic::log(chance.random(), 1_000);
-        let part = Part::of(log.clone())?;
+        let part = LoanSample::from_log(log.clone())?;
         check_simulation(&part.file, true, &part.expected).await?;
-        let sorted = Expected::of(&log.by_time()?.rows)?;
+        let sorted = ExpectedResults::from_rows(&log.sorted_by_time()?.rows)?;
         ensure!(sorted != part.expected, "no event was reported late, so this proves little");
         check_simulation(&part.file, false, &sorted).await?;
     }
@@ -126,70 +127,72 @@ async fn a_simulation_matches_the_oracle_in_either_order() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn reimporting_a_file_yields_only_duplicates_and_changes_nothing() -> Result<()> {
-    let part = Part::synthetic(600)?;
+    let part = LoanSample::synthetic(600)?;
     let file = &part.file;
     let expected = &part.expected;
-    let mut server = published(Setup::default()).await?;
+    let mut server = start_with_journey(Setup::default()).await?;
     let summary = json(&output(import(&server, file, "30s")?).await?)?;
     check_fates(&summary, "fates", expected)?;
     let client = server.client()?;
-    let before = figures(&client, "loan").await?;
+    let before = journey_snapshot(&client, "loan").await?;
     // Deduplication must survive a crash.
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let again = json(&output(import(&server, file, "30s")?).await?)?;
-    check_again(&again, expected)?;
-    let after = figures(&client, "loan").await?;
+    check_repeated_import(&again, expected)?;
+    let after = journey_snapshot(&client, "loan").await?;
     ensure!(before == after, "importing again changed {before:?} into {after:?}");
     check_report(&report(&server).await?, expected)
 }
 
 /// Picks how many rows to import before the next kill: at most a third of the file.
-fn somewhere(chance: &mut impl RngExt, rows: &[Row]) -> u64 {
+fn random_kill_point(chance: &mut impl RngExt, rows: &[Row]) -> u64 {
     chance.random_range(50..rows.len() as u64 / 3)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_import_is_exact_despite_two_server_crashes() -> Result<()> {
-    let mut chance = chance("killed twice under an import")?;
-    let part = Part::synthetic(600)?;
+    let mut chance = rng_for_test("killed twice under an import")?;
+    let part = LoanSample::synthetic(600)?;
     let rows = &part.rows;
     let file = &part.file;
     let expected = &part.expected;
-    let mut server = published(Setup::default().many_checkpoints()).await?;
-    let mut importing = Importing::start(import(&server, file, "60s")?)?;
+    let mut server = start_with_journey(Setup::default().many_checkpoints()).await?;
+    let mut importing = RunningImport::start(import(&server, file, "60s")?)?;
     for _ in 0..2 {
-        importing.reached(somewhere(&mut chance, rows), || server.receipts()).await?;
-        server.crash().await?;
+        importing
+            .wait_for_receipts(random_kill_point(&mut chance, rows), || server.receipts())
+            .await?;
+        server.kill_and_restart().await?;
     }
     let summary = json(&importing.output().await?)?;
     // A signal whose receipt was lost in a crash is resent as a duplicate, so compare the original
     // outcomes.
     check_fates(&summary, "first_fates", expected)?;
     check_report(&report(&server).await?, expected)?;
-    check_places(&server, expected).await
+    check_server_executions(&server, expected).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn an_import_is_exact_after_being_resumed_twice() -> Result<()> {
-    let mut chance = chance("killed twice and resumed")?;
-    let part = Part::synthetic(600)?;
+    let mut chance = rng_for_test("killed twice and resumed")?;
+    let part = LoanSample::synthetic(600)?;
     let rows = &part.rows;
     let file = &part.file;
     let expected = &part.expected;
-    let mut server = published(Setup::default()).await?;
+    let mut server = start_with_journey(Setup::default()).await?;
 
     // Kill both the server and the import, as a power cut would. The import's saved position is
     // then slightly out of date.
-    let mut importing = Importing::start(import(&server, file, "30s")?)?;
-    importing.reached(somewhere(&mut chance, rows), || server.receipts()).await?;
+    let mut importing = RunningImport::start(import(&server, file, "30s")?)?;
+    importing.wait_for_receipts(random_kill_point(&mut chance, rows), || server.receipts()).await?;
     server.kill()?;
     drop(importing);
-    server.again().await?;
+    server.restart().await?;
 
     // Kill only the server, and wait for the import to give up.
-    let mut importing = Importing::start(import(&server, file, "15s")?)?;
-    importing.reached(somewhere(&mut chance, rows), || server.receipts()).await?;
+    let mut importing = RunningImport::start(import(&server, file, "15s")?)?;
+    importing.wait_for_receipts(random_kill_point(&mut chance, rows), || server.receipts()).await?;
     server.kill()?;
     let broken = importing.output().await?;
     ensure!(
@@ -202,10 +205,10 @@ async fn an_import_is_exact_after_being_resumed_twice() -> Result<()> {
     let error = String::from_utf8_lossy(&broken.stderr).into_owned();
     ensure!(error.contains("continue from there"), "it says how to go on: {error}");
 
-    server.again().await?;
+    server.restart().await?;
     let finished = output(import(&server, file, "30s")?).await?;
     ensure!(finished.status.success(), "{}", String::from_utf8_lossy(&finished.stderr));
     check_fates(&json(&finished)?, "first_fates", expected)?;
     check_report(&report(&server).await?, expected)?;
-    check_places(&server, expected).await
+    check_server_executions(&server, expected).await
 }

@@ -23,7 +23,7 @@ stages:
   - stage: odd
     transitions: [{ to: even, on: o.step }]
 "#;
-const MANY: usize = 2_000;
+const SIGNAL_COUNT: usize = 2_000;
 
 /// The IDs of a timeline's signals, in order.
 fn ids(entries: &[TimelineEntry]) -> Vec<String> {
@@ -48,7 +48,7 @@ async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order
     // Use raw gRPC, so that the SDK cannot be what preserves the order. The signals are pipelined
     // and share one event time.
     let time = Timestamp::now().as_microsecond();
-    let requests = (0..MANY as u64).map(move |number| StreamRequest {
+    let requests = (0..SIGNAL_COUNT as u64).map(move |number| StreamRequest {
         number,
         workspace: String::new(),
         signal: sojourn_client::wire::Signal {
@@ -83,7 +83,7 @@ async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order
     let mut acks = raw.stream(incoming).await?.into_inner();
 
     let mut positions: HashMap<u64, u64> = HashMap::new();
-    while positions.len() < MANY {
+    while positions.len() < SIGNAL_COUNT {
         let response = acks.message().await?.context("the stream ended early")?;
         for ack in response.acks {
             let receipt = match ack.result.and_then(|r| r.result) {
@@ -102,17 +102,18 @@ async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order
     drop(sending.await?);
 
     let went = ids(&timeline(&client, &ann, "line").await?);
-    let sent: Vec<String> =
-        std::iter::once("start".to_owned()).chain((0..MANY).map(|n| format!("s{n}"))).collect();
+    let sent: Vec<String> = std::iter::once("start".to_owned())
+        .chain((0..SIGNAL_COUNT).map(|n| format!("s{n}")))
+        .collect();
     ensure!(went == sent, "the timeline has another order, of {} signals", went.len());
-    for n in 1..MANY as u64 {
+    for n in 1..SIGNAL_COUNT as u64 {
         ensure!(positions[&(n - 1)] <= positions[&n], "signal {n} is before {}", n - 1);
     }
     applied_at_most_once(&client, &[ann]).await
 }
 
 /// Pipelines one customer's signals, and returns their receipts.
-async fn terminal(client: Client, who: Identifier, many: usize) -> Result<Vec<Receipt>> {
+async fn send_pipelined(client: Client, who: Identifier, many: usize) -> Result<Vec<Receipt>> {
     let time = Timestamp::now();
     let mut pending = vec![client.enqueue(signal("o.start", &who, "start")).await?];
     for n in 0..many {
@@ -139,7 +140,7 @@ async fn concurrent_senders_keep_each_customers_order() -> Result<()> {
         // Each sender has its own connection, and a deadline long enough for its whole queue to
         // survive the restart.
         let client = server.client()?.with_deadline(DEADLINE_MAX);
-        terminals.spawn(terminal(client, customer(&format!("c{n}")), many));
+        terminals.spawn(send_pipelined(client, customer(&format!("c{n}")), many));
     }
 
     // Crash the server midway. The SDK must resend the signals in flight in their original order.
@@ -149,7 +150,7 @@ async fn concurrent_senders_keep_each_customers_order() -> Result<()> {
         async || Ok((server.receipts().await? >= 300).then_some(())),
     )
     .await?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let mut receipts = Vec::new();
     while let Some(done) = terminals.join_next().await {
         receipts.extend(done??);

@@ -1,7 +1,7 @@
 //! Oversized requests are refused before they exhaust memory, and idle connections cannot exhaust
 //! file descriptors.
 
-use crate::support::{customer, says, send, signal};
+use crate::support::{customer, ensure_contains, send, signal};
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use prost::Message as _;
@@ -60,7 +60,7 @@ async fn long_lists_are_refused_before_they_are_decoded() -> Result<()> {
                 .err()
                 .context("a refusal")?;
             ensure!(status.code() == Code::InvalidArgument, "{status:?}");
-            says(status.message(), expected)?;
+            ensure_contains(status.message(), expected)?;
         }
     }
 
@@ -70,7 +70,7 @@ async fn long_lists_are_refused_before_they_are_decoded() -> Result<()> {
     let channel = Channel::from_shared(server.url())?.connect().await?;
     let mut acks = raw::stream(channel, "/sojourn.v1.Signals/Stream", requests).await?;
     let ack = v1::StreamResponse::decode(acks.message().await?.context("an ack")?)?;
-    says(&format!("{ack:?}"), "identifiers: too many items")?;
+    ensure_contains(&format!("{ack:?}"), "identifiers: too many items")?;
 
     let grown = peak_memory(&server)? - before;
     ensure!(grown < 120, "the refusals took {grown} MiB");
@@ -109,7 +109,7 @@ async fn large_json_is_refused_before_it_is_parsed() -> Result<()> {
     ] {
         let answer = http::post(url, &[("content-type", media)], body).await?;
         ensure!(answer.status == status, "{answer:?}");
-        says(&serde_json::from_str::<Value>(&answer.body)?.to_string(), expected)?;
+        ensure_contains(&serde_json::from_str::<Value>(&answer.body)?.to_string(), expected)?;
     }
     let grown = peak_memory(&server)? - before;
     ensure!(grown < 100, "the requests took {grown} MiB");
@@ -134,7 +134,7 @@ async fn a_client_that_writes_everything_first_still_gets_its_refusal() -> Resul
         connection.write_all(&body).await.context(path)?;
         let mut line = [0; "HTTP/1.1 200".len()];
         connection.read_exact(&mut line).await.context(path)?;
-        says(&String::from_utf8_lossy(&line), status)?;
+        ensure_contains(&String::from_utf8_lossy(&line), status)?;
     }
     Ok(())
 }
@@ -169,8 +169,8 @@ async fn leaked_connections_do_not_lock_others_out() -> Result<()> {
     ensure!(server.http("/health").await?.0 == 200);
     send(&server.client()?, signal("a.b", &customer("ann"), "1")).await?;
     let (_, metrics) = server.http("/metrics").await?;
-    says(&metrics, "\nsojourn_open_files_limit 256")?;
-    says(&metrics, "\nsojourn_open_files ")?;
+    ensure_contains(&metrics, "\nsojourn_open_files_limit 256")?;
+    ensure_contains(&metrics, "\nsojourn_open_files ")?;
 
     // The newest connections were not evicted to make room, so only the idle timeout can close
     // them.

@@ -2,10 +2,10 @@
 //! order of events.
 
 use crate::consent::restores::{backup, restore};
-use crate::support::guarded::Guarded;
-use crate::support::mailing::{OFFER, Shop, eventually};
-use crate::support::senders::{FORM, post, put_hook, received, request, use_types};
-use crate::support::{publish, says, send, signal};
+use crate::support::guarded::GuardedCluster;
+use crate::support::mailing::{OFFER_JOURNEY, Shop, eventually};
+use crate::support::senders::{FORM, post, put_hook, received_signals, request, use_types};
+use crate::support::{ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -56,14 +56,14 @@ async fn deliver(url: &str, event: &Value) -> Result<()> {
 }
 
 /// Sends a signal to `NAME=VALUE`, and returns the key of the customer who got it.
-async fn reach(shop: &Shop, kind: &str, who: &Value) -> Result<String> {
+async fn key_of_recipient(shop: &Shop, kind: &str, who: &Value) -> Result<String> {
     let (name, value) =
         who.as_str().and_then(|who| who.split_once('=')).context("no identifier")?;
     let probe = signal(kind, &Identifier::new(name, value), &format!("{kind}{value}"));
     Ok(format!("{:?}", send(&shop.client, probe).await?.customer))
 }
 
-async fn tell(
+async fn run_scenario(
     shop: &Shop,
     url: &str,
     story: &Value,
@@ -74,11 +74,11 @@ async fn tell(
     for event in order.iter().filter_map(|step| story["events"].get(step)) {
         deliver(url, event).await?;
     }
-    let key = reach(shop, "shop.offer", &story["one"][0]).await?;
+    let key = key_of_recipient(shop, "shop.offer", &story["one"][0]).await?;
     for (others, is_same) in [(&story["one"], true), (&story["apart"], false)] {
         for who in list(others) {
             ensure!(
-                (reach(shop, "test.probe", who).await? == key) == is_same,
+                (key_of_recipient(shop, "test.probe", who).await? == key) == is_same,
                 "{who} in the order {order:?}"
             );
         }
@@ -89,15 +89,16 @@ async fn tell(
     Ok(())
 }
 
-async fn tell_all(identity: &str) -> Result<()> {
+async fn run_all_scenarios(identity: &str) -> Result<()> {
     let shop = &Shop::open(Setup::default()).await?;
     run(shop, &format!("identity put {identity}")).await?;
-    publish(&shop.client, OFFER).await?;
+    publish(&shop.client, OFFER_JOURNEY).await?;
     let stories = yaml(include_str!("preset_people.yaml"))?;
     for (index, story) in list(&stories).iter().enumerate() {
         let url = install(shop, story["preset"].as_str().unwrap_or_default()).await?;
         let count = if list(&story["events"]).len() == 2 { 2 } else { 6 };
-        let each = (0..count).map(|n| tell(shop, &url, story, ORDERS[n], 100 + 10 * index + n));
+        let each =
+            (0..count).map(|n| run_scenario(shop, &url, story, ORDERS[n], 100 + 10 * index + n));
         futures::future::try_join_all(each).await?;
     }
     Ok(())
@@ -105,12 +106,12 @@ async fn tell_all(identity: &str) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_person_stays_one_customer_if_ids_are_stronger_than_addresses() -> Result<()> {
-    tell_all(&format!("{IDS} email")).await
+    run_all_scenarios(&format!("{IDS} email")).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_person_stays_one_customer_if_addresses_are_stronger_than_ids() -> Result<()> {
-    tell_all(&format!("email {IDS}")).await
+    run_all_scenarios(&format!("email {IDS}")).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -131,7 +132,7 @@ async fn a_merge_keeps_opt_outs_and_respects_unlinks_and_erasures() -> Result<()
         for event in &events {
             deliver(url, event).await?;
         }
-        says(&run(shop, "suppression list").await?, &address)?;
+        ensure_contains(&run(shop, "suppression list").await?, &address)?;
     }
 
     run(shop, "customer unlink hubspot_id=30 --reason mistake").await?;
@@ -149,7 +150,8 @@ async fn a_merge_keeps_opt_outs_and_respects_unlinks_and_erasures() -> Result<()
     for (name, id) in [("hubspot_id", 30), ("hubspot_id", 40), ("zoho_crm_id", 1)] {
         let [a, b] = [id, id + 1].map(|id| json!(format!("{name}={id}")));
         ensure!(
-            reach(shop, "test.probe", &a).await? != reach(shop, "test.probe", &b).await?,
+            key_of_recipient(shop, "test.probe", &a).await?
+                != key_of_recipient(shop, "test.probe", &b).await?,
             "{a}"
         );
     }
@@ -163,7 +165,7 @@ async fn a_large_order_and_twilios_other_signatures_are_accepted() -> Result<()>
     let lines = vec![json!({ "sku": "A-1", "price_set": "9".repeat(900) }); 400];
     let order = json!({ "topic": "orders/create", "id": 1, "email": "ann@example.org", "line_items": lines });
     deliver(&install(shop, "shopify").await?, &order).await?;
-    ensure!(received(&shop.client, "shopify").await?.len() == 1);
+    ensure!(received_signals(&shop.client, "shopify").await?.len() == 1);
 
     run(shop, "integration add twilio --only incoming --credential-env webhook_secret=VENDOR")
         .await?;
@@ -197,22 +199,22 @@ async fn a_dry_run_shows_the_age_of_events_and_the_journeys_that_they_would_star
         let cart = json!({ "email": format!("{name}@example.org"), "at": format!("2025-03-0{day}T10:00:00Z") });
         post(&url, &[], &cart).await?.with_status(200)?;
     }
-    reach(shop, "shop.cart", &json!("email=cy@example.org")).await?;
+    key_of_recipient(shop, "shop.cart", &json!("email=cy@example.org")).await?;
     put_hook(&cli, &format!("{hook}/email")).await?;
-    says(
+    ensure_contains(
         &run(shop, "hook replay carts --dry-run").await?,
         "they would start listener for 2 customers",
     )?;
     let forecast = cli.json(&["hook", "replay", "carts", "--dry-run"]).await?;
-    says(&forecast["oldest_at"].to_string(), "2025-03-01T10")?;
-    says(&forecast["newest_at"].to_string(), "2025-03-04T10")
+    ensure_contains(&forecast["oldest_at"].to_string(), "2025-03-01T10")?;
+    ensure_contains(&forecast["newest_at"].to_string(), "2025-03-04T10")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn zoho_keeps_colleagues_apart_and_follows_an_address_through_deals_alone() -> Result<()> {
     let shop = &Shop::open(Setup::default()).await?;
     run(shop, "identity put zoho_crm_id email").await?;
-    publish(&shop.client, OFFER).await?;
+    publish(&shop.client, OFFER_JOURNEY).await?;
     let url = &install(shop, "zoho_crm").await?;
     for (id, email) in [(8, "old1@example.org"), (9, "new1@example.org")] {
         deliver(url, &json!({ "event": "deal.won", "id": id, "contact_id": 1, "email": email }))
@@ -221,7 +223,7 @@ async fn zoho_keeps_colleagues_apart_and_follows_an_address_through_deals_alone(
     let story = json!({ "one": ["zoho_crm_id=1"], "apart": ["zoho_crm_id=2"], "events": [
         { "event": "lead.created", "module": "Leads", "id": 2, "email": "new%@example.org" },
     ] });
-    tell(shop, url, &story, ORDERS[0], 1).await?;
+    run_scenario(shop, url, &story, ORDERS[0], 1).await?;
 
     // An older lead with a contact's address may be a different person, so the two stay separate
     // whichever arrives first.
@@ -230,10 +232,11 @@ async fn zoho_keeps_colleagues_apart_and_follows_an_address_through_deals_alone(
         { "event": "lead.created", "module": "Leads", "id": "%4", "email": "new%@example.org", "modified_time": "2026-03-01T10:00:00Z" },
     ] });
     for (order, number) in [(ORDERS[0], 2), (ORDERS[1], 3)] {
-        tell(shop, url, &story, order, number).await?;
+        run_scenario(shop, url, &story, order, number).await?;
         let [contact, lead] = [3, 4].map(|id| json!(format!("zoho_crm_id={number}{id}")));
         ensure!(
-            reach(shop, "test.probe", &contact).await? != reach(shop, "test.probe", &lead).await?
+            key_of_recipient(shop, "test.probe", &contact).await?
+                != key_of_recipient(shop, "test.probe", &lead).await?
         );
     }
     Ok(())
@@ -243,21 +246,21 @@ async fn zoho_keeps_colleagues_apart_and_follows_an_address_through_deals_alone(
 async fn a_stale_deal_does_not_replace_an_address_that_the_contact_confirmed() -> Result<()> {
     let shop = &Shop::open(Setup::default()).await?;
     run(shop, "identity put zoho_crm_id email").await?;
-    publish(&shop.client, OFFER).await?;
+    publish(&shop.client, OFFER_JOURNEY).await?;
     let url = &install(shop, "zoho_crm").await?;
     let story = json!({ "one": ["zoho_crm_id=1"], "events": [
         { "event": "deal.won", "id": 8, "contact_id": 1, "email": "new%@example.org", "modified_time": "2026-03-01T10:00:00Z" },
         { "event": "contact.updated", "id": 1, "contact_id": 1, "email": "new%@example.org", "modified_time": "2026-03-02T10:00:00Z" },
         { "event": "deal.won", "id": 9, "contact_id": 1, "email": "old%@example.org", "modified_time": "2026-03-03T10:00:00Z" },
     ] });
-    tell(shop, url, &story, ORDERS[0], 1).await
+    run_scenario(shop, url, &story, ORDERS[0], 1).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restore_keeps_merges_and_a_late_merge_still_respects_an_erasure() -> Result<()> {
     let shop = &Shop::open(Setup::default()).await?;
     run(shop, "identity put hubspot_id email").await?;
-    publish(&shop.client, OFFER).await?;
+    publish(&shop.client, OFFER_JOURNEY).await?;
     let url = install(shop, "hubspot").await?;
     // This scenario has three events: the contact's address, a duplicate contact's address, and the
     // merge of the two.
@@ -276,14 +279,17 @@ async fn a_restore_keeps_merges_and_a_late_merge_still_respects_an_erasure() -> 
     let url = shop.client.hook("hubspot").await?.address;
     post(&url, &[], &event("2", 2)?).await?.with_status(200)?;
     let [old, new] = [json!("hubspot_id=21"), json!("hubspot_id=23")];
-    ensure!(reach(shop, "test.probe", &old).await? != reach(shop, "test.probe", &new).await?);
+    ensure!(
+        key_of_recipient(shop, "test.probe", &old).await?
+            != key_of_recipient(shop, "test.probe", &new).await?
+    );
     story["events"] = json!([story["events"][1]]);
-    tell(shop, &url, &story, ORDERS[0], 1).await
+    run_scenario(shop, &url, &story, ORDERS[0], 1).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn adding_or_changing_person_needs_the_permission_to_merge() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     let developer = guarded.client(&guarded.token_with("default", &["signals.define"]).await?)?;
     let document = json!({ "type": "item.kind", "customer": { "crm": "item.id" }, "person": { "identifier": "crm" } });
     let hook = sojourn_client::wire::Hook {
@@ -292,7 +298,7 @@ async fn adding_or_changing_person_needs_the_permission_to_merge() -> Result<()>
         ..Default::default()
     };
     let refusal = developer.put_hook(hook.clone(), "test").await.err();
-    says(&refusal.context("it was saved")?.to_string(), "executions.override")?;
+    ensure_contains(&refusal.context("it was saved")?.to_string(), "executions.override")?;
     guarded.admin()?.put_hook(hook.clone(), "test").await?;
     developer.put_hook(hook.clone(), "test").await?;
     let mut hook = hook;
@@ -300,6 +306,6 @@ async fn adding_or_changing_person_needs_the_permission_to_merge() -> Result<()>
     document["person"]["duplicates"] = json!("item.others");
     hook.document = document.to_string();
     let refusal = developer.put_hook(hook, "test").await.err();
-    says(&refusal.context("the change was saved")?.to_string(), "executions.override")?;
+    ensure_contains(&refusal.context("the change was saved")?.to_string(), "executions.override")?;
     Ok(())
 }

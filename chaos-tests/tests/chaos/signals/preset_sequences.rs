@@ -1,9 +1,9 @@
 //! Sends each preset a sequence of its vendor's events, forwards and backwards.
 
 use crate::support::mailing::{Shop, eventually};
-use crate::support::mock_api::Bench;
-use crate::support::senders::{post, python, received, request, run_script, use_types};
-use crate::support::{now, publish, says};
+use crate::support::mock_api::EndpointFixture;
+use crate::support::senders::{post, python, received_signals, request, run_script, use_types};
+use crate::support::{ensure_contains, now, publish};
 use anyhow::{Context, Result, ensure};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -29,7 +29,7 @@ pub struct KeyHost {
 }
 
 /// The output of `vendors.py`.
-pub struct Signed {
+pub struct SignedRequests {
     output: Value,
     fetched: Arc<Mutex<Vec<String>>>,
 }
@@ -50,7 +50,7 @@ impl KeyHost {
         self,
         signer: tokio::process::Command,
         requests: Map<String, Value>,
-    ) -> Result<Signed> {
+    ) -> Result<SignedRequests> {
         let sns = json!({ "topic": TOPIC, "certificate_url": self.certificate_url() });
         let input = json!({ "secret": SECRET, "requests": requests, "sns": sns });
         let output = run_script(signer, input).await?;
@@ -68,11 +68,11 @@ impl KeyHost {
         });
         let listener = self.listener;
         tokio::spawn(async move { axum::serve(listener, router).await });
-        Ok(Signed { output, fetched })
+        Ok(SignedRequests { output, fetched })
     }
 }
 
-impl Signed {
+impl SignedRequests {
     pub fn body(&self, name: &str) -> &str {
         text(&self.output["bodies"][name])
     }
@@ -91,12 +91,12 @@ fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-fn plain(value: &Value) -> String {
+fn plain_text(value: &Value) -> String {
     value.as_str().map_or(value.to_string(), str::to_owned)
 }
 
 /// Installs a preset's hook, and returns its URL.
-async fn install(bench: &Bench, preset: &str, key_host: &str) -> Result<String> {
+async fn install(bench: &EndpointFixture, preset: &str, key_host: &str) -> Result<String> {
     let flags = match preset {
         "amazon_ses" => format!("--set topic={TOPIC} --url {key_host}"),
         "postmark" | "sendgrid" => format!("--credential webhook_secret={preset}"),
@@ -125,13 +125,13 @@ fn heading(signal: &Signal) -> String {
 }
 
 /// A hook's signals, without those that record its opt-outs.
-async fn vendor_signals(bench: &Bench, preset: &str) -> Result<Vec<Signal>> {
-    let mut signals = received(&bench.client, preset).await?;
+async fn vendor_signals(bench: &EndpointFixture, preset: &str) -> Result<Vec<Signal>> {
+    let mut signals = received_signals(&bench.client, preset).await?;
     signals.retain(|signal| signal.r#type != "email.unsubscribed");
     Ok(signals)
 }
 
-async fn check_signals(bench: &Bench, preset: &str, expected: &[Value]) -> Result<()> {
+async fn check_signals(bench: &EndpointFixture, preset: &str, expected: &[Value]) -> Result<()> {
     let expected =
         expected.iter().map(text).map(|line| line.split_once(" /").unwrap_or((line, "")));
     // An event that arrived before the vendor's record that it refers to is delivered later, in the
@@ -156,7 +156,7 @@ async fn check_signals(bench: &Bench, preset: &str, expected: &[Value]) -> Resul
         };
         let has_field = |signal: &Signal| {
             let data: Value = serde_json::from_slice(&signal.data).unwrap_or_default();
-            data.pointer(&format!("/{pointer}")).map(plain).as_deref() == Some(value)
+            data.pointer(&format!("/{pointer}")).map(plain_text).as_deref() == Some(value)
         };
         let mut same = signals.iter().filter(|signal| heading(signal) == wanted);
         ensure!(same.any(has_field), "{wanted} lacks {field}");
@@ -177,7 +177,8 @@ async fn every_event_reaches_its_customer_in_either_order() -> Result<()> {
     let types: BTreeSet<&str> = all("signals").filter_map(|s| s.split(' ').next()).collect();
 
     let host = KeyHost::bind().await?;
-    let (forwards, backwards) = tokio::try_join!(Bench::start(), Bench::start())?;
+    let (forwards, backwards) =
+        tokio::try_join!(EndpointFixture::start(), EndpointFixture::start())?;
     let orders = [("forwards", &forwards), ("backwards", &backwards)];
 
     let mut requests = Map::new();
@@ -190,7 +191,7 @@ async fn every_event_reaches_its_customer_in_either_order() -> Result<()> {
             let url = install(bench, preset, &host.url).await?;
             for (n, one) in list(&sequence["requests"]).iter().enumerate() {
                 let url = format!("{url}{}", text(&one["path"]));
-                let unsigned = json!({ "url": url, "body": plain(&one["body"]) });
+                let unsigned = json!({ "url": url, "body": plain_text(&one["body"]) });
                 requests.insert(format!("{preset}#{order}{n}"), unsigned);
             }
         }
@@ -243,7 +244,7 @@ async fn every_event_reaches_its_customer_in_either_order() -> Result<()> {
     response.with_status(401).map(drop)
 }
 
-const THANKS: &str = r#"
+const THANKS_JOURNEY: &str = r#"
 journey: thanks
 entry:
   - on: hubspot.contact.deal.propertyChange
@@ -265,7 +266,7 @@ async fn a_won_deal_emails_its_contact_in_any_order() -> Result<()> {
     };
 
     let unlinked = shop.run(&add("hubspot")).await?;
-    says(&unlinked, "sojourn identity put hubspot_id email")?;
+    ensure_contains(&unlinked, "sojourn identity put hubspot_id email")?;
     let link = ["identity", "put", "hubspot_id", "zoho_crm_id", "email"];
     shop.run(&link).await?;
     let linked = shop.run(&add("hubspot")).await?;
@@ -274,7 +275,7 @@ async fn a_won_deal_emails_its_contact_in_any_order() -> Result<()> {
     let commands = shop.server.commands();
     let hubspot = commands.json(&add("hubspot")).await?;
     let zoho = commands.json(&add("zoho_crm")).await?;
-    publish(&shop.client, THANKS).await?;
+    publish(&shop.client, THANKS_JOURNEY).await?;
 
     let millis = now() / 1_000;
     let to_hubspot = async |event: &Value| {
@@ -327,6 +328,6 @@ async fn a_won_deal_emails_its_contact_in_any_order() -> Result<()> {
     for address in &addresses {
         eventually(address, || shop.subjects(address) == ["Welcome aboard"]).await?;
     }
-    ensure!(shop.relay.got().len() == addresses.len());
+    ensure!(shop.relay.received().len() == addresses.len());
     Ok(())
 }

@@ -1,9 +1,10 @@
 //! Segment's tracking API: its calls, the limits of a public key, and Segment's own libraries.
 
 use crate::support::senders::{
-    GZIP, described, gzip, node, post, put_hook, python, received, request, run_script, use_types,
+    GZIP, describe_signals, gzip, node, post, put_hook, python, received_signals, request,
+    run_script, use_types,
 };
-use crate::support::{publish, says, until_execution};
+use crate::support::{ensure_contains, publish, until_execution};
 use anyhow::{Context, Result, ensure};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -23,7 +24,7 @@ async fn calls_become_signals_and_link_a_visitor_to_a_user() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let commands = server.commands();
-    commands.ends(0, &IDENTITY).await?;
+    commands.expect_exit(0, &IDENTITY).await?;
     let journey = "
 journey: cart
 entry: [{ on: shop.Product_Added }]
@@ -62,7 +63,7 @@ stages:
     let aliased = Identifier::new("anonymous_id", "v2");
     let customer = client.customer(&aliased, Read::default()).await?;
     ensure!(customer.attributes.keys().eq(["email"]), "{customer:?}");
-    let signals = received(&client, "shop").await?;
+    let signals = received_signals(&client, "shop").await?;
     let order = signals.iter().find(|s| s.r#type == "shop.Order_Completed").context("no order")?;
     let data: Value = serde_json::from_slice(&order.data)?;
     let context = json!({ "locale": "de", "ip": "192.0.2.1" });
@@ -71,13 +72,13 @@ stages:
         "{data}"
     );
     ensure!(order.time == Some(1_772_445_600_000_000));
-    says(&described(&signals).join("\n"), "shop.Pro_")?;
+    ensure_contains(&describe_signals(&signals).join("\n"), "shop.Pro_")?;
 
     let too_large = gzip(&vec![b' '; 600_000])?;
     request("POST", &url("batch"), &[GZIP], &too_large).await?.with_status(400)?;
     request("POST", &url("track"), &basic, b"{").await?.with_status(400)?;
     post(&url("track"), &[], &added).await?.with_status(401)?;
-    commands.ends(0, &["hook", "renew", "shop", "--now"]).await?;
+    commands.expect_exit(0, &["hook", "renew", "shop", "--now"]).await?;
     post(&url("track"), &basic, &added).await?.with_status(401)?;
     Ok(())
 }
@@ -87,9 +88,9 @@ async fn a_browser_key_cannot_change_consent_or_pose_as_another_application() ->
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let commands = server.commands();
-    commands.ends(0, &IDENTITY).await?;
+    commands.expect_exit(0, &IDENTITY).await?;
     let site = "https://shop.example";
-    commands.ends(0, &["workspace", "update", "default", "--allow-origin", site]).await?;
+    commands.expect_exit(0, &["workspace", "update", "default", "--allow-origin", site]).await?;
     let secret = put_hook(&commands, "app --segment server").await?;
     let public = put_hook(&commands, "web --segment browser --trait plan").await?;
     let base = format!("http://{}", server.http_address());
@@ -116,10 +117,10 @@ async fn a_browser_key_cannot_change_consent_or_pose_as_another_application() ->
     );
     let from_site = [("origin", site), ("sec-fetch-site", "cross-site")];
     let answer = post(&url, &from_site, &calls).await?.with_status(200)?;
-    says(&answer.head, "access-control-allow-origin: https://shop.example")?;
+    ensure_contains(&answer.head, "access-control-allow-origin: https://shop.example")?;
     ensure!(answer.json() == json!({ "success": true }), "{answer:?}");
 
-    let signals = described(&received(&client, "web").await?);
+    let signals = describe_signals(&received_signals(&client, "web").await?);
     ensure!(signals.len() == 3 && signals.iter().all(|s| s.starts_with("web.")), "{signals:?}");
     let ann = commands.json(&["customer", "show", "user_id=ann"]).await?;
     let attributes = ann["attributes"].as_object().context("no attributes")?;
@@ -149,7 +150,7 @@ async fn a_browser_key_cannot_change_consent_or_pose_as_another_application() ->
         ("other --segment browser --user-id email", "cannot set"),
     ] {
         let refused = put_hook(&commands, words).await.err().context(words)?;
-        says(&format!("{refused:?}"), message)?;
+        ensure_contains(&format!("{refused:?}"), message)?;
     }
     Ok(())
 }
@@ -162,7 +163,7 @@ async fn rudderstacks_libraries_work_unchanged() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let commands = server.commands();
-    commands.ends(0, &IDENTITY).await?;
+    commands.expect_exit(0, &IDENTITY).await?;
     let host = format!("http://{}", server.http_address());
     let key = put_hook(&commands, "app --segment server").await?;
     let result = run_script(python, json!({ "host": host, "key": key })).await?;
@@ -175,7 +176,7 @@ async fn rudderstacks_libraries_work_unchanged() -> Result<()> {
         "app.page user_id=u-7",
         "app.screen user_id=u-7",
     ];
-    let found = described(&received(&client, "app").await?);
+    let found = describe_signals(&received_signals(&client, "app").await?);
     ensure!(found == expected, "{found:?}");
     let ann = Identifier::new("email", "ann@example.org");
     let ann = client.customer(&ann, Read::default()).await?;
@@ -186,7 +187,7 @@ async fn rudderstacks_libraries_work_unchanged() -> Result<()> {
     // libraries.
     let site = "https://shop.example";
     let allow = ["workspace", "update", "default", "--allow-origin", site];
-    commands.ends(0, &allow).await?;
+    commands.expect_exit(0, &allow).await?;
     let web = put_hook(&commands, "web --segment browser").await?;
     let origin = [("origin", site)];
     let get = async |path: &str, key: &str| {
@@ -195,14 +196,14 @@ async fn rudderstacks_libraries_work_unchanged() -> Result<()> {
     };
     for path in ["/sourceConfig", "/sourceConfig/"] {
         let config = get(path, &web).await?.with_status(200)?;
-        says(&config.head, &format!("allow-origin: {site}"))?;
+        ensure_contains(&config.head, &format!("allow-origin: {site}"))?;
         let source = &config.json()["source"];
         ensure!(source["enabled"] == true && source["destinations"] == json!([]));
     }
     get("/sourceConfig", &key).await?.with_status(403)?;
     get("/sourceConfig", "unknown").await?.with_status(401)?;
     let preflight = request("OPTIONS", &format!("{host}/v1/track"), &origin, b"").await?;
-    says(&preflight.head, "anonymousid, sentat")?;
+    ensure_contains(&preflight.head, "anonymousid, sentat")?;
     let beacon = format!("/beacon/v1/batch?writeKey={web}");
     for path in [beacon.as_str(), "/v1/import", "/v1/import/"] {
         let call = json!({ "type": "page", "userId": "u-7", "originalTimestamp": "2026-03-02T10:00:00.000Z" });
@@ -211,7 +212,7 @@ async fn rudderstacks_libraries_work_unchanged() -> Result<()> {
         let response = post(&format!("{host}{path}"), &origin, &batch).await?;
         response.with_status(200)?;
     }
-    let signals = received(&client, "web").await?;
+    let signals = received_signals(&client, "web").await?;
     let times: Vec<_> = signals.iter().map(|signal| signal.time).collect();
     ensure!(times == [Some(1_772_445_600_000_000); 3], "{times:?}");
     Ok(())
@@ -254,7 +255,7 @@ async fn segments_libraries_deliver_every_event_once_across_a_kill() -> Result<(
     }
     cluster.kill(0)?;
     std::fs::write(&killed, "")?;
-    cluster.again(0).await?;
+    cluster.restart(0).await?;
     for sender in senders {
         let result = sender.await??;
         ensure!(result["failed"] == 0, "{result}");

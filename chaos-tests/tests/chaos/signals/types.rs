@@ -1,6 +1,6 @@
 //! The signal catalogue and the live feed.
 
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::cluster::Cluster;
@@ -10,9 +10,9 @@ use sojourn_client::{Client, Receipt, wire};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_secs(90);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
 
-const CART: &str = r#"
+const CART_JOURNEY: &str = r#"
 journey: cart
 entry: [{ on: shop.cart.updated, when: customer.country == "US" }]
 stages:
@@ -35,8 +35,8 @@ async fn types_and_fields_are_listed_checked_by_lint_and_kept_through_restarts()
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    ensure!(warnings(&client, CART).await? == "[]");
-    publish(&client, CART).await?;
+    ensure!(warnings(&client, CART_JOURNEY).await? == "[]");
+    publish(&client, CART_JOURNEY).await?;
     let data = json!({ "cart": { "total": 42.5 }, "Due date": "Friday" });
     let updated = signal("shop.cart.updated", &customer("ann"), "1").data(&data)?;
     let started = send(&client, updated.attributes(&json!({ "country": "US" }))?).await?;
@@ -51,13 +51,13 @@ async fn types_and_fields_are_listed_checked_by_lint_and_kept_through_restarts()
     let null = signal("shop.cart.updated", &customer("ann"), "2");
     send(&client, null.data(&json!({ "Due date": null }))?).await?;
 
-    let typos = CART.replace("country", "contry").replace("updated", "updatd");
+    let typos = CART_JOURNEY.replace("country", "contry").replace("updated", "updatd");
     let found = warnings(&client, &typos).await?;
-    says(&found, "did you mean `customer.country`?")?;
-    says(&found, "did you mean `shop.cart.updated`?")?;
+    ensure_contains(&found, "did you mean `customer.country`?")?;
+    ensure_contains(&found, "did you mean `shop.cart.updated`?")?;
 
     server.stop().await?;
-    server.again().await?;
+    server.restart().await?;
     let seen = cli.json(&["signal", "types", "shop.cart.updated"]).await?;
     let fields = seen["data"].as_array().context("no fields")?.iter();
     let fields = Vec::from_iter(fields.map(|f| json!([f["path"], f["kind"], f["example"]])));
@@ -68,24 +68,24 @@ async fn types_and_fields_are_listed_checked_by_lint_and_kept_through_restarts()
     ]);
     ensure!(json!(fields) == expected, "{seen}");
     ensure!(seen["journeys"] == json!(["cart"]) && seen["attributes"][0]["path"] == "country");
-    let listed = cli.ends(0, &["signal", "types"]).await?;
-    says(&listed, "shop.order.placed  never")?;
-    let other = cli.ends(0, &["--workspace", "other", "signal", "types"]);
-    says(&other.await?, "no signals have been received")?;
+    let listed = cli.expect_exit(0, &["signal", "types"]).await?;
+    ensure_contains(&listed, "shop.order.placed  never")?;
+    let other = cli.expect_exit(0, &["--workspace", "other", "signal", "types"]);
+    ensure_contains(&other.await?, "no signals have been received")?;
 
     send(&client, signal("web.left", &customer("nobody"), "2")).await?;
     let file = server.data().join("signal-catalogue");
-    until("the new type to be saved", PATIENCE, async || {
+    until("the new type to be saved", WAIT_TIMEOUT, async || {
         let saved = String::from_utf8_lossy(&std::fs::read(&file)?).contains("web.left");
         Ok(saved.then_some(()))
     })
     .await?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
     ensure!(received(&client).await? == ["shop.cart.updated", "web.left", "web.viewed"]);
 
     server.stop().await?;
     std::fs::write(&file, "damaged")?;
-    server.again().await?;
+    server.restart().await?;
     ensure!(received(&client).await?.is_empty());
     Ok(())
 }
@@ -100,7 +100,7 @@ async fn every_node_lists_all_signal_types_even_after_a_node_is_lost() -> Result
         send(&cluster.client()?, signal(kind, &customer(kind), "1")).await?;
     }
     let mut request = wire::ListRecentSignalsRequest::default();
-    let feed = until("all nodes to respond", PATIENCE, async || {
+    let feed = until("all nodes to respond", WAIT_TIMEOUT, async || {
         let feed = client.recent_signals(request.clone()).await?;
         let all = received(&client).await? == kinds && feed.missing_nodes.is_empty();
         Ok(all.then_some(feed))
@@ -116,7 +116,7 @@ async fn every_node_lists_all_signal_types_even_after_a_node_is_lost() -> Result
 
     send(&client, signal("t.10", &customer("late"), "2")).await?;
     request.cursor = feed.cursor;
-    let new = until("the new signal", PATIENCE, async || {
+    let new = until("the new signal", WAIT_TIMEOUT, async || {
         let new = client.recent_signals(request.clone()).await?.signals;
         Ok(Some(new).filter(|new| !new.is_empty()))
     })
@@ -128,7 +128,7 @@ async fn every_node_lists_all_signal_types_even_after_a_node_is_lost() -> Result
     ensure!(new.iter().all(is_late), "{new:?}");
     let cli = cluster.commands();
     let tail = ["signal", "tail", "--no-follow", "--customer", "LATE"];
-    says(&cli.ends(0, &tail).await?, "t.10  id=late  no_match")?;
+    ensure_contains(&cli.expect_exit(0, &tail).await?, "t.10  id=late  no_match")?;
 
     cluster.kill(2)?;
     ensure!(received(&client).await? == kinds);
@@ -151,7 +151,7 @@ async fn the_catalogue_is_bounded_and_says_when_it_is_incomplete() -> Result<()>
     ensure!(listed.types.len() == 1_000 && listed.incomplete);
     let wide = listed.types.last().context("no types")?;
     ensure!(wide.r#type == "wide.one" && wide.data.len() == 200 && wide.incomplete);
-    ensure!(warnings(&client, CART).await? == "[]");
+    ensure!(warnings(&client, CART_JOURNEY).await? == "[]");
     let request = wire::ListRecentSignalsRequest { cursor: start, ..Default::default() };
     let feed = client.recent_signals(request).await?;
     ensure!(feed.skipped && feed.signals.len() == 100 && feed.signals[99].shortened);
@@ -171,7 +171,7 @@ async fn examples_are_deleted_after_the_retention_period() -> Result<()> {
     send(&client, paid.data(&json!({ "note": "private" }))?).await?;
     let file = server.data().join("signal-catalogue");
     for expected in [true, false] {
-        until("the file to change", PATIENCE, async || {
+        until("the file to change", WAIT_TIMEOUT, async || {
             let saved = std::fs::read(&file).unwrap_or_default();
             let has_example = String::from_utf8_lossy(&saved).contains("private");
             Ok((has_example == expected).then_some(()))

@@ -38,7 +38,7 @@ async fn a_skipped_signal_is_recorded_for_every_execution() -> Result<()> {
 
     // Restart, so that the state comes from replaying the log, as it would on a follower.
     server.kill()?;
-    server.again().await?;
+    server.restart().await?;
     let mut ids = Vec::new();
     // Besides its start event, `plan` has two unmatched signals, a transition and an end. `trial`
     // has three unmatched signals.

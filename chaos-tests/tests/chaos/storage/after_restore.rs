@@ -1,26 +1,26 @@
 //! After a restore: `begin-restored --hold`, carrying forward later pauses and revocations, and the
 //! old cluster's backups.
 
-use crate::consent::restores::{backup, logged};
+use crate::consent::restores::{backup, wait_until_consent_logged};
 use crate::journeys::batches::words;
-use crate::support::guarded::{Guarded, ends};
+use crate::support::guarded::{GuardedCluster, expect_exit};
 use crate::support::mailing::{Shop, eventually, with_relay};
-use crate::support::{customer, execution, publish, says, until_execution};
+use crate::support::{customer, ensure_contains, execution, publish, until_execution};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::http::post;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::BroadcastState;
 use std::path::Path;
 use std::time::Duration;
 
 const DAY: Duration = Duration::from_secs(86_400);
-const CART: &str = r#"
+const CART_JOURNEY: &str = r#"
 journey: cart
 entry: [{ on: cart.filled }]
 stages:
@@ -39,24 +39,24 @@ fn setup() -> Setup {
     Setup { shards: 2, ..Setup::default() }
 }
 
-fn location(server: &Server) -> String {
+fn backup_location(server: &Server) -> String {
     server.scratch().join("backups").display().to_string()
 }
 
 async fn run(server: &Server, code: i32, line: &str) -> Result<String> {
-    server.commands().ends(code, &words(line)).await
+    server.commands().expect_exit(code, &words(line)).await
 }
 
 async fn restore(place: &str, setup: Setup) -> Result<Shop> {
     let relay = MailRelay::listen(0).await?;
-    let (server, _) = restored(place, with_relay(setup, &relay.url())).await?;
+    let (server, _) = restore_server(place, with_relay(setup, &relay.url())).await?;
     let client = server.client()?;
     Ok(Shop { server, relay, client })
 }
 
-async fn until_notice(server: &Server, kind: &str, is_shown: bool) -> Result<()> {
+async fn wait_for_notice(server: &Server, kind: &str, is_shown: bool) -> Result<()> {
     let client = server.client()?;
-    until(&format!("{kind} is shown: {is_shown}"), WHOLE, async || {
+    until(&format!("{kind} is shown: {is_shown}"), HEALTHY_TIMEOUT, async || {
         let problems = client.cluster_status().await?.problems;
         Ok((problems.iter().any(|p| p.kind == kind) == is_shown).then_some(()))
     })
@@ -66,26 +66,29 @@ async fn until_notice(server: &Server, kind: &str, is_shown: bool) -> Result<()>
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn resent_signals_come_before_overdue_timers() -> Result<()> {
     let mut lost = Shop::open(setup()).await?;
-    let place = location(&lost.server);
-    publish(&lost.client, CART).await?;
+    let place = backup_location(&lost.server);
+    publish(&lost.client, CART_JOURNEY).await?;
     for who in ["buyer", "idler", "decliner"] {
-        lost.start("cart.filled", who).await?;
+        lost.send_with_address("cart.filled", who).await?;
     }
     backup(&lost.server, &place).await?;
     run(&lost.server, 1, "cluster begin-restored --hold").await?;
-    says(&run(&lost.server, 0, "sending status").await?, "not paused")?;
+    ensure_contains(&run(&lost.server, 0, "sending status").await?, "not paused")?;
     lost.server.kill()?;
 
     let mut new = restore(&place, setup().with_faults()).await?;
     new.server.faults()?.skip(DAY / 12)?;
-    says(&run(&new.server, 1, "cluster release").await?, "suspended")?;
-    says(&run(&new.server, 0, "cluster begin-restored --hold").await?, "cluster release")?;
-    new.server.crash().await?;
+    ensure_contains(&run(&new.server, 1, "cluster release").await?, "suspended")?;
+    ensure_contains(
+        &run(&new.server, 0, "cluster begin-restored --hold").await?,
+        "cluster release",
+    )?;
+    new.server.kill_and_restart().await?;
     new.client = new.server.client()?;
-    new.start("cart.filled", "newcomer").await?;
+    new.send_with_address("cart.filled", "newcomer").await?;
     // This signal responds to a reminder that the restored execution has not reached yet.
-    new.start("cart.declined", "decliner").await?;
-    new.start("cart.bought", "buyer").await?;
+    new.send_with_address("cart.declined", "decliner").await?;
+    new.send_with_address("cart.bought", "buyer").await?;
     // Both of these signals are from after the backup.
     for (kind, minutes_ago) in [("cart.filled", 100), ("cart.declined", 10)] {
         let time = jiff::Timestamp::from_microsecond(
@@ -97,7 +100,7 @@ async fn resent_signals_come_before_overdue_timers() -> Result<()> {
     for (who, stage) in [("buyer", "bought"), ("idler", "filled"), ("newcomer", "filled")] {
         ensure!(execution(&new.client, &customer(who), "cart").await?.stage == stage, "{who}");
     }
-    ensure!(new.relay.got().is_empty());
+    ensure!(new.relay.received().is_empty());
 
     run(&new.server, 0, "cluster release").await?;
     eventually("the idler is reminded, and the buyer is not", || {
@@ -116,18 +119,18 @@ async fn resent_signals_come_before_overdue_timers() -> Result<()> {
     })
     .await?;
     run(&new.server, 1, "cluster begin-restored --hold").await?;
-    says(&run(&new.server, 0, "cluster release").await?, "not held")
+    ensure_contains(&run(&new.server, 0, "cluster release").await?, "not held")
 }
 
-const LAPSED: &str = "audience: lapsed\nsettle: 0s\nwhen: '!happened(app.login, 1d)'\n";
-const PAYING: &str = "audience: paying\nsettle: 5s\nwhen: customer.plan == 'pro'\n";
-const WIN_BACK: &str = r#"
+const LAPSED_AUDIENCE: &str = "audience: lapsed\nsettle: 0s\nwhen: '!happened(app.login, 1d)'\n";
+const PAYING_AUDIENCE: &str = "audience: paying\nsettle: 5s\nwhen: customer.plan == 'pro'\n";
+const WIN_BACK_JOURNEY: &str = r#"
 journey: win_back
 entry: [{ joins: lapsed, per_day: 10 }]
 stages:
   - { stage: mailed, enter: [{ email: { to: "{{ customer.email }}", subject: Missed, text: Hello., required: true } }], end: done }
 "#;
-const TRIAL: &str = "
+const TRIAL_JOURNEY: &str = "
 journey: trial
 entry: [{ on: app.trial }]
 stages:
@@ -139,14 +142,16 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn audiences_wait_for_resent_signals_and_timers_wait_for_audiences() -> Result<()> {
     let mut lost = Shop::open(setup()).await?;
-    let place = location(&lost.server);
-    for (audience, journey) in [(LAPSED, WIN_BACK), (PAYING, TRIAL)] {
+    let place = backup_location(&lost.server);
+    for (audience, journey) in
+        [(LAPSED_AUDIENCE, WIN_BACK_JOURNEY), (PAYING_AUDIENCE, TRIAL_JOURNEY)]
+    {
         let saved = lost.client.put_audience(audience, None, "ann").await?;
         ensure!(saved.audience.is_some(), "{saved:?}");
         publish(&lost.client, journey).await?;
     }
     for (kind, who) in [("app.login", "active"), ("app.trial", "active"), ("app.login", "gone")] {
-        lost.start(kind, who).await?;
+        lost.send_with_address(kind, who).await?;
     }
     backup(&lost.server, &place).await?;
     lost.server.kill()?;
@@ -156,15 +161,15 @@ async fn audiences_wait_for_resent_signals_and_timers_wait_for_audiences() -> Re
     new.server.faults()?.skip(DAY + DAY / 12)?;
     // Restart the server. Without the hold, the new owner would immediately announce both
     // customers' audience changes.
-    new.server.crash().await?;
+    new.server.kill_and_restart().await?;
     new.client = new.server.client()?;
-    new.tell("app.login", "active", json!({ "plan": "pro" })).await?;
+    new.send_with_attributes("app.login", "active", json!({ "plan": "pro" })).await?;
     ensure!(execution(&new.client, &customer("gone"), "win_back").await.is_err());
     let released = run(&new.server, 0, "cluster release").await?;
-    says(&released, "held for over 24 hours")?;
+    ensure_contains(&released, "held for over 24 hours")?;
     // Restart right after `cluster release`. The new owner must still wait for the audience
     // `paying` to settle.
-    new.server.crash().await?;
+    new.server.kill_and_restart().await?;
     new.client = new.server.client()?;
     eventually("the lapsed customer is mailed", || new.subjects("gone@example.org") == ["Missed"])
         .await?;
@@ -180,13 +185,18 @@ async fn audiences_wait_for_resent_signals_and_timers_wait_for_audiences() -> Re
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pauses_and_broadcasts_are_carried_forward_but_not_from_a_rehearsal() -> Result<()> {
     let mut lost = Shop::open(setup()).await?;
-    let place = location(&lost.server);
-    publish(&lost.client, CART).await?;
+    let place = backup_location(&lost.server);
+    publish(&lost.client, CART_JOURNEY).await?;
     lost.client.put_template("news", "Subject: News\n\nHello.\n", None, "ann").await?;
     lost.client
         .put_audience("audience: pro\nwhen: customer.plan == \"pro\"\n", None, "ann")
         .await?;
-    lost.tell("crm.updated", "ann", json!({ "email": "ann@example.org", "plan": "pro" })).await?;
+    lost.send_with_attributes(
+        "crm.updated",
+        "ann",
+        json!({ "email": "ann@example.org", "plan": "pro" }),
+    )
+    .await?;
     backup(&lost.server, &place).await?;
     let send =
         |name: &str| format!("broadcast send {name} --audience pro --template news --at-most 5");
@@ -199,11 +209,11 @@ async fn pauses_and_broadcasts_are_carried_forward_but_not_from_a_rehearsal() ->
     run(&lost.server, 0, "journey deactivate cart --mode pause").await?;
     run(&lost.server, 0, "sending pause --cluster --reason incident").await?;
     run(&lost.server, 0, &send("june")).await?;
-    logged(&lost.server).await?;
+    wait_until_consent_logged(&lost.server).await?;
     lost.server.kill()?;
     run(&drill.server, 0, "sending pause").await?;
     run(&drill.server, 0, &send("july")).await?;
-    logged(&drill.server).await?;
+    wait_until_consent_logged(&drill.server).await?;
 
     let new = restore(&place, setup()).await?;
     run(&new.server, 0, "cluster begin-restored --hold").await?;
@@ -216,23 +226,23 @@ async fn pauses_and_broadcasts_are_carried_forward_but_not_from_a_rehearsal() ->
         "held for over 24 hours",
         new.relay.url().as_str(),
     ] {
-        says(&screen, line)?;
+        ensure_contains(&screen, line)?;
     }
     run(&new.server, 0, "cluster release").await?;
-    says(&run(&new.server, 0, "sending status").await?, "reason: incident")?;
-    says(&run(&new.server, 0, "sending resume --cluster").await?, "not paused")?;
+    ensure_contains(&run(&new.server, 0, "sending status").await?, "reason: incident")?;
+    ensure_contains(&run(&new.server, 0, "sending resume --cluster").await?, "not paused")?;
     run(&new.server, 0, &send("may --wait")).await?;
     ensure!(new.client.broadcast("june").await?.state() == BroadcastState::Paused);
-    ensure!(new.relay.got().is_empty());
+    ensure!(new.relay.received().is_empty());
     run(&new.server, 0, &send("july --wait")).await?;
     ensure!(new.subjects("ann@example.org") == ["News"]);
     run(&new.server, 0, "broadcast cancel june").await?;
     run(&new.server, 0, "journey activate cart").await?;
-    until_notice(&new.server, "paused_after_restore", false).await
+    wait_for_notice(&new.server, "paused_after_restore", false).await
 }
 
 const LEADS_HOOK: &str = "hook put leads --type lead.created --customer email=/email";
-const LEADS: &str = r"
+const LEADS_JOURNEY: &str = r"
 journey: leads
 entry: [{ on: lead.created }]
 stages:
@@ -243,20 +253,20 @@ stages:
 async fn changed_hooks_and_endpoints_wait_for_a_decision_only_with_review_changes() -> Result<()> {
     let crm = Hook::listen(b"").await?;
     let mut lost = Server::start(setup()).await?;
-    let place = location(&lost);
+    let place = backup_location(&lost);
     run(&lost, 0, LEADS_HOOK).await?;
     run(&lost, 0, &format!("endpoint put crm --url {}", crm.url())).await?;
-    publish(&lost.client()?, LEADS).await?;
+    publish(&lost.client()?, LEADS_JOURNEY).await?;
     backup(&lost, &place).await?;
 
     run(&lost, 0, &format!("{LEADS_HOOK} --signed")).await?;
     run(&lost, 0, "customer downloads restrict").await?;
     run(&lost, 0, &format!("endpoint put crm --url {}new", crm.url())).await?;
-    logged(&lost).await?;
+    wait_until_consent_logged(&lost).await?;
     lost.kill()?;
 
-    let (mut new, summary) = restored(&place, setup()).await?;
-    says(&summary["carried"].to_string(), "restriction of downloads")?;
+    let (mut new, summary) = restore_server(&place, setup()).await?;
+    ensure_contains(&summary["carried"].to_string(), "restriction of downloads")?;
     let waiting = |kind: &str, name: &str| {
         json!({
             "kind": kind, "workspace": "default", "name": name, "change": "changed", "waiting": true,
@@ -267,10 +277,10 @@ async fn changed_hooks_and_endpoints_wait_for_a_decision_only_with_review_change
 
     // The wait outlasts the release and a restart.
     let screen = run(&new, 0, "cluster begin-restored --hold --review-changes").await?;
-    says(&screen, "cluster accept-restored --hook leads")?;
+    ensure_contains(&screen, "cluster accept-restored --hook leads")?;
     run(&new, 0, "cluster release").await?;
     new.stop().await?;
-    new.again().await?;
+    new.restart().await?;
     let hook = new.commands().json(&words("hook show leads")).await?;
     let url = hook["address"].as_str().context("the hook's URL")?;
     let lead = r#"{"email": "ann@example.org"}"#;
@@ -279,18 +289,18 @@ async fn changed_hooks_and_endpoints_wait_for_a_decision_only_with_review_change
     run(&new, 1, "cluster accept-restored --hook other").await?;
     run(&new, 0, "cluster accept-restored --hook leads").await?;
     ensure!(post(url, &[], lead).await?.status == 200);
-    until("the webhook waits", WHOLE, async || {
+    until("the webhook waits", HEALTHY_TIMEOUT, async || {
         let endpoints = new.commands().json(&words("endpoint list")).await?;
         Ok((endpoints[0]["state"]["waiting"] == 1).then_some(()))
     })
     .await?;
-    ensure!(crm.got().is_empty());
+    ensure!(crm.received().is_empty());
 
     run(&new, 0, "cluster accept-restored --all").await?;
-    until("the webhook arrives", WHOLE, async || Ok(crm.got().pop())).await?;
-    until_notice(&new, "paused_after_restore", false).await?;
+    until("the webhook arrives", HEALTHY_TIMEOUT, async || Ok(crm.received().pop())).await?;
+    wait_for_notice(&new, "paused_after_restore", false).await?;
     let rows = run(&new, 0, "audit list --all --operation AcceptRestored").await?;
-    says(&rows, "hook default/leads")
+    ensure_contains(&rows, "hook default/leads")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -298,37 +308,37 @@ async fn without_review_changes_outdated_definitions_are_named_and_run_as_in_the
 -> Result<()> {
     let crm = Hook::listen(b"").await?;
     let mut lost = Server::start(setup()).await?;
-    let place = location(&lost);
+    let place = backup_location(&lost);
     run(&lost, 0, LEADS_HOOK).await?;
     run(&lost, 0, &format!("endpoint put crm --url {}", crm.url())).await?;
     run(&lost, 0, &format!("endpoint put vendor --url {}", crm.url())).await?;
-    publish(&lost.client()?, LEADS).await?;
+    publish(&lost.client()?, LEADS_JOURNEY).await?;
     backup(&lost, &place).await?;
 
     run(&lost, 0, &format!("{LEADS_HOOK} --signed")).await?;
     run(&lost, 0, &format!("endpoint put crm --url {}new", crm.url())).await?;
     run(&lost, 0, "endpoint delete vendor").await?;
-    logged(&lost).await?;
+    wait_until_consent_logged(&lost).await?;
     lost.kill()?;
 
-    let (new, _) = restored(&place, setup()).await?;
+    let (new, _) = restore_server(&place, setup()).await?;
     let screen = run(&new, 0, "cluster begin-restored --hold").await?;
-    says(&screen, "warning: without --review-changes")?;
-    says(&screen, "endpoint vendor in workspace default, deleted")?;
+    ensure_contains(&screen, "warning: without --review-changes")?;
+    ensure_contains(&screen, "endpoint vendor in workspace default, deleted")?;
 
     let hook = new.commands().json(&words("hook show leads")).await?;
     let url = hook["address"].as_str().context("the hook's URL")?;
     ensure!(post(url, &[], r#"{"email": "ann@example.org"}"#).await?.status == 200);
 
     run(&new, 0, "cluster release").await?;
-    until("the webhook arrives", WHOLE, async || Ok(crm.got().pop())).await?;
-    until_notice(&new, "paused_after_restore", false).await
+    until("the webhook arrives", HEALTHY_TIMEOUT, async || Ok(crm.received().pop())).await?;
+    wait_for_notice(&new, "paused_after_restore", false).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn revoked_access_stays_revoked() -> Result<()> {
-    let mut lost = Guarded::start_with(1, setup()).await?;
-    let place = location(lost.server());
+    let mut lost = GuardedCluster::start_with(1, setup()).await?;
+    let place = backup_location(lost.server());
     let root = lost.root.as_str();
     let leaked = lost.token("default", "sender").await?;
     for line in [
@@ -338,19 +348,19 @@ async fn revoked_access_stays_revoked() -> Result<()> {
         "user remove leaves@example.org",
         &format!("token revoke {}", &leaked[..16]),
     ] {
-        lost.ends(root, 0, &words(line)).await?;
+        lost.expect_exit(root, 0, &words(line)).await?;
     }
     let later = lost.token("default", "developer").await?;
     lost.cluster.stop(0).await?;
 
-    let (new, summary) = restored(&place, setup()).await?;
+    let (new, summary) = restore_server(&place, setup()).await?;
     let cli = new.commands();
     let root = lost.root.as_str();
-    says(&summary["lost"].to_string(), "new tokens, which you must replace: 1")?;
+    ensure_contains(&summary["lost"].to_string(), "new tokens, which you must replace: 1")?;
     for token in [&leaked, &later] {
-        says(&ends(&cli, token, 1, &["whoami"]).await?, "revoked")?;
+        ensure_contains(&expect_exit(&cli, token, 1, &["whoami"]).await?, "revoked")?;
     }
-    let people = ends(&cli, root, 0, &["user", "list"]).await?;
+    let people = expect_exit(&cli, root, 0, &["user", "list"]).await?;
     ensure!(people.contains("stays@") && !people.contains("leaves@"), "{people}");
     Ok(())
 }
@@ -358,36 +368,39 @@ async fn revoked_access_stays_revoked() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lost_clusters_backups_are_reported_until_they_are_deleted() -> Result<()> {
     let mut lost = Shop::open(setup()).await?;
-    let place = location(&lost.server);
+    let place = backup_location(&lost.server);
     let id = lost.client.cluster_status().await?.cluster;
-    publish(&lost.client, CART).await?;
-    lost.start("cart.filled", "ann").await?;
+    publish(&lost.client, CART_JOURNEY).await?;
+    lost.send_with_address("cart.filled", "ann").await?;
     run(&lost.server, 0, &format!("backup now --to {place} --keep-days 1")).await?;
-    logged(&lost.server).await?;
+    wait_until_consent_logged(&lost.server).await?;
     lost.server.kill()?;
     let delete = format!("backup delete --from {place} --cluster {id}");
 
     // The new cluster has no backup location in its configuration.
     let new = restore(&place, setup().with_faults()).await?;
     run(&new.server, 0, "cluster begin-restored").await?;
-    says(&run(&new.server, 0, &format!("{delete} --yes")).await?, "add --all")?;
+    ensure_contains(&run(&new.server, 0, &format!("{delete} --yes")).await?, "add --all")?;
     let receipt =
         new.server.commands().json(&words("customer erase id=ann --reason ticket-1 --yes")).await?;
     let show = format!("customer erasure {}", receipt["id"].as_str().context("an ID")?);
     new.server.faults()?.skip(DAY * 2)?;
-    until_notice(&new.server, "expired_backups", true).await?;
+    wait_for_notice(&new.server, "expired_backups", true).await?;
     // Expired backups must be exported as a notice, not a problem, or the alert rules of 0.3.0
     // would report a degraded cluster.
     let (_, metrics) = new.server.http("/metrics").await?;
     ensure!(metrics.contains(r#"sojourn_notices{kind="expired_backups"} 1"#));
     ensure!(metrics.contains(r#"sojourn_problems{kind="expired_backups"} 0"#));
-    says(&run(&new.server, 0, &show).await?, "past their retention")?;
+    ensure_contains(&run(&new.server, 0, &show).await?, "past their retention")?;
     backup(&new.server, &place).await?;
 
     // Only the server's clock was moved. By the CLI's clock, no backup has expired.
-    says(&run(&new.server, 1, &format!("{delete} --all")).await?, "nothing was deleted")?;
+    ensure_contains(
+        &run(&new.server, 1, &format!("{delete} --all")).await?,
+        "nothing was deleted",
+    )?;
     run(&new.server, 0, &format!("{delete} --all --yes")).await?;
-    until_notice(&new.server, "expired_backups", false).await?;
+    wait_for_notice(&new.server, "expired_backups", false).await?;
     ensure!(!run(&new.server, 0, &show).await?.contains(&id));
     ensure!(!run(&new.server, 0, &format!("backup list --from {place}")).await?.contains(&id));
     run(&new.server, 0, &format!("backup check --from {place}")).await?;

@@ -1,24 +1,26 @@
 //! Backing up a running cluster, and restoring from a backup or from one node's data directory.
 
-use crate::support::load::{all_there_once, load, more};
-use crate::support::{customer, execution, publish, says, send, signal, until_execution};
+use crate::support::load::{check_all_applied_once, start_load, wait_for_more_receipts};
+use crate::support::{
+    customer, ensure_contains, execution, publish, send, signal, until_execution,
+};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use sojourn_chaos_tests::cli::Cli;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::invariants::{
     acknowledged_is_never_lost, applied_at_most_once, receipts_tell_the_truth,
 };
 use sojourn_chaos_tests::load::JOURNEY;
 use sojourn_chaos_tests::process::mishaps::copy_folder;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::{has_hashes_of, restored};
+use sojourn_chaos_tests::restore::{check_hashes_match, restore_server};
 use sojourn_chaos_tests::skip::skipped;
 use sojourn_chaos_tests::wait::until;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-fn place(server: &Server) -> String {
+fn backup_location(server: &Server) -> String {
     server.scratch().join("our backups #1").display().to_string()
 }
 
@@ -36,7 +38,11 @@ fn manifest(place: &str, id: &str) -> Result<(PathBuf, Value)> {
     Ok((file, manifest))
 }
 
-async fn ticks(server: &Server, name: &str, count: usize) -> Result<Vec<sojourn_client::Receipt>> {
+async fn send_ticks(
+    server: &Server,
+    name: &str,
+    count: usize,
+) -> Result<Vec<sojourn_client::Receipt>> {
     let client = server.client()?;
     let mut receipts = Vec::new();
     for number in 0..count {
@@ -50,47 +56,47 @@ async fn ticks(server: &Server, name: &str, count: usize) -> Result<Vec<sojourn_
 async fn a_backup_under_load_and_a_surviving_folder_become_new_clusters() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let client = cluster.client()?;
-    let place = place(cluster.node(0));
+    let place = backup_location(cluster.node(0));
     publish(&client, JOURNEY).await?;
-    let loading = load(client.clone(), "kept");
-    more(&loading, 40).await?;
+    let loading = start_load(client.clone(), "kept");
+    wait_for_more_receipts(&loading, 40).await?;
     backup(&cluster.commands(), &place).await?;
     // Kill a node, so that the incremental backup continues from different replicas.
     cluster.kill(0)?;
-    more(&loading, 40).await?;
-    let before = loading.look(|books| books.receipts.clone());
+    wait_for_more_receipts(&loading, 40).await?;
+    let before = loading.inspect(|books| books.receipts.clone());
     let made = backup(&cluster.commands(), &place).await?;
     ensure!(made["full"] == false, "{made}");
-    more(&loading, 10).await?;
+    wait_for_more_receipts(&loading, 10).await?;
     let books = loading.finish().await?;
     cluster.kill(1)?;
     cluster.kill(2)?;
 
-    let (mut new, _) = restored(&place, Setup::default()).await?;
-    has_hashes_of(&new, &made).await?;
+    let (mut new, _) = restore_server(&place, Setup::default()).await?;
+    check_hashes_match(&new, &made).await?;
     let client = new.client()?;
     acknowledged_is_never_lost(&client, &before).await?;
     receipts_tell_the_truth(&client, &before).await?;
-    new.commands().ends(0, &["cluster", "begin-restored"]).await?;
+    new.commands().expect_exit(0, &["cluster", "begin-restored"]).await?;
     new.kill()?;
     // Rebuild from history, to check that it was restored completely too.
     std::fs::remove_dir_all(new.data().join("checkpoints"))?;
-    new.again().await?;
+    new.restart().await?;
     let _second =
         Server::start(Setup { join: vec![new.addresses().peer.to_string()], ..Setup::default() })
             .await?;
-    until("two replicas", WHOLE, async || {
-        Ok(sojourn_chaos_tests::whole::missing(&client.cluster_status().await?, 2)
+    until("two replicas", HEALTHY_TIMEOUT, async || {
+        Ok(sojourn_chaos_tests::whole::unhealthy_reason(&client.cluster_status().await?, 2)
             .is_none()
             .then_some(()))
     })
     .await?;
     // Resend the same signal IDs, which must be recognised as duplicates.
-    let again = load(client.clone(), "kept");
-    more(&again, 30).await?;
+    let again = start_load(client.clone(), "kept");
+    wait_for_more_receipts(&again, 30).await?;
     ensure!(again.finish().await?.receipts[0].duplicate);
     let customers: Vec<_> = books
-        .of
+        .acks_per_customer
         .keys()
         .map(|number| sojourn_chaos_tests::load::customer("kept", *number))
         .collect();
@@ -100,12 +106,12 @@ async fn a_backup_under_load_and_a_surviving_folder_become_new_clusters() -> Res
     // With only two nodes left, every commit needed both. Either data directory therefore has every
     // acknowledged signal.
     let (survivor, summary) =
-        restored(&cluster.node(2).data().display().to_string(), Setup::default()).await?;
-    says(&summary["lacks"].to_string(), "had not received")?;
-    all_there_once(&survivor.client()?, "kept", &books).await
+        restore_server(&cluster.node(2).data().display().to_string(), Setup::default()).await?;
+    ensure_contains(&summary["lacks"].to_string(), "had not received")?;
+    check_all_applied_once(&survivor.client()?, "kept", &books).await
 }
 
-const INVITE: &str = r#"
+const INVITE_JOURNEY: &str = r#"
 journey: invite
 entry: [{ on: web.invited }]
 stages:
@@ -120,10 +126,10 @@ stages:
 async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards() -> Result<()> {
     let old = Server::start(Setup { shards: 2, faults: true, ..Setup::default() }).await?;
     let client = old.client()?;
-    let place = place(&old);
+    let place = backup_location(&old);
     let ann = customer("ann");
     publish(&client, JOURNEY).await?;
-    publish(&client, INVITE).await?;
+    publish(&client, INVITE_JOURNEY).await?;
     for text in ["Subject: A", "Subject: {% if true %}B{% endif %}"] {
         client.put_template("hi.de", text, None, "test").await?;
     }
@@ -161,18 +167,18 @@ async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards
     old.faults()?.skip(Duration::from_mins(10))?;
     until_execution(&client, &ann, "invite", "is over", |e| e.stage == "over").await?;
 
-    let (new, _) = restored(&place, Setup::default().with_faults()).await?;
+    let (new, _) = restore_server(&place, Setup::default().with_faults()).await?;
     new.faults()?.skip(Duration::from_mins(10))?;
     let client = new.client()?;
     // This also waits until the shards have an owner.
-    has_hashes_of(&new, &late).await?;
+    check_hashes_match(&new, &late).await?;
 
     let refused =
         client.with_deadline(Duration::from_secs(4)).send(signal("l.tick", &ann, "3")).await;
-    says(&format!("{refused:?}"), "begin-restored")?;
-    says(&new.commands().ends(1, &["cluster", "status"]).await?, "suspended")?;
+    ensure_contains(&format!("{refused:?}"), "begin-restored")?;
+    ensure_contains(&new.commands().expect_exit(1, &["cluster", "status"]).await?, "suspended")?;
     // The timer is overdue, but a suspended cluster must not fire it or change any state.
-    has_hashes_of(&new, &late).await?;
+    check_hashes_match(&new, &late).await?;
     ensure!(execution(&client, &customer(&friend), "load").await.is_err());
 
     ensure!(client.cluster_begin_restored("story").await?.repeated == 1);
@@ -180,25 +186,29 @@ async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards
     ensure!(client.template("hi.de").await?.is_some_and(|t| !t.outdated));
     ensure!(execution(&client, &customer(&friend), "load").await?.stage == "here");
     until_execution(&client, &ann, "invite", "is over", |e| e.stage == "over").await?;
-    says(&old.commands().ends(1, &["cluster", "begin-restored"]).await?, "was not restored")
+    ensure_contains(
+        &old.commands().expect_exit(1, &["cluster", "begin-restored"]).await?,
+        "was not restored",
+    )
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_damaged_backup_is_reported_and_not_restored() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let cli = server.commands();
-    let place = place(&server);
+    let place = backup_location(&server);
     publish(&server.client()?, JOURNEY).await?;
     let first = backup(&cli, &place).await?;
-    ticks(&server, "a", 12).await?;
+    send_ticks(&server, "a", 12).await?;
     let second = backup(&cli, &place).await?;
 
-    says(
-        &cli.ends(0, &["backup", "check", "--restore", "--from", &place]).await?,
+    ensure_contains(
+        &cli.expect_exit(0, &["backup", "check", "--restore", "--from", &place]).await?,
         "verified the hashes",
     )?;
-    says(
-        &cli.ends(2, &["restore", &place, "--data", &server.data().display().to_string()]).await?,
+    ensure_contains(
+        &cli.expect_exit(2, &["restore", &place, "--data", &server.data().display().to_string()])
+            .await?,
         "not empty",
     )?;
 
@@ -206,16 +216,19 @@ async fn a_damaged_backup_is_reported_and_not_restored() -> Result<()> {
     let (file, mut changed) = manifest(&place, id(&second))?;
     changed["shards"][3]["hash"] = "00".into();
     std::fs::write(file, changed.to_string())?;
-    let refusal = cli.ends(5, &["restore", &place, "--data", &target]).await?;
-    says(&refusal, "shard 3 of backup")?;
-    says(&refusal, &format!("--at {}", id(&first)))?;
-    cli.ends(0, &["restore", &place, "--data", &target, "--at", id(&first)]).await?;
+    let refusal = cli.expect_exit(5, &["restore", &place, "--data", &target]).await?;
+    ensure_contains(&refusal, "shard 3 of backup")?;
+    ensure_contains(&refusal, &format!("--at {}", id(&first)))?;
+    cli.expect_exit(0, &["restore", &place, "--data", &target, "--at", id(&first)]).await?;
 
     let object =
         changed["shards"][1]["history"][0]["objects"][0]["name"].as_str().context("an object")?;
     std::fs::write(Path::new(&place).join(object), "cut")?;
-    says(&cli.ends(5, &["backup", "check", "--from", &place]).await?, object)?;
-    says(&cli.ends(0, &["backup", "list", "--from", &place]).await?, "missing or truncated")?;
+    ensure_contains(&cli.expect_exit(5, &["backup", "check", "--from", &place]).await?, object)?;
+    ensure_contains(
+        &cli.expect_exit(0, &["backup", "list", "--from", &place]).await?,
+        "missing or truncated",
+    )?;
     ensure!(backup(&cli, &place).await?["full"] == true);
     Ok(())
 }
@@ -224,33 +237,33 @@ async fn a_damaged_backup_is_reported_and_not_restored() -> Result<()> {
 async fn pruning_keeps_needed_files_and_a_rewound_cluster_gets_a_full_backup() -> Result<()> {
     let mut server = Server::start(Setup { shards: 1, ..Setup::default() }).await?;
     let cli = server.commands();
-    let place = place(&server);
+    let place = backup_location(&server);
     publish(&server.client()?, JOURNEY).await?;
     server.kill()?;
     let copy = server.copy()?;
-    server.again().await?;
-    ticks(&server, "a", 5).await?;
+    server.restart().await?;
+    send_ticks(&server, "a", 5).await?;
     let first = backup(&cli, &place).await?;
     // Make the first backup look years old.
-    const OLD: &str = "20200101T000000Z";
+    const OLD_TIMESTAMP: &str = "20200101T000000Z";
     let (file, text) = manifest(&place, id(&first))?;
-    let old = Path::new(&place).join(OLD);
-    std::fs::write(file, text.to_string().replace(id(&first), OLD))?;
+    let old = Path::new(&place).join(OLD_TIMESTAMP);
+    std::fs::write(file, text.to_string().replace(id(&first), OLD_TIMESTAMP))?;
     std::fs::rename(Path::new(&place).join(id(&first)), &old)?;
     std::fs::write(old.join("notes.txt"), "not ours")?;
     let second = backup(&cli, &place).await?;
-    ensure!(second["deleted"][0] == OLD && second["full"] == false, "{second}");
+    ensure!(second["deleted"][0] == OLD_TIMESTAMP && second["full"] == false, "{second}");
     ensure!(std::fs::read_dir(&old)?.count() == 2, "its history and the notes stay");
-    cli.ends(0, &["backup", "check", "--restore", "--from", &place]).await?;
+    cli.expect_exit(0, &["backup", "check", "--restore", "--from", &place]).await?;
 
     // Roll the data directory back, so that new signals reuse log positions. The next backup must
     // then be a full one.
     server.kill()?;
     copy_folder(&copy.data(), &server.data())?;
-    server.again().await?;
-    let receipts = ticks(&server, "b", 20).await?;
+    server.restart().await?;
+    let receipts = send_ticks(&server, "b", 20).await?;
     ensure!(backup(&cli, &place).await?["full"] == true);
-    let (new, _) = restored(&place, Setup::default()).await?;
+    let (new, _) = restore_server(&place, Setup::default()).await?;
     acknowledged_is_never_lost(&new.client()?, &receipts).await
 }
 
@@ -263,7 +276,7 @@ async fn backups_work_in_a_bucket() -> Result<()> {
 
     let server = Server::start(Setup::default()).await?;
     publish(&server.client()?, JOURNEY).await?;
-    ticks(&server, "a", 12).await?;
+    send_ticks(&server, "a", 12).await?;
 
     let buckets = server.scratch().join("buckets");
     let address = sojourn_chaos_tests::process::Addresses::fixed()?.http;
@@ -273,7 +286,7 @@ async fn backups_work_in_a_bucket() -> Result<()> {
         .arg(buckets)
         .kill_on_drop(true)
         .spawn()?;
-    until("the store listens", WHOLE, async || {
+    until("the store listens", HEALTHY_TIMEOUT, async || {
         Ok(tokio::net::TcpStream::connect(address).await.ok())
     })
     .await?;
@@ -311,18 +324,19 @@ async fn scheduled_backups_run_and_their_failures_are_reported() -> Result<()> {
     )
     .await?;
     let client = server.client()?;
-    let problem =
-        until("it fails", WHOLE, async || Ok(client.cluster_status().await?.problems.pop()))
-            .await?;
-    says(&problem.text, "scheduled backup failed")?;
+    let problem = until("it fails", HEALTHY_TIMEOUT, async || {
+        Ok(client.cluster_status().await?.problems.pop())
+    })
+    .await?;
+    ensure_contains(&problem.text, "scheduled backup failed")?;
     std::fs::remove_file(&place)?;
-    let made = until("one is made", WHOLE, async || {
+    let made = until("one is made", HEALTHY_TIMEOUT, async || {
         let status = client.cluster_status().await?;
         Ok(status.last_backup.filter(|_| status.problems.is_empty()))
     });
     server
         .commands()
-        .ends(0, &["backup", "check", &made.await?.id, "--from", &place])
+        .expect_exit(0, &["backup", "check", &made.await?.id, "--from", &place])
         .await
         .map(drop)
 }

@@ -64,7 +64,7 @@ fn list(objects: &BTreeMap<String, Bytes>, uri: &Uri) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn old_backups_are_deleted_from_a_store_without_bulk_deletion() -> Result<()> {
-    const OLD: &str = "20200101T000000Z";
+    const OLD_TIMESTAMP: &str = "20200101T000000Z";
     let objects = Objects::default();
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let endpoint = format!("http://{}", listener.local_addr()?);
@@ -87,16 +87,16 @@ async fn old_backups_are_deleted_from_a_store_without_bulk_deletion() -> Result<
     // Make the first backup look years old.
     let aged = std::mem::take(&mut *objects.lock()).into_iter().map(|(key, object)| {
         let object = if key.ends_with("manifest.json") {
-            String::from_utf8_lossy(&object).replace(id, OLD).into()
+            String::from_utf8_lossy(&object).replace(id, OLD_TIMESTAMP).into()
         } else {
             object
         };
-        (key.replace(id, OLD), object)
+        (key.replace(id, OLD_TIMESTAMP), object)
     });
     objects.lock().extend(aged);
 
     let second = backup().await?;
-    ensure!(second["deleted"][0] == OLD, "{second}");
-    ensure!(!objects.lock().contains_key(&format!("{OLD}/manifest.json")));
+    ensure!(second["deleted"][0] == OLD_TIMESTAMP, "{second}");
+    ensure!(!objects.lock().contains_key(&format!("{OLD_TIMESTAMP}/manifest.json")));
     Ok(())
 }

@@ -5,8 +5,8 @@
 //! address for ECS tasks cannot be changed, so no process gets the variable that selects it.
 
 use crate::storage::bucket::{Objects, serve};
-use crate::support::certificates::{Authority, exits, text};
-use crate::support::says;
+use crate::support::certificates::{Authority, expect_exit, text};
+use crate::support::ensure_contains;
 use anyhow::{Context, Result, ensure};
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
@@ -15,7 +15,7 @@ use axum::response::{IntoResponse, Response};
 use parking_lot::Mutex;
 use serde_json::json;
 use sojourn_chaos_tests::binary;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::skip::skipped;
 use sojourn_chaos_tests::wait::until;
@@ -26,11 +26,15 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 
 /// The credential sources that were contacted, or whose key signed a request. Each mock source uses
 /// its name as its key ID.
-type Used = Arc<Mutex<BTreeSet<String>>>;
+type UsedSources = Arc<Mutex<BTreeSet<String>>>;
 
 /// Middleware that adds mocks of the container agent and the metadata service to the bucket's
 /// server.
-async fn platform(State(used): State<Used>, request: Request, bucket: Next) -> Response {
+async fn mock_credential_services(
+    State(used): State<UsedSources>,
+    request: Request,
+    bucket: Next,
+) -> Response {
     let authorization = request
         .headers()
         .get("authorization")
@@ -67,13 +71,13 @@ async fn only_the_configured_source_of_credentials_is_used() -> Result<()> {
         return Ok(());
     };
     let objects = Objects::default();
-    let used = Used::default();
+    let used = UsedSources::default();
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let mock = format!("http://{}", listener.local_addr()?);
     let routes = axum::Router::new()
         .fallback(serve)
         .with_state(objects.clone())
-        .layer(from_fn_with_state(used.clone(), platform));
+        .layer(from_fn_with_state(used.clone(), mock_credential_services));
     tokio::spawn(async { axum::serve(listener, routes).await });
 
     let authority = Authority::new("platform")?;
@@ -116,14 +120,14 @@ async fn only_the_configured_source_of_credentials_is_used() -> Result<()> {
         ("--credentials instance", "instance", &[][..]),
     ] {
         let list = format!("backup list --from s3://ours {flag}");
-        exits(0, sojourn(&list)?).await?;
+        expect_exit(0, sojourn(&list)?).await?;
         assert_eq!(take_used(), [source]);
         if let Some(first) = needs.first() {
             let mut incomplete = sojourn(&list)?;
             for variable in needs {
                 incomplete.env_remove(variable);
             }
-            says(&exits(2, incomplete).await?, first)?;
+            ensure_contains(&expect_exit(2, incomplete).await?, first)?;
             ensure!(take_used().is_empty(), "{source} fell back to another source");
         }
     }
@@ -137,13 +141,13 @@ async fn only_the_configured_source_of_credentials_is_used() -> Result<()> {
         .stderr(Stdio::null())
         .kill_on_drop(true)
         .spawn()?;
-    until("a scheduled backup and its consent log", WHOLE, async || {
+    until("a scheduled backup and its consent log", HEALTHY_TIMEOUT, async || {
         let has = |part: &str| objects.lock().keys().any(|key| key.contains(part));
         Ok((has("manifest.json") && has("consent/")).then_some(()))
     })
     .await?;
     node.kill().await?;
-    exits(0, sojourn("restore s3://ours --data restored --credentials container")?).await?;
+    expect_exit(0, sojourn("restore s3://ours --data restored --credentials container")?).await?;
     assert_eq!(take_used(), ["container"]);
     Ok(())
 }

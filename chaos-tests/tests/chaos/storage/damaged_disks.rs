@@ -4,11 +4,11 @@
 mod files;
 
 use crate::privacy::erasure::erase;
-use crate::support::load::{load, more, there_once};
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::load::{check_acknowledged_applied_once, start_load, wait_for_more_receipts};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use files::{Damage, FileKind};
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::load::{JOURNEY, Load};
 use sojourn_chaos_tests::process::mishaps::copy_folder;
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -18,7 +18,7 @@ use std::process::Output;
 use std::time::Duration;
 use tokio::process::Command;
 
-const LOAD: &str = "damage";
+const LOAD_NAME: &str = "damage";
 
 /// The damaged node's role in the cluster's only shard.
 #[derive(Clone, Copy, Debug)]
@@ -34,26 +34,27 @@ enum Recovery {
 }
 
 /// Three nodes under load.
-struct Trial {
+struct ClusterUnderLoad {
     cluster: Cluster,
     load: Load,
     erasures: usize,
 }
 
-impl Trial {
-    async fn start(setup: Setup) -> Result<Trial> {
+impl ClusterUnderLoad {
+    async fn start(setup: Setup) -> Result<ClusterUnderLoad> {
         let cluster = Cluster::start(3, Setup { shards: 1, ..setup }).await?;
         let client = cluster.client()?;
         publish(&client, JOURNEY).await?;
-        let load = load(client, LOAD);
-        more(&load, 10).await?;
-        Ok(Trial { cluster, load, erasures: 0 })
+        let load = start_load(client, LOAD_NAME);
+        wait_for_more_receipts(&load, 10).await?;
+        Ok(ClusterUnderLoad { cluster, load, erasures: 0 })
     }
 
-    async fn place_of(&self, role: Role) -> Result<usize> {
-        let owner =
-            until("the shard has an owner", WHOLE, async || Ok(self.cluster.owners().await?[0]))
-                .await?;
+    async fn node_index_of(&self, role: Role) -> Result<usize> {
+        let owner = until("the shard has an owner", HEALTHY_TIMEOUT, async || {
+            Ok(self.cluster.owners().await?[0])
+        })
+        .await?;
         Ok(match role {
             Role::Owner => owner,
             Role::Follower => (owner + 1) % 3,
@@ -68,12 +69,12 @@ impl Trial {
 
         let cli = self.cluster.commands();
         let receipt = erase(&cli, &format!("id={name}")).await?;
-        let wait = WHOLE.as_secs().to_string();
-        cli.ends(0, &["customer", "erasure", &receipt, "--wait", &wait]).await?;
+        let wait = HEALTHY_TIMEOUT.as_secs().to_string();
+        cli.expect_exit(0, &["customer", "erasure", &receipt, "--wait", &wait]).await?;
         Ok(())
     }
 
-    /// Where [`Trial::copy_data`] keeps a node's older copy.
+    /// Where [`ClusterUnderLoad::copy_data`] keeps a node's older copy.
     fn older_copy(&self, place: usize) -> PathBuf {
         self.cluster.node(place).scratch().join("older")
     }
@@ -97,15 +98,15 @@ impl Trial {
             Some(command) => {
                 let output = Command::new("sh").args(["-c", &command]).output().await?;
                 ensure!(output.status.success(), "{command}: {output:?}");
-                says(&String::from_utf8(output.stdout)?, "they hold a healthy copy")?;
-                self.cluster.again(place).await?;
+                ensure_contains(&String::from_utf8(output.stdout)?, "they hold a healthy copy")?;
+                self.cluster.restart(place).await?;
                 Recovery::ByRepair
             }
             None => Recovery::Unaided,
         };
 
-        self.cluster.whole(3).await?;
-        more(&self.load, 10).await?;
+        self.cluster.wait_until_healthy(3).await?;
+        wait_for_more_receipts(&self.load, 10).await?;
         self.cluster.verify().await?;
         Ok(recovery)
     }
@@ -113,12 +114,12 @@ impl Trial {
     /// Starts a node. If it finds damage, leaves it stopped and returns the command that it names.
     async fn start_or_get_advice(&mut self, place: usize) -> Result<Option<String>> {
         let since = usize::try_from(self.cluster.stderr_length(place))?;
-        self.cluster.begin_again(place)?;
+        self.cluster.relaunch(place)?;
 
-        if let Some(status) = self.cluster.serves_or_ended(place).await? {
+        if let Some(status) = self.cluster.wait_until_ready_or_exited(place).await? {
             let node = self.cluster.node(place);
             ensure!(status.code() == Some(5), "it ended with {status}:\n{}", node.stderr());
-            let command = until("it names a command", WHOLE / 10, async || {
+            let command = until("it names a command", HEALTHY_TIMEOUT / 10, async || {
                 let output = std::fs::read_to_string(node.stderr_file())?;
                 let help = output[since..].lines().find(|line| line.starts_with("help: "));
                 Ok(help.and_then(|help| Some(help.split_once("run: ")?.1.to_owned())))
@@ -127,13 +128,13 @@ impl Trial {
         }
 
         // Damage inside a history table is found only after the start, and shown in the status.
-        self.cluster.there(place).await?;
+        self.cluster.wait_until_ready(place).await?;
         if self.cluster.history_damage(place).await?.is_none() {
             return Ok(None);
         }
         let node = self.cluster.node(place);
         let status = node.run(["cluster", "status"]).await?;
-        says(&String::from_utf8(status.stdout)?, "`sojourn repair --apply`")?;
+        ensure_contains(&String::from_utf8(status.stdout)?, "`sojourn repair --apply`")?;
         let program = node.command()?.get_program().display().to_string();
         let command = format!("{program} repair --apply --data {}", node.data().display());
         self.cluster.stop(place).await?;
@@ -148,15 +149,15 @@ impl Trial {
 
     async fn check_nothing_is_lost(self) -> Result<()> {
         let books = self.load.finish().await?;
-        there_once(&self.cluster.client()?, LOAD, &books).await
+        check_acknowledged_applied_once(&self.cluster.client()?, LOAD_NAME, &books).await
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_damaged_log_is_rebuilt_from_the_peers_unaided_or_by_one_command() -> Result<()> {
-    let mut trial = Trial::start(Setup::default()).await?;
+    let mut trial = ClusterUnderLoad::start(Setup::default()).await?;
 
-    let owner = trial.place_of(Role::Owner).await?;
+    let owner = trial.node_index_of(Role::Owner).await?;
     trial.kill_and_damage(owner, FileKind::Log, Damage::FlipAtEnd)?;
     ensure!(trial.recover(owner).await? == Recovery::Unaided);
 
@@ -169,7 +170,7 @@ async fn a_damaged_log_is_rebuilt_from_the_peers_unaided_or_by_one_command() -> 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn torn_logs_on_every_node_are_recovered_unaided_while_one_stays_down() -> Result<()> {
-    let mut trial = Trial::start(Setup::default()).await?;
+    let mut trial = ClusterUnderLoad::start(Setup::default()).await?;
     for place in 0..3 {
         trial.cluster.kill(place)?;
     }
@@ -178,13 +179,13 @@ async fn torn_logs_on_every_node_are_recovered_unaided_while_one_stays_down() ->
     }
 
     for place in 0..2 {
-        trial.cluster.begin_again(place)?;
+        trial.cluster.relaunch(place)?;
     }
     for place in 0..2 {
-        trial.cluster.there(place).await?;
-        says(&trial.cluster.node(place).stderr(), "truncated a torn record")?;
+        trial.cluster.wait_until_ready(place).await?;
+        ensure_contains(&trial.cluster.node(place).stderr(), "truncated a torn record")?;
     }
-    more(&trial.load, 10).await?;
+    wait_for_more_receipts(&trial.load, 10).await?;
 
     ensure!(trial.recover(2).await? == Recovery::Unaided);
     trial.check_nothing_is_lost().await
@@ -193,22 +194,22 @@ async fn torn_logs_on_every_node_are_recovered_unaided_while_one_stays_down() ->
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn a_follower_that_lost_acknowledged_entries_is_named_in_the_status() -> Result<()> {
-    let mut trial = Trial::start(Setup::default()).await?;
-    let follower = trial.place_of(Role::Follower).await?;
+    let mut trial = ClusterUnderLoad::start(Setup::default()).await?;
+    let follower = trial.node_index_of(Role::Follower).await?;
     trial.copy_data(follower)?;
-    more(&trial.load, 20).await?;
+    wait_for_more_receipts(&trial.load, 20).await?;
 
     trial.kill_and_damage(follower, FileKind::Log, Damage::OlderCopy)?;
     ensure!(trial.recover(follower).await? == Recovery::Unaided);
 
     let other = trial.cluster.node((follower + 1) % 3);
     let expected = format!("the disk of node {}", trial.cluster.id(follower));
-    let status = until("the status has only a notice", WHOLE, async || {
+    let status = until("the status has only a notice", HEALTHY_TIMEOUT, async || {
         let output = other.run(["cluster", "status"]).await?;
         let text = String::from_utf8(output.stdout)?;
         Ok((output.status.success() && text.contains(&expected)).then_some(text))
     });
-    says(&status.await?, "its peers have rebuilt")?;
+    ensure_contains(&status.await?, "its peers have rebuilt")?;
     trial.check_nothing_is_lost().await
 }
 
@@ -219,9 +220,9 @@ async fn a_first_node_whose_log_predates_its_peers_does_not_lead_alone() -> Resu
     copy_folder(&first.data(), &first.scratch().join("older"))?;
     let cluster = Cluster::grow(first, 3, Setup::default()).await?;
     publish(&cluster.client()?, JOURNEY).await?;
-    let load = load(cluster.client()?, LOAD);
-    let mut trial = Trial { cluster, load, erasures: 0 };
-    more(&trial.load, 20).await?;
+    let load = start_load(cluster.client()?, LOAD_NAME);
+    let mut trial = ClusterUnderLoad { cluster, load, erasures: 0 };
+    wait_for_more_receipts(&trial.load, 20).await?;
 
     trial.kill_and_damage(0, FileKind::Log, Damage::OlderCopy)?;
     ensure!(trial.recover(0).await? == Recovery::Unaided);
@@ -232,43 +233,45 @@ async fn a_first_node_whose_log_predates_its_peers_does_not_lead_alone() -> Resu
 #[ignore = "slow"]
 async fn a_node_repaired_in_a_stopped_cluster_waits_for_the_peer_that_has_its_entries() -> Result<()>
 {
-    let mut trial = Trial::start(Setup::default()).await?;
+    let mut trial = ClusterUnderLoad::start(Setup::default()).await?;
     trial.cluster.kill(0)?;
-    more(&trial.load, 20).await?;
+    wait_for_more_receipts(&trial.load, 20).await?;
     trial.cluster.kill(1)?;
     trial.kill_and_damage(2, FileKind::Log, Damage::Flip)?;
     ensure!(trial.start_or_get_advice(2).await?.is_some());
 
     let repaired = trial.repair(2, &["--apply"]).await?;
     ensure!(repaired.status.success(), "{repaired:?}");
-    says(&String::from_utf8(repaired.stdout)?, "no healthy copy")?;
+    ensure_contains(&String::from_utf8(repaired.stdout)?, "no healthy copy")?;
     let checked = trial.repair(2, &[]).await?;
     ensure!(checked.status.success(), "{checked:?}");
 
     // These two form a majority that lacks 20 signals. After an ordinary restart, they would
     // continue without the third node in five seconds.
-    trial.cluster.begin_again(0)?;
-    trial.cluster.begin_again(2)?;
+    trial.cluster.relaunch(0)?;
+    trial.cluster.relaunch(2)?;
     tokio::time::sleep(Duration::from_secs(12)).await;
 
-    trial.cluster.begin_again(1)?;
+    trial.cluster.relaunch(1)?;
     for place in 0..3 {
-        trial.cluster.there(place).await?;
+        trial.cluster.wait_until_ready(place).await?;
     }
-    trial.cluster.whole(3).await?;
-    more(&trial.load, 10).await?;
+    trial.cluster.wait_until_healthy(3).await?;
+    wait_for_more_receipts(&trial.load, 10).await?;
     trial.cluster.verify().await?;
 
     let marker = trial.cluster.node(2).data().join("log-truncated");
-    until("the node trusts its log again", WHOLE, async || Ok((!marker.exists()).then_some(())))
-        .await?;
+    until("the node trusts its log again", HEALTHY_TIMEOUT, async || {
+        Ok((!marker.exists()).then_some(()))
+    })
+    .await?;
     trial.check_nothing_is_lost().await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn repair_of_a_deleted_log_changes_nothing_while_the_peers_have_no_majority() -> Result<()> {
-    let mut trial = Trial::start(Setup::default()).await?;
+    let mut trial = ClusterUnderLoad::start(Setup::default()).await?;
     trial.cluster.kill(1)?;
     trial.cluster.kill(2)?;
     std::fs::remove_dir_all(trial.cluster.node(2).data().join("log"))?;
@@ -276,7 +279,7 @@ async fn repair_of_a_deleted_log_changes_nothing_while_the_peers_have_no_majorit
     let before = trial.older_copy(2);
     std::fs::remove_file(data.join("admin.sock"))?;
     copy_folder(&data, &before)?;
-    until("the survivor owns nothing", WHOLE, async || {
+    until("the survivor owns nothing", HEALTHY_TIMEOUT, async || {
         Ok(trial.cluster.owners().await?[0].is_none().then_some(()))
     })
     .await?;
@@ -284,12 +287,12 @@ async fn repair_of_a_deleted_log_changes_nothing_while_the_peers_have_no_majorit
     let refused = trial.repair(2, &["--apply"]).await?;
     ensure!(refused.status.code() == Some(5), "{refused:?}");
     let advice = String::from_utf8(refused.stdout)?;
-    says(&advice, "no healthy copy")?;
-    says(&advice, "sojourn restore")?;
+    ensure_contains(&advice, "no healthy copy")?;
+    ensure_contains(&advice, "sojourn restore")?;
     let difference = Command::new("diff").arg("-r").args([&data, &before]).output().await?;
     ensure!(difference.status.success(), "{difference:?}");
 
-    trial.cluster.again(1).await?;
+    trial.cluster.restart(1).await?;
     let checked = trial.repair(2, &["--json"]).await?;
     let findings: serde_json::Value = serde_json::from_slice(&checked.stdout)?;
     ensure!(
@@ -301,8 +304,8 @@ async fn repair_of_a_deleted_log_changes_nothing_while_the_peers_have_no_majorit
 }
 
 /// Damages the files of one kind in every way, on an owner and on a follower.
-async fn survives_all_damage_to(kind: FileKind) -> Result<()> {
-    let mut trial = Trial::start(Setup::default().many_checkpoints()).await?;
+async fn assert_survives_damage_to(kind: FileKind) -> Result<()> {
+    let mut trial = ClusterUnderLoad::start(Setup::default().many_checkpoints()).await?;
     let needs_compaction = matches!(kind, FileKind::RewrittenLog | FileKind::HistoryTables);
 
     for damage in [Damage::Flip, Damage::Truncate, Damage::Delete, Damage::OlderCopy] {
@@ -314,9 +317,9 @@ async fn survives_all_damage_to(kind: FileKind) -> Result<()> {
                 trial.compact().await?;
             }
             // This takes longer than the interval between checkpoints.
-            more(&trial.load, 60).await?;
+            wait_for_more_receipts(&trial.load, 60).await?;
 
-            let place = trial.place_of(role).await?;
+            let place = trial.node_index_of(role).await?;
             let case = format!("{damage:?} of {kind:?} on the {role:?}");
             trial.kill_and_damage(place, kind, damage).context(case.clone())?;
             let recovery = trial.recover(place).await.context(case.clone())?;
@@ -331,7 +334,7 @@ macro_rules! damage_tests {
         #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
         #[ignore = "slow"]
         async fn $name() -> Result<()> {
-            survives_all_damage_to(FileKind::$kind).await
+            assert_survives_damage_to(FileKind::$kind).await
         }
     )*};
 }

@@ -2,11 +2,11 @@
 
 use crate::customers::merges::signal;
 use crate::privacy::erasure::{erase, until_receipt};
-use crate::support::{says, send};
+use crate::support::{ensure_contains, send};
 use anyhow::{Result, ensure};
 use flate2::read::GzDecoder;
 use serde_json::json;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use std::path::Path;
@@ -40,22 +40,22 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
         let one = signal("shop.signup", name, &format!("email={name}@example.org"));
         send(&client, one.attributes(&json!({ "name": name }))?).await?;
     }
-    cli.ends(0, &["backup", "keygen", &key]).await?;
-    cli.ends(0, &["backup", "keygen", &other]).await?;
-    says(&cli.ends(2, &["backup", "keygen", &key]).await?, "exists")?;
+    cli.expect_exit(0, &["backup", "keygen", &key]).await?;
+    cli.expect_exit(0, &["backup", "keygen", &other]).await?;
+    ensure_contains(&cli.expect_exit(2, &["backup", "keygen", &key]).await?, "exists")?;
 
     let now = ["backup", "now", "--to", place.as_str()];
     let with = |key| [&now[..], &["--key-file", key]].concat();
-    says(&cli.ends(2, &with(&both)).await?, "cannot read the key file")?;
+    ensure_contains(&cli.expect_exit(2, &with(&both)).await?, "cannot read the key file")?;
     ensure!(!Path::new(&place).exists());
     erase(&cli, "email=ann@example.org").await?;
     let plain = cli.json(&now).await?;
     let plain = plain["id"].as_str().unwrap_or_default();
-    cli.ends(0, &["backup", "check", plain, "--to", &place, "--key-file", &key]).await?;
+    cli.expect_exit(0, &["backup", "check", plain, "--to", &place, "--key-file", &key]).await?;
     let encrypted = cli.json(&with(&key)).await?;
     ensure!(encrypted["full"] == true && encrypted["encrypted_for"].is_string(), "{encrypted}");
-    says(&cli.ends(2, &now).await?, "no key was given")?;
-    says(&cli.ends(2, &with(&other)).await?, "does not have the matching key")?;
+    ensure_contains(&cli.expect_exit(2, &now).await?, "no key was given")?;
+    ensure_contains(&cli.expect_exit(2, &with(&other)).await?, "does not have the matching key")?;
     let listed = cli.json(&["backup", "list", "--to", &place]).await?;
     ensure!(listed.as_array().is_some_and(|all| all.len() == 2), "{listed}");
 
@@ -64,13 +64,13 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
     let receipt = erase(&cli, "email=bo@example.org").await?;
     let is_recorded = |r: &serde_json::Value| r["backup_locations"][0]["recorded_at"].is_string();
     until_receipt(&cli, &receipt, is_recorded).await?;
-    cli.ends(0, &["customer", "unsubscribe", "email=cy@example.org"]).await?;
+    cli.expect_exit(0, &["customer", "unsubscribe", "email=cy@example.org"]).await?;
     let has_log = async || {
         let is_log =
             |(name, is_encrypted): &(String, bool)| name.starts_with("consent/") && *is_encrypted;
         Ok(files(&place)?.iter().any(is_log).then_some(()))
     };
-    until("the consent log is encrypted", WHOLE, has_log).await?;
+    until("the consent log is encrypted", HEALTHY_TIMEOUT, has_log).await?;
     server.stop().await?;
     let found = files(&place)?;
     ensure!(found.iter().filter(|(name, _)| name.starts_with("erasures/")).count() == 2);
@@ -86,7 +86,7 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
         // without it would bring him back.
         (&["--at", plain][..], "is encrypted"),
     ] {
-        says(&cli.ends(2, &[&restore[..], flags].concat()).await?, words)?;
+        ensure_contains(&cli.expect_exit(2, &[&restore[..], flags].concat()).await?, words)?;
         ensure!(!Path::new(&data).exists(), "{flags:?}");
     }
 
@@ -98,9 +98,12 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
     ensure!(summary["consent_gaps"] == json!([]), "{summary}");
     let copy = started(copy).await?;
     let cli = copy.commands();
-    cli.ends(1, &["customer", "show", "email=bo@example.org"]).await?;
-    says(&cli.ends(0, &["customer", "show", "email=di@example.org"]).await?, "di")?;
-    says(&cli.ends(0, &["suppression", "list"]).await?, "cy@example.org")
+    cli.expect_exit(1, &["customer", "show", "email=bo@example.org"]).await?;
+    ensure_contains(
+        &cli.expect_exit(0, &["customer", "show", "email=di@example.org"]).await?,
+        "di",
+    )?;
+    ensure_contains(&cli.expect_exit(0, &["suppression", "list"]).await?, "cy@example.org")
 }
 
 /// Release 0.3.0 made the key, a full backup with Ann, Bo and Cy, and an incremental one with Di.
@@ -118,7 +121,7 @@ async fn a_backup_that_an_earlier_release_encrypted_is_restored_with_its_key_fil
     let cli = server.commands();
     let data = server.data().display().to_string();
     let restore = ["restore", &place, "--data", &data, "--key-file", &key];
-    says(&cli.ends(2, &restore[..4]).await?, "no key was given")?;
+    ensure_contains(&cli.expect_exit(2, &restore[..4]).await?, "no key was given")?;
     let summary = cli.json(&restore).await?;
     ensure!(summary["consent_gaps"] == json!([]), "{summary}");
 
@@ -126,14 +129,14 @@ async fn a_backup_that_an_earlier_release_encrypted_is_restored_with_its_key_fil
     let cli = server.commands();
     for (name, code) in [("ann", 0), ("bo", 1), ("cy", 0), ("di", 0)] {
         let customer = format!("email={name}@example.org");
-        cli.ends(code, &["customer", "show", &customer]).await?;
+        cli.expect_exit(code, &["customer", "show", &customer]).await?;
     }
-    let suppressed = cli.ends(0, &["suppression", "list"]).await?;
-    says(&suppressed, "cy@example.org")
+    let suppressed = cli.expect_exit(0, &["suppression", "list"]).await?;
+    ensure_contains(&suppressed, "cy@example.org")
 }
 
 async fn started(mut server: Server) -> Result<Server> {
     server.launch()?;
-    server.listening().await?;
+    server.wait_until_listening().await?;
     Ok(server)
 }

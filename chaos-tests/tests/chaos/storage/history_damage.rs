@@ -1,12 +1,12 @@
 //! Damage inside a history table does not stop a node from starting, so the node must find and
 //! report it afterwards.
 
-use crate::cluster::health::reports;
+use crate::cluster::health::wait_for_reported_health;
 use crate::privacy::erasure::erase;
-use crate::support::load::{all_there_once, load, more};
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::load::{check_all_applied_once, start_load, wait_for_more_receipts};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::load::JOURNEY;
 use sojourn_chaos_tests::process::Setup;
 use std::path::PathBuf;
@@ -21,8 +21,8 @@ async fn with_tables(nodes: usize) -> Result<Cluster> {
         send(&client, signal("l.tick", &customer(name), "first")).await?;
     }
     let receipt = erase(&cli, "id=eve").await?;
-    let wait = WHOLE.as_secs().to_string();
-    cli.ends(0, &["customer", "erasure", &receipt, "--wait", &wait]).await?;
+    let wait = HEALTHY_TIMEOUT.as_secs().to_string();
+    cli.expect_exit(0, &["customer", "erasure", &receipt, "--wait", &wait]).await?;
     Ok(cluster)
 }
 
@@ -49,38 +49,38 @@ async fn a_node_with_damaged_history_hands_over_its_shards_until_it_is_replaced(
     let old = cluster.id(place);
     let label = cluster.names(other).await?.node(old);
     let tables = damage(&mut cluster, place).await?;
-    cluster.again(place).await?;
-    let status = reports(cluster.node(other), 1, &["history_damaged"]).await?;
-    says(&status, &format!("the history of {label} is damaged: {}", tables.display()))?;
-    says(&status, "`sojourn repair --apply`")?;
-    cluster.owns_nothing(place).await?;
+    cluster.restart(place).await?;
+    let status = wait_for_reported_health(cluster.node(other), 1, &["history_damaged"]).await?;
+    ensure_contains(&status, &format!("the history of {label} is damaged: {}", tables.display()))?;
+    ensure_contains(&status, "`sojourn repair --apply`")?;
+    cluster.wait_until_owns_nothing(place).await?;
     ensure!(cluster.history_damage(other).await?.is_none());
 
     let client = cluster.client()?;
-    let loading = load(client.clone(), "after");
-    more(&loading, 48).await?;
+    let loading = start_load(client.clone(), "after");
+    wait_for_more_receipts(&loading, 48).await?;
     let books = loading.finish().await?;
     let backups = cluster.node(other).scratch().join("backups").display().to_string();
     cluster.commands().json(&["backup", "now", "--to", &backups]).await?;
 
     cluster.kill(place)?;
     let data = cluster.node(place).data().display().to_string();
-    cluster.commands().ends(0, &["repair", "--data", &data, "--apply"]).await?;
-    cluster.again(place).await?;
-    cluster.whole(3).await?;
-    reports(cluster.node(other), 0, &[]).await?;
-    all_there_once(&cluster.client()?, "after", &books).await
+    cluster.commands().expect_exit(0, &["repair", "--data", &data, "--apply"]).await?;
+    cluster.restart(place).await?;
+    cluster.wait_until_healthy(3).await?;
+    wait_for_reported_health(cluster.node(other), 0, &[]).await?;
+    check_all_applied_once(&cluster.client()?, "after", &books).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_single_node_with_damaged_history_reports_it_and_keeps_accepting_signals() -> Result<()> {
     let mut cluster = with_tables(1).await?;
     let tables = damage(&mut cluster, 0).await?;
-    cluster.again(0).await?;
+    cluster.restart(0).await?;
     let found = cluster.history_damage(0).await?.context("it found nothing")?;
-    says(&found, &tables.display().to_string())?;
-    let status = reports(cluster.node(0), 1, &["history_damaged"]).await?;
-    says(&status, "keep its data directory")?;
+    ensure_contains(&found, &tables.display().to_string())?;
+    let status = wait_for_reported_health(cluster.node(0), 1, &["history_damaged"]).await?;
+    ensure_contains(&status, "keep its data directory")?;
     let receipt = send(&cluster.client()?, signal("l.tick", &customer("fay"), "first")).await?;
     ensure!(!receipt.duplicate);
     Ok(())

@@ -1,12 +1,12 @@
 //! A server recovers exactly the same state after a clean stop, a crash or the loss of its
 //! checkpoints.
 
-use crate::support::{chance, customer, publish, signal};
+use crate::support::{customer, publish, rng_for_test, signal};
 use anyhow::{Context, Result, bail, ensure};
 use rand::RngExt;
 use sojourn_chaos_tests::invariants::{
-    acknowledged_is_never_lost, applied_at_most_once, duplicates_get_the_first_answer, figures,
-    receipts_tell_the_truth, records,
+    acknowledged_is_never_lost, applied_at_most_once, duplicates_get_the_first_answer,
+    journey_snapshot, receipts_tell_the_truth, records,
 };
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::scale::scaled;
@@ -76,12 +76,12 @@ impl Ledger {
 
 /// The latest modification time of anything in a directory, which shows when a checkpoint was last
 /// written.
-fn newest(folder: &Path) -> Result<std::time::SystemTime> {
+fn latest_modification_time(folder: &Path) -> Result<std::time::SystemTime> {
     let mut newest = std::fs::metadata(folder)?.modified()?;
     for entry in std::fs::read_dir(folder)? {
         let entry = entry?;
         let changed = if entry.file_type()?.is_dir() {
-            self::newest(&entry.path())?
+            latest_modification_time(&entry.path())?
         } else {
             entry.metadata()?.modified()?
         };
@@ -91,16 +91,20 @@ fn newest(folder: &Path) -> Result<std::time::SystemTime> {
 }
 
 /// Waits for the next checkpoint.
-async fn checkpointed(server: &Server) -> Result<()> {
+async fn wait_for_checkpoint(server: &Server) -> Result<()> {
     let folder = server.data().join("checkpoints");
     let before = std::time::SystemTime::now();
     until("a checkpoint", Duration::from_secs(30), async || {
-        Ok((newest(&folder)? > before).then_some(()))
+        Ok((latest_modification_time(&folder)? > before).then_some(()))
     })
     .await
 }
 
-async fn all_promises(client: &Client, ledger: &Ledger, customers: &[Identifier]) -> Result<()> {
+async fn check_all_invariants(
+    client: &Client,
+    ledger: &Ledger,
+    customers: &[Identifier],
+) -> Result<()> {
     acknowledged_is_never_lost(client, &ledger.receipts()).await?;
     receipts_tell_the_truth(client, &ledger.receipts()).await?;
     applied_at_most_once(client, customers).await
@@ -109,7 +113,7 @@ async fn all_promises(client: &Client, ledger: &Ledger, customers: &[Identifier]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn timelines_receipts_and_reports_survive_checkpoints_stops_and_kills() -> Result<()> {
-    let mut chance = chance("checkpoints, stops and kills")?;
+    let mut chance = rng_for_test("checkpoints, stops and kills")?;
     let customers: Vec<_> = (0..40).map(|n| customer(&format!("c{n}"))).collect();
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
     let client = server.client()?;
@@ -119,20 +123,20 @@ async fn timelines_receipts_and_reports_survive_checkpoints_stops_and_kills() ->
     for round in 0..4 {
         ledger.round(&client, &mut chance, &customers, 200).await?;
         if round % 2 == 0 {
-            checkpointed(&server).await?;
+            wait_for_checkpoint(&server).await?;
         }
 
         // Log actions finish in the background and add events, so wait for them before taking the
         // snapshot.
-        let before = settled(&client).await?;
+        let before = snapshot_when_settled(&client).await?;
         match round {
             1 => drop(server.stop().await?),
             _ => server.kill()?,
         }
-        server.again().await?;
-        let after = figures(&client, "round").await?;
+        server.restart().await?;
+        let after = journey_snapshot(&client, "round").await?;
         ensure!(before == after, "round {round}: {before:#?} became {after:#?}");
-        all_promises(&client, &ledger, &customers).await?;
+        check_all_invariants(&client, &ledger, &customers).await?;
     }
 
     let some = ledger.sent.len() - 60;
@@ -141,9 +145,11 @@ async fn timelines_receipts_and_reports_survive_checkpoints_stops_and_kills() ->
 }
 
 /// Waits until no action is pending, and returns the journey's report and executions.
-async fn settled(client: &Client) -> Result<sojourn_chaos_tests::invariants::Figures> {
+async fn snapshot_when_settled(
+    client: &Client,
+) -> Result<sojourn_chaos_tests::invariants::JourneySnapshot> {
     until("nothing is owed", Duration::from_secs(30), async || {
-        let first = figures(client, "round").await?;
+        let first = journey_snapshot(client, "round").await?;
         for (id, ..) in &first.executions {
             let reference = sojourn_client::ExecutionRef::Id(id.clone());
             let found = client.get(&reference, sojourn_client::Read::default()).await?;
@@ -151,7 +157,7 @@ async fn settled(client: &Client) -> Result<sojourn_chaos_tests::invariants::Fig
                 return Ok(None);
             }
         }
-        let second = figures(client, "round").await?;
+        let second = journey_snapshot(client, "round").await?;
         Ok((first == second).then_some(second))
     })
     .await
@@ -159,7 +165,7 @@ async fn settled(client: &Client) -> Result<sojourn_chaos_tests::invariants::Fig
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acknowledged_signals_survive_crashes_under_load_exactly_once() -> Result<()> {
-    let mut chance = chance("killed under load")?;
+    let mut chance = rng_for_test("killed under load")?;
     let customers: Vec<_> = (0..30).map(|n| customer(&format!("c{n}"))).collect();
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
     let client = server.client()?;
@@ -173,23 +179,23 @@ async fn acknowledged_signals_survive_crashes_under_load_exactly_once() -> Resul
                 Ok((server.receipts().await? >= at).then_some(()))
             })
             .await?;
-            server.crash().await
+            server.kill_and_restart().await
         };
         let (loaded, killed) = tokio::join!(loading, killing);
         killed?;
         loaded?;
-        all_promises(&client, &ledger, &customers).await?;
+        check_all_invariants(&client, &ledger, &customers).await?;
     }
     Ok(())
 }
 
 /// Overwrites the middle of every file in a folder.
-fn destroy(folder: &Path) -> Result<u32> {
+fn corrupt_files(folder: &Path) -> Result<u32> {
     let mut files = 0;
     for entry in std::fs::read_dir(folder)? {
         let entry = entry?;
         if entry.file_type()?.is_dir() {
-            files += destroy(&entry.path())?;
+            files += corrupt_files(&entry.path())?;
             continue;
         }
         let mut bytes = std::fs::read(entry.path())?;
@@ -205,27 +211,27 @@ fn destroy(folder: &Path) -> Result<u32> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn destroyed_checkpoints_are_set_aside_and_rebuilt_from_history() -> Result<()> {
-    destroyed("destroyed checkpoints after a stop", true).await
+    check_rebuild_after_corruption("destroyed checkpoints after a stop", true).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn destroyed_checkpoints_after_a_kill_are_rebuilt_from_history_and_log() -> Result<()> {
-    destroyed("destroyed checkpoints after a kill", false).await
+    check_rebuild_after_corruption("destroyed checkpoints after a kill", false).await
 }
 
-async fn destroyed(story: &str, orderly: bool) -> Result<()> {
-    let mut chance = chance(story)?;
+async fn check_rebuild_after_corruption(story: &str, orderly: bool) -> Result<()> {
+    let mut chance = rng_for_test(story)?;
     let customers: Vec<_> = (0..40).map(|n| customer(&format!("c{n}"))).collect();
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
     let mut ledger = Ledger::default();
     ledger.round(&client, &mut chance, &customers, 300).await?;
-    checkpointed(&server).await?;
+    wait_for_checkpoint(&server).await?;
     ledger.round(&client, &mut chance, &customers, 100).await?;
 
-    let before = settled(&client).await?;
+    let before = snapshot_when_settled(&client).await?;
     let mut timelines = Vec::new();
     for who in &customers {
         timelines.push(records(&client, who).await?);
@@ -238,20 +244,20 @@ async fn destroyed(story: &str, orderly: bool) -> Result<()> {
         server.kill()?;
     }
     let folder = server.data().join("checkpoints");
-    ensure!(destroy(&folder)? > 0, "there is a checkpoint to destroy");
-    server.again().await.context("with its checkpoints destroyed it starts all the same")?;
+    ensure!(corrupt_files(&folder)? > 0, "there is a checkpoint to destroy");
+    server.restart().await.context("with its checkpoints destroyed it starts all the same")?;
     ensure!(server.stderr().contains("set aside"), "it says so:\n{}", server.stderr());
 
-    let after = figures(&client, "round").await?;
+    let after = journey_snapshot(&client, "round").await?;
     ensure!(before == after, "{before:#?} became {after:#?}");
     for (who, before) in customers.iter().zip(timelines) {
         let after = records(&client, who).await?;
         ensure!(before == after, "{who}: {before:#?} became {after:#?}");
     }
-    all_promises(&client, &ledger, &customers).await?;
+    check_all_invariants(&client, &ledger, &customers).await?;
 
     // The rebuilt server keeps working, and survives another crash.
     ledger.round(&client, &mut chance, &customers, 100).await?;
-    server.crash().await?;
-    all_promises(&client, &ledger, &customers).await
+    server.kill_and_restart().await?;
+    check_all_invariants(&client, &ledger, &customers).await
 }

@@ -1,14 +1,14 @@
 //! Realistic restores: after a rehearsal, onto a new volume, and with webhook receivers that
 //! deduplicate requests.
 
-use crate::support::{customer, execution, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, execution, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::load::JOURNEY;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 
 async fn backup(server: &Server, place: &str) -> Result<Value> {
@@ -24,7 +24,7 @@ async fn a_rehearsal_clusters_backup_is_not_mistaken_for_a_production_backup() -
     let place = production.scratch().join("backups").display().to_string();
     publish(&client, JOURNEY).await?;
     backup(&production, &place).await?;
-    let (drill, _) = restored(&place, Setup::default()).await?;
+    let (drill, _) = restore_server(&place, Setup::default()).await?;
     drill.client()?.cluster_begin_restored("test").await?;
     send(&client, signal("l.tick", &customer("ann"), "1")).await?;
     let real = backup(&production, &place).await?;
@@ -35,19 +35,19 @@ async fn a_rehearsal_clusters_backup_is_not_mistaken_for_a_production_backup() -
     let mut new = Server::new(Setup::default())?;
     let data = new.data().display().to_string();
     let restore = ["restore", &place, "--data", &data];
-    let question = cli.ends(2, &restore).await?;
+    let question = cli.expect_exit(2, &restore).await?;
     for words in ["--cluster", real_id, drill_id, "was restored from backup"] {
-        says(&question, words)?;
+        ensure_contains(&question, words)?;
     }
     let with = |flags: &[&'static str]| [&restore[..], flags].concat();
-    says(&cli.ends(2, &with(&["--cluster", "other"])).await?, real_id)?;
+    ensure_contains(&cli.expect_exit(2, &with(&["--cluster", "other"])).await?, real_id)?;
     let check = ["backup", "check", "--from", &place, "--cluster", real_id];
     ensure!(cli.json(&check).await?["id"] == real["id"]);
 
     let chosen = [&restore[..], &["--cluster", &real_id[..8]]].concat();
-    cli.ends(0, &chosen).await?;
+    cli.expect_exit(0, &chosen).await?;
     new.launch()?;
-    new.listening().await?;
+    new.wait_until_listening().await?;
     ensure!(execution(&new.client()?, &customer("ann"), "load").await?.stage == "here");
     Ok(())
 }
@@ -57,20 +57,20 @@ async fn a_new_ext4_volume_counts_as_empty() -> Result<()> {
     let mut server = Server::new(Setup::default())?;
     std::fs::create_dir_all(server.data().join("lost+found"))?;
     server.launch()?;
-    server.listening().await?;
-    server.ready().await?;
+    server.wait_until_listening().await?;
+    server.wait_until_ready().await?;
     let place = server.scratch().join("backups").display().to_string();
     backup(&server, &place).await?;
 
     let volume = server.scratch().join("volume");
     std::fs::create_dir_all(volume.join("lost+found"))?;
     let restore = ["restore", &place, "--data", &volume.display().to_string()];
-    server.commands().ends(0, &restore).await?;
+    server.commands().expect_exit(0, &restore).await?;
     ensure!(volume.join("FORMAT").exists() && volume.join("lost+found").exists());
     Ok(())
 }
 
-const ORDER: &str = r#"
+const ORDER_JOURNEY: &str = r#"
 journey: order
 entry: [{ on: order.placed }]
 stages:
@@ -86,8 +86,8 @@ stages:
 /// ignored.
 async fn key_of(server: &Server, shop: &Hook, name: &str, skip: usize) -> Result<String> {
     let id = execution(&server.client()?, &customer(name), "order").await?.id;
-    until("the webhook arrives", WHOLE, async || {
-        let mut keys = shop.got().into_iter().skip(skip).map(|got| got.key);
+    until("the webhook arrives", HEALTHY_TIMEOUT, async || {
+        let mut keys = shop.received().into_iter().skip(skip).map(|got| got.key);
         Ok(keys.find(|key| key.starts_with(&id)))
     })
     .await
@@ -99,8 +99,8 @@ async fn after_a_restore_an_idempotency_key_is_reused_only_for_the_same_action()
     let mut lost = Server::start(Setup::default()).await?;
     let client = lost.client()?;
     let put = ["endpoint", "put", "shop", "--url", shop.url()];
-    lost.commands().ends(0, &put).await?;
-    publish(&client, ORDER).await?;
+    lost.commands().expect_exit(0, &put).await?;
+    publish(&client, ORDER_JOURNEY).await?;
     // (customer, the signal that the restored cluster receives, whether the receiver should see a
     // repeat)
     let cases = [
@@ -126,9 +126,9 @@ async fn after_a_restore_an_idempotency_key_is_reused_only_for_the_same_action()
     }
     lost.kill()?;
 
-    let (new, _) = restored(&place, Setup::default()).await?;
+    let (new, _) = restore_server(&place, Setup::default()).await?;
     let client = new.client()?;
-    let earlier = shop.got().len();
+    let earlier = shop.received().len();
     client.cluster_begin_restored("test").await?;
     for ((name, later, is_repeat), before) in cases.into_iter().zip(keys) {
         if let Some((kind, id)) = later {

@@ -15,18 +15,18 @@ pub struct Authority {
 }
 
 /// The files of a certificate.
-pub struct Issued {
+pub struct CertificateFiles {
     pub cert: PathBuf,
     pub key: PathBuf,
 }
 
 impl Authority {
     pub fn new(name: &str) -> Result<Authority> {
-        Authority::until(name, 2100)
+        Authority::expiring_in(name, 2100)
     }
 
     /// Creates an authority whose own certificate expires at the start of `year`.
-    pub fn until(name: &str, year: i32) -> Result<Authority> {
+    pub fn expiring_in(name: &str, year: i32) -> Result<Authority> {
         let mut params = CertificateParams::new(Vec::new())?;
         params.not_after = rcgen::date_time_ymd(year, 1, 1);
         params.distinguished_name.push(DnType::CommonName, name);
@@ -45,7 +45,7 @@ impl Authority {
     }
 
     /// Issues a certificate for an IP address, DNS name or URI.
-    pub fn issue(&self, name: &str) -> Result<Issued> {
+    pub fn issue(&self, name: &str) -> Result<CertificateFiles> {
         let is_uri = name.contains("://");
         let hosts = Vec::from_iter((!is_uri).then(|| name.to_owned()));
         let mut params = CertificateParams::new(hosts)?;
@@ -55,7 +55,7 @@ impl Authority {
         }
         let key = KeyPair::generate()?;
         let stem = name.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
-        let issued = Issued {
+        let issued = CertificateFiles {
             cert: self.directory.path().join(format!("{stem}.pem")),
             key: self.directory.path().join(format!("{stem}.key")),
         };
@@ -65,7 +65,7 @@ impl Authority {
     }
 
     /// Returns the setup of a server that requires TLS, and the files of its certificate.
-    pub fn server(&self) -> Result<(Setup, Issued)> {
+    pub fn server(&self) -> Result<(Setup, CertificateFiles)> {
         let addresses = Addresses::free();
         let issued = self.issue(&addresses.grpc.ip().to_string())?;
         let setup = Setup { addresses: Some(addresses), ..Setup::default() }
@@ -81,7 +81,7 @@ pub fn text(path: &Path) -> String {
 
 /// Runs a command that must exit with `code`. Returns its stdout if `code` is 0, and its stderr
 /// otherwise.
-pub async fn exits(code: i32, command: Command) -> Result<String> {
+pub async fn expect_exit(code: i32, command: Command) -> Result<String> {
     let line = format!("{:?}", command.get_args().collect::<Vec<_>>());
     let ended = output(command).await?;
     let [stdout, stderr] = [&ended.stdout, &ended.stderr].map(|b| String::from_utf8_lossy(b));
@@ -94,7 +94,7 @@ pub async fn exits(code: i32, command: Command) -> Result<String> {
 }
 
 /// Returns whether a command line succeeds on this machine.
-pub fn works(line: &str) -> bool {
+pub fn command_succeeds(line: &str) -> bool {
     let mut shell = Command::new("sh");
     shell.args(["-c", line]);
     let status = shell.stdout(Stdio::null()).stderr(Stdio::null()).status();

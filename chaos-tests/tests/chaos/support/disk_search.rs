@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 /// The length of the prefix that identifies a checkpoint chunk. The prefix includes the chunk's
 /// checksum.
-const FINGERPRINT: usize = 24;
+const FINGERPRINT_BYTES: usize = 24;
 
 /// Where words were found.
 #[derive(Debug, Default)]
@@ -40,7 +40,7 @@ fn decompressed(frame: &[u8]) -> Vec<u8> {
 }
 
 /// Reads a file without its trailing zeros, which take up many megabytes in a preallocated file.
-fn read_used(path: &Path) -> Result<Vec<u8>> {
+fn read_without_trailing_zeros(path: &Path) -> Result<Vec<u8>> {
     const ZEROS: [u8; 4_096] = [0; 4_096];
     let mut bytes = std::fs::read(path)?;
     let unused = bytes.rchunks(ZEROS.len()).take_while(|block| **block == ZEROS);
@@ -72,7 +72,7 @@ pub fn search(dir: &Path, words: &[&str], chunks: &[Vec<u8>]) -> Result<Findings
     let mut paths = Vec::new();
     files(dir, &mut paths)?;
     for path in paths {
-        let bytes = read_used(&path)?;
+        let bytes = read_without_trailing_zeros(&path)?;
         let first = path.strip_prefix(dir)?.iter().next().unwrap_or_default();
         let top = first.to_string_lossy().into_owned();
         let mut is_there = contains(&bytes, words);
@@ -101,7 +101,7 @@ pub fn search(dir: &Path, words: &[&str], chunks: &[Vec<u8>]) -> Result<Findings
     for chunk in stored {
         if contains(&chunk, words) || contains(&decompressed(&chunk[9..]), words) {
             found.places.insert("checkpoints".to_owned());
-            found.chunks.push(chunk[..FINGERPRINT].to_vec());
+            found.chunks.push(chunk[..FINGERPRINT_BYTES].to_vec());
         }
     }
     Ok(found)

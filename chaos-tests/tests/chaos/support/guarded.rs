@@ -14,24 +14,24 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// A cluster with access control enabled. The methods of [`Cluster`] that call a node have no
 /// credentials, so they fail.
-pub struct Guarded {
+pub struct GuardedCluster {
     pub cluster: Cluster,
     /// The token of the cluster-wide service account `root`, a super administrator.
     pub root: String,
 }
 
-impl Guarded {
+impl GuardedCluster {
     /// Starts a single node.
-    pub async fn start() -> Result<Guarded> {
-        Guarded::start_with(1, Setup::default()).await
+    pub async fn start() -> Result<GuardedCluster> {
+        GuardedCluster::start_with(1, Setup::default()).await
     }
 
-    pub async fn start_with(count: usize, setup: Setup) -> Result<Guarded> {
+    pub async fn start_with(count: usize, setup: Setup) -> Result<GuardedCluster> {
         let cluster = Cluster::start(count, setup).await?;
         let open = cluster.client()?;
         let root = new_token(&open.with_workspace("*"), "root", "super_admin").await?;
         open.enable_access(false, "test").await?;
-        Ok(Guarded { cluster, root })
+        Ok(GuardedCluster { cluster, root })
     }
 
     pub fn server(&self) -> &Server {
@@ -50,20 +50,20 @@ impl Guarded {
 
     pub async fn workspace(&self, name: &str) -> Result<()> {
         let create = ["workspace", "create", name];
-        self.ends(&self.root, 0, &create).await.map(drop)
+        self.expect_exit(&self.root, 0, &create).await.map(drop)
     }
 
     /// Creates a service account with this profile in a workspace, or in `*`, and returns its
     /// token.
     pub async fn token(&self, workspace: &str, profile: &str) -> Result<String> {
         let admin = self.admin()?.with_workspace(workspace);
-        new_token(&admin, &unique(profile), profile).await
+        new_token(&admin, &unique_name(profile), profile).await
     }
 
-    /// Like [`Guarded::token`], for an account with exactly these permissions.
+    /// Like [`GuardedCluster::token`], for an account with exactly these permissions.
     pub async fn token_with(&self, workspace: &str, permissions: &[&str]) -> Result<String> {
         let profile = Profile {
-            name: unique("custom"),
+            name: unique_name("custom"),
             permissions: permissions.iter().map(ToString::to_string).collect(),
             ..Profile::default()
         };
@@ -73,8 +73,8 @@ impl Guarded {
     }
 
     /// Runs a command that must exit with `code`, and returns all of its output.
-    pub async fn ends(&self, token: &str, code: i32, args: &[&str]) -> Result<String> {
-        ends(&self.cluster.commands(), token, code, args).await
+    pub async fn expect_exit(&self, token: &str, code: i32, args: &[&str]) -> Result<String> {
+        expect_exit(&self.cluster.commands(), token, code, args).await
     }
 
     /// Runs a command with `--json`.
@@ -84,9 +84,9 @@ impl Guarded {
     }
 }
 
-fn unique(prefix: &str) -> String {
-    static NEXT: AtomicUsize = AtomicUsize::new(1);
-    format!("{prefix}-{}", NEXT.fetch_add(1, Ordering::Relaxed))
+fn unique_name(prefix: &str) -> String {
+    static NEXT_ID: AtomicUsize = AtomicUsize::new(1);
+    format!("{prefix}-{}", NEXT_ID.fetch_add(1, Ordering::Relaxed))
 }
 
 /// Creates a service account in the client's workspace, and returns its token.
@@ -120,7 +120,7 @@ pub async fn run(commands: &Cli, token: &str, args: &[&str]) -> Result<Output> {
 }
 
 /// Like [`run`], for a command that must exit with `code`. Returns all of its output.
-pub async fn ends(commands: &Cli, token: &str, code: i32, args: &[&str]) -> Result<String> {
+pub async fn expect_exit(commands: &Cli, token: &str, code: i32, args: &[&str]) -> Result<String> {
     let output = run(commands, token, args).await?;
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     let status = output.status;

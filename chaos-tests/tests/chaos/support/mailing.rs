@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// Sends one email on every `shop.offer`, and records whether it bounced.
-pub const OFFER: &str = r#"
+pub const OFFER_JOURNEY: &str = r#"
 journey: offer
 entry: [{ on: shop.offer }]
 reentry: { mode: concurrent }
@@ -86,22 +86,27 @@ impl Shop {
     }
 
     /// Sends a signal with attributes, and returns the notes of its receipt.
-    pub async fn tell(&self, kind: &str, who: &str, attributes: Value) -> Result<String> {
-        static NEXT: AtomicU64 = AtomicU64::new(0);
-        let id = NEXT.fetch_add(1, Ordering::Relaxed).to_string();
+    pub async fn send_with_attributes(
+        &self,
+        kind: &str,
+        who: &str,
+        attributes: Value,
+    ) -> Result<String> {
+        static NEXT_ID: AtomicU64 = AtomicU64::new(0);
+        let id = NEXT_ID.fetch_add(1, Ordering::Relaxed).to_string();
         let receipt =
             send(&self.client, signal(kind, &customer(who), &id).attributes(&attributes)?).await?;
         Ok(receipt.notes.join("\n"))
     }
 
     /// Sends a signal for a customer whose address is `WHO@example.org`.
-    pub async fn start(&self, kind: &str, who: &str) -> Result<()> {
+    pub async fn send_with_address(&self, kind: &str, who: &str) -> Result<()> {
         let address = json!({ "email": format!("{who}@example.org") });
-        self.tell(kind, who, address).await.map(drop)
+        self.send_with_attributes(kind, who, address).await.map(drop)
     }
 
     /// Waits until no action is pending, and returns the execution's timeline.
-    pub async fn settled(&self, who: &str, journey: &str) -> Result<String> {
+    pub async fn wait_until_settled(&self, who: &str, journey: &str) -> Result<String> {
         until_execution(&self.client, &customer(who), journey, "has no pending action", |e| {
             e.owed.is_empty()
         })
@@ -123,24 +128,24 @@ impl Shop {
 
     /// Runs a command that must succeed, and returns its output.
     pub async fn run(&self, args: &[&str]) -> Result<String> {
-        self.server.commands().ends(0, args).await
+        self.server.commands().expect_exit(0, args).await
     }
 
     /// The subjects of the messages that arrived for an address, sorted.
     pub fn subjects(&self, address: &str) -> Vec<String> {
-        let got = self.relay.got();
+        let got = self.relay.received();
         let mut subjects: Vec<_> =
             got.iter().filter(|m| m.to == address).map(|m| m.header("Subject")).collect();
         subjects.sort();
         subjects
     }
 
-    /// Starts the [`OFFER`] journey for a customer with this address, and returns whether the email
-    /// arrived.
-    pub async fn offer(&self, who: &str, address: &str) -> Result<bool> {
-        let before = self.relay.got().len();
-        self.tell("shop.offer", who, json!({ "email": address })).await?;
-        self.settled(who, "offer").await?;
-        Ok(self.relay.got().len() > before)
+    /// Starts the [`OFFER_JOURNEY`] journey for a customer with this address, and returns whether
+    /// the email arrived.
+    pub async fn send_offer(&self, who: &str, address: &str) -> Result<bool> {
+        let before = self.relay.received().len();
+        self.send_with_attributes("shop.offer", who, json!({ "email": address })).await?;
+        self.wait_until_settled(who, "offer").await?;
+        Ok(self.relay.received().len() > before)
     }
 }

@@ -113,14 +113,14 @@ impl Files {
 
 /// A server whose workspace `default` has a secret for each credential. The file `token` holds
 /// `secret-token`, and so on.
-pub struct Bench {
+pub struct EndpointFixture {
     pub server: Server,
     pub client: Client,
     pub files: Files,
 }
 
-impl Bench {
-    pub async fn start() -> Result<Bench> {
+impl EndpointFixture {
+    pub async fn start() -> Result<EndpointFixture> {
         let files = Files::new()?;
         for name in ["token", "password", "client_secret", "refresh_token", "webhook_secret"] {
             files.write(&format!("default/{name}"), &format!("secret-{name}\n"))?;
@@ -129,13 +129,13 @@ impl Bench {
             Server::start(files.setup().env("SOJOURN_LOG", "info,sojourn_engine::actions=trace"))
                 .await?;
         let client = server.client()?;
-        Ok(Bench { server, client, files })
+        Ok(EndpointFixture { server, client, files })
     }
 
     /// Runs a command, whose arguments contain no spaces, and checks its exit code.
     pub async fn run(&self, code: i32, command: &str) -> Result<String> {
         let args: Vec<&str> = command.split_whitespace().collect();
-        self.server.commands().ends(code, &args).await
+        self.server.commands().expect_exit(code, &args).await
     }
 
     /// Creates the endpoint `api` with a definition and short retry delays.
@@ -166,7 +166,8 @@ stages:
         publish(&self.client, &text).await
     }
 
-    /// Starts a journey published by [`Bench::journey`], and waits for the execution to end.
+    /// Starts a journey published by [`EndpointFixture::journey`], and waits for the execution to
+    /// end.
     pub async fn call(&self, journey: &str, who: &str) -> Result<Execution> {
         let who = customer(who);
         let kind = format!("{journey}.go");

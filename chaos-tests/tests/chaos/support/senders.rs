@@ -97,7 +97,7 @@ pub async fn use_types(client: &Client, types: &[&str]) -> Result<()> {
 }
 
 /// The latest signals of a hook, without duplicates.
-pub async fn received(client: &Client, hook: &str) -> Result<Vec<Signal>> {
+pub async fn received_signals(client: &Client, hook: &str) -> Result<Vec<Signal>> {
     let latest = ListRecentSignalsRequest { limit: 200, ..Default::default() };
     let signals = client
         .recent_signals(latest)
@@ -111,7 +111,7 @@ pub async fn received(client: &Client, hook: &str) -> Result<Vec<Signal>> {
 }
 
 /// Each signal as `type name=value …`, sorted.
-pub fn described(signals: &[Signal]) -> Vec<String> {
+pub fn describe_signals(signals: &[Signal]) -> Vec<String> {
     let describe = |signal: &Signal| {
         let identifiers = signal.identifiers.iter().map(|i| format!(" {}={}", i.name, i.value));
         format!("{}{}", signal.r#type, identifiers.collect::<String>())

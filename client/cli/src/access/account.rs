@@ -1,6 +1,6 @@
 //! `account`: manages service accounts.
 
-use super::{PlaceArgs, columns, listed, time_or_never, warn_unconfirmed};
+use super::{PlaceArgs, join_or_placeholder, left_aligned_table, time_or_never, warn_unconfirmed};
 use crate::exit::{CliError, Exit};
 use crate::{ActorArgs, GlobalOpts, Output, json, show};
 use serde_json::{Value, json};
@@ -99,9 +99,9 @@ pub(crate) async fn run(
     let client = args.place.client(global).await?;
     match &args.command {
         AccountCommand::List => {
-            list(&client.accounts().await.map_err(CliError::reading)?, output);
+            print_accounts(&client.accounts().await.map_err(CliError::from_query)?, output);
         }
-        AccountCommand::Show { name } => print(&find(&client, name).await?, output),
+        AccountCommand::Show { name } => print(&find_account(&client, name).await?, output),
 
         AccountCommand::Create(settings) => {
             if settings.profiles.is_empty() {
@@ -111,26 +111,27 @@ pub(crate) async fn run(
             }
             let account = settings.apply(ServiceAccount::default());
             let created = client.create_account(account, settings.account.actor.name());
-            saved(&client, created.await?, "created", output).await;
+            report_saved(&client, created.await?, "created", output).await;
         }
 
         AccountCommand::Update(settings) => {
-            let account = settings.apply(find(&client, &settings.account.name).await?);
+            let account = settings.apply(find_account(&client, &settings.account.name).await?);
             let updated = client.put_account(account, settings.account.actor.name());
-            saved(&client, updated.await?, "updated", output).await;
+            report_saved(&client, updated.await?, "updated", output).await;
         }
 
         AccountCommand::Disable(named) | AccountCommand::Enable(named) => {
             let disabled = matches!(args.command, AccountCommand::Disable(_));
-            let account = ServiceAccount { disabled, ..find(&client, &named.name).await? };
+            let account = ServiceAccount { disabled, ..find_account(&client, &named.name).await? };
             let response = client.put_account(account, named.actor.name()).await?;
-            saved(&client, response, if disabled { "disabled" } else { "enabled" }, output).await;
+            report_saved(&client, response, if disabled { "disabled" } else { "enabled" }, output)
+                .await;
         }
 
         AccountCommand::Delete(named) => {
             let response = client.delete_account(&named.name, named.actor.name()).await?;
             if !response.deleted {
-                return Err(missing(&client, &named.name));
+                return Err(account_not_found(&client, &named.name));
             }
 
             if output.json() {
@@ -145,13 +146,16 @@ pub(crate) async fn run(
     Ok(Exit::Done)
 }
 
-async fn find(client: &Client, name: &str) -> Result<ServiceAccount, CliError> {
-    let accounts = client.accounts().await.map_err(CliError::reading)?;
-    accounts.into_iter().find(|account| account.name == name).ok_or_else(|| missing(client, name))
+async fn find_account(client: &Client, name: &str) -> Result<ServiceAccount, CliError> {
+    let accounts = client.accounts().await.map_err(CliError::from_query)?;
+    accounts
+        .into_iter()
+        .find(|account| account.name == name)
+        .ok_or_else(|| account_not_found(client, name))
 }
 
-fn missing(client: &Client, name: &str) -> CliError {
-    CliError::no(match client.workspace() {
+fn account_not_found(client: &Client, name: &str) -> CliError {
+    CliError::failure(match client.workspace() {
         "*" => format!("there is no cluster-wide service account {name:?}"),
         workspace => format!(
             "there is no service account {name:?} in workspace {workspace}; for a cluster-wide one, add --cluster"
@@ -159,7 +163,12 @@ fn missing(client: &Client, name: &str) -> CliError {
     })
 }
 
-async fn saved(client: &Client, response: PutAccountResponse, verb: &str, output: &mut Output) {
+async fn report_saved(
+    client: &Client,
+    response: PutAccountResponse,
+    verb: &str,
+    output: &mut Output,
+) {
     let account = response.account.unwrap_or_default();
     if output.json() {
         output.value(&to_json(&account));
@@ -169,7 +178,7 @@ async fn saved(client: &Client, response: PutAccountResponse, verb: &str, output
 }
 
 /// The account's grants, as `--profile` takes them.
-fn profiles(account: &ServiceAccount) -> String {
+fn grants_text(account: &ServiceAccount) -> String {
     let grants = account.grants.iter().map(|grant| {
         if grant.workspace == account.workspace {
             grant.profile.clone()
@@ -177,27 +186,28 @@ fn profiles(account: &ServiceAccount) -> String {
             format!("{}:{}", grant.workspace, grant.profile)
         }
     });
-    listed(&grants.collect::<Vec<_>>(), "none")
+    join_or_placeholder(&grants.collect::<Vec<_>>(), "none")
 }
 
-fn state(account: &ServiceAccount) -> String {
+fn state_text(account: &ServiceAccount) -> String {
     String::from(if account.disabled { "disabled" } else { "enabled" })
 }
 
-fn list(accounts: &[ServiceAccount], output: &mut Output) {
+fn print_accounts(accounts: &[ServiceAccount], output: &mut Output) {
     if output.json() {
         return output.value(&accounts.iter().map(to_json).collect());
     }
     if accounts.is_empty() {
         return output.talk("no service accounts; create one with `sojourn account create`");
     }
-    let mut table = columns(&["name", "state", "profiles", "sources", "tokens", "last used"]);
+    let mut table =
+        left_aligned_table(&["name", "state", "profiles", "sources", "tokens", "last used"]);
     for account in accounts {
         table.row([
             account.name.clone(),
-            state(account),
-            profiles(account),
-            listed(&account.sources, "any"),
+            state_text(account),
+            grants_text(account),
+            join_or_placeholder(&account.sources, "any"),
             account.tokens.to_string(),
             time_or_never(account.last_used_at),
         ]);
@@ -213,10 +223,10 @@ fn print(account: &ServiceAccount, output: &mut Output) {
     for (label, value) in [
         ("name", account.name.clone()),
         ("description", account.description.clone()),
-        ("state", state(account)),
-        ("profiles", profiles(account)),
-        ("sources", listed(&account.sources, "any")),
-        ("certificates", listed(&account.certificate_names, "none")),
+        ("state", state_text(account)),
+        ("profiles", grants_text(account)),
+        ("sources", join_or_placeholder(&account.sources, "any")),
+        ("certificates", join_or_placeholder(&account.certificate_names, "none")),
         ("tokens", account.tokens.to_string()),
         ("last used", time_or_never(account.last_used_at)),
         ("created", created),

@@ -1,6 +1,6 @@
 //! `profile`: lists and edits the sets of permissions that can be granted.
 
-use super::{PlaceArgs, columns};
+use super::{PlaceArgs, left_aligned_table};
 use crate::exit::{CliError, Exit};
 use crate::{ActorArgs, GlobalOpts, Output};
 use serde_json::{Value, json};
@@ -55,16 +55,16 @@ pub(crate) async fn run(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let client = args.place.client(global).await?;
-    let missing = |name: &str| CliError::no(format!("there is no profile {name:?}"));
+    let missing = |name: &str| CliError::failure(format!("there is no profile {name:?}"));
 
     match args.command {
         ProfileCommand::List => {
-            let all = client.profiles().await.map_err(CliError::reading)?;
-            list(&all.profiles, output);
+            let all = client.profiles().await.map_err(CliError::from_query)?;
+            print_profiles(&all.profiles, output);
         }
 
         ProfileCommand::Show { name } => {
-            let mut all = client.profiles().await.map_err(CliError::reading)?;
+            let mut all = client.profiles().await.map_err(CliError::from_query)?;
             let profile = all
                 .profiles
                 .iter()
@@ -75,13 +75,13 @@ pub(crate) async fn run(
             } else {
                 all.permissions.retain(|permission| profile.permissions.contains(&permission.name));
                 output.data(format_args!("{name}: {}\n", profile.description));
-                permissions(&all.permissions, output);
+                print_permissions(&all.permissions, output);
             }
         }
 
         ProfileCommand::Permissions => {
-            let all = client.profiles().await.map_err(CliError::reading)?;
-            permissions(&all.permissions, output);
+            let all = client.profiles().await.map_err(CliError::from_query)?;
+            print_permissions(&all.permissions, output);
         }
 
         ProfileCommand::Put { name, permissions, description, actor } => {
@@ -112,11 +112,11 @@ pub(crate) async fn run(
     Ok(Exit::Done)
 }
 
-fn list(profiles: &[Profile], output: &mut Output) {
+fn print_profiles(profiles: &[Profile], output: &mut Output) {
     if output.json() {
         return output.value(&profiles.iter().map(to_json).collect());
     }
-    let mut table = columns(&["name", "kind", "description"]);
+    let mut table = left_aligned_table(&["name", "kind", "description"]);
     for profile in profiles {
         let kind = match profile.workspace.as_str() {
             _ if profile.built_in => "built-in",
@@ -128,14 +128,14 @@ fn list(profiles: &[Profile], output: &mut Output) {
     output.data(table);
 }
 
-fn permissions(permissions: &[PermissionInfo], output: &mut Output) {
+fn print_permissions(permissions: &[PermissionInfo], output: &mut Output) {
     if output.json() {
         let all = permissions
             .iter()
             .map(|p| json!({ "name": p.name, "description": p.description, "cluster": p.cluster }));
         return output.value(&all.collect());
     }
-    let mut table = columns(&["permission", "applies to", "allows"]);
+    let mut table = left_aligned_table(&["permission", "applies to", "allows"]);
     for one in permissions {
         let place = if one.cluster { "cluster" } else { "workspace" };
         table.row([one.name.as_str(), place, one.description.as_str()]);

@@ -1,6 +1,6 @@
 //! `token`: manages the tokens of service accounts.
 
-use super::{PlaceArgs, columns, listed, time_or_never, warn_unconfirmed};
+use super::{PlaceArgs, join_or_placeholder, left_aligned_table, time_or_never, warn_unconfirmed};
 use crate::exit::{CliError, Exit};
 use crate::{ActorArgs, GlobalOpts, Output, args, json};
 use serde_json::{Value, json};
@@ -33,10 +33,10 @@ enum TokenCommand {
         /// Token ID, which is the token's first 16 characters
         id: String,
         /// How long the old token keeps working, unless it expires sooner
-        #[arg(long, default_value = "24h", value_name = "TIME", value_parser = period)]
+        #[arg(long, default_value = "24h", value_name = "TIME", value_parser = parse_period)]
         overlap: Duration,
         /// Lifetime of the new token, such as 30d, or never [default: that of the old token]
-        #[arg(long, value_name = "TIME", value_parser = lifetime)]
+        #[arg(long, value_name = "TIME", value_parser = parse_lifetime)]
         expires: Option<TokenLifetime>,
         #[command(flatten)]
         actor: ActorArgs,
@@ -60,7 +60,7 @@ struct NewArgs {
     #[arg(long, value_name = "TEXT")]
     name: Option<String>,
     /// Lifetime, such as 12h or 30d, or never [default: 90d]
-    #[arg(long, value_name = "TIME", value_parser = lifetime)]
+    #[arg(long, value_name = "TIME", value_parser = parse_lifetime)]
     expires: Option<TokenLifetime>,
     /// Restrict the token to this permission; separate several with commas or repeat the flag
     #[arg(long = "permission", value_name = "NAME", value_delimiter = ',')]
@@ -79,21 +79,21 @@ struct NewArgs {
 }
 
 /// Reads a duration that may also be in days.
-pub(crate) fn period(text: &str) -> Result<Duration, String> {
+pub(crate) fn parse_period(text: &str) -> Result<Duration, String> {
     let days = text.strip_suffix('d').and_then(|n| n.parse::<u32>().ok());
     match days {
         Some(days) => Ok(Duration::from_secs(u64::from(days) * 86_400)),
-        None => args::duration(text).map_err(|_| {
+        None => args::parse_duration(text).map_err(|_| {
             format!("{text:?} is not a valid duration, expected one such as 30m, 12h or 90d")
         }),
     }
 }
 
-fn lifetime(text: &str) -> Result<TokenLifetime, String> {
+fn parse_lifetime(text: &str) -> Result<TokenLifetime, String> {
     if text == "never" {
         return Ok(TokenLifetime::Unlimited);
     }
-    match period(text)? {
+    match parse_period(text)? {
         short if short.as_secs() == 0 => {
             Err("expected at least 1s, or never for a token that does not expire".to_owned())
         }
@@ -120,7 +120,7 @@ pub(crate) async fn run(
     match args.command {
         TokenCommand::List { account } => {
             let tokens = client.tokens(account.as_deref()).await;
-            list(&tokens.map_err(CliError::reading)?, output);
+            print_tokens(&tokens.map_err(CliError::from_query)?, output);
         }
 
         TokenCommand::New(new) => {
@@ -134,13 +134,13 @@ pub(crate) async fn run(
             let lifetime = new.expires.unwrap_or_default();
             let created =
                 client.create_token(&account, &name, scope, lifetime, new.actor.name()).await?;
-            reveal(&created.token.unwrap_or_default(), &created.secret, output);
+            print_new_token(&created.token.unwrap_or_default(), &created.secret, output);
         }
 
         TokenCommand::Rotate { id, overlap, expires, actor } => {
             let lifetime = expires.unwrap_or_default();
             let rotated = client.rotate_token(&id, overlap, lifetime, actor.name()).await?;
-            reveal(&rotated.token.unwrap_or_default(), &rotated.secret, output);
+            print_new_token(&rotated.token.unwrap_or_default(), &rotated.secret, output);
             let until = time_or_never(rotated.old.and_then(|old| old.expires_at));
             output.talk(format_args!("the old token {id} is valid until {until}"));
         }
@@ -148,7 +148,7 @@ pub(crate) async fn run(
         TokenCommand::Revoke { id, actor } => {
             let response = client.revoke_token(&id, actor.name()).await?;
             if !response.revoked {
-                return Err(CliError::no(format!(
+                return Err(CliError::failure(format!(
                     "there is no token {id} in {}; check --workspace and --cluster",
                     client.workspace()
                 )));
@@ -168,7 +168,7 @@ pub(crate) async fn run(
 
 /// Prints a new token. Without `--json`, stdout has nothing else, so it can be redirected to a
 /// file.
-fn reveal(token: &ApiToken, secret: &str, output: &mut Output) {
+fn print_new_token(token: &ApiToken, secret: &str, output: &mut Output) {
     if output.json() {
         let mut value = to_json(token);
         value["token"] = secret.into();
@@ -183,7 +183,7 @@ fn reveal(token: &ApiToken, secret: &str, output: &mut Output) {
     ));
 }
 
-fn list(tokens: &[ApiToken], output: &mut Output) {
+fn print_tokens(tokens: &[ApiToken], output: &mut Output) {
     if output.json() {
         return output.value(&tokens.iter().map(to_json).collect());
     }
@@ -191,7 +191,7 @@ fn list(tokens: &[ApiToken], output: &mut Output) {
         return output.talk("no tokens; create one with `sojourn token new ACCOUNT`");
     }
 
-    let mut table = columns(&[
+    let mut table = left_aligned_table(&[
         "id",
         "account",
         "name",
@@ -216,7 +216,7 @@ fn list(tokens: &[ApiToken], output: &mut Output) {
             time_or_never(token.expires_at),
             time_or_never(token.last_used_at),
             token.created_by.clone(),
-            listed(&[scope.permissions, scope.workspaces, scope.sources].concat(), ""),
+            join_or_placeholder(&[scope.permissions, scope.workspaces, scope.sources].concat(), ""),
         ]);
     }
     output.data(table);

@@ -9,11 +9,11 @@ use sojourn_proto::v1::{
 };
 
 /// Turns `ALERT_KIND_STALLED` into `stalled`.
-fn last_word(name: &str) -> String {
+fn enum_suffix(name: &str) -> String {
     name.rsplit('_').next().unwrap_or(name).to_lowercase()
 }
 
-fn state(alert: &Alert) -> &'static str {
+fn state_name(alert: &Alert) -> &'static str {
     match (alert.resolved_at, alert.recovering) {
         (Some(_), _) => "resolved",
         (None, true) => "recovering",
@@ -21,19 +21,19 @@ fn state(alert: &Alert) -> &'static str {
     }
 }
 
-fn span(seconds: u64) -> String {
+fn duration_text(seconds: u64) -> String {
     Span::from_seconds(seconds.cast_signed()).to_string()
 }
 
-fn set(number: u64) -> Option<u64> {
+fn non_zero(number: u64) -> Option<u64> {
     (number > 0).then_some(number)
 }
 
-fn table<const N: usize>(titles: [&str; N]) -> Table {
+fn left_aligned_table<const N: usize>(titles: [&str; N]) -> Table {
     Table::new(&titles.map(|title| (title, Align::Left)))
 }
 
-fn recipient(to: &AlertRecipient) -> String {
+fn recipient_text(to: &AlertRecipient) -> String {
     if to.endpoint.is_empty() {
         return to.email.clone();
     }
@@ -54,16 +54,16 @@ fn recipient_json(to: &AlertRecipient) -> Value {
 fn notification_json(one: &AlertNotification) -> Value {
     json!({
         "recipient": one.recipient.as_ref().map(recipient_json), "resolved": one.resolved,
-        "state": last_word(one.state().as_str_name()), "attempts": one.attempts, "at": json::time(Some(one.at)),
+        "state": enum_suffix(one.state().as_str_name()), "attempts": one.attempts, "at": json::time(Some(one.at)),
         "error": one.error,
     })
 }
 
 fn alert_json(alert: &Alert) -> Value {
     json!({
-        "id": alert.id, "kind": last_word(alert.kind().as_str_name()), "subject": alert.subject, "state": state(alert),
+        "id": alert.id, "kind": enum_suffix(alert.kind().as_str_name()), "subject": alert.subject, "state": state_name(alert),
         "title": alert.title, "description": alert.description, "count": alert.count, "peak": alert.peak,
-        "threshold": set(alert.threshold), "period_seconds": set(alert.period_seconds),
+        "threshold": non_zero(alert.threshold), "period_seconds": non_zero(alert.period_seconds),
         "last_signal": json::time(alert.last_signal), "fired_at": json::time(Some(alert.fired_at)),
         "resolved_at": json::time(alert.resolved_at),
         "notifications": alert.notifications.iter().map(notification_json).collect::<Value>(),
@@ -72,8 +72,8 @@ fn alert_json(alert: &Alert) -> Value {
 
 fn rule_json(rule: &AlertRule) -> Value {
     json!({
-        "kind": last_word(rule.kind().as_str_name()), "subject": rule.subject, "disabled": rule.disabled,
-        "threshold": set(rule.threshold), "period_seconds": set(rule.period_seconds),
+        "kind": enum_suffix(rule.kind().as_str_name()), "subject": rule.subject, "disabled": rule.disabled,
+        "threshold": non_zero(rule.threshold), "period_seconds": non_zero(rule.period_seconds),
     })
 }
 
@@ -84,12 +84,12 @@ pub(super) fn list(alerts: &[Alert], output: &mut Output) {
     if alerts.is_empty() {
         return output.talk("no alerts");
     }
-    let mut rows = table(["id", "state", "kind", "subject", "fired", "description"]);
+    let mut rows = left_aligned_table(["id", "state", "kind", "subject", "fired", "description"]);
     for alert in alerts {
         rows.row([
             alert.id.to_string(),
-            state(alert).to_owned(),
-            last_word(alert.kind().as_str_name()),
+            state_name(alert).to_owned(),
+            enum_suffix(alert.kind().as_str_name()),
             alert.subject.clone(),
             show::time(Some(alert.fired_at)),
             alert.description.clone(),
@@ -106,16 +106,16 @@ pub(super) fn alert(alert: &Alert, output: &mut Output) {
         "{}\n{}\n\nstate     {}\nfired     {}\nresolved  {}",
         alert.title,
         alert.description,
-        state(alert),
+        state_name(alert),
         show::time(Some(alert.fired_at)),
         show::time(alert.resolved_at),
     ));
-    let mut rows = table(["notification", "recipient", "state", "attempts", "error"]);
+    let mut rows = left_aligned_table(["notification", "recipient", "state", "attempts", "error"]);
     for one in &alert.notifications {
         rows.row([
             (if one.resolved { "resolved" } else { "fired" }).to_owned(),
-            one.recipient.as_ref().map(recipient).unwrap_or_default(),
-            last_word(one.state().as_str_name()),
+            one.recipient.as_ref().map(recipient_text).unwrap_or_default(),
+            enum_suffix(one.state().as_str_name()),
             one.attempts.to_string(),
             one.error.clone(),
         ]);
@@ -129,11 +129,11 @@ pub(super) fn notifications(all: &[AlertNotification], output: &mut Output) {
     if output.json() {
         return output.value(&all.iter().map(notification_json).collect());
     }
-    let mut rows = table(["recipient", "result", "error"]);
+    let mut rows = left_aligned_table(["recipient", "result", "error"]);
     for one in all {
         rows.row([
-            one.recipient.as_ref().map(recipient).unwrap_or_default(),
-            last_word(one.state().as_str_name()),
+            one.recipient.as_ref().map(recipient_text).unwrap_or_default(),
+            enum_suffix(one.state().as_str_name()),
             one.error.clone(),
         ]);
     }
@@ -150,7 +150,7 @@ pub(super) fn settings(response: &AlertSettingsResponse, output: &mut Output) {
         let signals = response.signals.iter().map(|signal| {
             json!({
                 "type": signal.r#type, "last_seen": json::time(signal.last_seen),
-                "period_seconds": set(signal.period_seconds), "learned": signal.learned,
+                "period_seconds": non_zero(signal.period_seconds), "learned": signal.learned,
             })
         });
         return output.value(&json!({
@@ -162,7 +162,7 @@ pub(super) fn settings(response: &AlertSettingsResponse, output: &mut Output) {
         }));
     }
 
-    let mut rules = table(["kind", "subject", "threshold", "period", "state"]);
+    let mut rules = left_aligned_table(["kind", "subject", "threshold", "period", "state"]);
     for default in &defaults.rules {
         let (general, specific): (Vec<_>, Vec<_>) = own
             .rules
@@ -170,37 +170,37 @@ pub(super) fn settings(response: &AlertSettingsResponse, output: &mut Output) {
             .filter(|rule| rule.kind == default.kind)
             .partition(|r| r.subject.is_empty());
         let mut all = general.first().map_or(default, |rule| *rule).clone();
-        all.threshold = set(all.threshold).unwrap_or(default.threshold);
-        all.period_seconds = set(all.period_seconds).unwrap_or(default.period_seconds);
+        all.threshold = non_zero(all.threshold).unwrap_or(default.threshold);
+        all.period_seconds = non_zero(all.period_seconds).unwrap_or(default.period_seconds);
 
         for rule in [&all].into_iter().chain(specific) {
             let is_general = rule.subject.is_empty();
             let is_learned = is_general && rule.kind() == AlertKind::Silence;
             let no_period = if is_learned { "learned" } else { "-" };
             rules.row([
-                last_word(rule.kind().as_str_name()),
+                enum_suffix(rule.kind().as_str_name()),
                 (if is_general { "(all)" } else { &rule.subject }).to_owned(),
-                set(rule.threshold).map_or("-".to_owned(), show::count),
-                set(rule.period_seconds).map_or(no_period.to_owned(), span),
+                non_zero(rule.threshold).map_or("-".to_owned(), show::count),
+                non_zero(rule.period_seconds).map_or(no_period.to_owned(), duration_text),
                 (if rule.disabled { "off" } else { "on" }).to_owned(),
             ]);
         }
     }
 
-    let recipients: Vec<_> = own.recipients.iter().map(recipient).collect();
+    let recipients: Vec<_> = own.recipients.iter().map(recipient_text).collect();
     output.data(format_args!(
         "{rules}\n\nAlerts fire after {} and resolve after {}.\nRecipients: {}",
-        span(fire.unwrap_or(0).into()),
-        span(resolve.unwrap_or(0).into()),
+        duration_text(fire.unwrap_or(0).into()),
+        duration_text(resolve.unwrap_or(0).into()),
         if recipients.is_empty() { "none".to_owned() } else { recipients.join(", ") },
     ));
 
-    let mut signals = table(["signal type", "last seen", "allowed silence"]);
+    let mut signals = left_aligned_table(["signal type", "last seen", "allowed silence"]);
     for signal in &response.signals {
         let period = match (signal.period_seconds, signal.learned) {
             (0, _) => "not expected yet".to_owned(),
-            (seconds, true) => format!("{} (learned)", span(seconds)),
-            (seconds, false) => span(seconds),
+            (seconds, true) => format!("{} (learned)", duration_text(seconds)),
+            (seconds, false) => duration_text(seconds),
         };
         signals.row([signal.r#type.clone(), show::time(signal.last_seen), period]);
     }

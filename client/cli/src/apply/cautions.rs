@@ -3,14 +3,14 @@
 use super::local::Objects;
 use super::object::{Kind, Problem};
 use super::plan::{Action, Plan};
-use super::remote::Remote;
+use super::remote::RemoteWorkspace;
 
 /// Returns the warnings for a plan. Re-enabling a disabled endpoint is an error unless `may_enable`
 /// is set.
 pub(super) fn find(
     plan: &Plan,
     local: &Objects,
-    remote: &Remote,
+    remote: &RemoteWorkspace,
     may_enable: bool,
 ) -> Vec<Problem> {
     let mut found = Vec::new();

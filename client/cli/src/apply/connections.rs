@@ -4,13 +4,13 @@
 use super::object::normalize;
 use super::settings::{read_map, write_map};
 use super::yaml::{self, Fields, Parsed, Yaml};
-use super::yaml::{boolean, converted, identifiers, positive, text, texts};
+use super::yaml::{boolean, identifiers, parse_text_with, positive_number, text, texts};
 use crate::{args, show};
 use sojourn_journey::language::document::Node;
 use sojourn_proto::v1::{self, IntegrationParts};
 
 /// The prefix that makes a secret's file path refer to a stored secret instead.
-const STORED: &str = "secret:";
+const STORED_SECRET_PREFIX: &str = "secret:";
 
 /// Parses a secret's location as `(environment variable, file)`. Exactly one of the two is set.
 fn read_secret(node: Node) -> Parsed<(String, String)> {
@@ -21,7 +21,7 @@ fn read_secret(node: Node) -> Parsed<(String, String)> {
         let file: String = fields.or_default("file", text)?;
         let stored = fields.optional("stored", text)?;
         Ok(match stored {
-            Some(name) if file.is_empty() => Some((env, format!("{STORED}{name}"))),
+            Some(name) if file.is_empty() => Some((env, format!("{STORED_SECRET_PREFIX}{name}"))),
             Some(_) => None,
             None => Some((env, file)),
         })
@@ -36,7 +36,7 @@ fn read_secret(node: Node) -> Parsed<(String, String)> {
 
 fn write_secret(env: &str, file: &str) -> Yaml {
     let location = Yaml::map().with("env", env);
-    match file.strip_prefix(STORED) {
+    match file.strip_prefix(STORED_SECRET_PREFIX) {
         Some(name) => location.with("stored", name),
         None => location.with("file", file),
     }
@@ -56,8 +56,8 @@ fn write_credentials(credentials: &[v1::EndpointCredential]) -> Yaml {
 }
 
 fn read_milliseconds(node: Node) -> Parsed<u32> {
-    converted(node, |text| {
-        let ms = u32::try_from(args::duration(text)?.as_millis()).ok();
+    parse_text_with(node, |text| {
+        let ms = u32::try_from(args::parse_duration(text)?.as_millis()).ok();
         ms.filter(|ms| *ms > 0)
             .ok_or_else(|| "expected a duration above 0 and of at most 49 days".to_owned())
     })
@@ -77,12 +77,12 @@ fn endpoint_fields(fields: &mut Fields) -> Parsed<v1::Endpoint> {
         secret_file,
         credentials: fields.or_default("credentials", read_credentials)?,
         timeout_ms: fields.or_default("timeout", read_milliseconds)?,
-        attempts: fields.or_default("attempts", positive)?,
+        attempts: fields.or_default("attempts", positive_number)?,
         backoff_first_ms: fields.or_default("backoff_first", read_milliseconds)?,
         backoff_max_ms: fields.or_default("backoff_max", read_milliseconds)?,
-        concurrency: fields.or_default("concurrency", positive)?,
-        rate: fields.or_default("rate", positive)?,
-        breaker_failures: fields.or_default("breaker_failures", positive)?,
+        concurrency: fields.or_default("concurrency", positive_number)?,
+        rate: fields.or_default("rate", positive_number)?,
+        breaker_failures: fields.or_default("breaker_failures", positive_number)?,
         breaker_pause_ms: fields.or_default("breaker_pause", read_milliseconds)?,
         definition: fields.or_default("definition", text)?,
         ..Default::default()
@@ -140,7 +140,7 @@ fn read_write_key(node: Node) -> Parsed<v1::WriteKey> {
     };
     Fields::read(node, |fields| {
         Ok(v1::WriteKey {
-            browser: fields.required("key", |node| converted(node, is_browser))?,
+            browser: fields.required("key", |node| parse_text_with(node, is_browser))?,
             user_id: fields.or_default("user_id", text)?,
             anonymous_id: fields.or_default("anonymous_id", text)?,
             traits: fields.or_default("traits", texts)?,
@@ -153,8 +153,8 @@ fn read_form(node: Node) -> Parsed<v1::PublicForm> {
         Ok(v1::PublicForm {
             fields: fields.or_default("fields", texts)?,
             redirect: fields.required("redirect", text)?,
-            per_address: fields.or_default("per_address", positive)?,
-            per_source: fields.or_default("per_source", positive)?,
+            per_address: fields.or_default("per_address", positive_number)?,
+            per_source: fields.or_default("per_source", positive_number)?,
         })
     })
 }
@@ -205,7 +205,7 @@ pub(super) fn read_hook(node: Node) -> Parsed<v1::Hook> {
     Fields::read(node, |fields| {
         Ok(v1::Hook {
             name: fields.required("hook", text)?,
-            rate: fields.or_default("rate", positive)?,
+            rate: fields.or_default("rate", positive_number)?,
             ..hook_fields(fields)?
         })
     })
@@ -305,7 +305,7 @@ pub(super) fn read_integration(node: Node) -> Parsed<v1::PutIntegrationRequest> 
     Fields::read(node, |fields| {
         let name = fields.required("integration", text)?;
         let preset = fields.optional("preset", text)?;
-        let parts = fields.optional("only", |node| converted(node, only))?;
+        let parts = fields.optional("only", |node| parse_text_with(node, only))?;
         Ok(v1::PutIntegrationRequest {
             preset: preset.unwrap_or_else(|| name.clone()),
             name,
@@ -313,7 +313,7 @@ pub(super) fn read_integration(node: Node) -> Parsed<v1::PutIntegrationRequest> 
             url: Some(fields.or_default("url", text)?),
             settings: fields.or_default("settings", read_map)?,
             credentials: fields.or_default("credentials", read_credentials)?,
-            rate: fields.optional("rate", positive)?,
+            rate: fields.optional("rate", positive_number)?,
             overrides: Some(fields.or_default("overrides", read_overrides)?),
             files: fields.optional("files", read_preset_files)?,
             ..Default::default()

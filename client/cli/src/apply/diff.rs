@@ -1,14 +1,14 @@
 //! Shows the lines in which two texts differ.
 
 /// The unchanged lines that are shown around a change.
-const CONTEXT: usize = 2;
+const CONTEXT_LINES: usize = 2;
 /// The most pairs of lines that are compared. Beyond it, everything between the first and last
 /// change counts as replaced.
-const COMPARISONS: usize = 4_000_000;
+const MAX_LINE_COMPARISONS: usize = 4_000_000;
 
 /// Each line of both texts in order, marked with `-` if it is removed, `+` if it is added, and
 /// otherwise a space.
-fn marked<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<(char, &'a str)> {
+fn mark_lines<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<(char, &'a str)> {
     let is_same = |(a, b): &(&&str, &&str)| a == b;
     let head = old.iter().zip(new).take_while(is_same).count();
     let tail = old[head..].iter().rev().zip(new[head..].iter().rev()).take_while(is_same).count();
@@ -17,7 +17,7 @@ fn marked<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<(char, &'a str)> {
 
     // `common[i][j]` is the length of the longest common subsequence of `from[i..]` and `to[j..]`.
     let mut common = Vec::new();
-    if from.len().saturating_mul(to.len()) <= COMPARISONS {
+    if from.len().saturating_mul(to.len()) <= MAX_LINE_COMPARISONS {
         common = vec![vec![0_u32; to.len() + 1]; from.len() + 1];
         for (i, a) in from.iter().enumerate().rev() {
             for (j, b) in to.iter().enumerate().rev() {
@@ -54,11 +54,12 @@ fn marked<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<(char, &'a str)> {
 /// The changed lines with their context. `...` stands for the unchanged lines between two changes.
 pub(super) fn diff(before: &str, after: &str) -> Vec<String> {
     let [old, new] = [before, after].map(|text| Vec::from_iter(text.split_inclusive('\n')));
-    let lines = marked(&old, &new);
+    let lines = mark_lines(&old, &new);
     let mut shown = Vec::new();
     let mut last = None;
     for (index, (mark, line)) in lines.iter().enumerate() {
-        let around = index.saturating_sub(CONTEXT)..lines.len().min(index + CONTEXT + 1);
+        let around =
+            index.saturating_sub(CONTEXT_LINES)..lines.len().min(index + CONTEXT_LINES + 1);
         if lines[around].iter().all(|(mark, _)| *mark == ' ') {
             continue;
         }

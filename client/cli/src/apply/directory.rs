@@ -5,13 +5,13 @@ use crate::exit::CliError;
 use std::path::Path;
 
 /// The most files that are read.
-const FILES: usize = 5_000;
+const MAX_FILES: usize = 5_000;
 /// The maximum folder depth. It also stops symlink loops.
-const DEPTH: usize = 8;
+const MAX_FOLDER_DEPTH: usize = 8;
 
-const YAML: [&str; 3] = ["yaml", "yml", "json"];
-const PICTURES: [&str; 4] = ["png", "jpg", "jpeg", "gif"];
-const TEMPLATES: [&str; 4] = ["md", "markdown", "html", "htm"];
+const YAML_EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
+const PICTURE_EXTENSIONS: [&str; 4] = ["png", "jpg", "jpeg", "gif"];
+const TEMPLATE_EXTENSIONS: [&str; 4] = ["md", "markdown", "html", "htm"];
 
 /// A file's name without its folders and extension, and its extension in lower case.
 pub(super) fn split_name(path: &str) -> (&str, String) {
@@ -35,9 +35,9 @@ pub(super) fn kind_of(path: &str) -> Option<Kind> {
             .find(|kind| kind.folder().is_none() && stem.eq_ignore_ascii_case(kind.word()))?,
     };
     let extensions: &[&str] = match kind {
-        Kind::Picture => &PICTURES,
-        Kind::Template => &TEMPLATES,
-        _ => &YAML,
+        Kind::Picture => &PICTURE_EXTENSIONS,
+        Kind::Template => &TEMPLATE_EXTENSIONS,
+        _ => &YAML_EXTENSIONS,
     };
     extensions.contains(&extension.as_str()).then_some(kind)
 }
@@ -63,17 +63,17 @@ struct Scan<'a> {
 /// become problems.
 pub(super) fn read(root: &Path, problems: &mut Vec<Problem>) -> Result<Vec<File>, CliError> {
     let mut scan = Scan { root, files: Vec::new(), problems };
-    scan.folder("")?;
+    scan.visit_folder("")?;
     Ok(scan.files)
 }
 
 impl Scan<'_> {
     /// Visits a folder, whose path is empty or ends with a slash.
-    fn folder(&mut self, folder: &str) -> Result<(), CliError> {
+    fn visit_folder(&mut self, folder: &str) -> Result<(), CliError> {
         let place = self.root.join(folder);
-        let failed = |why: String| CliError::no(format!("{}: {why}", place.display()));
-        if folder.matches('/').count() > DEPTH {
-            return Err(failed(format!("folders nest deeper than {DEPTH} levels")));
+        let failed = |why: String| CliError::failure(format!("{}: {why}", place.display()));
+        if folder.matches('/').count() > MAX_FOLDER_DEPTH {
+            return Err(failed(format!("folders nest deeper than {MAX_FOLDER_DEPTH} levels")));
         }
 
         let mut entries = std::fs::read_dir(&place)
@@ -87,8 +87,8 @@ impl Scan<'_> {
             if is_clutter(&name) {
                 continue;
             }
-            if self.files.len() >= FILES {
-                return Err(failed(format!("there are more than {FILES} files")));
+            if self.files.len() >= MAX_FILES {
+                return Err(failed(format!("there are more than {MAX_FILES} files")));
             }
 
             let is_read = !folder.is_empty() || kind_of_folder(&name).or(kind_of(&name)).is_some();
@@ -96,9 +96,9 @@ impl Scan<'_> {
                 let message = "this link leads outside the directory; replace it with a copy";
                 self.problems.push(Problem::error(&path, message));
             } else if !entry.path().is_dir() {
-                self.file(path, &entry.path());
+                self.visit_file(path, &entry.path());
             } else if !folder.is_empty() || kind_of_folder(&name).is_some() {
-                self.folder(&format!("{path}/"))?;
+                self.visit_folder(&format!("{path}/"))?;
             } else if kind_of_folder(&format!("{name}s")).is_some() {
                 // With --prune, skipping this folder would delete everything in it.
                 let message = format!("rename this folder to `{}s`", name.to_lowercase());
@@ -120,9 +120,9 @@ impl Scan<'_> {
         place.is_symlink() && is_inside() != Some(true)
     }
 
-    fn file(&mut self, path: String, place: &Path) {
+    fn visit_file(&mut self, path: String, place: &Path) {
         if kind_of(&path).is_none() {
-            self.problems.extend(skipped(&path));
+            self.problems.extend(skipped_file_warning(&path));
             return;
         }
         let text = std::fs::metadata(place).and_then(|meta| {
@@ -148,7 +148,7 @@ impl Scan<'_> {
 }
 
 /// A warning about a file that is not read, if its author may have expected it to be.
-fn skipped(path: &str) -> Option<Problem> {
+fn skipped_file_warning(path: &str) -> Option<Problem> {
     let message = match path.split_once('/') {
         Some((folder, _)) if kind_of_folder(folder) == Some(Kind::Template) => {
             "skipped; a template's name ends with .md or .html"
@@ -157,7 +157,7 @@ fn skipped(path: &str) -> Option<Problem> {
             "skipped; a picture's name ends with .png, .jpg, .jpeg or .gif"
         }
         Some(_) => "skipped; a definition's name ends with .yaml, .yml or .json",
-        None if path.split('.').any(|part| YAML.contains(&&*part.to_lowercase())) => {
+        None if path.split('.').any(|part| YAML_EXTENSIONS.contains(&&*part.to_lowercase())) => {
             "skipped; only workspace, identity, contact, alerts, titles and views.yaml are read outside the folders"
         }
         None => return None,

@@ -3,11 +3,11 @@
 //! A part has drifted if the workspace matches neither the directory nor what `apply` last
 //! recorded.
 
-use super::fingerprints::{self, Fingerprints, TESTS, locate};
+use super::fingerprints::{self, Fingerprints, TESTS_KIND, locate};
 use super::local::Objects;
 use super::object::{Key, Kind, Problem, label};
 use super::plan::Plan;
-use super::remote::Remote;
+use super::remote::RemoteWorkspace;
 use crate::exit::CliError;
 use crate::{json, prompt, show};
 use serde_json::{Value, json};
@@ -15,7 +15,7 @@ use sojourn_proto::v1::AppliedDefinition;
 use sojourn_sdk::{Client, Code, Error};
 use std::collections::BTreeMap;
 
-type Records = BTreeMap<String, AppliedDefinition>;
+type AppliedRecords = BTreeMap<String, AppliedDefinition>;
 
 /// What to do about drift.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -34,7 +34,7 @@ impl OnDrift {
         Ok(match answer.unwrap_or_default().trim().to_lowercase().as_str() {
             "k" | "keep" => OnDrift::Keep,
             "o" | "overwrite" => OnDrift::Overwrite,
-            _ => return Err(CliError::no("stopped; nothing was changed")),
+            _ => return Err(CliError::failure("stopped; nothing was changed")),
         })
     }
 }
@@ -65,7 +65,7 @@ impl Drift {
             kind => kind.word(),
         };
         let what = label(kind, &self.name);
-        super::report::plain(&match &self.edit {
+        super::report::strip_control_characters(&match &self.edit {
             Some((editor, at)) => format!(
                 "{what} was {} outside `apply`, by {editor} at {}",
                 self.change,
@@ -114,7 +114,7 @@ pub(super) fn problems(drift: &[Drift], choice: Option<OnDrift>) -> Vec<Problem>
 
 /// Fetches the fingerprints that earlier runs of `apply` recorded. Returns `None` if the cluster
 /// does not support them.
-pub(super) async fn records(client: &Client) -> Result<Option<Records>, Error> {
+pub(super) async fn fetch_records(client: &Client) -> Result<Option<AppliedRecords>, Error> {
     match client.applied().await {
         Err(error)
             if matches!(error.code(), Code::Unsupported) || error.cause() == "earlier_version" =>
@@ -128,13 +128,13 @@ pub(super) async fn records(client: &Client) -> Result<Option<Records>, Error> {
 /// Returns the drift, and the records that need updating once the rehearsed plan has been applied.
 pub(super) fn find(
     local: &Objects,
-    remote: &Remote,
+    remote: &RemoteWorkspace,
     plan: &Plan,
-    records: &Records,
+    records: &AppliedRecords,
     prune: bool,
 ) -> (Vec<Drift>, Fingerprints) {
     let live: Fingerprints =
-        remote.objects.values().flat_map(|(object, _)| fingerprints::of(object)).collect();
+        remote.objects.values().flat_map(|(object, _)| fingerprints::compute(object)).collect();
 
     let is_pruned = |id: &&String| {
         prune
@@ -150,11 +150,12 @@ pub(super) fn find(
         .map(|id| (id.clone(), String::new()))
         .collect();
     for (key, object) in local {
-        let mut object = object.completed(remote.objects.get(key).map(|found| &found.0));
+        let mut object =
+            object.with_omitted_settings(remote.objects.get(key).map(|found| &found.0));
         if let Some(stored) = plan.stored.get(key) {
             object.content = stored.clone();
         }
-        wanted.extend(fingerprints::of(&object));
+        wanted.extend(fingerprints::compute(&object));
     }
 
     let recorded = |id: &str| records.get(id).map_or("", |record| record.fingerprint.as_str());
@@ -162,8 +163,9 @@ pub(super) fn find(
     for (id, new) in &wanted {
         let now = live.get(id).map_or("", String::as_str);
         // Adding tests to a version that has none undoes nothing.
-        let is_safe =
-            now == new.as_str() || now == recorded(id) || (now.is_empty() && id.starts_with(TESTS));
+        let is_safe = now == new.as_str()
+            || now == recorded(id)
+            || (now.is_empty() && id.starts_with(TESTS_KIND));
         let Some((key, name)) = locate(id).filter(|_| !is_safe) else {
             continue;
         };
@@ -187,7 +189,7 @@ pub(super) fn find(
     (found, wanted)
 }
 
-fn last_edit(records: &Records, kind: Kind, name: &str) -> Option<(String, i64)> {
+fn last_edit(records: &AppliedRecords, kind: Kind, name: &str) -> Option<(String, i64)> {
     let kinds = match kind {
         Kind::Integration => vec![kind, Kind::Endpoint, Kind::Hook],
         _ => vec![kind],
@@ -201,10 +203,10 @@ fn last_edit(records: &Records, kind: Kind, name: &str) -> Option<(String, i64)>
 
 /// Implements `--on-drift keep`: returns the local objects with their drifted parts replaced by the
 /// server's. Those parts are removed from `unrecorded`, so that the next run reports them again.
-pub(super) fn keep(
+pub(super) fn keep_server_versions(
     drift: &[Drift],
     local: &Objects,
-    remote: &Remote,
+    remote: &RemoteWorkspace,
     unrecorded: &mut Fingerprints,
 ) -> Objects {
     let mut kept = local.clone();
@@ -213,7 +215,11 @@ pub(super) fn keep(
             locate(id).is_none_or(|part| part.0 != *key || part.1 != name.as_str())
         });
         if let Some((live, _)) = remote.objects.get(key) {
-            fingerprints::copy(name, live, kept.entry(key.clone()).or_insert_with(|| live.clone()));
+            fingerprints::copy_part(
+                name,
+                live,
+                kept.entry(key.clone()).or_insert_with(|| live.clone()),
+            );
         } else {
             kept.remove(key);
         }

@@ -8,12 +8,12 @@ use sojourn_proto::workspace_settings::Setting;
 use std::collections::BTreeMap;
 
 /// The `KIND` in the `KIND/NAME` ID under which a journey's tests are fingerprinted.
-pub(super) const TESTS: &str = "tests";
+pub(super) const TESTS_KIND: &str = "tests";
 
 /// Fingerprints by `KIND/NAME`. A missing or default value has an empty fingerprint.
 pub(super) type Fingerprints = BTreeMap<String, String>;
 
-pub(super) fn of(object: &Object) -> Fingerprints {
+pub(super) fn compute(object: &Object) -> Fingerprints {
     let (kind, name) = object.key();
     let part = |kind: &str, name: &str, text: &str, default: &str| {
         let hash = (text != default).then(|| hex::encode(Sha256::digest(text.as_bytes())));
@@ -39,7 +39,7 @@ pub(super) fn of(object: &Object) -> Fingerprints {
         }
         content => object
             .stored_tests()
-            .map(|tests| part(TESTS, &name, tests, ""))
+            .map(|tests| part(TESTS_KIND, &name, tests, ""))
             .into_iter()
             .chain([part(kind.word(), &name, &content.render(), "{}\n")])
             .collect(),
@@ -50,14 +50,14 @@ pub(super) fn of(object: &Object) -> Fingerprints {
 pub(super) fn locate(id: &str) -> Option<(Key, &str)> {
     let (word, name) = id.split_once('/')?;
     let kind = match word {
-        TESTS => Kind::Journey,
+        TESTS_KIND => Kind::Journey,
         _ => Kind::ALL.into_iter().find(|kind| kind.word() == word)?,
     };
     Some(((kind, kind.folder().map_or("", |_| name).to_owned()), name))
 }
 
 /// Copies the part called `name` from the server's object (`live`) into the local one (`own`).
-pub(super) fn copy(name: &str, live: &Object, own: &mut Object) {
+pub(super) fn copy_part(name: &str, live: &Object, own: &mut Object) {
     match (&mut own.content, &live.content) {
         (Content::Map(own), Content::Map(live)) => {
             own.remove(name);

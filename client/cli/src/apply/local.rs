@@ -16,12 +16,12 @@ pub(super) fn parse(files: &[File], workspace: &str, problems: &mut Vec<Problem>
     let mut versions = BTreeSet::new();
     let mut by_journey: BTreeMap<&str, Vec<File>> = BTreeMap::new();
     for test in tests {
-        let Some(journey) = tested(test, &others) else {
+        let Some(journey) = journey_under_test(test, &others) else {
             let message = "there is no journey for this file; X.test.yaml tests X.yaml or journey.yaml in the same folder";
             problems.push(Problem::error(&test.path, message));
             continue;
         };
-        let test = with_versions(test, &others, &mut versions);
+        let test = inline_versions(test, &others, &mut versions);
         by_journey.entry(&journey.path).or_default().push(test);
     }
 
@@ -38,10 +38,10 @@ pub(super) fn parse(files: &[File], workspace: &str, problems: &mut Vec<Problem>
         let mut varies = false;
         let root = || {
             let mut root = yaml::parse(&file.text)?;
-            varies = yaml::choose(&mut root, workspace)?;
+            varies = yaml::resolve_per_workspace(&mut root, workspace)?;
             Ok(root)
         };
-        let (name, content) = match definition(kind, file, root) {
+        let (name, content) = match parse_definition(kind, file, root) {
             Ok(defined) => defined,
             Err(detail) => {
                 problems.push(Problem { path, detail });
@@ -59,7 +59,7 @@ pub(super) fn parse(files: &[File], workspace: &str, problems: &mut Vec<Problem>
     objects
 }
 
-fn definition(
+fn parse_definition(
     kind: Kind,
     file: &File,
     root: impl FnOnce() -> Parsed<Node>,
@@ -71,7 +71,8 @@ fn definition(
     // Journeys are uploaded verbatim, so `per_workspace` in an action's body would send every
     // workspace's value.
     if kind == Kind::Journey
-        && yaml::parse(&file.text).is_ok_and(|mut node| yaml::choose(&mut node, "") != Ok(false))
+        && yaml::parse(&file.text)
+            .is_ok_and(|mut node| yaml::resolve_per_workspace(&mut node, "") != Ok(false))
     {
         return Err(error_at(
             0,
@@ -85,7 +86,7 @@ fn definition(
     Ok(match kind {
         Kind::Template => (split_name(&file.path).0.to_owned(), text()),
         Kind::Journey | Kind::Audience | Kind::Paths | Kind::Dashboard => {
-            (name(kind, &file.text)?, text())
+            (declared_name(kind, &file.text)?, text())
         }
         Kind::Picture => {
             let data = hex::decode(&file.text).map_err(|why| error_at(0, 0, why.to_string()))?;
@@ -125,7 +126,7 @@ fn entry(map: Node, key: &str) -> Option<Node> {
 }
 
 /// The name in a definition, such as `welcome` in `journey: welcome`.
-fn name(kind: Kind, text: &str) -> Parsed<String> {
+fn declared_name(kind: Kind, text: &str) -> Parsed<String> {
     let key = kind.word();
     // Path definitions and dashboards may use more of YAML than this reader knows, such as anchors.
     let line = text.lines().find(|l| l.starts_with(&format!("{key}:")));
@@ -148,7 +149,7 @@ fn folder(path: &str) -> &str {
 }
 
 /// The journey that a test file tests, by the same rule as in `journey test`.
-fn tested<'a>(test: &File, files: &[&'a File]) -> Option<&'a File> {
+fn journey_under_test<'a>(test: &File, files: &[&'a File]) -> Option<&'a File> {
     let own = split_name(split_name(&test.path).0).0;
     let named = |stem: &str| {
         files.iter().copied().find(|file| {
@@ -174,7 +175,7 @@ fn resolve(from: &str, relative: &str) -> String {
 
 /// Replaces each path under a test file's `versions` with that file's text, because the server
 /// cannot read files. Line numbers stay the same. The paths are added to `used`.
-fn with_versions(test: &File, files: &[&File], used: &mut BTreeSet<String>) -> File {
+fn inline_versions(test: &File, files: &[&File], used: &mut BTreeSet<String>) -> File {
     let root = yaml::parse(&test.text).ok();
     let versions = root.and_then(|root| entry(root, "versions"));
     let Some(document::NodeKind::Map(versions)) = versions.map(|node| node.kind) else {

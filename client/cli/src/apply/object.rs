@@ -192,7 +192,7 @@ impl Object {
 
     /// Returns a copy in which the workspace settings that the file omits are filled in from
     /// `current`.
-    pub fn completed(&self, current: Option<&Object>) -> Object {
+    pub fn with_omitted_settings(&self, current: Option<&Object>) -> Object {
         let mut object = self.clone();
         let current = current.map(|current| &current.content);
         if let (Content::Workspace(new), Some(Content::Workspace(old))) =

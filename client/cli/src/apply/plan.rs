@@ -5,9 +5,9 @@ use super::drift::Drift;
 use super::fingerprints::Fingerprints;
 use super::local::Objects;
 use super::object::{Content, Key, Kind, Object, Problem, label};
-use super::remote::{Remote, RemoteState};
+use super::remote::{RemoteState, RemoteWorkspace};
 use super::secrets;
-use super::step::{self, Reply, Step, Steps};
+use super::step::{self, Reply, Step, StepBuilder};
 use sojourn_proto::v1::DefinitionChange;
 use sojourn_sdk::{Client, DEADLINE_MAX, Error};
 use std::cmp::Reverse;
@@ -96,7 +96,7 @@ pub(super) struct Plan {
 }
 
 /// A definition as the diff shows it.
-fn shown(object: &Object, with_tests: bool) -> String {
+fn diff_text(object: &Object, with_tests: bool) -> String {
     let text = object.content.render();
     match object.stored_tests().filter(|_| with_tests) {
         Some(tests) => format!("{text}\n--- tests\n{tests}"),
@@ -105,22 +105,27 @@ fn shown(object: &Object, with_tests: bool) -> String {
 }
 
 struct Planner<'a> {
-    steps: &'a Steps<'a>,
-    remote: &'a Remote,
+    steps: &'a StepBuilder<'a>,
+    remote: &'a RemoteWorkspace,
     prune: bool,
     plan: Plan,
 }
 
 /// Lists the requests that would make the workspace match the directory, and the checks of its
 /// journeys.
-pub(super) fn compare(local: &Objects, remote: &Remote, steps: &Steps<'_>, prune: bool) -> Plan {
+pub(super) fn compare(
+    local: &Objects,
+    remote: &RemoteWorkspace,
+    steps: &StepBuilder<'_>,
+    prune: bool,
+) -> Plan {
     let mut planner = Planner { steps, remote, prune, plan: Plan::default() };
     let mut objects = Vec::from_iter(local.values());
     objects.sort_by_key(|object| (object.kind, !object.is_layout()));
     for object in objects {
         planner.save(object);
     }
-    planner.delete_others(local);
+    planner.prune_unlisted(local);
     // Journeys are tested last, with the templates and audiences that they will really have.
     for journey in local.values().filter(|object| object.kind == Kind::Journey) {
         planner.check(journey);
@@ -134,7 +139,7 @@ impl Planner<'_> {
         let current = found.map(|(object, _)| object);
         let state = found.map(|(_, state)| state.clone()).unwrap_or_default();
         let content = current.map(|object| &object.content);
-        let object = &object.completed(current);
+        let object = &object.with_omitted_settings(current);
 
         if let (Content::Map(new), Some(Content::Map(old))) = (&object.content, content) {
             return match object.kind {
@@ -142,14 +147,14 @@ impl Planner<'_> {
                 _ => self.save_titles(object, new, old),
             };
         }
-        if let Some(why) = self.refusal(object, current, &state) {
+        if let Some(why) = self.reason_to_refuse(object, current, &state) {
             return self.plan.problems.push(Problem::error(&object.path, why));
         }
 
         // A version's tests cannot be removed, so a journey without a test file keeps them.
         let with_tests = !object.tests.is_empty();
-        let before = current.map(|current| shown(current, with_tests));
-        let after = shown(object, with_tests);
+        let before = current.map(|current| diff_text(current, with_tests));
+        let after = diff_text(object, with_tests);
         if before.as_ref() == Some(&after) {
             return;
         }
@@ -176,7 +181,7 @@ impl Planner<'_> {
     }
 
     /// Explains why an object must not be saved, although the server would accept it.
-    fn refusal(
+    fn reason_to_refuse(
         &self,
         object: &Object,
         current: Option<&Object>,
@@ -184,7 +189,7 @@ impl Planner<'_> {
     ) -> Option<String> {
         let kind = object.kind.word();
         let name = &object.name;
-        if self.remote.owned.contains(&object.key()) {
+        if self.remote.integration_parts.contains(&object.key()) {
             return Some(format!(
                 "{kind} {name} belongs to the integration {name}; change it under `overrides` in that integration's file"
             ));
@@ -261,7 +266,7 @@ impl Planner<'_> {
         }
     }
 
-    fn delete_others(&mut self, local: &Objects) {
+    fn prune_unlisted(&mut self, local: &Objects) {
         let others = self
             .remote
             .objects
@@ -276,7 +281,7 @@ impl Planner<'_> {
             match step.filter(|_| self.prune) {
                 Some(step) => self.plan.changes.push(Change {
                     path: String::new(),
-                    before: shown(object, false),
+                    before: diff_text(object, false),
                     ..Change::new(Some(Action::Delete), object, step)
                 }),
                 None => (self.plan.unlisted).push((object.kind.word(), object.name.clone())),
@@ -301,7 +306,11 @@ impl Planner<'_> {
 impl Plan {
     /// Dry-runs every request on the server. Adds the problems found to the plan, and drops the
     /// changes that have no effect.
-    pub async fn rehearse(&mut self, client: &Client, remote: &Remote) -> Result<(), Error> {
+    pub async fn rehearse(
+        &mut self,
+        client: &Client,
+        remote: &RemoteWorkspace,
+    ) -> Result<(), Error> {
         let mut steps = Vec::from_iter(self.changes.iter().map(|change| change.step.to_proto()));
         let affects_emails = |change: &Change| {
             change.action.is_some() && matches!(change.key.0, Kind::Template | Kind::Journey)
@@ -327,7 +336,7 @@ impl Plan {
                 None => {
                     let mut reply = (change.step.read)(result.response)?;
                     if let Some(saved) = &mut reply.saved {
-                        secrets::make_relative(saved, remote.home.as_deref());
+                        secrets::make_relative(saved, remote.secrets_dir.as_deref());
                         change.after = saved.render();
                         self.stored.insert(change.key.clone(), saved.clone());
                         // The update changes nothing once the server has normalised it, for example

@@ -6,7 +6,7 @@ use super::object::{Content, File, Kind, Object, Problem};
 use super::remote::{self, RemoteState};
 use super::{report, secrets};
 use crate::exit::{CliError, Exit};
-use crate::show::count_of;
+use crate::show::count_with_noun;
 use crate::{GlobalOpts, Output};
 use serde_json::json;
 use std::io::Write as _;
@@ -43,14 +43,15 @@ pub(crate) async fn run(
         );
     }
     let client = global.client().await?;
-    let remote = remote::read(&client, &Kind::ALL.into()).await.map_err(CliError::reading)?;
+    let remote = remote::read(&client, &Kind::ALL.into()).await.map_err(CliError::from_query)?;
 
     let mut files = Vec::new();
     let mut exit = Exit::Done;
     for (key, (object, state)) in &remote.objects {
-        let existing = local.remove(key).map(|own| own.completed(Some(object)));
+        let existing = local.remove(key).map(|own| own.with_omitted_settings(Some(object)));
         let path = &existing.as_ref().unwrap_or(object).path;
-        let warnings = omission(object, state).into_iter().chain(exposures(object));
+        let warnings =
+            omitted_state_warning(object, state).into_iter().chain(secret_warnings(object));
         problems.extend(warnings.map(|why| Problem::warning(path, why)));
         for (file, replaces) in changed_files(object, existing.as_ref()) {
             if args.force && existing.as_ref().is_some_and(|own| own.varies) {
@@ -72,7 +73,7 @@ pub(crate) async fn run(
     }
     let stale = "the workspace does not have this; delete the file unless you mean to apply it";
     problems.extend(local.values().map(|one| Problem::warning(&one.path, stale)));
-    report::problems(root, &problems, output);
+    report::print_file_problems(root, &problems, output);
 
     let is_refused = problems.iter().any(Problem::is_error);
     let mut written = Vec::new();
@@ -80,7 +81,8 @@ pub(crate) async fn run(
         let place = root.join(&file.path);
         match kind_of(&file.path) {
             Some(Kind::Picture) => {
-                let data = hex::decode(&file.text).map_err(|why| CliError::no(why.to_string()))?;
+                let data =
+                    hex::decode(&file.text).map_err(|why| CliError::failure(why.to_string()))?;
                 write(&place, &data)?;
             }
             _ => write(&place, file.text.as_bytes())?,
@@ -95,9 +97,9 @@ pub(crate) async fn run(
         output.value(&json!({ "written": written, "problems": problems }));
     }
     if is_refused {
-        return Err(CliError::no("nothing was written because of the errors above"));
+        return Err(CliError::failure("nothing was written because of the errors above"));
     }
-    output.talk(format_args!("wrote {}", count_of(written.len(), "file")));
+    output.talk(format_args!("wrote {}", count_with_noun(written.len(), "file")));
     Ok(exit)
 }
 
@@ -130,7 +132,7 @@ fn changed_files(saved: &Object, existing: Option<&Object>) -> Vec<(File, bool)>
 }
 
 /// Warns of state that would make the files behave differently in another workspace.
-fn omission(object: &Object, state: &RemoteState) -> Option<String> {
+fn omitted_state_warning(object: &Object, state: &RemoteState) -> Option<String> {
     let kind = object.kind.word();
     let name = &object.name;
     let unrecorded = "but files don't record that, so in a new workspace `apply` will";
@@ -146,11 +148,11 @@ fn omission(object: &Object, state: &RemoteState) -> Option<String> {
 
 /// Warns about URLs that may contain secrets, and about absolute secret paths that another
 /// workspace should not reuse.
-fn exposures(object: &Object) -> Vec<String> {
+fn secret_warnings(object: &Object) -> Vec<String> {
     let mut content = object.content.clone();
     let mut found = Vec::new();
     let has_url = matches!(object.kind, Kind::Endpoint | Kind::Integration);
-    if has_url && content.render().lines().any(|line| secrets::masked(line).is_some()) {
+    if has_url && content.render().lines().any(|line| secrets::mask_url_line(line).is_some()) {
         found.push("a URL here may contain a secret; if so, store it as the credential `url` before you commit this".to_owned());
     }
     if secrets::files(&mut content).iter().any(|file| file.starts_with('/')) {
@@ -178,6 +180,6 @@ fn write(place: &Path, data: &[u8]) -> Result<(), CliError> {
         .and_then(|()| std::fs::rename(&temporary, place))
         .map_err(|error| {
             let _ = std::fs::remove_file(&temporary);
-            CliError::no(format!("cannot write {}: {error}", place.display()))
+            CliError::failure(format!("cannot write {}: {error}", place.display()))
         })
 }

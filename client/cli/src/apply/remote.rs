@@ -22,22 +22,25 @@ pub(super) struct RemoteState {
 
 /// A workspace as it is now.
 #[derive(Default)]
-pub(super) struct Remote {
+pub(super) struct RemoteWorkspace {
     pub objects: BTreeMap<Key, (Object, RemoteState)>,
     /// The revisions of the saved views.
     pub views: BTreeMap<String, u64>,
     /// The hooks and endpoints that belong to integrations, which are not among the objects.
-    pub owned: BTreeSet<Key>,
+    pub integration_parts: BTreeSet<Key>,
     /// The workspace's directory of secrets, to which the objects' paths are relative.
-    pub home: Option<String>,
+    pub secrets_dir: Option<String>,
 }
 
 /// Reads the objects of these kinds. Drafts are left out.
-pub(super) async fn read(client: &Client, kinds: &BTreeSet<Kind>) -> Result<Remote, Error> {
-    let mut remote = Remote::default();
+pub(super) async fn read(
+    client: &Client,
+    kinds: &BTreeSet<Kind>,
+) -> Result<RemoteWorkspace, Error> {
+    let mut remote = RemoteWorkspace::default();
     let has_parts = [Kind::Integration, Kind::Endpoint, Kind::Hook];
     if has_parts.iter().any(|kind| kinds.contains(kind)) {
-        remote.home = secrets::home(client).await;
+        remote.secrets_dir = secrets::find_secrets_dir(client).await;
         remote.read_kind(client, Kind::Integration).await?;
     }
     for kind in kinds.iter().filter(|kind| **kind != Kind::Integration) {
@@ -46,7 +49,7 @@ pub(super) async fn read(client: &Client, kinds: &BTreeSet<Kind>) -> Result<Remo
     Ok(remote)
 }
 
-fn text(text: &str) -> Content {
+fn text_content(text: &str) -> Content {
     Content::Text(normalize(text))
 }
 
@@ -56,9 +59,9 @@ fn is_html(content: &Content) -> bool {
     text.lines().any(starts)
 }
 
-impl Remote {
+impl RemoteWorkspace {
     fn add(&mut self, kind: Kind, name: &str, mut content: Content) -> &mut (Object, RemoteState) {
-        secrets::make_relative(&mut content, self.home.as_deref());
+        secrets::make_relative(&mut content, self.secrets_dir.as_deref());
         let path = match kind.folder() {
             None => format!("{}.yaml", kind.word()),
             Some(folder) if kind == Kind::Picture => format!("{folder}/{name}"),
@@ -87,7 +90,7 @@ impl Remote {
 
             Kind::Contact => {
                 if let Some(policy) = client.contact_policy().await? {
-                    self.add(kind, "", text(&policy.text));
+                    self.add(kind, "", text_content(&policy.text));
                 }
             }
 
@@ -118,7 +121,7 @@ impl Remote {
                 for endpoint in client.endpoints().await? {
                     let name = endpoint.name.clone();
                     let is_off = endpoint.disabled.is_some();
-                    if !self.owned.contains(&(kind, name.clone())) {
+                    if !self.integration_parts.contains(&(kind, name.clone())) {
                         let (_, state) = self.add(kind, &name, Content::Endpoint(endpoint.into()));
                         state.is_off = is_off;
                     }
@@ -128,7 +131,7 @@ impl Remote {
             Kind::Hook => {
                 for hook in client.hooks().await? {
                     let name = hook.name.clone();
-                    if !self.owned.contains(&(kind, name.clone())) {
+                    if !self.integration_parts.contains(&(kind, name.clone())) {
                         self.add(kind, &name, Content::Hook(hook.into()));
                     }
                 }
@@ -156,7 +159,8 @@ impl Remote {
             Kind::Template => {
                 for listed in client.templates().await? {
                     if let Some(saved) = client.template(&listed.name).await? {
-                        self.add(kind, &saved.name, text(&saved.text)).1.revision = saved.revision;
+                        self.add(kind, &saved.name, text_content(&saved.text)).1.revision =
+                            saved.revision;
                     }
                 }
             }
@@ -164,21 +168,23 @@ impl Remote {
             Kind::Audience => {
                 for listed in client.audiences().await?.audiences {
                     if let Some(saved) = client.audience(&listed.name).await?.audience {
-                        self.add(kind, &saved.name, text(&saved.text)).1.revision = saved.revision;
+                        self.add(kind, &saved.name, text_content(&saved.text)).1.revision =
+                            saved.revision;
                     }
                 }
             }
 
             Kind::Dashboard => {
                 for saved in client.dashboards().await? {
-                    self.add(kind, &saved.name, text(&saved.text)).1.revision = saved.revision;
+                    self.add(kind, &saved.name, text_content(&saved.text)).1.revision =
+                        saved.revision;
                 }
             }
 
             Kind::Paths => {
                 for listed in client.path_definitions().await? {
                     let saved = client.path_definition(&listed.name).await?;
-                    self.add(kind, &saved.name, text(&saved.text)).1.is_off = !saved.active;
+                    self.add(kind, &saved.name, text_content(&saved.text)).1.is_off = !saved.active;
                 }
             }
 
@@ -199,10 +205,10 @@ impl Remote {
         for saved in client.integrations().await? {
             let name = saved.name.clone();
             if saved.incoming {
-                self.owned.insert((Kind::Hook, name.clone()));
+                self.integration_parts.insert((Kind::Hook, name.clone()));
             }
             if saved.outgoing {
-                self.owned.insert((Kind::Endpoint, name.clone()));
+                self.integration_parts.insert((Kind::Endpoint, name.clone()));
             }
 
             let is_off = saved.outgoing && disabled.iter().any(|endpoint| endpoint.name == name);
@@ -217,7 +223,7 @@ impl Remote {
 
     fn add_journey(&mut self, name: &str, live: v1::GetJourneyResponse) {
         let info = live.journey.unwrap_or_default();
-        let (object, state) = self.add(Kind::Journey, name, text(&live.text));
+        let (object, state) = self.add(Kind::Journey, name, text_content(&live.text));
         state.revision = live.version.into();
         state.rollout = info.rollout;
         state.is_off = info.state() != v1::JourneyState::Active;

@@ -3,14 +3,14 @@
 use super::object::{Problem, label};
 use super::plan::{Action, Change, Plan};
 use super::{diff, secrets};
-use crate::problems::tell_all;
-use crate::show::count_of;
+use crate::problems::print_problems;
+use crate::show::count_with_noun;
 use crate::{Output, json};
 use serde_json::{Value, json};
 use std::path::Path;
 
 /// The maximum number of names to print when listing objects that exist only on the server.
-const NAMED: usize = 5;
+const MAX_NAMES_LISTED: usize = 5;
 
 /// What became of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,28 +46,28 @@ fn verb(change: &Change) -> &'static str {
 
 /// Replaces control characters, so that text from the server cannot inject terminal escape
 /// sequences.
-pub(super) fn plain(text: &str) -> String {
+pub(super) fn strip_control_characters(text: &str) -> String {
     text.replace(|c: char| c.is_control() && c != '\t', " ")
 }
 
 /// The diff of a change, without the secrets that a URL may contain.
-fn lines(change: &Change) -> Vec<String> {
+fn masked_diff(change: &Change) -> Vec<String> {
     let lines = diff::diff(&change.before, &change.after).into_iter();
     let has_url = matches!(change.kind, "endpoint" | "integration");
-    let mask = |line: String| secrets::masked(&line).filter(|_| has_url).unwrap_or(line);
+    let mask = |line: String| secrets::mask_url_line(&line).filter(|_| has_url).unwrap_or(line);
     lines.map(mask).collect()
 }
 
-fn file(root: &Path, path: &str) -> String {
+fn display_path(root: &Path, path: &str) -> String {
     match path {
         "" => root.display().to_string(),
         path => root.join(path).display().to_string(),
     }
 }
 
-pub(super) fn problems(root: &Path, problems: &[Problem], output: &mut Output) {
-    tell_all(
-        problems.iter().map(|problem| (file(root, &problem.path), problem.detail.clone())),
+pub(super) fn print_file_problems(root: &Path, problems: &[Problem], output: &mut Output) {
+    print_problems(
+        problems.iter().map(|problem| (display_path(root, &problem.path), problem.detail.clone())),
         output,
     );
 }
@@ -75,28 +75,28 @@ pub(super) fn problems(root: &Path, problems: &[Problem], output: &mut Output) {
 pub(super) fn problems_json(root: &Path, problems: &[Problem]) -> Value {
     let each = problems.iter().map(|problem| {
         let mut value = json::problem(&problem.detail);
-        value["file"] = file(root, &problem.path).into();
+        value["file"] = display_path(root, &problem.path).into();
         value
     });
     each.collect()
 }
 
 /// Prints the changes of a dry run, with a diff of each update.
-pub(super) fn preview(changes: &[Change], output: &mut Output) {
+pub(super) fn print_preview(changes: &[Change], output: &mut Output) {
     for change in changes {
-        output.data(plain(&format!("{} {}", verb(change), change.label())));
+        output.data(strip_control_characters(&format!("{} {}", verb(change), change.label())));
         if change.action == Some(Action::Update) {
-            for line in lines(change) {
-                output.data(format_args!("    {}", plain(&line).trim_end()));
+            for line in masked_diff(change) {
+                output.data(format_args!("    {}", strip_control_characters(&line).trim_end()));
             }
         }
     }
 }
 
-pub(super) fn results(changes: &[Change], statuses: &[Status], output: &mut Output) {
+pub(super) fn print_results(changes: &[Change], statuses: &[Status], output: &mut Output) {
     for (change, status) in changes.iter().zip(statuses) {
         let verb = verb(change);
-        let label = plain(&change.label());
+        let label = strip_control_characters(&change.label());
         output.data(match status {
             Status::Applied => format!("{verb}d {label}"),
             Status::Failed => format!("failed: {verb} {label}"),
@@ -114,18 +114,19 @@ pub(super) fn results(changes: &[Change], statuses: &[Status], output: &mut Outp
     }
 }
 
-pub(super) fn unlisted(plan: &Plan, output: &mut Output) {
+pub(super) fn print_unlisted(plan: &Plan, output: &mut Output) {
     let count = plan.unlisted.len();
     let all = plan.unlisted.iter();
-    let mut names = Vec::from_iter(all.take(NAMED).map(|(kind, name)| label(kind, name)));
-    if count > NAMED {
-        names.push(format!("and {} more", count - NAMED));
+    let mut names =
+        Vec::from_iter(all.take(MAX_NAMES_LISTED).map(|(kind, name)| label(kind, name)));
+    if count > MAX_NAMES_LISTED {
+        names.push(format!("and {} more", count - MAX_NAMES_LISTED));
     }
     if count > 0 {
         output.talk(format_args!(
             "kept {} without a file, which --prune would delete: {}",
-            count_of(count, "object"),
-            plain(&names.join(", "))
+            count_with_noun(count, "object"),
+            strip_control_characters(&names.join(", "))
         ));
     }
 }
@@ -135,8 +136,8 @@ pub(super) fn to_json(root: &Path, plan: &Plan, statuses: &[Status], dry_run: bo
         let status = statuses.get(index).copied().unwrap_or(Status::NotApplied);
         let path = Some(&change.path).filter(|path| !path.is_empty());
         json!({
-            "action": verb(change), "kind": change.kind, "name": change.name, "file": path.map(|path| file(root, path)),
-            "status": status.word(), "diff": lines(change),
+            "action": verb(change), "kind": change.kind, "name": change.name, "file": path.map(|path| display_path(root, path)),
+            "status": status.word(), "diff": masked_diff(change),
         })
     });
     let unlisted = plan.unlisted.iter().map(|(kind, name)| json!({ "kind": kind, "name": name }));

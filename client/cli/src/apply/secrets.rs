@@ -1,31 +1,31 @@
 //! Keeps secrets and workspace-specific secret paths out of files and logs.
 
 use super::object::Content;
-use super::step::Steps;
+use super::step::StepBuilder;
 use sojourn_proto::v1;
 use sojourn_sdk::Client;
 
 /// A relative path that the server is asked to resolve.
-const PROBE: &str = "sojourn_apply_probe";
+const PROBE_PATH: &str = "sojourn_apply_probe";
 /// The minimum length at which a URL path segment is treated as a possible token.
-const TOKEN_CHARS: usize = 20;
+const MIN_TOKEN_CHARS: usize = 20;
 
 /// Finds the workspace's directory under `secrets.dir`, with its last separator, by rehearsing a
 /// hook whose secret has a relative path. `None` if there is no such directory, or the caller may
 /// not define hooks.
-pub(super) async fn home(client: &Client) -> Option<String> {
-    let steps = Steps { workspace: client.workspace(), actor: PROBE, note: "" };
+pub(super) async fn find_secrets_dir(client: &Client) -> Option<String> {
+    let steps = StepBuilder { workspace: client.workspace(), actor: PROBE_PATH, note: "" };
     let step = steps.save_hook(v1::Hook {
-        name: PROBE.to_owned(),
-        r#type: PROBE.to_owned(),
+        name: PROBE_PATH.to_owned(),
+        r#type: PROBE_PATH.to_owned(),
         customer: vec![v1::Identifier { name: "id".to_owned(), value: "/id".to_owned() }],
-        check: Some(v1::HookCheck { secret_file: PROBE.to_owned(), ..Default::default() }),
+        check: Some(v1::HookCheck { secret_file: PROBE_PATH.to_owned(), ..Default::default() }),
         ..Default::default()
     });
     let response =
         client.rehearse(client.workspace(), vec![step.to_proto()]).await.ok()?.pop()?.response;
     let mut hook = (step.read)(response).ok()?.saved?;
-    let home = files(&mut hook).pop()?.strip_suffix(PROBE)?.to_owned();
+    let home = files(&mut hook).pop()?.strip_suffix(PROBE_PATH)?.to_owned();
     (!home.is_empty()).then_some(home)
 }
 
@@ -69,12 +69,12 @@ pub(super) fn make_relative(content: &mut Content, home: Option<&str>) {
 
 /// For a line such as `url: https://host/TOKEN`, the same line without what may be a secret. `None`
 /// for any other line.
-pub(super) fn masked(line: &str) -> Option<String> {
+pub(super) fn mask_url_line(line: &str) -> Option<String> {
     let (start, url) = line.split_once("url: ")?;
     let (scheme, rest) = url.split_once("://")?;
     let (host, path) = rest.split_at(rest.find(['/', '?'])?);
     let is_token =
-        |part: &str| part.len() >= TOKEN_CHARS && part.contains(|c: char| c.is_ascii_digit());
+        |part: &str| part.len() >= MIN_TOKEN_CHARS && part.contains(|c: char| c.is_ascii_digit());
     let is_secret = path.contains('?') || path.split('/').any(is_token);
     let scheme = scheme.trim_start_matches('"');
     is_secret.then(|| format!("{start}url: {scheme}://{host}/(hidden)"))

@@ -1,7 +1,9 @@
 //! Reads and writes the settings files: `workspace.yaml`, `identity.yaml`, `alerts.yaml`,
 //! `titles.yaml` and `views.yaml`.
 
-use super::yaml::{self, Fields, Parsed, Yaml, boolean, converted, list, positive, text, texts};
+use super::yaml::{
+    self, Fields, Parsed, Yaml, boolean, list, parse_text_with, positive_number, text, texts,
+};
 use sojourn_journey::data::time::Span;
 use sojourn_journey::language::document::Node;
 use sojourn_proto::v1::{self, AlertKind};
@@ -122,8 +124,8 @@ fn write_company(company: &v1::Company) -> Yaml {
 
 pub(super) fn read_identity(node: Node) -> Parsed<v1::IdentitySettings> {
     let identifier = |node| {
-        converted(node, |text| {
-            let (name, value) = crate::credentials::assignment(text)?;
+        parse_text_with(node, |text| {
+            let (name, value) = crate::credentials::parse_assignment(text)?;
             Ok(v1::Identifier { name, value })
         })
     };
@@ -146,7 +148,7 @@ pub(super) fn write_identity(settings: &v1::IdentitySettings) -> Yaml {
 }
 
 fn read_seconds(node: Node) -> Parsed<u32> {
-    converted(node, crate::alert::seconds)
+    parse_text_with(node, crate::alert::parse_seconds)
 }
 
 fn write_seconds(seconds: u64) -> Yaml {
@@ -161,12 +163,12 @@ fn read_rule(node: Node) -> Parsed<v1::AlertRule> {
             format!("{text:?} is not a kind of alert: expected stalled, silence, failures, overrides, ceiling or late")
         })
     };
-    let period = |node| converted(node, crate::alert::period);
+    let period = |node| parse_text_with(node, crate::alert::parse_period);
     Fields::read(node, |fields| {
         Ok(v1::AlertRule {
-            kind: fields.required("kind", |node| converted(node, kind))?.into(),
+            kind: fields.required("kind", |node| parse_text_with(node, kind))?.into(),
             subject: fields.or_default("subject", text)?,
-            threshold: fields.or_default("threshold", positive)?,
+            threshold: fields.or_default("threshold", positive_number)?,
             period_seconds: fields.or_default("period", period)?.into(),
             disabled: fields.or_default("disabled", boolean)?,
         })

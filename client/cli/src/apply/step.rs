@@ -46,7 +46,7 @@ impl Reply {
     }
 }
 
-fn ignore<T>(_: T) -> Reply {
+fn ignore_response<T>(_: T) -> Reply {
     Reply::default()
 }
 
@@ -88,7 +88,7 @@ fn step<R: Rpc>(_: R, request: R::Request, read: fn(R::Response) -> Reply) -> St
 }
 
 /// Builds the requests of one run.
-pub(super) struct Steps<'a> {
+pub(super) struct StepBuilder<'a> {
     pub workspace: &'a str,
     pub actor: &'a str,
     /// Stored with new versions of journeys and path definitions.
@@ -110,7 +110,7 @@ macro_rules! request {
     }};
 }
 
-impl Steps<'_> {
+impl StepBuilder<'_> {
     /// Saves an object over `current`. Titles and views have their own methods.
     pub fn save(&self, object: &Object, current: Option<&Content>, state: &RemoteState) -> Step {
         match object.content.clone() {
@@ -174,7 +174,7 @@ impl Steps<'_> {
         let put = |data: Bytes| {
             let request =
                 request!(self, PutPictureRequest { name: name.to_owned(), data, replace: true });
-            step(rpc::pictures::Put, request, ignore)
+            step(rpc::pictures::Put, request, ignore_response)
         };
         let sample = Some(put(data.slice(..data.len().min(PICTURE_SAMPLE_BYTES))).request);
         Step { sample, ..put(data) }
@@ -241,7 +241,7 @@ impl Steps<'_> {
             Kind::Paths => step(
                 rpc::paths::PublishDefinition,
                 request!(self, PublishDefinitionRequest { text, note }),
-                ignore,
+                ignore_response,
             ),
             // The contact policy is the only other text.
             _ => step(
@@ -277,7 +277,7 @@ impl Steps<'_> {
         let titles = titles.into_iter();
         let titles = Vec::from_iter(titles.map(|(r#type, title)| v1::TypeTitle { r#type, title }));
         let request = request!(self, PutTitlesRequest { titles });
-        step(rpc::signals::PutTitles, request, ignore)
+        step(rpc::signals::PutTitles, request, ignore_response)
     }
 
     pub fn save_view(&self, name: &str, address: &str, expected_revision: u64) -> Step {
@@ -291,14 +291,14 @@ impl Steps<'_> {
         let name = name.to_owned();
         let change = i32::from(change);
         let request = request!(self, ChangeDefinitionRequest { name, change });
-        step(rpc::paths::ChangeDefinition, request, ignore)
+        step(rpc::paths::ChangeDefinition, request, ignore_response)
     }
 
     /// Deletes an object, or one view; `None` for settings and pictures, which are never deleted.
     pub fn delete(&self, kind: Kind, name: &str) -> Option<Step> {
         macro_rules! delete {
             ($method:path, $request:ident, $field:ident) => {
-                step($method, request!(self, $request { $field: name.to_owned() }), ignore)
+                step($method, request!(self, $request { $field: name.to_owned() }), ignore_response)
             };
         }
         Some(match kind {
@@ -330,7 +330,11 @@ impl Steps<'_> {
             text: journey.content.render(),
         };
         let read: fn(v1::ValidateResponse) -> Reply = if with_warnings {
-            |checked| Reply::problems(checked.problems.into_iter().map(strict).collect())
+            |checked| {
+                Reply::problems(
+                    checked.problems.into_iter().map(escalate_missing_template).collect(),
+                )
+            }
         } else {
             |checked| Reply::problems(errors(checked.problems))
         };
@@ -361,7 +365,7 @@ pub(super) fn check_templates(workspace: &str) -> Step {
 
 /// Turns a missing-template warning into an error. Publishing tolerates it because the template can
 /// be saved later, but a directory must be complete.
-fn strict(mut problem: v1::Problem) -> v1::Problem {
+fn escalate_missing_template(mut problem: v1::Problem) -> v1::Problem {
     problem.warning &= !sojourn_proto::legacy::is_missing_template(&problem);
     problem
 }

@@ -1,6 +1,6 @@
 //! The files of event streams. Their keys follow the flags of `sojourn stream put`.
 
-use super::yaml::{Fields, Parsed, Yaml, boolean, positive, text, texts};
+use super::yaml::{Fields, Parsed, Yaml, boolean, positive_number, text, texts};
 use sojourn_journey::language::document::Node;
 use sojourn_proto::v1;
 
@@ -12,7 +12,7 @@ pub(super) fn read(node: Node) -> Parsed<v1::EventStream> {
             journeys: fields.or_default("journeys", texts)?,
             types: fields.or_default("types", texts)?,
             include_imported: fields.or_default("include_imported", boolean)?,
-            batch_size: fields.or_default("batch_size", positive)?,
+            batch_size: fields.or_default("batch_size", positive_number)?,
         })
     })
 }

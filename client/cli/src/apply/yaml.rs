@@ -11,7 +11,7 @@ pub(super) fn error_at(line: u32, column: u32, message: impl Into<String>) -> v1
     v1::Problem { line, column, message: message.into(), ..Default::default() }
 }
 
-fn expected(node: &Node, what: &str) -> v1::Problem {
+fn type_error(node: &Node, what: &str) -> v1::Problem {
     let message = format!("expected {what}, but found {}", node.describe());
     error_at(node.line, node.column, message)
 }
@@ -22,7 +22,7 @@ pub(super) fn parse(text: &str) -> Parsed<Node> {
 
 /// Replaces each `{ per_workspace: { NAME: VALUE, … } }` with one workspace's value. Returns
 /// whether there were any.
-pub(super) fn choose(node: &mut Node, workspace: &str) -> Parsed<bool> {
+pub(super) fn resolve_per_workspace(node: &mut Node, workspace: &str) -> Parsed<bool> {
     const KEY: &str = "per_workspace";
     let mut varies = false;
     while let NodeKind::Map(entries) = &node.kind
@@ -48,7 +48,7 @@ pub(super) fn choose(node: &mut Node, workspace: &str) -> Parsed<bool> {
         _ => Vec::new(),
     };
     for child in children {
-        varies |= choose(child, workspace)?;
+        varies |= resolve_per_workspace(child, workspace)?;
     }
     Ok(varies)
 }
@@ -57,9 +57,9 @@ pub(super) fn text(node: Node) -> Parsed<String> {
     match (&node.kind, &node.plain) {
         (NodeKind::Text(text), _) => Ok(text.clone()),
         (NodeKind::Map(_), _) => {
-            Err(expected(&node, "text (to embed a document, put `|` after the key)"))
+            Err(type_error(&node, "text (to embed a document, put `|` after the key)"))
         }
-        (NodeKind::Null | NodeKind::List(_), _) | (_, None) => Err(expected(&node, "text")),
+        (NodeKind::Null | NodeKind::List(_), _) | (_, None) => Err(type_error(&node, "text")),
         (_, Some(plain)) => Ok(plain.clone()),
     }
 }
@@ -67,12 +67,12 @@ pub(super) fn text(node: Node) -> Parsed<String> {
 pub(super) fn boolean(node: Node) -> Parsed<bool> {
     match node.kind {
         NodeKind::Bool(value) => Ok(value),
-        _ => Err(expected(&node, "true or false")),
+        _ => Err(type_error(&node, "true or false")),
     }
 }
 
 /// Reads a text and converts it.
-pub(super) fn converted<T>(
+pub(super) fn parse_text_with<T>(
     node: Node,
     convert: impl FnOnce(&str) -> Result<T, String>,
 ) -> Parsed<T> {
@@ -83,8 +83,8 @@ pub(super) fn converted<T>(
 
 /// Reads a positive number. Zero is rejected, because the API would silently treat it as the
 /// default.
-pub(super) fn positive<T: FromStr + Default + PartialOrd>(node: Node) -> Parsed<T> {
-    converted(node, |text| {
+pub(super) fn positive_number<T: FromStr + Default + PartialOrd>(node: Node) -> Parsed<T> {
+    parse_text_with(node, |text| {
         let number = text.parse().ok().filter(|number| *number > T::default());
         number.ok_or_else(|| format!("{text:?} is not valid here: expected a number above 0"))
     })
@@ -105,7 +105,7 @@ pub(super) fn texts(node: Node) -> Parsed<Vec<String>> {
 fn entries(node: Node) -> Parsed<Vec<(Key, Node)>> {
     match node.kind {
         NodeKind::Map(entries) => Ok(entries),
-        _ => Err(expected(&node, "keys and values")),
+        _ => Err(type_error(&node, "keys and values")),
     }
 }
 

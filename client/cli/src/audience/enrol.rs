@@ -1,6 +1,6 @@
 //! `audience enrol`: starts a journey for an audience's members.
 
-use super::reach::{self, when_ready};
+use super::reach::{self, retry_until_ready};
 use crate::exit::{CliError, Exit};
 use crate::{ActorArgs, Output, batch};
 use sojourn_proto::v1;
@@ -49,16 +49,15 @@ pub(super) async fn run(
         actor: command.actor,
         rate: args.rate,
     };
-    let response =
-        when_ready(output, || client.enrol_audience(request.clone())).await.map_err(|error| {
-            match request.at_most {
-                Some(_) => CliError::of_command(error, &request.id),
-                None => CliError::reading(error),
-            }
+    let response = retry_until_ready(output, || client.enrol_audience(request.clone()))
+        .await
+        .map_err(|error| match request.at_most {
+            Some(_) => CliError::from_command(error, &request.id),
+            None => CliError::from_query(error),
         })?;
 
     if let Some(started) = &response.batch {
-        return batch::started(client, started, response.duplicate, args.wait, output).await;
+        return batch::report_started(client, started, response.duplicate, args.wait, output).await;
     }
 
     let counts = response.reach.unwrap_or_default();

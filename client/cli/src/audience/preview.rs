@@ -1,9 +1,9 @@
 //! `audience preview`: adds up the pages of a preview.
 
-use super::{check, print, problems_json};
+use super::{print, problems_json, report_problems};
 use crate::Output;
 use crate::exit::CliError;
-use crate::journey::read;
+use crate::journey::read_text_file;
 use crate::pager::Pager;
 use crate::show::count;
 use serde_json::json;
@@ -12,16 +12,16 @@ use sojourn_sdk::Client;
 use std::path::Path;
 
 /// The number of sample members to show.
-const SAMPLES: u32 = 5;
+const SAMPLE_MEMBERS: u32 = 5;
 
 pub(super) async fn run(client: &Client, file: &Path, output: &mut Output) -> Result<(), CliError> {
-    let text = read(file)?;
-    let fetch = |token| client.preview_audience(&text, SAMPLES, token);
-    let mut pager = Pager::reading();
+    let text = read_text_file(file)?;
+    let fetch = |token| client.preview_audience(&text, SAMPLE_MEMBERS, token);
+    let mut pager = Pager::for_query();
     let mut total = v1::PreviewAudienceResponse::default();
     while let Some(page) = pager.next(fetch).await? {
-        check(file, &page.problems, output)?;
-        add(&mut total, page);
+        report_problems(file, &page.problems, output)?;
+        add_page_counts(&mut total, page);
     }
 
     if total.errors > 0 {
@@ -40,7 +40,7 @@ pub(super) async fn run(client: &Client, file: &Path, output: &mut Output) -> Re
         ));
     }
 
-    let samples: Vec<String> = total.samples.iter().map(print::key).collect();
+    let samples: Vec<String> = total.samples.iter().map(print::member_key).collect();
     if output.json() {
         output.value(&json!({
             "name": total.name, "members": total.members, "unknown": total.unknown, "added": total.added,
@@ -70,7 +70,7 @@ pub(super) async fn run(client: &Client, file: &Path, output: &mut Output) -> Re
     Ok(())
 }
 
-fn add(total: &mut v1::PreviewAudienceResponse, page: v1::PreviewAudienceResponse) {
+fn add_page_counts(total: &mut v1::PreviewAudienceResponse, page: v1::PreviewAudienceResponse) {
     total.name = page.name;
     total.problems.extend(page.problems);
     total.customers += page.customers;
@@ -88,5 +88,5 @@ fn add(total: &mut v1::PreviewAudienceResponse, page: v1::PreviewAudienceRespons
         total.error = page.error;
     }
     total.samples.extend(page.samples);
-    total.samples.truncate(SAMPLES as usize);
+    total.samples.truncate(SAMPLE_MEMBERS as usize);
 }

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 use sojourn_journey::data::time::Span;
 use sojourn_proto::v1::{self, condition::State};
 
-fn state(audience: &v1::Audience) -> String {
-    json::word(audience.state().as_str_name(), "AUDIENCE_STATE_")
+fn state_text(audience: &v1::Audience) -> String {
+    json::enum_name(audience.state().as_str_name(), "AUDIENCE_STATE_")
 }
 
 fn unless_empty(text: &str) -> Option<&str> {
@@ -19,7 +19,7 @@ fn to_json(audience: &v1::Audience) -> Value {
         "name": audience.name,
         "title": unless_empty(&audience.title),
         "description": unless_empty(&audience.description),
-        "state": state(audience),
+        "state": state_text(audience),
         "members": audience.members,
         "when": audience.when,
         "settle_seconds": audience.settle_seconds,
@@ -49,7 +49,7 @@ pub(super) fn list(audiences: &[v1::Audience], output: &mut Output) {
     for audience in audiences {
         table.row([
             audience.name.clone(),
-            state(audience),
+            state_text(audience),
             show::count(audience.members),
             audience.journeys.join(", "),
         ]);
@@ -69,7 +69,7 @@ pub(super) fn audience(audience: &v1::Audience, output: &mut Output) {
     for (label, value) in [
         ("audience", audience.name.clone()),
         ("title", audience.title.clone()),
-        ("state", state(audience)),
+        ("state", state_text(audience)),
         ("members", show::count(audience.members)),
         ("when", audience.when.trim().to_owned()),
         ("settle", settle.to_string()),
@@ -84,7 +84,7 @@ pub(super) fn audience(audience: &v1::Audience, output: &mut Output) {
 }
 
 /// A member's key as NAME=VALUE.
-pub(super) fn key(member: &v1::AudienceCustomer) -> String {
+pub(super) fn member_key(member: &v1::AudienceCustomer) -> String {
     show::identifier(member.identifiers.first())
 }
 

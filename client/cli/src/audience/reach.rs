@@ -1,7 +1,7 @@
 //! What `audience enrol` and `broadcast send` share: waiting for the audience, and printing whom
 //! they would reach.
 
-use super::POLL;
+use super::POLL_INTERVAL;
 use crate::table::{Align, Table};
 use crate::{Output, show};
 use serde_json::{Value, json};
@@ -9,7 +9,7 @@ use sojourn_proto::v1;
 use sojourn_sdk::Error;
 
 /// Repeats a request for as long as its audience is being computed.
-pub(crate) async fn when_ready<T, F: Future<Output = Result<T, Error>>>(
+pub(crate) async fn retry_until_ready<T, F: Future<Output = Result<T, Error>>>(
     output: &mut Output,
     request: impl Fn() -> F,
 ) -> Result<T, Error> {
@@ -22,7 +22,7 @@ pub(crate) async fn when_ready<T, F: Future<Output = Result<T, Error>>>(
         if std::mem::take(&mut is_first) {
             output.talk("waiting until the audience has been computed");
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -1,6 +1,6 @@
 //! `audit verify`: checks an export by itself, and optionally against the cluster.
 
-use super::PAGE_ROWS;
+use super::MAX_ROWS_PER_PAGE;
 use crate::exit::CliError;
 use crate::pager::Pager;
 use crate::{GlobalOpts, Output};
@@ -14,10 +14,10 @@ use std::path::Path;
 
 /// The longest time, in microseconds, between a row's timestamp and its commit. Rows from this
 /// period before an export may legitimately be missing from it.
-const COMMIT_MICROS: i64 = 60_000_000;
+const MAX_COMMIT_DELAY_MICROS: i64 = 60_000_000;
 
 /// The hash and expiry of each row, by shard and number.
-type Hashes = BTreeMap<(Option<u32>, u64), (String, i64)>;
+type RowHashes = BTreeMap<(Option<u32>, u64), (String, i64)>;
 
 pub(super) async fn run(
     path: &Path,
@@ -27,8 +27,8 @@ pub(super) async fn run(
 ) -> Result<(), CliError> {
     let name = path.display();
     let file = std::fs::File::open(path)
-        .map_err(|error| CliError::no(format!("cannot read {name}: {error}")))?;
-    let mut hashes = Hashes::new();
+        .map_err(|error| CliError::failure(format!("cannot read {name}: {error}")))?;
+    let mut hashes = RowHashes::new();
     let mut result = verify(std::io::BufReader::new(file), |row| {
         if online {
             hashes.insert((row.shard, row.number), (row.hash, row.expires));
@@ -37,7 +37,8 @@ pub(super) async fn run(
 
     if online
         && let Ok(verified) = &result
-        && let Some(difference) = compare(&global.client().await?, verified, hashes).await?
+        && let Some(difference) =
+            compare_with_cluster(&global.client().await?, verified, hashes).await?
     {
         result = Err(difference);
     }
@@ -45,7 +46,7 @@ pub(super) async fn run(
         if output.json() {
             output.value(&json!({ "valid": false, "problem": why }));
         }
-        CliError::no(format!("{name} failed verification: {why}"))
+        CliError::failure(format!("{name} failed verification: {why}"))
     })?;
 
     let rows = verified.rows;
@@ -69,23 +70,23 @@ pub(super) async fn run(
 }
 
 /// Repeats the export's query, and describes the first difference.
-async fn compare(
+async fn compare_with_cluster(
     client: &Client,
     file: &Verified,
-    mut hashes: Hashes,
+    mut hashes: RowHashes,
 ) -> Result<Option<String>, CliError> {
-    let settled = file.header.exported_at.as_microsecond() - COMMIT_MICROS;
+    let settled = file.header.exported_at.as_microsecond() - MAX_COMMIT_DELAY_MICROS;
 
     let fetch = |page_token| {
         client.audit(v1::ListAuditRequest {
             workspace: file.header.workspace.clone(),
             filter: Some(file.header.filter()),
-            limit: PAGE_ROWS as u32,
+            limit: MAX_ROWS_PER_PAGE as u32,
             page_token,
             oldest_first: true,
         })
     };
-    let mut pager = Pager::reading();
+    let mut pager = Pager::for_query();
     while let Some(page) = pager.next(fetch).await? {
         for row in page.rows {
             let name = row_name(row.shard, row.number);

@@ -5,26 +5,26 @@ use crate::{Output, json, show};
 use serde_json::{Value, json};
 use sojourn_proto::v1::{self, batch_operation::Operation};
 
-fn last_word(name: &str) -> String {
+fn enum_suffix(name: &str) -> String {
     name.rsplit('_').next().unwrap_or(name).to_lowercase()
 }
 
-pub(super) fn state(batch: &v1::Batch) -> String {
-    last_word(batch.state().as_str_name())
+pub(super) fn state_name(batch: &v1::Batch) -> String {
+    enum_suffix(batch.state().as_str_name())
 }
 
-fn outcome(outcome: v1::BatchOutcome) -> String {
-    last_word(outcome.as_str_name())
+fn outcome_name(outcome: v1::BatchOutcome) -> String {
+    enum_suffix(outcome.as_str_name())
 }
 
 /// The number of executions that have a result.
-pub(super) fn processed(batch: &v1::Batch) -> u64 {
+pub(super) fn processed_count(batch: &v1::Batch) -> u64 {
     let counts = batch.counts.unwrap_or_default();
     counts.done + counts.skipped + counts.refused + counts.cancelled
 }
 
 /// An operation's name, its description and its options.
-fn operation(batch: &v1::Batch) -> (&'static str, String, Value) {
+fn describe_operation(batch: &v1::Batch) -> (&'static str, String, Value) {
     let plain = |name: &'static str| (name, name.to_owned(), json!({}));
     match batch.operation.as_ref().and_then(|o| o.operation.as_ref()) {
         None => plain("unknown"),
@@ -77,7 +77,7 @@ fn operation(batch: &v1::Batch) -> (&'static str, String, Value) {
 }
 
 /// The parts of a batch's selection, as names and values.
-fn selection(batch: &v1::Batch) -> Vec<(&'static str, String)> {
+fn describe_filter(batch: &v1::Batch) -> Vec<(&'static str, String)> {
     let filter = batch.filter.clone().unwrap_or_default();
     let ranges = |ranges: &[v1::TimeRange]| {
         let bound = |time: Option<i64>| time.map_or_else(String::new, |_| show::time(time));
@@ -125,17 +125,19 @@ fn selection(batch: &v1::Batch) -> Vec<(&'static str, String)> {
 
 fn to_json(batch: &v1::Batch) -> Value {
     let counts = batch.counts.unwrap_or_default();
-    let (name, _, options) = operation(batch);
-    let filter: serde_json::Map<String, Value> =
-        selection(batch).into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect();
+    let (name, _, options) = describe_operation(batch);
+    let filter: serde_json::Map<String, Value> = describe_filter(batch)
+        .into_iter()
+        .map(|(name, value)| (name.to_owned(), value.into()))
+        .collect();
     let reason = |one: &v1::BatchReason| {
-        let outcome = outcome(one.outcome());
+        let outcome = outcome_name(one.outcome());
         json!({ "outcome": outcome, "reason": one.reason, "count": one.count })
     };
 
     json!({
         "number": batch.number,
-        "state": state(batch),
+        "state": state_name(batch),
         "operation": name,
         "options": options,
         "filter": filter,
@@ -157,7 +159,7 @@ fn to_json(batch: &v1::Batch) -> Value {
 }
 
 pub(super) fn batch(batch: &v1::Batch, output: &mut Output) {
-    output.missing(&batch.missing_shards);
+    output.warn_missing_shards(&batch.missing_shards);
     if output.json() {
         return output.value(&to_json(batch));
     }
@@ -166,13 +168,13 @@ pub(super) fn batch(batch: &v1::Batch, output: &mut Output) {
     let mut table = Table::new(&[("batch", Align::Left), (&number, Align::Left)]);
     let mut row = |name: &str, value: String| table.row([name.to_owned(), value]);
 
-    row("state", state(batch));
+    row("state", state_name(batch));
     if !batch.note.is_empty() {
         row("note", batch.note.clone());
     }
-    row("operation", operation(batch).1);
+    row("operation", describe_operation(batch).1);
     let parts: Vec<String> =
-        selection(batch).into_iter().map(|(name, is)| format!("{name}: {is}")).collect();
+        describe_filter(batch).into_iter().map(|(name, is)| format!("{name}: {is}")).collect();
     if parts.is_empty() {
         row("filter", "all executions".to_owned())
     } else {
@@ -194,12 +196,12 @@ pub(super) fn batch(batch: &v1::Batch, output: &mut Output) {
             ("skipped", counts.skipped),
             ("refused", counts.refused),
             ("cancelled", counts.cancelled),
-            ("pending", total.saturating_sub(processed(batch))),
+            ("pending", total.saturating_sub(processed_count(batch))),
         ] {
             if count > 0 {
                 row(name, show::count(count));
             }
-            for one in batch.reasons.iter().filter(|one| outcome(one.outcome()) == name) {
+            for one in batch.reasons.iter().filter(|one| outcome_name(one.outcome()) == name) {
                 row("", format!("{}: {}", show::count(one.count), one.reason));
             }
         }
@@ -210,7 +212,7 @@ pub(super) fn batch(batch: &v1::Batch, output: &mut Output) {
 
 pub(super) fn list(batches: &[v1::Batch], output: &mut Output) {
     if let Some(partial) = batches.iter().find(|b| !b.missing_shards.is_empty()) {
-        output.missing(&partial.missing_shards);
+        output.warn_missing_shards(&partial.missing_shards);
     }
     if output.json() {
         return output.value(&batches.iter().map(to_json).collect());
@@ -235,8 +237,8 @@ pub(super) fn list(batches: &[v1::Batch], output: &mut Output) {
         let counts = batch.counts.unwrap_or_default();
         table.row([
             batch.number.to_string(),
-            state(batch),
-            operation(batch).1,
+            state_name(batch),
+            describe_operation(batch).1,
             batch.total.map(show::count).unwrap_or_default(),
             show::count(counts.done),
             show::count(counts.skipped),
@@ -250,7 +252,7 @@ pub(super) fn list(batches: &[v1::Batch], output: &mut Output) {
 }
 
 pub(super) fn preview(preview: &v1::PreviewBatchResponse, rate: u32, output: &mut Output) {
-    output.missing(&preview.missing_shards);
+    output.warn_missing_shards(&preview.missing_shards);
     if output.json() {
         let stage = |one: &v1::BatchStage| json!({ "journey": one.journey, "stage": one.stage, "count": one.count });
         return output.value(&json!({
@@ -290,11 +292,11 @@ pub(super) fn preview(preview: &v1::PreviewBatchResponse, rate: u32, output: &mu
 }
 
 /// Prints results as a table, or as one JSON object per line.
-pub(super) struct Results(Table);
+pub(super) struct ResultPrinter(Table);
 
-impl Results {
-    pub fn new() -> Results {
-        Results(Table::new(&[
+impl ResultPrinter {
+    pub fn new() -> ResultPrinter {
+        ResultPrinter(Table::new(&[
             ("execution", Align::Left),
             ("customer", Align::Left),
             ("outcome", Align::Left),
@@ -304,7 +306,7 @@ impl Results {
 
     pub fn add(&mut self, results: Vec<v1::BatchResult>, output: &mut Output) {
         for result in results {
-            let outcome = outcome(result.outcome());
+            let outcome = outcome_name(result.outcome());
             let customer = result.customer.as_ref();
             if output.json() {
                 output.line(&json!({

@@ -12,14 +12,14 @@ use tokio_stream::{Stream, StreamExt as _};
 use tonic::{Request, Response, Status, Streaming};
 
 /// A service that returns a fixed receipt for every signal.
-struct Echo {
+struct EchoService {
     receipt: v1::Receipt,
 }
 
-impl Echo {
-    fn new() -> Echo {
+impl EchoService {
+    fn new() -> EchoService {
         let hash = "0123456789abcdef";
-        Echo {
+        EchoService {
             receipt: v1::Receipt {
                 signal_id: "00000000-0000-7000-8000-000000000000".into(),
                 source: "bench".into(),
@@ -51,7 +51,7 @@ impl Echo {
 }
 
 #[tonic::async_trait]
-impl echo_server::Echo for Echo {
+impl echo_server::Echo for EchoService {
     async fn send(
         &self,
         _: Request<v1::SendRequest>,
@@ -98,22 +98,22 @@ pub(super) async fn start() -> Result<
     CliError,
 > {
     let to_error =
-        |e: &dyn std::fmt::Display| CliError::no(format!("cannot run the echo server: {e}"));
+        |e: &dyn std::fmt::Display| CliError::failure(format!("cannot run the echo server: {e}"));
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.map_err(|e| to_error(&e))?;
     let address = listener.local_addr().map_err(|e| to_error(&e))?;
     let incoming = tonic::transport::server::TcpIncoming::from(listener).with_nodelay(Some(true));
     let server = tonic::transport::Server::builder()
         .initial_stream_window_size(4 << 20)
         .initial_connection_window_size(8 << 20)
-        .add_service(echo_server::EchoServer::new(Echo::new()))
+        .add_service(echo_server::EchoServer::new(EchoService::new()))
         .serve_with_incoming(incoming);
     Ok((address, async move {
-        server.await.map_err(|e| CliError::no(format!("cannot run the echo server: {e}")))
+        server.await.map_err(|e| CliError::failure(format!("cannot run the echo server: {e}")))
     }))
 }
 
 /// An echo server in a child process, which is killed on drop.
-pub(super) struct Child {
+pub(super) struct EchoProcess {
     pub url: String,
     pub pid: Option<u32>,
     /// Keeps the child's stdin open, since the child exits when it closes. Dropping this kills the
@@ -121,16 +121,16 @@ pub(super) struct Child {
     _process: Option<tokio::process::Child>,
 }
 
-impl Child {
+impl EchoProcess {
     /// Uses an echo server that is already running.
-    pub fn elsewhere(url: &str) -> Child {
-        Child { url: url.to_owned(), pid: None, _process: None }
+    pub fn external(url: &str) -> EchoProcess {
+        EchoProcess { url: url.to_owned(), pid: None, _process: None }
     }
 
     /// Starts the current executable as an echo server.
-    pub async fn start() -> Result<Child, CliError> {
+    pub async fn start() -> Result<EchoProcess, CliError> {
         let to_error = |e: &dyn std::fmt::Display| {
-            CliError::no(format!("cannot start the echo server: {e}; skip it with --no-echo"))
+            CliError::failure(format!("cannot start the echo server: {e}; skip it with --no-echo"))
         };
         let program = std::env::current_exe().map_err(|e| to_error(&e))?;
         let mut process = tokio::process::Command::new(program)
@@ -147,6 +147,6 @@ impl Child {
         if url.is_empty() {
             return Err(to_error(&"it did not print its address"));
         }
-        Ok(Child { url, pid: process.id(), _process: Some(process) })
+        Ok(EchoProcess { url, pid: process.id(), _process: Some(process) })
     }
 }

@@ -1,6 +1,6 @@
 //! `bench executions`: creates executions as fast as possible and measures their memory use.
 
-use super::{ExecutionsArgs, data, measure, prepare, run_id};
+use super::{ExecutionsArgs, ensure_journey_published, measure, new_run_id, padded_payload};
 use crate::exit::{CliError, Exit};
 use crate::{GlobalOpts, Output, show};
 use indicatif::{ProgressBar, ProgressStyle};
@@ -11,7 +11,7 @@ use std::time::Instant;
 use tokio::task::JoinSet;
 
 /// The maximum number of signals in flight per connection.
-const AHEAD: usize = 2_048;
+const MAX_SIGNALS_IN_FLIGHT: usize = 2_048;
 
 pub(super) async fn run(
     args: &ExecutionsArgs,
@@ -19,11 +19,11 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
-    prepare(&client, output).await?;
+    ensure_journey_published(&client, output).await?;
 
-    let memory = |pid: Option<u32>| pid.map(measure::memory).transpose();
+    let memory = |pid: Option<u32>| pid.map(measure::process_memory_bytes).transpose();
     let before = memory(args.server_pid)?;
-    let run = run_id();
+    let run = new_run_id();
     let bar = (output.terminal() && !output.json())
         .then(|| ProgressBar::new(args.count as u64))
         .inspect(|bar| {
@@ -42,7 +42,9 @@ pub(super) async fn run(
         let args = args.clone();
         let run = run.clone();
         let bar = bar.clone();
-        senders.spawn(async move { start(&client, &args, &run, place, bar.as_ref()).await });
+        senders.spawn(
+            async move { start_executions(&client, &args, &run, place, bar.as_ref()).await },
+        );
     }
 
     let mut started = 0;
@@ -96,7 +98,7 @@ pub(super) async fn run(
 }
 
 /// Starts one connection's share of the executions: every nth, for n connections.
-async fn start(
+async fn start_executions(
     client: &Client,
     args: &ExecutionsArgs,
     run: &str,
@@ -105,11 +107,11 @@ async fn start(
 ) -> Result<u64, CliError> {
     let mut pending = VecDeque::new();
     let mut started = 0;
-    let data = data(args.data_bytes);
+    let data = padded_payload(args.data_bytes);
     let mut numbers = (place..args.count).step_by(args.connections);
 
     loop {
-        while pending.len() < AHEAD {
+        while pending.len() < MAX_SIGNALS_IN_FLIGHT {
             let Some(number) = numbers.next() else { break };
             let name = format!("{run}-x{number}");
             let signal = Signal::with_id("bench.start", name.clone())

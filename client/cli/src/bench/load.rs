@@ -4,7 +4,7 @@
 
 mod stream;
 
-use super::measure::Run;
+use super::measure::RunStats;
 use crate::exit::{CliError, Exit};
 use bytes::Bytes;
 use sojourn_proto::v1::{self, echo_client::EchoClient, signals_client::SignalsClient};
@@ -13,16 +13,16 @@ use sojourn_sdk::{Client, Error};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
-use stream::OneStream;
+use stream::StreamDriver;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tonic::Status;
 
 /// The maximum number of signals in flight in an open loop. Beyond it, the sender slows down.
 /// Latencies still show the delay, because they are measured from the scheduled start.
-const OPEN_MAX: usize = 20_000;
+const MAX_OPEN_LOOP_IN_FLIGHT: usize = 20_000;
 /// How long to wait for outstanding responses at the end of a run.
-const LAST_ANSWERS: Duration = Duration::from_secs(10);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Target {
@@ -31,7 +31,7 @@ pub(super) enum Target {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Load {
+pub(super) struct LoadSettings {
     pub workspace: String,
     pub run: String,
     pub customers: usize,
@@ -41,21 +41,26 @@ pub(super) struct Load {
     pub warm_up: Duration,
     pub measured: Duration,
     /// Signals per second of an open loop.
-    pub open: Option<u64>,
+    pub open_loop_rate: Option<u64>,
 }
 
-pub(super) fn customer(run: &str, number: usize) -> String {
+pub(super) fn customer_id(run: &str, number: usize) -> String {
     format!("{run}-{number}")
 }
 
-pub(super) fn signal(load: &Load, customer_number: usize, kind: &str, id: String) -> v1::Signal {
+pub(super) fn signal(
+    load: &LoadSettings,
+    customer_number: usize,
+    kind: &str,
+    id: String,
+) -> v1::Signal {
     v1::Signal {
         id,
         source: "bench".to_owned(),
         r#type: kind.to_owned(),
         identifiers: vec![v1::Identifier {
             name: "bench_id".to_owned(),
-            value: customer(&load.run, customer_number),
+            value: customer_id(&load.run, customer_number),
         }],
         data: load.data.clone(),
         ..Default::default()
@@ -73,7 +78,7 @@ pub(super) struct Connections {
 }
 
 /// The assignment of customers to nodes, fixed for one run.
-struct Shares {
+struct CustomerAssignment {
     /// The index of each customer's node.
     node: Vec<usize>,
     /// Each node's customers.
@@ -83,21 +88,24 @@ struct Shares {
 impl Connections {
     /// Connects to a single server.
     pub async fn open(target: Target, url: &str, count: usize) -> Result<Connections, CliError> {
-        Connections::to(target, vec![url.into()], count, None).await
+        Connections::connect_all(target, vec![url.into()], count, None).await
     }
 
     /// Connects to the client's cluster, so that each signal goes straight to its customer's owner.
     /// Falls back to the client's server if that reports no topology.
-    pub async fn of_cluster(client: &Client, count: usize) -> Result<Connections, CliError> {
+    pub async fn connect_to_cluster(
+        client: &Client,
+        count: usize,
+    ) -> Result<Connections, CliError> {
         let view = client.nodes().view();
         let mut addresses: Vec<Address> = view.owning().into_iter().cloned().collect();
         if addresses.is_empty() {
             addresses.push(client.nodes().pick(None, &[]));
         }
-        Connections::to(Target::Server, addresses, count, Some(client.clone())).await
+        Connections::connect_all(Target::Server, addresses, count, Some(client.clone())).await
     }
 
-    async fn to(
+    async fn connect_all(
         target: Target,
         addresses: Vec<Address>,
         count: usize,
@@ -123,12 +131,12 @@ impl Connections {
 
     /// Assigns customers to their current owners. If the owner is unknown, any node will forward
     /// the signal.
-    fn shares(&self, load: &Load) -> Shares {
+    fn assign_customers(&self, load: &LoadSettings) -> CustomerAssignment {
         let view = self.cluster.as_ref().map(|c| c.nodes().view());
         let count = self.nodes.len();
         let node: Vec<usize> = (0..load.customers)
             .map(|number| {
-                let name = customer(&load.run, number);
+                let name = customer_id(&load.run, number);
                 let place = place(&load.workspace, "bench_id", &name);
                 view.as_ref()
                     .zip(place)
@@ -141,30 +149,30 @@ impl Connections {
         for (number, node) in node.iter().enumerate() {
             customers[*node].push(number);
         }
-        Shares { node, customers }
+        CustomerAssignment { node, customers }
     }
 
     /// One run: warms up, then measures.
-    pub async fn run(&self, load: &Load) -> Run {
-        match (load.stream, load.open) {
-            (false, None) => self.calls(load).await,
-            (false, Some(rate)) => self.open_calls(load, rate).await,
-            (true, _) => self.streams(load).await,
+    pub async fn run(&self, load: &LoadSettings) -> RunStats {
+        match (load.stream, load.open_loop_rate) {
+            (false, None) => self.run_closed_loop_calls(load).await,
+            (false, Some(rate)) => self.run_open_loop_calls(load, rate).await,
+            (true, _) => self.run_streams(load).await,
         }
     }
 
-    fn request(&self, load: &Load, customer: usize) -> v1::Signal {
+    fn next_signal(&self, load: &LoadSettings, customer: usize) -> v1::Signal {
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         signal(load, customer, "bench.tick", format!("{}-{id}", load.run))
     }
 
     /// Runs a closed loop with one unary call per signal.
-    async fn calls(&self, load: &Load) -> Run {
+    async fn run_closed_loop_calls(&self, load: &LoadSettings) -> RunStats {
         let begin = Instant::now() + load.warm_up;
         let end = begin + load.measured;
 
         let mut clients = JoinSet::new();
-        let shares = Arc::new(self.shares(load));
+        let shares = Arc::new(self.assign_customers(load));
         for slot in 0..load.in_flight {
             let channels: Vec<Channel> = self
                 .nodes
@@ -177,8 +185,8 @@ impl Connections {
             let ids = self.next_id.clone();
 
             clients.spawn(async move {
-                let mut run = Run::new();
-                let mut turn = Turn::new(slot, load.in_flight, load.customers);
+                let mut run = RunStats::new();
+                let mut turn = CustomerCycle::new(slot, load.in_flight, load.customers);
                 loop {
                     let started = Instant::now();
                     if started >= end {
@@ -188,38 +196,40 @@ impl Connections {
                     let customer = turn.next();
                     let channel = channels[shares.node[customer]].clone();
                     let signal = signal(&load, customer, "bench.tick", id);
-                    let answer = call(target, channel, &load.workspace, signal).await;
+                    let answer = send_unary(target, channel, &load.workspace, signal).await;
                     if started >= begin {
                         match answer {
-                            Ok(()) => run.answered(started.elapsed()),
-                            Err(status) => run.failed(Error::of_status(&status).to_string()),
+                            Ok(()) => run.record_response(started.elapsed()),
+                            Err(status) => {
+                                run.record_failure(Error::of_status(&status).to_string())
+                            }
                         }
                     }
                 }
             });
         }
 
-        gather(clients, load.measured).await
+        merge_runs(clients, load.measured).await
     }
 
     /// Runs an open loop with one unary call per signal.
-    async fn open_calls(&self, load: &Load, rate: u64) -> Run {
-        let room = Arc::new(Semaphore::new(OPEN_MAX));
-        let shares = self.shares(load);
+    async fn run_open_loop_calls(&self, load: &LoadSettings, rate: u64) -> RunStats {
+        let room = Arc::new(Semaphore::new(MAX_OPEN_LOOP_IN_FLIGHT));
+        let shares = self.assign_customers(load);
         let first = Instant::now();
         let begin = first + load.warm_up;
         let end = begin + load.measured;
 
-        // Calls return only their latency, because creating and merging a `Run`'s histogram costs
-        // more than the call.
+        // Calls return only their latency, because creating and merging a `RunStats`'s histogram
+        // costs more than the call.
         let mut calls: JoinSet<Option<Result<Duration, String>>> = JoinSet::new();
-        let mut all = Run::new();
-        let count = |all: &mut Run, done| match done {
-            Ok(Some(Ok(latency))) => all.answered(latency),
-            Ok(Some(Err(error))) => all.failed(error),
+        let mut all = RunStats::new();
+        let count = |all: &mut RunStats, done| match done {
+            Ok(Some(Ok(latency))) => all.record_response(latency),
+            Ok(Some(Err(error))) => all.record_failure(error),
             // The call started during the warm-up.
             Ok(None) => {}
-            Err(e) => all.failed(format!("a call failed: {e}")),
+            Err(e) => all.record_failure(format!("a call failed: {e}")),
         };
 
         let mut sent = 0_u64;
@@ -239,11 +249,11 @@ impl Connections {
             let customer = number % load.customers;
             let (_, channels) = &self.nodes[shares.node[customer]];
             let channel = channels[number % channels.len()].clone();
-            let signal = self.request(load, customer);
+            let signal = self.next_signal(load, customer);
             let target = self.target;
             let workspace = load.workspace.clone();
             calls.spawn(async move {
-                let answer = call(target, channel, &workspace, signal).await;
+                let answer = send_unary(target, channel, &workspace, signal).await;
                 drop(permit);
                 (intended >= begin).then(|| match answer {
                     Ok(()) => Ok(intended.elapsed()),
@@ -265,8 +275,8 @@ impl Connections {
     }
 
     /// Runs a closed or open loop, dividing the signals among one stream per connection.
-    async fn streams(&self, load: &Load) -> Run {
-        let shares = self.shares(load);
+    async fn run_streams(&self, load: &LoadSettings) -> RunStats {
+        let shares = self.assign_customers(load);
         let customers: Vec<Arc<Vec<usize>>> = shares.customers.into_iter().map(Arc::new).collect();
 
         // Interleave the nodes' connections, so that even a low concurrency reaches every node.
@@ -304,10 +314,10 @@ impl Connections {
         for (place, (node, channel)) in places.iter().enumerate() {
             let (of_streams, of_slots) = of_node(*node);
             let mine = of_slots.iter().enumerate().filter(|(_, slot)| *slot % count == place);
-            let rate = load.open.map(|rate| rate as f64 / count as f64);
+            let rate = load.open_loop_rate.map(|rate| rate as f64 / count as f64);
             let number = of_streams.iter().position(|p| *p == place).unwrap_or(0);
             let streams = of_streams.len();
-            let stream = OneStream {
+            let stream = StreamDriver {
                 target: self.target,
                 channel: channel.clone(),
                 ids: self.next_id.clone(),
@@ -319,50 +329,50 @@ impl Connections {
 
             running.spawn(async move {
                 let done = match rate {
-                    None => stream.closed().await,
-                    Some(rate) => stream.open(rate, number, streams).await,
+                    None => stream.run_closed_loop().await,
+                    Some(rate) => stream.run_open_loop(rate, number, streams).await,
                 };
                 done.unwrap_or_else(|status| {
-                    let mut run = Run::new();
-                    run.failed(Error::of_status(&status).to_string());
+                    let mut run = RunStats::new();
+                    run.record_failure(Error::of_status(&status).to_string());
                     run
                 })
             });
         }
-        gather(running, load.measured).await
+        merge_runs(running, load.measured).await
     }
 }
 
-async fn gather(mut runs: JoinSet<Run>, measured: Duration) -> Run {
-    let mut all = Run::new();
+async fn merge_runs(mut runs: JoinSet<RunStats>, measured: Duration) -> RunStats {
+    let mut all = RunStats::new();
     while let Some(done) = runs.join_next().await {
-        joined(&mut all, done);
+        merge_task_result(&mut all, done);
     }
     all.elapsed = measured;
     all
 }
 
-fn joined(all: &mut Run, done: Result<Run, tokio::task::JoinError>) {
+fn merge_task_result(all: &mut RunStats, done: Result<RunStats, tokio::task::JoinError>) {
     match done {
         Ok(run) => all.merge(run),
-        Err(e) => all.failed(format!("a virtual client failed: {e}")),
+        Err(e) => all.record_failure(format!("a virtual client failed: {e}")),
     }
 }
 
 /// Cycles through a virtual client's customers. Clients share no customers unless they outnumber
 /// them.
-struct Turn {
+struct CustomerCycle {
     slot: usize,
     at: usize,
     step: usize,
     customers: usize,
 }
 
-impl Turn {
+impl CustomerCycle {
     /// Creates the cycle for virtual client `slot` out of `step` clients. There must be at least
     /// one customer.
-    fn new(slot: usize, step: usize, customers: usize) -> Turn {
-        Turn { slot: slot % customers, at: slot % customers, step, customers }
+    fn new(slot: usize, step: usize, customers: usize) -> CustomerCycle {
+        CustomerCycle { slot: slot % customers, at: slot % customers, step, customers }
     }
 
     fn next(&mut self) -> usize {
@@ -375,7 +385,7 @@ impl Turn {
     }
 }
 
-async fn call(
+async fn send_unary(
     target: Target,
     channel: Channel,
     workspace: &str,
@@ -390,7 +400,7 @@ async fn call(
 
 #[cfg(test)]
 mod tests {
-    use super::super::{data, echo};
+    use super::super::{echo, padded_payload};
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
@@ -402,16 +412,16 @@ mod tests {
             .expect("the echo is there");
 
         for (stream, open) in [(false, None), (true, None), (false, Some(400)), (true, Some(400))] {
-            let load = Load {
+            let load = LoadSettings {
                 workspace: "default".to_owned(),
                 run: "r".to_owned(),
                 customers: 10,
-                data: data(200),
+                data: padded_payload(200),
                 stream,
                 in_flight: 4,
                 warm_up: Duration::from_millis(50),
                 measured: Duration::from_millis(500),
-                open,
+                open_loop_rate: open,
             };
             let run = connections.run(&load).await;
             let answers = run.latencies.len();
@@ -423,16 +433,16 @@ mod tests {
         }
         server.abort();
 
-        let load = Load {
+        let load = LoadSettings {
             workspace: "default".to_owned(),
             run: "r".to_owned(),
             customers: 1,
-            data: data(0),
+            data: padded_payload(0),
             stream: false,
             in_flight: 1,
             warm_up: Duration::ZERO,
             measured: Duration::from_millis(50),
-            open: None,
+            open_loop_rate: None,
         };
         // The echo server lacks the real service, so every call must count as an error.
         let (address, server) = echo::start().await.expect("a port is free");
@@ -448,7 +458,7 @@ mod tests {
 
     #[test]
     fn virtual_clients_share_no_customers_unless_they_outnumber_them() {
-        let load = |customers, in_flight| Load {
+        let load = |customers, in_flight| LoadSettings {
             workspace: String::new(),
             run: String::new(),
             customers,
@@ -457,10 +467,10 @@ mod tests {
             in_flight,
             warm_up: Duration::ZERO,
             measured: Duration::ZERO,
-            open: None,
+            open_loop_rate: None,
         };
-        let of = |slot, load: &Load| -> std::collections::BTreeSet<usize> {
-            let mut turn = Turn::new(slot, load.in_flight, load.customers);
+        let of = |slot, load: &LoadSettings| -> std::collections::BTreeSet<usize> {
+            let mut turn = CustomerCycle::new(slot, load.in_flight, load.customers);
             (0..50).map(|_| turn.next()).collect()
         };
         let enough = load(10, 4);

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 /// Clock ticks per second in `/proc/<pid>/stat`: 100 on every Linux (USER_HZ is part of its
 /// interface).
-const TICKS: f64 = 100.0;
+const CLOCK_TICKS_PER_SECOND: f64 = 100.0;
 
 #[derive(Clone, Debug)]
-pub(super) struct Run {
+pub(super) struct RunStats {
     /// In microseconds.
     pub latencies: Histogram<u64>,
     pub errors: u64,
@@ -21,23 +21,29 @@ pub(super) struct Run {
     pub cpu: Option<f64>,
 }
 
-impl Run {
-    pub fn new() -> Run {
-        Run { latencies: histogram(), errors: 0, error: None, elapsed: Duration::ZERO, cpu: None }
+impl RunStats {
+    pub fn new() -> RunStats {
+        RunStats {
+            latencies: new_latency_histogram(),
+            errors: 0,
+            error: None,
+            elapsed: Duration::ZERO,
+            cpu: None,
+        }
     }
 
-    pub fn answered(&mut self, latency: Duration) {
+    pub fn record_response(&mut self, latency: Duration) {
         let micros = u64::try_from(latency.as_micros()).unwrap_or(u64::MAX);
         // Latencies above the histogram's range are recorded as its maximum.
         self.latencies.saturating_record(micros);
     }
 
-    pub fn failed(&mut self, error: impl Into<String>) {
+    pub fn record_failure(&mut self, error: impl Into<String>) {
         self.errors += 1;
         self.error.get_or_insert_with(|| error.into());
     }
 
-    pub fn merge(&mut self, other: Run) {
+    pub fn merge(&mut self, other: RunStats) {
         // Cannot fail, because both histograms have the same bounds.
         let _ = self.latencies.add(&other.latencies);
         self.errors += other.errors;
@@ -47,7 +53,7 @@ impl Run {
     }
 
     /// Responses per second.
-    pub fn rate(&self) -> f64 {
+    pub fn responses_per_second(&self) -> f64 {
         self.latencies.len() as f64 / self.elapsed.as_secs_f64().max(f64::MIN_POSITIVE)
     }
 
@@ -59,7 +65,7 @@ impl Run {
 }
 
 /// Covers 1 µs to one minute, with three significant digits.
-fn histogram() -> Histogram<u64> {
+fn new_latency_histogram() -> Histogram<u64> {
     #[allow(
         clippy::expect_used,
         reason = "the bounds are constants that the library accepts; a test makes one"
@@ -69,22 +75,22 @@ fn histogram() -> Histogram<u64> {
 
 /// Repeated runs of one measurement, which report the median rate and the pooled latencies.
 #[derive(Clone, Debug)]
-pub(super) struct Rounds {
+pub(super) struct RoundsSummary {
     pub rate: f64,
     pub rates: Vec<f64>,
     pub cpu_per_10k: Option<f64>,
-    pub all: Run,
+    pub all: RunStats,
 }
 
-impl Rounds {
-    pub fn of(runs: Vec<Run>) -> Rounds {
-        let rates: Vec<f64> = runs.iter().map(Run::rate).collect();
-        let cpus: Option<Vec<f64>> = runs.iter().map(Run::cpu_per_10k).collect();
-        let mut all = Run::new();
+impl RoundsSummary {
+    pub fn from_runs(runs: Vec<RunStats>) -> RoundsSummary {
+        let rates: Vec<f64> = runs.iter().map(RunStats::responses_per_second).collect();
+        let cpus: Option<Vec<f64>> = runs.iter().map(RunStats::cpu_per_10k).collect();
+        let mut all = RunStats::new();
         for run in runs {
             all.merge(run);
         }
-        Rounds { rate: median(&rates), cpu_per_10k: cpus.map(|c| median(&c)), rates, all }
+        RoundsSummary { rate: median(&rates), cpu_per_10k: cpus.map(|c| median(&c)), rates, all }
     }
 }
 
@@ -100,31 +106,32 @@ pub(super) fn median(values: &[f64]) -> f64 {
 }
 
 /// CPU seconds that a process has used so far.
-pub(super) fn cpu(pid: u32) -> Result<f64, CliError> {
-    let text = read(pid, "stat")?;
+pub(super) fn process_cpu_seconds(pid: u32) -> Result<f64, CliError> {
+    let text = read_proc_file(pid, "stat")?;
     // The name in parentheses may contain spaces, so count from its end. utime and stime are fields
     // 14 and 15.
     let fields = text.rsplit_once(')').map_or("", |(_, rest)| rest);
     let ticks = |place: usize| fields.split_ascii_whitespace().nth(place - 3)?.parse::<f64>().ok();
     match (ticks(14), ticks(15)) {
-        (Some(user), Some(system)) => Ok((user + system) / TICKS),
-        _ => Err(CliError::no(format!("/proc/{pid}/stat has an unexpected format"))),
+        (Some(user), Some(system)) => Ok((user + system) / CLOCK_TICKS_PER_SECOND),
+        _ => Err(CliError::failure(format!("/proc/{pid}/stat has an unexpected format"))),
     }
 }
 
 /// A process's current memory use, in bytes.
-pub(super) fn memory(pid: u32) -> Result<u64, CliError> {
-    let text = read(pid, "status")?;
+pub(super) fn process_memory_bytes(pid: u32) -> Result<u64, CliError> {
+    let text = read_proc_file(pid, "status")?;
     let line = text.lines().find_map(|l| l.strip_prefix("VmRSS:"));
     line.and_then(|l| l.trim().strip_suffix("kB"))
         .and_then(|n| n.trim().parse::<u64>().ok())
         .map(|k| k * 1_024)
-        .ok_or_else(|| CliError::no(format!("/proc/{pid}/status has an unexpected format")))
+        .ok_or_else(|| CliError::failure(format!("/proc/{pid}/status has an unexpected format")))
 }
 
-fn read(pid: u32, file: &str) -> Result<String, CliError> {
-    std::fs::read_to_string(format!("/proc/{pid}/{file}"))
-        .map_err(|e| CliError::no(format!("cannot inspect process {pid}: {e}; check --server-pid")))
+fn read_proc_file(pid: u32, file: &str) -> Result<String, CliError> {
+    std::fs::read_to_string(format!("/proc/{pid}/{file}")).map_err(|e| {
+        CliError::failure(format!("cannot inspect process {pid}: {e}; check --server-pid"))
+    })
 }
 
 #[cfg(test)]
@@ -142,15 +149,15 @@ mod tests {
     #[test]
     fn repeated_runs_report_the_median_rate_and_pooled_latencies() {
         let run = |answers: u64, cpu: f64| {
-            let mut run = Run::new();
+            let mut run = RunStats::new();
             for _ in 0..answers {
-                run.answered(Duration::from_micros(100));
+                run.record_response(Duration::from_micros(100));
             }
             run.elapsed = Duration::from_secs(1);
             run.cpu = Some(cpu);
             run
         };
-        let rounds = Rounds::of(vec![run(10, 0.1), run(30, 0.3), run(1_000, 0.1)]);
+        let rounds = RoundsSummary::from_runs(vec![run(10, 0.1), run(30, 0.3), run(1_000, 0.1)]);
         assert!((rounds.rate - 30.0).abs() < 1e-9);
         assert_eq!(rounds.all.latencies.len(), 1_040);
         assert!((rounds.cpu_per_10k.unwrap_or_default() - 100.0).abs() < 1e-9);
@@ -161,10 +168,10 @@ mod tests {
     fn cpu_and_memory_usage_can_be_read_for_the_current_process() {
         let pid = std::process::id();
         let mut x = 1_u64;
-        while cpu(pid).expect("our own process can be looked at") < 0.01 {
+        while process_cpu_seconds(pid).expect("our own process can be looked at") < 0.01 {
             x = std::hint::black_box(x.wrapping_mul(3));
         }
-        assert!(memory(pid).expect("our own process can be looked at") > 1 << 20);
-        assert!(cpu(u32::MAX).is_err_and(|t| t.text.contains("--server-pid")));
+        assert!(process_memory_bytes(pid).expect("our own process can be looked at") > 1 << 20);
+        assert!(process_cpu_seconds(u32::MAX).is_err_and(|t| t.text.contains("--server-pid")));
     }
 }

@@ -1,10 +1,10 @@
 //! `bench signals`: alternates echo and server runs at each concurrency level and prints the
 //! results.
 
-use super::echo::Child;
-use super::load::{self, Connections, Load, Target};
-use super::measure::{self, Rounds, Run};
-use super::{SignalsArgs, data, prepare, run_id};
+use super::echo::EchoProcess;
+use super::load::{self, Connections, LoadSettings, Target};
+use super::measure::{self, RoundsSummary, RunStats};
+use super::{SignalsArgs, ensure_journey_published, new_run_id, padded_payload};
 use crate::exit::{CliError, Exit};
 use crate::table::{Align, Table};
 use crate::{GlobalOpts, Output, show};
@@ -14,11 +14,11 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 /// The results at one concurrency level.
-struct Measured {
+struct ConcurrencyResult {
     /// `None` in an open loop, where concurrency depends on the rate.
     in_flight: Option<usize>,
-    echo: Option<Rounds>,
-    server: Rounds,
+    echo: Option<RoundsSummary>,
+    server: RoundsSummary,
 }
 
 pub(super) async fn run(
@@ -27,27 +27,27 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
-    prepare(&client, output).await?;
+    ensure_journey_published(&client, output).await?;
     let echo = match (&args.echo, args.no_echo) {
-        (Some(url), _) => Some(Child::elsewhere(url)),
+        (Some(url), _) => Some(EchoProcess::external(url)),
         (None, true) => None,
-        (None, false) => Some(Child::start().await?),
+        (None, false) => Some(EchoProcess::start().await?),
     };
 
     let measured = Duration::from_secs(args.seconds);
-    let load = Load {
+    let load = LoadSettings {
         workspace: global.workspace.clone(),
-        run: run_id(),
+        run: new_run_id(),
         customers: args.customers,
-        data: data(args.data_bytes),
+        data: padded_payload(args.data_bytes),
         stream: args.stream,
         in_flight: 0,
         warm_up: (measured / 5).min(Duration::from_secs(2)),
         measured,
-        open: args.open,
+        open_loop_rate: args.open,
     };
     start_customers(&client, &load, output).await?;
-    let server = Connections::of_cluster(&client, args.connections).await?;
+    let server = Connections::connect_to_cluster(&client, args.connections).await?;
     let baseline = match &echo {
         Some(child) => {
             Some((Connections::open(Target::Echo, &child.url, args.connections).await?, child.pid))
@@ -61,17 +61,19 @@ pub(super) async fn run(
         None => args.in_flight.iter().map(|n| Some(*n)).collect(),
     };
     for in_flight in counts {
-        let load = Load { in_flight: in_flight.unwrap_or(args.connections), ..load.clone() };
-        let name = named(in_flight);
+        let load =
+            LoadSettings { in_flight: in_flight.unwrap_or(args.connections), ..load.clone() };
+        let name = concurrency_label(in_flight);
         let mut echo_runs = Vec::new();
         let mut server_runs = Vec::new();
         for round in 1..=args.rounds {
             if let Some((connections, pid)) = &baseline {
-                echo_runs.push(one(connections, &load, *pid).await?);
+                echo_runs.push(measure_run(connections, &load, *pid).await?);
             }
-            server_runs.push(one(&server, &load, args.server_pid).await?);
-            let last = |runs: &[Run]| {
-                runs.last().map_or_else(|| "-".to_owned(), |r| show::decimal(r.rate(), 0))
+            server_runs.push(measure_run(&server, &load, args.server_pid).await?);
+            let last = |runs: &[RunStats]| {
+                runs.last()
+                    .map_or_else(|| "-".to_owned(), |r| show::decimal(r.responses_per_second(), 0))
             };
             output.talk(format_args!(
                 "{name} in flight, round {round} of {}: echo {} and server {} signals per second",
@@ -81,20 +83,24 @@ pub(super) async fn run(
             ));
         }
 
-        let echo = (!echo_runs.is_empty()).then(|| Rounds::of(echo_runs));
-        all.push(Measured { in_flight, echo, server: Rounds::of(server_runs) });
+        let echo = (!echo_runs.is_empty()).then(|| RoundsSummary::from_runs(echo_runs));
+        all.push(ConcurrencyResult {
+            in_flight,
+            echo,
+            server: RoundsSummary::from_runs(server_runs),
+        });
     }
 
     let errors: u64 = all.iter().map(|m| m.server.all.errors).sum();
     if output.json() {
-        output.value(&as_json(args, &all));
+        output.value(&results_json(args, &all));
     } else {
-        output.data(table(&all));
+        output.data(results_table(&all));
         for measured in &all {
             if let Some(error) = &measured.server.all.error {
                 output.talk(format_args!(
                     "{} in flight: first error: {error}",
-                    named(measured.in_flight)
+                    concurrency_label(measured.in_flight)
                 ));
             }
         }
@@ -102,13 +108,17 @@ pub(super) async fn run(
     Ok(if errors > 0 { Exit::No } else { Exit::Done })
 }
 
-fn named(in_flight: Option<usize>) -> String {
+fn concurrency_label(in_flight: Option<usize>) -> String {
     in_flight.map_or_else(|| "open".to_owned(), |n| n.to_string())
 }
 
 /// One run, with the CPU time that the process used in it.
-async fn one(connections: &Connections, load: &Load, pid: Option<u32>) -> Result<Run, CliError> {
-    let cpu = |pid: Option<u32>| pid.map(measure::cpu).transpose();
+async fn measure_run(
+    connections: &Connections,
+    load: &LoadSettings,
+    pid: Option<u32>,
+) -> Result<RunStats, CliError> {
+    let cpu = |pid: Option<u32>| pid.map(measure::process_cpu_seconds).transpose();
     let before = cpu(pid)?;
     let mut run = connections.run(load).await;
     if let Some(after) = cpu(pid)?
@@ -124,7 +134,7 @@ async fn one(connections: &Connections, load: &Load, pid: Option<u32>) -> Result
 /// Starts an execution for every customer, so that each measured signal triggers a transition.
 async fn start_customers(
     client: &Client,
-    load: &Load,
+    load: &LoadSettings,
     output: &mut Output,
 ) -> Result<(), CliError> {
     let client = client.with_deadline(DEADLINE_MAX);
@@ -132,7 +142,7 @@ async fn start_customers(
     for number in 0..load.customers {
         let signal = Signal::with_id("bench.start", format!("{}-start-{number}", load.run))
             .source("bench")
-            .customer("bench_id", load::customer(&load.run, number));
+            .customer("bench_id", load::customer_id(&load.run, number));
         pending.push_back(client.enqueue(signal).await?);
     }
 
@@ -140,7 +150,7 @@ async fn start_customers(
         match answer.await? {
             Outcome::Done(receipt) if receipt.first_word() == "started" => {}
             Outcome::Done(receipt) => {
-                return Err(CliError::no(format!(
+                return Err(CliError::failure(format!(
                     "expected a benchmark customer to start, but the result was {}; has the journey `bench` been changed?",
                     receipt.word()
                 )));
@@ -152,7 +162,7 @@ async fn start_customers(
     Ok(())
 }
 
-fn table(all: &[Measured]) -> String {
+fn results_table(all: &[ConcurrencyResult]) -> String {
     let mut table = Table::new(&[
         ("in flight", Align::Right),
         ("of", Align::Left),
@@ -183,7 +193,7 @@ fn table(all: &[Measured]) -> String {
                 |x: Option<f64>| x.map_or_else(|| "-".to_owned(), |x| show::decimal(x, 3));
 
             table.row([
-                named(measured.in_flight),
+                concurrency_label(measured.in_flight),
                 name.to_owned(),
                 show::decimal(rounds.rate, 0),
                 optional(ratio),
@@ -200,8 +210,8 @@ fn table(all: &[Measured]) -> String {
     table.to_string()
 }
 
-fn as_json(args: &SignalsArgs, all: &[Measured]) -> Value {
-    let rounds = |r: &Rounds| {
+fn results_json(args: &SignalsArgs, all: &[ConcurrencyResult]) -> Value {
+    let rounds = |r: &RoundsSummary| {
         let h = &r.all.latencies;
         json!({
             "per_second": r.rate, "rounds": r.rates, "answers": h.len(), "errors": r.all.errors,

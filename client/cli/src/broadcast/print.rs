@@ -5,12 +5,12 @@ use crate::{Output, json, show};
 use serde_json::{Value, json};
 use sojourn_proto::v1;
 
-pub(super) fn state(broadcast: &v1::Broadcast) -> String {
+pub(super) fn state_name(broadcast: &v1::Broadcast) -> String {
     let name = broadcast.state().as_str_name();
     name.trim_start_matches("BROADCAST_STATE_").to_lowercase()
 }
 
-fn recipients(content: &v1::BroadcastContent) -> String {
+fn recipients_text(content: &v1::BroadcastContent) -> String {
     let audience = if content.everyone { "everyone" } else { content.audience.as_str() };
     match content.resend_of.as_str() {
         "" => audience.to_owned(),
@@ -24,7 +24,7 @@ fn to_json(broadcast: &v1::Broadcast) -> Value {
     let given = |text: String| Some(text).filter(|text| !text.is_empty());
     json!({
         "name": broadcast.name,
-        "state": state(broadcast),
+        "state": state_name(broadcast),
         "note": broadcast.note,
         "audience": content.audience,
         "everyone": content.everyone,
@@ -59,7 +59,7 @@ fn to_json(broadcast: &v1::Broadcast) -> Value {
 }
 
 pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
-    output.missing(&broadcast.missing_shards);
+    output.warn_missing_shards(&broadcast.missing_shards);
     if output.json() {
         return output.value(&to_json(broadcast));
     }
@@ -74,9 +74,9 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
     let content = broadcast.content.clone().unwrap_or_default();
     let zone = &broadcast.time_zone;
     let ceiling = show::count(broadcast.at_most);
-    row("state", state(broadcast));
+    row("state", state_name(broadcast));
     row("note", broadcast.note.clone());
-    row("audience", format!("{} (at most {ceiling})", recipients(&content)));
+    row("audience", format!("{} (at most {ceiling})", recipients_text(&content)));
     row("excluded", content.exclude.join(", "));
     row("template", content.template);
     row("topic", content.topic);
@@ -119,7 +119,7 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
 
 pub(super) fn list(broadcasts: &[v1::Broadcast], output: &mut Output) {
     if let Some(first) = broadcasts.first() {
-        output.missing(&first.missing_shards);
+        output.warn_missing_shards(&first.missing_shards);
     }
     if output.json() {
         return output.value(&broadcasts.iter().map(to_json).collect());
@@ -146,8 +146,8 @@ pub(super) fn list(broadcasts: &[v1::Broadcast], output: &mut Output) {
         let count = |n| broadcast.listed.map(|_| show::count(n)).unwrap_or_default();
         table.row([
             broadcast.name.clone(),
-            state(broadcast),
-            broadcast.content.as_ref().map(recipients).unwrap_or_default(),
+            state_name(broadcast),
+            broadcast.content.as_ref().map(recipients_text).unwrap_or_default(),
             show::time(Some(broadcast.starts_at)),
             broadcast.listed.map(show::count).unwrap_or_default(),
             count(counts.sent),

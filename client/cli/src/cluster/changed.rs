@@ -23,7 +23,7 @@ pub struct AcceptArgs {
     all: bool,
 }
 
-fn verb(definition: &ChangedDefinition) -> &'static str {
+fn change_verb(definition: &ChangedDefinition) -> &'static str {
     match definition.change() {
         ChangeSinceBackup::Added => "added",
         ChangeSinceBackup::Deleted => "deleted",
@@ -32,7 +32,7 @@ fn verb(definition: &ChangedDefinition) -> &'static str {
 }
 
 /// Names a definition, as in `hook payments in workspace shop`.
-fn subject(definition: &ChangedDefinition) -> String {
+fn definition_label(definition: &ChangedDefinition) -> String {
     let noun = format!("{} {}", definition.kind, definition.name);
     match definition.workspace.as_str() {
         "*" => noun.trim_end().to_owned(),
@@ -42,8 +42,8 @@ fn subject(definition: &ChangedDefinition) -> String {
 
 /// Says in one line how a definition changed after the backup.
 pub fn changed_text(definition: &ChangedDefinition) -> String {
-    let subject = subject(definition);
-    format!("{subject}, {} after the backup", verb(definition))
+    let subject = definition_label(definition);
+    format!("{subject}, {} after the backup", change_verb(definition))
 }
 
 /// The definitions as a JSON array.
@@ -53,7 +53,7 @@ pub fn changed_json(definitions: &[ChangedDefinition]) -> Value {
             "kind": one.kind,
             "workspace": one.workspace,
             "name": one.name,
-            "change": verb(one),
+            "change": change_verb(one),
             "waiting": one.waiting,
         })
     });
@@ -75,7 +75,7 @@ pub(super) async fn accept(
         }));
     }
     if args.all {
-        let status = client.cluster_status().await.map_err(CliError::reading)?;
+        let status = client.cluster_status().await.map_err(CliError::from_query)?;
         let changed = status.restored.unwrap_or_default().changed;
         definitions.extend(changed.into_iter().filter(|one| one.waiting));
     }
@@ -87,7 +87,7 @@ pub(super) async fn accept(
         output.talk("nothing was waiting for a decision");
     } else {
         for one in &accepted {
-            output.talk(format_args!("{} is in use as in the backup", subject(one)));
+            output.talk(format_args!("{} is in use as in the backup", definition_label(one)));
         }
     }
     Ok(())

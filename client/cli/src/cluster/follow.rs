@@ -7,22 +7,22 @@ use sojourn_proto::v1;
 use sojourn_sdk::Client;
 use std::time::{Duration, Instant};
 
-const EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long to keep polling while no node responds.
-const PATIENCE: Duration = Duration::from_secs(60);
+const OUTAGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Polls the status, tolerating brief outages.
-struct Follower<'a> {
+struct StatusPoller<'a> {
     client: &'a Client,
     ticks: tokio::time::Interval,
     silent_since: Option<Instant>,
 }
 
-impl Follower<'_> {
-    fn new(client: &Client) -> Follower<'_> {
-        let mut ticks = tokio::time::interval(EVERY);
+impl StatusPoller<'_> {
+    fn new(client: &Client) -> StatusPoller<'_> {
+        let mut ticks = tokio::time::interval(POLL_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        Follower { client, ticks, silent_since: None }
+        StatusPoller { client, ticks, silent_since: None }
     }
 
     async fn next(&mut self, output: &mut Output) -> Result<v1::ClusterStatus, CliError> {
@@ -37,8 +37,8 @@ impl Follower<'_> {
             };
             let first = self.silent_since.is_none();
             let since = *self.silent_since.get_or_insert_with(Instant::now);
-            if !error.is_retryable() || since.elapsed() >= PATIENCE {
-                return Err(CliError::reading(error));
+            if !error.is_retryable() || since.elapsed() >= OUTAGE_TIMEOUT {
+                return Err(CliError::from_query(error));
             }
             if first {
                 output.talk(format_args!("cannot get the status: {error}; retrying"));
@@ -49,7 +49,7 @@ impl Follower<'_> {
 
 /// Prints status changes until the user presses Ctrl-C.
 pub(super) async fn watch(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
-    let mut follower = Follower::new(client);
+    let mut follower = StatusPoller::new(client);
     let mut last: Option<v1::ClusterStatus> = None;
 
     loop {
@@ -59,7 +59,7 @@ pub(super) async fn watch(client: &Client, output: &mut Output) -> Result<Exit, 
             None => output.data(text::status(&now)),
             Some(last) => {
                 if last.node != now.node && !output.json() {
-                    output.talk(text::whose(&now));
+                    output.talk(text::status_source(&now));
                 }
                 let lines = text::differences(last, &now);
                 if output.json() {
@@ -79,7 +79,7 @@ pub(super) async fn watch(client: &Client, output: &mut Output) -> Result<Exit, 
 }
 
 /// Follows a change until it has ended.
-pub(super) async fn change(
+pub(super) async fn wait_for_change(
     client: &Client,
     begun: v1::Change,
     output: &mut Output,
@@ -90,7 +90,7 @@ pub(super) async fn change(
         output.talk(text::change(&begun));
     }
 
-    let mut follower = Follower::new(client);
+    let mut follower = StatusPoller::new(client);
     let mut change = begun;
     let mut shown = text::progress(&change);
     let ended = |c: &v1::Change| {

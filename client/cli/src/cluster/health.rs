@@ -4,7 +4,7 @@
 use super::text;
 use sojourn_proto::v1::{self, HealthLevel};
 
-pub(super) fn level(level: HealthLevel) -> &'static str {
+pub(super) fn level_name(level: HealthLevel) -> &'static str {
     match level {
         HealthLevel::Notice => "notice",
         HealthLevel::Degraded | HealthLevel::Unspecified => "degraded",
@@ -17,11 +17,13 @@ pub(super) fn verdict(status: &v1::ClusterStatus) -> &'static str {
     let judges = status.nodes.iter().any(|node| !node.program.is_empty());
     match status.problems.iter().map(v1::HealthProblem::level).max() {
         None if !judges && status.shards.iter().any(|s| s.owner == 0) => "unavailable",
-        None if !judges && status.shards.iter().any(|s| !text::troubles(status, s).is_empty()) => {
+        None if !judges
+            && status.shards.iter().any(|s| !text::shard_problems(status, s).is_empty()) =>
+        {
             "degraded"
         }
         None | Some(HealthLevel::Notice) => "well",
-        Some(worst) => level(worst),
+        Some(worst) => level_name(worst),
     }
 }
 
@@ -35,17 +37,17 @@ pub(super) fn summary(status: &v1::ClusterStatus) -> &'static str {
     }
 }
 
-pub(super) fn is_well(status: &v1::ClusterStatus) -> bool {
+pub(super) fn is_healthy(status: &v1::ClusterStatus) -> bool {
     verdict(status) == "well"
 }
 
 /// The problems with their advice, the last backup and the feature level. Each starts with a
 /// newline.
-pub(super) fn lines(status: &v1::ClusterStatus) -> String {
+pub(super) fn details_text(status: &v1::ClusterStatus) -> String {
     let problems = status
         .problems
         .iter()
-        .map(|p| format!("\n{}: {}\n  {}", level(p.level()), p.text, p.advice));
+        .map(|p| format!("\n{}: {}\n  {}", level_name(p.level()), p.text, p.advice));
     let backup = status
         .last_backup
         .iter()
@@ -58,11 +60,11 @@ pub(super) fn lines(status: &v1::ClusterStatus) -> String {
         )),
         level => Some(format!("\nfeature level {level}")),
     };
-    problems.chain(relay(status)).chain(backup).chain(level).collect()
+    problems.chain(email_totals_text(status)).chain(backup).chain(level).collect()
 }
 
 /// The email totals of the reachable nodes since they started.
-fn relay(status: &v1::ClusterStatus) -> Option<String> {
+fn email_totals_text(status: &v1::ClusterStatus) -> Option<String> {
     let relays: Vec<_> = status
         .nodes
         .iter()

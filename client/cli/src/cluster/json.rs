@@ -6,17 +6,17 @@ use serde_json::{Value, json};
 use sojourn_proto::v1;
 
 /// Converts a timestamp to JSON, with null for 0.
-fn since(us: i64) -> Value {
+fn time_or_null(us: i64) -> Value {
     time(Some(us).filter(|us| *us != 0))
 }
 
 /// An empty string becomes null.
-fn word(text: &str) -> Value {
+fn text_or_null(text: &str) -> Value {
     if text.is_empty() { Value::Null } else { text.into() }
 }
 
 /// Converts a node ID or version to JSON, with null for 0.
-fn number(number: u64) -> Value {
+fn non_zero_or_null(number: u64) -> Value {
     if number == 0 { Value::Null } else { number.into() }
 }
 
@@ -24,17 +24,17 @@ pub(super) fn status(status: &v1::ClusterStatus) -> Value {
     json!({
         "cluster": status.cluster, "node": status.node, "at": time(Some(status.at)),
         "catalog": {
-            "owner": number(status.catalog_owner), "voters": status.catalog_voters,
+            "owner": non_zero_or_null(status.catalog_owner), "voters": status.catalog_voters,
             "position": status.catalog_position,
         },
         "layout": status.layout,
         "feature_level": sojourn_sdk::feature_level(status), "upgrade_pending": status.upgrade_pending,
         "health": super::health::verdict(status),
         "problems": status.problems.iter().map(problem).collect::<Vec<_>>(),
-        "last_backup": status.last_backup.as_ref().map(|b| json!({ "id": b.id, "at": since(b.at), "place": b.place })),
+        "last_backup": status.last_backup.as_ref().map(|b| json!({ "id": b.id, "at": time_or_null(b.at), "place": b.place })),
         "restored": status.restored.as_ref().map(|r| json!({
-            "source": r.source, "at": since(r.at), "suspended": r.suspended, "lacks": r.lacks,
-            "consent_until": since(r.consent_until), "consent_gaps": r.consent_gaps,
+            "source": r.source, "at": time_or_null(r.at), "suspended": r.suspended, "lacks": r.lacks,
+            "consent_until": time_or_null(r.consent_until), "consent_gaps": r.consent_gaps,
             "carried": r.carried, "lost": r.lost, "place": r.place,
             "changed": super::changed::changed_json(&r.changed),
         })),
@@ -46,24 +46,24 @@ pub(super) fn status(status: &v1::ClusterStatus) -> Value {
 
 pub(super) fn problem(problem: &v1::HealthProblem) -> Value {
     json!({
-        "kind": problem.kind, "level": super::health::level(problem.level()), "text": problem.text, "advice": problem.advice,
+        "kind": problem.kind, "level": super::health::level_name(problem.level()), "text": problem.text, "advice": problem.advice,
     })
 }
 
 pub(super) fn node(node: &v1::NodeStatus) -> Value {
     let info = node.info.clone().unwrap_or_default();
     json!({
-        "node": info.id, "name": info.name, "state": text::node_state(info.state), "zone": word(&info.zone),
-        "grpc": word(&info.grpc), "http": word(&info.http), "peer": word(&info.peer),
-        "joined_at": since(info.joined_at), "reachable": node.reachable, "why": word(&node.why),
-        "unreachable_since": since(node.unreachable_since), "owns": node.owns, "replicas": node.replicas,
-        "clock_offset_us": node.clock_offset_us, "version": word(&node.program), "disk_free": number(node.disk_free),
+        "node": info.id, "name": info.name, "state": text::node_state(info.state), "zone": text_or_null(&info.zone),
+        "grpc": text_or_null(&info.grpc), "http": text_or_null(&info.http), "peer": text_or_null(&info.peer),
+        "joined_at": time_or_null(info.joined_at), "reachable": node.reachable, "why": text_or_null(&node.why),
+        "unreachable_since": time_or_null(node.unreachable_since), "owns": node.owns, "replicas": node.replicas,
+        "clock_offset_us": node.clock_offset_us, "version": text_or_null(&node.program), "disk_free": non_zero_or_null(node.disk_free),
         "disk_short": node.disk_short, "warnings": node.warnings, "relay": node.relay.as_ref().map(relay),
-        "ca_certificate_until": since(node.ca_certificate_until),
-        "certificate_until": since(node.certificate_until), "max_feature_level": number(node.max_feature_level.into()),
+        "ca_certificate_until": time_or_null(node.ca_certificate_until),
+        "certificate_until": time_or_null(node.certificate_until), "max_feature_level": non_zero_or_null(node.max_feature_level.into()),
         "slow": node.slow, "lagging": node.lagging,
         "disk_stalled": node.disk_stalled, "cut_off": node.cut_off, "broken_links": node.broken_links, "detours": node.detours,
-        "history_damage": word(&node.history_damage),
+        "history_damage": text_or_null(&node.history_damage),
         "job_failures": node.job_failures.iter().map(job_failure).collect::<Vec<_>>(),
         "actor_failures": node.actor_failures.iter().map(actor_failure).collect::<Vec<_>>(),
         "replica_failures": node.replica_failures.iter().map(replica_failure).collect::<Vec<_>>(),
@@ -73,13 +73,13 @@ pub(super) fn node(node: &v1::NodeStatus) -> Value {
 
 fn job_failure(failure: &v1::JobFailure) -> Value {
     json!({
-        "job": failure.job, "error": failure.error, "at": since(failure.at), "panics": failure.panics,
+        "job": failure.job, "error": failure.error, "at": time_or_null(failure.at), "panics": failure.panics,
         "running": failure.running,
     })
 }
 
 fn actor_failure(failure: &v1::ActorFailure) -> Value {
-    json!({ "actor": failure.actor, "at": since(failure.at), "panics": failure.panics })
+    json!({ "actor": failure.actor, "at": time_or_null(failure.at), "panics": failure.panics })
 }
 
 fn replica_failure(failure: &v1::ReplicaFailure) -> Value {
@@ -89,7 +89,7 @@ fn replica_failure(failure: &v1::ReplicaFailure) -> Value {
 fn relay(relay: &v1::RelayState) -> Value {
     json!({
         "url": relay.url, "sending": relay.sending, "waiting": relay.waiting, "sent": relay.sent, "bounced": relay.bounced,
-        "errors": relay.errors, "failing_since": since(relay.failing_since.unwrap_or(0)), "error": word(&relay.error),
+        "errors": relay.errors, "failing_since": time_or_null(relay.failing_since.unwrap_or(0)), "error": text_or_null(&relay.error),
     })
 }
 
@@ -99,20 +99,20 @@ pub(super) fn shard(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Valu
         .iter()
         .map(|r| {
             json!({
-                "node": r.node, "role": r.role, "why": word(&r.why), "applied": r.applied, "last": r.last,
+                "node": r.node, "role": r.role, "why": text_or_null(&r.why), "applied": r.applied, "last": r.last,
                 "catalog": r.catalog, "history_whole": r.history_whole, "behind": r.behind,
             })
         })
         .collect();
     json!({
-        "shard": shard.shard, "owner": number(shard.owner), "term": shard.term, "layout": shard.layout,
+        "shard": shard.shard, "owner": non_zero_or_null(shard.owner), "term": shard.term, "layout": shard.layout,
         "voters": shard.voters, "learners": shard.learners, "replicas": replicas,
-        "replicas_differ": shard.replicas_differ, "troubles": text::troubles(status, shard),
+        "replicas_differ": shard.replicas_differ, "troubles": text::shard_problems(status, shard),
         "time_ahead_us": shard.time_ahead_us,
     })
 }
 
-fn wish(wish: &v1::Wish) -> Value {
+fn requested_change(wish: &v1::Wish) -> Value {
     use v1::wish::Wish as W;
     match wish.wish {
         Some(W::Drain(node)) => json!({ "drain": node }),
@@ -127,15 +127,15 @@ pub(super) fn change(change: &v1::Change) -> Value {
         .steps
         .iter()
         .map(|s| {
-            json!({ "shard": s.shard, "step": s.step, "since": since(s.since), "why": word(&s.why) })
+            json!({ "shard": s.shard, "step": s.step, "since": time_or_null(s.since), "why": text_or_null(&s.why) })
         })
         .collect();
     json!({
         "id": change.id, "state": text::change_state(change.state),
-        "wishes": change.wishes.iter().map(wish).collect::<Vec<_>>(), "actor": change.actor,
-        "reason": word(&change.reason), "begun_at": since(change.begun_at), "ended_at": since(change.ended_at),
-        "layout": number(change.layout), "moves": change.moves, "moved": change.moved, "steps": steps,
-        "note": word(&change.note),
+        "wishes": change.wishes.iter().map(requested_change).collect::<Vec<_>>(), "actor": change.actor,
+        "reason": text_or_null(&change.reason), "begun_at": time_or_null(change.begun_at), "ended_at": time_or_null(change.ended_at),
+        "layout": non_zero_or_null(change.layout), "moves": change.moves, "moved": change.moved, "steps": steps,
+        "note": text_or_null(&change.note),
     })
 }
 
@@ -151,12 +151,12 @@ pub(super) fn plan(plan: &v1::PlanResponse) -> Value {
         .map(|m| json!({ "shard": m.shard, "add": m.add, "remove": m.remove, "voters": m.voters }))
         .collect();
     json!({
-        "node": plan.node, "layout": number(plan.layout), "moves": moves, "before": loads(&plan.before),
+        "node": plan.node, "layout": non_zero_or_null(plan.layout), "moves": moves, "before": loads(&plan.before),
         "after": loads(&plan.after), "notes": plan.notes,
     })
 }
 
-pub(super) fn verify(response: &v1::VerifyResponse) -> Value {
+pub(super) fn verification(response: &v1::VerifyResponse) -> Value {
     let shards: Vec<Value> = response
         .shards
         .iter()
@@ -164,7 +164,7 @@ pub(super) fn verify(response: &v1::VerifyResponse) -> Value {
             let replicas: Vec<Value> = s
                 .replicas
                 .iter()
-                .map(|r| json!({ "node": r.node, "hash": word(&r.hash), "why": word(&r.why) }))
+                .map(|r| json!({ "node": r.node, "hash": text_or_null(&r.hash), "why": text_or_null(&r.why) }))
                 .collect();
             json!({
                 "shard": s.shard, "position": s.at.map(|at| at.index), "equal": s.equal, "replicas": replicas,

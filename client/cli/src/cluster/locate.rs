@@ -13,38 +13,38 @@ use sojourn_sdk::{Client, ExecutionRef, Identifier, Read};
 #[derive(Debug, clap::Args)]
 pub struct LocateArgs {
     /// A customer's key or linked identifier as NAME=VALUE, or an execution ID
-    #[arg(value_name = "CUSTOMER_OR_EXECUTION", value_parser = subject)]
-    subject: Subject,
+    #[arg(value_name = "CUSTOMER_OR_EXECUTION", value_parser = parse_target)]
+    subject: LocateTarget,
 }
 
 #[derive(Clone, Debug)]
-enum Subject {
+enum LocateTarget {
     Customer(Identifier),
     Execution(ExecutionId),
 }
 
-fn subject(text: &str) -> Result<Subject, String> {
+fn parse_target(text: &str) -> Result<LocateTarget, String> {
     let Some((name, value)) = text.split_once('=') else {
         return text
             .parse()
-            .map(Subject::Execution)
+            .map(LocateTarget::Execution)
             .map_err(|why| format!("{why}, or NAME=VALUE for a customer"));
     };
     let key = sojourn_journey::data::signal::Identifier::new(name, value)?;
-    Ok(Subject::Customer(Identifier::new(key.name, key.value)))
+    Ok(LocateTarget::Customer(Identifier::new(key.name, key.value)))
 }
 
 /// Looks up the key that the subject is stored under, which a link or a merge can change.
 async fn stored_key(
     client: &Client,
-    subject: &Subject,
+    subject: &LocateTarget,
 ) -> Result<Option<v1::Identifier>, sojourn_sdk::Error> {
     Ok(match subject {
-        Subject::Customer(identifier) => {
+        LocateTarget::Customer(identifier) => {
             let found = client.customer(identifier, Read::default()).await?;
             found.identifiers.into_iter().next()
         }
-        Subject::Execution(id) => {
+        LocateTarget::Execution(id) => {
             let found = client.get(&ExecutionRef::Id(id.to_string()), Read::default()).await?;
             found.execution.and_then(|execution| execution.customer)
         }
@@ -56,7 +56,7 @@ pub(super) async fn run(
     args: &LocateArgs,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let status = client.cluster_status().await.map_err(CliError::reading)?;
+    let status = client.cluster_status().await.map_err(CliError::from_query)?;
     let (key, exists) = match stored_key(client, &args.subject).await {
         Ok(key) => (key.map(Identifier::of_wire), Some(true)),
         Err(error) if error.is_not_found() => {
@@ -72,16 +72,15 @@ pub(super) async fn run(
     };
 
     let hash = match (&key, &args.subject) {
-        (Some(key), _) | (None, Subject::Customer(key)) => {
+        (Some(key), _) | (None, LocateTarget::Customer(key)) => {
             place(client.workspace(), &key.name, &key.value)
-                .ok_or_else(|| CliError::no(format!("{key} is not a valid customer key")))?
+                .ok_or_else(|| CliError::failure(format!("{key} is not a valid customer key")))?
         }
-        (None, Subject::Execution(id)) => id.customer,
+        (None, LocateTarget::Execution(id)) => id.customer,
     };
-    let shard = status
-        .shards
-        .get(slice(hash, status.shards.len()))
-        .ok_or_else(|| CliError::no("the cluster has no shards yet; run `sojourn cluster init`"))?;
+    let shard = status.shards.get(slice(hash, status.shards.len())).ok_or_else(|| {
+        CliError::failure("the cluster has no shards yet; run `sojourn cluster init`")
+    })?;
     // The voters are unknown while none of them responds.
     let replicas = if shard.voters.is_empty() { &shard.layout } else { &shard.voters };
 
@@ -94,12 +93,12 @@ pub(super) async fn run(
         return Ok(());
     }
 
-    let names = NodeNames::of(&status);
+    let names = NodeNames::from_status(&status);
     let node = |id: &u64| {
         let mut nodes = status.nodes.iter().filter_map(|node| node.info.as_ref());
         match nodes.find(|node| node.id == *id) {
             Some(node) => format!("{} at {}", names.node(*id), node.grpc),
-            None => text::node_or(&names, *id, "none"),
+            None => text::node_label_or_placeholder(&names, *id, "none"),
         }
     };
 

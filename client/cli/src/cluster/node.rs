@@ -6,26 +6,26 @@ use sojourn_sdk::Client;
 
 /// A node given on the command line. A number is always an ID, even if a node has it as its name.
 #[derive(Clone, Debug)]
-pub(super) enum Node {
+pub(super) enum NodeRef {
     Id(u64),
     Name(String),
 }
 
-impl Node {
-    pub(super) fn parse(text: &str) -> Result<Node, String> {
+impl NodeRef {
+    pub(super) fn parse(text: &str) -> Result<NodeRef, String> {
         match text.parse::<u64>() {
-            Ok(id @ 1..) => Ok(Node::Id(id)),
-            Err(_) if !text.is_empty() => Ok(Node::Name(text.to_owned())),
+            Ok(id @ 1..) => Ok(NodeRef::Id(id)),
+            Err(_) if !text.is_empty() => Ok(NodeRef::Name(text.to_owned())),
             _ => Err("expected a node's name or ID, as shown by `cluster nodes`".to_owned()),
         }
     }
 
     pub(super) async fn id(&self, client: &Client) -> Result<u64, CliError> {
         match self {
-            Node::Id(id) => Ok(*id),
-            Node::Name(name) => {
-                let status = client.cluster_status().await.map_err(CliError::reading)?;
-                find(&status.nodes, name).map_err(CliError::usage)
+            NodeRef::Id(id) => Ok(*id),
+            NodeRef::Name(name) => {
+                let status = client.cluster_status().await.map_err(CliError::from_query)?;
+                find_id_by_name(&status.nodes, name).map_err(CliError::usage)
             }
         }
     }
@@ -33,7 +33,7 @@ impl Node {
 
 /// Looks up a node's ID by name. The name can be ambiguous: a node that has lost its disk shares it
 /// with its replacement until it is removed.
-fn find(nodes: &[NodeStatus], name: &str) -> Result<u64, String> {
+fn find_id_by_name(nodes: &[NodeStatus], name: &str) -> Result<u64, String> {
     let all = nodes.iter().filter_map(|node| node.info.as_ref());
     let ids = Vec::from_iter(all.filter(|node| node.name == name).map(|node| node.id));
     match ids[..] {
@@ -57,8 +57,8 @@ mod tests {
                 info: Some(NodeInfo { id, name: name.to_owned(), ..Default::default() }),
                 ..Default::default()
             });
-        assert_eq!(find(&nodes, "machine-4"), Ok(5));
-        assert!(find(&nodes, "machine-1").unwrap_err().contains("[1, 4]"));
-        assert!(find(&nodes, "machine").is_err());
+        assert_eq!(find_id_by_name(&nodes, "machine-4"), Ok(5));
+        assert!(find_id_by_name(&nodes, "machine-1").unwrap_err().contains("[1, 4]"));
+        assert!(find_id_by_name(&nodes, "machine").is_err());
     }
 }

@@ -3,14 +3,14 @@
 use crate::exit::CliError;
 use crate::{Output, show};
 use sojourn_sdk::Client;
-use sojourn_sdk::internal::listed;
+use sojourn_sdk::internal::format_id_list;
 use std::time::Duration;
 
 /// The pause before asking again about an unfinished repair.
-const PAUSE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How far the cluster's time may be behind this computer's without a confirmation, in
 /// microseconds.
-const BEHIND_MAX: i64 = 60_000_000;
+const MAX_CLOCK_LAG_MICROS: i64 = 60_000_000;
 
 /// `sojourn cluster repair-time`.
 #[derive(Debug, clap::Args)]
@@ -26,7 +26,7 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let now = jiff::Timestamp::now().as_microsecond();
-    let status = client.cluster_status().await.map_err(CliError::reading)?;
+    let status = client.cluster_status().await.map_err(CliError::from_query)?;
     let ahead: Vec<u32> = status
         .shards
         .iter()
@@ -39,8 +39,8 @@ pub(super) async fn run(
         // would fire their timers early. So confirm the cluster's time first.
         let time = show::time(Some(status.at));
         let answer = output.confirm(&format!("The cluster's time is {time}. Is that right?"));
-        if !answer.unwrap_or(now - status.at <= BEHIND_MAX) {
-            return Err(CliError::no(format!(
+        if !answer.unwrap_or(now - status.at <= MAX_CLOCK_LAG_MICROS) {
+            return Err(CliError::failure(format!(
                 "nothing was repaired: the cluster's time is {time}; correct the clocks first, or use --yes if it is right"
             )));
         }
@@ -48,14 +48,14 @@ pub(super) async fn run(
 
     loop {
         let remaining = client.cluster_repair_time().await?.remaining_shards;
-        let Some(shards) = listed("shard", &remaining) else {
+        let Some(shards) = format_id_list("shard", &remaining) else {
             break;
         };
         output.talk(format_args!("waiting for {shards}"));
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 
-    match listed("shard", &ahead) {
+    match format_id_list("shard", &ahead) {
         _ if output.json() => output.value(&serde_json::json!({ "repaired_shards": ahead })),
         Some(shards) => output.talk(format_args!("repaired the time of {shards}")),
         None => output.talk("no shard's time is ahead"),

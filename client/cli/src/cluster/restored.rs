@@ -3,14 +3,14 @@
 use super::changed::{changed_json, changed_text};
 use crate::exit::CliError;
 use crate::{ActorArgs, Output, sending, show};
-use sojourn_journey::customers::audience::LATEST_NOTICE;
+use sojourn_journey::customers::audience::MAX_NOTICE_DELAY;
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, SendingScope};
 use std::collections::BTreeSet;
 
 /// The maximum age, in microseconds, at which a backup's consent log counts as complete. An older
 /// log may have stopped while the original cluster was still recording opt-outs.
-const FRESH_FOR: i64 = 120_000_000;
+const MAX_CONSENT_LOG_AGE_MICROS: i64 = 120_000_000;
 
 /// `sojourn cluster begin-restored`.
 #[derive(Debug, clap::Args)]
@@ -49,7 +49,7 @@ pub fn restored_consent(restore: &v1::RestoreInfo, now: i64) -> Result<String, S
         restore.consent_gaps.join("; ")
     } else if restore.consent_until == 0 {
         "the cluster has no later record of them".to_owned()
-    } else if now - until > FRESH_FOR {
+    } else if now - until > MAX_CONSENT_LOG_AGE_MICROS {
         "the record of them ends there, which is expected only if the original cluster stopped at that time".to_owned()
     } else {
         return Ok(format!("opt-outs and suppressions are complete up to {time:.0}"));
@@ -65,7 +65,7 @@ async fn offer_pause(client: &Client, output: &mut Output) -> bool {
     };
     output.talk(format_args!(
         "the backup has {}, and overdue timers may add more; the original cluster may have sent them already",
-        sending::waiting(&status)
+        sending::waiting_text(&status)
     ));
     output.confirm("Pause sending, so that you can review them first?") == Some(true)
 }
@@ -112,7 +112,7 @@ pub(super) async fn begin(
             ));
             let question = "People who opted out may be contacted. Begin anyway?";
             if !args.yes && !pause && !args.hold && output.confirm(question) == Some(false) {
-                return Err(CliError::no("the cluster is still suspended"));
+                return Err(CliError::failure("the cluster is still suspended"));
             }
         }
         Some(Ok(complete)) if !output.json() => output.talk(complete),
@@ -159,12 +159,12 @@ pub(super) async fn begin(
 }
 
 /// The problems that describe something paused.
-fn paused(status: &v1::ClusterStatus) -> impl Iterator<Item = &v1::HealthProblem> {
+fn pause_problems(status: &v1::ClusterStatus) -> impl Iterator<Item = &v1::HealthProblem> {
     const KINDS: [&str; 3] = ["suspended", "sending_paused", "paused_after_restore"];
     status.problems.iter().filter(|problem| KINDS.contains(&problem.kind.as_str()))
 }
 
-fn lost(restore: &v1::RestoreInfo) -> Vec<String> {
+fn possible_losses(restore: &v1::RestoreInfo) -> Vec<String> {
     let since = show::time(Some(restore.at));
     let until = show::time(Some(restore.consent_until.max(restore.at)));
     let mut lost = vec![
@@ -191,11 +191,12 @@ fn relays(status: &v1::ClusterStatus) -> Vec<String> {
 fn report(status: &v1::ClusterStatus, restore: &v1::RestoreInfo) -> String {
     let mut text =
         format!("restored from {}, as of {}", restore.source, show::time(Some(restore.at)));
-    let pauses = paused(status).map(|problem| format!("{}\n    {}", problem.text, problem.advice));
+    let pauses =
+        pause_problems(status).map(|problem| format!("{}\n    {}", problem.text, problem.advice));
     for (heading, lines) in [
         ("kept from after the backup", restore.carried.clone()),
         ("set back to the backup", restore.changed.iter().map(changed_text).collect()),
-        ("possibly lost", lost(restore)),
+        ("possibly lost", possible_losses(restore)),
         ("paused", pauses.collect()),
         ("email relay (for a rehearsal, set `email.relay` to a test relay)", relays(status)),
     ] {
@@ -207,15 +208,15 @@ fn report(status: &v1::ClusterStatus, restore: &v1::RestoreInfo) -> String {
 }
 
 pub(super) async fn describe(client: &Client, output: &mut Output) -> Result<(), CliError> {
-    let status = client.cluster_status().await.map_err(CliError::reading)?;
+    let status = client.cluster_status().await.map_err(CliError::from_query)?;
     let Some(restore) = &status.restored else {
-        return Err(CliError::no("this cluster was not restored"));
+        return Err(CliError::failure("this cluster was not restored"));
     };
     if output.json() {
-        let pauses = Vec::from_iter(paused(&status).map(super::json::problem));
+        let pauses = Vec::from_iter(pause_problems(&status).map(super::json::problem));
         output.value(&serde_json::json!({
             "source": restore.source, "at": crate::json::time(Some(restore.at)), "carried": restore.carried,
-            "lost": lost(restore), "paused": pauses, "relays": relays(&status),
+            "lost": possible_losses(restore), "paused": pauses, "relays": relays(&status),
             "changed": changed_json(&restore.changed),
         }));
     } else {
@@ -229,11 +230,11 @@ pub(super) async fn release(
     client: &Client,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let before = client.cluster_status().await.map_err(CliError::reading)?;
+    let before = client.cluster_status().await.map_err(CliError::from_query)?;
     let stopped_at = match before.restored {
-        None => return Err(CliError::no("this cluster was not restored")),
+        None => return Err(CliError::failure("this cluster was not restored")),
         Some(restore) if restore.suspended => {
-            return Err(CliError::no(
+            return Err(CliError::failure(
                 "the cluster is suspended; run `sojourn cluster begin-restored --hold --review-changes` first",
             ));
         }
@@ -241,7 +242,7 @@ pub(super) async fn release(
     };
 
     let released = client.cluster_release(args.by.name()).await?;
-    if released && before.at - stopped_at > LATEST_NOTICE.0 {
+    if released && before.at - stopped_at > MAX_NOTICE_DELAY.0 {
         output.talk("warning: any audience notices and date entries that were held for over 24 hours are dropped");
     }
 
@@ -250,8 +251,8 @@ pub(super) async fn release(
         return Ok(());
     }
     output.talk(if released { "the hold has ended" } else { "the cluster was not held" });
-    let status = client.cluster_status().await.map_err(CliError::reading)?;
-    for problem in paused(&status) {
+    let status = client.cluster_status().await.map_err(CliError::from_query)?;
+    for problem in pause_problems(&status) {
         output.talk(format_args!("{}\n  {}", problem.text, problem.advice));
     }
     Ok(())

@@ -8,14 +8,14 @@ use sojourn_proto::v1;
 use std::collections::BTreeSet;
 
 /// A time in UTC to the second; `-` for none.
-fn second(us: i64) -> String {
+fn time_to_the_second(us: i64) -> String {
     match Timestamp::from_microsecond(us) {
         Ok(time) if us != 0 => format!("{time:.0}"),
         _ => "-".to_owned(),
     }
 }
 
-fn list(nodes: &[u64]) -> String {
+fn node_id_list(nodes: &[u64]) -> String {
     if nodes.is_empty() {
         return "-".to_owned();
     }
@@ -24,12 +24,12 @@ fn list(nodes: &[u64]) -> String {
 }
 
 /// Formats a node with its name, or returns `none` if its ID is 0.
-pub(super) fn node_or(names: &NodeNames, node: u64, none: &str) -> String {
+pub(super) fn node_label_or_placeholder(names: &NodeNames, node: u64, none: &str) -> String {
     if node == 0 { none.to_owned() } else { names.node(node) }
 }
 
 /// A table cell for a text that may be empty.
-fn dash(text: &str) -> String {
+fn dash_if_empty(text: &str) -> String {
     if text.is_empty() { "-" } else { text }.to_owned()
 }
 
@@ -56,21 +56,21 @@ pub(super) fn change_state(state: i32) -> &'static str {
 }
 
 /// The source of a status: `as node 2 (oslo) sees it, 2026-11-22T12:00:03Z`.
-pub(super) fn whose(status: &v1::ClusterStatus) -> String {
-    let node = NodeNames::of(status).node(status.node);
-    format!("as {node} sees it, {}", second(status.at))
+pub(super) fn status_source(status: &v1::ClusterStatus) -> String {
+    let node = NodeNames::from_status(status).node(status.node);
+    format!("as {node} sees it, {}", time_to_the_second(status.at))
 }
 
 /// Describes each of a shard's problems.
-pub(super) fn troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<String> {
-    let mut troubles = replica_troubles(status, shard);
+pub(super) fn shard_problems(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<String> {
+    let mut troubles = replica_problems(status, shard);
     if shard.owner == 0 {
         troubles.insert(0, "without owner".to_owned());
     }
     troubles
 }
 
-fn replica_troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<String> {
+fn replica_problems(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<String> {
     let mut problems = Vec::new();
     if shard.replicas_differ {
         problems.push("replicas differ".to_owned());
@@ -82,15 +82,15 @@ fn replica_troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<
     if !voters.is_empty() && voters != layout {
         problems.push(format!(
             "voters are {}, the layout says {}",
-            list(&shard.voters),
-            list(&shard.layout)
+            node_id_list(&shard.voters),
+            node_id_list(&shard.layout)
         ));
     }
 
     // Use the current voters, or the planned ones if those are unknown.
     let counted = if voters.is_empty() { &layout } else { &voters };
     let mut missing = Vec::new();
-    let names = NodeNames::of(status);
+    let names = NodeNames::from_status(status);
     for node in counted {
         let label = names.node(*node);
         let reachable =
@@ -126,18 +126,22 @@ pub(super) fn status(status: &v1::ClusterStatus) -> String {
     let mut text = format!(
         "cluster {} {}\nlayout {}; the catalog is owned by {}, at {}, voters {}\n\n{}\n\n",
         status.cluster,
-        whose(status),
+        status_source(status),
         status.layout,
-        node_or(&NodeNames::of(status), status.catalog_owner, "no known node"),
+        node_label_or_placeholder(
+            &NodeNames::from_status(status),
+            status.catalog_owner,
+            "no known node"
+        ),
         show::count(status.catalog_position),
-        list(&status.catalog_voters),
+        node_id_list(&status.catalog_voters),
         nodes(status, false)
     );
 
     let mut table = Table::new(&[("shard", Align::Right), ("trouble", Align::Left)]);
     let mut troubled = 0;
     for shard in &status.shards {
-        let troubles = troubles(status, shard);
+        let troubles = shard_problems(status, shard);
         if !troubles.is_empty() {
             troubled += 1;
             table.row([shard.shard.to_string(), troubles.join("; ")]);
@@ -153,7 +157,7 @@ pub(super) fn status(status: &v1::ClusterStatus) -> String {
         ));
     }
 
-    text.push_str(&super::health::lines(status));
+    text.push_str(&super::health::details_text(status));
     if let Some(under_way) = status.change.as_ref().filter(|c| !c.id.is_empty()) {
         text.push_str(&format!("\n\n{}", change(under_way)));
     }
@@ -193,8 +197,8 @@ pub(super) fn nodes(status: &v1::ClusterStatus, full: bool) -> Table {
         };
         let mut row = vec![
             info.id.to_string(),
-            dash(&info.name),
-            dash(&info.zone),
+            dash_if_empty(&info.name),
+            dash_if_empty(&info.zone),
             node_state(info.state).to_owned(),
             node.owns.to_string(),
             node.replicas.to_string(),
@@ -203,11 +207,11 @@ pub(super) fn nodes(status: &v1::ClusterStatus, full: bool) -> Table {
 
         if full {
             row.extend([
-                dash(&info.grpc),
-                dash(&info.http),
-                dash(&info.peer),
-                second(info.joined_at),
-                dash(&node.program),
+                dash_if_empty(&info.grpc),
+                dash_if_empty(&info.http),
+                dash_if_empty(&info.peer),
+                time_to_the_second(info.joined_at),
+                dash_if_empty(&node.program),
                 if node.program.is_empty() {
                     "-".to_owned()
                 } else {
@@ -215,14 +219,14 @@ pub(super) fn nodes(status: &v1::ClusterStatus, full: bool) -> Table {
                 },
             ]);
         }
-        row.push(reach(node));
+        row.push(reachability(node));
         table.row(row);
     }
     table
 }
 
 /// `yes`, or since when and why the node has been unreachable.
-fn reach(node: &v1::NodeStatus) -> String {
+fn reachability(node: &v1::NodeStatus) -> String {
     if node.reachable {
         let text = match (node.disk_stalled, node.cut_off) {
             (true, _) => "yes, but its disk has stalled",
@@ -234,7 +238,7 @@ fn reach(node: &v1::NodeStatus) -> String {
     }
     let mut text = String::from("no");
     if node.unreachable_since != 0 {
-        text.push_str(&format!(", since {}", second(node.unreachable_since)));
+        text.push_str(&format!(", since {}", time_to_the_second(node.unreachable_since)));
     }
     if !node.why.is_empty() {
         text.push_str(&format!(": {}", node.why));
@@ -265,11 +269,11 @@ pub(super) fn shards(status: &v1::ClusterStatus) -> Table {
             shard.shard.to_string(),
             if shard.owner == 0 { "-".to_owned() } else { shard.owner.to_string() },
             shard.term.to_string(),
-            list(&shard.layout),
-            list(&shard.voters),
-            list(&shard.learners),
+            node_id_list(&shard.layout),
+            node_id_list(&shard.voters),
+            node_id_list(&shard.learners),
         ];
-        let trouble = troubles(status, shard).join("; ");
+        let trouble = shard_problems(status, shard).join("; ");
         if shard.replicas.is_empty() {
             let mut row = head;
             row.extend(["-", "-", "-", "-", "-", "-", &trouble].map(str::to_owned));
@@ -296,7 +300,7 @@ pub(super) fn shards(status: &v1::ClusterStatus) -> Table {
 }
 
 /// Describes requested changes, as in `drain 2, remove 3`. An empty list is a rebalance.
-fn wishes(wishes: &[v1::Wish]) -> String {
+fn requested_changes(wishes: &[v1::Wish]) -> String {
     use v1::wish::Wish as W;
     if wishes.is_empty() {
         return "rebalance".to_owned();
@@ -318,7 +322,7 @@ pub(super) fn change(change: &v1::Change) -> String {
     let mut text = format!(
         "change {} ({}) is {}, {} of {} moves done",
         change.id,
-        wishes(&change.wishes),
+        requested_changes(&change.wishes),
         change_state(change.state),
         change.moved,
         change.moves
@@ -331,9 +335,13 @@ pub(super) fn change(change: &v1::Change) -> String {
     }
 
     let times = if change.ended_at == 0 {
-        format!("begun {}", second(change.begun_at))
+        format!("begun {}", time_to_the_second(change.begun_at))
     } else {
-        format!("started {}, ended {}", second(change.begun_at), second(change.ended_at))
+        format!(
+            "started {}, ended {}",
+            time_to_the_second(change.begun_at),
+            time_to_the_second(change.ended_at)
+        )
     };
     text.push_str(&format!("\n  {times}"));
     if !change.note.is_empty() {
@@ -343,7 +351,7 @@ pub(super) fn change(change: &v1::Change) -> String {
     for step in &change.steps {
         text.push_str(&format!("\n  {}", self::step(step)));
         if step.since != 0 {
-            text.push_str(&format!(", since {}", second(step.since)));
+            text.push_str(&format!(", since {}", time_to_the_second(step.since)));
         }
     }
     text
@@ -384,7 +392,12 @@ pub(super) fn plan(plan: &v1::PlanResponse, names: &NodeNames) -> String {
         ("voters afterwards", Align::Left),
     ]);
     for m in &plan.moves {
-        moves.row([m.shard.to_string(), list(&m.add), list(&m.remove), list(&m.voters)]);
+        moves.row([
+            m.shard.to_string(),
+            node_id_list(&m.add),
+            node_id_list(&m.remove),
+            node_id_list(&m.voters),
+        ]);
     }
 
     let mut loads = Table::new(&[
@@ -404,7 +417,7 @@ pub(super) fn plan(plan: &v1::PlanResponse, names: &NodeNames) -> String {
         let after = of(&plan.after, id);
         loads.row([
             id.to_string(),
-            dash(names.name(id)),
+            dash_if_empty(names.name(id)),
             before.owns.to_string(),
             after.owns.to_string(),
             before.replicas.to_string(),
@@ -436,12 +449,12 @@ pub(super) fn transfer(shard: u32, response: &v1::TransferResponse, names: &Node
     if response.owner == response.was {
         return format!("shard {shard} is already owned by {owner}");
     }
-    let previous = node_or(names, response.was, "no node");
+    let previous = node_label_or_placeholder(names, response.was, "no node");
     format!("shard {shard} is now owned by {owner}, previously by {previous}")
 }
 
 /// A table of each replica's state hash.
-pub(super) fn verify(response: &v1::VerifyResponse, names: &NodeNames) -> Table {
+pub(super) fn replica_hash_table(response: &v1::VerifyResponse, names: &NodeNames) -> Table {
     let mut table = Table::new(&[
         ("shard", Align::Right),
         ("position", Align::Right),
@@ -455,7 +468,7 @@ pub(super) fn verify(response: &v1::VerifyResponse, names: &NodeNames) -> Table 
         let head = [
             shard.shard.to_string(),
             shard.at.map_or_else(|| "-".to_owned(), |at| at.index.to_string()),
-            word(shard).to_owned(),
+            agreement_label(shard).to_owned(),
         ];
         if shard.replicas.is_empty() {
             table.row(head.into_iter().chain(["-"; 3].map(str::to_owned)));
@@ -469,7 +482,7 @@ pub(super) fn verify(response: &v1::VerifyResponse, names: &NodeNames) -> Table 
             } else {
                 replica.hash.clone()
             };
-            let name = dash(names.name(replica.node));
+            let name = dash_if_empty(names.name(replica.node));
             table.row(first.into_iter().chain([replica.node.to_string(), name, hash]));
         }
     }
@@ -477,7 +490,7 @@ pub(super) fn verify(response: &v1::VerifyResponse, names: &NodeNames) -> Table 
 }
 
 /// Whether a shard's replicas agree. A replica that did not respond does not count as differing.
-fn word(shard: &v1::ShardVerdict) -> &'static str {
+fn agreement_label(shard: &v1::ShardVerdict) -> &'static str {
     let hashes: BTreeSet<&str> =
         shard.replicas.iter().map(|r| r.hash.as_str()).filter(|h| !h.is_empty()).collect();
     if shard.equal {
@@ -490,12 +503,12 @@ fn word(shard: &v1::ShardVerdict) -> &'static str {
 }
 
 /// Summarises a verification in one line.
-pub(super) fn verdict(response: &v1::VerifyResponse) -> String {
+pub(super) fn verification_summary(response: &v1::VerifyResponse) -> String {
     let total = response.shards.len();
     if response.equal {
         return format!("equal: every replica of {total} shards");
     }
-    let differ = response.shards.iter().filter(|s| word(s) == "DIFFERENT").count();
+    let differ = response.shards.iter().filter(|s| agreement_label(s) == "DIFFERENT").count();
     let silent = response.shards.iter().filter(|s| !s.equal).count() - differ;
     format!(
         "NOT equal: of {total} shards, {differ} differ and {silent} have replicas that did not respond"
@@ -504,18 +517,18 @@ pub(super) fn verdict(response: &v1::VerifyResponse) -> String {
 
 /// One line for each difference between two statuses.
 pub(super) fn differences(old: &v1::ClusterStatus, new: &v1::ClusterStatus) -> Vec<String> {
-    let names = NodeNames::of(new);
-    let old_names = NodeNames::of(old);
+    let names = NodeNames::from_status(new);
+    let old_names = NodeNames::from_status(old);
     let mut lines = Vec::new();
 
     if old.catalog_owner != new.catalog_owner {
         lines.push(format!(
             "the catalog is owned by {}",
-            node_or(&names, new.catalog_owner, "no known node")
+            node_label_or_placeholder(&names, new.catalog_owner, "no known node")
         ));
     }
     if old.catalog_voters != new.catalog_voters {
-        lines.push(format!("the catalog's voters are {}", list(&new.catalog_voters)));
+        lines.push(format!("the catalog's voters are {}", node_id_list(&new.catalog_voters)));
     }
     if old.layout != new.layout {
         lines.push(format!("layout {}", new.layout));
@@ -531,7 +544,7 @@ pub(super) fn differences(old: &v1::ClusterStatus, new: &v1::ClusterStatus) -> V
         if before.is_some_and(|n| n.reachable != node.reachable)
             || before.is_none() && !node.reachable
         {
-            lines.push(format!("{} reachable: {}", names.node(id(node)), reach(node)));
+            lines.push(format!("{} reachable: {}", names.node(id(node)), reachability(node)));
         }
     }
     for node in &old.nodes {
@@ -546,14 +559,14 @@ pub(super) fn differences(old: &v1::ClusterStatus, new: &v1::ClusterStatus) -> V
         if let Some(before) = before.filter(|s| s.owner != shard.owner) {
             lines.push(format!(
                 "shard {number} is now owned by {}, previously by {} (term {})",
-                node_or(&names, shard.owner, "no node"),
-                node_or(&old_names, before.owner, "no node"),
+                node_label_or_placeholder(&names, shard.owner, "no node"),
+                node_label_or_placeholder(&old_names, before.owner, "no node"),
                 shard.term
             ));
         }
 
-        let now = replica_troubles(new, shard);
-        let was = before.map_or_else(Vec::new, |s| replica_troubles(old, s));
+        let now = replica_problems(new, shard);
+        let was = before.map_or_else(Vec::new, |s| replica_problems(old, s));
         if now != was {
             if now.is_empty() {
                 lines.push(format!("shard {number} is healthy"));

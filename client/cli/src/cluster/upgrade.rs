@@ -35,7 +35,7 @@ pub(super) async fn run(
     let finished = client.cluster_finish_upgrade(args.by.name()).await?;
     let level = finished.level;
     let previous = finished.previous_level;
-    let summary = summarise(previous, level)?;
+    let summary = describe_finish(previous, level)?;
     if output.json() {
         output.value(
             &json!({ "level": level, "previous_level": previous, "changed": previous < level }),
@@ -48,8 +48,8 @@ pub(super) async fn run(
 
 /// Describes the response to `--finish`. A node of an earlier release reports success at the
 /// highest level that it supports, even if the other nodes have been upgraded.
-fn summarise(previous: u32, level: u32) -> Result<String, CliError> {
-    const ADVICE: &str = "`sojourn cluster upgrade --check` lists the nodes to upgrade";
+fn describe_finish(previous: u32, level: u32) -> Result<String, CliError> {
+    const CHECK_HINT: &str = "`sojourn cluster upgrade --check` lists the nodes to upgrade";
     match (previous < level, level < NEWEST_LEVEL) {
         (true, false) => Ok(format!(
             "the upgrade is finished: the feature level rose from {previous} to {level}\n\
@@ -57,24 +57,24 @@ fn summarise(previous: u32, level: u32) -> Result<String, CliError> {
         )),
         (false, false) => Ok(format!("the cluster is already at feature level {level}")),
         (true, true) => Ok(format!(
-            "the feature level rose from {previous} to {level}, but this version supports level {NEWEST_LEVEL}; {ADVICE}"
+            "the feature level rose from {previous} to {level}, but this version supports level {NEWEST_LEVEL}; {CHECK_HINT}"
         )),
-        (false, true) => Err(CliError::no(format!(
+        (false, true) => Err(CliError::failure(format!(
             "cannot finish the upgrade to feature level {NEWEST_LEVEL}: at least one node runs an earlier version of \
-             Sojourn, so the cluster stays at level {level}; {ADVICE}"
+             Sojourn, so the cluster stays at level {level}; {CHECK_HINT}"
         ))),
     }
 }
 
 async fn check(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
-    let report = client.cluster_check_upgrade().await.map_err(CliError::reading)?;
+    let report = client.cluster_check_upgrade().await.map_err(CliError::from_query)?;
     if output.json() {
         output.value(&to_json(&report));
     } else {
         let columns = ["check", "result", "detail"].map(|name| (name, Align::Left));
         let mut table = Table::new(&columns);
         for check in &report.checks {
-            table.row([check.name, word(check.result), check.detail.as_str()]);
+            table.row([check.name, check_result_name(check.result), check.detail.as_str()]);
         }
         let names = super::node_names(client).await;
         output.data(table);
@@ -87,7 +87,7 @@ async fn check(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
     Ok(if report.is_ready() { Exit::Done } else { Exit::No })
 }
 
-fn word(result: CheckResult) -> &'static str {
+fn check_result_name(result: CheckResult) -> &'static str {
     match result {
         CheckResult::Passed => "passed",
         CheckResult::Warning => "warning",
@@ -112,7 +112,7 @@ fn next_step(report: &UpgradeReport, names: &NodeNames) -> String {
 
 fn to_json(report: &UpgradeReport) -> Value {
     let checks = report.checks.iter().map(
-        |check| json!({ "name": check.name, "result": word(check.result), "detail": check.detail }),
+        |check| json!({ "name": check.name, "result": check_result_name(check.result), "detail": check.detail }),
     );
     json!({
         "level": report.level, "target_level": report.target_level, "ready": report.is_ready(),
@@ -129,7 +129,7 @@ mod tests {
     fn an_earlier_release_cannot_report_the_upgrade_as_finished() {
         let old = NEWEST_LEVEL - 1;
         let new = NEWEST_LEVEL;
-        let refusal = summarise(old, old).expect_err("nothing was finished");
+        let refusal = describe_finish(old, old).expect_err("nothing was finished");
         assert_eq!(refusal.exit, Exit::No);
         assert!(refusal.text.contains("runs an earlier version"));
         for (previous, level, expected) in [
@@ -139,7 +139,7 @@ mod tests {
             (new, new, "already at"),
             (new + 1, new + 1, "already at"),
         ] {
-            let summary = summarise(previous, level).expect("a success");
+            let summary = describe_finish(previous, level).expect("a success");
             assert!(summary.contains(expected), "{summary}");
         }
     }

@@ -23,12 +23,13 @@ const FORMATS: [(&str, ColumnFormat); 7] = [
     ("month-first", ColumnFormat::TimeMonthFirst),
 ];
 
-pub(super) fn assign_all(
+pub(super) fn apply_column_flags(
     columns: &mut [v1::AudienceColumn],
     flags: &[String],
 ) -> Result<(), CliError> {
     flags.iter().try_for_each(|text| {
-        assign(columns, text).map_err(|why| CliError::usage(format!("--column {text}: {why}")))
+        apply_column_flag(columns, text)
+            .map_err(|why| CliError::usage(format!("--column {text}: {why}")))
     })
 }
 
@@ -38,8 +39,8 @@ pub(super) fn table(columns: &[v1::AudienceColumn], consent: &[v1::ConsentColumn
         let example = column.samples.first().cloned().unwrap_or_default();
         let used = match (is_consent(column, consent), column.role()) {
             (true, ColumnRole::Unspecified) => "consent".to_owned(),
-            (true, _) => format!("{}, and consent", usage(column)),
-            (false, _) => usage(column),
+            (true, _) => format!("{}, and consent", role_text(column)),
+            (false, _) => role_text(column),
         };
         table.row([column.heading.clone(), used, example]);
     }
@@ -51,17 +52,17 @@ pub(super) fn is_consent(column: &v1::AudienceColumn, consent: &[v1::ConsentColu
 }
 
 pub(super) fn to_json(columns: &[v1::AudienceColumn]) -> Value {
-    columns.iter().map(|c| json!({ "heading": c.heading, "use": usage(c) })).collect()
+    columns.iter().map(|c| json!({ "heading": c.heading, "use": role_text(c) })).collect()
 }
 
 /// Applies one `--column`.
-fn assign(columns: &mut [v1::AudienceColumn], text: &str) -> Result<(), String> {
+fn apply_column_flag(columns: &mut [v1::AudienceColumn], text: &str) -> Result<(), String> {
     let (heading, usage) = text.rsplit_once('=').ok_or("expected HEADING=ROLE")?;
     let is_named = |c: &v1::AudienceColumn| c.heading.to_lowercase() == heading.to_lowercase();
     let index =
         columns.iter().position(is_named).ok_or("the file has no column with this heading")?;
     let mut parts = usage.splitn(3, ':');
-    let role = named(&ROLES, parts.next().unwrap_or_default())?;
+    let role = parse_choice(&ROLES, parts.next().unwrap_or_default())?;
     if role == ColumnRole::Key {
         columns
             .iter_mut()
@@ -74,12 +75,12 @@ fn assign(columns: &mut [v1::AudienceColumn], text: &str) -> Result<(), String> 
         column.name = name.to_owned();
     }
     if let Some(format) = parts.next() {
-        column.set_format(named(&FORMATS, format)?);
+        column.set_format(parse_choice(&FORMATS, format)?);
     }
     Ok(())
 }
 
-fn named<T: Copy>(choices: &[(&str, T)], word: &str) -> Result<T, String> {
+fn parse_choice<T: Copy>(choices: &[(&str, T)], word: &str) -> Result<T, String> {
     let found = choices.iter().find(|(name, _)| *name == word);
     found.map(|(_, choice)| *choice).ok_or_else(|| {
         let names = Vec::from_iter(choices.iter().map(|(name, _)| *name));
@@ -88,7 +89,7 @@ fn named<T: Copy>(choices: &[(&str, T)], word: &str) -> Result<T, String> {
 }
 
 /// Formats a column's role in the syntax of `--column`.
-fn usage(column: &v1::AudienceColumn) -> String {
+fn role_text(column: &v1::AudienceColumn) -> String {
     let role = ROLES.iter().find(|(_, role)| *role == column.role());
     let format = FORMATS.iter().find(|(_, f)| *f == column.format());
     let role = role.map_or("", |r| r.0);

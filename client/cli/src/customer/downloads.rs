@@ -28,7 +28,7 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let settings = match command {
-        DownloadsCommand::Show => client.download_settings().await.map_err(CliError::reading)?,
+        DownloadsCommand::Show => client.download_settings().await.map_err(CliError::from_query)?,
         DownloadsCommand::Restrict(args) => {
             client.restrict_downloads(true, args.actor.name()).await?
         }

@@ -15,12 +15,12 @@ use std::io::Read;
 use std::path::PathBuf;
 
 /// The server's limit on a file.
-const FILE_BYTES: u64 = 8 << 20;
+const MAX_FILE_BYTES: u64 = 8 << 20;
 /// The maximum number and total size of the people in one request.
-const BATCH: usize = 200;
-const BATCH_BYTES: usize = 1 << 20;
+const MAX_BATCH_ROWS: usize = 200;
+const MAX_BATCH_BYTES: usize = 1 << 20;
 /// The maximum number of rejected rows in text output. `--json` lists all.
-const REJECTED_SHOWN: usize = 20;
+const MAX_REJECTED_ROWS_SHOWN: usize = 20;
 
 /// `sojourn customer enrol`.
 #[derive(Debug, clap::Args)]
@@ -73,7 +73,7 @@ pub struct EnrolArgs {
 struct Summary {
     enrolled: u64,
     contacted: u64,
-    already: u64,
+    already_enrolled: u64,
     unfinished: u64,
     /// The people with opt-outs or bounces that were not recorded before.
     opt_outs: u64,
@@ -90,7 +90,7 @@ pub(super) async fn run(
     let data = args
         .data
         .as_deref()
-        .map(args::object)
+        .map(args::parse_json_object)
         .transpose()
         .map_err(|why| CliError::usage(format!("--data: {why}")))?;
     let mut request = v1::EnrolRequest {
@@ -102,7 +102,7 @@ pub(super) async fn run(
         ..v1::EnrolRequest::default()
     };
 
-    let file = read(client, args, output).await?;
+    let file = parse_file_on_server(client, args, output).await?;
     for field in &file.journey_fields {
         let is_column = |c: &v1::AudienceColumn| c.role() == ColumnRole::Data && c.name == *field;
         let is_shared = data.as_ref().is_some_and(|data| data.get(field).is_some());
@@ -113,21 +113,21 @@ pub(super) async fn run(
         }
     }
 
-    let mut summary = pass(client, &request, &file.rows).await?;
+    let mut summary = enrol_rows(client, &request, &file.rows).await?;
     summary.opt_outs = record_opt_outs(client, &file.rows, true).await?;
     if !args.dry_run && summary.enrolled + summary.opt_outs > 0 {
         output.talk(summary.text(true));
         if !args.yes {
             match output.confirm("Enrol them?") {
                 Some(true) => {}
-                Some(false) => return Err(CliError::no("nobody was enrolled")),
+                Some(false) => return Err(CliError::failure("nobody was enrolled")),
                 None => return Err(CliError::usage("nobody was enrolled; add --yes to confirm")),
             }
         }
 
         request.dry_run = false;
         let opt_outs = record_opt_outs(client, &file.rows, false).await?;
-        summary = pass(client, &request, &file.rows).await?;
+        summary = enrol_rows(client, &request, &file.rows).await?;
         summary.opt_outs = opt_outs;
     }
 
@@ -155,8 +155,8 @@ async fn record_opt_outs(
 ) -> Result<u64, CliError> {
     let customers = Vec::from_iter(rows.iter().filter_map(|row| row.customer.clone()));
     let mut count = 0;
-    for batch in customers.chunks(BATCH) {
-        let results = import::submit(client, batch, dry_run).await?;
+    for batch in customers.chunks(MAX_BATCH_ROWS) {
+        let results = import::submit_batch(client, batch, dry_run).await?;
         count +=
             results.iter().filter(|r| r.unsubscribed || !r.suppressed.is_empty()).count() as u64;
     }
@@ -164,7 +164,7 @@ async fn record_opt_outs(
 }
 
 /// Parses the file on the server, fetches all its rows, and prints each column's role.
-async fn read(
+async fn parse_file_on_server(
     client: &Client,
     args: &EnrolArgs,
     output: &mut Output,
@@ -181,14 +181,14 @@ async fn read(
                 "use --record-opt-outs, --sheet or the format date",
             )
             .await
-            .map_err(CliError::reading)?;
+            .map_err(CliError::from_query)?;
     }
 
     let path = args.file.display();
     let mut bytes = Vec::new();
     std::fs::File::open(&args.file)
-        .and_then(|file| file.take(FILE_BYTES + 1).read_to_end(&mut bytes))
-        .map_err(|error| CliError::no(format!("{path} cannot be read: {error}")))?;
+        .and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes))
+        .map_err(|error| CliError::failure(format!("{path} cannot be read: {error}")))?;
     let mut request = v1::ReadAudienceRequest {
         file: bytes.into(),
         journey: args.journey.clone(),
@@ -205,11 +205,11 @@ async fn read(
     }
 
     let proposal = client.read_audience(request.clone()).await;
-    request.columns = proposal.map_err(CliError::reading)?.columns;
+    request.columns = proposal.map_err(CliError::from_query)?.columns;
     request.page_size = 0;
-    columns::assign_all(&mut request.columns, &args.column)?;
+    columns::apply_column_flags(&mut request.columns, &args.column)?;
 
-    let mut file = client.read_audience(request.clone()).await.map_err(CliError::reading)?;
+    let mut file = client.read_audience(request.clone()).await.map_err(CliError::from_query)?;
     output.talk(columns::table(&file.columns, &file.consent_columns));
     for note in &file.notes {
         output.talk(format_args!("note: {note}"));
@@ -227,7 +227,7 @@ async fn read(
     if file.consent_columns.is_empty()
         && request.consent.iter().any(|answer| !answer.ends_with("ignore"))
     {
-        return Err(CliError::no(
+        return Err(CliError::failure(
             "this server does not support --consent; upgrade it, or remove those rows from the file",
         ));
     }
@@ -235,12 +235,12 @@ async fn read(
     while file.rows.len() < file.total as usize {
         request.offset = file.rows.len() as u32;
         let page = client.read_audience(request.clone()).await;
-        file.rows.extend(page.map_err(CliError::reading)?.rows);
+        file.rows.extend(page.map_err(CliError::from_query)?.rows);
     }
     Ok(file)
 }
 
-async fn pass(
+async fn enrol_rows(
     client: &Client,
     request: &v1::EnrolRequest,
     mut rows: &[v1::AudienceRow],
@@ -249,7 +249,7 @@ async fn pass(
     while !rows.is_empty() {
         let mut count = 0;
         let mut bytes = 0;
-        while count < rows.len().min(BATCH) && bytes < BATCH_BYTES {
+        while count < rows.len().min(MAX_BATCH_ROWS) && bytes < MAX_BATCH_BYTES {
             bytes += rows[count].encoded_len();
             count += 1;
         }
@@ -262,7 +262,7 @@ async fn pass(
         };
         let dry_run = request.dry_run;
         let response = client.enrol(request).await.map_err(|error| {
-            let mut error = CliError::reading(error);
+            let mut error = CliError::from_query(error);
             if !dry_run {
                 error.exit = Exit::Unknown;
                 error.text +=
@@ -293,7 +293,7 @@ impl Summary {
                     *self.other_journeys.entry(journey).or_default() += 1;
                 }
             }
-            EnrolmentStatus::AlreadyEnrolled => self.already += 1,
+            EnrolmentStatus::AlreadyEnrolled => self.already_enrolled += 1,
             EnrolmentStatus::Rejected => self.reject(row, result.reason),
             EnrolmentStatus::Retry | EnrolmentStatus::Unspecified => self.unfinished += 1,
         }
@@ -309,7 +309,7 @@ impl Summary {
             show::count(self.enrolled),
             if planned { "to enrol" } else { "enrolled" },
             show::count(self.contacted),
-            show::count(self.already),
+            show::count(self.already_enrolled),
             show::count(self.rejected.len() as u64),
         );
         if self.opt_outs > 0 {
@@ -327,10 +327,10 @@ impl Summary {
     fn rejected_table(&self) -> Table {
         let mut table =
             Table::new(&[("line", Align::Right), ("person", Align::Left), ("reason", Align::Left)]);
-        for (line, key, reason) in self.rejected.iter().take(REJECTED_SHOWN) {
+        for (line, key, reason) in self.rejected.iter().take(MAX_REJECTED_ROWS_SHOWN) {
             table.row([line.to_string(), key.clone(), reason.clone()]);
         }
-        if self.rejected.len() > REJECTED_SHOWN {
+        if self.rejected.len() > MAX_REJECTED_ROWS_SHOWN {
             table.row(["…", "", "--json lists all"]);
         }
         table
@@ -346,7 +346,7 @@ impl Summary {
             "columns": columns::to_json(columns),
             "enrolled": self.enrolled,
             "contacted": self.contacted,
-            "already_enrolled": self.already,
+            "already_enrolled": self.already_enrolled,
             "unfinished": self.unfinished,
             "opt_outs": self.opt_outs,
             "other_journeys": self.other_journeys,

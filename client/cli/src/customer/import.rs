@@ -23,14 +23,14 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
 /// Limits on the rows of one request.
-const BATCH: usize = 1_000;
-const BATCH_BYTES: usize = 1 << 20;
+const MAX_BATCH_ROWS: usize = 1_000;
+const MAX_BATCH_BYTES: usize = 1 << 20;
 /// The maximum number of concurrent requests.
-const REQUESTS: usize = 4;
+const MAX_CONCURRENT_REQUESTS: usize = 4;
 /// How long to retry a batch that makes no progress because the server is busy, and the pause
 /// between attempts.
-const PATIENCE: Duration = Duration::from_secs(300);
-const PAUSE: Duration = Duration::from_millis(500);
+const NO_PROGRESS_TIMEOUT: Duration = Duration::from_secs(300);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// `sojourn customer import`.
 #[derive(Debug, clap::Args)]
@@ -73,7 +73,7 @@ pub struct ImportArgs {
 }
 
 /// A file whose columns have been chosen and checked.
-struct List {
+struct CustomerFile {
     file: AudienceFile,
     columns: Vec<v1::AudienceColumn>,
     zone: String,
@@ -94,21 +94,21 @@ pub(super) async fn run(
     client
         .require_feature(Feature::CustomerImport, "import customers")
         .await
-        .map_err(CliError::reading)?;
-    let list = Arc::new(open(client, args, output).await?);
+        .map_err(CliError::from_query)?;
+    let list = Arc::new(open_customer_file(client, args, output).await?);
 
     let mut is_preview = args.dry_run || !args.yes;
-    let mut summary = pass(client, &list, args, is_preview, output).await?;
+    let mut summary = import_rows(client, &list, args, is_preview, output).await?;
     if is_preview && !args.dry_run && summary.has_changes() {
         output.talk(summary.text(true));
         match output.confirm("Import them?") {
             Some(true) => is_preview = false,
-            Some(false) => return Err(CliError::no("nothing was imported")),
+            Some(false) => return Err(CliError::failure("nothing was imported")),
             None => {
                 return Err(CliError::usage("nothing was imported; add --yes to confirm"));
             }
         }
-        summary = pass(client, &list, args, false, output).await?;
+        summary = import_rows(client, &list, args, false, output).await?;
     }
 
     if output.json() {
@@ -125,8 +125,12 @@ pub(super) async fn run(
 }
 
 /// Surveys the file, and prints how each column is used.
-async fn open(client: &Client, args: &ImportArgs, output: &mut Output) -> Result<List, CliError> {
-    let names = client.column_hints().await.map_err(CliError::reading)?;
+async fn open_customer_file(
+    client: &Client,
+    args: &ImportArgs,
+    output: &mut Output,
+) -> Result<CustomerFile, CliError> {
+    let names = client.column_hints().await.map_err(CliError::from_query)?;
     let hints = ColumnHints {
         keys: names.keys,
         identifiers: names.identifiers,
@@ -147,11 +151,11 @@ async fn open(client: &Client, args: &ImportArgs, output: &mut Output) -> Result
     let progress =
         Progress::new(output.terminal() && !output.json(), "reading", None, Arc::default());
     let file = AudienceFile::open(&args.file, options);
-    progress.end();
-    let file = file.map_err(|why| CliError::no(format!("{path} cannot be read: {why}")))?;
+    progress.finish();
+    let file = file.map_err(|why| CliError::failure(format!("{path} cannot be read: {why}")))?;
 
     let mut columns = file.propose(&hints);
-    columns::assign_all(&mut columns, &args.column)?;
+    columns::apply_column_flags(&mut columns, &args.column)?;
     let consent = file.consent_columns();
     output.talk(columns::table(&columns, &consent));
     for note in file.notes(&columns, &hints) {
@@ -164,16 +168,19 @@ async fn open(client: &Client, args: &ImportArgs, output: &mut Output) -> Result
         let flags = if has_question { "" } else { " (see --column and --date-order)" };
         CliError::usage(format!("{path}: nothing was imported: {why}{flags}"))
     })?;
-    Ok(List { file, columns, zone })
+    Ok(CustomerFile { file, columns, zone })
 }
 
 /// Reads the rows into batches until the file ends or the receiver is dropped.
-fn read(list: &List, batches: &mpsc::Sender<Vec<v1::AudienceRow>>) -> Result<(), String> {
+fn read_batches(
+    list: &CustomerFile,
+    batches: &mpsc::Sender<Vec<v1::AudienceRow>>,
+) -> Result<(), String> {
     let send = |batch| batches.blocking_send(batch).map_err(|error| error.to_string());
     let mut batch = Vec::new();
     let mut bytes = 0;
     list.file.try_each_row(&list.columns, &list.zone, |row| {
-        if batch.len() == BATCH || bytes >= BATCH_BYTES {
+        if batch.len() == MAX_BATCH_ROWS || bytes >= MAX_BATCH_BYTES {
             send(std::mem::take(&mut batch))?;
             bytes = 0;
         }
@@ -184,9 +191,9 @@ fn read(list: &List, batches: &mpsc::Sender<Vec<v1::AudienceRow>>) -> Result<(),
     send(batch)
 }
 
-async fn pass(
+async fn import_rows(
     client: &Client,
-    list: &Arc<List>,
+    list: &Arc<CustomerFile>,
     args: &ImportArgs,
     dry_run: bool,
     output: &mut Output,
@@ -200,29 +207,29 @@ async fn pass(
 
     let (sender, batches) = mpsc::channel(1);
     let list = list.clone();
-    let reader = tokio::task::spawn_blocking(move || read(&list, &sender));
+    let reader = tokio::task::spawn_blocking(move || read_batches(&list, &sender));
     let requests = ReceiverStream::new(batches).map(|mut rows: Vec<v1::AudienceRow>| async move {
         let customers = Vec::from_iter(
             rows.iter_mut().filter_map(|row| row.customer.as_mut().map(std::mem::take)),
         );
-        (rows, submit(client, &customers, dry_run).await)
+        (rows, submit_batch(client, &customers, dry_run).await)
     });
 
-    let mut responses = requests.buffered(REQUESTS);
+    let mut responses = requests.buffered(MAX_CONCURRENT_REQUESTS);
     while let Some((rows, results)) = responses.next().await {
-        let mut results = results.inspect_err(|_| progress.end())?.into_iter();
+        let mut results = results.inspect_err(|_| progress.finish())?.into_iter();
         for row in rows {
             let result = row.customer.as_ref().and_then(|_| results.next());
             summary.add(row, result.unwrap_or_default())?;
             done.fetch_add(1, Ordering::Relaxed);
-            progress.row();
+            progress.count_row();
         }
     }
-    progress.end();
+    progress.finish();
 
     let read = reader.await.unwrap_or_else(|error| Err(error.to_string()));
     read.map_err(|why| {
-        CliError::no(format!(
+        CliError::failure(format!(
             "{} cannot be read after row {}: {why}",
             args.file.display(),
             progress.rows()
@@ -232,7 +239,7 @@ async fn pass(
 }
 
 /// Sends a batch, and retries the customers that the server was too busy to process.
-pub(super) async fn submit(
+pub(super) async fn submit_batch(
     client: &Client,
     customers: &[v1::ImportedCustomer],
     dry_run: bool,
@@ -262,10 +269,10 @@ pub(super) async fn submit(
         waiting.retain(|index| results[*index].status() == ImportStatus::Retry);
         if waiting.len() < count {
             progressed = Instant::now();
-        } else if progressed.elapsed() > PATIENCE {
+        } else if progressed.elapsed() > NO_PROGRESS_TIMEOUT {
             return Err(stopped(CliError::new(Exit::Unknown, results[waiting[0]].reason.clone())));
         } else {
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
     Ok(results)

@@ -72,7 +72,7 @@ pub struct UnlinkArgs {
     change: ChangeArgs,
 }
 
-pub(super) fn failed(error: Error, command: &Command) -> CliError {
+pub(super) fn command_error(error: Error, command: &Command) -> CliError {
     let mut error = CliError::from(error);
     if error.exit == Exit::Unknown {
         let retry = format!("; it is safe to retry with --command-id {}", command.id);
@@ -87,20 +87,22 @@ pub(super) async fn link(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let command = args.change.command(&args.reason);
-    let linked =
-        client.link(&args.identifiers, &command).await.map_err(|error| failed(error, &command))?;
+    let linked = client
+        .link(&args.identifiers, &command)
+        .await
+        .map_err(|error| command_error(error, &command))?;
     let customer = linked.customer.unwrap_or_default();
     if output.json() {
         let conflicts: Vec<Value> = linked.conflicts.iter().map(json::conflict).collect();
         output.value(&json!({ "customer": json::customer(&customer), "conflicts": conflicts }));
     } else {
-        output.data(super::text(&customer));
+        output.data(super::customer_text(&customer));
     }
     if linked.conflicts.is_empty() {
         return Ok(());
     }
     let conflicts: Vec<String> = linked.conflicts.iter().map(conflict_text).collect();
-    Err(CliError::no(format!(
+    Err(CliError::failure(format!(
         "{}; if they are one person, use `sojourn customer merge`",
         conflicts.join("; ")
     )))
@@ -112,13 +114,13 @@ pub(super) async fn merge(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let merged = if args.dry_run {
-        client.preview_merge(&args.customer, &args.into).await.map_err(CliError::reading)?
+        client.preview_merge(&args.customer, &args.into).await.map_err(CliError::from_query)?
     } else {
         let command = args.change.command(args.reason.as_deref().unwrap_or(""));
         client
             .merge(&args.customer, &args.into, &command)
             .await
-            .map_err(|error| failed(error, &command))?
+            .map_err(|error| command_error(error, &command))?
     };
 
     if output.json() {
@@ -126,7 +128,7 @@ pub(super) async fn merge(
         return Ok(());
     }
 
-    output.data(super::text(&merged.customer.unwrap_or_default()));
+    output.data(super::customer_text(&merged.customer.unwrap_or_default()));
     for choice in &merged.attributes {
         let kept = show::value(choice.kept.as_ref());
         let discarded = show::value(choice.discarded.as_ref());
@@ -186,13 +188,15 @@ pub(super) async fn unlink(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let command = args.change.command(&args.reason);
-    let unlinked =
-        client.unlink(&args.identifier, &command).await.map_err(|error| failed(error, &command))?;
+    let unlinked = client
+        .unlink(&args.identifier, &command)
+        .await
+        .map_err(|error| command_error(error, &command))?;
     let customer = unlinked.customer.unwrap_or_default();
     if output.json() {
         output.value(&json!({ "customer": json::customer(&customer) }));
     } else {
-        output.data(super::text(&customer));
+        output.data(super::customer_text(&customer));
         output.talk("unlinked");
     }
     Ok(())

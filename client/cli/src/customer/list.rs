@@ -8,7 +8,7 @@ use sojourn_proto::v1::{DownloadList, ListCustomersRequest};
 use sojourn_sdk::Client;
 
 /// The largest page that the server returns.
-const PAGE: usize = 1_000;
+const MAX_CUSTOMERS_PER_PAGE: usize = 1_000;
 
 /// `sojourn customer list`.
 #[derive(Debug, clap::Args)]
@@ -29,13 +29,13 @@ async fn count(client: &Client, search: &str, output: &mut Output) -> Result<(),
     let fetch = |page_token| {
         client.customer_page(ListCustomersRequest {
             search: search.to_owned(),
-            page_size: PAGE as u32,
+            page_size: MAX_CUSTOMERS_PER_PAGE as u32,
             page_token,
             count_only: true,
             ..Default::default()
         })
     };
-    let mut pager = Pager::reading();
+    let mut pager = Pager::for_query();
     let mut count = 0;
     while let Some(page) = pager.next(fetch).await? {
         // An earlier release returns the customers instead of their number.
@@ -64,21 +64,21 @@ pub(super) async fn run(
     let mut table = Table::new(&Vec::from_iter(columns.iter().map(|c| (*c, Align::Left))));
 
     let mut remaining = if args.limit == 0 { usize::MAX } else { args.limit };
-    if remaining > PAGE {
-        client.start_download(DownloadList::Customers, "").await.map_err(CliError::reading)?;
+    if remaining > MAX_CUSTOMERS_PER_PAGE {
+        client.start_download(DownloadList::Customers, "").await.map_err(CliError::from_query)?;
     }
 
     let attributes = output.json();
     let fetch = |page_token: String, remaining: usize| {
         client.customer_page(ListCustomersRequest {
             search: search.clone(),
-            page_size: remaining.min(PAGE) as u32,
+            page_size: remaining.min(MAX_CUSTOMERS_PER_PAGE) as u32,
             page_token,
             attributes,
             ..Default::default()
         })
     };
-    let mut pager = Pager::reading();
+    let mut pager = Pager::for_query();
     while remaining > 0
         && let Some(page) = pager.next(|token| fetch(token, remaining)).await?
     {
@@ -100,7 +100,7 @@ pub(super) async fn run(
 
             let matches = customer.matches.iter().map(|(name, value)| format!("{name}={value}"));
             table.row([
-                super::identifiers(&customer.identifiers),
+                super::identifiers_text(&customer.identifiers),
                 customer.name.clone(),
                 customer.journeys.join(", "),
                 Vec::from_iter(matches).join(", "),

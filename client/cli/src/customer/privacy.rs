@@ -16,8 +16,8 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
-const POLL: Duration = Duration::from_millis(250);
-const PAGE: usize = 1_000;
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+const MAX_ERASURES_PER_PAGE: usize = 1_000;
 
 /// `sojourn customer export`.
 #[derive(Debug, clap::Args)]
@@ -103,9 +103,9 @@ pub(super) async fn export(
     let fetch = |token: String| async move {
         client.export_records(&args.customer, args.scope.scope(), &token).await
     };
-    let mut pager = Pager::reading();
+    let mut pager = Pager::for_query();
     while let Some(page) = pager.next(fetch).await? {
-        if records::has_others(&page.records) {
+        if records::has_other_records(&page.records) {
             output.talk(records::text(&page.records, ["exported", "left out"]));
         }
         page.notes.iter().for_each(|note| output.talk(note));
@@ -115,7 +115,7 @@ pub(super) async fn export(
             .iter()
             .try_for_each(|line| writeln!(stream, "{line}"))
             .and_then(|()| stream.flush())
-            .map_err(|error| CliError::no(format!("the export is incomplete: {error}")))?;
+            .map_err(|error| CliError::failure(format!("the export is incomplete: {error}")))?;
     }
     Ok(())
 }
@@ -132,14 +132,14 @@ pub(super) async fn erase(
 
     let found = client.find_records(customer, args.scope.scope()).await;
     if args.dry_run {
-        records::preview(&found.map_err(CliError::reading)?, output);
+        records::print_preview(&found.map_err(CliError::from_query)?, output);
         return Ok(());
     }
 
     // If the search fails, the server can still erase the customer by their key, and the receipt
     // says what is missing.
     let question = match &found {
-        Ok(found) => records::question(&found.records),
+        Ok(found) => records::confirmation_question(&found.records),
         Err(error) => format!(
             "The records with this identifier could not be listed: {error}\n\
              Erase the customer, and any other record that has it as its own? This cannot be undone."
@@ -147,7 +147,7 @@ pub(super) async fn erase(
     };
     let found = found.unwrap_or_default();
     if !args.yes && output.confirm(&question) == Some(false) {
-        return Err(CliError::no("nothing was erased"));
+        return Err(CliError::failure("nothing was erased"));
     }
 
     let mut command = Command::new(args.actor.name(), args.reason.as_deref().unwrap_or_default());
@@ -161,10 +161,10 @@ pub(super) async fn erase(
     let erasure = client
         .erase_records(customer, &found.search_token, &command, options)
         .await
-        .map_err(|error| super::linking::failed(error, &command))?;
+        .map_err(|error| super::linking::command_error(error, &command))?;
 
     print(&erasure, &[], output);
-    if !output.json() && records::has_others(&erasure.records) {
+    if !output.json() && records::has_other_records(&erasure.records) {
         output.data(records::text(&erasure.records, ["included", "kept"]));
     }
     if erasure.state() == ErasureState::Erasing {
@@ -186,11 +186,11 @@ pub(super) async fn show(
     if let Some(seconds) = args.wait {
         let until = Instant::now() + Duration::from_secs(seconds.into());
         while Instant::now() < until {
-            let found = client.erasure(&args.id, None).await.map_err(CliError::reading)?;
+            let found = client.erasure(&args.id, None).await.map_err(CliError::from_query)?;
             if found.erasure.is_some_and(|erasure| erasure.state() > ErasureState::Purging) {
                 break;
             }
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -200,18 +200,19 @@ pub(super) async fn show(
         client.confirm_erasure(&args.id, actor, reason, forget).await?;
     }
 
-    let found = client.erasure(&args.id, args.verify.as_ref()).await.map_err(CliError::reading)?;
+    let found =
+        client.erasure(&args.id, args.verify.as_ref()).await.map_err(CliError::from_query)?;
     let erasure = found.erasure.unwrap_or_default();
     print(&erasure, &found.searches, output);
 
     if found.searches.iter().any(|search| search.remains > 0) {
-        return Err(CliError::no("some nodes still have data of this customer"));
+        return Err(CliError::failure("some nodes still have data of this customer"));
     }
     if found.searches.iter().any(|search| !search.error.is_empty()) {
-        return Err(CliError::no("not every node finished its search"));
+        return Err(CliError::failure("not every node finished its search"));
     }
     if args.wait.is_some() && erasure.state() != ErasureState::Complete {
-        return Err(CliError::no("the erasure is not complete"));
+        return Err(CliError::failure("the erasure is not complete"));
     }
     Ok(())
 }
@@ -226,9 +227,9 @@ pub(super) async fn list(
 
     let mut remaining = Some(args.limit).filter(|limit| *limit > 0).unwrap_or(usize::MAX);
     let fetch = |token: String, remaining: usize| async move {
-        client.erasures(remaining.min(PAGE) as u32, &token).await
+        client.erasures(remaining.min(MAX_ERASURES_PER_PAGE) as u32, &token).await
     };
-    let mut pager = Pager::reading();
+    let mut pager = Pager::for_query();
     while remaining > 0
         && let Some(page) = pager.next(|token| fetch(token, remaining)).await?
     {
@@ -238,7 +239,7 @@ pub(super) async fn list(
                 output.line(&to_json(&erasure));
                 continue;
             }
-            let state = state(&erasure).replace('_', " ");
+            let state = state_name(&erasure).replace('_', " ");
             let at = show::time(Some(erasure.requested_at));
             table.row([erasure.id, state, at, erasure.actor, erasure.reason]);
         }
@@ -255,7 +256,7 @@ pub(super) async fn list(
     Ok(())
 }
 
-fn state(erasure: &v1::Erasure) -> &'static str {
+fn state_name(erasure: &v1::Erasure) -> &'static str {
     match erasure.state() {
         ErasureState::Erasing => "erasing",
         ErasureState::Purging => "purging",
@@ -267,7 +268,7 @@ fn state(erasure: &v1::Erasure) -> &'static str {
 
 fn print(erasure: &v1::Erasure, searches: &[v1::ErasureSearch], output: &mut Output) {
     if !output.json() {
-        return output.data(text(erasure, searches).trim_end());
+        return output.data(receipt_text(erasure, searches).trim_end());
     }
     let mut receipt = to_json(erasure);
     if !erasure.records.is_empty() {
@@ -307,7 +308,7 @@ fn to_json(erasure: &v1::Erasure) -> Value {
     json!({
         "id": erasure.id,
         "workspace": erasure.workspace,
-        "state": state(erasure),
+        "state": state_name(erasure),
         "pseudonym": erasure.pseudonym,
         "actor": erasure.actor,
         "reason": erasure.reason,
@@ -330,7 +331,7 @@ fn to_json(erasure: &v1::Erasure) -> Value {
     })
 }
 
-fn text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String {
+fn receipt_text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String {
     let mut text = String::new();
     let mut line = |label: &str, value: String| {
         let value = value.replace(char::is_control, " ");
@@ -339,7 +340,7 @@ fn text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String {
     };
 
     line("receipt", erasure.id.clone());
-    line("state", state(erasure).replace('_', " "));
+    line("state", state_name(erasure).replace('_', " "));
     let requested = show::time(Some(erasure.requested_at));
     line("requested", format!("{requested} by {}: {}", erasure.actor, erasure.reason));
 

@@ -52,18 +52,18 @@ impl From<HistoryCommand> for RetentionCommand {
 
 /// The data that a retention period applies to.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Subject {
+pub(super) enum RetentionTarget {
     Customers,
     History,
 }
 
-impl Subject {
+impl RetentionTarget {
     async fn get(self, client: &Client) -> Result<RetentionPolicy, CliError> {
         let policy = match self {
-            Subject::Customers => client.retention().await,
-            Subject::History => client.history_retention().await,
+            RetentionTarget::Customers => client.retention().await,
+            RetentionTarget::History => client.history_retention().await,
         };
-        policy.map_err(CliError::reading)
+        policy.map_err(CliError::from_query)
     }
 
     async fn set(
@@ -74,8 +74,8 @@ impl Subject {
         actor: &str,
     ) -> Result<RetentionPolicy, CliError> {
         Ok(match self {
-            Subject::Customers => client.set_retention(days, code, actor).await?,
-            Subject::History => client.set_history_retention(days, code, actor).await?,
+            RetentionTarget::Customers => client.set_retention(days, code, actor).await?,
+            RetentionTarget::History => client.set_history_retention(days, code, actor).await?,
         })
     }
 
@@ -86,8 +86,8 @@ impl Subject {
         output: &mut Output,
     ) -> Result<PreviewRetentionResponse, CliError> {
         match self {
-            Subject::Customers => preview_customers(client, days, output).await,
-            Subject::History => preview_history(client, days, output).await,
+            RetentionTarget::Customers => preview_customers(client, days, output).await,
+            RetentionTarget::History => preview_history(client, days, output).await,
         }
     }
 }
@@ -117,7 +117,7 @@ pub struct OffArgs {
 
 pub(super) async fn run(
     client: &Client,
-    subject: Subject,
+    subject: RetentionTarget,
     command: RetentionCommand,
     output: &mut Output,
 ) -> Result<(), CliError> {
@@ -126,11 +126,11 @@ pub(super) async fn run(
         RetentionCommand::Off(args) => subject.set(client, 0, "", args.actor.name()).await?,
         RetentionCommand::Set(args) if args.dry_run => {
             let preview = subject.dry_run(client, args.days, output).await?;
-            output.talk(format_args!("to apply it: {}", next_step(subject, &args, &preview)));
+            output.talk(format_args!("to apply it: {}", confirm_command(subject, &args, &preview)));
             return Ok(());
         }
         RetentionCommand::Set(args) => {
-            let code = confirmation(client, subject, &args, output).await?;
+            let code = obtain_confirmation_code(client, subject, &args, output).await?;
             subject.set(client, args.days, &code, args.actor.name()).await?
         }
     };
@@ -142,19 +142,23 @@ pub(super) async fn run(
     Ok(())
 }
 
-fn next_step(subject: Subject, args: &SetArgs, preview: &PreviewRetentionResponse) -> String {
+fn confirm_command(
+    subject: RetentionTarget,
+    args: &SetArgs,
+    preview: &PreviewRetentionResponse,
+) -> String {
     let days = args.days;
     let code = &preview.confirmation;
     let command = match subject {
-        Subject::Customers => "retention",
-        Subject::History => "history-retention",
+        RetentionTarget::Customers => "retention",
+        RetentionTarget::History => "history-retention",
     };
     format!("sojourn customer {command} set {days} --confirm {code}")
 }
 
-async fn confirmation(
+async fn obtain_confirmation_code(
     client: &Client,
-    subject: Subject,
+    subject: RetentionTarget,
     args: &SetArgs,
     output: &mut Output,
 ) -> Result<String, CliError> {
@@ -168,17 +172,19 @@ async fn confirmation(
 
     let preview = subject.dry_run(client, args.days, output).await?;
     let question = match subject {
-        Subject::Customers => {
+        RetentionTarget::Customers => {
             "Erase these customers now, and others as they become inactive? This cannot be undone."
         }
-        Subject::History => "Delete this history now, and more as it ages? This cannot be undone.",
+        RetentionTarget::History => {
+            "Delete this history now, and more as it ages? This cannot be undone."
+        }
     };
     match output.confirm(question) {
         Some(true) => Ok(preview.confirmation),
-        Some(false) => Err(CliError::no("the retention period was not changed")),
-        None => Err(CliError::no(format!(
+        Some(false) => Err(CliError::failure("the retention period was not changed")),
+        None => Err(CliError::failure(format!(
             "the retention period was not changed; check the dry run, then run `{}`",
-            next_step(subject, args, &preview)
+            confirm_command(subject, args, &preview)
         ))),
     }
 }
@@ -188,7 +194,7 @@ async fn preview_history(
     days: u32,
     output: &mut Output,
 ) -> Result<PreviewRetentionResponse, CliError> {
-    let preview = client.preview_history_retention(days).await.map_err(CliError::reading)?;
+    let preview = client.preview_history_retention(days).await.map_err(CliError::from_query)?;
     let counts = preview.counts.and_then(|counts| counts.history).unwrap_or_default();
 
     if output.json() {
@@ -220,7 +226,7 @@ async fn preview_customers(
     days: u32,
     output: &mut Output,
 ) -> Result<PreviewRetentionResponse, CliError> {
-    let preview = client.preview_retention(days).await.map_err(CliError::reading)?;
+    let preview = client.preview_retention(days).await.map_err(CliError::from_query)?;
     let counts = preview.counts.unwrap_or_default();
 
     if output.json() {
@@ -270,9 +276,9 @@ fn policy_json(policy: &RetentionPolicy) -> Value {
     json!({ "days": policy.days, "paused": policy.paused, "actor": policy.actor, "set_at": json::time(policy.set_at), "last_run": last_run })
 }
 
-fn policy_text(subject: Subject, policy: &RetentionPolicy) -> String {
+fn policy_text(subject: RetentionTarget, policy: &RetentionPolicy) -> String {
     let mut text = match policy.days {
-        0 if subject == Subject::History => {
+        0 if subject == RetentionTarget::History => {
             "period    none; history is kept however old it is".to_owned()
         }
         0 => "period    none; inactive customers are kept".to_owned(),

@@ -36,7 +36,7 @@ pub(super) fn list(dashboards: &[Dashboard], output: &mut Output) {
             .into_iter()
             .flat_map(|one| &one.deliveries)
             .filter(|delivery| !delivery.error.is_empty());
-        failures.extend(failed.map(|one| format!("{}: {}", dashboard.name, outcome(one))));
+        failures.extend(failed.map(|one| format!("{}: {}", dashboard.name, delivery_text(one))));
     }
 
     output.data(table);
@@ -48,7 +48,7 @@ pub(super) fn dashboard_json(dashboard: &Dashboard) -> Value {
         "name": dashboard.name,
         "title": dashboard.title,
         "text": dashboard.text,
-        "definition": parsed(&dashboard.definition),
+        "definition": parse_embedded_json(&dashboard.definition),
         "revision": dashboard.revision,
         "actor": dashboard.actor,
         "saved_at": json::time(Some(dashboard.saved_at)),
@@ -87,11 +87,11 @@ pub(super) fn deliveries(deliveries: &[DashboardDelivery], output: &mut Output) 
         return;
     }
     for delivery in deliveries {
-        output.talk(outcome(delivery));
+        output.talk(delivery_text(delivery));
     }
 }
 
-fn outcome(delivery: &DashboardDelivery) -> String {
+fn delivery_text(delivery: &DashboardDelivery) -> String {
     if delivery.sent {
         format!("sent to {}", delivery.to)
     } else {
@@ -107,7 +107,7 @@ fn deliveries_json(deliveries: &[DashboardDelivery]) -> Value {
 }
 
 pub(super) fn result(result: &RunDashboardResponse, output: &mut Output) {
-    output.missing(&result.missing_shards);
+    output.warn_missing_shards(&result.missing_shards);
     if result.dropped > 0 {
         let dropped = show::count(result.dropped);
         output.talk(format_args!(
@@ -213,7 +213,7 @@ fn card_text(card: &CardResult) -> String {
 }
 
 /// The last word of an enum value's name.
-fn word(name: &str) -> String {
+fn enum_suffix(name: &str) -> String {
     name.rsplit('_').next().unwrap_or(name).to_lowercase()
 }
 
@@ -221,13 +221,13 @@ fn cell_json(cell: &CardCell) -> Value {
     let records = |records: &CardRecords| {
         json!({
             "count": records.count,
-            "condition": parsed(&records.condition),
-            "config": parsed(&records.config),
+            "condition": parse_embedded_json(&records.condition),
+            "config": parse_embedded_json(&records.config),
         })
     };
     json!({
         "value": cell.value,
-        "unit": cell.value.map(|_| word(cell.unit().as_str_name())),
+        "unit": cell.value.map(|_| enum_suffix(cell.unit().as_str_name())),
         "text": cell.text,
         "records": cell.records.as_ref().map(records),
         "base": cell.base.as_ref().map(records),
@@ -251,7 +251,7 @@ fn card_json(card: &CardResult) -> Value {
     let heading = |heading: &CardHeading| {
         json!({
             "label": heading.label,
-            "kind": word(heading.kind().as_str_name()),
+            "kind": enum_suffix(heading.kind().as_str_name()),
             "incomplete": heading.incomplete,
             "format": heading.format.as_ref().map(format_json),
             "previous_label": non_empty(&heading.previous_label),
@@ -261,15 +261,15 @@ fn card_json(card: &CardResult) -> Value {
         json!({
             "period": non_empty(&comparison.period),
             "text": comparison.text,
-            "config": parsed(&comparison.config),
+            "config": parse_embedded_json(&comparison.config),
         })
     };
     let term = |term: &CardTerm| {
         json!({
             "name": term.name,
             "metric": term.metric,
-            "config": parsed(&term.config),
-            "previous_config": parsed(&term.previous_config),
+            "config": parse_embedded_json(&term.config),
+            "previous_config": parse_embedded_json(&term.previous_config),
             "format": term.format.as_ref().map(format_json),
         })
     };
@@ -289,13 +289,13 @@ fn card_json(card: &CardResult) -> Value {
         "row_heading": card.row_heading,
         "columns": Vec::from_iter(card.columns.iter().map(heading)),
         "rows": Vec::from_iter(rows),
-        "config": parsed(&card.config),
+        "config": parse_embedded_json(&card.config),
         "comparison": card.comparison.as_ref().map(comparison),
         "terms": Vec::from_iter(card.terms.iter().map(term)),
     })
 }
 
-fn parsed(json: &str) -> Value {
+fn parse_embedded_json(json: &str) -> Value {
     serde_json::from_str(json).unwrap_or_default()
 }
 

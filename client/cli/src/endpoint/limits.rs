@@ -7,20 +7,20 @@ use sojourn_sdk::{Client, Code, Error};
 
 /// Keeps the omitted limits of an integration's endpoint, because its vendor depends on them. For
 /// any other endpoint, returns a warning that names the limits that the update resets.
-pub(super) async fn keep_or_warn(
+pub(super) async fn keep_omitted_limits_or_warn(
     client: &Client,
     new: &mut v1::Endpoint,
 ) -> Result<Option<String>, CliError> {
-    let endpoints = if_readable(client.endpoints().await)?;
+    let endpoints = empty_if_denied(client.endpoints().await)?;
     let Some(old) = endpoints.iter().find(|old| old.name == new.name) else {
         return Ok(None);
     };
     let mut kept = new.clone();
-    let flags = fill(&mut kept, old);
+    let flags = copy_omitted_limits(&mut kept, old);
     if flags.is_empty() {
         return Ok(None);
     }
-    let integrations = if_readable(client.integrations().await)?;
+    let integrations = empty_if_denied(client.integrations().await)?;
     if integrations.iter().any(|i| i.outgoing && i.name == new.name) {
         *new = kept;
         return Ok(None);
@@ -33,15 +33,15 @@ pub(super) async fn keep_or_warn(
 
 /// Treats a denied or unsupported listing as empty. A caller may be allowed to save endpoints but
 /// not to list them, and older servers have no integrations.
-fn if_readable<T>(listed: Result<Vec<T>, Error>) -> Result<Vec<T>, CliError> {
+fn empty_if_denied<T>(listed: Result<Vec<T>, Error>) -> Result<Vec<T>, CliError> {
     listed.or_else(|error| match error.code() {
         Code::Denied | Code::Unsupported => Ok(Vec::new()),
-        _ => Err(CliError::reading(error)),
+        _ => Err(CliError::from_query(error)),
     })
 }
 
 /// Copies the limits that only `old` has, and returns the flags that would have set them.
-fn fill(new: &mut v1::Endpoint, old: &v1::Endpoint) -> Vec<String> {
+fn copy_omitted_limits(new: &mut v1::Endpoint, old: &v1::Endpoint) -> Vec<String> {
     let time: fn(u32) -> String = show::milliseconds;
     let number: fn(u32) -> String = |number| number.to_string();
     #[rustfmt::skip]

@@ -16,17 +16,17 @@ pub struct TryArgs {
     /// Operation to call, if the endpoint has operations
     operation: Option<String>,
     /// An input of the operation, with a list or map written as JSON; can be repeated
-    #[arg(long, short, value_name = "NAME=VALUE", value_parser = input)]
+    #[arg(long, short, value_name = "NAME=VALUE", value_parser = parse_input)]
     input: Vec<(String, String)>,
     /// The inputs as a JSON object, or the body for an endpoint without operations
-    #[arg(long, value_name = "JSON", value_parser = args::object)]
+    #[arg(long, value_name = "JSON", value_parser = args::parse_json_object)]
     data: Option<Value>,
     /// Show the request without sending it
     #[arg(long)]
     dry_run: bool,
 }
 
-fn input(text: &str) -> Result<(String, String), String> {
+fn parse_input(text: &str) -> Result<(String, String), String> {
     let (name, value) = text.split_once('=').ok_or("expected NAME=VALUE")?;
     Ok((name.to_owned(), value.to_owned()))
 }
@@ -44,7 +44,7 @@ pub(super) async fn run(
     let name = &args.name;
     let operation = &args.operation.unwrap_or_default();
     let tried = if args.dry_run {
-        client.preview_endpoint(name, operation, &inputs).await.map_err(CliError::reading)?
+        client.preview_endpoint(name, operation, &inputs).await.map_err(CliError::from_query)?
     } else {
         // The endpoint's own timeout is usually longer than the default deadline.
         let patient = client.with_deadline(DEADLINE_MAX);
@@ -89,12 +89,12 @@ fn transcript(tried: &TryEndpointResponse) -> String {
     let mut parts = Vec::new();
     if let Some(request) = &tried.request {
         let start = format!("{} {}", request.method, request.url);
-        parts.push(message('>', &start, &request.headers, &request.body));
+        parts.push(format_http_message('>', &start, &request.headers, &request.body));
     }
     if let Some(response) = &tried.response {
         let cut = if response.truncated { ", truncated" } else { "" };
         let start = format!("{} ({} ms{cut})", response.status, response.duration_ms);
-        parts.push(message('<', &start, &response.headers, &response.body));
+        parts.push(format_http_message('<', &start, &response.headers, &response.body));
     }
     if !tried.result.is_empty() {
         parts.push(format!("result: {}", tried.result));
@@ -104,7 +104,12 @@ fn transcript(tried: &TryEndpointResponse) -> String {
     parts.join("\n\n").replace(is_unsafe, "\u{fffd}")
 }
 
-fn message(mark: char, start: &str, headers: &BTreeMap<String, String>, body: &str) -> String {
+fn format_http_message(
+    mark: char,
+    start: &str,
+    headers: &BTreeMap<String, String>,
+    body: &str,
+) -> String {
     let mut text = format!("{mark} {start}");
     for (name, value) in headers {
         let _ = write!(text, "\n{mark} {name}: {value}");

@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 use sojourn_proto::v1::{DailyCounts, DailyPeriod, GetDailyCountsRequest, GetDailyCountsResponse};
 use sojourn_sdk::Client;
 
-const MEASURES: [&str; 6] = ["entered", "exited", "converted", "sent", "opened", "clicked"];
+const COUNT_COLUMNS: [&str; 6] = ["entered", "exited", "converted", "sent", "opened", "clicked"];
 
 /// `sojourn execution daily`.
 #[derive(Debug, clap::Args)]
@@ -35,16 +35,16 @@ pub(super) async fn run(
         journey: args.journey.unwrap_or_default(),
         ..Default::default()
     };
-    let all = client.daily_counts(request).await.map_err(CliError::reading)?;
+    let all = client.daily_counts(request).await.map_err(CliError::from_query)?;
 
     if output.json() {
         output.value(&to_json(&all));
         return Ok(Exit::Done);
     }
 
-    let zone = sojourn_journey::data::reading::zone(&all.time_zone).map_err(CliError::no)?;
+    let zone = sojourn_journey::data::reading::zone(&all.time_zone).map_err(CliError::failure)?;
     let mut columns = vec![("day", Align::Left)];
-    columns.extend(MEASURES.map(|measure| (measure, Align::Right)));
+    columns.extend(COUNT_COLUMNS.map(|measure| (measure, Align::Right)));
     let mut table = Table::new(&columns);
 
     let days = all.days.iter().map(|day| {
@@ -58,7 +58,7 @@ pub(super) async fn run(
         .filter(|p| p.from >= all.complete_since)
         .map(|sum| ("period before".to_owned(), sum));
     for (label, period) in days.chain(total).chain(previous) {
-        let counts = values(&period.total.unwrap_or_default());
+        let counts = column_values(&period.total.unwrap_or_default());
         table.row([label].into_iter().chain(counts.map(show::count)));
     }
     output.data(table);
@@ -68,11 +68,11 @@ pub(super) async fn run(
         let since = show::time(Some(all.complete_since));
         output.talk(format_args!("counts before {since} are incomplete"));
     }
-    output.missing(&all.missing_shards);
+    output.warn_missing_shards(&all.missing_shards);
     Ok(Exit::Done)
 }
 
-fn values(c: &DailyCounts) -> [u64; 6] {
+fn column_values(c: &DailyCounts) -> [u64; 6] {
     [c.entered, c.exited, c.converted, c.sent, c.opened, c.clicked]
 }
 
@@ -93,7 +93,7 @@ fn to_json(all: &GetDailyCountsResponse) -> Value {
 }
 
 fn counts_json(counts: &DailyCounts) -> Value {
-    MEASURES.into_iter().zip(values(counts)).collect()
+    COUNT_COLUMNS.into_iter().zip(column_values(counts)).collect()
 }
 
 fn period_json(period: &DailyPeriod) -> Value {

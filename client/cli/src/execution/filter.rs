@@ -35,7 +35,7 @@ pub struct FilterArgs {
     #[arg(long, value_name = "STAGE")]
     pub(super) visited: Vec<String>,
     /// Only executions that have moved directly from FROM to TO
-    #[arg(long, value_name = "FROM:TO", value_parser = stage_move)]
+    #[arg(long, value_name = "FROM:TO", value_parser = parse_stage_move)]
     pub(super) moved: Vec<v1::StageMove>,
     /// Only executions that this batch changed
     #[arg(long, value_name = "N")]
@@ -46,16 +46,16 @@ pub struct FilterArgs {
     /// Only executions that started in this period, such as 7d, 2026-11-21 or
     /// 2026-11-01..2026-11-30 (days are in UTC, and the last is included); either end can be
     /// omitted or be a time, an age or `now`
-    #[arg(long, value_name = "PERIOD", value_parser = period::past)]
+    #[arg(long, value_name = "PERIOD", value_parser = period::parse_past_range)]
     pub(super) started: Vec<v1::TimeRange>,
     /// Only executions that entered their current stage in this period
-    #[arg(long, value_name = "PERIOD", value_parser = period::past)]
+    #[arg(long, value_name = "PERIOD", value_parser = period::parse_past_range)]
     pub(super) entered: Vec<v1::TimeRange>,
     /// Only executions that ended in this period
-    #[arg(long, value_name = "PERIOD", value_parser = period::past)]
+    #[arg(long, value_name = "PERIOD", value_parser = period::parse_past_range)]
     pub(super) ended: Vec<v1::TimeRange>,
     /// Only executions whose next deadline falls in this period; 7d means within the next 7 days
-    #[arg(long, value_name = "PERIOD", value_parser = period::coming)]
+    #[arg(long, value_name = "PERIOD", value_parser = period::parse_future_range)]
     pub(super) due: Vec<v1::TimeRange>,
     /// Only executions whose current stage belongs to this application
     #[arg(long, value_name = "NAME")]
@@ -70,7 +70,7 @@ pub struct FilterArgs {
 
 impl FilterArgs {
     /// `--where`, combined with the flags that are short for a condition.
-    pub(super) fn whole_condition(&self) -> String {
+    pub(super) fn combined_condition(&self) -> String {
         let owner = self.owner.clone().map(|o| if o.contains('@') { o.to_lowercase() } else { o });
         let fields = [("application", self.application.clone()), ("owner", owner)];
         let tests = fields.into_iter().filter_map(|(field, value)| {
@@ -81,9 +81,9 @@ impl FilterArgs {
         all.reduce(|one, other| format!("({one}) && {other}")).unwrap_or_default()
     }
 
-    pub(crate) fn wire(self) -> v1::ExecutionFilter {
-        let condition = self.whole_condition();
-        let statuses = self.status.into_iter().map(status_of);
+    pub(crate) fn into_proto(self) -> v1::ExecutionFilter {
+        let condition = self.combined_condition();
+        let statuses = self.status.into_iter().map(status_to_proto);
         v1::ExecutionFilter {
             journeys: self.journey.into_iter().collect(),
             stages: self.stage.into_iter().collect(),
@@ -107,7 +107,7 @@ impl FilterArgs {
     }
 }
 
-fn stage_move(text: &str) -> Result<v1::StageMove, String> {
+fn parse_stage_move(text: &str) -> Result<v1::StageMove, String> {
     let (from, to) = text.split_once(':').ok_or("expected two stages, such as applied:offered")?;
     Ok(v1::StageMove { from: from.to_owned(), to: to.to_owned() })
 }
@@ -123,7 +123,7 @@ pub enum StatusArg {
     Stopped,
 }
 
-pub(super) fn status_of(status: StatusArg) -> v1::Status {
+pub(super) fn status_to_proto(status: StatusArg) -> v1::Status {
     match status {
         StatusArg::Active => v1::Status::Active,
         StatusArg::Held => v1::Status::Held,

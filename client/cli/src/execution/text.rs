@@ -18,14 +18,14 @@ pub(super) fn entry_text(entry: &v1::TimelineEntry, named: bool) -> String {
         if part.events.is_empty() {
             text.push_str(&format!("\n    {}", show::fate(part.fate.clone())));
         }
-        for event in part.events.iter().filter(|event| !is_note(event)) {
+        for event in part.events.iter().filter(|event| !is_internal_event(event)) {
             text.push_str(&format!("\n    {:>4}  {}", event.number, show::event(event)));
         }
     }
     text
 }
 
-pub(super) fn one(e: &v1::Execution) -> String {
+pub(super) fn execution_text(e: &v1::Execution) -> String {
     let mut lines = vec![
         format!("execution  {}", e.id),
         format!("journey    {} version {}, run {}", e.journey, e.version, e.run),
@@ -100,13 +100,13 @@ pub(super) fn one(e: &v1::Execution) -> String {
             owed.number, owed.attempts
         ));
     }
-    lines.extend(e.failed.iter().map(|f| format!("failed     {}", failed(f))));
+    lines.extend(e.failed.iter().map(|f| format!("failed     {}", failed_action_text(f))));
     lines.push(format!("events     {}", show::count(e.events)));
     lines.join("\n")
 }
 
 /// Describes a failed action in one line.
-fn failed(f: &v1::FailedInfo) -> String {
+fn failed_action_text(f: &v1::FailedInfo) -> String {
     let action = f.action.as_ref();
     let (kind, to) = action.map_or(("", ""), |a| (a.kind.as_str(), a.to.as_str()));
     format!(
@@ -126,7 +126,7 @@ pub(super) fn why_text(why: &v1::WhyResponse) -> String {
         }
     }
     let failed_actions = why.execution.iter().flat_map(|e| &e.failed);
-    lines.extend(failed_actions.map(|f| format!("  failed: {}", failed(f))));
+    lines.extend(failed_actions.map(|f| format!("  failed: {}", failed_action_text(f))));
 
     for (title, ways) in
         [("ways out", &why.ways), ("exits", &why.exits), ("deadlines", &why.deadlines)]
@@ -156,7 +156,7 @@ pub(super) fn why_text(why: &v1::WhyResponse) -> String {
                 let state = match json::condition_state(condition.state) {
                     "holds" => "holds".to_owned(),
                     "does_not_hold" => "does not hold".to_owned(),
-                    "unknown" => unknown(&condition.missing, way),
+                    "unknown" => missing_values_text(&condition.missing, way),
                     "error" => format!("error: {}", condition.error),
                     "per_signal" => "is tested with each signal".to_owned(),
                     other => other.to_owned(),
@@ -173,13 +173,13 @@ pub(super) fn why_text(why: &v1::WhyResponse) -> String {
 
 /// Whether an event records internal state of the journey rules, rather than a fact about the
 /// customer.
-fn is_note(event: &v1::Event) -> bool {
+fn is_internal_event(event: &v1::Event) -> bool {
     use v1::event::What::Fact;
-    matches!(&event.what, Some(Fact(fact)) if NoteKey::of(&fact.path).is_some())
+    matches!(&event.what, Some(Fact(fact)) if NoteKey::from_path(&fact.path).is_some())
 }
 
 /// Lists the missing values, and says which of them came too early.
-fn unknown(missing: &[String], way: &v1::Way) -> String {
+fn missing_values_text(missing: &[String], way: &v1::Way) -> String {
     let early = |path: &&String| sojourn_proto::legacy::came_too_early(way, path);
     let (early, never): (Vec<&String>, Vec<&String>) = missing.iter().partition(early);
     let list = |paths: Vec<&String>, what: &str| {
@@ -195,7 +195,7 @@ fn unknown(missing: &[String], way: &v1::Way) -> String {
 mod tests {
     use super::*;
 
-    fn stage_live() -> v1::WhyResponse {
+    fn sample_why_response() -> v1::WhyResponse {
         v1::WhyResponse {
             summary: "in `live` since yesterday: 1 way out".into(),
             ways: vec![v1::Way {
@@ -230,7 +230,7 @@ mod tests {
     #[test]
     fn why_output_lists_satisfied_conditions_and_missing_values() {
         assert_eq!(
-            why_text(&stage_live()),
+            why_text(&sample_why_response()),
             "in `live` since yesterday: 1 way out\n\
              \n\
              ways out:\n  to `disbursed`: waits until a condition holds\n      \
@@ -239,7 +239,7 @@ mod tests {
              \n\
              deadlines:\n  to expired: journey deadline\n      opens at 2011-09-30T22:38:44.546Z"
         );
-        let json = json::why(&stage_live());
+        let json = json::why(&sample_why_response());
         assert_eq!(json["ways"][0]["conditions"][1]["state"], "unknown");
         assert_eq!(json["deadlines"][0]["opens_at"], "2011-09-30T22:38:44.546Z");
     }
@@ -263,7 +263,7 @@ mod tests {
         };
 
         let line = "action 4 webhook scoring, 8 attempts, 2011-09-30T22:38:44.546Z: 503 Service Unavailable";
-        let shown = one(&execution);
+        let shown = execution_text(&execution);
         assert!(shown.contains(&format!("failed     {line}\n")), "{shown}");
 
         let json = json::execution(&execution);

@@ -29,14 +29,14 @@ pub struct WeeklyArgs {
 }
 
 /// The zone with this name, or the workspace's if the name is empty.
-async fn zone_of_weeks(client: &Client, name: &str) -> Result<TimeZone, CliError> {
+async fn resolve_time_zone(client: &Client, name: &str) -> Result<TimeZone, CliError> {
     if !name.is_empty() {
-        return sojourn_journey::data::reading::zone(name).map_err(CliError::no);
+        return sojourn_journey::data::reading::zone(name).map_err(CliError::failure);
     }
     // Get the workspace's time zone from a one-week count, because that needs no extra permission.
     let request = CountByWeekRequest { weeks: 1, ..Default::default() };
-    let counted = client.count_by_week(request).await.map_err(CliError::reading)?;
-    sojourn_journey::data::reading::zone(&counted.time_zone).map_err(CliError::no)
+    let counted = client.count_by_week(request).await.map_err(CliError::from_query)?;
+    sojourn_journey::data::reading::zone(&counted.time_zone).map_err(CliError::failure)
 }
 
 pub(super) async fn run(
@@ -46,7 +46,9 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     let time_zone = args.time_zone.unwrap_or_default();
     let at = match args.at {
-        Some(at) if at.needs_zone() => Some(at.micros(&zone_of_weeks(client, &time_zone).await?)),
+        Some(at) if at.needs_zone() => {
+            Some(at.micros(&resolve_time_zone(client, &time_zone).await?))
+        }
         at => at.map(|at| at.micros(&TimeZone::UTC)),
     };
     let request = CountByWeekRequest {
@@ -56,7 +58,7 @@ pub(super) async fn run(
         at,
         ..Default::default()
     };
-    let all = client.count_by_week(request).await.map_err(CliError::reading)?;
+    let all = client.count_by_week(request).await.map_err(CliError::from_query)?;
 
     if output.json() {
         output.value(&json!({
@@ -70,7 +72,7 @@ pub(super) async fn run(
         return Ok(Exit::Done);
     }
 
-    let zone = sojourn_journey::data::reading::zone(&all.time_zone).map_err(CliError::no)?;
+    let zone = sojourn_journey::data::reading::zone(&all.time_zone).map_err(CliError::failure)?;
     let mut table = Table::new(&[
         ("week of", Align::Left),
         ("entered", Align::Right),
@@ -98,7 +100,7 @@ pub(super) async fn run(
     if all.at_least {
         output.talk("these counts are too low because the scan ran out of time; raise --deadline");
     }
-    output.missing(&all.missing_shards);
+    output.warn_missing_shards(&all.missing_shards);
     Ok(Exit::Done)
 }
 

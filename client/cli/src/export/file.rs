@@ -5,8 +5,8 @@
 //! steps.
 
 use super::journal::Journal;
-use super::pages::Pages;
-use super::{Exported, Job, cannot_write};
+use super::pages::PageReader;
+use super::{ExportJob, ExportSummary, write_error};
 use crate::exit::CliError;
 use crate::output::Output;
 use crate::show;
@@ -17,11 +17,11 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 /// How often progress is logged when there is no terminal for a bar.
-const LOG_EVERY: Duration = Duration::from_secs(10);
+const PROGRESS_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The first message of a journal.
 #[derive(Clone, PartialEq, prost::Message)]
-struct Header {
+struct JournalHeader {
     /// The selection as it was typed. Relative times such as `30d` stay unresolved, so that a rerun
     /// compares equal.
     #[prost(string, tag = "1")]
@@ -32,7 +32,7 @@ struct Header {
     started: v1::StartExportResponse,
 }
 
-fn request_of(job: &Job) -> String {
+fn request_fingerprint(job: &ExportJob) -> String {
     let args = &job.args;
     let selection = (job.selection.table, &args.journey, &args.types);
     let period = (&args.since, &args.until, &args.time_zone);
@@ -46,10 +46,10 @@ fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
 }
 
 pub(super) async fn export(
-    job: &Job,
+    job: &ExportJob,
     path: &Path,
     output: &mut Output,
-) -> Result<Exported, CliError> {
+) -> Result<ExportSummary, CliError> {
     let name = path.display();
     if fs::metadata(path).is_ok_and(|found| !found.is_file()) {
         return Err(CliError::usage(format!(
@@ -57,16 +57,17 @@ pub(super) async fn export(
         )));
     }
     let journal_path = with_suffix(path, ".partial");
-    let to_error = |error: io::Error| cannot_write(&journal_path, &error);
+    let to_error = |error: io::Error| write_error(&journal_path, &error);
     let mut journal = Journal::open(&journal_path).map_err(to_error)?;
-    let found: Option<Header> =
+    let found: Option<JournalHeader> =
         if job.args.restart { None } else { journal.read().map_err(to_error)? };
     let is_resumed = found.is_some();
     let header = match found {
         Some(header) => check_resumable(job, header, path)?,
         None => {
-            let header =
-                begin(job, path).await.inspect_err(|_| drop(fs::remove_file(&journal_path)))?;
+            let header = start_new_export(job, path)
+                .await
+                .inspect_err(|_| drop(fs::remove_file(&journal_path)))?;
             journal.append(&header).map_err(to_error)?;
             header
         }
@@ -82,7 +83,7 @@ pub(super) async fn export(
         let rows = show::count(fetched);
         output.talk(format_args!("resuming the export after {rows} rows"));
     }
-    let mut pages = Pages::new(job, cursor, fetched, output.terminal());
+    let mut pages = PageReader::new(job, cursor, fetched, output.terminal());
     let explain = |error: CliError| {
         let hint = "repeat the command to resume, or add --restart to start over";
         CliError::new(error.exit, format!("{}; {hint}", error.text))
@@ -90,7 +91,7 @@ pub(super) async fn export(
     let mut logged = Instant::now();
     while let Some(page) = pages.next().await.map_err(explain)? {
         journal.append(&page).map_err(to_error)?;
-        if !output.terminal() && logged.elapsed() >= LOG_EVERY {
+        if !output.terminal() && logged.elapsed() >= PROGRESS_LOG_INTERVAL {
             logged = Instant::now();
             let percent = page.progress * 100.0;
             let rows = show::count(pages.rows);
@@ -101,10 +102,10 @@ pub(super) async fn export(
 
     let notes = write_table(job, &mut journal, &header.started, pages.rows, path)
         .await
-        .map_err(|error| explain(cannot_write(path, &error)))?;
+        .map_err(|error| explain(write_error(path, &error)))?;
     job.save_position(&header.started).map_err(explain)?;
     fs::remove_file(&journal_path).map_err(to_error)?;
-    Ok(Exported {
+    Ok(ExportSummary {
         started: header.started,
         rows: pages.rows,
         resumed: is_resumed.then_some(fetched),
@@ -112,43 +113,51 @@ pub(super) async fn export(
     })
 }
 
-async fn begin(job: &Job, path: &Path) -> Result<Header, CliError> {
+async fn start_new_export(job: &ExportJob, path: &Path) -> Result<JournalHeader, CliError> {
     if job.args.state.is_some() && !job.args.overwrite && path.exists() {
-        return Err(CliError::no(format!(
+        return Err(CliError::failure(format!(
             "{} exists, and an export with --state would not repeat its rows; choose another name, or add --overwrite",
             path.display()
         )));
     }
-    Ok(Header { request: request_of(job), after: job.after.clone(), started: job.start().await? })
+    Ok(JournalHeader {
+        request: request_fingerprint(job),
+        after: job.after.clone(),
+        started: job.start().await?,
+    })
 }
 
-fn check_resumable(job: &Job, header: Header, path: &Path) -> Result<Header, CliError> {
+fn check_resumable(
+    job: &ExportJob,
+    header: JournalHeader,
+    path: &Path,
+) -> Result<JournalHeader, CliError> {
     // The interrupted run may have got as far as saving its position.
     let is_saved = job.args.state.is_some() && job.after.as_ref() == Some(&header.started.position);
-    let difference = if header.request != request_of(job) {
+    let difference = if header.request != request_fingerprint(job) {
         "had another table, filter or workspace"
     } else if header.after != job.after && !is_saved {
         "started from another position"
     } else {
         return Ok(header);
     };
-    Err(CliError::no(format!(
+    Err(CliError::failure(format!(
         "an interrupted export to {} {difference}; add --restart to discard it",
         path.display()
     )))
 }
 
 async fn write_table(
-    job: &Job,
+    job: &ExportJob,
     journal: &mut Journal,
     started: &v1::StartExportResponse,
     mut rows: u64,
     path: &Path,
 ) -> io::Result<Vec<String>> {
-    let new = Replacement::create(path)?;
+    let new = AtomicFile::create(path)?;
     let mut writer = job.writer(started, &new.file)?;
     journal.rewind();
-    journal.read::<Header>()?;
+    journal.read::<JournalHeader>()?;
     while let Some(page) = journal.read::<v1::ReadExportResponse>()? {
         writer.write_page(&page.rows)?;
         rows = rows.saturating_sub(page.rows.len() as u64);
@@ -164,20 +173,20 @@ async fn write_table(
 }
 
 /// A temporary file that atomically replaces the file at `path` when it is committed.
-pub(super) struct Replacement<'a> {
+pub(super) struct AtomicFile<'a> {
     pub file: File,
     temporary: PathBuf,
     path: &'a Path,
 }
 
-impl Replacement<'_> {
-    pub fn create(path: &Path) -> io::Result<Replacement<'_>> {
+impl AtomicFile<'_> {
+    pub fn create(path: &Path) -> io::Result<AtomicFile<'_>> {
         let temporary = with_suffix(path, ".partial.tmp");
         let file = File::create(&temporary)?;
         if let Ok(old) = fs::metadata(path) {
             file.set_permissions(old.permissions())?;
         }
-        Ok(Replacement { file, temporary, path })
+        Ok(AtomicFile { file, temporary, path })
     }
 
     pub fn commit(&self) -> io::Result<()> {
@@ -188,7 +197,7 @@ impl Replacement<'_> {
     }
 }
 
-impl Drop for Replacement<'_> {
+impl Drop for AtomicFile<'_> {
     fn drop(&mut self) {
         // After a commit, there is nothing to delete.
         drop(fs::remove_file(&self.temporary));

@@ -3,7 +3,7 @@
 
 use prost::Message;
 use sha2::{Digest as _, Sha256};
-use sojourn_proto::rpc::RESPONSE_BYTES;
+use sojourn_proto::rpc::MAX_RESPONSE_BYTES;
 use std::fs::{File, TryLockError};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::Path;
@@ -60,7 +60,7 @@ impl Journal {
         let Some((length, checksum)) = head.split_first_chunk::<4>() else {
             return Ok(None);
         };
-        let body = next((u32::from_be_bytes(*length) as usize).min(RESPONSE_BYTES))?;
+        let body = next((u32::from_be_bytes(*length) as usize).min(MAX_RESPONSE_BYTES))?;
         if Sha256::digest(&body)[..CHECKSUM_BYTES] != *checksum {
             return Ok(None);
         }

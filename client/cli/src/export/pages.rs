@@ -1,6 +1,6 @@
 //! Fetches the pages of an export, waits out brief outages and shows a progress bar.
 
-use super::Job;
+use super::ExportJob;
 use crate::exit::{CliError, Exit};
 use crate::show;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
@@ -8,12 +8,12 @@ use sojourn_proto::v1;
 use std::time::{Duration, Instant};
 
 /// How long a page is retried while the cluster is unavailable.
-const RETRY_FOR: Duration = Duration::from_secs(30);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_DELAY: Duration = Duration::from_millis(500);
-const BAR_STEPS: f64 = 10_000.0;
+const PROGRESS_BAR_STEPS: f64 = 10_000.0;
 
-pub(super) struct Pages<'a> {
-    job: &'a Job,
+pub(super) struct PageReader<'a> {
+    job: &'a ExportJob,
     /// Empty after the last page.
     cursor: String,
     /// Rows so far, including those of earlier runs.
@@ -21,10 +21,10 @@ pub(super) struct Pages<'a> {
     bar: ProgressBar,
 }
 
-impl Pages<'_> {
-    pub fn new(job: &Job, cursor: String, rows: u64, has_bar: bool) -> Pages<'_> {
+impl PageReader<'_> {
+    pub fn new(job: &ExportJob, cursor: String, rows: u64, has_bar: bool) -> PageReader<'_> {
         let bar = if has_bar {
-            ProgressBar::new(BAR_STEPS as u64).with_finish(ProgressFinish::AndClear)
+            ProgressBar::new(PROGRESS_BAR_STEPS as u64).with_finish(ProgressFinish::AndClear)
         } else {
             ProgressBar::hidden()
         };
@@ -32,7 +32,7 @@ impl Pages<'_> {
         {
             bar.set_style(style);
         }
-        Pages { job, cursor, rows, bar }
+        PageReader { job, cursor, rows, bar }
     }
 
     pub async fn next(&mut self) -> Result<Option<v1::ReadExportResponse>, CliError> {
@@ -40,12 +40,12 @@ impl Pages<'_> {
             self.bar.finish_and_clear();
             return Ok(None);
         }
-        let until = Instant::now() + RETRY_FOR;
+        let until = Instant::now() + RETRY_TIMEOUT;
         let page = loop {
             let client = &self.job.client;
             let size = self.job.args.page_size;
             let page = client.read_export(&self.cursor, size).await;
-            match page.map_err(CliError::reading) {
+            match page.map_err(CliError::from_query) {
                 Err(error) if error.exit == Exit::Unreachable && Instant::now() < until => {
                     tokio::time::sleep(RETRY_DELAY).await;
                 }
@@ -54,7 +54,7 @@ impl Pages<'_> {
         };
         self.cursor.clone_from(&page.cursor);
         self.rows += page.rows.len() as u64;
-        self.bar.set_position((page.progress * BAR_STEPS) as u64);
+        self.bar.set_position((page.progress * PROGRESS_BAR_STEPS) as u64);
         let rows = show::count(self.rows);
         self.bar.set_message(format!("{rows} rows"));
         Ok(Some(page))

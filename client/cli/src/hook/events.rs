@@ -1,6 +1,6 @@
 //! `hook events`, `hook replay` and `hook discard`: the events that a hook could not deliver.
 
-use super::plain;
+use super::sanitize;
 use crate::exit::CliError;
 use crate::table::{Align, Table};
 use crate::{ActorArgs, Output, json, show};
@@ -43,7 +43,7 @@ pub(super) async fn list(
     client: &Client,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let found = client.hook_events(&args.name).await.map_err(CliError::reading)?;
+    let found = client.hook_events(&args.name).await.map_err(CliError::from_query)?;
     if output.json() {
         output.value(&json!({
             "dropped": found.dropped,
@@ -66,7 +66,7 @@ pub(super) async fn list(
             Table::new(&[(state, Align::Left), ("events", Align::Right), ("reason", Align::Left)]);
         for event in events {
             let at = show::time(Some(event.at));
-            table.row([at, event.events.to_string(), plain(&event.reason)]);
+            table.row([at, event.events.to_string(), sanitize(&event.reason)]);
         }
         output.data("");
         output.data(table);
@@ -112,7 +112,7 @@ pub(super) async fn replay(
             }
         }
         for (journey, customers) in &total.starts {
-            let customers = show::count_of(*customers as usize, "customer");
+            let customers = show::count_with_noun(*customers as usize, "customer");
             output.data(format_args!("they would start {journey} for {customers}"));
         }
     }
@@ -120,8 +120,8 @@ pub(super) async fn replay(
     if total.failed == 0 {
         return Ok(());
     }
-    let reasons: Vec<String> = total.reasons.iter().map(|why| plain(why)).collect();
-    Err(CliError::no(format!(
+    let reasons: Vec<String> = total.reasons.iter().map(|why| sanitize(why)).collect();
+    Err(CliError::failure(format!(
         "some events cannot be delivered, and are still kept:\n  {}",
         reasons.join("\n  ")
     )))

@@ -24,7 +24,7 @@ const POINTER_FLAGS: [&str; 12] = [
     "hmac",
 ];
 /// The flags that choose a kind of hook other than a form.
-const OTHER_KINDS: [&str; 3] = ["customer", "file", "segment"];
+const NON_FORM_FLAGS: [&str; 3] = ["customer", "file", "segment"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum KeyKind {
@@ -125,16 +125,16 @@ pub struct PutArgs {
     )]
     form: bool,
     /// Field of the form that becomes signal data; other fields are ignored
-    #[arg(long, value_name = "NAME", conflicts_with_all = OTHER_KINDS)]
+    #[arg(long, value_name = "NAME", conflicts_with_all = NON_FORM_FLAGS)]
     field: Vec<String>,
     /// Page that visitors see after submitting the form
-    #[arg(long, value_name = "URL", conflicts_with_all = OTHER_KINDS)]
+    #[arg(long, value_name = "URL", conflicts_with_all = NON_FORM_FLAGS)]
     redirect: Option<String>,
     /// Maximum submissions per day for one email address, on each node [default: 3]
-    #[arg(long, value_name = "N", conflicts_with_all = OTHER_KINDS)]
+    #[arg(long, value_name = "N", conflicts_with_all = NON_FORM_FLAGS)]
     per_address: Option<NonZeroU32>,
     /// Maximum submissions per hour from one IP address, on each node [default: 20]
-    #[arg(long, value_name = "N", conflicts_with_all = OTHER_KINDS)]
+    #[arg(long, value_name = "N", conflicts_with_all = NON_FORM_FLAGS)]
     per_source: Option<NonZeroU32>,
     /// Maximum signals per second on each node [default: 100; 1000 for a browser key; 10000 with a
     /// signature or server key]
@@ -207,7 +207,7 @@ pub(super) async fn run(
     let asked = newer(&hook);
     let mut saved = client.put_hook(hook, args.actor.name()).await?;
     if saved.hook.as_ref().is_some_and(|hook| newer(hook) != asked) {
-        return Err(CliError::no(
+        return Err(CliError::failure(
             "the hook was saved without --each, --time-zone and further --id-at, because the server runs an earlier \
              release; upgrade it and run this command again",
         ));

@@ -17,7 +17,7 @@ pub struct TryArgs {
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// Header of the sample request
-    #[arg(long, value_name = "NAME: VALUE", value_parser = header)]
+    #[arg(long, value_name = "NAME: VALUE", value_parser = parse_header)]
     header: Vec<(String, String)>,
     /// Path and query below the hook's URL, such as /orders?shop=eu
     #[arg(long, value_name = "PATH")]
@@ -27,13 +27,13 @@ pub struct TryArgs {
     document: Option<PathBuf>,
 }
 
-fn header(text: &str) -> Result<(String, String), String> {
+fn parse_header(text: &str) -> Result<(String, String), String> {
     let (name, value) = text.split_once(':').ok_or("expected NAME: VALUE")?;
     Ok((name.trim().to_owned(), value.trim().to_owned()))
 }
 
 /// Converts a sample request to events locally, using the hook's mapping document.
-fn offline(sample: PreviewHookRequest) -> Result<Vec<PreviewedEvent>, String> {
+fn preview_offline(sample: PreviewHookRequest) -> Result<Vec<PreviewedEvent>, String> {
     let request = preview::request(&sample);
     let hook = sample.hook.unwrap_or_default();
     let definition = Definition::parse(&hook.document)?;
@@ -56,11 +56,11 @@ pub(super) async fn run(
         }
         None => {
             let client = client.as_ref().map_err(CliError::clone)?;
-            let found = client.hook(&args.name).await.map_err(CliError::reading)?;
+            let found = client.hook(&args.name).await.map_err(CliError::from_query)?;
             found.hook.unwrap_or_default()
         }
     };
-    let to_error = |why: &str| CliError::no(format!("{}: {why}", args.file.display()));
+    let to_error = |why: &str| CliError::failure(format!("{}: {why}", args.file.display()));
     let body = read_file(&args.file)?;
 
     let is_single = hook.document.is_empty()
@@ -85,7 +85,7 @@ pub(super) async fn run(
         Ok(client) => client.preview_hook(sample).await?,
         Err(error) if error.exit == Exit::Unreachable => {
             output.talk("note: there is no server, so the signals' limits are not checked");
-            offline(sample).map_err(|why| to_error(&why))?
+            preview_offline(sample).map_err(|why| to_error(&why))?
         }
         Err(error) => return Err(error),
     };

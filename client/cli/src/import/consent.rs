@@ -1,16 +1,16 @@
 //! Records the opt-outs that the consent columns of the imported files contain.
 
-use super::wake::Unwoken;
+use super::wake::ExecutionsToWake;
 use crate::Output;
 use crate::exit::CliError;
 use sojourn_formats::SignalConsent;
 use sojourn_sdk::{Client, History, Outcome};
 
 /// The most entries or signals that are sent at once.
-const BATCH: usize = 1_000;
+const MAX_OPT_OUTS_PER_BATCH: usize = 1_000;
 const ACTOR: &str = "import";
 
-pub(super) struct OptOuts {
+pub(super) struct OptOutRecorder {
     pub consent: SignalConsent,
     pub client: Client,
     pub history: bool,
@@ -19,13 +19,13 @@ pub(super) struct OptOuts {
     pub has_warned: bool,
 }
 
-impl OptOuts {
+impl OptOutRecorder {
     /// Records the opt-outs found so far, before the next row can trigger a message. In a history
-    /// import, opt-out signals wait for [`OptOuts::finish`]: history sends no messages, and earlier
-    /// rows must not see a later opt-out.
-    pub async fn before_row(
+    /// import, opt-out signals wait for [`OptOutRecorder::finish`]: history sends no messages, and
+    /// earlier rows must not see a later opt-out.
+    pub async fn flush_before_row(
         &mut self,
-        unwoken: &mut Unwoken,
+        unwoken: &mut ExecutionsToWake,
         output: &mut Output,
     ) -> Result<(), CliError> {
         let (signals, suppressions) = self.consent.pending();
@@ -40,7 +40,7 @@ impl OptOuts {
 
     pub async fn finish(
         &mut self,
-        unwoken: &mut Unwoken,
+        unwoken: &mut ExecutionsToWake,
         output: &mut Output,
     ) -> Result<(), CliError> {
         self.suppress(output).await?;
@@ -51,7 +51,7 @@ impl OptOuts {
 
     async fn suppress(&mut self, output: &mut Output) -> Result<(), CliError> {
         loop {
-            let entries = self.consent.take_suppressions(BATCH);
+            let entries = self.consent.take_suppressions(MAX_OPT_OUTS_PER_BATCH);
             if entries.is_empty() {
                 return Ok(());
             }
@@ -89,12 +89,12 @@ impl OptOuts {
 
     async fn send_signals(
         &mut self,
-        unwoken: &mut Unwoken,
+        unwoken: &mut ExecutionsToWake,
         output: &mut Output,
     ) -> Result<(), CliError> {
         loop {
             let mut sent = Vec::new();
-            for signal in self.consent.take_opt_outs(BATCH) {
+            for signal in self.consent.take_opt_outs(MAX_OPT_OUTS_PER_BATCH) {
                 let signal = if self.history { signal.history(History::Last) } else { signal };
                 sent.push(self.client.enqueue(signal).await?);
             }
@@ -103,7 +103,7 @@ impl OptOuts {
             }
             for pending in sent {
                 match pending.await? {
-                    Outcome::Done(receipt) => unwoken.see(&receipt),
+                    Outcome::Done(receipt) => unwoken.add_from_receipt(&receipt),
                     Outcome::Refused(error) if error.is_invalid() => {
                         self.failures += 1;
                         output.talk(format_args!("warning: an opt-out was not recorded: {error}"));

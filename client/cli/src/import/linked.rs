@@ -10,29 +10,29 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 /// The number of identifiers to look up in one request.
-const BATCH: usize = 1_000;
+const MAX_IDENTIFIERS_PER_LOOKUP: usize = 1_000;
 
 /// Groups identifiers by person, using the links in the files and those on the server.
-pub(super) struct Linked {
+pub(super) struct IdentifierGroups {
     client: Client,
     pub people: Arc<People>,
     /// Identifiers that the server has not been asked about yet.
     unresolved: Vec<Identifier>,
 }
 
-impl Linked {
+impl IdentifierGroups {
     /// Scans the files that can be read twice. Returns `None` if the workspace does not link
     /// identifiers.
     pub async fn scan(
         client: Client,
         files: &[PathBuf],
         mapping: &ReadSettings,
-    ) -> Result<Option<Linked>, CliError> {
-        let found = client.identity().await.map_err(CliError::reading)?;
+    ) -> Result<Option<IdentifierGroups>, CliError> {
+        let found = client.identity().await.map_err(CliError::from_query)?;
         let Some(settings) = found.settings else {
             return Ok(None);
         };
-        let mut linked = Linked {
+        let mut linked = IdentifierGroups {
             client,
             people: Arc::new(People::new(identity_settings(settings))),
             unresolved: Vec::new(),
@@ -42,7 +42,7 @@ impl Linked {
         for mut reader in readable.filter_map(|path| mapping.open(path).ok()) {
             while let Ok(Some(row)) = reader.next_row() {
                 if let Ok(signal) = &row.signal {
-                    linked.see(signal);
+                    linked.add_identifiers(signal);
                 }
             }
         }
@@ -50,16 +50,17 @@ impl Linked {
         Ok(Some(linked))
     }
 
-    /// Connects a row's identifiers. Call [`Linked::resolve`] before relying on its group.
-    pub fn see(&mut self, signal: &Signal) {
+    /// Connects a row's identifiers. Call [`IdentifierGroups::resolve`] before relying on its
+    /// group.
+    pub fn add_identifiers(&mut self, signal: &Signal) {
         let unknown = Arc::make_mut(&mut self.people).see(signal);
         self.unresolved.extend(unknown);
     }
 
     /// Connects each new identifier to the key of its customer on the server.
     pub async fn resolve(&mut self) -> Result<(), CliError> {
-        for batch in std::mem::take(&mut self.unresolved).chunks(BATCH) {
-            for (identifier, key) in batch.iter().zip(self.keys(batch).await?) {
+        for batch in std::mem::take(&mut self.unresolved).chunks(MAX_IDENTIFIERS_PER_LOOKUP) {
+            for (identifier, key) in batch.iter().zip(self.fetch_customer_keys(batch).await?) {
                 Arc::make_mut(&mut self.people).connect(identifier, &key);
             }
         }
@@ -69,12 +70,12 @@ impl Linked {
     /// Returns a row's ordering keys (lanes), one for each group of linked identifiers that it
     /// touches. A streamed row may join groups that were separate until now, so it must wait for
     /// the earlier rows of all of them.
-    pub async fn lanes(&mut self, signal: &Signal) -> Result<Vec<u64>, CliError> {
+    pub async fn ordering_keys(&mut self, signal: &Signal) -> Result<Vec<u64>, CliError> {
         let mut all = self.people.identifiers(signal);
         let mut unknown = all.clone();
         unknown.retain(|identifier| !self.people.knows(identifier));
         if !unknown.is_empty() {
-            all.extend(self.keys(&unknown).await?);
+            all.extend(self.fetch_customer_keys(&unknown).await?);
         }
         let mut lanes: Vec<u64> = all.iter().map(|i| self.people.group_of(i)).collect();
         lanes.dedup();
@@ -85,9 +86,12 @@ impl Linked {
         Ok(lanes)
     }
 
-    async fn keys(&self, identifiers: &[Identifier]) -> Result<Vec<Identifier>, CliError> {
+    async fn fetch_customer_keys(
+        &self,
+        identifiers: &[Identifier],
+    ) -> Result<Vec<Identifier>, CliError> {
         let asked: Vec<_> = identifiers.iter().map(to_sdk).collect();
-        let keys = self.client.resolve(&asked).await.map_err(CliError::reading)?.into_iter();
+        let keys = self.client.resolve(&asked).await.map_err(CliError::from_query)?.into_iter();
         Ok(keys.map(|sojourn_sdk::Identifier { name, value }| Identifier { name, value }).collect())
     }
 }

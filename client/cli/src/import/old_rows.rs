@@ -5,55 +5,55 @@ use crate::{Output, show};
 use jiff::{SignedDuration, Timestamp};
 use sojourn_journey::language::action_kind::{ActionKind, Destination};
 use sojourn_journey::language::compile::Journey;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, Code, Error, Signal};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The age at which a row counts as old. It is long enough that a nightly export causes no warning.
-const OLD: SignedDuration = SignedDuration::from_hours(24);
+const OLD_ROW_AGE: SignedDuration = SignedDuration::from_hours(24);
 
 /// The old rows seen so far.
 pub(super) struct OldRows {
     /// Rows before this time are old. `None` once no warning is needed any more.
     cutoff: Option<i64>,
-    by_type: BTreeMap<String, OldType>,
+    by_type: BTreeMap<String, OldRowStats>,
     /// The journeys that have actions, once they have been fetched.
-    journeys: Option<Vec<Acting>>,
+    journeys: Option<Vec<JourneyWithActions>>,
 }
 
 /// The old rows of one signal type.
-struct OldType {
+struct OldRowStats {
     rows: u64,
     oldest: i64,
     has_attributes: bool,
 }
 
 /// A published journey that has actions.
-struct Acting {
+struct JourneyWithActions {
     name: String,
     /// `None` if only the server can compile it. Any row may then trigger it.
-    compiled: Option<Compiled>,
+    compiled: Option<CompiledJourney>,
 }
 
 impl OldRows {
     /// Starts watching for old rows, unless the user has already said what to do with them.
     pub fn new(decided: bool) -> OldRows {
         OldRows {
-            cutoff: (!decided).then(|| (Timestamp::now() - OLD).as_microsecond()),
+            cutoff: (!decided).then(|| (Timestamp::now() - OLD_ROW_AGE).as_microsecond()),
             by_type: BTreeMap::new(),
             journeys: None,
         }
     }
 
     /// Whether a warning may still be needed.
-    pub fn is_watching(&self) -> bool {
+    pub fn may_still_warn(&self) -> bool {
         self.cutoff.is_some()
     }
 
     /// Counts a row if it is old. Returns whether it could trigger a journey that the rows before
     /// it could not.
-    pub fn see(&mut self, signal: &Signal) -> bool {
+    pub fn count_if_old(&mut self, signal: &Signal) -> bool {
         let Some(cutoff) = self.cutoff else { return false };
         let Some(time) = signal.wire.time else { return false };
         if time >= cutoff {
@@ -67,7 +67,7 @@ impl OldRows {
             known.has_attributes |= has_attributes;
             return is_new;
         }
-        let first = OldType { rows: 1, oldest: time, has_attributes };
+        let first = OldRowStats { rows: 1, oldest: time, has_attributes };
         self.by_type.insert(signal.kind().to_owned(), first);
         true
     }
@@ -79,7 +79,7 @@ impl OldRows {
         };
         output.talk(warning);
         if output.confirm("Send these rows and run their actions?") == Some(false) {
-            return Err(CliError::no(
+            return Err(CliError::failure(
                 "nothing was imported; use --history to import without actions, or --yes to run them",
             ));
         }
@@ -96,20 +96,20 @@ impl OldRows {
     /// Returns a warning if old rows can trigger actions. `counted` is true if every row has been
     /// scanned.
     async fn warning(&mut self, client: &Client, counted: bool) -> Option<String> {
-        const ADVICE: &str = "use --history to import them without actions";
+        const HISTORY_HINT: &str = "use --history to import them without actions";
         if self.by_type.is_empty() {
             return None;
         }
 
         if self.journeys.is_none() {
-            match acting_journeys(client).await {
+            match journeys_with_actions(client).await {
                 Ok(journeys) => self.journeys = Some(journeys),
                 Err(error) if error.code() == Code::Unsupported => self.journeys = Some(Vec::new()),
                 Err(error) => {
                     self.cutoff = None;
                     return Some(format!(
                         "warning: some rows are more than a day old and may trigger actions, but the journeys could not \
-                         be checked ({error}); {ADVICE}"
+                         be checked ({error}); {HISTORY_HINT}"
                     ));
                 }
             }
@@ -125,7 +125,7 @@ impl OldRows {
                 rows += old.rows;
                 oldest = oldest.min(old.oldest);
             }
-            triggered.extend(matching.map(Acting::describe));
+            triggered.extend(matching.map(JourneyWithActions::describe));
         }
         if triggered.is_empty() {
             return None;
@@ -139,17 +139,17 @@ impl OldRows {
         };
         let triggered: Vec<String> = triggered.into_iter().collect();
         Some(format!(
-            "warning: {subject} more than a day old (back to {}) and can trigger actions now in {}; {ADVICE}",
+            "warning: {subject} more than a day old (back to {}) and can trigger actions now in {}; {HISTORY_HINT}",
             show::time(Some(oldest)),
             triggered.join(", ")
         ))
     }
 }
 
-impl Acting {
-    fn reacts_to(&self, kind: &str, old: &OldType) -> bool {
+impl JourneyWithActions {
+    fn reacts_to(&self, kind: &str, old: &OldRowStats) -> bool {
         self.compiled.as_ref().is_none_or(|compiled| {
-            compiled.names(kind) || (old.has_attributes && compiled.wakes_on_customer)
+            compiled.uses_signal_type(kind) || (old.has_attributes && compiled.wakes_on_customer)
         })
     }
 
@@ -166,7 +166,7 @@ impl Acting {
 }
 
 /// The kinds of action that a journey has, except those that only write to the server's log.
-fn action_kinds(compiled: &Compiled) -> BTreeSet<&'static str> {
+fn action_kinds(compiled: &CompiledJourney) -> BTreeSet<&'static str> {
     compiled
         .actions()
         .map(|action| action.kind)
@@ -175,7 +175,7 @@ fn action_kinds(compiled: &Compiled) -> BTreeSet<&'static str> {
         .collect()
 }
 
-async fn acting_journeys(client: &Client) -> Result<Vec<Acting>, Error> {
+async fn journeys_with_actions(client: &Client) -> Result<Vec<JourneyWithActions>, Error> {
     let mut acting = Vec::new();
     for journey in client.journeys().await? {
         if journey.state() == v1::JourneyState::Dropped {
@@ -185,7 +185,7 @@ async fn acting_journeys(client: &Client) -> Result<Vec<Acting>, Error> {
         let checked = Journey::compile_published(&text).ok();
         let compiled = checked.map(|checked| checked.compiled);
         if compiled.as_ref().is_none_or(|c| !action_kinds(c).is_empty()) {
-            acting.push(Acting { name: journey.name, compiled });
+            acting.push(JourneyWithActions { name: journey.name, compiled });
         }
     }
     Ok(acting)

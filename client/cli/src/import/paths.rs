@@ -10,27 +10,27 @@ use std::path::PathBuf;
 
 /// Publishes a path definition of the types in these files, or adds them to the one that an earlier
 /// import published.
-pub(super) async fn keep(
+pub(super) async fn publish_definition(
     client: &Client,
     name: &str,
     files: &[PathBuf],
     mapping: &ReadSettings,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let types = types(files, mapping)?;
+    let types = signal_types_in(files, mapping)?;
     let known = match client.path_definition(name).await {
         Ok(known) => Some(known),
         Err(error) if error.code() == Code::NotFound => None,
-        Err(error) => return Err(CliError::reading(error)),
+        Err(error) => return Err(CliError::from_query(error)),
     };
 
     let published = known.as_ref().map(|known| known.text.as_str());
     let text = import_definition(name, published, &types).map_err(|why| match published {
-        Some(_) => CliError::no(why),
+        Some(_) => CliError::failure(why),
         None => CliError::usage(why),
     })?;
     if known.as_ref().is_some_and(|known| !known.active) {
-        return Err(CliError::no(format!(
+        return Err(CliError::failure(format!(
             "the path definition {name} is not active: sojourn path activate {name}"
         )));
     }
@@ -48,7 +48,10 @@ pub(super) async fn keep(
     Ok(())
 }
 
-fn types(files: &[PathBuf], mapping: &ReadSettings) -> Result<BTreeSet<String>, CliError> {
+fn signal_types_in(
+    files: &[PathBuf],
+    mapping: &ReadSettings,
+) -> Result<BTreeSet<String>, CliError> {
     let mut types = BTreeSet::new();
     for path in files {
         if !path.is_file() {
@@ -67,14 +70,14 @@ fn types(files: &[PathBuf], mapping: &ReadSettings) -> Result<BTreeSet<String>, 
         }
     }
     if types.is_empty() {
-        return Err(CliError::no("the files contain no valid signals"));
+        return Err(CliError::failure("the files contain no valid signals"));
     }
     Ok(types)
 }
 
 /// Explains how to keep the signals that the server dropped because nothing uses them, if there are
 /// any.
-pub(super) async fn hint(client: &Client, dropped: u64, output: &mut Output) {
+pub(super) async fn explain_dropped_signals(client: &Client, dropped: u64, output: &mut Output) {
     if dropped == 0 {
         return;
     }

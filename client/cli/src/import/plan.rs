@@ -2,10 +2,10 @@
 //! they cannot be taken back.
 
 use super::ImportArgs;
-use super::linked::Linked;
+use super::linked::IdentifierGroups;
 use super::old_rows::OldRows;
 use super::progress::Progress;
-use super::source::Source;
+use super::source::RowSource;
 use super::titles::Titles;
 use crate::exit::CliError;
 use crate::{Output, show};
@@ -24,14 +24,14 @@ pub(super) enum Order {
 }
 
 /// Files whose rows are sent as one sequence: one file, or several whose rows must be interleaved.
-pub(super) struct Batch {
+pub(super) struct FileBatch {
     pub files: Vec<PathBuf>,
     pub by_time: bool,
     /// Whether the rows are sent as history, customer by customer.
     pub history: bool,
     /// Whether the files were scanned in advance, so that warnings about their rows have already
     /// been printed.
-    pub seen: bool,
+    pub is_scanned: bool,
 }
 
 /// The result of scanning one file.
@@ -43,41 +43,46 @@ struct FileSurvey {
 }
 
 /// Decides which files are sent together and in which order, and reports on that.
-pub(super) fn plan(
+pub(super) fn plan_batches(
     args: &ImportArgs,
     mapping: &ReadSettings,
     people: Option<&Arc<People>>,
     titles: &mut Titles,
     old: &mut OldRows,
     output: &mut Output,
-) -> Result<Vec<Batch>, CliError> {
+) -> Result<Vec<FileBatch>, CliError> {
     let files = &args.files;
     let order = args.order;
     if args.history {
         for path in files.iter().filter(|path| path.is_file()) {
-            look(path, mapping, people, titles, old, output)?;
+            survey_file(path, mapping, people, titles, old, output)?;
         }
         // A customer's history may continue in any of the files.
-        return Ok(vec![Batch { files: files.clone(), by_time: true, history: true, seen: true }]);
+        return Ok(vec![FileBatch {
+            files: files.clone(),
+            by_time: true,
+            history: true,
+            is_scanned: true,
+        }]);
     }
 
     let each = |by_time: bool| {
-        let batch = |path: &PathBuf| Batch {
+        let batch = |path: &PathBuf| FileBatch {
             files: vec![path.clone()],
             by_time,
             history: false,
-            seen: false,
+            is_scanned: false,
         };
         files.iter().map(batch).collect::<Vec<_>>()
     };
     // Skip the ordering scan if the user chose file order, or if an input such as stdin can be read
     // only once.
     if order == Some(Order::File) || !files.iter().all(|path| path.is_file()) {
-        if old.is_watching() {
+        if old.may_still_warn() {
             for path in files.iter().filter(|path| path.is_file()) {
                 // Skip unreadable files here. The error is reported when they are imported.
-                let _ = follow(path, mapping, |signal| {
-                    old.see(signal);
+                let _ = for_each_signal(path, mapping, |signal| {
+                    old.count_if_old(signal);
                 });
             }
         }
@@ -86,7 +91,7 @@ pub(super) fn plan(
 
     let mut seen = Vec::new();
     for path in files {
-        seen.push(look(path, mapping, people, titles, old, output)?);
+        seen.push(survey_file(path, mapping, people, titles, old, output)?);
     }
     // Sort files by their earliest rows, since the shell puts `april` before `march`.
     seen.sort_by_key(|file| file.earliest);
@@ -94,7 +99,7 @@ pub(super) fn plan(
     let mut across = Course::of(people.cloned());
     if seen.windows(2).any(|pair| pair[0].latest > pair[1].earliest) {
         for file in &seen {
-            follow(&file.path, mapping, |signal| across.see(signal))?;
+            for_each_signal(&file.path, mapping, |signal| across.see(signal))?;
         }
     }
     let within: u64 = seen.iter().map(|file| file.backward).sum();
@@ -108,11 +113,11 @@ pub(super) fn plan(
     if across.backward() > within {
         let count = rows(across.backward());
         output.talk(format_args!("warning: the files overlap in time: {count} {OUT_OF_ORDER}"));
-        return Ok(vec![Batch {
+        return Ok(vec![FileBatch {
             files: seen.into_iter().map(|file| file.path).collect(),
             by_time: true,
             history: false,
-            seen: true,
+            is_scanned: true,
         }]);
     }
 
@@ -123,11 +128,11 @@ pub(super) fn plan(
             let count = rows(file.backward);
             output.talk(format_args!("warning: {path}: {count} {OUT_OF_ORDER}"));
         }
-        batches.push(Batch {
+        batches.push(FileBatch {
             by_time: file.backward > 0 || order == Some(Order::Time),
             files: vec![file.path],
             history: false,
-            seen: true,
+            is_scanned: true,
         });
     }
     Ok(batches)
@@ -135,7 +140,7 @@ pub(super) fn plan(
 
 /// Scans a file up to its end or its first read error, which is reported later, when the rows are
 /// sent.
-fn look(
+fn survey_file(
     path: &Path,
     mapping: &ReadSettings,
     people: Option<&Arc<People>>,
@@ -151,17 +156,17 @@ fn look(
     let mut earliest: Option<i64> = None;
     let mut latest: Option<i64> = None;
     while let Ok(Some(row)) = reader.next_row() {
-        progress.row();
+        progress.count_row();
         if let Ok(signal) = &row.signal {
             course.see(signal);
-            old.see(signal);
+            old.count_if_old(signal);
             let time = signal.happened().map(|time| time.as_microsecond());
             earliest = earliest.into_iter().chain(time).min();
             latest = latest.max(time);
         }
     }
-    progress.end();
-    titles.of(&reader);
+    progress.finish();
+    titles.collect_from_reader(&reader);
 
     if reader.are_rows_alike() {
         output.talk(format_args!(
@@ -176,7 +181,7 @@ fn look(
     Ok(FileSurvey { path: path.to_owned(), backward: course.backward(), earliest, latest })
 }
 
-fn follow(
+fn for_each_signal(
     path: &Path,
     mapping: &ReadSettings,
     mut see: impl FnMut(&Signal),
@@ -190,20 +195,20 @@ fn follow(
     Ok(())
 }
 
-impl Batch {
+impl FileBatch {
     /// Opens the files. A file that needs no sorting is streamed.
     pub async fn open(
         &self,
         mapping: &ReadSettings,
         titles: &mut Titles,
-        mut linked: Option<&mut Linked>,
-    ) -> Result<Source, CliError> {
+        mut linked: Option<&mut IdentifierGroups>,
+    ) -> Result<RowSource, CliError> {
         if !self.by_time
             && let [path] = &self.files[..]
         {
             let reader = Box::new(mapping.open(path)?);
-            let course = (!self.seen).then(Course::default);
-            return Ok(Source::File(reader, course));
+            let course = (!self.is_scanned).then(Course::default);
+            return Ok(RowSource::File(reader, course));
         }
 
         let mut spool = Spool::new(self.by_time).with_stage_columns(&mapping.stage_columns);
@@ -218,7 +223,7 @@ impl Batch {
         let mut broken = None;
         for (file, path) in (0..).zip(&self.files) {
             let to_error =
-                |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", path.display()));
+                |e: &dyn std::fmt::Display| CliError::failure(format!("{}: {e}", path.display()));
             let mut reader = mapping.open(path)?;
             loop {
                 match reader.next_row() {
@@ -226,7 +231,7 @@ impl Batch {
                         if let Some(linked) = &mut linked
                             && let Ok(signal) = &row.signal
                         {
-                            linked.see(signal);
+                            linked.add_identifiers(signal);
                         }
                         spool.push(file, &row).map_err(|e| to_error(&e))?;
                     }
@@ -242,10 +247,10 @@ impl Batch {
                     }
                 }
             }
-            titles.of(&reader);
+            titles.collect_from_reader(&reader);
         }
 
-        let to_error = |e: std::io::Error| CliError::no(e.to_string());
+        let to_error = |e: std::io::Error| CliError::failure(e.to_string());
         let mut people = None;
         if let Some(linked) = linked {
             linked.resolve().await?;
@@ -263,6 +268,6 @@ impl Batch {
 
         let rows = spool.rows().map_err(to_error)?;
         let people = people.filter(|_| self.history);
-        Ok(Source::of_rows(rows, broken, self.history, people))
+        Ok(RowSource::from_sorted_rows(rows, broken, self.history, people))
     }
 }

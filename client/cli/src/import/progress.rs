@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 pub(crate) struct Progress {
     bar: Option<ProgressBar>,
-    began: Instant,
+    started_at: Instant,
     rows: u64,
     read: Arc<AtomicU64>,
 }
@@ -30,16 +30,16 @@ impl Progress {
             bar.enable_steady_tick(Duration::from_millis(200));
             bar
         });
-        Progress { bar, began: Instant::now(), rows: 0, read }
+        Progress { bar, started_at: Instant::now(), rows: 0, read }
     }
 
     /// Counts a completed row.
-    pub fn row(&mut self) {
+    pub fn count_row(&mut self) {
         self.rows += 1;
         if let Some(bar) = &self.bar
             && self.rows.is_multiple_of(256)
         {
-            let rate = self.rows as f64 / self.began.elapsed().as_secs_f64().max(0.001);
+            let rate = self.rows as f64 / self.started_at.elapsed().as_secs_f64().max(0.001);
             bar.set_position(self.read.load(Ordering::Relaxed));
             bar.set_message(format!("{} rows, {rate:.0}/s", crate::show::count(self.rows)));
         }
@@ -51,11 +51,11 @@ impl Progress {
     }
 
     pub fn elapsed(&self) -> Duration {
-        self.began.elapsed()
+        self.started_at.elapsed()
     }
 
     /// Clears the bar.
-    pub fn end(&self) {
+    pub fn finish(&self) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
         }

@@ -1,7 +1,7 @@
 //! Saves an import's progress next to its data, so that it can resume after an interruption. Losing
 //! the file only costs time, because importing the same data again is safe.
 
-use super::plan::Batch;
+use super::plan::FileBatch;
 use super::summary::Summary;
 use crate::exit::CliError;
 use sha2::Digest as _;
@@ -9,10 +9,10 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 /// How many leading bytes are hashed to recognise the file.
-const LOOKED_AT: u64 = 1 << 20;
+const HASHED_PREFIX_BYTES: u64 = 1 << 20;
 
 /// What deleting a state file does.
-pub(super) const START_AGAIN: &str = "to import from the start (rows that already arrived count as duplicates; but without \
+pub(super) const RESTART_HINT: &str = "to import from the start (rows that already arrived count as duplicates; but without \
     --id an edited row counts again, and with neither --id nor --time, one edit can make every row count again)";
 
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -47,13 +47,13 @@ pub(super) struct State {
 }
 
 #[derive(Debug)]
-pub(super) struct Resume {
+pub(super) struct ResumeFile {
     data: PathBuf,
     path: PathBuf,
     pub state: State,
 }
 
-impl Resume {
+impl ResumeFile {
     /// Loads the saved progress, or starts afresh. The state file is `given`, or by default next to
     /// the data.
     pub fn open(
@@ -62,17 +62,18 @@ impl Resume {
         mapping: &str,
         workspace: &str,
         cluster: &str,
-        batch: &Batch,
-    ) -> Result<Resume, CliError> {
-        let path = given.map_or_else(|| beside(data), Path::to_path_buf);
+        batch: &FileBatch,
+    ) -> Result<ResumeFile, CliError> {
+        let path = given.map_or_else(|| default_state_path(data), Path::to_path_buf);
         let data = data.to_path_buf();
-        let unreadable =
-            |e: std::io::Error| CliError::no(format!("{} cannot be read: {e}", data.display()));
-        let contents = batch.by_time.then(|| hash(&data, u64::MAX));
+        let unreadable = |e: std::io::Error| {
+            CliError::failure(format!("{} cannot be read: {e}", data.display()))
+        };
+        let contents = batch.by_time.then(|| hash_prefix(&data, u64::MAX));
         let fresh = State {
             format: 1,
             size: data.metadata().map_err(unreadable)?.len(),
-            beginning: hash(&data, LOOKED_AT).map_err(unreadable)?,
+            beginning: hash_prefix(&data, HASHED_PREFIX_BYTES).map_err(unreadable)?,
             contents: contents.transpose().map_err(unreadable)?,
             mapping: mapping.to_owned(),
             workspace: workspace.to_owned(),
@@ -86,18 +87,18 @@ impl Resume {
         let text = match sojourn_formats::read_text(&path) {
             Ok(text) => text,
             Err(e) if e.kind() == std::io::ErrorKind::NotFound => {
-                return Ok(Resume { data, path, state: fresh });
+                return Ok(ResumeFile { data, path, state: fresh });
             }
             Err(e) => {
-                return Err(CliError::no(format!(
+                return Err(CliError::failure(format!(
                     "the state file {} cannot be read: {e}",
                     path.display()
                 )));
             }
         };
-        let start_again = format!("delete {} {START_AGAIN}", path.display());
+        let start_again = format!("delete {} {RESTART_HINT}", path.display());
         let mut state: State = serde_json::from_str(&text).map_err(|e| {
-            CliError::no(format!(
+            CliError::failure(format!(
                 "{} is not an import's state file ({e}); {start_again}",
                 path.display()
             ))
@@ -114,7 +115,7 @@ impl Resume {
         } else if !state.cluster.is_empty() && !cluster.is_empty() && state.cluster != cluster {
             Some("belongs to an import into another cluster")
         } else if state.history && !fresh.history {
-            return Err(CliError::no(format!(
+            return Err(CliError::failure(format!(
                 "the state file {} belongs to an unfinished history import; add --history to continue it",
                 path.display()
             )));
@@ -131,10 +132,11 @@ impl Resume {
         };
         state.contents = fresh.contents;
         match differs {
-            Some(how) => {
-                Err(CliError::no(format!("the state file {} {how}; {start_again}", path.display())))
-            }
-            None => Ok(Resume { data, path, state }),
+            Some(how) => Err(CliError::failure(format!(
+                "the state file {} {how}; {start_again}",
+                path.display()
+            ))),
+            None => Ok(ResumeFile { data, path, state }),
         }
     }
 
@@ -147,7 +149,7 @@ impl Resume {
         std::fs::write(&draft, text)
             .and_then(|()| std::fs::rename(&draft, &self.path))
             .map_err(|e| {
-                CliError::no(format!(
+                CliError::failure(format!(
                     "the state file {} cannot be written: {e}; choose another location with --resume FILE, or use --no-resume",
                     self.path.display()
                 ))
@@ -155,9 +157,9 @@ impl Resume {
     }
 
     /// Deletes the state file once the import is complete.
-    pub fn forget(&self) -> Result<(), CliError> {
+    pub fn delete(&self) -> Result<(), CliError> {
         match std::fs::remove_file(&self.path) {
-            Err(e) if e.kind() != std::io::ErrorKind::NotFound => Err(CliError::no(format!(
+            Err(e) if e.kind() != std::io::ErrorKind::NotFound => Err(CliError::failure(format!(
                 "all rows were imported, but the state file {} cannot be deleted: {e}; delete it manually, or importing \
                  the same file again will do nothing",
                 self.path.display()
@@ -166,7 +168,7 @@ impl Resume {
         }
     }
 
-    pub fn data(&self) -> &Path {
+    pub fn data_path(&self) -> &Path {
         &self.data
     }
 
@@ -175,14 +177,14 @@ impl Resume {
     }
 }
 
-fn beside(data: &Path) -> PathBuf {
+fn default_state_path(data: &Path) -> PathBuf {
     let mut name = data.as_os_str().to_owned();
     name.push(".sojourn-import");
     PathBuf::from(name)
 }
 
 /// Hashes up to `limit` leading bytes of a file.
-fn hash(data: &Path, limit: u64) -> std::io::Result<String> {
+fn hash_prefix(data: &Path, limit: u64) -> std::io::Result<String> {
     let mut file = std::fs::File::open(data)?.take(limit);
     let mut hash = sha2::Sha256::new();
     let mut buffer = vec![0; 64 << 10];

@@ -2,10 +2,10 @@
 
 use super::linked::to_sdk;
 use super::progress::Progress;
-use super::resume::Resume;
-use super::source::{Next, Source};
+use super::resume::ResumeFile;
+use super::source::{PositionedRow, RowSource};
 use super::summary::{Failed, Summary};
-use super::{End, ImportArgs, Seen};
+use super::{ImportArgs, ImportOutcome, ImportState};
 use crate::Output;
 use crate::exit::{CliError, Exit};
 use sojourn_formats::{People, RowError};
@@ -16,14 +16,14 @@ use std::time::{Duration, Instant};
 
 /// The maximum number of pending rows. It exceeds the stream's window, so that the window stays
 /// full even though each customer has only one signal in flight.
-const AHEAD: usize = 8_192;
+const MAX_PENDING_ROWS: usize = 8_192;
 /// The maximum size of the pending rows. It is below the SDK's limit, so enqueuing never blocks.
-const AHEAD_BYTES: usize = 32 << 20;
+const MAX_PENDING_BYTES: usize = 32 << 20;
 /// How often the progress of the import is saved.
-const SAVE_EVERY: Duration = Duration::from_secs(1);
+const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A row that is awaiting its result.
-struct Row {
+struct PendingRow {
     file: usize,
     place: u64,
     number: u64,
@@ -31,27 +31,27 @@ struct Row {
     bytes: usize,
     /// The signal that ends the customer's history if this row, their last, is refused.
     ends_history: Option<Signal>,
-    answer: Answer,
+    answer: RowStatus,
     /// The requests that end the history of the other customers in the row's group.
     also_ends: Vec<Pending>,
 }
 
-enum Answer {
+enum RowStatus {
     Pending(Pending),
-    Bad(RowError),
+    Invalid(RowError),
 }
 
 /// Returns a deadline that is effectively never reached, since the import has its own timeout. If a
 /// signal expired and the customer's next one were still sent, they could be processed out of
 /// order.
-fn far() -> Instant {
+fn distant_deadline() -> Instant {
     Instant::now() + Duration::from_secs(365 * 86_400)
 }
 
 /// If `signal` is the last in its customer's history, returns the end-of-history request to send
 /// should it be refused. The request has the same source, because the token may be restricted to
 /// that source.
-fn ends_history_of(signal: &Signal, people: Option<&People>) -> Option<Signal> {
+fn end_of_history_signal(signal: &Signal, people: Option<&People>) -> Option<Signal> {
     if signal.wire.history() != v1::History::Last {
         return None;
     }
@@ -62,69 +62,69 @@ fn ends_history_of(signal: &Signal, people: Option<&People>) -> Option<Signal> {
 }
 
 /// The rows of one batch while they are sent.
-pub(super) struct Rows<'a> {
+pub(super) struct RowSender<'a> {
     pub client: &'a Client,
     pub args: &'a ImportArgs,
     /// One for each file.
     pub summaries: Vec<Summary>,
-    pub seen: &'a mut Seen,
-    pub resume: Option<&'a mut Resume>,
-    pub saved: Instant,
+    pub seen: &'a mut ImportState,
+    pub resume: Option<&'a mut ResumeFile>,
+    pub last_saved_at: Instant,
 }
 
-impl Rows<'_> {
+impl RowSender<'_> {
     /// Sends every row and counts the results.
-    pub async fn all(
+    pub async fn send_all(
         &mut self,
-        source: &mut Source,
+        source: &mut RowSource,
         progress: &mut Progress,
         output: &mut Output,
-    ) -> End {
+    ) -> ImportOutcome {
         let mut interrupt = std::pin::pin!(tokio::signal::ctrl_c());
-        let mut ahead: VecDeque<Row> = VecDeque::new();
+        let mut ahead: VecDeque<PendingRow> = VecDeque::new();
         let mut more = true;
         let mut bytes = 0;
 
         loop {
-            while more && ahead.len() < AHEAD && bytes < AHEAD_BYTES {
+            while more && ahead.len() < MAX_PENDING_ROWS && bytes < MAX_PENDING_BYTES {
                 match source.next_row() {
                     Ok(None) => more = false,
                     Err(e) => {
                         // The rest of the file is unreadable, but wait for the rows in flight.
                         let end = self.drain(&mut ahead, progress).await;
                         return match end {
-                            End::Complete => End::Stopped(CliError::no(e)),
+                            ImportOutcome::Complete => ImportOutcome::Stopped(CliError::failure(e)),
                             other => other,
                         };
                     }
-                    Ok(Some(Next { file, place, row, also_ends })) => {
-                        let Seen { opt_outs, unwoken, .. } = &mut *self.seen;
-                        if let Err(error) = opt_outs.before_row(unwoken, output).await {
-                            return End::Stopped(error);
+                    Ok(Some(PositionedRow { file, place, row, also_ends })) => {
+                        let ImportState { opt_outs, unwoken, .. } = &mut *self.seen;
+                        if let Err(error) = opt_outs.flush_before_row(unwoken, output).await {
+                            return ImportOutcome::Stopped(error);
                         }
 
                         let size = row.signal.as_ref().map_or(0, Signal::size);
                         let people = self.seen.linked.as_ref().map(|linked| &*linked.people);
                         let signal = row.signal.as_ref().ok();
-                        let ends_history = signal.and_then(|s| ends_history_of(s, people));
+                        let ends_history = signal.and_then(|s| end_of_history_signal(s, people));
                         // Check for old rows here too, because stdin could not be scanned in
                         // advance.
-                        if row.signal.as_ref().is_ok_and(|s| self.seen.old.see(s)) {
+                        if row.signal.as_ref().is_ok_and(|s| self.seen.old.count_if_old(s)) {
                             self.seen.old.warn(self.client, output).await;
                         }
 
                         let (answer, also_ends) = match row.signal {
                             Err(e) => {
                                 more = !self.args.strict;
-                                (Answer::Bad(e), Vec::new())
+                                (RowStatus::Invalid(e), Vec::new())
                             }
                             Ok(signal) => match self.enqueue(signal, also_ends).await {
-                                Ok((pending, ends)) => (Answer::Pending(pending), ends),
-                                Err(e) => return End::Stopped(e),
+                                Ok((pending, ends)) => (RowStatus::Pending(pending), ends),
+                                Err(e) => return ImportOutcome::Stopped(e),
                             },
                         };
                         bytes += size;
-                        ahead.push_back(Row {
+                        ahead.push_back(PendingRow {
                             file,
                             place,
                             number: row.number,
@@ -144,25 +144,25 @@ impl Rows<'_> {
             }
 
             let Some(row) = ahead.pop_front() else {
-                return End::Complete;
+                return ImportOutcome::Complete;
             };
             bytes -= row.bytes;
             let taken = tokio::select! {
                 biased;
-                _ = &mut interrupt => return End::Interrupted,
-                taken = self.take(row) => taken,
+                _ = &mut interrupt => return ImportOutcome::Interrupted,
+                taken = self.await_result(row) => taken,
             };
             if let Err(failure) = taken {
-                let is_sent = |row: &&Row| matches!(row.answer, Answer::Pending(_));
+                let is_sent = |row: &&PendingRow| matches!(row.answer, RowStatus::Pending(_));
                 let in_flight = ahead.iter().filter(is_sent).count();
                 if self.args.strict && in_flight > 0 {
                     output.talk(format_args!(
                         "warning: later rows were already on their way; up to {in_flight} may have been imported without being counted"
                     ));
                 }
-                return End::Stopped(failure);
+                return ImportOutcome::Stopped(failure);
             }
-            progress.row();
+            progress.count_row();
         }
     }
 
@@ -174,31 +174,35 @@ impl Rows<'_> {
         also_ends: BTreeSet<Identifier>,
     ) -> Result<(Pending, Vec<Pending>), CliError> {
         let lanes = match &mut self.seen.linked {
-            Some(linked) => linked.lanes(&signal).await?,
+            Some(linked) => linked.ordering_keys(&signal).await?,
             None => Vec::new(),
         };
         let client = self.client;
         let source = signal.source_name().to_owned();
-        let pending = client.enqueue_in(signal, lanes.clone(), far()).await?;
+        let pending = client.enqueue_in(signal, lanes.clone(), distant_deadline()).await?;
         let mut ends = Vec::new();
         for customer in &also_ends {
             let end = Signal::end_of_history(customer).source(source.as_str());
-            ends.push(client.enqueue_in(end, lanes.clone(), far()).await?);
+            ends.push(client.enqueue_in(end, lanes.clone(), distant_deadline()).await?);
         }
         Ok((pending, ends))
     }
 
-    async fn drain(&mut self, ahead: &mut VecDeque<Row>, progress: &mut Progress) -> End {
+    async fn drain(
+        &mut self,
+        ahead: &mut VecDeque<PendingRow>,
+        progress: &mut Progress,
+    ) -> ImportOutcome {
         while let Some(row) = ahead.pop_front() {
-            if let Err(failure) = self.take(row).await {
-                return End::Stopped(failure);
+            if let Err(failure) = self.await_result(row).await {
+                return ImportOutcome::Stopped(failure);
             }
-            progress.row();
+            progress.count_row();
         }
-        End::Complete
+        ImportOutcome::Complete
     }
 
-    fn out_of_patience(&self, row: u64) -> CliError {
+    fn timeout_error(&self, row: u64) -> CliError {
         let why = self
             .client
             .trouble()
@@ -225,7 +229,7 @@ impl Rows<'_> {
     }
 
     /// Waits for a row's result and counts it.
-    async fn take(&mut self, row: Row) -> Result<(), CliError> {
+    async fn await_result(&mut self, row: PendingRow) -> Result<(), CliError> {
         let failed = |error: RowError| Failed {
             row: row.number,
             line: row.line,
@@ -234,22 +238,22 @@ impl Rows<'_> {
         };
 
         let bad = match row.answer {
-            Answer::Bad(error) => Some(failed(error)),
-            Answer::Pending(pending) => {
+            RowStatus::Invalid(error) => Some(failed(error)),
+            RowStatus::Pending(pending) => {
                 let Ok(answer) = tokio::time::timeout(self.args.patience, pending).await else {
-                    return Err(self.out_of_patience(row.number));
+                    return Err(self.timeout_error(row.number));
                 };
                 match answer {
                     Ok(Outcome::Done(receipt)) => {
-                        self.seen.touched.see(&receipt);
-                        self.seen.unwoken.see(&receipt);
+                        self.seen.touched.add_from_receipt(&receipt);
+                        self.seen.unwoken.add_from_receipt(&receipt);
                         let summary = &mut self.summaries[row.file];
-                        summary.done(receipt.word(), receipt.first_word());
+                        summary.count_receipt(receipt.word(), receipt.first_word());
                         if receipt.no_match && !receipt.duplicate && !receipt.decision.is_empty() {
-                            summary.keep_for_paths();
+                            summary.count_kept_row();
                         }
                         if receipt.duplicate && receipt.content_differs {
-                            summary.differs();
+                            summary.count_conflicting_duplicate();
                         }
                         None
                     }
@@ -274,7 +278,7 @@ impl Rows<'_> {
 
         for end in row.also_ends {
             match tokio::time::timeout(self.args.patience, end).await {
-                Err(_) => return Err(self.out_of_patience(row.number)),
+                Err(_) => return Err(self.timeout_error(row.number)),
                 Ok(Ok(Outcome::Done(_))) => {}
                 Ok(Ok(Outcome::Refused(error) | Outcome::Unknown(error)) | Err(error)) => {
                     return Err(CliError::from(error));
@@ -291,17 +295,17 @@ impl Rows<'_> {
                 };
                 let text =
                     format!("row {} (line {}{place}): {}", failed.row, failed.line, failed.message);
-                return Err(CliError::no(text));
+                return Err(CliError::failure(text));
             }
-            self.summaries[row.file].failed(failed);
+            self.summaries[row.file].count_failure(failed);
         }
 
         if let Some(resume) = &mut self.resume {
             resume.state.rows = row.place;
-            if self.saved.elapsed() >= SAVE_EVERY {
+            if self.last_saved_at.elapsed() >= SAVE_INTERVAL {
                 resume.state.summary.clone_from(&self.summaries[row.file]);
                 resume.save()?;
-                self.saved = Instant::now();
+                self.last_saved_at = Instant::now();
             }
         }
         Ok(())

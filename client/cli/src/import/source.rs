@@ -8,19 +8,19 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-pub(super) enum Source {
+pub(super) enum RowSource {
     /// A streamed file. Its row order is tracked here unless it was scanned in advance.
     File(Box<Reader>, Option<Course>),
-    Rows(Box<Rows>),
+    Rows(Box<SortedRows>),
 }
 
 /// Rows sorted by time.
-pub(super) struct Rows {
+pub(super) struct SortedRows {
     rows: Spooled,
     total: u64,
     taken: Arc<AtomicU64>,
     /// The error that cut a file short.
-    broken: Option<String>,
+    read_error: Option<String>,
     /// Whether the rows are history. They are then grouped by customer.
     history: bool,
     /// The row after the one that was returned last.
@@ -34,7 +34,7 @@ pub(super) struct Rows {
     finished: BTreeSet<Identifier>,
 }
 
-impl Rows {
+impl SortedRows {
     /// The next row. In a history import it is marked with whether it is its customer's last.
     fn next(&mut self) -> std::io::Result<Option<sojourn_formats::Next>> {
         let next = match self.peeked.take() {
@@ -77,7 +77,7 @@ impl Rows {
 }
 
 /// A row and its position.
-pub(super) struct Next {
+pub(super) struct PositionedRow {
     /// The file's index.
     pub file: usize,
     /// The row's position in sending order, from 1, which is used for resuming.
@@ -88,18 +88,18 @@ pub(super) struct Next {
     pub also_ends: BTreeSet<Identifier>,
 }
 
-impl Source {
-    pub fn of_rows(
+impl RowSource {
+    pub fn from_sorted_rows(
         rows: Spooled,
         broken: Option<String>,
         history: bool,
         people: Option<Arc<People>>,
-    ) -> Source {
-        Source::Rows(Box::new(Rows {
+    ) -> RowSource {
+        RowSource::Rows(Box::new(SortedRows {
             total: rows.count(),
             rows,
             taken: Arc::default(),
-            broken,
+            read_error: broken,
             history,
             peeked: None,
             people,
@@ -108,9 +108,9 @@ impl Source {
         }))
     }
 
-    pub fn next_row(&mut self) -> Result<Option<Next>, String> {
+    pub fn next_row(&mut self) -> Result<Option<PositionedRow>, String> {
         let rows = match self {
-            Source::File(reader, course) => {
+            RowSource::File(reader, course) => {
                 let Some(row) = reader.next_row()? else {
                     return Ok(None);
                 };
@@ -119,30 +119,30 @@ impl Source {
                 {
                     course.see(signal);
                 }
-                return Ok(Some(Next {
+                return Ok(Some(PositionedRow {
                     file: 0,
                     place: row.number,
                     row,
                     also_ends: BTreeSet::new(),
                 }));
             }
-            Source::Rows(rows) => rows,
+            RowSource::Rows(rows) => rows,
         };
 
         match rows.next().map_err(|e| e.to_string())? {
-            Some(next) => Ok(Some(Next {
+            Some(next) => Ok(Some(PositionedRow {
                 file: next.file as usize,
                 place: rows.taken.fetch_add(1, Ordering::Relaxed) + 1,
                 row: next.row,
                 also_ends: std::mem::take(&mut rows.finished),
             })),
-            None => rows.broken.take().map_or(Ok(None), Err),
+            None => rows.read_error.take().map_or(Ok(None), Err),
         }
     }
 
     /// Skips `count` rows, or fewer if the input ends first.
     pub fn skip_rows(&mut self, count: u64) -> Result<u64, String> {
-        if let Source::File(reader, _) = self {
+        if let RowSource::File(reader, _) = self {
             return reader.skip_rows(count);
         }
         for done in 0..count {
@@ -154,16 +154,16 @@ impl Source {
     }
 
     /// The total size, if known, and a counter of how much has been read.
-    pub fn extent(&self) -> (Option<u64>, Arc<AtomicU64>) {
+    pub fn size_and_progress(&self) -> (Option<u64>, Arc<AtomicU64>) {
         match self {
-            Source::File(reader, _) => (reader.size(), reader.counter()),
-            Source::Rows(rows) => (Some(rows.total), rows.taken.clone()),
+            RowSource::File(reader, _) => (reader.size(), reader.counter()),
+            RowSource::Rows(rows) => (Some(rows.total), rows.taken.clone()),
         }
     }
 
     /// Warnings about rows that were not scanned in advance.
     pub fn notes(&self) -> Vec<String> {
-        let Source::File(reader, Some(course)) = self else {
+        let RowSource::File(reader, Some(course)) = self else {
             return Vec::new();
         };
         let mut notes = reader.notes();

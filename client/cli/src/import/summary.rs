@@ -6,10 +6,10 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// The maximum number of failed rows to show.
-const SHOWN: usize = 10;
+const MAX_FAILURES_SHOWN: usize = 10;
 
 /// The order of the table's rows. Other results come last.
-const ORDER: [&str; 10] = [
+const FATE_DISPLAY_ORDER: [&str; 10] = [
     "started",
     "moved",
     "recorded",
@@ -53,7 +53,7 @@ pub(crate) struct Failed {
 
 impl Summary {
     /// Counts a row that got a receipt.
-    pub fn done(&mut self, fate: &str, first: &str) {
+    pub fn count_receipt(&mut self, fate: &str, first: &str) {
         let count = |map: &mut BTreeMap<String, u64>, key: &str| match map.get_mut(key) {
             Some(count) => *count += 1,
             None => {
@@ -65,12 +65,12 @@ impl Summary {
     }
 
     /// Counts a duplicate whose content differs from the original signal's.
-    pub fn differs(&mut self) {
+    pub fn count_conflicting_duplicate(&mut self) {
         self.differ += 1;
     }
 
     /// Counts a row that affected no execution, but was kept in its customer's history.
-    pub fn keep_for_paths(&mut self) {
+    pub fn count_kept_row(&mut self) {
         self.kept += 1;
     }
 
@@ -80,12 +80,12 @@ impl Summary {
     }
 
     /// Counts a row that got no receipt.
-    pub fn failed(&mut self, failed: Failed) {
+    pub fn count_failure(&mut self, failed: Failed) {
         self.failed += 1;
         // Keep the failures that come first in the file, regardless of sending order.
         let at = self.failures.partition_point(|f| f.row <= failed.row);
         self.failures.insert(at, failed);
-        self.failures.truncate(SHOWN);
+        self.failures.truncate(MAX_FAILURES_SHOWN);
     }
 
     /// Adds the rows of another file.
@@ -100,7 +100,7 @@ impl Summary {
         self.kept += other.kept;
         self.failed += other.failed;
         self.failures.extend(other.failures);
-        self.failures.truncate(SHOWN);
+        self.failures.truncate(MAX_FAILURES_SHOWN);
     }
 
     pub fn rows(&self) -> u64 {
@@ -113,7 +113,7 @@ impl Summary {
     }
 
     /// Whether signals were processed, but none concerned an execution.
-    pub fn concerned_nobody(&self) -> bool {
+    pub fn matched_no_execution(&self) -> bool {
         let nobody = self.fates.get("no_match").copied().unwrap_or_default();
         nobody > 0 && nobody == self.rows()
     }
@@ -121,7 +121,7 @@ impl Summary {
     /// `fates` and `failed` add up to `rows`, and so do `first_fates` and `failed`.
     pub fn json(&self) -> Value {
         let full = |map: &BTreeMap<String, u64>| -> serde_json::Map<String, Value> {
-            ORDER
+            FATE_DISPLAY_ORDER
                 .iter()
                 .filter(|f| *f != &"duplicate" || std::ptr::eq(map, &self.fates))
                 .map(|f| (*f).to_owned())
@@ -153,8 +153,9 @@ impl Summary {
         }
         let mut table = Table::new(&columns);
 
-        let others = self.fates.keys().map(String::as_str).filter(|f| !ORDER.contains(f));
-        for fate in ORDER.into_iter().chain(others) {
+        let others =
+            self.fates.keys().map(String::as_str).filter(|f| !FATE_DISPLAY_ORDER.contains(f));
+        for fate in FATE_DISPLAY_ORDER.into_iter().chain(others) {
             if fate == "no_match" {
                 // Split `no_match` into kept and dropped signals. All duplicates count as kept,
                 // because the server does not remember dropped signals.
@@ -210,10 +211,10 @@ mod tests {
     fn rows_kept_in_history_are_not_counted_as_no_match() {
         let mut summary = Summary::default();
         for fate in ["no_match", "no_match", "no_match", "duplicate"] {
-            summary.done(fate, "no_match");
+            summary.count_receipt(fate, "no_match");
         }
-        summary.keep_for_paths();
-        summary.keep_for_paths();
+        summary.count_kept_row();
+        summary.count_kept_row();
         let text = Vec::from_iter(summary.text().split_whitespace()).join(" ");
         assert!(text.contains("kept in history 2 3 no_match 1 1"), "{text}");
         assert_eq!(summary.json()["fates"]["no_match"], 3);
@@ -222,10 +223,10 @@ mod tests {
     #[test]
     fn the_summary_totals_all_rows_and_lists_the_first_failures() {
         let mut summary = Summary::default();
-        summary.done("started", "started");
-        summary.done("duplicate", "moved");
+        summary.count_receipt("started", "started");
+        summary.count_receipt("duplicate", "moved");
         for row in 3..15 {
-            summary.failed(Failed {
+            summary.count_failure(Failed {
                 row,
                 line: row + 1,
                 column: "time".into(),

@@ -1,6 +1,6 @@
 //! Saves the files' original names for signal types as titles, which path reports display.
 
-use super::source::Source;
+use super::source::RowSource;
 use crate::Output;
 use crate::exit::CliError;
 use sojourn_formats::{ReadSettings, Reader, TypeNames};
@@ -22,7 +22,7 @@ pub(super) async fn assign_types(
     let titles = match client.titles().await {
         Ok(titles) => titles,
         Err(error) if is_unavailable(&error) => Vec::new(),
-        Err(error) => return Err(CliError::reading(error)),
+        Err(error) => return Err(CliError::from_query(error)),
     };
 
     let mut in_use = Vec::new();
@@ -38,7 +38,7 @@ pub(super) async fn assign_types(
         match types.await {
             Ok(seen) => in_use.extend(seen.types.into_iter().map(|seen| seen.r#type)),
             Err(error) if is_unavailable(&error) => {}
-            Err(error) => return Err(CliError::reading(error)),
+            Err(error) => return Err(CliError::from_query(error)),
         }
     }
 
@@ -56,7 +56,7 @@ pub(super) struct Titles {
 }
 
 impl Titles {
-    pub fn of(&mut self, reader: &Reader) {
+    pub fn collect_from_reader(&mut self, reader: &Reader) {
         for (kind, title) in reader.titles() {
             if !self.all.contains_key(kind) {
                 self.all.insert(kind.to_owned(), title.to_owned());
@@ -64,14 +64,14 @@ impl Titles {
         }
     }
 
-    pub fn of_source(&mut self, source: &Source) {
-        if let Source::File(reader, _) = source {
-            self.of(reader);
+    pub fn collect_from_source(&mut self, source: &RowSource) {
+        if let RowSource::File(reader, _) = source {
+            self.collect_from_reader(reader);
         }
     }
 
     /// Saves the titles that the server lacks. A failure does not stop the import.
-    pub async fn tell(&mut self, client: &Client, output: &mut Output) {
+    pub async fn upload(&mut self, client: &Client, output: &mut Output) {
         if self.uploaded == self.all.len() {
             return;
         }

@@ -9,11 +9,11 @@ use sojourn_sdk::{Client, Identifier, Outcome, Receipt, Signal};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of customers that are woken at the same time.
-const CONCURRENCY: usize = 64;
+const MAX_CONCURRENT_WAKES: usize = 64;
 
 /// The live executions that have yet to react to the import.
 #[derive(Default)]
-pub(super) struct Unwoken {
+pub(super) struct ExecutionsToWake {
     executions: BTreeSet<String>,
     /// The customers to wake, each with the source of one of their rows, because the token may be
     /// restricted to that source.
@@ -21,8 +21,8 @@ pub(super) struct Unwoken {
     woken: usize,
 }
 
-impl Unwoken {
-    pub fn see(&mut self, receipt: &Receipt) {
+impl ExecutionsToWake {
+    pub fn add_from_receipt(&mut self, receipt: &Receipt) {
         for execution in receipt.awaiting_wake() {
             self.executions.insert(execution.to_owned());
             let customer = receipt.customer.clone();
@@ -42,7 +42,7 @@ impl Unwoken {
             return Ok(Exit::Done);
         }
 
-        let executions = live(count);
+        let executions = live_executions_text(count);
         match limit {
             None => output.talk(format_args!(
                 "{executions} will see the imported values at the next live signal or timer; to react now, with actions, \
@@ -58,7 +58,7 @@ impl Unwoken {
             Some(_) => {
                 self.wake(client).await?;
                 match self.woken {
-                    woken if woken >= count => output.talk(format_args!("woke {}", live(woken))),
+                    woken if woken >= count => output.talk(format_args!("woke {}", live_executions_text(woken))),
                     woken => output.talk(format_args!(
                         "woke {} of {executions}; the rest are on hold or have already reacted",
                         show::count(woken as u64)
@@ -77,11 +77,12 @@ impl Unwoken {
         let sent =
             futures_util::stream::iter(requests.collect::<Vec<_>>()).map(|request| async move {
                 match client.send(request).await? {
-                    Outcome::Done(receipt) => Ok(woken(&receipt)),
+                    Outcome::Done(receipt) => Ok(woken_count(&receipt)),
                     Outcome::Refused(error) | Outcome::Unknown(error) => Err(error),
                 }
             });
-        let counts: Vec<Option<usize>> = sent.buffer_unordered(CONCURRENCY).try_collect().await?;
+        let counts: Vec<Option<usize>> =
+            sent.buffer_unordered(MAX_CONCURRENT_WAKES).try_collect().await?;
         // Earlier releases do not report a number.
         let reported = counts.into_iter().flatten().reduce(|a, b| a + b);
         self.woken = reported.unwrap_or(self.executions.len());
@@ -93,14 +94,14 @@ impl Unwoken {
     }
 }
 
-fn live(count: usize) -> String {
+fn live_executions_text(count: usize) -> String {
     match count {
         1 => "1 live execution".to_owned(),
         _ => format!("{} live executions", show::count(count as u64)),
     }
 }
 
-fn woken(receipt: &Receipt) -> Option<usize> {
+fn woken_count(receipt: &Receipt) -> Option<usize> {
     receipt.notes.iter().find_map(|note| match Reason::of(note) {
         Reason::Woken(count) => Some(count),
         _ => None,

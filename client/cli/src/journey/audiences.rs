@@ -1,6 +1,6 @@
 //! Reads the audience files that `journey test` and `simulate` run with.
 
-use super::{read, tell};
+use super::{print_compiler_problems, read_text_file};
 use crate::Output;
 use crate::exit::CliError;
 use sojourn_journey::customers::audience::Audience;
@@ -14,9 +14,9 @@ pub(crate) fn read_all(
 ) -> Result<Vec<Arc<Audience>>, CliError> {
     let mut audiences: Vec<Arc<Audience>> = Vec::new();
     for path in paths {
-        let audience = Audience::parse(&read(path)?).map_err(|problems| {
-            tell(path, &problems, output);
-            CliError::no(format!("{}: the audience has errors", path.display()))
+        let audience = Audience::parse(&read_text_file(path)?).map_err(|problems| {
+            print_compiler_problems(path, &problems, output);
+            CliError::failure(format!("{}: the audience has errors", path.display()))
         })?;
         if audiences.iter().any(|other| other.name == audience.name) {
             return Err(CliError::usage(format!(

@@ -1,6 +1,6 @@
 //! `journey copy`: copies a journey to another workspace as a draft, with its templates.
 
-use super::tell_wire;
+use super::print_server_problems;
 use crate::exit::{CliError, Exit};
 use crate::{ActorArgs, GlobalOpts, Output, json};
 use serde_json::{Value, json};
@@ -62,7 +62,7 @@ pub(super) async fn run(
         return Ok(Exit::Done);
     }
 
-    tell_wire(name, &copied.problems, output);
+    print_server_problems(name, &copied.problems, output);
     output.data(format_args!("{name} was copied to {to} as a draft"));
     for (what, names) in [
         ("copied templates", &copied.copied_templates),

@@ -1,7 +1,7 @@
 //! `journey draft`: manages shared drafts. Each save names the revision that it was based on, which
 //! prevents lost updates.
 
-use super::read;
+use super::read_text_file;
 use crate::exit::{CliError, Exit};
 use crate::table::{Align, Table};
 use crate::{ActorArgs, GlobalOpts, Output, json, show};
@@ -75,9 +75,9 @@ pub(super) async fn run(
 
         DraftCommand::Show(args) => {
             let client = global.client().await?;
-            let draft = client.draft(&args.name).await.map_err(CliError::reading)?;
+            let draft = client.draft(&args.name).await.map_err(CliError::from_query)?;
             let Some(draft) = draft else {
-                return Err(CliError::no(format!("journey {} has no draft", args.name)));
+                return Err(CliError::failure(format!("journey {} has no draft", args.name)));
             };
             if output.json() {
                 let mut value = draft_json(&draft);
@@ -85,7 +85,7 @@ pub(super) async fn run(
                 value["tests"] = draft.tests.into();
                 output.value(&value);
             } else {
-                output.talk(described(&draft));
+                output.talk(describe_draft(&draft));
                 let text = if args.tests { &draft.tests } else { &draft.text };
                 output.data(text.trim_end());
             }
@@ -94,7 +94,7 @@ pub(super) async fn run(
 
         DraftCommand::List => {
             let client = global.client().await?;
-            let drafts = client.drafts().await.map_err(CliError::reading)?;
+            let drafts = client.drafts().await.map_err(CliError::from_query)?;
             list(&drafts, output);
             Ok(Exit::Done)
         }
@@ -107,27 +107,29 @@ pub(super) async fn run(
                 output.value(&json!({ "deleted": response.deleted, "draft": draft }));
             }
             match response.draft {
-                Some(now) => Err(CliError::no(format!("not deleted: {}", described(&now)))),
+                Some(now) => {
+                    Err(CliError::failure(format!("not deleted: {}", describe_draft(&now))))
+                }
                 None if response.deleted => {
                     output.talk(format_args!("the draft of journey {} was deleted", args.name));
                     Ok(Exit::Done)
                 }
-                None => Err(CliError::no(format!("journey {} has no draft", args.name))),
+                None => Err(CliError::failure(format!("journey {} has no draft", args.name))),
             }
         }
     }
 }
 
 async fn put(args: &PutArgs, global: &GlobalOpts, output: &mut Output) -> Result<Exit, CliError> {
-    let text = read(&args.file)?;
-    let Some(journey) = args.journey.clone().or_else(|| named("journey:", &text)) else {
+    let text = read_text_file(&args.file)?;
+    let Some(journey) = args.journey.clone().or_else(|| find_key_value("journey:", &text)) else {
         return Err(CliError::usage(format!(
             "{}: no line `journey: NAME` was found; name the journey with --journey NAME",
             args.file.display()
         )));
     };
 
-    let tests = args.tests.as_deref().map(read).transpose()?;
+    let tests = args.tests.as_deref().map(read_text_file).transpose()?;
     let request = v1::PutDraftRequest {
         journey,
         text,
@@ -146,30 +148,30 @@ async fn put(args: &PutArgs, global: &GlobalOpts, output: &mut Output) -> Result
     match (response.saved, response.draft) {
         (true, Some(draft)) => {
             if !output.json() {
-                output.data(described(&draft));
+                output.data(describe_draft(&draft));
             }
             Ok(Exit::Done)
         }
-        (_, Some(now)) => Err(CliError::no(format!(
+        (_, Some(now)) => Err(CliError::failure(format!(
             "not saved: {}. Merge its changes (`sojourn journey draft show {}`), then save with --revision {}",
-            described(&now),
+            describe_draft(&now),
             now.journey,
             now.revision
         ))),
-        (_, None) => Err(CliError::no(
+        (_, None) => Err(CliError::failure(
             "not saved: the draft has since been deleted; save it again without --revision",
         )),
     }
 }
 
 /// Extracts a key's value from a definition that may be otherwise invalid.
-pub(crate) fn named(key: &str, text: &str) -> Option<String> {
+pub(crate) fn find_key_value(key: &str, text: &str) -> Option<String> {
     let line = text.lines().find_map(|l| l.strip_prefix(key))?;
     let name = line.split('#').next()?.trim().trim_matches(['"', '\'']);
     (!name.is_empty()).then(|| name.to_owned())
 }
 
-fn described(draft: &v1::Draft) -> String {
+fn describe_draft(draft: &v1::Draft) -> String {
     format!(
         "the draft of journey {} has revision {}, saved by {} at {}",
         draft.journey,

@@ -4,7 +4,7 @@ use crate::exit::{CliError, Exit};
 use crate::table::{Align, Table};
 use crate::{GlobalOpts, Output, json, show};
 use serde_json::{Value, json};
-use sojourn_journey::reports::experiment::MIN_CUSTOMERS;
+use sojourn_journey::reports::experiment::MIN_CUSTOMERS_PER_GROUP;
 use sojourn_proto::v1::{
     Experiment, ExperimentDifference, ExperimentGroup, ExperimentMetric, ExperimentMetricGroup,
     ExperimentPeriod,
@@ -25,8 +25,10 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
-    let experiments =
-        client.experiments(&args.name, args.split.as_deref()).await.map_err(CliError::reading)?;
+    let experiments = client
+        .experiments(&args.name, args.split.as_deref())
+        .await
+        .map_err(CliError::from_query)?;
     if output.json() {
         let experiments: Vec<Value> = experiments.iter().map(to_json).collect();
         output.value(&json!({ "journey": args.name, "experiments": experiments }));
@@ -34,14 +36,14 @@ pub(super) async fn run(
         output.talk(format_args!("journey {} has no splits", args.name));
     } else {
         let periods = experiments.iter().flat_map(|experiment| {
-            experiment.periods.iter().map(move |period| text(&experiment.split, period))
+            experiment.periods.iter().map(move |period| period_text(&experiment.split, period))
         });
         output.data(periods.collect::<Vec<_>>().join("\n\n"));
     }
     Ok(Exit::Done)
 }
 
-fn text(split: &str, period: &ExperimentPeriod) -> String {
+fn period_text(split: &str, period: &ExperimentPeriod) -> String {
     let versions: Vec<String> = period.versions.iter().map(u32::to_string).collect();
     let mut lines = vec![
         format!(
@@ -199,8 +201,8 @@ fn verdict(period: &ExperimentPeriod) -> String {
         "no winner: the journey had no goal, and conversions were not yet counted".to_owned()
     } else if period.groups.len() < 2 {
         "no winner: only one group has a share".to_owned()
-    } else if period.groups.iter().any(|g| g.customers < MIN_CUSTOMERS) {
-        format!("no winner yet: each group needs at least {MIN_CUSTOMERS} customers")
+    } else if period.groups.iter().any(|g| g.customers < MIN_CUSTOMERS_PER_GROUP) {
+        format!("no winner yet: each group needs at least {MIN_CUSTOMERS_PER_GROUP} customers")
     } else {
         "no winner yet: no group is clearly ahead".to_owned()
     }
@@ -210,7 +212,7 @@ fn difference_json(d: ExperimentDifference) -> Value {
     json!({ "estimate": d.estimate, "low": d.low, "high": d.high, "significant": d.significant })
 }
 
-fn named(name: &str) -> Option<&str> {
+fn non_empty_name(name: &str) -> Option<&str> {
     (!name.is_empty()).then_some(name)
 }
 
@@ -223,7 +225,7 @@ fn metric_json(metric: &ExperimentMetric) -> Value {
         })
     });
     json!({
-        "title": metric.title, "within": named(&metric.within), "lower_is_better": metric.lower_is_better,
+        "title": metric.title, "within": non_empty_name(&metric.within), "lower_is_better": metric.lower_is_better,
         "groups": groups.collect::<Value>(),
     })
 }
@@ -239,12 +241,12 @@ fn to_json(experiment: &Experiment) -> Value {
     let periods = experiment.periods.iter().map(|period| {
         json!({
             "versions": period.versions, "published_at": json::time(Some(period.published_at)),
-            "current": period.current, "goal": named(&period.goal), "winner": named(&period.winner),
-            "outcome": named(&period.outcome),
+            "current": period.current, "goal": non_empty_name(&period.goal), "winner": non_empty_name(&period.winner),
+            "outcome": non_empty_name(&period.outcome),
             "groups": period.groups.iter().map(group).collect::<Value>(),
             "sample_mismatch": period.sample_mismatch, "merges_across": period.merges_across,
             "metrics": period.metrics.iter().map(metric_json).collect::<Value>(),
-            "metrics_error": named(&period.metrics_error), "metrics_warning": named(&period.metrics_warning),
+            "metrics_error": non_empty_name(&period.metrics_error), "metrics_warning": non_empty_name(&period.metrics_warning),
             "winner_behind_on": period.winner_behind_on,
         })
     });

@@ -48,7 +48,7 @@ pub(super) async fn migrate(
 ) -> Result<Exit, CliError> {
     let migration =
         v1::Migration { share: args.share.unwrap_or_default(), ..args.versions.migration()? };
-    let mut filter = args.filter.wire();
+    let mut filter = args.filter.into_proto();
     let name = &args.name;
     let from = migration.from_version;
     if filter.journeys.iter().any(|j| j != name) || filter.versions.iter().any(|v| *v != from) {
@@ -75,10 +75,10 @@ pub(super) async fn rollback(
     let name = &args.name;
     let to = args.to;
     let client = global.client().await?;
-    let wanted = client.journey(name, Some(to)).await.map_err(CliError::reading)?;
+    let wanted = client.journey(name, Some(to)).await.map_err(CliError::from_query)?;
     let live = wanted.journey.map_or(0, |journey| journey.live_version);
     if live == wanted.version {
-        return Err(CliError::no(format!(
+        return Err(CliError::failure(format!(
             "version {live} of {name} is already live; to bring executions back to it, run \
              `sojourn journey migrate {name} --from N --to {live}`"
         )));
@@ -131,8 +131,8 @@ async fn show_plan(
     let plan = client
         .plan_migration(journey, migration, filter.clone())
         .await
-        .map_err(CliError::reading)?;
-    output.missing(&plan.missing_shards);
+        .map_err(CliError::from_query)?;
+    output.warn_missing_shards(&plan.missing_shards);
 
     let problems: Vec<String> = plan
         .stages
@@ -156,5 +156,5 @@ async fn show_plan(
         return Ok(());
     }
     let problems = problems.join("; ");
-    Err(CliError::no(format!("nothing was changed: {problems}")))
+    Err(CliError::failure(format!("nothing was changed: {problems}")))
 }

@@ -1,6 +1,6 @@
 //! `journey plan`: previews what publishing would change.
 
-use super::{read, tell_wire};
+use super::{print_server_problems, read_text_file};
 use crate::exit::{CliError, Exit};
 use crate::table::{Align, Table};
 use crate::{GlobalOpts, Output, json, show};
@@ -20,27 +20,27 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let text = read(&args.file)?;
+    let text = read_text_file(&args.file)?;
     let client = global.client().await?;
-    let plan = client.plan_publish(&text).await.map_err(CliError::reading)?;
+    let plan = client.plan_publish(&text).await.map_err(CliError::from_query)?;
     let file = args.file.display().to_string();
-    tell_wire(&file, &plan.problems, output);
-    output.missing(&plan.missing_shards);
+    print_server_problems(&file, &plan.problems, output);
+    output.warn_missing_shards(&plan.missing_shards);
     if output.json() {
         output.value(&plan_json(&plan));
     }
     if !plan.valid {
-        return Err(CliError::no(format!(
+        return Err(CliError::failure(format!(
             "{file}: cannot be published because of the problems above"
         )));
     }
     if !output.json() {
-        tell(&plan, output);
+        print_plan(&plan, output);
     }
     Ok(Exit::Done)
 }
 
-fn tell(plan: &v1::PlanPublishResponse, output: &mut Output) {
+fn print_plan(plan: &v1::PlanPublishResponse, output: &mut Output) {
     let live = match plan.live_version {
         0 => "no version is live yet".to_owned(),
         live => format!("version {live} is live"),
@@ -54,7 +54,7 @@ fn tell(plan: &v1::PlanPublishResponse, output: &mut Output) {
     };
     output.data(format_args!("{}: {version}; {live}", plan.journey));
     for change in &plan.changes {
-        output.data(format_args!("  {} {}", sign(change.kind), change.text));
+        output.data(format_args!("  {} {}", change_symbol(change.kind), change.text));
     }
 
     let mut table = Table::new(&[
@@ -70,7 +70,7 @@ fn tell(plan: &v1::PlanPublishResponse, output: &mut Output) {
             .map(|v| format!("{}: {}", v.version, show::count(v.inside)))
             .collect();
         table.row([
-            sign(stage.change).to_owned(),
+            change_symbol(stage.change).to_owned(),
             stage.stage.clone(),
             show::count(stage.inside),
             versions.join(", "),
@@ -80,13 +80,18 @@ fn tell(plan: &v1::PlanPublishResponse, output: &mut Output) {
 
     for stage in &plan.stages {
         for change in &stage.changes {
-            output.data(format_args!("  {} {}: {}", sign(change.kind), stage.stage, change.text));
+            output.data(format_args!(
+                "  {} {}: {}",
+                change_symbol(change.kind),
+                stage.stage,
+                change.text
+            ));
         }
     }
     output.talk(&plan.summary);
 }
 
-fn sign(kind: i32) -> &'static str {
+fn change_symbol(kind: i32) -> &'static str {
     match v1::ChangeKind::try_from(kind) {
         Ok(v1::ChangeKind::Added) => "+",
         Ok(v1::ChangeKind::Removed) => "-",
@@ -95,7 +100,7 @@ fn sign(kind: i32) -> &'static str {
     }
 }
 
-fn word(kind: i32) -> Value {
+fn change_kind_json(kind: i32) -> Value {
     match v1::ChangeKind::try_from(kind) {
         Ok(v1::ChangeKind::Added) => "added".into(),
         Ok(v1::ChangeKind::Removed) => "removed".into(),
@@ -108,7 +113,9 @@ fn plan_json(plan: &v1::PlanPublishResponse) -> Value {
     let changes = |changes: &[v1::JourneyChange]| -> Value {
         changes
             .iter()
-            .map(|c| json!({ "change": word(c.kind), "place": c.place, "text": c.text }))
+            .map(
+                |c| json!({ "change": change_kind_json(c.kind), "place": c.place, "text": c.text }),
+            )
             .collect()
     };
     let versions = |versions: &[v1::VersionInside]| -> Value {
@@ -116,7 +123,7 @@ fn plan_json(plan: &v1::PlanPublishResponse) -> Value {
     };
     let stages = plan.stages.iter().map(|s| {
         json!({
-            "stage": s.stage, "title": s.title, "change": word(s.change), "changes": changes(&s.changes),
+            "stage": s.stage, "title": s.title, "change": change_kind_json(s.change), "changes": changes(&s.changes),
             "inside": s.inside, "versions": versions(&s.versions),
         })
     });

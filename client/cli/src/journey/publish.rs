@@ -1,6 +1,6 @@
 //! `journey publish`: publishes a definition as a new version.
 
-use super::{read, tell_wire};
+use super::{print_server_problems, read_text_file};
 use crate::exit::{CliError, Exit};
 use crate::{ActorArgs, GlobalOpts, Output, json};
 use serde_json::{Value, json};
@@ -30,7 +30,7 @@ pub struct PublishArgs {
 }
 
 /// A journey's live version, with its share during a rollout.
-pub(super) fn live(info: &v1::JourneyInfo) -> String {
+pub(super) fn live_version_text(info: &v1::JourneyInfo) -> String {
     let live = info.live_version;
     info.rollout.map_or_else(
         || live.to_string(),
@@ -43,22 +43,24 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let text = read(&args.file)?;
+    let text = read_text_file(&args.file)?;
     let client = global.client().await?;
     let file = args.file.display().to_string();
 
     // Validate first, because the errors from publishing have no line and column numbers.
-    let checked = client.validate(&text).await.map_err(CliError::reading)?;
-    tell_wire(&file, &checked.problems, output);
+    let checked = client.validate(&text).await.map_err(CliError::from_query)?;
+    print_server_problems(&file, &checked.problems, output);
     if !checked.valid {
         if output.json() {
             let problems: Vec<Value> = checked.problems.iter().map(json::problem).collect();
             output.value(&json!({ "published": false, "problems": problems }));
         }
-        return Err(CliError::no(format!("{file}: not published because of the problems above")));
+        return Err(CliError::failure(format!(
+            "{file}: not published because of the problems above"
+        )));
     }
 
-    let tests = args.tests.as_deref().map(read).transpose()?;
+    let tests = args.tests.as_deref().map(read_text_file).transpose()?;
     let request = v1::PublishRequest {
         text,
         actor: args.by.name().to_owned(),

@@ -1,6 +1,6 @@
 //! `journey replay`: shows how a definition would have handled recent customers.
 
-use super::{read, tell_wire};
+use super::{print_server_problems, read_text_file};
 use crate::exit::{CliError, Exit};
 use crate::period::TimeArg;
 use crate::table::{Align, Table};
@@ -41,35 +41,37 @@ pub(super) async fn run(
         to: args.until.map(|time| time.micros(&TimeZone::UTC)),
     });
     let request = v1::ReplayRequest {
-        text: read(&args.file)?,
+        text: read_text_file(&args.file)?,
         journey: args.journey.clone().unwrap_or_default(),
         limit: args.limit.unwrap_or_default(),
         span,
         ..Default::default()
     };
     let client = global.client().await?;
-    let response = client.replay(request).await.map_err(CliError::reading)?;
+    let response = client.replay(request).await.map_err(CliError::from_query)?;
 
     let file = args.file.display().to_string();
-    tell_wire(&file, &response.problems, output);
-    output.missing(&response.missing_shards);
+    print_server_problems(&file, &response.problems, output);
+    output.warn_missing_shards(&response.missing_shards);
     let (Some(live), Some(text)) = (&response.live, &response.text) else {
         if output.json() {
             let problems: Vec<Value> = response.problems.iter().map(json::problem).collect();
             output.value(&json!({ "problems": problems }));
         }
-        return Err(CliError::no(format!("{file}: not replayed because of the problems above")));
+        return Err(CliError::failure(format!(
+            "{file}: not replayed because of the problems above"
+        )));
     };
 
     if output.json() {
         output.value(&replay_json(&response, live, text));
         return Ok(Exit::Done);
     }
-    tell(&response, live, text, output);
+    print_comparison(&response, live, text, output);
     Ok(Exit::Done)
 }
 
-fn tell(
+fn print_comparison(
     response: &v1::ReplayResponse,
     live: &v1::ReplayReport,
     text: &v1::ReplayReport,
@@ -84,12 +86,12 @@ fn tell(
 
     row("started", live.started, text.started);
     row("inside now", live.active, text.active);
-    for (name, [live, text]) in
-        beside(live, text, |report| report.outcomes.iter().map(|o| (ended(o), o.count)).collect())
-    {
+    for (name, [live, text]) in pair_counts(live, text, |report| {
+        report.outcomes.iter().map(|o| (outcome_label(o), o.count)).collect()
+    }) {
         row(&name, live, text);
     }
-    for (name, [live, text]) in beside(live, text, |report| {
+    for (name, [live, text]) in pair_counts(live, text, |report| {
         report
             .stages
             .iter()
@@ -105,8 +107,8 @@ fn tell(
         output.data(format_args!(
             "{}: {} -> {}",
             show::identifier(difference.customer.as_ref()),
-            end(difference.live.as_ref()),
-            end(difference.text.as_ref())
+            end_state_text(difference.live.as_ref()),
+            end_state_text(difference.text.as_ref())
         ));
     }
     let unnamed = response.differ - response.differences.len() as u64;
@@ -131,7 +133,7 @@ fn tell(
     ));
 }
 
-fn ended(outcome: &v1::OutcomeReport) -> String {
+fn outcome_label(outcome: &v1::OutcomeReport) -> String {
     let status = show::status(outcome.status);
     match outcome.outcome.as_str() {
         "" => format!("{status} in {}", outcome.stage),
@@ -140,7 +142,7 @@ fn ended(outcome: &v1::OutcomeReport) -> String {
 }
 
 /// Pairs two sets of counts by name, adding up counts that share a name.
-fn beside(
+fn pair_counts(
     live: &v1::ReplayReport,
     text: &v1::ReplayReport,
     figures: impl Fn(&v1::ReplayReport) -> Vec<(String, u64)>,
@@ -155,7 +157,7 @@ fn beside(
     both
 }
 
-fn end(end: Option<&v1::ReplayEnd>) -> String {
+fn end_state_text(end: Option<&v1::ReplayEnd>) -> String {
     match end {
         Some(end) if !end.stage.is_empty() => {
             let status = show::status(end.status);

@@ -45,7 +45,7 @@ pub(super) async fn activate(
         }
     }
     if refused > 0 {
-        output.talk(format_args!("the hold refused {}", entries(refused)));
+        output.talk(format_args!("the hold refused {}", entry_count_text(refused)));
     }
     Ok(Exit::Done)
 }
@@ -81,7 +81,7 @@ fn print(info: &v1::JourneyInfo, output: &mut Output) {
     output.data(format_args!("{} is {}, {} active", info.name, describe(info), count(info.active)));
 }
 
-fn entries(number: u64) -> String {
+fn entry_count_text(number: u64) -> String {
     format!("{} {}", count(number), if number == 1 { "entry" } else { "entries" })
 }
 
@@ -93,7 +93,7 @@ pub(super) fn describe(info: &v1::JourneyInfo) -> String {
         parts.push(format!("{} waiting to enter", count(info.waiting_customers)));
     }
     if info.refused_entries > 0 {
-        parts.push(format!("{} refused", entries(info.refused_entries)));
+        parts.push(format!("{} refused", entry_count_text(info.refused_entries)));
     }
     parts.join(", ")
 }

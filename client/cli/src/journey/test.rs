@@ -1,6 +1,6 @@
 //! `journey test`: runs test files offline.
 
-use super::{audiences, compile, count_of, line, read};
+use super::{audiences, compile, count_with_noun, format_problem, read_text_file};
 use crate::Output;
 use crate::exit::{CliError, Exit};
 use serde_json::{Value, json};
@@ -22,7 +22,7 @@ pub struct TestArgs {
 }
 
 /// Finds a test file's journey from the file names.
-fn tested(file: &Path) -> Result<PathBuf, CliError> {
+fn journey_file_for(file: &Path) -> Result<PathBuf, CliError> {
     let name = file.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
     let stem = [".test.yaml", ".test.yml", ".test.json"]
         .iter()
@@ -54,19 +54,20 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
     for path in &args.files {
         let journey = match &args.journey {
             Some(journey) => journey.clone(),
-            None => tested(path)?,
+            None => journey_file_for(path)?,
         };
         let Some(compiled) = compile(&journey, output)? else {
-            return Err(CliError::no(format!(
+            return Err(CliError::failure(format!(
                 "{}: the journey has errors, so nothing was tested",
                 journey.display()
             )));
         };
 
-        let load =
-            |file: &str| read(&path.with_file_name("").join(file)).map_err(|error| error.text);
-        let report = testfile::run_with(&read(path)?, &compiled, &load, &audiences)
-            .map_err(|p| CliError::no(line(path, &p)))?;
+        let load = |file: &str| {
+            read_text_file(&path.with_file_name("").join(file)).map_err(|error| error.text)
+        };
+        let report = testfile::run_with(&read_text_file(path)?, &compiled, &load, &audiences)
+            .map_err(|p| CliError::failure(format_problem(path, &p)))?;
         if !report.passed() {
             exit = Exit::No;
         }
@@ -92,7 +93,11 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
             }
 
             let word = if ok { "passed" } else { "FAILED" };
-            output.data(format_args!("{word}  {} ({})", test.name, count_of(test.steps, "step")));
+            output.data(format_args!(
+                "{word}  {} ({})",
+                test.name,
+                count_with_noun(test.steps, "step")
+            ));
             for failure in &test.failures {
                 output.data(format_args!(
                     "    {}:{}: step {}: {}",

@@ -11,13 +11,16 @@ use prost_reflect::{
 use std::collections::BTreeSet;
 
 /// The paths to all scalar fields. A recursive message is entered only once.
-fn leaves(message: &MessageDescriptor, path: &[FieldDescriptor]) -> Vec<Vec<FieldDescriptor>> {
+fn scalar_field_paths(
+    message: &MessageDescriptor,
+    path: &[FieldDescriptor],
+) -> Vec<Vec<FieldDescriptor>> {
     let below = |field: FieldDescriptor| {
-        let kind = element(&field);
+        let kind = element_type(&field);
         let path = [path, &[field]].concat();
         match kind {
             Kind::Message(inner) if path.iter().any(|f| *f.parent_message() == inner) => vec![],
-            Kind::Message(inner) => leaves(&inner, &path),
+            Kind::Message(inner) => scalar_field_paths(&inner, &path),
             _ => vec![path],
         }
     };
@@ -25,7 +28,7 @@ fn leaves(message: &MessageDescriptor, path: &[FieldDescriptor]) -> Vec<Vec<Fiel
 }
 
 /// The type of a field, of a list's elements or of a map's values.
-fn element(field: &FieldDescriptor) -> Kind {
+fn element_type(field: &FieldDescriptor) -> Kind {
     match field.kind() {
         Kind::Message(entry) if field.is_map() => entry.map_entry_value_field().kind(),
         kind => kind,
@@ -33,7 +36,7 @@ fn element(field: &FieldDescriptor) -> Kind {
 }
 
 /// Returns one of two distinct sample values of this type.
-fn scalar(kind: &Kind, is_second: bool) -> Value {
+fn sample_scalar(kind: &Kind, is_second: bool) -> Value {
     let number = 1 + u8::from(is_second);
     match kind {
         Kind::Bool => Value::Bool(is_second),
@@ -52,17 +55,17 @@ fn scalar(kind: &Kind, is_second: bool) -> Value {
 
 /// A message with the leaf at `path`. Strings along the way are set too, because an empty ID can
 /// hide a whole message.
-fn sample(path: &[FieldDescriptor], is_second: bool) -> DynamicMessage {
+fn sample_message(path: &[FieldDescriptor], is_second: bool) -> DynamicMessage {
     let (field, rest) = path.split_first().expect("a path is not empty");
     let mut message = DynamicMessage::new(field.parent_message().clone());
     for other in field.parent_message().fields() {
         if other.kind() == Kind::String && !other.is_list() {
-            message.set_field(&other, scalar(&Kind::String, false));
+            message.set_field(&other, sample_scalar(&Kind::String, false));
         }
     }
     let value = match rest {
-        [] => scalar(&element(field), is_second),
-        _ => Value::Message(sample(rest, is_second)),
+        [] => sample_scalar(&element_type(field), is_second),
+        _ => Value::Message(sample_message(rest, is_second)),
     };
     let value = match field.kind() {
         Kind::Message(entry) if field.is_map() => {
@@ -78,18 +81,19 @@ fn sample(path: &[FieldDescriptor], is_second: bool) -> DynamicMessage {
 
 /// The fields, as `Message.field`, whose value has no effect on the output. A hidden message counts
 /// as one field.
-pub(crate) fn omitted<M>(to_json: impl Fn(&M) -> serde_json::Value) -> BTreeSet<String>
+pub(crate) fn omitted_fields<M>(to_json: impl Fn(&M) -> serde_json::Value) -> BTreeSet<String>
 where
     M: Message + Name + Default,
 {
     let pool = DescriptorPool::decode(sojourn_proto::DESCRIPTORS).expect("valid schemas");
     let root = pool.get_message_by_name(&M::full_name()).expect("a schema");
     let output = |path: &[FieldDescriptor], is_second| {
-        let message = sample(path, is_second).transcode_to::<M>();
+        let message = sample_message(path, is_second).transcode_to::<M>();
         to_json(&message.expect("the same schema"))
     };
-    let (shown, hidden): (Vec<_>, Vec<_>) =
-        leaves(&root, &[]).into_iter().partition(|path| output(path, false) != output(path, true));
+    let (shown, hidden): (Vec<_>, Vec<_>) = scalar_field_paths(&root, &[])
+        .into_iter()
+        .partition(|path| output(path, false) != output(path, true));
     let outermost = |path: &Vec<FieldDescriptor>| {
         let is_hidden = |end: &usize| !shown.iter().any(|other| other.starts_with(&path[..=*end]));
         let field = &path[(0..path.len()).find(is_hidden)?];

@@ -1,6 +1,6 @@
 //! JSON output for customers and their consent, memberships and identifiers.
 
-use super::{identifier, identifiers, time, value, word};
+use super::{enum_name, identifier, identifiers, time, value};
 use crate::show;
 use serde_json::{Map, Value, json};
 use sojourn_proto::v1::{self, identifier_link::Cause};
@@ -72,7 +72,7 @@ pub(crate) fn membership(membership: &v1::AudienceMembership) -> Value {
         "since": time(Some(membership.since)),
         "changes_at": time(membership.changes_at),
         "settling": membership.settling,
-        "cause": word(membership.cause().as_str_name(), "MEMBERSHIP_CAUSE_"),
+        "cause": enum_name(membership.cause().as_str_name(), "MEMBERSHIP_CAUSE_"),
     })
 }
 

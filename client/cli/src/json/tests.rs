@@ -1,20 +1,20 @@
-use super::completeness::omitted;
+use super::completeness::omitted_fields;
 use super::*;
 
 #[test]
 fn json_output_includes_every_proto_field_except_the_listed_ones() {
     let omitted = [
-        omitted(command),
-        omitted(count),
-        omitted(customer),
-        omitted(endpoint),
-        omitted(found_customer),
-        omitted(journey),
-        omitted(no_match),
-        omitted(problem),
-        omitted(timeline_entry),
-        omitted(unmatched),
-        omitted(why),
+        omitted_fields(command),
+        omitted_fields(count),
+        omitted_fields(customer),
+        omitted_fields(endpoint),
+        omitted_fields(found_customer),
+        omitted_fields(journey),
+        omitted_fields(no_match),
+        omitted_fields(problem),
+        omitted_fields(timeline_entry),
+        omitted_fields(unmatched),
+        omitted_fields(why),
     ];
     let omitted: std::collections::BTreeSet<_> = omitted.into_iter().flatten().collect();
 

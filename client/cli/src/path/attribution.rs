@@ -1,20 +1,20 @@
 //! `path attribution`: attributes conversions to channels, from a table of paths.
 
-use super::read::LeftOut;
+use super::read::SkippedEvents;
 use crate::Output;
 use crate::exit::{CliError, Exit};
 use crate::mapping::MappingArgs;
 use serde_json::{Map, Value};
 use sojourn_formats::{Format, OpenError, Reader, RowError};
-use sojourn_paths::attribution::{PathError, Touches};
+use sojourn_paths::attribution::{PathError, TouchPaths};
 use sojourn_sdk::{Identifier, Signal};
 use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
 
-const PATH: &str = "path";
-const CONVERSIONS: &str = "total_conversions";
-const NULLS: &str = "total_null";
-const VALUE: &str = "total_conversion_value";
+const PATH_COLUMN: &str = "path";
+const CONVERSIONS_COLUMN: &str = "total_conversions";
+const NON_CONVERSIONS_COLUMN: &str = "total_null";
+const VALUE_COLUMN: &str = "total_conversion_value";
 
 /// `sojourn path attribution FILE`.
 #[derive(Debug, clap::Args)]
@@ -29,20 +29,20 @@ pub struct AttributionArgs {
 
 pub(super) fn run(args: &AttributionArgs, output: &mut Output) -> Result<Exit, CliError> {
     let to_error =
-        |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.file.display()));
+        |e: &dyn std::fmt::Display| CliError::failure(format!("{}: {e}", args.file.display()));
     // Finding the optional columns takes several attempts, and a pipe can be read only once.
     let copy = copy_of_pipe(&args.file).map_err(|e| to_error(&e))?;
     let file = copy.as_ref().map_or(args.file.as_path(), NamedTempFile::path);
     let (mut reader, counts) = open(file, &args.mapping)?;
-    let mut touches = Touches::new(counts[2].is_some());
-    let mut left_out = LeftOut::default();
+    let mut touches = TouchPaths::new(counts[2].is_some());
+    let mut left_out = SkippedEvents::default();
     while let Some(row) = reader.next_row().map_err(|e| to_error(&e))? {
-        let added = row.signal.and_then(|row| add(&row, &counts, &mut touches));
+        let added = row.signal.and_then(|row| add_row(&row, &counts, &mut touches));
         if let Err(error) = added {
             left_out.add(error, row.line);
         }
     }
-    left_out.tell("row", output);
+    left_out.print_warnings("row", output);
     if touches.is_empty() {
         return Err(to_error(&"it has no valid rows"));
     }
@@ -72,9 +72,9 @@ fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError>
     mapping.keep_types = true;
     mapping.without_ids = true;
     mapping.format.get_or_insert(Format::Csv);
-    let path = mapping.kind.get_or_insert_with(|| PATH.to_owned()).clone();
+    let path = mapping.kind.get_or_insert_with(|| PATH_COLUMN.to_owned()).clone();
     // Rows have no customer, so the path serves as their identifier.
-    mapping.customer = vec![Identifier::new(PATH, path)];
+    mapping.customer = vec![Identifier::new(PATH_COLUMN, path)];
 
     let plain = |name: &str| name.strip_suffix(":number").unwrap_or(name).to_owned();
     let given = mapping.data.take();
@@ -88,9 +88,13 @@ fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError>
     }
 
     let columns = |nulls: Option<&str>, value: Option<&str>| {
-        [Some(CONVERSIONS), nulls, value].map(|name| name.map(str::to_owned))
+        [Some(CONVERSIONS_COLUMN), nulls, value].map(|name| name.map(str::to_owned))
     };
-    for (nulls, value) in [(Some(NULLS), Some(VALUE)), (Some(NULLS), None), (None, Some(VALUE))] {
+    for (nulls, value) in [
+        (Some(NON_CONVERSIONS_COLUMN), Some(VALUE_COLUMN)),
+        (Some(NON_CONVERSIONS_COLUMN), None),
+        (None, Some(VALUE_COLUMN)),
+    ] {
         match open(columns(nulls, value)) {
             Err(OpenError::Mapping(_)) => {}
             opened => return Ok(opened?),
@@ -99,7 +103,7 @@ fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError>
     Ok(open(columns(None, None))?)
 }
 
-fn add(row: &Signal, columns: &Columns, touches: &mut Touches) -> Result<(), RowError> {
+fn add_row(row: &Signal, columns: &Columns, touches: &mut TouchPaths) -> Result<(), RowError> {
     let data: Map<String, Value> = serde_json::from_slice(row.data_json()).unwrap_or_default();
     let [conversions, nulls, value] = columns.each_ref().map(|name| {
         name.as_ref().and_then(|name| data.get(name)).and_then(Value::as_f64).unwrap_or_default()
@@ -109,7 +113,7 @@ fn add(row: &Signal, columns: &Columns, touches: &mut Touches) -> Result<(), Row
             PathError::Count(_) => {
                 columns[..2].iter().flatten().map(String::as_str).collect::<Vec<_>>().join(", ")
             }
-            _ => PATH.to_owned(),
+            _ => PATH_COLUMN.to_owned(),
         },
         message: error.to_string(),
     })

@@ -1,6 +1,6 @@
 //! `path compare`: compares two groups of customers.
 
-use super::log_args::{LogArgs, Wanted, conditions};
+use super::log_args::{LogArgs, ReportSelection, parse_conditions};
 use crate::exit::CliError;
 use crate::show::{count, decimal, span};
 use crate::table::{Align, Table};
@@ -28,13 +28,15 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let mut config = args.log.asked(global).await?;
+    let mut config = args.log.config_with_model(global).await?;
     config["compare"] = json!({
-        "group": conditions("--group", &args.group)?,
-        "with": conditions("--with", &args.with)?,
+        "group": parse_conditions("--group", &args.group)?,
+        "with": parse_conditions("--with", &args.with)?,
     });
     let log = &args.log;
-    let found = log.reports_on(config, Wanted::of(key::COMPARE.name()), global, output).await?;
+    let found = log
+        .reports_with_config(config, ReportSelection::new(key::COMPARE.name()), global, output)
+        .await?;
     if output.json() {
         output.value(found.json(&key::COMPARE));
         return Ok(());
@@ -46,7 +48,7 @@ pub(super) async fn run(
     output.data(format_args!(
         "{} {} in the first group, {} {others}",
         count(cases[0]),
-        log.noun(),
+        log.case_noun(),
         count(cases[1])
     ));
 
@@ -65,23 +67,23 @@ pub(super) async fn run(
 }
 
 /// A metric in two groups or periods, and its description.
-type Row = ([Option<f64>; 2], String);
+type DifferenceRow = ([Option<f64>; 2], String);
 
 /// The significant differences between two groups.
 fn group_differences(found: &Comparison) -> Table {
     let mut table = empty_table();
     if let Some(goal) = found.goal.as_ref().filter(|goal| goal.differs) {
-        add(&mut table, percent, [(goal.share, "reach a goal".to_owned())]);
+        add_rows(&mut table, percent, [(goal.share, "reach a goal".to_owned())]);
     }
     if found.duration.differs {
-        add(&mut table, span, [(found.duration.median, "median path duration".to_owned())]);
+        add_rows(&mut table, span, [(found.duration.median, "median path duration".to_owned())]);
     }
     let activities = found
         .activities
         .iter()
         .filter(|one| one.having.differs)
         .map(|one| (one.having.share, format!("have {}", one.activity)));
-    add(&mut table, percent, activities);
+    add_rows(&mut table, percent, activities);
     let steps: Vec<_> = found.follows.iter().map(|one| &one.step).collect();
     add_steps(&mut table, &steps, &[]);
     table
@@ -107,25 +109,29 @@ fn add_steps(table: &mut Table, steps: &[&StepDifference], stalls: &[Stall]) {
         };
         (step.share, what)
     });
-    add(table, percent, shares);
+    add_rows(table, percent, shares);
     let stalls = stalls.iter().filter(|stall| stall.differs).map(|stall| {
         let activity = &stall.activity;
         let usual = span(stall.usual_s);
         let what = format!("of {activity} have no next step within the usual {usual}");
         (stall.share, what)
     });
-    add(table, percent, stalls);
+    add_rows(table, percent, stalls);
     let waits = steps.iter().filter(|step| step.wait_differs).map(|step| {
         let what = format!("median time from {} to {}", step.from, step.to);
         (step.median, what)
     });
-    add(table, span, waits);
+    add_rows(table, span, waits);
 }
 
 /// Adds rows of one kind, with the largest difference first.
-fn add(table: &mut Table, format: fn(f64) -> String, rows: impl IntoIterator<Item = Row>) {
-    let apart = |([a, b], _): &Row| (a.unwrap_or_default() - b.unwrap_or_default()).abs();
-    let mut rows: Vec<Row> = rows.into_iter().collect();
+fn add_rows(
+    table: &mut Table,
+    format: fn(f64) -> String,
+    rows: impl IntoIterator<Item = DifferenceRow>,
+) {
+    let apart = |([a, b], _): &DifferenceRow| (a.unwrap_or_default() - b.unwrap_or_default()).abs();
+    let mut rows: Vec<DifferenceRow> = rows.into_iter().collect();
     rows.sort_by(|a, b| apart(b).total_cmp(&apart(a)));
     for (values, what) in rows {
         let [first, second] = values.map(|value| value.map_or_else(String::new, format));

@@ -1,6 +1,6 @@
 //! `path conformance`: shows where customers deviate from a model.
 
-use super::log_args::{LogArgs, Wanted};
+use super::log_args::{LogArgs, ReportSelection};
 use crate::exit::CliError;
 use crate::show::{count, decimal};
 use crate::table::{Align, Table};
@@ -23,7 +23,7 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let wanted = Wanted::of("summary,conformance");
+    let wanted = ReportSelection::new("summary,conformance");
     let found = args.log.reports(wanted, global, output).await?;
     if output.json() {
         output.value(found.json(&key::CONFORMANCE));
@@ -41,7 +41,7 @@ pub(super) async fn run(
         "{} of {} {} ({} %) followed the model",
         count(same),
         count(all),
-        args.log.noun(),
+        args.log.case_noun(),
         decimal(100.0 * same as f64 / all as f64, 0)
     ));
 

@@ -1,6 +1,6 @@
 //! `path customers`: lists the customers that match a filter.
 
-use super::report_set::Found;
+use super::report_set::ReportSet;
 use crate::exit::CliError;
 use crate::output::Output;
 use crate::show::{count, span};
@@ -8,7 +8,7 @@ use crate::table::{Align, Table};
 use sojourn_paths::report::key;
 use std::collections::BTreeSet;
 
-pub(super) fn show(found: &Found, output: &mut Output) -> Result<(), CliError> {
+pub(super) fn show(found: &ReportSet, output: &mut Output) -> Result<(), CliError> {
     if output.json() {
         output.value(found.json(&key::CASES));
         return Ok(());

@@ -77,7 +77,7 @@ pub(super) async fn publish(
     };
 
     let to_error = |e: &dyn std::fmt::Display| {
-        CliError::no(match &draft {
+        CliError::failure(match &draft {
             Some(draft) => format!("the draft of {}: {e}", draft.name),
             None => format!("{}: {e}", path.display()),
         })
@@ -131,17 +131,19 @@ pub(super) async fn merge(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let client = global.client().await?;
-    let known = client.path_definitions().await.map_err(CliError::reading)?;
+    let known = client.path_definitions().await.map_err(CliError::from_query)?;
     if known.iter().any(|one| one.name == args.into) {
         let text = format!("the path definition {} already exists", args.into);
-        return Err(CliError::no(text));
+        return Err(CliError::failure(text));
     }
     let mut all = Vec::new();
     for name in &args.names {
-        let found = client.path_definition(name).await.map_err(CliError::reading)?;
-        all.push(Definition::read(&found.text).map_err(|e| CliError::no(format!("{name}: {e}")))?);
+        let found = client.path_definition(name).await.map_err(CliError::from_query)?;
+        all.push(
+            Definition::read(&found.text).map_err(|e| CliError::failure(format!("{name}: {e}")))?,
+        );
     }
-    let text = Definition::merged(&args.into, &all).map_err(CliError::no)?.text();
+    let text = Definition::merge(&args.into, &all).map_err(CliError::failure)?.to_yaml();
     let note = format!("merged from {}", args.names.join(", "));
     let response = client.publish_paths(&text, &note, args.actor.name()).await?;
     if output.json() {
@@ -160,12 +162,12 @@ pub(super) async fn list(
 ) -> Result<(), CliError> {
     let client = global.client().await?;
     if args.drafts {
-        let drafts = client.paths_drafts().await.map_err(CliError::reading)?;
+        let drafts = client.paths_drafts().await.map_err(CliError::from_query)?;
         put::list(&drafts, output);
         return Ok(());
     }
 
-    let all = client.path_definitions().await.map_err(CliError::reading)?;
+    let all = client.path_definitions().await.map_err(CliError::from_query)?;
     if output.json() {
         output.value(&all.iter().map(to_json).collect());
         return Ok(());
@@ -208,7 +210,7 @@ pub(super) async fn print(
         put::print(&put::get(&client, &args.name).await?, output);
         return Ok(());
     }
-    let found = client.path_definition(&args.name).await.map_err(CliError::reading)?;
+    let found = client.path_definition(&args.name).await.map_err(CliError::from_query)?;
     if output.json() {
         let mut value = to_json(&found);
         value["text"] = found.text.into();

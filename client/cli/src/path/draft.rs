@@ -1,14 +1,14 @@
 //! `path draft`: generates a journey from the most frequent paths and tests it on the customers who
 //! took them.
 
-use super::log_args::{LogArgs, invalid};
-use super::read::Called;
+use super::log_args::{LogArgs, invalid_config};
+use super::read::ActivityNaming;
 use crate::exit::CliError;
 use crate::show::count;
 use crate::{GlobalOpts, Output};
-use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::testing::replay;
-use sojourn_paths::draft::{Along, Draft, Proof};
+use sojourn_paths::draft::{Draft, PathSelection, ReplayResult};
 use sojourn_paths::report;
 use std::sync::Arc;
 
@@ -41,27 +41,30 @@ pub(super) async fn run(
         return Err(CliError::usage("a draft cannot include messages"));
     }
 
-    let config = args.log.asked(global).await?;
+    let config = args.log.config_with_model(global).await?;
     let (text, proof) = match &args.log.log {
         Some(path) => {
-            let opened = args.log.open(path, config, Called::Types, output)?;
+            let opened = args.log.open(path, config, ActivityNaming::Types, output)?;
             for warning in report::warnings(&opened.log, &opened.query) {
                 output.talk(format_args!("warning: {}", warning.message));
             }
 
-            let narrowed = report::narrowed(&opened.log, &opened.query).map_err(|e| invalid(&e))?;
+            let narrowed = report::apply_filters(&opened.log, &opened.query)
+                .map_err(|e| invalid_config(&e))?;
             let log = narrowed.as_ref().unwrap_or(&opened.log);
-            let along = Along::Top(args.variants);
+            let along = PathSelection::Top(args.variants);
             let draft = Draft::new(log, &args.journey, &along, &opened.query.goals)
-                .ok_or_else(|| CliError::no("no customers"))?;
+                .ok_or_else(|| CliError::failure("no customers"))?;
 
             let compiled =
-                Journey::compile(&draft.text, &Known::default()).map_err(|problems| {
+                Journey::compile(&draft.text, &CompileContext::default()).map_err(|problems| {
                     let first = problems.first().map(ToString::to_string).unwrap_or_default();
-                    CliError::no(format!("cannot generate a journey from these paths: {first}"))
+                    CliError::failure(format!(
+                        "cannot generate a journey from these paths: {first}"
+                    ))
                 })?;
             let compiled = Arc::new(compiled.compiled);
-            let proof = draft.prove(log, |signals| replay::stages(&compiled, signals));
+            let proof = draft.replay_sample(log, |signals| replay::stages(&compiled, signals));
             (draft.text, proof)
         }
         None => {
@@ -71,27 +74,30 @@ pub(super) async fn run(
             let response = client
                 .draft_from_paths(&args.journey, &config, top)
                 .await
-                .map_err(CliError::reading)?;
-            output.missing(&response.missing_shards);
+                .map_err(CliError::from_query)?;
+            output.warn_missing_shards(&response.missing_shards);
             let proof = response.proof.unwrap_or_default();
-            let proof =
-                Proof { customers: proof.customers, same: proof.same, stopped: proof.stopped };
+            let proof = ReplayResult {
+                customers: proof.customers,
+                same: proof.same,
+                stopped: proof.stopped,
+            };
             (response.text, proof)
         }
     };
 
     output.data(text.trim_end());
-    output.talk(format_args!("{}", ProofText(proof)));
+    output.talk(format_args!("{}", ReplaySummary(proof)));
     Ok(())
 }
 
 /// Displays how many customers take the same route through the drafted journey as they did in the
 /// log.
-struct ProofText(Proof);
+struct ReplaySummary(ReplayResult);
 
-impl std::fmt::Display for ProofText {
+impl std::fmt::Display for ReplaySummary {
     fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Proof { customers, same, stopped } = self.0;
+        let ReplayResult { customers, same, stopped } = self.0;
         write!(
             to,
             "{} of {} customers who took these paths take the same route through the journey",

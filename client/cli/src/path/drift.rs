@@ -1,7 +1,7 @@
 //! `path drift`: detects recent changes in customer behaviour.
 
 use super::compare::period_differences;
-use super::log_args::{LogArgs, Wanted};
+use super::log_args::{LogArgs, ReportSelection};
 use crate::exit::{CliError, Exit};
 use crate::show::count;
 use crate::{GlobalOpts, Output};
@@ -10,7 +10,7 @@ use sojourn_paths::report::key;
 use sojourn_paths::report::types::Drift;
 
 /// The most activities to name in a note.
-const MAX_NAMED: usize = 5;
+const MAX_ACTIVITIES_IN_NOTE: usize = 5;
 
 /// `sojourn path drift`.
 #[derive(Debug, clap::Args)]
@@ -31,10 +31,12 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let mut config = args.log.asked(global).await?;
+    let mut config = args.log.config_with_model(global).await?;
     config["drift"] = json!({ "days": args.days, "before": args.before });
     let log = &args.log;
-    let found = log.reports_on(config, Wanted::of(key::DRIFT.name()), global, output).await?;
+    let found = log
+        .reports_with_config(config, ReportSelection::new(key::DRIFT.name()), global, output)
+        .await?;
     let drift = found.read(&key::DRIFT)?;
     let changed = drift.changed > 0;
     if output.json() {
@@ -82,13 +84,13 @@ fn show(found: &Drift, changed: bool, output: &mut Output) {
 
     let skipped = found.too_few_steps.as_deref().unwrap_or_default();
     if !skipped.is_empty() {
-        let more = match skipped.len().saturating_sub(MAX_NAMED) {
+        let more = match skipped.len().saturating_sub(MAX_ACTIVITIES_IN_NOTE) {
             0 => String::new(),
             more => format!(" and {more} more"),
         };
         output.talk(format_args!(
             "too few steps to compare what follows {}{more}: each period needs {least}",
-            skipped[..skipped.len().min(MAX_NAMED)].join(", ")
+            skipped[..skipped.len().min(MAX_ACTIVITIES_IN_NOTE)].join(", ")
         ));
     }
     if !changed {

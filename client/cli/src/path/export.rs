@@ -66,10 +66,11 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
         return Err(CliError::usage("a workbook cannot be shown in a terminal; add > FILE.xlsx"));
     }
 
-    let mapping = read::mapping_of_all(&args.log, &Query::default(), &args.mapping)?;
-    let to_error = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.log.display()));
+    let mapping = read::mapping_with_all_data(&args.log, &Query::default(), &args.mapping)?;
+    let to_error =
+        |e: &dyn std::fmt::Display| CliError::failure(format!("{}: {e}", args.log.display()));
     let mut outline = Outline::new(args.to.into());
-    let mut events = Events {
+    let mut events = EventConverter {
         reader: mapping.open(&args.log)?,
         listed_times: mapping
             .data
@@ -81,7 +82,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
         cases: (outline.format() != Format::Csv).then(HashMap::new),
     };
 
-    let mut left_out = read::LeftOut::default();
+    let mut left_out = read::SkippedEvents::default();
     let mut spool = Spool::new(true).with_stage_columns(&mapping.stage_columns).by_customer();
     let mut repeated = 0;
     while let Some(row) = events.reader.next_row().map_err(|e| to_error(&e))? {
@@ -91,7 +92,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
         }
         match row.signal.as_ref().map_err(Clone::clone).and_then(|signal| events.event(signal)) {
             Ok(event) => {
-                outline.see(&event);
+                outline.declare_event(&event);
                 spool.push(0, &row).map_err(|e| to_error(&e))?;
             }
             Err(wrong) => left_out.add(wrong, row.line),
@@ -101,11 +102,11 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
     for note in events.reader.notes() {
         output.talk(format_args!("{}: {note}", args.log.display()));
     }
-    left_out.tell("event", output);
-    read::tell_repeated(repeated, output);
+    left_out.print_warnings("event", output);
+    read::warn_duplicate_rows(repeated, output);
 
     let mut rows = spool.rows().map_err(|e| to_error(&e))?;
-    let next = || events.next_of(&mut rows);
+    let next = || events.next_event(&mut rows);
     let written = match args.to {
         ExportFormat::Xlsx => workbook::write(next, &outline, output),
         _ => write(next, outline, output),
@@ -130,7 +131,7 @@ fn write(
 }
 
 /// Converts a file's signals back to events.
-struct Events {
+struct EventConverter {
     reader: Reader,
     /// The fields that `--data` declares as times.
     listed_times: Vec<String>,
@@ -139,8 +140,8 @@ struct Events {
     cases: Option<HashMap<String, Arc<Case>>>,
 }
 
-impl Events {
-    fn next_of(&mut self, rows: &mut Spooled) -> io::Result<Option<Event>> {
+impl EventConverter {
+    fn next_event(&mut self, rows: &mut Spooled) -> io::Result<Option<Event>> {
         while let Some(next) = rows.next_row()? {
             if let Ok(event) = next.row.signal.and_then(|signal| self.event(&signal)) {
                 return Ok(Some(event));
@@ -194,7 +195,8 @@ fn take_case(
     attributes: &mut Vec<Attribute>,
 ) -> Arc<Case> {
     let of_case = |attribute: &Attribute| {
-        let key = attribute.key.strip_prefix(key::OF_CASE).filter(|key| *key != key::ACTIVITY)?;
+        let key =
+            attribute.key.strip_prefix(key::CASE_PREFIX).filter(|key| *key != key::ACTIVITY)?;
         Some(Attribute { key: key.to_owned(), value: attribute.value.clone() })
     };
     let case = cases.get(name).cloned().unwrap_or_else(|| {

@@ -1,6 +1,6 @@
 //! `path graph`: prints the directly-follows graph for Mermaid or Graphviz.
 
-use super::report_set::Found;
+use super::report_set::ReportSet;
 use crate::exit::CliError;
 use crate::show::{count, span};
 use sojourn_journey::language::graph::{dot_text, mermaid_text};
@@ -8,7 +8,7 @@ use sojourn_paths::report::key;
 use std::collections::BTreeMap;
 
 /// The reports that the graph is made from.
-pub(super) const REPORTS: &str = "dfg,activities,start_activities,end_activities";
+pub(super) const REQUIRED_REPORTS: &str = "dfg,activities,start_activities,end_activities";
 
 /// A diagram format.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
@@ -26,7 +26,11 @@ pub(super) struct Graph {
 }
 
 /// The most frequent edges and the activities at their ends.
-pub(super) fn graph(found: &Found, edges: usize, format: GraphFormat) -> Result<Graph, CliError> {
+pub(super) fn graph(
+    found: &ReportSet,
+    edges: usize,
+    format: GraphFormat,
+) -> Result<Graph, CliError> {
     let mut rows = found.read(&key::DFG)?;
     let activities = found.read(&key::ACTIVITIES)?;
     let starts = found.read(&key::START_ACTIVITIES)?;
@@ -61,7 +65,7 @@ pub(super) fn graph(found: &Found, edges: usize, format: GraphFormat) -> Result<
             counts.iter().filter_map(|(name, cases)| Some((numbers.get(name.as_str())?, cases)));
         for (at, (number, cases)) in drawn.enumerate() {
             if at == 0 {
-                writer.end(edge);
+                writer.terminal_node(edge);
             }
             let activity = format!("a{number}");
             let (from, to) = match edge {
@@ -112,7 +116,7 @@ impl Writer {
     }
 
     /// Adds the start or end node.
-    fn end(&mut self, name: &str) {
+    fn terminal_node(&mut self, name: &str) {
         self.lines.push(match self.format {
             // `end` is a keyword in Mermaid.
             GraphFormat::Mermaid => format!("    {name}_((\"{name}\"))"),

@@ -1,8 +1,8 @@
 //! Selects the events that a path command analyses, and fetches reports on them from a file or a
 //! server.
 
-use super::read::{self, Called, LeftOut};
-use super::report_set::{Found, is_one_report};
+use super::read::{self, ActivityNaming, SkippedEvents};
+use super::report_set::{ReportSet, is_one_report};
 use crate::exit::{CliError, Exit};
 use crate::mapping::MappingArgs;
 use crate::period::TimeArg;
@@ -15,8 +15,8 @@ use sojourn_paths::{Definition, Log, Model, Query, report};
 use sojourn_sdk::Paths;
 use std::path::{Path, PathBuf};
 
-const HEADING: &str = "Path options";
-const WARNINGS: &str = report::key::WARNINGS.name();
+const HELP_HEADING: &str = "Path options";
+const WARNINGS_REPORT: &str = report::key::WARNINGS.name();
 
 /// Flags that select the events to analyse.
 #[derive(Debug, clap::Args)]
@@ -29,63 +29,63 @@ pub(super) struct LogArgs {
     #[arg(value_name = "MORE")]
     more: Vec<PathBuf>,
     /// JSON file with the report configuration, such as columns, goals and funnel steps
-    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    #[arg(long, value_name = "FILE", help_heading = HELP_HEADING)]
     config: Option<PathBuf>,
     /// Use this path definition, given as a file or a published name
-    #[arg(long, value_name = "FILE|NAME", help_heading = HEADING)]
+    #[arg(long, value_name = "FILE|NAME", help_heading = HELP_HEADING)]
     pub definition: Option<String>,
     /// Analyse the stages of this journey instead of signals
-    #[arg(long, value_name = "JOURNEY", conflicts_with_all = ["log", "definition"], help_heading = HEADING)]
+    #[arg(long, value_name = "JOURNEY", conflicts_with_all = ["log", "definition"], help_heading = HELP_HEADING)]
     pub stages_of: Option<String>,
     /// Only executions that started in this version of the journey
-    #[arg(long, value_name = "VERSION", requires = "stages_of", help_heading = HEADING)]
+    #[arg(long, value_name = "VERSION", requires = "stages_of", help_heading = HELP_HEADING)]
     pub journey_version: Option<u32>,
     /// Only the paths of this audience's current members
-    #[arg(long, value_name = "NAME", conflicts_with = "log", help_heading = HEADING)]
+    #[arg(long, value_name = "NAME", conflicts_with = "log", help_heading = HELP_HEADING)]
     pub audience: Option<String>,
     /// Include the emails that customers were sent, as events such as email.sent
-    #[arg(long, conflicts_with_all = ["log", "stages_of"], help_heading = HEADING)]
+    #[arg(long, conflicts_with_all = ["log", "stages_of"], help_heading = HELP_HEADING)]
     pub messages: bool,
     /// Include events within stages: failed actions, manual moves, missed deadlines and goals
-    #[arg(long, requires = "stages_of", help_heading = HEADING)]
+    #[arg(long, requires = "stages_of", help_heading = HELP_HEADING)]
     details: bool,
     /// Define a variable for filters and pivot tables; its value lasts until a signal changes it
-    #[arg(long, value_name = "NAME=EXPRESSION", help_heading = HEADING)]
+    #[arg(long, value_name = "NAME=EXPRESSION", help_heading = HELP_HEADING)]
     variable: Vec<String>,
     /// Ignore this activity; bank.* matches a prefix
-    #[arg(long, value_name = "ACTIVITY", help_heading = HEADING)]
+    #[arg(long, value_name = "ACTIVITY", help_heading = HELP_HEADING)]
     hide: Vec<String>,
     /// Only the signals used by this journey (a file or a published name); `conformance` compares
     /// paths with its transitions
-    #[arg(long, value_name = "FILE|NAME", conflicts_with_all = ["definition", "stages_of"], help_heading = HEADING)]
+    #[arg(long, value_name = "FILE|NAME", conflicts_with_all = ["definition", "stages_of"], help_heading = HELP_HEADING)]
     pub model: Option<String>,
     /// Only customers whose paths meet this JSON condition, such as '{"has": "paid"}'; see
     /// docs/reference/path-reports.md
-    #[arg(long, value_name = "CONDITION", help_heading = HEADING)]
+    #[arg(long, value_name = "CONDITION", help_heading = HELP_HEADING)]
     filter: Vec<String>,
     /// Only paths that start at or after this time, such as 2026-11-21, 2026-11-21T10:00 or 7d; in
     /// --time-zone (default UTC) unless it has an offset
-    #[arg(long, value_name = "TIME", help_heading = HEADING)]
+    #[arg(long, value_name = "TIME", help_heading = HELP_HEADING)]
     since: Option<String>,
     /// Only paths that start before this date or time
-    #[arg(long, value_name = "TIME", help_heading = HEADING)]
+    #[arg(long, value_name = "TIME", help_heading = HELP_HEADING)]
     until: Option<String>,
     /// Ignore events before this date or time
-    #[arg(long, value_name = "TIME", help_heading = HEADING)]
+    #[arg(long, value_name = "TIME", help_heading = HELP_HEADING)]
     events_since: Option<String>,
     /// Ignore events at or after this date or time
-    #[arg(long, value_name = "TIME", help_heading = HEADING)]
+    #[arg(long, value_name = "TIME", help_heading = HELP_HEADING)]
     events_until: Option<String>,
     /// Judge unfinished paths and periods at this time, or `now` [default: the time of the last
     /// event]
-    #[arg(long, value_name = "TIME", help_heading = HEADING)]
+    #[arg(long, value_name = "TIME", help_heading = HELP_HEADING)]
     as_of: Option<String>,
     /// Count this activity as a conversion, instead of the configured goals
-    #[arg(long, value_name = "ACTIVITY", help_heading = HEADING)]
+    #[arg(long, value_name = "ACTIVITY", help_heading = HELP_HEADING)]
     goal: Vec<String>,
     /// Sum and average this variable or property, such as event.amount, in the totals, pivot and
     /// attribution reports
-    #[arg(long, value_name = "PROPERTY", help_heading = HEADING)]
+    #[arg(long, value_name = "PROPERTY", help_heading = HELP_HEADING)]
     measure: Option<String>,
     #[command(flatten)]
     mapping: MappingArgs,
@@ -93,7 +93,7 @@ pub(super) struct LogArgs {
 
 /// How a configuration shows times that are relative to now.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Ages {
+pub(super) enum RelativeTimes {
     /// As points in time, which reports need.
     Resolved,
     /// As typed, so that repeating a command gives the same configuration.
@@ -101,7 +101,7 @@ pub(super) enum Ages {
 }
 
 /// Which reports a command needs.
-pub(super) struct Wanted<'a> {
+pub(super) struct ReportSelection<'a> {
     pub names: &'a str,
     /// Overrides the configured number of variants to list.
     pub top: Option<usize>,
@@ -109,29 +109,29 @@ pub(super) struct Wanted<'a> {
     pub cases: Option<usize>,
 }
 
-impl<'a> Wanted<'a> {
-    pub fn of(names: &'a str) -> Wanted<'a> {
-        Wanted { names, top: None, cases: None }
+impl<'a> ReportSelection<'a> {
+    pub fn new(names: &'a str) -> ReportSelection<'a> {
+        ReportSelection { names, top: None, cases: None }
     }
 }
 
-fn query(config: Value) -> Result<Query, CliError> {
-    serde_json::from_value(config).map_err(|e| invalid(&e))
+fn parse_query(config: Value) -> Result<Query, CliError> {
+    serde_json::from_value(config).map_err(|e| invalid_config(&e))
 }
 
 /// An event log loaded from a file for a query.
-pub(super) struct Opened {
+pub(super) struct LoadedLog {
     pub log: Log,
     pub query: Query,
-    left_out: LeftOut,
+    left_out: SkippedEvents,
 }
 
 impl LogArgs {
     /// Returns the configuration file with the flags applied. `ages` controls whether times such as
     /// `7d` and `now` are resolved.
-    pub fn config(&self, ages: Ages) -> Result<Value, CliError> {
+    pub fn config(&self, ages: RelativeTimes) -> Result<Value, CliError> {
         let mut config = match &self.config {
-            Some(path) => config(path)?,
+            Some(path) => read_config(path)?,
             None => Value::Object(Map::new()),
         };
 
@@ -153,7 +153,7 @@ impl LogArgs {
 
         if !self.hide.is_empty() {
             let hidden = self.hide.iter().map(|name| json!(name));
-            config["hide"] = many(config["hide"].take()).chain(hidden).collect();
+            config["hide"] = iter_one_or_many(config["hide"].take()).chain(hidden).collect();
         }
         if !self.goal.is_empty() {
             config["goals"] = json!(self.goal);
@@ -166,18 +166,18 @@ impl LogArgs {
         if self.filter.is_empty() && self.since.is_none() && self.until.is_none() {
             return Ok(config);
         }
-        let mut filters: Vec<Value> = many(config["filter"].take()).collect();
-        filters.extend(conditions("--filter", &self.filter)?);
+        let mut filters: Vec<Value> = iter_one_or_many(config["filter"].take()).collect();
+        filters.extend(parse_conditions("--filter", &self.filter)?);
         if self.since.is_some() || self.until.is_some() {
-            let from = self.time("--since", self.since.as_deref(), ages)?;
-            let to = self.time("--until", self.until.as_deref(), ages)?;
+            let from = self.parse_time_flag("--since", self.since.as_deref(), ages)?;
+            let to = self.parse_time_flag("--until", self.until.as_deref(), ages)?;
             filters.push(json!({ "begun": { "from": from, "to": to } }));
         }
         config["filter"] = filters.into();
         Ok(config)
     }
 
-    fn add_times(&self, config: &mut Value, ages: Ages) -> Result<(), CliError> {
+    fn add_times(&self, config: &mut Value, ages: RelativeTimes) -> Result<(), CliError> {
         // The report uses the file's time zone, unless the configuration sets its own.
         let file_zone = self.mapping.mapping()?.zone;
         let zone = file_zone.as_ref().and_then(|zone| zone.iana_name());
@@ -189,13 +189,13 @@ impl LogArgs {
             ("from", "--events-since", &self.events_since),
             ("to", "--events-until", &self.events_until),
         ] {
-            if let Some(time) = self.time(flag, text.as_deref(), ages)?
+            if let Some(time) = self.parse_time_flag(flag, text.as_deref(), ages)?
                 && let Value::Null | Value::Object(_) = config["during"]
             {
                 config["during"][key] = json!(time);
             }
         }
-        if let Some(time) = self.time("--as-of", self.as_of.as_deref(), ages)? {
+        if let Some(time) = self.parse_time_flag("--as-of", self.as_of.as_deref(), ages)? {
             config["as_of"] = time.into();
         }
         Ok(())
@@ -203,33 +203,40 @@ impl LogArgs {
 
     /// A time flag as the configuration takes it. Local times stay as they are, because the report
     /// chooses the zone.
-    fn time(&self, flag: &str, text: Option<&str>, ages: Ages) -> Result<Option<String>, CliError> {
+    fn parse_time_flag(
+        &self,
+        flag: &str,
+        text: Option<&str>,
+        ages: RelativeTimes,
+    ) -> Result<Option<String>, CliError> {
         let Some(text) = text else {
             return Ok(None);
         };
         match text.parse() {
-            Ok(TimeArg::Relative(time)) if ages == Ages::Resolved => Ok(Some(time.to_string())),
+            Ok(TimeArg::Relative(time)) if ages == RelativeTimes::Resolved => {
+                Ok(Some(time.to_string()))
+            }
             Ok(_) => Ok(Some(text.to_owned())),
             // Reports also accept a local time that is followed by the name of a zone.
             Err(_) if text.parse::<jiff::civil::DateTime>().is_ok() => Ok(Some(text.to_owned())),
             // Use the same exit code as for any other invalid configuration: 2 with a file, and 1
             // with a server.
             Err(why) if self.log.is_some() => Err(CliError::usage(format!("{flag}: {why}"))),
-            Err(why) => Err(CliError::no(format!("{flag}: {why}"))),
+            Err(why) => Err(CliError::failure(format!("{flag}: {why}"))),
         }
     }
 
     /// The noun for a report's cases. It is "paths" with a definition or journey, since one
     /// customer can then have several.
-    pub fn noun(&self) -> &'static str {
+    pub fn case_noun(&self) -> &'static str {
         if self.definition.is_some() || self.stages_of.is_some() { "paths" } else { "customers" }
     }
 
     /// Returns the report configuration, including the process model that `--model` names.
-    pub async fn asked(&self, global: &GlobalOpts) -> Result<Value, CliError> {
-        let mut config = self.config(Ages::Resolved)?;
+    pub async fn config_with_model(&self, global: &GlobalOpts) -> Result<Value, CliError> {
+        let mut config = self.config(RelativeTimes::Resolved)?;
         if let Some(name) = &self.model {
-            config["model"] = json!(model(name, global).await?);
+            config["model"] = json!(load_model(name, global).await?);
         }
         Ok(config)
     }
@@ -239,9 +246,9 @@ impl LogArgs {
         &self,
         path: &Path,
         config: Value,
-        called: Called,
+        called: ActivityNaming,
         output: &mut Output,
-    ) -> Result<Opened, CliError> {
+    ) -> Result<LoadedLog, CliError> {
         let (mut opened, definition) = self.read(path, config, called, output)?;
         if let Some(definition) = definition {
             let definition = definition.for_query(&opened.query, report::key::VARIANTS.name());
@@ -255,28 +262,28 @@ impl LogArgs {
         &self,
         path: &Path,
         config: Value,
-        called: Called,
+        called: ActivityNaming,
         output: &mut Output,
-    ) -> Result<(Opened, Option<Definition>), CliError> {
-        let query = query(config)?;
+    ) -> Result<(LoadedLog, Option<Definition>), CliError> {
+        let query = parse_query(config)?;
         let definition = match &self.definition {
             Some(name) if !Path::new(name).is_file() => {
                 return Err(CliError::usage(format!("there is no file {name}")));
             }
             Some(name) => {
-                let text = text_of(Path::new(name))?;
+                let text = read_text_file(Path::new(name))?;
                 let read = Definition::read(&text);
                 Some(read.map_err(|e| CliError::usage(format!("{name}: {e}")))?)
             }
             None => None,
         };
 
-        let query = definition.iter().fold(query, |query, d| d.asked(query));
+        let query = definition.iter().fold(query, |query, d| d.apply_defaults(query));
         let asked = definition
             .as_ref()
             .map(|definition| {
                 let conditions = Conditions::read(definition.conditions());
-                conditions.map(|conditions| read::Asked { definition, conditions })
+                conditions.map(|conditions| read::StageConditions { definition, conditions })
             })
             .transpose()
             .map_err(|why| {
@@ -287,31 +294,31 @@ impl LogArgs {
 
         let files = [&[path.to_owned()], &self.more[..]].concat();
         let (log, left_out) =
-            read::log(&files, &query, &self.mapping, called, asked.as_ref(), output)?;
-        let opened = Opened { log, query, left_out };
+            read::read_log(&files, &query, &self.mapping, called, asked.as_ref(), output)?;
+        let opened = LoadedLog { log, query, left_out };
         Ok((opened, definition))
     }
 
     /// Gets reports on the file or from the server, and prints their warnings.
     pub async fn reports(
         &self,
-        wanted: Wanted<'_>,
+        wanted: ReportSelection<'_>,
         global: &GlobalOpts,
         output: &mut Output,
-    ) -> Result<Found, CliError> {
-        let config = self.asked(global).await?;
-        self.reports_on(config, wanted, global, output).await
+    ) -> Result<ReportSet, CliError> {
+        let config = self.config_with_model(global).await?;
+        self.reports_with_config(config, wanted, global, output).await
     }
 
     /// Like [`LogArgs::reports`], for a command that adds to the configuration.
-    pub async fn reports_on(
+    pub async fn reports_with_config(
         &self,
         config: Value,
-        wanted: Wanted<'_>,
+        wanted: ReportSelection<'_>,
         global: &GlobalOpts,
         output: &mut Output,
-    ) -> Result<Found, CliError> {
-        let found = Found(self.fetch(config, wanted, global, output).await?);
+    ) -> Result<ReportSet, CliError> {
+        let found = ReportSet(self.fetch(config, wanted, global, output).await?);
         for warning in found.warnings()? {
             output.talk(format_args!("warning: {}", warning.message));
         }
@@ -322,7 +329,7 @@ impl LogArgs {
     async fn fetch(
         &self,
         mut config: Value,
-        wanted: Wanted<'_>,
+        wanted: ReportSelection<'_>,
         global: &GlobalOpts,
         output: &mut Output,
     ) -> Result<Value, CliError> {
@@ -340,7 +347,7 @@ impl LogArgs {
                 .as_deref()
                 .map(Path::new)
                 .filter(|path| path.is_file())
-                .map(text_of)
+                .map(read_text_file)
                 .transpose()?;
             let paths = match (&text, &self.definition, &self.stages_of) {
                 (Some(text), ..) => Paths::OfText(text),
@@ -350,26 +357,28 @@ impl LogArgs {
                 }
                 (None, None, None) => Paths::All,
             };
-            return of_server(names, &config, paths, self, global, output).await;
+            return fetch_from_server(names, &config, paths, self, global, output).await;
         };
 
         let called = match (&self.definition, &self.model) {
-            (Some(_), _) => Called::Types,
-            (None, Some(_)) => Called::Titles,
-            (None, None) => Called::Texts,
+            (Some(_), _) => ActivityNaming::Types,
+            (None, Some(_)) => ActivityNaming::Titles,
+            (None, None) => ActivityNaming::Texts,
         };
         let (opened, definition) = self.read(path, config, called, output)?;
 
-        let asked = format!("{names},{WARNINGS}");
+        let asked = format!("{names},{WARNINGS_REPORT}");
         let log = &opened.log;
         let query = &opened.query;
         let result = match &definition {
             Some(definition) => {
-                report::make_with_definition(&asked, definition, query, |needed| needed.view(log))
+                report::compute_with_definition(&asked, definition, query, |needed| {
+                    needed.view(log)
+                })
             }
-            None => report::make(&asked, log, query),
+            None => report::compute(&asked, log, query),
         };
-        let mut found = result.map_err(|e| invalid(&e))?;
+        let mut found = result.map_err(|e| invalid_config(&e))?;
 
         if names == "all" && !opened.left_out.is_empty() {
             found["left_out"] = opened.left_out.json();
@@ -378,12 +387,12 @@ impl LogArgs {
     }
 }
 
-pub(super) fn invalid(why: &dyn std::fmt::Display) -> CliError {
+pub(super) fn invalid_config(why: &dyn std::fmt::Display) -> CliError {
     CliError::usage(format!("the configuration is not valid: {why}"))
 }
 
 /// Converts a flag's conditions to JSON.
-pub(super) fn conditions(flag: &str, texts: &[String]) -> Result<Vec<Value>, CliError> {
+pub(super) fn parse_conditions(flag: &str, texts: &[String]) -> Result<Vec<Value>, CliError> {
     let read = texts.iter().map(|text| {
         serde_json::from_str(text).map_err(|e| {
             CliError::usage(format!(
@@ -395,7 +404,7 @@ pub(super) fn conditions(flag: &str, texts: &[String]) -> Result<Vec<Value>, Cli
 }
 
 /// Iterates over a setting that is either one value or a list.
-fn many(value: Value) -> impl Iterator<Item = Value> {
+fn iter_one_or_many(value: Value) -> impl Iterator<Item = Value> {
     let all = match value {
         Value::Null => Vec::new(),
         Value::Array(all) => all,
@@ -404,29 +413,29 @@ fn many(value: Value) -> impl Iterator<Item = Value> {
     all.into_iter()
 }
 
-fn text_of(path: &Path) -> Result<String, CliError> {
+fn read_text_file(path: &Path) -> Result<String, CliError> {
     sojourn_formats::read_text(path)
         .map_err(|e| CliError::usage(format!("{}: {e}", path.display())))
 }
 
 /// Builds a model from the transitions of a journey, in a file or on the server.
-async fn model(name: &str, global: &GlobalOpts) -> Result<Model, CliError> {
+async fn load_model(name: &str, global: &GlobalOpts) -> Result<Model, CliError> {
     let path = Path::new(name);
     let text = if path.is_file() {
-        text_of(path)?
+        read_text_file(path)?
     } else {
         let client = global.client().await?;
-        client.journey(name, None).await.map_err(CliError::reading)?.text
+        client.journey(name, None).await.map_err(CliError::from_query)?.text
     };
     let checked = Journey::compile_published(&text).map_err(|problems| {
         let first = problems.first().map(ToString::to_string);
-        CliError::no(format!("{name}: {}", first.unwrap_or_default()))
+        CliError::failure(format!("{name}: {}", first.unwrap_or_default()))
     })?;
-    let order = conformance::order(&checked.compiled);
-    Ok(Model::open(order.starts, order.follows, order.kinds))
+    let order = conformance::expected_order(&checked.compiled);
+    Ok(Model::open_ended(order.starts, order.follows, order.kinds))
 }
 
-async fn of_server(
+async fn fetch_from_server(
     names: &str,
     config: &Value,
     paths: Paths<'_>,
@@ -436,7 +445,7 @@ async fn of_server(
 ) -> Result<Value, CliError> {
     let client = global.client().await?;
     let config = config.to_string();
-    let mut asked = format!("{names},{WARNINGS}");
+    let mut asked = format!("{names},{WARNINGS_REPORT}");
     let audience = args.audience.as_deref();
     let mut answer = if args.messages {
         Box::pin(client.path_report_with_messages(&asked, &config, paths, audience)).await
@@ -445,14 +454,16 @@ async fn of_server(
     };
 
     // Older servers have no `warnings` report, so retry without it.
-    if answer.as_ref().is_err_and(|e| sojourn_proto::legacy::lacks_report(&e.to_string(), WARNINGS))
+    if answer
+        .as_ref()
+        .is_err_and(|e| sojourn_proto::legacy::lacks_report(&e.to_string(), WARNINGS_REPORT))
     {
         asked = names.to_owned();
         answer = client.path_report_within(&asked, &config, paths, audience).await;
     }
-    let answer = answer.map_err(CliError::reading)?;
+    let answer = answer.map_err(CliError::from_query)?;
 
-    output.missing(&answer.missing_shards);
+    output.warn_missing_shards(&answer.missing_shards);
     if answer.dropped > 0 {
         output.talk(format_args!(
             "{} events are left out, because only each customer's newest are kept",
@@ -467,7 +478,7 @@ async fn of_server(
 }
 
 /// Reads a configuration, which is either the whole file or its `config` key.
-fn config(path: &Path) -> Result<Value, CliError> {
+fn read_config(path: &Path) -> Result<Value, CliError> {
     let to_error = |why: &dyn std::fmt::Display| {
         CliError::usage(format!("the configuration {}: {why}", path.display()))
     };

@@ -1,6 +1,6 @@
 //! `path overview`: prints the main reports as tables.
 
-use super::report_set::Found;
+use super::report_set::ReportSet;
 use crate::exit::CliError;
 use crate::show::{count, decimal, span};
 use crate::table::{Align, Table};
@@ -9,13 +9,13 @@ use sojourn_paths::report::types::{Bottlenecks, Dropoff, Variants, Wait};
 use std::collections::BTreeMap;
 
 /// The most activities to show of each path.
-const STEPS: usize = 12;
+const MAX_STEPS_SHOWN: usize = 12;
 
 /// The reports that the overview is made from.
-pub(super) const REPORTS: &str = "summary,throughput,variants,bottlenecks,dropoff";
+pub(super) const REQUIRED_REPORTS: &str = "summary,throughput,variants,bottlenecks,dropoff";
 
 /// Formats a summary, followed by the `top` paths, bottlenecks and drop-off points.
-pub(super) fn text(found: &Found, top: usize) -> Result<String, CliError> {
+pub(super) fn text(found: &ReportSet, top: usize) -> Result<String, CliError> {
     let summary = found.read(&key::SUMMARY)?;
     let time = found.read(&key::THROUGHPUT)?;
     if summary.cases == 0 {
@@ -36,9 +36,9 @@ pub(super) fn text(found: &Found, top: usize) -> Result<String, CliError> {
     );
 
     let tables = [
-        paths(found.read(&key::VARIANTS)?),
-        waits(found.read(&key::BOTTLENECKS)?, top),
-        ends(found.read(&key::DROPOFF)?, summary.cases, top),
+        variants_table(found.read(&key::VARIANTS)?),
+        bottlenecks_table(found.read(&key::BOTTLENECKS)?, top),
+        dropoff_table(found.read(&key::DROPOFF)?, summary.cases, top),
     ];
     for table in tables.into_iter().filter(|table| !table.is_empty()) {
         text.push_str(&format!("\n{table}\n"));
@@ -47,7 +47,7 @@ pub(super) fn text(found: &Found, top: usize) -> Result<String, CliError> {
     Ok(text)
 }
 
-fn paths(variants: Variants) -> Table {
+fn variants_table(variants: Variants) -> Table {
     let mut table = Table::new(&[
         ("cases", Align::Right),
         ("together", Align::Right),
@@ -56,8 +56,8 @@ fn paths(variants: Variants) -> Table {
     ]);
     for variant in variants.top {
         let mut steps = variant.path;
-        if steps.len() > STEPS {
-            let more = steps.split_off(STEPS).len();
+        if steps.len() > MAX_STEPS_SHOWN {
+            let more = steps.split_off(MAX_STEPS_SHOWN).len();
             steps.push(format!("{more} more"));
         }
         table.row([
@@ -70,7 +70,7 @@ fn paths(variants: Variants) -> Table {
     table
 }
 
-fn waits(bottlenecks: Bottlenecks, top: usize) -> Table {
+fn bottlenecks_table(bottlenecks: Bottlenecks, top: usize) -> Table {
     let mut table = Table::new(&[
         ("total wait", Align::Right),
         ("on average", Align::Right),
@@ -84,7 +84,7 @@ fn waits(bottlenecks: Bottlenecks, top: usize) -> Table {
     table
 }
 
-fn ends(dropoff: BTreeMap<String, Dropoff>, cases: u64, top: usize) -> Table {
+fn dropoff_table(dropoff: BTreeMap<String, Dropoff>, cases: u64, top: usize) -> Table {
     let mut ends: Vec<_> = dropoff.into_iter().filter(|(_, row)| row.ends > 0).collect();
     ends.sort_by(|a, b| b.1.ends.cmp(&a.1.ends).then_with(|| a.0.cmp(&b.0)));
     let has_progress = ends.iter().any(|(_, row)| row.in_progress.is_some());

@@ -2,7 +2,7 @@
 //! based on, which prevents lost updates.
 
 use crate::exit::CliError;
-use crate::journey::draft::named;
+use crate::journey::draft::find_key_value;
 use crate::table::{Align, Table};
 use crate::{ActorArgs, GlobalOpts, Output, json, show};
 use serde_json::{Value, json};
@@ -32,12 +32,12 @@ pub(super) async fn put(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let to_error =
-        |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.file.display()));
+        |e: &dyn std::fmt::Display| CliError::failure(format!("{}: {e}", args.file.display()));
     let text = sojourn_formats::read_text(&args.file).map_err(|e| to_error(&e))?;
     if text.trim().is_empty() {
         return Err(to_error(&"it is empty"));
     }
-    let Some(name) = args.name.clone().or_else(|| named("paths:", &text)) else {
+    let Some(name) = args.name.clone().or_else(|| find_key_value("paths:", &text)) else {
         return Err(CliError::usage(format!(
             "{}: no line `paths: NAME` was found; name the path definition with --name NAME",
             args.file.display()
@@ -54,24 +54,24 @@ pub(super) async fn put(
     match (response.saved, response.draft) {
         (true, Some(draft)) => {
             if !output.json() {
-                output.data(described(&draft));
+                output.data(describe_draft(&draft));
             }
             Ok(())
         }
-        (_, Some(now)) => Err(CliError::no(format!(
+        (_, Some(now)) => Err(CliError::failure(format!(
             "not saved: {}. Merge its changes (`sojourn path show {name} --draft`), then save with --revision {}",
-            described(&now),
+            describe_draft(&now),
             now.revision
         ))),
-        (_, None) => Err(CliError::no(
+        (_, None) => Err(CliError::failure(
             "not saved: the draft has since been deleted; save it again without --revision",
         )),
     }
 }
 
 pub(super) async fn get(client: &Client, name: &str) -> Result<DefinitionDraft, CliError> {
-    let draft = client.paths_draft(name).await.map_err(CliError::reading)?;
-    draft.ok_or_else(|| CliError::no(format!("path definition {name} has no draft")))
+    let draft = client.paths_draft(name).await.map_err(CliError::from_query)?;
+    draft.ok_or_else(|| CliError::failure(format!("path definition {name} has no draft")))
 }
 
 /// Deletes a draft, unless someone has saved a newer revision.
@@ -83,9 +83,9 @@ pub(super) async fn delete(
     let deleted = client.put_paths_draft(&draft.name, "", draft.revision, actor);
     match deleted.await? {
         answer if answer.saved => Ok(()),
-        answer => Err(CliError::no(format!(
+        answer => Err(CliError::failure(format!(
             "the draft is kept: {}",
-            described(&answer.draft.unwrap_or_default())
+            describe_draft(&answer.draft.unwrap_or_default())
         ))),
     }
 }
@@ -96,7 +96,7 @@ pub(super) fn print(draft: &DefinitionDraft, output: &mut Output) {
         value["text"] = draft.text.clone().into();
         output.value(&value);
     } else {
-        output.talk(described(draft));
+        output.talk(describe_draft(draft));
         output.data(draft.text.trim_end());
     }
 }
@@ -127,7 +127,7 @@ pub(super) fn list(drafts: &[DefinitionDraft], output: &mut Output) {
     }
 }
 
-fn described(draft: &DefinitionDraft) -> String {
+fn describe_draft(draft: &DefinitionDraft) -> String {
     let by = match draft.actor.as_str() {
         "" => "somebody",
         actor => actor,

@@ -1,17 +1,17 @@
 //! Loads a file into an in-memory event log, using the readers of `signal import` but keeping the
 //! original activity names.
 
-use super::log_args::invalid;
+use super::log_args::invalid_config;
 use crate::Output;
 use crate::exit::CliError;
 use crate::mapping::MappingArgs;
-use crate::simulate::unchecked;
+use crate::simulate::convert_unvalidated;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 use sojourn_formats::{Course, Format, ReadSettings, Reader, Row, RowError, Spool, TypeNames};
-use sojourn_journey::reports::marks::{Conditions, Sources};
+use sojourn_journey::reports::marks::{Conditions, VariableSources};
 use sojourn_paths::{Definition, Event, Log, LogBuilder, Property, Query};
 use sojourn_sdk::{Identifier, Signal};
 use std::collections::{BTreeMap, HashSet};
@@ -19,16 +19,16 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 /// The conventional column names of tables converted from XES.
-const CASE: &str = "case:concept:name";
-const ACTIVITY: &str = "concept:name";
-const TIME: &str = "time:timestamp";
-const LIFECYCLE: &str = "lifecycle:transition";
+const CASE_COLUMN: &str = "case:concept:name";
+const ACTIVITY_COLUMN: &str = "concept:name";
+const TIME_COLUMN: &str = "time:timestamp";
+const LIFECYCLE_COLUMN: &str = "lifecycle:transition";
 
 /// The skipped events, grouped by reason.
 #[derive(Default)]
-pub(super) struct LeftOut(Vec<Reason>);
+pub(super) struct SkippedEvents(Vec<SkipReason>);
 
-struct Reason {
+struct SkipReason {
     column: String,
     /// The message without the values that it quotes.
     cause: String,
@@ -37,13 +37,13 @@ struct Reason {
     events: u64,
 }
 
-impl LeftOut {
+impl SkippedEvents {
     pub fn add(&mut self, error: RowError, line: u64) {
-        let cause = cause(&error.message);
-        let is_same = |r: &&mut Reason| r.column == error.column && r.cause == cause;
+        let cause = generalize_message(&error.message);
+        let is_same = |r: &&mut SkipReason| r.column == error.column && r.cause == cause;
         match self.0.iter_mut().find(is_same) {
             Some(reason) => reason.events += 1,
-            None => self.0.push(Reason {
+            None => self.0.push(SkipReason {
                 example: error.to_string(),
                 column: error.column,
                 cause,
@@ -65,7 +65,7 @@ impl LeftOut {
     }
 
     /// Prints one warning per reason. `what` is the noun for the skipped items, such as `row`.
-    pub fn tell(&self, what: &str, output: &mut Output) {
+    pub fn print_warnings(&self, what: &str, output: &mut Output) {
         for reason in &self.0 {
             output.talk(format_args!(
                 "warning: {} left out, the first on line {}: {}",
@@ -82,8 +82,8 @@ impl LeftOut {
 
 /// The first words of a message, without the value that it quotes and without numbers, so that rows
 /// which fail for the same reason have the same cause.
-fn cause(message: &str) -> String {
-    const WORDS: usize = 6;
+fn generalize_message(message: &str) -> String {
+    const MAX_CAUSE_WORDS: usize = 6;
     let mut rest = String::new();
     let mut quoted = false;
     let mut escaped = false;
@@ -96,18 +96,18 @@ fn cause(message: &str) -> String {
             _ => {}
         }
     }
-    rest.split_whitespace().take(WORDS).collect::<Vec<_>>().join(" ")
+    rest.split_whitespace().take(MAX_CAUSE_WORDS).collect::<Vec<_>>().join(" ")
 }
 
 /// The signal data that a definition needs.
-pub(super) struct Asked<'a> {
+pub(super) struct StageConditions<'a> {
     pub definition: &'a Definition,
     pub conditions: Conditions,
 }
 
 /// How activities are named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Called {
+pub(super) enum ActivityNaming {
     /// By their names in the file.
     Texts,
     /// By signal type, as in journeys. Queries may also use the file's names.
@@ -117,18 +117,18 @@ pub(super) enum Called {
 }
 
 /// Reads the events of the files that the query is about.
-pub(super) fn log(
+pub(super) fn read_log(
     files: &[PathBuf],
     query: &Query,
     flags: &MappingArgs,
-    called: Called,
-    asked: Option<&Asked<'_>>,
+    called: ActivityNaming,
+    asked: Option<&StageConditions<'_>>,
     output: &mut Output,
-) -> Result<(Log, LeftOut), CliError> {
-    let keys = Keys::new(query);
+) -> Result<(Log, SkippedEvents), CliError> {
+    let keys = EventKeys::new(query);
     let properties = properties(query)?;
-    let sources = Sources::read(properties.iter().map(|(name, text)| (&**name, &**text)))
-        .map_err(|why| invalid(&why))?;
+    let sources = VariableSources::read(properties.iter().map(|(name, text)| (&**name, &**text)))
+        .map_err(|why| invalid_config(&why))?;
 
     let mut inputs = Vec::new();
     for path in files {
@@ -137,7 +137,7 @@ pub(super) fn log(
             // Conditions and properties may read any field, so keep all data that the flags select.
             mapping.data = flags.mapping()?.data;
         }
-        mapping.keep_types = called == Called::Texts;
+        mapping.keep_types = called == ActivityNaming::Texts;
         // With several files, rows need IDs for deduplication: exports often overlap, and a server
         // would count shared rows once.
         mapping.without_ids = files.len() == 1;
@@ -152,10 +152,14 @@ pub(super) fn log(
             Some(_) => LogBuilder::with_start(),
             None => LogBuilder::default(),
         };
-        log.variables(properties.iter().map(|(name, _)| name.clone()));
-        Loaded { log, left_out: LeftOut::default(), ids: has_ids.then(Ids::default) }
+        log.declare_event_properties(properties.iter().map(|(name, _)| name.clone()));
+        PartialLog {
+            log,
+            left_out: SkippedEvents::default(),
+            ids: has_ids.then(DuplicateDetector::default),
+        }
     };
-    let add = |loaded: &mut Loaded, row: Row| {
+    let add = |loaded: &mut PartialLog, row: Row| {
         if let Some(ids) = &mut loaded.ids
             && let Ok(signal) = &row.signal
             && !ids.is_new(signal)
@@ -165,7 +169,7 @@ pub(super) fn log(
         let added = row.signal.and_then(|signal| {
             let is_added = keys.add(&signal, asked, &mut loaded.log)?;
             if !properties.is_empty() {
-                set(&signal, is_added, &sources, &mut loaded.log)?;
+                record_properties(&signal, is_added, &sources, &mut loaded.log)?;
             }
             Ok(())
         });
@@ -178,7 +182,7 @@ pub(super) fn log(
     let mut course = Course::default();
     let mut titles = BTreeMap::new();
     for (path, mapping) in &inputs {
-        let reader = each_row(path, mapping, |row| {
+        let reader = for_each_row(path, mapping, |row| {
             if let Ok(signal) = &row.signal {
                 course.see(signal);
             }
@@ -198,9 +202,9 @@ pub(super) fn log(
             loaded = start();
             let mut spool = Spool::new(true);
             for (path, mapping) in &inputs {
-                each_row(path, mapping, |row| spool.push(0, &row))?;
+                for_each_row(path, mapping, |row| spool.push(0, &row))?;
             }
-            let to_error = |e: io::Error| CliError::no(e.to_string());
+            let to_error = |e: io::Error| CliError::failure(e.to_string());
             let mut rows = spool.rows().map_err(to_error)?;
             while let Some(next) = rows.next_row().map_err(to_error)? {
                 add(&mut loaded, next.row);
@@ -213,20 +217,20 @@ pub(super) fn log(
         }
     }
 
-    let Loaded { mut log, left_out, ids } = loaded;
-    left_out.tell("event", output);
-    tell_repeated(ids.map_or(0, |ids| ids.repeated), output);
+    let PartialLog { mut log, left_out, ids } = loaded;
+    left_out.print_warnings("event", output);
+    warn_duplicate_rows(ids.map_or(0, |ids| ids.repeated), output);
 
-    log.titles(titles.iter().map(|(kind, title)| (kind.as_str(), title.as_str())));
-    if called == Called::Titles {
+    log.set_titles(titles.iter().map(|(kind, title)| (kind.as_str(), title.as_str())));
+    if called == ActivityNaming::Titles {
         log.show_titles();
     }
     let log = log.build();
-    if log.events() == 0 {
+    if log.event_count() == 0 {
         let names: Vec<String> = files.iter().map(|path| path.display().to_string()).collect();
-        return Err(CliError::no(format!("{}: it has no valid events", names.join(", "))));
+        return Err(CliError::failure(format!("{}: it has no valid events", names.join(", "))));
     }
-    Ok((sojourn_paths::report::excluding(&log, &query.exclude), left_out))
+    Ok((sojourn_paths::report::apply_exclusions(&log, &query.exclude), left_out))
 }
 
 /// Gives each activity the same signal type in all files.
@@ -251,7 +255,7 @@ fn properties(query: &Query) -> Result<Vec<(String, String)>, CliError> {
             Property::Event(_) => Some(property.to_string()),
             Property::Variable(name) => query.variables.get(name).cloned(),
             Property::Customer(_) | Property::Group { .. } => {
-                return Err(invalid(&format_args!(
+                return Err(invalid_config(&format_args!(
                     "only a server knows {property}; for a file, use event.COLUMN or a variable"
                 )));
             }
@@ -262,7 +266,7 @@ fn properties(query: &Query) -> Result<Vec<(String, String)>, CliError> {
 }
 
 /// Reports the rows that were dropped because of their IDs.
-pub(super) fn tell_repeated(rows: u64, output: &mut Output) {
+pub(super) fn warn_duplicate_rows(rows: u64, output: &mut Output) {
     let rows = match rows {
         0 => return,
         1 => "1 row repeats".to_owned(),
@@ -274,19 +278,20 @@ pub(super) fn tell_repeated(rows: u64, output: &mut Output) {
 }
 
 /// A log that is being read.
-struct Loaded {
+struct PartialLog {
     log: LogBuilder,
-    left_out: LeftOut,
-    ids: Option<Ids>,
+    left_out: SkippedEvents,
+    ids: Option<DuplicateDetector>,
 }
 
 /// Reads a file to its end, and returns the reader for its notes and titles.
-fn each_row(
+fn for_each_row(
     path: &Path,
     mapping: &ReadSettings,
     mut take: impl FnMut(Row) -> io::Result<()>,
 ) -> Result<Reader, CliError> {
-    let to_error = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", path.display()));
+    let to_error =
+        |e: &dyn std::fmt::Display| CliError::failure(format!("{}: {e}", path.display()));
     let mut reader = mapping.open(path)?;
     while let Some(row) = reader.next_row().map_err(|e| to_error(&e))? {
         take(row).map_err(|e| to_error(&e))?;
@@ -296,18 +301,19 @@ fn each_row(
 
 /// Records a signal's properties. If it was not added as an event, they still change the variables
 /// of later events.
-fn set(
+fn record_properties(
     signal: &Signal,
     is_added: bool,
-    sources: &Sources,
+    sources: &VariableSources,
     log: &mut LogBuilder,
 ) -> Result<(), RowError> {
     let identifiers = signal.identifiers();
     let (Some(case), Some(time)) = (identifiers.first(), signal.happened()) else {
         return Ok(());
     };
-    let set = if is_added { LogBuilder::set } else { LogBuilder::set_between };
-    for (variable, text) in sources.of(&unchecked(signal)?).iter().enumerate() {
+    let set =
+        if is_added { LogBuilder::set_event_value } else { LogBuilder::set_omitted_event_value };
+    for (variable, text) in sources.values_of(&convert_unvalidated(signal)?).iter().enumerate() {
         if !text.is_empty() {
             set(log, &case.value, time.as_microsecond(), variable, text);
         }
@@ -317,12 +323,12 @@ fn set(
 
 /// Detects repeated event IDs, which a server would deduplicate too.
 #[derive(Default)]
-struct Ids {
+struct DuplicateDetector {
     seen: HashSet<[u8; 16]>,
     repeated: u64,
 }
 
-impl Ids {
+impl DuplicateDetector {
     fn is_new(&mut self, signal: &Signal) -> bool {
         let mut hash = Sha256::new();
         for customer in signal.identifiers().iter().take(1) {
@@ -341,7 +347,7 @@ impl Ids {
 }
 
 /// The keys to read from each event's data, and how to name its activity.
-struct Keys<'a> {
+struct EventKeys<'a> {
     start: Option<&'a str>,
     /// The lifecycle key and, optionally, the only transition to keep.
     lifecycle: Option<(&'a str, Option<String>)>,
@@ -349,12 +355,12 @@ struct Keys<'a> {
     suffix: bool,
 }
 
-impl<'a> Keys<'a> {
-    fn new(query: &'a Query) -> Keys<'a> {
+impl<'a> EventKeys<'a> {
+    fn new(query: &'a Query) -> EventKeys<'a> {
         let wanted = query.lifecycle.as_ref().map(|one| one.to_lowercase());
-        let key = query.columns.lifecycle.as_deref().unwrap_or(LIFECYCLE);
+        let key = query.columns.lifecycle.as_deref().unwrap_or(LIFECYCLE_COLUMN);
         let start = query.columns.start.as_deref();
-        Keys {
+        EventKeys {
             start: start.or(query.start_key.as_deref()),
             lifecycle: (wanted.is_some() || query.suffix_lifecycle).then_some((key, wanted)),
             prefixes: &query.act_prefix,
@@ -367,7 +373,7 @@ impl<'a> Keys<'a> {
     fn add(
         &self,
         signal: &Signal,
-        asked: Option<&Asked<'_>>,
+        asked: Option<&StageConditions<'_>>,
         log: &mut LogBuilder,
     ) -> Result<bool, RowError> {
         let data: Map<String, Value> = match signal.data_json() {
@@ -397,10 +403,10 @@ impl<'a> Keys<'a> {
         if self.suffix && !transition.is_empty() {
             activity = format!("{activity}+{transition}");
         }
-        if let Some(asked) = asked.filter(|asked| asked.definition.asks_for(&activity)) {
-            let seen = unchecked(signal)?;
-            let fulfils = |number| asked.conditions.hold(number, &seen);
-            activity = asked.definition.marked(&activity, fulfils).into_owned();
+        if let Some(asked) = asked.filter(|asked| asked.definition.has_condition_on(&activity)) {
+            let seen = convert_unvalidated(signal)?;
+            let fulfils = |number| asked.conditions.is_met(number, &seen);
+            activity = asked.definition.tag_with_conditions(&activity, fulfils).into_owned();
         }
 
         let missing = |column: &str| RowError {
@@ -427,12 +433,12 @@ impl<'a> Keys<'a> {
 }
 
 /// Like `mapping`, but keeps all of each event's data.
-pub(super) fn mapping_of_all(
+pub(super) fn mapping_with_all_data(
     path: &Path,
     query: &Query,
     flags: &MappingArgs,
 ) -> Result<ReadSettings, CliError> {
-    let mut all = mapping(path, query, flags, &Keys::new(query))?;
+    let mut all = mapping(path, query, flags, &EventKeys::new(query))?;
     all.keep_types = true;
     all.case_attributes = true;
     all.data = flags.mapping()?.data;
@@ -444,7 +450,7 @@ fn mapping(
     path: &Path,
     query: &Query,
     flags: &MappingArgs,
-    keys: &Keys<'_>,
+    keys: &EventKeys<'_>,
 ) -> Result<ReadSettings, CliError> {
     let mut mapping = flags.settings()?;
     let columns = &query.columns;
@@ -465,17 +471,17 @@ fn mapping(
     }
 
     if mapping.customer.is_empty() {
-        let case = columns.case.as_deref().unwrap_or(CASE);
+        let case = columns.case.as_deref().unwrap_or(CASE_COLUMN);
         mapping.customer.push(Identifier::new("case", case));
     }
     let has_stages = !mapping.stage_columns.is_empty();
     if !has_type && !has_stages {
         let key = columns.activity.as_ref().or(query.activity_key.as_ref());
-        mapping.kind = Some(key.cloned().unwrap_or_else(|| ACTIVITY.to_owned()));
+        mapping.kind = Some(key.cloned().unwrap_or_else(|| ACTIVITY_COLUMN.to_owned()));
     }
     if mapping.time.is_none() && !has_stages {
         let mut times = columns.timestamp.iter().cloned();
-        mapping.time = Some(times.next().unwrap_or_else(|| TIME.to_owned()));
+        mapping.time = Some(times.next().unwrap_or_else(|| TIME_COLUMN.to_owned()));
         mapping.time_of_day = mapping.time_of_day.take().or_else(|| times.next());
     }
 

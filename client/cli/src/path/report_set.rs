@@ -8,9 +8,9 @@ use sojourn_paths::report::types::WarningRow;
 
 /// An object of reports by name, including `warnings`. It is kept as JSON so that `--json` prints
 /// exactly what the server sent, even if the server is of another version.
-pub(super) struct Found(pub Value);
+pub(super) struct ReportSet(pub Value);
 
-impl Found {
+impl ReportSet {
     pub fn read<T: DeserializeOwned>(&self, key: &Key<T>) -> Result<T, CliError> {
         key.read(&self.0).map_err(|error| CliError::new(Exit::Bug, error.to_string()))
     }

@@ -2,7 +2,7 @@
 //! from the request and the customer, so repeating the command within `limits.dedup_seconds`
 //! reaches no one twice.
 
-use super::log_args::{Ages, LogArgs, Wanted};
+use super::log_args::{LogArgs, RelativeTimes, ReportSelection};
 use crate::exit::{CliError, Exit};
 use crate::show::count;
 use crate::{GlobalOpts, Output, args};
@@ -14,9 +14,9 @@ use sojourn_sdk::{Outcome, Signal};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of customers. Larger jobs should use the API.
-const MOST: usize = 50_000;
+const MAX_CUSTOMERS_TO_SIGNAL: usize = 50_000;
 /// The maximum number of signals in flight.
-const AT_ONCE: usize = 1_000;
+const MAX_SIGNALS_IN_FLIGHT: usize = 1_000;
 
 /// `sojourn path signal TYPE`.
 #[derive(Debug, clap::Args)]
@@ -49,23 +49,25 @@ pub(super) async fn run(
         return Err(CliError::usage(text));
     }
     let payload = match &args.payload {
-        Some(text) => {
-            args::object(text).map_err(|why| CliError::usage(format!("--payload: {why}")))?
-        }
+        Some(text) => args::parse_json_object(text)
+            .map_err(|why| CliError::usage(format!("--payload: {why}")))?,
         None => json!({}),
     };
 
     // The signal IDs are derived from the configuration. Keep times such as `7d` unresolved, so
     // that repeating the command gives the same IDs and sends nothing twice.
-    let config = args.log.config(Ages::AsTyped)?;
+    let config = args.log.config(RelativeTimes::AsTyped)?;
     if config["filter"].as_array().is_none_or(Vec::is_empty) {
         let text = "this would be sent to everybody: add --filter, --since or --until";
         return Err(CliError::usage(text));
     }
 
-    let wanted = Wanted { cases: Some(MOST), ..Wanted::of(key::CASES.name()) };
-    let asked = args.log.asked(global).await?;
-    let found = args.log.reports_on(asked, wanted, global, output).await?;
+    let wanted = ReportSelection {
+        cases: Some(MAX_CUSTOMERS_TO_SIGNAL),
+        ..ReportSelection::new(key::CASES.name())
+    };
+    let asked = args.log.config_with_model(global).await?;
+    let found = args.log.reports_with_config(asked, wanted, global, output).await?;
     let is_doubtful = found.warnings()?.iter().any(|warning| warning.affects_filter);
     if is_doubtful && args.yes && !args.allow_unknown {
         return Err(CliError::usage(
@@ -74,12 +76,13 @@ pub(super) async fn run(
         ));
     }
     let found = found.read(&key::CASES)?;
-    if found.total > MOST as u64 {
-        let text = format!("more than {} paths: narrow the filter", count(MOST as u64));
+    if found.total > MAX_CUSTOMERS_TO_SIGNAL as u64 {
+        let text =
+            format!("more than {} paths: narrow the filter", count(MAX_CUSTOMERS_TO_SIGNAL as u64));
         return Err(CliError::usage(text));
     }
 
-    let customers = customers(found);
+    let customers = distinct_customers(found);
     let total = count(customers.len() as u64);
     if !args.yes && output.json() {
         output.value(&json!({ "customers": customers.len(), "sent": false }));
@@ -98,7 +101,7 @@ pub(super) async fn run(
     let client = global.client().await?;
     let mut fates = BTreeMap::<String, u64>::new();
     let mut left = 0_u64;
-    for batch in customers.chunks(AT_ONCE) {
+    for batch in customers.chunks(MAX_SIGNALS_IN_FLIGHT) {
         let mut pending = Vec::with_capacity(batch.len());
         for (name, value) in batch {
             let id = slot_hash(&seed, Some(&format!("{name}={value}")));
@@ -168,7 +171,7 @@ fn signal_id_seed(
 }
 
 /// Lists each customer once, even if they have several paths.
-fn customers(found: Cases) -> Vec<(String, String)> {
+fn distinct_customers(found: Cases) -> Vec<(String, String)> {
     found
         .cases
         .into_iter()

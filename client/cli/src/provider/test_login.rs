@@ -13,7 +13,7 @@ pub(super) async fn run(
     provider: &str,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let begun = client.begin_login_test(provider).await.map_err(CliError::reading)?;
+    let begun = client.begin_login_test(provider).await.map_err(CliError::from_query)?;
     output.talk(format_args!(
         "Open this URL in any browser and log in, then paste the URL that you are sent back to:\n\n{}\n",
         begun.url
@@ -22,7 +22,7 @@ pub(super) async fn run(
     let test = client
         .finish_login_test(provider, &begun.secret, &redirected)
         .await
-        .map_err(CliError::reading)?;
+        .map_err(CliError::from_query)?;
     if output.json() {
         output.value(&to_json(&test));
     } else {

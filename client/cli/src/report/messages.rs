@@ -7,7 +7,7 @@ use sojourn_journey::language::place::Place;
 use sojourn_proto::v1::{EntryCapReport, MessageCounts};
 
 /// The most characters of a subject that the table shows.
-const LABEL_CHARS: usize = 40;
+const MAX_LABEL_CHARS: usize = 40;
 
 pub(super) fn message_json(m: &MessageCounts) -> Value {
     json!({
@@ -49,7 +49,8 @@ pub(super) fn table(messages: &[MessageCounts]) -> Option<String> {
             "email" => show::count(count),
             _ => "-".to_owned(),
         };
-        let label: String = m.label.chars().filter(|c| !c.is_control()).take(LABEL_CHARS).collect();
+        let label: String =
+            m.label.chars().filter(|c| !c.is_control()).take(MAX_LABEL_CHARS).collect();
         let mut place = Place::parse(&m.place);
         table.row([
             format!("{} {label}", m.kind),

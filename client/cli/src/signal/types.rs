@@ -8,9 +8,9 @@ use sojourn_proto::v1;
 use std::time::Duration;
 
 /// The pause between two requests for new signals.
-const POLL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The most signals that one request returns.
-const PAGE: u32 = 200;
+const MAX_SIGNALS_PER_PAGE: u32 = 200;
 
 /// `sojourn signal types`.
 #[derive(Debug, clap::Args)]
@@ -43,11 +43,11 @@ pub(super) async fn types(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
-    let listed = client.signal_types(args.kind.as_deref()).await.map_err(CliError::reading)?;
+    let listed = client.signal_types(args.kind.as_deref()).await.map_err(CliError::from_query)?;
     match (&args.kind, listed.types.as_slice()) {
         (Some(kind), []) => {
             let text = format!("no signal of type {kind} has been received");
-            return Err(CliError::no(text));
+            return Err(CliError::failure(text));
         }
         (Some(_), [seen, ..]) if output.json() => output.value(&to_json(seen)),
         (Some(_), [seen, ..]) => describe(seen, output),
@@ -58,7 +58,7 @@ pub(super) async fn types(
     if listed.incomplete {
         output.talk("the catalogue is full, so the least recently seen types were dropped");
     }
-    report_missing(&listed.missing_nodes, output);
+    warn_missing_nodes(&listed.missing_nodes, output);
     Ok(Exit::Done)
 }
 
@@ -157,12 +157,12 @@ pub(super) async fn tail(
 
     let mut missing = Vec::new();
     loop {
-        let page = client.recent_signals(request.clone()).await.map_err(CliError::reading)?;
+        let page = client.recent_signals(request.clone()).await.map_err(CliError::from_query)?;
         if page.skipped {
             output.talk("some signals were skipped because they arrived too quickly");
         }
         if page.missing_nodes != missing {
-            report_missing(&page.missing_nodes, output);
+            warn_missing_nodes(&page.missing_nodes, output);
             missing = page.missing_nodes;
         }
 
@@ -179,8 +179,8 @@ pub(super) async fn tail(
             output.talk("waiting for signals; press Ctrl-C to stop");
         }
         request.cursor = page.cursor;
-        request.limit = PAGE;
-        tokio::time::sleep(POLL).await;
+        request.limit = MAX_SIGNALS_PER_PAGE;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -216,7 +216,7 @@ fn print(recent: v1::RecentSignal, output: &mut Output) {
     output.data(line.replace(char::is_control, "\u{fffd}"));
 }
 
-fn report_missing(nodes: &[u64], output: &mut Output) {
+fn warn_missing_nodes(nodes: &[u64], output: &mut Output) {
     for node in nodes {
         output.talk(format_args!(
             "node {node} did not respond, so its latest signals may be missing"

@@ -2,8 +2,8 @@
 //! as running them together, and only one needs to be in memory. The exception is an entry cap:
 //! rows are then not grouped, and all count as one customer here.
 
-use super::converted;
-use super::types::Types;
+use super::convert_and_validate;
+use super::types::UnusedTypeTracker;
 use crate::import::summary::{Failed, Summary};
 use prost::Message as _;
 use sojourn_formats::{Next, RowError};
@@ -14,7 +14,7 @@ use sojourn_sdk::internal::strongest;
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 
-pub(super) struct Customers<'a> {
+pub(super) struct CustomerSimulator<'a> {
     simulation: Simulation<'a>,
     /// The simulation's end time, which all customers share.
     end: Option<Time>,
@@ -22,15 +22,15 @@ pub(super) struct Customers<'a> {
     customer: u64,
     /// Content hashes of this customer's signals, by source and ID.
     contents: HashMap<u64, u64>,
-    counted: Counted,
+    counted: SimulationTotals,
 }
 
 /// The totals that the simulation's watcher does not collect.
-pub(super) struct Counted {
-    pub types: Types,
+pub(super) struct SimulationTotals {
+    pub types: UnusedTypeTracker,
     pub summary: Summary,
     pub actions: usize,
-    pub troubles: Vec<String>,
+    pub problems: Vec<String>,
     /// The number of members of each audience at the end.
     pub members: BTreeMap<String, u64>,
 }
@@ -41,39 +41,43 @@ fn hash(of: impl Hash) -> u64 {
     hash.finish()
 }
 
-fn content_of(signal: &Signal) -> u64 {
+fn content_hash(signal: &Signal) -> u64 {
     let mut untraced = signal.wire.clone();
     untraced.traceparent.clear();
     hash(untraced.encode_to_vec())
 }
 
-impl<'a> Customers<'a> {
-    pub fn new(simulation: Simulation<'a>, types: Types, end: Option<Time>) -> Customers<'a> {
-        Customers {
+impl<'a> CustomerSimulator<'a> {
+    pub fn new(
+        simulation: Simulation<'a>,
+        types: UnusedTypeTracker,
+        end: Option<Time>,
+    ) -> CustomerSimulator<'a> {
+        CustomerSimulator {
             simulation,
             end,
             customer: 0,
             contents: HashMap::new(),
-            counted: Counted {
+            counted: SimulationTotals {
                 types,
                 summary: Summary::default(),
                 actions: 0,
-                troubles: Vec::new(),
+                problems: Vec::new(),
                 members: BTreeMap::new(),
             },
         }
     }
 
     /// Processes a row. Each customer's rows must be consecutive.
-    pub fn take(&mut self, next: Next) {
+    pub fn process_row(&mut self, next: Next) {
         if next.customer != self.customer {
-            self.finish();
+            self.finish_customer();
             self.customer = next.customer;
         }
 
         let row = next.row;
         let signal = row.signal.and_then(|signal| {
-            let converted = converted(&signal)?;
+            let converted = convert_and_validate(&signal)?;
             self.simulation
                 .key_for(&converted.identifiers)
                 .map_err(|message| RowError { column: "identifiers".to_owned(), message })?;
@@ -82,7 +86,7 @@ impl<'a> Customers<'a> {
         let (converted, signal) = match signal {
             Ok(signal) => signal,
             Err(error) => {
-                return self.counted.summary.failed(Failed {
+                return self.counted.summary.count_failure(Failed {
                     row: row.number,
                     line: row.line,
                     column: error.column,
@@ -91,7 +95,7 @@ impl<'a> Customers<'a> {
             }
         };
 
-        self.counted.types.see(&converted.kind);
+        self.counted.types.record(&converted.kind);
         if let Some(clock) = next.clock {
             self.simulation.advance(Time(clock));
         }
@@ -99,31 +103,31 @@ impl<'a> Customers<'a> {
 
         let first = strongest(outcome.parts.iter().map(|p| p.fate.word())).unwrap_or("no_match");
         let id = hash((converted.identifiers.first(), &converted.source, &converted.id));
-        let content = content_of(&signal);
+        let content = content_hash(&signal);
         if !outcome.duplicate {
-            self.counted.summary.done(first, first);
+            self.counted.summary.count_receipt(first, first);
             self.contents.insert(id, content);
             return;
         }
-        self.counted.summary.done("duplicate", first);
+        self.counted.summary.count_receipt("duplicate", first);
         if self.contents.get(&id) != Some(&content) {
-            self.counted.summary.differs();
+            self.counted.summary.count_conflicting_duplicate();
         }
     }
 
     /// Finishes the last customer and returns the totals.
-    pub fn end(mut self) -> Counted {
-        self.finish();
+    pub fn into_totals(mut self) -> SimulationTotals {
+        self.finish_customer();
         self.counted
     }
 
     /// Advances the current customer's clock to the end time.
-    fn finish(&mut self) {
+    fn finish_customer(&mut self) {
         if let Some(end) = self.end {
             self.simulation.advance(end);
         }
         self.counted.actions += self.simulation.actions().len();
-        self.counted.troubles.extend_from_slice(self.simulation.troubles());
+        self.counted.problems.extend_from_slice(self.simulation.problems());
         for (audience, count) in self.simulation.member_counts() {
             *self.counted.members.entry(audience).or_default() += count;
         }

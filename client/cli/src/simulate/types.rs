@@ -5,46 +5,47 @@ use crate::{Output, show};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of distinct types to track.
-const KINDS: usize = 1_000;
+const MAX_TYPES_TRACKED: usize = 1_000;
 /// The maximum number of types to print.
-const SHOWN: usize = 5;
+const MAX_TYPES_SHOWN: usize = 5;
 
-pub(super) struct Types {
-    named: BTreeSet<String>,
-    others: BTreeMap<String, u64>,
+pub(super) struct UnusedTypeTracker {
+    used: BTreeSet<String>,
+    unused_counts: BTreeMap<String, u64>,
 }
 
-impl Types {
+impl UnusedTypeTracker {
     /// `named` has the types that journeys use.
-    pub fn new(named: BTreeSet<String>) -> Types {
-        Types { named, others: BTreeMap::new() }
+    pub fn new(named: BTreeSet<String>) -> UnusedTypeTracker {
+        UnusedTypeTracker { used: named, unused_counts: BTreeMap::new() }
     }
 
-    pub fn see(&mut self, kind: &str) {
-        if self.named.contains(kind) {
+    pub fn record(&mut self, kind: &str) {
+        if self.used.contains(kind) {
             return;
         }
-        if let Some(count) = self.others.get_mut(kind) {
+        if let Some(count) = self.unused_counts.get_mut(kind) {
             *count += 1;
-        } else if self.others.len() < KINDS {
-            self.others.insert(kind.to_owned(), 1);
+        } else if self.unused_counts.len() < MAX_TYPES_TRACKED {
+            self.unused_counts.insert(kind.to_owned(), 1);
         }
     }
 
     /// The unused types, each with its count and the type that was probably meant.
-    fn misses(&self) -> impl Iterator<Item = (&str, u64, &str)> {
-        self.others.iter().filter_map(|(kind, count)| {
-            let plain_kind = plain(kind);
-            let meant = self.named.iter().find(|named| {
+    fn likely_misspellings(&self) -> impl Iterator<Item = (&str, u64, &str)> {
+        self.unused_counts.iter().filter_map(|(kind, count)| {
+            let plain_kind = normalize_type(kind);
+            let meant = self.used.iter().find(|named| {
                 let last = named.rsplit('.').next().unwrap_or_default();
-                !plain_kind.is_empty() && [plain(named), plain(last)].contains(&plain_kind)
+                !plain_kind.is_empty()
+                    && [normalize_type(named), normalize_type(last)].contains(&plain_kind)
             });
             meant.map(|meant| (kind.as_str(), *count, meant.as_str()))
         })
     }
 
-    pub fn tell(&self, output: &mut Output) {
-        for (kind, count, meant) in self.misses().take(SHOWN) {
+    pub fn print_warnings(&self, output: &mut Output) {
+        for (kind, count, meant) in self.likely_misspellings().take(MAX_TYPES_SHOWN) {
             let help = match meant.strip_suffix(kind) {
                 Some(prefix) => format!("; is --type-prefix {prefix} missing?"),
                 None => String::new(),
@@ -58,7 +59,7 @@ impl Types {
 }
 
 /// Keeps only letters and digits, in lower case.
-fn plain(kind: &str) -> String {
+fn normalize_type(kind: &str) -> String {
     kind.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
@@ -69,15 +70,15 @@ mod tests {
     #[test]
     fn a_probably_misspelt_signal_type_is_reported() {
         let named = ["bank.A_SENT", "shop.order-paid"].map(str::to_owned);
-        let mut types = Types::new(named.into());
+        let mut types = UnusedTypeTracker::new(named.into());
         for kind in ["bank.A_SENT", "A_SENT", "A_SENT", "Shop.Order.Paid", "shop.order", "A"] {
-            types.see(kind);
+            types.record(kind);
         }
-        let found: Vec<_> = types.misses().collect();
+        let found: Vec<_> = types.likely_misspellings().collect();
         let expected = [("A_SENT", 2, "bank.A_SENT"), ("Shop.Order.Paid", 1, "shop.order-paid")];
         assert_eq!(found, expected);
         let (mut output, captured) = Output::captured();
-        types.tell(&mut output);
+        types.print_warnings(&mut output);
         assert!(captured.talk().contains("but bank.A_SENT; is --type-prefix bank. missing?"));
     }
 }

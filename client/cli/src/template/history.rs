@@ -36,7 +36,7 @@ pub(super) async fn list(
     let client = global.client().await?;
     if let Some(revision) = args.revision {
         let found =
-            client.template_revision(&args.name, revision).await.map_err(CliError::reading)?;
+            client.template_revision(&args.name, revision).await.map_err(CliError::from_query)?;
         if output.json() {
             let mut value = to_json(&found);
             value["text"] = found.text.into();
@@ -47,7 +47,7 @@ pub(super) async fn list(
         return Ok(Exit::Done);
     }
 
-    let revisions = client.template_history(&args.name).await.map_err(CliError::reading)?;
+    let revisions = client.template_history(&args.name).await.map_err(CliError::from_query)?;
     if output.json() {
         output.value(&revisions.iter().map(to_json).collect());
         return Ok(Exit::Done);

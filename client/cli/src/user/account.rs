@@ -81,7 +81,7 @@ pub(super) async fn run(
     let client = &global.client().await?;
     match command {
         AccountCommand::Settings(args) => {
-            let mut person = client.current_person().await.map_err(CliError::reading)?;
+            let mut person = client.current_person().await.map_err(CliError::from_query)?;
             let before = person.settings.clone().unwrap_or_default();
             let mut settings = before.clone();
             for (setting, value) in [
@@ -117,7 +117,7 @@ pub(super) async fn run(
 
         AccountCommand::Invitations => {
             let invitations = client.workspace_invitations().await;
-            list_invitations(&invitations.map_err(CliError::reading)?, output);
+            list_invitations(&invitations.map_err(CliError::from_query)?, output);
         }
         AccountCommand::Join { name, decline } => {
             let person = client.answer_workspace_invitation(&name, !decline).await?;
@@ -133,12 +133,12 @@ pub(super) async fn run(
                 Some(person) => client.sessions_of(place.name(global), &person).await,
                 None => client.sessions().await,
             };
-            list(&sessions.map_err(CliError::reading)?, output);
+            list(&sessions.map_err(CliError::from_query)?, output);
         }
         AccountCommand::EndSession { id, others } => {
             let ended = client.end_session(id.as_deref()).await?;
             if ended == 0 && !others {
-                return Err(CliError::no(
+                return Err(CliError::failure(
                     "you have no such session; list yours with `sojourn user sessions`",
                 ));
             }

@@ -8,7 +8,7 @@ use sojourn_sdk::wire::EnableOneTimeCodesRequest;
 use std::io::IsTerminal as _;
 
 /// The width of the blank border (quiet zone) around a QR code, in modules.
-const MARGIN: usize = 4;
+const QR_MARGIN_MODULES: usize = 4;
 pub(crate) const CODE_PROMPT: &str = "One-time code or recovery code";
 
 /// `sojourn user codes …`.
@@ -33,36 +33,36 @@ pub(super) async fn run(
     client: &Client,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let mut status = client.one_time_codes().await.map_err(CliError::reading)?;
+    let mut status = client.one_time_codes().await.map_err(CliError::from_query)?;
 
     let recovery_codes = match command {
         CodesCommand::Status => None,
         CodesCommand::Enable => {
-            let person = client.current_person().await.map_err(CliError::reading)?;
+            let person = client.current_person().await.map_err(CliError::from_query)?;
             let password = prompt::secret("Password").await?;
             let current_code = if status.enabled {
                 prompt::secret("Code from your previous app, or a recovery code").await?
             } else {
                 String::new()
             };
-            let (key, code) = set_up(client, &person.email, output).await?;
+            let (key, code) = set_up_authenticator(client, &person.email, output).await?;
             let request = EnableOneTimeCodesRequest { password, key, code, current_code };
             Some(client.enable_one_time_codes(request).await?)
         }
         CodesCommand::Disable | CodesCommand::Recovery if !status.enabled => {
-            return Err(CliError::no(
+            return Err(CliError::failure(
                 "your one-time codes are off; set them up with `sojourn user codes enable`",
             ));
         }
         CodesCommand::Disable => {
-            let (password, code) = both_factors().await?;
+            let (password, code) = prompt_password_and_code().await?;
             client.disable_one_time_codes(&password, &code).await?;
             status.enabled = false;
             status.recovery_codes_left = 0;
             None
         }
         CodesCommand::Recovery => {
-            let (password, code) = both_factors().await?;
+            let (password, code) = prompt_password_and_code().await?;
             Some(client.renew_recovery_codes(&password, &code).await?)
         }
     };
@@ -84,21 +84,21 @@ pub(super) async fn run(
     Ok(())
 }
 
-async fn both_factors() -> Result<(String, String), CliError> {
+async fn prompt_password_and_code() -> Result<(String, String), CliError> {
     let password = prompt::secret("Password").await?;
     Ok((password, prompt::secret(CODE_PROMPT).await?))
 }
 
 /// Shows a new key for an authenticator app, and returns it with the first code that the app gives.
-pub(crate) async fn set_up(
+pub(crate) async fn set_up_authenticator(
     client: &Client,
     email: &str,
     output: &mut Output,
 ) -> Result<(String, String), CliError> {
-    let generated = client.generate_authenticator_key(email).await.map_err(CliError::reading)?;
+    let generated = client.generate_authenticator_key(email).await.map_err(CliError::from_query)?;
     if std::io::stderr().is_terminal() {
         output.talk("Scan this with your authenticator app, or enter the key below.");
-        output.talk(draw(&generated.qr_rows));
+        output.talk(draw_qr_code(&generated.qr_rows));
     }
     output.talk(format_args!("Key: {}", generated.key));
     Ok((generated.key, prompt::line("Code from the app").await?))
@@ -106,13 +106,16 @@ pub(crate) async fn set_up(
 
 /// Draws a QR code with two modules in each character, in black on white whatever the terminal's
 /// colours.
-fn draw(rows: &[String]) -> String {
+fn draw_qr_code(rows: &[String]) -> String {
     let is_dark = |row: usize, column: usize| {
-        let module =
-            || rows.get(row.checked_sub(MARGIN)?)?.as_bytes().get(column.checked_sub(MARGIN)?);
+        let module = || {
+            rows.get(row.checked_sub(QR_MARGIN_MODULES)?)?
+                .as_bytes()
+                .get(column.checked_sub(QR_MARGIN_MODULES)?)
+        };
         module() == Some(&b'1')
     };
-    let size = rows.len() + 2 * MARGIN;
+    let size = rows.len() + 2 * QR_MARGIN_MODULES;
     let mut text = String::new();
     for row in (0..size).step_by(2) {
         text += "\x1b[30;107m";

@@ -8,7 +8,7 @@ use sojourn_sdk::{Builder, Client, credentials};
 use std::path::PathBuf;
 
 /// How the session appears in the person's list of sessions.
-const DEVICE: &str = "Command line";
+const SESSION_DEVICE_NAME: &str = "Command line";
 
 /// `sojourn login`.
 #[derive(Debug, clap::Args)]
@@ -36,14 +36,14 @@ pub struct AcceptArgs {
     name: Option<String>,
 }
 
-fn builder(global: &GlobalOpts) -> Builder {
+fn client_builder(global: &GlobalOpts) -> Builder {
     Client::builder(global.server.join(",")).deadline(global.deadline)
 }
 
 /// Connects without the saved token, which may have expired.
-fn anonymous(global: &GlobalOpts) -> Result<Client, CliError> {
+fn anonymous_client(global: &GlobalOpts) -> Result<Client, CliError> {
     let usage = |error: sojourn_sdk::Error| CliError::usage(error.to_string());
-    let client = builder(global).no_token().connect_lazy().map_err(usage)?;
+    let client = client_builder(global).no_token().connect_lazy().map_err(usage)?;
     client.require_private_connection().map_err(usage)?;
     Ok(client)
 }
@@ -53,10 +53,10 @@ pub(crate) async fn login(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let client = anonymous(global)?;
-    let options = client.login_options().await.map_err(CliError::reading)?;
+    let client = anonymous_client(global)?;
+    let options = client.login_options().await.map_err(CliError::from_query)?;
 
-    let mut request = LoginRequest { client: DEVICE.to_owned(), ..Default::default() };
+    let mut request = LoginRequest { client: SESSION_DEVICE_NAME.to_owned(), ..Default::default() };
     if args.browser || (options.provider_only && args.email.is_none()) {
         output.talk(format_args!(
             "Open {}/login/cli in any browser, and paste the code that it shows.",
@@ -81,11 +81,11 @@ pub(crate) async fn login(
         Ok(session) => session,
         Err(error) => {
             (request.authenticator_key, request.one_time_code) =
-                second_factor(error, &client, &request.email, output).await?;
+                prompt_second_factor(error, &client, &request.email, output).await?;
             client.login(request).await?
         }
     };
-    save(&client, session, output)
+    save_session(&client, session, output)
 }
 
 pub(super) async fn accept(
@@ -93,14 +93,14 @@ pub(super) async fn accept(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let client = anonymous(global)?;
+    let client = anonymous_client(global)?;
     let link = match &args.code_file {
         Some(file) => sojourn_formats::read_text(file)
             .map_err(|error| CliError::usage(format!("cannot read {}: {error}", file.display())))?,
         None => prompt::secret("Invitation link or code").await?,
     };
     let code = link.trim().rsplit('#').next().unwrap_or_default().to_owned();
-    let invitation = client.invitation(&code).await.map_err(CliError::reading)?;
+    let invitation = client.invitation(&code).await.map_err(CliError::from_query)?;
 
     let email = match args.email {
         None if invitation.email.is_empty() => prompt::line("Email").await?,
@@ -111,7 +111,7 @@ pub(super) async fn accept(
         email,
         name: args.name.unwrap_or_default(),
         password: prompt::new_password().await?,
-        client: DEVICE.to_owned(),
+        client: SESSION_DEVICE_NAME.to_owned(),
         ..Default::default()
     };
 
@@ -123,16 +123,16 @@ pub(super) async fn accept(
                 invited => invited,
             };
             (request.authenticator_key, request.one_time_code) =
-                second_factor(error, &client, email, output).await?;
+                prompt_second_factor(error, &client, email, output).await?;
             client.accept_invitation(request).await?
         }
     };
-    save(&client, session, output)
+    save_session(&client, session, output)
 }
 
 /// Prompts for a one-time code if the login was refused for lack of one. Returns the authenticator
 /// key, if one had to be set up, and the code. Any other refusal is returned as an error.
-async fn second_factor(
+async fn prompt_second_factor(
     refusal: sojourn_sdk::Error,
     client: &Client,
     email: &str,
@@ -142,7 +142,7 @@ async fn second_factor(
         "code_required" => {
             let code =
                 prompt::secret(codes::CODE_PROMPT).await.map_err(|error| match error.exit {
-                    Exit::Usage => CliError::no(
+                    Exit::Usage => CliError::failure(
                         "a one-time code is required; give it on the line after the password",
                     ),
                     _ => error,
@@ -153,7 +153,7 @@ async fn second_factor(
             output.talk(
                 "This cluster requires one-time codes. Set up an authenticator app to continue.",
             );
-            codes::set_up(client, email, output).await
+            codes::set_up_authenticator(client, email, output).await
         }
         _ => Err(refusal.into()),
     }
@@ -164,7 +164,7 @@ pub(super) async fn forgot_password(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    anonymous(global)?.request_password_reset(email).await?;
+    anonymous_client(global)?.request_password_reset(email).await?;
     if output.json() {
         output.value(&serde_json::json!({ "requested": true }));
     } else {
@@ -175,7 +175,11 @@ pub(super) async fn forgot_password(
     Ok(())
 }
 
-fn save(client: &Client, session: LoginResponse, output: &mut Output) -> Result<Exit, CliError> {
+fn save_session(
+    client: &Client,
+    session: LoginResponse,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
     // Print the recovery codes first: they cannot be shown again, and saving the token may fail.
     if !output.json() && !session.recovery_codes.is_empty() {
         codes::print_recovery_codes(&session.recovery_codes, output);
@@ -213,7 +217,7 @@ pub(crate) async fn logout(global: &GlobalOpts, output: &mut Output) -> Result<E
     let server = global.server.join(",");
     let token = credentials::find(&server)?;
     if let Some(token) = &token {
-        let ended = builder(global).token(token.as_str()).connect_lazy()?.logout().await;
+        let ended = client_builder(global).token(token.as_str()).connect_lazy()?.logout().await;
         credentials::remove(&server)?;
         if let Err(error) = ended
             && !error.is_unauthenticated()

@@ -59,7 +59,7 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let client = super::patient_client(global).await?;
+    let client = super::client_with_long_deadline(global).await?;
     match command {
         OffboardingCommand::Remove {
             person: PersonArgs { person, place },
@@ -74,13 +74,13 @@ pub(super) async fn run(
                 revoke_tokens,
             };
             let response = if dry_run {
-                client.preview_removal(request.clone()).await.map_err(CliError::reading)?
+                client.preview_removal(request.clone()).await.map_err(CliError::from_query)?
             } else {
                 client.offboard_person(request.clone()).await?
             };
             report_removal(&client, &request, &response, dry_run, output).await;
             if revoke_tokens && response.offboarding.is_none() {
-                return Err(CliError::no(
+                return Err(CliError::failure(
                     "this server is too old to revoke their tokens; use `sojourn token revoke`",
                 ));
             }
@@ -115,7 +115,7 @@ pub(super) async fn run(
             let ended =
                 client.end_sessions_of(place.name(global), &person, session.as_deref()).await?;
             if ended.ended == 0 && session.is_some() {
-                return Err(CliError::no(format!(
+                return Err(CliError::failure(format!(
                     "{person} has no such session; list theirs with `sojourn user sessions {person}`"
                 )));
             }

@@ -1,6 +1,6 @@
 //! `user policy`: shows or changes the cluster's login policy.
 
-use crate::access::token::period;
+use crate::access::token::parse_period;
 use crate::exit::CliError;
 use crate::table::{Align, Table};
 use crate::{Output, show};
@@ -22,10 +22,10 @@ pub struct PolicyArgs {
     #[arg(long, value_name = "BOOL")]
     email_reset: Option<bool>,
     /// How long a session lasts, from 5m to 30d
-    #[arg(long, value_name = "TIME", value_parser = period)]
+    #[arg(long, value_name = "TIME", value_parser = parse_period)]
     session_length: Option<Duration>,
     /// How long a browser's session lasts without use, from 5m to 30d
-    #[arg(long, value_name = "TIME", value_parser = period)]
+    #[arg(long, value_name = "TIME", value_parser = parse_period)]
     idle_timeout: Option<Duration>,
 }
 
@@ -43,7 +43,7 @@ pub(super) async fn run(
         idle_seconds: args.idle_timeout.map(seconds),
     };
     let policy = if request == UpdateLoginPolicyRequest::default() {
-        client.login_policy().await.map_err(CliError::reading)?
+        client.login_policy().await.map_err(CliError::from_query)?
     } else {
         client.update_login_policy(request).await?
     };

@@ -33,7 +33,7 @@ pub(super) fn list(workspaces: &[Workspace], output: &mut Output) {
     output.data(table);
 }
 
-pub(super) fn changed(workspace: &Workspace, result: &str, output: &mut Output) {
+pub(super) fn change_result(workspace: &Workspace, result: &str, output: &mut Output) {
     if output.json() {
         output.value(&to_json(workspace));
     } else {
@@ -58,7 +58,8 @@ pub(super) fn details(mut found: GetWorkspaceResponse, output: &mut Output) {
         "known customers and types in use"
     };
     let audit_reads = if workspace.audit_reads { "yes" } else { "no" };
-    let restricted = |list: Option<&AllowList>| list.map(|_| allowed(list)).unwrap_or_default();
+    let restricted =
+        |list: Option<&AllowList>| list.map(|_| allow_list_text(list)).unwrap_or_default();
     let rows = [
         ("state", status(&workspace)),
         ("title", workspace.title),
@@ -120,12 +121,12 @@ pub(super) fn quotas(found: &GetWorkspaceResponse, output: &mut Output) {
     output.talk(format_args!("daily quotas reset at {resets_at}"));
 }
 
-fn entries(list: Option<&AllowList>) -> Option<&[String]> {
+fn allow_list_entries(list: Option<&AllowList>) -> Option<&[String]> {
     list.map(|list| list.entries.as_slice())
 }
 
-fn allowed(list: Option<&AllowList>) -> String {
-    match entries(list) {
+fn allow_list_text(list: Option<&AllowList>) -> String {
+    match allow_list_entries(list) {
         None => "any".to_owned(),
         Some([]) => "none".to_owned(),
         Some(entries) => entries.join(", "),
@@ -137,13 +138,13 @@ pub(super) fn restrictions(workspace: &Workspace, warnings: &[String], output: &
     let destinations = workspace.allowed_destinations.as_ref();
     if output.json() {
         return output.value(&serde_json::json!({
-            "allowed_senders": entries(senders),
-            "allowed_destinations": entries(destinations),
+            "allowed_senders": allow_list_entries(senders),
+            "allowed_destinations": allow_list_entries(destinations),
             "warnings": warnings,
         }));
     }
-    output.data(format_args!("allowed senders       {}", allowed(senders)));
-    output.data(format_args!("allowed destinations  {}", allowed(destinations)));
+    output.data(format_args!("allowed senders       {}", allow_list_text(senders)));
+    output.data(format_args!("allowed destinations  {}", allow_list_text(destinations)));
     for warning in warnings {
         output.talk(format_args!("warning: {warning}"));
     }
@@ -181,8 +182,8 @@ fn to_json(workspace: &Workspace) -> Value {
             "website": company.website,
         },
         "allowed_origins": workspace.allowed_origins,
-        "allowed_senders": entries(workspace.allowed_senders.as_ref()),
-        "allowed_destinations": entries(workspace.allowed_destinations.as_ref()),
+        "allowed_senders": allow_list_entries(workspace.allowed_senders.as_ref()),
+        "allowed_destinations": allow_list_entries(workspace.allowed_destinations.as_ref()),
         "audit_reads": workspace.audit_reads,
         "record_everything": workspace.record_everything,
         "quotas": {

@@ -69,7 +69,7 @@ pub(super) async fn run(
         actor: args.actor.name().to_owned(),
     };
     if request.senders.is_none() && request.destinations.is_none() && !args.dry_run {
-        let found = client.get_workspace(name).await.map_err(CliError::reading)?.workspace;
+        let found = client.get_workspace(name).await.map_err(CliError::from_query)?.workspace;
         print::restrictions(&found.unwrap_or_default(), &[], output);
         return Ok(());
     }

@@ -33,7 +33,7 @@ impl Client {
     ) -> Result<impl Stream<Item = Result<v1::WatchAuditResponse, Error>> + Send + use<>, Error>
     {
         self.default_workspace(&mut request.workspace);
-        let (node, channel) = self.ask(None);
+        let (node, channel) = self.pick_node(None);
         let mut client = AuditClient::new(channel);
         self.audit_stream(&node, client.watch(request)).await
     }
@@ -48,7 +48,7 @@ impl Client {
     ) -> Result<impl Stream<Item = Result<v1::ExportAuditResponse, Error>> + Send + use<>, Error>
     {
         self.default_workspace(&mut request.workspace);
-        let (node, channel) = self.ask(None);
+        let (node, channel) = self.pick_node(None);
         let mut client = AuditClient::new(channel);
         self.audit_stream(&node, client.export(request)).await
     }
@@ -70,7 +70,7 @@ impl Client {
         let responses = tokio::time::timeout(self.deadline, start)
             .await
             .map_err(|_| Error::new(Code::Deadline, "the server did not respond in time"))?
-            .map_err(|status| self.failed(node, &status))?
+            .map_err(|status| self.record_failure(node, &status))?
             .into_inner();
         Ok(responses.map(|next| next.map_err(|status| Error::of_status(&status))).boxed())
     }

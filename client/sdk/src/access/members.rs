@@ -5,7 +5,7 @@ use sojourn_proto::rpc::{members, people};
 use sojourn_proto::v1;
 use sojourn_types::Error;
 
-fn named(workspace: &str, person: &str) -> v1::GetPersonRequest {
+fn person_request(workspace: &str, person: &str) -> v1::GetPersonRequest {
     v1::GetPersonRequest { workspace: workspace.to_owned(), person: person.to_owned() }
 }
 
@@ -58,7 +58,7 @@ impl Client {
     /// # Errors
     /// The person has access that the caller does not manage.
     pub async fn enable_person(&self, workspace: &str, person: &str) -> Result<v1::Person, Error> {
-        self.call_patiently(members::Enable, named(workspace, person)).await
+        self.call_patiently(members::Enable, person_request(workspace, person)).await
     }
 
     /// Lists a person's sessions, newest first.
@@ -70,7 +70,7 @@ impl Client {
         workspace: &str,
         person: &str,
     ) -> Result<Vec<v1::LoginSession>, Error> {
-        let response = self.call(members::ListSessions, named(workspace, person));
+        let response = self.call(members::ListSessions, person_request(workspace, person));
         Ok(response.await?.sessions)
     }
 
@@ -101,7 +101,7 @@ impl Client {
         workspace: &str,
         person: &str,
     ) -> Result<v1::Person, Error> {
-        self.call_once(members::ResetCodes, named(workspace, person)).await
+        self.call_once(members::ResetCodes, person_request(workspace, person)).await
     }
 
     /// Lists the workspaces that the logged-in person has been invited to join.

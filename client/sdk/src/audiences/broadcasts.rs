@@ -1,7 +1,7 @@
 //! The part of the `Audiences` service that enrols an audience in a journey, and sends broadcasts.
 
 use crate::client::{Client, DEADLINE_MAX};
-use crate::executions::batches::{OUTAGE, POLL};
+use crate::executions::batches::{MAX_OUTAGE, POLL_INTERVAL};
 use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::Error;
@@ -37,7 +37,7 @@ impl Client {
         &self,
         content: v1::BroadcastContent,
     ) -> Result<v1::PreviewBroadcastResponse, Error> {
-        self.require_choices(&content).await?;
+        self.require_recipient_options(&content).await?;
         let request = v1::PreviewBroadcastRequest {
             workspace: self.workspace.to_string(),
             content: Some(content),
@@ -59,14 +59,14 @@ impl Client {
     ) -> Result<v1::SendBroadcastResponse, Error> {
         request.workspace = self.workspace.to_string();
         if let Some(content) = &request.content {
-            self.require_choices(content).await?;
+            self.require_recipient_options(content).await?;
         }
         self.call_patiently(rpc::audiences::SendBroadcast, request).await
     }
 
     /// Fails if the broadcast uses recipient options that the cluster does not support. An older
     /// server would ignore them, and send to the whole audience.
-    async fn require_choices(&self, content: &v1::BroadcastContent) -> Result<(), Error> {
+    async fn require_recipient_options(&self, content: &v1::BroadcastContent) -> Result<(), Error> {
         if content.everyone || !content.exclude.is_empty() || !content.resend_of.is_empty() {
             self.require_feature(Feature::BroadcastChoices, "choose these recipients").await?;
         }
@@ -132,10 +132,10 @@ impl Client {
                     responded = Instant::now();
                     progress(&found);
                 }
-                Err(error) if error.is_retryable() && responded.elapsed() < OUTAGE => {}
+                Err(error) if error.is_retryable() && responded.elapsed() < MAX_OUTAGE => {}
                 Err(error) => return Err(error),
             }
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -145,7 +145,7 @@ impl Client {
     /// # Errors
     /// [`crate::Code::Conflict`] if it has ended.
     pub async fn pause_broadcast(&self, name: &str, actor: &str) -> Result<v1::Broadcast, Error> {
-        let request = self.change_broadcast(name, actor);
+        let request = self.broadcast_change_request(name, actor);
         self.call_patiently(rpc::audiences::PauseBroadcast, request).await
     }
 
@@ -174,11 +174,11 @@ impl Client {
     /// # Errors
     /// [`crate::Code::Conflict`] if it has been sent or dropped.
     pub async fn cancel_broadcast(&self, name: &str, actor: &str) -> Result<v1::Broadcast, Error> {
-        let request = self.change_broadcast(name, actor);
+        let request = self.broadcast_change_request(name, actor);
         self.call_patiently(rpc::audiences::CancelBroadcast, request).await
     }
 
-    fn change_broadcast(&self, name: &str, actor: &str) -> v1::ChangeBroadcastRequest {
+    fn broadcast_change_request(&self, name: &str, actor: &str) -> v1::ChangeBroadcastRequest {
         v1::ChangeBroadcastRequest {
             workspace: self.workspace.to_string(),
             name: name.to_owned(),

@@ -3,10 +3,10 @@
 use super::{Client, DEADLINE, DEADLINE_MAX};
 use crate::connection::nodes::Nodes;
 use crate::connection::topology;
-use crate::connection::transport::{Reach, TlsFiles, TokenSetting, Transport};
+use crate::connection::transport::{ConnectionMode, TlsFiles, TokenSetting, Transport};
 use crate::signals::sender::{
     self,
-    signal_queue::{LinkError, QUEUE_BYTES},
+    signal_queue::{LinkError, MAX_QUEUED_BYTES},
 };
 use sojourn_types::{Code, Error};
 use std::path::PathBuf;
@@ -15,7 +15,7 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc, watch};
 
 /// The capacity of the channel that passes signals to the sender.
-const HANDOVER: usize = 1_024;
+const SUBMIT_CHANNEL_CAPACITY: usize = 1_024;
 
 /// Builds a client with custom settings.
 ///
@@ -112,23 +112,23 @@ impl Builder {
     /// [`Code::Invalid`] if an address, the deadline or the credentials cannot be used, or
     /// [`Code::Unreachable`] if no server responds.
     pub async fn connect(self) -> Result<Client, Error> {
-        let (nodes, views) = self.nodes()?;
+        let (nodes, views) = self.build_nodes()?;
         if let Err(failed) = nodes.connect(self.deadline).await {
             let each: Vec<String> =
                 failed.iter().map(|(seed, why)| format!("{seed}: {why}")).collect();
             // TLS and socket errors come with advice of their own.
             let text = match nodes.transport().reach {
-                Reach::AsAdvertised => format!(
+                ConnectionMode::AsAdvertised => format!(
                     "no server answers at {}; start one with `sojourn dev`, or name another with --server or SOJOURN_SERVER",
                     each.join("; nor at ")
                 ),
-                Reach::Tls | Reach::Socket => {
+                ConnectionMode::Tls | ConnectionMode::Socket => {
                     format!("cannot connect to {}", each.join("; nor to "))
                 }
             };
             return Err(Error::new(Code::Unreachable, text));
         }
-        Ok(self.with(nodes, views))
+        Ok(self.start_client(nodes, views))
     }
 
     /// Creates a client that connects on its first call. Each call waits for a server until its
@@ -137,11 +137,11 @@ impl Builder {
     /// # Errors
     /// [`Code::Invalid`] if an address, the deadline or the credentials cannot be used.
     pub fn connect_lazy(self) -> Result<Client, Error> {
-        let (nodes, views) = self.nodes()?;
-        Ok(self.with(nodes, views))
+        let (nodes, views) = self.build_nodes()?;
+        Ok(self.start_client(nodes, views))
     }
 
-    fn nodes(&self) -> Result<(Nodes, watch::Sender<Arc<topology::View>>), Error> {
+    fn build_nodes(&self) -> Result<(Nodes, watch::Sender<Arc<topology::View>>), Error> {
         if self.deadline.is_zero() || self.deadline > DEADLINE_MAX {
             let text = format!(
                 "the deadline is {} s, expected more than 0 and at most {} s",
@@ -164,9 +164,9 @@ impl Builder {
         Ok((Nodes::new(&seeds, transport, self.deadline, view)?, views))
     }
 
-    fn with(self, nodes: Nodes, views: watch::Sender<Arc<topology::View>>) -> Client {
+    fn start_client(self, nodes: Nodes, views: watch::Sender<Arc<topology::View>>) -> Client {
         let nodes = Arc::new(nodes);
-        let (sender, submits) = mpsc::channel(HANDOVER);
+        let (sender, submits) = mpsc::channel(SUBMIT_CHANNEL_CAPACITY);
         let trouble = LinkError::default();
         tokio::spawn(topology::watch(Arc::downgrade(&nodes), views));
         tokio::spawn(sender::run(nodes.clone(), submits, trouble.clone()));
@@ -176,8 +176,8 @@ impl Builder {
             deadline: self.deadline,
             server: self.server.into(),
             sender,
-            room: Arc::new(Semaphore::new(QUEUE_BYTES)),
-            trouble,
+            queue_bytes: Arc::new(Semaphore::new(MAX_QUEUED_BYTES)),
+            link_error: trouble,
             imports_history: Arc::default(),
             ordering: Arc::default(),
         }

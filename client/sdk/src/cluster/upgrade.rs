@@ -8,7 +8,7 @@ use sojourn_types::internal::ErrorExt as _;
 use sojourn_types::{Code, Error};
 
 /// The age, in microseconds, up to which a backup counts as recent.
-const RECENT_BACKUP: i64 = 24 * 3_600 * 1_000_000;
+const MAX_BACKUP_AGE_MICROS: i64 = 24 * 3_600 * 1_000_000;
 
 /// The result of [`Client::cluster_check_upgrade`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -87,13 +87,13 @@ fn nodes_where(status: &v1::ClusterStatus, matches: impl Fn(&v1::NodeStatus) -> 
 
 /// `node 3` or `nodes 3, 4`; `None` for an empty list.
 #[doc(hidden)]
-pub fn listed(noun: &str, numbers: &[impl ToString]) -> Option<String> {
+pub fn format_id_list(noun: &str, numbers: &[impl ToString]) -> Option<String> {
     let plural = if numbers.len() == 1 { "" } else { "s" };
     let numbers: Vec<String> = numbers.iter().map(ToString::to_string).collect();
     (!numbers.is_empty()).then(|| format!("{noun}{plural} {}", numbers.join(", ")))
 }
 
-fn check(name: &'static str, passed: &str, failure: Option<String>) -> UpgradeCheck {
+fn check_from_failure(name: &'static str, passed: &str, failure: Option<String>) -> UpgradeCheck {
     let (result, detail) = match failure {
         None => (CheckResult::Passed, passed.to_owned()),
         Some(failure) => (CheckResult::Failed, failure),
@@ -102,10 +102,14 @@ fn check(name: &'static str, passed: &str, failure: Option<String>) -> UpgradeCh
 }
 
 fn check_replicas(status: &v1::ClusterStatus) -> UpgradeCheck {
-    const KINDS: [&str; 4] = ["no_owner", "no_catalog_owner", "under_replicated", "layout_differs"];
-    let problem = status.problems.iter().find(|problem| KINDS.contains(&problem.kind.as_str()));
+    const REPLICA_PROBLEM_KINDS: [&str; 4] =
+        ["no_owner", "no_catalog_owner", "under_replicated", "layout_differs"];
+    let problem = status
+        .problems
+        .iter()
+        .find(|problem| REPLICA_PROBLEM_KINDS.contains(&problem.kind.as_str()));
     let failure = problem.map(|problem| format!("{}; {}", problem.text, problem.advice));
-    let mut check = check("replicas", "every replica is up to date", failure);
+    let mut check = check_from_failure("replicas", "every replica is up to date", failure);
     let loses_quorum = status.shards.iter().any(|shard| shard.voters.len() < 3);
     if check.result == CheckResult::Passed && loses_quorum {
         check.result = CheckResult::Warning;
@@ -115,7 +119,7 @@ fn check_replicas(status: &v1::ClusterStatus) -> UpgradeCheck {
     check
 }
 
-fn check_equal(verified: Option<&v1::VerifyResponse>) -> UpgradeCheck {
+fn check_replicas_equal(verified: Option<&v1::VerifyResponse>) -> UpgradeCheck {
     let failure = match verified {
         None => Some("replicas were not compared, because some are unavailable".to_owned()),
         Some(verified) => {
@@ -125,32 +129,36 @@ fn check_equal(verified: Option<&v1::VerifyResponse>) -> UpgradeCheck {
                 .filter(|shard| !shard.equal)
                 .map(|shard| shard.shard)
                 .collect();
-            listed("shard", &unequal).map(|shards| {
+            format_id_list("shard", &unequal).map(|shards| {
                 format!(
                     "replicas of {shards} differ or did not respond; run `sojourn cluster verify`"
                 )
             })
         }
     };
-    check("equal", "the replicas of every shard are equal", failure)
+    check_from_failure("equal", "the replicas of every shard are equal", failure)
 }
 
 fn check_backup(status: &v1::ClusterStatus) -> UpgradeCheck {
     let backup = status.last_backup.as_ref();
-    let (result, detail) = match backup.filter(|backup| status.at - backup.at <= RECENT_BACKUP) {
-        Some(backup) => {
-            (CheckResult::Passed, format!("backup {} is less than 24 hours old", backup.id))
-        }
-        None => (
-            CheckResult::Warning,
-            "no backup in the last 24 hours; run `sojourn backup now`".to_owned(),
-        ),
-    };
+    let (result, detail) =
+        match backup.filter(|backup| status.at - backup.at <= MAX_BACKUP_AGE_MICROS) {
+            Some(backup) => {
+                (CheckResult::Passed, format!("backup {} is less than 24 hours old", backup.id))
+            }
+            None => (
+                CheckResult::Warning,
+                "no backup in the last 24 hours; run `sojourn backup now`".to_owned(),
+            ),
+        };
     UpgradeCheck { name: "backup", result, detail }
 }
 
-fn report(status: &v1::ClusterStatus, verified: Option<&v1::VerifyResponse>) -> UpgradeReport {
-    let names = NodeNames::of(status);
+fn build_report(
+    status: &v1::ClusterStatus,
+    verified: Option<&v1::VerifyResponse>,
+) -> UpgradeReport {
+    let names = NodeNames::from_status(status);
     let named = |nodes: Vec<u64>| (!nodes.is_empty()).then(|| names.nodes(nodes));
     let unreachable = named(nodes_where(status, |node| !node.reachable));
     let short = named(nodes_where(status, |node| node.disk_short));
@@ -168,12 +176,12 @@ fn report(status: &v1::ClusterStatus, verified: Option<&v1::VerifyResponse>) -> 
             supported_level(node).max(level) < target_level
         }),
         checks: vec![
-            check(
+            check_from_failure(
                 "nodes",
                 "every node is reachable",
                 unreachable.map(|nodes| format!("cannot reach {nodes}")),
             ),
-            check(
+            check_from_failure(
                 "change",
                 "no layout change is in progress",
                 change.map(|change| {
@@ -181,8 +189,8 @@ fn report(status: &v1::ClusterStatus, verified: Option<&v1::VerifyResponse>) -> 
                 }),
             ),
             check_replicas(status),
-            check_equal(verified),
-            check(
+            check_replicas_equal(verified),
+            check_from_failure(
                 "disk",
                 "every node has enough free space",
                 short.map(|nodes| format!("the disk is nearly full on {nodes}")),
@@ -205,7 +213,7 @@ impl Client {
         let available = status.nodes.iter().all(|node| node.reachable)
             && status.shards.iter().all(|shard| shard.owner != 0);
         let verified = if available { Some(self.cluster_verify(&[]).await?) } else { None };
-        Ok(report(&status, verified.as_ref()))
+        Ok(build_report(&status, verified.as_ref()))
     }
 
     /// Raises the cluster's feature level to the one that its nodes support. This cannot be undone:

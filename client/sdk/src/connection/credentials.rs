@@ -12,13 +12,13 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 #[derive(Default, Deserialize, Serialize)]
-struct Contents {
+struct CredentialsFile {
     #[serde(default)]
-    servers: BTreeMap<String, Entry>,
+    servers: BTreeMap<String, ServerEntry>,
 }
 
 #[derive(Deserialize, Serialize)]
-struct Entry {
+struct ServerEntry {
     token: String,
 }
 
@@ -44,7 +44,7 @@ pub fn find(server: &str) -> Result<Option<String>, Error> {
         return Ok(None);
     };
     let mut servers = parse(&path, &text)?.servers;
-    let Some(entry) = keys(server).find_map(|key| servers.remove(&key)) else {
+    let Some(entry) = server_keys(server).find_map(|key| servers.remove(&key)) else {
         return Ok(None);
     };
     if is_shared(&path) {
@@ -65,9 +65,9 @@ pub fn save(server: &str, token: &str) -> Result<PathBuf, Error> {
         Error::new(Code::Invalid, text)
     })?;
     update(&path, |contents| {
-        for key in keys(server) {
+        for key in server_keys(server) {
             let token = token.to_owned();
-            contents.servers.insert(key, Entry { token });
+            contents.servers.insert(key, ServerEntry { token });
         }
     })?;
     Ok(path)
@@ -82,15 +82,17 @@ pub fn remove(server: &str) -> Result<bool, Error> {
     let Some(path) = path().filter(|path| path.exists()) else {
         return Ok(false);
     };
-    update(&path, |Contents { servers }| {
-        let removed: Vec<String> =
-            keys(server).filter_map(|key| servers.remove(&key)).map(|entry| entry.token).collect();
+    update(&path, |CredentialsFile { servers }| {
+        let removed: Vec<String> = server_keys(server)
+            .filter_map(|key| servers.remove(&key))
+            .map(|entry| entry.token)
+            .collect();
         servers.retain(|_, entry| !removed.contains(&entry.token));
         !removed.is_empty()
     })
 }
 
-fn keys(server: &str) -> impl Iterator<Item = String> {
+fn server_keys(server: &str) -> impl Iterator<Item = String> {
     server
         .split(',')
         .map(str::trim)
@@ -98,7 +100,7 @@ fn keys(server: &str) -> impl Iterator<Item = String> {
         .map(|address| address.trim_end_matches('/').to_ascii_lowercase())
 }
 
-fn parse(path: &Path, text: &str) -> Result<Contents, Error> {
+fn parse(path: &Path, text: &str) -> Result<CredentialsFile, Error> {
     // The parser's own message would quote the line, and with it a token.
     toml::from_str(text).map_err(|_| {
         let text = format!(
@@ -110,7 +112,7 @@ fn parse(path: &Path, text: &str) -> Result<Contents, Error> {
 }
 
 /// Changes the file atomically, under a lock that keeps two logins from overwriting each other.
-fn update<T>(path: &Path, change: impl FnOnce(&mut Contents) -> T) -> Result<T, Error> {
+fn update<T>(path: &Path, change: impl FnOnce(&mut CredentialsFile) -> T) -> Result<T, Error> {
     let failed = |error: io::Error| {
         let text = format!("cannot update {}: {error}", path.display());
         Error::new(Code::Invalid, text)
@@ -118,11 +120,12 @@ fn update<T>(path: &Path, change: impl FnOnce(&mut Contents) -> T) -> Result<T, 
     if let Some(directory) = path.parent() {
         fs::create_dir_all(directory).map_err(failed)?;
     }
-    let lock = private().create(true).open(path.with_extension("lock")).map_err(failed)?;
+    let lock =
+        owner_only_options().create(true).open(path.with_extension("lock")).map_err(failed)?;
     lock.lock().map_err(failed)?;
     let mut contents = match fs::read_to_string(path) {
         Ok(text) => parse(path, &text)?,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Contents::default(),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => CredentialsFile::default(),
         Err(error) => return Err(failed(error)),
     };
     let result = change(&mut contents);
@@ -130,19 +133,19 @@ fn update<T>(path: &Path, change: impl FnOnce(&mut Contents) -> T) -> Result<T, 
     Ok(result)
 }
 
-fn replace(path: &Path, contents: &Contents) -> io::Result<()> {
+fn replace(path: &Path, contents: &CredentialsFile) -> io::Result<()> {
     let text = toml::to_string(contents).map_err(io::Error::other)?;
     let part = path.with_extension("part");
     // An interrupted write may have left the temporary file behind.
     let _ = fs::remove_file(&part);
-    let mut file = private().create_new(true).open(&part)?;
+    let mut file = owner_only_options().create_new(true).open(&part)?;
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
     fs::rename(part, path)
 }
 
 /// Options for writing a file that only its owner can read.
-fn private() -> OpenOptions {
+fn owner_only_options() -> OpenOptions {
     let mut options = OpenOptions::new();
     options.write(true);
     #[cfg(unix)]

@@ -1,7 +1,7 @@
 //! The nodes that a client can call. Each has a lazily opened HTTP/2 connection and a record of
 //! recent failures.
 
-use crate::connection::presence::answers;
+use crate::connection::presence::check_responds;
 use crate::connection::topology::View;
 use crate::connection::transport::{Channel, Transport};
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
@@ -16,14 +16,14 @@ use tokio::sync::watch;
 pub type Address = Arc<str>;
 
 /// The connection timeout.
-const CONNECT_MAX: Duration = Duration::from_secs(2);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The initial and maximum backoff for an unresponsive node. It applies only while others are
 /// available.
-const REST_FIRST: Duration = Duration::from_millis(250);
-const REST_MAX: Duration = Duration::from_secs(5);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(250);
+const MAX_BACKOFF: Duration = Duration::from_secs(5);
 
 /// Normalises an address for comparison. Nodes advertise theirs without a scheme.
-pub(crate) fn address(text: &str) -> Address {
+pub(crate) fn normalise_address(text: &str) -> Address {
     let text = text.trim().trim_end_matches('/');
     if text.contains("://") { text.into() } else { format!("http://{text}").into() }
 }
@@ -36,15 +36,15 @@ pub struct Nodes {
     transport: Transport,
     connect_within: Duration,
     view: watch::Receiver<Arc<View>>,
-    inner: Mutex<Inner>,
+    inner: Mutex<Connections>,
 }
 
-struct Inner {
+struct Connections {
     channels: HashMap<Address, Channel>,
     /// The default node for requests that need no particular owner. It changes only when it fails.
     home: Address,
     /// The end of each failed node's backoff, and its number of consecutive failures.
-    resting: HashMap<Address, (Instant, u32)>,
+    backoffs: HashMap<Address, (Instant, u32)>,
 }
 
 impl Nodes {
@@ -56,7 +56,7 @@ impl Nodes {
         deadline: Duration,
         view: watch::Receiver<Arc<View>>,
     ) -> Result<Nodes, Error> {
-        let connect_within = deadline.min(CONNECT_MAX);
+        let connect_within = deadline.min(CONNECT_TIMEOUT);
         let seeds: Vec<Address> = seeds.iter().map(|s| s.trim_end_matches('/').into()).collect();
         let Some(home) = seeds.first().cloned() else {
             return Err(Error::new(
@@ -69,7 +69,11 @@ impl Nodes {
             transport,
             connect_within,
             view,
-            inner: Mutex::new(Inner { channels: HashMap::new(), home, resting: HashMap::new() }),
+            inner: Mutex::new(Connections {
+                channels: HashMap::new(),
+                home,
+                backoffs: HashMap::new(),
+            }),
         })
     }
 
@@ -88,7 +92,7 @@ impl Nodes {
                     // Probe the node with a call, because the operating system still accepts
                     // connections for a suspended process.
                     if several {
-                        answers(channel.clone()).await?;
+                        check_responds(channel.clone()).await?;
                     }
                     Ok::<_, String>(channel)
                 };
@@ -106,7 +110,7 @@ impl Nodes {
         while let Some(connected) = connecting.next().await {
             match connected {
                 Ok((seed, channel)) => {
-                    let mut inner = self.inner();
+                    let mut inner = self.lock_connections();
                     inner.home = seed.clone();
                     inner.channels.insert(seed.clone(), channel);
                     return Ok(());
@@ -117,7 +121,7 @@ impl Nodes {
         Err(failed)
     }
 
-    fn inner(&self) -> MutexGuard<'_, Inner> {
+    fn lock_connections(&self) -> MutexGuard<'_, Connections> {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -144,7 +148,7 @@ impl Nodes {
 
     /// Returns a node's channel, which connects lazily and reconnects automatically.
     pub fn channel(&self, address: &Address) -> Channel {
-        let mut inner = self.inner();
+        let mut inner = self.lock_connections();
         if let Some(channel) = inner.channels.get(address) {
             return channel.clone();
         }
@@ -155,7 +159,7 @@ impl Nodes {
 
     /// Stores an established connection for reuse.
     pub fn adopt(&self, address: &Address, channel: Channel) {
-        self.inner().channels.insert(address.clone(), channel);
+        self.lock_connections().channels.insert(address.clone(), channel);
     }
 
     /// Returns the seed or verified node at an advertised `host:port`, whichever scheme it is
@@ -164,7 +168,7 @@ impl Nodes {
         fn authority(address: &str) -> &str {
             address.split_once("://").map_or(address, |(_, rest)| rest)
         }
-        let wanted = address(advertised);
+        let wanted = normalise_address(advertised);
         let mut known = self.all().into_iter();
         known.find(|known| authority(known) == authority(&wanted))
     }
@@ -174,12 +178,13 @@ impl Nodes {
     pub fn pick(&self, hash: Option<u64>, avoid: &[Address]) -> Address {
         let view = self.view();
         let now = Instant::now();
-        let mut inner = self.inner();
-        let rests = |inner: &Inner, address: &Address| {
-            inner.resting.get(address).is_some_and(|(until, _)| *until > now)
+        let mut inner = self.lock_connections();
+        let rests = |inner: &Connections, address: &Address| {
+            inner.backoffs.get(address).is_some_and(|(until, _)| *until > now)
         };
-        let usable =
-            |inner: &Inner, address: &Address| !avoid.contains(address) && !rests(inner, address);
+        let usable = |inner: &Connections, address: &Address| {
+            !avoid.contains(address) && !rests(inner, address)
+        };
 
         if let Some(owner) = hash.and_then(|h| view.owner(h))
             && usable(&inner, owner)
@@ -201,7 +206,7 @@ impl Nodes {
         }
 
         // Every node is backing off. Of those not avoided, pick the one whose backoff ends first.
-        let rested = |a: &&&Address| inner.resting.get(**a).map(|(until, _)| *until);
+        let rested = |a: &&&Address| inner.backoffs.get(**a).map(|(until, _)| *until);
         others
             .iter()
             .filter(|a| !avoid.contains(a))
@@ -224,28 +229,28 @@ impl Nodes {
     /// Records a failure and increases the node's backoff. Its channel is replaced, because one
     /// whose background task has ended never recovers.
     pub fn failed(&self, address: &Address) {
-        let mut inner = self.inner();
+        let mut inner = self.lock_connections();
         inner.channels.remove(address);
-        let failures = inner.resting.get(address).map_or(0, |(_, n)| *n);
-        let rest = REST_FIRST.saturating_mul(1 << failures.min(10)).min(REST_MAX);
+        let failures = inner.backoffs.get(address).map_or(0, |(_, n)| *n);
+        let rest = INITIAL_BACKOFF.saturating_mul(1 << failures.min(10)).min(MAX_BACKOFF);
         let until = Instant::now() + rest;
-        inner.resting.insert(address.clone(), (until, failures.saturating_add(1)));
+        inner.backoffs.insert(address.clone(), (until, failures.saturating_add(1)));
     }
 
     /// Resets a node's backoff.
     pub fn worked(&self, address: &Address) {
-        let mut inner = self.inner();
-        if !inner.resting.is_empty() {
-            inner.resting.remove(address);
+        let mut inner = self.lock_connections();
+        if !inner.backoffs.is_empty() {
+            inner.backoffs.remove(address);
         }
     }
 
     /// Forgets nodes that are neither seeds nor in the topology.
     pub fn forget_absent(&self) {
         let all = self.all();
-        let mut inner = self.inner();
+        let mut inner = self.lock_connections();
         inner.channels.retain(|a, _| all.contains(a));
-        inner.resting.retain(|a, _| all.contains(a));
+        inner.backoffs.retain(|a, _| all.contains(a));
         if !all.contains(&inner.home)
             && let Some(seed) = self.seeds.first()
         {
@@ -260,7 +265,7 @@ mod tests {
     use sojourn_proto::v1;
 
     /// Two seeds, and a topology of nodes 1 and 2 that own one half each.
-    fn two() -> (Nodes, watch::Sender<Arc<View>>) {
+    fn two_node_cluster() -> (Nodes, watch::Sender<Arc<View>>) {
         let node = |id: u64| v1::NodeInfo { id, grpc: format!("n{id}:1"), ..Default::default() };
         let view = View::of_wire(&v1::Topology {
             shards: 2,
@@ -277,8 +282,8 @@ mod tests {
 
     #[test]
     fn picking_prefers_the_owner_then_the_default_node_then_any_healthy_node() {
-        let (nodes, _view) = two();
-        let [s1, s2, n1, n2] = ["s1:1", "s2:1", "n1:1", "n2:1"].map(address);
+        let (nodes, _view) = two_node_cluster();
+        let [s1, s2, n1, n2] = ["s1:1", "s2:1", "n1:1", "n2:1"].map(normalise_address);
         let pick = |hash, avoid: Option<&Address>| {
             let avoid: Vec<Address> = avoid.into_iter().cloned().collect();
             nodes.pick(hash, &avoid)
@@ -312,24 +317,24 @@ mod tests {
 
     #[tokio::test]
     async fn a_node_that_leaves_the_topology_is_forgotten() {
-        let (nodes, view) = two();
-        let n1 = address("n1:1");
+        let (nodes, view) = two_node_cluster();
+        let n1 = normalise_address("n1:1");
         for address in nodes.all() {
             nodes.failed(&address);
             let _channel = nodes.channel(&address);
         }
-        assert_eq!(nodes.inner().channels.len(), 4);
+        assert_eq!(nodes.lock_connections().channels.len(), 4);
         view.send_replace(Arc::default());
         nodes.forget_absent();
-        let inner = nodes.inner();
-        assert_eq!((inner.channels.len(), inner.resting.len()), (2, 2));
+        let inner = nodes.lock_connections();
+        assert_eq!((inner.channels.len(), inner.backoffs.len()), (2, 2));
         assert!(!inner.channels.contains_key(&n1));
     }
 
     #[test]
     fn addresses_are_normalised() {
         for text in ["http://h:1", "h:1", " h:1 ", "http://h:1/"] {
-            assert_eq!(&*address(text), "http://h:1", "{text:?}");
+            assert_eq!(&*normalise_address(text), "http://h:1", "{text:?}");
         }
     }
 }

@@ -11,17 +11,17 @@ use sojourn_types::internal::root_cause;
 use std::time::Duration;
 
 /// The probe interval while a response is outstanding.
-pub(crate) const WHILE_WAITING: Duration = Duration::from_secs(1);
+pub(crate) const CALL_PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// The probe interval during a watch.
-pub(crate) const WHILE_LISTENING: Duration = Duration::from_secs(5);
+pub(crate) const WATCH_PROBE_INTERVAL: Duration = Duration::from_secs(5);
 /// The timeout of a probe.
-const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Probes a node at this interval, and returns once it stops responding.
-pub(crate) async fn lost(channel: Channel, every: Duration) {
+pub(crate) async fn wait_until_unresponsive(channel: Channel, every: Duration) {
     loop {
         tokio::time::sleep(every).await;
-        match tokio::time::timeout(ANSWER_WITHIN, unavailable(channel.clone())).await {
+        match tokio::time::timeout(PROBE_TIMEOUT, probe_for_failure(channel.clone())).await {
             Ok(None) => {}
             // The node has no cluster yet, and is creating one.
             Ok(Some(status)) if Error::of_status(&status).cause() == "waiting" => {}
@@ -34,11 +34,11 @@ pub(crate) async fn lost(channel: Channel, every: Duration) {
 ///
 /// # Errors
 /// Returns the reason that the node is unavailable.
-pub(crate) async fn answers(channel: Channel) -> Result<(), String> {
-    unavailable(channel).await.map_or(Ok(()), |status| Err(root_cause(&status)))
+pub(crate) async fn check_responds(channel: Channel) -> Result<(), String> {
+    probe_for_failure(channel).await.map_or(Ok(()), |status| Err(root_cause(&status)))
 }
 
-async fn unavailable(channel: Channel) -> Option<tonic::Status> {
+async fn probe_for_failure(channel: Channel) -> Option<tonic::Status> {
     let answer = ClusterClient::new(channel).watch_topology(v1::WatchTopologyRequest {}).await;
     answer.err().filter(|status| status.code() == tonic::Code::Unavailable)
 }

@@ -1,10 +1,10 @@
 //! The cluster's topology as a node reports it ([`View`]), and the task that keeps it current. It
 //! is only a hint: any node forwards a request to the owner, so a stale view costs one extra hop.
 
-use crate::connection::nodes::{Address, Nodes, address};
+use crate::connection::nodes::{Address, Nodes, normalise_address};
 use crate::connection::presence;
-use crate::connection::transport::{Channel, Reach, Target};
-use crate::signals::sender::signal_queue::pause;
+use crate::connection::transport::{Channel, ConnectionMode, Target};
+use crate::signals::sender::signal_queue::backoff_delay;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use sojourn_journey::data::identifier;
 use sojourn_proto::v1::{self, cluster_client::ClusterClient};
@@ -16,12 +16,12 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 /// How long to wait for a node's first topology before trying another node.
-const FIRST: Duration = Duration::from_secs(5);
+const FIRST_TOPOLOGY_TIMEOUT: Duration = Duration::from_secs(5);
 /// The retry delay after a node reports that it does not support topology watches, or rejects the
 /// credentials.
-const LATER: Duration = Duration::from_secs(30);
+const REJECTED_WATCH_RETRY_DELAY: Duration = Duration::from_secs(30);
 /// The initial delay before rechecking an unreachable advertised address. It doubles up to 32 s.
-const CHECK_AGAIN: Duration = Duration::from_secs(1);
+const INITIAL_RECHECK_DELAY: Duration = Duration::from_secs(1);
 
 /// The hash that selects a customer's shard; `None` for an invalid identifier, which any node will
 /// refuse.
@@ -50,17 +50,20 @@ pub struct View {
 
 impl View {
     pub fn of_wire(wire: &v1::Topology) -> View {
-        View::with_reach(wire, Reach::AsAdvertised)
+        View::with_reach(wire, ConnectionMode::AsAdvertised)
     }
 
-    fn with_reach(wire: &v1::Topology, reach: Reach) -> View {
-        let tls = wire.tls || reach == Reach::Tls;
+    fn with_reach(wire: &v1::Topology, reach: ConnectionMode) -> View {
+        let tls = wire.tls || reach == ConnectionMode::Tls;
         let usable = |node: &v1::NodeInfo| {
-            let address: Address =
-                if tls { format!("https://{}", node.grpc).into() } else { address(&node.grpc) };
+            let address: Address = if tls {
+                format!("https://{}", node.grpc).into()
+            } else {
+                normalise_address(&node.grpc)
+            };
             // A node that advertises an invalid address is reached through the others.
             let is_valid = matches!(Target::parse(&address), Ok(Target::Plain(_) | Target::Tls(_)));
-            (is_valid && reach != Reach::Socket).then_some((node.id, address))
+            (is_valid && reach != ConnectionMode::Socket).then_some((node.id, address))
         };
         let nodes = wire.nodes.iter().filter_map(usable).collect();
         let mut owners = wire.owners.clone();
@@ -111,7 +114,7 @@ pub(crate) async fn watch(nodes: Weak<Nodes>, view: watch::Sender<Arc<View>>) {
         cluster: None,
         topology: v1::Topology::default(),
         trusted: HashSet::new(),
-        doubtful: HashMap::new(),
+        unverified: HashMap::new(),
         checks: FuturesUnordered::new(),
     };
 
@@ -127,13 +130,16 @@ pub(crate) async fn watch(nodes: Weak<Nodes>, view: watch::Sender<Arc<View>>) {
 
         let ended = watcher.listen(channel, &mut failures).await;
         let waits_long = match (ended, watcher.nodes.upgrade()) {
-            (Ended::Closed, _) | (_, None) => return,
-            (Ended::Unsupported, Some(nodes)) => !nodes.has_others(std::slice::from_ref(&address)),
-            (Ended::Denied(error), Some(nodes)) => !nodes.transport().may_recover(&error),
-            (Ended::Lost, Some(_)) => false,
+            (WatchEnd::Closed, _) | (_, None) => return,
+            (WatchEnd::Unsupported, Some(nodes)) => {
+                !nodes.has_others(std::slice::from_ref(&address))
+            }
+            (WatchEnd::Denied(error), Some(nodes)) => !nodes.transport().may_recover(&error),
+            (WatchEnd::Lost, Some(_)) => false,
         };
 
-        let rest = if waits_long { LATER } else { pause(failures, None) };
+        let rest =
+            if waits_long { REJECTED_WATCH_RETRY_DELAY } else { backoff_delay(failures, None) };
         failures = failures.saturating_add(1);
         avoid = vec![address];
         tokio::select! {
@@ -144,7 +150,7 @@ pub(crate) async fn watch(nodes: Weak<Nodes>, view: watch::Sender<Arc<View>>) {
 }
 
 /// Why listening to a node ended.
-enum Ended {
+enum WatchEnd {
     /// No client is left to inform.
     Closed,
     /// The node does not know the service.
@@ -155,86 +161,89 @@ enum Ended {
     Denied(Error),
 }
 
-impl Ended {
-    fn by(status: &tonic::Status) -> Ended {
+impl WatchEnd {
+    fn from_status(status: &tonic::Status) -> WatchEnd {
         let error = Error::of_status(status);
         match error.code() {
-            Code::Unsupported => Ended::Unsupported,
-            Code::Denied => Ended::Denied(error),
-            _ => Ended::Lost,
+            Code::Unsupported => WatchEnd::Unsupported,
+            Code::Denied => WatchEnd::Denied(error),
+            _ => WatchEnd::Lost,
         }
     }
 }
 
 /// A node's ID and advertised address.
-type Named = (u64, Address);
-type Check = Pin<Box<dyn Future<Output = (Named, Option<Channel>)> + Send>>;
+type AdvertisedNode = (u64, Address);
+type AddressCheck = Pin<Box<dyn Future<Output = (AdvertisedNode, Option<Channel>)> + Send>>;
 
 /// Tracks the topology, and publishes an advertised address only after the expected node of the
 /// expected cluster has responded there. The address may be unreachable or lead elsewhere: for a
 /// client behind a tunnel, an advertised `127.0.0.1` is the client's own machine.
 struct Watcher {
     nodes: Weak<Nodes>,
-    reach: Reach,
+    reach: ConnectionMode,
     view: watch::Sender<Arc<View>>,
     /// The cluster of the first node that answered.
     cluster: Option<String>,
     topology: v1::Topology,
-    trusted: HashSet<Named>,
+    trusted: HashSet<AdvertisedNode>,
     /// The number of failed checks of each unverified node.
-    doubtful: HashMap<Named, u32>,
-    checks: FuturesUnordered<Check>,
+    unverified: HashMap<AdvertisedNode, u32>,
+    checks: FuturesUnordered<AddressCheck>,
 }
 
 impl Watcher {
     /// Follows one node's topology stream until it ends.
-    async fn listen(&mut self, channel: Channel, failures: &mut u32) -> Ended {
-        let lost = presence::lost(channel.clone(), presence::WHILE_LISTENING);
+    async fn listen(&mut self, channel: Channel, failures: &mut u32) -> WatchEnd {
+        let lost =
+            presence::wait_until_unresponsive(channel.clone(), presence::WATCH_PROBE_INTERVAL);
         tokio::pin!(lost);
 
         let mut client = ClusterClient::new(channel)
-            .max_decoding_message_size(crate::signals::sender::DECODE_MAX);
-        let beginning =
-            tokio::time::timeout(FIRST, client.watch_topology(v1::WatchTopologyRequest {}));
+            .max_decoding_message_size(crate::signals::sender::MAX_RESPONSE_BYTES);
+        let beginning = tokio::time::timeout(
+            FIRST_TOPOLOGY_TIMEOUT,
+            client.watch_topology(v1::WatchTopologyRequest {}),
+        );
         let begun = tokio::select! {
-            () = self.view.closed() => return Ended::Closed,
+            () = self.view.closed() => return WatchEnd::Closed,
             begun = beginning => begun,
         };
         let mut answers = match begun {
             Ok(Ok(answers)) => answers.into_inner(),
-            Ok(Err(status)) => return Ended::by(&status),
-            Err(_) => return Ended::Lost,
+            Ok(Err(status)) => return WatchEnd::from_status(&status),
+            Err(_) => return WatchEnd::Lost,
         };
 
         loop {
             let answer = tokio::select! {
-                () = self.view.closed() => return Ended::Closed,
+                () = self.view.closed() => return WatchEnd::Closed,
                 answer = answers.message() => answer,
-                () = &mut lost => return Ended::Lost,
+                () = &mut lost => return WatchEnd::Lost,
                 Some((named, channel)) = self.checks.next(), if !self.checks.is_empty() => {
-                    self.checked(named, channel);
+                    self.finish_address_check(named, channel);
                     continue;
                 }
             };
 
             let topology = match answer {
                 Ok(Some(topology)) => topology,
-                Err(status) => return Ended::by(&status),
-                Ok(None) => return Ended::Lost,
+                Err(status) => return WatchEnd::from_status(&status),
+                Ok(None) => return WatchEnd::Lost,
             };
             let cluster = self.cluster.get_or_insert(topology.cluster.clone());
             if *cluster != topology.cluster {
-                return Ended::Lost;
+                return WatchEnd::Lost;
             }
 
             *failures = 0;
             self.topology = topology;
-            let named: HashSet<Named> = self.advertised().nodes.into_iter().collect();
+            let named: HashSet<AdvertisedNode> = self.advertised_view().nodes.into_iter().collect();
             self.trusted.retain(|n| named.contains(n));
             for named in named {
-                if !self.trusted.contains(&named) && !self.doubtful.contains_key(&named) {
-                    self.doubtful.insert(named.clone(), 0);
-                    self.check(named, Duration::ZERO);
+                if !self.trusted.contains(&named) && !self.unverified.contains_key(&named) {
+                    self.unverified.insert(named.clone(), 0);
+                    self.start_address_check(named, Duration::ZERO);
                 }
             }
 
@@ -243,12 +252,12 @@ impl Watcher {
     }
 
     /// Returns the latest topology, including nodes that have not been verified.
-    fn advertised(&self) -> View {
+    fn advertised_view(&self) -> View {
         View::with_reach(&self.topology, self.reach)
     }
 
     /// Verifies a node's advertised address after a delay.
-    fn check(&self, named: Named, after: Duration) {
+    fn start_address_check(&self, named: AdvertisedNode, after: Duration) {
         let Some(channel) = self.nodes.upgrade().map(|n| n.channel(&named.1)) else {
             return;
         };
@@ -258,11 +267,11 @@ impl Watcher {
             let asked = channel.clone();
             let answering = async move {
                 let mut client = ClusterClient::new(asked)
-                    .max_decoding_message_size(crate::signals::sender::DECODE_MAX);
+                    .max_decoding_message_size(crate::signals::sender::MAX_RESPONSE_BYTES);
                 let answers = client.watch_topology(v1::WatchTopologyRequest {}).await;
                 answers.ok()?.into_inner().message().await.ok()?
             };
-            let is = tokio::time::timeout(FIRST, answering)
+            let is = tokio::time::timeout(FIRST_TOPOLOGY_TIMEOUT, answering)
                 .await
                 .ok()
                 .flatten()
@@ -271,9 +280,9 @@ impl Watcher {
         }));
     }
 
-    fn checked(&mut self, named: Named, channel: Option<Channel>) {
-        let failures = self.doubtful.remove(&named).unwrap_or(0);
-        let still = self.advertised().nodes.get(&named.0) == Some(&named.1);
+    fn finish_address_check(&mut self, named: AdvertisedNode, channel: Option<Channel>) {
+        let failures = self.unverified.remove(&named).unwrap_or(0);
+        let still = self.advertised_view().nodes.get(&named.0) == Some(&named.1);
         match (channel, self.nodes.upgrade()) {
             (Some(channel), Some(nodes)) if still => {
                 nodes.adopt(&named.1, channel);
@@ -281,9 +290,9 @@ impl Watcher {
                 self.publish();
             }
             (None, Some(_)) if still => {
-                let after = CHECK_AGAIN.saturating_mul(1 << failures.min(5));
-                self.doubtful.insert(named.clone(), failures + 1);
-                self.check(named, after);
+                let after = INITIAL_RECHECK_DELAY.saturating_mul(1 << failures.min(5));
+                self.unverified.insert(named.clone(), failures + 1);
+                self.start_address_check(named, after);
             }
             // The node has left the topology.
             _ => {}
@@ -292,7 +301,7 @@ impl Watcher {
 
     /// Publishes the verified part of the topology.
     fn publish(&self) {
-        let mut new = self.advertised();
+        let mut new = self.advertised_view();
         new.nodes.retain(|id, address| self.trusted.contains(&(*id, address.clone())));
         self.view.send_if_modified(|old| {
             let differs = **old != new;
@@ -348,9 +357,9 @@ mod tests {
             view.owner(0).map(ToString::to_string)
         };
         let secure = Some("https://10.0.0.1:7410".to_owned());
-        assert_eq!(owner(false, Reach::Tls), secure);
-        assert_eq!(owner(true, Reach::AsAdvertised), secure);
-        assert_eq!(owner(false, Reach::Socket), None);
+        assert_eq!(owner(false, ConnectionMode::Tls), secure);
+        assert_eq!(owner(true, ConnectionMode::AsAdvertised), secure);
+        assert_eq!(owner(false, ConnectionMode::Socket), None);
     }
 
     #[test]

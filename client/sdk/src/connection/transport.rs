@@ -28,9 +28,9 @@ use tonic::{Request, Status};
 /// An active but silent connection is pinged this often, which is the most that servers and proxies
 /// allow by default (gRFC A8). [`crate::connection::presence`] notices sooner while a response is
 /// outstanding.
-const KEEP_ALIVE: Duration = Duration::from_secs(310);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(310);
 /// How long the response to a ping may take.
-const KEEP_ALIVE_WITHIN: Duration = Duration::from_secs(20);
+const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A connection whose calls carry the client's token.
 #[doc(hidden)]
@@ -104,13 +104,13 @@ fn host(uri: &Uri) -> &str {
 }
 
 /// Returns an environment variable. An empty one counts as unset.
-fn variable(name: &str) -> Option<OsString> {
+fn env_var(name: &str) -> Option<OsString> {
     std::env::var_os(name).filter(|value| !value.is_empty())
 }
 
 /// How the client reaches the nodes that the topology names.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Reach {
+pub(crate) enum ConnectionMode {
     /// With TLS if the topology asks for it.
     #[default]
     AsAdvertised,
@@ -128,7 +128,7 @@ pub struct Transport {
     token: Option<Arc<Token>>,
     tls: Arc<TlsFiles>,
     allows_plain: bool,
-    pub(crate) reach: Reach,
+    pub(crate) reach: ConnectionMode,
 }
 
 impl Transport {
@@ -145,30 +145,30 @@ impl Transport {
             .collect::<Result<Vec<Target>, Error>>()?;
 
         let reach = if targets.iter().any(|t| matches!(t, Target::Socket(_))) {
-            Reach::Socket
+            ConnectionMode::Socket
         } else if targets.iter().any(|t| matches!(t, Target::Tls(_))) {
-            Reach::Tls
+            ConnectionMode::Tls
         } else {
-            Reach::AsAdvertised
+            ConnectionMode::AsAdvertised
         };
-        if reach == Reach::Socket && servers.len() > 1 {
+        if reach == ConnectionMode::Socket && servers.len() > 1 {
             let text = "a unix: address cannot be combined with other servers";
             return Err(Error::new(Code::Invalid, text));
         }
 
         let token = match token {
             // The socket must keep working when the token in the environment has expired.
-            TokenSetting::Discover if reach == Reach::Socket => None,
+            TokenSetting::Discover if reach == ConnectionMode::Socket => None,
             setting => Token::resolve(setting, &servers.join(","))?,
         };
         let transport = Transport {
             token: token.map(Arc::new),
             tls: Arc::new(tls.or_from_environment()),
-            allows_plain: variable("SOJOURN_ALLOW_PLAIN").is_some_and(|value| value == "1"),
+            allows_plain: env_var("SOJOURN_ALLOW_PLAIN").is_some_and(|value| value == "1"),
             reach,
         };
 
-        if reach == Reach::Tls {
+        if reach == ConnectionMode::Tls {
             transport.tls.config().map_err(|why| Error::new(Code::Invalid, why))?;
         }
         if transport.token.is_some() {
@@ -195,7 +195,8 @@ impl Transport {
     /// Returns whether a call that failed with this error may succeed with the token file's next
     /// token.
     pub(crate) fn may_recover(&self, error: &Error) -> bool {
-        error.is_unauthenticated() && self.token.as_ref().is_some_and(|token| token.may_change())
+        error.is_unauthenticated()
+            && self.token.as_ref().is_some_and(|token| token.retry_after_rejection())
     }
 
     /// Adds the source of a rejected token to the error.
@@ -221,7 +222,7 @@ impl Transport {
             Some(connector) => endpoint.connect_with_connector(connector).await,
         };
         let channel = connected.map_err(|e| root_cause(&e))?;
-        Ok(self.authorized(channel, &target))
+        Ok(self.add_authorizer(channel, &target))
     }
 
     /// Returns a connection that opens on its first use, and again after it breaks.
@@ -234,10 +235,10 @@ impl Transport {
             None => endpoint.connect_lazy(),
             Some(connector) => endpoint.connect_with_connector_lazy(connector),
         };
-        self.authorized(channel, &target)
+        self.add_authorizer(channel, &target)
     }
 
-    fn authorized(&self, channel: tonic::transport::Channel, target: &Target) -> Channel {
+    fn add_authorizer(&self, channel: tonic::transport::Channel, target: &Target) -> Channel {
         let authorizer = Authorizer {
             token: self.token.clone(),
             is_private: self.allows_plain || target.is_private(),
@@ -268,8 +269,8 @@ fn endpoint(target: &Target, connect_within: Duration) -> Endpoint {
         .tcp_nodelay(true)
         .initial_stream_window_size(4 << 20)
         .initial_connection_window_size(8 << 20)
-        .http2_keep_alive_interval(KEEP_ALIVE)
-        .keep_alive_timeout(KEEP_ALIVE_WITHIN)
+        .http2_keep_alive_interval(KEEP_ALIVE_INTERVAL)
+        .keep_alive_timeout(KEEP_ALIVE_TIMEOUT)
 }
 
 trait Io: AsyncRead + AsyncWrite + Send + Unpin {}

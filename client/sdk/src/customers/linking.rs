@@ -23,7 +23,7 @@ impl Client {
             actor: actor.to_owned(),
         };
         let saved = self.call_patiently(rpc::linking::PutSettings, request).await?;
-        self.ordering.learn(&self.workspace, saved.settings.clone());
+        self.ordering.store(&self.workspace, saved.settings.clone());
         Ok(saved)
     }
 
@@ -39,7 +39,7 @@ impl Client {
             Err(error) if error.code() == Code::Unsupported => Default::default(),
             found => found?,
         };
-        self.ordering.learn(&self.workspace, found.settings.clone());
+        self.ordering.store(&self.workspace, found.settings.clone());
         Ok(found)
     }
 

@@ -9,9 +9,9 @@ use sojourn_types::Error;
 use std::time::{Duration, Instant};
 
 /// The polling interval while following a batch or broadcast.
-pub(crate) const POLL: Duration = Duration::from_millis(250);
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long to keep polling while the cluster is unavailable.
-pub(crate) const OUTAGE: Duration = Duration::from_secs(120);
+pub(crate) const MAX_OUTAGE: Duration = Duration::from_secs(120);
 
 /// What a batch does, and to which executions.
 #[derive(Clone, Debug, PartialEq)]
@@ -147,10 +147,10 @@ impl Client {
                     responded = Instant::now();
                     progress(&batch);
                 }
-                Err(error) if error.is_retryable() && responded.elapsed() < OUTAGE => {}
+                Err(error) if error.is_retryable() && responded.elapsed() < MAX_OUTAGE => {}
                 Err(error) => return Err(error),
             }
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -169,7 +169,7 @@ impl Client {
     /// # Errors
     /// [`crate::Code::Conflict`] if it has ended or been cancelled.
     pub async fn pause_batch(&self, number: u64, actor: &str) -> Result<v1::Batch, Error> {
-        let request = self.change_batch(number, actor);
+        let request = self.batch_change_request(number, actor);
         self.call_patiently(rpc::batches::Pause, request).await
     }
 
@@ -198,7 +198,7 @@ impl Client {
     /// # Errors
     /// [`crate::Code::Conflict`] if it has completed or failed.
     pub async fn cancel_batch(&self, number: u64, actor: &str) -> Result<v1::Batch, Error> {
-        let request = self.change_batch(number, actor);
+        let request = self.batch_change_request(number, actor);
         self.call_patiently(rpc::batches::Cancel, request).await
     }
 
@@ -224,7 +224,7 @@ impl Client {
         self.call(rpc::batches::ListResults, request).await
     }
 
-    fn change_batch(&self, number: u64, actor: &str) -> v1::ChangeBatchRequest {
+    fn batch_change_request(&self, number: u64, actor: &str) -> v1::ChangeBatchRequest {
         v1::ChangeBatchRequest {
             workspace: self.workspace.to_string(),
             number,

@@ -29,9 +29,9 @@ impl Command {
         }
     }
 
-    fn wire(&self, workspace: &str, execution: &ExecutionRef) -> v1::CommandRequest {
+    fn to_proto(&self, workspace: &str, execution: &ExecutionRef) -> v1::CommandRequest {
         v1::CommandRequest {
-            execution: Some(execution.wire(workspace)),
+            execution: Some(execution.to_proto(workspace)),
             id: self.id.clone(),
             actor: self.actor.clone(),
             reason: self.reason.clone(),
@@ -54,9 +54,9 @@ impl Client {
         run_actions: bool,
         command: &Command,
     ) -> Result<v1::CommandResponse, Error> {
-        let command = Some(command.wire(&self.workspace, execution));
+        let command = Some(command.to_proto(&self.workspace, execution));
         let request = v1::OverrideRequest { command, to: to.to_owned(), run_actions };
-        self.call_at(rpc::executions::Override, self.place_of(execution), request).await
+        self.call_at(rpc::executions::Override, self.placement_hash_of(execution), request).await
     }
 
     /// Moves one execution to another version of its journey. To migrate many, use
@@ -72,10 +72,10 @@ impl Client {
         command: &Command,
     ) -> Result<v1::CommandResponse, Error> {
         let request = v1::MigrateRequest {
-            command: Some(command.wire(&self.workspace, execution)),
+            command: Some(command.to_proto(&self.workspace, execution)),
             migration: Some(migration.clone()),
         };
-        self.call_at(rpc::executions::Migrate, self.place_of(execution), request).await
+        self.call_at(rpc::executions::Migrate, self.placement_hash_of(execution), request).await
     }
 
     /// Pauses an execution and queues its signals.
@@ -87,8 +87,8 @@ impl Client {
         execution: &ExecutionRef,
         command: &Command,
     ) -> Result<v1::CommandResponse, Error> {
-        let request = command.wire(&self.workspace, execution);
-        self.call_at(rpc::executions::Hold, self.place_of(execution), request).await
+        let request = command.to_proto(&self.workspace, execution);
+        self.call_at(rpc::executions::Hold, self.placement_hash_of(execution), request).await
     }
 
     /// Clears any incident and skips failed actions, even after the execution has ended.
@@ -100,8 +100,9 @@ impl Client {
         execution: &ExecutionRef,
         command: &Command,
     ) -> Result<v1::CommandResponse, Error> {
-        let request = command.wire(&self.workspace, execution);
-        self.call_at(rpc::executions::ClearIncident, self.place_of(execution), request).await
+        let request = command.to_proto(&self.workspace, execution);
+        self.call_at(rpc::executions::ClearIncident, self.placement_hash_of(execution), request)
+            .await
     }
 
     /// Resumes a held execution and processes its queued inputs in order.
@@ -113,8 +114,8 @@ impl Client {
         execution: &ExecutionRef,
         command: &Command,
     ) -> Result<v1::CommandResponse, Error> {
-        let request = command.wire(&self.workspace, execution);
-        self.call_at(rpc::executions::Resume, self.place_of(execution), request).await
+        let request = command.to_proto(&self.workspace, execution);
+        self.call_at(rpc::executions::Resume, self.placement_hash_of(execution), request).await
     }
 
     /// Ends an execution manually.
@@ -127,9 +128,9 @@ impl Client {
         outcome: Option<&str>,
         command: &Command,
     ) -> Result<v1::CommandResponse, Error> {
-        let command = Some(command.wire(&self.workspace, execution));
+        let command = Some(command.to_proto(&self.workspace, execution));
         let request = v1::StopRequest { command, outcome: outcome.map(str::to_owned) };
-        self.call_at(rpc::executions::Stop, self.place_of(execution), request).await
+        self.call_at(rpc::executions::Stop, self.placement_hash_of(execution), request).await
     }
 
     /// Retries a failed action, even after its execution has ended. `action` is its number in
@@ -146,9 +147,9 @@ impl Client {
         new_key: bool,
         command: &Command,
     ) -> Result<v1::CommandResponse, Error> {
-        let command = Some(command.wire(&self.workspace, execution));
+        let command = Some(command.to_proto(&self.workspace, execution));
         let request = v1::RetryActionRequest { command, action, new_key };
-        self.call_at(rpc::executions::RetryAction, self.place_of(execution), request).await
+        self.call_at(rpc::executions::RetryAction, self.placement_hash_of(execution), request).await
     }
 
     /// Abandons a failed action.
@@ -161,8 +162,8 @@ impl Client {
         action: u64,
         command: &Command,
     ) -> Result<v1::CommandResponse, Error> {
-        let command = Some(command.wire(&self.workspace, execution));
+        let command = Some(command.to_proto(&self.workspace, execution));
         let request = v1::SkipActionRequest { command, action };
-        self.call_at(rpc::executions::SkipAction, self.place_of(execution), request).await
+        self.call_at(rpc::executions::SkipAction, self.placement_hash_of(execution), request).await
     }
 }

@@ -44,7 +44,7 @@ impl Client {
         filter: &UnmatchedFilter,
         token: &str,
     ) -> Result<v1::ListUnmatchedResponse, Error> {
-        self.unmatched(filter, token, false).await
+        self.fetch_unmatched_page(filter, token, false).await
     }
 
     /// Like [`Client::unmatched_page`], but returns only signals that had no effect on any of the
@@ -57,10 +57,10 @@ impl Client {
         filter: &UnmatchedFilter,
         token: &str,
     ) -> Result<v1::ListUnmatchedResponse, Error> {
-        self.unmatched(filter, token, true).await
+        self.fetch_unmatched_page(filter, token, true).await
     }
 
-    async fn unmatched(
+    async fn fetch_unmatched_page(
         &self,
         filter: &UnmatchedFilter,
         token: &str,

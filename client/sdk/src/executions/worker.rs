@@ -9,9 +9,9 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 
 /// How long each poll waits for the first call.
-const WAIT: Duration = Duration::from_secs(3);
+const POLL_TIMEOUT: Duration = Duration::from_secs(3);
 /// The delay before polling again after an error.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// A worker that takes and handles calls.
 #[derive(Clone)]
@@ -91,36 +91,36 @@ impl Worker {
 
             // Never cancel a poll to ask for more: calls in the dropped response would wait until
             // their leases expire.
-            match self.take(self.capacity - running.len()).await {
+            match self.poll_calls(self.capacity - running.len()).await {
                 Ok(calls) => {
                     for call in calls {
                         let worker = self.clone();
                         let done = work(call.clone());
-                        running.spawn(async move { worker.one(call, done).await });
+                        running.spawn(async move { worker.handle_call(call, done).await });
                     }
                 }
                 Err(error) if matches!(error.code(), Code::Invalid | Code::Denied) => {
                     return Err(error);
                 }
-                Err(_) => tokio::time::sleep(PAUSE).await,
+                Err(_) => tokio::time::sleep(RETRY_DELAY).await,
             }
         }
     }
 
-    async fn take(&self, most: usize) -> Result<Vec<v1::Call>, Error> {
+    async fn poll_calls(&self, most: usize) -> Result<Vec<v1::Call>, Error> {
         let request = v1::TakeCallsRequest {
             workspace: self.client.workspace.to_string(),
             names: self.names.clone(),
             most: u32::try_from(most).unwrap_or(u32::MAX),
             lease_ms: u32::try_from(self.lease.as_millis()).unwrap_or(u32::MAX),
-            wait_ms: u32::try_from(WAIT.as_millis()).unwrap_or(u32::MAX),
+            wait_ms: u32::try_from(POLL_TIMEOUT.as_millis()).unwrap_or(u32::MAX),
             look: false,
         };
         let answer = self.client.call_patiently(rpc::workers::Take, request);
         Ok(answer.await?.calls)
     }
 
-    async fn one(
+    async fn handle_call(
         &self,
         call: v1::Call,
         done: impl Future<Output = Result<serde_json::Value, String>>,

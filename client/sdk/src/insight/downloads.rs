@@ -5,7 +5,7 @@ use sojourn_proto::{rpc, v1};
 use sojourn_types::{Code, Error};
 
 /// Treats `Unsupported` as success, because older servers neither restrict nor record downloads.
-fn started(result: Result<v1::StartDownloadResponse, Error>) -> Result<(), Error> {
+fn ignore_unsupported(result: Result<v1::StartDownloadResponse, Error>) -> Result<(), Error> {
     match result {
         Err(error) if error.code() != Code::Unsupported => Err(error),
         _ => Ok(()),
@@ -25,7 +25,7 @@ impl Client {
             list: list.into(),
             name: name.to_owned(),
         };
-        started(self.call_patiently(rpc::downloads::Start, request).await)
+        ignore_unsupported(self.call_patiently(rpc::downloads::Start, request).await)
     }
 
     /// Like [`Client::start_download`], for the customers of a Path Finder report.
@@ -35,7 +35,7 @@ impl Client {
     pub async fn start_paths_download(&self) -> Result<(), Error> {
         let workspace = self.workspace.to_string();
         let request = v1::StartPathsDownloadRequest { workspace };
-        started(self.call_patiently(rpc::downloads::StartPaths, request).await)
+        ignore_unsupported(self.call_patiently(rpc::downloads::StartPaths, request).await)
     }
 
     /// Returns whether the workspace restricts downloads.

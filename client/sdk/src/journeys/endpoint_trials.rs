@@ -6,7 +6,7 @@ use sojourn_proto::{rpc, v1};
 use sojourn_types::Error;
 
 impl Client {
-    fn trial(
+    fn trial_request(
         &self,
         endpoint: &str,
         operation: &str,
@@ -31,7 +31,7 @@ impl Client {
         operation: &str,
         inputs: &serde_json::Value,
     ) -> Result<v1::TryEndpointResponse, Error> {
-        let request = self.trial(endpoint, operation, inputs);
+        let request = self.trial_request(endpoint, operation, inputs);
         self.call(rpc::endpoints::Preview, request).await
     }
 
@@ -47,7 +47,7 @@ impl Client {
         operation: &str,
         inputs: &serde_json::Value,
     ) -> Result<v1::TryEndpointResponse, Error> {
-        let request = self.trial(endpoint, operation, inputs);
+        let request = self.trial_request(endpoint, operation, inputs);
         self.call_once(rpc::endpoints::Try, request).await
     }
 }

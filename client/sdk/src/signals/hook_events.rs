@@ -5,7 +5,7 @@ use sojourn_proto::{rpc, v1};
 use sojourn_types::Error;
 
 /// The maximum number of distinct reasons in the result of a replay.
-const REASONS: usize = 5;
+const MAX_REPLAY_REASONS: usize = 5;
 
 impl Client {
     /// Counts a hook's dropped and waiting events, and returns the latest of each.
@@ -54,7 +54,7 @@ impl Client {
                 *total.starts.entry(journey).or_default() += customers;
             }
             for reason in page.reasons {
-                if total.reasons.len() < REASONS && !total.reasons.contains(&reason) {
+                if total.reasons.len() < MAX_REPLAY_REASONS && !total.reasons.contains(&reason) {
                     total.reasons.push(reason);
                 }
             }

@@ -11,15 +11,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// How long identity settings are used before they are fetched again.
-const REFRESH: Duration = Duration::from_secs(10);
+const SETTINGS_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The identity settings of the workspaces that a client and its clones send to.
 #[derive(Default)]
-pub(crate) struct Ordering(Mutex<HashMap<Arc<str>, Known>>);
+pub(crate) struct IdentitySettingsCache(Mutex<HashMap<Arc<str>, CachedSettings>>);
 
-struct Known {
+struct CachedSettings {
     linking: Linking,
-    asked: Instant,
+    requested_at: Instant,
 }
 
 #[derive(Clone)]
@@ -41,27 +41,28 @@ pub fn identity_settings(wire: v1::IdentitySettings) -> Settings {
     }
 }
 
-impl Ordering {
-    fn lock(&self) -> MutexGuard<'_, HashMap<Arc<str>, Known>> {
+impl IdentitySettingsCache {
+    fn lock(&self) -> MutexGuard<'_, HashMap<Arc<str>, CachedSettings>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn learn(&self, workspace: &Arc<str>, settings: Option<v1::IdentitySettings>) {
+    pub(crate) fn store(&self, workspace: &Arc<str>, settings: Option<v1::IdentitySettings>) {
         let linking = settings.map_or(Linking::Off, |s| Linking::On(identity_settings(s).into()));
         let asked = Instant::now();
-        self.lock().insert(workspace.clone(), Known { linking, asked });
+        self.lock().insert(workspace.clone(), CachedSettings { linking, requested_at: asked });
     }
 
     /// Returns the cached settings, and whether the caller should refresh them. Only one caller per
-    /// [`REFRESH`] period is told to.
+    /// [`SETTINGS_REFRESH_INTERVAL`] period is told to.
     fn get(&self, workspace: &Arc<str>) -> (Linking, bool) {
         let mut all = self.lock();
         let now = Instant::now();
         let known = all.get(workspace);
         let linking = known.map_or(Linking::Unknown, |known| known.linking.clone());
-        let is_stale = known.is_none_or(|known| now >= known.asked + REFRESH);
+        let is_stale =
+            known.is_none_or(|known| now >= known.requested_at + SETTINGS_REFRESH_INTERVAL);
         if is_stale {
-            let known = Known { linking: linking.clone(), asked: now };
+            let known = CachedSettings { linking: linking.clone(), requested_at: now };
             all.insert(workspace.clone(), known);
         }
         (linking, is_stale)

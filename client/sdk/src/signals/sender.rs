@@ -8,9 +8,9 @@ pub(crate) mod signal_queue;
 
 use crate::connection::nodes::{Address, Nodes};
 use crate::connection::topology::View;
-use links::{Event, Links};
+use links::{LinkEvent, Links};
 use routes::{LinkId, Routes};
-use signal_queue::{LinkError, SignalQueue, Submit};
+use signal_queue::{LinkError, SignalQueue, Submission};
 use sojourn_types::Error;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,15 +19,15 @@ use tokio::sync::mpsc;
 
 /// The maximum size of a response. One response can hold the receipts for all signals in flight on
 /// a stream.
-pub(crate) const DECODE_MAX: usize = sojourn_proto::rpc::RESPONSE_BYTES;
+pub(crate) const MAX_RESPONSE_BYTES: usize = sojourn_proto::rpc::MAX_RESPONSE_BYTES;
 
 /// How often to check for waiting callers after all clients have been dropped.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Runs the sender until all clients have been dropped and no caller is waiting for a result.
 pub(crate) async fn run(
     nodes: Arc<Nodes>,
-    mut submits: mpsc::Receiver<Submit>,
+    mut submits: mpsc::Receiver<Submission>,
     trouble: LinkError,
 ) {
     let mut queue = SignalQueue::new(trouble);
@@ -45,7 +45,7 @@ pub(crate) async fn run(
 
         let needed = queue.wants_connection();
         if needed {
-            links.want(&nodes, &wanted, now);
+            links.connect_to(&nodes, &wanted, now);
         }
         for link in &usable {
             while let Some(request) = queue.next(*link, now) {
@@ -53,31 +53,31 @@ pub(crate) async fn run(
             }
         }
 
-        let room = if open { queue.room() } else { 0 };
+        let room = if open { queue.free_capacity() } else { 0 };
         // Once all clients are dropped, nothing signals that a caller has stopped waiting, so poll.
-        let look = (!open).then(|| now + LOOK_EVERY);
-        let reopen = links.wake(&wanted).filter(|_| needed);
-        let wake = queue.wake().into_iter().chain(look).chain(reopen).min();
+        let look = (!open).then(|| now + IDLE_CHECK_INTERVAL);
+        let reopen = links.next_reconnect_at(&wanted).filter(|_| needed);
+        let wake = queue.next_tick_at().into_iter().chain(look).chain(reopen).min();
 
         let mut changed = false;
         tokio::select! {
             biased;
             (link, event) = links.next() => match event {
-                Event::Answers(answers) => {
+                LinkEvent::Answers(answers) => {
                     let now = Instant::now();
                     for ack in answers.acks {
-                        queue.answer(link, ack.number, ack.result.and_then(|r| r.result), now);
+                        queue.handle_response(link, ack.number, ack.result.and_then(|r| r.result), now);
                     }
                 }
-                Event::Opened => {
-                    queue.trouble.set(None);
+                LinkEvent::Opened => {
+                    queue.link_error.set(None);
                     changed = true;
                 }
-                Event::Failed(error) => down(&mut queue, &links, Some(error)),
-                Event::Broke(error) => {
+                LinkEvent::Failed(error) => handle_link_failure(&mut queue, &links, Some(error)),
+                LinkEvent::Broke(error) => {
                     changed = true;
-                    queue.broke(link);
-                    down(&mut queue, &links, error);
+                    queue.handle_broken_link(link);
+                    handle_link_failure(&mut queue, &links, error);
                 }
             },
             count = submits.recv_many(&mut batch, room.max(1)), if room > 0 => {
@@ -94,9 +94,9 @@ pub(crate) async fn run(
         }
 
         if changed {
-            let_go(&nodes, &view, &mut links, &queue);
-            wanted = addresses(&nodes, &view, &links);
-            let routes = links.open();
+            close_unneeded_links(&nodes, &view, &mut links, &queue);
+            wanted = wanted_addresses(&nodes, &view, &links);
+            let routes = links.open_links();
             usable = routes.keys().copied().collect();
             queue.set_routes(Routes::new(&view, &routes));
         }
@@ -104,18 +104,18 @@ pub(crate) async fn run(
 }
 
 /// Handles a link that broke or failed to open.
-fn down(queue: &mut SignalQueue, links: &Links, error: Option<Error>) {
+fn handle_link_failure(queue: &mut SignalQueue, links: &Links, error: Option<Error>) {
     let Some(error) = error else { return };
-    if links.all_hopeless() {
-        queue.give_up(&error);
+    if links.all_failed_permanently() {
+        queue.fail_all(&error);
     }
     if !links.any_open() {
-        queue.trouble.set(Some(error));
+        queue.link_error.set(Some(error));
     }
 }
 
 /// The nodes to connect to: the shard owners, or all nodes while no link is open.
-fn addresses(nodes: &Nodes, view: &View, links: &Links) -> BTreeSet<Address> {
+fn wanted_addresses(nodes: &Nodes, view: &View, links: &Links) -> BTreeSet<Address> {
     let owning: BTreeSet<Address> = view.owning().into_iter().cloned().collect();
     if owning.is_empty() || !links.any_open() {
         return nodes.all();
@@ -125,13 +125,13 @@ fn addresses(nodes: &Nodes, view: &View, links: &Links) -> BTreeSet<Address> {
 
 /// Once a link to an owner is open, closes the links to removed nodes, nodes without shards, and
 /// seeds that are aliases of another node. A link stays open while it has signals in flight.
-fn let_go(nodes: &Nodes, view: &View, links: &mut Links, queue: &SignalQueue) {
+fn close_unneeded_links(nodes: &Nodes, view: &View, links: &mut Links, queue: &SignalQueue) {
     let owning = view.owning();
-    let straight = links.open().values().any(|a| owning.contains(a));
+    let straight = links.open_links().values().any(|a| owning.contains(a));
     let all = nodes.all();
-    links.keep(|id, address| {
+    links.retain(|id, address| {
         let needed = if straight { owning.contains(address) } else { all.contains(address) };
-        needed || !queue.is_calm(id)
+        needed || !queue.is_link_idle(id)
     });
 }
 

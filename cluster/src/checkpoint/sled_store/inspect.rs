@@ -1,6 +1,6 @@
 //! Reads the checkpoints of a stopped node as they are stored, to check what is left on its disk.
 
-use super::{guarded, open_sled, parse_key};
+use super::{catch_sled_failure, open_sled, parse_key};
 use crate::checkpoint::StoreFault;
 use std::path::Path;
 
@@ -13,7 +13,7 @@ const CACHE_BYTES: u64 = 1 << 20;
 /// The store cannot be read.
 pub fn stored_chunks(dir: &Path) -> Result<Vec<Vec<u8>>, StoreFault> {
     let opened = open_sled(dir, CACHE_BYTES)?;
-    guarded("reading the checkpoints", || {
+    catch_sled_failure("reading the checkpoints", || {
         let mut chunks: Vec<Vec<u8>> = Vec::new();
         for row in &opened.chunks {
             let (key, piece) = row?;

@@ -4,7 +4,9 @@
 //! The copy is made in `NAME.new`. `NAME` is then renamed to `NAME.old`, the copy to `NAME`, and
 //! the old files are deleted. [`recover`] finishes or discards a rewrite that a crash interrupted.
 
-use super::{CORRUPT_MARK, OpenSled, RESERVE_BYTES, SledStore, guarded, open_sled};
+use super::{
+    CORRUPTION_MARKER_FILE, OpenSled, RESERVE_BYTES, SledStore, catch_sled_failure, open_sled,
+};
 use crate::checkpoint::StoreFault;
 use std::io;
 use std::path::Path;
@@ -14,7 +16,7 @@ use std::time::Duration;
 const REOPEN_ATTEMPTS: u32 = 100;
 const REOPEN_PAUSE: Duration = Duration::from_millis(20);
 
-fn refused(what: String) -> StoreFault {
+fn rewrite_error(what: String) -> StoreFault {
     StoreFault { what: format!("rewriting the checkpoints: {what}"), damaged: false }
 }
 
@@ -50,30 +52,30 @@ fn copy(from: &OpenSled, to: &OpenSled) -> sled::Result<()> {
 
 impl SledStore {
     pub(super) fn rewrite(&self) -> Result<(), StoreFault> {
-        let io = |error: io::Error| refused(error.to_string());
+        let io = |error: io::Error| rewrite_error(error.to_string());
         let dir = &self.dir;
-        let used = self.with("measuring the checkpoints", |open| open.db.size_on_disk())?;
-        if dir.join(CORRUPT_MARK).exists() {
-            return Err(refused("they are damaged; restart the node".to_owned()));
+        let used = self.with_sled("measuring the checkpoints", |open| open.db.size_on_disk())?;
+        if dir.join(CORRUPTION_MARKER_FILE).exists() {
+            return Err(rewrite_error("they are damaged; restart the node".to_owned()));
         }
 
         let free = fs2::available_space(dir).map_err(io)?;
         let needed = used + RESERVE_BYTES;
         if free < needed {
-            return Err(refused(format!(
+            return Err(rewrite_error(format!(
                 "{needed} free bytes are needed, but the disk has {free}"
             )));
         }
 
         let mut opened = self.opened.write();
         let current =
-            opened.as_ref().ok_or_else(|| refused("the store has just failed".to_owned()))?;
+            opened.as_ref().ok_or_else(|| rewrite_error("the store has just failed".to_owned()))?;
         let new = dir.with_extension("new");
         let number = current.number;
 
         recover(dir).map_err(io)?;
         let target = open_sled(&new, self.cache_bytes)?;
-        let copied = guarded("copying the checkpoints", move || copy(current, &target));
+        let copied = catch_sled_failure("copying the checkpoints", move || copy(current, &target));
         if let Err(fault) = copied {
             recover(dir).map_err(io)?;
             return Err(fault);
@@ -81,7 +83,7 @@ impl SledStore {
         std::fs::File::open(&new).and_then(|new| new.sync_all()).map_err(io)?;
 
         let closing = opened.take();
-        guarded("closing the checkpoints", || {
+        catch_sled_failure("closing the checkpoints", || {
             drop(closing);
             Ok(())
         })?;

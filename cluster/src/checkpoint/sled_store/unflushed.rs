@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use crate::id::GroupId;
 
 #[derive(Default)]
-pub(super) struct Unflushed {
+pub(super) struct UnflushedWrites {
     writes: u64,
     groups: HashMap<GroupId, GroupWrites>,
 }
@@ -18,9 +18,9 @@ struct GroupWrites {
     latest: u64,
 }
 
-impl Unflushed {
+impl UnflushedWrites {
     /// Records a completed write.
-    pub(super) fn wrote(&mut self, group: GroupId, instance: u64) {
+    pub(super) fn record_write(&mut self, group: GroupId, instance: u64) {
         self.writes += 1;
         let latest = self.writes;
         self.groups.entry(group).or_insert(GroupWrites { instance, latest }).latest = latest;
@@ -32,7 +32,7 @@ impl Unflushed {
     }
 
     /// Forgets the groups whose writes all went to `instance` and are among the first `writes`.
-    pub(super) fn flushed(&mut self, instance: u64, writes: u64) {
+    pub(super) fn record_flush(&mut self, instance: u64, writes: u64) {
         self.groups.retain(|_, group| group.instance != instance || group.latest > writes);
     }
 
@@ -50,12 +50,12 @@ mod tests {
     fn a_write_during_a_flush_stays_unflushed() {
         let busy = GroupId(1);
         let quiet = GroupId(2);
-        let mut unflushed = Unflushed::default();
-        unflushed.wrote(busy, 7);
-        unflushed.wrote(quiet, 7);
+        let mut unflushed = UnflushedWrites::default();
+        unflushed.record_write(busy, 7);
+        unflushed.record_write(quiet, 7);
         let covered = unflushed.writes();
-        unflushed.wrote(busy, 7);
-        unflushed.flushed(7, covered);
+        unflushed.record_write(busy, 7);
+        unflushed.record_flush(7, covered);
         assert_eq!(unflushed.take(busy), Some(7));
         assert_eq!(unflushed.take(quiet), None);
     }

@@ -15,13 +15,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// How long a majority waits for a peer that does not answer, or that is ahead but cannot lead.
-const PEER_PATIENCE: Duration = Duration::from_secs(5);
+const PEER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The number of voters that a replica assumes while its log is too short to list them.
-const USUAL_VOTERS: usize = 3;
+const ASSUMED_VOTER_COUNT: usize = 3;
 
 /// What is known about one peer.
 #[derive(Default)]
-struct Witness {
+struct PeerLogState {
     has_answered: bool,
     /// The shortest log that it has reported. Every answer came after this replica's restart, so
     /// each covers whatever the two of them had committed before.
@@ -32,7 +32,7 @@ struct Witness {
     waited: Duration,
 }
 
-impl Witness {
+impl PeerLogState {
     fn record_answer(&mut self, last: Option<LogId>) {
         if !self.has_answered || last < self.last {
             self.last = last;
@@ -44,23 +44,23 @@ impl Witness {
         self.has_answered && self.last <= last
     }
 
-    fn is_given_up(&self) -> bool {
-        self.waited >= PEER_PATIENCE
+    fn has_timed_out(&self) -> bool {
+        self.waited >= PEER_TIMEOUT
     }
 }
 
-pub(in crate::group) struct Inquiry {
-    witnesses: BTreeMap<NodeId, Witness>,
+pub(in crate::group) struct RecoveryInquiry {
+    witnesses: BTreeMap<NodeId, PeerLogState>,
     /// This node, and the peers that have answered it or have called it.
     reachable: BTreeSet<NodeId>,
     highest_vote: Vote,
     has_time_limit: bool,
 }
 
-impl Inquiry {
-    pub(super) fn new(own_node: NodeId, peers: &BTreeSet<NodeId>) -> Inquiry {
-        Inquiry {
-            witnesses: peers.iter().map(|peer| (*peer, Witness::default())).collect(),
+impl RecoveryInquiry {
+    pub(super) fn new(own_node: NodeId, peers: &BTreeSet<NodeId>) -> RecoveryInquiry {
+        RecoveryInquiry {
+            witnesses: peers.iter().map(|peer| (*peer, PeerLogState::default())).collect(),
             reachable: BTreeSet::from([own_node]),
             highest_vote: Vote::default(),
             has_time_limit: true,
@@ -117,7 +117,7 @@ impl Inquiry {
         let has_heard_enough = self.has_heard_latest_leader(voter_sets);
         for (peer, witness) in &mut self.witnesses {
             if has_heard_enough && !witness.has_answered {
-                witness.waited = PEER_PATIENCE;
+                witness.waited = PEER_TIMEOUT;
             } else if worth_waiting_for.contains(peer) {
                 witness.waited = Duration::ZERO;
             } else if is_blocking && self.has_time_limit {
@@ -157,33 +157,34 @@ impl Inquiry {
 
     /// Whether `leader` is at least as recent as any for which this replica may have voted.
     pub(super) fn may_follow(&self, leader: LeaderId<NodeId>) -> bool {
-        let has_heard_everyone = condition_for(self.witnesses.values()) != VoteCondition::Undecided;
+        let has_heard_everyone =
+            vote_condition_for(self.witnesses.values()) != VoteCondition::Undecided;
         has_heard_everyone && leader >= self.highest_vote.leader_id
     }
 
     /// What `candidate` must have in order to have everything that the other peers do.
     pub(super) fn vote_condition(&self, candidate: NodeId) -> VoteCondition {
         let others = self.witnesses.iter().filter(|(peer, _)| **peer != candidate);
-        condition_for(others.map(|(_, witness)| witness))
+        vote_condition_for(others.map(|(_, witness)| witness))
     }
 
     /// Whether a replica with this vote and log has caught up with its peers.
     pub(super) fn is_complete(&self, own_vote: Vote, own_last: Option<LogId>) -> bool {
         self.may_follow(own_vote.leader_id)
-            && condition_for(self.witnesses.values()).is_met_by(own_last)
+            && vote_condition_for(self.witnesses.values()).is_met_by(own_last)
     }
 
     /// The peers that may have more than a log that ends at `own_last`, but are not waited for.
-    pub(super) fn given_up_on(&self, own_last: Option<LogId>) -> Vec<NodeId> {
+    pub(super) fn timed_out_peers(&self, own_last: Option<LogId>) -> Vec<NodeId> {
         let mut peers = self.peers_to_ask(own_last);
-        peers.retain(|peer| self.witnesses.get(peer).is_some_and(Witness::is_given_up));
+        peers.retain(|peer| self.witnesses.get(peer).is_some_and(PeerLogState::has_timed_out));
         peers
     }
 }
 
-fn condition_for<'a>(witnesses: impl Iterator<Item = &'a Witness>) -> VoteCondition {
+fn vote_condition_for<'a>(witnesses: impl Iterator<Item = &'a PeerLogState>) -> VoteCondition {
     let mut longest = None;
-    for witness in witnesses.filter(|witness| !witness.is_given_up()) {
+    for witness in witnesses.filter(|witness| !witness.has_timed_out()) {
         if !witness.has_answered {
             return VoteCondition::Undecided;
         }
@@ -194,7 +195,7 @@ fn condition_for<'a>(witnesses: impl Iterator<Item = &'a Witness>) -> VoteCondit
 
 fn form_majority(nodes: &BTreeSet<NodeId>, voter_sets: &[BTreeSet<NodeId>]) -> bool {
     if voter_sets.iter().all(BTreeSet::is_empty) {
-        return is_majority(nodes.len(), USUAL_VOTERS);
+        return is_majority(nodes.len(), ASSUMED_VOTER_COUNT);
     }
     voter_sets.iter().all(|voters| is_majority(voters.intersection(nodes).count(), voters.len()))
 }

@@ -5,7 +5,7 @@ use crate::machine::{EntryKind, MachineEntry};
 
 impl GroupLog {
     /// Calls `each` for the entries in `range` that the state machine applies.
-    pub(crate) fn each_for_machine(
+    pub(crate) fn for_each_machine_entry(
         &self,
         mut range: std::ops::Range<u64>,
         mut each: impl FnMut(MachineEntry) -> Result<(), String>,

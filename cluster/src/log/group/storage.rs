@@ -1,6 +1,6 @@
 //! Implements openraft's log storage traits for [`GroupLog`].
 
-use super::{Cached, GroupLog, LIMITED_READ_BYTES, MARK_BYTES};
+use super::{CachedEntry, GroupLog, LIMITED_READ_BYTES, SIZE_SAMPLE_INTERVAL_BYTES};
 use crate::error::Failure;
 use crate::format;
 use crate::log::writer::OnDurable;
@@ -118,19 +118,23 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
                 state.recent_bytes += bytes.len();
                 state.written_bytes += bytes.len() as u64;
                 let written = state.written_bytes;
-                if state.marks.back().is_none_or(|(_, at)| written - at >= MARK_BYTES) {
-                    state.marks.push_back((entry.log_id.index, written));
+                if state
+                    .size_samples
+                    .back()
+                    .is_none_or(|(_, at)| written - at >= SIZE_SAMPLE_INTERVAL_BYTES)
+                {
+                    state.size_samples.push_back((entry.log_id.index, written));
                 }
-                state.recent.push_back(Cached { entry, bytes: bytes.len() });
+                state.recent.push_back(CachedEntry { entry, bytes: bytes.len() });
                 encoded.push(bytes);
             }
 
             let durable = inner.durable.load(Ordering::Acquire);
-            state.trim_recent(inner.cache_bytes, durable);
+            state.trim_cache(inner.cache_bytes, durable);
             if first.is_some() && std::mem::take(&mut state.end_mark) {
                 ops.push(Op::Delete { group: inner.group, key: MetaKey::End });
             }
-            (first, state.next())
+            (first, state.next_index())
         };
 
         if let Some(first) = first {
@@ -154,8 +158,8 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
                     state.recent_bytes -= cut.bytes;
                 }
             }
-            while state.marks.back().is_some_and(|(index, _)| *index >= since.index) {
-                state.marks.pop_back();
+            while state.size_samples.back().is_some_and(|(index, _)| *index >= since.index) {
+                state.size_samples.pop_back();
             }
             state.last = previous.or(state.purged);
             state.end_mark = true;
@@ -180,10 +184,10 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
             }
 
             state.purged = state.purged.max(Some(upto));
-            state.trim_recent(0, upto.index + 1);
+            state.trim_cache(0, upto.index + 1);
             // Keep one size sample at or before the purge point, as the baseline for byte counts.
-            while state.marks.get(1).is_some_and(|(index, _)| *index <= upto.index) {
-                state.marks.pop_front();
+            while state.size_samples.get(1).is_some_and(|(index, _)| *index <= upto.index) {
+                state.size_samples.pop_front();
             }
             if state.last < Some(upto) {
                 state.last = Some(upto);

@@ -31,7 +31,7 @@ fn sign(header: &str, claims: &str, secret: &[u8]) -> String {
 
 fn verifies(token: &str, key: &Value) -> bool {
     let token = Jwt::parse(token).unwrap();
-    let secret = key["k"].as_str().and_then(decode).unwrap_or_default();
+    let secret = key["k"].as_str().and_then(decode_base64url).unwrap_or_default();
     token.is_signed_with_secret(&secret) || token.is_signed_with_key(key)
 }
 
@@ -51,7 +51,7 @@ fn every_algorithm_verifies_with_its_own_key_only() {
 fn changing_any_part_invalidates_the_signature() {
     for name in ALGORITHMS {
         let (token, key) = vector(name);
-        let parts: Vec<_> = token.split('.').map(|p| decode(p).unwrap()).collect();
+        let parts: Vec<_> = token.split('.').map(|p| decode_base64url(p).unwrap()).collect();
         for (at, replacement) in [
             (0, [&parts[0][..], b" "].concat()),
             (1, [&parts[1][..], b" "].concat()),
@@ -117,7 +117,7 @@ fn a_published_or_empty_key_is_never_a_secret() {
     let (token, published) = vector("HS256");
     assert!(!Jwt::parse(&token).unwrap().is_signed_with_key(&published));
     let (_, key) = vector("RS256");
-    for secret in [decode(key["n"].as_str().unwrap()).unwrap(), Vec::new()] {
+    for secret in [decode_base64url(key["n"].as_str().unwrap()).unwrap(), Vec::new()] {
         assert!(!verifies(&sign(HEADER, "{}", &secret), &key));
     }
 }

@@ -1,7 +1,7 @@
 //! Builds an email from an action. Users' values are escaped in both headers and HTML.
 
-use super::headers::{address_header, decode_authored, header, subject_header};
-use super::links::{self, Links};
+use super::headers::{address_header, decode_words_from_source, header, subject_header};
+use super::links::{self, LinkBuilder};
 use super::relay::Relay;
 use super::template::{Library, Recipient, Source, fallback_advice, link_warnings};
 use crate::messages::delivery::Delivery;
@@ -14,7 +14,7 @@ use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::ROUND;
 use sojourn_journey::language::compiled::Body;
-use sojourn_journey::language::outline::MOVE;
+use sojourn_journey::language::outline::MOVE_KEY;
 use sojourn_journey::language::template::Budget;
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Gmail shows about this many bytes of HTML, and hides the rest behind a link.
-const CLIPPED_BYTES: usize = 102_000;
+const GMAIL_CLIP_BYTES: usize = 102_000;
 
 /// The parsed fields of an `email` action.
 pub(super) struct EmailAction {
@@ -41,7 +41,7 @@ pub(super) struct EmailAction {
 
 /// A rendered message, before its unsubscribe and tracking links are filled in.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Content {
+pub(super) struct RenderedContent {
     pub subject: String,
     pub preheader: String,
     pub sender: Option<Sender>,
@@ -73,7 +73,7 @@ impl Sender {
     }
 
     /// This sender, with the address of `default` if it has none of its own.
-    pub fn over(self, default: Option<Sender>) -> Sender {
+    pub fn with_default_address(self, default: Option<Sender>) -> Sender {
         match (self, default) {
             (Sender::Name(name), Some(Sender::Mailbox(default))) => {
                 Sender::Mailbox(Mailbox::new(Some(name), default.email))
@@ -85,7 +85,7 @@ impl Sender {
 
 /// The addresses of a message. A preview may lack any of them.
 #[derive(Default)]
-pub(super) struct Header {
+pub(super) struct AddressHeaders {
     pub from: Option<Mailbox>,
     pub to: Option<Mailbox>,
     pub reply_to: Option<Mailbox>,
@@ -117,7 +117,7 @@ impl EmailAction {
             html: text("html")?,
             template: text("template")?,
             round: body.get(ROUND).and_then(|round| round.to_text().parse().ok()),
-            moved: body.remove(MOVE),
+            moved: body.remove(MOVE_KEY),
             with: match body.remove("with") {
                 None | Some(Value::Null) => BTreeMap::new(),
                 Some(Value::Map(with)) => with,
@@ -132,8 +132,12 @@ impl EmailAction {
             && let Body::Map(keys) = defined
         {
             match keys.get("subject") {
-                Some(Body::Text(text)) => *subject = decode_authored(subject, &text.source),
-                Some(Body::Plain(text)) => *subject = decode_authored(subject, &text.to_text()),
+                Some(Body::Text(text)) => {
+                    *subject = decode_words_from_source(subject, &text.source)
+                }
+                Some(Body::Plain(text)) => {
+                    *subject = decode_words_from_source(subject, &text.to_text())
+                }
                 _ => {}
             }
         }
@@ -148,14 +152,14 @@ impl EmailAction {
         templates: &Library,
         to: Option<Recipient<'_>>,
         budget: &Budget,
-    ) -> Result<Content, String> {
+    ) -> Result<RenderedContent, String> {
         let Some(name) = &self.template else {
-            return Ok(Content {
+            return Ok(RenderedContent {
                 subject: self.subject.clone().unwrap_or_default(),
                 text: self.text.clone(),
                 html: self.html.clone(),
-                omitted: Vec::from_iter(self.html.as_deref().and_then(links::dead_link)),
-                ..Content::default()
+                omitted: Vec::from_iter(self.html.as_deref().and_then(links::dead_link_warning)),
+                ..RenderedContent::default()
             });
         };
 
@@ -176,7 +180,7 @@ impl EmailAction {
             content.check().map(|()| content)
         };
         let content = fill().map_err(|error: String| format!("template `{name}`: {error}"))?;
-        Ok(Content {
+        Ok(RenderedContent {
             // The action's own subject overrides the template's.
             subject: self.subject.clone().unwrap_or(content.subject),
             revision: saved.revision,
@@ -190,7 +194,7 @@ impl EmailAction {
         saved: &Arc<CatalogDraft>,
         mut to: Recipient<'_>,
         budget: &Budget,
-    ) -> Result<Content, String> {
+    ) -> Result<RenderedContent, String> {
         to.execution = to.execution.in_round(self.round).as_of_move(self.moved.as_ref());
         to.execution.vars.extend(self.with.clone());
         let Source::Template(template) = templates.parsed(saved)? else {
@@ -216,16 +220,16 @@ impl EmailAction {
         relay: &Relay,
         templates: &Library,
         to: Option<Recipient<'_>>,
-        links: Option<&Links<'_>>,
+        links: Option<&LinkBuilder<'_>>,
     ) -> Result<(v1::Email, Vec<String>, Delivery), String> {
         let budget = &Budget::default();
         let mut content = self.content(templates, to, budget)?;
         content.link_pictures(templates, Some(relay))?;
-        let header = Header {
+        let header = AddressHeaders {
             from: Some(relay.from().clone()),
             to: Some(self.to),
             reply_to: self.reply_to,
-            unsubscribe: links.map(Links::unsubscribe),
+            unsubscribe: links.map(LinkBuilder::unsubscribe),
         };
         let omitted = content.omitted.clone();
         let rendered = Delivery {
@@ -238,7 +242,7 @@ impl EmailAction {
     }
 }
 
-impl Content {
+impl RenderedContent {
     /// Replaces the names of uploaded pictures with URLs, which must be absolute only if the email
     /// leaves the server.
     pub fn link_pictures(
@@ -248,7 +252,7 @@ impl Content {
     ) -> Result<(), String> {
         let stays_here = relay.is_none_or(|relay| relay.inbox().is_some());
         let base = relay.and_then(Relay::public_url).or(stays_here.then_some(""));
-        let link = |html: &mut String| super::pictures::link(html, templates, base);
+        let link = |html: &mut String| super::pictures::resolve_urls(html, templates, base);
         self.html.as_mut().map_or(Ok(()), link)
     }
 
@@ -269,9 +273,9 @@ impl Content {
     pub fn warnings(&self) -> Vec<String> {
         let html = self.html.as_deref().unwrap_or_default();
         let mut warnings = [&self.omitted[..], &self.advice, &link_warnings(html)].concat();
-        if html.len() > CLIPPED_BYTES {
+        if html.len() > GMAIL_CLIP_BYTES {
             let size = html.len() / 1000;
-            let limit = CLIPPED_BYTES / 1000;
+            let limit = GMAIL_CLIP_BYTES / 1000;
             warnings.push(format!("the HTML is {size} kB: Gmail hides everything after about {limit} kB, which may include the unsubscribe link"));
         }
         if html.contains("<img") && self.text.as_ref().is_some_and(|text| text.trim().is_empty()) {
@@ -285,8 +289,8 @@ impl Content {
     /// clicks and opens are counted.
     pub fn into_email(
         self,
-        header: Header,
-        tracking: Option<&Links<'_>>,
+        header: AddressHeaders,
+        tracking: Option<&LinkBuilder<'_>>,
         budget: &Budget,
     ) -> Result<v1::Email, String> {
         // Without a URL, readers unsubscribe by writing to the sender.
@@ -298,7 +302,7 @@ impl Content {
         let show = |mailbox: Option<Mailbox>| mailbox.map(|m| m.to_string()).unwrap_or_default();
         let from = match self.sender {
             None => show(header.from),
-            Some(sender) => match sender.over(header.from.map(Sender::Mailbox)) {
+            Some(sender) => match sender.with_default_address(header.from.map(Sender::Mailbox)) {
                 Sender::Name(name) => name,
                 Sender::Mailbox(mailbox) => mailbox.to_string(),
             },
@@ -470,13 +474,14 @@ mod tests {
             ("Müller, Jo <a@x.test>", "=?utf-8?b?TcO8bGxlciwgSm8=?= <a@x.test>"),
         ] {
             let mailbox = mailbox("to", written).expect(written);
-            let addresses = Header {
+            let addresses = AddressHeaders {
                 from: Some(mailbox.clone()),
                 to: Some(mailbox.clone()),
-                ..Header::default()
+                ..AddressHeaders::default()
             };
-            let email =
-                Content::default().into_email(addresses, None, &Budget::default()).expect(written);
+            let email = RenderedContent::default()
+                .into_email(addresses, None, &Budget::default())
+                .expect(written);
             let message = encode(email, "id", &mailbox.email).expect(written);
 
             let recipients: Vec<_> =

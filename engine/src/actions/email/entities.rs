@@ -13,7 +13,7 @@ pub(super) fn decode(text: &str) -> String {
     let mut pieces = text.split('&');
     let mut decoded = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
-        match reference(piece) {
+        match decode_reference(piece) {
             Some((characters, rest)) => {
                 decoded.push_str(&characters);
                 decoded.push_str(rest);
@@ -29,13 +29,13 @@ pub(super) fn decode(text: &str) -> String {
 
 /// Decodes the character reference at the start of `text`, whose `&` has already been consumed.
 /// Also returns the remaining text.
-pub(in crate::actions) fn reference(text: &str) -> Option<(String, &str)> {
-    let (characters, rest) = numeric(text).or_else(|| named(text))?;
+pub(in crate::actions) fn decode_reference(text: &str) -> Option<(String, &str)> {
+    let (characters, rest) = decode_numeric(text).or_else(|| decode_named(text))?;
     Some((characters, rest.strip_prefix(';').unwrap_or(rest)))
 }
 
 /// A numeric reference, and the text after its digits.
-fn numeric(text: &str) -> Option<(String, &str)> {
+fn decode_numeric(text: &str) -> Option<(String, &str)> {
     let text = text.strip_prefix('#')?;
     let (text, radix) = match text.strip_prefix(['x', 'X']) {
         Some(hex) => (hex, 16),
@@ -55,7 +55,7 @@ fn numeric(text: &str) -> Option<(String, &str)> {
 }
 
 /// Parses a named reference such as `amp`, and returns its characters and the text after the name.
-fn named(text: &str) -> Option<(String, &str)> {
+fn decode_named(text: &str) -> Option<(String, &str)> {
     let end = text.find(|c: char| !c.is_ascii_alphanumeric());
     let (name, rest) = text.split_at(end.unwrap_or(text.len()));
     if name.is_empty() || rest.starts_with('=') {

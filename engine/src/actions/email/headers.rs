@@ -9,11 +9,11 @@ use std::sync::LazyLock;
 
 /// The longest address or word that is written on one line. RFC 5322 allows 998 characters,
 /// including the header's name.
-const LINE_BYTES: usize = 900;
+const MAX_LINE_BYTES: usize = 900;
 /// The bytes in one encoded word. RFC 2047 allows 76 characters on its line.
-const WORD_BYTES: usize = 39;
+const ENCODED_WORD_BYTES: usize = 39;
 /// How many words of a subject may be decoded, which bounds the work for a huge one.
-const AUTHORED_WORDS: usize = 100;
+const MAX_DECODED_WORDS: usize = 100;
 
 /// A header with one address. lettre writes an ASCII name with punctuation in base64, which some
 /// clients decode before they split the header at commas, so such a name is quoted here.
@@ -23,7 +23,7 @@ pub(super) fn address_header<H: header::Header + From<Mailboxes>>(mailbox: Mailb
     if written.starts_with('"')
         && is_printable
         && !written.contains("=?")
-        && written.len() <= LINE_BYTES
+        && written.len() <= MAX_LINE_BYTES
     {
         return HeaderValue::dangerous_new_pre_encoded(H::name(), written.clone(), written);
     }
@@ -35,16 +35,16 @@ pub(super) fn header(name: &'static str, value: &str) -> HeaderValue {
 }
 
 /// Captures the start of an encoded word, up to its first placeholder or tag.
-static OPENING: LazyLock<Regex> = LazyLock::new(|| {
+static ENCODED_WORD_START: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"(=\?[^? ]+\?[bBqQ]\?[^? {]*)\{[{%]").expect("the pattern is valid")
 });
 
-/// If `text` starts with an encoded word that has this [`OPENING`], returns the word's length and
-/// its decoded text.
-fn decode_filled(text: &str, opening: &str) -> Option<(usize, String)> {
+/// If `text` starts with an encoded word that has this [`ENCODED_WORD_START`], returns the word's
+/// length and its decoded text.
+fn decode_interpolated_word(text: &str, opening: &str) -> Option<(usize, String)> {
     let (filled, _) = text.strip_prefix(opening)?.split_once("?=")?;
     let is_utf8 = opening.to_ascii_lowercase().starts_with("=?utf-8?");
-    if filled.len() > LINE_BYTES || !(is_utf8 || filled.is_ascii()) {
+    if filled.len() > MAX_LINE_BYTES || !(is_utf8 || filled.is_ascii()) {
         return None;
     }
     // Values are inserted without encoding, and the decoder would drop their non-ASCII characters.
@@ -64,26 +64,28 @@ fn decode(word: &str) -> Option<String> {
 
 /// Decodes the RFC 2047 encoded words that the author wrote in `source`. Encoded words that come
 /// from template values stay literal.
-pub(super) fn decode_authored(subject: &str, source: &str) -> String {
-    let found = OPENING.captures_iter(source).take(AUTHORED_WORDS);
+pub(super) fn decode_words_from_source(subject: &str, source: &str) -> String {
+    let found = ENCODED_WORD_START.captures_iter(source).take(MAX_DECODED_WORDS);
     let openings = Vec::from_iter(found.filter_map(|found| found.get(1)));
 
     let mut text = String::new();
     let mut rest = subject;
     let mut follows_encoded = false;
-    for _ in 0..AUTHORED_WORDS {
+    for _ in 0..MAX_DECODED_WORDS {
         if !rest.contains("=?") {
             break;
         }
 
         let (space, next) = rest.split_at(usize::from(rest.starts_with(' ')));
         let word = next.split(' ').next().unwrap_or_default();
-        let decoded = if word.len() <= LINE_BYTES && word.contains("=?") && source.contains(word) {
-            decode(word).map(|decoded| (word.len(), decoded))
-        } else {
-            None
-        };
-        let filled = || openings.iter().find_map(|one| decode_filled(next, one.as_str()));
+        let decoded =
+            if word.len() <= MAX_LINE_BYTES && word.contains("=?") && source.contains(word) {
+                decode(word).map(|decoded| (word.len(), decoded))
+            } else {
+                None
+            };
+        let filled =
+            || openings.iter().find_map(|one| decode_interpolated_word(next, one.as_str()));
         let decoded = decoded.or_else(filled);
 
         // The space between two encoded words is not part of the text.
@@ -108,7 +110,7 @@ pub(super) fn subject_header(subject: &str) -> HeaderValue {
     let mut words = Vec::new();
     let mut rest = subject;
     while !rest.is_empty() {
-        let (word, after) = rest.split_at(rest.floor_char_boundary(WORD_BYTES));
+        let (word, after) = rest.split_at(rest.floor_char_boundary(ENCODED_WORD_BYTES));
         words.push(format!("=?utf-8?b?{}?=", BASE64_STANDARD.encode(word)));
         rest = after;
     }
@@ -131,7 +133,7 @@ mod tests {
             (" a  {{ x }} ", "=?", " a  =? "),
         ] {
             let subject = source.replace("{{ x }}", value);
-            assert_eq!(decode_authored(&subject, source), expected);
+            assert_eq!(decode_words_from_source(&subject, source), expected);
         }
     }
 }

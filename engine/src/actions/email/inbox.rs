@@ -7,9 +7,9 @@ use sojourn_proto::v1::{Email, InboxMessage};
 use std::collections::VecDeque;
 
 /// The maximum number of messages.
-const MESSAGES: usize = 1_000;
+const MAX_MESSAGES: usize = 1_000;
 /// The maximum total size of the messages in bytes.
-const BYTES: usize = 32 << 20;
+const MAX_TOTAL_BYTES: usize = 32 << 20;
 
 /// The newest messages of all workspaces.
 #[derive(Default)]
@@ -42,7 +42,7 @@ impl Inbox {
         let mut contents = self.contents.lock();
         contents.bytes += message.encoded_len();
         contents.messages.push_back((workspace.to_owned(), message));
-        while (contents.messages.len() > MESSAGES || contents.bytes > BYTES)
+        while (contents.messages.len() > MAX_MESSAGES || contents.bytes > MAX_TOTAL_BYTES)
             && let Some((_, oldest)) = contents.messages.pop_front()
         {
             contents.bytes -= oldest.encoded_len();
@@ -111,7 +111,9 @@ mod tests {
 
     #[test]
     fn a_full_inbox_drops_its_oldest_messages() {
-        for (added, bytes, kept) in [(MESSAGES + 5, 1, MESSAGES), (6, BYTES / 4, 3)] {
+        for (added, bytes, kept) in
+            [(MAX_MESSAGES + 5, 1, MAX_MESSAGES), (6, MAX_TOTAL_BYTES / 4, 3)]
+        {
             let inbox = Inbox::default();
             for id in 0..added {
                 inbox.add("shop", message(id, bytes));

@@ -7,7 +7,7 @@ use super::entities::decode;
 use crate::actions::attempt::Attempt;
 pub(super) use sojourn_journey::customers::contact::message::{PREFERENCES, UNSUBSCRIBE};
 use sojourn_journey::customers::contact::message::{subscribe_topic, subscribe_topics};
-use sojourn_journey::customers::contact::reader::Reader;
+use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
@@ -39,7 +39,7 @@ pub enum LinkKind {
 
 impl LinkKind {
     /// The path segment for this kind.
-    pub fn word(self) -> &'static str {
+    pub fn path_segment(self) -> &'static str {
         match self {
             LinkKind::Opened => "o",
             LinkKind::Clicked => "c",
@@ -52,7 +52,7 @@ impl LinkKind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Provenance {
     /// Who received the email.
-    pub reader: Reader,
+    pub reader: EmailReader,
     /// If the customer was erased at or after this time, following the link records nothing about
     /// them.
     pub known_since: Time,
@@ -91,9 +91,9 @@ impl MailLink {
             return token::sign(cluster_key, kind, &Value::List(fields).to_json());
         };
         let reader = match provenance.reader {
-            Reader::Unconfirmed => 0,
-            Reader::Customer => 1,
-            Reader::Other => 2,
+            EmailReader::Unconfirmed => 0,
+            EmailReader::Customer => 1,
+            EmailReader::Other => 2,
         };
         fields.extend([reader, provenance.known_since.0].map(Value::Int));
         token::seal(cluster_key, kind, &Value::List(fields).to_json()).unwrap_or_default()
@@ -113,9 +113,9 @@ impl MailLink {
         let provenance = match rest {
             [Value::Int(reader), Value::Int(since), ..] => Some(Provenance {
                 reader: match reader {
-                    1 => Reader::Customer,
-                    2 => Reader::Other,
-                    _ => Reader::Unconfirmed,
+                    1 => EmailReader::Customer,
+                    2 => EmailReader::Other,
+                    _ => EmailReader::Unconfirmed,
                 },
                 known_since: Time(*since),
             }),
@@ -153,7 +153,7 @@ impl MailLink {
 }
 
 /// Creates the links of one email.
-pub(super) struct Links<'a> {
+pub(super) struct LinkBuilder<'a> {
     /// The cluster's public URL, without a trailing slash.
     pub url: &'a str,
     pub cluster_key: &'a [u8],
@@ -162,7 +162,7 @@ pub(super) struct Links<'a> {
     pub link: MailLink,
 }
 
-impl Links<'_> {
+impl LinkBuilder<'_> {
     fn address(&self, kind: LinkKind, url: &str) -> String {
         let mut link = self.link.clone();
         url.clone_into(&mut link.url);
@@ -172,7 +172,7 @@ impl Links<'_> {
             LinkKind::Opened | LinkKind::Clicked => "to",
         });
         let token = link.token(self.cluster_key, kind);
-        format!("{}/mail/{}/{token}", self.url, kind.word())
+        format!("{}/mail/{}/{token}", self.url, kind.path_segment())
     }
 
     pub fn unsubscribe(&self) -> String {
@@ -182,7 +182,7 @@ impl Links<'_> {
 
 /// The link to the preference page. Without a public URL there is no such page, so this is the
 /// `mailto:` link for unsubscribing.
-fn preferences(unsubscribe: &str) -> String {
+fn preferences_url(unsubscribe: &str) -> String {
     if unsubscribe.starts_with("mailto:") {
         unsubscribe.to_owned()
     } else {
@@ -191,7 +191,7 @@ fn preferences(unsubscribe: &str) -> String {
 }
 
 /// The link to the page that confirms a subscription.
-fn subscribe(unsubscribe: &str, topic: &str) -> String {
+fn subscribe_url(unsubscribe: &str, topic: &str) -> String {
     match unsubscribe.strip_suffix("?subject=unsubscribe") {
         Some(sender) => format!("{sender}?subject=subscribe%20{topic}"),
         None => format!("{unsubscribe}/subscribe/{topic}"),
@@ -205,17 +205,21 @@ pub(super) fn finish_text(
     unsubscribe: &str,
     budget: &Budget,
 ) -> Result<String, OverBudget> {
-    budget.write(text.len())?;
+    budget.spend_on_output(text.len())?;
     let mut links = vec![
         (UNSUBSCRIBE.to_owned(), unsubscribe.to_owned()),
-        (PREFERENCES.to_owned(), preferences(unsubscribe)),
+        (PREFERENCES.to_owned(), preferences_url(unsubscribe)),
     ];
-    let topics = subscribe_topics(&text).into_iter().take(sojourn_journey::limits::TOPICS);
-    links.extend(topics.map(|topic| (format!("subscribe:{topic}"), subscribe(unsubscribe, topic))));
+    let topics =
+        subscribe_topics(&text).into_iter().take(sojourn_journey::limits::TOPICS_PER_POLICY);
+    links.extend(
+        topics.map(|topic| (format!("subscribe:{topic}"), subscribe_url(unsubscribe, topic))),
+    );
     for (name, url) in links {
         let placeholder = format!("({name})");
-        budget
-            .write(text.matches(&placeholder).count().saturating_mul(url.len().max(TOKEN_BYTES)))?;
+        budget.spend_on_output(
+            text.matches(&placeholder).count().saturating_mul(url.len().max(TOKEN_BYTES)),
+        )?;
         text = text.replace(&placeholder, &format!("({url})"));
     }
     Ok(text)
@@ -226,7 +230,7 @@ pub(super) fn finish_text(
 pub(super) fn finish_html(
     html: &str,
     unsubscribe: &str,
-    tracking: Option<&Links<'_>>,
+    tracking: Option<&LinkBuilder<'_>>,
     budget: &Budget,
 ) -> Result<String, OverBudget> {
     let replacement = |element: &str, href: &str| {
@@ -236,10 +240,10 @@ pub(super) fn finish_html(
             return Some(unsubscribe.to_owned());
         }
         if href == PREFERENCES {
-            return Some(preferences(unsubscribe));
+            return Some(preferences_url(unsubscribe));
         }
         if let Some(topic) = subscribe_topic(href) {
-            return Some(subscribe(unsubscribe, topic));
+            return Some(subscribe_url(unsubscribe, topic));
         }
 
         // Don't track `<link>` or `<base>`: loading a style sheet would count as a click.
@@ -269,16 +273,16 @@ pub(super) fn finish_html(
             let href = (attribute.name == "href").then_some(attribute.value)?;
             budget.spend(href.len()).ok()?;
             let price = TOKEN_BYTES + 2 * href.len();
-            budget.write(price).ok()?;
+            budget.spend_on_output(price).ok()?;
             let href = escape_html(&replacement(&tag.name, href)?);
-            budget.write(href.len().saturating_sub(price)).ok()?;
+            budget.spend_on_output(href.len().saturating_sub(price)).ok()?;
             Some(format!("href=\"{href}\""))
         }));
     }
 
     // The closure above cannot return an error. If a link exhausted the budget there, this charge
     // fails too.
-    budget.write(html.len())?;
+    budget.spend_on_output(html.len())?;
     if let Some(links) = tracking {
         let pixel = format!(
             "<img src=\"{}\" width=\"1\" height=\"1\" alt=\"\">",
@@ -291,7 +295,7 @@ pub(super) fn finish_html(
 
 /// Warns about an `<a>` without an `href`. Rendering removes that attribute when a template value
 /// makes the URL unsafe.
-pub(super) fn dead_link(html: &str) -> Option<String> {
+pub(super) fn dead_link_warning(html: &str) -> Option<String> {
     let is_dead = |token: Token<'_>| {
         matches!(token, Token::Tag(tag) if tag.name == "a"
             && !tag.closing
@@ -306,7 +310,7 @@ pub(super) fn dead_link(html: &str) -> Option<String> {
 /// The data for the links of an email that is sent now.
 pub(super) fn link_of(
     attempt: &Attempt,
-    reader: Reader,
+    reader: EmailReader,
     mut about: BTreeMap<String, Value>,
 ) -> MailLink {
     let now = crate::clock::wall();
@@ -359,19 +363,24 @@ mod tests {
             about: about.map(|(k, v)| (k.into(), Value::String(v.into()))).into(),
             url: url.into(),
             provenance: Some(Provenance {
-                reader: Reader::Other,
+                reader: EmailReader::Other,
                 known_since: Time(1_767_603_600_000_001),
             }),
         }
     }
 
-    fn links() -> Links<'static> {
-        Links { url: "https://j.example.org", cluster_key: b"key", tracking: true, link: link("") }
+    fn links() -> LinkBuilder<'static> {
+        LinkBuilder {
+            url: "https://j.example.org",
+            cluster_key: b"key",
+            tracking: true,
+            link: link(""),
+        }
     }
 
     /// The first link of this kind in a text.
-    fn first(kind: LinkKind, text: &str) -> Option<MailLink> {
-        let (_, rest) = text.split_once(&format!("/mail/{}/", kind.word()))?;
+    fn first_link(kind: LinkKind, text: &str) -> Option<MailLink> {
+        let (_, rest) = text.split_once(&format!("/mail/{}/", kind.path_segment()))?;
         MailLink::read(b"key", kind, rest.split('"').next()?)
     }
 
@@ -417,7 +426,7 @@ mod tests {
             (r#"<!--[if mso]><v:roundrect href="https://a.test/"><![endif]-->"#, "https://a.test/"),
         ] {
             let html = finish_html(tag, "", Some(&links()), &Budget::default()).unwrap();
-            let destination = first(LinkKind::Clicked, &html).map(|link| link.destination());
+            let destination = first_link(LinkKind::Clicked, &html).map(|link| link.destination());
             assert_eq!(destination.as_deref(), Some(expected), "{tag}");
         }
     }
@@ -430,7 +439,7 @@ mod tests {
             finish_html(&format!("{html}</BODY>"), "", Some(&links()), &Budget::default()).unwrap();
         let pixel = finished.strip_prefix(html).expect(&finished);
         assert!(pixel.starts_with("<img ") && pixel.ends_with("</BODY>"));
-        assert!(first(LinkKind::Opened, pixel).is_some_and(|link| link.sent_at().is_some()));
+        assert!(first_link(LinkKind::Opened, pixel).is_some_and(|link| link.sent_at().is_some()));
     }
 
     #[test]
@@ -438,7 +447,7 @@ mod tests {
         let html = "<a href='unsubscribe:'>no more</a><a href='https://a.test/'>a</a>";
         let html =
             finish_html(html, &links().unsubscribe(), Some(&links()), &Budget::default()).unwrap();
-        let to = |kind| first(kind, &html).expect("a link").about.remove("to");
+        let to = |kind| first_link(kind, &html).expect("a link").about.remove("to");
         let ann = Value::String("ann@example.org".into());
         assert_eq!(to(LinkKind::Unsubscribe), Some(ann));
         assert_eq!((to(LinkKind::Clicked), to(LinkKind::Opened)), (None, None));

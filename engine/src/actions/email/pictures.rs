@@ -6,7 +6,7 @@ use super::template::Library;
 use sha2::{Digest as _, Sha256};
 use sojourn_journey::language::template::escape_html;
 use sojourn_journey::language::template::html::{self, Token};
-use sojourn_journey::problem::short;
+use sojourn_journey::problem::shorten;
 use sojourn_proto::stored::CatalogDraft;
 
 /// Precedes a picture's name where a URL is expected.
@@ -32,7 +32,11 @@ pub fn path(picture: &CatalogDraft) -> String {
 /// # Errors
 /// A picture does not exist, or `base` is `None`. The HTML is rewritten anyway, so a preview can
 /// still show it.
-pub(super) fn link(html: &mut String, library: &Library, base: Option<&str>) -> Result<(), String> {
+pub(super) fn resolve_urls(
+    html: &mut String,
+    library: &Library,
+    base: Option<&str>,
+) -> Result<(), String> {
     if !html.contains(SCHEME) {
         return Ok(());
     }
@@ -52,7 +56,7 @@ pub(super) fn link(html: &mut String, library: &Library, base: Option<&str>) -> 
                 .strip_prefix(SCHEME)
                 .filter(|_| matches!(key, "src" | "background" | "href"))?;
             let Some(picture) = library.picture(name) else {
-                let name = short(name);
+                let name = shorten(name);
                 problem = Some(format!("picture `{name}` does not exist: upload it first"));
                 return None;
             };

@@ -3,10 +3,12 @@
 //! preview never counts as the customer's.
 
 use super::Relay;
-use super::compose::{self, Content, EmailAction, Header, mailbox};
+use super::compose::{self, AddressHeaders, EmailAction, RenderedContent, mailbox};
 use super::inbox;
-use super::links::{Links, MailLink, PREVIEW_PATH};
-use super::template::{Language, Layout, Library, Recipient, Source, Template, distinct, outdated};
+use super::links::{LinkBuilder, MailLink, PREVIEW_PATH};
+use super::template::{
+    Language, Layout, Library, Recipient, Source, Template, distinct, outdated_syntax_warning,
+};
 use sojourn_journey::customers::contact::message::has_unsubscribe_link;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
@@ -18,7 +20,7 @@ use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
 /// The warning that a preview shows if the customer has unsubscribed.
-pub const UNSUBSCRIBED: &str =
+pub const UNSUBSCRIBED_WARNING: &str =
     "the customer has unsubscribed, so this message is skipped unless it is `required`";
 
 /// The message that the preview of a layout shows.
@@ -57,7 +59,7 @@ pub fn render(
                 Err(error) => {
                     return v1::PreviewTemplateResponse {
                         syntax_error: Some(error.to_proto()),
-                        ..failed(error.to_string())
+                        ..error_response(error.to_string())
                     };
                 }
             }
@@ -69,15 +71,15 @@ pub fn render(
         source.and_then(|source| Ok((fill(templates, name, &source, &to, budget)?, source)));
     let (mut content, source) = match rendered {
         Ok(rendered) => rendered,
-        Err(error) => return failed(error),
+        Err(error) => return error_response(error),
     };
 
     let mut warnings = distinct(content.warnings().into_iter().chain(source.warnings()));
-    warnings.extend(saved.and_then(|saved| outdated(saved)).map(str::to_owned));
+    warnings.extend(saved.and_then(|saved| outdated_syntax_warning(saved)).map(str::to_owned));
     warnings.extend(delivery_warning(relay, &content));
 
     let public_url = relay.and_then(Relay::public_url);
-    let header = Header {
+    let header = AddressHeaders {
         from: relay.map(|relay| relay.from().clone()),
         to: address_of(customer).and_then(|address| mailbox("to", &address).ok()),
         reply_to: None,
@@ -91,7 +93,7 @@ pub fn render(
 
     let email = match content.into_email(header, None, budget) {
         Ok(email) => email,
-        Err(error) => return failed(error),
+        Err(error) => return error_response(error),
     };
     v1::PreviewTemplateResponse {
         error,
@@ -103,7 +105,7 @@ pub fn render(
     }
 }
 
-fn failed(error: String) -> v1::PreviewTemplateResponse {
+fn error_response(error: String) -> v1::PreviewTemplateResponse {
     v1::PreviewTemplateResponse { error, ..Default::default() }
 }
 
@@ -113,7 +115,7 @@ fn fill(
     source: &Source,
     to: &Recipient<'_>,
     budget: &Budget,
-) -> Result<Content, String> {
+) -> Result<RenderedContent, String> {
     match source {
         Source::Template(template) => templates.render(name, template, to, budget),
         Source::Layout(layout) => {
@@ -164,7 +166,7 @@ pub async fn send_test(
 ///
 /// # Errors
 /// The error with which sending would fail.
-pub fn rehearse(
+pub fn dry_run(
     action: &Action,
     templates: &Library,
     to: Recipient<'_>,
@@ -173,7 +175,7 @@ pub fn rehearse(
     let mut content = EmailAction::read(action)?.content(templates, Some(to), budget)?;
     let warnings = content.warnings();
     content.link_pictures(templates, None)?;
-    let email = content.into_email(Header::default(), None, budget)?;
+    let email = content.into_email(AddressHeaders::default(), None, budget)?;
     Ok((email.subject, warnings))
 }
 
@@ -187,7 +189,7 @@ pub fn encode_sample(
     layout: Option<&Layout>,
     to: &Recipient<'_>,
 ) -> Result<Vec<u8>, String> {
-    let links = Links {
+    let links = LinkBuilder {
         url: "https://sojourn.example",
         cluster_key: b"sample",
         tracking: true,
@@ -202,7 +204,7 @@ pub fn encode_sample(
     };
 
     let address = mailbox("to", "sample@example.org")?;
-    let header = Header {
+    let header = AddressHeaders {
         from: Some(address.clone()),
         to: Some(address.clone()),
         reply_to: None,
@@ -253,7 +255,7 @@ fn address_of(customer: &Customer) -> Option<String> {
 
 /// Warns if the message could not be delivered, or if its reader would have no easy way to
 /// unsubscribe.
-fn delivery_warning(relay: Option<&Relay>, content: &Content) -> Option<String> {
+fn delivery_warning(relay: Option<&Relay>, content: &RenderedContent) -> Option<String> {
     let has_link = content.html.as_deref().is_some_and(has_unsubscribe_link);
     let warning = match (relay.map(Relay::public_url), has_link) {
         (None, _) => {

@@ -9,9 +9,9 @@ pub use setup::{PASSWORD_SECRET, Password, Relays};
 use super::compose::mailbox;
 use super::inbox::Inbox;
 use super::reply::Fault;
-use super::smtp::{Connection, Security, SendError, Target};
+use super::smtp::{Connection, Security, SendError, SmtpServer};
 use crate::actions::backoff::Backoff;
-use crate::actions::endpoint_limiter::{EndpointLimiter, Turn, or};
+use crate::actions::endpoint_limiter::{AttemptPermit, EndpointLimiter, nonzero_or};
 use crate::actions::priority::Priority;
 use crate::clock;
 use crate::secrets::read_local;
@@ -23,7 +23,7 @@ use lettre::transport::smtp::client::TlsParameters;
 use lettre::transport::smtp::extension::ClientId;
 use parking_lot::Mutex;
 use reqwest::Url;
-use sojourn_cluster::transport::dial::chain;
+use sojourn_cluster::transport::dial::describe_error_chain;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::v1;
 use std::net::IpAddr;
@@ -31,22 +31,22 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// The default wait for the reply to a complete message (RFC 5321, 4.5.3.2.6).
-const TIMEOUT_SECONDS: u32 = 600;
+const DEFAULT_MESSAGE_TIMEOUT_SECONDS: u32 = 600;
 /// The default number of simultaneous connections.
-const CONNECTIONS: u32 = 8;
+const DEFAULT_CONNECTIONS: u32 = 8;
 /// The pause before a failing relay is tried again. It is short because all email waits for it.
 const BREAKER_PAUSE_MS: u32 = 5_000;
 /// An idle connection is not reused after this long: a firewall may have dropped it silently.
-const IDLE: Span = Span::from_seconds(60);
+const MAX_IDLE_TIME: Span = Span::from_seconds(60);
 /// A connection that has been idle for less than this is reused without a `NOOP`.
-const FRESH: Span = Span::from_seconds(2);
+const MAX_IDLE_WITHOUT_PROBE: Span = Span::from_seconds(2);
 /// The timeout for the reply to an SMTP command, multiplied by the attempt's number to accommodate
 /// slow relays. Timing out is safe until the message itself is sent.
-const COMMAND: Duration = Duration::from_secs(30);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum timeout for an SMTP command (RFC 5321, 4.5.3.2).
-const COMMAND_MAX: Duration = Duration::from_secs(300);
+const MAX_COMMAND_TIMEOUT: Duration = Duration::from_secs(300);
 /// The wait for the first reply on a reused connection, after which a new one is opened.
-const REUSED: Duration = Duration::from_secs(10);
+const REUSED_CONNECTION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The sender of messages to the inbox, unless one is configured.
 const INBOX_SENDER: &str = "Sojourn <sojourn@example.org>";
@@ -96,7 +96,7 @@ pub struct Relay {
 }
 
 enum Destination {
-    Smtp(Target),
+    Smtp(SmtpServer),
     /// Stands in for a relay in `dev` and `demo`.
     Inbox(Arc<Inbox>),
 }
@@ -130,7 +130,7 @@ impl Relay {
             (_, Some((_, "required"))) => (587, Security::Required),
             (_, Some(_)) => (25, Security::Never),
             // A password never crosses the network unencrypted by default.
-            _ if !config.user.is_empty() && !is_here(host) => (587, Security::Required),
+            _ if !config.user.is_empty() && !is_local_host(host) => (587, Security::Required),
             _ => (25, Security::Opportunistic),
         };
 
@@ -157,12 +157,14 @@ impl Relay {
                 ));
             }
         };
-        let target = Target {
+        let target = SmtpServer {
             host: host.to_owned(),
             port: url.port().unwrap_or(port),
             security,
             hello: ClientId::Domain(hello.to_owned()),
-            timeout: Duration::from_secs(or(config.timeout_seconds, TIMEOUT_SECONDS).into()),
+            timeout: Duration::from_secs(
+                nonzero_or(config.timeout_seconds, DEFAULT_MESSAGE_TIMEOUT_SECONDS).into(),
+            ),
         };
         let url = url.to_string();
         Ok(Relay::assemble(config, url, from, Destination::Smtp(target)))
@@ -202,7 +204,7 @@ impl Relay {
             url,
             secret_env: config.password_env.clone(),
             secret_file: config.password_file.clone(),
-            concurrency: or(config.connections, CONNECTIONS),
+            concurrency: nonzero_or(config.connections, DEFAULT_CONNECTIONS),
             rate: config.rate,
             breaker_pause_ms: BREAKER_PAUSE_MS,
             ..v1::Endpoint::default()
@@ -240,13 +242,13 @@ impl Relay {
     }
 
     /// Whether opens and clicks are tracked.
-    pub fn tracks(&self) -> bool {
+    pub fn is_tracking_enabled(&self) -> bool {
         self.config.tracking
     }
 
     /// The retry policy for email.
     pub(super) fn backoff(&self) -> Backoff {
-        Backoff::of(&self.limits)
+        Backoff::for_endpoint(&self.limits)
     }
 
     /// The queue that messages wait in.
@@ -256,15 +258,15 @@ impl Relay {
 
     /// Waits until the rate, the number of connections and the circuit breaker allow another
     /// message. `key` is the same for every attempt at one message.
-    pub(super) async fn turn(&self, key: &str, priority: Priority) -> Turn {
+    pub(super) async fn acquire_permit(&self, key: &str, priority: Priority) -> AttemptPermit {
         let limits = || Some(self.limits.clone());
         let mut turn = self
             .limiter
             .enqueue(priority)
-            .turn(limits, std::future::pending::<()>)
+            .acquire_permit(limits, std::future::pending::<()>)
             .await
             .unwrap_or_else(|| unreachable!("the relay's limits are always there"));
-        turn.attempts(xxhash_rust::xxh3::xxh3_64(key.as_bytes()));
+        turn.set_action_id(xxhash_rust::xxh3::xxh3_64(key.as_bytes()));
         turn
     }
 
@@ -273,11 +275,11 @@ impl Relay {
         let newest = self.idle.lock().pop();
         if let Some((idle, since)) = newest {
             let idle_for = clock::wall().since(since);
-            if idle.is_reused && idle_for < FRESH {
+            if idle.is_reused && idle_for < MAX_IDLE_WITHOUT_PROBE {
                 return Ok(idle);
             }
-            if idle_for < IDLE
-                && let Some(connection) = idle.revive().await
+            if idle_for < MAX_IDLE_TIME
+                && let Some(connection) = idle.probe().await
             {
                 return Ok(connection);
             }
@@ -291,13 +293,13 @@ impl Relay {
     /// Opens a connection. The password is read each time, so it can be rotated.
     async fn connect(&self) -> Result<Connection, SendError> {
         let Destination::Smtp(target) = &self.destination else {
-            return Err(SendError::down("the inbox takes no SMTP connections"));
+            return Err(SendError::relay_down("the inbox takes no SMTP connections"));
         };
         let password = match &self.password {
             _ if self.config.user.is_empty() => None,
-            Some(password) => Some(password.read().map_err(SendError::down)?),
+            Some(password) => Some(password.read().map_err(SendError::relay_down)?),
             None => read_local(&self.limits.secret_env, &self.limits.secret_file)
-                .map_err(SendError::down)?,
+                .map_err(SendError::relay_down)?,
         };
         let login = password.map(|password| {
             Credentials::new(
@@ -310,16 +312,17 @@ impl Relay {
 
     /// The TLS settings, cached after the first success because loading the machine's CA
     /// certificates is slow.
-    fn tls(&self, target: &Target) -> Result<TlsParameters, String> {
+    fn tls(&self, target: &SmtpServer) -> Result<TlsParameters, String> {
         if let Some(tls) = self.tls.get() {
             return Ok(tls.clone());
         }
-        let tls = TlsParameters::new(target.host.clone()).map_err(|error| chain(&error))?;
+        let tls = TlsParameters::new(target.host.clone())
+            .map_err(|error| describe_error_chain(&error))?;
         Ok(self.tls.get_or_init(|| tls).clone())
     }
 
     /// Keeps a connection for the next message.
-    pub(super) fn keep(&self, connection: Connection) {
+    pub(super) fn return_to_pool(&self, connection: Connection) {
         self.idle.lock().push((connection, clock::wall()));
     }
 
@@ -344,24 +347,24 @@ impl Relay {
         let bytes = message.formatted();
         let from = &self.from.email;
         let is_reused = connection.is_reused;
-        let within = COMMAND.saturating_mul(attempt).min(COMMAND_MAX);
+        let within = COMMAND_TIMEOUT.saturating_mul(attempt).min(MAX_COMMAND_TIMEOUT);
         let is_closing =
             |error: &SendError| error.fault == Fault::RelayDown || error.code == Some(421);
 
         let dialogue = async {
-            let first = if is_reused { REUSED } else { within };
-            match connection.sender(from, to, &bytes, first).await {
+            let first = if is_reused { REUSED_CONNECTION_TIMEOUT } else { within };
+            match connection.send_mail_from(from, to, &bytes, first).await {
                 // Many relays limit the messages per connection. Nothing has been sent yet, so
                 // starting again is safe.
                 Err(error) if is_reused && is_closing(&error) => {
                     connection = self.connect().await?;
-                    connection.sender(from, to, &bytes, within).await?;
+                    connection.send_mail_from(from, to, &bytes, within).await?;
                 }
                 started => started?,
             }
-            connection.recipient(to, within).await?;
+            connection.send_rcpt_to(to, within).await?;
             match proceed.await {
-                Ok(()) => connection.data(to, &bytes, within).await.map(Ok),
+                Ok(()) => connection.send_data(to, &bytes, within).await.map(Ok),
                 Err(objection) => Ok(Err(objection)),
             }
         };
@@ -383,7 +386,7 @@ impl Relay {
             Err(_) => None,
         };
         if let Some(connection) = reusable {
-            self.keep(connection);
+            self.return_to_pool(connection);
         }
         result
     }
@@ -409,7 +412,7 @@ pub fn is_host_name(name: &str) -> bool {
         && name.bytes().all(|b| b.is_ascii_alphanumeric() || b"-.".contains(&b))
 }
 
-fn is_here(host: &str) -> bool {
+fn is_local_host(host: &str) -> bool {
     host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
 }
 

@@ -13,17 +13,17 @@ use lettre::transport::smtp::client::{AsyncSmtpConnection, TlsParameters};
 use lettre::transport::smtp::commands::{Data, Mail, Noop, Rcpt, Rset};
 use lettre::transport::smtp::extension::{ClientId, Extension, MailBodyParameter, MailParameter};
 use lettre::transport::smtp::response::Response;
-use sojourn_cluster::transport::dial::chain;
+use sojourn_cluster::transport::dial::describe_error_chain;
 use sojourn_proto::legacy::{DATA, MESSAGE, RCPT_TO, REFUSED, RelayRefusal};
 use std::error::Error as _;
 use std::time::Duration;
 
 /// The longest wait for a new connection to be ready.
-const HANDSHAKE: Duration = Duration::from_secs(60);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for `NOOP` and `RSET`, which a relay answers immediately.
-const BRIEF: Duration = Duration::from_secs(5);
+const QUICK_COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 /// The most characters of a reply that are kept for timelines.
-const REPLY_CHARS: usize = 400;
+const MAX_REPLY_CHARS: usize = 400;
 
 /// A message that was not accepted.
 #[derive(Debug)]
@@ -35,7 +35,7 @@ pub(super) struct SendError {
 }
 
 impl SendError {
-    pub fn down(text: impl Into<String>) -> SendError {
+    pub fn relay_down(text: impl Into<String>) -> SendError {
         SendError { fault: Fault::RelayDown, text: text.into(), code: None }
     }
 }
@@ -53,7 +53,7 @@ pub(super) enum Security {
 }
 
 /// Where and how to connect.
-pub(super) struct Target {
+pub(super) struct SmtpServer {
     pub host: String,
     pub port: u16,
     pub security: Security,
@@ -78,7 +78,7 @@ impl Connection {
     /// Connects, greets, encrypts and logs in. `tls` is called only if the connection is to be
     /// encrypted.
     pub async fn open(
-        target: &Target,
+        target: &SmtpServer,
         tls: impl Fn() -> Result<TlsParameters, String>,
         login: Option<Credentials>,
     ) -> Result<Connection, SendError> {
@@ -91,13 +91,13 @@ impl Connection {
                 address,
                 None,
                 &target.hello,
-                implicit.map_err(SendError::down)?,
+                implicit.map_err(SendError::relay_down)?,
                 None,
             );
             let mut smtp = connecting.await.map_err(failed("connecting"))?;
 
             let upgrade = match target.security {
-                Security::Required => Some(tls().map_err(SendError::down)?),
+                Security::Required => Some(tls().map_err(SendError::relay_down)?),
                 // A machine without CA certificates can still use a relay that merely offers TLS.
                 Security::Opportunistic if smtp.can_starttls() => tls().ok(),
                 Security::Opportunistic | Security::Implicit | Security::Never => None,
@@ -112,7 +112,7 @@ impl Connection {
             Ok(smtp)
         };
 
-        let within = HANDSHAKE.min(target.timeout);
+        let within = HANDSHAKE_TIMEOUT.min(target.timeout);
         match tokio::time::timeout(within, Box::pin(handshake)).await {
             Ok(smtp) => smtp.map(|smtp| Connection {
                 smtp,
@@ -125,19 +125,19 @@ impl Connection {
     }
 
     /// Probes an idle connection with `NOOP`; `None` if it no longer works.
-    pub async fn revive(mut self) -> Option<Connection> {
-        let reply = tokio::time::timeout(BRIEF, self.smtp.command(Noop)).await;
+    pub async fn probe(mut self) -> Option<Connection> {
+        let reply = tokio::time::timeout(QUICK_COMMAND_TIMEOUT, self.smtp.command(Noop)).await;
         matches!(reply, Ok(Ok(reply)) if reply.has_code(250)).then_some(self)
     }
 
     /// Abandons the current message.
     pub async fn reset(mut self) -> Option<Connection> {
-        let reply = tokio::time::timeout(BRIEF, self.smtp.command(Rset)).await;
+        let reply = tokio::time::timeout(QUICK_COMMAND_TIMEOUT, self.smtp.command(Rset)).await;
         matches!(reply, Ok(Ok(reply)) if reply.has_code(250)).then_some(self)
     }
 
     /// Sends `MAIL FROM`, with the extensions that non-ASCII addresses or content need.
-    pub async fn sender(
+    pub async fn send_mail_from(
         &mut self,
         from: &Address,
         to: &Address,
@@ -165,33 +165,34 @@ impl Connection {
 
         let within = within.min(self.timeout);
         let mail = self.smtp.command(Mail::new(Some(from.clone()), parameters));
-        expect(SmtpStep::Sender, "MAIL FROM", &[250], to, within, mail).await?;
+        expect_reply(SmtpStep::Sender, "MAIL FROM", &[250], to, within, mail).await?;
         self.is_reused = true;
         Ok(())
     }
 
     /// Sends `RCPT TO`.
-    pub async fn recipient(&mut self, to: &Address, within: Duration) -> Result<(), SendError> {
+    pub async fn send_rcpt_to(&mut self, to: &Address, within: Duration) -> Result<(), SendError> {
         let within = within.min(self.timeout);
         let rcpt = self.smtp.command(Rcpt::new(to.clone(), Vec::new()));
-        expect(SmtpStep::Recipient, RCPT_TO, &[250, 251], to, within, rcpt).await?;
+        expect_reply(SmtpStep::Recipient, RCPT_TO, &[250, 251], to, within, rcpt).await?;
         Ok(())
     }
 
     /// Transfers the message and returns the relay's reply. `within` applies only to the `DATA`
     /// command.
-    pub async fn data(
+    pub async fn send_data(
         &mut self,
         to: &Address,
         message: &[u8],
         within: Duration,
     ) -> Result<String, SendError> {
         let within = within.min(self.timeout);
-        expect(SmtpStep::Data, DATA, &[354], to, within, self.smtp.command(Data)).await?;
+        expect_reply(SmtpStep::Data, DATA, &[354], to, within, self.smtp.command(Data)).await?;
         // Use the full timeout: the relay may still deliver a message that timed out, and the retry
         // would duplicate it.
         let transfer = self.smtp.message(message);
-        let reply = expect(SmtpStep::Data, MESSAGE, &[250], to, self.timeout, transfer).await?;
+        let reply =
+            expect_reply(SmtpStep::Data, MESSAGE, &[250], to, self.timeout, transfer).await?;
         self.was_throttled = false;
         Ok(reply)
     }
@@ -199,7 +200,7 @@ impl Connection {
 
 /// Waits for a reply with one of the `accepted` codes. The library itself takes any 2xx or 3xx for
 /// success.
-async fn expect(
+async fn expect_reply(
     step: SmtpStep,
     what: &str,
     accepted: &[u16],
@@ -216,13 +217,16 @@ async fn expect(
     if accepted.iter().any(|code| reply.has_code(*code)) {
         Ok(text)
     } else {
-        Err(SendError::down(format!("{what} got an unexpected reply: {text}")))
+        Err(SendError::relay_down(format!("{what} got an unexpected reply: {text}")))
     }
 }
 
 fn refusal(step: SmtpStep, what: &str, error: &Error, recipient: &str) -> SendError {
     let Some(code) = error.status().map(u16::from) else {
-        return SendError::down(format!("{what} failed: {}", shorten(&chain(error))));
+        return SendError::relay_down(format!(
+            "{what} failed: {}",
+            shorten(&describe_error_chain(error))
+        ));
     };
     let reply = error.source().map(ToString::to_string).unwrap_or_default();
     SendError {
@@ -235,16 +239,16 @@ fn refusal(step: SmtpStep, what: &str, error: &Error, recipient: &str) -> SendEr
 /// Classifies a past SMTP rejection from the error text stored in history. Returns `None` unless
 /// the relay rejected the recipient or the message.
 pub(super) fn recorded_fault(error: &str, recipient: &str) -> Option<Fault> {
-    let refusal = RelayRefusal::of(error)?;
+    let refusal = RelayRefusal::parse(error)?;
     let step = if refusal.of_recipient { SmtpStep::Recipient } else { SmtpStep::Data };
     Some(classify(step, refusal.code, refusal.reply, recipient))
 }
 
 fn timed_out(what: &str, within: Duration) -> SendError {
-    SendError::down(format!("{what} timed out after {} s", within.as_secs()))
+    SendError::relay_down(format!("{what} timed out after {} s", within.as_secs()))
 }
 
 fn shorten(reply: &str) -> String {
     let one_line = reply.chars().map(|c| if c.is_control() { ' ' } else { c });
-    one_line.take(REPLY_CHARS).collect()
+    one_line.take(MAX_REPLY_CHARS).collect()
 }

@@ -30,19 +30,19 @@ pub use language::{language_tag, split_name, stored_name};
 pub use layout::Layout;
 pub use library::{Brand, Cache, Library};
 pub use recipient::Recipient;
-pub use source::{Source, is_layout, layout_name, outdated, subject};
+pub use source::{Source, is_layout, layout_name, outdated_syntax_warning, subject};
 
-use super::compose::{Content, one_line};
-use super::headers::decode_authored;
+use super::compose::{RenderedContent, one_line};
+use super::headers::decode_words_from_source;
 use colour::Colour;
 use error::{Part, SyntaxError};
-use header::{Key, Sections};
+use header::{HeaderName, Sections};
 use layout::Style;
 use markdown::Format;
 use sender::Addresses;
 use sojourn_journey::customers::contact::broken_links;
-use sojourn_journey::language::expr::{Base, Scope};
-use sojourn_journey::language::template::{self, Budget, CLOSE, Marked, OPEN};
+use sojourn_journey::language::expr::{EvalSettings, Scope};
+use sojourn_journey::language::template::{self, Budget, MARKER_CLOSE, MARKER_OPEN, MarkedText};
 
 /// A parsed template.
 #[derive(Debug)]
@@ -75,11 +75,11 @@ pub(super) enum Language {
 impl Template {
     fn parse(subject: &str, sections: &Sections<'_>) -> Result<Template, SyntaxError> {
         let subject = sections.parse_line(Part::Subject, "the subject", subject)?;
-        let preheader = sections.get(Key::Preheader);
-        let language = sections.get(Key::Language).map(language_tag).transpose();
+        let preheader = sections.get(HeaderName::Preheader);
+        let language = sections.get(HeaderName::Language).map(language_tag).transpose();
         let body = sections.parse_body(&[], |_| (Part::Unspecified, "the text"))?;
         let format = Format::of(&body, sections.syntax);
-        if format == Format::Document && sections.get(Key::Layout).is_some() {
+        if format == Format::Document && sections.get(HeaderName::Layout).is_some() {
             return Err("a whole HTML document cannot have a layout: remove the layout, or keep only the content of <body>".to_owned().into());
         }
         Ok(Template {
@@ -88,26 +88,30 @@ impl Template {
                 .map(|t| sections.parse_line(Part::Preheader, "the preheader", t))
                 .transpose()?,
             addresses: Addresses::read(sections)?,
-            layout: sections.get(Key::Layout).map(str::to_owned),
+            layout: sections.get(HeaderName::Layout).map(str::to_owned),
             language: language
                 .map_err(|why| SyntaxError::new(Part::Language, format!("`Language`: {why}")))?,
             colour: sections.colour()?,
             body,
             format,
             has_more_headers: !sections.has_only_subject(),
-            misplaced: sections.misplaced(),
+            misplaced: sections.misplaced_header_warning(),
         })
     }
 
     fn unfilled_html(&self) -> String {
-        let marked = self.body.written();
+        let marked = self.body.marked_source();
         let colour = self.colour.unwrap_or_default();
         let html = self.format.render(&marked, &marked.text, colour).unwrap_or_default().html;
-        if self.format == Format::Document { html } else { layout::bare(&html, Style::default()) }
+        if self.format == Format::Document {
+            html
+        } else {
+            layout::default_document(&html, Style::default())
+        }
     }
 
-    /// Renders the template. Content with [`Content::missing`] values can be shown, but must not be
-    /// sent.
+    /// Renders the template. Content with [`RenderedContent::missing`] values can be shown, but
+    /// must not be sent.
     ///
     /// # Errors
     /// An expression cannot be computed, an address is not valid, or the message exceeds its
@@ -118,12 +122,12 @@ impl Template {
         language: &Language,
         to: &Recipient<'_>,
         budget: &Budget,
-    ) -> Result<Content, String> {
+    ) -> Result<RenderedContent, String> {
         let base = if to.is_staff { to.base.clone().for_staff() } else { to.base.clone() };
-        let mut values = Values {
+        let mut values = PartEvaluator {
             base: match language {
-                Language::Declared(tag) => base.written_in(tag),
-                _ if to.is_staff => base.written_in(to.language.as_deref().unwrap_or("en")),
+                Language::Declared(tag) => base.with_text_language(tag),
+                _ if to.is_staff => base.with_text_language(to.language.as_deref().unwrap_or("en")),
                 _ => base,
             },
             scope: to.scope(),
@@ -134,9 +138,10 @@ impl Template {
             omitted: Vec::new(),
         };
 
-        let subject = decode_authored(&values.verbatim(&self.subject)?, &self.subject.source);
+        let subject =
+            decode_words_from_source(&values.render_plain(&self.subject)?, &self.subject.source);
         let preheader = match &self.preheader {
-            Some(preheader) => one_line(&values.verbatim(preheader)?),
+            Some(preheader) => one_line(&values.render_plain(preheader)?),
             None => String::new(),
         };
         let mut html = self.document(layout, language, &mut values)?;
@@ -150,7 +155,7 @@ impl Template {
         if let Some(layout) = layout {
             sender = match sender {
                 Some(own) if own.has_address() => Some(own),
-                Some(own) => Some(own.over(layout.addresses.sender(&mut values)?)),
+                Some(own) => Some(own.with_default_address(layout.addresses.sender(&mut values)?)),
                 None => layout.addresses.sender(&mut values)?,
             };
             if reply_to.is_none() {
@@ -164,7 +169,7 @@ impl Template {
         // A missing value can also cause its link to be left out. Drop the warnings about links in
         // that case, so that one mistake is not reported twice.
         let omitted = values.omitted.into_iter().filter(|_| missing.is_empty());
-        Ok(Content {
+        Ok(RenderedContent {
             subject,
             preheader,
             sender,
@@ -186,7 +191,7 @@ impl Template {
         &self,
         layout: Option<&Layout>,
         language: &Language,
-        values: &mut Values<'_>,
+        values: &mut PartEvaluator<'_>,
     ) -> Result<String, String> {
         let tag = match (language, self.format) {
             (Language::Declared(tag), _)
@@ -201,13 +206,13 @@ impl Template {
             right_to_left: tag.is_some_and(language::is_right_to_left),
         };
 
-        let marked = values.mark(&self.body)?;
+        let marked = values.render_marked(&self.body)?;
         let content = self.format.render(&marked, &marked.text, style.colour)?;
         values.omitted.extend(content.warnings);
         let mut html = match layout {
             Some(layout) => layout.wrap(&content.html, style, values)?,
             None if self.format == Format::Document => content.html,
-            None => layout::bare(&content.html, style),
+            None => layout::default_document(&content.html, style),
         };
 
         if let Some(tag) = tag {
@@ -218,8 +223,8 @@ impl Template {
 }
 
 /// Evaluates the parts of one message, and collects what is wrong with their values.
-struct Values<'a> {
-    base: Base,
+struct PartEvaluator<'a> {
+    base: EvalSettings,
     scope: Scope<'a>,
     budget: &'a Budget,
     missing: Vec<String>,
@@ -228,34 +233,34 @@ struct Values<'a> {
     omitted: Vec<String>,
 }
 
-impl Values<'_> {
-    fn mark(&mut self, part: &template::Template) -> Result<Marked, String> {
-        self.mark_with(part, &[])
+impl PartEvaluator<'_> {
+    fn render_marked(&mut self, part: &template::Template) -> Result<MarkedText, String> {
+        self.render_marked_with(part, &[])
     }
 
-    fn mark_with(
+    fn render_marked_with(
         &mut self,
         part: &template::Template,
         names: &[(&str, &str)],
-    ) -> Result<Marked, String> {
-        let marked = part.mark_with(&self.base, &self.scope, names, self.budget)?;
+    ) -> Result<MarkedText, String> {
+        let marked = part.render_marked_with(&self.base, &self.scope, names, self.budget)?;
         self.missing.extend_from_slice(&marked.missing);
         self.empty.extend_from_slice(&marked.empty);
         self.date_warnings.extend(marked.date_warning.clone());
         Ok(marked)
     }
 
-    fn verbatim(&mut self, part: &template::Template) -> Result<String, String> {
-        let marked = self.mark(part)?;
+    fn render_plain(&mut self, part: &template::Template) -> Result<String, String> {
+        let marked = self.render_marked(part)?;
         Ok(marked.fill_verbatim(&marked.text)?)
     }
 }
 
 /// Pairs each marker (the placeholder for a template value) in `marked` with the text that it
 /// stands for.
-fn markers(marked: &Marked) -> impl Iterator<Item = (&str, String)> {
-    marked.text.split_inclusive(CLOSE).filter_map(|piece| {
-        let marker = &piece[piece.rfind(OPEN)?..];
+fn markers(marked: &MarkedText) -> impl Iterator<Item = (&str, String)> {
+    marked.text.split_inclusive(MARKER_CLOSE).filter_map(|piece| {
+        let marker = &piece[piece.rfind(MARKER_OPEN)?..];
         Some((marker, marked.fill_verbatim(marker).ok()?))
     })
 }

@@ -17,15 +17,18 @@ fn failing() -> EndpointHealth {
     EndpointHealth::Failing { error: "refused".into(), rest: Duration::ZERO }
 }
 
-fn turn(place: Ticket, endpoint: &v1::Endpoint) -> impl Future<Output = Option<Turn>> + use<> {
+fn turn(
+    place: QueueTicket,
+    endpoint: &v1::Endpoint,
+) -> impl Future<Output = Option<AttemptPermit>> + use<> {
     let endpoint = endpoint.clone();
-    async move { place.turn(|| Some(endpoint.clone()), pending::<()>).await }
+    async move { place.acquire_permit(|| Some(endpoint.clone()), pending::<()>).await }
 }
 
 #[tokio::test(start_paused = true)]
 async fn attempts_start_in_queue_order_regardless_of_polling_order() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
-    let places: Vec<Ticket> = (0..20).map(|_| limiter.enqueue(Normal)).collect();
+    let places: Vec<QueueTicket> = (0..20).map(|_| limiter.enqueue(Normal)).collect();
     let order: Arc<Mutex<Vec<usize>>> = Arc::default();
     let mut tasks = tokio::task::JoinSet::new();
     // Poll the tickets in reverse order.
@@ -35,7 +38,7 @@ async fn attempts_start_in_queue_order_regardless_of_polling_order() {
             let turn = turn(place, &endpoint(3)).await.expect("an endpoint");
             order.lock().push(n);
             tokio::time::sleep(Duration::from_millis(5)).await;
-            turn.ended(EndpointHealth::Done);
+            turn.finish(EndpointHealth::Done);
         });
         tokio::task::yield_now().await;
     }
@@ -53,7 +56,7 @@ async fn the_concurrency_limit_is_respected() {
     assert!(futures::poll!(&mut second).is_pending());
     let state = limiter.state(&endpoint(1), Default::default());
     assert_eq!((state.running, state.waiting), (1, 1));
-    first.ended(EndpointHealth::Done);
+    first.finish(EndpointHealth::Done);
     assert!(second.await.is_some());
 }
 
@@ -63,7 +66,7 @@ async fn an_open_breaker_blocks_all_attempts_except_one_trial() {
     let endpoint = endpoint(8);
     for _ in 0..2 {
         let turn = turn(limiter.enqueue(Normal), &endpoint).await.expect("a turn");
-        turn.ended(failing());
+        turn.finish(failing());
     }
     let start = Instant::now();
     let trial = turn(limiter.enqueue(Normal), &endpoint).await.expect("a turn");
@@ -72,10 +75,10 @@ async fn an_open_breaker_blocks_all_attempts_except_one_trial() {
     assert!(futures::poll!(&mut next).is_pending(), "one at a time");
     let state = limiter.state(&endpoint, Default::default());
     assert_eq!(state.breaker(), v1::Breaker::HalfOpen);
-    trial.ended(failing());
+    trial.finish(failing());
     let trial = next.await.expect("a turn");
     assert_eq!(start.elapsed(), Duration::from_secs(2), "after another");
-    trial.ended(EndpointHealth::Done);
+    trial.finish(EndpointHealth::Done);
     let state = limiter.state(&endpoint, Default::default());
     assert_eq!(state.breaker(), v1::Breaker::Closed);
     turn(limiter.enqueue(Normal), &endpoint).await.expect("a turn");
@@ -88,7 +91,7 @@ async fn the_next_attempt_becomes_the_breakers_trial_if_one_is_aborted() {
     let endpoint = endpoint(8);
     for _ in 0..2 {
         let turn = turn(limiter.enqueue(Normal), &endpoint).await.expect("a turn");
-        turn.ended(failing());
+        turn.finish(failing());
     }
     drop(turn(limiter.enqueue(Normal), &endpoint).await.expect("the trial"));
     let start = Instant::now();
@@ -104,7 +107,7 @@ async fn dropping_a_ticket_unblocks_the_next() {
     let mut next = Box::pin(turn(limiter.enqueue(Normal), &endpoint(1)));
     assert!(futures::poll!(&mut gone).is_pending());
     assert!(futures::poll!(&mut next).is_pending());
-    running.ended(EndpointHealth::Done);
+    running.finish(EndpointHealth::Done);
     drop(gone);
     assert!(next.await.is_some());
 }
@@ -116,13 +119,13 @@ async fn a_changed_endpoint_closes_its_breaker_and_is_used_at_once() {
     let under_way = turn(limiter.enqueue(Normal), &old).await.expect("a turn");
     for _ in 0..2 {
         let turn = turn(limiter.enqueue(Normal), &old).await.expect("a turn");
-        turn.ended(failing());
+        turn.finish(failing());
     }
     let trial = turn(limiter.enqueue(Normal), &old).await.expect("the trial");
 
     let (tx, rx) = tokio::sync::watch::channel(Some(old));
     let start = Instant::now();
-    let waiting = limiter.enqueue(Normal).turn(
+    let waiting = limiter.enqueue(Normal).acquire_permit(
         || rx.borrow().clone(),
         || {
             let mut rx = rx.clone();
@@ -139,13 +142,13 @@ async fn a_changed_endpoint_closes_its_breaker_and_is_used_at_once() {
     assert_eq!(start.elapsed(), Duration::ZERO);
 
     // A late failure does not count against the updated endpoint.
-    under_way.ended(failing());
-    trial.ended(failing());
+    under_way.finish(failing());
+    trial.finish(failing());
     assert_eq!(limiter.state(&new, Default::default()).failures, 0);
 
     // Deleting the endpoint ends the wait.
     tx.send_replace(None);
-    let gone = limiter.enqueue(Normal).turn(|| rx.borrow().clone(), pending::<()>);
+    let gone = limiter.enqueue(Normal).acquire_permit(|| rx.borrow().clone(), pending::<()>);
     assert!(gone.await.is_none());
 }
 
@@ -153,10 +156,10 @@ async fn a_changed_endpoint_closes_its_breaker_and_is_used_at_once() {
 async fn a_gone_endpoint_gets_nothing_until_it_is_saved_again() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
     let first = turn(limiter.enqueue(Normal), &endpoint(8)).await.expect("a turn");
-    first.ended(EndpointHealth::Gone { error: "410 Gone".into() });
+    first.finish(EndpointHealth::Gone { error: "410 Gone".into() });
 
     let (tx, rx) = tokio::sync::watch::channel(endpoint(8));
-    let mut waiting = Box::pin(limiter.enqueue(Normal).turn(
+    let mut waiting = Box::pin(limiter.enqueue(Normal).acquire_permit(
         || Some(rx.borrow().clone()),
         || {
             let mut rx = rx.clone();
@@ -200,7 +203,7 @@ async fn the_rate_holds_whatever_the_concurrency() {
     let start = Instant::now();
     for _ in 0..12 {
         let turn = turn(limiter.enqueue(Normal), &endpoint).await.expect("a turn");
-        turn.ended(EndpointHealth::Done);
+        turn.finish(EndpointHealth::Done);
     }
     // Four at once, then eight more in two seconds.
     let took = start.elapsed();

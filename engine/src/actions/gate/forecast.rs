@@ -3,12 +3,12 @@
 //!
 //! Predictions use this node's copy of the suppression list. They may read history, so they block.
 
-use super::{Audience, inquiry_of};
+use super::{RecipientKind, consent_inquiry_for_action};
 use crate::actions::attempt::ActionContext;
 use crate::actions::email::{self, template::Recipient};
 use crate::actions::recipients;
 use crate::catalog::address::normalize;
-use crate::catalog::consent::{Inquiry, Objection, addresses_of};
+use crate::catalog::consent::{ConsentQuery, Objection, addresses_of};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
@@ -21,7 +21,7 @@ use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::language::action_kind::Destination;
-use sojourn_journey::language::compiled::{self, Compiled};
+use sojourn_journey::language::compiled::{self, CompiledJourney};
 use sojourn_proto::v1::SuppressionReason;
 use std::sync::Arc;
 
@@ -103,10 +103,10 @@ impl Forecast<'_> {
     ///
     /// # Errors
     /// The customer's history cannot be read.
-    pub fn any_email(&self) -> Result<Prediction, ReadError> {
-        let inquiry = Inquiry::new(self.customer, self.address(), None);
+    pub fn predict_generic_email(&self) -> Result<Prediction, ReadError> {
+        let inquiry = ConsentQuery::new(self.customer, self.address(), None);
         match self.check(&inquiry, true, true) {
-            Ok(()) => self.departure(EMAIL),
+            Ok(()) => self.predict_send_time(EMAIL),
             Err(refusal) => Ok(Err(refusal)),
         }
     }
@@ -117,9 +117,9 @@ impl Forecast<'_> {
     ///
     /// # Errors
     /// The customer's history cannot be read.
-    pub fn messages(
+    pub fn predict_messages(
         &self,
-        journey: &Compiled,
+        journey: &CompiledJourney,
         started: Option<&Execution>,
     ) -> Result<Vec<Prediction>, ReadError> {
         let mut all = Vec::new();
@@ -132,7 +132,7 @@ impl Forecast<'_> {
             if self.is_message(defined, action) {
                 all.push(match started.zip(action) {
                     Some((execution, action)) => {
-                        self.pending(journey, execution, defined, action)?
+                        self.predict_pending(journey, execution, defined, action)?
                     }
                     None if failed.any(|failed| failed.action.place == defined.place) => {
                         Err(Refusal::new(
@@ -140,11 +140,13 @@ impl Forecast<'_> {
                             "a value in the message is missing or invalid",
                         ))
                     }
-                    None if started.is_some_and(|e| !message::lies_ahead(journey, defined, e)) => {
+                    None if started
+                        .is_some_and(|e| !message::can_reach_action(journey, defined, e)) =>
+                    {
                         has_bypassed = true;
                         continue;
                     }
-                    None => self.later(defined).map(|()| self.at),
+                    None => self.check_future_message(defined).map(|()| self.at),
                 });
             }
         }
@@ -159,15 +161,16 @@ impl Forecast<'_> {
         if defined.kind.goes_to(Destination::Relay) {
             return !message::is_internal(defined, self.customer);
         }
-        let declared = |action| recipients::declared(&self.shard.view(), self.workspace, action);
+        let declared =
+            |action| recipients::declared_recipient(&self.shard.view(), self.workspace, action);
         defined.kind.can_be_message()
-            && (defined.to.iter().any(|to| self.policy().concerns(&to.source))
+            && (defined.to.iter().any(|to| self.policy().names_channel(&to.source))
                 || action.and_then(declared).is_some())
     }
 
-    fn pending(
+    fn predict_pending(
         &self,
-        journey: &Compiled,
+        journey: &CompiledJourney,
         execution: &Execution,
         defined: &compiled::Action,
         action: &Action,
@@ -176,27 +179,35 @@ impl Forecast<'_> {
         let audience = audience(defined);
         let is_email = action.kind.goes_to(Destination::Relay);
         let place = (&*view, self.workspace);
-        let checked = inquiry_of(self.context, place, self.customer, (defined, action), audience)
-            .map_err(|error| Refusal::unrenderable(&error))
-            .and_then(|inquiry| self.check(&inquiry, is_email, is_email));
+        let checked = consent_inquiry_for_action(
+            self.context,
+            place,
+            self.customer,
+            (defined, action),
+            audience,
+        )
+        .map_err(|error| Refusal::unrenderable(&error))
+        .and_then(|inquiry| self.check(&inquiry, is_email, is_email));
         let departure = match (checked, channel(action)) {
-            (Ok(()), Some(channel)) if audience == Audience::Customer => self.departure(channel)?,
+            (Ok(()), Some(channel)) if audience == RecipientKind::Customer => {
+                self.predict_send_time(channel)?
+            }
             (checked, _) => checked.map(|()| self.at),
         };
         let relay = self.context.relay_for(self.workspace).filter(|_| is_email);
         let Ok(at) = &departure else { return Ok(departure) };
         let Some(relay) = relay else { return Ok(departure) };
         let to = || Recipient::new(self.customer, execution, &journey.base, *at);
-        Ok(email::rehearse(self.context, self.workspace, &relay, action, to).map(|()| *at))
+        Ok(email::dry_run(self.context, self.workspace, &relay, action, to).map(|()| *at))
     }
 
-    fn later(&self, defined: &compiled::Action) -> Result<(), Refusal> {
+    fn check_future_message(&self, defined: &compiled::Action) -> Result<(), Refusal> {
         let is_email = defined.kind.goes_to(Destination::Relay);
         let to = defined.to.as_ref().map(|to| to.source.replace(' ', ""));
         let needs_address = is_email && to.is_none_or(|to| to.contains("{{customer.email}}"));
         let address = self.address().filter(|_| needs_address);
         let mut inquiry =
-            Inquiry::new(self.customer, address, self.policy().topic_of(&defined.options));
+            ConsentQuery::new(self.customer, address, self.policy().topic_of(&defined.options));
         inquiry.audience = audience(defined);
         if !is_email {
             inquiry.recipients = addresses_of(self.customer, "phone");
@@ -208,14 +219,15 @@ impl Forecast<'_> {
     /// content.
     fn check(
         &self,
-        inquiry: &Inquiry<'_>,
+        inquiry: &ConsentQuery<'_>,
         is_email: bool,
         needs_address: bool,
     ) -> Result<(), Refusal> {
         let catalog = self.context.endpoints.catalog_state();
         if let Some(objection) = catalog.objection(self.workspace, &self.policy(), inquiry) {
             Err(objection.into())
-        } else if inquiry.audience == Audience::Customer && unconfirmed::blocks(self.customer, None)
+        } else if inquiry.audience == RecipientKind::Customer
+            && unconfirmed::blocks_messages(self.customer, None)
         {
             Err(Exclusion::Unconfirmed.into())
         } else if needs_address && inquiry.recipients.is_empty() {
@@ -228,15 +240,17 @@ impl Forecast<'_> {
     }
 
     /// Applies caps and quiet hours.
-    fn departure(&self, channel: &str) -> Result<Prediction, ReadError> {
+    fn predict_send_time(&self, channel: &str) -> Result<Prediction, ReadError> {
         let policy = self.policy();
         let contacts = &self.context.contacts;
         let sent = match self.record {
-            Some(record) => contacts.counting(self.shard, record, (&policy, channel), self.at)?,
+            Some(record) => {
+                contacts.messages_towards_cap(self.shard, record, (&policy, channel), self.at)?
+            }
             None => Vec::new(),
         };
         let zone = reading::customer_zone(self.customer);
-        let at = policy.departure(channel, &sent, (self.at, self.deadline), zone.as_ref());
+        let at = policy.predict_send_time(channel, &sent, (self.at, self.deadline), zone.as_ref());
         Ok(at.ok_or_else(|| Refusal::new("cap", "over a frequency cap")))
     }
 
@@ -246,6 +260,6 @@ impl Forecast<'_> {
     }
 }
 
-fn audience(defined: &compiled::Action) -> Audience {
-    if defined.options.required { Audience::Required } else { Audience::Customer }
+fn audience(defined: &compiled::Action) -> RecipientKind {
+    if defined.options.required { RecipientKind::Required } else { RecipientKind::Customer }
 }

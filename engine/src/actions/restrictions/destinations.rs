@@ -4,7 +4,7 @@
 //! addresses. Any other address needs an entry for its network.
 
 use super::Domains;
-use crate::actions::outgoing::{self, special};
+use crate::actions::outgoing::{self, classify_address};
 use sojourn_proto::v1::Workspace;
 use std::fmt;
 use std::net::IpAddr;
@@ -58,7 +58,7 @@ impl Hosts {
         let Hosts::Network(start, prefix) = *self else {
             return false;
         };
-        let address = outgoing::effective(address);
+        let address = outgoing::effective_address(address);
         let differing = bits(start).0 ^ bits(address).0;
         start.is_ipv4() == address.is_ipv4() && differing.leading_zeros() >= prefix
     }
@@ -80,7 +80,7 @@ impl Hosts {
             }
             // A larger network may include private addresses, even if it starts with a public one.
             (Hosts::Public, Hosts::Network(address, prefix)) => {
-                *prefix == bits(*address).1 && special(*address).is_none()
+                *prefix == bits(*address).1 && classify_address(*address).is_none()
             }
             (Hosts::Named(_), Hosts::Network(..)) => false,
         }
@@ -125,7 +125,7 @@ impl Destination {
              10.1.0.0/16, or `public`, with an optional port but no scheme or path",
         )?;
         match entry.hosts {
-            Hosts::Network(address, _) if outgoing::effective(address) != address => {
+            Hosts::Network(address, _) if outgoing::effective_address(address) != address => {
                 Err("write it as an IPv4 address or network".to_owned())
             }
             Hosts::Network(address, prefix)
@@ -198,7 +198,7 @@ impl Destinations {
 
     /// Whether a host may be reached at this address.
     pub fn allows(&self, host: &str, address: IpAddr) -> bool {
-        let is_public = special(address).is_none();
+        let is_public = classify_address(address).is_none();
         self.0
             .iter()
             .any(|hosts| hosts.has_network_of(address) || (is_public && hosts.has_name(host)))
@@ -206,7 +206,7 @@ impl Destinations {
 
     /// A warning about a URL that has passed [`Destinations::check`] only because its host might be
     /// in a listed network.
-    pub fn doubt(&self, url: &Url) -> Option<String> {
+    pub fn unresolved_host_warning(&self, url: &Url) -> Option<String> {
         let host = url.domain()?;
         (!self.0.iter().any(|hosts| hosts.has_name(host))).then(|| {
             format!("{host} is not an allowed destination by name, so requests fail unless it resolves to an allowed network")

@@ -34,21 +34,21 @@ pub fn sender_covers(wide: &str, narrow: &str) -> bool {
 
 /// A workspace's allowed senders.
 #[derive(Clone, Debug, Default)]
-pub struct Senders(Option<Vec<String>>);
+pub struct AllowedSenders(Option<Vec<String>>);
 
 impl ActionContext {
     /// A workspace's allowed senders, as this node knows them now.
-    pub fn senders(&self, workspace: &str) -> Senders {
+    pub fn senders(&self, workspace: &str) -> AllowedSenders {
         let state = self.endpoints.catalog_state();
         let record = state.workspaces.get(workspace);
-        record.map(Senders::of).unwrap_or_default()
+        record.map(AllowedSenders::for_workspace).unwrap_or_default()
     }
 }
 
-impl Senders {
+impl AllowedSenders {
     /// The senders that a workspace's record allows.
-    pub fn of(workspace: &Workspace) -> Senders {
-        Senders(workspace.allowed_senders.clone().map(|list| list.entries))
+    pub fn for_workspace(workspace: &Workspace) -> AllowedSenders {
+        AllowedSenders(workspace.allowed_senders.clone().map(|list| list.entries))
     }
 
     /// Whether the workspace has a list of allowed senders.
@@ -86,7 +86,7 @@ impl Senders {
 
     /// Why the workspace may not use the relay's default sender; `None` if it may, or if there is
     /// no relay.
-    pub fn default_problem(&self, relay: Option<&Relay>) -> Option<String> {
+    pub fn default_sender_problem(&self, relay: Option<&Relay>) -> Option<String> {
         self.check_address(&relay?.from().email).err()
     }
 
@@ -107,7 +107,7 @@ impl Senders {
         sources.iter().find_map(|source| match source.fixed_sender() {
             Some(from) => self.check_address(&from).err(),
             None if source.has_sender() || is_layout(saved) => None,
-            None => self.default_problem(relay),
+            None => self.default_sender_problem(relay),
         })
     }
 }

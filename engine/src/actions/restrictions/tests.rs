@@ -72,7 +72,7 @@ fn a_name_allows_only_public_addresses_and_a_network_allows_any_name() {
 fn a_sender_is_judged_by_its_address_alone() {
     let entries = ["Shop.example", "*.müller.example", "Hello@Shared.example"]
         .map(|text| sender_entry(text).unwrap());
-    let senders = Senders::of(&Workspace {
+    let senders = AllowedSenders::for_workspace(&Workspace {
         allowed_senders: Some(list(&entries.join(" "))),
         ..Workspace::default()
     });

@@ -2,8 +2,8 @@
 
 use super::Scheduler;
 use crate::actions::attempt::Attempt;
-use crate::actions::attempt_queue::{Entered, QueueKey, queue_of};
-use crate::actions::due_queue::AT_ONCE;
+use crate::actions::attempt_queue::{QueueKey, QueuePlacement, queue_of};
+use crate::actions::due_queue::DUE_IMMEDIATELY;
 use crate::actions::endpoint_limiter::EndpointLimiter;
 use crate::actions::priority::Priority;
 use crate::request::{CustomerKey, ExecutionKey};
@@ -13,7 +13,7 @@ use sojourn_journey::customers::contact::screen::channel;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::Action;
-use sojourn_journey::executions::execution::{Execution, Owed};
+use sojourn_journey::executions::execution::{Execution, PendingAction};
 use sojourn_journey::language::action_kind::Destination;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -21,16 +21,16 @@ use std::sync::Arc;
 impl Scheduler {
     /// Begins an attempt, or queues it behind the waiting attempts. Returns false if the queue has
     /// no room.
-    pub(super) fn attempt(
+    pub(super) fn start_or_queue_attempt(
         &mut self,
         who: &CustomerKey,
         (customer, execution): (&Customer, &Execution),
-        owed: &Owed,
+        owed: &PendingAction,
     ) -> bool {
         let key = ExecutionKey::of(execution);
         let priority = if owed.action.kind.is_outgoing() {
-            self.priority_ahead(who, execution, owed).unwrap_or_else(|| {
-                Priority::of(
+            self.priority_of_earlier_action(who, execution, owed).unwrap_or_else(|| {
+                Priority::for_action(
                     &self.context.view(),
                     &who.workspace,
                     (customer, execution),
@@ -50,14 +50,14 @@ impl Scheduler {
             | Destination::Journeys
             | Destination::Log => None,
         };
-        let behind = || limiter.as_ref().map(EndpointLimiter::behind);
+        let behind = || limiter.as_ref().map(EndpointLimiter::count_in_backlog);
         let entered = self.queues.enter(&queue, who.hash, behind);
-        if entered == Entered::Parked {
+        if entered == QueuePlacement::Parked {
             return false;
         }
 
         let action = (who.clone(), key.clone(), owed.number);
-        self.hurried.remove(&action);
+        self.start_without_backoff.remove(&action);
         if owed.action.kind.is_outgoing() && owed.attempts == 0 {
             self.priorities.insert(action.clone(), priority);
         }
@@ -70,12 +70,12 @@ impl Scheduler {
             number: owed.number,
             id: owed.key,
             attempt: owed.attempts.saturating_add(1),
-            in_row: owed.attempts.saturating_sub(owed.before).saturating_add(1),
+            counted_attempt: owed.attempts.saturating_sub(owed.before).saturating_add(1),
             action: owed.action.clone(),
             priority,
             shard: Some(self.context.clone()),
         };
-        if entered == Entered::Waits {
+        if entered == QueuePlacement::Waits {
             self.queues.wait(&queue, attempt, behind());
         } else {
             self.spawn(attempt, queue);
@@ -85,11 +85,11 @@ impl Scheduler {
 
     /// The priority of an earlier action of the execution that is still queued for the same
     /// destination. Sharing its queue keeps the two in order.
-    fn priority_ahead(
+    fn priority_of_earlier_action(
         &self,
         who: &CustomerKey,
         execution: &Execution,
-        owed: &Owed,
+        owed: &PendingAction,
     ) -> Option<Priority> {
         let earlier = execution.owed.iter().filter(|earlier| {
             earlier.number < owed.number && channel(&earlier.action) == channel(&owed.action)
@@ -126,7 +126,7 @@ impl Scheduler {
             let made = AssertUnwindSafe(runner.make(&attempt, place)).catch_unwind();
             let result = tokio::select! {
                 biased;
-                () = context.recalled(&action), if is_outgoing => None,
+                () = context.wait_for_cancellation(&action), if is_outgoing => None,
                 made = made => Some(made.unwrap_or_else(|panic| {
                     let error = crate::shard::replica::apply::panic_text(panic.as_ref());
                     AttemptResult::Failed { error }
@@ -147,13 +147,13 @@ impl Scheduler {
     /// Lets the next attempt in an action's queue run.
     pub(super) fn free_slot(&mut self, action: &ActionId) {
         if let Some(queue) = self.slots.remove(action)
-            && let Some(next) = self.queues.ended(&queue)
+            && let Some(next) = self.queues.finish_attempt(&queue)
         {
             self.spawn(next, queue);
         }
     }
 
-    pub(super) fn attempted(&mut self, attempt: Attempt, result: Option<AttemptResult>) {
+    pub(super) fn on_attempt_finished(&mut self, attempt: Attempt, result: Option<AttemptResult>) {
         let action = attempt.action_id();
         self.priorities.remove(&action);
 
@@ -168,8 +168,8 @@ impl Scheduler {
         });
         let Some(result) = result else {
             self.finish(&action);
-            self.hurried.insert(action);
-            return self.note(attempt.customer.hash, Some(AT_ONCE));
+            self.start_without_backoff.insert(action);
+            return self.set_due(attempt.customer.hash, Some(DUE_IMMEDIATELY));
         };
 
         let again = matches!(
@@ -188,7 +188,7 @@ impl Scheduler {
             // Don't save these results for resubmission. The action had no effect, so repeating it
             // is safe, whereas resubmitting could record the same deferral twice.
             AttemptResult::Deferred { .. } | AttemptResult::Postponed { .. } => {}
-            result => attempt.keep(result.clone()),
+            result => attempt.save_result(result.clone()),
         }
         self.record(
             (attempt.customer, attempt.key),
@@ -203,11 +203,11 @@ impl Scheduler {
     pub(super) fn withdraw(
         &mut self,
         ours: &(CustomerKey, ExecutionKey),
-        owed: &Owed,
+        owed: &PendingAction,
         result: AttemptResult,
     ) {
         let action = (ours.0.clone(), ours.1.clone(), owed.number);
-        self.hurried.remove(&action);
+        self.start_without_backoff.remove(&action);
         self.attempting.insert(action);
         let attempt = owed.attempts.saturating_add(1);
         self.record(ours.clone(), None, owed.number, attempt, result);

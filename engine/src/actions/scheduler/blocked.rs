@@ -2,13 +2,13 @@
 //! in the same order.
 
 use super::Scheduler;
-use crate::actions::due_queue::{AT_ONCE, DueQueue};
+use crate::actions::due_queue::{DUE_IMMEDIATELY, DueQueue};
 use crate::request::CustomerKey;
 use sojourn_journey::data::time::Time;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(super) struct Blocked {
+pub(super) struct BlockedCustomers {
     /// The waiting customers of each workspace. A new owner finds them again, because their actions
     /// are still due.
     waiting: BTreeMap<Arc<str>, DueQueue>,
@@ -18,13 +18,13 @@ pub(super) struct Blocked {
     pub(super) started: Time,
 }
 
-impl Blocked {
-    pub(super) fn new(started: Time) -> Blocked {
-        Blocked { waiting: BTreeMap::new(), woken: BTreeMap::new(), started }
+impl BlockedCustomers {
+    pub(super) fn new(started: Time) -> BlockedCustomers {
+        BlockedCustomers { waiting: BTreeMap::new(), woken: BTreeMap::new(), started }
     }
 
     /// When a workspace last became able to send; `now` while it still has blocked customers.
-    pub(super) fn resumed(&self, workspace: &str, now: Time) -> Time {
+    pub(super) fn resumed_at(&self, workspace: &str, now: Time) -> Time {
         if self.waiting.contains_key(workspace) {
             now
         } else {
@@ -39,18 +39,18 @@ impl Scheduler {
             .waiting
             .entry(who.workspace.clone())
             .or_default()
-            .note(who.hash, Some(AT_ONCE));
+            .set_due(who.hash, Some(DUE_IMMEDIATELY));
     }
 
     /// Wakes the customers and workers of the workspaces that may send again.
-    pub(super) fn outlet_changed(&mut self) {
+    pub(super) fn wake_unblocked(&mut self) {
         self.blocked.waiting.retain(|workspace, waiting| {
             if !self.context.may_send(workspace) {
                 return true;
             }
             while let Some((_, hash)) = waiting.first() {
-                waiting.note(hash, None);
-                self.due.note(hash, Some(AT_ONCE));
+                waiting.set_due(hash, None);
+                self.due.set_due(hash, Some(DUE_IMMEDIATELY));
             }
             let now = self.context.env.clock.now();
             self.blocked.woken.insert(workspace.clone(), now);

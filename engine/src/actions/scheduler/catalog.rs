@@ -1,15 +1,15 @@
 //! Wakes the executions that a catalog change has unblocked.
 
-use super::{SCAN, Scheduler};
+use super::{BUCKETS_PER_LOCK, Scheduler};
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::replica::customer::{CustomerState, Slot};
-use sojourn_journey::executions::execution::{Owed, Status};
+use sojourn_journey::executions::execution::{PendingAction, Status};
 use std::collections::VecDeque;
 use std::ops::Bound;
 
 impl Scheduler {
     /// Visits a workspace's customers in memory, or only those who have something scheduled.
-    fn each(
+    fn for_each_customer(
         &self,
         workspace: &str,
         due_only: bool,
@@ -19,7 +19,7 @@ impl Scheduler {
         loop {
             let slots: Vec<(u64, Slot)> = {
                 let state = self.context.state.lock();
-                let range = state.buckets.iter_from(from).take(SCAN);
+                let range = state.buckets.iter_from(from).take(BUCKETS_PER_LOCK);
                 range.map(|(hash, slot)| (*hash, slot.clone())).collect()
             };
             let Some((last, _)) = slots.last() else {
@@ -35,19 +35,19 @@ impl Scheduler {
                     continue;
                 };
                 for customer in bucket.iter().filter(|c| c.workspace == workspace) {
-                    let who = || CustomerKey::of(hash, customer);
+                    let who = || CustomerKey::from_record(hash, customer);
                     each(&who, customer);
                 }
             }
         }
     }
 
-    /// Wakes a resumed journey: queues an `Input::Release` for each active execution, and
+    /// Wakes a resumed journey: queues an `CustomerInput::Release` for each active execution, and
     /// reschedules customers with pending actions or queued signals.
-    pub(super) fn reopen(&mut self, workspace: &str, journey: &str) {
+    pub(super) fn wake_journey(&mut self, workspace: &str, journey: &str) {
         let mut releases = VecDeque::new();
         let mut paused = Vec::new();
-        self.each(workspace, false, |who, customer| {
+        self.for_each_customer(workspace, false, |who, customer| {
             let executions = || customer.executions.iter().filter(|e| e.journey == journey);
             if !customer.customer.waiting.is_empty() || executions().any(|e| !e.owed.is_empty()) {
                 paused.push(who().hash);
@@ -57,20 +57,21 @@ impl Scheduler {
             }
         });
         self.releases.append(&mut releases);
-        self.left_alone.clear();
+        self.retry_delays.clear();
         for hash in paused {
-            self.look(hash);
+            self.reschedule(hash);
         }
     }
 
     /// Makes an endpoint's pending retries due now. The endpoint has been saved again, so their
     /// backoff no longer applies.
-    pub(super) fn hurry(&mut self, workspace: &str, endpoint: &str) {
+    pub(super) fn retry_endpoint_now(&mut self, workspace: &str, endpoint: &str) {
         let now = self.context.env.clock.now();
         let mut waiting = Vec::new();
-        self.each(workspace, true, |who, customer| {
+        self.for_each_customer(workspace, true, |who, customer| {
             for execution in &customer.executions {
-                let there = |o: &&Owed| o.action.kind.has_endpoint() && o.action.to == endpoint;
+                let there =
+                    |o: &&PendingAction| o.action.kind.has_endpoint() && o.action.to == endpoint;
                 let later = execution
                     .owed
                     .iter()
@@ -80,8 +81,8 @@ impl Scheduler {
             }
         });
         for action in waiting {
-            self.note(action.0.hash, Some(now));
-            self.hurried.insert(action);
+            self.set_due(action.0.hash, Some(now));
+            self.start_without_backoff.insert(action);
         }
     }
 }

@@ -1,13 +1,13 @@
 //! Examines a customer's executions: starts due actions, releases held inputs and fires due timers.
 
-use super::{LATER, Scheduler, order, quota};
+use super::{RETRY_DELAY, Scheduler, order, quota};
 use crate::actions::work_board::WorkItem;
-use crate::quota::Daily;
-use crate::request::{CustomerKey, ExecutionKey, Input};
+use crate::quota::DailyQuota;
+use crate::request::{CustomerInput, CustomerKey, ExecutionKey};
 use crate::shard::replica::customer::CustomerState;
 use crate::shard::replica::state::Lookup;
-use sojourn_journey::customers::audience::{Key, notice_of};
-use sojourn_journey::customers::contact::{message::Standing, screen};
+use sojourn_journey::customers::audience::{AudienceKey, parse_notice_type};
+use sojourn_journey::customers::contact::{message::SendStatus, screen};
 use sojourn_journey::customers::plan::{Catalog, JourneyState};
 use sojourn_journey::customers::waiting::{can_release, is_catching_up};
 use sojourn_journey::data::time::{Span, Time};
@@ -18,19 +18,19 @@ use std::sync::Arc;
 
 /// How often a paused message, timer or entry is looked at, in case its journey is dropped or
 /// deleted during the hold.
-const WHILE_PAUSED: Span = Span::from_seconds(60);
+const PAUSED_RECHECK_INTERVAL: Span = Span::from_seconds(60);
 /// After a restore, how long an overdue timer waits for a notice that the customer has joined or
 /// left an audience. The wait counts from the latest of the notice's due time, the end of the hold
 /// and the start of this leadership.
-const NOTICES_FIRST: Span = Span::from_seconds(600);
+const MAX_WAIT_FOR_NOTICE: Span = Span::from_seconds(600);
 
 impl Scheduler {
     /// Starts the due work of the customers with this hash, and returns when to examine them next.
     /// That time ignores work in progress, whose completion triggers its own examination.
     pub(super) fn examine(&mut self, hash: u64, now: Time) -> Option<Time> {
-        let bucket = match self.context.state.lock().open(hash) {
-            Ok(Lookup::Here(bucket)) => bucket,
-            Ok(Lookup::Nobody | Lookup::Evicted { .. }) => Arc::default(),
+        let bucket = match self.context.state.lock().lookup_and_cache(hash) {
+            Ok(Lookup::InMemory(bucket)) => bucket,
+            Ok(Lookup::Absent | Lookup::Evicted { .. }) => Arc::default(),
             Err(error) => {
                 tracing::error!(shard = self.context.shard, %error, "a customer cannot be read");
                 return None;
@@ -41,11 +41,11 @@ impl Scheduler {
         let mut work = Vec::new();
         self.postponed.remove(&hash);
         for customer in bucket.iter() {
-            if customer.linking.owes() {
+            if customer.linking.has_unfinished_steps() {
                 self.examine_links(hash, customer, now, &mut work);
             }
             let is_frozen = customer.linking.is_frozen();
-            let waiting = order::waiting(&self.context.view(), customer);
+            let waiting = order::blocked_actions(&self.context.view(), customer);
             for (n, execution) in customer.executions.iter().enumerate().filter(|_| !is_frozen) {
                 let waits = |number| waiting.contains(&(n, number));
                 let due = self.examine_execution(hash, customer, execution, waits, now, &mut work);
@@ -57,7 +57,7 @@ impl Scheduler {
             }
         }
 
-        self.lag.examined(hash);
+        self.lag.finish_examination(hash);
         if self.board.sync(hash, work) {
             self.runner.offered();
         }
@@ -81,9 +81,11 @@ impl Scheduler {
         view.version_of(&customer.workspace, execution)
             .into_iter()
             .flat_map(|version| &version.listens)
-            .filter_map(|kind| customer.customer.audiences.get(Key::of(notice_of(kind)?.0)))
+            .filter_map(|kind| {
+                customer.customer.audiences.get(AudienceKey::from_name(parse_notice_type(kind)?.0))
+            })
             .filter_map(|entry| Some((entry.since, audiences.notice_due(entry)?)))
-            .any(|notice| goes_first(notice, gap, timer, self.started, now))
+            .any(|notice| notice_precedes_timer(notice, gap, timer, self.started, now))
     }
 
     /// Releases the customer's next signal that was queued while `journey` was paused, if the pause
@@ -99,15 +101,16 @@ impl Scheduler {
         let space = view.workspace_or_empty(&customer.workspace);
         let is_closed = space.allowance.as_ref().is_some_and(|a| a.closed);
         if is_closed || !can_release(space, &customer.customer, &journey, &customer.executions) {
-            return Some(now.plus(WHILE_PAUSED));
+            return Some(now.plus(PAUSED_RECHECK_INTERVAL));
         }
-        let who = CustomerKey::of(hash, customer);
+        let who = CustomerKey::from_record(hash, customer);
         let progress = customer.customer.queue_progress(&journey);
         let ours = (who, ExecutionKey::new(journey, None, 0));
-        let retry = self.left_alone.get(&ours).map(|left| left.until).filter(|until| *until > now);
+        let retry =
+            self.retry_delays.get(&ours).map(|left| left.until).filter(|until| *until > now);
         if retry.is_none() && !self.busy.contains(&ours) {
             let execution = ours.1.clone();
-            self.start(ours.0, ours.1, progress, Input::Release { execution }, false);
+            self.start(ours.0, ours.1, progress, CustomerInput::Release { execution }, false);
         }
         retry
     }
@@ -121,18 +124,18 @@ impl Scheduler {
         now: Time,
         work: &mut Vec<WorkItem>,
     ) -> Option<Time> {
-        let who = CustomerKey::of(hash, customer);
+        let who = CustomerKey::from_record(hash, customer);
         let key = ExecutionKey::of(execution);
         let mut next: Option<Time> = None;
         let mut later = |t: Time| next = Some(next.map_or(t, |n| n.min(t)));
         let ours = (who, key);
 
-        if let Some(left) = self.left_alone.get(&ours).copied() {
-            if left.until > now && left.unless_not.is_none_or(|next| next == execution.next) {
-                self.lag.saw_timers(execution, now);
+        if let Some(left) = self.retry_delays.get(&ours).copied() {
+            if left.until > now && left.while_next_event.is_none_or(|next| next == execution.next) {
+                self.lag.observe_timers(execution, now);
                 return Some(left.until);
             }
-            self.left_alone.remove(&ours);
+            self.retry_delays.remove(&ours);
         }
 
         let view = self.context.view();
@@ -147,16 +150,16 @@ impl Scheduler {
         let space = view.workspace_or_empty(&customer.workspace);
         let is_paused = space.pause(&execution.journey).entries_wait;
         if !is_paused && !self.is_held {
-            self.lag.saw_timers(execution, now);
+            self.lag.observe_timers(execution, now);
         }
 
         let is_exhausted = |quota| allowance.is_some_and(|a| a.is_exhausted(quota, now));
         let is_behind = is_catching_up(space, &customer.customer, execution, &customer.executions);
-        for owed in owed::ready(execution).filter(|_| !is_behind) {
+        for owed in owed::ready_actions(execution).filter(|_| !is_behind) {
             let (who, key) = ours.clone();
             let action = (who, key, owed.number);
             if self.attempting.contains(&action) {
-                self.lag.saw_action(owed, now);
+                self.lag.observe_action(owed, now);
                 // Treat a running message as postponed, because a result that postpones it may be
                 // applied before the scheduler gets the reply.
                 if owed.action.kind.can_be_message() {
@@ -173,26 +176,27 @@ impl Scheduler {
 
             let is_captured =
                 owed.action.kind.is_outgoing() && view.is_sandbox(&customer.workspace);
-            let is_work = owed.action.kind.is_work() && !is_captured;
+            let is_work = owed.action.kind.is_done_externally() && !is_captured;
             let subject = (&*customer.customer, execution);
-            let resumed = self.blocked.resumed(&customer.workspace, now);
+            let resumed = self.blocked.resumed_at(&customer.workspace, now);
             let standing = self.runner.screen(&view, &customer.workspace, subject, owed, resumed);
-            let postponed = owed.next.filter(|at| *at > now && !self.hurried.contains(&action));
+            let postponed =
+                owed.next.filter(|at| *at > now && !self.start_without_backoff.contains(&action));
 
             match (standing, postponed) {
-                (Standing::Wanted, Some(at)) => {
+                (SendStatus::Wanted, Some(at)) => {
                     if owed.action.kind.can_be_message() {
                         self.postponed.insert(hash);
                     }
-                    if is_work && self.board.is_recorded(&item(), at) {
+                    if is_work && self.board.is_lease_expiry(&item(), at) {
                         work.push(item());
                     }
                     later(at);
                 }
                 // An earlier action on the same external record, such as a CRM contact, is still
                 // pending. The customer is examined again when it is settled.
-                (Standing::Wanted, None) if waits(owed.number) => {}
-                (Standing::Wanted, None)
+                (SendStatus::Wanted, None) if waits(owed.number) => {}
+                (SendStatus::Wanted, None)
                     if owed.action.kind.is_outgoing()
                         && !self.context.may_send(&customer.workspace) =>
                 {
@@ -203,45 +207,45 @@ impl Scheduler {
                     }
                     self.block(&ours.0);
                 }
-                (Standing::Wanted, None) => {
+                (SendStatus::Wanted, None) => {
                     let counted = allowance
                         .filter(|allowance| allowance.has_daily_quota() && quota::is_counted(owed))
-                        .filter(|_| !self.hurried.contains(&action))
+                        .filter(|_| !self.start_without_backoff.contains(&action))
                         .filter(|_| !is_work || !self.board.contains(&item()));
                     if counted.is_some()
-                        && is_exhausted(Daily::Actions)
+                        && is_exhausted(DailyQuota::Actions)
                         && !quota::is_congested(execution)
                     {
-                        self.park(Some(Daily::Actions), &ours.0, execution);
+                        self.park(Some(DailyQuota::Actions), &ours.0, execution);
                         continue;
                     }
-                    self.lag.saw_action(owed, now);
+                    self.lag.observe_action(owed, now);
                     if is_work {
                         work.push(item());
-                    } else if !self.attempt(&ours.0, subject, owed) {
+                    } else if !self.start_or_queue_attempt(&ours.0, subject, owed) {
                         continue;
                     }
                     if let Some(allowance) = counted {
-                        allowance.count(Daily::Actions, 1, now);
+                        allowance.count(DailyQuota::Actions, 1, now);
                     }
                 }
                 // A worker is already handling the call, so wait for the actual result.
                 _ if is_work && self.board.is_leased(&item()) => work.push(item()),
-                (Standing::Queued, _) if !self.context.may_send(&customer.workspace) => {
+                (SendStatus::Queued, _) if !self.context.may_send(&customer.workspace) => {
                     self.block(&ours.0);
                 }
                 // This message waits for an earlier action, whose result triggers another
                 // examination. Also schedule one for the time at which the message stops waiting.
-                (Standing::Queued, _) => {
+                (SendStatus::Queued, _) => {
                     execution
                         .owed
                         .iter()
-                        .filter_map(|o| screen::patience_ends(o, Some(resumed)))
+                        .filter_map(|o| screen::counts_as_slow_at(o, Some(resumed)))
                         .filter(|end| *end > now)
                         .for_each(&mut later);
                 }
-                (Standing::Paused(_), _) => later(now.plus(WHILE_PAUSED)),
-                (Standing::Withdrawn(reason), _) => {
+                (SendStatus::Paused(_), _) => later(now.plus(PAUSED_RECHECK_INTERVAL)),
+                (SendStatus::Withdrawn(reason), _) => {
                     self.withdraw(&ours, owed, AttemptResult::Skipped { reason })
                 }
             }
@@ -253,17 +257,17 @@ impl Scheduler {
         }
 
         let (who, key) = ours;
-        if owed::owes_release(execution) && is_exhausted(Daily::Moves) {
-            self.park(Some(Daily::Moves), &who, execution);
-        } else if owed::owes_release(execution) {
-            if self.gate_open(&who, &key) {
-                let input = Input::Release { execution: key.clone() };
+        if owed::needs_release(execution) && is_exhausted(DailyQuota::Moves) {
+            self.park(Some(DailyQuota::Moves), &who, execution);
+        } else if owed::needs_release(execution) {
+            if self.journey_accepts_inputs(&who, &key) {
+                let input = CustomerInput::Release { execution: key.clone() };
                 self.start(who, key, execution.next, input, false);
                 return next;
             }
             // The journey is not accepting inputs, so try the release again later. Timers that come
             // due meanwhile join the execution's queue of held inputs.
-            later(now.plus(LATER));
+            later(now.plus(RETRY_DELAY));
         }
 
         if !is_behind
@@ -288,26 +292,26 @@ impl Scheduler {
             return Some(timer.due);
         }
         if is_paused {
-            return Some(now.plus(WHILE_PAUSED));
+            return Some(now.plus(PAUSED_RECHECK_INTERVAL));
         }
         if self.awaits_held_notice(customer, execution, timer.due, now) {
-            return Some(now.plus(LATER));
+            return Some(now.plus(RETRY_DELAY));
         }
 
         if !self.is_held {
-            let input = Input::Timer {
+            let input = CustomerInput::Timer {
                 execution: key.clone(),
                 visit: timer.visit,
                 place: timer.place.clone(),
                 round: timer.round,
             };
             self.start(who, key, execution.next, input, false);
-            self.lag.firing(self.counter, timer.due);
+            self.lag.on_timer_sent(self.counter, timer.due);
         }
         None
     }
 
-    fn gate_open(&self, who: &CustomerKey, key: &ExecutionKey) -> bool {
+    fn journey_accepts_inputs(&self, who: &CustomerKey, key: &ExecutionKey) -> bool {
         let view = self.context.view();
         let state =
             view.workspace(&who.workspace).map_or(JourneyState::Active, |w| w.state(&key.journey));
@@ -318,8 +322,8 @@ impl Scheduler {
 /// Whether an overdue timer should wait for a pending audience notice after a restore. A membership
 /// change that was resent during the hold may really have happened at any time since the backup.
 /// The timer waits if the notice could then have come first, but for no longer than
-/// [`NOTICES_FIRST`].
-fn goes_first(
+/// [`MAX_WAIT_FOR_NOTICE`].
+fn notice_precedes_timer(
     (changed, due): (Time, Time),
     (backup, release): (Time, Time),
     timer: Time,
@@ -329,12 +333,12 @@ fn goes_first(
     let earliest = changed.min(backup).plus(due.since(changed));
     changed <= release
         && earliest <= timer
-        && now < due.max(release).max(owned_since).plus(NOTICES_FIRST)
+        && now < due.max(release).max(owned_since).plus(MAX_WAIT_FOR_NOTICE)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Time, goes_first};
+    use super::{Time, notice_precedes_timer};
 
     #[test]
     fn a_timer_waits_for_a_held_notice_that_could_have_preceded_it() {
@@ -356,7 +360,7 @@ mod tests {
         ] {
             let notice = (at(changed), at(changed + settle));
             assert_eq!(
-                goes_first(notice, gap, timer, at(owned_since), at(now)),
+                notice_precedes_timer(notice, gap, timer, at(owned_since), at(now)),
                 waits,
                 "{changed} {settle} {owned_since} {now}"
             );

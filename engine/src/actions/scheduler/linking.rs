@@ -5,7 +5,7 @@
 use super::Scheduler;
 use crate::actions::contact;
 use crate::actions::work_board::WorkItem;
-use crate::convert::linking::{merge_to, packed_to};
+use crate::convert::linking::{merge_to_proto, pack_for_merge};
 use crate::linking::owed;
 use crate::linking::record::RecordState;
 use crate::past;
@@ -21,7 +21,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The delay before preparing a merge again if the record's history could not be read.
-const READ_AGAIN: Duration = Duration::from_secs(1);
+const READ_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// How long a router has to complete a merge that it started, before the shard's owner starts
 /// driving the merge too.
 const CLAIM_GRACE: Duration = Duration::from_secs(2);
@@ -43,12 +43,12 @@ impl Scheduler {
     /// Reschedules a customer after an applied decision. If a router has just frozen the record for
     /// a merge, the router gets [`CLAIM_GRACE`] to complete it first. A new owner grants no such
     /// grace period.
-    pub(super) fn applied(&mut self, decision: AppliedDecision) {
+    pub(super) fn on_decision_applied(&mut self, decision: AppliedDecision) {
         if decision.is_claim {
             let until = Instant::now() + CLAIM_GRACE;
             self.claims.push_back((until, decision.hash));
         } else {
-            self.changed(decision.hash, decision.due);
+            self.on_state_change(decision.hash, decision.due);
         }
     }
 
@@ -61,7 +61,7 @@ impl Scheduler {
                 return left;
             }
             self.claims.pop_front();
-            self.look(hash);
+            self.reschedule(hash);
         }
         Duration::MAX
     }
@@ -80,10 +80,10 @@ impl Scheduler {
             return;
         };
 
-        let who = CustomerKey::of(hash, record);
+        let who = CustomerKey::from_record(hash, record);
         for detach in &record.linking.detaches {
             let job = (who.clone(), LinkJob::Detach(detach.merge.clone()));
-            if self.running.insert(job.clone()) {
+            if self.running_link_jobs.insert(job.clone()) {
                 let records = records.clone();
                 let detach = detach.clone();
                 self.link_jobs.spawn(async move {
@@ -96,14 +96,14 @@ impl Scheduler {
         let RecordState::Frozen(freeze) = &record.linking.state else {
             return;
         };
-        let in_flight = self.in_flight(&who, record, now, work);
+        let in_flight = self.attempts_in_flight(&who, record, now, work);
         let job = (who, LinkJob::Offer);
-        if !self.running.insert(job.clone()) {
+        if !self.running_link_jobs.insert(job.clone()) {
             return;
         }
 
         let mut offer = stored::Offer {
-            merge: Some(merge_to(&record.customer.key, record.linking.revision)),
+            merge: Some(merge_to_proto(&record.customer.key, record.linking.revision)),
             freeze: Some((**freeze).clone()),
             packed: Default::default(),
             sent: Vec::new(),
@@ -113,10 +113,10 @@ impl Scheduler {
         let context = self.context.clone();
         let record = Arc::new(record.clone());
         self.link_jobs.spawn(async move {
-            let waiting = context.merges.wait(&job.0);
+            let waiting = context.merges.track_pending(&job.0);
             while let Err(error) = complete_offer(&context, &job.0, &record, &mut offer).await {
                 tracing::error!(error, "cannot prepare a merge");
-                tokio::time::sleep(READ_AGAIN).await;
+                tokio::time::sleep(READ_RETRY_DELAY).await;
             }
             owed::offer(&*records, &job.0, offer).await;
             drop(waiting);
@@ -126,7 +126,7 @@ impl Scheduler {
 
     /// The attempts that a merging record has started but has no result for yet. The surviving
     /// record must wait for these results instead of repeating the attempts.
-    fn in_flight(
+    fn attempts_in_flight(
         &self,
         who: &CustomerKey,
         record: &CustomerState,
@@ -137,7 +137,7 @@ impl Scheduler {
         for execution in &record.executions {
             for owed in &execution.owed {
                 let item = WorkItem::new(who.clone(), execution, owed);
-                let is_taken = owed.action.kind.is_work() && self.board.is_leased(&item);
+                let is_taken = owed.action.kind.is_done_externally() && self.board.is_leased(&item);
                 let action = (who.clone(), ExecutionKey::of(execution), owed.number);
                 let is_due = owed.next.is_none_or(|next| next <= now);
 
@@ -177,7 +177,7 @@ impl Scheduler {
 
     /// Cleans up after a background task, and reschedules its record.
     pub(super) fn link_job_done(&mut self, job: (CustomerKey, LinkJob)) {
-        self.running.remove(&job);
+        self.running_link_jobs.remove(&job);
         let (who, job) = job;
         let hash = who.hash;
         match job {
@@ -185,7 +185,7 @@ impl Scheduler {
             LinkJob::Resubmit(key, number) => return self.resubmit((who, key, number)),
             LinkJob::Offer | LinkJob::Detach(_) => {}
         }
-        self.look(hash);
+        self.reschedule(hash);
     }
 }
 
@@ -202,13 +202,13 @@ async fn complete_offer(
         let shard = context.clone();
         let hash = who.hash;
         let record = record.clone();
-        let read = move || past::all_types(&shard, hash, &record).map_err(|e| e.to_string());
+        let read = move || past::activity_by_type(&shard, hash, &record).map_err(|e| e.to_string());
         let types = context.env.executor.blocking(read).await.flatten()?;
         Arc::make_mut(&mut customer).activity.merge(&types);
     }
     if customer.highest_run() > 0 || !record.linking.adopted.is_empty() {
         offer.sent = contact::sent_so_far(context, who).await?;
     }
-    offer.packed = packed_to(customer, record.executions.clone(), record.last_at);
+    offer.packed = pack_for_merge(customer, record.executions.clone(), record.last_at);
     Ok(())
 }

@@ -3,12 +3,12 @@
 
 use crate::catalog::View;
 use crate::shard::replica::customer::CustomerState;
-use sojourn_journey::language::endpoint::record_of;
+use sojourn_journey::language::endpoint::record_key;
 use std::collections::HashSet;
 
 /// The pending actions that must wait for an earlier one, as (index in `customer.executions`,
 /// action number).
-pub(super) fn waiting(view: &View, customer: &CustomerState) -> HashSet<(usize, u64)> {
+pub(super) fn blocked_actions(view: &View, customer: &CustomerState) -> HashSet<(usize, u64)> {
     let mut pending = Vec::new();
     for (position, execution) in customer.executions.iter().enumerate() {
         let sent = execution.owed.iter().filter(|o| o.action.kind.has_endpoint());
@@ -25,7 +25,7 @@ pub(super) fn waiting(view: &View, customer: &CustomerState) -> HashSet<(usize, 
     pending.retain(|(_, owed)| {
         let action = &owed.action;
         let definition = space.and_then(|space| space.definitions.get(&action.to));
-        let record = record_of(definition.map(|d| &**d), action);
+        let record = record_key(definition.map(|d| &**d), action);
         record.is_some_and(|record| !busy.insert((action.to.clone(), record)))
     });
     pending.into_iter().map(|(position, owed)| (position, owed.number)).collect()

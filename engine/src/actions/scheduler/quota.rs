@@ -4,17 +4,17 @@
 use super::Scheduler;
 use crate::catalog::View;
 pub(super) use crate::quota::is_counted;
-use crate::quota::{Allowance, Daily};
+use crate::quota::{Allowance, DailyQuota};
 use crate::request::CustomerKey;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::limits::{OWED_ACTIONS, OWED_BYTES};
+use sojourn_journey::limits::{PENDING_ACTION_BYTES, PENDING_ACTIONS};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 /// By workspace and quota, the hashes of waiting customers and when each entered its stage. A new
 /// owner finds them again, because their work is still due.
-pub(super) type Parked = BTreeMap<(Arc<str>, Option<Daily>), HashMap<u64, Time>>;
+pub(super) type ParkedCustomers = BTreeMap<(Arc<str>, Option<DailyQuota>), HashMap<u64, Time>>;
 
 pub(super) fn allowance<'a>(view: &'a View, workspace: &str) -> Option<&'a Allowance> {
     view.workspace(workspace)?.allowance.as_ref()
@@ -24,13 +24,18 @@ pub(super) fn allowance<'a>(view: &'a View, workspace: &str) -> Option<&'a Allow
 /// its next action to be lost.
 pub(super) fn is_congested(execution: &Execution) -> bool {
     let bytes = execution.owed.iter().map(|owed| owed.action.body.len());
-    execution.owed.len() > OWED_ACTIONS / 2 || bytes.sum::<usize>() > OWED_BYTES / 2
+    execution.owed.len() > PENDING_ACTIONS / 2 || bytes.sum::<usize>() > PENDING_ACTION_BYTES / 2
 }
 
 impl Scheduler {
     /// Sets a customer aside until a quota has room again or, if `quota` is `None`, until the
     /// workspace is restored.
-    pub(super) fn park(&mut self, quota: Option<Daily>, who: &CustomerKey, execution: &Execution) {
+    pub(super) fn park(
+        &mut self,
+        quota: Option<DailyQuota>,
+        who: &CustomerKey,
+        execution: &Execution,
+    ) {
         let parked = self.parked.entry((who.workspace.clone(), quota));
         let since = execution.visit.began.at;
         parked.or_default().insert(who.hash, since);
@@ -50,7 +55,7 @@ impl Scheduler {
             });
             if !waits {
                 for (hash, since) in customers.drain() {
-                    due.note(hash, Some(since.min(now)));
+                    due.set_due(hash, Some(since.min(now)));
                 }
             }
             waits

@@ -3,9 +3,9 @@
 //! resubmits it until it is applied, so the attempt is not repeated.
 
 use super::linking::LinkJob;
-use super::{LATER, SOON, Scheduler, Sent};
-use crate::convert::linking::result_to;
-use crate::request::{CustomerKey, ExecutionKey, Input, Reply};
+use super::{InputInFlight, RETRY_DELAY, Scheduler, TRANSIENT_RETRY_DELAY};
+use crate::convert::linking::result_to_proto;
+use crate::request::{CustomerInput, CustomerKey, ExecutionKey, Reply};
 use crate::shard::leader::outlet::ActionId;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::executions::decide::AttemptResult;
@@ -22,8 +22,8 @@ impl Scheduler {
         attempt: u32,
         result: AttemptResult,
     ) {
-        let forward = id.map(|id| result_to(id, number, attempt, &result));
-        let Some(next) = self.next_of(&ours) else {
+        let forward = id.map(|id| result_to_proto(id, number, attempt, &result));
+        let Some(next) = self.next_event_number(&ours) else {
             if let Some(result) = forward {
                 return self.forward(ours, result);
             }
@@ -31,13 +31,17 @@ impl Scheduler {
             let (who, key) = ours;
             let hash = who.hash;
             self.finish(&(who, key, number));
-            self.look(hash);
+            self.reschedule(hash);
             return;
         };
 
-        let input =
-            Input::ActionResult { execution: ours.1.clone(), action: number, attempt, result };
-        let sent = Sent {
+        let input = CustomerInput::ActionResult {
+            execution: ours.1.clone(),
+            action: number,
+            attempt,
+            result,
+        };
+        let sent = InputInFlight {
             customer: ours.0,
             key: ours.1,
             next,
@@ -54,7 +58,7 @@ impl Scheduler {
     pub(super) fn resubmit(&mut self, action: ActionId) {
         let Some(known) = self.context.outlet.result(&action) else {
             self.finish(&action);
-            return self.look(action.0.hash);
+            return self.reschedule(action.0.hash);
         };
         self.attempting.insert(action.clone());
         let (who, key, number) = action;
@@ -77,7 +81,7 @@ impl Scheduler {
                 return false;
             }
         }
-        let pause = if is_transient { SOON } else { LATER };
+        let pause = if is_transient { TRANSIENT_RETRY_DELAY } else { RETRY_DELAY };
         let (who, key, number) = action.clone();
         self.link_jobs.spawn(async move {
             tokio::time::sleep(Duration::from_micros(pause.0.unsigned_abs())).await;

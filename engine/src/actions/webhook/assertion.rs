@@ -60,7 +60,7 @@ pub(super) fn sign(oauth: &OAuth2, credential: &str, now: i64) -> Result<String,
 
 /// Reads a key in PKCS #8 or PKCS #1.
 fn read_key(text: &str) -> Result<RsaKeyPair, String> {
-    let (blocks, _) = crate::access::pasted_keys::read(text);
+    let (blocks, _) = crate::access::pasted_keys::split_pem_blocks(text);
     let block = |label: &str| blocks.iter().find(|block| block.tag() == label);
     let key = match (block("PRIVATE KEY"), block("RSA PRIVATE KEY")) {
         (Some(key), _) => RsaKeyPair::from_pkcs8(key.contents()),

@@ -1,9 +1,9 @@
 //! Authenticates requests with a header, a password or an OAuth 2 access token.
 
 use super::assertion;
-use super::exchange::{self, Exchange, FORM};
-use super::{Failed, unavailable, unsent};
-use crate::actions::tokens::Issued;
+use super::exchange::{self, Exchange, FORM_CONTENT_TYPE};
+use super::{AttemptFailure, unavailable_failure, unsent_failure};
+use crate::actions::tokens::IssuedToken;
 use crate::limits::WEBHOOK_ANSWER_BYTES;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -42,19 +42,23 @@ pub(super) fn header<'a>(auth: &'a Auth, secret: &str) -> (&'a str, String) {
 
 impl Exchange<'_> {
     /// Reads a credential and remembers to redact it.
-    pub(super) fn credential(&mut self, name: &str) -> Result<String, Failed> {
-        let secret = self.sender.credential(name).map_err(unsent)?;
+    pub(super) fn credential(&mut self, name: &str) -> Result<String, AttemptFailure> {
+        let secret = self.sender.credential(name).map_err(unsent_failure)?;
         self.redactor.add(&secret);
         Ok(secret)
     }
 
-    fn basic(&mut self, username: &str, password: &str) -> String {
+    fn encode_basic_auth(&mut self, username: &str, password: &str) -> String {
         let encoded = BASE64_STANDARD.encode(format!("{username}:{password}"));
         self.redactor.add(&encoded);
         encoded
     }
 
-    fn fixed_or(&mut self, fixed: Option<&str>, credential: &str) -> Result<String, Failed> {
+    fn literal_or_credential(
+        &mut self,
+        fixed: Option<&str>,
+        credential: &str,
+    ) -> Result<String, AttemptFailure> {
         match fixed {
             Some(fixed) => Ok(fixed.to_owned()),
             None => self.credential(credential),
@@ -66,16 +70,18 @@ impl Exchange<'_> {
         &mut self,
         auth: &Auth,
         rejected: Option<&str>,
-    ) -> Result<Authorization, Failed> {
+    ) -> Result<Authorization, AttemptFailure> {
         let secret = match auth {
             Auth::Header(_) => self.credential(credential::TOKEN)?,
             Auth::Basic(basic) => {
-                let username = self.fixed_or(basic.username.as_deref(), credential::USERNAME)?;
-                let password = self.fixed_or(basic.password.as_deref(), credential::PASSWORD)?;
+                let username =
+                    self.literal_or_credential(basic.username.as_deref(), credential::USERNAME)?;
+                let password =
+                    self.literal_or_credential(basic.password.as_deref(), credential::PASSWORD)?;
                 if username.contains(':') {
-                    return Err(unsent("the credential `username` cannot contain a colon"));
+                    return Err(unsent_failure("the credential `username` cannot contain a colon"));
                 }
-                self.basic(&username, &password)
+                self.encode_basic_auth(&username, &password)
             }
             Auth::OAuth2(oauth) => self.access_token(oauth, rejected).await?,
         };
@@ -92,7 +98,7 @@ impl Exchange<'_> {
         &mut self,
         oauth: &OAuth2,
         rejected: Option<&str>,
-    ) -> Result<String, Failed> {
+    ) -> Result<String, AttemptFailure> {
         let secret = self.credential(match oauth.grant {
             Grant::RefreshToken | Grant::ClientCredentials => credential::CLIENT_SECRET,
             Grant::JwtBearer => credential::PRIVATE_KEY,
@@ -109,12 +115,12 @@ impl Exchange<'_> {
             format!("{:?}", (&oauth.scope, &oauth.params, &oauth.subject, &oauth.audience));
         let grant: [&str; 5] =
             [&oauth.token_url, &oauth.client_id, &settings, &secret, &configured];
-        cache.adopt(&grant, self.sender.put_at());
+        cache.update_grant(&grant, self.sender.saved_at());
         if let Some(rejected) = rejected {
             cache.reject(rejected);
         }
 
-        let refresh_token = cache.rotated().unwrap_or(&configured).to_owned();
+        let refresh_token = cache.latest_refresh_token().unwrap_or(&configured).to_owned();
         self.redactor.add(&refresh_token);
         let token = match cache.current() {
             Some(token) => token,
@@ -123,7 +129,7 @@ impl Exchange<'_> {
                 cache.store(issued)
             }
         };
-        token.map_err(|why| unavailable(format!("cannot get an access token: {why}")))
+        token.map_err(|why| unavailable_failure(format!("cannot get an access token: {why}")))
     }
 
     async fn request_token(
@@ -131,7 +137,7 @@ impl Exchange<'_> {
         oauth: &OAuth2,
         secret: &str,
         refresh_token: &str,
-    ) -> Result<Issued, String> {
+    ) -> Result<IssuedToken, String> {
         let url = url::Url::parse(&oauth.token_url).map_err(|e| format!("`token_url`: {e}"))?;
         let origin = url.origin().ascii_serialization();
 
@@ -164,19 +170,21 @@ impl Exchange<'_> {
                 let encode = |text: &str| {
                     form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>()
                 };
-                let login = self.basic(&encode(&oauth.client_id), &encode(secret));
+                let login = self.encode_basic_auth(&encode(&oauth.client_id), &encode(secret));
                 request = request.header(AUTHORIZATION, format!("Basic {login}"));
             }
         }
-        let request = request.header(CONTENT_TYPE, FORM).header(ACCEPT, "application/json");
+        let request =
+            request.header(CONTENT_TYPE, FORM_CONTENT_TYPE).header(ACCEPT, "application/json");
         let response = request
             .body(exchange::encode_form(&form))
             .send()
             .await
-            .map_err(|error| self.unreached(&origin, error))?;
+            .map_err(|error| self.describe_transport_error(&origin, error))?;
 
         let status = response.status();
-        let (body, _) = exchange::read(response, WEBHOOK_ANSWER_BYTES, self.sender.timeout()).await;
+        let (body, _) =
+            exchange::read_body(response, WEBHOOK_ANSWER_BYTES, self.sender.timeout()).await;
         let body: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();
         let text = |key: &str| body[key].as_str().filter(|text| !text.is_empty());
         // Some servers refuse with status 200, so the token's presence decides.
@@ -198,7 +206,7 @@ impl Exchange<'_> {
             .or_else(|| text("expires_in")?.parse().ok())
             .filter(|&seconds| seconds > 0)
             .unwrap_or(DEFAULT_LIFETIME_SECONDS);
-        Ok(Issued {
+        Ok(IssuedToken {
             access_token: access_token.to_owned(),
             lifetime: Duration::from_secs(seconds.min(LONGEST_LIFETIME_SECONDS)),
             refresh_token: text("refresh_token").map(str::to_owned),

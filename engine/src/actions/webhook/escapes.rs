@@ -4,12 +4,12 @@
 use crate::actions::email::entities;
 
 /// How many times a character may have been escaped, as in HTML within JSON.
-const LAYERS: usize = 3;
+const MAX_ESCAPE_DEPTH: usize = 3;
 /// The search's budget of comparisons per byte. Only text with many partial matches needs more than
 /// two.
 const STEPS_PER_BYTE: usize = 8;
 /// No character reference is longer than this.
-const REFERENCE_BYTES: usize = 40;
+const MAX_REFERENCE_BYTES: usize = 40;
 
 /// Replaces every occurrence of `wanted`, escaped or not. If the search exceeds its budget, the
 /// rest of the text is replaced too, so that no secret can slip through.
@@ -40,7 +40,7 @@ fn strip<'t>(text: &'t str, wanted: &str, steps: &mut usize) -> Option<&'t str> 
             return Some("");
         };
         *steps = left;
-        let all = rests.into_iter().flat_map(readings);
+        let all = rests.into_iter().flat_map(first_char_decodings);
         rests = all.filter(|(read, _)| *read == character).map(|(_, rest)| rest).collect();
         if rests.is_empty() {
             return None;
@@ -51,17 +51,17 @@ fn strip<'t>(text: &'t str, wanted: &str, steps: &mut usize) -> Option<&'t str> 
     rests.first().copied()
 }
 
-/// Decodes the first character of `text` with zero to [`LAYERS`] levels of unescaping. Yields each
-/// result with the remaining text.
-fn readings(text: &str) -> impl Iterator<Item = (char, &str)> {
+/// Decodes the first character of `text` with zero to [`MAX_ESCAPE_DEPTH`] levels of unescaping.
+/// Yields each result with the remaining text.
+fn first_char_decodings(text: &str) -> impl Iterator<Item = (char, &str)> {
     let all = std::iter::successors(split_first(text), |&(read, rest)| match read {
-        '&' => after_ampersand(rest),
-        '%' => after_percent(rest),
-        '\\' => after_backslash(rest),
+        '&' => decode_html_escape(rest),
+        '%' => decode_percent_escape(rest),
+        '\\' => decode_backslash_escape(rest),
         '+' => Some((' ', rest)),
         _ => None,
     });
-    all.take(1 + LAYERS)
+    all.take(1 + MAX_ESCAPE_DEPTH)
 }
 
 fn split_first(text: &str) -> Option<(char, &str)> {
@@ -74,19 +74,20 @@ fn hex(text: &str, digits: usize) -> Option<(u16, &str)> {
     Some((u16::from_str_radix(number, 16).ok()?, rest))
 }
 
-fn after_ampersand(text: &str) -> Option<(char, &str)> {
-    let start = &text[..text.floor_char_boundary(REFERENCE_BYTES)];
+fn decode_html_escape(text: &str) -> Option<(char, &str)> {
+    let start = &text[..text.floor_char_boundary(MAX_REFERENCE_BYTES)];
     // In a URL, an HTML reference's `#` and `;` are percent-encoded too, as in `%2339%3B`.
     if let Some(end) = start.to_ascii_lowercase().find("%3b")
-        && let Some((read, "")) = entities::reference(&(start[..end].replace("%23", "#") + ";"))
+        && let Some((read, "")) =
+            entities::decode_reference(&(start[..end].replace("%23", "#") + ";"))
     {
         return Some((read.parse().ok()?, &text[end + "%3b".len()..]));
     }
-    let (read, after) = entities::reference(start)?;
+    let (read, after) = entities::decode_reference(start)?;
     Some((read.parse().ok()?, &text[start.len() - after.len()..]))
 }
 
-fn after_percent(mut text: &str) -> Option<(char, &str)> {
+fn decode_percent_escape(mut text: &str) -> Option<(char, &str)> {
     let mut bytes = [0; 4];
     for length in 1..=4 {
         let (byte, rest) = hex(text, 2)?;
@@ -99,7 +100,7 @@ fn after_percent(mut text: &str) -> Option<(char, &str)> {
     None
 }
 
-fn after_backslash(text: &str) -> Option<(char, &str)> {
+fn decode_backslash_escape(text: &str) -> Option<(char, &str)> {
     let (code, rest) = split_first(text)?;
     let character = match code {
         'u' | 'x' => {

@@ -1,8 +1,8 @@
 //! Sends one request to an endpoint, signed (Standard Webhooks 1.0) and authenticated.
 
 use super::redact::Redactor;
-use super::{Failed, unavailable, unsent};
-use crate::actions::endpoints::Sender;
+use super::{AttemptFailure, unavailable_failure, unsent_failure};
+use crate::actions::endpoints::EndpointSender;
 use crate::actions::signature::sign;
 use crate::clock;
 use bytes::Bytes;
@@ -11,12 +11,12 @@ use sojourn_journey::language::endpoint::{Auth, Payload, Request, credential};
 use std::time::Duration;
 use url::Url;
 
-pub(super) const FORM: &str = "application/x-www-form-urlencoded";
-pub(super) const AGENT: &str = concat!("sojourn/", env!("CARGO_PKG_VERSION"));
+pub(super) const FORM_CONTENT_TYPE: &str = "application/x-www-form-urlencoded";
+pub(super) const USER_AGENT_VALUE: &str = concat!("sojourn/", env!("CARGO_PKG_VERSION"));
 
 /// The requests of one attempt, with the secrets that they have used.
 pub(super) struct Exchange<'a> {
-    pub sender: Sender<'a>,
+    pub sender: EndpointSender<'a>,
     pub redactor: Redactor,
     /// The endpoint's scheme, host and port. Errors show nothing else of its URL, which may be a
     /// secret.
@@ -28,21 +28,26 @@ pub(super) struct Exchange<'a> {
 
 /// Why only a part of a body was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Incomplete {
+pub(super) enum IncompleteBody {
     TooLarge,
     Interrupted,
 }
 
 /// A request before it is signed and authenticated.
-pub(super) struct Unsigned {
+pub(super) struct UnsignedRequest {
     pub method: Method,
     pub url: Url,
     pub headers: HeaderMap,
     pub body: Bytes,
 }
 
-impl Unsigned {
-    pub fn new(base: &Url, id: &str, now: i64, request: Request) -> Result<Unsigned, Failed> {
+impl UnsignedRequest {
+    pub fn new(
+        base: &Url,
+        id: &str,
+        now: i64,
+        request: Request,
+    ) -> Result<UnsignedRequest, AttemptFailure> {
         let mut url = base.clone();
         if !request.path.is_empty() {
             url.set_path(&[base.path().trim_end_matches('/'), &request.path].concat());
@@ -51,27 +56,27 @@ impl Unsigned {
             url.query_pairs_mut().extend_pairs(&request.query);
         }
 
-        let method =
-            Method::from_bytes(request.method.as_bytes()).map_err(|why| unsent(why.to_string()))?;
+        let method = Method::from_bytes(request.method.as_bytes())
+            .map_err(|why| unsent_failure(why.to_string()))?;
         let (content_type, body) = match request.payload {
             Payload::Empty => (None, Bytes::new()),
             Payload::Json(json) => (Some("application/json"), Bytes::from(json)),
-            Payload::Form(fields) => (Some(FORM), Bytes::from(encode_form(&fields))),
+            Payload::Form(fields) => (Some(FORM_CONTENT_TYPE), Bytes::from(encode_form(&fields))),
         };
 
         let mut headers = HeaderMap::new();
         match content_type {
-            Some(content_type) => set(&mut headers, "content-type", content_type)?,
+            Some(content_type) => set_header(&mut headers, "content-type", content_type)?,
             // Some servers refuse a POST that does not state its length.
-            None if method != Method::GET => set(&mut headers, "content-length", "0")?,
+            None if method != Method::GET => set_header(&mut headers, "content-length", "0")?,
             None => {}
         }
         for (name, value) in &request.headers {
-            set(&mut headers, name, value)?;
+            set_header(&mut headers, name, value)?;
         }
-        set(&mut headers, "webhook-id", id)?;
-        set(&mut headers, "webhook-timestamp", &now.to_string())?;
-        Ok(Unsigned { method, url, headers, body })
+        set_header(&mut headers, "webhook-id", id)?;
+        set_header(&mut headers, "webhook-timestamp", &now.to_string())?;
+        Ok(UnsignedRequest { method, url, headers, body })
     }
 }
 
@@ -81,9 +86,9 @@ pub(super) fn seconds_now() -> i64 {
 }
 
 impl<'a> Exchange<'a> {
-    pub fn new(sender: Sender<'a>) -> Result<Exchange<'a>, Failed> {
+    pub fn new(sender: EndpointSender<'a>) -> Result<Exchange<'a>, AttemptFailure> {
         let base = Url::parse(sender.url())
-            .map_err(|why| unsent(format!("the endpoint's URL is not valid: {why}")))?;
+            .map_err(|why| unsent_failure(format!("the endpoint's URL is not valid: {why}")))?;
         let mut exchange = Exchange {
             sender,
             redactor: Redactor::default(),
@@ -97,7 +102,7 @@ impl<'a> Exchange<'a> {
                 .ok()
                 .filter(|url| url.origin() == exchange.base.origin());
             exchange.base = url.ok_or_else(|| {
-                unsent(format!(
+                unsent_failure(format!(
                     "the credential `url` must be a URL at {}, like the endpoint's own",
                     exchange.origin
                 ))
@@ -110,7 +115,7 @@ impl<'a> Exchange<'a> {
     /// Starts a request, if its address is allowed.
     pub fn start(&self, method: Method, url: Url) -> Result<reqwest::RequestBuilder, String> {
         let request = self.sender.client(&url)?.request(method, url);
-        Ok(request.timeout(self.sender.timeout()).header("user-agent", AGENT))
+        Ok(request.timeout(self.sender.timeout()).header("user-agent", USER_AGENT_VALUE))
     }
 
     /// Sends the request, and sends it once more with a new access token if the first one is
@@ -120,7 +125,7 @@ impl<'a> Exchange<'a> {
         id: &str,
         request: Request,
         auth: Option<&Auth>,
-    ) -> Result<reqwest::Response, Failed> {
+    ) -> Result<reqwest::Response, AttemptFailure> {
         self.send_at(id, seconds_now(), request, auth).await
     }
 
@@ -131,12 +136,12 @@ impl<'a> Exchange<'a> {
         now: i64,
         request: Request,
         auth: Option<&Auth>,
-    ) -> Result<reqwest::Response, Failed> {
-        let Unsigned { method, url, mut headers, body } =
-            Unsigned::new(&self.base, id, now, request)?;
-        if let Some(secret) = self.sender.secret().map_err(unsent)? {
-            let signature = sign(&secret, id, now, &body).map_err(unsent)?;
-            set(&mut headers, "webhook-signature", &signature)?;
+    ) -> Result<reqwest::Response, AttemptFailure> {
+        let UnsignedRequest { method, url, mut headers, body } =
+            UnsignedRequest::new(&self.base, id, now, request)?;
+        if let Some(secret) = self.sender.secret().map_err(unsent_failure)? {
+            let signature = sign(&secret, id, now, &body).map_err(unsent_failure)?;
+            set_header(&mut headers, "webhook-signature", &signature)?;
         }
 
         let mut rejected: Option<(String, reqwest::Response)> = None;
@@ -145,7 +150,7 @@ impl<'a> Exchange<'a> {
             if let Some(auth) = auth {
                 let token = rejected.as_ref().map(|(token, _)| token.clone());
                 let authorization = self.authorize(auth, token.as_deref()).await?;
-                set(&mut headers, &authorization.name, &authorization.value)?;
+                set_header(&mut headers, &authorization.name, &authorization.value)?;
                 access_token = authorization.access_token;
             }
             let is_first = match rejected.take() {
@@ -154,10 +159,11 @@ impl<'a> Exchange<'a> {
                 }
                 earlier => earlier.is_none(),
             };
-            let request = self.start(method.clone(), url.clone()).map_err(unsent)?;
+            let request = self.start(method.clone(), url.clone()).map_err(unsent_failure)?;
             let sent = request.headers(headers.clone()).body(body.clone()).send().await;
             self.is_unanswered = sent.as_ref().is_err_and(|error| !error.is_connect());
-            let response = sent.map_err(|e| unavailable(self.unreached(&self.origin, e)))?;
+            let response = sent
+                .map_err(|e| unavailable_failure(self.describe_transport_error(&self.origin, e)))?;
             match access_token {
                 Some(token) if is_first && response.status() == StatusCode::UNAUTHORIZED => {
                     rejected = Some((token, response));
@@ -168,7 +174,7 @@ impl<'a> Exchange<'a> {
     }
 
     /// Explains why there is no response, using the innermost cause.
-    pub fn unreached(&self, origin: &str, error: reqwest::Error) -> String {
+    pub fn describe_transport_error(&self, origin: &str, error: reqwest::Error) -> String {
         if error.is_timeout() {
             let seconds = self.sender.timeout().as_secs_f64();
             return format!("{origin} did not respond within {seconds} s");
@@ -183,11 +189,11 @@ impl<'a> Exchange<'a> {
     }
 }
 
-fn set(headers: &mut HeaderMap, name: &str, value: &str) -> Result<(), Failed> {
+fn set_header(headers: &mut HeaderMap, name: &str, value: &str) -> Result<(), AttemptFailure> {
     let parsed =
         (HeaderName::from_bytes(name.as_bytes()), HeaderValue::from_bytes(value.as_bytes()));
     let (Ok(parsed_name), Ok(mut parsed_value)) = parsed else {
-        return Err(unsent(format!(
+        return Err(unsent_failure(format!(
             "the value for the header `{name}` contains a line break or another control character"
         )));
     };
@@ -206,18 +212,18 @@ pub(super) fn encode_form<T: AsRef<str>>(fields: &[(T, T)]) -> String {
 }
 
 /// Reads a body until it exceeds `limit` bytes, waiting at most `idle` for each chunk.
-pub(super) async fn read(
+pub(super) async fn read_body(
     mut response: reqwest::Response,
     limit: usize,
     idle: Duration,
-) -> (Vec<u8>, Option<Incomplete>) {
+) -> (Vec<u8>, Option<IncompleteBody>) {
     let mut body = Vec::new();
     while body.len() <= limit {
         match tokio::time::timeout(idle, response.chunk()).await {
             Ok(Ok(Some(chunk))) => body.extend_from_slice(&chunk),
             Ok(Ok(None)) => return (body, None),
-            Ok(Err(_)) | Err(_) => return (body, Some(Incomplete::Interrupted)),
+            Ok(Err(_)) | Err(_) => return (body, Some(IncompleteBody::Interrupted)),
         }
     }
-    (body, Some(Incomplete::TooLarge))
+    (body, Some(IncompleteBody::TooLarge))
 }

@@ -4,14 +4,14 @@
 use super::exchange::{self, Exchange};
 use super::outcome::header_map;
 use super::retry_after;
-use crate::actions::endpoints::Sender;
+use crate::actions::endpoints::EndpointSender;
 use crate::actions::sandbox;
 use crate::clock;
 use crate::limits::WEBHOOK_ANSWER_BYTES;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::language::action_kind::ActionKind;
-use sojourn_journey::language::endpoint::{Response, Verdict};
+use sojourn_journey::language::endpoint::{Response, ResponseVerdict};
 use sojourn_proto::v1::CapturedRequest;
 use std::time::Duration;
 
@@ -57,7 +57,7 @@ impl Notice {
     ///
     /// # Errors
     /// The operation or its inputs do not fit the endpoint's definition.
-    pub fn preview(&self, sender: &Sender<'_>) -> Result<CapturedRequest, String> {
+    pub fn preview(&self, sender: &EndpointSender<'_>) -> Result<CapturedRequest, String> {
         let definition = sender.definition()?;
         let call = definition.call(&self.action())?;
         let request = call.request(&self.id, self.body.clone())?;
@@ -70,7 +70,7 @@ impl Notice {
     /// # Errors
     /// The endpoint cannot be reached or did not accept the request. The message contains no
     /// secrets.
-    pub async fn send(&self, sender: Sender<'_>) -> Result<(), NoticeError> {
+    pub async fn send(&self, sender: EndpointSender<'_>) -> Result<(), NoticeError> {
         let definition = sender.definition()?;
         let timeout = sender.timeout();
         let call = definition.call(&self.action())?;
@@ -92,17 +92,17 @@ impl Notice {
             .and_then(|value| value.to_str().ok())
             .map_or(Duration::ZERO, |text| retry_after(text, clock::wall()));
         let headers = header_map(response.headers(), &exchange.redactor);
-        let (bytes, _) = exchange::read(response, WEBHOOK_ANSWER_BYTES, timeout).await;
+        let (bytes, _) = exchange::read_body(response, WEBHOOK_ANSWER_BYTES, timeout).await;
         let text = |_| Value::String(String::from_utf8_lossy(&bytes).into_owned());
         let body = Value::from_json(&bytes).unwrap_or_else(text);
 
-        match call.judge(&Response {
+        match call.classify_response(&Response {
             status: status.as_u16(),
             headers,
-            body: exchange.redactor.value(body),
+            body: exchange.redactor.mask_value(body),
         }) {
-            Verdict::Done(_) => Ok(()),
-            Verdict::Retry(why) | Verdict::Failed(why) => {
+            ResponseVerdict::Done(_) => Ok(()),
+            ResponseVerdict::Retry(why) | ResponseVerdict::Failed(why) => {
                 let why = exchange.redactor.quote(&why);
                 let error = format!("{} answered {status}: {why}", exchange.origin)
                     .trim_end_matches([':', ' '])

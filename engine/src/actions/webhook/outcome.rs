@@ -1,10 +1,13 @@
 //! Turns a response into the action's result or failure.
 
-use super::exchange::{self, Exchange, Incomplete};
+use super::exchange::{self, Exchange, IncompleteBody};
 use super::redact::Redactor;
-use super::{Failed, answered, busy, permanent, retry_after, status_line, unavailable, unsent};
+use super::{
+    AttemptFailure, busy_failure, classify_response, permanent_failure, retry_after, status_line,
+    unavailable_failure, unsent_failure,
+};
 use crate::actions::attempt::{ActionContext, Attempt};
-use crate::actions::backoff::LASTS;
+use crate::actions::backoff::DEFAULT_RETRY_PERIOD;
 use crate::actions::breaker::EndpointHealth;
 use crate::clock;
 use crate::limits::{RESPONSE_BYTES, WEBHOOK_ANSWER_BYTES};
@@ -13,13 +16,13 @@ use http::{HeaderMap, StatusCode};
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::AttemptResult;
-use sojourn_journey::language::endpoint::{Call, Response, Verdict};
+use sojourn_journey::language::endpoint::{Call, Response, ResponseVerdict};
 use sojourn_journey::limits::{FACT_BYTES, VALUE_DEPTH};
 use sojourn_proto::v1::{Suppression, SuppressionReason};
 use std::time::Duration;
 
 /// The timeout for each chunk of a response body that neither a success rule nor the journey needs.
-const BRIEFLY: Duration = Duration::from_secs(2);
+const OPTIONAL_BODY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Whether the journey has an expression that reads this action's result.
 fn is_result_read(attempt: &Attempt) -> bool {
@@ -43,7 +46,7 @@ pub(super) async fn interpret(
     attempt: &Attempt,
     call: &Call<'_>,
     mut response: reqwest::Response,
-) -> Result<AttemptResult, Failed> {
+) -> Result<AttemptResult, AttemptFailure> {
     let status = response.status();
     let redactor = &exchange.redactor;
     let detail = status.as_u16().to_string();
@@ -60,20 +63,20 @@ pub(super) async fn interpret(
     let is_needed = status.is_success() && (is_read || call.has_success_rule());
     let headers = std::mem::take(response.headers_mut());
     let (bytes, incomplete) = if is_needed {
-        exchange::read(response, RESPONSE_BYTES, exchange.sender.timeout()).await
+        exchange::read_body(response, RESPONSE_BYTES, exchange.sender.timeout()).await
     } else {
-        exchange::read(response, WEBHOOK_ANSWER_BYTES, BRIEFLY).await
+        exchange::read_body(response, WEBHOOK_ANSWER_BYTES, OPTIONAL_BODY_TIMEOUT).await
     };
     match incomplete.filter(|_| is_needed) {
-        Some(Incomplete::Interrupted) => {
-            return Err(unavailable(format!("{who} did not finish its response")));
+        Some(IncompleteBody::Interrupted) => {
+            return Err(unavailable_failure(format!("{who} did not finish its response")));
         }
-        Some(Incomplete::TooLarge) => {
+        Some(IncompleteBody::TooLarge) => {
             let error = format!(
                 "{who} answered {status} with more than {RESPONSE_BYTES} bytes, which is too large to evaluate; \
                  the request may have taken effect"
             );
-            return Err(permanent(error, EndpointHealth::Declined));
+            return Err(permanent_failure(error, EndpointHealth::Declined));
         }
         None => {}
     }
@@ -94,12 +97,12 @@ pub(super) async fn interpret(
     let response = Response {
         status: status.as_u16(),
         headers: header_map(&headers, redactor),
-        body: redactor.value(body),
+        body: redactor.mask_value(body),
     };
-    let verdict = call.judge(&response);
+    let verdict = call.classify_response(&response);
 
-    if let Verdict::Retry(why) | Verdict::Failed(why) = &verdict
-        && let Some(address) = call.opted_out(&response)
+    if let ResponseVerdict::Retry(why) | ResponseVerdict::Failed(why) = &verdict
+        && let Some(address) = call.opted_out_recipient(&response)
     {
         let status = status_line(status);
         let why = redactor.quote(why);
@@ -109,8 +112,8 @@ pub(super) async fn interpret(
 
     let has_definition = exchange.sender.has_definition();
     let (why, is_retried) = match verdict {
-        Verdict::Done(result) => {
-            return match unreadable.map_or(result, Err).and_then(storable) {
+        ResponseVerdict::Done(result) => {
+            return match unreadable.map_or(result, Err).and_then(check_storable) {
                 Ok(result) if is_awaited && result != Value::Null => {
                     Ok(AttemptResult::Completed { detail, result })
                 }
@@ -120,14 +123,14 @@ pub(super) async fn interpret(
                     let why = redactor.quote(&why);
                     let error =
                         format!("{who} accepted the request, but its result cannot be used: {why}");
-                    Err(permanent(error, EndpointHealth::Done))
+                    Err(permanent_failure(error, EndpointHealth::Done))
                 }
                 Ok(_) | Err(_) => Ok(AttemptResult::Done { detail }),
             };
         }
         _ if !has_definition => (text.to_string(), true),
-        Verdict::Retry(why) => (why, true),
-        Verdict::Failed(why) => (why, false),
+        ResponseVerdict::Retry(why) => (why, true),
+        ResponseVerdict::Failed(why) => (why, false),
     };
 
     let explanation = match (header(LOCATION), redactor.quote(&why)) {
@@ -141,18 +144,18 @@ pub(super) async fn interpret(
     let rest = header(RETRY_AFTER)
         .map_or(Duration::ZERO, |v| retry_after(&v, clock::wall()))
         .max(call.retry_after(&response))
-        .min(LASTS);
+        .min(DEFAULT_RETRY_PERIOD);
     let error = format!("{who} answered {}{explanation}", status_line(status));
-    let failed = answered(&who, status, &explanation, rest);
+    let failed = classify_response(&who, status, &explanation, rest);
 
     Err(match status {
         _ if !has_definition => failed,
-        _ if !is_retried => permanent(error, EndpointHealth::Declined),
-        _ if call.is_busy(&response) => busy(error, rest),
+        _ if !is_retried => permanent_failure(error, EndpointHealth::Declined),
+        _ if call.is_busy(&response) => busy_failure(error, rest),
         // Every call will fail until the credentials are fixed.
-        StatusCode::UNAUTHORIZED => unavailable(failed.error),
+        StatusCode::UNAUTHORIZED => unavailable_failure(failed.error),
         // From an API, 410 means that one record is gone, so the endpoint stays enabled.
-        StatusCode::GONE => Failed { seen: EndpointHealth::Declined, ..failed },
+        StatusCode::GONE => AttemptFailure { health: EndpointHealth::Declined, ..failed },
         _ => failed,
     })
 }
@@ -164,15 +167,16 @@ async fn suppress(
     attempt: &Attempt,
     address: String,
     error: &str,
-) -> Failed {
+) -> AttemptFailure {
     let entry = opt_out(&attempt.action.to, address);
     let workspace = &attempt.customer.workspace;
     let seen = EndpointHealth::Declined;
     match context.authority.suppress(workspace, entry).await {
-        Ok(()) => permanent(format!("{error} (the recipient has opted out)"), seen),
-        Err(why) => {
-            Failed { seen, ..unsent(format!("{error} (cannot record the opt-out yet: {why})")) }
-        }
+        Ok(()) => permanent_failure(format!("{error} (the recipient has opted out)"), seen),
+        Err(why) => AttemptFailure {
+            health: seen,
+            ..unsent_failure(format!("{error} (cannot record the opt-out yet: {why})"))
+        },
     }
 }
 
@@ -191,10 +195,10 @@ pub(super) fn header_map(headers: &HeaderMap, redactor: &Redactor) -> Value {
         let value = String::from_utf8_lossy(value.as_bytes()).into_owned();
         (name.as_str().to_owned(), Value::String(value))
     });
-    redactor.value(Value::Map(entries.collect()))
+    redactor.mask_value(Value::Map(entries.collect()))
 }
 
-pub(super) fn storable(result: Value) -> Result<Value, String> {
+pub(super) fn check_storable(result: Value) -> Result<Value, String> {
     if result.size() > FACT_BYTES || result.depth() > VALUE_DEPTH {
         return Err(format!(
             "it exceeds {FACT_BYTES} bytes or {VALUE_DEPTH} levels; select a part of it with `result` in the endpoint's definition"

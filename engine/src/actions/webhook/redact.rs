@@ -5,11 +5,11 @@ use sojourn_journey::data::value::Value;
 
 pub(super) const MASK: &str = "[redacted]";
 /// Shorter secrets are not masked in results, where they would corrupt ordinary words.
-const SHORTEST_IN_DATA: usize = 8;
+const MIN_SECRET_LEN_IN_DATA: usize = 8;
 /// A part of a URL that is at least this long may be a token.
-const SHORTEST_IN_URL: usize = 16;
+const MIN_SECRET_LEN_IN_URL: usize = 16;
 /// The number of characters of a response that an error quotes.
-const QUOTED: usize = 300;
+const MAX_QUOTED_CHARS: usize = 300;
 
 /// The secrets that one request carried, longest first.
 #[derive(Default)]
@@ -31,9 +31,9 @@ impl Redactor {
         let rest = &url[url::Position::BeforePath..];
         let is_token = |part: &&str| {
             let has_digit = part.contains(|c: char| c.is_ascii_digit());
-            let is_long = part.len() >= SHORTEST_IN_URL;
+            let is_long = part.len() >= MIN_SECRET_LEN_IN_URL;
             (is_long && (has_digit || is_secret))
-                || (is_secret && has_digit && part.len() >= SHORTEST_IN_DATA)
+                || (is_secret && has_digit && part.len() >= MIN_SECRET_LEN_IN_DATA)
         };
         for part in rest.split(['/', '?', '&', '=']).filter(is_token) {
             self.add(part);
@@ -51,26 +51,28 @@ impl Redactor {
     }
 
     /// Masks every secret in a text, however short.
-    pub fn text(&self, text: &str) -> String {
+    pub fn mask_text(&self, text: &str) -> String {
         self.mask(text, 0)
     }
 
     /// The start of a text as a single line, for an error message.
     pub fn quote(&self, text: &str) -> String {
-        let masked = self.text(text);
-        let start = masked.trim().chars().take(QUOTED);
+        let masked = self.mask_text(text);
+        let start = masked.trim().chars().take(MAX_QUOTED_CHARS);
         start.map(|c| if c.is_control() { ' ' } else { c }).collect()
     }
 
     /// Masks the secrets in a value's strings and keys.
-    pub fn value(&self, value: Value) -> Value {
-        let mask = |text: &str| self.mask(text, SHORTEST_IN_DATA);
+    pub fn mask_value(&self, value: Value) -> Value {
+        let mask = |text: &str| self.mask(text, MIN_SECRET_LEN_IN_DATA);
         match value {
             value if self.0.is_empty() => value,
             Value::String(text) => Value::String(mask(&text)),
-            Value::List(list) => Value::List(list.into_iter().map(|v| self.value(v)).collect()),
+            Value::List(list) => {
+                Value::List(list.into_iter().map(|v| self.mask_value(v)).collect())
+            }
             Value::Map(map) => {
-                let entries = map.into_iter().map(|(k, v)| (mask(&k), self.value(v)));
+                let entries = map.into_iter().map(|(k, v)| (mask(&k), self.mask_value(v)));
                 Value::Map(entries.collect())
             }
             other => other,
@@ -95,7 +97,7 @@ mod tests {
             "%26lt%3Ba%26amp%3b%26%2339%3Bé+😀%2541%26amp%3B",
             "%3ca%26%27%C3%A9+%f0%9f%98%80%2541%26",
         ] {
-            assert_eq!(redactor.text(&format!("&lt;{echo}%é")), "&lt;[redacted]%é");
+            assert_eq!(redactor.mask_text(&format!("&lt;{echo}%é")), "&lt;[redacted]%é");
         }
     }
 
@@ -103,9 +105,9 @@ mod tests {
     fn a_text_full_of_near_misses_is_masked_rather_than_searched() {
         let mut redactor = Redactor::default();
         redactor.add(&("a".repeat(2_000) + "b"));
-        assert!(redactor.text(&"a".repeat(20_000)).ends_with(MASK));
+        assert!(redactor.mask_text(&"a".repeat(20_000)).ends_with(MASK));
         let references = "&a;".repeat(1_000);
-        assert_eq!(redactor.text(&references), references);
+        assert_eq!(redactor.mask_text(&references), references);
     }
 
     #[test]
@@ -114,7 +116,7 @@ mod tests {
         redactor.add("top/secret+1");
         let quoted = redactor.quote("top/secret+1 top%2Fsecret%2B1\ntop\\/secret+1");
         assert_eq!(quoted, "[redacted] [redacted] [redacted]");
-        let long = format!("{}top/secret+1", "x".repeat(QUOTED - 5));
+        let long = format!("{}top/secret+1", "x".repeat(MAX_QUOTED_CHARS - 5));
         assert!(!redactor.quote(&long).contains("top"));
     }
 }

@@ -1,12 +1,12 @@
 //! Makes a test call to an endpoint at a user's request, and shows the request and response with
 //! their secrets masked.
 
-use super::exchange::{self, AGENT, Exchange, Unsigned};
-use super::outcome::{header_map, opt_out, storable};
+use super::exchange::{self, Exchange, USER_AGENT_VALUE, UnsignedRequest};
+use super::outcome::{check_storable, header_map, opt_out};
 use super::redact::{MASK, Redactor};
 use super::{auth, status_line};
 use crate::actions::attempt::ActionContext;
-use crate::actions::endpoints::Sender;
+use crate::actions::endpoints::EndpointSender;
 use crate::actions::{recipients, sandbox};
 use crate::catalog::address::Recipients;
 use crate::limits::RESPONSE_BYTES;
@@ -14,7 +14,7 @@ use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::language::action_kind::ActionKind;
 use sojourn_journey::language::endpoint::{
-    Call, Definition, InputKind, OPERATION, Request, Response, Verdict, credential,
+    Call, Definition, InputKind, OPERATION, Request, Response, ResponseVerdict, credential,
 };
 use sojourn_proto::v1::{self, TrialOutcome};
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,11 +23,11 @@ use tokio::time::Instant;
 use url::Url;
 
 /// The most bytes of a response's body that are shown.
-const SHOWN_BYTES: usize = 64 * 1024;
+const MAX_SHOWN_BODY_BYTES: usize = 64 * 1024;
 
 /// A validated test call. Before sending it, the caller must check that the workspace may contact
-/// its [recipients](Trial::recipients).
-pub struct Trial<'a> {
+/// its [recipients](EndpointTestCall::recipients).
+pub struct EndpointTestCall<'a> {
     context: &'a ActionContext,
     workspace: &'a str,
     endpoint: &'a v1::Endpoint,
@@ -39,7 +39,7 @@ pub struct Trial<'a> {
     now: i64,
 }
 
-impl<'a> Trial<'a> {
+impl<'a> EndpointTestCall<'a> {
     /// Builds the request, without reading any secret.
     ///
     /// # Errors
@@ -50,7 +50,7 @@ impl<'a> Trial<'a> {
         endpoint: &'a v1::Endpoint,
         operation: &str,
         inputs: BTreeMap<String, Value>,
-    ) -> Result<Trial<'a>, String> {
+    ) -> Result<EndpointTestCall<'a>, String> {
         let sender = context.endpoints.sender(workspace, endpoint);
         let definition = sender.definition()?;
         let action = Action {
@@ -68,8 +68,18 @@ impl<'a> Trial<'a> {
         let now = exchange::seconds_now();
         let call = definition.call(&action)?;
         let request = call.request(&id, action.body.clone())?;
-        let shown = show(&sender, &definition, &id, now, request.clone())?;
-        Ok(Trial { context, workspace, endpoint, definition, action, request, shown, id, now })
+        let shown = redacted_request(&sender, &definition, &id, now, request.clone())?;
+        Ok(EndpointTestCall {
+            context,
+            workspace,
+            endpoint,
+            definition,
+            action,
+            request,
+            shown,
+            id,
+            now,
+        })
     }
 
     /// The normalised addresses that the call may send a message to.
@@ -80,19 +90,19 @@ impl<'a> Trial<'a> {
         let declared = self.definition.call(&self.action)?.recipient();
         let declared = Recipients::read(&declared.unwrap_or_default());
         if declared.is_damaged {
-            return Err(recipients::UNREADABLE.to_owned());
+            return Err(recipients::UNREADABLE_PHONE_ERROR.to_owned());
         }
-        let mut all = recipients::in_body(&self.action);
+        let mut all = recipients::addresses_in_body(&self.action);
         all.extend(declared.addresses);
         Ok(all)
     }
 
     /// The request, without sending it.
     pub fn preview(&self) -> v1::TryEndpointResponse {
-        self.ended(TrialOutcome::Previewed, String::new())
+        self.response_with(TrialOutcome::Previewed, String::new())
     }
 
-    fn ended(&self, outcome: TrialOutcome, error: String) -> v1::TryEndpointResponse {
+    fn response_with(&self, outcome: TrialOutcome, error: String) -> v1::TryEndpointResponse {
         v1::TryEndpointResponse {
             request: Some(self.shown.clone()),
             outcome: outcome.into(),
@@ -111,14 +121,14 @@ impl<'a> Trial<'a> {
                 ..sandbox::describe(self.request.clone())
             };
             self.context.capture(self.workspace, &self.id, request);
-            return self.ended(TrialOutcome::Captured, String::new());
+            return self.response_with(TrialOutcome::Captured, String::new());
         }
         match tokio::time::timeout_at(until, Box::pin(self.exchange())).await {
             Ok(Ok(tried)) => tried,
-            Ok(Err(error)) => self.ended(TrialOutcome::Retry, error),
+            Ok(Err(error)) => self.response_with(TrialOutcome::Retry, error),
             Err(_) => {
                 let late = "the endpoint did not respond before the deadline";
-                self.ended(TrialOutcome::Unknown, late.to_owned())
+                self.response_with(TrialOutcome::Unknown, late.to_owned())
             }
         }
     }
@@ -135,7 +145,7 @@ impl<'a> Trial<'a> {
         let response = match sent.await {
             Ok(response) => response,
             Err(failed) if exchange.is_unanswered => {
-                return Ok(self.ended(TrialOutcome::Unknown, failed.error));
+                return Ok(self.response_with(TrialOutcome::Unknown, failed.error));
             }
             Err(failed) => return Err(failed.error),
         };
@@ -143,17 +153,17 @@ impl<'a> Trial<'a> {
         let status = response.status();
         let redactor = &exchange.redactor;
         let headers = header_map(response.headers(), redactor);
-        let (bytes, incomplete) = exchange::read(response, RESPONSE_BYTES, timeout).await;
+        let (bytes, incomplete) = exchange::read_body(response, RESPONSE_BYTES, timeout).await;
 
         let text = String::from_utf8_lossy(&bytes);
-        let mut body = redactor.text(&text);
-        let truncated = incomplete.is_some() || body.len() > SHOWN_BYTES;
-        body.truncate(body.floor_char_boundary(SHOWN_BYTES));
+        let mut body = redactor.mask_text(&text);
+        let truncated = incomplete.is_some() || body.len() > MAX_SHOWN_BODY_BYTES;
+        body.truncate(body.floor_char_boundary(MAX_SHOWN_BODY_BYTES));
         let shown = v1::TrialResponse {
             status: status.as_u16().into(),
             headers: match &headers {
                 Value::Map(all) => (all.iter())
-                    .map(|(name, value)| (name.clone(), redactor.text(&value.to_text())))
+                    .map(|(name, value)| (name.clone(), redactor.mask_text(&value.to_text())))
                     .collect(),
                 _ => BTreeMap::new(),
             },
@@ -165,7 +175,7 @@ impl<'a> Trial<'a> {
         let response = Response {
             status: status.as_u16(),
             headers,
-            body: redactor.value(match Value::from_json(&bytes) {
+            body: redactor.mask_value(match Value::from_json(&bytes) {
                 Ok(body) => body,
                 Err(_) if text.trim().is_empty() => Value::Null,
                 Err(_) => Value::String(text.to_string()),
@@ -174,27 +184,27 @@ impl<'a> Trial<'a> {
         let who = format!("{} answered {}", exchange.origin, status_line(status));
         let judged = if incomplete.is_some() && status.is_success() && call.has_success_rule() {
             let error = format!("{who}, but the response is incomplete or too large to evaluate");
-            self.ended(TrialOutcome::Unknown, error)
+            self.response_with(TrialOutcome::Unknown, error)
         } else {
-            self.judge(&call, &response, &who, redactor).await
+            self.evaluate_response(&call, &response, &who, redactor).await
         };
         Ok(v1::TryEndpointResponse { response: Some(shown), ..judged })
     }
 
     /// Reports what a journey would make of a response, and records any opt-out in it.
-    async fn judge(
+    async fn evaluate_response(
         &self,
         call: &Call<'_>,
         response: &Response,
         who: &str,
         redactor: &Redactor,
     ) -> v1::TryEndpointResponse {
-        let (mut outcome, why) = match call.judge(response) {
-            Verdict::Done(result) => {
-                let mut done = self.ended(TrialOutcome::Done, String::new());
-                match result.and_then(storable) {
+        let (mut outcome, why) = match call.classify_response(response) {
+            ResponseVerdict::Done(result) => {
+                let mut done = self.response_with(TrialOutcome::Done, String::new());
+                match result.and_then(check_storable) {
                     Ok(Value::Null) => {}
-                    Ok(result) => done.result = redactor.text(&result.to_json()),
+                    Ok(result) => done.result = redactor.mask_text(&result.to_json()),
                     Err(why) => done.warnings.push(format!(
                         "a journey could not use the result: {}",
                         redactor.quote(&why)
@@ -202,18 +212,18 @@ impl<'a> Trial<'a> {
                 }
                 return done;
             }
-            Verdict::Retry(why) => (TrialOutcome::Retry, why),
+            ResponseVerdict::Retry(why) => (TrialOutcome::Retry, why),
             // Without a definition, only a 410 is final.
-            Verdict::Failed(why)
+            ResponseVerdict::Failed(why)
                 if self.endpoint.definition.is_empty() && response.status != 410 =>
             {
                 (TrialOutcome::Retry, why)
             }
-            Verdict::Failed(why) => (TrialOutcome::Failed, why),
+            ResponseVerdict::Failed(why) => (TrialOutcome::Failed, why),
         };
 
         let mut warnings = Vec::new();
-        if let Some(address) = call.opted_out(response) {
+        if let Some(address) = call.opted_out_recipient(response) {
             outcome = TrialOutcome::Failed;
             let entry = opt_out(&self.endpoint.name, address);
             let recorded = self.context.authority.suppress(self.workspace, entry).await;
@@ -231,7 +241,7 @@ impl<'a> Trial<'a> {
             quoted if quoted.is_empty() || response.body == Value::Null => who.to_owned(),
             quoted => format!("{who}: {quoted}"),
         };
-        v1::TryEndpointResponse { warnings, ..self.ended(outcome, error) }
+        v1::TryEndpointResponse { warnings, ..self.response_with(outcome, error) }
     }
 }
 
@@ -274,8 +284,8 @@ fn body(
 }
 
 /// The request as it is sent, with a mask in place of each secret.
-fn show(
-    sender: &Sender<'_>,
+fn redacted_request(
+    sender: &EndpointSender<'_>,
     definition: &Definition,
     id: &str,
     now: i64,
@@ -290,9 +300,9 @@ fn show(
 
     let mut redactor = Redactor::default();
     redactor.add_url(&base, false);
-    let request = Unsigned::new(&base, id, now, request).map_err(|failed| failed.error)?;
+    let request = UnsignedRequest::new(&base, id, now, request).map_err(|failed| failed.error)?;
 
-    let mut headers = BTreeMap::from([("user-agent".to_owned(), AGENT.to_owned())]);
+    let mut headers = BTreeMap::from([("user-agent".to_owned(), USER_AGENT_VALUE.to_owned())]);
     for (name, value) in &request.headers {
         let value = String::from_utf8_lossy(value.as_bytes());
         headers.insert(name.to_string(), value.into_owned());
@@ -307,7 +317,7 @@ fn show(
 
     Ok(v1::TrialRequest {
         method: request.method.to_string(),
-        url: redactor.text(request.url.as_str()),
+        url: redactor.mask_text(request.url.as_str()),
         headers,
         body: String::from_utf8_lossy(&request.body).into_owned(),
     })

@@ -3,9 +3,9 @@ use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-const KEEP: usize = 160;
+const MAX_AWAKE_CUSTOMERS: usize = 160;
 
-fn signal(id: &str) -> Input {
+fn signal(id: &str) -> CustomerInput {
     let sent = v1::Signal {
         id: id.into(),
         source: "shop".into(),
@@ -13,37 +13,37 @@ fn signal(id: &str) -> Input {
         identifiers: vec![v1::Identifier { name: "id".into(), value: "1".into() }],
         ..v1::Signal::default()
     };
-    Input::signal("default", sent).expect("a valid signal").1
+    CustomerInput::signal("default", sent).expect("a valid signal").1
 }
 
 /// A shard in which every input is decided before the next one arrives.
 #[derive(Default)]
 struct Shard {
-    arrivals: Arrivals,
-    awake: BTreeMap<u64, Stay>,
+    arrivals: ArrivalTracker,
+    awake: BTreeMap<u64, Residency>,
     wakes: usize,
 }
 
 impl Shard {
-    fn send(&mut self, customers: Range<u64>, input: &Input, is_alone: bool) {
+    fn send(&mut self, customers: Range<u64>, input: &CustomerInput, is_alone: bool) {
         let arrivals = &mut self.arrivals;
         for hash in customers {
             let stay = self.awake.entry(hash).or_insert_with(|| {
                 self.wakes += 1;
-                arrivals.woke(hash)
+                arrivals.record_wake(hash)
             });
-            arrivals.input(stay, input, is_alone);
-            if arrivals.begin_sweep(KEEP) {
-                self.awake.retain(|hash, stay| !arrivals.sweep(*hash, *stay, KEEP));
+            arrivals.record_input(stay, input, is_alone);
+            if arrivals.begin_sweep(MAX_AWAKE_CUSTOMERS) {
+                self.awake.retain(|hash, stay| !arrivals.sweep(*hash, *stay, MAX_AWAKE_CUSTOMERS));
             }
         }
     }
 
     fn tick(&mut self) {
-        self.arrivals.tick(self.awake.values().copied(), KEEP);
+        self.arrivals.tick(self.awake.values().copied(), MAX_AWAKE_CUSTOMERS);
     }
 
-    fn with_actors(&self) -> usize {
+    fn count_with_actors(&self) -> usize {
         self.awake.values().filter(|s| self.arrivals.keeps_actors(**s)).count()
     }
 }
@@ -53,10 +53,10 @@ fn new_customers_stay_awake_while_they_fill_at_most_half_of_the_limit() {
     let mut shard = Shard::default();
     for customers in [0..80, 80..160] {
         shard.send(customers.clone(), &signal("a"), true);
-        assert_eq!(shard.with_actors(), shard.wakes);
+        assert_eq!(shard.count_with_actors(), shard.wakes);
         shard.send(customers, &signal("b"), true);
     }
-    assert_eq!((shard.wakes, shard.with_actors()), (160, 160));
+    assert_eq!((shard.wakes, shard.count_with_actors()), (160, 160));
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn an_import_keeps_only_the_regulars_and_its_latest_customers_awake() {
         shard.send(hash..hash + 1, &signal("a"), true);
         shard.send(hash..hash + 1, &signal("b"), false);
     }
-    assert_eq!((shard.wakes, shard.with_actors()), (2_050, 50));
+    assert_eq!((shard.wakes, shard.count_with_actors()), (2_050, 50));
     assert!((60..=70).contains(&shard.awake.len()));
 }
 
@@ -81,15 +81,15 @@ fn a_customer_with_a_second_signal_during_a_flood_stays_awake() {
         shard.send(1_000 + 100 * round..1_100 + 100 * round, &signal("a"), true);
         shard.send(0..20, &signal(&round.to_string()), true);
     }
-    assert_eq!((shard.wakes, shard.with_actors()), (1_000 + 2 * 20, 20));
+    assert_eq!((shard.wakes, shard.count_with_actors()), (1_000 + 2 * 20, 20));
 }
 
 #[test]
 fn customers_that_the_shard_wakes_itself_keep_no_actors() {
     let mut shard = Shard::default();
-    shard.send(0..50, &Input::Audiences, true);
-    assert_eq!((shard.awake.len(), shard.with_actors()), (50, 0));
-    shard.send(50..1_000, &Input::Audiences, true);
+    shard.send(0..50, &CustomerInput::Audiences, true);
+    assert_eq!((shard.awake.len(), shard.count_with_actors()), (50, 0));
+    shard.send(50..1_000, &CustomerInput::Audiences, true);
     assert!(shard.awake.len() <= 20);
 }
 
@@ -98,11 +98,11 @@ fn a_flood_ends_with_the_first_quiet_tick() {
     let mut shard = Shard::default();
     shard.send(0..1_000, &signal("a"), true);
     shard.tick();
-    assert_eq!(shard.with_actors(), 0);
+    assert_eq!(shard.count_with_actors(), 0);
     shard.awake.clear();
     shard.tick();
     shard.send(1_000..1_080, &signal("a"), true);
-    assert_eq!(shard.with_actors(), 80);
+    assert_eq!(shard.count_with_actors(), 80);
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn newcomers_who_leave_as_fast_as_they_arrive_are_not_a_flood() {
     let mut shard = Shard::default();
     for round in 0..10 {
         shard.send(50 * round..50 * (round + 1), &signal("a"), true);
-        assert_eq!(shard.with_actors(), 50);
+        assert_eq!(shard.count_with_actors(), 50);
         shard.awake.clear();
         shard.tick();
     }

@@ -3,7 +3,7 @@
 use super::AwakeCustomer;
 use super::draft::Response;
 use crate::history::id_hash;
-use crate::request::{Input, Reply};
+use crate::request::{CustomerInput, Reply};
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::turn;
 use sojourn_journey::data::time::Span;
@@ -13,36 +13,42 @@ use std::sync::Arc;
 
 /// How long audience entry and exit notices wait after a merge for the signal that caused it. The
 /// wait is bounded because that signal never arrives if its node fails and its sender gives up.
-const SIGNAL_AFTER_MERGE: Span = Span::from_seconds(10);
+const MAX_WAIT_FOR_MERGING_SIGNAL: Span = Span::from_seconds(10);
 
 impl AwakeCustomer {
     /// A copy of the pending record with up-to-date memberships. For `force`, see
-    /// [`turn::Input::CatchUp`].
-    pub(super) async fn caught_up(&mut self, force: bool) -> Result<CustomerState, Reply> {
-        let mut record = self.state.record();
+    /// [`turn::TurnInput::CatchUp`].
+    pub(super) async fn record_with_current_audiences(
+        &mut self,
+        force: bool,
+    ) -> Result<CustomerState, Reply> {
+        let mut record = self.state.record_or_blank();
         let view = self.state.context.view();
-        let audiences = &view.workspace_or_empty(&self.state.me.workspace).audiences;
+        let audiences = &view.workspace_or_empty(&self.state.customer_key.workspace).audiences;
         let may_be_behind =
             !audiences.is_current(&record.customer) || record.customer.audiences.due().is_some();
         if may_be_behind
             && self.state.is_customer()
-            && let Response::Decision(draft) = Box::pin(self.catch_up(force)).await?
+            && let Response::Decision(draft) = Box::pin(self.catch_up_memberships(force)).await?
         {
             record.customer = draft.changes.customer;
         }
         Ok(record)
     }
 
-    async fn catch_up(&mut self, force: bool) -> Result<Response, Reply> {
-        let sent = Arc::new(Input::Audiences);
+    async fn catch_up_memberships(&mut self, force: bool) -> Result<Response, Reply> {
+        let sent = Arc::new(CustomerInput::Audiences);
         let now = Moment::now(self.state.now());
-        self.turn(&sent, turn::Input::CatchUp { force }, now).await
+        self.run_turn_at(&sent, turn::TurnInput::CatchUp { force }, now).await
     }
 
-    /// Handles [`Input::Audiences`].
-    pub(super) async fn refresh_audiences(&mut self, sent: &Arc<Input>) -> Result<Response, Reply> {
+    /// Handles [`CustomerInput::Audiences`].
+    pub(super) async fn refresh_audiences(
+        &mut self,
+        sent: &Arc<CustomerInput>,
+    ) -> Result<Response, Reply> {
         let is_merging = |k: &CustomerState| k.linking.is_frozen() || self.awaits_signal(k);
-        if self.state.known.as_ref().is_some_and(is_merging) {
+        if self.state.record.as_ref().is_some_and(is_merging) {
             return Err(Reply::Refused("the customer is being merged".into()));
         }
         if !self.state.is_customer() {
@@ -52,10 +58,10 @@ impl AwakeCustomer {
         // While timers are held after a restore, only update memberships. A signal that has yet to
         // be resent may undo a change or move a date.
         if self.state.context.view().sending.holds_timers() {
-            return self.catch_up(true).await;
+            return self.catch_up_memberships(true).await;
         }
 
-        let error = match self.take_turn(sent, turn::Input::Audiences).await {
+        let error = match self.take_turn(sent, turn::TurnInput::Audiences).await {
             Err(error @ Reply::Error(_)) => error,
             response => return response,
         };
@@ -63,8 +69,8 @@ impl AwakeCustomer {
         // A journey could not accept the notice of the membership change, and the retry may be
         // hours away. Store the memberships anyway, so that the audience sweep can move past this
         // record.
-        self.let_executions_go();
-        match self.catch_up(true).await? {
+        self.release_actors();
+        match self.catch_up_memberships(true).await? {
             Response::Reply(_) => Err(error),
             decision => Ok(decision),
         }
@@ -78,11 +84,11 @@ impl AwakeCustomer {
             let LinkCause::Signal { source, id, .. } = &link.cause else {
                 return false;
             };
-            let hash = id_hash(self.state.me.hash, source, id);
+            let hash = id_hash(self.state.customer_key.hash, source, id);
             let may_be_forgotten = record.recent_overflowed && record.last_at > link.at;
             // Ignore links inherited from a merged customer: their signals went to that record.
-            link.into == self.state.me.key
-                && now < link.at.plus(SIGNAL_AFTER_MERGE)
+            link.into == self.state.customer_key.key
+                && now < link.at.plus(MAX_WAIT_FOR_MERGING_SIGNAL)
                 && !may_be_forgotten
                 && record.recent.iter().all(|recent| recent.hash != hash)
         })

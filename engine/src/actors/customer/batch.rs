@@ -2,14 +2,14 @@
 //! been done.
 
 use super::AwakeCustomer;
-use super::draft::{Draft, Response};
+use super::draft::{DecisionDraft, Response};
 use super::turn::turn_input;
-use crate::batch::mark::Subject;
+use crate::batch::mark::MarkSubject;
 use crate::batch::selection::{self, Operation, Selection};
 use crate::bugs::{self, Bug};
-use crate::convert::value::identifier_to;
+use crate::convert::value::identifier_to_proto;
 use crate::linking::Answer;
-use crate::request::{ExecutionKey, Input, Reply};
+use crate::request::{CustomerInput, ExecutionKey, Reply};
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::activity::Activity;
@@ -38,18 +38,18 @@ fn known_answer(record: &CustomerState, batch: u64, id: ExecutionId) -> Option<A
     }
 
     let earlier = || "the reason was lost when the command had to be repeated".to_owned();
-    match Subject::execution(batch, id).outcome(&record.customer) {
+    match MarkSubject::execution(batch, id).outcome(&record.customer) {
         Some(BatchOutcome::Done) => Some(Answer::Done),
         Some(BatchOutcome::Refused) => Some(Answer::Refused(earlier())),
         Some(_) => Some(Answer::Skipped(earlier())),
-        None => Subject::customer(batch)
+        None => MarkSubject::customer(batch)
             .outcome(&record.customer)
             .map(|_| Answer::Skipped("its customer has already received the signal".to_owned())),
     }
 }
 
 /// Why an execution would not receive a signal, although the signal as a whole would be accepted.
-fn refusal_in(draft: &Draft, execution: &Execution) -> Option<String> {
+fn refusal_in(draft: &DecisionDraft, execution: &Execution) -> Option<String> {
     let of_journey = draft.changes.parts.iter().filter(|part| part.journey == execution.journey);
     let is_own =
         |part: &DecisionPart| part.run == execution.run && part.instance == execution.instance;
@@ -67,16 +67,16 @@ fn refusal_in(draft: &Draft, execution: &Execution) -> Option<String> {
     })
 }
 
-pub(super) fn with_marks(mut draft: Draft, batches: Vec<u64>) -> Draft {
+pub(super) fn with_batch_marks(mut draft: DecisionDraft, batches: Vec<u64>) -> DecisionDraft {
     draft.changes.add_activity(&Activity { batches, ..Activity::default() });
     draft
 }
 
 impl AwakeCustomer {
     /// Handles one item of a batch. `record` is the committed state.
-    pub(super) async fn batch_item(
+    pub(super) async fn decide_batch_item(
         &mut self,
-        sent: &Arc<Input>,
+        sent: &Arc<CustomerInput>,
         record: &CustomerState,
         item: &stored::BatchItem,
     ) -> Result<Response, Reply> {
@@ -109,7 +109,8 @@ impl AwakeCustomer {
         };
 
         let holds = matches!(selection.operation, Operation::Command(CommandKind::Hold));
-        let exclusion = selection.excludes(&view, &record.customer, execution, self.state.now());
+        let exclusion =
+            selection.exclusion_reason(&view, &record.customer, execution, self.state.now());
         let response = match exclusion {
             Some(why) => Answer::Skipped(why.to_owned()).into(),
             // Avoid the usual message, which quotes the reason for the hold: an erasure could
@@ -117,7 +118,7 @@ impl AwakeCustomer {
             None if holds && execution.hold.is_some() => {
                 Answer::Refused("it is already held".to_owned()).into()
             }
-            None => match self.targets(selection, record, execution).await? {
+            None => match self.target_executions(selection, record, execution).await? {
                 Some(targets) => self.apply_item(batch.number, &input, &targets).await?,
                 None => Answer::Busy.into(),
             },
@@ -128,7 +129,7 @@ impl AwakeCustomer {
             && let Some(draft) = self.draft_refusal(batch, id, answer)
         {
             // The caller gets the reason once this decision has been applied.
-            self.propose_own(sent.clone(), draft)?;
+            self.propose_internal(sent.clone(), draft)?;
         }
         Ok(response)
     }
@@ -139,11 +140,11 @@ impl AwakeCustomer {
     pub(super) fn settled_answer(
         &self,
         batch: &CatalogBatch,
-        input: &Input,
+        input: &CustomerInput,
     ) -> Result<Option<Answer>, Reply> {
         let receipt = self
             .state
-            .id_of(input)
+            .deduplication_key(input)
             .map(|id| self.state.first_receipt(id, 0))
             .transpose()
             .map_err(Reply::internal)?
@@ -156,41 +157,43 @@ impl AwakeCustomer {
         })
     }
 
-    /// Applies an item to its [targets](Self::targets), and notes in the record that they are done.
+    /// Applies an item to its [targets](Self::target_executions), and notes in the record that they
+    /// are done.
     async fn apply_item(
         &mut self,
         batch: u64,
-        sent: &Arc<Input>,
+        sent: &Arc<CustomerInput>,
         targets: &[Arc<Execution>],
     ) -> Result<Response, Reply> {
         let mut input = turn_input(sent)?;
-        if let turn::Input::Signal(delivery) = &mut input {
+        if let turn::TurnInput::Signal(delivery) = &mut input {
             delivery.only = Some(targets);
         }
 
-        let draft = match self.item_turn(sent, input).await? {
+        let draft = match self.take_item_turn(sent, input).await? {
             Response::Decision(draft) => draft,
             answer => return Ok(answer),
         };
         if let Some(why) = refusal_in(&draft, &targets[0]) {
-            self.let_executions_go();
+            self.release_actors();
             return Ok(Answer::Refused(why).into());
         }
 
-        let subject = |e: &Execution| Subject::execution(batch, e.id(&self.state.me.workspace));
+        let subject =
+            |e: &Execution| MarkSubject::execution(batch, e.id(&self.state.customer_key.workspace));
         let mut marks = vec![subject(&targets[0]).mark(BatchOutcome::Done)];
         if input.signal().is_some() {
-            marks.push(Subject::customer(batch).mark(BatchOutcome::Done));
+            marks.push(MarkSubject::customer(batch).mark(BatchOutcome::Done));
             let reached = targets[1..].iter().filter(|other| refusal_in(&draft, other).is_none());
-            marks.extend(reached.map(|other| subject(other).reached()));
+            marks.extend(reached.map(|other| subject(other).indirect_mark()));
         }
-        Ok(Response::Decision(with_marks(draft, marks)))
+        Ok(Response::Decision(with_batch_marks(draft, marks)))
     }
 
     /// The executions that an item changes, starting with the listed one. A customer gets a signal
     /// only once, so it also goes to their other selected executions. `None` if that depends on a
     /// shard that is unavailable.
-    async fn targets(
+    async fn target_executions(
         &self,
         selection: &Arc<Selection>,
         record: &CustomerState,
@@ -203,17 +206,17 @@ impl AwakeCustomer {
 
         let view = self.state.context.view();
         let now = self.state.now();
-        let excludes = |e: &Execution| selection.excludes(&view, &record.customer, e, now);
+        let excludes = |e: &Execution| selection.exclusion_reason(&view, &record.customer, e, now);
         let mut others = record.executions.to_vec();
         others.retain(|e| !Arc::ptr_eq(e, listed) && excludes(e).is_none());
-        if others.is_empty() || !selection.asks_about_past() {
+        if others.is_empty() || !selection.has_history_filters() {
             targets.extend(others);
             return Ok(Some(targets));
         }
 
         let selection = selection.clone();
         let customer = record.customer.clone();
-        let read = self.state.read(move |shard, hash| {
+        let read = self.state.read_blocking(move |shard, hash| {
             for other in others {
                 match selection.matches_past(shard, (hash, &customer), &other) {
                     Err(ReadError::Elsewhere) => return Ok(None),
@@ -232,17 +235,20 @@ impl AwakeCustomer {
         operation: &Operation,
         id: ExecutionId,
         execution: Option<&Arc<Execution>>,
-    ) -> Result<Input, String> {
+    ) -> Result<CustomerInput, String> {
         match operation {
             Operation::Signal(signal) => {
-                let signal =
-                    selection::signal(batch.number, signal, identifier_to(&self.state.me.key));
-                let (_, input) = Input::signal(&self.state.me.workspace, signal)
+                let signal = selection::signal(
+                    batch.number,
+                    signal,
+                    identifier_to_proto(&self.state.customer_key.key),
+                );
+                let (_, input) = CustomerInput::signal(&self.state.customer_key.workspace, signal)
                     .map_err(|_| "the signal is not valid")?;
                 Ok(input)
             }
             Operation::Enrol(_) => Err("an enrolment is not a command".to_owned()),
-            Operation::Command(what) => Ok(Input::Command {
+            Operation::Command(what) => Ok(CustomerInput::Command {
                 // Without an execution, the command only serves to look up its receipt.
                 execution: execution.map(|e| ExecutionKey::of(e)).unwrap_or_default(),
                 command: Box::new(Command {
@@ -259,16 +265,16 @@ impl AwakeCustomer {
 
     /// Decides a batch item's input. If that produces no decision, converts the reply into the
     /// item's [`Answer`].
-    pub(super) async fn item_turn(
+    pub(super) async fn take_item_turn(
         &mut self,
-        sent: &Arc<Input>,
-        input: turn::Input<'_>,
+        sent: &Arc<CustomerInput>,
+        input: turn::TurnInput<'_>,
     ) -> Result<Response, Reply> {
         let reply = match Box::pin(self.take_turn(sent, input)).await {
             Ok(Response::Reply(reply)) | Err(reply) => reply,
             decision => return decision,
         };
-        self.let_executions_go();
+        self.release_actors();
 
         Ok(Response::from(match reply {
             Reply::Internal(_) => return Err(reply),
@@ -289,7 +295,7 @@ impl AwakeCustomer {
         batch: &CatalogBatch,
         id: ExecutionId,
         answer: &Answer,
-    ) -> Option<Draft> {
+    ) -> Option<DecisionDraft> {
         let (outcome, kind) = match answer {
             Answer::Skipped(_) => (BatchOutcome::Skipped, "batch_skipped"),
             Answer::Refused(_) => (BatchOutcome::Refused, "batch_refused"),
@@ -303,8 +309,8 @@ impl AwakeCustomer {
             execution: id.to_string(),
             ..Default::default()
         });
-        let draft = self.state.draft(cause, self.state.known.as_ref()?.customer.clone());
-        let mark = Subject::execution(batch.number, id).mark(outcome);
-        Some(with_marks(draft, vec![mark]))
+        let draft = self.state.draft(cause, self.state.record.as_ref()?.customer.clone());
+        let mark = MarkSubject::execution(batch.number, id).mark(outcome);
+        Some(with_batch_marks(draft, vec![mark]))
     }
 }

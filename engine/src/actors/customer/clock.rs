@@ -6,13 +6,13 @@ use sojourn_journey::data::time::Time;
 use std::time::Duration;
 
 /// How often a waiting decision checks whether the time has been confirmed.
-const CHECK_EVERY: Duration = Duration::from_millis(20);
+const CONFIRMATION_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Waits until the node's time is confirmed. If the next clock comparison fails to confirm it, the
 /// leadership ends and cancels this wait.
-pub(super) async fn until_confirmed(clock: &Clock) {
-    while clock.confirmed().is_none() {
-        tokio::time::sleep(CHECK_EVERY).await;
+pub(super) async fn wait_until_confirmed(clock: &Clock) {
+    while clock.confirmed_now().is_none() {
+        tokio::time::sleep(CONFIRMATION_POLL_INTERVAL).await;
     }
 }
 

@@ -6,18 +6,18 @@
 
 use super::state::PendingState;
 use crate::backup::consent::original_time;
-use crate::request::Input;
+use crate::request::CustomerInput;
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::turn::future_consent::opt_out_time;
-use sojourn_journey::customers::turn::{self, Delivery};
+use sojourn_journey::customers::turn::{self, SignalDelivery};
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
 use sojourn_proto::v1;
 
 const YEAR_MICROS: i64 = 365 * 24 * 3_600 * 1_000_000;
 /// A signal's time is plausible from ten years in the past to one year in the future.
-const PLAUSIBLE_AGE: std::ops::RangeInclusive<i64> = -YEAR_MICROS..=10 * YEAR_MICROS;
-const UNITS: [(&str, i64); 2] = [("seconds", 1_000_000), ("milliseconds", 1_000)];
+const PLAUSIBLE_AGE_MICROS: std::ops::RangeInclusive<i64> = -YEAR_MICROS..=10 * YEAR_MICROS;
+const MICROS_PER_UNIT: [(&str, i64); 2] = [("seconds", 1_000_000), ("milliseconds", 1_000)];
 
 /// The time to use instead of a signal's own, and the reason.
 pub(super) struct CorrectedTime {
@@ -27,14 +27,14 @@ pub(super) struct CorrectedTime {
 
 impl CorrectedTime {
     /// Returns `None` if there is no reason to doubt the signal's time.
-    pub(super) fn of(sent: &v1::Signal, now: Time) -> Option<CorrectedTime> {
-        let is_plausible = |time: i64| PLAUSIBLE_AGE.contains(&now.since(Time(time)).0);
+    pub(super) fn for_wrong_unit(sent: &v1::Signal, now: Time) -> Option<CorrectedTime> {
+        let is_plausible = |time: i64| PLAUSIBLE_AGE_MICROS.contains(&now.since(Time(time)).0);
         let given = sent.time.filter(|time| (0..YEAR_MICROS).contains(time))?;
         if sent.exact_time || sent.history() != v1::History::Unspecified || is_plausible(given) {
             return None;
         }
 
-        let corrected = UNITS.into_iter().find_map(|(unit, micros)| {
+        let corrected = MICROS_PER_UNIT.into_iter().find_map(|(unit, micros)| {
             let time = Time(given.checked_mul(micros).filter(|t| is_plausible(*t))?);
             let note = format!(
                 "`time` {given} was read as {unit}, which gives {time}; send microseconds since 1970 instead"
@@ -52,21 +52,21 @@ impl CorrectedTime {
 /// Returns `None` unless the input is a sender's signal whose time needs a correction.
 pub(super) fn corrected_time(
     state: &PendingState,
-    sent: &Input,
-    input: turn::Input<'_>,
+    sent: &CustomerInput,
+    input: turn::TurnInput<'_>,
     now: Time,
 ) -> Option<CorrectedTime> {
-    let Input::Signal { signal, sent, .. } = sent else { return None };
-    let turn::Input::Signal(Delivery { only: None, .. }) = input else { return None };
+    let CustomerInput::Signal { signal, sent, .. } = sent else { return None };
+    let turn::TurnInput::Signal(SignalDelivery { only: None, .. }) = input else { return None };
 
-    after_future_consent(state, signal)
-        .or_else(|| CorrectedTime::of(sent, now))
-        .or_else(|| as_first_received(state, signal, sent, now))
+    override_future_consent(state, signal)
+        .or_else(|| CorrectedTime::for_wrong_unit(sent, now))
+        .or_else(|| original_consent_time(state, signal, sent, now))
 }
 
 /// Lets an opt-out override consent that is dated in the future.
-fn after_future_consent(state: &PendingState, signal: &Signal) -> Option<CorrectedTime> {
-    let time = opt_out_time(&state.known.as_ref()?.customer, signal, &state.context.env.clock)?;
+fn override_future_consent(state: &PendingState, signal: &Signal) -> Option<CorrectedTime> {
+    let time = opt_out_time(&state.record.as_ref()?.customer, signal, &state.context.env.clock)?;
     let note = format!(
         "the opt-out overrides consent that is dated in the future, and takes its time, {time}"
     );
@@ -75,7 +75,7 @@ fn after_future_consent(state: &PendingState, signal: &Signal) -> Option<Correct
 
 /// Gives a consent signal that is resent after a restore its original time. If it took the time
 /// of its second arrival, it would override the opt-outs that followed it.
-fn as_first_received(
+fn original_consent_time(
     state: &PendingState,
     signal: &Signal,
     sent: &v1::Signal,
@@ -87,7 +87,7 @@ fn as_first_received(
 
     let view = state.context.view();
     let restored = view.restored_consent.as_ref()?;
-    let time = original_time(restored, &state.me.workspace, sent)?;
+    let time = original_time(restored, &state.customer_key.workspace, sent)?;
     if !consent::opts_out(signal) && state.context.env.clock.is_future(time) {
         let note = "this consent first arrived before the restore, while the clock was wrong, so it lifts no opt-out";
         return Some(CorrectedTime { time: consent::UNKNOWN_TIME, note: note.to_owned() });

@@ -1,19 +1,19 @@
 //! Turns a draft into a decision, proposes it, and advances the pending state.
 
-use super::state::Unread;
+use super::state::LoadStatus;
 use super::{AwakeCustomer, Fault};
 use crate::catalog::WorkspaceView;
 use crate::erasure::RecordId;
 use crate::linking::Answer;
 use crate::messages::{SENT_SIGNAL, is_about_broadcast};
-use crate::request::{Input, Reply, Request, Responder};
-use crate::shard::decision::{Counted, Decision, Outcome};
+use crate::request::{CustomerInput, Reply, Request, Responder};
+use crate::shard::decision::{CounterInputs, DecidedState, Decision};
 use crate::shard::leader::proposer::Proposal;
 use crate::shard::replica::customer::CustomerState;
 use crate::shard::replica::send_log;
 use crate::{bugs, event_stream};
 use sojourn_journey::customers::audience::Memberships;
-use sojourn_journey::customers::broadcast::{ENROLLED, of_journey};
+use sojourn_journey::customers::broadcast::{ENROLLED, broadcast_of_journey};
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::customers::turn::{Changes, DecisionPart};
 use sojourn_journey::feature::Feature;
@@ -25,7 +25,7 @@ use tokio::sync::oneshot;
 /// The successful result of a request.
 pub(super) enum Response {
     /// The reply will be this decision's receipt.
-    Decision(Draft),
+    Decision(DecisionDraft),
     /// Nothing is recorded.
     Reply(Reply),
 }
@@ -43,7 +43,7 @@ impl From<Answer> for Response {
 }
 
 /// A decision that has no ID yet.
-pub(super) struct Draft {
+pub(super) struct DecisionDraft {
     pub cause: Cause,
     pub changes: Box<Changes>,
     /// A hash of the input's content.
@@ -56,60 +56,67 @@ pub(super) struct Draft {
 
 /// The cause of a housekeeping decision, which the owner makes without any input. A `passive`
 /// decision does not count as customer activity.
-pub(super) fn sweep(why: &str, passive: bool) -> Cause {
+pub(super) fn housekeeping_cause(why: &str, passive: bool) -> Cause {
     Cause::Sweep(stored::SweepCause { why: why.to_owned(), passive, ..Default::default() })
 }
 
 impl AwakeCustomer {
     /// Builds an internal request addressed to this customer, and the receiver for its reply.
-    pub(super) fn own_request(&self, input: Arc<Input>) -> (Request, oneshot::Receiver<Reply>) {
+    pub(super) fn internal_request(
+        &self,
+        input: Arc<CustomerInput>,
+    ) -> (Request, oneshot::Receiver<Reply>) {
         let (tx, reply) = oneshot::channel();
         let request = Request {
-            customer: self.state.me.clone(),
+            customer: self.state.customer_key.clone(),
             input,
             responder: Responder::once(tx),
             permit: None,
-            decided: false,
+            may_be_proposed: false,
         };
         (request, reply)
     }
 
     /// Proposes a decision that no caller waits for.
-    pub(super) fn propose_own(&mut self, input: Arc<Input>, draft: Draft) -> Result<(), Reply> {
-        let (request, _) = self.own_request(input);
+    pub(super) fn propose_internal(
+        &mut self,
+        input: Arc<CustomerInput>,
+        draft: DecisionDraft,
+    ) -> Result<(), Reply> {
+        let (request, _) = self.internal_request(input);
         self.propose(request, draft).map_err(Reply::internal)
     }
 
     /// Passes a decision to the proposer. The request is answered once it has been applied.
-    pub(super) fn propose(&mut self, request: Request, draft: Draft) -> Result<(), Fault> {
+    pub(super) fn propose(&mut self, request: Request, draft: DecisionDraft) -> Result<(), Fault> {
         let is_step = matches!(draft.cause, Cause::Link(_));
         if is_step {
             // Release the actors, because the merge step may replace their executions' states.
-            self.let_executions_go();
+            self.release_actors();
         }
 
         let decision = self.build_decision(draft);
         let id = decision.id;
         let bytes = decision.encode();
-        if bytes.len() > crate::limits::DECISION_BYTES {
+        if bytes.len() > crate::limits::MAX_DECISION_BYTES {
             let why = format!(
                 "its result would be {} bytes, but the limit is {}; it affects {} executions",
                 bytes.len(),
-                crate::limits::DECISION_BYTES,
+                crate::limits::MAX_DECISION_BYTES,
                 decision.parts.len()
             );
-            self.answer(request, Reply::Refused(why.clone()));
+            self.reply_when_applied(request, Reply::Refused(why.clone()));
             // The actors hold changes that will not be proposed, so the customer restarts from the
             // committed state.
             return Err(why.into());
         }
 
-        self.state.take_over(&decision);
-        self.state.unread = match decision.erasure() {
-            Some(_) => Unread::Until(id),
-            None if decision.expires_by_age() => Unread::Until(id),
-            None if decision.evicts(decision.returned.is_some()) => Unread::Left(id),
-            None => Unread::No,
+        self.state.advance(&decision);
+        self.state.load_status = match decision.erasure() {
+            Some(_) => LoadStatus::ReloadAfter(id),
+            None if decision.expires_by_age() => LoadStatus::ReloadAfter(id),
+            None if decision.evicts(decision.returned.is_some()) => LoadStatus::EvictedBy(id),
+            None => LoadStatus::Loaded,
         };
 
         let audit = request
@@ -117,32 +124,32 @@ impl AwakeCustomer {
             .operation
             .as_deref()
             .and_then(|o| crate::audit::shard::row(o, &decision, &self.state.context.history));
-        self.state.context.pending.wait(id, decision.id_hash, request);
+        self.state.context.pending.register(id, decision.id_hash, request);
         let proposal = Proposal { audit, decision: Arc::new(decision), bytes };
         if self.state.session.proposals.send(proposal).is_err() {
-            self.state.context.pending.not_owner(&[id]);
+            self.state.context.pending.reply_not_owner(&[id]);
         }
         if is_step {
-            self.state.context.merges.proposed(Some(id));
+            self.state.context.merges.record_step(Some(id));
         }
         Ok(())
     }
 
     /// Gives a draft its ID, and adds everything else that replicas need to apply it.
     #[inline]
-    fn build_decision(&mut self, draft: Draft) -> Decision {
+    fn build_decision(&mut self, draft: DecisionDraft) -> Decision {
         let mut changes = draft.changes;
-        let stored = self.state.known.as_ref().map(|known| &known.customer.audiences);
+        let stored = self.state.record.as_ref().map(|known| &known.customer.audiences);
         if changes.customer.audiences != *stored.unwrap_or(&Memberships::default()) {
             changes.change.audiences = Some(changes.customer.audiences.clone());
         }
 
         let view = self.state.context.view();
-        let workspace = view.workspace_or_empty(&self.state.me.workspace);
+        let workspace = view.workspace_or_empty(&self.state.customer_key.workspace);
         let subscribed = if workspace.streams_consent {
             event_stream::consent_change(
                 &draft.cause,
-                self.state.known.as_ref().map(|known| &*known.customer),
+                self.state.record.as_ref().map(|known| &*known.customer),
                 &changes.customer,
             )
         } else {
@@ -150,33 +157,33 @@ impl AwakeCustomer {
         };
 
         if let Some(record) = draft.record {
-            if self.state.elsewhere().is_some() {
+            if self.state.answer_if_frozen_or_merged().is_some() {
                 // The record was frozen or merged, so drop its cached signal summary. An unlinked
                 // record starts without activity, and the summary from before the merge would be
                 // incomplete.
-                self.state.recalled = None;
+                self.state.cached_activity = None;
             }
-            self.state.known = Some(*record);
+            self.state.record = Some(*record);
         }
-        self.name_origins(&mut changes);
+        self.add_origins(&mut changes);
 
         let id = self.state.session.next_id();
-        let previous = self.state.last();
+        let previous = self.state.last_decision();
         bugs::decided(id, previous);
 
-        let outcome = Outcome { customer: changes.customer, executions: changes.executions };
+        let outcome = DecidedState { customer: changes.customer, executions: changes.executions };
         let traced = self.is_traced(&draft.cause, &changes.parts, workspace);
         let manual_skips = matches!(draft.cause, Cause::Command(_))
             && self.state.context.has(Feature::MessageRecords);
         let mut decision = Decision {
             id,
             previous,
-            workspace: String::from(&*self.state.me.workspace),
-            customer: self.state.me.key.clone(),
-            hash: self.state.me.hash,
+            workspace: String::from(&*self.state.customer_key.workspace),
+            customer: self.state.customer_key.key.clone(),
+            hash: self.state.customer_key.hash,
             at: changes.moment.at,
             occurred: changes.moment.occurred,
-            id_hash: crate::shard::decision::id_hash_of(self.state.me.hash, &draft.cause),
+            id_hash: crate::shard::decision::id_hash_of(self.state.customer_key.hash, &draft.cause),
             cause: draft.cause,
             change: changes.change,
             parts: changes.parts,
@@ -184,9 +191,9 @@ impl AwakeCustomer {
             content: draft.content,
             time_ahead: changes.time_ahead,
             notes: changes.notes,
-            returned: self.state.returning.take(),
+            returned: self.state.reloaded_bytes.take(),
             traced,
-            counted: self.state.context.has(Feature::MessageCounts).then_some(Counted {
+            counted: self.state.context.has(Feature::MessageCounts).then_some(CounterInputs {
                 engagement: changes.engagement,
                 hourly: self.state.context.has(Feature::DailyCounts),
                 sends: None,
@@ -201,7 +208,7 @@ impl AwakeCustomer {
 
         if self.state.context.has(Feature::SendLog) {
             let sends =
-                send_log::sends_of(&self.state.context, self.state.known.as_ref(), &decision);
+                send_log::sends_of(&self.state.context, self.state.record.as_ref(), &decision);
             if let Some(counted) = &mut decision.counted {
                 counted.sends = Some(sends);
             }
@@ -213,7 +220,7 @@ impl AwakeCustomer {
             counted.streamed = true;
         }
         if decision.erasure().is_some() {
-            decision.customer = RecordId::of(&decision.workspace, &decision.customer).key();
+            decision.customer = RecordId::from_key(&decision.workspace, &decision.customer).key();
         }
         decision
     }
@@ -226,7 +233,7 @@ impl AwakeCustomer {
         // Enrolments in broadcasts are not customer activity, and every broadcast would lengthen
         // the trace.
         let is_broadcast_entry = sent.r#type == ENROLLED
-            && parts.iter().any(|part| of_journey(&part.journey).is_some())
+            && parts.iter().any(|part| broadcast_of_journey(&part.journey).is_some())
             && context.has(Feature::CompactBroadcasts);
         // Leave out a broadcast's `email.sent` too if only audiences need it, because they read it
         // from history.
@@ -243,8 +250,8 @@ impl AwakeCustomer {
 
     /// Adds the original key and run number to each part whose execution arrived in a merge. The
     /// execution's ID derives from them, and must be computable from the decision alone.
-    fn name_origins(&self, changes: &mut Changes) {
-        let Some(known) = self.state.known.as_ref().filter(|k| !k.linking.adopted.is_empty())
+    fn add_origins(&self, changes: &mut Changes) {
+        let Some(known) = self.state.record.as_ref().filter(|k| !k.linking.adopted.is_empty())
         else {
             return;
         };

@@ -1,16 +1,16 @@
 //! Enrols one member of an audience for a batch, unless their record shows that this has been done.
 
 use super::AwakeCustomer;
-use super::batch::with_marks;
+use super::batch::with_batch_marks;
 use super::draft::Response;
-use crate::batch::mark::Subject;
+use crate::batch::mark::MarkSubject;
 use crate::batch::recipients::Recipients;
 use crate::batch::{members, once};
 use crate::catalog::broadcasts::{is_late, schedule};
 use crate::catalog::{View, WorkspaceView};
 use crate::linking::Answer;
 use crate::messages;
-use crate::request::{Input, Reply};
+use crate::request::{CustomerInput, Reply};
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::broadcast::{Exclusion, TOO_LATE};
 use sojourn_journey::customers::customer::Customer;
@@ -28,14 +28,14 @@ use std::sync::Arc;
 /// the batch's list.
 fn known_answer(record: &CustomerState, batch: u64, entry: ExecutionId) -> Option<Answer> {
     let is_marked =
-        |subject: Subject| subject.outcome(&record.customer) == Some(BatchOutcome::Done);
+        |subject: MarkSubject| subject.outcome(&record.customer) == Some(BatchOutcome::Done);
     if record.linking.is_frozen() {
         Some(Answer::Busy)
     } else if let Some(to) = record.pointer() {
         Some(Answer::Pointer(to.clone()))
-    } else if is_marked(Subject::execution(batch, entry)) {
+    } else if is_marked(MarkSubject::execution(batch, entry)) {
         Some(Answer::Done)
-    } else if is_marked(Subject::customer(batch)) {
+    } else if is_marked(MarkSubject::customer(batch)) {
         let why = "merged with a member who had already entered";
         Some(Answer::Skipped(why.to_owned()))
     } else {
@@ -45,13 +45,13 @@ fn known_answer(record: &CustomerState, batch: u64, entry: ExecutionId) -> Optio
 
 /// Why a member who was listed for the batch no longer qualifies. The journey's own entry rules are
 /// checked later.
-fn exclusion(
+fn exclusion_reason(
     space: &WorkspaceView,
     enrol: &Enrol,
     customer: &Customer,
     now: Time,
 ) -> Option<&'static str> {
-    let recipients = Recipients::of_batch(space, enrol);
+    let recipients = Recipients::for_batch(space, enrol);
     if !recipients.is_member(customer, now) {
         return Some("no longer in the audience");
     }
@@ -80,21 +80,21 @@ impl AwakeCustomer {
         let address = once::address_hash(customer)?;
         let state = self.state.context.state.lock();
         let choices = state.batches.get(batch).map(|list| list.choices.clone());
-        once::exclusion(&choices.unwrap_or_default(), self.state.me.hash, address)
+        once::exclusion(&choices.unwrap_or_default(), self.state.customer_key.hash, address)
     }
 
     /// Records that a broadcast skips this member. The caller gets its answer once that has been
     /// applied.
-    fn leave_out(
+    fn record_skipped_member(
         &mut self,
-        sent: &Arc<Input>,
+        sent: &Arc<CustomerInput>,
         (batch, broadcast): (&CatalogBatch, &CatalogBroadcast),
-        listed: Subject,
+        listed: MarkSubject,
         why: &str,
     ) -> Result<(), Reply> {
         // If the record was erased after the batch was created, it now belongs to a new customer,
         // so record nothing.
-        let member = self.state.living().filter(|record| {
+        let member = self.state.unerased_record().filter(|record| {
             record.erased_at.is_none_or(|at| at.0 < batch.created_at)
                 && listed.outcome(&record.customer).is_none()
                 && self.state.context.has(Feature::MessageRecords)
@@ -103,16 +103,18 @@ impl AwakeCustomer {
             return Ok(());
         };
 
-        let cause = messages::left_out(broadcast, &customer, why);
-        let draft =
-            with_marks(self.state.draft(cause, customer), vec![listed.mark(BatchOutcome::Skipped)]);
-        self.propose_own(sent.clone(), draft)
+        let cause = messages::exclusion_cause(broadcast, &customer, why);
+        let draft = with_batch_marks(
+            self.state.draft(cause, customer),
+            vec![listed.mark(BatchOutcome::Skipped)],
+        );
+        self.propose_internal(sent.clone(), draft)
     }
 
     /// Handles one entry of a batch's list. `record` is the committed state.
     pub(super) async fn enrol(
         &mut self,
-        item: &Arc<Input>,
+        item: &Arc<CustomerInput>,
         record: &CustomerState,
         (view, batch, enrol): (&View, &CatalogBatch, &Enrol),
         entry: ExecutionId,
@@ -121,13 +123,16 @@ impl AwakeCustomer {
             return Ok(answer.into());
         }
 
-        let space = view.workspace_or_empty(&self.state.me.workspace);
+        let space = view.workspace_or_empty(&self.state.customer_key.workspace);
         let broadcast = space.broadcasts.get(&enrol.broadcast);
         let due = broadcast.map(|broadcast| schedule(broadcast).due(&record.customer));
-        let signal = members::entry_signal(batch.number, &enrol.audience, &self.state.me.key, due);
-        let sent =
-            Input::signal(&self.state.me.workspace, signal).ok().map(|(_, input)| Arc::new(input));
-        let (Some(sent), Some(Input::Signal { signal, .. })) = (&sent, sent.as_deref()) else {
+        let signal =
+            members::entry_signal(batch.number, &enrol.audience, &self.state.customer_key.key, due);
+        let sent = CustomerInput::signal(&self.state.customer_key.workspace, signal)
+            .ok()
+            .map(|(_, input)| Arc::new(input));
+        let (Some(sent), Some(CustomerInput::Signal { signal, .. })) = (&sent, sent.as_deref())
+        else {
             return Err(Reply::internal("the signal of an enrolment is not valid"));
         };
 
@@ -138,15 +143,15 @@ impl AwakeCustomer {
             || members::ready_revision(
                 &self.state.context,
                 &batch.workspace,
-                Recipients::of_batch(space, enrol),
+                Recipients::for_batch(space, enrol),
             )
             .is_err()
         {
             return Ok(Answer::Busy.into());
         }
 
-        let subject = |id| Subject::execution(batch.number, id);
-        let excluded = exclusion(space, enrol, &record.customer, self.state.now())
+        let subject = |id| MarkSubject::execution(batch.number, id);
+        let excluded = exclusion_reason(space, enrol, &record.customer, self.state.now())
             .or_else(|| self.address_exclusion(space, enrol, &record.customer))
             .or_else(|| {
                 subject(entry).outcome(&record.customer).map(|_| "left out in an earlier attempt")
@@ -154,10 +159,10 @@ impl AwakeCustomer {
 
         let enrolment =
             Enrolment { audience: &enrol.audience, journey: &enrol.journey, again: enrol.again };
-        let input = turn::Input::Enrol(enrolment, signal);
+        let input = turn::TurnInput::Enrol(enrolment, signal);
         let response = match excluded {
             Some(why) => Answer::Skipped(why.to_owned()).into(),
-            None => self.item_turn(sent, input).await?,
+            None => self.take_item_turn(sent, input).await?,
         };
 
         let why = match &response {
@@ -165,13 +170,13 @@ impl AwakeCustomer {
             _ => excluded,
         };
         if let Some((broadcast, why)) = broadcast.zip(why) {
-            self.leave_out(item, (batch, &**broadcast), subject(entry), why)?;
+            self.record_skipped_member(item, (batch, &**broadcast), subject(entry), why)?;
         }
         let Response::Decision(draft) = response else {
             return Ok(response);
         };
 
-        let done = [subject(entry), Subject::customer(batch.number)];
+        let done = [subject(entry), MarkSubject::customer(batch.number)];
         let mut marks = Vec::from(done.map(|subject| subject.mark(BatchOutcome::Done)));
         let address = broadcast.and_then(|broadcast| once::subject(broadcast, &record.customer));
         marks.extend(address.map(|address| address.mark(BatchOutcome::Done)));
@@ -179,8 +184,8 @@ impl AwakeCustomer {
         // executions are selected by journey instead.
         if enrol.broadcast.is_empty() {
             let started = draft.changes.executions.iter();
-            marks.extend(started.map(|e| subject(e.id(&batch.workspace)).reached()));
+            marks.extend(started.map(|e| subject(e.id(&batch.workspace)).indirect_mark()));
         }
-        Ok(Response::Decision(with_marks(draft, marks)))
+        Ok(Response::Decision(with_batch_marks(draft, marks)))
     }
 }

@@ -1,15 +1,15 @@
 //! Decides the steps of an erasure, and refuses signals that would bring an erased customer back.
 
 use super::corrected_time::CorrectedTime;
-use super::draft::Draft;
+use super::draft::DecisionDraft;
 use super::state::PendingState;
-use crate::convert::signal::signal_to;
+use crate::convert::signal::signal_to_proto;
 use crate::erasure::{RecordId, inactivity, late, tombstone};
 use crate::history::id_hash;
 use crate::linking::Answer;
-use crate::request::{Input, MergeStep, Reply};
+use crate::request::{CustomerInput, MergeStep, Reply};
 use crate::shard::queries::read::{self, ReadError};
-use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Signal;
@@ -19,7 +19,7 @@ use sojourn_proto::stored::{self, link_step};
 use sojourn_proto::v1;
 use std::sync::Arc;
 
-fn refusal() -> Reply {
+fn erased_customer_error() -> Reply {
     const GRPC_FAILED_PRECONDITION: i32 = 9;
     Reply::Error(v1::ItemError {
         code: GRPC_FAILED_PRECONDITION,
@@ -31,13 +31,16 @@ fn refusal() -> Reply {
 }
 
 /// Removes everything but the opt-out and the identifiers from a signal.
-fn reduce_to_opt_out(input: &mut Arc<Input>) {
-    if let Input::Signal { signal, sent, .. } = Arc::make_mut(input) {
+fn reduce_to_opt_out(input: &mut Arc<CustomerInput>) {
+    if let CustomerInput::Signal { signal, sent, .. } = Arc::make_mut(input) {
         consent::UNSUBSCRIBED_SIGNAL.clone_into(&mut signal.kind);
         signal.data.clear();
         signal.attributes.clear();
-        **sent =
-            v1::Signal { history: sent.history, exact_time: sent.exact_time, ..signal_to(signal) };
+        **sent = v1::Signal {
+            history: sent.history,
+            exact_time: sent.exact_time,
+            ..signal_to_proto(signal)
+        };
     }
 }
 
@@ -52,8 +55,10 @@ impl Erasure {
         state: &PendingState,
         request: &stored::EraseRecord,
     ) -> Result<Erasure, Answer> {
-        let record = state.known.as_ref();
-        if record.is_some_and(|r| r.linking.owes()) || state.context.merges.is_paused() {
+        let record = state.record.as_ref();
+        if record.is_some_and(|r| r.linking.has_unfinished_steps())
+            || state.context.merges.is_paused()
+        {
             return Err(Answer::Busy);
         }
 
@@ -67,11 +72,11 @@ impl Erasure {
 
     /// Drafts the decision. It must contain none of the customer's data, so this also drops the
     /// packed record.
-    pub(super) fn into_draft(self, state: &mut PendingState) -> Draft {
-        state.returning = None;
+    pub(super) fn into_draft(self, state: &mut PendingState) -> DecisionDraft {
+        state.reloaded_bytes = None;
 
         let step = stored::LinkStep { command_id: String::new(), step: Some(self.step) };
-        let key = RecordId::of(&state.me.workspace, &state.me.key).key();
+        let key = RecordId::from_key(&state.customer_key.workspace, &state.customer_key.key).key();
         state.draft(stored::cause::Cause::Link(step), Customer::new(key).into())
     }
 }
@@ -80,7 +85,7 @@ impl Erasure {
 /// retention period.
 fn is_inactive(state: &PendingState, before: Time) -> bool {
     state
-        .living()
+        .unerased_record()
         .and_then(|record| inactivity::inactive_since(record, &state.context.view()))
         .is_some_and(|since| since < before)
 }
@@ -96,16 +101,16 @@ impl<'a> ErasureGuard<'a> {
     }
 
     /// Whether an input needs the checks of [`Self::screen`].
-    pub(super) fn applies_to(&self, input: &Input) -> bool {
-        let workspace = &self.state.me.workspace;
-        let key = &self.state.me.key;
-        match (&self.state.known, input) {
+    pub(super) fn applies_to(&self, input: &CustomerInput) -> bool {
+        let workspace = &self.state.customer_key.workspace;
+        let key = &self.state.customer_key.key;
+        match (&self.state.record, input) {
             (Some(known), _) => known.erased_at.is_some(),
             // Email and SMS providers identify a customer by address. The erased customer may have
             // had another key, so the absence of a tombstone here proves nothing.
-            (None, Input::Signal { signal, .. }) => {
-                ADDRESSES.contains(&key.name.as_str())
-                    && self.is_aftermath(signal)
+            (None, CustomerInput::Signal { signal, .. }) => {
+                ADDRESS_NAMES.contains(&key.name.as_str())
+                    && self.is_reaction_to_message(signal)
                     && self.state.context.remote.is_erased_address(workspace, &key.value)
             }
             (None, _) => false,
@@ -114,13 +119,16 @@ impl<'a> ErasureGuard<'a> {
 
     /// The reply to an input that must not reach a record after its erasure. An opt-out may instead
     /// be stripped of its other data and let through.
-    pub(super) async fn screen(&self, input: &mut Arc<Input>) -> Result<Option<Reply>, ReadError> {
+    pub(super) async fn screen(
+        &self,
+        input: &mut Arc<CustomerInput>,
+    ) -> Result<Option<Reply>, ReadError> {
         let (signal, sent, routing) = match &**input {
-            Input::Signal { signal, sent, routing, .. } => (signal, sent, routing),
-            Input::Evict if self.state.is_vacant => {
+            CustomerInput::Signal { signal, sent, routing, .. } => (signal, sent, routing),
+            CustomerInput::Evict if self.state.is_vacant => {
                 return Ok(Some(Reply::Receipt(Default::default())));
             }
-            Input::Link(step)
+            CustomerInput::Link(step)
                 if self.state.is_vacant && matches!(**step, MergeStep::Conflicts(_)) =>
             {
                 return Ok(Some(Reply::Link(Answer::Yes)));
@@ -130,23 +138,26 @@ impl<'a> ErasureGuard<'a> {
 
         let now = self.state.now();
         let opts_out = consent::opts_out(signal);
-        let time = CorrectedTime::of(sent, now).map(|c| c.time).or(signal.time);
+        let time = CorrectedTime::for_wrong_unit(sent, now).map(|c| c.time).or(signal.time);
         let is_late = self.was_erased_since(signal, sent) || self.predates_erasure(sent, time)?;
         if is_late && !opts_out {
-            return Ok(Some(refusal()));
+            return Ok(Some(erased_customer_error()));
         }
 
         // Let a lookup for a duplicate's receipt through. The signal itself goes on to a
         // higher-priority identifier, which may belong to a live customer.
         let passes_on = routing.as_ref().is_some_and(|routing| routing.receipt_only);
-        if passes_on || !(is_late || (self.state.living().is_none() && self.is_aftermath(signal))) {
+        if passes_on
+            || !(is_late
+                || (self.state.unerased_record().is_none() && self.is_reaction_to_message(signal)))
+        {
             return Ok(None);
         }
 
         if opts_out {
             let remote = &self.state.context.remote;
             let at = time.unwrap_or(now);
-            let suppressed = remote.opt_out_erased(&self.state.me, signal, at).await;
+            let suppressed = remote.opt_out_erased(&self.state.customer_key, signal, at).await;
             match suppressed {
                 Ok(true) => {}
                 // There is no address to put on the suppression list, so store the opt-out in the
@@ -165,17 +176,21 @@ impl<'a> ErasureGuard<'a> {
             }
         }
 
-        let receipt =
-            self.state.unrecorded(sent, Moment::now(now), vec![late::NOT_RECORDED.to_owned()]);
+        let receipt = self.state.unrecorded_receipt(
+            sent,
+            Moment::now(now),
+            vec![late::NOT_RECORDED.to_owned()],
+        );
         Ok(Some(Reply::Receipt(receipt)))
     }
 
     /// Whether a signal is only a reaction to earlier messages, such as a delivery report or an
     /// opt-out. Such a signal does not mean that an erased person has come back.
-    fn is_aftermath(&self, signal: &Signal) -> bool {
+    fn is_reaction_to_message(&self, signal: &Signal) -> bool {
         let is_awaited = || {
             let view = self.state.context.view();
-            view.workspace(&self.state.me.workspace).is_some_and(|space| space.names(&signal.kind))
+            view.workspace(&self.state.customer_key.workspace)
+                .is_some_and(|space| space.mentions_signal_type(&signal.kind))
         };
         late::is_delivery_report(&signal.kind) || (late::only_opts_out(signal) && !is_awaited())
     }
@@ -183,7 +198,7 @@ impl<'a> ErasureGuard<'a> {
     /// Whether this record was erased at or after the signal's `unless_erased_since`. Only the
     /// record of the signal's first identifier counts, not one that it was merged into.
     fn was_erased_since(&self, signal: &Signal, sent: &v1::Signal) -> bool {
-        let Some(known) = &self.state.known else { return false };
+        let Some(known) = &self.state.record else { return false };
         let Some(since) = sent.unless_erased_since else { return false };
 
         // Use the time of removal, because `erased_at` is only the time of the request, and the
@@ -192,13 +207,14 @@ impl<'a> ErasureGuard<'a> {
             Time(0) => known.erased_at.max(self.state.is_vacant.then_some(known.last_at)),
             cutoff => Some(cutoff),
         };
-        signal.identifiers.first() == Some(&self.state.me.key) && removed_at >= Some(Time(since))
+        signal.identifiers.first() == Some(&self.state.customer_key.key)
+            && removed_at >= Some(Time(since))
     }
 
     /// Whether a signal occurred before the erasure or, within the deduplication window, duplicates
     /// a signal from before it.
     fn predates_erasure(&self, sent: &v1::Signal, time: Option<Time>) -> Result<bool, ReadError> {
-        let Some(known) = &self.state.known else { return Ok(false) };
+        let Some(known) = &self.state.record else { return Ok(false) };
         let Some(erased_at) = known.erased_at else { return Ok(false) };
 
         // If the customer was erased for inactivity, refuse only signals up to the retention
@@ -215,7 +231,7 @@ impl<'a> ErasureGuard<'a> {
         if self.state.now().since(erased_at) > self.state.context.dedup_window {
             return Ok(false);
         }
-        let hash = id_hash(self.state.me.hash, &sent.source, &sent.id);
+        let hash = id_hash(self.state.customer_key.hash, &sent.source, &sent.id);
         let found = read::receipt(&*self.state.context, hash)?;
         Ok(found.is_some_and(|(index, _)| index < known.first_index))
     }

@@ -1,6 +1,6 @@
 //! Evicts an idle record from memory, and [expires](crate::expiry) its history.
 
-use super::draft::Draft;
+use super::draft::DecisionDraft;
 use super::state::PendingState;
 use crate::expiry;
 use crate::request::Reply;
@@ -27,8 +27,8 @@ impl Eviction {
     /// history of an evicted one. Returns `None` if neither is due.
     pub(super) fn plan_if_idle(state: &PendingState) -> Option<Eviction> {
         let long_ago = Time(state.now().0.saturating_sub(state.context.dedup_window.0));
-        let record = state.known.as_ref()?;
-        match &state.returning {
+        let record = state.record.as_ref()?;
+        match &state.reloaded_bytes {
             Some(packed) => {
                 retention::remainder(&state.context, packed).map(Eviction::WholeHistory)
             }
@@ -42,20 +42,23 @@ impl Eviction {
         state: &PendingState,
         released: Vec<ExecutionId>,
     ) -> Result<Option<Eviction>, Reply> {
-        state.await_decision(state.last()).await;
-        let bucket = state.committed().map_err(Reply::internal)?;
-        let cutoff = expiry::cutoff(&state.context, &state.me.workspace);
+        state.await_decision(state.last_decision()).await;
+        let bucket = state.committed_bucket().map_err(Reply::internal)?;
+        let cutoff = expiry::cutoff(&state.context, &state.customer_key.workspace);
 
         // History is stored by hash, so it does not expire for customers whose hashes collide.
         let [record] = bucket.as_slice() else { return Ok(None) };
         let Some((_, cutoff)) = cutoff else { return Ok(None) };
-        if record.last != state.last() || record.is_tombstone() || record.linking.is_frozen() {
+        if record.last != state.last_decision()
+            || record.is_tombstone()
+            || record.linking.is_frozen()
+        {
             return Ok(None);
         }
 
         let record = record.without_trace();
         let plan = state
-            .read(move |shard, hash| expiry::plan(shard, hash, &record, cutoff, &released))
+            .read_blocking(move |shard, hash| expiry::plan(shard, hash, &record, cutoff, &released))
             .await?;
         Ok(plan.map(|plan| Eviction::OldHistory(pack(&vec![plan.record]).into())))
     }
@@ -65,7 +68,11 @@ impl Eviction {
     }
 
     /// Drafts the decision, and leaves the remainder in `state` for the decision to include.
-    pub(super) fn into_draft(self, state: &mut PendingState, record: CustomerState) -> Draft {
+    pub(super) fn into_draft(
+        self,
+        state: &mut PendingState,
+        record: CustomerState,
+    ) -> DecisionDraft {
         let active_at = || {
             if state.context.has(Feature::CustomerRetention) { record.last_activity().0 } else { 0 }
         };
@@ -73,11 +80,11 @@ impl Eviction {
         let cause = match self {
             Eviction::IdleRecord => LeaveCause { active_at: active_at(), ..LeaveCause::default() },
             Eviction::WholeHistory(remainder) => {
-                state.returning = Some(remainder);
+                state.reloaded_bytes = Some(remainder);
                 LeaveCause { expires: true, active_at: active_at(), ..LeaveCause::default() }
             }
             Eviction::OldHistory(remainder) => {
-                let stays = state.returning.replace(remainder).is_none();
+                let stays = state.reloaded_bytes.replace(remainder).is_none();
                 LeaveCause { by_age: true, stays, ..LeaveCause::default() }
             }
         };

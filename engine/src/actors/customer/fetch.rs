@@ -5,7 +5,7 @@ use super::state::PendingState;
 use crate::catalog::View;
 use crate::request::Reply;
 use crate::shard::queries::read;
-use sojourn_journey::customers::turn::{Fetched, Input, Need, Reservation};
+use sojourn_journey::customers::turn::{FetchedData, Need, Reservation, TurnInput};
 use sojourn_journey::limits;
 use sojourn_proto::stored;
 use xxhash_rust::xxh3::xxh3_64;
@@ -13,33 +13,37 @@ use xxhash_rust::xxh3::xxh3_64;
 pub(super) async fn fetch(
     state: &mut PendingState,
     need: Need,
-    input: Input<'_>,
+    input: TurnInput<'_>,
     view: &View,
-    fetched: &mut Fetched,
+    fetched: &mut FetchedData,
 ) -> Result<(), Reply> {
-    let workspace = view.workspace_or_empty(&state.me.workspace);
+    let workspace = view.workspace_or_empty(&state.customer_key.workspace);
     if !matches!(need, Need::Place(_)) {
-        state.await_decision(state.last()).await;
+        state.await_decision(state.last_decision()).await;
     }
 
     match need {
         Need::Fill => {
             let can_wait = !input.accepts_partial_history();
-            fetched.fill = Some(state.past().fill(&workspace.audiences, can_wait).await?);
+            fetched.fill = Some(
+                state.past_reader().read_audience_measures(&workspace.audiences, can_wait).await?,
+            );
         }
         Need::Activity => {
-            let activity = state.past().summary(&workspace.watchers).await?;
-            state.recalled = Some((view.position, activity));
+            let activity = state.past_reader().read_activity(&workspace.watchers).await?;
+            state.cached_activity = Some((view.position, activity));
         }
-        Need::Times(times) => fetched.times = Some(state.past().times(times).await?),
+        Need::Times(times) => {
+            fetched.times = Some(state.past_reader().read_active_times(times).await?)
+        }
         Need::Place(wanted) => {
-            let is_granted = reserve(state, &wanted).await?;
+            let is_granted = reserve_entry(state, &wanted).await?;
             fetched.places.push((*wanted, is_granted));
         }
         Need::Ended(key) => {
-            let record = state.record();
-            let found = state.read(move |shard, hash| {
-                let wanted = read::Wanted {
+            let record = state.record_or_blank();
+            let found = state.read_blocking(move |shard, hash| {
+                let wanted = read::ExecutionSelector {
                     journey: &key.journey,
                     instance: key.instance.as_deref(),
                     run: key.run,
@@ -55,17 +59,17 @@ pub(super) async fn fetch(
 /// Reserves a place under an entry cap, and returns whether one was free. If the catalog does
 /// not respond, the input is rejected for a retry: admitting the customer could exceed the cap,
 /// and a refusal could not be undone.
-async fn reserve(state: &PendingState, wanted: &Reservation) -> Result<bool, Reply> {
+async fn reserve_entry(state: &PendingState, wanted: &Reservation) -> Result<bool, Reply> {
     let journey = &wanted.journey;
     let total = wanted.total.as_ref();
     let reservation = stored::EntryReservation {
-        workspace: state.me.workspace.to_string(),
+        workspace: state.customer_key.workspace.to_string(),
         journey: journey.clone(),
         counter: wanted.cap.counter.clone(),
         at_most: wanted.cap.at_most,
         ticket: xxh3_64(wanted.execution.to_string().as_bytes()),
         daily: wanted.day.map(|at| stored::DailyReservation {
-            expires: at.plus(limits::DAILY_PLACES_KEPT).0,
+            expires: at.plus(limits::DAILY_RESERVATION_RETENTION).0,
             total_counter: total.map(|cap| cap.counter.clone()).unwrap_or_default(),
             total: total.map_or(0, |cap| cap.at_most),
         }),

@@ -7,20 +7,23 @@
 
 use super::draft::Response;
 use super::{AwakeCustomer, Fault};
-use crate::request::{Input, Reply, Request};
+use crate::request::{CustomerInput, Reply, Request};
 use sojourn_journey::customers::turn::{self, Replay};
 use std::sync::Arc;
 
 /// How many timers a customer fires before it waits for them to be applied.
-const TIMERS_IN_FLIGHT: usize = 64;
+const MAX_TIMERS_IN_FLIGHT: usize = 64;
 
 impl AwakeCustomer {
     /// Handles a customer's last imported signal, and answers once their remaining overdue timers
     /// are applied too.
-    pub(super) async fn last_of_history(&mut self, mut request: Request) -> Result<(), Fault> {
-        let (signal, receipt) = self.own_request(request.input.clone());
-        let (end, finished) = self.own_request(request.input.clone());
-        request.decided = true;
+    pub(super) async fn handle_last_imported_signal(
+        &mut self,
+        mut request: Request,
+    ) -> Result<(), Fault> {
+        let (signal, receipt) = self.internal_request(request.input.clone());
+        let (end, finished) = self.internal_request(request.input.clone());
+        request.may_be_proposed = true;
 
         // Wait in a separate task. An ignored decision is requeued as a new request, which cannot
         // start until this turn ends.
@@ -39,7 +42,7 @@ impl AwakeCustomer {
         // If the signal was rejected, leave the timers alone: it may be resent, and must come
         // first.
         if self.decide_request(signal).await? {
-            let response = self.take_turn(&end.input, turn::Input::EndHistory).await;
+            let response = self.take_turn(&end.input, turn::TurnInput::EndHistory).await;
             self.respond(end, response)?;
         }
         Ok(())
@@ -48,22 +51,23 @@ impl AwakeCustomer {
     /// Fires the overdue timers and releases the queued inputs, proposing one decision for each.
     pub(super) async fn replay(&mut self, mut replay: Replay) -> Result<(), Reply> {
         for taken in 1.. {
-            let Some(overdue) = replay.next(self.state.unsettled(), self.state.now()) else {
+            let Some(overdue) = replay.next(self.state.unsettled_executions(), self.state.now())
+            else {
                 break;
             };
 
             let execution = overdue.execution.clone();
             let sent = Arc::new(match &overdue.timer {
-                Some(timer) => Input::Timer {
+                Some(timer) => CustomerInput::Timer {
                     execution,
                     visit: timer.visit,
                     place: timer.place.clone(),
                     round: timer.round,
                 },
-                None => Input::Release { execution },
+                None => CustomerInput::Release { execution },
             });
-            match self.turn(&sent, overdue.input(), overdue.moment).await {
-                Ok(Response::Decision(draft)) => self.propose_own(sent, draft)?,
+            match self.run_turn_at(&sent, overdue.input(), overdue.moment).await {
+                Ok(Response::Decision(draft)) => self.propose_internal(sent, draft)?,
                 Err(error @ (Reply::Internal(_) | Reply::NotOwner | Reply::Overloaded { .. })) => {
                     return Err(error);
                 }
@@ -71,8 +75,8 @@ impl AwakeCustomer {
                 Ok(Response::Reply(_)) | Err(_) => {}
             }
 
-            if taken % TIMERS_IN_FLIGHT == 0 {
-                self.state.await_decision(self.state.last()).await;
+            if taken % MAX_TIMERS_IN_FLIGHT == 0 {
+                self.state.await_decision(self.state.last_decision()).await;
             }
         }
         Ok(())

@@ -4,24 +4,25 @@
 
 mod unlink;
 
-use super::draft::{Draft, Response};
-use super::past::unread;
+use super::draft::{DecisionDraft, Response};
+use super::past::read_error_reply;
 use super::state::PendingState;
 use crate::convert::linking::{
-    cause_from, conflicts_from, link_to, merge_from, packed_from, packed_to,
+    cause_from_proto, conflicts_from_proto, link_to_proto, merge_from_proto, pack_for_merge,
+    unpack_merged,
 };
-use crate::convert::value::identifier_from;
-use crate::convert::{Unreadable, need};
+use crate::convert::value::identifier_from_proto;
+use crate::convert::{Unreadable, require_field};
 use crate::erasure::mentions::Mentions;
 use crate::linking::Answer;
 use crate::linking::record::{self, RecordState};
-use crate::past::Reading;
+use crate::past::PastSignalScan;
 use crate::request::{MergeStep, Reply};
 use crate::shard::replica::customer::CustomerState;
 use crate::{batch, limits};
 use prost::Message;
-use sojourn_journey::customers::adoption::{self, Merge, Position};
-use sojourn_journey::customers::audience::Cause;
+use sojourn_journey::customers::adoption::{self, MergeParameters, RunPosition};
+use sojourn_journey::customers::audience::ChangeCause;
 use sojourn_journey::customers::broadcast;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
@@ -52,15 +53,15 @@ impl<'a> Linker<'a> {
     pub(super) async fn decide_step(mut self, step: &MergeStep) -> Result<Response, Reply> {
         let response = match step {
             MergeStep::Read(_) => {
-                let here = || Answer::Customer(self.state.resolved());
-                self.state.elsewhere().unwrap_or_else(here).into()
+                let here = || Answer::Customer(self.state.routing_snapshot());
+                self.state.answer_if_frozen_or_merged().unwrap_or_else(here).into()
             }
             MergeStep::Freeze(freeze) => self.freeze(freeze).map_err(Reply::internal)?,
             MergeStep::Offer(offer) => Box::pin(self.consider_offer(offer.clone())).await?,
-            MergeStep::Finish(finish) => self.finish(finish).map_err(Reply::internal)?,
+            MergeStep::Finish(finish) => self.finish_merge(finish).map_err(Reply::internal)?,
             MergeStep::Unlink(unlink) => Box::pin(self.unlink(unlink)).await?,
             MergeStep::Detach(detach) => Box::pin(self.detach(detach)).await?,
-            MergeStep::Detached(merge) => self.detached(merge).map_err(Reply::internal)?,
+            MergeStep::Detached(merge) => self.confirm_detach(merge).map_err(Reply::internal)?,
             MergeStep::Conflicts(found) => self.record_conflicts(found).map_err(Reply::internal)?,
         };
         Ok(self.finalize(response))
@@ -71,13 +72,16 @@ impl<'a> Linker<'a> {
         self,
         request: &stored::ForgetConflicts,
     ) -> Result<Response, Reply> {
-        if let Some(answer) = self.state.elsewhere() {
+        if let Some(answer) = self.state.answer_if_frozen_or_merged() {
             return Ok(answer.into());
         }
 
         let mentions = Mentions::from(request);
         let conflicts = &self.record.customer.links.conflicts;
-        if !conflicts.iter().any(|conflict| mentions.concerns(&self.state.me.workspace, conflict)) {
+        if !conflicts
+            .iter()
+            .any(|conflict| mentions.concerns(&self.state.customer_key.workspace, conflict))
+        {
             return Ok(Answer::Yes.into());
         }
 
@@ -92,7 +96,7 @@ impl<'a> Linker<'a> {
             Response::Decision(_) if self.state.context.merges.is_paused() => {
                 return Answer::Busy.into();
             }
-            Response::Decision(draft) => self.after_link_step(draft),
+            Response::Decision(draft) => self.reevaluate_audiences(draft),
             Response::Reply(_) => {}
         }
         response
@@ -109,18 +113,21 @@ impl<'a> Linker<'a> {
     }
 
     fn freeze(&self, freeze: &stored::Freeze) -> Result<Response, Unreadable> {
-        let (into, _) = merge_from(freeze.into.clone())?;
+        let (into, _) = merge_from_proto(freeze.into.clone())?;
         let is_current = self.record.linking.revision == freeze.revision;
-        if !is_current || self.state.elsewhere().is_some() || into == self.state.me.key {
+        if !is_current
+            || self.state.answer_if_frozen_or_merged().is_some()
+            || into == self.state.customer_key.key
+        {
             return Ok(Answer::No.into());
         }
         if freeze.claim {
             // A claim (the shortcut for linking a new identifier) requires that no record exists.
             // Evicted records and tombstones count too.
-            if self.state.known.is_some() || !self.state.context.has(Feature::Claims) {
+            if self.state.record.is_some() || !self.state.context.has(Feature::Claims) {
                 return Ok(Answer::No.into());
             }
-        } else if let Some(reason) = unmergeable(&self.record) {
+        } else if let Some(reason) = merge_refusal_reason(&self.record) {
             return Ok(Answer::Refused(reason).into());
         }
 
@@ -133,9 +140,9 @@ impl<'a> Linker<'a> {
     }
 
     fn adopt(&self, offer: &stored::Offer) -> Result<Response, Unreadable> {
-        let merge = merge_from(offer.merge.clone())?;
-        let freeze = need(offer.freeze.as_ref(), "the terms of an offer")?;
-        let (_, expected) = merge_from(freeze.into.clone())?;
+        let merge = merge_from_proto(offer.merge.clone())?;
+        let freeze = require_field(offer.freeze.as_ref(), "the terms of an offer")?;
+        let (_, expected) = merge_from_proto(freeze.into.clone())?;
 
         if self.record.linking.adopted.contains(&merge) {
             return Ok(Answer::Yes.into());
@@ -153,11 +160,11 @@ impl<'a> Linker<'a> {
         let theirs = if freeze.claim && offer.packed.is_empty() {
             CustomerState::new(String::new(), Customer::new(merge.0.clone()), 0)
         } else {
-            packed_from(&offer.packed)?
+            unpack_merged(&offer.packed)?
         };
 
         let view = self.state.context.view();
-        let audiences = view.workspace(&self.state.me.workspace).map(|w| &w.audiences);
+        let audiences = view.workspace(&self.state.customer_key.workspace).map(|w| &w.audiences);
         // Have the offer retried if either shard's catalog has changed since its record's audiences
         // were updated.
         if theirs.customer.audiences.record().position > view.position
@@ -171,7 +178,7 @@ impl<'a> Linker<'a> {
             && self.record.linking.state == RecordState::Customer
             && exceeds_limits(&self.record.customer, &theirs.customer).is_none();
         if fits {
-            self.state.session.not_before(theirs.last_at);
+            self.state.session.advance_clock_to(theirs.last_at);
             let merged = || self.merge(&theirs, merge, freeze, offer);
             // If merging fails or panics, decline the offer, so that the other record is unfrozen.
             match catch_unwind(AssertUnwindSafe(merged)) {
@@ -194,26 +201,26 @@ impl<'a> Linker<'a> {
         // Read no history for an offer that will be refused. Two records offered to each other
         // would otherwise deadlock, each waiting for the other's signals.
         if into.is_none_or(|into| into.revision != self.record.linking.revision)
-            || self.state.elsewhere().is_some()
+            || self.state.answer_if_frozen_or_merged().is_some()
         {
             return Ok(());
         }
 
         let context = &*self.state.context;
         let view = self.state.context.view();
-        let workspace = view.workspace_or_empty(&self.state.me.workspace);
+        let workspace = view.workspace_or_empty(&self.state.customer_key.workspace);
         let watchers = &workspace.watchers;
         let audiences = &workspace.audiences;
 
         if !watchers.is_current(&self.record.customer.activity) {
-            let found = self.state.past().summary(watchers).await?;
+            let found = self.state.past_reader().read_activity(watchers).await?;
             Arc::make_mut(&mut self.record.customer).activity.merge(&found);
         }
 
         if offer.packed.is_empty() || !context.has(Feature::WholeHistory) {
             return Ok(());
         }
-        let mut theirs = packed_from(&offer.packed).map_err(Reply::internal)?;
+        let mut theirs = unpack_merged(&offer.packed).map_err(Reply::internal)?;
         let before = theirs.customer.clone();
         if before.activity.signals.is_empty() || before.audiences.record().position > view.position
         {
@@ -221,22 +228,28 @@ impl<'a> Linker<'a> {
         }
 
         if !watchers.is_current(&before.activity) {
-            let mut reading = Reading::for_activity(context, watchers, &before);
+            let mut reading = PastSignalScan::for_activity(context, watchers, &before);
             reading.include(before.key.clone());
-            reading.read_others(context, &self.state.me.workspace).await.map_err(unread)?;
+            reading
+                .read_others(context, &self.state.customer_key.workspace)
+                .await
+                .map_err(read_error_reply)?;
             Arc::make_mut(&mut theirs.customer).activity.merge(&reading.collector.activity);
         }
 
         if !audiences.is_empty() && !audiences.is_current(&before) {
-            let mut reading = Reading::for_audiences(context, audiences, &theirs);
+            let mut reading = PastSignalScan::for_audiences(context, audiences, &theirs);
             reading.include(before.key.clone());
-            reading.read_others(context, &self.state.me.workspace).await.map_err(unread)?;
+            reading
+                .read_others(context, &self.state.customer_key.workspace)
+                .await
+                .map_err(read_error_reply)?;
             let fill = reading.into_fill(context, &theirs);
             audiences.catch_up(Arc::make_mut(&mut theirs.customer), fill, self.state.now());
         }
 
         if !Arc::ptr_eq(&before, &theirs.customer) {
-            offer.packed = packed_to(theirs.customer, theirs.executions, theirs.last_at);
+            offer.packed = pack_for_merge(theirs.customer, theirs.executions, theirs.last_at);
         }
         Ok(())
     }
@@ -251,34 +264,34 @@ impl<'a> Linker<'a> {
         offer: &stored::Offer,
     ) -> Result<Option<Response>, Unreadable> {
         let view = self.state.context.view();
-        let catalog = view.workspace_or_empty(&self.state.me.workspace);
+        let catalog = view.workspace_or_empty(&self.state.customer_key.workspace);
         let at = self.state.now();
 
         let link = Link {
             identifier,
-            into: self.state.me.key.clone(),
+            into: self.state.customer_key.key.clone(),
             revision,
             at,
-            cause: cause_from(freeze.cause.clone()),
+            cause: cause_from_proto(freeze.cause.clone()),
         };
-        let stored_link = link_to(&link);
+        let stored_link = link_to_proto(&link);
 
         let both = self.record.executions.iter().chain(&theirs.executions);
         // Treat a broadcast email that is being handed to the relay as already sent.
         let is_being_sent = |execution: &Execution| {
-            let id = execution.id(&self.state.me.workspace).to_string();
-            broadcast::of_journey(&execution.journey).is_some()
+            let id = execution.id(&self.state.customer_key.workspace).to_string();
+            broadcast::broadcast_of_journey(&execution.journey).is_some()
                 && offer.in_flight.iter().any(|a| a.execution == id)
         };
-        let positions: Vec<Position> = both
+        let positions: Vec<RunPosition> = both
             .clone()
             .filter(|e| !is_being_sent(e))
-            .map(|e| Position::of(&self.state.me.workspace, e))
+            .map(|e| RunPosition::of(&self.state.customer_key.workspace, e))
             .collect();
 
-        let target = freeze.target.clone().map(identifier_from);
-        let merge = Merge {
-            workspace: &self.state.me.workspace,
+        let target = freeze.target.clone().map(identifier_from_proto);
+        let merge = MergeParameters {
+            workspace: &self.state.customer_key.workspace,
             link,
             level: self.state.context.level(),
             history: freeze.history.map(|time| Time(time).min(at)),
@@ -287,8 +300,13 @@ impl<'a> Linker<'a> {
         };
 
         let mut customer = (*self.record.customer).clone();
-        let mut adopted =
-            adoption::adopt(catalog, &mut customer, &theirs.customer, &theirs.executions, &merge);
+        let mut adopted = adoption::merge_customer_runs(
+            catalog,
+            &mut customer,
+            &theirs.customer,
+            &theirs.executions,
+            &merge,
+        );
         backdate_merged_consent(&mut customer, &self.state.context.env.clock);
         let is_quiet = merge.is_quiet(freeze.occurred.map(Time));
         catalog.audiences.merge(&mut customer, &theirs.customer, is_quiet, at);
@@ -304,30 +322,43 @@ impl<'a> Linker<'a> {
 
         let held: Vec<_> = both
             .filter(|e| e.status == Status::Held)
-            .map(|e| e.id(&self.state.me.workspace))
+            .map(|e| e.id(&self.state.customer_key.workspace))
             .collect();
         for ending in adopted.superseded.iter().filter(|s| held.contains(&s.ends)) {
             if let Some(survivor) = ending.continues.filter(|id| !held.contains(id)) {
-                batch::mark::pass_on(&mut customer, ending.ends, survivor);
+                batch::mark::copy_marks(&mut customer, ending.ends, survivor);
             }
         }
-        delay_in_flight_actions(&self.state.me.workspace, &mut adopted.executions, offer, at);
+        delay_in_flight_actions(
+            &self.state.customer_key.workspace,
+            &mut adopted.executions,
+            offer,
+            at,
+        );
 
         let step = stored::Adopt {
             link: Some(stored_link),
-            packed: packed_to(Arc::new(customer), std::mem::take(&mut adopted.executions), at),
+            packed: pack_for_merge(Arc::new(customer), std::mem::take(&mut adopted.executions), at),
             left_out: std::mem::take(&mut adopted.left_out),
             sent: offer.sent.clone(),
             in_flight: offer.in_flight.clone(),
         };
-        let mut bytes = step.encoded_len() + self.state.returning.as_ref().map_or(0, |r| r.len());
+        let mut bytes =
+            step.encoded_len() + self.state.reloaded_bytes.as_ref().map_or(0, |r| r.len());
         let mut response = self.draft_step(link_step::Step::Adopt(step), "")?;
 
-        if let Response::Decision(Draft { changes, record: Some(after), .. }) = &mut response {
+        if let Response::Decision(DecisionDraft { changes, record: Some(after), .. }) =
+            &mut response
+        {
             changes.moment = merge.moment();
-            let executions: Vec<_> = after.decidable().cloned().collect();
-            let changed =
-                adoption::settle(catalog, &after.customer, &executions, &adopted, changes.moment);
+            let executions: Vec<_> = after.unquarantined_executions().cloned().collect();
+            let changed = adoption::settle_merge(
+                catalog,
+                &after.customer,
+                &executions,
+                &adopted,
+                changes.moment,
+            );
             for (execution, events) in changed {
                 let stored = events.iter().map(crate::convert::event::event_to_stored);
                 bytes += stored.map(|event| event.encoded_len()).sum::<usize>();
@@ -336,10 +367,10 @@ impl<'a> Linker<'a> {
         }
 
         // Leave an eighth of the limit for the decision's framing.
-        Ok((bytes <= limits::DECISION_BYTES / 8 * 7).then_some(response))
+        Ok((bytes <= limits::MAX_DECISION_BYTES / 8 * 7).then_some(response))
     }
 
-    fn finish(&self, finish: &stored::Finish) -> Result<Response, Unreadable> {
+    fn finish_merge(&self, finish: &stored::Finish) -> Result<Response, Unreadable> {
         let command_id = match &self.record.linking.state {
             RecordState::Frozen(freeze) if self.record.linking.revision == finish.revision => {
                 Some(&freeze.command_id).filter(|_| finish.adopted).cloned().unwrap_or_default()
@@ -351,13 +382,13 @@ impl<'a> Linker<'a> {
     }
 
     fn record_conflicts(&self, found: &stored::LinkConflicts) -> Result<Response, Unreadable> {
-        if let Some(answer) = self.state.elsewhere() {
+        if let Some(answer) = self.state.answer_if_frozen_or_merged() {
             return Ok(answer.into());
         }
 
-        let found = conflicts_from(found.conflicts.clone())?;
+        let found = conflicts_from_proto(found.conflicts.clone())?;
         let mut response = self.draft_step(link_step::Step::Conflicts(true), "")?;
-        if let Response::Decision(Draft { changes, .. }) = &mut response {
+        if let Response::Decision(DecisionDraft { changes, .. }) = &mut response {
             changes.add_conflicts(&found);
             if changes.change.conflicts.is_empty() {
                 return Ok(Answer::Yes.into());
@@ -368,14 +399,14 @@ impl<'a> Linker<'a> {
 
     /// Re-evaluates the audiences of a record that a merge or unlink step has created or changed.
     /// The `Adopt` step is not handled here, because it merges the memberships itself.
-    fn after_link_step(&self, draft: &mut Draft) {
+    fn reevaluate_audiences(&self, draft: &mut DecisionDraft) {
         let stored::cause::Cause::Link(stored::LinkStep { step: Some(step), .. }) = &draft.cause
         else {
             return;
         };
 
         let view = self.state.context.view();
-        let audiences = &view.workspace_or_empty(&self.state.me.workspace).audiences;
+        let audiences = &view.workspace_or_empty(&self.state.customer_key.workspace).audiences;
         let after = draft.record.as_ref().filter(|_| !audiences.is_empty());
         let Some(after) = after.filter(|after| after.linking.state == RecordState::Customer) else {
             return;
@@ -390,13 +421,13 @@ impl<'a> Linker<'a> {
             && after.customer.links.linked.is_empty();
         let customer = Arc::make_mut(&mut draft.changes.customer);
         if is_blank {
-            audiences.begin(customer);
+            audiences.initialize_record(customer);
         } else if !matches!(step, link_step::Step::Unlink(_) | link_step::Step::Detach(_))
             || !audiences.is_current(customer)
         {
             return;
         }
-        audiences.reevaluate(customer, Cause::Merge, draft.changes.moment.at);
+        audiences.reevaluate(customer, ChangeCause::Merge, draft.changes.moment.at);
     }
 
     /// Drafts the decision for a step that causes no events.
@@ -412,14 +443,14 @@ impl<'a> Linker<'a> {
 }
 
 /// Why this record cannot be merged into another, if it cannot.
-fn unmergeable(record: &CustomerState) -> Option<String> {
+fn merge_refusal_reason(record: &CustomerState) -> Option<String> {
     let key = &record.customer.key;
     if !record.quarantined.is_empty() {
         return Some(format!("{key} has a quarantined execution"));
     }
 
-    let packed = packed_to(record.customer.clone(), record.executions.clone(), Time(0));
-    let limit = limits::DECISION_BYTES / 2;
+    let packed = pack_for_merge(record.customer.clone(), record.executions.clone(), Time(0));
+    let limit = limits::MAX_DECISION_BYTES / 2;
     (packed.len() > limit).then(|| {
         format!(
             "the state of {key} has {} bytes, and a merge can move at most {limit}",

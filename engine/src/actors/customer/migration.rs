@@ -4,25 +4,25 @@
 use super::part::PartContext;
 use super::state::PendingState;
 use crate::actors::execution::MigrationTarget;
-use crate::convert::value::identifier_to;
-use crate::request::{Input, Reply};
+use crate::convert::value::identifier_to_proto;
+use crate::request::{CustomerInput, Reply};
 use crate::shard::queries::read::ReadError;
 use crate::shard::queries::read_backfill;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::executions::migration::{Backfill, Filled, Migration};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::executions::migration::{Backfill, BackfilledValues, Migration};
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The reply when the migration may succeed later.
-const fn try_again(cause: &'static str) -> Reply {
+const fn retry_reply(cause: &'static str) -> Reply {
     Reply::Overloaded { cause, retry_after: Duration::from_millis(200) }
 }
 
 /// The migration that an input asks for, if any.
-pub(super) fn asked_by(input: &Input) -> Option<&Migration> {
+pub(super) fn requested_migration(input: &CustomerInput) -> Option<&Migration> {
     input.for_turn()?.migration()
 }
 
@@ -31,7 +31,7 @@ pub(super) async fn migration_target(
     state: &PendingState,
     context: PartContext<'_>,
     migration: &Migration,
-    old: &Arc<Compiled>,
+    old: &Arc<CompiledJourney>,
     execution: &Execution,
 ) -> Result<MigrationTarget, Reply> {
     let to = migration.to;
@@ -39,7 +39,7 @@ pub(super) async fn migration_target(
     // The version existed when the command was accepted. If it is missing here, this shard's
     // catalog is only behind, so ask for a retry.
     let version =
-        journey.and_then(|journey| journey.versions.get(&to)).ok_or(try_again("catalog"))?;
+        journey.and_then(|journey| journey.versions.get(&to)).ok_or(retry_reply("catalog"))?;
     let compiled = match &version.compiled {
         Ok(compiled) if !version.deleted => compiled.clone(),
         Ok(_) => return Err(Reply::Refused(format!("version {to} has been deleted"))),
@@ -51,7 +51,7 @@ pub(super) async fn migration_target(
 
     let filled = match Backfill::new(migration, (old, &compiled), execution, context.customer) {
         Some(backfill) => run_backfill(state, backfill, context.customer, execution).await?,
-        None => Filled::default(),
+        None => BackfilledValues::default(),
     };
     Ok(MigrationTarget { compiled, filled })
 }
@@ -61,13 +61,13 @@ async fn run_backfill(
     mut backfill: Backfill,
     customer: &Customer,
     execution: &Execution,
-) -> Result<Filled, Reply> {
+) -> Result<BackfilledValues, Reply> {
     fill_from_merged(state, &mut backfill, customer, execution).await?;
 
-    state.await_decision(state.last()).await;
-    let record = state.record();
-    let id = execution.id(&state.me.workspace);
-    let read = state.read(move |shard, hash| {
+    state.await_decision(state.last_decision()).await;
+    let record = state.record_or_blank();
+    let id = execution.id(&state.customer_key.workspace);
+    let read = state.read_blocking(move |shard, hash| {
         let read = read_backfill::from_history(shard, (hash, &record), id, &mut backfill);
         Ok(read.map(|_| backfill))
     });
@@ -92,26 +92,26 @@ async fn fill_from_merged(
     let Some(records) = state.context.remote.records() else { return Ok(()) };
 
     let mut keys = vec![origin.key.clone()];
-    for key in customer.owned().chain(&customer.links.separated) {
+    for key in customer.owned_identifiers().chain(&customer.links.separated) {
         if !keys.contains(key) {
             keys.push(key.clone());
         }
     }
-    keys.retain(|key| *key != state.me.key);
+    keys.retain(|key| *key != state.customer_key.key);
 
     for key in keys {
         let mut request = v1::TimelineRequest {
             execution: Some(v1::ExecutionRef {
-                workspace: state.me.workspace.to_string(),
-                id: execution.id(&state.me.workspace).to_string(),
+                workspace: state.customer_key.workspace.to_string(),
+                id: execution.id(&state.customer_key.workspace).to_string(),
                 ..Default::default()
             }),
-            record: Some(identifier_to(&key)),
+            record: Some(identifier_to_proto(&key)),
             ..Default::default()
         };
 
         loop {
-            let page = records.timeline(request.clone()).await.ok_or(try_again("history"))?;
+            let page = records.timeline(request.clone()).await.ok_or(retry_reply("history"))?;
             for entry in page.entries {
                 read_backfill::from_entry(entry, backfill)
                     .map_err(|e| Reply::Refused(e.to_string()))?;

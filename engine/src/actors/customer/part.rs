@@ -2,27 +2,27 @@
 //! that cannot match in the current stage bypasses the actor.
 
 use super::{AwakeCustomer, migration, quota};
-use crate::actors::execution::{Decide, Decided, Recovery};
+use crate::actors::execution::{ExecutionAnswer, ExecutionRequest, Recovery};
 use crate::catalog::WorkspaceView;
-use crate::quota::Daily;
-use crate::request::{ExecutionKey, Input, Reply};
+use crate::quota::DailyQuota;
+use crate::request::{CustomerInput, ExecutionKey, Reply};
 use crate::shard::decision::DecisionPart;
 use ractor::ActorStatus;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::JourneyState;
-use sojourn_journey::customers::turn::BareFate;
-use sojourn_journey::executions::decide::{Gate, Moment, PANICKED, skip};
-use sojourn_journey::executions::enter::Start;
+use sojourn_journey::customers::turn::EventlessFate;
+use sojourn_journey::executions::decide::{JourneyGate, Moment, PANIC_MESSAGE, skip_if_unmatched};
+use sojourn_journey::executions::enter::ExecutionStart;
 use sojourn_journey::executions::event::{Event, EventKind};
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
 #[derive(Clone, Copy)]
 pub(super) struct PartContext<'a> {
-    pub input: &'a Arc<Input>,
+    pub input: &'a Arc<CustomerInput>,
     pub customer: &'a Arc<Customer>,
     pub workspace: &'a WorkspaceView,
     pub moment: Moment,
@@ -34,21 +34,26 @@ pub(super) struct PartContext<'a> {
 impl AwakeCustomer {
     /// Asks one execution's actor to decide its part, and returns the execution's new state. A
     /// skipped execution has none: it is advanced in place once the decision is proposed.
-    pub(super) async fn part(
+    pub(super) async fn ask_execution(
         &mut self,
         context: PartContext<'_>,
         key: ExecutionKey,
         pending: Option<Arc<Execution>>,
-        start: Option<Start>,
+        start: Option<ExecutionStart>,
     ) -> Result<(DecisionPart, Option<Arc<Execution>>), Reply> {
         let instance = key.instance.as_deref();
         let refused = |key: ExecutionKey, reason: String| {
             let run = if pending.is_some() { key.run } else { 0 };
-            DecisionPart::bare(key.journey, key.instance, run, BareFate::Refused(reason))
+            DecisionPart::without_events(
+                key.journey,
+                key.instance,
+                run,
+                EventlessFate::Refused(reason),
+            )
         };
 
         let quarantined =
-            self.state.known.as_ref().and_then(|k| k.quarantine(&key.journey, instance, key.run));
+            self.state.record.as_ref().and_then(|k| k.quarantine(&key.journey, instance, key.run));
         if let Some(q) = quarantined {
             let reason = format!("quarantined at log index {}: {}", q.index, q.why);
             return Ok((refused(key, reason), None));
@@ -68,7 +73,7 @@ impl AwakeCustomer {
         };
 
         let mut target = None;
-        if let Some(asked) = migration::asked_by(context.input)
+        if let Some(asked) = migration::requested_migration(context.input)
             && let Some(execution) = &pending
         {
             let prepared =
@@ -83,14 +88,14 @@ impl AwakeCustomer {
             .filter(|_| pending.as_ref().is_some_and(|e| quota::can_wait(context.input, e)))
             .map(|allowance| allowance.reserve_move(context.moment.at));
         let gate = match journey.state {
-            JourneyState::Dropped => Gate::Dropped,
-            JourneyState::Held => Gate::Held,
-            _ if matches!(reservation, Some(None)) => Gate::Held,
-            JourneyState::Active | JourneyState::Draining => Gate::Open,
+            JourneyState::Dropped => JourneyGate::Dropped,
+            JourneyState::Held => JourneyGate::Held,
+            _ if matches!(reservation, Some(None)) => JourneyGate::Held,
+            JourneyState::Active | JourneyState::Draining => JourneyGate::Open,
         };
         let moment = Moment { gate, ..context.moment };
 
-        let awake = self.executions.iter().position(|(other, _)| *other == key);
+        let awake = self.actors.iter().position(|(other, _)| *other == key);
         if start.is_none()
             && let Some(state) = &pending
             && let Some(event) = try_skip(&context, compiled, state, moment)
@@ -110,13 +115,13 @@ impl AwakeCustomer {
                 let Some(actor) = self.state.session.executions.acquire().await else {
                     return until_dropped().await;
                 };
-                self.executions.push((key.clone(), actor));
-                self.executions.len() - 1
+                self.actors.push((key.clone(), actor));
+                self.actors.len() - 1
             }
         };
 
         let (tx, rx) = oneshot::channel();
-        let decide = Decide {
+        let decide = ExecutionRequest {
             wakes_with: awake.is_none().then(|| pending.clone()),
             input: context.input.clone(),
             customer,
@@ -129,36 +134,37 @@ impl AwakeCustomer {
             reply: tx,
         };
         // If the actor has stopped, the message is dropped and `rx` fails below.
-        let _ = self.executions[place].1.cast(decide);
+        let _ = self.actors[place].1.cast(decide);
         let Ok(answer) = rx.await else {
             return until_dropped().await;
         };
 
-        let has_ended = |decided: &Decided| decided.after.as_ref().is_none_or(|e| e.is_ended());
-        if self.executions[place].1.get_status() >= ActorStatus::Stopping {
+        let has_ended =
+            |decided: &ExecutionAnswer| decided.after.as_ref().is_none_or(|e| e.is_ended());
+        if self.actors[place].1.get_status() >= ActorStatus::Stopping {
             // The actor panicked, and the answer came from its replacement.
-            self.executions.swap_remove(place);
+            self.actors.swap_remove(place);
         } else if matches!(&answer, Some(Ok(decided)) if has_ended(decided)) {
             self.release_actor(place);
         }
 
         match answer {
-            Some(Ok(Decided { events, after })) => {
+            Some(Ok(ExecutionAnswer { events, after })) => {
                 if let Some(allowance) = allowance {
                     let is_move = |event: &&Event| matches!(event.what, EventKind::Moved { .. });
                     let moves = events.iter().filter(is_move).count();
-                    allowance.count(Daily::Moves, moves as u64, moment.at);
+                    allowance.count(DailyQuota::Moves, moves as u64, moment.at);
                 }
                 Ok((DecisionPart::new(key, events), after))
             }
             Some(Err(refusal)) => Err(Reply::Refused(refusal.text)),
-            None => Ok((refused(key, PANICKED.to_owned()), None)),
+            None => Ok((refused(key, PANIC_MESSAGE.to_owned()), None)),
         }
     }
 
     /// Returns one execution's actor to the pool.
     fn release_actor(&mut self, place: usize) {
-        let (_, actor) = self.executions.swap_remove(place);
+        let (_, actor) = self.actors.swap_remove(place);
         self.state.session.executions.release(actor);
     }
 }
@@ -167,18 +173,20 @@ impl AwakeCustomer {
 #[inline]
 fn try_skip(
     context: &PartContext<'_>,
-    compiled: &Compiled,
+    compiled: &CompiledJourney,
     state: &Execution,
     moment: Moment,
 ) -> Option<Event> {
-    let Input::Signal { signal, .. } = &**context.input else { return None };
+    let CustomerInput::Signal { signal, .. } = &**context.input else { return None };
     if context.touched {
         return None;
     }
 
     // If this shortcut panics, fall back to the actor, whose supervisor can recover.
-    catch_unwind(AssertUnwindSafe(|| skip(compiled, state, context.customer, signal, moment)))
-        .ok()?
+    catch_unwind(AssertUnwindSafe(|| {
+        skip_if_unmatched(compiled, state, context.customer, signal, moment)
+    }))
+    .ok()?
 }
 
 /// Never completes. Used when the shard's actor has stopped and the turn is about to be dropped

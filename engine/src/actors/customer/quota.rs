@@ -6,16 +6,16 @@
 
 use super::state::PendingState;
 use crate::catalog::WorkspaceView;
-use crate::quota::{Allowance, Daily};
-use crate::request::{ExecutionKey, Input, Reply};
+use crate::quota::{Allowance, DailyQuota};
+use crate::request::{CustomerInput, ExecutionKey, Reply};
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::plan::{Catalog, JourneyState, PlanPart};
 use sojourn_journey::customers::turn::{Changes, Turn};
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::executions::decide::after_backlog;
+use sojourn_journey::executions::decide::state_after_backlog;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::executions::owed::owes_release;
+use sojourn_journey::executions::owed::needs_release;
 use sojourn_journey::language::compiled::Reentry;
 use sojourn_proto::v1;
 
@@ -23,22 +23,26 @@ use sojourn_proto::v1;
 const OWN_SOURCE: &str = "sojourn";
 
 /// Whether an input for an existing execution waits while the quota is used up.
-pub(super) fn can_wait(input: &Input, execution: &Execution) -> bool {
+pub(super) fn can_wait(input: &CustomerInput, execution: &Execution) -> bool {
     match input {
-        Input::Signal { signal, .. } => execution.has_room_for(signal),
-        Input::Timer { .. } => true,
-        Input::Release { .. } => execution.has_waiting(),
+        CustomerInput::Signal { signal, .. } => execution.has_room_for(signal),
+        CustomerInput::Timer { .. } => true,
+        CustomerInput::Release { .. } => execution.has_queued_inputs(),
         _ => false,
     }
 }
 
 /// Adds a note to the receipt of a signal that waits because the quota is used up.
-pub(super) fn explain_waiting(workspace: &WorkspaceView, input: &Input, changes: &mut Changes) {
+pub(super) fn explain_waiting(
+    workspace: &WorkspaceView,
+    input: &CustomerInput,
+    changes: &mut Changes,
+) {
     if let Some(allowance) = &workspace.allowance
-        && matches!(input, Input::Signal { .. })
-        && changes.executions.iter().any(|after| owes_release(after))
+        && matches!(input, CustomerInput::Signal { .. })
+        && changes.executions.iter().any(|after| needs_release(after))
     {
-        changes.notes.extend(allowance.explain(Daily::Moves, changes.moment.at));
+        changes.notes.extend(allowance.explain(DailyQuota::Moves, changes.moment.at));
     }
 }
 
@@ -60,7 +64,7 @@ impl BacklogGuard {
         signal: &Signal,
     ) -> Result<(), Reply> {
         let Some(allowance) = &workspace.allowance else { return Ok(()) };
-        let Some(known) = &state.known else { return Ok(()) };
+        let Some(known) = &state.record else { return Ok(()) };
         // Never reject an opt-out: other journeys would keep sending messages until it was retried.
         if consent::opts_out(signal) {
             return Ok(());
@@ -72,7 +76,7 @@ impl BacklogGuard {
             let is_held =
                 matches!(workspace.state(journey), JourneyState::Held | JourneyState::Dropped);
             let execution = known.execution(journey, instance.as_deref(), run);
-            execution.filter(|execution| owes_release(execution) && !is_held)
+            execution.filter(|execution| needs_release(execution) && !is_held)
         };
 
         // After one rejection, reject this customer's later signals too until the queue drains.
@@ -81,12 +85,12 @@ impl BacklogGuard {
             && signal.source != OWN_SOURCE
         {
             if backlog(&key.journey, &key.instance, key.run).is_some() {
-                return Err(try_later(allowance, &key.journey, at));
+                return Err(quota_exhausted_reply(allowance, &key.journey, at));
             }
             self.backlogged = None;
         }
 
-        for part in turn.planned() {
+        for part in turn.planned_parts() {
             let PlanPart::Existing { journey, instance, run, version } = part else {
                 continue;
             };
@@ -103,20 +107,20 @@ impl BacklogGuard {
             // It cannot be queued, because the queue is discarded when the execution ends.
             let starts_next_run = may_enter_again
                 && workspace.version(journey, *version).is_some_and(|compiled| {
-                    after_backlog(&compiled, execution, customer, at).is_ended()
+                    state_after_backlog(&compiled, execution, customer, at).is_ended()
                 });
             if starts_next_run || !execution.has_room_for(signal) {
                 self.backlogged = Some(ExecutionKey::of(execution));
-                return Err(try_later(allowance, journey, at));
+                return Err(quota_exhausted_reply(allowance, journey, at));
             }
         }
         Ok(())
     }
 }
 
-fn try_later(allowance: &Allowance, journey: &str, now: Time) -> Reply {
+fn quota_exhausted_reply(allowance: &Allowance, journey: &str, now: Time) -> Reply {
     const GRPC_RESOURCE_EXHAUSTED: i32 = 8;
-    let (why, retry_after_ms) = match allowance.explain(Daily::Moves, now) {
+    let (why, retry_after_ms) = match allowance.explain(DailyQuota::Moves, now) {
         Some(why) => (why, allowance.resets_at(now).since(now).0 / 1_000 + 1),
         None => ("they are being processed now".to_owned(), 200),
     };

@@ -5,13 +5,13 @@ use super::draft::Response;
 use super::erasing::Erasure;
 use super::eviction::Eviction;
 use super::linking::Linker;
-use super::state::Unread;
+use super::state::LoadStatus;
 use super::time_repair::TimeRepair;
 use super::turn::turn_input;
 use super::{AwakeCustomer, repeated_rows};
-use crate::convert::linking::result_from;
+use crate::convert::linking::result_from_proto;
 use crate::linking::Answer;
-use crate::request::{ExecutionKey, Input, MergeStep, Reply};
+use crate::request::{CustomerInput, ExecutionKey, MergeStep, Reply};
 use sojourn_proto::stored;
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ impl AwakeCustomer {
     /// Decides a record step or a housekeeping input.
     pub(super) async fn decide_record_request(
         &mut self,
-        sent: &Arc<Input>,
+        sent: &Arc<CustomerInput>,
     ) -> Result<Response, Reply> {
         // Steps are decided and answered on committed state only.
         if sent.is_record_step() && !self.await_commit().await? {
@@ -27,62 +27,66 @@ impl AwakeCustomer {
         }
 
         match &**sent {
-            Input::Link(step) => self.link(step).await,
-            Input::ForwardedResult(result) => Box::pin(self.forwarded(result)).await,
-            Input::BatchItem(item) => {
-                let record = self.caught_up(false).await?;
-                Box::pin(self.batch_item(sent, &record, item)).await
+            CustomerInput::Link(step) => self.link(step).await,
+            CustomerInput::ForwardedResult(result) => {
+                Box::pin(self.decide_forwarded_result(result)).await
+            }
+            CustomerInput::BatchItem(item) => {
+                let record = self.record_with_current_audiences(false).await?;
+                Box::pin(self.decide_batch_item(sent, &record, item)).await
             }
 
-            Input::Erase(request) => Ok(match Erasure::plan(&self.state, request) {
+            CustomerInput::Erase(request) => Ok(match Erasure::plan(&self.state, request) {
                 Ok(erasure) => Response::Decision(erasure.into_draft(&mut self.state)),
                 Err(answer) => answer.into(),
             }),
-            Input::ForgetConflicts(request) => {
-                let record = self.state.record();
+            CustomerInput::ForgetConflicts(request) => {
+                let record = self.state.record_or_blank();
                 Linker::new(&mut self.state, record).forget_conflicts(request)
             }
 
-            Input::ReadPast(request) => {
+            CustomerInput::ReadPast(request) => {
                 let request = stored::PastRequest::clone(request);
-                Box::pin(self.state.past().read_page(request)).await.map(Response::from)
+                Box::pin(self.state.past_reader().read_page(request)).await.map(Response::from)
             }
-            Input::FindFirstCopy(request) => {
-                Box::pin(repeated_rows::first_copy(&self.state, request)).await.map(Response::from)
+            CustomerInput::FindFirstCopy(request) => {
+                Box::pin(repeated_rows::find_first_copy(&self.state, request))
+                    .await
+                    .map(Response::from)
             }
 
-            Input::Evict => self.evict(Eviction::plan_if_idle(&self.state)).await,
-            Input::Expire(released) => {
+            CustomerInput::Evict => self.evict(Eviction::plan_if_idle(&self.state)).await,
+            CustomerInput::Expire(released) => {
                 let eviction =
                     Box::pin(Eviction::plan_by_age(&self.state, released.clone())).await?;
                 self.evict(eviction).await
             }
 
-            Input::RepairTime => self.repair_time().await,
-            Input::BackdateConsent => {
-                let record = self.caught_up(true).await?;
+            CustomerInput::RepairTime => self.repair_time().await,
+            CustomerInput::BackdateConsent => {
+                let record = self.record_with_current_audiences(true).await?;
                 TimeRepair::new(&self.state, record).backdate_consent()
             }
 
-            Input::Signal { .. }
-            | Input::Command { .. }
-            | Input::Timer { .. }
-            | Input::ActionResult { .. }
-            | Input::Release { .. }
-            | Input::Audiences => Err(Reply::internal("the input has no handler")),
+            CustomerInput::Signal { .. }
+            | CustomerInput::Command { .. }
+            | CustomerInput::Timer { .. }
+            | CustomerInput::ActionResult { .. }
+            | CustomerInput::Release { .. }
+            | CustomerInput::Audiences => Err(Reply::internal("the input has no handler")),
         }
     }
 
     /// Waits for the customer's pending decisions, and returns whether they were all applied.
     async fn await_commit(&mut self) -> Result<bool, Reply> {
         let state = &mut self.state;
-        state.await_decision(state.last()).await;
+        state.await_decision(state.last_decision()).await;
 
         let is_applied = state.is_applied().map_err(Reply::internal)?;
         if !is_applied && state.is_vacant {
             // A tombstone can be replaced without going through this awake customer, so reload it
             // for the next request.
-            state.unread = Unread::Evicted;
+            state.load_status = LoadStatus::Evicted;
         }
         Ok(is_applied)
     }
@@ -92,9 +96,9 @@ impl AwakeCustomer {
             // These steps transfer history to another customer, so bring the audiences up to date
             // first.
             MergeStep::Freeze(_) | MergeStep::Offer(_) | MergeStep::Unlink(_) => {
-                self.caught_up(true).await?
+                self.record_with_current_audiences(true).await?
             }
-            _ => self.state.record(),
+            _ => self.state.record_or_blank(),
         };
         Linker::new(&mut self.state, record).decide_step(step).await
     }
@@ -107,27 +111,30 @@ impl AwakeCustomer {
         // Update the audiences while the history still exists. Their signal counts stay in the
         // record, so an expiry changes no membership.
         let record = if eviction.deletes_history() {
-            self.caught_up(true).await?
+            self.record_with_current_audiences(true).await?
         } else {
-            self.state.record()
+            self.state.record_or_blank()
         };
         Ok(Response::Decision(eviction.into_draft(&mut self.state, record)))
     }
 
     async fn repair_time(&mut self) -> Result<Response, Reply> {
-        let record = self.caught_up(true).await?;
+        let record = self.record_with_current_audiences(true).await?;
         let response = TimeRepair::new(&self.state, record).rewind()?;
         if matches!(response, Response::Decision(_)) {
             // Release the executions' actors, which would otherwise keep the unrepaired times.
-            self.let_executions_go();
+            self.release_actors();
         }
         Ok(response)
     }
 
     /// Records the result of an action attempt that started before a merge moved its execution
     /// here. If the execution has moved again, replies with its new record.
-    async fn forwarded(&mut self, result: &stored::ForwardedResult) -> Result<Response, Reply> {
-        let record = self.state.record();
+    async fn decide_forwarded_result(
+        &mut self,
+        result: &stored::ForwardedResult,
+    ) -> Result<Response, Reply> {
+        let record = self.state.record_or_blank();
         let id = result.execution.parse().ok();
         let here = id.and_then(|id| record.execution_by_id(id));
         let Some(execution) = here.filter(|_| !record.linking.is_frozen()) else {
@@ -139,11 +146,11 @@ impl AwakeCustomer {
             return Ok(answer.into());
         };
 
-        let sent = Arc::new(Input::ActionResult {
+        let sent = Arc::new(CustomerInput::ActionResult {
             execution: ExecutionKey::of(execution),
             action: result.action,
             attempt: result.attempt,
-            result: result_from(result),
+            result: result_from_proto(result),
         });
         self.take_turn(&sent, turn_input(&sent)?).await
     }

@@ -4,12 +4,12 @@
 //! The receipt index covers only one record and the deduplication window. [`old_ids`] finds older
 //! IDs.
 
-use super::past::unread;
+use super::past::read_error_reply;
 use super::state::PendingState;
 use crate::history::id_hash;
 use crate::linking::{Answer, Step};
 use crate::past::{self, old_ids};
-use crate::request::{Input, Reply};
+use crate::request::{CustomerInput, Reply};
 use crate::shard::queries::read::ReadError;
 use crate::shard::receipt;
 use sojourn_journey::data::signal::Identifier;
@@ -18,15 +18,15 @@ use sojourn_proto::{stored, v1};
 
 /// The results of earlier searches for repeated rows.
 #[derive(Default)]
-pub(super) struct KnownRows {
+pub(super) struct RowDeduplicator {
     /// The merged records that have no signals, with their revisions.
-    empty: Vec<(Identifier, u64)>,
+    empty_records: Vec<(Identifier, u64)>,
 }
 
 /// Returns the input's signal if it is a row of imported history.
-pub(super) fn row_of(input: &Input) -> Option<&v1::Signal> {
+pub(super) fn imported_row(input: &CustomerInput) -> Option<&v1::Signal> {
     match input {
-        Input::Signal { sent, .. }
+        CustomerInput::Signal { sent, .. }
             if matches!(sent.history(), v1::History::More | v1::History::Last) =>
         {
             Some(sent)
@@ -35,7 +35,7 @@ pub(super) fn row_of(input: &Input) -> Option<&v1::Signal> {
     }
 }
 
-impl KnownRows {
+impl RowDeduplicator {
     /// If `row` is a duplicate, returns the original's receipt. Searches where the receipt index
     /// does not reach: this record's older history, and the records merged into it.
     pub(super) async fn find_original(
@@ -44,8 +44,10 @@ impl KnownRows {
         row: &v1::Signal,
         content: u64,
     ) -> Result<Option<v1::Receipt>, Reply> {
-        let own = old_receipt(state, id_hash(state.me.hash, &row.source, &row.id), content).await?;
-        let merged = state.living().filter(|known| {
+        let own =
+            old_receipt(state, id_hash(state.customer_key.hash, &row.source, &row.id), content)
+                .await?;
+        let merged = state.unerased_record().filter(|known| {
             own.is_none()
                 && known.customer.may_have_merged(&row.r#type)
                 && state.context.has(Feature::WholeHistory)
@@ -56,20 +58,25 @@ impl KnownRows {
 
         for link in &customer.links.linked {
             let merge = (link.identifier.clone(), link.revision);
-            if self.empty.contains(&merge) {
+            if self.empty_records.contains(&merge) {
                 continue;
             }
 
             let source = row.source.clone();
             let id = row.id.clone();
             let step = Step::FirstCopy(stored::FirstCopyRequest { source, id, content });
-            let answer =
-                past::ask(&state.context, &state.me.workspace, &link.identifier, step).await;
-            match answer.map_err(unread)? {
+            let answer = past::query_record(
+                &state.context,
+                &state.customer_key.workspace,
+                &link.identifier,
+                step,
+            )
+            .await;
+            match answer.map_err(read_error_reply)? {
                 Answer::FirstCopy(Some(receipt)) => return Ok(Some(*receipt)),
                 Answer::FirstCopy(None) => {}
-                Answer::No => self.empty.push(merge),
-                _ => return Err(unread(ReadError::Elsewhere)),
+                Answer::No => self.empty_records.push(merge),
+                _ => return Err(read_error_reply(ReadError::Elsewhere)),
             }
         }
         Ok(None)
@@ -78,16 +85,16 @@ impl KnownRows {
 
 /// Looks up the original of an imported row, on behalf of the customer that this record was
 /// merged into.
-pub(super) async fn first_copy(
+pub(super) async fn find_first_copy(
     state: &PendingState,
     wanted: &stored::FirstCopyRequest,
 ) -> Result<Answer, Reply> {
-    if state.living().is_none_or(|known| known.recent.is_empty()) {
+    if state.unerased_record().is_none_or(|known| known.recent.is_empty()) {
         return Ok(Answer::No);
     }
 
-    let id = id_hash(state.me.hash, &wanted.source, &wanted.id);
-    let receipt = match state.first_receipt(id, wanted.content).map_err(unread)? {
+    let id = id_hash(state.customer_key.hash, &wanted.source, &wanted.id);
+    let receipt = match state.first_receipt(id, wanted.content).map_err(read_error_reply)? {
         None => old_receipt(state, id, wanted.content).await?,
         found => found,
     };
@@ -99,18 +106,18 @@ async fn old_receipt(
     id: u128,
     content: u64,
 ) -> Result<Option<v1::Receipt>, Reply> {
-    let Some(record) = state.living().filter(|known| known.recent_overflowed) else {
+    let Some(record) = state.unerased_record().filter(|known| known.recent_overflowed) else {
         return Ok(None);
     };
-    let from = record.complete_from();
+    let from = record.history_complete_from();
     let now = state.now();
-    if state.context.old_ids.lock().rules_out(state.me.hash, id, now) {
+    if state.context.old_ids.lock().rules_out(state.customer_key.hash, id, now) {
         return Ok(None);
     }
 
-    let found = state.read(move |shard, hash| old_ids::find(shard, hash, from, id, now));
+    let found = state.read_blocking(move |shard, hash| old_ids::find(shard, hash, from, id, now));
     Ok(found.await?.map(|(index, first)| {
-        let receipt = receipt::of(&first, state.context.shard, index);
+        let receipt = receipt::from_decision(&first, state.context.shard, index);
         receipt::duplicate(receipt, first.content != content)
     }))
 }

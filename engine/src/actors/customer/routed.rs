@@ -2,9 +2,9 @@
 //! a signal has identifiers that must be linked first.
 
 use super::state::PendingState;
-use crate::linking::route::Resolved;
-use crate::linking::{Answer, MERGING, Routing};
-use crate::request::{Input, MergeStep, Reply};
+use crate::linking::route::ResolvedCustomer;
+use crate::linking::{Answer, MERGE_IN_PROGRESS, Routing};
+use crate::request::{CustomerInput, MergeStep, Reply};
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::feature::Feature;
@@ -12,27 +12,30 @@ use sojourn_journey::linking::Settings;
 use std::sync::Arc;
 
 /// The reply that sends an input back to the router, or `None` if this record can decide it.
-pub(super) fn diversion(state: &PendingState, input: &Input) -> Option<Reply> {
+pub(super) fn redirection(state: &PendingState, input: &CustomerInput) -> Option<Reply> {
     match input {
-        Input::Signal { signal, routing, .. } => divert_signal(state, signal, routing.as_deref()),
-        Input::Audiences => None,
-        _ => input.for_turn().and(state.elsewhere()).map(Reply::Link),
+        CustomerInput::Signal { signal, routing, .. } => {
+            signal_redirection(state, signal, routing.as_deref())
+        }
+        CustomerInput::Audiences => None,
+        _ => input.for_turn().and(state.answer_if_frozen_or_merged()).map(Reply::Link),
     }
 }
 
-fn divert_signal(
+fn signal_redirection(
     state: &PendingState,
     signal: &Signal,
     routing: Option<&Routing>,
 ) -> Option<Reply> {
     let view = state.context.view();
-    let workspace = view.workspace(&state.me.workspace);
+    let workspace = view.workspace(&state.customer_key.workspace);
     let settings = workspace.and_then(|workspace| workspace.identity());
     let Some(routing) = routing else {
         // A signal without routing comes from a node that does not have the identity settings
         // yet.
-        let is_listed = settings.is_some_and(|s| s.rank(&state.me.key.name).is_some());
-        return (is_listed || state.elsewhere().is_some()).then_some(MERGING);
+        let is_listed = settings.is_some_and(|s| s.rank(&state.customer_key.key.name).is_some());
+        return (is_listed || state.answer_if_frozen_or_merged().is_some())
+            .then_some(MERGE_IN_PROGRESS);
     };
 
     let first = signal.identifiers.first();
@@ -43,12 +46,12 @@ fn divert_signal(
     if routing.receipt_only {
         return Some(Reply::Link(Answer::No));
     }
-    if let Some(answer) = state.elsewhere() {
+    if let Some(answer) = state.answer_if_frozen_or_merged() {
         return Some(Reply::Link(answer));
     }
 
-    let known = state.known.as_ref();
-    let owns = |i: &_| *i == state.me.key || known.is_some_and(|k| k.customer.owns(i));
+    let known = state.record.as_ref();
+    let owns = |i: &_| *i == state.customer_key.key || known.is_some_and(|k| k.customer.owns(i));
     if signal.identifiers.iter().all(owns) {
         return None;
     }
@@ -61,13 +64,13 @@ fn divert_signal(
     // The customer must own the claimed identifier, because the router treats a receipt as
     // proof of the merge, even if its settings differ from the owner's.
     let has_claimed = routing.claim.as_ref().is_none_or(|c| owns(&c.identifier));
-    (!has_all || !has_claimed).then(|| Reply::Link(Answer::Unlinked(for_claims(state))))
+    (!has_all || !has_claimed).then(|| Reply::Link(Answer::Unlinked(state_for_claims(state))))
 }
 
 /// The state that a router needs to link new identifiers by a [claim](crate::linking::claim),
 /// or `None` if it must use the full merge protocol.
-fn for_claims(state: &PendingState) -> Option<Resolved> {
-    let resolved = state.resolved();
+fn state_for_claims(state: &PendingState) -> Option<ResolvedCustomer> {
+    let resolved = state.routing_snapshot();
     // Report only a committed revision. A stale revision merely gets the claim declined, but an
     // uncommitted number could later be reused by a different step.
     let is_committed = resolved.revision == 0 || state.is_applied().unwrap_or(false);
@@ -76,11 +79,14 @@ fn for_claims(state: &PendingState) -> Option<Resolved> {
 
 /// The offer that arrives with a signal, if its router has [claimed](crate::linking::claim) an
 /// identifier.
-pub(super) fn offer_with(state: &PendingState, input: &Input) -> Option<Arc<Input>> {
-    let Input::Signal { signal, routing, .. } = input else {
+pub(super) fn attached_offer(
+    state: &PendingState,
+    input: &CustomerInput,
+) -> Option<Arc<CustomerInput>> {
+    let CustomerInput::Signal { signal, routing, .. } = input else {
         return None;
     };
     let claim = routing.as_ref()?.claim.as_ref()?;
-    let offer = MergeStep::Offer(claim.offer(&state.me.key, signal));
+    let offer = MergeStep::Offer(claim.offer(&state.customer_key.key, signal));
     Some(Arc::new(offer.into()))
 }

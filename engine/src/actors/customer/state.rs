@@ -1,28 +1,30 @@
 //! A customer's *pending state*: the record as it will be once all proposed decisions have been
 //! applied.
 
-use super::draft::Draft;
+use super::draft::DecisionDraft;
 use super::past::PastReader;
-use crate::actors::session::Session;
+use crate::actors::session::LeaderSession;
 use crate::bugs;
 use crate::convert::Unreadable;
-use crate::convert::value::identifier_to;
+use crate::convert::value::identifier_to_proto;
 use crate::erasure::tombstone;
 use crate::history::{command_hash, id_hash};
 use crate::linking::Answer;
 use crate::linking::record::RecordState;
-use crate::linking::route::Resolved;
-use crate::request::{CustomerKey, Input, MergeStep, Reply};
+use crate::linking::route::ResolvedCustomer;
+use crate::request::{CustomerInput, CustomerKey, MergeStep, Reply};
 use crate::shard::decision::Decision;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{self, ReadError};
 use crate::shard::receipt;
-use crate::shard::replica::customer::{Bucket, CustomerState, DecisionId, Recent, customer_of};
+use crate::shard::replica::customer::{
+    Bucket, CustomerState, DecisionId, RecentSignalId, customer_of,
+};
 use crate::shard::replica::state::Lookup;
 use bytes::Bytes;
 use sojourn_journey::customers::activity::Activity;
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::customers::turn::{Changes, InOrder};
+use sojourn_journey::customers::turn::{Changes, ExecutionCursor};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::Moment;
 use sojourn_journey::executions::evolve::evolve;
@@ -32,145 +34,149 @@ use sojourn_proto::v1;
 use std::sync::Arc;
 
 /// Whether the committed state has to be read before the next decision.
-pub(super) enum Unread {
-    No,
+pub(super) enum LoadStatus {
+    Loaded,
     /// The customer has just woken.
     Woken,
     /// The record is not in memory.
     Evicted,
     /// This decision evicts the record. Afterwards the record must be reloaded from disk, because
     /// the pending state lacks fields such as the trace.
-    Left(DecisionId),
+    EvictedBy(DecisionId),
     /// The record must be reloaded once this decision has been applied or ignored, because the
     /// pending state does not reflect its result.
-    Until(DecisionId),
+    ReloadAfter(DecisionId),
 }
 
 /// One record's pending state, with access to its committed state and its history.
 pub(super) struct PendingState {
-    pub me: CustomerKey,
+    pub customer_key: CustomerKey,
     pub context: Arc<ShardContext>,
-    pub session: Arc<Session>,
+    pub session: Arc<LeaderSession>,
     /// The record as it will be once all decisions are applied; `None` if this key has no record.
-    pub known: Option<CustomerState>,
+    pub record: Option<CustomerState>,
     /// Whether the record is an empty placeholder for an erased record.
     pub is_vacant: bool,
     /// The encoded records with this customer's hash, if they had been evicted to disk. The next
     /// decision includes them, so that every replica can load them without reading the disk.
-    pub returning: Option<Bytes>,
-    pub unread: Unread,
+    pub reloaded_bytes: Option<Bytes>,
+    pub load_status: LoadStatus,
     /// The summary of the customer's earlier signals, and the catalog position that it was read
     /// for.
-    pub recalled: Option<(u64, Activity)>,
+    pub cached_activity: Option<(u64, Activity)>,
 }
 
 impl PendingState {
     /// Creates a state that has yet to be [loaded](Self::load).
-    pub(super) fn new(me: CustomerKey, session: Arc<Session>) -> PendingState {
+    pub(super) fn new(me: CustomerKey, session: Arc<LeaderSession>) -> PendingState {
         PendingState {
-            me,
+            customer_key: me,
             context: session.context.clone(),
             session,
-            known: None,
+            record: None,
             is_vacant: false,
-            returning: None,
-            unread: Unread::Woken,
-            recalled: None,
+            reloaded_bytes: None,
+            load_status: LoadStatus::Woken,
+            cached_activity: None,
         }
     }
 
     /// Loads the pending state from the committed record, unless it is already loaded. Returns
     /// whether it had to wait for the record to be read.
     pub(super) async fn load(&mut self) -> Result<bool, Reply> {
-        if matches!(self.unread, Unread::Woken) {
-            self.unread = self.wake().map_err(Reply::internal)?;
+        if matches!(self.load_status, LoadStatus::Woken) {
+            self.load_status = self.wake().map_err(Reply::internal)?;
         }
-        match self.unread {
-            Unread::No | Unread::Woken => return Ok(false),
+        match self.load_status {
+            LoadStatus::Loaded | LoadStatus::Woken => return Ok(false),
             // Don't wait for the eviction. If it takes effect, the next decision is ignored because
             // the record is no longer in memory, and its request is decided again.
-            Unread::Left(by) if self.context.pending.waits(by) => return Ok(false),
-            Unread::Until(before) => self.await_decision(Some(before)).await,
-            Unread::Left(_) | Unread::Evicted => {}
+            LoadStatus::EvictedBy(by) if self.context.pending.is_awaited(by) => return Ok(false),
+            LoadStatus::ReloadAfter(before) => self.await_decision(Some(before)).await,
+            LoadStatus::EvictedBy(_) | LoadStatus::Evicted => {}
         }
 
-        let (bucket, returning) = Box::pin(self.session.reloads.read(&self.context, self.me.hash))
-            .await
-            .map_err(Reply::Internal)?;
+        let (bucket, returning) =
+            Box::pin(self.session.reloads.read(&self.context, self.customer_key.hash))
+                .await
+                .map_err(Reply::Internal)?;
         self.start_from(&bucket);
         if let Some(packed) = &returning {
-            let hash = self.me.hash;
+            let hash = self.customer_key.hash;
             let packed = Arc::from(&packed[..]);
             self.context.state.lock().opened.keep(hash, packed, bucket);
         }
 
-        self.returning = returning;
-        self.recalled = None;
-        self.unread = Unread::No;
+        self.reloaded_bytes = returning;
+        self.cached_activity = None;
+        self.load_status = LoadStatus::Loaded;
         Ok(true)
     }
 
     /// Loads the committed record if it is in memory and no pending decision can still change it.
     /// Otherwise returns the reason why it has yet to be read.
-    fn wake(&mut self) -> Result<Unread, Unreadable> {
+    fn wake(&mut self) -> Result<LoadStatus, Unreadable> {
         // Check for pending decisions before reading the state, so that a decision applied in
         // between is not missed.
-        let before = self.context.pending.last_of(self.me.hash);
+        let before = self.context.pending.latest_for_customer(self.customer_key.hash);
         // The injected `SequenceNumber` bug skips this wait, which would otherwise hide the bug
         // from simulations.
         if let Some(before) = before.filter(|_| !bugs::has(bugs::Bug::SequenceNumber)) {
-            return Ok(Unread::Until(before));
+            return Ok(LoadStatus::ReloadAfter(before));
         }
 
-        let look = self.context.state.lock().open(self.me.hash)?;
+        let look = self.context.state.lock().lookup_and_cache(self.customer_key.hash)?;
         match look {
-            Lookup::Nobody => {}
-            Lookup::Here(bucket) => self.start_from(&bucket),
-            Lookup::Evicted { .. } => return Ok(Unread::Evicted),
+            Lookup::Absent => {}
+            Lookup::InMemory(bucket) => self.start_from(&bucket),
+            Lookup::Evicted { .. } => return Ok(LoadStatus::Evicted),
         }
-        Ok(Unread::No)
+        Ok(LoadStatus::Loaded)
     }
 
     fn start_from(&mut self, bucket: &Bucket) {
-        (self.known, self.is_vacant) =
-            tombstone::for_actor(bucket, &self.me.workspace, &self.me.key);
+        (self.record, self.is_vacant) = tombstone::record_for_actor(
+            bucket,
+            &self.customer_key.workspace,
+            &self.customer_key.key,
+        );
     }
 
     /// The pending record, unless it has been erased.
-    pub(super) fn living(&self) -> Option<&CustomerState> {
-        self.known.as_ref().filter(|_| !self.is_vacant)
+    pub(super) fn unerased_record(&self) -> Option<&CustomerState> {
+        self.record.as_ref().filter(|_| !self.is_vacant)
     }
 
     /// A copy of the pending record, which is blank if there is none.
-    pub(super) fn record(&self) -> CustomerState {
-        self.known.clone().unwrap_or_else(|| blank(&self.me))
+    pub(super) fn record_or_blank(&self) -> CustomerState {
+        self.record.clone().unwrap_or_else(|| blank_record(&self.customer_key))
     }
 
-    pub(super) fn unsettled(&self) -> &[Arc<Execution>] {
-        self.known.as_ref().map_or(&[], |known| &known.executions)
+    pub(super) fn unsettled_executions(&self) -> &[Arc<Execution>] {
+        self.record.as_ref().map_or(&[], |known| &known.executions)
     }
 
     /// The customer's latest decision.
-    pub(super) fn last(&self) -> Option<DecisionId> {
-        self.known.as_ref()?.last
+    pub(super) fn last_decision(&self) -> Option<DecisionId> {
+        self.record.as_ref()?.last
     }
 
     /// Waits until a decision has been applied or ignored. Only applied decisions are in the trace
     /// and the history.
     pub(super) async fn await_decision(&self, id: Option<DecisionId>) {
-        if let Some(fate) = id.and_then(|id| self.context.pending.fate_of(id)) {
+        if let Some(fate) = id.and_then(|id| self.context.pending.watch_outcome(id)) {
             // The sender is dropped once the decision's outcome is known.
             let _ = fate.await;
         }
     }
 
     /// Runs a blocking read, which receives the shard and the customer's hash.
-    pub(super) async fn read<T: Send + 'static>(
+    pub(super) async fn read_blocking<T: Send + 'static>(
         &self,
         read: impl FnOnce(&ShardContext, u64) -> Result<T, ReadError> + Send + 'static,
     ) -> Result<T, Reply> {
         let context = self.context.clone();
-        let hash = self.me.hash;
+        let hash = self.customer_key.hash;
         self.context
             .env
             .executor
@@ -181,32 +187,38 @@ impl PendingState {
     }
 
     /// A reader of the customer's earlier signals.
-    pub(super) fn past(&self) -> PastReader<'_> {
+    pub(super) fn past_reader(&self) -> PastReader<'_> {
         PastReader::new(self)
     }
 
     /// The committed records of the customer's hash. Unlike the pending record, they have traces.
-    pub(super) fn committed(&self) -> Result<Arc<Bucket>, Unreadable> {
+    pub(super) fn committed_bucket(&self) -> Result<Arc<Bucket>, Unreadable> {
         let mut state = self.context.state.lock();
-        Ok(match (state.open(self.me.hash)?, &self.returning) {
-            (Lookup::Here(bucket), _) => bucket,
-            (Lookup::Evicted { .. }, Some(packed)) => state.opened.unpack(self.me.hash, packed)?,
+        Ok(match (state.lookup_and_cache(self.customer_key.hash)?, &self.reloaded_bytes) {
+            (Lookup::InMemory(bucket), _) => bucket,
+            (Lookup::Evicted { .. }, Some(packed)) => {
+                state.opened.unpack(self.customer_key.hash, packed)?
+            }
             // The pending state is out of date, so the next decision will be ignored and made
             // again.
-            (Lookup::Evicted { .. } | Lookup::Nobody, _) => Arc::default(),
+            (Lookup::Evicted { .. } | Lookup::Absent, _) => Arc::default(),
         })
     }
 
     /// The input's deduplication key, if it has one.
-    pub(super) fn id_of(&self, input: &Input) -> Option<u128> {
+    pub(super) fn deduplication_key(&self, input: &CustomerInput) -> Option<u128> {
         match input {
-            Input::Signal { sent, .. } => match sent.history() {
+            CustomerInput::Signal { sent, .. } => match sent.history() {
                 v1::History::End | v1::History::Wake => None,
-                _ => Some(id_hash(self.me.hash, &sent.source, &sent.id)),
+                _ => Some(id_hash(self.customer_key.hash, &sent.source, &sent.id)),
             },
-            Input::Command { command, .. } => Some(command_hash(self.me.hash, &command.id)),
-            Input::Link(step) => match &**step {
-                MergeStep::Read(id) if !id.is_empty() => Some(command_hash(self.me.hash, id)),
+            CustomerInput::Command { command, .. } => {
+                Some(command_hash(self.customer_key.hash, &command.id))
+            }
+            CustomerInput::Link(step) => match &**step {
+                MergeStep::Read(id) if !id.is_empty() => {
+                    Some(command_hash(self.customer_key.hash, id))
+                }
                 _ => None,
             },
             _ => None,
@@ -220,7 +232,7 @@ impl PendingState {
         id: u128,
         content: u64,
     ) -> Result<Option<v1::Receipt>, ReadError> {
-        let may_exist = self.known.as_ref().is_some_and(|known| {
+        let may_exist = self.record.as_ref().is_some_and(|known| {
             known.recent.iter().any(|recent| recent.hash == id)
                 || known.recent_overflowed && !matches!(read::receipt(&*self.context, id), Ok(None))
         });
@@ -228,9 +240,9 @@ impl PendingState {
             return Ok(None);
         }
 
-        let first = read::first_answer(&*self.context, self.me.hash, id)?;
+        let first = read::original_decision(&*self.context, self.customer_key.hash, id)?;
         Ok(first.map(|first| {
-            let receipt = receipt::of(&first.decision, self.context.shard, first.index);
+            let receipt = receipt::from_decision(&first.decision, self.context.shard, first.index);
             receipt::duplicate(receipt, first.content != content)
         }))
     }
@@ -239,35 +251,35 @@ impl PendingState {
     /// the shard's time is being repaired, a new opt-out must not look older than the consent that
     /// it withdraws.
     pub(super) fn now(&self) -> Time {
-        let at = self.session.at();
-        self.living().map_or(at, |known| at.max(known.last_at))
+        let at = self.session.decision_time();
+        self.unerased_record().map_or(at, |known| at.max(known.last_at))
     }
 
     /// Whether the record is a live customer, rather than erased, frozen or merged into another.
     pub(super) fn is_customer(&self) -> bool {
-        self.living().is_some_and(|known| known.linking.state == RecordState::Customer)
+        self.unerased_record().is_some_and(|known| known.linking.state == RecordState::Customer)
     }
 
     /// The answer of a record that is frozen or merged into another; `None` for a live customer.
-    pub(super) fn elsewhere(&self) -> Option<Answer> {
-        match &self.known.as_ref()?.linking.state {
+    pub(super) fn answer_if_frozen_or_merged(&self) -> Option<Answer> {
+        match &self.record.as_ref()?.linking.state {
             RecordState::Customer => None,
             RecordState::Frozen(_) => Some(Answer::Busy),
             RecordState::Pointer { to, .. } => Some(Answer::Pointer(to.clone())),
         }
     }
 
-    pub(super) fn resolved(&self) -> Resolved {
-        let Some(record) = &self.known else {
-            return Resolved {
-                customer: Arc::new(Customer::new(self.me.key.clone())),
+    pub(super) fn routing_snapshot(&self) -> ResolvedCustomer {
+        let Some(record) = &self.record else {
+            return ResolvedCustomer {
+                customer: Arc::new(Customer::new(self.customer_key.key.clone())),
                 revision: 0,
                 last_at: Time(0),
             };
         };
 
-        let has_expired = self.returning.is_some() && record.recent.is_empty();
-        Resolved {
+        let has_expired = self.reloaded_bytes.is_some() && record.recent.is_empty();
+        ResolvedCustomer {
             customer: record.customer.clone(),
             revision: record.linking.revision,
             last_at: if has_expired { Time(0) } else { record.last_at },
@@ -276,16 +288,16 @@ impl PendingState {
 
     /// Whether all of this customer's decisions have been applied by now.
     pub(super) fn is_applied(&self) -> Result<bool, Unreadable> {
-        let Some(last) = self.last() else {
+        let Some(last) = self.last_decision() else {
             return Ok(true);
         };
-        let look = self.context.state.lock().look(self.me.hash)?;
+        let look = self.context.state.lock().lookup(self.customer_key.hash)?;
         Ok(match look {
-            Lookup::Nobody => false,
-            Lookup::Here(bucket) => bucket.iter().any(|record| record.last == Some(last)),
+            Lookup::Absent => false,
+            Lookup::InMemory(bucket) => bucket.iter().any(|record| record.last == Some(last)),
             // An evicted record is current only if this customer has loaded it from disk. Otherwise
             // the next request loads it.
-            Lookup::Evicted { .. } => self.returning.is_some(),
+            Lookup::Evicted { .. } => self.reloaded_bytes.is_some(),
         })
     }
 
@@ -293,9 +305,11 @@ impl PendingState {
     /// fields change only when decisions are applied, so the caller must first wait for pending
     /// decisions.
     pub(super) fn traced_record(&self) -> Result<CustomerState, Reply> {
-        let mut record = self.record();
-        let bucket = self.committed().map_err(Reply::internal)?;
-        if let Some(committed) = customer_of(&bucket, &self.me.workspace, &self.me.key) {
+        let mut record = self.record_or_blank();
+        let bucket = self.committed_bucket().map_err(Reply::internal)?;
+        if let Some(committed) =
+            customer_of(&bucket, &self.customer_key.workspace, &self.customer_key.key)
+        {
             record.trace = committed.trace.clone();
             record.first_index = committed.first_index;
         }
@@ -303,7 +317,7 @@ impl PendingState {
     }
 
     /// The receipt of a signal that is not recorded.
-    pub(super) fn unrecorded(
+    pub(super) fn unrecorded_receipt(
         &self,
         sent: &v1::Signal,
         moment: Moment,
@@ -312,7 +326,7 @@ impl PendingState {
         v1::Receipt {
             signal_id: sent.id.clone(),
             source: sent.source.clone(),
-            customer: Some(identifier_to(&self.me.key)),
+            customer: Some(identifier_to_proto(&self.customer_key.key)),
             position: Some(v1::Position {
                 shard: self.context.shard.into(),
                 index: self.context.state.lock().applied,
@@ -327,8 +341,8 @@ impl PendingState {
 
     /// Starts an empty draft for a decision that does not run the journey rules, such as an
     /// eviction.
-    pub(super) fn draft(&self, cause: Cause, customer: Arc<Customer>) -> Draft {
-        Draft {
+    pub(super) fn draft(&self, cause: Cause, customer: Arc<Customer>) -> DecisionDraft {
+        DecisionDraft {
             cause,
             changes: Changes::new(customer, Moment::now(self.now())),
             content: 0,
@@ -338,12 +352,12 @@ impl PendingState {
     }
 
     /// Advances the pending state to what it will be once the decision is applied.
-    pub(super) fn take_over(&mut self, decision: &Decision) {
+    pub(super) fn advance(&mut self, decision: &Decision) {
         let Some(outcome) = &decision.outcome else {
             return;
         };
 
-        let known = self.known.get_or_insert_with(|| blank(&self.me));
+        let known = self.record.get_or_insert_with(|| blank_record(&self.customer_key));
         known.customer = outcome.customer.clone();
         self.is_vacant = false;
         known.last = Some(decision.id);
@@ -352,15 +366,15 @@ impl PendingState {
             known.active_at = decision.active_at();
         }
         if let Some(hash) = decision.id_hash {
-            known.remember(Recent { hash, index: 0 });
+            known.remember(RecentSignalId { hash, index: 0 });
         }
 
-        Changes::update(&mut known.executions, &outcome.executions);
+        Changes::update_unsettled(&mut known.executions, &outcome.executions);
         // Skipped executions are not in the outcome, so they still lack their event.
         let all = &mut known.executions;
-        let mut search = InOrder::default();
+        let mut search = ExecutionCursor::default();
         for part in &decision.parts {
-            if let Some(event) = part.unmatched()
+            if let Some(event) = part.unmatched_event()
                 && let Some(place) =
                     search.position(all, |e| e.is_run(&part.journey, &part.instance, part.run))
                 && all[place].next == event.number
@@ -372,6 +386,6 @@ impl PendingState {
 }
 
 /// An empty record, for a customer that does not exist yet.
-fn blank(who: &CustomerKey) -> CustomerState {
+fn blank_record(who: &CustomerKey) -> CustomerState {
     CustomerState::new(who.workspace.to_string(), Customer::new(who.key.clone()), 0)
 }

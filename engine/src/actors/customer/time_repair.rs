@@ -4,9 +4,9 @@
 //! it can have been given. That is an ordinary change of an attribute, which replicas of every
 //! release apply alike.
 
-use super::draft::{Draft, Response, sweep};
+use super::draft::{DecisionDraft, Response, housekeeping_cause};
 use super::state::PendingState;
-use crate::request::{Input, Reply};
+use crate::request::{CustomerInput, Reply};
 use crate::shard::decision::{BACKDATED_CONSENT, Decision, TIME_REPAIR};
 use crate::shard::queries::read::{self, ReadError};
 use crate::shard::replica::customer::CustomerState;
@@ -39,21 +39,21 @@ impl<'a> TimeRepair<'a> {
     /// time.
     pub(super) fn rewind(self) -> Result<Response, Reply> {
         let now = self.state.context.env.clock.now();
-        if self.state.living().is_none_or(|known| known.changed_at() <= now) {
+        if self.state.unerased_record().is_none_or(|known| known.changed_at() <= now) {
             return Ok(Response::unchanged());
         }
 
         let mut draft = self.draft_backdating(TIME_REPAIR, Some(now))?;
         let view = self.state.context.view();
         let changes = &mut draft.changes;
-        let workspace = view.workspace_or_empty(&self.state.me.workspace);
+        let workspace = view.workspace_or_empty(&self.state.customer_key.workspace);
         changes.moment = Moment::now(now);
         if self.state.is_customer() {
             workspace.audiences.rewind(Arc::make_mut(&mut changes.customer), now);
         }
 
         let customer = changes.customer.clone();
-        for execution in self.record.decidable() {
+        for execution in self.record.unquarantined_executions() {
             if let Some(compiled) = workspace.version(&execution.journey, execution.version)
                 && let Some((events, after)) = repair_time(&compiled, execution, &customer, now)
             {
@@ -74,8 +74,8 @@ impl<'a> TimeRepair<'a> {
         if self.state.is_customer() {
             let view = self.state.context.view();
             let at = draft.changes.moment.at;
-            let audiences = &view.workspace_or_empty(&self.state.me.workspace).audiences;
-            let cause = sojourn_journey::customers::audience::Cause::Past;
+            let audiences = &view.workspace_or_empty(&self.state.customer_key.workspace).audiences;
+            let cause = sojourn_journey::customers::audience::ChangeCause::Past;
             audiences.reevaluate(Arc::make_mut(&mut draft.changes.customer), cause, at);
         }
         Ok(Response::Decision(draft))
@@ -83,13 +83,15 @@ impl<'a> TimeRepair<'a> {
 
     /// Drafts a decision that backdates the record's consent and, with `rewind_to`, its other
     /// times.
-    fn draft_backdating(&self, why: &str, rewind_to: Option<Time>) -> Result<Draft, Reply> {
+    fn draft_backdating(&self, why: &str, rewind_to: Option<Time>) -> Result<DecisionDraft, Reply> {
         if self.record.linking.is_frozen() {
             return Err(Reply::Refused("the customer is being merged".into()));
         }
 
-        let change = self.backdating(rewind_to.unwrap_or(self.state.context.env.clock.now()));
-        let mut draft = self.state.draft(sweep(why, false), self.record.customer.clone());
+        let change =
+            self.backdating_change(rewind_to.unwrap_or(self.state.context.env.clock.now()));
+        let mut draft =
+            self.state.draft(housekeeping_cause(why, false), self.record.customer.clone());
         draft.changes.change = change.map_err(|error| Reply::Refused(error.to_string()))?;
         draft.changes.change.rewind_to = rewind_to;
         Arc::make_mut(&mut draft.changes.customer).apply(&draft.changes.change);
@@ -98,7 +100,7 @@ impl<'a> TimeRepair<'a> {
 
     /// The change that backdates a record's consent if it is later than `now`, and applies any
     /// opt-out that was ignored because of the wrong date.
-    fn backdating(&self, now: Time) -> Result<CustomerChange, ReadError> {
+    fn backdating_change(&self, now: Time) -> Result<CustomerChange, ReadError> {
         let known = &self.record;
         let mut change = CustomerChange::default();
         if consent::resubscribed_at(&known.customer) <= Some(now) {
@@ -108,9 +110,11 @@ impl<'a> TimeRepair<'a> {
         let mut earliest = UNKNOWN_TIME;
         let mut opt_out = None;
         let context = &*self.state.context;
-        read::records_while(context, self.state.me.hash, known.first_index, |record| {
+        read::records_while(context, self.state.customer_key.hash, known.first_index, |record| {
             let decision = Decision::decode(&record.bytes)?;
-            if decision.customer != self.state.me.key || decision.workspace != known.workspace {
+            if decision.customer != self.state.customer_key.key
+                || decision.workspace != known.workspace
+            {
                 return Ok(true);
             }
 
@@ -138,7 +142,7 @@ impl<'a> TimeRepair<'a> {
             Ok(true)
         })?;
 
-        let dated = consent::given_between(earliest, now);
+        let dated = consent::consent_time_range(earliest, now);
         change.attributes.insert(RESUBSCRIBED_AT.to_owned(), dated);
         if let Some(occurred) = opt_out.filter(|at| *at >= earliest)
             && consent::unsubscribed_at(&known.customer).is_none()
@@ -151,6 +155,6 @@ impl<'a> TimeRepair<'a> {
 }
 
 fn opts_out(workspace: &str, sent: &v1::Signal) -> bool {
-    let input = Input::signal(workspace, sent.clone());
-    matches!(&input, Ok((_, Input::Signal { signal, .. })) if consent::opts_out(signal))
+    let input = CustomerInput::signal(workspace, sent.clone());
+    matches!(&input, Ok((_, CustomerInput::Signal { signal, .. })) if consent::opts_out(signal))
 }

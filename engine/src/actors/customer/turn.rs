@@ -3,25 +3,26 @@
 
 use super::AwakeCustomer;
 use super::corrected_time::{CorrectedTime, corrected_time};
-use super::draft::{Draft, Response, sweep};
+use super::draft::{DecisionDraft, Response, housekeeping_cause};
 use super::fetch::fetch;
 use super::part::PartContext;
 use crate::catalog::{View, WorkspaceView};
-use crate::convert::event::by_to;
-use crate::convert::signal::signal_to;
-use crate::convert::state::execution_to;
+use crate::convert::event::author_to_proto;
+use crate::convert::signal::signal_to_proto;
+use crate::convert::state::execution_to_proto;
 use crate::linking::Answer;
 use crate::messages::delivery;
-use crate::request::{Input, Reply};
+use crate::request::{CustomerInput, Reply};
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::customers::turn::{
-    self, Changes, Context, Fetched, InOrder, Need, Outcome, Prepared, Record, Replay, Turn,
+    self, Changes, ExecutionCursor, FetchedData, Need, PreparedTurn, Record, Replay, Turn,
+    TurnContext, TurnOutcome,
 };
 use sojourn_journey::data::reason::WOKEN;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::Moment;
-use sojourn_journey::executions::event::By;
+use sojourn_journey::executions::event::Attribution;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_proto::stored::{self, cause::Cause};
 use sojourn_proto::v1;
@@ -32,15 +33,15 @@ impl AwakeCustomer {
     /// input in the form that the decision records.
     pub(super) async fn take_turn(
         &mut self,
-        sent: &Arc<Input>,
-        input: turn::Input<'_>,
+        sent: &Arc<CustomerInput>,
+        input: turn::TurnInput<'_>,
     ) -> Result<Response, Reply> {
-        if let Some(replay) = Replay::before(input, self.state.unsettled()) {
+        if let Some(replay) = Replay::needed_before(input, self.state.unsettled_executions()) {
             let unwoken = |all: &[Arc<Execution>]| all.iter().filter(|e| e.awaits_wake()).count();
-            let before = unwoken(self.state.unsettled());
+            let before = unwoken(self.state.unsettled_executions());
             Box::pin(self.replay(replay)).await?;
-            if matches!(input, turn::Input::Wake) {
-                let woken = before.saturating_sub(unwoken(self.state.unsettled()));
+            if matches!(input, turn::TurnInput::Wake) {
+                let woken = before.saturating_sub(unwoken(self.state.unsettled_executions()));
                 return Ok(Response::Reply(Reply::Receipt(v1::Receipt {
                     notes: vec![format!("{WOKEN}{woken}")],
                     ..v1::Receipt::default()
@@ -50,25 +51,25 @@ impl AwakeCustomer {
 
         let moment = Moment::now(self.state.now());
         match corrected_time(&self.state, sent, input, moment.at) {
-            None => self.turn(sent, input, moment).await,
-            Some(time) => Box::pin(self.turn_with_time(sent, time, moment)).await,
+            None => self.run_turn_at(sent, input, moment).await,
+            Some(time) => Box::pin(self.run_turn_with_corrected_time(sent, time, moment)).await,
         }
     }
 
     /// Decides one input at `moment`, without firing overdue timers or correcting its time.
-    pub(super) async fn turn(
+    pub(super) async fn run_turn_at(
         &mut self,
-        sent: &Arc<Input>,
-        input: turn::Input<'_>,
+        sent: &Arc<CustomerInput>,
+        input: turn::TurnInput<'_>,
         moment: Moment,
     ) -> Result<Response, Reply> {
         let view = self.state.context.view();
-        let workspace = view.workspace_or_empty(&self.state.me.workspace);
+        let workspace = view.workspace_or_empty(&self.state.customer_key.workspace);
 
         // Prepare the turn, fetching whatever it finds missing.
-        let mut fetched = Fetched::default();
+        let mut fetched = FetchedData::default();
         let prepared = loop {
-            match self.prepare(&view, workspace, input, moment, &fetched) {
+            match self.prepare_turn(&view, workspace, input, moment, &fetched) {
                 Ok(prepared) => break prepared,
                 Err(need) => {
                     Box::pin(fetch(&mut self.state, need, input, &view, &mut fetched)).await?
@@ -80,70 +81,75 @@ impl AwakeCustomer {
         // Ask the affected executions, and combine their answers.
         let mut notice = None;
         let outcome = match prepared {
-            Prepared::Done(outcome) => outcome,
-            Prepared::Ask(mut turn) => {
-                notice = turn.notice().or(turn.waited()).map(internal_signal_input);
+            PreparedTurn::Done(outcome) => outcome,
+            PreparedTurn::Ask(mut turn) => {
+                notice = turn.notice().or(turn.queued_signal()).map(internal_signal_input);
                 let sent = notice.as_ref().unwrap_or(sent);
-                if let Input::Signal { signal, .. } = &**sent
-                    && !matches!(input, turn::Input::Enrol(..) | turn::Input::Release(_))
+                if let CustomerInput::Signal { signal, .. } = &**sent
+                    && !matches!(input, turn::TurnInput::Enrol(..) | turn::TurnInput::Release(_))
                 {
                     self.backlog.check(&self.state, workspace, &turn, signal)?;
-                    check_readable(workspace, &signal.kind, !turn.planned().is_empty())?;
+                    check_readable(workspace, &signal.kind, !turn.planned_parts().is_empty())?;
                 }
 
                 // Add an ended execution from history to the pending state only while it decides
                 // this input.
-                if let Some((known, ended)) = self.state.known.as_mut().zip(ended.clone()) {
+                if let Some((known, ended)) = self.state.record.as_mut().zip(ended.clone()) {
                     known.executions.push(ended);
                 }
                 let asked = self.ask_executions(&mut turn, sent, workspace).await;
-                if let Some((known, ended)) = self.state.known.as_mut().zip(ended.as_ref()) {
+                if let Some((known, ended)) = self.state.record.as_mut().zip(ended.as_ref()) {
                     known.executions.retain(|e| !Arc::ptr_eq(e, ended));
                 }
                 asked?;
 
                 super::quota::explain_waiting(workspace, sent, &mut turn.changes);
-                turn.finish(&self.state.me.workspace, workspace, input)
+                turn.finish(&self.state.customer_key.workspace, workspace, input)
             }
         };
-        let Outcome::Changed(changes) = outcome else {
+        let TurnOutcome::Changed(changes) = outcome else {
             return self.reply_to(sent, outcome, workspace, moment.at).map(Response::Reply);
         };
 
-        if let Input::Signal { signal, sent, .. } = &**sent
+        if let CustomerInput::Signal { signal, sent, .. } = &**sent
             && changes.parts.is_empty()
             && !is_internal(&signal.kind)
         {
-            self.state.context.no_match(&self.state.me.workspace, sent, moment.at, true);
+            self.state.context.record_no_match(
+                &self.state.customer_key.workspace,
+                sent,
+                moment.at,
+                true,
+            );
         }
 
         // Record a signal that the turn produced only if it is an audience notice that reached a
         // journey. A signal that waited to enter a journey was already recorded when it arrived.
         let notice = notice.filter(|_| !changes.parts.is_empty() && !changes.moment.waited);
         let sent = notice.as_ref().unwrap_or(sent);
-        Ok(Response::Decision(Draft {
-            cause: self.cause(sent, &changes, ended.as_deref()),
+        Ok(Response::Decision(DecisionDraft {
+            cause: self.stored_cause(sent, &changes, ended.as_deref()),
             changes,
-            content: sent.content(),
+            content: sent.content_hash(),
             catalog: view.position,
             record: None,
         }))
     }
 
-    fn prepare(
+    fn prepare_turn(
         &self,
         view: &View,
         workspace: &WorkspaceView,
-        input: turn::Input<'_>,
+        input: turn::TurnInput<'_>,
         moment: Moment,
-        fetched: &Fetched,
-    ) -> Result<Prepared, Need> {
+        fetched: &FetchedData,
+    ) -> Result<PreparedTurn, Need> {
         let level = self.state.context.level();
-        let context = Context {
-            workspace: &self.state.me.workspace,
+        let context = TurnContext {
+            workspace: &self.state.customer_key.workspace,
             catalog: workspace,
-            key: &self.state.me.key,
-            record: self.state.known.as_ref().map(|known| Record {
+            key: &self.state.customer_key.key,
+            record: self.state.record.as_ref().map(|known| Record {
                 customer: &known.customer,
                 executions: &known.executions,
                 last_at: known.last_at,
@@ -153,9 +159,10 @@ impl AwakeCustomer {
             clock: Some(&self.state.context.env.clock),
             is_swept: &|| {
                 let sweeps = &self.state.context.state.lock().audiences;
-                sweeps.is_swept(&self.state.me.workspace, workspace.audiences.fingerprint())
+                sweeps
+                    .is_swept(&self.state.customer_key.workspace, workspace.audiences.fingerprint())
             },
-            activity: match &self.state.recalled {
+            activity: match &self.state.cached_activity {
                 Some((position, activity)) if *position == view.position => Some(activity),
                 _ => None,
             },
@@ -167,14 +174,14 @@ impl AwakeCustomer {
     async fn ask_executions(
         &mut self,
         turn: &mut Turn,
-        input: &Arc<Input>,
+        input: &Arc<CustomerInput>,
         workspace: &WorkspaceView,
     ) -> Result<(), Reply> {
         let moment = Moment { level: self.state.context.level(), ..turn.changes.moment };
-        let mut search = InOrder::default();
+        let mut search = ExecutionCursor::default();
         while let Some(asked) = turn.next_question() {
             let key = asked.execution;
-            let all = self.state.unsettled();
+            let all = self.state.unsettled_executions();
             let place = search.position(all, |e| e.is_run(&key.journey, &key.instance, key.run));
             let pending = place.map(|place| all[place].clone());
 
@@ -185,8 +192,8 @@ impl AwakeCustomer {
                 moment,
                 touched: asked.touched,
             };
-            let (part, after) = self.part(context, key, pending, asked.start).await?;
-            turn.answer(part, after);
+            let (part, after) = self.ask_execution(context, key, pending, asked.start).await?;
+            turn.record_answer(part, after);
         }
         Ok(())
     }
@@ -194,38 +201,48 @@ impl AwakeCustomer {
     /// The reply for an outcome that is not recorded.
     fn reply_to(
         &self,
-        input: &Input,
-        outcome: Outcome,
+        input: &CustomerInput,
+        outcome: TurnOutcome,
         workspace: &WorkspaceView,
         at: Time,
     ) -> Result<Reply, Reply> {
         Ok(match (outcome, input) {
-            (Outcome::Unrecorded(notes), Input::Signal { signal, sent, .. }) => {
+            (TurnOutcome::Unrecorded(notes), CustomerInput::Signal { signal, sent, .. }) => {
                 check_readable(workspace, &signal.kind, false)?;
-                self.state.context.no_match(&self.state.me.workspace, sent, at, false);
+                self.state.context.record_no_match(
+                    &self.state.customer_key.workspace,
+                    sent,
+                    at,
+                    false,
+                );
                 Reply::Receipt(v1::Receipt {
                     time_ahead: signal.time > Some(at),
-                    ..self.state.unrecorded(sent, Moment::of(signal, at), notes)
+                    ..self.state.unrecorded_receipt(sent, Moment::of(signal, at), notes)
                 })
             }
-            (Outcome::Duplicate, Input::Signal { signal, sent, .. }) => {
+            (TurnOutcome::Duplicate, CustomerInput::Signal { signal, sent, .. }) => {
                 Reply::Receipt(v1::Receipt {
                     duplicate: true,
                     no_match: false,
                     position: None,
-                    ..self.state.unrecorded(sent, Moment::of(signal, at), Vec::new())
+                    ..self.state.unrecorded_receipt(sent, Moment::of(signal, at), Vec::new())
                 })
             }
-            (Outcome::Skipped(why), _) => Reply::Link(Answer::Skipped(why.to_owned())),
-            (Outcome::Refused(why), _) => return Err(Reply::Refused(why)),
-            (Outcome::NotFound(why), _) => return Err(Reply::NotFound(why)),
+            (TurnOutcome::Skipped(why), _) => Reply::Link(Answer::Skipped(why.to_owned())),
+            (TurnOutcome::Refused(why), _) => return Err(Reply::Refused(why)),
+            (TurnOutcome::NotFound(why), _) => return Err(Reply::NotFound(why)),
             _ => Reply::Receipt(v1::Receipt::default()),
         })
     }
 
     /// The stored form of a turn's input. `ended` is its execution, if that was read from history.
-    fn cause(&self, input: &Input, changes: &Changes, ended: Option<&Execution>) -> Cause {
-        if let Input::Signal { sent, .. } = input {
+    fn stored_cause(
+        &self,
+        input: &CustomerInput,
+        changes: &Changes,
+        ended: Option<&Execution>,
+    ) -> Cause {
+        if let CustomerInput::Signal { sent, .. } = input {
             return Cause::Signal(v1::Signal {
                 exact_time: false,
                 unless_erased_since: None,
@@ -233,21 +250,21 @@ impl AwakeCustomer {
             });
         }
 
-        let id = changes.executions.first().map(|e| e.id(&self.state.me.workspace));
+        let id = changes.executions.first().map(|e| e.id(&self.state.customer_key.workspace));
         let execution = id.map(|id| id.to_string()).unwrap_or_default();
         match input {
-            Input::Command { command, .. } => Cause::Command(stored::CommandCause {
+            CustomerInput::Command { command, .. } => Cause::Command(stored::CommandCause {
                 id: command.id.clone(),
                 kind: command.what.word().into(),
-                by: Some(by_to(&By {
+                by: Some(author_to_proto(&Attribution {
                     actor: command.actor.clone(),
                     reason: command.reason.clone(),
                 })),
                 execution,
-                content: input.content(),
-                left: ended.map(execution_to).map(Box::new),
+                content: input.content_hash(),
+                left: ended.map(execution_to_proto).map(Box::new),
             }),
-            Input::Timer { visit, place, round, .. } => {
+            CustomerInput::Timer { visit, place, round, .. } => {
                 let timer = Some(v1::event::TimerRef {
                     visit: *visit,
                     place: place.clone(),
@@ -255,39 +272,45 @@ impl AwakeCustomer {
                 });
                 Cause::Timer(stored::TimerCause { execution, timer })
             }
-            &Input::ActionResult { action, attempt, .. } => Cause::Action(stored::ActionCause {
-                execution,
-                action,
-                attempt,
-                delivery: self
-                    .state
-                    .known
-                    .as_ref()
-                    .and_then(|known| delivery::to_store(&self.state.context, known, input))
-                    .map(Into::into)
-                    .unwrap_or_default(),
-            }),
-            Input::Release { .. } => Cause::Release(stored::ReleaseCause { execution }),
-            _ if !changes.parts.is_empty() => sweep("the customer left an audience", false),
-            _ => sweep("audiences", true),
+            &CustomerInput::ActionResult { action, attempt, .. } => {
+                Cause::Action(stored::ActionCause {
+                    execution,
+                    action,
+                    attempt,
+                    delivery: self
+                        .state
+                        .record
+                        .as_ref()
+                        .and_then(|known| {
+                            delivery::json_to_store(&self.state.context, known, input)
+                        })
+                        .map(Into::into)
+                        .unwrap_or_default(),
+                })
+            }
+            CustomerInput::Release { .. } => Cause::Release(stored::ReleaseCause { execution }),
+            _ if !changes.parts.is_empty() => {
+                housekeeping_cause("the customer left an audience", false)
+            }
+            _ => housekeeping_cause("audiences", true),
         }
     }
 
     /// Takes a signal's turn with a corrected time, and explains that time in the receipt.
-    async fn turn_with_time(
+    async fn run_turn_with_corrected_time(
         &mut self,
-        sent: &Input,
+        sent: &CustomerInput,
         CorrectedTime { time, note }: CorrectedTime,
         moment: Moment,
     ) -> Result<Response, Reply> {
         let mut corrected = Arc::new(sent.clone());
-        if let Input::Signal { signal, sent, .. } = Arc::make_mut(&mut corrected) {
+        if let CustomerInput::Signal { signal, sent, .. } = Arc::make_mut(&mut corrected) {
             signal.time = Some(time);
             sent.time = Some(time.0);
         }
 
         let input = turn_input(&corrected)?;
-        let mut response = self.turn(&corrected, input, moment).await?;
+        let mut response = self.run_turn_at(&corrected, input, moment).await?;
         match &mut response {
             Response::Decision(draft) => draft.changes.notes.push(note),
             Response::Reply(Reply::Receipt(receipt)) => receipt.notes.push(note),
@@ -298,9 +321,9 @@ impl AwakeCustomer {
 }
 
 /// Wraps a signal that the turn itself has produced, so that it can be sent to actors and recorded.
-fn internal_signal_input(signal: &Signal) -> Arc<Input> {
-    Arc::new(Input::Signal {
-        sent: Box::new(signal_to(signal)),
+fn internal_signal_input(signal: &Signal) -> Arc<CustomerInput> {
+    Arc::new(CustomerInput::Signal {
+        sent: Box::new(signal_to_proto(signal)),
         signal: Box::new(signal.clone()),
         content: 0,
         routing: None,
@@ -308,7 +331,7 @@ fn internal_signal_input(signal: &Signal) -> Arc<Input> {
 }
 
 /// Converts an internally built signal, command or action result for the journey rules.
-pub(super) fn turn_input(sent: &Input) -> Result<turn::Input<'_>, Reply> {
+pub(super) fn turn_input(sent: &CustomerInput) -> Result<turn::TurnInput<'_>, Reply> {
     sent.for_turn().ok_or_else(|| Reply::internal("the input has no turn"))
 }
 

@@ -1,7 +1,7 @@
 //! Recovery from a panic in an execution's actor: retry the input, then put the execution on hold.
 
-use super::{Decide, Decided};
-use sojourn_journey::executions::decide::{Refusal, set_aside};
+use super::{ExecutionAnswer, ExecutionRequest};
+use sojourn_journey::executions::decide::{Refusal, hold_after_panic};
 use sojourn_journey::executions::execution::Execution;
 use std::fmt;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 #[derive(thiserror::Error)]
 #[error("{error}")]
 pub(in crate::actors) struct Crash {
-    pub message: Decide,
+    pub message: ExecutionRequest,
     /// The state before the input. Deciding works on a copy, so the panic cannot have damaged it.
     pub state: Option<Arc<Execution>>,
     pub error: String,
@@ -34,25 +34,28 @@ pub enum Recovery {
     RecordOnly,
 }
 
-impl Decide {
+impl ExecutionRequest {
     /// Decides the input, or puts the execution on hold, depending on the [`Recovery`].
-    pub(super) fn answer(&self, state: Option<&Arc<Execution>>) -> Result<Decided, Refusal> {
+    pub(super) fn answer_or_hold(
+        &self,
+        state: Option<&Arc<Execution>>,
+    ) -> Result<ExecutionAnswer, Refusal> {
         let (Some(state), Recovery::Hold | Recovery::RecordOnly) = (state, self.recovery) else {
             crate::bugs::panic_point(format_args!("execution-{}", self.compiled.name));
-            return self.decide(state);
+            return self.run_rules(state);
         };
 
         let undecided = self.rules_input().filter(|_| self.recovery == Recovery::RecordOnly);
         let (mut events, held) =
-            set_aside(&self.compiled, state, &self.customer, undecided, self.moment);
+            hold_after_panic(&self.compiled, state, &self.customer, undecided, self.moment);
         let mut after = Some(Arc::new(held));
 
         if self.recovery == Recovery::Hold {
             crate::bugs::panic_point(format_args!("held-{}", self.compiled.name));
-            let decided = self.decide(after.as_ref())?;
+            let decided = self.run_rules(after.as_ref())?;
             events.extend(decided.events);
             after = decided.after;
         }
-        Ok(Decided { events, after })
+        Ok(ExecutionAnswer { events, after })
     }
 }

@@ -1,14 +1,14 @@
 //! Provides an actor for each execution that wakes. Starting and stopping an actor costs more than
 //! a decision, so released actors are kept for a few seconds for reuse.
 
-use super::{Decide, ExecutionActor};
+use super::{ExecutionActor, ExecutionRequest};
 use parking_lot::Mutex;
 use ractor::{Actor, ActorCell, ActorRef};
 
 /// A pool of execution actors, which lasts for one leadership.
 pub struct ExecutionActors {
     supervisor: ActorCell,
-    spares: Mutex<Vec<ActorRef<Decide>>>,
+    spares: Mutex<Vec<ActorRef<ExecutionRequest>>>,
 }
 
 impl ExecutionActors {
@@ -17,9 +17,9 @@ impl ExecutionActors {
         ExecutionActors { supervisor, spares: Mutex::default() }
     }
 
-    /// An actor that has no execution, so its first message must set [`Decide::wakes_with`]. `None`
-    /// if the leadership is ending.
-    pub async fn acquire(&self) -> Option<ActorRef<Decide>> {
+    /// An actor that has no execution, so its first message must set
+    /// [`ExecutionRequest::wakes_with`]. `None` if the leadership is ending.
+    pub async fn acquire(&self) -> Option<ActorRef<ExecutionRequest>> {
         let spare = self.spares.lock().pop();
         if spare.is_some() {
             return spare;
@@ -29,7 +29,7 @@ impl ExecutionActors {
     }
 
     /// Takes back an actor whose execution has ended or been passivated.
-    pub fn release(&self, actor: ActorRef<Decide>) {
+    pub fn release(&self, actor: ActorRef<ExecutionRequest>) {
         self.spares.lock().push(actor);
     }
 

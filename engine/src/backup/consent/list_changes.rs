@@ -2,27 +2,28 @@
 
 use super::journal::Journal;
 use crate::catalog::suppressions::Suppressions;
-use crate::erasure::{HASHED, hashed_address};
+use crate::erasure::{HASHED_ADDRESS_PREFIX, hashed_address};
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogChange, LoggedListChange, LoggedSuppression};
 use sojourn_proto::v1::Suppression;
 
 /// How many added or removed entries the catalog's journal holds.
-const JOURNAL_ENTRIES: usize = 200_000;
+const MAX_JOURNAL_ENTRIES: usize = 200_000;
 /// The fixed memory overhead of one journalled change, as an equivalent number of list entries.
 const CHANGE_WEIGHT: usize = 5;
 
 /// The latest changes to the suppression list.
-pub type ListJournal = Journal<LoggedListChange, JOURNAL_ENTRIES>;
+pub type ListJournal = Journal<LoggedListChange, MAX_JOURNAL_ENTRIES>;
 
 /// The hash of an address, whether it is listed in readable or in hashed form.
 pub(super) fn address_hash(workspace: &str, address: &str) -> u128 {
-    let parse = |text: &str| u128::from_str_radix(text.strip_prefix(HASHED)?, 16).ok();
+    let parse =
+        |text: &str| u128::from_str_radix(text.strip_prefix(HASHED_ADDRESS_PREFIX)?, 16).ok();
     let hash = parse(address).or_else(|| parse(&hashed_address(workspace, address)));
     hash.unwrap_or_default()
 }
 
-fn logged(workspace: &str, entry: &Suppression) -> LoggedSuppression {
+fn to_log_entry(workspace: &str, entry: &Suppression) -> LoggedSuppression {
     let hash = address_hash(workspace, &entry.address);
     LoggedSuppression {
         high: (hash >> 64) as u64,
@@ -34,7 +35,7 @@ fn logged(workspace: &str, entry: &Suppression) -> LoggedSuppression {
 }
 
 /// Adds a catalog change to the journal if it affects the suppression list.
-pub(crate) fn note(journal: &mut ListJournal, index: u64, change: &CatalogChange) {
+pub(crate) fn record_change(journal: &mut ListJournal, index: u64, change: &CatalogChange) {
     let (workspace, listed, removed, replaces) = match &change.change {
         Some(Change::Suppressions(c)) => (&c.workspace, &c.add, &c.remove, false),
         Some(Change::Erasure(c)) => (&c.workspace, &c.suppress, &c.lift, c.lift_all),
@@ -47,8 +48,8 @@ pub(crate) fn note(journal: &mut ListJournal, index: u64, change: &CatalogChange
             at: change.at,
             workspace: workspace.clone(),
             replaces,
-            listed: listed.iter().map(|e| logged(workspace, e)).collect(),
-            removed: removed.iter().map(|e| logged(workspace, e)).collect(),
+            listed: listed.iter().map(|e| to_log_entry(workspace, e)).collect(),
+            removed: removed.iter().map(|e| to_log_entry(workspace, e)).collect(),
         };
         journal.push(index, entries + CHANGE_WEIGHT, change);
     }
@@ -64,7 +65,7 @@ pub fn snapshot(list: &Suppressions, index: u64, at: i64) -> Vec<LoggedListChang
             at,
             workspace: workspace.to_owned(),
             replaces: true,
-            listed: entries.map(|entry| logged(workspace, &entry)).collect(),
+            listed: entries.map(|entry| to_log_entry(workspace, &entry)).collect(),
             removed: Vec::new(),
         }
     });

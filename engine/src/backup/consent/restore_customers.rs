@@ -4,10 +4,10 @@
 //! The log identifies customers only by hash, so a customer who is newer than the backup gets a
 //! tombstone that holds only their consent. Their first signal or merge turns it into their record.
 
-use super::Logs;
+use super::ConsentLogs;
 use crate::backup::restoring::Restore;
 use crate::clock;
-use crate::convert::linking::{merge_from, merge_to};
+use crate::convert::linking::{merge_from_proto, merge_to_proto};
 use crate::erasure::RecordId;
 use crate::linking::record::RecordState;
 use crate::shard::replica::customer::CustomerState;
@@ -27,7 +27,7 @@ use std::sync::Arc;
 
 /// The sequence number after which this module's decisions start. The restore's erasures use the
 /// same log index, with lower numbers.
-const FIRST_STEP: u32 = 1 << 30;
+const FIRST_SEQUENCE_NUMBER: u32 = 1 << 30;
 
 /// A customer's consent at some time.
 #[derive(Clone, Copy)]
@@ -41,7 +41,7 @@ struct Consent {
 }
 
 impl Consent {
-    fn of(record: &CustomerState, read_at: (u32, u64)) -> Consent {
+    fn from_record(record: &CustomerState, read_at: (u32, u64)) -> Consent {
         Consent {
             unsubscribed_at: consent::unsubscribed_at(&record.customer).map(|at| at.0),
             resubscribed_at: consent::resubscribed_at(&record.customer).map(|at| at.0),
@@ -78,9 +78,9 @@ impl Consent {
     }
 }
 
-type Latest = BTreeMap<RecordId, Consent>;
+type ConsentByRecord = BTreeMap<RecordId, Consent>;
 
-fn keep_latest(all: &mut Latest, id: RecordId, consent: Consent) {
+fn keep_latest(all: &mut ConsentByRecord, id: RecordId, consent: Consent) {
     let known = all.entry(id).or_insert(consent);
     *known = known.latest(consent);
 }
@@ -91,19 +91,19 @@ fn keep_latest(all: &mut Latest, id: RecordId, consent: Consent) {
 /// A record cannot be read.
 pub fn apply(
     shards: &[(Arc<ShardMachine>, Position)],
-    logs: &Logs,
+    logs: &ConsentLogs,
     erasures: &[Erasure],
 ) -> Result<(), String> {
-    let mut restore = Restore { shards, steps: FIRST_STEP };
+    let mut restore = Restore { shards, steps: FIRST_SEQUENCE_NUMBER };
     let deleted = erasures
         .iter()
         .filter(|e| e.pseudonym.is_empty())
         .map(|e| (e.workspace.as_str(), e.at))
         .collect();
 
-    let mut latest = restore.latest(&logs.own, &deleted)?;
+    let mut latest = restore.latest_consent(&logs.own, &deleted)?;
     for log in &logs.related {
-        for (id, mut consent) in restore.latest(log, &deleted)? {
+        for (id, mut consent) in restore.latest_consent(log, &deleted)? {
             if consent.unsubscribed_at.is_some() && consent.as_of >= logs.backup_at {
                 consent.resubscribed_at = None;
                 consent.read_at = None;
@@ -113,7 +113,7 @@ pub fn apply(
     }
 
     for (&id, logged) in &latest {
-        let (record, packed) = restore.holder(id)?;
+        let (record, packed) = restore.consent_holder(id)?;
         // A record that is still a pointer here is being unlinked, so apply only opt-outs to it.
         // The unlink may hand it an opt-out, and the pointer has nothing from which to tell whether
         // the logged consent is newer.
@@ -122,7 +122,7 @@ pub fn apply(
         }
 
         let (machine, position) = restore.shard(record.id());
-        let before = Consent::of(&record, (machine.shard.into(), position.index));
+        let before = Consent::from_record(&record, (machine.shard.into(), position.index));
         if let Some(change) = change_of(&record, before, id, &latest) {
             restore.change_consent(&record, packed, change)?;
         }
@@ -137,11 +137,11 @@ fn change_of(
     record: &CustomerState,
     before: Consent,
     id: RecordId,
-    latest: &Latest,
+    latest: &ConsentByRecord,
 ) -> Option<CustomerChange> {
-    let owned = record.customer.owned();
+    let owned = record.customer.owned_identifiers();
     let each: Vec<Consent> = owned
-        .map(|key| RecordId::of(&record.workspace, key))
+        .map(|key| RecordId::from_key(&record.workspace, key))
         .chain([id])
         .map(|id| latest.get(&id).map_or(before, |logged| before.latest(*logged)))
         .collect();
@@ -167,9 +167,9 @@ fn change_of(
         // only if the restored shard's own time were in the future too.
         let dated = match Time(at) {
             at if at == UNKNOWN_TIME || clock::is_future(at.0) => {
-                consent::given_between(UNKNOWN_TIME, clock::wall())
+                consent::consent_time_range(UNKNOWN_TIME, clock::wall())
             }
-            at => consent::given_between(at, at),
+            at => consent::consent_time_range(at, at),
         };
         set(RESUBSCRIBED_AT, dated.value, dated.occurred.0);
     }
@@ -186,8 +186,12 @@ impl Restore<'_> {
 
     /// Each identifier's latest consent in one cluster's log, apart from what has been erased
     /// since.
-    fn latest(&self, log: &[ConsentSpan], deleted: &HashMap<&str, i64>) -> Result<Latest, String> {
-        let mut latest = Latest::new();
+    fn latest_consent(
+        &self,
+        log: &[ConsentSpan],
+        deleted: &HashMap<&str, i64>,
+    ) -> Result<ConsentByRecord, String> {
+        let mut latest = ConsentByRecord::new();
         let entries =
             log.iter().flat_map(|span| span.customers.iter().map(move |entry| (span, entry)));
         for (span, entry) in entries {
@@ -215,7 +219,7 @@ impl Restore<'_> {
 
     /// The record that holds an identifier's consent once the merges and unlinks in the backup have
     /// finished.
-    fn holder(&self, id: RecordId) -> Result<(CustomerState, Option<Bytes>), String> {
+    fn consent_holder(&self, id: RecordId) -> Result<(CustomerState, Option<Bytes>), String> {
         let mut found = self.record_or_new(id)?;
         let mut visited = BTreeSet::new();
         while visited.insert(found.0.id()) {
@@ -224,14 +228,15 @@ impl Restore<'_> {
                 RecordState::Customer => break,
                 RecordState::Pointer { to, revision } => (to.clone(), *revision),
                 RecordState::Frozen(freeze) => {
-                    let (into, _) = merge_from(freeze.into.clone()).map_err(|e| e.to_string())?;
+                    let (into, _) =
+                        merge_from_proto(freeze.into.clone()).map_err(|e| e.to_string())?;
                     (into, record.linking.revision)
                 }
             };
-            let next = self.record_or_new(RecordId::of(&record.workspace, &to))?;
+            let next = self.record_or_new(RecordId::from_key(&record.workspace, &to))?;
             let key = &record.customer.key;
             let theirs = &next.0.linking;
-            let merge = Some(merge_to(key, revision));
+            let merge = Some(merge_to_proto(key, revision));
             let is_unlinked = theirs.detaches.iter().any(|detach| detach.merge == merge);
             let is_adopted = theirs.adopted.contains(&(key.clone(), revision));
             if is_unlinked || (record.linking.is_frozen() && !is_adopted) {

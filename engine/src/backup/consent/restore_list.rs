@@ -5,23 +5,23 @@
 //! later both in the catalog's log and by the clock, because a cluster that was rolled back to disk
 //! snapshots reuses log indexes.
 
-use super::Logs;
+use super::ConsentLogs;
 use super::list_changes::address_hash;
 use crate::catalog::consent::addresses_of;
 use crate::catalog::erasures::{Erasures, readable_entries};
 use crate::catalog::suppressions::Suppressions;
-use crate::catalog::topics::{JOINED, is_choice};
-use crate::erasure::HASHED;
+use crate::catalog::topics::{REASON_JOINED, is_choice};
+use crate::erasure::HASHED_ADDRESS_PREFIX;
 use crate::shard::queries::read::{self, ReadError};
 use crate::shard::replica::machine::ShardMachine;
-use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_proto::stored::{ConsentSpan, Erasure, LoggedSuppression, SuppressionChange};
 use sojourn_proto::v1::Suppression;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// A change that is this many microseconds older than a backup may still be missing from it, as
 /// nodes' clocks differ.
-const CLOCK_MARGIN: i64 = 5_000_000;
+const CLOCK_MARGIN_MICROS: i64 = 5_000_000;
 
 /// An entry's workspace, address hash, reason and topic.
 type Key<'a> = (&'a str, u128, i32, &'a str);
@@ -32,7 +32,7 @@ fn key_of<'a>(workspace: &'a str, entry: &'a LoggedSuppression) -> Key<'a> {
 }
 
 fn hashed_form(hash: u128) -> String {
-    format!("{HASHED}{hash:032x}")
+    format!("{HASHED_ADDRESS_PREFIX}{hash:032x}")
 }
 
 /// The catalog log index and time at which a suppression was added or removed.
@@ -56,7 +56,7 @@ struct Removals<'a> {
 }
 
 impl<'a> Removals<'a> {
-    fn of(log: &'a [ConsentSpan]) -> Removals<'a> {
+    fn from_log(log: &'a [ConsentSpan]) -> Removals<'a> {
         let mut removals = Removals::default();
         for change in log.iter().flat_map(|span| &span.list) {
             let workspace = change.workspace.as_str();
@@ -74,25 +74,25 @@ impl<'a> Removals<'a> {
         removals
     }
 
-    fn replace(&self, workspace: &str, listed: Stamp) -> bool {
+    fn was_list_replaced(&self, workspace: &str, listed: Stamp) -> bool {
         any_after(self.lists.get(workspace), listed) || any_after(self.lists.get(""), listed)
     }
 
     fn remove(&self, key: Key<'a>, listed: Stamp) -> bool {
-        any_after(self.entries.get(&key), listed) || self.replace(key.0, listed)
+        any_after(self.entries.get(&key), listed) || self.was_list_replaced(key.0, listed)
     }
 
     /// Whether an entry was explicitly removed at or after `at`. Use this for entries from other
     /// clusters or from erasures: their absence from a snapshot of this cluster's list does not
     /// mean that they were removed.
-    fn remove_after(&self, key: Key<'a>, at: i64) -> bool {
+    fn was_removed_since(&self, key: Key<'a>, at: i64) -> bool {
         any_after(self.entries.get(&key), Stamp { index: 0, at })
     }
 }
 
 /// The entries that a cluster added and did not remove again, each with its own time and the stamp
 /// of its change.
-fn survivors<'a>(
+fn for_each_remaining_entry<'a>(
     log: &'a [ConsentSpan],
     removals: &Removals<'a>,
     mut each: impl FnMut(Key<'a>, i64, Stamp),
@@ -115,7 +115,7 @@ fn survivors<'a>(
 
 /// The entries that were added after the backup and are still in force, with their times.
 fn additions<'a>(
-    logs: &'a Logs,
+    logs: &'a ConsentLogs,
     removals: &Removals<'a>,
     position: u64,
     erasures: &'a [Erasure],
@@ -134,18 +134,18 @@ fn additions<'a>(
         }
     };
 
-    survivors(&logs.own, removals, |key, at, change| {
-        if change.index > position || change.at >= logs.backup_at - CLOCK_MARGIN {
+    for_each_remaining_entry(&logs.own, removals, |key, at, change| {
+        if change.index > position || change.at >= logs.backup_at - CLOCK_MARGIN_MICROS {
             add(key, at, change.at);
         }
     });
 
     for log in &logs.related {
-        survivors(log, &Removals::of(log), |key, at, change| {
+        for_each_remaining_entry(log, &Removals::from_log(log), |key, at, change| {
             // Ignore subscriptions from a related cluster, which may be only a test restore.
-            if key.2 != JOINED
+            if key.2 != REASON_JOINED
                 && change.at >= logs.backup_at
-                && !removals.remove_after(key, change.at)
+                && !removals.was_removed_since(key, change.at)
             {
                 add(key, at, change.at);
             }
@@ -161,7 +161,7 @@ fn additions<'a>(
                 entry.reason,
                 entry.topic.as_str(),
             );
-            if !removals.remove_after(key, erasure.removed_at.max(erasure.at)) {
+            if !removals.was_removed_since(key, erasure.removed_at.max(erasure.at)) {
                 add(key, entry.at, erasure.at);
             }
         }
@@ -172,7 +172,7 @@ fn additions<'a>(
 /// The entries of an address, readable or hashed.
 fn entries_of(list: &Suppressions, workspace: &str, hash: u128) -> Vec<Suppression> {
     let hashed = hashed_form(hash);
-    let readable = list.readable(workspace, &hashed);
+    let readable = list.plain_entries_for_hash(workspace, &hashed);
     list.listed_as(workspace, &hashed).chain(readable).collect()
 }
 
@@ -185,13 +185,18 @@ fn change(list: &mut Suppressions, space: &str, remove: Vec<Suppression>, add: V
 
 /// Updates the list of a backup whose catalog is at `position`. `erasures` are those that the
 /// backup lacks, oldest first.
-pub fn apply(list: &mut Suppressions, position: u64, logs: &Logs, erasures: &[Erasure]) -> Unnamed {
+pub fn apply(
+    list: &mut Suppressions,
+    position: u64,
+    logs: &ConsentLogs,
+    erasures: &[Erasure],
+) -> UnresolvedHashes {
     for whole in erasures.iter().filter(|e| e.pseudonym.is_empty()) {
         list.clear(&whole.workspace);
     }
 
     let workspaces: Vec<String> = list.workspaces().map(str::to_owned).collect();
-    let removals = Removals::of(&logs.own);
+    let removals = Removals::from_log(&logs.own);
     let added = additions(logs, &removals, position, erasures);
     let in_backup = |at| Stamp { index: position, at };
     let is_gone = |workspace: &str, entry: &Suppression| {
@@ -205,7 +210,7 @@ pub fn apply(list: &mut Suppressions, position: u64, logs: &Logs, erasures: &[Er
     };
 
     for workspace in &workspaces {
-        if removals.replace(workspace, in_backup(i64::MIN)) {
+        if removals.was_list_replaced(workspace, in_backup(i64::MIN)) {
             let all = list.starting_at(workspace, Default::default());
             let gone = all.filter(|entry| is_gone(workspace, entry)).collect();
             change(list, workspace, gone, Vec::new());
@@ -217,7 +222,7 @@ pub fn apply(list: &mut Suppressions, position: u64, logs: &Logs, erasures: &[Er
         change(list, workspace, gone, Vec::new());
     }
 
-    let mut unnamed = Unnamed::default();
+    let mut unnamed = UnresolvedHashes::default();
     for (&(workspace, hash, reason, topic), &at) in &added {
         let known = entries_of(list, workspace, hash);
         if known.is_empty() && !is_choice(reason) {
@@ -249,15 +254,15 @@ pub fn apply(list: &mut Suppressions, position: u64, logs: &Logs, erasures: &[Er
 /// The hashes of suppressed addresses that a restore has added without knowing the addresses
 /// themselves.
 #[derive(Default)]
-pub struct Unnamed(BTreeSet<u128>);
+pub struct UnresolvedHashes(BTreeSet<u128>);
 
-impl Unnamed {
+impl UnresolvedHashes {
     /// Replaces hashed entries with the readable addresses found among a shard's customers. Erased
     /// customers' addresses stay hashed. Blocks.
     ///
     /// # Errors
     /// A customer cannot be read.
-    pub fn name_from(
+    pub fn resolve_from_shard(
         &mut self,
         machine: &ShardMachine,
         list: &mut Suppressions,
@@ -270,7 +275,7 @@ impl Unnamed {
             }
             for record in read::bucket(machine, customer)?.0.iter() {
                 let workspace = &record.workspace;
-                let names = ADDRESSES.into_iter();
+                let names = ADDRESS_NAMES.into_iter();
                 for address in names.flat_map(|name| addresses_of(&record.customer, name)) {
                     let hash = address_hash(workspace, &address);
                     if self.0.remove(&hash)
@@ -290,7 +295,7 @@ impl Unnamed {
 
 #[cfg(test)]
 mod tests {
-    use super::super::list_changes::{ListJournal, note, snapshot};
+    use super::super::list_changes::{ListJournal, record_change, snapshot};
     use super::*;
     use crate::erasure::{hashed_address, is_hashed};
     use sojourn_proto::stored::{CatalogChange, LoggedListChange, catalog_change::Change};
@@ -321,7 +326,7 @@ mod tests {
                 remove: ann('-'),
             }));
             let mut journal = ListJournal::starting_after(0);
-            note(&mut journal, index, &CatalogChange { at, change, ..Default::default() });
+            record_change(&mut journal, index, &CatalogChange { at, change, ..Default::default() });
             journal.after(0).unwrap()
         };
         let list = steps.iter().flat_map(changes).collect();
@@ -348,9 +353,9 @@ mod tests {
         ];
         for (in_backup, own, related, expected) in rows {
             let mut list = list_of(Vec::from_iter(in_backup.then(|| entry("ann@x"))));
-            let logs = Logs { backup_at: 20, own: log(own), related: vec![log(related)] };
+            let logs = ConsentLogs { backup_at: 20, own: log(own), related: vec![log(related)] };
             apply(&mut list, POSITION, &logs, &[]);
-            let listed = list.of("shop", "ann@x").count();
+            let listed = list.for_address("shop", "ann@x").count();
             assert_eq!(listed, usize::from(expected), "{own:?} {related:?}");
         }
     }
@@ -371,7 +376,7 @@ mod tests {
                 ..Default::default()
             }
         });
-        apply(&mut list, POSITION, &Logs::default(), &Vec::from_iter(erasures));
+        apply(&mut list, POSITION, &ConsentLogs::default(), &Vec::from_iter(erasures));
         let all = list.starting_at("shop", Default::default());
         assert_eq!(all.filter(|e| is_hashed(&e.address)).count(), count);
         assert_eq!(list.count("shop"), count * 4);

@@ -1,7 +1,7 @@
 //! Finds the customers of a shard whose consent has changed.
 
 use super::journal::Journal;
-use crate::convert::value::identifier_from;
+use crate::convert::value::identifier_from_proto;
 use crate::erasure::RecordId;
 use crate::shard::decision::Decision;
 use crate::shard::queries::read::{self, ReadError};
@@ -16,12 +16,12 @@ use sojourn_proto::stored::{self, ConsentSpan, cause::Cause, link_step::Step};
 use std::ops::Bound;
 
 /// How many changes a shard's journal holds.
-const JOURNAL_CHANGES: usize = 8_192;
+const MAX_JOURNAL_CHANGES: usize = 8_192;
 /// How many customer hashes are copied each time the shard's lock is taken.
-const HASHES_AT_ONCE: usize = 4_096;
+const HASHES_PER_LOCK: usize = 4_096;
 
 /// The hashes of the customers whose consent changed.
-pub type ShardJournal = Journal<u64, JOURNAL_CHANGES>;
+pub type ShardJournal = Journal<u64, MAX_JOURNAL_CHANGES>;
 
 fn sets_consent(decision: &Decision) -> bool {
     let attributes = &decision.change.attributes;
@@ -40,8 +40,8 @@ fn has_consent(record: &CustomerState) -> bool {
 }
 
 /// Whether a decision that has just been applied may have changed the consent of an identifier.
-pub(crate) fn is_change(state: &ShardState, decision: &Decision) -> bool {
-    let spreads_opt_out = || match state.here(decision.hash) {
+pub(crate) fn may_change_consent(state: &ShardState, decision: &Decision) -> bool {
+    let spreads_opt_out = || match state.bucket_in_memory(decision.hash) {
         Ok(Some(bucket)) => bucket.iter().any(|r| consent::unsubscribed_at(&r.customer).is_some()),
         Ok(None) | Err(_) => true,
     };
@@ -63,7 +63,7 @@ pub fn candidates(machine: &ShardMachine, after: u64) -> Vec<u64> {
         let before = hashes.len();
         let from = last.map_or(Bound::Unbounded, Bound::Excluded);
         let state = machine.state.lock();
-        let page = state.buckets.iter_from(from).take(HASHES_AT_ONCE);
+        let page = state.buckets.iter_from(from).take(HASHES_PER_LOCK);
         hashes.extend(page.map(|(hash, _)| *hash));
         parking_lot::MutexGuard::unlock_fair(state);
         if hashes.len() == before {
@@ -91,7 +91,7 @@ pub fn collect(machine: &ShardMachine, hash: u64, span: &mut ConsentSpan) -> Res
         read::records_while(machine, hash, after + 1, |stored| {
             let decision = Decision::decode(&stored.bytes)?;
             if decision.workspace == record.workspace && decision.customer == record.customer.key {
-                changes.note(&decision);
+                changes.add_decision(&decision);
             }
             Ok(true)
         })?;
@@ -112,7 +112,7 @@ struct Changes {
 }
 
 impl Changes {
-    fn note(&mut self, decision: &Decision) {
+    fn add_decision(&mut self, decision: &Decision) {
         self.any |= sets_consent(decision)
             || is_merge(decision)
             || decision.is_expiry()
@@ -137,7 +137,7 @@ impl Changes {
             }
             Cause::Link(stored::LinkStep { step: Some(Step::Adopt(adopt)), .. }) => {
                 let key = adopt.link.clone().and_then(|link| link.identifier);
-                self.merged_since.extend(key.map(identifier_from));
+                self.merged_since.extend(key.map(identifier_from_proto));
             }
             _ => {}
         }
@@ -154,14 +154,14 @@ impl Changes {
             }
         }
         let opt_out = consent::unsubscribed_at(&record.customer).filter(|_| self.any);
-        for identifier in record.customer.owned() {
+        for identifier in record.customer.owned_identifiers() {
             let given = self.given.filter(|_| !self.merged_since.contains(identifier));
             let as_of = match (opt_out, given) {
                 (Some(_), _) => record.last_at,
                 (None, Some((_, decided_at))) => decided_at,
                 (None, None) => continue,
             };
-            let RecordId { hash, check } = RecordId::of(&record.workspace, identifier);
+            let RecordId { hash, check } = RecordId::from_key(&record.workspace, identifier);
             span.customers.push(stored::LoggedConsent {
                 workspace: record.workspace.clone(),
                 hash,

@@ -113,7 +113,7 @@ pub(super) fn restrict(catalog: &mut Catalog, later: Access, info: &mut RestoreI
         ..Default::default()
     };
     for principal in state.principals() {
-        match restricted(principal, &state, &later) {
+        match restrict_principal(principal, &state, &later) {
             None => change.delete_principals.push(principal.id),
             Some(kept) if kept != **principal => change.put_principals.push(kept),
             Some(_) => {}
@@ -164,11 +164,15 @@ pub(super) fn restrict(catalog: &mut Catalog, later: Access, info: &mut RestoreI
 }
 
 /// A principal with the access that it has in both states, or `None` if it has been removed.
-fn restricted(before: &Principal, backup: &AccessState, later: &AccessState) -> Option<Principal> {
+fn restrict_principal(
+    before: &Principal,
+    backup: &AccessState,
+    later: &AccessState,
+) -> Option<Principal> {
     let after: &Principal = later.principal(before.id)?;
     let allows = |state: &AccessState, principal: &Principal, grant: &Grant| {
         let enabled = Principal { grants: principal.grants.clone(), ..Default::default() };
-        let wanted = backup.granted(grant);
+        let wanted = backup.granted_permissions(grant);
         !wanted.is_empty()
             && wanted.without(state.permissions(&enabled, None, &grant.workspace)).is_empty()
     };

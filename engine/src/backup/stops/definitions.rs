@@ -1,23 +1,27 @@
 //! Names the definitions that a restore sets back, and marks those that must wait for a decision.
 
-use super::fingerprints::{self, ByKind};
+use super::fingerprints::{self, FingerprintsByKind};
 use crate::catalog::CatalogState;
-use crate::catalog::undecided::{ENDPOINT, HOOK, is_same};
+use crate::catalog::undecided::{ENDPOINT_KIND, HOOK_KIND, is_same_definition};
 use sojourn_proto::v1::{ChangeSinceBackup, ChangedDefinition, RestoreInfo};
 
 /// How many definitions are named, apart from those that wait. Every status response carries them.
-const LISTED: usize = 200;
+const MAX_LISTED_DEFINITIONS: usize = 200;
 
 /// Adds the definitions in which the restored catalog differs from the original's to `info`.
-pub(super) fn name_changed(restored: &CatalogState, later: &ByKind, info: &mut RestoreInfo) {
-    let mut changed = fingerprints::compare(&fingerprints::of(restored), later);
+pub(super) fn list_changed(
+    restored: &CatalogState,
+    later: &FingerprintsByKind,
+    info: &mut RestoreInfo,
+) {
+    let mut changed = fingerprints::compare(&fingerprints::from_catalog(restored), later);
     for entry in &mut changed {
         entry.waiting = must_wait(entry);
     }
 
     let (waiting, mut others): (Vec<_>, Vec<_>) = changed.into_iter().partition(|e| e.waiting);
-    if let more @ 1.. = others.len().saturating_sub(LISTED) {
-        others.truncate(LISTED);
+    if let more @ 1.. = others.len().saturating_sub(MAX_LISTED_DEFINITIONS) {
+        others.truncate(MAX_LISTED_DEFINITIONS);
         info.lost.push(format!("the later changes to {more} more definitions"));
     }
     info.changed = [waiting, others].concat();
@@ -26,9 +30,9 @@ pub(super) fn name_changed(restored: &CatalogState, later: &ByKind, info: &mut R
 /// Whether the backup's definition could take in or send out data that the later one would not.
 fn must_wait(entry: &ChangedDefinition) -> bool {
     match entry.change() {
-        ChangeSinceBackup::Changed => [HOOK, ENDPOINT].contains(&entry.kind.as_str()),
+        ChangeSinceBackup::Changed => [HOOK_KIND, ENDPOINT_KIND].contains(&entry.kind.as_str()),
         // A deleted hook comes back with a URL that nobody has.
-        ChangeSinceBackup::Deleted => entry.kind == ENDPOINT,
+        ChangeSinceBackup::Deleted => entry.kind == ENDPOINT_KIND,
         ChangeSinceBackup::Added | ChangeSinceBackup::Unspecified => false,
     }
 }
@@ -37,7 +41,7 @@ fn must_wait(entry: &ChangedDefinition) -> bool {
 /// restored.
 pub fn keep_undecided(earlier: &RestoreInfo, info: &mut RestoreInfo) {
     for entry in earlier.changed.iter().filter(|entry| entry.waiting) {
-        if !info.changed.iter().any(|known| is_same(known, entry)) {
+        if !info.changed.iter().any(|known| is_same_definition(known, entry)) {
             info.changed.push(entry.clone());
         }
     }

@@ -4,10 +4,10 @@
 //! The original cluster and the restore may run different releases. They compare only the kinds
 //! that both know, so give a kind a new name if you change how it is hashed.
 
-use crate::access::{AccessState, EVERYWHERE};
+use crate::access::{ALL_WORKSPACES, AccessState};
 use crate::catalog::retention::LATEST_RUN;
 use crate::catalog::secrets::StoredSecrets;
-use crate::catalog::undecided::{ENDPOINT, HOOK};
+use crate::catalog::undecided::{ENDPOINT_KIND, HOOK_KIND};
 use crate::catalog::{CatalogState, TextKind};
 use crate::secrets::stored_name;
 use prost::Message;
@@ -17,10 +17,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use xxhash_rust::xxh3::Xxh3;
 
 /// The fingerprints of a catalog, by kind.
-pub(super) type ByKind = BTreeMap<String, Fingerprints>;
+pub(super) type FingerprintsByKind = BTreeMap<String, Fingerprints>;
 
 /// Fingerprints a catalog. The state that changes by itself, such as progress, is left out.
-pub(super) fn of(state: &CatalogState) -> ByKind {
+pub(super) fn from_catalog(state: &CatalogState) -> FingerprintsByKind {
     // This pattern lists every field, so that a new one cannot be forgotten.
     let CatalogState {
         journeys,
@@ -68,10 +68,10 @@ pub(super) fn of(state: &CatalogState) -> ByKind {
         restored_consent: _,
     } = state;
 
-    let mut all = ByKind::new();
+    let mut all = FingerprintsByKind::new();
     add(&mut all, "journey", journeys.values().filter_map(journey));
-    add(&mut all, ENDPOINT, endpoints.values().map(|one| endpoint(one, secrets)));
-    add(&mut all, HOOK, hooks.to_stored().iter().map(|one| hook(one, secrets)));
+    add(&mut all, ENDPOINT_KIND, endpoints.values().map(|one| endpoint(one, secrets)));
+    add(&mut all, HOOK_KIND, hooks.to_stored().iter().map(|one| hook(one, secrets)));
     add(&mut all, "secret", secrets.all().map(secret));
     add(&mut all, "workspace settings", workspaces.all().map(workspace));
     add(&mut all, "identity settings", identities.values().map(identity));
@@ -83,25 +83,28 @@ pub(super) fn of(state: &CatalogState) -> ByKind {
     let email = email_settings
         .iter()
         .map(Message::encode_to_vec)
-        .map(|bytes| fingerprint(EVERYWHERE, "", &[&bytes]));
+        .map(|bytes| fingerprint(ALL_WORKSPACES, "", &[&bytes]));
     add(&mut all, "email settings", email);
 
     let titles = state.workspace_names().into_iter().flat_map(|workspace| {
-        let each = titles.of(workspace);
+        let each = titles.in_workspace(workspace);
         each.map(move |(signal, title)| fingerprint(workspace, signal, &[title.as_bytes()]))
     });
     add(&mut all, "signal title", titles);
 
     for kind in TextKind::ALL {
         let texts = state.texts(*kind).all().filter_map(|one| text(*kind, one));
-        add(&mut all, noun(*kind), texts);
+        add(&mut all, kind_name(*kind), texts);
     }
     add_logins(&mut all, access);
     all
 }
 
 /// The definitions that differ between a backup and the original cluster's last state.
-pub(super) fn compare(backup: &ByKind, later: &ByKind) -> Vec<ChangedDefinition> {
+pub(super) fn compare(
+    backup: &FingerprintsByKind,
+    later: &FingerprintsByKind,
+) -> Vec<ChangedDefinition> {
     let mut changed = Vec::new();
     for (kind, before) in backup {
         let Some(after) = later.get(kind) else {
@@ -133,7 +136,7 @@ fn by_name(kind: &Fingerprints) -> BTreeMap<(&str, &str), u64> {
     kind.all.iter().map(|one| ((one.workspace.as_str(), one.name.as_str()), one.hash)).collect()
 }
 
-fn add(all: &mut ByKind, kind: &str, each: impl IntoIterator<Item = Fingerprint>) {
+fn add(all: &mut FingerprintsByKind, kind: &str, each: impl IntoIterator<Item = Fingerprint>) {
     let each = each.into_iter().collect();
     all.insert(kind.to_owned(), Fingerprints { all: each });
 }
@@ -225,7 +228,7 @@ fn alert_settings(alerts: &stored::WorkspaceAlerts) -> Option<Fingerprint> {
     Some(fingerprint(&alerts.workspace, "", &[&settings.encode_to_vec()]))
 }
 
-fn noun(kind: TextKind) -> &'static str {
+fn kind_name(kind: TextKind) -> &'static str {
     match kind {
         TextKind::JourneyDraft => "journey draft",
         TextKind::PathsDraft => "path draft",
@@ -260,20 +263,20 @@ fn schedule_without_progress(text: &str) -> String {
 }
 
 /// Adds the definitions of access control. People and tokens are counted in `super::access`.
-fn add_logins(all: &mut ByKind, access: &AccessState) {
+fn add_logins(all: &mut FingerprintsByKind, access: &AccessState) {
     let policy = access
         .logins
         .policy
         .iter()
         .map(Message::encode_to_vec)
-        .map(|bytes| fingerprint(EVERYWHERE, "", &[&bytes]));
+        .map(|bytes| fingerprint(ALL_WORKSPACES, "", &[&bytes]));
     add(all, "login policy", policy);
 
     let providers = access
         .logins
         .providers
         .iter()
-        .map(|one| fingerprint(EVERYWHERE, &one.name, &[&one.encode_to_vec()]));
+        .map(|one| fingerprint(ALL_WORKSPACES, &one.name, &[&one.encode_to_vec()]));
     add(all, "login provider", providers);
 
     let profiles = access

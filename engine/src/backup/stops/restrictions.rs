@@ -1,6 +1,6 @@
 //! Limits a restored workspace to what both the backup and the original's last state allow.
 
-use crate::actions::restrictions::{DOWNLOADS, destination_covers, sender_covers};
+use crate::actions::restrictions::{DOWNLOADS_SETTING, destination_covers, sender_covers};
 use crate::catalog::CatalogState;
 use crate::catalog::workspaces::with_defaults;
 use sojourn_proto::stored::{Catalog, CatalogDraft, Stops};
@@ -24,7 +24,7 @@ pub(super) fn snapshot(state: &CatalogState, stops: &mut Stops) {
 
     let settings = state.privacy_settings.all();
     let downloads = settings
-        .filter(|setting| setting.journey == DOWNLOADS)
+        .filter(|setting| setting.journey == DOWNLOADS_SETTING)
         .map(|setting| CatalogDraft { actor: String::new(), ..CatalogDraft::clone(setting) });
     stops.restricted_downloads = downloads.collect();
 }
@@ -57,8 +57,9 @@ pub(super) fn apply(
     }
 
     for later in &stops.restricted_downloads {
-        let is_same =
-            |own: &CatalogDraft| own.workspace == later.workspace && own.journey == DOWNLOADS;
+        let is_same = |own: &CatalogDraft| {
+            own.workspace == later.workspace && own.journey == DOWNLOADS_SETTING
+        };
         let settings = &mut catalog.privacy_settings;
         if existing.contains(later.workspace.as_str()) && !settings.iter().any(is_same) {
             settings.push(CatalogDraft {

@@ -12,12 +12,12 @@ use std::collections::BTreeSet;
 use std::sync::{LazyLock, OnceLock};
 
 /// North America's prefix for international calls. Elsewhere, national numbers can start with it.
-const AMERICAN_EXIT: &str = "011";
+const NORTH_AMERICAN_EXIT_PREFIX: &str = "011";
 /// Mexican and Argentine mobile numbers are written both with and without this digit after the
 /// calling code.
 const MOBILE_DIGITS: [(&str, &str); 2] = [("52", "1"), ("54", "9")];
 /// Brazil added a 9 after the area code of mobile numbers, which older WhatsApp accounts lack.
-const BRAZIL: &str = "55";
+const BRAZIL_CALLING_CODE: &str = "55";
 
 /// All countries, sorted by calling code. Among countries that share a code, the main one comes
 /// first.
@@ -47,7 +47,7 @@ struct Patterns {
 
 impl Country {
     /// Finds a country by its ISO 3166 code, in any letter case.
-    pub fn named(id: &str) -> Option<&'static Country> {
+    pub fn by_iso_code(id: &str) -> Option<&'static Country> {
         COUNTRIES.iter().find(|country| country.rules.id().eq_ignore_ascii_case(id))
     }
 
@@ -62,7 +62,7 @@ impl Country {
             .find_map(|country| Some((country, international.strip_prefix(&country.code)?)))
     }
 
-    fn trunk(&self) -> &str {
+    fn trunk_prefix(&self) -> &str {
         self.rules.national_prefix().unwrap_or_default()
     }
 
@@ -75,7 +75,7 @@ impl Country {
             let exit = self.rules.international_prefix();
             Patterns {
                 number: compile(number.as_str(), "$"),
-                trunk: compile(trunk.map_or(self.trunk(), |trunk| trunk.as_str()), ""),
+                trunk: compile(trunk.map_or(self.trunk_prefix(), |trunk| trunk.as_str()), ""),
                 exit: exit.and_then(|exit| compile(exit.as_str(), "")),
             }
         })
@@ -87,7 +87,7 @@ impl Country {
     }
 
     /// The valid international numbers that someone in this country could mean by these digits.
-    fn readings(&self, digits: &str) -> BTreeSet<String> {
+    fn possible_numbers(&self, digits: &str) -> BTreeSet<String> {
         let Patterns { trunk, exit, .. } = self.patterns();
         let dialled = trunk.as_ref().and_then(|trunk| {
             let prefix = trunk.captures(digits)?;
@@ -116,9 +116,9 @@ impl Country {
     fn variants(&self, digits: &str) -> BTreeSet<String> {
         let mut all = BTreeSet::from([digits.to_owned()]);
         // Italy and a few others have no trunk prefix, and the zero belongs to the number.
-        if !self.trunk().is_empty() {
+        if !self.trunk_prefix().is_empty() {
             all.insert(digits.trim_start_matches('0').to_owned());
-            all.extend(digits.strip_prefix(self.trunk()).map(str::to_owned));
+            all.extend(digits.strip_prefix(self.trunk_prefix()).map(str::to_owned));
         }
         if let Some((_, mobile)) = MOBILE_DIGITS.iter().find(|(code, _)| *code == self.code) {
             let number = digits.trim_start_matches('0');
@@ -126,7 +126,7 @@ impl Country {
                 number.strip_prefix(mobile).filter(|_| number.len() == 11).unwrap_or(number);
             all.extend([plain.to_owned(), format!("{mobile}{plain}")]);
         }
-        if self.code == BRAZIL
+        if self.code == BRAZIL_CALLING_CODE
             && let Some((area, number)) = digits.trim_start_matches('0').split_at_checked(2)
         {
             let old = number.strip_prefix('9').filter(|_| number.len() == 9).unwrap_or(number);
@@ -147,11 +147,11 @@ fn is_valid(international: &str) -> bool {
 
 /// Converts a number without a `+` to international form, if it can mean only one number in the
 /// `home` country.
-pub fn complete(phone: Phone, home: Option<&Country>) -> Phone {
+pub fn to_international(phone: Phone, home: Option<&Country>) -> Phone {
     let (Phone::Bare(digits), Some(home)) = (&phone, home) else {
         return phone;
     };
-    let mut readings = home.readings(digits).into_iter();
+    let mut readings = home.possible_numbers(digits).into_iter();
     match (readings.next(), readings.next()) {
         (Some(only), None) => Phone::International(only),
         _ => phone,
@@ -162,7 +162,7 @@ pub fn complete(phone: Phone, home: Option<&Country>) -> Phone {
 ///
 /// A bare number that is not valid in the `home` country is tried with every calling code. That
 /// amounts to comparing trailing digits, but also finds entries that an erasure has hashed.
-pub fn forms(phone: &Phone, home: Option<&Country>) -> BTreeSet<String> {
+pub fn equivalent_forms(phone: &Phone, home: Option<&Country>) -> BTreeSet<String> {
     let mut forms = BTreeSet::from([phone.to_string()]);
     let (Phone::International(digits) | Phone::Bare(digits)) = phone;
     add_spellings(&mut forms, digits);
@@ -170,7 +170,7 @@ pub fn forms(phone: &Phone, home: Option<&Country>) -> BTreeSet<String> {
         return forms;
     }
 
-    let readings = home.map(|home| home.readings(digits)).unwrap_or_default();
+    let readings = home.map(|home| home.possible_numbers(digits)).unwrap_or_default();
     for number in &readings {
         add_spellings(&mut forms, number);
     }
@@ -178,7 +178,7 @@ pub fn forms(phone: &Phone, home: Option<&Country>) -> BTreeSet<String> {
         return forms;
     }
 
-    if let Some(number) = digits.strip_prefix(AMERICAN_EXIT) {
+    if let Some(number) = digits.strip_prefix(NORTH_AMERICAN_EXIT_PREFIX) {
         add_spellings(&mut forms, number);
     }
     // Spreadsheets drop leading zeros.
@@ -203,12 +203,12 @@ fn add_spellings(forms: &mut BTreeSet<String>, international: &str) {
         return;
     };
     let code = &country.code;
-    let trunk = country.trunk();
+    let trunk = country.trunk_prefix();
     for number in country.variants(rest) {
         forms.extend([
             format!("+{code}{number}"),
             format!("{code}{number}"),
-            format!("{AMERICAN_EXIT}{code}{number}"),
+            format!("{NORTH_AMERICAN_EXIT_PREFIX}{code}{number}"),
             // Web forms that ask for the country separately often leave the trunk prefix in.
             format!("+{code}{trunk}{number}"),
             format!("{code}{trunk}{number}"),
@@ -223,12 +223,13 @@ fn add_spellings(forms: &mut BTreeSet<String>, international: &str) {
 mod tests {
     use super::*;
 
-    fn listed(text: &str, home: &str) -> String {
-        complete(Phone::read(text).unwrap(), Country::named(home)).to_string()
+    fn listed_form(text: &str, home: &str) -> String {
+        to_international(Phone::read(text).unwrap(), Country::by_iso_code(home)).to_string()
     }
 
     fn blocks(entry: &str, recipient: &str, home: &str) -> bool {
-        forms(&Phone::read(recipient).unwrap(), Country::named(home)).contains(&listed(entry, home))
+        equivalent_forms(&Phone::read(recipient).unwrap(), Country::by_iso_code(home))
+            .contains(&listed_form(entry, home))
     }
 
     #[test]
@@ -273,11 +274,11 @@ mod tests {
 
     #[test]
     fn a_national_number_gets_a_calling_code_only_if_it_is_unambiguous() {
-        assert_eq!(listed("020 7946 0958", "gb"), "+442079460958");
-        assert_eq!(listed("011 15-2345-6789", "AR"), "+5491123456789");
-        assert_eq!(listed("020 7946 0958", ""), "02079460958");
+        assert_eq!(listed_form("020 7946 0958", "gb"), "+442079460958");
+        assert_eq!(listed_form("011 15-2345-6789", "AR"), "+5491123456789");
+        assert_eq!(listed_form("020 7946 0958", ""), "02079460958");
         // This is both a number in New York and, with a plus sign, one in New Zealand.
-        assert_eq!(listed("6465550101", "US"), "6465550101");
+        assert_eq!(listed_form("6465550101", "US"), "6465550101");
     }
 
     #[test]
@@ -288,7 +289,7 @@ mod tests {
                 continue;
             };
             assert!(country.has_number(example), "{}", country.rules.id());
-            let national = format!("{}{example}", country.trunk());
+            let national = format!("{}{example}", country.trunk_prefix());
             let full = format!("+{}{example}", country.code);
             for home in [country.rules.id(), ""] {
                 let matches = || blocks(&full, &national, home) && blocks(&national, &full, home);

@@ -6,7 +6,7 @@ use sojourn_proto::v1::BroadcastContent;
 const HOUR: i64 = 3_600_000_000;
 
 /// A catalog with the broadcast `news`, which is due after one hour.
-fn scheduled() -> CatalogState {
+fn catalog_with_broadcast() -> CatalogState {
     let mut state = CatalogState::default();
     state.broadcasts.put(CatalogBroadcast {
         workspace: "shop".into(),
@@ -25,7 +25,7 @@ fn news(state: &CatalogState) -> CatalogBroadcast {
 }
 
 /// Takes a step at an hour, and returns whether it changed anything.
-fn take(state: &mut CatalogState, step: BroadcastStep, hour: i64) -> bool {
+fn apply_step(state: &mut CatalogState, step: BroadcastStep, hour: i64) -> bool {
     let change = step.apply(&news(state), &state.batches, Time(hour * HOUR)).unwrap();
     change.map(|change| state.change_broadcast(change)).is_some()
 }
@@ -46,24 +46,24 @@ fn withdrawn_at(broadcast: &CatalogBroadcast, hour: i64) -> Option<&'static str>
         },
     };
     let execution = Execution::begin(&started).unwrap();
-    withdrawal(broadcast, &customer, &execution, Time(hour * HOUR))
+    withdrawal_reason(broadcast, &customer, &execution, Time(hour * HOUR))
 }
 
 #[test]
 fn a_broadcast_starts_one_batch_when_it_is_due() {
-    let mut state = scheduled();
-    assert!(!take(&mut state, BroadcastStep::Start, 0));
-    assert!(take(&mut state, BroadcastStep::Pause, 0));
-    assert!(!take(&mut state, BroadcastStep::Start, 1));
-    assert!(take(&mut state, BroadcastStep::Resume(None), 1));
-    assert!(take(&mut state, BroadcastStep::Start, 1));
-    assert!(!take(&mut state, BroadcastStep::Start, 2));
-    assert!(!take(&mut state, BroadcastStep::Resume(None), 2));
+    let mut state = catalog_with_broadcast();
+    assert!(!apply_step(&mut state, BroadcastStep::Start, 0));
+    assert!(apply_step(&mut state, BroadcastStep::Pause, 0));
+    assert!(!apply_step(&mut state, BroadcastStep::Start, 1));
+    assert!(apply_step(&mut state, BroadcastStep::Resume(None), 1));
+    assert!(apply_step(&mut state, BroadcastStep::Start, 1));
+    assert!(!apply_step(&mut state, BroadcastStep::Start, 2));
+    assert!(!apply_step(&mut state, BroadcastStep::Resume(None), 2));
     assert_eq!(state.broadcast_using("shop", "pro"), Some("news"));
     assert_eq!(state.broadcast_using("sho", "pro"), None);
 
-    assert!(take(&mut state, BroadcastStep::Cancel, 2));
-    assert!(!take(&mut state, BroadcastStep::Cancel, 2));
+    assert!(apply_step(&mut state, BroadcastStep::Cancel, 2));
+    assert!(!apply_step(&mut state, BroadcastStep::Cancel, 2));
     assert_eq!(state.batches.get(1).unwrap().state(), BatchState::Cancelled);
     assert_eq!(state.broadcast_using("shop", "pro"), None);
     let resumed = BroadcastStep::Resume(None).apply(&news(&state), &state.batches, Time(0));
@@ -72,21 +72,21 @@ fn a_broadcast_starts_one_batch_when_it_is_due() {
 
 #[test]
 fn emails_are_late_a_day_after_their_time_or_the_last_resume() {
-    let mut state = scheduled();
+    let mut state = catalog_with_broadcast();
     assert_eq!(withdrawn_at(&news(&state), 25), None);
     assert_eq!(withdrawn_at(&news(&state), 26), Some(TOO_LATE));
-    take(&mut state, BroadcastStep::Pause, 2);
+    apply_step(&mut state, BroadcastStep::Pause, 2);
     assert_eq!(withdrawn_at(&news(&state), 99), None);
-    take(&mut state, BroadcastStep::Resume(None), 100);
+    apply_step(&mut state, BroadcastStep::Resume(None), 100);
     assert_eq!(withdrawn_at(&news(&state), 124), None);
     assert_eq!(withdrawn_at(&news(&state), 125), Some(TOO_LATE));
 }
 
 #[test]
 fn a_restore_does_not_reopen_a_broadcast_that_had_ended() {
-    let mut state = scheduled();
-    take(&mut state, BroadcastStep::Start, 1);
-    take(&mut state, BroadcastStep::Finish, 2);
+    let mut state = catalog_with_broadcast();
+    apply_step(&mut state, BroadcastStep::Start, 1);
+    apply_step(&mut state, BroadcastStep::Finish, 2);
     let mut reopened = state.batches.get(1).unwrap().clone();
     reopened.set_state(BatchState::Paused);
     reopened.total = Some(5);

@@ -2,7 +2,7 @@
 //! under the caps of entry rules. Each log entry costs a disk sync.
 
 use super::{Catalog, ChangeError};
-use crate::catalog::batcher::{Backlog, Batcher, Unanswered};
+use crate::catalog::batcher::{Backlog, Batcher, SubmitError};
 use futures::future::join_all;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{EntryReservation, EntryReservations, catalog_change::Change};
@@ -15,12 +15,12 @@ use tokio::time::Instant;
 /// another change by at most one batch.
 const LANE: &str = "bulk";
 /// The most reservations in one log entry or request.
-const BATCH_RESERVATIONS: usize = 2_000;
+const MAX_RESERVATIONS_PER_BATCH: usize = 2_000;
 /// The most reservations in flight below level 9, where each needs its own log entry and request.
-const SINGLE_RESERVATIONS: usize = 16;
+const MAX_UNBATCHED_RESERVATIONS: usize = 16;
 /// How long a group of unbatched reservations should block other catalog changes. The next group is
 /// smaller if this is exceeded.
-const TURN_TIME: Duration = Duration::from_millis(100);
+const TARGET_TURN_DURATION: Duration = Duration::from_millis(100);
 /// A log entry takes no further requests once it has this many audit rows.
 const BATCH_AUDIT_ROWS: usize = 500;
 
@@ -30,20 +30,20 @@ pub(super) struct Queues {
     audit: Batcher<Vec<AuditRow>, Result<(), ChangeError>>,
 }
 
-impl From<Unanswered> for ChangeError {
-    fn from(error: Unanswered) -> ChangeError {
+impl From<SubmitError> for ChangeError {
+    fn from(error: SubmitError) -> ChangeError {
         match error {
-            Unanswered::Full => ChangeError::Busy,
-            Unanswered::TimedOut => ChangeError::Unknown(error.to_string()),
+            SubmitError::Full => ChangeError::Busy,
+            SubmitError::TimedOut => ChangeError::Unknown(error.to_string()),
         }
     }
 }
 
-/// How many unbatched reservations should fit in [`TURN_TIME`], given that the last `count` of them
-/// took `took`.
-fn singles_after(count: usize, took: Duration) -> usize {
-    let fitting = count as f64 * TURN_TIME.div_duration_f64(took);
-    (fitting as usize).clamp(1, SINGLE_RESERVATIONS)
+/// How many unbatched reservations should fit in [`TARGET_TURN_DURATION`], given that the last
+/// `count` of them took `took`.
+fn next_unbatched_limit(count: usize, took: Duration) -> usize {
+    let fitting = count as f64 * TARGET_TURN_DURATION.div_duration_f64(took);
+    (fitting as usize).clamp(1, MAX_UNBATCHED_RESERVATIONS)
 }
 
 impl Catalog {
@@ -62,11 +62,11 @@ impl Catalog {
     }
 
     /// The most reservations that the cluster's level allows in flight.
-    pub fn reservations_at_once(&self) -> usize {
+    pub fn max_reservations_in_flight(&self) -> usize {
         if self.level.has(Feature::ReservationBatches) {
-            BATCH_RESERVATIONS
+            MAX_RESERVATIONS_PER_BATCH
         } else {
-            SINGLE_RESERVATIONS
+            MAX_UNBATCHED_RESERVATIONS
         }
     }
 
@@ -80,7 +80,7 @@ impl Catalog {
             let turn = self.turns.take(LANE).await;
 
             let is_batched = self.level.has(Feature::ReservationBatches);
-            let limit = if is_batched { BATCH_RESERVATIONS } else { singles };
+            let limit = if is_batched { MAX_RESERVATIONS_PER_BATCH } else { singles };
             let batch = backlog.take(limit, |_| Some(1));
 
             let reservations: Vec<_> = batch
@@ -98,7 +98,7 @@ impl Catalog {
             let commit = |change| self.commit(change, "", Vec::new(), turn.clone());
             let results = join_all(changes.into_iter().map(commit)).await;
             drop(turn);
-            singles = singles_after(results.iter().flatten().count(), started.elapsed());
+            singles = next_unbatched_limit(results.iter().flatten().count(), started.elapsed());
             let failure = results.into_iter().find_map(Result::err);
 
             // Read each result from the state. An applied reservation either holds a place or found
@@ -150,8 +150,8 @@ mod tests {
 
     #[test]
     fn fewer_unbatched_reservations_are_proposed_when_syncs_are_slow() {
-        let next = |count, ms| singles_after(count, Duration::from_millis(ms));
-        assert_eq!(next(1, 1), SINGLE_RESERVATIONS);
+        let next = |count, ms| next_unbatched_limit(count, Duration::from_millis(ms));
+        assert_eq!(next(1, 1), MAX_UNBATCHED_RESERVATIONS);
         assert_eq!(next(16, 350), 4);
         assert_eq!(next(1, 900), 1);
         assert_eq!(next(0, 0), 1);

@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout_at};
 
 const LANE: &str = "suppressions";
 /// A log entry takes no further requests once it has this many suppressions.
-const BATCH_SUPPRESSIONS: usize = 1_000;
+const MAX_SUPPRESSIONS_PER_BATCH: usize = 1_000;
 
 /// Describes a change to the suppression list before it is prepared.
 pub struct ListRequest {
@@ -28,19 +28,19 @@ pub struct ListRequest {
     pub addresses: usize,
 }
 
-pub(super) type Queue = Batcher<ListRequest, Result<Seat, ChangeError>>;
+pub(super) type Queue = Batcher<ListRequest, Result<BatchHandle, ChangeError>>;
 
 /// The handle through which a caller adds its change to a batch, and learns the outcome.
 #[derive(Clone)]
-pub(super) struct Seat {
+pub(super) struct BatchHandle {
     /// The change that the batch's callers build together; `None` once the batch is closed.
-    draft: Arc<Mutex<Option<Draft>>>,
+    draft: Arc<Mutex<Option<PendingBatch>>>,
     /// The batch is proposed when every caller has dropped this.
     preparing: mpsc::Sender<()>,
     outcome: watch::Receiver<Result<(), ChangeError>>,
 }
 
-struct Draft {
+struct PendingBatch {
     state: Arc<CatalogState>,
     /// The latest change, which is not in `state` yet. The next caller applies it, so a batch with
     /// a single caller never clones the catalog.
@@ -50,8 +50,8 @@ struct Draft {
 }
 
 impl Catalog {
-    /// Like [`Catalog::change_unviewed`], for the suppression list. `prepare` must return what
-    /// `request` describes.
+    /// Like [`Catalog::change_without_awaiting_view`], for the suppression list. `prepare` must
+    /// return what `request` describes.
     ///
     /// # Errors
     /// As for [`ChangeError`].
@@ -93,12 +93,12 @@ impl Catalog {
 
     async fn propose_list_changes(
         self: Arc<Self>,
-        mut backlog: Backlog<ListRequest, Result<Seat, ChangeError>>,
+        mut backlog: Backlog<ListRequest, Result<BatchHandle, ChangeError>>,
     ) {
         while backlog.has_more() {
             let turn = self.turns.take(LANE).await;
             let mut kind = None;
-            let batch = backlog.take(BATCH_SUPPRESSIONS, |request| {
+            let batch = backlog.take(MAX_SUPPRESSIONS_PER_BATCH, |request| {
                 let (workspace, removes) =
                     kind.get_or_insert_with(|| (request.workspace.clone(), request.removes));
                 (*workspace == request.workspace && *removes == request.removes)
@@ -113,15 +113,15 @@ impl Catalog {
                 Err(error) => Err(error),
             };
 
-            let draft = Arc::new(Mutex::new(Some(Draft {
+            let draft = Arc::new(Mutex::new(Some(PendingBatch {
                 state: self.state(),
                 latest: None,
                 combined: None,
                 rows: Vec::new(),
             })));
             let (preparing, mut prepared) = mpsc::channel(1);
-            let (result, outcome) = watch::channel(Err(ChangeError::late()));
-            let seat = confirmed.and(Ok(Seat { draft: draft.clone(), preparing, outcome }));
+            let (result, outcome) = watch::channel(Err(ChangeError::timed_out()));
+            let seat = confirmed.and(Ok(BatchHandle { draft: draft.clone(), preparing, outcome }));
             for waiter in batch {
                 waiter.respond(seat.clone());
             }

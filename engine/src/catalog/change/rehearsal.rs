@@ -22,9 +22,9 @@ tokio::task_local! {
 }
 
 /// A private copy of the catalog.
-pub(super) struct Rehearsal(Mutex<Copied>);
+pub(super) struct Rehearsal(Mutex<CatalogCopy>);
 
-struct Copied {
+struct CatalogCopy {
     state: Arc<CatalogState>,
     view: Arc<View>,
     index: u64,
@@ -39,7 +39,7 @@ impl Rehearsal {
         future: F,
     ) -> Result<F::Output, ChangeError> {
         let index = FIRST_INDEX;
-        let rehearsal = Arc::new(Rehearsal(Mutex::new(Copied { state, view, index })));
+        let rehearsal = Arc::new(Rehearsal(Mutex::new(CatalogCopy { state, view, index })));
         rehearsal.update_view().await?;
         Ok(CURRENT.scope(Some(rehearsal), future).await)
     }

@@ -13,22 +13,22 @@ use tokio::sync::OwnedMutexGuard;
 type FairLock = Arc<tokio::sync::Mutex<()>>;
 
 #[derive(Default)]
-pub(super) struct Turns {
+pub(super) struct ProposalLock {
     lanes: Mutex<BTreeMap<&'static str, FairLock>>,
     turn: FairLock,
 }
 
 /// The right to propose, until its last clone is dropped.
 #[derive(Clone)]
-pub(super) struct Turn {
+pub(super) struct ProposalGuard {
     _guards: Arc<[OwnedMutexGuard<()>; 2]>,
 }
 
-impl Turns {
-    pub(super) async fn take(&self, lane: &'static str) -> Turn {
+impl ProposalLock {
+    pub(super) async fn take(&self, lane: &'static str) -> ProposalGuard {
         let queue = self.lanes.lock().entry(lane).or_default().clone();
         let lane = queue.lock_owned().await;
         let turn = self.turn.clone().lock_owned().await;
-        Turn { _guards: Arc::new([turn, lane]) }
+        ProposalGuard { _guards: Arc::new([turn, lane]) }
     }
 }

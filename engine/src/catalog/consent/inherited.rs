@@ -6,9 +6,9 @@
 //! address, and is found through the hashes in the erasure's receipt. Both kinds apply until the
 //! person consents again.
 
-use super::{consent_after, consented_at};
+use super::{consented_at, has_consented_since};
 use crate::catalog::CatalogState;
-use crate::catalog::topics::{JOINED, LEFT, Subscriber, choice_key, is_choice};
+use crate::catalog::topics::{REASON_JOINED, REASON_LEFT, Subscriber, choice_key, is_choice};
 use crate::erasure::{RecordId, hashed_address};
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::customer::Customer;
@@ -17,19 +17,19 @@ use sojourn_proto::v1::{Suppression, SuppressionReason};
 
 /// Whether an entry preserves a customer's overall opt-out or consent across an erasure. Such
 /// entries have no topic, and are listed under an identifier's hash rather than an address.
-pub fn is_lasting(entry: &Suppression) -> bool {
+pub fn outlasts_erasure(entry: &Suppression) -> bool {
     is_choice(entry.reason) && entry.topic.is_empty()
 }
 
 /// The time of the latest inherited opt-out, unless the customer has consented since.
 pub(super) fn latest_in_force(entries: &[Suppression], customer: &Customer) -> Option<i64> {
     let latest = entries.iter().map(|entry| entry.at).max();
-    latest.filter(|at| !consent_after(customer, *at))
+    latest.filter(|at| !has_consented_since(customer, *at))
 }
 
 /// The opt-outs of a person's erased records, as they are stored.
 #[derive(Default)]
-pub struct Inheritance {
+pub struct InheritedOptOuts {
     /// The opt-outs that apply unless the person's current record has newer consent.
     pub opt_outs: Vec<Suppression>,
     /// The opt-outs that no longer apply, because the list records later consent under the same
@@ -38,8 +38,8 @@ pub struct Inheritance {
 }
 
 impl CatalogState {
-    /// Builds the suppression list entry that preserves a record's opt-out ([`LEFT`]) or consent
-    /// ([`JOINED`]) across an erasure; `None` if the feature level is too low.
+    /// Builds the suppression list entry that preserves a record's opt-out ([`REASON_LEFT`]) or
+    /// consent ([`REASON_JOINED`]) across an erasure; `None` if the feature level is too low.
     pub fn lasting_entry(
         &self,
         workspace: &str,
@@ -59,9 +59,9 @@ impl CatalogState {
     /// lifts the opt-outs inherited from erased records. The consent on their record is not enough,
     /// because it can stop counting after a later merge.
     pub fn lasting_consent(&self, workspace: &str, customer: &Customer) -> Vec<Suppression> {
-        let entries = customer.owned().filter_map(|identifier| {
-            let record = RecordId::of(workspace, identifier);
-            self.lasting_entry(workspace, record, JOINED, consented_at(customer)?)
+        let entries = customer.owned_identifiers().filter_map(|identifier| {
+            let record = RecordId::from_key(workspace, identifier);
+            self.lasting_entry(workspace, record, REASON_JOINED, consented_at(customer)?)
         });
         entries.collect()
     }
@@ -73,27 +73,28 @@ impl CatalogState {
         let mut hashes = self.erasures.emails_of(&record.to_string());
         hashes.extend_from_slice(emails);
         let key = choice_key(workspace, record);
-        list.listed_as(workspace, &key).any(|entry| is_lasting(&entry))
+        list.listed_as(workspace, &key).any(|entry| outlasts_erasure(&entry))
             || hashes.iter().any(|hashed| {
                 let listed = list.listed_as(workspace, hashed);
-                listed.chain(list.readable(workspace, hashed)).next().is_some()
+                listed.chain(list.plain_entries_for_hash(workspace, hashed)).next().is_some()
             })
     }
 
     /// The time of the opt-out that must outlive a customer's record, if there is one.
     pub fn opt_out_to_keep(&self, workspace: &str, customer: &Customer) -> Option<i64> {
-        let mut lasting = self.inheritance(workspace, &Subscriber::of(customer)).opt_outs;
+        let mut lasting =
+            self.inherited_opt_outs(workspace, &Subscriber::from_customer(customer)).opt_outs;
         // Leave out opt-outs that are listed under an address. A copy under the identifier would
         // keep blocking the person after the address was removed from the list.
-        lasting.retain(is_lasting);
+        lasting.retain(outlasts_erasure);
         consent::unsubscribed_at(customer).map(|at| at.0).max(latest_in_force(&lasting, customer))
     }
 
     /// The opt-outs that a person inherits from erased records. Each identifier is checked
     /// separately, because they may have belonged to different people.
-    pub fn inheritance(&self, workspace: &str, who: &Subscriber) -> Inheritance {
+    pub fn inherited_opt_outs(&self, workspace: &str, who: &Subscriber) -> InheritedOptOuts {
         let list = &self.suppressions;
-        let mut found = Inheritance::default();
+        let mut found = InheritedOptOuts::default();
         if self.erasures.count() == 0 || list.count(workspace) == 0 {
             return found;
         }
@@ -107,17 +108,18 @@ impl CatalogState {
         };
 
         for identifier in &who.identifiers {
-            let record = RecordId::of(workspace, identifier);
+            let record = RecordId::from_key(workspace, identifier);
             let (left, joined): (Vec<_>, Vec<_>) = list
                 .listed_as(workspace, &choice_key(workspace, record))
-                .filter(is_lasting)
-                .partition(|entry| entry.reason == LEFT);
+                .filter(outlasts_erasure)
+                .partition(|entry| entry.reason == REASON_LEFT);
             let holds = |entry: &Suppression| joined.iter().all(|consent| consent.at <= entry.at);
             found.opt_outs.extend(left.into_iter().filter(holds));
 
             for hashed in self.erasures.emails_of(&record.to_string()) {
-                let listed =
-                    list.listed_as(workspace, &hashed).chain(list.readable(workspace, &hashed));
+                let listed = list
+                    .listed_as(workspace, &hashed)
+                    .chain(list.plain_entries_for_hash(workspace, &hashed));
                 for entry in listed.filter(|entry| {
                     entry.reason() == SuppressionReason::Unsubscribed && entry.topic.is_empty()
                 }) {

@@ -1,13 +1,13 @@
 //! The consent lookup that sending, previews and display share.
 //!
-//! [`CatalogState::listing`] collects what the suppression list says about a person, and
-//! [`Inquiry::objection`] judges it. The steps are separate because the check before sending gets
-//! its listing from the catalog's owner.
+//! [`CatalogState::consent_listing`] collects what the suppression list says about a person, and
+//! [`ConsentQuery::objection`] judges it. The steps are separate because the check before sending
+//! gets its listing from the catalog's owner.
 
 use super::{addresses_of, inherited, is_in_force};
 use crate::catalog::CatalogState;
 use crate::catalog::topics::Subscriber;
-use sojourn_journey::customers::contact::screen::Audience;
+use sojourn_journey::customers::contact::screen::RecipientKind;
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL, consent};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_proto::v1::{
@@ -16,11 +16,11 @@ use sojourn_proto::v1::{
 use std::collections::BTreeSet;
 
 /// The details of a message that a consent check needs.
-pub struct Inquiry<'a> {
+pub struct ConsentQuery<'a> {
     /// The customer whose journey sends the message.
     pub customer: &'a Customer,
-    /// Whom the message is for. Opt-outs and topics apply only to [`Audience::Customer`].
-    pub audience: Audience,
+    /// Whom the message is for. Opt-outs and topics apply only to [`RecipientKind::Customer`].
+    pub audience: RecipientKind,
     /// The normalised addresses that the message may reach.
     pub recipients: BTreeSet<String>,
     /// Whether the customer's consent applies to the recipients' addresses.
@@ -60,12 +60,16 @@ fn opted_out_at(customer: &Customer, listing: &ConsentListing) -> Option<i64> {
         .or_else(|| inherited::latest_in_force(&listing.inherited, customer))
 }
 
-impl<'a> Inquiry<'a> {
+impl<'a> ConsentQuery<'a> {
     /// An ordinary message to the customer.
-    pub fn new(customer: &'a Customer, to: Option<String>, topic: Option<&str>) -> Inquiry<'a> {
-        Inquiry {
+    pub fn new(
+        customer: &'a Customer,
+        to: Option<String>,
+        topic: Option<&str>,
+    ) -> ConsentQuery<'a> {
+        ConsentQuery {
             customer,
-            audience: Audience::Customer,
+            audience: RecipientKind::Customer,
             recipients: to.into_iter().collect(),
             reaches_customer: true,
             topics: topic.map(str::to_owned).into_iter().collect(),
@@ -75,7 +79,7 @@ impl<'a> Inquiry<'a> {
     /// The identifiers and addresses to look up in the suppression list.
     pub fn subscriber(&self) -> Subscriber {
         let mut who = match self.audience {
-            Audience::Customer => Subscriber::of(self.customer),
+            RecipientKind::Customer => Subscriber::from_customer(self.customer),
             _ => Subscriber::default(),
         };
         who.addresses.extend(self.recipients.iter().cloned());
@@ -84,7 +88,7 @@ impl<'a> Inquiry<'a> {
 
     /// Why the message must not be sent, given the list's entries for [`Self::subscriber`].
     pub fn objection(&self, listing: &ConsentListing) -> Option<Objection> {
-        let needs_consent = self.audience == Audience::Customer;
+        let needs_consent = self.audience == RecipientKind::Customer;
         if needs_consent && opted_out_at(self.customer, listing).is_some() {
             return Some(Objection::Unsubscribed);
         }
@@ -108,8 +112,8 @@ impl<'a> Inquiry<'a> {
     }
 
     /// The opt-outs that later consent has replaced, given a listing that raised no objection.
-    pub fn superseded(&self, mut listing: ConsentListing) -> Vec<Suppression> {
-        if self.audience != Audience::Customer {
+    pub fn superseded_opt_outs(&self, mut listing: ConsentListing) -> Vec<Suppression> {
+        if self.audience != RecipientKind::Customer {
             return Vec::new();
         }
         listing.entries.retain(|entry| {
@@ -123,13 +127,13 @@ impl<'a> Inquiry<'a> {
 impl CatalogState {
     /// Everything that the list says about a person. It includes their topics if there is a
     /// `policy`.
-    pub fn listing(
+    pub fn consent_listing(
         &self,
         workspace: &str,
         who: &Subscriber,
         policy: Option<&ContactPolicy>,
     ) -> ConsentListing {
-        let inheritance = self.inheritance(workspace, who);
+        let inheritance = self.inherited_opt_outs(workspace, who);
         let mut entries = Vec::new();
         for address in &who.addresses {
             let listed = self.suppressions_of(workspace, address).into_iter();
@@ -153,16 +157,16 @@ impl CatalogState {
         &self,
         workspace: &str,
         policy: &ContactPolicy,
-        inquiry: &Inquiry<'_>,
+        inquiry: &ConsentQuery<'_>,
     ) -> Option<Objection> {
         let policy = (!inquiry.topics.is_empty()).then_some(policy);
-        inquiry.objection(&self.listing(workspace, &inquiry.subscriber(), policy))
+        inquiry.objection(&self.consent_listing(workspace, &inquiry.subscriber(), policy))
     }
 
     /// Describes a customer's consent.
     pub fn consent(&self, workspace: &str, customer: &Customer) -> CustomerConsent {
-        let any_message = Inquiry::new(customer, None, None);
-        let listing = self.listing(workspace, &any_message.subscriber(), None);
+        let any_message = ConsentQuery::new(customer, None, None);
+        let listing = self.consent_listing(workspace, &any_message.subscriber(), None);
         let is_stopped = any_message.objection(&listing).is_some();
         let own = opted_out_at(customer, &listing);
         let (opt_outs, blocks): (Vec<_>, Vec<_>) = (listing.entries.into_iter())
@@ -171,7 +175,7 @@ impl CatalogState {
         CustomerConsent {
             phone_only: !is_stopped && !opt_outs.is_empty(),
             unsubscribed_at: own.or(opt_outs.iter().map(|entry| entry.at).max()),
-            resubscribed_at: consent::resubscribed_by(customer).map(|at| at.0),
+            resubscribed_at: consent::displayed_consent_time(customer).map(|at| at.0),
             blocks,
         }
     }

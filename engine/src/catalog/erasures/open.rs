@@ -5,7 +5,7 @@ use sojourn_proto::stored::Erasure;
 use std::sync::Arc;
 
 /// A chunk of [`OpenErasures`] is split when it exceeds this many erasures.
-const RUN_ERASURES: usize = if cfg!(test) { 4 } else { 512 };
+const MAX_ERASURES_PER_CHUNK: usize = if cfg!(test) { 4 } else { 512 };
 
 /// Erasures sorted by ID, in non-empty chunks (runs). Clones share the chunks, so a change copies
 /// only one.
@@ -33,8 +33,8 @@ impl OpenErasures {
             Ok(at) => run[at] = Arc::new(erasure),
             Err(at) => run.insert(at, Arc::new(erasure)),
         }
-        if run.len() > RUN_ERASURES {
-            let upper = run.split_off(RUN_ERASURES / 2);
+        if run.len() > MAX_ERASURES_PER_CHUNK {
+            let upper = run.split_off(MAX_ERASURES_PER_CHUNK / 2);
             self.0.insert(number + 1, Arc::new(upper));
         }
     }

@@ -19,7 +19,7 @@ fn erasure(n: i64) -> Erasure {
 }
 
 /// 211 erasures, most of which have replaced an earlier one.
-fn filled() -> Erasures {
+fn sample_erasures() -> Erasures {
     let mut erasures = Erasures::default();
     (0..400).for_each(|n| erasures.put(erasure(n)));
     erasures
@@ -27,13 +27,13 @@ fn filled() -> Erasures {
 
 #[test]
 fn indexed_lookups_return_the_same_erasures_as_a_full_scan() {
-    let erasures = filled();
+    let erasures = sample_erasures();
     let mut all: Vec<_> = (189..400).map(erasure).collect();
     all.sort_by(|a, b| a.id.cmp(&b.id));
     assert_eq!(Vec::from_iter(erasures.all()), all);
     assert_eq!(erasures.latest().as_ref(), all.last());
     let open = all.iter().filter(|e| e.settled_at == 0 || !is_recorded(e));
-    assert!(erasures.open().eq(open));
+    assert!(erasures.unfinished().eq(open));
     assert!(erasures.erased_until().eq([("w0", 60), ("w1", 60)]));
     let newest = || all.iter().rev().cloned();
     for one in (0..400).step_by(13).map(erasure) {
@@ -53,7 +53,7 @@ fn indexed_lookups_return_the_same_erasures_as_a_full_scan() {
 /// must produce the same state.
 #[test]
 fn recording_a_backup_by_index_updates_the_same_erasures_as_a_full_scan() {
-    let mut erasures = filled();
+    let mut erasures = sample_erasures();
     let mut all: Vec<_> = erasures.all().collect();
     for (place, at) in [("/a", 30), ("/b", 45), ("/a", 99), ("/b", i64::MAX), ("/c", -1)] {
         for erasure in &mut all {
@@ -68,7 +68,11 @@ fn recording_a_backup_by_index_updates_the_same_erasures_as_a_full_scan() {
                     .push(stored::ErasureLocation { place: place.to_owned(), recorded_at: 0 });
             }
         }
-        erasures.backed_up(&BackupInfo { place: place.to_owned(), at, ..BackupInfo::default() });
+        erasures.record_backup(&BackupInfo {
+            place: place.to_owned(),
+            at,
+            ..BackupInfo::default()
+        });
         assert_eq!(Vec::from_iter(erasures.all()), all, "{place} at {at}");
     }
 }

@@ -6,7 +6,7 @@
 //! their content. The remaining waiting events are marked as disposable: if they time out, they are
 //! deleted rather than kept for replay.
 
-use super::{HookData, OfHook};
+use super::{HookData, HookState};
 use crate::erasure::{RecordId, hashed_address};
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{Erasure, KeptEvent};
@@ -37,7 +37,7 @@ fn matches_at_level_9(event: &KeptEvent, workspace: &str, hashes: &BTreeSet<&Str
     })
 }
 
-impl OfHook {
+impl HookState {
     fn erase(&mut self, workspace: &str, erasures: &[&Erasure], level: u32) {
         let Some(until) = erasures.iter().map(|e| covered_until(e)).max() else {
             return;
@@ -76,7 +76,7 @@ impl OfHook {
             } else if !event.is_disposable {
                 self.waiting.remove(event.number);
                 event.is_disposable = true;
-                self.wait(&event);
+                self.add_waiting(&event);
             }
         }
     }

@@ -11,7 +11,7 @@ use prost::Message;
 use sojourn_proto::stored::{HookRecord, RecordLink};
 
 /// The maximum number of links per record, which also limits how many customers can share it.
-const LINKS: usize = 32;
+const MAX_LINKS_PER_RECORD: usize = 32;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Records {
@@ -38,14 +38,14 @@ fn customer_keys(workspace: &str, record: &HookRecord) -> Vec<Vec<u8>> {
         .links
         .iter()
         .filter_map(|link| link.customer.as_ref())
-        .map(|customer| RecordId::of_stored(workspace, Some(customer)))
+        .map(|customer| RecordId::from_stored_key(workspace, Some(customer)))
         .map(|id| [&customer_prefix(id)[..], &record.key[..]].concat())
         .collect()
 }
 
 /// The sort key for links. At equal times a removal sorts last, and so wins. Remaining ties are
 /// broken by customer rather than by arrival.
-fn rank(link: &RecordLink) -> (i64, bool, Option<(&str, &str)>) {
+fn link_sort_key(link: &RecordLink) -> (i64, bool, Option<(&str, &str)>) {
     let customer = link.customer.as_ref().map(|key| (key.name.as_str(), key.value.as_str()));
     (link.time, link.removed, customer)
 }
@@ -54,7 +54,7 @@ fn add(links: &mut Vec<RecordLink>, link: RecordLink) {
     if links.contains(&link) {
         return;
     }
-    let place = links.partition_point(|other| rank(other) <= rank(&link));
+    let place = links.partition_point(|other| link_sort_key(other) <= link_sort_key(&link));
     links.insert(place, link);
     // Every update of a record, such as an order, repeats its link. Of consecutive identical links,
     // keep only the first and last.
@@ -65,7 +65,7 @@ fn add(links: &mut Vec<RecordLink>, link: RecordLink) {
     if let Some(run) = runs.position(|run| is_same(&run[0], &run[1]) && is_same(&run[1], &run[2])) {
         links.remove(run + 1);
     }
-    if links.len() > LINKS {
+    if links.len() > MAX_LINKS_PER_RECORD {
         let is_superseded = |at: &usize| {
             (links[at + 1..].iter()).any(|later| later.customer == links[*at].customer)
         };
@@ -178,8 +178,9 @@ impl Records {
                 continue;
             };
             for link in record.links.iter_mut().filter(|link| link.time <= until) {
-                link.customer
-                    .take_if(|customer| RecordId::of_stored(workspace, Some(&*customer)) == id);
+                link.customer.take_if(|customer| {
+                    RecordId::from_stored_key(workspace, Some(&*customer)) == id
+                });
             }
             self.insert(workspace, &record);
         }

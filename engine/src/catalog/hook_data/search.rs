@@ -2,38 +2,38 @@
 //! and must not run in the state machine.
 
 use super::{HookData, covered_until};
-use crate::erasure::matcher::{Content, Match, Person};
+use crate::erasure::matcher::{MatchStrength, PersonMatcher, SearchableContent};
 use sojourn_proto::stored::{Erasure, HookDataChange, KeptEvent};
 use std::collections::BTreeMap;
 
 /// A waiting or dropped event, with its content prepared for searching.
-pub struct Kept<'a> {
+pub struct SearchableEvent<'a> {
     /// The name of the hook that received the event.
     pub hook: &'a str,
     /// True for an event in the hook's waiting list, and false for one in its dropped list.
     pub is_waiting: bool,
     pub event: KeptEvent,
-    content: Content,
+    content: SearchableContent,
     /// The keys of the customers who are linked to the event's records.
-    recipients: Vec<Content>,
+    recipients: Vec<SearchableContent>,
 }
 
-impl Kept<'_> {
+impl SearchableEvent<'_> {
     /// How certainly the event is about `person`, if at all. If it is routed to another customer, a
     /// mention of the person is only a possible match.
-    pub fn concerns(&self, person: &Person) -> Option<Match> {
+    pub fn concerns(&self, person: &PersonMatcher) -> Option<MatchStrength> {
         let found = person.find_in(&self.content);
         let mut recipients = self.recipients.iter().filter_map(|key| person.find_in(key));
         match self.recipients.len() {
             0 => found,
-            1 if recipients.any(Match::is_certain) => Some(Match::Identifier),
-            _ => found.map(|_| Match::Possible),
+            1 if recipients.any(MatchStrength::is_certain) => Some(MatchStrength::Identifier),
+            _ => found.map(|_| MatchStrength::Possible),
         }
     }
 }
 
-fn content_of(workspace: &str, event: &KeptEvent) -> Content {
-    let mut content = Content::of(workspace, &event.reason);
+fn content_of(workspace: &str, event: &KeptEvent) -> SearchableContent {
+    let mut content = SearchableContent::extract(workspace, &event.reason);
     if let Some(signal) = &event.signal {
         content.add(&signal.id);
         content.add(&String::from_utf8_lossy(&signal.data));
@@ -50,7 +50,7 @@ fn content_of(workspace: &str, event: &KeptEvent) -> Content {
 
 impl HookData {
     /// The events of a workspace, hook by hook.
-    pub fn events<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = Kept<'a>> {
+    pub fn events<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = SearchableEvent<'a>> {
         self.all().filter(move |(own, ..)| *own == workspace).flat_map(move |(_, hook, data)| {
             let waiting = data.waiting.after(0).map(|event| (true, event));
             let dropped = data.dropped.after(0).map(|event| (false, event));
@@ -60,11 +60,13 @@ impl HookData {
                     .into_iter()
                     .filter_map(|link| link.customer)
                     .map(|key| serde_json::json!({ key.name: key.value }).to_string());
-                Kept {
+                SearchableEvent {
                     hook,
                     is_waiting,
                     content: content_of(workspace, &event),
-                    recipients: keys.map(|key| Content::of(workspace, &key)).collect(),
+                    recipients: keys
+                        .map(|key| SearchableContent::extract(workspace, &key))
+                        .collect(),
                     event,
                 }
             })
@@ -82,7 +84,7 @@ impl HookData {
             workspaces
                 .entry(&erasure.workspace)
                 .or_default()
-                .push((erasure, Person::erased_by(erasure)));
+                .push((erasure, PersonMatcher::erased_by(erasure)));
         }
 
         let mut changes = Vec::new();

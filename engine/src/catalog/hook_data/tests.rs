@@ -67,7 +67,7 @@ impl Store {
         self.apply_to("shop", change, at);
     }
 
-    fn shop(&self) -> &OfHook {
+    fn shop(&self) -> &HookState {
         self.data.get(SPACE, "shop").unwrap()
     }
 
@@ -116,7 +116,9 @@ fn repeated_links_do_not_displace_other_customers() {
     assert_eq!(store.recipients(2, 100), "ann");
 
     let is_settling = |record, now| store.shop().is_settling(&event(record, 100, "{}"), now);
-    assert!(is_settling(1, 101) && !is_settling(1, 100 + SETTLING) && !is_settling(2, 101));
+    assert!(
+        is_settling(1, 101) && !is_settling(1, 100 + LINK_SETTLING_MICROS) && !is_settling(2, 101)
+    );
 }
 
 #[test]
@@ -127,21 +129,21 @@ fn events_and_records_are_bounded_in_number_and_age() {
     }
     assert_eq!(store.lists(), (4, 1));
     assert_eq!(store.shop().waiting.ready().count(), 0);
-    assert!(!store.data.has_expired(WAITING_AGE));
-    assert!(store.data.has_expired(WAITING_AGE + 4));
-    store.apply(HookDataChange::default(), WAITING_AGE + 4);
+    assert!(!store.data.has_expired(MAX_WAITING_AGE_MICROS));
+    assert!(store.data.has_expired(MAX_WAITING_AGE_MICROS + 4));
+    store.apply(HookDataChange::default(), MAX_WAITING_AGE_MICROS + 4);
     assert_eq!(store.lists(), (2, 3));
-    store.apply(link(1, "=ann", 0), WAITING_AGE + 4);
+    store.apply(link(1, "=ann", 0), MAX_WAITING_AGE_MICROS + 4);
     assert_eq!(store.shop().waiting.ready().count(), 2);
 
-    store.apply_to("deleted", link(1, "=ann", 0), 4 * DAY);
+    store.apply_to("deleted", link(1, "=ann", 0), 4 * DAY_MICROS);
     for record in 0..20 {
-        store.apply_to("crm", link(record, "=bob", 0), 4 * DAY + i64::from(record));
+        store.apply_to("crm", link(record, "=bob", 0), 4 * DAY_MICROS + i64::from(record));
     }
-    assert_eq!(store.data.record_count(), RECORDS);
+    assert_eq!(store.data.record_count(), MAX_EXTERNAL_RECORDS);
     assert_eq!(store.recipients(1, 9), "ann");
-    store.apply(HookDataChange::default(), 500 * DAY);
-    store.apply(HookDataChange::default(), 600 * DAY);
+    store.apply(HookDataChange::default(), 500 * DAY_MICROS);
+    store.apply(HookDataChange::default(), 600 * DAY_MICROS);
     assert_eq!((store.data.stored_bytes(), store.lists()), (0, (0, 0)));
 }
 
@@ -165,7 +167,7 @@ fn an_erasure_leaves_nothing_of_its_customer_and_spares_other_waiting_events() {
         pseudonym: "someone".to_owned(),
         at: 10,
         removed_at: 11,
-        records: vec![RecordId::of_stored(SPACE, Some(&customer("ann"))).to_string()],
+        records: vec![RecordId::from_stored_key(SPACE, Some(&customer("ann"))).to_string()],
         addresses: vec![hashed_address(SPACE, "ann@example.org")],
         ..Erasure::default()
     };
@@ -191,6 +193,6 @@ fn an_erasure_leaves_nothing_of_its_customer_and_spares_other_waiting_events() {
     let found = [1, 2, 6, 7].map(|record| store.recipients(record, 30));
     assert_eq!(found, ["erased", "bob", "erased", "ann"]);
 
-    store.apply(HookDataChange::default(), 4 * DAY);
+    store.apply(HookDataChange::default(), 4 * DAY_MICROS);
     assert_eq!(store.lists(), (0, 0));
 }

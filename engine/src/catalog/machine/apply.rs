@@ -1,18 +1,18 @@
 //! Applies each kind of change to the catalog's state. Only the changes that decisions depend on
 //! advance its position.
 
-use self::Position::{Advance, Keep};
+use self::PositionEffect::{Advance, Keep};
 use super::CatalogState;
 use crate::backup::consent::expire_signals;
-use crate::catalog::revised::{Save, Texts};
-use crate::catalog::undecided::{ENDPOINT, HOOK, is_about, is_same};
+use crate::catalog::revised::{ConditionalSave, Texts};
+use crate::catalog::undecided::{ENDPOINT_KIND, HOOK_KIND, is_same_definition, matches_definition};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{self, catalog_change::Change};
 use std::sync::Arc;
 
 /// Whether decisions depend on a change, so that it advances the catalog's position.
-enum Position {
+enum PositionEffect {
     Advance,
     Keep,
 }
@@ -55,13 +55,15 @@ impl CatalogState {
         at: i64,
         actor: String,
         change: Change,
-    ) -> Result<Position, String> {
+    ) -> Result<PositionEffect, String> {
         Ok(match change {
             Change::Bootstrap(c) => self.apply_bootstrap(index, c),
-            Change::AddNode(c) => self.cluster.add(index, at, c).map(|_| Keep)?,
+            Change::AddNode(c) => self.cluster.add_node(index, at, c).map(|_| Keep)?,
             Change::UpdateNode(c) => self.update_node(index, c)?,
-            Change::BeginChange(c) => self.cluster.begin(index, at, c).map(|_| Keep)?,
-            Change::ChangeProgress(c) => self.cluster.progress(index, at, c).map(|_| Keep)?,
+            Change::BeginChange(c) => self.cluster.begin_change(index, at, c).map(|_| Keep)?,
+            Change::ChangeProgress(c) => {
+                self.cluster.record_progress(index, at, c).map(|_| Keep)?
+            }
             Change::AuditOnly(_) => Keep,
             Change::Backup(c) => self.record_backup(index, at, c),
             Change::BeginRestored(_) => self.resume_after_restore(index, at),
@@ -134,7 +136,7 @@ impl CatalogState {
     }
 
     /// Only the first bootstrap takes effect.
-    fn apply_bootstrap(&mut self, index: u64, b: stored::Bootstrap) -> Position {
+    fn apply_bootstrap(&mut self, index: u64, b: stored::Bootstrap) -> PositionEffect {
         let first = self.bootstrap.is_none();
         if first {
             self.cluster.bootstrap(index, &b);
@@ -143,9 +145,13 @@ impl CatalogState {
         Advance
     }
 
-    fn update_node(&mut self, index: u64, node: stored::CatalogNode) -> Result<Position, String> {
+    fn update_node(
+        &mut self,
+        index: u64,
+        node: stored::CatalogNode,
+    ) -> Result<PositionEffect, String> {
         let shards = self.bootstrap.as_ref().map_or(1, |b| b.shards);
-        self.cluster.update(index, node, shards)?;
+        self.cluster.update_node(index, node, shards)?;
         Ok(Keep)
     }
 
@@ -154,9 +160,9 @@ impl CatalogState {
         index: u64,
         at: i64,
         backup: sojourn_proto::v1::BackupInfo,
-    ) -> Position {
+    ) -> PositionEffect {
         if Feature::Erasure.is_available_at(self.cluster.level) {
-            self.erasures.backed_up(&backup);
+            self.erasures.record_backup(&backup);
         }
         if let Some(restored) = &mut self.restored_consent {
             expire_signals(restored, Time(at));
@@ -166,7 +172,7 @@ impl CatalogState {
         Keep
     }
 
-    fn resume_after_restore(&mut self, index: u64, at: i64) -> Position {
+    fn resume_after_restore(&mut self, index: u64, at: i64) -> PositionEffect {
         if let Some(restored) = &mut self.cluster.restored {
             restored.suspended = false;
         }
@@ -182,20 +188,25 @@ impl CatalogState {
         Advance
     }
 
-    fn accept_restored(&mut self, index: u64, accepted: &stored::AcceptedDefinitions) -> Position {
-        self.cluster
-            .decide(index, |entry| accepted.definitions.iter().any(|one| is_same(one, entry)));
+    fn accept_restored(
+        &mut self,
+        index: u64,
+        accepted: &stored::AcceptedDefinitions,
+    ) -> PositionEffect {
+        self.cluster.mark_decided(index, |entry| {
+            accepted.definitions.iter().any(|one| is_same_definition(one, entry))
+        });
         Advance
     }
 
-    fn raise_level(&mut self, index: u64, at: i64, level: u32) -> Position {
+    fn raise_level(&mut self, index: u64, at: i64, level: u32) -> PositionEffect {
         // Lower levels keep no list of backup locations, so start the list with the last backup's
         // location.
         if !Feature::Erasure.is_available_at(self.cluster.level)
             && Feature::Erasure.is_available_at(level)
             && let Some(backup) = &self.cluster.last_backup
         {
-            self.erasures.backed_up(backup);
+            self.erasures.record_backup(backup);
         }
         self.cluster.level = self.cluster.level.max(level);
         self.adopt_corrections(index, at);
@@ -203,12 +214,12 @@ impl CatalogState {
         Keep
     }
 
-    fn change_access(&mut self, index: u64, change: stored::AccessChange) -> Position {
+    fn change_access(&mut self, index: u64, change: stored::AccessChange) -> PositionEffect {
         Arc::make_mut(&mut self.access).apply(index, change);
         Keep
     }
 
-    fn change_erasures(&mut self, change: stored::ErasureChange) -> Position {
+    fn change_erasures(&mut self, change: stored::ErasureChange) -> PositionEffect {
         let erasures = change.request.iter().chain(&change.updates);
         let is_unswept = |id: &str| self.erasures.get(id).is_none_or(|old| old.erased_at == 0);
         let unswept: Vec<_> = erasures.filter(|e| is_unswept(&e.id)).collect();
@@ -218,20 +229,27 @@ impl CatalogState {
         Keep
     }
 
-    fn change_suppressions(&mut self, at: i64, change: stored::SuppressionChange) -> Position {
-        self.suppression_feed.note(&self.event_streams, &self.suppressions, &change, at);
+    fn change_suppressions(
+        &mut self,
+        at: i64,
+        change: stored::SuppressionChange,
+    ) -> PositionEffect {
+        self.suppression_feed.record_change(&self.event_streams, &self.suppressions, &change, at);
         self.suppressions.change(change);
         Keep
     }
 
-    fn reserve_entry(&mut self, reservation: stored::EntryReservation) -> Result<Position, String> {
+    fn reserve_entry(
+        &mut self,
+        reservation: stored::EntryReservation,
+    ) -> Result<PositionEffect, String> {
         if !self.entry_caps.reserve(reservation) {
             return Err("no place is left".to_owned());
         }
         Ok(Keep)
     }
 
-    fn reserve_entries(&mut self, batch: stored::EntryReservations) -> Position {
+    fn reserve_entries(&mut self, batch: stored::EntryReservations) -> PositionEffect {
         for reservation in batch.reservations {
             self.entry_caps.reserve(reservation);
         }
@@ -244,7 +262,7 @@ impl CatalogState {
         at: i64,
         actor: String,
         text: stored::DraftChange,
-    ) -> Result<Position, String> {
+    ) -> Result<PositionEffect, String> {
         let key = (text.workspace.clone(), text.journey.clone());
         let is_deletion = text.save.is_none();
         let types = |all: &Texts| {
@@ -262,7 +280,7 @@ impl CatalogState {
 
     /// Sets the signal types that a dashboard needs recorded, unless the dashboard has been saved
     /// again or deleted since they were computed.
-    fn set_dashboard_types(&mut self, new: stored::CatalogDraft) -> Position {
+    fn set_dashboard_types(&mut self, new: stored::CatalogDraft) -> PositionEffect {
         let old = self.dashboards.get(&new.workspace, &new.journey);
         let Some(old) = old.filter(|old| old.revision == new.revision) else {
             return Keep;
@@ -279,7 +297,7 @@ impl CatalogState {
         at: i64,
         actor: String,
         text: stored::DraftChange,
-    ) -> Result<Position, String> {
+    ) -> Result<PositionEffect, String> {
         let save = self.templates.with_history(text);
         self.templates.change(index, at, actor, save)?;
         Ok(Keep)
@@ -290,7 +308,7 @@ impl CatalogState {
         at: i64,
         actor: String,
         change: stored::EmailSettingsChange,
-    ) -> Position {
+    ) -> PositionEffect {
         self.email_settings = change.settings;
         if let Some(password) = change.password {
             self.secrets.change(at, actor, password);
@@ -304,9 +322,12 @@ impl CatalogState {
         at: i64,
         actor: String,
         view: stored::ViewChange,
-    ) -> Result<Position, String> {
-        let save =
-            Save { key: (view.workspace, view.name), expected: view.expected, save: view.save };
+    ) -> Result<PositionEffect, String> {
+        let save = ConditionalSave {
+            key: (view.workspace, view.name),
+            expected: view.expected,
+            save: view.save,
+        };
         self.views.change(index, at, actor, save)?;
         Ok(Keep)
     }
@@ -317,18 +338,20 @@ impl CatalogState {
         at: i64,
         actor: String,
         text: stored::DraftChange,
-    ) -> Result<Position, String> {
-        let affects_decisions = text.journey == crate::catalog::retention::HISTORY;
+    ) -> Result<PositionEffect, String> {
+        let affects_decisions = text.journey == crate::catalog::retention::HISTORY_SETTING;
         self.privacy_settings.change(index, at, actor, text.into())?;
         Ok(if affects_decisions { Advance } else { Keep })
     }
 
-    fn change_hook(&mut self, index: u64, hook: stored::HookChange) -> Position {
+    fn change_hook(&mut self, index: u64, hook: stored::HookChange) -> PositionEffect {
         // Renewing a hook's URL says nothing about its definition.
         let old = self.hooks.get(&hook.workspace, &hook.name);
         let both = old.zip(hook.save.as_ref());
         if both.is_none_or(|(old, new)| old.generation == new.generation) {
-            self.cluster.decide(index, |entry| is_about(entry, HOOK, &hook.workspace, &hook.name));
+            self.cluster.mark_decided(index, |entry| {
+                matches_definition(entry, HOOK_KIND, &hook.workspace, &hook.name)
+            });
         }
 
         if hook.save.is_none() {
@@ -338,27 +361,27 @@ impl CatalogState {
         Keep
     }
 
-    fn change_hook_data(&mut self, at: i64, changes: stored::HookDataChanges) -> Position {
+    fn change_hook_data(&mut self, at: i64, changes: stored::HookDataChanges) -> PositionEffect {
         let hooks = &self.hooks;
         let erasures = &self.erasures;
         self.hook_data.change(changes, at, hooks, erasures);
         Keep
     }
 
-    fn set_key_once(&mut self, key: bytes::Bytes) -> Position {
+    fn set_key_once(&mut self, key: bytes::Bytes) -> PositionEffect {
         if self.hooks.key.is_empty() {
             self.hooks.key = key.into();
         }
         Keep
     }
 
-    fn change_workspace(&mut self, change: stored::WorkspaceChange) -> Position {
+    fn change_workspace(&mut self, change: stored::WorkspaceChange) -> PositionEffect {
         if let Some(workspace) = &change.workspace {
-            self.batches.follow(workspace);
-            self.broadcasts.follow_workspace(workspace);
+            self.batches.apply_workspace_state(workspace);
+            self.broadcasts.apply_workspace_state(workspace);
             if change.kind() == stored::workspace_change::Kind::Erased {
                 self.sending.remove(&workspace.name);
-                for stream in self.event_streams.of(&workspace.name) {
+                for stream in self.event_streams.in_workspace(&workspace.name) {
                     self.suppression_feed.remove_while(&workspace.name, &stream.name, |_| true);
                 }
                 self.event_streams.remove_workspace(&workspace.name);
@@ -377,7 +400,7 @@ impl CatalogState {
         at: i64,
         actor: String,
         change: stored::SendingChange,
-    ) -> Result<Position, String> {
+    ) -> Result<PositionEffect, String> {
         let was_held = self.sending.holds_timers();
         self.sending.change(index, at, actor, change)?;
         if was_held
@@ -389,8 +412,8 @@ impl CatalogState {
         Ok(Advance)
     }
 
-    fn put_batch(&mut self, batch: stored::CatalogBatch) -> Position {
-        self.broadcasts.follow_batch(&batch);
+    fn put_batch(&mut self, batch: stored::CatalogBatch) -> PositionEffect {
+        self.broadcasts.copy_batch_progress(&batch);
         self.batches.put(batch);
         Advance
     }
@@ -401,7 +424,7 @@ impl CatalogState {
         at: i64,
         actor: String,
         change: stored::EventStreamChange,
-    ) -> Result<Position, String> {
+    ) -> Result<PositionEffect, String> {
         let deleted =
             change.save.is_none().then(|| (change.workspace.clone(), change.name.clone()));
         self.event_streams.change(index, at, actor, change.into())?;
@@ -411,13 +434,17 @@ impl CatalogState {
         Ok(Advance)
     }
 
-    fn advance_event_stream(&mut self, at: i64, change: stored::EventStreamAdvance) -> Position {
+    fn advance_event_stream(
+        &mut self,
+        at: i64,
+        change: stored::EventStreamAdvance,
+    ) -> PositionEffect {
         self.suppression_feed.expire(&change.workspace, &change.name, at);
         self.event_streams.advance(change);
         Keep
     }
 
-    fn record_usage(&mut self, report: stored::UsageReport) -> Position {
+    fn record_usage(&mut self, report: stored::UsageReport) -> PositionEffect {
         if Feature::TimeRepair.is_available_at(self.cluster.level) {
             self.workspaces.drop_future_usage(&report);
         }
@@ -430,20 +457,24 @@ impl CatalogState {
         at: i64,
         actor: String,
         identity: stored::CatalogIdentity,
-    ) -> Position {
+    ) -> PositionEffect {
         let saved = stored::CatalogIdentity { at, actor, ..identity };
         self.identities.insert(saved.workspace.clone(), saved);
         Advance
     }
 
-    fn put_endpoint(&mut self, index: u64, e: stored::PutEndpoint) -> Position {
-        self.cluster.decide(index, |entry| is_about(entry, ENDPOINT, &e.workspace, &e.name));
+    fn put_endpoint(&mut self, index: u64, e: stored::PutEndpoint) -> PositionEffect {
+        self.cluster.mark_decided(index, |entry| {
+            matches_definition(entry, ENDPOINT_KIND, &e.workspace, &e.name)
+        });
         self.endpoints.insert((e.workspace.clone(), e.name.clone()), e);
         Advance
     }
 
-    fn delete_endpoint(&mut self, index: u64, e: stored::DeleteEndpoint) -> Position {
-        self.cluster.decide(index, |entry| is_about(entry, ENDPOINT, &e.workspace, &e.name));
+    fn delete_endpoint(&mut self, index: u64, e: stored::DeleteEndpoint) -> PositionEffect {
+        self.cluster.mark_decided(index, |entry| {
+            matches_definition(entry, ENDPOINT_KIND, &e.workspace, &e.name)
+        });
         self.endpoints.remove(&(e.workspace, e.name));
         Advance
     }

@@ -2,7 +2,7 @@
 //! stream.
 
 use super::CatalogState;
-use crate::catalog::wire::Pieces;
+use crate::catalog::wire::EncodedPieces;
 use crate::catalog::{CatalogDecoder, CatalogParts};
 use crate::history::Store;
 use sojourn_cluster::Cut;
@@ -25,7 +25,7 @@ fn encode(catalog: &CatalogParts, size: usize) -> impl Iterator<Item = Vec<u8>> 
 pub(super) struct CatalogCut {
     state: Arc<CatalogState>,
     history: Arc<Store>,
-    chunks: Option<Pieces>,
+    chunks: Option<EncodedPieces>,
 }
 
 impl CatalogCut {
@@ -46,7 +46,7 @@ impl Cut for CatalogCut {
         };
         written
             .and_then(|()| {
-                self.history.expire_audit(None, crate::clock::confirmed().unwrap_or_default())
+                self.history.expire_audit(None, crate::clock::confirmed_now().unwrap_or_default())
             })
             .map_err(|e| e.to_string())
     }
@@ -54,7 +54,7 @@ impl Cut for CatalogCut {
     fn next_chunk(&mut self) -> Option<Vec<u8>> {
         // The leading byte is 0 in a checkpoint's first chunk, and 1 in the others.
         let marker = u8::from(self.chunks.is_some());
-        let start = || -> Pieces { Box::new(encode(&self.state.to_parts(), CHUNK_BYTES)) };
+        let start = || -> EncodedPieces { Box::new(encode(&self.state.to_parts(), CHUNK_BYTES)) };
         let chunk = self.chunks.get_or_insert_with(start).next()?;
         Some([vec![marker], chunk].concat())
     }

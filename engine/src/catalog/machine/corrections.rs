@@ -1,8 +1,9 @@
-//! Records when an upgraded cluster switches from `Rules::Earlier` to `Rules::Current` for
-//! interpreting values in expressions, so that every node switches at the same catalog position.
+//! Records when an upgraded cluster switches from `ParsingRules::Earlier` to
+//! `ParsingRules::Current` for interpreting values in expressions, so that every node switches at
+//! the same catalog position.
 
 use super::CatalogState;
-use sojourn_journey::data::reading::Rules;
+use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored;
@@ -21,8 +22,8 @@ impl CatalogState {
     }
 
     /// Whether audience conditions interpret values by the earlier or the current rules.
-    pub fn rules(&self) -> Rules {
-        self.corrected.map_or(Rules::Earlier, |_| Rules::Current)
+    pub fn rules(&self) -> ParsingRules {
+        self.corrected.map_or(ParsingRules::Earlier, |_| ParsingRules::Current)
     }
 
     /// The time from which a journey version's visits use the current rules. A version published

@@ -27,7 +27,7 @@ impl Machine for CatalogMachine {
                 "the catalog cannot apply log entry {}: a change that this version does not know",
                 at.index
             );
-            list_changes::note(&mut self.list_journal.lock(), at.index, &change);
+            list_changes::record_change(&mut self.list_journal.lock(), at.index, &change);
 
             let mut state = self.state.lock();
             let state = Arc::make_mut(&mut *state);
@@ -117,12 +117,12 @@ impl Machine for CatalogMachine {
         let Some(last) = self.state().audit.as_ref().map(|chain| chain.number) else {
             return Ok(None);
         };
-        let rows = self.history.give_catalog_audit(last);
+        let rows = self.history.stream_catalog_audit(last);
         Ok(Some(Box::new(rows.map_err(|e| e.to_string())?)))
     }
 
     fn take_history(&self, piece: &[u8]) -> Result<(), String> {
-        self.history.take_catalog_audit(piece)
+        self.history.receive_catalog_audit(piece)
     }
 
     fn history_taken(&self, _: Position) -> Result<(), String> {

@@ -135,7 +135,7 @@ fn a_checkpoint_is_restored_from_its_chunks_or_from_history() {
     let at = Position { term: 1, node: 1, index: 300 };
     for level in [8, 9] {
         let bytes = stored_catalog(level, 800).encode_to_vec();
-        let machine = CatalogMachine::with(history.clone(), decode(&bytes, 999).unwrap());
+        let machine = CatalogMachine::from_parts(history.clone(), decode(&bytes, 999).unwrap());
         let expected = machine.state();
         let mut cut = machine.cut(at, true);
         machine.set(CatalogState::default());

@@ -22,7 +22,7 @@ fn apply(state: &mut CatalogState, change: Change) {
 }
 
 /// The names that still wait after these changes to a restored catalog.
-fn waiting_after(changes: Vec<Change>) -> Vec<String> {
+fn undecided_names_after(changes: Vec<Change>) -> Vec<String> {
     let entry = |kind: &str, name: &str, change: ChangeSinceBackup| ChangedDefinition {
         kind: kind.into(),
         name: name.into(),
@@ -34,9 +34,9 @@ fn waiting_after(changes: Vec<Change>) -> Vec<String> {
     apply(&mut state, save_hook(0));
     state.cluster.restored = Some(RestoreInfo {
         changed: vec![
-            entry(HOOK, "pay", ChangeSinceBackup::Changed),
-            entry(ENDPOINT, "crm", ChangeSinceBackup::Changed),
-            entry(ENDPOINT, "vendor", ChangeSinceBackup::Deleted),
+            entry(HOOK_KIND, "pay", ChangeSinceBackup::Changed),
+            entry(ENDPOINT_KIND, "crm", ChangeSinceBackup::Changed),
+            entry(ENDPOINT_KIND, "vendor", ChangeSinceBackup::Deleted),
         ],
         ..Default::default()
     });
@@ -50,7 +50,7 @@ fn waiting_after(changes: Vec<Change>) -> Vec<String> {
 #[test]
 fn starting_or_releasing_the_cluster_or_renewing_a_hook_url_leaves_definitions_undecided() {
     let changes = vec![hold(true), Change::BeginRestored(true), hold(false), save_hook(1)];
-    assert_eq!(waiting_after(changes), ["pay", "crm", "vendor"]);
+    assert_eq!(undecided_names_after(changes), ["pay", "crm", "vendor"]);
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn saving_or_deleting_a_definition_decides_only_that_one() {
         ..Default::default()
     });
 
-    assert_eq!(waiting_after(vec![save_hook(0)]), ["crm", "vendor"]);
-    assert_eq!(waiting_after(vec![put]), ["pay", "vendor"]);
-    assert_eq!(waiting_after(vec![delete]), ["pay", "crm"]);
+    assert_eq!(undecided_names_after(vec![save_hook(0)]), ["crm", "vendor"]);
+    assert_eq!(undecided_names_after(vec![put]), ["pay", "vendor"]);
+    assert_eq!(undecided_names_after(vec![delete]), ["pay", "crm"]);
 }

@@ -2,10 +2,12 @@
 
 use super::{JourneyView, View, WorkspaceView};
 use crate::catalog::machine::CatalogState;
-use sojourn_journey::customers::audience::{Audience, Audiences, DateEntries, Saved, notice_of};
-use sojourn_journey::data::reading::Rules;
+use sojourn_journey::customers::audience::{
+    Audience, Audiences, DateEntries, SavedAudience, parse_notice_type,
+};
+use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::expr::allowance;
 use sojourn_proto::stored::CatalogDraft;
 use std::collections::BTreeSet;
@@ -19,25 +21,25 @@ pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
     }
     let resumed = state.resumed.map(|r| (r.position, Time(r.at)));
     for (name, workspace) in &mut view.workspaces {
-        let heard = heard(workspace);
-        let saved = state.audiences.of(name).filter_map(|text| {
-            Some(Saved {
+        let heard = audiences_with_listeners(workspace);
+        let saved = state.audiences.in_workspace(name).filter_map(|text| {
+            Some(SavedAudience {
                 audience: parse(text, state.rules(), old)?,
                 revision: text.revision,
                 at: Time(text.at),
-                is_heard: heard.contains(text.journey.as_str()),
+                has_listeners: heard.contains(text.journey.as_str()),
             })
         });
         let dates = date_entries(name, workspace, state);
         let mut index = Audiences::new(saved.collect(), dates, resumed);
         if let Some(upgrade) = state.corrected.filter(|upgrade| upgrade.position > 0) {
-            index = index.upgraded(upgrade.position, Time(upgrade.at));
+            index = index.with_upgrade(upgrade.position, Time(upgrade.at));
         }
         workspace.audiences = Arc::new(index);
     }
 }
 
-fn parse(text: &CatalogDraft, rules: Rules, old: &View) -> Option<Arc<Audience>> {
+fn parse(text: &CatalogDraft, rules: ParsingRules, old: &View) -> Option<Arc<Audience>> {
     let workspace = &text.workspace;
     let name = &text.journey;
     let before = old.workspace(workspace).and_then(|w| w.audiences.get(name));
@@ -47,7 +49,7 @@ fn parse(text: &CatalogDraft, rules: Rules, old: &View) -> Option<Arc<Audience>>
         return Some(before.audience.clone());
     }
     let parsed =
-        allowance::waived(|| Audience::parse_with(&text.text, rules)).map_err(|problems| {
+        allowance::without_limits(|| Audience::parse_with(&text.text, rules)).map_err(|problems| {
             tracing::error!(workspace, name, ?problems, "an audience cannot be read");
         });
     parsed.ok().map(Arc::new)
@@ -55,7 +57,7 @@ fn parse(text: &CatalogDraft, rules: Rules, old: &View) -> Option<Arc<Audience>>
 
 /// The audiences for which some journey listens for customers joining or leaving. Earlier versions
 /// count too, because executions may still be on them.
-fn heard(workspace: &WorkspaceView) -> BTreeSet<&str> {
+fn audiences_with_listeners(workspace: &WorkspaceView) -> BTreeSet<&str> {
     let is_in_use =
         |journey: &&Arc<JourneyView>| !journey.deleted || journey.is_unfinished_broadcast();
     let compiled = workspace
@@ -66,12 +68,12 @@ fn heard(workspace: &WorkspaceView) -> BTreeSet<&str> {
         .filter_map(|v| v.compiled.as_ref().ok().filter(|_| !v.deleted));
     compiled
         .flat_map(|compiled| &compiled.listens)
-        .filter_map(|kind| Some(notice_of(kind)?.0))
+        .filter_map(|kind| Some(parse_notice_type(kind)?.0))
         .collect()
 }
 
 fn date_entries(name: &str, workspace: &WorkspaceView, state: &CatalogState) -> DateEntries {
-    let mut dated: Vec<(Arc<Compiled>, u64, Time)> = Vec::new();
+    let mut dated: Vec<(Arc<CompiledJourney>, u64, Time)> = Vec::new();
     for journey in workspace.journeys.values().filter(|j| !j.deleted) {
         let open = journey.open_versions().filter_map(|v| v.compiled.as_ref().ok());
         for compiled in open.filter(|compiled| compiled.has_date_entries()) {

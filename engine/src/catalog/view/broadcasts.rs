@@ -3,9 +3,9 @@
 use super::View;
 use super::journeys::{JourneyView, compile, journey_view};
 use crate::catalog::CatalogState;
-use sojourn_journey::customers::broadcast::{journey_name, of_journey};
+use sojourn_journey::customers::broadcast::{broadcast_of_journey, journey_name};
 use sojourn_journey::customers::plan::JourneyState;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::stored::{CatalogBroadcast, CatalogJourney, CatalogVersion};
 use sojourn_proto::v1::{self, BroadcastState};
 use std::sync::Arc;
@@ -28,9 +28,10 @@ pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
         let journey = match before.zip(record) {
             Some((before, record)) if Arc::ptr_eq(record, broadcast) => before.clone(),
             _ => {
-                let named =
-                    |_: &CatalogVersion| compiled(state, &old.console_url, &to.formats, broadcast);
-                Arc::new(journey_view(&name, &generated(broadcast), before, named))
+                let named = |_: &CatalogVersion| {
+                    compile_journey(state, &old.console_url, &to.formats, broadcast)
+                };
+                Arc::new(journey_view(&name, &generated_journey(broadcast), before, named))
             }
         };
         to.insert(name, journey);
@@ -38,13 +39,13 @@ pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
     }
 }
 
-fn compiled(
+fn compile_journey(
     state: &CatalogState,
     console_url: &str,
     formats: &(String, String),
     broadcast: &CatalogBroadcast,
-) -> Result<Arc<Compiled>, String> {
-    let version = &generated(broadcast).versions[0];
+) -> Result<Arc<CompiledJourney>, String> {
+    let version = &generated_journey(broadcast).versions[0];
     let mut compiled = compile(state, &broadcast.workspace, console_url, formats, version)?;
     let own = Arc::get_mut(&mut compiled).ok_or("it cannot be renamed")?;
     own.name = journey_name(&broadcast.name);
@@ -60,13 +61,13 @@ impl View {
         &self,
         state: &CatalogState,
         broadcast: &CatalogBroadcast,
-    ) -> Result<Arc<Compiled>, String> {
+    ) -> Result<Arc<CompiledJourney>, String> {
         let formats = &self.workspace_or_empty(&broadcast.workspace).formats;
-        compiled(state, &self.console_url, formats, broadcast)
+        compile_journey(state, &self.console_url, formats, broadcast)
     }
 }
 
-fn generated(broadcast: &CatalogBroadcast) -> CatalogJourney {
+fn generated_journey(broadcast: &CatalogBroadcast) -> CatalogJourney {
     let state = match broadcast.state() {
         BroadcastState::Sending => v1::JourneyState::Active,
         BroadcastState::Paused => v1::JourneyState::Held,
@@ -94,6 +95,6 @@ fn generated(broadcast: &CatalogBroadcast) -> CatalogJourney {
 impl JourneyView {
     /// Whether this is the journey of a broadcast that is scheduled, sending or paused.
     pub fn is_unfinished_broadcast(&self) -> bool {
-        of_journey(&self.name).is_some() && self.state != JourneyState::Draining
+        broadcast_of_journey(&self.name).is_some() && self.state != JourneyState::Draining
     }
 }

@@ -2,10 +2,10 @@
 
 use crate::catalog::machine::CatalogState;
 use sojourn_journey::customers::plan::{DateCounters, JourneyState};
-use sojourn_journey::customers::waiting::Pause;
+use sojourn_journey::customers::waiting::JourneyPause;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::language::compile::{Journey, Known};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::expr::allowance;
 use sojourn_journey::language::template::Syntax;
 use sojourn_proto::{stored, v1};
@@ -18,7 +18,7 @@ pub struct JourneyView {
     /// Whether the journey takes signals and entries.
     pub state: JourneyState,
     /// How the journey treats entries during and after a deactivation.
-    pub pause: Pause,
+    pub pause: JourneyPause,
     /// Deleted journeys are hidden from lists.
     pub deleted: bool,
     /// The live version.
@@ -46,7 +46,7 @@ pub struct VersionView {
     /// Whether the version's templates use Liquid.
     pub liquid: bool,
     /// The compiled version, or the reason why this build cannot compile it.
-    pub compiled: Result<Arc<Compiled>, String>,
+    pub compiled: Result<Arc<CompiledJourney>, String>,
 }
 
 impl JourneyView {
@@ -85,16 +85,16 @@ pub(super) fn compile(
     console_url: &str,
     (time_zone, locale): &(String, String),
     version: &stored::CatalogVersion,
-) -> Result<Arc<Compiled>, String> {
-    // `Known` lists no endpoints or templates, because references to them were checked when the
-    // version was published.
-    let known = Known {
+) -> Result<Arc<CompiledJourney>, String> {
+    // `CompileContext` lists no endpoints or templates, because references to them were checked
+    // when the version was published.
+    let known = CompileContext {
         syntax: if version.liquid { Syntax::Liquid } else { Syntax::Placeholders },
         time_zone: time_zone.clone(),
         locale: locale.clone(),
-        ..Known::default()
+        ..CompileContext::default()
     };
-    allowance::waived(|| Journey::compile(&version.text, &known))
+    allowance::without_limits(|| Journey::compile(&version.text, &known))
         .map(|mut checked| {
             checked.compiled.base.corrected_from = state.corrected_from(version);
             Arc::new(checked.compiled.in_workspace(workspace).with_console(console_url))
@@ -111,7 +111,7 @@ pub(super) fn journey_view(
     name: &str,
     journey: &stored::CatalogJourney,
     before: Option<&Arc<JourneyView>>,
-    compile: impl Fn(&stored::CatalogVersion) -> Result<Arc<Compiled>, String>,
+    compile: impl Fn(&stored::CatalogVersion) -> Result<Arc<CompiledJourney>, String>,
 ) -> JourneyView {
     let mut versions = BTreeMap::new();
     let mut counters = DateCounters::default();
@@ -149,8 +149,8 @@ pub(super) fn journey_view(
 
     JourneyView {
         name: name.to_owned(),
-        state: state_from(journey.state),
-        pause: Pause {
+        state: journey_state_from_proto(journey.state),
+        pause: JourneyPause {
             entries_wait: journey.entries_wait,
             position: journey.state_position,
             discarded: journey.discarded_position,
@@ -163,7 +163,7 @@ pub(super) fn journey_view(
 }
 
 /// Converts a protobuf enum value. Unknown values count as active.
-pub fn state_from(state: u32) -> JourneyState {
+pub fn journey_state_from_proto(state: u32) -> JourneyState {
     match v1::JourneyState::try_from(state as i32) {
         Ok(v1::JourneyState::Held) => JourneyState::Held,
         Ok(v1::JourneyState::Dropped) => JourneyState::Dropped,
@@ -174,7 +174,7 @@ pub fn state_from(state: u32) -> JourneyState {
     }
 }
 
-pub fn state_to(state: JourneyState) -> v1::JourneyState {
+pub fn journey_state_to_proto(state: JourneyState) -> v1::JourneyState {
     match state {
         JourneyState::Active => v1::JourneyState::Active,
         JourneyState::Held => v1::JourneyState::Held,

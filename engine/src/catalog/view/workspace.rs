@@ -6,10 +6,10 @@ use crate::quota::Allowance;
 use sojourn_journey::customers::activity::Watchers;
 use sojourn_journey::customers::audience::Audiences;
 use sojourn_journey::customers::plan::{Catalog, JourneyState, TypeIndex};
-use sojourn_journey::customers::waiting::Pause;
+use sojourn_journey::customers::waiting::JourneyPause;
 use sojourn_journey::data::draw::is_in_share;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::language::compiled::{Compiled, Reentry};
+use sojourn_journey::language::compiled::{CompiledJourney, Reentry};
 use sojourn_journey::language::endpoint;
 use sojourn_journey::linking::Settings;
 use sojourn_paths::Definition;
@@ -91,18 +91,18 @@ impl WorkspaceView {
     /// Whether signals of this type are kept for reports: an active path definition or a split's
     /// metric names them.
     pub fn is_touchpoint(&self, kind: &str) -> bool {
-        self.index.measured.contains(kind) || self.paths.iter().any(|paths| paths.names(kind))
+        self.index.measured.contains(kind) || self.paths.iter().any(|paths| paths.uses_type(kind))
     }
 
     /// Whether a journey, path definition or saved card names a signal type.
     pub fn reports_on(&self, kind: &str) -> bool {
-        self.names(kind) || self.is_touchpoint(kind) || self.charted.contains(kind)
+        self.mentions_signal_type(kind) || self.is_touchpoint(kind) || self.charted.contains(kind)
     }
 
     /// Whether a journey names a signal type: in a rule, with `happened`, or by asking for a fact
     /// of its object.
-    pub fn names(&self, kind: &str) -> bool {
-        self.types.contains(kind) || self.watchers.watches(kind) || self.index.asks_for(kind)
+    pub fn mentions_signal_type(&self, kind: &str) -> bool {
+        self.types.contains(kind) || self.watchers.watches(kind) || self.index.reads_facts_of(kind)
     }
 
     pub(super) fn insert(&mut self, name: String, journey: Arc<JourneyView>) {
@@ -123,7 +123,7 @@ impl WorkspaceView {
         self.journeys.insert(name, journey);
     }
 
-    pub(super) fn add(&mut self, compiled: &Compiled) {
+    pub(super) fn add(&mut self, compiled: &CompiledJourney) {
         self.index.add(compiled);
         self.types.extend(compiled.listens.iter().cloned());
     }
@@ -137,13 +137,17 @@ impl Catalog for WorkspaceView {
         (has_ended && broadcast.batch > 0).then_some(broadcast.batch)
     }
 
-    fn live(&self, journey: &str) -> Option<(u32, Arc<Compiled>)> {
+    fn live(&self, journey: &str) -> Option<(u32, Arc<CompiledJourney>)> {
         let live = self.journeys.get(journey)?.live()?;
         let compiled = live.compiled.as_ref().ok()?;
         Some((live.version, compiled.clone()))
     }
 
-    fn entering(&self, journey: &str, customer: &Identifier) -> Option<(u32, Arc<Compiled>)> {
+    fn entering(
+        &self,
+        journey: &str,
+        customer: &Identifier,
+    ) -> Option<(u32, Arc<CompiledJourney>)> {
         let view = self.journeys.get(journey)?;
         let live = view.live;
         let compiled = view.live()?.compiled.as_ref().ok()?;
@@ -157,7 +161,7 @@ impl Catalog for WorkspaceView {
         }
     }
 
-    fn version(&self, journey: &str, version: u32) -> Option<Arc<Compiled>> {
+    fn version(&self, journey: &str, version: u32) -> Option<Arc<CompiledJourney>> {
         let version = self.journeys.get(journey)?.versions.get(&version)?;
         version.compiled.as_ref().ok().cloned()
     }
@@ -178,7 +182,7 @@ impl Catalog for WorkspaceView {
         !self.special.contains(journey)
     }
 
-    fn pause(&self, journey: &str) -> Pause {
+    fn pause(&self, journey: &str) -> JourneyPause {
         self.journeys.get(journey).map(|j| j.pause).unwrap_or_default()
     }
 
@@ -201,9 +205,12 @@ impl Catalog for WorkspaceView {
 
     fn records(&self, kind: &str) -> bool {
         self.records_everything
-            || self.index.records(kind)
-            || self.paths.iter().any(|paths| paths.names(kind))
-            || self.charted.iter().any(|pattern| sojourn_paths::definition::fits(pattern, kind))
+            || self.index.must_record(kind)
+            || self.paths.iter().any(|paths| paths.uses_type(kind))
+            || self
+                .charted
+                .iter()
+                .any(|pattern| sojourn_paths::definition::matches_pattern(pattern, kind))
     }
 
     fn may_record(&self, kind: &str) -> bool {

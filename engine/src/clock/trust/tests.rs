@@ -2,18 +2,18 @@
 
 use super::*;
 
-const BOOTED: i64 = 1_800_000_000;
+const BOOT_TIME: i64 = 1_800_000_000;
 const DAY: i64 = 86_400;
 
-fn reading(uptime: i64, ahead: i64) -> Reading {
-    Reading {
-        system: Time((BOOTED + uptime + ahead) * 1_000_000),
+fn reading(uptime: i64, ahead: i64) -> ClockReading {
+    ClockReading {
+        system: Time((BOOT_TIME + uptime + ahead) * 1_000_000),
         steady: Span::from_seconds(uptime),
     }
 }
 
 /// Compares clocks, the node's own first. Returns how far its time is ahead, if it is confirmed.
-fn compare(trust: &mut Trust, uptime: i64, clocks: &[i64], nodes: usize) -> Option<i64> {
+fn compare(trust: &mut ClockTrust, uptime: i64, clocks: &[i64], nodes: usize) -> Option<i64> {
     let now = reading(uptime, clocks[0]);
     let sample = |ahead: &i64| Sample {
         system: reading(uptime, *ahead).system,
@@ -24,11 +24,11 @@ fn compare(trust: &mut Trust, uptime: i64, clocks: &[i64], nodes: usize) -> Opti
     let peers: Vec<Sample> = clocks[1..].iter().map(sample).collect();
     let majority = nodes / 2 + 1;
     trust.compare(now, &peers, Quorum { start: majority, change: majority });
-    trust.is_confirmed().then(|| trust.offset() / 1_000_000 - BOOTED)
+    trust.is_confirmed().then(|| trust.offset() / 1_000_000 - BOOT_TIME)
 }
 
-fn running() -> Trust {
-    let mut trust = Trust::new(reading(0, 0), None);
+fn running_node() -> ClockTrust {
+    let mut trust = ClockTrust::new(reading(0, 0), None);
     assert_eq!(compare(&mut trust, 0, &[0], 1), Some(0));
     trust
 }
@@ -53,7 +53,7 @@ fn a_jump_is_followed_only_if_a_majority_keeps_it() {
         (vec![month], 1, [Some(0), Some(0), Some(month)]),
         (vec![-DAY], 1, [Some(0), Some(0), Some(-DAY)]),
     ] {
-        let mut trust = running();
+        let mut trust = running_node();
         let found: Vec<_> = (1..4_000)
             .step_by(10)
             .map(|uptime| compare(&mut trust, uptime, &clocks, nodes))
@@ -68,7 +68,7 @@ fn a_jump_is_followed_only_if_a_majority_keeps_it() {
 
 #[test]
 fn repeated_short_lived_clock_jumps_are_never_adopted() {
-    let mut trust = running();
+    let mut trust = running_node();
     for start in [10, 20, 30] {
         assert_eq!(compare(&mut trust, start, &[DAY], 1), None);
         assert_eq!(compare(&mut trust, start + 8, &[DAY], 1), None);
@@ -79,8 +79,8 @@ fn repeated_short_lived_clock_jumps_are_never_adopted() {
 #[test]
 fn startup_waits_if_the_clock_shows_an_unexpected_time() {
     let last_seen = |uptime: i64| {
-        let Reading { system: time, steady } = reading(uptime, 0);
-        Some(Remembered { time, steady: (uptime >= 0).then_some(steady) })
+        let ClockReading { system: time, steady } = reading(uptime, 0);
+        Some(LastConfirmedTime { time, steady: (uptime >= 0).then_some(steady) })
     };
     // `expected` is how far the node's time is ahead immediately and after ten seconds.
     for (remembered, uptime, clocks, nodes, expected) in [
@@ -96,7 +96,7 @@ fn startup_waits_if_the_clock_shows_an_unexpected_time() {
         (last_seen(-90 * DAY), 5, vec![0], 1, [None, Some(0)]),
         (last_seen(-90 * DAY), 5, vec![0, 0], 3, [Some(0); 2]),
     ] {
-        let mut trust = Trust::new(reading(uptime, clocks[0]), remembered);
+        let mut trust = ClockTrust::new(reading(uptime, clocks[0]), remembered);
         let found = [0, 10].map(|later| compare(&mut trust, uptime + later, &clocks, nodes));
         assert_eq!(found, expected, "{remembered:?}, {clocks:?} of {nodes}");
     }
@@ -111,7 +111,7 @@ fn time_spent_suspended_counts_only_if_a_majority_was_suspended() {
         (vec![0, -DAY], None),
         (vec![0], None),
     ] {
-        let mut trust = running();
+        let mut trust = running_node();
         compare(&mut trust, 1, &[0; 3], 3);
         assert_eq!(compare(&mut trust, DAY, &clocks, 3), expected, "{clocks:?}");
     }
@@ -120,8 +120,8 @@ fn time_spent_suspended_counts_only_if_a_majority_was_suspended() {
 #[test]
 fn a_single_node_that_booted_with_a_wrong_clock_accepts_its_correction() {
     for wrong in [30 * DAY, DAY, -20_000 * DAY] {
-        let remembered = Remembered { time: reading(-600, 0).system, steady: None };
-        let mut trust = Trust::new(reading(5, wrong), Some(remembered));
+        let remembered = LastConfirmedTime { time: reading(-600, 0).system, steady: None };
+        let mut trust = ClockTrust::new(reading(5, wrong), Some(remembered));
         let found = [(5, wrong), (15, wrong), (60, 0), (70, 0)]
             .map(|(uptime, clock)| compare(&mut trust, uptime, &[clock], 1));
         assert_eq!([found[1], found[3]], [Some(wrong), Some(0)]);

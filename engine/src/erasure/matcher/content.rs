@@ -1,9 +1,9 @@
 //! Reads the identifiers and addresses in data of any shape: JSON with its keys, forms, URLs and
 //! free text.
 
-use super::{Match, NOTABLE_BYTES, Term, is_unique, spellings};
+use super::{MIN_LOOSE_MATCH_BYTES, MatchStrength, Term, is_unique, spellings};
 use crate::catalog::address::normalize;
-use crate::erasure::fields::{self, Field, Holder};
+use crate::erasure::fields::{self, AddressHolder, Field};
 use crate::erasure::hashed_address;
 use serde_json::Value as Json;
 use sojourn_journey::data::phone::Phone;
@@ -12,13 +12,13 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many levels of JSON or forms within strings are decoded.
-const ENCODINGS: usize = 3;
+const MAX_ENCODING_DEPTH: usize = 3;
 /// A longer key is not used as a field's name.
-const NAME_BYTES: usize = 128;
+const MAX_FIELD_NAME_BYTES: usize = 128;
 /// The fewest digits of a phone number.
-const PHONE_DIGITS: usize = 7;
+const MIN_PHONE_DIGITS: usize = 7;
 /// The maximum number of digit groups in a phone number.
-const PHONE_GROUPS: usize = 8;
+const MAX_PHONE_GROUPS: usize = 8;
 
 pub(super) struct Address {
     pub term: u64,
@@ -27,12 +27,12 @@ pub(super) struct Address {
     /// Whether the text is clearly an address, and is not in a staff field such as `owner_email`.
     pub is_evident: bool,
     /// How the data relates to the person who has this address.
-    pub relation: Match,
+    pub relation: MatchStrength,
 }
 
 /// Everything in some data that could identify a person.
 #[derive(Default)]
-pub struct Content {
+pub struct SearchableContent {
     workspace: String,
     pub(super) identifiers: BTreeSet<u64>,
     /// The hashed values of fields that refer to a person, such as `requested_by`.
@@ -45,17 +45,18 @@ pub struct Content {
     pub(super) addresses: BTreeMap<String, Address>,
 }
 
-impl Content {
+impl SearchableContent {
     /// Extracts the identifiers and addresses from `text`, which may be JSON or URL-encoded.
-    pub fn of(workspace: &str, text: &str) -> Content {
-        let mut content = Content { workspace: workspace.to_owned(), ..Content::default() };
+    pub fn extract(workspace: &str, text: &str) -> SearchableContent {
+        let mut content =
+            SearchableContent { workspace: workspace.to_owned(), ..SearchableContent::default() };
         content.add(text);
         content
     }
 
     /// Reads another part of the same data.
     pub fn add(&mut self, text: &str) {
-        self.add_encoded(["", ""], text, ENCODINGS);
+        self.add_encoded(["", ""], text, MAX_ENCODING_DEPTH);
     }
 
     /// Reads a text, decoding up to `levels` of nested JSON or forms. `names` holds the enclosing
@@ -109,20 +110,20 @@ impl Content {
     fn add_field(&mut self, [outer, name]: [&str; 2], text: &str) {
         let workspace = &self.workspace;
         if let Some(stem) = fields::stem(name).or_else(|| fields::stem(outer)) {
-            let named = Term::Named.of(workspace, &[&stem, text]);
+            let named = Term::Named.hash_parts(workspace, &[&stem, text]);
             if fields::stem(name).is_some() && fields::is_for_bystander(outer) {
                 self.loose.insert(named);
             } else {
                 self.identifiers.insert(named);
                 if !text.contains(['@', '+', ' ']) {
-                    self.named.insert((Term::Name.of(workspace, &[name]), named));
+                    self.named.insert((Term::Name.hash_parts(workspace, &[name]), named));
                 }
                 if fields::is_person(&stem) && !fields::is_for_bystander(&stem) {
-                    self.personal.insert(Term::Personal.of(workspace, &[text]));
+                    self.personal.insert(Term::Personal.hash_parts(workspace, &[text]));
                 }
             }
             if !text.contains(['@', '+', ' ']) {
-                self.stems.insert((Term::Stem.of(workspace, &[&stem]), named));
+                self.stems.insert((Term::Stem.hash_parts(workspace, &[&stem]), named));
             }
         }
         self.add_text(&format!("{outer}.{name}"), text);
@@ -136,18 +137,21 @@ impl Content {
         let phrases = text
             .split(|c: char| c.is_whitespace() || "\"<>,;=&?".contains(c))
             .map(|one| one.trim_matches(|c: char| !c.is_alphanumeric()));
-        for value in words.chain(phrases).chain([whole]).filter(|one| one.len() >= NOTABLE_BYTES) {
-            self.loose.insert(Term::Loose.of(&self.workspace, &[value]));
+        for value in
+            words.chain(phrases).chain([whole]).filter(|one| one.len() >= MIN_LOOSE_MATCH_BYTES)
+        {
+            self.loose.insert(Term::Loose.hash_parts(&self.workspace, &[value]));
             if is_unique(value) && !*is_bystander {
-                self.identifiers.insert(Term::Unique.of(&self.workspace, &[value]));
+                self.identifiers.insert(Term::Unique.hash_parts(&self.workspace, &[value]));
             }
         }
 
         if !text.contains('@') && !has_enough_digits(&text) {
             return;
         }
-        let relation = if *is_bystander { Match::Bystander } else { Match::Address };
-        let is_staff = fields::holder(name) == Holder::Staff;
+        let relation =
+            if *is_bystander { MatchStrength::Bystander } else { MatchStrength::Address };
+        let is_staff = fields::holder(name) == AddressHolder::Staff;
         for address in Field::identifier(name, whole).addresses() {
             let is_evident = !is_staff && !address.contains('@');
             self.add_address(address, is_evident, relation);
@@ -160,12 +164,12 @@ impl Content {
         }
     }
 
-    fn add_address(&mut self, address: String, is_evident: bool, relation: Match) {
+    fn add_address(&mut self, address: String, is_evident: bool, relation: MatchStrength) {
         let workspace = &self.workspace;
         let known = self.addresses.entry(address).or_insert_with_key(|address| {
             let forms = spellings(address);
             Address {
-                term: Term::Phone.of(workspace, &[address]),
+                term: Term::Phone.hash_parts(workspace, &[address]),
                 hashes: forms
                     .iter()
                     .chain([address])
@@ -188,7 +192,7 @@ pub fn has_address(text: &str) -> bool {
 }
 
 fn as_name(key: &str) -> &str {
-    if key.len() > NAME_BYTES { "" } else { key }
+    if key.len() > MAX_FIELD_NAME_BYTES { "" } else { key }
 }
 
 fn percent_decoded(text: &str) -> Cow<'_, str> {
@@ -200,7 +204,7 @@ fn percent_decoded(text: &str) -> Cow<'_, str> {
 }
 
 fn has_enough_digits(text: &str) -> bool {
-    text.matches(char::is_numeric).count() >= PHONE_DIGITS
+    text.matches(char::is_numeric).count() >= MIN_PHONE_DIGITS
 }
 
 /// Finds the email addresses anywhere in a text. Skips keys such as `name@odata.type`, which only
@@ -222,7 +226,7 @@ fn numbers(text: &str) -> Vec<String> {
     let runs = text.split(|c: char| !c.is_numeric() && !" \u{a0}+-.()".contains(c));
     let mut found = Vec::new();
     for run in runs.map(str::trim).filter(|run| has_enough_digits(run)) {
-        let spaces = run.match_indices(' ').map(|(at, _)| at).take(PHONE_GROUPS);
+        let spaces = run.match_indices(' ').map(|(at, _)| at).take(MAX_PHONE_GROUPS);
         let phones = spaces.chain([run.len()]).filter_map(|end| Phone::read(&run[..end]));
         found.extend(phones.map(|phone| phone.to_string()).filter(|one| is_unique(one)));
     }

@@ -5,18 +5,18 @@ use sojourn_proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Stands for any spelling of the address that was searched for.
-pub(super) const WANTED: &str = "=";
+pub(super) const SEARCHED_ADDRESS: &str = "=";
 /// The most values of one kind that are compared.
-const VALUES: usize = 16;
+const MAX_VALUES_PER_KIND: usize = 16;
 
 /// A record's personal details by kind: name (as separate words), date of birth, email and phone.
 #[derive(Debug, Default)]
-pub struct Details(BTreeMap<String, BTreeSet<String>>);
+pub struct PersonalDetails(BTreeMap<String, BTreeSet<String>>);
 
-impl Details {
+impl PersonalDetails {
     pub(super) fn add(&mut self, kind: &str, value: &str) {
         let values = self.0.entry(kind.to_owned()).or_default();
-        if !value.is_empty() && values.len() < VALUES {
+        if !value.is_empty() && values.len() < MAX_VALUES_PER_KIND {
             values.insert(value.to_owned());
         }
     }
@@ -31,8 +31,8 @@ impl Details {
     }
 
     /// Reads the details that a shard's owner has sent.
-    pub fn from_wire(pairs: &[v1::Identifier]) -> Details {
-        let mut details = Details::default();
+    pub fn from_wire(pairs: &[v1::Identifier]) -> PersonalDetails {
+        let mut details = PersonalDetails::default();
         for pair in pairs {
             details.add(&pair.name, &pair.value);
         }
@@ -41,7 +41,7 @@ impl Details {
 
     /// A kind of detail in which two records disagree. `Bo` agrees with `Bo Lee`, but `Cy Lee` does
     /// not.
-    pub fn difference(&self, other: &Details) -> Option<&str> {
+    pub fn difference(&self, other: &PersonalDetails) -> Option<&str> {
         self.0.iter().find_map(|(kind, own)| {
             let theirs = other.0.get(kind)?;
             (!own.is_subset(theirs) && !theirs.is_subset(own)).then_some(kind.as_str())
@@ -50,6 +50,6 @@ impl Details {
 
     /// Whether the record says more about its person than the address that was searched for.
     pub fn is_distinctive(&self) -> bool {
-        self.0.values().flatten().any(|value| value != WANTED)
+        self.0.values().flatten().any(|value| value != SEARCHED_ADDRESS)
     }
 }

@@ -1,12 +1,12 @@
 //! Tells apart the people who share an address, by their identifiers.
 
-use super::Person;
+use super::PersonMatcher;
 use crate::erasure::fields::names_person;
 use sojourn_proto::cluster::CarrierIdentity;
 use sojourn_proto::v1::Identifier;
 
 /// One of the customers who share the address that was searched for.
-pub struct Member<'a> {
+pub struct HouseholdMember<'a> {
     /// The customer's key.
     pub key: &'a Identifier,
     /// Whether looking up the address as an identifier finds this customer.
@@ -21,22 +21,22 @@ fn overlap(one: &[Identifier], other: &[Identifier]) -> bool {
 
 /// Whether this customer and an erased person have different values for the same identifier, such
 /// as two member IDs, and so are different people.
-pub fn differs_from(identity: &CarrierIdentity, erased: &Person) -> bool {
+pub fn differs_from(identity: &CarrierIdentity, erased: &PersonMatcher) -> bool {
     identity.stronger.iter().any(|one| erased.has_other_value(&one.name, &one.value))
 }
 
-impl Member<'_> {
+impl HouseholdMember<'_> {
     /// Whether the key clearly names a person, other than by an address.
     pub fn is_person(&self) -> bool {
         names_person(&self.key.name) && !self.identity.is_keyed_by_address
     }
 
-    fn is_linked_with(&self, other: &Member<'_>) -> bool {
+    fn is_linked_with(&self, other: &HouseholdMember<'_>) -> bool {
         overlap(&self.identity.stronger, &other.identity.stronger)
     }
 
     /// Why the linking rules would refuse to merge this customer with `other`, if they would.
-    fn conflict(&self, other: &Member<'_>, all: &[Member<'_>]) -> Option<String> {
+    fn conflict(&self, other: &HouseholdMember<'_>, all: &[HouseholdMember<'_>]) -> Option<String> {
         let ours = self.identity;
         let theirs = other.identity;
         if overlap(&ours.apart, &theirs.owned) || overlap(&ours.owned, &theirs.apart) {
@@ -62,7 +62,7 @@ impl Member<'_> {
 
     /// Why this customer counts as a different person from the others who share the address, if
     /// they do. `has_lost_one` is true if one of those others has already been erased.
-    pub fn why_separate(&self, all: &[Member<'_>], has_lost_one: bool) -> Option<String> {
+    pub fn why_separate(&self, all: &[HouseholdMember<'_>], has_lost_one: bool) -> Option<String> {
         let named = all.iter().find(|member| member.is_named);
         if let Some(named) = named.filter(|named| self.is_linked_with(named)) {
             return self.conflict(named, all);

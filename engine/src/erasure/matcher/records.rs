@@ -1,16 +1,16 @@
 //! Recognises the records that carry an identifier, and judges whether each is that person's own.
 
-use super::details::{Details, WANTED};
-use super::{Content, Person, address_of};
+use super::details::{PersonalDetails, SEARCHED_ADDRESS};
+use super::{PersonMatcher, SearchableContent, address_of};
 use crate::catalog::address::normalize;
-use crate::convert::value::identifier_to;
+use crate::convert::value::identifier_to_proto;
 use crate::erasure::addresses::{AddressBook, Definitions};
-use crate::erasure::fields::{self, Field, Holder};
+use crate::erasure::fields::{self, AddressHolder, Field};
 use crate::erasure::inspect::each_decision;
 use crate::shard::queries::read::{self, ReadError, Replica};
 use crate::shard::replica::customer::CustomerState;
 use regex::bytes::Regex;
-use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::value::Value;
@@ -21,12 +21,12 @@ use sojourn_proto::v1::{self, RecordMatch};
 use std::collections::BTreeSet;
 
 /// However a phone number is formatted, this many trailing digits stay the same.
-const LAST_DIGITS: usize = 7;
+const STABLE_PHONE_DIGITS: usize = 7;
 
 type Verdict = (RecordMatch, String);
 
 /// An identifier to look for.
-pub struct Wanted<'a> {
+pub struct IdentifierSearch<'a> {
     definitions: Definitions<'a>,
     identifier: &'a Identifier,
     /// The identifier's form in the suppression list, if it is an address.
@@ -36,26 +36,26 @@ pub struct Wanted<'a> {
     /// A prefilter that tests encoded history for the address, so that most records need no
     /// decoding.
     hint: Option<Regex>,
-    person: Person,
+    person: PersonMatcher,
 }
 
-impl<'a> Wanted<'a> {
-    pub fn new(definitions: Definitions<'a>, identifier: &'a Identifier) -> Wanted<'a> {
+impl<'a> IdentifierSearch<'a> {
+    pub fn new(definitions: Definitions<'a>, identifier: &'a Identifier) -> IdentifierSearch<'a> {
         let Definitions { workspace, state, .. } = definitions;
         let address =
             address_of(identifier).and_then(|one| state.listed_form(workspace, &one).ok());
         let forms = address.iter().flat_map(|one| state.matching_forms(workspace, one));
-        let mut person = Person::new(workspace);
+        let mut person = PersonMatcher::new(workspace);
         person.add_identifier(identifier);
         if let Some(address) = &address {
             person.add_address(address);
         }
-        Wanted {
+        IdentifierSearch {
             person,
             definitions,
             identifier,
             forms: forms.collect(),
-            hint: address.as_deref().and_then(hint),
+            hint: address.as_deref().and_then(prefilter_regex),
             address,
         }
     }
@@ -71,8 +71,9 @@ impl<'a> Wanted<'a> {
         record: &CustomerState,
     ) -> Result<Option<Carrier>, ReadError> {
         let customer = &*record.customer;
-        let mut verdict =
-            fields::of(customer).filter_map(|field| self.judge(customer, &field)).min();
+        let mut verdict = fields::from_customer(customer)
+            .filter_map(|field| self.match_field(customer, &field))
+            .min();
         if customer.owns(self.identifier) {
             verdict = Some((RecordMatch::Key, format!("identifier {}", self.identifier.name)));
         }
@@ -104,12 +105,12 @@ impl<'a> Wanted<'a> {
         if verdict.is_none() {
             let is_email = self.identifier.value.contains('@');
             let has_another = book.addresses().iter().any(|one| one.contains('@') == is_email);
-            verdict = self.judge_signals(replica, hash, record, has_another)?;
+            verdict = self.match_signals(replica, hash, record, has_another)?;
         }
 
         Ok(verdict.map(|(relation, why)| Carrier {
             record: Some(v1::FoundRecord {
-                key: Some(identifier_to(&customer.key)),
+                key: Some(identifier_to_proto(&customer.key)),
                 relation: relation.into(),
                 why,
                 covered: false,
@@ -123,8 +124,10 @@ impl<'a> Wanted<'a> {
 
     /// Whether a signal has the address anywhere, even in a key or a URL.
     fn is_mentioned_in(&self, signal: &v1::Signal) -> bool {
-        let mut content =
-            Content::of(self.definitions.workspace, &String::from_utf8_lossy(&signal.data));
+        let mut content = SearchableContent::extract(
+            self.definitions.workspace,
+            &String::from_utf8_lossy(&signal.data),
+        );
         content.add(&String::from_utf8_lossy(&signal.attributes));
         self.person.find_in(&content).is_some()
     }
@@ -158,23 +161,24 @@ impl<'a> Wanted<'a> {
 
         let rivals = customer.links.conflicts.iter().map(|conflict| &conflict.owner);
         CarrierIdentity {
-            owned: customer.owned().map(identifier_to).collect(),
+            owned: customer.owned_identifiers().map(identifier_to_proto).collect(),
             stronger: customer
-                .owned()
+                .owned_identifiers()
                 .chain(carried)
                 .filter(|one| is_stronger(one) || is_personal(one))
-                .map(identifier_to)
+                .map(identifier_to_proto)
                 .collect(),
-            apart: rivals.chain(&customer.links.separated).map(identifier_to).collect(),
+            apart: rivals.chain(&customer.links.separated).map(identifier_to_proto).collect(),
             is_keyed_by_address,
         }
     }
 
     /// Whether a signal that created no record is this person's.
-    pub fn has_sent(&self, signal: &v1::Signal) -> bool {
+    pub fn is_sender_of(&self, signal: &v1::Signal) -> bool {
         signal.identifiers.iter().enumerate().any(|(place, sent)| {
             let is_own = place == 0
-                || (self.address.is_some() && fields::holder(&sent.name) == Holder::Customer);
+                || (self.address.is_some()
+                    && fields::holder(&sent.name) == AddressHolder::Customer);
             is_own
                 && self.find_in(&Field::identifier(&sent.name, &sent.value)) == Some(Likeness::Same)
         })
@@ -214,15 +218,17 @@ impl<'a> Wanted<'a> {
         field.addresses().iter().filter_map(|one| self.compare(one)).min()
     }
 
-    fn judge(&self, customer: &Customer, field: &Field) -> Option<Verdict> {
+    fn match_field(&self, customer: &Customer, field: &Field) -> Option<Verdict> {
         use RecordMatch::{Mention, Own, Possible};
         let likeness = self.find_in(field)?;
         let name = field.name.as_str();
         let holder = fields::holder(&field.name);
-        let is_owned = customer.owned().any(|one| one.name == name && one.value == field.text);
-        let is_free_text =
-            holder == Holder::Unknown && self.address.is_some() && normalize(&field.text).is_err();
-        let is_replaced = ADDRESSES.contains(&name)
+        let is_owned =
+            customer.owned_identifiers().any(|one| one.name == name && one.value == field.text);
+        let is_free_text = holder == AddressHolder::Unknown
+            && self.address.is_some()
+            && normalize(&field.text).is_err();
+        let is_replaced = ADDRESS_NAMES.contains(&name)
             && customer
                 .address(name)
                 .is_some_and(|now| self.find_in(&Field::identifier(name, &now)).is_none());
@@ -230,12 +236,12 @@ impl<'a> Wanted<'a> {
             settings.is_junk(self.identifier) || settings.shared.iter().any(|shared| shared == name)
         });
 
-        let (relation, remark) = if fields::foreign(customer)
+        let (relation, remark) = if fields::foreign_identifiers(customer)
             .any(|one| self.find_in(&one).is_some())
         {
             (Mention, ", which belongs to another customer")
         } else if !is_owned
-            && (is_free_text || matches!(holder, Holder::Staff | Holder::ThirdParty))
+            && (is_free_text || matches!(holder, AddressHolder::Staff | AddressHolder::ThirdParty))
         {
             (Mention, "")
         } else if likeness == Likeness::SameNationally {
@@ -250,7 +256,7 @@ impl<'a> Wanted<'a> {
         {
             (Possible, ", which is not linked with it")
         } else if (field.is_identifier && name == self.identifier.name)
-            || (self.address.is_some() && holder == Holder::Customer)
+            || (self.address.is_some() && holder == AddressHolder::Customer)
         {
             (Own, "")
         } else {
@@ -277,7 +283,7 @@ impl<'a> Wanted<'a> {
 
     /// Searches the data of a record's signals for the address. It may be the customer's own,
     /// unless they have a different address.
-    fn judge_signals(
+    fn match_signals(
         &self,
         replica: &impl Replica,
         hash: u64,
@@ -285,7 +291,9 @@ impl<'a> Wanted<'a> {
         has_another: bool,
     ) -> Result<Option<Verdict>, ReadError> {
         let relation = |field: &Field| match fields::nested_holder(&field.name) {
-            Holder::Customer | Holder::Unclear if !has_another => RecordMatch::Possible,
+            AddressHolder::Customer | AddressHolder::Unclear if !has_another => {
+                RecordMatch::Possible
+            }
             _ => RecordMatch::Mention,
         };
         let mut closest: Option<RecordMatch> = None;
@@ -293,7 +301,7 @@ impl<'a> Wanted<'a> {
             if let Cause::Signal(signal) = &decision.cause
                 && let Ok(data) = Value::from_json(&signal.data)
             {
-                let all = fields::within("", &data);
+                let all = fields::flatten_value("", &data);
                 let matching = all.iter().filter(|field| self.find_in(field).is_some());
                 closest = matching.map(relation).chain(closest).min();
                 if closest.is_none() && self.is_mentioned_in(signal) {
@@ -307,29 +315,29 @@ impl<'a> Wanted<'a> {
     /// The personal details that can show whether two records with the same identifier belong to
     /// different people.
     fn details(&self, customer: &Customer) -> Vec<v1::Identifier> {
-        let mut details = Details::default();
+        let mut details = PersonalDetails::default();
         let mut addresses = Vec::new();
-        for name in ADDRESSES {
+        for name in ADDRESS_NAMES {
             addresses.extend(customer.address(name).and_then(|text| normalize(&text).ok()));
         }
-        addresses.extend(customer.owned().filter_map(address_of));
+        addresses.extend(customer.owned_identifiers().filter_map(address_of));
 
         // Secondary addresses such as `work_email` are often shared, so use them only if the
         // customer has no main address of that kind.
         let main: Vec<&str> = addresses.iter().map(|one| kind_of(one)).collect();
-        for field in fields::of(customer) {
+        for field in fields::from_customer(customer) {
             if let Some(kind) = fields::personal_detail(&field.name) {
                 for word in field.text.to_lowercase().split([' ', ',']) {
                     details.add(kind, word.trim());
                 }
-            } else if fields::holder(&field.name) == Holder::Customer {
+            } else if fields::holder(&field.name) == AddressHolder::Customer {
                 let found = field.addresses().into_iter();
                 addresses.extend(found.filter(|one| !main.contains(&kind_of(one))));
             }
         }
 
         for address in &addresses {
-            let value = self.compare(address).map_or(stable_part(address), |_| WANTED);
+            let value = self.compare(address).map_or(stable_part(address), |_| SEARCHED_ADDRESS);
             details.add(kind_of(address), value);
         }
         if self.is_linked(&customer.key.name) && address_of(&customer.key).is_none() {
@@ -355,11 +363,11 @@ fn stable_part(address: &str) -> &str {
     if address.contains('@') {
         address
     } else {
-        &address[address.len().saturating_sub(LAST_DIGITS)..]
+        &address[address.len().saturating_sub(STABLE_PHONE_DIGITS)..]
     }
 }
 
-fn hint(address: &str) -> Option<Regex> {
+fn prefilter_regex(address: &str) -> Option<Regex> {
     let pattern = match address.rsplit_once('@') {
         // An international domain has two spellings, and a URL encodes `+` and `@`.
         Some((local, domain)) => {

@@ -14,15 +14,15 @@ pub(crate) type Tables = BTreeMap<Arc<str>, Arc<Table>>;
 /// A simulated disk. A crash loses any number of the latest unsynced batches. As in fjall's
 /// journal, batches are atomic and keep their order.
 #[derive(Default)]
-pub struct Memory {
+pub struct SimulatedDisk {
     inner: Mutex<Inner>,
 }
 
 #[derive(Default)]
 struct Inner {
-    now: Tables,
+    current: Tables,
     /// The synced data.
-    safe: Tables,
+    synced: Tables,
     /// The unsynced batches, oldest first.
     unsynced: VecDeque<Vec<Change>>,
     /// The number of writes after which all writes fail.
@@ -44,9 +44,9 @@ fn put(tables: &mut Tables, changes: &[Change]) {
 }
 
 impl Inner {
-    fn keep(&mut self, batches: usize) {
+    fn make_durable(&mut self, batches: usize) {
         for changes in self.unsynced.drain(..batches.min(self.unsynced.len())) {
-            put(&mut self.safe, &changes);
+            put(&mut self.synced, &changes);
         }
     }
 
@@ -64,15 +64,15 @@ impl Inner {
     }
 }
 
-impl Memory {
+impl SimulatedDisk {
     /// Simulates a power failure. Of the `n` unsynced batches, only the oldest `kept(n)` survive.
     /// The store must not be in use. This also clears injected failures.
     pub fn crash(&self, kept: impl FnOnce(usize) -> usize) {
         let mut inner = self.inner.lock();
         let kept = kept(inner.unsynced.len());
-        inner.keep(kept);
+        inner.make_durable(kept);
         inner.unsynced.clear();
-        inner.now = inner.safe.clone();
+        inner.current = inner.synced.clone();
         inner.refuses_after = None;
     }
 
@@ -89,30 +89,30 @@ impl Memory {
     pub(super) fn space(&self, name: &str) -> Arc<str> {
         let name: Arc<str> = name.into();
         let mut inner = self.inner.lock();
-        inner.now.entry(name.clone()).or_default();
-        inner.safe.entry(name.clone()).or_default();
+        inner.current.entry(name.clone()).or_default();
+        inner.synced.entry(name.clone()).or_default();
         name
     }
 
     pub(super) fn drop_space(&self, name: &str) {
         let mut inner = self.inner.lock();
-        inner.now.remove(name);
-        inner.safe.remove(name);
+        inner.current.remove(name);
+        inner.synced.remove(name);
     }
 
     pub(super) fn names(&self) -> Vec<String> {
         let inner = self.inner.lock();
-        inner.now.keys().map(|name| name.to_string()).collect()
+        inner.current.keys().map(|name| name.to_string()).collect()
     }
 
     pub(super) fn tables(&self) -> Tables {
-        self.inner.lock().now.clone()
+        self.inner.lock().current.clone()
     }
 
     pub(super) fn commit(&self, changes: Vec<Change>) -> Result<()> {
         let mut inner = self.inner.lock();
         inner.may_write()?;
-        put(&mut inner.now, &changes);
+        put(&mut inner.current, &changes);
         inner.unsynced.push_back(changes);
         Ok(())
     }
@@ -120,7 +120,7 @@ impl Memory {
     pub(super) fn sync(&self) -> Result<()> {
         let mut inner = self.inner.lock();
         inner.may_write()?;
-        inner.keep(usize::MAX);
+        inner.make_durable(usize::MAX);
         Ok(())
     }
 }
@@ -165,14 +165,14 @@ mod tests {
     use super::*;
 
     fn write(db: &Db, key: &str) -> Result<()> {
-        let space = db.space("some", Default::default)?;
+        let space = db.open_keyspace("some", Default::default)?;
         let mut batch = db.batch();
         batch.insert(&space, key, "there");
         batch.commit()
     }
 
-    fn there(db: &Db) -> Result<Vec<String>> {
-        let space = db.space("some", Default::default)?;
+    fn stored_keys(db: &Db) -> Result<Vec<String>> {
+        let space = db.open_keyspace("some", Default::default)?;
         let text = |key: &[u8]| String::from_utf8_lossy(key).into_owned();
         space.iter().map(|row| row.map(|(key, _)| text(&key))).collect()
     }
@@ -180,18 +180,18 @@ mod tests {
     #[test]
     fn a_crash_loses_the_latest_unsynced_batches() -> Result<()> {
         for (kept, left) in [(0, "a"), (1, "ab"), (2, "abc")] {
-            let memory: Arc<Memory> = Arc::default();
+            let memory: Arc<SimulatedDisk> = Arc::default();
             let db = Db::Memory(memory.clone());
             write(&db, "a")?;
             db.sync()?;
             write(&db, "b")?;
             write(&db, "c")?;
-            assert_eq!(there(&db)?.concat(), "abc");
+            assert_eq!(stored_keys(&db)?.concat(), "abc");
             memory.crash(|batches| {
                 assert_eq!(batches, 2);
                 kept
             });
-            assert_eq!(there(&db)?.concat(), left);
+            assert_eq!(stored_keys(&db)?.concat(), left);
         }
         Ok(())
     }
@@ -202,7 +202,7 @@ mod tests {
         for key in ["a", "ba", "bb", "c"] {
             write(&db, key)?;
         }
-        let space = db.space("some", Default::default)?;
+        let space = db.open_keyspace("some", Default::default)?;
         let keys = |rows: &mut dyn Iterator<Item = Result<KvPair>>| -> Result<String> {
             let keys: Result<Vec<String>> = rows
                 .map(|row| row.map(|(key, _)| String::from_utf8_lossy(&key).into_owned()))

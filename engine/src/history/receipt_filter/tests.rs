@@ -1,6 +1,6 @@
 use super::*;
 use crate::history::receive::HistoryCheck;
-use crate::history::{Memory, Record, Waiting, id_hash};
+use crate::history::{HistoryBuffer, Record, SimulatedDisk, id_hash};
 use sojourn_cluster::HistoryPieces;
 use sojourn_proto::stored;
 use std::ops::Range;
@@ -8,9 +8,9 @@ use std::ops::Range;
 const SHARD: u16 = 3;
 const DAY: u32 = 20_000;
 
-struct Anything;
+struct AcceptAll;
 
-impl HistoryCheck for Anything {
+impl HistoryCheck for AcceptAll {
     fn customer(&self, _: &stored::HistoryCustomer) -> Result<(), String> {
         Ok(())
     }
@@ -26,12 +26,12 @@ fn hash(index: u64) -> u128 {
 /// Writes one signal per log index.
 fn checkpoint(store: &Store, day: u32, indexes: Range<u64>) {
     let mark = stored::HistoryMark { up_to: indexes.end - 1, ..Default::default() };
-    let mut waiting = Waiting::default();
+    let mut waiting = HistoryBuffer::default();
     for index in indexes {
         let record = Record { index, sub: 0, bytes: "a decision".into() };
         waiting.push(index % 64, record, Some(hash(index)));
     }
-    let written = store.write(SHARD, day, &waiting.take(), &mark);
+    let written = store.write(SHARD, day, &waiting.take_for_checkpoint(), &mark);
     written.expect("it is written");
 }
 
@@ -43,7 +43,7 @@ fn assert_all_found(store: &Store, indexes: Range<u64>) {
 
 /// Looks up enough new IDs to count as busy, and returns how many of them the filter rules out.
 fn new_ids_ruled_out(store: &Store) -> usize {
-    (0..BUSY_LOOKUPS as u64)
+    (0..MIN_LOOKUPS_FOR_FILTER as u64)
         .map(|n| hash(u64::MAX - n))
         .filter(|hash| store.receipt_filters.rules_out(SHARD, *hash))
         .count()
@@ -80,7 +80,7 @@ fn no_receipt_is_missed_while_a_filter_is_built_renewed_and_dropped() {
 
 #[test]
 fn receipts_from_another_node_pass_a_complete_filter() {
-    let open = || Arc::new(Store::in_memory(Arc::new(Memory::default())).expect("it opens"));
+    let open = || Arc::new(Store::in_memory(Arc::new(SimulatedDisk::default())).expect("it opens"));
     let ahead = open();
     let behind = open();
     new_ids_ruled_out(&behind);
@@ -90,12 +90,12 @@ fn receipts_from_another_node_pass_a_complete_filter() {
     checkpoint(&ahead, DAY + 1, 100..300);
     assert!(new_ids_ruled_out(&behind) > 970);
 
-    let mut giving = ahead.give(SHARD, 99, 299).expect("it has the history");
+    let mut giving = ahead.start_sending(SHARD, 99, 299).expect("it has the history");
     while let Some(piece) = giving.next_piece().expect("it can be read") {
-        let taken = behind.take_piece(SHARD, &piece, 0..=u32::MAX, &Anything);
+        let taken = behind.receive_piece(SHARD, &piece, 0..=u32::MAX, &AcceptAll);
         taken.expect("it is taken");
     }
-    assert_eq!(behind.taken(SHARD, 299), Ok(299));
+    assert_eq!(behind.finish_transfer(SHARD, 299), Ok(299));
     assert!(new_ids_ruled_out(&behind) > 970);
     assert_all_found(&behind, 1..300);
 

@@ -7,7 +7,7 @@
 //! rows' newest versions there, and has that level merged down. Moving a level changes only the
 //! manifest, and every intermediate state is a valid tree, so a crash loses nothing.
 
-use super::{DOING, Scrub};
+use super::{ERROR_CONTEXT, Scrub};
 use fjall::{AbstractTree as _, Keyspace};
 use lsm_tree::compaction::{CompactionStrategy, Leveled, MoveDown, PullDown};
 use lsm_tree::{InternalValue, Slice, Table};
@@ -16,17 +16,17 @@ use std::sync::Arc;
 
 const LAST_LEVEL: u8 = 6;
 /// fjall's capacity of the highest level below level 0. Each further level holds ten times as much.
-const TOP_BYTES: u64 = 256 << 20;
+const TOP_LEVEL_CAPACITY_BYTES: u64 = 256 << 20;
 /// A larger level 0 is merged into the next level, as fjall's worker would soon do.
 const LEVEL_0_BYTES: u64 = 64 << 20;
 /// Twice the size of fjall's tables, so that a rewritten table is not split.
 const TABLE_BYTES: u64 = 128 << 20;
 /// Level ratios that give a level no capacity at all, and an unlimited one.
-const NO_CAPACITY: f32 = 1e-20;
-const UNLIMITED: f32 = 1e38;
+const NO_CAPACITY_RATIO: f32 = 1e-20;
+const UNLIMITED_RATIO: f32 = 1e38;
 /// The maximum number of searches for old rows. One may not be enough, because a background
 /// compaction can move them to another table.
-const PASSES: usize = 10;
+const MAX_PASSES: usize = 10;
 
 /// The start of all keys in one range, usually a shard and a customer's hash.
 pub(in crate::history) type Prefix = [u8; 10];
@@ -35,19 +35,19 @@ pub(super) fn prefix_of(key: &[u8]) -> Prefix {
     std::array::from_fn(|n| key.get(n).copied().unwrap_or(0))
 }
 
-pub(super) struct Ranges<'a> {
+pub(super) struct RangeCompactor<'a> {
     pub(super) scrub: &'a Scrub<'a>,
     pub(super) space: &'a Keyspace,
     pub(super) prefixes: BTreeSet<Prefix>,
 }
 
-impl Ranges<'_> {
+impl RangeCompactor<'_> {
     /// Adds the range of every row, even a deleted one, whose value `matches`. This reads the whole
     /// keyspace.
     pub(super) fn add_where(&mut self, matches: &dyn Fn(&[u8]) -> bool) -> Result<(), String> {
         let tables = self.tables();
         let faults = &self.scrub.store.faults;
-        let read = faults.reading(DOING, || {
+        let read = faults.run_read(ERROR_CONTEXT, || {
             for table in tables {
                 for row in table.scan()? {
                     let row = row?;
@@ -63,7 +63,7 @@ impl Ranges<'_> {
 
     /// Rewrites tables until none holds an outdated version of a row in the ranges.
     pub(super) fn compact(&self) -> Result<(), String> {
-        for _ in 0..PASSES {
+        for _ in 0..MAX_PASSES {
             let tables = self.tables();
             let mut affected = Vec::new();
             for table in &tables {
@@ -107,7 +107,7 @@ impl Ranges<'_> {
                 .transpose()
         };
 
-        let read = self.scrub.store.faults.reading(DOING, || {
+        let read = self.scrub.store.faults.run_read(ERROR_CONTEXT, || {
             let mut found = Vec::<InternalValue>::new();
             for prefix in self.prefixes.range(prefix_of(keys.min())..=prefix_of(keys.max())) {
                 for row in table.range(Slice::from(prefix.as_slice())..) {
@@ -160,7 +160,7 @@ impl Ranges<'_> {
             Some(highest) => {
                 self.shift(0, level - 1)?;
                 let mut ratios = vec![1.0; usize::from(level - highest - 2)];
-                ratios.extend([NO_CAPACITY, UNLIMITED]);
+                ratios.extend([NO_CAPACITY_RATIO, UNLIMITED_RATIO]);
                 strategy.with_table_target_size(TABLE_BYTES).with_level_ratio_policy(ratios)
             }
         })?;
@@ -174,7 +174,7 @@ impl Ranges<'_> {
     fn make_room(&self) -> Result<u8, String> {
         // Merge away any extra levels that an interrupted scrub left. Tombstones would otherwise
         // have to pass through them all before freeing any space.
-        let needed = 2 + (self.space.disk_space() / TOP_BYTES).max(1).ilog10();
+        let needed = 2 + (self.space.disk_space() / TOP_LEVEL_CAPACITY_BYTES).max(1).ilog10();
         let highest = LAST_LEVEL + 1 - needed.clamp(3, 5) as u8;
         for level in self.close_gaps()?..highest {
             self.merge(level, level + 1)?;

@@ -86,8 +86,8 @@ fn start(store: &Store) -> TestResult<Scrub<'_>> {
         unreachable!("it is on disk");
     };
     let mut scrub = Scrub::new(store, db)?;
-    scrub.patience = LONG_PATIENCE;
-    scrub.until(IN_USE, || {
+    scrub.timeout = REWRITE_TIMEOUT;
+    scrub.repeat_until(IN_USE_ERROR, || {
         scrub.flush(&scrub.marks)?;
         Ok(scrub.watermark() >= scrub.started)
     })?;
@@ -106,7 +106,8 @@ fn compacting_by_ranges_removes_old_rows_in_small_steps_while_flushes_continue()
     assert!(old_files.len() >= levels.len());
 
     let scrub = start(&store)?;
-    let mut ranges = ranges::Ranges { scrub: &scrub, space: &space, prefixes: BTreeSet::new() };
+    let mut ranges =
+        ranges::RangeCompactor { scrub: &scrub, space: &space, prefixes: BTreeSet::new() };
     ranges.add_where(&|value| value.starts_with(SECRET))?;
     let mut flushed_midway = false;
     std::thread::scope(|scope| {
@@ -170,7 +171,7 @@ fn only_the_table_with_an_old_row_is_rewritten() -> TestResult {
         scrub.delete_replaced(&space)?;
         let before = files(&space.path().join("tables"), |_| true)?;
         let prefixes = BTreeSet::from([ranges::prefix_of(&key(row))]);
-        ranges::Ranges { scrub: &scrub, space: &space, prefixes }.compact()?;
+        ranges::RangeCompactor { scrub: &scrub, space: &space, prefixes }.compact()?;
 
         assert_eq!(versions(), 0);
         assert_eq!(before.iter().filter(|file| !file.exists()).count(), 1);
@@ -186,7 +187,7 @@ fn a_full_memtable_is_sealed_while_the_worker_waits_for_a_scrub() -> TestResult 
     let Space::Fjall(marks) = &store.marks else { unreachable!("it is on disk") };
     let Space::Fjall(records) = &store.records else { unreachable!("it is on disk") };
     let _flushes = marks.tree.get_flush_lock();
-    marks.remove(NO_ROW)?;
+    marks.remove(UNUSED_KEY)?;
     marks.rotate_memtable()?;
     records.insert(key(0), vec![0_u8; MEMTABLE_BYTES as usize + 1])?;
     for n in 1..100 {

@@ -1,12 +1,12 @@
 //! Links, merges and unlinks that an operator or a backfill asks for.
 
-use super::{Failure, Router, is_same};
-use crate::convert::event::by_to;
-use crate::convert::linking::{cause_to, conflict_to};
-use crate::convert::value::identifier_to;
+use super::{LinkFailure, Router, is_same_customer};
+use crate::convert::event::author_to_proto;
+use crate::convert::linking::{cause_to_proto, conflict_to_proto};
+use crate::convert::value::identifier_to_proto;
 use crate::linking::{Answer, Step};
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::executions::event::By;
+use sojourn_journey::executions::event::Attribution;
 use sojourn_journey::linking::{Conflict, LinkCause, Settings, exceeds_limits};
 use sojourn_proto::stored;
 
@@ -21,23 +21,23 @@ impl Router<'_> {
         settings: &Settings,
         identifiers: &[Identifier],
         cause: &LinkCause,
-    ) -> Result<(Identifier, Vec<Conflict>), Failure> {
+    ) -> Result<(Identifier, Vec<Conflict>), LinkFailure> {
         let Some(strongest) = identifiers.first() else {
-            return Err(Failure::Refused("there is no identifier to link".into()));
+            return Err(LinkFailure::Refused("there is no identifier to link".into()));
         };
-        let freeze = stored::Freeze { cause: Some(cause_to(cause)), ..Default::default() };
+        let freeze = stored::Freeze { cause: Some(cause_to_proto(cause)), ..Default::default() };
         let conflicts = self.connect(settings, identifiers, &freeze).await?;
         loop {
             let key = self.resolve(strongest).await?.customer.key.clone();
             let note = Step::Conflicts(stored::LinkConflicts {
-                conflicts: conflicts.iter().map(conflict_to).collect(),
+                conflicts: conflicts.iter().map(conflict_to_proto).collect(),
             });
             if conflicts.is_empty()
-                || matches!(self.step(&key, note).await, Answer::Yes | Answer::Done)
+                || matches!(self.send_step(&key, note).await, Answer::Yes | Answer::Done)
             {
                 return Ok((key, conflicts));
             }
-            self.pause().await?;
+            self.back_off().await?;
         }
     }
 
@@ -49,46 +49,46 @@ impl Router<'_> {
         &mut self,
         settings: &Settings,
         (from, into): (&Identifier, &Identifier),
-        by: By,
+        by: Attribution,
         command_id: &str,
-    ) -> Result<Identifier, Failure> {
+    ) -> Result<Identifier, LinkFailure> {
         let freeze = stored::Freeze {
-            cause: Some(cause_to(&LinkCause::Manual(by))),
+            cause: Some(cause_to_proto(&LinkCause::Manual(by))),
             command_id: command_id.to_owned(),
-            target: Some(identifier_to(into)),
+            target: Some(identifier_to_proto(into)),
             ..Default::default()
         };
-        self.merge_on(settings, (from, into), &freeze).await
+        self.merge_with_freeze(settings, (from, into), &freeze).await
     }
 
     /// Like [`Router::merge`], with the cause and command ID taken from `freeze`.
     ///
     /// # Errors
     /// The customers do not fit into one record, or the deadline passed.
-    pub async fn merge_on(
+    pub async fn merge_with_freeze(
         &mut self,
         settings: &Settings,
         (from, into): (&Identifier, &Identifier),
         freeze: &stored::Freeze,
-    ) -> Result<Identifier, Failure> {
+    ) -> Result<Identifier, LinkFailure> {
         let command_id = freeze.command_id.as_str();
         loop {
-            let ours = self.walk(into, command_id).await?;
-            let theirs = self.walk(from, command_id).await?;
+            let ours = self.resolve_unless_done(into, command_id).await?;
+            let theirs = self.resolve_unless_done(from, command_id).await?;
             let (Some(ours), Some(theirs)) = (ours, theirs) else {
                 break;
             };
             if ours.customer.owns(from) {
                 break;
             }
-            if is_same(&ours, &theirs) {
+            if is_same_customer(&ours, &theirs) {
                 continue;
             }
 
             if let Some(reason) = exceeds_limits(&ours.customer, &theirs.customer) {
-                return Err(Failure::Refused(reason));
+                return Err(LinkFailure::Refused(reason));
             }
-            if self.join(settings, &ours, &theirs, freeze).await? {
+            if self.try_merge(settings, &ours, &theirs, freeze).await? {
                 break;
             }
         }
@@ -103,28 +103,28 @@ impl Router<'_> {
     pub async fn unlink(
         &mut self,
         identifier: &Identifier,
-        by: &By,
+        by: &Attribution,
         command_id: &str,
-    ) -> Result<Identifier, Failure> {
+    ) -> Result<Identifier, LinkFailure> {
         let request = stored::UnlinkIdentifier {
-            identifier: Some(identifier_to(identifier)),
-            by: Some(by_to(by)),
+            identifier: Some(identifier_to_proto(identifier)),
+            by: Some(author_to_proto(by)),
             command_id: command_id.to_owned(),
         };
 
         let mut left = identifier.clone();
-        // The loop ends when the unlink is complete: `walk` then finds the command's receipt at the
-        // identifier's own record, and returns `None`.
-        while let Some(owner) = self.walk(identifier, command_id).await? {
+        // The loop ends when the unlink is complete: `resolve_unless_done` then finds the command's
+        // receipt at the identifier's own record, and returns `None`.
+        while let Some(owner) = self.resolve_unless_done(identifier, command_id).await? {
             let key = &owner.customer.key;
-            match self.step(key, Step::Unlink(request.clone())).await {
-                Answer::Refused(reason) => return Err(Failure::Refused(reason)),
+            match self.send_step(key, Step::Unlink(request.clone())).await {
+                Answer::Refused(reason) => return Err(LinkFailure::Refused(reason)),
                 Answer::Done => left = key.clone(),
                 _ => {
                     // The unlink may have been applied although its reply was lost, so remember
                     // this customer.
                     left = key.clone();
-                    self.pause().await?;
+                    self.back_off().await?;
                 }
             }
         }

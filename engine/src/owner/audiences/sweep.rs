@@ -6,7 +6,7 @@
 use super::{Shard, refresh};
 use crate::actions::scheduler::turns;
 use crate::audience;
-use crate::past::Reading;
+use crate::past::PastSignalScan;
 use crate::request::CustomerKey;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::leader::proposer;
@@ -20,37 +20,37 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How many buckets are read at a time.
-const PAGE: usize = 512;
+const BUCKETS_PER_PAGE: usize = 512;
 /// How often the cursor is committed.
-const COMMIT_EVERY: Duration = Duration::from_secs(2);
+const COMMIT_INTERVAL: Duration = Duration::from_secs(2);
 /// The pause before a page is tried again.
-const PAUSE: Duration = Duration::from_millis(250);
+const RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// The workspaces that need a sweep, with their definitions.
-type Wanted = BTreeMap<String, Arc<Audiences>>;
+type PendingSweeps = BTreeMap<String, Arc<Audiences>>;
 
 pub(super) async fn run(shard: &Shard) {
-    let mut catalog = shard.context.decides_with();
+    let mut catalog = shard.context.watch_catalog_position();
     loop {
         catalog.mark_unchanged();
-        let (wanted, from) = wanted(&shard.context);
+        let (wanted, from) = pending_sweeps(&shard.context);
         if wanted.is_empty() {
             // This cannot fail, because the context holds the sender.
             let _ = catalog.changed().await;
         } else if let Err(error) = sweep(shard, Arc::new(wanted), from).await {
             tracing::warn!(shard = shard.number, error, "the audience sweep will be retried");
-            tokio::time::sleep(PAUSE * 4).await;
+            tokio::time::sleep(RETRY_DELAY * 4).await;
         }
     }
 }
 
 /// The workspaces with an unfinished sweep, and the hash at which a single pass must start to cover
 /// them all.
-fn wanted(context: &ShardContext) -> (Wanted, u64) {
+fn pending_sweeps(context: &ShardContext) -> (PendingSweeps, u64) {
     let view = context.view();
     let state = context.state.lock();
     let names = view.workspaces.keys().chain(state.audiences.0.keys());
-    let mut wanted = Wanted::new();
+    let mut wanted = PendingSweeps::new();
     let mut from = u64::MAX;
     for name in names.collect::<BTreeSet<_>>() {
         let audiences = view.workspace(name).map(|w| w.audiences.clone()).unwrap_or_default();
@@ -65,7 +65,7 @@ fn wanted(context: &ShardContext) -> (Wanted, u64) {
 }
 
 /// Sweeps to the end of the shard, or until the definitions change again.
-async fn sweep(shard: &Shard, wanted: Arc<Wanted>, from: u64) -> Result<(), String> {
+async fn sweep(shard: &Shard, wanted: Arc<PendingSweeps>, from: u64) -> Result<(), String> {
     let context = &shard.context;
     // Wait for the decisions made with the earlier definitions, which could otherwise change a
     // record behind the cursor.
@@ -86,21 +86,21 @@ async fn sweep(shard: &Shard, wanted: Arc<Wanted>, from: u64) -> Result<(), Stri
 
         let reader = context.clone();
         let definitions = wanted.clone();
-        let read = move || records_behind(&reader, &definitions, from).map_err(|e| e.to_string());
+        let read = move || outdated_records(&reader, &definitions, from).map_err(|e| e.to_string());
         let reading = async { context.env.executor.blocking(read).await };
-        let (behind, after) = turns::take(shard.runner.turns(), reading).await.flatten()?;
+        let (behind, after) = turns::run_in_turn(shard.runner.turns(), reading).await.flatten()?;
 
         let mut is_done = true;
-        for records in behind.chunks(turns::REFRESHES) {
+        for records in behind.chunks(turns::MAX_REFRESHES_PER_TURN) {
             is_done &= refresh(shard, records.to_vec()).await;
         }
         if !is_done {
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
             continue;
         }
 
         next = after;
-        if next.is_none() || committed.elapsed() >= COMMIT_EVERY {
+        if next.is_none() || committed.elapsed() >= COMMIT_INTERVAL {
             commit(shard, &wanted, next).await?;
             committed = Instant::now();
         }
@@ -109,21 +109,21 @@ async fn sweep(shard: &Shard, wanted: Arc<Wanted>, from: u64) -> Result<(), Stri
 }
 
 /// The records in one page whose audiences need updating, and the start of the next page. Blocks.
-fn records_behind(
+fn outdated_records(
     context: &ShardContext,
-    wanted: &Wanted,
+    wanted: &PendingSweeps,
     from: u64,
 ) -> Result<(Vec<CustomerKey>, Option<u64>), ReadError> {
     let now = context.env.clock.now();
     let mut behind = Vec::new();
-    let next = audience::scan_all(context, from, PAGE, &mut |hash, record| {
+    let next = audience::scan_all(context, from, BUCKETS_PER_PAGE, &mut |hash, record| {
         let audiences = wanted.get(&record.workspace);
         if let Some(audiences) = audiences.filter(|a| !a.is_current(&record.customer)) {
-            let mut reading = Reading::for_audiences(context, audiences, record);
+            let mut reading = PastSignalScan::for_audiences(context, audiences, record);
             // Don't read merged records on other shards here, one at a time. Ask the customer to
             // update itself, so that many such reads run concurrently.
             if reading.needs_other_records() {
-                behind.push(CustomerKey::of(hash, record));
+                behind.push(CustomerKey::from_record(hash, record));
                 return Ok(());
             }
 
@@ -131,7 +131,7 @@ fn records_behind(
             let fill = reading.into_fill(context, record);
             let mut customer = Customer::clone(&record.customer);
             if audiences.catch_up(&mut customer, fill, now) {
-                behind.push(CustomerKey::of(hash, record));
+                behind.push(CustomerKey::from_record(hash, record));
             }
         }
         Ok(())
@@ -139,7 +139,7 @@ fn records_behind(
     Ok((behind, next))
 }
 
-async fn commit(shard: &Shard, wanted: &Wanted, next: Option<u64>) -> Result<(), String> {
+async fn commit(shard: &Shard, wanted: &PendingSweeps, next: Option<u64>) -> Result<(), String> {
     let sweeps = wanted.iter().map(|(workspace, audiences)| {
         let sweep = AudienceSweep {
             definitions: audiences.fingerprint(),

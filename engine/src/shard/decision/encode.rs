@@ -2,26 +2,26 @@
 //!
 //! Fields are written in the order of their numbers, so the bytes are those that prost would write.
 
-use super::{Counted, Decision, DecisionPart};
-use crate::convert::event::{event_to_stored, fate_to};
-use crate::convert::linking::origin_to;
-use crate::convert::state::change_to;
-use crate::convert::tally::engagement_to;
+use super::{CounterInputs, Decision, DecisionPart};
+use crate::convert::event::{event_to_stored, fate_to_proto};
+use crate::convert::linking::origin_to_proto;
+use crate::convert::state::change_to_proto;
+use crate::convert::tally::engagement_to_proto;
 use crate::shard::replica::customer::DecisionId;
 use crate::wire::Writer;
 use bytes::Bytes;
-use sojourn_journey::customers::turn::BareFate;
+use sojourn_journey::customers::turn::EventlessFate;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::event::EventKind;
 use sojourn_proto::stored::cause::Cause;
 
 /// Most decisions fit in this many bytes, apart from their parts, a signal's data and a returning
 /// customer.
-const USUAL_BYTES: usize = 336;
+const TYPICAL_DECISION_BYTES: usize = 336;
 /// Most parts fit in this many bytes.
-const PART_BYTES: usize = 48;
+const TYPICAL_PART_BYTES: usize = 48;
 /// The encoded `v1::Fate` of an execution that has ended.
-const ENDED: &[u8] = &[6 << 3 | 2, 0];
+const ENCODED_ENDED_FATE: &[u8] = &[6 << 3 | 2, 0];
 
 impl Decision {
     pub fn encode(&self) -> Bytes {
@@ -52,8 +52,9 @@ impl Decision {
             Cause::Signal(signal) => signal.data.len() + 2 * signal.attributes.len(),
             _ => 0,
         };
-        let mut out =
-            Writer::with_capacity(USUAL_BYTES + PART_BYTES * parts.len() + data + returned.len());
+        let mut out = Writer::with_capacity(
+            TYPICAL_DECISION_BYTES + TYPICAL_PART_BYTES * parts.len() + data + returned.len(),
+        );
 
         out.nested(1, |out| write_id(out, id));
         if let Some(previous) = previous {
@@ -70,7 +71,7 @@ impl Decision {
             Cause::Signal(signal) => out.message(1, signal),
             other => other.encode(out.buffer()),
         });
-        if let Some(change) = change_to(change) {
+        if let Some(change) = change_to_proto(change) {
             out.message(8, &change);
         }
         for part in parts {
@@ -120,23 +121,30 @@ fn write_part(out: &mut Writer, part: &DecisionPart, decided_at: Time) {
     }
 
     match fate {
-        Some(BareFate::Ended) => out.present_bytes(6, ENDED),
-        Some(_) => out.message(6, &fate_to(part.fate())),
+        Some(EventlessFate::Ended) => out.present_bytes(6, ENCODED_ENDED_FATE),
+        Some(_) => out.message(6, &fate_to_proto(part.fate())),
         None => {}
     }
     if let Some(first) = events.first().filter(|first| first.at != decided_at) {
         out.present_varint(7, first.at.0.cast_unsigned());
     }
-    if let Some(origin) = origin_to(origin.as_deref()) {
+    if let Some(origin) = origin_to_proto(origin.as_deref()) {
         out.message(8, &origin);
     }
 }
 
-fn write_counted(out: &mut Writer, counted: &Counted) {
-    let Counted { engagement, hourly, sends, streamed, by_event_time, manual_skips, subscribed } =
-        counted;
+fn write_counted(out: &mut Writer, counted: &CounterInputs) {
+    let CounterInputs {
+        engagement,
+        hourly,
+        sends,
+        streamed,
+        by_event_time,
+        manual_skips,
+        subscribed,
+    } = counted;
     if let Some(engagement) = engagement {
-        out.message(1, &engagement_to(engagement));
+        out.message(1, &engagement_to_proto(engagement));
     }
     out.varint(60, u64::from(*hourly));
     if let Some(sends) = sends {
@@ -157,7 +165,7 @@ mod tests {
     use sojourn_proto::{stored, v1};
 
     /// A decision with every field set, whose signal has `size` bytes of data.
-    fn full(size: usize) -> stored::Decision {
+    fn full_decision(size: usize) -> stored::Decision {
         let id = |counter| stored::DecisionId { term: 1, node: u64::MAX, epoch: 3, counter };
         let customer = v1::Identifier { name: "email".into(), value: "ann@example.org".into() };
         let signal =
@@ -177,7 +185,7 @@ mod tests {
             run: 2,
             first: 300,
             events: vec![event, unmatched],
-            fate: Some(fate_to(sojourn_journey::executions::receipt::Fate::Ended)),
+            fate: Some(fate_to_proto(sojourn_journey::executions::receipt::Fate::Ended)),
             at: Some(0),
             origin: Some(stored::Origin { key: Some(customer.clone()), run: 1 }),
         };
@@ -223,7 +231,7 @@ mod tests {
         };
         // At these sizes, the length of a nested message needs one more byte.
         let sizes = (0..140).chain(16_360..16_400).chain([1 << 21]);
-        for message in sizes.map(full).chain([bare]) {
+        for message in sizes.map(full_decision).chain([bare]) {
             let bytes = Bytes::from(message.encode_to_vec());
             let decision = Decision::decode(&bytes).expect("a decision");
             assert!(decision.encode() == bytes, "{} bytes", bytes.len());

@@ -11,11 +11,11 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 /// The maximum number of replies per confirmation.
-const AT_ONCE: usize = 1_024;
+const MAX_REPLIES_PER_CONFIRMATION: usize = 1_024;
 
 /// Queues replies for confirmation. If the leadership ends, their requests are rerouted, since
 /// nothing was proposed.
-pub type Confirm = mpsc::UnboundedSender<(Request, Reply)>;
+pub type ConfirmationQueue = mpsc::UnboundedSender<(Request, Reply)>;
 
 /// Confirms replies for the leadership of this term and node, until the channel closes or the node
 /// loses the shard.
@@ -25,8 +25,8 @@ pub async fn run(
     mut decided: mpsc::UnboundedReceiver<(Request, Reply)>,
 ) {
     let mut gathered = Vec::new();
-    while decided.recv_many(&mut gathered, AT_ONCE).await > 0 {
-        let until = Instant::now() + limits::DEADLINE;
+    while decided.recv_many(&mut gathered, MAX_REPLIES_PER_CONFIRMATION).await > 0 {
+        let until = Instant::now() + limits::DEFAULT_REQUEST_DEADLINE;
         // A leader confirms reads only after applying an entry of its own term. The returned
         // position therefore identifies the current leadership, and must match the one that made
         // the replies.

@@ -7,18 +7,18 @@ use crate::history::Store;
 use crate::level::ClusterLevel;
 use crate::limits;
 use crate::linking::Records;
-use crate::linking::progress::Merges;
+use crate::linking::progress::MergeTracker;
 use crate::past::old_ids::OldIds;
 use crate::request::CustomerKey;
 use crate::shard::env::ShardEnv;
 use crate::shard::leader::lag::Lag;
-use crate::shard::leader::outlet::Outlet;
-use crate::shard::leader::pending::Pending;
+use crate::shard::leader::outlet::AttemptTracker;
+use crate::shard::leader::pending::PendingDecisions;
 use crate::shard::queries::read::Replica;
 use crate::shard::queries::read_stages::StagePaths;
 use crate::shard::queries::read_visits::EarlierStages;
 use crate::shard::replica::machine::ShardMachine;
-use crate::shard::replica::state::Shared;
+use crate::shard::replica::state::SharedState;
 use futures::future::BoxFuture;
 use parking_lot::{Mutex, RwLock};
 use sojourn_journey::data::signal::Signal;
@@ -78,11 +78,11 @@ pub trait Remote: Send + Sync {
 /// The resources that a shard's actors share.
 pub struct ShardContext {
     pub shard: u16,
-    pub state: Shared,
+    pub state: SharedState,
     /// The node's history.
     pub history: Arc<Store>,
     /// The decisions that have not been applied yet.
-    pub pending: Arc<Pending>,
+    pub pending: Arc<PendingDecisions>,
     /// How long a repeated signal is recognised; customers idle for longer leave memory.
     pub dedup_window: Span,
     /// How long an idle customer's history is kept; `None` keeps it forever.
@@ -90,11 +90,11 @@ pub struct ShardContext {
     /// The node's connection to everything outside the shard.
     pub remote: Arc<dyn Remote>,
     /// Merges in progress. Used only on the owner.
-    pub merges: Merges,
+    pub merges: MergeTracker,
     /// The running scans that list audience members for enrolment batches. Used only on the owner.
     pub(crate) listings: Listings,
     /// Tracks the shard's attempts to deliver actions, and pauses them.
-    pub(crate) outlet: Outlet,
+    pub(crate) outlet: AttemptTracker,
     /// How far the shard's owner is behind with timers and actions.
     pub lag: Mutex<Lag>,
     pub env: ShardEnv,
@@ -124,7 +124,7 @@ pub struct NoMatch {
 }
 
 /// A sampled signal keeps its data and attributes only up to this size.
-const SAMPLE_BYTES: usize = 4 << 10;
+const MAX_SAMPLED_SIGNAL_BYTES: usize = 4 << 10;
 
 impl ShardContext {
     /// Creates the context of a replica, whether or not it owns the shard.
@@ -142,9 +142,9 @@ impl ShardContext {
             dedup_window: machine.keep.window,
             retention: machine.keep.ended,
             remote,
-            merges: Merges::default(),
+            merges: MergeTracker::default(),
             listings: Listings::default(),
-            outlet: Outlet::default(),
+            outlet: AttemptTracker::default(),
             lag: Mutex::default(),
             env: machine.env.clone(),
             view: RwLock::new(view),
@@ -160,7 +160,7 @@ impl ShardContext {
     }
 
     /// Makes all later decisions with this catalog.
-    pub(crate) fn decide_with(&self, view: Arc<View>) {
+    pub(crate) fn set_view(&self, view: Arc<View>) {
         let position = view.position;
         *self.view.write() = view;
         self.decides_with.send_replace(position);
@@ -168,7 +168,7 @@ impl ShardContext {
     }
 
     /// The number of signals that matched nothing.
-    pub fn no_matches(&self) -> u64 {
+    pub fn no_match_count(&self) -> u64 {
         self.no_match.load(Ordering::Relaxed)
     }
 
@@ -194,27 +194,27 @@ impl ShardContext {
         if self.traces.load(Ordering::Relaxed) {
             return true;
         }
-        let begun = self.has(Feature::Traces) || self.state.lock().traces.since() > 0;
+        let begun = self.has(Feature::Traces) || self.state.lock().traces.first_traced_index() > 0;
         self.traces.store(begun, Ordering::Relaxed);
         begun
     }
 
     /// Watches the position of the catalog that decisions are made with.
-    pub fn decides_with(&self) -> watch::Receiver<u64> {
+    pub fn watch_catalog_position(&self) -> watch::Receiver<u64> {
         self.decides_with.subscribe()
     }
 
     /// Counts a signal that concerned no execution, and adds it to the sample without any large
     /// data.
-    pub fn no_match(&self, workspace: &str, sent: &v1::Signal, at: Time, is_recorded: bool) {
+    pub fn record_no_match(&self, workspace: &str, sent: &v1::Signal, at: Time, is_recorded: bool) {
         self.no_match.fetch_add(1, Ordering::Relaxed);
         let mut kept = sent.clone();
-        if kept.data.len() + kept.attributes.len() > SAMPLE_BYTES {
+        if kept.data.len() + kept.attributes.len() > MAX_SAMPLED_SIGNAL_BYTES {
             kept.data.clear();
             kept.attributes.clear();
         }
         let mut sample = self.sample.lock();
-        if sample.len() >= limits::NO_MATCH_SAMPLE {
+        if sample.len() >= limits::NO_MATCH_SAMPLE_SIZE {
             sample.pop_front();
         }
         sample.push_back(NoMatch {
@@ -242,7 +242,7 @@ impl Replica for ShardContext {
     fn shard(&self) -> u16 {
         self.shard
     }
-    fn state(&self) -> &Shared {
+    fn state(&self) -> &SharedState {
         &self.state
     }
     fn history(&self) -> &Arc<Store> {

@@ -17,7 +17,7 @@ pub type ActionId = (CustomerKey, ExecutionKey, u64);
 
 /// The result of an attempt, which may not have been committed yet.
 #[derive(Clone)]
-pub(crate) struct KnownResult {
+pub(crate) struct SavedResult {
     pub execution: ExecutionId,
     pub attempt: u32,
     pub result: AttemptResult,
@@ -30,23 +30,23 @@ enum Phase {
 }
 
 #[derive(Default)]
-struct State {
+struct TrackerState {
     /// The number of handovers that keep the outlet closed.
     holds: usize,
     attempts: HashMap<ActionId, Phase>,
-    results: HashMap<ActionId, KnownResult>,
+    results: HashMap<ActionId, SavedResult>,
 }
 
 /// Tracks one replica's delivery attempts. Holds and uncommitted results survive the end of a
 /// leadership, so that the results can be forwarded to the next owner.
 #[derive(Default)]
-pub struct Outlet {
-    state: Mutex<State>,
+pub struct AttemptTracker {
+    state: Mutex<TrackerState>,
     changes: watch::Sender<()>,
 }
 
-impl Outlet {
-    /// Stops new attempts from starting until a matching [`Outlet::release`].
+impl AttemptTracker {
+    /// Stops new attempts from starting until a matching [`AttemptTracker::release`].
     pub(crate) fn hold(&self) {
         self.state.lock().holds += 1;
         self.notify();
@@ -79,23 +79,23 @@ impl Outlet {
 
     /// Keeps a result until its attempt is finished here, or until it has been delivered to the
     /// next owner.
-    pub(crate) fn keep(&self, action: ActionId, known: KnownResult) {
+    pub(crate) fn save_result(&self, action: ActionId, known: SavedResult) {
         self.state.lock().results.insert(action, known);
     }
 
-    pub(crate) fn delivered(&self, action: &ActionId, attempt: u32) {
+    pub(crate) fn mark_result_delivered(&self, action: &ActionId, attempt: u32) {
         let results = &mut self.state.lock().results;
         if results.get(action).is_some_and(|r| r.attempt == attempt) {
             results.remove(action);
         }
     }
 
-    pub(crate) fn result(&self, action: &ActionId) -> Option<KnownResult> {
+    pub(crate) fn result(&self, action: &ActionId) -> Option<SavedResult> {
         self.state.lock().results.get(action).cloned()
     }
 
     /// All kept results, sorted so that simulations are reproducible.
-    pub(crate) fn results(&self) -> Vec<(ActionId, KnownResult)> {
+    pub(crate) fn results(&self) -> Vec<(ActionId, SavedResult)> {
         let mut all = Vec::from_iter(self.state.lock().results.clone());
         all.sort_by_cached_key(|(action, known)| (known.execution.to_string(), action.2));
         all
@@ -111,14 +111,14 @@ impl Outlet {
     }
 
     /// The number of running attempts.
-    pub(crate) fn running(&self) -> usize {
+    pub(crate) fn running_count(&self) -> usize {
         let state = self.state.lock();
         state.attempts.values().filter(|phase| **phase == Phase::Running).count()
     }
 }
 
 impl ShardContext {
-    fn is_open(&self, state: &State, workspace: &str) -> bool {
+    fn is_open(&self, state: &TrackerState, workspace: &str) -> bool {
         state.holds == 0 && !self.view().sending.is_paused(workspace)
     }
 
@@ -129,7 +129,11 @@ impl ShardContext {
 
     /// Runs `start` if the workspace may send. The lock is held throughout, so a handover cannot
     /// stop sending between the check and `start`.
-    pub fn if_sending<T>(&self, workspace: &str, start: impl FnOnce() -> T) -> Option<T> {
+    pub fn run_if_sending_allowed<T>(
+        &self,
+        workspace: &str,
+        start: impl FnOnce() -> T,
+    ) -> Option<T> {
         let state = self.outlet.state.lock();
         self.is_open(&state, workspace).then(start)
     }
@@ -158,7 +162,7 @@ impl ShardContext {
 
     /// Completes if sending is paused before the attempt has started, so that the caller can cancel
     /// it. Poll this in the attempt's own task, so that the attempt cannot start concurrently.
-    pub(crate) async fn recalled(&self, action: &ActionId) {
+    pub(crate) async fn wait_for_cancellation(&self, action: &ActionId) {
         let mut changes = self.outlet.changes();
         while self.may_send(&action.0.workspace) || self.outlet.is_running(action) {
             let _ = changes.changed().await;

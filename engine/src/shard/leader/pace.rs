@@ -3,43 +3,43 @@
 //! A slow entry means that the disk, network or CPU is saturated, so admitting more would only add
 //! latency. Like TCP, the limit uses additive increase and multiplicative decrease.
 
-use crate::limits::IN_FLIGHT_SHARD;
-use crate::request::InFlight;
+use crate::limits::MAX_INPUTS_PER_SHARD;
+use crate::request::InFlightCounter;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// An entry counts as slow after this long. A good disk syncs in under a millisecond, and a bad one
 /// in tens of milliseconds.
-const SLOW: Duration = Duration::from_millis(250);
+const SLOW_COMMIT_THRESHOLD: Duration = Duration::from_millis(250);
 /// The lowest limit, however slow the group is.
-const LEAST: usize = 64;
+const MIN_IN_FLIGHT_LIMIT: usize = 64;
 /// How much the limit rises after a fast entry, if it was nearly reached.
-const MORE: usize = 32;
+const LIMIT_INCREMENT: usize = 32;
 
-pub struct Pace {
-    in_flight: Arc<InFlight>,
+pub struct AdaptiveLimit {
+    in_flight: Arc<InFlightCounter>,
     limit: usize,
 }
 
-impl Pace {
+impl AdaptiveLimit {
     /// Starts at the maximum limit.
-    pub fn new(in_flight: Arc<InFlight>) -> Pace {
-        in_flight.set_limit(IN_FLIGHT_SHARD);
-        Pace { in_flight, limit: IN_FLIGHT_SHARD }
+    pub fn new(in_flight: Arc<InFlightCounter>) -> AdaptiveLimit {
+        in_flight.set_limit(MAX_INPUTS_PER_SHARD);
+        AdaptiveLimit { in_flight, limit: MAX_INPUTS_PER_SHARD }
     }
 
     /// The number of external requests in flight in the shard.
-    pub fn under_way(&self) -> usize {
+    pub fn requests_in_flight(&self) -> usize {
         self.in_flight.count()
     }
 
     /// Records how long an entry took to commit or time out.
-    pub fn entry(&mut self, took: Duration) {
+    pub fn record_commit_time(&mut self, took: Duration) {
         let old = self.limit;
-        if took > SLOW {
-            self.limit = (old - old / 4).max(LEAST);
-        } else if old < IN_FLIGHT_SHARD && self.in_flight.count() * 4 >= old * 3 {
-            self.limit = (old + MORE).min(IN_FLIGHT_SHARD);
+        if took > SLOW_COMMIT_THRESHOLD {
+            self.limit = (old - old / 4).max(MIN_IN_FLIGHT_LIMIT);
+        } else if old < MAX_INPUTS_PER_SHARD && self.in_flight.count() * 4 >= old * 3 {
+            self.limit = (old + LIMIT_INCREMENT).min(MAX_INPUTS_PER_SHARD);
         }
         if self.limit != old {
             self.in_flight.set_limit(self.limit);
@@ -54,28 +54,29 @@ mod tests {
 
     #[test]
     fn slow_commits_lower_the_limit_and_fast_ones_raise_it() {
-        let in_flight: Arc<InFlight> = Arc::default();
-        let mut pace = Pace::new(in_flight.clone());
+        let in_flight: Arc<InFlightCounter> = Arc::default();
+        let mut pace = AdaptiveLimit::new(in_flight.clone());
         for _ in 0..100 {
-            pace.entry(SLOW * 2);
+            pace.record_commit_time(SLOW_COMMIT_THRESHOLD * 2);
         }
-        let node: Arc<InFlight> = Arc::default();
-        let customers: Vec<Arc<InFlight>> = (0..=LEAST).map(|_| Arc::default()).collect();
+        let node: Arc<InFlightCounter> = Arc::default();
+        let customers: Vec<Arc<InFlightCounter>> =
+            (0..=MIN_IN_FLIGHT_LIMIT).map(|_| Arc::default()).collect();
         let mut permits: Vec<Permit> = Vec::new();
         for (n, customer) in customers.iter().enumerate() {
             match Permit::take(&node, &in_flight, customer) {
                 Ok(permit) => permits.push(permit),
-                Err(cause) => assert_eq!((n, cause), (LEAST, "overloaded_shard")),
+                Err(cause) => assert_eq!((n, cause), (MIN_IN_FLIGHT_LIMIT, "overloaded_shard")),
             }
         }
-        assert_eq!(permits.len(), LEAST);
+        assert_eq!(permits.len(), MIN_IN_FLIGHT_LIMIT);
         // A fast entry near the limit raises it.
-        pace.entry(Duration::from_millis(1));
-        assert!(Permit::take(&node, &in_flight, &customers[LEAST]).is_ok());
+        pace.record_commit_time(Duration::from_millis(1));
+        assert!(Permit::take(&node, &in_flight, &customers[MIN_IN_FLIGHT_LIMIT]).is_ok());
         // A fast entry far below the limit leaves it unchanged.
         permits.clear();
         let before = pace.limit;
-        pace.entry(Duration::from_millis(1));
+        pace.record_commit_time(Duration::from_millis(1));
         assert_eq!(pace.limit, before);
     }
 }

@@ -5,7 +5,7 @@
 use crate::hashing::HashMap;
 use crate::request::{Reply, Request};
 use crate::shard::decision::Decision;
-use crate::shard::leader::confirm::Confirm;
+use crate::shard::leader::confirm::ConfirmationQueue;
 use crate::shard::receipt;
 use crate::shard::replica::customer::DecisionId;
 use crate::shard::replica::state::Verdict;
@@ -23,19 +23,19 @@ struct Waiter {
     /// The hash of the decision's customer.
     hash: u64,
     /// Duplicates of the request, which get the same outcome.
-    followers: Vec<Request>,
+    duplicates: Vec<Request>,
     /// Dropping these wakes the customers that cannot decide until the outcome is known.
-    watched: Vec<oneshot::Sender<()>>,
+    watchers: Vec<oneshot::Sender<()>>,
     /// Requests that changed nothing, but whose replies depend on this decision. They are answered
     /// once it is applied and the leadership is confirmed.
-    after: Vec<(Request, Reply, Confirm)>,
+    dependent_replies: Vec<(Request, Reply, ConfirmationQueue)>,
     /// Whether the decision has been submitted to the log.
     proposed: bool,
 }
 
 /// Queues a reply until a quorum confirms that this node still leads. Internal requests are
 /// answered at once.
-fn answer_confirmed(request: Request, reply: Reply, confirm: &Confirm) {
+fn answer_confirmed(request: Request, reply: Reply, confirm: &ConfirmationQueue) {
     if !request.input.is_from_outside() {
         return request.reply(reply);
     }
@@ -46,18 +46,18 @@ fn answer_confirmed(request: Request, reply: Reply, confirm: &Confirm) {
 
 /// Reports an unknown outcome. Requests that only depended on the decision can be retried.
 fn answer_unknown(waiter: Waiter, why: &str) {
-    for request in waiter.request.into_iter().chain(waiter.followers) {
+    for request in waiter.request.into_iter().chain(waiter.duplicates) {
         request.reply(Reply::Unknown(why.to_owned()));
     }
-    for (request, ..) in waiter.after {
+    for (request, ..) in waiter.dependent_replies {
         request.reply(Reply::NotOwner);
     }
 }
 
 impl Waiter {
-    fn all(self) -> impl Iterator<Item = Request> {
-        let after = self.after.into_iter().map(|(request, ..)| request);
-        self.request.into_iter().chain(self.followers).chain(after)
+    fn into_requests(self) -> impl Iterator<Item = Request> {
+        let after = self.dependent_replies.into_iter().map(|(request, ..)| request);
+        self.request.into_iter().chain(self.duplicates).chain(after)
     }
 }
 
@@ -93,17 +93,17 @@ impl Waiters {
 
 /// The decisions that this process has made but not yet applied.
 #[derive(Default)]
-pub struct Pending {
+pub struct PendingDecisions {
     pub(in crate::shard) entries: Mutex<Entries>,
     waiters: Mutex<Waiters>,
     /// Receives the requests that must be decided again.
-    again: Mutex<Option<mpsc::UnboundedSender<(DecisionId, Request)>>>,
+    retry_channel: Mutex<Option<mpsc::UnboundedSender<(DecisionId, Request)>>>,
 }
 
-impl Pending {
+impl PendingDecisions {
     /// Sets the channel that receives the requests of ignored decisions, to be decided again.
-    pub fn decide_again_by(&self, again: mpsc::UnboundedSender<(DecisionId, Request)>) {
-        *self.again.lock() = Some(again);
+    pub fn set_retry_channel(&self, again: mpsc::UnboundedSender<(DecisionId, Request)>) {
+        *self.retry_channel.lock() = Some(again);
     }
 
     /// Frees the capacity left over from peak load.
@@ -114,14 +114,14 @@ impl Pending {
     }
 
     /// Registers a decision's request. Call this before proposing the decision.
-    pub fn wait(&self, id: DecisionId, id_hash: Option<u128>, mut request: Request) {
-        request.decided = true;
+    pub fn register(&self, id: DecisionId, id_hash: Option<u128>, mut request: Request) {
+        request.may_be_proposed = true;
         let waiter = Waiter {
             hash: request.customer.hash,
             request: Some(request),
-            followers: Vec::new(),
-            watched: Vec::new(),
-            after: Vec::new(),
+            duplicates: Vec::new(),
+            watchers: Vec::new(),
+            dependent_replies: Vec::new(),
             proposed: false,
         };
         self.waiters.lock().insert(id, id_hash, waiter);
@@ -129,14 +129,14 @@ impl Pending {
 
     /// Attaches a duplicate to the original request in flight. Returns the request if there is no
     /// original.
-    pub fn follow(&self, id_hash: u128, mut request: Request) -> Result<(), Request> {
+    pub fn attach_duplicate(&self, id_hash: u128, mut request: Request) -> Result<(), Request> {
         let Waiters { by_id, by_hash } = &mut *self.waiters.lock();
         let mut decisions = by_hash.get(&request.customer.hash).into_iter().flatten();
         let original = decisions.rfind(|(_, other)| *other == Some(id_hash));
         match original.and_then(|(id, _)| by_id.get_mut(id)) {
             Some(waiter) => {
-                request.decided = true;
-                waiter.followers.push(request);
+                request.may_be_proposed = true;
+                waiter.duplicates.push(request);
                 Ok(())
             }
             None => Err(request),
@@ -144,17 +144,17 @@ impl Pending {
     }
 
     /// The latest pending decision for a customer hash.
-    pub fn last_of(&self, hash: u64) -> Option<DecisionId> {
+    pub fn latest_for_customer(&self, hash: u64) -> Option<DecisionId> {
         Some(self.waiters.lock().by_hash.get(&hash)?.last()?.0)
     }
 
     /// Resolves once a decision's outcome is known or no longer awaited. Returns `None` if the
     /// decision is not pending.
-    pub fn fate_of(&self, id: DecisionId) -> Option<oneshot::Receiver<()>> {
+    pub fn watch_outcome(&self, id: DecisionId) -> Option<oneshot::Receiver<()>> {
         let mut waiters = self.waiters.lock();
         let waiter = waiters.by_id.get_mut(&id)?;
         let (known, fate) = oneshot::channel();
-        waiter.watched.push(known);
+        waiter.watchers.push(known);
         Some(fate)
     }
 
@@ -166,11 +166,11 @@ impl Pending {
         id: Option<DecisionId>,
         request: Request,
         reply: Reply,
-        confirm: &Confirm,
+        confirm: &ConfirmationQueue,
     ) {
         let mut waiters = self.waiters.lock();
         match id.and_then(|id| waiters.by_id.get_mut(&id)) {
-            Some(waiter) => waiter.after.push((request, reply, confirm.clone())),
+            Some(waiter) => waiter.dependent_replies.push((request, reply, confirm.clone())),
             None => {
                 drop(waiters);
                 answer_confirmed(request, reply, confirm);
@@ -196,12 +196,13 @@ impl Pending {
         match verdict {
             Verdict::Applied { index, .. } => {
                 let content = decision.content;
-                let is_unchanged = (waiter.request.as_ref())
-                    .is_some_and(|request| receipt::records_unchanged(&decision, &request.input));
+                let is_unchanged = (waiter.request.as_ref()).is_some_and(|request| {
+                    receipt::stores_signal_unchanged(&decision, &request.input)
+                });
                 let receipt = receipt::from_owned(decision, shard, index);
 
-                for follower in waiter.followers {
-                    let differs = follower.content() != content;
+                for follower in waiter.duplicates {
+                    let differs = follower.content_hash() != content;
                     let again = receipt::duplicate(receipt.clone(), differs);
                     follower.reply(Reply::Receipt(again));
                 }
@@ -209,13 +210,13 @@ impl Pending {
                     let record = is_unchanged.then_some(record);
                     request.reply_with_record(Reply::Receipt(receipt), record);
                 }
-                for (request, reply, confirm) in waiter.after {
+                for (request, reply, confirm) in waiter.dependent_replies {
                     answer_confirmed(request, reply, &confirm);
                 }
             }
             Verdict::Ignored => {
-                let again = self.again.lock().clone();
-                for request in waiter.all() {
+                let again = self.retry_channel.lock().clone();
+                for request in waiter.into_requests() {
                     match &again {
                         Some(again) => {
                             if let Err(back) = again.send((decision.id, request)) {
@@ -231,14 +232,14 @@ impl Pending {
 
     /// Handles the installation of a snapshot, which may contain pending decisions that this
     /// replica will never see applied.
-    pub fn overtaken(&self) {
+    pub fn on_snapshot_installed(&self) {
         self.entries.lock().clear();
         let waiters = self.waiters.lock();
         let mut proposed: Vec<DecisionId> =
             waiters.by_id.iter().filter(|(_, w)| w.proposed).map(|(id, _)| *id).collect();
         drop(waiters);
         proposed.sort_unstable();
-        self.unknown(&proposed, "a later state came from another node");
+        self.reply_unknown(&proposed, "a later state came from another node");
     }
 
     pub(in crate::shard) fn mark_proposed(&self, ids: &[DecisionId]) {
@@ -257,7 +258,8 @@ impl Pending {
     /// A decision is lost once a later leader's entry is applied here, because no entry of an
     /// earlier leader can follow that one. If its node regains leadership and only then appends it,
     /// every replica ignores it, because the entry's leader is not the one that decided it. A
-    /// snapshot proves nothing, since it may contain the decision; see [`Pending::overtaken`].
+    /// snapshot proves nothing, since it may contain the decision; see
+    /// [`PendingDecisions::on_snapshot_installed`].
     pub fn abandon(self: &Arc<Self>, mut applied: watch::Receiver<Option<Position>>) {
         let mut waiters = self.waiters.lock();
         let (mut proposed, mut waiting): (Vec<DecisionId>, Vec<DecisionId>) =
@@ -267,7 +269,7 @@ impl Pending {
         let orphans: Vec<Waiter> = waiting.iter().filter_map(|id| waiters.remove(*id)).collect();
         drop(waiters);
 
-        for request in orphans.into_iter().flat_map(Waiter::all) {
+        for request in orphans.into_iter().flat_map(Waiter::into_requests) {
             request.reply(Reply::NotOwner);
         }
 
@@ -283,35 +285,37 @@ impl Pending {
         tokio::spawn(async move {
             let later =
                 move |at: &Option<Position>| at.is_some_and(|at| (at.term, at.node) > latest);
-            let soon = tokio::time::timeout(crate::limits::DEADLINE, async {
+            let soon = tokio::time::timeout(crate::limits::DEFAULT_REQUEST_DEADLINE, async {
                 applied.wait_for(later).await.map(drop)
             });
             let lost = match soon.await {
                 Ok(lost) => lost,
                 Err(_) => {
-                    pending.late(&proposed, "not applied before the leadership ended");
+                    pending.reply_timed_out(&proposed, "not applied before the leadership ended");
                     applied.wait_for(later).await.map(drop)
                 }
             };
 
             match lost {
-                Ok(()) => pending.not_owner(&proposed),
-                Err(_) => pending.unknown(&proposed, "the shard closed before it was applied"),
+                Ok(()) => pending.reply_not_owner(&proposed),
+                Err(_) => {
+                    pending.reply_unknown(&proposed, "the shard closed before it was applied")
+                }
             }
         });
     }
 
     /// Whether anything waits for a decision.
-    pub fn waits(&self, id: DecisionId) -> bool {
+    pub fn is_awaited(&self, id: DecisionId) -> bool {
         self.waiters.lock().by_id.contains_key(&id)
     }
 
     /// Reports that these decisions will never be applied, so their requests can be retried
     /// elsewhere.
-    pub fn not_owner(&self, ids: &[DecisionId]) {
+    pub fn reply_not_owner(&self, ids: &[DecisionId]) {
         for id in ids {
             let removed = self.waiters.lock().remove(*id);
-            for request in removed.into_iter().flat_map(Waiter::all) {
+            for request in removed.into_iter().flat_map(Waiter::into_requests) {
                 request.reply(Reply::NotOwner);
             }
         }
@@ -319,7 +323,7 @@ impl Pending {
 
     /// Reports an unknown outcome for decisions that have passed their deadline, and stops tracking
     /// them.
-    fn unknown(&self, ids: &[DecisionId], why: &str) {
+    fn reply_unknown(&self, ids: &[DecisionId], why: &str) {
         for id in ids {
             let removed = self.waiters.lock().remove(*id);
             if let Some(waiter) = removed {
@@ -330,7 +334,7 @@ impl Pending {
 
     /// Reports an unknown outcome, but keeps tracking the decisions. They may still be applied, so
     /// their customers' next inputs wait until then, or until the leadership ends.
-    pub(in crate::shard) fn late(&self, ids: &[DecisionId], why: &str) {
+    pub(in crate::shard) fn reply_timed_out(&self, ids: &[DecisionId], why: &str) {
         for id in ids {
             let mut waiters = self.waiters.lock();
             let Some(waiter) = waiters.by_id.get_mut(id) else {
@@ -339,9 +343,9 @@ impl Pending {
             let late = Waiter {
                 request: waiter.request.take(),
                 hash: waiter.hash,
-                followers: std::mem::take(&mut waiter.followers),
-                watched: Vec::new(),
-                after: std::mem::take(&mut waiter.after),
+                duplicates: std::mem::take(&mut waiter.duplicates),
+                watchers: Vec::new(),
+                dependent_replies: std::mem::take(&mut waiter.dependent_replies),
                 proposed: true,
             };
             drop(waiters);
@@ -353,45 +357,45 @@ impl Pending {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::request::{CustomerKey, Input, Responder};
+    use crate::request::{CustomerInput, CustomerKey, Responder};
     use sojourn_journey::data::signal::Identifier;
     use tokio::sync::oneshot;
 
-    fn asked(
-        pending: &Pending,
+    fn register_request(
+        pending: &PendingDecisions,
         (term, node, counter): (u64, u64, u64),
     ) -> oneshot::Receiver<Reply> {
         let (tx, reply) = oneshot::channel();
         let key = Identifier { name: "id".into(), value: counter.to_string() };
         let request = Request {
             customer: CustomerKey::new("default", key),
-            input: Arc::new(Input::Evict),
+            input: Arc::new(CustomerInput::Evict),
             responder: Responder::once(tx),
             permit: None,
-            decided: false,
+            may_be_proposed: false,
         };
         let epoch = 7;
         let id = DecisionId { term, node, epoch, counter };
-        pending.wait(id, None, request);
+        pending.register(id, None, request);
         pending.mark_proposed(&[id]);
         reply
     }
 
     #[tokio::test]
     async fn a_new_leaders_entry_resolves_the_pending_decisions_of_earlier_leaders() {
-        let pending: Arc<Pending> = Arc::default();
+        let pending: Arc<PendingDecisions> = Arc::default();
         let at = |term, node, index| Some(Position { term, node, index });
         let (applied, seen) = watch::channel(at(3, 1, 10));
-        let mut first = asked(&pending, (3, 1, 1));
+        let mut first = register_request(&pending, (3, 1, 1));
         pending.abandon(seen.clone());
         applied.send_replace(at(3, 1, 11));
         tokio::task::yield_now().await;
         assert!(first.try_recv().is_err(), "its own leader");
         applied.send_replace(at(3, 2, 12));
         assert!(matches!(first.await, Ok(Reply::NotOwner)));
-        let second = asked(&pending, (4, 1, 2));
+        let second = register_request(&pending, (4, 1, 2));
         pending.abandon(seen);
-        pending.overtaken();
+        pending.on_snapshot_installed();
         assert!(matches!(second.await, Ok(Reply::Unknown(_))));
     }
 }

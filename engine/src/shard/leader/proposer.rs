@@ -2,8 +2,8 @@
 
 use crate::limits;
 use crate::shard::decision::Decision;
-use crate::shard::leader::pace::Pace;
-use crate::shard::leader::pending::Pending;
+use crate::shard::leader::pace::AdaptiveLimit;
+use crate::shard::leader::pending::PendingDecisions;
 use crate::shard::replica::customer::DecisionId;
 use bytes::Bytes;
 use prost::Message;
@@ -15,14 +15,14 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 /// The maximum number of decisions per entry.
-const BATCH_DECISIONS: usize = 1_024;
+const MAX_DECISIONS_PER_ENTRY: usize = 1_024;
 /// The target size of an entry.
-const BATCH_BYTES: usize = 1 << 20;
+const TARGET_ENTRY_BYTES: usize = 1 << 20;
 /// The maximum number of times that the proposer yields to customers that are still deciding.
-const TURNS: usize = 8;
+const MAX_YIELDS: usize = 8;
 
 /// An entry with this many decisions is not delayed to collect more.
-const ENOUGH: usize = 32;
+const MIN_DECISIONS_TO_SKIP_DELAY: usize = 32;
 
 /// How long to delay the next log entry, given the size and commit time of the last one.
 ///
@@ -51,15 +51,17 @@ pub struct Proposal {
 async fn gather(
     gathered: &mut Vec<Proposal>,
     proposals: &mut mpsc::UnboundedReceiver<Proposal>,
-    pace: &Pace,
+    pace: &AdaptiveLimit,
 ) {
-    for turn in 0..=TURNS {
-        while gathered.len() < BATCH_DECISIONS
+    for turn in 0..=MAX_YIELDS {
+        while gathered.len() < MAX_DECISIONS_PER_ENTRY
             && let Ok(more) = proposals.try_recv()
         {
             gathered.push(more);
         }
-        if turn == TURNS || gathered.len() >= pace.under_way().min(BATCH_DECISIONS) {
+        if turn == MAX_YIELDS
+            || gathered.len() >= pace.requests_in_flight().min(MAX_DECISIONS_PER_ENTRY)
+        {
             return;
         }
         tokio::task::yield_now().await;
@@ -70,22 +72,24 @@ async fn gather(
 /// customers whose pending state must be discarded.
 pub async fn run(
     group: Group,
-    pending: Arc<Pending>,
+    pending: Arc<PendingDecisions>,
     node: u64,
     epoch: u64,
     mut proposals: mpsc::UnboundedReceiver<Proposal>,
     stale: mpsc::UnboundedSender<(u64, DecisionId)>,
-    (mut pace, deadline): (Pace, Duration),
+    (mut pace, deadline): (AdaptiveLimit, Duration),
 ) {
     let mut gathered: Vec<Proposal> = Vec::new();
     let mut entry = 0u64;
     let mut next_at = Instant::now();
 
     loop {
-        if gathered.is_empty() && proposals.recv_many(&mut gathered, BATCH_DECISIONS).await == 0 {
+        if gathered.is_empty()
+            && proposals.recv_many(&mut gathered, MAX_DECISIONS_PER_ENTRY).await == 0
+        {
             return;
         }
-        if gathered.len() < ENOUGH && next_at > Instant::now() {
+        if gathered.len() < MIN_DECISIONS_TO_SKIP_DELAY && next_at > Instant::now() {
             tokio::time::sleep_until(next_at).await;
         }
         gather(&mut gathered, &mut proposals, &pace).await;
@@ -109,7 +113,7 @@ pub async fn run(
         let begun = Instant::now();
         let outcome = group.propose(EntryKind::Decisions, body, until).await;
         let took = begun.elapsed();
-        pace.entry(took);
+        pace.record_commit_time(took);
         next_at = begun + took + commit_delay(ids.len(), took);
 
         let Err(error) = outcome else { continue };
@@ -125,7 +129,7 @@ pub async fn run(
             | ProposeError::Closed { .. } => {
                 pending.entries.lock().remove(&(epoch, entry));
                 tracing::warn!(%error, "an entry was not proposed");
-                pending.not_owner(&ids);
+                pending.reply_not_owner(&ids);
                 if matches!(error, ProposeError::NotOwner { .. }) {
                     // Later proposals would be refused too, so end the leadership.
                     return;
@@ -139,7 +143,7 @@ pub async fn run(
                 let why = error.to_string();
                 tokio::spawn(async move {
                     tokio::time::sleep_until(until).await;
-                    pending.late(&ids, &why);
+                    pending.reply_timed_out(&ids, &why);
                 });
             }
         }
@@ -154,7 +158,7 @@ fn count_that_fit(proposals: &[Proposal]) -> usize {
         .take_while(|proposal| {
             let is_first = bytes == 0;
             bytes += proposal.bytes.len();
-            is_first || bytes <= BATCH_BYTES
+            is_first || bytes <= TARGET_ENTRY_BYTES
         })
         .count()
 }
@@ -172,7 +176,7 @@ fn audit_rows(batch: &[Proposal]) -> Vec<stored::DecisionAudit> {
 /// Proposes a change to the shard as a whole, and waits until it has been applied or ignored.
 pub(crate) async fn commit(group: &Group, entry: stored::CatalogAt) -> Result<(), String> {
     let body = entry.encode_to_vec();
-    let until = Instant::now() + limits::DEADLINE;
+    let until = Instant::now() + limits::DEFAULT_REQUEST_DEADLINE;
     group
         .propose(EntryKind::CatalogAt, body.into(), until)
         .await

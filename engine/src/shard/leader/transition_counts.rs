@@ -1,7 +1,7 @@
 //! After an upgrade, replaces every replica's per-transition counts with the owner's, so that they
 //! agree. `journey/src/reports/tally/agreed.rs` explains why they can differ.
 
-use crate::convert::tally::tally_to;
+use crate::convert::tally::tally_to_proto;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::leader::proposer;
 use sojourn_cluster::Group;
@@ -11,17 +11,17 @@ use std::time::Duration;
 
 /// How long to wait for decisions that were made below level 8 to be applied, and before repeating
 /// a failed proposal.
-const PAUSE: Duration = Duration::from_secs(1);
+const SETTLE_DELAY: Duration = Duration::from_secs(1);
 
 /// Proposes the owner's counts and then waits forever, until the end of the leadership cancels it.
 pub(crate) async fn run(context: &ShardContext, group: &Group) {
     context.level.wait_for(Feature::MessageCounts).await;
     let unsettled = || context.state.lock().counters.next_unsettled();
     while unsettled().is_some() {
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(SETTLE_DELAY).await;
         while let Some(counts) = unsettled() {
             let entry = stored::CatalogAt {
-                settle_ways: tally_to(&counts),
+                settle_ways: tally_to_proto(&counts),
                 ..stored::CatalogAt::default()
             };
             if proposer::commit(group, entry).await.is_err() {

@@ -1,12 +1,12 @@
 //! Counts a shard's stalled executions and unfinished actions, for alerts.
 //!
-//! The census is derived from the state and is neither replicated nor stored. The first [`take`]
-//! scans the customers, and apply then keeps the counts current, so later calls cost nothing per
-//! customer.
+//! The census is derived from the state and is neither replicated nor stored. The first
+//! [`count_findings`] scans the customers, and apply then keeps the counts current, so later calls
+//! cost nothing per customer.
 
 use crate::convert::Unreadable;
 use crate::shard::replica::customer::{Bucket, Slot, messages};
-use crate::shard::replica::state::{ShardState, Shared};
+use crate::shard::replica::state::{ShardState, SharedState};
 use parking_lot::MutexGuard;
 use prost::Message;
 use sojourn_journey::executions::event::Action;
@@ -20,9 +20,9 @@ use std::time::Instant;
 
 /// The number of failed attempts after which an action that is still being retried counts as
 /// failing.
-const FAILED_ATTEMPTS: u32 = 3;
+const FAILING_AFTER_ATTEMPTS: u32 = 3;
 /// Buckets scanned under one lock.
-const SCAN: usize = 128;
+const BUCKETS_PER_LOCK: usize = 128;
 
 /// A condition that alerts count.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,7 +47,7 @@ pub enum Target {
 }
 
 impl Target {
-    fn of(action: &Action) -> Target {
+    fn for_action(action: &Action) -> Target {
         match action.kind.destination() {
             D::Endpoint => Target::Endpoint(action.to.clone()),
             D::Relay => Target::Relay,
@@ -108,17 +108,19 @@ pub(crate) fn findings(bucket: &Bucket) -> Vec<Key> {
             }
 
             for failed in &execution.failed {
-                match Target::of(&failed.action) {
+                match Target::for_action(&failed.action) {
                     // Ignore emails that failed after few attempts. These are bounces, which occur
                     // in every mailing.
-                    Target::Relay if failed.attempts < FAILED_ATTEMPTS => {}
+                    Target::Relay if failed.attempts < FAILING_AFTER_ATTEMPTS => {}
                     target => add(Finding::Failing(target)),
                 }
             }
 
             for owed in &execution.owed {
-                match Target::of(&owed.action) {
-                    target if owed.attempts >= FAILED_ATTEMPTS => add(Finding::Failing(target)),
+                match Target::for_action(&owed.action) {
+                    target if owed.attempts >= FAILING_AFTER_ATTEMPTS => {
+                        add(Finding::Failing(target))
+                    }
                     Target::Other(_) => {}
                     target => add(Finding::Waiting(target)),
                 }
@@ -133,7 +135,10 @@ pub(crate) fn findings(bucket: &Bucket) -> Vec<Key> {
 ///
 /// # Errors
 /// A customer cannot be read.
-pub fn take(state: &Shared, until: Instant) -> Result<Option<BTreeMap<Key, u64>>, Unreadable> {
+pub fn count_findings(
+    state: &SharedState,
+    until: Instant,
+) -> Result<Option<BTreeMap<Key, u64>>, Unreadable> {
     loop {
         let mut state = state.lock();
         if state.census.covers(u64::MAX) {
@@ -153,7 +158,7 @@ fn scan_more(state: &mut ShardState) -> Result<(), Unreadable> {
     let from = scanned.map_or(Bound::Unbounded, Bound::Excluded);
     let mut found = Vec::new();
     let mut last = None;
-    for (hash, slot) in state.buckets.iter_from(from).take(SCAN) {
+    for (hash, slot) in state.buckets.iter_from(from).take(BUCKETS_PER_LOCK) {
         if may_have_findings(slot)
             && let Some(bucket) = slot.open()?
         {

@@ -1,16 +1,16 @@
 //! Tests executions against a filter, for lists, counts and batches.
 
-use sojourn_journey::customers::audience::Key;
+use sojourn_journey::customers::audience::AudienceKey;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::{Execution, Status, TimerKind};
-use sojourn_journey::language::compiled::Compiled;
-use sojourn_journey::language::expr::{Base, Expression, Scope};
+use sojourn_journey::language::compiled::CompiledJourney;
+use sojourn_journey::language::expr::{EvalSettings, Expression, Scope};
 use sojourn_proto::v1;
 
 /// The cost limit of `where`, which is evaluated for each execution.
-const WHERE_COST: u64 = 10_000;
+const MAX_WHERE_COST: u64 = 10_000;
 
 /// A validated filter.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ pub struct Criteria {
 
 /// An execution's filterable state, apart from its times. Many executions share each value.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Standing<Text> {
+pub struct FilterableState<Text> {
     pub journey: Text,
     pub version: u32,
     /// The current stage.
@@ -44,9 +44,9 @@ pub struct Standing<Text> {
     pub stalled: bool,
 }
 
-impl<'a, Text: From<&'a str>> Standing<Text> {
-    pub fn of(e: &'a Execution) -> Standing<Text> {
-        Standing {
+impl<'a, Text: From<&'a str>> FilterableState<Text> {
+    pub fn from_execution(e: &'a Execution) -> FilterableState<Text> {
+        FilterableState {
             journey: e.journey.as_str().into(),
             version: e.version,
             stage: e.visit.stage.as_str().into(),
@@ -61,7 +61,7 @@ impl<'a, Text: From<&'a str>> Standing<Text> {
 
 /// The times that executions are filtered and sorted by, in microseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Times {
+pub struct ExecutionTimes {
     /// The event time of the signal that started the execution.
     pub started: i64,
     /// The event time of the signal that led to the current stage.
@@ -75,9 +75,9 @@ pub struct Times {
 
 const NEVER: i64 = i64::MIN;
 
-impl Times {
-    pub fn of(e: &Execution) -> Times {
-        Times {
+impl ExecutionTimes {
+    pub fn from_execution(e: &Execution) -> ExecutionTimes {
+        ExecutionTimes {
             started: e.started.occurred.0,
             entered: e.visit.began.occurred.0,
             ended: e.ended.map_or(NEVER, |ended| ended.at.0),
@@ -105,12 +105,13 @@ impl Times {
 
 impl Criteria {
     /// Whether an execution meets the criteria that need neither its customer nor its history.
-    pub fn execution(&self, e: &Execution) -> bool {
-        self.standing(&Standing::<&str>::of(e)) && (!self.has_times() || self.times(&Times::of(e)))
+    pub fn matches_execution(&self, e: &Execution) -> bool {
+        self.matches_state(&FilterableState::<&str>::from_execution(e))
+            && (!self.has_times() || self.matches_times(&ExecutionTimes::from_execution(e)))
     }
 
-    /// Whether an execution's [`Standing`] matches the filter.
-    pub fn standing(&self, standing: &Standing<impl AsRef<str>>) -> bool {
+    /// Whether an execution's [`FilterableState`] matches the filter.
+    pub fn matches_state(&self, standing: &FilterableState<impl AsRef<str>>) -> bool {
         let wire = &self.wire;
         let named =
             |names: &[String], name: &str| names.is_empty() || names.iter().any(|n| n == name);
@@ -124,7 +125,7 @@ impl Criteria {
             && wire.stalled.is_none_or(|want| standing.stalled == want)
     }
 
-    /// Whether [`Criteria::times`] has to be checked.
+    /// Whether [`Criteria::matches_times`] has to be checked.
     pub fn has_times(&self) -> bool {
         let wire = &self.wire;
         let all = [&wire.started, &wire.entered, &wire.ended, &wire.due];
@@ -132,14 +133,15 @@ impl Criteria {
     }
 
     /// Whether the times are within the selected ranges.
-    pub fn times(&self, times: &Times) -> bool {
+    pub fn matches_times(&self, times: &ExecutionTimes) -> bool {
         within(&self.wire.started, Some(times.started))
             && within(&self.wire.entered, Some(times.entered))
             && within(&self.wire.ended, times.ended_by(self.wire.ended_by_event_time))
             && within(&self.wire.due, times.due())
     }
 
-    /// Whether [`Criteria::standing`] and [`Criteria::times`] are enough to evaluate the filter.
+    /// Whether [`Criteria::matches_state`] and [`Criteria::matches_times`] are enough to evaluate
+    /// the filter.
     pub fn needs_only_executions(&self) -> bool {
         self.customers.is_empty() && !self.reads_record() && !self.needs_stages()
     }
@@ -148,14 +150,14 @@ impl Criteria {
         self.condition.is_some() || !self.wire.batches.is_empty() || !self.wire.audiences.is_empty()
     }
 
-    /// Whether [`Criteria::went`] has to be checked.
+    /// Whether [`Criteria::matches_path`] has to be checked.
     pub fn needs_stages(&self) -> bool {
         !self.wire.visited.is_empty() || !self.wire.moved.is_empty()
     }
 
     /// Whether an execution that went through these stages, in this order, meets `visited` and
     /// `moved`.
-    pub fn went(&self, stages: &[String]) -> bool {
+    pub fn matches_path(&self, stages: &[String]) -> bool {
         let visited = &self.wire.visited;
         let moved = &self.wire.moved;
         let is_one = |two: &[String]| moved.iter().any(|m| m.from == two[0] && m.to == two[1]);
@@ -163,8 +165,8 @@ impl Criteria {
             && (moved.is_empty() || stages.windows(2).any(is_one))
     }
 
-    /// Whether the customer's record is needed, for [`Criteria::customer`] or for the filter by
-    /// batch.
+    /// Whether the customer's record is needed, for [`Criteria::matches_customer`] or for the
+    /// filter by batch.
     pub fn needs_customer(&self, e: &Execution) -> bool {
         !self.selects_key(e) || self.reads_record()
     }
@@ -177,19 +179,20 @@ impl Criteria {
 
     /// Whether the customer is selected and the `where` condition holds. A condition that cannot be
     /// evaluated counts as false.
-    pub fn customer(
+    pub fn matches_customer(
         &self,
         customer: &Customer,
         e: &Execution,
-        version: Option<&Compiled>,
+        version: Option<&CompiledJourney>,
         now: Time,
     ) -> bool {
-        let mut base = Base::with_cost(WHERE_COST);
+        let mut base = EvalSettings::with_cost(MAX_WHERE_COST);
         base.journey = version.and_then(|version| version.base.journey.clone());
         let scope = Scope::of_execution(customer, e, now);
         let holds = |condition: &Expression| condition.holds(&base, &scope) == Ok(true);
         let is_theirs = |identifier| customer.is_known_by(identifier);
-        let is_member = |name: &String| customer.audiences.is_member(Key::of(name), now);
+        let is_member =
+            |name: &String| customer.audiences.is_member(AudienceKey::from_name(name), now);
         (self.selects_key(e) || self.customers.iter().any(is_theirs))
             && (self.wire.audiences.is_empty() || self.wire.audiences.iter().any(is_member))
             && self.condition.as_ref().is_none_or(holds)

@@ -2,7 +2,7 @@
 //! journal only while it is being queried. Journals are not replicated, and no decision depends on
 //! them.
 
-use crate::limits::{JOURNAL_CHANGES, JOURNAL_IDLE};
+use crate::limits::{JOURNAL_IDLE_TIMEOUT, MAX_REPORT_JOURNAL_CHANGES};
 use std::collections::{BTreeMap, VecDeque};
 use tokio::time::Instant;
 
@@ -36,7 +36,7 @@ impl Journals {
 
     /// Drops the journals that nobody has read for a long time.
     pub fn expire(&mut self, now: Instant) {
-        self.0.retain(|_, journal| now < journal.read_at + JOURNAL_IDLE);
+        self.0.retain(|_, journal| now < journal.read_at + JOURNAL_IDLE_TIMEOUT);
     }
 
     /// Returns a workspace's journal, starting one if necessary.
@@ -59,7 +59,7 @@ impl Journals {
 
 impl Journal {
     fn push(&mut self, hash: u64) {
-        if self.hashes.len() == JOURNAL_CHANGES {
+        if self.hashes.len() == MAX_REPORT_JOURNAL_CHANGES {
             self.hashes.pop_front();
             self.dropped += 1;
         }
@@ -87,7 +87,7 @@ mod tests {
         let mut journals = Journals::default();
         journals.record("shop", 1);
         assert_eq!(journals.open("shop").end(), 0);
-        for hash in 0..JOURNAL_CHANGES as u64 + 2 {
+        for hash in 0..MAX_REPORT_JOURNAL_CHANGES as u64 + 2 {
             journals.record("shop", hash);
             journals.record("other", 7);
         }

@@ -2,13 +2,13 @@
 //! ended executions come from history.
 
 use crate::convert::signal::signal_from_stored;
-use crate::convert::state::execution_from;
-use crate::convert::value::identifier_from;
-use crate::convert::{Unreadable, need};
-use crate::history::{Damaged, Record, RunKey, Store};
+use crate::convert::state::execution_from_proto;
+use crate::convert::value::identifier_from_proto;
+use crate::convert::{Unreadable, require_field};
+use crate::history::{HistoryError, Record, RunKey, Store};
 use crate::shard::decision::Decision;
-use crate::shard::replica::customer::{Bucket, CustomerState, Slot, chain_of, unpack};
-use crate::shard::replica::state::Shared;
+use crate::shard::replica::customer::{Bucket, CustomerState, Slot, bucket_chain_hash, unpack};
+use crate::shard::replica::state::SharedState;
 use bytes::Bytes;
 use prost::Message;
 use sojourn_journey::data::identifier::{ExecutionId, customer_hash, slot_hash};
@@ -22,7 +22,7 @@ use std::sync::Arc;
 /// Read access to one replica of a shard.
 pub trait Replica {
     fn shard(&self) -> u16;
-    fn state(&self) -> &Shared;
+    fn state(&self) -> &SharedState;
     /// The node's history.
     fn history(&self) -> &Arc<Store>;
 }
@@ -34,7 +34,7 @@ pub enum ReadError {
     State(#[from] Unreadable),
     /// The history on disk cannot be read.
     #[error(transparent)]
-    History(#[from] Damaged),
+    History(#[from] HistoryError),
     /// A signal has a receipt, but its record is missing.
     #[error(
         "the record of this id, at log index {index}, is missing from the history; check it with `sojourn repair`"
@@ -65,13 +65,13 @@ pub enum ReadError {
 }
 
 /// Returns `lost`, unless the data is missing only because this replica is behind.
-fn lost(replica: &impl Replica, lost: ReadError) -> ReadError {
+fn lost_or_behind(replica: &impl Replica, lost: ReadError) -> ReadError {
     let (applied, restored) = {
         let state = replica.state().lock();
         (state.applied, state.restored)
     };
     let shard = replica.shard();
-    match replica.history().reach(shard) {
+    match replica.history().highest_possible_index(shard) {
         Ok(history) if history > applied || history < restored => {
             ReadError::Behind { shard, applied, history }
         }
@@ -91,7 +91,7 @@ pub fn bucket(
     for _ in 0..3 {
         let (slot, waiting) = {
             let state = replica.state().lock();
-            (state.buckets.get(&hash).cloned(), state.waiting.evicted_of(hash))
+            (state.buckets.get(&hash).cloned(), state.history_buffer.evicted_bucket(hash))
         };
         let chain = match slot {
             None => return Ok((Arc::default(), None)),
@@ -101,21 +101,21 @@ pub fn bucket(
 
         let packed = match waiting {
             Some(packed) => Some(Bytes::copy_from_slice(&packed)),
-            None => replica.history().evicted(replica.shard(), hash)?,
+            None => replica.history().evicted_bucket(replica.shard(), hash)?,
         };
         let Some(packed) = packed else { continue };
 
         let bucket = unpack(&packed)?;
-        if chain_of(&bucket) == chain {
+        if bucket_chain_hash(&bucket) == chain {
             return Ok((Arc::new(bucket), Some(packed)));
         }
     }
 
-    Err(lost(replica, ReadError::Lost { hash }))
+    Err(lost_or_behind(replica, ReadError::Lost { hash }))
 }
 
 /// A decision from history, with its log index.
-pub struct Found {
+pub struct FoundDecision {
     pub decision: Decision,
     pub index: u64,
     /// A hash of the input's content.
@@ -127,7 +127,7 @@ pub struct Found {
 /// # Errors
 /// The history cannot be read.
 pub fn receipt(replica: &impl Replica, id: u128) -> Result<Option<(u64, u32)>, ReadError> {
-    let waiting = replica.state().lock().waiting.receipt(id);
+    let waiting = replica.state().lock().history_buffer.receipt(id);
     match waiting {
         None => Ok(replica.history().receipt(replica.shard(), id)?),
         found => Ok(found),
@@ -135,14 +135,14 @@ pub fn receipt(replica: &impl Replica, id: u128) -> Result<Option<(u64, u32)>, R
 }
 
 /// Finds the original decision on a signal or command by its deduplication key.
-pub fn first_answer(
+pub fn original_decision(
     replica: &impl Replica,
     customer: u64,
     id: u128,
-) -> Result<Option<Found>, ReadError> {
+) -> Result<Option<FoundDecision>, ReadError> {
     let (applied, waiting) = {
         let state = replica.state().lock();
-        (state.applied, state.waiting.receipt(id))
+        (state.applied, state.history_buffer.receipt(id))
     };
 
     let recent = || -> Result<Option<u64>, ReadError> {
@@ -169,19 +169,23 @@ pub fn first_answer(
 
     for decision in decisions_at(replica, customer, index)? {
         if decision.id_hash == Some(id) {
-            return Ok(Some(Found { content: decision.content, decision, index }));
+            return Ok(Some(FoundDecision { content: decision.content, decision, index }));
         }
     }
 
     // The record has expired, so treat the input as new. Receipts expire a whole day at a time, and
     // can outlive their records if the retention period is short.
-    if bucket(replica, customer)?.0.first().is_some_and(|known| index < known.complete_from()) {
+    if bucket(replica, customer)?
+        .0
+        .first()
+        .is_some_and(|known| index < known.history_complete_from())
+    {
         return Ok(None);
     }
 
     // This is certainly a duplicate, but its result is lost. Failing is safer than processing it
     // twice.
-    Err(lost(replica, ReadError::Missing { index }))
+    Err(lost_or_behind(replica, ReadError::Missing { index }))
 }
 
 /// The decisions of a customer hash at one log index, in their order.
@@ -194,15 +198,15 @@ pub fn decisions_at(
     // never hide one.
     let mut records = {
         let state = replica.state().lock();
-        if index < state.waiting.erased_before(customer) {
+        if index < state.history_buffer.erased_before(customer) {
             return Ok(Vec::new());
         }
-        state.waiting.records(customer)
+        state.history_buffer.records(customer)
     };
     records.retain(|r| r.index == index);
     if records.is_empty() {
         let history = replica.history();
-        records = history.records_beside(replica.shard(), customer, index)?;
+        records = history.records_stored_with(replica.shard(), customer, index)?;
         records.retain(|r| r.index == index);
     }
     let mut decisions = Vec::with_capacity(records.len());
@@ -233,8 +237,13 @@ pub fn records_while(
     // never hide one.
     let (applied, from, waiting, trim) = {
         let state = replica.state().lock();
-        let from = from.max(state.waiting.erased_before(customer));
-        (state.applied, from, state.waiting.records(customer), state.waiting.trim_of(customer))
+        let from = from.max(state.history_buffer.erased_before(customer));
+        (
+            state.applied,
+            from,
+            state.history_buffer.records(customer),
+            state.history_buffer.trim_of(customer),
+        )
     };
     let mut f = |record: Record| -> Result<bool, ReadError> {
         match &trim {
@@ -269,7 +278,7 @@ pub fn records_while(
 }
 
 /// Identifies one of a customer's executions.
-pub struct Wanted<'a> {
+pub struct ExecutionSelector<'a> {
     pub journey: &'a str,
     /// The instance key.
     pub instance: Option<&'a str>,
@@ -277,7 +286,7 @@ pub struct Wanted<'a> {
 }
 
 /// An execution that ended and left memory.
-pub struct Ended {
+pub struct EndedRun {
     pub key: RunKey,
     pub workspace: String,
     /// The final state.
@@ -285,25 +294,25 @@ pub struct Ended {
 }
 
 /// Lists the ended executions in a range of keys, in key order and up to a limit.
-pub fn ended(
+pub fn ended_executions(
     replica: &impl Replica,
     from: RunKey,
     to: RunKey,
     at_most: usize,
-) -> Result<Vec<Ended>, ReadError> {
+) -> Result<Vec<EndedRun>, ReadError> {
     // Read the buffer before the store, so that a checkpoint in between can repeat a record but
     // never hide one.
     let (applied, deleted, waiting) = {
         let state = replica.state().lock();
-        let waiting = &state.waiting;
-        (state.applied, waiting.deletions(&(from.0..=to.0)), waiting.ended_of(from, to))
+        let waiting = &state.history_buffer;
+        (state.applied, waiting.deletions(&(from.0..=to.0)), waiting.ended_executions(from, to))
     };
     let is_wanted = |customer: u64, index: u64| {
         index <= applied && deleted.get(&customer).is_none_or(|at| index > *at)
     };
 
     let history = replica.history();
-    let stored = history.ended_where(replica.shard(), (from, to), at_most, is_wanted)?;
+    let stored = history.ended_executions_where(replica.shard(), (from, to), at_most, is_wanted)?;
     let mut all: BTreeMap<RunKey, stored::EndedExecution> = stored.into_iter().collect();
     for (key, bytes) in waiting {
         let ended = stored::EndedExecution::decode(bytes)
@@ -315,10 +324,10 @@ pub fn ended(
 
     let mut found = Vec::with_capacity(all.len().min(at_most));
     for (key, ended) in all.into_iter().take(at_most) {
-        let customer = need(ended.customer, "the customer of an ended execution")?;
-        let execution = need(ended.execution, "an ended execution")?;
-        let execution = execution_from(execution, &identifier_from(customer))?;
-        found.push(Ended { key, workspace: ended.workspace, execution: Arc::new(execution) });
+        let customer = require_field(ended.customer, "the customer of an ended execution")?;
+        let execution = require_field(ended.execution, "an ended execution")?;
+        let execution = execution_from_proto(execution, &identifier_from_proto(customer))?;
+        found.push(EndedRun { key, workspace: ended.workspace, execution: Arc::new(execution) });
     }
     Ok(found)
 }
@@ -328,26 +337,26 @@ pub fn execution(
     replica: &impl Replica,
     customer: &CustomerState,
     hash: u64,
-    wanted: &Wanted<'_>,
+    wanted: &ExecutionSelector<'_>,
 ) -> Result<Option<Arc<Execution>>, ReadError> {
-    let Wanted { journey, instance, run } = wanted;
+    let ExecutionSelector { journey, instance, run } = wanted;
     if let Some(execution) = customer.execution(journey, *instance, *run) {
         return Ok(Some(execution.clone()));
     }
     let key = (hash, slot_hash(journey, *instance), *run);
-    let indexed = ended_of(replica, customer, key)?;
+    let indexed = ended_execution(replica, customer, key)?;
     match indexed {
         Some(execution) => Ok(Some(execution)),
-        None => replayed(replica, customer, hash, wanted),
+        None => replay_execution(replica, customer, hash, wanted),
     }
 }
 
 /// Rebuilds an execution from its timeline, if it ended before the index existed.
-fn replayed(
+fn replay_execution(
     replica: &impl Replica,
     customer: &CustomerState,
     hash: u64,
-    wanted: &Wanted<'_>,
+    wanted: &ExecutionSelector<'_>,
 ) -> Result<Option<Arc<Execution>>, ReadError> {
     let mut events: Vec<Event> = Vec::new();
     records_while(replica, hash, customer.first_index, |record| {
@@ -367,10 +376,10 @@ fn replayed(
 }
 
 /// The maximum number of ended runs to search for an execution that arrived in a merge.
-const ENDED_OF_SLOT: usize = 100_000;
+const MAX_SEARCHED_RUNS: usize = 100_000;
 
 /// Finds one of this customer's executions by ID.
-pub fn by_id(
+pub fn execution_by_id(
     replica: &impl Replica,
     customer: &CustomerState,
     id: ExecutionId,
@@ -388,7 +397,7 @@ pub fn by_id(
         let hash = customer_hash(&customer.workspace, &customer.customer.key);
         let first = (hash, id.slot, 0);
         let last = (hash, id.slot, u32::MAX);
-        let found = ended(replica, first, last, ENDED_OF_SLOT)?
+        let found = ended_executions(replica, first, last, MAX_SEARCHED_RUNS)?
             .into_iter()
             .find(|e| e.execution.id(&e.workspace) == id);
         return Ok(found.map(|e| e.execution));
@@ -399,7 +408,7 @@ pub fn by_id(
     }
 
     let key = (id.customer, id.slot, id.run);
-    if let Some(execution) = ended_of(replica, customer, key)? {
+    if let Some(execution) = ended_execution(replica, customer, key)? {
         return Ok(Some(execution));
     }
 
@@ -407,24 +416,25 @@ pub fn by_id(
         slot_hash(&r.journey, r.instance.as_deref()) == id.slot && (1..=r.run).contains(&id.run)
     });
     let Some(run) = run else { return Ok(None) };
-    let wanted = Wanted { journey: &run.journey, instance: run.instance.as_deref(), run: id.run };
-    replayed(replica, customer, id.customer, &wanted)
+    let wanted =
+        ExecutionSelector { journey: &run.journey, instance: run.instance.as_deref(), run: id.run };
+    replay_execution(replica, customer, id.customer, &wanted)
 }
 
-fn ended_of(
+fn ended_execution(
     replica: &impl Replica,
     customer: &CustomerState,
     key: RunKey,
 ) -> Result<Option<Arc<Execution>>, ReadError> {
     // The entry may belong to another customer with the same hash.
-    let ours = ended(replica, key, key, 1)?.into_iter().find(|e| {
+    let ours = ended_executions(replica, key, key, 1)?.into_iter().find(|e| {
         e.workspace == customer.workspace && e.execution.customer == customer.customer.key
     });
     Ok(ours.map(|e| e.execution))
 }
 
 /// The maximum number of signals that [`signals_before`] returns.
-const SIGNALS_BEFORE: usize = 256;
+const MAX_EARLIER_SIGNALS: usize = 256;
 
 /// A customer's last signals before an execution started, oldest first.
 pub fn signals_before(
@@ -452,7 +462,7 @@ pub fn signals_before(
         if let stored::cause::Cause::Signal(sent) = decision.cause {
             let mut signal = signal_from_stored(sent)?;
             signal.time = Some(decision.occurred);
-            if found.len() == SIGNALS_BEFORE {
+            if found.len() == MAX_EARLIER_SIGNALS {
                 found.pop_front();
             }
             found.push_back(signal);

@@ -2,7 +2,7 @@
 
 use crate::linking::record::RecordState;
 use crate::shard::queries::read::{ReadError, Replica};
-use crate::shard::queries::scan::{self, Detail};
+use crate::shard::queries::scan::{self, RecordDetail};
 use crate::shard::replica::customer::{CustomerState, customer_of};
 use crate::shard::replica::state::Lookup;
 use sojourn_journey::customers::customer::Customer;
@@ -22,10 +22,10 @@ pub fn is_own_key(
     identifier: &Identifier,
 ) -> Result<bool, ReadError> {
     let hash = customer_hash(workspace, identifier);
-    let look = replica.state().lock().look(hash)?;
+    let look = replica.state().lock().lookup(hash)?;
     Ok(match look {
-        Lookup::Nobody => true,
-        Lookup::Here(bucket) => customer_of(&bucket, workspace, identifier)
+        Lookup::Absent => true,
+        Lookup::InMemory(bucket) => customer_of(&bucket, workspace, identifier)
             .is_none_or(|record| record.linking.state == RecordState::Customer),
         Lookup::Evicted { .. } => false,
     })
@@ -63,7 +63,7 @@ pub fn each_record(
     let Some(first) = after.map_or(Some(0), |hash| hash.checked_add(1)) else {
         return Ok(None);
     };
-    for found in scan::buckets(replica, first..=u64::MAX, Detail::Whole) {
+    for found in scan::buckets(replica, first..=u64::MAX, RecordDetail::Whole) {
         let (hash, records) = found?;
         let mut stop = is_late();
         for record in records.iter().filter(|r| r.workspace == workspace) {

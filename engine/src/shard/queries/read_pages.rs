@@ -4,12 +4,12 @@
 //! journal lists as changed. Once both are exhausted in the same batch, its copy is exact at that
 //! log position. It can later continue from its cursor, and then reads only the changes.
 
-use crate::expiry::Trim;
+use crate::expiry::HistoryTrim;
 use crate::history::Record;
 use crate::history::scan::Scan;
 use crate::limits::TRACE_PAGE_BYTES;
 use crate::shard::queries::read::{ReadError, Replica};
-use crate::shard::replica::customer::{Slot, chain_of_packed};
+use crate::shard::replica::customer::{Slot, packed_chain_hash};
 use bytes::Bytes;
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, HashSet};
@@ -19,7 +19,7 @@ use std::time::Instant;
 
 /// The maximum number of unread customers, and of changed customers, to copy each time the shard's
 /// lock is held.
-const BATCH: usize = 512;
+const CUSTOMERS_PER_LOCK: usize = 512;
 
 /// One page of results, by customer hash.
 pub(crate) struct Page<T> {
@@ -29,7 +29,7 @@ pub(crate) struct Page<T> {
 }
 
 /// A snapshot of one bucket and its buffered history, copied under the shard's lock.
-pub(crate) struct Taken {
+pub(crate) struct BucketSnapshot {
     pub hash: u64,
     pub slot: Slot,
     /// Evicted customers that have been prefetched, or have not reached the history store yet.
@@ -37,13 +37,13 @@ pub(crate) struct Taken {
     /// Decisions that have not reached the history store yet.
     recent: Vec<Record>,
     erased_before: u64,
-    trim: Option<Arc<Trim>>,
+    trim: Option<Arc<HistoryTrim>>,
     /// Where to continue if the page is full before this slot.
     before: v1::TraceCursor,
 }
 
 /// The context for reading one batch of customers.
-pub(crate) struct Pass<'a> {
+pub(crate) struct BatchReader<'a> {
     /// The log index at which the batch was taken.
     applied: u64,
     /// The names of the signal types in traces, numbered from 1.
@@ -53,11 +53,11 @@ pub(crate) struct Pass<'a> {
     history: Scan<'a>,
 }
 
-impl Pass<'_> {
+impl BatchReader<'_> {
     /// Visits the encoded decisions of a hash in log order.
     pub fn decisions(
         &mut self,
-        taken: &Taken,
+        taken: &BucketSnapshot,
         mut visit: impl FnMut(&[u8]) -> Result<(), ReadError>,
     ) -> Result<(), ReadError> {
         let indexes = taken.erased_before..=self.applied;
@@ -80,20 +80,20 @@ impl Pass<'_> {
     }
 }
 
-impl Taken {
+impl BucketSnapshot {
     /// Returns the packed customers of an evicted slot.
-    pub fn evicted(&self, replica: &impl Replica, chain: u64) -> Result<Bytes, ReadError> {
+    pub fn read_evicted(&self, replica: &impl Replica, chain: u64) -> Result<Bytes, ReadError> {
         let stored = match &self.waiting {
             Some(packed) => Some(packed.clone()),
-            None => replica.history().evicted(replica.shard(), self.hash)?,
+            None => replica.history().evicted_bucket(replica.shard(), self.hash)?,
         };
         match stored {
-            Some(packed) if chain_of_packed(&packed)? == chain => Ok(packed),
+            Some(packed) if packed_chain_hash(&packed)? == chain => Ok(packed),
             _ => Err(ReadError::Lost { hash: self.hash }),
         }
     }
 
-    fn has_returned(&self, replica: &impl Replica) -> bool {
+    fn was_reloaded(&self, replica: &impl Replica) -> bool {
         let state = replica.state().lock();
         match (&self.slot, state.buckets.get(&self.hash)) {
             (Slot::Evicted(then, _), Some(Slot::Evicted(now, _))) => then != now,
@@ -108,7 +108,7 @@ pub(crate) fn page<T>(
     replica: &impl Replica,
     request: &v1::TracesRequest,
     until: Option<Instant>,
-    mut read: impl FnMut(&Taken, &mut Pass<'_>) -> Result<Option<(T, usize)>, ReadError>,
+    mut read: impl FnMut(&BucketSnapshot, &mut BatchReader<'_>) -> Result<Option<(T, usize)>, ReadError>,
 ) -> Result<Page<T>, ReadError> {
     let shard = u32::from(replica.shard());
     let paging = request.paging.as_ref();
@@ -136,7 +136,7 @@ pub(crate) fn page<T>(
         page.last = batch.is_last;
 
         prefetch(replica, &mut batch.slots);
-        let mut pass = Pass {
+        let mut pass = BatchReader {
             applied: batch.applied,
             types: &types,
             history: replica.history().scan(replica.shard()),
@@ -155,7 +155,7 @@ pub(crate) fn page<T>(
                 }
                 // The customer was reloaded from disk after the batch was copied. The journal lists
                 // that change, so a later batch reads them.
-                Err(ReadError::Lost { .. }) if taken.has_returned(replica) => page.last = false,
+                Err(ReadError::Lost { .. }) if taken.was_reloaded(replica) => page.last = false,
                 Err(error) => return Err(error),
             }
         }
@@ -176,7 +176,7 @@ pub(crate) fn page<T>(
 
 /// Reads a batch's consecutive evicted customers as one range, which is much cheaper than a lookup
 /// for each.
-fn prefetch(replica: &impl Replica, slots: &mut [Taken]) {
+fn prefetch(replica: &impl Replica, slots: &mut [BucketSnapshot]) {
     // Skip the changed customers at the start of the batch, whose hashes are not consecutive.
     let start = slots.partition_point(|taken| taken.before.next != Some(taken.hash));
     let unread = &mut slots[start..];
@@ -197,7 +197,7 @@ struct Batch {
     restarted: bool,
     is_last: bool,
     changed: Vec<u64>,
-    slots: Vec<Taken>,
+    slots: Vec<BucketSnapshot>,
 }
 
 /// Copies the next changed and unread slots, and appends any new signal type names to `types`.
@@ -211,7 +211,7 @@ fn take_batch(
     let journal = state.journals.open(workspace);
     let resumed = cursor.filter(|c| c.journal == journal.id).and_then(|c| {
         let changed: Vec<(u64, u64)> =
-            (c.changes..).zip(journal.after(c.changes)?.take(BATCH)).collect();
+            (c.changes..).zip(journal.after(c.changes)?.take(CUSTOMERS_PER_LOCK)).collect();
         let changes = c.changes + changed.len() as u64;
         Some((v1::TraceCursor { changes, ..c }, changed))
     });
@@ -223,26 +223,26 @@ fn take_batch(
     let mut seen = HashSet::new();
     changed.retain(|(_, hash)| cursor.next.is_none_or(|next| *hash < next) && seen.insert(*hash));
 
-    let take = |hash: u64, slot: &Slot, before| Taken {
+    let take = |hash: u64, slot: &Slot, before| BucketSnapshot {
         hash,
         slot: slot.clone(),
         waiting: match slot {
-            Slot::Evicted(..) => state.waiting.evicted_of(hash).map(Bytes::from_owner),
+            Slot::Evicted(..) => state.history_buffer.evicted_bucket(hash).map(Bytes::from_owner),
             Slot::Awake(_) | Slot::Packed(_) => None,
         },
-        recent: state.waiting.records(hash),
-        erased_before: state.waiting.erased_before(hash),
-        trim: state.waiting.trim_of(hash),
+        recent: state.history_buffer.records(hash),
+        erased_before: state.history_buffer.erased_before(hash),
+        trim: state.history_buffer.trim_of(hash),
         before,
     };
     let present = changed.iter().filter_map(|&(changes, hash)| {
         let before = v1::TraceCursor { changes, ..cursor };
         Some(take(hash, state.buckets.get(&hash)?, before))
     });
-    let mut slots: Vec<Taken> = present.collect();
+    let mut slots: Vec<BucketSnapshot> = present.collect();
     if let Some(next) = cursor.next {
         let mut unread = state.buckets.iter_from(Bound::Included(next));
-        slots.extend(unread.by_ref().take(BATCH).map(|(&hash, slot)| {
+        slots.extend(unread.by_ref().take(CUSTOMERS_PER_LOCK).map(|(&hash, slot)| {
             let next = Some(hash);
             take(hash, slot, v1::TraceCursor { next, ..cursor })
         }));

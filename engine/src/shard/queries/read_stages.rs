@@ -2,10 +2,10 @@
 //! `visited` and `moved`. Each customer's result is cached until that customer changes.
 
 use crate::convert::Unreadable;
-use crate::convert::value::identifier_from;
+use crate::convert::value::identifier_from_proto;
 use crate::shard::queries::read::{ReadError, Replica, records_while};
-use crate::shard::queries::remembered::{Names, Remembered};
-use crate::shard::replica::customer::{Slot, chain_of_slot};
+use crate::shard::queries::remembered::{CustomerCache, NameInterner};
+use crate::shard::replica::customer::{Slot, slot_chain_hash};
 use parking_lot::Mutex;
 use prost::Message;
 use sojourn_journey::data::signal::Identifier;
@@ -16,13 +16,13 @@ use std::sync::Arc;
 
 /// A replica's cache of visited stages.
 #[derive(Default)]
-pub struct StagePaths(Mutex<Known>);
+pub struct StagePaths(Mutex<PathCache>);
 
 #[derive(Default)]
-struct Known {
+struct PathCache {
     /// The interned names of stages and endings.
-    names: Names,
-    executions: Remembered<Arc<[StagePath]>>,
+    names: NameInterner,
+    executions: CustomerCache<Arc<[StagePath]>>,
 }
 
 /// The stages of one execution.
@@ -35,14 +35,14 @@ struct StagePath {
     /// The stages' interned names.
     stages: Vec<u32>,
     has_ended: bool,
-    /// See [`StagesHere::adopted_in`].
+    /// See [`LocalStages::adopted_in`].
     adopted_in: Option<(u32, String)>,
 }
 
 /// The stages that an execution has visited since it came to its current record. Stages from before
 /// a merge are in other records' histories.
 #[derive(Default)]
-pub(in crate::shard) struct StagesHere {
+pub(in crate::shard) struct LocalStages {
     /// The stages that the execution entered, in order. If it ended outside an end stage, the last
     /// item says how.
     pub stages: Vec<String>,
@@ -54,21 +54,21 @@ pub(in crate::shard) struct StagesHere {
 }
 
 /// Reads the stages that an execution has visited, from its current record's history only.
-pub(in crate::shard) fn stages_here(
+pub(in crate::shard) fn local_stages(
     replica: &impl Replica,
     paths: &StagePaths,
     hash: u64,
     execution: &Execution,
-) -> Result<StagesHere, ReadError> {
+) -> Result<LocalStages, ReadError> {
     let (applied, slot) = {
         let state = replica.state().lock();
         (state.applied, state.buckets.get(&hash).cloned())
     };
     let Some(slot) = slot else {
-        return Ok(StagesHere::default());
+        return Ok(LocalStages::default());
     };
 
-    let known = known(replica, paths, hash, &slot, applied)?;
+    let known = cached_paths(replica, paths, hash, &slot, applied)?;
     let is_it = |path: &&StagePath| {
         path.run == execution.run
             && path.journey == execution.journey
@@ -76,13 +76,13 @@ pub(in crate::shard) fn stages_here(
             && path.customer == execution.customer
     };
     let Some(path) = known.iter().find(is_it) else {
-        return Ok(StagesHere::default());
+        return Ok(LocalStages::default());
     };
 
     let remembered = paths.0.lock();
     let names = &remembered.names.names;
     let name = |number: u32| names.get(number as usize - 1).cloned();
-    Ok(StagesHere {
+    Ok(LocalStages {
         stages: path.stages.iter().copied().filter_map(name).collect(),
         adopted_in: path.adopted_in.clone(),
         has_ended: path.has_ended,
@@ -90,14 +90,14 @@ pub(in crate::shard) fn stages_here(
 }
 
 /// The paths of a customer hash, from the cache or else from history.
-fn known(
+fn cached_paths(
     replica: &impl Replica,
     paths: &StagePaths,
     hash: u64,
     slot: &Slot,
     applied: u64,
 ) -> Result<Arc<[StagePath]>, ReadError> {
-    let chain = chain_of_slot(slot)?;
+    let chain = slot_chain_hash(slot)?;
     if let Some(known) = paths.0.lock().executions.get(hash, chain) {
         return Ok(known);
     }
@@ -133,10 +133,10 @@ fn read(
             return Ok(true);
         }
 
-        let customer = identifier_from(decision.customer.unwrap_or_default());
+        let customer = identifier_from_proto(decision.customer.unwrap_or_default());
         for part in decision.parts {
             let whose = (&decision.workspace, &customer);
-            take(&mut found, paths, whose, part);
+            extend_path(&mut found, paths, whose, part);
         }
         Ok(true)
     })?;
@@ -144,7 +144,7 @@ fn read(
 }
 
 /// Appends the stages that one execution entered in one decision to its path.
-fn take(
+fn extend_path(
     found: &mut Vec<StagePath>,
     paths: &StagePaths,
     (workspace, customer): (&String, &Identifier),
@@ -199,11 +199,11 @@ fn take(
                 if let Some(at) = place.filter(|_| migrated.stage != migrated.from_stage)
                     && let Some(current) = found[at].stages.last_mut()
                 {
-                    *current = paths.0.lock().names.number(&migrated.stage);
+                    *current = paths.0.lock().names.intern(&migrated.stage);
                 }
                 continue;
             }
-            What::Ended(ended) => match end(&ended) {
+            What::Ended(ended) => match end_label(&ended) {
                 Some(name) => (name, None),
                 None => continue,
             },
@@ -221,14 +221,14 @@ fn take(
             }
         };
         place = Some(at);
-        let number = paths.0.lock().names.number(&name);
+        let number = paths.0.lock().names.intern(&name);
         found[at].stages.push(number);
     }
 }
 
 /// Names an event within a stage, if reports show it. The parentheses keep it apart from stage
 /// names.
-pub(crate) fn detail(what: &What) -> Option<&'static str> {
+pub(crate) fn detail_label(what: &What) -> Option<&'static str> {
     use v1::event::action_outcome::Outcome;
     Some(match what {
         What::Moved(moved) => {
@@ -251,7 +251,7 @@ pub(crate) fn detail(what: &What) -> Option<&'static str> {
 }
 
 /// Names the end of an execution, unless it reached an end stage.
-pub(crate) fn end(ended: &v1::event::Ended) -> Option<String> {
+pub(crate) fn end_label(ended: &v1::event::Ended) -> Option<String> {
     let how = match ended.status() {
         v1::Status::Exited => "exited",
         v1::Status::Expired => "expired",

@@ -4,13 +4,13 @@
 //! usually on other shards. Visit numbers show how many transitions are missing, and put the
 //! fetched ones in order.
 
-use crate::convert::event::status_to;
-use crate::convert::value::identifier_to;
+use crate::convert::event::status_to_proto;
+use crate::convert::value::identifier_to_proto;
 use crate::linking::Records;
 use crate::linking::route::Router;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{self, ReadError};
-use crate::shard::queries::read_stages::{end, stages_here};
+use crate::shard::queries::read_stages::{end_label, local_stages};
 use crate::shard::replica::customer::customer_of;
 use parking_lot::Mutex;
 use sojourn_cluster::Executor;
@@ -25,12 +25,12 @@ use tokio::time::{Instant, timeout};
 
 /// Stands for visits whose history was erased or has expired. The parentheses keep it apart from
 /// stage names.
-const GAP: &str = "(unknown)";
+const UNKNOWN_STAGE: &str = "(unknown)";
 /// The page size for reading another record's timeline.
-const PAGE: u32 = 500;
+const TIMELINE_PAGE_SIZE: u32 = 500;
 /// The timeout for reading another record. It is short, because a request or a customer's next
 /// signal waits meanwhile.
-const PATIENCE: Duration = Duration::from_secs(1);
+const REMOTE_READ_TIMEOUT: Duration = Duration::from_secs(1);
 /// The size at which a shard's cache is cleared, which is about half a million executions.
 const CACHE_BYTES: usize = 16 << 20;
 
@@ -90,13 +90,13 @@ impl Cache {
 ///
 /// # Errors
 /// The history cannot be read, here or at an earlier record.
-pub fn went(
+pub fn path_matches(
     context: &ShardContext,
     (workspace, hash): (&str, u64),
     execution: &Execution,
     test: impl Fn(&[String]) -> bool,
 ) -> Result<bool, ReadError> {
-    let here = stages_here(context, &context.stage_paths, hash, execution)?;
+    let here = local_stages(context, &context.stage_paths, hash, execution)?;
     let mut stages = here.stages;
     if execution.origin.is_none() {
         return Ok(test(&stages));
@@ -108,8 +108,8 @@ pub fn went(
     // The execution ended before the merge, and was moved only because it had pending or failed
     // actions. Its end is not in this record's history, so take it from its state.
     if execution.is_ended() && !here.has_ended {
-        stages.extend(end(&v1::event::Ended {
-            status: status_to(execution.status).into(),
+        stages.extend(end_label(&v1::event::Ended {
+            status: status_to_proto(execution.status).into(),
             outcome: execution.outcome.clone(),
             ..Default::default()
         }));
@@ -122,14 +122,14 @@ pub fn went(
         return Ok(false);
     }
 
-    let mut all = earlier(context, (workspace, hash), execution, adopted_in)?.to_vec();
+    let mut all = stages_before_merge(context, (workspace, hash), execution, adopted_in)?.to_vec();
     all.extend(stages);
     Ok(test(&all))
 }
 
 /// The stages that the execution visited before visit `adopted_in`, during which a merge moved it
 /// to this record.
-fn earlier(
+fn stages_before_merge(
     context: &ShardContext,
     (workspace, hash): (&str, u64),
     execution: &Execution,
@@ -173,13 +173,14 @@ fn earlier(
         let customer = match record.pointer() {
             None => record.customer.clone(),
             Some(_) => {
-                let mut router = Router::new(&*records, workspace, Instant::now() + PATIENCE);
+                let mut router =
+                    Router::new(&*records, workspace, Instant::now() + REMOTE_READ_TIMEOUT);
                 router.resolve(&execution.customer).await.ok()?.customer
             }
         };
 
         let adopted = record.linking.adopted.iter().map(|(key, _)| key);
-        let linked = customer.owned().chain(&customer.links.separated);
+        let linked = customer.owned_identifiers().chain(&customer.links.separated);
         let mut seen = vec![&origin.key];
         for key in adopted.chain(linked) {
             if !search.is_complete() && !seen.contains(&key) {
@@ -225,15 +226,15 @@ impl Search<'_> {
                 id: self.id.to_owned(),
                 ..Default::default()
             }),
-            record: Some(identifier_to(record)),
+            record: Some(identifier_to_proto(record)),
             kinds: vec![v1::TimelineKind::Moves.into()],
-            page_size: PAGE,
+            page_size: TIMELINE_PAGE_SIZE,
             ..Default::default()
         };
 
         loop {
             let page = self.records.timeline(request.clone());
-            let page = timeout(PATIENCE, page).await.ok()??;
+            let page = timeout(REMOTE_READ_TIMEOUT, page).await.ok()??;
             let parts = page.entries.into_iter().flat_map(|entry| entry.parts);
             for event in parts.flat_map(|part| part.events) {
                 if let Some(v1::event::What::Moved(moved)) = event.what
@@ -258,7 +259,7 @@ fn stages_before(moves: &Moves, last: u32) -> Vec<String> {
     for (&visit, moved) in moves {
         stages.push(moved.from.clone());
         if visit < last && !moves.contains_key(&(visit + 1)) {
-            stages.extend([moved.to.clone(), GAP.to_owned()]);
+            stages.extend([moved.to.clone(), UNKNOWN_STAGE.to_owned()]);
         }
     }
     stages
@@ -276,7 +277,7 @@ mod tests {
             (visit, moved)
         };
         let moves = Moves::from([(2, "a", "b"), (4, "c", "d")].map(moved));
-        assert_eq!(stages_before(&moves, 4), ["a", "b", GAP, "c"]);
-        assert_eq!(stages_before(&moves, 5), ["a", "b", GAP, "c", "d", GAP]);
+        assert_eq!(stages_before(&moves, 4), ["a", "b", UNKNOWN_STAGE, "c"]);
+        assert_eq!(stages_before(&moves, 5), ["a", "b", UNKNOWN_STAGE, "c", "d", UNKNOWN_STAGE]);
     }
 }

@@ -4,13 +4,13 @@ use std::collections::HashMap;
 
 /// Interns names as numbers, starting at 1.
 #[derive(Default)]
-pub(crate) struct Names {
+pub(crate) struct NameInterner {
     pub names: Vec<String>,
     numbers: HashMap<String, u32>,
 }
 
-impl Names {
-    pub fn number(&mut self, name: &str) -> u32 {
+impl NameInterner {
+    pub fn intern(&mut self, name: &str) -> u32 {
         if let Some(number) = self.numbers.get(name) {
             return *number;
         }
@@ -23,27 +23,27 @@ impl Names {
 
 /// A cached value for each customer hash. Each is stored with a hash of the customer's last
 /// decision ID (`chain`), and is valid only while that is unchanged.
-pub(in crate::shard) struct Remembered<T> {
-    customers: HashMap<u64, Known<T>>,
+pub(in crate::shard) struct CustomerCache<T> {
+    customers: HashMap<u64, CacheEntry<T>>,
     bytes: usize,
 }
 
-struct Known<T> {
+struct CacheEntry<T> {
     chain: u64,
     bytes: usize,
     value: T,
 }
 
 /// The approximate size limit per shard. Values that do not fit are not cached.
-const MOST: usize = 16 << 20;
+const MAX_CACHE_BYTES: usize = 16 << 20;
 
-impl<T> Default for Remembered<T> {
+impl<T> Default for CustomerCache<T> {
     fn default() -> Self {
-        Remembered { customers: HashMap::new(), bytes: 0 }
+        CustomerCache { customers: HashMap::new(), bytes: 0 }
     }
 }
 
-impl<T: Clone> Remembered<T> {
+impl<T: Clone> CustomerCache<T> {
     /// Returns `None` if nothing is cached, or the customers have changed since.
     pub fn get(&self, hash: u64, chain: u64) -> Option<T> {
         let known = self.customers.get(&hash);
@@ -55,9 +55,9 @@ impl<T: Clone> Remembered<T> {
         if let Some(before) = self.customers.remove(&hash) {
             self.bytes -= before.bytes;
         }
-        if self.bytes < MOST {
+        if self.bytes < MAX_CACHE_BYTES {
             self.bytes += bytes;
-            let known = Known { chain, bytes, value };
+            let known = CacheEntry { chain, bytes, value };
             self.customers.insert(hash, known);
         }
     }

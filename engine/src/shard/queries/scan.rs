@@ -3,7 +3,7 @@
 
 use crate::convert::Unreadable;
 use crate::shard::queries::read::{self, ReadError, Replica};
-use crate::shard::replica::customer::{Bucket, Slot, chain_of, unpack_part};
+use crate::shard::replica::customer::{Bucket, Slot, bucket_chain_hash, unpack_part};
 use crate::wire;
 use bytes::Bytes;
 use sojourn_journey::customers::audience::Audience;
@@ -11,11 +11,11 @@ use std::ops::{Bound, RangeInclusive};
 use std::sync::Arc;
 
 /// The number of slots to copy under one lock.
-const BATCH: usize = 256;
+const SLOTS_PER_LOCK: usize = 256;
 
 /// How much of each record a reader needs.
 #[derive(Clone, Copy)]
-pub enum Detail<'a> {
+pub enum RecordDetail<'a> {
     Whole,
     /// Enough to compute this audience's verdict. Even attributes may be missing.
     Verdict(&'a Audience),
@@ -24,7 +24,7 @@ pub enum Detail<'a> {
     Profile,
 }
 
-impl Detail<'_> {
+impl RecordDetail<'_> {
     /// Decodes this much of a packed bucket.
     ///
     /// # Errors
@@ -36,9 +36,9 @@ impl Detail<'_> {
     /// Copies the needed fields of a `stored::CustomerState`.
     fn select(self, state: &[u8]) -> Bytes {
         let audience = match self {
-            Detail::Whole => return Bytes::copy_from_slice(state),
-            Detail::Verdict(audience) => Some(audience),
-            Detail::Profile => None,
+            RecordDetail::Whole => return Bytes::copy_from_slice(state),
+            RecordDetail::Verdict(audience) => Some(audience),
+            RecordDetail::Profile => None,
         };
 
         let has_measures = audience.is_some_and(|audience| !audience.measures().is_empty());
@@ -57,7 +57,7 @@ impl Detail<'_> {
             Ok(audience.is_some_and(|audience| !audience.reads(name)))
         };
 
-        wire::without(state, |field| match field.number {
+        wire::without_fields(state, |field| match field.number {
             // attributes; the decoder reports a malformed one
             4 => is_unused(field.bytes).unwrap_or(false),
             // runs, recent, trace, audiences and activity
@@ -89,11 +89,11 @@ pub fn slots(
 pub fn buckets(
     replica: &impl Replica,
     hashes: RangeInclusive<u64>,
-    detail: Detail<'_>,
+    detail: RecordDetail<'_>,
 ) -> impl Iterator<Item = Result<(u64, Arc<Bucket>), ReadError>> {
     let mut next = Some(*hashes.start());
     let batches = std::iter::from_fn(move || {
-        let (batch, after) = slots(replica, next?..=*hashes.end(), BATCH);
+        let (batch, after) = slots(replica, next?..=*hashes.end(), SLOTS_PER_LOCK);
         next = after;
         Some(batch)
     });
@@ -108,7 +108,7 @@ pub fn buckets(
                 Slot::Evicted(chain, _) => {
                     let at = stored.binary_search_by_key(&hash, |(hash, _)| *hash).ok();
                     match at.map(|at| unpack(&stored[at].1)) {
-                        Some(Ok(bucket)) if chain_of(&bucket) == chain => bucket,
+                        Some(Ok(bucket)) if bucket_chain_hash(&bucket) == chain => bucket,
                         // Fall back to a single read, because the store lags behind recent
                         // evictions and reloads.
                         _ => read::bucket(replica, hash)?.0,
@@ -132,6 +132,6 @@ pub(super) fn prefetch<'a>(
     if others == 0 {
         return Vec::new();
     }
-    let stored = replica.history().evicted_from(replica.shard(), first, others + 1);
+    let stored = replica.history().evicted_buckets_from(replica.shard(), first, others + 1);
     stored.unwrap_or_default()
 }

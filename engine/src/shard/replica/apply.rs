@@ -6,27 +6,29 @@
 use super::unmatched::{self, Unmatched};
 use crate::bugs;
 use crate::convert::Unreadable;
-use crate::convert::state::{execution_from, execution_to};
-use crate::convert::value::identifier_to;
+use crate::convert::state::{execution_from_proto, execution_to_proto};
+use crate::convert::value::identifier_to_proto;
 use crate::erasure::tombstone;
 use crate::history::Record;
 use crate::history::stream_index::workspace_hash;
 use crate::linking;
-use crate::shard::decision::{Decision, DecisionPart, Outcome};
+use crate::shard::decision::{DecidedState, Decision, DecisionPart};
 use crate::shard::queries::census::findings;
-use crate::shard::replica::customer::{CustomerState, Quarantine, Recent, Slot, idle_since};
+use crate::shard::replica::customer::{
+    CustomerState, Quarantine, RecentSignalId, Slot, idle_since,
+};
 use crate::shard::replica::state::{ShardState, Verdict};
 use bytes::Bytes;
 use prost::Message;
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::customers::turn::InOrder;
+use sojourn_journey::customers::turn::ExecutionCursor;
 use sojourn_journey::data::identifier::slot_hash;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::executions::event::EventKind;
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::reports::tally::Tally;
-use sojourn_journey::reports::tally::hourly::Occurrence;
+use sojourn_journey::reports::tally::hourly::HourlyEvent;
 use sojourn_proto::stored::{self, cause::Cause};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -57,7 +59,7 @@ pub fn apply(
             Some(packed) => Some(state.opened.take(decision.hash, packed)?),
             None => None,
         };
-        if !returned.is_some_and(|bucket| state.come_back(decision.hash, bucket, index)) {
+        if !returned.is_some_and(|bucket| state.reload(decision.hash, bucket, index)) {
             state.ignored += 1;
             return Ok(Verdict::Ignored);
         }
@@ -85,7 +87,7 @@ pub fn apply(
     let place = bucket
         .iter()
         .position(|c| c.workspace == decision.workspace && c.customer.key == decision.customer)
-        .or_else(|| tombstone::place(bucket, decision));
+        .or_else(|| tombstone::position_in_bucket(bucket, decision));
     let last = place.and_then(|i| bucket[i].last);
     if !bugs::follows(last, decision.previous) {
         let empty = bucket.is_empty();
@@ -123,8 +125,10 @@ pub fn apply(
         }
     };
 
-    let mut notes =
-        Notes { unmatched: Vec::with_capacity(customer.executions.len()), ..Notes::default() };
+    let mut notes = IndexUpdates {
+        unmatched: Vec::with_capacity(customer.executions.len()),
+        ..IndexUpdates::default()
+    };
     let outcome = decision.outcome.as_ref();
     change_customer(&mut counters, &mut notes, customer, decision, outcome, index);
     counters.count_waiting(&decision.workspace, &awaited, &customer.customer.awaited_journeys());
@@ -143,7 +147,7 @@ pub fn apply(
         customer.first_index = index;
     }
     if let Some(hash) = decision.id_hash {
-        customer.remember(Recent { hash, index });
+        customer.remember(RecentSignalId { hash, index });
     }
 
     let membership_change = (memberships != customer.customer.audiences)
@@ -180,7 +184,7 @@ pub fn apply(
         crate::expiry::apply(state, index, decision, place)?;
     }
     if should_evict {
-        state.leave(decision.hash, index);
+        state.evict(decision.hash, index);
     }
     Ok(Verdict::Applied { index, sub })
 }
@@ -194,37 +198,45 @@ fn add_to_history(
     unmatched_signals: &[Unmatched<'_>],
 ) {
     let Record { index, sub, .. } = record;
-    state.waiting.push(decision.hash, record, decision.id_hash);
+    state.history_buffer.push(decision.hash, record, decision.id_hash);
 
     if decision.counted.as_ref().is_some_and(|c| c.streamed) {
         let workspace = workspace_hash(decision.workspace.as_bytes());
-        state.waiting.add_streamed(workspace, (index, decision.hash), decision.at);
+        state.history_buffer.add_streamed(workspace, (index, decision.hash), decision.at);
     }
     if decision.is_expiry() {
-        state.waiting.expired(decision.hash, index);
+        state.history_buffer.record_expiry(decision.hash, index);
     }
     for execution in ended_executions {
         let slot = slot_hash(&execution.journey, execution.instance.as_deref());
-        let ended = ended(decision, index, &execution);
-        state.waiting.ended((decision.hash, slot, execution.run), ended.encode_to_vec().into());
+        let ended = to_ended_execution(decision, index, &execution);
+        state.history_buffer.add_ended_execution(
+            (decision.hash, slot, execution.run),
+            ended.encode_to_vec().into(),
+        );
     }
-    unmatched::note(&mut state.waiting, decision, (index, sub), unmatched_signals);
+    unmatched::add_to_history(&mut state.history_buffer, decision, (index, sub), unmatched_signals);
 }
 
 /// The index entries and hourly counts that a decision produces.
 #[derive(Default)]
-struct Notes<'a> {
+struct IndexUpdates<'a> {
     /// The journey entries, exits and messages to add to the hourly counts.
-    occurrences: Vec<Occurrence>,
+    occurrences: Vec<HourlyEvent>,
     /// Executions that ended and leave memory.
     ended: Vec<Arc<Execution>>,
     unmatched: Vec<Unmatched<'a>>,
 }
 
-impl<'a> Notes<'a> {
+impl<'a> IndexUpdates<'a> {
     /// Adds one execution's part. `waited` is the queued signal that this decision releases, if
     /// any.
-    fn take(&mut self, part: &'a DecisionPart, after: &Arc<Execution>, waited: Option<&Signal>) {
+    fn add_part(
+        &mut self,
+        part: &'a DecisionPart,
+        after: &Arc<Execution>,
+        waited: Option<&Signal>,
+    ) {
         for event in &part.events {
             if let EventKind::Unmatched { kind } = &event.what {
                 self.unmatched.push(Unmatched {
@@ -240,21 +252,25 @@ impl<'a> Notes<'a> {
     }
 }
 
-fn ended(decision: &Decision, index: u64, execution: &Execution) -> stored::EndedExecution {
+fn to_ended_execution(
+    decision: &Decision,
+    index: u64,
+    execution: &Execution,
+) -> stored::EndedExecution {
     stored::EndedExecution {
         workspace: decision.workspace.clone(),
-        customer: Some(identifier_to(&decision.customer)),
-        execution: Some(execution_to(execution)),
+        customer: Some(identifier_to_proto(&decision.customer)),
+        execution: Some(execution_to_proto(execution)),
         index,
     }
 }
 
 fn change_customer<'a>(
     counters: &mut Tally,
-    notes: &mut Notes<'a>,
+    notes: &mut IndexUpdates<'a>,
     to: &mut CustomerState,
     decision: &'a Decision,
-    outcome: Option<&Outcome>,
+    outcome: Option<&DecidedState>,
     index: u64,
 ) {
     // If this replica has quarantined an execution, apply the events instead of taking the owner's
@@ -268,7 +284,7 @@ fn change_customer<'a>(
     });
 
     #[cfg(debug_assertions)]
-    let evolved = outcome.is_some().then(|| evolved(to, decision, index));
+    let evolved = outcome.is_some().then(|| state_from_events(to, decision, index));
 
     match outcome {
         Some(outcome) => to.customer = outcome.customer.clone(),
@@ -279,12 +295,12 @@ fn change_customer<'a>(
     let counted = decision.counted.as_ref();
     if let Some(engagement) = counted.and_then(|counted| counted.engagement.as_deref()) {
         counters.count_engagement(&decision.workspace, engagement);
-        let occurrence = Occurrence::of_engagement(engagement, decision.at);
+        let occurrence = HourlyEvent::of_engagement(engagement, decision.at);
         notes.occurrences.push(occurrence);
     }
 
-    let mut in_state = InOrder::default();
-    let mut in_outcome = InOrder::default();
+    let mut in_state = ExecutionCursor::default();
+    let mut in_outcome = ExecutionCursor::default();
     for part in decision.parts.iter().filter(|p| !p.events.is_empty()) {
         let is_quarantined = to
             .quarantined
@@ -300,7 +316,7 @@ fn change_customer<'a>(
         let place = in_state.position(&to.executions, is_it);
         let before = place.map(|i| &to.executions[i]);
 
-        if part.unmatched().is_none() {
+        if part.unmatched_event().is_none() {
             count_part(counters, notes, decision, part, before.map(Arc::as_ref));
         }
 
@@ -311,7 +327,7 @@ fn change_customer<'a>(
         };
         let decided =
             outcome.and_then(|o| o.executions.get(in_outcome.position(&o.executions, is_it)?));
-        let after = match (decided, place.zip(part.unmatched())) {
+        let after = match (decided, place.zip(part.unmatched_event())) {
             (Some(after), _) => Ok(Some(after.clone())),
             // This event cannot fail, so no copy of the earlier state is needed for a quarantine.
             (None, Some((i, event))) => {
@@ -319,7 +335,7 @@ fn change_customer<'a>(
                 Ok(Some(to.executions[i].clone()))
             }
             (None, None) => {
-                let before = before.cloned().or_else(|| left(decision));
+                let before = before.cloned().or_else(|| carried_execution(decision));
                 let record = &mut to.customer;
                 catch_unwind(AssertUnwindSafe(|| evolve_part(record, before, part)))
             }
@@ -327,7 +343,7 @@ fn change_customer<'a>(
 
         match after {
             Ok(Some(after)) => {
-                notes.take(part, &after, waited.as_ref());
+                notes.add_part(part, &after, waited.as_ref());
                 match (place, after.is_unsettled()) {
                     (Some(i), true) => to.executions[i] = after,
                     (Some(i), false) => {
@@ -354,7 +370,7 @@ fn change_customer<'a>(
 /// Adds one execution's events to the counters. `before` is its state before those events.
 fn count_part(
     counters: &mut Tally,
-    notes: &mut Notes<'_>,
+    notes: &mut IndexUpdates<'_>,
     decision: &Decision,
     part: &DecisionPart,
     before: Option<&Execution>,
@@ -372,7 +388,11 @@ fn count_part(
             counted.hourly,
             counted.manual_skips,
         );
-        notes.occurrences.extend(Occurrence::among(before, &part.events, counted.by_event_time));
+        notes.occurrences.extend(HourlyEvent::from_events(
+            before,
+            &part.events,
+            counted.by_event_time,
+        ));
     }
 }
 
@@ -394,20 +414,20 @@ fn quarantine(customer: &mut CustomerState, part: &DecisionPart, why: String, in
 
 /// The state of a command's execution before the command. The decision carries it if the execution
 /// had ended and left memory.
-fn left(decision: &Decision) -> Option<Arc<Execution>> {
+fn carried_execution(decision: &Decision) -> Option<Arc<Execution>> {
     let Cause::Command(command) = &decision.cause else {
         return None;
     };
-    let execution = execution_from(*command.left.clone()?, &decision.customer);
+    let execution = execution_from_proto(*command.left.clone()?, &decision.customer);
     execution.map(Arc::new).ok()
 }
 
 /// The state that other replicas derive from a decision's events.
 #[cfg(debug_assertions)]
-fn evolved(before: &CustomerState, decision: &Decision, index: u64) -> CustomerState {
+fn state_from_events(before: &CustomerState, decision: &Decision, index: u64) -> CustomerState {
     let mut state = before.clone();
     let mut counters = Tally::default();
-    let mut notes = Notes::default();
+    let mut notes = IndexUpdates::default();
     change_customer(&mut counters, &mut notes, &mut state, decision, None, index);
     state
 }

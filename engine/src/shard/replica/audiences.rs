@@ -25,18 +25,18 @@ impl AudienceState {
         at: Time,
     ) {
         let dropped = after.record().dropped.saturating_sub(before.record().dropped);
-        if dropped == 0 && before.counted_in().eq(after.counted_in()) {
+        if dropped == 0 && before.recorded_audiences().eq(after.recorded_audiences()) {
             return;
         }
         let counts = self.0.entry(workspace.to_owned()).or_default();
-        for key in after.counted_in() {
+        for key in after.recorded_audiences() {
             *counts.members.entry(key.0).or_default() += 1;
         }
         if dropped > 0 {
             counts.dropped += u64::from(dropped);
             counts.dropped_at = at.0;
         }
-        self.remove(workspace, before.counted_in().map(|key| key.0));
+        self.remove(workspace, before.recorded_audiences().map(|key| key.0));
     }
 
     /// Takes one member out of each of these audiences.
@@ -79,7 +79,7 @@ impl AudienceState {
     }
 
     /// Feeds the state to the shard's state hash. A shard without audiences contributes no bytes.
-    pub(crate) fn hashed(&self, mut update: impl FnMut(&[u8])) {
+    pub(crate) fn hash_into(&self, mut update: impl FnMut(&[u8])) {
         for (workspace, state) in &self.0 {
             update(workspace.as_bytes());
             update(&state.encode_to_vec());
@@ -115,7 +115,7 @@ impl DueRecords {
     }
 
     /// Replaces a bucket's due time.
-    pub fn note(&mut self, hash: u64, due: Option<Time>) {
+    pub fn set_due(&mut self, hash: u64, due: Option<Time>) {
         if let Some(old) = self.times.remove(&hash) {
             self.queue.remove(&(old, hash));
         }
@@ -139,7 +139,7 @@ impl DueRecords {
         let due = self.queue.iter().take_while(|(due, _)| *due <= now);
         let hashes: Vec<u64> = due.take(limit).map(|(_, hash)| *hash).collect();
         for hash in &hashes {
-            self.note(*hash, Some(retry));
+            self.set_due(*hash, Some(retry));
         }
         hashes
     }

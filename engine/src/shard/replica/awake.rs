@@ -3,24 +3,24 @@
 //!
 //! An unpacked bucket takes about ten times the memory of a packed one. An import or a burst of
 //! timers uses each bucket once, so only buckets that are woken again soon after being packed may
-//! exceed [`NEW_MAX`].
+//! exceed [`MAX_NEW_BUCKETS`].
 
-use crate::recently::Recently;
+use crate::recently::RecentMap;
 use std::collections::VecDeque;
 use tokio::time::Instant;
 
 /// The most buckets of one shard that stay unpacked.
-pub const AWAKE_MAX: usize = 2_048;
+pub const MAX_AWAKE_BUCKETS: usize = 2_048;
 /// The maximum number of unpacked buckets that are new, rather than woken again soon after being
 /// packed.
-pub const NEW_MAX: usize = 768;
+pub const MAX_NEW_BUCKETS: usize = 768;
 
 /// The unpacked buckets, in the order in which they woke. Some may have been evicted since.
 #[derive(Default)]
 pub struct AwakeBuckets {
     new: VecDeque<(u64, Instant)>,
     returned: VecDeque<(u64, Instant)>,
-    packed: Recently<()>,
+    packed: RecentMap<()>,
 }
 
 impl AwakeBuckets {
@@ -37,16 +37,17 @@ impl AwakeBuckets {
     /// pack.
     pub(in crate::shard) fn pop(&mut self, idle: Instant) -> Option<u64> {
         let is_idle = |(_, since): &(u64, Instant)| *since <= idle;
-        let (hash, _) = if self.new.len() > NEW_MAX || self.new.front().is_some_and(is_idle) {
+        let (hash, _) = if self.new.len() > MAX_NEW_BUCKETS || self.new.front().is_some_and(is_idle)
+        {
             self.new.pop_front()?
-        } else if self.new.len() + self.returned.len() > AWAKE_MAX
+        } else if self.new.len() + self.returned.len() > MAX_AWAKE_BUCKETS
             || self.returned.front().is_some_and(is_idle)
         {
             self.returned.pop_front()?
         } else {
             return None;
         };
-        self.packed.insert(hash, (), AWAKE_MAX);
+        self.packed.insert(hash, (), MAX_AWAKE_BUCKETS);
         Some(hash)
     }
 
@@ -54,6 +55,6 @@ impl AwakeBuckets {
     pub(in crate::shard) fn shrink(&mut self) {
         self.new.shrink_to_fit();
         self.returned.shrink_to_fit();
-        self.packed = Recently::default();
+        self.packed = RecentMap::default();
     }
 }

@@ -1,15 +1,15 @@
 //! Checkpoints a shard. Pointers to the changed state are captured between two entries, and are
 //! then packed and written while apply continues.
 
-use crate::batch::list::Lists;
+use crate::batch::list::BatchLists;
 use crate::clock::Clock;
 use crate::convert::Unreadable;
-use crate::convert::hourly::{hourly_from, hourly_to};
-use crate::convert::tally::{tally_from, tally_to};
+use crate::convert::hourly::{hourly_from_proto, hourly_to_proto};
+use crate::convert::tally::{tally_from_proto, tally_to_proto};
 use crate::history::waiting::Batch;
-use crate::history::{Keep, Store};
+use crate::history::{RetentionLimits, Store};
 use crate::shard::replica::customer::Slot;
-use crate::shard::replica::state::{ShardState, Shared};
+use crate::shard::replica::state::{ShardState, SharedState};
 use crate::shard::replica::traces::Traces;
 use bytes::Bytes;
 use prost::Message;
@@ -25,9 +25,9 @@ const FORMAT: u8 = 1;
 /// A shard's state at one log position, captured for a checkpoint.
 pub struct ShardCut {
     shard: u16,
-    shared: Shared,
+    shared: SharedState,
     history: Arc<Store>,
-    keep: Keep,
+    keep: RetentionLimits,
     clock: Clock,
     index: u64,
     slots: std::vec::IntoIter<(u64, Option<Slot>)>,
@@ -40,8 +40,8 @@ impl ShardCut {
     /// Captures the state. This runs under the shard's lock, so it must be quick.
     pub fn take(
         shard: u16,
-        shared: &Shared,
-        (history, keep, clock): (Arc<Store>, Keep, &Clock),
+        shared: &SharedState,
+        (history, keep, clock): (Arc<Store>, RetentionLimits, &Clock),
         index: u64,
         full: bool,
     ) -> Self {
@@ -56,7 +56,7 @@ impl ShardCut {
 
         let dirty = std::mem::take(&mut state.dirty);
         state.dirty_taken.extend(dirty);
-        let taken = state.waiting.take();
+        let taken = state.history_buffer.take_for_checkpoint();
         let meta = write_meta(&state, index);
         drop(state);
 
@@ -77,7 +77,7 @@ impl ShardCut {
 
 impl Cut for ShardCut {
     fn before(&mut self, manifest: &[u8]) -> Result<(), String> {
-        let now = self.clock.confirmed();
+        let now = self.clock.confirmed_now();
         let last_at = Time(self.meta.as_ref().map_or(0, |meta| meta.last_at));
         let today = crate::history::day_of(now.unwrap_or(last_at));
         let mark = stored::HistoryMark {
@@ -126,7 +126,7 @@ impl Cut for ShardCut {
             // Replace the set, because clearing it would keep its peak capacity forever.
             state.dirty_taken = Default::default();
             state.history_up_to = state.history_up_to.max(self.index);
-            state.waiting.written();
+            state.history_buffer.on_checkpoint_written();
             if self.full && state.stale_base <= self.index {
                 state.stale_base = 0;
             }
@@ -138,8 +138,8 @@ fn write_meta(state: &ShardState, index: u64) -> stored::ShardMeta {
     let mut meta = stored::ShardMeta {
         last_at: state.last_at.0,
         catalog: state.catalog,
-        counters: tally_to(&state.counters),
-        hourly: hourly_to(&state.hourly),
+        counters: tally_to_proto(&state.counters),
+        hourly: hourly_to_proto(&state.hourly),
         ignored: state.ignored,
         customers: state.customers,
         merge_steps: state.merge_steps,
@@ -159,13 +159,13 @@ pub fn read_meta(state: &mut ShardState, meta: stored::ShardMeta) -> Result<(), 
     state.traces = Traces::from_meta(&meta);
     state.last_at = Time(meta.last_at);
     state.catalog = meta.catalog;
-    state.counters = tally_from(meta.counters)?;
-    state.hourly = hourly_from(meta.hourly);
+    state.counters = tally_from_proto(meta.counters)?;
+    state.hourly = hourly_from_proto(meta.hourly);
     state.ignored = meta.ignored;
     state.customers = meta.customers;
     state.audit = meta.audit;
     state.merge_steps = meta.merge_steps;
-    state.batches = Lists::from_stored(meta.batches);
+    state.batches = BatchLists::from_stored(meta.batches);
     state.audiences.0 = meta.audiences;
     state.last_entry = meta.last_entry;
     Ok(())
@@ -186,14 +186,14 @@ struct LazyChunk {
 
 /// A shard's state while it is read from a checkpoint.
 #[derive(Default)]
-pub struct Restoring {
+pub struct CheckpointLoader {
     state: ShardState,
     /// Every delta ends with all of the shard's metadata, including months of hourly counts. Only
     /// the last copy is decoded.
     meta: Option<Bytes>,
 }
 
-impl Restoring {
+impl CheckpointLoader {
     pub fn read_chunk(&mut self, chunk: &[u8]) -> Result<(), Unreadable> {
         let Some((&FORMAT, rest)) = chunk.split_first() else {
             let format = chunk.first();
@@ -244,7 +244,7 @@ mod tests {
     #[test]
     fn the_last_metadata_is_restored() {
         for last in [0, 9] {
-            let mut restoring = Restoring::default();
+            let mut restoring = CheckpointLoader::default();
             for catalog in [Some(7), None, Some(last), None] {
                 restoring.read_chunk(&chunk(catalog)).unwrap();
             }

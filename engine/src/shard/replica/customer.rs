@@ -3,12 +3,16 @@
 
 mod slot;
 
-pub use slot::{Slot, chain_of, chain_of_packed, chain_of_slot, idle_since, pack, unpack};
-pub(crate) use slot::{chain, messages, unpack_part};
+pub use slot::{
+    Slot, bucket_chain_hash, idle_since, pack, packed_chain_hash, slot_chain_hash, unpack,
+};
+pub(crate) use slot::{hash_decision_ids, messages, unpack_part};
 
-use crate::convert::linking::{record_from, record_to};
-use crate::convert::state::{customer_from, customer_to, execution_from, execution_to};
-use crate::convert::{Unreadable, need};
+use crate::convert::linking::{record_from_proto, record_to_proto};
+use crate::convert::state::{
+    customer_from_proto, customer_to_proto, execution_from_proto, execution_to_proto,
+};
+use crate::convert::{Unreadable, require_field};
 use crate::linking::record::Record;
 use crate::request::CustomerKey;
 use sojourn_journey::customers::customer::Customer;
@@ -16,14 +20,14 @@ use sojourn_journey::data::id_text::IdText;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::executions::owed::{next_due, owes_release};
+use sojourn_journey::executions::owed::{needs_release, next_due};
 use sojourn_paths::Trace;
 use sojourn_proto::stored;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// How many signal ids a customer record keeps itself; older ones are in the receipt index.
-pub const RECENT_IDS: usize = 8;
+pub const MAX_RECENT_IDS: usize = 8;
 
 /// The id of a decision, unique forever.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -62,7 +66,7 @@ impl From<DecisionId> for stored::DecisionId {
 
 /// A recent signal: its id's hash and the log index of its decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Recent {
+pub struct RecentSignalId {
     /// See [`crate::history::id_hash`].
     pub hash: u128,
     /// The log index of the signal's decision.
@@ -84,7 +88,7 @@ pub struct CustomerState {
     /// history, and otherwise 0.
     pub active_at: Time,
     /// The deduplication keys of the latest signals and commands, oldest first.
-    pub recent: VecDeque<Recent>,
+    pub recent: VecDeque<RecentSignalId>,
     /// Whether older IDs have been dropped from `recent`.
     pub recent_overflowed: bool,
     /// The log index at which the customer's history starts.
@@ -122,7 +126,7 @@ pub struct Quarantine {
 
 impl CustomerKey {
     /// The key of a record in the bucket with this hash.
-    pub(crate) fn of(hash: u64, record: &CustomerState) -> CustomerKey {
+    pub(crate) fn from_record(hash: u64, record: &CustomerState) -> CustomerKey {
         CustomerKey {
             hash,
             workspace: record.workspace.as_str().into(),
@@ -189,7 +193,7 @@ impl CustomerState {
     }
 
     /// The executions that are not quarantined.
-    pub(crate) fn decidable(&self) -> impl Iterator<Item = &Arc<Execution>> {
+    pub(crate) fn unquarantined_executions(&self) -> impl Iterator<Item = &Arc<Execution>> {
         let quarantine = |e: &Execution| self.quarantine(&e.journey, e.instance.as_deref(), e.run);
         (self.executions.iter()).filter(move |e| quarantine(e).is_none())
     }
@@ -210,13 +214,13 @@ impl CustomerState {
     }
 
     /// The log index from which history has all of the record's decisions.
-    pub fn complete_from(&self) -> u64 {
+    pub fn history_complete_from(&self) -> u64 {
         let expired = self.expired.as_ref().map_or(0, |expired| expired.before);
         self.first_index.max(expired)
     }
 
-    pub fn remember(&mut self, recent: Recent) {
-        if self.recent.len() >= RECENT_IDS {
+    pub fn remember(&mut self, recent: RecentSignalId) {
+        if self.recent.len() >= MAX_RECENT_IDS {
             self.recent.pop_front();
             self.recent_overflowed = true;
         }
@@ -241,16 +245,16 @@ impl CustomerState {
         self.executions.is_empty()
             && self.quarantined.is_empty()
             && self.customer.waiting.is_empty()
-            && !self.linking.owes()
+            && !self.linking.has_unfinished_steps()
             && !self.is_tombstone()
     }
 
     /// When the next timer or action is due, if there is one. `Time(i64::MIN)` means immediately.
     pub fn next_due(&self) -> Option<Time> {
-        if self.linking.owes() || !self.customer.waiting.is_empty() {
+        if self.linking.has_unfinished_steps() || !self.customer.waiting.is_empty() {
             return Some(Time(i64::MIN));
         }
-        self.executions.iter().filter_map(|e| due(e)).min()
+        self.executions.iter().filter_map(|e| next_effect_due(e)).min()
     }
 
     fn to_stored(&self) -> stored::CustomerState {
@@ -271,7 +275,7 @@ impl CustomerState {
                 .map(|r| stored::RecentId { hash: hashes.split_to(16), index: r.index })
                 .collect(),
             recent_overflowed: self.recent_overflowed,
-            executions: self.executions.iter().map(|e| execution_to(e)).collect(),
+            executions: self.executions.iter().map(|e| execution_to_proto(e)).collect(),
             first_index: self.first_index,
             expired: self.expired.clone(),
             quarantined: self
@@ -286,30 +290,30 @@ impl CustomerState {
                 })
                 .collect(),
             trace: bytes::Bytes::copy_from_slice(self.trace.bytes()),
-            linking: record_to(&self.linking),
+            linking: record_to_proto(&self.linking),
             erased_at: self.erased_at.map(|at| at.0),
             late_before: self.late_before.0,
             sends: self.sends.clone(),
             ..stored::CustomerState::default()
         };
-        customer_to(&self.customer, &mut to);
+        customer_to_proto(&self.customer, &mut to);
         to
     }
 
     fn from_stored(mut from: stored::CustomerState) -> Result<Self, Unreadable> {
-        let customer = customer_from(&mut from)?;
+        let customer = customer_from_proto(&mut from)?;
         let executions = from
             .executions
             .into_iter()
-            .map(|e| execution_from(e, &customer.key).map(Arc::new))
+            .map(|e| execution_from_proto(e, &customer.key).map(Arc::new))
             .collect::<Result<_, _>>()?;
         let recent = from
             .recent
             .into_iter()
             .map(|r| {
                 let hash = <[u8; 16]>::try_from(r.hash.as_ref());
-                need(hash.ok(), "a recent id")
-                    .map(|hash| Recent { hash: u128::from_be_bytes(hash), index: r.index })
+                require_field(hash.ok(), "a recent id")
+                    .map(|hash| RecentSignalId { hash: u128::from_be_bytes(hash), index: r.index })
             })
             .collect::<Result<_, _>>()?;
 
@@ -336,7 +340,7 @@ impl CustomerState {
                 })
                 .collect(),
             trace: Trace::new(from.trace.into()),
-            linking: record_from(from.linking)?,
+            linking: record_from_proto(from.linking)?,
             erased_at: from.erased_at.map(Time),
             late_before: Time(from.late_before),
             sends: from.sends,
@@ -345,9 +349,9 @@ impl CustomerState {
 }
 
 /// When an execution's next effect is due. `Time(i64::MIN)` means immediately.
-pub fn due(e: &Execution) -> Option<Time> {
+pub fn next_effect_due(e: &Execution) -> Option<Time> {
     let owed = e.owed.iter().map(|o| o.next.unwrap_or(Time(i64::MIN)));
-    let release = owes_release(e).then_some(Time(i64::MIN));
+    let release = needs_release(e).then_some(Time(i64::MIN));
     owed.chain(next_due(e)).chain(release).min()
 }
 

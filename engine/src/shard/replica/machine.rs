@@ -5,17 +5,17 @@ use crate::audit;
 use crate::backup::consent::shard_changes::{self, ShardJournal};
 use crate::convert::Unreadable;
 use crate::erasure::tombstone;
-use crate::history::{Damaged, Keep, Record, Store};
+use crate::history::{HistoryError, Record, RetentionLimits, Store};
 use crate::shard::decision::Decision;
 use crate::shard::env::ShardEnv;
-use crate::shard::leader::pending::Pending;
+use crate::shard::leader::pending::PendingDecisions;
 use crate::shard::queries::read::Replica;
 use crate::shard::replica::apply::apply;
-use crate::shard::replica::checkpoint::{Restoring, ShardCut};
-use crate::shard::replica::customer::{Slot, chain_of_packed};
-use crate::shard::replica::state::{AppliedDecision, ShardState, Shared, Verdict};
+use crate::shard::replica::checkpoint::{CheckpointLoader, ShardCut};
+use crate::shard::replica::customer::{Slot, packed_chain_hash};
+use crate::shard::replica::state::{AppliedDecision, ShardState, SharedState, Verdict};
 use crate::shard::replica::traces::Traces;
-use crate::shard::replica::verify_history::{Checked, position_of};
+use crate::shard::replica::verify_history::{HistoryValidator, position_of};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use prost::Message;
@@ -39,11 +39,11 @@ pub struct WatchedDecision {
 
 pub struct ShardMachine {
     pub shard: u16,
-    pub state: Shared,
+    pub state: SharedState,
     /// The node's history.
     pub history: Arc<Store>,
     /// The decisions that this process has made but not yet applied.
-    pub pending: Arc<Pending>,
+    pub pending: Arc<PendingDecisions>,
     /// Receives the decisions of each entry, while this node owns the shard.
     pub actions: Mutex<Option<mpsc::UnboundedSender<Vec<AppliedDecision>>>>,
     /// Receives every applied decision, while there are watchers.
@@ -51,7 +51,7 @@ pub struct ShardMachine {
     /// The catalog position that the shard has applied.
     pub catalog: watch::Sender<u64>,
     /// How long receipts are kept.
-    pub keep: Keep,
+    pub keep: RetentionLimits,
     pub env: ShardEnv,
     /// Whether so much history is waiting for a checkpoint that inputs are rejected.
     pub history_full: AtomicBool,
@@ -63,22 +63,27 @@ pub struct ShardMachine {
     /// The latest changes of consent, for the consent log that is stored with the backups.
     pub consent_journal: Mutex<ShardJournal>,
     /// The term and node of the latest leader whose decisions have been applied.
-    led: Mutex<(u64, u64)>,
+    last_leader: Mutex<(u64, u64)>,
     /// The state that is being restored. Reads use the previous state until it is complete.
-    restoring: Mutex<Option<Restoring>>,
+    restoring: Mutex<Option<CheckpointLoader>>,
     /// Whether this process has already loaded a state, so that any later state is a snapshot from
     /// another node.
-    lives: AtomicBool,
+    has_loaded_state: AtomicBool,
 }
 
 /// How many decisions a slow watcher may lag behind.
 const WATCH_BACKLOG: usize = 4_096;
 /// The number of recent state hashes to keep.
-const HASHES: usize = 8;
+const MAX_STATE_HASHES: usize = 8;
 
 impl ShardMachine {
     /// Creates a replica with an empty state.
-    pub fn new(shard: u16, history: Arc<Store>, keep: Keep, env: ShardEnv) -> ShardMachine {
+    pub fn new(
+        shard: u16,
+        history: Arc<Store>,
+        keep: RetentionLimits,
+        env: ShardEnv,
+    ) -> ShardMachine {
         ShardMachine {
             shard,
             state: Arc::default(),
@@ -93,9 +98,9 @@ impl ShardMachine {
             hashes: watch::channel(VecDeque::new()).0,
             owner_conflicts: AtomicU64::new(0),
             consent_journal: Mutex::new(ShardJournal::starting_after(0)),
-            led: Mutex::default(),
+            last_leader: Mutex::default(),
             restoring: Mutex::default(),
-            lives: AtomicBool::new(false),
+            has_loaded_state: AtomicBool::new(false),
         }
     }
 
@@ -105,7 +110,7 @@ impl ShardMachine {
     ///
     /// # Errors
     /// History cannot be read.
-    pub fn beyond_log(&self, applied: u64) -> Result<Option<String>, Damaged> {
+    pub fn history_ahead_of_log(&self, applied: u64) -> Result<Option<String>, HistoryError> {
         let Some(mark) = self.history.mark(self.shard)? else {
             return Ok(None);
         };
@@ -126,7 +131,7 @@ impl ShardMachine {
     /// Deletes the history of erasures and expiries that were recorded but not carried out, because
     /// they arrived with a snapshot or a crash interrupted them.
     fn finish_deletions(&self) -> Result<(), String> {
-        if self.history.sound().is_err() {
+        if self.history.ensure_not_corrupt().is_err() {
             return Ok(());
         }
         self.history
@@ -136,7 +141,7 @@ impl ShardMachine {
     }
 
     /// Replaces the whole state.
-    fn take_over(&self, mut state: ShardState) {
+    fn replace_state(&self, mut state: ShardState) {
         state.buckets.compact();
         // An owner should never receive a snapshot. If it does, this ends its leadership.
         *self.actions.lock() = None;
@@ -145,13 +150,13 @@ impl ShardMachine {
         *self.consent_journal.lock() = ShardJournal::starting_after(state.applied);
         *self.state.lock() = state;
         self.catalog.send_replace(catalog);
-        self.lives.store(true, Ordering::Release);
+        self.has_loaded_state.store(true, Ordering::Release);
     }
 
     /// Checks that an entry was proposed by the only owner that its term allows.
-    fn audit(&self, at: Position, proposer: u64) {
+    fn check_proposer(&self, at: Position, proposer: u64) {
         let leader = (at.term, at.node);
-        let mut led = self.led.lock();
+        let mut led = self.last_leader.lock();
         if (proposer != 0 && proposer != at.node) || leader < *led {
             self.owner_conflicts.fetch_add(1, Ordering::Relaxed);
             tracing::error!(
@@ -165,11 +170,11 @@ impl ShardMachine {
         *led = leader.max(*led);
     }
 
-    fn decisions(&self, at: Position, body: &Bytes) {
+    fn apply_decisions(&self, at: Position, body: &Bytes) {
         let index = at.index;
         let entry = stored::Decisions::decode(body.clone())
             .unwrap_or_else(|e| stop(self.shard, index, &e.to_string()));
-        self.audit(at, entry.node);
+        self.check_proposer(at, entry.node);
 
         // Move the decisions out, so that each is freed right after its receipt and the next
         // receipt can reuse its memory.
@@ -203,7 +208,7 @@ impl ShardMachine {
                 if let Some(indexes) = &state.indexes {
                     indexes.changed(decision.hash, decision.erasure().is_some());
                 }
-                if shard_changes::is_change(&state, &decision) {
+                if shard_changes::may_change_consent(&state, &decision) {
                     self.consent_journal.lock().push(index, 1, decision.hash);
                 }
                 state.note_audiences_due(decision.hash);
@@ -220,7 +225,7 @@ impl ShardMachine {
                     && let Some(row) = audited.row.clone()
                 {
                     let chain = state.audit.get_or_insert_default();
-                    rows.push(audit::link(chain, Some(self.shard), index, row));
+                    rows.push(audit::append_to_chain(chain, Some(self.shard), index, row));
                 }
             }
 
@@ -231,7 +236,7 @@ impl ShardMachine {
             // tick.
             let idle = crate::shard::replica::state::idle_before(Instant::now());
             state.pack_idle(idle, 2 * verdicts.len());
-            let full = state.waiting.bytes() > crate::limits::HISTORY_WAITING_MAX;
+            let full = state.history_buffer.bytes() > crate::limits::MAX_BUFFERED_HISTORY_BYTES;
             self.history_full.store(full, Ordering::Relaxed);
         }
 
@@ -257,10 +262,10 @@ impl ShardMachine {
         }
     }
 
-    fn catalog_at(&self, index: u64, body: &Bytes) {
+    fn apply_shard_update(&self, index: u64, body: &Bytes) {
         let entry = stored::CatalogAt::decode(body.clone())
             .unwrap_or_else(|e| stop(self.shard, index, &e.to_string()));
-        let owner = crate::convert::tally::tally_from(entry.settle_ways)
+        let owner = crate::convert::tally::tally_from_proto(entry.settle_ways)
             .unwrap_or_else(|e| stop(self.shard, index, &e.to_string()));
         let mut state = self.state.lock();
         state.counters.settle(&owner);
@@ -284,7 +289,7 @@ impl Replica for ShardMachine {
     fn shard(&self) -> u16 {
         self.shard
     }
-    fn state(&self) -> &Shared {
+    fn state(&self) -> &SharedState {
         &self.state
     }
     fn history(&self) -> &Arc<Store> {
@@ -310,7 +315,7 @@ fn replay_record(state: &mut ShardState, record: &Record) -> Result<(), Unreadab
     {
         // The records before an expiry may have been deleted. Mark the bucket as evicted, so that
         // `apply` loads the state that this decision carries.
-        state.put(decision.hash, Slot::Evicted(chain_of_packed(remainder)?, None));
+        state.put(decision.hash, Slot::Evicted(packed_chain_hash(remainder)?, None));
     }
     apply(state, record.index, record.sub, &decision, &record.bytes)?;
     Ok(())
@@ -319,13 +324,13 @@ fn replay_record(state: &mut ShardState, record: &Record) -> Result<(), Unreadab
 impl Machine for ShardMachine {
     fn apply(&self, at: Position, kind: EntryKind, body: &Bytes) -> Bytes {
         match kind {
-            EntryKind::Decisions => self.decisions(at, body),
-            EntryKind::CatalogAt => self.catalog_at(at.index, body),
+            EntryKind::Decisions => self.apply_decisions(at, body),
+            EntryKind::CatalogAt => self.apply_shard_update(at.index, body),
             EntryKind::Verify => {
                 let hash = self.hash();
                 tracing::info!(shard = self.shard, index = at.index, hash = %format!("{hash:032x}"), "state hash");
                 self.hashes.send_modify(|all| {
-                    if all.len() == HASHES {
+                    if all.len() == MAX_STATE_HASHES {
                         all.pop_front();
                     }
                     all.push_back((at.index, hash));
@@ -352,24 +357,24 @@ impl Machine for ShardMachine {
     }
 
     fn waiting_bytes(&self) -> u64 {
-        let bytes = self.state.lock().waiting.bytes();
-        let full = bytes > crate::limits::HISTORY_WAITING_MAX;
+        let bytes = self.state.lock().history_buffer.bytes();
+        let full = bytes > crate::limits::MAX_BUFFERED_HISTORY_BYTES;
         self.history_full.store(full, Ordering::Relaxed);
         bytes
     }
 
     fn rest(&self) {
-        self.state.lock().rest();
+        self.state.lock().shrink();
         self.pending.shrink();
         self.history.drop_receipt_filter(self.shard);
         let history = self.history.clone();
         let executor = self.env.executor.clone();
         // Like any failed write, a failure here stops the node.
-        tokio::spawn(async move { executor.blocking(move || history.rest()).await });
+        tokio::spawn(async move { executor.blocking(move || history.free_write_buffers()).await });
     }
 
     fn restore_begin(&self) {
-        *self.restoring.lock() = Some(Restoring::default());
+        *self.restoring.lock() = Some(CheckpointLoader::default());
     }
 
     fn restore_chunk(&self, chunk: &[u8]) -> Result<(), String> {
@@ -391,7 +396,7 @@ impl Machine for ShardMachine {
                 "it ends at entry {up_to} of shard {}, but was complete up to {}",
                 self.shard, at.index
             );
-            if self.lives.load(Ordering::Acquire) {
+            if self.has_loaded_state.load(Ordering::Acquire) {
                 // The snapshot arrived without its history, so keep the previous state.
                 return Err(format!("history does not go as far as the snapshot: {why}"));
             }
@@ -404,8 +409,8 @@ impl Machine for ShardMachine {
         state.applied = at.map_or(0, |p| p.index);
         state.restored = state.applied;
         state.history_up_to = up_to;
-        self.take_over(state);
-        self.pending.overtaken();
+        self.replace_state(state);
+        self.pending.on_snapshot_installed();
         Ok(())
     }
 
@@ -443,7 +448,7 @@ impl Machine for ShardMachine {
         crate::shard::replica::checkpoint::read_meta(&mut fresh, meta)
             .map_err(|e| e.to_string())?;
         fresh.applied = mark.up_to;
-        self.take_over(fresh);
+        self.replace_state(fresh);
         Ok(Some(Rebuilt { manifest: mark.manifest.to_vec() }))
     }
 
@@ -468,19 +473,19 @@ impl Machine for ShardMachine {
         upto: Position,
     ) -> Result<Option<Box<dyn HistoryPieces>>, String> {
         let after = after.map_or(0, |after| after.index);
-        let giving = self.history.give(self.shard, after, upto.index)?;
+        let giving = self.history.start_sending(self.shard, after, upto.index)?;
         Ok(Some(Box::new(giving)))
     }
 
     fn take_history(&self, piece: &[u8]) -> Result<(), String> {
-        let now = self.env.clock.confirmed();
+        let now = self.env.clock.confirmed_now();
         let days = now.map_or(0..=u32::MAX, |now| self.keep.days(now));
-        let check = Checked { shard: self.shard };
-        self.history.take_piece(self.shard, piece, days, &check)
+        let check = HistoryValidator { shard: self.shard };
+        self.history.receive_piece(self.shard, piece, days, &check)
     }
 
     fn history_taken(&self, upto: Position) -> Result<(), String> {
-        let up_to = self.history.taken(self.shard, upto.index)?;
+        let up_to = self.history.finish_transfer(self.shard, upto.index)?;
         let mut state = self.state.lock();
         state.history_up_to = state.history_up_to.max(up_to);
         Ok(())

@@ -11,15 +11,15 @@ use crate::shard::replica::customer::{Bucket, unpack};
 use std::sync::Arc;
 
 /// The cache starts again when it has this many buckets.
-const OPENED_MAX: usize = 2_048;
+const MAX_CACHED_BUCKETS: usize = 2_048;
 
 /// Buckets by customer hash, with the bytes that they were unpacked from.
 #[derive(Default)]
-pub struct Opened(HashMap<u64, (Arc<[u8]>, Arc<Bucket>)>);
+pub struct UnpackedCache(HashMap<u64, (Arc<[u8]>, Arc<Bucket>)>);
 
-impl Opened {
+impl UnpackedCache {
     pub(crate) fn keep(&mut self, hash: u64, packed: Arc<[u8]>, bucket: Arc<Bucket>) {
-        if self.0.len() >= OPENED_MAX {
+        if self.0.len() >= MAX_CACHED_BUCKETS {
             self.0.clear();
         }
         self.0.insert(hash, (packed, bucket));
@@ -62,7 +62,7 @@ mod tests {
         };
         let kept = bucket(1);
         let other = bucket(2);
-        let mut opened = Opened::default();
+        let mut opened = UnpackedCache::default();
         opened.keep(7, pack(&kept).into(), kept.clone());
         assert_eq!(opened.unpack(7, &pack(&other)).unwrap(), other);
         assert!(Arc::ptr_eq(&opened.take(7, &pack(&kept)).unwrap(), &kept));

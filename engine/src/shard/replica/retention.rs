@@ -10,7 +10,10 @@ use bytes::Bytes;
 use sojourn_journey::feature::Feature;
 
 /// An evicted bucket's customer, if their history has passed the retention period.
-pub(crate) fn due<'a>(context: &ShardContext, bucket: &'a Bucket) -> Option<&'a CustomerState> {
+pub(crate) fn expired_customer<'a>(
+    context: &ShardContext,
+    bucket: &'a Bucket,
+) -> Option<&'a CustomerState> {
     let [customer] = bucket.as_slice() else { return None };
     let retention = context.retention?;
     // `last_at` is the time of the eviction, when the customer had already been idle for at least
@@ -26,7 +29,7 @@ pub(crate) fn due<'a>(context: &ShardContext, bucket: &'a Bucket) -> Option<&'a 
 
 /// The packed record that remains, if the customer's history has passed the retention period.
 pub fn remainder(context: &ShardContext, packed: &[u8]) -> Option<Bytes> {
-    let mut customer = due(context, &unpack(packed).ok()?)?.without_trace();
+    let mut customer = expired_customer(context, &unpack(packed).ok()?)?.without_trace();
     customer.recent.clear();
     customer.recent_overflowed = false;
     Some(pack(&vec![customer]).into())

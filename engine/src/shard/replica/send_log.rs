@@ -6,7 +6,7 @@
 //! which it is complete. A cap that looks back further, as one may after an upgrade or a change of
 //! policy, counts from history instead.
 
-use crate::limits::{LOGGED_CHANNELS, LOGGED_SENDS};
+use crate::limits::{MAX_LOGGED_CHANNELS_PER_CUSTOMER, MAX_LOGGED_SENDS_PER_CHANNEL};
 use crate::shard::decision::{Decision, DecisionPart};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::replica::customer::CustomerState;
@@ -17,7 +17,7 @@ use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::identifier::slot_hash;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::event::{Action, ActionOutcome, EventKind};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::stored::{
     ChannelSends, LinkStep, LoggedSend, SendLog, Sends, cause::Cause, link_step::Step,
 };
@@ -26,7 +26,7 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The channel and time of each message, by its [`message_id`].
-pub(crate) type Sent = HashMap<u64, (String, Time)>;
+pub(crate) type SentMessages = HashMap<u64, (String, Time)>;
 
 /// Identifies a message among those of its customer.
 pub(crate) fn message_id(journey: &str, instance: Option<&str>, run: u32, action: u64) -> u64 {
@@ -36,7 +36,7 @@ pub(crate) fn message_id(journey: &str, instance: Option<&str>, run: u32, action
 
 /// The channel of an action that counts towards a customer's caps. Messages to staff do not.
 pub(crate) fn capped_channel(
-    compiled: Option<&Compiled>,
+    compiled: Option<&CompiledJourney>,
     action: &Action,
     customer: &Customer,
 ) -> Option<String> {
@@ -78,7 +78,7 @@ pub(crate) fn sends_of(
                 continue;
             };
             let Some((record, action_sent, compiled)) = before.and_then(|record| {
-                let (action, compiled) = pending(shard, record, part, *action)?;
+                let (action, compiled) = pending_action(shard, record, part, *action)?;
                 Some((record, action, compiled))
             }) else {
                 sends.incomplete = true;
@@ -94,12 +94,12 @@ pub(crate) fn sends_of(
 }
 
 /// A pending action, and the version that created it.
-fn pending<'a>(
+fn pending_action<'a>(
     shard: &ShardContext,
     record: &'a CustomerState,
     part: &DecisionPart,
     number: u64,
-) -> Option<(&'a Action, Option<Arc<Compiled>>)> {
+) -> Option<(&'a Action, Option<Arc<CompiledJourney>>)> {
     let execution = record.execution(&part.journey, part.instance.as_deref(), part.run)?;
     let action = &execution.owed.iter().find(|owed| owed.number == number)?.action;
     let view = shard.view();
@@ -139,7 +139,7 @@ pub(in crate::shard) fn apply(record: &mut CustomerState, decision: &Decision) {
 
 fn add(log: &mut SendLog, sent: &LoggedSend, now: Time) {
     let is_new = log.channels.iter().all(|kept| kept.channel != sent.channel);
-    if is_new && log.channels.len() < LOGGED_CHANNELS {
+    if is_new && log.channels.len() < MAX_LOGGED_CHANNELS_PER_CUSTOMER {
         log.channels.reserve_exact(1);
         log.channels
             .push(ChannelSends { channel: sent.channel.clone(), ..ChannelSends::default() });
@@ -152,15 +152,15 @@ fn add(log: &mut SendLog, sent: &LoggedSend, now: Time) {
     kept.times.insert(position, sent.at);
     kept.ids.insert(position, sent.id);
     let expired = kept.times.partition_point(|at| at.saturating_add(sent.period) <= now.0);
-    let dropped = expired.max(kept.times.len().saturating_sub(LOGGED_SENDS));
+    let dropped = expired.max(kept.times.len().saturating_sub(MAX_LOGGED_SENDS_PER_CHANNEL));
     kept.ids.drain(..dropped);
     kept.complete_after = kept.times.drain(..dropped).fold(kept.complete_after, i64::max);
 }
 
 /// The logged messages, or `None` if some that are needed may be missing. `needed` has the channels
 /// that are counted, each with the start of its period.
-pub(crate) fn recent(log: &SendLog, needed: &[(&str, Time)]) -> Option<Sent> {
-    let mut sent = Sent::new();
+pub(crate) fn recent_sends(log: &SendLog, needed: &[(&str, Time)]) -> Option<SentMessages> {
+    let mut sent = SentMessages::new();
     for (name, since) in needed {
         let kept = log.channels.iter().find(|kept| kept.channel == *name);
         let complete_after = kept.map_or(0, |kept| kept.complete_after).max(log.complete_after);
@@ -189,8 +189,9 @@ mod tests {
             }
             for since in 0..=300 {
                 let expected = (since + 1..=300).filter(|at| at % channels == 0).count();
-                let fits = expected <= LOGGED_SENDS && channels as usize <= LOGGED_CHANNELS;
-                match recent(&log, &[("0", Time(since))]) {
+                let fits = expected <= MAX_LOGGED_SENDS_PER_CHANNEL
+                    && channels as usize <= MAX_LOGGED_CHANNELS_PER_CUSTOMER;
+                match recent_sends(&log, &[("0", Time(since))]) {
                     Some(sent) => {
                         assert_eq!(sent.values().filter(|(_, at)| at.0 > since).count(), expected)
                     }

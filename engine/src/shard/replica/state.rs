@@ -1,12 +1,12 @@
 //! A shard's replicated in-memory state. Only [`crate::shard::replica::apply`] changes it. A single
 //! lock guards it and is held for microseconds.
 
-pub use super::opened::Opened;
+pub use super::opened::UnpackedCache;
 
-use crate::batch::list::Lists;
+use crate::batch::list::BatchLists;
 use crate::convert::Unreadable;
 use crate::hashing::HashSet;
-use crate::history::Waiting;
+use crate::history::HistoryBuffer;
 use crate::shard::decision::Decision;
 use crate::shard::queries::census::Census;
 use crate::shard::queries::indexes::Observer;
@@ -14,19 +14,21 @@ use crate::shard::queries::journal::Journals;
 use crate::shard::replica::audiences::{AudienceState, DueRecords};
 use crate::shard::replica::awake::AwakeBuckets;
 use crate::shard::replica::buckets::Buckets;
-use crate::shard::replica::customer::{Bucket, CustomerState, Slot, chain_of, customer_of, pack};
+use crate::shard::replica::customer::{
+    Bucket, CustomerState, Slot, bucket_chain_hash, customer_of, pack,
+};
 use crate::shard::replica::traces::Traces;
 use parking_lot::Mutex;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::reports::tally::Tally;
-use sojourn_journey::reports::tally::hourly::{Hourly, Occurrence};
+use sojourn_journey::reports::tally::hourly::{HourlyEvent, HourlyTally};
 use std::sync::Arc;
 use tokio::time::Instant;
 
 /// A customer who was last used before the returned time counts as idle.
 pub fn idle_before(now: Instant) -> Instant {
-    now.checked_sub(crate::limits::IDLE).unwrap_or(now)
+    now.checked_sub(crate::limits::CUSTOMER_IDLE_TIMEOUT).unwrap_or(now)
 }
 
 #[derive(Default)]
@@ -46,7 +48,7 @@ pub struct ShardState {
     pub catalog: u64,
     pub counters: Tally,
     /// Journey entries, exits and emails, counted by hour.
-    pub hourly: Hourly,
+    pub hourly: HourlyTally,
     /// Counts of stalled executions and unfinished actions. Empty until an alert first needs them.
     pub census: Census,
     pub traces: Traces,
@@ -65,7 +67,7 @@ pub struct ShardState {
     /// The buckets whose audience memberships must be re-evaluated soon. Local to the owner.
     pub audiences_due: DueRecords,
     /// Each batch operation's list of items on this shard, and its progress.
-    pub batches: Lists,
+    pub batches: BatchLists,
     /// The latest link of the hash chain over the shard's audit rows; `None` before the first row.
     pub audit: Option<sojourn_proto::stored::AuditChain>,
     /// Log index of the last entry applied.
@@ -81,15 +83,15 @@ pub struct ShardState {
     /// While this is set, the next checkpoint must be a full one.
     pub stale_base: u64,
     /// History that is not in the store yet.
-    pub waiting: Waiting,
+    pub history_buffer: HistoryBuffer,
     /// The buckets that are unpacked.
     pub awake: AwakeBuckets,
     /// The buckets that were unpacked for decisions in flight. Local to the owner.
-    pub opened: Opened,
+    pub opened: UnpackedCache,
 }
 
 /// A shard's state and its lock.
-pub type Shared = Arc<Mutex<ShardState>>;
+pub type SharedState = Arc<Mutex<ShardState>>;
 
 impl ShardState {
     /// The time from which the hourly counts are complete; zero if they cover the shard's whole
@@ -104,7 +106,7 @@ impl ShardState {
 
     /// Adds a decision to the hourly counts, if its owner marked it for counting. `since` is
     /// [`Self::hourly_since`] from before the decision was applied.
-    pub(crate) fn count_hourly(&mut self, decision: &Decision, since: Time, new: Vec<Occurrence>) {
+    pub(crate) fn count_hourly(&mut self, decision: &Decision, since: Time, new: Vec<HourlyEvent>) {
         if decision.counted.as_ref().is_some_and(|c| c.hourly) {
             self.hourly.since = Some(since);
             self.hourly.add(&decision.workspace, decision.at, new);
@@ -116,27 +118,27 @@ impl ShardState {
     }
 
     /// Looks up the customers with this hash, without reading the disk.
-    pub fn look(&self, hash: u64) -> Result<Lookup, Unreadable> {
+    pub fn lookup(&self, hash: u64) -> Result<Lookup, Unreadable> {
         Ok(match self.buckets.get(&hash) {
-            None => Lookup::Nobody,
+            None => Lookup::Absent,
             Some(Slot::Evicted(chain, _)) => {
-                Lookup::Evicted { chain: *chain, waiting: self.waiting.evicted_of(hash) }
+                Lookup::Evicted { chain: *chain, waiting: self.history_buffer.evicted_bucket(hash) }
             }
-            Some(slot) => slot.open()?.map_or(Lookup::Nobody, Lookup::Here),
+            Some(slot) => slot.open()?.map_or(Lookup::Absent, Lookup::InMemory),
         })
     }
 
-    /// Like [`Self::look`], but keeps what it unpacks for the decision that is about to follow.
+    /// Like [`Self::lookup`], but keeps what it unpacks for the decision that is about to follow.
     ///
     /// # Errors
     /// The customers cannot be read.
-    pub fn open(&mut self, hash: u64) -> Result<Lookup, Unreadable> {
+    pub fn lookup_and_cache(&mut self, hash: u64) -> Result<Lookup, Unreadable> {
         let Some(Slot::Packed(packed)) = self.buckets.get(&hash) else {
-            return self.look(hash);
+            return self.lookup(hash);
         };
         let bucket = self.opened.unpack(hash, packed)?;
         self.opened.keep(hash, packed.clone(), bucket.clone());
-        Ok(Lookup::Here(bucket))
+        Ok(Lookup::InMemory(bucket))
     }
 
     /// When the bucket's next timer or action is due.
@@ -148,33 +150,33 @@ impl ShardState {
     pub(crate) fn note_audiences_due(&mut self, hash: u64) {
         if self.audiences_due.is_open() {
             let due = self.buckets.get(&hash).and_then(Slot::audiences_due);
-            self.audiences_due.note(hash, due);
+            self.audiences_due.set_due(hash, due);
         }
     }
 
     /// The customers of a hash, if they are in memory.
-    pub fn here(&self, hash: u64) -> Result<Option<Arc<Bucket>>, Unreadable> {
+    pub fn bucket_in_memory(&self, hash: u64) -> Result<Option<Arc<Bucket>>, Unreadable> {
         self.buckets.get(&hash).map_or(Ok(None), Slot::open)
     }
 
     /// A copy of the customer with this key, unless it is unknown or evicted.
     ///
     /// # Errors
-    /// As [`Self::here`].
+    /// As [`Self::bucket_in_memory`].
     pub fn customer(
         &self,
         hash: u64,
         workspace: &str,
         key: &Identifier,
     ) -> Result<Option<CustomerState>, Unreadable> {
-        let bucket = self.here(hash)?;
+        let bucket = self.bucket_in_memory(hash)?;
         Ok(bucket.and_then(|b| customer_of(&b, workspace, key).cloned()))
     }
 
     /// Unpacks a bucket for a change. A running checkpoint keeps its own copy.
     ///
     /// # Errors
-    /// The bucket is unreadable, or is evicted and needs [`Self::come_back`] first.
+    /// The bucket is unreadable, or is evicted and needs [`Self::reload`] first.
     pub fn bucket_mut(&mut self, hash: u64) -> Result<&mut Bucket, Unreadable> {
         let bucket = match self.buckets.get(&hash) {
             Some(Slot::Awake(_)) => None,
@@ -199,27 +201,27 @@ impl ShardState {
     }
 
     /// Evicts a bucket at the log index `index`. Does nothing unless it is in memory.
-    pub fn leave(&mut self, hash: u64, index: u64) {
+    pub fn evict(&mut self, hash: u64, index: u64) {
         let Some(Slot::Awake(bucket)) = self.buckets.get(&hash) else {
             return;
         };
         let evicted = Slot::evicted(bucket);
         let packed = pack(bucket);
         if index > self.history_up_to {
-            self.waiting.evicted(hash, Some(packed.into()));
+            self.history_buffer.set_evicted(hash, Some(packed.into()));
         }
         self.put(hash, evicted);
     }
 
     /// Reloads an evicted bucket at the log index `index`. Returns false if it is not evicted, or
     /// its chain hash differs.
-    pub fn come_back(&mut self, hash: u64, bucket: Arc<Bucket>, index: u64) -> bool {
+    pub fn reload(&mut self, hash: u64, bucket: Arc<Bucket>, index: u64) -> bool {
         match self.buckets.get(&hash) {
-            Some(Slot::Evicted(chain, _)) if *chain == chain_of(&bucket) => {}
+            Some(Slot::Evicted(chain, _)) if *chain == bucket_chain_hash(&bucket) => {}
             _ => return false,
         }
         if index > self.history_up_to {
-            self.waiting.evicted(hash, None);
+            self.history_buffer.set_evicted(hash, None);
         }
         self.put(hash, Slot::Awake(bucket));
         self.awake.push(hash);
@@ -249,10 +251,10 @@ impl ShardState {
     }
 
     /// Frees the memory left over from a burst of load.
-    pub fn rest(&mut self) {
+    pub fn shrink(&mut self) {
         self.pack_idle(Instant::now(), usize::MAX);
         self.awake.shrink();
-        self.opened = Opened::default();
+        self.opened = UnpackedCache::default();
         self.buckets.compact();
         self.journals.expire(Instant::now());
     }
@@ -268,9 +270,9 @@ impl ShardState {
         hasher.update(&self.last_at.0.to_be_bytes());
         hasher.update(&self.catalog.to_be_bytes());
         hasher.update(&self.ignored.to_be_bytes());
-        self.traces.hashed(|bytes| hasher.update(bytes));
-        self.audiences.hashed(|bytes| hasher.update(bytes));
-        self.batches.hashed(|bytes| hasher.update(bytes));
+        self.traces.hash_into(|bytes| hasher.update(bytes));
+        self.audiences.hash_into(|bytes| hasher.update(bytes));
+        self.batches.hash_into(|bytes| hasher.update(bytes));
         if let Some(chain) = &self.audit {
             hasher.update(chain.hash.as_bytes());
         }
@@ -281,9 +283,9 @@ impl ShardState {
 /// The result of looking up a customer hash.
 pub enum Lookup {
     /// No customer has this hash.
-    Nobody,
+    Absent,
     /// The customers are in memory.
-    Here(Arc<Bucket>),
+    InMemory(Arc<Bucket>),
     /// The customers must be read from history.
     Evicted {
         /// The chain hash that the stored copy must match.

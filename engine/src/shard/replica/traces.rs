@@ -5,7 +5,7 @@
 //! decisions in another order, such as a rebuild from history, must load the numbers first.
 
 use crate::hashing::HashMap;
-use crate::limits::{TRACE_EVENTS, TRACE_TYPES};
+use crate::limits::{MAX_EVENTS_PER_TRACE, MAX_TRACED_SIGNAL_TYPES};
 use crate::shard::decision::Decision;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_proto::stored::ShardMeta;
@@ -48,7 +48,7 @@ impl Traces {
     }
 
     /// The log index of the first traced signal, or 0.
-    pub fn since(&self) -> u64 {
+    pub fn first_traced_index(&self) -> u64 {
         self.since
     }
 
@@ -66,7 +66,7 @@ impl Traces {
         }
         let number = self.number(&signal.r#type);
         let time = decision.occurred.0;
-        let dropped = customer.trace.insert(number, time, TRACE_EVENTS) as u64;
+        let dropped = customer.trace.insert(number, time, MAX_EVENTS_PER_TRACE) as u64;
         if dropped > 0 {
             let workspace = decision.workspace.clone();
             *self.dropped.entry(workspace).or_default() += dropped;
@@ -82,7 +82,7 @@ impl Traces {
         if let Some(number) = self.numbers.get(name) {
             return *number;
         }
-        if self.names.len() >= TRACE_TYPES {
+        if self.names.len() >= MAX_TRACED_SIGNAL_TYPES {
             return 0;
         }
         self.names.push(name.to_owned());
@@ -93,7 +93,7 @@ impl Traces {
 
     /// Feeds the state to a hash. Without traces it adds nothing, so the hash matches that of
     /// earlier releases.
-    pub fn hashed(&self, mut update: impl FnMut(&[u8])) {
+    pub fn hash_into(&self, mut update: impl FnMut(&[u8])) {
         if self.since > 0 {
             for name in &self.names {
                 update(name.as_bytes());

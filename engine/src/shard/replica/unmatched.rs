@@ -1,7 +1,7 @@
 //! Writes a decision's rows for the list of unmatched signals.
 
-use crate::convert::linking::origin_to;
-use crate::history::{UnmatchedRows, Waiting};
+use crate::convert::linking::origin_to_proto;
+use crate::history::{HistoryBuffer, UnmatchedRows};
 use crate::shard::decision::Decision;
 use crate::wire::Writer;
 use sojourn_journey::executions::execution::Execution;
@@ -17,8 +17,8 @@ pub(super) struct Unmatched<'a> {
 }
 
 /// Adds each row to history as a `stored::UnmatchedSignal`, with the bytes that prost would write.
-pub(super) fn note(
-    history: &mut Waiting,
+pub(super) fn add_to_history(
+    history: &mut HistoryBuffer,
     decision: &Decision,
     (index, sub): (u64, u32),
     rows: &[Unmatched<'_>],
@@ -50,12 +50,12 @@ pub(super) fn note(
             out.varint(12, decision.occurred.0.cast_unsigned());
             out.bytes(13, id.as_bytes());
             out.bytes(14, source.as_bytes());
-            if let Some(origin) = origin_to(first.execution.origin.as_deref()) {
+            if let Some(origin) = origin_to_proto(first.execution.origin.as_deref()) {
                 out.message(15, &origin);
             }
         };
 
-        history.unmatched(UnmatchedRows::new((index, sub), rows, head, write_execution, tail));
+        history.add_unmatched(UnmatchedRows::new((index, sub), rows, head, write_execution, tail));
     }
 }
 
@@ -111,11 +111,11 @@ mod tests {
             execution: Arc::new(execution.clone()),
             waited: Some(("s1".into(), "web".into())),
         };
-        let mut history = Waiting::default();
+        let mut history = HistoryBuffer::default();
         let mut rows = [row(), row(), row()];
         Arc::make_mut(&mut rows[1].execution).run = 7;
         Arc::make_mut(&mut rows[2].execution).origin = None;
-        note(&mut history, &decision, (300, 4), &rows);
+        add_to_history(&mut history, &decision, (300, 4), &rows);
 
         let expected = stored::UnmatchedSignal {
             index: 300,

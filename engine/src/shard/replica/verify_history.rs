@@ -12,11 +12,11 @@ use sojourn_journey::data::identifier::{customer_hash, slot_hash};
 use sojourn_proto::stored;
 
 /// Validates the incoming history of one shard.
-pub(in crate::shard) struct Checked {
+pub(in crate::shard) struct HistoryValidator {
     pub(in crate::shard) shard: u16,
 }
 
-impl HistoryCheck for Checked {
+impl HistoryCheck for HistoryValidator {
     fn customer(&self, customer: &stored::HistoryCustomer) -> Result<(), String> {
         let hash = customer.hash;
         for record in &customer.records {
@@ -69,10 +69,10 @@ fn ended_key(bytes: &bytes::Bytes) -> Result<RunKey, String> {
         .map_err(|e| format!("an ended execution in history cannot be decoded: {e}"))?;
     let customer = ended.customer.ok_or_else(|| missing("customer"))?;
     let execution = ended.execution.ok_or_else(|| missing("execution"))?;
-    let customer = crate::convert::value::identifier_from(customer);
+    let customer = crate::convert::value::identifier_from_proto(customer);
     let slot = slot_hash(&execution.journey, execution.instance.as_deref());
     let run = execution.run;
-    crate::convert::state::execution_from(execution, &customer).map_err(|e| e.to_string())?;
+    crate::convert::state::execution_from_proto(execution, &customer).map_err(|e| e.to_string())?;
     Ok((customer_hash(&ended.workspace, &customer), slot, run))
 }
 

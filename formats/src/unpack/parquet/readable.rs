@@ -1,7 +1,7 @@
 //! Adapts a Parquet file's schema to the library's row reader, which panics on intervals and on
 //! unusual groups.
 
-use crate::unpack::invalid;
+use crate::unpack::invalid_file;
 use parquet::basic::{ConvertedType, Type as Physical};
 use parquet::schema::types::{Type, TypePtr};
 use std::io;
@@ -22,12 +22,12 @@ pub(super) fn schema(column: &TypePtr) -> io::Result<TypePtr> {
                 .with_repetition(info.repetition())
                 .with_length(INTERVAL_BYTES)
                 .build()
-                .map_err(|e| invalid(e.to_string()))?
+                .map_err(|e| invalid_file(e.to_string()))?
         }
         Type::PrimitiveType { .. } => return Ok(column.clone()),
         Type::GroupType { fields, .. } => {
             if let Some(field) = fields.iter().find(|field| !has_usual_shape(field)) {
-                return Err(invalid(format!(
+                return Err(invalid_file(format!(
                     "its column {:?} is an empty struct, or a list or map that does not follow the Parquet format; export \
                      the file without it",
                     field.name()

@@ -6,13 +6,13 @@
 use std::io::{self, Read};
 
 /// The most columns and groups.
-const ELEMENTS: u64 = 4_096;
+const MAX_SCHEMA_ELEMENTS: u64 = 4_096;
 /// The maximum nesting depth of groups.
-const DEPTH: usize = 64;
+const MAX_GROUP_DEPTH: usize = 64;
 /// The most bytes in the full names of all columns and groups together.
-const PATH_BYTES: u64 = 4 << 20;
+const MAX_TOTAL_PATH_BYTES: u64 = 4 << 20;
 /// How deeply the structs that describe one element may nest.
-const STRUCT_DEPTH: usize = 8;
+const MAX_STRUCT_DEPTH: usize = 8;
 
 const TRUE: u8 = 1;
 const FALSE: u8 = 2;
@@ -25,13 +25,13 @@ const BINARY: u8 = 8;
 const LIST: u8 = 9;
 const STRUCT: u8 = 12;
 
-const INVALID: &str = "its footer is not valid";
+const INVALID_FOOTER: &str = "its footer is not valid";
 
 type Result<T> = std::result::Result<T, &'static str>;
 
 /// Checks the schema at the start of a footer, and returns why it is refused.
 pub(super) fn check(footer: impl Read) -> Result<()> {
-    let mut footer = Thrift(footer);
+    let mut footer = ThriftReader(footer);
     // The path's length and the number of children still to come, for the root and each open group.
     let mut groups: Vec<(u64, u64)> = Vec::new();
     let mut total = 0_u64;
@@ -44,11 +44,11 @@ pub(super) fn check(footer: impl Read) -> Result<()> {
             *left -= 1;
         }
         total = total.saturating_add(path_bytes);
-        if total > PATH_BYTES {
+        if total > MAX_TOTAL_PATH_BYTES {
             return Err("the full names of its columns take more than 4 MiB");
         }
         if element.children > 0 {
-            if groups.len() > DEPTH {
+            if groups.len() > MAX_GROUP_DEPTH {
                 return Err("its columns are nested more than 64 levels deep");
             }
             groups.push((path_bytes, element.children));
@@ -80,12 +80,12 @@ fn known_type(ids: &[u64]) -> Option<u8> {
     })
 }
 
-struct Thrift<R>(R);
+struct ThriftReader<R>(R);
 
-impl<R: Read> Thrift<R> {
+impl<R: Read> ThriftReader<R> {
     fn byte(&mut self) -> Result<u8> {
         let mut byte = [0];
-        self.0.read_exact(&mut byte).map_err(|_| INVALID)?;
+        self.0.read_exact(&mut byte).map_err(|_| INVALID_FOOTER)?;
         Ok(byte[0])
     }
 
@@ -98,7 +98,7 @@ impl<R: Read> Thrift<R> {
                 return Ok(value);
             }
         }
-        Err(INVALID)
+        Err(INVALID_FOOTER)
     }
 
     /// Reads a signed number, whose sign is its lowest bit, and requires it to be between 0 and
@@ -106,12 +106,12 @@ impl<R: Read> Thrift<R> {
     fn count(&mut self, max: u64) -> Result<u64> {
         let value = self.varint()?;
         let is_valid = value.is_multiple_of(2) && value / 2 <= max;
-        is_valid.then_some(value / 2).ok_or(INVALID)
+        is_valid.then_some(value / 2).ok_or(INVALID_FOOTER)
     }
 
     fn skip(&mut self, bytes: u64) -> Result<u64> {
         let skipped = io::copy(&mut self.0.by_ref().take(bytes), &mut io::sink());
-        skipped.ok().filter(|n| *n == bytes).ok_or(INVALID)
+        skipped.ok().filter(|n| *n == bytes).ok_or(INVALID_FOOTER)
     }
 
     /// Reads the ID and type of the field after `last`; `None` at the end of the struct.
@@ -133,13 +133,13 @@ impl<R: Read> Thrift<R> {
     fn schema_length(&mut self) -> Result<u64> {
         let has_version = self.field(0)? == Some((1, I32)) && self.varint().is_ok();
         if !has_version || self.field(1)? != Some((2, LIST)) {
-            return Err(INVALID);
+            return Err(INVALID_FOOTER);
         }
         let length = match self.byte()? >> 4 {
             15 => self.varint()?,
             short => u64::from(short),
         };
-        if length > ELEMENTS {
+        if length > MAX_SCHEMA_ELEMENTS {
             return Err("it has more than 4,096 columns");
         }
         Ok(length)
@@ -150,12 +150,12 @@ impl<R: Read> Thrift<R> {
         let mut last = 0;
         while let Some((id, kind)) = self.field(last)? {
             ids.push(id);
-            if ids.len() > STRUCT_DEPTH || known_type(ids).is_some_and(|known| known != kind) {
-                return Err(INVALID);
+            if ids.len() > MAX_STRUCT_DEPTH || known_type(ids).is_some_and(|known| known != kind) {
+                return Err(INVALID_FOOTER);
             }
 
             match kind {
-                I32 if *ids == [5] => element.children = self.count(ELEMENTS)?,
+                I32 if *ids == [5] => element.children = self.count(MAX_SCHEMA_ELEMENTS)?,
                 BINARY => {
                     let length = self.varint()?;
                     self.skip(length)?;
@@ -168,7 +168,7 @@ impl<R: Read> Thrift<R> {
                 I16 | I32 | I64 => _ = self.varint()?,
                 DOUBLE => _ = self.skip(8)?,
                 STRUCT => self.read_struct(ids, element)?,
-                _ => return Err(INVALID),
+                _ => return Err(INVALID_FOOTER),
             }
 
             ids.pop();

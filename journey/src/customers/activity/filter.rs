@@ -2,29 +2,32 @@
 //! `where` and the journey's instance key without an execution, so that the result can be kept in
 //! the customer record.
 
-use super::{Activity, FILTERED_TIMES};
+use super::{Activity, MAX_FILTERED_TIMES};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Instance, instance_of};
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
-use crate::language::compiled::{Compiled, Transition};
-use crate::language::expr::{Expression, Miss, Scope};
+use crate::language::compiled::{CompiledJourney, Transition};
+use crate::language::expr::{EvalFailure, Expression, Scope};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// An `idle` trigger's `where` and its journey's instance key, each included only if it reads
 /// nothing but the signal.
-pub(super) struct Filter<'a> {
-    compiled: &'a Compiled,
+pub(super) struct IdleFilter<'a> {
+    compiled: &'a CompiledJourney,
     pub kinds: &'a [String],
     condition: Option<&'a Expression>,
     instance_key: Option<&'a Expression>,
 }
 
-impl<'a> Filter<'a> {
+impl<'a> IdleFilter<'a> {
     /// Returns `None` unless the transition is `idle`, and its `where` or the instance key reads
     /// only the signal.
-    pub fn of(compiled: &'a Compiled, way: &'a Transition) -> Option<Filter<'a>> {
-        let filter = Filter {
+    pub fn for_transition(
+        compiled: &'a CompiledJourney,
+        way: &'a Transition,
+    ) -> Option<IdleFilter<'a>> {
+        let filter = IdleFilter {
             compiled,
             kinds: way.idle()?.0,
             condition: way.where_.as_ref().filter(|e| reads_only_signal(e)),
@@ -47,24 +50,24 @@ impl<'a> Filter<'a> {
     /// The key under which [`Activity::filtered`] records a signal, or `None` if the filter rejects
     /// it. A signal that names no instance is recorded under the filter's own `key`, and counts for
     /// every instance.
-    pub fn entry(&self, key: u64, signal: &Signal, time: Time) -> Option<u64> {
+    pub fn entry_key(&self, key: u64, signal: &Signal, time: Time) -> Option<u64> {
         let nobody = Customer::new(Identifier { name: String::new(), value: String::new() });
         let scope = Scope { signal: Some(signal), customer: &nobody, execution: None, now: time };
         // If the condition cannot be evaluated, the signal counts as activity, because the customer
         // may well have been active.
         let holds = self.condition.map(|c| c.holds(&self.compiled.base, &scope));
-        if matches!(holds, Some(Ok(false) | Err(Miss::Unknown(_)))) {
+        if matches!(holds, Some(Ok(false) | Err(EvalFailure::Unknown(_)))) {
             return None;
         }
         match self.instance_key.map(|_| instance_of(self.compiled, &nobody, signal, time)) {
-            Some(Instance::Known(instance)) => Some(instance_entry(key, instance.as_deref())),
-            Some(Instance::Wrong(_)) => None,
+            Some(Instance::Known(instance)) => Some(instance_entry_key(key, instance.as_deref())),
+            Some(Instance::Invalid(_)) => None,
             Some(Instance::Unknown) | None => Some(key),
         }
     }
 }
 
-pub(super) fn instance_entry(filter: u64, instance: Option<&str>) -> u64 {
+pub(super) fn instance_entry_key(filter: u64, instance: Option<&str>) -> u64 {
     xxh3_64_with_seed(instance.unwrap_or_default().as_bytes(), filter)
 }
 
@@ -90,7 +93,7 @@ impl Activity {
     /// When the customer was last active, for one `idle` transition and instance.
     pub(crate) fn last_active(
         &self,
-        compiled: &Compiled,
+        compiled: &CompiledJourney,
         way: &Transition,
         instance: Option<&str>,
     ) -> LastActive {
@@ -102,7 +105,8 @@ impl Activity {
             .max();
 
         let mut tests = way.where_.iter().chain(&compiled.instance_key);
-        let Some(filter) = Filter::of(compiled, way).filter(|_| self.watchers != 0) else {
+        let Some(filter) = IdleFilter::for_transition(compiled, way).filter(|_| self.watchers != 0)
+        else {
             return LastActive {
                 certain: latest.filter(|_| tests.next().is_none()),
                 possible: latest,
@@ -112,13 +116,17 @@ impl Activity {
         let key = filter.key();
         let matched = self
             .filtered
-            .get(&instance_entry(key, instance))
+            .get(&instance_entry_key(key, instance))
             .copied()
             .max(self.filtered.get(&key).copied());
         // A full `filtered` map evicts its oldest entry. This trigger's entry may have been
         // evicted, in which case its time was no later than the oldest that remains.
-        let dropped =
-            self.filtered.values().copied().min().filter(|_| self.filtered.len() >= FILTERED_TIMES);
+        let dropped = self
+            .filtered
+            .values()
+            .copied()
+            .min()
+            .filter(|_| self.filtered.len() >= MAX_FILTERED_TIMES);
 
         LastActive {
             certain: matched.filter(|_| tests.all(reads_only_signal)),

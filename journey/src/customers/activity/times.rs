@@ -1,15 +1,15 @@
 //! Collects the time of each signal that could restart an `idle` timer. A history import needs them
 //! all to tell whether the customer was ever inactive for a whole period.
 
-use super::filter::{Filter, instance_entry};
-use super::{Collector, NO_DATA};
+use super::filter::{IdleFilter, instance_entry_key};
+use super::{HistoryCollector, TIMES_ONLY};
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::executions::execution::Execution;
 use crate::executions::idle;
 use crate::executions::migration::stage_named;
-use crate::language::compiled::{Compiled, Transition};
+use crate::language::compiled::{CompiledJourney, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -20,13 +20,13 @@ pub type ActiveTimes = BTreeMap<String, BTreeSet<Time>>;
 /// Collects the times of the signals that may restart the `idle` triggers of an execution's current
 /// visit.
 #[derive(Debug)]
-pub struct Times {
-    compiled: Arc<Compiled>,
+pub struct ActiveTimesCollector {
+    compiled: Arc<CompiledJourney>,
     state: Arc<Execution>,
     pub found: ActiveTimes,
 }
 
-fn idle_transitions<'a>(compiled: &'a Compiled, state: &Execution) -> Vec<&'a Transition> {
+fn idle_transitions<'a>(compiled: &'a CompiledJourney, state: &Execution) -> Vec<&'a Transition> {
     let stage = stage_named(compiled, &state.visit.stage);
     stage
         .into_iter()
@@ -35,29 +35,33 @@ fn idle_transitions<'a>(compiled: &'a Compiled, state: &Execution) -> Vec<&'a Tr
         .collect()
 }
 
-impl Times {
+impl ActiveTimesCollector {
     /// Creates a collector if imported history has left an `idle` timer overdue and the customer
     /// may have been active after its due time.
-    pub(crate) fn needed(
-        compiled: Arc<Compiled>,
+    pub(crate) fn if_needed(
+        compiled: Arc<CompiledJourney>,
         state: &Arc<Execution>,
         customer: &Customer,
-    ) -> Option<Times> {
+    ) -> Option<ActiveTimesCollector> {
         let is_needed = idle_transitions(&compiled, state).into_iter().any(|way| {
             let last = customer.activity.last_active(&compiled, way, state.instance.as_deref());
             idle::overdue_since(state, way).is_some_and(|due| Some(due) <= last.possible)
         });
-        is_needed.then(|| Times { compiled, state: state.clone(), found: ActiveTimes::new() })
+        is_needed.then(|| ActiveTimesCollector {
+            compiled,
+            state: state.clone(),
+            found: ActiveTimes::new(),
+        })
     }
 }
 
-impl Collector for Times {
+impl HistoryCollector for ActiveTimesCollector {
     fn wanted(&self) -> BTreeMap<String, Time> {
         let mut wanted = BTreeMap::new();
         for way in idle_transitions(&self.compiled, &self.state) {
             for kind in way.idle().into_iter().flat_map(|(kinds, _)| kinds) {
-                let from = wanted.entry(kind.clone()).or_insert(NO_DATA);
-                if Filter::of(&self.compiled, way).is_some() {
+                let from = wanted.entry(kind.clone()).or_insert(TIMES_ONLY);
+                if IdleFilter::for_transition(&self.compiled, way).is_some() {
                     *from = self.state.visit.began.at;
                 }
             }
@@ -71,13 +75,13 @@ impl Collector for Times {
 
     fn add(&mut self, kind: &str, time: Time, signal: Option<&Signal>) {
         for way in idle_transitions(&self.compiled, &self.state) {
-            let passes = |(filter, signal): (Filter<'_>, &Signal)| {
-                let entries = [0, instance_entry(0, self.state.instance.as_deref())];
-                filter.entry(0, signal, time).is_some_and(|entry| entries.contains(&entry))
+            let passes = |(filter, signal): (IdleFilter<'_>, &Signal)| {
+                let entries = [0, instance_entry_key(0, self.state.instance.as_deref())];
+                filter.entry_key(0, signal, time).is_some_and(|entry| entries.contains(&entry))
             };
             if way.is_restarted_by(kind)
-                && time > idle::since(&self.state, &way.place)
-                && Filter::of(&self.compiled, way).zip(signal).is_none_or(passes)
+                && time > idle::period_start(&self.state, &way.place)
+                && IdleFilter::for_transition(&self.compiled, way).zip(signal).is_none_or(passes)
             {
                 self.found.entry(way.place.clone()).or_default().insert(time);
             }

@@ -3,25 +3,25 @@
 //! Filters are indexed by signal type, so a signal evaluates only those for its own type, and each
 //! only once.
 
-use super::filter::Filter;
-use super::{Activity, Collector, NO_DATA, Occurrences};
+use super::filter::IdleFilter;
+use super::{Activity, HistoryCollector, Occurrences, TIMES_ONLY};
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::feature::Feature;
-use crate::language::compiled::Compiled;
+use crate::language::compiled::CompiledJourney;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Where a filter is defined: the journey version, stage index and transition index.
-type Source = (Arc<Compiled>, usize, usize);
+type FilterSource = (Arc<CompiledJourney>, usize, usize);
 
 /// The signal types and `idle` filters that every customer's [`Activity`] must track.
 #[derive(Clone, Debug, Default)]
 pub struct Watchers {
-    /// The `idle` filters for each watched signal type, keyed by [`Filter::key`].
-    by_type: BTreeMap<String, BTreeMap<u64, Source>>,
+    /// The `idle` filters for each watched signal type, keyed by [`IdleFilter::key`].
+    by_type: BTreeMap<String, BTreeMap<u64, FilterSource>>,
     /// The upper 32 bits are a hash of the filters, and the lower 32 bits a hash of the signal
     /// types.
     hash: u64,
@@ -34,7 +34,7 @@ impl Watchers {
     }
 
     /// Adds the signal types and filters that a journey version watches.
-    pub fn add(&mut self, compiled: &Arc<Compiled>) {
+    pub fn add(&mut self, compiled: &Arc<CompiledJourney>) {
         for kind in &compiled.happened {
             if !self.watches(kind) {
                 self.by_type.insert(kind.clone(), BTreeMap::new());
@@ -43,7 +43,9 @@ impl Watchers {
         }
         for (number, stage) in compiled.stages.iter().enumerate() {
             let ways = stage.transitions.iter().enumerate();
-            for (way, filter) in ways.filter_map(|(n, way)| Some((n, Filter::of(compiled, way)?))) {
+            for (way, filter) in
+                ways.filter_map(|(n, way)| Some((n, IdleFilter::for_transition(compiled, way)?)))
+            {
                 let key = filter.key();
                 for kind in filter.kinds {
                     let filters = self.by_type.entry(kind.clone()).or_default();
@@ -78,19 +80,20 @@ impl Watchers {
     pub(crate) fn observe(&self, signal: &Signal, time: Time, level: u32) -> Activity {
         let mut activity = Activity::default();
         let has_filters = self.fingerprint(level) != 0;
-        self.count(&mut activity, &signal.kind, time, has_filters.then_some(signal));
+        self.record_signal(&mut activity, &signal.kind, time, has_filters.then_some(signal));
         activity
     }
 
-    fn count(&self, into: &mut Activity, kind: &str, time: Time, signal: Option<&Signal>) {
+    fn record_signal(&self, into: &mut Activity, kind: &str, time: Time, signal: Option<&Signal>) {
         let Some(filters) = self.by_type.get(kind) else {
             return;
         };
         into.record(kind, Occurrences::at(time));
         let Some(signal) = signal else { return };
         for (key, (compiled, stage, way)) in filters {
-            let filter = Filter::of(compiled, &compiled.stages[*stage].transitions[*way]);
-            if let Some(entry) = filter.and_then(|filter| filter.entry(*key, signal, time)) {
+            let filter =
+                IdleFilter::for_transition(compiled, &compiled.stages[*stage].transitions[*way]);
+            if let Some(entry) = filter.and_then(|filter| filter.entry_key(*key, signal, time)) {
                 into.record_filtered(entry, time);
             }
         }
@@ -98,7 +101,7 @@ impl Watchers {
 }
 
 /// Builds an [`Activity`] from a customer's history.
-pub struct Summary {
+pub struct ActivityRebuilder {
     watchers: Arc<Watchers>,
     /// Whether the filters have changed. If only the types have, neither signal data nor merged
     /// records need to be read.
@@ -108,12 +111,12 @@ pub struct Summary {
     pub activity: Activity,
 }
 
-impl Summary {
+impl ActivityRebuilder {
     /// Creates an empty summary. `known` is the customer's stored activity, whose fingerprint shows
     /// whether the filters have changed.
-    pub fn new(watchers: Arc<Watchers>, known: &Activity, level: u32) -> Summary {
+    pub fn new(watchers: Arc<Watchers>, known: &Activity, level: u32) -> ActivityRebuilder {
         let activity = Activity { watchers: watchers.fingerprint(level), ..Activity::default() };
-        Summary {
+        ActivityRebuilder {
             watchers,
             fills_filters: activity.watchers != 0
                 && (activity.watchers >> 32) != (known.watchers >> 32),
@@ -122,11 +125,11 @@ impl Summary {
     }
 }
 
-impl Collector for Summary {
+impl HistoryCollector for ActivityRebuilder {
     fn wanted(&self) -> BTreeMap<String, Time> {
         let types = self.watchers.by_type.iter().map(|(kind, filters)| {
             let needs_data = !filters.is_empty() && self.fills_filters;
-            (kind.clone(), if needs_data { Time(i64::MIN) } else { NO_DATA })
+            (kind.clone(), if needs_data { Time(i64::MIN) } else { TIMES_ONLY })
         });
         types.collect()
     }
@@ -149,6 +152,6 @@ impl Collector for Summary {
 
     fn add(&mut self, kind: &str, time: Time, signal: Option<&Signal>) {
         let signal = signal.filter(|_| self.fills_filters);
-        self.watchers.count(&mut self.activity, kind, time, signal);
+        self.watchers.record_signal(&mut self.activity, kind, time, signal);
     }
 }

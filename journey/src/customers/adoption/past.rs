@@ -5,21 +5,21 @@ use crate::data::time::Time;
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Status;
 use crate::executions::split::CONVERTED;
-use crate::language::compiled::{Compiled, Stage};
+use crate::language::compiled::{CompiledJourney, Stage};
 use crate::limits;
 use crate::linking::MERGED;
 
 /// A summary of a run and the earlier runs of the same journey and instance. It is empty below
 /// feature level 9.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Past {
+pub struct RunHistory {
     /// Whether a timer ended this run before it converted or reached its goal; `None` while that is
     /// not known.
     pub lapsed: Option<bool>,
     /// When this run or an earlier one last ended (processing time), not counting runs that timed
     /// out or were ended by a merge.
     pub settled: Option<Time>,
-    /// The latest goals and conversions, oldest first; at most [`limits::MILESTONES`].
+    /// The latest goals and conversions, oldest first; at most [`limits::MILESTONES_PER_INSTANCE`].
     pub milestones: Vec<Milestone>,
     /// The event time of the signal that ended this run, if older signals must not start another.
     /// From feature level 10.
@@ -35,25 +35,25 @@ pub struct Milestone {
     pub stage: Option<String>,
 }
 
-impl Past {
+impl RunHistory {
     /// The combined history of these runs, which the next run inherits.
-    pub(crate) fn before_next<'a>(runs: impl Iterator<Item = &'a Run>) -> Past {
-        let mut past = Past::default();
+    pub(crate) fn inherited_from<'a>(runs: impl Iterator<Item = &'a Run>) -> RunHistory {
+        let mut past = RunHistory::default();
         for run in runs {
             past.settled = past.settled.max(run.past.settled);
             past.ended_by = past.ended_by.max(run.past.ended_by);
-            past.add(run.past.milestones.iter().cloned());
+            past.add_milestones(run.past.milestones.iter().cloned());
         }
         past
     }
 
     /// Updates the history for one of the run's events.
-    pub(crate) fn note(&mut self, event: &Event) {
+    pub(crate) fn record_event(&mut self, event: &Event) {
         let occurred = event.occurred;
         match &event.what {
             EventKind::GoalReached { stage, .. } if stage.is_some() => {
                 let stage = stage.clone();
-                self.add([Milestone { occurred, stage }]);
+                self.add_milestones([Milestone { occurred, stage }]);
             }
             EventKind::Migrated(migrated) => {
                 for stage in self.milestones.iter_mut().flat_map(|m| &mut m.stage) {
@@ -67,34 +67,34 @@ impl Past {
                 }
                 if outcome.as_deref() == Some(CONVERTED) {
                     let stage = None;
-                    self.add([Milestone { occurred, stage }]);
+                    self.add_milestones([Milestone { occurred, stage }]);
                 }
             }
             _ => {}
         }
     }
 
-    fn add(&mut self, milestones: impl IntoIterator<Item = Milestone>) {
+    fn add_milestones(&mut self, milestones: impl IntoIterator<Item = Milestone>) {
         let all = &mut self.milestones;
         all.extend(milestones);
         all.sort();
         all.dedup();
-        all.drain(..all.len().saturating_sub(limits::MILESTONES));
+        all.drain(..all.len().saturating_sub(limits::MILESTONES_PER_INSTANCE));
     }
 }
 
 impl Run {
     /// When this run or an earlier one last ended, other than by timing out or a merge. `version`
     /// is the run's journey version.
-    pub(super) fn ending(&self, version: Option<&Compiled>) -> Option<Time> {
+    pub(super) fn finished_at(&self, version: Option<&CompiledJourney>) -> Option<Time> {
         let is_unrecorded = self.past.lapsed.is_none() && self.outcome.as_deref() != Some(MERGED);
         let own = self.ended.filter(|_| is_unrecorded && !self.must_have_lapsed(version));
         self.past.settled.max(own)
     }
 
     /// Infers from the run's status and the journey's definition that a timer ended the run. Used
-    /// in place of [`Past::lapsed`], which is not recorded below feature level 9.
-    fn must_have_lapsed(&self, version: Option<&Compiled>) -> bool {
+    /// in place of [`RunHistory::lapsed`], which is not recorded below feature level 9.
+    fn must_have_lapsed(&self, version: Option<&CompiledJourney>) -> bool {
         if self.status != Status::Completed {
             return self.status == Status::Expired;
         }

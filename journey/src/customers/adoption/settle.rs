@@ -1,10 +1,10 @@
 //! Decides the events of a merge, once the customers' records have been joined.
 
-use super::Adoption;
+use super::MergedRuns;
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Catalog, JourneyState};
-use crate::executions::decide::merged::{Merging, Predecessor};
-use crate::executions::decide::{Gate, Moment};
+use crate::executions::decide::merged::{MergeContext, Predecessor};
+use crate::executions::decide::{JourneyGate, Moment};
 use crate::executions::event::Event;
 use crate::executions::evolve::evolve;
 use crate::executions::execution::Execution;
@@ -13,11 +13,11 @@ use std::sync::Arc;
 /// Decides what a merge does to the merged customer's executions: superseded ones end, and the
 /// others inherit from them and try their conditions again. Returns the new state and the events of
 /// each execution that changes.
-pub fn settle(
+pub fn settle_merge(
     catalog: &dyn Catalog,
     customer: &Customer,
     executions: &[Arc<Execution>],
-    adoption: &Adoption,
+    adoption: &MergedRuns,
     moment: Moment,
 ) -> Vec<(Execution, Vec<Event>)> {
     let mut changed = Vec::new();
@@ -31,12 +31,12 @@ pub fn settle(
             continue;
         };
         let gate = match catalog.state(&before.journey) {
-            JourneyState::Held | JourneyState::Dropped => Gate::Held,
-            JourneyState::Active | JourneyState::Draining => Gate::Open,
+            JourneyState::Held | JourneyState::Dropped => JourneyGate::Held,
+            JourneyState::Active | JourneyState::Draining => JourneyGate::Open,
         };
 
         let slot = (before.journey.clone(), before.instance.clone());
-        let merging = Merging {
+        let merging = MergeContext {
             catalog,
             compiled: &compiled,
             customer,
@@ -61,7 +61,7 @@ pub fn settle(
                             is_rival: s.is_rival,
                         })
                     });
-                merging.survive(before, &others.collect::<Vec<_>>())
+                merging.continue_as_survivor(before, &others.collect::<Vec<_>>())
             }
         };
 

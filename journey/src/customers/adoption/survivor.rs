@@ -1,20 +1,20 @@
 //! Chooses which of two customers' runs of one journey and instance continues after a merge.
 
-use super::Merge;
+use super::MergeParameters;
 use crate::customers::broadcast;
 use crate::customers::customer::{Customer, Run};
 use crate::customers::plan::Catalog;
 use crate::data::identifier::ExecutionId;
 use crate::data::time::Time;
 use crate::executions::execution::{Execution, Status};
-use crate::language::compiled::{Compiled, Reentry};
-use crate::language::lint::flow::next;
+use crate::language::compiled::{CompiledJourney, Reentry};
+use crate::language::lint::flow::next_stages;
 use std::cmp::Ordering;
 use std::collections::VecDeque;
 
 /// How far an active run has got.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Position {
+pub struct RunPosition {
     pub id: ExecutionId,
     pub stage: String,
     /// When the run entered its stage (processing time).
@@ -22,9 +22,9 @@ pub struct Position {
     pub has_incident: bool,
 }
 
-impl Position {
-    pub fn of(workspace: &str, execution: &Execution) -> Position {
-        Position {
+impl RunPosition {
+    pub fn of(workspace: &str, execution: &Execution) -> RunPosition {
+        RunPosition {
             id: execution.id(workspace),
             stage: execution.visit.stage.clone(),
             since: execution.visit.began.at,
@@ -34,14 +34,14 @@ impl Position {
 }
 
 /// Both customers' runs of one journey and instance, which compete to continue after the merge.
-pub(super) struct Contest<'a> {
+pub(super) struct SurvivorContest<'a> {
     catalog: &'a dyn Catalog,
-    merge: &'a Merge<'a>,
-    runs: Vec<Entrant<'a>>,
+    merge: &'a MergeParameters<'a>,
+    runs: Vec<CandidateRun<'a>>,
 }
 
 #[derive(Clone, Copy)]
-struct Entrant<'a> {
+struct CandidateRun<'a> {
     run: &'a Run,
     id: ExecutionId,
     /// Whose run this is: 0 for the customer who keeps their key, 1 for the other.
@@ -50,7 +50,7 @@ struct Entrant<'a> {
 
 /// Which of the active runs continue and which end.
 #[derive(Default)]
-pub(super) struct Verdict {
+pub(super) struct SurvivorVerdict {
     /// The run that survives the merge; `None` if no run remains active.
     pub survivor: Option<ExecutionId>,
     /// The runs that end. The flag is true if the run lost to the survivor, and false if the other
@@ -58,29 +58,29 @@ pub(super) struct Verdict {
     pub ended: Vec<(ExecutionId, bool)>,
 }
 
-impl<'a> Contest<'a> {
+impl<'a> SurvivorContest<'a> {
     pub(super) fn new(
         catalog: &'a dyn Catalog,
-        merge: &'a Merge<'a>,
+        merge: &'a MergeParameters<'a>,
         sides: [&'a Customer; 2],
         is_in_slot: impl Fn(&Run) -> bool,
-    ) -> Contest<'a> {
+    ) -> SurvivorContest<'a> {
         let mut runs = Vec::new();
         for (side, customer) in sides.into_iter().enumerate() {
             for run in customer.runs.iter().filter(|run| is_in_slot(run)) {
                 let id = run.id(merge.workspace, &customer.key);
-                runs.push(Entrant { run, id, side });
+                runs.push(CandidateRun { run, id, side });
             }
         }
         // Sort by start time and ID, so that the same run survives whichever customer is merged
         // into the other.
         runs.sort_by_key(|entrant| (entrant.run.started, entrant.id));
-        Contest { catalog, merge, runs }
+        SurvivorContest { catalog, merge, runs }
     }
 
     /// When either customer last finished a run, other than by timing out or a merge.
-    pub(super) fn settled(&self) -> Option<Time> {
-        self.runs.iter().filter_map(|e| self.ending(e.run)).max()
+    pub(super) fn last_finished_at(&self) -> Option<Time> {
+        self.runs.iter().filter_map(|e| self.finished_at(e.run)).max()
     }
 
     /// The ended run that the merged record keeps as its latest: normally the last to end.
@@ -93,8 +93,8 @@ impl<'a> Contest<'a> {
         if !self.is_broadcast() {
             return ended.max_by_key(|e| e.run.ended).map(|e| e.id);
         }
-        let is_pending = |e: &Entrant<'_>| self.merge.positions.iter().any(|p| p.id == e.id);
-        let rank = |e: &&Entrant<'_>| (!self.has_email(e), is_pending(e), e.side);
+        let is_pending = |e: &CandidateRun<'_>| self.merge.positions.iter().any(|p| p.id == e.id);
+        let rank = |e: &&CandidateRun<'_>| (!self.has_email(e), is_pending(e), e.side);
         ended.min_by_key(rank).map(|e| e.id)
     }
 
@@ -102,19 +102,19 @@ impl<'a> Contest<'a> {
         self.runs
             .iter()
             .map(|e| &e.run.journey)
-            .any(|journey| broadcast::of_journey(journey).is_some())
+            .any(|journey| broadcast::broadcast_of_journey(journey).is_some())
     }
 
     /// Whether a broadcast's run has reached its sending stage, and no earlier merge has withdrawn
     /// its email.
-    fn has_email(&self, entrant: &Entrant<'_>) -> bool {
+    fn has_email(&self, entrant: &CandidateRun<'_>) -> bool {
         let mut own = self.runs.iter().filter(|e| e.side == entrant.side);
         entrant.run.status == Status::Completed && own.all(|e| e.run.run <= entrant.run.run)
     }
 
     /// Decides which active run continues and which end. Returns `None` if all continue, as in a
     /// journey with concurrent runs.
-    pub(super) fn verdict(&self) -> Option<Verdict> {
+    pub(super) fn verdict(&self) -> Option<SurvivorVerdict> {
         let first = self.runs.first()?.run;
         let compiled = self
             .catalog
@@ -125,11 +125,11 @@ impl<'a> Contest<'a> {
             Reentry::Concurrent => return None,
             reentry => reentry == Reentry::Never,
         };
-        let (over, rivals): (Vec<Entrant<'_>>, Vec<Entrant<'_>>) = self
+        let (over, rivals): (Vec<CandidateRun<'_>>, Vec<CandidateRun<'_>>) = self
             .runs
             .iter()
             .filter(|e| e.run.is_active())
-            .partition(|entrant| self.is_over(entrant, once));
+            .partition(|entrant| self.is_finished_by_other(entrant, once));
         let best = rivals.iter().reduce(|best, other| match self.compare(other, best) {
             Ordering::Greater => other,
             Ordering::Less | Ordering::Equal => best,
@@ -137,16 +137,19 @@ impl<'a> Contest<'a> {
         let survivor = best.map(|best| best.id);
         let losers = rivals.iter().filter(|e| Some(e.id) != survivor);
         let ended = over.iter().map(|e| (e.id, false));
-        Some(Verdict { survivor, ended: ended.chain(losers.map(|e| (e.id, true))).collect() })
+        Some(SurvivorVerdict {
+            survivor,
+            ended: ended.chain(losers.map(|e| (e.id, true))).collect(),
+        })
     }
 
-    fn ending(&self, run: &Run) -> Option<Time> {
-        run.ending(self.catalog.version(&run.journey, run.version).as_deref())
+    fn finished_at(&self, run: &Run) -> Option<Time> {
+        run.finished_at(self.catalog.version(&run.journey, run.version).as_deref())
     }
 
     /// Whether this run must end because the other customer has finished the journey. `once` is
     /// true if re-entry is `never`.
-    fn is_over(&self, entrant: &Entrant<'_>, once: bool) -> bool {
+    fn is_finished_by_other(&self, entrant: &CandidateRun<'_>, once: bool) -> bool {
         let started = entrant.run.started;
         let mut others = self.runs.iter().filter(|e| e.side != entrant.side);
         if self.is_broadcast() {
@@ -156,25 +159,27 @@ impl<'a> Contest<'a> {
             // With `reentry: never`, even a run that timed out has used up the customer's only
             // entry.
             let was_first = !other.run.is_active() && other.run.started <= started;
-            let is_protected = self.is_after_row(entrant) && !self.is_after_row(other);
-            self.ending(other.run) >= Some(started) || (once && was_first && !is_protected)
+            let is_protected =
+                self.started_after_imported_row(entrant) && !self.started_after_imported_row(other);
+            self.finished_at(other.run) >= Some(started) || (once && was_first && !is_protected)
         })
     }
 
     /// Whether an imported row causes the merge, and the run started after that row.
-    fn is_after_row(&self, entrant: &Entrant<'_>) -> bool {
+    fn started_after_imported_row(&self, entrant: &CandidateRun<'_>) -> bool {
         (self.merge.history).is_some_and(|row| entrant.run.started > row)
     }
 
     /// `Greater` if `a` should survive rather than `b`.
-    fn compare(&self, a: &Entrant<'_>, b: &Entrant<'_>) -> Ordering {
-        let by_row = self.is_after_row(a).cmp(&self.is_after_row(b));
-        let position = |e: &Entrant<'_>| self.merge.positions.iter().find(|p| p.id == e.id);
+    fn compare(&self, a: &CandidateRun<'_>, b: &CandidateRun<'_>) -> Ordering {
+        let by_row = self.started_after_imported_row(a).cmp(&self.started_after_imported_row(b));
+        let position = |e: &CandidateRun<'_>| self.merge.positions.iter().find(|p| p.id == e.id);
         let Some(ours) = position(a) else { return by_row };
         let Some(theirs) = position(b) else { return by_row };
         let newer = a.run.version.max(b.run.version);
         let newer = self.catalog.version(&a.run.journey, newer);
-        let by_stage = newer.and_then(|version| further(&version, &ours.stage, &theirs.stage));
+        let by_stage =
+            newer.and_then(|version| compare_stage_progress(&version, &ours.stage, &theirs.stage));
         let by_time = ours.since.cmp(&theirs.since);
         by_row
             .then(by_stage.unwrap_or(Ordering::Equal))
@@ -184,23 +189,26 @@ impl<'a> Contest<'a> {
 }
 
 /// `Greater` if stage `a` is further on than `b`; `None` if the version lacks one of them.
-fn further(version: &Compiled, a: &str, b: &str) -> Option<Ordering> {
+fn compare_stage_progress(version: &CompiledJourney, a: &str, b: &str) -> Option<Ordering> {
     let a = *version.by_name.get(a)?;
     let b = *version.by_name.get(b)?;
-    let leads = |from: usize, to: usize| distances(version, [from])[to].is_some();
-    let entered = distances(version, version.entry.iter().map(|rule| rule.stage));
+    let leads = |from: usize, to: usize| stage_distances(version, [from])[to].is_some();
+    let entered = stage_distances(version, version.entry.iter().map(|rule| rule.stage));
     let by_route = entered[a].zip(entered[b]).map(|(a, b)| a.cmp(&b));
     Some((leads(b, a).cmp(&leads(a, b))).then(by_route.unwrap_or(Ordering::Equal)))
 }
 
 /// The fewest moves from any of `starts` to each stage.
-fn distances(version: &Compiled, starts: impl IntoIterator<Item = usize>) -> Vec<Option<u32>> {
+fn stage_distances(
+    version: &CompiledJourney,
+    starts: impl IntoIterator<Item = usize>,
+) -> Vec<Option<u32>> {
     let mut found = vec![None; version.stages.len()];
     let mut open: VecDeque<(usize, u32)> = starts.into_iter().map(|stage| (stage, 0)).collect();
     while let Some((stage, moves)) = open.pop_front() {
         if found[stage].is_none() {
             found[stage] = Some(moves);
-            open.extend(next(&version.stages[stage]).map(|to| (to, moves + 1)));
+            open.extend(next_stages(&version.stages[stage]).map(|to| (to, moves + 1)));
         }
     }
     found

@@ -6,11 +6,11 @@ use crate::customers::customer::Customer;
 use crate::customers::date_rule::{Calendar, DateRule, Occurrence};
 use crate::data::draw::is_in_share;
 use crate::data::identifier::hash_of;
-use crate::data::reading::Rules;
+use crate::data::reading::ParsingRules;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::language::compiled::Compiled;
-use crate::language::expr::Base;
+use crate::language::compiled::CompiledJourney;
+use crate::language::expr::EvalSettings;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -18,32 +18,32 @@ use std::sync::Arc;
 #[derive(Clone, Debug, Default)]
 pub struct DateEntries {
     /// Sorted by key. During a rollout, a key can have one entry for each open version.
-    entries: Vec<Entry>,
+    entries: Vec<DateEntry>,
     fields: BTreeSet<String>,
-    /// See [`Audiences::upgraded`](super::Audiences::upgraded).
+    /// See [`Audiences::with_upgrade`](super::Audiences::with_upgrade).
     pub(super) upgraded: Option<(u64, Time)>,
 }
 
 #[derive(Clone, Debug)]
-struct Entry {
+struct DateEntry {
     rule: Arc<DateRule>,
-    journey: Arc<Compiled>,
+    journey: Arc<CompiledJourney>,
     /// See [`ArmedDate::schedule`].
     schedule: Option<u64>,
     position: u64,
     since: Time,
-    share: Option<Share>,
+    share: Option<RolloutShare>,
 }
 
 /// The customers who enter a version during a rollout.
 #[derive(Clone, Copy, Debug)]
-struct Share {
+struct RolloutShare {
     live_version: u32,
     percent: u32,
     is_live: bool,
 }
 
-impl Entry {
+impl DateEntry {
     fn applies_to(&self, customer: &Customer) -> bool {
         let workspace = &self.journey.workspace;
         let name = &self.journey.name;
@@ -57,7 +57,7 @@ impl Entry {
     }
 
     /// This rule's entry in a customer's `dates`, or a blank entry if there is none.
-    fn state(&self, dates: &[ArmedDate]) -> ArmedDate {
+    fn armed_date(&self, dates: &[ArmedDate]) -> ArmedDate {
         let key = self.rule.key;
         let schedule = self.schedule;
         let known = dates.iter().find(|date| date.key == key).copied();
@@ -67,11 +67,11 @@ impl Entry {
     /// Schedules the rule's first occurrence after `now`, unless an earlier one is already
     /// scheduled and still valid. A change of time zone moves the scheduled time, but never into
     /// the past, where it would be lost.
-    fn arm(&self, base: &Base, customer: &Customer, dates: &mut Vec<ArmedDate>, now: Time) {
-        let state = self.state(dates);
+    fn arm(&self, base: &EvalSettings, customer: &Customer, dates: &mut Vec<ArmedDate>, now: Time) {
+        let state = self.armed_date(dates);
         let next = self.rule.calendar(base, customer, state.fired).and_then(|calendar| {
             let kept = state.next.and_then(|armed| {
-                let mut occurrence = calendar.armed_for(armed, state.local)?;
+                let mut occurrence = calendar.occurrence_armed_for(armed, state.local)?;
                 if occurrence.due <= now {
                     occurrence.due = armed;
                 }
@@ -81,21 +81,27 @@ impl Entry {
                 .chain(calendar.first_after(now))
                 .min_by_key(|occurrence| occurrence.due)
         });
-        store(dates, state.armed_for(next));
+        store_date(dates, state.armed_for(next));
     }
 
     /// Rereads the customer's date with this release's parsing rules. Keeps the scheduled time if
     /// the old and new rules agree on it; otherwise schedules the next future occurrence.
-    fn upgrade(&self, earlier: &Base, customer: &Customer, dates: &mut Vec<ArmedDate>, at: Time) {
-        let state = self.state(dates);
+    fn upgrade(
+        &self,
+        earlier: &EvalSettings,
+        customer: &Customer,
+        dates: &mut Vec<ArmedDate>,
+        at: Time,
+    ) {
+        let state = self.armed_date(dates);
         let kept = state.next.and_then(|time| {
             let calendar = self.rule.calendar(earlier, customer, state.fired)?;
-            let armed = calendar.armed_for(time, None)?;
-            self.calendar(customer, state.fired)?.armed_for(time, armed.local)?;
+            let armed = calendar.occurrence_armed_for(time, None)?;
+            self.calendar(customer, state.fired)?.occurrence_armed_for(time, armed.local)?;
             Some(armed)
         });
         match kept {
-            Some(_) => store(dates, state.armed_for(kept)),
+            Some(_) => store_date(dates, state.armed_for(kept)),
             None => self.arm(&self.journey.base, customer, dates, at),
         }
     }
@@ -115,7 +121,7 @@ impl ArmedDate {
 
 /// Inserts or replaces a rule's entry, keeping `dates` sorted by key. An entry that is not
 /// scheduled and has never fired is removed instead.
-fn store(dates: &mut Vec<ArmedDate>, date: ArmedDate) {
+fn store_date(dates: &mut Vec<ArmedDate>, date: ArmedDate) {
     dates.retain(|other| other.key != date.key);
     if date.next.is_some() || date.fired.is_some() {
         let index = dates.partition_point(|other| other.key < date.key);
@@ -126,18 +132,18 @@ fn store(dates: &mut Vec<ArmedDate>, date: ArmedDate) {
 impl DateEntries {
     /// Indexes the open versions of a workspace's journeys, each with the catalog position and time
     /// at which it last became live.
-    pub fn new(journeys: Vec<(Arc<Compiled>, u64, Time)>) -> DateEntries {
+    pub fn new(journeys: Vec<(Arc<CompiledJourney>, u64, Time)>) -> DateEntries {
         let mut all = DateEntries::default();
         for (journey, position, since) in journeys {
-            let is_corrected = journey.base.newest_rules() == Rules::Current;
+            let is_corrected = journey.base.newest_rules() == ParsingRules::Current;
             let mut keys = BTreeSet::new();
             let rules = journey.entry.iter().filter_map(|rule| rule.date.as_ref());
             for rule in rules.filter(|rule| keys.insert(rule.key)) {
                 all.fields.extend(rule.fields().map(str::to_owned));
-                all.entries.push(Entry {
+                all.entries.push(DateEntry {
                     rule: rule.clone(),
                     journey: journey.clone(),
-                    schedule: is_corrected.then(|| rule.schedule(&journey.name)),
+                    schedule: is_corrected.then(|| rule.schedule_hash(&journey.name)),
                     position,
                     since,
                     share: None,
@@ -150,10 +156,10 @@ impl DateEntries {
 
     /// Limits the rules of a journey's live version to `percent` of customers, and those of its
     /// previous version to the rest.
-    pub fn roll_out(&mut self, live: &Arc<Compiled>, live_version: u32, percent: u32) {
+    pub fn roll_out(&mut self, live: &Arc<CompiledJourney>, live_version: u32, percent: u32) {
         for entry in &mut self.entries {
             if entry.journey.name == live.name {
-                entry.share = Some(Share {
+                entry.share = Some(RolloutShare {
                     live_version,
                     percent,
                     is_live: Arc::ptr_eq(&entry.journey, live),
@@ -176,7 +182,7 @@ impl DateEntries {
     }
 
     /// The highest catalog position of any rule.
-    pub fn newest(&self) -> u64 {
+    pub fn newest_position(&self) -> u64 {
         self.entries.iter().map(|entry| entry.position).max().unwrap_or(0)
     }
 
@@ -188,12 +194,12 @@ impl DateEntries {
     /// Schedules the rules that went live after the catalog `position`, each as of the time that it
     /// went live, and drops the dates whose rule is gone.
     pub fn catch_up(&self, customer: &Customer, dates: &mut Vec<ArmedDate>, position: u64) {
-        *dates = self.matched(customer, dates);
-        for entry in self.of(customer) {
+        *dates = self.match_to_rules(customer, dates);
+        for entry in self.entries_for(customer) {
             let base = &entry.journey.base;
             let mut seen = position;
             if let Some((upgrade, at)) = self.upgraded.filter(|(upgrade, _)| *upgrade > position) {
-                let earlier = base.with_rules(Rules::Earlier);
+                let earlier = base.with_rules(ParsingRules::Earlier);
                 if entry.position > position && entry.position < upgrade {
                     entry.arm(&earlier, customer, dates, entry.since);
                 }
@@ -209,8 +215,8 @@ impl DateEntries {
     /// Matches stored dates to the current rules, which may have been edited or reordered: first by
     /// the whole schedule, then by date and offset, and finally by [`DateRule::key`]. Unmatched
     /// dates are dropped.
-    fn matched(&self, customer: &Customer, dates: &[ArmedDate]) -> Vec<ArmedDate> {
-        let tests: [fn(&Entry, &ArmedDate) -> bool; 3] = [
+    fn match_to_rules(&self, customer: &Customer, dates: &[ArmedDate]) -> Vec<ArmedDate> {
+        let tests: [fn(&DateEntry, &ArmedDate) -> bool; 3] = [
             |entry, date| date.schedule.is_some() && entry.schedule == date.schedule,
             |entry, date| {
                 entry.schedule.zip(date.schedule).is_some_and(|(a, b)| a >> 32 == b >> 32)
@@ -220,13 +226,13 @@ impl DateEntries {
         let mut left = dates.to_vec();
         let mut matched = Vec::<ArmedDate>::new();
         for is_same in tests {
-            for entry in self.of(customer) {
+            for entry in self.entries_for(customer) {
                 let key = entry.rule.key;
                 let schedule = entry.schedule;
                 if matched.iter().all(|date| date.key != key)
                     && let Some(index) = left.iter().position(|date| is_same(entry, date))
                 {
-                    store(&mut matched, ArmedDate { key, schedule, ..left.remove(index) });
+                    store_date(&mut matched, ArmedDate { key, schedule, ..left.remove(index) });
                 }
             }
         }
@@ -237,7 +243,7 @@ impl DateEntries {
     /// the future, and a rule never fires twice in its year or month. A time that is already due is
     /// kept if it still matches the date.
     pub fn rearm(&self, customer: &Customer, dates: &mut Vec<ArmedDate>, now: Time) {
-        for entry in self.of(customer) {
+        for entry in self.entries_for(customer) {
             entry.arm(&entry.journey.base, customer, dates, now);
         }
     }
@@ -263,19 +269,19 @@ impl DateEntries {
             let calendar = |fired| self.entry(customer, key)?.calendar(customer, fired);
             let mut signal = None;
             if let Some(current) = calendar(state.fired)
-                && let Some(occurrence) = current.armed_for(due, state.local)
+                && let Some(occurrence) = current.occurrence_armed_for(due, state.local)
             {
                 if due < drop_before {
                     *dropped = dropped.saturating_add(1);
                 } else {
                     let rule = state.schedule.unwrap_or(key.into());
                     signal = Some(current.signal(&occurrence, rule, due));
-                    state.fired = Some(occurrence.mark());
+                    state.fired = Some(occurrence.utc_day());
                 }
             }
 
             let next = calendar(state.fired).and_then(|calendar| calendar.first_after(due));
-            store(dates, state.armed_for(next));
+            store_date(dates, state.armed_for(next));
             if signal.is_some() {
                 return signal;
             }
@@ -290,21 +296,21 @@ impl DateEntries {
         theirs: &[ArmedDate],
         now: Time,
     ) {
-        for other in self.matched(merged, theirs) {
+        for other in self.match_to_rules(merged, theirs) {
             let Some(entry) = self.entry(merged, other.key) else {
                 continue;
             };
-            let own = entry.state(dates);
+            let own = entry.armed_date(dates);
             let fired = own.fired.max(other.fired);
             let next = entry.calendar(merged, fired).and_then(|calendar| {
                 let armed = [own, other].into_iter().filter_map(|date| {
-                    let mut occurrence = calendar.armed_for(date.next?, date.local)?;
+                    let mut occurrence = calendar.occurrence_armed_for(date.next?, date.local)?;
                     occurrence.due = date.next?;
                     Some(occurrence)
                 });
                 armed.min_by_key(|occurrence| occurrence.due)
             });
-            store(dates, ArmedDate { fired, ..own }.armed_for(next));
+            store_date(dates, ArmedDate { fired, ..own }.armed_for(next));
         }
         self.rearm(merged, dates, now);
     }
@@ -327,11 +333,11 @@ impl DateEntries {
             .collect()
     }
 
-    fn of(&self, customer: &Customer) -> impl Iterator<Item = &Entry> {
+    fn entries_for(&self, customer: &Customer) -> impl Iterator<Item = &DateEntry> {
         self.entries.iter().filter(move |entry| entry.applies_to(customer))
     }
 
-    fn entry(&self, customer: &Customer, key: u32) -> Option<&Entry> {
+    fn entry(&self, customer: &Customer, key: u32) -> Option<&DateEntry> {
         self.entries.iter().find(|entry| entry.rule.key == key && entry.applies_to(customer))
     }
 }

@@ -1,21 +1,21 @@
 //! Reads an audience file.
 
-use super::{Key, Measure};
+use super::{AudienceKey, Measure};
 use crate::customers::customer::Customer;
-use crate::data::reading::{self, Rules};
+use crate::data::reading::{self, ParsingRules};
 use crate::data::time::{Span, Time};
 use crate::feature::Feature;
 use crate::language::document::{self, Node, NodeKind};
 use crate::language::expr::allowance;
-use crate::language::expr::{Base, Expression, Scope};
-use crate::problem::{Problem, Severity, nearest, short};
+use crate::language::expr::{EvalSettings, Expression, Scope};
+use crate::problem::{Problem, Severity, nearest, shorten};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 const KEYS: [&str; 7] =
     ["audience", "title", "description", "when", "settle", "time_zone", "new_customers"];
 /// The maximum size of an audience file. Every node keeps all audiences in memory.
-const MAX_BYTES: usize = 16 * 1024;
+const MAX_FILE_BYTES: usize = 16 * 1024;
 const DEFAULT_SETTLE: Span = Span::from_seconds(60);
 const MAX_SETTLE: Span = Span::from_seconds(7 * 86_400);
 
@@ -33,8 +33,8 @@ pub struct Audience {
     pub settle: Span,
     /// The feature that a cluster must support before it can use this definition.
     pub feature: Feature,
-    pub(super) base: Base,
-    key: Key,
+    pub(super) base: EvalSettings,
+    key: AudienceKey,
     attributes: BTreeSet<String>,
     /// Whether the condition uses `customer` as a whole, and so depends on every attribute.
     pub(super) reads_everything: bool,
@@ -42,8 +42,8 @@ pub struct Audience {
 
 /// The settings with which an audience's condition is evaluated.
 #[derive(Clone, Debug)]
-pub(crate) struct Options {
-    pub(super) base: Base,
+pub(crate) struct AudienceOptions {
+    pub(super) base: EvalSettings,
     /// Whether a customer known for less than a measure's period counts as having no matching
     /// signals, rather than an unknown number.
     pub(super) includes_new: bool,
@@ -59,7 +59,7 @@ impl Audience {
     /// # Errors
     /// Every problem found in the file.
     pub fn parse(text: &str) -> Result<Audience, Vec<Problem>> {
-        Audience::parse_with(text, Rules::Current)
+        Audience::parse_with(text, ParsingRules::Current)
     }
 
     /// Parses an audience file for a cluster that reads values such as dates and numbers by
@@ -67,17 +67,18 @@ impl Audience {
     ///
     /// # Errors
     /// As [`Audience::parse`].
-    pub fn parse_with(text: &str, rules: Rules) -> Result<Audience, Vec<Problem>> {
+    pub fn parse_with(text: &str, rules: ParsingRules) -> Result<Audience, Vec<Problem>> {
         let at_start = |message: String| vec![problem((1, 1), "", message)];
-        if text.len() > MAX_BYTES {
+        if text.len() > MAX_FILE_BYTES {
             return Err(at_start(format!(
-                "the file has {} bytes; the limit for an audience is {MAX_BYTES}",
+                "the file has {} bytes; the limit for an audience is {MAX_FILE_BYTES}",
                 text.len()
             )));
         }
-        let read =
-            allowance::limited(|| crate::language::compile::on_large_stack(|| read(text, rules)))
-                .map_err(at_start)?;
+        let read = allowance::with_limits(|| {
+            crate::language::compile::on_large_stack(|| parse_audience(text, rules))
+        })
+        .map_err(at_start)?;
         read.unwrap_or_else(|| {
             let why = "could not be parsed because of a bug in Sojourn; please report it";
             Err(at_start(why.to_owned()))
@@ -85,7 +86,7 @@ impl Audience {
     }
 
     /// The key under which records store memberships.
-    pub fn key(&self) -> Key {
+    pub fn key(&self) -> AudienceKey {
         self.key
     }
 
@@ -136,11 +137,11 @@ struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    fn of(entries: &'a [(document::Key, Node)]) -> Fields<'a> {
+    fn from_entries(entries: &'a [(document::Key, Node)]) -> Fields<'a> {
         let mut values = BTreeMap::new();
         let mut problems = Vec::new();
         for (key, node) in entries {
-            let name = short(&key.name);
+            let name = shorten(&key.name);
             let message = if !KEYS.contains(&key.name.as_str()) {
                 match nearest(&key.name, KEYS) {
                     Some(near) => format!("unknown key `{name}`; did you mean `{near}`?"),
@@ -178,7 +179,7 @@ impl<'a> Fields<'a> {
     }
 }
 
-fn read(text: &str, rules: Rules) -> Result<Audience, Vec<Problem>> {
+fn parse_audience(text: &str, rules: ParsingRules) -> Result<Audience, Vec<Problem>> {
     let root =
         document::read(text).map_err(|e| vec![problem((e.line, e.column), "", e.message)])?;
     let NodeKind::Map(entries) = &root.kind else {
@@ -187,23 +188,23 @@ fn read(text: &str, rules: Rules) -> Result<Audience, Vec<Problem>> {
         return Err(vec![problem((root.line, root.column), "", message)]);
     };
 
-    let mut fields = Fields::of(entries);
-    let name = fields.required("audience", name);
+    let mut fields = Fields::from_entries(entries);
+    let name = fields.required("audience", parse_name);
     let zone = fields.optional("time_zone", reading::zone);
-    let options = Options {
-        base: Base {
+    let options = AudienceOptions {
+        base: EvalSettings {
             zone: zone.unwrap_or(jiff::tz::TimeZone::UTC),
-            is_lenient: rules == Rules::Current,
-            ..Base::default().with_rules(rules)
+            is_lenient: rules == ParsingRules::Current,
+            ..EvalSettings::default().with_rules(rules)
         },
-        includes_new: fields.optional("new_customers", includes_new) == Some(true),
+        includes_new: fields.optional("new_customers", parse_new_customers) == Some(true),
     };
     let when = fields.required("when", |source| {
         Expression::read_audience(source, &options).map_err(|refused| refused.message)
     });
     let title = fields.optional("title", |text| Ok(text.to_owned()));
     let description = fields.optional("description", |text| Ok(text.to_owned()));
-    let settle = fields.optional("settle", settle);
+    let settle = fields.optional("settle", parse_settle);
     let (Some(name), Some(when), []) = (name, when, fields.problems.as_slice()) else {
         return Err(fields.problems);
     };
@@ -232,7 +233,7 @@ fn read(text: &str, rules: Rules) -> Result<Audience, Vec<Problem>> {
     };
 
     Ok(Audience {
-        key: Key::of(&name),
+        key: AudienceKey::from_name(&name),
         name,
         title,
         description,
@@ -245,27 +246,27 @@ fn read(text: &str, rules: Rules) -> Result<Audience, Vec<Problem>> {
     })
 }
 
-fn name(text: &str) -> Result<String, String> {
+fn parse_name(text: &str) -> Result<String, String> {
     if is_valid_name(text) {
         Ok(text.to_owned())
     } else {
         Err(format!(
             "`{}` is not a valid name; use up to 32 lowercase letters, digits and underscores, starting with a letter",
-            short(text)
+            shorten(text)
         ))
     }
 }
 
-fn includes_new(text: &str) -> Result<bool, String> {
+fn parse_new_customers(text: &str) -> Result<bool, String> {
     match text {
         "wait" => Ok(false),
         "include" => Ok(true),
-        other => Err(format!("expected wait or include, found `{}`", short(other))),
+        other => Err(format!("expected wait or include, found `{}`", shorten(other))),
     }
 }
 
-fn settle(text: &str) -> Result<Span, String> {
-    let span = crate::language::wait::exact(text)?;
+fn parse_settle(text: &str) -> Result<Span, String> {
+    let span = crate::language::wait::parse_duration(text)?;
     if (Span(0)..=MAX_SETTLE).contains(&span) {
         Ok(span)
     } else {

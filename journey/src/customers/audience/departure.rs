@@ -2,16 +2,19 @@
 //! for example because of an import or a new definition. Such a *departure* can end runs, but never
 //! starts one.
 
-use super::notice::notice;
-use super::{Audiences, Cause, Fill, Key, Membership, Saved, joined, left, notice_of};
+use super::notice::notice_signal;
+use super::{
+    AudienceKey, Audiences, ChangeCause, Membership, SavedAudience, TallyBackfill,
+    joined_signal_type, left_signal_type, parse_notice_type,
+};
 use crate::customers::broadcast;
 use crate::customers::customer::Customer;
 use crate::customers::plan::Catalog;
 use crate::customers::turn::{ExecutionKey, Need, Record};
-use crate::data::reading::Rules;
+use crate::data::reading::ParsingRules;
 use crate::data::time::Time;
 use crate::executions::execution::Execution;
-use crate::language::compiled::{Compiled, Exit};
+use crate::language::compiled::{CompiledJourney, Exit};
 use crate::language::expr::{Expression, Scope};
 use std::sync::Arc;
 
@@ -20,7 +23,7 @@ use std::sync::Arc;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Departure {
     /// The audience that the customer left.
-    pub key: Key,
+    pub key: AudienceKey,
     /// When the customer left. Runs that started later are not affected.
     pub at: Time,
     pub kind: DepartureKind,
@@ -38,9 +41,9 @@ pub enum DepartureKind {
     Redefined,
 }
 
-impl Compiled {
+impl CompiledJourney {
     /// Whether only members of an audience can enter, and leaving it always ends a run.
-    fn requires(&self, audience: &str) -> bool {
+    fn requires_membership(&self, audience: &str) -> bool {
         let test = format!("in_audience('{audience}')");
         let implies_member = |condition: &Expression| {
             let source = condition.source.replace('"', "'");
@@ -49,17 +52,20 @@ impl Compiled {
         };
         !self.entry.is_empty()
             && self.entry.iter().all(|rule| {
-                rule.on == [joined(audience)] || rule.when.as_ref().is_some_and(implies_member)
+                rule.on == [joined_signal_type(audience)]
+                    || rule.when.as_ref().is_some_and(implies_member)
             })
             && self.exit.iter().any(|exit| {
-                exit.when.is_none() && exit.where_.is_none() && exit.on.contains(&left(audience))
+                exit.when.is_none()
+                    && exit.where_.is_none()
+                    && exit.on.contains(&left_signal_type(audience))
             })
     }
 
     /// The exit rule that an execution would take if its customer left an audience now.
     fn exit_on_leaving(
         &self,
-        key: Key,
+        key: AudienceKey,
         customer: &Customer,
         execution: &Execution,
         now: Time,
@@ -68,10 +74,10 @@ impl Compiled {
             let found = exit
                 .on
                 .iter()
-                .filter_map(|kind| notice_of(kind))
-                .find(|(audience, joined)| !joined && Key::of(audience) == key);
+                .filter_map(|kind| parse_notice_type(kind))
+                .find(|(audience, joined)| !joined && AudienceKey::from_name(audience) == key);
             found.is_some_and(|(audience, _)| {
-                exit.holds_outside(self, audience, customer, execution, now)
+                exit.holds_for_non_member(self, audience, customer, execution, now)
             })
         })
     }
@@ -79,15 +85,16 @@ impl Compiled {
 
 impl Exit {
     /// Whether this exit rule's `where` and `when` would hold if the customer left `audience` now.
-    pub(crate) fn holds_outside(
+    pub(crate) fn holds_for_non_member(
         &self,
-        version: &Compiled,
+        version: &CompiledJourney,
         audience: &str,
         customer: &Customer,
         execution: &Execution,
         now: Time,
     ) -> bool {
-        let notice = notice(audience, &Membership::outside(Key::of(audience), now));
+        let notice =
+            notice_signal(audience, &Membership::non_member(AudienceKey::from_name(audience), now));
         let scope = Scope { signal: Some(&notice), customer, execution: Some(execution), now };
         self.where_
             .iter()
@@ -100,13 +107,13 @@ impl Departure {
     /// Whether the departure applies to a run that began at `started`. Broadcasts need no exit,
     /// because membership is checked just before their only email is sent.
     fn affects(&self, journey: &str, started: Time) -> bool {
-        started <= self.at && broadcast::of_journey(journey).is_none()
+        started <= self.at && broadcast::broadcast_of_journey(journey).is_none()
     }
 
     /// The exit rule that ends an execution because of this departure.
-    pub fn exit<'c>(
+    pub fn exit_rule<'c>(
         &self,
-        version: &'c Compiled,
+        version: &'c CompiledJourney,
         customer: &Customer,
         execution: &Execution,
         now: Time,
@@ -118,16 +125,17 @@ impl Departure {
     }
 }
 
-impl Saved {
+impl SavedAudience {
     /// The departure to record if journeys knew the customer as a member (`was_announced`), and
     /// will not be told that they have left.
     pub(super) fn departure(&self, was_announced: bool, entry: &Membership) -> Option<Departure> {
-        let is_stored = self.is_heard && self.audience.base.newest_rules() == Rules::Current;
+        let is_stored =
+            self.has_listeners && self.audience.base.newest_rules() == ParsingRules::Current;
         (is_stored && was_announced && !entry.announced).then_some(Departure {
             key: entry.key,
             at: entry.since,
             kind: match entry.cause {
-                Cause::Definition => DepartureKind::Redefined,
+                ChangeCause::Definition => DepartureKind::Redefined,
                 _ => DepartureKind::Settling,
             },
         })
@@ -145,7 +153,7 @@ impl Audiences {
         &self,
         catalog: &dyn Catalog,
         record: Record<'_>,
-        fill: Option<&Fill>,
+        fill: Option<&TallyBackfill>,
     ) -> Result<Option<Vec<Departure>>, Need> {
         let memberships = &record.customer.audiences;
         let Some(upgrade) = self.upgrade_after(memberships.record().position) else {
@@ -159,10 +167,10 @@ impl Audiences {
             runs.filter_map(|run| Some((run, catalog.version(&run.journey, run.version)?)))
         {
             for kind in version.exit.iter().flat_map(|exit| &exit.on) {
-                let Some((audience, false)) = notice_of(kind) else {
+                let Some((audience, false)) = parse_notice_type(kind) else {
                     continue;
                 };
-                let key = Key::of(audience);
+                let key = AudienceKey::from_name(audience);
                 if self.by_key(key).is_none()
                     || memberships.get(key).is_some_and(|entry| entry.announced)
                     || run.waiting.iter().any(|signal| signal.kind == *kind)
@@ -171,9 +179,9 @@ impl Audiences {
                 }
 
                 let notices = &fill.ok_or(Need::Fill)?.notices;
-                let [came, went] =
-                    [&joined(audience), kind].map(|kind| notices.get(kind).copied().flatten());
-                let was_member = version.requires(audience)
+                let [came, went] = [&joined_signal_type(audience), kind]
+                    .map(|kind| notices.get(kind).copied().flatten());
+                let was_member = version.requires_membership(audience)
                     || (came >= Some(run.started.occurred) && came > went);
                 found.get_or_insert_default().extend(was_member.then_some(Departure {
                     key,
@@ -235,7 +243,7 @@ impl Audiences {
             departure.kind = DepartureKind::Settled;
             let exits = |e: &&Arc<Execution>| {
                 let version = catalog.version(&e.journey, e.version);
-                version.is_some_and(|v| departure.exit(&v, customer, e, now).is_some())
+                version.is_some_and(|v| departure.exit_rule(&v, customer, e, now).is_some())
             };
             let known = leaving.len();
             leaving.extend(executions.iter().filter(exits).map(|e| ExecutionKey::of(e)));
@@ -244,7 +252,7 @@ impl Audiences {
 
         if kept != before.record().departures {
             customer.audiences.edit().departures = kept;
-            self.finish(customer, &before, now);
+            self.finish_update(customer, &before, now);
         }
 
         leaving.sort();

@@ -1,15 +1,15 @@
 //! Evaluates an audience's condition for one customer, finds when the result will change, and
 //! explains it.
 
-use super::{Audience, Audiences, Membership, Reading};
+use super::{Audience, Audiences, GapAssumption, Membership};
 use crate::customers::customer::Customer;
 use crate::data::time::{Span, Time};
-use crate::language::expr::{ConditionPart, Miss, Scope};
+use crate::language::expr::{ConditionPart, EvalFailure, Scope};
 use std::collections::BTreeSet;
 
-/// The result of an audience's condition. Only [`Verdict::Member`] includes the customer.
+/// The result of an audience's condition. Only [`MembershipVerdict::Member`] includes the customer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum MembershipVerdict {
     /// The condition holds.
     Member,
     /// The condition does not hold.
@@ -22,9 +22,9 @@ pub enum Verdict {
 
 /// Why a customer is or is not in an audience.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Explanation {
+pub struct MembershipExplanation {
     /// The result of the whole condition.
-    pub verdict: Verdict,
+    pub verdict: MembershipVerdict,
     /// The result of each part of the condition.
     pub parts: Vec<ConditionPart>,
     /// Whether the parts are joined by `||`.
@@ -38,7 +38,7 @@ pub struct Explanation {
 impl Audience {
     /// A warning if the audience counts further back than history is `kept`.
     pub fn retention_warning(&self, kept: Span) -> Option<String> {
-        let measure = self.measures().iter().find(|measure| measure.outlasts(kept))?;
+        let measure = self.measures().iter().find(|measure| measure.exceeds_retention(kept))?;
         Some(format!(
             "audience {} uses {}, but history is kept for {kept}; an audience keeps what it has already counted, but \
              a new or changed condition cannot see older signals, and leaves out the customers for whom they matter",
@@ -48,16 +48,16 @@ impl Audience {
 
     /// Evaluates the audience's condition. The customer's `happened`, `count` and `sum` tallies
     /// must already have been backfilled.
-    pub fn verdict(&self, customer: &Customer, now: Time) -> Verdict {
+    pub fn verdict(&self, customer: &Customer, now: Time) -> MembershipVerdict {
         let holds =
             |reading| self.when.holds_with(reading, &self.base, &Scope::of_customer(customer, now));
         let has_failed = self.failed_measure(customer, now).is_some();
-        let is_member = match holds(Reading::Lowest) {
+        let is_member = match holds(GapAssumption::Lowest) {
             Ok(true) => true,
             Ok(false) if has_failed => false,
-            Ok(false) => return Verdict::NotMember,
-            Err(Miss::Unknown(missing)) => return Verdict::Unknown(missing),
-            Err(Miss::Error(error)) => return Verdict::Error(error),
+            Ok(false) => return MembershipVerdict::NotMember,
+            Err(EvalFailure::Unknown(missing)) => return MembershipVerdict::Unknown(missing),
+            Err(EvalFailure::Error(error)) => return MembershipVerdict::Error(error),
         };
 
         // A count with missing signals is a lower bound: it can prove "at least two orders", but
@@ -70,19 +70,19 @@ impl Audience {
             .collect();
         let is_certain = || {
             self.when
-                .numbers()
+                .numeric_literals()
                 .into_iter()
                 .filter(|_| has_failed)
-                .flat_map(Reading::around)
-                .chain([Reading::Highest])
+                .flat_map(GapAssumption::around)
+                .chain([GapAssumption::Highest])
                 .all(|reading| holds(reading) == Ok(is_member))
         };
 
         match (is_member, incomplete.len()) {
-            (true, 0) => Verdict::Member,
-            (true, 1) if is_certain() => Verdict::Member,
-            (false, _) if is_certain() => Verdict::NotMember,
-            _ => Verdict::Unknown(incomplete.into_iter().cloned().collect()),
+            (true, 0) => MembershipVerdict::Member,
+            (true, 1) if is_certain() => MembershipVerdict::Member,
+            (false, _) if is_certain() => MembershipVerdict::NotMember,
+            _ => MembershipVerdict::Unknown(incomplete.into_iter().cloned().collect()),
         }
     }
 
@@ -95,10 +95,15 @@ impl Audience {
 
     /// Whether the customer is a member at `now`, and when the passing of time alone will next
     /// change that.
-    pub(super) fn assess(&self, customer: &Customer, now: Time) -> (bool, Option<Time>) {
-        let is_member = |time| self.verdict(customer, time) == Verdict::Member;
+    pub(super) fn membership_and_next_change(
+        &self,
+        customer: &Customer,
+        now: Time,
+    ) -> (bool, Option<Time>) {
+        let is_member = |time| self.verdict(customer, time) == MembershipVerdict::Member;
         let member = is_member(now);
-        let mut times = self.when.turning_points(&self.base, &Scope::of_customer(customer, now));
+        let mut times =
+            self.when.possible_change_times(&self.base, &Scope::of_customer(customer, now));
         times.retain(|time| *time > now);
         times.sort_unstable();
         times.dedup();
@@ -110,9 +115,14 @@ impl Audience {
 impl Audiences {
     /// Explains why a customer is or is not a member. Call [`Audiences::catch_up`] first. Returns
     /// `None` for an unknown audience.
-    pub fn explain(&self, name: &str, customer: &Customer, now: Time) -> Option<Explanation> {
+    pub fn explain(
+        &self,
+        name: &str,
+        customer: &Customer,
+        now: Time,
+    ) -> Option<MembershipExplanation> {
         let audience = &self.get(name)?.audience;
-        Some(Explanation {
+        Some(MembershipExplanation {
             verdict: audience.verdict(customer, now),
             parts: audience.when.parts(&audience.base, &Scope::of_customer(customer, now)),
             any_part_is_enough: audience.when.any_part_is_enough(),

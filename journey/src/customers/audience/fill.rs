@@ -1,8 +1,10 @@
 //! Backfills a customer's `happened`, `count` and `sum` tallies from history when an audience is
 //! added or changed.
 
-use super::{Audience, Audiences, Key, Measure, Tally, joined, left};
-use crate::customers::activity::{Collector, NO_DATA};
+use super::{
+    Audience, AudienceKey, Audiences, Measure, Tally, joined_signal_type, left_signal_type,
+};
+use crate::customers::activity::{HistoryCollector, TIMES_ONLY};
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
@@ -11,7 +13,7 @@ use std::sync::Arc;
 
 /// The tallies being computed from a customer's history, and when the customer was first seen.
 #[derive(Clone, Debug, Default)]
-pub struct Fill {
+pub struct TallyBackfill {
     pub(super) tallies: Vec<(Arc<Measure>, Tally)>,
     pub(super) known_since: Option<Time>,
     /// The time of the earliest signal that was added.
@@ -29,29 +31,34 @@ pub struct Fill {
 
 impl Audiences {
     /// Starts the backfill for [`Audiences::catch_up`] from the record's activity summary. Unless
-    /// the record [is current](Audiences::is_current), the caller must then [add](Collector::add)
-    /// the customer's signals, including those of merged records.
-    pub fn fill(&self, customer: &Customer) -> Fill {
-        self.fill_where(customer, |_| true)
+    /// the record [is current](Audiences::is_current), the caller must then
+    /// [add](HistoryCollector::add) the customer's signals, including those of merged records.
+    pub fn start_backfill(&self, customer: &Customer) -> TallyBackfill {
+        self.start_backfill_where(customer, |_| true)
     }
 
-    /// Like [`Audiences::fill`], but covers only the tallies needed to evaluate one audience.
-    pub fn fill_for(&self, audience: &Audience, customer: &Customer) -> Fill {
+    /// Like [`Audiences::start_backfill`], but covers only the tallies needed to evaluate one
+    /// audience.
+    pub fn start_backfill_for(&self, audience: &Audience, customer: &Customer) -> TallyBackfill {
         let record = customer.audiences.record();
         // If `known_since` is unset, or the record predates the parsing upgrade, the result depends
         // on the earliest signal found for any audience. Backfill every audience, so that the same
         // signals are read.
         if record.known_since.is_none() || !self.is_upgraded_at(record.position) {
-            return self.fill(customer);
+            return self.start_backfill(customer);
         }
-        self.fill_where(customer, |key| {
+        self.start_backfill_where(customer, |key| {
             audience.measures().iter().any(|measure| measure.key == key)
         })
     }
 
-    fn fill_where(&self, customer: &Customer, is_wanted: impl Fn(u64) -> bool) -> Fill {
+    fn start_backfill_where(
+        &self,
+        customer: &Customer,
+        is_wanted: impl Fn(u64) -> bool,
+    ) -> TallyBackfill {
         if self.is_current(customer) {
-            return Fill::default();
+            return TallyBackfill::default();
         }
 
         let memberships = &customer.audiences;
@@ -74,17 +81,18 @@ impl Audiences {
         let may_have_left = upgrade.is_some() && customer.runs.iter().any(|run| run.is_active());
         let heard = self.all().iter().filter(|saved| {
             may_have_left
-                && saved.is_heard
+                && saved.has_listeners
                 && memberships
-                    .get(Key::of(&saved.audience.name))
+                    .get(AudienceKey::from_name(&saved.audience.name))
                     .is_none_or(|entry| !entry.announced)
         });
-        let notices =
-            heard.flat_map(|saved| [joined(&saved.audience.name), left(&saved.audience.name)]);
+        let notices = heard.flat_map(|saved| {
+            [joined_signal_type(&saved.audience.name), left_signal_type(&saved.audience.name)]
+        });
 
-        Fill {
+        TallyBackfill {
             notices: notices.map(|kind| (kind, None)).collect(),
-            ..self.refill(customer, from.unwrap_or_default(), |measure| {
+            ..self.start_recount(customer, from.unwrap_or_default(), |measure| {
                 is_wanted(measure.key) && is_new(measure)
             })
         }
@@ -92,12 +100,12 @@ impl Audiences {
 
     /// Starts a backfill of the `wanted` measures, to be evaluated as of `from` and passed to
     /// [`Audiences::recount`].
-    pub fn refill(
+    pub fn start_recount(
         &self,
         customer: &Customer,
         from: Time,
         wanted: impl Fn(&Measure) -> bool,
-    ) -> Fill {
+    ) -> TallyBackfill {
         let tallies = self
             .tracked
             .values()
@@ -111,11 +119,11 @@ impl Audiences {
                 }
                 (measure.clone(), tally)
             });
-        Fill {
+        TallyBackfill {
             tallies: tallies.collect(),
             known_since: earliest_time(customer),
             from,
-            ..Fill::default()
+            ..TallyBackfill::default()
         }
     }
 }
@@ -129,12 +137,12 @@ fn earliest_time(customer: &Customer) -> Option<Time> {
     attributes.chain(signals).chain(runs).chain(links).chain(stored).min()
 }
 
-impl Collector for Fill {
+impl HistoryCollector for TallyBackfill {
     fn wanted(&self) -> BTreeMap<String, Time> {
         let mut wanted =
-            BTreeMap::from_iter(self.notices.keys().map(|kind| (kind.clone(), NO_DATA)));
+            BTreeMap::from_iter(self.notices.keys().map(|kind| (kind.clone(), TIMES_ONLY)));
         for (measure, _) in &self.tallies {
-            let from = wanted.entry(measure.signal_type.clone()).or_insert(NO_DATA);
+            let from = wanted.entry(measure.signal_type.clone()).or_insert(TIMES_ONLY);
             if measure.reads_data() {
                 *from = measure.kept_from(self.from).min(*from);
             }
@@ -146,7 +154,7 @@ impl Collector for Fill {
         let merged = customer.links.linked.iter().map(|link| link.at).max();
         self.tallies.iter().any(|(measure, _)| {
             measure.needs_each_signal()
-                && merged.is_some_and(|merged| measure.keeps(merged, self.from))
+                && merged.is_some_and(|merged| measure.retains_signal_at(merged, self.from))
                 && customer.may_have_merged(&measure.signal_type)
         })
     }
@@ -157,52 +165,52 @@ impl Collector for Fill {
             if measure.needs_each_signal() {
                 tally.gap = tally.gap.max(Some(time));
             } else {
-                measure.count(tally, None, time)
+                measure.count_signal(tally, None, time)
             }
         }
     }
 
     fn add(&mut self, signal_type: &str, time: Time, signal: Option<&Signal>) {
-        self.has_signal_at(time);
+        self.note_signal_at(time);
         if let Some(latest) = self.notices.get_mut(signal_type) {
             *latest = Some(time).max(*latest);
         }
         for (measure, tally) in &mut self.tallies {
-            if measure.signal_type == signal_type && measure.keeps(time, self.from) {
-                measure.count(tally, signal, time);
+            if measure.signal_type == signal_type && measure.retains_signal_at(time, self.from) {
+                measure.count_signal(tally, signal, time);
             }
         }
     }
 }
 
-impl Fill {
+impl TallyBackfill {
     /// Whether the backfill needs signals of particular types. If not, it only needs the time of
     /// the customer's earliest signal.
-    pub fn wants_any(&self) -> bool {
+    pub fn needs_signal_types(&self) -> bool {
         !self.tallies.is_empty() || !self.notices.is_empty()
     }
 
     /// Whether the tallies could be incomplete if signals up to `time` have been deleted.
     pub fn reaches_back_to(&self, time: Time) -> bool {
         let mut measures = self.tallies.iter().map(|(measure, _)| measure);
-        measures.any(|measure| measure.keeps(time, self.from))
+        measures.any(|measure| measure.retains_signal_at(time, self.from))
             && self.known_since.is_some_and(|known| known <= time)
     }
 
     /// Notes that the history still has a signal, of any type, that occurred at `time`.
-    pub fn has_signal_at(&mut self, time: Time) {
-        self.known_at(time);
+    pub fn note_signal_at(&mut self, time: Time) {
+        self.note_known_at(time);
         self.earliest = Some(self.earliest.map_or(time, |earliest| earliest.min(time)));
     }
 
     /// Moves `known_since` back to `time`, if that is earlier.
-    pub fn known_at(&mut self, time: Time) {
+    pub fn note_known_at(&mut self, time: Time) {
         self.known_since = Some(self.known_since.map_or(time, |known| known.min(time)));
     }
 
     /// Marks the tallies as incomplete up to `time`, if they need signals that may have been
     /// deleted from that period.
-    pub fn cut_at(&mut self, time: Time) {
+    pub fn mark_truncated_at(&mut self, time: Time) {
         if self.reaches_back_to(time) {
             for (_, tally) in &mut self.tallies {
                 tally.gap = tally.gap.max(Some(time));
@@ -212,15 +220,15 @@ impl Fill {
 
     /// Notes that the history of the customer's merged records could not be read, as is the case
     /// below feature level 10.
-    pub fn lacks_merged(&mut self, customer: &Customer) {
+    pub fn mark_merged_history_missing(&mut self, customer: &Customer) {
         if let Some(merged) = customer.links.linked.iter().map(|link| link.at).max() {
-            self.lacks_signals(customer, merged);
+            self.mark_signals_missing(customer, merged);
         }
     }
 
     /// Marks tallies as incomplete up to `time` if they need individual signals, but only the
     /// record's activity summary is available.
-    pub(super) fn lacks_signals(&mut self, customer: &Customer, time: Time) {
+    pub(super) fn mark_signals_missing(&mut self, customer: &Customer, time: Time) {
         for (measure, tally) in &mut self.tallies {
             let seen = customer.activity.signals.get(&measure.signal_type);
             if let Some(seen) =

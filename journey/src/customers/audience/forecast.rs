@@ -1,8 +1,8 @@
 //! Predicts the notices and journey entries that a change to a customer will cause, for previews.
 //! Throughout, `before` is the customer's memberships without the change.
 
-use super::notice::notice;
-use super::{Audiences, Membership, Memberships, joined, left};
+use super::notice::notice_signal;
+use super::{Audiences, Membership, Memberships, joined_signal_type, left_signal_type};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Catalog, JourneyState};
 use crate::data::signal::Signal;
@@ -16,7 +16,10 @@ impl Audiences {
             entry.member != before.get(entry.key).is_some_and(|known| known.member)
         };
         let pending = |entry: &Membership| {
-            Some((notice(&self.by_key(entry.key)?.audience.name, entry), self.notice_due(entry)?))
+            Some((
+                notice_signal(&self.by_key(entry.key)?.audience.name, entry),
+                self.notice_due(entry)?,
+            ))
         };
         after.audiences.entries().iter().filter(has_changed).filter_map(pending).collect()
     }
@@ -37,7 +40,8 @@ impl Audiences {
             {
                 let name = &saved.audience.name;
                 let due = next.plus(saved.audience.settle);
-                let kind = if entry.member { left(name) } else { joined(name) };
+                let kind =
+                    if entry.member { left_signal_type(name) } else { joined_signal_type(name) };
                 entries.extend(catalog.listening(&kind).into_iter().map(|journey| (journey, due)));
             }
         }

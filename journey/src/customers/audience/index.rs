@@ -1,7 +1,7 @@
 //! A workspace's audiences and date entries, indexed by the attributes and signal types that they
 //! depend on.
 
-use super::{Audience, DateEntries, Key, Measure};
+use super::{Audience, AudienceKey, DateEntries, Measure};
 use crate::customers::contact::consent;
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
@@ -16,27 +16,27 @@ pub const MAX_MEASURES: usize = 50;
 
 /// The current revision of an audience.
 #[derive(Clone, Debug)]
-pub struct Saved {
+pub struct SavedAudience {
     pub audience: Arc<Audience>,
     /// The catalog position at which this revision was saved.
     pub revision: u64,
     /// When this revision was saved.
     pub at: Time,
     /// Whether any journey has a `joins` or `leaves` rule for this audience.
-    pub is_heard: bool,
+    pub has_listeners: bool,
 }
 
 /// A `happened`, `count` or `sum` call that customer records keep a tally for, and the oldest
 /// audience revision that uses it.
 #[derive(Debug)]
-pub(super) struct Tracked {
+pub(super) struct TrackedMeasure {
     pub(super) measure: Arc<Measure>,
     pub(super) revision: u64,
 }
 
 /// The audiences and tallies that depend on one signal type.
 #[derive(Debug, Default)]
-pub(super) struct Readers {
+pub(super) struct SignalDependents {
     /// Indexes into [`Audiences::all`].
     pub(super) audiences: BTreeSet<usize>,
     /// Keys into `Audiences::tracked`.
@@ -46,16 +46,16 @@ pub(super) struct Readers {
 /// A workspace's audiences and date entries.
 #[derive(Debug, Default)]
 pub struct Audiences {
-    saved: Vec<Saved>,
+    saved: Vec<SavedAudience>,
     pub(super) dates: Arc<DateEntries>,
     /// The catalog position and time at which a restored cluster began.
     pub(super) resumed: Option<(u64, Time)>,
-    by_key: BTreeMap<Key, usize>,
+    by_key: BTreeMap<AudienceKey, usize>,
     pub(super) by_attribute: BTreeMap<String, Vec<usize>>,
-    pub(super) by_type: BTreeMap<String, Readers>,
+    pub(super) by_type: BTreeMap<String, SignalDependents>,
     /// The audiences that depend on every attribute.
     pub(super) by_any_attribute: Vec<usize>,
-    pub(super) tracked: BTreeMap<u64, Tracked>,
+    pub(super) tracked: BTreeMap<u64, TrackedMeasure>,
     /// Whether an audience reads an attribute that a signal can set by its type alone, such as
     /// `unsubscribed`.
     reads_consent: bool,
@@ -67,16 +67,20 @@ impl Audiences {
     /// Indexes definitions. `resumed` is the catalog position and time at which a restored cluster
     /// began: every audience is computed again as of then, and earlier notices and dates are
     /// dropped.
-    pub fn new(saved: Vec<Saved>, dates: DateEntries, resumed: Option<(u64, Time)>) -> Audiences {
+    pub fn new(
+        saved: Vec<SavedAudience>,
+        dates: DateEntries,
+        resumed: Option<(u64, Time)>,
+    ) -> Audiences {
         Audiences::build(saved, Arc::new(dates), resumed)
     }
 
     /// Records the catalog position and time at which the cluster adopted the current [parsing
-    /// rules](crate::data::reading::Rules). This acts as a new revision of every audience: before
-    /// its next input, each record recounts its tallies from history and is evaluated as of that
-    /// time, without notifying journeys. Unlike a restore, an upgrade keeps pending notices and
-    /// scheduled dates.
-    pub fn upgraded(self, position: u64, at: Time) -> Audiences {
+    /// rules](crate::data::reading::ParsingRules). This acts as a new revision of every audience:
+    /// before its next input, each record recounts its tallies from history and is evaluated as of
+    /// that time, without notifying journeys. Unlike a restore, an upgrade keeps pending notices
+    /// and scheduled dates.
+    pub fn with_upgrade(self, position: u64, at: Time) -> Audiences {
         let mut dates = self.dates;
         Arc::make_mut(&mut dates).upgraded = Some((position, at));
         Audiences::build(self.saved, dates, self.resumed)
@@ -101,7 +105,7 @@ impl Audiences {
     }
 
     fn build(
-        mut saved: Vec<Saved>,
+        mut saved: Vec<SavedAudience>,
         dates: Arc<DateEntries>,
         resumed: Option<(u64, Time)>,
     ) -> Audiences {
@@ -116,7 +120,7 @@ impl Audiences {
         identity.extend(upgraded_at);
 
         let mut index = Audiences {
-            position: dates.newest().max(resumed_at).max(upgraded_at.unwrap_or(0)),
+            position: dates.newest_position().max(resumed_at).max(upgraded_at.unwrap_or(0)),
             dates,
             resumed,
             ..Audiences::default()
@@ -132,7 +136,7 @@ impl Audiences {
         index
     }
 
-    fn add(&mut self, place: usize, saved: &Saved) {
+    fn add(&mut self, place: usize, saved: &SavedAudience) {
         let audience = &saved.audience;
         self.position = self.position.max(saved.revision);
         self.by_key.insert(audience.key(), place);
@@ -148,32 +152,32 @@ impl Audiences {
             let readers = self.by_type.entry(measure.signal_type.clone()).or_default();
             readers.audiences.insert(place);
             readers.tallies.insert(measure.key);
-            let tracked = self
-                .tracked
-                .entry(measure.key)
-                .or_insert_with(|| Tracked { measure: measure.clone(), revision: saved.revision });
+            let tracked = self.tracked.entry(measure.key).or_insert_with(|| TrackedMeasure {
+                measure: measure.clone(),
+                revision: saved.revision,
+            });
             tracked.revision = tracked.revision.min(saved.revision);
         }
     }
 
     /// The index as it would be if an audience were saved at `now`, for a preview.
-    pub fn with(&self, audience: Arc<Audience>, now: Time) -> Audiences {
+    pub fn with_audience(&self, audience: Arc<Audience>, now: Time) -> Audiences {
         let mut saved = self.saved.clone();
         saved.retain(|other| other.audience.name != audience.name);
-        saved.push(Saved { audience, revision: u64::MAX, at: now, is_heard: false });
+        saved.push(SavedAudience { audience, revision: u64::MAX, at: now, has_listeners: false });
         Audiences::build(saved, self.dates.clone(), self.resumed)
     }
 
-    pub fn get(&self, name: &str) -> Option<&Saved> {
-        self.by_key(Key::of(name)).filter(|saved| saved.audience.name == name)
+    pub fn get(&self, name: &str) -> Option<&SavedAudience> {
+        self.by_key(AudienceKey::from_name(name)).filter(|saved| saved.audience.name == name)
     }
 
-    pub fn by_key(&self, key: Key) -> Option<&Saved> {
+    pub fn by_key(&self, key: AudienceKey) -> Option<&SavedAudience> {
         self.by_key.get(&key).map(|place| &self.saved[*place])
     }
 
     /// All audiences, in name order.
-    pub fn all(&self) -> &[Saved] {
+    pub fn all(&self) -> &[SavedAudience] {
         &self.saved
     }
 
@@ -210,7 +214,7 @@ impl Audiences {
     }
 
     /// Whether an audience names this signal type in `happened`, `count` or `sum`.
-    pub fn asks_about(&self, signal_type: &str) -> bool {
+    pub fn uses_signal_type(&self, signal_type: &str) -> bool {
         self.by_type.contains_key(signal_type)
     }
 
@@ -221,7 +225,7 @@ impl Audiences {
         let mut names = signal.attributes.keys().chain(identifiers);
         self.reads_consent
             || !self.by_any_attribute.is_empty()
-            || self.asks_about(&signal.kind)
+            || self.uses_signal_type(&signal.kind)
             || names.any(|name| self.by_attribute.contains_key(name) || self.dates.reads(name))
     }
 
@@ -229,7 +233,7 @@ impl Audiences {
     ///
     /// # Errors
     /// A message that names the exceeded limit, or the audience whose name has the same hash.
-    pub fn check_room(&self, new: &Audience) -> Result<(), String> {
+    pub fn check_capacity(&self, new: &Audience) -> Result<(), String> {
         let others: Vec<&Audience> = self
             .saved
             .iter()

@@ -5,21 +5,21 @@
 //! whole period has passed since the end of its slot, so the tally is small and does not depend on
 //! the order of arrival.
 
-use super::{Memberships, Options};
+use super::{AudienceOptions, Memberships};
 use crate::customers::address::is_blank;
 use crate::customers::customer::Customer;
-use crate::data::reading::{self, Rules};
+use crate::data::reading::{self, ParsingRules};
 use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
-use crate::language::expr::{Expression, Miss, Scope};
+use crate::language::expr::{EvalFailure, Expression, Scope};
 use std::cmp::Ordering;
 
-const SLOTS: i64 = 100;
+const SLOTS_PER_PERIOD: i64 = 100;
 /// Sums are kept in millionths.
-const UNITS: f64 = 1e6;
+const SUM_SCALE: f64 = 1e6;
 /// Stands in for a count or sum whose missing signals could have been any number.
-const ANY_NUMBER: i64 = i64::MAX / 4;
+const UNBOUNDED_AMOUNT: i64 = i64::MAX / 4;
 
 /// How a measure aggregates its signals.
 #[derive(Debug)]
@@ -40,7 +40,7 @@ pub struct Measure {
     kind: MeasureKind,
     period: Option<Span>,
     pub(crate) condition: Option<Expression>,
-    options: Options,
+    options: AudienceOptions,
 }
 
 /// One customer's running totals for a [`Measure`].
@@ -61,7 +61,7 @@ pub struct Tally {
 /// What to assume about the signals that a count or sum lacks, because they were deleted or could
 /// not be evaluated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Reading {
+pub enum GapAssumption {
     /// The missing signals add nothing.
     #[default]
     Lowest,
@@ -72,12 +72,12 @@ pub enum Reading {
     Highest,
 }
 
-impl Reading {
+impl GapAssumption {
     /// Two readings, at `number` and just above it, which is where a comparison with `number` can
     /// change its result.
-    pub(super) fn around(number: f64) -> [Reading; 2] {
-        let bound = (number * UNITS).round() as i64;
-        [bound, bound.saturating_add(1)].map(Reading::AtLeast)
+    pub(super) fn around(number: f64) -> [GapAssumption; 2] {
+        let bound = (number * SUM_SCALE).round() as i64;
+        [bound, bound.saturating_add(1)].map(GapAssumption::AtLeast)
     }
 }
 
@@ -93,7 +93,7 @@ impl Tally {
 
 impl Measure {
     /// Whether a signal of this type that occurred at `time` may still count at `now`.
-    pub fn counts(&self, signal_type: &str, time: Time, now: Time) -> bool {
+    pub fn still_counts(&self, signal_type: &str, time: Time, now: Time) -> bool {
         self.signal_type == signal_type
             && self.period.is_none_or(|period| now.since(time) <= period)
     }
@@ -103,7 +103,7 @@ impl Measure {
         signal_type: String,
         period: Option<Span>,
         condition: Option<Expression>,
-        options: &Options,
+        options: &AudienceOptions,
     ) -> Measure {
         let (name, value) = match &kind {
             MeasureKind::Happened => ("happened", None),
@@ -135,7 +135,7 @@ impl Measure {
             || matches!(&kind, MeasureKind::Sum(value) if value.reads_zone());
         // Audiences in different zones can share a tally only if it does not depend on the zone.
         match options.base.zone.iana_name().filter(|zone| *zone != "UTC") {
-            Some(zone) if reads_zone && options.base.newest_rules() == Rules::Current => {
+            Some(zone) if reads_zone && options.base.newest_rules() == ParsingRules::Current => {
                 identity.extend(["\0", zone]);
             }
             _ => options.base.zone = jiff::tz::TimeZone::UTC,
@@ -165,7 +165,7 @@ impl Measure {
 
     /// Whether the measure needs more history than is `kept`. A plain `happened` never does,
     /// because the latest time of each type remains.
-    pub(super) fn outlasts(&self, kept: Span) -> bool {
+    pub(super) fn exceeds_retention(&self, kept: Span) -> bool {
         self.needs_each_signal() && self.period.is_none_or(|period| period > kept)
     }
 
@@ -178,25 +178,25 @@ impl Measure {
         self.period.is_some()
     }
 
-    fn width(&self) -> i64 {
-        (self.period.unwrap_or_default().0 / SLOTS).max(1)
+    fn slot_width(&self) -> i64 {
+        (self.period.unwrap_or_default().0 / SLOTS_PER_PERIOD).max(1)
     }
 
     /// The slot for a signal that occurred at `time`. For `happened`, this is the time itself.
     pub(super) fn slot_of(&self, time: Time) -> i64 {
-        if self.is_total() { time.0.div_euclid(self.width()) } else { time.0 }
+        if self.is_total() { time.0.div_euclid(self.slot_width()) } else { time.0 }
     }
 
     /// The first moment at which a slot no longer counts.
-    fn end_of(&self, slot: i64) -> Option<Time> {
-        let width = if self.is_total() { self.width() } else { 1 };
+    fn slot_expiry(&self, slot: i64) -> Option<Time> {
+        let width = if self.is_total() { self.slot_width() } else { 1 };
         let end = Time(slot.saturating_add(1).saturating_mul(width));
         self.period.map(|period| end.plus(period))
     }
 
     /// How many of a tally's oldest slots no longer count.
-    fn expired(&self, tally: &Tally, now: Time) -> usize {
-        let is_over = |slot: &(i64, i64)| self.end_of(slot.0).is_some_and(|end| end <= now);
+    fn expired_slot_count(&self, tally: &Tally, now: Time) -> usize {
+        let is_over = |slot: &(i64, i64)| self.slot_expiry(slot.0).is_some_and(|end| end <= now);
         if tally.slots.first().is_some_and(is_over) {
             tally.slots.partition_point(is_over)
         } else {
@@ -205,26 +205,28 @@ impl Measure {
     }
 
     /// A lower bound on the event times of the signals that the measure still
-    /// [keeps](Measure::keeps) at `now`.
+    /// [keeps](Measure::retains_signal_at) at `now`.
     pub(super) fn kept_from(&self, now: Time) -> Time {
         if !self.is_total() {
             return Time(i64::MIN);
         }
-        let longest = self.period.unwrap_or_default().0.saturating_add(self.width());
+        let longest = self.period.unwrap_or_default().0.saturating_add(self.slot_width());
         now.plus(Span(-longest))
     }
 
     /// Whether a tally must still keep a signal that occurred at `time`.
-    pub(super) fn keeps(&self, time: Time, now: Time) -> bool {
-        !self.is_total() || self.end_of(self.slot_of(time)) > Some(now)
+    pub(super) fn retains_signal_at(&self, time: Time, now: Time) -> bool {
+        !self.is_total() || self.slot_expiry(self.slot_of(time)) > Some(now)
     }
 
     /// Counts a signal that occurred at `time`. `signal` may be `None` unless the measure [reads
     /// data](Measure::reads_data).
-    pub(super) fn count(&self, tally: &mut Tally, signal: Option<&Signal>, time: Time) {
+    pub(super) fn count_signal(&self, tally: &mut Tally, signal: Option<&Signal>, time: Time) {
         match self.amount(signal, time) {
             Ok(Some(amount)) => self.add(tally, self.slot_of(time), amount),
-            Err(Miss::Error(_)) if self.options.base.newest_rules() == Rules::Current => {
+            Err(EvalFailure::Error(_))
+                if self.options.base.newest_rules() == ParsingRules::Current =>
+            {
                 tally.failed = tally.failed.max(Some(time));
             }
             Ok(None) | Err(_) => {}
@@ -232,7 +234,7 @@ impl Measure {
     }
 
     /// What a signal adds, or `None` if it does not count.
-    fn amount(&self, signal: Option<&Signal>, time: Time) -> Result<Option<i64>, Miss> {
+    fn amount(&self, signal: Option<&Signal>, time: Time) -> Result<Option<i64>, EvalFailure> {
         if !self.reads_data() || signal.is_none() {
             return Ok((!self.reads_data()).then_some(1));
         }
@@ -250,18 +252,18 @@ impl Measure {
         let MeasureKind::Sum(value) = &self.kind else {
             return Ok(Some(1));
         };
-        let value = value.amount(base, &scope)?;
+        let value = value.eval_as_number(base, &scope)?;
         match reading::number(&value) {
-            Some(Value::Int(number)) => Ok(Some(number.saturating_mul(UNITS as i64))),
-            Some(Value::Double(number)) => Ok(Some((number * UNITS).round() as i64)),
+            Some(Value::Int(number)) => Ok(Some(number.saturating_mul(SUM_SCALE as i64))),
+            Some(Value::Double(number)) => Ok(Some((number * SUM_SCALE).round() as i64)),
             _ if is_blank(&value) => Ok(None),
-            _ => Err(Miss::Error(format!("{} is not a number", value.kind()))),
+            _ => Err(EvalFailure::Error(format!("{} is not a number", value.kind()))),
         }
     }
 
     /// After a recount, copies from `old` to `new` the amounts of signals that have since been
     /// deleted from history. `earliest` is the time of the first signal that the recount found.
-    pub(super) fn keep_lost(&self, new: &mut Tally, old: &Tally, earliest: Option<Time>) {
+    pub(super) fn carry_over_deleted(&self, new: &mut Tally, old: &Tally, earliest: Option<Time>) {
         // The upgrade gave zone-dependent measures a new key, so `old` has no earlier amounts to
         // preserve.
         if self.options.base.zone != jiff::tz::TimeZone::UTC {
@@ -299,10 +301,10 @@ impl Measure {
     /// result.
     pub(super) fn prune(&self, tally: &mut Tally, now: Time) {
         if self.is_total() {
-            let expired = self.expired(tally, now);
+            let expired = self.expired_slot_count(tally, now);
             tally.slots.drain(..expired);
-            tally.gap.take_if(|gap| !self.keeps(*gap, now));
-            tally.failed.take_if(|failed| !self.keeps(*failed, now));
+            tally.gap.take_if(|gap| !self.retains_signal_at(*gap, now));
+            tally.failed.take_if(|failed| !self.retains_signal_at(*failed, now));
         } else if let Some(latest) = tally.slots.first() {
             tally.gap.take_if(|gap| gap.0 <= latest.0);
             tally.failed.take_if(|failed| failed.0 <= latest.0);
@@ -337,7 +339,9 @@ impl Measure {
     /// Whether the condition or value could not be computed for a signal in the period.
     pub fn has_failed(&self, memberships: &Memberships, now: Time) -> bool {
         let failed = memberships.tally(self.key).and_then(|tally| tally.failed);
-        failed.is_some_and(|failed| self.end_of(self.slot_of(failed)).is_none_or(|end| end > now))
+        failed.is_some_and(|failed| {
+            self.slot_expiry(self.slot_of(failed)).is_none_or(|end| end > now)
+        })
     }
 
     /// Whether the value is only a lower bound.
@@ -351,10 +355,11 @@ impl Measure {
         &self,
         memberships: &Memberships,
         now: Time,
-        reading: Reading,
-    ) -> Result<Value, Miss> {
+        reading: GapAssumption,
+    ) -> Result<Value, EvalFailure> {
         let tally = memberships.tally(self.key);
-        let counted = tally.map_or(&[][..], |tally| &tally.slots[self.expired(tally, now)..]);
+        let counted =
+            tally.map_or(&[][..], |tally| &tally.slots[self.expired_slot_count(tally, now)..]);
         let total = (!counted.is_empty())
             .then(|| counted.iter().fold(0_i64, |total, slot| total.saturating_add(slot.1)));
 
@@ -363,34 +368,34 @@ impl Measure {
             && self.has_period()
             && !self.complete_from(memberships).is_some_and(is_complete)
         {
-            return Err(Miss::Unknown(vec![self.text.clone()]));
+            return Err(EvalFailure::Unknown(vec![self.text.clone()]));
         }
 
         let lowest = total.unwrap_or(0);
         let amount = match reading {
-            Reading::AtLeast(bound) if self.has_failed(memberships, now) => match self.kind {
+            GapAssumption::AtLeast(bound) if self.has_failed(memberships, now) => match self.kind {
                 MeasureKind::Sum(_) => lowest.max(bound),
-                _ => lowest.max((bound as f64 / UNITS).ceil() as i64),
+                _ => lowest.max((bound as f64 / SUM_SCALE).ceil() as i64),
             },
-            Reading::Highest if self.is_incomplete(memberships, now) => ANY_NUMBER,
+            GapAssumption::Highest if self.is_incomplete(memberships, now) => UNBOUNDED_AMOUNT,
             _ => lowest,
         };
 
         Ok(match self.kind {
             MeasureKind::Happened if total.is_none() && self.is_incomplete(memberships, now) => {
-                return Err(Miss::Unknown(vec![self.text.clone()]));
+                return Err(EvalFailure::Unknown(vec![self.text.clone()]));
             }
             MeasureKind::Happened => Value::Bool(total.is_some()),
             MeasureKind::Count => Value::Int(amount),
-            MeasureKind::Sum(_) => Value::Double(amount as f64 / UNITS),
+            MeasureKind::Sum(_) => Value::Double(amount as f64 / SUM_SCALE),
         })
     }
 
     /// Collects the times at which a comparison with `bound` may change: when the newest slot
     /// expires, and whenever an expiring slot takes the total to, from or across `bound`.
-    fn crossings(&self, slots: &[(i64, i64)], bound: f64, into: &mut Vec<Time>) {
+    fn collect_crossings(&self, slots: &[(i64, i64)], bound: f64, into: &mut Vec<Time>) {
         let is_count = matches!(self.kind, MeasureKind::Count);
-        let units = if is_count { 1.0 } else { UNITS };
+        let units = if is_count { 1.0 } else { SUM_SCALE };
         let mut total = 0_i64;
         let mut magnitude = 0_i64;
         let mut later = None;
@@ -401,7 +406,7 @@ impl Measure {
             // After an overflow, `total` may differ from the result of `read`, which adds in the
             // opposite order. Treat every such slot as a possible crossing.
             if side != later || magnitude == i64::MAX {
-                into.extend(self.end_of(slot));
+                into.extend(self.slot_expiry(slot));
             }
             // Older slots can only raise a count, so it cannot cross the bound again.
             if is_count && side == Some(Ordering::Greater) {
@@ -413,7 +418,7 @@ impl Measure {
 
     /// Collects every time at which the value may change without an input. Given a `bound`, skips
     /// the expiries that cannot change the comparison with it.
-    pub(crate) fn turning_points(
+    pub(crate) fn collect_change_times(
         &self,
         memberships: &Memberships,
         bound: Option<f64>,
@@ -422,10 +427,10 @@ impl Measure {
         into.extend(self.complete_from(memberships));
         if let Some(tally) = memberships.tally(self.key) {
             match bound {
-                Some(bound) => self.crossings(&tally.slots, bound, into),
-                None => into.extend(tally.slots.iter().filter_map(|slot| self.end_of(slot.0))),
+                Some(bound) => self.collect_crossings(&tally.slots, bound, into),
+                None => into.extend(tally.slots.iter().filter_map(|slot| self.slot_expiry(slot.0))),
             }
-            into.extend(tally.failed.and_then(|time| self.end_of(self.slot_of(time))));
+            into.extend(tally.failed.and_then(|time| self.slot_expiry(self.slot_of(time))));
             into.extend(tally.gap.zip(self.period).map(|(gap, p)| gap.plus(p)));
         }
     }
@@ -433,9 +438,9 @@ impl Measure {
     /// The start and amount of each slot that a record keeps. For `happened`, the one slot is the
     /// latest signal.
     pub fn slots(&self, memberships: &Memberships) -> Vec<(Time, f64)> {
-        let width = if self.is_total() { self.width() } else { 1 };
+        let width = if self.is_total() { self.slot_width() } else { 1 };
         let units = match self.kind {
-            MeasureKind::Sum(_) => UNITS,
+            MeasureKind::Sum(_) => SUM_SCALE,
             MeasureKind::Happened | MeasureKind::Count => 1.0,
         };
         let tally = memberships.tally(self.key).into_iter();
@@ -458,7 +463,7 @@ impl Measure {
         }
 
         let latest = tally.and_then(|tally| tally.slots.first());
-        match (self.read(memberships, now, Reading::Lowest), latest) {
+        match (self.read(memberships, now, GapAssumption::Lowest), latest) {
             (Err(_), _) => match self.complete_from(memberships) {
                 Some(from) => format!(
                     "the result for {signal_type} is unknown until {from}, when the customer's history will cover the period"

@@ -1,6 +1,6 @@
 //! Combines the memberships of two records that are merged.
 
-use super::{Audiences, Cause, Membership};
+use super::{Audiences, ChangeCause, Membership};
 use crate::customers::customer::Customer;
 use crate::data::time::Time;
 
@@ -17,7 +17,7 @@ impl Audiences {
         let other = self.caught_up_without_history(other, now);
         let before = merged.audiences.clone();
         let theirs = other.audiences.record();
-        self.stamp(merged);
+        self.mark_current(merged);
 
         let record = merged.audiences.edit();
         let known = record.known_since.into_iter().chain(theirs.known_since);
@@ -38,7 +38,7 @@ impl Audiences {
 
         for saved in self.all() {
             let key = saved.audience.key();
-            let (member, next) = saved.audience.assess(merged, now);
+            let (member, next) = saved.audience.membership_and_next_change(merged, now);
 
             let sides = [before.get(key), other.audiences.get(key)];
             let sides = || sides.into_iter().flatten();
@@ -48,13 +48,13 @@ impl Audiences {
             let agreeing =
                 sides().filter(|side| side.member == member && side.announced == announced);
 
-            let mut entry = Membership::outside(key, now);
+            let mut entry = Membership::non_member(key, now);
             if let Some(unchanged) = agreeing.min_by_key(|side| side.since) {
                 entry = *unchanged;
             } else if member || announced {
                 entry.announced = announced;
-                let cause = if is_quiet { Cause::Merge } else { Cause::Live };
-                entry.change(member, saved.cause(cause), now);
+                let cause = if is_quiet { ChangeCause::Merge } else { ChangeCause::Live };
+                entry.change(member, saved.effective_cause(cause), now);
                 let departure = saved.departure(announced, &entry);
                 merged.audiences.edit().departures.extend(departure);
             }
@@ -65,7 +65,7 @@ impl Audiences {
         self.dates.merge(merged, &mut dates, &theirs.dates, now);
         merged.audiences.edit().dates = dates;
 
-        self.finish(merged, &before, now);
+        self.finish_update(merged, &before, now);
     }
 
     /// Applies the current definitions to a copy of the record being absorbed, using only its
@@ -77,8 +77,8 @@ impl Audiences {
             && other.attributes.is_empty()
             && other.activity.signals.is_empty();
         if !is_blank {
-            let mut fill = self.fill(&other);
-            fill.lacks_signals(&other, now);
+            let mut fill = self.start_backfill(&other);
+            fill.mark_signals_missing(&other, now);
             self.catch_up(&mut other, fill, now);
         }
         other

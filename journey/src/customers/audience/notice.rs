@@ -1,6 +1,6 @@
 //! Notices: the signals that tell journeys that a customer has joined or left an audience.
 
-use super::{Audiences, Cause, Key, Membership};
+use super::{AudienceKey, Audiences, ChangeCause, Membership};
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
@@ -11,20 +11,20 @@ use std::collections::BTreeMap;
 pub const SOURCE: &str = "sojourn";
 /// A notice or date that is overdue by more than this is dropped, so that an outage does not end in
 /// a burst of messages.
-pub const LATEST_NOTICE: Span = Span::from_seconds(86_400);
+pub const MAX_NOTICE_DELAY: Span = Span::from_seconds(86_400);
 
 /// The signal type that says that a customer has joined an audience. Senders cannot use its prefix.
-pub fn joined(audience: &str) -> String {
+pub fn joined_signal_type(audience: &str) -> String {
     format!("customer.{audience}.joined")
 }
 
 /// The signal type that says that a customer has left an audience.
-pub fn left(audience: &str) -> String {
+pub fn left_signal_type(audience: &str) -> String {
     format!("customer.{audience}.left")
 }
 
 /// The audience that a notice's type names, and whether the customer joined it.
-pub fn notice_of(signal_type: &str) -> Option<(&str, bool)> {
+pub fn parse_notice_type(signal_type: &str) -> Option<(&str, bool)> {
     match signal_type.strip_prefix("customer.")?.split_once('.')? {
         (audience, "joined") => Some((audience, true)),
         (audience, "left") => Some((audience, false)),
@@ -49,7 +49,7 @@ impl Audiences {
         }
 
         let resumed = self.resumed.map_or(Time(i64::MIN), |(_, at)| at);
-        let drop_before = now.plus(Span(-LATEST_NOTICE.0)).max(resumed);
+        let drop_before = now.plus(Span(-MAX_NOTICE_DELAY.0)).max(resumed);
         let mut due: Vec<(Time, Membership)> = before
             .entries()
             .iter()
@@ -65,7 +65,7 @@ impl Audiences {
         for (due, mut entry) in due {
             entry.announced = entry.member;
             if due < drop_before {
-                entry.cause = Cause::Late;
+                entry.cause = ChangeCause::Late;
                 let saved = self.by_key(entry.key);
                 record.departures.extend(saved.and_then(|s| s.departure(true, &entry)));
                 record.dropped = record.dropped.saturating_add(1);
@@ -74,7 +74,8 @@ impl Audiences {
             }
 
             record.store(entry);
-            signal = self.by_key(entry.key).map(|saved| notice(&saved.audience.name, &entry));
+            signal =
+                self.by_key(entry.key).map(|saved| notice_signal(&saved.audience.name, &entry));
             break;
         }
 
@@ -86,27 +87,28 @@ impl Audiences {
             record.dates = dates;
             record.dropped = dropped;
         }
-        self.finish(customer, &before, now);
+        self.finish_update(customer, &before, now);
 
         // Strip the identifiers: they would count as the customer's newest, and could bring back an
         // old address.
         signal.map(|signal| Signal { identifiers: Vec::new(), ..signal })
     }
 
-    /// Marks a membership as [`Cause::Refused`] after its `joined` or `left` signal was not allowed
-    /// to start a journey.
+    /// Marks a membership as [`ChangeCause::Refused`] after its `joined` or `left` signal was not
+    /// allowed to start a journey.
     pub fn note_refusal(customer: &mut Customer, notice: &Signal) {
-        let key = notice_of(&notice.kind).map(|(audience, _)| Key::of(audience));
+        let key =
+            parse_notice_type(&notice.kind).map(|(audience, _)| AudienceKey::from_name(audience));
         if let Some(entry) = key.and_then(|key| customer.audiences.get(key)).copied() {
-            let cause = Cause::Refused;
+            let cause = ChangeCause::Refused;
             let record = customer.audiences.edit();
             record.store(Membership { cause, ..entry });
         }
     }
 }
 
-pub(super) fn notice(audience: &str, entry: &Membership) -> Signal {
-    let kind = if entry.member { joined(audience) } else { left(audience) };
+pub(super) fn notice_signal(audience: &str, entry: &Membership) -> Signal {
+    let kind = if entry.member { joined_signal_type(audience) } else { left_signal_type(audience) };
     Signal {
         id: format!("{kind}/{}", entry.since.0),
         source: SOURCE.to_owned(),

@@ -7,18 +7,18 @@ use std::sync::Arc;
 /// The hash of an audience's name, which records store in its place. A workspace's audiences have
 /// different keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Key(pub u32);
+pub struct AudienceKey(pub u32);
 
-impl Key {
-    pub fn of(name: &str) -> Key {
-        Key(xxhash_rust::xxh3::xxh3_64(name.as_bytes()) as u32)
+impl AudienceKey {
+    pub fn from_name(name: &str) -> AudienceKey {
+        AudienceKey(xxhash_rust::xxh3::xxh3_64(name.as_bytes()) as u32)
     }
 }
 
 /// A customer's state in an audience that they are in, have just left or will join.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Membership {
-    pub key: Key,
+    pub key: AudienceKey,
     /// Whether the condition held when the record was last updated.
     pub member: bool,
     /// The value of `member` that was last announced to journeys. A notice is pending while the two
@@ -29,20 +29,27 @@ pub struct Membership {
     /// When `member` will next change through the passing of time alone.
     pub next: Option<Time>,
     /// Why journeys were or were not notified of the last change.
-    pub cause: Cause,
+    pub cause: ChangeCause,
 }
 
 impl Membership {
-    pub(super) fn outside(key: Key, since: Time) -> Membership {
-        Membership { key, member: false, announced: false, since, next: None, cause: Cause::Live }
+    pub(super) fn non_member(key: AudienceKey, since: Time) -> Membership {
+        Membership {
+            key,
+            member: false,
+            announced: false,
+            since,
+            next: None,
+            cause: ChangeCause::Live,
+        }
     }
 
-    /// Records a change. Journeys will be notified only if its cause is [`Cause::Live`].
-    pub(super) fn change(&mut self, member: bool, cause: Cause, at: Time) {
+    /// Records a change. Journeys will be notified only if its cause is [`ChangeCause::Live`].
+    pub(super) fn change(&mut self, member: bool, cause: ChangeCause, at: Time) {
         self.member = member;
         self.cause = cause;
         self.since = at;
-        if cause != Cause::Live {
+        if cause != ChangeCause::Live {
             self.announced = member;
         }
     }
@@ -55,7 +62,7 @@ impl Membership {
 
 /// Why journeys were or were not notified of a membership change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cause {
+pub enum ChangeCause {
     /// A live signal or the passing of time caused the change, so it is announced.
     Live,
     /// No journey was listening.
@@ -91,7 +98,7 @@ pub struct ArmedDate {
 
 /// The contents of [`Memberships`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Record {
+pub struct MembershipRecord {
     /// The [fingerprint](super::Audiences::fingerprint) of the audience and date definitions last
     /// applied to this record.
     pub definitions: u64,
@@ -119,9 +126,9 @@ pub struct Record {
 /// A customer's audience memberships, tallies and scheduled date entries. Cloning is cheap, and the
 /// default does not allocate.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Memberships(Option<Arc<Record>>);
+pub struct Memberships(Option<Arc<MembershipRecord>>);
 
-static EMPTY: Record = Record {
+static EMPTY: MembershipRecord = MembershipRecord {
     definitions: 0,
     position: 0,
     at: Time(0),
@@ -134,18 +141,18 @@ static EMPTY: Record = Record {
     dropped: 0,
 };
 
-impl From<Record> for Memberships {
-    fn from(record: Record) -> Memberships {
+impl From<MembershipRecord> for Memberships {
+    fn from(record: MembershipRecord) -> Memberships {
         Memberships((record != EMPTY).then(|| Arc::new(record)))
     }
 }
 
 impl Memberships {
-    pub fn record(&self) -> &Record {
+    pub fn record(&self) -> &MembershipRecord {
         self.0.as_deref().unwrap_or(&EMPTY)
     }
 
-    pub(super) fn edit(&mut self) -> &mut Record {
+    pub(super) fn edit(&mut self) -> &mut MembershipRecord {
         Arc::make_mut(self.0.get_or_insert_default())
     }
 
@@ -155,12 +162,12 @@ impl Memberships {
 
     /// Whether the customer is in an audience at `now`, allowing for a change that is due but has
     /// not been recorded yet.
-    pub fn is_member(&self, key: Key, now: Time) -> bool {
+    pub fn is_member(&self, key: AudienceKey, now: Time) -> bool {
         self.get(key)
             .is_some_and(|entry| entry.member != entry.next.is_some_and(|next| next <= now))
     }
 
-    pub fn get(&self, key: Key) -> Option<&Membership> {
+    pub fn get(&self, key: AudienceKey) -> Option<&Membership> {
         let entries = self.entries();
         let place = entries.binary_search_by_key(&key, |entry| entry.key);
         place.ok().map(|place| &entries[place])
@@ -173,7 +180,7 @@ impl Memberships {
 
     /// The audiences in which the customer is recorded as a member, ignoring changes that are due
     /// but not yet applied.
-    pub fn counted_in(&self) -> impl Iterator<Item = Key> {
+    pub fn recorded_audiences(&self) -> impl Iterator<Item = AudienceKey> {
         self.entries().iter().filter(|entry| entry.member).map(|entry| entry.key)
     }
 
@@ -193,7 +200,7 @@ impl Memberships {
     }
 }
 
-impl Record {
+impl MembershipRecord {
     /// Returns the tally for `key`, creating it if necessary.
     pub(super) fn tally_mut(&mut self, key: u64) -> &mut Tally {
         let found = self.tallies.binary_search_by_key(&key, |tally| tally.key);
@@ -220,7 +227,7 @@ impl Record {
     }
 
     /// Whether two records are equal apart from `definitions`, `position`, `at` and `known_since`.
-    pub(super) fn has_same_contents(&self, other: &Record) -> bool {
+    pub(super) fn has_same_contents(&self, other: &MembershipRecord) -> bool {
         self.entries == other.entries
             && self.tallies == other.tallies
             && self.dates == other.dates

@@ -1,8 +1,8 @@
 //! Updates a record's memberships for new definitions, the passing of time and signals.
 
-use super::{Audiences, Cause, Fill, Membership, Memberships, Saved};
+use super::{Audiences, ChangeCause, Membership, Memberships, SavedAudience, TallyBackfill};
 use crate::customers::customer::{Customer, CustomerChange};
-use crate::data::reading::Rules;
+use crate::data::reading::ParsingRules;
 use crate::data::signal::{IMPORTED, Signal};
 use crate::data::time::{Span, Time};
 use std::collections::BTreeSet;
@@ -10,12 +10,12 @@ use std::sync::Arc;
 
 /// A signal that arrives later than this after it occurred changes memberships without notifying
 /// journeys.
-const LIVE: Span = Span::from_seconds(86_400);
+const MAX_LIVE_SIGNAL_AGE: Span = Span::from_seconds(86_400);
 
 /// Whether a signal arrives soon enough after it occurred for the changes that it causes to be
 /// announced.
 pub fn is_recent(occurred: Time, now: Time) -> bool {
-    now.since(occurred) <= LIVE
+    now.since(occurred) <= MAX_LIVE_SIGNAL_AGE
 }
 
 impl Audiences {
@@ -25,7 +25,7 @@ impl Audiences {
     ///
     /// Returns `false` if at most bookkeeping changed, such as the definitions' fingerprint, so the
     /// record need not be stored.
-    pub fn catch_up(&self, customer: &mut Customer, fill: Fill, now: Time) -> bool {
+    pub fn catch_up(&self, customer: &mut Customer, fill: TallyBackfill, now: Time) -> bool {
         let before = customer.audiences.clone();
         let is_current = self.is_current(customer);
         if is_current && before.due().is_none_or(|due| due > now) {
@@ -36,26 +36,26 @@ impl Audiences {
             return !before.record().has_same_contents(customer.audiences.record());
         }
         if !is_current {
-            self.take_definitions(customer, fill, now);
+            self.apply_definitions(customer, fill, now);
         }
         let had_entries = customer.audiences.entries() != before.entries();
         self.advance(customer, now);
-        self.finish(customer, &before, now);
+        self.finish_update(customer, &before, now);
         had_entries || !before.record().has_same_contents(customer.audiences.record())
     }
 
     /// Marks a new customer's record as up to date, so that their first signal evaluates every
     /// audience.
-    pub fn begin(&self, customer: &mut Customer) {
+    pub fn initialize_record(&self, customer: &mut Customer) {
         customer.audiences = Memberships::default();
         if !self.is_empty() {
-            self.stamp(customer);
+            self.mark_current(customer);
         }
     }
 
     /// Re-evaluates every audience after something other than a signal has changed an up-to-date
-    /// record. Journeys are not notified unless `cause` is [`Cause::Live`].
-    pub fn reevaluate(&self, customer: &mut Customer, cause: Cause, now: Time) {
+    /// record. Journeys are not notified unless `cause` is [`ChangeCause::Live`].
+    pub fn reevaluate(&self, customer: &mut Customer, cause: ChangeCause, now: Time) {
         if self.is_empty() {
             return;
         }
@@ -65,12 +65,12 @@ impl Audiences {
             evaluate(saved, customer, cause, now);
         }
         self.rearm(customer, now);
-        self.finish(customer, &before, now);
+        self.finish_update(customer, &before, now);
     }
 
     /// Replaces an up-to-date record's tallies after an unlink has changed its history. Call
     /// [`Audiences::reevaluate`] next.
-    pub fn recount(&self, customer: &mut Customer, fill: Fill) {
+    pub fn recount(&self, customer: &mut Customer, fill: TallyBackfill) {
         if self.is_empty() {
             return;
         }
@@ -107,7 +107,7 @@ impl Audiences {
                 tracked.measure.add(tally, slot.min(present), amount);
             }
         }
-        self.reevaluate(customer, Cause::Definition, now);
+        self.reevaluate(customer, ChangeCause::Definition, now);
     }
 
     /// Updates the memberships for a signal, after `change` has been applied to the customer.
@@ -145,7 +145,7 @@ impl Audiences {
 
         if is_earliest {
             let has_period =
-                |saved: &Saved| saved.audience.measures().iter().any(|m| m.has_period());
+                |saved: &SavedAudience| saved.audience.measures().iter().any(|m| m.has_period());
             let places = 0..self.all().len();
             affected
                 .extend(places.filter(|p| known_since.is_none() || has_period(&self.all()[*p])));
@@ -161,11 +161,11 @@ impl Audiences {
         }
         for key in readers.iter().flat_map(|r| &r.tallies) {
             let measure = &self.tracked[key].measure;
-            measure.count(record.tally_mut(*key), Some(signal), occurred);
+            measure.count_signal(record.tally_mut(*key), Some(signal), occurred);
         }
 
         let is_live = !signal.history && signal.kind != IMPORTED && is_recent(occurred, now);
-        let cause = if is_live { Cause::Live } else { Cause::Past };
+        let cause = if is_live { ChangeCause::Live } else { ChangeCause::Past };
         for place in affected {
             evaluate(&self.all()[place], customer, cause, now);
         }
@@ -173,29 +173,29 @@ impl Audiences {
             self.rearm(customer, now);
         }
 
-        self.finish(customer, &before, now)
+        self.finish_update(customer, &before, now)
     }
 
-    pub(super) fn stamp(&self, customer: &mut Customer) {
+    pub(super) fn mark_current(&self, customer: &mut Customer) {
         let record = customer.audiences.edit();
         record.definitions = self.fingerprint();
         record.position = record.position.max(self.position());
     }
 
-    fn take_definitions(&self, customer: &mut Customer, fill: Fill, now: Time) {
+    fn apply_definitions(&self, customer: &mut Customer, fill: TallyBackfill, now: Time) {
         let record = customer.audiences.edit();
         let position = record.position;
         let changed_at = record.at;
 
         record.entries.retain(|e| self.by_key(e.key).is_some());
         // A gap is a stretch of missing history. A join that happens only because a gap has aged
-        // out must not start a journey (see `cause_of_due`). For a tally that no audience uses any
-        // more, the time at which that happens is unknown, so remember that it had a gap before
-        // dropping it.
+        // out must not start a journey (see `cause_of_timed_change`). For a tally that no audience
+        // uses any more, the time at which that happens is unknown, so remember that it had a gap
+        // before dropping it.
         let drops_gap =
             record.tallies.iter().any(|t| t.gap.is_some() && !self.tracked.contains_key(&t.key));
         record.tallies.retain(|t| self.tracked.contains_key(&t.key));
-        self.take_fill(customer, fill, now);
+        self.apply_backfill(customer, fill, now);
 
         for saved in self.all() {
             let newest =
@@ -219,23 +219,24 @@ impl Audiences {
                 // Rule that out if the new revision, which does not use that tally, predicts a join
                 // at the same time.
                 let may_close_gap = drops_gap
-                    && saved.audience.assess(customer, due.plus(Span(-1))) != (false, Some(due));
-                let cause = cause_of_due(saved, &customer.audiences, due, may_close_gap);
-                set(saved, customer, (!entry.member, None), cause, due);
+                    && saved.audience.membership_and_next_change(customer, due.plus(Span(-1)))
+                        != (false, Some(due));
+                let cause = cause_of_timed_change(saved, &customer.audiences, due, may_close_gap);
+                set_membership(saved, customer, (!entry.member, None), cause, due);
             }
 
-            evaluate(saved, customer, Cause::Definition, at);
+            evaluate(saved, customer, ChangeCause::Definition, at);
         }
 
         let mut dates = customer.audiences.dates().to_vec();
         self.dates.catch_up(customer, &mut dates, position);
         customer.audiences.edit().dates = dates;
-        self.stamp(customer);
+        self.mark_current(customer);
     }
 
     /// Adds the new tallies to a record without evaluating any audience, which is enough for a
     /// preview's verdict.
-    pub fn take_fill(&self, customer: &mut Customer, fill: Fill, now: Time) {
+    pub fn apply_backfill(&self, customer: &mut Customer, fill: TallyBackfill, now: Time) {
         let record = customer.audiences.edit();
         let position = record.position;
         let known_since = record.known_since.or(fill.known_since);
@@ -245,7 +246,7 @@ impl Audiences {
             // An existing tally is recounted only on an upgrade. Preserve what it counted from
             // signals since deleted.
             if !old.is_empty() || self.tracked[&tally.key].revision <= position {
-                measure.keep_lost(&mut tally, old, fill.earliest);
+                measure.carry_over_deleted(&mut tally, old, fill.earliest);
             }
             *old = tally;
         }
@@ -258,7 +259,7 @@ impl Audiences {
             Some((self.by_key(entry.key)?, due))
         };
         while let Some((saved, due)) = customer.audiences.entries().iter().find_map(overdue) {
-            let cause = cause_of_due(saved, &customer.audiences, due, false);
+            let cause = cause_of_timed_change(saved, &customer.audiences, due, false);
             evaluate(saved, customer, cause, due);
         }
     }
@@ -271,7 +272,12 @@ impl Audiences {
 
     /// Prunes the tallies and computes the due time. Returns whether the record differs from
     /// `before`.
-    pub(super) fn finish(&self, customer: &mut Customer, before: &Memberships, now: Time) -> bool {
+    pub(super) fn finish_update(
+        &self,
+        customer: &mut Customer,
+        before: &Memberships,
+        now: Time,
+    ) -> bool {
         let settles = self.prune_departures(customer);
         let record = customer.audiences.edit();
         record.tallies.retain_mut(|tally| {
@@ -295,51 +301,56 @@ impl Audiences {
 /// The cause of a membership change that happens through time alone. A customer who joins just as
 /// their missing history leaves the measure's period may have qualified all along, so that join is
 /// attributed to the definition and starts no journey.
-fn cause_of_due(saved: &Saved, memberships: &Memberships, due: Time, drops_gap: bool) -> Cause {
+fn cause_of_timed_change(
+    saved: &SavedAudience,
+    memberships: &Memberships,
+    due: Time,
+    drops_gap: bool,
+) -> ChangeCause {
     let audience = &saved.audience;
     let joins = memberships.get(audience.key()).is_none_or(|entry| !entry.member);
     let mut measures = audience.measures().iter();
     let closes_gap = drops_gap || measures.any(|measure| measure.closes_gap(memberships, due));
-    if joins && closes_gap && audience.base.newest_rules() == Rules::Current {
-        Cause::Definition
+    if joins && closes_gap && audience.base.newest_rules() == ParsingRules::Current {
+        ChangeCause::Definition
     } else {
-        Cause::Live
+        ChangeCause::Live
     }
 }
 
 /// Evaluates one audience as of `at`, and records the result.
-fn evaluate(saved: &Saved, customer: &mut Customer, cause: Cause, at: Time) {
-    let assessed = saved.audience.assess(customer, at);
-    set(saved, customer, assessed, cause, at);
+fn evaluate(saved: &SavedAudience, customer: &mut Customer, cause: ChangeCause, at: Time) {
+    let assessed = saved.audience.membership_and_next_change(customer, at);
+    set_membership(saved, customer, assessed, cause, at);
 }
 
 /// Records whether the customer is a member, and when that will change. Only a live change leaves a
 /// notice pending.
-fn set(
-    saved: &Saved,
+fn set_membership(
+    saved: &SavedAudience,
     customer: &mut Customer,
     (member, next): (bool, Option<Time>),
-    cause: Cause,
+    cause: ChangeCause,
     at: Time,
 ) {
     let key = saved.audience.key();
-    let mut entry = customer.audiences.get(key).copied().unwrap_or(Membership::outside(key, at));
+    let mut entry = customer.audiences.get(key).copied().unwrap_or(Membership::non_member(key, at));
     entry.next = next;
     if entry.member != member {
         let was_announced = entry.announced;
-        entry.change(member, saved.cause(cause), at);
+        entry.change(member, saved.effective_cause(cause), at);
         let departure = saved.departure(was_announced, &entry);
         customer.audiences.edit().departures.extend(departure);
     }
     customer.audiences.edit().store(entry);
 }
 
-impl Saved {
-    /// Replaces [`Cause::Live`] with [`Cause::Unheard`] if no journey listens to this audience, so
-    /// that no notice is scheduled.
-    pub(super) fn cause(&self, cause: Cause) -> Cause {
+impl SavedAudience {
+    /// Replaces [`ChangeCause::Live`] with [`ChangeCause::Unheard`] if no journey listens to this
+    /// audience, so that no notice is scheduled.
+    pub(super) fn effective_cause(&self, cause: ChangeCause) -> ChangeCause {
         match cause {
-            Cause::Live if !self.is_heard => Cause::Unheard,
+            ChangeCause::Live if !self.has_listeners => ChangeCause::Unheard,
             other => other,
         }
     }

@@ -4,8 +4,8 @@
 //! enters the next one, each shrinks to the number of its batch. That is enough to find its
 //! timeline, and to stop a second email after a merge.
 
-use super::{SENDING_STAGE, of_journey};
-use crate::customers::activity::MARK_SHIFT;
+use super::{SENDING_STAGE, broadcast_of_journey};
+use crate::customers::activity::BATCH_NUMBER_SHIFT;
 use crate::customers::customer::{Customer, Run};
 use crate::customers::plan::Catalog;
 use crate::data::identifier::{ExecutionId, slot_hash};
@@ -50,7 +50,7 @@ impl Archive {
 
 impl Customer {
     /// The customer's execution of a broadcast, if it is archived.
-    pub fn archived(&self, batch: u64, journey: &str) -> Option<ExecutionId> {
+    pub fn archived_execution(&self, batch: u64, journey: &str) -> Option<ExecutionId> {
         let (&(customer, run), _) = self
             .broadcasts
             .as_ref()?
@@ -63,14 +63,14 @@ impl Customer {
 
     /// The runs that can be archived: their broadcast has ended, and their email is neither pending
     /// nor failed.
-    pub(crate) fn archivable(
+    pub(crate) fn archivable_runs(
         &self,
         workspace: &str,
         catalog: &dyn Catalog,
         unsettled: &[Arc<Execution>],
     ) -> Vec<ArchivedRun> {
         let archived = |run: &Run| {
-            let batch = catalog.ended_broadcast(of_journey(&run.journey)?)?;
+            let batch = catalog.ended_broadcast(broadcast_of_journey(&run.journey)?)?;
             let is_settled = run.status == Status::Completed
                 && run.outcome.as_deref() == Some(SENDING_STAGE)
                 && unsettled.iter().all(|e| e.journey != run.journey);
@@ -94,7 +94,7 @@ impl Customer {
                 archive.highest_run = archive.highest_run.max(run.run);
             }
             archive.add((execution.customer, execution.run), &[batch]);
-            self.activity.batches.retain(|mark| mark >> MARK_SHIFT != batch);
+            self.activity.batches.retain(|mark| mark >> BATCH_NUMBER_SHIFT != batch);
         }
     }
 }

@@ -3,7 +3,7 @@ use crate::customers::customer::Attribute;
 use crate::data::signal::Identifier;
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Status;
-use crate::language::compile::{Journey, Known};
+use crate::language::compile::{CompileContext, Journey};
 use crate::limits;
 
 const PARIS: &str = "Europe/Paris";
@@ -68,7 +68,7 @@ fn a_local_time_broadcast_is_due_in_each_customers_time_zone() {
 fn the_generated_journey_compiles() {
     for (topic, is_local) in [("", false), ("news", true)] {
         let text = journey_text("may-2027", "pro", "offer", topic, is_local);
-        let compiled = Journey::compile(&text, &Known::default()).unwrap().compiled;
+        let compiled = Journey::compile(&text, &CompileContext::default()).unwrap().compiled;
         let emails: Vec<_> = compiled.actions().collect();
         assert_eq!(emails.len(), 1);
         assert!(!emails[0].options.required);
@@ -90,18 +90,18 @@ fn broadcasts_never_displace_other_runs() {
         };
         let event =
             Event { number: 0, at: Time(at as i64), occurred: Time(at as i64), what: started };
-        customer.note(&journey, None, 1, &event);
+        customer.apply_event(&journey, None, 1, &event);
         let run = customer.runs.last_mut().unwrap();
         run.status = Status::Completed;
         run.ended = Some(event.at);
     };
-    for n in 0..limits::RUNS {
+    for n in 0..limits::RUNS_PER_CUSTOMER {
         complete(format!("j{n}"), n);
     }
     for n in 0..3 {
-        complete(journey_name(&format!("b{n}")), limits::RUNS + n);
+        complete(journey_name(&format!("b{n}")), limits::RUNS_PER_CUSTOMER + n);
     }
-    let kept = customer.runs.iter().filter_map(|r| of_journey(&r.journey));
+    let kept = customer.runs.iter().filter_map(|r| broadcast_of_journey(&r.journey));
     assert_eq!(Vec::from_iter(kept), ["b2"]);
-    assert_eq!(customer.runs.len(), limits::RUNS + 1);
+    assert_eq!(customer.runs.len(), limits::RUNS_PER_CUSTOMER + 1);
 }

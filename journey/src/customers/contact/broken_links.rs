@@ -1,12 +1,12 @@
 //! Finds the links and images of an email that cannot work in a mail client.
 
 use crate::language::template::html::{self, Token};
-use crate::language::template::{OPEN, foreign, url};
-use crate::problem::short;
+use crate::language::template::{MARKER_OPEN, foreign, url};
+use crate::problem::shorten;
 use std::collections::BTreeSet;
 
 /// The maximum number of links that are reported for one message.
-pub(crate) const REPORTED: usize = 10;
+pub(crate) const MAX_REPORTED_LINKS: usize = 10;
 
 /// A URL that leads nowhere, or may lead to the wrong place.
 #[derive(Debug)]
@@ -30,20 +30,20 @@ pub fn find(html: &str) -> Vec<BrokenLink> {
             _ => ("link", "href"),
         };
         let url = tag.attribute(attribute)?.trim();
-        let (start, more) = url.split_once(OPEN).map_or((url, ""), |(s, _)| (s, "…"));
+        let (start, more) = url.split_once(MARKER_OPEN).map_or((url, ""), |(s, _)| (s, "…"));
         if start.is_empty() && (!more.is_empty() || attribute == "background") {
             return None;
         }
         let url = format!("{start}{more}");
         let remedy = remedy(&url)?;
-        let problem = format!("the {kind} {:?} cannot work in an email", short(&url));
+        let problem = format!("the {kind} {:?} cannot work in an email", shorten(&url));
         seen.insert(url).then_some(BrokenLink { problem, remedy })
     });
-    broken.take(REPORTED).collect()
+    broken.take(MAX_REPORTED_LINKS).collect()
 }
 
 fn remedy(url: &str) -> Option<String> {
-    const WHOLE: &str = "write the whole URL, starting with https://";
+    const FULL_URL_ADVICE: &str = "write the whole URL, starting with https://";
     let first = url.split(['/', '?', '#']).next().unwrap_or_default();
     let scheme = url::split_scheme(url);
     let remedy = match scheme.as_ref().map(|(name, rest)| (name.as_str(), *rest)) {
@@ -51,7 +51,7 @@ fn remedy(url: &str) -> Option<String> {
         _ if foreign::is_altered_relay_tag(url) => {
             "Markdown alters the relay's tag, so write <a href=\"TAG\">"
         }
-        _ if first.starts_with("www.") => return Some(format!("write https://{}", short(url))),
+        _ if first.starts_with("www.") => return Some(format!("write https://{}", shorten(url))),
         Some(("http" | "https", rest)) => {
             let host = rest.strip_prefix("//").and_then(|r| r.split(['/', '?', '#']).next());
             let is_valid = host.is_some_and(|host| {
@@ -66,14 +66,18 @@ fn remedy(url: &str) -> Option<String> {
         }
         Some(("cid", _)) => "messages have no attachments, so put the file on a web server",
         Some((name, _)) if name == "file" || name.len() == 1 => "put the file on a web server",
-        Some(("htp" | "htps" | "ttp" | "ttps" | "htttp" | "htttps" | "localhost", _)) => WHOLE,
+        Some(("htp" | "htps" | "ttp" | "ttps" | "htttp" | "htttps" | "localhost", _)) => {
+            FULL_URL_ADVICE
+        }
         // A host name with a port looks like a scheme.
-        Some((name, rest)) if name.contains('.') && rest.starts_with(char::is_numeric) => WHOLE,
+        Some((name, rest)) if name.contains('.') && rest.starts_with(char::is_numeric) => {
+            FULL_URL_ADVICE
+        }
         Some(_) => return None,
         None if url.len() > 1 && url.starts_with('#') => return None,
         None if ["unsubscribe", "preferences"].contains(&url) => "add a colon at the end",
         None if first.contains('@') => "start an email address with mailto:",
-        None => WHOLE,
+        None => FULL_URL_ADVICE,
     };
     Some(remedy.to_owned())
 }

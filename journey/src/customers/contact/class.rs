@@ -20,7 +20,7 @@ pub enum MessageClass {
 
 impl MessageClass {
     pub fn of(journey: &str, action: &Action, customer: &Customer) -> MessageClass {
-        if broadcast::of_journey(journey).is_some() {
+        if broadcast::broadcast_of_journey(journey).is_some() {
             MessageClass::Broadcast
         } else if is_internal(action, customer) {
             MessageClass::Staff

@@ -32,7 +32,7 @@ pub(crate) fn is_reserved(name: &str) -> bool {
 
 /// What a value of `unsubscribed` means.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Flag {
+enum OptOutFlag {
     Yes,
     No,
     /// Null or empty, as in a blank cell.
@@ -40,23 +40,23 @@ enum Flag {
     Invalid,
 }
 
-fn flag(value: &Value) -> Flag {
+fn parse_flag(value: &Value) -> OptOutFlag {
     match value {
-        Value::Null => Flag::Blank,
+        Value::Null => OptOutFlag::Blank,
         Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::String(_) => {
             match value.to_text().trim().to_ascii_lowercase().as_str() {
-                "true" | "yes" | "1" | "1.0" => Flag::Yes,
-                "false" | "no" | "0" | "0.0" => Flag::No,
-                "" => Flag::Blank,
-                _ => Flag::Invalid,
+                "true" | "yes" | "1" | "1.0" => OptOutFlag::Yes,
+                "false" | "no" | "0" | "0.0" => OptOutFlag::No,
+                "" => OptOutFlag::Blank,
+                _ => OptOutFlag::Invalid,
             }
         }
-        _ => Flag::Invalid,
+        _ => OptOutFlag::Invalid,
     }
 }
 
 /// Whether `name` is `unsubscribed`. Ignores case, because column headings and CRM fields vary.
-fn is_flag(name: &str) -> bool {
+fn is_opt_out_attribute(name: &str) -> bool {
     name.eq_ignore_ascii_case(UNSUBSCRIBED)
 }
 
@@ -65,19 +65,19 @@ fn is_flag(name: &str) -> bool {
 /// # Errors
 /// The value says neither yes nor no.
 fn read(value: &Value) -> Result<Option<bool>, String> {
-    match flag(value) {
-        Flag::Yes => Ok(Some(true)),
-        Flag::No => Ok(Some(false)),
-        Flag::Blank => Ok(None),
-        Flag::Invalid => Err(format!(
+    match parse_flag(value) {
+        OptOutFlag::Yes => Ok(Some(true)),
+        OptOutFlag::No => Ok(Some(false)),
+        OptOutFlag::Blank => Ok(None),
+        OptOutFlag::Invalid => Err(format!(
             "`{UNSUBSCRIBED}` is {:?}: expected true, yes or 1, or false, no or 0",
-            crate::problem::short(&value.to_text())
+            crate::problem::shorten(&value.to_text())
         )),
     }
 }
 
-fn flags(signal: &Signal) -> impl Iterator<Item = &Value> {
-    signal.attributes.iter().filter(|(name, _)| is_flag(name)).map(|(_, value)| value)
+fn opt_out_values(signal: &Signal) -> impl Iterator<Item = &Value> {
+    signal.attributes.iter().filter(|(name, _)| is_opt_out_attribute(name)).map(|(_, value)| value)
 }
 
 /// Refuses a signal whose `unsubscribed` cannot be read, because a guess could lose an opt-out.
@@ -85,12 +85,13 @@ pub(crate) fn validate(signal: &Signal) -> Result<(), String> {
     if opts_out(signal) {
         return Ok(());
     }
-    flags(signal).try_for_each(|value| read(value).map(drop))
+    opt_out_values(signal).try_for_each(|value| read(value).map(drop))
 }
 
 /// Whether a signal opts its customer out.
 pub fn opts_out(signal: &Signal) -> bool {
-    signal.kind == UNSUBSCRIBED_SIGNAL || flags(signal).any(|value| flag(value) == Flag::Yes)
+    signal.kind == UNSUBSCRIBED_SIGNAL
+        || opt_out_values(signal).any(|value| parse_flag(value) == OptOutFlag::Yes)
 }
 
 /// When the customer opted out; `None` if they never did or have since resubscribed.
@@ -100,8 +101,8 @@ pub fn opts_out(signal: &Signal) -> bool {
 pub fn unsubscribed_at(customer: &Customer) -> Option<Time> {
     let consent = resubscribed_at(customer);
     let stored = customer.attributes.iter().filter(|(name, attribute)| {
-        is_flag(name)
-            && matches!(flag(&attribute.value), Flag::Yes | Flag::Invalid)
+        is_opt_out_attribute(name)
+            && matches!(parse_flag(&attribute.value), OptOutFlag::Yes | OptOutFlag::Invalid)
             // Resubscribing resets only `unsubscribed`, so a variant such as `Unsubscribed` counts
             // only if it is newer than the consent.
             && (*name == UNSUBSCRIBED || consent.is_none_or(|at| at < attribute.occurred))
@@ -110,15 +111,15 @@ pub fn unsubscribed_at(customer: &Customer) -> Option<Time> {
 }
 
 /// When the customer last gave explicit consent. If the time is known only as a range (see
-/// [`given_between`]), returns the start, so that an opt-out within the range wins.
+/// [`consent_time_range`]), returns the start, so that an opt-out within the range wins.
 pub fn resubscribed_at(customer: &Customer) -> Option<Time> {
     let attribute = customer.attributes.get(RESUBSCRIBED_AT)?;
     matches!(attribute.value, Value::Timestamp(_)).then_some(attribute.occurred)
 }
 
-/// The consent time to display. If the time is known only as a range (see [`given_between`]),
+/// The consent time to display. If the time is known only as a range (see [`consent_time_range`]),
 /// returns the end.
-pub fn resubscribed_by(customer: &Customer) -> Option<Time> {
+pub fn displayed_consent_time(customer: &Customer) -> Option<Time> {
     match customer.attributes.get(RESUBSCRIBED_AT)?.value {
         Value::Timestamp(time) => Some(time),
         _ => None,
@@ -126,7 +127,7 @@ pub fn resubscribed_by(customer: &Customer) -> Option<Time> {
 }
 
 /// The value of [`RESUBSCRIBED_AT`] for consent that was given at some time in a range.
-pub fn given_between(earliest: Time, latest: Time) -> Attribute {
+pub fn consent_time_range(earliest: Time, latest: Time) -> Attribute {
     Attribute { value: Value::Timestamp(latest), occurred: earliest }
 }
 
@@ -138,7 +139,7 @@ pub fn addresses(customer: &Customer, name: &str) -> Vec<String> {
 }
 
 /// Whether a signal can affect consent or an address. Most cannot, and skip the checks.
-pub(crate) fn may_change(signal: &Signal) -> bool {
+pub(crate) fn may_change_consent(signal: &Signal) -> bool {
     !signal.attributes.is_empty()
         || signal.kind == UNSUBSCRIBED_SIGNAL
         || signal.kind == SUBSCRIBED_SIGNAL
@@ -152,7 +153,7 @@ pub(crate) fn apply(
     occurred: Time,
     change: &mut CustomerChange,
 ) -> Vec<String> {
-    if !may_change(signal) {
+    if !may_change_consent(signal) {
         return Vec::new();
     }
 
@@ -181,7 +182,7 @@ pub(crate) fn apply(
             set(UNSUBSCRIBED, Value::Bool(false), latest);
             set(RESUBSCRIBED_AT, Value::Timestamp(latest), latest);
         }
-    } else if flags(signal).any(|value| flag(value) == Flag::No) {
+    } else if opt_out_values(signal).any(|value| parse_flag(value) == OptOutFlag::No) {
         match unsubscribed_at(customer) {
             Some(opt_out) => {
                 // The opt-out may be stored as, say, `Unsubscribed`, which this signal may
@@ -199,7 +200,7 @@ pub(crate) fn apply(
                 }
             }
         }
-    } else if flags(signal).next().is_some()
+    } else if opt_out_values(signal).next().is_some()
         && let Some(opt_out) = unsubscribed_at(customer)
     {
         // A blank value must not clear an opt-out that is stored under another spelling.

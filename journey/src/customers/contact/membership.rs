@@ -2,17 +2,17 @@
 //! The exit rule alone is not enough: it fires only after the `settle` period or at the next move,
 //! and never for a completed execution whose last message is still pending.
 
-use super::message::Standing;
-use super::screen::Screen;
-use crate::customers::audience::{Key, notice_of};
+use super::message::SendStatus;
+use super::screen::SendScreen;
+use crate::customers::audience::{AudienceKey, parse_notice_type};
 use crate::customers::customer::Customer;
 use crate::executions::execution::Status;
 use crate::language::compiled::Action;
 
-impl Screen<'_> {
+impl SendScreen<'_> {
     /// Withdraws a message if the customer is outside an audience named in an `exit: leaves` rule,
     /// and pauses it while their membership is unknown.
-    pub(super) fn by_membership(&self, message: &Action) -> Standing {
+    pub(super) fn status_by_membership(&self, message: &Action) -> SendStatus {
         let options = &message.options;
         let execution = self.execution;
         // After an exit, only the messages that the exit itself caused get this far, and they must
@@ -21,18 +21,18 @@ impl Screen<'_> {
             || execution.status == Status::Exited;
         let version = self.catalog.version(&execution.journey, execution.version);
         let Some(version) = version.filter(|_| !ignores_exits) else {
-            return Standing::Wanted;
+            return SendStatus::Wanted;
         };
 
-        let mut standing = Standing::Wanted;
+        let mut standing = SendStatus::Wanted;
         for exit in &version.exit {
             for kind in &exit.on {
-                let Some((audience, false)) = notice_of(kind) else {
+                let Some((audience, false)) = parse_notice_type(kind) else {
                     continue;
                 };
                 match self.is_member(audience) {
                     Some(true) => {}
-                    _ if !exit.holds_outside(
+                    _ if !exit.holds_for_non_member(
                         &version,
                         audience,
                         self.customer,
@@ -40,11 +40,11 @@ impl Screen<'_> {
                         self.now,
                     ) => {}
                     Some(false) => {
-                        return Standing::Withdrawn(format!(
+                        return SendStatus::Withdrawn(format!(
                             "withdrawn: the customer is not in the audience `{audience}`"
                         ));
                     }
-                    None => standing = Standing::Paused("paused: the audience is being computed"),
+                    None => standing = SendStatus::Paused("paused: the audience is being computed"),
                 }
             }
         }
@@ -56,15 +56,17 @@ impl Screen<'_> {
     /// the audience that could change the answer. Applying that revision may need the customer's
     /// history, which is not available here.
     fn is_member(&self, audience: &str) -> Option<bool> {
-        let is_in = |customer: &Customer| customer.audiences.is_member(Key::of(audience), self.now);
+        let is_in = |customer: &Customer| {
+            customer.audiences.is_member(AudienceKey::from_name(audience), self.now)
+        };
         let recorded = is_in(self.customer);
         let audiences = self.catalog.audiences();
         let position = self.customer.audiences.record().position;
         if audiences.get(audience).is_none_or(|s| s.revision <= position) {
             return Some(recorded);
         }
-        let fill = audiences.fill(self.customer);
-        if fill.wants_any() && !(self.is_swept)() {
+        let fill = audiences.start_backfill(self.customer);
+        if fill.needs_signal_types() && !(self.is_swept)() {
             return None;
         }
         let mut updated = self.customer.clone();

@@ -10,8 +10,8 @@ use crate::customers::plan::JourneyState;
 use crate::executions::execution::{Execution, Status};
 use crate::executions::migration::stage_named;
 use crate::language::action_kind::Destination;
-use crate::language::compiled::{Action, Compiled, Stage};
-use crate::language::lint::flow::{next, reachable};
+use crate::language::compiled::{Action, CompiledJourney, Stage};
+use crate::language::lint::flow::{next_stages, reachable};
 use crate::language::place::{Part, Place};
 use crate::language::template::html::{self, Token};
 use crate::linking::MERGED;
@@ -79,7 +79,7 @@ pub struct MessageOptions {
 
 /// Whether a waiting message may go out.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum SendStatus {
     Wanted,
     /// The message waits for the first attempt of an earlier message.
     Queued,
@@ -90,21 +90,25 @@ pub enum Standing {
 }
 
 /// Finds an action by its [`Place`] in the definition.
-pub fn action_at<'a>(compiled: &'a Compiled, place: &str) -> Option<&'a Action> {
+pub fn action_at<'a>(compiled: &'a CompiledJourney, place: &str) -> Option<&'a Action> {
     compiled.actions().find(|action| action.place == place)
 }
 
 /// Whether an execution could still reach an action, assuming that any condition on the way may
 /// hold.
-pub fn lies_ahead(compiled: &Compiled, action: &Action, execution: &Execution) -> bool {
+pub fn can_reach_action(
+    compiled: &CompiledJourney,
+    action: &Action,
+    execution: &Execution,
+) -> bool {
     let Place { stage, part, .. } = Place::parse(&action.place);
     let number = |name: &str| compiled.by_name.get(name).copied();
     match stage.and_then(number).zip(number(&execution.visit.stage)) {
         _ if execution.is_ended() => false,
         Some((there, here)) if there != here || part == Part::Enter => {
             let deadlines = compiled.deadlines.iter().filter_map(|deadline| deadline.to);
-            let open = next(&compiled.stages[here]).chain(deadlines).collect();
-            reachable(compiled, open, |stage| next(stage).collect())[there]
+            let open = next_stages(&compiled.stages[here]).chain(deadlines).collect();
+            reachable(compiled, open, |stage| next_stages(stage).collect())[there]
         }
         _ => true,
     }
@@ -127,29 +131,29 @@ pub fn is_internal(action: &Action, customer: &Customer) -> bool {
 }
 
 /// Whether a message to the customer that is still waiting may go out now.
-pub fn standing(
-    compiled: &Compiled,
+pub fn send_status(
+    compiled: &CompiledJourney,
     action: &Action,
     execution: &Execution,
     journey: JourneyState,
-) -> Standing {
-    if let Some(why) = withdrawn(compiled, action, execution, journey) {
-        Standing::Withdrawn(format!("withdrawn: {why}"))
+) -> SendStatus {
+    if let Some(why) = withdrawal_reason(compiled, action, execution, journey) {
+        SendStatus::Withdrawn(format!("withdrawn: {why}"))
     } else if execution.status == Status::Held {
-        Standing::Paused("paused: the execution is on hold")
+        SendStatus::Paused("paused: the execution is on hold")
     } else if journey == JourneyState::Held {
-        Standing::Paused("paused: the journey is on hold")
-    } else if execution.has_waiting() && journey != JourneyState::Dropped {
+        SendStatus::Paused("paused: the journey is on hold")
+    } else if execution.has_queued_inputs() && journey != JourneyState::Dropped {
         // Signals queued during a hold must be processed first: one of them, such as a purchase,
         // may end the execution and withdraw this message.
-        Standing::Paused("paused: the signals that arrived during the hold come first")
+        SendStatus::Paused("paused: the signals that arrived during the hold come first")
     } else {
-        Standing::Wanted
+        SendStatus::Wanted
     }
 }
 
-fn withdrawn(
-    compiled: &Compiled,
+fn withdrawal_reason(
+    compiled: &CompiledJourney,
     action: &Action,
     execution: &Execution,
     journey: JourneyState,
@@ -164,7 +168,7 @@ fn withdrawn(
         let reminder = || {
             matches!(part, Part::Repeat(_))
                 && !action.options.required
-                && !left_by_time(compiled, stage, here)
+                && !is_left_only_by_timer(compiled, stage, here)
         };
         if action.options.only_in_stage.unwrap_or_else(reminder) {
             return Some(format!("the customer has left the stage `{}`", stage.name));
@@ -197,7 +201,7 @@ fn withdrawn(
 
 /// Whether only a timer leads from `stage` to `here`. The last round of a `repeat` is often due at
 /// the same time as that timer, and its message should still be sent.
-fn left_by_time(compiled: &Compiled, stage: &Stage, here: &str) -> bool {
+fn is_left_only_by_timer(compiled: &CompiledJourney, stage: &Stage, here: &str) -> bool {
     let here = compiled.by_name.get(here).copied();
     let mut timed = stage
         .transitions

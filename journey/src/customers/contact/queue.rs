@@ -2,18 +2,18 @@
 
 use super::screen::channel;
 use crate::data::time::{Span, Time};
-use crate::executions::execution::{Execution, Owed};
+use crate::executions::execution::{Execution, PendingAction};
 use crate::executions::owed::predecessors;
 
 /// How far a postponed message may overrun its `max_delay`. Attempts start slightly late, so
 /// without this margin a message could wait for a cap that clears just in time, and then be skipped
 /// anyway.
-pub(super) const GRACE: Span = Span::from_seconds(15 * 60);
+pub(super) const MAX_DELAY_GRACE: Span = Span::from_seconds(15 * 60);
 
 /// A message's position among the customer's pending messages, which frequency caps use when
 /// postponing it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Position {
+pub struct QueuePosition {
     /// When the message's `max_delay` starts counting, which is shortly after it was first
     /// postponed.
     pub since: Option<Time>,
@@ -24,14 +24,14 @@ pub struct Position {
     pub newer: usize,
 }
 
-impl Position {
+impl QueuePosition {
     /// The position of a pending action of `own`, which is one of the customer's `executions`.
     pub fn of<'a>(
         executions: impl Iterator<Item = &'a Execution>,
         own: &'a Execution,
-        owed: &Owed,
-    ) -> Position {
-        let on_channel = |other: &Owed| channel(&other.action) == channel(&owed.action);
+        owed: &PendingAction,
+    ) -> QueuePosition {
+        let on_channel = |other: &PendingAction| channel(&other.action) == channel(&owed.action);
         // Actions have no time of their own, so those of different executions are ordered by when
         // the executions started.
         let order =
@@ -41,8 +41,8 @@ impl Position {
         );
         let keeps_order = owed.attempts == 0 && owed.action.kind.can_be_message();
         let earlier = own.owed.iter().take_while(|o| o.number < owed.number);
-        Position {
-            since: owed.postponed.map(|at| at.plus(GRACE)),
+        QueuePosition {
+            since: owed.postponed.map(|at| at.plus(MAX_DELAY_GRACE)),
             ahead: earlier
                 .filter(|other| keeps_order && on_channel(other))
                 .filter_map(|other| postponed_until(own, other))
@@ -54,7 +54,7 @@ impl Position {
 
 /// When a postponed message is due for its first attempt; `None` if it was not postponed, has been
 /// attempted, or is waiting for an earlier action.
-pub(super) fn postponed_until(execution: &Execution, owed: &Owed) -> Option<Time> {
+pub(super) fn postponed_until(execution: &Execution, owed: &PendingAction) -> Option<Time> {
     owed.next.filter(|_| {
         owed.postponed.is_some()
             && owed.attempts == 0

@@ -17,16 +17,16 @@ const OWN_WORDS: &str = "customer user subscriber profile own work business home
     payload object attributes identifiers traits properties";
 /// Words in a field name that are taken to mean the customer only if they have no email address of
 /// their own. For a seller, `buyer_email` is someone else's.
-const PARTIES: &str = "client member lead buyer applicant guest";
+const PARTY_WORDS: &str = "client member lead buyer applicant guest";
 /// Words in a field name that could mean either the customer or someone else.
 const NEUTRAL_WORDS: &str = "to recipient contact account billing invoice shipping notification";
 /// Words in a field name that mean a member of staff.
-const ROLES: &str = "owner manager agent assignee assigned rep staff csm advisor adviser approver reviewer sales \
+const STAFF_ROLE_WORDS: &str = "owner manager agent assignee assigned rep staff csm advisor adviser approver reviewer sales \
     support team supervisor";
 
 /// The person who receives an email.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reader {
+pub enum EmailReader {
     /// The customer. Unsubscribing opts them out of every channel.
     Customer,
     /// Probably the customer. Opens and clicks count, but unsubscribing only suppresses the
@@ -36,63 +36,70 @@ pub enum Reader {
     Other,
 }
 
-impl Reader {
+impl EmailReader {
     /// Identifies the reader of an `email` action that goes to `to`, which is empty if the address
     /// is not known.
-    pub fn of(action: &Action, customer: &Customer, to: &str) -> Reader {
+    pub fn infer(action: &Action, customer: &Customer, to: &str) -> EmailReader {
         match action.options.internal {
-            Some(true) => return Reader::Other,
-            Some(false) => return Reader::Customer,
-            None if is_own_address(to, customer) => return Reader::Customer,
+            Some(true) => return EmailReader::Other,
+            Some(false) => return EmailReader::Customer,
+            None if is_own_address(to, customer) => return EmailReader::Customer,
             None => {}
         }
         let Some(computed) = action.to.as_ref().filter(|to| !to.is_plain()) else {
             let fixed = action.to.as_ref().map_or("", |to| &to.source);
-            return if is_own_address(fixed, customer) { Reader::Customer } else { Reader::Other };
+            return if is_own_address(fixed, customer) {
+                EmailReader::Customer
+            } else {
+                EmailReader::Other
+            };
         };
 
         // Liquid tags can assign variables, whose names say nothing about whose address they hold.
         if computed.needs_liquid() && computed.source.contains("{%") {
-            return Reader::Unconfirmed;
+            return EmailReader::Unconfirmed;
         }
 
         let has_address = customer.address("email").is_some();
-        let judge = |path: &str| match Wording::of(path) {
-            Wording::Own if !has_address || path.starts_with("customer.") => Reader::Customer,
-            Wording::Party if !has_address => Reader::Customer,
-            Wording::Role => Reader::Other,
-            Wording::Qualified if has_address => Reader::Other,
-            Wording::Own | Wording::Party | Wording::Neutral | Wording::Qualified => {
-                Reader::Unconfirmed
+        let judge = |path: &str| match AddressOwnerHint::of_path(path) {
+            AddressOwnerHint::Own if !has_address || path.starts_with("customer.") => {
+                EmailReader::Customer
             }
+            AddressOwnerHint::Party if !has_address => EmailReader::Customer,
+            AddressOwnerHint::Role => EmailReader::Other,
+            AddressOwnerHint::Qualified if has_address => EmailReader::Other,
+            AddressOwnerHint::Own
+            | AddressOwnerHint::Party
+            | AddressOwnerHint::Neutral
+            | AddressOwnerHint::Qualified => EmailReader::Unconfirmed,
         };
 
         // With a fallback or a condition, any of the values may have supplied the address.
-        let has_literal = bare(&computed.source).contains('@');
+        let has_literal = strip_display_name(&computed.source).contains('@');
         paths(&computed.source)
             .map(judge)
-            .chain(has_literal.then_some(Reader::Other))
-            .reduce(|a, b| if a == b { a } else { Reader::Unconfirmed })
-            .unwrap_or(Reader::Unconfirmed)
+            .chain(has_literal.then_some(EmailReader::Other))
+            .reduce(|a, b| if a == b { a } else { EmailReader::Unconfirmed })
+            .unwrap_or(EmailReader::Unconfirmed)
     }
 }
 
 /// Whether an address is one of the customer's identifiers, or is in an attribute such as `email`
 /// or `work_email`.
 pub fn is_own_address(to: &str, customer: &Customer) -> bool {
-    let address = bare(to).to_lowercase();
-    let same = |own: &str| !address.is_empty() && bare(own).to_lowercase() == address;
+    let address = strip_display_name(to).to_lowercase();
+    let same = |own: &str| !address.is_empty() && strip_display_name(own).to_lowercase() == address;
     // `username` identifies the customer, but `notary_email` names someone else.
-    let identifies = |name: &str| match Wording::of(name) {
-        Wording::Own | Wording::Party | Wording::Neutral => true,
-        Wording::Qualified => !name.to_lowercase().contains("mail"),
-        Wording::Role => false,
+    let identifies = |name: &str| match AddressOwnerHint::of_path(name) {
+        AddressOwnerHint::Own | AddressOwnerHint::Party | AddressOwnerHint::Neutral => true,
+        AddressOwnerHint::Qualified => !name.to_lowercase().contains("mail"),
+        AddressOwnerHint::Role => false,
     };
     let mut identifiers = customer.identifiers.iter();
     identifiers.any(|i| same(&i.value) && (customer.owns(i) || identifies(&i.name)))
         || customer.attributes.iter().any(|(name, attribute)| {
             matches!(&attribute.value, Value::String(own) if same(own))
-                && Wording::of(name) == Wording::Own
+                && AddressOwnerHint::of_path(name) == AddressOwnerHint::Own
         })
 }
 
@@ -102,11 +109,11 @@ pub(crate) fn names_own_address(path: &str) -> bool {
     let field = path.strip_prefix("customer").unwrap_or_default();
     field.starts_with(['.', '['])
         && field.to_lowercase().contains("mail")
-        && Wording::of(path) == Wording::Own
+        && AddressOwnerHint::of_path(path) == AddressOwnerHint::Own
 }
 
 /// An address without its display name.
-pub fn bare(to: &str) -> &str {
+pub fn strip_display_name(to: &str) -> &str {
     to.trim()
         .strip_suffix('>')
         .and_then(|to| to.rsplit_once('<'))
@@ -116,7 +123,7 @@ pub fn bare(to: &str) -> &str {
 
 /// What the name of a value says about whose address it holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Wording {
+pub(crate) enum AddressOwnerHint {
     /// The customer's own address, as in `customer.work_email`.
     Own,
     /// A party who may be the customer, as in `vars.buyer_email`.
@@ -129,14 +136,14 @@ pub(crate) enum Wording {
     Role,
 }
 
-impl Wording {
+impl AddressOwnerHint {
     /// Classifies each value in an email's `to`, and returns the class least likely to mean the
     /// customer.
-    pub(crate) fn of_recipient(source: &str) -> Option<Wording> {
-        paths(source).map(Wording::of).max()
+    pub(crate) fn of_recipient(source: &str) -> Option<AddressOwnerHint> {
+        paths(source).map(AddressOwnerHint::of_path).max()
     }
 
-    fn of(path: &str) -> Wording {
+    fn of_path(path: &str) -> AddressOwnerHint {
         // Skip the application name: `Support` in `Support.Ticket.email` does not mean that the
         // reader is staff.
         let names = match path.split_once('.') {
@@ -146,33 +153,33 @@ impl Wording {
         names
             .split(|c: char| !c.is_alphabetic())
             .filter(|word| !word.is_empty())
-            .map(Wording::of_word)
+            .map(AddressOwnerHint::of_word)
             .max()
-            .unwrap_or(Wording::Neutral)
+            .unwrap_or(AddressOwnerHint::Neutral)
     }
 
-    fn of_word(word: &str) -> Wording {
+    fn of_word(word: &str) -> AddressOwnerHint {
         let lowercase = word.to_lowercase();
         let word = lowercase.trim_end_matches("address").trim_end_matches("email");
         let is_in = |list: &str| list.split(' ').any(|listed| listed == word);
-        let mut long_roles = ROLES.split(' ').filter(|role| role.len() > 4);
+        let mut long_roles = STAFF_ROLE_WORDS.split(' ').filter(|role| role.len() > 4);
         if word.is_empty() || is_in(ADDRESS_WORDS) || is_in(OWN_WORDS) {
-            Wording::Own
-        } else if is_in(PARTIES) {
-            Wording::Party
+            AddressOwnerHint::Own
+        } else if is_in(PARTY_WORDS) {
+            AddressOwnerHint::Party
         } else if is_in(NEUTRAL_WORDS) {
-            Wording::Neutral
-        } else if is_in(ROLES) || long_roles.any(|role| word.ends_with(role)) {
-            Wording::Role
+            AddressOwnerHint::Neutral
+        } else if is_in(STAFF_ROLE_WORDS) || long_roles.any(|role| word.ends_with(role)) {
+            AddressOwnerHint::Role
         } else {
-            Wording::Qualified
+            AddressOwnerHint::Qualified
         }
     }
 }
 
 /// The expressions of a `to`, except those in its display name.
 fn expressions(source: &str) -> impl Iterator<Item = &str> {
-    bare(source).split("{{").skip(1).filter_map(|rest| rest.split("}}").next())
+    strip_display_name(source).split("{{").skip(1).filter_map(|rest| rest.split("}}").next())
 }
 
 /// The values that the address in a `to` reads, such as `customer.email` or
@@ -195,10 +202,10 @@ fn paths(source: &str) -> impl Iterator<Item = &str> {
 
 #[cfg(test)]
 mod tests {
-    use super::Reader::{Customer as Own, Other, Unconfirmed};
+    use super::EmailReader::{Customer as Own, Other, Unconfirmed};
     use super::*;
     use crate::data::signal::Identifier;
-    use crate::language::compile::{Journey, Known};
+    use crate::language::compile::{CompileContext, Journey};
 
     #[test]
     fn a_third_partys_identifier_is_not_the_customers_own_address() {
@@ -235,12 +242,13 @@ mod tests {
                 "journey: j\nentry: [{{ on: a.b }}]\n\
                  stages: [{{ stage: s, enter: [{{ email: {{ to: \"{to}\", template: t }} }}], end: done }}]"
             );
-            let compiled = Journey::compile(&text, &Known::default()).expect(to).compiled;
+            let compiled = Journey::compile(&text, &CompileContext::default()).expect(to).compiled;
             let action = compiled.actions().next().unwrap();
 
-            let found = [&ann, &anonymous].map(|who| Reader::of(action, who, "bo@example.com"));
+            let found =
+                [&ann, &anonymous].map(|who| EmailReader::infer(action, who, "bo@example.com"));
             assert_eq!(found, expected, "{to}");
-            assert_eq!(Reader::of(action, &ann, "Ann <ANN@example.org>"), Own, "{to}");
+            assert_eq!(EmailReader::infer(action, &ann, "Ann <ANN@example.org>"), Own, "{to}");
         }
     }
 }

@@ -1,30 +1,30 @@
 //! Decides whether a pending message may go out, and to which address. The server and the simulator
 //! both use it.
 
-use super::message::{self, Standing};
+use super::message::{self, SendStatus};
 use super::queue::postponed_until;
 use super::{EMAIL, consent, unconfirmed};
-use crate::customers::address::{ADDRESSES, is_blank};
+use crate::customers::address::{ADDRESS_NAMES, is_blank};
 use crate::customers::customer::Customer;
 use crate::customers::plan::Catalog;
 use crate::data::time::Time;
 use crate::data::value::Value;
 use crate::executions::event;
-use crate::executions::execution::{Execution, Owed};
+use crate::executions::execution::{Execution, PendingAction};
 use crate::executions::owed::predecessors;
 use crate::executions::reminder;
 use crate::language::action_kind::Destination;
-use crate::language::compiled::{Action, Compiled};
-use crate::language::expr::{Expression, Miss, Scope};
+use crate::language::compiled::{Action, CompiledJourney};
+use crate::language::expr::{EvalFailure, Expression, Scope};
 use crate::language::lint::templates;
 use crate::language::place::{Part, Place};
-use crate::language::template::{Reading, Template};
+use crate::language::template::{EvaluatedOutput, Template};
 use crate::limits;
 use std::sync::Arc;
 
 /// Which checks apply to an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Audience {
+pub enum RecipientKind {
     /// A message to the customer: every check applies.
     Customer,
     /// A transactional message, which ignores opt-outs, caps and quiet hours. Holds and
@@ -40,15 +40,15 @@ pub enum Audience {
 
 /// The result of screening an action.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Screened {
-    pub audience: Audience,
-    pub standing: Standing,
+pub struct ScreeningResult {
+    pub audience: RecipientKind,
+    pub send_status: SendStatus,
     /// The current recipient of an email, if that is no longer the one in the action.
     pub readdressed: Option<String>,
 }
 
 /// The context for checking one execution's pending actions just before they are sent.
-pub struct Screen<'a> {
+pub struct SendScreen<'a> {
     /// The workspace's journeys.
     pub catalog: &'a dyn Catalog,
     pub customer: &'a Customer,
@@ -59,15 +59,15 @@ pub struct Screen<'a> {
     /// shard.
     pub is_swept: &'a dyn Fn() -> bool,
     pub now: Time,
-    /// When sending last resumed after an interruption. [`patience_ends`] does not count the time
-    /// before that.
+    /// When sending last resumed after an interruption. [`counts_as_slow_at`] does not count the
+    /// time before that.
     pub resumed: Option<Time>,
 }
 
-impl Screened {
+impl ScreeningResult {
     /// A result that keeps the action's recipient.
-    pub fn new(audience: Audience, standing: Standing) -> Screened {
-        Screened { audience, standing, readdressed: None }
+    pub fn new(audience: RecipientKind, standing: SendStatus) -> ScreeningResult {
+        ScreeningResult { audience, send_status: standing, readdressed: None }
     }
 }
 
@@ -83,103 +83,107 @@ pub fn channel(action: &event::Action) -> Option<&str> {
 
 /// When a pending action starts to count as slow. Messages normally go out in order, but one that
 /// is stuck behind a slow action may be overtaken.
-pub fn patience_ends(owed: &Owed, resumed: Option<Time>) -> Option<Time> {
+pub fn counts_as_slow_at(owed: &PendingAction, resumed: Option<Time>) -> Option<Time> {
     let since = owed.decided.max(resumed)?;
-    Some(since.plus(limits::ORDER_PATIENCE))
+    Some(since.plus(limits::MESSAGE_ORDER_TIMEOUT))
 }
 
-impl Screen<'_> {
+impl SendScreen<'_> {
     /// Screens one of the execution's pending actions. Caps, quiet hours and the suppression list
     /// come afterwards.
-    pub fn of(&self, owed: &Owed) -> Screened {
+    pub fn check_action(&self, owed: &PendingAction) -> ScreeningResult {
         let action = &owed.action;
         match action.kind.destination() {
             Destination::Relay => {}
             Destination::Endpoint | Destination::Worker if (self.is_channel)(action) => {
                 if !action.kind.can_be_message() {
-                    return Screened::new(Audience::Record, Standing::Wanted);
+                    return ScreeningResult::new(RecipientKind::Record, SendStatus::Wanted);
                 }
             }
             Destination::Endpoint
             | Destination::Worker
             | Destination::Person
             | Destination::Journeys
-            | Destination::Log => return Screened::new(Audience::System, Standing::Wanted),
+            | Destination::Log => {
+                return ScreeningResult::new(RecipientKind::System, SendStatus::Wanted);
+            }
         }
 
         let version = self.version_of(owed);
         let defined = version.as_deref().and_then(|v| message::action_at(v, &action.place));
         let (Some(version), Some(defined)) = (&version, defined) else {
-            let paused = Standing::Paused("paused: this node cannot read the journey's version");
-            return Screened::new(Audience::Customer, paused);
+            let paused = SendStatus::Paused("paused: this node cannot read the journey's version");
+            return ScreeningResult::new(RecipientKind::Customer, paused);
         };
 
         let recipient = self.recipient(version, defined, action);
         let readdressed = recipient.clone().ok().flatten();
         let (audience, standing) = if message::is_internal(defined, self.customer) {
-            (Audience::Staff, Standing::Wanted)
+            (RecipientKind::Staff, SendStatus::Wanted)
         } else if defined.options.required {
-            let standing = self.standing(version, defined, owed, recipient.err());
-            (Audience::Required, standing)
+            let standing = self.send_status(version, defined, owed, recipient.err());
+            (RecipientKind::Required, standing)
         } else if consent::unsubscribed_at(self.customer).is_some() {
             let why = "the customer has unsubscribed".to_owned();
-            (Audience::Customer, Standing::Withdrawn(why))
-        } else if unconfirmed::blocks(self.customer, Some(self.execution)) {
+            (RecipientKind::Customer, SendStatus::Withdrawn(why))
+        } else if unconfirmed::blocks_messages(self.customer, Some(self.execution)) {
             let why = "the customer has not confirmed their sign-up".to_owned();
-            (Audience::Customer, Standing::Withdrawn(why))
+            (RecipientKind::Customer, SendStatus::Withdrawn(why))
         } else {
-            match self.standing(version, defined, owed, recipient.err()) {
-                Standing::Wanted if self.is_behind(owed) => (Audience::Customer, Standing::Queued),
-                standing => (Audience::Customer, standing),
+            match self.send_status(version, defined, owed, recipient.err()) {
+                SendStatus::Wanted if self.is_behind_earlier_message(owed) => {
+                    (RecipientKind::Customer, SendStatus::Queued)
+                }
+                standing => (RecipientKind::Customer, standing),
             }
         };
-        Screened { audience, standing, readdressed }
+        ScreeningResult { audience, send_status: standing, readdressed }
     }
 
     /// The topic of one of the execution's pending messages.
-    pub fn topic(&self, owed: &Owed, policy: &super::ContactPolicy) -> Option<String> {
+    pub fn topic(&self, owed: &PendingAction, policy: &super::ContactPolicy) -> Option<String> {
         let version = self.version_of(owed)?;
         let defined = message::action_at(&version, &owed.action.place)?;
         policy.topic_of(&defined.options).map(str::to_owned)
     }
 
-    fn version_of(&self, owed: &Owed) -> Option<Arc<Compiled>> {
+    fn version_of(&self, owed: &PendingAction) -> Option<Arc<CompiledJourney>> {
         let carried = owed.carried.as_ref();
         let version = carried.map_or(self.execution.version, |carried| carried.version);
         self.catalog.version(&self.execution.journey, version)
     }
 
-    fn standing(
+    fn send_status(
         &self,
-        version: &Compiled,
+        version: &CompiledJourney,
         defined: &Action,
-        owed: &Owed,
+        owed: &PendingAction,
         misaddressed: Option<&'static str>,
-    ) -> Standing {
-        let execution = &*self.execution.as_seen_from(owed);
+    ) -> SendStatus {
+        let execution = &*self.execution.view_for_pending(owed);
         let journey = self.catalog.state(&execution.journey);
-        let standing = message::standing(version, defined, execution, journey);
+        let standing = message::send_status(version, defined, execution, journey);
         let obsolete = || {
             let options = &defined.options;
             let is_answered = options.only_in_stage.unwrap_or(!options.required)
-                && self.execution.is_answered(owed.number);
-            reminder::outdated(version, execution, self.customer, owed, self.now)
+                && self.execution.is_action_obsolete(owed.number);
+            reminder::outdated_reason(version, execution, self.customer, owed, self.now)
                 .or(self.is_replaced(defined, owed).then_some("a later round has replaced it"))
                 .or(is_answered.then_some("the customer moved on while its timer was paused"))
                 .or(misaddressed)
         };
-        match (standing == Standing::Wanted).then(obsolete).flatten() {
-            Some(why) => Standing::Withdrawn(format!("withdrawn: {why}")),
-            None if standing == Standing::Wanted => self.by_membership(defined),
+        match (standing == SendStatus::Wanted).then(obsolete).flatten() {
+            Some(why) => SendStatus::Withdrawn(format!("withdrawn: {why}")),
+            None if standing == SendStatus::Wanted => self.status_by_membership(defined),
             None => standing,
         }
     }
 
     /// Whether a later round of the same repeat has created this message again.
-    fn is_replaced(&self, defined: &Action, owed: &Owed) -> bool {
+    fn is_replaced(&self, defined: &Action, owed: &PendingAction) -> bool {
         let options = &defined.options;
-        let in_list = |owed: &Owed| Place::parse(&owed.action.place).action();
-        let is_successor = |later: &Owed| {
+        let in_list = |owed: &PendingAction| Place::parse(&owed.action.place).action();
+        let is_successor = |later: &PendingAction| {
             later.number > owed.number
                 && later.recurring_place() == owed.recurring_place()
                 && (later.action.kind, in_list(later)) == (owed.action.kind, in_list(owed))
@@ -192,23 +196,24 @@ impl Screen<'_> {
 
     /// Whether an earlier message to the customer on the same channel has yet to make its first
     /// attempt.
-    fn is_behind(&self, owed: &Owed) -> bool {
-        let on_channel = |other: &Owed| {
+    fn is_behind_earlier_message(&self, owed: &PendingAction) -> bool {
+        let on_channel = |other: &PendingAction| {
             other.action.kind.can_be_message() && channel(&other.action) == channel(&owed.action)
         };
 
         // An earlier message may be stuck behind another action in its list, such as a worker call
         // or a failing webhook. That could take days, so let this message overtake it.
-        let is_slow = |action: &Owed| {
-            let is_overdue = patience_ends(action, self.resumed).is_some_and(|end| end <= self.now);
-            is_overdue || action.next.is_some() || action.action.kind.is_work()
+        let is_slow = |action: &PendingAction| {
+            let is_overdue =
+                counts_as_slow_at(action, self.resumed).is_some_and(|end| end <= self.now);
+            is_overdue || action.next.is_some() || action.action.kind.is_done_externally()
         };
-        let is_stuck = |earlier: &Owed| {
+        let is_stuck = |earlier: &PendingAction| {
             predecessors(self.execution, earlier)
                 .any(|first| first.attempts > 0 || (!on_channel(first) && is_slow(first)))
         };
 
-        let is_internal = |earlier: &Owed| {
+        let is_internal = |earlier: &PendingAction| {
             let version = self.version_of(earlier);
             let defined =
                 version.as_deref().and_then(|v| message::action_at(v, &earlier.action.place));
@@ -231,7 +236,7 @@ impl Screen<'_> {
     /// customer.
     fn recipient(
         &self,
-        version: &Compiled,
+        version: &CompiledJourney,
         defined: &Action,
         action: &event::Action,
     ) -> Result<Option<String>, &'static str> {
@@ -256,7 +261,7 @@ impl Screen<'_> {
 fn reads_only_customer(expression: &Expression) -> bool {
     let mut roots = expression.builtins().iter().map(|path| path.0.first());
     expression.mentions().is_empty()
-        && expression.names_alone().is_empty()
+        && expression.bare_names().is_empty()
         && roots.all(|root| root.is_some_and(|root| root == "customer"))
 }
 
@@ -264,7 +269,7 @@ fn reads_only_customer(expression: &Expression) -> bool {
 /// must not change between attempts, so it cannot be redirected. If it uses both phone and email,
 /// only the phone number is checked.
 fn has_old_address(
-    version: &Compiled,
+    version: &CompiledJourney,
     defined: &Action,
     action: &event::Action,
     scope: &Scope<'_>,
@@ -273,7 +278,8 @@ fn has_old_address(
     let body = String::from_utf8_lossy(&action.body);
     let is_absent = |value: &Value| {
         let quoted = Value::String(value.to_text()).to_json();
-        !has_whole(&body, quoted.trim_matches('"')) && !has_whole(&action.to, &value.to_text())
+        !contains_whole_address(&body, quoted.trim_matches('"'))
+            && !contains_whole_address(&action.to, &value.to_text())
     };
     let is_intact = |text: &Template| {
         let now = text.value(&version.base, scope);
@@ -284,7 +290,7 @@ fn has_old_address(
         |e: &Expression, name: &str| e.builtins().iter().any(|path| path.0 == ["customer", name]);
     let mentions = |text: &Template, name: &str| text.expressions().any(|e| reads(e, name));
     let is_used = |name: &&str| texts.iter().any(|text| mentions(text, name));
-    let Some(name) = ADDRESSES.into_iter().rev().find(is_used) else {
+    let Some(name) = ADDRESS_NAMES.into_iter().rev().find(is_used) else {
         return false;
     };
 
@@ -306,27 +312,27 @@ fn has_old_address(
 
         // Check only the expressions that are actually rendered. One in an unused fallback or
         // branch cannot show that the address has changed.
-        let is_outdated = |Reading { expressions, value }: &Reading<'_>| {
+        let is_outdated = |EvaluatedOutput { expressions, value }: &EvaluatedOutput<'_>| {
             expressions.iter().any(|e| reads(e, name) && reads_only_customer(e))
                 && !expressions.iter().any(|e| e.uses("signal"))
                 && match value {
                     Ok(value) if is_blank(value) => is_comparable,
                     Ok(value) if text.needs_liquid() && has_same_address(value) => false,
                     Ok(value) => is_absent(value),
-                    Err(miss) => matches!(miss, Miss::Unknown(_)),
+                    Err(miss) => matches!(miss, EvalFailure::Unknown(_)),
                 }
         };
 
         // If the address was removed, `{% if customer.phone %}` now skips the expression that
-        // printed it, so `readings` would not show the change.
+        // printed it, so `evaluated_outputs` would not show the change.
         let may_be_skipped = is_removed && is_comparable && text.needs_liquid();
-        (may_be_skipped || text.readings(&version.base, scope).iter().any(is_outdated))
+        (may_be_skipped || text.evaluated_outputs(&version.base, scope).iter().any(is_outdated))
             && !is_intact(text)
     })
 }
 
 /// Whether a JSON text has this address, and not only a longer one that contains it.
-fn has_whole(text: &str, address: &str) -> bool {
+fn contains_whole_address(text: &str, address: &str) -> bool {
     let extends = char::is_alphanumeric;
     text.match_indices(address).any(|(at, _)| {
         let before = &text[..at];

@@ -4,7 +4,7 @@
 use super::ContactPolicy;
 use super::message::MessageOptions;
 use crate::limits;
-use crate::problem::{nearest, short};
+use crate::problem::{nearest, shorten};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
@@ -48,7 +48,7 @@ impl Topic {
 
     /// The title for readers of a language. An empty language gives the untranslated one.
     pub fn title(&self, language: &str) -> String {
-        match self.translated(language, |t| &t.title).unwrap_or(&self.title).trim() {
+        match self.translated_field(language, |t| &t.title).unwrap_or(&self.title).trim() {
             "" => {
                 let mut words = self.topic.replace('_', " ");
                 if let Some(initial) = words.get_mut(..1) {
@@ -62,11 +62,15 @@ impl Topic {
 
     /// The description for readers of a language, which may be empty.
     pub fn description(&self, language: &str) -> &str {
-        self.translated(language, |t| &t.description).unwrap_or(&self.description)
+        self.translated_field(language, |t| &t.description).unwrap_or(&self.description)
     }
 
     /// Looks up a translated field, falling back from a tag such as `de-CH` to `de`.
-    fn translated(&self, mut language: &str, field: fn(&Translation) -> &String) -> Option<&str> {
+    fn translated_field(
+        &self,
+        mut language: &str,
+        field: fn(&Translation) -> &String,
+    ) -> Option<&str> {
         loop {
             let found = self
                 .translations
@@ -90,7 +94,7 @@ pub fn check_name(name: &str) -> Result<(), String> {
     }
     Err(format!(
         "{:?} is not a valid topic: use up to 32 lower-case letters, digits and underscores, starting with a letter",
-        short(name)
+        shorten(name)
     ))
 }
 
@@ -124,7 +128,7 @@ impl ContactPolicy {
                 Some(near) => format!("did you mean `{near}`?"),
                 None => "add it to the policy's `topics` first".to_owned(),
             };
-            format!("the contact policy has no topic `{}`; {advice}", short(name))
+            format!("the contact policy has no topic `{}`; {advice}", shorten(name))
         })
     }
 
@@ -139,8 +143,12 @@ impl ContactPolicy {
 
     pub(super) fn check_topics(&self) -> Result<(), String> {
         let topics = self.topics();
-        if topics.len() > limits::TOPICS {
-            return Err(format!("{} topics; at most {} are allowed", topics.len(), limits::TOPICS));
+        if topics.len() > limits::TOPICS_PER_POLICY {
+            return Err(format!(
+                "{} topics; at most {} are allowed",
+                topics.len(),
+                limits::TOPICS_PER_POLICY
+            ));
         }
         for (position, topic) in topics.iter().enumerate() {
             check_name(&topic.topic)?;
@@ -154,7 +162,7 @@ impl ContactPolicy {
                 {
                     return Err(format!(
                         "{:?} is not a valid language tag: expected one such as de or pt-BR",
-                        short(tag)
+                        shorten(tag)
                     ));
                 }
             }

@@ -2,10 +2,10 @@
 
 use crate::customers::activity::Watchers;
 use crate::customers::audience::Audiences;
-use crate::customers::waiting::Pause;
+use crate::customers::waiting::JourneyPause;
 use crate::data::signal::Identifier;
 use crate::data::time::Span;
-use crate::language::compiled::Compiled;
+use crate::language::compiled::CompiledJourney;
 use crate::linking::Settings;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,15 +14,19 @@ use std::sync::Arc;
 pub trait Catalog {
     /// The live version of a journey and its number; `None` when there is no such journey or none
     /// is live.
-    fn live(&self, journey: &str) -> Option<(u32, Arc<Compiled>)>;
+    fn live(&self, journey: &str) -> Option<(u32, Arc<CompiledJourney>)>;
 
     /// The version that a customer would enter. It differs from the live one only during a gradual
     /// rollout.
-    fn entering(&self, journey: &str, _customer: &Identifier) -> Option<(u32, Arc<Compiled>)> {
+    fn entering(
+        &self,
+        journey: &str,
+        _customer: &Identifier,
+    ) -> Option<(u32, Arc<CompiledJourney>)> {
         self.live(journey)
     }
 
-    fn version(&self, journey: &str, version: u32) -> Option<Arc<Compiled>>;
+    fn version(&self, journey: &str, version: u32) -> Option<Arc<CompiledJourney>>;
 
     /// The journeys whose live version has an entry rule for this signal type, in a fixed order.
     /// Uses an index.
@@ -45,8 +49,8 @@ pub trait Catalog {
     }
 
     /// How the journey treats entries during and after a deactivation.
-    fn pause(&self, _journey: &str) -> Pause {
-        Pause::default()
+    fn pause(&self, _journey: &str) -> JourneyPause {
+        JourneyPause::default()
     }
 
     /// Whether a running journey's timers are held while signals are resent after a restore.
@@ -122,7 +126,7 @@ pub struct TypeIndex {
 
 impl TypeIndex {
     /// Adds a version that customers can enter.
-    pub fn add(&mut self, version: &Compiled) {
+    pub fn add(&mut self, version: &CompiledJourney) {
         let name = &version.name;
         for kind in version.entry.iter().flat_map(|rule| &rule.on) {
             let names = self.entries.entry(kind.clone()).or_default();
@@ -137,13 +141,13 @@ impl TypeIndex {
     }
 
     /// Whether a journey reads the facts that signals of this type set.
-    pub fn asks_for(&self, kind: &str) -> bool {
+    pub fn reads_facts_of(&self, kind: &str) -> bool {
         let object = kind.rsplit_once('.').map_or("", |(object, _)| object);
         self.objects.contains(object)
     }
 
     /// Whether the journeys need this type [recorded](Catalog::records).
-    pub fn records(&self, kind: &str) -> bool {
-        self.asks_for(kind) || self.measured.contains(kind)
+    pub fn must_record(&self, kind: &str) -> bool {
+        self.reads_facts_of(kind) || self.measured.contains(kind)
     }
 }

@@ -4,7 +4,7 @@
 //! would hand its count to the rule below it.
 
 use crate::customers::date_rule::DateRule;
-use crate::language::compiled::Compiled;
+use crate::language::compiled::CompiledJourney;
 use std::sync::Arc;
 
 struct Counter {
@@ -24,7 +24,7 @@ impl DateCounters {
     /// Adds the next version. With `keeps_names`, its counters keep their compiled names. Otherwise
     /// each cap inherits the latest counter with the same schedule or, failing that, the previous
     /// version's counter with the same `date`.
-    pub fn add(&mut self, version: &Compiled, keeps_names: bool) {
+    pub fn add(&mut self, version: &CompiledJourney, keeps_names: bool) {
         let mut new = Vec::new();
         for entry in &version.entry {
             for (is_daily, cap) in [(false, &entry.cap), (true, &entry.per_day)] {
@@ -37,10 +37,10 @@ impl DateCounters {
             }
         }
         for earlier in self.0.iter().rev().flatten() {
-            earlier.pass_on(&mut new, |rule| rule.describe() == earlier.rule.describe());
+            earlier.pass_name_to(&mut new, |rule| rule.describe() == earlier.rule.describe());
         }
         for previous in self.0.last().into_iter().flatten() {
-            previous.pass_on(&mut new, |rule| rule.source() == previous.rule.source());
+            previous.pass_name_to(&mut new, |rule| rule.source() == previous.rule.source());
         }
         for counter in new.iter_mut().filter(|counter| counter.name.is_none()) {
             let name = counter.name.insert(counter.compiled.clone());
@@ -63,7 +63,7 @@ impl DateCounters {
     }
 
     /// Renames the latest version's counters to the names under which their counts are stored.
-    pub fn rename(&self, version: &mut Compiled) {
+    pub fn rename(&self, version: &mut CompiledJourney) {
         for entry in &mut version.entry {
             for (is_daily, cap) in [(false, &mut entry.cap), (true, &mut entry.per_day)] {
                 if let Some(cap) = cap {
@@ -77,7 +77,7 @@ impl DateCounters {
 impl Counter {
     /// Gives this counter's stored name to the first unnamed counter in `new` that matches, unless
     /// one already has it.
-    fn pass_on(&self, new: &mut [Counter], matches: impl Fn(&DateRule) -> bool) {
+    fn pass_name_to(&self, new: &mut [Counter], matches: impl Fn(&DateRule) -> bool) {
         let is_alike = |c: &Counter| c.is_daily == self.is_daily;
         if !new.iter().any(|c| is_alike(c) && c.name == self.name)
             && let Some(heir) =

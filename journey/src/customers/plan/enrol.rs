@@ -1,8 +1,8 @@
 //! Decides whether a member of an audience can be enrolled in a journey.
 
-use super::entry::{Admission, admission, reentry_refuses};
-use super::{Catalog, IsFull, JourneyState, PlanPart};
-use crate::customers::audience::joined;
+use super::entry::{Admission, admission, reentry_refusal};
+use super::{Catalog, IsCapFull, JourneyState, PlanPart};
+use crate::customers::audience::joined_signal_type;
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
@@ -21,7 +21,7 @@ pub struct Enrolment<'a> {
 
 /// Why a member is not enrolled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Obstacle {
+pub enum EnrolmentObstacle {
     /// The member is in the journey now.
     InJourney,
     /// The member has been in the journey, and `again` is not set.
@@ -35,25 +35,27 @@ pub enum Obstacle {
     TooManyExecutions,
 }
 
-impl Obstacle {
+impl EnrolmentObstacle {
     /// The name in the API.
     pub fn code(self) -> &'static str {
         match self {
-            Obstacle::InJourney => "in_journey",
-            Obstacle::WasInJourney | Obstacle::Reentry => "was_in_journey",
-            Obstacle::Conditions | Obstacle::Closed | Obstacle::TooManyExecutions => "not_admitted",
+            EnrolmentObstacle::InJourney => "in_journey",
+            EnrolmentObstacle::WasInJourney | EnrolmentObstacle::Reentry => "was_in_journey",
+            EnrolmentObstacle::Conditions
+            | EnrolmentObstacle::Closed
+            | EnrolmentObstacle::TooManyExecutions => "not_admitted",
         }
     }
 
     /// The reason as text. Batches store it, so it quotes no customer data.
     pub fn reason(self) -> &'static str {
         match self {
-            Obstacle::InJourney => "already in the journey",
-            Obstacle::WasInJourney => "has been in the journey before",
-            Obstacle::Reentry => "not allowed to enter again by the journey's `reentry`",
-            Obstacle::Conditions => "does not meet the journey's entry conditions",
-            Obstacle::Closed => "the journey or its entry rule is closed or full",
-            Obstacle::TooManyExecutions => "has too many active executions",
+            EnrolmentObstacle::InJourney => "already in the journey",
+            EnrolmentObstacle::WasInJourney => "has been in the journey before",
+            EnrolmentObstacle::Reentry => "not allowed to enter again by the journey's `reentry`",
+            EnrolmentObstacle::Conditions => "does not meet the journey's entry conditions",
+            EnrolmentObstacle::Closed => "the journey or its entry rule is closed or full",
+            EnrolmentObstacle::TooManyExecutions => "has too many active executions",
         }
     }
 }
@@ -71,25 +73,25 @@ impl Enrolment<'_> {
         catalog: &dyn Catalog,
         customer: &Customer,
         at: Time,
-        is_full: IsFull<'_>,
-    ) -> Result<PlanPart, Obstacle> {
+        is_full: IsCapFull<'_>,
+    ) -> Result<PlanPart, EnrolmentObstacle> {
         let runs = || customer.runs.iter().filter(|run| run.journey == self.journey);
         if runs().any(|run| run.is_active()) {
-            return Err(Obstacle::InJourney);
+            return Err(EnrolmentObstacle::InJourney);
         }
         if !self.again && runs().next().is_some() {
-            return Err(Obstacle::WasInJourney);
+            return Err(EnrolmentObstacle::WasInJourney);
         }
 
         let live = catalog.entering(self.journey, &customer.key);
         let (version, compiled) = live
             .filter(|_| catalog.state(self.journey) == JourneyState::Active)
-            .ok_or(Obstacle::Closed)?;
+            .ok_or(EnrolmentObstacle::Closed)?;
 
         let notice = Signal {
             id: String::new(),
             source: String::new(),
-            kind: joined(self.audience),
+            kind: joined_signal_type(self.audience),
             time: None,
             identifiers: vec![customer.key.clone()],
             data: BTreeMap::new(),
@@ -101,23 +103,23 @@ impl Enrolment<'_> {
         let has_rule = compiled.entry.iter().any(|rule| rule.on.contains(&notice.kind));
         let (stage, cap) = match admission(&compiled, customer, &notice, at, is_full) {
             Ok(Admission::By(rule)) => (rule.stage, rule.cap.clone()),
-            Ok(Admission::Closed(_)) => return Err(Obstacle::Closed),
+            Ok(Admission::Closed(_)) => return Err(EnrolmentObstacle::Closed),
             Ok(Admission::NoMatch) if !has_rule => (0, None),
-            Ok(Admission::NoMatch) | Err(_) => return Err(Obstacle::Conditions),
+            Ok(Admission::NoMatch) | Err(_) => return Err(EnrolmentObstacle::Conditions),
         };
 
         let instance = match super::instance_of(&compiled, customer, &notice, at) {
             super::Instance::Known(instance) => instance,
             super::Instance::Unknown => None,
-            super::Instance::Wrong(_) => return Err(Obstacle::Conditions),
+            super::Instance::Invalid(_) => return Err(EnrolmentObstacle::Conditions),
         };
 
         let last = runs().filter(|run| run.instance == instance).max_by_key(|run| run.run);
-        if last.is_some_and(|last| reentry_refuses(compiled.reentry, last, at).is_some()) {
-            return Err(Obstacle::Reentry);
+        if last.is_some_and(|last| reentry_refusal(compiled.reentry, last, at).is_some()) {
+            return Err(EnrolmentObstacle::Reentry);
         }
         if customer.runs.iter().filter(|run| run.is_active()).count() >= limits::ACTIVE_EXECUTIONS {
-            return Err(Obstacle::TooManyExecutions);
+            return Err(EnrolmentObstacle::TooManyExecutions);
         }
 
         let known = last.map_or(0, |last| last.run);

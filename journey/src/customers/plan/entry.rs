@@ -1,16 +1,16 @@
 //! Chooses the entry rule that admits a signal.
 
-use super::IsFull;
-use crate::customers::audience::notice_of;
+use super::IsCapFull;
+use crate::customers::audience::parse_notice_type;
 use crate::customers::customer::{Customer, Run};
 use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::language::compiled::{Compiled, CompiledEntry, EntryCap, Reentry};
-use crate::language::expr::{Miss, Scope};
+use crate::language::compiled::{CompiledEntry, CompiledJourney, EntryCap, Reentry};
+use crate::language::expr::{EvalFailure, Scope};
 use crate::limits;
 use jiff::tz::TimeZone;
 
-impl Compiled {
+impl CompiledJourney {
     /// Whether an entry rule names a signal type.
     pub(crate) fn starts_on(&self, signal_type: &str) -> bool {
         self.entry.iter().flat_map(|rule| &rule.on).any(|on| on == signal_type)
@@ -30,7 +30,7 @@ impl Compiled {
 /// The `per_day` cap that an entry by this signal counts towards. Imported history is exempt,
 /// because it did not happen today.
 pub(super) fn daily_cap(
-    compiled: &Compiled,
+    compiled: &CompiledJourney,
     rule: &CompiledEntry,
     signal: &Signal,
     at: Time,
@@ -40,10 +40,10 @@ pub(super) fn daily_cap(
 
 /// The reason for refusing a `joins` or `leaves` entry that comes too soon after the customer's
 /// last entry. Without this limit, a journey that changes its own entry audience could loop.
-pub(super) fn too_soon(signal: &Signal, runs: &[&Run], at: Time) -> Option<String> {
-    notice_of(&signal.kind)?;
+pub(super) fn too_soon_reason(signal: &Signal, runs: &[&Run], at: Time) -> Option<String> {
+    parse_notice_type(&signal.kind)?;
     let started = runs.iter().map(|run| run.started).max()?;
-    let from = started.plus(limits::NOTICE_REENTRY);
+    let from = started.plus(limits::NOTICE_REENTRY_INTERVAL);
     (at < from).then(|| {
         format!("re-entry: the customer entered at {started}, so `joins` and `leaves` cannot start the journey again until {from}")
     })
@@ -65,11 +65,11 @@ pub(super) enum Admission<'c> {
 /// # Errors
 /// A condition cannot be evaluated.
 pub(super) fn admission<'c>(
-    compiled: &'c Compiled,
+    compiled: &'c CompiledJourney,
     customer: &Customer,
     signal: &Signal,
     at: Time,
-    is_full: IsFull<'_>,
+    is_full: IsCapFull<'_>,
 ) -> Result<Admission<'c>, String> {
     let scope = Scope { signal: Some(signal), customer, execution: None, now: at };
     let occurred = signal.time.map_or(at, |time| time.min(at));
@@ -83,7 +83,7 @@ pub(super) fn admission<'c>(
             is_full(&compiled.name, &cap)
                 .then(|| format!("is full for today (`per_day: {}`)", cap.at_most))
         };
-        match why_closed(&compiled.name, rule, occurred, is_full).or_else(full_today) {
+        match rule_closed_reason(&compiled.name, rule, occurred, is_full).or_else(full_today) {
             Some(why) => reasons.push(format!("entry rule {} {why}", number + 1)),
             None => return Ok(Admission::By(rule)),
         }
@@ -91,12 +91,16 @@ pub(super) fn admission<'c>(
     Ok(if reasons.is_empty() { Admission::NoMatch } else { Admission::Closed(reasons.join("; ")) })
 }
 
-fn matches(compiled: &Compiled, rule: &CompiledEntry, scope: &Scope<'_>) -> Result<bool, String> {
+fn matches(
+    compiled: &CompiledJourney,
+    rule: &CompiledEntry,
+    scope: &Scope<'_>,
+) -> Result<bool, String> {
     for condition in [&rule.where_, &rule.when].into_iter().flatten() {
         match condition.holds(&compiled.base, scope) {
             Ok(true) => {}
-            Ok(false) | Err(Miss::Unknown(_)) => return Ok(false),
-            Err(Miss::Error(error)) => {
+            Ok(false) | Err(EvalFailure::Unknown(_)) => return Ok(false),
+            Err(EvalFailure::Error(error)) => {
                 return Err(format!(
                     "{}: `{}` cannot be computed: {error}",
                     rule.place, condition.source
@@ -107,11 +111,11 @@ fn matches(compiled: &Compiled, rule: &CompiledEntry, scope: &Scope<'_>) -> Resu
     Ok(true)
 }
 
-fn why_closed(
+fn rule_closed_reason(
     journey: &str,
     rule: &CompiledEntry,
     occurred: Time,
-    is_full: IsFull<'_>,
+    is_full: IsCapFull<'_>,
 ) -> Option<String> {
     if let Some(from) = rule.from.as_ref().filter(|from| occurred < from.time) {
         return Some(format!(
@@ -129,7 +133,7 @@ fn why_closed(
     Some(format!("is full (`at_most: {}`)", cap.at_most))
 }
 
-pub(super) fn reentry_refuses(reentry: Reentry, last: &Run, at: Time) -> Option<String> {
+pub(super) fn reentry_refusal(reentry: Reentry, last: &Run, at: Time) -> Option<String> {
     match reentry {
         Reentry::Concurrent => None,
         Reentry::Never => {

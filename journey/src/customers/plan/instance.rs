@@ -5,19 +5,19 @@ use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::data::value::Value;
-use crate::language::compiled::Compiled;
-use crate::language::expr::{Miss, Scope};
+use crate::language::compiled::CompiledJourney;
+use crate::language::expr::{EvalFailure, Scope};
 use crate::limits;
 
 /// The instance that a signal is for.
 pub(crate) enum Instance {
     Known(Option<String>),
     Unknown,
-    Wrong(String),
+    Invalid(String),
 }
 
 pub(crate) fn instance_of(
-    compiled: &Compiled,
+    compiled: &CompiledJourney,
     customer: &Customer,
     signal: &Signal,
     at: Time,
@@ -31,9 +31,9 @@ pub(crate) fn instance_of(
 
     let scope = Scope { signal: Some(signal), customer, execution: None, now: at };
     let text = match key.eval(&compiled.base, &scope) {
-        Err(Miss::Unknown(_)) | Ok(Value::Null) => return Instance::Unknown,
-        Err(Miss::Error(error)) => {
-            return Instance::Wrong(format!(
+        Err(EvalFailure::Unknown(_)) | Ok(Value::Null) => return Instance::Unknown,
+        Err(EvalFailure::Error(error)) => {
+            return Instance::Invalid(format!(
                 "instance_key: `{}` cannot be computed: {error}",
                 key.source
             ));
@@ -41,12 +41,12 @@ pub(crate) fn instance_of(
         Ok(Value::String(text)) => text.trim().to_owned(),
         Ok(Value::Int(number)) => number.to_string(),
         Ok(_) => {
-            return Instance::Wrong("instance_key: expected text or a whole number".to_owned());
+            return Instance::Invalid("instance_key: expected text or a whole number".to_owned());
         }
     };
 
     if text.is_empty() || text.len() > limits::INSTANCE_KEY_BYTES {
-        return Instance::Wrong(format!(
+        return Instance::Invalid(format!(
             "instance_key: {} bytes: expected 1 to {}",
             text.len(),
             limits::INSTANCE_KEY_BYTES

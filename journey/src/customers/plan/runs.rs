@@ -1,10 +1,10 @@
 //! Groups a customer's runs by journey.
 
-use crate::customers::broadcast::of_journey;
+use crate::customers::broadcast::broadcast_of_journey;
 use crate::customers::customer::Run;
 use xxhash_rust::xxh3::xxh3_64;
 
-const HASHES: usize = 1_024;
+const HASH_BUCKETS: usize = 1_024;
 
 /// The runs of one journey. Most journeys have one, which needs no allocation.
 pub(super) enum Runs<'a> {
@@ -32,14 +32,17 @@ impl<'a> Runs<'a> {
 
 /// Groups `runs` by journey, in order of first appearance, and appends an empty group for each
 /// other `listening` journey.
-pub(super) fn by_journey<'a>(runs: &'a [Run], listening: &'a [String]) -> Vec<(&'a str, Runs<'a>)> {
+pub(super) fn group_by_journey<'a>(
+    runs: &'a [Run],
+    listening: &'a [String],
+) -> Vec<(&'a str, Runs<'a>)> {
     let mut groups: Vec<(&str, Runs<'_>)> = Vec::with_capacity(runs.len() + listening.len());
 
     // Most journeys have one run. A hash that has not been seen proves that the journey is new,
     // which saves searching `groups`.
-    let mut seen = [false; HASHES];
+    let mut seen = [false; HASH_BUCKETS];
     let mut add = |journey: &'a str, run: Option<&'a Run>| {
-        let hash = xxh3_64(journey.as_bytes()) as usize % HASHES;
+        let hash = xxh3_64(journey.as_bytes()) as usize % HASH_BUCKETS;
         if std::mem::replace(&mut seen[hash], true)
             && let Some((_, known)) = groups.iter_mut().find(|group| group.0 == journey)
         {
@@ -53,7 +56,9 @@ pub(super) fn by_journey<'a>(runs: &'a [Run], listening: &'a [String]) -> Vec<(&
     // had. Doing this in a separate pass lets the CPU fetch many runs from memory at once.
     let mut listed = Vec::with_capacity(runs.len());
     listed.extend(runs.iter().filter(|run| {
-        of_journey(&run.journey).is_none() || run.is_active() || listening.contains(&run.journey)
+        broadcast_of_journey(&run.journey).is_none()
+            || run.is_active()
+            || listening.contains(&run.journey)
     }));
 
     for run in listed {

@@ -7,7 +7,7 @@ use crate::data::value::Value;
 
 /// The signals about one message. `email.unsubscribed` is about the customer, and reaches all their
 /// executions.
-const ABOUT_A_MESSAGE: [&str; 5] =
+const MESSAGE_SIGNAL_TYPES: [&str; 5] =
     ["email.sent", "email.bounced", "email.complained", "email.opened", "email.clicked"];
 
 /// The instance of this journey that sent the email, if the signal names one.
@@ -28,7 +28,7 @@ pub(super) fn run(signal: &Signal, journey: &str) -> Option<u32> {
 }
 
 fn field<'a>(signal: &'a Signal, journey: &str, name: &str) -> Option<&'a Value> {
-    let is_ours = ABOUT_A_MESSAGE.contains(&signal.kind.as_str())
+    let is_ours = MESSAGE_SIGNAL_TYPES.contains(&signal.kind.as_str())
         && matches!(signal.data.get("journey"), Some(Value::String(sender)) if sender == journey);
     is_ours.then(|| signal.data.get(name))?
 }

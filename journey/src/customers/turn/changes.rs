@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// How a turn ends. Only `Changed` is recorded.
 #[derive(Debug)]
-pub enum Outcome {
+pub enum TurnOutcome {
     /// The caller must commit these changes.
     Changed(Box<Changes>),
     /// There was nothing to do, as for a stale timer.
@@ -47,7 +47,7 @@ pub struct Changes {
     /// The effect on each execution concerned.
     pub parts: Vec<DecisionPart>,
     /// The new states of the executions in `parts`, except those that the caller has
-    /// [skipped](crate::executions::decide::skip).
+    /// [skipped](crate::executions::decide::skip_if_unmatched).
     pub executions: Vec<Arc<Execution>>,
     /// Whether the signal's event time was in the future, and was replaced with the current time.
     pub time_ahead: bool,
@@ -112,8 +112,8 @@ impl Changes {
 
     /// Updates a customer's list of [unsettled](Execution::is_unsettled) executions with their new
     /// states.
-    pub fn update(unsettled: &mut Vec<Arc<Execution>>, changed: &[Arc<Execution>]) {
-        let mut search = InOrder::default();
+    pub fn update_unsettled(unsettled: &mut Vec<Arc<Execution>>, changed: &[Arc<Execution>]) {
+        let mut search = ExecutionCursor::default();
         for after in changed {
             let same = |e: &Arc<Execution>| e.is_run(&after.journey, &after.instance, after.run);
             match (search.position(unsettled, same), after.is_unsettled()) {
@@ -143,12 +143,12 @@ pub struct DecisionPart {
     pub events: Vec<Event>,
     /// The result to report in the receipt when there are no events to derive it from, as for a
     /// refused entry.
-    pub fate: Option<BareFate>,
+    pub fate: Option<EventlessFate>,
 }
 
 /// Why a part has no events.
 #[derive(Clone, Debug)]
-pub enum BareFate {
+pub enum EventlessFate {
     Ended,
     Held,
     Refused(String),
@@ -167,11 +167,11 @@ impl DecisionPart {
     }
 
     /// Creates a part with no events, which only reports `fate` in the receipt.
-    pub fn bare(
+    pub fn without_events(
         journey: String,
         instance: Option<String>,
         run: u32,
-        fate: BareFate,
+        fate: EventlessFate,
     ) -> DecisionPart {
         DecisionPart { journey, instance, run, origin: None, events: Vec::new(), fate: Some(fate) }
     }
@@ -180,17 +180,17 @@ impl DecisionPart {
     #[inline]
     pub fn fate(&self) -> Fate {
         match &self.fate {
-            Some(BareFate::Ended) => Fate::Ended,
-            Some(BareFate::Held) => Fate::Held,
-            Some(BareFate::Refused(reason)) => Fate::Refused { reason: reason.clone() },
-            None if self.unmatched().is_some() => Fate::Unmatched,
+            Some(EventlessFate::Ended) => Fate::Ended,
+            Some(EventlessFate::Held) => Fate::Held,
+            Some(EventlessFate::Refused(reason)) => Fate::Refused { reason: reason.clone() },
+            None if self.unmatched_event().is_some() => Fate::Unmatched,
             None => fate(&self.events),
         }
     }
 
     /// The part's only event, if that is `Unmatched`. It changes nothing but the execution's next
     /// event number.
-    pub fn unmatched(&self) -> Option<&Event> {
+    pub fn unmatched_event(&self) -> Option<&Event> {
         match self.events.as_slice() {
             [only] if matches!(only.what, EventKind::Unmatched { .. }) => Some(only),
             _ => None,
@@ -200,7 +200,7 @@ impl DecisionPart {
     /// The reason why the input never reached the execution, if it was refused.
     pub fn refusal(&self) -> Option<&str> {
         match &self.fate {
-            Some(BareFate::Refused(reason)) => Some(reason),
+            Some(EventlessFate::Refused(reason)) => Some(reason),
             _ => None,
         }
     }
@@ -208,8 +208,13 @@ impl DecisionPart {
     /// Brings the record's runs up to date with the events. A shared record is copied only if it
     /// changes.
     pub fn update_runs(&self, customer: &mut Arc<Customer>) {
-        for event in self.events.iter().filter(|event| Customer::heeds(event)) {
-            Arc::make_mut(customer).note(&self.journey, self.instance.as_deref(), self.run, event);
+        for event in self.events.iter().filter(|event| Customer::is_affected_by(event)) {
+            Arc::make_mut(customer).apply_event(
+                &self.journey,
+                self.instance.as_deref(),
+                self.run,
+                event,
+            );
         }
     }
 }
@@ -217,11 +222,11 @@ impl DecisionPart {
 /// A cursor for looking up several executions in one list. Lookups usually follow the list's order,
 /// so the index after the previous match is tried before a linear search.
 #[derive(Default)]
-pub struct InOrder {
+pub struct ExecutionCursor {
     next: usize,
 }
 
-impl InOrder {
+impl ExecutionCursor {
     /// The index of the one execution that matches.
     pub fn position(
         &mut self,

@@ -1,9 +1,9 @@
 //! The data that a turn reads, and its requests for the data that is slow to fetch.
 
 use super::future_consent::NodeClock;
-use super::{Changes, ExecutionKey, Input, Outcome};
-use crate::customers::activity::{ActiveTimes, Activity, Times};
-use crate::customers::audience::{Fill, Memberships};
+use super::{Changes, ExecutionKey, TurnInput, TurnOutcome};
+use crate::customers::activity::{ActiveTimes, ActiveTimesCollector, Activity};
+use crate::customers::audience::{Memberships, TallyBackfill};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Catalog, PlanPart};
 use crate::data::identifier::ExecutionId;
@@ -15,7 +15,7 @@ use crate::language::compiled::EntryCap;
 use std::sync::Arc;
 
 /// Everything that a turn depends on, apart from its input.
-pub struct Context<'a> {
+pub struct TurnContext<'a> {
     pub workspace: &'a str,
     /// The workspace's definitions.
     pub catalog: &'a dyn Catalog,
@@ -32,7 +32,7 @@ pub struct Context<'a> {
     /// The answer to [`Need::Activity`]. The caller may keep it until the definitions change.
     pub activity: Option<&'a Activity>,
     /// The data fetched for every other [`Need`].
-    pub fetched: &'a Fetched,
+    pub fetched: &'a FetchedData,
 }
 
 /// A customer's state before a turn.
@@ -47,17 +47,17 @@ pub struct Record<'a> {
     pub is_vacant: bool,
 }
 
-/// Data that the caller must add to the [`Context`] before it prepares the turn again.
+/// Data that the caller must add to the [`TurnContext`] before it prepares the turn again.
 #[derive(Debug)]
 pub enum Need {
     /// The customer's earlier signals, for audiences that have changed since the record was last
     /// evaluated.
     Fill,
-    /// A [summary](crate::customers::activity::Summary) of the customer's earlier signals, because
-    /// journeys now watch other types or filters.
+    /// A [summary](crate::customers::activity::ActivityRebuilder) of the customer's earlier
+    /// signals, because journeys now watch other types or filters.
     Activity,
     /// The times of the signals that may have restarted an imported execution's `idle` timer.
-    Times(Times),
+    Times(ActiveTimesCollector),
     /// A reservation under an entry rule's `at_most` or `per_day` cap.
     Place(Box<Reservation>),
     /// The final state of an ended execution that is no longer in [`Record::executions`].
@@ -81,9 +81,9 @@ pub struct Reservation {
 
 /// The data that has been fetched for one turn.
 #[derive(Default)]
-pub struct Fetched {
+pub struct FetchedData {
     /// The answer to [`Need::Fill`].
-    pub fill: Option<Fill>,
+    pub fill: Option<TallyBackfill>,
     /// The answer to [`Need::Times`].
     pub times: Option<ActiveTimes>,
     /// Each [`Need::Place`], and whether it was granted.
@@ -92,7 +92,7 @@ pub struct Fetched {
     pub ended: Option<Option<Arc<Execution>>>,
 }
 
-impl Fetched {
+impl FetchedData {
     fn is_granted(&self, journey: &str, cap: &EntryCap) -> Option<bool> {
         let found =
             self.places.iter().find(|(r, _)| r.journey == journey && r.cap.counter == cap.counter);
@@ -104,32 +104,35 @@ impl Fetched {
     }
 }
 
-impl Context<'_> {
+impl TurnContext<'_> {
     /// The record, unless it has been erased.
-    pub(super) fn living(&self) -> Option<Record<'_>> {
+    pub(super) fn unerased_record(&self) -> Option<Record<'_>> {
         self.record.filter(|record| !record.is_vacant)
     }
 
     /// The customer record with its audience memberships brought up to date. The update is saved
     /// only if the turn produces [`Changes`].
-    pub(super) fn caught_up(&self, input: Input<'_>) -> Result<Option<Arc<Customer>>, Need> {
+    pub(super) fn catch_up_memberships(
+        &self,
+        input: TurnInput<'_>,
+    ) -> Result<Option<Arc<Customer>>, Need> {
         let Some(record) = self.record else {
             return Ok(None);
         };
         let audiences = self.catalog.audiences();
         let mut customer = record.customer.clone();
         if record.is_vacant {
-            audiences.begin(Arc::make_mut(&mut customer));
+            audiences.initialize_record(Arc::make_mut(&mut customer));
         }
-        if record.is_vacant || matches!(input, Input::EndHistory | Input::Wake) {
+        if record.is_vacant || matches!(input, TurnInput::EndHistory | TurnInput::Wake) {
             return Ok(Some(customer));
         }
 
         let departures =
             audiences.earlier_departures(self.catalog, record, self.fetched.fill.as_ref())?;
-        if departures.is_some() || self.is_behind(record, input) {
+        if departures.is_some() || self.has_stale_memberships(record, input) {
             let fill = if audiences.is_empty() || audiences.is_current(&customer) {
-                Fill::default()
+                TallyBackfill::default()
             } else {
                 self.fetched.fill.clone().ok_or(Need::Fill)?
             };
@@ -141,7 +144,7 @@ impl Context<'_> {
         Ok(Some(customer))
     }
 
-    fn is_behind(&self, record: Record<'_>, input: Input<'_>) -> bool {
+    fn has_stale_memberships(&self, record: Record<'_>, input: TurnInput<'_>) -> bool {
         let audiences = self.catalog.audiences();
         let memberships = &record.customer.audiences;
         if audiences.is_empty() {
@@ -156,8 +159,8 @@ impl Context<'_> {
             audiences.may_concern(signal) || signal.time.is_some_and(|time| time < known_since)
         };
         let needs_stamp = || match input {
-            Input::Audiences | Input::CatchUp { force: true } => true,
-            Input::Signal(delivery) if concerns(delivery.signal) => true,
+            TurnInput::Audiences | TurnInput::CatchUp { force: true } => true,
+            TurnInput::Signal(delivery) if concerns(delivery.signal) => true,
             _ => !(self.is_swept)(),
         };
         memberships.due().is_some_and(|due| due <= self.moment.at)
@@ -166,25 +169,25 @@ impl Context<'_> {
 
     /// The stored memberships, if the turn's own come from partial history and must not replace
     /// them. The audience sweep recomputes them later.
-    pub(super) fn memberships_to_restore(&self, input: Input<'_>) -> Option<Memberships> {
+    pub(super) fn memberships_to_restore(&self, input: TurnInput<'_>) -> Option<Memberships> {
         let is_partial = input.accepts_partial_history() && self.fetched.fill.as_ref()?.is_partial;
         self.record.filter(|_| is_partial).map(|record| record.customer.audiences.clone())
     }
 
     /// Saves the customer if their memberships differ from the stored ones. Used for turns that
     /// change nothing else.
-    pub(super) fn store_memberships(&self, customer: Arc<Customer>) -> Outcome {
-        match self.living() {
+    pub(super) fn store_memberships(&self, customer: Arc<Customer>) -> TurnOutcome {
+        match self.unerased_record() {
             Some(before) if before.customer.audiences != customer.audiences => {
-                Outcome::Changed(Changes::new(customer, self.moment))
+                TurnOutcome::Changed(Changes::new(customer, self.moment))
             }
-            _ => Outcome::Unchanged,
+            _ => TurnOutcome::Unchanged,
         }
     }
 
     /// Backfills the customer's activity with the signals that arrived before any journey watched
     /// them. Returns the additions.
-    pub(super) fn recall(&self, customer: &mut Arc<Customer>) -> Result<Activity, Need> {
+    pub(super) fn backfill_activity(&self, customer: &mut Arc<Customer>) -> Result<Activity, Need> {
         let watchers = self.catalog.watchers();
         if watchers.is_current(&customer.activity) {
             return Ok(Activity::default());
@@ -192,7 +195,7 @@ impl Context<'_> {
 
         let fingerprint = watchers.fingerprint(self.moment.level);
         let missing = match self.activity.filter(|found| found.watchers == fingerprint) {
-            _ if self.living().is_none() => {
+            _ if self.unerased_record().is_none() => {
                 Activity { watchers: fingerprint, ..Activity::default() }
             }
             Some(found) => found.clone().without(&customer.activity),
@@ -208,7 +211,7 @@ impl Context<'_> {
     /// reserved first, because an `at_most` reservation would be wasted permanently if the daily
     /// cap then refused the entry. If a cap is full, the turn is planned again and may use another
     /// entry rule.
-    pub(super) fn reserve(&self, planned: &[PlanPart], at: Time) -> Result<(), Need> {
+    pub(super) fn require_reservations(&self, planned: &[PlanPart], at: Time) -> Result<(), Need> {
         for part in planned {
             let PlanPart::Enter { journey, instance, run, cap: total, daily, .. } = part else {
                 continue;

@@ -2,18 +2,20 @@
 //! once it is active.
 
 use super::{
-    BareFate, Changes, Context, DecisionPart, Input, Need, Outcome, Prepared, Purpose, Turn,
+    Changes, DecisionPart, EventlessFate, Need, PreparedTurn, Turn, TurnContext, TurnInput,
+    TurnOutcome, TurnPurpose,
 };
-use crate::customers::audience::{Key, LATEST_NOTICE, notice_of};
+use crate::customers::audience::{AudienceKey, MAX_NOTICE_DELAY, parse_notice_type};
 use crate::customers::customer::Customer;
 use crate::customers::notice::is_internal;
-use crate::customers::plan::{Instance, PlanPart, REFUSES_ENTRIES, instance_of, plan_journey};
+use crate::customers::plan::{ENTRY_REFUSED_REASON, Instance, PlanPart, instance_of, plan_journey};
 use crate::customers::waiting::{
-    EntryChange, Queue, Taken, Waiting, is_early, run_hash, unpaused_due,
+    EntryChange, PausedSignalQueue, QueuedSignal, ReleaseStep, is_for_later_stage, run_hash,
+    unpaused_due,
 };
 use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::executions::decide::{Moment, after_backlog};
+use crate::executions::decide::{Moment, state_after_backlog};
 use crate::executions::execution::Execution;
 use crate::executions::owed::{first_overdue, next_timer};
 use crate::feature::Feature;
@@ -21,7 +23,10 @@ use crate::limits;
 use std::sync::Arc;
 
 /// The running execution that a part of a plan is for.
-fn execution<'a>(context: &Context<'a>, part: &PlanPart) -> Option<&'a Arc<Execution>> {
+fn execution_for_part<'a>(
+    context: &TurnContext<'a>,
+    part: &PlanPart,
+) -> Option<&'a Arc<Execution>> {
     let PlanPart::Existing { journey, instance, run, .. } = part else {
         return None;
     };
@@ -29,7 +34,7 @@ fn execution<'a>(context: &Context<'a>, part: &PlanPart) -> Option<&'a Arc<Execu
 }
 
 /// The [`run_hash`] of the new run, if `part` is an entry.
-fn started(context: &Context<'_>, part: &PlanPart) -> Option<u64> {
+fn started_run_hash(context: &TurnContext<'_>, part: &PlanPart) -> Option<u64> {
     let PlanPart::Enter { instance, run, .. } = part else {
         return None;
     };
@@ -39,8 +44,8 @@ fn started(context: &Context<'_>, part: &PlanPart) -> Option<u64> {
 /// Queues the signal in the customer's record for each journey that cannot take it yet, for example
 /// because it is paused, and removes the deferred deliveries from `planned`. Also records the
 /// entries that held journeys refuse.
-pub(super) fn set_aside(
-    context: &Context<'_>,
+pub(super) fn queue_for_paused_journeys(
+    context: &TurnContext<'_>,
     signal: &Signal,
     planned: &mut Vec<PlanPart>,
     changes: &mut Changes,
@@ -58,18 +63,20 @@ pub(super) fn set_aside(
         {
             journeys.insert(part.journey().to_owned());
         } else if Feature::WaitingEntries.is_available_at(context.moment.level)
-            && matches!(part, PlanPart::Refused { reason, .. } if reason == REFUSES_ENTRIES)
+            && matches!(part, PlanPart::Refused { reason, .. } if reason == ENTRY_REFUSED_REASON)
         {
             change.refused.push((part.journey().to_owned(), pause.position));
         }
     }
 
     if signal.history {
-        planned.iter_mut().for_each(|part| yield_to_waiting(context, &changes.customer, part));
+        planned
+            .iter_mut()
+            .for_each(|part| refuse_if_live_entry_waits(context, &changes.customer, part));
     }
 
     for journey in journeys {
-        let Some(waiting) = waiting(context, changes, &journey, signal, planned) else {
+        let Some(waiting) = queue_item_for(context, changes, &journey, signal, planned) else {
             continue;
         };
 
@@ -80,14 +87,15 @@ pub(super) fn set_aside(
             .catalog
             .entering(&journey, context.key)
             .map(|(_, live)| live)
-            .filter(|live| live.starts_on(&signal.kind) || live.names(&signal.kind));
+            .filter(|live| live.starts_on(&signal.kind) || live.uses_signal_type(&signal.kind));
         let is_named = live.is_some();
         let share = if is_named && waiting.entry.is_none() { 1 } else { 2 };
         let sizes = || customer.waiting_for(&journey).map(|w| w.signal.size());
         let count = sizes().count();
         let bytes = sizes().sum::<usize>() + signal.size();
         let fits = count == 0
-            || (count < limits::WAITING_SIGNALS / share && bytes <= limits::WAITING_BYTES / share);
+            || (count < limits::WAITING_SIGNALS / share
+                && bytes <= limits::WAITING_SIGNAL_BYTES / share);
 
         planned.retain(|part| match part {
             _ if part.journey() != journey => true,
@@ -103,14 +111,21 @@ pub(super) fn set_aside(
         if fits {
             change.added.push(waiting);
             if planned.iter().all(|part| part.journey() != journey) {
-                changes.parts.push(DecisionPart::bare(journey, None, 0, BareFate::Held));
+                changes.parts.push(DecisionPart::without_events(
+                    journey,
+                    None,
+                    0,
+                    EventlessFate::Held,
+                ));
             }
         } else if let Some(live) = live {
             let may_move = waiting.entry.is_none() || live.moves_on(&signal.kind);
-            let last =
-                customer.waiting_for(&journey).filter(|w| w.entry.is_some() || w.is_gap()).last();
-            if may_move && last.is_some_and(|w| !w.is_gap()) {
-                change.added.push(waiting.into_gap());
+            let last = customer
+                .waiting_for(&journey)
+                .filter(|w| w.entry.is_some() || w.is_lost_signal_marker())
+                .last();
+            if may_move && last.is_some_and(|w| !w.is_lost_signal_marker()) {
+                change.added.push(waiting.into_lost_signal_marker());
             }
             let reason =
                 format!("held queue full: {count} of the customer's signals are already waiting");
@@ -124,7 +139,7 @@ pub(super) fn set_aside(
 /// Refuses an entry from imported history if the customer already has a live entry queued for the
 /// same journey and instance. The live entry takes priority: had the journey not been paused, it
 /// would already have started a run.
-fn yield_to_waiting(context: &Context<'_>, customer: &Customer, part: &mut PlanPart) {
+fn refuse_if_live_entry_waits(context: &TurnContext<'_>, customer: &Customer, part: &mut PlanPart) {
     let PlanPart::Enter { journey, instance, version, .. } = &*part else {
         return;
     };
@@ -132,9 +147,9 @@ fn yield_to_waiting(context: &Context<'_>, customer: &Customer, part: &mut PlanP
         return;
     };
 
-    let is_same = |w: &Waiting| match instance_of(&version, customer, &w.signal, w.at) {
+    let is_same = |w: &QueuedSignal| match instance_of(&version, customer, &w.signal, w.at) {
         Instance::Known(known) => known == *instance,
-        Instance::Unknown | Instance::Wrong(_) => instance.is_none(),
+        Instance::Unknown | Instance::Invalid(_) => instance.is_none(),
     };
     let is_waiting = customer.waiting_for(journey).any(|w| w.entry.is_some() && is_same(w));
     if is_waiting {
@@ -148,13 +163,13 @@ fn yield_to_waiting(context: &Context<'_>, customer: &Customer, part: &mut PlanP
 
 /// Builds a queue item if the signal must wait for `journey`: it would start a run, it is meant for
 /// a stage that a run has not reached yet, or other signals are already queued.
-fn waiting(
-    context: &Context<'_>,
+fn queue_item_for(
+    context: &TurnContext<'_>,
     changes: &Changes,
     journey: &str,
     signal: &Signal,
     planned: &[PlanPart],
-) -> Option<Waiting> {
+) -> Option<QueuedSignal> {
     let catalog = context.catalog;
     let customer = &changes.customer;
     let Moment { at, occurred, .. } = changes.moment;
@@ -162,7 +177,7 @@ fn waiting(
 
     let parts = || planned.iter().filter(|part| part.journey() == journey);
     let enters = !signal.history && parts().any(|part| matches!(part, PlanPart::Enter { .. }));
-    let runs = || parts().filter_map(|part| execution(context, part));
+    let runs = || parts().filter_map(|part| execution_for_part(context, part));
     // The current run may end before the signal is released, in which case the signal starts the
     // next run.
     let may_enter = !signal.history && live.starts_on(&signal.kind) && runs().next().is_some();
@@ -177,21 +192,22 @@ fn waiting(
     } else {
         at
     };
-    let waiting = Waiting {
+    let waiting = QueuedSignal {
         journey: journey.to_owned(),
         signal: Signal { time: signal.time.and(Some(occurred)), ..signal.clone() },
         entry: (enters || may_enter).then(|| catalog.pause(journey).position),
         received: parts()
             .filter(|_| signal.history)
-            .filter_map(|part| started(context, part))
+            .filter_map(|part| started_run_hash(context, part))
             .collect(),
         at: arrival,
     };
 
     let would_waste = |run: &Arc<Execution>| {
         catalog.version(journey, run.version).is_some_and(|version| {
-            let after = after_backlog(&version, run, customer, at);
-            (may_enter && after.is_ended()) || is_early(&version, customer, &after, &waiting)
+            let after = state_after_backlog(&version, run, customer, at);
+            (may_enter && after.is_ended())
+                || is_for_later_stage(&version, customer, &after, &waiting)
         })
     };
     let waits = enters
@@ -211,11 +227,11 @@ fn waiting(
 
 /// When a timer would have fired had its journey not been paused, for use as its event time.
 /// Returns `None` unless the customer still has queued signals for this run.
-pub(super) fn timer_time(changes: &Changes, run: &Execution, input: Input<'_>) -> Option<Time> {
+pub(super) fn timer_time(changes: &Changes, run: &Execution, input: TurnInput<'_>) -> Option<Time> {
     let next = changes.customer.waiting_for(&run.journey).find(|w| w.is_new_to(run))?;
     let timer = match input {
-        Input::Timer { .. } if !changes.moment.history => next_timer(run)?,
-        Input::Release(_) => first_overdue(run)?,
+        TurnInput::Timer { .. } if !changes.moment.history => next_timer(run)?,
+        TurnInput::Release(_) => first_overdue(run)?,
         _ => return None,
     };
     let due = unpaused_due(run, timer, next.at);
@@ -224,17 +240,17 @@ pub(super) fn timer_time(changes: &Changes, run: &Execution, input: Input<'_>) -
 
 /// Releases the next signal that was queued while `journey` was paused, if one can be delivered
 /// now.
-pub(super) fn release(
-    context: &Context<'_>,
+pub(super) fn prepare_release(
+    context: &TurnContext<'_>,
     mut customer: Arc<Customer>,
     journey: &str,
-) -> Result<Prepared, Need> {
+) -> Result<PreparedTurn, Need> {
     let Moment { at, level, .. } = context.moment;
 
     // The release was scheduled from the stored record, so choose the signal from that too.
     // `customer` has newer memberships and could give a different answer.
     let next = context.record.and_then(|record| {
-        let queue = Queue {
+        let queue = PausedSignalQueue {
             catalog: context.catalog,
             customer: record.customer,
             journey,
@@ -244,28 +260,28 @@ pub(super) fn release(
         Some((record.customer.waiting_for(journey).nth(step.index as usize)?, step))
     });
     let Some((waiting, mut step)) = next else {
-        return Ok(Prepared::Done(Outcome::Unchanged));
+        return Ok(PreparedTurn::Done(TurnOutcome::Unchanged));
     };
 
-    let recalled = context.recall(&mut customer)?;
-    let planned = plan(context, &customer, waiting, &step);
-    context.reserve(&planned, at)?;
-    step.started = planned.iter().find_map(|part| started(context, part));
+    let recalled = context.backfill_activity(&mut customer)?;
+    let planned = plan_release(context, &customer, waiting, &step);
+    context.require_reservations(&planned, at)?;
+    step.started = planned.iter().find_map(|part| started_run_hash(context, part));
 
     let moment =
         Moment { at, level, waited: true, ..Moment::of(&waiting.signal, waiting.at.min(at)) };
     let mut changes = Changes::new(customer, moment);
     changes.change.activity = recalled;
     changes.add_entries(EntryChange { taken: Some(step), ..EntryChange::default() });
-    let purpose = Purpose::Waited(Box::new(waiting.signal.clone()));
-    Ok(Prepared::Ask(Turn::new(purpose, changes, planned)))
+    let purpose = TurnPurpose::QueuedSignal(Box::new(waiting.signal.clone()));
+    Ok(PreparedTurn::Ask(Turn::new(purpose, changes, planned)))
 }
 
-fn plan(
-    context: &Context<'_>,
+fn plan_release(
+    context: &TurnContext<'_>,
     customer: &Customer,
-    waiting: &Waiting,
-    step: &Taken,
+    waiting: &QueuedSignal,
+    step: &ReleaseStep,
 ) -> Vec<PlanPart> {
     let journey = &waiting.journey;
     let at = context.moment.at;
@@ -275,7 +291,7 @@ fn plan(
 
     planned.retain(|part| match part {
         PlanPart::Existing { .. } => {
-            execution(context, part).is_some_and(|e| step.received.contains(&e.run_hash()))
+            execution_for_part(context, part).is_some_and(|e| step.received.contains(&e.run_hash()))
         }
         PlanPart::Enter { .. } | PlanPart::Refused { .. } => step.spends_entry,
         PlanPart::Ended { .. } => false,
@@ -291,7 +307,7 @@ fn plan(
 
     for part in &mut planned {
         if let PlanPart::Enter { instance, .. } = part
-            && let Some(reason) = objection(context, customer, waiting)
+            && let Some(reason) = entry_refusal_reason(context, customer, waiting)
         {
             *part = PlanPart::Refused {
                 journey: journey.clone(),
@@ -304,28 +320,29 @@ fn plan(
 }
 
 /// The reason, if any, to refuse an entry that was queued while its journey was paused.
-fn objection(
-    context: &Context<'_>,
+fn entry_refusal_reason(
+    context: &TurnContext<'_>,
     customer: &Customer,
-    waiting: &Waiting,
+    waiting: &QueuedSignal,
 ) -> Option<&'static str> {
     let now = context.moment.at;
     let signal = &waiting.signal;
-    let is_undone =
-        |(audience, joined)| customer.audiences.is_member(Key::of(audience), now) != joined;
+    let is_undone = |(audience, joined)| {
+        customer.audiences.is_member(AudienceKey::from_name(audience), now) != joined
+    };
     let mut later = customer.waiting_for(&waiting.journey).filter(|w| w.at >= waiting.at);
 
     if waiting.entry? < context.catalog.pause(&waiting.journey).discarded {
         Some("the entry waited while the journey was paused, and was discarded")
-    } else if later.any(Waiting::is_gap) {
+    } else if later.any(QueuedSignal::is_lost_signal_marker) {
         Some(
             "the entry was discarded, because the queue had no room for a later signal that might have ended the run",
         )
-    } else if is_internal(&signal.kind) && now.since(waiting.occurred()) > LATEST_NOTICE {
+    } else if is_internal(&signal.kind) && now.since(waiting.occurred()) > MAX_NOTICE_DELAY {
         Some(
             "the journey was paused, and the date or change of membership is now over 24 hours old",
         )
-    } else if notice_of(&signal.kind).is_some_and(is_undone) {
+    } else if parse_notice_type(&signal.kind).is_some_and(is_undone) {
         Some("the change of membership was undone while the journey was paused")
     } else {
         None

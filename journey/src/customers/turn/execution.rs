@@ -1,28 +1,29 @@
 //! One execution's share of a turn: finds the run that an input is for, and decides its events.
 
 use super::{
-    BareFate, Changes, Context, DecisionPart, ExecutionKey, Input, Need, Outcome, Prepared,
-    Purpose, Turn, entries,
+    Changes, DecisionPart, EventlessFate, ExecutionKey, Need, PreparedTurn, Turn, TurnContext,
+    TurnInput, TurnOutcome, TurnPurpose, entries,
 };
-use crate::customers::activity::Times;
+use crate::customers::activity::ActiveTimesCollector;
 use crate::customers::customer::{Customer, Run};
 use crate::customers::plan::PlanPart;
 use crate::executions::decide::{self as rules, CommandKind, Moment, Refusal};
-use crate::executions::enter::{self, Start};
+use crate::executions::enter::{self, ExecutionStart};
 use crate::executions::event::Event;
 use crate::executions::evolve::evolve;
 use crate::executions::execution::Execution;
-use crate::executions::migration::{Filled, Versions};
+use crate::executions::migration::{BackfilledValues, MigrationVersions};
 use crate::feature::Feature;
-use crate::language::compiled::Compiled;
+use crate::language::compiled::CompiledJourney;
 use std::sync::Arc;
 
-/// A request for one execution to decide its events for the current input. [`decide`] answers it.
+/// A request for one execution to decide its events for the current input. [`answer_question`]
+/// answers it.
 #[derive(Debug)]
 pub struct Question {
     pub execution: ExecutionKey,
     /// Set if the input starts the execution.
-    pub start: Option<Start>,
+    pub start: Option<ExecutionStart>,
     /// Whether the signal is for other executions, so that this execution only learns that the
     /// record has changed.
     pub touched: bool,
@@ -31,22 +32,30 @@ pub struct Question {
 impl Question {
     /// Converts a [`PlanPart`] to a question. A refusal or an ended run needs no decision, so its
     /// result is added to `known` instead.
-    pub(super) fn of(part: PlanPart, known: &mut Vec<DecisionPart>) -> Option<Question> {
+    pub(super) fn from_plan_part(
+        part: PlanPart,
+        known: &mut Vec<DecisionPart>,
+    ) -> Option<Question> {
         let (execution, start) = match part {
             PlanPart::Existing { journey, instance, run, .. } => {
                 (ExecutionKey::new(journey, instance, run), None)
             }
             PlanPart::Enter { journey, version, instance, run, stage, .. } => (
                 ExecutionKey::new(journey, instance.clone(), run),
-                Some(Start { version, instance, run, stage }),
+                Some(ExecutionStart { version, instance, run, stage }),
             ),
             PlanPart::Refused { journey, instance, reason } => {
-                let fate = BareFate::Refused(reason);
-                known.push(DecisionPart::bare(journey, instance, 0, fate));
+                let fate = EventlessFate::Refused(reason);
+                known.push(DecisionPart::without_events(journey, instance, 0, fate));
                 return None;
             }
             PlanPart::Ended { journey, instance, run } => {
-                known.push(DecisionPart::bare(journey, instance, run, BareFate::Ended));
+                known.push(DecisionPart::without_events(
+                    journey,
+                    instance,
+                    run,
+                    EventlessFate::Ended,
+                ));
                 return None;
             }
         };
@@ -55,23 +64,23 @@ impl Question {
 }
 
 /// Prepares an input that is for a single execution.
-pub(super) fn prepare(
-    context: &Context<'_>,
+pub(super) fn prepare_for_execution(
+    context: &TurnContext<'_>,
     customer: Arc<Customer>,
     key: &ExecutionKey,
-    input: Input<'_>,
-) -> Result<Prepared, Need> {
+    input: TurnInput<'_>,
+) -> Result<PreparedTurn, Need> {
     let ExecutionKey { journey, instance, .. } = key.clone();
     let unsettled =
         |run| context.record?.executions.iter().find(|e| e.is_run(&journey, &instance, run));
-    let refused = |why| Ok(Prepared::Done(Outcome::Refused(why)));
+    let refused = |why| Ok(PreparedTurn::Done(TurnOutcome::Refused(why)));
 
     // Search the executions first. One that has ended with actions pending may no longer be in
     // `customer.runs`, for example when a later run has started.
     let mut found = unsettled(key.run).map(|e| (e.run, e.version));
-    let mut purpose = Purpose::Effect;
-    if let Input::Command(_, command) = input {
-        purpose = Purpose::Command;
+    let mut purpose = TurnPurpose::Effect;
+    if let TurnInput::Command(_, command) = input {
+        purpose = TurnPurpose::Command;
         let runs = customer.runs.iter().filter(|r| r.journey == journey && r.instance == instance);
         let shows_end = |r: &Run| key.run < r.run || (key.run == r.run && !r.is_active());
         let is_settled = found.is_none() && key.run > 0 && runs.clone().any(shows_end);
@@ -80,10 +89,10 @@ pub(super) fn prepare(
             found = ended.as_ref().map(|e| (e.run, e.version));
         }
 
-        if found.is_none() || !command.what.may_follow_the_end() {
+        if found.is_none() || !command.what.is_allowed_after_end() {
             let named = runs.filter(|r| key.run == 0 || r.run == key.run).max_by_key(|r| r.run);
             if let Some(Run { run, .. }) = named.filter(|r| !r.is_active()) {
-                let why = if command.what.may_follow_the_end() {
+                let why = if command.what.is_allowed_after_end() {
                     " and has no failed actions left"
                 } else {
                     ": commands apply only to active or held executions"
@@ -97,7 +106,7 @@ pub(super) fn prepare(
     let Some((run, version)) = found else {
         let key = context.key;
         let why = format!("customer {key} has no such execution of journey {journey}");
-        return Ok(Prepared::Done(Outcome::NotFound(why)));
+        return Ok(PreparedTurn::Done(TurnOutcome::NotFound(why)));
     };
 
     let mut changes = Changes::new(customer, context.moment);
@@ -119,21 +128,21 @@ pub(super) fn prepare(
     // would be sent again.
     let is_unfilled = changes.customer.activity.watchers == 0
         && Feature::WholeHistory.is_available_at(context.moment.level)
-        && !matches!(input, Input::ActionResult { .. });
+        && !matches!(input, TurnInput::ActionResult { .. });
     if is_unfilled || input.migration().is_some() {
-        changes.change.activity = context.recall(&mut changes.customer)?;
+        changes.change.activity = context.backfill_activity(&mut changes.customer)?;
     }
 
     if let Some(time) = unsettled(run).and_then(|run| entries::timer_time(&changes, run, input)) {
         changes.moment.occurred = time;
     }
-    let released = unsettled(run).filter(|_| matches!(input, Input::Release(_))).cloned();
+    let released = unsettled(run).filter(|_| matches!(input, TurnInput::Release(_))).cloned();
 
     let mut with_times = None;
-    if (context.moment.history || matches!(input, Input::Release(_)))
+    if (context.moment.history || matches!(input, TurnInput::Release(_)))
         && let Some((state, compiled)) =
             unsettled(run).zip(context.catalog.version(&journey, version))
-        && let Some(wanted) = Times::needed(compiled, state, &changes.customer)
+        && let Some(wanted) = ActiveTimesCollector::if_needed(compiled, state, &changes.customer)
     {
         let mut customer = Customer::clone(&changes.customer);
         customer.activity.times = context.fetched.times.clone().ok_or(Need::Times(wanted))?;
@@ -142,21 +151,21 @@ pub(super) fn prepare(
 
     let part = PlanPart::Existing { journey, instance, run, version };
     let mut turn = Turn::new(purpose, changes, vec![part]);
-    turn.assigned = with_times;
-    turn.released = released;
+    turn.customer_override = with_times;
+    turn.before_release = released;
     turn.memberships_to_restore = context.memberships_to_restore(input);
-    Ok(Prepared::Ask(turn))
+    Ok(PreparedTurn::Ask(turn))
 }
 
 /// The version that an execution is migrated to.
 pub struct MigrationTarget {
-    pub compiled: Arc<Compiled>,
+    pub compiled: Arc<CompiledJourney>,
     /// The values that the new version takes from earlier signals.
-    pub filled: Filled,
+    pub filled: BackfilledValues,
 }
 
 /// An execution's answer to a [`Question`].
-pub struct Decided {
+pub struct ExecutionAnswer {
     pub events: Vec<Event>,
     /// The execution's state after the events; `None` if it has not started.
     pub after: Option<Arc<Execution>>,
@@ -167,36 +176,36 @@ pub struct Decided {
 ///
 /// # Errors
 /// The execution refuses a command.
-pub fn decide(
-    compiled: &Compiled,
+pub fn answer_question(
+    compiled: &CompiledJourney,
     state: Option<&Arc<Execution>>,
     customer: &Customer,
-    input: Option<Input<'_>>,
-    start: Option<Start>,
+    input: Option<TurnInput<'_>>,
+    start: Option<ExecutionStart>,
     target: Option<&MigrationTarget>,
     moment: Moment,
-) -> Result<Decided, Refusal> {
+) -> Result<ExecutionAnswer, Refusal> {
     let mut after = state.cloned();
     let mut events = Vec::new();
 
     if let Some(start) = start
-        && let Some(signal) = input.and_then(Input::signal)
+        && let Some(signal) = input.and_then(TurnInput::signal)
     {
         // Imported history can start a run while the journey is paused. Ignore the pause, so that
         // the run makes its first automatic moves at their historical time.
-        let moment = Moment { gate: rules::Gate::Open, ..moment };
+        let moment = Moment { gate: rules::JourneyGate::Open, ..moment };
         events = enter::start(compiled, start, customer, signal, moment);
         after = Execution::replay(&events).map(Arc::new);
     } else if let Some(state) = &mut after {
         if let Some(target) = target
-            && let Some(Input::Command(_, command)) = input
+            && let Some(TurnInput::Command(_, command)) = input
             && let CommandKind::Migrate(migration) = &command.what
         {
-            let versions = Versions { migration, old: compiled, new: &target.compiled };
+            let versions = MigrationVersions { migration, old: compiled, new: &target.compiled };
             events = rules::migrate(versions, state, customer, command, &target.filled, moment)?;
             events.iter().for_each(|e| evolve(Arc::make_mut(state), e));
         } else {
-            let input = input.map_or(rules::Input::Customer, Input::for_execution);
+            let input = input.map_or(rules::ExecutionInput::Customer, TurnInput::for_execution);
             let (new_events, evolved) =
                 rules::decide_and_evolve(compiled, state, customer, input, moment)?;
             if !new_events.is_empty() {
@@ -206,5 +215,5 @@ pub fn decide(
         }
     }
 
-    Ok(Decided { events, after })
+    Ok(ExecutionAnswer { events, after })
 }

@@ -43,7 +43,7 @@ pub(super) fn date_new_consent(
 
     let before = changes.customer.clone();
     let now = clock.now();
-    *given = consent::given_between(now, now);
+    *given = consent::consent_time_range(now, now);
     let attributes = &mut Arc::make_mut(&mut changes.customer).attributes;
     attributes.insert(RESUBSCRIBED_AT.to_owned(), given.clone());
     Some(before)
@@ -53,7 +53,7 @@ pub(super) fn date_new_consent(
 /// a better estimate may be on another shard.
 pub fn backdate_merged_consent(customer: &mut Customer, clock: &dyn NodeClock) {
     if future_consent_time(customer, clock).is_some() {
-        let dated = consent::given_between(UNKNOWN_TIME, clock.now());
+        let dated = consent::consent_time_range(UNKNOWN_TIME, clock.now());
         customer.attributes.insert(RESUBSCRIBED_AT.to_owned(), dated);
     }
 }

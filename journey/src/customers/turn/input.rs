@@ -26,16 +26,16 @@ impl ExecutionKey {
         ExecutionKey::new(state.journey.clone(), state.instance.clone(), state.run)
     }
 
-    pub fn is(&self, state: &Execution) -> bool {
+    pub fn identifies(&self, state: &Execution) -> bool {
         state.is_run(&self.journey, &self.instance, self.run)
     }
 }
 
 /// One input for one customer.
 #[derive(Clone, Copy, Debug)]
-pub enum Input<'a> {
+pub enum TurnInput<'a> {
     /// A signal that has passed deduplication by ID.
-    Signal(Delivery<'a>),
+    Signal(SignalDelivery<'a>),
     /// Enters a member of an audience into a journey. The signal is the entry's cause, and reaches
     /// no other execution.
     Enrol(Enrolment<'a>, &'a Signal),
@@ -69,22 +69,24 @@ pub enum Input<'a> {
     },
 }
 
-impl<'a> Input<'a> {
-    pub fn timer(execution: &'a ExecutionKey, timer: &'a Timer) -> Input<'a> {
-        Input::Timer { execution, visit: timer.visit, place: &timer.place, round: timer.round }
+impl<'a> TurnInput<'a> {
+    pub fn timer(execution: &'a ExecutionKey, timer: &'a Timer) -> TurnInput<'a> {
+        TurnInput::Timer { execution, visit: timer.visit, place: &timer.place, round: timer.round }
     }
 
     /// The signal that the executions receive, if any.
     pub fn signal(self) -> Option<&'a Signal> {
         match self {
-            Input::Signal(Delivery { signal, .. }) | Input::Enrol(_, signal) => Some(signal),
+            TurnInput::Signal(SignalDelivery { signal, .. }) | TurnInput::Enrol(_, signal) => {
+                Some(signal)
+            }
             _ => None,
         }
     }
 
     pub fn migration(self) -> Option<&'a Migration> {
         match self {
-            Input::Command(_, Command { what: CommandKind::Migrate(migration), .. }) => {
+            TurnInput::Command(_, Command { what: CommandKind::Migrate(migration), .. }) => {
                 Some(migration)
             }
             _ => None,
@@ -94,21 +96,23 @@ impl<'a> Input<'a> {
     /// Whether the input is decided even if a merged record's history is unavailable. An action's
     /// result cannot wait for that, because rejecting it would repeat the action.
     pub fn accepts_partial_history(self) -> bool {
-        matches!(self, Input::ActionResult { .. })
+        matches!(self, TurnInput::ActionResult { .. })
     }
 
     /// The input as a running execution receives it.
-    pub fn for_execution(self) -> decide::Input<'a> {
+    pub fn for_execution(self) -> decide::ExecutionInput<'a> {
         match self {
-            Input::Command(_, command) => decide::Input::Command(command),
-            Input::Timer { visit, place, round, .. } => {
-                decide::Input::Timer { visit, place, round }
+            TurnInput::Command(_, command) => decide::ExecutionInput::Command(command),
+            TurnInput::Timer { visit, place, round, .. } => {
+                decide::ExecutionInput::Timer { visit, place, round }
             }
-            Input::ActionResult { action, attempt, result, .. } => {
-                decide::Input::ActionResult { action, attempt, result: result.clone() }
+            TurnInput::ActionResult { action, attempt, result, .. } => {
+                decide::ExecutionInput::ActionResult { action, attempt, result: result.clone() }
             }
-            Input::Release(_) => decide::Input::Release,
-            _ => self.signal().map_or(decide::Input::Customer, decide::Input::Signal),
+            TurnInput::Release(_) => decide::ExecutionInput::Release,
+            _ => self
+                .signal()
+                .map_or(decide::ExecutionInput::Customer, decide::ExecutionInput::Signal),
         }
     }
 }
@@ -116,7 +120,7 @@ impl<'a> Input<'a> {
 /// A signal, with the results of linking its identifiers and any restriction on which executions
 /// receive it.
 #[derive(Clone, Copy, Debug)]
-pub struct Delivery<'a> {
+pub struct SignalDelivery<'a> {
     pub signal: &'a Signal,
     /// The identifiers that could not be linked; `None` if linking does not apply to the signal.
     pub conflicts: Option<&'a [Conflict]>,
@@ -124,15 +128,15 @@ pub struct Delivery<'a> {
     pub only: Option<&'a [Arc<Execution>]>,
 }
 
-impl<'a> Delivery<'a> {
+impl<'a> SignalDelivery<'a> {
     /// A signal that links nothing and reaches all executions.
-    pub fn of(signal: &'a Signal) -> Delivery<'a> {
-        Delivery { signal, conflicts: None, only: None }
+    pub fn unrestricted(signal: &'a Signal) -> SignalDelivery<'a> {
+        SignalDelivery { signal, conflicts: None, only: None }
     }
 
     /// The signal without the identifiers that linking drops, and the notes about linking for its
     /// receipt.
-    pub(super) fn cleaned(self, catalog: &dyn Catalog) -> (Cow<'a, Signal>, Vec<String>) {
+    pub(super) fn clean_identifiers(self, catalog: &dyn Catalog) -> (Cow<'a, Signal>, Vec<String>) {
         let mut signal = Cow::Borrowed(self.signal);
         let mut notes = Vec::new();
         if let Some((conflicts, settings)) = self.conflicts.zip(catalog.identity())

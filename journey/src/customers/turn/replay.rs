@@ -1,11 +1,11 @@
 //! Fires the timers that imported history has left overdue, before the customer's next input is
 //! processed.
 
-use super::{ExecutionKey, Input};
+use super::{ExecutionKey, TurnInput};
 use crate::data::time::Time;
 use crate::executions::decide::Moment;
 use crate::executions::execution::{Execution, Timer};
-use crate::executions::owed::earliest_replay;
+use crate::executions::owed::earliest_replay_timer;
 use std::sync::Arc;
 
 /// Yields the overdue timers one at a time, because firing one can arm the next.
@@ -24,18 +24,18 @@ pub struct Replay {
 
 /// Work that a history import has left for one execution: a timer to fire, or conditions to
 /// re-evaluate.
-pub struct Overdue {
+pub struct OverdueTurn {
     pub execution: ExecutionKey,
-    /// The timer to fire; `None` to wake the execution with [`Input::Release`].
+    /// The timer to fire; `None` to wake the execution with [`TurnInput::Release`].
     pub timer: Option<Timer>,
     pub moment: Moment,
 }
 
-impl Overdue {
-    pub fn input(&self) -> Input<'_> {
+impl OverdueTurn {
+    pub fn input(&self) -> TurnInput<'_> {
         match &self.timer {
-            Some(timer) => Input::timer(&self.execution, timer),
-            None => Input::Release(&self.execution),
+            Some(timer) => TurnInput::timer(&self.execution, timer),
+            None => TurnInput::Release(&self.execution),
         }
     }
 }
@@ -43,18 +43,20 @@ impl Overdue {
 impl Replay {
     /// The replay that must run before `input`, if a history import has left work pending. Almost
     /// always `None` for live traffic.
-    pub fn before(input: Input<'_>, executions: &[Arc<Execution>]) -> Option<Replay> {
+    pub fn needed_before(input: TurnInput<'_>, executions: &[Arc<Execution>]) -> Option<Replay> {
         let mut timers = executions.iter().flat_map(|e| &e.timers);
         let mut replay = Replay::default();
         match input {
-            Input::Wake => replay.woken = Some(Vec::new()),
+            TurnInput::Wake => replay.woken = Some(Vec::new()),
             _ if timers.all(|timer| timer.replay_at.is_none()) => return None,
-            Input::EndHistory => {}
-            Input::Signal(sent) => replay.until = sent.signal.time.filter(|_| sent.signal.history),
-            Input::Timer { execution, visit, place, .. } => {
+            TurnInput::EndHistory => {}
+            TurnInput::Signal(sent) => {
+                replay.until = sent.signal.time.filter(|_| sent.signal.history)
+            }
+            TurnInput::Timer { execution, visit, place, .. } => {
                 executions
                     .iter()
-                    .find(|e| execution.is(e))?
+                    .find(|e| execution.identifies(e))?
                     .timers
                     .iter()
                     .find(|t| t.replay_at.is_none() && t.visit == visit && t.place == place)?;
@@ -67,27 +69,29 @@ impl Replay {
 
     /// The next overdue turn, given the executions' current states. Timers fire in order of due
     /// time, and then executions are woken to re-evaluate their conditions.
-    pub fn next(&mut self, executions: &[Arc<Execution>], now: Time) -> Option<Overdue> {
+    pub fn next(&mut self, executions: &[Arc<Execution>], now: Time) -> Option<OverdueTurn> {
         let until = self.until.map_or(now, |until| until.min(now));
         let mut all = executions.iter().map(|e| &**e);
         let wanted = all.clone().filter(|e| {
-            let is_stuck = |(key, next): &(ExecutionKey, u64)| key.is(e) && *next == e.next;
-            self.only.as_ref().is_none_or(|key| key.is(e)) && !self.fired.iter().any(is_stuck)
+            let is_stuck = |(key, next): &(ExecutionKey, u64)| key.identifies(e) && *next == e.next;
+            self.only.as_ref().is_none_or(|key| key.identifies(e))
+                && !self.fired.iter().any(is_stuck)
         });
 
-        let (state, timer, moment) = if let Some((state, timer)) = earliest_replay(wanted, until) {
-            self.fired.retain(|(key, _)| !key.is(state));
-            self.fired.push((ExecutionKey::of(state), state.next));
-            (state, Some(timer.clone()), Moment::replay(until, now))
-        } else {
-            // Skip executions with queued inputs: they evaluate their conditions when the queue is
-            // released.
-            let woken = self.woken.as_mut()?;
-            let is_new = |e: &Execution| !woken.iter().any(|key| key.is(e));
-            let state = all.find(|e| e.awaits_wake() && !e.has_waiting() && is_new(e))?;
-            woken.push(ExecutionKey::of(state));
-            (state, None, Moment::now(now))
-        };
-        Some(Overdue { execution: ExecutionKey::of(state), timer, moment })
+        let (state, timer, moment) =
+            if let Some((state, timer)) = earliest_replay_timer(wanted, until) {
+                self.fired.retain(|(key, _)| !key.identifies(state));
+                self.fired.push((ExecutionKey::of(state), state.next));
+                (state, Some(timer.clone()), Moment::replay(until, now))
+            } else {
+                // Skip executions with queued inputs: they evaluate their conditions when the queue
+                // is released.
+                let woken = self.woken.as_mut()?;
+                let is_new = |e: &Execution| !woken.iter().any(|key| key.identifies(e));
+                let state = all.find(|e| e.awaits_wake() && !e.has_queued_inputs() && is_new(e))?;
+                woken.push(ExecutionKey::of(state));
+                (state, None, Moment::now(now))
+            };
+        Some(OverdueTurn { execution: ExecutionKey::of(state), timer, moment })
     }
 }

@@ -5,27 +5,27 @@
 //! second stage arrived after two days, that signal stays queued until the run gets there. It
 //! delays neither other runs, nor a later signal that the run can use at once.
 
-use super::{Taken, Waiting};
+use super::{QueuedSignal, ReleaseStep};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Catalog, Instance, JourneyState, instance_of};
 use crate::data::time::{Span, Time};
-use crate::executions::decide::{Input, Moment, decide_and_evolve};
+use crate::executions::decide::{ExecutionInput, Moment, decide_and_evolve};
 use crate::executions::execution::{Execution, Status, Timer, TimerKind};
 use crate::executions::migration::stage_named;
-use crate::executions::owed::owes_release;
+use crate::executions::owed::needs_release;
 use crate::language::action_kind::Destination;
-use crate::language::compiled::{Compiled, Reentry, Trigger};
+use crate::language::compiled::{CompiledJourney, Reentry, Trigger};
 use std::sync::Arc;
 
 /// One customer's waiting signals and executions in one journey.
-pub(crate) struct Queue<'a> {
+pub(crate) struct PausedSignalQueue<'a> {
     pub catalog: &'a dyn Catalog,
     pub customer: &'a Customer,
     pub journey: &'a str,
     pub executions: &'a [Arc<Execution>],
 }
 
-impl Queue<'_> {
+impl PausedSignalQueue<'_> {
     fn runs(&self) -> impl Iterator<Item = &Arc<Execution>> {
         self.executions.iter().filter(|e| e.journey == self.journey)
     }
@@ -36,14 +36,14 @@ impl Queue<'_> {
         match self.catalog.state(self.journey) {
             JourneyState::Held => false,
             JourneyState::Dropped => true,
-            JourneyState::Active | JourneyState::Draining => !self.runs().any(|e| owes_release(e)),
+            JourneyState::Active | JourneyState::Draining => !self.runs().any(|e| needs_release(e)),
         }
     }
 
     /// Finds the first queued signal that can be delivered to a run or tried as an entry, and the
     /// signals that no run needs any more. Returns `None` if the queue is empty or everything in it
     /// must keep waiting.
-    pub(crate) fn next_step(&self) -> Option<Taken> {
+    pub(crate) fn next_step(&self) -> Option<ReleaseStep> {
         if !self.is_open() {
             return None;
         }
@@ -51,7 +51,7 @@ impl Queue<'_> {
         let catalog = self.catalog;
         let customer = self.customer;
         let queue = Vec::from_iter(customer.waiting_for(self.journey));
-        let mut step = Taken { journey: self.journey.to_owned(), ..Taken::default() };
+        let mut step = ReleaseStep { journey: self.journey.to_owned(), ..ReleaseStep::default() };
         if catalog.state(self.journey) == JourneyState::Dropped {
             step.spends_entry = queue.first()?.entry.is_some();
             step.removed = vec![0];
@@ -74,11 +74,11 @@ impl Queue<'_> {
             let follows_entry = entering.iter().any(|i| instance.is_none() || *i == instance);
             let mut stays = follows_entry;
             for (run, version, last_urgent, is_delayed) in &mut runs {
-                if !is_for(version, customer, run, waiting) {
+                if !is_for_run(version, customer, run, waiting) {
                     continue;
                 }
-                let is_urgent = |w: &&Waiting| {
-                    is_urgent(version, customer, run, w) && is_for(version, customer, run, w)
+                let is_urgent = |w: &&QueuedSignal| {
+                    may_overtake(version, customer, run, w) && is_for_run(version, customer, run, w)
                 };
                 // If a later signal will go to this run now, give it the entry signal too. Left in
                 // the queue, the entry would start a second run, and both would act on the later
@@ -91,7 +91,7 @@ impl Queue<'_> {
                 let is_ready = if *is_delayed {
                     is_urgent(waiting)
                 } else {
-                    !is_early(version, customer, run, waiting)
+                    !is_for_later_stage(version, customer, run, waiting)
                 };
                 if is_ready || (waiting.entry.is_some() && is_overtaken()) {
                     step.received.push(run.run_hash());
@@ -106,7 +106,7 @@ impl Queue<'_> {
                 && (is_received || !stays || live.reentry == Reentry::Concurrent);
             step.removed.extend((!stays).then_some(index));
             if is_received || step.spends_entry {
-                return Some(Taken { index, ..step });
+                return Some(ReleaseStep { index, ..step });
             }
             if waiting.entry.is_some() && !entering.contains(&instance) {
                 entering.push(instance);
@@ -124,7 +124,7 @@ pub fn can_release(
     journey: &str,
     executions: &[Arc<Execution>],
 ) -> bool {
-    let queue = Queue { catalog, customer, journey, executions };
+    let queue = PausedSignalQueue { catalog, customer, journey, executions };
     queue.next_step().is_some()
 }
 
@@ -137,7 +137,7 @@ pub fn is_catching_up(
     executions: &[Arc<Execution>],
 ) -> bool {
     let journey = &execution.journey;
-    let queue = Queue { catalog, customer, journey, executions };
+    let queue = PausedSignalQueue { catalog, customer, journey, executions };
     customer.waiting_for(journey).any(|w| w.is_new_to(execution))
         && (!queue.is_open() || queue.next_step().is_some())
 }
@@ -161,11 +161,11 @@ pub(crate) fn unpaused_due(run: &Execution, timer: &Timer, arrival: Time) -> Tim
 /// Whether a signal must stay queued because it is meant for a later stage: the current stage has
 /// no use for it, and had the journey not been paused, the run would have moved on before the
 /// signal arrived.
-pub(crate) fn is_early(
-    version: &Compiled,
+pub(crate) fn is_for_later_stage(
+    version: &CompiledJourney,
     customer: &Customer,
     run: &Execution,
-    waiting: &Waiting,
+    waiting: &QueuedSignal,
 ) -> bool {
     let time = if version.moves_on(&waiting.signal.kind) {
         waiting.at
@@ -185,66 +185,95 @@ pub(crate) fn is_early(
             .any(|action| action.awaited.is_some() && !action.kind.goes_to(Destination::Person));
     run.status == Status::Active
         && (awaits_result || run.timers.iter().any(comes_first))
-        && !is_used(version, customer, run, waiting)
+        && !is_usable_now(version, customer, run, waiting)
 }
 
 /// Whether the run can use a signal now, so that it may overtake queued signals that are meant for
 /// a later stage. An entry signal qualifies only if a transition or exit rule also names its type.
-fn is_urgent(version: &Compiled, customer: &Customer, run: &Execution, waiting: &Waiting) -> bool {
+fn may_overtake(
+    version: &CompiledJourney,
+    customer: &Customer,
+    run: &Execution,
+    waiting: &QueuedSignal,
+) -> bool {
     (waiting.entry.is_none() || version.moves_on(&waiting.signal.kind))
-        && is_used(version, customer, run, waiting)
+        && is_usable_now(version, customer, run, waiting)
 }
 
 /// Whether a signal would move a run now, count towards a trigger of its stage, or only supply
 /// facts.
-fn is_used(version: &Compiled, customer: &Customer, run: &Execution, waiting: &Waiting) -> bool {
+fn is_usable_now(
+    version: &CompiledJourney,
+    customer: &Customer,
+    run: &Execution,
+    waiting: &QueuedSignal,
+) -> bool {
     let kind = &waiting.signal.kind;
     if !version.listens.contains(kind) {
-        return waiting.entry.is_none() && version.names(kind);
+        return waiting.entry.is_none() && version.uses_signal_type(kind);
     }
     let mut ways =
         stage_named(version, &run.visit.stage).into_iter().flat_map(|stage| &stage.transitions);
-    ways.any(|way| !matches!(way.trigger, Trigger::Any(_)) && names(&way.trigger, kind))
-        || would_move(version, customer, run, waiting)
+    ways.any(|way| {
+        !matches!(way.trigger, Trigger::Any(_)) && trigger_names_type(&way.trigger, kind)
+    }) || would_move(version, customer, run, waiting)
 }
 
-fn would_move(version: &Compiled, customer: &Customer, run: &Execution, waiting: &Waiting) -> bool {
+fn would_move(
+    version: &CompiledJourney,
+    customer: &Customer,
+    run: &Execution,
+    waiting: &QueuedSignal,
+) -> bool {
     let moment = Moment::of(&waiting.signal, waiting.at.max(run.visit.began.at));
-    let input = Input::Signal(&waiting.signal);
+    let input = ExecutionInput::Signal(&waiting.signal);
     decide_and_evolve(version, run, customer, input, moment)
         .is_ok_and(|(_, after)| after.is_ended() || after.visit.number != run.visit.number)
 }
 
 /// Whether a waiting signal will take a run out of its current stage.
-pub(crate) fn is_answered(version: &Compiled, customer: &Customer, run: &Execution) -> bool {
+pub(crate) fn has_queued_move(
+    version: &CompiledJourney,
+    customer: &Customer,
+    run: &Execution,
+) -> bool {
     customer.waiting_for(&run.journey).any(|waiting| {
-        is_for(version, customer, run, waiting) && would_move(version, customer, run, waiting)
+        is_for_run(version, customer, run, waiting) && would_move(version, customer, run, waiting)
     })
 }
 
 /// The instance that a signal names; `None` if the signal applies to all instances.
-fn instance(version: &Compiled, customer: &Customer, waiting: &Waiting) -> Option<String> {
+fn instance(
+    version: &CompiledJourney,
+    customer: &Customer,
+    waiting: &QueuedSignal,
+) -> Option<String> {
     match instance_of(version, customer, &waiting.signal, waiting.at) {
         Instance::Known(instance) => instance,
-        Instance::Unknown | Instance::Wrong(_) => None,
+        Instance::Unknown | Instance::Invalid(_) => None,
     }
 }
 
-fn is_for(version: &Compiled, customer: &Customer, run: &Execution, waiting: &Waiting) -> bool {
+fn is_for_run(
+    version: &CompiledJourney,
+    customer: &Customer,
+    run: &Execution,
+    waiting: &QueuedSignal,
+) -> bool {
     waiting.is_new_to(run)
         && instance(version, customer, waiting).is_none_or(|named| Some(named) == run.instance)
 }
 
-impl Compiled {
+impl CompiledJourney {
     /// Whether an exit rule, or a trigger other than `idle`, names this type.
     pub(crate) fn moves_on(&self, kind: &str) -> bool {
         let mut ways = self.stages.iter().flat_map(|stage| &stage.transitions);
         self.exit.iter().flat_map(|exit| &exit.on).any(|on| on == kind)
-            || ways.any(|way| way.idle().is_none() && names(&way.trigger, kind))
+            || ways.any(|way| way.idle().is_none() && trigger_names_type(&way.trigger, kind))
     }
 }
 
-fn names(trigger: &Trigger, signal_type: &str) -> bool {
+fn trigger_names_type(trigger: &Trigger, signal_type: &str) -> bool {
     match trigger {
         Trigger::Any(kinds)
         | Trigger::All { kinds, .. }

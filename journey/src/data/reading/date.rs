@@ -5,27 +5,27 @@ use super::spelled;
 use super::zone::{ZONES, instant};
 use crate::data::time::Time;
 use crate::data::value::Value;
-use crate::problem::short;
+use crate::problem::shorten;
 use jiff::Timestamp;
 use jiff::civil::{self, Date, DateTime};
 use jiff::fmt::temporal::Pieces;
 use jiff::tz::{Offset, TimeZone};
 
 /// The advice for a date that cannot be read.
-pub const DATE_FORMS: &str = "store dates as 1990-05-17, 1990/05/17, 17.05.1990, 19900517, an ISO 8601 time or Unix time; \
+pub const DATE_FORMATS_ADVICE: &str = "store dates as 1990-05-17, 1990/05/17, 17.05.1990, 19900517, an ISO 8601 time or Unix time; \
     ambiguous forms such as 05/06/1990 are never read, and placeholders such as 1900-01-01 start no journey";
 
 /// The year that stands in for a missing one. It has a 29 February.
 const LEAP_YEAR: i16 = 2000;
 /// Smaller numbers are more likely days, years or spreadsheet dates than Unix times.
-const MIN_UNIX: u64 = 100_000;
+const MIN_UNIX_SECONDS: u64 = 100_000;
 /// Unix times below this are in seconds, which covers the years 1811 to 2128. Larger ones are in
 /// milliseconds.
 const MAX_UNIX_SECONDS: u64 = 5_000_000_000;
 /// The end of the year 9999 in Unix seconds, in any zone.
-const LAST_SECOND: u64 = 253_402_400_000;
+const LAST_UNIX_SECOND: u64 = 253_402_400_000;
 /// The day that some systems write for "never".
-const LAST_DAY: i64 = 99_991_231;
+const NEVER_DATE: i64 = 99_991_231;
 /// The days that programming languages and databases write when they have no date.
 const PLACEHOLDERS: [Date; 4] = [
     civil::date(1, 1, 1),
@@ -36,7 +36,7 @@ const PLACEHOLDERS: [Date; 4] = [
 
 /// Why a value cannot be used as a date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unreadable {
+pub enum DateError {
     /// The value is in no known form, or is out of range.
     NotADate,
     /// The format puts the day first in some countries, and the month in others.
@@ -45,17 +45,17 @@ pub enum Unreadable {
     NoYear,
 }
 
-impl Unreadable {
+impl DateError {
     /// Says what is wrong with `value`, and how to fix it.
     pub fn explain(self, value: &Value) -> String {
         let why = match self {
-            Unreadable::NotADate => "expected one such as 2026-01-31T09:00:00+01:00",
-            Unreadable::Ambiguous => {
+            DateError::NotADate => "expected one such as 2026-01-31T09:00:00+01:00",
+            DateError::Ambiguous => {
                 "the order of day and month is ambiguous; store it as 2026-01-31"
             }
-            Unreadable::NoYear => "it has no year; store it as 2026-01-31",
+            DateError::NoYear => "it has no year; store it as 2026-01-31",
         };
-        format!("{:?} is not a valid time: {why}", short(&value.to_text()))
+        format!("{:?} is not a valid time: {why}", shorten(&value.to_text()))
     }
 }
 
@@ -86,12 +86,12 @@ impl StoredDate {
     ///
     /// # Errors
     /// The date has no year, or is out of range.
-    pub fn time(&self, zone: &TimeZone) -> Result<Time, Unreadable> {
+    pub fn time(&self, zone: &TimeZone) -> Result<Time, DateError> {
         if !self.has_year {
-            return Err(Unreadable::NoYear);
+            return Err(DateError::NoYear);
         }
         let in_zone = || instant(self.local, self.zone.as_ref().unwrap_or(zone));
-        self.instant.or_else(in_zone).ok_or(Unreadable::NotADate)
+        self.instant.or_else(in_zone).ok_or(DateError::NotADate)
     }
 
     /// Whether the date is what a system writes when it has no date, such as `1900-01-01`.
@@ -125,7 +125,7 @@ impl StoredDate {
         };
         let instant = offset.to_timestamp(self.local).ok()?;
         if offset == Offset::UTC && self.zone.is_none() {
-            return StoredDate::utc(Time(instant.as_microsecond()), zone);
+            return StoredDate::from_utc(Time(instant.as_microsecond()), zone);
         }
         let own = self.zone.unwrap_or_else(|| TimeZone::fixed(offset));
         Some(StoredDate::of_instant(instant, own))
@@ -133,7 +133,7 @@ impl StoredDate {
 
     /// Converts a UTC instant to local time in `zone`. Exactly midnight stays in UTC, because it
     /// usually means a plain date.
-    fn utc(time: Time, zone: &TimeZone) -> Option<StoredDate> {
+    fn from_utc(time: Time, zone: &TimeZone) -> Option<StoredDate> {
         let instant = Timestamp::from_microsecond(time.0).ok()?;
         let is_day = Offset::UTC.to_datetime(instant).time() == civil::Time::midnight();
         let zone = if is_day { TimeZone::UTC } else { zone.clone() };
@@ -146,18 +146,18 @@ impl StoredDate {
 ///
 /// # Errors
 /// The value is not a date, or is ambiguous.
-pub fn date(value: &Value, zone: &TimeZone) -> Result<StoredDate, Unreadable> {
-    let text = match (in_digits(value, zone), value) {
+pub fn date(value: &Value, zone: &TimeZone) -> Result<StoredDate, DateError> {
+    let text = match (parse_numeric_date(value, zone), value) {
         (Some(date), _) => return Ok(date),
         (None, Value::String(text)) => text.trim(),
-        (None, _) => return Err(Unreadable::NotADate),
+        (None, _) => return Err(DateError::NotADate),
     };
     match spelled::read(text) {
-        Some((local, has_time, offset)) => StoredDate::of_local(local, has_time)
-            .at_offset(offset, zone)
-            .ok_or(Unreadable::NotADate),
-        None if is_ambiguous(text) => Err(Unreadable::Ambiguous),
-        None => Err(Unreadable::NotADate),
+        Some((local, has_time, offset)) => {
+            StoredDate::of_local(local, has_time).at_offset(offset, zone).ok_or(DateError::NotADate)
+        }
+        None if is_ambiguous(text) => Err(DateError::Ambiguous),
+        None => Err(DateError::NotADate),
     }
 }
 
@@ -169,9 +169,9 @@ pub fn iso_time(text: &str, zone: &TimeZone) -> Option<Time> {
 }
 
 /// Reads every form except those in [`spelled`].
-pub(super) fn in_digits(value: &Value, zone: &TimeZone) -> Option<StoredDate> {
+pub(super) fn parse_numeric_date(value: &Value, zone: &TimeZone) -> Option<StoredDate> {
     match value {
-        Value::Timestamp(time) => StoredDate::utc(*time, zone),
+        Value::Timestamp(time) => StoredDate::from_utc(*time, zone),
         Value::Int(number) => from_number(*number, zone),
         Value::Double(number) => from_number(*number as i64, zone),
         Value::String(text) => from_text(text.trim(), zone),
@@ -182,18 +182,18 @@ pub(super) fn in_digits(value: &Value, zone: &TimeZone) -> Option<StoredDate> {
 /// Whether a number that would read as a Unix time before 1979 is probably something else, such as
 /// `31122027`, `202703050930` or a huge number of seconds that means "never". Real dates that old,
 /// such as birthdays, are midnight in some time zone, and therefore multiples of 15 minutes.
-pub(super) fn is_implausible(number: i64) -> bool {
+pub(super) fn is_implausible_unix_time(number: i64) -> bool {
     match number.unsigned_abs() {
         _ if is_compact_day(number) => false,
-        0..MIN_UNIX => true,
-        MIN_UNIX..100_000_000 => number % 900 != 0,
-        MAX_UNIX_SECONDS..LAST_SECOND => number % 900_000 != 0,
+        0..MIN_UNIX_SECONDS => true,
+        MIN_UNIX_SECONDS..100_000_000 => number % 900 != 0,
+        MAX_UNIX_SECONDS..LAST_UNIX_SECOND => number % 900_000 != 0,
         _ => false,
     }
 }
 
 fn is_compact_day(number: i64) -> bool {
-    (19_000_000..22_000_000).contains(&number) || number == LAST_DAY
+    (19_000_000..22_000_000).contains(&number) || number == NEVER_DATE
 }
 
 /// Whether text starts like `05/06/1990` or `05-06`.
@@ -209,12 +209,12 @@ fn from_number(number: i64, zone: &TimeZone) -> Option<StoredDate> {
         return Some(StoredDate::of_day(day));
     }
     let micros = match number.unsigned_abs() {
-        size if size < MIN_UNIX => return None,
+        size if size < MIN_UNIX_SECONDS => return None,
         size if size < MAX_UNIX_SECONDS => number * 1_000_000,
         size if size < MAX_UNIX_SECONDS * 1_000 => number * 1_000,
         _ => return None,
     };
-    StoredDate::utc(Time(micros), zone)
+    StoredDate::from_utc(Time(micros), zone)
 }
 
 fn from_text(text: &str, zone: &TimeZone) -> Option<StoredDate> {

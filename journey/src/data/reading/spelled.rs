@@ -5,9 +5,9 @@ use jiff::fmt::strtime;
 use jiff::tz::Offset;
 
 /// The longest text that is tried, in bytes.
-const MAX_BYTES: usize = 100;
+const MAX_TEXT_BYTES: usize = 100;
 /// Spellings besides ISO 8601 that cannot be misread. Commas are removed first.
-const DATES: [&str; 10] = [
+const DATE_FORMATS: [&str; 10] = [
     "%B %d %Y",
     "%b %d %Y",
     "%d %B %Y",
@@ -19,7 +19,7 @@ const DATES: [&str; 10] = [
     "%Y/%m/%d",
     "%Y-%m-%d",
 ];
-const TIMES: [&str; 8] = [
+const TIME_FORMATS: [&str; 8] = [
     "",
     " %H:%M",
     " %H:%M:%S%.f",
@@ -32,15 +32,15 @@ const TIMES: [&str; 8] = [
 
 /// Returns the date, whether it has a time of day, and its offset.
 pub(super) fn read(text: &str) -> Option<(DateTime, bool, Option<Offset>)> {
-    if text.len() > MAX_BYTES {
+    if text.len() > MAX_TEXT_BYTES {
         return None;
     }
     let text = text.replace(',', " ").replace("UTC", "+0000").replace("GMT", "+0000");
     let starts_with = |date: &&str| strtime::BrokenDownTime::parse_prefix(date, &text).is_ok();
-    let parsed = DATES
+    let parsed = DATE_FORMATS
         .into_iter()
         .filter(starts_with)
-        .flat_map(|date| TIMES.map(|time| [date, time].concat()))
+        .flat_map(|date| TIME_FORMATS.map(|time| [date, time].concat()))
         .find_map(|format| strtime::parse(format, &text).ok())?;
     // Require a four-digit year, because any part of `01/02/03` could be the year.
     let local = parsed.to_datetime().ok().filter(|local| local.year() >= 1000)?;

@@ -4,7 +4,7 @@ fn json(text: &str) -> Value {
     Value::from_json(text.as_bytes()).expect(text)
 }
 
-fn in_new_york(rules: Rules, value: &str) -> Result<String, Unreadable> {
+fn in_new_york(rules: ParsingRules, value: &str) -> Result<String, DateError> {
     let zone = zone("America/New_York").expect("a zone");
     rules.timestamp(&json(value), &zone).map(|t| t.to_string())
 }
@@ -19,7 +19,7 @@ fn a_day_starts_at_local_midnight() {
         "19900517",
         r#""May 17, 1990""#,
     ] {
-        let time = in_new_york(Rules::Current, day);
+        let time = in_new_york(ParsingRules::Current, day);
         assert_eq!(time.as_deref(), Ok("1990-05-17T04:00:00Z"), "{day}");
         assert!(!date(&json(day), &TimeZone::UTC).expect(day).has_time);
     }
@@ -38,7 +38,7 @@ fn timestamps_do_not_depend_on_the_time_zone() {
         ("157766400000", "1975-01-01T00:00:00Z"),
         ("9999999999", "2286-11-20T17:46:39Z"),
     ] {
-        let time = in_new_york(Rules::Current, value);
+        let time = in_new_york(ParsingRules::Current, value);
         assert_eq!(time.as_deref(), Ok(expected), "{value}");
     }
 }
@@ -46,25 +46,25 @@ fn timestamps_do_not_depend_on_the_time_zone() {
 #[test]
 fn ambiguous_incomplete_and_implausible_dates_are_rejected() {
     for (value, expected) in [
-        (r#""05/06/1990""#, Unreadable::Ambiguous),
-        (r#""03/15""#, Unreadable::Ambiguous),
-        (r#""--05-17""#, Unreadable::NoYear),
-        (r#""1990""#, Unreadable::NotADate),
-        (r#""31122027""#, Unreadable::NotADate),
-        (r#""202703050930""#, Unreadable::NotADate),
-        (r#""01.01.1900""#, Unreadable::NotADate),
-        ("19901345", Unreadable::NotADate),
-        ("642902400000000", Unreadable::NotADate),
+        (r#""05/06/1990""#, DateError::Ambiguous),
+        (r#""03/15""#, DateError::Ambiguous),
+        (r#""--05-17""#, DateError::NoYear),
+        (r#""1990""#, DateError::NotADate),
+        (r#""31122027""#, DateError::NotADate),
+        (r#""202703050930""#, DateError::NotADate),
+        (r#""01.01.1900""#, DateError::NotADate),
+        ("19901345", DateError::NotADate),
+        ("642902400000000", DateError::NotADate),
     ] {
-        assert_eq!(in_new_york(Rules::Current, value), Err(expected), "{value}");
+        assert_eq!(in_new_york(ParsingRules::Current, value), Err(expected), "{value}");
     }
 }
 
 #[test]
 fn the_earlier_rules_read_only_seconds_and_iso_8601() {
-    let read = |value| in_new_york(Rules::Earlier, value);
+    let read = |value| in_new_york(ParsingRules::Earlier, value);
     assert_eq!(read("19900517").as_deref(), Ok("1970-08-19T07:55:17Z"));
-    assert_eq!(read(r#""17.05.1990""#), Err(Unreadable::NotADate));
+    assert_eq!(read(r#""17.05.1990""#), Err(DateError::NotADate));
 }
 
 #[test]

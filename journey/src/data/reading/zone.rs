@@ -68,7 +68,7 @@ pub fn zone(name: &str) -> Result<TimeZone, String> {
     ZONES.get(name).map_err(|_| {
         format!(
             "`{}` is not a known time zone; expected a name like `Europe/Amsterdam` or `UTC`",
-            crate::problem::short(name)
+            crate::problem::shorten(name)
         )
     })
 }

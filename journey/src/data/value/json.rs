@@ -11,15 +11,16 @@ pub(super) fn read(json: &[u8]) -> Result<Value, String> {
     let text = std::str::from_utf8(json)
         .map_err(|e| format!("the JSON is not UTF-8 from byte {} on", e.valid_up_to()))?;
     let mut reader = serde_json::Deserializer::from_str(text);
-    let value =
-        Level(0).deserialize(&mut reader).map_err(|e| format!("the JSON cannot be read: {e}"))?;
+    let value = ValueAtDepth(0)
+        .deserialize(&mut reader)
+        .map_err(|e| format!("the JSON cannot be read: {e}"))?;
     reader.end().map_err(|e| format!("the JSON cannot be read: {e}"))?;
     if has_huge_double(&value)
-        && let Some(number) = too_large(text)
+        && let Some(number) = find_oversized_integer(text)
     {
         return Err(format!(
             "the whole number {} does not fit in 64 bits; send it as a string",
-            crate::problem::short(number)
+            crate::problem::shorten(number)
         ));
     }
     Ok(value)
@@ -37,7 +38,7 @@ fn has_huge_double(value: &Value) -> bool {
 
 /// Finds the first integer that does not fit in `i64`. This scans the text, because the parser
 /// silently turns integers beyond `u64` into doubles.
-fn too_large(text: &str) -> Option<&str> {
+fn find_oversized_integer(text: &str) -> Option<&str> {
     let bytes = text.as_bytes();
     let mut i = 0;
     while i < bytes.len() {
@@ -74,9 +75,9 @@ fn too_large(text: &str) -> Option<&str> {
 
 /// Reads one value at a level of nesting.
 #[derive(Clone, Copy)]
-struct Level(usize);
+struct ValueAtDepth(usize);
 
-impl<'de> DeserializeSeed<'de> for Level {
+impl<'de> DeserializeSeed<'de> for ValueAtDepth {
     type Value = Value;
 
     fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<Value, D::Error> {
@@ -84,16 +85,16 @@ impl<'de> DeserializeSeed<'de> for Level {
     }
 }
 
-impl Level {
-    fn down<E: Error>(self) -> Result<Level, E> {
+impl ValueAtDepth {
+    fn descend<E: Error>(self) -> Result<ValueAtDepth, E> {
         if self.0 >= MAX_JSON_DEPTH {
             return Err(E::custom(format_args!("it nests deeper than {MAX_JSON_DEPTH} levels")));
         }
-        Ok(Level(self.0 + 1))
+        Ok(ValueAtDepth(self.0 + 1))
     }
 }
 
-impl<'de> Visitor<'de> for Level {
+impl<'de> Visitor<'de> for ValueAtDepth {
     type Value = Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -133,7 +134,7 @@ impl<'de> Visitor<'de> for Level {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Value, A::Error> {
-        let level = self.down()?;
+        let level = self.descend()?;
         let mut list = Vec::new();
         while let Some(value) = seq.next_element_seed(level)? {
             list.push(value);
@@ -142,7 +143,7 @@ impl<'de> Visitor<'de> for Level {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Value, A::Error> {
-        let level = self.down()?;
+        let level = self.descend()?;
         let mut map = BTreeMap::new();
         while let Some(key) = access.next_key::<String>()? {
             let value = access.next_value_seed(level)?;
@@ -156,7 +157,7 @@ impl<'de> Deserialize<'de> for Value {
     /// Reads any self-describing format. Unlike [`Value::from_json`], this does not reject every
     /// integer beyond 64 bits.
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Value, D::Error> {
-        from.deserialize_any(Level(0))
+        from.deserialize_any(ValueAtDepth(0))
     }
 }
 
@@ -173,8 +174,8 @@ pub(super) fn write(value: &Value, out: &mut String) {
             }
             None => out.push_str("null"),
         },
-        Value::String(s) => text(s, out),
-        Value::Bytes(b) => text(&base64(b), out),
+        Value::String(s) => write_string(s, out),
+        Value::Bytes(b) => write_string(&base64(b), out),
         Value::List(list) => {
             out.push('[');
             for (i, value) in list.iter().enumerate() {
@@ -191,23 +192,23 @@ pub(super) fn write(value: &Value, out: &mut String) {
                 if i > 0 {
                     out.push(',');
                 }
-                text(key, out);
+                write_string(key, out);
                 out.push(':');
                 write(value, out);
             }
             out.push('}');
         }
-        Value::Timestamp(t) => text(&t.to_string(), out),
-        Value::Duration(d) => text(&seconds(*d), out),
+        Value::Timestamp(t) => write_string(&t.to_string(), out),
+        Value::Duration(d) => write_string(&format_seconds(*d), out),
     }
 }
 
-fn text(s: &str, out: &mut String) {
+fn write_string(s: &str, out: &mut String) {
     let _ = write!(out, "{}", serde_json::Value::from(s));
 }
 
 /// A duration in seconds with as many decimals as it needs: `90s`, `0.25s`.
-fn seconds(span: Span) -> String {
+fn format_seconds(span: Span) -> String {
     let sign = if span.0 < 0 { "-" } else { "" };
     let whole = span.0.unsigned_abs() / 1_000_000;
     let micros = span.0.unsigned_abs() % 1_000_000;

@@ -5,7 +5,7 @@ use super::{AttemptResult, DecisionBuilder};
 use crate::data::signal::Signal;
 use crate::data::value::Value;
 use crate::executions::event::{ActionOutcome, EventKind};
-use crate::executions::execution::Owed;
+use crate::executions::execution::PendingAction;
 use crate::language::action_kind::Destination;
 use std::collections::BTreeMap;
 
@@ -16,8 +16,14 @@ pub const ACTION_FAILED: &str = "action.failed";
 
 impl DecisionBuilder<'_> {
     /// Records a result, unless it belongs to an attempt other than the current one.
-    pub(super) fn action_result(&mut self, number: u64, attempt: u32, result: AttemptResult) {
-        let current = |o: &&Owed| o.number == number && o.attempts.saturating_add(1) == attempt;
+    pub(super) fn handle_action_result(
+        &mut self,
+        number: u64,
+        attempt: u32,
+        result: AttemptResult,
+    ) {
+        let current =
+            |o: &&PendingAction| o.number == number && o.attempts.saturating_add(1) == attempt;
         let Some(owed) = self.state.owed.iter().find(current).cloned() else {
             return;
         };
@@ -37,7 +43,7 @@ impl DecisionBuilder<'_> {
                     next,
                     postponed,
                 });
-                self.still_failing(&owed, attempt, &error);
+                self.report_repeated_failure(&owed, attempt, &error);
                 return;
             }
             AttemptResult::Deferred { error, next }
@@ -70,7 +76,7 @@ impl DecisionBuilder<'_> {
         self.emit(EventKind::Settled { action: number, attempt, outcome });
         if let Some(error) = &error {
             let message = format!("action failed at attempt {attempt}: {error}");
-            self.forget_failed();
+            self.trim_failed_actions();
             self.emit(EventKind::Incident {
                 place: owed.action.place.clone(),
                 message,
@@ -89,18 +95,18 @@ impl DecisionBuilder<'_> {
             self.set_fact(status_path(name), Value::String(status.to_owned()));
         }
         if let Some(error) = error {
-            self.failed(&owed, &error);
+            self.signal_failure(&owed, &error);
         }
 
-        // Re-evaluate the conditions with the action's result. If the execution is held, `go_on`
-        // leaves that until it is resumed.
-        if self.unsettled && !self.state.is_ended() {
-            self.go_on();
+        // Re-evaluate the conditions with the action's result. If the execution is held,
+        // `reevaluate` leaves that until it is resumed.
+        if self.needs_reevaluation && !self.state.is_ended() {
+            self.reevaluate();
         }
     }
 
     /// Passes the failure to the journey as a signal, which it may handle.
-    fn failed(&mut self, owed: &Owed, error: &str) {
+    fn signal_failure(&mut self, owed: &PendingAction, error: &str) {
         if !self.compiled.listens.contains(ACTION_FAILED) {
             return;
         }
@@ -127,7 +133,7 @@ impl DecisionBuilder<'_> {
         };
 
         if self.must_wait() {
-            self.queue(&signal);
+            self.queue_or_refuse(&signal);
         } else {
             self.apply_signal(&signal, false);
         }

@@ -12,26 +12,28 @@ use crate::executions::notes::Progress;
 use crate::language::compiled::Transition;
 
 /// A bit set of the entries in an `all` list, which has at most
-/// [`crate::language::compile::MAX_LISTED`].
-type Entries = u64;
+/// [`crate::language::compile::MAX_LIST_ITEMS`].
+type EntrySet = u64;
 
-fn bit(entry: usize) -> Entries {
+fn entry_bit(entry: usize) -> EntrySet {
     u32::try_from(entry).map_or(0, |entry| 1_u64.checked_shl(entry).unwrap_or(0))
 }
 
 impl DecisionBuilder<'_> {
     /// The entries of an `all` trigger whose signal type and `where` match this signal.
-    pub(super) fn fitting_entries(
+    pub(super) fn matching_entries(
         &mut self,
         transition: &Transition,
         kinds: &[String],
         signal: &Signal,
-    ) -> Result<Entries, EvaluationFailed> {
+    ) -> Result<EntrySet, EvaluationFailed> {
         let mut fitting = 0;
         for (entry, kind) in kinds.iter().enumerate() {
             let tests = [transition.where_.as_ref(), transition.trigger.filter(entry)];
-            if *kind == signal.kind && self.holds(&transition.place, Some(signal), tests)? {
-                fitting |= bit(entry);
+            if *kind == signal.kind
+                && self.conditions_hold(&transition.place, Some(signal), tests)?
+            {
+                fitting |= entry_bit(entry);
             }
         }
         Ok(fitting)
@@ -44,15 +46,15 @@ impl DecisionBuilder<'_> {
         &self,
         transition: &Transition,
         kinds: &[String],
-        fitting: Entries,
+        fitting: EntrySet,
     ) -> (Option<usize>, Option<EventKind>) {
-        let mut signals: Vec<Entries> = self
+        let mut signals: Vec<EntrySet> = self
             .state
             .patterns
             .get(&transition.place)
             .into_iter()
             .flatten()
-            .map(|s| bit(s.step as usize))
+            .map(|s| entry_bit(s.step as usize))
             .collect();
         let satisfied = signals.iter().fold(0, |all, one| all | one);
         if let Some(Progress::Matched(noted)) = self.state.progress(&transition.place) {
@@ -73,37 +75,38 @@ impl DecisionBuilder<'_> {
 
         let repeats_a_type = (1..kinds.len()).any(|n| kinds[..n].contains(&kinds[n]));
         let note = (entry.is_some() && repeats_a_type)
-            .then(|| Progress::Matched(signals).note(&transition.place));
+            .then(|| Progress::Matched(signals).to_event(&transition.place));
         (entry, note)
     }
 }
 
 /// The entry that the last of `signals` satisfies, in addition to those already `satisfied`.
-fn newly_satisfied(signals: &[Entries], satisfied: Entries, order: &[usize]) -> Option<usize> {
-    let mut matching = Matching { signals, order, owners: vec![None; order.len()] };
+fn newly_satisfied(signals: &[EntrySet], satisfied: EntrySet, order: &[usize]) -> Option<usize> {
+    let mut matching = EntryMatching { signals, order, owners: vec![None; order.len()] };
     let last = signals.len().checked_sub(1)?;
     for signal in 0..last {
         matching.assign(signal, &mut !satisfied);
     }
     matching.assign(last, &mut 0);
-    let is_new = |entry: &usize| matching.owners[*entry].is_some() && satisfied & bit(*entry) == 0;
+    let is_new =
+        |entry: &usize| matching.owners[*entry].is_some() && satisfied & entry_bit(*entry) == 0;
     order.iter().copied().find(is_new)
 }
 
-struct Matching<'a> {
-    signals: &'a [Entries],
+struct EntryMatching<'a> {
+    signals: &'a [EntrySet],
     order: &'a [usize],
     /// The signal that satisfies each entry.
     owners: Vec<Option<usize>>,
 }
 
-impl Matching<'_> {
+impl EntryMatching<'_> {
     /// Gives a signal an entry that is not `excluded`, moving other signals if necessary.
-    fn assign(&mut self, signal: usize, excluded: &mut Entries) -> bool {
+    fn assign(&mut self, signal: usize, excluded: &mut EntrySet) -> bool {
         let open = self.signals[signal] & !*excluded;
         *excluded |= open;
         let order = self.order;
-        let entries = || order.iter().copied().filter(|e| open & bit(*e) != 0);
+        let entries = || order.iter().copied().filter(|e| open & entry_bit(*e) != 0);
         let free = entries().find(|entry| self.owners[*entry].is_none());
         let found = free.or_else(|| {
             entries().find(|entry| {

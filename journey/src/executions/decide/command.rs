@@ -3,16 +3,16 @@
 
 use super::moves::MoveContext;
 use super::{Command, CommandKind, DecisionBuilder, Refusal};
-use crate::executions::event::{By, Cause, EventKind};
+use crate::executions::event::{Attribution, Cause, EventKind};
 use crate::executions::execution::Status;
 use crate::language::compiled::Stage;
 use crate::language::definition::is_slug;
 
 impl DecisionBuilder<'_> {
     /// Checks that a command still applies, and returns its author.
-    pub(super) fn accept(&self, command: &Command) -> Result<By, Refusal> {
+    pub(super) fn validate_command(&self, command: &Command) -> Result<Attribution, Refusal> {
         if let Some(ended) = self.state.ended
-            && !command.what.may_follow_the_end()
+            && !command.what.is_allowed_after_end()
         {
             return Err(Refusal::new(format_args!(
                 "the execution ended at {} in stage `{}`: commands apply only to active or held executions",
@@ -27,11 +27,11 @@ impl DecisionBuilder<'_> {
                 self.state.visit.stage
             )));
         }
-        Ok(By { actor: command.actor.clone(), reason: command.reason.clone() })
+        Ok(Attribution { actor: command.actor.clone(), reason: command.reason.clone() })
     }
 
-    pub(super) fn command(&mut self, command: &Command) -> Result<(), Refusal> {
-        let by = self.accept(command)?;
+    pub(super) fn handle_command(&mut self, command: &Command) -> Result<(), Refusal> {
+        let by = self.validate_command(command)?;
         self.ignores_departures = matches!(
             command.what,
             CommandKind::Override { .. }
@@ -51,11 +51,10 @@ impl DecisionBuilder<'_> {
                 self.retry_action(*action, *new_key, by)
             }
             CommandKind::SkipAction { action } => self.skip_action(*action, by),
-            CommandKind::RetryFailed { new_key } => {
-                self.each_failed(|this, action| this.retry_action(action, *new_key, by.clone()))
-            }
+            CommandKind::RetryFailed { new_key } => self
+                .settle_each_failed(|this, action| this.retry_action(action, *new_key, by.clone())),
             CommandKind::SkipFailed => {
-                self.each_failed(|this, action| this.skip_action(action, by.clone()))
+                self.settle_each_failed(|this, action| this.skip_action(action, by.clone()))
             }
             CommandKind::ClaimTask { action, to } => self.claim_task(*action, to, by),
             CommandKind::CompleteTask { action, result, notes } => {
@@ -65,7 +64,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    fn override_to(&mut self, to: &str, run_actions: bool, by: By) -> Result<(), Refusal> {
+    fn override_to(&mut self, to: &str, run_actions: bool, by: Attribution) -> Result<(), Refusal> {
         let compiled = self.compiled;
         let Some(number) = compiled.by_name.get(to).copied() else {
             return Err(Refusal::new(unknown_stage(to, &compiled.stages)));
@@ -81,15 +80,15 @@ impl DecisionBuilder<'_> {
                 )));
             }
         }
-        self.go(number, Cause::Override(by), MoveContext { transition, signal: None });
+        self.move_to_stage(number, Cause::Override(by), MoveContext { transition, signal: None });
         // Automatic moves must not happen during a hold, or overtake waiting inputs.
-        if !self.state.has_waiting() {
-            self.settle(None);
+        if !self.state.has_queued_inputs() {
+            self.take_automatic_transitions(None);
         }
         Ok(())
     }
 
-    fn hold(&mut self, by: By) -> Result<(), Refusal> {
+    fn hold(&mut self, by: Attribution) -> Result<(), Refusal> {
         if let Some(holder) = &self.state.hold {
             return Err(Refusal::new(format_args!(
                 "it is already held by {} ({}): resume it first",
@@ -100,18 +99,18 @@ impl DecisionBuilder<'_> {
         Ok(())
     }
 
-    fn resume(&mut self, by: By) -> Result<(), Refusal> {
+    fn resume(&mut self, by: Attribution) -> Result<(), Refusal> {
         if self.state.status != Status::Held {
             return Err(Refusal::new("it is not held: only a held execution can be resumed"));
         }
         self.emit(EventKind::Resumed { actor: by.actor, reason: by.reason });
         // Re-evaluate the conditions, which may have become true during the hold. If inputs are
-        // queued, `go_on` leaves that until the last one is released.
-        self.go_on();
+        // queued, `reevaluate` leaves that until the last one is released.
+        self.reevaluate();
         Ok(())
     }
 
-    fn stop(&mut self, outcome: Option<&str>, by: By) -> Result<(), Refusal> {
+    fn stop(&mut self, outcome: Option<&str>, by: Attribution) -> Result<(), Refusal> {
         outcome.map_or(Ok(()), check_outcome)?;
         self.cancel_tasks();
         self.end(Status::Stopped, outcome.map(str::to_owned), Some(by));
@@ -130,7 +129,7 @@ pub fn check_outcome(outcome: &str) -> Result<(), Refusal> {
     Err(Refusal::new(format_args!(
         "the outcome {:?} is not a valid name: expected a lower-case letter, then at most 31 lower-case letters, \
          digits and `_`",
-        crate::problem::short(outcome)
+        crate::problem::shorten(outcome)
     )))
 }
 
@@ -145,5 +144,5 @@ fn unknown_stage(to: &str, stages: &[Stage]) -> String {
             format!("expected one of {}{more}", some.join(", "))
         }
     };
-    format!("this version has no stage {:?}: {hint}", crate::problem::short(to))
+    format!("this version has no stage {:?}: {hint}", crate::problem::shorten(to))
 }

@@ -67,7 +67,8 @@ impl DecisionBuilder<'_> {
             .iter()
             .filter(|d| self.replay.is_none() && !self.ignores_departures && is_due(d))
             .find_map(|departure| {
-                let exit = departure.exit(self.compiled, self.customer, &self.state, self.at)?;
+                let exit =
+                    departure.exit_rule(self.compiled, self.customer, &self.state, self.at)?;
                 Some(Box::new(QuietExit {
                     state: self.state.clone(),
                     events: self.events.len(),

@@ -1,7 +1,7 @@
 //! Sets facts and variables from a signal.
 
 use super::DecisionBuilder;
-use crate::customers::early::{counted, facts_of};
+use crate::customers::early::{facts_of, facts_within_lookback};
 use crate::data::reason::uncomputable;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
@@ -10,12 +10,12 @@ use crate::executions::event::EventKind;
 use crate::executions::execution::Execution;
 use crate::executions::notes;
 use crate::language::compiled::{Variable, VariableKind};
-use crate::language::expr::{Base, Miss};
+use crate::language::expr::{EvalFailure, EvalSettings};
 use crate::language::place::Part;
 use crate::limits;
 
 impl DecisionBuilder<'_> {
-    pub(super) fn take_facts(&mut self, signal: &Signal) {
+    pub(super) fn update_facts(&mut self, signal: &Signal) {
         let compiled = self.compiled;
         for (path, value) in facts_of(signal, compiled.facts.paths.iter()) {
             let newest =
@@ -24,59 +24,59 @@ impl DecisionBuilder<'_> {
                 continue;
             }
             let known = self.state.facts.get(&path).map(|fact| &fact.value);
-            if let Err(full) = self.room(&path, value, known) {
-                self.incident(Part::Facts.of(None), format!("fact `{path}` {full}"));
+            if let Err(full) = self.check_value_limits(&path, value, known) {
+                self.raise_incident(Part::Facts.place_in(None), format!("fact `{path}` {full}"));
                 continue;
             }
             self.set_fact(path, value.clone());
         }
         for variable in &compiled.variables {
-            self.take_variable(variable, Some(signal));
+            self.update_variable(variable, Some(signal));
         }
     }
 
     /// Sets the facts that arrived within `lookback` before the entry, unless the entry signal has
     /// a newer value.
-    pub(super) fn take_early(&mut self, signal: &Signal) {
+    pub(super) fn apply_early_facts(&mut self, signal: &Signal) {
         let compiled = self.compiled;
         let customer = self.customer;
         let instance = self.state.instance.clone();
         let brought: Vec<String> =
             facts_of(signal, compiled.facts.paths.iter()).map(|(path, _)| path).collect();
         let wanted: Vec<String> = compiled.facts.paths.iter().map(ToString::to_string).collect();
-        for early in counted(compiled, customer, instance.as_deref(), self.occurred) {
+        for early in facts_within_lookback(compiled, customer, instance.as_deref(), self.occurred) {
             let newer = early.occurred <= self.occurred && brought.contains(&early.path);
             let known = self.state.facts.get(&early.path).map(|fact| &fact.value);
             if !newer
                 && wanted.contains(&early.path)
-                && self.room(&early.path, &early.value, known).is_ok()
+                && self.check_value_limits(&early.path, &early.value, known).is_ok()
             {
                 let path = early.path.clone();
                 let value = early.value.clone();
-                self.set_fact_of(path, value, Some(early.occurred));
+                self.set_fact_at(path, value, Some(early.occurred));
             }
         }
     }
 
     /// Recomputes the variables that read `customer` but not `signal`, since the customer can
     /// change without this execution receiving a signal.
-    pub(super) fn take_customer(&mut self) {
+    pub(super) fn update_customer_variables(&mut self) {
         let compiled = self.compiled;
         for variable in &compiled.variables {
             let from = variable.from.as_ref();
             if from.is_some_and(|f| f.uses("customer") && !f.uses("signal")) {
-                self.take_variable(variable, None);
+                self.update_variable(variable, None);
             }
         }
     }
 
     /// Sets a fact. If its value changed, flags the conditions for re-evaluation.
     pub(super) fn set_fact(&mut self, path: String, value: Value) {
-        self.set_fact_of(path, value, None);
+        self.set_fact_at(path, value, None);
     }
 
     /// Like `set_fact`, with an explicit event time.
-    pub(super) fn set_fact_of(&mut self, path: String, value: Value, occurred: Option<Time>) {
+    pub(super) fn set_fact_at(&mut self, path: String, value: Value, occurred: Option<Time>) {
         let changed = self.state.facts.get(&path).is_none_or(|known| !known.value.same(&value));
         self.emit(EventKind::Fact { path, value, changed, occurred });
         self.note_change(changed);
@@ -84,10 +84,10 @@ impl DecisionBuilder<'_> {
 
     pub(super) fn note_change(&mut self, changed: bool) {
         self.changed |= changed;
-        self.unsettled |= changed;
+        self.needs_reevaluation |= changed;
     }
 
-    pub(super) fn take_variable(&mut self, variable: &Variable, signal: Option<&Signal>) {
+    pub(super) fn update_variable(&mut self, variable: &Variable, signal: Option<&Signal>) {
         let Some(from) = &variable.from else { return };
 
         // A late signal must not overwrite a value copied from a newer one. Accumulators, which
@@ -97,19 +97,19 @@ impl DecisionBuilder<'_> {
             return;
         }
 
-        let place = Part::Variable(&variable.name).of(None);
+        let place = Part::Variable(&variable.name).place_in(None);
         let value = match from.eval(&self.compiled.base, &self.scope(signal)) {
             Ok(value) => value,
-            Err(Miss::Unknown(_)) => return,
-            Err(Miss::Error(error)) => {
-                self.incident(place, uncomputable(&from.source, &error));
+            Err(EvalFailure::Unknown(_)) => return,
+            Err(EvalFailure::Error(error)) => {
+                self.raise_incident(place, uncomputable(&from.source, &error));
                 return;
             }
         };
-        let value = match fit(variable.kind, value, &self.compiled.base, &self.state) {
+        let value = match convert_to_kind(variable.kind, value, &self.compiled.base, &self.state) {
             Ok(value) => value,
             Err(wrong) => {
-                self.incident(place, format!("variable `{}` {wrong}", variable.name));
+                self.raise_incident(place, format!("variable `{}` {wrong}", variable.name));
                 return;
             }
         };
@@ -117,15 +117,15 @@ impl DecisionBuilder<'_> {
         let known = self.state.vars.get(&variable.name);
         if known.is_some_and(|known| known.same(&value)) {
             if follows {
-                self.note_since(variable);
+                self.record_value_time(variable);
             }
-            self.variable_set(&variable.name);
+            self.clear_variable_incident(&variable.name);
             return;
         }
 
-        match self.room(&variable.name, &value, known) {
+        match self.check_value_limits(&variable.name, &value, known) {
             Ok(()) => {
-                self.variable_set(&variable.name);
+                self.clear_variable_incident(&variable.name);
                 self.emit(EventKind::Variable {
                     name: variable.name.clone(),
                     value,
@@ -133,15 +133,15 @@ impl DecisionBuilder<'_> {
                 });
                 self.note_change(true);
                 if follows {
-                    self.note_since(variable);
+                    self.record_value_time(variable);
                 }
             }
-            Err(full) => self.incident(place, format!("variable `{}` {full}", variable.name)),
+            Err(full) => self.raise_incident(place, format!("variable `{}` {full}", variable.name)),
         }
     }
 
     /// Records the event time of a variable's value, so that an older signal cannot overwrite it.
-    fn note_since(&mut self, variable: &Variable) {
+    fn record_value_time(&mut self, variable: &Variable) {
         let key = self.compiled.instance_key.as_ref();
         // A variable that copies the instance key never changes, so it needs no event time.
         let constant = key.is_some_and(|key| {
@@ -151,10 +151,10 @@ impl DecisionBuilder<'_> {
         if constant || self.state.value_since(&variable.name) == Some(self.occurred) {
             return;
         }
-        let note = notes::since(&variable.name, self.occurred, false);
+        let note = notes::value_time_event(&variable.name, self.occurred, false);
         if let EventKind::Fact { path, value, .. } = &note
             && let known = self.state.facts.get(path).map(|fact| &fact.value)
-            && self.room(path, value, known).is_ok()
+            && self.check_value_limits(path, value, known).is_ok()
         {
             self.emit(note);
         }
@@ -162,7 +162,7 @@ impl DecisionBuilder<'_> {
 
     /// Checks that a new or replacement value is neither too deep nor too large. Every value from a
     /// signal or an expression passes this check before it is put in an event.
-    pub(super) fn room(
+    pub(super) fn check_value_limits(
         &self,
         name: &str,
         value: &Value,
@@ -178,10 +178,10 @@ impl DecisionBuilder<'_> {
         }
         let before = known.map_or(0, |known| name.len() + known.size());
         let after = self.state.size() - before + name.len() + size;
-        if after > limits::STATE_BYTES {
+        if after > limits::EXECUTION_STATE_BYTES {
             return Err(format!(
                 "is not taken: the execution would know {after} bytes, at most {} are allowed",
-                limits::STATE_BYTES
+                limits::EXECUTION_STATE_BYTES
             ));
         }
         Ok(())
@@ -189,10 +189,10 @@ impl DecisionBuilder<'_> {
 }
 
 /// Converts a value to the type of an execution's variable.
-pub(super) fn fit(
+pub(super) fn convert_to_kind(
     kind: VariableKind,
     value: Value,
-    base: &Base,
+    base: &EvalSettings,
     state: &Execution,
 ) -> Result<Value, String> {
     let rules = base.rules_at(state.visit.began.at);
@@ -207,14 +207,16 @@ pub(super) fn fit(
         | (VariableKind::Number, value @ (Value::Int(_) | Value::Double(_)))
         | (VariableKind::Bool, value @ Value::Bool(_)) => Ok(value),
         (VariableKind::Time, Value::String(text)) => {
-            let text = crate::problem::short(&text);
+            let text = crate::problem::shorten(&text);
             Err(format!("is {text:?}: expected a time such as 2026-01-31T09:00:00+01:00"))
         }
-        (kind, value) => Err(format!("is {}: expected {}", name_of(&value), expected(kind))),
+        (kind, value) => {
+            Err(format!("is {}: expected {}", describe_type(&value), describe_kind(kind)))
+        }
     }
 }
 
-pub(super) fn expected(kind: VariableKind) -> &'static str {
+pub(super) fn describe_kind(kind: VariableKind) -> &'static str {
     match kind {
         VariableKind::Text => "text",
         VariableKind::Number => "a number",
@@ -224,7 +226,7 @@ pub(super) fn expected(kind: VariableKind) -> &'static str {
     }
 }
 
-fn name_of(value: &Value) -> &'static str {
+fn describe_type(value: &Value) -> &'static str {
     match value {
         Value::Null => "null",
         Value::Bool(_) => "a boolean",

@@ -4,12 +4,12 @@
 use super::render::status_path;
 use super::{DecisionBuilder, Refusal};
 use crate::data::value::Value;
-use crate::executions::event::{ActionOutcome, By, EventKind};
-use crate::executions::execution::{Failed, Owed};
+use crate::executions::event::{ActionOutcome, Attribution, EventKind};
+use crate::executions::execution::{FailedAction, PendingAction};
 use crate::limits;
 
 /// The actor recorded for automatic retries and skips.
-pub(super) const SYSTEM: &str = "sojourn";
+pub(super) const SYSTEM_ACTOR: &str = "sojourn";
 
 impl DecisionBuilder<'_> {
     /// Makes a failed action pending again, with a new series of attempts.
@@ -17,41 +17,41 @@ impl DecisionBuilder<'_> {
         &mut self,
         number: u64,
         new_key: bool,
-        by: By,
+        by: Attribution,
     ) -> Result<(), Refusal> {
-        self.give_up(number, &by, false);
+        self.stop_retrying(number, &by, false);
         let failed = self.failed_action(number)?;
         if failed.unrendered.is_some() {
             return self.render_again(&failed, by);
         }
         let is_outdated = self.state.is_outdated(number);
-        if let Some(full) = self.owes_too_much(failed.action.body.len()) {
+        if let Some(full) = self.pending_limit_error(failed.action.body.len()) {
             return Err(Refusal::new(format_args!(
                 "{full}: retry it when some of them are settled"
             )));
         }
         self.emit(EventKind::Retried { action: number, new_key, by });
         if !is_outdated {
-            self.tell(&failed, "pending");
+            self.set_action_status(&failed, "pending");
         }
         Ok(())
     }
 
     /// Abandons a failed action.
-    pub(super) fn skip_action(&mut self, number: u64, by: By) -> Result<(), Refusal> {
-        self.give_up(number, &by, true);
+    pub(super) fn skip_action(&mut self, number: u64, by: Attribution) -> Result<(), Refusal> {
+        self.stop_retrying(number, &by, true);
         let failed = self.failed_action(number)?;
         let is_outdated = self.state.is_outdated(number);
         self.emit(EventKind::Skipped { action: number, by });
         if !is_outdated {
-            self.tell(&failed, "skipped");
+            self.set_action_status(&failed, "skipped");
         }
         Ok(())
     }
 
     /// Retries or skips each failed action, oldest first. One that still cannot be rendered does
     /// not hold up the others.
-    pub(super) fn each_failed(
+    pub(super) fn settle_each_failed(
         &mut self,
         settle: impl Fn(&mut Self, u64) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
@@ -71,11 +71,11 @@ impl DecisionBuilder<'_> {
     }
 
     /// Skips the oldest failed actions until the rest fit the limits. The latest is always kept.
-    pub(super) fn forget_failed(&mut self) {
+    pub(super) fn trim_failed_actions(&mut self) {
         loop {
             let failed = &self.state.failed;
-            let bytes: usize = failed.iter().map(Failed::size).sum();
-            let full = failed.len() > limits::FAILED_ACTIONS || bytes > limits::FAILED_BYTES;
+            let bytes: usize = failed.iter().map(FailedAction::size).sum();
+            let full = failed.len() > limits::FAILED_ACTIONS || bytes > limits::FAILED_ACTION_BYTES;
             let Some(first) = failed.first().filter(|_| full && failed.len() > 1) else {
                 return;
             };
@@ -83,17 +83,20 @@ impl DecisionBuilder<'_> {
             let reason = format!(
                 "at most {} failed actions or {} bytes of them are kept",
                 limits::FAILED_ACTIONS,
-                limits::FAILED_BYTES
+                limits::FAILED_ACTION_BYTES
             );
-            self.emit(EventKind::Skipped { action, by: By { actor: SYSTEM.to_owned(), reason } });
+            self.emit(EventKind::Skipped {
+                action,
+                by: Attribution { actor: SYSTEM_ACTOR.to_owned(), reason },
+            });
         }
     }
 
     /// Marks an action that is waiting for a retry as failed, so that it can be retried or skipped
     /// manually. With `untried`, this includes one that has not been attempted yet, for example
     /// because its endpoint is down.
-    fn give_up(&mut self, number: u64, by: &By, untried: bool) {
-        let waits = |o: &&Owed| o.number == number && (untried || o.next.is_some());
+    fn stop_retrying(&mut self, number: u64, by: &Attribution, untried: bool) {
+        let waits = |o: &&PendingAction| o.number == number && (untried || o.next.is_some());
         if let Some(attempt) = self.state.owed.iter().find(waits).map(|o| o.attempts) {
             self.emit(EventKind::Settled {
                 action: number,
@@ -106,7 +109,7 @@ impl DecisionBuilder<'_> {
     }
 
     /// Looks up a failed action. The refusal lists the valid numbers.
-    fn failed_action(&self, number: u64) -> Result<Failed, Refusal> {
+    fn failed_action(&self, number: u64) -> Result<FailedAction, Refusal> {
         let failed = &self.state.failed;
         if let Some(found) = failed.iter().find(|f| f.number == number) {
             return Ok(found.clone());
@@ -127,13 +130,13 @@ impl DecisionBuilder<'_> {
 
     /// Updates `action.<name>.status` for an action with an `await` name, and re-evaluates the
     /// conditions.
-    fn tell(&mut self, failed: &Failed, status: &str) {
+    fn set_action_status(&mut self, failed: &FailedAction, status: &str) {
         let Some(name) = failed.action.awaited.as_ref().filter(|_| !self.state.is_ended()) else {
             return;
         };
         self.set_fact(status_path(name), Value::String(status.to_owned()));
-        if self.unsettled {
-            self.go_on();
+        if self.needs_reevaluation {
+            self.reevaluate();
         }
     }
 }

@@ -6,9 +6,9 @@ use crate::customers::adoption::Milestone;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::executions::event::EventKind;
-use crate::executions::split::{Target, counts_from};
+use crate::executions::split::{ExperimentTarget, measurement_start};
 use crate::feature::Feature;
-use crate::language::compiled::Compiled;
+use crate::language::compiled::CompiledJourney;
 
 impl DecisionBuilder<'_> {
     /// Records the goals reached by arriving in the current stage. Like all reporting, this uses
@@ -25,9 +25,9 @@ impl DecisionBuilder<'_> {
                 let due = wait.due(from, &compiled.base, &self.scope(signal));
                 // If the end of the window cannot be computed, the goal counts as reached in time,
                 // as it does in experiments.
-                due.map_or(self.has(Feature::GoalTiming), |due| self.occurred <= due)
+                due.map_or(self.has_feature(Feature::GoalTiming), |due| self.occurred <= due)
             });
-            let stage = (self.has(Feature::ExperimentGoals)).then(|| here.name.clone());
+            let stage = (self.has_feature(Feature::ExperimentGoals)).then(|| here.name.clone());
             self.emit(EventKind::GoalReached { within, stage });
         }
         self.credit_reaching(Some(&here.name));
@@ -37,17 +37,17 @@ impl DecisionBuilder<'_> {
     /// `None`.
     pub(super) fn credit_reaching(&mut self, stage: Option<&str>) {
         let occurred = self.occurred;
-        let has_start = self.has(Feature::Corrections);
-        self.credit(|target| {
+        let has_start = self.has_feature(Feature::Corrections);
+        self.credit_experiments(|target| {
             target.is_met_by(stage, occurred)
-                && (!has_start || occurred >= counts_from(target.from))
+                && (!has_start || occurred >= measurement_start(target.from))
         });
     }
 
     /// After a merge, counts a success in each experiment whose goal another of the customer's runs
     /// has reached since the split.
     pub(super) fn credit_milestones(&mut self, milestones: &[Milestone]) {
-        self.credit(|target| {
+        self.credit_experiments(|target| {
             milestones
                 .iter()
                 .filter(|m| m.occurred >= target.from)
@@ -55,25 +55,30 @@ impl DecisionBuilder<'_> {
         });
     }
 
-    fn credit(&mut self, is_met: impl Fn(&Target) -> bool) {
+    fn credit_experiments(&mut self, is_met: impl Fn(&ExperimentTarget) -> bool) {
         let met = self
             .state
             .experiments
             .iter()
             .filter(|assigned| assigned.open_target().is_some_and(&is_met));
-        for event in met.map(|assigned| assigned.credit()).collect::<Vec<_>>() {
+        for event in met.map(|assigned| assigned.credit_event()).collect::<Vec<_>>() {
             self.emit(event);
         }
     }
 
     /// What counts as a success in an experiment under `version`: the goal's stage, and its time
     /// window starting at `from`.
-    pub(super) fn target(&self, version: &Compiled, from: Time, signal: Option<&Signal>) -> Target {
+    pub(super) fn experiment_target(
+        &self,
+        version: &CompiledJourney,
+        from: Time,
+        signal: Option<&Signal>,
+    ) -> ExperimentTarget {
         let goal = version.goal.as_ref();
         let due = goal
             .and_then(|goal| goal.within.as_ref())
             .map(|wait| wait.due(from, &version.base, &self.scope(signal)));
-        Target {
+        ExperimentTarget {
             stage: goal.map(|goal| version.stages[goal.stage].name.clone()),
             from,
             // If the end of the window cannot be computed, leave it open rather than miss a

@@ -52,10 +52,10 @@ impl DecisionBuilder<'_> {
     /// Fires a timer that imported history left overdue, with the clock set back to its due time.
     pub(super) fn replay_timer(&mut self, timer: &Timer, replay: Replay) {
         let began = self.state.visit.began.at;
-        if self.state.visit.number < limits::HISTORY_VISITS {
+        if self.state.visit.number < limits::MAX_IMPORTED_VISITS {
             self.rewind(timer.replay_at.unwrap_or(timer.due).max(began), replay);
             self.fire(timer);
-            self.count_after(timer, replay.until);
+            self.restart_after_replayed_timer(timer, replay.until);
             return;
         }
 
@@ -64,9 +64,9 @@ impl DecisionBuilder<'_> {
         self.rewind(replay.until.max(began), replay);
         let message = format!(
             "the history import reached {} visits, so it skipped the rest of the overdue timers; check the stage",
-            limits::HISTORY_VISITS
+            limits::MAX_IMPORTED_VISITS
         );
-        self.incident(Part::History.of(None), message);
+        self.raise_incident(Part::History.place_in(None), message);
 
         if timer.due > began {
             self.fire(timer);
@@ -87,22 +87,22 @@ impl DecisionBuilder<'_> {
     }
 
     /// Records that imported history has changed the customer. A later row may change them again,
-    /// so conditions are not evaluated until the import sends `Input::Wake` or a live input
-    /// arrives.
-    pub(super) fn leave_wake(&mut self) {
+    /// so conditions are not evaluated until the import sends `ExecutionInput::Wake` or a live
+    /// input arrives.
+    pub(super) fn set_wake_marker(&mut self) {
         let is_concerned =
             self.compiled.wakes_on_customer || self.changed || self.state.awaits_wake();
-        if is_concerned && self.has(Feature::HistoryWake) {
-            self.emit(notes::wake(true));
+        if is_concerned && self.has_feature(Feature::HistoryWake) {
+            self.emit(notes::wake_event(true));
         }
     }
 
-    /// Clears the marker set by `leave_wake`, if the input is live. Returns whether it was set; the
-    /// caller must then evaluate the conditions.
-    pub(super) fn take_wake(&mut self) -> bool {
+    /// Clears the marker set by `set_wake_marker`, if the input is live. Returns whether it was
+    /// set; the caller must then evaluate the conditions.
+    pub(super) fn take_wake_marker(&mut self) -> bool {
         let wakes = self.replay.is_none() && self.state.awaits_wake();
         if wakes {
-            self.emit(notes::wake(false));
+            self.emit(notes::wake_event(false));
         }
         wakes
     }
@@ -133,7 +133,7 @@ impl DecisionBuilder<'_> {
             let reason = HISTORY_IMPORT.to_owned();
             // Stop reacting to results at the limit, or a journey that repeats an action until it
             // succeeds would loop forever.
-            if owed.action.awaited.is_none() || results >= limits::MOVES_IN_A_ROW {
+            if owed.action.awaited.is_none() || results >= limits::MAX_CONSECUTIVE_MOVES {
                 self.emit(EventKind::Settled {
                     action,
                     attempt: 1,
@@ -142,11 +142,11 @@ impl DecisionBuilder<'_> {
                 continue;
             }
             results += 1;
-            self.action_result(action, 1, AttemptResult::Skipped { reason });
+            self.handle_action_result(action, 1, AttemptResult::Skipped { reason });
             // Move now, even if signals are queued. Otherwise a queued live signal would trigger
             // the move, and its actions would really be sent.
-            if self.unsettled && !self.state.is_ended() {
-                self.settle(None);
+            if self.needs_reevaluation && !self.state.is_ended() {
+                self.take_automatic_transitions(None);
             }
         }
     }
@@ -164,7 +164,7 @@ impl DecisionBuilder<'_> {
                     "waits for the result of action `{name}`, which the history import skipped; move the execution \
                      with `sojourn execution override`, or clear this incident"
                 );
-                self.incident(&transition.place, message);
+                self.raise_incident(&transition.place, message);
                 return;
             }
         }

@@ -15,7 +15,7 @@ use crate::executions::idle::{self, overdue_since};
 use crate::executions::migration::counterparts::is_same_trigger;
 use crate::executions::migration::stage_named;
 use crate::executions::notes;
-use crate::language::compiled::{Compiled, Transition};
+use crate::language::compiled::{CompiledJourney, Transition};
 use std::sync::Arc;
 
 impl<'a> DecisionBuilder<'a> {
@@ -34,7 +34,7 @@ impl<'a> DecisionBuilder<'a> {
             let overdue = overdue_since(&self.state, way);
             self.observe_activity(way, signal);
             if overdue != overdue_since(&self.state, way) {
-                self.count(way, self.last_active(way).possible);
+                self.count_as_activity(way, self.last_active(way).possible);
             }
         }
     }
@@ -46,34 +46,34 @@ impl<'a> DecisionBuilder<'a> {
             return;
         }
         let time = signal.time.unwrap_or(self.occurred).min(self.at);
-        if time < idle::since(&self.state, &way.place) {
+        if time < idle::period_start(&self.state, &way.place) {
             return;
         }
         // A `where` that cannot be evaluated raises an incident. The signal still counts, because
         // the customer may well have been active.
         let tests = [way.where_.as_ref(), None];
-        if self.holds(&way.place, Some(signal), tests).unwrap_or(true) {
-            self.restart(way, time);
+        if self.conditions_hold(&way.place, Some(signal), tests).unwrap_or(true) {
+            self.restart_idle_period(way, time);
         }
     }
 
-    fn restart(&mut self, way: &Transition, time: Time) {
+    fn restart_idle_period(&mut self, way: &Transition, time: Time) {
         let Some((_, period)) = way.idle() else {
             return;
         };
         let place = &way.place;
         let visit = self.state.visit.number;
-        self.emit(notes::activity(place, visit, time));
+        self.emit(notes::activity_event(place, visit, time));
         let running = self.state.timers.iter().find(|t| t.place == *place);
         let round = running.map_or(1, |timer| timer.round).saturating_add(1);
-        if let Ok(Some(due)) = self.due(place, period, time) {
+        if let Ok(Some(due)) = self.due_time(place, period, time) {
             self.arm(visit, TimerKind::Absent, place, due, round);
         }
     }
 
     fn restart_if_later(&mut self, way: &Transition, time: Option<Time>) -> bool {
-        let later = time.filter(|time| *time > idle::since(&self.state, &way.place));
-        later.inspect(|time| self.restart(way, *time)).is_some()
+        let later = time.filter(|time| *time > idle::period_start(&self.state, &way.place));
+        later.inspect(|time| self.restart_idle_period(way, *time)).is_some()
     }
 
     fn last_active(&self, way: &Transition) -> LastActive {
@@ -84,15 +84,15 @@ impl<'a> DecisionBuilder<'a> {
     /// Restarts an `idle` trigger from `time`, and returns whether it did. An imported visit whose
     /// period had run out by `time` is not restarted. Otherwise, after importing last year's
     /// abandoned carts, one page view today would schedule a reminder for each.
-    fn count(&mut self, way: &Transition, time: Option<Time>) -> bool {
+    fn count_as_activity(&mut self, way: &Transition, time: Option<Time>) -> bool {
         let was_over = overdue_since(&self.state, way).is_some_and(|due| Some(due) <= time);
         !was_over && self.restart_if_later(way, time)
     }
 
     /// Restarts an `idle` trigger if the customer has been active since its period began. Returns
     /// whether it did.
-    pub(super) fn wait_from_activity(&mut self, way: &Transition) -> bool {
-        self.count(way, self.last_active(way).certain)
+    pub(super) fn restart_if_active(&mut self, way: &Transition) -> bool {
+        self.count_as_activity(way, self.last_active(way).certain)
             || self.restart_if_later(way, self.active_until(way))
     }
 
@@ -117,7 +117,7 @@ impl<'a> DecisionBuilder<'a> {
     ///
     /// The import has only reached `until`. If that activity is later, a row in between may still
     /// make `when` true, so the timer is instead armed to fire again just after `until`.
-    pub(super) fn count_after(&mut self, timer: &Timer, until: Time) {
+    pub(super) fn restart_after_replayed_timer(&mut self, timer: &Timer, until: Time) {
         let stays = !self.state.is_ended() && self.state.visit.number == timer.visit;
         let has_fired = self.state.timers.iter().all(|t| t.place != timer.place);
         let Some(way) = self
@@ -151,10 +151,10 @@ impl<'a> DecisionBuilder<'a> {
     /// Restarts `idle` triggers for activity that this visit never received, because the visit was
     /// imported or the signals went to the other customer of a merge. `rivals` are that customer's
     /// runs of the same instance, with their versions.
-    pub(super) fn count_missed(
+    pub(super) fn count_missed_activity(
         &mut self,
         missed: &Activity,
-        rivals: &[(&Execution, Arc<Compiled>)],
+        rivals: &[(&Execution, Arc<CompiledJourney>)],
     ) {
         for way in self.idle_transitions() {
             let instance = self.state.instance.as_deref();
@@ -168,18 +168,18 @@ impl<'a> DecisionBuilder<'a> {
                     .iter()
                     .find(|w| is_same_trigger(w, way) && !rival.has_acted(&w.place))?;
                 let unchecked = overdue_since(rival, same).and(last.possible);
-                let since = Some(idle::since(rival, &same.place)).max(unchecked);
+                let since = Some(idle::period_start(rival, &same.place)).max(unchecked);
                 let is_same_stage = rival.visit.stage == self.state.visit.stage;
                 Some(if is_same_stage { since } else { since.min(last.possible) })
             });
             let time = checked.max().unwrap_or(last.possible).max(last.certain);
-            self.count(way, time);
+            self.count_as_activity(way, time);
         }
     }
 
     /// Counts the signal that causes a merge as activity in advance. It is processed just after the
     /// merge, by which time an `idle` trigger that is already due could have fired.
-    pub(super) fn count_imminent(&mut self, kind: &str) {
+    pub(super) fn count_merge_signal(&mut self, kind: &str) {
         for way in self.idle_transitions() {
             let mut timers = self.state.timers.iter();
             if way.is_restarted_by(kind)

@@ -3,17 +3,17 @@
 
 use super::{DecisionBuilder, Refusal};
 use crate::data::reason::Reason;
-use crate::executions::event::{By, EventKind};
-use crate::executions::execution::{Incident, Owed};
+use crate::executions::event::{Attribution, EventKind};
+use crate::executions::execution::{Incident, PendingAction};
 use crate::feature::Feature;
 use crate::language::place::{Item, Part, Place};
 
 /// The prefix of the message for an action that could not be prepared. Earlier releases read it
 /// back from stored incidents, and test files expect it, so it must not change.
-pub(super) const NOT_OWED: &str = "action not owed";
+pub(super) const ACTION_NOT_CREATED_PREFIX: &str = "action not owed";
 /// The number of consecutive failures after which an action becomes an incident. Retries continue,
 /// possibly for days.
-const FAILING: u32 = 8;
+const FAILURES_BEFORE_INCIDENT: u32 = 8;
 
 /// The cause of an incident, which determines when it ends.
 #[derive(Debug, PartialEq, Eq)]
@@ -50,7 +50,7 @@ impl Cause<'_> {
 
 impl DecisionBuilder<'_> {
     /// Records an incident, unless it repeats the unresolved one.
-    pub(crate) fn incident(&mut self, place: impl ToString, message: String) {
+    pub(crate) fn raise_incident(&mut self, place: impl ToString, message: String) {
         let place = place.to_string();
         let open = self.state.incident.as_ref();
         if !open.is_some_and(|i| i.place == place && i.message == message) {
@@ -59,7 +59,7 @@ impl DecisionBuilder<'_> {
     }
 
     /// Clears the incident, if any, that says `source` could not be evaluated at `place`.
-    pub(super) fn computed(&mut self, place: &str, source: &str) {
+    pub(super) fn clear_expression_incident(&mut self, place: &str, source: &str) {
         let quotes_source =
             |text: &str| text.strip_prefix(source).is_some_and(|r| r.starts_with('`'));
         let about = |i: &&Incident| {
@@ -67,21 +67,21 @@ impl DecisionBuilder<'_> {
                 && matches!(Cause::of(i), Cause::Expression(text) if quotes_source(text))
         };
         if let Some(number) = self.state.incident.as_ref().filter(about).map(|i| i.number) {
-            self.cleared(number, None);
+            self.emit_incident_cleared(number, None);
         }
     }
 
     /// Clears the incident, if any, that says this variable could not be set.
-    pub(super) fn variable_set(&mut self, name: &str) {
+    pub(super) fn clear_variable_incident(&mut self, name: &str) {
         let about = |i: &&Incident| Cause::of(i) == Cause::Variable(name);
         if let Some(number) = self.state.incident.as_ref().filter(about).map(|i| i.number) {
-            self.cleared(number, None);
+            self.emit_incident_cleared(number, None);
         }
     }
 
     /// Runs after each decision, and clears an incident that no longer matters because its stage or
     /// the execution has ended.
-    pub(crate) fn clear_outlived(&mut self) {
+    pub(crate) fn clear_obsolete_incident(&mut self) {
         let Some(incident) = self.state.incident.as_ref() else {
             return;
         };
@@ -91,13 +91,13 @@ impl DecisionBuilder<'_> {
         let stage = Place::parse(&incident.place).stage;
         let left = stage.is_some_and(|stage| stage != self.state.visit.stage);
         if left || self.state.is_ended() {
-            self.cleared(incident.number, None);
+            self.emit_incident_cleared(incident.number, None);
         }
     }
 
     /// After a migration, clears an incident about an expression or variable of the old version.
     /// The incident is raised again if the new version has the same problem.
-    pub(super) fn clear_superseded(&mut self) {
+    pub(super) fn clear_old_version_incident(&mut self) {
         let variables = &self.compiled.variables;
         let about = |incident: &&Incident| match Cause::of(incident) {
             Cause::Expression(_) => true,
@@ -105,20 +105,25 @@ impl DecisionBuilder<'_> {
             Cause::FailedAction | Cause::Loss | Cause::Other => false,
         };
         if let Some(number) = self.state.incident.as_ref().filter(about).map(|i| i.number) {
-            self.cleared(number, None);
+            self.emit_incident_cleared(number, None);
         }
     }
 
-    fn cleared(&mut self, incident: u64, by: Option<By>) {
+    fn emit_incident_cleared(&mut self, incident: u64, by: Option<Attribution>) {
         if Feature::IncidentClearing.is_available_at(self.level) {
             self.emit(EventKind::IncidentCleared { incident, by });
         }
     }
 
     /// Reports an action that has failed repeatedly but will be retried.
-    pub(super) fn still_failing(&mut self, owed: &Owed, attempt: u32, error: &str) {
+    pub(super) fn report_repeated_failure(
+        &mut self,
+        owed: &PendingAction,
+        attempt: u32,
+        error: &str,
+    ) {
         let in_row = attempt.saturating_sub(owed.before);
-        if in_row < FAILING || self.state.incident.is_some() {
+        if in_row < FAILURES_BEFORE_INCIDENT || self.state.incident.is_some() {
             return;
         }
         self.emit(EventKind::Incident {
@@ -132,11 +137,11 @@ impl DecisionBuilder<'_> {
 
     /// Clears the incident manually and skips all failed actions, including one that is still being
     /// retried.
-    pub(super) fn clear_incident(&mut self, by: By) -> Result<(), Refusal> {
+    pub(super) fn clear_incident(&mut self, by: Attribution) -> Result<(), Refusal> {
         let Some(incident) = self.state.incident.clone() else {
             return Err(Refusal::new("the execution has no incident"));
         };
-        let fails = |o: &&Owed| Some(o.number) == incident.action && o.next.is_some();
+        let fails = |o: &&PendingAction| Some(o.number) == incident.action && o.next.is_some();
         let failing = self.state.owed.iter().find(fails).map(|o| o.number);
         let failed = self.state.failed.iter().map(|f| f.number);
         let actions: Vec<u64> = failing.into_iter().chain(failed).collect();
@@ -148,7 +153,7 @@ impl DecisionBuilder<'_> {
             return Ok(());
         }
         self.require(Feature::IncidentClearing)?;
-        self.cleared(incident.number, Some(by));
+        self.emit_incident_cleared(incident.number, Some(by));
         Ok(())
     }
 }

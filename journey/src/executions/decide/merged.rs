@@ -3,7 +3,7 @@
 
 mod progress;
 
-use super::facts::fit;
+use super::facts::convert_to_kind;
 use super::{DecisionBuilder, Moment};
 use crate::customers::activity::Activity;
 use crate::customers::address::is_blank;
@@ -11,13 +11,13 @@ use crate::customers::adoption::Milestone;
 use crate::customers::customer::Customer;
 use crate::customers::plan::Catalog;
 use crate::data::identifier::Origin;
-use crate::executions::event::{Event, EventKind, Inherited};
+use crate::executions::event::{Event, EventKind, InheritedState};
 use crate::executions::execution::{Execution, Status};
 use crate::executions::notes;
-use crate::executions::split::Assigned;
+use crate::executions::split::GroupAssignment;
 use crate::executions::task::cancellation_by_merge;
 use crate::feature::Feature;
-use crate::language::compiled::{Compiled, Variable};
+use crate::language::compiled::{CompiledJourney, Variable};
 use crate::language::place::Part;
 use crate::linking::MERGED;
 use std::collections::BTreeMap;
@@ -32,9 +32,9 @@ pub(crate) struct Predecessor<'a> {
 }
 
 /// The context for applying a merge to one execution.
-pub(crate) struct Merging<'a> {
+pub(crate) struct MergeContext<'a> {
     pub catalog: &'a dyn Catalog,
-    pub compiled: &'a Compiled,
+    pub compiled: &'a CompiledJourney,
     pub customer: &'a Customer,
     /// The goals that the customer's runs of this journey and instance have reached.
     pub milestones: &'a [Milestone],
@@ -46,7 +46,7 @@ pub(crate) struct Merging<'a> {
     pub moment: Moment,
 }
 
-impl Merging<'_> {
+impl MergeContext<'_> {
     /// Ends an execution. No `leave` actions run, and its awaited tasks are cancelled. Its
     /// experiment goals are credited here only if no surviving execution inherits them.
     pub(crate) fn end(&self, state: &Execution, has_survivor: bool) -> Vec<Event> {
@@ -54,7 +54,7 @@ impl Merging<'_> {
             DecisionBuilder::new(self.compiled, self.customer, state.clone(), self.moment);
         // If an imported row causes the merge, the run ends at the row's time, unless it started
         // after that. Its open tasks are cancelled now in either case.
-        if deciding.is_before_start() || !deciding.has(Feature::Corrections) {
+        if deciding.is_before_start() || !deciding.has_feature(Feature::Corrections) {
             deciding.at = self.moment.at;
         }
         deciding.replay = None;
@@ -71,7 +71,11 @@ impl Merging<'_> {
 
     /// Lets an execution inherit from the executions that the merge ends, and then try its
     /// conditions on the merged customer.
-    pub(crate) fn survive(&self, state: &Execution, others: &[Predecessor<'_>]) -> Vec<Event> {
+    pub(crate) fn continue_as_survivor(
+        &self,
+        state: &Execution,
+        others: &[Predecessor<'_>],
+    ) -> Vec<Event> {
         let mut deciding =
             DecisionBuilder::new(self.compiled, self.customer, state.clone(), self.moment);
 
@@ -79,28 +83,28 @@ impl Merging<'_> {
         for other in others {
             let version = self.catalog.version(&other.state.journey, other.state.version);
             deciding.inherit(other, version.as_deref(), self.catalog);
-            if other.is_rival && !deciding.is_of_the_past(other.state) {
+            if other.is_rival && !deciding.predates_this_run(other.state) {
                 rivals.extend(version.map(|version| (other.state, version)));
             }
         }
 
-        deciding.count_missed(self.other_side, &rivals);
+        deciding.count_missed_activity(self.other_side, &rivals);
         if let Some(kind) = self.cause {
-            deciding.count_imminent(kind);
+            deciding.count_merge_signal(kind);
         }
         deciding.credit_milestones(self.milestones);
 
         if deciding.is_before_start() {
             deciding.changed |= others.iter().any(|other| other.is_rival);
-            deciding.leave_wake();
+            deciding.set_wake_marker();
         } else if others.is_empty() {
-            deciding.customer_changed();
+            deciding.handle_customer_change();
         } else if deciding.must_wait() {
-            deciding.due_stays = true;
+            deciding.keeps_overdue_timers = true;
             deciding.rearm();
         } else {
             deciding.changed = true;
-            deciding.go_on();
+            deciding.reevaluate();
         }
         deciding.finish()
     }
@@ -110,7 +114,7 @@ impl DecisionBuilder<'_> {
     fn inherit(
         &mut self,
         other: &Predecessor<'_>,
-        version: Option<&Compiled>,
+        version: Option<&CompiledJourney>,
         catalog: &dyn Catalog,
     ) {
         let state = other.state;
@@ -123,7 +127,7 @@ impl DecisionBuilder<'_> {
         let mut patterns = BTreeMap::new();
         if other.is_rival {
             self.inherit_values(state);
-            if let Some(version) = version.filter(|_| !self.is_of_the_past(state)) {
+            if let Some(version) = version.filter(|_| !self.predates_this_run(state)) {
                 patterns = self.inherit_progress(state, version);
             }
         }
@@ -136,24 +140,24 @@ impl DecisionBuilder<'_> {
         for signal in state.waiting.iter().filter(|s| s.time >= earliest) {
             signal_times.extend(signal.time.filter(|_| self.state.has_room_for(signal)));
             let is_untimed = state.is_untimed(signal) && self.state.has_room_for(signal);
-            self.queue(signal);
-            if is_untimed && let Some(note) = notes::untimed(&self.state) {
+            self.queue_or_refuse(signal);
+            if is_untimed && let Some(note) = notes::untimed_signal_event(&self.state) {
                 self.emit(note);
             }
         }
-        if !self.has(Feature::InheritedTimes)
+        if !self.has_feature(Feature::InheritedTimes)
             || signal_times.iter().all(|time| *time <= self.occurred)
         {
             signal_times.clear();
         }
 
-        if !self.has(Feature::MergeInheritance) {
+        if !self.has_feature(Feature::MergeInheritance) {
             return;
         }
-        let (key, run) = Origin::or(state.origin.as_deref(), &state.customer, state.run);
+        let (key, run) = Origin::key_and_run(state.origin.as_deref(), &state.customer, state.run);
         let experiments =
             state.experiments.iter().map(|assigned| self.with_target(assigned, state, catalog));
-        let inherited = Inherited {
+        let inherited = InheritedState {
             from: Origin { key: key.clone(), run },
             experiments: experiments.collect(),
             patterns,
@@ -164,20 +168,26 @@ impl DecisionBuilder<'_> {
 
     /// Whether `other` and the imported row that causes the merge both predate this run. Such old
     /// history must not affect this run.
-    fn is_of_the_past(&self, other: &Execution) -> bool {
+    fn predates_this_run(&self, other: &Execution) -> bool {
         self.is_before_start() && other.started.occurred <= self.occurred
     }
 
     /// Fills in the goal of an inherited experiment assignment that has none, using the `run` that
     /// it came from. Goals were not stored below feature level 9.
-    fn with_target(&self, assigned: &Assigned, run: &Execution, catalog: &dyn Catalog) -> Assigned {
+    fn with_target(
+        &self,
+        assigned: &GroupAssignment,
+        run: &Execution,
+        catalog: &dyn Catalog,
+    ) -> GroupAssignment {
         let mut assigned = assigned.clone();
         if assigned.target.is_none() {
             let version = catalog
                 .version(&run.journey, assigned.version)
                 .filter(|version| version.goal.is_some());
             assigned.credited |= run.goal.is_some() || version.is_none();
-            assigned.target = version.map(|v| self.target(&v, run.started.occurred, None));
+            assigned.target =
+                version.map(|v| self.experiment_target(&v, run.started.occurred, None));
         }
         assigned
     }
@@ -185,7 +195,7 @@ impl DecisionBuilder<'_> {
     /// Copies the facts and variables of `other` that are newer by event time.
     fn inherit_values(&mut self, other: &Execution) {
         let compiled = self.compiled;
-        let earliest = self.is_of_the_past(other).then_some(self.state.started.occurred);
+        let earliest = self.predates_this_run(other).then_some(self.state.started.occurred);
 
         for path in compiled.facts.paths.iter().map(ToString::to_string) {
             // Action results are not inherited, because they belong to the run that performed the
@@ -199,9 +209,11 @@ impl DecisionBuilder<'_> {
             {
                 continue;
             }
-            match self.room(&path, &fact.value, known.map(|known| &known.value)) {
-                Ok(()) => self.set_fact_of(path, fact.value.clone(), Some(fact.occurred)),
-                Err(full) => self.incident(Part::Facts.of(None), format!("fact `{path}` {full}")),
+            match self.check_value_limits(&path, &fact.value, known.map(|known| &known.value)) {
+                Ok(()) => self.set_fact_at(path, fact.value.clone(), Some(fact.occurred)),
+                Err(full) => {
+                    self.raise_incident(Part::Facts.place_in(None), format!("fact `{path}` {full}"))
+                }
             }
         }
 
@@ -214,7 +226,7 @@ impl DecisionBuilder<'_> {
                     self.inherit_variable(variable, other);
                 }
                 Some(from) if from.uses("signal") => {}
-                Some(from) if !from.mentions().is_empty() => self.take_variable(variable, None),
+                Some(from) if !from.mentions().is_empty() => self.update_variable(variable, None),
                 _ => {}
             }
         }
@@ -225,8 +237,10 @@ impl DecisionBuilder<'_> {
         let Some(value) = other.vars.get(name) else { return };
         let Some(since) = other.value_since(name) else { return };
         let known = self.state.vars.get(name);
-        let value = fit(variable.kind, value.clone(), &self.compiled.base, &self.state).ok();
-        let Some(value) = value.filter(|value| self.room(name, value, known).is_ok()) else {
+        let value =
+            convert_to_kind(variable.kind, value.clone(), &self.compiled.base, &self.state).ok();
+        let Some(value) = value.filter(|value| self.check_value_limits(name, value, known).is_ok())
+        else {
             return;
         };
         if self.state.value_since(name) >= Some(since) || (known.is_some() && is_blank(&value)) {
@@ -236,6 +250,6 @@ impl DecisionBuilder<'_> {
             self.emit(EventKind::Variable { name: name.clone(), value, changed: true });
             self.note_change(true);
         }
-        self.emit(notes::since(name, since, true));
+        self.emit(notes::value_time_event(name, since, true));
     }
 }

@@ -6,20 +6,20 @@ mod notes;
 mod progress;
 mod timers;
 
-use super::facts::{expected, fit};
+use super::facts::{convert_to_kind, describe_kind};
 use super::{Command, DecisionBuilder, Moment, Refusal};
 use crate::customers::customer::Customer;
-use crate::executions::event::{By, Event, EventKind};
+use crate::executions::event::{Attribution, Event, EventKind};
 use crate::executions::execution::Execution;
 use crate::executions::migration::backfill::{needs_signals, new_variables};
 use crate::executions::migration::{
-    Filled, Migrated, TimerChange, TimerFate, Versions, stage_named,
+    BackfilledValues, MigrationEvent, MigrationVersions, TimerChange, TimerFate, stage_named,
 };
 use crate::executions::owed::next_timer;
 use crate::feature::Feature;
 use crate::limits;
 use std::collections::{BTreeMap, BTreeSet};
-use timers::Transfer;
+use timers::TimerTransfer;
 
 pub(crate) use progress::replay_signal;
 
@@ -29,34 +29,34 @@ pub(crate) use progress::replay_signal;
 /// # Errors
 /// The execution cannot continue on the new version, and stays as it is.
 pub fn migrate(
-    versions: Versions<'_>,
+    versions: MigrationVersions<'_>,
     state: &Execution,
     customer: &Customer,
     command: &Command,
-    filled: &Filled,
+    filled: &BackfilledValues,
     moment: Moment,
 ) -> Result<Vec<Event>, Refusal> {
     let mut deciding = DecisionBuilder::new(versions.new, customer, state.clone(), moment);
-    let by = deciding.accept(command)?;
+    let by = deciding.validate_command(command)?;
     deciding.change_version(versions, state, filled, by)?;
-    deciding.go_on();
+    deciding.reevaluate();
     Ok(deciding.finish())
 }
 
 /// Like [`migrate`], but also fires the timers that would be due immediately, and reports what
 /// happens to each timer.
-pub(crate) fn rehearse(
-    versions: Versions<'_>,
+pub(crate) fn simulate_migration(
+    versions: MigrationVersions<'_>,
     state: &Execution,
     customer: &Customer,
-    filled: &Filled,
+    filled: &BackfilledValues,
     moment: Moment,
 ) -> Result<(Vec<TimerChange>, Vec<Event>), Refusal> {
     let mut deciding = DecisionBuilder::new(versions.new, customer, state.clone(), moment);
-    let by = By { actor: String::new(), reason: String::new() };
+    let by = Attribution { actor: String::new(), reason: String::new() };
     let timers = deciding.change_version(versions, state, filled, by)?;
-    deciding.go_on();
-    for _ in 0..limits::MOVES_IN_A_ROW {
+    deciding.reevaluate();
+    for _ in 0..limits::MAX_CONSECUTIVE_MOVES {
         let due = next_timer(&deciding.state).filter(|timer| timer.due <= moment.at);
         match due.cloned() {
             Some(timer) if !deciding.must_wait() => deciding.fire(&timer),
@@ -71,10 +71,10 @@ impl DecisionBuilder<'_> {
     /// before the decision.
     fn change_version(
         &mut self,
-        versions: Versions<'_>,
+        versions: MigrationVersions<'_>,
         before: &Execution,
-        filled: &Filled,
-        by: By,
+        filled: &BackfilledValues,
+        by: Attribution,
     ) -> Result<Vec<TimerChange>, Refusal> {
         self.require(Feature::Migration)?;
 
@@ -89,11 +89,12 @@ impl DecisionBuilder<'_> {
 
         versions.check()?;
         let new = versions.target(&old.name)?;
-        self.fill(versions, filled)?;
+        self.apply_backfill(versions, filled)?;
 
-        let transfer = Transfer::of(versions, before, self.scope(None), (old, new), filled);
-        let updates = self.has(Feature::MigratedActions);
-        self.emit(EventKind::Migrated(Box::new(Migrated {
+        let transfer =
+            TimerTransfer::compute(versions, before, self.scope(None), (old, new), filled);
+        let updates = self.has_feature(Feature::MigratedActions);
+        self.emit(EventKind::Migrated(Box::new(MigrationEvent {
             from_version: migration.from,
             version: migration.to,
             from_stage: old.name.clone(),
@@ -101,20 +102,24 @@ impl DecisionBuilder<'_> {
             by,
             timers: transfer.timers,
             patterns: transfer.patterns,
-            notes: notes::moved(versions, before),
+            notes: notes::migrate_notes(versions, before),
             overdue: transfer.overdue,
             stalled: before.stalled && new.stalled_after.is_some(),
             stages: if updates { migration.stages.clone() } else { BTreeMap::new() },
-            repeats: if updates { actions::repeats(versions, before) } else { BTreeMap::new() },
-            actions: if updates { self.redefined(versions) } else { BTreeMap::new() },
+            repeats: if updates {
+                actions::map_repeat_places(versions, before)
+            } else {
+                BTreeMap::new()
+            },
+            actions: if updates { self.redefined_actions(versions) } else { BTreeMap::new() },
         })));
         for (place, progress) in &filled.notes {
-            self.emit(progress.note(place));
+            self.emit(progress.to_event(place));
         }
 
-        self.clear_superseded();
+        self.clear_old_version_incident();
         for (place, message) in transfer.errors {
-            self.incident(place, message);
+            self.raise_incident(place, message);
         }
 
         // Reminders are always rescheduled, because a timer sends nothing unless its time matches a
@@ -132,7 +137,11 @@ impl DecisionBuilder<'_> {
     }
 
     /// Sets the values that only the new version uses, and converts variables to their new types.
-    fn fill(&mut self, versions: Versions<'_>, filled: &Filled) -> Result<(), Refusal> {
+    fn apply_backfill(
+        &mut self,
+        versions: MigrationVersions<'_>,
+        filled: &BackfilledValues,
+    ) -> Result<(), Refusal> {
         let to = versions.migration.to;
         let no_room = |name: &str, why: String| {
             Refusal::new(format_args!("version {to} needs `{name}`, which {why}"))
@@ -140,8 +149,8 @@ impl DecisionBuilder<'_> {
 
         for (path, fact) in &filled.facts {
             let known = self.state.facts.get(path).map(|fact| &fact.value);
-            self.room(path, &fact.value, known).map_err(|why| no_room(path, why))?;
-            self.set_fact_of(path.clone(), fact.value.clone(), Some(fact.occurred));
+            self.check_value_limits(path, &fact.value, known).map_err(|why| no_room(path, why))?;
+            self.set_fact_at(path.clone(), fact.value.clone(), Some(fact.occurred));
         }
 
         for variable in &versions.new.variables {
@@ -151,23 +160,24 @@ impl DecisionBuilder<'_> {
                 continue;
             };
 
-            let fitted = fit(variable.kind, value.clone(), &versions.new.base, &self.state);
+            let fitted =
+                convert_to_kind(variable.kind, value.clone(), &versions.new.base, &self.state);
             // Batches store this message, so it must not quote the customer's value.
             let value = fitted.map_err(|_| {
                 Refusal::new(format_args!(
                     "the value of variable `{name}` does not fit its type in version {to}: expected {}",
-                    expected(variable.kind)
+                    describe_kind(variable.kind)
                 ))
             })?;
 
             if known != Some(&value) {
-                self.room(name, &value, known).map_err(|why| no_room(name, why))?;
+                self.check_value_limits(name, &value, known).map_err(|why| no_room(name, why))?;
                 self.emit(EventKind::Variable { name: name.clone(), value, changed: true });
             }
         }
 
         for variable in new_variables(versions.old, versions.new).filter(|v| !needs_signals(v)) {
-            self.take_variable(variable, None);
+            self.update_variable(variable, None);
         }
         Ok(())
     }

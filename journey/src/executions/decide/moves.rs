@@ -4,14 +4,14 @@ use super::{DecisionBuilder, EvaluationFailed};
 use crate::data::reason::uncomputable;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::executions::event::{By, Cause, EventKind};
+use crate::executions::event::{Attribution, Cause, EventKind};
 use crate::executions::execution::{Status, Timer, TimerKind};
 use crate::executions::migration::pins;
-use crate::executions::satisfied::{awaits_condition, satisfied};
+use crate::executions::satisfied::{awaits_condition, is_trigger_satisfied};
 use crate::executions::split::CONVERTED;
 use crate::feature::Feature;
 use crate::language::compiled::{Transition, Trigger};
-use crate::language::expr::{Expression, Miss};
+use crate::language::expr::{EvalFailure, Expression};
 use crate::language::place::{Item, Part, Place};
 use crate::language::wait::Wait;
 use crate::limits;
@@ -26,58 +26,63 @@ pub(crate) struct MoveContext<'a> {
 }
 
 pub(crate) fn stalled_place(stage: &str) -> String {
-    Part::StalledAfter.of(stage).to_string()
+    Part::StalledAfter.place_in(stage).to_string()
 }
 
 impl DecisionBuilder<'_> {
     /// Takes a transition. Without `to`, it runs its actions and stays in the stage.
-    pub(super) fn take(&mut self, transition: &Transition, cause: Cause, signal: Option<&Signal>) {
+    pub(super) fn take_transition(
+        &mut self,
+        transition: &Transition,
+        cause: Cause,
+        signal: Option<&Signal>,
+    ) {
         let Some(to) = transition.to else {
             self.emit(EventKind::Acted { place: transition.place.clone() });
-            self.act(transition, signal);
+            self.run_transition_actions(transition, signal);
             return;
         };
         let transition = Some(transition);
-        self.go(to, cause, MoveContext { transition, signal });
+        self.move_to_stage(to, cause, MoveContext { transition, signal });
     }
 
-    fn act(&mut self, transition: &Transition, signal: Option<&Signal>) {
+    fn run_transition_actions(&mut self, transition: &Transition, signal: Option<&Signal>) {
         for (name, expression) in &transition.keep {
-            self.keep(&transition.place, name, expression, signal);
+            self.keep_value(&transition.place, name, expression, signal);
         }
-        self.owe(&transition.actions, signal);
+        self.create_actions(&transition.actions, signal);
     }
 
     /// Performs a move in this order: `leave` actions, the transition's actions, the new visit,
     /// `on_move`, timers, `enter` actions.
-    pub(super) fn go(&mut self, to: usize, cause: Cause, why: MoveContext<'_>) {
+    pub(super) fn move_to_stage(&mut self, to: usize, cause: Cause, why: MoveContext<'_>) {
         let compiled = self.compiled;
         let Some(stage) = compiled.stages.get(to) else {
             return;
         };
-        self.leave(why.signal);
+        self.leave_stage(why.signal);
         if let Some(transition) = why.transition {
-            self.act(transition, why.signal);
+            self.run_transition_actions(transition, why.signal);
         }
         let visit = self.state.visit.number.saturating_add(1);
         let from = self.state.visit.stage.clone();
         self.emit(EventKind::Moved { from: from.clone(), to: stage.name.clone(), visit, cause });
         self.announce_move(&from, why.signal);
-        self.unsettled = true;
-        self.arrive(why.signal);
+        self.needs_reevaluation = true;
+        self.start_visit(why.signal);
     }
 
     /// Starts a visit: arms timers, runs `enter` actions and records goals, then ends the execution
     /// or passes a split if the stage says so.
-    pub(crate) fn arrive(&mut self, signal: Option<&Signal>) {
+    pub(crate) fn start_visit(&mut self, signal: Option<&Signal>) {
         let Some(stage) = self.stage() else { return };
         if stage.end.is_none() {
-            self.arm_stage(signal);
+            self.arm_stage_timers(signal);
             if self.replay.is_some() {
-                self.count_missed(&self.customer.activity, &[]);
+                self.count_missed_activity(&self.customer.activity, &[]);
             }
         }
-        self.owe(&stage.enter, signal);
+        self.create_actions(&stage.enter, signal);
         self.reach_goals(signal);
         if let Some(outcome) = &stage.end {
             self.end(Status::Completed, Some(outcome.clone()), None);
@@ -87,14 +92,14 @@ impl DecisionBuilder<'_> {
     }
 
     /// Cancels the tasks that are tied to the current stage, and runs its `leave` actions.
-    pub(super) fn leave(&mut self, signal: Option<&Signal>) {
+    pub(super) fn leave_stage(&mut self, signal: Option<&Signal>) {
         self.cancel_tasks();
         if let Some(stage) = self.stage() {
-            self.owe(&stage.leave, signal);
+            self.create_actions(&stage.leave, signal);
         }
     }
 
-    pub(super) fn end(&mut self, status: Status, outcome: Option<String>, by: Option<By>) {
+    pub(super) fn end(&mut self, status: Status, outcome: Option<String>, by: Option<Attribution>) {
         let converted = outcome.as_deref() == Some(CONVERTED);
         if converted {
             self.credit_reaching(None);
@@ -106,72 +111,78 @@ impl DecisionBuilder<'_> {
             stage,
             outcome,
             by,
-            lapsed: self.has(Feature::MergeInheritance).then_some(lapsed),
+            lapsed: self.has_feature(Feature::MergeInheritance).then_some(lapsed),
         });
     }
 
-    fn keep(&mut self, place: &str, name: &str, expression: &Expression, signal: Option<&Signal>) {
-        let place = || Place::parse(place).with(Item::Keep(name));
+    fn keep_value(
+        &mut self,
+        place: &str,
+        name: &str,
+        expression: &Expression,
+        signal: Option<&Signal>,
+    ) {
+        let place = || Place::parse(place).with_item(Item::Keep(name));
         match expression.eval(&self.compiled.base, &self.scope(signal)) {
-            Ok(value) => match self.room(name, &value, self.state.kept.get(name)) {
+            Ok(value) => match self.check_value_limits(name, &value, self.state.kept.get(name)) {
                 Ok(()) => self.emit(EventKind::Kept { name: name.to_owned(), value }),
-                Err(full) => self.incident(place(), format!("`{name}` {full}")),
+                Err(full) => self.raise_incident(place(), format!("`{name}` {full}")),
             },
             // A missing value is not an error; there is just nothing to keep.
-            Err(Miss::Unknown(_)) => {}
-            Err(Miss::Error(error)) => {
-                self.incident(place(), uncomputable(&expression.source, &error));
+            Err(EvalFailure::Unknown(_)) => {}
+            Err(EvalFailure::Error(error)) => {
+                self.raise_incident(place(), uncomputable(&expression.source, &error));
             }
         }
     }
 
     /// Re-evaluates the execution without a signal, as after a hold: first exit rules, then
     /// automatic transitions, then timers.
-    pub(super) fn go_on(&mut self) {
-        if self.is_still() || self.state.has_waiting() {
+    pub(super) fn reevaluate(&mut self) {
+        if self.is_ended_or_held() || self.state.has_queued_inputs() {
             return;
         }
         self.try_conditions();
     }
 
-    /// Like [`DecisionBuilder::go_on`], but runs even while signals or timers are queued.
+    /// Like [`DecisionBuilder::reevaluate`], but runs even while signals or timers are queued.
     pub(super) fn try_conditions(&mut self) {
-        self.take_wake();
-        self.take_customer();
-        if let Ok(false) = self.unnamed_exits(None) {
-            self.settle(None);
+        self.take_wake_marker();
+        self.update_customer_variables();
+        if let Ok(false) = self.try_condition_exits(None) {
+            self.take_automatic_transitions(None);
         }
-        self.unsettled = false;
+        self.needs_reevaluation = false;
         if (self.changed || self.compiled.wakes_on_customer) && !self.state.is_ended() {
             self.rearm();
-            self.settle_if_unsettled();
+            self.move_if_unblocked();
         }
     }
 
     /// Re-evaluates the conditions if rescheduling has cancelled a timer that was holding back an
     /// `otherwise` transition.
-    pub(super) fn settle_if_unsettled(&mut self) {
-        if self.unsettled && self.compiled.features.contains(&Feature::Otherwise) {
-            self.settle(None);
+    pub(super) fn move_if_unblocked(&mut self) {
+        if self.needs_reevaluation && self.compiled.features.contains(&Feature::Otherwise) {
+            self.take_automatic_transitions(None);
         }
     }
 
     /// Takes automatic transitions until none applies. If `signal` made the condition of a
     /// completed `all` or `sequence` true, that transition's `keep` values and actions can read it.
-    pub(crate) fn settle(&mut self, signal: Option<&Signal>) {
+    pub(crate) fn take_automatic_transitions(&mut self, signal: Option<&Signal>) {
         let mut moves = 0;
-        self.unsettled = false;
+        self.needs_reevaluation = false;
 
-        while !self.is_still() {
-            match self.open_condition() {
-                Ok(Some(transition)) if self.wait_from_activity(transition) => {}
-                Ok(Some(transition)) if moves < limits::MOVES_IN_A_ROW => {
+        while !self.is_ended_or_held() {
+            match self.first_ready_transition() {
+                Ok(Some(transition)) if self.restart_if_active(transition) => {}
+                Ok(Some(transition)) if moves < limits::MAX_CONSECUTIVE_MOVES => {
                     let cause = Cause::Condition { place: transition.place.clone() };
                     let pattern = matches!(
                         transition.trigger,
                         Trigger::All { .. } | Trigger::Sequence { .. }
                     );
-                    self.take(transition, cause, signal.filter(|_| pattern));
+                    self.take_transition(transition, cause, signal.filter(|_| pattern));
                     // A transition without `to` is taken once per visit, so it cannot loop.
                     if transition.to.is_some() {
                         moves += 1;
@@ -182,18 +193,18 @@ impl DecisionBuilder<'_> {
                         "{moves} automatic moves in a row, and this transition would go on: it stays in `{}`",
                         self.state.visit.stage
                     );
-                    self.incident(&transition.place, message);
+                    self.raise_incident(&transition.place, message);
                     break;
                 }
                 Ok(None) | Err(EvaluationFailed) => break,
             }
         }
 
-        self.unsettled = false;
+        self.needs_reevaluation = false;
     }
 
     /// The due time of a wait that starts at `from`, or `None` if it depends on a missing value.
-    pub(super) fn due(
+    pub(super) fn due_time(
         &mut self,
         place: &str,
         wait: &Wait,
@@ -207,23 +218,23 @@ impl DecisionBuilder<'_> {
         &mut self,
         place: &str,
         source: &str,
-        due: Result<Time, Miss>,
+        due: Result<Time, EvalFailure>,
     ) -> Result<Option<Time>, EvaluationFailed> {
         match due {
             Ok(due) => {
-                self.computed(place, source);
+                self.clear_expression_incident(place, source);
                 Ok(Some(due))
             }
-            Err(Miss::Unknown(_)) => Ok(None),
-            Err(Miss::Error(error)) => {
-                self.incident(place, uncomputable(source, &error));
+            Err(EvalFailure::Unknown(_)) => Ok(None),
+            Err(EvalFailure::Error(error)) => {
+                self.raise_incident(place, uncomputable(source, &error));
                 Err(EvaluationFailed)
             }
         }
     }
 
     /// Arms the timers of the journey's deadlines.
-    pub(crate) fn arm_journey(&mut self, signal: Option<&Signal>) {
+    pub(crate) fn arm_journey_deadlines(&mut self, signal: Option<&Signal>) {
         let compiled = self.compiled;
         let from = self.state.started.at;
         for deadline in &compiled.deadlines {
@@ -239,7 +250,7 @@ impl DecisionBuilder<'_> {
     }
 
     /// Arms the timers of the visit that just began.
-    fn arm_stage(&mut self, signal: Option<&Signal>) {
+    fn arm_stage_timers(&mut self, signal: Option<&Signal>) {
         let Some(stage) = self.stage() else { return };
         let visit = self.state.visit.number;
         let from = self.state.visit.began.at;
@@ -313,7 +324,7 @@ impl DecisionBuilder<'_> {
         let base = &self.compiled.base;
         let due = way.date(expression, base, &self.scope(signal));
         if let Ok(Some(due)) = self.due_or_incident(place, &expression.source, due)
-            && !way.skips(due, self.at)
+            && !way.skips_due_time(due, self.at)
         {
             self.arm(self.state.visit.number, TimerKind::Delay, place, due, 1);
         }
@@ -348,7 +359,7 @@ impl DecisionBuilder<'_> {
     /// signal is in scope, so times that were read from the visit's first signal are left alone.
     pub(super) fn rearm(&mut self) {
         let compiled = self.compiled;
-        self.follow_zones();
+        self.reschedule_for_zone_change();
 
         if let Some(stage) = self.stage() {
             let visit = self.state.visit.number;
@@ -359,16 +370,16 @@ impl DecisionBuilder<'_> {
                 }
                 match &transition.trigger {
                     Trigger::At(expression) => {
-                        let due = self.due_again(visit, place, |base| {
+                        let due = self.recompute_due_time(visit, place, |base| {
                             transition.date(expression, base, &self.scope(None))
                         });
-                        let is_cleared = due == Err(Miss::Unknown(Vec::new()));
+                        let is_cleared = due == Err(EvalFailure::Unknown(Vec::new()));
                         match due {
-                            Ok(due) if transition.skips(due, self.at) => {
+                            Ok(due) if transition.skips_due_time(due, self.at) => {
                                 self.cancel_wait(place, Some(due));
                             }
                             _ if is_cleared => self.cancel_wait(place, None),
-                            due => self.rearm_one(
+                            due => self.rearm_timer(
                                 visit,
                                 TimerKind::Delay,
                                 place,
@@ -382,7 +393,7 @@ impl DecisionBuilder<'_> {
                     // it has `after`, only the `after` signal may arm it.
                     Trigger::Absent { after, within, .. } => {
                         let settled = after.is_some() || self.state.patterns.contains_key(place);
-                        if self.armed(place) || !settled {
+                        if self.is_armed(place) || !settled {
                             self.rearm_wait(visit, TimerKind::Absent, place, within);
                         }
                     }
@@ -412,15 +423,15 @@ impl DecisionBuilder<'_> {
             .timers
             .iter()
             .find(|t| t.place == place && Some(t.due) != due)
-            .filter(|t| !t.waits || (due.is_none() && !self.due_stays));
-        let is_pinned = due.is_some_and(|due| pins::holds(&self.state, place, due));
-        if let Some(timer) = moved.filter(|_| !is_pinned && self.has(Feature::IfPast)) {
+            .filter(|t| !t.waits || (due.is_none() && !self.keeps_overdue_timers));
+        let is_pinned = due.is_some_and(|due| pins::blocks_rescheduling(&self.state, place, due));
+        if let Some(timer) = moved.filter(|_| !is_pinned && self.has_feature(Feature::IfPast)) {
             self.emit(EventKind::TimerCancelled {
                 visit: timer.visit,
                 place: place.to_owned(),
                 round: timer.round,
             });
-            self.unsettled = true;
+            self.needs_reevaluation = true;
         }
     }
 
@@ -430,17 +441,18 @@ impl DecisionBuilder<'_> {
             return;
         }
         let from = if visit == 0 { self.state.started.at } else { self.state.visit.began.at };
-        let due = self.due_again(visit, place, |base| wait.due(from, base, &self.scope(None)));
-        self.rearm_one(visit, kind, place, &wait.source, due);
+        let due =
+            self.recompute_due_time(visit, place, |base| wait.due(from, base, &self.scope(None)));
+        self.rearm_timer(visit, kind, place, &wait.source, due);
     }
 
-    fn rearm_one(
+    fn rearm_timer(
         &mut self,
         visit: u32,
         kind: TimerKind,
         place: &str,
         source: &str,
-        due: Result<Time, Miss>,
+        due: Result<Time, EvalFailure>,
     ) {
         let Ok(Some(due)) = self.due_or_incident(place, source, due) else {
             return;
@@ -449,7 +461,7 @@ impl DecisionBuilder<'_> {
         let (again, round) =
             match self.state.timers.iter().find(|t| t.visit == visit && t.place == place) {
                 Some(timer) => (
-                    timer.due != due && !(timer.waits && self.due_stays),
+                    timer.due != due && !(timer.waits && self.keeps_overdue_timers),
                     timer.round.saturating_add(1),
                 ),
                 // No timer is armed. If the new due time is in the past, arm one only if it has not
@@ -460,7 +472,7 @@ impl DecisionBuilder<'_> {
                 }
             };
 
-        if again && !pins::holds(&self.state, place, due) {
+        if again && !pins::blocks_rescheduling(&self.state, place, due) {
             self.arm(visit, kind, place, due, round);
         }
     }
@@ -469,7 +481,7 @@ impl DecisionBuilder<'_> {
 impl<'a> DecisionBuilder<'a> {
     /// Whether a fired trigger is still waiting for its `when`. Conditions are then evaluated even
     /// if nothing has changed, because earlier releases could miss a condition becoming true.
-    pub(super) fn is_left_behind(&self) -> bool {
+    pub(super) fn has_trigger_awaiting_condition(&self) -> bool {
         let base = &self.compiled.base;
         let scope = self.scope(None);
         self.stage().is_some_and(|stage| awaits_condition(stage, &self.state, base, &scope))
@@ -477,17 +489,22 @@ impl<'a> DecisionBuilder<'a> {
 
     /// The current stage's first transition whose condition is true, and which has no trigger or
     /// one that has already fired.
-    fn open_condition(&mut self) -> Result<Option<&'a Transition>, EvaluationFailed> {
+    fn first_ready_transition(&mut self) -> Result<Option<&'a Transition>, EvaluationFailed> {
         let compiled = self.compiled;
         let Some(number) = compiled.by_name.get(&self.state.visit.stage) else {
             return Ok(None);
         };
         let all = &compiled.stages[*number].transitions;
         for transition in all.iter().filter(|way| !way.otherwise) {
-            let needs_none = satisfied(transition, &self.state, &compiled.base, &self.scope(None));
+            let needs_none =
+                is_trigger_satisfied(transition, &self.state, &compiled.base, &self.scope(None));
             // `where` was already checked as each signal arrived.
             if needs_none
-                && self.holds(&transition.place, None, [None, transition.when.as_ref()])?
+                && self.conditions_hold(
+                    &transition.place,
+                    None,
+                    [None, transition.when.as_ref()],
+                )?
             {
                 return Ok(Some(transition));
             }
@@ -504,11 +521,13 @@ impl<'a> DecisionBuilder<'a> {
             let will_fire = |time: &Expression| {
                 let due = way.date(time, base, &self.scope(None));
                 let has_fired = self.state.patterns.contains_key(&way.place);
-                due.is_ok_and(|due| due > self.at || !(has_fired || way.skips(due, self.at)))
+                due.is_ok_and(|due| {
+                    due > self.at || !(has_fired || way.skips_due_time(due, self.at))
+                })
             };
             // Timers are rescheduled after conditions are evaluated, so a date that has only just
             // arrived has no timer yet. `will_fire` covers that case.
-            if self.armed(&way.place)
+            if self.is_armed(&way.place)
                 || matches!(&way.trigger, Trigger::At(time) if will_fire(time))
             {
                 return true;

@@ -1,7 +1,7 @@
 //! Runs `on_move` actions, and assigns tasks to the person whom the journey names as `owner`.
 
 use super::DecisionBuilder;
-use super::unrendered::by_system;
+use super::unrendered::system_attribution;
 use crate::data::signal::Signal;
 use crate::executions::event::EventKind;
 use crate::executions::notes;
@@ -26,8 +26,8 @@ impl DecisionBuilder<'_> {
     pub(super) fn announce_move(&mut self, from: &str, signal: Option<&Signal>) {
         let compiled = self.compiled;
         if compiled.features.contains(&Feature::Owners) {
-            self.emit(notes::previous_stage(self.state.visit.number, from));
-            self.owe(&compiled.on_move, signal);
+            self.emit(notes::previous_stage_event(self.state.visit.number, from));
+            self.create_actions(&compiled.on_move, signal);
         }
     }
 
@@ -41,7 +41,7 @@ impl DecisionBuilder<'_> {
             self.emit(EventKind::Claimed {
                 action: number,
                 to: assignee(&task.action.to),
-                by: by_system("the task is for the owner"),
+                by: system_attribution("the task is for the owner"),
             });
         }
     }

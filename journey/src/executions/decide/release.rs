@@ -7,20 +7,20 @@ use crate::customers::customer::Customer;
 use crate::data::time::Time;
 use crate::executions::event::EventKind;
 use crate::executions::execution::{Execution, Timer, TimerKind};
-use crate::executions::owed::{first_overdue, next_replay, owes_release};
-use crate::language::compiled::Compiled;
+use crate::executions::owed::{first_overdue, needs_release, next_replay_timer};
+use crate::language::compiled::CompiledJourney;
 
 /// The state that an execution would reach if all its queued signals and timers were processed at
 /// `now`.
-pub fn after_backlog(
-    compiled: &Compiled,
+pub fn state_after_backlog(
+    compiled: &CompiledJourney,
     state: &Execution,
     customer: &Customer,
     now: Time,
 ) -> Execution {
     let mut deciding = DecisionBuilder::new(compiled, customer, state.clone(), Moment::now(now));
     for _ in 0..state.waiting.len() + state.timers.len() {
-        if !owes_release(&deciding.state) {
+        if !needs_release(&deciding.state) {
             break;
         }
         deciding.occurred = first_overdue(&deciding.state).map_or(now, |timer| timer.due.min(now));
@@ -33,7 +33,7 @@ impl DecisionBuilder<'_> {
     /// Processes the first queued signal or timer. Once the queue is empty, re-evaluates the
     /// conditions.
     pub(super) fn release(&mut self) {
-        if self.is_still() {
+        if self.is_ended_or_held() {
             return;
         }
 
@@ -49,7 +49,7 @@ impl DecisionBuilder<'_> {
 
         // Fire the timers that a history import left overdue only if inputs are queued. Otherwise
         // the import is still running, and will fire them itself.
-        let overdue = next_replay(&self.state, until, |_| self.state.has_waiting());
+        let overdue = next_replay_timer(&self.state, until, |_| self.state.has_queued_inputs());
         if let Some(overdue) = overdue.cloned() {
             self.replay_timer(&overdue, replay);
         } else if let Some(timer) = timer {
@@ -65,7 +65,7 @@ impl DecisionBuilder<'_> {
         }
 
         if !self.state.is_ended() {
-            self.go_on();
+            self.reevaluate();
         }
     }
 

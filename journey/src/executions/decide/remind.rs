@@ -8,25 +8,25 @@ use crate::executions::execution::{Timer, TimerKind};
 use crate::executions::notes::Progress;
 use crate::executions::reminder::{Reminder, Schedule};
 use crate::language::compiled::Action;
-use crate::language::expr::{Expression, Miss};
+use crate::language::expr::{EvalFailure, Expression};
 
 impl DecisionBuilder<'_> {
     /// Schedules the next round of every reminder in the current stage.
     pub(super) fn arm_reminders(&mut self) {
         for reminder in self.stage().map_or(&[][..], |stage| &stage.reminders) {
             let schedule = self.schedule(reminder);
-            let replacement = schedule.as_ref().and_then(|s| self.replacement(reminder, s));
+            let replacement = schedule.as_ref().and_then(|s| self.replacement_round(reminder, s));
             self.arm_reminder(reminder, schedule.as_ref(), replacement);
         }
     }
 
     /// When a change of date withdraws a pending reminder, the round to send in its place: the
     /// latest that is already due for the new date.
-    fn replacement(&self, reminder: &Reminder, schedule: &Schedule) -> Option<(Time, u32)> {
+    fn replacement_round(&self, reminder: &Reminder, schedule: &Schedule) -> Option<(Time, u32)> {
         let is_withdrawn = self.replay.is_none()
             && self.at < schedule.expires
             && reminder.has_unsent(&self.state)
-            && reminder.sent(&self.state, schedule.date).is_empty();
+            && reminder.sent_rounds(&self.state, schedule.date).is_empty();
         let due = schedule.rounds.iter().rfind(|(due, _)| *due <= self.at);
         due.copied().filter(|_| is_withdrawn)
     }
@@ -34,7 +34,7 @@ impl DecisionBuilder<'_> {
     /// Schedules the latest overdue round to fire at once, unless it has been sent or the date has
     /// passed.
     pub(super) fn catch_up(&mut self, reminder: &Reminder, schedule: &Schedule) {
-        let sent = reminder.sent(&self.state, schedule.date);
+        let sent = reminder.sent_rounds(&self.state, schedule.date);
         let due = schedule.rounds.iter().rfind(|(due, _)| *due <= self.at);
         let unsent = due.filter(|(_, round)| !sent.contains(round) && self.at < schedule.expires);
         if unsent.is_some() && self.replay.is_none() {
@@ -55,32 +55,38 @@ impl DecisionBuilder<'_> {
             && self.at < schedule.expires
             && let Some(&(_, round)) = schedule.rounds.iter().rfind(|(due, _)| *due <= self.at)
         {
-            let mut sent = reminder.sent(&self.state, schedule.date);
-            if !sent.contains(&round) && self.wants(&reminder.place, reminder.when.as_ref(), round)
+            let mut sent = reminder.sent_rounds(&self.state, schedule.date);
+            if !sent.contains(&round)
+                && self.round_condition_holds(&reminder.place, reminder.when.as_ref(), round)
             {
                 sent.push(round);
-                // Record the round as sent before creating its actions. `reminder::outdated`
+                // Record the round as sent before creating its actions. `reminder::outdated_reason`
                 // withdraws messages that precede this event, taking them for an earlier round's.
-                self.emit(Progress::Reminded(schedule.date, sent).note(&reminder.place));
-                self.owe_round(&reminder.actions, round);
+                self.emit(Progress::Reminded(schedule.date, sent).to_event(&reminder.place));
+                self.create_round_actions(&reminder.actions, round);
             }
         }
         self.arm_reminder(reminder, schedule.as_ref(), None);
     }
 
     /// Whether the condition of a repeat or reminder is true in this round.
-    pub(super) fn wants(&mut self, place: &str, when: Option<&Expression>, round: u32) -> bool {
+    pub(super) fn round_condition_holds(
+        &mut self,
+        place: &str,
+        when: Option<&Expression>,
+        round: u32,
+    ) -> bool {
         self.state.set_round(Some(round));
-        let holds = self.holds(place, None, [None, when]);
+        let holds = self.conditions_hold(place, None, [None, when]);
         self.state.set_round(None);
         matches!(holds, Ok(true))
     }
 
     /// Creates actions whose expressions can read `round`.
-    pub(super) fn owe_round(&mut self, actions: &[Action], round: u32) {
+    pub(super) fn create_round_actions(&mut self, actions: &[Action], round: u32) {
         self.state.set_round(Some(round));
         let first = self.state.next;
-        self.owe(actions, None);
+        self.create_actions(actions, None);
         self.state.set_round(None);
         for action in actions {
             let mut created = self.state.owed.iter().filter(|o| o.number >= first);
@@ -93,12 +99,12 @@ impl DecisionBuilder<'_> {
     pub(super) fn schedule(&mut self, reminder: &Reminder) -> Option<Schedule> {
         let source = &reminder.before.source;
         match reminder.schedule(&self.compiled.base, &self.scope(None)) {
-            Err(Miss::Error(error)) => {
-                self.incident(&reminder.place, uncomputable(source, &error));
+            Err(EvalFailure::Error(error)) => {
+                self.raise_incident(&reminder.place, uncomputable(source, &error));
                 None
             }
             schedule => {
-                self.computed(&reminder.place, source);
+                self.clear_expression_incident(&reminder.place, source);
                 schedule.ok()
             }
         }
@@ -123,7 +129,7 @@ impl DecisionBuilder<'_> {
             .find(|t| t.visit == visit && t.place == *place)
             .map(|timer| (timer.due, timer.round));
         let next = schedule.and_then(|schedule| {
-            let sent = reminder.sent(&self.state, schedule.date);
+            let sent = reminder.sent_rounds(&self.state, schedule.date);
             let ahead = |(due, round): &(_, u32)| *due > now && !sent.contains(round);
             // Keep a timer that is due but has not fired yet, unless the date has moved.
             let is_pending =

@@ -2,7 +2,7 @@
 //! definition.
 
 use super::DecisionBuilder;
-use super::incident::NOT_OWED;
+use super::incident::ACTION_NOT_CREATED_PREFIX;
 use crate::customers::contact::message::is_internal;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
@@ -13,9 +13,9 @@ use crate::executions::notes;
 use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{Action, Body, FactPath};
-use crate::language::expr::{Base, Miss, Scope};
-use crate::language::outline::MOVE;
-use crate::language::template::{Budget, Marked, Template};
+use crate::language::expr::{EvalFailure, EvalSettings, Scope};
+use crate::language::outline::MOVE_KEY;
+use crate::language::template::{Budget, MarkedText, Template};
 use crate::language::wait;
 use crate::limits;
 use std::borrow::Cow;
@@ -53,22 +53,24 @@ fn fingerprint(action: &Action, to: &str, body: &[u8], signal: Option<&Signal>) 
 }
 
 /// Why an action was not created.
-enum NotOwed {
-    Unrendered(Miss),
+enum ActionCreationError {
+    Unrendered(EvalFailure),
     /// The execution has too many pending actions.
     Full(String),
 }
 
 impl DecisionBuilder<'_> {
     /// Creates each action in a list, or records why it could not be created. The events must be
-    /// consecutive, because that is how [`crate::executions::owed::ready`] recognises a list.
-    pub(super) fn owe(&mut self, actions: &[Action], signal: Option<&Signal>) {
+    /// consecutive, because that is how [`crate::executions::owed::ready_actions`] recognises a
+    /// list.
+    pub(super) fn create_actions(&mut self, actions: &[Action], signal: Option<&Signal>) {
         let mut after = Vec::with_capacity(actions.len());
         for action in actions {
             let number = self.state.next;
-            let rendered = self.rendered(action, signal).map_err(NotOwed::Unrendered);
-            let owed = rendered.and_then(|owed| match self.owes_too_much(owed.body.len()) {
-                Some(full) if self.replay.is_none() => Err(NotOwed::Full(full)),
+            let rendered =
+                self.render_action(action, signal).map_err(ActionCreationError::Unrendered);
+            let owed = rendered.and_then(|owed| match self.pending_limit_error(owed.body.len()) {
+                Some(full) if self.replay.is_none() => Err(ActionCreationError::Full(full)),
                 _ => {
                     self.emit(EventKind::Action(owed));
                     Ok(number)
@@ -81,10 +83,11 @@ impl DecisionBuilder<'_> {
             let next = self.state.next;
             match &owed {
                 Ok(number) => self.assign_to_owner(action, *number),
-                Err(NotOwed::Unrendered(miss)) => self.keep_unrendered(action, signal, miss),
-                Err(NotOwed::Full(why)) => {
-                    self.incident(&action.place, format!("{NOT_OWED}: {why}"))
+                Err(ActionCreationError::Unrendered(miss)) => {
+                    self.keep_unrendered(action, signal, miss)
                 }
+                Err(ActionCreationError::Full(why)) => self
+                    .raise_incident(&action.place, format!("{ACTION_NOT_CREATED_PREFIX}: {why}")),
             }
             match owed {
                 Ok(number) => self.await_result(action, number, "pending"),
@@ -97,8 +100,8 @@ impl DecisionBuilder<'_> {
     /// `number`.
     pub(super) fn await_result(&mut self, action: &Action, number: u64, status: &str) {
         let Some(name) = &action.awaited else { return };
-        if self.has(Feature::NewestResult) {
-            self.emit(notes::newest_action(name, number));
+        if self.has_feature(Feature::NewestResult) {
+            self.emit(notes::newest_action_event(name, number));
         }
         // Clear the result left by an earlier run of the same action.
         if self.state.facts.contains_key(&result_path(name)) {
@@ -115,11 +118,11 @@ impl DecisionBuilder<'_> {
     }
 
     /// Renders an action's recipient and body.
-    pub(super) fn rendered(
+    pub(super) fn render_action(
         &self,
         action: &Action,
         signal: Option<&Signal>,
-    ) -> Result<event::Action, Miss> {
+    ) -> Result<event::Action, EvalFailure> {
         let base = &self.compiled.base;
         let scope = self.scope(signal);
         let (to, body) = if self.replay.is_some() {
@@ -138,7 +141,7 @@ impl DecisionBuilder<'_> {
         };
 
         if self.replay.is_none() && to.trim().is_empty() && self.compiled.is_for_owner(action) {
-            return Err(Miss::Unknown(vec!["the owner".to_owned()]));
+            return Err(EvalFailure::Unknown(vec!["the owner".to_owned()]));
         }
 
         let fingerprint = Feature::ActionFingerprints
@@ -147,7 +150,7 @@ impl DecisionBuilder<'_> {
         let trace = signal
             .and_then(|signal| signal.trace)
             .or(self.trace)
-            .filter(|_| self.has(Feature::TraceContext));
+            .filter(|_| self.has_feature(Feature::TraceContext));
 
         Ok(event::Action {
             place: action.place.clone(),
@@ -160,14 +163,14 @@ impl DecisionBuilder<'_> {
         })
     }
 
-    pub(super) fn owes_too_much(&self, more: usize) -> Option<String> {
+    pub(super) fn pending_limit_error(&self, more: usize) -> Option<String> {
         let count = self.state.owed.len();
         let bytes = self.state.owed.iter().map(|o| o.action.body.len()).sum::<usize>() + more;
-        (count >= limits::OWED_ACTIONS || bytes > limits::OWED_BYTES).then(|| {
+        (count >= limits::PENDING_ACTIONS || bytes > limits::PENDING_ACTION_BYTES).then(|| {
             format!(
                 "{count} are owed already, at most {} or {} bytes may be",
-                limits::OWED_ACTIONS,
-                limits::OWED_BYTES
+                limits::PENDING_ACTIONS,
+                limits::PENDING_ACTION_BYTES
             )
         })
     }
@@ -176,15 +179,15 @@ impl DecisionBuilder<'_> {
 fn render(
     action: &Action,
     round: Option<&Value>,
-    base: &Base,
+    base: &EvalSettings,
     scope: &Scope<'_>,
-) -> Result<(String, Vec<u8>), Miss> {
+) -> Result<(String, Vec<u8>), EvalFailure> {
     let to = action.to.as_ref().map_or(Ok(String::new()), |to| to.render(base, scope))?;
-    let base = &*base_for(action, base, scope);
+    let base = &*format_settings_for(action, base, scope);
     let budget = &Budget::default();
-    let mut body = fill(&action.body, base, scope, budget)?;
+    let mut body = render_body(&action.body, base, scope, budget)?;
     if action.kind.goes_to(Destination::Person) {
-        task(&mut body, base, scope.now);
+        add_task_times(&mut body, base, scope.now);
     }
 
     if action.kind.goes_to(Destination::Relay)
@@ -195,7 +198,7 @@ fn render(
         // Mail clients turn URLs in plain text into links, so render the text again, URL-encoding
         // any values inserted into them. Use a fresh rendering budget, because this text has
         // already been counted once.
-        let text = mark(text, base, scope, &Budget::default())?.plain_text()?;
+        let text = render_marked(text, base, scope, &Budget::default())?.plain_text()?;
         body.insert("text".to_owned(), Value::String(text));
     }
 
@@ -210,27 +213,31 @@ fn render(
             && let Some(journey) = &base.journey
             && let Some(execution) = scope.execution
         {
-            body.insert(MOVE.to_owned(), journey.latest_move(execution));
+            body.insert(MOVE_KEY.to_owned(), journey.latest_move(execution));
         }
     }
 
     if body.depth() > MAX_JSON_DEPTH {
         let text = format!("its body nests more than {MAX_JSON_DEPTH} levels");
-        return Err(Miss::Error(text));
+        return Err(EvalFailure::Error(text));
     }
 
     let body = body.to_json().into_bytes();
     if body.len() > limits::ACTION_BYTES {
         let text =
             format!("its body has {} bytes: expected at most {}", body.len(), limits::ACTION_BYTES);
-        return Err(Miss::Error(text));
+        return Err(EvalFailure::Error(text));
     }
     Ok((to, body))
 }
 
 /// The formatting settings for an action. The customer's time zone and language apply only if it
 /// may be a message to them.
-fn base_for<'b>(action: &Action, base: &'b Base, scope: &Scope<'_>) -> Cow<'b, Base> {
+fn format_settings_for<'b>(
+    action: &Action,
+    base: &'b EvalSettings,
+    scope: &Scope<'_>,
+) -> Cow<'b, EvalSettings> {
     if action.kind.can_be_message() && !is_internal(action, scope.customer) {
         Cow::Borrowed(base)
     } else {
@@ -239,11 +246,11 @@ fn base_for<'b>(action: &Action, base: &'b Base, scope: &Scope<'_>) -> Cow<'b, B
 }
 
 /// Adds a task's opening and due times. A relative time such as `due: 2d` counts from now.
-fn task(body: &mut Value, base: &Base, now: Time) {
+fn add_task_times(body: &mut Value, base: &EvalSettings, now: Time) {
     let Value::Map(body) = body else { return };
     if let Some(due) = body.get_mut("due") {
         let text = due.to_text();
-        let after = wait::length(&text).ok().map(|span| now.plus(span));
+        let after = wait::parse_cel_duration(&text).ok().map(|span| now.plus(span));
         if let Some(time) = after.or_else(|| base.newest_rules().time(due, &base.zone).ok()) {
             *due = Value::Timestamp(time);
         }
@@ -251,36 +258,38 @@ fn task(body: &mut Value, base: &Base, now: Time) {
     body.insert("opened".to_owned(), Value::Timestamp(now));
 }
 
-fn mark(
+fn render_marked(
     template: &Template,
-    base: &Base,
+    base: &EvalSettings,
     scope: &Scope<'_>,
     budget: &Budget,
-) -> Result<Marked, Miss> {
-    let marked = template.mark_with(base, scope, &[], budget).map_err(Miss::Error)?;
-    if marked.missing.is_empty() { Ok(marked) } else { Err(Miss::Unknown(marked.missing)) }
+) -> Result<MarkedText, EvalFailure> {
+    let marked =
+        template.render_marked_with(base, scope, &[], budget).map_err(EvalFailure::Error)?;
+    if marked.missing.is_empty() { Ok(marked) } else { Err(EvalFailure::Unknown(marked.missing)) }
 }
 
-pub(super) fn fill(
+pub(super) fn render_body(
     body: &Body,
-    base: &Base,
+    base: &EvalSettings,
     scope: &Scope<'_>,
     budget: &Budget,
-) -> Result<Value, Miss> {
+) -> Result<Value, EvalFailure> {
     Ok(match body {
         Body::Plain(value) => value.clone(),
         Body::Text(template) => template.value_within(base, scope, budget)?,
         Body::Html(template) => {
-            let marked = mark(template, base, scope, budget)?;
+            let marked = render_marked(template, base, scope, budget)?;
             Value::String(marked.fill_html(&marked.text)?.html)
         }
         Body::List(items) => Value::List(
-            items.iter().map(|i| fill(i, base, scope, budget)).collect::<Result<_, _>>()?,
+            items.iter().map(|i| render_body(i, base, scope, budget)).collect::<Result<_, _>>()?,
         ),
         Body::Map(map) => {
-            let pairs =
-                map.iter().map(|(name, part)| Ok((name.clone(), fill(part, base, scope, budget)?)));
-            Value::Map(pairs.collect::<Result<_, Miss>>()?)
+            let pairs = map
+                .iter()
+                .map(|(name, part)| Ok((name.clone(), render_body(part, base, scope, budget)?)));
+            Value::Map(pairs.collect::<Result<_, EvalFailure>>()?)
         }
     })
 }

@@ -8,7 +8,7 @@ use crate::data::time::Time;
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::{Execution, RecentSignal, Timer, TimerKind};
 use crate::executions::migration::pins;
-use crate::language::compiled::{Compiled, Deadline, Trigger};
+use crate::language::compiled::{CompiledJourney, Deadline, Trigger};
 use crate::language::place::pinned_key;
 use crate::language::wait::Wait;
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 /// Returns the events that bring an execution back to `now`, and the resulting state; `None` if it
 /// needs no repair.
 pub fn repair_time(
-    compiled: &Compiled,
+    compiled: &CompiledJourney,
     state: &Execution,
     customer: &Customer,
     now: Time,
@@ -58,7 +58,7 @@ fn rewound_patterns(state: &Execution, now: Time) -> Patterns {
     let mut patterns = state.patterns.clone();
     // Skip the entries that `pins` stores here. They are due times, which can legitimately be in
     // the future.
-    let progress = patterns.iter_mut().filter(|(key, _)| !pins::is_key(key));
+    let progress = patterns.iter_mut().filter(|(key, _)| !pins::is_pin_key(key));
     for seen in progress.flat_map(|(_, seen)| seen) {
         seen.at = seen.at.min(now);
     }
@@ -95,7 +95,7 @@ impl<'a> DecisionBuilder<'a> {
             } else {
                 deadline.to.is_some() && began >= due
             };
-            if has_fired && due > self.at && !pins::holds(state, place, due) {
+            if has_fired && due > self.at && !pins::blocks_rescheduling(state, place, due) {
                 patterns.insert(pinned_key(place), pins::pin(due, None));
             }
         }
@@ -104,7 +104,7 @@ impl<'a> DecisionBuilder<'a> {
     /// A timer's corrected due time, with a wait that began in the future counted from now instead.
     /// Also updates any due time that a migration preserved for it (see [`pins`]).
     fn repaired_due(&self, timer: &Timer, patterns: &mut Patterns) -> Option<Time> {
-        let (wait, start) = self.wait_of(timer)?;
+        let (wait, start) = self.timer_wait_and_start(timer)?;
         let now = self.at;
         let pin = patterns.get_mut(&pinned_key(&timer.place));
         if timer.kind == TimerKind::Repeat {
@@ -113,7 +113,7 @@ impl<'a> DecisionBuilder<'a> {
             }
             let base = &self.compiled.base;
             let scope = self.scope(None);
-            return wait.next_in_rhythm(start.min(now), (now, now), base, &scope).ok();
+            return wait.next_round_due(start.min(now), (now, now), base, &scope).ok();
         }
         if start <= now {
             return None;
@@ -132,7 +132,7 @@ impl<'a> DecisionBuilder<'a> {
 
     /// A timer's definition, and the time from which it is counted; `None` if it only depends on a
     /// date.
-    pub(super) fn wait_of(&self, timer: &Timer) -> Option<(&'a Wait, Time)> {
+    pub(super) fn timer_wait_and_start(&self, timer: &Timer) -> Option<(&'a Wait, Time)> {
         let compiled = self.compiled;
         let stage = self.stage()?;
         let place = &timer.place;
@@ -149,14 +149,14 @@ impl<'a> DecisionBuilder<'a> {
                         (within, self.state.patterns.get(place)?.last()?.at)
                     }
                     Trigger::Idle { period, .. } => {
-                        (period, crate::executions::idle::since(&self.state, place))
+                        (period, crate::executions::idle::period_start(&self.state, place))
                     }
                     _ => return None,
                 }
             }
             TimerKind::Repeat => {
                 let repeat = stage.repeats.iter().find(|r| r.place == *place)?;
-                (&repeat.every, pins::rhythm_start(&self.state, place))
+                (&repeat.every, pins::repeat_start(&self.state, place))
             }
             TimerKind::Stalled => (stage.stalled_after.as_ref()?, began),
             TimerKind::StageDeadline => (&deadline(&stage.deadlines)?.after, began),

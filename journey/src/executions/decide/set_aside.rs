@@ -2,34 +2,37 @@
 //! signals, timers and messages wait until a person resumes it. Nothing here evaluates an
 //! expression.
 
-use super::{DecisionBuilder, Gate, Input, Moment};
+use super::{DecisionBuilder, ExecutionInput, JourneyGate, Moment};
 use crate::customers::customer::Customer;
-use crate::customers::plan::DROPS_SIGNALS;
+use crate::customers::plan::SIGNAL_DROPPED_REASON;
 use crate::executions::event::{ActionOutcome, Event, EventKind};
 use crate::executions::execution::{Execution, Status};
-use crate::language::compiled::Compiled;
+use crate::language::compiled::CompiledJourney;
 use crate::language::place::Part;
 
 /// Explains an incident, a hold or a refusal that a panic caused. The panic's own message could
 /// contain personal data.
-pub const PANICKED: &str = "an input could not be processed because of a bug in Sojourn; please report it with the server's log";
+pub const PANIC_MESSAGE: &str = "an input could not be processed because of a bug in Sojourn; please report it with the server's log";
 
 /// Records an incident, and holds the execution unless it has ended. Returns the events and the new
 /// state.
 ///
 /// `undecided` is an input that causes a panic even while the execution is held. It is queued or
 /// recorded without evaluating the journey's rules.
-pub fn set_aside(
-    compiled: &Compiled,
+pub fn hold_after_panic(
+    compiled: &CompiledJourney,
     state: &Execution,
     customer: &Customer,
-    undecided: Option<Input<'_>>,
+    undecided: Option<ExecutionInput<'_>>,
     moment: Moment,
 ) -> (Vec<Event>, Execution) {
     let mut deciding = DecisionBuilder::new(compiled, customer, state.clone(), moment);
-    deciding.incident(Part::Whole.of(&*state.visit.stage), PANICKED.to_owned());
+    deciding.raise_incident(Part::Whole.place_in(&*state.visit.stage), PANIC_MESSAGE.to_owned());
     if state.status == Status::Active {
-        deciding.emit(EventKind::Held { actor: "sojourn".to_owned(), reason: PANICKED.to_owned() });
+        deciding.emit(EventKind::Held {
+            actor: "sojourn".to_owned(),
+            reason: PANIC_MESSAGE.to_owned(),
+        });
     }
     if let Some(input) = undecided {
         deciding.keep_undecided(&input);
@@ -38,24 +41,24 @@ pub fn set_aside(
 }
 
 impl DecisionBuilder<'_> {
-    fn keep_undecided(&mut self, input: &Input<'_>) {
+    fn keep_undecided(&mut self, input: &ExecutionInput<'_>) {
         match *input {
-            Input::Signal(signal) if !self.state.is_ended() => {
-                if self.gate == Gate::Dropped {
+            ExecutionInput::Signal(signal) if !self.state.is_ended() => {
+                if self.gate == JourneyGate::Dropped {
                     self.emit(EventKind::Refused {
                         kind: signal.kind.clone(),
-                        reason: DROPS_SIGNALS.to_owned(),
+                        reason: SIGNAL_DROPPED_REASON.to_owned(),
                     });
                 } else if !self.refuse_if_before_start(signal) {
                     self.enqueue(signal);
                 }
             }
-            Input::Timer { visit, place, round } => self.timer(visit, place, round),
+            ExecutionInput::Timer { visit, place, round } => self.handle_timer(visit, place, round),
             // Fail the action, or it would stay pending and be sent again and again.
-            Input::ActionResult { action, attempt, .. }
+            ExecutionInput::ActionResult { action, attempt, .. }
                 if self.state.owed.iter().any(|owed| owed.number == action) =>
             {
-                let error = format!("the action may have succeeded, but {PANICKED}");
+                let error = format!("the action may have succeeded, but {PANIC_MESSAGE}");
                 let outcome = ActionOutcome::Failed { error };
                 self.emit(EventKind::Settled { action, attempt, outcome });
             }

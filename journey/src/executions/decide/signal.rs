@@ -1,38 +1,38 @@
 //! Processes a signal: sets facts, then tries exit rules, the transitions that name it, and
 //! automatic moves.
 
-use super::{DecisionBuilder, EvaluationFailed, Gate};
+use super::{DecisionBuilder, EvaluationFailed, JourneyGate};
 use crate::customers::broadcast;
 use crate::customers::contact::{EMAIL, unconfirmed};
-use crate::customers::plan::DROPS_SIGNALS;
+use crate::customers::plan::SIGNAL_DROPPED_REASON;
 use crate::data::signal::Signal;
 use crate::executions::event::{Cause, EventKind};
 use crate::executions::execution::{Status, TimerKind};
 use crate::executions::notes;
 use crate::feature::Feature;
-use crate::language::compiled::{Compiled, Exit, Reentry, Transition, Trigger};
+use crate::language::compiled::{CompiledJourney, Exit, Reentry, Transition, Trigger};
 use crate::language::wait::Wait;
 use crate::limits;
 
-enum Match {
+enum TriggerMatch {
     /// The signal does not match the trigger or its conditions.
     No,
     /// The signal changes the trigger's progress, but does not fire the transition.
-    Saw(Vec<EventKind>),
+    Advances(Vec<EventKind>),
     /// The signal fires the transition.
-    Opens(Vec<EventKind>),
+    Fires(Vec<EventKind>),
 }
 
 impl DecisionBuilder<'_> {
-    pub(super) fn signal(&mut self, signal: &Signal) {
+    pub(super) fn handle_signal(&mut self, signal: &Signal) {
         if self.state.is_ended() {
             return;
         }
 
-        if self.gate == Gate::Dropped {
+        if self.gate == JourneyGate::Dropped {
             self.emit(EventKind::Refused {
                 kind: signal.kind.clone(),
-                reason: DROPS_SIGNALS.to_owned(),
+                reason: SIGNAL_DROPPED_REASON.to_owned(),
             });
             // A dropped signal still restarts `idle` triggers, or an active customer would count as
             // inactive once the journey is reactivated.
@@ -43,14 +43,14 @@ impl DecisionBuilder<'_> {
         if self.refuse_if_before_start(signal) {
             // The signal's attributes were still applied to the customer, so conditions must be
             // re-evaluated after the import.
-            if tells_of_customer(self.compiled, signal) {
-                self.leave_wake();
+            if may_change_customer(self.compiled, signal) {
+                self.set_wake_marker();
             }
             return;
         }
 
         if self.must_wait() || self.waited {
-            self.queue(signal);
+            self.queue_or_refuse(signal);
             return;
         }
 
@@ -58,7 +58,7 @@ impl DecisionBuilder<'_> {
     }
 
     /// Queues a signal, or refuses it if the queue is full.
-    pub(super) fn queue(&mut self, signal: &Signal) {
+    pub(super) fn queue_or_refuse(&mut self, signal: &Signal) {
         self.enqueue(signal);
         // The signal counts as activity now, even if it is processed later or the queue is full.
         self.restart_idle(signal);
@@ -72,21 +72,21 @@ impl DecisionBuilder<'_> {
                     "held queue full: {} signals wait, at most {} or {} bytes may",
                     self.state.waiting.len(),
                     limits::WAITING_SIGNALS,
-                    limits::WAITING_BYTES
+                    limits::WAITING_SIGNAL_BYTES
                 ),
             });
         } else {
             let mut waiting = Box::new(signal.clone());
-            waiting.trace = signal.trace.filter(|_| self.has(Feature::TraceContext));
+            waiting.trace = signal.trace.filter(|_| self.has_feature(Feature::TraceContext));
             self.emit(EventKind::SignalWaits(waiting));
             let compiled = self.compiled;
             let kind = &signal.kind;
             if signal.time.is_none()
-                && self.has(Feature::LateEntries)
+                && self.has_feature(Feature::LateEntries)
                 && matches!(compiled.reentry, Reentry::AfterExit { .. })
-                && compiled.names(kind)
+                && compiled.uses_signal_type(kind)
                 && !compiled.starts_on(kind)
-                && let Some(note) = notes::untimed(&self.state)
+                && let Some(note) = notes::untimed_signal_event(&self.state)
             {
                 self.emit(note);
             }
@@ -103,22 +103,22 @@ impl DecisionBuilder<'_> {
         // If an import has already deferred this execution's conditions (`awaits_wake`), further
         // imported rows must not trigger them either: the customer's values are not final until the
         // import ends.
-        self.customer_new = self.take_wake()
+        self.customer_updated = self.take_wake_marker()
             || (self.compiled.wakes_on_customer
-                && tells_of_customer(self.compiled, signal)
+                && may_change_customer(self.compiled, signal)
                 && !self.state.awaits_wake());
 
         let before = self.events.len();
-        self.take_facts(signal);
+        self.update_facts(signal);
         // An evaluation error has already raised an incident, and causes no move.
-        let moved = self.react(signal).unwrap_or_default();
+        let moved = self.try_rules(signal).unwrap_or_default();
 
-        if (self.changed || self.customer_new) && !self.state.is_ended() {
+        if (self.changed || self.customer_updated) && !self.state.is_ended() {
             self.rearm();
-            self.settle_if_unsettled();
+            self.move_if_unblocked();
         }
-        self.customer_new = false;
-        self.render_late();
+        self.customer_updated = false;
+        self.retry_unrendered();
 
         let is_progress = |what: &EventKind| {
             matches!(
@@ -128,7 +128,7 @@ impl DecisionBuilder<'_> {
                     | EventKind::Retried { .. }
                     | EventKind::Moved { .. }
                     | EventKind::Ended { .. }
-            ) || matches!(what, EventKind::Seen { place, .. } if !self.came_early(place))
+            ) || matches!(what, EventKind::Seen { place, .. } if !self.is_early_signal_marker(place))
         };
         let active =
             moved || self.changed || self.events[before..].iter().any(|e| is_progress(&e.what));
@@ -139,7 +139,7 @@ impl DecisionBuilder<'_> {
 
     /// Whether a `Seen` event at this place only notes an `on` signal that arrived before its
     /// condition was true.
-    fn came_early(&self, place: &str) -> bool {
+    fn is_early_signal_marker(&self, place: &str) -> bool {
         self.stage()
             .into_iter()
             .flat_map(|s| &s.transitions)
@@ -148,7 +148,7 @@ impl DecisionBuilder<'_> {
 
     /// Processes the entry signal: sets facts and variables, starts the first visit, and takes
     /// automatic transitions.
-    pub(crate) fn begin(&mut self, signal: &Signal) {
+    pub(crate) fn handle_entry_signal(&mut self, signal: &Signal) {
         self.ignores_departures = true;
         if self.waited {
             // The entry signal was queued while the journey was paused, so it was recorded before
@@ -158,85 +158,90 @@ impl DecisionBuilder<'_> {
             self.emit(EventKind::SignalTaken);
         }
 
-        if unconfirmed::is_submission(signal) && self.has(Feature::SignUps) {
-            self.emit(notes::from_form());
+        if unconfirmed::is_submission(signal) && self.has_feature(Feature::SignUps) {
+            self.emit(notes::from_form_event());
         }
 
-        self.take_early(signal);
-        self.take_facts(signal);
-        self.arm_journey(Some(signal));
-        self.arrive(Some(signal));
+        self.apply_early_facts(signal);
+        self.update_facts(signal);
+        self.arm_journey_deadlines(Some(signal));
+        self.start_visit(Some(signal));
 
         // Try only the exit rules without `on`, so that the entry signal cannot also trigger an
         // exit.
         if !self.state.is_ended()
-            && let Ok(false) = self.unnamed_exits(Some(signal))
+            && let Ok(false) = self.try_condition_exits(Some(signal))
         {
-            self.settle(None);
+            self.take_automatic_transitions(None);
         }
 
         if !self.state.is_ended()
-            && broadcast::of_journey(&self.state.journey).is_some()
-            && self.has(Feature::OncePerAddress)
+            && broadcast::broadcast_of_journey(&self.state.journey).is_some()
+            && self.has_feature(Feature::OncePerAddress)
             && let Some(address) = self.customer.address(EMAIL)
         {
-            self.emit(notes::entry_address(address));
+            self.emit(notes::entry_address_event(address));
         }
     }
 
     /// Reacts to a change that another execution's signal made to the customer. During a hold,
     /// overdue timers stay due, and conditions are not evaluated until the release.
-    pub(super) fn customer_changed(&mut self) {
+    pub(super) fn handle_customer_change(&mut self) {
         if self.state.is_ended() || !self.compiled.wakes_on_customer {
             return;
         }
         if self.is_before_start() || (self.replay.is_some() && self.state.awaits_wake()) {
-            self.leave_wake();
+            self.set_wake_marker();
         } else if self.must_wait() {
-            self.due_stays = true;
+            self.keeps_overdue_timers = true;
             self.rearm();
         } else {
-            self.go_on();
+            self.reevaluate();
         }
     }
 
     /// Tries exit rules, transitions and then automatic moves. Returns whether the signal triggered
     /// a move or an exit.
-    fn react(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
-        let moved = match self.exits(signal) {
+    fn try_rules(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
+        let moved = match self.try_exits(signal) {
             Ok(true) => return Ok(true),
-            Ok(false) => self.transitions(signal),
+            Ok(false) => self.try_transitions(signal),
             Err(EvaluationFailed) => Err(EvaluationFailed),
         };
-        // Restart `idle` triggers even if another rule failed to evaluate. Do it before `settle`,
-        // which could take an `idle` transition whose period had run out.
+        // Restart `idle` triggers even if another rule failed to evaluate. Do it before
+        // `take_automatic_transitions`, which could take an `idle` transition whose period had run
+        // out.
         if !matches!(moved, Ok(true)) {
             self.restart_idle(signal);
         }
         let moved = moved?;
-        if moved || self.unsettled || self.customer_new || self.is_left_behind() {
-            self.settle(Some(signal));
+        if moved
+            || self.needs_reevaluation
+            || self.customer_updated
+            || self.has_trigger_awaiting_condition()
+        {
+            self.take_automatic_transitions(Some(signal));
         }
         Ok(moved)
     }
 
     /// Tries the exit rules that name the signal and, if any value has changed, those without `on`.
-    fn exits(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
-        let all = self.changed || self.customer_new;
-        self.first_exit(Some(signal), |exit| {
+    fn try_exits(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
+        let all = self.changed || self.customer_updated;
+        self.take_first_exit(Some(signal), |exit| {
             if exit.on.is_empty() { all } else { exit.on.contains(&signal.kind) }
         })
     }
 
     /// Tries the exit rules without `on`. Returns whether the execution exited.
-    pub(super) fn unnamed_exits(
+    pub(super) fn try_condition_exits(
         &mut self,
         signal: Option<&Signal>,
     ) -> Result<bool, EvaluationFailed> {
-        self.first_exit(signal, |exit| exit.on.is_empty())
+        self.take_first_exit(signal, |exit| exit.on.is_empty())
     }
 
-    fn first_exit(
+    fn take_first_exit(
         &mut self,
         signal: Option<&Signal>,
         tried: impl Fn(&Exit) -> bool,
@@ -244,8 +249,8 @@ impl DecisionBuilder<'_> {
         let compiled = self.compiled;
         for exit in compiled.exit.iter().filter(|e| tried(e)) {
             let tests = [exit.where_.as_ref(), exit.when.as_ref()];
-            if self.holds(&exit.place, signal, tests)? {
-                self.leave(signal);
+            if self.conditions_hold(&exit.place, signal, tests)? {
+                self.leave_stage(signal);
                 self.end(Status::Exited, exit.outcome.clone(), None);
                 return Ok(true);
             }
@@ -259,7 +264,7 @@ impl DecisionBuilder<'_> {
     /// A transition with `on` and without `to` pre-empts only the other `on` transitions. `all`,
     /// `sequence` and `absent` still count the signal, or they would behave as if it had never
     /// arrived.
-    fn transitions(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
+    fn try_transitions(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
         let Some(stage) = self.stage() else {
             return Ok(false);
         };
@@ -274,13 +279,13 @@ impl DecisionBuilder<'_> {
             if skipped {
                 continue;
             }
-            match self.matches(transition, signal) {
-                Ok(Match::No) => {}
-                Ok(Match::Saw(events)) => seen.extend(events),
-                Ok(Match::Opens(events)) => {
+            match self.match_trigger(transition, signal) {
+                Ok(TriggerMatch::No) => {}
+                Ok(TriggerMatch::Advances(events)) => seen.extend(events),
+                Ok(TriggerMatch::Fires(events)) => {
                     events.into_iter().for_each(|e| self.emit(e));
                     let cause = Cause::Signal { place: transition.place.clone() };
-                    self.take(transition, cause, Some(signal));
+                    self.take_transition(transition, cause, Some(signal));
                     if !stays {
                         return Ok(true);
                     }
@@ -299,17 +304,19 @@ impl DecisionBuilder<'_> {
 
     /// Counts a signal towards an `all`, `sequence` or `absent` trigger, without taking its
     /// transition.
-    pub(super) fn observe(&mut self, transition: &Transition, signal: &Signal) {
-        if let Ok(Match::Saw(events) | Match::Opens(events)) = self.matches(transition, signal) {
+    pub(super) fn advance_trigger(&mut self, transition: &Transition, signal: &Signal) {
+        if let Ok(TriggerMatch::Advances(events) | TriggerMatch::Fires(events)) =
+            self.match_trigger(transition, signal)
+        {
             events.into_iter().for_each(|e| self.emit(e));
         }
     }
 
-    fn matches(
+    fn match_trigger(
         &mut self,
         transition: &Transition,
         signal: &Signal,
-    ) -> Result<Match, EvaluationFailed> {
+    ) -> Result<TriggerMatch, EvaluationFailed> {
         match &transition.trigger {
             Trigger::Any(kinds) => self.match_any(transition, kinds, signal),
             Trigger::All { kinds, within, .. } => {
@@ -325,7 +332,7 @@ impl DecisionBuilder<'_> {
             | Trigger::After(_)
             | Trigger::At(_)
             | Trigger::Condition
-            | Trigger::ByHand => Ok(Match::No),
+            | Trigger::ByHand => Ok(TriggerMatch::No),
         }
     }
 
@@ -335,27 +342,27 @@ impl DecisionBuilder<'_> {
         transition: &Transition,
         kinds: &[String],
         signal: &Signal,
-    ) -> Result<Match, EvaluationFailed> {
+    ) -> Result<TriggerMatch, EvaluationFailed> {
         let place = &transition.place;
         let where_ = transition.where_.as_ref();
         let when = transition.when.as_ref();
         let Some(step) = kinds.iter().position(|kind| *kind == signal.kind) else {
-            return Ok(Match::No);
+            return Ok(TriggerMatch::No);
         };
-        if !self.holds(place, Some(signal), [where_, None])? {
-            return Ok(Match::No);
+        if !self.conditions_hold(place, Some(signal), [where_, None])? {
+            return Ok(TriggerMatch::No);
         }
-        if self.holds(place, Some(signal), [None, when])? {
-            return Ok(Match::Opens(Vec::new()));
+        if self.conditions_hold(place, Some(signal), [None, when])? {
+            return Ok(TriggerMatch::Fires(Vec::new()));
         }
 
         // Record the first signal that arrives before its condition is true, so that `why`
         // can report it.
         let early = transition.to.is_some() && when.is_some_and(|when| !when.uses("signal"));
         Ok(if early && !self.state.patterns.contains_key(place) {
-            self.saw_step(place, u32::try_from(step).unwrap_or(u32::MAX))
+            self.record_step(place, u32::try_from(step).unwrap_or(u32::MAX))
         } else {
-            Match::No
+            TriggerMatch::No
         })
     }
 
@@ -366,25 +373,25 @@ impl DecisionBuilder<'_> {
         kinds: &[String],
         within: Option<&Wait>,
         signal: &Signal,
-    ) -> Result<Match, EvaluationFailed> {
+    ) -> Result<TriggerMatch, EvaluationFailed> {
         let place = &transition.place;
-        let fitting = self.fitting_entries(transition, kinds, signal)?;
+        let fitting = self.matching_entries(transition, kinds, signal)?;
         if fitting == 0 {
-            return Ok(Match::No);
+            return Ok(TriggerMatch::No);
         }
 
         let (step, note) = self.satisfy_entry(transition, kinds, fitting);
-        let open = (0..kinds.len()).filter(|s| !self.saw(place, *s)).count();
+        let open = (0..kinds.len()).filter(|s| !self.has_seen_step(place, *s)).count();
         // Check `within` only while signals are still missing. An `all` trigger that was
         // completed in time stays complete.
         if open > 0
-            && let Some(late) = self.out_of_window(place, within)?
+            && let Some(late) = self.check_window(place, within)?
         {
             return Ok(late);
         }
 
-        let mut matched = self.pattern(transition, signal, step, open)?;
-        if let Match::Saw(events) = &mut matched {
+        let mut matched = self.match_pattern_step(transition, signal, step, open)?;
+        if let TriggerMatch::Advances(events) = &mut matched {
             events.extend(note);
         }
         Ok(matched)
@@ -397,7 +404,7 @@ impl DecisionBuilder<'_> {
         kinds: &[String],
         within: Option<&Wait>,
         signal: &Signal,
-    ) -> Result<Match, EvaluationFailed> {
+    ) -> Result<TriggerMatch, EvaluationFailed> {
         let place = &transition.place;
         let where_ = transition.where_.as_ref();
         let next = self.state.patterns.get(place).map_or(0, Vec::len);
@@ -406,17 +413,21 @@ impl DecisionBuilder<'_> {
         let step = if next < kinds.len() { Some(next) } else { None };
         let expected = step.unwrap_or(kinds.len().saturating_sub(1));
         if kinds.get(expected) != Some(&signal.kind)
-            || !self.holds(place, Some(signal), [where_, transition.trigger.filter(expected)])?
+            || !self.conditions_hold(
+                place,
+                Some(signal),
+                [where_, transition.trigger.filter(expected)],
+            )?
         {
-            return Ok(Match::No);
+            return Ok(TriggerMatch::No);
         }
 
         if step.is_some()
-            && let Some(late) = self.out_of_window(place, within)?
+            && let Some(late) = self.check_window(place, within)?
         {
             return Ok(late);
         }
-        self.pattern(transition, signal, step, kinds.len() - next.min(kinds.len()))
+        self.match_pattern_step(transition, signal, step, kinds.len() - next.min(kinds.len()))
     }
 
     /// Matches the signal against an `absent` trigger, whose period it may start or cancel.
@@ -427,28 +438,28 @@ impl DecisionBuilder<'_> {
         after: Option<&str>,
         within: &Wait,
         signal: &Signal,
-    ) -> Result<Match, EvaluationFailed> {
+    ) -> Result<TriggerMatch, EvaluationFailed> {
         let place = &transition.place;
         let where_ = transition.where_.as_ref();
-        let waits = self.armed(place);
+        let waits = self.is_armed(place);
         // If `within` reads a value that has not arrived, there is no timer yet, but the
         // signal still cancels the wait.
         let open = after.is_none()
             && within.expression().is_some()
             && !self.state.patterns.contains_key(place);
         if kind == signal.kind && (waits || open) {
-            let came = self.holds(place, Some(signal), [where_, None])?;
+            let came = self.conditions_hold(place, Some(signal), [where_, None])?;
             // With `after`, step 0 starts the period and step 1 cancels it.
             let step = u32::from(after.is_some());
-            return Ok(if came { self.saw_step(place, step) } else { Match::No });
+            return Ok(if came { self.record_step(place, step) } else { TriggerMatch::No });
         }
 
         if after == Some(signal.kind.as_str())
             && !waits
-            && self.holds(place, Some(signal), [where_, None])?
+            && self.conditions_hold(place, Some(signal), [where_, None])?
         {
-            let Some(due) = self.due(place, within, self.at)? else {
-                return Ok(Match::No);
+            let Some(due) = self.due_time(place, within, self.at)? else {
+                return Ok(TriggerMatch::No);
             };
 
             let rounds = self
@@ -459,24 +470,24 @@ impl DecisionBuilder<'_> {
             let round = u32::try_from(rounds).unwrap_or(u32::MAX).saturating_add(1);
             let visit = self.state.visit.number;
             let timer = self.new_timer(visit, TimerKind::Absent, place, due, round);
-            let Match::Saw(mut events) = self.saw_step(place, 0) else {
-                return Ok(Match::No);
+            let TriggerMatch::Advances(mut events) = self.record_step(place, 0) else {
+                return Ok(TriggerMatch::No);
             };
             events.push(EventKind::TimerArmed(timer));
-            return Ok(Match::Saw(events));
+            return Ok(TriggerMatch::Advances(events));
         }
-        Ok(Match::No)
+        Ok(TriggerMatch::No)
     }
 
     /// Counts a signal as `step` of an `all` or `sequence` trigger that still lacks `open` steps.
     /// The transition fires if that completes the trigger and `when` holds.
-    fn pattern(
+    fn match_pattern_step(
         &mut self,
         transition: &Transition,
         signal: &Signal,
         step: Option<usize>,
         open: usize,
-    ) -> Result<Match, EvaluationFailed> {
+    ) -> Result<TriggerMatch, EvaluationFailed> {
         let place = &transition.place;
         let events: Vec<EventKind> = step
             .map(|s| EventKind::Seen {
@@ -486,51 +497,51 @@ impl DecisionBuilder<'_> {
             .into_iter()
             .collect();
         let whole = open <= events.len();
-        if whole && self.holds(place, Some(signal), [None, transition.when.as_ref()])? {
-            return Ok(Match::Opens(events));
+        if whole && self.conditions_hold(place, Some(signal), [None, transition.when.as_ref()])? {
+            return Ok(TriggerMatch::Fires(events));
         }
-        Ok(if events.is_empty() { Match::No } else { Match::Saw(events) })
+        Ok(if events.is_empty() { TriggerMatch::No } else { TriggerMatch::Advances(events) })
     }
 
     /// If the pattern's window has closed, returns a match that discards its progress. Returns
     /// `None` while the window is open.
-    fn out_of_window(
+    fn check_window(
         &mut self,
         place: &str,
         within: Option<&crate::language::wait::Wait>,
-    ) -> Result<Option<Match>, EvaluationFailed> {
+    ) -> Result<Option<TriggerMatch>, EvaluationFailed> {
         let Some(within) = within else {
             return Ok(None);
         };
-        let Some(end) = self.due(place, within, self.state.visit.began.at)? else {
-            return Ok(Some(Match::No));
+        let Some(end) = self.due_time(place, within, self.state.visit.began.at)? else {
+            return Ok(Some(TriggerMatch::No));
         };
         if self.at <= end {
             return Ok(None);
         }
         let progress = self.state.patterns.contains_key(place);
         let dropped = progress.then(|| EventKind::Forgotten { place: place.to_owned() });
-        Ok(Some(dropped.map_or(Match::No, |d| Match::Saw(vec![d]))))
+        Ok(Some(dropped.map_or(TriggerMatch::No, |d| TriggerMatch::Advances(vec![d]))))
     }
 
-    fn saw(&self, place: &str, step: usize) -> bool {
+    fn has_seen_step(&self, place: &str, step: usize) -> bool {
         self.state.patterns.get(place).is_some_and(|s| s.iter().any(|s| s.step as usize == step))
     }
 
     /// Records that a signal matched `step` of a trigger, first clearing the trigger's progress if
     /// it has reached [`limits::PATTERN_SIGNALS`].
-    fn saw_step(&self, place: &str, step: u32) -> Match {
+    fn record_step(&self, place: &str, step: u32) -> TriggerMatch {
         let seen = EventKind::Seen { place: place.to_owned(), step };
         let full =
             self.state.patterns.get(place).is_some_and(|s| s.len() >= limits::PATTERN_SIGNALS);
         if full {
-            Match::Saw(vec![EventKind::Forgotten { place: place.to_owned() }, seen])
+            TriggerMatch::Advances(vec![EventKind::Forgotten { place: place.to_owned() }, seen])
         } else {
-            Match::Saw(vec![seen])
+            TriggerMatch::Advances(vec![seen])
         }
     }
 
-    pub(super) fn armed(&self, place: &str) -> bool {
+    pub(super) fn is_armed(&self, place: &str) -> bool {
         let visit = self.state.visit.number;
         self.state.timers.iter().any(|t| t.visit == visit && t.place == place)
     }
@@ -538,7 +549,7 @@ impl DecisionBuilder<'_> {
 
 /// Whether a signal may change what the journey knows about its customer: it has attributes or
 /// further identifiers, or the journey asks whether it has happened.
-pub(super) fn tells_of_customer(compiled: &Compiled, signal: &Signal) -> bool {
+pub(super) fn may_change_customer(compiled: &CompiledJourney, signal: &Signal) -> bool {
     !signal.attributes.is_empty()
         || signal.identifiers.len() > 1
         || compiled.happened.contains(&signal.kind)

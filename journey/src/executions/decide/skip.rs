@@ -1,24 +1,24 @@
 //! A fast path for signals that cannot affect an execution.
 
-use super::facts::fit;
-use super::signal::tells_of_customer;
-use super::{Gate, Moment};
+use super::facts::convert_to_kind;
+use super::signal::may_change_customer;
+use super::{JourneyGate, Moment};
 use crate::customers::customer::Customer;
 use crate::customers::early::facts_of;
 use crate::data::signal::Signal;
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::{Execution, Status};
 use crate::executions::satisfied::awaits_condition;
-use crate::language::compiled::{Compiled, Variable};
-use crate::language::expr::{Miss, Scope};
+use crate::language::compiled::{CompiledJourney, Variable};
+use crate::language::expr::{EvalFailure, Scope};
 
-/// The `Unmatched` event for a signal, if that is certain to be all that [`decide`](super::decide)
-/// would return.
+/// The `Unmatched` event for a signal, if that is certain to be all that
+/// [`decide_events`](super::decide_events) would return.
 ///
 /// Any new rule that reacts to signals without naming their type needs a check here.
-/// `tests/laws/skipping.rs` verifies that this function agrees with `decide`.
-pub fn skip(
-    compiled: &Compiled,
+/// `tests/laws/skipping.rs` verifies that this function agrees with `decide_events`.
+pub fn skip_if_unmatched(
+    compiled: &CompiledJourney,
     state: &Execution,
     customer: &Customer,
     signal: &Signal,
@@ -34,11 +34,11 @@ pub fn skip(
             return false;
         };
         match from.eval(&compiled.base, &scope(Some(signal))) {
-            Err(Miss::Unknown(_)) => false,
+            Err(EvalFailure::Unknown(_)) => false,
             // Compare values only if the variable does not read the signal. If it does, even an
             // unchanged value records a new event time, so the signal cannot be skipped.
             Ok(value) if !from.uses("signal") => {
-                let value = fit(variable.kind, value, &compiled.base, state).ok();
+                let value = convert_to_kind(variable.kind, value, &compiled.base, state).ok();
                 state
                     .vars
                     .get(&variable.name)
@@ -51,7 +51,7 @@ pub fn skip(
 
     let stage = compiled.stages.get(*compiled.by_name.get(&state.visit.stage)?)?;
     let facts = &compiled.facts.paths;
-    let has_use = (compiled.wakes_on_customer && tells_of_customer(compiled, signal))
+    let has_use = (compiled.wakes_on_customer && may_change_customer(compiled, signal))
         || (!facts.is_empty() && facts_of(signal, facts.iter()).next().is_some())
         || compiled.variables.iter().any(may_set)
         || awaits_condition(stage, state, &compiled.base, &scope(None));
@@ -67,13 +67,13 @@ pub fn skip(
 /// Whether the execution is running normally, with no hold, import, queue, failure or audience
 /// departure that even an unrelated signal could act on.
 fn is_at_rest(state: &Execution, customer: &Customer, moment: Moment) -> bool {
-    moment.gate == Gate::Open
+    moment.gate == JourneyGate::Open
         && !moment.history
         && !moment.waited
         && state.status == Status::Active
         && state.incident.is_none()
         && state.failed.is_empty()
-        && !state.has_waiting()
+        && !state.has_queued_inputs()
         && !state.awaits_wake()
         && customer.audiences.record().departures.is_empty()
 }

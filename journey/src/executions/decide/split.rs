@@ -5,12 +5,12 @@ use super::moves::MoveContext;
 use crate::data::draw::draw;
 use crate::data::signal::Signal;
 use crate::executions::event::{Cause, EventKind};
-use crate::executions::split::{Assigned, Split};
+use crate::executions::split::{GroupAssignment, Split};
 use crate::feature::Feature;
 
 impl DecisionBuilder<'_> {
     /// Assigns the customer to a group and moves to that group's stage. Splits cannot form a loop,
-    /// so the recursion through `go` terminates.
+    /// so the recursion through `move_to_stage` terminates.
     pub(super) fn pass_split(&mut self, split: &Split, signal: Option<&Signal>) {
         let compiled = self.compiled;
         let customer = self.customer;
@@ -33,9 +33,9 @@ impl DecisionBuilder<'_> {
             || self.state.experiments.iter().any(|e| e.split == split.name);
         // Imported history runs no actions, so it does not count in the experiment.
         let counted = !was_counted && self.replay.is_none();
-        let target = (counted && self.has(Feature::ExperimentGoals))
-            .then(|| self.target(compiled, self.occurred, signal));
-        self.emit(EventKind::Assigned(Assigned {
+        let target = (counted && self.has_feature(Feature::ExperimentGoals))
+            .then(|| self.experiment_target(compiled, self.occurred, signal));
+        self.emit(EventKind::Assigned(GroupAssignment {
             split: split.name.clone(),
             group: group.name.clone(),
             version: self.state.version,
@@ -45,6 +45,6 @@ impl DecisionBuilder<'_> {
         }));
 
         let cause = Cause::Split { place: group.place.clone() };
-        self.go(group.to, cause, MoveContext { transition: None, signal });
+        self.move_to_stage(group.to, cause, MoveContext { transition: None, signal });
     }
 }

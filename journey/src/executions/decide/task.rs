@@ -3,8 +3,8 @@
 use super::render::{notes_path, status_path};
 use super::{AttemptResult, DecisionBuilder, Refusal};
 use crate::data::value::Value;
-use crate::executions::event::{By, EventKind};
-use crate::executions::execution::Owed;
+use crate::executions::event::{Attribution, EventKind};
+use crate::executions::execution::PendingAction;
 use crate::executions::task::{Task, cancellation};
 use crate::feature::Feature;
 use crate::language::action_kind::Destination;
@@ -13,8 +13,13 @@ use crate::limits;
 
 impl DecisionBuilder<'_> {
     /// Assigns or releases a task.
-    pub(super) fn claim_task(&mut self, number: u64, to: &str, by: By) -> Result<(), Refusal> {
-        let task = self.task(number)?;
+    pub(super) fn claim_task(
+        &mut self,
+        number: u64,
+        to: &str,
+        by: Attribution,
+    ) -> Result<(), Refusal> {
+        let task = self.find_task(number)?;
         self.require(Feature::TaskClaims)?;
         if let Some(has) = task.claimed.filter(|has| !to.is_empty() && has != to) {
             return Err(Refusal::new(format_args!(
@@ -31,9 +36,9 @@ impl DecisionBuilder<'_> {
         number: u64,
         result: &Result<Value, String>,
         notes: &str,
-        by: &By,
+        by: &Attribution,
     ) -> Result<(), Refusal> {
-        let owed = self.task(number)?;
+        let owed = self.find_task(number)?;
         let notes = notes.trim();
         let result = match result {
             Ok(result) => {
@@ -45,7 +50,7 @@ impl DecisionBuilder<'_> {
                     )));
                 }
 
-                let task = Task::of(&owed.action);
+                let task = Task::from_action(&owed.action);
                 let result = task
                     .as_ref()
                     .map(|t| t.resolve(self.compiled, result))
@@ -76,7 +81,7 @@ impl DecisionBuilder<'_> {
         {
             self.set_fact(notes_path(name), Value::String(notes.to_owned()));
         }
-        self.action_result(number, owed.attempts.saturating_add(1), result);
+        self.handle_action_result(number, owed.attempts.saturating_add(1), result);
         Ok(())
     }
 
@@ -90,7 +95,7 @@ impl DecisionBuilder<'_> {
         let first = self.events.first().map_or(u64::MAX, |event| event.number);
         // Keep a task that a deadline has just opened: if the deadline also moves the customer, the
         // task belongs to the next stage.
-        let just_escalated = |o: &Owed| {
+        let just_escalated = |o: &PendingAction| {
             o.number >= first && matches!(Place::parse(&o.action.place).part, Part::Deadline(_))
         };
         let open = self.state.owed.iter().filter(|o| !just_escalated(o));
@@ -110,8 +115,9 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    fn task(&self, number: u64) -> Result<Owed, Refusal> {
-        let is_it = |o: &&Owed| o.number == number && o.action.kind.goes_to(Destination::Person);
+    fn find_task(&self, number: u64) -> Result<PendingAction, Refusal> {
+        let is_it =
+            |o: &&PendingAction| o.number == number && o.action.kind.goes_to(Destination::Person);
         let open = self.state.owed.iter().find(is_it).cloned();
         open.ok_or_else(|| {
             Refusal::new(format_args!(

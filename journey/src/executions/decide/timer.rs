@@ -3,21 +3,21 @@
 
 use super::moves::MoveContext;
 use super::{DecisionBuilder, EvaluationFailed};
-use crate::customers::waiting::is_answered;
+use crate::customers::waiting::has_queued_move;
 use crate::data::time::Time;
 use crate::executions::event::{Cause, EventKind};
 use crate::executions::execution::{Status, Timer, TimerKind};
 use crate::executions::migration::pins;
 use crate::executions::notes;
-use crate::executions::satisfied::STAYED_AWAY;
+use crate::executions::satisfied::ABSENCE_TIMED_OUT_STEP;
 use crate::feature::Feature;
 use crate::language::compiled::{Repeat, Stage, Trigger};
-use crate::language::expr::Miss;
+use crate::language::expr::EvalFailure;
 use crate::language::wait::Wait;
 use crate::limits;
 
 impl DecisionBuilder<'_> {
-    pub(super) fn timer(&mut self, visit: u32, place: &str, round: u32) {
+    pub(super) fn handle_timer(&mut self, visit: u32, place: &str, round: u32) {
         if self.state.is_ended() {
             return;
         }
@@ -44,9 +44,9 @@ impl DecisionBuilder<'_> {
                 let first = self.state.next;
                 self.fire(&timer);
                 if self.state.owed.iter().any(|owed| owed.number >= first)
-                    && is_answered(self.compiled, self.customer, &self.state)
+                    && has_queued_move(self.compiled, self.customer, &self.state)
                 {
-                    self.emit(notes::answered(first));
+                    self.emit(notes::obsolete_actions_event(first));
                 }
             }
         }
@@ -64,7 +64,7 @@ impl DecisionBuilder<'_> {
         }
 
         let mut ways = self.stage().into_iter().flat_map(|s| &s.transitions);
-        if ways.any(|way| way.place == *place && self.wait_from_activity(way)) {
+        if ways.any(|way| way.place == *place && self.restart_if_active(way)) {
             return;
         }
 
@@ -73,38 +73,40 @@ impl DecisionBuilder<'_> {
         self.trace = None;
         self.emit(EventKind::TimerFired { visit: *visit, place: place.clone(), round: *round });
         match timer.kind {
-            TimerKind::Absent | TimerKind::Delay => self.open_by_time(timer),
-            TimerKind::Repeat => self.repeat(timer),
+            TimerKind::Absent | TimerKind::Delay => self.fire_timed_transition(timer),
+            TimerKind::Repeat => self.fire_repeat(timer),
             TimerKind::Reminder => self.remind(timer),
             TimerKind::Stalled => self.emit(EventKind::Stalled),
-            TimerKind::StageDeadline => self.stage_deadline(place),
-            TimerKind::JourneyDeadline => self.journey_deadline(place),
+            TimerKind::StageDeadline => self.fire_stage_deadline(place),
+            TimerKind::JourneyDeadline => self.fire_journey_deadline(place),
         }
 
         let may_fall_through = self.compiled.features.contains(&Feature::Otherwise);
-        if (self.unsettled || may_fall_through || self.is_left_behind()) && !self.state.is_ended() {
-            self.settle(None);
+        if (self.needs_reevaluation || may_fall_through || self.has_trigger_awaiting_condition())
+            && !self.state.is_ended()
+        {
+            self.take_automatic_transitions(None);
         }
         self.by_timer = false;
     }
 
     /// Fires a timed transition. If its condition is false, it is taken as soon as the condition
     /// becomes true in this visit.
-    fn open_by_time(&mut self, timer: &Timer) {
+    fn fire_timed_transition(&mut self, timer: &Timer) {
         let Some(stage) = self.stage() else { return };
         let Some(transition) = stage.transitions.iter().find(|t| t.place == timer.place) else {
             return;
         };
-        match self.holds(&timer.place, None, [None, transition.when.as_ref()]) {
+        match self.conditions_hold(&timer.place, None, [None, transition.when.as_ref()]) {
             Ok(true) => {
                 let cause = Cause::Timer { place: timer.place.clone() };
-                self.take(transition, cause, None);
+                self.take_transition(transition, cause, None);
             }
             Ok(false) | Err(EvaluationFailed) => match &transition.trigger {
-                Trigger::At(_) => self.mark(&timer.place, 0),
-                Trigger::After(wait) => self.mark_field(&timer.place, wait, 0),
+                Trigger::At(_) => self.mark_fired(&timer.place, 0),
+                Trigger::After(wait) => self.mark_computed_wait_fired(&timer.place, wait, 0),
                 Trigger::Absent { after: None, within, .. } => {
-                    self.mark_field(&timer.place, within, STAYED_AWAY)
+                    self.mark_computed_wait_fired(&timer.place, within, ABSENCE_TIMED_OUT_STEP)
                 }
                 _ => {}
             },
@@ -113,25 +115,25 @@ impl DecisionBuilder<'_> {
 
     /// Records that a wait computed from data has fired, so that it is not armed again for the same
     /// past time.
-    fn mark_field(&mut self, place: &str, wait: &Wait, step: u32) {
+    fn mark_computed_wait_fired(&mut self, place: &str, wait: &Wait, step: u32) {
         if wait.expression().is_some() {
-            self.mark(place, step);
+            self.mark_fired(place, step);
         }
     }
 
-    fn mark(&mut self, place: &str, step: u32) {
+    fn mark_fired(&mut self, place: &str, step: u32) {
         if !self.state.patterns.contains_key(place) {
             self.emit(EventKind::Seen { place: place.to_owned(), step });
         }
     }
 
-    fn repeat(&mut self, timer: &Timer) {
+    fn fire_repeat(&mut self, timer: &Timer) {
         let Some(stage) = self.stage() else { return };
         let Some(repeat) = stage.repeats.iter().find(|r| r.place == timer.place) else {
             return;
         };
-        if self.wants(&repeat.place, repeat.when.as_ref(), timer.round) {
-            self.owe_round(&repeat.actions, timer.round);
+        if self.round_condition_holds(&repeat.place, repeat.when.as_ref(), timer.round) {
+            self.create_round_actions(&repeat.actions, timer.round);
         }
         // A history import skips all actions, so count the rounds up to `until` without firing each
         // one.
@@ -139,7 +141,8 @@ impl DecisionBuilder<'_> {
         let mut round = timer.round;
         let mut last = timer.due;
         while repeat.at_most.is_none_or(|most| round < most) {
-            let counts = repeat.at_most.is_some() && round - timer.round < limits::HISTORY_ROUNDS;
+            let counts = repeat.at_most.is_some()
+                && round - timer.round < limits::MAX_IMPORTED_REPEAT_ROUNDS;
             let from = if counts { self.at } else { until };
             let Some(due) = self.next_round(repeat, last, from) else {
                 return;
@@ -157,54 +160,54 @@ impl DecisionBuilder<'_> {
     /// keeps its schedule.
     fn next_round(&mut self, repeat: &Repeat, last: Time, from: Time) -> Option<Time> {
         let every = &repeat.every;
-        let begin = pins::rhythm_start(&self.state, &repeat.place);
-        let times = (last, from.max(every.rest_after(last)));
-        match every.next_in_rhythm(begin, times, &self.compiled.base, &self.scope(None)) {
+        let begin = pins::repeat_start(&self.state, &repeat.place);
+        let times = (last, from.max(every.earliest_round_after(last)));
+        match every.next_round_due(begin, times, &self.compiled.base, &self.scope(None)) {
             Ok(due) => Some(due),
-            Err(Miss::Unknown(_)) => None,
-            Err(Miss::Error(error)) => {
+            Err(EvalFailure::Unknown(_)) => None,
+            Err(EvalFailure::Error(error)) => {
                 let message = format!("`{}`: {error}; the repeat ends", every.source);
-                self.incident(&repeat.place, message);
+                self.raise_incident(&repeat.place, message);
                 None
             }
         }
     }
 
-    fn stage_deadline(&mut self, place: &str) {
+    fn fire_stage_deadline(&mut self, place: &str) {
         let stage: Option<&Stage> = self.stage();
         let Some(deadline) = stage.and_then(|s| s.deadlines.iter().find(|d| d.place == place))
         else {
             return;
         };
         self.emit(EventKind::Overdue { place: place.to_owned() });
-        self.owe(&deadline.escalate, None);
+        self.create_actions(&deadline.escalate, None);
         if let Some(to) = deadline.to {
-            self.go(
+            self.move_to_stage(
                 to,
                 Cause::Deadline { place: place.to_owned() },
                 MoveContext { transition: None, signal: None },
             );
         } else {
-            self.mark_field(place, &deadline.after, 0);
+            self.mark_computed_wait_fired(place, &deadline.after, 0);
         }
     }
 
-    fn journey_deadline(&mut self, place: &str) {
+    fn fire_journey_deadline(&mut self, place: &str) {
         let compiled = self.compiled;
         let Some(deadline) = compiled.deadlines.iter().find(|d| d.place == place) else {
             return;
         };
-        self.owe(&deadline.escalate, None);
+        self.create_actions(&deadline.escalate, None);
         match deadline.to {
             Some(to) => {
-                self.go(
+                self.move_to_stage(
                     to,
                     Cause::Deadline { place: place.to_owned() },
                     MoveContext { transition: None, signal: None },
                 );
             }
             None => {
-                self.leave(None);
+                self.leave_stage(None);
                 self.end(Status::Expired, None, None);
             }
         }

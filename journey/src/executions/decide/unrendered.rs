@@ -1,37 +1,37 @@
 //! Actions that could not be rendered. They are kept as failed actions, and a retry renders them
 //! again.
 
-use super::failed::SYSTEM;
-use super::incident::NOT_OWED;
+use super::failed::SYSTEM_ACTOR;
+use super::incident::ACTION_NOT_CREATED_PREFIX;
 use super::owner::describes_move;
 use super::{DecisionBuilder, Refusal};
 use crate::customers::contact::message::action_at;
 use crate::data::signal::Signal;
 use crate::data::value::Value;
-use crate::executions::event::{self, By, EventKind};
-use crate::executions::execution::{Failed, ROUND, Status, Unrendered};
+use crate::executions::event::{self, Attribution, EventKind};
+use crate::executions::execution::{FailedAction, ROUND, RenderContext, Status};
 use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::Action;
-use crate::language::expr::Miss;
+use crate::language::expr::EvalFailure;
 use crate::language::lint::templates;
 use crate::language::place::{Part, Place};
 use crate::limits;
 
-fn describe(miss: &Miss) -> String {
+fn describe(miss: &EvalFailure) -> String {
     match miss {
-        Miss::Unknown(missing) => format!("{} has never arrived", missing.join(", ")),
-        Miss::Error(error) => error.clone(),
+        EvalFailure::Unknown(missing) => format!("{} has never arrived", missing.join(", ")),
+        EvalFailure::Error(error) => error.clone(),
     }
 }
 
-fn is_round_at(failed: &Failed, place: &str) -> bool {
+fn is_round_at(failed: &FailedAction, place: &str) -> bool {
     let context = failed.unrendered.as_ref();
     failed.action.place == place && context.is_some_and(|context| context.round.is_some())
 }
 
-pub(super) fn by_system(reason: &str) -> By {
-    By { actor: SYSTEM.to_owned(), reason: reason.to_owned() }
+pub(super) fn system_attribution(reason: &str) -> Attribution {
+    Attribution { actor: SYSTEM_ACTOR.to_owned(), reason: reason.to_owned() }
 }
 
 impl DecisionBuilder<'_> {
@@ -40,16 +40,16 @@ impl DecisionBuilder<'_> {
         &mut self,
         action: &Action,
         signal: Option<&Signal>,
-        miss: &Miss,
+        miss: &EvalFailure,
     ) {
         let error = describe(miss);
-        let message = format!("{NOT_OWED}: {error}");
+        let message = format!("{ACTION_NOT_CREATED_PREFIX}: {error}");
         let mut expressions = templates(action).into_iter().flat_map(|t| t.expressions());
         let signal = signal.filter(|_| expressions.any(|e| e.uses("signal")));
-        if !self.has(Feature::UnrenderedActions)
+        if !self.has_feature(Feature::UnrenderedActions)
             || signal.is_some_and(|signal| signal.size() > limits::ACTION_BYTES)
         {
-            self.incident(&action.place, message);
+            self.raise_incident(&action.place, message);
             return;
         }
 
@@ -69,15 +69,15 @@ impl DecisionBuilder<'_> {
                 trace: self.trace.map(Box::new),
             },
             error,
-            context: Box::new(Unrendered {
+            context: Box::new(RenderContext {
                 visit: self.state.visit.number,
                 signal: signal.map(|signal| Signal { time: Some(self.occurred), ..signal.clone() }),
                 round,
-                lacks_value: matches!(miss, Miss::Unknown(_)),
+                lacks_value: matches!(miss, EvalFailure::Unknown(_)),
             }),
         });
 
-        self.forget_failed();
+        self.trim_failed_actions();
         self.emit(EventKind::Incident {
             place: action.place.clone(),
             message,
@@ -86,7 +86,11 @@ impl DecisionBuilder<'_> {
     }
 
     /// Renders a failed action again with the current values, and replaces it with the result.
-    pub(super) fn render_again(&mut self, failed: &Failed, by: By) -> Result<(), Refusal> {
+    pub(super) fn render_again(
+        &mut self,
+        failed: &FailedAction,
+        by: Attribution,
+    ) -> Result<(), Refusal> {
         let number = failed.number;
         let defined = action_at(self.compiled, &failed.action.place);
         let (Some(defined), Some(context), None) = (defined, &failed.unrendered, &failed.carried)
@@ -103,7 +107,7 @@ impl DecisionBuilder<'_> {
         }
 
         self.state.set_round(context.round);
-        let rendered = self.rendered(defined, context.signal.as_ref());
+        let rendered = self.render_action(defined, context.signal.as_ref());
         self.state.set_round(None);
         let mut action = rendered.map_err(|miss| {
             let why = describe(&miss);
@@ -115,7 +119,7 @@ impl DecisionBuilder<'_> {
             )));
         }
 
-        if let Some(full) = self.owes_too_much(action.body.len()) {
+        if let Some(full) = self.pending_limit_error(action.body.len()) {
             return Err(Refusal::new(full));
         }
 
@@ -134,18 +138,20 @@ impl DecisionBuilder<'_> {
     }
 
     /// Retries this visit's actions that failed to render for lack of a value, if they failed
-    /// within [`limits::LATE_VALUE`].
-    pub(super) fn render_late(&mut self) {
+    /// within [`limits::LATE_VALUE_WINDOW`].
+    pub(super) fn retry_unrendered(&mut self) {
         let is_wanted = matches!(self.state.status, Status::Active | Status::Completed);
         if self.state.failed.is_empty() || !is_wanted || self.replay.is_some() || self.must_wait() {
             return;
         }
-        let is_recent = |failed: &&Failed| {
+        let is_recent = |failed: &&FailedAction| {
             let context = failed.unrendered.as_ref();
-            context.is_some_and(|c| c.lacks_value && self.is_of_this_visit(&failed.action, c))
-                && self.at.since(failed.at) <= limits::LATE_VALUE
+            context
+                .is_some_and(|c| c.lacks_value && self.belongs_to_current_visit(&failed.action, c))
+                && self.at.since(failed.at) <= limits::LATE_VALUE_WINDOW
         };
-        let recent: Vec<Failed> = self.state.failed.iter().filter(is_recent).cloned().collect();
+        let recent: Vec<FailedAction> =
+            self.state.failed.iter().filter(is_recent).cloned().collect();
         for (index, failed) in recent.iter().enumerate() {
             // If several rounds of a repeat or reminder failed, send only the latest.
             let place = &failed.action.place;
@@ -154,7 +160,7 @@ impl DecisionBuilder<'_> {
                 continue;
             }
             // Ignore errors, such as the value still being missing: the action simply stays failed.
-            let by = by_system("the missing value has arrived");
+            let by = system_attribution("the missing value has arrived");
             if self.render_again(failed, by).is_ok() {
                 self.skip_unrendered_rounds(place);
             }
@@ -166,13 +172,13 @@ impl DecisionBuilder<'_> {
     pub(super) fn skip_unrendered_rounds(&mut self, place: &str) {
         let rounds = self.state.failed.iter().filter(|f| is_round_at(f, place));
         for action in rounds.map(|failed| failed.number).collect::<Vec<_>>() {
-            let by = by_system("a later round has replaced it");
+            let by = system_attribution("a later round has replaced it");
             self.emit(EventKind::Skipped { action, by });
         }
     }
 
     /// Whether an action belongs to the current visit, or to the move that began the visit.
-    fn is_of_this_visit(&self, action: &event::Action, context: &Unrendered) -> bool {
+    fn belongs_to_current_visit(&self, action: &event::Action, context: &RenderContext) -> bool {
         let mut moving = self
             .compiled
             .stages

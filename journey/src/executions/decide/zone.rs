@@ -7,7 +7,7 @@ use crate::executions::migration::pins;
 use crate::feature::Feature;
 
 impl DecisionBuilder<'_> {
-    pub(super) fn follow_zones(&mut self) {
+    pub(super) fn reschedule_for_zone_change(&mut self) {
         if !self.compiled.features.contains(&Feature::LocalWaits) {
             return;
         }
@@ -21,14 +21,14 @@ impl DecisionBuilder<'_> {
     /// A timer's due time in the current time zone, if the old and new due times are both in the
     /// future. A change of zone never fires a timer.
     fn due_in_zone(&self, timer: &Timer) -> Option<Time> {
-        let (wait, start) = self.wait_of(timer)?;
+        let (wait, start) = self.timer_wait_and_start(timer)?;
         // Only a repeat's first round can be moved. Later ones count from the previous round, whose
         // time is no longer known.
         let is_later_round = timer.kind == TimerKind::Repeat && timer.round > 1;
         if !wait.follows_zone()
             || timer.due <= self.at
             || is_later_round
-            || pins::is_kept(&self.state, &timer.place)
+            || pins::has_kept_due_time(&self.state, &timer.place)
         {
             return None;
         }

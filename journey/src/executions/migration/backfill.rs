@@ -2,7 +2,7 @@
 //! collect: facts, variables, and the progress of triggers that have changed.
 
 use super::counterparts::keeps_progress;
-use super::{Migration, Versions, stage_named};
+use super::{Migration, MigrationVersions, stage_named};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Instance, instance_of};
 use crate::data::signal::Signal;
@@ -12,14 +12,14 @@ use crate::executions::decide::{Refusal, replay_signal};
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::{Execution, Fact, RecentSignal};
 use crate::executions::notes::{NoteKey, Progress};
-use crate::language::compiled::{Compiled, FactPath, Transition, Trigger, Variable};
+use crate::language::compiled::{CompiledJourney, FactPath, Transition, Trigger, Variable};
 use crate::limits::RESERVED_APPLICATIONS;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 /// The values that the new version would have collected.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Filled {
+pub struct BackfilledValues {
     pub facts: BTreeMap<String, Fact>,
     pub vars: BTreeMap<String, Value>,
     /// The signals of the current visit that count towards each new or changed trigger, by its
@@ -29,11 +29,11 @@ pub struct Filled {
     pub notes: BTreeMap<String, Progress>,
 }
 
-/// Computes [`Filled`] by replaying an execution's timeline on the new version. It reads one
-/// decision at a time, so memory use does not grow with the timeline.
+/// Computes [`BackfilledValues`] by replaying an execution's timeline on the new version. It reads
+/// one decision at a time, so memory use does not grow with the timeline.
 pub struct Backfill {
-    old: Arc<Compiled>,
-    new: Arc<Compiled>,
+    old: Arc<CompiledJourney>,
+    new: Arc<CompiledJourney>,
     customer: Arc<Customer>,
     /// A copy of the execution that collects the values. It is absent only while a signal is
     /// replayed.
@@ -61,12 +61,12 @@ impl Backfill {
     /// Starts a backfill, or returns `None` if the new version needs nothing from earlier signals.
     pub fn new(
         migration: &Migration,
-        (old, new): (&Arc<Compiled>, &Arc<Compiled>),
+        (old, new): (&Arc<CompiledJourney>, &Arc<CompiledJourney>),
         execution: &Execution,
         customer: &Arc<Customer>,
     ) -> Option<Backfill> {
-        let versions = Versions { migration, old, new };
-        let rebuilt = rebuilt(versions, &execution.visit.stage);
+        let versions = MigrationVersions { migration, old, new };
+        let rebuilt = transitions_to_rebuild(versions, &execution.visit.stage);
         if rebuilt.is_empty() && !needs_values(old, new) {
             return None;
         }
@@ -147,7 +147,7 @@ impl Backfill {
     ///
     /// # Errors
     /// The timeline was incomplete, so the values could be wrong.
-    pub fn finish(mut self) -> Result<Filled, Refusal> {
+    pub fn finish(mut self) -> Result<BackfilledValues, Refusal> {
         let [has_all, has_visit] = self.missing.map(|missing| missing == Some(0));
         // `idle` triggers don't need a complete timeline, because the customer's activity summary
         // covers the missing signals.
@@ -164,7 +164,7 @@ impl Backfill {
             ));
         };
 
-        let mut filled = Filled::default();
+        let mut filled = BackfilledValues::default();
         let mut paths: Vec<String> =
             new_facts(&self.old, &self.new).map(ToString::to_string).collect();
         for variable in new_variables(&self.old, &self.new).filter(|v| needs_signals(v)) {
@@ -177,7 +177,7 @@ impl Backfill {
 
         for place in &self.rebuilt {
             let note = match self.last_active(place, &scratch) {
-                Some(time) if time > crate::executions::idle::since(&scratch, place) => {
+                Some(time) if time > crate::executions::idle::period_start(&scratch, place) => {
                     Some(Progress::Active(self.visit.0, time))
                 }
                 _ => scratch.progress(place),
@@ -216,10 +216,13 @@ impl Backfill {
 
 /// The `all`, `sequence`, `absent` and `idle` transitions whose progress must be rebuilt, because
 /// the old `stage` has no equivalent trigger.
-pub(super) fn rebuilt<'a>(versions: Versions<'a>, stage: &str) -> Vec<&'a Transition> {
+pub(super) fn transitions_to_rebuild<'a>(
+    versions: MigrationVersions<'a>,
+    stage: &str,
+) -> Vec<&'a Transition> {
     let Some(old) = stage_named(versions.old, stage) else { return Vec::new() };
     let Some(new) = versions.counterpart(stage) else { return Vec::new() };
-    let pairs = versions.transitions(&old.transitions, &new.transitions);
+    let pairs = versions.pair_transitions(&old.transitions, &new.transitions);
     let changed = pairs.into_iter().filter(|(old, new)| {
         matches!(
             new.trigger,
@@ -232,7 +235,7 @@ pub(super) fn rebuilt<'a>(versions: Versions<'a>, stage: &str) -> Vec<&'a Transi
     changed.map(|(_, new)| new).collect()
 }
 
-fn transition_at<'a>(compiled: &'a Compiled, place: &str) -> Option<&'a Transition> {
+fn transition_at<'a>(compiled: &'a CompiledJourney, place: &str) -> Option<&'a Transition> {
     compiled
         .stages
         .iter()
@@ -240,11 +243,14 @@ fn transition_at<'a>(compiled: &'a Compiled, place: &str) -> Option<&'a Transiti
         .find(|transition| transition.place == place)
 }
 
-fn needs_values(old: &Compiled, new: &Compiled) -> bool {
+fn needs_values(old: &CompiledJourney, new: &CompiledJourney) -> bool {
     new_facts(old, new).next().is_some() || new_variables(old, new).any(needs_signals)
 }
 
-fn new_facts<'a>(old: &'a Compiled, new: &'a Compiled) -> impl Iterator<Item = &'a FactPath> {
+fn new_facts<'a>(
+    old: &'a CompiledJourney,
+    new: &'a CompiledJourney,
+) -> impl Iterator<Item = &'a FactPath> {
     let is_from_signals = |path: &&FactPath| {
         let application = path.0.first().map_or("", String::as_str);
         !RESERVED_APPLICATIONS.contains(&application)
@@ -255,8 +261,8 @@ fn new_facts<'a>(old: &'a Compiled, new: &'a Compiled) -> impl Iterator<Item = &
 
 /// The variables of `new` that `old` does not have.
 pub(crate) fn new_variables<'a>(
-    old: &'a Compiled,
-    new: &'a Compiled,
+    old: &'a CompiledJourney,
+    new: &'a CompiledJourney,
 ) -> impl Iterator<Item = &'a Variable> {
     let is_new = |variable: &&Variable| old.variables.iter().all(|v| v.name != variable.name);
     new.variables.iter().filter(is_new)

@@ -1,16 +1,16 @@
 //! Applies a migration to an execution's state. Pending and failed actions still refer to their
 //! definitions in the old version, so each records which version that is.
 
-use super::Migrated;
+use super::MigrationEvent;
 use crate::executions::event::Action;
-use crate::executions::execution::{Execution, Owed};
+use crate::executions::execution::{Execution, PendingAction};
 use crate::language::place::{Part, Place};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// Where an action was created, if its execution has been migrated since.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Carried {
+pub struct ActionOrigin {
     /// The version that defines the action.
     pub version: u32,
     /// The visit during which the execution was migrated away from `version`.
@@ -23,12 +23,12 @@ pub struct Carried {
     pub stages: BTreeMap<String, String>,
 }
 
-impl Owed {
+impl PendingAction {
     /// The current place of the reminder or repeat that the action belongs to.
     pub(crate) fn recurring_place(&self) -> Option<Place<'_>> {
         match &self.carried {
             Some(carried) => carried.reminder.as_deref().map(Place::parse),
-            None => Place::parse(&self.action.place).recurring(),
+            None => Place::parse(&self.action.place).recurring_place(),
         }
     }
 
@@ -39,7 +39,7 @@ impl Owed {
 
 impl Execution {
     /// Where a pending or failed action was created, if that was before a migration.
-    pub fn carried(&self, action: &Action) -> Option<&Carried> {
+    pub fn origin_of_action(&self, action: &Action) -> Option<&ActionOrigin> {
         let owed = self.owed.iter().map(|o| (&o.action, &o.carried));
         let failed = self.failed.iter().map(|f| (&f.action, &f.carried));
         owed.chain(failed)
@@ -48,22 +48,26 @@ impl Execution {
 
     /// The version that defines a pending or failed action.
     pub fn version_of(&self, action: &Action) -> u32 {
-        self.carried(action).map_or(self.version, |c| c.version)
+        self.origin_of_action(action).map_or(self.version, |c| c.version)
     }
 
     /// The execution with its stage name and reminder progress translated back to the version that
     /// created a pending action, so that this version can decide whether the action is still
     /// wanted.
-    pub fn as_seen_by(&self, action: &Action) -> Cow<'_, Execution> {
-        self.as_defined(action, self.carried(action))
+    pub fn view_for_action(&self, action: &Action) -> Cow<'_, Execution> {
+        self.view_at_origin(action, self.origin_of_action(action))
     }
 
-    /// Like [`Execution::as_seen_by`], but exact even if two pending actions are equal.
-    pub(crate) fn as_seen_from(&self, owed: &Owed) -> Cow<'_, Execution> {
-        self.as_defined(&owed.action, owed.carried.as_deref())
+    /// Like [`Execution::view_for_action`], but exact even if two pending actions are equal.
+    pub(crate) fn view_for_pending(&self, owed: &PendingAction) -> Cow<'_, Execution> {
+        self.view_at_origin(&owed.action, owed.carried.as_deref())
     }
 
-    fn as_defined(&self, action: &Action, carried: Option<&Carried>) -> Cow<'_, Execution> {
+    fn view_at_origin(
+        &self,
+        action: &Action,
+        carried: Option<&ActionOrigin>,
+    ) -> Cow<'_, Execution> {
         let Some(carried) = carried else {
             return Cow::Borrowed(self);
         };
@@ -75,7 +79,7 @@ impl Execution {
         } else if let Some((old, _)) = renamed.find(|(_, new)| **new == self.visit.stage) {
             seen.visit.stage.clone_from(old);
         }
-        let place = Place::parse(&action.place).with(None);
+        let place = Place::parse(&action.place).with_item(None);
         if matches!(place.part, Part::Remind(_)) {
             seen.copy_progress(carried.reminder.as_deref(), &place.to_string());
         }
@@ -83,13 +87,13 @@ impl Execution {
     }
 }
 
-pub(crate) fn apply(state: &mut Execution, migrated: &Migrated) {
+pub(crate) fn apply(state: &mut Execution, migrated: &MigrationEvent) {
     let owed = state.owed.iter_mut().map(|o| (&o.action, &mut o.carried));
     let failed = state.failed.iter_mut().map(|f| (&f.action, &mut f.carried));
     for (action, carried) in owed.chain(failed) {
         let carried = carried.get_or_insert_with(|| {
-            let recurring = Place::parse(&action.place).recurring();
-            Box::new(Carried {
+            let recurring = Place::parse(&action.place).recurring_place();
+            Box::new(ActionOrigin {
                 version: migrated.from_version,
                 visit: state.visit.number,
                 stage: migrated.from_stage.clone(),

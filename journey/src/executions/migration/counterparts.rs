@@ -3,10 +3,10 @@
 //!
 //! Places are indexes, which shift when a part is inserted, so parts are paired by their content.
 
-use super::Versions;
-use crate::executions::reminder::{Lead, Reminder};
+use super::MigrationVersions;
+use crate::executions::reminder::{LeadTime, Reminder};
 use crate::language::changes::actions_text;
-use crate::language::compiled::{Compiled, Deadline, Repeat, Transition, Trigger};
+use crate::language::compiled::{CompiledJourney, Deadline, Repeat, Transition, Trigger};
 use crate::language::expr::Expression;
 use crate::language::wait::Wait;
 use std::cmp::Reverse;
@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 pub(crate) type Pairs<'a, T> = Vec<(Option<&'a T>, &'a T)>;
 
 /// The properties used to match a transition, deadline, repeat or reminder across versions.
-struct Profile {
+struct MatchProfile {
     /// The kind of trigger and the target, which counterparts must share. `None` for parts without
     /// either.
     group: Option<String>,
@@ -25,8 +25,8 @@ struct Profile {
     hours: Vec<String>,
 }
 
-impl Versions<'_> {
-    pub(crate) fn transitions<'t>(
+impl MigrationVersions<'_> {
+    pub(crate) fn pair_transitions<'t>(
         &self,
         old: &'t [Transition],
         new: &'t [Transition],
@@ -51,7 +51,7 @@ impl Versions<'_> {
             let kept: Vec<_> =
                 transition.keep.iter().map(|(name, value)| (name, &value.source)).collect();
 
-            Profile {
+            MatchProfile {
                 group: Some(format!("{kind} {target:?}")),
                 fields: vec![
                     trigger,
@@ -60,13 +60,13 @@ impl Versions<'_> {
                     format!("{kept:?}"),
                     actions_text(&transition.actions),
                 ],
-                hours: hours(transition.trigger.wait()),
+                hours: business_hour_fields(transition.trigger.wait()),
             }
         };
 
         let mut pairs = pair(
-            (old, |t: &Transition| profile(t, self.mapped(t.to))),
-            (new, |t: &Transition| profile(t, name(self.new, t.to))),
+            (old, |t: &Transition| profile(t, self.new_stage_name(t.to))),
+            (new, |t: &Transition| profile(t, stage_name(self.new, t.to))),
         );
 
         // Pair the remaining transitions by trigger alone, so that a trigger keeps its progress
@@ -85,25 +85,25 @@ impl Versions<'_> {
         pairs
     }
 
-    pub(crate) fn deadlines<'t>(
+    pub(crate) fn pair_deadlines<'t>(
         &self,
         old: &'t [Deadline],
         new: &'t [Deadline],
     ) -> Pairs<'t, Deadline> {
-        let profile = |deadline: &Deadline, target: Option<&str>| Profile {
+        let profile = |deadline: &Deadline, target: Option<&str>| MatchProfile {
             group: target.map(str::to_owned),
             fields: vec![deadline.after.source.clone(), actions_text(&deadline.escalate)],
-            hours: hours(Some(&deadline.after)),
+            hours: business_hour_fields(Some(&deadline.after)),
         };
         pair(
-            (old, |d: &Deadline| profile(d, self.mapped(d.to))),
-            (new, |d: &Deadline| profile(d, name(self.new, d.to))),
+            (old, |d: &Deadline| profile(d, self.new_stage_name(d.to))),
+            (new, |d: &Deadline| profile(d, stage_name(self.new, d.to))),
         )
     }
 
     /// The new name of a stage of the old version.
-    fn mapped(&self, stage: Option<usize>) -> Option<&str> {
-        name(self.old, stage).map(|name| self.migration.rename(name))
+    fn new_stage_name(&self, stage: Option<usize>) -> Option<&str> {
+        stage_name(self.old, stage).map(|name| self.migration.rename(name))
     }
 }
 
@@ -132,11 +132,12 @@ pub(crate) fn is_same_trigger(old: &Transition, new: &Transition) -> bool {
 /// move the end of an `all` or `sequence` window, so a signal that was late may now count.
 pub(crate) fn keeps_progress(old: &Transition, new: &Transition) -> bool {
     is_same_trigger(old, new)
-        && (new.trigger.is_timed() || hours(old.trigger.wait()) == hours(new.trigger.wait()))
+        && (new.trigger.is_timed()
+            || business_hour_fields(old.trigger.wait()) == business_hour_fields(new.trigger.wait()))
 }
 
-pub(crate) fn repeats<'t>(old: &'t [Repeat], new: &'t [Repeat]) -> Pairs<'t, Repeat> {
-    let profile = |repeat: &Repeat| Profile {
+pub(crate) fn pair_repeats<'t>(old: &'t [Repeat], new: &'t [Repeat]) -> Pairs<'t, Repeat> {
+    let profile = |repeat: &Repeat| MatchProfile {
         group: None,
         fields: vec![
             repeat.every.source.clone(),
@@ -144,13 +145,13 @@ pub(crate) fn repeats<'t>(old: &'t [Repeat], new: &'t [Repeat]) -> Pairs<'t, Rep
             source(repeat.when.as_ref()),
             actions_text(&repeat.actions),
         ],
-        hours: hours(Some(&repeat.every)),
+        hours: business_hour_fields(Some(&repeat.every)),
     };
     pair((old, profile), (new, profile))
 }
 
-pub(crate) fn reminders<'t>(old: &'t [Reminder], new: &'t [Reminder]) -> Pairs<'t, Reminder> {
-    let profile = |reminder: &Reminder| Profile {
+pub(crate) fn pair_reminders<'t>(old: &'t [Reminder], new: &'t [Reminder]) -> Pairs<'t, Reminder> {
+    let profile = |reminder: &Reminder| MatchProfile {
         group: None,
         fields: vec![
             reminder.describe(),
@@ -163,10 +164,13 @@ pub(crate) fn reminders<'t>(old: &'t [Reminder], new: &'t [Reminder]) -> Pairs<'
 }
 
 /// The number that a round of the `old` reminder has in the `new` one.
-pub(crate) fn round(old: &Reminder, new: &Reminder, round: u32) -> Option<u32> {
+pub(crate) fn map_round(old: &Reminder, new: &Reminder, round: u32) -> Option<u32> {
     let wanted = old.leads.get(usize::try_from(round).ok()?.checked_sub(1)?)?;
-    let profile =
-        |lead: &Lead| Profile { group: None, fields: vec![lead.source.clone()], hours: Vec::new() };
+    let profile = |lead: &LeadTime| MatchProfile {
+        group: None,
+        fields: vec![lead.source.clone()],
+        hours: Vec::new(),
+    };
     let pairs = pair((&old.leads[..], profile), (&new.leads[..], profile));
     pairs
         .into_iter()
@@ -174,11 +178,11 @@ pub(crate) fn round(old: &Reminder, new: &Reminder, round: u32) -> Option<u32> {
         .find_map(|((lead, _), round)| std::ptr::eq(lead?, wanted).then_some(round))
 }
 
-fn name(compiled: &Compiled, stage: Option<usize>) -> Option<&str> {
+fn stage_name(compiled: &CompiledJourney, stage: Option<usize>) -> Option<&str> {
     Some(compiled.stages.get(stage?)?.name.as_str())
 }
 
-fn hours(wait: Option<&Wait>) -> Vec<String> {
+fn business_hour_fields(wait: Option<&Wait>) -> Vec<String> {
     let Some(open) = wait.and_then(Wait::business_hours) else {
         return Vec::new();
     };
@@ -193,14 +197,14 @@ fn source(expression: Option<&Expression>) -> String {
     expression.map(|e| e.source.clone()).unwrap_or_default()
 }
 
-/// Pairs old and new items that have the same [`Profile::group`], most similar first. Items without
-/// a group are paired if they are equal, or if only one is left on each side.
+/// Pairs old and new items that have the same [`MatchProfile::group`], most similar first. Items
+/// without a group are paired if they are equal, or if only one is left on each side.
 fn pair<'t, T>(
-    (old, old_profile): (&'t [T], impl Fn(&T) -> Profile),
-    (new, new_profile): (&'t [T], impl Fn(&T) -> Profile),
+    (old, old_profile): (&'t [T], impl Fn(&T) -> MatchProfile),
+    (new, new_profile): (&'t [T], impl Fn(&T) -> MatchProfile),
 ) -> Pairs<'t, T> {
-    let before: Vec<Profile> = old.iter().map(old_profile).collect();
-    let after: Vec<Profile> = new.iter().map(new_profile).collect();
+    let before: Vec<MatchProfile> = old.iter().map(old_profile).collect();
+    let after: Vec<MatchProfile> = new.iter().map(new_profile).collect();
 
     let mut candidates = Vec::new();
     for (o, one) in before.iter().enumerate() {

@@ -1,17 +1,17 @@
 //! Warns, in a migration plan, about what cannot be carried over to the new version.
 
-use super::backfill::rebuilt;
-use super::{Versions, stage_named};
-use crate::customers::audience::notice_of;
-use crate::language::compiled::{Compiled, Stage, Trigger};
+use super::backfill::transitions_to_rebuild;
+use super::{MigrationVersions, stage_named};
+use crate::customers::audience::parse_notice_type;
+use crate::language::compiled::{CompiledJourney, Stage, Trigger};
 use std::collections::BTreeSet;
 
 /// Describes what the executions in a stage of the old version may lose.
-pub fn losses(versions: Versions<'_>, stage: &str) -> Vec<String> {
-    let Versions { old, new, .. } = versions;
+pub fn losses(versions: MigrationVersions<'_>, stage: &str) -> Vec<String> {
+    let MigrationVersions { old, new, .. } = versions;
     let mut found = Vec::new();
 
-    for way in rebuilt(versions, stage) {
+    for way in transitions_to_rebuild(versions, stage) {
         let kinds: Vec<&String> = match &way.trigger {
             Trigger::All { kinds, .. }
             | Trigger::Sequence { kinds, .. }
@@ -19,7 +19,7 @@ pub fn losses(versions: Versions<'_>, stage: &str) -> Vec<String> {
             Trigger::Absent { kind, after, .. } => after.iter().chain([kind]).collect(),
             _ => Vec::new(),
         };
-        let added = kinds.into_iter().filter(|kind| !old.names(kind));
+        let added = kinds.into_iter().filter(|kind| !old.uses_signal_type(kind));
         found.extend(added.map(|kind| {
             format!(
                 "version {} did not use `{kind}`, so an earlier one counts only if it is in the execution's timeline for this \
@@ -29,17 +29,17 @@ pub fn losses(versions: Versions<'_>, stage: &str) -> Vec<String> {
         }));
     }
 
-    found.extend(tested(old).difference(&tested(new)).map(|name| {
+    found.extend(tested_await_names(old).difference(&tested_await_names(new)).map(|name| {
         format!(
             "version {} does not test the result of `{name}`, so completing such an action moves nobody",
             versions.migration.to
         )
     }));
 
-    let awaited_before = awaited(old, stage_named(old, stage));
-    let awaited_after = awaited(new, versions.counterpart(stage));
+    let awaited_before = awaited_signal_types(old, stage_named(old, stage));
+    let awaited_after = awaited_signal_types(new, versions.counterpart(stage));
     found.extend(awaited_after.difference(&awaited_before).filter_map(|kind| {
-        let (audience, joins) = notice_of(kind)?;
+        let (audience, joins) = parse_notice_type(kind)?;
         let (key, already) = if joins { ("joins", "in") } else { ("leaves", "outside") };
         Some(format!(
             "`{key}: {audience}` is new in version {}, and does not fire for customers who are already {already} the \
@@ -54,7 +54,10 @@ pub fn losses(versions: Versions<'_>, stage: &str) -> Vec<String> {
 }
 
 /// The signal types that trigger an exit rule, or a transition of a stage, by themselves.
-fn awaited<'a>(version: &'a Compiled, stage: Option<&'a Stage>) -> BTreeSet<&'a String> {
+fn awaited_signal_types<'a>(
+    version: &'a CompiledJourney,
+    stage: Option<&'a Stage>,
+) -> BTreeSet<&'a String> {
     let in_stage =
         stage.into_iter().flat_map(|stage| &stage.transitions).flat_map(|way| match &way.trigger {
             Trigger::Any(kinds) => &kinds[..],
@@ -65,7 +68,7 @@ fn awaited<'a>(version: &'a Compiled, stage: Option<&'a Stage>) -> BTreeSet<&'a 
 }
 
 /// The `await` names whose status or result a version's conditions test.
-fn tested(version: &Compiled) -> BTreeSet<&str> {
+fn tested_await_names(version: &CompiledJourney) -> BTreeSet<&str> {
     let ways = version.stages.iter().flat_map(|stage| &stage.transitions);
     let exits = version.exit.iter().flat_map(|exit| &exit.when);
     let names =

@@ -10,7 +10,7 @@ use crate::data::time::Time;
 use crate::executions::execution::{Execution, RecentSignal};
 use crate::language::place::{Item, Part, Place, pinned_key};
 
-pub(crate) fn is_key(key: &str) -> bool {
+pub(crate) fn is_pin_key(key: &str) -> bool {
     Place::parse(key).item == Some(Item::Pinned)
 }
 
@@ -26,8 +26,8 @@ pub(crate) fn outlives_visit(key: &str) -> bool {
 
 /// Whether a pin stops the wait at `place` from being rescheduled to `due`, the time that its
 /// definition gives.
-pub(crate) fn holds(state: &Execution, place: &str, due: Time) -> bool {
-    let Some([computed, kept @ ..]) = of(state, place) else {
+pub(crate) fn blocks_rescheduling(state: &Execution, place: &str, due: Time) -> bool {
+    let Some([computed, kept @ ..]) = pin_at(state, place) else {
         return false;
     };
     let timer = state.timers.iter().find(|timer| timer.place == place);
@@ -35,18 +35,18 @@ pub(crate) fn holds(state: &Execution, place: &str, due: Time) -> bool {
 }
 
 /// Whether the timer at `place` has a due time that the definition would not give it.
-pub(crate) fn is_kept(state: &Execution, place: &str) -> bool {
-    matches!(of(state, place), Some([computed, _]) if holds(state, place, computed.at))
+pub(crate) fn has_kept_due_time(state: &Execution, place: &str) -> bool {
+    matches!(pin_at(state, place), Some([computed, _]) if blocks_rescheduling(state, place, computed.at))
 }
 
 /// The time from which the rounds of the repeat at `place` are counted.
-pub(crate) fn rhythm_start(state: &Execution, place: &str) -> Time {
-    of(state, place)
+pub(crate) fn repeat_start(state: &Execution, place: &str) -> Time {
+    pin_at(state, place)
         .and_then(<[RecentSignal]>::first)
         .map_or(state.visit.began.at, |start| start.at)
 }
 
-fn of<'a>(state: &'a Execution, place: &str) -> Option<&'a [RecentSignal]> {
+fn pin_at<'a>(state: &'a Execution, place: &str) -> Option<&'a [RecentSignal]> {
     if state.patterns.is_empty() {
         return None;
     }

@@ -1,11 +1,11 @@
 //! Predicts the effect of a migration on one execution.
 
-use super::{Filled, Versions};
+use super::{BackfilledValues, MigrationVersions};
 use crate::customers::customer::Customer;
-use crate::executions::decide::{Moment, Refusal, rehearse};
+use crate::executions::decide::{Moment, Refusal, simulate_migration};
 use crate::executions::event::{Action, EventKind};
 use crate::executions::execution::Execution;
-use crate::language::compiled::{Compiled, Deadline};
+use crate::language::compiled::{CompiledJourney, Deadline};
 use crate::language::place::{Part, Place};
 
 /// What a migration does to a timer.
@@ -43,13 +43,13 @@ pub struct Preview {
 /// # Errors
 /// The execution cannot be migrated.
 pub fn preview(
-    versions: Versions<'_>,
+    versions: MigrationVersions<'_>,
     state: &Execution,
     customer: &Customer,
-    filled: &Filled,
+    filled: &BackfilledValues,
     moment: Moment,
 ) -> Result<Preview, Refusal> {
-    let (timers, events) = rehearse(versions, state, customer, filled, moment)?;
+    let (timers, events) = simulate_migration(versions, state, customer, filled, moment)?;
     let mut preview = Preview { timers, moves: false, actions: Vec::new() };
     for event in events {
         match event.what {
@@ -62,7 +62,7 @@ pub fn preview(
 }
 
 /// Describes the timer at a place, such as ``after 14d, to `lost` ``.
-pub fn describe_timer(compiled: &Compiled, place: &str) -> Option<String> {
+pub fn describe_timer(compiled: &CompiledJourney, place: &str) -> Option<String> {
     let target = |to: Option<usize>| match to.and_then(|to| compiled.stages.get(to)) {
         Some(stage) => format!(", to `{}`", stage.name),
         None => String::new(),

@@ -1,13 +1,17 @@
 //! Explains what happens within a stage: transitions without `to`, and reminders.
 
-use super::{Asking, Guard, Waiting, Way};
+use super::{AwaitedTrigger, Explainer, Guard, TransitionStatus};
 use crate::executions::execution::Timer;
 use crate::language::compiled::{Stage, Transition, Trigger};
-use crate::language::expr::Miss;
+use crate::language::expr::EvalFailure;
 use std::fmt::Write;
 
-impl Asking<'_> {
-    pub(super) fn stay(&self, transition: &Transition, waits_for: Vec<Waiting>) -> Way {
+impl Explainer<'_> {
+    pub(super) fn explain_stay_transition(
+        &self,
+        transition: &Transition,
+        waits_for: Vec<AwaitedTrigger>,
+    ) -> TransitionStatus {
         let place = &transition.place;
         let stage = self.state.visit.stage.clone();
         let is_done = !matches!(transition.trigger, Trigger::Any(_)) && self.state.has_acted(place);
@@ -35,18 +39,18 @@ impl Asking<'_> {
                 Ok(schedule) => {
                     write!(text, "; no reminder is left before `{date}` ({})", schedule.date)
                 }
-                Err(Miss::Unknown(_)) => {
+                Err(EvalFailure::Unknown(_)) => {
                     write!(text, "; no reminder is scheduled, because `{date}` is not set")
                 }
                 // The error is already reported as an incident.
-                Err(Miss::Error(_)) => Ok(()),
+                Err(EvalFailure::Error(_)) => Ok(()),
             };
         }
     }
 }
 
 /// Describes the timer of a reminder.
-pub(super) fn reminds(stage: Option<&Stage>, timer: &Timer) -> String {
+pub(super) fn describe_reminder_timer(stage: Option<&Stage>, timer: &Timer) -> String {
     let round = stage
         .into_iter()
         .flat_map(|stage| &stage.reminders)

@@ -1,13 +1,13 @@
 //! Explains how a pending timer's due time was computed.
 
-use super::{Asking, Way};
+use super::{Explainer, TransitionStatus};
 use crate::language::compiled::{Transition, Trigger};
 use std::fmt::Write;
 
-impl Asking<'_> {
+impl Explainer<'_> {
     /// Adds the latest activity of an `idle` trigger, and says if a wait could not use the
     /// customer's time zone.
-    pub(super) fn explain_wait(&self, transition: &Transition, way: &mut Way) {
+    pub(super) fn explain_wait(&self, transition: &Transition, way: &mut TransitionStatus) {
         let local = match (&transition.trigger, &transition.date_options) {
             (
                 Trigger::After(wait)

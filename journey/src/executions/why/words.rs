@@ -1,18 +1,18 @@
 //! Formats an explanation as sentences.
 
-use super::{Explanation, Waiting, past};
-use crate::customers::audience::notice_of;
+use super::{AwaitedTrigger, Explanation, window_closed_at};
+use crate::customers::audience::parse_notice_type;
 use crate::data::time::Time;
-use crate::executions::execution::{Execution, Failed};
-use crate::language::expr::{ConditionPart, Holds};
+use crate::executions::execution::{Execution, FailedAction};
+use crate::language::expr::{ConditionPart, ConditionResult};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
 /// A move's processing time is shown if it is this many microseconds after its event time, as after
 /// an import.
-const LATER: i64 = 1_000_000;
+const MIN_SHOWN_LAG_MICROS: i64 = 1_000_000;
 
-pub(super) fn sentence(explanation: &Explanation, state: &Execution) -> String {
+pub(super) fn summary_sentence(explanation: &Explanation, state: &Execution) -> String {
     let stage = &explanation.stage;
     if let Some(ended) = state.ended {
         let outcome = explanation
@@ -22,12 +22,12 @@ pub(super) fn sentence(explanation: &Explanation, state: &Execution) -> String {
             .unwrap_or_default();
         let mut text =
             format!("{} in `{stage}` at {}{outcome}", explanation.status.word(), ended.at);
-        say_failed(&mut text, &explanation.failed);
+        append_failures(&mut text, &explanation.failed);
         return text;
     }
 
     let mut text = format!("in `{stage}` since {}", explanation.since);
-    if explanation.decided.since(explanation.since).0 >= LATER {
+    if explanation.decided.since(explanation.since).0 >= MIN_SHOWN_LAG_MICROS {
         let _ = write!(text, " (decided {})", explanation.decided);
     }
     if let Some(by) = &explanation.held {
@@ -45,26 +45,26 @@ pub(super) fn sentence(explanation: &Explanation, state: &Execution) -> String {
     if let Some(incident) = &explanation.incident {
         let _ = write!(text, "; incident at {}: {}", incident.place, incident.message);
     }
-    say_failed(&mut text, &explanation.failed);
+    append_failures(&mut text, &explanation.failed);
     text
 }
 
 /// The maximum number of failed actions named in a sentence.
-const NAMED: usize = 5;
+const MAX_NAMED_FAILURES: usize = 5;
 
-fn say_failed(text: &mut String, failed: &[Failed]) {
+fn append_failures(text: &mut String, failed: &[FailedAction]) {
     if failed.is_empty() {
         return;
     }
     let named: Vec<String> = failed
         .iter()
-        .take(NAMED)
+        .take(MAX_NAMED_FAILURES)
         .map(|f| match f.unrendered {
             Some(_) => format!("{} ({} could not be rendered)", f.number, f.action.place),
             None => format!("{} ({} after {} attempts)", f.number, f.action.place, f.attempts),
         })
         .collect();
-    let more = match failed.len().saturating_sub(NAMED) {
+    let more = match failed.len().saturating_sub(MAX_NAMED_FAILURES) {
         0 => String::new(),
         n => format!(" and {n} more"),
     };
@@ -72,25 +72,25 @@ fn say_failed(text: &mut String, failed: &[Failed]) {
 }
 
 /// Describes a transition or exit rule.
-pub(super) fn words(
+pub(super) fn describe_rule(
     lead: &str,
-    waits_for: &[Waiting],
+    waits_for: &[AwaitedTrigger],
     parts: &[ConditionPart],
     now: Time,
     early: &BTreeMap<String, Time>,
 ) -> String {
     let mut text = lead.to_owned();
-    if let Some(end) = past(waits_for, now) {
+    if let Some(end) = window_closed_at(waits_for, now) {
         let _ = write!(text, ": not in this visit any more, its time ended at {end}");
         return text;
     }
 
-    let is_trigger = |w: &&Waiting| !matches!(w, Waiting::Condition);
+    let is_trigger = |w: &&AwaitedTrigger| !matches!(w, AwaitedTrigger::Condition);
     for (n, waiting) in waits_for.iter().filter(is_trigger).enumerate() {
         text.push_str(if n == 0 { ": waits for " } else { ", " });
         let _ = match waiting {
-            Waiting::Signal { kind, where_, until } => {
-                let _ = match notice_of(kind) {
+            AwaitedTrigger::Signal { kind, where_, until } => {
+                let _ = match parse_notice_type(kind) {
                     Some((audience, true)) => write!(text, "the customer to join `{audience}`"),
                     Some((audience, false)) => write!(text, "the customer to leave `{audience}`"),
                     None => write!(text, "a signal `{kind}`"),
@@ -100,18 +100,18 @@ pub(super) fn words(
                 }
                 until.map_or(Ok(()), |until| write!(text, " before {until}"))
             }
-            Waiting::Absence { kind, until: Some(until) } => {
+            AwaitedTrigger::Absence { kind, until: Some(until) } => {
                 write!(text, "no `{kind}` until {until}")
             }
-            Waiting::Absence { kind, until: None } => {
+            AwaitedTrigger::Absence { kind, until: None } => {
                 write!(text, "no `{kind}` within a period that has not started")
             }
-            Waiting::Time { at: Some(at), .. } => write!(text, "the time {at}"),
-            Waiting::Time { at: None, source } => {
+            AwaitedTrigger::Time { at: Some(at), .. } => write!(text, "the time {at}"),
+            AwaitedTrigger::Time { at: None, source } => {
                 write!(text, "the time of `{source}`, which is not scheduled")
             }
-            Waiting::ByHand => write!(text, "a user to move it manually"),
-            Waiting::Condition => Ok(()),
+            AwaitedTrigger::ByHand => write!(text, "a user to move it manually"),
+            AwaitedTrigger::Condition => Ok(()),
         };
     }
 
@@ -124,23 +124,27 @@ pub(super) fn words(
             _ => "; and ",
         });
         let _ = match &part.state {
-            Holds::Yes => write!(text, "`{}` (holds)", part.source),
-            Holds::No => {
+            ConditionResult::Yes => write!(text, "`{}` (holds)", part.source),
+            ConditionResult::No => {
                 let why = part.note.as_ref().map(|note| format!(": {note}")).unwrap_or_default();
                 write!(text, "`{}` (does not hold{why})", part.source)
             }
-            Holds::Unknown { missing } => {
-                write!(text, "`{}` ({})", part.source, absent(missing, early))
+            ConditionResult::Unknown { missing } => {
+                write!(text, "`{}` ({})", part.source, describe_missing(missing, early))
             }
-            Holds::PerSignal => write!(text, "`{}` (checked on each signal)", part.source),
-            Holds::Error(error) => write!(text, "`{}` (cannot be computed: {error})", part.source),
+            ConditionResult::PerSignal => {
+                write!(text, "`{}` (checked on each signal)", part.source)
+            }
+            ConditionResult::Error(error) => {
+                write!(text, "`{}` (cannot be computed: {error})", part.source)
+            }
         };
     }
     text
 }
 
 /// Describes the values that never arrived, or arrived before the execution started.
-fn absent(missing: &[String], early: &BTreeMap<String, Time>) -> String {
+fn describe_missing(missing: &[String], early: &BTreeMap<String, Time>) -> String {
     let never: Vec<&str> =
         missing.iter().filter(|path| !early.contains_key(*path)).map(String::as_str).collect();
     let came = missing.iter().filter_map(|path| {

@@ -5,13 +5,13 @@ use crate::customers::contact::message::MessageOptions;
 use crate::customers::notice;
 use crate::executions::split::Metric;
 use crate::language::compiled::{
-    Action, Body, Compiled, CompiledEntry, Deadline, Exit, Reentry, Stage, Transition, Trigger,
-    Variable,
+    Action, Body, CompiledEntry, CompiledJourney, Deadline, Exit, Reentry, Stage, Transition,
+    Trigger, Variable,
 };
 use crate::language::expr::Expression;
 use crate::language::graph::trigger;
 use crate::language::wait::{BusinessHours, WEEKDAYS, Wait};
-use crate::problem::short;
+use crate::problem::shorten;
 use std::fmt::Write;
 
 pub(super) struct Part {
@@ -42,13 +42,13 @@ impl Part {
     }
 
     /// Whether both parts have the same non-empty value in this field.
-    pub(super) fn agrees(&self, other: &Part, field: usize) -> bool {
+    pub(super) fn has_same_field(&self, other: &Part, field: usize) -> bool {
         let one = self.fields.get(field);
         let other = other.fields.get(field);
         one == other && one.is_some_and(|f| !f.value.is_empty())
     }
 
-    pub(super) fn all(&self) -> String {
+    pub(super) fn describe_fields(&self) -> String {
         let texts: Vec<&str> =
             self.fields.iter().map(|f| f.text.as_str()).filter(|t| !t.is_empty()).collect();
         texts.join(", ")
@@ -60,18 +60,18 @@ impl Part {
 }
 
 /// The journey-level parts to compare, with one list per kind (deadlines, entry rules and so on).
-pub(super) fn journey(journey: &Compiled) -> Vec<Vec<Part>> {
+pub(super) fn journey_parts(journey: &CompiledJourney) -> Vec<Vec<Part>> {
     let name = |n: usize| journey.stages.get(n).map_or("", |s| &s.name);
     let goal = journey.goal.iter().map(|goal| {
         let within = goal.within.as_ref();
         let text = within.map_or_else(String::new, |w| format!(" within {}", w.source));
         let text = format!("to reach `{}`{text}", name(goal.stage));
-        Part::new("goal", "goal", vec![plain(text), business_hours(within)])
+        Part::new("goal", "goal", vec![plain_field(text), business_hours(within)])
     });
     let key = journey
         .instance_key
         .as_ref()
-        .map(|k| Part::new("instance_key", "instance key", vec![plain(code(k))]));
+        .map(|k| Part::new("instance_key", "instance key", vec![plain_field(quote_expression(k))]));
     let again = match journey.reentry {
         Reentry::Never => "only once".to_owned(),
         Reentry::AfterExit { wait } if wait.0 == 0 => "after the previous run has ended".to_owned(),
@@ -81,27 +81,27 @@ pub(super) fn journey(journey: &Compiled) -> Vec<Vec<Part>> {
 
     let first = journey.stages.first().map_or("", |s| &s.name);
     let zone = journey.base.zone.iana_name().unwrap_or("UTC").to_owned();
-    let owner = journey.owner().map(|owner| plain(owner.source.clone()));
+    let owner = journey.owner().map(|owner| plain_field(owner.source.clone()));
     let setting = |name: &str, value: &Option<String>| {
-        Vec::from_iter(value.clone().map(|v| Part::new(name, name, vec![plain(v)])))
+        Vec::from_iter(value.clone().map(|v| Part::new(name, name, vec![plain_field(v)])))
     };
     let lookback = Some(journey.lookback)
         .filter(|l| l.0 > 0)
-        .map(|l| Part::new("lookback", "lookback", vec![plain(l.to_string())]));
+        .map(|l| Part::new("lookback", "lookback", vec![plain_field(l.to_string())]));
 
     vec![
-        vec![Part::new("title", "title", vec![plain(journey.title.clone())])],
-        vec![Part::new("stages", "first stage", vec![plain(format!("`{first}`"))])],
+        vec![Part::new("title", "title", vec![plain_field(journey.title.clone())])],
+        vec![Part::new("stages", "first stage", vec![plain_field(format!("`{first}`"))])],
         goal.collect(),
         deadlines(journey, &journey.deadlines),
         vec![Part::new(
             "identify_by",
             "order of identifiers",
-            vec![plain(journey.identify_by.join(", "))],
+            vec![plain_field(journey.identify_by.join(", "))],
         )],
         key.into_iter().collect(),
-        vec![Part::new("reentry", "re-entry", vec![plain(again)])],
-        vec![Part::new("zone", "time zone", vec![plain(zone)])],
+        vec![Part::new("reentry", "re-entry", vec![plain_field(again)])],
+        vec![Part::new("zone", "time zone", vec![plain_field(zone)])],
         setting("language", &journey.base.formats.language),
         setting("Liquid tags", &journey.has_literal_tags.then(|| "sent as written".to_owned())),
         setting("currency", &journey.base.formats.currency),
@@ -115,10 +115,10 @@ pub(super) fn journey(journey: &Compiled) -> Vec<Vec<Part>> {
 }
 
 /// A stage's parts to compare, with one list per kind (transitions, deadlines and so on).
-pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
-    let place = crate::language::place::Part::Whole.of(&*stage.name).to_string();
+pub(super) fn stage_parts(journey: &CompiledJourney, stage: &Stage) -> Vec<Vec<Part>> {
+    let place = crate::language::place::Part::Whole.place_in(&*stage.name).to_string();
     let own = |title: &str, text: Option<String>| {
-        text.map(|text| Part::new(&place, title, vec![plain(text)]))
+        text.map(|text| Part::new(&place, title, vec![plain_field(text)]))
             .into_iter()
             .collect::<Vec<Part>>()
     };
@@ -126,10 +126,10 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
     let repeats = stage.repeats.iter().enumerate().map(|(n, repeat)| {
         let most = repeat.at_most.map(|n| format!("at most {n} times"));
         let fields = vec![
-            plain(format!("every {}", repeat.every.source)),
-            plain(most.unwrap_or_default()),
-            asks("when", repeat.when.as_ref()),
-            does(&repeat.actions),
+            plain_field(format!("every {}", repeat.every.source)),
+            plain_field(most.unwrap_or_default()),
+            condition_field("when", repeat.when.as_ref()),
+            actions_field(&repeat.actions),
             business_hours(Some(&repeat.every)),
         ];
         Part::new(&repeat.place, format!("repetition {}", n + 1), fields)
@@ -137,15 +137,15 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
 
     let reminders = stage.reminders.iter().enumerate().map(|(n, reminder)| {
         let fields = vec![
-            plain(reminder.describe()),
-            does(&reminder.actions),
-            asks("when", reminder.when.as_ref()),
+            plain_field(reminder.describe()),
+            actions_field(&reminder.actions),
+            condition_field("when", reminder.when.as_ref()),
         ];
         Part::new(&reminder.place, format!("reminder {}", n + 1), fields)
     });
 
     let stalled = stage.stalled_after.iter().map(|wait| {
-        let fields = vec![plain(wait.source.clone()), business_hours(Some(wait))];
+        let fields = vec![plain_field(wait.source.clone()), business_hours(Some(wait))];
         Part::new(&place, "time after which it is stalled", fields)
     });
     let metrics = stage.split.iter().flat_map(|split| &split.metrics);
@@ -155,7 +155,7 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
         own("application", Some(stage.application.clone()).filter(|a| !a.is_empty())),
         own("outcome", stage.end.as_ref().map(|end| format!("`{end}`"))),
         own("split", stage.split.as_ref().map(|s| format!("`{}`", s.name))),
-        group_ways(journey, stage).into_iter().map(|(_, part)| part).collect(),
+        group_parts(journey, stage).into_iter().map(|(_, part)| part).collect(),
         metrics.map(|one| metric(&place, one)).collect(),
         actions("entering", &stage.enter),
         actions("leaving", &stage.leave),
@@ -163,7 +163,7 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
         reminders.collect(),
         stalled.collect(),
         deadlines(journey, &stage.deadlines),
-        ways(journey, stage).into_iter().map(|(_, part)| part).collect(),
+        transition_parts(journey, stage).into_iter().map(|(_, part)| part).collect(),
     ]
 }
 
@@ -171,24 +171,27 @@ fn metric(place: &str, metric: &Metric) -> Part {
     let title = Field { value: metric.title.clone(), text: String::new() };
     let quoted = |word: &str, source: Option<&String>| Field {
         value: source.cloned().unwrap_or_default(),
-        text: source.map_or_else(String::new, |source| format!("{word} `{}`", short(source))),
+        text: source.map_or_else(String::new, |source| format!("{word} `{}`", shorten(source))),
     };
     let within = metric.within.as_ref();
     let direction = if metric.lower_is_better { "lower" } else { "higher" };
     let fields = vec![
         title,
-        plain(String::new()),
-        plain(format!("on `{}`", metric.on.join("`, `"))),
+        plain_field(String::new()),
+        plain_field(format!("on `{}`", metric.on.join("`, `"))),
         quoted("where", metric.condition.as_ref()),
         quoted("summing", metric.sum.as_ref()),
-        plain(within.map_or_else(String::new, |(_, text)| format!("within {text}"))),
-        plain(format!("{direction} is better")),
+        plain_field(within.map_or_else(String::new, |(_, text)| format!("within {text}"))),
+        plain_field(format!("{direction} is better")),
     ];
     Part::new(place, format!("metric `{}`", metric.title), fields)
 }
 
 /// A stage's transitions, each with its target.
-pub(super) fn ways<'a>(journey: &'a Compiled, stage: &Stage) -> Vec<(&'a str, Part)> {
+pub(super) fn transition_parts<'a>(
+    journey: &'a CompiledJourney,
+    stage: &Stage,
+) -> Vec<(&'a str, Part)> {
     let ways = stage.transitions.iter().enumerate();
     let of = |(n, way): (usize, &Transition)| {
         let to = way.to.and_then(|to| journey.stages.get(to));
@@ -198,7 +201,7 @@ pub(super) fn ways<'a>(journey: &'a Compiled, stage: &Stage) -> Vec<(&'a str, Pa
 }
 
 /// The groups of a split, each with the stage that it leads to.
-pub(super) fn group_ways<'a>(journey: &'a Compiled, stage: &Stage) -> Vec<(&'a str, Part)> {
+pub(super) fn group_parts<'a>(journey: &'a CompiledJourney, stage: &Stage) -> Vec<(&'a str, Part)> {
     let groups = stage.groups().iter().map(|group| {
         let to = journey.stages.get(group.to).map_or("", |s| s.name.as_str());
         let name = Field { value: group.name.clone(), text: String::new() };
@@ -207,10 +210,10 @@ pub(super) fn group_ways<'a>(journey: &'a Compiled, stage: &Stage) -> Vec<(&'a s
         // groups are matched only by name.
         let fields = vec![
             name,
-            plain(String::new()),
-            plain(format!("{}%", group.percent())),
-            plain(format!("to `{to}`")),
-            plain(holdout.to_owned()),
+            plain_field(String::new()),
+            plain_field(format!("{}%", group.percent())),
+            plain_field(format!("to `{to}`")),
+            plain_field(holdout.to_owned()),
         ];
         let title = format!("group `{}`", group.name);
         (to, Part::new(&group.place, title, fields))
@@ -219,7 +222,10 @@ pub(super) fn group_ways<'a>(journey: &'a Compiled, stage: &Stage) -> Vec<(&'a s
 }
 
 /// Deadlines, each with the stage that it leads to.
-pub(super) fn deadline_ways<'a>(journey: &'a Compiled, list: &[Deadline]) -> Vec<(&'a str, Part)> {
+pub(super) fn targeted_deadline_parts<'a>(
+    journey: &'a CompiledJourney,
+    list: &[Deadline],
+) -> Vec<(&'a str, Part)> {
     let to = |d: &Deadline| d.to.and_then(|to| journey.stages.get(to));
     list.iter()
         .map(|d| to(d).map_or("", |s| s.name.as_str()))
@@ -227,45 +233,48 @@ pub(super) fn deadline_ways<'a>(journey: &'a Compiled, list: &[Deadline]) -> Vec
         .collect()
 }
 
-fn transition(journey: &Compiled, number: usize, way: &Transition) -> Part {
+fn transition(journey: &CompiledJourney, number: usize, way: &Transition) -> Part {
     let to = way.to.and_then(|to| journey.stages.get(to));
     let opens = match (&way.trigger, trigger(way)) {
         (Trigger::Condition, _) if !way.otherwise => {
-            plain("as soon as its condition holds".to_owned())
+            plain_field("as soon as its condition holds".to_owned())
         }
         (Trigger::Any(_) | Trigger::All { .. } | Trigger::Sequence { .. }, text) => {
-            plain(format!("on {text}"))
+            plain_field(format!("on {text}"))
         }
         (Trigger::At(expression), text) => Field {
             value: format!("at {}{} {}", expression.source, way.date_suffix(), way.skips_past),
             text,
         },
-        (_, text) => plain(text),
+        (_, text) => plain_field(text),
     };
 
-    let keeps: Vec<String> =
-        way.keep.iter().map(|(name, value)| format!("{name} from {}", code(value))).collect();
+    let keeps: Vec<String> = way
+        .keep
+        .iter()
+        .map(|(name, value)| format!("{name} from {}", quote_expression(value)))
+        .collect();
     let fields = vec![
-        plain(
+        plain_field(
             to.map_or_else(|| "staying in the stage".to_owned(), |to| format!("to `{}`", to.name)),
         ),
         opens,
-        asks("where", way.where_.as_ref()),
-        asks("when", way.when.as_ref()),
-        stated("keeping ", keeps.join(", ")),
-        does(&way.actions),
+        condition_field("where", way.where_.as_ref()),
+        condition_field("when", way.when.as_ref()),
+        labelled_field("keeping ", keeps.join(", ")),
+        actions_field(&way.actions),
         business_hours(way.trigger.wait()),
     ];
     Part::new(&way.place, format!("transition {}", number + 1), fields)
 }
 
-fn deadlines(journey: &Compiled, deadlines: &[Deadline]) -> Vec<Part> {
+fn deadlines(journey: &CompiledJourney, deadlines: &[Deadline]) -> Vec<Part> {
     let parts = deadlines.iter().enumerate().map(|(n, deadline)| {
         let to = deadline.to.and_then(|to| journey.stages.get(to));
         let fields = vec![
-            plain(format!("after {}", deadline.after.source)),
-            plain(to.map_or_else(String::new, |to| format!("to `{}`", to.name))),
-            does(&deadline.escalate),
+            plain_field(format!("after {}", deadline.after.source)),
+            plain_field(to.map_or_else(String::new, |to| format!("to `{}`", to.name))),
+            actions_field(&deadline.escalate),
             business_hours(Some(&deadline.after)),
         ];
         Part::new(&deadline.place, format!("deadline {}", n + 1), fields)
@@ -273,18 +282,18 @@ fn deadlines(journey: &Compiled, deadlines: &[Deadline]) -> Vec<Part> {
     parts.collect()
 }
 
-fn entry(journey: &Compiled, number: usize, rule: &CompiledEntry) -> Part {
+fn entry(journey: &CompiledJourney, number: usize, rule: &CompiledEntry) -> Part {
     let stage = journey.stages.get(rule.stage).filter(|_| rule.stage > 0);
-    let [from, until, at_most, per_day] = rule.limits();
+    let [from, until, at_most, per_day] = rule.describe_limits();
     let fields = vec![
-        stated("on ", rule.trigger()),
-        asks("where", rule.where_.as_ref()),
-        asks("when", rule.when.as_ref()),
-        plain(stage.map_or_else(String::new, |s| format!("starting in `{}`", s.name))),
-        plain(from),
-        plain(until),
-        plain(at_most),
-        plain(per_day),
+        labelled_field("on ", rule.describe_trigger()),
+        condition_field("where", rule.where_.as_ref()),
+        condition_field("when", rule.when.as_ref()),
+        plain_field(stage.map_or_else(String::new, |s| format!("starting in `{}`", s.name))),
+        plain_field(from),
+        plain_field(until),
+        plain_field(at_most),
+        plain_field(per_day),
     ];
     Part::new(&rule.place, format!("entry rule {}", number + 1), fields)
 }
@@ -292,23 +301,23 @@ fn entry(journey: &Compiled, number: usize, rule: &CompiledEntry) -> Part {
 fn exit((number, rule): (usize, &Exit)) -> Part {
     let outcome = rule.outcome.as_ref();
     let fields = vec![
-        stated("on ", notice::describe_any(&rule.on)),
-        plain(outcome.map_or_else(String::new, |o| format!("with outcome `{o}`"))),
-        asks("where", rule.where_.as_ref()),
-        asks("when", rule.when.as_ref()),
+        labelled_field("on ", notice::describe_any(&rule.on)),
+        plain_field(outcome.map_or_else(String::new, |o| format!("with outcome `{o}`"))),
+        condition_field("where", rule.where_.as_ref()),
+        condition_field("when", rule.when.as_ref()),
     ];
     Part::new(&rule.place, format!("exit rule {}", number + 1), fields)
 }
 
 fn variable(variable: &Variable) -> Part {
     let kind = format!("{:?}", variable.kind).to_lowercase();
-    let from = variable.from.as_ref().map(code).unwrap_or_default();
+    let from = variable.from.as_ref().map(quote_expression).unwrap_or_default();
     let named = |value: String, text: String| Field { value, text };
     let fields = vec![
         // Variables are paired only by name.
         named(variable.name.clone(), String::new()),
         named(format!("{} {kind}", variable.name), kind),
-        stated("from ", from),
+        labelled_field("from ", from),
     ];
     let place = format!("variables/{}", variable.name);
     Part::new(&place, format!("variable `{}`", variable.name), fields)
@@ -316,20 +325,24 @@ fn variable(variable: &Variable) -> Part {
 
 fn actions(when: &str, actions: &[Action]) -> Vec<Part> {
     let parts = actions.iter().enumerate().map(|(n, action)| {
-        let fields =
-            vec![plain(format!("`{}`", action.kind)), to(action), with(action), options(action)];
+        let fields = vec![
+            plain_field(format!("`{}`", action.kind)),
+            recipient_field(action),
+            body_field(action),
+            options_field(action),
+        ];
         Part::new(&action.place, format!("action {} on {when}", n + 1), fields)
     });
     parts.collect()
 }
 
 /// Combines a list of actions into one comparable field.
-fn does(actions: &[Action]) -> Field {
+fn actions_field(actions: &[Action]) -> Field {
     let mut value = String::new();
     let texts = actions.iter().map(|action| {
-        let to = to(action);
+        let to = recipient_field(action);
         value.push_str(&content(action));
-        value.push_str(&options(action).value);
+        value.push_str(&options_field(action).value);
         let space = if to.text.is_empty() { "" } else { " " };
         format!("`{}`{space}{}", action.kind, to.text)
     });
@@ -340,14 +353,14 @@ fn does(actions: &[Action]) -> Field {
 
 /// What an action sends and to whom, without the options that decide when it may be sent.
 pub(super) fn content(action: &Action) -> String {
-    format!("{} {} {}\n", action.kind, to(action).value, with(action).value)
+    format!("{} {} {}\n", action.kind, recipient_field(action).value, body_field(action).value)
 }
 
-fn options(action: &Action) -> Field {
-    // `with` covers the topics, and every option of an action whose settings are its body, such as
-    // an email.
+fn options_field(action: &Action) -> Field {
+    // `body_field` covers the topics, and every option of an action whose settings are its body,
+    // such as an email.
     if !action.kind.has_body_key() {
-        return plain(String::new());
+        return plain_field(String::new());
     }
     let MessageOptions { required, internal, only_in_stage, topic: _, call_topic: _ } =
         action.options;
@@ -356,18 +369,18 @@ fn options(action: &Action) -> Field {
         internal.map(|value| format!("`internal: {value}`")),
         only_in_stage.map(|value| format!("`only_in_stage: {value}`")),
     ];
-    plain(Vec::from_iter(flags.into_iter().flatten()).join(", "))
+    plain_field(Vec::from_iter(flags.into_iter().flatten()).join(", "))
 }
 
-fn to(action: &Action) -> Field {
+fn recipient_field(action: &Action) -> Field {
     let to = action.to.as_ref().map(|t| t.source.clone());
-    stated("to ", to.unwrap_or_default())
+    labelled_field("to ", to.unwrap_or_default())
 }
 
-fn with(action: &Action) -> Field {
+fn body_field(action: &Action) -> Field {
     let mut value = String::new();
-    body(&action.body, &mut value);
-    let mut text = format!("with {}", short(&value));
+    write_body(&action.body, &mut value);
+    let mut text = format!("with {}", shorten(&value));
     if let Some(topic) = &action.options.topic {
         let _ = write!(value, " topic {topic}");
         let _ = write!(text, ", on the topic `{topic}`");
@@ -379,7 +392,7 @@ fn with(action: &Action) -> Field {
     Field { value, text }
 }
 
-fn body(from: &Body, into: &mut String) {
+fn write_body(from: &Body, into: &mut String) {
     match from {
         Body::Plain(value) => into.push_str(&value.to_json()),
         Body::Text(template) | Body::Html(template) => {
@@ -389,7 +402,7 @@ fn body(from: &Body, into: &mut String) {
             into.push('[');
             for (n, item) in list.iter().enumerate() {
                 into.push_str(if n > 0 { ", " } else { "" });
-                body(item, into);
+                write_body(item, into);
             }
             into.push(']');
         }
@@ -398,37 +411,37 @@ fn body(from: &Body, into: &mut String) {
             for (n, (name, item)) in map.iter().enumerate() {
                 let comma = if n > 0 { ", " } else { "" };
                 let _ = write!(into, "{comma}{name}: ");
-                body(item, into);
+                write_body(item, into);
             }
             into.push('}');
         }
     }
 }
 
-fn asks(word: &str, expression: Option<&Expression>) -> Field {
-    stated(&format!("{word} "), expression.map(code).unwrap_or_default())
+fn condition_field(word: &str, expression: Option<&Expression>) -> Field {
+    labelled_field(&format!("{word} "), expression.map(quote_expression).unwrap_or_default())
 }
 
 /// A field with `lead` followed by `text`, or an empty field if `text` is empty.
-fn stated(lead: &str, text: String) -> Field {
+fn labelled_field(lead: &str, text: String) -> Field {
     if text.is_empty() {
-        return plain(text);
+        return plain_field(text);
     }
-    plain(format!("{lead}{text}"))
+    plain_field(format!("{lead}{text}"))
 }
 
-fn plain(text: String) -> Field {
+fn plain_field(text: String) -> Field {
     Field { value: text.clone(), text }
 }
 
-fn code(expression: &Expression) -> String {
+fn quote_expression(expression: &Expression) -> String {
     expression.source.clone()
 }
 
 /// The settings of a business wait that its `source` leaves out.
 fn business_hours(wait: Option<&Wait>) -> Field {
     let Some(open) = wait.and_then(Wait::business_hours) else {
-        return plain(String::new());
+        return plain_field(String::new());
     };
     let BusinessHours { from, to, weekdays, holidays, zone: _ } = open;
     let from = from.strftime("%H:%M");
@@ -436,6 +449,6 @@ fn business_hours(wait: Option<&Wait>) -> Field {
     let days = WEEKDAYS.into_iter().zip(*weekdays);
     let days = Vec::from_iter(days.filter_map(|(day, is_open)| is_open.then_some(day))).join("/");
     let holidays = Vec::from_iter(holidays.iter().map(ToString::to_string));
-    let except = stated(" except ", holidays.join(", ")).text;
-    plain(format!("open {from}-{to} on {days}{except}"))
+    let except = labelled_field(" except ", holidays.join(", ")).text;
+    plain_field(format!("open {from}-{to} on {days}{except}"))
 }

@@ -1,6 +1,6 @@
 //! Validates actions and compiles their text into templates.
 
-use super::{Builder, MAX_LISTED};
+use super::{Builder, MAX_LIST_ITEMS};
 use crate::customers::contact::message::MessageOptions;
 use crate::data::value::Value;
 use crate::feature::Feature;
@@ -22,9 +22,14 @@ impl Builder<'_> {
         place: Place<'_>,
         list: Option<&Vec<definition::Action>>,
     ) -> Option<Vec<Action>> {
-        let list = super::listed(list);
-        if let Some(one_too_many) = list.get(MAX_LISTED) {
-            self.at_most(list.len(), MAX_LISTED, "actions in one list", &one_too_many.place);
+        let list = super::items_or_empty(list);
+        if let Some(one_too_many) = list.get(MAX_LIST_ITEMS) {
+            self.check_limit(
+                list.len(),
+                MAX_LIST_ITEMS,
+                "actions in one list",
+                &one_too_many.place,
+            );
         }
         let actions: Vec<_> = list
             .iter()
@@ -33,7 +38,7 @@ impl Builder<'_> {
                 self.texts.in_email = action.kind.goes_to(Destination::Relay);
                 self.texts.has_receiver = action.kind.goes_to(Destination::Endpoint)
                     || action.kind.goes_to(Destination::Worker);
-                let compiled = self.action(place.with(Item::Action(i)).to_string(), action);
+                let compiled = self.action(place.with_item(Item::Action(i)).to_string(), action);
                 self.texts.has_receiver = false;
                 let mut compiled = compiled?;
                 self.address_to_owner(&mut compiled, &action.place);
@@ -86,7 +91,7 @@ impl Builder<'_> {
             NodeKind::Map(entries) => {
                 let mut seen = BTreeMap::new();
                 for (key, node) in entries {
-                    let at = below(&action.body.place, &key.name, node);
+                    let at = child_location(&action.body.place, &key.name, node);
                     if seen.insert(key.name.as_str(), (node, at)).is_some() {
                         let place = Location {
                             line: key.line,
@@ -124,7 +129,7 @@ impl Builder<'_> {
         };
 
         let awaited = match entries.get("await") {
-            Some((node, at)) => self.awaited(kind, node, at)?,
+            Some((node, at)) => self.await_name(kind, node, at)?,
             None => None,
         };
         let options = self.message_options(kind, &place, &entries);
@@ -136,7 +141,7 @@ impl Builder<'_> {
         }
 
         let to = match entries.get("to") {
-            Some((node, at)) => Some(self.text(node, at, "`to`")?),
+            Some((node, at)) => Some(self.compile_text(node, at, "`to`")?),
             None => None,
         };
         self.check_destination(action, to.as_ref().map(|to| to.source.as_str()), &entries);
@@ -171,7 +176,7 @@ impl Builder<'_> {
         if kind.has_endpoint()
             && let Some(to) = to
             && let Some((_, at)) = entries.get("to")
-            && let Some((what, help)) = missing(to, &self.known.endpoints, "endpoint")
+            && let Some((what, help)) = unknown_name_problem(to, &self.known.endpoints, "endpoint")
         {
             self.problems.warning(at, what, help);
         }
@@ -186,9 +191,10 @@ impl Builder<'_> {
         if kind.goes_to(Destination::Relay)
             && let Some((Node { kind: NodeKind::Text(name), .. }, at)) = entries.get("template")
             && !name.contains('{')
-            && let Some((what, help)) = missing(name, &self.known.templates, "template")
+            && let Some((what, help)) =
+                unknown_name_problem(name, &self.known.templates, "template")
         {
-            self.problems.coded(Code::MissingTemplate).warning(at, what, help);
+            self.problems.with_code(Code::MissingTemplate).warning(at, what, help);
         }
     }
 
@@ -209,7 +215,7 @@ impl Builder<'_> {
             );
             self.problems.error_with_help(
                 at,
-                format!("`{}` is not a valid key for a webhook", crate::problem::short(name)),
+                format!("`{}` is not a valid key for a webhook", crate::problem::shorten(name)),
                 help,
             );
         }
@@ -223,16 +229,18 @@ impl Builder<'_> {
 
         let Some((node, at)) = entries.get("to") else {
             self.problems
-                .coded(Code::MissingKey("to"))
+                .with_code(Code::MissingKey("to"))
                 .error(&action.place, "a webhook needs `to`, the name of an endpoint");
             return None;
         };
-        let to = self.text(node, at, "`to`")?;
+        let to = self.compile_text(node, at, "`to`")?;
         if !to.is_plain() {
             self.problems.error(at, "a webhook's endpoint must be a fixed name, so that it can be checked; use expressions in `body`");
             return None;
         }
-        if let Some((what, help)) = missing(&to.source, &self.known.endpoints, "endpoint") {
+        if let Some((what, help)) =
+            unknown_name_problem(&to.source, &self.known.endpoints, "endpoint")
+        {
             self.problems.error_with_help(at, what, help);
         }
 
@@ -252,7 +260,12 @@ impl Builder<'_> {
 
     /// Reads `await`, which gives the name in `action.<name>.status`. With `await: true`, the name
     /// is the action's kind. The outer `None` means that the value is invalid.
-    fn awaited(&mut self, kind: ActionKind, node: &Node, at: &Location) -> Option<Option<String>> {
+    fn await_name(
+        &mut self,
+        kind: ActionKind,
+        node: &Node,
+        at: &Location,
+    ) -> Option<Option<String>> {
         match &node.kind {
             NodeKind::Bool(false) | NodeKind::Null => Some(None),
             NodeKind::Bool(true) => Some(Some(kind.word().to_owned())),
@@ -264,7 +277,7 @@ impl Builder<'_> {
         }
     }
 
-    fn text(&mut self, node: &Node, at: &Location, what: &str) -> Option<Template> {
+    fn compile_text(&mut self, node: &Node, at: &Location, what: &str) -> Option<Template> {
         let text = match &node.kind {
             NodeKind::Text(text) => text.clone(),
             NodeKind::Int(_) | NodeKind::Double(_) | NodeKind::Bool(_) => {
@@ -316,7 +329,7 @@ impl Builder<'_> {
                 let mut map = BTreeMap::new();
                 let mut whole = true;
                 for (key, node) in entries {
-                    let place = below(&body.place, &key.name, node);
+                    let place = child_location(&body.place, &key.name, node);
                     match self.body(&EndpointBody { node: node.clone(), place }) {
                         Some(value) => {
                             if map.insert(key.name.clone(), value).is_none() {
@@ -332,7 +345,7 @@ impl Builder<'_> {
                                 &place,
                                 format!(
                                     "the key `{}` appears twice",
-                                    crate::problem::short(&key.name)
+                                    crate::problem::shorten(&key.name)
                                 ),
                             );
                         }
@@ -347,7 +360,11 @@ impl Builder<'_> {
 
 /// The message and advice for an unknown endpoint or template; `None` if it exists, or the check is
 /// offline.
-fn missing(name: &str, known: &Option<BTreeSet<String>>, what: &str) -> Option<(String, String)> {
+fn unknown_name_problem(
+    name: &str,
+    known: &Option<BTreeSet<String>>,
+    what: &str,
+) -> Option<(String, String)> {
     let known = known.as_ref().filter(|known| !known.contains(name))?;
     let help = match (nearest(name, known.iter().map(String::as_str)), what) {
         (Some(near), _) => format!("did you mean `{near}`?"),
@@ -359,6 +376,6 @@ fn missing(name: &str, known: &Option<BTreeSet<String>>, what: &str) -> Option<(
     Some((format!("there is no {what} `{name}`"), help))
 }
 
-fn below(place: &Location, key: &str, node: &Node) -> Location {
-    Location::of(node, &format!("{}.{}", place.path, crate::problem::short(key)))
+fn child_location(place: &Location, key: &str, node: &Node) -> Location {
+    Location::of(node, &format!("{}.{}", place.path, crate::problem::shorten(key)))
 }

@@ -5,7 +5,7 @@ use super::Builder;
 use crate::customers::audience;
 use crate::feature::Feature;
 use crate::language::definition::{Location, Several, SignalType, Slug, Step};
-use crate::problem::{Code, nearest, short};
+use crate::problem::{Code, nearest, shorten};
 
 impl Builder<'_> {
     /// The signal types of a rule's `on`, `joins` or `leaves`.
@@ -15,11 +15,11 @@ impl Builder<'_> {
         (joins, leaves): (Option<&Several<Slug>>, Option<&Several<Slug>>),
         place: &Location,
     ) -> Vec<String> {
-        self.only_one([on.is_some(), joins.is_some(), leaves.is_some()], place);
-        let mut kinds = on.map(|on| self.kinds(&on.0)).unwrap_or_default();
+        self.require_one_trigger([on.is_some(), joins.is_some(), leaves.is_some()], place);
+        let mut kinds = on.map(|on| self.listen_to_types(&on.0)).unwrap_or_default();
         for (names, joined) in [(joins, true), (leaves, false)] {
             for name in names.iter().flat_map(|names| &names.0) {
-                let kind = self.notice(name, joined);
+                let kind = self.notice_type(name, joined);
                 if kinds.contains(&kind) {
                     let message = format!("the audience `{}` is named twice", name.text);
                     self.problems.error(&name.place, message);
@@ -33,16 +33,16 @@ impl Builder<'_> {
     /// The signal type of an entry of `all` or `sequence`.
     pub(super) fn step_trigger(&mut self, step: &Step) -> Option<String> {
         let present = [step.on.is_some(), step.joins.is_some(), step.leaves.is_some()];
-        self.only_one(present, &step.place);
+        self.require_one_trigger(present, &step.place);
         match (&step.on, &step.joins, &step.leaves) {
-            (Some(on), ..) => self.kinds(std::slice::from_ref(on)).pop(),
-            (_, Some(name), _) => Some(self.notice(name, true)),
-            (.., Some(name)) => Some(self.notice(name, false)),
+            (Some(on), ..) => self.listen_to_types(std::slice::from_ref(on)).pop(),
+            (_, Some(name), _) => Some(self.notice_type(name, true)),
+            (.., Some(name)) => Some(self.notice_type(name, false)),
             (None, None, None) => {
                 if !self.problems.reported_below(&step.place.path) {
                     let message = "a signal with a condition needs `on`, `joins` or `leaves`";
                     self.problems
-                        .coded(Code::MissingKey("on joins leaves"))
+                        .with_code(Code::MissingKey("on joins leaves"))
                         .error(&step.place, message);
                 }
                 None
@@ -50,7 +50,7 @@ impl Builder<'_> {
         }
     }
 
-    pub(super) fn audience(&mut self, name: &str, place: &Location) {
+    pub(super) fn use_audience(&mut self, name: &str, place: &Location) {
         self.features.insert(Feature::Audiences);
         self.texts.audiences.insert(name.to_owned());
         let known = self.known.audiences.as_ref();
@@ -61,18 +61,22 @@ impl Builder<'_> {
             Some(near) => format!("did you mean `{near}`?"),
             None => "create it with `sojourn audience put`".to_owned(),
         };
-        let message = format!("there is no audience `{}`", short(name));
+        let message = format!("there is no audience `{}`", shorten(name));
         self.problems.error_with_help(place, message, help);
     }
 
-    fn notice(&mut self, name: &Slug, joined: bool) -> String {
-        self.audience(&name.text, &name.place);
-        let kind = if joined { audience::joined(&name.text) } else { audience::left(&name.text) };
+    fn notice_type(&mut self, name: &Slug, joined: bool) -> String {
+        self.use_audience(&name.text, &name.place);
+        let kind = if joined {
+            audience::joined_signal_type(&name.text)
+        } else {
+            audience::left_signal_type(&name.text)
+        };
         self.listens.insert(kind.clone());
         kind
     }
 
-    fn only_one(&mut self, present: [bool; 3], place: &Location) {
+    fn require_one_trigger(&mut self, present: [bool; 3], place: &Location) {
         if present.into_iter().filter(|present| *present).count() > 1 {
             self.problems.error_with_help(
                 place,

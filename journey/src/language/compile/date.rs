@@ -1,8 +1,8 @@
 //! Compiles the schedule of an entry rule with `date`.
 
 use super::Builder;
-use super::wait::clock;
-use crate::customers::date_rule::{DateRule, Every};
+use super::wait::parse_time_of_day;
+use crate::customers::date_rule::{DateRule, Recurrence};
 use crate::data::identifier::hash_of;
 use crate::data::reading;
 use crate::data::time::Span;
@@ -11,7 +11,7 @@ use crate::feature::Feature;
 use crate::language::definition::{self, Condition, Prose};
 use crate::language::expr::Expression;
 use crate::language::wait;
-use crate::problem::short;
+use crate::problem::shorten;
 use std::sync::Arc;
 
 const DAY: Span = Span::from_seconds(86_400);
@@ -40,10 +40,11 @@ impl Builder<'_> {
             );
         }
 
-        let date = self.customer_value(written, "date", "customer.birthday");
-        let every = self.read(rule.every.as_ref(), every);
-        let (days, exact) = self.read(rule.offset.as_ref(), offset).unwrap_or_default();
-        let at = self.read(rule.at.as_ref(), clock);
+        let date = self.customer_field_expression(written, "date", "customer.birthday");
+        let every = self.parse_or_report(rule.every.as_ref(), parse_recurrence);
+        let (days, exact) =
+            self.parse_or_report(rule.offset.as_ref(), parse_offset).unwrap_or_default();
+        let at = self.parse_or_report(rule.at.as_ref(), parse_time_of_day);
         if let Some(offset) = rule.offset.as_ref().filter(|_| at.is_some() && exact.0 != 0) {
             self.problems.error_with_help(
                 &offset.place,
@@ -91,7 +92,7 @@ impl Builder<'_> {
 
     /// Compiles an expression that may read only named fields of the customer, because dates are
     /// rescheduled only when such a field changes.
-    fn customer_value(
+    fn customer_field_expression(
         &mut self,
         written: &Condition,
         key: &str,
@@ -102,8 +103,8 @@ impl Builder<'_> {
         let reads_only_fields = !value.builtins().is_empty()
             && paths.all(|path| path.0.len() > 1 && path.0[0] == "customer")
             && value.mentions().is_empty()
-            && value.names_alone().is_empty()
-            && value.happened().is_empty()
+            && value.bare_names().is_empty()
+            && value.happened_signal_types().is_empty()
             && value.audiences().is_empty();
         if !reads_only_fields {
             self.problems.error_with_help(
@@ -120,28 +121,28 @@ impl Builder<'_> {
     fn date_zone(&mut self, written: &Prose) -> Option<Zone> {
         // A dot or bracket marks an expression; a zone's name has neither.
         if !written.text.contains(['.', '[']) {
-            let zone = self.read(Some(written), reading::zone_or_offset)?;
+            let zone = self.parse_or_report(Some(written), reading::zone_or_offset)?;
             return Some(Zone::Fixed(written.text.clone(), zone));
         }
         let written = Condition { text: written.text.clone(), place: written.place.clone() };
-        let zone = self.customer_value(&written, "zone", "customer.time_zone")?;
+        let zone = self.customer_field_expression(&written, "zone", "customer.time_zone")?;
         Some(Zone::Computed(Box::new(zone)))
     }
 }
 
-fn every(text: &str) -> Result<Every, String> {
+fn parse_recurrence(text: &str) -> Result<Recurrence, String> {
     match text {
-        "year" => Ok(Every::Year),
-        "month" => Ok(Every::Month),
-        other => Err(format!("`every` is `{}`; expected year or month", short(other))),
+        "year" => Ok(Recurrence::Year),
+        "month" => Ok(Recurrence::Month),
+        other => Err(format!("`every` is `{}`; expected year or month", shorten(other))),
     }
 }
 
 /// Splits an offset into calendar days and the rest: `-1d12h` is a day and twelve hours earlier.
-fn offset(text: &str) -> Result<(i64, Span), String> {
-    let total = wait::exact(text)?;
+fn parse_offset(text: &str) -> Result<(i64, Span), String> {
+    let total = wait::parse_duration(text)?;
     let days = match text.rfind(['d', 'w']) {
-        Some(end) => wait::exact(&text[..=end])?,
+        Some(end) => wait::parse_duration(&text[..=end])?,
         None => Span(0),
     };
     Ok((days.0 / DAY.0, Span(total.0 - days.0)))

@@ -1,6 +1,6 @@
 //! Compiles entry rules, with their starting stages, dates and caps.
 
-use super::{Builder, MAX_LISTED, listed};
+use super::{Builder, MAX_LIST_ITEMS, items_or_empty};
 use crate::customers::date_rule::DateRule;
 use crate::data::reading;
 use crate::feature::Feature;
@@ -8,7 +8,7 @@ use crate::language::compiled::{CompiledEntry, EntryCap, EntryDate};
 use crate::language::definition::{self, Count, Prose};
 use crate::language::place::Part;
 use crate::limits;
-use crate::problem::{Code, short};
+use crate::problem::{Code, shorten};
 use jiff::civil;
 use jiff::tz::TimeZone;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// The cap counters and date schedules of the entry rules compiled so far.
 #[derive(Default)]
-struct Earlier {
+struct EarlierRules {
     counters: BTreeMap<String, u32>,
     daily_counters: BTreeMap<String, u32>,
     dates: Vec<Arc<DateRule>>,
@@ -24,9 +24,9 @@ struct Earlier {
 
 impl Builder<'_> {
     pub(super) fn entry(&mut self, journey: &definition::Journey) -> Option<Vec<CompiledEntry>> {
-        let rules = listed(journey.entry.as_ref());
-        self.at_most(rules.len(), MAX_LISTED, "entry rules", &journey.place);
-        let mut earlier = Earlier::default();
+        let rules = items_or_empty(journey.entry.as_ref());
+        self.check_limit(rules.len(), MAX_LIST_ITEMS, "entry rules", &journey.place);
+        let mut earlier = EarlierRules::default();
         let entries: Vec<_> = rules
             .iter()
             .enumerate()
@@ -42,15 +42,15 @@ impl Builder<'_> {
         journey: &str,
         number: usize,
         rule: &definition::Entry,
-        earlier: &mut Earlier,
+        earlier: &mut EarlierRules,
     ) -> Option<CompiledEntry> {
         self.require_keys(rule);
         let audiences = (rule.joins.as_ref(), rule.leaves.as_ref());
         let mut on = self.triggers(rule.on.as_ref(), audiences, &rule.place);
         let date = self.date_rule(journey, rule, &mut earlier.dates);
         on.extend(date.iter().map(|date| date.signal_type.clone()));
-        let where_ = self.test(rule.where_.as_ref());
-        let when = self.test(rule.when.as_ref());
+        let where_ = self.compile_condition(rule.where_.as_ref());
+        let when = self.compile_condition(rule.when.as_ref());
         let stage = match &rule.stage {
             Some(name) => self.stage_named(name),
             None => Some(0),
@@ -69,11 +69,11 @@ impl Builder<'_> {
 
         let cap = rule.at_most.as_ref().map(|count| EntryCap {
             at_most: self.cap_size("at_most", count, rule),
-            counter: counter(&on, &mut earlier.counters),
+            counter: counter_name(&on, &mut earlier.counters),
         });
         let per_day = rule.per_day.as_ref().map(|count| EntryCap {
             at_most: self.cap_size("per_day", count, rule),
-            counter: counter(&on, &mut earlier.daily_counters),
+            counter: counter_name(&on, &mut earlier.daily_counters),
         });
 
         if per_day.is_some() {
@@ -84,7 +84,7 @@ impl Builder<'_> {
         }
 
         Some(CompiledEntry {
-            place: Part::Entry(number).of(None).to_string(),
+            place: Part::Entry(number).place_in(None).to_string(),
             on,
             where_: where_?,
             when: when?,
@@ -107,11 +107,11 @@ impl Builder<'_> {
         if !needs_no_signal && rule.on.is_none() {
             let message = "an entry rule needs `on`, `joins`, `leaves` or `date`";
             self.problems
-                .coded(Code::MissingKey("on joins leaves date"))
+                .with_code(Code::MissingKey("on joins leaves date"))
                 .error(&rule.place, message);
         }
         if needs_no_signal && rule.per_day.is_none() {
-            self.problems.coded(Code::MissingKey("per_day")).error_with_help(
+            self.problems.with_code(Code::MissingKey("per_day")).error_with_help(
                 &rule.place,
                 "an entry rule with `joins`, `leaves` or `date` needs `per_day`, so that a bad import cannot start the \
                  journey for everyone",
@@ -135,7 +135,7 @@ impl Builder<'_> {
     /// Reads `from` or `until`. With `whole_day`, a date without a time means the end of that day.
     fn entry_date(&mut self, text: Option<&Prose>, whole_day: bool) -> Option<EntryDate> {
         let zone = self.zone.clone().unwrap_or(TimeZone::UTC);
-        self.read(text, |text| {
+        self.parse_or_report(text, |text| {
             let source = text.trim();
             let is_date = !source.contains(['T', 't', ' ']);
             let parsed = match source.parse::<civil::Date>() {
@@ -148,7 +148,7 @@ impl Builder<'_> {
             let time = parsed.ok_or_else(|| {
                 format!(
                     "`{}` is not a date or time; expected one such as 2026-12-24 or 2026-12-24T18:00",
-                    short(source)
+                    shorten(source)
                 )
             })?;
             let source = source.to_owned();
@@ -159,7 +159,7 @@ impl Builder<'_> {
 
 /// Names a capped rule's counter after its signal types, so that the count survives edits to
 /// everything else. Further capped rules with the same types are numbered.
-fn counter(on: &[String], counters: &mut BTreeMap<String, u32>) -> String {
+fn counter_name(on: &[String], counters: &mut BTreeMap<String, u32>) -> String {
     let types: BTreeSet<&str> = on.iter().map(String::as_str).collect();
     let types = Vec::from_iter(types).join(",");
     let number = counters.entry(types.clone()).or_default();

@@ -2,7 +2,7 @@
 
 use super::Builder;
 use crate::feature::Feature;
-use crate::language::compiled::{Compiled, Trigger};
+use crate::language::compiled::{CompiledJourney, Trigger};
 use crate::language::definition::{self, Several, SignalType};
 use crate::language::wait::WaitKind;
 use crate::problem::Code;
@@ -14,18 +14,18 @@ impl Builder<'_> {
         types: &Several<SignalType>,
     ) -> Option<Trigger> {
         self.features.insert(Feature::Idle);
-        let kinds = self.kinds(&types.0);
-        self.distinct(&types.0, "idle");
+        let kinds = self.listen_to_types(&types.0);
+        self.check_distinct(&types.0, "idle");
         if kinds.is_empty() {
             let message = "`idle` needs at least one signal type";
-            self.problems.coded(Code::NeedsSignal).error(&way.place, message);
+            self.problems.with_code(Code::NeedsSignal).error(&way.place, message);
             return None;
         }
 
         let Some(written) = &way.period else {
             // A `for` that could not be read has been reported already.
             if !self.problems.reported_below(&way.place.path) {
-                self.problems.coded(Code::MissingKey("for")).error_with_help(
+                self.problems.with_code(Code::MissingKey("for")).error_with_help(
                     &way.place,
                     "`idle` needs `for`: how long the customer must be inactive",
                     "add a duration, such as `for: 14d`",
@@ -56,7 +56,7 @@ impl Builder<'_> {
 /// Makes customer records track the times of the signal types in `idle` triggers. A signal then
 /// counts as activity even if it never reaches the execution, for example because its queue is
 /// full.
-pub(super) fn remember_activity(compiled: &mut Compiled) {
+pub(super) fn track_idle_signal_types(compiled: &mut CompiledJourney) {
     let ways = compiled.stages.iter().flat_map(|stage| &stage.transitions);
     for (kinds, _) in ways.filter_map(|way| way.idle()) {
         compiled.happened.extend(kinds.iter().cloned());

@@ -1,10 +1,10 @@
 //! Compiles a stage's reminders.
 
-use super::wait::{clock, is_expression};
-use super::{Builder, MAX_LISTED};
+use super::wait::{is_expression, parse_time_of_day};
+use super::{Builder, MAX_LIST_ITEMS};
 use crate::data::reading;
 use crate::data::time::Span;
-use crate::executions::reminder::{Lead, Reminder, Zone};
+use crate::executions::reminder::{LeadTime, Reminder, Zone};
 use crate::feature::Feature;
 use crate::language::definition::{self, Condition, Count, Prose, Shorthand};
 use crate::language::expr::Expression;
@@ -17,27 +17,29 @@ const DAY: Span = Span::from_seconds(86_400);
 impl Builder<'_> {
     pub(super) fn reminders(&mut self, stage: &definition::Stage) -> Option<Vec<Reminder>> {
         let list = definition::items(stage.remind.as_ref());
-        self.at_most(list.len(), MAX_LISTED, "reminders", &stage.place);
+        self.check_limit(list.len(), MAX_LIST_ITEMS, "reminders", &stage.place);
         let reminders: Vec<_> = list
             .iter()
             .enumerate()
-            .map(|(i, reminder)| self.reminder(Part::Remind(i).of(&*stage.stage.text), reminder))
+            .map(|(i, reminder)| {
+                self.reminder(Part::Remind(i).place_in(&*stage.stage.text), reminder)
+            })
             .collect();
         reminders.into_iter().collect()
     }
 
     fn reminder(&mut self, place: Place<'_>, written: &definition::Reminder) -> Option<Reminder> {
         self.features.insert(Feature::Reminders);
-        let before = self.time(&written.before);
-        self.refuse_passing_values(&written.before, before.as_ref());
+        let before = self.time_expression(&written.before);
+        self.reject_transient_values(&written.before, before.as_ref());
         let zone = written.zone.as_ref().map(|zone| self.reminder_zone(zone));
-        let when = self.test(written.when.as_ref());
+        let when = self.compile_condition(written.when.as_ref());
         let actions = self.actions(place, Some(&written.actions));
 
         let by = &written.by.0;
-        self.at_most(by.len(), MAX_LISTED, "times in `by`", &written.place);
-        let leads: Vec<_> = by.iter().map(|lead| self.lead(lead)).collect();
-        let leads: Vec<Lead> = leads.into_iter().collect::<Option<_>>()?;
+        self.check_limit(by.len(), MAX_LIST_ITEMS, "times in `by`", &written.place);
+        let leads: Vec<_> = by.iter().map(|lead| self.lead_time(lead)).collect();
+        let leads: Vec<LeadTime> = leads.into_iter().collect::<Option<_>>()?;
         let mut seen = BTreeSet::new();
         for lead in leads.iter().filter(|lead| !seen.insert(&lead.source)) {
             let message = format!("`by` lists `{}` twice", lead.source);
@@ -59,7 +61,7 @@ impl Builder<'_> {
 
     /// Rejects `signal` and `now` in a reminder's date or zone, because the reminder is rescheduled
     /// later, when both would have different values.
-    fn refuse_passing_values(&mut self, written: &Condition, expression: Option<&Expression>) {
+    fn reject_transient_values(&mut self, written: &Condition, expression: Option<&Expression>) {
         for name in ["signal", "now"] {
             if expression.is_some_and(|expression| expression.uses(name)) {
                 self.problems.error_with_help(
@@ -73,19 +75,19 @@ impl Builder<'_> {
 
     fn reminder_zone(&mut self, written: &Prose) -> Option<Zone> {
         if !is_expression(written) {
-            let zone = self.read(Some(written), reading::zone_or_offset)?;
+            let zone = self.parse_or_report(Some(written), reading::zone_or_offset)?;
             return Some(Zone::Fixed(written.text.clone(), zone));
         }
         let written = Condition { text: written.text.clone(), place: written.place.clone() };
         let zone = self.expression(&written);
-        self.refuse_passing_values(&written, zone.as_ref());
+        self.reject_transient_values(&written, zone.as_ref());
         zone.map(|zone| Zone::Computed(Box::new(zone)))
     }
 
-    fn lead(&mut self, written: &Shorthand<Prose, definition::Lead>) -> Option<Lead> {
+    fn lead_time(&mut self, written: &Shorthand<Prose, definition::Lead>) -> Option<LeadTime> {
         let (lead, place) = match written {
-            Shorthand::Short(text) => (self.short_lead(text)?, &text.place),
-            Shorthand::Full(map) => (self.calendar_lead(map)?, &map.place),
+            Shorthand::Short(text) => (self.duration_lead_time(text)?, &text.place),
+            Shorthand::Full(map) => (self.calendar_lead_time(map)?, &map.place),
         };
         if lead.calendar.is_zero() && lead.exact.0 <= 0 && lead.at.is_none() {
             self.problems.error_with_help(
@@ -99,15 +101,15 @@ impl Builder<'_> {
     }
 
     /// Splits `1d12h` into one calendar day and twelve hours.
-    fn short_lead(&mut self, text: &Prose) -> Option<Lead> {
-        let total = self.exact(text)?;
+    fn duration_lead_time(&mut self, text: &Prose) -> Option<LeadTime> {
+        let total = self.exact_duration(text)?;
         let days = text
             .text
             .rfind(['d', 'w'])
             .map(|end| &text.text[..=end])
-            .and_then(|days| wait::exact(days).ok())
+            .and_then(|days| wait::parse_duration(days).ok())
             .map_or(0, |span| span.0.max(0) / DAY.0);
-        Some(Lead {
+        Some(LeadTime {
             source: text.text.clone(),
             calendar: jiff::Span::new().days(days),
             exact: Span(total.0 - days * DAY.0),
@@ -115,9 +117,9 @@ impl Builder<'_> {
         })
     }
 
-    fn calendar_lead(&mut self, map: &definition::Lead) -> Option<Lead> {
+    fn calendar_lead_time(&mut self, map: &definition::Lead) -> Option<LeadTime> {
         let at = match &map.at {
-            Some(at) => Some(self.read(Some(at), clock)?),
+            Some(at) => Some(self.parse_or_report(Some(at), parse_time_of_day)?),
             None => None,
         };
         let number = |count: &Option<Count>| i64::from(count.as_ref().map_or(0, |c| c.number));
@@ -142,6 +144,6 @@ impl Builder<'_> {
             }
         }
         words.extend(map.at.as_ref().map(|at| format!("at {}", at.text)));
-        Some(Lead { source: words.join(" "), calendar, exact: Span(0), at })
+        Some(LeadTime { source: words.join(" "), calendar, exact: Span(0), at })
     }
 }

@@ -1,6 +1,6 @@
 //! Compiles journey-level settings: exit, goal, deadlines, re-entry and variables.
 
-use super::{Builder, MAX_LISTED, MAX_VARIABLES, listed};
+use super::{Builder, MAX_LIST_ITEMS, MAX_VARIABLES, items_or_empty};
 use crate::data::time::Span;
 use crate::language::compiled::{Deadline, Exit, Goal, Reentry, Variable, VariableKind};
 use crate::language::definition::{self, Several};
@@ -11,26 +11,26 @@ use std::collections::BTreeSet;
 
 impl Builder<'_> {
     pub(super) fn exit(&mut self, journey: &definition::Journey) -> Option<Vec<Exit>> {
-        let rules = listed(journey.exit.as_ref());
-        self.at_most(rules.len(), MAX_LISTED, "exit rules", &journey.place);
+        let rules = items_or_empty(journey.exit.as_ref());
+        self.check_limit(rules.len(), MAX_LIST_ITEMS, "exit rules", &journey.place);
         let exits: Vec<_> = rules
             .iter()
             .enumerate()
             .map(|(i, rule)| {
                 let audiences = (rule.joins.as_ref(), rule.leaves.as_ref());
                 let on = self.triggers(rule.on.as_ref(), audiences, &rule.place);
-                let where_ = self.test(rule.where_.as_ref());
-                let when = self.test(rule.when.as_ref());
+                let where_ = self.compile_condition(rule.where_.as_ref());
+                let when = self.compile_condition(rule.when.as_ref());
 
                 if on.is_empty() && rule.when.is_none() {
-                    self.problems.coded(Code::MissingKey("on joins leaves when")).error(&rule.place, "an exit rule needs `on`, `joins`, `leaves` or `when`; without them it would end every execution");
+                    self.problems.with_code(Code::MissingKey("on joins leaves when")).error(&rule.place, "an exit rule needs `on`, `joins`, `leaves` or `when`; without them it would end every execution");
                 }
                 if on.is_empty() && rule.where_.is_some() {
-                    self.problems.coded(Code::NeedsSignal).error(&rule.place, "`where` tests the signal, but this exit rule names none with `on`; use `when`");
+                    self.problems.with_code(Code::NeedsSignal).error(&rule.place, "`where` tests the signal, but this exit rule names none with `on`; use `when`");
                 }
 
                 Some(Exit {
-                    place: Part::Exit(i).of(None).to_string(),
+                    place: Part::Exit(i).place_in(None).to_string(),
                     on,
                     where_: where_?,
                     when: when?,
@@ -57,14 +57,19 @@ impl Builder<'_> {
         list: Option<&Several<definition::Deadline>>,
     ) -> Option<Vec<Deadline>> {
         let list = definition::items(list);
-        if let Some(one_too_many) = list.get(MAX_LISTED) {
-            self.at_most(list.len(), MAX_LISTED, "deadlines in one list", &one_too_many.place);
+        if let Some(one_too_many) = list.get(MAX_LIST_ITEMS) {
+            self.check_limit(
+                list.len(),
+                MAX_LIST_ITEMS,
+                "deadlines in one list",
+                &one_too_many.place,
+            );
         }
         let deadlines: Vec<_> = list
             .iter()
             .enumerate()
             .map(|(i, deadline)| {
-                let place = Part::Deadline(i).of(stage);
+                let place = Part::Deadline(i).place_in(stage);
                 let after = self.wait(&deadline.after);
                 let escalate = self.actions(place, deadline.escalate.as_ref());
                 let to = match &deadline.to {
@@ -79,8 +84,8 @@ impl Builder<'_> {
 
     pub(super) fn identify_by(&mut self, journey: &definition::Journey) -> Vec<String> {
         let mut seen = BTreeSet::new();
-        let names = listed(journey.identify_by.as_ref());
-        self.at_most(names.len(), MAX_LISTED, "identifiers", &journey.place);
+        let names = items_or_empty(journey.identify_by.as_ref());
+        self.check_limit(names.len(), MAX_LIST_ITEMS, "identifiers", &journey.place);
         for name in names {
             if !seen.insert(&name.text) {
                 self.problems
@@ -105,7 +110,7 @@ impl Builder<'_> {
 
         let wait = match &rule.wait {
             Some(wait) => {
-                let exact = self.wait(wait)?.exact();
+                let exact = self.wait(wait)?.fixed_duration();
                 if exact.is_none() {
                     self.problems.error(
                         wait.place(),
@@ -126,7 +131,7 @@ impl Builder<'_> {
                 let place = rule.mode.as_ref().map_or(&rule.place, |mode| &mode.place);
                 let message = format!(
                     "`{}` is not a re-entry mode; expected never, after_exit or concurrent",
-                    crate::problem::short(other)
+                    crate::problem::shorten(other)
                 );
                 match nearest(other, ["never", "after_exit", "concurrent"]) {
                     Some(near) => self.problems.error_with_help(
@@ -153,15 +158,15 @@ impl Builder<'_> {
         let Some(text) = text else {
             return Some(Span(0));
         };
-        let span = self.exact(text)?;
-        if (Span(0)..=limits::LOOKBACK).contains(&span) {
+        let span = self.exact_duration(text)?;
+        if (Span(0)..=limits::MAX_LOOKBACK).contains(&span) {
             return Some(span);
         }
         self.problems.error(
             &text.place,
             format!(
                 "the lookback `{}` is out of range; expected a duration of up to 24 hours, such as `10m`",
-                crate::problem::short(&text.text)
+                crate::problem::shorten(&text.text)
             ),
         );
         None
@@ -169,7 +174,7 @@ impl Builder<'_> {
 
     pub(super) fn variables(&mut self, journey: &definition::Journey) -> Option<Vec<Variable>> {
         let pairs = journey.variables.as_ref().map_or(&[][..], |pairs| pairs.0.as_slice());
-        self.at_most(pairs.len(), MAX_VARIABLES, "variables", &journey.place);
+        self.check_limit(pairs.len(), MAX_VARIABLES, "variables", &journey.place);
         let variables: Vec<_> = pairs
             .iter()
             .map(|(name, variable)| {
@@ -184,14 +189,14 @@ impl Builder<'_> {
                             variable.kind.as_ref().map_or(&variable.place, |kind| &kind.place);
                         let message = format!(
                             "`{}` is not a variable type; expected text, number, bool, time or any",
-                            crate::problem::short(other)
+                            crate::problem::shorten(other)
                         );
                         self.problems.error(place, message);
                         VariableKind::Any
                     }
                 };
 
-                let from = self.optional(variable.from.as_ref())?;
+                let from = self.optional_expression(variable.from.as_ref())?;
                 Some(Variable { name: name.text.clone(), kind, from })
             })
             .collect();

@@ -1,7 +1,7 @@
 //! Compiles split stages.
 
-use super::{Builder, MAX_LISTED};
-use crate::data::draw::DRAWS;
+use super::{Builder, MAX_LIST_ITEMS};
+use crate::data::draw::DRAW_BUCKETS;
 use crate::executions::split::{Group, Split};
 use crate::feature::Feature;
 use crate::language::definition;
@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 /// The number of groups that a split may have.
-const GROUPS: RangeInclusive<usize> = 2..=10;
+const GROUP_COUNT_RANGE: RangeInclusive<usize> = 2..=10;
 
 impl Builder<'_> {
     /// The stage's split, if it has one. The outer `None` means that it has errors.
@@ -19,11 +19,11 @@ impl Builder<'_> {
             return Some(None);
         };
         self.features.insert(Feature::Splits);
-        self.nobody_stays(stage);
+        self.check_split_stage_keys(stage);
         self.check_groups(split);
         let groups = split.groups.iter().enumerate().map(|(number, group)| {
             Some(Group {
-                place: Part::Split(number).of(&*stage.stage.text).to_string(),
+                place: Part::Split(number).place_in(&*stage.stage.text).to_string(),
                 name: group.group.text.clone(),
                 share: group.share.hundredths,
                 to: self.stage_named(&group.to)?,
@@ -51,10 +51,10 @@ impl Builder<'_> {
                 );
             }
         }
-        self.at_most(names.len(), MAX_LISTED, "splits", &journey.place);
+        self.check_limit(names.len(), MAX_LIST_ITEMS, "splits", &journey.place);
     }
 
-    fn nobody_stays(&mut self, stage: &definition::Stage) {
+    fn check_split_stage_keys(&mut self, stage: &definition::Stage) {
         let has_transitions = stage.transitions.as_ref().is_some_and(|t| !t.is_empty());
         let present = [
             ("transitions", has_transitions),
@@ -78,9 +78,9 @@ impl Builder<'_> {
 
     fn check_groups(&mut self, split: &definition::Split) {
         let groups = &split.groups;
-        if !GROUPS.contains(&groups.len()) {
-            let fewest = GROUPS.start();
-            let most = GROUPS.end();
+        if !GROUP_COUNT_RANGE.contains(&groups.len()) {
+            let fewest = GROUP_COUNT_RANGE.start();
+            let most = GROUP_COUNT_RANGE.end();
             let found = groups.len();
             let message = format!("a split needs {fewest} to {most} groups, found {found}");
             self.problems.error(&split.place, message);
@@ -88,7 +88,7 @@ impl Builder<'_> {
         }
 
         let total: u32 = groups.iter().map(|group| group.share.hundredths).sum();
-        if total != DRAWS {
+        if total != DRAW_BUCKETS {
             let total = f64::from(total) / 100.0;
             self.problems.error_with_help(
                 &split.place,

@@ -1,17 +1,17 @@
 //! Compiles the metrics of a split. They never affect an execution, so the journey does not listen
 //! to their signals.
 
-use super::{Builder, MAX_LISTED, listed};
+use super::{Builder, MAX_LIST_ITEMS, items_or_empty};
 use crate::data::time::Span;
 use crate::executions::split::Metric;
 use crate::feature::Feature;
 use crate::language::definition::{self, Condition, Prose};
-use crate::problem::{Code, short};
+use crate::problem::{Code, shorten};
 use std::collections::BTreeSet;
 
 const MAX_METRICS: usize = 8;
 /// The longest title, in characters.
-const MAX_TITLE: usize = 80;
+const MAX_TITLE_CHARS: usize = 80;
 
 impl Builder<'_> {
     /// Returns `None` if any metric has errors.
@@ -19,14 +19,15 @@ impl Builder<'_> {
         if split.metrics.is_some() {
             self.features.insert(Feature::SplitMetrics);
         }
-        let metrics = listed(split.metrics.as_ref());
-        self.at_most(metrics.len(), MAX_METRICS, "metrics", &split.place);
+        let metrics = items_or_empty(split.metrics.as_ref());
+        self.check_limit(metrics.len(), MAX_METRICS, "metrics", &split.place);
         let mut titles = BTreeSet::new();
         for Prose { text, place } in metrics.iter().map(|metric| &metric.title) {
             let length = text.trim().chars().count();
-            if !(1..=MAX_TITLE).contains(&length) || text.trim().contains(char::is_control) {
-                let message =
-                    format!("a metric needs a title of 1 to {MAX_TITLE} characters, on one line");
+            if !(1..=MAX_TITLE_CHARS).contains(&length) || text.trim().contains(char::is_control) {
+                let message = format!(
+                    "a metric needs a title of 1 to {MAX_TITLE_CHARS} characters, on one line"
+                );
                 self.problems.error(place, message);
             } else if !titles.insert(text.trim()) {
                 let message = format!("the metric `{}` is defined twice", text.trim());
@@ -41,9 +42,9 @@ impl Builder<'_> {
         let kinds = &metric.on.0;
         if kinds.is_empty() {
             let message = "a metric needs at least one signal type in `on`";
-            self.problems.coded(Code::MissingKey("on")).error(&metric.place, message);
+            self.problems.with_code(Code::MissingKey("on")).error(&metric.place, message);
         }
-        self.at_most(kinds.len(), MAX_LISTED, "signal types", &metric.place);
+        self.check_limit(kinds.len(), MAX_LIST_ITEMS, "signal types", &metric.place);
         for kind in kinds {
             let used = (kind.text.clone(), kind.place.clone());
             self.texts.uses.types.push(used);
@@ -88,7 +89,7 @@ impl Builder<'_> {
         let Some(within) = within else {
             return Some(None);
         };
-        let span = self.exact(within)?;
+        let span = self.exact_duration(within)?;
         if span > Span(0) {
             return Some(Some((span, within.text.clone())));
         }
@@ -103,7 +104,7 @@ impl Builder<'_> {
             Some(better) if better.text == "higher" => Some(false),
             Some(better) if better.text == "lower" => Some(true),
             Some(better) => {
-                let found = short(&better.text);
+                let found = shorten(&better.text);
                 let message = format!("expected `higher` or `lower`, found `{found}`");
                 self.problems.error(&better.place, message);
                 None

@@ -1,30 +1,30 @@
 //! Compiles stages and their transitions.
 
-use super::{Builder, MAX_LISTED, MAX_TRANSITIONS, listed};
+use super::{Builder, MAX_LIST_ITEMS, MAX_TRANSITIONS, items_or_empty};
 use crate::executions::execution::ROUND;
 use crate::feature::Feature;
 use crate::language::compiled::{Repeat, Stage, Transition, Trigger};
 use crate::language::definition::{self, Span};
 use crate::language::place::{Part, Place};
-use crate::problem::{Code, short};
+use crate::problem::{Code, shorten};
 use std::collections::BTreeSet;
 
 impl Builder<'_> {
     pub(super) fn stage(&mut self, stage: &definition::Stage) -> Option<Stage> {
         let name = stage.stage.text.clone();
-        let enter = self.actions(Part::Enter.of(&*name), stage.enter.as_ref());
-        let leave = self.actions(Part::Leave.of(&*name), stage.leave.as_ref());
+        let enter = self.actions(Part::Enter.place_in(&*name), stage.enter.as_ref());
+        let leave = self.actions(Part::Leave.place_in(&*name), stage.leave.as_ref());
         let repeats = self.repeats(stage);
         let reminders = self.reminders(stage);
         let stalled_after = self.optional_wait(stage.stalled_after.as_ref());
         let deadlines = self.deadlines(Some(&name), stage.deadline.as_ref());
 
-        let ways = listed(stage.transitions.as_ref());
-        self.at_most(ways.len(), MAX_TRANSITIONS, "transitions", &stage.place);
+        let ways = items_or_empty(stage.transitions.as_ref());
+        self.check_limit(ways.len(), MAX_TRANSITIONS, "transitions", &stage.place);
         let transitions: Vec<_> = ways
             .iter()
             .enumerate()
-            .map(|(i, way)| self.transition(Part::Transition(i).of(&*name), way))
+            .map(|(i, way)| self.transition(Part::Transition(i).place_in(&*name), way))
             .collect();
         for extra in ways.iter().filter(|way| way.otherwise == Some(true)).skip(1) {
             let message = "a stage can have only one `otherwise`";
@@ -33,7 +33,7 @@ impl Builder<'_> {
 
         let split = self.split(stage);
         if stage.end.is_some() {
-            self.an_end_has_no_ways(stage);
+            self.check_end_stage_keys(stage);
         }
         let application = stage.application.as_ref().map(|a| a.text.trim().to_owned());
         if application.is_some() {
@@ -58,7 +58,7 @@ impl Builder<'_> {
     }
 
     /// Rejects keys that make no sense in an end stage, where an execution never waits.
-    fn an_end_has_no_ways(&mut self, stage: &definition::Stage) {
+    fn check_end_stage_keys(&mut self, stage: &definition::Stage) {
         let present = [
             ("transitions", stage.transitions.as_ref().is_some_and(|t| !t.is_empty())),
             ("leave", stage.leave.as_ref().is_some_and(|l| !l.is_empty())),
@@ -80,25 +80,25 @@ impl Builder<'_> {
 
     fn repeats(&mut self, stage: &definition::Stage) -> Option<Vec<Repeat>> {
         let list = definition::items(stage.repeat.as_ref());
-        if let Some(one_too_many) = list.get(MAX_LISTED) {
-            self.at_most(list.len(), MAX_LISTED, "repeats", &one_too_many.place);
+        if let Some(one_too_many) = list.get(MAX_LIST_ITEMS) {
+            self.check_limit(list.len(), MAX_LIST_ITEMS, "repeats", &one_too_many.place);
         }
 
         let repeats: Vec<_> = list
             .iter()
             .enumerate()
             .map(|(i, repeat)| {
-                let place = Part::Repeat(i).of(&*stage.stage.text);
-                let every = self.rhythm(&repeat.every);
+                let place = Part::Repeat(i).place_in(&*stage.stage.text);
+                let every = self.repeat_interval(&repeat.every);
                 let actions = self.actions(place, Some(&repeat.actions));
-                let when = self.test(repeat.when.as_ref());
+                let when = self.compile_condition(repeat.when.as_ref());
 
                 let reads_round = actions
                     .iter()
                     .flatten()
                     .flat_map(crate::language::lint::templates)
                     .flat_map(|text| text.expressions())
-                    .any(|e| e.names_alone().contains(ROUND));
+                    .any(|e| e.bare_names().contains(ROUND));
                 if reads_round || repeat.when.is_some() {
                     self.features.insert(Feature::Rounds);
                 }
@@ -118,13 +118,13 @@ impl Builder<'_> {
     fn transition(&mut self, place: Place<'_>, way: &definition::Transition) -> Option<Transition> {
         let to = match &way.to {
             Some(to) => self.stage_named(to).map(Some),
-            None => self.stay(way).then_some(None),
+            None => self.check_stay_transition(way).then_some(None),
         };
         let trigger = self.trigger(way);
         let skips_past = self.skips_past(way);
         let date_options = self.date_options(way);
-        let where_ = self.test(way.where_.as_ref());
-        let when = self.test(way.when.as_ref());
+        let where_ = self.compile_condition(way.where_.as_ref());
+        let when = self.compile_condition(way.when.as_ref());
         let keep: Vec<_> = way
             .keep
             .as_ref()
@@ -132,16 +132,16 @@ impl Builder<'_> {
             .iter()
             .map(|(name, value)| Some((name.text.clone(), self.expression(value)?)))
             .collect();
-        self.at_most(keep.len(), MAX_LISTED, "kept values", &way.place);
+        self.check_limit(keep.len(), MAX_LIST_ITEMS, "kept values", &way.place);
 
         self.staying = way.to.is_none();
         let actions = self.actions(place, way.actions.as_ref());
         self.staying = false;
 
         let trigger = trigger?;
-        self.tests_fit(way, &trigger);
+        self.check_where_has_signal(way, &trigger);
         if matches!((to, &trigger), (Some(None), Trigger::ByHand)) {
-            self.problems.coded(Code::MissingKey("to when")).error_with_help(
+            self.problems.with_code(Code::MissingKey("to when")).error_with_help(
                 &way.place,
                 "a transition without `to` needs a trigger or `when`",
                 "add `on`, or use `enter` for actions that run when the visit starts",
@@ -186,13 +186,17 @@ impl Builder<'_> {
             (_, None) => "`if_past` applies only to `at`".to_owned(),
             ("skip", _) => return Some(true),
             ("continue", _) => return Some(false),
-            (other, _) => format!("`if_past` is `{}`: expected skip or continue", short(other)),
+            (other, _) => format!("`if_past` is `{}`: expected skip or continue", shorten(other)),
         };
         self.problems.error(&word.place, message);
         None
     }
 
-    fn otherwise(&mut self, way: &definition::Transition, has_trigger: bool) -> Option<Trigger> {
+    fn otherwise_trigger(
+        &mut self,
+        way: &definition::Transition,
+        has_trigger: bool,
+    ) -> Option<Trigger> {
         if has_trigger || way.when.is_some() || way.to.is_none() {
             self.problems.error_with_help(
                 &way.place,
@@ -205,13 +209,13 @@ impl Builder<'_> {
     }
 
     /// Checks that a transition without `to` does something.
-    fn stay(&mut self, way: &definition::Transition) -> bool {
+    fn check_stay_transition(&mut self, way: &definition::Transition) -> bool {
         self.features.insert(Feature::StayTransitions);
         let acts = way.actions.as_ref().is_some_and(|list| !list.is_empty())
             || way.keep.as_ref().is_some_and(|pairs| !pairs.0.is_empty());
         // A `to` or `do` that could not be read has been reported already.
         if !acts && !self.problems.reported_below(&way.place.path) {
-            self.problems.coded(Code::MissingKey("to do keep")).error_with_help(
+            self.problems.with_code(Code::MissingKey("to do keep")).error_with_help(
                 &way.place,
                 "a transition needs `to`, `do` or `keep`",
                 "name the next stage with `to`, or list actions under `do` to act and stay",
@@ -221,13 +225,13 @@ impl Builder<'_> {
     }
 
     /// Rejects `where` on a transition whose trigger has no signal to test.
-    fn tests_fit(&mut self, way: &definition::Transition, trigger: &Trigger) {
+    fn check_where_has_signal(&mut self, way: &definition::Transition, trigger: &Trigger) {
         let Some(where_) = &way.where_ else { return };
         if matches!(
             trigger,
             Trigger::After(_) | Trigger::At(_) | Trigger::Condition | Trigger::ByHand
         ) {
-            self.problems.coded(Code::NeedsSignal).error_with_help(
+            self.problems.with_code(Code::NeedsSignal).error_with_help(
                 &where_.place,
                 "`where` tests a signal, and this transition names none",
                 "use `when`, which tests what is known",
@@ -269,7 +273,7 @@ impl Builder<'_> {
             // An `idle` that could not be read has been reported already.
             if !self.problems.reported_below(&way.place.path) {
                 let message = "`for` applies only to `idle`";
-                self.problems.coded(Code::NeedsSignal).error(period.place(), message);
+                self.problems.with_code(Code::NeedsSignal).error(period.place(), message);
             }
             return None;
         }
@@ -278,7 +282,7 @@ impl Builder<'_> {
             self.features.insert(Feature::Otherwise);
         }
         if way.otherwise == Some(true) {
-            return self.otherwise(way, !present.is_empty() || way.within.is_some());
+            return self.otherwise_trigger(way, !present.is_empty() || way.within.is_some());
         }
 
         let bounded = matches!(present.first(), Some(&("all" | "sequence" | "absent")));
@@ -286,15 +290,15 @@ impl Builder<'_> {
             && !bounded
         {
             self.problems
-                .coded(Code::NeedsSignal)
+                .with_code(Code::NeedsSignal)
                 .error(within.place(), "`within` applies only to all, sequence and absent");
             return None;
         }
         let within = self.optional_wait(way.within.as_ref());
 
         if let Some(on) = &way.on {
-            let kinds = self.kinds(&on.0);
-            self.distinct(&on.0, "on");
+            let kinds = self.listen_to_types(&on.0);
+            self.check_distinct(&on.0, "on");
             return Some(Trigger::Any(kinds));
         }
         if way.joins.is_some() || way.leaves.is_some() {
@@ -310,7 +314,7 @@ impl Builder<'_> {
             return Some(Trigger::Sequence { kinds, filters, within: within? });
         }
         if let Some(absent) = &way.absent {
-            return self.absent(way, absent, within);
+            return self.absent_trigger(way, absent, within);
         }
         if let Some(idle) = &way.idle {
             return self.idle(way, idle);
@@ -319,34 +323,34 @@ impl Builder<'_> {
             return self.wait(delay).map(Trigger::After);
         }
         if let Some(at) = &way.at {
-            return self.time(at).map(Trigger::At);
+            return self.time_expression(at).map(Trigger::At);
         }
         Some(if way.when.is_some() { Trigger::Condition } else { Trigger::ByHand })
     }
 
-    fn absent(
+    fn absent_trigger(
         &mut self,
         way: &definition::Transition,
         absent: &definition::SignalType,
         within: Option<Option<crate::language::wait::Wait>>,
     ) -> Option<Trigger> {
-        let mut kinds = self.kinds(std::slice::from_ref(absent));
+        let mut kinds = self.listen_to_types(std::slice::from_ref(absent));
         let after = match &way.after {
             None => None,
             Some(Span::Exact(text)) => {
                 let kind =
                     definition::SignalType { text: text.text.clone(), place: text.place.clone() };
                 if !crate::data::identifier::is_name(&kind.text)
-                    || crate::language::wait::exact(&kind.text).is_ok()
+                    || crate::language::wait::parse_duration(&kind.text).is_ok()
                 {
                     self.problems.error_with_help(
                         &kind.place,
-                        format!("`{}` is not a signal type; with `absent`, `after` names the signal that starts the wait", short(&kind.text)),
+                        format!("`{}` is not a signal type; with `absent`, `after` names the signal that starts the wait", shorten(&kind.text)),
                         "put the duration in `within`",
                     );
                     return None;
                 }
-                self.kinds(std::slice::from_ref(&kind)).pop()
+                self.listen_to_types(std::slice::from_ref(&kind)).pop()
             }
             Some(Span::Calendar(calendar)) => {
                 self.problems.error(
@@ -361,14 +365,14 @@ impl Builder<'_> {
             Some(within) => Some(Trigger::Absent { kind: kinds.pop()?, after, within }),
             None => {
                 self.problems
-                    .coded(Code::MissingKey("within"))
+                    .with_code(Code::MissingKey("within"))
                     .error(&way.place, "`absent` needs `within`: how long to wait for the signal");
                 None
             }
         }
     }
 
-    pub(super) fn distinct(&mut self, kinds: &[definition::SignalType], key: &str) {
+    pub(super) fn check_distinct(&mut self, kinds: &[definition::SignalType], key: &str) {
         let mut seen = BTreeSet::new();
         for kind in kinds {
             if !seen.insert(&kind.text) {

@@ -1,6 +1,6 @@
 //! Compiles the entries of `all` and `sequence` triggers.
 
-use super::{Builder, MAX_LISTED};
+use super::{Builder, MAX_LIST_ITEMS};
 use crate::feature::Feature;
 use crate::language::definition::{Location, Shorthand, SignalType, Step};
 use crate::language::expr::Expression;
@@ -19,7 +19,7 @@ impl Builder<'_> {
             self.problems
                 .error(place, format!("`{key}` is empty; at least one signal type is expected"));
         }
-        self.at_most(written.len(), MAX_LISTED, "signal types in one pattern", place);
+        self.check_limit(written.len(), MAX_LIST_ITEMS, "signal types in one pattern", place);
 
         let mut kinds = Vec::new();
         let mut filters = Vec::new();
@@ -28,18 +28,18 @@ impl Builder<'_> {
             match step {
                 Shorthand::Short(kind) => {
                     bare.push(kind.clone());
-                    kinds.push(self.kinds(std::slice::from_ref(kind)).pop());
+                    kinds.push(self.listen_to_types(std::slice::from_ref(kind)).pop());
                     filters.push(Some(None));
                 }
                 Shorthand::Full(step) => {
                     self.features.insert(Feature::StepConditions);
                     kinds.push(self.step_trigger(step));
-                    filters.push(self.test(step.where_.as_ref()));
+                    filters.push(self.compile_condition(step.where_.as_ref()));
                 }
             }
         }
         if key == "all" {
-            self.distinct(&bare, key);
+            self.check_distinct(&bare, key);
         }
 
         let kinds = kinds.into_iter().collect::<Option<_>>()?;

@@ -1,7 +1,7 @@
 //! Validates the keys of a `task` that control how it ends.
 
-use super::{Builder, MAX_LISTED};
-use crate::executions::task::{CANCEL_ON_LEAVE, OUTCOMES, comparable};
+use super::{Builder, MAX_LIST_ITEMS};
+use crate::executions::task::{CANCEL_ON_LEAVE, OUTCOMES, normalize_outcome};
 use crate::feature::Feature;
 use crate::language::definition::Location;
 use crate::language::document::{Node, NodeKind};
@@ -27,14 +27,14 @@ impl Builder<'_> {
             return;
         };
         let text = |node: &Node| match &node.kind {
-            NodeKind::Text(text) => Some(comparable(text)),
+            NodeKind::Text(text) => Some(normalize_outcome(text)),
             NodeKind::Bool(_) | NodeKind::Int(_) | NodeKind::Double(_) => {
-                node.plain.as_deref().map(comparable)
+                node.plain.as_deref().map(normalize_outcome)
             }
             _ => None,
         };
         let outcomes: Option<Vec<String>> = match &node.kind {
-            NodeKind::List(list) if (1..=MAX_LISTED).contains(&list.len()) => {
+            NodeKind::List(list) if (1..=MAX_LIST_ITEMS).contains(&list.len()) => {
                 list.iter().map(text).collect()
             }
             // The list is computed at run time, as in "{{ vars.choices | json }}", so it cannot be
@@ -45,7 +45,7 @@ impl Builder<'_> {
         let Some(outcomes) = outcomes else {
             self.problems.warning(
                 at,
-                format!("`{OUTCOMES}` is ignored because it is not a list of 1 to {MAX_LISTED} plain values"),
+                format!("`{OUTCOMES}` is ignored because it is not a list of 1 to {MAX_LIST_ITEMS} plain values"),
                 "write `outcomes: [won, lost]`",
             );
             return;
@@ -56,7 +56,7 @@ impl Builder<'_> {
         if let Some(twice) = outcomes.iter().find(|outcome| !seen.insert(*outcome)) {
             self.problems.warning(
                 at,
-                format!("`{OUTCOMES}` lists `{}` twice", crate::problem::short(twice)),
+                format!("`{OUTCOMES}` lists `{}` twice", crate::problem::shorten(twice)),
                 "outcomes are matched in any letter case, so give each a different name",
             );
         }

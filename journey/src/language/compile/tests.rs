@@ -3,23 +3,23 @@
 use super::*;
 use crate::language::compiled::{Body, Reentry, Trigger};
 
-const COLOUR: &str = include_str!("../../../../examples/colour/journey.yaml");
-const LOAN: &str = include_str!("../../../../examples/loan/journey.yaml");
+const COLOUR_EXAMPLE: &str = include_str!("../../../../examples/colour/journey.yaml");
+const LOAN_EXAMPLE: &str = include_str!("../../../../examples/loan/journey.yaml");
 
-fn lines(problems: &[Problem]) -> String {
+fn format_problems(problems: &[Problem]) -> String {
     problems.iter().map(|p| format!("  {p}\n")).collect()
 }
 
-fn checked(text: &str) -> Checked {
-    match Journey::compile(text, &Known::default()) {
+fn compile_valid(text: &str) -> CheckedJourney {
+    match Journey::compile(text, &CompileContext::default()) {
         Ok(checked) => checked,
-        Err(problems) => panic!("\n{}", lines(&problems)),
+        Err(problems) => panic!("\n{}", format_problems(&problems)),
     }
 }
 
 #[test]
 fn the_colour_example_compiles_to_the_expected_structure() {
-    let Checked { compiled, warnings } = checked(COLOUR);
+    let CheckedJourney { compiled, warnings } = compile_valid(COLOUR_EXAMPLE);
     assert!(warnings.is_empty(), "{warnings:?}");
     assert_eq!(compiled.name, "loan");
     assert_eq!(compiled.title, "Quick loan");
@@ -52,14 +52,14 @@ fn the_colour_example_compiles_to_the_expected_structure() {
 
 #[test]
 fn a_compiled_journey_is_shared_between_threads() {
-    fn shared<T: Send + Sync + std::fmt::Debug>(_: &T) {}
-    shared(&checked(LOAN).compiled);
+    fn assert_shareable<T: Send + Sync + std::fmt::Debug>(_: &T) {}
+    assert_shareable(&compile_valid(LOAN_EXAMPLE).compiled);
 }
 
 #[test]
 fn the_loan_compiles_without_a_warning() {
-    let Checked { compiled, warnings } = checked(LOAN);
-    assert!(warnings.is_empty(), "{}", lines(&warnings));
+    let CheckedJourney { compiled, warnings } = compile_valid(LOAN_EXAMPLE);
+    assert!(warnings.is_empty(), "{}", format_problems(&warnings));
     assert_eq!(compiled.stages.len(), 9);
     assert_eq!(compiled.listens.len(), 10);
 }
@@ -69,9 +69,10 @@ fn a_json_journey_compiles_like_a_yaml_one() {
     let text = r#"{"journey": "j", "entry": [{"on": "a.b"}], "stages": [
         {"stage": "x", "transitions": [{"to": "y", "on": ["c.d", "e.f"], "where": "signal.data.n == 1"}]},
         {"stage": "y", "end": "done"}]}"#;
-    let compiled = checked(text).compiled;
+    let compiled = compile_valid(text).compiled;
     assert_eq!(compiled.stages[0].transitions[0].to, Some(1));
-    let problems = Journey::compile(&text.replace("== 1", "== "), &Known::default()).unwrap_err();
+    let problems =
+        Journey::compile(&text.replace("== 1", "== "), &CompileContext::default()).unwrap_err();
     assert_eq!(
         (problems[0].line, problems[0].path.as_str()),
         (2, "stages[0].transitions[0].where")
@@ -81,7 +82,7 @@ fn a_json_journey_compiles_like_a_yaml_one() {
 #[test]
 fn an_unquoted_no_is_a_string() {
     let text = "journey: no\ntitle: off\nentry: [{ on: a.b }]\nstages: [{ stage: yes, end: on }]";
-    let compiled = checked(text).compiled;
+    let compiled = compile_valid(text).compiled;
     assert_eq!((compiled.name.as_str(), compiled.title.as_str()), ("no", "off"));
     assert_eq!(
         (compiled.stages[0].name.as_str(), compiled.stages[0].end.as_deref()),
@@ -109,16 +110,18 @@ stages:
   - stage: two
     end: done
 ";
-    let problems = Journey::compile(text, &Known::default()).unwrap_err();
+    let problems = Journey::compile(text, &CompileContext::default()).unwrap_err();
     let found: Vec<(u32, u32, &str)> =
         problems.iter().map(|p| (p.line, p.column, p.path.as_str())).collect();
     // An invalid name stops compilation, so the other problems appear only once it is fixed.
     assert_eq!(found, [(1, 10, "journey"), (2, 1, "tilte"), (8, 5, "stages[0].transitons")]);
     assert_eq!(problems[1].help.as_deref(), Some("did you mean `title`?"));
 
-    let problems =
-        Journey::compile(&text.replace("journey: Loan", "journey: loan"), &Known::default())
-            .unwrap_err();
+    let problems = Journey::compile(
+        &text.replace("journey: Loan", "journey: loan"),
+        &CompileContext::default(),
+    )
+    .unwrap_err();
     let found: Vec<(u32, u32, &str)> = problems
         .iter()
         .filter(|p| p.severity == Severity::Error)
@@ -144,7 +147,7 @@ fn due(wait: &str) -> String {
     let text = format!(
         "journey: j\nentry: [{{ on: a.b }}]\nstages:\n - {{ stage: x, transitions: [{{ to: y, after: {wait} }}] }}\n - {{ stage: y, end: z }}"
     );
-    let compiled = match Journey::compile(&text, &Known::default()) {
+    let compiled = match Journey::compile(&text, &CompileContext::default()) {
         Ok(checked) => checked.compiled,
         Err(problems) => return problems[0].message.clone(),
     };
@@ -243,9 +246,9 @@ stages:
       - log:
       - task: { to: \"{{ vars.team }}\", title: t, await: false }
 ";
-    let known = |names: &[&str]| Known {
+    let known = |names: &[&str]| CompileContext {
         endpoints: Some(names.iter().map(|n| (*n).to_owned()).collect()),
-        ..Known::default()
+        ..CompileContext::default()
     };
 
     let compiled = Journey::compile(text, &known(&["crm"])).unwrap().compiled;
@@ -293,7 +296,7 @@ fn an_error_inside_an_expression_is_reported_at_its_position() {
         let text = format!(
             "journey: j\nstages:\n  - stage: x\n    transitions:\n      - to: x\n        on: a.b\n        when: {when}\n"
         );
-        let problems = Journey::compile(&text, &Known::default()).unwrap_err();
+        let problems = Journey::compile(&text, &CompileContext::default()).unwrap_err();
         let error = problems.iter().find(|p| p.severity == Severity::Error).unwrap();
         (error.line, error.column)
     };
@@ -352,7 +355,7 @@ fn empty_and_misplaced_values_are_reported_with_their_location() {
     ];
 
     for (text, expected) in cases {
-        let problems = match Journey::compile(&text, &Known::default()) {
+        let problems = match Journey::compile(&text, &CompileContext::default()) {
             Ok(checked) => checked.warnings,
             Err(problems) => problems,
         };

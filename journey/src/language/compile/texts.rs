@@ -6,19 +6,19 @@ use crate::data::value::Value;
 use crate::feature::Feature;
 use crate::language::compiled::FactPath;
 use crate::language::definition::{self, Condition, Location, Prose};
-use crate::language::expr::{Base, Expression, Refused};
+use crate::language::expr::{EvalSettings, Expression, ExpressionError};
 use crate::language::template::{Syntax, Template, has_tags, language};
 use jiff::tz::TimeZone;
 use std::collections::BTreeSet;
 
 /// Totals and names collected from a journey's expressions.
 #[derive(Debug, Default)]
-pub(super) struct Texts {
+pub(super) struct ExpressionUsage {
     pub(super) facts: BTreeSet<FactPath>,
     pub(super) happened: BTreeSet<String>,
     pub(super) audiences: BTreeSet<String>,
     pub(super) results: BTreeSet<String>,
-    pub(super) uses: crate::language::lint::seen::Uses,
+    pub(super) uses: crate::language::lint::seen::NameUses,
     /// Whether an expression outside a template reads `execution.owner`. The owner may depend on
     /// the customer's attributes, so a change to them must re-evaluate the expression.
     pub(super) tests_owner: bool,
@@ -38,12 +38,14 @@ pub(super) fn is_outline_field(path: &FactPath) -> bool {
 
 impl Builder<'_> {
     /// The settings that all of the journey's expressions and templates share.
-    pub(super) fn base(&mut self, definition: &definition::Journey) -> Base {
-        let mut base = Base::default().in_workspace(&self.known.time_zone, &self.known.locale);
+    pub(super) fn evaluation_settings(&mut self, definition: &definition::Journey) -> EvalSettings {
+        let mut base =
+            EvalSettings::default().in_workspace(&self.known.time_zone, &self.known.locale);
         base.zone = self.zone.clone().unwrap_or(TimeZone::UTC);
         base.formats.zone.clone_from(&self.zone);
-        base.formats.language = self.read(definition.language.as_ref(), language::parse);
-        base.formats.currency = self.read(definition.currency.as_ref(), language::currency);
+        base.formats.language = self.parse_or_report(definition.language.as_ref(), language::parse);
+        base.formats.currency =
+            self.parse_or_report(definition.currency.as_ref(), language::currency);
         if definition.language.is_some() || definition.currency.is_some() {
             self.features.insert(Feature::Liquid);
         }
@@ -51,12 +53,12 @@ impl Builder<'_> {
     }
 
     pub(super) fn expression(&mut self, condition: &Condition) -> Option<Expression> {
-        if !self.room(condition.text.len(), &condition.place) {
+        if !self.count_expression(condition.text.len(), &condition.place) {
             return None;
         }
         match Expression::read(&condition.text) {
             Ok(expression) => {
-                self.mentioned(&expression, &condition.place);
+                self.record_mentions(&expression, &condition.place);
                 let mut paths = expression.builtins().iter();
                 self.texts.tests_owner |= paths.any(|path| path.0 == ["execution", "owner"]);
                 Some(expression)
@@ -70,7 +72,7 @@ impl Builder<'_> {
 
     /// Compiles a time expression. A literal such as `2026-12-24T18:00` is read as a time, not as a
     /// subtraction.
-    pub(super) fn time(&mut self, condition: &Condition) -> Option<Expression> {
+    pub(super) fn time_expression(&mut self, condition: &Condition) -> Option<Expression> {
         let text = condition.text.trim();
         if crate::data::reading::iso_time(text, &TimeZone::UTC).is_none() {
             return self.expression(condition);
@@ -78,7 +80,10 @@ impl Builder<'_> {
         self.expression(&Condition { text: format!("'{text}'"), place: condition.place.clone() })
     }
 
-    pub(super) fn optional(&mut self, condition: Option<&Condition>) -> Option<Option<Expression>> {
+    pub(super) fn optional_expression(
+        &mut self,
+        condition: Option<&Condition>,
+    ) -> Option<Option<Expression>> {
         match condition {
             Some(condition) => self.expression(condition).map(Some),
             None => Some(None),
@@ -86,8 +91,11 @@ impl Builder<'_> {
     }
 
     /// Compiles a condition. A constant must be a boolean.
-    pub(super) fn test(&mut self, condition: Option<&Condition>) -> Option<Option<Expression>> {
-        let test = self.optional(condition)?;
+    pub(super) fn compile_condition(
+        &mut self,
+        condition: Option<&Condition>,
+    ) -> Option<Option<Expression>> {
+        let test = self.optional_expression(condition)?;
         if let Some(condition) = condition
             && let Some(test) = &test
             && let Some(value) = test.constant()
@@ -98,7 +106,7 @@ impl Builder<'_> {
                 format!(
                     "a condition must be true or false, found {} (`{}`)",
                     value.kind(),
-                    crate::problem::short(&test.source)
+                    crate::problem::shorten(&test.source)
                 ),
             );
         }
@@ -115,13 +123,13 @@ impl Builder<'_> {
 
         let is_computed = prose.text.contains("{{") || (has_tags && syntax == Syntax::Liquid);
         // Plain text is cheap, so it does not count towards the limits.
-        if is_computed && !self.room(prose.text.len(), &prose.place) {
+        if is_computed && !self.count_expression(prose.text.len(), &prose.place) {
             return None;
         }
 
         match self.parse_text(prose) {
             Ok(template) => {
-                template.expressions().for_each(|e| self.mentioned(e, &prose.place));
+                template.expressions().for_each(|e| self.record_mentions(e, &prose.place));
                 if template.has_fallback() {
                     self.features.insert(Feature::TemplateFallback);
                 }
@@ -165,7 +173,7 @@ impl Builder<'_> {
 
     /// Parses a template. If the action goes to an endpoint or worker and none of its `{% … %}`
     /// tags looks like Liquid, the tags are sent unchanged for the receiver to process.
-    fn parse_text(&mut self, prose: &Prose) -> Result<Template, Refused> {
+    fn parse_text(&mut self, prose: &Prose) -> Result<Template, ExpressionError> {
         let refused = match Template::read(&prose.text, self.known.syntax, &[]) {
             Err(refused) if self.texts.has_receiver => refused,
             result => return result,
@@ -182,7 +190,7 @@ impl Builder<'_> {
 
     /// Maps an error in a template to its position in the journey file. If YAML folding or escapes
     /// make that impossible, the message gives the line number within the template instead.
-    fn locate(&self, prose: &Prose, refused: &Refused) -> (Location, String) {
+    fn locate(&self, prose: &Prose, refused: &ExpressionError) -> (Location, String) {
         let mut place = prose.place.clone();
         let mut message = format!("the text {}", refused.message);
         let Some((line, column)) = refused.place.filter(|_| prose.text.contains('\n')) else {
@@ -201,7 +209,7 @@ impl Builder<'_> {
         (place, message)
     }
 
-    fn mentioned(&mut self, expression: &Expression, place: &Location) {
+    fn record_mentions(&mut self, expression: &Expression, place: &Location) {
         if self.known.seen.is_some() {
             let paths = expression
                 .mentions()
@@ -209,19 +217,21 @@ impl Builder<'_> {
                 .chain(expression.builtins())
                 .map(|path| (path.clone(), place.clone()));
             self.texts.uses.paths.extend(paths);
-            let numbers =
-                expression.compared_with_numbers().into_iter().map(|path| (path, place.clone()));
+            let numbers = expression
+                .paths_compared_with_numbers()
+                .into_iter()
+                .map(|path| (path, place.clone()));
             self.texts.uses.numbers.extend(numbers);
         }
 
         self.texts.facts.extend(expression.mentions().iter().cloned());
-        for kind in expression.happened() {
+        for kind in expression.happened_signal_types() {
             self.texts.happened.insert(kind.clone());
             self.texts.uses.happened.push((kind.clone(), place.clone()));
             self.features.insert(Feature::Happened);
         }
         for name in expression.audiences() {
-            self.audience(name, place);
+            self.use_audience(name, place);
         }
         for path in expression.builtins() {
             if let [root, name, field, ..] = &path.0[..]
@@ -245,7 +255,7 @@ impl Builder<'_> {
     }
 
     /// Whether another expression fits the limits. Exceeding them is reported only once.
-    fn room(&mut self, bytes: usize, place: &Location) -> bool {
+    fn count_expression(&mut self, bytes: usize, place: &Location) -> bool {
         let had = self.texts.count <= MAX_EXPRESSIONS && self.texts.bytes <= MAX_EXPRESSION_BYTES;
         self.texts.count += 1;
         self.texts.bytes += bytes;
@@ -259,7 +269,7 @@ impl Builder<'_> {
         has
     }
 
-    fn refuse(&mut self, place: &Location, what: &str, refused: &Refused) {
+    fn refuse(&mut self, place: &Location, what: &str, refused: &ExpressionError) {
         let mut place = place.clone();
         if let Some(inner) = place.inner
             && let Some((line, column)) = refused.place

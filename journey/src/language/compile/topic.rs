@@ -83,7 +83,9 @@ impl Builder<'_> {
         let sends_messages = self.known.definitions.get(&to).is_some_and(|d| d.has_messages());
         if is_exempt {
             self.problems.warning(at, "`topic` is ignored, because required and internal messages are sent despite opt-outs", "remove one of the two keys");
-        } else if !is_email && !sends_messages && policy.is_some_and(|policy| !policy.concerns(&to))
+        } else if !is_email
+            && !sends_messages
+            && policy.is_some_and(|policy| !policy.names_channel(&to))
         {
             let what =
                 format!("opt-outs from this topic do not apply, because `{to}` is not a channel");

@@ -5,19 +5,19 @@ use crate::data::reading;
 use crate::feature::Feature;
 use crate::language::definition::{Calendar, Condition, Count, Location, Prose, Span, Transition};
 use crate::language::expr::Expression;
-use crate::language::wait::{self, BusinessHours, DateOptions, Local, Wait, WaitKind};
+use crate::language::wait::{self, BusinessHours, DateOptions, LocalOptions, Wait, WaitKind};
 use jiff::civil;
 use std::collections::BTreeSet;
 
 /// The keys that select the form of a wait, for error messages.
-const FORMS: &str = "one of: days, weeks, months, years; date; field; business; weekdays";
+const WAIT_FORMS: &str = "one of: days, weeks, months, years; date; field; business; weekdays";
 
 impl Builder<'_> {
     /// Compiles a wait in any form.
     pub(super) fn wait(&mut self, span: &Span) -> Option<Wait> {
         match span {
             Span::Exact(text) => {
-                let kind = self.exact(text)?;
+                let kind = self.exact_duration(text)?;
                 if kind.0 < 0 {
                     self.problems
                         .error(&text.place, format!("the wait `{}` is in the past", text.text));
@@ -26,16 +26,16 @@ impl Builder<'_> {
                 Some(Wait {
                     source: text.text.clone(),
                     kind: WaitKind::Exact(kind),
-                    local: Local::default(),
+                    local: LocalOptions::default(),
                 })
             }
             Span::Calendar(calendar) => {
                 let before = self.problems.count();
                 let weekdays = calendar.weekdays.as_ref().filter(|_| calendar.business.is_none());
-                let local = self.local(calendar.zone.as_ref(), weekdays, &calendar.place);
+                let local = self.local_options(calendar.zone.as_ref(), weekdays, &calendar.place);
                 let kind = self.calendar(calendar, &local)?;
                 (self.problems.count() == before).then(|| Wait {
-                    source: source(calendar),
+                    source: describe_calendar(calendar),
                     kind,
                     local,
                 })
@@ -51,7 +51,7 @@ impl Builder<'_> {
     }
 
     /// Compiles a repeat's interval, which must not be zero.
-    pub(super) fn rhythm(&mut self, span: &Span) -> Option<Wait> {
+    pub(super) fn repeat_interval(&mut self, span: &Span) -> Option<Wait> {
         let wait = self.wait(span)?;
         let refused = match wait.kind {
             WaitKind::Exact(span) if span.0 <= 0 => "the interval must be at least a second",
@@ -64,8 +64,8 @@ impl Builder<'_> {
         None
     }
 
-    pub(super) fn exact(&mut self, text: &Prose) -> Option<crate::data::time::Span> {
-        self.read(Some(text), wait::exact)
+    pub(super) fn exact_duration(&mut self, text: &Prose) -> Option<crate::data::time::Span> {
+        self.parse_or_report(Some(text), wait::parse_duration)
     }
 
     /// Reads the `zone` and `weekdays` beside a transition's `at`.
@@ -88,25 +88,25 @@ impl Builder<'_> {
         Some(DateOptions {
             source: on.into_iter().chain(within).collect(),
             zone: self.fixed_zone(zone),
-            local: self.local(zone, weekdays, &way.place),
+            local: self.local_options(zone, weekdays, &way.place),
         })
     }
 
     /// The time zone that `zone` names. If it is omitted or is an expression, falls back to the
     /// journey's zone, and then to UTC.
     fn fixed_zone(&mut self, zone: Option<&Prose>) -> jiff::tz::TimeZone {
-        self.read(zone.filter(|zone| !is_expression(zone)), reading::zone)
+        self.parse_or_report(zone.filter(|zone| !is_expression(zone)), reading::zone)
             .or_else(|| self.zone.clone())
             .unwrap_or(jiff::tz::TimeZone::UTC)
     }
 
     /// Reads a time zone that is an expression, and the weekdays on which a wait may end.
-    fn local(
+    fn local_options(
         &mut self,
         zone: Option<&Prose>,
         weekdays: Option<&Vec<Prose>>,
         place: &Location,
-    ) -> Local {
+    ) -> LocalOptions {
         let zone = zone.filter(|zone| is_expression(zone));
         if zone.is_some() || weekdays.is_some() {
             self.features.insert(Feature::LocalWaits);
@@ -115,7 +115,7 @@ impl Builder<'_> {
             let message = "`weekdays` is empty, so the wait would never end";
             self.problems.error(place, message);
         }
-        Local {
+        LocalOptions {
             zone: zone.and_then(|zone| self.computed_zone(zone)).map(Box::new),
             weekdays: weekdays.map(|names| self.weekdays(names)),
         }
@@ -137,16 +137,16 @@ impl Builder<'_> {
     fn weekdays(&mut self, names: &[Prose]) -> [bool; 7] {
         let mut weekdays = [false; 7];
         for name in names {
-            if let Some(day) = self.read(Some(name), weekday) {
+            if let Some(day) = self.parse_or_report(Some(name), weekday) {
                 weekdays[day] = true;
             }
         }
         weekdays
     }
 
-    fn calendar(&mut self, c: &Calendar, local: &Local) -> Option<WaitKind> {
+    fn calendar(&mut self, c: &Calendar, local: &LocalOptions) -> Option<WaitKind> {
         let zone = self.fixed_zone(c.zone.as_ref());
-        let at = self.read(c.at.as_ref(), clock);
+        let at = self.parse_or_report(c.at.as_ref(), parse_time_of_day);
 
         let spans = [&c.days, &c.weeks, &c.months, &c.years].iter().any(|s| s.is_some());
         let is_written = [spans, c.date.is_some(), c.field.is_some(), c.business.is_some()];
@@ -156,7 +156,7 @@ impl Builder<'_> {
             return None;
         }
         if forms > 1 || (forms == 0 && c.weekdays.is_none()) {
-            self.problems.error(&c.place, format!("a wait written as a map needs {FORMS}"));
+            self.problems.error(&c.place, format!("a wait written as a map needs {WAIT_FORMS}"));
             return None;
         }
 
@@ -187,28 +187,28 @@ impl Builder<'_> {
                 return Some(WaitKind::Point(time));
             }
 
-            let local: civil::DateTime = self.read(Some(date), date_of)?;
+            let local: civil::DateTime = self.parse_or_report(Some(date), parse_date)?;
             let local = at.map_or(local, |at| local.date().to_datetime(at));
-            let point = self.point(local, &zone, &c.place)?;
+            let point = self.point_in_time(local, &zone, &c.place)?;
             return Some(if is_local { WaitKind::Date { time: local, zone } } else { point });
         }
 
         if let Some(field) = &c.field {
             let offset = match &c.offset {
-                Some(offset) => self.exact(offset)?,
+                Some(offset) => self.exact_duration(offset)?,
                 None => crate::data::time::Span(0),
             };
-            return Some(WaitKind::Field { field: self.time(field)?, offset, at, zone });
+            return Some(WaitKind::Field { field: self.time_expression(field)?, offset, at, zone });
         }
 
         if let Some(business) = &c.business {
-            let span = self.exact(business)?;
-            if span.0 < 0 || span > wait::LONGEST_BUSINESS {
+            let span = self.exact_duration(business)?;
+            if span.0 < 0 || span > wait::MAX_BUSINESS_DURATION {
                 self.problems
                     .error(&business.place, "business time must be between 0 and 10000 hours");
                 return None;
             }
-            return Some(WaitKind::Business { span, open: self.open(c, zone)? });
+            return Some(WaitKind::Business { span, open: self.business_hours(c, zone)? });
         }
 
         let number = |count: &Option<Count>| i64::from(count.as_ref().map_or(0, |c| c.number));
@@ -226,7 +226,7 @@ impl Builder<'_> {
         }
     }
 
-    fn point(
+    fn point_in_time(
         &mut self,
         local: civil::DateTime,
         zone: &jiff::tz::TimeZone,
@@ -241,8 +241,8 @@ impl Builder<'_> {
         }
     }
 
-    fn open(&mut self, c: &Calendar, zone: jiff::tz::TimeZone) -> Option<BusinessHours> {
-        let hours = self.read(c.hours.as_ref(), open_hours);
+    fn business_hours(&mut self, c: &Calendar, zone: jiff::tz::TimeZone) -> Option<BusinessHours> {
+        let hours = self.parse_or_report(c.hours.as_ref(), parse_opening_hours);
         let (from, to) = hours.unwrap_or((civil::time(9, 0, 0, 0), civil::time(17, 0, 0, 0)));
         let weekdays = match &c.weekdays {
             Some(names) => self.weekdays(names),
@@ -254,14 +254,14 @@ impl Builder<'_> {
             return None;
         }
         let mut holidays = BTreeSet::new();
-        for day in super::listed(c.holidays.as_ref()) {
-            holidays.extend(self.read(Some(day), date_of::<civil::Date>));
+        for day in super::items_or_empty(c.holidays.as_ref()) {
+            holidays.extend(self.parse_or_report(Some(day), parse_date::<civil::Date>));
         }
         Some(BusinessHours { from, to, weekdays, holidays, zone })
     }
 
     /// Parses a string with the given function, and reports any error.
-    pub(super) fn read<T>(
+    pub(super) fn parse_or_report<T>(
         &mut self,
         text: Option<&Prose>,
         reader: impl Fn(&str) -> Result<T, String>,
@@ -282,20 +282,20 @@ pub(super) fn is_expression(zone: &Prose) -> bool {
     zone.text.contains(['.', '(', '[', '"', '\''])
 }
 
-fn date_of<T: std::str::FromStr>(text: &str) -> Result<T, String> {
+fn parse_date<T: std::str::FromStr>(text: &str) -> Result<T, String> {
     text.parse().map_err(|_| {
         format!(
             "`{}` is not a valid date; expected one like 2026-12-24",
-            crate::problem::short(text)
+            crate::problem::shorten(text)
         )
     })
 }
 
-pub(super) fn clock(text: &str) -> Result<civil::Time, String> {
+pub(super) fn parse_time_of_day(text: &str) -> Result<civil::Time, String> {
     let refuse = || {
         format!(
             "`{}` is not a valid time of day; expected one like 09:00",
-            crate::problem::short(text)
+            crate::problem::shorten(text)
         )
     };
     let (hours, minutes) = text.split_once(':').ok_or_else(refuse)?;
@@ -304,16 +304,16 @@ pub(super) fn clock(text: &str) -> Result<civil::Time, String> {
     civil::Time::new(hours, minutes, 0, 0).map_err(|_| refuse())
 }
 
-fn open_hours(text: &str) -> Result<(civil::Time, civil::Time), String> {
+fn parse_opening_hours(text: &str) -> Result<(civil::Time, civil::Time), String> {
     let refuse = || {
         format!(
             "`{}` is not a valid range of hours; expected one like 09:00-17:00",
-            crate::problem::short(text)
+            crate::problem::shorten(text)
         )
     };
     let (from, to) = text.split_once('-').ok_or_else(refuse)?;
-    let from = clock(from.trim())?;
-    let to = clock(to.trim())?;
+    let from = parse_time_of_day(from.trim())?;
+    let to = parse_time_of_day(to.trim())?;
     if from < to { Ok((from, to)) } else { Err(refuse()) }
 }
 
@@ -321,7 +321,7 @@ fn weekday(text: &str) -> Result<usize, String> {
     wait::WEEKDAYS.iter().position(|day| *day == text).ok_or_else(|| {
         format!(
             "`{}` is not a day of the week; expected mon, tue, wed, thu, fri, sat or sun",
-            crate::problem::short(text)
+            crate::problem::shorten(text)
         )
     })
 }
@@ -332,7 +332,7 @@ fn day_list(days: &[Prose]) -> String {
 }
 
 /// Describes a calendar wait in a few words.
-fn source(c: &Calendar) -> String {
+fn describe_calendar(c: &Calendar) -> String {
     let mut parts = Vec::new();
     for (name, count) in
         [("years", &c.years), ("months", &c.months), ("weeks", &c.weeks), ("days", &c.days)]

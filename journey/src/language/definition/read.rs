@@ -2,10 +2,10 @@
 //! first.
 
 use crate::language::document::{Key, Node, NodeKind};
-use crate::problem::{Code, Problem, Severity, nearest, short};
+use crate::problem::{Code, Problem, Severity, nearest, shorten};
 
 /// The maximum number of errors, and of warnings, reported for one document.
-const MOST: usize = 500;
+const MAX_PROBLEMS: usize = 500;
 
 /// Where something is in the text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -35,13 +35,13 @@ pub(crate) struct Problems {
 
 impl Problems {
     /// Attaches `code` to the next problem that is reported.
-    pub(crate) fn coded(&mut self, code: Code) -> &mut Problems {
+    pub(crate) fn with_code(&mut self, code: Code) -> &mut Problems {
         self.next_code = Some(code);
         self
     }
 
     pub(crate) fn error(&mut self, place: &Location, message: impl Into<String>) {
-        self.note(place, Severity::Error, message.into(), None);
+        self.report(place, Severity::Error, message.into(), None);
     }
 
     pub(crate) fn error_with_help(
@@ -50,7 +50,7 @@ impl Problems {
         message: impl Into<String>,
         help: impl Into<String>,
     ) {
-        self.note(place, Severity::Error, message.into(), Some(help.into()));
+        self.report(place, Severity::Error, message.into(), Some(help.into()));
     }
 
     pub(crate) fn warning(
@@ -59,10 +59,10 @@ impl Problems {
         message: impl Into<String>,
         help: impl Into<String>,
     ) {
-        self.note(place, Severity::Warning, message.into(), Some(help.into()));
+        self.report(place, Severity::Warning, message.into(), Some(help.into()));
     }
 
-    fn note(
+    fn report(
         &mut self,
         place: &Location,
         severity: Severity,
@@ -71,7 +71,7 @@ impl Problems {
     ) {
         let code = self.next_code.take();
         self.errors += usize::from(severity == Severity::Error);
-        if self.list.iter().filter(|p| p.severity == severity).count() >= MOST {
+        if self.list.iter().filter(|p| p.severity == severity).count() >= MAX_PROBLEMS {
             self.left_out += 1;
             return;
         }
@@ -182,7 +182,7 @@ pub(crate) struct Map<'n> {
 
 impl<'n> Map<'n> {
     /// Reads a node as a map, reporting unknown and duplicate keys.
-    pub(crate) fn of(
+    pub(crate) fn from_node(
         node: &'n Node,
         path: &'n str,
         what: &'static str,
@@ -198,10 +198,10 @@ impl<'n> Map<'n> {
             return None;
         };
 
-        repeated(entries, path, problems);
+        report_duplicate_keys(entries, path, problems);
         for (key, _) in entries.iter().filter(|(key, _)| !keys.contains(&key.name.as_str())) {
             let place = key_place(key, path);
-            let message = format!("`{}` is not a valid key for {what}", short(&key.name));
+            let message = format!("`{}` is not a valid key for {what}", shorten(&key.name));
             match nearest(&key.name, keys.iter().copied()) {
                 Some(near) => {
                     problems.error_with_help(&place, message, format!("did you mean `{near}`?"))
@@ -219,11 +219,11 @@ impl<'n> Map<'n> {
 
     pub(crate) fn field<T: Read>(&self, key: &'static str, problems: &mut Problems) -> Option<T> {
         match self.entries.iter().find(|(k, _)| k.name == key) {
-            Some((_, node)) => T::read(node, &below(self.path, key), problems),
+            Some((_, node)) => T::read(node, &child_path(self.path, key), problems),
             None => {
                 let absent = T::absent();
                 if absent.is_none() {
-                    problems.coded(Code::MissingKey(key)).error(
+                    problems.with_code(Code::MissingKey(key)).error(
                         &Location::of(self.node, self.path),
                         format!("{} needs `{key}`", self.what),
                     );
@@ -235,13 +235,13 @@ impl<'n> Map<'n> {
 }
 
 /// Reports keys that appear more than once.
-pub(crate) fn repeated(entries: &[(Key, Node)], path: &str, problems: &mut Problems) {
+pub(crate) fn report_duplicate_keys(entries: &[(Key, Node)], path: &str, problems: &mut Problems) {
     let mut seen = std::collections::BTreeSet::new();
     for (key, _) in entries {
         if !seen.insert(&key.name) {
             problems.error(
                 &key_place(key, path),
-                format!("the key `{}` appears twice", short(&key.name)),
+                format!("the key `{}` appears twice", shorten(&key.name)),
             );
         }
     }
@@ -249,13 +249,13 @@ pub(crate) fn repeated(entries: &[(Key, Node)], path: &str, problems: &mut Probl
 
 pub(crate) fn key_place(key: &Key, path: &str) -> Location {
     Location {
-        path: below(path, &short(&key.name)),
+        path: child_path(path, &shorten(&key.name)),
         line: key.line,
         column: key.column,
         inner: None,
     }
 }
 
-pub(crate) fn below(path: &str, key: &str) -> String {
+pub(crate) fn child_path(path: &str, key: &str) -> String {
     if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") }
 }

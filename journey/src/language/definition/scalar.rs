@@ -2,10 +2,10 @@
 //! durations and actions.
 
 use super::Calendar;
-use super::read::{Location, Problems, Read, below, key_place, repeated};
+use super::read::{Location, Problems, Read, child_path, key_place, report_duplicate_keys};
 use crate::language::action_kind::{ActionKind, Destination};
 use crate::language::document::{Node, NodeKind};
-use crate::problem::short;
+use crate::problem::shorten;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use std::borrow::Cow;
 
@@ -99,13 +99,13 @@ fn scalar(node: &Node, path: &str, wanted: &str, problems: &mut Problems) -> Opt
         _ => None,
     };
     if text.is_none() {
-        wrong(node, path, wanted, problems);
+        report_wrong_type(node, path, wanted, problems);
     }
     let place = Location::of(node, path);
     text.map(|text| Prose { text, place })
 }
 
-fn wrong(node: &Node, path: &str, wanted: &str, problems: &mut Problems) {
+fn report_wrong_type(node: &Node, path: &str, wanted: &str, problems: &mut Problems) {
     problems
         .error(&Location::of(node, path), format!("expected {wanted}, found {}", node.describe()));
 }
@@ -116,11 +116,11 @@ pub(crate) fn is_slug(text: &str) -> bool {
         && text.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_')
 }
 
-const SLUG: &str =
+const SLUG_DESCRIPTION: &str =
     "a name: a lower-case letter, then at most 31 lower-case letters, digits and `_`";
 
-fn not_a_name(text: &str, place: &Location, problems: &mut Problems) {
-    let message = format!("`{}` is not a valid name; expected {SLUG}", short(text));
+fn report_invalid_name(text: &str, place: &Location, problems: &mut Problems) {
+    let message = format!("`{}` is not a valid name; expected {SLUG_DESCRIPTION}", shorten(text));
     problems.error(place, message);
 }
 
@@ -134,7 +134,7 @@ impl Read for Slug {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
         let Prose { text, place } = scalar(node, path, "a name", problems)?;
         if !is_slug(&text) {
-            not_a_name(&text, &place, problems);
+            report_invalid_name(&text, &place, problems);
             return None;
         }
         Some(Slug { text, place })
@@ -147,7 +147,7 @@ impl Read for SignalType {
         if !crate::data::identifier::is_name(&text) {
             problems.error(
                 &place,
-                format!("`{}` is not a valid signal type; expected 1 to {} letters, digits, `_`, `.` and `-`, like `web.form.submitted`", short(&text), crate::limits::SIGNAL_TYPE_BYTES),
+                format!("`{}` is not a valid signal type; expected 1 to {} letters, digits, `_`, `.` and `-`, like `web.form.submitted`", shorten(&text), crate::limits::SIGNAL_TYPE_BYTES),
             );
             return None;
         }
@@ -176,7 +176,7 @@ impl Read for Count {
                 None
             }
             _ => {
-                wrong(node, path, "a whole number from 1 to 1000000", problems);
+                report_wrong_type(node, path, "a whole number from 1 to 1000000", problems);
                 None
             }
         }
@@ -229,17 +229,17 @@ impl<S: Read, F: Read> Read for Shorthand<S, F> {
 impl<T: Read> Read for Pairs<T> {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
         let NodeKind::Map(entries) = &node.kind else {
-            wrong(node, path, "a map of names", problems);
+            report_wrong_type(node, path, "a map of names", problems);
             return None;
         };
-        repeated(entries, path, problems);
+        report_duplicate_keys(entries, path, problems);
         let mut pairs = Vec::new();
         for (key, node) in entries {
             let place = key_place(key, path);
             if !is_slug(&key.name) {
-                not_a_name(&key.name, &place, problems);
+                report_invalid_name(&key.name, &place, problems);
             }
-            if let Some(value) = T::read(node, &below(path, &key.name), problems) {
+            if let Some(value) = T::read(node, &child_path(path, &key.name), problems) {
                 pairs.push((Slug { text: key.name.clone(), place }, value));
             }
         }
@@ -263,7 +263,7 @@ impl Read for Action {
                 problems.error_with_help(
                     &key_place(awaits, path),
                     "`await` belongs inside the action's map, not beside it",
-                    format!("write `{}: {{ …, await: true }}`", short(kind)),
+                    format!("write `{}: {{ …, await: true }}`", shorten(kind)),
                 );
                 return None;
             }
@@ -281,10 +281,10 @@ impl Read for Action {
             return None;
         };
 
-        let Some(kind) = ActionKind::named(&key.name) else {
+        let Some(kind) = ActionKind::from_name(&key.name) else {
             let words: Vec<&str> = ActionKind::ALL.iter().map(|kind| kind.word()).collect();
             let known = crate::problem::nearest(&key.name, words.iter().copied());
-            let message = format!("`{}` is not a kind of action", short(&key.name));
+            let message = format!("`{}` is not a kind of action", shorten(&key.name));
             let help = known.map_or_else(
                 || format!("the kinds are {}", words.join(", ")),
                 |k| format!("did you mean `{k}`?"),
@@ -293,8 +293,10 @@ impl Read for Action {
             return None;
         };
 
-        let body =
-            EndpointBody { node: body.clone(), place: Location::of(body, &below(path, &key.name)) };
+        let body = EndpointBody {
+            node: body.clone(),
+            place: Location::of(body, &child_path(path, &key.name)),
+        };
         Some(Action { kind, body, place })
     }
 }

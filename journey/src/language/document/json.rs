@@ -4,7 +4,7 @@ use super::{Node, NodeKind, read};
 use serde_json::{Value, to_string};
 
 /// The largest integer that all JSON parsers represent exactly (RFC 8259, section 6).
-const EXACT: u64 = (1 << 53) - 1;
+const MAX_EXACT_INTEGER: u64 = (1 << 53) - 1;
 
 /// Converts a document, keeping its key order; `None` if it is invalid. Numbers that JSON would
 /// respell, such as `1.10`, or that many parsers would round become strings, so that nothing is
@@ -18,13 +18,13 @@ pub fn to_json(text: &str) -> Option<String> {
 fn write(node: &Node, into: &mut String) -> Option<()> {
     match &node.kind {
         NodeKind::Null => into.push_str("null"),
-        NodeKind::Bool(value) => scalar(node, Value::from(*value), into)?,
-        NodeKind::Int(value) if value.unsigned_abs() > EXACT => {
+        NodeKind::Bool(value) => write_scalar(node, Value::from(*value), into)?,
+        NodeKind::Int(value) if value.unsigned_abs() > MAX_EXACT_INTEGER => {
             into.push_str(&to_string(&value.to_string()).ok()?)
         }
-        NodeKind::Int(value) => scalar(node, Value::from(*value), into)?,
-        NodeKind::Double(value) => scalar(node, Value::from(*value), into)?,
-        NodeKind::TooLarge => scalar(node, Value::Null, into)?,
+        NodeKind::Int(value) => write_scalar(node, Value::from(*value), into)?,
+        NodeKind::Double(value) => write_scalar(node, Value::from(*value), into)?,
+        NodeKind::TooLarge => write_scalar(node, Value::Null, into)?,
         NodeKind::Text(text) => into.push_str(&to_string(text).ok()?),
         NodeKind::List(list) => {
             into.push('[');
@@ -48,7 +48,7 @@ fn write(node: &Node, into: &mut String) -> Option<()> {
     Some(())
 }
 
-fn scalar(node: &Node, value: Value, into: &mut String) -> Option<()> {
+fn write_scalar(node: &Node, value: Value, into: &mut String) -> Option<()> {
     let json = value.to_string();
     let written = node.plain.as_deref().unwrap_or(&json);
     if written == json {

@@ -5,7 +5,7 @@ use super::{Definition, Input, InputKind, OPERATION, Operation, suggest};
 use crate::data::value::Value;
 use crate::executions::event::Action;
 use crate::language::action_kind::ActionKind;
-use crate::problem::short;
+use crate::problem::shorten;
 use std::collections::BTreeMap;
 
 /// An action that has been matched to an endpoint's operation, with its validated inputs.
@@ -35,11 +35,11 @@ impl Input {
             (InputKind::Text, value) if !matches!(value, Value::List(_) | Value::Map(_)) => {
                 Ok(Value::String(value.to_text()))
             }
-            _ => Err(self.mismatch(found)),
+            _ => Err(self.type_error(found)),
         }
     }
 
-    pub(super) fn mismatch(&self, found: &str) -> String {
+    pub(super) fn type_error(&self, found: &str) -> String {
         let article = if self.kind == InputKind::Text { "" } else { "a " };
         format!("the input `{}` must be {article}{}, found {found}", self.name, self.kind)
     }
@@ -57,13 +57,13 @@ impl Operation {
             format!(
                 "the operation `{}` has no input `{}`; {}",
                 self.name,
-                short(name),
+                shorten(name),
                 suggest(name, "inputs", known)
             )
         })
     }
 
-    pub(super) fn missing(&self, input: &Input) -> String {
+    pub(super) fn missing_input_error(&self, input: &Input) -> String {
         format!(
             "the operation `{}` needs the input `{}`, which is missing or empty",
             self.name, input.name
@@ -73,7 +73,7 @@ impl Operation {
 
 impl Definition {
     /// The operation that an action names, or else the one named after its kind.
-    pub(super) fn select(
+    pub(super) fn select_operation(
         &self,
         kind: ActionKind,
         name: Option<&str>,
@@ -83,7 +83,7 @@ impl Definition {
             let known = self.operations.iter().map(|op| op.name.as_str());
             let help = suggest(wanted, "operations", known);
             return Err(match name {
-                Some(name) => format!("the endpoint has no operation `{}`; {help}", short(name)),
+                Some(name) => format!("the endpoint has no operation `{}`; {help}", shorten(name)),
                 None => format!(
                     "the endpoint has no operation `{kind}`, so name one with `operation`; {help}"
                 ),
@@ -111,7 +111,7 @@ impl Definition {
             return Err("the action's body must be a map of the operation's inputs".to_owned());
         };
         let name = given.remove(OPERATION).map(|name| name.to_text());
-        let operation = self.select(action.kind, name.as_deref())?;
+        let operation = self.select_operation(action.kind, name.as_deref())?;
 
         for (name, value) in given {
             let input = operation.input(&name)?;
@@ -125,7 +125,7 @@ impl Definition {
                 continue;
             }
             if !input.optional {
-                return Err(operation.missing(input));
+                return Err(operation.missing_input_error(input));
             }
             let default = input.default.clone();
             call.inputs.extend(default.map(|value| (input.name.clone(), value)));
@@ -153,7 +153,7 @@ impl Call<'_> {
 ///
 /// The record is identified by the operation's `order_by`. Without that, `update`, `create`,
 /// `convert` and `tag` actions use their `record` and `id` keys.
-pub fn record_of(definition: Option<&Definition>, action: &Action) -> Option<Vec<String>> {
+pub fn record_key(definition: Option<&Definition>, action: &Action) -> Option<Vec<String>> {
     if let Some(definition) = definition {
         let call = definition.call(action).ok()?;
         if let Some(operation) = call.operation.filter(|op| !op.order_by.is_empty()) {

@@ -20,7 +20,7 @@ impl Definition {
             Some(Body::Plain(Value::String(name))) => Some(name.as_str()),
             Some(_) => return vec!["`operation` must be a fixed name".to_owned()],
         };
-        let operation = match self.select(action.kind, name) {
+        let operation = match self.select_operation(action.kind, name) {
             Ok(operation) => operation,
             Err(problem) => return vec![problem],
         };
@@ -37,7 +37,7 @@ impl Definition {
 
         for input in operation.inputs.iter().filter(|input| !input.optional) {
             if given.get(&input.name).is_none_or(is_omitted) {
-                problems.push(operation.missing(input));
+                problems.push(operation.missing_input_error(input));
             }
         }
         problems
@@ -48,9 +48,9 @@ fn type_problem(input: &Input, body: &Body) -> Option<String> {
     let is_nested = matches!(input.kind, InputKind::List | InputKind::Map);
     match body {
         Body::Plain(value) => input.convert(value.clone()).err(),
-        Body::List(_) => (input.kind != InputKind::List).then(|| input.mismatch("a list")),
-        Body::Map(_) => (input.kind != InputKind::Map).then(|| input.mismatch("a map")),
+        Body::List(_) => (input.kind != InputKind::List).then(|| input.type_error("a list")),
+        Body::Map(_) => (input.kind != InputKind::Map).then(|| input.type_error("a map")),
         Body::Text(text) | Body::Html(text) => (is_nested && !text.has_json())
-            .then(|| input.mismatch("text; write `{{ value | json }}` to keep a value's type")),
+            .then(|| input.type_error("text; write `{{ value | json }}` to keep a value's type")),
     }
 }

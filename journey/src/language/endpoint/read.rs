@@ -4,15 +4,16 @@ mod auth;
 
 use super::request::IDEMPOTENCY_KEY;
 use super::response::RESPONSE_NAMES;
-use super::shape::{Piece, Shape, Text, expression};
+use super::shape::{JsonTemplate, Piece, TextTemplate, expression};
 use super::{
-    Auth, Definition, Encoding, Input, InputKind, MAX_OPERATIONS, OPERATION, Operation, Rules,
+    Auth, Definition, Encoding, Input, InputKind, MAX_OPERATIONS, OPERATION, Operation,
+    ResponseRules,
 };
 use crate::data::value::Value;
 use crate::language::definition::is_slug;
 use crate::language::document::{self, Node, NodeKind};
 use crate::language::expr::Expression;
-use crate::problem::short;
+use crate::problem::shorten;
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,14 +22,15 @@ const METHODS: [&str; 5] = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 const TRANSPORT_HEADERS: [&str; 6] =
     ["host", "content-length", "transfer-encoding", "connection", "upgrade", "te"];
 /// Names that an input cannot have, because actions or expressions already use them.
-const RESERVED: [&str; 6] = [OPERATION, IDEMPOTENCY_KEY, "await", "status", "headers", "body"];
+const RESERVED_INPUT_NAMES: [&str; 6] =
+    [OPERATION, IDEMPOTENCY_KEY, "await", "status", "headers", "body"];
 
 type Entries<'a> = Vec<(&'a str, &'a Node)>;
 
 /// A map whose keys have been checked.
 struct Fields<'a>(Entries<'a>);
 
-fn at(node: &Node, message: impl std::fmt::Display) -> String {
+fn error_at(node: &Node, message: impl std::fmt::Display) -> String {
     format!("line {}: {message}", node.line)
 }
 
@@ -37,13 +39,13 @@ fn entries(node: &Node) -> Result<Entries<'_>, String> {
         NodeKind::Map(map) => map.as_slice(),
         NodeKind::Null => &[],
         _ => {
-            return Err(at(node, format!("expected a map, found {}", node.describe())));
+            return Err(error_at(node, format!("expected a map, found {}", node.describe())));
         }
     };
     let mut seen = BTreeSet::new();
     match map.iter().find(|(key, _)| !seen.insert(key.name.clone())) {
         Some((key, _)) => {
-            Err(format!("line {}: the key `{}` appears twice", key.line, short(&key.name)))
+            Err(format!("line {}: the key `{}` appears twice", key.line, shorten(&key.name)))
         }
         None => Ok(map.iter().map(|(k, v)| (k.name.as_str(), v)).collect()),
     }
@@ -52,21 +54,22 @@ fn entries(node: &Node) -> Result<Entries<'_>, String> {
 fn text(node: &Node) -> Result<String, String> {
     match (&node.kind, &node.plain) {
         (NodeKind::Text(text), _) | (_, Some(text)) => Ok(text.clone()),
-        (NodeKind::Map(_), _) => {
-            Err(at(node, "expected text, found a map; text that starts with `{` needs quotes"))
-        }
-        _ => Err(at(node, format!("expected text, found {}", node.describe()))),
+        (NodeKind::Map(_), _) => Err(error_at(
+            node,
+            "expected text, found a map; text that starts with `{` needs quotes",
+        )),
+        _ => Err(error_at(node, format!("expected text, found {}", node.describe()))),
     }
 }
 
 fn value(node: &Node) -> Result<Value, String> {
-    node.clone().value().map_err(|why| at(node, why))
+    node.clone().value().map_err(|why| error_at(node, why))
 }
 
-fn typed<T: DeserializeOwned>(node: &Node, value: &Value) -> Result<T, String> {
+fn deserialize_value<T: DeserializeOwned>(node: &Node, value: &Value) -> Result<T, String> {
     let json: serde_json::Value =
-        serde_json::from_str(&value.to_json()).map_err(|error| at(node, error))?;
-    serde_json::from_value(json).map_err(|error| at(node, error))
+        serde_json::from_str(&value.to_json()).map_err(|error| error_at(node, error))?;
+    serde_json::from_value(json).map_err(|error| error_at(node, error))
 }
 
 impl<'a> Fields<'a> {
@@ -75,7 +78,7 @@ impl<'a> Fields<'a> {
         match all.iter().find(|(key, _)| !keys.contains(key)) {
             Some((key, value)) => {
                 let help = super::suggest(key, "keys", keys.iter().copied());
-                Err(at(value, format!("unknown key `{}`; {help}", short(key))))
+                Err(error_at(value, format!("unknown key `{}`; {help}", shorten(key))))
             }
             None => Ok(Fields(all)),
         }
@@ -98,17 +101,18 @@ impl<'a> Fields<'a> {
         match self.get(key).map(|node| (node, &node.kind)) {
             None => Ok(false),
             Some((_, NodeKind::Bool(flag))) => Ok(*flag),
-            Some((node, _)) => Err(at(node, format!("`{key}` must be true or false"))),
+            Some((node, _)) => Err(error_at(node, format!("`{key}` must be true or false"))),
         }
     }
 
-    fn rules(&self, inputs: &[&str]) -> Result<Rules, String> {
+    fn rules(&self, inputs: &[&str]) -> Result<ResponseRules, String> {
         let names = [&RESPONSE_NAMES[..], inputs].concat();
         let rule = |key| {
-            let read = |node: &Node| expression(&text(node)?, &names).map_err(|why| at(node, why));
+            let read =
+                |node: &Node| expression(&text(node)?, &names).map_err(|why| error_at(node, why));
             self.get(key).map(read).transpose()
         };
-        Ok(Rules {
+        Ok(ResponseRules {
             done: rule("done")?,
             retry: rule("retry")?,
             busy: rule("busy")?,
@@ -142,7 +146,7 @@ pub(super) fn definition(source: &str) -> Result<Definition, String> {
     let mut headers = Vec::new();
     let mut query = Vec::new();
     for (name, node) in fields.entries("headers")? {
-        check_header(name, auth.as_ref()).map_err(|why| at(node, why))?;
+        check_header(name, auth.as_ref()).map_err(|why| error_at(node, why))?;
         headers.push((name.to_ascii_lowercase(), constant(node)?));
     }
     for (name, node) in fields.entries("query")? {
@@ -152,7 +156,7 @@ pub(super) fn definition(source: &str) -> Result<Definition, String> {
     let written = fields.entries("operations")?;
     if let Some((_, node)) = written.get(MAX_OPERATIONS) {
         let message = format!("an endpoint can have at most {MAX_OPERATIONS} operations");
-        return Err(at(node, message));
+        return Err(error_at(node, message));
     }
     let mut operations = Vec::new();
     for (name, node) in written {
@@ -191,7 +195,7 @@ fn constant(node: &Node) -> Result<String, String> {
     let text = text(node)?;
     if text.contains("{{") || text.contains(char::is_control) {
         let message = "expected a single line of fixed text; only operations can use `{{ }}`";
-        return Err(at(node, message));
+        return Err(error_at(node, message));
     }
     Ok(text)
 }
@@ -199,7 +203,7 @@ fn constant(node: &Node) -> Result<String, String> {
 fn check_header_name(name: &str) -> Result<(), String> {
     let is_token = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
     if name.is_empty() || !name.chars().all(is_token) {
-        return Err(format!("`{}` is not a valid header name", short(name)));
+        return Err(format!("`{}` is not a valid header name", shorten(name)));
     }
     if TRANSPORT_HEADERS.contains(&name.to_ascii_lowercase().as_str()) {
         return Err(format!("the header `{name}` cannot be set"));
@@ -229,15 +233,15 @@ fn check_name(what: &str, name: &str, node: &Node) -> Result<(), String> {
     }
     let message = format!(
         "`{}` is not a valid {what} name: use up to 32 lowercase letters, digits and underscores, starting with a letter",
-        short(name)
+        shorten(name)
     );
-    Err(at(node, message))
+    Err(error_at(node, message))
 }
 
 fn input(name: &str, node: &Node) -> Result<Input, String> {
     check_name("input", name, node)?;
-    if RESERVED.contains(&name) {
-        return Err(at(node, format!("`{name}` is reserved; rename the input")));
+    if RESERVED_INPUT_NAMES.contains(&name) {
+        return Err(error_at(node, format!("`{name}` is reserved; rename the input")));
     }
 
     let mut input = Input {
@@ -258,18 +262,18 @@ fn input(name: &str, node: &Node) -> Result<Input, String> {
     input.slashes = fields.flag("slashes")?;
     input.description = fields.text("description")?.unwrap_or_default();
     if let Some(kind) = fields.get("type") {
-        input.kind = typed(kind, &value(kind)?)?;
+        input.kind = deserialize_value(kind, &value(kind)?)?;
     }
     if let Some(default) = fields.get("default") {
         let converted = input.convert(value(default)?);
-        input.default = Some(converted.map_err(|why| at(default, why))?);
+        input.default = Some(converted.map_err(|why| error_at(default, why))?);
     }
     input.optional = fields.flag("optional")? || input.default.is_some();
     Ok(input)
 }
 
-fn path(node: &Node, names: &[&str]) -> Result<Text, String> {
-    let path = Text::read(&text(node)?, names).map_err(|why| at(node, why))?;
+fn path(node: &Node, names: &[&str]) -> Result<TextTemplate, String> {
+    let path = TextTemplate::read(&text(node)?, names).map_err(|why| error_at(node, why))?;
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "/-._~:@!$&'()*+,;=".contains(c);
     let is_valid = |piece: &Piece| match piece {
         Piece::Literal(literal) => literal.chars().all(is_plain),
@@ -278,20 +282,20 @@ fn path(node: &Node, names: &[&str]) -> Result<Text, String> {
     let has_dots = path.source.split('/').any(|s| s == "." || s == "..");
     if !path.source.starts_with('/') || has_dots || !path.pieces.iter().all(is_valid) {
         let message = "a path must start with `/` and cannot contain `..`, `%`, `#`, `?` or spaces; put parameters under `query`";
-        return Err(at(node, message));
+        return Err(error_at(node, message));
     }
     Ok(path)
 }
 
 /// A body or query: a map or list of templates, or one expression.
-fn shape(node: &Node, names: &[&str]) -> Result<Shape, String> {
+fn shape(node: &Node, names: &[&str]) -> Result<JsonTemplate, String> {
     let read = match value(node)? {
         Value::String(source) if !source.trim_start().starts_with("{{") => {
-            expression(&source, names).map(|whole| Shape::Value(Box::new(whole)))
+            expression(&source, names).map(|whole| JsonTemplate::Value(Box::new(whole)))
         }
-        other => Shape::read(other, names),
+        other => JsonTemplate::read(other, names),
     };
-    read.map_err(|why| at(node, why))
+    read.map_err(|why| error_at(node, why))
 }
 
 fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, String> {
@@ -327,21 +331,25 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
     let method =
         fields.text("method")?.map_or_else(|| "POST".to_owned(), |m| m.to_ascii_uppercase());
     if !METHODS.contains(&method.as_str()) {
-        return Err(at(node, format!("`method` must be one of {}", METHODS.join(", "))));
+        return Err(error_at(node, format!("`method` must be one of {}", METHODS.join(", "))));
     }
     let body = match (fields.get("json"), fields.get("form")) {
         (None, None) => None,
-        (Some(_), Some(form)) => return Err(at(form, "use either `json` or `form`, not both")),
-        _ if method == "GET" => return Err(at(node, "a GET request has no body; use `query`")),
+        (Some(_), Some(form)) => {
+            return Err(error_at(form, "use either `json` or `form`, not both"));
+        }
+        _ if method == "GET" => {
+            return Err(error_at(node, "a GET request has no body; use `query`"));
+        }
         (Some(json), None) => Some((Encoding::Json, shape(json, &names)?)),
         (None, Some(form)) => Some((Encoding::Form, shape(form, &names)?)),
     };
 
     let mut headers = Vec::new();
     for (name, node) in fields.entries("headers")? {
-        check_header(name, auth).map_err(|why| at(node, why))?;
-        let value = Shape::read(Value::String(text(node)?), &names);
-        headers.push((name.to_ascii_lowercase(), value.map_err(|why| at(node, why))?));
+        check_header(name, auth).map_err(|why| error_at(node, why))?;
+        let value = JsonTemplate::read(Value::String(text(node)?), &names);
+        headers.push((name.to_ascii_lowercase(), value.map_err(|why| error_at(node, why))?));
     }
 
     let order_by = ordering_keys(fields.get("order_by"), &declared)?;
@@ -351,17 +359,17 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
         Some(&input.name) == recipient.as_ref() && !input.optional && input.kind == InputKind::Text
     };
     if recipient.is_some() && !inputs.iter().any(is_address) {
-        return Err(at(node, "`recipient` must name a required text input"));
+        return Err(error_at(node, "`recipient` must name a required text input"));
     }
     if let Some(rule) = fields.get("unsubscribed")
         && recipient.is_none()
     {
-        return Err(at(rule, "`unsubscribed` needs `recipient`"));
+        return Err(error_at(rule, "`unsubscribed` needs `recipient`"));
     }
 
     let path = match fields.get("path") {
         Some(node) => path(node, &names)?,
-        None => Text::read("", &names)?,
+        None => TextTemplate::read("", &names)?,
     };
     let is_in_path = |name: &str| {
         path.pieces.iter().any(|piece| matches!(piece, Piece::Value(value) if value.source == name))
@@ -370,7 +378,7 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
         inputs.iter().find(|one| one.slashes && !is_in_path(&one.name))
     {
         let why = format!("`slashes` has no effect unless `path` contains `{{{{ {name} }}}}`");
-        return Err(at(node, why));
+        return Err(error_at(node, why));
     }
 
     Ok(Operation {
@@ -381,7 +389,7 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
         path,
         query: match fields.get("query") {
             Some(node) => shape(node, &names)?,
-            None => Shape::Map(BTreeMap::new()),
+            None => JsonTemplate::Map(BTreeMap::new()),
         },
         headers,
         body,
@@ -400,5 +408,7 @@ fn ordering_keys(written: Option<&Node>, declared: &[&str]) -> Result<Vec<Expres
             _ => std::slice::from_ref(node),
         },
     };
-    keys.iter().map(|key| expression(&text(key)?, declared).map_err(|why| at(key, why))).collect()
+    keys.iter()
+        .map(|key| expression(&text(key)?, declared).map_err(|why| error_at(key, why)))
+        .collect()
 }

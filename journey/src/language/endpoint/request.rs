@@ -5,7 +5,7 @@ use super::shape::{Piece, Values};
 use super::{Call, Encoding, Operation};
 use crate::data::value::Value;
 use crate::language::template::url::escape;
-use crate::problem::short;
+use crate::problem::shorten;
 
 /// The name under which templates read the action's idempotency key.
 pub(super) const IDEMPOTENCY_KEY: &str = "idempotency_key";
@@ -96,7 +96,7 @@ fn path(operation: &Operation, values: &Values<'_>) -> Result<String, String> {
                     return Err(format!(
                         "`{}` is {:?}, which is not allowed in a path",
                         expression.source,
-                        short(&value)
+                        shorten(&value)
                     ));
                 }
 
@@ -108,7 +108,7 @@ fn path(operation: &Operation, values: &Values<'_>) -> Result<String, String> {
                     return Err(format!(
                         "`{}` is {:?}, but a path with slashes cannot contain `;` or `%`",
                         expression.source,
-                        short(&value)
+                        shorten(&value)
                     ));
                 }
                 path.push_str(&escape(&value, if keeps_slashes { "/" } else { "" }));
@@ -126,7 +126,7 @@ fn fields(what: &str, value: Option<Value>) -> Result<Vec<(String, String)>, Str
                 if key.contains(['[', ']']) {
                     return Err(format!(
                         "the key {:?} of `{name}` cannot contain square brackets",
-                        short(&key)
+                        shorten(&key)
                     ));
                 }
                 add(format!("{name}[{key}]"), value, fields)

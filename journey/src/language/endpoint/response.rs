@@ -1,9 +1,9 @@
 //! Decides what a response means for the action.
 
-use super::{Call, Rules};
+use super::{Call, ResponseRules};
 use crate::data::value::Value;
-use crate::language::expr::{Base, Expression, Miss};
-use crate::problem::short;
+use crate::language::expr::{EvalFailure, EvalSettings, Expression};
+use crate::problem::shorten;
 use std::time::Duration;
 
 /// The names under which rules read a response.
@@ -21,7 +21,7 @@ pub struct Response {
 
 /// The meaning of a response.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Verdict {
+pub enum ResponseVerdict {
     /// The call succeeded. Holds the action's result, or the reason why the `result` rule failed.
     Done(Result<Value, String>),
     /// The call failed and may succeed later. The text explains the failure.
@@ -31,7 +31,7 @@ pub enum Verdict {
 }
 
 impl Call<'_> {
-    fn rule(&self, pick: impl Fn(&Rules) -> &Option<Expression>) -> Option<&Expression> {
+    fn rule(&self, pick: impl Fn(&ResponseRules) -> &Option<Expression>) -> Option<&Expression> {
         self.operation
             .and_then(|op| pick(&op.rules).as_ref())
             .or(pick(&self.definition.rules).as_ref())
@@ -42,16 +42,16 @@ impl Call<'_> {
         self.rule(|rules| &rules.done).is_some()
     }
 
-    fn eval(&self, rule: &Expression, response: &Response) -> Result<Value, Miss> {
+    fn eval(&self, rule: &Expression, response: &Response) -> Result<Value, EvalFailure> {
         let status = Value::Int(response.status.into());
         let mut bindings = self.bindings();
         let values = [&status, &response.headers, &response.body];
         bindings.extend(RESPONSE_NAMES.into_iter().zip(values));
-        rule.eval_with(&Base::default(), &bindings)
+        rule.eval_with(&EvalSettings::default(), &bindings)
     }
 
     /// The recipient, if the response says that they have opted out.
-    pub fn opted_out(&self, response: &Response) -> Option<String> {
+    pub fn opted_out_recipient(&self, response: &Response) -> Option<String> {
         let rule = self.rule(|rules| &rules.unsubscribed)?;
         let holds = self.eval(rule, response) == Ok(Value::Bool(true));
         self.recipient().filter(|_| holds)
@@ -76,7 +76,7 @@ impl Call<'_> {
     }
 
     /// Applies the rules to a response.
-    pub fn judge(&self, response: &Response) -> Verdict {
+    pub fn classify_response(&self, response: &Response) -> ResponseVerdict {
         let eval = |rule: &Expression| self.eval(rule, response);
         let is_success = (200..300).contains(&response.status);
 
@@ -86,9 +86,9 @@ impl Call<'_> {
             .rule(|rules| &rules.done)
             .filter(|rule| is_success || rule.roots().contains("status"));
         if done.map_or(is_success, |rule| eval(rule) == Ok(Value::Bool(true))) {
-            return Verdict::Done(match self.rule(|rules| &rules.result) {
+            return ResponseVerdict::Done(match self.rule(|rules| &rules.result) {
                 None => Ok(response.body.clone()),
-                Some(rule) => eval(rule).map_err(|miss| unusable(rule, miss)),
+                Some(rule) => eval(rule).map_err(|miss| rule_error(rule, miss)),
             });
         }
         let explained = self
@@ -100,24 +100,26 @@ impl Call<'_> {
             && is_success
             && explained.is_none()
         {
-            why = format!("`{}` is not true for the response {why}", short(&rule.source));
+            why = format!("`{}` is not true for the response {why}", shorten(&rule.source));
         }
         let retry = self.rule(|rules| &rules.retry).map(eval);
         match (response.status, retry) {
-            _ if self.is_busy(response) => Verdict::Retry(why),
+            _ if self.is_busy(response) => ResponseVerdict::Retry(why),
             // A 401 or 429 means that the request was not processed, so it is retried even if the
             // `retry` rule is false.
-            (401 | 429, _) | (_, Some(Ok(Value::Bool(true)))) => Verdict::Retry(why),
-            (_, Some(Ok(Value::Bool(false)))) => Verdict::Failed(why),
-            (408 | 500.., _) => Verdict::Retry(why),
-            _ => Verdict::Failed(why),
+            (401 | 429, _) | (_, Some(Ok(Value::Bool(true)))) => ResponseVerdict::Retry(why),
+            (_, Some(Ok(Value::Bool(false)))) => ResponseVerdict::Failed(why),
+            (408 | 500.., _) => ResponseVerdict::Retry(why),
+            _ => ResponseVerdict::Failed(why),
         }
     }
 }
 
-fn unusable(rule: &Expression, miss: Miss) -> String {
+fn rule_error(rule: &Expression, miss: EvalFailure) -> String {
     match miss {
-        Miss::Unknown(paths) => format!("the response has no {}", paths.join(", ")),
-        Miss::Error(error) => format!("`{}` cannot be evaluated: {error}", short(&rule.source)),
+        EvalFailure::Unknown(paths) => format!("the response has no {}", paths.join(", ")),
+        EvalFailure::Error(error) => {
+            format!("`{}` cannot be evaluated: {error}", shorten(&rule.source))
+        }
     }
 }

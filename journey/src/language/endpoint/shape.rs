@@ -1,14 +1,14 @@
 //! The templates that an operation's request is built from.
 
 use crate::data::value::Value;
-use crate::language::expr::{Base, Bindings, Expression, Miss};
-use crate::language::template::closing;
-use crate::problem::short;
+use crate::language::expr::{Bindings, EvalFailure, EvalSettings, Expression};
+use crate::language::template::find_closing_braces;
+use crate::problem::shorten;
 use std::collections::BTreeMap;
 
 /// Text with `{{ expressions }}`.
 #[derive(Debug)]
-pub(super) struct Text {
+pub(super) struct TextTemplate {
     pub source: String,
     pub pieces: Vec<Piece>,
 }
@@ -21,13 +21,13 @@ pub(super) enum Piece {
 
 /// A JSON value whose strings are templates.
 #[derive(Debug)]
-pub(super) enum Shape {
+pub(super) enum JsonTemplate {
     Constant(Value),
     /// A string that is a single placeholder, which keeps the type of its value.
     Value(Box<Expression>),
-    Text(Text),
-    List(Vec<Shape>),
-    Map(BTreeMap<String, Shape>),
+    Text(TextTemplate),
+    List(Vec<JsonTemplate>),
+    Map(BTreeMap<String, JsonTemplate>),
 }
 
 /// The values that templates can read.
@@ -38,11 +38,11 @@ pub(super) struct Values<'a> {
 /// Parses an expression that may read only `names`.
 pub(super) fn expression(source: &str, names: &[&str]) -> Result<Expression, String> {
     let parsed = Expression::read(source.trim())
-        .map_err(|refused| format!("`{}` {}", short(source), refused.message))?;
+        .map_err(|refused| format!("`{}` {}", shorten(source), refused.message))?;
     let unknown = parsed.roots().into_iter().find(|root| !names.contains(root));
     if let Some(name) = unknown {
         let help = super::suggest(name, "available names", names.iter().copied());
-        return Err(format!("`{}` is not defined; {help}", short(name)));
+        return Err(format!("`{}` is not defined; {help}", shorten(name)));
     }
     Ok(parsed)
 }
@@ -51,23 +51,25 @@ impl Values<'_> {
     /// The expression's value, or `None` if it needs an optional input that the action omitted.
     pub fn eval(&self, expression: &Expression) -> Result<Option<Value>, String> {
         let is_omitted = |root: &str| self.bindings.iter().all(|(name, _)| *name != root);
-        match expression.eval_with(&Base::default(), self.bindings) {
+        match expression.eval_with(&EvalSettings::default(), self.bindings) {
             Ok(value) => Ok(Some(value)),
-            Err(Miss::Unknown(_)) if expression.roots().into_iter().any(is_omitted) => Ok(None),
-            Err(Miss::Unknown(paths)) => Err(format!("{} is missing", paths.join(", "))),
-            Err(Miss::Error(error)) => {
-                Err(format!("`{}` cannot be evaluated: {error}", short(&expression.source)))
+            Err(EvalFailure::Unknown(_)) if expression.roots().into_iter().any(is_omitted) => {
+                Ok(None)
+            }
+            Err(EvalFailure::Unknown(paths)) => Err(format!("{} is missing", paths.join(", "))),
+            Err(EvalFailure::Error(error)) => {
+                Err(format!("`{}` cannot be evaluated: {error}", shorten(&expression.source)))
             }
         }
     }
 }
 
-impl Text {
-    pub fn read(source: &str, names: &[&str]) -> Result<Text, String> {
+impl TextTemplate {
+    pub fn read(source: &str, names: &[&str]) -> Result<TextTemplate, String> {
         let mut pieces = Vec::new();
         let mut rest = source;
         while let Some((literal, inner)) = rest.split_once("{{") {
-            let end = closing(inner).ok_or("`{{` has no matching `}}`")?;
+            let end = find_closing_braces(inner).ok_or("`{{` has no matching `}}`")?;
             if !literal.is_empty() {
                 pieces.push(Piece::Literal(literal.to_owned()));
             }
@@ -77,7 +79,7 @@ impl Text {
         if !rest.is_empty() {
             pieces.push(Piece::Literal(rest.to_owned()));
         }
-        Ok(Text { source: source.to_owned(), pieces })
+        Ok(TextTemplate { source: source.to_owned(), pieces })
     }
 
     fn fill(&self, values: &Values<'_>) -> Result<Option<String>, String> {
@@ -95,22 +97,22 @@ impl Text {
     }
 }
 
-impl Shape {
-    pub fn read(value: Value, names: &[&str]) -> Result<Shape, String> {
+impl JsonTemplate {
+    pub fn read(value: Value, names: &[&str]) -> Result<JsonTemplate, String> {
         Ok(match value {
             Value::String(source) => {
-                let mut text = Text::read(&source, names)?;
+                let mut text = TextTemplate::read(&source, names)?;
                 match (text.pieces.pop(), text.pieces.is_empty()) {
-                    (Some(Piece::Value(only)), true) => Shape::Value(only),
+                    (Some(Piece::Value(only)), true) => JsonTemplate::Value(only),
                     (last, _) => {
                         text.pieces.extend(last);
-                        Shape::Text(text)
+                        JsonTemplate::Text(text)
                     }
                 }
             }
             Value::List(items) => {
-                let items = items.into_iter().map(|item| Shape::read(item, names));
-                Shape::List(items.collect::<Result<_, _>>()?)
+                let items = items.into_iter().map(|item| JsonTemplate::read(item, names));
+                JsonTemplate::List(items.collect::<Result<_, _>>()?)
             }
             Value::Map(entries) => {
                 let mut map = BTreeMap::new();
@@ -118,14 +120,14 @@ impl Shape {
                     if key.contains("{{") {
                         return Err(format!(
                             "the key `{}` cannot contain an expression",
-                            short(&key)
+                            shorten(&key)
                         ));
                     }
-                    map.insert(key, Shape::read(value, names)?);
+                    map.insert(key, JsonTemplate::read(value, names)?);
                 }
-                Shape::Map(map)
+                JsonTemplate::Map(map)
             }
-            constant => Shape::Constant(constant),
+            constant => JsonTemplate::Constant(constant),
         })
     }
 
@@ -133,17 +135,17 @@ impl Shape {
     /// that loses all of its entries.
     pub fn fill(&self, values: &Values<'_>) -> Result<Option<Value>, String> {
         Ok(match self {
-            Shape::Constant(value) => Some(value.clone()),
-            Shape::Value(expression) => values.eval(expression)?,
-            Shape::Text(text) => text.fill(values)?.map(Value::String),
-            Shape::List(items) => {
+            JsonTemplate::Constant(value) => Some(value.clone()),
+            JsonTemplate::Value(expression) => values.eval(expression)?,
+            JsonTemplate::Text(text) => text.fill(values)?.map(Value::String),
+            JsonTemplate::List(items) => {
                 let mut list = Vec::new();
                 for item in items {
                     list.extend(item.fill(values)?);
                 }
                 (items.is_empty() || !list.is_empty()).then_some(Value::List(list))
             }
-            Shape::Map(entries) => {
+            JsonTemplate::Map(entries) => {
                 let mut map = BTreeMap::new();
                 for (key, entry) in entries {
                     map.extend(entry.fill(values)?.map(|value| (key.clone(), value)));

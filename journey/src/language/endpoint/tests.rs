@@ -1,7 +1,7 @@
 use super::*;
 use crate::executions::event::Action;
 use crate::language::action_kind::ActionKind;
-use crate::language::compile::{Journey, Known};
+use crate::language::compile::{CompileContext, Journey};
 use std::sync::Arc;
 
 const CRM: &str = r#"
@@ -156,7 +156,7 @@ fn a_definition_reports_the_credentials_and_feature_level_it_needs() {
 fn response_rules_choose_between_success_retry_and_failure() {
     let crm = crm();
     let judge = |action: &Action, status, body: &str| {
-        crm.call(action).unwrap().judge(&Response {
+        crm.call(action).unwrap().classify_response(&Response {
             status,
             headers: Value::Null,
             body: Value::from_json(body.as_bytes()).unwrap(),
@@ -165,9 +165,9 @@ fn response_rules_choose_between_success_retry_and_failure() {
 
     let update = update("7", "");
     let success = r#"{"code":"SUCCESS","details":5,"message":"m"}"#;
-    assert_eq!(judge(&update, 200, success), Verdict::Done(Ok(Value::Int(5))));
+    assert_eq!(judge(&update, 200, success), ResponseVerdict::Done(Ok(Value::Int(5))));
     let missing = judge(&update, 200, r#"{"code":"SUCCESS"}"#);
-    assert!(matches!(missing, Verdict::Done(Err(_))), "{missing:?}");
+    assert!(matches!(missing, ResponseVerdict::Done(Err(_))), "{missing:?}");
 
     for (status, body, retried) in [
         (207, r#"{"code":"INVALID","message":"m"}"#, false),
@@ -179,21 +179,21 @@ fn response_rules_choose_between_success_retry_and_failure() {
         (401, success, true),
         (429, success, true),
     ] {
-        let expected = if retried { Verdict::Retry } else { Verdict::Failed };
+        let expected = if retried { ResponseVerdict::Retry } else { ResponseVerdict::Failed };
         assert_eq!(judge(&update, status, body), expected("m".into()), "{status} {body}");
     }
 
     let charge = action(ActionKind::Webhook, r#"{"operation":"charge","fields":{}}"#);
-    assert_eq!(judge(&charge, 409, "1"), Verdict::Done(Ok(Value::Int(1))));
+    assert_eq!(judge(&charge, 409, "1"), ResponseVerdict::Done(Ok(Value::Int(1))));
 }
 
 #[test]
 fn records_are_identified_with_or_without_a_definition() {
     let expected = Some(vec!["Leads".to_owned(), "7".to_owned()]);
-    assert_eq!(record_of(Some(&crm()), &update("7", "")), expected);
-    assert_eq!(record_of(None, &update("7", "")), expected);
+    assert_eq!(record_key(Some(&crm()), &update("7", "")), expected);
+    assert_eq!(record_key(None, &update("7", "")), expected);
     for kind in [ActionKind::Create, ActionKind::Webhook] {
-        assert_eq!(record_of(None, &action(kind, r#"{"record":"Notes"}"#)), None);
+        assert_eq!(record_key(None, &action(kind, r#"{"record":"Notes"}"#)), None);
     }
 }
 
@@ -220,10 +220,10 @@ fn invalid_definitions_name_the_line_and_the_cause() {
 
 #[test]
 fn publishing_checks_operations_and_inputs() {
-    let known = Known {
+    let known = CompileContext {
         endpoints: Some(["crm".to_owned(), "plain".to_owned()].into()),
         definitions: [("crm".to_owned(), Arc::new(crm()))].into(),
-        ..Known::default()
+        ..CompileContext::default()
     };
     let compile = |action: &str| {
         let text = format!(

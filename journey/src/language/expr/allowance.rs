@@ -10,13 +10,13 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// The memory limit for a definition's distinct patterns, in bytes.
-const PATTERN_BYTES: usize = 32 << 20;
+const MAX_PATTERN_BYTES: usize = 32 << 20;
 /// The total bytes of expressions that may be parsed for one definition. A template's `{{ … }}` may
 /// be parsed more than once, and counts each time.
-const SOURCE_BYTES: usize = 256 << 10;
+const MAX_TOTAL_SOURCE_BYTES: usize = 256 << 10;
 
 #[derive(Default)]
-struct Spent {
+struct AllowanceUsage {
     source_bytes: usize,
     pattern_bytes: usize,
     patterns: BTreeMap<String, Arc<Pattern>>,
@@ -28,7 +28,7 @@ enum Allowance {
     #[default]
     Unset,
     Waived,
-    Limited(Arc<Mutex<Spent>>),
+    Limited(Arc<Mutex<AllowanceUsage>>),
 }
 
 thread_local! {
@@ -41,18 +41,18 @@ impl Allowance {
     }
 
     fn run<T>(self, work: impl FnOnce() -> T) -> T {
-        struct Restore(Allowance);
-        impl Drop for Restore {
+        struct RestoreOnDrop(Allowance);
+        impl Drop for RestoreOnDrop {
             fn drop(&mut self) {
                 CURRENT.set(std::mem::take(&mut self.0));
             }
         }
-        let _outer = Restore(CURRENT.replace(self));
+        let _outer = RestoreOnDrop(CURRENT.replace(self));
         work()
     }
 }
 
-fn with_spent<T>(change: impl FnOnce(&mut Spent) -> T) -> Option<T> {
+fn update_allowance_usage<T>(change: impl FnOnce(&mut AllowanceUsage) -> T) -> Option<T> {
     let Allowance::Limited(spent) = Allowance::current() else {
         return None;
     };
@@ -65,28 +65,28 @@ fn with_spent<T>(change: impl FnOnce(&mut Spent) -> T) -> Option<T> {
 /// # Errors
 /// The allowance was exceeded. The result of `parse` is discarded, because it may have misreported
 /// this as a syntax error.
-pub fn limited<T>(parse: impl FnOnce() -> T) -> Result<T, String> {
+pub fn with_limits<T>(parse: impl FnOnce() -> T) -> Result<T, String> {
     let allowance = match Allowance::current() {
         Allowance::Unset => Allowance::Limited(Arc::default()),
         outer => outer,
     };
     allowance.run(|| {
-        let outer = with_spent(|spent| std::mem::take(&mut spent.source_bytes));
+        let outer = update_allowance_usage(|spent| std::mem::take(&mut spent.source_bytes));
         let parsed = parse();
         let result = spend(0, 0).map(|()| parsed);
-        with_spent(|spent| spent.source_bytes = outer.unwrap_or(0));
+        update_allowance_usage(|spent| spent.source_bytes = outer.unwrap_or(0));
         result
     })
 }
 
 /// Runs `parse` without an allowance. Use this for stored definitions, which must keep working even
 /// if they predate the limits.
-pub fn waived<T>(parse: impl FnOnce() -> T) -> T {
+pub fn without_limits<T>(parse: impl FnOnce() -> T) -> T {
     Allowance::Waived.run(parse)
 }
 
 /// Wraps `work` so that it uses this thread's allowance when it runs on another thread.
-pub(crate) fn shared<T>(work: impl FnOnce() -> T + Send) -> impl FnOnce() -> T + Send {
+pub(crate) fn share_with_thread<T>(work: impl FnOnce() -> T + Send) -> impl FnOnce() -> T + Send {
     let allowance = Allowance::current();
     move || allowance.run(work)
 }
@@ -94,16 +94,16 @@ pub(crate) fn shared<T>(work: impl FnOnce() -> T + Send) -> impl FnOnce() -> T +
 /// Charges an expression's text or a pattern's memory to the allowance. Once the allowance is
 /// exceeded, every later call fails too.
 pub(super) fn spend(source_bytes: usize, pattern_bytes: usize) -> Result<(), String> {
-    let paid = with_spent(|spent| {
+    let paid = update_allowance_usage(|spent| {
         spent.source_bytes += source_bytes;
         spent.pattern_bytes += pattern_bytes;
-        if spent.pattern_bytes > PATTERN_BYTES {
+        if spent.pattern_bytes > MAX_PATTERN_BYTES {
             return Err(format!(
                 "the patterns of `matches` need more than {} MiB in total; use fewer patterns, or replace counted repetitions such as `{{2,40}}` with `+`",
-                PATTERN_BYTES >> 20
+                MAX_PATTERN_BYTES >> 20
             ));
         }
-        if spent.source_bytes > SOURCE_BYTES {
+        if spent.source_bytes > MAX_TOTAL_SOURCE_BYTES {
             return Err("there are too many expressions to parse; use fewer or shorter ones, and pass long lists as data".to_owned());
         }
         Ok(())
@@ -112,12 +112,13 @@ pub(super) fn spend(source_bytes: usize, pattern_bytes: usize) -> Result<(), Str
 }
 
 /// Compiles a pattern, unless the definition has used it before.
-pub(super) fn pattern(text: &str) -> Result<Arc<Pattern>, String> {
-    if let Some(known) = with_spent(|spent| spent.patterns.get(text).cloned()).flatten() {
+pub(super) fn compile_pattern(text: &str) -> Result<Arc<Pattern>, String> {
+    if let Some(known) = update_allowance_usage(|spent| spent.patterns.get(text).cloned()).flatten()
+    {
         return Ok(known);
     }
     let pattern = Arc::new(Pattern::compile(text)?);
-    with_spent(|spent| spent.patterns.insert(text.to_owned(), pattern.clone()));
+    update_allowance_usage(|spent| spent.patterns.insert(text.to_owned(), pattern.clone()));
     Ok(pattern)
 }
 
@@ -125,14 +126,14 @@ pub(super) fn pattern(text: &str) -> Result<Arc<Pattern>, String> {
 mod tests {
     use super::*;
     use crate::customers::audience::Audience;
-    use crate::language::compile::{Journey, Known};
-    use crate::reports::marks::{Conditions, Sources};
+    use crate::language::compile::{CompileContext, Journey};
+    use crate::reports::marks::{Conditions, VariableSources};
 
     /// Whether parsing exceeds the allowance. Only 1 MiB of it is left, so that the test need not
     /// compile hundreds of patterns.
     fn is_refused(parse: impl FnOnce() -> bool) -> bool {
-        let result = limited(|| {
-            spend(0, PATTERN_BYTES - (1 << 20)).unwrap();
+        let result = with_limits(|| {
+            spend(0, MAX_PATTERN_BYTES - (1 << 20)).unwrap();
             parse()
         });
         assert_ne!(result, Ok(false), "the definition is not valid");
@@ -152,19 +153,19 @@ mod tests {
                 let text = format!(
                     "journey: j\nentry: [{{ on: a.b, when: \"{when}\" }}]\nstages: [{{ stage: s, end: done }}]"
                 );
-                Journey::compile(&text, &Known::default()).is_ok()
+                Journey::compile(&text, &CompileContext::default()).is_ok()
             },
             &|step| {
                 Audience::parse(&format!("audience: a\nwhen: {}", condition("customer.a", step)))
                     .is_ok()
             },
             &|step| Conditions::read([(0, "s", &*condition("signal.data.a", step))]).is_ok(),
-            &|step| Sources::read([("v", &*condition("signal.data.a", step))]).is_ok(),
+            &|step| VariableSources::read([("v", &*condition("signal.data.a", step))]).is_ok(),
         ];
         for parse in parsers {
             assert!(is_refused(|| parse(1)));
             assert!(!is_refused(|| parse(0)));
-            assert!(!is_refused(|| waived(|| parse(1))));
+            assert!(!is_refused(|| without_limits(|| parse(1))));
         }
     }
 }

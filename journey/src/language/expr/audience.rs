@@ -2,30 +2,32 @@
 //! and the rules for `now` in an audience's own condition.
 
 use super::division::operands;
-use super::eval::Eval;
+use super::eval::Evaluator;
 use super::functions::Function;
-use super::happened::{self, Happened};
-use super::split::after_text;
+use super::happened::{self, HappenedCall};
+use super::split::skip_string_literal;
 use super::tree::{Node, Op, Root};
-use super::{Base, Expression, Miss, Refused, Scope, refused};
-use crate::customers::audience::{Measure, MeasureKind, Options, Reading, is_valid_name};
+use super::{EvalFailure, EvalSettings, Expression, ExpressionError, Scope, expression_error};
+use crate::customers::audience::{
+    AudienceOptions, GapAssumption, Measure, MeasureKind, is_valid_name,
+};
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
-use crate::problem::short;
+use crate::problem::shorten;
 use cel::common::ast::{CallExpr, Expr, LiteralValue};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(super) const IN_AUDIENCE: &str = "in_audience";
-pub(super) const TOTALS: [&str; 2] = ["count", "sum"];
+pub(super) const TOTAL_FUNCTIONS: [&str; 2] = ["count", "sum"];
 const EMAIL_SIGNALS: [&str; 3] = ["email.sent", "email.opened", "email.clicked"];
 
 /// Quotes every argument of `in_audience`, `count` and `sum` before the source is parsed. Signal
 /// types and periods such as `90d` may not be valid CEL. The other arguments are parsed separately,
 /// and their source text is needed to identify the [`Measure`].
 pub(super) fn quote_arguments(source: &str) -> Cow<'_, str> {
-    let names = [IN_AUDIENCE, TOTALS[0], TOTALS[1]];
+    let names = [IN_AUDIENCE, TOTAL_FUNCTIONS[0], TOTAL_FUNCTIONS[1]];
     rewrite_arguments(source, &names, |_, argument| {
         serde_json::Value::from(argument.trim()).to_string()
     })
@@ -48,7 +50,7 @@ pub(super) fn rewrite_arguments<'a>(
     let mut at = 0;
     while at < bytes.len() {
         if matches!(bytes[at], b'"' | b'\'') {
-            at = after_text(bytes, at);
+            at = skip_string_literal(bytes, at);
             continue;
         }
 
@@ -59,7 +61,8 @@ pub(super) fn rewrite_arguments<'a>(
             let after_name = names.iter().find_map(|name| rest.strip_prefix(name))?;
             after_name.trim_start().strip_prefix('(')
         });
-        let Some((inside, (arguments, length))) = inside.zip(inside.and_then(arguments)) else {
+        let Some((inside, (arguments, length))) = inside.zip(inside.and_then(split_arguments))
+        else {
             at += 1;
             continue;
         };
@@ -79,7 +82,7 @@ pub(super) fn rewrite_arguments<'a>(
 
 /// Splits the text after an opening parenthesis into arguments, and returns the offset of the
 /// closing one.
-pub(super) fn arguments(inside: &str) -> Option<(Vec<&str>, usize)> {
+pub(super) fn split_arguments(inside: &str) -> Option<(Vec<&str>, usize)> {
     let bytes = inside.as_bytes();
     let mut found = Vec::new();
     let mut start = 0;
@@ -88,7 +91,7 @@ pub(super) fn arguments(inside: &str) -> Option<(Vec<&str>, usize)> {
     loop {
         match *bytes.get(at)? {
             b'"' | b'\'' => {
-                at = after_text(bytes, at);
+                at = skip_string_literal(bytes, at);
                 continue;
             }
             end @ (b',' | b')') if depth == 0 => {
@@ -107,7 +110,7 @@ pub(super) fn arguments(inside: &str) -> Option<(Vec<&str>, usize)> {
 }
 
 /// The arguments of a function call, if they are all string literals; otherwise empty.
-pub(super) fn texts(call: &CallExpr) -> Vec<&str> {
+pub(super) fn string_arguments(call: &CallExpr) -> Vec<&str> {
     let literals = call.args.iter().map(|argument| match &argument.expr {
         Expr::Literal(LiteralValue::String(text)) if call.target.is_none() => Some(text.inner()),
         _ => None,
@@ -121,23 +124,26 @@ fn unquoted(text: &str) -> &str {
 
 /// The name in a call of `in_audience`.
 pub(super) fn audience_name(call: &CallExpr) -> Result<String, String> {
-    match texts(call).as_slice() {
+    match string_arguments(call).as_slice() {
         [name] if is_valid_name(unquoted(name)) => Ok(unquoted(name).to_owned()),
         _ => Err("calls `in_audience` incorrectly: it takes an audience's name, as in `in_audience(dormant)`".to_owned()),
     }
 }
 
 /// Compiles a call of `happened` in an audience's condition.
-pub(super) fn occurrence(call: Happened, options: &Options) -> Result<Measure, String> {
-    let condition = call.condition.map(|source| of_signal(happened::NAME, &source));
+pub(super) fn compile_happened(
+    call: HappenedCall,
+    options: &AudienceOptions,
+) -> Result<Measure, String> {
+    let condition = call.condition.map(|source| parse_signal_argument(happened::NAME, &source));
     Ok(Measure::new(MeasureKind::Happened, call.kind, call.within, condition.transpose()?, options))
 }
 
 /// Compiles a call of `count` or `sum`.
-pub(super) fn total(call: &CallExpr, options: &Options) -> Result<Measure, String> {
+pub(super) fn compile_total(call: &CallExpr, options: &AudienceOptions) -> Result<Measure, String> {
     let name = call.func_name.as_str();
-    let of_signal = |source: &str| of_signal(name, source);
-    let texts = texts(call);
+    let of_signal = |source: &str| parse_signal_argument(name, source);
+    let texts = string_arguments(call);
     let (signal_type, period, kind, condition) = match (name, texts.as_slice()) {
         ("count", [signal_type, period, condition @ ..]) if condition.len() <= 1 => {
             (signal_type, period, MeasureKind::Count, condition.first())
@@ -168,8 +174,8 @@ pub(super) fn total(call: &CallExpr, options: &Options) -> Result<Measure, Strin
 }
 
 /// Parses an argument that is evaluated once for each signal, and so may read nothing else.
-fn of_signal(function: &str, source: &str) -> Result<Expression, String> {
-    let problem = |why: &str| format!("calls `{function}` with `{}`, which {why}", short(source));
+fn parse_signal_argument(function: &str, source: &str) -> Result<Expression, String> {
+    let problem = |why: &str| format!("calls `{function}` with `{}`, which {why}", shorten(source));
     let read = Expression::read(source).map_err(|refused| problem(&refused.message))?;
     let other = read.roots().into_iter().find(|root| *root != "signal");
     match other {
@@ -224,20 +230,20 @@ fn is_fixed(node: &Node) -> bool {
 
 /// Whether `now` is only compared with fixed values, so that the times at which the result can
 /// change are known.
-fn uses_now_simply(node: &Node) -> bool {
+fn compares_now_only_with_fixed_values(node: &Node) -> bool {
     match (compared_with_now(node), node) {
         (Some(other), _) => is_fixed(other),
         (None, Node::Path(path)) => path.root != Root::Now,
-        (None, other) => operands(other).into_iter().all(uses_now_simply),
+        (None, other) => operands(other).into_iter().all(compares_now_only_with_fixed_values),
     }
 }
 
 /// Finds an attribute that is compared with `now` without `timestamp(…)`. Attributes store times as
 /// strings, so the comparison would always fail.
-fn bare_time(node: &Node) -> Option<&str> {
+fn find_unconverted_time(node: &Node) -> Option<&str> {
     match compared_with_now(node) {
         Some(Node::Path(path)) => Some(&path.text),
-        _ => operands(node).into_iter().find_map(bare_time),
+        _ => operands(node).into_iter().find_map(find_unconverted_time),
     }
 }
 
@@ -288,7 +294,7 @@ fn negated_measures(node: &Node, is_negated: bool) -> Vec<&Measure> {
 }
 
 /// See [`Expression::is_ruled_out_by_email`].
-fn fails_by_email(node: &Node, is_negated: bool, base: &Base, scope: &Scope<'_>) -> bool {
+fn fails_by_email(node: &Node, is_negated: bool, base: &EvalSettings, scope: &Scope<'_>) -> bool {
     let fails = |node: &Node| fails_by_email(node, is_negated, base, scope);
     match (node, is_negated) {
         (Node::Not(operand), _) => fails_by_email(operand, !is_negated, base, scope),
@@ -341,12 +347,12 @@ impl Expression {
 
     /// Whether the emails that a customer was sent, opened or clicked are enough to make the
     /// condition false.
-    pub(crate) fn is_ruled_out_by_email(&self, base: &Base, scope: &Scope<'_>) -> bool {
+    pub(crate) fn is_ruled_out_by_email(&self, base: &EvalSettings, scope: &Scope<'_>) -> bool {
         fails_by_email(&self.node, false, base, scope)
     }
 
     /// The numeric literals in the expression.
-    pub(crate) fn numbers(&self) -> Vec<f64> {
+    pub(crate) fn numeric_literals(&self) -> Vec<f64> {
         let mut numbers = Vec::new();
         let mut pending = vec![&self.node];
         while let Some(node) = pending.pop() {
@@ -365,25 +371,28 @@ impl Expression {
     }
 
     /// Parses an audience's condition, for a caller that is on a large stack.
-    pub(crate) fn read_audience(source: &str, options: &Options) -> Result<Expression, Refused> {
+    pub(crate) fn read_audience(
+        source: &str,
+        options: &AudienceOptions,
+    ) -> Result<Expression, ExpressionError> {
         let read = Expression::read_with(source, super::lower::Lowering::for_audience(options))?;
         let is_foreign = |root: &&str| !["customer", "now"].contains(root);
         let foreign = read.roots().into_iter().find(is_foreign);
         if let Some(root) = foreign {
-            let root = short(root);
-            return Err(refused(format!(
+            let root = shorten(root);
+            return Err(expression_error(format!(
                 "reads `{root}`, but an audience can only use `customer`, `now`, `happened`, `count` and `sum`; for an \
                  attribute, write `customer.{root}`"
             )));
         }
-        if !uses_now_simply(&read.node) {
-            return Err(refused(
+        if !compares_now_only_with_fixed_values(&read.node) {
+            return Err(expression_error(
                 "must have `now` alone on one side of `<` or `>`, and a single time on the other, as in \
                  `timestamp(customer.signed_up) + duration(\"720h\") < now`",
             ));
         }
-        if let Some(path) = bare_time(&read.node).map(short) {
-            return Err(refused(format!(
+        if let Some(path) = find_unconverted_time(&read.node).map(shorten) {
+            return Err(expression_error(format!(
                 "compares `{path}` with `now`, but attributes hold times as text; write `timestamp({path})`"
             )));
         }
@@ -392,30 +401,34 @@ impl Expression {
 
     /// The audiences that the expression asks about with `in_audience`.
     pub fn audiences(&self) -> &BTreeSet<String> {
-        &self.found.audiences
+        &self.mentions.audiences
     }
 
     /// The calls of `happened`, `count` and `sum` in an audience's condition.
     pub(crate) fn measures(&self) -> &[Arc<Measure>] {
-        &self.found.measures
+        &self.mentions.measures
     }
 
     /// Evaluates an audience's condition. `reading` says what to assume about signals that are
     /// missing from a `count` or `sum`.
     pub(crate) fn holds_with(
         &self,
-        reading: Reading,
-        base: &Base,
+        reading: GapAssumption,
+        base: &EvalSettings,
         scope: &Scope<'_>,
-    ) -> Result<bool, Miss> {
-        let mut eval = Eval::new(base, scope);
+    ) -> Result<bool, EvalFailure> {
+        let mut eval = Evaluator::new(base, scope);
         eval.reading = reading;
         eval.condition(&self.node, "when")
     }
 
     /// The times at which an audience's condition may change without new data, for example when a
     /// signal ages out of a `count`.
-    pub(crate) fn turning_points(&self, base: &Base, scope: &Scope<'_>) -> Vec<Time> {
+    pub(crate) fn possible_change_times(
+        &self,
+        base: &EvalSettings,
+        scope: &Scope<'_>,
+    ) -> Vec<Time> {
         let memberships = &scope.customer.audiences;
         let mut times = Vec::new();
         if self.measures().is_empty() && !self.uses("now") {
@@ -424,18 +437,20 @@ impl Expression {
         let mut pending = vec![&self.node];
         while let Some(node) = pending.pop() {
             if let Some(other) = compared_with_now(node) {
-                if let Ok(Value::Timestamp(time)) = Eval::new(base, scope).eval(other).as_deref() {
+                if let Ok(Value::Timestamp(time)) =
+                    Evaluator::new(base, scope).eval(other).as_deref()
+                {
                     times.extend([*time, time.plus(Span(1))]);
                 }
             } else if let Some((measure, other)) = compared_measure(node) {
-                let bound = match Eval::new(base, scope).eval(other).as_deref() {
+                let bound = match Evaluator::new(base, scope).eval(other).as_deref() {
                     Ok(Value::Int(number)) => Some(*number as f64),
                     Ok(Value::Double(number)) => Some(*number),
                     _ => None,
                 };
-                measure.turning_points(memberships, bound, &mut times);
+                measure.collect_change_times(memberships, bound, &mut times);
             } else if let Node::Measure(measure) = node {
-                measure.turning_points(memberships, None, &mut times);
+                measure.collect_change_times(memberships, None, &mut times);
             } else {
                 pending.extend(operands(node));
             }

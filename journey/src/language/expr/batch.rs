@@ -4,9 +4,9 @@
 //! elements by a field, as in `body.rows.filter(row, row.id == item.id)`, uses an index, so that
 //! looking up every item takes linear time overall.
 
-use super::eval::Eval;
+use super::eval::Evaluator;
 use super::tree::{Macro, MacroKind, Node, Op, Path};
-use super::{Base, Bindings, Expression, Miss, bindings};
+use super::{Bindings, EvalFailure, EvalSettings, Expression, bindings};
 use crate::data::value::Value;
 use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
@@ -14,13 +14,13 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 /// The minimum length of a list for which an index is built.
-const INDEXED_FROM: usize = 16;
+const MIN_INDEXED_LENGTH: usize = 16;
 /// The cost of adding an element to an index.
 const INDEXING_COST: u64 = 16;
 
 /// The state that the evaluations for one input share.
 #[derive(Debug)]
-pub struct Batch {
+pub struct EvaluationBatch {
     constants: &'static [&'static str],
     left: Cell<u64>,
     /// The indexes built so far, keyed by the segments of the list's path, followed by the field.
@@ -29,13 +29,13 @@ pub struct Batch {
 
 /// An evaluation exceeded a limit, so its true result is not known.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Exceeded(pub String);
+pub struct LimitExceeded(pub String);
 
-impl Batch {
+impl EvaluationBatch {
     /// `cost` is the budget of all evaluations together. Each name in `constants` must have the
     /// same value in all of them.
-    pub fn new(constants: &'static [&'static str], cost: u64) -> Batch {
-        Batch { constants, left: Cell::new(cost), indexes: RefCell::default() }
+    pub fn new(constants: &'static [&'static str], cost: u64) -> EvaluationBatch {
+        EvaluationBatch { constants, left: Cell::new(cost), indexes: RefCell::default() }
     }
 
     /// Like [`Expression::eval_with`], but always reports an exceeded limit, even if an operator
@@ -47,17 +47,17 @@ impl Batch {
     pub fn eval(
         &self,
         expression: &Expression,
-        base: &Base,
+        base: &EvalSettings,
         bindings: &Bindings<'_>,
-    ) -> Result<Result<Value, Miss>, Exceeded> {
-        let nobody = bindings::nobody();
-        let mut eval = Eval::new(base, &bindings::scope_of(&nobody)).bound(bindings);
+    ) -> Result<Result<Value, EvalFailure>, LimitExceeded> {
+        let nobody = bindings::placeholder_customer();
+        let mut eval = Evaluator::new(base, &bindings::scope_of(&nobody)).with_bindings(bindings);
         let budget = base.cost.min(self.left.get());
         eval.batch = Some(self);
-        eval.left = budget;
+        eval.budget_left = budget;
         let result = eval.eval(&expression.node).map(Cow::into_owned);
-        self.spend(budget - eval.left);
-        eval.exceeded.map_or(Ok(result), |why| Err(Exceeded(why)))
+        self.spend(budget - eval.budget_left);
+        eval.exceeded.map_or(Ok(result), |why| Err(LimitExceeded(why)))
     }
 
     fn spend(&self, cost: u64) {
@@ -66,7 +66,7 @@ impl Batch {
 
     /// The positions of the elements whose `field` may equal `key`, in order.
     fn find(&self, path: &Path, list: &[Value], field: &str, key: &Key) -> Option<Vec<usize>> {
-        if list.len() < INDEXED_FROM || !self.constants.contains(&path.name.as_str()) {
+        if list.len() < MIN_INDEXED_LENGTH || !self.constants.contains(&path.name.as_str()) {
             return None;
         }
         let mut name = vec![path.name.clone()];
@@ -146,7 +146,7 @@ fn required_equality(condition: &Node) -> Option<(&str, &Path)> {
     }
 }
 
-impl<'a> Eval<'a> {
+impl<'a> Evaluator<'a> {
     /// The elements that can affect a macro's result, if an index can rule out the others.
     pub(super) fn candidates(&mut self, call: &Macro) -> Option<Vec<Cow<'a, Value>>> {
         let batch = self.batch?;

@@ -1,9 +1,9 @@
 //! Evaluates expressions outside journeys, against named values such as the `body` and `headers` of
 //! a request.
 
-use super::eval::Eval;
+use super::eval::Evaluator;
 use super::lower::Lowering;
-use super::{Base, Expression, Miss, Refused, Scope};
+use super::{EvalFailure, EvalSettings, Expression, ExpressionError, Scope};
 use crate::customers::customer::Customer;
 use crate::data::signal::Identifier;
 use crate::data::time::Time;
@@ -32,7 +32,7 @@ pub enum DecodeError {
 }
 
 /// A placeholder customer, for evaluating expressions outside a journey.
-pub(super) fn nobody() -> Customer {
+pub(super) fn placeholder_customer() -> Customer {
     Customer::new(Identifier { name: String::new(), value: String::new() })
 }
 
@@ -53,16 +53,21 @@ impl Expression {
     ///
     /// # Errors
     /// As [`Expression::parse`].
-    pub fn parse_with(source: &str, decoders: &'static [Decoder]) -> Result<Expression, Refused> {
+    pub fn parse_with(
+        source: &str,
+        decoders: &'static [Decoder],
+    ) -> Result<Expression, ExpressionError> {
         let read = || Expression::read_with(source, Lowering::with_decoders(decoders));
         crate::language::compile::on_large_stack(read).unwrap_or_else(|| {
-            Err(super::refused("could not be parsed because of a bug in Sojourn; please report it"))
+            Err(super::expression_error(
+                "could not be parsed because of a bug in Sojourn; please report it",
+            ))
         })
     }
 
     /// Whether the expression calls a [`Decoder`].
-    pub fn decodes(&self) -> bool {
-        self.found.decodes
+    pub fn calls_decoder(&self) -> bool {
+        self.mentions.decodes
     }
 
     /// Evaluates the expression with `bindings` in place of a journey's signal, customer and facts.
@@ -70,19 +75,27 @@ impl Expression {
     ///
     /// # Errors
     /// As [`Expression::eval`].
-    pub fn eval_with(&self, base: &Base, bindings: &Bindings<'_>) -> Result<Value, Miss> {
-        let nobody = nobody();
-        let mut eval = Eval::new(base, &scope_of(&nobody)).bound(bindings);
+    pub fn eval_with(
+        &self,
+        base: &EvalSettings,
+        bindings: &Bindings<'_>,
+    ) -> Result<Value, EvalFailure> {
+        let nobody = placeholder_customer();
+        let mut eval = Evaluator::new(base, &scope_of(&nobody)).with_bindings(bindings);
         eval.eval(&self.node).map(|value| value.into_owned())
     }
 
     /// The top-level names that the expression reads, such as `body` in `body.id`.
     pub fn roots(&self) -> BTreeSet<&str> {
-        let roots =
-            self.found.facts.iter().chain(&self.found.builtins).filter_map(|path| path.0.first());
-        let happened = (!self.found.happened.is_empty()).then_some("happened");
-        let roots = roots.chain(&self.found.roots_alone).map(String::as_str);
-        let audiences = (!self.found.audiences.is_empty()).then_some("in_audience");
+        let roots = self
+            .mentions
+            .facts
+            .iter()
+            .chain(&self.mentions.builtins)
+            .filter_map(|path| path.0.first());
+        let happened = (!self.mentions.happened.is_empty()).then_some("happened");
+        let roots = roots.chain(&self.mentions.roots_alone).map(String::as_str);
+        let audiences = (!self.mentions.audiences.is_empty()).then_some("in_audience");
         roots.chain(happened).chain(audiences).collect()
     }
 }

@@ -8,14 +8,14 @@ use crate::language::compiled::FactPath;
 
 impl Expression {
     /// The constants that `path` is compared with, using `==`, `!=` or `in`.
-    pub(crate) fn compared_with(&self, path: &str) -> Vec<Value> {
+    pub(crate) fn constants_compared_with(&self, path: &str) -> Vec<Value> {
         let mut found = Vec::new();
         collect(&self.node, path, &mut found);
         found
     }
 
     /// The names that are compared directly with a number.
-    pub(crate) fn compared_with_numbers(&self) -> Vec<FactPath> {
+    pub(crate) fn paths_compared_with_numbers(&self) -> Vec<FactPath> {
         let mut found = Vec::new();
         collect_numeric(&self.node, &mut found);
         found

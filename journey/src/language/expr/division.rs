@@ -10,10 +10,13 @@ use crate::data::value::Value;
 use std::collections::BTreeSet;
 
 /// The names of the variables that never hold a whole number.
-pub(super) type Fractional<'a> = BTreeSet<&'a str>;
+pub(super) type FractionalVariables<'a> = BTreeSet<&'a str>;
 
 /// The dividend and divisor of each division that may truncate, formatted for a warning.
-pub(super) fn truncating(node: &Node, fractional: &Fractional<'_>) -> Vec<(String, String)> {
+pub(super) fn find_truncating(
+    node: &Node,
+    fractional: &FractionalVariables<'_>,
+) -> Vec<(String, String)> {
     let mut found = Vec::new();
     // Each node is paired with whether it is the argument of `int(…)`, which says that truncation
     // is intended.
@@ -33,7 +36,7 @@ pub(super) fn truncating(node: &Node, fractional: &Fractional<'_>) -> Vec<(Strin
     found
 }
 
-pub(super) fn may_be_whole(node: &Node, fractional: &Fractional<'_>) -> bool {
+pub(super) fn may_be_whole(node: &Node, fractional: &FractionalVariables<'_>) -> bool {
     match node {
         Node::Literal(value) => matches!(value, Value::Int(_)),
         Node::Path(path) => match (path.root, path.fields.as_slice()) {

@@ -1,9 +1,9 @@
 //! Evaluates expressions inside Liquid templates, where they can read the template's variables and
 //! share its budget.
 
-use super::eval::Eval;
+use super::eval::Evaluator;
 use super::tree::{Node, Path};
-use super::{Base, Bindings, Expression, Miss, Scope, lookup, lower, split};
+use super::{Bindings, EvalFailure, EvalSettings, Expression, Scope, lookup, lower, split};
 use crate::data::value::Value;
 use crate::language::compiled::FactPath;
 use std::borrow::Cow;
@@ -13,12 +13,12 @@ pub(crate) const COMPUTED_MEMBERS: [&str; 3] = ["size", "first", "last"];
 
 /// Resolves names inside a Liquid template, where its variables shadow the journey's data.
 #[derive(Clone, Copy)]
-pub(super) struct Embedded<'a> {
+pub(super) struct LiquidNameResolver<'a> {
     variables: &'a Bindings<'a>,
     null_is_missing: bool,
 }
 
-impl<'a> Embedded<'a> {
+impl<'a> LiquidNameResolver<'a> {
     pub(super) fn resolve(
         &self,
         path: &Path,
@@ -77,21 +77,25 @@ impl Expression {
     /// Builds an expression that reads a path. `segments` must not be empty.
     pub(crate) fn of_path(segments: &[String]) -> Expression {
         let mut lowering = lower::Lowering::new();
-        let node = lowering.named(segments.to_vec());
+        let node = lowering.path_node(segments.to_vec());
         Expression {
-            source: node.written(),
+            source: node.source_name(),
             node,
-            found: Box::new(lowering.found),
-            joined: split::Joined::All,
+            mentions: Box::new(lowering.found),
+            connective: split::Connective::All,
             parts: Vec::new(),
         }
     }
 
     /// The value of an expression that is only a path.
-    pub(crate) fn look_up<'a>(&self, base: &Base, scope: &Scope<'a>) -> Option<Cow<'a, Value>> {
+    pub(crate) fn look_up<'a>(
+        &self,
+        base: &EvalSettings,
+        scope: &Scope<'a>,
+    ) -> Option<Cow<'a, Value>> {
         match &self.node {
             Node::Path(path) => {
-                lookup::path(scope, &lookup::Journey::of(base), base.rules(scope), path)
+                lookup::path(scope, &lookup::JourneyFields::of(base), base.rules(scope), path)
             }
             _ => None,
         }
@@ -101,9 +105,9 @@ impl Expression {
     /// a Liquid variable.
     pub(crate) fn treat_as_variable(&mut self, name: &str) {
         let is_other = |path: &FactPath| path.0.first().is_none_or(|root| root != name);
-        self.found.facts.retain(is_other);
-        self.found.builtins.retain(is_other);
-        self.found.roots_alone.remove(name);
+        self.mentions.facts.retain(is_other);
+        self.mentions.builtins.retain(is_other);
+        self.mentions.roots_alone.remove(name);
     }
 
     /// Whether the expression uses `+` to append data to a string whose literal parts `is_wanted`
@@ -113,14 +117,14 @@ impl Expression {
     }
 
     /// Like [`Expression::eval`], but also returns the number of steps taken.
-    pub(crate) fn eval_counted(
+    pub(crate) fn eval_counting_steps(
         &self,
-        base: &Base,
+        base: &EvalSettings,
         scope: &Scope<'_>,
-    ) -> (Result<Value, Miss>, usize) {
-        let mut eval = Eval::new(base, scope);
+    ) -> (Result<Value, EvalFailure>, usize) {
+        let mut eval = Evaluator::new(base, scope);
         let result = eval.eval(&self.node).map(Cow::into_owned);
-        (result, (base.cost - eval.left) as usize)
+        (result, (base.cost - eval.budget_left) as usize)
     }
 
     /// Evaluates with a Liquid template's variables, and deducts the cost from `budget`. An
@@ -128,21 +132,21 @@ impl Expression {
     /// unknown.
     pub(crate) fn eval_embedded(
         &self,
-        base: &Base,
+        base: &EvalSettings,
         scope: &Scope<'_>,
         variables: &Bindings<'_>,
         budget: &mut u64,
-    ) -> Result<Value, Miss> {
+    ) -> Result<Value, EvalFailure> {
         let mut run = |null_is_missing| {
-            let mut eval = Eval::new(base, scope);
-            eval.embedded = Some(Embedded { variables, null_is_missing });
+            let mut eval = Evaluator::new(base, scope);
+            eval.embedded = Some(LiquidNameResolver { variables, null_is_missing });
             let result = eval.eval(&self.node).map(Cow::into_owned);
-            *budget = budget.saturating_sub(base.cost - eval.left);
+            *budget = budget.saturating_sub(base.cost - eval.budget_left);
             result
         };
         match run(false) {
-            Err(error @ Miss::Error(_)) => match run(true) {
-                unknown @ Err(Miss::Unknown(_)) => unknown,
+            Err(error @ EvalFailure::Error(_)) => match run(true) {
+                unknown @ Err(EvalFailure::Unknown(_)) => unknown,
                 _ => Err(error),
             },
             result => result,

@@ -4,16 +4,16 @@
 //! the missing value may still resolve the error. `&&`, `||`, `all` and `any` ignore both if
 //! another operand decides the result: `x || true` is true even if `x` is unknown or fails.
 
-use super::embedded::Embedded;
+use super::embedded::LiquidNameResolver;
 use super::functions::{self, Function};
 use super::lenient;
 use super::lookup;
 use super::operators;
 use super::tree::{Node, Op, Path};
-use super::{Base, Batch, Bindings, Miss, Scope};
+use super::{Bindings, EvalFailure, EvalSettings, EvaluationBatch, Scope};
 use crate::customers::address::is_blank;
-use crate::customers::audience::Reading;
-use crate::data::reading::{self, Rules};
+use crate::customers::audience::GapAssumption;
+use crate::data::reading::{self, ParsingRules};
 use crate::data::value::Value;
 use jiff::tz::TimeZone;
 use std::borrow::Cow;
@@ -22,58 +22,58 @@ use std::collections::BTreeMap;
 const TOO_EXPENSIVE: &str =
     "the expression is too expensive to evaluate on this data; use shorter lists or text";
 
-pub(super) type Out<'a> = Result<Cow<'a, Value>, Miss>;
+pub(super) type EvalResult<'a> = Result<Cow<'a, Value>, EvalFailure>;
 
-pub(super) struct Eval<'a> {
+pub(super) struct Evaluator<'a> {
     scope: Scope<'a>,
     /// If present, names are resolved here instead of in `scope`.
     bindings: Option<&'a Bindings<'a>>,
-    journey: lookup::Journey,
+    journey: lookup::JourneyFields,
     /// Set if the expression is part of a Liquid template.
-    pub(super) embedded: Option<Embedded<'a>>,
-    pub(super) batch: Option<&'a Batch>,
-    pub(super) left: u64,
+    pub(super) embedded: Option<LiquidNameResolver<'a>>,
+    pub(super) batch: Option<&'a EvaluationBatch>,
+    pub(super) budget_left: u64,
     /// The first limit that was exceeded. It is recorded even if an operator such as `||` discards
     /// the error.
     pub(super) exceeded: Option<String>,
     /// The time zone for parsing timestamps that have no UTC offset.
     pub(super) zone: TimeZone,
     /// The default zone for extracting a time's year, day or hour.
-    pub(super) home: TimeZone,
+    pub(super) home_zone: TimeZone,
     pub(super) locals: Vec<Cow<'a, Value>>,
-    pub(super) reading: Reading,
-    pub(super) rules: Rules,
+    pub(super) reading: GapAssumption,
+    pub(super) rules: ParsingRules,
     /// Whether to coerce loosely typed data, as [`lenient`] describes.
     is_lenient: bool,
     reads_attributes: bool,
 }
 
-impl<'a> Eval<'a> {
-    pub(super) fn new(base: &Base, scope: &Scope<'a>) -> Eval<'a> {
-        Eval {
+impl<'a> Evaluator<'a> {
+    pub(super) fn new(base: &EvalSettings, scope: &Scope<'a>) -> Evaluator<'a> {
+        Evaluator {
             scope: *scope,
             bindings: None,
             embedded: None,
-            journey: lookup::Journey::of(base),
+            journey: lookup::JourneyFields::of(base),
             batch: None,
-            left: base.cost,
+            budget_left: base.cost,
             exceeded: None,
             zone: base.zone.clone(),
-            home: base.zone.clone(),
+            home_zone: base.zone.clone(),
             locals: Vec::new(),
-            reading: Reading::Lowest,
+            reading: GapAssumption::Lowest,
             rules: base.rules(scope),
             is_lenient: base.is_lenient,
             reads_attributes: base.reads_attributes,
         }
     }
 
-    pub(super) fn within(mut self, zone: &TimeZone) -> Eval<'a> {
+    pub(super) fn in_zone(mut self, zone: &TimeZone) -> Evaluator<'a> {
         self.zone = zone.clone();
         self
     }
 
-    pub(super) fn bound(mut self, bindings: &'a Bindings<'a>) -> Eval<'a> {
+    pub(super) fn with_bindings(mut self, bindings: &'a Bindings<'a>) -> Evaluator<'a> {
         self.bindings = Some(bindings);
         self
     }
@@ -90,63 +90,63 @@ impl<'a> Eval<'a> {
             };
         };
         let &(_, value) = bindings.iter().find(|(name, _)| *name == path.name)?;
-        lookup::below(value, &path.fields).map(Cow::Borrowed)
+        lookup::nested_value(value, &path.fields).map(Cow::Borrowed)
     }
 
     /// Deducts `cost` from the budget.
-    pub(super) fn charge(&mut self, cost: usize) -> Result<(), Miss> {
-        match self.left.checked_sub(cost as u64) {
+    pub(super) fn charge(&mut self, cost: usize) -> Result<(), EvalFailure> {
+        match self.budget_left.checked_sub(cost as u64) {
             Some(left) => {
-                self.left = left;
+                self.budget_left = left;
                 Ok(())
             }
-            None => Err(self.exceed(TOO_EXPENSIVE)),
+            None => Err(self.limit_error(TOO_EXPENSIVE)),
         }
     }
 
     /// Notes that a limit was exceeded, and returns its error.
     #[cold]
-    pub(super) fn exceed(&mut self, why: &str) -> Miss {
+    pub(super) fn limit_error(&mut self, why: &str) -> EvalFailure {
         self.exceeded.get_or_insert_with(|| why.to_owned());
-        Miss::Error(why.to_owned())
+        EvalFailure::Error(why.to_owned())
     }
 
     /// Charges for bytes that were read or produced.
-    pub(super) fn charge_bytes(&mut self, bytes: usize) -> Result<(), Miss> {
+    pub(super) fn charge_bytes(&mut self, bytes: usize) -> Result<(), EvalFailure> {
         self.charge(1 + bytes / 64)
     }
 
-    pub(super) fn eval(&mut self, node: &'a Node) -> Out<'a> {
+    pub(super) fn eval(&mut self, node: &'a Node) -> EvalResult<'a> {
         let value = self.eval_nullable(node)?;
         if self.is_lenient && lenient::is_missing(node, &value) {
-            return Err(Miss::Unknown(vec![node.written()]));
+            return Err(EvalFailure::Unknown(vec![node.source_name()]));
         }
         Ok(value)
     }
 
     /// Evaluates an operand that must be a number.
-    fn number(&mut self, node: &'a Node) -> Out<'a> {
+    fn number(&mut self, node: &'a Node) -> EvalResult<'a> {
         let value = self.amount(node)?;
         if self.is_lenient { lenient::number(node, value) } else { Ok(value) }
     }
 
     /// Evaluates a node whose value is used as a number.
-    pub(super) fn amount(&mut self, node: &'a Node) -> Out<'a> {
+    pub(super) fn amount(&mut self, node: &'a Node) -> EvalResult<'a> {
         let value = self.eval(node)?;
-        self.added(node, value)
+        self.reevaluate_as_sum(node, value)
     }
 
     /// In lenient mode, re-evaluates a concatenation of fields as a sum, because the caller needs a
     /// number. If `a` is `"1"` and `b` is `"2"`, `a + b` gives 3 instead of `"12"`. Other values
     /// are returned unchanged.
-    fn added(&mut self, node: &'a Node, value: Cow<'a, Value>) -> Out<'a> {
+    fn reevaluate_as_sum(&mut self, node: &'a Node, value: Cow<'a, Value>) -> EvalResult<'a> {
         match node {
             _ if !self.is_lenient || !matches!(*value, Value::String(_)) => Ok(value),
             Node::If(parts) => {
                 if self.condition(&parts[0], "?")? {
-                    self.added(&parts[1], value)
+                    self.reevaluate_as_sum(&parts[1], value)
                 } else {
-                    self.added(&parts[2], value)
+                    self.reevaluate_as_sum(&parts[2], value)
                 }
             }
             Node::Binary(Op::Add, sides) if lenient::is_data(node) => {
@@ -165,14 +165,14 @@ impl<'a> Eval<'a> {
     }
 
     /// Evaluates an operand. In lenient mode, empty text counts as missing.
-    fn filled(&mut self, node: &'a Node) -> Out<'a> {
+    fn eval_non_blank(&mut self, node: &'a Node) -> EvalResult<'a> {
         let value = self.eval(node)?;
-        if self.is_lenient { lenient::filled(node, value) } else { Ok(value) }
+        if self.is_lenient { lenient::require_non_blank(node, value) } else { Ok(value) }
     }
 
-    fn operation(&mut self, op: Op, sides: &'a [Node; 2]) -> Out<'a> {
+    fn operation(&mut self, op: Op, sides: &'a [Node; 2]) -> EvalResult<'a> {
         let [left, right] = sides;
-        let values = if self.is_lenient && !sides.iter().any(lenient::names_null) {
+        let values = if self.is_lenient && !sides.iter().any(lenient::has_null_literal) {
             (self.eval(left), self.eval(right))
         } else {
             (self.eval_nullable(left), self.eval_nullable(right))
@@ -182,15 +182,19 @@ impl<'a> Eval<'a> {
                 if self.is_lenient
                     && lenient::prefers_numbers(op, sides, [a.as_ref(), b.as_ref()]) =>
             {
-                lenient::operands(op, sides, [self.added(left, a)?, self.added(right, b)?])?
+                lenient::operands(
+                    op,
+                    sides,
+                    [self.reevaluate_as_sum(left, a)?, self.reevaluate_as_sum(right, b)?],
+                )?
             }
             (Ok(left), Ok(right)) => [left, right],
-            (a, b) => return Err(both(a, b)),
+            (a, b) => return Err(operand_failure(a, b)),
         };
         self.binary(op, &left, &right).map(Cow::Owned)
     }
 
-    fn call(&mut self, function: Function, nodes: &'a [Node]) -> Out<'a> {
+    fn call(&mut self, function: Function, nodes: &'a [Node]) -> EvalResult<'a> {
         let args = match (function, nodes) {
             (Function::ToInt | Function::ToDouble, [node]) if self.is_lenient => {
                 vec![lenient::number(node, self.eval(node)?)?]
@@ -198,7 +202,7 @@ impl<'a> Eval<'a> {
             (Function::ToTime | Function::ToDuration | Function::ToBool, [node, rest @ ..])
                 if self.is_lenient =>
             {
-                let mut args = vec![self.filled(node)?];
+                let mut args = vec![self.eval_non_blank(node)?];
                 args.extend(self.args(rest)?);
                 args
             }
@@ -214,7 +218,7 @@ impl<'a> Eval<'a> {
         functions::call(self, function, &args).map(Cow::Owned)
     }
 
-    fn eval_nullable(&mut self, node: &'a Node) -> Out<'a> {
+    fn eval_nullable(&mut self, node: &'a Node) -> EvalResult<'a> {
         self.charge(1)?;
         match node {
             Node::Literal(value) => Ok(Cow::Borrowed(value)),
@@ -225,7 +229,7 @@ impl<'a> Eval<'a> {
                     }
                     Ok(value)
                 }
-                None => Err(Miss::Unknown(vec![path.text.clone()])),
+                None => Err(EvalFailure::Unknown(vec![path.text.clone()])),
             },
             Node::Local => {
                 // `Node::Local` occurs only inside a macro, which pushes its loop variable before
@@ -238,25 +242,25 @@ impl<'a> Eval<'a> {
             }
             Node::Select(operand, field) => {
                 let operand = self.eval(operand)?;
-                select(operand, field).map_err(|miss| named(miss, node))
+                select(operand, field).map_err(|miss| name_missing_value(miss, node))
             }
             Node::Index(operand, index) => match (self.eval(operand), self.eval(index)) {
                 (Ok(operand), Ok(index)) => {
-                    index_into(operand, &index).map_err(|miss| named(miss, node))
+                    index_into(operand, &index).map_err(|miss| name_missing_value(miss, node))
                 }
-                (a, b) => Err(both(a, b)),
+                (a, b) => Err(operand_failure(a, b)),
             },
             Node::Has(operand) => match self.eval(operand) {
-                Ok(_) => Ok(truth(true)),
-                Err(Miss::Unknown(_)) => Ok(truth(false)),
+                Ok(_) => Ok(bool_value(true)),
+                Err(EvalFailure::Unknown(_)) => Ok(bool_value(false)),
                 Err(error) => Err(error),
             },
-            Node::Not(operand) => Ok(truth(!self.condition(operand, "!")?)),
+            Node::Not(operand) => Ok(bool_value(!self.condition(operand, "!")?)),
             Node::Negate(operand) => {
                 operators::negate(self.number(operand)?.as_ref()).map(Cow::Owned)
             }
-            Node::And(operands) => self.logic(operands, false),
-            Node::Or(operands) => self.logic(operands, true),
+            Node::And(operands) => self.eval_and_or(operands, false),
+            Node::Or(operands) => self.eval_and_or(operands, true),
             Node::If(parts) => {
                 let [condition, yes, no] = parts.as_ref();
                 if self.condition(condition, "?")? { self.eval(yes) } else { self.eval(no) }
@@ -270,14 +274,15 @@ impl<'a> Eval<'a> {
                 match text.as_ref() {
                     Value::String(text) => {
                         self.charge(1 + text.len() / 8)?;
-                        Ok(truth(regex.is_match(text)))
+                        Ok(bool_value(regex.is_match(text)))
                     }
-                    other => {
-                        Err(Miss::Error(format!("`matches` needs a text, found {}", other.kind())))
-                    }
+                    other => Err(EvalFailure::Error(format!(
+                        "`matches` needs a text, found {}",
+                        other.kind()
+                    ))),
                 }
             }
-            Node::Macro(call) => self.walk(call),
+            Node::Macro(call) => self.eval_macro(call),
             Node::Measure(measure) => {
                 let Scope { customer, now, .. } = self.scope;
                 let value = measure.read(&customer.audiences, now, self.reading);
@@ -285,18 +290,18 @@ impl<'a> Eval<'a> {
             }
             Node::InAudience(key) => {
                 let Scope { customer, now, .. } = self.scope;
-                Ok(truth(customer.audiences.is_member(*key, now)))
+                Ok(bool_value(customer.audiences.is_member(*key, now)))
             }
             Node::Happened(call) => {
                 let Scope { customer, now, .. } = self.scope;
-                Ok(truth(customer.activity.happened(&call.kind, call.within, now)))
+                Ok(bool_value(customer.activity.happened(&call.kind, call.within, now)))
             }
         }
     }
 
     /// Evaluates an operand that must be a boolean.
-    pub(super) fn condition(&mut self, node: &'a Node, by: &str) -> Result<bool, Miss> {
-        let value = self.filled(node)?;
+    pub(super) fn condition(&mut self, node: &'a Node, by: &str) -> Result<bool, EvalFailure> {
+        let value = self.eval_non_blank(node)?;
         if let Value::String(text) = value.as_ref()
             && self.is_lenient
             && let Some(truth) = reading::boolean(text)
@@ -305,39 +310,40 @@ impl<'a> Eval<'a> {
         }
         match value.as_ref() {
             Value::Bool(b) => Ok(*b),
-            other => {
-                Err(Miss::Error(format!("`{by}` needs true or false, found {}", other.kind())))
-            }
+            other => Err(EvalFailure::Error(format!(
+                "`{by}` needs true or false, found {}",
+                other.kind()
+            ))),
         }
     }
 
     /// Evaluates `&&` or `||`. `decides` is the value that short-circuits: false for `&&`, true for
     /// `||`.
-    fn logic(&mut self, operands: &'a [Node], decides: bool) -> Out<'a> {
+    fn eval_and_or(&mut self, operands: &'a [Node], decides: bool) -> EvalResult<'a> {
         let mut miss = None;
         for operand in operands {
             match self.condition(operand, if decides { "||" } else { "&&" }) {
-                Ok(value) if value == decides => return Ok(truth(decides)),
+                Ok(value) if value == decides => return Ok(bool_value(decides)),
                 Ok(_) => {}
-                Err(other) => miss = Some(worse(miss, other)),
+                Err(other) => miss = Some(combine_failures(miss, other)),
             }
         }
-        miss.map_or(Ok(truth(!decides)), Err)
+        miss.map_or(Ok(bool_value(!decides)), Err)
     }
 
-    fn args(&mut self, nodes: &'a [Node]) -> Result<Vec<Cow<'a, Value>>, Miss> {
+    fn args(&mut self, nodes: &'a [Node]) -> Result<Vec<Cow<'a, Value>>, EvalFailure> {
         let mut values = Vec::with_capacity(nodes.len());
         let mut miss = None;
         for node in nodes {
             match self.eval(node) {
                 Ok(value) => values.push(value),
-                Err(other) => miss = Some(worse(miss, other)),
+                Err(other) => miss = Some(combine_failures(miss, other)),
             }
         }
         miss.map_or(Ok(values), Err)
     }
 
-    fn values(&mut self, nodes: &'a [Node]) -> Result<Vec<Value>, Miss> {
+    fn values(&mut self, nodes: &'a [Node]) -> Result<Vec<Value>, EvalFailure> {
         let values = self.args(nodes)?;
         let mut owned = Vec::with_capacity(values.len());
         for value in values {
@@ -347,7 +353,7 @@ impl<'a> Eval<'a> {
         Ok(owned)
     }
 
-    fn map(&mut self, entries: &'a [(Node, Node)]) -> Out<'a> {
+    fn map(&mut self, entries: &'a [(Node, Node)]) -> EvalResult<'a> {
         let mut map = BTreeMap::new();
         let mut miss = None;
         for (key, value) in entries {
@@ -355,19 +361,23 @@ impl<'a> Eval<'a> {
                 (Ok(key), Ok(value)) => {
                     self.charge(size(&value))?;
                     let Value::String(key) = key.into_owned() else {
-                        return Err(Miss::Error("the keys of a map must be texts".to_owned()));
+                        return Err(EvalFailure::Error(
+                            "the keys of a map must be texts".to_owned(),
+                        ));
                     };
                     if map.insert(key.clone(), value.into_owned()).is_some() {
-                        return Err(Miss::Error(format!("the map has the key `{key}` twice")));
+                        return Err(EvalFailure::Error(format!(
+                            "the map has the key `{key}` twice"
+                        )));
                     }
                 }
-                (a, b) => miss = Some(worse(miss, both(a, b))),
+                (a, b) => miss = Some(combine_failures(miss, operand_failure(a, b))),
             }
         }
         miss.map_or(Ok(Cow::Owned(Value::Map(map))), Err)
     }
 
-    fn binary(&mut self, op: Op, left: &Value, right: &Value) -> Result<Value, Miss> {
+    fn binary(&mut self, op: Op, left: &Value, right: &Value) -> Result<Value, EvalFailure> {
         Ok(Value::Bool(match op {
             Op::Equal => self.equal(left, right)?,
             Op::NotEqual => !self.equal(left, right)?,
@@ -389,7 +399,7 @@ impl<'a> Eval<'a> {
                     matches!(left, Value::String(key) if map.get(key).is_some_and(is_set))
                 }
                 other => {
-                    return Err(Miss::Error(format!(
+                    return Err(EvalFailure::Error(format!(
                         "`in` needs a list or a map on its right, found {}",
                         other.kind()
                     )));
@@ -405,7 +415,7 @@ impl<'a> Eval<'a> {
 
     /// Whether two values are equal; values of different kinds are not, numbers are compared as
     /// numbers.
-    pub(super) fn equal(&mut self, left: &Value, right: &Value) -> Result<bool, Miss> {
+    pub(super) fn equal(&mut self, left: &Value, right: &Value) -> Result<bool, EvalFailure> {
         self.charge(1)?;
         Ok(match (left, right) {
             (Value::List(a), Value::List(b)) => {
@@ -441,49 +451,51 @@ impl<'a> Eval<'a> {
                 if self.is_lenient =>
             {
                 self.charge(size(text))?;
-                lenient::spells(text, other)
+                lenient::text_represents(text, other)
             }
             _ => left == right,
         })
     }
 }
 
-/// Adds the name of the missing value to a [`Miss::Unknown`] from `select` or `index_into`.
-fn named(miss: Miss, node: &Node) -> Miss {
+/// Adds the name of the missing value to a [`EvalFailure::Unknown`] from `select` or `index_into`.
+fn name_missing_value(miss: EvalFailure, node: &Node) -> EvalFailure {
     match miss {
-        Miss::Unknown(paths) if paths.is_empty() => Miss::Unknown(vec![node.written()]),
+        EvalFailure::Unknown(paths) if paths.is_empty() => {
+            EvalFailure::Unknown(vec![node.source_name()])
+        }
         other => other,
     }
 }
 
-pub(super) fn truth<'a>(value: bool) -> Cow<'a, Value> {
+pub(super) fn bool_value<'a>(value: bool) -> Cow<'a, Value> {
     Cow::Owned(Value::Bool(value))
 }
 
 /// Combines the failures of two operands. Unknown takes precedence over an error, and lists the
 /// paths of both.
-pub(super) fn worse(first: Option<Miss>, second: Miss) -> Miss {
+pub(super) fn combine_failures(first: Option<EvalFailure>, second: EvalFailure) -> EvalFailure {
     match (first, second) {
-        (Some(Miss::Unknown(mut a)), Miss::Unknown(b)) => {
+        (Some(EvalFailure::Unknown(mut a)), EvalFailure::Unknown(b)) => {
             for path in b {
                 if !a.contains(&path) {
                     a.push(path);
                 }
             }
-            Miss::Unknown(a)
+            EvalFailure::Unknown(a)
         }
-        (Some(Miss::Unknown(a)), Miss::Error(_)) => Miss::Unknown(a),
-        (Some(Miss::Error(_)), Miss::Unknown(b)) => Miss::Unknown(b),
-        (Some(error), Miss::Error(_)) => error,
+        (Some(EvalFailure::Unknown(a)), EvalFailure::Error(_)) => EvalFailure::Unknown(a),
+        (Some(EvalFailure::Error(_)), EvalFailure::Unknown(b)) => EvalFailure::Unknown(b),
+        (Some(error), EvalFailure::Error(_)) => error,
         (None, second) => second,
     }
 }
 
-fn both(a: Out<'_>, b: Out<'_>) -> Miss {
+fn operand_failure(a: EvalResult<'_>, b: EvalResult<'_>) -> EvalFailure {
     match (a, b) {
-        (Err(a), Err(b)) => worse(Some(a), b),
+        (Err(a), Err(b)) => combine_failures(Some(a), b),
         (Err(miss), Ok(_)) | (Ok(_), Err(miss)) => miss,
-        (Ok(_), Ok(_)) => Miss::Error("nothing is missing".to_owned()),
+        (Ok(_), Ok(_)) => EvalFailure::Error("nothing is missing".to_owned()),
     }
 }
 
@@ -498,25 +510,27 @@ pub(super) fn size(value: &Value) -> usize {
     }
 }
 
-fn select<'a>(operand: Cow<'a, Value>, field: &str) -> Out<'a> {
-    let missing = || Miss::Unknown(Vec::new());
+fn select<'a>(operand: Cow<'a, Value>, field: &str) -> EvalResult<'a> {
+    let missing = || EvalFailure::Unknown(Vec::new());
     match operand {
         Cow::Borrowed(Value::Map(map)) => map.get(field).map(Cow::Borrowed).ok_or_else(missing),
         Cow::Owned(Value::Map(mut map)) => map.remove(field).map(Cow::Owned).ok_or_else(missing),
         other => match other.as_ref() {
             Value::Null => Err(missing()),
-            other => Err(Miss::Error(format!("`.{field}` needs a map, found {}", other.kind()))),
+            other => {
+                Err(EvalFailure::Error(format!("`.{field}` needs a map, found {}", other.kind())))
+            }
         },
     }
 }
 
-fn index_into<'a>(operand: Cow<'a, Value>, index: &Value) -> Out<'a> {
+fn index_into<'a>(operand: Cow<'a, Value>, index: &Value) -> EvalResult<'a> {
     match (operand.as_ref(), index) {
         (Value::Map(_) | Value::Null, Value::String(key)) => select(operand, key),
         (Value::List(list), Value::Int(i)) => {
             let at = usize::try_from(*i).ok().filter(|at| *at < list.len());
             let Some(at) = at else {
-                return Err(Miss::Unknown(Vec::new()));
+                return Err(EvalFailure::Unknown(Vec::new()));
             };
             Ok(match operand {
                 Cow::Borrowed(Value::List(list)) => Cow::Borrowed(&list[at]),
@@ -524,8 +538,8 @@ fn index_into<'a>(operand: Cow<'a, Value>, index: &Value) -> Out<'a> {
                 other => other,
             })
         }
-        (Value::Null, _) => Err(Miss::Unknown(Vec::new())),
-        (other, index) => Err(Miss::Error(format!(
+        (Value::Null, _) => Err(EvalFailure::Unknown(Vec::new())),
+        (other, index) => Err(EvalFailure::Error(format!(
             "{} cannot be indexed by {}; a list takes a whole number, a map a text",
             other.kind(),
             index.kind()

@@ -2,7 +2,7 @@
 //! the fraction.
 
 use super::tree::{Node, Op};
-use super::{Expression, Refused, refused};
+use super::{Expression, ExpressionError, expression_error};
 use crate::data::value::Value;
 
 const ONLY_ARITHMETIC: &str = "can only have names, numbers, parentheses and the operators + - * /";
@@ -27,14 +27,14 @@ impl Formula {
     ///
     /// # Errors
     /// The text is not an expression, or uses more than arithmetic.
-    pub fn parse(source: &str) -> Result<Formula, Refused> {
+    pub fn parse(source: &str) -> Result<Formula, ExpressionError> {
         // Reject `//`, which the parser would read as the start of a comment.
         if source.contains("//") {
-            return Err(refused(ONLY_ARITHMETIC));
+            return Err(expression_error(ONLY_ARITHMETIC));
         }
         let mut names = Vec::new();
         let root = Part::new(&Expression::parse(source)?.node, &mut names)
-            .ok_or_else(|| refused(ONLY_ARITHMETIC))?;
+            .ok_or_else(|| expression_error(ONLY_ARITHMETIC))?;
         Ok(Formula { names, root })
     }
 

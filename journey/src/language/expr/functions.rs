@@ -1,8 +1,8 @@
 //! The built-in functions: CEL's standard functions and its string extensions.
 
-use super::eval::Eval;
-use super::{DecodeError, Decoder, Miss};
-use crate::data::reading::{self, Rules, Unreadable};
+use super::eval::Evaluator;
+use super::{DecodeError, Decoder, EvalFailure};
+use crate::data::reading::{self, DateError, ParsingRules};
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
 use crate::language::wait;
@@ -104,10 +104,10 @@ pub(super) fn nearest(name: &str) -> Option<&'static str> {
 }
 
 pub(super) fn call(
-    eval: &mut Eval<'_>,
+    eval: &mut Evaluator<'_>,
     function: Function,
     args: &[Cow<'_, Value>],
-) -> Result<Value, Miss> {
+) -> Result<Value, EvalFailure> {
     let args: Vec<&Value> = args.iter().map(AsRef::as_ref).collect();
     for arg in &args {
         if let Value::String(s) = arg {
@@ -118,13 +118,13 @@ pub(super) fn call(
     let refuse = || {
         let found: Vec<&str> = args.iter().map(|a| a.kind()).collect();
         let name = FUNCTIONS.iter().find(|f| f.1 == function).map_or("?", |f| f.0);
-        Miss::Error(format!("`{name}` cannot be applied to {}", found.join(" and ")))
+        EvalFailure::Error(format!("`{name}` cannot be applied to {}", found.join(" and ")))
     };
     let made = match (function, args.as_slice()) {
-        (Function::Size, [Value::String(s)]) => whole(s.chars().count()),
-        (Function::Size, [Value::Bytes(b)]) => whole(b.len()),
-        (Function::Size, [Value::List(l)]) => whole(l.len()),
-        (Function::Size, [Value::Map(m)]) => whole(m.len()),
+        (Function::Size, [Value::String(s)]) => int_value(s.chars().count()),
+        (Function::Size, [Value::Bytes(b)]) => int_value(b.len()),
+        (Function::Size, [Value::List(l)]) => int_value(l.len()),
+        (Function::Size, [Value::Map(m)]) => int_value(m.len()),
         (Function::Contains, [Value::String(a), Value::String(b)]) => {
             Value::Bool(a.contains(b.as_str()))
         }
@@ -135,34 +135,38 @@ pub(super) fn call(
             Value::Bool(a.ends_with(b.as_str()))
         }
         (Function::ToInt, [value]) => {
-            to_int(value).ok_or_else(|| unreadable(value, "a whole number"))?
+            to_int(value).ok_or_else(|| conversion_error(value, "a whole number"))?
         }
         (Function::ToDouble, [value]) => {
-            to_double(value).ok_or_else(|| unreadable(value, "a number"))?
+            to_double(value).ok_or_else(|| conversion_error(value, "a number"))?
         }
         (Function::ToBool, [value]) => match value {
             Value::Bool(b) => Value::Bool(*b),
             Value::String(s) if s == "true" => Value::Bool(true),
             Value::String(s) if s == "false" => Value::Bool(false),
-            other => return Err(unreadable(other, "true or false")),
+            other => return Err(conversion_error(other, "true or false")),
         },
         (Function::ToText, [Value::Bytes(bytes)]) => match std::str::from_utf8(bytes) {
             Ok(text) => Value::String(text.to_owned()),
             Err(_) => {
-                return Err(Miss::Error("`string` needs bytes that are valid UTF-8".to_owned()));
+                return Err(EvalFailure::Error(
+                    "`string` needs bytes that are valid UTF-8".to_owned(),
+                ));
             }
         },
         (Function::ToText, [value]) => Value::String(value.to_text()),
         (Function::ToTime, [value]) => time(eval.rules, value, &eval.zone)?,
         (Function::ToTime, [value, Value::String(zone)])
-            if eval.rules == Rules::Current || matches!(value, Value::String(_)) =>
+            if eval.rules == ParsingRules::Current || matches!(value, Value::String(_)) =>
         {
-            time(eval.rules, value, &reading::zone_or_offset(zone).map_err(Miss::Error)?)?
+            time(eval.rules, value, &reading::zone_or_offset(zone).map_err(EvalFailure::Error)?)?
         }
         (Function::ToDuration, [value]) => match value {
             Value::Duration(d) => Value::Duration(*d),
-            Value::String(s) => Value::Duration(wait::length(s).map_err(Miss::Error)?),
-            other => return Err(unreadable(other, "a duration like 90s or 3d")),
+            Value::String(s) => {
+                Value::Duration(wait::parse_cel_duration(s).map_err(EvalFailure::Error)?)
+            }
+            other => return Err(conversion_error(other, "a duration like 90s or 3d")),
         },
         (Function::Lower, [Value::String(s)]) => Value::String(s.to_ascii_lowercase()),
         (Function::Upper, [Value::String(s)]) => Value::String(s.to_ascii_uppercase()),
@@ -179,12 +183,14 @@ pub(super) fn call(
         }
         (Function::IndexOf, [Value::String(s), Value::String(part)]) => match s.find(part.as_str())
         {
-            Some(at) => whole(s[..at].chars().count()),
+            Some(at) => int_value(s[..at].chars().count()),
             None => Value::Int(-1),
         },
-        (Function::Part(part), [Value::Timestamp(t)]) => time_part(*t, part, eval.home.clone())?,
+        (Function::Part(part), [Value::Timestamp(t)]) => {
+            time_part(*t, part, eval.home_zone.clone())?
+        }
         (Function::Part(part), [Value::Timestamp(t), Value::String(zone)]) => {
-            time_part(*t, part, reading::zone_or_offset(zone).map_err(Miss::Error)?)?
+            time_part(*t, part, reading::zone_or_offset(zone).map_err(EvalFailure::Error)?)?
         }
         (Function::Part(part), [Value::Duration(d)]) => {
             duration_part(*d, part).ok_or_else(refuse)?
@@ -199,7 +205,11 @@ pub(super) fn call(
     Ok(made)
 }
 
-fn decode(eval: &mut Eval<'_>, decoder: &Decoder, value: &Value) -> Result<Value, Miss> {
+fn decode(
+    eval: &mut Evaluator<'_>,
+    decoder: &Decoder,
+    value: &Value,
+) -> Result<Value, EvalFailure> {
     let name = decoder.name;
     let bytes = match value {
         // Pass null through instead of failing, because senders often use it for an absent field.
@@ -208,35 +218,41 @@ fn decode(eval: &mut Eval<'_>, decoder: &Decoder, value: &Value) -> Result<Value
         Value::Bytes(bytes) => bytes.as_slice(),
         other => {
             let found = other.kind();
-            return Err(Miss::Error(format!("`{name}` needs text, found {found}")));
+            return Err(EvalFailure::Error(format!("`{name}` needs text, found {found}")));
         }
     };
     eval.charge(bytes.len() / 16)?;
     (decoder.decode)(bytes).map_err(|error| match error {
-        DecodeError::Invalid(why) => Miss::Error(format!("`{name}` failed: {why}")),
-        DecodeError::TooLarge(why) => eval.exceed(&format!("`{name}` failed: {why}")),
+        DecodeError::Invalid(why) => EvalFailure::Error(format!("`{name}` failed: {why}")),
+        DecodeError::TooLarge(why) => eval.limit_error(&format!("`{name}` failed: {why}")),
     })
 }
 
-fn whole(n: usize) -> Value {
+fn int_value(n: usize) -> Value {
     // A length in memory is far below 2^63.
     Value::Int(i64::try_from(n).unwrap_or(i64::MAX))
 }
 
-fn unreadable(value: &Value, wanted: &str) -> Miss {
-    Miss::Error(match value {
+fn conversion_error(value: &Value, wanted: &str) -> EvalFailure {
+    EvalFailure::Error(match value {
         Value::String(s) => {
-            format!("the text `{}` cannot be read as {wanted}", crate::problem::short(s))
+            format!("the text `{}` cannot be read as {wanted}", crate::problem::shorten(s))
         }
         other => format!("{} cannot be converted to {wanted}", other.kind()),
     })
 }
 
-fn time(rules: Rules, value: &Value, zone: &jiff::tz::TimeZone) -> Result<Value, Miss> {
+fn time(
+    rules: ParsingRules,
+    value: &Value,
+    zone: &jiff::tz::TimeZone,
+) -> Result<Value, EvalFailure> {
     match rules.timestamp(value, zone) {
         Ok(time) => Ok(Value::Timestamp(time)),
-        Err(Unreadable::NotADate) => Err(unreadable(value, "a time like 2026-03-01T09:00:00Z")),
-        Err(why) => Err(Miss::Error(why.explain(value))),
+        Err(DateError::NotADate) => {
+            Err(conversion_error(value, "a time like 2026-03-01T09:00:00Z"))
+        }
+        Err(why) => Err(EvalFailure::Error(why.explain(value))),
     }
 }
 
@@ -264,14 +280,19 @@ fn to_double(value: &Value) -> Option<Value> {
     made.is_finite().then_some(Value::Double(made))
 }
 
-fn replace(eval: &mut Eval<'_>, text: &str, from: &str, to: &str) -> Result<Value, Miss> {
+fn replace(
+    eval: &mut Evaluator<'_>,
+    text: &str,
+    from: &str,
+    to: &str,
+) -> Result<Value, EvalFailure> {
     // An empty `from` matches before, between and after all characters.
     let times = if from.is_empty() { text.chars().count() + 1 } else { text.matches(from).count() };
     eval.charge_bytes(times.saturating_mul(to.len()))?;
     Ok(Value::String(text.replace(from, to)))
 }
 
-fn split(eval: &mut Eval<'_>, text: &str, by: &str) -> Result<Value, Miss> {
+fn split(eval: &mut Evaluator<'_>, text: &str, by: &str) -> Result<Value, EvalFailure> {
     // An empty separator yields the characters; `str::split` would add an empty part at each end.
     let parts = text.split(by).filter(|part| !by.is_empty() || !part.is_empty());
     eval.charge(parts.clone().count())?;
@@ -279,11 +300,11 @@ fn split(eval: &mut Eval<'_>, text: &str, by: &str) -> Result<Value, Miss> {
     Ok(Value::List(parts.collect()))
 }
 
-fn join(eval: &mut Eval<'_>, list: &[Value], by: &str) -> Result<Value, Miss> {
+fn join(eval: &mut Evaluator<'_>, list: &[Value], by: &str) -> Result<Value, EvalFailure> {
     let mut parts = Vec::with_capacity(list.len());
     for value in list {
         let Value::String(s) = value else {
-            return Err(Miss::Error(format!(
+            return Err(EvalFailure::Error(format!(
                 "`join` needs a list of texts, found {} in it",
                 value.kind()
             )));
@@ -294,22 +315,22 @@ fn join(eval: &mut Eval<'_>, list: &[Value], by: &str) -> Result<Value, Miss> {
     Ok(Value::String(parts.join(by)))
 }
 
-fn substring(text: &str, from: i64, to: Option<i64>) -> Result<Value, Miss> {
+fn substring(text: &str, from: i64, to: Option<i64>) -> Result<Value, EvalFailure> {
     let length = text.chars().count();
     let end = to.map_or(Some(length), |to| usize::try_from(to).ok());
     match (usize::try_from(from).ok(), end) {
         (Some(from), Some(end)) if from <= end && end <= length => {
             Ok(Value::String(text.chars().skip(from).take(end - from).collect()))
         }
-        _ => {
-            Err(Miss::Error(format!("`substring` is out of range for text of {length} characters")))
-        }
+        _ => Err(EvalFailure::Error(format!(
+            "`substring` is out of range for text of {length} characters"
+        ))),
     }
 }
 
-fn time_part(time: Time, part: TimePart, zone: jiff::tz::TimeZone) -> Result<Value, Miss> {
+fn time_part(time: Time, part: TimePart, zone: jiff::tz::TimeZone) -> Result<Value, EvalFailure> {
     let instant = jiff::Timestamp::from_microsecond(time.0)
-        .map_err(|_| Miss::Error("a time is out of range".to_owned()))?;
+        .map_err(|_| EvalFailure::Error("a time is out of range".to_owned()))?;
     let t = instant.to_zoned(zone);
     Ok(Value::Int(match part {
         TimePart::Year => i64::from(t.year()),

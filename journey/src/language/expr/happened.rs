@@ -1,9 +1,9 @@
 //! `happened(TYPE)` and `happened(TYPE, 30d)`: whether the customer has had a signal of a type.
 
-use super::audience::{rewrite_arguments, texts};
+use super::audience::{rewrite_arguments, string_arguments};
 use super::tree::Node;
 use crate::data::time::Span;
-use crate::problem::short;
+use crate::problem::shorten;
 use cel::common::ast::CallExpr;
 use std::borrow::Cow;
 
@@ -12,7 +12,7 @@ pub(super) const NAME: &str = "happened";
 /// The arguments of one call. They are literals, so that the types to record are known when a
 /// journey is published.
 #[derive(Debug)]
-pub(super) struct Happened {
+pub(super) struct HappenedCall {
     pub(super) kind: String,
     pub(super) within: Option<Span>,
     /// In an audience, the last argument can select signals by their data.
@@ -34,8 +34,8 @@ pub(super) fn quote_arguments(source: &str) -> Cow<'_, str> {
     })
 }
 
-pub(super) fn lower(call: &CallExpr) -> Result<Happened, String> {
-    let (kind, within, condition) = match texts(call)[..] {
+pub(super) fn lower(call: &CallExpr) -> Result<HappenedCall, String> {
+    let (kind, within, condition) = match string_arguments(call)[..] {
         [kind] => (kind, None, None),
         [kind, condition] if is_condition(condition) => (kind, None, Some(condition)),
         [kind, within] => (kind, Some(within), None),
@@ -50,7 +50,7 @@ pub(super) fn lower(call: &CallExpr) -> Result<Happened, String> {
             );
         }
     };
-    Ok(Happened {
+    Ok(HappenedCall {
         kind: signal_type(NAME, kind)?,
         within: within.map(|text| period(NAME, text)).transpose()?,
         condition: condition.map(str::to_owned),
@@ -65,7 +65,7 @@ pub(super) fn signal_type(function: &str, kind: &str) -> Result<String, String> 
     {
         return Err(format!(
             "calls `{function}` with `{}`, which is not a signal type; write the type out, as in `happened(web.signup)`",
-            short(kind)
+            shorten(kind)
         ));
     }
     Ok(kind.to_owned())
@@ -73,11 +73,11 @@ pub(super) fn signal_type(function: &str, kind: &str) -> Result<String, String> 
 
 /// Parses the period in a call of `function`.
 pub(super) fn period(function: &str, text: &str) -> Result<Span, String> {
-    let period = crate::language::wait::exact(text).ok().filter(|span| span.0 > 0);
+    let period = crate::language::wait::parse_duration(text).ok().filter(|span| span.0 > 0);
     period.ok_or_else(|| {
         format!(
             "calls `{function}` with `{}`, which is not a period; expected one such as `90m`, `12h` or `30d`",
-            short(text)
+            shorten(text)
         )
     })
 }

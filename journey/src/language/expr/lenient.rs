@@ -2,8 +2,8 @@
 //! count as numbers and booleans, so a customer imported from a CSV file matches like one sent
 //! through the API.
 
-use super::Miss;
-use super::eval::Out;
+use super::EvalFailure;
+use super::eval::EvalResult;
 use super::tree::{Node, Op};
 use crate::customers::address::is_blank;
 use crate::data::reading;
@@ -18,15 +18,15 @@ pub(super) fn is_missing(node: &Node, value: &Value) -> bool {
 
 /// Whether an operand is the literal `null`, or a list that contains it. In a test such as
 /// `customer.plan == null`, a null on the other side must not count as missing.
-pub(super) fn names_null(node: &Node) -> bool {
+pub(super) fn has_null_literal(node: &Node) -> bool {
     match node {
-        Node::List(items) => items.iter().any(names_null),
+        Node::List(items) => items.iter().any(has_null_literal),
         other => matches!(other, Node::Literal(Value::Null)),
     }
 }
 
 /// Whether the string `text` represents the number or boolean `other`.
-pub(super) fn spells(text: &Value, other: &Value) -> bool {
+pub(super) fn text_represents(text: &Value, other: &Value) -> bool {
     match (text, other) {
         (Value::String(text), Value::Bool(truth)) => reading::boolean(text) == Some(*truth),
         _ => reading::number(text).is_some_and(|number| number.same(other)),
@@ -35,25 +35,25 @@ pub(super) fn spells(text: &Value, other: &Value) -> bool {
 
 /// Converts a numeric string to a number. A blank string counts as missing, a formatted amount such
 /// as `$40` is an error, and other values are returned unchanged.
-pub(super) fn number<'a>(node: &Node, value: Cow<'a, Value>) -> Out<'a> {
+pub(super) fn number<'a>(node: &Node, value: Cow<'a, Value>) -> EvalResult<'a> {
     match reading::number(&value) {
         Some(number) => Ok(Cow::Owned(number)),
-        None if is_formatted(&value) => Err(Miss::Error(format!(
+        None if is_formatted_amount(&value) => Err(EvalFailure::Error(format!(
             "`{}` is text with separators or a currency; store it as a number such as 1500.00",
-            node.written()
+            node.source_name()
         ))),
-        None => filled(node, value),
+        None => require_non_blank(node, value),
     }
 }
 
 /// Treats a blank value, such as an empty CSV cell, as missing.
-pub(super) fn filled<'a>(node: &Node, value: Cow<'a, Value>) -> Out<'a> {
-    if is_blank(&value) { Err(Miss::Unknown(vec![node.written()])) } else { Ok(value) }
+pub(super) fn require_non_blank<'a>(node: &Node, value: Cow<'a, Value>) -> EvalResult<'a> {
+    if is_blank(&value) { Err(EvalFailure::Unknown(vec![node.source_name()])) } else { Ok(value) }
 }
 
 /// Whether a value is a formatted amount such as `0,00` or `$40`. Comparing it as a plain string
 /// would silently make `amount != 0` true for `0,00`.
-fn is_formatted(value: &Value) -> bool {
+fn is_formatted_amount(value: &Value) -> bool {
     let is_part = |c: char| c.is_ascii_digit() || " .,-$€£¥".contains(c);
     matches!(value, Value::String(text) if text.contains([',', '$', '€', '£', '¥']) && text.chars().all(is_part))
 }
@@ -75,7 +75,7 @@ fn is_number(value: &Value) -> bool {
 pub(super) fn prefers_numbers(op: Op, nodes: &[Node; 2], values: [&Value; 2]) -> bool {
     let has_number = values.into_iter().any(is_number);
     match op {
-        _ if nodes.iter().any(names_null) => false,
+        _ if nodes.iter().any(has_null_literal) => false,
         Op::In => matches!(values[1], Value::List(items) if items.iter().any(is_number)),
         // Two numeric strings may be IDs such as "007" and "7", so convert them only if one operand
         // is already a number.
@@ -92,7 +92,7 @@ pub(super) fn operands<'a>(
     op: Op,
     nodes: &[Node; 2],
     values: [Cow<'a, Value>; 2],
-) -> Result<[Cow<'a, Value>; 2], Miss> {
+) -> Result<[Cow<'a, Value>; 2], EvalFailure> {
     let is_numeric = match op {
         Op::In => false,
         Op::Multiply | Op::Divide | Op::Modulo => true,

@@ -1,27 +1,27 @@
 //! Resolves names against the scope during evaluation.
 
 use super::tree::{Path, Root};
-use super::{Base, Scope};
-use crate::data::reading::{self, Rules, ZONE_ATTRIBUTES};
+use super::{EvalSettings, Scope};
+use crate::data::reading::{self, ParsingRules, ZONE_ATTRIBUTES};
 use crate::data::signal::Signal;
 use crate::data::value::Value;
-use crate::language::outline::{MOVE, Outline};
+use crate::language::outline::{MOVE_KEY, Outline};
 use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Supplies the `execution` fields that come from the journey's definition, during one evaluation.
-pub(super) struct Journey {
+pub(super) struct JourneyFields {
     outline: Option<Arc<Outline>>,
     /// Caches `execution.owner`. Computing it is not charged to the evaluation's budget, so it must
     /// happen at most once.
     owner: OnceCell<Option<String>>,
 }
 
-impl Journey {
-    pub(super) fn of(base: &Base) -> Journey {
-        Journey { outline: base.journey.clone(), owner: OnceCell::new() }
+impl JourneyFields {
+    pub(super) fn of(base: &EvalSettings) -> JourneyFields {
+        JourneyFields { outline: base.journey.clone(), owner: OnceCell::new() }
     }
 
     fn field(&self, name: &str, scope: &Scope<'_>) -> Option<String> {
@@ -36,14 +36,14 @@ impl Journey {
 /// The value at a path, or `None` if it is not set.
 pub(super) fn path<'a>(
     scope: &Scope<'a>,
-    journey: &Journey,
-    rules: Rules,
+    journey: &JourneyFields,
+    rules: ParsingRules,
     path: &Path,
 ) -> Option<Cow<'a, Value>> {
     let fields = path.fields.as_slice();
     match path.root {
         Root::Signal => signal(scope, scope.signal?, fields),
-        Root::Customer if rules == Rules::Current && fields == [ZONE_ATTRIBUTES[0]] => {
+        Root::Customer if rules == ParsingRules::Current && fields == [ZONE_ATTRIBUTES[0]] => {
             match reading::zone_attribute(scope.customer) {
                 Some((_, zone)) => Some(Cow::Borrowed(zone)),
                 None => customer(scope, fields),
@@ -54,7 +54,7 @@ pub(super) fn path<'a>(
             let vars = &scope.execution?.vars;
             match fields.split_first() {
                 None => Some(Cow::Owned(Value::Map(vars.clone()))),
-                Some((name, rest)) => below(vars.get(name)?, rest).map(Cow::Borrowed),
+                Some((name, rest)) => nested_value(vars.get(name)?, rest).map(Cow::Borrowed),
             }
         }
         Root::Execution => execution(scope, journey, fields),
@@ -64,7 +64,7 @@ pub(super) fn path<'a>(
         Root::Action if fields.get(1).is_some_and(|field| field == "result") => {
             let facts = &scope.execution?.facts;
             let given = facts.get(&format!("action.{}.result", fields.first()?))?;
-            below(&given.value, fields.get(2..)?).map(Cow::Borrowed)
+            nested_value(&given.value, fields.get(2..)?).map(Cow::Borrowed)
         }
         Root::Action | Root::Fact => {
             scope.execution?.facts.get(&path.text).map(|f| Cow::Borrowed(&f.value))
@@ -77,11 +77,11 @@ pub(super) fn signal_attribute<'a>(scope: &Scope<'a>, path: &Path) -> Option<Cow
     let Root::Signal = &path.root else { return None };
     let (first, fields) = path.fields.split_first()?;
     let all = Value::Map(scope.signal.filter(|_| first == "attributes")?.attributes.clone());
-    below(&all, fields).cloned().map(Cow::Owned)
+    nested_value(&all, fields).cloned().map(Cow::Owned)
 }
 
 /// Follows `fields` into a value. Null has no fields.
-pub(super) fn below<'v>(value: &'v Value, fields: &[String]) -> Option<&'v Value> {
+pub(super) fn nested_value<'v>(value: &'v Value, fields: &[String]) -> Option<&'v Value> {
     fields.iter().try_fold(value, |value, field| match value {
         Value::Map(map) => map.get(field),
         _ => None,
@@ -107,7 +107,7 @@ fn signal<'a>(scope: &Scope<'a>, signal: &'a Signal, fields: &[String]) -> Optio
         ("type", None) => text(&signal.kind),
         ("time", None) => Some(Cow::Owned(time())),
         ("data", None) => Some(Cow::Owned(Value::Map(signal.data.clone()))),
-        ("data", Some((key, rest))) => below(signal.data.get(key)?, rest).map(Cow::Borrowed),
+        ("data", Some((key, rest))) => nested_value(signal.data.get(key)?, rest).map(Cow::Borrowed),
         _ => None,
     }
 }
@@ -135,19 +135,19 @@ fn customer<'a>(scope: &Scope<'a>, fields: &[String]) -> Option<Cow<'a, Value>> 
         return rest.is_empty().then(|| Cow::Owned(id()));
     }
     match customer.field(name)? {
-        Cow::Borrowed(value) => below(value, rest).map(Cow::Borrowed),
+        Cow::Borrowed(value) => nested_value(value, rest).map(Cow::Borrowed),
         identifier => rest.is_empty().then_some(identifier),
     }
 }
 
 fn execution<'a>(
     scope: &Scope<'a>,
-    journey: &Journey,
+    journey: &JourneyFields,
     fields: &[String],
 ) -> Option<Cow<'a, Value>> {
     let execution = scope.execution?;
     let field = |name: &str| {
-        if let Some(Value::Map(carried)) = execution.facts.get(MOVE).map(|fact| &fact.value)
+        if let Some(Value::Map(carried)) = execution.facts.get(MOVE_KEY).map(|fact| &fact.value)
             && let Some(value) = carried.get(name)
         {
             return Some(value.clone());

@@ -6,7 +6,7 @@ use super::audience;
 use super::functions::{self, Function};
 use super::happened;
 use super::tree::{Macro, MacroKind, Node, Op, Path, Root};
-use crate::customers::audience::{Key, Measure, Options};
+use crate::customers::audience::{AudienceKey, AudienceOptions, Measure};
 use crate::data::value::Value;
 use crate::language::compiled::FactPath;
 use cel::IdedExpr;
@@ -21,7 +21,7 @@ pub const MAX_DEPTH: usize = 64;
 
 /// The names and features that an expression uses, collected during lowering.
 #[derive(Debug, Default)]
-pub(super) struct Found {
+pub(super) struct Mentions {
     pub(super) facts: BTreeSet<FactPath>,
     pub(super) builtins: BTreeSet<FactPath>,
     pub(super) roots_alone: BTreeSet<String>,
@@ -33,19 +33,25 @@ pub(super) struct Found {
 }
 
 pub(super) struct Lowering {
-    pub(super) found: Found,
+    pub(super) found: Mentions,
     nodes: usize,
     local: Option<String>,
     /// Set for an audience's condition.
-    audience: Option<Options>,
+    audience: Option<AudienceOptions>,
     decoders: &'static [Decoder],
 }
 
-type Lowered = Result<Node, String>;
+type LowerResult = Result<Node, String>;
 
 impl Lowering {
     pub(super) fn new() -> Lowering {
-        Lowering { found: Found::default(), nodes: 0, local: None, audience: None, decoders: &[] }
+        Lowering {
+            found: Mentions::default(),
+            nodes: 0,
+            local: None,
+            audience: None,
+            decoders: &[],
+        }
     }
 
     pub(super) fn with_decoders(decoders: &'static [Decoder]) -> Lowering {
@@ -53,7 +59,7 @@ impl Lowering {
     }
 
     /// Lowers an audience's condition, which may use `count` and `sum` but not `in_audience`.
-    pub(super) fn for_audience(options: &Options) -> Lowering {
+    pub(super) fn for_audience(options: &AudienceOptions) -> Lowering {
         Lowering { audience: Some(options.clone()), ..Lowering::new() }
     }
 
@@ -63,7 +69,7 @@ impl Lowering {
         Node::Measure(measure)
     }
 
-    pub(super) fn lower(&mut self, expr: &IdedExpr, depth: usize) -> Lowered {
+    pub(super) fn lower(&mut self, expr: &IdedExpr, depth: usize) -> LowerResult {
         self.nodes += 1;
         if self.nodes > MAX_NODES {
             return Err(format!(
@@ -84,7 +90,7 @@ impl Lowering {
                 let operand = self.lower(&select.operand, depth + 1)?;
                 Ok(Node::Select(Box::new(operand), select.field.clone()))
             }
-            Expr::List(list) => Ok(Node::List(self.all(&list.elements, depth)?)),
+            Expr::List(list) => Ok(Node::List(self.lower_all(&list.elements, depth)?)),
             Expr::Map(map) => {
                 let mut entries = Vec::with_capacity(map.entries.len());
                 for entry in &map.entries {
@@ -109,11 +115,11 @@ impl Lowering {
         }
     }
 
-    fn all(&mut self, exprs: &[IdedExpr], depth: usize) -> Result<Vec<Node>, String> {
+    fn lower_all(&mut self, exprs: &[IdedExpr], depth: usize) -> Result<Vec<Node>, String> {
         exprs.iter().map(|e| self.lower(e, depth + 1)).collect()
     }
 
-    fn boxed(&mut self, expr: &IdedExpr, depth: usize) -> Result<Box<Node>, String> {
+    fn lower_boxed(&mut self, expr: &IdedExpr, depth: usize) -> Result<Box<Node>, String> {
         self.lower(expr, depth + 1).map(Box::new)
     }
 
@@ -151,12 +157,12 @@ impl Lowering {
             return Err(format!("nests deeper than {MAX_DEPTH} levels"));
         }
         self.nodes += segments.len() - 1;
-        Ok(Some(self.named(segments)))
+        Ok(Some(self.path_node(segments)))
     }
 
     /// Builds the node for a path, and records the path in `self.found`.
-    pub(super) fn named(&mut self, mut segments: Vec<String>) -> Node {
-        let root = Root::of(&segments[0]);
+    pub(super) fn path_node(&mut self, mut segments: Vec<String>) -> Node {
+        let root = Root::from_name(&segments[0]);
         let whole = FactPath(segments.clone());
         let text = whole.to_string();
         match root {
@@ -175,7 +181,7 @@ impl Lowering {
         Node::Path(Path { root, name, fields, text })
     }
 
-    fn call(&mut self, call: &CallExpr, depth: usize) -> Lowered {
+    fn call(&mut self, call: &CallExpr, depth: usize) -> LowerResult {
         let args = &call.args;
         if call.target.is_none() {
             match (call.func_name.as_str(), args.as_slice()) {
@@ -186,14 +192,17 @@ impl Lowering {
                         self.lower(b, depth + 1)?,
                     ])));
                 }
-                (operators::LOGICAL_AND, _) => return Ok(Node::And(self.all(args, depth)?)),
-                (operators::LOGICAL_OR, _) => return Ok(Node::Or(self.all(args, depth)?)),
-                (operators::LOGICAL_NOT, [a]) => return Ok(Node::Not(self.boxed(a, depth)?)),
-                (operators::NEGATE, [a]) => return Ok(Node::Negate(self.boxed(a, depth)?)),
+                (operators::LOGICAL_AND, _) => return Ok(Node::And(self.lower_all(args, depth)?)),
+                (operators::LOGICAL_OR, _) => return Ok(Node::Or(self.lower_all(args, depth)?)),
+                (operators::LOGICAL_NOT, [a]) => return Ok(Node::Not(self.lower_boxed(a, depth)?)),
+                (operators::NEGATE, [a]) => return Ok(Node::Negate(self.lower_boxed(a, depth)?)),
                 (operators::INDEX, [a, i]) => {
-                    return Ok(Node::Index(self.boxed(a, depth)?, self.boxed(i, depth)?));
+                    return Ok(Node::Index(
+                        self.lower_boxed(a, depth)?,
+                        self.lower_boxed(i, depth)?,
+                    ));
                 }
-                (operators::HAS, [a]) => return Ok(Node::Has(self.boxed(a, depth)?)),
+                (operators::HAS, [a]) => return Ok(Node::Has(self.lower_boxed(a, depth)?)),
                 (name, [a, b]) => {
                     if let Some(op) = operator(name) {
                         return Ok(Node::Binary(
@@ -207,7 +216,7 @@ impl Lowering {
         }
 
         if let Some(target) = &call.target
-            && let Some(kind) = MacroKind::of(&call.func_name)
+            && let Some(kind) = MacroKind::from_name(&call.func_name)
         {
             return self.macro_call(kind, target, args, depth);
         }
@@ -220,7 +229,7 @@ impl Lowering {
         target: &IdedExpr,
         args: &[IdedExpr],
         depth: usize,
-    ) -> Lowered {
+    ) -> LowerResult {
         let (var, filter, body) = match (kind, args) {
             (_, [var, body]) => (var, None, body),
             (MacroKind::Map, [var, filter, body]) => (var, Some(filter), body),
@@ -240,12 +249,12 @@ impl Lowering {
         Ok(Node::Macro(Box::new(Macro { kind, range, filter: filter?, body: body? })))
     }
 
-    fn function(&mut self, call: &CallExpr, depth: usize) -> Lowered {
+    fn function(&mut self, call: &CallExpr, depth: usize) -> LowerResult {
         let name = call.func_name.as_str();
         if name == happened::NAME {
             let call = happened::lower(call)?;
             if let Some(options) = &self.audience {
-                let measure = audience::occurrence(call, options)?;
+                let measure = audience::compile_happened(call, options)?;
                 return Ok(self.measure(measure));
             }
             if call.condition.is_some() {
@@ -256,14 +265,14 @@ impl Lowering {
             return Ok(Node::Happened(call));
         }
 
-        if audience::TOTALS.contains(&name) && call.target.is_none() {
+        if audience::TOTAL_FUNCTIONS.contains(&name) && call.target.is_none() {
             let Some(options) = &self.audience else {
                 return Err(format!(
                     "calls `{name}`, which only an audience can use; save the condition as an audience, and test it \
                      with `in_audience(NAME)`. For the length of a list, use `size`"
                 ));
             };
-            let measure = audience::total(call, options)?;
+            let measure = audience::compile_total(call, options)?;
             return Ok(self.measure(measure));
         }
 
@@ -272,7 +281,7 @@ impl Lowering {
                 return Err("calls `in_audience`, but an audience cannot depend on another; repeat its condition instead".to_owned());
             }
             let name = audience::audience_name(call)?;
-            let key = Key::of(&name);
+            let key = AudienceKey::from_name(&name);
             self.found.audiences.insert(name);
             return Ok(Node::InAudience(key));
         }
@@ -286,9 +295,9 @@ impl Lowering {
             let Expr::Literal(LiteralValue::String(pattern)) = &pattern.expr else {
                 return Err("the pattern of `matches` must be written out, so that it can be checked before it is used".to_owned());
             };
-            let regex = super::allowance::pattern(pattern.inner())?;
+            let regex = super::allowance::compile_pattern(pattern.inner())?;
             self.found.needs_re2 |= regex.needs_translation;
-            return Ok(Node::Matches(self.boxed(text, depth)?, regex));
+            return Ok(Node::Matches(self.lower_boxed(text, depth)?, regex));
         }
 
         let decoder = self.decoders.iter().find(|decoder| decoder.name == name);

@@ -1,20 +1,20 @@
 //! Describes the values that a condition tests, so that `why` can show them beside it.
 
 use super::division::operands;
-use super::eval::Eval;
+use super::eval::Evaluator;
 use super::tree::{Node, Op};
-use super::{Base, Scope};
+use super::{EvalSettings, Scope};
 use crate::customers::audience::Measure;
 use crate::data::value::Value;
 
 /// Displayed values are truncated to this many characters.
-const VALUE_CHARS: usize = 120;
+const MAX_VALUE_CHARS: usize = 120;
 /// The most values that are listed for a condition that is not a simple comparison.
-const LISTED: usize = 4;
+const MAX_LISTED_VALUES: usize = 4;
 
 /// The values that one part of a condition tested. Fields that do not apply are empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Observed {
+pub struct ObservedValues {
     /// The value that was found, such as `paid`.
     pub actual: String,
     /// The value or bound that the comparison requires, such as `Paid` or `at least 20`.
@@ -23,7 +23,12 @@ pub struct Observed {
     pub detail: String,
 }
 
-pub(super) fn observe(node: &Node, holds: bool, base: &Base, scope: &Scope<'_>) -> Observed {
+pub(super) fn observe(
+    node: &Node,
+    holds: bool,
+    base: &EvalSettings,
+    scope: &Scope<'_>,
+) -> ObservedValues {
     let observer = Observer { base, scope };
     if let Some((subject, relation, other)) = comparison(node) {
         return observer.comparison(subject, relation, other, holds);
@@ -40,16 +45,16 @@ pub(super) fn observe(node: &Node, holds: bool, base: &Base, scope: &Scope<'_>) 
         }
         Node::Happened(call) => {
             let latest = scope.customer.activity.latest(&call.kind, scope.now);
-            Observed {
+            ObservedValues {
                 actual: latest.map(|time| time.to_string()).unwrap_or_default(),
                 expected: String::new(),
-                detail: observer.occurrence(&call.kind),
+                detail: observer.describe_occurrence(&call.kind),
             }
         }
         _ => {
             let mut values = Vec::new();
-            observer.list(node, &mut values);
-            Observed { detail: values.join(", "), ..Observed::default() }
+            observer.list_values(node, &mut values);
+            ObservedValues { detail: values.join(", "), ..ObservedValues::default() }
         }
     }
 }
@@ -80,17 +85,23 @@ fn is_constant(node: &Node) -> bool {
 }
 
 struct Observer<'a> {
-    base: &'a Base,
+    base: &'a EvalSettings,
     scope: &'a Scope<'a>,
 }
 
 impl Observer<'_> {
     fn value(&self, node: &Node) -> Option<Value> {
-        let value = Eval::new(self.base, self.scope).eval(node).ok()?;
+        let value = Evaluator::new(self.base, self.scope).eval(node).ok()?;
         Some(value.into_owned())
     }
 
-    fn comparison(&self, subject: &Node, relation: &str, other: &Node, holds: bool) -> Observed {
+    fn comparison(
+        &self,
+        subject: &Node,
+        relation: &str,
+        other: &Node,
+        holds: bool,
+    ) -> ObservedValues {
         let Scope { customer, now, .. } = *self.scope;
         let has_failed =
             matches!(subject, Node::Measure(m) if m.has_failed(&customer.audiences, now));
@@ -116,23 +127,23 @@ impl Observer<'_> {
             }
             (Some(actual), _) => state(actual),
             (None, _) => match subject {
-                Node::Measure(measure) => self.measured(measure),
+                Node::Measure(measure) => self.describe_measure(measure),
                 _ => String::new(),
             },
         };
 
-        Observed {
+        ObservedValues {
             actual: actual.unwrap_or_default(),
             expected: other.map_or_else(String::new, |other| format!("{relation}{other}")),
             detail,
         }
     }
 
-    fn measured(&self, measure: &Measure) -> String {
+    fn describe_measure(&self, measure: &Measure) -> String {
         measure.describe(&self.scope.customer.audiences, self.scope.now)
     }
 
-    fn occurrence(&self, kind: &str) -> String {
+    fn describe_occurrence(&self, kind: &str) -> String {
         match self.scope.customer.activity.latest(kind, self.scope.now) {
             Some(time) => format!("last happened at {time}"),
             None => "has never happened".to_owned(),
@@ -140,20 +151,24 @@ impl Observer<'_> {
     }
 
     /// Lists the known values that an expression reads.
-    fn list(&self, node: &Node, into: &mut Vec<String>) {
+    fn list_values(&self, node: &Node, into: &mut Vec<String>) {
         let found = match node {
             Node::Path(path) => self
                 .value(node)
                 .map(|value| format!("{} is `{}`", path.text, display(&value, false))),
-            Node::Happened(call) => Some(format!("{} {}", call.kind, self.occurrence(&call.kind))),
-            Node::Measure(measure) => Some(self.measured(measure)),
+            Node::Happened(call) => {
+                Some(format!("{} {}", call.kind, self.describe_occurrence(&call.kind)))
+            }
+            Node::Measure(measure) => Some(self.describe_measure(measure)),
             _ => None,
         };
-        if let Some(found) = found.filter(|found| into.len() < LISTED && !into.contains(found)) {
+        if let Some(found) =
+            found.filter(|found| into.len() < MAX_LISTED_VALUES && !into.contains(found))
+        {
             into.push(found);
         }
         for operand in operands(node) {
-            self.list(operand, into);
+            self.list_values(operand, into);
         }
     }
 }
@@ -172,7 +187,7 @@ fn display(value: &Value, quote: bool) -> String {
         Value::Duration(span) => span.to_string(),
         other => other.to_json().replace('`', "\\u0060"),
     };
-    match text.char_indices().nth(VALUE_CHARS) {
+    match text.char_indices().nth(MAX_VALUE_CHARS) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text,
     }

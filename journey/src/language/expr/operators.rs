@@ -1,23 +1,23 @@
 //! Arithmetic and comparison of values.
 
-use super::Miss;
+use super::EvalFailure;
 use super::tree::Op;
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
 use std::cmp::Ordering;
 
-fn error(text: impl Into<String>) -> Miss {
-    Miss::Error(text.into())
+fn error(text: impl Into<String>) -> EvalFailure {
+    EvalFailure::Error(text.into())
 }
 
 /// Compares two values of the same type. Integers and doubles are compared exactly.
-pub(super) fn order(left: &Value, right: &Value) -> Result<Ordering, Miss> {
+pub(super) fn order(left: &Value, right: &Value) -> Result<Ordering, EvalFailure> {
     Ok(match (left, right) {
         (Value::Int(a), Value::Int(b)) => a.cmp(b),
         // Values are never NaN, so the comparison always succeeds.
         (Value::Double(a), Value::Double(b)) => a.partial_cmp(b).unwrap_or(Ordering::Equal),
-        (Value::Int(a), Value::Double(b)) => whole_and_other(*a, *b),
-        (Value::Double(a), Value::Int(b)) => whole_and_other(*b, *a).reverse(),
+        (Value::Int(a), Value::Double(b)) => compare_int_with_double(*a, *b),
+        (Value::Double(a), Value::Int(b)) => compare_int_with_double(*b, *a).reverse(),
         (Value::String(a), Value::String(b)) => a.cmp(b),
         (Value::Bytes(a), Value::Bytes(b)) => a.cmp(b),
         (Value::Bool(a), Value::Bool(b)) => a.cmp(b),
@@ -30,12 +30,12 @@ pub(super) fn order(left: &Value, right: &Value) -> Result<Ordering, Miss> {
 }
 
 /// 2^63, the smallest double that is greater than every `i64`.
-const BEYOND: f64 = 9_223_372_036_854_775_808.0;
+const FIRST_DOUBLE_ABOVE_I64: f64 = 9_223_372_036_854_775_808.0;
 
-fn whole_and_other(a: i64, b: f64) -> Ordering {
-    if b >= BEYOND {
+fn compare_int_with_double(a: i64, b: f64) -> Ordering {
+    if b >= FIRST_DOUBLE_ABOVE_I64 {
         Ordering::Less
-    } else if b < -BEYOND {
+    } else if b < -FIRST_DOUBLE_ABOVE_I64 {
         Ordering::Greater
     } else {
         // The whole part of `b` fits: it lies between -2^63 and 2^63.
@@ -44,7 +44,7 @@ fn whole_and_other(a: i64, b: f64) -> Ordering {
     }
 }
 
-pub(super) fn negate(value: &Value) -> Result<Value, Miss> {
+pub(super) fn negate(value: &Value) -> Result<Value, EvalFailure> {
     match value {
         Value::Int(i) => {
             i.checked_neg().map(Value::Int).ok_or_else(|| error("a whole number became too large"))
@@ -59,13 +59,13 @@ pub(super) fn negate(value: &Value) -> Result<Value, Miss> {
     }
 }
 
-pub(super) fn arithmetic(op: Op, left: &Value, right: &Value) -> Result<Value, Miss> {
+pub(super) fn arithmetic(op: Op, left: &Value, right: &Value) -> Result<Value, EvalFailure> {
     match (left, right) {
-        (Value::Int(a), Value::Int(b)) => whole(op, *a, *b),
-        (Value::Double(a), Value::Double(b)) => double(op, *a, *b),
+        (Value::Int(a), Value::Int(b)) => int_arithmetic(op, *a, *b),
+        (Value::Double(a), Value::Double(b)) => double_arithmetic(op, *a, *b),
         // Senders mix 100 and 100.5 freely, so an integer is promoted to a double.
-        (Value::Int(a), Value::Double(b)) => double(op, *a as f64, *b),
-        (Value::Double(a), Value::Int(b)) => double(op, *a, *b as f64),
+        (Value::Int(a), Value::Double(b)) => double_arithmetic(op, *a as f64, *b),
+        (Value::Double(a), Value::Int(b)) => double_arithmetic(op, *a, *b as f64),
         (Value::String(a), Value::String(b)) if op == Op::Add => {
             Ok(Value::String(format!("{a}{b}")))
         }
@@ -75,11 +75,11 @@ pub(super) fn arithmetic(op: Op, left: &Value, right: &Value) -> Result<Value, M
         (Value::List(a), Value::List(b)) if op == Op::Add => {
             Ok(Value::List([a.as_slice(), b].concat()))
         }
-        _ => times(op, left, right),
+        _ => time_arithmetic(op, left, right),
     }
 }
 
-fn times(op: Op, left: &Value, right: &Value) -> Result<Value, Miss> {
+fn time_arithmetic(op: Op, left: &Value, right: &Value) -> Result<Value, EvalFailure> {
     let long = || error("a time or duration went out of range");
     match (op, left, right) {
         (Op::Add, Value::Timestamp(t), Value::Duration(d))
@@ -100,14 +100,14 @@ fn times(op: Op, left: &Value, right: &Value) -> Result<Value, Miss> {
         }
         _ => Err(error(format!(
             "`{}` cannot be applied to {} and {}",
-            sign(op),
+            operator_symbol(op),
             left.kind(),
             right.kind()
         ))),
     }
 }
 
-fn sign(op: Op) -> &'static str {
+fn operator_symbol(op: Op) -> &'static str {
     match op {
         Op::Add => "+",
         Op::Subtract => "-",
@@ -124,7 +124,7 @@ fn sign(op: Op) -> &'static str {
     }
 }
 
-fn whole(op: Op, a: i64, b: i64) -> Result<Value, Miss> {
+fn int_arithmetic(op: Op, a: i64, b: i64) -> Result<Value, EvalFailure> {
     if b == 0 && matches!(op, Op::Divide | Op::Modulo) {
         return Err(error("division by zero"));
     }
@@ -139,7 +139,7 @@ fn whole(op: Op, a: i64, b: i64) -> Result<Value, Miss> {
     made.map(Value::Int).ok_or_else(|| error("a whole number became too large"))
 }
 
-fn double(op: Op, a: f64, b: f64) -> Result<Value, Miss> {
+fn double_arithmetic(op: Op, a: f64, b: f64) -> Result<Value, EvalFailure> {
     let made = match op {
         Op::Add => a + b,
         Op::Subtract => a - b,

@@ -6,12 +6,12 @@
 //! literals are Unicode in both dialects.
 
 use super::allowance;
-use crate::problem::short;
+use crate::problem::shorten;
 use regex_automata::meta::{BuildError, Regex};
 use regex_automata::util::syntax;
 
 /// The maximum size of a compiled pattern, in bytes.
-const MAX_BYTES: usize = 256 * 1024;
+const MAX_COMPILED_PATTERN_BYTES: usize = 256 * 1024;
 /// How deeply a pattern may nest.
 const MAX_NESTING: u32 = 32;
 /// The levels of nesting that the translation may add.
@@ -47,7 +47,7 @@ impl Pattern {
 }
 
 fn explain(pattern: &str, error: &BuildError) -> String {
-    let pattern = short(pattern);
+    let pattern = shorten(pattern);
     let Some(error) = error.syntax_error() else {
         return format!(
             "the regular expression `{pattern}` is too large; replace counted repetitions such as `{{2,40}}` with `+` \
@@ -63,12 +63,14 @@ fn explain(pattern: &str, error: &BuildError) -> String {
 /// Compiles a regex and charges it to the definition's allowance, even if compilation fails. The
 /// outer error means that the allowance has run out.
 fn build(pattern: &str, nesting: u32) -> Result<Result<Regex, BuildError>, String> {
-    let limits = Regex::config().nfa_size_limit(Some(MAX_BYTES)).hybrid_cache_capacity(MAX_BYTES);
+    let limits = Regex::config()
+        .nfa_size_limit(Some(MAX_COMPILED_PATTERN_BYTES))
+        .hybrid_cache_capacity(MAX_COMPILED_PATTERN_BYTES);
     let built = Regex::builder()
         .configure(limits)
         .syntax(syntax::Config::new().nest_limit(nesting))
         .build(pattern);
-    allowance::spend(0, built.as_ref().map_or(MAX_BYTES, Regex::memory_usage))?;
+    allowance::spend(0, built.as_ref().map_or(MAX_COMPILED_PATTERN_BYTES, Regex::memory_usage))?;
     Ok(built)
 }
 

@@ -3,15 +3,15 @@
 
 /// The operator that joins the parts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Joined {
+pub(super) enum Connective {
     All,
     Any,
 }
 
 /// Splits `source`, or returns it as a single part. Redundant parentheses are ignored, so
 /// `a && (b && c)` has three parts.
-pub(super) fn parts(source: &str) -> (Joined, Vec<&str>) {
-    let (joined, parts) = once(source);
+pub(super) fn parts(source: &str) -> (Connective, Vec<&str>) {
+    let (joined, parts) = split_outermost(source);
     if parts.len() < 2 {
         return (joined, parts);
     }
@@ -26,15 +26,15 @@ pub(super) fn parts(source: &str) -> (Joined, Vec<&str>) {
 }
 
 /// Split once, at the outermost level.
-fn once(source: &str) -> (Joined, Vec<&str>) {
-    let source = unwrapped(source.trim());
-    let marks = marks(source);
+fn split_outermost(source: &str) -> (Connective, Vec<&str>) {
+    let source = strip_outer_parentheses(source.trim());
+    let marks = find_delimiters(source);
     let has = |wanted: &[u8]| marks.iter().any(|m| m.text == wanted && m.depth == 0);
     if has(b"?") {
-        return (Joined::All, vec![source]);
+        return (Connective::All, vec![source]);
     }
-    let (joined, by): (Joined, &[u8]) =
-        if has(b"||") { (Joined::Any, b"||") } else { (Joined::All, b"&&") };
+    let (joined, by): (Connective, &[u8]) =
+        if has(b"||") { (Connective::Any, b"||") } else { (Connective::All, b"&&") };
     let mut parts = Vec::new();
     let mut from = 0;
     for mark in marks.iter().filter(|m| m.depth == 0 && m.text == by) {
@@ -45,14 +45,14 @@ fn once(source: &str) -> (Joined, Vec<&str>) {
     (joined, parts)
 }
 
-struct Mark {
+struct Delimiter {
     at: usize,
     depth: usize,
     text: &'static [u8],
 }
 
 /// Finds each `&&`, `||`, `?` and closing bracket outside strings and comments.
-fn marks(source: &str) -> Vec<Mark> {
+fn find_delimiters(source: &str) -> Vec<Delimiter> {
     let bytes = source.as_bytes();
     let mut marks = Vec::new();
     let mut i = 0;
@@ -60,7 +60,7 @@ fn marks(source: &str) -> Vec<Mark> {
     while i < bytes.len() {
         match bytes[i] {
             b'"' | b'\'' => {
-                i = after_text(bytes, i);
+                i = skip_string_literal(bytes, i);
                 continue;
             }
             b'/' if bytes.get(i + 1) == Some(&b'/') => {
@@ -72,15 +72,15 @@ fn marks(source: &str) -> Vec<Mark> {
             b'(' | b'[' | b'{' => depth += 1,
             b')' | b']' | b'}' => {
                 depth = depth.saturating_sub(1);
-                marks.push(Mark { at: i, depth, text: b")" });
+                marks.push(Delimiter { at: i, depth, text: b")" });
             }
-            b'?' => marks.push(Mark { at: i, depth, text: b"?" }),
+            b'?' => marks.push(Delimiter { at: i, depth, text: b"?" }),
             b'&' if bytes.get(i + 1) == Some(&b'&') => {
-                marks.push(Mark { at: i, depth, text: b"&&" });
+                marks.push(Delimiter { at: i, depth, text: b"&&" });
                 i += 1;
             }
             b'|' if bytes.get(i + 1) == Some(&b'|') => {
-                marks.push(Mark { at: i, depth, text: b"||" });
+                marks.push(Delimiter { at: i, depth, text: b"||" });
                 i += 1;
             }
             _ => {}
@@ -91,7 +91,7 @@ fn marks(source: &str) -> Vec<Mark> {
 }
 
 /// The offset after the string literal at `start`, which may be triple-quoted or raw.
-pub(super) fn after_text(bytes: &[u8], start: usize) -> usize {
+pub(super) fn skip_string_literal(bytes: &[u8], start: usize) -> usize {
     let quote = bytes[start];
     let raw = bytes[..start]
         .iter()
@@ -116,10 +116,10 @@ pub(super) fn after_text(bytes: &[u8], start: usize) -> usize {
 }
 
 /// Strips parentheses that enclose the whole source.
-fn unwrapped(source: &str) -> &str {
+fn strip_outer_parentheses(source: &str) -> &str {
     let mut source = source;
     while source.starts_with('(') {
-        let closing = marks(source).into_iter().find(|m| m.depth == 0 && m.text == b")");
+        let closing = find_delimiters(source).into_iter().find(|m| m.depth == 0 && m.text == b")");
         match closing {
             Some(mark) if mark.at + 1 == source.len() => source = source[1..mark.at].trim(),
             _ => break,
@@ -130,26 +130,26 @@ fn unwrapped(source: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::{Joined, parts};
+    use super::{Connective, parts};
 
     #[test]
     fn a_condition_splits_at_its_outermost_operator() {
-        let cases: &[(&str, Joined, &[&str])] = &[
-            ("a == 1", Joined::All, &["a == 1"]),
-            ("a == 1 && b", Joined::All, &["a == 1", "b"]),
-            ("a || b && c", Joined::Any, &["a", "b && c"]),
-            ("(a && b)", Joined::All, &["a", "b"]),
-            ("((a || b))", Joined::Any, &["a", "b"]),
-            ("(a) && (b)", Joined::All, &["(a)", "(b)"]),
-            ("(a && b) && (c || d)", Joined::All, &["a", "b", "(c || d)"]),
-            ("(a || b) && c", Joined::All, &["(a || b)", "c"]),
-            ("a == \"x && y\" && b", Joined::All, &["a == \"x && y\"", "b"]),
-            ("a == 'x\\'&&' && b", Joined::All, &["a == 'x\\'&&'", "b"]),
-            ("a == r'\\' && b", Joined::All, &["a == r'\\'", "b"]),
-            ("a == '''x ' && y''' && b", Joined::All, &["a == '''x ' && y'''", "b"]),
-            ("a ? b && c : d", Joined::All, &["a ? b && c : d"]),
-            ("l.any(x, x && y) && z", Joined::All, &["l.any(x, x && y)", "z"]),
-            ("a // && b\n && c", Joined::All, &["a // && b", "c"]),
+        let cases: &[(&str, Connective, &[&str])] = &[
+            ("a == 1", Connective::All, &["a == 1"]),
+            ("a == 1 && b", Connective::All, &["a == 1", "b"]),
+            ("a || b && c", Connective::Any, &["a", "b && c"]),
+            ("(a && b)", Connective::All, &["a", "b"]),
+            ("((a || b))", Connective::Any, &["a", "b"]),
+            ("(a) && (b)", Connective::All, &["(a)", "(b)"]),
+            ("(a && b) && (c || d)", Connective::All, &["a", "b", "(c || d)"]),
+            ("(a || b) && c", Connective::All, &["(a || b)", "c"]),
+            ("a == \"x && y\" && b", Connective::All, &["a == \"x && y\"", "b"]),
+            ("a == 'x\\'&&' && b", Connective::All, &["a == 'x\\'&&'", "b"]),
+            ("a == r'\\' && b", Connective::All, &["a == r'\\'", "b"]),
+            ("a == '''x ' && y''' && b", Connective::All, &["a == '''x ' && y'''", "b"]),
+            ("a ? b && c : d", Connective::All, &["a ? b && c : d"]),
+            ("l.any(x, x && y) && z", Connective::All, &["l.any(x, x && y)", "z"]),
+            ("a // && b\n && c", Connective::All, &["a // && b", "c"]),
         ];
         for (source, joined, expected) in cases {
             assert_eq!(parts(source), (*joined, expected.to_vec()), "{source}");

@@ -3,7 +3,7 @@
 use super::*;
 use crate::customers::customer::Attribute;
 use crate::data::signal::Identifier;
-use crate::executions::execution::{Fact, Stamp, Status, Visit};
+use crate::executions::execution::{EventTimes, Fact, Status, Visit};
 use std::collections::BTreeMap;
 
 mod limits;
@@ -68,7 +68,7 @@ fn signal() -> Signal {
 
 fn execution() -> Execution {
     let fact = |text: &str| Fact { value: json(text), occurred: Time(0), position: 0 };
-    let stamp = Stamp { at: Time(1_000_000), occurred: Time(1_000_000) };
+    let stamp = EventTimes { at: Time(1_000_000), occurred: Time(1_000_000) };
     Execution {
         origin: None,
         journey: "loan".to_owned(),
@@ -79,7 +79,7 @@ fn execution() -> Execution {
         next: 5,
         status: Status::Active,
         outcome: None,
-        started: Stamp::default(),
+        started: EventTimes::default(),
         ended: None,
         visit: Visit { number: 3, stage: "live".to_owned(), began: stamp },
         facts: BTreeMap::from([
@@ -105,7 +105,7 @@ fn execution() -> Execution {
 }
 
 /// Formats the result as JSON, `unknown: paths` or `error: text`.
-fn answer(source: &str) -> String {
+fn evaluate_to_text(source: &str) -> String {
     let customer = customer();
     let signal = signal();
     let execution = execution();
@@ -119,18 +119,18 @@ fn answer(source: &str) -> String {
         Ok(expression) => expression,
         Err(refused) => return format!("refused: {}", refused.message),
     };
-    match expression.eval(&Base::default(), &scope) {
+    match expression.eval(&EvalSettings::default(), &scope) {
         Ok(value) => value.to_json(),
-        Err(Miss::Unknown(paths)) => format!("unknown: {}", paths.join(", ")),
-        Err(Miss::Error(error)) => format!("error: {error}"),
+        Err(EvalFailure::Unknown(paths)) => format!("unknown: {}", paths.join(", ")),
+        Err(EvalFailure::Error(error)) => format!("error: {error}"),
     }
 }
 
-fn expect(cases: &[(&str, &str)]) {
+fn assert_results(cases: &[(&str, &str)]) {
     let wrong: Vec<String> = cases
         .iter()
         .filter_map(|(source, expected)| {
-            let found = answer(source);
+            let found = evaluate_to_text(source);
             let same = match expected.strip_suffix('…') {
                 Some(start) => found.starts_with(start),
                 None => found == *expected,
@@ -143,7 +143,7 @@ fn expect(cases: &[(&str, &str)]) {
 
 #[test]
 fn names_resolve_to_values_in_scope() {
-    expect(&[
+    assert_results(&[
         ("signal.id", "\"s1\""),
         ("signal.type", "\"Books.Invoice.updated\""),
         ("signal.source", "\"books\""),
@@ -171,7 +171,7 @@ fn names_resolve_to_values_in_scope() {
 
 #[test]
 fn missing_values_are_unknown_and_listed() {
-    expect(&[
+    assert_results(&[
         ("Desk.Department.Status == \"Active\"", "unknown: Desk.Department.Status"),
         ("Desk.A.x == Desk.B.y", "unknown: Desk.A.x, Desk.B.y"),
         ("Books.invoice.Status", "unknown: Books.invoice.Status"),
@@ -201,7 +201,7 @@ fn missing_values_are_unknown_and_listed() {
 
 #[test]
 fn logic_absorbs_unknown_and_errors_on_both_sides() {
-    expect(&[
+    assert_results(&[
         ("Desk.A.x || true", "true"),
         ("true || Desk.A.x", "true"),
         ("Desk.A.x || false", "unknown: Desk.A.x"),
@@ -239,7 +239,7 @@ fn logic_absorbs_unknown_and_errors_on_both_sides() {
 
 #[test]
 fn has_is_false_for_a_missing_value() {
-    expect(&[
+    assert_results(&[
         ("has(Books.Invoice.Status)", "true"),
         ("has(Desk.Department.Status)", "false"),
         ("has(signal.data.none)", "true"),
@@ -254,7 +254,7 @@ fn has_is_false_for_a_missing_value() {
 
 #[test]
 fn operators_and_functions_give_the_expected_values_and_errors() {
-    expect(&[
+    assert_results(&[
         ("1 + 2 * 3 - 4", "3"),
         ("7 / 2", "3"),
         ("-7 % 3", "-1"),
@@ -319,7 +319,7 @@ fn operators_and_functions_give_the_expected_values_and_errors() {
 
 #[test]
 fn invalid_expressions_are_refused() {
-    let long = format!("\"{}\"", "x".repeat(MAX_SOURCE));
+    let long = format!("\"{}\"", "x".repeat(MAX_SOURCE_BYTES));
     let parts = format!("[{}]", ["1"; MAX_NODES].join(","));
     let deep = format!("{}1{}", "(".repeat(200), ")".repeat(200));
     let nested = format!("{}1{}", "[".repeat(80), "]".repeat(80));
@@ -327,7 +327,7 @@ fn invalid_expressions_are_refused() {
     let path = format!("a{}", ".a".repeat(MAX_DEPTH));
     let selects = format!("f(){}", ".a".repeat(MAX_DEPTH + 5));
 
-    expect(&[
+    assert_results(&[
         ("", "refused: is empty…"),
         ("a ==", "refused: is not a valid expression: …"),
         ("a b", "refused: is not a valid expression: …"),
@@ -371,7 +371,7 @@ fn each_top_level_operand_of_a_condition_is_evaluated_separately() {
     let parts = |source: &str| -> Vec<String> {
         let expression = Expression::parse(source).unwrap();
         expression
-            .parts(&Base::default(), &scope)
+            .parts(&EvalSettings::default(), &scope)
             .into_iter()
             .map(|p| format!("{} -> {:?}", p.source, p.state))
             .collect()
@@ -412,7 +412,7 @@ fn mentions_lists_the_facts_that_are_read() {
         ["A.B.lines", "A.B.name", "Books.Invoice.Status", "Desk.T[\"Due Date\"]", "Z.z"]
     );
     assert!(expression.uses("vars") && !expression.uses("now"));
-    assert_eq!(expression.names_alone().iter().collect::<Vec<_>>(), ["lonely"]);
+    assert_eq!(expression.bare_names().iter().collect::<Vec<_>>(), ["lonely"]);
     for path in expression.mentions() {
         assert_eq!(path.to_string().parse::<FactPath>().as_ref(), Ok(path));
     }

@@ -1,9 +1,9 @@
 //! The evaluation tree, with names, functions and constants resolved.
 
 use super::functions::Function;
-use super::happened::Happened;
+use super::happened::HappenedCall;
 use super::pattern::Pattern;
-use crate::customers::audience::{Key, Measure};
+use crate::customers::audience::{AudienceKey, Measure};
 use crate::data::value::Value;
 use std::sync::Arc;
 
@@ -28,10 +28,10 @@ pub(super) enum Node {
     Call(Function, Vec<Node>),
     Matches(Box<Node>, Arc<Pattern>),
     Macro(Box<Macro>),
-    Happened(Happened),
+    Happened(HappenedCall),
     /// `happened`, `count` or `sum` in an audience's condition.
     Measure(Arc<Measure>),
-    InAudience(Key),
+    InAudience(AudienceKey),
 }
 
 impl Node {
@@ -102,15 +102,15 @@ impl Node {
     }
 
     /// The source name of a value, for reporting it as missing.
-    pub(super) fn written(&self) -> String {
+    pub(super) fn source_name(&self) -> String {
         match self {
             Node::Path(path) => path.text.clone(),
             Node::Local => "…".to_owned(),
-            Node::Select(operand, field) => format!("{}.{field}", operand.written()),
+            Node::Select(operand, field) => format!("{}.{field}", operand.source_name()),
             Node::Index(operand, index) => match index.as_ref() {
-                Node::Literal(Value::Int(i)) => format!("{}[{i}]", operand.written()),
-                Node::Literal(Value::String(s)) => format!("{}[{s:?}]", operand.written()),
-                other => format!("{}[{}]", operand.written(), other.written()),
+                Node::Literal(Value::Int(i)) => format!("{}[{i}]", operand.source_name()),
+                Node::Literal(Value::String(s)) => format!("{}[{s:?}]", operand.source_name()),
+                other => format!("{}[{}]", operand.source_name(), other.source_name()),
             },
             _ => "(…)".to_owned(),
         }
@@ -131,7 +131,7 @@ pub(super) enum Root {
 }
 
 impl Root {
-    pub(super) fn of(name: &str) -> Root {
+    pub(super) fn from_name(name: &str) -> Root {
         match name {
             "signal" => Root::Signal,
             "customer" => Root::Customer,
@@ -192,7 +192,7 @@ pub(super) enum MacroKind {
 }
 
 impl MacroKind {
-    pub(super) fn of(name: &str) -> Option<MacroKind> {
+    pub(super) fn from_name(name: &str) -> Option<MacroKind> {
         Some(match name {
             "all" => MacroKind::All,
             "exists" | "any" => MacroKind::Exists,

@@ -1,21 +1,21 @@
 //! Evaluates `all`, `any`, `exists_one`, `map` and `filter` element by element. Like `&&` and `||`,
 //! `all` and `any` ignore an unknown element if another one decides the result.
 
-use super::Miss;
-use super::eval::{Eval, Out, size, truth, worse};
+use super::EvalFailure;
+use super::eval::{EvalResult, Evaluator, bool_value, combine_failures, size};
 use super::tree::{Macro, MacroKind};
 use crate::data::value::Value;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-/// The longest list that a macro may walk outside a [`Batch`](super::Batch).
-pub const MAX_LIST: usize = 1_000;
+/// The longest list that a macro may walk outside a [`EvaluationBatch`](super::EvaluationBatch).
+pub const MAX_LIST_LENGTH: usize = 1_000;
 /// In a batch, a macro is charged one step up front for every this many elements, even if it then
 /// stops early.
 const ELEMENTS_PER_STEP: usize = 8;
 
-impl<'a> Eval<'a> {
-    pub(super) fn walk(&mut self, call: &'a Macro) -> Out<'a> {
+impl<'a> Evaluator<'a> {
+    pub(super) fn eval_macro(&mut self, call: &'a Macro) -> EvalResult<'a> {
         let elements = match self.candidates(call) {
             Some(candidates) => candidates,
             None => elements(self.eval(&call.range)?)?,
@@ -24,17 +24,17 @@ impl<'a> Eval<'a> {
             // A failed charge deducts nothing, so use up the budget here. Otherwise every later
             // expression in the batch could collect the same huge list for free.
             let cost = elements.len() / ELEMENTS_PER_STEP;
-            self.charge(cost).inspect_err(|_| self.left = 0)?;
-        } else if elements.len() > MAX_LIST {
-            return Err(Miss::Error(format!(
-                "cannot iterate over a list of {} elements; the limit is {MAX_LIST}",
+            self.charge(cost).inspect_err(|_| self.budget_left = 0)?;
+        } else if elements.len() > MAX_LIST_LENGTH {
+            return Err(EvalFailure::Error(format!(
+                "cannot iterate over a list of {} elements; the limit is {MAX_LIST_LENGTH}",
                 elements.len()
             )));
         }
-        let mut result = Collected::default();
+        let mut result = MacroAccumulator::default();
         for element in elements {
             self.locals.push(element);
-            let stop = self.step(call, &mut result);
+            let stop = self.eval_element(call, &mut result);
             self.locals.pop();
             if stop? || (self.batch.is_some() && self.exceeded.is_some()) {
                 break;
@@ -44,21 +44,25 @@ impl<'a> Eval<'a> {
     }
 
     /// Evaluates one element. Returns `true` if that decides the result.
-    fn step(&mut self, call: &'a Macro, result: &mut Collected) -> Result<bool, Miss> {
+    fn eval_element(
+        &mut self,
+        call: &'a Macro,
+        result: &mut MacroAccumulator,
+    ) -> Result<bool, EvalFailure> {
         let wanted = match &call.filter {
             Some(filter) => self.condition(filter, "map"),
             None => Ok(true),
         };
 
         match (call.kind, wanted) {
-            (_, Err(miss)) => result.miss(miss)?,
+            (_, Err(miss)) => result.record_failure(miss)?,
             (_, Ok(false)) => {}
             (MacroKind::Map, Ok(true)) => match self.eval(&call.body) {
                 Ok(value) => {
                     self.charge(size(&value))?;
                     result.list.push(value.into_owned());
                 }
-                Err(miss) => result.miss(miss)?,
+                Err(miss) => result.record_failure(miss)?,
             },
             (MacroKind::Filter, Ok(true)) => match self.condition(&call.body, "filter") {
                 Ok(true) => {
@@ -69,7 +73,7 @@ impl<'a> Eval<'a> {
                     }
                 }
                 Ok(false) => {}
-                Err(miss) => result.miss(miss)?,
+                Err(miss) => result.record_failure(miss)?,
             },
             (MacroKind::All, Ok(true)) => match self.condition(&call.body, "all") {
                 Ok(false) => {
@@ -77,7 +81,7 @@ impl<'a> Eval<'a> {
                     return Ok(true);
                 }
                 Ok(true) => {}
-                Err(miss) => result.miss(miss)?,
+                Err(miss) => result.record_failure(miss)?,
             },
             (MacroKind::Exists, Ok(true)) => match self.condition(&call.body, "any") {
                 Ok(true) => {
@@ -85,11 +89,11 @@ impl<'a> Eval<'a> {
                     return Ok(true);
                 }
                 Ok(false) => {}
-                Err(miss) => result.miss(miss)?,
+                Err(miss) => result.record_failure(miss)?,
             },
             (MacroKind::ExistsOne, Ok(true)) => match self.condition(&call.body, "exists_one") {
                 Ok(held) => result.count += usize::from(held),
-                Err(miss) => result.miss(miss)?,
+                Err(miss) => result.record_failure(miss)?,
             },
         }
         Ok(false)
@@ -98,49 +102,49 @@ impl<'a> Eval<'a> {
 
 /// A macro's partial result.
 #[derive(Default)]
-struct Collected {
+struct MacroAccumulator {
     list: Vec<Value>,
     count: usize,
     decided: bool,
-    miss: Option<Miss>,
+    miss: Option<EvalFailure>,
     /// The missing paths so far. A set, so that a path is reported once however many elements lack
     /// it.
     named: BTreeSet<String>,
 }
 
-impl Collected {
+impl MacroAccumulator {
     /// Records an unknown value or an error. Evaluation continues, because a later element may
     /// still decide the result.
-    fn miss(&mut self, miss: Miss) -> Result<(), Miss> {
+    fn record_failure(&mut self, miss: EvalFailure) -> Result<(), EvalFailure> {
         match miss {
-            Miss::Unknown(paths) => self.named.extend(paths),
+            EvalFailure::Unknown(paths) => self.named.extend(paths),
             // Continuing is cheap even if the error is an exhausted budget, because the remaining
             // elements then fail quickly too.
-            error => self.miss = Some(worse(self.miss.take(), error)),
+            error => self.miss = Some(combine_failures(self.miss.take(), error)),
         }
         Ok(())
     }
 
-    fn finish<'a>(self, kind: MacroKind) -> Out<'a> {
+    fn finish<'a>(self, kind: MacroKind) -> EvalResult<'a> {
         if !self.decided {
             if !self.named.is_empty() {
-                return Err(Miss::Unknown(self.named.into_iter().collect()));
+                return Err(EvalFailure::Unknown(self.named.into_iter().collect()));
             }
             if let Some(miss) = self.miss {
                 return Err(miss);
             }
         }
         Ok(match kind {
-            MacroKind::All => truth(!self.decided),
-            MacroKind::Exists => truth(self.decided),
-            MacroKind::ExistsOne => truth(self.count == 1),
+            MacroKind::All => bool_value(!self.decided),
+            MacroKind::Exists => bool_value(self.decided),
+            MacroKind::ExistsOne => bool_value(self.count == 1),
             MacroKind::Map | MacroKind::Filter => Cow::Owned(Value::List(self.list)),
         })
     }
 }
 
 /// The elements of a list, or the sorted keys of a map.
-fn elements(range: Cow<'_, Value>) -> Result<Vec<Cow<'_, Value>>, Miss> {
+fn elements(range: Cow<'_, Value>) -> Result<Vec<Cow<'_, Value>>, EvalFailure> {
     Ok(match range {
         Cow::Borrowed(Value::List(list)) => list.iter().map(Cow::Borrowed).collect(),
         Cow::Owned(Value::List(list)) => list.into_iter().map(Cow::Owned).collect(),
@@ -151,7 +155,7 @@ fn elements(range: Cow<'_, Value>) -> Result<Vec<Cow<'_, Value>>, Miss> {
             map.into_keys().map(|k| Cow::Owned(Value::String(k))).collect()
         }
         other => {
-            return Err(Miss::Error(format!(
+            return Err(EvalFailure::Error(format!(
                 "can iterate only over a list or a map, found {}",
                 other.kind()
             )));

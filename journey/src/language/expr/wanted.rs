@@ -7,27 +7,27 @@ use crate::data::value::Value;
 use crate::language::compiled::FactPath;
 
 /// Paths as they are written (`signal.data.form`, `Books.Invoice.Status`), each with a value.
-type Wanted = Vec<(FactPath, Value)>;
+type SatisfyingValues = Vec<(FactPath, Value)>;
 
 impl Expression {
     /// Values that satisfy the condition's comparisons between paths and constants.
-    pub(crate) fn wanted(&self) -> Wanted {
-        let mut wanted = Wanted::new();
-        want(&self.node, &mut wanted);
+    pub(crate) fn satisfying_values(&self) -> SatisfyingValues {
+        let mut wanted = SatisfyingValues::new();
+        collect_satisfying(&self.node, &mut wanted);
         wanted
     }
 }
 
-fn want(node: &Node, into: &mut Wanted) {
+fn collect_satisfying(node: &Node, into: &mut SatisfyingValues) {
     match node {
-        Node::And(operands) => operands.iter().for_each(|o| want(o, into)),
-        Node::Or(operands) => operands.iter().take(1).for_each(|o| want(o, into)),
-        Node::Path(path) => put(path, Value::Bool(true), into),
-        Node::Has(operand) => want(operand, into),
+        Node::And(operands) => operands.iter().for_each(|o| collect_satisfying(o, into)),
+        Node::Or(operands) => operands.iter().take(1).for_each(|o| collect_satisfying(o, into)),
+        Node::Path(path) => add_value(path, Value::Bool(true), into),
+        Node::Has(operand) => collect_satisfying(operand, into),
         Node::Binary(op, operands) => match operands.as_ref() {
             [Node::Path(path), other] => {
-                if let Some(value) = constant(other).and_then(|c| beside(*op, c)) {
-                    put(path, value, into);
+                if let Some(value) = constant(other).and_then(|c| satisfying_value(*op, c)) {
+                    add_value(path, value, into);
                 }
             }
             [other, Node::Path(path)] => {
@@ -40,10 +40,10 @@ fn want(node: &Node, into: &mut Wanted) {
                 };
                 let value = match (turned, constant(other)) {
                     (Op::In, Some(element)) => Some(Value::List(vec![element])),
-                    (op, constant) => constant.and_then(|c| beside(op, c)),
+                    (op, constant) => constant.and_then(|c| satisfying_value(op, c)),
                 };
                 if let Some(value) = value {
-                    put(path, value, into);
+                    add_value(path, value, into);
                 }
             }
             _ => {}
@@ -63,7 +63,7 @@ fn constant(node: &Node) -> Option<Value> {
 }
 
 /// A value for which `value op constant` is true.
-fn beside(op: Op, constant: Value) -> Option<Value> {
+fn satisfying_value(op: Op, constant: Value) -> Option<Value> {
     let step = |by: i64| match &constant {
         Value::Int(number) => number.checked_add(by).map(Value::Int),
         Value::Double(number) => Some(Value::Double(number + by as f64)),
@@ -86,7 +86,7 @@ fn beside(op: Op, constant: Value) -> Option<Value> {
     }
 }
 
-fn put(path: &Path, value: Value, into: &mut Wanted) {
+fn add_value(path: &Path, value: Value, into: &mut SatisfyingValues) {
     if let Ok(path) = path.text.parse() {
         into.push((path, value));
     }

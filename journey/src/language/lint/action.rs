@@ -4,16 +4,20 @@
 
 use super::actions;
 use crate::language::action_kind::ActionKind;
-use crate::language::compiled::{Action, Body, Compiled};
+use crate::language::compiled::{Action, Body, CompiledJourney};
 use crate::language::definition::{self, Problems};
-use crate::problem::{Code, nearest, short};
+use crate::problem::{Code, nearest, shorten};
 
-pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
+pub(super) fn lint(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
     for (written, action) in actions(definition, compiled) {
         let kind = action.kind;
-        if let Some((key, help)) = lacks(action) {
+        if let Some((key, help)) = missing_key(action) {
             let what = format!("the action `{kind}` needs `{key}`");
-            problems.coded(Code::MissingKey(key)).warning(&written.place, what, help);
+            problems.with_code(Code::MissingKey(key)).warning(&written.place, what, help);
         }
         let Some(keys) = kind.keys() else { continue };
         let Body::Map(given) = &action.body else { continue };
@@ -24,14 +28,14 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
                 Some(near) => format!("did you mean `{near}`?"),
                 None => format!("its keys are {}", keys.join(", ")),
             };
-            let what = format!("`{}` is not a valid key for the action `{kind}`", short(key));
+            let what = format!("`{}` is not a valid key for the action `{kind}`", shorten(key));
             problems.warning(&written.place, what, help);
         }
     }
 }
 
 /// A required key that the action lacks, with a hint on how to write it.
-fn lacks(action: &Action) -> Option<(&'static str, &'static str)> {
+fn missing_key(action: &Action) -> Option<(&'static str, &'static str)> {
     let kind = action.kind;
     let has = |key: &str| matches!(&action.body, Body::Map(map) if map.contains_key(key));
     let needs_to = |help| action.to.is_none().then_some(("to", help));

@@ -4,13 +4,17 @@
 use crate::customers::customer::Customer;
 use crate::data::signal::Identifier;
 use crate::data::time::Time;
-use crate::language::compiled::{Compiled, Stage, Transition, Trigger};
+use crate::language::compiled::{CompiledJourney, Stage, Transition, Trigger};
 use crate::language::definition::{self, Problems};
-use crate::language::expr::{Miss, Scope};
+use crate::language::expr::{EvalFailure, Scope};
 
-pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
+pub(super) fn lint(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
-        if let Some(value) = needed_value(compiled, stage) {
+        if let Some(value) = attribute_required_by_all_branches(compiled, stage) {
             problems.warning(
                 &written.stage.place,
                 format!("customers without `{value}` cannot leave the stage `{}`, because all of its conditions need that value", stage.name),
@@ -30,7 +34,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
 
 /// Finds a customer attribute that all of a stage's branches need, so that a customer without it
 /// would be stuck.
-fn needed_value(compiled: &Compiled, stage: &Stage) -> Option<String> {
+fn attribute_required_by_all_branches(compiled: &CompiledJourney, stage: &Stage) -> Option<String> {
     let branches = stage.transitions.iter().filter(|way| way.to.is_some());
     // A stage with a single condition waits for it on purpose, and a deadline with `move` gives
     // every customer a way to leave.
@@ -41,7 +45,8 @@ fn needed_value(compiled: &Compiled, stage: &Stage) -> Option<String> {
     let scope = Scope::of_customer(&stranger, Time::default());
     let mut needed: Option<Vec<String>> = None;
     for way in branches {
-        let Err(Miss::Unknown(missing)) = way.when.as_ref()?.holds(&compiled.base, &scope) else {
+        let Err(EvalFailure::Unknown(missing)) = way.when.as_ref()?.holds(&compiled.base, &scope)
+        else {
             return None;
         };
         let common = needed.get_or_insert_with(|| missing.clone());

@@ -3,14 +3,14 @@
 use crate::customers::customer::Customer;
 use crate::data::signal::Identifier;
 use crate::data::time::Time;
-use crate::language::compiled::{Compiled, Trigger};
+use crate::language::compiled::{CompiledJourney, Trigger};
 use crate::language::definition::{self, Problems};
 use crate::language::expr::Scope;
 use crate::language::wait::Wait;
 
 pub(crate) fn lint(
     definition: &definition::Journey,
-    compiled: &Compiled,
+    compiled: &CompiledJourney,
     now: Time,
     problems: &mut Problems,
 ) {
@@ -37,9 +37,9 @@ pub(crate) fn lint(
                     past(way.date(time, base, &scope).ok()),
                     "choose a later date, or add `if_past: skip`",
                 ),
-                Trigger::At(time) => (past(way.date(time, base, &scope).ok()), LATER),
+                Trigger::At(time) => (past(way.date(time, base, &scope).ok()), LATER_DATE_ADVICE),
                 Trigger::After(wait) | Trigger::Absent { within: wait, .. } => {
-                    (end_of(wait), LATER)
+                    (end_of(wait), LATER_DATE_ADVICE)
                 }
                 _ => continue,
             };
@@ -57,7 +57,7 @@ pub(crate) fn lint(
         for (written, reminder) in reminders.zip(&stage.reminders) {
             if let Some(date) = past(reminder.schedule(base, &scope).ok().map(|s| s.expires)) {
                 let message = format!("{date} has passed, so this reminder is never sent");
-                problems.warning(&written.place, message, LATER);
+                problems.warning(&written.place, message, LATER_DATE_ADVICE);
             }
         }
     }
@@ -66,10 +66,10 @@ pub(crate) fn lint(
         for (written, deadline) in written.iter().flat_map(|several| &several.0).zip(compiled) {
             if let Some(date) = end_of(&deadline.after) {
                 let message = format!("{date} has passed, so this deadline is missed at once");
-                problems.warning(&written.place, message, LATER);
+                problems.warning(&written.place, message, LATER_DATE_ADVICE);
             }
         }
     }
 }
 
-const LATER: &str = "choose a later date";
+const LATER_DATE_ADVICE: &str = "choose a later date";

@@ -4,34 +4,34 @@
 use super::actions;
 use crate::customers::contact::broken_links::{self, BrokenLink};
 use crate::customers::contact::message::{PREFERENCES, UNSUBSCRIBE, has_unsubscribe_link};
-use crate::customers::contact::reader::Wording;
+use crate::customers::contact::reader::AddressOwnerHint;
 use crate::data::value::Value;
 use crate::language::action_kind::Destination;
-use crate::language::compile::Known;
-use crate::language::compiled::{Action, Body, Compiled};
+use crate::language::compile::CompileContext;
+use crate::language::compiled::{Action, Body, CompiledJourney};
 use crate::language::definition::{self, Problems};
-use crate::problem::short;
+use crate::problem::shorten;
 
 pub(crate) fn lint(
     definition: &definition::Journey,
-    compiled: &Compiled,
-    known: &Known,
+    compiled: &CompiledJourney,
+    known: &CompileContext,
     problems: &mut Problems,
 ) {
     let mut lacks_url = known.without_public_url;
     let all = actions(definition, compiled);
     for (written, email) in all.filter(|(_, action)| action.kind.goes_to(Destination::Relay)) {
-        for link in broken(email) {
+        for link in find_broken_links(email) {
             problems.warning(&written.place, link.problem, link.remedy);
         }
 
         let Some(to) = &email.to else { continue };
         if email.options.internal.is_none()
-            && let Some(doubt) = doubt(&to.source)
+            && let Some(doubt) = recipient_warning(&to.source)
         {
             problems.warning(
                 &written.place,
-                format!("`{}` {doubt}, but this email counts as a message to the customer", short(&to.source)),
+                format!("`{}` {doubt}, but this email counts as a message to the customer", shorten(&to.source)),
                 "add `internal: true` if it goes to a colleague, so that the customer's opt-out and caps don't apply, \
                  or `internal: false` if it goes to the customer",
             );
@@ -56,34 +56,34 @@ pub(crate) fn lint(
     }
 }
 
-fn broken(email: &Action) -> Vec<BrokenLink> {
+fn find_broken_links(email: &Action) -> Vec<BrokenLink> {
     let Body::Map(keys) = &email.body else {
         return Vec::new();
     };
     let mut links = match keys.get("html") {
         Some(Body::Plain(Value::String(html))) => broken_links::find(html),
-        Some(Body::Text(html) | Body::Html(html)) => broken_links::find(&html.written().text),
+        Some(Body::Text(html) | Body::Html(html)) => broken_links::find(&html.marked_source().text),
         _ => Vec::new(),
     };
     for part in ["html", "text"].into_iter().filter_map(|key| keys.get(key)) {
         if let Body::Text(text) | Body::Html(text) = part {
-            let written = text.written();
-            links.extend(text.joined_links(&written, &written.text));
+            let written = text.marked_source();
+            links.extend(text.concatenated_link_warnings(&written, &written.text));
         }
     }
     links
 }
 
-fn doubt(to: &str) -> Option<&'static str> {
-    match Wording::of_recipient(to)? {
-        Wording::Role => Some("looks like a staff address"),
-        Wording::Qualified => Some("may be someone else's address"),
-        Wording::Own | Wording::Party | Wording::Neutral => None,
+fn recipient_warning(to: &str) -> Option<&'static str> {
+    match AddressOwnerHint::of_recipient(to)? {
+        AddressOwnerHint::Role => Some("looks like a staff address"),
+        AddressOwnerHint::Qualified => Some("may be someone else's address"),
+        AddressOwnerHint::Own | AddressOwnerHint::Party | AddressOwnerHint::Neutral => None,
     }
 }
 
 /// The part of an email that is known to have no unsubscribe link, and how to add one.
-fn missing_link(email: &Action, known: &Known) -> Option<(String, &'static str)> {
+fn missing_link(email: &Action, known: &CompileContext) -> Option<(String, &'static str)> {
     let Body::Map(keys) = &email.body else {
         return None;
     };

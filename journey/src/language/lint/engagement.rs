@@ -2,7 +2,7 @@
 //! would trigger them.
 
 use crate::language::action_kind::Destination;
-use crate::language::compiled::{Compiled, Trigger};
+use crate::language::compiled::{CompiledJourney, Trigger};
 use crate::language::definition::{self, Location, Problems};
 use crate::language::expr::Expression;
 
@@ -10,7 +10,11 @@ const SIGNALS: [&str; 2] = ["email.opened", "email.clicked"];
 /// The fields of open and click signals that tell emails apart.
 const FIELDS: [&str; 4] = ["journey", "place", "template", "url"];
 
-pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
+pub(super) fn lint(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
     // A journey that sends no email must be waiting for another journey's emails on purpose.
     if !compiled.actions().any(|action| action.kind.goes_to(Destination::Relay)) {
         return;

@@ -2,19 +2,23 @@
 //! stage.
 
 use crate::data::value::Value;
-use crate::language::compiled::{Compiled, Stage, Trigger};
+use crate::language::compiled::{CompiledJourney, Stage, Trigger};
 use crate::language::definition::{self, Problems};
 use crate::problem::Code;
 
-pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
-    unreachable(definition, compiled, problems);
-    dead_ends(definition, compiled, problems);
-    deadlines_into_themselves(definition, compiled, problems);
-    loops(definition, compiled, problems);
+pub(super) fn lint(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
+    check_unreachable(definition, compiled, problems);
+    check_dead_ends(definition, compiled, problems);
+    check_self_targeting_deadlines(definition, compiled, problems);
+    check_loops(definition, compiled, problems);
 }
 
 /// The stages that a stage leads to, by transitions, deadlines and groups.
-pub(crate) fn next(stage: &Stage) -> impl Iterator<Item = usize> {
+pub(crate) fn next_stages(stage: &Stage) -> impl Iterator<Item = usize> {
     stage
         .transitions
         .iter()
@@ -25,7 +29,7 @@ pub(crate) fn next(stage: &Stage) -> impl Iterator<Item = usize> {
 
 /// For each stage, whether it is in `open` or can be reached from there by following `step`.
 pub(crate) fn reachable(
-    compiled: &Compiled,
+    compiled: &CompiledJourney,
     mut open: Vec<usize>,
     step: fn(&Stage) -> Vec<usize>,
 ) -> Vec<bool> {
@@ -38,13 +42,17 @@ pub(crate) fn reachable(
     reached
 }
 
-fn unreachable(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
+fn check_unreachable(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
     let mut open: Vec<usize> = compiled.deadlines.iter().filter_map(|d| d.to).collect();
     open.extend(compiled.entry.iter().map(|rule| rule.stage));
     if compiled.entry.is_empty() {
         open.push(0);
     }
-    let reached = reachable(compiled, open, |stage| next(stage).collect());
+    let reached = reachable(compiled, open, |stage| next_stages(stage).collect());
     if let Some(written) = &definition.goal
         && let Some(goal) = &compiled.goal
         && !reached[goal.stage]
@@ -64,11 +72,15 @@ fn unreachable(definition: &definition::Journey, compiled: &Compiled, problems: 
     }
 }
 
-fn dead_ends(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
+fn check_dead_ends(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
     for (number, (written, stage)) in definition.stages.iter().zip(&compiled.stages).enumerate() {
         // A journey deadline always ends the visit, unless it is the one that led to this stage.
         let timed = compiled.deadlines.iter().any(|d| d.to != Some(number));
-        if stage.end.is_some() || timed || next(stage).next().is_some() {
+        if stage.end.is_some() || timed || next_stages(stage).next().is_some() {
             continue;
         }
         let message = if compiled.exit.is_empty() {
@@ -79,7 +91,7 @@ fn dead_ends(definition: &definition::Journey, compiled: &Compiled, problems: &m
                 stage.name
             )
         };
-        problems.coded(Code::DeadEnd).warning(
+        problems.with_code(Code::DeadEnd).warning(
             &written.stage.place,
             message,
             "give it transitions, or make it an end with `end: OUTCOME`",
@@ -87,9 +99,9 @@ fn dead_ends(definition: &definition::Journey, compiled: &Compiled, problems: &m
     }
 }
 
-fn deadlines_into_themselves(
+fn check_self_targeting_deadlines(
     definition: &definition::Journey,
-    compiled: &Compiled,
+    compiled: &CompiledJourney,
     problems: &mut Problems,
 ) {
     for (number, (written, stage)) in definition.stages.iter().zip(&compiled.stages).enumerate() {
@@ -112,7 +124,7 @@ fn deadlines_into_themselves(
 }
 
 /// A move that can happen without waiting.
-struct Quick {
+struct ImmediateMove {
     /// `None` for a group of a split.
     transition: Option<usize>,
     to: usize,
@@ -120,7 +132,7 @@ struct Quick {
     certain: bool,
 }
 
-fn quick(stage: &Stage) -> Vec<Quick> {
+fn immediate_moves(stage: &Stage) -> Vec<ImmediateMove> {
     let mut ways = Vec::new();
     for (transition, way) in stage.transitions.iter().enumerate() {
         let Some(to) = way.to else { continue };
@@ -128,14 +140,14 @@ fn quick(stage: &Stage) -> Vec<Quick> {
         if let Trigger::Condition = &way.trigger
             && holds != Some(Value::Bool(false))
         {
-            ways.push(Quick {
+            ways.push(ImmediateMove {
                 transition: Some(transition),
                 to,
                 certain: holds == Some(Value::Bool(true)),
             });
         }
     }
-    ways.extend(stage.groups().iter().map(|group| Quick {
+    ways.extend(stage.groups().iter().map(|group| ImmediateMove {
         transition: None,
         to: group.to,
         certain: false,
@@ -143,8 +155,12 @@ fn quick(stage: &Stage) -> Vec<Quick> {
     ways
 }
 
-fn loops(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
-    let ways: Vec<Vec<Quick>> = compiled.stages.iter().map(quick).collect();
+fn check_loops(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
+    let ways: Vec<Vec<ImmediateMove>> = compiled.stages.iter().map(immediate_moves).collect();
     for (number, from) in ways.iter().enumerate() {
         for way in from {
             // Skip a split's groups: the problem is reported on the loop's transitions.
@@ -179,7 +195,7 @@ fn loops(definition: &definition::Journey, compiled: &Compiled, problems: &mut P
 }
 
 /// Whether `to` can be reached from `from` without waiting, optionally using only `certain` moves.
-fn leads_to(ways: &[Vec<Quick>], from: usize, to: usize, certain: bool) -> bool {
+fn leads_to(ways: &[Vec<ImmediateMove>], from: usize, to: usize, certain: bool) -> bool {
     let mut seen = vec![false; ways.len()];
     let mut open = vec![from];
     while let Some(number) = open.pop() {

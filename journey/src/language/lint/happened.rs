@@ -1,32 +1,38 @@
 //! Finds uses of `happened` that do not do what they seem to.
 
-use crate::language::compiled::{Compiled, Trigger};
+use crate::language::compiled::{CompiledJourney, Trigger};
 use crate::language::definition::{self, Location, Problems};
 use crate::language::expr::Expression;
 
-pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
+pub(super) fn lint(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
     if compiled.happened.is_empty() {
         return;
     }
 
     for (written, rule) in definition.entry.iter().flatten().zip(&compiled.entry) {
         let tests = [&rule.where_, &rule.when];
-        own_signal(&rule.on, tests, &written.place, problems);
+        check_own_trigger(&rule.on, tests, &written.place, problems);
     }
     for (written, rule) in definition.exit.iter().flatten().zip(&compiled.exit) {
         let tests = [&rule.where_, &rule.when];
-        own_signal(&rule.on, tests, &written.place, problems);
+        check_own_trigger(&rule.on, tests, &written.place, problems);
         if rule.on.is_empty() {
-            expiring(rule.when.as_ref(), &written.place, problems);
+            check_expiring_condition(rule.when.as_ref(), &written.place, problems);
         }
     }
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
         for (written, way) in written.transitions.iter().flatten().zip(&stage.transitions) {
             match &way.trigger {
                 Trigger::Any(on) => {
-                    own_signal(on, [&way.where_, &way.when], &written.place, problems);
+                    check_own_trigger(on, [&way.where_, &way.when], &written.place, problems);
                 }
-                Trigger::Condition => expiring(way.when.as_ref(), &written.place, problems),
+                Trigger::Condition => {
+                    check_expiring_condition(way.when.as_ref(), &written.place, problems)
+                }
                 _ => {}
             }
         }
@@ -45,7 +51,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
 }
 
 /// Warns if a rule calls `happened` on the very signal type that triggers it.
-fn own_signal(
+fn check_own_trigger(
     on: &[String],
     tests: [&Option<Expression>; 2],
     place: &Location,
@@ -53,7 +59,7 @@ fn own_signal(
 ) {
     let mut tests = tests.into_iter().flatten();
     if let [kind] = on
-        && tests.any(|test| test.happened().contains(kind))
+        && tests.any(|test| test.happened_signal_types().contains(kind))
     {
         problems.warning(
             place,
@@ -65,7 +71,7 @@ fn own_signal(
 
 /// Warns about a condition without a trigger that waits for a period to run out. No timer evaluates
 /// it at that moment.
-fn expiring(when: Option<&Expression>, place: &Location, problems: &mut Problems) {
+fn check_expiring_condition(when: Option<&Expression>, place: &Location, problems: &mut Problems) {
     if when.is_some_and(Expression::turns_true_with_time) {
         problems.warning(
             place,

@@ -4,7 +4,7 @@
 
 use super::{actions, templates};
 use crate::executions::execution::ROUND;
-use crate::language::compiled::{Compiled, FactPath, Trigger};
+use crate::language::compiled::{CompiledJourney, FactPath, Trigger};
 use crate::language::definition::{self, Condition, Location, Problems};
 use crate::language::expr::Expression;
 use crate::language::place::Place;
@@ -12,16 +12,20 @@ use crate::language::wait::Wait;
 use crate::problem::nearest;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
-    let mut lint = Names::of(compiled, problems);
-    lint.rules(definition, compiled);
+pub(super) fn lint(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
+    let mut lint = NameLinter::new(compiled, problems);
+    lint.check_rules(definition, compiled);
 
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
-        lint.waits(
+        lint.check_waits(
             &written.place,
             stage.stalled_after.iter().chain(stage.deadlines.iter().map(|d| &d.after)),
         );
-        lint.waits(&written.place, stage.repeats.iter().map(|r| &r.every));
+        lint.check_waits(&written.place, stage.repeats.iter().map(|r| &r.every));
         let repeats = written.repeat.iter().flat_map(|several| &several.0);
         for (written, repeat) in repeats.zip(&stage.repeats) {
             lint.round_condition(written.when.as_ref(), repeat.when.as_ref());
@@ -29,25 +33,25 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
         let reminders = written.remind.iter().flat_map(|several| &several.0);
         for (written, reminder) in reminders.zip(&stage.reminders) {
             lint.round_condition(written.when.as_ref(), reminder.when.as_ref());
-            for expression in reminder.timing() {
-                lint.expression(expression, &written.place);
+            for expression in reminder.timing_expressions() {
+                lint.check_expression(expression, &written.place);
             }
         }
         for (written, way) in written.transitions.iter().flatten().zip(&stage.transitions) {
-            lint.transition(written, way);
+            lint.check_transition(written, way);
         }
     }
 
     for (written, action) in actions(definition, compiled) {
-        lint.in_round = Place::parse(&action.place).recurring().is_some();
+        lint.in_round = Place::parse(&action.place).recurring_place().is_some();
         for expression in templates(action).iter().flat_map(|template| template.expressions()) {
-            lint.expression(expression, &written.place);
+            lint.check_expression(expression, &written.place);
         }
     }
-    lint.signals(definition, compiled);
+    lint.check_failure_signal(definition, compiled);
 }
 
-struct Names<'a> {
+struct NameLinter<'a> {
     problems: &'a mut Problems,
     variables: BTreeMap<&'a str, bool>,
     /// Variables that never hold a whole number.
@@ -79,8 +83,8 @@ const FIELDS: [(&str, &[&str]); 2] = [
     ),
 ];
 
-impl<'a> Names<'a> {
-    fn of(compiled: &'a Compiled, problems: &'a mut Problems) -> Names<'a> {
+impl<'a> NameLinter<'a> {
+    fn new(compiled: &'a CompiledJourney, problems: &'a mut Problems) -> NameLinter<'a> {
         let mut objects = BTreeMap::new();
         for kind in &compiled.listens {
             if let Some((object, _)) = kind.rsplit_once('.') {
@@ -88,7 +92,7 @@ impl<'a> Names<'a> {
             }
         }
         let all = compiled.actions();
-        Names {
+        NameLinter {
             problems,
             variables: compiled
                 .variables
@@ -98,7 +102,7 @@ impl<'a> Names<'a> {
             fractional: compiled
                 .variables
                 .iter()
-                .filter(|v| v.from.as_ref().is_some_and(|from| !from.may_be_whole()))
+                .filter(|v| v.from.as_ref().is_some_and(|from| !from.may_be_integer()))
                 .map(|v| v.name.as_str())
                 .collect(),
             awaited: all.filter_map(|action| action.awaited.as_deref()).collect(),
@@ -107,9 +111,9 @@ impl<'a> Names<'a> {
         }
     }
 
-    fn rules(&mut self, definition: &definition::Journey, compiled: &Compiled) {
+    fn check_rules(&mut self, definition: &definition::Journey, compiled: &CompiledJourney) {
         for (written, rule) in definition.entry.iter().flatten().zip(&compiled.entry) {
-            self.both(
+            self.check_conditions(
                 &written.place,
                 [(&written.where_, &rule.where_), (&written.when, &rule.when)],
             );
@@ -117,13 +121,13 @@ impl<'a> Names<'a> {
                 if let Some(written) = written
                     && let Some(test) = test
                 {
-                    self.before_the_start(test, &written.place, "an entry rule");
+                    self.check_usable_before_start(test, &written.place, "an entry rule");
                 }
             }
         }
 
         for (written, rule) in definition.exit.iter().flatten().zip(&compiled.exit) {
-            self.both(
+            self.check_conditions(
                 &written.place,
                 [(&written.where_, &rule.where_), (&written.when, &rule.when)],
             );
@@ -142,21 +146,21 @@ impl<'a> Names<'a> {
         if let Some(written) = &definition.instance_key
             && let Some(key) = &compiled.instance_key
         {
-            self.expression(key, &written.place);
-            self.before_the_start(key, &written.place, "the instance key");
+            self.check_expression(key, &written.place);
+            self.check_usable_before_start(key, &written.place, "the instance key");
         }
         if let Some(written) = &definition.owner
             && let Some(owner) = compiled.owner()
         {
             for expression in owner.expressions() {
-                self.expression(expression, &written.place);
+                self.check_expression(expression, &written.place);
             }
         }
 
         let variables = definition.variables.iter().flat_map(|pairs| &pairs.0);
         for ((name, written), variable) in variables.zip(&compiled.variables) {
             match (&written.from, &variable.from) {
-                (Some(written), Some(from)) => self.expression(from, &written.place),
+                (Some(written), Some(from)) => self.check_expression(from, &written.place),
                 _ => self.problems.warning(
                     &name.place,
                     format!("the variable `{}` is never set", variable.name),
@@ -164,13 +168,17 @@ impl<'a> Names<'a> {
                 ),
             }
         }
-        self.waits(&definition.place, compiled.deadlines.iter().map(|d| &d.after));
+        self.check_waits(&definition.place, compiled.deadlines.iter().map(|d| &d.after));
     }
 
-    fn both(&mut self, place: &Location, tests: [(&Option<Condition>, &Option<Expression>); 2]) {
+    fn check_conditions(
+        &mut self,
+        place: &Location,
+        tests: [(&Option<Condition>, &Option<Expression>); 2],
+    ) {
         for (written, test) in tests {
             if let Some(test) = test {
-                self.expression(test, written.as_ref().map_or(place, |w| &w.place));
+                self.check_expression(test, written.as_ref().map_or(place, |w| &w.place));
             }
         }
     }
@@ -180,20 +188,23 @@ impl<'a> Names<'a> {
             && let Some(when) = when
         {
             self.in_round = true;
-            self.expression(when, &written.place);
+            self.check_expression(when, &written.place);
             self.in_round = false;
         }
     }
 
-    fn transition(
+    fn check_transition(
         &mut self,
         written: &definition::Transition,
         way: &crate::language::compiled::Transition,
     ) {
-        self.both(&written.place, [(&written.where_, &way.where_), (&written.when, &way.when)]);
+        self.check_conditions(
+            &written.place,
+            [(&written.where_, &way.where_), (&written.when, &way.when)],
+        );
         let kept = written.keep.iter().flat_map(|pairs| &pairs.0);
         for ((_, written), (_, value)) in kept.zip(&way.keep) {
-            self.expression(value, &written.place);
+            self.check_expression(value, &written.place);
         }
 
         let steps = written.all.iter().chain(&written.sequence).flatten();
@@ -202,38 +213,37 @@ impl<'a> Names<'a> {
                 && let Some(filter) = filter
             {
                 let place = step.where_.as_ref().map_or(&step.place, |w| &w.place);
-                self.expression(filter, place);
+                self.check_expression(filter, place);
             }
         }
         if let Some(zone) = way.date_zone() {
-            self.expression(zone, &written.place);
+            self.check_expression(zone, &written.place);
         }
 
         match &way.trigger {
-            Trigger::At(at) => {
-                self.expression(at, written.at.as_ref().map_or(&written.place, |at| &at.place))
-            }
+            Trigger::At(at) => self
+                .check_expression(at, written.at.as_ref().map_or(&written.place, |at| &at.place)),
             Trigger::After(wait)
             | Trigger::Absent { within: wait, .. }
             | Trigger::Idle { period: wait, .. } => {
-                self.waits(&written.place, std::iter::once(wait))
+                self.check_waits(&written.place, std::iter::once(wait))
             }
             Trigger::All { within, .. } | Trigger::Sequence { within, .. } => {
-                self.waits(&written.place, within.iter())
+                self.check_waits(&written.place, within.iter())
             }
             Trigger::Any(_) | Trigger::Condition | Trigger::ByHand => {}
         }
     }
 
-    fn waits<'w>(&mut self, place: &Location, waits: impl Iterator<Item = &'w Wait>) {
+    fn check_waits<'w>(&mut self, place: &Location, waits: impl Iterator<Item = &'w Wait>) {
         for expression in waits.flat_map(Wait::expressions) {
-            self.expression(expression, place);
+            self.check_expression(expression, place);
         }
     }
 
     /// Warns if an expression that runs before the execution starts reads variables, facts, action
     /// results or `execution`.
-    fn before_the_start(&mut self, expression: &Expression, place: &Location, what: &str) {
+    fn check_usable_before_start(&mut self, expression: &Expression, place: &Location, what: &str) {
         let early = ["vars", "execution", "action"].into_iter().find(|root| expression.uses(root));
         let fact = expression.mentions().first().map(ToString::to_string);
         if let Some(name) = early.map(|root| format!("{root}.…")).or(fact) {
@@ -247,8 +257,8 @@ impl<'a> Names<'a> {
         }
     }
 
-    fn expression(&mut self, expression: &Expression, place: &Location) {
-        for name in expression.names_alone() {
+    fn check_expression(&mut self, expression: &Expression, place: &Location) {
+        for name in expression.bare_names() {
             if name == ROUND && self.in_round {
                 continue;
             }
@@ -270,10 +280,10 @@ impl<'a> Names<'a> {
         }
 
         for path in expression.builtins() {
-            self.builtin(path, place);
+            self.check_builtin(path, place);
         }
         for path in expression.mentions() {
-            self.fact(path, place);
+            self.check_fact(path, place);
         }
 
         for (dividend, divisor) in expression.truncating_divisions(&self.fractional) {
@@ -285,7 +295,7 @@ impl<'a> Names<'a> {
         }
     }
 
-    fn builtin(&mut self, path: &FactPath, place: &Location) {
+    fn check_builtin(&mut self, path: &FactPath, place: &Location) {
         let [root, field, rest @ ..] = path.0.as_slice() else {
             return;
         };
@@ -340,7 +350,7 @@ impl<'a> Names<'a> {
 
     /// Warns about a fact whose application and object differ by case alone from those of a signal
     /// type that the journey names.
-    fn fact(&mut self, path: &FactPath, place: &Location) {
+    fn check_fact(&mut self, path: &FactPath, place: &Location) {
         for length in (2..path.0.len()).rev() {
             let object = path.0[..length].join(".");
             let Some(known) = self.objects.get(&object.to_lowercase()) else {
@@ -356,7 +366,11 @@ impl<'a> Names<'a> {
     }
 
     /// Reports a journey that listens for `action.failed` but has no actions.
-    fn signals(&mut self, definition: &definition::Journey, compiled: &Compiled) {
+    fn check_failure_signal(
+        &mut self,
+        definition: &definition::Journey,
+        compiled: &CompiledJourney,
+    ) {
         if compiled.listens.contains("action.failed")
             && actions(definition, compiled).next().is_none()
         {

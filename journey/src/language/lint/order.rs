@@ -2,17 +2,21 @@
 
 use crate::data::time::Span;
 use crate::data::value::Value;
-use crate::language::compiled::{Compiled, Stage, Trigger};
+use crate::language::compiled::{CompiledJourney, Stage, Trigger};
 use crate::language::definition::{self, Location, Problems};
 use crate::language::expr::Expression;
 
-pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
-    entries(definition, compiled, problems);
+pub(super) fn lint(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
+    check_entry_order(definition, compiled, problems);
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
         let places: Vec<&Location> =
             written.transitions.iter().flatten().map(|way| &way.place).collect();
         for (number, place) in places.iter().enumerate() {
-            if let Some(why) = never_first(compiled, stage, number) {
+            if let Some(why) = preemption_reason(compiled, stage, number) {
                 problems.warning(
                     place,
                     format!("this transition can never fire: {why}"),
@@ -20,17 +24,17 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
                 );
             }
         }
-        deadlines(written, stage, problems);
+        check_deadline_order(written, stage, problems);
     }
 }
 
 /// A rule's `where` and `when`.
 #[derive(Clone, Copy)]
-struct Tests<'a>(Option<&'a Expression>, Option<&'a Expression>);
+struct RuleConditions<'a>(Option<&'a Expression>, Option<&'a Expression>);
 
-impl Tests<'_> {
+impl RuleConditions<'_> {
     /// Whether every signal that passes `later` also passes these tests.
-    fn cover(self, later: Tests<'_>) -> bool {
+    fn are_implied_by(self, later: RuleConditions<'_>) -> bool {
         let one = |mine: Option<&Expression>, other: Option<&Expression>| match mine {
             None => true,
             Some(mine) if mine.constant() == Some(&Value::Bool(true)) => true,
@@ -40,16 +44,21 @@ impl Tests<'_> {
     }
 }
 
-fn entries(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
+fn check_entry_order(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
     for (number, (written, rule)) in
         definition.entry.iter().flatten().zip(&compiled.entry).enumerate()
     {
-        let tests = Tests(rule.where_.as_ref(), rule.when.as_ref());
+        let tests = RuleConditions(rule.where_.as_ref(), rule.when.as_ref());
         let taken = |kind: &String| {
             compiled.entry[..number].iter().any(|earlier| {
                 earlier.on.contains(kind)
                     && !earlier.can_close()
-                    && Tests(earlier.where_.as_ref(), earlier.when.as_ref()).cover(tests)
+                    && RuleConditions(earlier.where_.as_ref(), earlier.when.as_ref())
+                        .are_implied_by(tests)
             })
         };
         if !rule.on.is_empty() && rule.on.iter().all(taken) {
@@ -62,7 +71,7 @@ fn entries(definition: &definition::Journey, compiled: &Compiled, problems: &mut
     }
 }
 
-fn never_first(compiled: &Compiled, stage: &Stage, number: usize) -> Option<String> {
+fn preemption_reason(compiled: &CompiledJourney, stage: &Stage, number: usize) -> Option<String> {
     let way = &stage.transitions[number];
     if way
         .when
@@ -73,20 +82,22 @@ fn never_first(compiled: &Compiled, stage: &Stage, number: usize) -> Option<Stri
         return Some("its condition is never true".to_owned());
     }
 
-    let tests = Tests(way.where_.as_ref(), way.when.as_ref());
+    let tests = RuleConditions(way.where_.as_ref(), way.when.as_ref());
     let before = &stage.transitions[..number];
     match &way.trigger {
         Trigger::Any(kinds) if !kinds.is_empty() => {
             let exits = |kind: &String| {
                 compiled.exit.iter().any(|exit| {
                     exit.on.contains(kind)
-                        && Tests(exit.where_.as_ref(), exit.when.as_ref()).cover(tests)
+                        && RuleConditions(exit.where_.as_ref(), exit.when.as_ref())
+                            .are_implied_by(tests)
                 })
             };
             let taken = |kind: &String| {
                 before.iter().any(|earlier| {
                     matches!(&earlier.trigger, Trigger::Any(kinds) if kinds.contains(kind))
-                        && Tests(earlier.where_.as_ref(), earlier.when.as_ref()).cover(tests)
+                        && RuleConditions(earlier.where_.as_ref(), earlier.when.as_ref())
+                            .are_implied_by(tests)
                 })
             };
             if kinds.iter().all(exits) {
@@ -104,20 +115,21 @@ fn never_first(compiled: &Compiled, stage: &Stage, number: usize) -> Option<Stri
                 matches!(earlier.trigger, Trigger::Condition)
                     && !earlier.otherwise
                     && earlier.to.is_some()
-                    && Tests(None, earlier.when.as_ref()).cover(tests)
+                    && RuleConditions(None, earlier.when.as_ref()).are_implied_by(tests)
             })
             .then(|| "an earlier transition is true whenever this one is".to_owned()),
         Trigger::After(wait) => {
-            let span = wait.exact()?;
+            let span = wait.fixed_duration()?;
             let sooner = stage.transitions.iter().enumerate().any(|(other, earlier)| {
                 let Trigger::After(first) = &earlier.trigger else {
                     return false;
                 };
-                let certain = Tests(None, earlier.when.as_ref()).cover(Tests(None, None));
+                let certain = RuleConditions(None, earlier.when.as_ref())
+                    .are_implied_by(RuleConditions(None, None));
                 certain
                     && earlier.to.is_some()
                     && first
-                        .exact()
+                        .fixed_duration()
                         .is_some_and(|first| first < span || first == span && other < number)
             });
             if sooner {
@@ -133,13 +145,13 @@ fn moved_by_deadline(stage: &Stage, before: Span) -> bool {
     stage
         .deadlines
         .iter()
-        .any(|d| d.to.is_some() && d.after.exact().is_some_and(|after| after < before))
+        .any(|d| d.to.is_some() && d.after.fixed_duration().is_some_and(|after| after < before))
 }
 
-fn deadlines(written: &definition::Stage, stage: &Stage, problems: &mut Problems) {
+fn check_deadline_order(written: &definition::Stage, stage: &Stage, problems: &mut Problems) {
     let places = definition::items(written.deadline.as_ref());
     for (written, deadline) in places.iter().zip(&stage.deadlines) {
-        if deadline.after.exact().is_some_and(|after| moved_by_deadline(stage, after)) {
+        if deadline.after.fixed_duration().is_some_and(|after| moved_by_deadline(stage, after)) {
             problems.warning(
                 &written.place,
                 "this deadline can never be reached: an earlier one leaves the stage",

@@ -5,18 +5,18 @@ use crate::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
 use crate::data::reading::sources_of;
 use crate::data::value::Value;
 use crate::language::action_kind::Destination;
-use crate::language::compiled::{Body, Compiled, FactPath};
+use crate::language::compiled::{Body, CompiledJourney, FactPath};
 use crate::language::definition::{Location, Problems};
 use crate::language::expr::Expression;
-use crate::language::seen::{DEPTH, Fields, Seen, is_built_in};
+use crate::language::seen::{Fields, MAX_FIELD_DEPTH, SeenNames, is_built_in};
 use std::collections::BTreeSet;
 
 /// The most attributes that are reported for one audience or template.
-const MAX_UNSET: usize = 20;
+const MAX_UNSET_ATTRIBUTES: usize = 20;
 
 /// The signal types and fields that a journey expects to receive, with their source locations.
 #[derive(Debug, Default)]
-pub(crate) struct Uses {
+pub(crate) struct NameUses {
     pub(crate) types: Vec<(String, Location)>,
     /// The types that `happened` asks about.
     pub(crate) happened: Vec<(String, Location)>,
@@ -27,7 +27,12 @@ pub(crate) struct Uses {
 }
 
 /// Reports each name once, where it is first used.
-pub(crate) fn lint(uses: &Uses, compiled: &Compiled, seen: &Seen, problems: &mut Problems) {
+pub(crate) fn lint(
+    uses: &NameUses,
+    compiled: &CompiledJourney,
+    seen: &SeenNames,
+    problems: &mut Problems,
+) {
     // Until an application sends signals, only attributes can be checked, such as those of imported
     // customers.
     let has_signals = seen.types.keys().any(|kind| !is_built_in(kind));
@@ -35,7 +40,7 @@ pub(crate) fn lint(uses: &Uses, compiled: &Compiled, seen: &Seen, problems: &mut
         return;
     }
 
-    let lint = Lint::new(uses, compiled, seen);
+    let lint = UnseenNameLinter::new(uses, compiled, seen);
     let types = uses
         .types
         .iter()
@@ -73,7 +78,7 @@ fn help(similar: Option<String>) -> String {
     }
 }
 
-impl Seen {
+impl SeenNames {
     /// A message and advice for each attribute that these expressions read, but no signal has set.
     pub fn unset_attributes<'e>(
         &self,
@@ -88,8 +93,9 @@ impl Seen {
             [root, rest @ ..] if root == "customer" => self.attribute(rest),
             _ => None,
         });
-        let mut found =
-            Vec::from_iter(findings.take(MAX_UNSET).map(|f| (f.message, help(f.similar))));
+        let mut found = Vec::from_iter(
+            findings.take(MAX_UNSET_ATTRIBUTES).map(|f| (f.message, help(f.similar))),
+        );
         found.dedup();
         found
     }
@@ -102,7 +108,7 @@ impl Seen {
         {
             return None;
         }
-        let (missing, similar) = missing(path, &[&self.customer])?;
+        let (missing, similar) = unknown_prefix(path, &[&self.customer])?;
         Some(Finding {
             message: format!("no signal has set `{}`", join("customer", &missing)),
             similar: similar.map(|path| join("customer", &path)),
@@ -115,17 +121,21 @@ struct Finding {
     similar: Option<String>,
 }
 
-struct Lint<'a> {
-    uses: &'a Uses,
-    compiled: &'a Compiled,
-    seen: &'a Seen,
+struct UnseenNameLinter<'a> {
+    uses: &'a NameUses,
+    compiled: &'a CompiledJourney,
+    seen: &'a SeenNames,
     /// The types and attributes that the journey's own `signal` actions send.
     own_types: BTreeSet<&'a str>,
     own_attributes: BTreeSet<&'a str>,
 }
 
-impl<'a> Lint<'a> {
-    fn new(uses: &'a Uses, compiled: &'a Compiled, seen: &'a Seen) -> Lint<'a> {
+impl<'a> UnseenNameLinter<'a> {
+    fn new(
+        uses: &'a NameUses,
+        compiled: &'a CompiledJourney,
+        seen: &'a SeenNames,
+    ) -> UnseenNameLinter<'a> {
         let mut own_types = BTreeSet::new();
         let mut own_attributes = BTreeSet::new();
         for action in compiled.actions() {
@@ -140,7 +150,7 @@ impl<'a> Lint<'a> {
                 own_attributes.extend(attributes.keys().map(String::as_str));
             }
         }
-        Lint { uses, compiled, seen, own_types, own_attributes }
+        UnseenNameLinter { uses, compiled, seen, own_types, own_attributes }
     }
 
     fn signal_type(&self, kind: &str) -> Option<Finding> {
@@ -154,7 +164,7 @@ impl<'a> Lint<'a> {
         let others = self.seen.types.keys().filter(|other| !self.compiled.listens.contains(*other));
         Some(Finding {
             message: format!("no signal of type `{kind}` has been received"),
-            similar: similar(kind, others).cloned(),
+            similar: find_similar(kind, others).cloned(),
         })
     }
 
@@ -163,8 +173,8 @@ impl<'a> Lint<'a> {
         match (root.as_str(), rest) {
             ("customer", [name, ..]) if self.own_attributes.contains(name.as_str()) => None,
             ("customer", _) => self.seen.attribute(rest),
-            ("signal", [data, field @ ..]) if data == "data" => self.data(field, place),
-            _ if self.compiled.facts.paths.contains(path) => self.fact(path),
+            ("signal", [data, field @ ..]) if data == "data" => self.check_data_field(field, place),
+            _ if self.compiled.facts.paths.contains(path) => self.check_fact(path),
             _ => None,
         }
     }
@@ -198,14 +208,14 @@ impl<'a> Lint<'a> {
                 types.any(|(kind, fields)| is_used(kind) && has_text(fields, field))
             }
             _ => types.any(|(kind, fields)| {
-                below(path, kind).is_some_and(|(_, field)| has_text(fields, field))
+                split_fact_path(path, kind).is_some_and(|(_, field)| has_text(fields, field))
             }),
         }
     }
 
     /// Checks that a field of `signal.data` has been received: in the signal types of the enclosing
     /// rule or, outside a rule, in any type.
-    fn data(&self, path: &[String], place: &Location) -> Option<Finding> {
+    fn check_data_field(&self, path: &[String], place: &Location) -> Option<Finding> {
         let kinds = self.types_of_rule(place);
         let fields: Vec<&Fields> = if kinds.is_empty() {
             if self.seen.incomplete || self.compiled.listens.iter().any(|k| self.is_unknown(k)) {
@@ -215,7 +225,7 @@ impl<'a> Lint<'a> {
         } else {
             kinds.iter().map(|kind| self.seen.types.get(*kind)).collect::<Option<_>>()?
         };
-        let (missing, similar) = missing(path, &fields)?;
+        let (missing, similar) = unknown_prefix(path, &fields)?;
         let signal = match Vec::from_iter(kinds)[..] {
             [kind] => format!("`{kind}` signal"),
             [] => "signal".to_owned(),
@@ -227,19 +237,20 @@ impl<'a> Lint<'a> {
         })
     }
 
-    fn fact(&self, path: &FactPath) -> Option<Finding> {
+    fn check_fact(&self, path: &FactPath) -> Option<Finding> {
         let mut expected = self.compiled.listens.iter().map(String::as_str);
         if self.seen.incomplete
-            || expected
-                .any(|kind| !self.seen.types.contains_key(kind) && below(path, kind).is_some())
-            || self.own_types.iter().any(|kind| below(path, kind).is_some())
+            || expected.any(|kind| {
+                !self.seen.types.contains_key(kind) && split_fact_path(path, kind).is_some()
+            })
+            || self.own_types.iter().any(|kind| split_fact_path(path, kind).is_some())
         {
             return None;
         }
         let mut similar = None;
         for (kind, fields) in &self.seen.types {
-            if let Some((object, field)) = below(path, kind) {
-                let (_, near) = missing(field, &[fields])?;
+            if let Some((object, field)) = split_fact_path(path, kind) {
+                let (_, near) = unknown_prefix(field, &[fields])?;
                 similar = similar.or(near.map(|near| join(&object, &near)));
             }
         }
@@ -253,7 +264,7 @@ impl<'a> Lint<'a> {
 
 /// Splits a fact's path into object and field, if signals of type `kind` can set it. For
 /// `Books.Invoice.updated`, `Books.Invoice.Status` gives `Books.Invoice` and `Status`.
-fn below<'p>(path: &'p FactPath, kind: &str) -> Option<(String, &'p [String])> {
+fn split_fact_path<'p>(path: &'p FactPath, kind: &str) -> Option<(String, &'p [String])> {
     let (object, _) = kind.rsplit_once('.')?;
     let mut segments = path.0.as_slice();
     for part in object.split('.') {
@@ -264,21 +275,21 @@ fn below<'p>(path: &'p FactPath, kind: &str) -> Option<(String, &'p [String])> {
 }
 
 /// The shortest prefix of `path` that is in none of the lists, and a similar known path to suggest.
-fn missing(path: &[String], lists: &[&Fields]) -> Option<(String, Option<String>)> {
+fn unknown_prefix(path: &[String], lists: &[&Fields]) -> Option<(String, Option<String>)> {
     if lists.iter().any(|fields| fields.incomplete) {
         return None;
     }
-    let missing = (1..=path.len().min(DEPTH))
+    let missing = (1..=path.len().min(MAX_FIELD_DEPTH))
         .map(|length| FactPath(path[..length].to_vec()).to_string())
         .find(|start| !lists.iter().any(|fields| fields.paths.contains(start)))?;
     let known = lists.iter().flat_map(|fields| &fields.paths);
-    let similar = similar(&missing, known).cloned();
+    let similar = find_similar(&missing, known).cloned();
     Some((missing, similar))
 }
 
 /// Finds a known name of which `name` may be a typo. This is stricter than `problem::nearest`:
 /// `order.paid` may well be meant even though only `order.placed` has arrived so far.
-fn similar<'n>(name: &str, known: impl Iterator<Item = &'n String>) -> Option<&'n String> {
+fn find_similar<'n>(name: &str, known: impl Iterator<Item = &'n String>) -> Option<&'n String> {
     let name = name.to_lowercase();
     let most = if name.len() < 6 { 1 } else { 2 };
     known

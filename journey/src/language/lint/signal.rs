@@ -3,12 +3,16 @@
 //! raise an incident in every execution.
 
 use super::templates;
-use crate::language::compiled::{Action, Compiled, FactPath, Stage, Transition, Trigger};
+use crate::language::compiled::{Action, CompiledJourney, FactPath, Stage, Transition, Trigger};
 use crate::language::definition::{self, Location, Problems};
 use crate::language::expr::Expression;
 
-pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
-    let mut lint = Signals { problems };
+pub(super) fn lint(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
+    let mut lint = SignalUseLinter { problems };
     for (written, rule) in definition.exit.iter().flatten().zip(&compiled.exit) {
         if rule.on.is_empty()
             && let Some(when) = &rule.when
@@ -33,32 +37,32 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
         }
     }
 
-    lint.escalations(definition.deadline.as_ref(), &compiled.deadlines);
+    lint.check_escalations(definition.deadline.as_ref(), &compiled.deadlines);
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
-        lint.escalations(written.deadline.as_ref(), &stage.deadlines);
+        lint.check_escalations(written.deadline.as_ref(), &stage.deadlines);
         let repeats = written.repeat.iter().flat_map(|several| &several.0);
         for (written, repeat) in repeats.zip(&stage.repeats) {
-            lint.actions(&written.actions, &repeat.actions, "a repeat has no signal");
-            lint.round(written.when.as_ref(), repeat.when.as_ref(), "a repeat");
+            lint.check_actions(&written.actions, &repeat.actions, "a repeat has no signal");
+            lint.check_round_condition(written.when.as_ref(), repeat.when.as_ref(), "a repeat");
         }
         let reminders = written.remind.iter().flat_map(|several| &several.0);
         for (written, reminder) in reminders.zip(&stage.reminders) {
-            lint.actions(&written.actions, &reminder.actions, "a reminder has no signal");
-            lint.round(written.when.as_ref(), reminder.when.as_ref(), "a reminder");
+            lint.check_actions(&written.actions, &reminder.actions, "a reminder has no signal");
+            lint.check_round_condition(written.when.as_ref(), reminder.when.as_ref(), "a reminder");
         }
         for (written, way) in written.transitions.iter().flatten().zip(&stage.transitions) {
-            lint.transition(written, way);
-            lint.moment(written, way, stage);
+            lint.check_transition(written, way);
+            lint.check_early_arrival(written, way, stage);
         }
     }
 }
 
-struct Signals<'p> {
+struct SignalUseLinter<'p> {
     problems: &'p mut Problems,
 }
 
-impl Signals<'_> {
-    fn escalations(
+impl SignalUseLinter<'_> {
+    fn check_escalations(
         &mut self,
         written: Option<&definition::Several<definition::Deadline>>,
         deadlines: &[crate::language::compiled::Deadline],
@@ -66,12 +70,12 @@ impl Signals<'_> {
         let written = written.iter().flat_map(|several| &several.0);
         for (written, deadline) in written.zip(deadlines) {
             let actions = written.escalate.as_deref().unwrap_or_default();
-            self.actions(actions, &deadline.escalate, "a deadline has no signal");
+            self.check_actions(actions, &deadline.escalate, "a deadline has no signal");
         }
     }
 
     /// Checks the `when` of a repeat or reminder.
-    fn round(
+    fn check_round_condition(
         &mut self,
         written: Option<&definition::Condition>,
         when: Option<&Expression>,
@@ -80,7 +84,7 @@ impl Signals<'_> {
         if let Some(written) = written
             && let Some(when) = when
         {
-            self.asks(
+            self.report_signal_use(
                 when,
                 &written.place,
                 when.never_holds_without("signal"),
@@ -90,10 +94,12 @@ impl Signals<'_> {
         }
     }
 
-    fn transition(&mut self, written: &definition::Transition, way: &Transition) {
+    fn check_transition(&mut self, written: &definition::Transition, way: &Transition) {
         let why = match way.trigger {
             Trigger::Any(_) => return,
-            Trigger::All { .. } | Trigger::Sequence { .. } => return self.pattern(written, way),
+            Trigger::All { .. } | Trigger::Sequence { .. } => {
+                return self.check_pattern(written, way);
+            }
             Trigger::After(_) | Trigger::At(_) | Trigger::Absent { .. } | Trigger::Idle { .. } => {
                 "this transition is triggered by time, so there is no `signal`"
             }
@@ -103,7 +109,7 @@ impl Signals<'_> {
 
         if let Some(when) = &way.when {
             let place = written.when.as_ref().map_or(&written.place, |w| &w.place);
-            self.asks(
+            self.report_signal_use(
                 when,
                 place,
                 when.never_holds_without("signal"),
@@ -114,7 +120,7 @@ impl Signals<'_> {
 
         let kept = written.keep.iter().flat_map(|pairs| &pairs.0);
         for ((name, written), (_, value)) in kept.zip(&way.keep) {
-            self.asks(
+            self.report_signal_use(
                 value,
                 &written.place,
                 false,
@@ -123,13 +129,18 @@ impl Signals<'_> {
             );
         }
         let actions = written.actions.as_deref().unwrap_or_default();
-        self.actions(actions, &way.actions, why);
+        self.check_actions(actions, &way.actions, why);
     }
 
     /// Warns about a signal that may arrive before its `when` is true. With `on`, the condition is
     /// tested only when the signal arrives. If it reads a fact or result that arrives later, the
     /// signal is lost unless another transition takes it.
-    fn moment(&mut self, written: &definition::Transition, way: &Transition, stage: &Stage) {
+    fn check_early_arrival(
+        &mut self,
+        written: &definition::Transition,
+        way: &Transition,
+        stage: &Stage,
+    ) {
         let Trigger::Any(kinds) = &way.trigger else { return };
         let Some(when) = &way.when else { return };
         if way.to.is_none() {
@@ -161,7 +172,7 @@ impl Signals<'_> {
 
     /// Checks an `all` or `sequence` transition, whose `when` may become true after its last
     /// signal, with no signal in scope.
-    fn pattern(&mut self, written: &definition::Transition, way: &Transition) {
+    fn check_pattern(&mut self, written: &definition::Transition, way: &Transition) {
         let Some(when) = &way.when else { return };
         let place = written.when.as_ref().map_or(&written.place, |w| &w.place);
         if when.uses("signal") {
@@ -180,24 +191,30 @@ impl Signals<'_> {
             );
         }
 
-        const WHY: &str = "the condition may become true after the pattern's last signal; `signal` is then the one that \
+        const LATE_CONDITION_WARNING: &str = "the condition may become true after the pattern's last signal; `signal` is then the one that \
                            made it true, if any";
         let kept = written.keep.iter().flat_map(|pairs| &pairs.0);
         for ((_, written), (_, value)) in kept.zip(&way.keep) {
-            self.asks(value, &written.place, false, "", WHY);
+            self.report_signal_use(value, &written.place, false, "", LATE_CONDITION_WARNING);
         }
         let actions = written.actions.iter().flatten();
         for (written, action) in actions.zip(&way.actions) {
             for expression in templates(action).iter().flat_map(|t| t.expressions()) {
-                self.asks(expression, &written.place, false, "", WHY);
+                self.report_signal_use(
+                    expression,
+                    &written.place,
+                    false,
+                    "",
+                    LATE_CONDITION_WARNING,
+                );
             }
         }
     }
 
-    fn actions(&mut self, written: &[definition::Action], actions: &[Action], why: &str) {
+    fn check_actions(&mut self, written: &[definition::Action], actions: &[Action], why: &str) {
         for (written, action) in written.iter().zip(actions) {
             for expression in templates(action).iter().flat_map(|t| t.expressions()) {
-                self.asks(
+                self.report_signal_use(
                     expression,
                     &written.place,
                     expression.never_known_without("signal"),
@@ -210,7 +227,7 @@ impl Signals<'_> {
 
     /// Reports a use of `signal` where none may be available: the error `never` if the expression
     /// `surely` fails without it, and otherwise the warning `perhaps`.
-    fn asks(
+    fn report_signal_use(
         &mut self,
         expression: &Expression,
         place: &Location,

@@ -1,10 +1,14 @@
 //! Finds splits that lead back to themselves, and groups that cannot reach the goal.
 
-use super::flow::{next, reachable};
-use crate::language::compiled::{Compiled, Stage};
+use super::flow::{next_stages, reachable};
+use crate::language::compiled::{CompiledJourney, Stage};
 use crate::language::definition::{self, Problems};
 
-pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
+pub(super) fn lint(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
     for (number, (written, stage)) in definition.stages.iter().zip(&compiled.stages).enumerate() {
         let Some(written) = &written.split else { continue };
         let Some(split) = &stage.split else { continue };
@@ -27,7 +31,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
         if compiled.stages[baseline.to].end.is_none() {
             from.extend(compiled.deadlines.iter().filter_map(|d| d.to));
         }
-        if !reachable(compiled, from, |stage| next(stage).collect())[goal.stage] {
+        if !reachable(compiled, from, |stage| next_stages(stage).collect())[goal.stage] {
             problems.warning(
                 &written.place,
                 format!(

@@ -4,14 +4,18 @@
 use crate::data::value::Value;
 use crate::executions::task::OUTCOMES;
 use crate::language::action_kind::Destination;
-use crate::language::compiled::{Action, Body, Compiled};
+use crate::language::compiled::{Action, Body, CompiledJourney};
 use crate::language::definition::{self, Problems};
 use crate::language::place::{Part, Place};
-use crate::problem::short;
+use crate::problem::shorten;
 use std::collections::BTreeMap;
 
-pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
-    shared_names(definition, compiled, problems);
+pub(super) fn lint(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
+    check_duplicate_await_names(definition, compiled, problems);
 
     // The possible outcomes for each `await` name; `None` if an action with that name can have any
     // result.
@@ -48,14 +52,14 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
         let Some(when) = when else { continue };
         for (name, outcomes) in &results {
             let Some(outcomes) = outcomes else { continue };
-            for tested in when.compared_with(&format!("action.{name}.result")) {
+            for tested in when.constants_compared_with(&format!("action.{name}.result")) {
                 if tested == Value::Null || outcomes.iter().any(|o| o.same(&tested)) {
                     continue;
                 }
-                let names: Vec<String> = outcomes.iter().map(|o| short(&o.to_json())).collect();
+                let names: Vec<String> = outcomes.iter().map(|o| shorten(&o.to_json())).collect();
                 problems.warning(
                     &written.place,
-                    format!("the task `{name}` has no outcome {}", short(&tested.to_json())),
+                    format!("the task `{name}` has no outcome {}", shorten(&tested.to_json())),
                     format!("its outcomes are {}", names.join(", ")),
                 );
             }
@@ -65,7 +69,11 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
 
 /// Warns about a stage that starts two actions with one `await` name, because only the later one's
 /// result counts.
-fn shared_names(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
+fn check_duplicate_await_names(
+    definition: &definition::Journey,
+    compiled: &CompiledJourney,
+    problems: &mut Problems,
+) {
     let mut first: BTreeMap<(&str, &str), Vec<Part<'_>>> = BTreeMap::new();
     for (written, action) in super::actions(definition, compiled) {
         let Place { stage, part, .. } = Place::parse(&action.place);

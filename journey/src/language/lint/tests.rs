@@ -1,12 +1,12 @@
 //! Table-driven tests of lint findings.
 
-use crate::language::compile::{Journey, Known};
+use crate::language::compile::{CompileContext, Journey};
 use crate::problem::Severity;
 
 /// The problems reported for a journey, given its source after the `journey:` line.
-fn reported(stages: &str) -> Vec<String> {
+fn reported_problems(stages: &str) -> Vec<String> {
     let text = format!("journey: j\n{stages}");
-    let problems = match Journey::compile(&text, &Known::default()) {
+    let problems = match Journey::compile(&text, &CompileContext::default()) {
         Ok(checked) => checked.warnings,
         Err(problems) => problems,
     };
@@ -24,9 +24,9 @@ fn reported(stages: &str) -> Vec<String> {
         .collect()
 }
 
-fn expect(cases: &[(&str, &[&str])]) {
+fn assert_problems(cases: &[(&str, &[&str])]) {
     for (text, expected) in cases {
-        let found = reported(text);
+        let found = reported_problems(text);
         let same = found.len() == expected.len()
             && found.iter().zip(*expected).all(|(f, e)| f.starts_with(e));
         assert!(same, "\n{text}\nexpected {expected:#?}\nfound {found:#?}");
@@ -107,7 +107,7 @@ fn unreachable_stages_and_dead_ends_are_reported() {
     ];
 
     for (text, expected) in &cases {
-        expect(&[(text, expected)]);
+        assert_problems(&[(text, expected)]);
     }
 }
 
@@ -142,10 +142,10 @@ fn preempted_rules_are_reported() {
     ];
 
     for (ways, expected) in &cases {
-        expect(&[(&with(ways), expected)]);
+        assert_problems(&[(&with(ways), expected)]);
     }
 
-    expect(&[
+    assert_problems(&[
         (
             "entry: [{ on: a.b }, { on: a.b, where: signal.data.x == 1 }]\nstages: [{ stage: x, end: done }]",
             &["2:entry[1] this entry rule can never apply"],
@@ -247,7 +247,7 @@ fn undefined_names_and_invalid_action_keys_are_reported() {
     ];
 
     for (head, way, expected) in &cases {
-        expect(&[(&with(head, way), expected)]);
+        assert_problems(&[(&with(head, way), expected)]);
     }
 }
 
@@ -343,33 +343,37 @@ fn reading_an_unavailable_signal_is_reported() {
     ];
 
     for (text, expected) in &cases {
-        expect(&[(text, expected)]);
+        assert_problems(&[(text, expected)]);
     }
 }
 
 #[test]
 fn lint_warns_if_a_signal_may_arrive_before_its_condition_holds() {
-    const LOST: &str = "6:stages[0].transitions[0].when this condition is evaluated only when";
+    const EARLY_SIGNAL_WARNING: &str =
+        "6:stages[0].transitions[0].when this condition is evaluated only when";
     let with = |ways: &str| {
         format!(
             "{ENTRY}stages:\n - stage: x\n   enter: [{{ webhook: {{ to: w, await: s }} }}]\n   transitions: [{ways}]\n - {{ stage: y, end: done }}"
         )
     };
     let cases: [(&str, &[&str]); 9] = [
-        ("{ to: y, on: c.d, when: A.B.c == 1 }", &[LOST]),
-        ("{ to: y, on: c.d, when: action.s.status == 'done' }", &[LOST]),
-        ("{ to: y, on: [c.d, A.B.e], when: A.B.c == 1 }", &[LOST]),
+        ("{ to: y, on: c.d, when: A.B.c == 1 }", &[EARLY_SIGNAL_WARNING]),
+        ("{ to: y, on: c.d, when: action.s.status == 'done' }", &[EARLY_SIGNAL_WARNING]),
+        ("{ to: y, on: [c.d, A.B.e], when: A.B.c == 1 }", &[EARLY_SIGNAL_WARNING]),
         // There is no warning if the signal itself sets the fact, or another transition handles the
         // signal.
         ("{ to: y, on: A.B.e, when: A.B.c == 1 }", &[]),
         ("{ to: y, on: c.d, when: A.B.c == 1 }, { to: x, on: c.d }", &[]),
-        ("{ to: y, on: c.d, when: A.B.c == 1 }, { to: x, on: c.d, where: signal.data.x }", &[LOST]),
+        (
+            "{ to: y, on: c.d, when: A.B.c == 1 }, { to: x, on: c.d, where: signal.data.x }",
+            &[EARLY_SIGNAL_WARNING],
+        ),
         ("{ to: y, on: c.d, when: A.B.c == signal.data.c }", &[]),
         ("{ to: y, on: c.d, when: customer.country == 'NL' }", &[]),
         ("{ to: y, all: [c.d], when: A.B.c == 1 }", &[]),
     ];
     for (ways, expected) in cases {
-        expect(&[(&with(ways), expected)]);
+        assert_problems(&[(&with(ways), expected)]);
     }
 }
 
@@ -387,7 +391,7 @@ fn a_wait_for_a_click_should_name_its_email() {
         ("on: email.clicked, where: signal.data.url.contains('confirm')", false),
         ("on: a.c", false),
     ] {
-        let found = reported(&format!(
+        let found = reported_problems(&format!(
             "{ENTRY}stages:
   - stage: x
     enter: [{{ email: {{ to: '{{{{ customer.email }}}}', template: t }} }}]

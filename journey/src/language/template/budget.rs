@@ -6,7 +6,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 /// The bytes that rendering one message may allocate or reread in total.
-const MESSAGE_BYTES: usize = 64 << 20;
+const BUDGET_BYTES_PER_MESSAGE: usize = 64 << 20;
 /// Output is copied about this many times, as it is assembled, encoded and sent.
 const OUTPUT_COPIES: usize = 4;
 
@@ -21,7 +21,7 @@ pub struct OverBudget;
 
 impl Default for Budget {
     fn default() -> Budget {
-        Budget(Rc::new(Cell::new(Some(MESSAGE_BYTES))))
+        Budget(Rc::new(Cell::new(Some(BUDGET_BYTES_PER_MESSAGE))))
     }
 }
 
@@ -40,7 +40,7 @@ impl Budget {
     ///
     /// # Errors
     /// Too little is left.
-    pub fn write(&self, bytes: usize) -> Result<(), OverBudget> {
+    pub fn spend_on_output(&self, bytes: usize) -> Result<(), OverBudget> {
         self.spend(bytes.saturating_mul(OUTPUT_COPIES))
     }
 
@@ -55,12 +55,12 @@ impl From<OverBudget> for String {
     fn from(_: OverBudget) -> String {
         format!(
             "the message is too large or too expensive to render: it exceeds the budget of {} MiB; shorten its loops, tables and values, and close its lists and quotes",
-            MESSAGE_BYTES >> 20
+            BUDGET_BYTES_PER_MESSAGE >> 20
         )
     }
 }
 
-impl From<OverBudget> for crate::language::expr::Miss {
+impl From<OverBudget> for crate::language::expr::EvalFailure {
     fn from(over: OverBudget) -> Self {
         Self::Error(over.into())
     }

@@ -1,7 +1,7 @@
 //! Recognises the merge tags of other products, which would otherwise reach customers as they are
 //! written.
 
-use crate::problem::short;
+use crate::problem::shorten;
 use regex::{Match, Regex};
 use std::sync::LazyLock;
 
@@ -46,7 +46,7 @@ const RELAY_TAGS: [&str; 6] = [
     "*|UNSUB:",
 ];
 
-fn first(text: &str, for_relay: bool) -> Option<Match<'_>> {
+fn first_merge_tag(text: &str, for_relay: bool) -> Option<Match<'_>> {
     if !text.contains(['|', '%', '{', '[']) {
         return None;
     }
@@ -58,12 +58,12 @@ fn first(text: &str, for_relay: bool) -> Option<Match<'_>> {
 
 /// The first merge tag in `text` that an SMTP relay fills in.
 pub(super) fn relay_tag(text: &str) -> Option<&str> {
-    first(text, true).map(|found| found.as_str())
+    first_merge_tag(text, true).map(|found| found.as_str())
 }
 
 /// Whether a URL starts with a merge tag that an SMTP relay fills in, such as `%unsubscribe_url%`.
 pub(crate) fn starts_with_relay_tag(url: &str) -> bool {
-    first(url, true).is_some_and(|found| found.start() == 0)
+    first_merge_tag(url, true).is_some_and(|found| found.start() == 0)
 }
 
 /// Whether a URL started with a relay's tag before Markdown encoded it or removed its angle
@@ -76,22 +76,24 @@ pub(crate) fn is_altered_relay_tag(url: &str) -> bool {
 /// Finds the first merge tag that no SMTP relay would fill in. Returns its offset and an error
 /// message that suggests a replacement.
 pub(super) fn find(text: &str) -> Option<(usize, String)> {
-    let found = first(text, false)?;
+    let found = first_merge_tag(text, false)?;
     let message = format!(
         "has `{}`, a merge tag of another product; write {}, or put it between `{{% raw %}}` and `{{% endraw %}}` to send it unchanged",
-        short(found.as_str()),
-        alternative(found.as_str())
+        shorten(found.as_str()),
+        suggest_replacement(found.as_str())
     );
     Some((found.start(), message))
 }
 
 /// Advice for the content of a `{{ … }}` that is written for Handlebars, Go or Braze.
-pub(super) fn in_braces(content: &str) -> Option<String> {
+pub(super) fn advice_for_braces(content: &str) -> Option<String> {
     let is_foreign = content.starts_with(['#', '/', '>', '^', '{']) || content.contains("${");
-    is_foreign.then(|| format!("is a merge tag of another product; write {}", alternative(content)))
+    is_foreign.then(|| {
+        format!("is a merge tag of another product; write {}", suggest_replacement(content))
+    })
 }
 
-pub(super) fn alternative(tag: &str) -> &'static str {
+pub(super) fn suggest_replacement(tag: &str) -> &'static str {
     let tag = tag.to_ascii_lowercase();
     let has = |words: &[&str]| words.iter().any(|word| tag.contains(word));
     if has(&["#each", "/each"]) {

@@ -4,7 +4,7 @@
 use std::ops::Range;
 
 /// Elements whose content is not markup.
-const RAW_TEXT: [&str; 4] = ["script", "style", "title", "textarea"];
+const RAW_TEXT_ELEMENTS: [&str; 4] = ["script", "style", "title", "textarea"];
 
 /// A piece of an HTML document.
 #[derive(Debug)]
@@ -142,7 +142,7 @@ pub fn tokens(html: &str) -> impl Iterator<Item = Token<'_>> {
         };
         if let Token::Tag(tag) = &token
             && !tag.closing
-            && RAW_TEXT.contains(&tag.name.as_str())
+            && RAW_TEXT_ELEMENTS.contains(&tag.name.as_str())
         {
             raw_text_of = Some(tag.name.clone());
         }

@@ -2,19 +2,20 @@
 //! cannot be encoded.
 
 use super::html::{self, Token};
-use super::{CLOSE, Marked, OPEN, Template, url};
-use crate::customers::contact::broken_links::{BrokenLink, REPORTED};
-use crate::problem::short;
+use super::{MARKER_CLOSE, MARKER_OPEN, MarkedText, Template, url};
+use crate::customers::contact::broken_links::{BrokenLink, MAX_REPORTED_LINKS};
+use crate::problem::shorten;
 use std::collections::BTreeSet;
 
 impl Template {
     /// Warns about each expression that appends a value to a URL with `+`. `written` is the result
-    /// of [`Template::written`], and `html` is its text, or HTML generated from that text.
-    pub fn joined_links(&self, written: &Marked, html: &str) -> Vec<BrokenLink> {
+    /// of [`Template::marked_source`], and `html` is its text, or HTML generated from that text.
+    pub fn concatenated_link_warnings(&self, written: &MarkedText, html: &str) -> Vec<BrokenLink> {
         let starts = html::tokens(html).filter_map(|token| {
             let Token::Tag(tag) = token else { return None };
             let url = tag.attribute("href").or(tag.attribute("src"))?;
-            let (index, _) = url.trim_start().strip_prefix(OPEN)?.split_once(CLOSE)?;
+            let (index, _) =
+                url.trim_start().strip_prefix(MARKER_OPEN)?.split_once(MARKER_CLOSE)?;
             let input = written.value(index)?.text.split('|').next()?;
             Some(input.trim_matches(|c: char| "{-}".contains(c) || c.is_whitespace()))
         });
@@ -28,10 +29,10 @@ impl Template {
             };
             !is_tested(*at) && expression.appends_value(&is_url)
         });
-        let warnings = joined.take(REPORTED).map(|(_, expression)| BrokenLink {
+        let warnings = joined.take(MAX_REPORTED_LINKS).map(|(_, expression)| BrokenLink {
             problem: format!(
                 "`{}` builds a URL with `+`, which does not encode values, so a value can add parameters or change the link",
-                short(&expression.source)
+                shorten(&expression.source)
             ),
             remedy: "use `append`, or write the URL around the value, as in https://example.org/?q={{ vars.query }}".to_owned(),
         });

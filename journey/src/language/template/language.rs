@@ -4,13 +4,13 @@
 use crate::customers::customer::Customer;
 use crate::data::reading;
 use crate::data::value::Value;
-use crate::language::expr::Base;
+use crate::language::expr::EvalSettings;
 use jiff::tz::TimeZone;
 
 /// The attributes that name a customer's language, in order of precedence.
 pub const ATTRIBUTES: [&str; 2] = ["language", "locale"];
 /// The maximum length of a language tag, in bytes.
-const MAX_TAG: usize = 35;
+const MAX_TAG_BYTES: usize = 35;
 
 /// The settings of a journey and its workspace for dates and numbers in messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,9 +36,9 @@ impl Formats {
     };
 }
 
-impl Base {
+impl EvalSettings {
     /// Adds a workspace's time zone and locale. Either may be empty.
-    pub fn in_workspace(mut self, time_zone: &str, locale: &str) -> Base {
+    pub fn in_workspace(mut self, time_zone: &str, locale: &str) -> EvalSettings {
         self.formats.workspace_zone = reading::zone(time_zone).ok();
         self.formats.workspace_language = normalize(locale);
         self
@@ -46,14 +46,14 @@ impl Base {
 
     /// Formats dates and numbers in the language that the template is written in. Readers of that
     /// language keep their regional variant, such as `de-CH` for a `de` template.
-    pub fn written_in(mut self, language: &str) -> Base {
+    pub fn with_text_language(mut self, language: &str) -> EvalSettings {
         self.formats.text_language = normalize(language);
         self
     }
 
     /// Makes formats ignore the customer's zone and language, for texts that colleagues or other
     /// systems read.
-    pub fn for_staff(mut self) -> Base {
+    pub fn for_staff(mut self) -> EvalSettings {
         self.formats.ignores_customer = true;
         self
     }
@@ -70,7 +70,7 @@ impl Base {
         let mut all = Vec::from_iter(of_customer(customer).filter(|_| !formats.ignores_customer));
         all.extend(defaults.cloned());
         if let Some(written) = &formats.text_language {
-            all.retain(|tag| refines(tag, written));
+            all.retain(|tag| is_variant_of_language(tag, written));
             all.push(written.clone());
         }
         all
@@ -87,7 +87,7 @@ impl Base {
 /// The customer's own language. With `language: de` and `locale: de-CH`, it is `de-CH`.
 pub fn of_customer(customer: &Customer) -> Option<String> {
     let tags = ATTRIBUTES.iter().filter_map(|name| normalize(attribute(customer, name)?));
-    tags.reduce(|first, next| if refines(&next, &first) { next } else { first })
+    tags.reduce(|first, next| if is_variant_of_language(&next, &first) { next } else { first })
 }
 
 /// The usual spelling of a language tag: `de_de` and `de_DE.UTF-8` become `de-DE`. `None` if it is
@@ -96,7 +96,7 @@ pub fn normalize(tag: &str) -> Option<String> {
     let tag = tag.split(['.', '@', ',', ';']).next()?.trim();
     let mut parts = tag.split(['-', '_']);
     let mut normal = parts.next()?.to_ascii_lowercase();
-    if tag.len() > MAX_TAG
+    if tag.len() > MAX_TAG_BYTES
         || !(2..=3).contains(&normal.len())
         || !normal.bytes().all(|b| b.is_ascii_lowercase())
     {
@@ -121,7 +121,7 @@ pub fn normalize(tag: &str) -> Option<String> {
 /// Reads a language tag that an author wrote.
 pub(crate) fn parse(tag: &str) -> Result<String, String> {
     normalize(tag).ok_or_else(|| {
-        format!("`{}` is not a language tag such as `de` or `en-GB`", crate::problem::short(tag))
+        format!("`{}` is not a language tag such as `de` or `en-GB`", crate::problem::shorten(tag))
     })
 }
 
@@ -133,10 +133,13 @@ pub fn currency(code: &str) -> Result<String, String> {
     if code.len() == 3 && code.bytes().all(|b| b.is_ascii_alphabetic()) {
         return Ok(code.to_ascii_uppercase());
     }
-    Err(format!("`{}` is not a currency code such as `EUR` or `USD`", crate::problem::short(code)))
+    Err(format!(
+        "`{}` is not a currency code such as `EUR` or `USD`",
+        crate::problem::shorten(code)
+    ))
 }
 
-fn refines(tag: &str, general: &str) -> bool {
+fn is_variant_of_language(tag: &str, general: &str) -> bool {
     tag.strip_prefix(general).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
 }
 

@@ -20,7 +20,7 @@ mod values;
 
 pub(super) use evaluate::Fragment;
 pub use filters::amount;
-pub(super) use operand::{is_liquid_path, quoted_name};
+pub(super) use operand::{is_liquid_path, quoted_name_error};
 pub(super) use parse::{parse, relay_tag, resembles_tag_name, starts_with_tag_name};
 pub(super) use tree::Program;
 pub(super) use values::footprint;
@@ -41,4 +41,4 @@ pub(super) const BYTES_PER_STEP: usize = 32;
 const FILTER_GROWTH: usize = 16;
 
 /// A syntax error: its byte offset, and a message that completes the sentence "the text …".
-pub(super) type Mistake = (usize, String);
+pub(super) type ParseError = (usize, String);

@@ -4,27 +4,27 @@
 
 use super::html::{self, Attribute, Tag, Token};
 use super::liquid::Fragment;
-use super::printed::Printed;
+use super::printed::PrintedValue;
 use super::{Budget, OverBudget, escape_html, url};
-use crate::problem::short;
+use crate::problem::shorten;
 use std::fmt::Write as _;
 
-/// Opens a marker, which holds the index of a value. Unicode reserves this character and [`CLOSE`]
-/// for internal use, and neither means anything in Markdown or HTML.
-pub const OPEN: char = '\u{FDD0}';
+/// Opens a marker, which holds the index of a value. Unicode reserves this character and
+/// [`MARKER_CLOSE`] for internal use, and neither means anything in Markdown or HTML.
+pub const MARKER_OPEN: char = '\u{FDD0}';
 /// Closes a marker.
-pub const CLOSE: char = '\u{FDD1}';
+pub const MARKER_CLOSE: char = '\u{FDD1}';
 
 /// Attributes that hold the URL of a link or another document.
 const LINK_ATTRIBUTES: [&str; 6] = ["href", "xlink:href", "action", "formaction", "cite", "data"];
 /// Attributes that hold the URL of an image.
 const IMAGE_ATTRIBUTES: [&str; 3] = ["src", "background", "poster"];
 /// Encoding a value scans the preceding part of its URL about this many times.
-const URL_READS: usize = 4;
+const URL_SCANS_PER_VALUE: usize = 4;
 
 /// A rendered template with a numbered marker in place of each inserted value.
 #[derive(Clone, Debug, Default)]
-pub struct Marked {
+pub struct MarkedText {
     pub text: String,
     /// The paths that are not set and have no fallback.
     pub missing: Vec<String>,
@@ -34,23 +34,23 @@ pub struct Marked {
     pub date_warning: Option<String>,
     /// The budget of the message that the text belongs to.
     pub budget: Budget,
-    values: Vec<Printed>,
+    values: Vec<PrintedValue>,
 }
 
 /// HTML with its values filled in.
 #[derive(Clone, Debug, Default)]
-pub struct Filled {
+pub struct FilledHtml {
     pub html: String,
     /// Explains each value or attribute that was removed as unsafe.
     pub warnings: Vec<String>,
 }
 
 /// A value with the author's text that follows it, up to the next value.
-type Slot<'a> = (&'a Printed, &'a str);
+type Slot<'a> = (&'a PrintedValue, &'a str);
 
-impl Marked {
-    pub(super) fn of(fragments: impl IntoIterator<Item = Fragment>) -> Marked {
-        let mut marked = Marked::default();
+impl MarkedText {
+    pub(super) fn from_fragments(fragments: impl IntoIterator<Item = Fragment>) -> MarkedText {
+        let mut marked = MarkedText::default();
         for fragment in fragments {
             match fragment {
                 Fragment::Text(text) => marked.push_text(&text),
@@ -61,16 +61,16 @@ impl Marked {
     }
 
     pub(super) fn push_text(&mut self, text: &str) {
-        self.text.extend(text.split(OPEN).flat_map(|piece| piece.split(CLOSE)));
+        self.text.extend(text.split(MARKER_OPEN).flat_map(|piece| piece.split(MARKER_CLOSE)));
     }
 
-    pub(super) fn push_value(&mut self, value: impl Into<Printed>) {
-        let _ = write!(self.text, "{OPEN}{}{CLOSE}", self.values.len());
+    pub(super) fn push_value(&mut self, value: impl Into<PrintedValue>) {
+        let _ = write!(self.text, "{MARKER_OPEN}{}{MARKER_CLOSE}", self.values.len());
         self.values.push(value.into());
     }
 
     /// The value whose marker holds this index.
-    pub(super) fn value(&self, index: &str) -> Option<&Printed> {
+    pub(super) fn value(&self, index: &str) -> Option<&PrintedValue> {
         self.values.get(index.parse::<usize>().ok()?)
     }
 
@@ -104,9 +104,9 @@ impl Marked {
     ///
     /// # Errors
     /// The message exceeds its budget.
-    pub fn fill_html(&self, marked: &str) -> Result<Filled, OverBudget> {
-        self.budget.write(marked.len())?;
-        let mut filled = Filled::default();
+    pub fn fill_html(&self, marked: &str) -> Result<FilledHtml, OverBudget> {
+        self.budget.spend_on_output(marked.len())?;
+        let mut filled = FilledHtml::default();
         filled.html.reserve(marked.len());
         let mut in_style = false;
         for token in html::tokens(marked) {
@@ -115,21 +115,21 @@ impl Marked {
             }
             let source = token.source();
             let has_bracket = matches!(token, Token::Text(text) if text.contains('<'));
-            if !has_bracket && !source.contains(OPEN) {
+            if !has_bracket && !source.contains(MARKER_OPEN) {
                 filled.html.push_str(source);
                 continue;
             }
 
             let piece = match &token {
                 Token::Text(text) => self.fill_text(&text.replace('<', "&lt;"), |value| {
-                    let value = value.in_html().replace("\r\n", "\n");
+                    let value = value.escape_for_html().replace("\r\n", "\n");
                     value.replace(['\r', '\n'], "<br>")
                 }),
                 Token::RawText(css) if in_style => self.fill(css, |v| escape_css(&v.text)),
                 Token::RawText(text) | Token::Comment(text) => {
-                    self.fill(text, |value| value.in_html())
+                    self.fill(text, |value| value.escape_for_html())
                 }
-                Token::Tag(tag) => self.tag(tag, &mut filled.warnings),
+                Token::Tag(tag) => self.fill_tag(tag, &mut filled.warnings),
             };
             filled.html.push_str(&piece?);
         }
@@ -144,14 +144,14 @@ impl Marked {
         marked: &str,
         mut put: impl FnMut(&str, Slot<'_>) -> Result<String, OverBudget>,
     ) -> Result<String, OverBudget> {
-        let mut pieces = marked.split(OPEN);
+        let mut pieces = marked.split(MARKER_OPEN);
         let mut text = pieces.next().unwrap_or_default().to_owned();
-        let unknown = Printed::default();
+        let unknown = PrintedValue::default();
         for piece in pieces {
-            let (index, after) = piece.split_once(CLOSE).unwrap_or(("", piece));
+            let (index, after) = piece.split_once(MARKER_CLOSE).unwrap_or(("", piece));
             let value = self.value(index).unwrap_or(&unknown);
             let filled = put(&text, (value, after))?;
-            self.budget.write(filled.len().max(value.text.len()))?;
+            self.budget.spend_on_output(filled.len().max(value.text.len()))?;
             text.push_str(&filled);
             text.push_str(after);
         }
@@ -161,7 +161,7 @@ impl Marked {
     fn fill(
         &self,
         marked: &str,
-        escape: impl Fn(&Printed) -> String,
+        escape: impl Fn(&PrintedValue) -> String,
     ) -> Result<String, OverBudget> {
         self.fill_in_context(marked, |_, (value, _)| Ok(escape(value)))
     }
@@ -169,17 +169,17 @@ impl Marked {
     fn fill_text(
         &self,
         marked: &str,
-        escape: impl Fn(&Printed) -> String,
+        escape: impl Fn(&PrintedValue) -> String,
     ) -> Result<String, OverBudget> {
         self.fill_in_context(marked, |before, (value, after)| {
             let word = url::last_word(before);
             // Charge for rescanning the preceding word, and for the rescan before each part of a
             // joined value.
             let parts = value.parts.as_deref().unwrap_or_default();
-            self.budget.spend(word.len() * URL_READS + parts.len() * value.text.len())?;
-            Ok(match url::in_word(word) {
-                Some(url) => escape(&value.in_url(&url, after).into()),
-                None => escape(value.bare_link().as_ref().unwrap_or(value)),
+            self.budget.spend(word.len() * URL_SCANS_PER_VALUE + parts.len() * value.text.len())?;
+            Ok(match url::autolink_in_word(word) {
+                Some(url) => escape(&value.encode_for_url(&url, after).into()),
+                None => escape(value.encode_autolinks().as_ref().unwrap_or(value)),
             })
         })
     }
@@ -192,41 +192,41 @@ impl Marked {
     ) -> Result<(String, bool), OverBudget> {
         let mut chosen = false;
         let url = self.fill_in_context(marked, |before, (value, after)| {
-            self.budget.spend(before.len() * URL_READS)?;
+            self.budget.spend(before.len() * URL_SCANS_PER_VALUE)?;
             chosen |= !before.contains([':', '/', '?', '#']);
-            Ok(escape(&value.in_url(before, after)))
+            Ok(escape(&value.encode_for_url(before, after)))
         })?;
         Ok((url, chosen))
     }
 
-    fn tag(&self, tag: &Tag<'_>, warnings: &mut Vec<String>) -> Result<String, OverBudget> {
+    fn fill_tag(&self, tag: &Tag<'_>, warnings: &mut Vec<String>) -> Result<String, OverBudget> {
         let earlier = warnings.len();
         let name = self.fill(&tag.name, |_| String::new())?;
         let mut misplaced = name != tag.name;
         let mut rewritten = tag.rewrite(|attribute| {
-            if attribute.name.contains(OPEN) {
+            if attribute.name.contains(MARKER_OPEN) {
                 misplaced = true;
                 return Some(String::new());
             }
-            let has_value = attribute.value.contains(OPEN);
-            has_value.then(|| self.attribute(&name, attribute, warnings))?.ok()
+            let has_value = attribute.value.contains(MARKER_OPEN);
+            has_value.then(|| self.fill_attribute(&name, attribute, warnings))?.ok()
         });
         if misplaced {
             let start = 1 + usize::from(tag.closing);
             rewritten.replace_range(start..start + tag.name.len(), &name);
             warnings.push(format!(
                 "a value in the tag <{}> was left out: values can only be used in text and in the values of attributes",
-                short(&name)
+                shorten(&name)
             ));
         }
         // Budget errors from attributes are discarded above, but an exceeded budget stays exceeded,
         // so this call reports them.
-        self.budget.write(warnings[earlier..].iter().map(String::len).sum())?;
+        self.budget.spend_on_output(warnings[earlier..].iter().map(String::len).sum())?;
         Ok(rewritten)
     }
 
     /// The attribute with its values filled in; empty if it must be left out.
-    fn attribute(
+    fn fill_attribute(
         &self,
         tag: &str,
         attribute: &Attribute<'_>,
@@ -241,7 +241,7 @@ impl Marked {
             if !url::is_allowed(&url, chosen, image) {
                 warnings.push(format!(
                     "the URL {:?} was left out: a URL that is built from values must start with https:, http:, mailto:, tel: or sms:",
-                    short(&self.fill_verbatim(attribute.value)?)
+                    shorten(&self.fill_verbatim(attribute.value)?)
                 ));
                 return Ok(String::new());
             }
@@ -249,13 +249,13 @@ impl Marked {
         } else if name.starts_with("on") || name == "srcdoc" {
             warnings.push(format!(
                 "`{name}` of <{}> was left out: values cannot be used in scripts",
-                short(tag)
+                shorten(tag)
             ));
             return Ok(String::new());
         } else if name == "style" {
             self.fill(&marked, |value| escape_html(&escape_css(&value.text)))?
         } else {
-            self.fill(&marked, |value| value.in_html())?
+            self.fill(&marked, |value| value.escape_for_html())?
         };
         Ok(format!("{name}=\"{value}\""))
     }

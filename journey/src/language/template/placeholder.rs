@@ -4,7 +4,7 @@
 use super::Budget;
 use super::liquid::BYTES_PER_STEP;
 use crate::data::value::Value;
-use crate::language::expr::{Base, Expression, Miss, Scope};
+use crate::language::expr::{EvalFailure, EvalSettings, Expression, Scope};
 
 #[derive(Debug)]
 pub(crate) struct Placeholder {
@@ -47,26 +47,36 @@ impl Placeholder {
 
     /// Evaluates the placeholder for insertion into a string. With `| json`, the result is JSON
     /// text.
-    pub fn eval(&self, base: &Base, scope: &Scope<'_>, budget: &Budget) -> Result<Value, Miss> {
+    pub fn eval(
+        &self,
+        base: &EvalSettings,
+        scope: &Scope<'_>,
+        budget: &Budget,
+    ) -> Result<Value, EvalFailure> {
         let value = self.value(base, scope, budget)?;
         Ok(if self.json { Value::String(value.to_json()) } else { value })
     }
 
     /// The first value that is set and not blank, or else that of the last fallback.
-    pub fn value(&self, base: &Base, scope: &Scope<'_>, budget: &Budget) -> Result<Value, Miss> {
-        self.choose(base, scope, budget).1
+    pub fn value(
+        &self,
+        base: &EvalSettings,
+        scope: &Scope<'_>,
+        budget: &Budget,
+    ) -> Result<Value, EvalFailure> {
+        self.first_non_blank(base, scope, budget).1
     }
 
     /// Like [`Placeholder::value`], but also returns how many of the expressions were evaluated.
-    pub fn choose(
+    pub fn first_non_blank(
         &self,
-        base: &Base,
+        base: &EvalSettings,
         scope: &Scope<'_>,
         budget: &Budget,
-    ) -> (usize, Result<Value, Miss>) {
-        let eval = |expression: &Expression| -> Result<Value, Miss> {
+    ) -> (usize, Result<Value, EvalFailure>) {
+        let eval = |expression: &Expression| -> Result<Value, EvalFailure> {
             budget.spend(BYTES_PER_STEP)?;
-            let (result, steps) = expression.eval_counted(base, scope);
+            let (result, steps) = expression.eval_counting_steps(base, scope);
             budget.spend(steps * BYTES_PER_STEP)?;
             result
         };
@@ -74,7 +84,7 @@ impl Placeholder {
         for (tried, fallback) in (1..).zip(&self.fallbacks) {
             match eval(current) {
                 Ok(value) if !is_blank(&value) => return (tried, Ok(value)),
-                Err(error @ Miss::Error(_)) if !fails_on_null(current, base, scope) => {
+                Err(error @ EvalFailure::Error(_)) if !fails_on_null(current, base, scope) => {
                     return (tried, Err(error));
                 }
                 Ok(_) | Err(_) => current = fallback,
@@ -95,7 +105,7 @@ impl Placeholder {
         (self.first, self.fallbacks)
     }
 
-    pub fn written(&self) -> String {
+    pub fn source_text(&self) -> String {
         format!("{{{{ {} }}}}", self.source)
     }
 }
@@ -118,7 +128,7 @@ pub(super) fn is_blank(value: &Value) -> bool {
 
 /// Whether an expression failed only because an input is null, as `customer.name.trim()` does.
 /// Other errors are mistakes that a fallback must not hide.
-fn fails_on_null(expression: &Expression, base: &Base, scope: &Scope<'_>) -> bool {
+fn fails_on_null(expression: &Expression, base: &EvalSettings, scope: &Scope<'_>) -> bool {
     let mut customer = scope.customer.clone();
     customer.attributes.retain(|_, a| a.value != Value::Null);
     let mut execution = scope.execution.cloned();
@@ -136,7 +146,7 @@ fn fails_on_null(expression: &Expression, base: &Base, scope: &Scope<'_>) -> boo
         execution: execution.as_ref(),
         now: scope.now,
     };
-    matches!(expression.eval(base, &without_nulls), Err(Miss::Unknown(_)))
+    matches!(expression.eval(base, &without_nulls), Err(EvalFailure::Unknown(_)))
 }
 
 /// Splits at each single `|` outside strings. CEL has no such operator, so no valid expression is

@@ -9,22 +9,22 @@ use std::sync::Arc;
 /// filters can no longer preserve its URL encoding.
 const MAX_KEPT_PARTS: usize = 256;
 /// A dummy URL prefix, used to encode a value as a query parameter.
-const PARAMETER: &str = "https:?";
+const PARAMETER_PREFIX: &str = "https:?";
 /// A dummy URL prefix, used to encode a value as a path segment.
-const SEGMENT: &str = "https://host/";
+const SEGMENT_PREFIX: &str = "https://host/";
 
 /// The encodings that a template's filters have applied. They never exempt a value from escaping.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(super) struct Encoded {
+pub(super) struct AppliedEncodings {
     pub html: bool,
     pub url: bool,
     pub breaks: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Printed {
+pub(super) struct PrintedValue {
     pub text: String,
-    pub encoded: Encoded,
+    pub encoded: AppliedEncodings,
     /// For a concatenated string, its form as a URL, with the inserted values percent-encoded.
     /// `None` if no encoding is needed.
     pub link: Option<String>,
@@ -35,21 +35,21 @@ pub(super) struct Printed {
     pub is_component: bool,
 }
 
-impl From<String> for Printed {
-    fn from(text: String) -> Printed {
-        Printed::new(text, Encoded::default())
+impl From<String> for PrintedValue {
+    fn from(text: String) -> PrintedValue {
+        PrintedValue::new(text, AppliedEncodings::default())
     }
 }
 
-impl Printed {
-    pub fn new(text: String, encoded: Encoded) -> Printed {
-        Printed { text, encoded, ..Printed::default() }
+impl PrintedValue {
+    pub fn new(text: String, encoded: AppliedEncodings) -> PrintedValue {
+        PrintedValue { text, encoded, ..PrintedValue::default() }
     }
 
     /// Concatenates literal text and values into one value. If the result is used as a URL, a value
     /// cannot break out of its query parameter or extend a literal host name. In other positions, a
     /// value may supply a whole path or query, unless `is_component` is set.
-    pub fn join(parts: &[Fragment], encoded: Encoded) -> Printed {
+    pub fn join(parts: &[Fragment], encoded: AppliedEncodings) -> PrintedValue {
         let mut link = String::new();
         let mut in_parameter = false;
         let written = |at: usize| match parts.get(at) {
@@ -61,16 +61,16 @@ impl Printed {
             match part {
                 Fragment::Text(text) => link.push_str(text),
                 Fragment::Value(value) if !in_parameter && ends_in_authority(before) => {
-                    link.push_str(&value.in_url(before, written(at + 1)));
+                    link.push_str(&value.encode_for_url(before, written(at + 1)));
                 }
                 Fragment::Value(value) if value.is_component && !in_parameter => {
-                    link.push_str(&value.in_url(SEGMENT, ""));
+                    link.push_str(&value.encode_for_url(SEGMENT_PREFIX, ""));
                 }
-                Fragment::Value(Printed { link: Some(text), is_component: false, .. }) => {
+                Fragment::Value(PrintedValue { link: Some(text), is_component: false, .. }) => {
                     link.push_str(text)
                 }
                 Fragment::Value(value) if in_parameter => {
-                    link.push_str(&value.in_url(PARAMETER, ""));
+                    link.push_str(&value.encode_for_url(PARAMETER_PREFIX, ""));
                 }
                 Fragment::Value(value) => link.push_str(&value.text),
             }
@@ -79,39 +79,39 @@ impl Printed {
 
         let text: String = parts.iter().map(Fragment::text).collect();
         let link = (link != text).then_some(link);
-        let parts = link.as_ref().map(|_| leaves(parts));
-        Printed {
+        let parts = link.as_ref().map(|_| flatten_fragments(parts));
+        PrintedValue {
             parts: parts.filter(|p| p.len() <= MAX_KEPT_PARTS).map(Arc::from),
             link,
-            ..Printed::new(text, encoded)
+            ..PrintedValue::new(text, encoded)
         }
     }
 
     /// Prepares a concatenated string for body text, by encoding the values inside any URLs that
     /// mail clients would turn into links. `None` means that it can be printed as it is.
-    pub fn bare_link(&self) -> Option<Printed> {
+    pub fn encode_autolinks(&self) -> Option<PrintedValue> {
         let link = self.link.as_ref()?;
         let is_one_link = url::is_link(link) && !link.contains(char::is_whitespace);
         let Some(parts) = self.parts.as_ref().filter(|_| !is_one_link) else {
             let has_link = url::is_link(link) || link.contains("://");
-            return has_link.then(|| Printed::new(link.clone(), self.encoded));
+            return has_link.then(|| PrintedValue::new(link.clone(), self.encoded));
         };
         let mut text = String::new();
         for (at, part) in parts.iter().enumerate() {
             let after = parts.get(at + 1).map_or("", Fragment::text);
             let encoded = match part {
                 Fragment::Text(_) => None,
-                Fragment::Value(value) => url::in_word(url::last_word(&text))
+                Fragment::Value(value) => url::autolink_in_word(url::last_word(&text))
                     .filter(|url| value.is_component || ends_in_authority(url))
-                    .map(|url| value.in_url(&url, after)),
+                    .map(|url| value.encode_for_url(&url, after)),
             };
             text.push_str(encoded.as_deref().unwrap_or(part.text()));
         }
-        Some(Printed::new(text, self.encoded))
+        Some(PrintedValue::new(text, self.encoded))
     }
 
     /// Escapes the value for HTML text or a quoted attribute.
-    pub fn in_html(&self) -> String {
+    pub fn escape_for_html(&self) -> String {
         let escape = if self.encoded.html { escape_once } else { escape_html };
         if self.encoded.breaks {
             escape(&self.text.replace("<br />\n", "\n").replace("<br />", "\n"))
@@ -121,7 +121,7 @@ impl Printed {
     }
 
     /// Encodes the value for its position in a URL, between `before` and `after`.
-    pub fn in_url(&self, before: &str, after: &str) -> String {
+    pub fn encode_for_url(&self, before: &str, after: &str) -> String {
         // A URL inside another URL's parameter is decoded once before it is followed, so start from
         // the form whose own values are already encoded.
         let is_followed = |link: &&String| {
@@ -159,12 +159,12 @@ fn ends_in_authority(text: &str) -> bool {
 fn ends_in_parameter(part: &Fragment, starts_in_one: bool) -> bool {
     match part {
         Fragment::Text(text)
-        | Fragment::Value(Printed { link: Some(text), is_component: false, .. }) => {
+        | Fragment::Value(PrintedValue { link: Some(text), is_component: false, .. }) => {
             let last = text.chars().rfind(|c| "?&#= \n".contains(*c));
             last.map_or(starts_in_one, |last| last == '=')
         }
         // A value can itself open a parameter, as `https://a.org/?q=` does.
-        Fragment::Value(Printed { text, is_component, .. }) => {
+        Fragment::Value(PrintedValue { text, is_component, .. }) => {
             starts_in_one || (!is_component && text.ends_with('=') && text.contains('?'))
         }
     }
@@ -172,11 +172,11 @@ fn ends_in_parameter(part: &Fragment, starts_in_one: bool) -> bool {
 
 /// Flattens concatenated values into their fragments, and sets `is_component` on the values inside
 /// URL parameters.
-pub(super) fn leaves(parts: &[Fragment]) -> Vec<Fragment> {
+pub(super) fn flatten_fragments(parts: &[Fragment]) -> Vec<Fragment> {
     let mut leaves = Vec::with_capacity(parts.len());
     for part in parts {
         match part {
-            Fragment::Value(Printed { parts: Some(inner), is_component: false, .. }) => {
+            Fragment::Value(PrintedValue { parts: Some(inner), is_component: false, .. }) => {
                 leaves.extend_from_slice(inner)
             }
             other => leaves.push(other.clone()),

@@ -1,8 +1,8 @@
 //! Parses a template as plain placeholders or as Liquid.
 
 use super::placeholder::Placeholder;
-use super::{Content, Piece, Template, closing, foreign, liquid};
-use crate::language::expr::{Expression, Refused};
+use super::{Content, Piece, Template, find_closing_braces, foreign, liquid};
+use crate::language::expr::{Expression, ExpressionError};
 
 /// The syntax of a template. Stored templates keep the syntax that they were saved with.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -20,7 +20,7 @@ impl Template {
     ///
     /// # Errors
     /// As [`Template::parse_with`].
-    pub fn parse(source: &str) -> Result<Template, Refused> {
+    pub fn parse(source: &str) -> Result<Template, ExpressionError> {
         Template::parse_as(source, Syntax::Placeholders)
     }
 
@@ -28,28 +28,36 @@ impl Template {
     ///
     /// # Errors
     /// As [`Template::parse_with`].
-    pub fn parse_as(source: &str, syntax: Syntax) -> Result<Template, Refused> {
+    pub fn parse_as(source: &str, syntax: Syntax) -> Result<Template, ExpressionError> {
         Template::parse_with(source, syntax, &[])
     }
 
     /// Parses a template that can also use the variables in `slots`, whose content is passed to
-    /// [`Template::mark_with`].
+    /// [`Template::render_marked_with`].
     ///
     /// # Errors
     /// The template is invalid, or calls `happened` or `in_audience`. Customer records track only
     /// the signal types that journeys use, so `happened` would wrongly be false for other types.
-    pub fn parse_with(source: &str, syntax: Syntax, slots: &[&str]) -> Result<Template, Refused> {
+    pub fn parse_with(
+        source: &str,
+        syntax: Syntax,
+        slots: &[&str],
+    ) -> Result<Template, ExpressionError> {
         let read =
             crate::language::compile::on_large_stack(|| Template::read(source, syntax, slots))
                 .ok_or_else(|| {
-                unplaced("could not be parsed because of a bug in Sojourn; please report it")
+                error_without_position(
+                    "could not be parsed because of a bug in Sojourn; please report it",
+                )
             })??;
-        let asks_record = |e: &&Expression| !e.happened().is_empty() || !e.audiences().is_empty();
+        let asks_record =
+            |e: &&Expression| !e.happened_signal_types().is_empty() || !e.audiences().is_empty();
         if let Some(call) = read.expressions().find(asks_record) {
-            let name = if call.happened().is_empty() { "in_audience" } else { "happened" };
+            let name =
+                if call.happened_signal_types().is_empty() { "in_audience" } else { "happened" };
             let why =
                 format!("calls `{name}`, which only a journey can use; pass its result in `with`");
-            return Err(placed(source, (source.find(&call.source).unwrap_or(0), why)));
+            return Err(error_at(source, (source.find(&call.source).unwrap_or(0), why)));
         }
         match read.merge_tag {
             Some(refused) => Err(*refused),
@@ -58,7 +66,11 @@ impl Template {
     }
 
     /// Parses a template on the current thread, which must have a large stack.
-    pub(crate) fn read(source: &str, syntax: Syntax, slots: &[&str]) -> Result<Template, Refused> {
+    pub(crate) fn read(
+        source: &str,
+        syntax: Syntax,
+        slots: &[&str],
+    ) -> Result<Template, ExpressionError> {
         let template = |content, needs_liquid, merge_tag| Template {
             source: source.to_owned(),
             syntax,
@@ -72,7 +84,7 @@ impl Template {
 
         let as_liquid = |only_placeholders| match liquid::parse(source, slots, only_placeholders) {
             Ok(program) => Ok(Content::Liquid(Box::new(program))),
-            Err(mistake) => Err(placed(source, mistake)),
+            Err(mistake) => Err(error_at(source, mistake)),
         };
         let Some(Ok(pieces)) = (!has_tags(source)).then(|| pieces(source)) else {
             return Ok(template(as_liquid(false)?, true, None));
@@ -83,12 +95,12 @@ impl Template {
         let merge_tag = spans(source).find_map(|span| {
             let quoted = || {
                 let inner = span.braces?.trim();
-                let why = liquid::quoted_name(inner)?;
-                let inner = crate::problem::short(inner);
+                let why = liquid::quoted_name_error(inner)?;
+                let inner = crate::problem::shorten(inner);
                 Some((span.text.len(), format!("`{{{{ {inner} }}}}` {why}")))
             };
             let (at, why) = foreign::find(span.text).or_else(quoted)?;
-            Some(Box::new(placed(source, (span.at + at, why))))
+            Some(Box::new(error_at(source, (span.at + at, why))))
         });
 
         let has_liquid_path = |piece: &Piece| matches!(piece, Piece::Value(value) if value.expressions().any(liquid::is_liquid_path));
@@ -120,8 +132,11 @@ impl Template {
             spans(&self.source).find_map(|span| foreign::relay_tag(span.text))
         }?;
         Some((
-            format!("`{}` is sent as written", crate::problem::short(tag)),
-            format!("check that your relay replaces it, or write {}", foreign::alternative(tag)),
+            format!("`{}` is sent as written", crate::problem::shorten(tag)),
+            format!(
+                "check that your relay replaces it, or write {}",
+                foreign::suggest_replacement(tag)
+            ),
         ))
     }
 
@@ -134,7 +149,7 @@ impl Template {
             return None;
         }
         let inner = spans(&self.source).filter_map(|span| span.braces).find(is_ambiguous)?;
-        let value = crate::problem::short(inner[1..].trim());
+        let value = crate::problem::shorten(inner[1..].trim());
         Some((
             format!(
                 "the hyphen before `{value}` removes whitespace, but it was a minus sign in Sojourn 0.2"
@@ -173,7 +188,7 @@ fn spans(source: &str) -> impl Iterator<Item = Span<'_>> {
         let rest = &source[at..];
         let (text, braces) = rest
             .split_once("{{")
-            .and_then(|(text, inner)| Some((text, Some(&inner[..closing(inner)?]))))
+            .and_then(|(text, inner)| Some((text, Some(&inner[..find_closing_braces(inner)?]))))
             .unwrap_or((rest, None));
         Span { at, text, braces }
     };
@@ -182,30 +197,34 @@ fn spans(source: &str) -> impl Iterator<Item = Span<'_>> {
     })
 }
 
-fn pieces(source: &str) -> Result<Vec<Piece>, Refused> {
+fn pieces(source: &str) -> Result<Vec<Piece>, ExpressionError> {
     let mut pieces = Vec::new();
     for Span { text, braces, .. } in spans(source) {
         if text.contains("{{") {
-            return Err(unplaced("has `{{` without `}}` after it"));
+            return Err(error_without_position("has `{{` without `}}` after it"));
         }
         if !text.is_empty() {
             pieces.push(Piece::Text(text.to_owned()));
         }
         if let Some(inner) = braces.map(str::trim) {
-            let refuse =
-                |why| unplaced(&format!("`{{{{ {} }}}}` {why}", crate::problem::short(inner)));
+            let refuse = |why| {
+                error_without_position(&format!(
+                    "`{{{{ {} }}}}` {why}",
+                    crate::problem::shorten(inner)
+                ))
+            };
             pieces.push(Piece::Value(Box::new(Placeholder::read(inner).map_err(refuse)?)));
         }
     }
     Ok(pieces)
 }
 
-fn unplaced(message: &str) -> Refused {
-    Refused { message: message.to_owned(), place: None }
+fn error_without_position(message: &str) -> ExpressionError {
+    ExpressionError { message: message.to_owned(), place: None }
 }
 
-fn placed(source: &str, (at, message): liquid::Mistake) -> Refused {
+fn error_at(source: &str, (at, message): liquid::ParseError) -> ExpressionError {
     let mut lines = source[..at].rsplit('\n');
     let column = lines.next().unwrap_or_default().chars().count() + 1;
-    Refused { message, place: Some((lines.count() as u32 + 1, column as u32)) }
+    ExpressionError { message, place: Some((lines.count() as u32 + 1, column as u32)) }
 }

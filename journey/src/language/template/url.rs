@@ -104,7 +104,7 @@ pub(super) fn last_word(text: &str) -> &str {
 }
 
 /// The web address in a text's [`last_word`], if mail clients would find one there.
-pub(super) fn in_word(word: &str) -> Option<String> {
+pub(super) fn autolink_in_word(word: &str) -> Option<String> {
     let lower = word.to_ascii_lowercase();
     let starts = ["https://", "http://"].map(|scheme| lower.find(scheme));
     match starts.into_iter().flatten().min() {

@@ -1,10 +1,10 @@
 //! The date of an `at` transition that has its own `zone` or `weekdays`.
 
-use super::{Local, local};
+use super::{LocalOptions, to_local_time};
 use crate::customers::address::is_blank;
 use crate::data::time::Time;
 use crate::language::compiled::Transition;
-use crate::language::expr::{Base, Expression, Miss, Scope};
+use crate::language::expr::{EvalFailure, EvalSettings, Expression, Scope};
 use jiff::tz::TimeZone;
 
 /// The `zone` and `weekdays` beside an `at`.
@@ -14,30 +14,34 @@ pub(crate) struct DateOptions {
     pub(crate) source: String,
     /// The fixed zone, or the journey's.
     pub(crate) zone: TimeZone,
-    pub(crate) local: Local,
+    pub(crate) local: LocalOptions,
 }
 
 impl Transition {
     /// Evaluates `date`, the expression of the transition's `at`. A blank result gives
-    /// [`Miss::Unknown`] with an empty list of paths.
+    /// [`EvalFailure::Unknown`] with an empty list of paths.
     pub(crate) fn date(
         &self,
         date: &Expression,
-        base: &Base,
+        base: &EvalSettings,
         scope: &Scope<'_>,
-    ) -> Result<Time, Miss> {
+    ) -> Result<Time, EvalFailure> {
         let options = self.date_options.as_ref();
         let computed = options.and_then(|options| options.local.zone(base, scope));
         let fixed = options.map_or(&base.zone, |options| &options.zone);
         let zone = computed.as_ref().unwrap_or(fixed);
-        let value = date.eval_in(zone, base, scope)?;
+        let value = date.eval_in_zone(zone, base, scope)?;
         if is_blank(&value) {
-            return Err(Miss::Unknown(Vec::new()));
+            return Err(EvalFailure::Unknown(Vec::new()));
         }
-        let time =
-            base.rules(scope).time(&value, zone).map_err(|why| Miss::Error(why.explain(&value)))?;
+        let time = base
+            .rules(scope)
+            .time(&value, zone)
+            .map_err(|why| EvalFailure::Error(why.explain(&value)))?;
         match options.filter(|options| options.local.weekdays.is_some()) {
-            Some(options) => options.local.on_weekday(local(time, zone)?, None, zone),
+            Some(options) => {
+                options.local.next_allowed_weekday(to_local_time(time, zone)?, None, zone)
+            }
             None => Ok(time),
         }
     }

@@ -30,11 +30,11 @@ fn due(kind: WaitKind, from: &str) -> String {
 
     let from = Time::parse(from).unwrap();
     let scope = Scope { signal: None, customer: &customer, execution: None, now: from };
-    let wait = Wait { source: String::new(), kind, local: Local::default() };
-    match wait.due(from, &Base::default(), &scope) {
+    let wait = Wait { source: String::new(), kind, local: LocalOptions::default() };
+    match wait.due(from, &EvalSettings::default(), &scope) {
         Ok(time) => time.to_string(),
-        Err(Miss::Unknown(paths)) => format!("unknown {}", paths.join(", ")),
-        Err(Miss::Error(error)) => error,
+        Err(EvalFailure::Unknown(paths)) => format!("unknown {}", paths.join(", ")),
+        Err(EvalFailure::Error(error)) => error,
     }
 }
 
@@ -65,7 +65,7 @@ fn durations_are_parsed_or_rejected_with_a_reason() {
     ];
 
     for (text, expected) in cases {
-        match (exact(text), expected) {
+        match (parse_duration(text), expected) {
             (Ok(span), Ok(seconds)) => assert_eq!(span, Span::from_seconds(*seconds), "{text}"),
             (Err(error), Err(part)) => assert!(error.contains(part), "{text}: {error}"),
             (found, _) => panic!("{text}: {found:?}"),
@@ -102,7 +102,7 @@ fn calendar_spans_follow_the_zone() {
 fn field_date_and_business_waits_give_the_expected_due_times() {
     let field = |text: &str, offset: &str, at: Option<i8>| WaitKind::Field {
         field: Expression::parse(text).unwrap(),
-        offset: exact(offset).unwrap(),
+        offset: parse_duration(offset).unwrap(),
         at: at.map(|h| civil::time(h, 0, 0, 0)),
         zone: amsterdam(),
     };

@@ -1,18 +1,18 @@
 //! Parses durations.
 
-use super::LONGEST;
+use super::MAX_DURATION;
 use crate::data::time::Span;
 
 /// Reads an exact span: whole numbers with `s`, `m`, `h`, `d`, `w`, from large to small: `90s`,
 /// `1d12h`.
 ///
 /// # Errors
-/// The duration is invalid, or longer than [`LONGEST`].
-pub fn exact(text: &str) -> Result<Span, String> {
+/// The duration is invalid, or longer than [`MAX_DURATION`].
+pub fn parse_duration(text: &str) -> Result<Span, String> {
     let refuse = |why: &str| {
         format!(
             "`{}` is not a valid duration: {why}; expected a whole number with s, m, h, d or w, like `90s`, `3d`, `1d12h`",
-            crate::problem::short(text)
+            crate::problem::shorten(text)
         )
     };
 
@@ -47,7 +47,7 @@ pub fn exact(text: &str) -> Result<Span, String> {
             .ok()
             .and_then(|n| n.checked_mul(unit))
             .and_then(|n| n.checked_add(total))
-            .filter(|n| *n <= LONGEST.0 / 1_000_000)
+            .filter(|n| *n <= MAX_DURATION.0 / 1_000_000)
             .ok_or_else(|| refuse("it is longer than a thousand years"))?;
         rest = &rest[digits + 1..];
     }
@@ -58,16 +58,16 @@ pub fn exact(text: &str) -> Result<Span, String> {
 /// `100ms` or `1h30m`.
 ///
 /// # Errors
-/// The duration is invalid, more precise than a microsecond, or longer than [`LONGEST`].
-pub fn length(text: &str) -> Result<Span, String> {
-    if let Ok(span) = exact(text) {
+/// The duration is invalid, more precise than a microsecond, or longer than [`MAX_DURATION`].
+pub fn parse_cel_duration(text: &str) -> Result<Span, String> {
+    if let Ok(span) = parse_duration(text) {
         return Ok(span);
     }
 
     let refuse = |why: &str| {
         format!(
             "`{}` is not a valid duration: {why}; expected numbers with w, d, h, m, s or ms, like `90s`, `1.5h`, `100ms`, `1d12h`",
-            crate::problem::short(text)
+            crate::problem::shorten(text)
         )
     };
     let (sign, mut rest) = match text.strip_prefix('-') {
@@ -128,7 +128,7 @@ pub fn length(text: &str) -> Result<Span, String> {
         nanoseconds = nanoseconds
             .checked_add(whole)
             .and_then(|n| n.checked_add(part / scale))
-            .filter(|n| *n <= i128::from(LONGEST.0) * 1_000)
+            .filter(|n| *n <= i128::from(MAX_DURATION.0) * 1_000)
             .ok_or_else(too_long)?;
         rest = after;
     }
@@ -175,7 +175,7 @@ mod tests {
         ];
 
         for (text, expected) in cases {
-            match (length(text), expected) {
+            match (parse_cel_duration(text), expected) {
                 (Ok(span), Ok(microseconds)) => assert_eq!(span.0, *microseconds, "{text}"),
                 (Err(error), Err(part)) => assert!(error.contains(part), "{text}: {error}"),
                 (found, _) => panic!("{text}: {found:?}"),

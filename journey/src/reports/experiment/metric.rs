@@ -4,7 +4,7 @@
 //! of the true one. They therefore hold only approximately, and are too narrow if rare large
 //! amounts have not appeared in the sample yet.
 
-use super::{ALPHA, Difference, MIN_CUSTOMERS, radius};
+use super::{ALPHA, Difference, MIN_CUSTOMERS_PER_GROUP, interval_radius};
 
 /// The variance of the mixing distribution, relative to the variance per customer. It roughly
 /// matches the tuning for a goal with a 10% success rate.
@@ -12,7 +12,7 @@ const RELATIVE_MIXTURE_VARIANCE: f64 = 0.004;
 
 /// The amounts of one group's customers.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Sample {
+pub struct MetricSample {
     customers: u64,
     total: f64,
     /// The running mean and the sum of squared deviations from it, for Welford's algorithm.
@@ -20,7 +20,7 @@ pub struct Sample {
     squares: f64,
 }
 
-impl Sample {
+impl MetricSample {
     /// Adds one customer's amount, which may be 0.
     pub fn add(&mut self, amount: f64) {
         self.customers += 1;
@@ -51,18 +51,18 @@ impl Sample {
     /// This group's mean minus the baseline's. The interval is widened for the split's number of
     /// `comparisons` (Bonferroni correction). Returns `None` while there is no variance to base it
     /// on.
-    pub fn difference(&self, baseline: &Sample, comparisons: usize) -> Option<Difference> {
+    pub fn difference(&self, baseline: &MetricSample, comparisons: usize) -> Option<Difference> {
         let own = self.variance()?;
         let base = baseline.variance()?;
         let v = own / self.customers as f64 + base / baseline.customers as f64;
         let t = RELATIVE_MIXTURE_VARIANCE * f64::midpoint(own, base);
-        let radius = radius(v, t, ALPHA / comparisons as f64);
+        let radius = interval_radius(v, t, ALPHA / comparisons as f64);
         let estimate = self.mean()? - baseline.mean()?;
         radius.is_finite().then(|| Difference {
             estimate,
             low: estimate - radius,
             high: estimate + radius,
-            significant: self.customers.min(baseline.customers) >= MIN_CUSTOMERS
+            significant: self.customers.min(baseline.customers) >= MIN_CUSTOMERS_PER_GROUP
                 && estimate.abs() > radius,
         })
     }

@@ -38,20 +38,20 @@ pub(super) fn read(
     json: &[u8],
     texts: &mut [String],
 ) -> Result<(), serde_json::Error> {
-    let root = Level { fields, path: None, texts };
+    let root = FieldVisitor { fields, path: None, texts };
     // Validating the text once is cheaper than validating each key and value.
     let json = std::str::from_utf8(json).map_err(serde_json::Error::custom)?;
     root.deserialize(&mut serde_json::Deserializer::from_str(json))
 }
 
 /// Reads the value at a path that is, or leads to, a wanted field.
-struct Level<'a> {
+struct FieldVisitor<'a> {
     fields: &'a [(usize, String)],
     path: Option<&'a str>,
     texts: &'a mut [String],
 }
 
-impl Level<'_> {
+impl FieldVisitor<'_> {
     fn write(&mut self, value: &dyn Display) {
         for (index, field) in self.fields {
             if Some(field.as_str()) == self.path {
@@ -62,7 +62,7 @@ impl Level<'_> {
     }
 }
 
-impl<'de> DeserializeSeed<'de> for Level<'_> {
+impl<'de> DeserializeSeed<'de> for FieldVisitor<'_> {
     type Value = ();
 
     fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<(), D::Error> {
@@ -79,7 +79,7 @@ macro_rules! write_values {
     )*};
 }
 
-impl<'de> Visitor<'de> for Level<'_> {
+impl<'de> Visitor<'de> for FieldVisitor<'_> {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -108,18 +108,18 @@ impl<'de> Visitor<'de> for Level<'_> {
         self.write(&"");
         let fields = self.fields;
         let parent = self.path;
-        while let Some(path) = map.next_key_seed(Key { fields, parent })? {
+        while let Some(path) = map.next_key_seed(KeyVisitor { fields, parent })? {
             if path.is_none() {
                 map.next_value::<IgnoredAny>()?;
                 continue;
             }
-            map.next_value_seed(Level { fields, path, texts: self.texts })?;
+            map.next_value_seed(FieldVisitor { fields, path, texts: self.texts })?;
         }
         Ok(())
     }
 }
 
-impl Level<'_> {
+impl FieldVisitor<'_> {
     /// Clears the field, because the last of two duplicate keys wins even if it has no usable
     /// value.
     fn visit_nothing(mut self) {
@@ -128,12 +128,12 @@ impl Level<'_> {
 }
 
 /// Reads an object key, and returns its full path if it is a wanted field or contains one.
-struct Key<'a> {
+struct KeyVisitor<'a> {
     fields: &'a [(usize, String)],
     parent: Option<&'a str>,
 }
 
-impl<'de, 'a> DeserializeSeed<'de> for Key<'a> {
+impl<'de, 'a> DeserializeSeed<'de> for KeyVisitor<'a> {
     type Value = Option<&'a str>;
 
     fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<Self::Value, D::Error> {
@@ -141,7 +141,7 @@ impl<'de, 'a> DeserializeSeed<'de> for Key<'a> {
     }
 }
 
-impl<'a> Visitor<'_> for Key<'a> {
+impl<'a> Visitor<'_> for KeyVisitor<'a> {
     type Value = Option<&'a str>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

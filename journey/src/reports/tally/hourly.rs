@@ -5,7 +5,7 @@
 //! and retention therefore never lower them. Imported history counts at its own times.
 
 use super::messages::action_numbered;
-use super::{Engagement, Standing};
+use super::{CountedState, Engagement};
 use crate::data::reason::Reason;
 use crate::data::time::Time;
 use crate::executions::event::{ActionOutcome, Event, EventKind};
@@ -50,7 +50,7 @@ pub struct JourneyHours {
 
 /// The counts of one shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Hourly {
+pub struct HourlyTally {
     /// Activity up to this time was not counted. `None` until counting starts.
     pub since: Option<Time>,
     /// The counts by workspace and journey.
@@ -59,7 +59,7 @@ pub struct Hourly {
 
 /// An entry, exit or message event to add to the hourly counts.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Occurrence {
+pub struct HourlyEvent {
     journey: String,
     at: Time,
     kind: Kind,
@@ -74,12 +74,12 @@ enum Kind {
     Imported,
 }
 
-impl Occurrence {
+impl HourlyEvent {
     /// The first open or click of an email.
-    pub fn of_engagement(engagement: &Engagement, at: Time) -> Occurrence {
+    pub fn of_engagement(engagement: &Engagement, at: Time) -> HourlyEvent {
         let opened = engagement.opened;
         let clicked = engagement.clicked;
-        Occurrence {
+        HourlyEvent {
             journey: engagement.journey.clone(),
             at,
             kind: Kind::Engaged { opened, clicked },
@@ -89,14 +89,14 @@ impl Occurrence {
     /// Extracts the entries, exits and messages from one execution's events. `before` is its
     /// previous state. Exits use event time if `by_event_time` is set (from feature level 10), and
     /// otherwise processing time.
-    pub fn among(
+    pub fn from_events(
         before: Option<&Execution>,
         events: &[Event],
         by_event_time: bool,
-    ) -> Vec<Occurrence> {
-        let mut standing = before.map(Standing::of);
+    ) -> Vec<HourlyEvent> {
+        let mut standing = before.map(CountedState::of);
         let occurrences = events.iter().filter_map(|event| {
-            standing = Standing::after(standing, event);
+            standing = CountedState::after(standing, event);
             let (at, kind) = match &event.what {
                 // Use the same times as the execution filters `started` and `ended`, so that counts
                 // and searches agree.
@@ -125,18 +125,18 @@ impl Occurrence {
                 _ => return None,
             };
             let journey = standing?.journey.to_owned();
-            Some(Occurrence { journey, at, kind })
+            Some(HourlyEvent { journey, at, kind })
         });
         occurrences.collect()
     }
 }
 
-impl Hourly {
+impl HourlyTally {
     /// Counts the occurrences of a decision that was made at `now`, and drops their journeys'
     /// expired hours.
-    pub fn add(&mut self, workspace: &str, now: Time, occurrences: Vec<Occurrence>) {
+    pub fn add(&mut self, workspace: &str, now: Time, occurrences: Vec<HourlyEvent>) {
         let oldest = now.0.div_euclid(HOUR) - KEPT_HOURS;
-        for Occurrence { journey, at, kind } in occurrences {
+        for HourlyEvent { journey, at, kind } in occurrences {
             let key = (workspace.to_owned(), journey);
             let journey = self.journeys.entry(key).or_default();
             journey.add(at, kind);

@@ -1,6 +1,6 @@
 //! Counts the results of each message action: sent, opened, clicked, skipped and failed.
 
-use super::{Distribution, Standing, Tally};
+use super::{CountedState, Distribution, Tally};
 use crate::customers::activity::Activity;
 use crate::customers::broadcast;
 use crate::customers::contact::message::action_at;
@@ -64,7 +64,7 @@ impl MessageTally {
         self.failed.saturating_sub(self.retried_after_merge)
     }
 
-    fn settle(&mut self, outcome: &ActionOutcome, is_manual_skip: bool) {
+    fn count_outcome(&mut self, outcome: &ActionOutcome, is_manual_skip: bool) {
         match outcome {
             ActionOutcome::Done { .. } => self.sent += 1,
             // Manually skipping a pending message emits a `Failed` outcome, but counts as a skip.
@@ -108,7 +108,7 @@ impl Engagement {
     /// Whether a signal is the open that a click implies, for an email that is already known to
     /// have been opened.
     pub(crate) fn is_redundant(catalog: &dyn Catalog, known: &Activity, signal: &Signal) -> bool {
-        let is_first = |known: &Activity| Engagement::of(catalog, known, signal).is_some();
+        let is_first = |known: &Activity| Engagement::from_signal(catalog, known, signal).is_some();
         signal.kind == "email.opened"
             && signal.data.contains_key(FROM_CLICK)
             && is_first(&Activity::default())
@@ -118,7 +118,7 @@ impl Engagement {
     /// The engagement that a tracking link or a provider reports, and the change that keeps it from
     /// being counted again. Returns `None` for other signals, and if `known` shows that it has been
     /// counted.
-    pub fn of(
+    pub fn from_signal(
         catalog: &dyn Catalog,
         known: &Activity,
         signal: &Signal,
@@ -140,7 +140,7 @@ impl Engagement {
         let Value::Int(version) = field("version")? else { return None };
         let Value::String(place) = field("place")? else { return None };
         let is_complaint = matches!(field("complaint"), Some(Value::Bool(true)));
-        if !is_open && broadcast::of_journey(journey).is_none() {
+        if !is_open && broadcast::broadcast_of_journey(journey).is_none() {
             return None;
         }
         let version = u32::try_from(*version).ok()?;
@@ -185,14 +185,14 @@ impl<D: Distribution> Tally<D> {
         manual_skips: bool,
     ) {
         let is_adopted = across_merges && before.is_some_and(|e| e.origin.is_some());
-        let mut standing = before.map(Standing::of);
+        let mut standing = before.map(CountedState::of);
         for event in events {
-            standing = Standing::after(standing, event);
+            standing = CountedState::after(standing, event);
             if let EventKind::Unrendered { action, .. } = &event.what
                 && let Some(standing) = standing
                 && action.kind.can_be_message()
             {
-                let journey = self.of(workspace, standing.journey, standing.version);
+                let journey = self.version_mut(workspace, standing.journey, standing.version);
                 let counts = journey.messages.entry(action.place.clone());
                 counts.or_default().failed += 1;
             }
@@ -211,10 +211,10 @@ impl<D: Distribution> Tally<D> {
             let version = before
                 .filter(|execution| *number < execution.next)
                 .map_or(standing.version, |e| e.version_of(action));
-            let journey = self.of(workspace, standing.journey, version);
+            let journey = self.version_mut(workspace, standing.journey, version);
             let counts = journey.messages.entry(action.place.clone()).or_default();
             if let EventKind::Settled { outcome, attempt, .. } = &event.what {
-                counts.settle(
+                counts.count_outcome(
                     outcome,
                     *attempt == 0 || (manual_skips && skips_action(events, *number)),
                 );
@@ -227,7 +227,7 @@ impl<D: Distribution> Tally<D> {
     }
 
     pub fn count_engagement(&mut self, workspace: &str, engagement: &Engagement) {
-        let journey = self.of(workspace, &engagement.journey, engagement.version);
+        let journey = self.version_mut(workspace, &engagement.journey, engagement.version);
         let counts = journey.messages.entry(engagement.place.clone()).or_default();
         counts.opened += u64::from(engagement.opened);
         counts.clicked += u64::from(engagement.clicked);

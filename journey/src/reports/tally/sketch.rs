@@ -27,7 +27,7 @@ fn bucket(micros: u64) -> i32 {
 }
 
 /// The middle of a bucket, in microseconds.
-fn middle(bucket: i32) -> f64 {
+fn bucket_midpoint(bucket: i32) -> f64 {
     let exponent = (bucket >> 8) - 1;
     if exponent <= 0 {
         return f64::from(bucket);
@@ -86,7 +86,7 @@ impl Sketch {
         for (bucket, n) in &self.buckets {
             seen += n;
             if number < seen {
-                return middle(*bucket) / 1e6;
+                return bucket_midpoint(*bucket) / 1e6;
             }
         }
         0.0

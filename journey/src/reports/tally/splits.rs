@@ -5,7 +5,7 @@ use super::{Distribution, Tally};
 use crate::customers::customer::Customer;
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Execution;
-use crate::executions::split::Assigned;
+use crate::executions::split::GroupAssignment;
 use std::collections::BTreeMap;
 
 /// The counts of one split.
@@ -51,7 +51,7 @@ impl<D: Distribution> Tally<D> {
     ) {
         let mut journey = before.map_or("", |before| before.journey.as_str());
         let earlier = before.map_or(&[][..], |before| before.experiments.as_slice());
-        let mut joined: Vec<&Assigned> = Vec::new();
+        let mut joined: Vec<&GroupAssignment> = Vec::new();
         for event in events {
             match &event.what {
                 EventKind::Started { journey: name, .. } => journey = name,
@@ -81,7 +81,7 @@ impl<D: Distribution> Tally<D> {
         for ((journey, split), merged) in &after.assignments {
             let known = before.assignment(journey, split);
             if merged.merges_across > known.map_or(0, |known| known.merges_across) {
-                let splits = &mut self.of(workspace, journey, merged.version).splits;
+                let splits = &mut self.version_mut(workspace, journey, merged.version).splits;
                 splits.entry(split.clone()).or_default().merges_across += 1;
             }
         }
@@ -93,7 +93,7 @@ impl<D: Distribution> Tally<D> {
         journey: &str,
         (version, split, group): GroupName<'_>,
     ) -> &mut GroupTally {
-        let splits = &mut self.of(workspace, journey, version).splits;
+        let splits = &mut self.version_mut(workspace, journey, version).splits;
         let split = splits.entry(split.to_owned()).or_default();
         split.groups.entry(group.to_owned()).or_default()
     }
@@ -102,6 +102,6 @@ impl<D: Distribution> Tally<D> {
 /// A version, a split and one of its groups.
 type GroupName<'a> = (u32, &'a str, &'a str);
 
-fn name_of(assigned: &Assigned) -> GroupName<'_> {
+fn name_of(assigned: &GroupAssignment) -> GroupName<'_> {
     (assigned.version, &assigned.split, &assigned.group)
 }

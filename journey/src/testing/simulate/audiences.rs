@@ -3,7 +3,7 @@
 
 use super::{Notice, Simulation};
 use crate::customers::audience::{Audience, Audiences};
-use crate::customers::turn::Input;
+use crate::customers::turn::TurnInput;
 use crate::data::signal::Identifier;
 use crate::data::time::Time;
 use std::sync::Arc;
@@ -26,14 +26,14 @@ impl Simulation<'_> {
     /// # Errors
     /// It exceeds a workspace's limits.
     pub fn save_audience(&mut self, audience: Arc<Audience>) -> Result<(), String> {
-        self.journeys.audiences.check_room(&audience)?;
+        self.journeys.audiences.check_capacity(&audience)?;
         self.journeys.save_audience(audience, self.now());
         Ok(())
     }
 
     /// Brings every record up to date with the audiences and date entries.
     pub fn sweep(&mut self) {
-        self.input_for_all(Input::CatchUp { force: true });
+        self.send_to_all_customers(TurnInput::CatchUp { force: true });
     }
 
     /// Checks that every audience that a journey names has been saved.
@@ -55,7 +55,7 @@ impl Simulation<'_> {
 
     /// From now on, creates a customer record for every signal, even if no journey or audience uses
     /// the signal.
-    pub fn remember_everyone(&mut self) {
+    pub fn record_all_customers(&mut self) {
         self.journeys.records_everything = true;
     }
 
@@ -86,8 +86,10 @@ impl Simulation<'_> {
     /// The name of each audience, and the number of its members.
     pub fn member_counts(&self) -> Vec<(String, u64)> {
         let count = |audience: &Audience| {
-            let keys =
-                self.customers.values().flat_map(|record| record.customer.audiences.counted_in());
+            let keys = self
+                .customers
+                .values()
+                .flat_map(|record| record.customer.audiences.recorded_audiences());
             keys.filter(|key| *key == audience.key()).count() as u64
         };
         self.audiences()
@@ -105,7 +107,7 @@ impl Simulation<'_> {
     /// Brings one customer's memberships and date entries up to date.
     pub(super) fn catch_up(&mut self, key: &Identifier) {
         // This cannot fail, because only commands can be refused.
-        let _ = self.input(key, Input::CatchUp { force: true });
+        let _ = self.process_input(key, TurnInput::CatchUp { force: true });
     }
 
     /// Reschedules a customer for their next membership change, audience notice or date entry.

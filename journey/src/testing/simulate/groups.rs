@@ -2,8 +2,8 @@
 
 use super::Simulation;
 use crate::customers::customer::Customer;
-use crate::executions::split::Assigned;
-use crate::problem::short;
+use crate::executions::split::GroupAssignment;
+use crate::problem::shorten;
 use std::sync::Arc;
 
 impl Simulation<'_> {
@@ -15,16 +15,16 @@ impl Simulation<'_> {
         let found = self
             .journey(journey)
             .and_then(|journey| journey.split(split))
-            .ok_or_else(|| format!("the journey has no split `{}`", short(split)))?;
+            .ok_or_else(|| format!("the journey has no split `{}`", shorten(split)))?;
         let open: Vec<&str> = found.open_groups().map(|g| g.name.as_str()).collect();
         if !open.contains(&group) {
             return Err(format!(
                 "the split `{split}` has no group `{}` with a share above 0: expected one of {}",
-                short(group),
+                shorten(group),
                 open.join(", ")
             ));
         }
-        let chosen = Assigned {
+        let chosen = GroupAssignment {
             split: split.to_owned(),
             group: group.to_owned(),
             version: 1,
@@ -37,7 +37,7 @@ impl Simulation<'_> {
     }
 
     /// Assigns a customer to the chosen groups.
-    pub(super) fn assign_chosen(&self, customer: &mut Arc<Customer>) {
+    pub(super) fn assign_chosen_groups(&self, customer: &mut Arc<Customer>) {
         for (journey, chosen) in &self.groups {
             Arc::make_mut(customer).assign(journey, chosen, self.now());
         }

@@ -1,11 +1,11 @@
 //! A simulation's catalog, in which the latest version of every journey is live.
 
 use crate::customers::activity::Watchers;
-use crate::customers::audience::{self, Audience, Audiences, DateEntries, Saved};
+use crate::customers::audience::{self, Audience, Audiences, DateEntries, SavedAudience};
 use crate::customers::plan::{Catalog, DateCounters, JourneyState, TypeIndex};
-use crate::customers::waiting::Pause;
+use crate::customers::waiting::JourneyPause;
 use crate::data::time::Time;
-use crate::language::compiled::Compiled;
+use crate::language::compiled::CompiledJourney;
 use crate::linking::Settings;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,10 +13,10 @@ use std::sync::Arc;
 /// A simulation's journeys, indexed by name and by entry signal type.
 pub(super) struct Journeys {
     /// The versions of each journey, from version 1.
-    by_name: BTreeMap<String, Vec<Arc<Compiled>>>,
+    by_name: BTreeMap<String, Vec<Arc<CompiledJourney>>>,
     types: TypeIndex,
     pub records_everything: bool,
-    pub pauses: BTreeMap<String, Pause>,
+    pub pauses: BTreeMap<String, JourneyPause>,
     pub identity: Option<Settings>,
     pub audiences: Audiences,
     pub watchers: Arc<Watchers>,
@@ -29,12 +29,12 @@ pub(super) struct Journeys {
 }
 
 impl Catalog for Journeys {
-    fn live(&self, journey: &str) -> Option<(u32, Arc<Compiled>)> {
+    fn live(&self, journey: &str) -> Option<(u32, Arc<CompiledJourney>)> {
         let versions = self.by_name.get(journey)?;
         Some((u32::try_from(versions.len()).ok()?, versions.last()?.clone()))
     }
 
-    fn version(&self, journey: &str, version: u32) -> Option<Arc<Compiled>> {
+    fn version(&self, journey: &str, version: u32) -> Option<Arc<CompiledJourney>> {
         let index = usize::try_from(version.checked_sub(1)?).ok()?;
         self.by_name.get(journey)?.get(index).cloned()
     }
@@ -47,7 +47,7 @@ impl Catalog for Journeys {
         if self.pause(journey).entries_wait { JourneyState::Held } else { JourneyState::Active }
     }
 
-    fn pause(&self, journey: &str) -> Pause {
+    fn pause(&self, journey: &str) -> JourneyPause {
         self.pauses.get(journey).copied().unwrap_or_default()
     }
 
@@ -68,12 +68,12 @@ impl Catalog for Journeys {
     }
 
     fn records(&self, kind: &str) -> bool {
-        self.records_everything || self.types.records(kind)
+        self.records_everything || self.types.must_record(kind)
     }
 }
 
 impl Journeys {
-    pub(super) fn new(journeys: impl IntoIterator<Item = Arc<Compiled>>) -> Journeys {
+    pub(super) fn new(journeys: impl IntoIterator<Item = Arc<CompiledJourney>>) -> Journeys {
         let first = journeys.into_iter().map(|c| (c.name.clone(), vec![c]));
         let mut journeys = Journeys {
             by_name: first.collect(),
@@ -91,7 +91,7 @@ impl Journeys {
     }
 
     /// Adds a live version, and returns its number.
-    pub(super) fn publish(&mut self, compiled: Arc<Compiled>, at: Time) -> u32 {
+    pub(super) fn publish(&mut self, compiled: Arc<CompiledJourney>, at: Time) -> u32 {
         self.position += 1;
         let name = compiled.name.clone();
         self.published.insert(name, (self.position, at));
@@ -104,7 +104,7 @@ impl Journeys {
 
     fn index(&mut self) {
         self.types = TypeIndex::default();
-        self.types.measured = self.all().flat_map(|v| v.measured()).cloned().collect();
+        self.types.measured = self.all().flat_map(|v| v.measured_signal_types()).cloned().collect();
         for live in self.by_name.values().filter_map(|versions| versions.last()) {
             self.types.add(live);
             Arc::make_mut(&mut self.watchers).add(live);
@@ -117,17 +117,18 @@ impl Journeys {
         self.position += 1;
         let mut all = self.audiences.all().to_vec();
         all.retain(|saved| saved.audience.name != audience.name);
-        all.push(Saved { audience, revision: self.position, at, is_heard: false });
+        all.push(SavedAudience { audience, revision: self.position, at, has_listeners: false });
         self.index_audiences(all);
     }
 
-    fn index_audiences(&mut self, mut all: Vec<Saved>) {
+    fn index_audiences(&mut self, mut all: Vec<SavedAudience>) {
         for saved in &mut all {
             let name = &saved.audience.name;
-            let notices = [audience::joined(name), audience::left(name)];
-            let listens =
-                |version: &Arc<Compiled>| notices.iter().any(|n| version.listens.contains(n));
-            saved.is_heard = self.all().any(listens);
+            let notices = [audience::joined_signal_type(name), audience::left_signal_type(name)];
+            let listens = |version: &Arc<CompiledJourney>| {
+                notices.iter().any(|n| version.listens.contains(n))
+            };
+            saved.has_listeners = self.all().any(listens);
         }
         let live = self.by_name.values().filter_map(|versions| versions.last());
         let dated = live.filter(|live| live.has_date_entries()).map(|live| {
@@ -150,11 +151,11 @@ impl Journeys {
     }
 
     /// Every version of every journey.
-    pub(super) fn all(&self) -> impl Iterator<Item = &Arc<Compiled>> {
+    pub(super) fn all(&self) -> impl Iterator<Item = &Arc<CompiledJourney>> {
         self.by_name.values().flatten()
     }
 
-    pub(super) fn named(&self, name: &str) -> Option<&Arc<Compiled>> {
+    pub(super) fn live_by_name(&self, name: &str) -> Option<&Arc<CompiledJourney>> {
         self.by_name.get(name)?.last()
     }
 }

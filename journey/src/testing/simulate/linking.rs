@@ -1,13 +1,13 @@
 //! Links identifiers in a simulation, with the rules and in the order that a server uses.
 
 use super::Simulation;
-use crate::customers::adoption::{Merge, Position, adopt, settle};
-use crate::customers::audience::{Cause, Memberships};
+use crate::customers::adoption::{MergeParameters, RunPosition, merge_customer_runs, settle_merge};
+use crate::customers::audience::{ChangeCause, Memberships};
 use crate::customers::customer::Customer;
 use crate::customers::turn::Changes;
 use crate::data::signal::{Identifier, Signal};
-use crate::executions::decide::Input;
-use crate::executions::event::By;
+use crate::executions::decide::ExecutionInput;
+use crate::executions::event::Attribution;
 use crate::feature::Feature;
 use crate::linking::{Conflict, Link, LinkCause, Route, Settings, exceeds_limits};
 use std::sync::Arc;
@@ -44,7 +44,7 @@ impl Simulation<'_> {
             .route(identifiers)?
             .filter(|route| route.identifiers.len() > 1)
             .ok_or("expected two linked identifiers with different names")?;
-        self.reach(None);
+        self.advance_to_input(None);
         let (_, conflicts) = self.link_route(&route, None);
         self.deliver();
         conflicts.first().map_or(Ok(()), |conflict| Err(conflict.note()))
@@ -55,9 +55,9 @@ impl Simulation<'_> {
     /// # Errors
     /// One of them does not exist, or they do not fit into one record.
     pub fn merge(&mut self, from: &Identifier, into: &Identifier) -> Result<(), String> {
-        self.reach(None);
-        let theirs = self.existing(from)?;
-        let ours = self.existing(into)?;
+        self.advance_to_input(None);
+        let theirs = self.existing_customer(from)?;
+        let ours = self.existing_customer(into)?;
         if ours.key == theirs.key {
             return Ok(());
         }
@@ -67,7 +67,7 @@ impl Simulation<'_> {
         } else {
             [&ours.key, &theirs.key]
         };
-        self.join(sides, None, Some(into));
+        self.merge_records(sides, None, Some(into));
         self.deliver();
         Ok(())
     }
@@ -77,13 +77,13 @@ impl Simulation<'_> {
     /// # Errors
     /// It is not linked, or is the customer's key.
     pub fn unlink(&mut self, identifier: &Identifier) -> Result<(), String> {
-        self.reach(None);
+        self.advance_to_input(None);
         self.catch_up(&self.key_of(identifier).clone());
-        let mut customer = Customer::clone(&*self.existing(identifier)?);
+        let mut customer = Customer::clone(&*self.existing_customer(identifier)?);
         let links = customer.unlink(identifier)?;
-        let mut detached = Customer::detached(identifier.clone(), links, customer.consent());
+        let mut detached = Customer::from_unlinked(identifier.clone(), links, customer.consent());
         detached.forgotten = self.record(identifier).highest_run();
-        self.audiences().begin(&mut detached);
+        self.audiences().initialize_record(&mut detached);
         if Feature::WholeHistory.is_available_at(self.level) {
             let leaving =
                 self.records_of(&detached).flat_map(|record| record.activity.signals.keys());
@@ -95,7 +95,7 @@ impl Simulation<'_> {
         self.pointers.remove(identifier);
         self.check_messages(&customer.key);
         for mut customer in [customer, detached] {
-            (self.audiences()).reevaluate(&mut customer, Cause::Merge, self.now());
+            (self.audiences()).reevaluate(&mut customer, ChangeCause::Merge, self.now());
             let key = customer.key.clone();
             self.record_mut(&key).customer = Arc::new(customer);
             self.schedule(&key);
@@ -118,8 +118,8 @@ impl Simulation<'_> {
         let audiences = self.audiences();
         let now = self.now();
         let mut fill =
-            audiences.refill(customer, now, |measure| types.contains(&measure.signal_type));
-        self.collect(customer, &mut fill);
+            audiences.start_recount(customer, now, |measure| types.contains(&measure.signal_type));
+        self.collect_history(customer, &mut fill);
         audiences.recount(customer, fill);
     }
 
@@ -127,18 +127,18 @@ impl Simulation<'_> {
         self.identity().ok_or("identifiers are not linked")
     }
 
-    fn existing(&self, identifier: &Identifier) -> Result<Arc<Customer>, String> {
+    fn existing_customer(&self, identifier: &Identifier) -> Result<Arc<Customer>, String> {
         let record = self.customers.get(self.key_of(identifier));
         let customer = record.map(|record| record.customer.clone());
         customer.ok_or_else(|| format!("there is no customer {identifier}"))
     }
 
     pub(super) fn key_of<'a>(&'a self, identifier: &'a Identifier) -> &'a Identifier {
-        self.chain(identifier).last().unwrap_or(identifier)
+        self.merge_chain(identifier).last().unwrap_or(identifier)
     }
 
     /// Follows merge pointers, yielding each key from `start` to the surviving customer's.
-    pub(super) fn chain<'a>(
+    pub(super) fn merge_chain<'a>(
         &'a self,
         start: &'a Identifier,
     ) -> impl Iterator<Item = &'a Identifier> {
@@ -170,9 +170,9 @@ impl Simulation<'_> {
                     at: self.now(),
                 });
             } else if settings.keeps_key(&key, &other) {
-                self.join([&other, &key], signal, None);
+                self.merge_records([&other, &key], signal, None);
             } else {
-                self.join([&key, &other], signal, None);
+                self.merge_records([&key, &other], signal, None);
                 key = other;
             }
         }
@@ -186,7 +186,7 @@ impl Simulation<'_> {
             .unwrap_or_else(|| Arc::new(Customer::new(key.clone())))
     }
 
-    fn join(
+    fn merge_records(
         &mut self,
         [from, into]: [&Identifier; 2],
         signal: Option<&Signal>,
@@ -211,11 +211,11 @@ impl Simulation<'_> {
         self.schedule(from);
         self.pointers.insert(from.clone(), into.clone());
 
-        let positions: Vec<Position> = self
-            .unsettled(into)
+        let positions: Vec<RunPosition> = self
+            .unsettled_executions(into)
             .iter()
             .chain(&moving)
-            .map(|e| Position::of(&self.workspace, e))
+            .map(|e| RunPosition::of(&self.workspace, e))
             .collect();
         let occurred = signal.map(|signal| signal.time.map_or(at, |time| time.min(at)));
         let link = Link {
@@ -229,12 +229,13 @@ impl Simulation<'_> {
                     id: signal.id.clone(),
                     kind: signal.kind.clone(),
                 },
-                None => {
-                    LinkCause::Manual(By { actor: "simulation".to_owned(), reason: String::new() })
-                }
+                None => LinkCause::Manual(Attribution {
+                    actor: "simulation".to_owned(),
+                    reason: String::new(),
+                }),
             },
         };
-        let merge = Merge {
+        let merge = MergeParameters {
             workspace: &self.workspace,
             link,
             level: self.level,
@@ -244,7 +245,7 @@ impl Simulation<'_> {
         };
 
         let moment = merge.moment();
-        let adoption = adopt(&self.journeys, &mut merged, &theirs, &moving, &merge);
+        let adoption = merge_customer_runs(&self.journeys, &mut merged, &theirs, &moving, &merge);
         (self.audiences()).merge(&mut merged, &theirs, merge.is_quiet(occurred), at);
         let mut changes = Changes::new(Arc::new(merged), moment);
         let record = self.record_mut(into);
@@ -254,12 +255,12 @@ impl Simulation<'_> {
             self.store(state);
         }
 
-        let all = self.unsettled(into);
-        for (state, events) in settle(&self.journeys, &merged, all, &adoption, moment) {
+        let all = self.unsettled_executions(into);
+        for (state, events) in settle_merge(&self.journeys, &merged, all, &adoption, moment) {
             changes.add_events(state, events);
         }
 
-        let input = signal.map_or(Input::Customer, Input::Signal);
+        let input = signal.map_or(ExecutionInput::Customer, ExecutionInput::Signal);
         self.commit(*changes, &input, None);
         self.settle(into);
         self.release_queues(into);

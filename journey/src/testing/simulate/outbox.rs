@@ -1,19 +1,19 @@
 //! Simulates message delivery. Messages stay pending until they pass the same checks as on a
 //! server, and the outbox records what was sent to whom.
 
-use super::{FIRED_AT_ONCE, Key, SIMULATED, Simulation};
-use crate::customers::contact::message::Standing;
-use crate::customers::contact::queue::Position;
-use crate::customers::contact::screen::{Audience, Screen, Screened, channel};
+use super::{Key, MAX_TIMERS_PER_INSTANT, SIMULATED, Simulation};
+use crate::customers::contact::message::SendStatus;
+use crate::customers::contact::queue::QueuePosition;
+use crate::customers::contact::screen::{RecipientKind, ScreeningResult, SendScreen, channel};
 use crate::customers::contact::topic::{Topic, skip_reason};
-use crate::customers::contact::{ContactPolicy, Verdict};
+use crate::customers::contact::{ContactPolicy, ContactVerdict};
 use crate::customers::customer::Customer;
 use crate::data::reading;
 use crate::data::signal::Identifier;
 use crate::data::time::Time;
 use crate::executions::decide::AttemptResult;
 use crate::executions::event::Action;
-use crate::executions::owed::ready;
+use crate::executions::owed::ready_actions;
 use crate::language::action_kind::Destination;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,7 @@ pub struct Message {
     /// The action, with the recipient that it had when it was sent or withdrawn.
     pub action: Action,
     /// Whom the message is for.
-    pub audience: Audience,
+    pub audience: RecipientKind,
     /// Why the message was not sent; `None` if it was.
     pub withdrawn: Option<String>,
 }
@@ -56,19 +56,29 @@ impl Outbox {
 
     /// Returns a skip verdict if the customer is not subscribed to the topic. If merged records
     /// disagree, the opt-out wins.
-    fn check_topic(&self, customer: &Customer, topic: &str) -> Option<Verdict> {
+    fn check_topic(&self, customer: &Customer, topic: &str) -> Option<ContactVerdict> {
         let choice = |key: &Identifier| self.topics.get(&(key.clone(), topic.to_owned())).copied();
-        let chosen = customer.owned().filter_map(choice).min();
+        let chosen = customer.owned_identifiers().filter_map(choice).min();
         let is_opt_in = self.policy.topic(topic).is_some_and(Topic::is_opt_in);
         (!chosen.unwrap_or(!is_opt_in))
-            .then(|| Verdict::Skip { why: skip_reason(topic, chosen.is_some()) })
+            .then(|| ContactVerdict::Skip { why: skip_reason(topic, chosen.is_some()) })
     }
 
-    fn judge(&self, customer: &Customer, channel: &str, position: Position, now: Time) -> Verdict {
-        let sent: Vec<(String, Time)> =
-            customer.owned().filter_map(|key| self.sent.get(key)).flatten().cloned().collect();
+    fn decide_send(
+        &self,
+        customer: &Customer,
+        channel: &str,
+        position: QueuePosition,
+        now: Time,
+    ) -> ContactVerdict {
+        let sent: Vec<(String, Time)> = customer
+            .owned_identifiers()
+            .filter_map(|key| self.sent.get(key))
+            .flatten()
+            .cloned()
+            .collect();
         let zone = reading::customer_zone(customer);
-        self.policy.judge(channel, &sent, position, now, zone.as_ref())
+        self.policy.decide_send(channel, &sent, position, now, zone.as_ref())
     }
 }
 
@@ -97,7 +107,7 @@ impl Simulation<'_> {
     ) -> Result<(), String> {
         let key = self.key_of(customer).clone();
         let owned: Vec<Identifier> = match self.customers.get(&key) {
-            Some(record) => record.customer.owned().cloned().collect(),
+            Some(record) => record.customer.owned_identifiers().cloned().collect(),
             None => vec![key.clone()],
         };
         let outbox = self.outbox.get_or_insert_default();
@@ -121,7 +131,8 @@ impl Simulation<'_> {
 
     pub(super) fn is_for_outbox(&self, action: &Action) -> bool {
         self.outbox.as_ref().is_some_and(|outbox| {
-            let is_channel = action.kind.can_be_message() && outbox.policy.concerns(&action.to);
+            let is_channel =
+                action.kind.can_be_message() && outbox.policy.names_channel(&action.to);
             is_channel || action.kind.goes_to(Destination::Relay)
         })
     }
@@ -161,7 +172,7 @@ impl Simulation<'_> {
     }
 
     fn deliver_to(&mut self, customer: &Identifier) {
-        for _ in 0..FIRED_AT_ONCE {
+        for _ in 0..MAX_TIMERS_PER_INSTANT {
             let Some(delivery) = self.next_delivery(customer) else { return };
             let Some(outbox) = &mut self.outbox else { return };
 
@@ -172,7 +183,7 @@ impl Simulation<'_> {
                 }
                 Delivery::Finish(key, message) => {
                     outbox.messages.push((*message).clone());
-                    if message.withdrawn.is_none() && message.audience != Audience::Staff {
+                    if message.withdrawn.is_none() && message.audience != RecipientKind::Staff {
                         let name = channel(&message.action).unwrap_or_default().to_owned();
                         outbox.sent.entry(customer.clone()).or_default().push((name, message.at));
                     }
@@ -189,11 +200,11 @@ impl Simulation<'_> {
                     }
                 }
             };
-            self.attempted(&key, number, result);
+            self.record_attempt(&key, number, result);
         }
 
         let trouble = format!("the customer {customer} gets messages without end");
-        self.troubles.push(trouble);
+        self.problems.push(trouble);
         self.outbox = None;
     }
 
@@ -201,55 +212,58 @@ impl Simulation<'_> {
         let record = self.customers.get(key)?;
         let outbox = self.outbox.as_ref()?;
         let now = self.now();
-        for execution in record.all() {
-            let screen = Screen {
+        for execution in record.all_executions() {
+            let screen = SendScreen {
                 catalog: &self.journeys,
                 customer: &record.customer,
                 execution,
-                is_channel: &|action| outbox.policy.concerns(&action.to),
+                is_channel: &|action| outbox.policy.names_channel(&action.to),
                 is_swept: &|| true,
                 now,
                 resumed: None,
             };
-            for owed in ready(execution).filter(|owed| self.is_for_outbox(&owed.action)) {
+            for owed in ready_actions(execution).filter(|owed| self.is_for_outbox(&owed.action)) {
                 let id = (Key::at_start(execution), owed.number);
                 if outbox.unanswered.contains(&id) {
                     continue;
                 }
 
-                let Screened { audience, standing, readdressed } = screen.of(owed);
+                let ScreeningResult { audience, send_status: standing, readdressed } =
+                    screen.check_action(owed);
                 let to = readdressed.unwrap_or_else(|| owed.action.to.clone());
                 let is_email = owed.action.kind.goes_to(Destination::Relay);
                 let verdict = match standing {
-                    Standing::Withdrawn(why) => Verdict::Skip { why },
-                    Standing::Paused(_) | Standing::Queued => continue,
-                    Standing::Wanted if owed.next > Some(now) => continue,
-                    Standing::Wanted if is_email && !to.contains('@') => {
-                        Verdict::Skip { why: "the recipient is not an email address".to_owned() }
+                    SendStatus::Withdrawn(why) => ContactVerdict::Skip { why },
+                    SendStatus::Paused(_) | SendStatus::Queued => continue,
+                    SendStatus::Wanted if owed.next > Some(now) => continue,
+                    SendStatus::Wanted if is_email && !to.contains('@') => ContactVerdict::Skip {
+                        why: "the recipient is not an email address".to_owned(),
+                    },
+                    SendStatus::Wanted if audience != RecipientKind::Customer => {
+                        ContactVerdict::Send
                     }
-                    Standing::Wanted if audience != Audience::Customer => Verdict::Send,
-                    Standing::Wanted => screen
+                    SendStatus::Wanted => screen
                         .topic(owed, &outbox.policy)
                         .and_then(|topic| outbox.check_topic(&record.customer, &topic))
                         .unwrap_or_else(|| {
                             let name = channel(&owed.action).unwrap_or_default();
-                            let all = record.all();
-                            let position = Position::of(all, execution, owed);
-                            outbox.judge(&record.customer, name, position, now)
+                            let all = record.all_executions();
+                            let position = QueuePosition::of(all, execution, owed);
+                            outbox.decide_send(&record.customer, name, position, now)
                         }),
                 };
 
                 let defer =
                     |next, result| Delivery::Defer(Key::of(execution), owed.number, next, result);
                 let withdrawn = match verdict {
-                    Verdict::Wait { until: next, why: error } => {
+                    ContactVerdict::Wait { until: next, why: error } => {
                         return Some(defer(next, AttemptResult::Deferred { error, next }));
                     }
-                    Verdict::Postpone { until: next, why: reason } => {
+                    ContactVerdict::Postpone { until: next, why: reason } => {
                         return Some(defer(next, AttemptResult::Postponed { reason, next }));
                     }
-                    Verdict::Skip { why } => Some(why),
-                    Verdict::Send => None,
+                    ContactVerdict::Skip { why } => Some(why),
+                    ContactVerdict::Send => None,
                 };
                 let message = Message {
                     execution: id.0,

@@ -104,7 +104,7 @@ pub struct Notice {
 
 /// An action that a server would have performed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Recorded {
+pub struct RecordedAction {
     pub execution: Key,
     /// The number of the event that created the action.
     pub number: u64,

@@ -1,7 +1,7 @@
 //! Pauses and activates the journeys of a simulation.
 
 use super::{Key, Simulation};
-use crate::customers::turn::{ExecutionKey, Input};
+use crate::customers::turn::{ExecutionKey, TurnInput};
 use crate::customers::waiting::{can_release, is_catching_up};
 use crate::data::signal::Identifier;
 use crate::executions::decide::Moment;
@@ -25,7 +25,7 @@ impl Simulation<'_> {
         let running = self.executions().filter(|e| e.journey == journey && !e.is_ended());
         for key in Vec::from_iter(running.map(Key::of)) {
             // This cannot fail, because only commands can be refused.
-            let _ = self.input(&key.customer, Input::Release(&key.slot()));
+            let _ = self.process_input(&key.customer, TurnInput::Release(&key.slot()));
         }
         for customer in Vec::from_iter(self.customers.keys().cloned()) {
             self.release_entries(&customer, journey);
@@ -35,16 +35,15 @@ impl Simulation<'_> {
 
     pub(super) fn release_entries(&mut self, key: &Identifier, journey: &str) {
         let entries = ExecutionKey::new(journey.to_owned(), None, 0);
-        while self
-            .customer(key)
-            .is_some_and(|c| can_release(&self.journeys, c, journey, self.unsettled(key)))
-            && self.turn(key, Input::Release(&entries), Moment::now(self.now())).is_ok()
+        while self.customer(key).is_some_and(|c| {
+            can_release(&self.journeys, c, journey, self.unsettled_executions(key))
+        }) && self.turn(key, TurnInput::Release(&entries), Moment::now(self.now())).is_ok()
         {
             self.settle(key);
         }
         // `advance` drops timers that become due while the journey is paused or the execution is
         // still processing queued signals. Storing each execution again requeues its next timer.
-        for state in self.unsettled(key).to_vec() {
+        for state in self.unsettled_executions(key).to_vec() {
             if state.journey == journey {
                 self.store(&state);
             }
@@ -53,7 +52,7 @@ impl Simulation<'_> {
 
     pub(super) fn is_catching_up(&self, key: &Key) -> bool {
         self.customer(&key.customer).zip(self.execution(key)).is_some_and(|(customer, run)| {
-            is_catching_up(&self.journeys, customer, run, self.unsettled(&key.customer))
+            is_catching_up(&self.journeys, customer, run, self.unsettled_executions(&key.customer))
         })
     }
 }

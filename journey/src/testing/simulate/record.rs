@@ -1,8 +1,8 @@
 //! The state of one simulated customer, including what a server would read from history.
 
 use super::{PartOutcome, Simulation};
-use crate::customers::activity::{Activity, Collector, Occurrences, Summary};
-use crate::customers::audience::Fill;
+use crate::customers::activity::{Activity, ActivityRebuilder, HistoryCollector, Occurrences};
+use crate::customers::audience::TallyBackfill;
 use crate::customers::customer::Customer;
 use crate::customers::turn::ExecutionKey;
 use crate::data::signal::{Identifier, Signal};
@@ -28,7 +28,7 @@ pub(super) struct SimulatedCustomer {
 }
 
 impl SimulatedCustomer {
-    pub fn all(&self) -> impl Iterator<Item = &Execution> + Clone {
+    pub fn all_executions(&self) -> impl Iterator<Item = &Execution> + Clone {
         self.executions.values().map(Arc::as_ref)
     }
 
@@ -46,30 +46,30 @@ impl Simulation<'_> {
     ) -> impl Iterator<Item = &'a SimulatedCustomer> {
         let reads_merged = Feature::WholeHistory.is_available_at(self.level);
         customer
-            .owned()
+            .owned_identifiers()
             .filter(move |key| reads_merged || **key == customer.key)
             .filter_map(|key| self.customers.get(key))
     }
 
-    pub(super) fn collect(&self, customer: &Customer, into: &mut impl Collector) {
+    pub(super) fn collect_history(&self, customer: &Customer, into: &mut impl HistoryCollector) {
         for (time, signal) in self.records_of(customer).flat_map(|record| &record.signals) {
             into.add(&signal.kind, *time, Some(signal));
         }
     }
 
-    pub(super) fn fill(&self, customer: &Customer) -> Fill {
-        let mut fill = self.audiences().fill(customer);
-        self.collect(customer, &mut fill);
+    pub(super) fn backfill_tallies(&self, customer: &Customer) -> TallyBackfill {
+        let mut fill = self.audiences().start_backfill(customer);
+        self.collect_history(customer, &mut fill);
         if !Feature::WholeHistory.is_available_at(self.level) {
-            fill.lacks_merged(customer);
+            fill.mark_merged_history_missing(customer);
         }
         fill
     }
 
-    pub(super) fn summary(&self, customer: &Customer) -> Activity {
+    pub(super) fn activity_summary(&self, customer: &Customer) -> Activity {
         let mut summary =
-            Summary::new(self.journeys.watchers.clone(), &customer.activity, self.level);
-        self.collect(customer, &mut summary);
+            ActivityRebuilder::new(self.journeys.watchers.clone(), &customer.activity, self.level);
+        self.collect_history(customer, &mut summary);
         // Without timelines, only the first and last times are kept.
         for (kind, seen) in self.records_of(customer).flat_map(|record| &record.activity.signals) {
             summary.add(kind, seen.first, None);
@@ -82,7 +82,7 @@ impl Simulation<'_> {
     pub(super) fn with_activity(&self, customer: &Customer) -> Customer {
         let mut copy = customer.clone();
         if !self.journeys.watchers.is_current(&customer.activity) {
-            copy.activity.merge(&self.summary(customer));
+            copy.activity.merge(&self.activity_summary(customer));
         }
         copy
     }
@@ -100,7 +100,7 @@ impl Simulation<'_> {
         })
     }
 
-    pub(super) fn unsettled(&self, key: &Identifier) -> &[Arc<Execution>] {
+    pub(super) fn unsettled_executions(&self, key: &Identifier) -> &[Arc<Execution>] {
         self.customers.get(key).map_or(&[], |r| &r.unsettled)
     }
 

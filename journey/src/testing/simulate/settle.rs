@@ -1,21 +1,21 @@
 //! Commits the changes that an input causes in a simulation, and gives the new actions their
 //! simulated results.
 
-use super::{Happened, Key, Recorded, SIMULATED, Simulation};
+use super::{Key, RecordedAction, SIMULATED, Simulation, WatchedEvent};
 use crate::customers::plan::Catalog;
-use crate::customers::turn::{Changes, ExecutionKey, Input};
+use crate::customers::turn::{Changes, ExecutionKey, TurnInput};
 use crate::data::signal::{Identifier, Signal};
 use crate::executions::decide::{self, AttemptResult, Moment};
 use crate::executions::event::EventKind;
 use crate::executions::evolve::evolve;
 use crate::executions::execution::Execution;
-use crate::executions::owed::{next_due, owes_release};
+use crate::executions::owed::{needs_release, next_due};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The most actions of one execution that may fail after one input. This stops a journey that
 /// reacts to each failure by running the same action again.
-const FAILURES_AT_ONCE: usize = 100;
+const MAX_FAILURES_PER_INPUT: usize = 100;
 
 impl Simulation<'_> {
     /// Stores the changes that `input` has caused. `cause` is the signal that the executions
@@ -23,13 +23,13 @@ impl Simulation<'_> {
     pub(super) fn commit(
         &mut self,
         changes: Changes,
-        input: &decide::Input<'_>,
+        input: &decide::ExecutionInput<'_>,
         cause: Option<&Signal>,
     ) {
         let customer = changes.customer.key.clone();
         let record = self.record_mut(&customer);
         record.customer = changes.customer;
-        Changes::update(&mut record.unsettled, &changes.executions);
+        Changes::update_unsettled(&mut record.unsettled, &changes.executions);
 
         for part in changes.parts.into_iter().filter(|p| !p.events.is_empty()) {
             let Some(after) = changes
@@ -43,14 +43,14 @@ impl Simulation<'_> {
             let mut before = self.store(after);
             for event in &part.events {
                 if let Some(watcher) = &mut self.watcher {
-                    watcher(Happened { key: &key, before: before.as_deref(), event, input });
+                    watcher(WatchedEvent { key: &key, before: before.as_deref(), event, input });
                     match &mut before {
                         Some(state) => evolve(Arc::make_mut(state), event),
                         None => before = Execution::begin(event).map(Arc::new),
                     }
                 }
                 if let EventKind::Action(action) = &event.what {
-                    self.actions.push(Recorded {
+                    self.actions.push(RecordedAction {
                         execution: key.clone(),
                         number: event.number,
                         at: event.at,
@@ -90,16 +90,16 @@ impl Simulation<'_> {
     /// releases the inputs that waited for a hold to end.
     pub(super) fn settle(&mut self, customer: &Identifier) {
         self.settle_actions();
-        let waiting = self.unsettled(customer).iter().filter(|e| owes_release(e));
+        let waiting = self.unsettled_executions(customer).iter().filter(|e| needs_release(e));
         for key in Vec::from_iter(waiting.map(|e| Key::of(e))) {
             let mut last = None;
             while let Some(state) = self.execution(&key)
-                && owes_release(state)
+                && needs_release(state)
                 && !self.journeys.pause(&key.journey).entries_wait
                 && last.replace(state.next) != Some(state.next)
             {
                 let now = Moment::now(self.now());
-                let _ = self.turn(customer, Input::Release(&key.slot()), now);
+                let _ = self.turn(customer, TurnInput::Release(&key.slot()), now);
                 self.settle_actions();
             }
         }
@@ -117,19 +117,19 @@ impl Simulation<'_> {
             if let AttemptResult::Failed { error } = &result {
                 let failures = failures.entry(recorded.execution.clone()).or_default();
                 *failures += 1;
-                if *failures == FAILURES_AT_ONCE + 1 {
+                if *failures == MAX_FAILURES_PER_INPUT + 1 {
                     let place = &recorded.action.place;
-                    self.troubles.push(format!(
+                    self.problems.push(format!(
                         "{place} fails again each time the journey handles its failure: {error}"
                     ));
                 }
-                if *failures > FAILURES_AT_ONCE {
+                if *failures > MAX_FAILURES_PER_INPUT {
                     continue;
                 }
             }
 
             let customer = recorded.execution.customer.clone();
-            let input = Input::ActionResult {
+            let input = TurnInput::ActionResult {
                 execution: &recorded.execution.slot(),
                 action: recorded.number,
                 attempt: 1,
@@ -141,8 +141,8 @@ impl Simulation<'_> {
         }
     }
 
-    /// The immediate result of an action; `None` if it waits for [`Simulation::result`].
-    fn result_of(&self, recorded: &Recorded) -> Option<AttemptResult> {
+    /// The immediate result of an action; `None` if it waits for [`Simulation::supply_result`].
+    fn result_of(&self, recorded: &RecordedAction) -> Option<AttemptResult> {
         let key = &recorded.execution;
         if let Some(check) = &self.check
             && let Some(customer) = self.customer(&key.customer)

@@ -4,22 +4,22 @@
 use super::{Notice, PartOutcome, SignalOutcome, Simulation};
 use crate::customers::plan::Catalog;
 use crate::customers::turn::{
-    self, Context, DecisionPart, Delivery, Fetched, Input, Need, Outcome, Prepared, Question,
-    Record, Replay, Reservation, Turn,
+    self, DecisionPart, FetchedData, Need, PreparedTurn, Question, Record, Replay, Reservation,
+    SignalDelivery, Turn, TurnContext, TurnInput, TurnOutcome,
 };
 use crate::data::signal::Identifier;
-use crate::executions::decide::{Gate, Moment, Refusal};
+use crate::executions::decide::{JourneyGate, Moment, Refusal};
 
 impl Simulation<'_> {
     /// Processes an input, after any overdue timers that must precede it. Then resolves the new
     /// actions and releases queued inputs.
-    pub(super) fn input(
+    pub(super) fn process_input(
         &mut self,
         key: &Identifier,
-        input: Input<'_>,
+        input: TurnInput<'_>,
     ) -> Result<SignalOutcome, Refusal> {
-        if let Some(mut replay) = Replay::before(input, self.unsettled(key)) {
-            while let Some(overdue) = replay.next(self.unsettled(key), self.now()) {
+        if let Some(mut replay) = Replay::needed_before(input, self.unsettled_executions(key)) {
+            while let Some(overdue) = replay.next(self.unsettled_executions(key), self.now()) {
                 self.turn(key, overdue.input(), overdue.moment)?;
                 self.settle(key);
             }
@@ -42,7 +42,7 @@ impl Simulation<'_> {
     pub(super) fn turn(
         &mut self,
         key: &Identifier,
-        input: Input<'_>,
+        input: TurnInput<'_>,
         mut moment: Moment,
     ) -> Result<SignalOutcome, Refusal> {
         moment.level = self.level;
@@ -51,38 +51,41 @@ impl Simulation<'_> {
         let mut input = input;
         let mut touched = Vec::new();
         let outcome = match self.prepare(key, input, moment) {
-            Prepared::Done(outcome) => outcome,
-            Prepared::Ask(mut turn) => {
+            PreparedTurn::Done(outcome) => outcome,
+            PreparedTurn::Ask(mut turn) => {
                 notice = turn.notice().cloned();
                 if let Some(notice) = &notice {
-                    input = Input::Signal(Delivery::of(notice));
+                    input = TurnInput::Signal(SignalDelivery::unrestricted(notice));
                 }
-                let waited = turn.waited().cloned();
-                let asked =
-                    waited.as_ref().map_or(input, |signal| Input::Signal(Delivery::of(signal)));
+                let waited = turn.queued_signal().cloned();
+                let asked = waited.as_ref().map_or(input, |signal| {
+                    TurnInput::Signal(SignalDelivery::unrestricted(signal))
+                });
 
-                self.assign_chosen(&mut turn.changes.customer);
+                self.assign_chosen_groups(&mut turn.changes.customer);
                 while let Some(question) = turn.next_question() {
                     touched.extend(question.touched.then(|| question.execution.clone()));
-                    self.ask(&mut turn, question, asked)?;
+                    self.ask_execution(&mut turn, question, asked)?;
                 }
                 turn.finish(&self.workspace, &self.journeys, input)
             }
         };
 
-        let duplicate = matches!(outcome, Outcome::Duplicate);
+        let duplicate = matches!(outcome, TurnOutcome::Duplicate);
         let mut parts = Vec::new();
         match outcome {
-            Outcome::Changed(changes) => {
+            TurnOutcome::Changed(changes) => {
                 if let Some(signal) = input.signal() {
                     parts.extend(changes.parts.iter().map(|p| PartOutcome::of(p, &touched)));
                     self.keep_signal(key, signal, changes.moment.occurred, &parts);
                 }
                 self.commit(*changes, &input.for_execution(), input.signal());
             }
-            Outcome::Refused(why) | Outcome::NotFound(why) => return Err(Refusal::new(why)),
-            Outcome::Skipped(why) => return Err(Refusal::new(why)),
-            Outcome::Unchanged | Outcome::Unrecorded(_) | Outcome::Duplicate => {}
+            TurnOutcome::Refused(why) | TurnOutcome::NotFound(why) => {
+                return Err(Refusal::new(why));
+            }
+            TurnOutcome::Skipped(why) => return Err(Refusal::new(why)),
+            TurnOutcome::Unchanged | TurnOutcome::Unrecorded(_) | TurnOutcome::Duplicate => {}
         }
 
         self.notices.extend(notice.map(|signal| Notice {
@@ -94,12 +97,12 @@ impl Simulation<'_> {
         Ok(SignalOutcome { duplicate, parts })
     }
 
-    fn prepare(&mut self, key: &Identifier, input: Input<'_>, moment: Moment) -> Prepared {
-        let mut fetched = Fetched::default();
+    fn prepare(&mut self, key: &Identifier, input: TurnInput<'_>, moment: Moment) -> PreparedTurn {
+        let mut fetched = FetchedData::default();
         let mut activity = None;
         loop {
             let record = self.customers.get(key).filter(|_| !self.pointers.contains_key(key));
-            let context = Context {
+            let context = TurnContext {
                 workspace: &self.workspace,
                 catalog: &self.journeys,
                 key,
@@ -118,11 +121,15 @@ impl Simulation<'_> {
 
             match turn::prepare(&context, input) {
                 Ok(prepared) => return prepared,
-                Err(Need::Activity) => activity = record.map(|r| self.summary(&r.customer)),
-                Err(Need::Fill) => fetched.fill = record.map(|r| self.fill(&r.customer)),
+                Err(Need::Activity) => {
+                    activity = record.map(|r| self.activity_summary(&r.customer))
+                }
+                Err(Need::Fill) => {
+                    fetched.fill = record.map(|r| self.backfill_tallies(&r.customer))
+                }
                 Err(Need::Times(mut times)) => {
                     if let Some(record) = record {
-                        self.collect(&record.customer, &mut times);
+                        self.collect_history(&record.customer, &mut times);
                     }
                     fetched.times = Some(times.found);
                 }
@@ -130,14 +137,14 @@ impl Simulation<'_> {
                     fetched.ended = record.map(|r| r.executions.get(&key).cloned())
                 }
                 Err(Need::Place(wanted)) => {
-                    let is_granted = self.reserve(&wanted);
+                    let is_granted = self.reserve_entry(&wanted);
                     fetched.places.push((*wanted, is_granted));
                 }
             }
         }
     }
 
-    fn reserve(&mut self, wanted: &Reservation) -> bool {
+    fn reserve_entry(&mut self, wanted: &Reservation) -> bool {
         let counters = self.entries.entry(wanted.journey.clone()).or_default();
         let name = |compiled: &str| self.journeys.counter(&wanted.journey, compiled);
         let total = wanted.day.and(wanted.total.as_ref());
@@ -150,12 +157,17 @@ impl Simulation<'_> {
         has_room
     }
 
-    fn ask(&self, turn: &mut Turn, question: Question, input: Input<'_>) -> Result<(), Refusal> {
+    fn ask_execution(
+        &self,
+        turn: &mut Turn,
+        question: Question,
+        input: TurnInput<'_>,
+    ) -> Result<(), Refusal> {
         let key = question.execution;
         let start = question.start;
         let mut moment = turn.changes.moment;
         if self.journeys.pause(&key.journey).entries_wait {
-            moment.gate = Gate::Held;
+            moment.gate = JourneyGate::Held;
         }
 
         let customer = turn.customer().clone();
@@ -178,8 +190,9 @@ impl Simulation<'_> {
             .transpose()?;
         let input = (!question.touched).then_some(input);
         let target = target.as_ref();
-        let decided = turn::decide(&compiled, state, &customer, input, start, target, moment)?;
-        turn.answer(DecisionPart::new(key, decided.events), decided.after);
+        let decided =
+            turn::answer_question(&compiled, state, &customer, input, start, target, moment)?;
+        turn.record_answer(DecisionPart::new(key, decided.events), decided.after);
         Ok(())
     }
 }

@@ -7,8 +7,8 @@ use crate::data::signal::Signal;
 use crate::executions::decide::{Command, CommandKind, Refusal};
 use crate::executions::event::Event;
 use crate::executions::execution::Execution;
-use crate::executions::migration::{Backfill, Filled, Migration};
-use crate::language::compiled::Compiled;
+use crate::executions::migration::{Backfill, BackfilledValues, Migration};
+use crate::language::compiled::CompiledJourney;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ impl Simulation<'_> {
     }
 
     /// Makes a new version of a journey live, and returns its number.
-    pub fn publish(&mut self, compiled: Arc<Compiled>) -> u32 {
+    pub fn publish(&mut self, compiled: Arc<CompiledJourney>) -> u32 {
         let version = self.journeys.publish(compiled, self.now());
         self.sweep();
         version
@@ -53,14 +53,14 @@ impl Simulation<'_> {
     pub(super) fn target(
         &self,
         migration: &Migration,
-        old: &Arc<Compiled>,
+        old: &Arc<CompiledJourney>,
         state: &Execution,
         customer: &Arc<Customer>,
     ) -> Result<MigrationTarget, Refusal> {
         let compiled = self
             .version(&state.journey, migration.to)
             .ok_or_else(|| Refusal::new("there is no such version"))?;
-        let mut filled = Filled::default();
+        let mut filled = BackfilledValues::default();
         if let Some(mut backfill) = Backfill::new(migration, (old, &compiled), state, customer) {
             let timeline = self.timelines.as_ref().and_then(|all| all.get(&Key::at_start(state)));
             for (cause, events) in timeline.into_iter().flatten() {

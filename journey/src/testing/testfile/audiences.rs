@@ -1,21 +1,21 @@
 //! The audiences that a test file runs with, and the check of a customer's memberships.
 
 use super::form::{File, Step};
-use super::setting::Load;
+use super::setting::FileLoader;
 use super::{TestRun, problem};
 use crate::customers::audience::Audience;
 use crate::data::value::Value;
-use crate::language::compiled::Compiled;
-use crate::language::document::Written;
-use crate::problem::{Problem, Severity, short};
+use crate::language::compiled::CompiledJourney;
+use crate::language::document::LocatedValue;
+use crate::problem::{Problem, Severity, shorten};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The source of the audiences and files that a test file refers to.
 #[derive(Clone, Copy)]
-pub(super) enum Supply<'a> {
+pub(super) enum AudienceSource<'a> {
     /// A loader for other files, and the audiences that every test uses.
-    Files(Load<'a>, &'a [Arc<Audience>]),
+    Files(FileLoader<'a>, &'a [Arc<Audience>]),
     /// A workspace's audiences. Only those that the journey or the tests name are used, and they
     /// replace audience files.
     Workspace(&'a [Arc<Audience>]),
@@ -25,8 +25,8 @@ pub(super) enum Supply<'a> {
 /// name.
 pub(super) fn collect<'a>(
     (file, text): (&'a File, &str),
-    versions: impl Iterator<Item = &'a Arc<Compiled>>,
-    supply: Supply<'_>,
+    versions: impl Iterator<Item = &'a Arc<CompiledJourney>>,
+    supply: AudienceSource<'_>,
 ) -> Result<Vec<Arc<Audience>>, Problem> {
     let needed: BTreeSet<&str> = versions.flat_map(|version| version.audiences()).collect();
     let is_expected = |name: &String| {
@@ -37,8 +37,8 @@ pub(super) fn collect<'a>(
             .any(|list| list.contains(name))
     };
     let supplied: Vec<&Arc<Audience>> = match supply {
-        Supply::Files(_, all) => all.iter().collect(),
-        Supply::Workspace(all) => all
+        AudienceSource::Files(_, all) => all.iter().collect(),
+        AudienceSource::Workspace(all) => all
             .iter()
             .filter(|a| needed.contains(a.name.as_str()) || is_expected(&a.name))
             .collect(),
@@ -63,8 +63,12 @@ pub(super) fn collect<'a>(
 
     if let Some(name) = needed.iter().find(|name| !found.contains_key(**name)) {
         let fix = match supply {
-            Supply::Files(..) => "list its file under `audiences`, or pass it with --audience FILE",
-            Supply::Workspace(_) => "create it in this workspace, or define it under `audiences`",
+            AudienceSource::Files(..) => {
+                "list its file under `audiences`, or pass it with --audience FILE"
+            }
+            AudienceSource::Workspace(_) => {
+                "create it in this workspace, or define it under `audiences`"
+            }
         };
         let message =
             format!("the journey uses the audience `{name}`, which is not defined; {fix}");
@@ -75,17 +79,21 @@ pub(super) fn collect<'a>(
 
 /// Parses an entry of `audiences`. Returns `None` for a file path if the audiences come from a
 /// workspace instead of files.
-fn read(written: &Written, text: &str, supply: Supply<'_>) -> Result<Option<Audience>, String> {
+fn read(
+    written: &LocatedValue,
+    text: &str,
+    supply: AudienceSource<'_>,
+) -> Result<Option<Audience>, String> {
     let (definition, path) = match (written.value(text)?, supply) {
         (definition @ Value::Map(_), _) => (definition.to_json(), None),
-        (Value::String(path), Supply::Files(load, _)) => (load(&path)?, Some(path)),
-        (Value::String(_), Supply::Workspace(_)) => return Ok(None),
+        (Value::String(path), AudienceSource::Files(load, _)) => (load(&path)?, Some(path)),
+        (Value::String(_), AudienceSource::Workspace(_)) => return Ok(None),
         _ => return Err("expected the path of an audience file, or a definition".to_owned()),
     };
     let describe = |problems: Vec<Problem>| {
         let error = problems.iter().find(|p| p.severity == Severity::Error);
         error.map_or_else(String::new, |error| match &path {
-            Some(path) => format!("{}:{error}", short(path)),
+            Some(path) => format!("{}:{error}", shorten(path)),
             None => error.message.clone(),
         })
     };
@@ -107,10 +115,10 @@ impl TestRun<'_> {
         if let Some(name) = expected.iter().find(is_unknown) {
             return Err(format!(
                 "the step expects the audience `{}`, which is not defined; add it to `audiences` at the top of the file",
-                short(name)
+                shorten(name)
             ));
         }
-        if self.setting.audiences.is_empty() {
+        if self.setup.audiences.is_empty() {
             return Err(
                 "the step checks `audiences`, but none is defined; add them at the top of the file"
                     .to_owned(),

@@ -1,12 +1,12 @@
 //! Compares a step's expectations with its results.
 
 use super::form::{Expect, Step};
-use super::{Did, TestRun, span, time};
+use super::{StepEffects, TestRun, span, time};
 use crate::data::value::Value;
 use crate::executions::execution::Execution;
 use crate::executions::owed::next_due;
-use crate::executions::why::{Waiting, past, why};
-use crate::language::document::Written;
+use crate::executions::why::{AwaitedTrigger, why, window_closed_at};
+use crate::language::document::LocatedValue;
 use crate::testing::simulate::Key;
 use std::collections::BTreeMap;
 
@@ -14,13 +14,13 @@ impl TestRun<'_> {
     pub(super) fn compare(
         &self,
         step: &Step,
-        did: &Did,
+        did: &StepEffects,
         from: usize,
     ) -> Result<Vec<String>, String> {
         let Some(expect) = &step.expect else {
             // A refusal fails the test unless the step expects it.
             let refused = did.refused.iter().map(|text| format!("refused: {text}"));
-            let incidents = did.incidents.iter().map(|text| unexpected(text));
+            let incidents = did.incidents.iter().map(|text| unexpected_incident(text));
             return Ok(refused.chain(incidents).collect());
         };
 
@@ -59,16 +59,16 @@ impl TestRun<'_> {
         if let Some(credited) = &expect.credited {
             let mut expected = credited.clone();
             expected.sort();
-            let found = self.credited(did);
+            let found = self.credited_groups(did);
             differs("credited", &expected.join(", "), &found.join(", "));
         }
         if let Some(audiences) = &expect.audiences {
             wrong.extend(self.compare_audiences(step, audiences)?);
         }
-        wrong.extend(self.values(expect, state)?);
-        wrong.extend(self.goal(expect, state)?);
+        wrong.extend(self.compare_values(expect, state)?);
+        wrong.extend(self.compare_goal(expect, state)?);
 
-        wrong.extend(incidents(expect, did, state));
+        wrong.extend(compare_incidents(expect, did, state));
         match (&expect.refused, &did.refused) {
             (Some(part), Some(text)) if text.contains(part.as_str()) => {}
             (Some(part), Some(text)) => wrong
@@ -81,23 +81,23 @@ impl TestRun<'_> {
         }
 
         if let Some(actions) = &expect.actions {
-            wrong.extend(self.actions(actions, from));
+            wrong.extend(self.compare_actions(actions, from));
         }
         wrong.extend(self.compare_messages(expect, did));
         if let Some(waits) = &expect.waits {
-            wrong.extend(self.waits(waits, state));
+            wrong.extend(self.compare_waits(waits, state));
         }
         Ok(wrong)
     }
 
     /// The split groups that were credited with reaching the goal during a step, sorted.
-    pub(super) fn credited(&self, did: &Did) -> Vec<String> {
-        let mut groups = self.noted.borrow().credited[did.first_credit..].to_vec();
+    pub(super) fn credited_groups(&self, did: &StepEffects) -> Vec<String> {
+        let mut groups = self.observations.borrow().credited[did.first_credit..].to_vec();
         groups.sort();
         groups
     }
 
-    fn actions(&self, expected: &[String], from: usize) -> Option<String> {
+    fn compare_actions(&self, expected: &[String], from: usize) -> Option<String> {
         let made = &self.simulation.actions()[from..];
         let same = expected.len() == made.len()
             && expected
@@ -112,17 +112,21 @@ impl TestRun<'_> {
     }
 
     /// The signal types that the execution's transitions are waiting for.
-    pub(super) fn waited(&self, state: Option<&Execution>) -> Vec<String> {
+    pub(super) fn awaited_types(&self, state: Option<&Execution>) -> Vec<String> {
         let now = self.simulation.clock().unwrap_or(self.start);
         let mut kinds: Vec<String> = Vec::new();
         if let Some((state, customer)) =
             state.and_then(|s| Some((s, self.simulation.customer(&s.customer)?)))
         {
             let ways = why(&self.version_of(state), state, customer, now).ways.into_iter();
-            for way in ways.filter(|way| past(&way.waits_for, now).is_none()) {
+            for way in ways.filter(|way| window_closed_at(&way.waits_for, now).is_none()) {
                 kinds.extend(way.waits_for.into_iter().filter_map(|w| match w {
-                    Waiting::Signal { kind, .. } | Waiting::Absence { kind, .. } => Some(kind),
-                    Waiting::Time { .. } | Waiting::Condition | Waiting::ByHand => None,
+                    AwaitedTrigger::Signal { kind, .. } | AwaitedTrigger::Absence { kind, .. } => {
+                        Some(kind)
+                    }
+                    AwaitedTrigger::Time { .. }
+                    | AwaitedTrigger::Condition
+                    | AwaitedTrigger::ByHand => None,
                 }));
             }
         }
@@ -131,8 +135,8 @@ impl TestRun<'_> {
         kinds
     }
 
-    fn waits(&self, expected: &[String], state: Option<&Execution>) -> Option<String> {
-        let kinds = self.waited(state);
+    fn compare_waits(&self, expected: &[String], state: Option<&Execution>) -> Option<String> {
+        let kinds = self.awaited_types(state);
         let missing: Vec<&str> =
             expected.iter().filter(|e| !kinds.contains(e)).map(String::as_str).collect();
         (!missing.is_empty()).then(|| {
@@ -142,10 +146,14 @@ impl TestRun<'_> {
 
     /// Compares the expected variables, facts and kept values with the execution's, and describes
     /// each difference.
-    fn values(&self, expect: &Expect, state: Option<&Execution>) -> Result<Vec<String>, String> {
+    fn compare_values(
+        &self,
+        expect: &Expect,
+        state: Option<&Execution>,
+    ) -> Result<Vec<String>, String> {
         let mut wrong = Vec::new();
         let mut compare = |what: &str,
-                           expected: &Option<BTreeMap<String, Written>>,
+                           expected: &Option<BTreeMap<String, LocatedValue>>,
                            found: &dyn Fn(&Execution, &str) -> Option<Value>|
          -> Result<(), String> {
             for (name, value) in expected.iter().flatten() {
@@ -169,17 +177,21 @@ impl TestRun<'_> {
         Ok(wrong)
     }
 
-    fn goal(&self, expect: &Expect, state: Option<&Execution>) -> Result<Option<String>, String> {
+    fn compare_goal(
+        &self,
+        expect: &Expect,
+        state: Option<&Execution>,
+    ) -> Result<Option<String>, String> {
         let Some(expected) = &expect.goal else {
             return Ok(None);
         };
         if !["in_time", "late", "none"].contains(&expected.as_str()) {
             return Err(format!(
                 "`goal` is {:?}: expected in_time, late or none",
-                crate::problem::short(expected)
+                crate::problem::shorten(expected)
             ));
         }
-        let goals = &self.noted.borrow().goals;
+        let goals = &self.observations.borrow().goals;
         let found = match state.and_then(|s| goals.get(&Key::at_start(s))) {
             Some(true) => "in_time",
             Some(false) => "late",
@@ -191,9 +203,9 @@ impl TestRun<'_> {
 
 /// Reports missing and unexpected incidents. An incident from an earlier step satisfies an
 /// expectation, but is reported as unexpected only once.
-fn incidents(expect: &Expect, did: &Did, state: Option<&Execution>) -> Vec<String> {
+fn compare_incidents(expect: &Expect, did: &StepEffects, state: Option<&Execution>) -> Vec<String> {
     let Some(part) = &expect.incident else {
-        return did.incidents.iter().map(|text| unexpected(text)).collect();
+        return did.incidents.iter().map(|text| unexpected_incident(text)).collect();
     };
     let standing =
         state.and_then(|s| s.incident.as_ref()).map(|i| format!("{}: {}", i.place, i.message));
@@ -202,7 +214,7 @@ fn incidents(expect: &Expect, did: &Did, state: Option<&Execution>) -> Vec<Strin
         .incidents
         .iter()
         .filter(|text| !text.contains(part.as_str()))
-        .map(|text| unexpected(text))
+        .map(|text| unexpected_incident(text))
         .collect();
     if !all.clone().any(|text| text.contains(part.as_str())) {
         let found = standing.unwrap_or_else(|| "none".to_owned());
@@ -211,6 +223,6 @@ fn incidents(expect: &Expect, did: &Did, state: Option<&Execution>) -> Vec<Strin
     wrong
 }
 
-fn unexpected(incident: &str) -> String {
+fn unexpected_incident(incident: &str) -> String {
     format!("unexpected incident: {incident}")
 }

@@ -3,7 +3,7 @@
 use super::problem;
 use crate::customers::contact::ContactPolicy;
 use crate::data::signal::Identifier;
-use crate::language::document::{self, Written};
+use crate::language::document::{self, LocatedValue};
 use crate::linking::Settings;
 use crate::problem::Problem;
 use serde::{Deserialize, Serialize};
@@ -20,7 +20,7 @@ pub(super) struct File {
     pub(super) versions: BTreeMap<String, Spanned<String>>,
     /// Audiences, each as a path or as its definition.
     #[serde(default)]
-    pub(super) audiences: Vec<Written>,
+    pub(super) audiences: Vec<LocatedValue>,
     pub(super) tests: Vec<Spanned<Test>>,
 }
 
@@ -79,8 +79,8 @@ pub(super) struct Step {
     pub(super) id: Option<String>,
     pub(super) source: Option<String>,
     pub(super) time: Option<String>,
-    pub(super) data: Option<Written>,
-    pub(super) attributes: Option<Written>,
+    pub(super) data: Option<LocatedValue>,
+    pub(super) attributes: Option<LocatedValue>,
     pub(super) customer: Option<BTreeMap<String, String>>,
     pub(super) result: Option<ActionEnd>,
     #[serde(rename = "override")]
@@ -168,7 +168,7 @@ pub(super) enum ExpectedMessage {
 pub(super) struct ActionEnd {
     pub(super) action: String,
     pub(super) is: String,
-    pub(super) gives: Option<Written>,
+    pub(super) gives: Option<LocatedValue>,
     pub(super) notes: Option<String>,
     /// Selects among pending actions with the same name, where 1 is the oldest.
     pub(super) nth: Option<std::num::NonZeroUsize>,
@@ -186,9 +186,9 @@ pub(super) struct Expect {
     pub(super) withdrawn: Option<Vec<ExpectedMessage>>,
     pub(super) waits: Option<Vec<String>>,
     pub(super) due: Option<String>,
-    pub(super) vars: Option<BTreeMap<String, Written>>,
-    pub(super) facts: Option<BTreeMap<String, Written>>,
-    pub(super) kept: Option<BTreeMap<String, Written>>,
+    pub(super) vars: Option<BTreeMap<String, LocatedValue>>,
+    pub(super) facts: Option<BTreeMap<String, LocatedValue>>,
+    pub(super) kept: Option<BTreeMap<String, LocatedValue>>,
     pub(super) goal: Option<String>,
     pub(super) credited: Option<Vec<String>>,
     pub(super) audiences: Option<Vec<String>>,
@@ -212,6 +212,6 @@ fn options() -> serde_saphyr::Options {
     let mut options = serde_saphyr::options! {
         budget: serde_saphyr::budget! { max_aliases: 0, max_depth: 64, max_documents: 1 },
     };
-    document::scalars(&mut options);
+    document::configure_scalars(&mut options);
     options
 }

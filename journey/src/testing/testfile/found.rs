@@ -3,7 +3,7 @@
 use super::form::{Expect, Step};
 use super::trial::TrialDecision;
 use super::write::Fields;
-use super::{Did, TestRun};
+use super::{StepEffects, TestRun};
 use crate::data::time::Time;
 use crate::data::value::Value;
 use crate::executions::event::EventKind;
@@ -14,10 +14,10 @@ use serde_json::{Map, Value as Json};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl TestRun<'_> {
-    pub(super) fn found(
+    pub(super) fn observed_expectations(
         &self,
         step: &Step,
-        did: &Did,
+        did: &StepEffects,
         from: usize,
         entries: &[TrialDecision],
     ) -> Result<Fields, String> {
@@ -48,16 +48,16 @@ impl TestRun<'_> {
             self.simulation.actions()[from..].iter().map(|m| m.action.kind.word().into()).collect();
         found.push(("actions", made.into()));
         found.extend(expected.into_iter().flat_map(|e| self.found_messages(e, did)));
-        let waits = self.waited(state);
+        let waits = self.awaited_types(state);
         if !waits.is_empty() {
             found.push(("waits", waits.into()));
         }
         if let Some(due) = state.and_then(next_due) {
-            found.push(("due", self.due(due).into()));
+            found.push(("due", self.format_due(due).into()));
         }
 
         if let Some(state) = state {
-            let (vars, facts, kept) = named(state, entries, expected);
+            let (vars, facts, kept) = relevant_values(state, entries, expected);
             let facts = facts.map(|(path, f)| (path, &f.value));
             for (name, values) in
                 [("vars", object(vars)), ("facts", object(facts)), ("kept", object(kept))]
@@ -75,7 +75,7 @@ impl TestRun<'_> {
                 && events.any(|e| matches!(e.what, EventKind::GoalReached { .. }))
         });
         if reached || expected.is_some_and(|e| e.goal.is_some()) {
-            let goals = &self.noted.borrow().goals;
+            let goals = &self.observations.borrow().goals;
             let goal = match state.and_then(|s| goals.get(&Key::at_start(s))) {
                 Some(true) => "in_time",
                 Some(false) => "late",
@@ -84,20 +84,20 @@ impl TestRun<'_> {
             found.push(("goal", goal.into()));
         }
         if expected.is_some_and(|e| e.credited.is_some()) {
-            found.push(("credited", self.credited(did).into()));
+            found.push(("credited", self.credited_groups(did).into()));
         }
 
-        if !self.setting.audiences.is_empty() {
+        if !self.setup.audiences.is_empty() {
             found.push(("audiences", self.memberships(step)?.into()));
         }
-        if let Some(part) = common(&did.incidents) {
+        if let Some(part) = common_substring(&did.incidents) {
             found.push(("incident", part.into()));
         }
         Ok(found)
     }
 
     /// Formats a due time relative to the start of the test, if that is a whole number of seconds.
-    fn due(&self, due: Time) -> String {
+    fn format_due(&self, due: Time) -> String {
         let span = due.since(self.start);
         if span.0 >= 0 && span.0 % 1_000_000 == 0 {
             return span.to_string();
@@ -106,14 +106,18 @@ impl TestRun<'_> {
     }
 }
 
-type Named<'a, V> = std::vec::IntoIter<(&'a String, &'a V)>;
+type NamedValues<'a, V> = std::vec::IntoIter<(&'a String, &'a V)>;
 
 /// The variables that the step changed, and the values that its expectations name.
-fn named<'a>(
+fn relevant_values<'a>(
     state: &'a Execution,
     entries: &'a [TrialDecision],
     expected: Option<&'a Expect>,
-) -> (Named<'a, Value>, Named<'a, crate::executions::execution::Fact>, Named<'a, Value>) {
+) -> (
+    NamedValues<'a, Value>,
+    NamedValues<'a, crate::executions::execution::Fact>,
+    NamedValues<'a, Value>,
+) {
     let key = Key::of(state);
     let mut vars: BTreeSet<&String> = entries
         .iter()
@@ -129,16 +133,16 @@ fn named<'a>(
     let facts = expected.and_then(|e| e.facts.as_ref());
     let kept = expected.and_then(|e| e.kept.as_ref());
     (
-        of(vars, &state.vars),
-        of(facts.into_iter().flat_map(BTreeMap::keys), &state.facts),
-        of(kept.into_iter().flat_map(BTreeMap::keys), &state.kept),
+        select_named(vars, &state.vars),
+        select_named(facts.into_iter().flat_map(BTreeMap::keys), &state.facts),
+        select_named(kept.into_iter().flat_map(BTreeMap::keys), &state.kept),
     )
 }
 
-fn of<'a, V>(
+fn select_named<'a, V>(
     names: impl IntoIterator<Item = &'a String>,
     values: &'a BTreeMap<String, V>,
-) -> Named<'a, V> {
+) -> NamedValues<'a, V> {
     let known: Vec<_> = names.into_iter().filter_map(|n| values.get_key_value(n)).collect();
     known.into_iter()
 }
@@ -156,7 +160,7 @@ fn object<'a>(values: impl Iterator<Item = (&'a String, &'a Value)>) -> Map<Stri
 }
 
 /// Finds a substring common to all incidents, so that one `incident` expectation matches them all.
-fn common(incidents: &[String]) -> Option<String> {
+fn common_substring(incidents: &[String]) -> Option<String> {
     let first = incidents.first()?;
     let parts = [first.as_str(), first.split(": ").next().unwrap_or(first), ": "];
     let part = parts.into_iter().find(|part| incidents.iter().all(|i| i.contains(part)));

@@ -2,19 +2,19 @@
 
 use super::form::{Expect, ExpectedMessage};
 use super::write::Fields;
-use super::{Did, TestRun};
+use super::{StepEffects, TestRun};
 use crate::data::value::Value;
 use crate::executions::event::Action;
 use crate::testing::simulate::Message;
 use serde_json::json;
 
 /// The key (`sent` or `withdrawn`), the expected messages and the actual messages.
-type List<'a> = (&'static str, &'a [ExpectedMessage], Vec<&'a Message>);
+type MessageComparison<'a> = (&'static str, &'a [ExpectedMessage], Vec<&'a Message>);
 
 impl TestRun<'_> {
-    pub(super) fn compare_messages(&self, expect: &Expect, did: &Did) -> Vec<String> {
-        let wrong = self.lists(expect, did).filter(|list| !agrees(list));
-        let failure = |(key, expected, found): List<'_>| {
+    pub(super) fn compare_messages(&self, expect: &Expect, did: &StepEffects) -> Vec<String> {
+        let wrong = self.message_comparisons(expect, did).filter(|list| !messages_match(list));
+        let failure = |(key, expected, found): MessageComparison<'_>| {
             let found: Vec<String> = found.into_iter().map(describe).collect();
             format!("{key}: expected {}, found [{}]", json!(expected), found.join(", "))
         };
@@ -23,17 +23,24 @@ impl TestRun<'_> {
 
     /// Builds `sent` and `withdrawn` expectations that match the actual messages, but only for the
     /// keys that the step already checks.
-    pub(super) fn found_messages(&self, expect: &Expect, did: &Did) -> Fields {
-        let field = |list: List<'_>| {
+    pub(super) fn found_messages(&self, expect: &Expect, did: &StepEffects) -> Fields {
+        let field = |list: MessageComparison<'_>| {
             let places = list.2.iter().map(|message| &message.action.place);
-            let found =
-                if agrees(&list) { json!(list.1) } else { json!(places.collect::<Vec<_>>()) };
+            let found = if messages_match(&list) {
+                json!(list.1)
+            } else {
+                json!(places.collect::<Vec<_>>())
+            };
             (list.0, found)
         };
-        self.lists(expect, did).map(field).collect()
+        self.message_comparisons(expect, did).map(field).collect()
     }
 
-    fn lists<'a>(&'a self, expect: &'a Expect, did: &Did) -> impl Iterator<Item = List<'a>> {
+    fn message_comparisons<'a>(
+        &'a self,
+        expect: &'a Expect,
+        did: &StepEffects,
+    ) -> impl Iterator<Item = MessageComparison<'a>> {
         let (sent, withdrawn) = self
             .simulation
             .messages()
@@ -46,7 +53,7 @@ impl TestRun<'_> {
     }
 }
 
-fn agrees((_, expected, found): &List<'_>) -> bool {
+fn messages_match((_, expected, found): &MessageComparison<'_>) -> bool {
     expected.len() == found.len() && expected.iter().zip(found).all(|(e, m)| is_match(e, &m.action))
 }
 

@@ -2,16 +2,16 @@
 
 use super::TestRun;
 use super::form::Step;
-use crate::customers::audience::{Audiences, Saved, notice_of};
+use crate::customers::audience::{Audiences, SavedAudience, parse_notice_type};
 use crate::customers::notice::is_internal;
 use crate::data::time::Time;
 use crate::data::value::Value;
 use crate::executions::execution::{Execution, Timer};
-use crate::executions::why::{Waiting, past, why};
+use crate::executions::why::{AwaitedTrigger, why, window_closed_at};
 use crate::language::compiled::{CompiledEntry, FactPath, Reentry};
 use crate::language::expr::Expression;
 use crate::limits::RESERVED_APPLICATIONS;
-use crate::testing::simulate::{Key, Recorded};
+use crate::testing::simulate::{Key, RecordedAction};
 use std::collections::BTreeMap;
 
 /// The type that is suggested for a signal that only sets attributes.
@@ -19,11 +19,11 @@ const PROFILE_UPDATE: &str = "crm.contact.updated";
 
 /// The possible next steps.
 #[derive(Clone, Debug, Default)]
-pub struct Next {
+pub struct NextSteps {
     /// Signals that could start, advance or end an execution.
     pub signals: Vec<NextSignal>,
     /// Actions whose result is awaited.
-    pub results: Vec<Recorded>,
+    pub results: Vec<RecordedAction>,
     /// The targets of manual-only transitions.
     pub by_hand: Vec<String>,
     /// When the passing of time next has an effect.
@@ -48,12 +48,12 @@ pub struct NextSignal {
 }
 
 #[derive(Default)]
-struct Signals(Vec<NextSignal>);
+struct SuggestedSignals(Vec<NextSignal>);
 
 type Conditions<'a> = [&'a Option<Expression>; 2];
 
-impl Signals {
-    fn named(&mut self, kind: &str) -> (&mut NextSignal, bool) {
+impl SuggestedSignals {
+    fn get_or_add(&mut self, kind: &str) -> (&mut NextSignal, bool) {
         let known = self.0.iter().position(|s| s.kind == kind);
         let at = known.unwrap_or_else(|| {
             self.0.push(NextSignal { kind: kind.to_owned(), ..NextSignal::default() });
@@ -64,16 +64,16 @@ impl Signals {
 
     /// The suggested signal of this type. Its example values come from the first conditions given
     /// for it.
-    fn of(&mut self, kind: &str, conditions: Conditions<'_>) -> &mut NextSignal {
-        let (signal, new) = self.named(kind);
+    fn suggest(&mut self, kind: &str, conditions: Conditions<'_>) -> &mut NextSignal {
+        let (signal, new) = self.get_or_add(kind);
         let conditions = conditions.into_iter().flatten().filter(|_| new);
-        for (FactPath(path), value) in conditions.flat_map(Expression::wanted) {
+        for (FactPath(path), value) in conditions.flat_map(Expression::satisfying_values) {
             let path: Vec<&str> = path.iter().map(String::as_str).collect();
             match path.as_slice() {
-                ["signal", "data", fields @ ..] => put(&mut signal.data, fields, value),
+                ["signal", "data", fields @ ..] => set_if_absent(&mut signal.data, fields, value),
                 // `customer.id` comes from the signal's identifiers, so it needs no attribute.
                 ["customer", "id"] => {}
-                ["customer", field] => put(&mut signal.attributes, &[*field], value),
+                ["customer", field] => set_if_absent(&mut signal.attributes, &[*field], value),
                 _ => {}
             }
         }
@@ -90,41 +90,48 @@ impl Signals {
         for NextSignal { kind, .. } in internal {
             let mut dates = entry.iter().filter_map(|rule| rule.date.as_ref());
             if let Some(date) = dates.find(|date| date.signal_type == kind) {
-                let attributes = &mut self.named(PROFILE_UPDATE).0.attributes;
+                let attributes = &mut self.get_or_add(PROFILE_UPDATE).0.attributes;
                 for field in date.fields() {
-                    put(attributes, &[field], Value::String(String::new()));
+                    set_if_absent(attributes, &[field], Value::String(String::new()));
                 }
             }
 
-            let named =
-                notice_of(&kind).and_then(|(name, joins)| Some((audiences.get(name)?, joins)));
-            let Some((Saved { audience, .. }, joins)) = named else {
+            let named = parse_notice_type(&kind)
+                .and_then(|(name, joins)| Some((audiences.get(name)?, joins)));
+            let Some((SavedAudience { audience, .. }, joins)) = named else {
                 continue;
             };
             for kind in audience.signal_types() {
-                self.named(kind);
+                self.get_or_add(kind);
             }
 
             // Suggest a profile update even if the audience reads no attributes. A condition such
             // as `!happened(web.login, 30d)` can only become true for a customer who has a record.
-            let attributes = &mut self.named(PROFILE_UPDATE).0.attributes;
-            for (FactPath(path), value) in audience.when.wanted().into_iter().filter(|_| joins) {
+            let attributes = &mut self.get_or_add(PROFILE_UPDATE).0.attributes;
+            for (FactPath(path), value) in
+                audience.when.satisfying_values().into_iter().filter(|_| joins)
+            {
                 let fields: Vec<&str> = path.iter().skip(1).map(String::as_str).collect();
-                put(attributes, &fields, value);
+                set_if_absent(attributes, &fields, value);
             }
             for name in audience.attributes() {
-                put(attributes, &[name], Value::String(String::new()));
+                set_if_absent(attributes, &[name], Value::String(String::new()));
             }
             if attributes.is_empty() {
-                put(attributes, &["name"], Value::String("Ada".to_owned()));
+                set_if_absent(attributes, &["name"], Value::String("Ada".to_owned()));
             }
         }
     }
 
     /// Suggests one signal for each object whose facts a transition is waiting for.
-    fn facts(&mut self, state: &Execution, conditions: Conditions<'_>, to: Option<&str>) {
+    fn suggest_for_facts(
+        &mut self,
+        state: &Execution,
+        conditions: Conditions<'_>,
+        to: Option<&str>,
+    ) {
         let wanted = conditions.into_iter().flatten();
-        for (path, value) in wanted.flat_map(Expression::wanted) {
+        for (path, value) in wanted.flat_map(Expression::satisfying_values) {
             let known = state.facts.get(&path.to_string());
             let [object @ .., field] = path.0.as_slice() else {
                 continue;
@@ -134,8 +141,8 @@ impl Signals {
             if built_in || known.is_some_and(|known| known.value.same(&value)) {
                 continue;
             }
-            let (signal, _) = self.named(&format!("{}.updated", object.join(".")));
-            put(&mut signal.data, &[field.as_str()], value);
+            let (signal, _) = self.get_or_add(&format!("{}.updated", object.join(".")));
+            set_if_absent(&mut signal.data, &[field.as_str()], value);
             if let Some(to) = to.filter(|to| signal.to.iter().all(|t| t != to)) {
                 signal.to.push(to.to_owned());
             }
@@ -144,14 +151,14 @@ impl Signals {
 }
 
 /// Sets a nested field, unless it already has a value.
-fn put(into: &mut BTreeMap<String, Value>, fields: &[&str], value: Value) {
+fn set_if_absent(into: &mut BTreeMap<String, Value>, fields: &[&str], value: Value) {
     match fields {
         [] => {}
         [field] => drop(into.entry((*field).to_owned()).or_insert(value)),
         [field, within @ ..] => {
             let inner = into.entry((*field).to_owned());
             if let Value::Map(inner) = inner.or_insert_with(|| Value::Map(BTreeMap::new())) {
-                put(inner, within, value);
+                set_if_absent(inner, within, value);
             }
         }
     }
@@ -165,10 +172,10 @@ fn effective_due(state: &Execution) -> Option<Time> {
 
 impl TestRun<'_> {
     /// The possible steps after `last`, or at the start of a test.
-    pub(super) fn next(&self, last: Option<&Step>) -> Result<Next, String> {
+    pub(super) fn next_steps(&self, last: Option<&Step>) -> Result<NextSteps, String> {
         let state = last.map_or(Ok(None), |step| self.execution(step, &[]))?;
         let active = state.filter(|s| !s.is_ended());
-        let mut next = Next::default();
+        let mut next = NextSteps::default();
         if let Some(state) = state {
             let all = self.simulation.executions_of(&state.customer);
             next.due = all.filter_map(effective_due).min();
@@ -179,11 +186,11 @@ impl TestRun<'_> {
             next.due = next.due.into_iter().chain(due).min();
         }
 
-        let mut signals = Signals::default();
+        let mut signals = SuggestedSignals::default();
         if let Some(state) = active {
-            self.ways(state, &mut signals, &mut next);
+            self.suggest_for_transitions(state, &mut signals, &mut next);
             let key = Key::of(state);
-            let awaited = |r: &&Recorded| {
+            let awaited = |r: &&RecordedAction| {
                 let owed = state.owed.iter().any(|o| o.number == r.number);
                 r.execution == key && owed && r.action.awaited.is_some()
             };
@@ -199,7 +206,7 @@ impl TestRun<'_> {
         if enters {
             for rule in &self.compiled.entry {
                 for kind in &rule.on {
-                    signals.of(kind, [&rule.where_, &rule.when]).starts = true;
+                    signals.suggest(kind, [&rule.where_, &rule.when]).starts = true;
                 }
             }
         }
@@ -211,7 +218,12 @@ impl TestRun<'_> {
         Ok(next)
     }
 
-    fn ways(&self, state: &Execution, signals: &mut Signals, next: &mut Next) {
+    fn suggest_for_transitions(
+        &self,
+        state: &Execution,
+        signals: &mut SuggestedSignals,
+        next: &mut NextSteps,
+    ) {
         let now = self.simulation.clock().unwrap_or(self.start);
         let Some(customer) = self.simulation.customer(&state.customer) else {
             return;
@@ -225,13 +237,13 @@ impl TestRun<'_> {
             .and_then(|n| compiled.stages.get(*n))
             .map_or(&[][..], |s| &s.transitions);
         for (way, transition) in explained.ways.iter().zip(transitions) {
-            if past(&way.waits_for, now).is_some() {
+            if window_closed_at(&way.waits_for, now).is_some() {
                 continue;
             }
             let conditions = [&transition.where_, &transition.when];
             for waiting in &way.waits_for {
                 match waiting {
-                    Waiting::Signal { kind, where_, .. } => {
+                    AwaitedTrigger::Signal { kind, where_, .. } => {
                         // An entry of `all` or `sequence` can have its own condition, which is part
                         // of `where_`.
                         let is_own = |filter: &&Option<Expression>| {
@@ -242,29 +254,29 @@ impl TestRun<'_> {
                         };
                         let own = transition.trigger.filters().iter().find(is_own);
                         let tests = own.map_or(conditions, |own| [own, &transition.where_]);
-                        let signal = signals.of(kind, tests);
+                        let signal = signals.suggest(kind, tests);
                         if !way.stays && !signal.to.contains(&way.to) {
                             signal.to.push(way.to.clone());
                         }
                     }
-                    Waiting::Absence { kind, .. } => {
+                    AwaitedTrigger::Absence { kind, .. } => {
                         // A signal that restarts `idle` need not make the transition's `when` true.
                         let when = transition.idle().map_or(&transition.when, |_| &None);
-                        signals.of(kind, [&transition.where_, when]);
+                        signals.suggest(kind, [&transition.where_, when]);
                     }
-                    Waiting::ByHand => next.by_hand.push(way.to.clone()),
-                    Waiting::Time { .. } | Waiting::Condition => {}
+                    AwaitedTrigger::ByHand => next.by_hand.push(way.to.clone()),
+                    AwaitedTrigger::Time { .. } | AwaitedTrigger::Condition => {}
                 }
             }
             let to = Some(way.to.as_str()).filter(|_| !way.stays);
-            signals.facts(state, conditions, to);
+            signals.suggest_for_facts(state, conditions, to);
         }
 
         for exit in &compiled.exit {
             for kind in &exit.on {
-                signals.of(kind, [&exit.where_, &exit.when]).ends = true;
+                signals.suggest(kind, [&exit.where_, &exit.when]).ends = true;
             }
-            signals.facts(state, [&exit.where_, &exit.when], None);
+            signals.suggest_for_facts(state, [&exit.where_, &exit.when], None);
         }
     }
 }

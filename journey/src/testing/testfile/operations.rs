@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 impl TestRun<'_> {
     /// Performs a step's operation, if it has one. Returns the refusal that a server would give.
-    pub(super) fn operate(&mut self, step: &Step) -> Result<Option<String>, String> {
+    pub(super) fn run_operation(&mut self, step: &Step) -> Result<Option<String>, String> {
         if let Some(rows) = &step.history {
             self.import(rows)?;
             self.simulation.end_history(step.wake);
@@ -81,14 +81,14 @@ impl TestRun<'_> {
         }
         timed.sort_by_key(|(when, ..)| *when);
         for (_, kind, row) in timed {
-            self.signal(row, kind, true)?;
+            self.send_signal(row, kind, true)?;
         }
         Ok(())
     }
 
     /// Publishes a version, and moves every active execution to it.
     fn migrate(&mut self, step: &Migrate) -> Result<Option<String>, String> {
-        let target = self.setting.version(step.to.as_deref())?;
+        let target = self.setup.version(step.to.as_deref())?;
         if Arc::ptr_eq(target, &self.compiled) {
             return Err("the test is already on this version: list another under `versions`, and name it in the test's \
                         `version` or in `migrate.to`".to_owned());

@@ -1,32 +1,33 @@
 //! The step that gives the result of an awaited action.
 
 use super::form::{ActionEnd, Step};
-use super::{BY_THE_TEST, TestRun};
+use super::{TEST_RESULT_DETAIL, TestRun};
 use crate::data::value::Value;
-use crate::executions::decide::{AttemptResult, Command, CommandKind, Input};
+use crate::executions::decide::{AttemptResult, Command, CommandKind, ExecutionInput};
 use crate::executions::event::Action;
-use crate::executions::execution::Owed;
+use crate::executions::execution::PendingAction;
 use crate::executions::task::Task;
-use crate::problem::short;
+use crate::problem::shorten;
 use crate::testing::simulate::Key;
 
 /// The action's number, if `input` is a failure that the test itself supplied.
-pub(super) fn failed_by_test(input: &Input<'_>) -> Option<u64> {
-    let Input::ActionResult { action, result, .. } = input else {
+pub(super) fn failed_by_test(input: &ExecutionInput<'_>) -> Option<u64> {
+    let ExecutionInput::ActionResult { action, result, .. } = input else {
         return None;
     };
-    matches!(result, AttemptResult::Failed { error } if error == BY_THE_TEST).then_some(*action)
+    matches!(result, AttemptResult::Failed { error } if error == TEST_RESULT_DETAIL)
+        .then_some(*action)
 }
 
 impl TestRun<'_> {
     /// Applies a `result` step to its pending action. Returns the reason if a task rejects the
     /// result.
-    pub(super) fn result(
+    pub(super) fn apply_result(
         &mut self,
         step: &Step,
         end: &ActionEnd,
     ) -> Result<Option<String>, String> {
-        let text = || BY_THE_TEST.to_owned();
+        let text = || TEST_RESULT_DETAIL.to_owned();
         let result = match end.is.as_str() {
             "done" => match &end.gives {
                 Some(given) => AttemptResult::Completed {
@@ -40,7 +41,7 @@ impl TestRun<'_> {
             other => {
                 return Err(format!(
                     "`is` is {:?}: expected done, failed or skipped",
-                    short(other)
+                    shorten(other)
                 ));
             }
         };
@@ -52,8 +53,8 @@ impl TestRun<'_> {
         if let Some(command) = self.task_completion(&key, end, &result) {
             return Ok(self.simulation.command(&key, &command).err().map(|r| r.text));
         }
-        if let Some(number) = self.pending(&key, end).map(|owed| owed.number) {
-            self.simulation.result_of_number(&key, number, result);
+        if let Some(number) = self.pending_action(&key, end).map(|owed| owed.number) {
+            self.simulation.supply_result_by_number(&key, number, result);
             return Ok(None);
         }
 
@@ -62,7 +63,7 @@ impl TestRun<'_> {
             state.into_iter().flat_map(|s| &s.owed).map(|o| o.action.place.as_str()).collect();
         Err(format!(
             "no action {:?}{} is waiting for a result: {}",
-            short(&end.action),
+            shorten(&end.action),
             end.nth.map_or_else(String::new, |nth| format!(" with `nth: {nth}`")),
             if owed.is_empty() {
                 "none is".to_owned()
@@ -73,7 +74,7 @@ impl TestRun<'_> {
     }
 
     /// The action that a result is for.
-    fn pending(&self, key: &Key, end: &ActionEnd) -> Option<&Owed> {
+    fn pending_action(&self, key: &Key, end: &ActionEnd) -> Option<&PendingAction> {
         let is_it = |a: &Action| a.awaited.as_ref() == Some(&end.action) || a.place == end.action;
         let owed = self.simulation.execution(key)?.owed.iter();
         (owed.filter(|owed| is_it(&owed.action))).nth(end.nth.map_or(0, |nth| nth.get() - 1))
@@ -87,8 +88,8 @@ impl TestRun<'_> {
         end: &ActionEnd,
         result: &AttemptResult,
     ) -> Option<Command> {
-        let owed = self.pending(key, end)?;
-        let task = Task::of(&owed.action)?;
+        let owed = self.pending_action(key, end)?;
+        let task = Task::from_action(&owed.action)?;
         let result = match result {
             AttemptResult::Completed { result, .. } => result.clone(),
             AttemptResult::Done { .. } if end.notes.is_some() || !task.outcomes().is_empty() => {
@@ -98,7 +99,7 @@ impl TestRun<'_> {
         };
         Some(Command {
             id: "result".to_owned(),
-            actor: BY_THE_TEST.to_owned(),
+            actor: TEST_RESULT_DETAIL.to_owned(),
             reason: String::new(),
             expected_visit: None,
             what: CommandKind::CompleteTask {

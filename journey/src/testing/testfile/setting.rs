@@ -1,60 +1,61 @@
 //! The settings shared by all tests in a file: journey versions, audiences, identity settings and
 //! the contact policy.
 
-use super::audiences::{self, Supply};
+use super::audiences::{self, AudienceSource};
 use super::form::{File, Test};
 use super::problem;
 use crate::customers::audience::Audience;
 use crate::customers::contact::ContactPolicy;
-use crate::language::compile::{Journey, Known};
-use crate::language::compiled::Compiled;
+use crate::language::compile::{CompileContext, Journey};
+use crate::language::compiled::CompiledJourney;
 use crate::linking::Settings;
-use crate::problem::{Problem, Severity, short};
+use crate::problem::{Problem, Severity, shorten};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Returns the text of the journey or audience file at a path, which is relative to the test file.
-pub type Load<'a> = &'a dyn Fn(&str) -> Result<String, String>;
+pub type FileLoader<'a> = &'a dyn Fn(&str) -> Result<String, String>;
 
 /// The name of the version under test.
-const CURRENT: &str = "current";
+const CURRENT_VERSION: &str = "current";
 /// The most versions that a file may list.
-const VERSIONS: usize = 8;
+const MAX_VERSIONS: usize = 8;
 
-pub(super) struct Setting {
+pub(super) struct TestSetup {
     pub(super) identity: Option<Settings>,
     pub(super) audiences: Vec<Arc<Audience>>,
     contact: Option<ContactPolicy>,
-    versions: BTreeMap<String, Arc<Compiled>>,
+    versions: BTreeMap<String, Arc<CompiledJourney>>,
 }
 
 pub(super) fn no_files(_path: &str) -> Result<String, String> {
     Err("files cannot be read here; give the file's content instead of its path".to_owned())
 }
 
-impl Setting {
-    pub(super) fn of(
+impl TestSetup {
+    pub(super) fn from_file(
         (file, text): (&File, &str),
-        compiled: &Arc<Compiled>,
-        supply: Supply<'_>,
-    ) -> Result<Setting, Problem> {
-        let load: Load<'_> = match supply {
-            Supply::Files(load, _) => load,
-            Supply::Workspace(_) => &no_files,
+        compiled: &Arc<CompiledJourney>,
+        supply: AudienceSource<'_>,
+    ) -> Result<TestSetup, Problem> {
+        let load: FileLoader<'_> = match supply {
+            AudienceSource::Files(load, _) => load,
+            AudienceSource::Workspace(_) => &no_files,
         };
 
-        let mut versions = BTreeMap::from([(CURRENT.to_owned(), compiled.clone())]);
+        let mut versions = BTreeMap::from([(CURRENT_VERSION.to_owned(), compiled.clone())]);
         for (name, source) in &file.versions {
-            let version = if name == CURRENT {
+            let version = if name == CURRENT_VERSION {
                 Err("this name is reserved for the journey under test".to_owned())
-            } else if versions.len() > VERSIONS {
-                Err(format!("a file can list at most {VERSIONS} versions"))
+            } else if versions.len() > MAX_VERSIONS {
+                Err(format!("a file can list at most {MAX_VERSIONS} versions"))
             } else {
                 other_version(&source.value, compiled, load)
             };
             let line = source.referenced.line();
             let column = source.referenced.column();
-            let located = |why| problem(line, column, format!("version `{}`: {why}", short(name)));
+            let located =
+                |why| problem(line, column, format!("version `{}`: {why}", shorten(name)));
             versions.insert(name.clone(), version.map_err(located)?);
         }
 
@@ -65,7 +66,7 @@ impl Setting {
             policy.value.check().map_err(located)?;
         }
 
-        Ok(Setting {
+        Ok(TestSetup {
             identity: file.identity()?,
             audiences: audiences::collect((file, text), versions.values(), supply)?,
             contact: file.contact.as_ref().map(|policy| policy.value.clone()),
@@ -74,11 +75,11 @@ impl Setting {
     }
 
     /// The version with a name; by default, the one under test.
-    pub(super) fn version(&self, name: Option<&str>) -> Result<&Arc<Compiled>, String> {
-        let name = name.unwrap_or(CURRENT);
+    pub(super) fn version(&self, name: Option<&str>) -> Result<&Arc<CompiledJourney>, String> {
+        let name = name.unwrap_or(CURRENT_VERSION);
         self.versions.get(name).ok_or_else(|| {
             let names: Vec<&str> = self.versions.keys().map(String::as_str).collect();
-            format!("`versions` has no `{}`: expected one of {}", short(name), names.join(", "))
+            format!("`versions` has no `{}`: expected one of {}", shorten(name), names.join(", "))
         })
     }
 
@@ -95,11 +96,11 @@ impl Setting {
 
 fn other_version(
     source: &str,
-    current: &Compiled,
-    load: Load<'_>,
-) -> Result<Arc<Compiled>, String> {
+    current: &CompiledJourney,
+    load: FileLoader<'_>,
+) -> Result<Arc<CompiledJourney>, String> {
     let text = if source.contains('\n') { source.to_owned() } else { load(source)? };
-    let checked = Journey::compile(&text, &Known::default()).map_err(|problems| {
+    let checked = Journey::compile(&text, &CompileContext::default()).map_err(|problems| {
         let error = problems.iter().find(|p| p.severity == Severity::Error);
         error.map_or_else(String::new, |p| format!("its line {}: {}", p.line, p.message))
     })?;

@@ -2,32 +2,34 @@
 //! the possible next steps, and a copy of the file that expects the actual results. Existing
 //! expectations are checked as usual.
 
-use super::audiences::Supply;
-use super::next::Next;
-use super::setting::Setting;
-use super::{Noted, TestRun, problem, read, write};
+use super::audiences::AudienceSource;
+use super::next::NextSteps;
+use super::setting::TestSetup;
+use super::{Observations, TestRun, problem, read, write};
 use crate::customers::audience::Audience;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::executions::decide::{AttemptResult, Input};
+use crate::executions::decide::{AttemptResult, ExecutionInput};
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Execution;
 use crate::executions::why::{Explanation, why};
-use crate::language::compiled::Compiled;
+use crate::language::compiled::CompiledJourney;
 use crate::problem::Problem;
-use crate::testing::simulate::{ActionCheck, Happened, Key, PartOutcome, Recorded, SIMULATED};
+use crate::testing::simulate::{
+    ActionCheck, Key, PartOutcome, RecordedAction, SIMULATED, WatchedEvent,
+};
 use serde_saphyr::Spanned;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
 
 /// The approximate limit on the total size of a file's events.
-pub const TRIED_BYTES: usize = 4 * 1024 * 1024;
+pub const MAX_TRIAL_BYTES: usize = 4 * 1024 * 1024;
 
 /// The results of a trial. `S` is the caller's representation of a step.
 #[derive(Clone, Debug)]
 pub struct Trial<S> {
-    pub tests: Vec<TriedTest<S>>,
+    pub tests: Vec<TrialTestResult<S>>,
     /// Errors in the test file. A test stops at its first error.
     pub problems: Vec<Problem>,
     /// A copy of the file that expects the actual results; empty if there are problems.
@@ -36,18 +38,18 @@ pub struct Trial<S> {
 
 /// The results of one test in a trial.
 #[derive(Clone, Debug)]
-pub struct TriedTest<S> {
+pub struct TrialTestResult<S> {
     pub name: String,
     pub line: u32,
     /// The clock before the first step.
     pub start: Time,
     pub steps: Vec<S>,
-    pub next: Next,
+    pub next: NextSteps,
 }
 
 /// A step's effects and the resulting state.
 #[derive(Debug)]
-pub struct TriedStep<'a> {
+pub struct TrialStepResult<'a> {
     pub line: u32,
     /// The clock after the step.
     pub at: Time,
@@ -60,12 +62,12 @@ pub struct TriedStep<'a> {
     /// The decisions that the step caused, in order.
     pub entries: Vec<TrialDecision>,
     /// The actions that a server would have performed.
-    pub actions: &'a [Recorded],
+    pub actions: &'a [RecordedAction],
     /// The execution that the step checks, with its `why` explanation; `None` if none has started.
     pub execution: Option<(&'a Execution, Explanation)>,
     /// The failed expectations.
     pub failures: Vec<String>,
-    pub next: Next,
+    pub next: NextSteps,
 }
 
 /// A decision's cause, and its events by execution.
@@ -98,25 +100,25 @@ pub enum Cause {
 }
 
 impl Cause {
-    fn of(input: &Input<'_>) -> Cause {
+    fn of(input: &ExecutionInput<'_>) -> Cause {
         match input {
-            Input::Signal(signal) => Cause::Signal(Box::new((*signal).clone())),
-            Input::Timer { visit, place, round } => {
+            ExecutionInput::Signal(signal) => Cause::Signal(Box::new((*signal).clone())),
+            ExecutionInput::Timer { visit, place, round } => {
                 Cause::Timer { visit: *visit, place: (*place).to_owned(), round: *round }
             }
-            Input::ActionResult { action, .. } => Cause::Action(*action),
-            Input::Command(command) => Cause::Command(command.what.word()),
-            Input::Release | Input::Customer => Cause::Release,
+            ExecutionInput::ActionResult { action, .. } => Cause::Action(*action),
+            ExecutionInput::Command(command) => Cause::Command(command.what.word()),
+            ExecutionInput::Release | ExecutionInput::Customer => Cause::Release,
         }
     }
 
     /// Whether `input` matches this cause, so that consecutive events belong to the same decision.
-    fn is(&self, input: &Input<'_>) -> bool {
+    fn matches_input(&self, input: &ExecutionInput<'_>) -> bool {
         match (self, input) {
-            (Cause::Signal(one), Input::Signal(other)) => {
+            (Cause::Signal(one), ExecutionInput::Signal(other)) => {
                 one.id == other.id && one.source == other.source
             }
-            (Cause::Signal(_), _) | (_, Input::Signal(_)) => false,
+            (Cause::Signal(_), _) | (_, ExecutionInput::Signal(_)) => false,
             (one, other) => *one == Cause::of(other),
         }
     }
@@ -124,23 +126,25 @@ impl Cause {
 
 /// The decisions collected while a step runs.
 #[derive(Default)]
-pub(super) struct Shown {
+pub(super) struct DecisionLog {
     entries: Vec<TrialDecision>,
     /// The total size of the events so far.
     bytes: usize,
 }
 
-impl Shown {
-    pub(super) fn take(&mut self, happened: &Happened<'_>) {
-        let Happened { key, event, input, .. } = *happened;
-        self.bytes += weight(event);
-        if let Input::ActionResult { result: AttemptResult::Skipped { reason }, .. } = input
+impl DecisionLog {
+    pub(super) fn record(&mut self, happened: &WatchedEvent<'_>) {
+        let WatchedEvent { key, event, input, .. } = *happened;
+        self.bytes += event_size(event);
+        if let ExecutionInput::ActionResult { result: AttemptResult::Skipped { reason }, .. } =
+            input
             && reason == SIMULATED
         {
             // The simulator produced this event, not the journey.
             return;
         }
-        let same = |last: &&mut TrialDecision| last.at == event.at && last.cause.is(input);
+        let same =
+            |last: &&mut TrialDecision| last.at == event.at && last.cause.matches_input(input);
         let Some(entry) = self.entries.last_mut().filter(same) else {
             self.entries.push(TrialDecision {
                 cause: Cause::of(input),
@@ -156,15 +160,15 @@ impl Shown {
         }
     }
 
-    fn full(&self) -> Option<String> {
-        (self.bytes > TRIED_BYTES).then(|| {
-            format!("the tests have produced more than {TRIED_BYTES} bytes of events by this step; shorten them")
+    fn size_error(&self) -> Option<String> {
+        (self.bytes > MAX_TRIAL_BYTES).then(|| {
+            format!("the tests have produced more than {MAX_TRIAL_BYTES} bytes of events by this step; shorten them")
         })
     }
 }
 
 /// An event's approximate size in bytes.
-fn weight(event: &Event) -> usize {
+fn event_size(event: &Event) -> usize {
     128 + match &event.what {
         EventKind::Fact { value, .. }
         | EventKind::Variable { value, .. }
@@ -179,17 +183,17 @@ fn weight(event: &Event) -> usize {
 /// fires. Either callback can end the test with a message.
 ///
 /// Each action must pass `check`. One that does not fails, and so does its step.
-pub fn try_out_checked<S>(
+pub fn run_trial<S>(
     text: &str,
-    compiled: &Arc<Compiled>,
+    compiled: &Arc<CompiledJourney>,
     audiences: &[Arc<Audience>],
     stop: impl Fn() -> Option<String> + Clone + 'static,
     check: Option<&ActionCheck<'static>>,
-    mut show: impl FnMut(TriedStep<'_>) -> Result<S, String>,
+    mut show: impl FnMut(TrialStepResult<'_>) -> Result<S, String>,
 ) -> Trial<S> {
     let mut trial = Trial { tests: Vec::new(), problems: Vec::new(), as_test: String::new() };
-    let supply = Supply::Workspace(audiences);
-    let with_setting = |file| Ok((Setting::of((&file, text), compiled, supply)?, file));
+    let supply = AudienceSource::Workspace(audiences);
+    let with_setting = |file| Ok((TestSetup::from_file((&file, text), compiled, supply)?, file));
     let (setting, file) = match read(text).and_then(with_setting) {
         Ok(file) => file,
         Err(problem) => {
@@ -198,23 +202,24 @@ pub fn try_out_checked<S>(
         }
     };
 
-    let mut again = write::begin(text);
+    let mut again = write::file_header(text);
     let mut bytes = 0;
     for test in &file.tests {
-        let mut tried = TriedTest {
+        let mut tried = TrialTestResult {
             name: test.value.test.clone(),
             line: line(test),
             start: Time::default(),
             steps: Vec::new(),
-            next: Next::default(),
+            next: NextSteps::default(),
         };
         let ended = TestRun::begin(test, text, &setting).and_then(|mut running| {
             tried.start = running.start;
             write::test(&mut again, &test.value);
-            running.noted.borrow_mut().shown = Some(Shown { entries: Vec::new(), bytes });
-            let noted = Rc::clone(&running.noted);
+            running.observations.borrow_mut().decisions =
+                Some(DecisionLog { entries: Vec::new(), bytes });
+            let noted = Rc::clone(&running.observations);
             let stop = stop.clone();
-            running.simulation.stop_when(move || stop().or_else(|| full(&noted)));
+            running.simulation.stop_when(move || stop().or_else(|| log_size_error(&noted)));
             if let Some(check) = check {
                 running.simulation.check_actions(Rc::clone(check));
             }
@@ -224,7 +229,7 @@ pub fn try_out_checked<S>(
             for step in &test.value.steps {
                 let done = running
                     .try_step(step, &mut show)
-                    .and_then(|done| full(&running.noted).map_or(Ok(done), Err));
+                    .and_then(|done| log_size_error(&running.observations).map_or(Ok(done), Err));
                 match done {
                     Ok((shown, expect)) => {
                         tried.steps.push(shown);
@@ -240,8 +245,8 @@ pub fn try_out_checked<S>(
             }
 
             // This cannot fail, because `last` has already run successfully.
-            tried.next = running.next(last).unwrap_or_default();
-            bytes = running.noted.borrow().shown.as_ref().map_or(0, |s| s.bytes);
+            tried.next = running.next_steps(last).unwrap_or_default();
+            bytes = running.observations.borrow().decisions.as_ref().map_or(0, |s| s.bytes);
             ended
         });
         trial.problems.extend(ended.err());
@@ -258,8 +263,8 @@ fn line<T>(at: &Spanned<T>) -> u32 {
     u32::try_from(at.referenced.line()).unwrap_or(u32::MAX)
 }
 
-fn full(noted: &Rc<RefCell<Noted>>) -> Option<String> {
-    noted.borrow().shown.as_ref().and_then(Shown::full)
+fn log_size_error(noted: &Rc<RefCell<Observations>>) -> Option<String> {
+    noted.borrow().decisions.as_ref().and_then(DecisionLog::size_error)
 }
 
 impl TestRun<'_> {
@@ -268,19 +273,19 @@ impl TestRun<'_> {
     fn try_step<S>(
         &mut self,
         step: &Spanned<super::Step>,
-        show: &mut impl FnMut(TriedStep<'_>) -> Result<S, String>,
+        show: &mut impl FnMut(TrialStepResult<'_>) -> Result<S, String>,
     ) -> Result<(S, write::Fields), String> {
         let from = self.simulation.actions().len();
-        let mut did = self.step(&step.value)?;
+        let mut did = self.run_step(&step.value)?;
         let entries = {
-            let noted = &mut *self.noted.borrow_mut();
+            let noted = &mut *self.observations.borrow_mut();
             did.incidents = std::mem::take(&mut noted.incidents);
-            let shown = noted.shown.as_mut();
+            let shown = noted.decisions.as_mut();
             shown.map_or(Vec::new(), |s| std::mem::take(&mut s.entries))
         };
 
         let failures = self.compare(&step.value, &did, from)?;
-        let expect = self.found(&step.value, &did, from, &entries)?;
+        let expect = self.observed_expectations(&step.value, &did, from, &entries)?;
         let at = self.simulation.clock().unwrap_or(self.start);
         let state = self.execution(&step.value, &did.concerned)?;
         let execution = state.and_then(|state| {
@@ -288,7 +293,7 @@ impl TestRun<'_> {
             Some((state, why(&self.version_of(state), state, customer, at)))
         });
 
-        let shown = show(TriedStep {
+        let shown = show(TrialStepResult {
             line: line(step),
             at,
             receipt: did.receipt.as_deref(),
@@ -298,7 +303,7 @@ impl TestRun<'_> {
             actions: &self.simulation.actions()[from..],
             execution,
             failures,
-            next: self.next(Some(&step.value))?,
+            next: self.next_steps(Some(&step.value))?,
         })?;
         Ok((shown, expect))
     }

@@ -9,11 +9,11 @@ use std::fmt::Write;
 pub(super) type Fields = Vec<(&'static str, Json)>;
 
 /// Starts a new test file with the top-level settings of the file in `text`.
-pub(super) fn begin(text: &str) -> String {
+pub(super) fn file_header(text: &str) -> String {
     let mut out = String::new();
     let file = serde_saphyr::from_str::<BTreeMap<String, Json>>(text);
     for (key, value) in file.iter().flatten().filter(|(key, _)| *key != "tests") {
-        let _ = writeln!(out, "{key}: {}", flow(value));
+        let _ = writeln!(out, "{key}: {}", flow_style(value));
     }
     out + "tests:\n"
 }
@@ -30,9 +30,9 @@ pub(super) fn test(out: &mut String, test: &Test) {
     if let Some(version) = &test.version {
         let _ = writeln!(out, "    version: {}", scalar(version));
     }
-    let _ = writeln!(out, "    customer: {}", flow(&texts(&test.customer)));
+    let _ = writeln!(out, "    customer: {}", flow_style(&string_map(&test.customer)));
     if !test.groups.is_empty() {
-        let _ = writeln!(out, "    groups: {}", flow(&texts(&test.groups)));
+        let _ = writeln!(out, "    groups: {}", flow_style(&string_map(&test.groups)));
     }
     out.push_str(if test.steps.is_empty() { "    steps: []\n" } else { "    steps:\n" });
 }
@@ -77,7 +77,7 @@ fn fields(step: &Step, text: &str) -> Fields {
     for (name, identifier) in
         [("link", &step.link), ("merge", &step.merge), ("unlink", &step.unlink)]
     {
-        fields.extend(identifier.as_ref().map(|i| (name, texts(i))));
+        fields.extend(identifier.as_ref().map(|i| (name, string_map(i))));
     }
     fields.extend(step.topics.as_ref().map(|t| ("topics", serde_json::json!(t))));
     if let Some(rows) = &step.history {
@@ -88,7 +88,7 @@ fn fields(step: &Step, text: &str) -> Fields {
         fields.extend(is_set.then_some((name, Json::Bool(true))));
     }
 
-    fields.extend(step.customer.as_ref().map(|c| ("customer", texts(c))));
+    fields.extend(step.customer.as_ref().map(|c| ("customer", string_map(c))));
     for (name, written) in [("data", &step.data), ("attributes", &step.attributes)] {
         // The step has already run, so its value is valid.
         let json = written
@@ -104,32 +104,32 @@ pub(super) fn step(out: &mut String, step: &Step, text: &str, expect: &Fields) {
     let fields = fields(step, text);
     for (number, (name, value)) in fields.iter().enumerate() {
         let lead = if number == 0 { "      - " } else { "        " };
-        let _ = writeln!(out, "{lead}{name}: {}", flow(value));
+        let _ = writeln!(out, "{lead}{name}: {}", flow_style(value));
     }
     let lead = if fields.is_empty() { "      - " } else { "        " };
     let found: Vec<String> =
-        expect.iter().map(|(name, value)| format!("{name}: {}", flow(value))).collect();
+        expect.iter().map(|(name, value)| format!("{name}: {}", flow_style(value))).collect();
     let _ = writeln!(out, "{lead}expect: {{ {} }}", found.join(", "));
 }
 
-fn texts(map: &BTreeMap<String, String>) -> Json {
+fn string_map(map: &BTreeMap<String, String>) -> Json {
     let texts = map.iter().map(|(k, v)| (k.clone(), Json::from(v.clone())));
     Json::Object(texts.collect())
 }
 
 /// Formats a value on one line, in YAML flow style.
-fn flow(value: &Json) -> String {
+fn flow_style(value: &Json) -> String {
     match value {
         Json::String(text) => scalar(text),
         Json::Array(list) => {
-            let list: Vec<String> = list.iter().map(flow).collect();
+            let list: Vec<String> = list.iter().map(flow_style).collect();
             format!("[{}]", list.join(", "))
         }
         Json::Object(map) if map.is_empty() => "{}".to_owned(),
         Json::Object(map) => {
             let map: Vec<String> = map
                 .iter()
-                .map(|(name, value)| format!("{}: {}", scalar(name), flow(value)))
+                .map(|(name, value)| format!("{}: {}", scalar(name), flow_style(value)))
                 .collect();
             format!("{{ {} }}", map.join(", "))
         }
@@ -138,7 +138,7 @@ fn flow(value: &Json) -> String {
 }
 
 /// Words that some YAML parsers do not read as strings.
-const OTHERS: [&str; 11] =
+const YAML_KEYWORDS: [&str; 11] =
     ["true", "false", "null", "yes", "no", "on", "off", "y", "n", "nan", "inf"];
 
 /// Formats a string, quoting it only if necessary.
@@ -147,8 +147,8 @@ fn scalar(text: &str) -> String {
     let word = text.starts_with(|c: char| c.is_ascii_alphabetic())
         && !text.ends_with(' ')
         && text.chars().all(plain)
-        && !OTHERS.contains(&text.to_ascii_lowercase().as_str());
-    if word || crate::language::wait::exact(text).is_ok_and(|span| span.0 >= 0) {
+        && !YAML_KEYWORDS.contains(&text.to_ascii_lowercase().as_str());
+    if word || crate::language::wait::parse_duration(text).is_ok_and(|span| span.0 >= 0) {
         return text.to_owned();
     }
     let mut quoted = String::new();

@@ -112,7 +112,7 @@ impl Condition {
 
     /// Whether the customer must be a member. Returns `None` if either answer is correct, because
     /// counts and sums may keep a signal up to 1% longer than their period.
-    pub fn decides(&self, facts: &[Fact], now: Time) -> Option<bool> {
+    pub fn expected_membership(&self, facts: &[Fact], now: Time) -> Option<bool> {
         let is_open = |window: &Window| {
             let period = Span::from_seconds(window.period).0;
             let longest = period + period / 100;

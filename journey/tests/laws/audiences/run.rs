@@ -1,14 +1,14 @@
 //! Performs steps in a simulation, and keeps the plain lists of signals that the oracle reads.
 
 use super::oracle::{Condition, Fact, HOUR};
-use super::steps::{AUDIENCES, CUSTOMERS, Sent, Step};
+use super::steps::{AUDIENCES, CUSTOMERS, SignalStep, Step};
 use serde_json::json;
-use sojourn_journey::customers::audience::{Audience, Key, Membership};
+use sojourn_journey::customers::audience::{Audience, AudienceKey, Membership};
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::data::value::Value;
-use sojourn_journey::language::compile::{Journey, Known};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::linking::Settings;
 use sojourn_journey::testing::simulate::Simulation;
 use sojourn_journey::testing::testfile::DEFAULT_START;
@@ -16,19 +16,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
 
 /// The names of the audiences, and of their journeys.
-pub const NAMES: [&str; AUDIENCES] = ["first", "second", "third"];
+pub const AUDIENCE_NAMES: [&str; AUDIENCES] = ["first", "second", "third"];
 /// The audiences' `settle`, in seconds.
-pub const SETTLE: [i64; AUDIENCES] = [0, 60, HOUR];
+pub const SETTLE_SECONDS: [i64; AUDIENCES] = [0, 60, HOUR];
 /// The `per_day` of every journey.
 pub const PER_DAY: usize = 2;
 /// Each customer has one identifier, with one of these names.
 const IDENTIFIERS: [&str; CUSTOMERS] = ["user", "account", "device"];
 
-static JOURNEYS: LazyLock<Vec<Arc<Compiled>>> = LazyLock::new(|| {
-    let rules = NAMES.map(|name| (name, format!("joins: {name}")));
+static JOURNEYS: LazyLock<Vec<Arc<CompiledJourney>>> = LazyLock::new(|| {
+    let rules = AUDIENCE_NAMES.map(|name| (name, format!("joins: {name}")));
     let renewal = ("renewal", "date: customer.renews, every: month".to_owned());
     let journey = |(name, rule): (&str, String)| {
-        let exit = if NAMES.contains(&name) {
+        let exit = if AUDIENCE_NAMES.contains(&name) {
             format!("exit: [{{ leaves: {name} }}]")
         } else {
             String::new()
@@ -37,7 +37,7 @@ static JOURNEYS: LazyLock<Vec<Arc<Compiled>>> = LazyLock::new(|| {
             "journey: {name}\nreentry: {{ mode: after_exit }}\nentry: [{{ {rule}, per_day: {PER_DAY} }}]\n{exit}\n\
              stages: [{{ stage: inside, transitions: [{{ to: done, after: 2h }}] }}, {{ stage: done, end: done }}]"
         );
-        let checked = Journey::compile(&text, &Known::default());
+        let checked = Journey::compile(&text, &CompileContext::default());
         Arc::new(checked.unwrap_or_else(|e| panic!("{e:?}\n{text}")).compiled)
     };
     rules.into_iter().chain([renewal]).map(journey).collect()
@@ -78,7 +78,7 @@ impl Run {
             ..Settings::default()
         });
         simulation.keep_timelines();
-        simulation.remember_everyone();
+        simulation.record_all_customers();
         simulation.advance(Time::parse(DEFAULT_START).expect("a time"));
         Run {
             simulation,
@@ -100,14 +100,14 @@ impl Run {
     /// The oracle's expected membership at `at`, given the signals so far.
     pub fn expected(&self, customer: usize, audience: usize, at: Time) -> Option<bool> {
         let facts = &self.people[customer].facts;
-        self.conditions[audience].as_ref().map_or(Some(false), |c| c.decides(facts, at))
+        self.conditions[audience].as_ref().map_or(Some(false), |c| c.expected_membership(facts, at))
     }
 
     /// The membership as it is stored in the customer's record.
     pub fn entry(&self, customer: usize, audience: usize) -> Option<Membership> {
         let key = self.simulation.key_for(&[identifier(customer)]).ok()??;
         let memberships = &self.simulation.customer(&key)?.audiences;
-        memberships.get(Key::of(NAMES[audience])).copied()
+        memberships.get(AudienceKey::from_name(AUDIENCE_NAMES[audience])).copied()
     }
 
     pub fn is_member(&self, customer: usize, audience: usize) -> bool {
@@ -123,8 +123,8 @@ impl Run {
                 self.simulation.advance(until);
             }
             Step::Put(number, condition) => {
-                let name = NAMES[*number];
-                let settle = SETTLE[*number];
+                let name = AUDIENCE_NAMES[*number];
+                let settle = SETTLE_SECONDS[*number];
                 let text = format!("audience: {name}\nwhen: \"{condition}\"\nsettle: {settle}s");
                 let audience = Audience::parse(&text).unwrap_or_else(|e| panic!("{e:?}\n{text}"));
                 self.simulation.save_audience(Arc::new(audience)).expect("there is room");
@@ -141,7 +141,7 @@ impl Run {
         }
     }
 
-    fn send(&mut self, sent: &Sent) {
+    fn send(&mut self, sent: &SignalStep) {
         if let Some(repeated) = self.sent.get(&sent.number) {
             self.simulation.signal(repeated);
             return;

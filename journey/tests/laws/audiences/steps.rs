@@ -8,7 +8,7 @@ pub const AUDIENCES: usize = 3;
 
 /// A signal. Times are in seconds from the moment at which it is sent.
 #[derive(Clone, Debug)]
-pub struct Sent {
+pub struct SignalStep {
     pub number: usize,
     pub customer: usize,
     /// A second customer whose identifier the signal also carries, which merges the two.
@@ -25,7 +25,7 @@ pub struct Sent {
 
 #[derive(Clone, Debug)]
 pub enum Step {
-    Send(Sent),
+    Send(SignalStep),
     /// Lets this many seconds pass.
     Wait(i64),
     Put(usize, Condition),
@@ -34,9 +34,9 @@ pub enum Step {
     Sweep,
 }
 
-fn signal(random: &mut Random, number: usize) -> Sent {
-    let pair = random.some(&[0, 1, 2], 2);
-    Sent {
+fn signal(random: &mut Random, number: usize) -> SignalStep {
+    let pair = random.pick_distinct(&[0, 1, 2], 2);
+    SignalStep {
         number,
         customer: pair[0],
         links: random.one_in(25).then_some(pair[1]),
@@ -50,24 +50,25 @@ fn signal(random: &mut Random, number: usize) -> Sent {
     }
 }
 
-fn put(random: &mut Random, audience: usize) -> Step {
+fn random_definition_step(random: &mut Random, audience: usize) -> Step {
     Step::Put(audience, Condition::generate(random, 2))
 }
 
 pub fn generate(random: &mut Random) -> Vec<Step> {
     const WAITS: [i64; 9] = [1, 30, 60, 600, HOUR, 5 * HOUR, DAY, 3 * DAY, 7 * DAY];
     let first = random.below(AUDIENCES + 1);
-    let mut steps: Vec<Step> = (0..first).map(|audience| put(random, audience)).collect();
+    let mut steps: Vec<Step> =
+        (0..first).map(|audience| random_definition_step(random, audience)).collect();
     for number in 0..10 + random.below(50) {
         steps.push(match random.below(40) {
             0..=22 => Step::Send(signal(random, number)),
             23..=35 => Step::Wait(random.pick(&WAITS)),
             36..=38 => {
                 let audience = random.below(AUDIENCES);
-                put(random, audience)
+                random_definition_step(random, audience)
             }
             _ => {
-                let pair = random.some(&[0, 1, 2], 2);
+                let pair = random.pick_distinct(&[0, 1, 2], 2);
                 Step::Merge(pair[0], pair[1])
             }
         });
@@ -77,12 +78,12 @@ pub fn generate(random: &mut Random) -> Vec<Step> {
 
 /// The same steps, with neighbouring signals in another order, some signals repeated later, and
 /// sweeps at random moments.
-pub fn disorder(steps: &[Step], random: &mut Random) -> Vec<Step> {
+pub fn shuffle_and_duplicate(steps: &[Step], random: &mut Random) -> Vec<Step> {
     let is_plain = |step: &Step| matches!(step, Step::Send(sent) if sent.links.is_none());
     let mut shuffled: Vec<Step> = Vec::new();
     for run in steps.chunk_by(|a, b| is_plain(a) && is_plain(b)) {
         let indexes: Vec<usize> = (0..run.len()).collect();
-        let order = random.some(&indexes, run.len());
+        let order = random.pick_distinct(&indexes, run.len());
         shuffled.extend(order.into_iter().map(|index| run[index].clone()));
         let earlier = shuffled[random.below(shuffled.len())].clone();
         if is_plain(&earlier) {

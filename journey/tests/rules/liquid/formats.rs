@@ -2,7 +2,7 @@
 
 use super::{check, outcome, parse, render, rows};
 use crate::helper::compile;
-use sojourn_journey::language::expr::Base;
+use sojourn_journey::language::expr::EvalSettings;
 
 #[test]
 fn formats_follow_the_language() {
@@ -22,7 +22,8 @@ fn formats_follow_the_language() {
         ja => 2027年1月5日火曜日; 17:00; $1,234.50; -1,234,567.25
     ";
     for (language, expected) in rows(table) {
-        let rendered = outcome(&text, &Base::default(), &format!(r#"{{"language":"{language}"}}"#));
+        let rendered =
+            outcome(&text, &EvalSettings::default(), &format!(r#"{{"language":"{language}"}}"#));
         assert_eq!(rendered.replace(char::is_whitespace, " "), expected, "{language}");
     }
 }
@@ -45,8 +46,12 @@ fn format_settings_prefer_the_customer_then_the_journey_then_the_workspace() {
         (german(), "{}", "Januar 18 05"),
         (german(), r#"{"time_zone":"Mars","language":"xx"}"#, "Januar 18 05"),
         (german(), r#"{"time_zone":"America/Lima","locale":"es"}"#, "enero 12 05"),
-        (german().written_in("en"), r#"{"language":"es"}"#, "January 18 05"),
-        (german().written_in("de"), r#"{"language":"de","locale":"de_AT"}"#, "Jänner 18 05"),
+        (german().with_text_language("en"), r#"{"language":"es"}"#, "January 18 05"),
+        (
+            german().with_text_language("de"),
+            r#"{"language":"de","locale":"de_AT"}"#,
+            "Jänner 18 05",
+        ),
     ] {
         assert_eq!(outcome(&text, &base, customer), expected, "{customer}");
     }

@@ -7,12 +7,12 @@ mod skip;
 
 use super::with_scope;
 use serde_json::Value;
-use sojourn_journey::language::expr::{Base, Miss};
+use sojourn_journey::language::expr::{EvalFailure, EvalSettings};
 use sojourn_journey::language::template::{Syntax, Template};
 use std::collections::BTreeMap;
 
 /// The cases in which we differ from standard Liquid in a documented way.
-const DIFFERENT: &[&str] = &[
+const KNOWN_DIFFERENCES: &[&str] = &[
     "filters, date, negative timestamp string",
     "filters, divided by, render",
     "filters, reject, input is a hash, explicit nil match",
@@ -31,7 +31,7 @@ fn verdict(case: &Value) -> Result<&'static str, String> {
     let source = assignments.concat() + case["template"].as_str().expect("a template");
     let rendered = Template::parse_as(&source, Syntax::Liquid).map(|template| {
         with_scope(&Value::Object(data).to_string(), |scope| {
-            template.render(&Base::default(), scope)
+            template.render(&EvalSettings::default(), scope)
         })
     });
     let mut allowed = case["results"].as_array().into_iter().flatten().chain([&case["result"]]);
@@ -40,8 +40,8 @@ fn verdict(case: &Value) -> Result<&'static str, String> {
         Ok(Ok(text)) => Err(text),
         _ if case["invalid"] == true => Ok("same: invalid in Liquid too"),
         Err(_) => Ok("refused on saving"),
-        Ok(Err(Miss::Unknown(_))) => Ok("refused for a missing value"),
-        Ok(Err(Miss::Error(_))) => Ok("refused on rendering"),
+        Ok(Err(EvalFailure::Unknown(_))) => Ok("refused for a missing value"),
+        Ok(Err(EvalFailure::Error(_))) => Ok("refused on rendering"),
     }
 }
 
@@ -58,7 +58,7 @@ fn golden_liquid_cases_agree_or_are_refused() {
     for case in suite["tests"].as_array().expect("a list of tests") {
         let name = case["name"].as_str().expect("a name");
         let verdict = verdict(case).unwrap_or_else(|text| {
-            if !DIFFERENT.contains(&name) {
+            if !KNOWN_DIFFERENCES.contains(&name) {
                 unexpected.push(format!("{name}: {text:?}, expected {}", case["result"]));
             }
             "different"

@@ -3,7 +3,7 @@
 use super::rows;
 use crate::helper::{World, compile, problems};
 use sojourn_journey::feature::Feature;
-use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::template::Syntax;
 
 fn journey(action: &str) -> String {
@@ -41,9 +41,9 @@ fn liquid_tags_in_actions_can_read_signals_and_facts() {
 #[test]
 fn a_mistake_is_reported_at_its_line_but_not_in_an_earlier_version() {
     let text = journey("log: |\n          Hello\n\n          and {% include 'a' %}");
-    let found = Journey::compile(&text, &Known::default()).unwrap_err();
+    let found = Journey::compile(&text, &CompileContext::default()).unwrap_err();
     assert_eq!((found[0].line, found[0].column), (10, 15));
-    let earlier = Known { syntax: Syntax::Placeholders, ..Known::default() };
+    let earlier = CompileContext { syntax: Syntax::Placeholders, ..CompileContext::default() };
     let compiled = Journey::compile(&text, &earlier).unwrap().compiled;
     assert!(compiled.has_literal_tags && compiled.features.is_empty());
     assert!(Journey::compile_published(&text).is_ok());
@@ -55,7 +55,7 @@ fn a_mistake_is_reported_at_its_line_but_not_in_an_earlier_version() {
 #[test]
 fn a_merge_tag_is_refused_in_an_email_but_may_be_meant_for_an_endpoint() {
     let email = journey("email: { to: a@b.c, subject: 'Hi *|FNAME|*', text: Hi }");
-    assert!(Journey::compile(&email, &Known::default()).is_err());
+    assert!(Journey::compile(&email, &CompileContext::default()).is_err());
     let webhook = journey("webhook: { to: mailer, body: 'Hi *|FNAME|*' }");
     assert!(compile(&webhook).features.is_empty());
     assert!(problems(&webhook).contains("customer.first_name"));
@@ -97,7 +97,7 @@ fn tags_for_a_relay_or_receiver_are_sent_with_a_warning() {
         "webhook: { to: mailer, body: '{% asign a = 1 %}' }",
         "webhook: { to: mailer, body: '{% if true %}{% unsubscribe %}{% endif %}' }",
     ] {
-        let compiled = Journey::compile(&journey(mistake), &Known::default());
+        let compiled = Journey::compile(&journey(mistake), &CompileContext::default());
         assert!(compiled.is_err(), "{mistake}");
     }
 }

@@ -1,8 +1,8 @@
 //! The values in a link stay encoded, whichever filters the link passes through.
 
 use super::{parse, render, rows, with_scope};
-use sojourn_journey::language::expr::Base;
-use sojourn_journey::language::template::Marked;
+use sojourn_journey::language::expr::EvalSettings;
+use sojourn_journey::language::template::MarkedText;
 
 const FIELDS: &str = r#"{"q":"É &b=1","sku":"a/b?c","host":" .b.org","url":"https://a.org/?q=NAME&x=1",
     "start":"https://a.org/?q=","to":"a@b.org?bcc=c@d.org"}"#;
@@ -13,8 +13,8 @@ const LINKS: [&str; 3] = [
     r#"{% assign v = "P?q=" | append: customer.q %}{% capture u %}https://a.org{{ v | prepend: "/" }}{% endcapture %}"#,
 ];
 
-fn mark(text: &str) -> Result<Marked, String> {
-    with_scope(FIELDS, |scope| parse(text).mark(&Base::default(), scope))
+fn mark(text: &str) -> Result<MarkedText, String> {
+    with_scope(FIELDS, |scope| parse(text).render_marked(&EvalSettings::default(), scope))
 }
 
 fn href(setup: &str, output: &str) -> String {

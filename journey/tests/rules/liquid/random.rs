@@ -1,7 +1,7 @@
 //! Random templates, some of them corrupted, never cause a panic or let a value become markup.
 
 use super::{ANN, with_scope};
-use sojourn_journey::language::expr::Base;
+use sojourn_journey::language::expr::EvalSettings;
 use sojourn_journey::language::template::{Syntax, Template};
 
 const TAGS: &str = "{{ V F }};{{- V F F -}};{% assign a = V F %}T;{% capture a %}<b>T</b>{% endcapture %}{{ a F }};TT;\
@@ -53,7 +53,8 @@ fn random_texts_never_panic_or_turn_a_value_into_markup() {
             // An error without a position would mean that the parser panicked.
             Err(refused) => assert!(refused.place.is_some(), "seed {seed}: {text}"),
             Ok(template) => {
-                if let Ok(marked) = with_scope(ANN, |scope| template.mark(&Base::default(), scope))
+                if let Ok(marked) =
+                    with_scope(ANN, |scope| template.render_marked(&EvalSettings::default(), scope))
                 {
                     assert!(
                         !marked.fill_html(&marked.text).unwrap().html.contains("<i>"),

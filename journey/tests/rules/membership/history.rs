@@ -12,7 +12,7 @@ fn a_contact_is_known_since_their_first_import() {
             signal.source = IMPORT_SOURCE.into();
         });
     }
-    put(&mut world, IS_DORMANT);
+    save_audience(&mut world, IS_DORMANT);
     assert!(is_member(&world));
 }
 
@@ -29,8 +29,8 @@ fn a_condition_on_two_incomplete_counts_is_unknown() {
     // Two orders are visible, and the condition would also hold for very many, but the customer has
     // three.
     let when = "count(shop.order, 10d) > 5 || count(shop.order, 20d) < 3";
-    put(&mut world, when);
-    assert!(matches!(verdict(&world), Verdict::Unknown(_)));
+    save_audience(&mut world, when);
+    assert!(matches!(verdict(&world), MembershipVerdict::Unknown(_)));
 }
 
 #[test]
@@ -39,24 +39,24 @@ fn a_period_added_after_history_expired_counts_from_the_retention_cutoff() {
     world.step("0s", FREE);
     let mut customer = customer(&world).clone();
     let now = at("100d");
-    let audiences = world.simulation.audiences().with(audience(IS_DORMANT), now);
-    let mut fill = audiences.fill(&customer);
-    fill.cut_at(at("95d"));
+    let audiences = world.simulation.audiences().with_audience(audience(IS_DORMANT), now);
+    let mut fill = audiences.start_backfill(&customer);
+    fill.mark_truncated_at(at("95d"));
     audiences.catch_up(&mut customer, fill, now);
-    assert!(!customer.audiences.is_member(Key::of("a"), now));
+    assert!(!customer.audiences.is_member(AudienceKey::from_name("a"), now));
     assert_eq!(customer.audiences.due(), Some(at("109d")));
 }
 
 #[test]
 fn a_join_is_not_announced_if_only_an_expiring_history_gap_causes_it() {
-    const FEW: &str = "count(shop.order, 200d) < 2";
+    const FEW_ORDERS: &str = "count(shop.order, 200d) < 2";
     let save = |when: &str, revision: u64, at: Time| {
-        let saved = Saved { audience: audience(when), revision, at, is_heard: true };
+        let saved = SavedAudience { audience: audience(when), revision, at, has_listeners: true };
         Audiences::new(vec![saved], DateEntries::default(), None)
     };
     for (when, edit, is_announced) in [
-        (FEW, None, false),
-        (FEW, Some("count(shop.order, 150d) < 2"), false),
+        (FEW_ORDERS, None, false),
+        (FEW_ORDERS, Some("count(shop.order, 150d) < 2"), false),
         ("sum(shop.order, 200d, signal.data.n) < 9", None, false),
         ("!happened(shop.order, 200d, signal.data.n > 9)", None, false),
         // The last order has expired but its time is kept, so the condition is known to become true
@@ -68,18 +68,18 @@ fn a_join_is_not_announced_if_only_an_expiring_history_gap_causes_it() {
         let mut customer = customer(&world).clone();
         let now = at("100d");
         let mut audiences = save(when, 1_000, now);
-        let mut fill = audiences.fill(&customer);
+        let mut fill = audiences.start_backfill(&customer);
         fill.add_expired("shop.order", at("5d"));
         audiences.catch_up(&mut customer, fill, now);
-        assert!(!customer.audiences.is_member(Key::of("a"), now), "{when}");
+        assert!(!customer.audiences.is_member(AudienceKey::from_name("a"), now), "{when}");
 
         let now = at("206d");
         if let Some(edit) = edit {
             audiences = save(edit, 1_001, now);
         }
-        let fill = audiences.fill(&customer);
+        let fill = audiences.start_backfill(&customer);
         audiences.catch_up(&mut customer, fill, now);
-        let entry = customer.audiences.get(Key::of("a")).expect(when);
+        let entry = customer.audiences.get(AudienceKey::from_name("a")).expect(when);
         assert!(entry.member, "{when}");
         assert_eq!(entry.is_pending(), is_announced, "{when}");
     }
@@ -87,11 +87,11 @@ fn a_join_is_not_announced_if_only_an_expiring_history_gap_causes_it() {
 
 #[test]
 fn a_gap_in_a_deleted_audience_does_not_silence_a_join_of_another() {
-    let save = |audience: Arc<Audience>, revision: u64, at: Time| Saved {
+    let save = |audience: Arc<Audience>, revision: u64, at: Time| SavedAudience {
         audience,
         revision,
         at,
-        is_heard: true,
+        has_listeners: true,
     };
     let lapsed = audience("!happened(shop.order, 200d)");
     let few = Audience::parse("audience: few\nwhen: count(shop.order, 300d) < 2").expect("valid");
@@ -101,7 +101,7 @@ fn a_gap_in_a_deleted_audience_does_not_silence_a_join_of_another() {
     let now = at("100d");
     let both = vec![save(lapsed.clone(), 1_000, now), save(Arc::new(few), 1_001, now)];
     let audiences = Audiences::new(both, DateEntries::default(), None);
-    let mut fill = audiences.fill(&customer);
+    let mut fill = audiences.start_backfill(&customer);
     fill.add_expired("shop.order", at("5d"));
     audiences.catch_up(&mut customer, fill, now);
 
@@ -109,9 +109,9 @@ fn a_gap_in_a_deleted_audience_does_not_silence_a_join_of_another() {
     // one audience is deleted and the other is saved again.
     let now = at("206d");
     let audiences = Audiences::new(vec![save(lapsed, 1_003, now)], DateEntries::default(), None);
-    let mut fill = audiences.fill(&customer);
+    let mut fill = audiences.start_backfill(&customer);
     fill.add_expired("shop.order", at("5d"));
     audiences.catch_up(&mut customer, fill, now);
-    let entry = customer.audiences.get(Key::of("a")).expect("an entry");
+    let entry = customer.audiences.get(AudienceKey::from_name("a")).expect("an entry");
     assert!(entry.member && entry.is_pending(), "{entry:?}");
 }

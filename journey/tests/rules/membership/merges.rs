@@ -3,7 +3,7 @@
 use super::*;
 
 /// Two customers with one order each, in an audience that needs two.
-fn two_halves() -> World {
+fn two_customers_with_one_order() -> World {
     let mut world = world("count(shop.order, 30d) >= 2");
     world.step("0s", "shop.order");
     send_from_device(&mut world, "shop.order");
@@ -13,7 +13,7 @@ fn two_halves() -> World {
 
 #[test]
 fn a_merge_adds_measures_and_is_announced_only_if_a_live_signal_causes_it() {
-    let mut live = two_halves();
+    let mut live = two_customers_with_one_order();
     check(&mut live, &[("3d", "app.login and=device:d1", true), ("4d", "wait", true)]);
     assert_eq!(notices(&live), ["joined 3d1m"]);
     assert_eq!(live.simulation.member_counts(), [("a".to_owned(), 1)]);
@@ -24,9 +24,9 @@ fn a_merge_adds_measures_and_is_announced_only_if_a_live_signal_causes_it() {
         |world| send(world, "app.login and=device:d1 at=-2d", |_| {}),
     ];
     for merge in quiet {
-        let mut world = two_halves();
+        let mut world = two_customers_with_one_order();
         merge(&mut world);
-        assert_eq!((is_member(&world), cause(&world)), (true, Some(Cause::Merge)));
+        assert_eq!((is_member(&world), cause(&world)), (true, Some(ChangeCause::Merge)));
         assert_quiet(&mut world);
     }
 }
@@ -68,8 +68,8 @@ fn a_count_that_is_added_after_a_merge_has_the_signals_of_both_records_once() {
     merge(&mut world);
     // This row has the same ID as the device's order, so it must not be counted again.
     import(&mut world, &order);
-    put(&mut world, "count(shop.order, 10d) == 2");
-    assert_eq!(verdict(&world), Verdict::Member);
+    save_audience(&mut world, "count(shop.order, 10d) == 2");
+    assert_eq!(verdict(&world), MembershipVerdict::Member);
 }
 
 #[test]
@@ -81,16 +81,16 @@ fn at_level_9_a_count_that_is_added_after_a_merge_waits_for_the_signals_that_it_
     send_from_device(&mut world, &FREE.replace("crm.updated", "shop.order"));
     merge(&mut world);
     world.step("21d", "wait");
-    put(&mut world, "count(shop.order, 10d) < 1");
-    assert!(matches!(verdict(&world), Verdict::Unknown(_)));
+    save_audience(&mut world, "count(shop.order, 10d) < 1");
+    assert!(matches!(verdict(&world), MembershipVerdict::Unknown(_)));
     check(&mut world, &[("29d", "wait", false), ("31d", "wait", true)]);
-    put(&mut world, "happened(shop.order, 20d)");
+    save_audience(&mut world, "happened(shop.order, 20d)");
     assert!(is_member(&world), "the time of the last signal survives a merge");
 }
 
 #[test]
 fn an_unlinked_customer_takes_their_signals_with_them() {
-    let mut world = two_halves();
+    let mut world = two_customers_with_one_order();
     merge(&mut world);
     world.simulation.unlink(&device()).expect("it is linked");
     assert!(!is_member(&world));

@@ -1,8 +1,8 @@
 //! Service accounts.
 
-use super::{line, names, place, refused, slug};
+use super::{refused, validate_line, validate_names, validate_slug, workspace_or_wildcard};
 use crate::limits;
-use sojourn_engine::access::{AccessState, EVERYWHERE, EXTERNAL, expiry};
+use sojourn_engine::access::{ALL_WORKSPACES, AccessState, EXTERNAL, expiry};
 use sojourn_engine::clock;
 use sojourn_node_runtime::access;
 use sojourn_node_runtime::context::ApiContext;
@@ -33,7 +33,7 @@ fn to_proto(principal: &Principal) -> v1::ServiceAccount {
 }
 
 /// The accounts of a workspace in name order, with a summary of their tokens.
-fn described(state: &AccessState, space: &str) -> Vec<v1::ServiceAccount> {
+fn describe_accounts(state: &AccessState, space: &str) -> Vec<v1::ServiceAccount> {
     let now = clock::wall().0;
     let mut accounts: BTreeMap<_, _> = state.accounts(space).map(|p| (p.id, to_proto(p))).collect();
     for token in state.credentials() {
@@ -52,12 +52,13 @@ pub(crate) async fn list(
     _: CallContext,
     request: v1::ListAccountsRequest,
 ) -> Result<v1::ListAccountsResponse, Status> {
-    let accounts = described(&api.catalog.access(), place(&request.workspace)?);
+    let accounts =
+        describe_accounts(&api.catalog.access(), workspace_or_wildcard(&request.workspace)?);
     Ok(v1::ListAccountsResponse { accounts })
 }
 
 /// Validates the grants of an account of `space`, and fills in their workspace.
-fn grants(space: &str, given: &[v1::Grant]) -> Result<Vec<v1::Grant>, Status> {
+fn validate_grants(space: &str, given: &[v1::Grant]) -> Result<Vec<v1::Grant>, Status> {
     let invalid = |text: String| Err(errors::invalid_field("account.grants", text));
     if given.len() > limits::ACCESS_LIST_ITEMS {
         return invalid(format!("expected at most {}", limits::ACCESS_LIST_ITEMS));
@@ -66,9 +67,9 @@ fn grants(space: &str, given: &[v1::Grant]) -> Result<Vec<v1::Grant>, Status> {
     for grant in given {
         let workspace = match grant.workspace.as_str() {
             "" => space,
-            named => place(named)?,
+            named => workspace_or_wildcard(named)?,
         };
-        if space != EVERYWHERE && workspace != space {
+        if space != ALL_WORKSPACES && workspace != space {
             return invalid(format!(
                 "an account of workspace {space} cannot have access to {workspace}; create a cluster-wide account instead"
             ));
@@ -89,14 +90,14 @@ pub(crate) async fn put(
     call: &CallContext,
     request: &v1::PutAccountRequest,
 ) -> Result<v1::PutAccountResponse, Status> {
-    let space = place(&request.workspace)?;
+    let space = workspace_or_wildcard(&request.workspace)?;
     let by = actor(&request.actor)?;
     let given = request.account.clone().unwrap_or_default();
-    let name = slug("account.name", &given.name)?;
-    line("account.description", &given.description)?;
-    names("account.sources", &given.sources)?;
-    names("account.certificate_names", &given.certificate_names)?;
-    let grants = grants(space, &given.grants)?;
+    let name = validate_slug("account.name", &given.name)?;
+    validate_line("account.description", &given.description)?;
+    validate_names("account.sources", &given.sources)?;
+    validate_names("account.certificate_names", &given.certificate_names)?;
+    let grants = validate_grants(space, &given.grants)?;
 
     let changed = access::change(api, call, by, |state| {
         let old = state.account(space, name);
@@ -113,12 +114,12 @@ pub(crate) async fn put(
         call.caller.may_grant(state, &grants)?;
         let is_new = |grant: &&v1::Grant| old.is_none_or(|old| !old.grants.contains(grant));
         for grant in grants.iter().filter(is_new) {
-            if grant.workspace != EVERYWHERE {
+            if grant.workspace != ALL_WORKSPACES {
                 sojourn_node_runtime::workspaces::require_open(api, &grant.workspace)?;
             }
         }
 
-        let id = old.map_or_else(|| state.next_principal(), |old| old.id);
+        let id = old.map_or_else(|| state.next_principal_id(), |old| old.id);
         let is_taken = |name: &&String| state.certificate_holder(name).is_some_and(|by| by != id);
         if let Some(taken) = given.certificate_names.iter().find(is_taken) {
             return Err(refused(format!(
@@ -151,8 +152,8 @@ pub(crate) async fn put(
     });
 
     let state = changed.await?;
-    let unconfirmed_nodes = access::confirm(api, call).await;
-    let mut accounts = described(&state, space).into_iter();
+    let unconfirmed_nodes = access::wait_for_propagation(api, call).await;
+    let mut accounts = describe_accounts(&state, space).into_iter();
     Ok(v1::PutAccountResponse {
         account: accounts.find(|account| account.name == name),
         unconfirmed_nodes,
@@ -164,7 +165,7 @@ pub(crate) async fn delete(
     call: &CallContext,
     request: &v1::DeleteAccountRequest,
 ) -> Result<v1::DeleteAccountResponse, Status> {
-    let space = place(&request.workspace)?;
+    let space = workspace_or_wildcard(&request.workspace)?;
     let by = actor(&request.actor)?;
     let mut deleted = false;
     let changed = access::change(api, call, by, |state| {
@@ -176,5 +177,8 @@ pub(crate) async fn delete(
         Ok(Some(AccessChange { delete_principals: vec![account.id], ..AccessChange::default() }))
     });
     changed.await?;
-    Ok(v1::DeleteAccountResponse { deleted, unconfirmed_nodes: access::confirm(api, call).await })
+    Ok(v1::DeleteAccountResponse {
+        deleted,
+        unconfirmed_nodes: access::wait_for_propagation(api, call).await,
+    })
 }

@@ -10,7 +10,7 @@ pub(super) mod tokens;
 pub(crate) use register::register;
 
 use crate::limits;
-use sojourn_engine::access::{EVERYWHERE, Permission, Permissions};
+use sojourn_engine::access::{ALL_WORKSPACES, Permission, Permissions};
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -35,22 +35,22 @@ impl AccessService {
         let mut response = v1::GetNodeAccessResponse::default();
         if request.details {
             response.anonymous_callers = self.api.observed.anonymous.recent();
-            response.obstacles = self.api.membership.listeners.obstacles().to_vec();
+            response.obstacles = self.api.membership.listeners.security_problems().to_vec();
         }
         Ok(response)
     }
 }
 
 /// Validates a workspace name, or `*`.
-fn place(name: &str) -> Result<&str, Status> {
+fn workspace_or_wildcard(name: &str) -> Result<&str, Status> {
     match name {
-        EVERYWHERE => Ok(name),
+        ALL_WORKSPACES => Ok(name),
         _ => workspace(name),
     }
 }
 
 /// Validates the name of an account or profile, which has the same form as a workspace's.
-fn slug<'a>(field: &str, name: &'a str) -> Result<&'a str, Status> {
+fn validate_slug<'a>(field: &str, name: &'a str) -> Result<&'a str, Status> {
     if name.is_empty() || workspace(name).is_err() {
         let text =
             "expected a lower-case letter followed by letters, digits, _ and -, at most 64 in all";
@@ -60,7 +60,7 @@ fn slug<'a>(field: &str, name: &'a str) -> Result<&'a str, Status> {
 }
 
 /// Validates a label or description.
-fn line(field: &str, text: &str) -> Result<(), Status> {
+fn validate_line(field: &str, text: &str) -> Result<(), Status> {
     let most = limits::ACCESS_TEXT_BYTES;
     if text.len() > most || text.chars().any(char::is_control) {
         let text = format!("expected one line of at most {most} bytes");
@@ -70,18 +70,18 @@ fn line(field: &str, text: &str) -> Result<(), Status> {
 }
 
 /// Validates a list of names.
-fn names(field: &str, names: &[String]) -> Result<(), Status> {
+fn validate_names(field: &str, names: &[String]) -> Result<(), Status> {
     let most = limits::ACCESS_LIST_ITEMS;
     if names.len() > most || names.iter().any(String::is_empty) {
         let text = format!("expected at most {most} names, none of them empty");
         return Err(errors::invalid_field(field, text));
     }
-    names.iter().try_for_each(|name| line(field, name))
+    names.iter().try_for_each(|name| validate_line(field, name))
 }
 
 /// Parses a list of permission names.
-fn permissions(field: &str, list: &[String]) -> Result<Permissions, Status> {
-    names(field, list)?;
+fn parse_permissions(field: &str, list: &[String]) -> Result<Permissions, Status> {
+    validate_names(field, list)?;
     for name in list {
         name.parse::<Permission>().map_err(|why| errors::invalid_field(field, why))?;
     }

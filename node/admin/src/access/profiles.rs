@@ -1,9 +1,9 @@
 //! Built-in and custom profiles. A custom profile of `*` can be granted in every workspace.
 
-use super::{line, permissions, place, refused, slug};
+use super::{parse_permissions, refused, validate_line, validate_slug, workspace_or_wildcard};
 use crate::limits;
 use sojourn_engine::access::{
-    AccessState, BUILT_IN, EVERYWHERE, Permission, Permissions, built_in,
+    ALL_WORKSPACES, AccessState, BUILT_IN_PROFILES, Permission, Permissions, built_in_permissions,
 };
 use sojourn_node_runtime::access;
 use sojourn_node_runtime::context::ApiContext;
@@ -20,9 +20,9 @@ pub(crate) async fn list(
     request: v1::ListProfilesRequest,
 ) -> Result<v1::ListProfilesResponse, Status> {
     let state = api.catalog.access();
-    let space = place(&request.workspace)?;
+    let space = workspace_or_wildcard(&request.workspace)?;
 
-    let built_in = BUILT_IN.iter().map(|profile| v1::Profile {
+    let built_in = BUILT_IN_PROFILES.iter().map(|profile| v1::Profile {
         name: profile.name.to_owned(),
         description: profile.description.to_owned(),
         permissions: profile.permissions.names(),
@@ -31,7 +31,7 @@ pub(crate) async fn list(
     });
     let custom = state
         .custom_profiles()
-        .filter(|profile| profile.workspace == space || profile.workspace == EVERYWHERE)
+        .filter(|profile| profile.workspace == space || profile.workspace == ALL_WORKSPACES)
         .map(|profile| (**profile).clone());
     let permissions = Permission::ALL.iter().map(|permission| v1::PermissionInfo {
         name: permission.name().to_owned(),
@@ -46,13 +46,13 @@ pub(crate) async fn list(
 }
 
 /// Finds a custom profile that the caller may change.
-fn editable<'a>(
+fn find_editable<'a>(
     state: &'a AccessState,
     call: &CallContext,
     space: &str,
     name: &str,
 ) -> Result<Option<&'a v1::Profile>, Status> {
-    if built_in(name).is_some() {
+    if built_in_permissions(name).is_some() {
         return Err(refused(format!(
             "{name} is a built-in profile, which cannot be changed or deleted"
         )));
@@ -64,7 +64,7 @@ fn editable<'a>(
             return Ok(Some(profile));
         }
         // A workspace's profile would hide a cluster-wide one of the same name.
-        if profile.workspace == EVERYWHERE || space == EVERYWHERE {
+        if profile.workspace == ALL_WORKSPACES || space == ALL_WORKSPACES {
             let owner = &profile.workspace;
             return Err(refused(format!("the profile {name} belongs to {owner}")));
         }
@@ -77,12 +77,12 @@ pub(crate) async fn put(
     call: &CallContext,
     request: &v1::PutProfileRequest,
 ) -> Result<v1::PutProfileResponse, Status> {
-    let space = place(&request.workspace)?;
+    let space = workspace_or_wildcard(&request.workspace)?;
     let by = actor(&request.actor)?;
     let given = request.profile.clone().unwrap_or_default();
-    slug("profile.name", &given.name)?;
-    line("profile.description", &given.description)?;
-    let wanted = permissions("profile.permissions", &given.permissions)?;
+    validate_slug("profile.name", &given.name)?;
+    validate_line("profile.description", &given.description)?;
+    let wanted = parse_permissions("profile.permissions", &given.permissions)?;
     if let Some(cluster) = wanted.without(Permissions::possible_in(space)).iter().next() {
         let text =
             format!("{cluster} concerns the cluster, so only a cluster-wide profile can have it");
@@ -97,13 +97,13 @@ pub(crate) async fn put(
         v1::Profile { permissions: names, built_in: false, workspace: space.to_owned(), ..given };
 
     let changed = access::change(api, call, by, |state| {
-        let old = editable(state, call, space, &profile.name)?;
+        let old = find_editable(state, call, space, &profile.name)?;
         call.caller.may_delegate(state, wanted, space)?;
         let existing = state.custom_profiles().filter(|p| p.workspace == space);
-        if old.is_none() && existing.count() >= limits::PROFILES {
+        if old.is_none() && existing.count() >= limits::MAX_PROFILES_PER_WORKSPACE {
             return Err(refused(format!(
                 "{space} has reached the limit of {} custom profiles; delete some first",
-                limits::PROFILES
+                limits::MAX_PROFILES_PER_WORKSPACE
             )));
         }
         Ok((old != Some(&profile)).then(|| AccessChange {
@@ -113,7 +113,7 @@ pub(crate) async fn put(
     });
 
     changed.await?;
-    access::confirm(api, call).await;
+    access::wait_for_propagation(api, call).await;
     Ok(v1::PutProfileResponse { profile: Some(profile) })
 }
 
@@ -122,18 +122,18 @@ pub(crate) async fn delete(
     call: &CallContext,
     request: &v1::DeleteProfileRequest,
 ) -> Result<v1::DeleteProfileResponse, Status> {
-    let space = place(&request.workspace)?;
+    let space = workspace_or_wildcard(&request.workspace)?;
     let by = actor(&request.actor)?;
     let name = request.name.as_str();
     let mut deleted = false;
 
     let changed = access::change(api, call, by, |state| {
-        let Some(profile) = editable(state, call, space, name)? else {
+        let Some(profile) = find_editable(state, call, space, name)? else {
             return Ok(None);
         };
 
         let uses = |grant: &v1::Grant| {
-            grant.profile == name && (space == EVERYWHERE || grant.workspace == space)
+            grant.profile == name && (space == ALL_WORKSPACES || grant.workspace == space)
         };
         if let Some(holder) = state.principals().find(|p| p.grants.iter().any(uses)) {
             return Err(refused(format!(

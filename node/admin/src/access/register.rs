@@ -9,21 +9,21 @@ use sojourn_node_runtime::rpcs;
 pub(crate) fn register(registry: &mut Registry<'_>) {
     let api = registry.api.clone();
     rpcs!(registry, AccessService::from(api.clone()) => access {
-        WhoAmI => state::who_am_i, Receiver, AnyIdentity, limit SMALL_MESSAGE_BYTES;
-        GetState => state::get, Receiver, ClusterRead, limit SMALL_MESSAGE_BYTES;
-        Enable => state::enable, CatalogOwner, ClusterAccess, needs AccessControl, limit SMALL_MESSAGE_BYTES;
-        ListAccounts => accounts::list, Receiver, MembersRead, limit SMALL_MESSAGE_BYTES;
-        PutAccount => accounts::put, CatalogOwner, MembersWrite, needs AccessControl, limit SMALL_MESSAGE_BYTES;
-        DeleteAccount => accounts::delete, CatalogOwner, MembersWrite, needs AccessControl, limit SMALL_MESSAGE_BYTES;
-        ListTokens => tokens::list, Receiver, MembersRead, limit SMALL_MESSAGE_BYTES;
-        CreateToken => tokens::create, CatalogOwner, MembersWrite, needs AccessControl, limit SMALL_MESSAGE_BYTES;
-        RotateToken => tokens::rotate, CatalogOwner, MembersWrite, needs AccessControl, limit SMALL_MESSAGE_BYTES;
-        RevokeToken => tokens::revoke, CatalogOwner, MembersWrite, needs AccessControl, limit SMALL_MESSAGE_BYTES;
-        ListProfiles => profiles::list, Receiver, MembersRead, limit SMALL_MESSAGE_BYTES;
-        PutProfile => profiles::put, CatalogOwner, MembersWrite, needs AccessControl, limit SMALL_MESSAGE_BYTES;
-        DeleteProfile => profiles::delete, CatalogOwner, MembersWrite, needs AccessControl, limit SMALL_MESSAGE_BYTES;
+        WhoAmI => state::who_am_i, Receiver, AnyIdentity, limit MAX_SMALL_MESSAGE_BYTES;
+        GetState => state::get, Receiver, ClusterRead, limit MAX_SMALL_MESSAGE_BYTES;
+        Enable => state::enable, CatalogOwner, ClusterAccess, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
+        ListAccounts => accounts::list, Receiver, MembersRead, limit MAX_SMALL_MESSAGE_BYTES;
+        PutAccount => accounts::put, CatalogOwner, MembersWrite, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
+        DeleteAccount => accounts::delete, CatalogOwner, MembersWrite, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
+        ListTokens => tokens::list, Receiver, MembersRead, limit MAX_SMALL_MESSAGE_BYTES;
+        CreateToken => tokens::create, CatalogOwner, MembersWrite, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
+        RotateToken => tokens::rotate, CatalogOwner, MembersWrite, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
+        RevokeToken => tokens::revoke, CatalogOwner, MembersWrite, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
+        ListProfiles => profiles::list, Receiver, MembersRead, limit MAX_SMALL_MESSAGE_BYTES;
+        PutProfile => profiles::put, CatalogOwner, MembersWrite, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
+        DeleteProfile => profiles::delete, CatalogOwner, MembersWrite, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
         RecordUse => usage::record, CatalogOwner, NodesOnly, needs AccessControl;
-        GetNodeState => AccessService::node_state, Receiver, NodesOnly, limit SMALL_MESSAGE_BYTES;
+        GetNodeState => AccessService::node_state, Receiver, NodesOnly, limit MAX_SMALL_MESSAGE_BYTES;
     });
     if registry.config.access.enabled {
         registry.add_job(Job::restartable("enable_access", &api, configured::enable_when_possible));

@@ -1,11 +1,11 @@
 //! Describes the caller and the state of access control, and turns access control on.
 
 use super::refused;
-use sojourn_engine::access::EVERYWHERE;
+use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::access::token::TokenKind;
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
-use sojourn_node_runtime::access::{self, Via};
+use sojourn_node_runtime::access::{self, AuthMethod};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::actor;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -28,15 +28,15 @@ pub(crate) async fn who_am_i(
     let kind = match principal {
         Some(principal) if principal.account.is_some() => v1::CallerKind::ServiceAccount,
         Some(_) => v1::CallerKind::Person,
-        None if caller.via == Via::Socket => v1::CallerKind::LocalAdministrator,
+        None if caller.via == AuthMethod::Socket => v1::CallerKind::LocalAdministrator,
         None => v1::CallerKind::Anonymous,
     };
 
-    let workspaces = caller.places(&state).into_iter().map(|place| {
+    let workspaces = caller.permitted_workspaces(&state).into_iter().map(|place| {
         let grants = principal
             .into_iter()
             .flat_map(|p| &p.grants)
-            .filter(|g| g.workspace == place || g.workspace == EVERYWHERE);
+            .filter(|g| g.workspace == place || g.workspace == ALL_WORKSPACES);
         v1::WorkspacePermissions {
             workspace: place.to_owned(),
             permissions: caller.permissions(&state, place).names(),
@@ -83,7 +83,7 @@ async fn report(api: &ApiContext, call: &CallContext) -> v1::AccessReport {
 
     let request = v1::GetNodeAccessRequest { position: 0, details: true };
     let mut seen = api.observed.anonymous.recent();
-    let own = api.membership.listeners.obstacles().iter();
+    let own = api.membership.listeners.security_problems().iter();
     let names = api.topology.cluster().names();
     let on_node = |node, obstacle: &String| format!("on {}, {obstacle}", names.node(node));
     report.obstacles.extend(own.map(|obstacle| on_node(api.membership.me, obstacle)));
@@ -148,7 +148,7 @@ pub(crate) async fn enable(
         });
         report.guarded = changed.await?.guarded;
         tracing::info!(actor = by, "enabled access control");
-        response.unconfirmed_nodes = access::confirm(api, call).await;
+        response.unconfirmed_nodes = access::wait_for_propagation(api, call).await;
     }
     response.report = Some(report);
     Ok(response)

@@ -1,10 +1,10 @@
 //! The tokens of service accounts. Whoever manages a token must have all of its account's
 //! permissions.
 
-use super::{line, names, permissions, place, refused};
+use super::{parse_permissions, refused, validate_line, validate_names, workspace_or_wildcard};
 use crate::limits;
 use sojourn_engine::access::token::{self, CredentialId, TokenKind};
-use sojourn_engine::access::{AccessState, EVERYWHERE, Permissions, expiry};
+use sojourn_engine::access::{ALL_WORKSPACES, AccessState, Permissions, expiry};
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access;
@@ -17,10 +17,10 @@ use sojourn_proto::v1;
 use tonic::{Code, Status};
 
 /// A day in seconds.
-const DAY: u64 = 86_400;
-const DEFAULT_LIFETIME: u64 = 90 * DAY;
-const DEFAULT_OVERLAP: u64 = DAY;
-const LONGEST_LIFETIME: u64 = 3_650 * DAY;
+const DAY_SECONDS: u64 = 86_400;
+const DEFAULT_LIFETIME_SECONDS: u64 = 90 * DAY_SECONDS;
+const DEFAULT_OVERLAP_SECONDS: u64 = DAY_SECONDS;
+const MAX_LIFETIME_SECONDS: u64 = 3_650 * DAY_SECONDS;
 
 fn to_proto(account: &Principal, token: &Credential) -> v1::ApiToken {
     v1::ApiToken {
@@ -48,7 +48,11 @@ fn find<'a>(
     (principal.account.as_ref()?.workspace == space).then_some((&**principal, &**token))
 }
 
-fn account<'a>(state: &'a AccessState, space: &str, name: &str) -> Result<&'a Principal, Status> {
+fn require_account<'a>(
+    state: &'a AccessState,
+    space: &str,
+    name: &str,
+) -> Result<&'a Principal, Status> {
     state.account(space, name).map(|found| &**found).ok_or_else(|| {
         let text = format!(
             "there is no service account {name:?} in {space}; list them with `sojourn account list`"
@@ -64,8 +68,8 @@ fn token_id(id: &str) -> Result<&str, Status> {
 }
 
 /// Converts a number of seconds to microseconds.
-fn duration(field: &str, seconds: u64) -> Result<i64, Status> {
-    if seconds > LONGEST_LIFETIME {
+fn seconds_to_micros(field: &str, seconds: u64) -> Result<i64, Status> {
+    if seconds > MAX_LIFETIME_SECONDS {
         return Err(errors::invalid_field(field, "expected at most 10 years"));
     }
     Ok(seconds as i64 * 1_000_000)
@@ -76,7 +80,7 @@ fn lifetime(seconds: u64, never: bool, default: Option<i64>) -> Result<Option<i6
     match (seconds, never) {
         (0, false) => Ok(default),
         (0, true) => Ok(None),
-        (_, false) => duration("lifetime_seconds", seconds).map(Some),
+        (_, false) => seconds_to_micros("lifetime_seconds", seconds).map(Some),
         (_, true) => {
             Err(errors::invalid_field("never_expires", "it cannot be combined with a lifetime"))
         }
@@ -99,11 +103,11 @@ fn issue(
     let now = clock::wall().0;
     let tokens = state.credentials_of(account.id);
     let unexpired = tokens.filter(|token| expiry(token).is_none_or(|at| at > now));
-    if unexpired.count() >= limits::ACCOUNT_TOKENS {
+    if unexpired.count() >= limits::MAX_TOKENS_PER_ACCOUNT {
         return Err(refused(format!(
             "service account {} has reached the limit of {} tokens; revoke some first",
             account.name,
-            limits::ACCOUNT_TOKENS
+            limits::MAX_TOKENS_PER_ACCOUNT
         )));
     }
     let record = token::credential(secret, account.id, now);
@@ -129,23 +133,23 @@ fn check_scope(
     let held = account
         .grants
         .iter()
-        .map(|grant| state.granted(grant))
+        .map(|grant| state.granted_permissions(grant))
         .fold(Permissions::NONE, |all, some| all | some);
-    let wanted = permissions("scope.permissions", &scope.permissions)?;
+    let wanted = parse_permissions("scope.permissions", &scope.permissions)?;
     if let Some(missing) = wanted.without(held).iter().next() {
         return invalid("scope.permissions", format!("does not have {missing}"));
     }
 
-    names("scope.workspaces", &scope.workspaces)?;
+    validate_names("scope.workspaces", &scope.workspaces)?;
     for name in &scope.workspaces {
-        let name = place(name)?;
+        let name = workspace_or_wildcard(name)?;
         let mut places = account.grants.iter().map(|grant| &grant.workspace);
-        if !places.any(|place| place == EVERYWHERE || place == name) {
+        if !places.any(|place| place == ALL_WORKSPACES || place == name) {
             return invalid("scope.workspaces", format!("has no access to {name}"));
         }
     }
 
-    names("scope.sources", &scope.sources)?;
+    validate_names("scope.sources", &scope.sources)?;
     let allowed = account.account.as_ref().map(|account| &account.sources);
     if let Some(allowed) = allowed.filter(|allowed| !allowed.is_empty())
         && let Some(source) = scope.sources.iter().find(|s| !allowed.contains(s))
@@ -161,10 +165,10 @@ pub(crate) async fn list(
     request: v1::ListTokensRequest,
 ) -> Result<v1::ListTokensResponse, Status> {
     let state = api.catalog.access();
-    let space = place(&request.workspace)?;
+    let space = workspace_or_wildcard(&request.workspace)?;
     let only = match request.account.as_str() {
         "" => None,
-        name => Some(account(&state, space, name)?.id),
+        name => Some(require_account(&state, space, name)?.id),
     };
     let mut tokens: Vec<_> = state
         .credentials()
@@ -181,17 +185,17 @@ pub(crate) async fn create(
     call: &CallContext,
     request: &v1::CreateTokenRequest,
 ) -> Result<v1::CreateTokenResponse, Status> {
-    let space = place(&request.workspace)?;
+    let space = workspace_or_wildcard(&request.workspace)?;
     let by = actor(&request.actor)?;
-    line("name", &request.name)?;
-    let default = duration("lifetime_seconds", DEFAULT_LIFETIME)?;
+    validate_line("name", &request.name)?;
+    let default = seconds_to_micros("lifetime_seconds", DEFAULT_LIFETIME_SECONDS)?;
     let lifetime = lifetime(request.lifetime_seconds, request.never_expires, Some(default))?;
     let scope = request.scope.clone().unwrap_or_default();
 
     let secret = token::generate(TokenKind::Service);
     let mut created = None;
     let changed = access::change(api, call, by, |state| {
-        let account = account(state, space, &request.account)?;
+        let account = require_account(state, space, &request.account)?;
         call.caller.may_grant(state, &account.grants)?;
         check_scope(state, account, &scope)?;
 
@@ -207,7 +211,7 @@ pub(crate) async fn create(
 
     changed.await?;
     // The caller may use the token on any node straight away.
-    access::confirm(api, call).await;
+    access::wait_for_propagation(api, call).await;
     Ok(v1::CreateTokenResponse { token: created, secret })
 }
 
@@ -216,11 +220,11 @@ pub(crate) async fn rotate(
     call: &CallContext,
     request: &v1::RotateTokenRequest,
 ) -> Result<v1::RotateTokenResponse, Status> {
-    let space = place(&request.workspace)?;
+    let space = workspace_or_wildcard(&request.workspace)?;
     let by = actor(&request.actor)?;
     let id = token_id(&request.id)?;
-    let overlap = request.overlap_seconds.unwrap_or(DEFAULT_OVERLAP);
-    let overlap = duration("overlap_seconds", overlap)?;
+    let overlap = request.overlap_seconds.unwrap_or(DEFAULT_OVERLAP_SECONDS);
+    let overlap = seconds_to_micros("overlap_seconds", overlap)?;
 
     let secret = token::generate(TokenKind::Service);
     let mut response = v1::RotateTokenResponse::default();
@@ -260,7 +264,7 @@ pub(crate) async fn rotate(
     });
 
     changed.await?;
-    access::confirm(api, call).await;
+    access::wait_for_propagation(api, call).await;
     Ok(v1::RotateTokenResponse { secret, ..response })
 }
 
@@ -269,7 +273,7 @@ pub(crate) async fn revoke(
     call: &CallContext,
     request: &v1::RevokeTokenRequest,
 ) -> Result<v1::RevokeTokenResponse, Status> {
-    let space = place(&request.workspace)?;
+    let space = workspace_or_wildcard(&request.workspace)?;
     let by = actor(&request.actor)?;
     let id = token_id(&request.id)?;
     let mut revoked = false;
@@ -285,5 +289,8 @@ pub(crate) async fn revoke(
         }))
     });
     changed.await?;
-    Ok(v1::RevokeTokenResponse { revoked, unconfirmed_nodes: access::confirm(api, call).await })
+    Ok(v1::RevokeTokenResponse {
+        revoked,
+        unconfirmed_nodes: access::wait_for_propagation(api, call).await,
+    })
 }

@@ -20,7 +20,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use tonic::{Code, Status};
 
 /// The rows in a page, unless the request says otherwise.
-const PAGE_ROWS: u32 = 100;
+const DEFAULT_PAGE_ROWS: u32 = 100;
 /// The most rows in a page.
 const PAGE_ROWS_MAX: u32 = 1_000;
 /// The most bytes in a request. A token for 1,024 shards takes about 30 KiB.
@@ -41,7 +41,7 @@ impl AuditService {
         reader.resume("page_token", &request.page_token)?;
         sojourn_node_runtime::audit::flush(&self.api).await?;
         let limit = match request.limit {
-            0 => PAGE_ROWS,
+            0 => DEFAULT_PAGE_ROWS,
             limit => limit.min(PAGE_ROWS_MAX),
         };
         let (rows, more) = reader.next(&call, limit).await?;

@@ -1,7 +1,7 @@
 //! Translates between the names of people and service accounts and the IDs in audit rows. A deleted
 //! one keeps its name until its rows have expired.
 
-use sojourn_engine::access::{AccessState, EVERYWHERE};
+use sojourn_engine::access::{ALL_WORKSPACES, AccessState};
 use sojourn_engine::audit::{USER, query};
 use sojourn_engine::clock;
 use sojourn_node_runtime::access;
@@ -17,52 +17,58 @@ use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
 
-const FORGET_EVERY: Duration = Duration::from_secs(3_600);
+const NAME_EXPIRY_INTERVAL: Duration = Duration::from_secs(3_600);
 /// How long a name outlasts the row of its deletion, in microseconds. Shards delete their rows at
 /// other times.
-const GRACE: i64 = 7 * 86_400_000_000;
+const NAME_GRACE_MICROS: i64 = 7 * 86_400_000_000;
 
 /// A current or deleted principal.
-struct Named<'a> {
+struct NamedPrincipal<'a> {
     id: u64,
     /// The workspace of a service account. Empty for a person.
     home: &'a str,
     is_current: bool,
 }
 
-fn named<'a>(access: &'a AccessState, name: &str) -> Vec<Named<'a>> {
+fn principals_named<'a>(access: &'a AccessState, name: &str) -> Vec<NamedPrincipal<'a>> {
     let current =
-        access.principals().filter(|p| p.name.eq_ignore_ascii_case(name)).map(|principal| Named {
-            id: principal.id,
-            home: (principal.account.as_ref()).map_or("", |account| account.workspace.as_str()),
-            is_current: true,
+        access.principals().filter(|p| p.name.eq_ignore_ascii_case(name)).map(|principal| {
+            NamedPrincipal {
+                id: principal.id,
+                home: (principal.account.as_ref()).map_or("", |account| account.workspace.as_str()),
+                is_current: true,
+            }
         });
     let former =
-        access.former().iter().filter(|p| p.name.eq_ignore_ascii_case(name)).map(|principal| {
-            Named { id: principal.id, home: &principal.workspace, is_current: false }
-        });
+        access.former_principals().iter().filter(|p| p.name.eq_ignore_ascii_case(name)).map(
+            |principal| NamedPrincipal {
+                id: principal.id,
+                home: &principal.workspace,
+                is_current: false,
+            },
+        );
     current.chain(former).collect()
 }
 
 /// The IDs that a name has had in one home, in the form that a filter takes.
-fn ids(found: &[Named<'_>], home: &str) -> String {
+fn ids_for_filter(found: &[NamedPrincipal<'_>], home: &str) -> String {
     let ids: Vec<String> =
         found.iter().filter(|one| one.home == home).map(|one| one.id.to_string()).collect();
     ids.join(",")
 }
 
 /// The IDs of the person with this address, if there is or was one.
-pub(super) fn person(access: &AccessState, address: &str) -> Option<String> {
-    Some(ids(&named(access, address), "")).filter(|ids| !ids.is_empty())
+pub(super) fn person_ids(access: &AccessState, address: &str) -> Option<String> {
+    Some(ids_for_filter(&principals_named(access, address), "")).filter(|ids| !ids.is_empty())
 }
 
 /// The IDs of an actor, leaving out the service accounts of other workspaces.
-pub(super) fn actor(access: &AccessState, place: &str, name: &str) -> Result<String, Status> {
+pub(super) fn actor_ids(access: &AccessState, place: &str, name: &str) -> Result<String, Status> {
     if name.split(',').all(|id| id.parse::<u64>().is_ok()) {
         return Ok(name.to_owned());
     }
-    let mut found = named(access, name);
-    found.retain(|one| place == EVERYWHERE || ["", EVERYWHERE, place].contains(&one.home));
+    let mut found = principals_named(access, name);
+    found.retain(|one| place == ALL_WORKSPACES || ["", ALL_WORKSPACES, place].contains(&one.home));
     // A deleted account must not make the name of a current one ambiguous.
     let has_current = found.iter().any(|one| one.is_current);
     let mut homes: Vec<&str> =
@@ -70,12 +76,12 @@ pub(super) fn actor(access: &AccessState, place: &str, name: &str) -> Result<Str
     homes.sort_unstable();
     homes.dedup();
     let why = match homes.as_slice() {
-        [only] => return Ok(ids(&found, only)),
+        [only] => return Ok(ids_for_filter(&found, only)),
         [] => "no person or service account has this name; try its ID".to_owned(),
         several => {
             let describe = |home: &&str| match *home {
-                "" => format!("{} (a person)", ids(&found, home)),
-                home => format!("{} (in {home})", ids(&found, home)),
+                "" => format!("{} (a person)", ids_for_filter(&found, home)),
+                home => format!("{} (in {home})", ids_for_filter(&found, home)),
             };
             let choices: Vec<String> = several.iter().map(describe).collect();
             let choices = choices.join(", ");
@@ -86,12 +92,12 @@ pub(super) fn actor(access: &AccessState, place: &str, name: &str) -> Result<Str
 }
 
 /// Fills in the names of the rows' actors, and of the people that they are about.
-pub(super) fn fill(access: &AccessState, rows: &mut [AuditRow]) {
+pub(super) fn fill_in(access: &AccessState, rows: &mut [AuditRow]) {
     if rows.is_empty() {
         return;
     }
     let former: HashMap<u64, &String> =
-        access.former().iter().map(|one| (one.id, &one.name)).collect();
+        access.former_principals().iter().map(|one| (one.id, &one.name)).collect();
     let name = |id: u64, kind: &str| {
         let known = access
             .principal(id)
@@ -114,9 +120,9 @@ pub(super) fn fill(access: &AccessState, rows: &mut [AuditRow]) {
 
 /// Forgets the names whose rows are gone, until the node stops.
 pub(super) async fn forget_expired(api: Arc<ApiContext>) {
-    let mut owner = OwnerLoop::every(&api.membership, FORGET_EVERY);
+    let mut owner = OwnerLoop::every(&api.membership, NAME_EXPIRY_INTERVAL);
     loop {
-        owner.turn().await;
+        owner.next_turn().await;
         let Some(before) = expired_before(&api).await else {
             continue;
         };
@@ -132,7 +138,7 @@ pub(super) async fn forget_expired(api: Arc<ApiContext>) {
 /// are deleted only from the start of a chain, and a deletion has a row in the catalog's, so this
 /// holds even if `audit.keep_days` has changed.
 async fn expired_before(api: &ApiContext) -> Option<i64> {
-    let first_deletion = api.catalog.access().former().first()?.deleted_at;
+    let first_deletion = api.catalog.access().former_principals().first()?.deleted_at;
     let history = api.catalog.history().clone();
     let request = ReadChainRequest { oldest_first: true, limit: 1, ..Default::default() };
     let rows = tokio::task::spawn_blocking(move || query::read(&history, None, &request))
@@ -140,6 +146,6 @@ async fn expired_before(api: &ApiContext) -> Option<i64> {
         .ok()?
         .ok()?
         .rows;
-    let before = rows.first().map_or(clock::wall().0, |row| row.at) - GRACE;
+    let before = rows.first().map_or(clock::wall().0, |row| row.at) - NAME_GRACE_MICROS;
     (first_deletion < before).then_some(before)
 }

@@ -4,7 +4,7 @@
 
 use super::names;
 use futures::{StreamExt as _, TryStreamExt as _};
-use sojourn_engine::access::EVERYWHERE;
+use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::audit::{pseudonym_text, query};
 use sojourn_node_runtime::audit::chains;
 use sojourn_node_runtime::context::ApiContext;
@@ -19,11 +19,11 @@ use std::sync::Arc;
 use tonic::Status;
 
 /// The catalog's key in a cursor.
-const CATALOG: u32 = u16::MAX as u32;
+const CATALOG_CURSOR_KEY: u32 = u16::MAX as u32;
 /// How many chains are read at the same time.
-const CONCURRENCY: usize = 16;
+const MAX_CONCURRENT_CHAIN_READS: usize = 16;
 /// The most bytes in a field of a filter.
-const FILTER_BYTES: usize = 256;
+const MAX_FILTER_BYTES: usize = 256;
 
 /// A query, and how far it has got.
 pub(super) struct Reader {
@@ -43,7 +43,7 @@ impl Reader {
         filter: Option<AuditFilter>,
         oldest_first: bool,
     ) -> Result<Reader, Status> {
-        let place = if place == EVERYWHERE { place } else { workspace(place)? };
+        let place = if place == ALL_WORKSPACES { place } else { workspace(place)? };
         let mut filter = filter.unwrap_or_default();
 
         for (field, text) in [
@@ -52,10 +52,10 @@ impl Reader {
             ("filter.object", &filter.object),
             ("filter.pseudonym", &filter.pseudonym),
         ] {
-            if text.len() > FILTER_BYTES {
+            if text.len() > MAX_FILTER_BYTES {
                 return Err(errors::invalid_field(
                     field,
-                    format!("expected at most {FILTER_BYTES} bytes"),
+                    format!("expected at most {MAX_FILTER_BYTES} bytes"),
                 ));
             }
         }
@@ -68,7 +68,7 @@ impl Reader {
 
         let state = api.catalog.state();
         if let Some(customer) = filter.customer.take() {
-            if place == EVERYWHERE {
+            if place == ALL_WORKSPACES {
                 let why = "pseudonyms differ between workspaces; search in one workspace";
                 return Err(errors::invalid_field("filter.customer", why));
             }
@@ -80,9 +80,9 @@ impl Reader {
 
         let access = &state.access;
         if !filter.actor.is_empty() {
-            filter.actor = names::actor(access, place, &filter.actor)?;
+            filter.actor = names::actor_ids(access, place, &filter.actor)?;
         }
-        if let Some(ids) = names::person(access, &filter.object) {
+        if let Some(ids) = names::person_ids(access, &filter.object) {
             filter.object = ids;
         }
 
@@ -133,7 +133,7 @@ impl Reader {
         limit: u32,
     ) -> Result<(Vec<AuditRow>, bool), Status> {
         let request = ReadChainRequest {
-            workspace: (self.workspace != EVERYWHERE).then(|| self.workspace.clone()),
+            workspace: (self.workspace != ALL_WORKSPACES).then(|| self.workspace.clone()),
             filter: Some(self.filter.clone()),
             oldest_first: self.oldest_first,
             limit,
@@ -185,7 +185,7 @@ impl Reader {
         }
         page.sort_unstable_by_key(|(rank, _)| *rank);
         let mut rows: Vec<_> = page.into_iter().map(|(_, row)| row).collect();
-        names::fill(&self.api.catalog.access(), &mut rows);
+        names::fill_in(&self.api.catalog.access(), &mut rows);
         Ok((rows, end.is_some()))
     }
 
@@ -194,10 +194,10 @@ impl Reader {
         call: &CallContext,
         request: ReadChainRequest,
     ) -> Result<Vec<(u32, ReadChainResponse)>, Status> {
-        let every_chain = (0..u32::from(self.api.shards.count())).chain([CATALOG]);
+        let every_chain = (0..u32::from(self.api.shards.count())).chain([CATALOG_CURSOR_KEY]);
         let reads = futures::stream::iter(every_chain).map(|chain: u32| {
             let request = ReadChainRequest {
-                shard: (chain != CATALOG).then_some(chain),
+                shard: (chain != CATALOG_CURSOR_KEY).then_some(chain),
                 from: self.cursor.chains.get(&chain).copied(),
                 ..request.clone()
             };
@@ -205,7 +205,7 @@ impl Reader {
             let call = *call;
             async move { Ok::<_, Status>((chain, chains::read(&api, &call, &request).await?)) }
         });
-        reads.buffer_unordered(CONCURRENCY).try_collect().await
+        reads.buffer_unordered(MAX_CONCURRENT_CHAIN_READS).try_collect().await
     }
 }
 
@@ -217,7 +217,7 @@ mod tests {
     fn page_token_encoding_matches_earlier_releases() {
         let text = "CgAKAggBChEI__8DEgsI8ratj73zmAMQAg";
         let token = Protobuf::<AuditCursor>::decode(text).unwrap();
-        assert_eq!(Vec::from_iter(token.0.chains.keys().copied()), [0, 1, CATALOG]);
+        assert_eq!(Vec::from_iter(token.0.chains.keys().copied()), [0, 1, CATALOG_CURSOR_KEY]);
         assert_eq!(token.encode(), text);
     }
 }

@@ -15,7 +15,7 @@ const VERSION_LINE: &[u8] = b"age-encryption.org/v1\n";
 const HEADER_END: &[u8] = b"\n--- ";
 /// A longer header is taken to be damaged. `age` has no limit of its own, and parses a header in
 /// quadratic time.
-const HEADER_BYTES: usize = 16 << 10;
+const MAX_HEADER_BYTES: usize = 16 << 10;
 
 /// A public key, written as `age1…`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -87,7 +87,7 @@ pub fn encrypt(to: &Recipient, plain: &[u8]) -> Option<Vec<u8>> {
 
 /// Decrypts a file with whichever of the identities it was encrypted for.
 pub fn decrypt(identities: &[Identity], file: &[u8]) -> Result<Vec<u8>, DecryptError> {
-    let mut start = file.windows(HEADER_END.len()).take(HEADER_BYTES);
+    let mut start = file.windows(HEADER_END.len()).take(MAX_HEADER_BYTES);
     if !start.any(|bytes| bytes == HEADER_END) {
         return Err(DecryptError::Damaged);
     }

@@ -22,8 +22,8 @@ pub use sojourn_node_runtime::config::{BucketCredentials, Location};
 
 const MANIFEST: &str = "manifest.json";
 /// The suffix of every object except the manifest.
-const PAGES: &str = ".pages";
-const ENCRYPTED_PAGES: &str = ".pages.age";
+const PAGES_SUFFIX: &str = ".pages";
+const ENCRYPTED_PAGES_SUFFIX: &str = ".pages.age";
 
 pub struct Archive {
     store: Box<dyn ObjectStore>,
@@ -48,7 +48,7 @@ impl Listing {
     pub(super) fn objects(&self) -> BTreeSet<String> {
         self.0
             .keys()
-            .filter(|name| name.ends_with(PAGES) || name.ends_with(ENCRYPTED_PAGES))
+            .filter(|name| name.ends_with(PAGES_SUFFIX) || name.ends_with(ENCRYPTED_PAGES_SUFFIX))
             .cloned()
             .collect()
     }
@@ -123,13 +123,13 @@ impl Archive {
     ) -> Result<Option<String>, BackupError> {
         let key = self.newest().await?.and_then(|backup| backup.encrypted_for);
         self.recipient = match &key {
-            Some(key) => Some(Recipient::parse(key).ok_or_else(|| self.unusable_key())?),
+            Some(key) => Some(Recipient::parse(key).ok_or_else(|| self.unusable_key_error())?),
             None => self.keys.recipient().filter(|_| is_scheduled),
         };
         Ok(key)
     }
 
-    fn unusable_key(&self) -> BackupError {
+    fn unusable_key_error(&self) -> BackupError {
         let place = &self.name;
         BackupError::Damaged(format!("the newest backup in {place} names an invalid key"))
     }
@@ -142,16 +142,16 @@ impl Archive {
         tokio::task::spawn_blocking(move || age::encrypt(&recipient, &plain))
             .await
             .map_err(BackupError::store)?
-            .ok_or_else(|| self.unusable_key())
+            .ok_or_else(|| self.unusable_key_error())
     }
 
-    fn failed(&self, error: &object_store::Error) -> BackupError {
+    fn store_error(&self, error: &object_store::Error) -> BackupError {
         BackupError::Store(format!("{}: {error}", self.name))
     }
 
     /// Lists the files of all backups.
     pub async fn list(&self) -> Result<Listing, BackupError> {
-        let top = self.store.list_with_delimiter(None).await.map_err(|e| self.failed(&e))?;
+        let top = self.store.list_with_delimiter(None).await.map_err(|e| self.store_error(&e))?;
         let mut files = BTreeMap::new();
         for folder in top.common_prefixes {
             if time_of(folder.as_ref()).is_some() {
@@ -159,7 +159,7 @@ impl Archive {
                     .store
                     .list_with_delimiter(Some(&folder))
                     .await
-                    .map_err(|e| self.failed(&e))?;
+                    .map_err(|e| self.store_error(&e))?;
                 files.extend(
                     found.objects.into_iter().map(|file| (file.location.to_string(), file.size)),
                 );
@@ -177,7 +177,7 @@ impl Archive {
             .store
             .list_with_delimiter(Some(&Path::from(dir)))
             .await
-            .map_err(|e| self.failed(&e))?
+            .map_err(|e| self.store_error(&e))?
             .objects
             .into_iter()
             .map(|file| {
@@ -191,7 +191,7 @@ impl Archive {
         match self.store.head(&Path::from(name)).await {
             Ok(_) => Ok(true),
             Err(object_store::Error::NotFound { .. }) => Ok(false),
-            Err(error) => Err(self.failed(&error)),
+            Err(error) => Err(self.store_error(&error)),
         }
     }
 
@@ -235,25 +235,29 @@ impl Archive {
             object_store::Error::NotFound { .. } => {
                 BackupError::Damaged(format!("{name} is missing"))
             }
-            error => self.failed(&error),
+            error => self.store_error(&error),
         })
     }
 
     async fn write(&self, name: &str, bytes: Vec<u8>) -> Result<(), BackupError> {
-        self.store.put(&Path::from(name), bytes.into()).await.map(drop).map_err(|e| self.failed(&e))
+        self.store
+            .put(&Path::from(name), bytes.into())
+            .await
+            .map(drop)
+            .map_err(|e| self.store_error(&e))
     }
 
     pub(super) async fn delete(&self, name: &str) -> Result<(), BackupError> {
         match self.store.delete(&Path::from(name)).await {
             Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(()),
-            Err(error) => Err(self.failed(&error)),
+            Err(error) => Err(self.store_error(&error)),
         }
     }
 
     /// Writes pages as a new object.
     pub async fn put(&self, stem: &str, pages: Vec<u8>) -> Result<Object, BackupError> {
         let pages = self.seal(pages).await?;
-        let suffix = self.recipient.as_ref().map_or(PAGES, |_| ENCRYPTED_PAGES);
+        let suffix = self.recipient.as_ref().map_or(PAGES_SUFFIX, |_| ENCRYPTED_PAGES_SUFFIX);
         let (sha256, pages) =
             tokio::task::spawn_blocking(|| (hex::encode(Sha256::digest(&pages)), pages))
                 .await
@@ -272,7 +276,7 @@ impl Archive {
                 object.name
             )));
         }
-        if object.name.ends_with(ENCRYPTED_PAGES) {
+        if object.name.ends_with(ENCRYPTED_PAGES_SUFFIX) {
             self.keys.decrypt(&object.name, &bytes).map(Bytes::from)
         } else {
             Ok(bytes)
@@ -288,7 +292,7 @@ impl Archive {
         self.keys.require(manifest)?;
         for object in &manifest.catalog.state {
             let pages = self.get(object).await?;
-            import::take_catalog_pages(&mut decoder, &pages).map_err(BackupError::Damaged)?;
+            import::decode_catalog_pages(&mut decoder, &pages).map_err(BackupError::Damaged)?;
         }
         let hash = decoder.hash();
         Ok((decoder.finish().map_err(BackupError::Damaged)?, hash))

@@ -7,7 +7,7 @@
 use super::BackupError;
 use object_store::ClientConfigKey;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key};
-use sojourn_cluster::transport::dial::chain;
+use sojourn_cluster::transport::dial::describe_error_chain;
 use sojourn_node_runtime::config::BucketCredentials as Source;
 
 /// The source of credentials that a setting selects, if any.
@@ -33,7 +33,7 @@ fn from_environment(source: Source) -> AmazonS3Builder {
 }
 
 /// Explains what the environment lacks, if anything.
-fn missing(builder: &AmazonS3Builder, source: Source) -> Option<&'static str> {
+fn missing_setting(builder: &AmazonS3Builder, source: Source) -> Option<&'static str> {
     let has = |keys: &[Key]| keys.iter().all(|key| builder.get_config_value(key).is_some());
     let (is_complete, needs) = match source {
         Source::Keys => (
@@ -63,7 +63,7 @@ pub(super) fn open(name: &str, source: Source) -> Result<AmazonS3, BackupError> 
     #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     let builder = from_environment(source).with_bucket_name(name);
-    if let Some(needs) = missing(&builder, source) {
+    if let Some(needs) = missing_setting(&builder, source) {
         return Err(BackupError::Usage(needs.to_owned()));
     }
     let builder = builder
@@ -74,5 +74,5 @@ pub(super) fn open(name: &str, source: Source) -> Result<AmazonS3, BackupError> 
         .with_disable_bulk_delete(true)
         // Long enough for one object on a slow connection.
         .with_config(Key::Client(ClientConfigKey::Timeout), "240s");
-    builder.build().map_err(|e| BackupError::Usage(chain(&e)))
+    builder.build().map_err(|e| BackupError::Usage(describe_error_chain(&e)))
 }

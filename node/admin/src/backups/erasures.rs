@@ -20,16 +20,16 @@ use std::collections::BTreeSet;
 const FOLDER: &str = "erasures";
 /// A backup's shards may predate an erasure that was settled up to this many microseconds before
 /// the backup's time.
-const SETTLED_MARGIN: i64 = 24 * 3_600 * 1_000_000;
+const SETTLED_MARGIN_MICROS: i64 = 24 * 3_600 * 1_000_000;
 
-fn name_of(erasure: &Erasure) -> String {
+fn file_name_of(erasure: &Erasure) -> String {
     format!("{FOLDER}/{}", erasure.id)
 }
 
 /// Writes erasures from a node. Any client can report a backup's location, so the node writes only
 /// to the scheduled location of its configuration, or to one that already has a backup of its
 /// cluster.
-pub async fn record_at(
+pub async fn write_to_location(
     place: &str,
     plan: &config::Backup,
     cluster: &str,
@@ -49,7 +49,7 @@ pub async fn record_at(
 
     loop {
         for erasure in erasures {
-            archive.write_message(&name_of(erasure), erasure).await?;
+            archive.write_message(&file_name_of(erasure), erasure).await?;
         }
         // A backup that changed the key meanwhile may have missed these files.
         let newest = archive.adopt_key(is_scheduled).await?;
@@ -74,16 +74,16 @@ pub async fn encrypt_again(archive: &Archive) -> Result<(), BackupError> {
 }
 
 /// Writes the erasures of a new backup's catalog that its location does not have yet.
-pub async fn record_from(archive: &Archive, manifest: &Manifest) -> Result<(), BackupError> {
+pub async fn write_from_backup(archive: &Archive, manifest: &Manifest) -> Result<(), BackupError> {
     let (catalog, _) = archive.catalog(manifest, CatalogDecoder::without_suppressions()).await?;
     if catalog.erasures.count() == 0 {
         return Ok(());
     }
     let recorded = archive.files_in(FOLDER).await?;
     let all = catalog.erasures.all();
-    let missing = all.filter(|e| e.removed_at > 0 && !recorded.contains_key(&name_of(e)));
+    let missing = all.filter(|e| e.removed_at > 0 && !recorded.contains_key(&file_name_of(e)));
     let writes = futures::stream::iter(missing)
-        .map(async |erasure| archive.write_message(&name_of(&erasure), &erasure).await);
+        .map(async |erasure| archive.write_message(&file_name_of(&erasure), &erasure).await);
     writes.buffered(READS_AT_ONCE).try_collect().await
 }
 
@@ -127,14 +127,14 @@ pub fn merge(catalog: &mut CatalogParts, newer: Vec<Erasure>, at: i64) -> Vec<Er
     let workspaces: BTreeSet<&String> = newer.iter().map(|e| &e.workspace).collect();
     for endpoint in &mut rest.endpoints {
         if workspaces.contains(&endpoint.workspace)
-            && let Some(unquoted) = quotes::unquoted(endpoint)
+            && let Some(unquoted) = quotes::endpoint_without_quote(endpoint)
         {
             *endpoint = unquoted;
         }
     }
 
     let ids: BTreeSet<String> = newer.iter().map(|e| e.id.clone()).collect();
-    let is_recent = |e: &Erasure| e.settled_at == 0 || e.settled_at > at - SETTLED_MARGIN;
+    let is_recent = |e: &Erasure| e.settled_at == 0 || e.settled_at > at - SETTLED_MARGIN_MICROS;
     let mut due: Vec<Erasure> =
         erasures.all().filter(|e| is_recent(e) && !ids.contains(&e.id)).chain(newer).collect();
     due.sort_by(|a, b| a.id.cmp(&b.id));
@@ -193,10 +193,10 @@ fn restart(erasure: Erasure) -> Erasure {
 }
 
 /// Whether a signal between customers is for one of these records.
-pub fn is_for(sent: &stored::RepeatedSignal, erased: &BTreeSet<RecordId>) -> bool {
+pub fn targets_erased_record(sent: &stored::RepeatedSignal, erased: &BTreeSet<RecordId>) -> bool {
     sent.signal
         .iter()
         .flat_map(|signal| &signal.identifiers)
         .filter_map(|one| Identifier::new(&one.name, &one.value).ok())
-        .any(|key| erased.contains(&RecordId::of(&sent.workspace, &key)))
+        .any(|key| erased.contains(&RecordId::from_key(&sent.workspace, &key)))
 }

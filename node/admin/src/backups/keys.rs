@@ -10,7 +10,7 @@ use std::io::{Read, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-const FILE_BYTES: u64 = 64 << 10;
+const MAX_KEY_FILE_BYTES: u64 = 64 << 10;
 
 /// The keys of a key file. The first encrypts, and all of them decrypt. The default is to have
 /// none.
@@ -28,9 +28,9 @@ impl Keys {
         };
 
         let file = path.display().to_string();
-        let mut text = Zeroizing::new(String::with_capacity(FILE_BYTES as usize));
+        let mut text = Zeroizing::new(String::with_capacity(MAX_KEY_FILE_BYTES as usize));
         std::fs::File::open(path)
-            .and_then(|opened| opened.take(FILE_BYTES).read_to_string(&mut text))
+            .and_then(|opened| opened.take(MAX_KEY_FILE_BYTES).read_to_string(&mut text))
             .map_err(|e| BackupError::Key(format!("cannot read the key file {file}: {e}")))?;
 
         let invalid = |what: String| {
@@ -79,7 +79,7 @@ impl Keys {
         let mut own = self.identities.iter();
         match &backup.encrypted_for {
             Some(key) if !own.any(|identity| identity.recipient.to_string() == *key) => {
-                Err(self.lacking(&format!("backup {} is encrypted for {key}", backup.id)))
+                Err(self.missing_key_error(&format!("backup {} is encrypted for {key}", backup.id)))
             }
             _ => Ok(()),
         }
@@ -88,14 +88,14 @@ impl Keys {
     /// Decrypts the file `name`.
     pub(super) fn decrypt(&self, name: &str, file: &[u8]) -> Result<Vec<u8>, BackupError> {
         age::decrypt(&self.identities, file).map_err(|error| match error {
-            DecryptError::WrongKey => self.lacking(&format!("{name} is encrypted")),
+            DecryptError::WrongKey => self.missing_key_error(&format!("{name} is encrypted")),
             DecryptError::Damaged => {
                 BackupError::Damaged(format!("{name} is damaged and cannot be decrypted"))
             }
         })
     }
 
-    fn lacking(&self, problem: &str) -> BackupError {
+    fn missing_key_error(&self, problem: &str) -> BackupError {
         BackupError::Key(match self.recipient() {
             None => format!(
                 "{problem}, but no key was given; name the key file with --key-file or backup.key_file"

@@ -3,7 +3,7 @@
 //! rehearsal itself. So nodes report them, and an operator deletes them.
 
 use super::archive::{Archive, Location};
-use super::consent::files::{self, CONSENT, STOPS};
+use super::consent::files::{self, CONSENT_FOLDER, STOPS_FOLDER};
 use super::manifest::Manifest;
 use super::select::Backups;
 use super::{BackupError, timestamp};
@@ -18,11 +18,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-const DAY: i64 = 86_400_000_000;
+const DAY_MICROS: i64 = 86_400_000_000;
 /// How often a node lists a location, besides after each backup.
 const LIST_EVERY: Duration = Duration::from_secs(3_600);
 /// How soon it tries again if that fails.
-const RETRY: Duration = Duration::from_secs(60);
+const RETRY_DELAY: Duration = Duration::from_secs(60);
 /// How often it checks whether the backups that it has found are still there.
 const CHECK_EVERY: Duration = Duration::from_secs(3);
 
@@ -46,10 +46,10 @@ pub(crate) struct Leftovers {
 /// `default_days`.
 fn expiry(backup: &Manifest, default_days: u16) -> i64 {
     let days = Some(backup.keep_days).filter(|days| *days > 0).unwrap_or(default_days);
-    backup.at.as_microsecond() + i64::from(days) * DAY
+    backup.at.as_microsecond() + i64::from(days) * DAY_MICROS
 }
 
-fn command(place: &str, cluster: &str) -> String {
+fn delete_command(place: &str, cluster: &str) -> String {
     format!("`sojourn backup delete --from {place} --cluster {cluster}`")
 }
 
@@ -66,7 +66,7 @@ impl Leftovers {
                 );
                 let advice = format!(
                     "if that cluster is gone and this one is not a rehearsal, run {}",
-                    command(place, cluster)
+                    delete_command(place, cluster)
                 );
                 notices.push(Kind::ExpiredBackups.notice(text, advice));
             }
@@ -100,7 +100,7 @@ impl Leftovers {
                 receipt.backups_until = receipt.backups_until.map(|until| until.max(last));
                 format!("Their retention ends on {:.0}", timestamp(last))
             };
-            let command = command(place, cluster);
+            let command = delete_command(place, cluster);
             let note = format!(
                 "Backups of another cluster may hold the data until you run {command}. {retention}."
             );
@@ -147,7 +147,8 @@ impl Leftovers {
                             |error| tracing::debug!(place, %error, "cannot list a backup location"),
                         )
                         .ok();
-                    let until = Instant::now() + if archive.is_some() { LIST_EVERY } else { RETRY };
+                    let until =
+                        Instant::now() + if archive.is_some() { LIST_EVERY } else { RETRY_DELAY };
                     match archive {
                         Some(_) => self.unreachable.lock().remove(&place),
                         None => self.unreachable.lock().insert(place.clone()),
@@ -190,7 +191,7 @@ impl Leftovers {
                 .map_err(BackupError::store)??;
 
         let backups = Backups::read(&archive).await?;
-        let logs = files::list(&archive, CONSENT).await?;
+        let logs = files::list(&archive, CONSENT_FOLDER).await?;
         let state = node.catalog.state();
         let origin = match state.cluster.restored {
             None => Some(&node.cluster),
@@ -232,7 +233,7 @@ pub struct Deletion {
 
 /// Chooses a cluster's expired backups, or `all` of them. Fails if any manifest is damaged, as its
 /// files are then unknown.
-pub async fn choose(
+pub async fn plan_deletion(
     archive: &Archive,
     cluster: &str,
     all: bool,
@@ -250,7 +251,7 @@ pub async fn choose(
         }
     }
     chosen.sort_by_key(|backup| expiry(backup, default_days));
-    let mut logs = files::list(archive, CONSENT).await?.into_iter();
+    let mut logs = files::list(archive, CONSENT_FOLDER).await?.into_iter();
     let active_at = logs.rfind(|file| file.cluster == cluster).map(|file| file.written_at);
     Ok(Deletion { active_at, cluster, chosen, kept })
 }
@@ -272,7 +273,7 @@ pub async fn delete(archive: &Archive, deletion: &Deletion) -> Result<(), Backup
         archive.delete(&Archive::manifest_name(&backup.id)).await?;
     }
     if kept.iter().all(|backup| backup.cluster != *cluster) {
-        for file in files::list(archive, STOPS).await? {
+        for file in files::list(archive, STOPS_FOLDER).await? {
             if file.cluster == *cluster {
                 archive.delete(&file.name).await?;
             }

@@ -18,16 +18,16 @@ const OBJECT_BYTES: usize = 16 << 20;
 /// The rate limit for reading from a node.
 const BYTES_PER_SECOND: f64 = (64 << 20) as f64;
 /// Shards that are marked at the same time.
-const AT_ONCE: usize = 32;
+const CONCURRENT_SHARD_MARKS: usize = 32;
 /// The interval between full backups.
-const FULL_EVERY: SignedDuration = SignedDuration::from_hours(7 * 24);
+const FULL_BACKUP_INTERVAL: SignedDuration = SignedDuration::from_hours(7 * 24);
 /// The maximum number of attempts if nodes fail during a backup.
-const ATTEMPTS: u32 = 3;
+const MAX_ATTEMPTS: u32 = 3;
 /// How often the shards are marked if merges get past the pause.
-const MARK_ROUNDS: u32 = 8;
+const MAX_MARK_ROUNDS: u32 = 8;
 
 /// A completed backup.
-pub struct Made {
+pub struct CompletedBackup {
     pub manifest: Manifest,
     /// The IDs of the expired backups that were deleted.
     pub deleted: Vec<String>,
@@ -52,9 +52,9 @@ pub async fn make(
     archive: &Archive,
     full: bool,
     retention: Retention,
-) -> Result<Made, BackupError> {
+) -> Result<CompletedBackup, BackupError> {
     let status = client.cluster_status().await?;
-    let client = client.with_deadline(crate::limits::DEADLINE_MAX);
+    let client = client.with_deadline(crate::limits::MAX_REQUEST_DEADLINE);
 
     let key = archive.keys.recipient().map(|key| key.to_string());
     let level = sojourn_sdk::feature_level(&status);
@@ -85,7 +85,7 @@ pub async fn make(
             .filter(|last| last.at.duration_since(now) < SignedDuration::from_mins(1))
         {
             base = Some(last).filter(|last| {
-                now.duration_since(last.full_at) < FULL_EVERY
+                now.duration_since(last.full_at) < FULL_BACKUP_INTERVAL
                     && listing.has_all_of(last)
                     && last.encrypted_for == key
             });
@@ -108,7 +108,7 @@ pub async fn make(
     if is_new_key {
         super::erasures::encrypt_again(archive).await?;
     }
-    super::erasures::record_from(archive, &manifest).await?;
+    super::erasures::write_from_backup(archive, &manifest).await?;
     archive.put_manifest(&manifest).await?;
 
     let made = Some(v1::BackupInfo {
@@ -140,7 +140,7 @@ pub async fn make(
     if let Err(error) = super::consent::prune(archive, &manifest.cluster).await {
         warnings.push(format!("the consent log was not pruned: {error}"));
     }
-    Ok(Made { manifest, deleted, warnings })
+    Ok(CompletedBackup { manifest, deleted, warnings })
 }
 
 /// Copies every group to the archive, and returns the session and its manifest. Starts again
@@ -168,13 +168,13 @@ async fn copy_with_retries(
         // Cleanup is best effort: anything left over is released and deleted later.
         let brief = client.with_deadline(Duration::from_secs(2));
         drop(brief.backup_finish(v1::FinishBackupRequest { session, made: None }).await);
-        drop(archive.discard(&attempt.stem()).await);
+        drop(archive.discard(&attempt.object_prefix()).await);
 
         attempts += 1;
         match failure {
             Failure::Diverged => base = None,
             Failure::Other(BackupError::Cluster(error))
-                if error.is_not_found() && attempts < ATTEMPTS => {}
+                if error.is_not_found() && attempts < MAX_ATTEMPTS => {}
             Failure::Other(error) => return Err(error),
         }
     }
@@ -202,11 +202,11 @@ struct Attempt<'a> {
 }
 
 /// A shard, or none for the catalog, with its mark.
-type Marked = (Option<u32>, v1::MarkBackupResponse);
+type GroupMark = (Option<u32>, v1::MarkBackupResponse);
 
 impl Attempt<'_> {
     /// The prefix of this backup's object names.
-    fn stem(&self) -> String {
+    fn object_prefix(&self) -> String {
         format!("{}/{:016x}", self.id, self.session)
     }
 
@@ -216,7 +216,7 @@ impl Attempt<'_> {
         group.map_or(&[], |group| &group.history)
     }
 
-    async fn mark(&self, shard: Option<u32>, paused: bool) -> Result<Marked, Failure> {
+    async fn mark(&self, shard: Option<u32>, paused: bool) -> Result<GroupMark, Failure> {
         let history_after = self.history_of(shard).last().map_or(0, |segment| segment.up_to);
         let mark = self
             .client
@@ -235,23 +235,24 @@ impl Attempt<'_> {
 
     /// Marks all shards at the same point in their merges, so that no customer is lost or
     /// duplicated between two marks.
-    async fn mark_shards(&self, status: &v1::ClusterStatus) -> Result<Vec<Marked>, Failure> {
+    async fn mark_shards(&self, status: &v1::ClusterStatus) -> Result<Vec<GroupMark>, Failure> {
         let shards = 0..status.shards.len() as u32;
         let pauses = Feature::Linking.is_available_at(sojourn_sdk::feature_level(status));
-        for _ in 0..MARK_ROUNDS {
+        for _ in 0..MAX_MARK_ROUNDS {
             let paused = futures::stream::iter(shards.clone().filter(|_| pauses))
                 .map(|shard| self.client.backup_pause(shard));
-            let steps: Vec<u64> = paused.buffered(AT_ONCE).try_collect().await?;
+            let steps: Vec<u64> = paused.buffered(CONCURRENT_SHARD_MARKS).try_collect().await?;
             let marks =
                 futures::stream::iter(shards.clone()).map(|shard| self.mark(Some(shard), pauses));
-            let marks: Vec<Marked> = marks.buffered(AT_ONCE).try_collect().await?;
+            let marks: Vec<GroupMark> =
+                marks.buffered(CONCURRENT_SHARD_MARKS).try_collect().await?;
             let mut compared = marks.iter().zip(steps);
             if compared.all(|((_, mark), steps)| mark.merge_steps == steps) {
                 return Ok(marks);
             }
         }
         Err(Failure::Other(BackupError::Store(format!(
-            "customers were merged while the shards were being marked, {MARK_ROUNDS} times in a row; try again \
+            "customers were merged while the shards were being marked, {MAX_MARK_ROUNDS} times in a row; try again \
              when all shards have a stable owner"
         ))))
     }
@@ -270,7 +271,7 @@ impl Attempt<'_> {
         let keep_days = u16::try_from(catalog.1.keep_days).unwrap_or(u16::MAX);
 
         let catalog = self.copy(catalog).await?;
-        let mut by_node: BTreeMap<u64, Vec<Marked>> = BTreeMap::new();
+        let mut by_node: BTreeMap<u64, Vec<GroupMark>> = BTreeMap::new();
         for marked in marks {
             by_node.entry(marked.1.node).or_default().push(marked);
         }
@@ -300,7 +301,7 @@ impl Attempt<'_> {
         })
     }
 
-    async fn copy(&self, (shard, mark): Marked) -> Result<Group, Failure> {
+    async fn copy(&self, (shard, mark): GroupMark) -> Result<Group, Failure> {
         let group = shard.map_or_else(|| "catalog".to_owned(), |shard| format!("shard-{shard}"));
         let mut history = Vec::new();
         let mut state = Vec::new();
@@ -308,7 +309,7 @@ impl Attempt<'_> {
         let mut put = async |is_history: bool, pages: Vec<u8>| {
             let (kind, objects) =
                 if is_history { ("history", &mut history) } else { ("state", &mut state) };
-            let stem = format!("{}-{group}-{kind}-{}", self.stem(), objects.len());
+            let stem = format!("{}-{group}-{kind}-{}", self.object_prefix(), objects.len());
             self.archive.put(&stem, pages).await.map(|object| objects.push(object))
         };
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 pub const FORMAT: u32 = 1;
 /// The format of encrypted backups, which earlier releases refuse.
 pub const ENCRYPTED_FORMAT: u32 = 2;
-const ID: &str = "%Y%m%dT%H%M%SZ";
+const ID_TIME_FORMAT: &str = "%Y%m%dT%H%M%SZ";
 
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Manifest {
@@ -90,11 +90,11 @@ impl Manifest {
 
 /// The id of a backup of this time.
 pub fn id_of(at: Timestamp) -> String {
-    at.strftime(ID).to_string()
+    at.strftime(ID_TIME_FORMAT).to_string()
 }
 
 /// Parses the time in a backup ID.
 pub fn time_of(id: &str) -> Option<Timestamp> {
-    let time = jiff::civil::DateTime::strptime(ID, id).ok()?;
+    let time = jiff::civil::DateTime::strptime(ID_TIME_FORMAT, id).ok()?;
     jiff::tz::Offset::UTC.to_timestamp(time).ok()
 }

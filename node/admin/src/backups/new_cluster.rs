@@ -7,7 +7,7 @@ use serde::Serialize;
 use sojourn_cluster::{GroupId, Host, HostConfig, Machine, NodeId, Position, ShardId};
 use sojourn_engine::access::token::TokenKind;
 use sojourn_engine::backup::{hash_text, repeats, stops};
-use sojourn_engine::batch::{self, list::Lists};
+use sojourn_engine::batch::{self, list::BatchLists};
 use sojourn_engine::catalog::{CatalogMachine, CatalogParts, broadcasts};
 use sojourn_engine::erasure::mentions::Mentions;
 use sojourn_engine::erasure::{RecordId, offline};
@@ -15,20 +15,20 @@ use sojourn_engine::history::Store;
 use sojourn_engine::shard::replica::machine::ShardMachine;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::{Feature, LAST_AUTOMATIC_LEVEL};
-use sojourn_node_runtime::folder::{self, Folder, Found};
+use sojourn_node_runtime::folder::{self, Folder, OpenedFolder};
 use sojourn_node_runtime::signal_types::Rebuild;
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
-const NODE: NodeId = 1;
+const FIRST_NODE: NodeId = 1;
 /// How many microseconds before the stated time to start looking for signals between customers.
-const REPEAT_BEFORE: i64 = 60_000_000;
+const RESEND_LOOKBACK_MICROS: i64 = 60_000_000;
 
 /// The result of a restore.
 #[derive(Serialize)]
-pub struct Restored {
+pub struct RestoreOutcome {
     /// The ID of the new cluster.
     pub cluster: String,
     /// The backup or data directory that it was restored from.
@@ -68,10 +68,10 @@ pub struct RestoredShard {
 
 /// Has `fill` turn an empty directory into the node's data directory. A failure leaves it empty
 /// again.
-pub async fn in_folder(
+pub async fn create_data_directory(
     dir: &Path,
-    fill: impl AsyncFnOnce() -> Result<Restored, BackupError>,
-) -> Result<Restored, BackupError> {
+    fill: impl AsyncFnOnce() -> Result<RestoreOutcome, BackupError>,
+) -> Result<RestoreOutcome, BackupError> {
     let used = || {
         BackupError::Usage(format!(
             "{} is not empty, and a restore needs a new data directory; choose another with --data",
@@ -79,9 +79,11 @@ pub async fn in_folder(
         ))
     };
     let new = match Folder::open(dir) {
-        Ok(Found::New(new)) => new,
-        Err(error) if !error.locked && !error.data => return Err(BackupError::store(error)),
-        Ok(Found::Node(_)) | Err(_) => return Err(used()),
+        Ok(OpenedFolder::New(new)) => new,
+        Err(error) if !error.locked && !error.has_unusable_data => {
+            return Err(BackupError::store(error));
+        }
+        Ok(OpenedFolder::Node(_)) | Err(_) => return Err(used()),
     };
     let restored = fill().await.inspect_err(|_| {
         for part in ["log", "checkpoints", "history"] {
@@ -90,9 +92,9 @@ pub async fn in_folder(
         }
     })?;
     let folder = new
-        .begin(Some(restored.cluster.clone()), NODE, restored.feature_level)
+        .initialise(Some(restored.cluster.clone()), FIRST_NODE, restored.feature_level)
         .map_err(BackupError::store)?;
-    folder.note_log().map_err(BackupError::store)?;
+    folder.write_log_marker().map_err(BackupError::store)?;
     Ok(restored)
 }
 
@@ -131,7 +133,7 @@ pub struct NewCluster {
     access: Access,
     shards: Vec<RestoredShard>,
     sent: Vec<stored::RepeatedSignal>,
-    batch_lists: Vec<Lists>,
+    batch_lists: Vec<BatchLists>,
     erased: BTreeSet<RecordId>,
     pub(super) signal_types: Rebuild,
 }
@@ -150,10 +152,13 @@ impl NewCluster {
         history: Arc<Store>,
         access: Access,
     ) -> Result<NewCluster, BackupError> {
-        let host =
-            Host::open(HostConfig { dir: dir.to_owned(), node: NODE, ..HostConfig::default() })
-                .await
-                .map_err(BackupError::store)?;
+        let host = Host::open(HostConfig {
+            dir: dir.to_owned(),
+            node: FIRST_NODE,
+            ..HostConfig::default()
+        })
+        .await
+        .map_err(BackupError::store)?;
         Ok(NewCluster {
             history,
             host,
@@ -167,12 +172,12 @@ impl NewCluster {
     }
 
     /// Erases customers from all shards, before any of them is added.
-    pub fn omit(
+    pub fn apply_erasures(
         &mut self,
         shards: &[(Arc<ShardMachine>, Position)],
         erasures: &[stored::Erasure],
     ) -> Result<(), BackupError> {
-        self.erased = offline::omit(shards, erasures).map_err(BackupError::Damaged)?;
+        self.erased = offline::reapply_erasures(shards, erasures).map_err(BackupError::Damaged)?;
         Ok(())
     }
 
@@ -184,9 +189,10 @@ impl NewCluster {
         at: i64,
     ) -> Result<(), BackupError> {
         let group = GroupId::of_shard(ShardId(machine.shard));
-        self.host.begin_with(group, machine, position).map_err(BackupError::Store)?;
+        self.host.create_group_from_state(group, machine, position).map_err(BackupError::Store)?;
         self.sent.extend(
-            repeats::sent_since(machine, Time(at - REPEAT_BEFORE)).map_err(BackupError::Damaged)?,
+            repeats::sent_since(machine, Time(at - RESEND_LOOKBACK_MICROS))
+                .map_err(BackupError::Damaged)?,
         );
         self.signal_types.add(machine);
         self.batch_lists.push(machine.state.lock().batches.clone());
@@ -207,12 +213,12 @@ impl NewCluster {
         parts: CatalogParts,
         index: u64,
         mut info: v1::RestoreInfo,
-    ) -> Result<Restored, BackupError> {
+    ) -> Result<RestoreOutcome, BackupError> {
         let cluster = folder::uuid();
         let mut catalog = parts.rest;
         // The node announces its addresses when it first starts.
         let node = stored::CatalogNode {
-            id: NODE,
+            id: FIRST_NODE,
             state: v1::NodeState::Active as u32,
             joined_at: sojourn_engine::clock::wall().0,
             ..Default::default()
@@ -220,7 +226,7 @@ impl NewCluster {
 
         // The source may itself be a restored cluster that has not resent these yet.
         self.sent.extend(catalog.repeats);
-        self.sent.retain(|sent| !super::erasures::is_for(sent, &self.erased));
+        self.sent.retain(|sent| !super::erasures::targets_erased_record(sent, &self.erased));
 
         let has_erasures = parts.erasures.count() > 0;
         let mut has_workspace = false;
@@ -268,11 +274,11 @@ impl NewCluster {
                 ..facts
             }),
             nodes: vec![node],
-            last_node: NODE,
+            last_node: FIRST_NODE,
             // Only the first layout version initialises groups.
             layout: Some(stored::Layout {
                 version: 2,
-                shards: vec![stored::ShardVoters { voters: vec![NODE] }; self.shards.len()],
+                shards: vec![stored::ShardVoters { voters: vec![FIRST_NODE] }; self.shards.len()],
             }),
             access: catalog.access.map(|stored| self.access.restore(stored)),
             change: None,
@@ -286,9 +292,13 @@ impl NewCluster {
         // a cluster of one node reaches the automatic levels at once
         let feature_level = catalog.level.max(LAST_AUTOMATIC_LEVEL);
         let parts = CatalogParts { rest: catalog, ..parts };
-        let machine = CatalogMachine::with(self.history.clone(), parts);
+        let machine = CatalogMachine::from_parts(self.history.clone(), parts);
         self.host
-            .begin_with(GroupId::CATALOG, &machine, Position { term: 0, node: NODE, index })
+            .create_group_from_state(
+                GroupId::CATALOG,
+                &machine,
+                Position { term: 0, node: FIRST_NODE, index },
+            )
             .map_err(BackupError::Store)?;
 
         if has_erasures {
@@ -306,7 +316,7 @@ impl NewCluster {
 
         self.host.close().await;
         self.signal_types.finish().map_err(BackupError::store)?;
-        Ok(Restored {
+        Ok(RestoreOutcome {
             cluster,
             source: info.source,
             at: super::timestamp(info.at),

@@ -17,11 +17,11 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> Arc<Leftovers> {
     };
     registry.add_job(Job::restartable("backup_expiry", &backups.exports, service::expire));
     rpcs!(registry, backups => backups {
-        Prepare => BackupsService::prepare, Receiver, ClusterBackup, limit SMALL_MESSAGE_BYTES;
-        Pause => BackupsService::pause, Receiver, ClusterBackup, limit SMALL_MESSAGE_BYTES;
-        Mark => BackupsService::mark, Receiver, ClusterBackup, limit SMALL_MESSAGE_BYTES;
-        Read => BackupsService::read, Receiver, ClusterBackup, limit SMALL_MESSAGE_BYTES;
-        Finish => BackupsService::finish, Receiver, ClusterBackup, limit SMALL_MESSAGE_BYTES;
+        Prepare => BackupsService::prepare, Receiver, ClusterBackup, limit MAX_SMALL_MESSAGE_BYTES;
+        Pause => BackupsService::pause, Receiver, ClusterBackup, limit MAX_SMALL_MESSAGE_BYTES;
+        Mark => BackupsService::mark, Receiver, ClusterBackup, limit MAX_SMALL_MESSAGE_BYTES;
+        Read => BackupsService::read, Receiver, ClusterBackup, limit MAX_SMALL_MESSAGE_BYTES;
+        Finish => BackupsService::finish, Receiver, ClusterBackup, limit MAX_SMALL_MESSAGE_BYTES;
     });
 
     let plan = registry.config.backup.clone();

@@ -4,7 +4,7 @@
 use super::BackupError::{self, Damaged};
 use super::archive::Archive;
 use super::manifest::{Group, Manifest, Object};
-use super::new_cluster::{Access, NewCluster, Restored, in_folder};
+use super::new_cluster::{Access, NewCluster, RestoreOutcome, create_data_directory};
 use super::{consent, erasures};
 use sojourn_cluster::{Machine, Position};
 use sojourn_engine::backup::consent::{restore_customers, restore_list};
@@ -22,7 +22,7 @@ pub async fn restore(
     manifest: &Manifest,
     dir: &Path,
     access: Access,
-) -> Result<Restored, BackupError> {
+) -> Result<RestoreOutcome, BackupError> {
     let source = format!("backup {}", manifest.id);
     if manifest.level > NEWEST_LEVEL {
         return Err(Damaged(format!(
@@ -84,22 +84,22 @@ pub async fn restore(
     }
     let erasures = erasures::merge(&mut catalog, newer, at);
 
-    Box::pin(in_folder(dir, async || {
+    Box::pin(create_data_directory(dir, async || {
         let mut cluster = NewCluster::open(dir, access).await?;
         for object in &manifest.catalog.state {
             let pages = archive.get(object).await?;
-            import::take_catalog_audit(&cluster.history, &pages).map_err(Damaged)?;
-            cluster.signal_types.merge(import::discarded(&pages).map_err(Damaged)?);
+            import::import_catalog_audit(&cluster.history, &pages).map_err(Damaged)?;
+            cluster.signal_types.merge(import::read_discarded_types(&pages).map_err(Damaged)?);
         }
 
         let mut held = Vec::new();
         for (shard, group) in (0..).zip(&manifest.shards) {
             let machine = import::empty_shard(shard, cluster.history.clone());
             for segment in &group.history {
-                take(archive, &segment.objects, &machine).await?;
-                cluster.history.taken(shard, segment.up_to).map_err(Damaged)?;
+                import_objects(archive, &segment.objects, &machine).await?;
+                cluster.history.finish_transfer(shard, segment.up_to).map_err(Damaged)?;
             }
-            let mark = take(archive, &group.state, &machine)
+            let mark = import_objects(archive, &group.state, &machine)
                 .await?
                 .filter(|mark| mark.index == group.position)
                 .ok_or_else(|| {
@@ -117,11 +117,11 @@ pub async fn restore(
             }
         }
 
-        cluster.omit(&held, &erasures)?;
+        cluster.apply_erasures(&held, &erasures)?;
         restore_customers::apply(&held, &log.logs, &erasures).map_err(Damaged)?;
         for (machine, mark) in held {
             unnamed
-                .name_from(&machine, &mut catalog.suppressions, &catalog.erasures)
+                .resolve_from_shard(&machine, &mut catalog.suppressions, &catalog.erasures)
                 .map_err(|e| Damaged(e.to_string()))?;
             cluster.add(&machine, mark, at)?;
         }
@@ -130,14 +130,14 @@ pub async fn restore(
     .await
 }
 
-async fn take(
+async fn import_objects(
     archive: &Archive,
     objects: &[Object],
     machine: &ShardMachine,
 ) -> Result<Option<Position>, BackupError> {
     let mut last = None;
     for object in objects {
-        let taken = import::take_pages(machine, &archive.get(object).await?);
+        let taken = import::apply_pages(machine, &archive.get(object).await?);
         last = taken.map_err(|why| Damaged(format!("{}: {why}", object.name)))?.or(last);
     }
     Ok(last)

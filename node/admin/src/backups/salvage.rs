@@ -9,17 +9,17 @@ mod newest;
 mod survivor;
 
 use super::BackupError::{self, Damaged, Usage};
-use super::new_cluster::{Access, NewCluster, Restored, in_folder};
+use super::new_cluster::{Access, NewCluster, RestoreOutcome, create_data_directory};
 use gaps::Coverage;
-use newest::{Chosen, Selection};
+use newest::{ChosenReplica, ReplicaSelector};
 use sojourn_cluster::Position;
 use sojourn_engine::backup::import::empty_shard;
 use sojourn_engine::catalog::CatalogMachine;
 use sojourn_engine::linking::audit;
 use sojourn_engine::shard::replica::machine::ShardMachine;
 use sojourn_journey::feature::LAST_AUTOMATIC_LEVEL;
-use sojourn_node_runtime::folder::{Folder, Found};
-use sojourn_node_runtime::health::listed;
+use sojourn_node_runtime::folder::{Folder, OpenedFolder};
+use sojourn_node_runtime::health::format_numbered_list;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -29,10 +29,10 @@ use std::sync::Arc;
 use survivor::Survivor;
 
 /// How many merges with a missing side are named.
-const LISTED_MERGES: usize = 100;
+const MAX_MERGES_LISTED: usize = 100;
 
 /// The position of a shard that starts empty.
-const START: Position = Position { term: 0, node: 0, index: 0 };
+const EMPTY_SHARD_POSITION: Position = Position { term: 0, node: 0, index: 0 };
 
 /// Whether a path looks like a node's data directory, as opposed to a backup location.
 pub fn is_data_directory(path: &Path) -> bool {
@@ -47,12 +47,12 @@ pub async fn salvage(
     from: &[PathBuf],
     dir: &Path,
     access: Access,
-) -> Result<Restored, BackupError> {
+) -> Result<RestoreOutcome, BackupError> {
     let mut unreadable = Vec::new();
     let folders = lock(from, &mut unreadable)?;
     require_one_cluster(&folders)?;
 
-    in_folder(dir, async || {
+    create_data_directory(dir, async || {
         // Work on copies, because opening a store writes to it.
         let scratch = tempfile::tempdir_in(dir).map_err(BackupError::store)?;
         let is_alone = from.len() == 1;
@@ -80,7 +80,8 @@ pub async fn salvage(
             _ => NewCluster::open(dir, access).await,
         };
         let level = folders.iter().map(|folder| folder.level.required()).max();
-        let restored = take_over(&survivors, unreadable, level.unwrap_or(0), cluster?).await;
+        let restored =
+            fill_from_survivors(&survivors, unreadable, level.unwrap_or(0), cluster?).await;
 
         for survivor in survivors {
             survivor.close().await;
@@ -124,15 +125,17 @@ fn lock(from: &[PathBuf], unreadable: &mut Vec<String>) -> Result<Vec<Folder>, B
         }
 
         match Folder::open(path) {
-            Ok(Found::Node(folder)) => folders.push(folder),
-            Ok(Found::New(_)) => return Err(not_a_node()),
+            Ok(OpenedFolder::Node(folder)) => folders.push(folder),
+            Ok(OpenedFolder::New(_)) => return Err(not_a_node()),
             Err(error) if error.locked => {
                 return Err(BackupError::Store(format!(
                     "{shown} is in use: another process has it open; stop every node of the \
                      cluster before you restore from its data directories"
                 )));
             }
-            Err(error) if error.data && from.len() > 1 => unreadable.push(error.to_string()),
+            Err(error) if error.has_unusable_data && from.len() > 1 => {
+                unreadable.push(error.to_string())
+            }
             Err(error) => return Err(BackupError::store(error)),
         }
     }
@@ -159,13 +162,13 @@ fn require_one_cluster(folders: &[Folder]) -> Result<(), BackupError> {
 }
 
 /// Fills the new cluster. `level` is the highest feature level that any survivor has recorded.
-async fn take_over(
+async fn fill_from_survivors(
     survivors: &[Survivor],
     unreadable: Vec<String>,
     level: u32,
     mut cluster: NewCluster,
-) -> Result<Restored, BackupError> {
-    let mut selection = Selection::new(survivors, cluster.history.clone(), unreadable);
+) -> Result<RestoreOutcome, BackupError> {
+    let mut selection = ReplicaSelector::new(survivors, cluster.history.clone(), unreadable);
     let catalog = selection.catalog()?;
     let state = catalog.machine.state();
     let count = state.bootstrap.as_ref().map_or(0, |facts| facts.shards);
@@ -185,7 +188,7 @@ async fn take_over(
     for (shard, replica) in (0..).zip(chosen) {
         shards.push(match replica {
             Some(replica) => (replica.machine, replica.position),
-            None => (Arc::new(empty_shard(shard, cluster.history.clone())), START),
+            None => (Arc::new(empty_shard(shard, cluster.history.clone())), EMPTY_SHARD_POSITION),
         });
     }
 
@@ -205,7 +208,7 @@ async fn take_over(
     // The newest catalog may know of erasures that the chosen replica of a shard had not applied.
     // That replica may come from an old copy, even if it is the newest one that survived.
     let erasures = super::erasures::merge(&mut parts, Vec::new(), oldest_at);
-    cluster.omit(&shards, &erasures)?;
+    cluster.apply_erasures(&shards, &erasures)?;
     lacks.extend(one_sided_merges(&shards)?);
     for (machine, position) in shards {
         cluster.add(&machine, position, at)?;
@@ -230,11 +233,11 @@ async fn take_over(
 }
 
 fn coverage(
-    selection: &Selection<'_>,
-    catalog: &Chosen<CatalogMachine>,
-    shards: &[Option<Chosen<ShardMachine>>],
+    selection: &ReplicaSelector<'_>,
+    catalog: &ChosenReplica<CatalogMachine>,
+    shards: &[Option<ChosenReplica<ShardMachine>>],
 ) -> Coverage {
-    let of_shard = |chosen: &Chosen<ShardMachine>| gaps::Shard {
+    let of_shard = |chosen: &ChosenReplica<ShardMachine>| gaps::Shard {
         holders: chosen.holders.clone(),
         last_at: chosen.machine.state.lock().last_at.0,
     };
@@ -253,9 +256,9 @@ fn one_sided_merges(shards: &[(Arc<ShardMachine>, Position)]) -> Result<Vec<Stri
     }
 
     let merges = audit::disagreements(&linked);
-    let named = merges.iter().take(LISTED_MERGES);
+    let named = merges.iter().take(MAX_MERGES_LISTED);
     let mut lines = Vec::from_iter(named.map(|merge| format!("one side of a merge: {merge}")));
-    if let more @ 1.. = merges.len().saturating_sub(LISTED_MERGES) {
+    if let more @ 1.. = merges.len().saturating_sub(MAX_MERGES_LISTED) {
         lines.push(format!("one side of {more} more merges"));
     }
     Ok(lines)
@@ -267,6 +270,6 @@ fn describe_source(survivors: &[Survivor]) -> String {
         [_] => "directory",
         _ => "directories",
     };
-    let nodes = listed("node", &Vec::from_iter(nodes));
+    let nodes = format_numbered_list("node", &Vec::from_iter(nodes));
     format!("the data {noun} of {nodes}")
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 /// How often a node checks whether it must make a backup.
 const CHECK_EVERY: Duration = Duration::from_secs(2);
 /// The longest wait before a failed backup is retried.
-const AGAIN: Duration = Duration::from_secs(60);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 
 /// Makes scheduled backups, as a client of this node at the address `server`, until the node stops.
 pub async fn run(membership: Arc<ClusterContext>, plan: config::Backup, server: String) {
@@ -28,16 +28,16 @@ pub async fn run(membership: Arc<ClusterContext>, plan: config::Backup, server: 
             *membership.backup_failure.lock() = None;
             due = i64::MIN;
         };
-        owner.turn_or(reset).await;
+        owner.next_turn_or_else(reset).await;
         if clock::wall().0 >= due || due > latest_due(&plan) {
             let node = membership.clone();
             let plan = plan.clone();
             let place = place.clone();
             let server = server.clone();
-            let again = AGAIN.min(Duration::from_secs(plan.every_seconds));
+            let again = MAX_RETRY_DELAY.min(Duration::from_secs(plan.every_seconds));
             // This needs its own thread, because the SDK's futures are not `Send`.
             let made = tokio::task::spawn_blocking(move || {
-                let made = node.stopping.run_until_cancelled(if_due(
+                let made = node.stopping.run_until_cancelled(back_up_if_due(
                     &node.cluster,
                     &plan,
                     &place,
@@ -64,7 +64,7 @@ fn latest_due(plan: &config::Backup) -> i64 {
 }
 
 /// Makes a backup unless the location has a recent one. Returns when the next is due.
-async fn if_due(
+async fn back_up_if_due(
     cluster: &str,
     plan: &config::Backup,
     place: &str,

@@ -13,7 +13,7 @@ pub struct Backups {
 }
 
 /// A backup, and the previous one of the same cluster.
-pub struct Selected {
+pub struct SelectedBackup {
     /// The ID of the backup.
     pub id: String,
     /// The ID of the previous one.
@@ -95,7 +95,11 @@ impl Backups {
 
     /// The backup `id`, or else the newest. `cluster`, which may be the start of an ID, restricts
     /// both to one cluster.
-    pub fn select(&self, id: Option<&str>, cluster: Option<&str>) -> Result<Selected, BackupError> {
+    pub fn select(
+        &self,
+        id: Option<&str>,
+        cluster: Option<&str>,
+    ) -> Result<SelectedBackup, BackupError> {
         let place = &self.place;
         if self.all.is_empty() {
             return Err(BackupError::Store(format!(
@@ -123,7 +127,7 @@ impl Backups {
 
         let cluster = manifest.as_ref().map(|m| m.cluster.as_str());
         let previous = candidates.find(|(_, m)| may_be_of(m.as_ref(), cluster));
-        Ok(Selected { id: id.clone(), previous: previous.map(|(id, _)| id.clone()) })
+        Ok(SelectedBackup { id: id.clone(), previous: previous.map(|(id, _)| id.clone()) })
     }
 
     /// The one cluster whose ID starts with `start`.

@@ -3,14 +3,14 @@
 
 use crate::limits;
 use parking_lot::Mutex;
-use sojourn_engine::backup::export::{self, Pages};
+use sojourn_engine::backup::export::{self, BackupPages};
 use sojourn_engine::owner::Shard;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::every_node::{self, Peers};
-use sojourn_node_runtime::fields::shard_of;
+use sojourn_node_runtime::fields::validate_shard;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::forward::to_owner::Kind;
+use sojourn_node_runtime::forward::to_owner::CallKind;
 use sojourn_node_runtime::membership::verify;
 use sojourn_node_runtime::service;
 use sojourn_node_runtime::signal_types;
@@ -23,11 +23,11 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 /// A backup that is not read for this long counts as abandoned.
-const IDLE_MAX: Duration = Duration::from_secs(300);
+const SESSION_IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 /// How long to wait for the other replicas' hashes.
-const COMPARE_WITHIN: Duration = Duration::from_millis(500);
+const REPLICA_HASH_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long the other nodes get to say which signal types they have discarded.
-const DISCARDS_WITHIN: Duration = Duration::from_millis(500);
+const DISCARDED_TYPES_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// What this node holds for backups, by session.
 #[derive(Default)]
@@ -36,18 +36,18 @@ pub struct Exports(Mutex<HashMap<u64, Session>>);
 struct Session {
     used: Instant,
     /// Keyed by shard, or `None` for the catalog.
-    held: HashMap<Option<u32>, Arc<Mutex<Reading>>>,
+    held: HashMap<Option<u32>, Arc<Mutex<PageReader>>>,
 }
 
-struct Reading {
+struct PageReader {
     /// `None` after the last page.
-    pages: Option<Pages>,
+    pages: Option<BackupPages>,
     next: u64,
     /// The last response, kept in case the caller retries.
     last: Result<v1::ReadBackupResponse, String>,
 }
 
-impl Reading {
+impl PageReader {
     fn page(&mut self, number: u64) -> Result<v1::ReadBackupResponse, String> {
         match &mut self.pages {
             Some(pages) if number == self.next => {
@@ -65,16 +65,16 @@ impl Reading {
 }
 
 impl Exports {
-    fn hold(&self, request: &v1::MarkBackupRequest, pages: Pages) {
+    fn hold(&self, request: &v1::MarkBackupRequest, pages: BackupPages) {
         let mut sessions = self.0.lock();
         let session = sessions
             .entry(request.session)
             .or_insert_with(|| Session { used: Instant::now(), held: HashMap::new() });
-        let reading = Reading { pages: Some(pages), next: 0, last: Err(String::new()) };
+        let reading = PageReader { pages: Some(pages), next: 0, last: Err(String::new()) };
         session.held.insert(request.shard, Arc::new(Mutex::new(reading)));
         session.used = Instant::now();
         // Sessions left by killed clients must not block new backups.
-        if sessions.len() > limits::BACKUPS
+        if sessions.len() > limits::MAX_CONCURRENT_BACKUPS
             && let Some(idlest) =
                 sessions.iter().min_by_key(|(_, session)| session.used).map(|(id, _)| *id)
         {
@@ -82,7 +82,7 @@ impl Exports {
         }
     }
 
-    fn held(&self, request: &v1::ReadBackupRequest) -> Option<Arc<Mutex<Reading>>> {
+    fn reader_for(&self, request: &v1::ReadBackupRequest) -> Option<Arc<Mutex<PageReader>>> {
         let mut sessions = self.0.lock();
         let session = sessions.get_mut(&request.session)?;
         session.used = Instant::now();
@@ -93,13 +93,13 @@ impl Exports {
 /// Releases the shards of abandoned backups, until the node stops.
 pub(super) async fn expire(exports: Arc<Exports>) {
     loop {
-        tokio::time::sleep(IDLE_MAX / 10).await;
+        tokio::time::sleep(SESSION_IDLE_TIMEOUT / 10).await;
         let mut sessions = exports.0.lock();
-        sessions.retain(|_, session| session.used.elapsed() < IDLE_MAX);
+        sessions.retain(|_, session| session.used.elapsed() < SESSION_IDLE_TIMEOUT);
     }
 }
 
-fn not_now(why: String) -> Status {
+fn unavailable_error(why: String) -> Status {
     with_reason(Code::Unavailable, "busy", why)
 }
 
@@ -108,8 +108,8 @@ fn refused(why: String) -> Status {
 }
 
 async fn checkpoint(shard: &Shard) -> Result<(), Status> {
-    let made = shard.group.checkpoint_now().await.map_err(|e| not_now(e.to_string()))?;
-    made.map(drop).map_err(|e| not_now(e.to_string()))
+    let made = shard.group.checkpoint_now().await.map_err(|e| unavailable_error(e.to_string()))?;
+    made.map(drop).map_err(|e| unavailable_error(e.to_string()))
 }
 
 service!(BackupsService {
@@ -125,13 +125,13 @@ impl BackupsService {
         call: CallContext,
         request: v1::PrepareBackupRequest,
     ) -> Result<v1::PrepareBackupResponse, Status> {
-        let shard = shard_of(&self.api.membership, request.shard)?;
+        let shard = validate_shard(&self.api.membership, request.shard)?;
         let here = |shard: Arc<Shard>| async move {
             checkpoint(&shard).await.map(|()| v1::PrepareBackupResponse {})
         };
         self.api
             .owners
-            .at_owner(&call, Kind::Read, shard, &request, here, rpc::backups::Prepare)
+            .at_owner(&call, CallKind::Read, shard, &request, here, rpc::backups::Prepare)
             .await
     }
 
@@ -140,14 +140,14 @@ impl BackupsService {
         call: CallContext,
         request: v1::PauseBackupRequest,
     ) -> Result<v1::PauseBackupResponse, Status> {
-        let shard = shard_of(&self.api.membership, request.shard)?;
+        let shard = validate_shard(&self.api.membership, request.shard)?;
         let here = |shard: Arc<Shard>| async move {
             let merge_steps = export::pause_merges(&shard).await;
             Ok(v1::PauseBackupResponse { merge_steps })
         };
         let owners = &self.api.owners;
         let method = rpc::backups::Pause;
-        owners.at_owner(&call, Kind::Read, shard, &request, here, method).await
+        owners.at_owner(&call, CallKind::Read, shard, &request, here, method).await
     }
 
     pub(crate) async fn mark(
@@ -158,11 +158,11 @@ impl BackupsService {
         let api = &self.api;
         let Some(shard) = request.shard else {
             let here = || async {
-                signal_types::sync::pull(&api.membership, DISCARDS_WITHIN).await;
-                let discarded = api.shards.signal_types.discarded();
+                signal_types::sync::pull(&api.membership, DISCARDED_TYPES_TIMEOUT).await;
+                let discarded = api.shards.signal_types.discarded_types();
                 let (mark, pages) = export::mark_catalog(&api.catalog, &discarded, call.until)
                     .await
-                    .map_err(not_now)?;
+                    .map_err(unavailable_error)?;
                 self.exports.hold(&request, pages);
                 Ok(v1::MarkBackupResponse {
                     node: api.membership.me,
@@ -177,8 +177,8 @@ impl BackupsService {
         api.owners
             .at_owner(
                 &call,
-                Kind::Read,
-                shard_of(&api.membership, shard)?,
+                CallKind::Read,
+                validate_shard(&api.membership, shard)?,
                 &request,
                 here,
                 rpc::backups::Mark,
@@ -196,10 +196,13 @@ impl BackupsService {
         {
             checkpoint(&shard).await?;
         }
-        let (mut mark, pages) =
-            export::mark_shard(&shard, request.history_after, Instant::now() + limits::DEADLINE)
-                .await
-                .map_err(not_now)?;
+        let (mut mark, pages) = export::mark_shard(
+            &shard,
+            request.history_after,
+            Instant::now() + limits::DEFAULT_REQUEST_DEADLINE,
+        )
+        .await
+        .map_err(unavailable_error)?;
         mark.merge_steps = export::resume_merges(&shard);
         if mark.merge_steps > 0 && !request.paused {
             return Err(refused(
@@ -209,9 +212,9 @@ impl BackupsService {
             ));
         }
 
-        let until = Instant::now() + COMPARE_WITHIN;
+        let until = Instant::now() + REPLICA_HASH_TIMEOUT;
         let hashes = shard.group.members().voters.into_iter().map(|node| {
-            verify::hash_of(&self.api.membership, node, shard.number, mark.position, until)
+            verify::replica_hash(&self.api.membership, node, shard.number, mark.position, until)
         });
         let hashes = futures::future::join_all(hashes).await;
         verify::record(&self.api.membership, shard.number, mark.position, &hashes);
@@ -249,7 +252,7 @@ impl BackupsService {
         };
 
         if request.node != self.api.membership.me && !call.forwarded {
-            if !self.api.owners.others().contains(&request.node) {
+            if !self.api.owners.reachable_peers().contains(&request.node) {
                 return Err(gone("cannot be reached"));
             }
             return self
@@ -259,12 +262,12 @@ impl BackupsService {
                 .await
                 .map_err(|status| match errors::reason(&status) {
                     Some(_) => status,
-                    None => not_now(status.message().to_owned()),
+                    None => unavailable_error(status.message().to_owned()),
                 });
         }
 
         let reading =
-            self.exports.held(&request).ok_or_else(|| gone("no longer has this backup"))?;
+            self.exports.reader_for(&request).ok_or_else(|| gone("no longer has this backup"))?;
         let page = tokio::task::spawn_blocking(move || reading.lock().page(request.page)).await;
         page.map_err(|e| Status::internal(e.to_string()))?.map_err(refused)
     }
@@ -296,9 +299,9 @@ impl BackupsService {
         let here = || async {
             api.require(Feature::Backups)?;
             api.catalog
-                .change_cluster("", call.left(), |_| Ok(Some(Change::Backup(made.clone()))))
+                .change_cluster("", call.time_left(), |_| Ok(Some(Change::Backup(made.clone()))))
                 .await
-                .map_err(errors::not_changed)?;
+                .map_err(errors::change_failed)?;
             Ok(v1::FinishBackupResponse {})
         };
         api.owners.at_catalog_owner(&call, &request, here, rpc::backups::Finish).await

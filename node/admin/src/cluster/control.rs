@@ -15,7 +15,7 @@ use stored::change_progress::Progress;
 use tonic::Status;
 
 /// The share of a cancellation's deadline that is spent settling its groups.
-const SETTLE_PART: f32 = 0.6;
+const SETTLE_DEADLINE_SHARE: f32 = 0.6;
 
 pub(crate) async fn control(
     membership: &Arc<ClusterContext>,
@@ -40,10 +40,12 @@ pub(crate) async fn control(
 
     match kind {
         v1::ControlKind::Pause | v1::ControlKind::Unspecified => {
-            set(membership, request, within, v1::ChangeState::Paused, (note, None)).await
+            set_change_state(membership, request, within, v1::ChangeState::Paused, (note, None))
+                .await
         }
         v1::ControlKind::Resume => {
-            set(membership, request, within, v1::ChangeState::Running, (note, None)).await
+            set_change_state(membership, request, within, v1::ChangeState::Running, (note, None))
+                .await
         }
         v1::ControlKind::Cancel => {
             // Finish even if the caller disconnects, or the change would stay paused.
@@ -55,7 +57,7 @@ pub(crate) async fn control(
                 .flatten()
         }
     }
-    .map_err(errors::not_changed)
+    .map_err(errors::change_failed)
 }
 
 /// Stops starting moves, then updates the layout to match the groups. A change that cannot be
@@ -67,26 +69,27 @@ async fn cancel(
     note: String,
 ) -> Result<Arc<ClusterState>, ChangeError> {
     use v1::ChangeState::{Cancelled, Paused, Running};
-    let until = tokio::time::Instant::now() + within.mul_f32(SETTLE_PART);
+    let until = tokio::time::Instant::now() + within.mul_f32(SETTLE_DEADLINE_SHARE);
     let cluster = membership.topology.cluster();
-    let Some(was) = cluster.changing().filter(|c| c.id == request.id) else {
-        return set(membership, request, within, Cancelled, (note, None)).await;
+    let Some(was) = cluster.change_in_progress().filter(|c| c.id == request.id) else {
+        return set_change_state(membership, request, within, Cancelled, (note, None)).await;
     };
     let was = change_state(was);
 
-    let mut cluster = set(membership, request, within, Paused, (note.clone(), None)).await?;
+    let mut cluster =
+        set_change_state(membership, request, within, Paused, (note.clone(), None)).await?;
     loop {
-        let found = cancel::as_it_is(membership, &cluster, until).await;
+        let found = cancel::settle_layout(membership, &cluster, until).await;
         let ended = match found {
             Ok(found) => {
                 let mut note = note.clone();
-                if !found.unasked.is_empty() {
+                if !found.unsettled_shards.is_empty() {
                     note = format!(
                         "{note}; shards {:?} could not be reached, so their layout lists every possible voter",
-                        found.unasked
+                        found.unsettled_shards
                     );
                 }
-                set(membership, request, within, Cancelled, (note, Some(found))).await
+                set_change_state(membership, request, within, Cancelled, (note, Some(found))).await
             }
             Err(why) => Err(ChangeError::Refused(why)),
         };
@@ -104,19 +107,19 @@ async fn cancel(
         }
         if was == Running {
             let note = (format!("{note}, which was not possible: {error}"), None);
-            drop(set(membership, request, within, Running, note).await);
+            drop(set_change_state(membership, request, within, Running, note).await);
         }
         return Err(error);
     }
 }
 
 /// Puts the change in the requested state.
-async fn set(
+async fn set_change_state(
     membership: &Arc<ClusterContext>,
     request: &v1::ControlRequest,
     within: Duration,
     state: v1::ChangeState,
-    (note, found): (String, Option<cancel::AsItIs>),
+    (note, found): (String, Option<cancel::SettledLayout>),
 ) -> Result<Arc<ClusterState>, ChangeError> {
     let prepare = |cluster: &ClusterState| {
         let change = match &cluster.change {
@@ -137,7 +140,7 @@ async fn set(
         if change_state(change) == state {
             return Ok(None);
         }
-        if cluster.changing().is_none() {
+        if cluster.change_in_progress().is_none() {
             return Err(format!("change {} has already ended", request.id));
         }
 

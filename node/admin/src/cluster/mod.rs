@@ -10,13 +10,13 @@ pub(crate) use register::register;
 
 use control::control;
 use sojourn_cluster::NodeId;
-use sojourn_engine::access::EVERYWHERE;
+use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::erasure::quotes::remove_quote;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::actor;
-use sojourn_node_runtime::fields::shard_of;
+use sojourn_node_runtime::fields::validate_shard;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::membership::status::{self, change_to, topology};
+use sojourn_node_runtime::membership::status::{self, change_to_proto, topology};
 use sojourn_node_runtime::membership::topology::Owner;
 use sojourn_node_runtime::membership::{ClusterContext, auto_rebalance, changes, executor, verify};
 use sojourn_node_runtime::service;
@@ -30,14 +30,14 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status};
 
 /// The topology is sent at most this often.
-const SEND_EVERY: Duration = Duration::from_millis(20);
+const MIN_TOPOLOGY_INTERVAL: Duration = Duration::from_millis(20);
 /// It is sent again after this long without changes, so that both sides know that the other is
 /// there.
-const SEND_ANYWAY: Duration = Duration::from_secs(30);
+const TOPOLOGY_KEEPALIVE_INTERVAL: Duration = Duration::from_secs(30);
 
 service!(ClusterService);
 
-type Topologies = Pin<Box<dyn Stream<Item = Result<v1::Topology, Status>> + Send>>;
+type TopologyStream = Pin<Box<dyn Stream<Item = Result<v1::Topology, Status>> + Send>>;
 
 impl ClusterService {
     pub(super) async fn apply(
@@ -46,43 +46,45 @@ impl ClusterService {
         request: &v1::ApplyRequest,
     ) -> Result<v1::ApplyResponse, Status> {
         let membership = &self.api.membership;
-        let away = auto_rebalance::away(membership);
+        let away = auto_rebalance::unreachable_nodes(membership);
         let voters = catalog_voters(membership);
         let id = auto_rebalance::change_id();
         let mut begun = false;
-        let seen = status::of(membership);
+        let seen = status::cluster_status(membership);
 
-        let changed = membership.catalog.change_cluster(&request.actor, call.left(), |cluster| {
-            if let Some(change) = cluster.changing() {
-                return Err(format!(
-                    "change {} is in progress; wait for it, or cancel it",
-                    change.id
-                ));
-            }
-            let now = cluster.layout()?.version();
-            if request.expected_layout != 0 && request.expected_layout != now {
-                return Err(format!(
-                    "the layout is version {now}, expected {}; plan again",
-                    request.expected_layout
-                ));
-            }
+        let changed =
+            membership.catalog.change_cluster(&request.actor, call.time_left(), |cluster| {
+                if let Some(change) = cluster.change_in_progress() {
+                    return Err(format!(
+                        "change {} is in progress; wait for it, or cancel it",
+                        change.id
+                    ));
+                }
+                let now = cluster.layout()?.version();
+                if request.expected_layout != 0 && request.expected_layout != now {
+                    return Err(format!(
+                        "the layout is version {now}, expected {}; plan again",
+                        request.expected_layout
+                    ));
+                }
 
-            let planned = changes::plan(cluster, &request.wishes, &away, &voters)?.healing(&seen);
-            if planned.is_empty() {
-                return Ok(None);
-            }
-            begun = true;
-            Ok(Some(Change::BeginChange(planned.begin(
-                id.clone(),
-                request.wishes.clone(),
-                request.actor.clone(),
-                request.reason.clone(),
-            ))))
-        });
+                let planned =
+                    changes::plan(cluster, &request.wishes, &away, &voters)?.with_repairs(&seen);
+                if planned.is_empty() {
+                    return Ok(None);
+                }
+                begun = true;
+                Ok(Some(Change::BeginChange(planned.into_request(
+                    id.clone(),
+                    request.wishes.clone(),
+                    request.actor.clone(),
+                    request.reason.clone(),
+                ))))
+            });
 
-        let cluster = changed.await.map_err(errors::not_changed)?;
+        let cluster = changed.await.map_err(errors::change_failed)?;
         let change = cluster.change.as_ref().filter(|c| begun && c.id == id);
-        Ok(v1::ApplyResponse { change: Some(change.map(change_to).unwrap_or_default()) })
+        Ok(v1::ApplyResponse { change: Some(change.map(change_to_proto).unwrap_or_default()) })
     }
 }
 
@@ -91,7 +93,7 @@ impl ClusterService {
         &self,
         _: CallContext,
         _: v1::WatchTopologyRequest,
-    ) -> Result<Topologies, Status> {
+    ) -> Result<TopologyStream, Status> {
         let membership = self.api.membership.clone();
         let (tx, rx) = tokio::sync::mpsc::channel(1);
         tokio::spawn(async move {
@@ -107,9 +109,9 @@ impl ClusterService {
                     }
                 }
 
-                tokio::time::sleep(SEND_EVERY).await;
+                tokio::time::sleep(MIN_TOPOLOGY_INTERVAL).await;
                 tokio::select! {
-                    changed = tokio::time::timeout(SEND_ANYWAY, version.changed()) => match changed {
+                    changed = tokio::time::timeout(TOPOLOGY_KEEPALIVE_INTERVAL, version.changed()) => match changed {
                         Ok(Ok(())) => {}
                         Ok(Err(_)) => return,
                         Err(_) => sent = None,
@@ -129,7 +131,7 @@ impl ClusterService {
     ) -> Result<v1::ClusterStatus, Status> {
         let membership = &self.api.membership;
         let mut status = sojourn_node_runtime::health::status(membership);
-        if !call.caller.may_see_quotes(&self.api.catalog.access(), EVERYWHERE) {
+        if !call.caller.may_see_external_content(&self.api.catalog.access(), ALL_WORKSPACES) {
             for relay in status.nodes.iter_mut().filter_map(|node| node.relay.as_mut()) {
                 remove_quote(&mut relay.error);
             }
@@ -148,7 +150,7 @@ impl ClusterService {
         let membership = &self.api.membership;
         let wishes = request.wishes;
         let cluster = membership.topology.cluster();
-        if let Some(change) = cluster.changing() {
+        if let Some(change) = cluster.change_in_progress() {
             return Err(with_reason(
                 Code::FailedPrecondition,
                 "refused",
@@ -159,11 +161,11 @@ impl ClusterService {
         let planned = changes::plan(
             &cluster,
             &wishes,
-            &auto_rebalance::away(membership),
+            &auto_rebalance::unreachable_nodes(membership),
             &catalog_voters(membership),
         )
         .map_err(|why| with_reason(Code::FailedPrecondition, "refused", why))?
-        .healing(&status::of(membership));
+        .with_repairs(&status::cluster_status(membership));
 
         let moves = planned.plan.moves.iter().map(|m| v1::Move {
             shard: m.shard.0.into(),
@@ -172,11 +174,11 @@ impl ClusterService {
             voters: m.voters.clone(),
         });
         Ok(v1::PlanResponse {
-            notes: changes::notes(&planned),
+            notes: changes::plan_warnings(&planned),
             layout: if planned.is_empty() { 0 } else { planned.plan.target.version() },
             moves: moves.collect(),
-            before: changes::loads(&cluster, &planned.before),
-            after: changes::loads(&cluster, &planned.plan.target),
+            before: changes::node_loads(&cluster, &planned.before),
+            after: changes::node_loads(&cluster, &planned.plan.target),
             node: membership.me,
         })
     }
@@ -186,8 +188,8 @@ impl ClusterService {
         call: &CallContext,
         request: &v1::ControlRequest,
     ) -> Result<v1::ControlResponse, Status> {
-        let cluster = control(&self.api.membership, request, call.left()).await?;
-        Ok(v1::ControlResponse { change: cluster.change.as_ref().map(change_to) })
+        let cluster = control(&self.api.membership, request, call.time_left()).await?;
+        Ok(v1::ControlResponse { change: cluster.change.as_ref().map(change_to_proto) })
     }
 
     pub(crate) async fn transfer(
@@ -196,7 +198,7 @@ impl ClusterService {
         request: v1::TransferRequest,
     ) -> Result<v1::TransferResponse, Status> {
         let membership = &self.api.membership;
-        let shard = shard_of(membership, request.shard)?;
+        let shard = validate_shard(membership, request.shard)?;
         let was = match membership.topology.owner(shard) {
             Owner::Here(_) => membership.me,
             Owner::There(node) => node,
@@ -207,7 +209,7 @@ impl ClusterService {
         };
         if was != request.to {
             let step = wire::step_request::Step::Transfer(request.to);
-            executor::take(membership, was, shard, step, executor::For::Hand)
+            executor::request_step(membership, was, shard, step, executor::StepReason::Manual)
                 .await
                 .map_err(|why| with_reason(Code::FailedPrecondition, "refused", why))?;
         }
@@ -238,10 +240,10 @@ impl ClusterService {
         request: v1::VerifyRequest,
     ) -> Result<v1::VerifyResponse, Status> {
         let membership = &self.api.membership;
-        let within = call.left();
+        let within = call.time_left();
         let mut wanted = Vec::new();
         for shard in request.shards {
-            wanted.push(shard_of(membership, shard)?);
+            wanted.push(validate_shard(membership, shard)?);
         }
         if wanted.is_empty() {
             wanted = (0..membership.shards.count()).collect();

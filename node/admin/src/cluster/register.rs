@@ -18,8 +18,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         FinishUpgrade => ClusterService::finish_upgrade, CatalogOwner, ClusterChange, check ClusterService::check_upgrade;
     });
     rpcs!(registry, SetupService::from(registry.api.clone()) => setup {
-        Init => SetupService::init, Receiver, ClusterChange, limit SMALL_MESSAGE_BYTES;
-        BeginRestored => SetupService::begin_restored, CatalogOwner, ClusterChange, limit SMALL_MESSAGE_BYTES;
+        Init => SetupService::init, Receiver, ClusterChange, limit MAX_SMALL_MESSAGE_BYTES;
+        BeginRestored => SetupService::begin_restored, CatalogOwner, ClusterChange, limit MAX_SMALL_MESSAGE_BYTES;
         AcceptRestored => SetupService::accept_restored, CatalogOwner, ClusterChange, needs ChangedDefinitions;
     });
 }

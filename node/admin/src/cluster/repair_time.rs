@@ -32,7 +32,7 @@ async fn repair(shard: Arc<Shard>, until: Instant) -> Result<v1::RepairTimeRespo
     while shard.time_ahead().is_some() && Instant::now() < until {
         tokio::time::sleep(CHECK_EVERY).await;
     }
-    let remains = shard.time_ahead().is_some() || !*shard.open().borrow();
+    let remains = shard.time_ahead().is_some() || !*shard.watch_open().borrow();
     Ok(v1::RepairTimeResponse {
         remaining_shards: Vec::from_iter(remains.then_some(u32::from(shard.number))),
     })

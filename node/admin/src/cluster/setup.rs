@@ -1,8 +1,8 @@
 //! The Setup service for a node that belongs to a cluster. Before that,
 //! `sojourn_node_runtime::identity::newcomer` serves it.
 
-use sojourn_engine::catalog::undecided::is_same;
-use sojourn_engine::request::{Input, Reply};
+use sojourn_engine::catalog::undecided::is_same_definition;
+use sojourn_engine::request::{CustomerInput, Reply};
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -14,7 +14,7 @@ use std::time::Duration;
 use tonic::{Code, Status};
 
 /// A repeated signal that takes longer than this is assumed to wait for a merge.
-const FROZEN_AFTER: Duration = Duration::from_secs(1);
+const RESEND_TIMEOUT: Duration = Duration::from_secs(1);
 
 service!(SetupService);
 
@@ -53,16 +53,16 @@ impl SetupService {
 
         // Resend these in order, before any client's signals. If this call is retried, they are
         // deduplicated.
-        let view = self.api.catalog.newest();
+        let view = self.api.catalog.newest_view();
         let mut after_merges = Vec::new();
         for repeat in &state.repeats {
             if view.identity(&repeat.workspace).is_none() {
-                self.repeat(repeat).await?;
+                self.resend_signal(repeat).await?;
                 continue;
             }
             // A recipient who is in the middle of a merge accepts nothing until the cluster has
             // begun.
-            match tokio::time::timeout(FROZEN_AFTER, self.repeat(repeat)).await {
+            match tokio::time::timeout(RESEND_TIMEOUT, self.resend_signal(repeat)).await {
                 Ok(repeated) => repeated?,
                 Err(_) => after_merges.push(repeat),
             }
@@ -80,13 +80,13 @@ impl SetupService {
 
         self.api
             .catalog
-            .change(actor, call.left(), |_| Ok(Some(Change::BeginRestored(true))))
+            .change(actor, call.time_left(), |_| Ok(Some(Change::BeginRestored(true))))
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
         tracing::info!(actor, "activated the restored cluster");
 
         for repeat in after_merges {
-            self.repeat(repeat).await?;
+            self.resend_signal(repeat).await?;
         }
         Ok(v1::BeginRestoredResponse { begun: true, repeated: state.repeats.len() as u32 })
     }
@@ -97,11 +97,11 @@ impl SetupService {
         request: &v1::AcceptRestoredRequest,
     ) -> Result<v1::AcceptRestoredResponse, Status> {
         let mut accepted = Vec::new();
-        let changed = self.api.catalog.change(&request.actor, call.left(), |state| {
+        let changed = self.api.catalog.change(&request.actor, call.time_left(), |state| {
             let restore = state.cluster.restored.as_ref();
             let known = &restore.ok_or("this cluster was not restored")?.changed;
             let is_unknown =
-                |one: &&v1::ChangedDefinition| !known.iter().any(|entry| is_same(entry, one));
+                |one: &&v1::ChangedDefinition| !known.iter().any(|entry| is_same_definition(entry, one));
             if let Some(one) = request.definitions.iter().find(is_unknown) {
                 return Err(format!(
                     "{} {} in workspace {} is not waiting for a decision; `sojourn cluster restored` \
@@ -111,14 +111,14 @@ impl SetupService {
             }
 
             let is_named = |entry: &&v1::ChangedDefinition| {
-                request.definitions.iter().any(|one| is_same(entry, one))
+                request.definitions.iter().any(|one| is_same_definition(entry, one))
             };
             accepted.extend(state.cluster.undecided().filter(is_named).cloned());
             let definitions = accepted.clone();
             let change = Change::AcceptRestored(AcceptedDefinitions { definitions });
             Ok((!accepted.is_empty()).then_some(change))
         });
-        changed.await.map_err(errors::not_changed)?;
+        changed.await.map_err(errors::change_failed)?;
 
         for entry in &mut accepted {
             entry.waiting = false;
@@ -126,13 +126,13 @@ impl SetupService {
         Ok(v1::AcceptRestoredResponse { accepted })
     }
 
-    async fn repeat(&self, repeat: &RepeatedSignal) -> Result<(), Status> {
+    async fn resend_signal(&self, repeat: &RepeatedSignal) -> Result<(), Status> {
         let (customer, input) =
-            Input::signal(&repeat.workspace, repeat.signal.clone().unwrap_or_default())
+            CustomerInput::signal(&repeat.workspace, repeat.signal.clone().unwrap_or_default())
                 .map_err(|wrong| errors::invalid(&wrong))?;
         match self.api.actions.signals.send(customer, input).await {
             Reply::Receipt(_) | Reply::Refused(_) => Ok(()),
-            reply if sojourn_engine::erasure::late::met_erasure(&reply) => Ok(()),
+            reply if sojourn_engine::erasure::late::is_customer_erased(&reply) => Ok(()),
             other => Err(errors::status_of(other)),
         }
     }

@@ -18,14 +18,14 @@ use std::time::Duration;
 use tonic::{Code, Status};
 
 /// How long the response waits for the other nodes to apply the new level.
-const APPLIED_WITHIN: Duration = Duration::from_secs(3);
+const LEVEL_PROPAGATION_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Checks that every node is reachable and supports the new level. A finished upgrade passes.
 ///
 /// # Errors
 /// Names each node that prevents the upgrade from finishing.
 pub(crate) fn check_nodes(membership: &ClusterContext) -> Result<(), Status> {
-    let status = status::of(membership);
+    let status = status::cluster_status(membership);
     let obstacles = obstacles(status.feature_level, &status.nodes);
     if obstacles.is_empty() {
         return Ok(());
@@ -75,12 +75,12 @@ pub(crate) async fn finish(
 
     if previous_level < NEWEST_LEVEL {
         let cluster = api.topology.cluster();
-        let marked: Vec<NodeId> = cluster.present().map(|node| node.id).collect();
-        let marks = marked.iter().map(|node| mark(membership, *node, call));
+        let marked: Vec<NodeId> = cluster.members().map(|node| node.id).collect();
+        let marks = marked.iter().map(|node| mark_data_directory(membership, *node, call));
         futures::future::try_join_all(marks).await?;
 
-        let stored = api.catalog.change_cluster(actor, call.left(), |cluster| {
-            if let Some(node) = cluster.present().find(|node| !marked.contains(&node.id)) {
+        let stored = api.catalog.change_cluster(actor, call.time_left(), |cluster| {
+            if let Some(node) = cluster.members().find(|node| !marked.contains(&node.id)) {
                 return Err(format!(
                     "{} joined in the meantime; run `sojourn cluster upgrade --finish` again",
                     node_label(node.id, &node.name)
@@ -88,19 +88,23 @@ pub(crate) async fn finish(
             }
             Ok((cluster.level < NEWEST_LEVEL).then_some(Change::Level(NEWEST_LEVEL)))
         });
-        stored.await.map_err(errors::not_changed)?;
+        stored.await.map_err(errors::change_failed)?;
         tracing::info!(actor, level = NEWEST_LEVEL, "the upgrade is finished");
 
         // The level is stored either way; a slow node refuses the new features only until it has
         // caught up.
-        let within = APPLIED_WITHIN.min(call.left() / 2);
-        let _ = tokio::time::timeout(within, applied_everywhere(membership)).await;
+        let within = LEVEL_PROPAGATION_TIMEOUT.min(call.time_left() / 2);
+        let _ = tokio::time::timeout(within, await_level_on_all_nodes(membership)).await;
     }
     Ok(v1::FinishUpgradeResponse { level: NEWEST_LEVEL, previous_level })
 }
 
 /// Has a node record the new level in its data folder.
-async fn mark(membership: &ClusterContext, node: NodeId, call: &CallContext) -> Result<(), Status> {
+async fn mark_data_directory(
+    membership: &ClusterContext,
+    node: NodeId,
+    call: &CallContext,
+) -> Result<(), Status> {
     let marked = async {
         if node == membership.me {
             return level::mark_folder(membership, NEWEST_LEVEL)
@@ -115,7 +119,7 @@ async fn mark(membership: &ClusterContext, node: NodeId, call: &CallContext) -> 
             node,
             level: NEWEST_LEVEL,
         };
-        match tokio::time::timeout(call.left() / 2, client.mark_folder(request)).await {
+        match tokio::time::timeout(call.time_left() / 2, client.mark_folder(request)).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(status)) => Err(status.message().to_owned()),
             Err(_) => Err("it did not respond in time".to_owned()),
@@ -134,10 +138,10 @@ async fn mark(membership: &ClusterContext, node: NodeId, call: &CallContext) -> 
 
 /// Waits until every other node reports the new level, so that the caller's next request succeeds
 /// on any of them.
-async fn applied_everywhere(membership: &ClusterContext) {
+async fn await_level_on_all_nodes(membership: &ClusterContext) {
     let mut version = membership.topology.version();
     let lags = || {
-        let heard = membership.topology.heard();
+        let heard = membership.topology.peer_statuses();
         heard
             .values()
             .filter_map(|heard| heard.status.as_ref())

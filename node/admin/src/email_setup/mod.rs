@@ -7,10 +7,10 @@ pub(crate) use register::register;
 
 use crate::limits;
 use crate::secrets::{keys, refused};
-use sojourn_engine::access::EVERYWHERE;
+use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::actions::email::{PASSWORD_SECRET, Password, Relay, preview};
 use sojourn_engine::catalog::CatalogState;
-use sojourn_node_runtime::cluster_key::cluster_key;
+use sojourn_node_runtime::cluster_key::ensure_cluster_key;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
 use sojourn_node_runtime::fields::actor;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -26,18 +26,18 @@ use tonic::{Code, Status};
 use url::Url;
 
 /// The maximum length of each setting.
-const SETTING_BYTES: usize = 512;
+const MAX_SETTING_BYTES: usize = 512;
 const NEEDS_PASSWORD: &str =
     "enter the password; a saved one is kept only while the relay and the user stay the same";
-const CONFIGURED: &str = "the configuration has a relay, which takes precedence; change it there, or remove `email.relay`";
-const COLLECTING: &str =
+const RELAY_CONFIGURED_MESSAGE: &str = "the configuration has a relay, which takes precedence; change it there, or remove `email.relay`";
+const INBOX_MODE_MESSAGE: &str =
     "`dev` and `demo` collect email in the inbox; to send it, run `sojourn serve`";
 
 service!(EmailSetupService);
 
 fn change(settings: Option<EmailSettings>, password: Option<Step>) -> Change {
-    let password =
-        password.map(|step| SecretChange { workspace: EVERYWHERE.to_owned(), step: Some(step) });
+    let password = password
+        .map(|step| SecretChange { workspace: ALL_WORKSPACES.to_owned(), step: Some(step) });
     Change::EmailSettings(EmailSettingsChange { settings, password })
 }
 
@@ -45,20 +45,20 @@ fn change(settings: Option<EmailSettings>, password: Option<Step>) -> Change {
 fn keeps_password(state: &CatalogState, new: &EmailSettings) -> bool {
     let old = state.email_settings.as_ref();
     old.is_some_and(|old| old.relay == new.relay && old.user == new.user)
-        && state.secrets.get(EVERYWHERE, PASSWORD_SECRET).is_some()
+        && state.secrets.get(ALL_WORKSPACES, PASSWORD_SECRET).is_some()
 }
 
-fn line(field: &str, text: &str) -> Result<String, Status> {
+fn validate_line(field: &str, text: &str) -> Result<String, Status> {
     let text = text.trim();
-    if text.len() > SETTING_BYTES || text.contains(char::is_control) {
-        let why = format!("expected one line of at most {SETTING_BYTES} bytes");
+    if text.len() > MAX_SETTING_BYTES || text.contains(char::is_control) {
+        let why = format!("expected one line of at most {MAX_SETTING_BYTES} bytes");
         return Err(invalid_field(field, why));
     }
     Ok(text.to_owned())
 }
 
 fn public_url(text: &str) -> Result<String, Status> {
-    let text = line("settings.public_url", text)?;
+    let text = validate_line("settings.public_url", text)?;
     match Url::parse(&text) {
         _ if text.is_empty() => Ok(text),
         Ok(url)
@@ -76,7 +76,7 @@ fn public_url(text: &str) -> Result<String, Status> {
 impl EmailSetupService {
     fn status(&self) -> EmailSetupStatus {
         let keys = self.api.catalog.secret_keys();
-        let is_alone = self.api.catalog.state().cluster.present().count() <= 1;
+        let is_alone = self.api.catalog.state().cluster.members().count() <= 1;
         EmailSetupStatus {
             key_problem: keys.load().err().unwrap_or_default(),
             can_create_key: is_alone && !keys.is_configured(),
@@ -93,15 +93,15 @@ impl EmailSetupService {
     ) -> Result<(EmailSettings, Arc<Relay>), Status> {
         let relays = &self.api.actions.relays;
         match relays.status().source() {
-            Source::Configuration => return Err(refused(CONFIGURED.to_owned())),
-            Source::Inbox => return Err(refused(COLLECTING.to_owned())),
+            Source::Configuration => return Err(refused(RELAY_CONFIGURED_MESSAGE.to_owned())),
+            Source::Inbox => return Err(refused(INBOX_MODE_MESSAGE.to_owned())),
             Source::Saved | Source::Unspecified => {}
         }
 
         let settings = EmailSettings {
-            relay: line("settings.relay", &given.relay)?,
-            from: line("settings.from", &given.from)?,
-            user: line("settings.user", &given.user)?,
+            relay: validate_line("settings.relay", &given.relay)?,
+            from: validate_line("settings.from", &given.from)?,
+            user: validate_line("settings.user", &given.user)?,
             public_url: public_url(&given.public_url)?,
             tracking: given.tracking,
         };
@@ -160,13 +160,14 @@ impl EmailSetupService {
         let password = if request.password.is_empty() {
             settings.user.is_empty().then_some(Step::Remove(name))
         } else {
-            let keyring = keys::shared(&self.api, call, keys::Confirm::Reachable).await?;
-            let sealed = keyring.seal(EVERYWHERE, &name, request.password.as_bytes());
+            let keyring =
+                keys::load_shared_keyring(&self.api, call, keys::RequiredNodes::Reachable).await?;
+            let sealed = keyring.seal(ALL_WORKSPACES, &name, request.password.as_bytes());
             Some(Step::Set(SealedSecret { sealed: sealed.map_err(refused)?.into(), name }))
         };
 
         // This key signs the links in emails.
-        cluster_key(&self.api, call).await?;
+        ensure_cluster_key(&self.api, call).await?;
         let prepare = |state: &CatalogState| {
             if password.is_none() && !keeps_password(state, &settings) {
                 return Err(NEEDS_PASSWORD.to_owned());
@@ -175,9 +176,9 @@ impl EmailSetupService {
         };
         self.api
             .catalog
-            .change_unviewed(by, call.left(), prepare)
+            .change_without_awaiting_view(by, call.time_left(), prepare)
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
         Ok(self.status())
     }
 
@@ -193,9 +194,9 @@ impl EmailSetupService {
         };
         self.api
             .catalog
-            .change_unviewed(by, call.left(), prepare)
+            .change_without_awaiting_view(by, call.time_left(), prepare)
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
         Ok(self.status())
     }
 
@@ -216,7 +217,7 @@ impl EmailSetupService {
         let relay = candidate
             .filter(|relay| relay.inbox().is_none())
             .ok_or_else(|| not_sent("no_relay", "there is no relay; set one up first"))?;
-        self.api.require_sending(EVERYWHERE, "the test email")?;
+        self.api.require_sending(ALL_WORKSPACES, "the test email")?;
 
         let mut text = "Sojourn can send email through your provider.\n".to_owned();
         if let Some(url) = relay.public_url() {
@@ -236,7 +237,7 @@ impl EmailSetupService {
         match tokio::time::timeout_at(call.until, sending).await {
             Ok(Ok(sent)) => Ok(v1::TestEmailSetupResponse { reply: sent.reply }),
             Ok(Err(error)) => Err(not_sent("relay_failed", &error)),
-            Err(_) => Err(errors::unknown(
+            Err(_) => Err(errors::unknown_outcome(
                 "the relay did not respond in time; check its host, port and encryption",
             )),
         }

@@ -7,9 +7,9 @@ use sojourn_node_runtime::rpcs;
 pub(crate) fn register(registry: &mut Registry<'_>) {
     // The relay carries password resets, so whoever chooses it controls access.
     rpcs!(registry, EmailSetupService::from(registry.api.clone()) => emailsetup {
-        Get => EmailSetupService::get, Receiver, ClusterAccess, limit SMALL_MESSAGE_BYTES;
-        Put => EmailSetupService::put, CatalogOwner, ClusterAccess, needs EmailSetup, limit SMALL_MESSAGE_BYTES;
-        Delete => EmailSetupService::delete, CatalogOwner, ClusterAccess, needs EmailSetup, limit SMALL_MESSAGE_BYTES;
-        SendTest => EmailSetupService::send_test, Receiver, ClusterAccess, limit SMALL_MESSAGE_BYTES;
+        Get => EmailSetupService::get, Receiver, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
+        Put => EmailSetupService::put, CatalogOwner, ClusterAccess, needs EmailSetup, limit MAX_SMALL_MESSAGE_BYTES;
+        Delete => EmailSetupService::delete, CatalogOwner, ClusterAccess, needs EmailSetup, limit MAX_SMALL_MESSAGE_BYTES;
+        SendTest => EmailSetupService::send_test, Receiver, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }

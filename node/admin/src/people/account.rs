@@ -1,6 +1,6 @@
 //! The handlers for a person's own account.
 
-use super::record::Record;
+use super::record::PersonRecord;
 use super::{PeopleService, commit, fields, login, refused, sessions};
 use crate::people::codes;
 use sojourn_engine::access::token::TokenKind;
@@ -13,7 +13,7 @@ use sojourn_proto::{rpc, v1};
 use tonic::Status;
 
 /// How long a code for the command line is valid, in microseconds.
-const LOGIN_CODE_LIFETIME: i64 = codes::HOUR / 12;
+const LOGIN_CODE_LIFETIME_MICROS: i64 = codes::HOUR_MICROS / 12;
 
 pub(crate) async fn get(
     service: &PeopleService,
@@ -21,7 +21,7 @@ pub(crate) async fn get(
     _: v1::GetSelfRequest,
 ) -> Result<v1::Person, Status> {
     let state = service.api.catalog.access();
-    Ok(Record::of_caller(&state, &call.caller)?.to_proto(&state))
+    Ok(PersonRecord::of_caller(&state, &call.caller)?.to_proto(&state))
 }
 
 pub(crate) async fn update(
@@ -29,9 +29,9 @@ pub(crate) async fn update(
     call: &CallContext,
     request: &v1::UpdateSelfRequest,
 ) -> Result<v1::Person, Status> {
-    let settings = fields::settings(&request.settings.clone().unwrap_or_default())?;
+    let settings = fields::validate_settings(&request.settings.clone().unwrap_or_default())?;
     let updated = commit(&service.api, call, |state, change| {
-        let mut record = Record::of_caller(state, &call.caller)?;
+        let mut record = PersonRecord::of_caller(state, &call.caller)?;
         record.person.settings = Some(settings);
         record.save(change);
         Ok(record.to_proto(state))
@@ -45,7 +45,7 @@ pub(crate) async fn change_password(
     request: &v1::ChangePasswordRequest,
 ) -> Result<v1::ChangePasswordResponse, Status> {
     let api = service;
-    let before = Record::of_caller(&api.catalog.access(), &call.caller)?;
+    let before = PersonRecord::of_caller(&api.catalog.access(), &call.caller)?;
     if let Some(identity) = &before.person.identity {
         let text = format!("you log in through {}; change your password there", identity.provider);
         return Err(refused("no_password", text));
@@ -61,7 +61,7 @@ pub(crate) async fn change_password(
     let new = api.logins.passwords.hash("new_password", &request.new_password, &names).await?;
 
     let changed = commit(api, call, |state, change| {
-        let mut record = Record::of_caller(state, &call.caller)?;
+        let mut record = PersonRecord::of_caller(state, &call.caller)?;
         if record.person.password_hash != *old {
             return Err(wrong());
         }
@@ -82,9 +82,9 @@ pub(crate) async fn create_login_code(
         return Err(refused("not_a_browser", "only the console can create a login code"));
     }
     let created = commit(&service.api, call, |state, change| {
-        let mut record = Record::of_caller(state, &call.caller)?;
+        let mut record = PersonRecord::of_caller(state, &call.caller)?;
         let code = codes::generate();
-        let stored = codes::record(&code, LOGIN_CODE_LIFETIME);
+        let stored = codes::record(&code, LOGIN_CODE_LIFETIME_MICROS);
         let expires_at = stored.expires_at;
         record.person.login_code = Some(stored);
         record.save(change);
@@ -99,7 +99,7 @@ pub(crate) async fn list_sessions(
     _: v1::ListSessionsRequest,
 ) -> Result<v1::ListSessionsResponse, Status> {
     let state = service.api.catalog.access();
-    let person = Record::of_caller(&state, &call.caller)?.principal.id;
+    let person = PersonRecord::of_caller(&state, &call.caller)?.principal.id;
     Ok(sessions::list(&state, person, &call.caller))
 }
 
@@ -112,7 +112,7 @@ pub(crate) async fn end_session(
         return Err(invalid_field("id", "expected either a session's ID or `others`"));
     }
     let ended = commit(&service.api, call, |state, change| {
-        let record = Record::of_caller(state, &call.caller)?;
+        let record = PersonRecord::of_caller(state, &call.caller)?;
         if request.others {
             return Ok(sessions::end_all(state, change, record, Some(&call.caller)));
         }

@@ -4,7 +4,7 @@
 //! Codes are checked while a catalog change is prepared, so two requests cannot both use the same
 //! one.
 
-use super::record::Record;
+use super::record::PersonRecord;
 use super::{PeopleService, commit, fields, login, qr, refused, sessions, totp};
 use sojourn_engine::access::AccessState;
 use sojourn_engine::clock;
@@ -17,14 +17,14 @@ use sojourn_proto::stored::{AccessChange, Authenticator};
 use sojourn_proto::v1;
 use tonic::{Code, Status};
 
-const RECOVERY_CODES: usize = 10;
+const RECOVERY_CODE_COUNT: usize = 10;
 /// Binds a sealed key to this use. No workspace can have this name.
-const SCOPE: &str = "#one-time codes";
+const SEALING_SCOPE: &str = "#one-time codes";
 const WRONG_CODE: &str = "the code is incorrect or has already been used";
 
 /// The second factor in a login request.
 #[derive(Clone, Copy)]
-pub(super) struct Proof<'a> {
+pub(super) struct SecondFactor<'a> {
     pub code: &'a str,
     /// The key to set up, if the person has none.
     pub new_key: &'a str,
@@ -36,12 +36,12 @@ pub(super) fn check_login(
     service: &PeopleService,
     call: &CallContext,
     state: &AccessState,
-    record: &mut Record,
-    proof: Proof<'_>,
+    record: &mut PersonRecord,
+    proof: SecondFactor<'_>,
 ) -> Result<Vec<String>, Status> {
     let ask = |reason: &str, text: &str| Err(with_reason(Code::Unauthenticated, reason, text));
     let id = record.principal.id;
-    let wrong = || login::failed(service, call, "wrong_one_time_code", id, WRONG_CODE);
+    let wrong = || login::record_failure(service, call, "wrong_one_time_code", id, WRONG_CODE);
 
     if record.person.authenticator.is_some() {
         if proof.code.is_empty() {
@@ -67,7 +67,7 @@ pub(super) fn check_login(
 fn use_code(
     service: &PeopleService,
     call: &CallContext,
-    record: &mut Record,
+    record: &mut PersonRecord,
     typed: &str,
 ) -> Result<bool, Status> {
     let id = record.principal.id;
@@ -76,7 +76,7 @@ fn use_code(
     let name = id.to_string();
     throttle.attempt(&name, None).map_err(|wait| {
         let from = call.caller.address;
-        service.audit.failed_login("login_throttled", id, from);
+        service.audit.note_failed_login("login_throttled", id, from);
         errors::overloaded("login_throttled", wait)
     })?;
 
@@ -97,20 +97,20 @@ fn use_code(
     Ok(accepted)
 }
 
-fn key_of(api: &ApiContext, record: &Record) -> Result<Vec<u8>, Status> {
+fn key_of(api: &ApiContext, record: &PersonRecord) -> Result<Vec<u8>, Status> {
     let stored = record.person.authenticator.clone().unwrap_or_default();
     if stored.sealed_key.is_empty() {
         return Ok(stored.key.to_vec());
     }
     let name = record.principal.id.to_string();
     let ring = api.catalog.secret_keys().load();
-    ring.and_then(|ring| ring.open(SCOPE, &name, &stored.sealed_key))
+    ring.and_then(|ring| ring.open(SEALING_SCOPE, &name, &stored.sealed_key))
         .map_err(|why| key_unavailable(&why))
 }
 
 fn seal(ring: &Keyring, person: u64, key: &[u8]) -> Result<Authenticator, String> {
     Ok(Authenticator {
-        sealed_key: ring.seal(SCOPE, &person.to_string(), key)?.into(),
+        sealed_key: ring.seal(SEALING_SCOPE, &person.to_string(), key)?.into(),
         ..Default::default()
     })
 }
@@ -127,9 +127,9 @@ fn key_unavailable(why: &str) -> Status {
 /// to that key.
 fn set_key(
     api: &ApiContext,
-    record: &mut Record,
+    record: &mut PersonRecord,
     field: &str,
-    proof: Proof<'_>,
+    proof: SecondFactor<'_>,
 ) -> Result<Option<Vec<String>>, Status> {
     let invalid = || invalid_field(field, "expected a key from Logins.GenerateKey");
     let key = totp::decode_key(proof.new_key).ok_or_else(invalid)?;
@@ -147,15 +147,15 @@ fn set_key(
     Ok(Some(new_recovery_codes(record)))
 }
 
-fn new_recovery_codes(record: &mut Record) -> Vec<String> {
+fn new_recovery_codes(record: &mut PersonRecord) -> Vec<String> {
     let codes = std::iter::repeat_with(totp::generate_recovery_code);
-    let codes: Vec<String> = codes.take(RECOVERY_CODES).collect();
+    let codes: Vec<String> = codes.take(RECOVERY_CODE_COUNT).collect();
     record.person.recovery_codes = codes.iter().map(|code| totp::recovery_hash(code)).collect();
     codes
 }
 
 /// Turns a person's one-time codes off.
-pub(super) fn clear(record: &mut Record) {
+pub(super) fn clear(record: &mut PersonRecord) {
     record.person.authenticator = None;
     record.person.last_code_step = 0;
     record.person.recovery_codes.clear();
@@ -169,13 +169,13 @@ pub(crate) async fn reseal(
     ring: &Keyring,
 ) -> Result<u32, Status> {
     let resealed = commit(api, call, |state, change| {
-        for mut record in Record::filter(state, |_, person| person.authenticator.is_some()) {
+        for mut record in PersonRecord::filter(state, |_, person| person.authenticator.is_some()) {
             let stored = record.person.authenticator.take().unwrap_or_default();
             let id = record.principal.id;
             let key = match &stored.sealed_key[..] {
                 [] => Some(stored.key.to_vec()),
                 sealed if ring.is_current(sealed) => None,
-                sealed => ring.open(SCOPE, &id.to_string(), sealed).ok(),
+                sealed => ring.open(SEALING_SCOPE, &id.to_string(), sealed).ok(),
             };
             if let Some(key) = key {
                 let sealed = seal(ring, id, &key).map_err(|why| refused("no_secrets_key", why))?;
@@ -197,7 +197,7 @@ pub(crate) async fn generate_key(
     let parameters = format!("?secret={key}&issuer=Sojourn");
     let mut uri = "otpauth://totp/Sojourn:".to_owned();
     // The label is only informative, so a long one is shortened.
-    for letter in fields::email(&request.email)?.chars() {
+    for letter in fields::validate_email(&request.email)?.chars() {
         let text = letter.to_string();
         let encoded: String = url::form_urlencoded::byte_serialize(text.as_bytes()).collect();
         if uri.len() + encoded.len() + parameters.len() > qr::MAX_BYTES {
@@ -209,7 +209,7 @@ pub(crate) async fn generate_key(
     Ok(v1::AuthenticatorKey { qr_rows: qr::encode(&uri), key, uri })
 }
 
-fn describe(state: &AccessState, record: &Record) -> v1::OneTimeCodes {
+fn describe(state: &AccessState, record: &PersonRecord) -> v1::OneTimeCodes {
     v1::OneTimeCodes {
         enabled: record.person.authenticator.is_some(),
         required: state.login_policy().require_codes && record.person.identity.is_none(),
@@ -223,18 +223,18 @@ pub(crate) async fn get(
     _: v1::GetOneTimeCodesRequest,
 ) -> Result<v1::OneTimeCodes, Status> {
     let state = service.api.catalog.access();
-    Ok(describe(&state, &Record::of_caller(&state, &call.caller)?))
+    Ok(describe(&state, &PersonRecord::of_caller(&state, &call.caller)?))
 }
 
 /// Changes the caller's one-time codes. A session is not enough for that: it takes their password,
 /// and the code in `field` if codes are on.
-async fn change_own<T>(
+async fn change_callers_codes<T>(
     service: &PeopleService,
     call: &CallContext,
     (password, field, code): (&str, &str, &str),
-    edit: impl FnOnce(&AccessState, &mut AccessChange, Record) -> Result<T, Status>,
+    edit: impl FnOnce(&AccessState, &mut AccessChange, PersonRecord) -> Result<T, Status>,
 ) -> Result<T, Status> {
-    let before = Record::of_caller(&service.api.catalog.access(), &call.caller)?;
+    let before = PersonRecord::of_caller(&service.api.catalog.access(), &call.caller)?;
     if let Some(identity) = &before.person.identity {
         let provider = &identity.provider;
         let text = format!("you log in through {provider}; set up a second factor there");
@@ -245,7 +245,7 @@ async fn change_own<T>(
         return Err(invalid_field("password", "this is not your password"));
     }
     let changed = commit(service, call, |state, change| {
-        let mut record = Record::of_caller(state, &call.caller)?;
+        let mut record = PersonRecord::of_caller(state, &call.caller)?;
         if record.person.authenticator.is_some() && !use_code(service, call, &mut record, code)? {
             return Err(invalid_field(field, WRONG_CODE));
         }
@@ -259,9 +259,9 @@ pub(crate) async fn enable(
     call: &CallContext,
     request: &v1::EnableOneTimeCodesRequest,
 ) -> Result<v1::RecoveryCodes, Status> {
-    let proof = Proof { code: &request.code, new_key: &request.key };
+    let proof = SecondFactor { code: &request.code, new_key: &request.key };
     let given = (request.password.as_str(), "current_code", request.current_code.as_str());
-    let enabled = change_own(service, call, given, |state, change, mut record| {
+    let enabled = change_callers_codes(service, call, given, |state, change, mut record| {
         let why = "the code does not match; check the key in your app, and your device's clock";
         let codes = set_key(service, &mut record, "key", proof)?
             .ok_or_else(|| invalid_field("code", why))?;
@@ -277,7 +277,7 @@ pub(crate) async fn disable(
     request: &v1::DisableOneTimeCodesRequest,
 ) -> Result<v1::OneTimeCodes, Status> {
     let given = (request.password.as_str(), "code", request.code.as_str());
-    let disabled = change_own(service, call, given, |state, change, mut record| {
+    let disabled = change_callers_codes(service, call, given, |state, change, mut record| {
         if state.login_policy().require_codes {
             let text = "this cluster requires one-time codes, so you cannot turn them off";
             return Err(refused("codes_required", text));
@@ -295,7 +295,7 @@ pub(crate) async fn renew_recovery_codes(
     request: &v1::RenewRecoveryCodesRequest,
 ) -> Result<v1::RecoveryCodes, Status> {
     let given = (request.password.as_str(), "code", request.code.as_str());
-    let renewed = change_own(service, call, given, |_, change, mut record| {
+    let renewed = change_callers_codes(service, call, given, |_, change, mut record| {
         if record.person.authenticator.is_none() {
             return Err(refused("no_codes", "set up one-time codes first"));
         }

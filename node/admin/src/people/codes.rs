@@ -8,7 +8,7 @@ use sojourn_proto::stored::OneTimeCode;
 use subtle::ConstantTimeEq as _;
 
 /// An hour in microseconds.
-pub const HOUR: i64 = 3_600_000_000;
+pub const HOUR_MICROS: i64 = 3_600_000_000;
 
 /// Generates a code.
 pub fn generate() -> String {

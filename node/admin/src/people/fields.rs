@@ -1,6 +1,6 @@
 //! Validates the fields of the People service's requests.
 
-use sojourn_engine::access::EVERYWHERE;
+use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::actions::email::preview::test_recipient;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_node_runtime::fields::workspace;
@@ -8,10 +8,10 @@ use sojourn_proto::v1;
 use tonic::Status;
 
 /// The longest email address (RFC 5321).
-const EMAIL_BYTES: usize = 254;
+const MAX_EMAIL_BYTES: usize = 254;
 /// The longest name, title or device description.
-pub(super) const NAME_BYTES: usize = 200;
-const PHONE_BYTES: usize = 40;
+pub(super) const MAX_NAME_BYTES: usize = 200;
+const MAX_PHONE_BYTES: usize = 40;
 
 const NUMBER_FORMATS: &[&str] = &["1,234.5", "1.234,5", "1 234,5", "1'234.5", "1,23,456.7"];
 const DATE_FORMATS: &[&str] =
@@ -19,8 +19,8 @@ const DATE_FORMATS: &[&str] =
 const TIME_FORMATS: &[&str] = &["24h", "12h"];
 
 /// A workspace, or `*`.
-pub(super) fn place(name: &str) -> Result<&str, Status> {
-    if name == EVERYWHERE { Ok(name) } else { workspace(name) }
+pub(super) fn workspace_or_wildcard(name: &str) -> Result<&str, Status> {
+    if name == ALL_WORKSPACES { Ok(name) } else { workspace(name) }
 }
 
 /// The form in which addresses are stored and compared.
@@ -28,18 +28,18 @@ pub(super) fn normalise(email: &str) -> String {
     email.trim().to_lowercase()
 }
 
-pub(super) fn email(given: &str) -> Result<String, Status> {
+pub(super) fn validate_email(given: &str) -> Result<String, Status> {
     let email = normalise(given);
     let is_bare =
         !email.contains(|c: char| c.is_whitespace() || c.is_control() || "<>\"".contains(c));
-    if email.len() <= EMAIL_BYTES && is_bare && test_recipient(&email).is_ok() {
+    if email.len() <= MAX_EMAIL_BYTES && is_bare && test_recipient(&email).is_ok() {
         return Ok(email);
     }
     Err(invalid_field("email", "expected an email address, such as ada@example.com"))
 }
 
 /// One line of at most `limit` bytes, trimmed.
-pub(super) fn line(field: &str, text: &str, limit: usize) -> Result<String, Status> {
+pub(super) fn validate_line(field: &str, text: &str, limit: usize) -> Result<String, Status> {
     if text.len() > limit || text.contains(char::is_control) {
         return Err(invalid_field(field, format!("expected one line of at most {limit} bytes")));
     }
@@ -47,14 +47,16 @@ pub(super) fn line(field: &str, text: &str, limit: usize) -> Result<String, Stat
 }
 
 /// Shortens text that is only informative to one line, instead of rejecting it.
-pub(super) fn clipped(text: &str) -> String {
+pub(super) fn truncate_to_line(text: &str) -> String {
     text.char_indices()
-        .take_while(|(at, c)| at + c.len_utf8() <= NAME_BYTES)
+        .take_while(|(at, c)| at + c.len_utf8() <= MAX_NAME_BYTES)
         .map(|(_, c)| if c.is_control() { ' ' } else { c })
         .collect()
 }
 
-pub(super) fn settings(given: &v1::PersonalSettings) -> Result<v1::PersonalSettings, Status> {
+pub(super) fn validate_settings(
+    given: &v1::PersonalSettings,
+) -> Result<v1::PersonalSettings, Status> {
     let one_of = |field: &str, value: &str, known: &[&str]| {
         if value.is_empty() || known.contains(&value) {
             return Ok(value.to_owned());
@@ -62,7 +64,7 @@ pub(super) fn settings(given: &v1::PersonalSettings) -> Result<v1::PersonalSetti
         Err(invalid_field(field, format!("expected one of {known:?}")))
     };
 
-    let phone = line("settings.phone", &given.phone, PHONE_BYTES)?;
+    let phone = validate_line("settings.phone", &given.phone, MAX_PHONE_BYTES)?;
     if !phone.chars().all(|c| c.is_ascii_digit() || "+-(). /x".contains(c)) {
         return Err(invalid_field(
             "settings.phone",
@@ -83,7 +85,7 @@ pub(super) fn settings(given: &v1::PersonalSettings) -> Result<v1::PersonalSetti
     };
 
     Ok(v1::PersonalSettings {
-        name: line("settings.name", &given.name, NAME_BYTES)?,
+        name: validate_line("settings.name", &given.name, MAX_NAME_BYTES)?,
         phone,
         time_zone,
         number_format: one_of("settings.number_format", &given.number_format, NUMBER_FORMATS)?,

@@ -1,8 +1,8 @@
 //! Issues the code with which the first administrator of a guarded cluster creates their account.
 
-use super::codes::{self, HOUR};
+use super::codes::{self, HOUR_MICROS};
 use sojourn_cluster::blocking;
-use sojourn_engine::access::{AccessState, EVERYWHERE, SUPER_ADMIN};
+use sojourn_engine::access::{ALL_WORKSPACES, AccessState, SUPER_ADMIN};
 use sojourn_engine::clock;
 use sojourn_node_runtime::access;
 use sojourn_node_runtime::context::ApiContext;
@@ -14,8 +14,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The file in the data directory.
-const FILE: &str = "first-administrator";
-const LIFETIME: i64 = 24 * HOUR;
+const CODE_FILE: &str = "first-administrator";
+const CODE_LIFETIME_MICROS: i64 = 24 * HOUR_MICROS;
 /// How often a node checks whether it has become the one to issue a missing code.
 const RETRY_EVERY: Duration = Duration::from_millis(500);
 /// How often a node checks whether the code has expired.
@@ -24,12 +24,12 @@ const RECHECK_EVERY: Duration = Duration::from_secs(60);
 fn is_needed(state: &AccessState) -> bool {
     let mut grants =
         state.principals().filter(|p| p.account.is_none()).flat_map(|person| &person.grants);
-    state.guarded && !grants.any(|g| g.workspace == EVERYWHERE && g.profile == SUPER_ADMIN)
+    state.guarded && !grants.any(|g| g.workspace == ALL_WORKSPACES && g.profile == SUPER_ADMIN)
 }
 
 /// The code's record, as long as it is valid and no person has been made a super administrator in
 /// another way.
-pub fn current(state: &AccessState) -> Option<&OneTimeCode> {
+pub fn current_code(state: &AccessState) -> Option<&OneTimeCode> {
     let code = state.logins.first_administrator.as_ref();
     code.filter(|code| code.expires_at > clock::wall().0 && is_needed(state))
 }
@@ -37,7 +37,7 @@ pub fn current(state: &AccessState) -> Option<&OneTimeCode> {
 /// Keeps a valid code in the data directory of the node that issued it, for as long as one is
 /// needed. Never returns.
 pub async fn maintain(api: Arc<ApiContext>, directory: PathBuf) {
-    let path = directory.join(FILE);
+    let path = directory.join(CODE_FILE);
     let mut changes = api.catalog.watch_access();
     loop {
         let state = changes.borrow_and_update().clone();
@@ -46,11 +46,11 @@ pub async fn maintain(api: Arc<ApiContext>, directory: PathBuf) {
         if state.guarded
             && let Ok(code) = std::fs::read_to_string(&path)
             && (!is_needed(&state)
-                || current(&state).is_some_and(|now| !codes::matcher(&code)(Some(now))))
+                || current_code(&state).is_some_and(|now| !codes::matcher(&code)(Some(now))))
         {
             let _ = std::fs::remove_file(&path);
         }
-        let missing = is_needed(&state) && current(&state).is_none();
+        let missing = is_needed(&state) && current_code(&state).is_none();
         if missing && api.membership.owns_catalog() {
             issue(&api, &path).await;
         }
@@ -63,16 +63,16 @@ async fn issue(api: &ApiContext, path: &Path) {
     let code = codes::generate();
     let call = CallContext::internal();
     let changed = access::change(api, &call, "sojourn", |state| {
-        let missing = is_needed(state) && current(state).is_none();
+        let missing = is_needed(state) && current_code(state).is_none();
         Ok(missing.then(|| AccessChange {
             logins: Some(LoginSettings {
-                first_administrator: Some(codes::record(&code, LIFETIME)),
+                first_administrator: Some(codes::record(&code, CODE_LIFETIME_MICROS)),
                 ..state.logins.clone()
             }),
             ..AccessChange::default()
         }))
     });
-    if !changed.await.is_ok_and(|state| codes::matcher(&code)(current(&state))) {
+    if !changed.await.is_ok_and(|state| codes::matcher(&code)(current_code(&state))) {
         return;
     }
 

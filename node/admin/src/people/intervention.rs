@@ -1,9 +1,9 @@
 //! The handlers with which an administrator acts on a person's whole account: disabling it, and
 //! ending its sessions or one-time codes. The caller must manage all of the person's access.
 
-use super::issued::Leaver;
+use super::issued::DepartingPerson;
 use super::members::member;
-use super::record::Record;
+use super::record::PersonRecord;
 use super::{PeopleService, authenticator, commit, fields, refused, removal, sessions};
 use sojourn_engine::access::{AccessState, Permission};
 use sojourn_node_runtime::access::Caller;
@@ -11,13 +11,13 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
 use tonic::Status;
 
-fn managed(
+fn find_managed_person(
     state: &AccessState,
     caller: &Caller,
     workspace: &str,
     person: &str,
-) -> Result<Record, Status> {
-    let record = member(state, caller, fields::place(workspace)?, person)?;
+) -> Result<PersonRecord, Status> {
+    let record = member(state, caller, fields::workspace_or_wildcard(workspace)?, person)?;
     record.require_managed_by(state, caller)?;
     Ok(record)
 }
@@ -35,13 +35,14 @@ pub(crate) async fn disable(
     };
 
     let disabled = commit(service, call, |state, change| {
-        let mut record = managed(state, caller, &request.workspace, &request.person)?;
+        let mut record = find_managed_person(state, caller, &request.workspace, &request.person)?;
         if record.principal.id == caller.principal {
             return Err(refused("locks_out", "you cannot disable your own account"));
         }
         record.principal.disabled = true;
-        let leaver = Leaver { record: &record, leaves: &administers };
-        let offboarding = leaver.end_issued(state, change, caller, request.revoke_tokens)?;
+        let leaver = DepartingPerson { record: &record, leaves: &administers };
+        let offboarding =
+            leaver.end_invitations_and_tokens(state, change, caller, request.revoke_tokens)?;
         let person = record.seen_by(state, caller);
         sessions::end_all(state, change, record, None);
         Ok((person, offboarding))
@@ -49,7 +50,7 @@ pub(crate) async fn disable(
 
     let disabled = disabled.await?;
     let (person, mut offboarding) = disabled.result;
-    removal::add_remaining(service, call, &person.email, administers, &mut offboarding).await;
+    removal::add_items_to_review(service, call, &person.email, administers, &mut offboarding).await;
     Ok(v1::DisablePersonResponse {
         person: Some(person),
         offboarding: Some(offboarding),
@@ -63,7 +64,8 @@ pub(crate) async fn enable(
     request: &v1::GetPersonRequest,
 ) -> Result<v1::Person, Status> {
     let enabled = commit(service, call, |state, change| {
-        let mut record = managed(state, &call.caller, &request.workspace, &request.person)?;
+        let mut record =
+            find_managed_person(state, &call.caller, &request.workspace, &request.person)?;
         if std::mem::take(&mut record.principal.disabled) {
             record.save(change);
         }
@@ -78,7 +80,7 @@ pub(crate) async fn list_sessions(
     request: v1::GetPersonRequest,
 ) -> Result<v1::ListSessionsResponse, Status> {
     let state = service.api.catalog.access();
-    let record = managed(&state, &call.caller, &request.workspace, &request.person)?;
+    let record = find_managed_person(&state, &call.caller, &request.workspace, &request.person)?;
     Ok(sessions::list(&state, record.principal.id, &call.caller))
 }
 
@@ -88,7 +90,7 @@ pub(crate) async fn end_sessions(
     request: &v1::EndPersonSessionsRequest,
 ) -> Result<v1::EndPersonSessionsResponse, Status> {
     let ended = commit(service, call, |state, change| {
-        let record = managed(state, &call.caller, &request.workspace, &request.person)?;
+        let record = find_managed_person(state, &call.caller, &request.workspace, &request.person)?;
         Ok(match request.id.as_str() {
             "" => sessions::end_all(state, change, record, None),
             id => sessions::end_one(state, change, record.principal.id, id),
@@ -107,7 +109,8 @@ pub(crate) async fn reset_codes(
     request: &v1::GetPersonRequest,
 ) -> Result<v1::Person, Status> {
     let reset = commit(service, call, |state, change| {
-        let mut record = managed(state, &call.caller, &request.workspace, &request.person)?;
+        let mut record =
+            find_managed_person(state, &call.caller, &request.workspace, &request.person)?;
         if record.principal.id == call.caller.principal {
             let text = "you cannot reset your own one-time codes; use a recovery code, or ask another administrator";
             return Err(refused("own_account", text));

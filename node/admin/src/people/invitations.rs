@@ -1,12 +1,12 @@
 //! Issues, delivers and redeems the links with which people choose a password.
 
-use super::authenticator::Proof;
-use super::record::Record;
+use super::authenticator::SecondFactor;
+use super::record::PersonRecord;
 use super::sessions::{self, Device};
 use super::{commit, fields, issued, login, policy, refused, reset};
-use crate::people::codes::{self, HOUR};
+use crate::people::codes::{self, HOUR_MICROS};
 use crate::people::first_administrator;
-use sojourn_engine::access::{AccessState, EVERYWHERE, Permission, SUPER_ADMIN};
+use sojourn_engine::access::{ALL_WORKSPACES, AccessState, Permission, SUPER_ADMIN};
 use sojourn_engine::actions::email::{Relay, preview};
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access::Caller;
@@ -19,10 +19,10 @@ use std::time::Duration;
 use tonic::{Code, Status};
 
 pub(super) const INVITATION_HOURS: i64 = 7 * 24;
-const RESET_HOURS: i64 = 24;
+const RESET_LINK_LIFETIME_HOURS: i64 = 24;
 
 pub(super) fn is_cluster_administrator(state: &AccessState, caller: &Caller) -> bool {
-    caller.permissions(state, EVERYWHERE).contains(Permission::MembersWrite)
+    caller.permissions(state, ALL_WORKSPACES).contains(Permission::MembersWrite)
 }
 
 /// The relay for emails about accounts. The inbox of `dev` delivers nothing, and other people can
@@ -40,7 +40,7 @@ pub(super) async fn send(
 ) -> Result<(), String> {
     let relay = relay(api).ok_or("the server has no email relay")?;
     // An account belongs to no workspace, so only the cluster's pause applies.
-    if api.catalog.state().sending.is_paused(EVERYWHERE) {
+    if api.catalog.state().sending.is_paused(ALL_WORKSPACES) {
         return Err("sending is paused for the cluster".to_owned());
     }
     let email = v1::Email { from: relay.from().to_string(), ..email };
@@ -52,38 +52,47 @@ pub(super) async fn send(
 }
 
 /// A new link, and the way in which it will reach its person.
-pub(super) struct Link<'a> {
+pub(super) struct InvitationLink<'a> {
     api: &'a ApiContext,
     call: &'a CallContext,
     code: String,
     pub by_email: bool,
 }
 
-impl<'a> Link<'a> {
-    pub fn new(api: &'a ApiContext, call: &'a CallContext, link_only: bool) -> Link<'a> {
-        Link { api, call, code: codes::generate(), by_email: !link_only && relay(api).is_some() }
+impl<'a> InvitationLink<'a> {
+    pub fn new(api: &'a ApiContext, call: &'a CallContext, link_only: bool) -> InvitationLink<'a> {
+        InvitationLink {
+            api,
+            call,
+            code: codes::generate(),
+            by_email: !link_only && relay(api).is_some(),
+        }
     }
 
     /// Makes this the person's only valid link. Whoever sees a link can take the account, so unless
     /// it will be emailed, the caller must manage all of the person's grants.
-    pub fn attach(&self, state: &AccessState, record: &mut Record) -> Result<(), Status> {
+    pub fn attach(&self, state: &AccessState, record: &mut PersonRecord) -> Result<(), Status> {
         let caller = &self.call.caller;
         if !self.by_email {
             record.require_managed_by(state, caller)?;
         }
-        let hours = if record.person.last_login_at > 0 { RESET_HOURS } else { INVITATION_HOURS };
+        let hours = if record.person.last_login_at > 0 {
+            RESET_LINK_LIFETIME_HOURS
+        } else {
+            INVITATION_HOURS
+        };
         let keeps_issuer = self.api.catalog.level().has(Feature::Offboarding);
         record.person.invitation = Some(OneTimeCode {
             issuer: keeps_issuer.then(|| issued::issuer(state, caller, &record.principal.grants)),
             confirms: self.by_email || is_cluster_administrator(state, caller),
-            ..codes::record(&self.code, hours * HOUR)
+            ..codes::record(&self.code, hours * HOUR_MICROS)
         });
         Ok(())
     }
 
     /// Emails the link or returns it, once the change that attached it is committed. A person who
     /// can log in gets none.
-    pub async fn deliver(self, record: &Record) -> v1::InviteResponse {
+    pub async fn deliver(self, record: &PersonRecord) -> v1::InviteResponse {
         let api = self.api;
         let call = self.call;
         let mut response = v1::InviteResponse {
@@ -99,16 +108,16 @@ impl<'a> Link<'a> {
         }
 
         // Half of the time is kept for falling back to a link.
-        match send(api, self.email(record), call.left() / 2).await {
+        match send(api, self.email(record), call.time_left() / 2).await {
             Ok(()) => response.emailed = true,
             Err(error) => response.email_error = error,
         }
 
         if !response.emailed {
-            let fallback = Link::new(api, call, true);
+            let fallback = InvitationLink::new(api, call, true);
             let replaced = commit(api, call, |state, change| {
-                let mut record = Record::by_id(state, record.principal.id)
-                    .filter(Record::is_pending)
+                let mut record = PersonRecord::by_id(state, record.principal.id)
+                    .filter(PersonRecord::is_pending)
                     .ok_or_else(unknown_code)?;
                 fallback.attach(state, &mut record)?;
                 record.save(change);
@@ -125,7 +134,7 @@ impl<'a> Link<'a> {
         format!("{}#{}", codes::invitation_page(self.api), self.code)
     }
 
-    fn email(&self, record: &Record) -> v1::Email {
+    fn email(&self, record: &PersonRecord) -> v1::Email {
         let sender = self
             .call
             .caller
@@ -138,7 +147,7 @@ impl<'a> Link<'a> {
             (
                 "Choose a new Sojourn password",
                 format!(
-                    "{sender} has reset your Sojourn password. Choose a new one within {RESET_HOURS} hours:\n\n{url}\n"
+                    "{sender} has reset your Sojourn password. Choose a new one within {RESET_LINK_LIFETIME_HOURS} hours:\n\n{url}\n"
                 ),
             )
         } else {
@@ -167,10 +176,10 @@ fn unknown_code() -> Status {
 }
 
 /// The person whom a code belongs to, and its record. Their copy no longer has it.
-fn take_link(state: &AccessState, code: &str) -> Result<(Record, OneTimeCode), Status> {
+fn take_link(state: &AccessState, code: &str) -> Result<(PersonRecord, OneTimeCode), Status> {
     let matches = codes::matcher(code);
     let allows_reset = reset::is_allowed(state);
-    let found = Record::find(state, |_, person| {
+    let found = PersonRecord::find(state, |_, person| {
         matches(person.invitation.as_ref())
             || (allows_reset && matches(person.password_reset.as_ref()))
     });
@@ -190,7 +199,7 @@ fn take_link(state: &AccessState, code: &str) -> Result<(Record, OneTimeCode), S
 }
 
 /// The person whom a code invites, with the invitation used up, for connecting them to a provider.
-pub(super) fn redeem(state: &AccessState, code: &str) -> Result<Record, Status> {
+pub(super) fn redeem(state: &AccessState, code: &str) -> Result<PersonRecord, Status> {
     let (record, _) = take_link(state, code)?;
     // Otherwise the link alone would get past the second factor.
     if record.person.authenticator.is_some() {
@@ -205,7 +214,7 @@ pub(super) fn redeem(state: &AccessState, code: &str) -> Result<Record, Status> 
 }
 
 fn first_administrator_code<'a>(state: &'a AccessState, code: &str) -> Option<&'a OneTimeCode> {
-    first_administrator::current(state).filter(|stored| codes::matcher(code)(Some(*stored)))
+    first_administrator::current_code(state).filter(|stored| codes::matcher(code)(Some(*stored)))
 }
 
 pub(super) fn describe(
@@ -235,7 +244,7 @@ pub(super) fn describe(
 fn invitee(
     state: &AccessState,
     request: &v1::AcceptInvitationRequest,
-) -> Result<(Record, bool), Status> {
+) -> Result<(PersonRecord, bool), Status> {
     if first_administrator_code(state, &request.code).is_none() {
         let (record, _) = take_link(state, &request.code)?;
         if !request.email.is_empty() && fields::normalise(&request.email) != record.email() {
@@ -247,18 +256,18 @@ fn invitee(
         return Ok((record, false));
     }
 
-    let email = fields::email(&request.email)?;
-    if Record::by_email(state, &email).is_some() {
+    let email = fields::validate_email(&request.email)?;
+    if PersonRecord::by_email(state, &email).is_some() {
         let text = format!(
             "{email} already has an account; use another address, or run `sojourn user grant` over the admin socket"
         );
         return Err(refused("email_taken", text));
     }
 
-    let mut record = Record::new(state, &email, "", "");
+    let mut record = PersonRecord::new(state, &email, "", "");
     record.person.confirmed = true;
     record.set_grant(v1::Grant {
-        workspace: EVERYWHERE.to_owned(),
+        workspace: ALL_WORKSPACES.to_owned(),
         profile: SUPER_ADMIN.to_owned(),
         ..Default::default()
     });
@@ -271,7 +280,7 @@ pub(super) async fn accept(
     request: &v1::AcceptInvitationRequest,
     device: Device<'_>,
 ) -> Result<v1::LoginResponse, Status> {
-    let name = fields::line("name", &request.name, fields::NAME_BYTES)?;
+    let name = fields::validate_line("name", &request.name, fields::MAX_NAME_BYTES)?;
     policy::require_passwords(&api.catalog.access())?;
 
     // The code is checked first, so that only invited people can make the node hash a password.
@@ -289,10 +298,11 @@ pub(super) async fn accept(
         record.set_name(&name);
 
         // Whoever knew the old password must not stay logged in.
-        let old = sessions::of(state, record.principal.id).into_iter();
+        let old = sessions::unexpired_for(state, record.principal.id).into_iter();
         change.delete_credentials.extend(old.map(|session| session.id.clone()));
         record.person.login_code = None;
-        let proof = Proof { code: &request.one_time_code, new_key: &request.authenticator_key };
+        let proof =
+            SecondFactor { code: &request.one_time_code, new_key: &request.authenticator_key };
         login::start_with_password(api, call, state, change, record, (proof, device))
     });
 

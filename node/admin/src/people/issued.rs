@@ -1,7 +1,7 @@
 //! Ties invitations and tokens to the person who issued them, so that they don't outlast that
 //! person's access.
 
-use super::record::Record;
+use super::record::PersonRecord;
 use sojourn_engine::access::{AccessState, Permission, expiry};
 use sojourn_engine::clock;
 use sojourn_node_runtime::access::Caller;
@@ -14,7 +14,8 @@ use tonic::Status;
 pub(super) fn could_grant(state: &AccessState, issuer: u64, grant: &Grant) -> bool {
     let could = |person: &Principal| {
         let held = state.permissions(person, None, &grant.workspace);
-        held.contains(Permission::MembersWrite) && state.granted(grant).without(held).is_empty()
+        held.contains(Permission::MembersWrite)
+            && state.granted_permissions(grant).without(held).is_empty()
     };
     issuer == 0 || state.principal(issuer).is_some_and(|person| could(person))
 }
@@ -29,15 +30,15 @@ pub(super) fn issuer(state: &AccessState, caller: &Caller, grants: &[Grant]) -> 
 }
 
 /// A person who is losing access.
-pub(super) struct Leaver<'a> {
-    pub record: &'a Record,
+pub(super) struct DepartingPerson<'a> {
+    pub record: &'a PersonRecord,
     /// Whether they are leaving a workspace, or `*`.
     pub leaves: &'a dyn Fn(&str) -> bool,
 }
 
-impl Leaver<'_> {
+impl DepartingPerson<'_> {
     /// Ends their invitations as part of a change, and lists or revokes their tokens.
-    pub fn end_issued(
+    pub fn end_invitations_and_tokens(
         &self,
         state: &AccessState,
         change: &mut AccessChange,
@@ -56,7 +57,7 @@ impl Leaver<'_> {
                 continue;
             };
             if let Some(account) = &holder.account
-                && self.issued(Some(token.issuer).filter(|id| *id != 0), &token.created_by)
+                && self.is_issuer(Some(token.issuer).filter(|id| *id != 0), &token.created_by)
                 && (self.leaves)(&account.workspace)
                 && expiry(token).is_none_or(|at| at > now)
             {
@@ -75,7 +76,7 @@ impl Leaver<'_> {
     }
 
     /// Records from before feature level 9 have only their creator's name.
-    fn issued(&self, issuer: Option<u64>, created_by: &str) -> bool {
+    fn is_issuer(&self, issuer: Option<u64>, created_by: &str) -> bool {
         issuer.map_or(created_by == self.record.email(), |id| id == self.record.principal.id)
     }
 
@@ -91,7 +92,7 @@ impl Leaver<'_> {
                 && (person.invitation.is_some() || !person.workspace_invitations.is_empty())
         };
 
-        for mut invited in Record::filter(state, is_invited) {
+        for mut invited in PersonRecord::filter(state, is_invited) {
             let offers = &mut invited.person.workspace_invitations;
             let withdrawn =
                 offers.extract_if(.., |o| o.issuer == id && (self.leaves)(&o.workspace));
@@ -106,7 +107,7 @@ impl Leaver<'_> {
                 .filter(|place| (self.leaves)(place))
                 .cloned()
                 .collect();
-            if link.is_some_and(|link| self.issued(link.issuer, &invited.principal.created_by))
+            if link.is_some_and(|link| self.is_issuer(link.issuer, &invited.principal.created_by))
                 && !places.is_empty()
             {
                 invited.person.invitation = None;

@@ -1,9 +1,9 @@
 //! Invitations to people who already have an account in another workspace. Until they accept, the
 //! inviting workspace learns nothing about them and has no say over their account.
 
-use super::codes::HOUR;
+use super::codes::HOUR_MICROS;
 use super::invitations::{self, INVITATION_HOURS};
-use super::record::Record;
+use super::record::PersonRecord;
 use super::{PeopleService, commit, issued};
 use sojourn_engine::access::AccessState;
 use sojourn_engine::clock;
@@ -21,7 +21,7 @@ fn is_open(offer: &WorkspaceOffer) -> bool {
 }
 
 /// A person's unexpired invitation to a workspace.
-pub(super) fn find<'a>(record: &'a Record, workspace: &str) -> Option<&'a WorkspaceOffer> {
+pub(super) fn find<'a>(record: &'a PersonRecord, workspace: &str) -> Option<&'a WorkspaceOffer> {
     record
         .person
         .workspace_invitations
@@ -30,7 +30,7 @@ pub(super) fn find<'a>(record: &'a Record, workspace: &str) -> Option<&'a Worksp
 }
 
 /// Deletes a person's invitation to a workspace, and any that have expired.
-pub(super) fn withdraw(record: &mut Record, workspace: &str) {
+pub(super) fn withdraw(record: &mut PersonRecord, workspace: &str) {
     let offers = &mut record.person.workspace_invitations;
     offers.retain(|offer| offer.workspace != workspace && is_open(offer));
 }
@@ -47,7 +47,7 @@ fn grant_of(offer: &WorkspaceOffer) -> v1::Grant {
 pub(super) fn offer(
     state: &AccessState,
     caller: &Caller,
-    record: &mut Record,
+    record: &mut PersonRecord,
     grant: v1::Grant,
 ) -> WorkspaceOffer {
     withdraw(record, &grant.workspace);
@@ -56,7 +56,7 @@ pub(super) fn offer(
         workspace: grant.workspace,
         profile: grant.profile,
         invited_by: caller.name(state).unwrap_or_default(),
-        expires_at: clock::wall().0 + INVITATION_HOURS * HOUR,
+        expires_at: clock::wall().0 + INVITATION_HOURS * HOUR_MICROS,
     };
     record.person.workspace_invitations.push(offer.clone());
     offer
@@ -73,7 +73,7 @@ pub(super) fn describe(email: &str, offer: &WorkspaceOffer) -> v1::Person {
             external: false,
         }],
         status: "invited".to_owned(),
-        created_at: offer.expires_at - INVITATION_HOURS * HOUR,
+        created_at: offer.expires_at - INVITATION_HOURS * HOUR_MICROS,
         link_expires_at: Some(offer.expires_at),
         ..Default::default()
     }
@@ -106,7 +106,7 @@ pub(super) async fn deliver(
             text: Some(text),
             ..Default::default()
         };
-        match invitations::send(api, message, call.left() / 2).await {
+        match invitations::send(api, message, call.time_left() / 2).await {
             Ok(()) => response.emailed = true,
             Err(error) => response.email_error = error,
         }
@@ -123,7 +123,7 @@ pub(crate) async fn list(
     call: CallContext,
     _: v1::ListWorkspaceInvitationsRequest,
 ) -> Result<v1::ListWorkspaceInvitationsResponse, Status> {
-    let record = Record::of_caller(&service.api.catalog.access(), &call.caller)?;
+    let record = PersonRecord::of_caller(&service.api.catalog.access(), &call.caller)?;
     let invitations =
         record.person.workspace_invitations.into_iter().filter(is_open).map(|offer| {
             v1::WorkspaceInvitation {
@@ -142,7 +142,7 @@ pub(crate) async fn answer(
     request: &v1::AnswerWorkspaceInvitationRequest,
 ) -> Result<v1::Person, Status> {
     let answered = commit(service, call, |state, change| {
-        let mut record = Record::of_caller(state, &call.caller)?;
+        let mut record = PersonRecord::of_caller(state, &call.caller)?;
         // The profile may have been deleted since, or the issuer demoted.
         let is_usable = |offer: &&WorkspaceOffer| {
             state.profile(&offer.workspace, &offer.profile).is_some()

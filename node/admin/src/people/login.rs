@@ -1,8 +1,8 @@
 //! The handlers that start sessions. They run on the catalog's owner, and the node that received
 //! the call sets the cookie.
 
-use super::authenticator::{self, Proof};
-use super::record::Record;
+use super::authenticator::{self, SecondFactor};
+use super::record::PersonRecord;
 use super::sessions::{self, Device};
 use super::{PeopleService, commit, fields, invitations, policy, providers, reset};
 use sojourn_node_runtime::dispatch::at_catalog_owner;
@@ -22,14 +22,14 @@ use tonic::{Code, Status};
 type Outcome = Result<v1::LoginResponse, Status>;
 
 /// Records a failed login and returns its error. `person` is 0 if it is not known who tried.
-pub(super) fn failed(
+pub(super) fn record_failure(
     api: &PeopleService,
     call: &CallContext,
     cause: &'static str,
     person: u64,
     text: impl Into<String>,
 ) -> Status {
-    api.audit.failed_login(cause, person, call.caller.address);
+    api.audit.note_failed_login(cause, person, call.caller.address);
     with_reason(Code::Unauthenticated, cause, text)
 }
 
@@ -45,7 +45,7 @@ pub(super) async fn check_password(
     let logins = &api.logins;
     let from = call.caller.address;
     logins.throttle.attempt(name, from).map_err(|wait| {
-        api.audit.failed_login("login_throttled", 0, from);
+        api.audit.note_failed_login("login_throttled", 0, from);
         errors::overloaded("login_throttled", wait)
     })?;
     let correct = logins.passwords.verify(password, hash).await?;
@@ -127,15 +127,15 @@ pub(crate) async fn login(
     let device = Device { caller: &call.caller, browser: request.cookie, client: &request.client };
     start_session(api, call, (rpc::people::Login, request), request.cookie, || {
         if request.code.is_empty() {
-            Box::pin(with_password(api, call, request, device))
+            Box::pin(log_in_with_password(api, call, request, device))
         } else {
-            Box::pin(with_code(api, call, &request.code, device))
+            Box::pin(log_in_with_code(api, call, &request.code, device))
         }
     })
     .await
 }
 
-async fn with_password(
+async fn log_in_with_password(
     api: &PeopleService,
     call: &CallContext,
     request: &v1::LoginRequest,
@@ -143,17 +143,25 @@ async fn with_password(
 ) -> Outcome {
     policy::require_passwords(&api.catalog.access())?;
     let email = fields::normalise(&request.email);
-    let known = Record::by_email(&api.catalog.access(), &email);
+    let known = PersonRecord::by_email(&api.catalog.access(), &email);
     let (id, hash) = known.map(|r| (r.principal.id, r.person.password_hash)).unwrap_or_default();
-    let wrong =
-        || failed(api, call, "wrong_password", id, "the email address or password is incorrect");
+    let wrong = || {
+        record_failure(
+            api,
+            call,
+            "wrong_password",
+            id,
+            "the email address or password is incorrect",
+        )
+    };
     if !check_password(api, call, &email, &request.password, &hash).await? {
         return Err(wrong());
     }
     let started = commit(api, call, |state, change| {
         // The password may have been reset while it was being verified.
-        let record = Record::by_id(state, id).filter(|r| r.person.password_hash == hash);
-        let proof = Proof { code: &request.one_time_code, new_key: &request.authenticator_key };
+        let record = PersonRecord::by_id(state, id).filter(|r| r.person.password_hash == hash);
+        let proof =
+            SecondFactor { code: &request.one_time_code, new_key: &request.authenticator_key };
         start_with_password(api, call, state, change, record.ok_or_else(wrong)?, (proof, device))
     });
     Ok(started.await?.result)
@@ -166,8 +174,8 @@ pub(super) fn start_with_password(
     call: &CallContext,
     state: &AccessState,
     change: &mut AccessChange,
-    mut record: Record,
-    (proof, device): (Proof<'_>, Device<'_>),
+    mut record: PersonRecord,
+    (proof, device): (SecondFactor<'_>, Device<'_>),
 ) -> Outcome {
     policy::require_passwords(state)?;
     record.require_enabled()?;
@@ -175,7 +183,7 @@ pub(super) fn start_with_password(
     Ok(v1::LoginResponse { recovery_codes, ..sessions::start(state, change, record, device)? })
 }
 
-async fn with_code(
+async fn log_in_with_code(
     api: &PeopleService,
     call: &CallContext,
     code: &str,
@@ -187,9 +195,9 @@ async fn with_code(
     }
     let matches = codes::matcher(code);
     let started = commit(api, call, |state, change| {
-        let record = Record::find(state, |_, person| matches(person.login_code.as_ref()));
+        let record = PersonRecord::find(state, |_, person| matches(person.login_code.as_ref()));
         let text = "the code is wrong, has expired or has been used; get a new one in the browser";
-        let mut record = record.ok_or_else(|| failed(api, call, "wrong_code", 0, text))?;
+        let mut record = record.ok_or_else(|| record_failure(api, call, "wrong_code", 0, text))?;
         record.person.login_code = None;
         sessions::start(state, change, record, device)
     });

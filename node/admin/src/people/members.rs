@@ -1,9 +1,9 @@
 //! The handlers with which administrators manage people.
 
-use super::invitations::{Link, is_cluster_administrator};
-use super::record::Record;
+use super::invitations::{InvitationLink, is_cluster_administrator};
+use super::record::PersonRecord;
 use super::{PeopleService, commit, fields, joining, refused, sessions};
-use sojourn_engine::access::{AccessState, EVERYWHERE, EXTERNAL};
+use sojourn_engine::access::{ALL_WORKSPACES, AccessState, EXTERNAL};
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access::Caller;
 use sojourn_node_runtime::errors::{invalid_field, with_reason};
@@ -13,8 +13,8 @@ use sojourn_proto::v1;
 use tonic::{Code, Status};
 
 fn is_member(principal: &Principal, place: &str) -> bool {
-    let covers = |grant: &v1::Grant| grant.workspace == place || grant.workspace == EVERYWHERE;
-    place == EVERYWHERE || principal.grants.iter().any(covers)
+    let covers = |grant: &v1::Grant| grant.workspace == place || grant.workspace == ALL_WORKSPACES;
+    place == ALL_WORKSPACES || principal.grants.iter().any(covers)
 }
 
 /// Finds a person by address or ID. Only a cluster-wide administrator finds those outside the
@@ -24,18 +24,18 @@ pub(super) fn member(
     caller: &Caller,
     place: &str,
     person: &str,
-) -> Result<Record, Status> {
+) -> Result<PersonRecord, Status> {
     let email = fields::normalise(person);
     let anywhere = is_cluster_administrator(state, caller);
     let id = email.parse::<u64>().ok();
-    let found = Record::find(state, |principal, _| {
+    let found = PersonRecord::find(state, |principal, _| {
         (principal.name == email || Some(principal.id) == id)
             && (anywhere || is_member(principal, place))
     });
     found.ok_or_else(|| {
         let text = format!(
             "{:?} is not a member; list the members with `sojourn user list`",
-            fields::clipped(person)
+            fields::truncate_to_line(person)
         );
         with_reason(Code::NotFound, "no_person", text)
     })
@@ -45,7 +45,7 @@ pub(super) fn member(
 fn check_grant(
     state: &AccessState,
     caller: &Caller,
-    record: &Record,
+    record: &PersonRecord,
     grant: &v1::Grant,
 ) -> Result<bool, Status> {
     let old = record.principal.grants.iter().find(|old| old.workspace == grant.workspace);
@@ -61,7 +61,7 @@ fn check_grant(
         if old.is_some_and(|old| old.profile == EXTERNAL) && !record.is_pending() {
             return Ok(false);
         }
-    } else if state.granted(grant).is_empty() {
+    } else if state.granted_permissions(grant).is_empty() {
         let why = "this profile has no permissions in a workspace; grant it for the whole cluster";
         return Err(invalid_field("profile", why));
     }
@@ -84,8 +84,8 @@ fn check_grant(
 fn assign(
     state: &AccessState,
     caller: &Caller,
-    link: &Link<'_>,
-    record: &mut Record,
+    link: &InvitationLink<'_>,
+    record: &mut PersonRecord,
     grant: v1::Grant,
 ) -> Result<(), Status> {
     if !check_grant(state, caller, record, &grant)? {
@@ -102,8 +102,8 @@ fn assign(
 
 fn new_grant(workspace: &str, profile: &str) -> Result<v1::Grant, Status> {
     Ok(v1::Grant {
-        workspace: fields::place(workspace)?.to_owned(),
-        profile: fields::line("profile", profile, fields::NAME_BYTES)?,
+        workspace: fields::workspace_or_wildcard(workspace)?.to_owned(),
+        profile: fields::validate_line("profile", profile, fields::MAX_NAME_BYTES)?,
         ..Default::default()
     })
 }
@@ -114,10 +114,10 @@ pub(crate) async fn list(
     request: v1::ListPeopleRequest,
 ) -> Result<v1::ListPeopleResponse, Status> {
     let state = service.api.catalog.access();
-    let place = fields::place(&request.workspace)?;
-    let members = Record::filter(&state, |principal, _| is_member(principal, place));
+    let place = fields::workspace_or_wildcard(&request.workspace)?;
+    let members = PersonRecord::filter(&state, |principal, _| is_member(principal, place));
     let mut people: Vec<_> = members.map(|record| record.seen_by(&state, &call.caller)).collect();
-    let invited = Record::filter(&state, |principal, person| {
+    let invited = PersonRecord::filter(&state, |principal, person| {
         !person.workspace_invitations.is_empty() && !is_member(principal, place)
     });
     people.extend(invited.filter_map(|record| {
@@ -133,7 +133,7 @@ pub(crate) async fn get(
     request: v1::GetPersonRequest,
 ) -> Result<v1::Person, Status> {
     let state = service.api.catalog.access();
-    let place = fields::place(&request.workspace)?;
+    let place = fields::workspace_or_wildcard(&request.workspace)?;
     Ok(member(&state, &call.caller, place, &request.person)?.seen_by(&state, &call.caller))
 }
 
@@ -143,15 +143,15 @@ pub(crate) async fn invite(
     request: &v1::InviteRequest,
 ) -> Result<v1::InviteResponse, Status> {
     let grant = new_grant(&request.workspace, &request.profile)?;
-    let email = fields::email(&request.email)?;
-    let name = fields::line("name", &request.name, fields::NAME_BYTES)?;
-    let link = Link::new(&service.api, call, request.link_only);
+    let email = fields::validate_email(&request.email)?;
+    let name = fields::validate_line("name", &request.name, fields::MAX_NAME_BYTES)?;
+    let link = InvitationLink::new(&service.api, call, request.link_only);
     let can_ask = service.api.catalog.level().has(Feature::Offboarding);
 
     let invited = commit(&service.api, call, |state, change| {
         let by = call.caller.name(state).unwrap_or_default();
-        let known = Record::by_email(state, &email);
-        let mut record = known.unwrap_or_else(|| Record::new(state, &email, &name, &by));
+        let known = PersonRecord::by_email(state, &email);
+        let mut record = known.unwrap_or_else(|| PersonRecord::new(state, &email, &name, &by));
         let mut grants = record.principal.grants.iter();
         if !record.is_pending() && grants.any(|old| old.workspace == grant.workspace) {
             let text = format!(
@@ -194,7 +194,7 @@ pub(crate) async fn grant(
     request: &v1::GrantPersonRequest,
 ) -> Result<v1::InviteResponse, Status> {
     let grant = new_grant(&request.workspace, &request.profile)?;
-    let link = Link::new(&service.api, call, false);
+    let link = InvitationLink::new(&service.api, call, false);
     let granted = commit(&service.api, call, |state, change| {
         let mut record = member(state, &call.caller, &grant.workspace, &request.person)?;
         assign(state, &call.caller, &link, &mut record, grant)?;
@@ -210,8 +210,8 @@ pub(crate) async fn reset_password(
     call: &CallContext,
     request: &v1::ResetPasswordRequest,
 ) -> Result<v1::InviteResponse, Status> {
-    let place = fields::place(&request.workspace)?;
-    let link = Link::new(&service.api, call, request.link_only);
+    let place = fields::workspace_or_wildcard(&request.workspace)?;
+    let link = InvitationLink::new(&service.api, call, request.link_only);
 
     let reset = commit(&service.api, call, |state, change| {
         let mut record = member(state, &call.caller, place, &request.person)?;

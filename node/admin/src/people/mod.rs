@@ -48,7 +48,7 @@ service!(PeopleService {
 });
 
 /// What a change returned, and the nodes that have not confirmed it.
-struct Committed<T> {
+struct CommitOutcome<T> {
     result: T,
     unconfirmed: Vec<u64>,
 }
@@ -60,7 +60,7 @@ async fn commit<T>(
     api: &ApiContext,
     call: &CallContext,
     prepare: impl FnOnce(&AccessState, &mut AccessChange) -> Result<T, Status>,
-) -> Result<Committed<T>, Status> {
+) -> Result<CommitOutcome<T>, Status> {
     let actor = call.caller.name(&api.catalog.access()).unwrap_or_default();
     let mut result = None;
     let changed = access::change(api, call, &actor, |state| {
@@ -75,8 +75,8 @@ async fn commit<T>(
     changed.await?;
     let result =
         result.ok_or_else(|| Status::internal("internal error: a change was not prepared"))?;
-    let unconfirmed = access::confirm(api, call).await;
-    Ok(Committed { result, unconfirmed })
+    let unconfirmed = access::wait_for_propagation(api, call).await;
+    Ok(CommitOutcome { result, unconfirmed })
 }
 
 fn refused(reason: &str, text: impl Into<String>) -> Status {

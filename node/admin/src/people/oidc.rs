@@ -13,7 +13,7 @@ mod http;
 mod id_token;
 
 pub use claims::Claims;
-pub use http::is_private;
+pub use http::is_safe_for_secrets;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use http::{Http, Object};
@@ -22,7 +22,7 @@ use reqwest::Method;
 use reqwest::header::CONTENT_TYPE;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
-use sojourn_engine::catalog::hooks::keyed;
+use sojourn_engine::catalog::hooks::keyed_hash;
 use sojourn_engine::clock;
 use sojourn_engine::secrets::SecretReader;
 use sojourn_proto::v1::LoginProvider;
@@ -64,7 +64,7 @@ impl Attempt<'_> {
     fn derive(&self, purpose: &str) -> String {
         let purpose = format!("{}{purpose}", self.prefix());
         let parts = [purpose.as_str(), self.provider.name.as_str()];
-        BASE64_URL_SAFE_NO_PAD.encode(keyed(self.secret.as_bytes(), &parts))
+        BASE64_URL_SAFE_NO_PAD.encode(keyed_hash(self.secret.as_bytes(), &parts))
     }
 }
 
@@ -97,7 +97,7 @@ fn endpoint(discovery: &Object, name: &str) -> Result<Url, String> {
         .and_then(Value::as_str)
         .and_then(|url| Url::parse(url).ok())
         .ok_or_else(|| format!("its configuration has no valid {name}"))?;
-    if !is_private(&url) {
+    if !is_safe_for_secrets(&url) {
         return Err(format!("its {name} {url} does not use HTTPS"));
     }
     Ok(url)

@@ -1,6 +1,6 @@
 //! The cluster's login policy: which ways to log in are allowed, and how long sessions last.
 
-use super::record::Record;
+use super::record::PersonRecord;
 use super::{PeopleService, commit, refused, sessions};
 use sojourn_engine::access::AccessState;
 use sojourn_journey::feature::Feature;
@@ -13,7 +13,7 @@ use std::ops::RangeInclusive;
 use tonic::Status;
 
 /// The allowed lengths of a session and of its idle timeout, in seconds.
-const SECONDS: RangeInclusive<u32> = 300..=30 * 86_400;
+const SESSION_SECONDS_RANGE: RangeInclusive<u32> = 300..=30 * 86_400;
 
 /// Fails if passwords are turned off.
 pub(super) fn require_passwords(state: &AccessState) -> Result<(), Status> {
@@ -71,7 +71,7 @@ pub(crate) async fn update(
     for (field, seconds) in
         [("session_seconds", request.session_seconds), ("idle_seconds", request.idle_seconds)]
     {
-        if seconds.is_some_and(|seconds| !SECONDS.contains(&seconds)) {
+        if seconds.is_some_and(|seconds| !SESSION_SECONDS_RANGE.contains(&seconds)) {
             return Err(invalid_field(field, "expected 5 minutes to 30 days"));
         }
     }
@@ -89,7 +89,7 @@ pub(crate) async fn update(
             return Ok(new);
         }
 
-        let caller = Record::by_id(state, call.caller.principal);
+        let caller = PersonRecord::by_id(state, call.caller.principal);
         if caller.is_some_and(|caller| !admits(&new, &caller.person)) {
             let text = if new.provider_only {
                 "you log in with a password, so this would lock you out; make this change while logged in through a \
@@ -110,9 +110,9 @@ pub(crate) async fn update(
 /// Ends the sessions that a policy would not have started, and shortens those that it would have
 /// ended sooner.
 fn enforce(state: &AccessState, change: &mut AccessChange, policy: &LoginPolicy) {
-    let (lifetime, idle) = sessions::lengths(policy);
-    for record in Record::filter(state, |_, _| true) {
-        let open = sessions::of(state, record.principal.id);
+    let (lifetime, idle) = sessions::timeouts_in_micros(policy);
+    for record in PersonRecord::filter(state, |_, _| true) {
+        let open = sessions::unexpired_for(state, record.principal.id);
         if !admits(policy, &record.person) {
             if !open.is_empty() || record.person.login_code.is_some() {
                 sessions::end_all(state, change, record, None);

@@ -5,11 +5,11 @@ pub(super) mod test_login;
 
 pub(super) use log_in::{begin_login, finish_login};
 
-use super::fields::{self, NAME_BYTES};
-use super::record::Record;
+use super::fields::{self, MAX_NAME_BYTES};
+use super::record::PersonRecord;
 use super::{PeopleService, commit, oidc, refused, sessions};
-use crate::limits::PROVIDERS;
-use sojourn_engine::access::{AccessState, EVERYWHERE, built_in};
+use crate::limits::MAX_LOGIN_PROVIDERS;
+use sojourn_engine::access::{ALL_WORKSPACES, AccessState, built_in_permissions};
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
@@ -25,20 +25,21 @@ const RULES_PER_PROVIDER: usize = 200;
 const SCOPES_PER_PROVIDER: usize = 20;
 const AUDIENCES_PER_PROVIDER: usize = 50;
 /// The longest URL, path, client ID, audience or claim.
-const TEXT_BYTES: usize = 1_024;
+const MAX_FIELD_BYTES: usize = 1_024;
 
-fn named<'a>(state: &'a AccessState, name: &str) -> Option<&'a LoginProvider> {
+fn find_provider<'a>(state: &'a AccessState, name: &str) -> Option<&'a LoginProvider> {
     state.logins.providers.iter().find(|provider| provider.name == name)
 }
 
-fn required(api: &ApiContext, name: &str) -> Result<LoginProvider, Status> {
+fn require_provider(api: &ApiContext, name: &str) -> Result<LoginProvider, Status> {
     let missing = || with_reason(Code::NotFound, "no_provider", "there is no such login provider");
-    named(&api.catalog.access(), name).cloned().ok_or_else(missing)
+    find_provider(&api.catalog.access(), name).cloned().ok_or_else(missing)
 }
 
 fn validate(api: &ApiContext, given: &LoginProvider) -> Result<LoginProvider, Status> {
-    let text =
-        |field: &str, value: &str| fields::line(&format!("provider.{field}"), value, TEXT_BYTES);
+    let text = |field: &str, value: &str| {
+        fields::validate_line(&format!("provider.{field}"), value, MAX_FIELD_BYTES)
+    };
     let invalid = |field: &str, why: &str| invalid_field(&format!("provider.{field}"), why);
     let filled = |field: &str, value: &str| match text(field, value)? {
         value if value.is_empty() => Err(invalid(field, "this is required")),
@@ -50,7 +51,7 @@ fn validate(api: &ApiContext, given: &LoginProvider) -> Result<LoginProvider, St
             url.username().is_empty() && url.query().or(url.fragment()).or(url.password()).is_none()
         };
         match Url::parse(&value) {
-            Ok(url) if oidc::is_private(&url) && is_plain(&url) => Ok(value),
+            Ok(url) if oidc::is_safe_for_secrets(&url) && is_plain(&url) => Ok(value),
             _ => Err(invalid(
                 field,
                 &format!(
@@ -99,7 +100,7 @@ fn validate(api: &ApiContext, given: &LoginProvider) -> Result<LoginProvider, St
         given.trusted_audiences.iter().map(|audience| filled("trusted_audiences", audience));
     let rules = given.rules.iter().enumerate().map(|(at, rule)| -> Result<_, Status> {
         let field = |name: &str| format!("rules[{at}].{name}");
-        let place = fields::place(&rule.workspace);
+        let place = fields::workspace_or_wildcard(&rule.workspace);
         Ok(v1::LoginRule {
             claim: filled(&field("claim"), &rule.claim)?,
             value: filled(&field("value"), &rule.value)?,
@@ -110,7 +111,7 @@ fn validate(api: &ApiContext, given: &LoginProvider) -> Result<LoginProvider, St
         })
     });
     let scopes = given.scopes.iter().map(|scope| filled("scopes", scope));
-    let title = fields::line("provider.title", &given.title, NAME_BYTES)?;
+    let title = fields::validate_line("provider.title", &given.title, MAX_NAME_BYTES)?;
 
     Ok(LoginProvider {
         title: if title.is_empty() { name.clone() } else { title },
@@ -133,9 +134,9 @@ fn check_rules(
     provider: &LoginProvider,
 ) -> Result<(), Status> {
     let state = api.catalog.access();
-    let limit = built_in("admin").unwrap_or_default();
+    let limit = built_in_permissions("admin").unwrap_or_default();
     for (at, rule) in provider.rules.iter().enumerate() {
-        if rule.workspace != EVERYWHERE {
+        if rule.workspace != ALL_WORKSPACES {
             sojourn_node_runtime::workspaces::require_open(api, &rule.workspace)?;
         }
         let permissions = state.profile(&rule.workspace, &rule.profile).filter(|p| !p.is_empty() && p.without(limit).is_empty()).ok_or_else(|| {
@@ -168,8 +169,8 @@ fn disconnect(
         );
         return Err(refused("refused", text));
     }
-    for record in Record::filter(state, |_, person| uses_it(person)) {
-        if !sessions::of(state, record.principal.id).is_empty() {
+    for record in PersonRecord::filter(state, |_, person| uses_it(person)) {
+        if !sessions::unexpired_for(state, record.principal.id).is_empty() {
             sessions::end_all(state, change, record, None);
         }
     }
@@ -202,15 +203,20 @@ pub(crate) async fn put(
     // Rules can be changed while the provider is down.
     let connection =
         |p: &LoginProvider| [&p.issuer, &p.secret_env, &p.secret_file].map(String::clone);
-    if named(&api.catalog.access(), &provider.name).map(connection) != Some(connection(&provider)) {
-        let secrets = api.catalog.secrets(EVERYWHERE);
-        within(call, service.logins.providers.check(&provider, secrets)).await.map_err(|why| {
-            refused("provider_failed", format!("the provider was not saved: {why}"))
-        })?;
+    if find_provider(&api.catalog.access(), &provider.name).map(connection)
+        != Some(connection(&provider))
+    {
+        let secrets = api.catalog.secrets(ALL_WORKSPACES);
+        with_provider_timeout(call, service.logins.providers.check(&provider, secrets))
+            .await
+            .map_err(|why| {
+                refused("provider_failed", format!("the provider was not saved: {why}"))
+            })?;
     }
 
     let saved = commit(api, call, |state, change| {
-        if let Some(old) = named(state, &provider.name).filter(|old| old.issuer != provider.issuer)
+        if let Some(old) =
+            find_provider(state, &provider.name).filter(|old| old.issuer != provider.issuer)
         {
             disconnect(state, change, old)?;
         }
@@ -223,9 +229,9 @@ pub(crate) async fn put(
                 format!("provider {} already has this issuer", twin.name),
             ));
         }
-        if logins.providers.len() >= PROVIDERS {
+        if logins.providers.len() >= MAX_LOGIN_PROVIDERS {
             let text = format!(
-                "the cluster has reached its limit of {PROVIDERS} login providers; delete one first"
+                "the cluster has reached its limit of {MAX_LOGIN_PROVIDERS} login providers; delete one first"
             );
             return Err(refused("refused", text));
         }
@@ -253,7 +259,7 @@ pub(crate) async fn delete(
     request: &v1::DeleteProviderRequest,
 ) -> Result<v1::DeleteProviderResponse, Status> {
     let deleted = commit(&service.api, call, |state, change| {
-        let Some(old) = named(state, &request.name) else {
+        let Some(old) = find_provider(state, &request.name) else {
             return Ok(false);
         };
         disconnect(state, change, old)?;
@@ -266,10 +272,10 @@ pub(crate) async fn delete(
 }
 
 /// Gives up on a provider in time to explain that to the caller.
-async fn within<T>(
+async fn with_provider_timeout<T>(
     call: &CallContext,
     work: impl Future<Output = Result<T, String>>,
 ) -> Result<T, String> {
-    let done = tokio::time::timeout(call.left() * 3 / 4, Box::pin(work)).await;
+    let done = tokio::time::timeout(call.time_left() * 3 / 4, Box::pin(work)).await;
     done.unwrap_or_else(|_| Err("it did not respond in time".to_owned()))
 }

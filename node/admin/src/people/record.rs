@@ -1,6 +1,8 @@
 //! A person as the handlers see them: a copy of their principal, to read, edit and put back.
 
-use sojourn_engine::access::{AccessState, BUILT_IN, EVERYWHERE, EXTERNAL, Permission};
+use sojourn_engine::access::{
+    ALL_WORKSPACES, AccessState, BUILT_IN_PROFILES, EXTERNAL, Permission,
+};
 use sojourn_engine::clock;
 use sojourn_node_runtime::access::Caller;
 use sojourn_node_runtime::errors::with_reason;
@@ -9,23 +11,23 @@ use sojourn_proto::v1;
 use tonic::{Code, Status};
 
 #[derive(Clone)]
-pub(super) struct Record {
+pub(super) struct PersonRecord {
     /// Without its `person`.
     pub principal: Principal,
     pub person: Person,
 }
 
-impl Record {
+impl PersonRecord {
     /// A person who has no grants and no way to log in yet.
-    pub fn new(state: &AccessState, email: &str, name: &str, created_by: &str) -> Record {
+    pub fn new(state: &AccessState, email: &str, name: &str, created_by: &str) -> PersonRecord {
         let principal = Principal {
-            id: state.next_principal(),
+            id: state.next_principal_id(),
             name: email.to_owned(),
             created_at: clock::wall().0,
             created_by: created_by.to_owned(),
             ..Principal::default()
         };
-        let mut record = Record { principal, person: Person::default() };
+        let mut record = PersonRecord { principal, person: Person::default() };
         record.set_name(name);
         record
     }
@@ -34,32 +36,35 @@ impl Record {
     pub fn filter<'a>(
         state: &'a AccessState,
         test: impl Fn(&Principal, &Person) -> bool + 'a,
-    ) -> impl Iterator<Item = Record> + 'a {
+    ) -> impl Iterator<Item = PersonRecord> + 'a {
         state.principals().filter_map(move |principal| {
             let person = principal.person.as_ref()?;
-            test(principal, person).then(|| Record {
+            test(principal, person).then(|| PersonRecord {
                 person: person.clone(),
                 principal: Principal { person: None, ..Principal::clone(principal) },
             })
         })
     }
 
-    pub fn find(state: &AccessState, test: impl Fn(&Principal, &Person) -> bool) -> Option<Record> {
-        Record::filter(state, test).next()
+    pub fn find(
+        state: &AccessState,
+        test: impl Fn(&Principal, &Person) -> bool,
+    ) -> Option<PersonRecord> {
+        PersonRecord::filter(state, test).next()
     }
 
-    pub fn by_id(state: &AccessState, id: u64) -> Option<Record> {
-        Record::find(state, |principal, _| principal.id == id)
+    pub fn by_id(state: &AccessState, id: u64) -> Option<PersonRecord> {
+        PersonRecord::find(state, |principal, _| principal.id == id)
     }
 
-    pub fn by_email(state: &AccessState, email: &str) -> Option<Record> {
-        Record::find(state, |principal, _| principal.name == email)
+    pub fn by_email(state: &AccessState, email: &str) -> Option<PersonRecord> {
+        PersonRecord::find(state, |principal, _| principal.name == email)
     }
 
     /// The person who is calling.
-    pub fn of_caller(state: &AccessState, caller: &Caller) -> Result<Record, Status> {
+    pub fn of_caller(state: &AccessState, caller: &Caller) -> Result<PersonRecord, Status> {
         caller.check(state, clock::wall().0)?;
-        Record::by_id(state, caller.principal).ok_or_else(|| {
+        PersonRecord::by_id(state, caller.principal).ok_or_else(|| {
             super::refused("not_a_person", "this needs a personal login; run `sojourn login`")
         })
     }
@@ -152,13 +157,14 @@ impl Record {
         // Until their first login, the name is what another workspace's administrator may have
         // typed.
         let is_foreign = |grant: &v1::Grant| caller.permissions(state, &grant.workspace).is_empty();
-        let mut own = self.principal.grants.iter().filter(|grant| grant.workspace != EVERYWHERE);
+        let mut own =
+            self.principal.grants.iter().filter(|grant| grant.workspace != ALL_WORKSPACES);
         if self.person.last_login_at == 0 && own.any(is_foreign) {
             person.settings = Some(Default::default());
         }
         person.grants.retain(|grant| {
             let held = caller.permissions(state, &grant.workspace);
-            grant.workspace == EVERYWHERE
+            grant.workspace == ALL_WORKSPACES
                 || held.contains(Permission::MembersRead)
                 || held.contains(Permission::MembersWrite)
         });
@@ -169,8 +175,8 @@ impl Record {
 /// Names a mapped grant after the profile that has exactly its permissions.
 fn describe(state: &AccessState, grant: &v1::Grant) -> v1::PersonGrant {
     let external = grant.profile == EXTERNAL;
-    let permissions = state.granted(grant);
-    let mut names = BUILT_IN
+    let permissions = state.granted_permissions(grant);
+    let mut names = BUILT_IN_PROFILES
         .iter()
         .map(|profile| profile.name)
         .chain(state.custom_profiles().map(|profile| profile.name.as_str()));

@@ -1,11 +1,11 @@
 //! Removes a person from a workspace, together with whatever would outlast their access.
 
-use super::issued::Leaver;
+use super::issued::DepartingPerson;
 use super::members::member;
-use super::record::Record;
+use super::record::PersonRecord;
 use super::{PeopleService, commit, fields, joining, refused};
 use futures::StreamExt as _;
-use sojourn_engine::access::{AccessState, EVERYWHERE, Permission};
+use sojourn_engine::access::{ALL_WORKSPACES, AccessState, Permission};
 use sojourn_engine::catalog::staff;
 use sojourn_node_journeys::tasks::TasksService;
 use sojourn_node_runtime::access::{self, Caller};
@@ -18,14 +18,14 @@ use std::collections::BTreeSet;
 use tonic::Status;
 
 /// The most tasks that are listed for one workspace.
-const TASKS: u32 = 100;
+const MAX_TASKS_LISTED: u32 = 100;
 /// How many workspaces are searched for tasks at a time.
-const CONCURRENCY: usize = 8;
+const MAX_CONCURRENT_TASK_SEARCHES: usize = 8;
 
 /// A removal that has been checked.
 struct Removal {
     /// The person, with the grants that remain.
-    record: Record,
+    record: PersonRecord,
     place: String,
     deletes_account: bool,
     /// They had not accepted their invitation, so nothing in the workspace refers to them as a
@@ -39,8 +39,8 @@ impl Removal {
         caller: &Caller,
         request: &v1::RemovePersonRequest,
     ) -> Result<Removal, Status> {
-        let place = fields::place(&request.workspace)?.to_owned();
-        let known = Record::by_email(state, &fields::normalise(&request.person));
+        let place = fields::workspace_or_wildcard(&request.workspace)?.to_owned();
+        let known = PersonRecord::by_email(state, &fields::normalise(&request.person));
         if let Some(mut record) = known.filter(|_| !request.delete_account)
             && !record.principal.grants.iter().any(|grant| grant.workspace == place)
             && joining::find(&record, &place).is_some()
@@ -74,7 +74,7 @@ impl Removal {
 
     /// Whether the person loses a workspace, or `*`, that the caller administers.
     fn leaves(&self, state: &AccessState, caller: &Caller, workspace: &str) -> bool {
-        let covers = |place: &str| place == EVERYWHERE || place == workspace;
+        let covers = |place: &str| place == ALL_WORKSPACES || place == workspace;
         let mut remaining = self.record.principal.grants.iter();
         !self.was_only_invited
             && (self.deletes_account || covers(&self.place))
@@ -100,7 +100,7 @@ impl Removal {
             self.record.save(change);
         }
 
-        let leaver = Leaver {
+        let leaver = DepartingPerson {
             record: &self.record,
             leaves: &|workspace: &str| self.leaves(state, caller, workspace),
         };
@@ -109,7 +109,12 @@ impl Removal {
         Ok(v1::RemovePersonResponse {
             account_deleted: self.deletes_account,
             unconfirmed_nodes: Vec::new(),
-            offboarding: Some(leaver.end_issued(state, change, caller, revoke_tokens)?),
+            offboarding: Some(leaver.end_invitations_and_tokens(
+                state,
+                change,
+                caller,
+                revoke_tokens,
+            )?),
             remaining_workspaces: visible.map(|grant| grant.workspace).collect(),
             has_other_access: !self.deletes_account,
             provider: if self.was_only_invited { String::new() } else { seen.provider },
@@ -128,9 +133,9 @@ fn check(
     let mut change = AccessChange::default();
     let removal = Removal::plan(state, caller, request)?;
     let mut response = removal.prepare(state, &mut change, caller, request.revoke_tokens)?;
-    access::complete(state, change)?;
+    access::purge_and_validate(state, change)?;
     let offboarding = response.offboarding.get_or_insert_default();
-    for found in service.subscriptions.of(&catalog, removal.record.email()) {
+    for found in service.subscriptions.for_address(&catalog, removal.record.email()) {
         if removal.leaves(state, caller, &found.workspace) {
             let (list, id) = match found.subject {
                 Subject::Report(dashboard) => (&mut offboarding.reports, dashboard),
@@ -154,15 +159,15 @@ async fn unsubscribe(
     let actor = call.caller.name(&catalog.access()).unwrap_or_default();
     let mut found = true;
     while found {
-        let changed = catalog.change_unviewed(&actor, call.left(), |state| {
+        let changed = catalog.change_without_awaiting_view(&actor, call.time_left(), |state| {
             let ends =
                 |one: &Subscription| removal.leaves(&state.access, &call.caller, &one.workspace);
-            let all = service.subscriptions.of(state, removal.record.email());
+            let all = service.subscriptions.for_address(state, removal.record.email());
             let next = all.into_iter().filter(ends).find_map(|one| one.cancel);
             found = next.is_some();
             Ok(next)
         });
-        changed.await.map_err(errors::not_changed)?;
+        changed.await.map_err(errors::change_failed)?;
     }
     Ok(())
 }
@@ -183,7 +188,7 @@ fn add_definitions(
     offboarding: &mut Offboarding,
 ) {
     let catalog = service.api.catalog.state();
-    let view = service.api.catalog.newest();
+    let view = service.api.catalog.newest_view();
     for name in names {
         for journey in view.workspace(name).into_iter().flat_map(|space| space.journeys.values()) {
             if !journey.deleted
@@ -198,7 +203,7 @@ fn add_definitions(
         }
     }
 
-    for found in service.subscriptions.of(&catalog, email) {
+    for found in service.subscriptions.for_address(&catalog, email) {
         if let Subject::ExternalReport(id, guests) = found.subject
             && names.contains(&found.workspace)
         {
@@ -218,7 +223,7 @@ fn add_definitions(
 
 /// Adds the journeys, reports and open tasks that an administrator should review, in the workspaces
 /// that pass a test.
-pub(super) async fn add_remaining(
+pub(super) async fn add_items_to_review(
     service: &PeopleService,
     call: &CallContext,
     email: &str,
@@ -231,7 +236,7 @@ pub(super) async fn add_remaining(
     add_definitions(service, &call.caller, email, &names, offboarding);
 
     // A forwarded call would read only this node's shards.
-    let own_call = CallContext::internal().lasting(call.left() / 2);
+    let own_call = CallContext::internal().with_timeout(call.time_left() / 2);
     let api = service.api.clone();
     let email = email.to_owned();
     let lists = futures::stream::iter(names).map(move |workspace: String| {
@@ -239,12 +244,12 @@ pub(super) async fn add_remaining(
         let request = v1::ListTasksRequest {
             workspace: workspace.clone(),
             claimed_by: email.clone(),
-            limit: TASKS,
+            limit: MAX_TASKS_LISTED,
             ..Default::default()
         };
         async move { (workspace, Box::pin(tasks.list(own_call, request)).await) }
     });
-    let lists: Vec<_> = lists.buffered(CONCURRENCY).collect().await;
+    let lists: Vec<_> = lists.buffered(MAX_CONCURRENT_TASK_SEARCHES).collect().await;
 
     for (workspace, listed) in lists {
         let Ok(listed) = listed else {
@@ -272,7 +277,7 @@ pub(crate) async fn preview(
     let (removal, mut response) = check(service, &call.caller, &request)?;
     let leaves = |workspace: &str| removal.leaves(&state, &call.caller, workspace);
     let offboarding = response.offboarding.get_or_insert_default();
-    add_remaining(service, &call, removal.record.email(), leaves, offboarding).await;
+    add_items_to_review(service, &call, removal.record.email(), leaves, offboarding).await;
     Ok(response)
 }
 
@@ -300,6 +305,6 @@ pub(crate) async fn remove(
     offboarding.reports = ended.reports;
     offboarding.alerts = ended.alerts;
     let leaves = |workspace: &str| removal.leaves(&before, &call.caller, workspace);
-    add_remaining(service, call, removal.record.email(), leaves, offboarding).await;
+    add_items_to_review(service, call, removal.record.email(), leaves, offboarding).await;
     Ok(response)
 }

@@ -1,7 +1,7 @@
 //! Emails a password reset link to someone who has forgotten their password.
 
-use super::codes::{self, HOUR};
-use super::record::Record;
+use super::codes::{self, HOUR_MICROS};
+use super::record::PersonRecord;
 use super::{PeopleService, commit, fields, invitations, login, refused};
 use sojourn_engine::access::AccessState;
 use sojourn_engine::{audit, clock};
@@ -13,10 +13,10 @@ use sojourn_proto::{rpc, v1};
 use std::time::Duration;
 use tonic::Status;
 
-const LIFETIME: i64 = HOUR;
+const LINK_LIFETIME_MICROS: i64 = HOUR_MICROS;
 /// How long after one link the next can be sent, in microseconds.
-const PAUSE: i64 = HOUR / 12;
-const SEND_WITHIN: Duration = Duration::from_secs(30);
+const MIN_RESEND_INTERVAL_MICROS: i64 = HOUR_MICROS / 12;
+const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) fn is_allowed(state: &AccessState) -> bool {
     let policy = state.login_policy();
@@ -31,9 +31,11 @@ pub(super) fn is_available(api: &ApiContext) -> bool {
 }
 
 /// The person with this address, if they have a password and were not sent a link just now.
-fn recipient(state: &AccessState, email: &str) -> Option<Record> {
-    let is_recent = |link: &OneTimeCode| link.expires_at - LIFETIME + PAUSE > clock::wall().0;
-    Record::by_email(state, email).filter(|record| {
+fn recipient(state: &AccessState, email: &str) -> Option<PersonRecord> {
+    let is_recent = |link: &OneTimeCode| {
+        link.expires_at - LINK_LIFETIME_MICROS + MIN_RESEND_INTERVAL_MICROS > clock::wall().0
+    };
+    PersonRecord::by_email(state, email).filter(|record| {
         !record.principal.disabled
             && !record.person.password_hash.is_empty()
             && !record.person.password_reset.as_ref().is_some_and(is_recent)
@@ -46,7 +48,7 @@ pub(crate) async fn request(
     request: v1::RequestPasswordResetRequest,
 ) -> Result<v1::RequestPasswordResetResponse, Status> {
     let call = &call;
-    let email = &fields::email(&request.email)?;
+    let email = &fields::validate_email(&request.email)?;
     let here = || async move {
         if !is_available(service) {
             let text = "passwords cannot be reset by email here; ask an administrator";
@@ -60,8 +62,8 @@ pub(crate) async fn request(
         {
             let api = service.api.clone();
             let email = email.clone();
-            let call = call.lasting(SEND_WITHIN);
-            tokio::spawn(audit::inherit(async move {
+            let call = call.with_timeout(SEND_TIMEOUT);
+            tokio::spawn(audit::inherit_operation(async move {
                 if let Err(why) = send(&api, &call, &email).await {
                     tracing::warn!(why, "a password reset link was not sent");
                 }
@@ -81,7 +83,7 @@ async fn send(api: &ApiContext, call: &CallContext, email: &str) -> Result<(), S
             return Ok(false);
         };
         record.person.password_reset =
-            Some(OneTimeCode { confirms: true, ..codes::record(&code, LIFETIME) });
+            Some(OneTimeCode { confirms: true, ..codes::record(&code, LINK_LIFETIME_MICROS) });
         record.save(change);
         Ok(true)
     });
@@ -101,5 +103,5 @@ async fn send(api: &ApiContext, call: &CallContext, email: &str) -> Result<(), S
         text: Some(text),
         ..Default::default()
     };
-    invitations::send(api, message, call.left()).await
+    invitations::send(api, message, call.time_left()).await
 }

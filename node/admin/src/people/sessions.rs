@@ -1,11 +1,11 @@
 //! Starts and ends sessions, as part of a change to the access state.
 
 use super::fields;
-use super::record::Record;
+use super::record::PersonRecord;
 use sojourn_engine::access::token::{self, TokenKind};
 use sojourn_engine::access::{AccessState, expiry};
 use sojourn_engine::clock;
-use sojourn_node_runtime::access::{Caller, Via};
+use sojourn_node_runtime::access::{AuthMethod, Caller};
 use sojourn_proto::stored::{AccessChange, Credential, Session};
 use sojourn_proto::v1;
 use tonic::Status;
@@ -22,7 +22,7 @@ pub(super) struct Device<'a> {
 }
 
 /// How long a session lasts, and how long a browser's lasts without use, in microseconds.
-pub(super) fn lengths(policy: &v1::LoginPolicy) -> (i64, i64) {
+pub(super) fn timeouts_in_micros(policy: &v1::LoginPolicy) -> (i64, i64) {
     let micros = |seconds: u32| i64::from(seconds) * 1_000_000;
     (micros(policy.session_seconds), micros(policy.idle_seconds))
 }
@@ -32,7 +32,7 @@ pub(super) fn last_use(session: &Credential) -> i64 {
 }
 
 /// A person's unexpired sessions.
-pub(super) fn of(state: &AccessState, person: u64) -> Vec<&Credential> {
+pub(super) fn unexpired_for(state: &AccessState, person: u64) -> Vec<&Credential> {
     let now = clock::wall().0;
     state
         .credentials_of(person)
@@ -44,7 +44,7 @@ pub(super) fn of(state: &AccessState, person: u64) -> Vec<&Credential> {
 /// A person's sessions, newest first.
 pub(super) fn list(state: &AccessState, person: u64, caller: &Caller) -> v1::ListSessionsResponse {
     let current = caller.credential(state).map(|session| &session.id);
-    let mut all = of(state, person);
+    let mut all = unexpired_for(state, person);
     all.sort_by_key(|session| std::cmp::Reverse(session.created_at));
     let sessions = all.into_iter().map(|session| {
         let origin = session.session.clone().unwrap_or_default();
@@ -65,7 +65,7 @@ pub(super) fn list(state: &AccessState, person: u64, caller: &Caller) -> v1::Lis
 /// The ID of the caller's session, if it is of this kind.
 pub(super) fn current(caller: &Caller, kind: TokenKind) -> Option<String> {
     match caller.via {
-        Via::Credential(id) if id.kind() == kind => Some(id.to_string()),
+        AuthMethod::Credential(id) if id.kind() == kind => Some(id.to_string()),
         _ => None,
     }
 }
@@ -74,11 +74,11 @@ pub(super) fn current(caller: &Caller, kind: TokenKind) -> Option<String> {
 pub(super) fn start(
     state: &AccessState,
     change: &mut AccessChange,
-    mut record: Record,
+    mut record: PersonRecord,
     device: Device<'_>,
 ) -> Result<v1::LoginResponse, Status> {
     record.require_enabled()?;
-    let (lifetime, idle_timeout) = lengths(&state.login_policy());
+    let (lifetime, idle_timeout) = timeouts_in_micros(&state.login_policy());
     let id = record.principal.id;
     let now = clock::wall().0;
     let kind = if device.browser { TokenKind::Session } else { TokenKind::Login };
@@ -89,7 +89,7 @@ pub(super) fn start(
         expires_at: Some(now + lifetime),
         idle_timeout: device.browser.then_some(idle_timeout),
         session: Some(Session {
-            client: fields::clipped(device.client),
+            client: fields::truncate_to_line(device.client),
             address: (device.caller.address).map_or_else(String::new, |ip| ip.to_string()),
         }),
         ..credential
@@ -97,7 +97,7 @@ pub(super) fn start(
 
     // The new cookie overwrites the browser's previous one.
     let replaced = current(device.caller, TokenKind::Session).filter(|_| device.browser);
-    let mut others = of(state, id);
+    let mut others = unexpired_for(state, id);
     others.retain(|session| Some(&session.id) != replaced.as_ref());
     others.sort_by_key(|session| std::cmp::Reverse(last_use(session)));
     let surplus = others.iter().skip(SESSIONS_PER_PERSON - 1).map(|s| s.id.clone());
@@ -118,11 +118,11 @@ pub(super) fn start(
 pub(super) fn end_all(
     state: &AccessState,
     change: &mut AccessChange,
-    mut record: Record,
+    mut record: PersonRecord,
     keep: Option<&Caller>,
 ) -> usize {
     let kept = keep.and_then(|caller| caller.credential(state)).map(|c| &c.id);
-    let mut ended = of(state, record.principal.id);
+    let mut ended = unexpired_for(state, record.principal.id);
     ended.retain(|session| Some(&session.id) != kept);
     change.delete_credentials.extend(ended.iter().map(|session| session.id.clone()));
     // An unused code would start a new session.

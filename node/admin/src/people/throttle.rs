@@ -14,7 +14,7 @@ const FREE_ATTEMPTS: u32 = 5;
 const FIRST_DELAY: Duration = Duration::from_secs(1);
 const MAX_DELAY: Duration = Duration::from_secs(15 * 60);
 /// Failures are forgotten after this long without another.
-const MEMORY: Duration = Duration::from_secs(24 * 3_600);
+const FORGET_FAILURES_AFTER: Duration = Duration::from_secs(24 * 3_600);
 /// The most pairs of name and network that are tracked.
 const MAX_ENTRIES: usize = 50_000;
 
@@ -50,7 +50,7 @@ impl Throttle {
         let key = key(name, from);
         let now = Instant::now();
         let mut all = self.0.lock();
-        let known = all.get(&key).copied().filter(|f| now - f.last < MEMORY);
+        let known = all.get(&key).copied().filter(|f| now - f.last < FORGET_FAILURES_AFTER);
         if let Some(retry_at) = known.map(|f| f.retry_at()).filter(|at| *at > now) {
             return Err(retry_at - now);
         }
@@ -66,8 +66,8 @@ impl Throttle {
     /// forgotten.
     pub fn attempt_without_delay(&self, name: &str) -> bool {
         let known = self.0.lock().get(&key(name, None)).copied();
-        let is_used_up =
-            known.is_some_and(|f| f.count >= FREE_ATTEMPTS && f.last.elapsed() < MEMORY);
+        let is_used_up = known
+            .is_some_and(|f| f.count >= FREE_ATTEMPTS && f.last.elapsed() < FORGET_FAILURES_AFTER);
         !is_used_up && self.attempt(name, None).is_ok()
     }
 
@@ -79,7 +79,8 @@ impl Throttle {
 
 /// Keeps the half with the most failures, so that trying many names once does not reset a delay.
 fn evict(all: &mut HashMap<Key, Failures>, now: Instant) {
-    let mut recent: Vec<_> = all.drain().filter(|(_, f)| now - f.last < MEMORY).collect();
+    let mut recent: Vec<_> =
+        all.drain().filter(|(_, f)| now - f.last < FORGET_FAILURES_AFTER).collect();
     recent.sort_unstable_by_key(|(_, f)| std::cmp::Reverse((f.count, f.last)));
     all.extend(recent.into_iter().take(MAX_ENTRIES / 2));
 }

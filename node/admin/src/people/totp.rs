@@ -7,7 +7,7 @@ use subtle::ConstantTimeEq as _;
 
 const KEY_BYTES: usize = 20;
 /// How long one code is current, in microseconds.
-const STEP: i64 = 30_000_000;
+const TIME_STEP_MICROS: i64 = 30_000_000;
 const DIGITS: usize = 6;
 /// A recovery code has 80 bits, which is enough for a fast hash.
 const RECOVERY_CHARS: usize = 16;
@@ -21,7 +21,7 @@ fn random_base32(length: usize) -> String {
 }
 
 /// Removes the spaces and hyphens that make a code readable, and ignores letter case.
-fn compact(typed: &str) -> String {
+fn normalise_code(typed: &str) -> String {
     typed
         .chars()
         .filter(|c| !c.is_whitespace() && *c != '-')
@@ -36,7 +36,7 @@ pub(super) fn generate_key() -> String {
 
 /// Reads a key that [`generate_key`] could have returned.
 pub(super) fn decode_key(text: &str) -> Option<Vec<u8>> {
-    let text = compact(text);
+    let text = normalise_code(text);
     if text.len() != KEY_BYTES * 8 / 5 {
         return None;
     }
@@ -62,14 +62,14 @@ fn code(key: &[u8], step: i64) -> String {
 
 /// Whether the text has the form of an app's code, rather than a recovery code's.
 pub(super) fn is_code(typed: &str) -> bool {
-    compact(typed).len() == DIGITS
+    normalise_code(typed).len() == DIGITS
 }
 
 /// The time step of a code. The steps just before and after `now` count too, to allow for slow
 /// typing and clock drift.
 pub(super) fn step_of(key: &[u8], typed: &str, now: i64) -> Option<i64> {
-    let typed = compact(typed);
-    let current = now / STEP;
+    let typed = normalise_code(typed);
+    let current = now / TIME_STEP_MICROS;
     (current - 1..=current + 1)
         .rfind(|step| code(key, *step).as_bytes().ct_eq(typed.as_bytes()).into())
 }
@@ -84,7 +84,7 @@ pub(super) fn generate_recovery_code() -> String {
 
 /// The form in which a recovery code is stored.
 pub(super) fn recovery_hash(typed: &str) -> bytes::Bytes {
-    Sha256::digest(compact(typed).as_bytes()).to_vec().into()
+    Sha256::digest(normalise_code(typed).as_bytes()).to_vec().into()
 }
 
 #[cfg(test)]

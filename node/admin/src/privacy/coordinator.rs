@@ -13,7 +13,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::jobs::OwnerLoop;
-use sojourn_node_runtime::router::merging;
+use sojourn_node_runtime::router::merging_status;
 use sojourn_proto::cluster::{NodePurged, SweepShard, erasure_request::Step};
 use sojourn_proto::stored::{self, Erasure, ErasureChange, catalog_change::Change};
 use std::collections::{BTreeMap, HashMap};
@@ -21,26 +21,26 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-const TICK: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How many erasures are worked on at once.
-const CONCURRENCY: usize = 8;
+const MAX_CONCURRENT_ERASURES: usize = 8;
 /// How many erasures share one catalog entry or one sweep.
-const BATCH: usize = 500;
+const MAX_ERASURES_PER_BATCH: usize = 500;
 /// Fewer erasures share one once they have this many records, as the batches of a retention period
 /// do.
-const BATCH_RECORDS: usize = 2_000;
+const MAX_RECORDS_PER_BATCH: usize = 2_000;
 /// Signals that were in flight during an erasure get this many microseconds to record their
 /// conflicts.
-const GRACE: i64 = 1_000_000;
+const IN_FLIGHT_GRACE_MICROS: i64 = 1_000_000;
 /// How long inspecting all of a customer's records may take.
-const INSPECTION: Duration = Duration::from_secs(20);
+const INSPECTION_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a backup location that could not be written is left alone.
-const LOCATION_RETRY: Duration = Duration::from_secs(60);
+const BACKUP_LOCATION_RETRY_DELAY: Duration = Duration::from_secs(60);
 
 /// The open erasures for which `is_due` returns true.
-fn due(api: &PrivacyService, is_due: impl Fn(&Erasure) -> bool) -> Vec<Erasure> {
+fn due_erasures(api: &PrivacyService, is_due: impl Fn(&Erasure) -> bool) -> Vec<Erasure> {
     let state = api.catalog.state();
-    let due = state.erasures.open().filter(|erasure| is_due(erasure));
+    let due = state.erasures.unfinished().filter(|erasure| is_due(erasure));
     first_batch(due).cloned().collect()
 }
 
@@ -49,8 +49,8 @@ pub(super) fn first_batch<'a>(
     erasures: impl Iterator<Item = &'a Erasure>,
 ) -> impl Iterator<Item = &'a Erasure> {
     let mut records = 0;
-    erasures.take(BATCH).take_while(move |erasure| {
-        let has_room = records < BATCH_RECORDS;
+    erasures.take(MAX_ERASURES_PER_BATCH).take_while(move |erasure| {
+        let has_room = records < MAX_RECORDS_PER_BATCH;
         records += erasure.records.len();
         has_room
     })
@@ -76,16 +76,16 @@ pub(super) async fn update(
         Ok(has_changed.then(|| Change::Erasure(ErasureChange { updates, ..entry })))
     };
     api.catalog
-        .change_unviewed("sojourn", limits::DEADLINE, prepare)
+        .change_without_awaiting_view("sojourn", limits::DEFAULT_REQUEST_DEADLINE, prepare)
         .await
-        .map_err(errors::not_changed)
+        .map_err(errors::change_failed)
 }
 
 fn ids_of(erasures: &[Erasure]) -> Vec<String> {
     erasures.iter().map(|erasure| erasure.id.clone()).collect()
 }
 
-fn report(result: Result<(), Status>) {
+fn log_failure(result: Result<(), Status>) {
     if let Err(status) = result {
         tracing::debug!(why = status.message(), "an erasure was interrupted and will continue");
     }
@@ -94,12 +94,13 @@ fn report(result: Result<(), Status>) {
 /// Replaces the records of new erasures with tombstones.
 pub(super) async fn remove_records(service: PrivacyService) {
     let api = &service;
-    let mut owner = OwnerLoop::every(&api.membership, TICK).and_on(api.privacy.requested.clone());
+    let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL)
+        .and_on_notify(api.privacy.requested.clone());
     loop {
-        owner.turn().await;
-        let new = due(api, |e| e.removed_at == 0 && !e.pseudonym.is_empty());
-        let each = |erasure: Erasure| async move { report(remove(api, erasure).await) };
-        futures::stream::iter(new).for_each_concurrent(CONCURRENCY, each).await;
+        owner.next_turn().await;
+        let new = due_erasures(api, |e| e.removed_at == 0 && !e.pseudonym.is_empty());
+        let each = |erasure: Erasure| async move { log_failure(remove(api, erasure).await) };
+        futures::stream::iter(new).for_each_concurrent(MAX_CONCURRENT_ERASURES, each).await;
     }
 }
 
@@ -109,10 +110,10 @@ async fn remove(api: &PrivacyService, mut erasure: Erasure) -> Result<(), Status
     }
     let ids = [erasure.id.clone()];
     loop {
-        let call = CallContext::internal().lasting(INSPECTION);
+        let call = CallContext::internal().with_timeout(INSPECTION_TIMEOUT);
         let workspace = erasure.workspace.clone();
         let found = records::find(api, &call, &workspace, &erasure.records, erasure.at).await?;
-        let is_done = records::due(&found, erasure.at).is_empty();
+        let is_done = records::left_to_erase(&found, erasure.at).is_empty();
         if is_done {
             let stored = api.catalog.state().erasures.get(&erasure.id);
             copies::erase_events(api, Vec::from_iter(stored)).await?;
@@ -120,8 +121,8 @@ async fn remove(api: &PrivacyService, mut erasure: Erasure) -> Result<(), Status
 
         // A record's links must be in the catalog before the record is gone.
         let absorb = |stored: &mut Erasure, state: &CatalogState| {
-            records::absorb(stored, &found, state);
-            copies::note_terms(stored, &found, state);
+            records::copy_into_erasure(stored, &found, state);
+            copies::record_search_terms(stored, &found, state);
             if is_done && stored.removed_at == 0 {
                 stored.removed_at = clock::wall().0.max(stored.at);
             }
@@ -141,42 +142,42 @@ async fn remove(api: &PrivacyService, mut erasure: Erasure) -> Result<(), Status
 /// shard's position.
 pub(super) async fn sweep_shards(service: PrivacyService) {
     let api = &service;
-    let mut owner = OwnerLoop::every(&api.membership, TICK);
+    let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL);
     loop {
-        owner.turn().await;
-        let before = clock::wall().0 - GRACE;
+        owner.next_turn().await;
+        let before = clock::wall().0 - IN_FLIGHT_GRACE_MICROS;
         let is_ready = |e: &Erasure| {
             e.pseudonym.is_empty()
                 || (1..=before).contains(&e.removed_at)
                 || clock::is_future(e.removed_at)
         };
         let mut batches: BTreeMap<(String, bool), Vec<Erasure>> = BTreeMap::new();
-        for erasure in due(api, |e| e.erased_at == 0 && is_ready(e)) {
+        for erasure in due_erasures(api, |e| e.erased_at == 0 && is_ready(e)) {
             let key = (erasure.workspace.clone(), erasure.pseudonym.is_empty());
             batches.entry(key).or_default().push(erasure);
         }
-        let each = |batch: Vec<Erasure>| async move { report(sweep(api, &batch).await) };
+        let each = |batch: Vec<Erasure>| async move { log_failure(sweep(api, &batch).await) };
         let batches = futures::stream::iter(batches.into_values());
-        batches.for_each_concurrent(CONCURRENCY, each).await;
+        batches.for_each_concurrent(MAX_CONCURRENT_ERASURES, each).await;
     }
 }
 
 /// Removes the responses that the reasons of disabled endpoints quote.
-async fn unquote_endpoints(api: &PrivacyService, workspace: &str) -> Result<(), Status> {
+async fn redact_endpoint_responses(api: &PrivacyService, workspace: &str) -> Result<(), Status> {
     let next = |state: &CatalogState| {
         state
             .endpoints
             .values()
             .filter(|e| e.workspace == workspace)
-            .filter_map(quotes::unquoted)
+            .filter_map(quotes::endpoint_without_quote)
             .map(Change::PutEndpoint)
             .next()
     };
     while next(&api.catalog.state()).is_some() {
         api.catalog
-            .change("sojourn", limits::DEADLINE, |state| Ok(next(state)))
+            .change("sojourn", limits::DEFAULT_REQUEST_DEADLINE, |state| Ok(next(state)))
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
     }
     Ok(())
 }
@@ -188,12 +189,12 @@ async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
     // Erasures are dated in order, so one wrong date passes on to all later ones, whose age is then
     // unknown.
     if batch.iter().any(|e| clock::is_future(e.removed_at)) {
-        tokio::time::sleep(Duration::from_micros(GRACE.unsigned_abs())).await;
+        tokio::time::sleep(Duration::from_micros(IN_FLIGHT_GRACE_MICROS.unsigned_abs())).await;
     }
 
     let workspace = first.workspace.as_str();
     let is_whole = first.pseudonym.is_empty();
-    unquote_endpoints(api, workspace).await?;
+    redact_endpoint_responses(api, workspace).await?;
     let doubtful = copies::erase_events(api, batch.to_vec()).await?;
 
     let links = api.catalog.state().identities.contains_key(workspace);
@@ -214,7 +215,7 @@ async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
         };
         loop {
             let step = Step::Sweep(request.clone());
-            let answer = peer::ask(api, &CallContext::internal(), workspace, step).await?;
+            let answer = peer::run_step(api, &CallContext::internal(), workspace, step).await?;
             let swept = answer.swept.unwrap_or_default();
             found += swept.found;
             request.after = swept.next;
@@ -226,7 +227,7 @@ async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
     }
     if found > 0 {
         // Only a pass that finds nothing shows that no merge has carried something past this one.
-        return Err(merging());
+        return Err(merging_status());
     }
 
     let finish = |erasure: &mut Erasure, state: &CatalogState| {
@@ -270,18 +271,18 @@ pub(super) async fn note_purge(api: &PrivacyService, purged: &NodePurged) -> Res
 
 fn all_have_purged(erasure: &Erasure, state: &CatalogState) -> bool {
     let change = last_change(&state.cluster);
-    let mut nodes = state.cluster.present();
+    let mut nodes = state.cluster.members();
     nodes.all(|node| purged_at(erasure, node.id, change.as_deref()).is_some())
 }
 
 /// Marks the erasures that every node has purged.
 pub(super) async fn settle(service: PrivacyService) {
     let api = &service;
-    let mut owner = OwnerLoop::every(&api.membership, TICK);
+    let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL);
     loop {
-        owner.turn().await;
+        owner.next_turn().await;
         let state = api.catalog.state();
-        let purged = due(api, |e| e.settled_at == 0 && all_have_purged(e, &state));
+        let purged = due_erasures(api, |e| e.settled_at == 0 && all_have_purged(e, &state));
         drop(state);
         let settle = |erasure: &mut Erasure, state: &CatalogState| {
             if erasure.settled_at == 0 && all_have_purged(erasure, state) {
@@ -291,7 +292,7 @@ pub(super) async fn settle(service: PrivacyService) {
             ErasureChange::default()
         };
         if !purged.is_empty() {
-            report(update(api, &ids_of(&purged), settle).await);
+            log_failure(update(api, &ids_of(&purged), settle).await);
         }
     }
 }
@@ -300,15 +301,16 @@ pub(super) async fn settle(service: PrivacyService) {
 pub(super) async fn record_in_backups(service: PrivacyService) {
     let api = &service;
     let mut failed: HashMap<String, Instant> = HashMap::new();
-    let mut owner = OwnerLoop::every(&api.membership, TICK);
+    let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL);
 
     loop {
-        owner.turn().await;
-        failed.retain(|_, at| at.elapsed() < LOCATION_RETRY);
+        owner.next_turn().await;
+        failed.retain(|_, at| at.elapsed() < BACKUP_LOCATION_RETRY_DELAY);
         let is_missing =
             |l: &stored::ErasureLocation| l.recorded_at == 0 && !failed.contains_key(&l.place);
         let mut places: BTreeMap<String, Vec<Erasure>> = BTreeMap::new();
-        for erasure in due(api, |e| e.removed_at > 0 && e.locations.iter().any(is_missing)) {
+        for erasure in due_erasures(api, |e| e.removed_at > 0 && e.locations.iter().any(is_missing))
+        {
             for location in erasure.locations.iter().filter(|l| is_missing(l)) {
                 places.entry(location.place.clone()).or_default().push(erasure.clone());
             }
@@ -317,7 +319,7 @@ pub(super) async fn record_in_backups(service: PrivacyService) {
         for (place, missing) in places {
             let plan = &api.privacy.backup;
             let cluster = api.membership.cluster.as_str();
-            if let Err(error) = erasures::record_at(&place, plan, cluster, &missing).await {
+            if let Err(error) = erasures::write_to_location(&place, plan, cluster, &missing).await {
                 tracing::warn!(place, %error, "a backup location could not be told of an erasure");
                 failed.insert(place, Instant::now());
                 continue;
@@ -328,7 +330,7 @@ pub(super) async fn record_in_backups(service: PrivacyService) {
                 }
                 ErasureChange::default()
             };
-            report(update(api, &ids_of(&missing), note).await);
+            log_failure(update(api, &ids_of(&missing), note).await);
         }
     }
 }

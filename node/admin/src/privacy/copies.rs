@@ -1,14 +1,14 @@
 //! Erases and verifies the data that belongs to no customer's record: hooks' events and the signal
 //! catalogue's field names.
 
-use super::records::Found;
+use super::records::InspectedRecords;
 use super::service::PrivacyService;
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::hook_data::covered_until;
-use sojourn_engine::erasure::matcher::{Content, Person};
+use sojourn_engine::erasure::matcher::{PersonMatcher, SearchableContent};
 use sojourn_journey::feature::Feature;
-use sojourn_node_journeys::executions::reading;
+use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_runtime::errors;
 use sojourn_proto::stored::{Erasure, HookDataChanges, catalog_change::Change};
 use sojourn_proto::v1;
@@ -16,14 +16,18 @@ use std::collections::BTreeMap;
 use tonic::Status;
 
 /// Adds to an erasure the hashes by which it recognises the person of these records.
-pub(super) fn note_terms(erasure: &mut Erasure, found: &Found, state: &CatalogState) {
+pub(super) fn record_search_terms(
+    erasure: &mut Erasure,
+    found: &InspectedRecords,
+    state: &CatalogState,
+) {
     if Feature::ErasureMatching.is_available_at(state.cluster.level) {
         add_terms(erasure, found);
     }
 }
 
-fn add_terms(erasure: &mut Erasure, found: &Found) {
-    let mut person = Person::erased_by(erasure);
+fn add_terms(erasure: &mut Erasure, found: &InspectedRecords) {
+    let mut person = PersonMatcher::erased_by(erasure);
     for record in found.values().filter(|record| record.erased_at < erasure.at) {
         person.extend(&record.terms, &[]);
     }
@@ -32,7 +36,11 @@ fn add_terms(erasure: &mut Erasure, found: &Found) {
 
 /// Deletes a person's hook events during the request, if the feature level is too low to store
 /// their terms for later.
-pub(super) async fn erase_events_early(api: &PrivacyService, erasure: &Erasure, found: &Found) {
+pub(super) async fn erase_events_early(
+    api: &PrivacyService,
+    erasure: &Erasure,
+    found: &InspectedRecords,
+) {
     if erasure.terms.is_empty() {
         let mut erasure = erasure.clone();
         add_terms(&mut erasure, found);
@@ -50,19 +58,25 @@ pub(super) async fn erase_events(
     erasures: Vec<Erasure>,
 ) -> Result<BTreeMap<String, u32>, Status> {
     let state = api.catalog.state();
-    let (changes, doubtful) = reading(move || Ok(state.hook_data.plan_erasure(&erasures))).await?;
+    let (changes, doubtful) =
+        run_blocking_read(move || Ok(state.hook_data.plan_erasure(&erasures))).await?;
     if !changes.is_empty() {
         let prepare = |_: &CatalogState| Ok(Some(Change::HookData(HookDataChanges { changes })));
         api.catalog
-            .change_unviewed("sojourn", limits::DEADLINE, prepare)
+            .change_without_awaiting_view("sojourn", limits::DEFAULT_REQUEST_DEADLINE, prepare)
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
     }
     Ok(doubtful)
 }
 
-fn is_named_after(person: &Person, workspace: &str, field: &v1::SignalField, until: i64) -> bool {
-    let find = |text: &str| person.find_in(&Content::of(workspace, text));
+fn is_named_after(
+    person: &PersonMatcher,
+    workspace: &str,
+    field: &v1::SignalField,
+    until: i64,
+) -> bool {
+    let find = |text: &str| person.find_in(&SearchableContent::extract(workspace, text));
     // A plain word at the top level, such as `admin`, is part of the schema even if it is also
     // someone's key.
     let is_word = |name: &str| name.chars().all(|c| c.is_alphabetic() || c == '_');
@@ -78,7 +92,7 @@ pub(super) fn forget_fields(api: &PrivacyService, erasures: &[Erasure]) {
     for erasure in erasures {
         let (people, until) = workspaces
             .entry(erasure.workspace.as_str())
-            .or_insert_with(|| (Person::new(&erasure.workspace), 0));
+            .or_insert_with(|| (PersonMatcher::new(&erasure.workspace), 0));
         people.extend(&erasure.terms, &erasure.addresses);
         *until = erasure.removed_at.max(erasure.erased_at).max(*until);
     }
@@ -93,7 +107,7 @@ pub(super) fn verify(
     state: &CatalogState,
     types: &[v1::SignalType],
     erasure: &Erasure,
-    person: &Person,
+    person: &PersonMatcher,
     found: &mut v1::ErasureSearch,
 ) {
     let workspace = erasure.workspace.as_str();
@@ -141,7 +155,7 @@ mod tests {
 
     #[test]
     fn erasing_a_customer_whose_key_is_a_plain_word_keeps_top_level_field_names() {
-        let mut person = Person::new("default");
+        let mut person = PersonMatcher::new("default");
         person.add_identifier(&Identifier::new("user", "admin").unwrap());
         for (path, expected) in [("admin", false), ("admin.level", false), ("seen.admin", true)] {
             let field = v1::SignalField { path: path.to_owned(), ..Default::default() };

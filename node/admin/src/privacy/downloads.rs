@@ -3,7 +3,7 @@
 use super::service::PrivacyService;
 use super::settings;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_node_runtime::audit::downloads::{self, SETTING, is_restricted};
+use sojourn_node_runtime::audit::downloads::{self, RESTRICTION_SETTING, is_restricted};
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -11,7 +11,7 @@ use sojourn_proto::rpc::{self, Rpc as _};
 use sojourn_proto::v1::{self, DownloadList};
 use tonic::Status;
 
-const NAME_BYTES: usize = 128;
+const MAX_NAME_BYTES: usize = 128;
 
 pub(super) async fn get_settings(
     api: &PrivacyService,
@@ -31,8 +31,12 @@ pub(super) async fn set_settings(
     let by = actor(&request.actor)?;
     let restricted = request.restricted;
     let text = restricted.then(|| "restricted".to_owned());
-    let prepare = |state: &CatalogState| Ok(settings::change(state, space, SETTING, text));
-    api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
+    let prepare =
+        |state: &CatalogState| Ok(settings::change(state, space, RESTRICTION_SETTING, text));
+    api.catalog
+        .change_without_awaiting_view(by, call.time_left(), prepare)
+        .await
+        .map_err(errors::change_failed)?;
     Ok(v1::DownloadSettings { restricted })
 }
 
@@ -54,7 +58,7 @@ pub(super) async fn start(
     // The audit trail holds no free text.
     let is_name = |byte: u8| byte.is_ascii_alphanumeric() || b"_-.".contains(&byte);
     let name = Some(request.name.as_str())
-        .filter(|name| name.len() <= NAME_BYTES && name.bytes().all(is_name));
+        .filter(|name| name.len() <= MAX_NAME_BYTES && name.bytes().all(is_name));
     let place = (rpc::downloads::Start::PATH, workspace(&request.workspace)?);
     downloads::start(api, &call.caller, place, list, name.unwrap_or_default()).await?;
     Ok(v1::StartDownloadResponse {})

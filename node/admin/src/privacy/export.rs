@@ -7,15 +7,15 @@ pub(super) mod lines;
 pub(super) mod record;
 
 use super::peer;
-use super::subject::Subject;
+use super::subject::DataSubject;
 use crate::privacy::service::PrivacyService;
-use sojourn_engine::convert::value::identifier_to;
-use sojourn_engine::erasure::matcher::Person;
+use sojourn_engine::convert::value::identifier_to_proto;
+use sojourn_engine::erasure::matcher::PersonMatcher;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::feature::Feature;
-use sojourn_node_journeys::executions::reading;
-use sojourn_node_journeys::linking::{customer_or_empty, is_on};
+use sojourn_node_journeys::executions::run_blocking_read;
+use sojourn_node_journeys::linking::{customer_or_empty, is_linking_enabled};
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, Hex, List, PageToken};
@@ -24,10 +24,10 @@ use sojourn_proto::v1;
 use tonic::{Code, Status};
 
 /// Starts the page token of a scan in progress.
-const SCANNING: &str = "s/";
+const SCAN_TOKEN_PREFIX: &str = "s/";
 /// Starts the page token of a [`Queue`]. Without a prefix, it is a [`Token`] of the customer that
 /// the request names.
-const QUEUED: &str = "q/";
+const QUEUE_TOKEN_PREFIX: &str = "q/";
 
 sojourn_node_runtime::page_token! {
     /// A hash of the customer's identifiers, the number of the one being exported, and the text of
@@ -53,12 +53,13 @@ pub(crate) async fn export(
     call: CallContext,
     request: v1::ExportCustomerRequest,
 ) -> Result<v1::ExportCustomerResponse, Status> {
-    let subject = Subject::new(api, &request.workspace, request.customer.clone(), request.scope)?;
+    let subject =
+        DataSubject::new(api, &request.workspace, request.customer.clone(), request.scope)?;
     let token = request.page_token.as_str();
-    if token.is_empty() || token.starts_with(SCANNING) {
-        return first_page(&subject, &call, token.trim_start_matches(SCANNING)).await;
+    if token.is_empty() || token.starts_with(SCAN_TOKEN_PREFIX) {
+        return first_page(&subject, &call, token.trim_start_matches(SCAN_TOKEN_PREFIX)).await;
     }
-    let queue = match token.strip_prefix(QUEUED) {
+    let queue = match token.strip_prefix(QUEUE_TOKEN_PREFIX) {
         Some(queue) => Queue::decode(queue).ok_or_else(page_token::invalid)?,
         None => Queue { customers: List(vec![subject.id()]), position: page_token::read(token)? },
     };
@@ -68,7 +69,7 @@ pub(crate) async fn export(
 /// Finds the person's records, and returns the first of them with the lines that belong to no
 /// record.
 async fn first_page(
-    subject: &Subject<'_>,
+    subject: &DataSubject<'_>,
     call: &CallContext,
     token: &str,
 ) -> Result<v1::ExportCustomerResponse, Status> {
@@ -77,7 +78,7 @@ async fn first_page(
     let selection = match subject.search(call, &mut scan).await {
         Ok(Some(selection)) => selection,
         Ok(None) => {
-            let next_page_token = format!("{SCANNING}{}", scan.into_token());
+            let next_page_token = format!("{SCAN_TOKEN_PREFIX}{}", scan.into_token());
             return Ok(v1::ExportCustomerResponse { next_page_token, ..Default::default() });
         }
         // During an upgrade, a shard's owner may not know how to scan.
@@ -90,13 +91,17 @@ async fn first_page(
         Err(status) => return Err(status),
     };
     if !subject.is_known(&selection)? {
-        return Err(with_reason(Code::NotFound, "not_found", subject.unknown(&selection)));
+        return Err(with_reason(
+            Code::NotFound,
+            "not_found",
+            subject.not_found_message(&selection),
+        ));
     }
 
     let found = subject.inspect(call, &selection).await?;
     let mut hooks = hook_events::HookExport {
         workspace: subject.workspace.to_owned(),
-        person: Person::new(subject.workspace),
+        person: PersonMatcher::new(subject.workspace),
         is_shared: selection.is_shared,
     };
     for record in found.values() {
@@ -104,7 +109,7 @@ async fn first_page(
         record.readable.iter().for_each(|address| hooks.person.add_address(address));
     }
     let state = catalog.state();
-    let (events, notes) = reading(move || Ok(hooks.run(&state))).await?;
+    let (events, notes) = run_blocking_read(move || Ok(hooks.run(&state))).await?;
 
     let queue = Queue { customers: List(selection.covered.clone()), position: None };
     let mut page = next_page(subject, call, queue).await?;
@@ -125,7 +130,7 @@ async fn first_page(
 }
 
 async fn next_page(
-    subject: &Subject<'_>,
+    subject: &DataSubject<'_>,
     call: &CallContext,
     mut queue: Queue,
 ) -> Result<v1::ExportCustomerResponse, Status> {
@@ -141,12 +146,12 @@ async fn next_page(
     let (mut number, cursor) = match queue.position {
         None => (0, String::new()),
         Some(token) if token.links == links => (token.number, token.cursor),
-        Some(_) => return Err(changed()),
+        Some(_) => return Err(links_changed_error()),
     };
 
-    let key = Some(identifier_to(keys.get(number).ok_or_else(page_token::invalid)?));
+    let key = Some(identifier_to_proto(keys.get(number).ok_or_else(page_token::invalid)?));
     let step = Step::Export(ExportRecord { key, cursor, without_suppressions: true });
-    let page = peer::ask(api, call, space, step).await?.page.unwrap_or_default();
+    let page = peer::run_step(api, call, space, step).await?.page.unwrap_or_default();
 
     number += usize::from(page.cursor.is_empty());
     queue.position = (number < keys.len()).then_some(Token { links, number, cursor: page.cursor });
@@ -156,30 +161,30 @@ async fn next_page(
     let next_page_token = match queue.customers.0.as_slice() {
         [] => String::new(),
         [only] if *only == subject.id() && queue.position.is_some() => queue.position.encode(),
-        _ => format!("{QUEUED}{}", queue.encode()),
+        _ => format!("{QUEUE_TOKEN_PREFIX}{}", queue.encode()),
     };
     Ok(v1::ExportCustomerResponse { lines: page.lines, next_page_token, ..Default::default() })
 }
 
 /// The keys of a record and of those that are linked with it.
 async fn keys_of(
-    subject: &Subject<'_>,
+    subject: &DataSubject<'_>,
     call: &CallContext,
     id: &str,
 ) -> Result<Vec<Identifier>, Status> {
     let key = if id == subject.id() {
         subject.identifier.clone()
     } else {
-        subject.scan("")?.key_of(call, id).await?.ok_or_else(changed)?
+        subject.scan("")?.key_of(call, id).await?.ok_or_else(links_changed_error)?
     };
-    if !is_on(subject.api, subject.workspace) {
+    if !is_linking_enabled(subject.api, subject.workspace) {
         return Ok(vec![key]);
     }
     let customer = customer_or_empty(subject.api, call, subject.workspace, &key).await?;
-    Ok(customer.owned().cloned().collect())
+    Ok(customer.owned_identifiers().cloned().collect())
 }
 
-fn changed() -> Status {
+fn links_changed_error() -> Status {
     let text = "the customer was merged, unlinked or erased during the export; start it again";
     with_reason(Code::FailedPrecondition, "refused", text)
 }

@@ -3,9 +3,9 @@
 
 use super::request;
 use super::service::PrivacyService;
-use super::subject::{Selection, Subject};
+use super::subject::{DataSubject, Selection};
 use sojourn_engine::erasure::matcher::address_of;
-use sojourn_node_journeys::executions::reading;
+use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::Erasure;
@@ -17,7 +17,7 @@ pub(super) async fn read(
     _: CallContext,
     request: v1::ReadErasureListRequest,
 ) -> Result<v1::ErasureList, Status> {
-    reading(move || {
+    run_blocking_read(move || {
         sojourn_formats::read_identifiers(&request)
             .map_err(|why| errors::invalid_field("file", why))
     })
@@ -31,7 +31,7 @@ pub(super) async fn erase(
 ) -> Result<v1::EraseRowResponse, Status> {
     // The request may have been forwarded to this node, but its calls to the shards start here.
     let call = &CallContext { forwarded: false, ..*call };
-    let subject = Subject::new(api, &row.workspace, row.customer.clone(), row.scope)?;
+    let subject = DataSubject::new(api, &row.workspace, row.customer.clone(), row.scope)?;
     let mut scan = subject.scan(&row.page_token)?;
     let selection = subject.search(call, &mut scan).await?;
     let search_token = scan.into_token();
@@ -43,7 +43,8 @@ pub(super) async fn erase(
     // signed up again.
     let key = format!("{}\0{}", subject.identifier, row.reason);
     let id = format!("row {}", request::hashed_id(&key));
-    let (mut outcome, earlier, detail) = judge(&subject, &selection, &id, row.allow_unknown);
+    let (mut outcome, earlier, detail) =
+        decide_row_outcome(&subject, &selection, &id, row.allow_unknown);
     let mut receipt = earlier.map(|erasure| erasure.id).unwrap_or_default();
 
     if outcome == RowOutcome::WouldErase && !row.dry_run {
@@ -69,9 +70,9 @@ pub(super) async fn erase(
     Ok(v1::EraseRowResponse {
         outcome: outcome.into(),
         receipt,
-        detail: detail.or_else(|| omissions(&selection)).unwrap_or_default(),
+        detail: detail.or_else(|| describe_omissions(&selection)).unwrap_or_default(),
         needs_review: outcome == RowOutcome::Ambiguous
-            || selection.left_out() > selection.separate.len()
+            || selection.uncovered_count() > selection.separate.len()
             || selection.is_partial,
         records: selection.records,
         next_page_token: String::new(),
@@ -80,8 +81,8 @@ pub(super) async fn erase(
 }
 
 /// What should happen to a row, with the erasure that has dealt with it before and an explanation.
-fn judge(
-    subject: &Subject<'_>,
+fn decide_row_outcome(
+    subject: &DataSubject<'_>,
     selection: &Selection,
     id: &str,
     allow_unknown: bool,
@@ -120,8 +121,8 @@ fn judge(
     }
 }
 
-fn omissions(selection: &Selection) -> Option<String> {
-    match selection.left_out() {
+fn describe_omissions(selection: &Selection) -> Option<String> {
+    match selection.uncovered_count() {
         _ if selection.is_partial => Some("the search for other records did not finish".to_owned()),
         0 => None,
         1 => Some("1 record that may be someone else's is kept".to_owned()),

@@ -47,9 +47,9 @@ pub use request::erase_workspace;
 
 /// A node waits this long before it asks for its turn to purge, so that one rewrite of its files
 /// serves many erasures.
-const PURGE_AFTER: Span = Span::from_seconds(16 * 3_600);
+const MIN_PURGE_DELAY: Span = Span::from_seconds(16 * 3_600);
 /// Receipts promise that running nodes have started their purge this long after the request.
-const PURGE_BY: Span = Span::from_seconds(20 * 3_600);
+const MAX_PURGE_DELAY: Span = Span::from_seconds(20 * 3_600);
 
 /// What a node needs for erasures.
 pub struct Privacy {

@@ -31,7 +31,7 @@ pub(super) fn record_id(text: &str) -> Result<RecordId, Status> {
 
 /// Runs a step on the owner of its shard, on the catalog's owner or on this node, whichever it is
 /// for.
-pub(super) async fn ask(
+pub(super) async fn run_step(
     api: &PrivacyService,
     call: &CallContext,
     workspace: &str,
@@ -40,15 +40,19 @@ pub(super) async fn ask(
     let request = ErasureRequest { workspace: workspace.to_owned(), step: Some(step.clone()) };
     let mut answer = ErasureAnswer::default();
     let number = match &step {
-        Step::Inspect(record) => api.shards.of(record_id(record)?.hash),
-        Step::Erase(erase) => api.shards.of(record_id(&erase.record)?.hash),
+        Step::Inspect(record) => api.shards.shard_of(record_id(record)?.hash),
+        Step::Erase(erase) => api.shards.shard_of(record_id(&erase.record)?.hash),
         Step::Export(export) => {
-            api.shards.of(RecordId::of_stored(workspace, export.key.as_ref()).hash)
+            api.shards.shard_of(RecordId::from_stored_key(workspace, export.key.as_ref()).hash)
         }
-        Step::Sweep(sweep) => sojourn_node_runtime::fields::shard_of(&api.membership, sweep.shard)?,
-        Step::Find(find) => sojourn_node_runtime::fields::shard_of(&api.membership, find.shard)?,
+        Step::Sweep(sweep) => {
+            sojourn_node_runtime::fields::validate_shard(&api.membership, sweep.shard)?
+        }
+        Step::Find(find) => {
+            sojourn_node_runtime::fields::validate_shard(&api.membership, find.shard)?
+        }
         Step::Inactive(find) => {
-            sojourn_node_runtime::fields::shard_of(&api.membership, find.shard)?
+            sojourn_node_runtime::fields::validate_shard(&api.membership, find.shard)?
         }
         Step::Purged(purged) => {
             let here = || async {
@@ -63,7 +67,7 @@ pub(super) async fn ask(
             return Ok(answer);
         }
         Step::Search(wanted) => {
-            answer.search = Some(search::here(api, call, wanted.clone()).await?);
+            answer.search = Some(search::search_this_node(api, call, wanted.clone()).await?);
             return Ok(answer);
         }
     };
@@ -108,16 +112,16 @@ async fn at_owner(
 }
 
 /// Runs a step on one node.
-pub(crate) async fn ask_node(
+pub(crate) async fn run_step_on_node(
     api: &PrivacyService,
     call: &CallContext,
     node: NodeId,
     step: Step,
 ) -> Result<ErasureAnswer, Status> {
     if node == api.membership.me {
-        return ask(api, call, "", step).await;
+        return run_step(api, call, "", step).await;
     }
-    if !api.owners.others().contains(&node) {
+    if !api.owners.reachable_peers().contains(&node) {
         return Err(Status::unavailable("the node is not responding"));
     }
     let request = ErasureRequest { workspace: String::new(), step: Some(step) };
@@ -127,7 +131,7 @@ pub(crate) async fn ask_node(
 /// Returns the Erasures service, for the peer port.
 pub(crate) fn service(api: &PrivacyService) -> ErasuresServer<ErasuresService> {
     ErasuresServer::new(ErasuresService { api: api.clone() })
-        .max_decoding_message_size(crate::limits::MESSAGE_BYTES)
+        .max_decoding_message_size(crate::limits::MAX_MESSAGE_BYTES)
 }
 
 /// The handler of the Erasures service.
@@ -141,10 +145,10 @@ impl ErasuresService {
         &self,
         request: Request<ErasureRequest>,
     ) -> Result<Response<ErasureAnswer>, Status> {
-        let call = CallContext::of(&request)?;
+        let call = CallContext::from_request(&request)?;
         let ErasureRequest { workspace, step } = request.into_inner();
         let step = step.ok_or_else(|| errors::invalid_field("step", "it is missing"))?;
-        ask(&self.api, &call, &workspace, step).await.map(Response::new)
+        run_step(&self.api, &call, &workspace, step).await.map(Response::new)
     }
 }
 

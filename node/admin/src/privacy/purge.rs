@@ -2,7 +2,7 @@
 //! due.
 
 use super::coordinator::first_batch;
-use super::{PURGE_AFTER, copies, last_change, peer, purge_turn, purged_at};
+use super::{MIN_PURGE_DELAY, copies, last_change, peer, purge_turn, purged_at};
 use crate::privacy::service::PrivacyService;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::{RecordId, offline};
@@ -18,16 +18,16 @@ use std::path::Path;
 use std::time::Duration;
 use tokio::time::Instant;
 
-const TICK: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a replica gets to catch up before the purge is postponed.
-const CATCH_UP: Duration = Duration::from_secs(10);
-const FIRST_RETRY: Duration = Duration::from_secs(2);
-const LONGEST_RETRY: Duration = Duration::from_secs(600);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
+const FIRST_RETRY_DELAY: Duration = Duration::from_secs(2);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(600);
 /// How often a finished purge is reported before it is given up and repeated.
 const REPORT_ATTEMPTS: u32 = 12;
 
 /// Drops the copies of recent signals and messages that may be an erased customer's.
-fn forget(api: &PrivacyService, erasure: &Erasure) {
+fn clear_caches(api: &PrivacyService, erasure: &Erasure) {
     let workspace = erasure.workspace.as_str();
     let until = clock::wall().0.max(erasure.removed_at);
     api.shards.signal_types.forget_values(workspace, until);
@@ -35,14 +35,14 @@ fn forget(api: &PrivacyService, erasure: &Erasure) {
         shard.context.forget_sample(workspace);
     }
     api.privacy.caches.clear(workspace);
-    api.actions.endpoints.forget_quotes(workspace);
+    api.actions.endpoints.redact_last_errors(workspace);
     let relay = api.actions.relay_for(workspace);
     if let Some(relay) = &relay {
-        relay.forget_quote();
+        relay.redact_last_error();
     }
     if let Some(inbox) = relay.as_ref().and_then(|relay| relay.inbox()) {
         inbox.forget(workspace, |message: &v1::InboxMessage| {
-            let record = RecordId::of_stored(workspace, message.customer.as_ref());
+            let record = RecordId::from_stored_key(workspace, message.customer.as_ref());
             // A test message or a notification may mention any customer.
             message.customer.is_none()
                 || erasure.pseudonym.is_empty()
@@ -63,11 +63,11 @@ pub(super) async fn clear_memory(service: PrivacyService) {
     let mut cleared = BTreeSet::new();
     loop {
         let mut current = BTreeSet::new();
-        for erasure in api.catalog.state().erasures.open() {
+        for erasure in api.catalog.state().erasures.unfinished() {
             let stage = (erasure.id.clone(), erasure.erased_at);
             if erasure.removed_at > 0 && erasure.settled_at == 0 {
                 if !cleared.contains(&stage) {
-                    forget(api, erasure);
+                    clear_caches(api, erasure);
                 }
                 current.insert(stage);
             }
@@ -81,23 +81,23 @@ pub(super) async fn clear_memory(service: PrivacyService) {
             .collect();
         copies::forget_fields(api, &changed);
         cleared = current;
-        tokio::time::sleep(TICK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 /// The erasures that this node has yet to purge and the latest membership change, once any of them
 /// is due.
-fn due(api: &PrivacyService) -> Option<(Vec<Erasure>, String)> {
+fn due_erasures(api: &PrivacyService) -> Option<(Vec<Erasure>, String)> {
     let state = api.catalog.state();
     let change = last_change(&state.cluster)?;
     let is_pending = |erasure: &&Erasure| {
         let has_purged = purged_at(erasure, api.membership.me, Some(&change)).is_some();
         erasure.erased_at > 0 && erasure.settled_at == 0 && !has_purged
     };
-    let pending: Vec<&Erasure> = state.erasures.open().filter(is_pending).collect();
+    let pending: Vec<&Erasure> = state.erasures.unfinished().filter(is_pending).collect();
     let now = clock::wall().0;
     let is_due = pending.iter().any(|e| {
-        e.now || e.at.min(e.erased_at) + PURGE_AFTER.0 <= now || clock::is_future(e.erased_at)
+        e.now || e.at.min(e.erased_at) + MIN_PURGE_DELAY.0 <= now || clock::is_future(e.erased_at)
     });
     is_due.then(|| (pending.into_iter().cloned().collect(), change))
 }
@@ -105,14 +105,14 @@ fn due(api: &PrivacyService) -> Option<(Vec<Erasure>, String)> {
 /// Purges whenever an erasure is due, and reports that to the catalog's owner.
 pub(super) async fn purge_files(service: PrivacyService) {
     let api = &service;
-    let mut retry = FIRST_RETRY;
+    let mut retry = FIRST_RETRY_DELAY;
     loop {
-        tokio::time::sleep(TICK).await;
-        if due(api).is_none() {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        if due_erasures(api).is_none() {
             continue;
         }
         let turn = purge_turn::take(api).await;
-        let Some((erasures, change)) = due(api) else {
+        let Some((erasures, change)) = due_erasures(api) else {
             continue;
         };
 
@@ -122,7 +122,7 @@ pub(super) async fn purge_files(service: PrivacyService) {
         drop(turn);
 
         let purged = match purged {
-            Ok(()) => report(api, &erasures, change).await,
+            Ok(()) => report_purged(api, &erasures, change).await,
             failed => failed,
         };
         *api.privacy.problem.lock() = purged.clone().err().unwrap_or_default();
@@ -132,18 +132,22 @@ pub(super) async fn purge_files(service: PrivacyService) {
                     erasures = erasures.len(),
                     "purged erased customers from this node's files"
                 );
-                retry = FIRST_RETRY;
+                retry = FIRST_RETRY_DELAY;
             }
             Err(why) => {
                 tracing::warn!(why, "the purge of erased customers failed; retrying");
                 tokio::time::sleep(retry).await;
-                retry = LONGEST_RETRY.min(retry * 2);
+                retry = MAX_RETRY_DELAY.min(retry * 2);
             }
         }
     }
 }
 
-async fn report(api: &PrivacyService, erasures: &[Erasure], change: String) -> Result<(), String> {
+async fn report_purged(
+    api: &PrivacyService,
+    erasures: &[Erasure],
+    change: String,
+) -> Result<(), String> {
     let mut rest = erasures;
     while !rest.is_empty() {
         let batch;
@@ -154,22 +158,24 @@ async fn report(api: &PrivacyService, erasures: &[Erasure], change: String) -> R
             change: change.clone(),
         });
         let mut attempts = 1;
-        while let Err(status) = peer::ask(api, &CallContext::internal(), "", step.clone()).await {
+        while let Err(status) =
+            peer::run_step(api, &CallContext::internal(), "", step.clone()).await
+        {
             if status.code() == tonic::Code::FailedPrecondition || attempts == REPORT_ATTEMPTS {
                 return Err(status.message().to_owned());
             }
             attempts += 1;
-            tokio::time::sleep(TICK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
     // This node's catalog may hear of the report later, and would start the same purge again.
-    let until = Instant::now() + CATCH_UP;
+    let until = Instant::now() + CATCH_UP_TIMEOUT;
     let is_reported = |pending: &Erasure| erasures.iter().any(|e| e.id == pending.id);
-    while due(api).is_some_and(|(pending, _)| pending.iter().any(is_reported))
+    while due_erasures(api).is_some_and(|(pending, _)| pending.iter().any(is_reported))
         && Instant::now() < until
     {
-        tokio::time::sleep(TICK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     Ok(())
 }
@@ -177,15 +183,15 @@ async fn report(api: &PrivacyService, erasures: &[Erasure], change: String) -> R
 /// Rewrites every store, so that no file holds the erased customers. Repeating it after a crash is
 /// safe.
 async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String> {
-    refuse_copies(&api.privacy.dir)?;
+    require_no_set_aside_files(&api.privacy.dir)?;
     let dir = api.privacy.dir.clone();
     let deleted = tokio::task::spawn_blocking(move || removed::delete(&dir))
         .await
         .unwrap_or_else(|error| Err(error.into()));
-    deleted.map_err(|error| format!("cannot delete {}: {error}", removed::SET_ASIDE))?;
+    deleted.map_err(|error| format!("cannot delete {}: {error}", removed::SET_ASIDE_DIR))?;
 
     let history = api.privacy.history.clone();
-    let until = Instant::now() + CATCH_UP;
+    let until = Instant::now() + CATCH_UP_TIMEOUT;
     let replicas = api.shards.all();
     for replica in &replicas {
         let position = erasures
@@ -194,7 +200,7 @@ async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String>
             .max()
             .copied()
             .unwrap_or(0);
-        if !to_owner::applied(replica, position, until).await {
+        if !to_owner::wait_until_applied(replica, position, until).await {
             return Err(format!("its replica of shard {} is still catching up", replica.number));
         }
     }
@@ -202,7 +208,7 @@ async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String>
     drop(replicas);
 
     for erasure in erasures {
-        forget(api, erasure);
+        clear_caches(api, erasure);
     }
     copies::forget_fields(api, erasures);
     let saved = api.shards.signal_types.save().await;
@@ -233,7 +239,7 @@ async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String>
 /// The shards that have history here, which must all be open.
 fn stored_shards(history: &Store, open: &[u16]) -> Result<Vec<u16>, String> {
     let mut stored = history.shards().map_err(|e| e.to_string())?;
-    stored.extend(history.half_forgotten().map_err(|e| e.to_string())?);
+    stored.extend(history.partly_deleted_shards().map_err(|e| e.to_string())?);
     if let Some(closed) = stored.iter().find(|shard| !open.contains(shard)) {
         return Err(format!("it has history of shard {closed}, whose replica is not open"));
     }
@@ -242,7 +248,7 @@ fn stored_shards(history: &Store, open: &[u16]) -> Result<Vec<u16>, String> {
 
 /// Fails if the data directory holds damaged files that were set aside, because they cannot be
 /// rewritten.
-fn refuse_copies(dir: &Path) -> Result<(), String> {
+fn require_no_set_aside_files(dir: &Path) -> Result<(), String> {
     for dir in [dir.to_owned(), dir.join("log")] {
         let unlisted = |error: std::io::Error| format!("cannot list {}: {error}", dir.display());
         for entry in std::fs::read_dir(&dir).map_err(unlisted)? {

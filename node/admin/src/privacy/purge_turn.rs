@@ -5,7 +5,7 @@
 //! Erasure is correct without turns, which is why a node that cannot be reached is ignored.
 
 use super::service::PrivacyService;
-use super::{PURGE_AFTER, PURGE_BY, peer};
+use super::{MAX_PURGE_DELAY, MIN_PURGE_DELAY, peer};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -16,9 +16,9 @@ use tokio::time::Instant;
 
 /// After this long, a node purges out of turn, a minute before the time on the receipt.
 const LONGEST_WAIT: Duration =
-    Duration::from_micros((PURGE_BY.0 - PURGE_AFTER.0) as u64 - 60_000_000);
+    Duration::from_micros((MAX_PURGE_DELAY.0 - MIN_PURGE_DELAY.0) as u64 - 60_000_000);
 /// The pause between attempts, for each node with a lower ID. Different pauses break ties.
-const PAUSE: Duration = Duration::from_millis(150);
+const RETRY_DELAY_PER_NODE: Duration = Duration::from_millis(150);
 /// The pause grows by up to this much, because another node's purge can take hours.
 const LONGEST_BACKOFF: Duration = Duration::from_secs(10);
 
@@ -38,10 +38,10 @@ pub(super) async fn take(api: &PrivacyService) -> Turn<'_> {
         api.privacy.purging.store(true, Ordering::SeqCst);
         let turn = Turn(&api.privacy.purging);
         let call = CallContext::internal();
-        let others = api.owners.others();
+        let others = api.owners.reachable_peers();
         let mut asked = FuturesUnordered::new();
         for node in &others {
-            asked.push(peer::ask_node(api, &call, *node, Step::Status(true)));
+            asked.push(peer::run_step_on_node(api, &call, *node, Step::Status(true)));
         }
         // Step back at the first raised flag. Nodes that all waited for a silent peer would keep
         // seeing each other's.
@@ -55,6 +55,6 @@ pub(super) async fn take(api: &PrivacyService) -> Turn<'_> {
         drop((turn, asked));
         let ahead = others.iter().filter(|node| **node < api.membership.me).count();
         let backoff = LONGEST_BACKOFF.min(started.elapsed() / 50);
-        tokio::time::sleep(backoff + PAUSE * (1 + ahead as u32)).await;
+        tokio::time::sleep(backoff + RETRY_DELAY_PER_NODE * (1 + ahead as u32)).await;
     }
 }

@@ -1,6 +1,6 @@
 //! Turns a stored erasure into its receipt.
 
-use super::{PURGE_BY, Privacy, last_change, purged_at};
+use super::{MAX_PURGE_DELAY, Privacy, last_change, purged_at};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::cluster::{ClusterState, state_of};
 use sojourn_node_runtime::errors::with_reason;
@@ -19,7 +19,7 @@ pub(crate) fn find(state: &CatalogState, workspace: &str, id: &str) -> Result<Er
     })
 }
 
-fn time(micros: i64) -> Option<i64> {
+fn nonzero_time(micros: i64) -> Option<i64> {
     (micros > 0).then_some(micros)
 }
 
@@ -27,7 +27,7 @@ fn time(micros: i64) -> Option<i64> {
 /// that have joined before it settled.
 fn nodes(erasure: &Erasure, cluster: &ClusterState) -> Vec<v1::ErasureNode> {
     let change = last_change(cluster);
-    let joined = cluster.present().filter(|_| erasure.settled_at == 0);
+    let joined = cluster.members().filter(|_| erasure.settled_at == 0);
     let listed = erasure.nodes.iter().map(|listed| listed.node);
     let mut ids: Vec<u64> = listed.chain(joined.map(|node| node.id)).collect();
     ids.sort_unstable();
@@ -69,7 +69,7 @@ fn other_records(erasure: &Erasure) -> Option<String> {
 }
 
 /// What the cluster cannot do by itself.
-fn todo(erasure: &Erasure, nodes: &[v1::ErasureNode]) -> Vec<String> {
+fn manual_steps(erasure: &Erasure, nodes: &[v1::ErasureNode]) -> Vec<String> {
     let mut todo = Vec::from_iter(other_records(erasure).filter(|_| erasure.needs_review));
     for node in nodes.iter().filter(|node| node.removed && node.purged_at.is_none()) {
         todo.push(format!(
@@ -143,9 +143,9 @@ fn notes(erasure: &Erasure, cluster: &ClusterState, nodes: &[v1::ErasureNode]) -
 }
 
 /// The receipt of an erasure.
-pub(crate) fn of(privacy: &Privacy, erasure: &Erasure, cluster: &ClusterState) -> v1::Erasure {
+pub(crate) fn build(privacy: &Privacy, erasure: &Erasure, cluster: &ClusterState) -> v1::Erasure {
     let nodes = nodes(erasure, cluster);
-    let todo = todo(erasure, &nodes);
+    let todo = manual_steps(erasure, &nodes);
     let state = match (erasure.removed_at, erasure.settled_at) {
         (0, _) => ErasureState::Erasing,
         (_, 0) => ErasureState::Purging,
@@ -159,7 +159,7 @@ pub(crate) fn of(privacy: &Privacy, erasure: &Erasure, cluster: &ClusterState) -
         .fold(erasure.settled_at.max(erasure.confirmed_at), i64::max);
     let locations = erasure.locations.iter().map(|location| v1::ErasureLocation {
         place: location.place.clone(),
-        recorded_at: time(location.recorded_at),
+        recorded_at: nonzero_time(location.recorded_at),
     });
 
     let mut receipt = v1::Erasure {
@@ -170,15 +170,15 @@ pub(crate) fn of(privacy: &Privacy, erasure: &Erasure, cluster: &ClusterState) -
         actor: erasure.actor.clone(),
         reason: erasure.reason.clone(),
         requested_at: erasure.at,
-        erased_at: time(erasure.removed_at),
-        purge_by: erasure.at + if erasure.now { 0 } else { PURGE_BY.0 },
+        erased_at: nonzero_time(erasure.removed_at),
+        purge_by: erasure.at + if erasure.now { 0 } else { MAX_PURGE_DELAY.0 },
         completed_at: (state == ErasureState::Complete).then_some(completed_at),
         identifiers: erasure.records.len() as u32,
         executions: erasure.executions,
         signals: erasure.signals,
         destinations: erasure.destinations.clone(),
         backup_locations: locations.collect(),
-        backups_until: time(erasure.backups_until),
+        backups_until: nonzero_time(erasure.backups_until),
         notes: notes(erasure, cluster, &nodes),
         confirmed: erasure.confirmed.clone(),
         nodes,

@@ -4,15 +4,15 @@ use super::peer;
 use crate::privacy::service::PrivacyService;
 use futures::future::try_join_all;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::consent::is_lasting;
+use sojourn_engine::catalog::consent::outlasts_erasure;
 use sojourn_engine::catalog::erasures::readable_entries;
-use sojourn_engine::catalog::topics::{JOINED, LEFT, choice_key};
+use sojourn_engine::catalog::topics::{REASON_JOINED, REASON_LEFT, choice_key};
 use sojourn_engine::erasure::RecordId;
 use sojourn_engine::erasure::{hashed_address, is_hashed};
-use sojourn_engine::linking::Pauses;
+use sojourn_engine::linking::JitteredBackoff;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::router::merging;
+use sojourn_node_runtime::router::merging_status;
 use sojourn_proto::cluster::{RecordInspection, erasure_request::Step};
 use sojourn_proto::stored::{EraseRecord, Erasure, ErasureChange, RecordEmails};
 use sojourn_proto::v1::{Suppression, SuppressionReason};
@@ -22,11 +22,11 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Status;
 
-const LONGEST_PAUSE: Duration = Duration::from_millis(100);
-const INSPECTED_AT_ONCE: usize = 16;
+const MAX_RETRY_DELAY: Duration = Duration::from_millis(100);
+const CONCURRENT_INSPECTIONS: usize = 16;
 
 /// Inspected records, by ID.
-pub(super) type Found = BTreeMap<String, RecordInspection>;
+pub(super) type InspectedRecords = BTreeMap<String, RecordInspection>;
 
 pub(super) async fn inspect(
     api: &PrivacyService,
@@ -34,7 +34,7 @@ pub(super) async fn inspect(
     workspace: &str,
     id: String,
 ) -> Result<RecordInspection, Status> {
-    let answer = peer::ask(api, call, workspace, Step::Inspect(id)).await?;
+    let answer = peer::run_step(api, call, workspace, Step::Inspect(id)).await?;
     Ok(answer.inspection.unwrap_or_default())
 }
 
@@ -47,14 +47,14 @@ pub(super) async fn find(
     workspace: &str,
     start: &[String],
     at: i64,
-) -> Result<Found, Status> {
-    let mut pauses = Pauses::up_to(LONGEST_PAUSE);
+) -> Result<InspectedRecords, Status> {
+    let mut pauses = JitteredBackoff::up_to(MAX_RETRY_DELAY);
     let mut before = Vec::new();
     loop {
-        let mut found = Found::new();
+        let mut found = InspectedRecords::new();
         let mut next = BTreeSet::from_iter(start.to_vec());
         while !next.is_empty() {
-            let ids: Vec<String> = next.iter().take(INSPECTED_AT_ONCE).cloned().collect();
+            let ids: Vec<String> = next.iter().take(CONCURRENT_INSPECTIONS).cloned().collect();
             let asked: Vec<_> =
                 ids.iter().map(|id| inspect(api, call, workspace, id.clone())).collect();
             let records = try_join_all(asked).await?;
@@ -79,8 +79,8 @@ pub(super) async fn find(
 
         before = revisions;
         pauses.wait().await;
-        if Instant::now() + LONGEST_PAUSE >= call.until {
-            return Err(merging());
+        if Instant::now() + MAX_RETRY_DELAY >= call.until {
+            return Err(merging_status());
         }
     }
 }
@@ -105,13 +105,17 @@ pub(super) fn hashes(state: &CatalogState, workspace: &str, address: &str) -> Ve
 }
 
 /// A record, followed by the records that it points to.
-fn way<'a>(found: &'a Found, id: &str) -> Vec<&'a RecordInspection> {
+fn pointer_chain<'a>(found: &'a InspectedRecords, id: &str) -> Vec<&'a RecordInspection> {
     let records = std::iter::successors(found.get(id), |record| found.get(&record.pointer));
     records.take(found.len()).collect()
 }
 
 /// Adds to an erasure what must be known after its records are gone.
-pub(super) fn absorb(erasure: &mut Erasure, found: &Found, state: &CatalogState) {
+pub(super) fn copy_into_erasure(
+    erasure: &mut Erasure,
+    found: &InspectedRecords,
+    state: &CatalogState,
+) {
     let at = erasure.at;
     for (id, record) in found {
         if !erasure.records.contains(id) {
@@ -134,16 +138,16 @@ pub(super) fn absorb(erasure: &mut Erasure, found: &Found, state: &CatalogState)
         extend(&mut erasure.addresses, &spellings);
 
         // A merged record keeps its history, but consent is on the record that it points to.
-        let customer = way(found, id).pop().unwrap_or(record);
+        let customer = pointer_chain(found, id).pop().unwrap_or(record);
         if Feature::LastingOptOuts.is_available_at(state.cluster.level) {
             keep_emails(erasure, id, &customer.emails);
         }
 
         let has_opted_out = customer.opted_out_at != 0 || !customer.opted_out.is_empty();
         let choice = if has_opted_out {
-            Some((LEFT, customer.opted_out_at))
+            Some((REASON_LEFT, customer.opted_out_at))
         } else {
-            customer.consented_at.map(|at| (JOINED, at))
+            customer.consented_at.map(|at| (REASON_JOINED, at))
         };
         if let Some((id, (reason, at))) = RecordId::parse(id).zip(choice)
             && (has_opted_out || state.needs_consent(&erasure.workspace, id, &customer.emails))
@@ -200,11 +204,11 @@ pub(super) fn hide_addresses(erasure: &mut Erasure, state: &CatalogState) -> Era
     for choice in
         records.flat_map(|id| state.suppressions.listed_as(workspace, &choice_key(workspace, id)))
     {
-        if is_lasting(&choice) {
+        if outlasts_erasure(&choice) {
             hashed.push(choice);
             continue;
         }
-        if choice.reason == JOINED {
+        if choice.reason == REASON_JOINED {
             lift.push(choice);
             continue;
         }
@@ -233,12 +237,12 @@ pub(super) fn hide_addresses(erasure: &mut Erasure, state: &CatalogState) -> Era
 
 /// The records that are still to be erased, each before the one that it points to, so that no
 /// pointer is left dangling.
-pub(super) fn due(found: &Found, at: i64) -> Vec<&String> {
+pub(super) fn left_to_erase(found: &InspectedRecords, at: i64) -> Vec<&String> {
     // A record that has been erased and linked again goes once more if the record that it points to
     // does.
-    let is_due = |id: &&String| way(found, id).iter().any(|record| record.erased_at < at);
+    let is_due = |id: &&String| pointer_chain(found, id).iter().any(|record| record.erased_at < at);
     let mut due: Vec<&String> = found.keys().filter(is_due).collect();
-    due.sort_by_cached_key(|id| Reverse(way(found, id).len()));
+    due.sort_by_cached_key(|id| Reverse(pointer_chain(found, id).len()));
     due
 }
 
@@ -246,9 +250,9 @@ pub(super) fn due(found: &Found, at: i64) -> Vec<&String> {
 pub(super) async fn erase(
     api: &PrivacyService,
     erasure: &Erasure,
-    found: &Found,
+    found: &InspectedRecords,
 ) -> Result<(), Status> {
-    for id in due(found, erasure.at) {
+    for id in left_to_erase(found, erasure.at) {
         let passed =
             found.values().flat_map(|record| &record.passed).filter(|signal| signal.record == *id);
         let step = Step::Erase(EraseRecord {
@@ -258,9 +262,10 @@ pub(super) async fn erase(
             receipts: passed.map(|signal| signal.hash.clone()).collect(),
             ..Default::default()
         });
-        let answer = peer::ask(api, &CallContext::internal(), &erasure.workspace, step).await?;
+        let answer =
+            peer::run_step(api, &CallContext::internal(), &erasure.workspace, step).await?;
         if !answer.erased {
-            return Err(merging());
+            return Err(merging_status());
         }
     }
     Ok(())

@@ -1,7 +1,7 @@
 //! Starts and confirms erasures, on the catalog's owner.
 
 use super::service::PrivacyService;
-use super::subject::{Selection, Subject};
+use super::subject::{DataSubject, Selection};
 use super::{copies, receipt, records};
 use crate::backups::archive::Location;
 use sojourn_engine::audit::pseudonym_text;
@@ -9,8 +9,8 @@ use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::matcher::address_of;
 use sojourn_journey::feature::Feature;
-use sojourn_node_runtime::cluster_key::cluster_key;
-use sojourn_node_runtime::context::SUSPENDED;
+use sojourn_node_runtime::cluster_key::ensure_cluster_key;
+use sojourn_node_runtime::context::SUSPENDED_REPLY;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -20,15 +20,15 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-const REASON_BYTES: usize = 256;
+const MAX_REASON_BYTES: usize = 256;
 /// A shorter value may occur in a reason by chance.
-const TELLING_BYTES: usize = 6;
-const POLL: Duration = Duration::from_millis(20);
-const DAY: i64 = 86_400_000_000;
+const MIN_IDENTIFYING_BYTES: usize = 6;
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+const DAY_MICROS: i64 = 86_400_000_000;
 /// Backups build on a full one for this many days, and keep its data for as long as they are kept.
 const FULL_BACKUP_DAYS: i64 = 7;
 
-fn required<'a>(field: &str, text: &'a str, most: usize) -> Result<&'a str, Status> {
+fn require_text<'a>(field: &str, text: &'a str, most: usize) -> Result<&'a str, Status> {
     if text.trim().is_empty() || text.len() > most {
         return Err(errors::invalid_field(field, format!("expected 1 to {most} bytes")));
     }
@@ -49,18 +49,19 @@ pub(crate) async fn erase(
     // The request may have been forwarded to this node, but its calls to the customer's shards
     // start here.
     let call = &CallContext { forwarded: false, ..*call };
-    let subject = Subject::new(api, &request.workspace, request.customer.clone(), request.scope)?;
+    let subject =
+        DataSubject::new(api, &request.workspace, request.customer.clone(), request.scope)?;
     let space = subject.workspace;
     let customer = &subject.identifier;
     let by = actor(&request.actor)?;
-    let id = required("id", &request.id, sojourn_journey::limits::SIGNAL_ID_BYTES)?;
-    let reason = required("reason", &request.reason, REASON_BYTES)?;
-    refuse_in_reason(reason, &customer.value)?;
+    let id = require_text("id", &request.id, sojourn_journey::limits::SIGNAL_ID_BYTES)?;
+    let reason = require_text("reason", &request.reason, MAX_REASON_BYTES)?;
+    reject_identifier_in_reason(reason, &customer.value)?;
     if api.topology.is_suspended() {
-        return Err(errors::status_of(SUSPENDED));
+        return Err(errors::status_of(SUSPENDED_REPLY));
     }
 
-    cluster_key(api, call).await?;
+    ensure_cluster_key(api, call).await?;
     let draft = Erasure {
         workspace: space.to_owned(),
         pseudonym: pseudonym_text(api.catalog.hooks().key(), space, customer),
@@ -71,7 +72,7 @@ pub(crate) async fn erase(
         ..Erasure::default()
     };
 
-    let earlier = repeated(&api.catalog.state(), &draft);
+    let earlier = find_earlier_attempt(&api.catalog.state(), &draft);
     let (started, selection) = match earlier {
         Some(earlier) => (earlier, None),
         None => {
@@ -96,22 +97,23 @@ pub(crate) async fn erase(
     loop {
         let state = api.catalog.state();
         let mut erasure = state.erasures.get(&started.id).unwrap_or_else(|| started.clone());
-        if erasure.removed_at > 0 || Instant::now() + POLL >= call.until {
+        if erasure.removed_at > 0 || Instant::now() + POLL_INTERVAL >= call.until {
             // At feature level 8, only this response reports them.
             if let Some(selection) = &selection {
                 note_omissions(&mut erasure, &subject, selection);
             }
             return Ok(v1::Erasure {
                 records: selection.unwrap_or_default().records,
-                ..receipt::of(&api.privacy, &erasure, &state.cluster)
+                ..receipt::build(&api.privacy, &erasure, &state.cluster)
             });
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-fn refuse_in_reason(reason: &str, value: &str) -> Result<(), Status> {
-    if value.len() >= TELLING_BYTES && reason.to_lowercase().contains(&value.to_lowercase()) {
+fn reject_identifier_in_reason(reason: &str, value: &str) -> Result<(), Status> {
+    if value.len() >= MIN_IDENTIFYING_BYTES && reason.to_lowercase().contains(&value.to_lowercase())
+    {
         let why = "it contains the customer's identifier, but the reason is kept forever; use a ticket number instead";
         return Err(errors::invalid_field("reason", why));
     }
@@ -120,7 +122,7 @@ fn refuse_in_reason(reason: &str, value: &str) -> Result<(), Status> {
 
 /// Chooses the records to erase.
 async fn select(
-    subject: &Subject<'_>,
+    subject: &DataSubject<'_>,
     call: &CallContext,
     request: &v1::EraseCustomerRequest,
 ) -> Result<Selection, Status> {
@@ -131,7 +133,10 @@ async fn select(
         )
     })?;
 
-    let selection = match subject.search(&call.lasting(call.left() * 2 / 3), &mut scan).await {
+    let selection = match subject
+        .search(&call.with_timeout(call.time_left() * 2 / 3), &mut scan)
+        .await
+    {
         Ok(Some(selection)) => selection,
         // A large workspace or an unavailable shard must not prevent erasing a customer by their
         // key.
@@ -153,8 +158,8 @@ async fn select(
     Ok(selection)
 }
 
-fn note_omissions(erasure: &mut Erasure, subject: &Subject<'_>, selection: &Selection) {
-    erasure.left_out = selection.left_out() as u32;
+fn note_omissions(erasure: &mut Erasure, subject: &DataSubject<'_>, selection: &Selection) {
+    erasure.left_out = selection.uncovered_count() as u32;
     if subject.api.catalog.level().has(Feature::ErasureMatching) {
         // Separate people need no review, so the receipt only notes them.
         let separate = selection.separate.len() as u32;
@@ -172,12 +177,12 @@ fn note_omissions(erasure: &mut Erasure, subject: &Subject<'_>, selection: &Sele
     // Level 9 cannot store who the separate people are. Verification recognises them by a count
     // that needs no review.
     let are_all_separate = erasure.left_out > 0
-        && selection.left_out() == selection.separate.len()
+        && selection.uncovered_count() == selection.separate.len()
         && !selection.is_partial;
     erasure.needs_review = is_about_person && !are_all_separate;
 }
 
-fn unknown_customer(subject: &Subject<'_>, selection: &Selection) -> Status {
+fn unknown_customer(subject: &DataSubject<'_>, selection: &Selection) -> Status {
     let earlier = subject.api.catalog.state().erasures.of_record(&subject.id()).next();
     let text = match earlier {
         Some(erasure) => {
@@ -185,7 +190,7 @@ fn unknown_customer(subject: &Subject<'_>, selection: &Selection) -> Status {
         }
         None => format!(
             "{}; check the spelling, or use --allow-unknown to erase the identifier from backups",
-            subject.unknown(selection)
+            subject.not_found_message(selection)
         ),
     };
     with_reason(Code::NotFound, "not_found", text)
@@ -213,11 +218,11 @@ pub async fn erase_workspace(
         reason: "the workspace was deleted".to_owned(),
         ..Erasure::default()
     };
-    let erasure = start(api, call, draft, &records::Found::new()).await?;
-    Ok(receipt::of(&api.privacy, &erasure, &api.catalog.state().cluster))
+    let erasure = start(api, call, draft, &records::InspectedRecords::new()).await?;
+    Ok(receipt::build(&api.privacy, &erasure, &api.catalog.state().cluster))
 }
 
-fn repeated(state: &CatalogState, draft: &Erasure) -> Option<Erasure> {
+fn find_earlier_attempt(state: &CatalogState, draft: &Erasure) -> Option<Erasure> {
     state.erasures.of_request(&draft.workspace, &draft.request_id)
 }
 
@@ -235,13 +240,13 @@ pub(super) fn schedule(api: &PrivacyService, erasure: &mut Erasure, state: &Cata
     };
     let nodes = state
         .cluster
-        .present()
+        .members()
         .map(|node| stored::ErasureNode { node: node.id, ..Default::default() });
     erasure.nodes = nodes.collect();
     let mut places = erasures.locations.clone();
     if let Some(scheduled) = scheduled.map(|location| location.name()) {
         let days = FULL_BACKUP_DAYS + i64::from(plan.keep_days) + 1;
-        erasure.backups_until = erasure.at + days * DAY;
+        erasure.backups_until = erasure.at + days * DAY_MICROS;
         places.retain(|place| *place != scheduled);
         places.push(scheduled);
     }
@@ -255,21 +260,24 @@ async fn start(
     api: &PrivacyService,
     call: &CallContext,
     mut erasure: Erasure,
-    found: &records::Found,
+    found: &records::InspectedRecords,
 ) -> Result<Erasure, Status> {
     let by = erasure.actor.clone();
     let prepare = |state: &CatalogState| {
-        if let Some(earlier) = repeated(state, &erasure) {
+        if let Some(earlier) = find_earlier_attempt(state, &erasure) {
             erasure = earlier;
             return Ok(None);
         }
         schedule(api, &mut erasure, state);
-        copies::note_terms(&mut erasure, found, state);
-        records::absorb(&mut erasure, found, state);
+        copies::record_search_terms(&mut erasure, found, state);
+        records::copy_into_erasure(&mut erasure, found, state);
         let change = records::hide_addresses(&mut erasure, state);
         Ok(Some(Change::Erasure(ErasureChange { request: Some(erasure.clone()), ..change })))
     };
-    api.catalog.change_unviewed(&by, call.left(), prepare).await.map_err(errors::not_changed)?;
+    api.catalog
+        .change_without_awaiting_view(&by, call.time_left(), prepare)
+        .await
+        .map_err(errors::change_failed)?;
     api.privacy.requested.notify_one();
     Ok(erasure)
 }
@@ -282,13 +290,13 @@ pub(crate) async fn confirm(
 ) -> Result<v1::Erasure, Status> {
     let space = workspace(&request.workspace)?;
     let by = actor(&request.actor)?;
-    let reason = required("reason", &request.reason, REASON_BYTES)?;
+    let reason = require_text("reason", &request.reason, MAX_REASON_BYTES)?;
     receipt::find(&api.catalog.state(), space, &request.id)?;
 
     let prepare = |state: &CatalogState| {
         let mut erasure = receipt::find(state, space, &request.id)
             .map_err(|status| status.message().to_owned())?;
-        match receipt::of(&api.privacy, &erasure, &state.cluster).state() {
+        match receipt::build(&api.privacy, &erasure, &state.cluster).state() {
             v1::ErasureState::ActionNeeded => {}
             v1::ErasureState::Complete => return Ok(None),
             _ => {
@@ -312,7 +320,10 @@ pub(crate) async fn confirm(
         })))
     };
 
-    api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
+    api.catalog
+        .change_without_awaiting_view(by, call.time_left(), prepare)
+        .await
+        .map_err(errors::change_failed)?;
     let state = api.catalog.state();
-    Ok(receipt::of(&api.privacy, &receipt::find(&state, space, &request.id)?, &state.cluster))
+    Ok(receipt::build(&api.privacy, &receipt::find(&state, space, &request.id)?, &state.cluster))
 }

@@ -13,7 +13,7 @@ use super::service::PrivacyService;
 use super::settings;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::retention::{CUSTOMERS, HISTORY, Period};
+use sojourn_engine::catalog::retention::{CUSTOMERS_SETTING, HISTORY_SETTING, RetentionPeriod};
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -21,16 +21,21 @@ use sojourn_node_runtime::health::problems::Kind;
 use sojourn_proto::v1;
 use tonic::Status;
 
-const DAY: i64 = 86_400_000_000;
-const MOST_DAYS: u32 = 36_500;
+const DAY_MICROS: i64 = 86_400_000_000;
+const MAX_RETENTION_DAYS: u32 = 36_500;
 
 /// A notice for each retention period that a restore has paused.
-pub(super) fn paused(state: &CatalogState) -> Vec<v1::HealthProblem> {
+pub(super) fn paused_notices(state: &CatalogState) -> Vec<v1::HealthProblem> {
     let mut notices = Vec::new();
     for name in state.workspace_names() {
         let is_open = state.workspaces.get(name).is_none_or(|w| w.deleted_at.is_none());
-        for (setting, command) in [(CUSTOMERS, "retention"), (HISTORY, "history-retention")] {
-            if is_open && Period::saved(state, name, setting) != Period::of(state, name, setting) {
+        for (setting, command) in
+            [(CUSTOMERS_SETTING, "retention"), (HISTORY_SETTING, "history-retention")]
+        {
+            if is_open
+                && RetentionPeriod::saved(state, name, setting)
+                    != RetentionPeriod::in_force(state, name, setting)
+            {
                 let what = format!("the restore paused the {setting} period of workspace {name}");
                 let advice = format!(
                     "once the signals have been resent, set it again with `sojourn customer {command} set DAYS --workspace {name}`"
@@ -44,25 +49,25 @@ pub(super) fn paused(state: &CatalogState) -> Vec<v1::HealthProblem> {
 
 /// The time before which a customer's last activity must be, for them to be erased at `now`.
 fn cutoff(days: u32, now: i64) -> i64 {
-    now.saturating_sub(i64::from(days) * DAY)
+    now.saturating_sub(i64::from(days) * DAY_MICROS)
 }
 
 fn validate(days: u32) -> Result<(), Status> {
     match days {
-        1..=MOST_DAYS => Ok(()),
-        _ => Err(errors::invalid_field("days", format!("expected 1 to {MOST_DAYS}"))),
+        1..=MAX_RETENTION_DAYS => Ok(()),
+        _ => Err(errors::invalid_field("days", format!("expected 1 to {MAX_RETENTION_DAYS}"))),
     }
 }
 
 fn policy(state: &CatalogState, workspace: &str, setting: &str) -> v1::RetentionPolicy {
     let saved = state.privacy_settings.get(workspace, setting);
     v1::RetentionPolicy {
-        days: Period::saved(state, workspace, setting).map_or(0, |period| period.days),
-        paused: saved.is_some() && Period::of(state, workspace, setting).is_none(),
+        days: RetentionPeriod::saved(state, workspace, setting).map_or(0, |period| period.days),
+        paused: saved.is_some() && RetentionPeriod::in_force(state, workspace, setting).is_none(),
         actor: saved.map(|saved| saved.actor.clone()).unwrap_or_default(),
         set_at: saved.map(|saved| saved.at),
         last_run: run::Run::latest(state, workspace)
-            .filter(|_| setting == CUSTOMERS)
+            .filter(|_| setting == CUSTOMERS_SETTING)
             .map(|run| run.to_proto()),
     }
 }
@@ -72,7 +77,7 @@ pub(super) async fn get(
     _: &CallContext,
     request: &v1::GetRetentionRequest,
 ) -> Result<v1::RetentionPolicy, Status> {
-    Ok(policy(&api.catalog.state(), workspace(&request.workspace)?, CUSTOMERS))
+    Ok(policy(&api.catalog.state(), workspace(&request.workspace)?, CUSTOMERS_SETTING))
 }
 
 pub(super) async fn set(
@@ -80,7 +85,7 @@ pub(super) async fn set(
     call: &CallContext,
     request: &v1::SetRetentionRequest,
 ) -> Result<v1::RetentionPolicy, Status> {
-    change(api, call, request, CUSTOMERS).await
+    change(api, call, request, CUSTOMERS_SETTING).await
 }
 
 async fn change(
@@ -98,10 +103,11 @@ async fn change(
         validate(days)?;
     }
 
-    let is_confirmed = preview::confirms(api, space, setting, days, &request.confirmation);
+    let is_confirmed =
+        preview::is_valid_confirmation(api, space, setting, days, &request.confirmation);
     let prepare = |state: &CatalogState| {
-        let erases_more =
-            days > 0 && Period::of(state, space, setting).is_none_or(|old| days < old.days);
+        let erases_more = days > 0
+            && RetentionPeriod::in_force(state, space, setting).is_none_or(|old| days < old.days);
         if erases_more && !is_confirmed {
             return Err(
                 "a new, shorter or paused retention period needs a dry run first; pass the confirmation that the preview \
@@ -117,6 +123,9 @@ async fn change(
         })
     };
 
-    api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
+    api.catalog
+        .change_without_awaiting_view(by, call.time_left(), prepare)
+        .await
+        .map_err(errors::change_failed)?;
     Ok(policy(&api.catalog.state(), space, setting))
 }

@@ -5,16 +5,16 @@ use super::export::lines;
 use super::peer::{self, record_id};
 use super::service::PrivacyService;
 use futures::future::try_join_all;
-use sojourn_engine::convert::value::{identifier_from, identifier_to};
+use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
 use sojourn_engine::erasure::addresses::Definitions;
-use sojourn_engine::erasure::matcher::Wanted;
+use sojourn_engine::erasure::matcher::IdentifierSearch;
 use sojourn_engine::erasure::{RecordId, tombstone};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_engine::shard::queries::read_links;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_node_journeys::executions::{reading, unreadable};
+use sojourn_node_journeys::executions::{read_error_status, run_blocking_read};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, Hex, List, PageToken};
 use sojourn_proto::cluster::{CarriersFound, FindCarriers, erasure_request::Step};
@@ -25,13 +25,13 @@ use std::time::{Duration, Instant};
 use tonic::Status;
 
 /// A scan stops once this many records carry the identifier.
-pub(super) const CARRIERS: usize = 500;
+pub(super) const MAX_MATCHING_RECORDS: usize = 500;
 /// The most records that are named for mentioning it.
-const MENTIONS: usize = 20;
+const MAX_MENTIONS: usize = 20;
 /// How many shards are scanned at once.
 const SHARDS_AT_ONCE: usize = 8;
 /// How long a shard's owner scans before it responds.
-const SLICE: Duration = Duration::from_millis(250);
+const SCAN_TIME_SLICE: Duration = Duration::from_millis(250);
 
 sojourn_node_runtime::page_token! {
     /// Where the scan of a shard continues.
@@ -83,7 +83,7 @@ impl<'a> Scan<'a> {
                 (shards.collect(), Vec::new(), Vec::new())
             }
         };
-        if carriers.len() > CARRIERS || mentions.len() > MENTIONS {
+        if carriers.len() > MAX_MATCHING_RECORDS || mentions.len() > MAX_MENTIONS {
             return Err(page_token::invalid());
         }
         Ok(Scan { api, workspace, identifier, pending, carriers, mentions })
@@ -101,7 +101,7 @@ impl<'a> Scan<'a> {
 
     /// Whether the scan stopped at its limit, so that there may be more records.
     pub fn is_full(&self) -> bool {
-        self.carriers.len() >= CARRIERS
+        self.carriers.len() >= MAX_MATCHING_RECORDS
     }
 
     fn is_done(&self) -> bool {
@@ -110,7 +110,7 @@ impl<'a> Scan<'a> {
 
     /// Scans for half of the call's time, and returns whether the scan has finished.
     pub async fn advance(&mut self, call: &CallContext) -> Result<bool, Status> {
-        let until = Instant::now() + call.left() / 2;
+        let until = Instant::now() + call.time_left() / 2;
         while !self.is_done() {
             let due = self.pending.split_off(self.pending.len().saturating_sub(SHARDS_AT_ONCE));
             let mut asked = Vec::new();
@@ -120,7 +120,7 @@ impl<'a> Scan<'a> {
                     after: position.after.map(|hash| hash.0),
                     ..self.request(position.shard)
                 };
-                asked.push(self.ask(call, request));
+                asked.push(self.query_shard(call, request));
             }
             let answers = try_join_all(asked).await?;
 
@@ -128,7 +128,8 @@ impl<'a> Scan<'a> {
                 self.pending
                     .extend(found.next.map(|hash| Position { shard, after: Some(Hex(hash)) }));
                 for record in found.carriers.into_iter().filter_map(|one| one.record) {
-                    let id = RecordId::of_stored(self.workspace, record.key.as_ref()).to_string();
+                    let id =
+                        RecordId::from_stored_key(self.workspace, record.key.as_ref()).to_string();
                     match record.relation() {
                         RecordMatch::Mention => self.mentions.push(id),
                         _ => self.carriers.push(id),
@@ -136,8 +137,8 @@ impl<'a> Scan<'a> {
                 }
             }
 
-            self.carriers.truncate(CARRIERS);
-            self.mentions.truncate(MENTIONS);
+            self.carriers.truncate(MAX_MATCHING_RECORDS);
+            self.mentions.truncate(MAX_MENTIONS);
             if Instant::now() >= until {
                 break;
             }
@@ -151,9 +152,10 @@ impl<'a> Scan<'a> {
         let shards = &self.api.shards;
         let mut requests: Vec<_> = (0..shards.count()).map(|shard| self.request(shard)).collect();
         for id in self.carriers.iter().chain(&self.mentions) {
-            requests[usize::from(shards.of(record_id(id)?.hash))].records.push(id.clone());
+            requests[usize::from(shards.shard_of(record_id(id)?.hash))].records.push(id.clone());
         }
-        let asked: Vec<_> = requests.into_iter().map(|request| self.ask(call, request)).collect();
+        let asked: Vec<_> =
+            requests.into_iter().map(|request| self.query_shard(call, request)).collect();
         let mut all = CarriersFound::default();
         for found in try_join_all(asked).await? {
             all.carriers.extend(found.carriers);
@@ -166,26 +168,26 @@ impl<'a> Scan<'a> {
     pub async fn key_of(&self, call: &CallContext, id: &str) -> Result<Option<Identifier>, Status> {
         let request = FindCarriers {
             records: vec![id.to_owned()],
-            ..self.request(self.api.shards.of(record_id(id)?.hash))
+            ..self.request(self.api.shards.shard_of(record_id(id)?.hash))
         };
-        let found = self.ask(call, request).await?.carriers.pop();
-        Ok(found.and_then(|one| one.record?.key).map(identifier_from))
+        let found = self.query_shard(call, request).await?.carriers.pop();
+        Ok(found.and_then(|one| one.record?.key).map(identifier_from_proto))
     }
 
     fn request(&self, shard: u16) -> FindCarriers {
         FindCarriers {
             shard: shard.into(),
-            identifier: Some(identifier_to(self.identifier)),
+            identifier: Some(identifier_to_proto(self.identifier)),
             ..Default::default()
         }
     }
 
-    async fn ask(
+    async fn query_shard(
         &self,
         call: &CallContext,
         request: FindCarriers,
     ) -> Result<CarriersFound, Status> {
-        let answer = peer::ask(self.api, call, self.workspace, Step::Find(request)).await?;
+        let answer = peer::run_step(self.api, call, self.workspace, Step::Find(request)).await?;
         Ok(answer.carriers.unwrap_or_default())
     }
 }
@@ -198,17 +200,23 @@ pub(super) async fn at_owner(
     request: FindCarriers,
 ) -> Result<CarriersFound, Status> {
     let state = api.catalog.state();
-    let view = api.catalog.newest();
-    reading(move || {
-        let identifier = identifier_from(request.identifier.unwrap_or_default());
+    let view = api.catalog.newest_view();
+    run_blocking_read(move || {
+        let identifier = identifier_from_proto(request.identifier.unwrap_or_default());
         let definitions = Definitions { workspace: &workspace, state: &state, view: &view };
-        let wanted = Wanted::new(definitions, &identifier);
+        let wanted = IdentifierSearch::new(definitions, &identifier);
         let found = if request.scan {
-            scan_replica(&shard, &workspace, &wanted, request.after, Instant::now() + SLICE)
+            scan_replica(
+                &shard,
+                &workspace,
+                &wanted,
+                request.after,
+                Instant::now() + SCAN_TIME_SLICE,
+            )
         } else {
             examine(&shard, &workspace, &wanted, &request.records)
         };
-        found.map_err(|error| unreadable(&error))
+        found.map_err(|error| read_error_status(&error))
     })
     .await
 }
@@ -217,7 +225,7 @@ pub(super) async fn at_owner(
 pub(super) fn scan_replica(
     shard: &Shard,
     workspace: &str,
-    wanted: &Wanted<'_>,
+    wanted: &IdentifierSearch<'_>,
     after: Option<u64>,
     until: Instant,
 ) -> Result<CarriersFound, ReadError> {
@@ -227,13 +235,13 @@ pub(super) fn scan_replica(
     let next = read_links::each_record(shard, workspace, after, is_late, |hash, record| {
         if let Some(found) = wanted.examine(shard, hash, record)? {
             match found.record.as_ref().map(|record| record.relation()) {
-                Some(RecordMatch::Mention) if mentions.len() >= MENTIONS => {}
+                Some(RecordMatch::Mention) if mentions.len() >= MAX_MENTIONS => {}
                 Some(RecordMatch::Mention) => mentions.push(found),
                 _ => carriers.push(found),
             }
         }
         Ok(match carriers.len() {
-            CARRIERS.. => ControlFlow::Break(()),
+            MAX_MATCHING_RECORDS.. => ControlFlow::Break(()),
             _ => ControlFlow::Continue(()),
         })
     })?;
@@ -244,7 +252,7 @@ pub(super) fn scan_replica(
 fn examine(
     shard: &Shard,
     workspace: &str,
-    wanted: &Wanted<'_>,
+    wanted: &IdentifierSearch<'_>,
     records: &[String],
 ) -> Result<CarriersFound, ReadError> {
     let mut found = CarriersFound::default();
@@ -257,7 +265,7 @@ fn examine(
     for sampled in shard.context.no_match_sample() {
         if !sampled.is_recorded
             && sampled.workspace == workspace
-            && wanted.has_sent(&sampled.signal)
+            && wanted.is_sender_of(&sampled.signal)
         {
             found.signals.push(lines::signal(sampled.at, &sampled.signal));
         }

@@ -1,19 +1,19 @@
 //! Searches this node's replicas for an erased customer.
 
 use super::copies;
-use super::scan::{CARRIERS, scan_replica};
+use super::scan::{MAX_MATCHING_RECORDS, scan_replica};
 use sojourn_engine::audit::pseudonym_text;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::erasures::readable_entries;
-use sojourn_engine::convert::value::identifier_from;
+use sojourn_engine::convert::value::identifier_from_proto;
 use sojourn_engine::erasure::addresses::Definitions;
-use sojourn_engine::erasure::matcher::{Person, Wanted, address_of, differs_from};
+use sojourn_engine::erasure::matcher::{IdentifierSearch, PersonMatcher, address_of, differs_from};
 use sojourn_engine::erasure::{RecordId, tombstone};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_journey::data::signal::Identifier;
-use sojourn_node_journeys::executions::{reading, unreadable};
+use sojourn_node_journeys::executions::{read_error_status, run_blocking_read};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::cluster::SearchNode;
@@ -23,38 +23,40 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 use tonic::Status;
 
-pub(super) async fn here(
+pub(super) async fn search_this_node(
     api: &ApiContext,
     call: &CallContext,
     wanted: SearchNode,
 ) -> Result<v1::ErasureSearch, Status> {
     let erasure = wanted.erasure.unwrap_or_default();
-    let identifier = identifier_from(wanted.identifier.unwrap_or_default());
-    let view = api.catalog.newest();
+    let identifier = identifier_from_proto(wanted.identifier.unwrap_or_default());
+    let view = api.catalog.newest_view();
     let shards = api.shards.clone();
     let state = api.catalog.state();
     let node = api.membership.me;
-    let until = Instant::now() + call.left() * 3 / 4;
+    let until = Instant::now() + call.time_left() * 3 / 4;
     let types = shards.signal_types.types(&erasure.workspace).types;
-    let mut unnamed = unnamed_separate(api, &erasure, &identifier);
+    let mut unnamed = count_unnamed_spared_people(api, &erasure, &identifier);
     let has_unnamed = unnamed > 0;
 
-    reading(move || {
+    run_blocking_read(move || {
         let workspace = erasure.workspace.as_str();
         let mut found = v1::ErasureSearch { node, ..Default::default() };
         search_suppressions(&state, &erasure, &mut found);
 
-        let mut person = Person::erased_by(&erasure);
+        let mut person = PersonMatcher::erased_by(&erasure);
         person.add_identifier(&identifier);
         copies::verify(&state, &types, &erasure, &person, &mut found);
 
-        let carried =
-            Wanted::new(Definitions { workspace, state: &state, view: &view }, &identifier);
-        let erased = Person::erased_by(&erasure);
+        let carried = IdentifierSearch::new(
+            Definitions { workspace, state: &state, view: &view },
+            &identifier,
+        );
+        let erased = PersonMatcher::erased_by(&erasure);
         let is_erased = |id: RecordId| erasure.records.contains(&id.to_string());
         for shard in shards.all() {
             let scanned = scan_replica(&shard, workspace, &carried, None, until)
-                .map_err(|e| unreadable(&e))?;
+                .map_err(|e| read_error_status(&e))?;
             if scanned.next.is_some() {
                 found.error = "the search stopped before it had read all records".to_owned();
             }
@@ -62,11 +64,12 @@ pub(super) async fn here(
                 let Some(mut record) = carrier.record else {
                     continue;
                 };
-                let id = RecordId::of_stored(workspace, record.key.as_ref());
-                // An erased key may have a new customer, and `search` tells them from the old one.
+                let id = RecordId::from_stored_key(workspace, record.key.as_ref());
+                // An erased key may have a new customer, and `search_history` tells them from the
+                // old one.
                 let remains = match record.relation() {
                     v1::RecordMatch::Mention => {
-                        if found.notes.len() < CARRIERS {
+                        if found.notes.len() < MAX_MATCHING_RECORDS {
                             found.notes.push(format!(
                                 "{} (only a mention: {})",
                                 super::subject::name(&record),
@@ -75,7 +78,7 @@ pub(super) async fn here(
                         }
                         false
                     }
-                    v1::RecordMatch::Key => !is_erased(RecordId::of(workspace, &identifier)),
+                    v1::RecordMatch::Key => !is_erased(RecordId::from_key(workspace, &identifier)),
                     _ => !is_erased(id),
                 };
 
@@ -92,7 +95,7 @@ pub(super) async fn here(
                 } else {
                     found.remains += u64::from(remains);
                 }
-                if remains && found.records.len() < CARRIERS {
+                if remains && found.records.len() < MAX_MATCHING_RECORDS {
                     found.records.push(record);
                 }
             }
@@ -101,17 +104,17 @@ pub(super) async fn here(
                 .records
                 .iter()
                 .filter_map(|id| RecordId::parse(id))
-                .filter(|id| shards.of(id.hash) == shard.number)
+                .filter(|id| shards.shard_of(id.hash) == shard.number)
                 .collect();
             let before = found.remains;
-            let searched = search(
+            let searched = search_history(
                 &shard,
                 (&erasure, &records),
                 identifier.value.as_bytes(),
                 until,
                 &mut found,
             );
-            searched.map_err(|e| unreadable(&e))?;
+            searched.map_err(|e| read_error_status(&e))?;
             if found.remains > before {
                 found
                     .notes
@@ -137,14 +140,18 @@ fn search_suppressions(state: &CatalogState, erasure: &Erasure, found: &mut v1::
 
 /// How many separate people with this address an erasure at feature level 9 kept. Later erasures
 /// name them instead.
-fn unnamed_separate(api: &ApiContext, erasure: &Erasure, identifier: &Identifier) -> u32 {
+fn count_unnamed_spared_people(
+    api: &ApiContext,
+    erasure: &Erasure,
+    identifier: &Identifier,
+) -> u32 {
     let pseudonym = pseudonym_text(api.catalog.hooks().key(), &erasure.workspace, identifier);
     let was_requested = address_of(identifier).is_some() && pseudonym == erasure.pseudonym;
     if was_requested && !erasure.needs_review { erasure.left_out } else { 0 }
 }
 
 /// Reads the store itself, which also has the rows that queries no longer return.
-fn search(
+fn search_history(
     shard: &Shard,
     (erasure, records): (&Erasure, &[RecordId]),
     value: &[u8],

@@ -2,7 +2,7 @@
 
 use crate::privacy::{peer, receipt, records};
 use futures::future::join_all;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::erasure::RecordId;
 use sojourn_engine::erasure::matcher::address_of;
 use sojourn_node_runtime::errors;
@@ -16,10 +16,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Status;
 
-const PAGE: usize = 100;
-const PAGE_MAX: usize = 1_000;
+const DEFAULT_PAGE_SIZE: usize = 100;
+const MAX_PAGE_SIZE: usize = 1_000;
 /// How long a node gets to say why it has not purged.
-const STATUS_WITHIN: Duration = Duration::from_secs(1);
+const NODE_STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 
 service!(PrivacyService {
     /// This node's part in erasures.
@@ -36,13 +36,14 @@ impl PrivacyService {
         let space = workspace(&request.workspace)?;
         let state = api.catalog.state();
         let stored = receipt::find(&state, space, &request.id)?;
-        let mut erasure = receipt::of(&self.privacy, &stored, &state.cluster);
+        let mut erasure = receipt::build(&self.privacy, &stored, &state.cluster);
 
-        let brief = CallContext { until: call.until.min(Instant::now() + STATUS_WITHIN), ..*call };
+        let brief =
+            CallContext { until: call.until.min(Instant::now() + NODE_STATUS_TIMEOUT), ..*call };
         let mut asked = Vec::new();
         for node in &mut erasure.nodes {
             if node.purged_at.is_none() && !node.removed {
-                let status = peer::ask_node(api, &brief, node.node, Step::Status(true));
+                let status = peer::run_step_on_node(api, &brief, node.node, Step::Status(true));
                 asked.push(async move {
                     node.problem = match status.await {
                         Ok(answer) => answer.problem,
@@ -58,8 +59,9 @@ impl PrivacyService {
             let customer = identifier("verify", request.verify.clone())?;
             let hashes =
                 address_of(&customer).map(|address| records::hashes(&state, space, &address));
-            let is_covered = stored.records.contains(&RecordId::of(space, &customer).to_string())
-                || hashes.iter().flatten().any(|hash| stored.addresses.contains(hash));
+            let is_covered =
+                stored.records.contains(&RecordId::from_key(space, &customer).to_string())
+                    || hashes.iter().flatten().any(|hash| stored.addresses.contains(hash));
             if !is_covered {
                 let why = "this erasure did not cover that identifier";
                 return Err(errors::invalid_field("verify", why));
@@ -67,10 +69,10 @@ impl PrivacyService {
 
             let wanted = SearchNode {
                 erasure: Some(stored.clone()),
-                identifier: Some(identifier_to(&customer)),
+                identifier: Some(identifier_to_proto(&customer)),
             };
-            for node in state.cluster.present().map(|node| node.id) {
-                let search = peer::ask_node(api, call, node, Step::Search(wanted.clone()));
+            for node in state.cluster.members().map(|node| node.id) {
+                let search = peer::run_step_on_node(api, call, node, Step::Search(wanted.clone()));
                 searches.push(async move {
                     match search.await {
                         Ok(answer) => answer.search.unwrap_or_default(),
@@ -93,8 +95,8 @@ impl PrivacyService {
     ) -> Result<v1::ListErasuresResponse, Status> {
         let space = workspace(&request.workspace)?;
         let size = match request.page_size as usize {
-            0 => PAGE,
-            size => size.min(PAGE_MAX),
+            0 => DEFAULT_PAGE_SIZE,
+            size => size.min(MAX_PAGE_SIZE),
         };
         let state = self.api.catalog.state();
         // The token is the ID of the page's first receipt.
@@ -104,7 +106,7 @@ impl PrivacyService {
         let page = rest.by_ref().take(size);
         Ok(v1::ListErasuresResponse {
             erasures: page
-                .map(|erasure| receipt::of(&self.privacy, &erasure, &state.cluster))
+                .map(|erasure| receipt::build(&self.privacy, &erasure, &state.cluster))
                 .collect(),
             next_page_token: rest.next().map(|next| next.id).unwrap_or_default(),
         })

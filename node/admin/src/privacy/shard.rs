@@ -8,12 +8,12 @@ use sojourn_engine::erasure::mentions::Mentions;
 use sojourn_engine::erasure::{self, RecordId, tombstone};
 use sojourn_engine::linking::Step;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::request::{CustomerKey, Input, Reply, Responder};
+use sojourn_engine::request::{CustomerInput, CustomerKey, Reply, Responder};
 use sojourn_engine::shard::queries::read;
 use sojourn_engine::shard::queries::read_links;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
-use sojourn_node_journeys::executions::{reading, unreadable};
+use sojourn_node_journeys::executions::{read_error_status, run_blocking_read};
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::cluster::{RecordInspection, ShardSwept, SweepShard};
@@ -25,7 +25,7 @@ use tokio::sync::oneshot;
 use tonic::Status;
 
 /// The most records that one sweep request changes.
-const SWEPT_AT_ONCE: usize = 256;
+const MAX_RECORDS_PER_SWEEP: usize = 256;
 
 pub(super) async fn inspect(
     api: &PrivacyService,
@@ -35,10 +35,11 @@ pub(super) async fn inspect(
 ) -> Result<RecordInspection, Status> {
     let dedup_start = Time(clock::wall().0.saturating_sub(shard.context.dedup_window.0));
     let state = api.catalog.state();
-    let view = api.catalog.newest();
-    reading(move || {
+    let view = api.catalog.newest_view();
+    run_blocking_read(move || {
         let definitions = Definitions { workspace: &workspace, state: &state, view: &view };
-        erasure::inspect::inspect(&*shard, definitions, id, dedup_start).map_err(|e| unreadable(&e))
+        erasure::inspect::inspect(&*shard, definitions, id, dedup_start)
+            .map_err(|e| read_error_status(&e))
     })
     .await
 }
@@ -53,15 +54,15 @@ async fn submit(
     let record =
         CustomerKey { hash: erasure::hash_of(workspace, &key), workspace: workspace.into(), key };
     let (tx, reply) = oneshot::channel();
-    let input = Arc::new(Input::from(step));
-    if let Err(undelivered) = shard.customers.submit_inner(record, input, Responder::once(tx)) {
-        undelivered.responder.give(undelivered.reply);
+    let input = Arc::new(CustomerInput::from(step));
+    if let Err(undelivered) = shard.customers.submit_internal(record, input, Responder::once(tx)) {
+        undelivered.responder.send(undelivered.reply);
     }
     match tokio::time::timeout_at(call.until, reply).await {
         Ok(Ok(Reply::Receipt(_))) => Ok(true),
         Ok(Ok(Reply::Link(_))) => Ok(false),
         Ok(Ok(reply)) => Err(errors::status_of(reply)),
-        Ok(Err(_)) | Err(_) => Err(errors::unknown("the record did not answer in time")),
+        Ok(Err(_)) | Err(_) => Err(errors::unknown_outcome("the record did not answer in time")),
     }
 }
 
@@ -76,8 +77,8 @@ pub(super) async fn erase(
     let replica = shard.clone();
     // The key of an identifier that has no record is not known, so an actor with its anonymous key
     // stands in.
-    let key = reading(move || {
-        let (bucket, _) = read::bucket(&*replica, id.hash).map_err(|e| unreadable(&e))?;
+    let key = run_blocking_read(move || {
+        let (bucket, _) = read::bucket(&*replica, id.hash).map_err(|e| read_error_status(&e))?;
         Ok(tombstone::find(&bucket, id).map_or_else(|| id.key(), |r| r.customer.key.clone()))
     });
     let record = (workspace, key.await?);
@@ -97,8 +98,8 @@ pub(super) async fn sweep(
         let replica = shard.clone();
         let space = workspace.to_owned();
         let after = request.after;
-        let until = Instant::now() + call.left() / 3;
-        let scan = reading(move || {
+        let until = Instant::now() + call.time_left() / 3;
+        let scan = run_blocking_read(move || {
             let mut keys = Vec::new();
             let is_late = || Instant::now() >= until;
             let next =
@@ -111,11 +112,11 @@ pub(super) async fn sweep(
                         keys.push(customer.key.clone());
                     }
                     match keys.len() {
-                        SWEPT_AT_ONCE.. => ControlFlow::Break(()),
+                        MAX_RECORDS_PER_SWEEP.. => ControlFlow::Break(()),
                         _ => ControlFlow::Continue(()),
                     }
                 });
-            Ok((keys, next.map_err(|e| unreadable(&e))?))
+            Ok((keys, next.map_err(|e| read_error_status(&e))?))
         });
         let (keys, next): (Vec<Identifier>, _) = scan.await?;
         swept.found = keys.len() as u32;
@@ -126,7 +127,7 @@ pub(super) async fn sweep(
             let step = match &request.conflicts {
                 Some(conflicts) => Step::ForgetConflicts(conflicts.clone()),
                 None => Step::Erase(EraseRecord {
-                    record: RecordId::of(workspace, &key).to_string(),
+                    record: RecordId::from_key(workspace, &key).to_string(),
                     at: request.erase_all(),
                     ..Default::default()
                 }),

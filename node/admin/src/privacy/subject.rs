@@ -1,14 +1,16 @@
 //! Chooses the records that an export or erasure covers. A record that may be someone else's is
 //! named, but is covered only on request.
 
-use super::records::{self, Found};
-use super::scan::{CARRIERS, Scan};
+use super::records::{self, InspectedRecords};
+use super::scan::{MAX_MATCHING_RECORDS, Scan};
 use super::service::PrivacyService;
-use sojourn_engine::convert::value::{identifier_from, identifier_to};
-use sojourn_engine::erasure::matcher::{Details, Match, Member, Person, address_of, differs_from};
+use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
+use sojourn_engine::erasure::matcher::{
+    HouseholdMember, MatchStrength, PersonMatcher, PersonalDetails, address_of, differs_from,
+};
 use sojourn_engine::erasure::{RecordId, is_hashed};
 use sojourn_journey::data::signal::Identifier;
-use sojourn_node_journeys::executions::reading;
+use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::linking::customer_or_empty;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{identifier, workspace};
@@ -20,12 +22,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use tonic::{Code, Status};
 
 /// An address that more customers have is likely to be a placeholder.
-const CUSTOMERS_PER_ADDRESS: usize = 50;
+const MAX_CUSTOMERS_PER_ADDRESS: usize = 50;
 /// How many records an error message names.
-const NAMED_IN_ERROR: usize = 10;
+const MAX_RECORDS_IN_ERROR: usize = 10;
 
 /// The person that a request is about.
-pub(super) struct Subject<'a> {
+pub(super) struct DataSubject<'a> {
     pub api: &'a PrivacyService,
     pub workspace: &'a str,
     pub identifier: Identifier,
@@ -57,18 +59,18 @@ struct Candidate {
     id: String,
     record: FoundRecord,
     since: i64,
-    details: Details,
+    details: PersonalDetails,
 }
 
-impl<'a> Subject<'a> {
+impl<'a> DataSubject<'a> {
     /// Validates the fields of a request.
     pub fn new(
         api: &'a PrivacyService,
         space: &'a str,
         customer: Option<v1::Identifier>,
         scope: i32,
-    ) -> Result<Subject<'a>, Status> {
-        Ok(Subject {
+    ) -> Result<DataSubject<'a>, Status> {
+        Ok(DataSubject {
             api,
             workspace: workspace(space)?,
             identifier: identifier("customer", customer)?,
@@ -79,7 +81,7 @@ impl<'a> Subject<'a> {
 
     /// The ID of the record that has the identifier as its key, which may not exist.
     pub fn id(&self) -> String {
-        RecordId::of(self.workspace, &self.identifier).to_string()
+        RecordId::from_key(self.workspace, &self.identifier).to_string()
     }
 
     pub fn scan(&self, token: &str) -> Result<Scan<'_>, Status> {
@@ -112,36 +114,36 @@ impl<'a> Subject<'a> {
         found: CarriersFound,
         is_partial: bool,
     ) -> Result<Selection, Status> {
-        let mut candidates = Vec::from_iter(self.keyed(call).await?);
+        let mut candidates = Vec::from_iter(self.find_by_key(call).await?);
         let mut identities = BTreeMap::new();
         let mut ids = BTreeMap::<String, Vec<String>>::new();
         for carrier in found.carriers {
             let mut record = carrier.record.unwrap_or_default();
-            let key = identifier_from(record.key.clone().unwrap_or_default());
+            let key = identifier_from_proto(record.key.clone().unwrap_or_default());
             if carrier.is_pointer {
-                record.key = Some(self.key_behind(call, &key).await?);
+                record.key = Some(self.resolve_pointer(call, &key).await?);
             } else {
                 identities.insert(name(&record), carrier.identity.unwrap_or_default());
             }
-            let id = RecordId::of(self.workspace, &key).to_string();
+            let id = RecordId::from_key(self.workspace, &key).to_string();
             ids.entry(name(&record)).or_default().push(id.clone());
             candidates.push(Candidate {
                 id,
                 record,
                 since: carrier.since,
                 details: if carrier.is_pointer {
-                    Details::default()
+                    PersonalDetails::default()
                 } else {
-                    Details::from_wire(&carrier.details)
+                    PersonalDetails::from_wire(&carrier.details)
                 },
             });
         }
 
-        let differences = difference(&candidates);
+        let differences = conflicting_detail(&candidates);
         candidates.sort_by_cached_key(|one| (one.record.relation, name(&one.record)));
         let mut seen = BTreeSet::new();
         candidates.retain(|one| seen.insert(name(&one.record)));
-        let doubt = self.doubt(&candidates, is_partial).or(differences);
+        let doubt = self.reason_for_doubt(&candidates, is_partial).or(differences);
 
         let erased_at = self
             .api
@@ -153,7 +155,7 @@ impl<'a> Subject<'a> {
             .map(|earlier| earlier.at);
         let erased_holders = self.erased_holders();
         let holder_erased_at = erased_holders.iter().map(|erasure| erasure.at).max();
-        let separate = separate(&candidates, &identities, &erased_holders);
+        let separate = find_separate_people(&candidates, &identities, &erased_holders);
         let named = candidates
             .iter()
             .find(|one| one.record.relation() == RecordMatch::Key)
@@ -193,7 +195,7 @@ impl<'a> Subject<'a> {
                 || (record.relation() == RecordMatch::Possible && self.scope == RecordScope::All);
             if has_it_too && !record.covered {
                 selection.is_shared = true;
-                selection.others.extend(record.key.clone().map(identifier_from));
+                selection.others.extend(record.key.clone().map(identifier_from_proto));
             }
             selection.covered.extend(record.covered.then_some(id));
             selection.records.push(record);
@@ -203,8 +205,8 @@ impl<'a> Subject<'a> {
         Ok(selection)
     }
 
-    fn person(&self) -> Person {
-        let mut person = Person::new(self.workspace);
+    fn person(&self) -> PersonMatcher {
+        let mut person = PersonMatcher::new(self.workspace);
         person.add_identifier(&self.identifier);
         person
     }
@@ -213,9 +215,9 @@ impl<'a> Subject<'a> {
         let state = self.api.catalog.state();
         let person = self.person();
         let workspace = self.workspace.to_owned();
-        reading(move || {
+        run_blocking_read(move || {
             let mut events = state.hook_data.events(&workspace);
-            Ok(events.any(|kept| kept.concerns(&person).is_some_and(Match::is_certain)))
+            Ok(events.any(|kept| kept.concerns(&person).is_some_and(MatchStrength::is_certain)))
         })
         .await
     }
@@ -229,20 +231,20 @@ impl<'a> Subject<'a> {
         let hashes = records::hashes(&state, self.workspace, &address);
         hashes
             .iter()
-            .flat_map(|hash| state.erasures.of_address(hash).take(CUSTOMERS_PER_ADDRESS))
+            .flat_map(|hash| state.erasures.of_address(hash).take(MAX_CUSTOMERS_PER_ADDRESS))
             .collect()
     }
 
     /// The customer whose key the identifier is, or with whom it is linked.
-    async fn keyed(&self, call: &CallContext) -> Result<Option<Candidate>, Status> {
+    async fn find_by_key(&self, call: &CallContext) -> Result<Option<Candidate>, Status> {
         let record = records::inspect(self.api, call, self.workspace, self.id()).await?;
         if !record.exists {
             return Ok(None);
         }
         let key = if record.pointer.is_empty() {
-            identifier_to(&self.identifier)
+            identifier_to_proto(&self.identifier)
         } else {
-            self.key_behind(call, &self.identifier).await?
+            self.resolve_pointer(call, &self.identifier).await?
         };
         let record = FoundRecord {
             key: Some(key),
@@ -250,22 +252,22 @@ impl<'a> Subject<'a> {
             why: format!("identifier {}", self.identifier.name),
             covered: true,
         };
-        Ok(Some(Candidate { id: self.id(), record, since: 0, details: Details::default() }))
+        Ok(Some(Candidate { id: self.id(), record, since: 0, details: PersonalDetails::default() }))
     }
 
-    async fn key_behind(
+    async fn resolve_pointer(
         &self,
         call: &CallContext,
         pointer: &Identifier,
     ) -> Result<v1::Identifier, Status> {
         let customer = customer_or_empty(self.api, call, self.workspace, pointer).await?;
-        Ok(identifier_to(&customer.key))
+        Ok(identifier_to_proto(&customer.key))
     }
 
     /// Why the number of customers suggests that the identifier is not one person's.
-    fn doubt(&self, candidates: &[Candidate], is_partial: bool) -> Option<String> {
+    fn reason_for_doubt(&self, candidates: &[Candidate], is_partial: bool) -> Option<String> {
         // Any other identifier may name a company or a device.
-        let most = address_of(&self.identifier).map_or(1, |_| CUSTOMERS_PER_ADDRESS);
+        let most = address_of(&self.identifier).map_or(1, |_| MAX_CUSTOMERS_PER_ADDRESS);
         let count = candidates.iter().filter(|one| is_certain(&one.record)).count();
         (count > most || is_partial).then(|| "several people may share it".to_owned())
     }
@@ -275,11 +277,11 @@ impl<'a> Subject<'a> {
         &self,
         call: &CallContext,
         selection: &Selection,
-    ) -> Result<Found, Status> {
+    ) -> Result<InspectedRecords, Status> {
         let start = [selection.covered.as_slice(), &[self.id()]].concat();
         let mut found = records::find(self.api, call, self.workspace, &start, i64::MAX).await?;
         let mut person = self.person();
-        selection.others.iter().for_each(|key| person.add_other(key));
+        selection.others.iter().for_each(|key| person.add_other_persons_key(key));
         let own = found.entry(self.id()).or_default();
         own.readable.extend(address_of(&self.identifier));
         own.terms.extend(person.terms());
@@ -291,7 +293,7 @@ impl<'a> Subject<'a> {
     /// # Errors
     /// The only records that carry the identifier may be someone else's.
     pub fn is_known(&self, selection: &Selection) -> Result<bool, Status> {
-        if selection.covered.is_empty() && selection.left_out() > 0 {
+        if selection.covered.is_empty() && selection.uncovered_count() > 0 {
             let text = format!(
                 "the records that carry {} may be other people's: {}; name the right ones by their keys, or use --all if \
                  they are all this person's",
@@ -305,7 +307,7 @@ impl<'a> Subject<'a> {
             entries.iter().any(|entry| !is_hashed(&entry.address))
         });
         // A hook remembers the customer of an order even if no journey has stored them.
-        let id = RecordId::of(self.workspace, &self.identifier);
+        let id = RecordId::from_key(self.workspace, &self.identifier);
         let state = self.api.catalog.state();
         Ok(is_listed
             || selection.has_only_events
@@ -315,7 +317,7 @@ impl<'a> Subject<'a> {
     }
 
     /// Says that nobody has the identifier.
-    pub fn unknown(&self, selection: &Selection) -> String {
+    pub fn not_found_message(&self, selection: &Selection) -> String {
         let text =
             format!("no customer {} exists in workspace {}", self.identifier, self.workspace);
         match selection.names(RecordMatch::Mention).as_str() {
@@ -327,7 +329,7 @@ impl<'a> Subject<'a> {
 
 impl Selection {
     /// How many customers carry the identifier but are not covered.
-    pub fn left_out(&self) -> usize {
+    pub fn uncovered_count(&self) -> usize {
         self.records
             .iter()
             .filter(|one| one.relation() == RecordMatch::Possible)
@@ -338,7 +340,7 @@ impl Selection {
     pub fn notes(&self) -> Vec<String> {
         Vec::from_iter(self.is_partial.then(|| {
             format!(
-                "The search did not finish, so other records may carry this identifier. A search stops at {CARRIERS} \
+                "The search did not finish, so other records may carry this identifier. A search stops at {MAX_MATCHING_RECORDS} \
                  records, and needs every node to be upgraded."
             )
         }))
@@ -348,7 +350,7 @@ impl Selection {
         let mut all = self.records.iter().filter(|one| one.relation() == relation);
         let first: Vec<String> = all
             .by_ref()
-            .take(NAMED_IN_ERROR)
+            .take(MAX_RECORDS_IN_ERROR)
             .map(|one| format!("{} ({})", name(one), one.why))
             .collect();
         let more = all.next().map_or("", |_| " and more");
@@ -367,7 +369,7 @@ pub(super) fn name(record: &FoundRecord) -> String {
 
 /// The candidates who have the identifier as their own but are separate people, with the reason, by
 /// record ID.
-fn separate(
+fn find_separate_people(
     candidates: &[Candidate],
     identities: &BTreeMap<String, CarrierIdentity>,
     erased_holders: &[Erasure],
@@ -375,8 +377,8 @@ fn separate(
     let unknown = CarrierIdentity::default();
     let certain = candidates.iter().filter(|one| is_certain(&one.record));
     // With more customers than this, all of them are in doubt anyway.
-    let each = certain.take(CUSTOMERS_PER_ADDRESS).filter_map(|one| {
-        let member = Member {
+    let each = certain.take(MAX_CUSTOMERS_PER_ADDRESS).filter_map(|one| {
+        let member = HouseholdMember {
             key: one.record.key.as_ref()?,
             is_named: one.record.relation() == RecordMatch::Key,
             identity: identities.get(&name(&one.record)).unwrap_or(&unknown),
@@ -394,7 +396,7 @@ fn separate(
                         // another record to cover.
                         member.is_person() && members.iter().any(|other| other.is_named)
                     } else {
-                        differs_from(member.identity, &Person::erased_by(erasure))
+                        differs_from(member.identity, &PersonMatcher::erased_by(erasure))
                     }
                 });
             Some((one.id.clone(), member.why_separate(&members, has_lost_one)?))
@@ -404,7 +406,7 @@ fn separate(
 }
 
 /// A detail that suggests that the customers who have the identifier are not one person.
-fn difference(candidates: &[Candidate]) -> Option<String> {
+fn conflicting_detail(candidates: &[Candidate]) -> Option<String> {
     let certain = || candidates.iter().filter(|one| is_certain(&one.record));
     let kind = certain()
         .find_map(|one| certain().find_map(|other| one.details.difference(&other.details)))?;
@@ -419,7 +421,8 @@ pub(super) async fn list_records(
 ) -> Result<v1::ListRecordsResponse, Status> {
     // The request may have been forwarded to this node, but its calls to the shards start here.
     let call = &CallContext { forwarded: false, ..*call };
-    let subject = Subject::new(api, &request.workspace, request.customer.clone(), request.scope)?;
+    let subject =
+        DataSubject::new(api, &request.workspace, request.customer.clone(), request.scope)?;
     let mut scan = subject.scan(&request.page_token)?;
     let mut response = v1::ListRecordsResponse::default();
     match subject.search(call, &mut scan).await? {

@@ -22,13 +22,13 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The nodes that must confirm that they have a key.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Confirm {
+pub(crate) enum RequiredNodes {
     /// Those that respond, so that a leaked secret can be replaced while a node is down.
     Reachable,
     All,
 }
 
-pub(super) async fn of_node(
+pub(super) async fn list_node_keys(
     service: &SecretsService,
     _: CallContext,
     _: v1::GetNodeKeysRequest,
@@ -38,10 +38,10 @@ pub(super) async fn of_node(
 }
 
 /// Loads this node's keys, and checks that the other nodes can decrypt what they encrypt.
-pub(crate) async fn shared(
+pub(crate) async fn load_shared_keyring(
     api: &ApiContext,
     call: &CallContext,
-    confirm: Confirm,
+    confirm: RequiredNodes,
 ) -> Result<Keyring, Status> {
     let me = api.membership.me;
     let names = api.topology.cluster().names();
@@ -66,7 +66,7 @@ pub(crate) async fn shared(
                      node the same `secrets.key_file`"
                 )));
             }
-            None if confirm == Confirm::All => {
+            None if confirm == RequiredNodes::All => {
                 return Err(refused(format!(
                     "{node} has not confirmed that it has the key {id}; start it or remove it, then try again"
                 )));
@@ -87,7 +87,7 @@ pub(super) async fn create(
     let mut file = String::new();
     // The catalog's turn keeps out other requests for a key, and nodes that join.
     let create = |state: &CatalogState| {
-        if state.cluster.present().count() > 1 {
+        if state.cluster.members().count() > 1 {
             let why = "the cluster has several nodes; give them all the same `secrets.key_file`";
             return Err(why.to_owned());
         }
@@ -96,7 +96,10 @@ pub(super) async fn create(
         file = path.display().to_string();
         Ok(None)
     };
-    catalog.change_unviewed(by, call.left(), create).await.map_err(errors::not_changed)?;
+    catalog
+        .change_without_awaiting_view(by, call.time_left(), create)
+        .await
+        .map_err(errors::change_failed)?;
     Ok(v1::CreateSecretsKeyResponse { file })
 }
 
@@ -107,7 +110,7 @@ pub(super) async fn rekey(
 ) -> Result<v1::RekeySecretsResponse, Status> {
     let catalog = &service.api.catalog;
     let by = actor(&request.actor)?;
-    let keyring = shared(&service.api, call, Confirm::All).await?;
+    let keyring = load_shared_keyring(&service.api, call, RequiredNodes::All).await?;
     let mut response =
         v1::RekeySecretsResponse { key_id: keyring.current_id(), ..Default::default() };
 
@@ -119,12 +122,15 @@ pub(super) async fn rekey(
         scopes.extend(outdated.map(|secret| secret.workspace.clone()));
         Ok(None)
     };
-    catalog.change_unviewed(by, call.left(), collect).await.map_err(errors::not_changed)?;
+    catalog
+        .change_without_awaiting_view(by, call.time_left(), collect)
+        .await
+        .map_err(errors::change_failed)?;
 
     for scope in &scopes {
         let prepare = |state: &CatalogState| {
             let mut secrets = Vec::new();
-            let all = state.secrets.of(scope);
+            let all = state.secrets.in_workspace(scope);
             for old in all.filter(|secret| !keyring.is_current(&secret.sealed)) {
                 let name = old.name.clone();
                 let Ok(value) = keyring.open(scope, &name, &old.sealed) else {
@@ -138,7 +144,10 @@ pub(super) async fn rekey(
             let has_any = !secrets.is_empty();
             Ok(has_any.then(|| change(scope, Step::Rekey(SealedSecrets { secrets }))))
         };
-        catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
+        catalog
+            .change_without_awaiting_view(by, call.time_left(), prepare)
+            .await
+            .map_err(errors::change_failed)?;
     }
 
     response.encrypted += crate::people::reseal(&service.api, call, &keyring).await?;

@@ -8,7 +8,7 @@ mod uses;
 pub(crate) use register::register;
 
 use crate::limits;
-use sojourn_engine::access::EVERYWHERE;
+use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::actions::signature;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::secrets::{key_id_of, validate_name};
@@ -45,7 +45,7 @@ impl SecretsService {
         let state = catalog.state();
         let reader = catalog.secrets(scope);
         let mut named = uses::by_secret(&state, scope);
-        for secret in state.secrets.of(scope) {
+        for secret in state.secrets.in_workspace(scope) {
             named.entry(secret.name.clone()).or_default();
         }
         let describe = |(name, used_by): (String, _)| {
@@ -97,7 +97,8 @@ impl SecretsService {
             return Err(errors::invalid_field("value", why));
         }
 
-        let keyring = keys::shared(&self.api, call, keys::Confirm::Reachable).await?;
+        let keyring =
+            keys::load_shared_keyring(&self.api, call, keys::RequiredNodes::Reachable).await?;
         let sealed = keyring.seal(scope, name, value.as_bytes());
         let step = Step::Set(SealedSecret {
             name: name.to_owned(),
@@ -106,19 +107,21 @@ impl SecretsService {
 
         let prepare = |state: &CatalogState| {
             let is_new = state.secrets.get(scope, name).is_none();
-            if is_new && state.secrets.of(scope).count() >= limits::SECRETS {
+            if is_new
+                && state.secrets.in_workspace(scope).count() >= limits::MAX_SECRETS_PER_WORKSPACE
+            {
                 return Err(format!(
                     "the limit of {} stored secrets has been reached; remove those that are no longer used",
-                    limits::SECRETS
+                    limits::MAX_SECRETS_PER_WORKSPACE
                 ));
             }
             Ok(Some(change(scope, step)))
         };
         self.api
             .catalog
-            .change_unviewed(by, call.left(), prepare)
+            .change_without_awaiting_view(by, call.time_left(), prepare)
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
 
         let mut all = self.describe(scope).into_iter();
         Ok(all.find(|secret| secret.name == name).unwrap_or_default())
@@ -154,9 +157,9 @@ impl SecretsService {
 
         self.api
             .catalog
-            .change_unviewed(by, call.left(), prepare)
+            .change_without_awaiting_view(by, call.time_left(), prepare)
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
         Ok(v1::RemoveSecretResponse { removed })
     }
 
@@ -173,7 +176,7 @@ impl SecretsService {
         _: CallContext,
         _: v1::ListClusterSecretsRequest,
     ) -> Result<v1::ListSecretsResponse, Status> {
-        Ok(self.list_in(EVERYWHERE))
+        Ok(self.list_in(ALL_WORKSPACES))
     }
 
     async fn set(
@@ -190,7 +193,7 @@ impl SecretsService {
         call: &CallContext,
         request: &v1::SetClusterSecretRequest,
     ) -> Result<v1::Secret, Status> {
-        let secret = (EVERYWHERE, request.name.as_str());
+        let secret = (ALL_WORKSPACES, request.name.as_str());
         self.set_in(call, secret, &request.value, &request.actor).await
     }
 
@@ -208,7 +211,7 @@ impl SecretsService {
         call: &CallContext,
         request: &v1::RemoveClusterSecretRequest,
     ) -> Result<v1::RemoveSecretResponse, Status> {
-        let secret = (EVERYWHERE, request.name.as_str());
+        let secret = (ALL_WORKSPACES, request.name.as_str());
         self.remove_in(call, secret, request.force, &request.actor).await
     }
 }

@@ -1,7 +1,7 @@
 //! Finds the endpoints, hooks, login providers and email relay that name stored secrets.
 
 use prost::Message as _;
-use sojourn_engine::access::EVERYWHERE;
+use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::actions::email::PASSWORD_SECRET;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::secrets::stored_name;
@@ -43,13 +43,13 @@ pub(super) fn by_secret(state: &CatalogState, scope: &str) -> BTreeMap<String, V
             note("endpoint", &endpoint.name, file);
         }
     }
-    for stored in state.hooks.of(scope) {
+    for stored in state.hooks.in_workspace(scope) {
         let hook = v1::Hook::decode(&*stored.hook).unwrap_or_default();
         let check = hook.check.unwrap_or_default();
         note("hook", &stored.name, &check.secret_file);
     }
 
-    if scope == EVERYWHERE {
+    if scope == ALL_WORKSPACES {
         if let Some(email) = state.email_settings.as_ref().filter(|e| !e.user.is_empty()) {
             note("relay", &email.relay, &format!("secret:{PASSWORD_SECRET}"));
         }

@@ -11,9 +11,9 @@ use sojourn_proto::v1;
 use tonic::Status;
 
 /// The most fingerprints in a workspace.
-const RECORDS: usize = 20_000;
+const MAX_FINGERPRINTS: usize = 20_000;
 /// The most bytes in a definition's ID and fingerprint together.
-const RECORD_BYTES: usize = 512;
+const MAX_RECORD_BYTES: usize = 512;
 
 /// A record needs the same permission as its definition, because a false one would let an edit be
 /// overwritten.
@@ -41,7 +41,7 @@ impl WorkspacesService {
         let space = workspace(&request.workspace)?;
         let state = self.api.catalog.state();
         let mut response = v1::ListAppliedResponse::default();
-        for record in state.applied.of(space) {
+        for record in state.applied.in_workspace(space) {
             if may_change(call, &state.access, space, &record.journey) {
                 let definition = v1::AppliedDefinition {
                     fingerprint: record.text.clone(),
@@ -62,23 +62,23 @@ impl WorkspacesService {
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let mut fingerprints = request.fingerprints.clone();
-        if fingerprints.iter().any(|(id, new)| id.len() + new.len() > RECORD_BYTES) {
-            let why = format!("expected at most {RECORD_BYTES} bytes in each entry");
+        if fingerprints.iter().any(|(id, new)| id.len() + new.len() > MAX_RECORD_BYTES) {
+            let why = format!("expected at most {MAX_RECORD_BYTES} bytes in each entry");
             return Err(errors::invalid_field("fingerprints", why));
         }
-        let changed = self.api.catalog.change_unviewed(by, call.left(), |state| {
+        let changed = self.api.catalog.change_without_awaiting_view(by, call.time_left(), |state| {
             fingerprints.retain(|id, new| {
                 let old = state.applied.get(space, id).map_or("", |old| old.text.as_str());
                 old != new.as_str() && may_change(call, &state.access, space, id)
             });
-            let kept = state.applied.of(space).filter(|old| !old.text.is_empty() && !fingerprints.contains_key(&old.journey));
-            if kept.count() + fingerprints.values().filter(|new| !new.is_empty()).count() > RECORDS {
-                return Err(format!("workspace {space} has reached the limit of {RECORDS} applied definitions; `apply --prune` forgets deleted ones"));
+            let kept = state.applied.in_workspace(space).filter(|old| !old.text.is_empty() && !fingerprints.contains_key(&old.journey));
+            if kept.count() + fingerprints.values().filter(|new| !new.is_empty()).count() > MAX_FINGERPRINTS {
+                return Err(format!("workspace {space} has reached the limit of {MAX_FINGERPRINTS} applied definitions; `apply --prune` forgets deleted ones"));
             }
             let change = AppliedChange { workspace: space.to_owned(), fingerprints };
             Ok((!change.fingerprints.is_empty()).then_some(Change::Applied(change)))
         });
-        changed.await.map_err(errors::not_changed)?;
+        changed.await.map_err(errors::change_failed)?;
         Ok(v1::RecordAppliedResponse {})
     }
 }

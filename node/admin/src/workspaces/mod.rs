@@ -20,9 +20,9 @@ use sojourn_node_runtime::access;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_node_runtime::service;
-use sojourn_node_runtime::workspaces::{self, closed, is_restorable, usage};
+use sojourn_node_runtime::workspaces::{self, deleted_error, is_restorable, usage};
 use sojourn_proto::stored::WorkspaceChange;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::workspace_change::Kind;
@@ -34,7 +34,7 @@ use tonic::{Code, Status};
 /// How long a deleted workspace can be restored.
 const RESTORE_WITHIN: Span = Span::from_seconds(30 * 86_400);
 /// How long a response waits for the change to reach every shard.
-const PROPAGATION: Duration = Duration::from_secs(2);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(2);
 
 service!(WorkspacesService);
 
@@ -65,9 +65,9 @@ impl WorkspacesService {
     ) -> Result<v1::GetWorkspaceResponse, Status> {
         let name = workspace(&request.workspace)?;
         let state = self.api.catalog.state();
-        let view = self.api.catalog.newest();
+        let view = self.api.catalog.newest_view();
         if !has_access(&call, &state, name) {
-            return Err(access::no_workspace(name));
+            return Err(access::workspace_not_found(name));
         }
         let record = workspaces::find(&self.api, &state, name)?;
         let now = clock::wall();
@@ -77,7 +77,7 @@ impl WorkspacesService {
             None => Allowance::new(&record, &Default::default()).resets_at(now),
         };
         Ok(v1::GetWorkspaceResponse {
-            usage: usage::of(&state, &view, name, now),
+            usage: usage::quota_usage(&state, &view, name, now),
             resets_at: resets_at.0,
             workspace: Some(record),
         })
@@ -102,7 +102,7 @@ impl WorkspacesService {
 
         let create = |state: &CatalogState| {
             if let Some(deleted) = state.workspaces.get(name).filter(|w| is_closed(w)) {
-                return Err(closed(deleted));
+                return Err(deleted_error(deleted));
             }
             if workspaces::exists(&self.api, state, name) {
                 let text = format!(
@@ -147,7 +147,7 @@ impl WorkspacesService {
     ) -> Result<Workspace, Status> {
         let name = workspace(&request.workspace)?;
         let update = |state: &CatalogState| {
-            let mut record = self.open(state, name)?;
+            let mut record = self.find_active(state, name)?;
             settings::apply(&mut record, request.settings.as_ref())?;
             Ok(record)
         };
@@ -161,7 +161,7 @@ impl WorkspacesService {
     ) -> Result<Workspace, Status> {
         let name = workspace(&request.workspace)?;
         let set = |state: &CatalogState| {
-            let mut record = self.open(state, name)?;
+            let mut record = self.find_active(state, name)?;
             settings::apply_quotas(record.quotas.get_or_insert_default(), request)?;
             Ok(record)
         };
@@ -182,7 +182,7 @@ impl WorkspacesService {
         let delete = |state: &CatalogState| {
             // Deleting a mistyped name would reserve it forever.
             if !workspaces::exists(&self.api, state, name) {
-                return Err(access::no_workspace(name));
+                return Err(access::workspace_not_found(name));
             }
 
             let mut record = workspaces::find(&self.api, state, name)?;
@@ -208,11 +208,11 @@ impl WorkspacesService {
         let name = workspace(&request.workspace)?;
         let restore = |state: &CatalogState| {
             if !workspaces::exists(&self.api, state, name) {
-                return Err(access::no_workspace(name));
+                return Err(access::workspace_not_found(name));
             }
             let record = workspaces::find(&self.api, state, name)?;
             if is_closed(&record) && !is_restorable(&record) {
-                return Err(closed(&record));
+                return Err(deleted_error(&record));
             }
             Ok(Workspace {
                 state: WorkspaceState::Active.into(),
@@ -225,10 +225,10 @@ impl WorkspacesService {
     }
 
     /// The record of a workspace that has not been deleted.
-    fn open(&self, state: &CatalogState, name: &str) -> Result<Workspace, Status> {
+    fn find_active(&self, state: &CatalogState, name: &str) -> Result<Workspace, Status> {
         let record = workspaces::find(&self.api, state, name)?;
         if is_closed(&record) {
-            return Err(closed(&record));
+            return Err(deleted_error(&record));
         }
         Ok(record)
     }
@@ -243,16 +243,16 @@ impl WorkspacesService {
         prepare: impl FnOnce(&CatalogState) -> Result<Workspace, Status>,
     ) -> Result<Workspace, Status> {
         let mut result = Ok(Workspace::default());
-        let changed = self.api.catalog.change(actor(by)?, call.left(), |state| {
+        let changed = self.api.catalog.change(actor(by)?, call.time_left(), |state| {
             result = prepare(state);
             let Ok(record) = &result else {
                 return Ok(None);
             };
             let stored = state.workspaces.get(&record.name);
-            if stored.is_none() && state.workspaces.all().count() >= limits::WORKSPACES {
+            if stored.is_none() && state.workspaces.all().count() >= limits::MAX_WORKSPACES {
                 return Err(format!(
                     "the cluster has reached the limit of {} workspaces, including deleted ones",
-                    limits::WORKSPACES
+                    limits::MAX_WORKSPACES
                 ));
             }
             Ok((stored != Some(record)).then(|| {
@@ -263,11 +263,11 @@ impl WorkspacesService {
             }))
         });
 
-        let position = changed.await.map_err(errors::not_changed)?;
+        let position = changed.await.map_err(errors::change_failed)?;
         let record = result?;
-        let until = call.until.min(Instant::now() + PROPAGATION);
+        let until = call.until.min(Instant::now() + PROPAGATION_TIMEOUT);
         // A shard that lags behind applies the change when it catches up.
-        lagging(&self.api, position, until).await;
+        wait_for_shards(&self.api, position, until).await;
         Ok(record)
     }
 }

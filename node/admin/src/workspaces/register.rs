@@ -1,6 +1,6 @@
 //! Registers the RPCs for workspaces, and the job that erases deleted ones.
 
-use super::rehearse::{CONCURRENCY, METHODS, RehearsalService};
+use super::rehearse::{MAX_CONCURRENT_REHEARSALS, METHODS, RehearsalService};
 use super::{WorkspacesService, upkeep};
 use crate::privacy::service::PrivacyService;
 use sojourn_node_runtime::jobs::Job;
@@ -9,15 +9,15 @@ use sojourn_node_runtime::rpcs;
 
 pub(crate) fn register(registry: &mut Registry<'_>, privacy: &PrivacyService) {
     rpcs!(registry, WorkspacesService::from(registry.api.clone()) => workspaces {
-        List => WorkspacesService::list, Receiver, AnyIdentity, limit SMALL_MESSAGE_BYTES;
-        Get => WorkspacesService::get, Receiver, AnyIdentity, limit SMALL_MESSAGE_BYTES;
-        Create => WorkspacesService::create, CatalogOwner, ClusterAccess, needs Workspaces, check WorkspacesService::check_create, limit SMALL_MESSAGE_BYTES;
-        Update => WorkspacesService::update, CatalogOwner, WorkspaceWrite, needs Workspaces, check WorkspacesService::check_update, limit SMALL_MESSAGE_BYTES;
-        SetQuotas => WorkspacesService::set_quotas, CatalogOwner, ClusterAccess, needs Workspaces, limit SMALL_MESSAGE_BYTES;
-        Delete => WorkspacesService::delete, CatalogOwner, WorkspaceDelete, needs Workspaces, limit SMALL_MESSAGE_BYTES;
-        ListApplied => WorkspacesService::list_applied, CatalogOwner, JourneysRead, needs Drift, limit SMALL_MESSAGE_BYTES;
+        List => WorkspacesService::list, Receiver, AnyIdentity, limit MAX_SMALL_MESSAGE_BYTES;
+        Get => WorkspacesService::get, Receiver, AnyIdentity, limit MAX_SMALL_MESSAGE_BYTES;
+        Create => WorkspacesService::create, CatalogOwner, ClusterAccess, needs Workspaces, check WorkspacesService::check_create, limit MAX_SMALL_MESSAGE_BYTES;
+        Update => WorkspacesService::update, CatalogOwner, WorkspaceWrite, needs Workspaces, check WorkspacesService::check_update, limit MAX_SMALL_MESSAGE_BYTES;
+        SetQuotas => WorkspacesService::set_quotas, CatalogOwner, ClusterAccess, needs Workspaces, limit MAX_SMALL_MESSAGE_BYTES;
+        Delete => WorkspacesService::delete, CatalogOwner, WorkspaceDelete, needs Workspaces, limit MAX_SMALL_MESSAGE_BYTES;
+        ListApplied => WorkspacesService::list_applied, CatalogOwner, JourneysRead, needs Drift, limit MAX_SMALL_MESSAGE_BYTES;
         RecordApplied => WorkspacesService::record_applied, CatalogOwner, JourneysRead, needs Drift;
-        Restore => WorkspacesService::restore, CatalogOwner, WorkspaceDelete, needs Workspaces, limit SMALL_MESSAGE_BYTES;
+        Restore => WorkspacesService::restore, CatalogOwner, WorkspaceDelete, needs Workspaces, limit MAX_SMALL_MESSAGE_BYTES;
     });
     rpcs!(registry, WorkspacesService::from(registry.api.clone()) => restrictions {
         Set => WorkspacesService::restrict, CatalogOwner, ClusterAccess, needs Restrictions;
@@ -25,7 +25,7 @@ pub(crate) fn register(registry: &mut Registry<'_>, privacy: &PrivacyService) {
     // This feature is registered last, so the others have added their RPCs.
     let api = registry.api.clone();
     let rehearser = registry.rehearser(METHODS);
-    let turns = std::sync::Arc::new(tokio::sync::Semaphore::new(CONCURRENCY));
+    let turns = std::sync::Arc::new(tokio::sync::Semaphore::new(MAX_CONCURRENT_REHEARSALS));
     rpcs!(registry, RehearsalService { api, rehearser, turns } => workspaces {
         Rehearse => RehearsalService::rehearse, CatalogOwner, JourneysRead;
     });

@@ -13,9 +13,9 @@ use tonic::Status;
 
 /// The most rehearsals at once. Each may compile all of a workspace's journeys, on the catalog's
 /// owner.
-pub(super) const CONCURRENCY: usize = 2;
+pub(super) const MAX_CONCURRENT_REHEARSALS: usize = 2;
 /// When a caller that got no turn should try again.
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// The RPCs that can be rehearsed. Their handlers must change nothing but the catalog, and only
 /// from their own task.
@@ -65,7 +65,7 @@ impl RehearsalService {
         request: &v1::RehearseRequest,
     ) -> Result<v1::RehearseResponse, Status> {
         let turn = tokio::time::timeout_at(call.until, self.turns.acquire()).await;
-        let _turn = turn.map_err(|_| errors::overloaded("overloaded_trials", RETRY))?;
+        let _turn = turn.map_err(|_| errors::overloaded("overloaded_trials", RETRY_AFTER))?;
         self.rehearser.run(&self.api, call, request).await
     }
 }

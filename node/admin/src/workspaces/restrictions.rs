@@ -1,11 +1,13 @@
 //! `Restrictions.Set`, which changes a workspace's allowed senders and destinations.
 
 use super::WorkspacesService;
-use sojourn_engine::actions::restrictions::{Destination, Destinations, Senders, sender_entry};
+use sojourn_engine::actions::restrictions::{
+    AllowedSenders, Destination, Destinations, sender_entry,
+};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_journey::language::endpoint::Definition;
-use sojourn_journey::problem::short;
-use sojourn_node_journeys::executions::reading;
+use sojourn_journey::problem::shorten;
+use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::journeys::endpoints::definition::destinations;
 use sojourn_node_runtime::access;
 use sojourn_node_runtime::context::ApiContext;
@@ -18,9 +20,9 @@ use sojourn_proto::v1::{self, AllowList, AllowListChange, Workspace};
 use tonic::Status;
 
 /// The most entries of a list.
-const ENTRIES: usize = 200;
+const MAX_LIST_ENTRIES: usize = 200;
 /// The most bytes of an entry.
-const ENTRY_BYTES: usize = 320;
+const MAX_ENTRY_BYTES: usize = 320;
 const PROXY_VARIABLES: [&str; 3] = ["HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY"];
 
 impl WorkspacesService {
@@ -33,10 +35,10 @@ impl WorkspacesService {
         let restrict = |state: &CatalogState| {
             // Restricting a mistyped name would leave the intended workspace open.
             if !workspaces::exists(&self.api, state, name) {
-                return Err(access::no_workspace(name));
+                return Err(access::workspace_not_found(name));
             }
 
-            let mut record = self.open(state, name)?;
+            let mut record = self.find_active(state, name)?;
             if let Some(change) = &request.senders {
                 apply(&mut record.allowed_senders, change, sender_entry)
                     .map_err(|why| invalid_field("senders", why))?;
@@ -55,7 +57,7 @@ impl WorkspacesService {
             (self.put(call, &request.actor, Kind::Restrictions, restrict)).await?
         };
         let api = self.api.clone();
-        reading(move || {
+        run_blocking_read(move || {
             Ok(v1::SetRestrictionsResponse {
                 warnings: [blocked_senders(&api, &record), blocked_endpoints(&api, &record)]
                     .concat(),
@@ -77,17 +79,17 @@ fn apply(
         (true, false) => *list = None,
         (false, false) => {}
         (false, true) => {
-            let too_many = || format!("a list can have at most {ENTRIES} entries");
-            if change.add.len().max(change.remove.len()) > ENTRIES {
+            let too_many = || format!("a list can have at most {MAX_LIST_ENTRIES} entries");
+            if change.add.len().max(change.remove.len()) > MAX_LIST_ENTRIES {
                 return Err(too_many());
             }
             let read = |text: &String| {
-                let entry = if text.len() <= ENTRY_BYTES {
+                let entry = if text.len() <= MAX_ENTRY_BYTES {
                     normalize(text.trim())
                 } else {
-                    Err(format!("expected at most {ENTRY_BYTES} bytes"))
+                    Err(format!("expected at most {MAX_ENTRY_BYTES} bytes"))
                 };
-                entry.map_err(|why| format!("{:?} is not valid: {why}", short(text)))
+                entry.map_err(|why| format!("{:?} is not valid: {why}", shorten(text)))
             };
 
             let entries = &mut list.get_or_insert_default().entries;
@@ -107,7 +109,7 @@ fn apply(
 
             entries.sort();
             entries.dedup();
-            if entries.len() > ENTRIES {
+            if entries.len() > MAX_LIST_ENTRIES {
                 return Err(too_many());
             }
         }
@@ -116,11 +118,11 @@ fn apply(
 }
 
 fn blocked_senders(api: &ApiContext, record: &Workspace) -> Vec<String> {
-    let senders = Senders::of(record);
+    let senders = AllowedSenders::for_workspace(record);
     let configured = api.actions.relay_for(&record.name);
     let relay = configured.as_deref();
     let library = api.actions.templates(&record.name);
-    let default = relay.filter(|_| senders.default_problem(relay).is_some()).map(|relay| {
+    let default = relay.filter(|_| senders.default_sender_problem(relay).is_some()).map(|relay| {
         let from = &relay.from().email;
         format!(
             "the default sender {from} is not allowed, so emails without their own `From` will fail"
@@ -134,7 +136,7 @@ fn blocked_senders(api: &ApiContext, record: &Workspace) -> Vec<String> {
 }
 
 fn blocked_endpoints(api: &ApiContext, record: &Workspace) -> Vec<String> {
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let plain = Definition::default();
     let mut warnings = Vec::new();
     let is_set = |name: &str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
@@ -151,7 +153,7 @@ fn blocked_endpoints(api: &ApiContext, record: &Workspace) -> Vec<String> {
         let definition = space.definitions.get(name).map_or(&plain, |known| &**known);
         for (_, url) in destinations(endpoint, definition) {
             let problem = match Destinations::check(record, &url) {
-                Ok(allowed) => allowed.and_then(|allowed| allowed.doubt(&url)),
+                Ok(allowed) => allowed.and_then(|allowed| allowed.unresolved_host_warning(&url)),
                 Err(why) => Some(why),
             };
             warnings.extend(problem.map(|why| format!("endpoint {name}: {why}")));

@@ -35,13 +35,13 @@ fn normalise(
             let why = "this is fixed when a workspace is created; create another workspace and copy the journeys to it";
             return Err(invalid_field("settings.sandbox", why));
         }
-        Setting::Title => new.title = Some(line("settings.title", new.title())?),
-        Setting::TimeZone => new.time_zone = Some(time_zone(new.time_zone())?),
-        Setting::Locale => new.locale = Some(locale(new.locale().trim())?),
-        Setting::Company => new.company = new.company.as_ref().map(company).transpose()?,
+        Setting::Title => new.title = Some(validate_line("settings.title", new.title())?),
+        Setting::TimeZone => new.time_zone = Some(validate_time_zone(new.time_zone())?),
+        Setting::Locale => new.locale = Some(validate_locale(new.locale().trim())?),
+        Setting::Company => new.company = new.company.as_ref().map(validate_company).transpose()?,
         Setting::AllowedOrigins => {
             let list = new.allowed_origins.get_or_insert_default();
-            list.origins = origins(&list.origins)?;
+            list.origins = validate_origins(&list.origins)?;
         }
         Setting::Sandbox | Setting::RecordEverything | Setting::AuditReads => {}
     }
@@ -62,8 +62,9 @@ pub(super) fn apply_quotas(
         ("people", &mut quotas.people, request.people),
     ];
     for (field, quota, new) in each {
-        if new.is_some_and(|new| new > limits::QUOTA) {
-            let expected = format!("expected at most {}, or 0 for no limit", limits::QUOTA);
+        if new.is_some_and(|new| new > limits::MAX_QUOTA_VALUE) {
+            let expected =
+                format!("expected at most {}, or 0 for no limit", limits::MAX_QUOTA_VALUE);
             return Err(invalid_field(field, expected));
         }
         *quota = new.unwrap_or(*quota);
@@ -71,7 +72,7 @@ pub(super) fn apply_quotas(
     Ok(())
 }
 
-fn line(field: &str, text: &str) -> Result<String, Status> {
+fn validate_line(field: &str, text: &str) -> Result<String, Status> {
     let text = text.trim();
     if text.len() > limits::WORKSPACE_TEXT_BYTES || text.chars().any(char::is_control) {
         let expected =
@@ -81,7 +82,7 @@ fn line(field: &str, text: &str) -> Result<String, Status> {
     Ok(text.to_owned())
 }
 
-fn time_zone(name: &str) -> Result<String, Status> {
+fn validate_time_zone(name: &str) -> Result<String, Status> {
     let zone = sojourn_journey::data::reading::zone(name.trim()).ok();
     zone.as_ref().and_then(TimeZone::iana_name).map(str::to_owned).ok_or_else(|| {
         let expected = "expected an IANA time zone, such as Europe/Amsterdam or UTC";
@@ -90,7 +91,7 @@ fn time_zone(name: &str) -> Result<String, Status> {
 }
 
 /// Accepts a language with an optional script and region, which every browser can format with.
-fn locale(tag: &str) -> Result<String, Status> {
+fn validate_locale(tag: &str) -> Result<String, Status> {
     let letters = |part: &str, lengths: &[usize]| {
         lengths.contains(&part.len()) && part.bytes().all(|b| b.is_ascii_alphabetic())
     };
@@ -108,12 +109,12 @@ fn locale(tag: &str) -> Result<String, Status> {
     Err(invalid_field("settings.locale", expected))
 }
 
-fn company(details: &v1::Company) -> Result<v1::Company, Status> {
+fn validate_company(details: &v1::Company) -> Result<v1::Company, Status> {
     let lines = details
         .address
         .trim()
         .lines()
-        .map(|text| line("settings.company.address", text))
+        .map(|text| validate_line("settings.company.address", text))
         .collect::<Result<Vec<_>, _>>()?;
     if lines.len() > limits::ADDRESS_LINES {
         let expected = format!("expected at most {} lines", limits::ADDRESS_LINES);
@@ -121,11 +122,11 @@ fn company(details: &v1::Company) -> Result<v1::Company, Status> {
     }
 
     let company = v1::Company {
-        name: line("settings.company.name", &details.name)?,
+        name: validate_line("settings.company.name", &details.name)?,
         address: lines.join("\n"),
-        email: line("settings.company.email", &details.email)?,
-        phone: line("settings.company.phone", &details.phone)?,
-        website: line("settings.company.website", &details.website)?,
+        email: validate_line("settings.company.email", &details.email)?,
+        phone: validate_line("settings.company.phone", &details.phone)?,
+        website: validate_line("settings.company.website", &details.website)?,
     };
 
     let is_address = |(user, domain): (&str, &str)| !user.is_empty() && !domain.is_empty();
@@ -146,16 +147,16 @@ fn web_url(text: &str) -> Option<Url> {
 }
 
 /// Normalises origins to the form in which browsers send them, and removes duplicates.
-fn origins(given: &[String]) -> Result<Vec<String>, Status> {
+fn validate_origins(given: &[String]) -> Result<Vec<String>, Status> {
     const FIELD: &str = "settings.allowed_origins";
-    if given.len() > limits::ORIGINS {
-        let expected = format!("expected at most {} origins", limits::ORIGINS);
+    if given.len() > limits::MAX_ORIGINS_PER_WORKSPACE {
+        let expected = format!("expected at most {} origins", limits::MAX_ORIGINS_PER_WORKSPACE);
         return Err(invalid_field(FIELD, expected));
     }
     let mut origins = Vec::new();
     for text in given {
-        let text = line(FIELD, text)?;
-        let origin = origin(&text).ok_or_else(|| {
+        let text = validate_line(FIELD, text)?;
+        let origin = parse_origin(&text).ok_or_else(|| {
             let why = format!(
                 "{text:?} is not an origin: expected a scheme and host without a path or wildcard, such as \
                  https://shop.example, or just * for every website"
@@ -169,7 +170,7 @@ fn origins(given: &[String]) -> Result<Vec<String>, Status> {
     Ok(origins)
 }
 
-fn origin(text: &str) -> Option<String> {
+fn parse_origin(text: &str) -> Option<String> {
     if text == "*" {
         return Some(text.to_owned());
     }

@@ -24,15 +24,15 @@ const ACTOR: &str = "sojourn";
 pub(crate) async fn run(api: PrivacyService) {
     let mut owner = OwnerLoop::every(&api.membership, INTERVAL).and_on_catalog_changes();
     loop {
-        owner.turn().await;
-        if let Err(status) = round(&api).await {
+        owner.next_turn().await;
+        if let Err(status) = run_once(&api).await {
             let error = status.message();
             tracing::warn!(error, "workspace maintenance failed; retrying");
         }
     }
 }
 
-async fn round(api: &PrivacyService) -> Result<(), Status> {
+async fn run_once(api: &PrivacyService) -> Result<(), Status> {
     let state = api.catalog.state();
     let deleted = state.workspaces.all().filter(|w| is_due(w));
     for record in deleted {
@@ -87,10 +87,10 @@ async fn put(
     kind: Kind,
     prepare: impl FnOnce(&CatalogState) -> Option<Workspace>,
 ) -> Result<(), Status> {
-    let changed = api.catalog.change(ACTOR, limits::DEADLINE, |state| {
+    let changed = api.catalog.change(ACTOR, limits::DEFAULT_REQUEST_DEADLINE, |state| {
         Ok(prepare(state).map(|workspace| {
             Change::Workspace(WorkspaceChange { kind: kind.into(), workspace: Some(workspace) })
         }))
     });
-    changed.await.map(drop).map_err(errors::not_changed)
+    changed.await.map(drop).map_err(errors::change_failed)
 }

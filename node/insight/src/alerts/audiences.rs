@@ -1,7 +1,7 @@
 //! Finds customers who missed a journey: entries that `per_day` refused, and notices and dates that
 //! were too late.
 
-use super::counts::{Count, Subject};
+use super::counts::{AlertSubject, SubjectCount};
 use sojourn_engine::audience::summary;
 use sojourn_engine::catalog::{CatalogState, View};
 use sojourn_engine::owner::Shard;
@@ -10,20 +10,20 @@ use sojourn_proto::v1::{AlertCount, AlertKind};
 
 /// How long a day's refusals still count after midnight, so that the last of them outlast the delay
 /// before firing.
-const AFTER_MIDNIGHT: Span = Span::from_seconds(3_600);
+const MIDNIGHT_GRACE_PERIOD: Span = Span::from_seconds(3_600);
 /// How long a dropped notice or date counts as a problem.
-const DROPPED_FOR: Span = Span::from_seconds(86_400);
+const DROP_ALERT_DURATION: Span = Span::from_seconds(86_400);
 /// A workspace has one alert for all of them.
-const LATE_SUBJECT: &str = "audiences";
+const LATE_ALERT_SUBJECT: &str = "audiences";
 
 /// The journeys that have refused entries today, each with the number of entries that it admitted
 /// first.
-pub(super) fn ceilings(
+pub(super) fn entry_limit_counts(
     state: &CatalogState,
     view: &View,
     workspace: &str,
     now: Time,
-) -> Vec<(Subject, Count)> {
+) -> Vec<(AlertSubject, SubjectCount)> {
     let full = view
         .workspace(workspace)
         .into_iter()
@@ -31,11 +31,11 @@ pub(super) fn ceilings(
         .filter(|j| !j.deleted)
         .filter_map(|journey| {
             let days = journey.open_versions().flat_map(|v| &v.compiled).flat_map(|compiled| {
-                [now, Time(now.0 - AFTER_MIDNIGHT.0)]
-                    .map(|day| state.entry_caps.today(workspace, compiled, day))
+                [now, Time(now.0 - MIDNIGHT_GRACE_PERIOD.0)]
+                    .map(|day| state.entry_caps.entries_today(workspace, compiled, day))
             });
             let refusing = days.flatten().filter(|rule| rule.has_refused);
-            let count = Count {
+            let count = SubjectCount {
                 count: refusing.map(|rule| rule.taken.max(1) as u64).max()?,
                 unverified: false,
             };
@@ -45,16 +45,17 @@ pub(super) fn ceilings(
 }
 
 /// A count of one for each workspace in which a shard has recently dropped a notice or date.
-pub(super) fn late(shard: &Shard, now: Time) -> Vec<AlertCount> {
+pub(super) fn late_notice_counts(shard: &Shard, now: Time) -> Vec<AlertCount> {
     let view = shard.context.view();
     let affected = view.workspaces.iter().filter(|(name, space)| {
         let dropped_at = || summary(&shard.context, name).dropped_at;
-        !space.audiences.is_empty() && dropped_at().is_some_and(|at| now < at.plus(DROPPED_FOR))
+        !space.audiences.is_empty()
+            && dropped_at().is_some_and(|at| now < at.plus(DROP_ALERT_DURATION))
     });
     let counts = affected.map(|(name, _)| AlertCount {
         workspace: name.clone(),
         kind: AlertKind::Late.into(),
-        subject: LATE_SUBJECT.to_owned(),
+        subject: LATE_ALERT_SUBJECT.to_owned(),
         count: 1,
         unverified: false,
     });

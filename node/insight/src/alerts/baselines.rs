@@ -2,28 +2,28 @@
 //! count per period.
 
 use super::rules::OVERRIDES_PERIOD_MAX_SECONDS;
-use super::{SECOND, micros};
+use super::{MICROS_PER_SECOND, micros};
 use sojourn_proto::stored::{OverrideHistory, SignalCadence, TimedAmount};
 
-const HOUR: i64 = 3_600 * SECOND;
-const DAY: i64 = 24 * HOUR;
+const MICROS_PER_HOUR: i64 = 3_600 * MICROS_PER_SECOND;
+const MICROS_PER_DAY: i64 = 24 * MICROS_PER_HOUR;
 /// A type is expected once it has arrived this many times, at least an hour apart.
-const ARRIVALS: u32 = 5;
+const MIN_ARRIVALS_TO_LEARN: u32 = 5;
 /// How long a gap between signals is remembered.
-const MEMORY: i64 = 56 * DAY;
+const GAP_RETENTION_MICROS: i64 = 56 * MICROS_PER_DAY;
 /// The most gaps that are remembered for a type.
-const GAPS: usize = 16;
+const MAX_GAPS_PER_TYPE: usize = 16;
 /// The most increases that are remembered for a journey.
-const INCREASES: usize = 200;
+const MAX_OVERRIDE_INCREASES_PER_JOURNEY: usize = 200;
 
 /// The longest silence that is normal for a type, in microseconds; `None` until the type is
 /// expected.
 pub(super) fn learned_period(cadence: &SignalCadence) -> Option<i64> {
-    let last_seen = cadence.last_seen.filter(|_| cadence.arrivals >= ARRIVALS)?;
+    let last_seen = cadence.last_seen.filter(|_| cadence.arrivals >= MIN_ARRIVALS_TO_LEARN)?;
     let longest = cadence.gaps.first().map_or(0, |gap| gap.amount);
     // Until a whole week has been seen, allow for a long weekend.
-    let is_new = last_seen - cadence.since < 8 * DAY;
-    let shortest = if is_new { 4 * DAY } else { 6 * HOUR };
+    let is_new = last_seen - cadence.since < 8 * MICROS_PER_DAY;
+    let shortest = if is_new { 4 * MICROS_PER_DAY } else { 6 * MICROS_PER_HOUR };
     Some(longest.cast_signed().saturating_mul(2).max(shortest))
 }
 
@@ -31,7 +31,7 @@ pub(super) fn learned_period(cadence: &SignalCadence) -> Option<i64> {
 /// ignored unless `exact` is set.
 pub(super) fn note_arrival(cadence: &mut SignalCadence, at: i64, exact: bool) {
     if let Some(last) = cadence.last_seen {
-        if at - last < HOUR {
+        if at - last < MICROS_PER_HOUR {
             cadence.last_seen = Some(if exact { at.max(last) } else { last });
             return;
         }
@@ -39,8 +39,8 @@ pub(super) fn note_arrival(cadence: &mut SignalCadence, at: i64, exact: bool) {
         let gap = (at - last).min(learned_period(cadence).unwrap_or(i64::MAX));
         let amount = gap.unsigned_abs();
         let gaps = &mut cadence.gaps;
-        gaps.retain(|old| old.amount > amount && old.at > at - MEMORY);
-        gaps.truncate(GAPS - 1);
+        gaps.retain(|old| old.amount > amount && old.at > at - GAP_RETENTION_MICROS);
+        gaps.truncate(MAX_GAPS_PER_TYPE - 1);
         gaps.push(TimedAmount { at, amount });
     }
     cadence.last_seen = Some(at);
@@ -63,7 +63,7 @@ pub(super) fn note_overrides(
         _ => increases.push(TimedAmount { at: now, amount }),
     }
     increases.retain(|one| one.at > now - micros(OVERRIDES_PERIOD_MAX_SECONDS));
-    increases.drain(..increases.len().saturating_sub(INCREASES));
+    increases.drain(..increases.len().saturating_sub(MAX_OVERRIDE_INCREASES_PER_JOURNEY));
     increases.iter().filter(|one| one.at > now - period).map(|one| one.amount).sum()
 }
 
@@ -77,14 +77,14 @@ mod tests {
         let mut cadence = SignalCadence::default();
         let mut late = Vec::new();
         for hour in hours {
-            let silence = hour * HOUR - cadence.last_seen.unwrap_or(0);
+            let silence = hour * MICROS_PER_HOUR - cadence.last_seen.unwrap_or(0);
             if learned_period(&cadence).is_some_and(|period| silence >= period) {
                 late.push(hour);
             }
-            note_arrival(&mut cadence, hour * HOUR, false);
-            assert!(cadence.gaps.len() <= GAPS);
+            note_arrival(&mut cadence, hour * MICROS_PER_HOUR, false);
+            assert!(cadence.gaps.len() <= MAX_GAPS_PER_TYPE);
         }
-        (late, learned_period(&cadence).map(|period| period / HOUR))
+        (late, learned_period(&cadence).map(|period| period / MICROS_PER_HOUR))
     }
 
     #[test]
@@ -106,7 +106,9 @@ mod tests {
     #[test]
     fn overrides_age_out_of_the_period() {
         let mut history = OverrideHistory::default();
-        let mut on = |day, total| note_overrides(&mut history, total, 7 * DAY, day * DAY);
+        let mut on = |day, total| {
+            note_overrides(&mut history, total, 7 * MICROS_PER_DAY, day * MICROS_PER_DAY)
+        };
         let counts = [on(0, 2), on(3, 5), on(6, 5), on(7, 6), on(10, 6), on(14, 6)];
         assert_eq!(counts, [2, 5, 5, 4, 1, 0]);
     }

@@ -2,7 +2,7 @@
 
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::census::{self, Finding, Target};
-use sojourn_node_journeys::executions::{reading, unreadable};
+use sojourn_node_journeys::executions::{read_error_status, run_blocking_read};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::every_shard::every_shard;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -14,25 +14,25 @@ use std::time::Instant;
 use tonic::Status;
 
 /// What an alert is about.
-pub(super) type Subject = (AlertKind, String);
+pub(super) type AlertSubject = (AlertKind, String);
 
 /// The cluster's count for one subject.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Count {
+pub(super) struct SubjectCount {
     pub count: u64,
     /// Actions are waiting for a destination whose health is unknown.
     pub unverified: bool,
 }
 
 /// The counts of each workspace.
-pub(super) async fn of_cluster(
+pub(super) async fn count_in_cluster(
     api: &ApiContext,
-) -> Result<BTreeMap<String, BTreeMap<Subject, Count>>, Status> {
-    let all = of_shards(api, &CallContext::internal()).await?;
+) -> Result<BTreeMap<String, BTreeMap<AlertSubject, SubjectCount>>, Status> {
+    let all = count_in_shards(api, &CallContext::internal()).await?;
     if all.incomplete {
         return Err(Status::unavailable("some shards have not been counted"));
     }
-    let mut workspaces: BTreeMap<String, BTreeMap<Subject, Count>> = BTreeMap::new();
+    let mut workspaces: BTreeMap<String, BTreeMap<AlertSubject, SubjectCount>> = BTreeMap::new();
     for part in all.counts {
         let subject = (part.kind(), part.subject);
         let workspace = workspaces.entry(part.workspace).or_default();
@@ -47,11 +47,11 @@ pub(super) async fn of_cluster(
 ///
 /// # Errors
 /// A shard cannot be read.
-pub(crate) async fn of_shards(
+pub(crate) async fn count_in_shards(
     api: &ApiContext,
     call: &CallContext,
 ) -> Result<GetAlertCountsResponse, Status> {
-    let here = |shard, until| of_shard(api, shard, until);
+    let here = |shard, until| count_in_shard(api, shard, until);
     let request = GetAlertCountsRequest {};
     let method = rpc::alerts::GetShardCounts;
     let (parts, missing) = every_shard(api, call, &request, here, method).await?;
@@ -61,17 +61,18 @@ pub(crate) async fn of_shards(
     })
 }
 
-async fn of_shard(
+async fn count_in_shard(
     api: &ApiContext,
     shard: Arc<Shard>,
     until: Instant,
 ) -> Result<GetAlertCountsResponse, Status> {
     let state = shard.context.state.clone();
-    let take = move || census::take(&state, until).map_err(|e| unreadable(&e.into()));
-    let census = reading(take).await?;
+    let take =
+        move || census::count_findings(&state, until).map_err(|e| read_error_status(&e.into()));
+    let census = run_blocking_read(take).await?;
     let incomplete = census.is_none();
 
-    let mut counts = super::audiences::late(&shard, sojourn_engine::clock::wall());
+    let mut counts = super::audiences::late_notice_counts(&shard, sojourn_engine::clock::wall());
     for ((workspace, finding), count) in census.unwrap_or_default() {
         let (kind, subject, health) = match finding {
             Finding::Stalled { journey, stage } => {
@@ -83,13 +84,13 @@ async fn of_shard(
                 (AlertKind::Failures, subject_of(&target), Some(health))
             }
         };
-        let is_counted = health.is_none_or(|health| health == Health::Failing);
+        let is_counted = health.is_none_or(|health| health == DestinationHealth::Failing);
         counts.push(AlertCount {
             workspace,
             kind: kind.into(),
             subject,
             count: if is_counted { count } else { 0 },
-            unverified: health == Some(Health::Untried),
+            unverified: health == Some(DestinationHealth::Untried),
         });
     }
 
@@ -116,13 +117,13 @@ fn subject_of(target: &Target) -> String {
 /// What this node knows about a destination. Actions that wait behind an open breaker, or were
 /// deferred by a 503, have no failed attempts to show for it.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Health {
+enum DestinationHealth {
     Working,
     Failing,
     Untried,
 }
 
-fn health(api: &ApiContext, workspace: &str, target: &Target) -> Health {
+fn health(api: &ApiContext, workspace: &str, target: &Target) -> DestinationHealth {
     let known = match target {
         Target::Endpoint(name) => {
             let state =
@@ -136,8 +137,8 @@ fn health(api: &ApiContext, workspace: &str, target: &Target) -> Health {
         Target::Other(_) => None,
     };
     match known {
-        Some((true, _)) => Health::Failing,
-        Some((false, 0)) => Health::Untried,
-        Some(_) | None => Health::Working,
+        Some((true, _)) => DestinationHealth::Failing,
+        Some((false, 0)) => DestinationHealth::Untried,
+        Some(_) | None => DestinationHealth::Working,
     }
 }

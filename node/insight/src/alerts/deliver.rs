@@ -4,7 +4,7 @@
 //! with the same ID.
 
 use super::text::{describe, kind_name};
-use super::{ACTOR, SECOND, TICK, is_deleted};
+use super::{ACTOR, MICROS_PER_SECOND, POLL_INTERVAL, is_deleted};
 use crate::limits;
 use crate::notify::{self, Message};
 use serde_json::{Map, Value, json};
@@ -23,32 +23,32 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The most notifications that are sent at once.
-const AT_ONCE: usize = 32;
+const MAX_CONCURRENT_NOTIFICATIONS: usize = 32;
 /// How long a pause keeps the notifications of a resolved alert, which cannot be deleted while they
 /// are pending.
-const KEPT_WHILE_PAUSED: i64 = 24 * 3_600 * SECOND;
+const PAUSED_RETENTION_MICROS: i64 = 24 * 3_600 * MICROS_PER_SECOND;
 /// Stands for the notification's text in an operation's inputs.
-pub(crate) const TEXT: &str = "{{ text }}";
+pub(crate) const TEXT_PLACEHOLDER: &str = "{{ text }}";
 
 /// A notification in both of its forms.
-pub(crate) struct Content {
+pub(crate) struct NotificationContent {
     message: Message,
     /// One line and a link, for chat.
     text: String,
     body: Value,
 }
 
-impl Content {
+impl NotificationContent {
     fn new(
         api: &ApiContext,
         workspace: &str,
         event: &str,
         (subject, description): (String, &str),
         alert: Value,
-    ) -> Content {
+    ) -> NotificationContent {
         let url = format!("{}/w/{workspace}/alerts", api.console_url);
         let text = format!("[{workspace}] {subject}. {description} {url}");
-        Content {
+        NotificationContent {
             message: Message {
                 text: format!("{subject}.\n\n{description}\n\nView or change alerts: {url}\n"),
                 subject: format!("[{workspace}] {subject}"),
@@ -59,7 +59,12 @@ impl Content {
         }
     }
 
-    fn of_alert(api: &ApiContext, workspace: &str, alert: &Alert, resolved: bool) -> Content {
+    fn for_alert(
+        api: &ApiContext,
+        workspace: &str,
+        alert: &Alert,
+        resolved: bool,
+    ) -> NotificationContent {
         let alert = describe(&api.catalog.state(), workspace, alert);
         let (event, label) =
             if resolved { ("alert.resolved", "Resolved") } else { ("alert.fired", "Alert") };
@@ -69,19 +74,19 @@ impl Content {
             "fired_at": Time(alert.fired_at).to_string(), "resolved_at": alert.resolved_at.map(|at| Time(at).to_string()),
         });
         let subject = format!("{label}: {}", alert.title);
-        Content::new(api, workspace, event, (subject, &alert.description), fields)
+        NotificationContent::new(api, workspace, event, (subject, &alert.description), fields)
     }
 
     /// A test notification.
-    pub(crate) fn test(api: &ApiContext, workspace: &str) -> Content {
+    pub(crate) fn for_test(api: &ApiContext, workspace: &str) -> NotificationContent {
         let description = "This workspace's alerts will be sent here.";
         let words = ("Test notification".to_owned(), description);
-        Content::new(api, workspace, "alert.test", words, Value::Null)
+        NotificationContent::new(api, workspace, "alert.test", words, Value::Null)
     }
 
     /// The request for an endpoint.
-    pub(crate) fn notice(&self, id: &str, to: &AlertRecipient) -> Notice {
-        let fill = |value: &String| Value::from(value.replace(TEXT, &self.text));
+    pub(crate) fn endpoint_request(&self, id: &str, to: &AlertRecipient) -> Notice {
+        let fill = |value: &String| Value::from(value.replace(TEXT_PLACEHOLDER, &self.text));
         let mut call: Map<_, _> = to.inputs.iter().map(|(k, v)| (k.clone(), fill(v))).collect();
         if !to.operation.is_empty() {
             call.insert("operation".to_owned(), to.operation.as_str().into());
@@ -105,9 +110,9 @@ impl Content {
         to: &AlertRecipient,
     ) -> Result<(), String> {
         if to.endpoint.is_empty() {
-            notify::email(api, workspace, id, &to.email, &self.message).await
+            notify::send_email(api, workspace, id, &to.email, &self.message).await
         } else {
-            notify::endpoint(api, workspace, &to.endpoint, &self.notice(id, to))
+            notify::send_to_endpoint(api, workspace, &to.endpoint, &self.endpoint_request(id, to))
                 .await
                 .map_err(|failed| failed.error)
         }
@@ -115,7 +120,7 @@ impl Content {
 }
 
 /// A notification whose next attempt is due.
-struct Due {
+struct DueNotification {
     workspace: String,
     alert: Alert,
     /// Its place among the alert's notifications, which never changes.
@@ -126,10 +131,10 @@ struct Due {
 
 /// Sends notifications until the node stops.
 pub(super) async fn run(api: Arc<ApiContext>) {
-    let mut owner = OwnerLoop::every(&api.membership, TICK);
+    let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL);
     loop {
-        owner.turn().await;
-        if due(&api.catalog.state()).is_empty() {
+        owner.next_turn().await;
+        if due_notifications(&api.catalog.state()).is_empty() {
             continue;
         }
         let Some(_sending) = api.membership.start_notice() else {
@@ -137,15 +142,15 @@ pub(super) async fn run(api: Arc<ApiContext>) {
         };
         // A deposed owner must not send, and a new one must first apply what its predecessor
         // recorded.
-        let until = Instant::now() + limits::DEADLINE;
+        let until = Instant::now() + limits::DEFAULT_REQUEST_DEADLINE;
         if api.catalog.group().read_index(until).await.is_ok() {
-            let all = due(&api.catalog.state());
+            let all = due_notifications(&api.catalog.state());
             futures::future::join_all(all.iter().map(|due| deliver(&api, due))).await;
         }
     }
 }
 
-fn due(state: &CatalogState) -> Vec<Due> {
+fn due_notifications(state: &CatalogState) -> Vec<DueNotification> {
     let now = clock::wall().0;
     let is_pending = |n: &AlertNotification| n.state() == NotificationState::Pending;
 
@@ -153,7 +158,7 @@ fn due(state: &CatalogState) -> Vec<Due> {
     for record in state.alerts.all() {
         let is_paused = state.sending.is_paused(&record.workspace);
         for alert in &record.alerts {
-            let is_old = |at: i64| now - at > KEPT_WHILE_PAUSED;
+            let is_old = |at: i64| now - at > PAUSED_RETENTION_MICROS;
             let is_expired = is_paused && alert.resolved_at.is_some_and(is_old);
             if is_paused && !is_expired {
                 continue;
@@ -165,9 +170,9 @@ fn due(state: &CatalogState) -> Vec<Due> {
                     && one.at <= now
                     && !earlier.any(|n| is_pending(n) && n.recipient == one.recipient)
                     && !is_deleted(state, &record.workspace)
-                    && found.len() < AT_ONCE
+                    && found.len() < MAX_CONCURRENT_NOTIFICATIONS
                 {
-                    found.push(Due {
+                    found.push(DueNotification {
                         workspace: record.workspace.clone(),
                         alert: alert.clone(),
                         place,
@@ -180,10 +185,10 @@ fn due(state: &CatalogState) -> Vec<Due> {
     found
 }
 
-async fn deliver(api: &ApiContext, due: &Due) {
-    let result = attempt(api, due).await;
+async fn deliver(api: &ApiContext, due: &DueNotification) {
+    let result = attempt_delivery(api, due).await;
     let record = |state: &CatalogState| {
-        let record = state.alerts.of(&due.workspace);
+        let record = state.alerts.for_workspace(&due.workspace);
         let mut alert = record.alerts.iter().find(|a| a.id == due.alert.id)?.clone();
         *alert.notifications.get_mut(due.place)? = result.clone();
         Some(Change::Alerts(AlertsChange {
@@ -194,24 +199,27 @@ async fn deliver(api: &ApiContext, due: &Due) {
         }))
     };
     // Giving up here would send the notification again.
-    while api.membership.coordinates() {
-        let changed =
-            api.catalog.change_unviewed(ACTOR, limits::DEADLINE, |state| Ok(record(state)));
+    while api.membership.is_coordinator() {
+        let changed = api.catalog.change_without_awaiting_view(
+            ACTOR,
+            limits::DEFAULT_REQUEST_DEADLINE,
+            |state| Ok(record(state)),
+        );
         if changed.await.is_ok() {
             return;
         }
-        tokio::time::sleep(TICK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Returns the notification as it is after one attempt.
-async fn attempt(api: &ApiContext, due: &Due) -> AlertNotification {
+async fn attempt_delivery(api: &ApiContext, due: &DueNotification) -> AlertNotification {
     let workspace = &due.workspace;
     let alert = &due.alert;
     let mut notification = alert.notifications[due.place].clone();
     let to = notification.recipient.clone().unwrap_or_default();
 
-    let record = api.catalog.state().alerts.of(workspace);
+    let record = api.catalog.state().alerts.for_workspace(workspace);
     let is_recipient = record.settings.iter().any(|s| s.recipients.contains(&to));
     let allowed = api.catalog.state().check_staff(workspace, &to.email);
 
@@ -229,7 +237,7 @@ async fn attempt(api: &ApiContext, due: &Due) -> AlertNotification {
     } else {
         notification.attempts += 1;
         let id = format!("alert-{}-{}-{}", alert.id, alert.fired_at, due.place);
-        let content = Content::of_alert(api, workspace, alert, notification.resolved);
+        let content = NotificationContent::for_alert(api, workspace, alert, notification.resolved);
         match content.send(api, workspace, &id, &to).await {
             Ok(()) => (NotificationState::Sent, String::new()),
             Err(error) if backoff.is_last(notification.attempts) => {
@@ -237,7 +245,7 @@ async fn attempt(api: &ApiContext, due: &Due) -> AlertNotification {
                 (NotificationState::Failed, error)
             }
             Err(error) => {
-                pause = backoff.pause(notification.attempts, Duration::ZERO);
+                pause = backoff.delay_after(notification.attempts, Duration::ZERO);
                 (NotificationState::Pending, error)
             }
         }

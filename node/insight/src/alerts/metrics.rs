@@ -10,12 +10,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Counts the checks for alerts.
 #[derive(Default)]
-pub struct Checks {
+pub struct CheckCounters {
     complete: AtomicU64,
     skipped: AtomicU64,
 }
 
-impl Checks {
+impl CheckCounters {
     /// Counts a check, which is skipped if any data is missing.
     pub fn count(&self, is_complete: bool) {
         let counter = if is_complete { &self.complete } else { &self.skipped };
@@ -24,7 +24,7 @@ impl Checks {
 }
 
 #[rustfmt::skip]
-pub fn collect(scrape: &mut Scrape, api: &ApiContext, checks: &Checks) {
+pub fn collect(scrape: &mut Scrape, api: &ApiContext, checks: &CheckCounters) {
     for (result, counter) in [("complete", &checks.complete), ("skipped", &checks.skipped)] {
         if let count @ 1.. = counter.load(Ordering::Relaxed) {
             scrape.add(&[("result", result)], &[("sojourn_alert_checks_total", "Checks for alerts, by result", count)]);

@@ -42,25 +42,25 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Status;
-use transitions::Streaks;
+use transitions::StreakStarts;
 
 /// How often a node polls for due checks and notifications.
-const TICK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The time between checks, unless a workspace's settings ask for a faster reaction.
-const INTERVAL: Duration = Duration::from_secs(15);
+const DEFAULT_CHECK_INTERVAL: Duration = Duration::from_secs(15);
 /// How long other nodes have to say which signals they have received.
-const PULL_TIMEOUT: Duration = Duration::from_secs(2);
+const PEER_SIGNALS_TIMEOUT: Duration = Duration::from_secs(2);
 /// The actor of these changes.
 const ACTOR: &str = "sojourn";
 /// One second, in microseconds.
-const SECOND: i64 = 1_000_000;
+const MICROS_PER_SECOND: i64 = 1_000_000;
 
 /// What an unbroken run of complete checks has seen. Losing it only delays the next transition.
 #[derive(Default)]
 struct Checker {
-    streaks: BTreeMap<String, Streaks>,
+    streaks: BTreeMap<String, StreakStarts>,
     /// When each unreachable node was first missed.
-    away: BTreeMap<NodeId, i64>,
+    unreachable_since: BTreeMap<NodeId, i64>,
 }
 
 fn is_deleted(state: &CatalogState, workspace: &str) -> bool {
@@ -68,14 +68,14 @@ fn is_deleted(state: &CatalogState, workspace: &str) -> bool {
 }
 
 /// Checks for alerts until the node stops.
-async fn watch((api, checks): (Arc<ApiContext>, Arc<metrics::Checks>)) {
+async fn watch((api, checks): (Arc<ApiContext>, Arc<metrics::CheckCounters>)) {
     api.catalog.level().wait_for(Feature::Alerts).await;
-    let mut owner = OwnerLoop::every(&api.membership, TICK);
+    let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL);
     let mut checker = Checker::default();
     let mut last: Option<Instant> = None;
     loop {
-        owner.turn_or(|| (checker, last) = (Checker::default(), None)).await;
-        if last.is_some_and(|at| at.elapsed() < interval(&api.catalog.state())) {
+        owner.next_turn_or_else(|| (checker, last) = (Checker::default(), None)).await;
+        if last.is_some_and(|at| at.elapsed() < check_interval(&api.catalog.state())) {
             continue;
         }
         last = Some(Instant::now());
@@ -89,7 +89,7 @@ async fn watch((api, checks): (Arc<ApiContext>, Arc<metrics::Checks>)) {
 }
 
 /// At least two checks fit into the shortest delay of any workspace.
-fn interval(state: &CatalogState) -> Duration {
+fn check_interval(state: &CatalogState) -> Duration {
     state
         .alerts
         .all()
@@ -97,17 +97,17 @@ fn interval(state: &CatalogState) -> Duration {
         .flat_map(|s| [s.fire_after_seconds, s.resolve_after_seconds])
         .flatten()
         .map(|s| Duration::from_secs(s.into()) / 2)
-        .fold(INTERVAL, Duration::min)
+        .fold(DEFAULT_CHECK_INTERVAL, Duration::min)
 }
 
 impl Checker {
     async fn check(&mut self, api: &ApiContext) -> Result<(), Status> {
-        let mut counts = counts::of_cluster(api).await?;
+        let mut counts = counts::count_in_cluster(api).await?;
         // A signal that arrives during the exchange must not count as silence.
         let now = clock::wall().0;
-        let missing = signal_types::sync::pull(&api.membership, PULL_TIMEOUT).await;
-        let since = |node| (node, self.away.get(&node).copied().unwrap_or(now));
-        self.away = missing.into_iter().map(since).collect();
+        let missing = signal_types::sync::pull(&api.membership, PEER_SIGNALS_TIMEOUT).await;
+        let since = |node| (node, self.unreachable_since.get(&node).copied().unwrap_or(now));
+        self.unreachable_since = missing.into_iter().map(since).collect();
 
         let state = api.catalog.state();
         let journeys = state.journeys.keys().map(|(workspace, _)| workspace);
@@ -117,26 +117,27 @@ impl Checker {
         for workspace in workspaces {
             let last_seen = |kind: &str| api.shards.signal_types.last_seen(workspace, kind);
             let mut counts = counts.remove(workspace).unwrap_or_default();
-            let view = api.catalog.newest();
-            counts.extend(audiences::ceilings(&state, &view, workspace, Time(now)));
-            counts.extend(broadcasts::stopped(&state, workspace, Time(now)));
+            let view = api.catalog.newest_view();
+            counts.extend(audiences::entry_limit_counts(&state, &view, workspace, Time(now)));
+            counts.extend(broadcasts::stopped_broadcast_counts(&state, workspace, Time(now)));
             let observation = Observation {
                 now,
                 counts,
                 last_seen: &last_seen,
-                blind_until: self.away.values().max().copied(),
+                blind_until: self.unreachable_since.values().max().copied(),
             };
             let earlier = self.streaks.remove(workspace).unwrap_or_default();
-            let decide =
-                |state: &CatalogState| decide(api, state, workspace, &observation, &earlier);
+            let decide = |state: &CatalogState| {
+                evaluate_workspace(api, state, workspace, &observation, &earlier)
+            };
             let (change, streaks) = decide(&state);
             if change.is_some() {
                 // This node's copy may be behind, so decide again on the committed state.
                 let prepare = |state: &CatalogState| Ok(decide(state).0.map(Change::Alerts));
                 api.catalog
-                    .change_unviewed(ACTOR, limits::DEADLINE, prepare)
+                    .change_without_awaiting_view(ACTOR, limits::DEFAULT_REQUEST_DEADLINE, prepare)
                     .await
-                    .map_err(errors::not_changed)?;
+                    .map_err(errors::change_failed)?;
             }
             self.streaks.insert(workspace.clone(), streaks);
         }
@@ -144,14 +145,14 @@ impl Checker {
     }
 }
 
-fn decide(
+fn evaluate_workspace(
     api: &ApiContext,
     state: &CatalogState,
     workspace: &str,
     observation: &Observation<'_>,
-    streaks: &Streaks,
-) -> (Option<AlertsChange>, Streaks) {
-    let record = state.alerts.of(workspace);
+    streaks: &StreakStarts,
+) -> (Option<AlertsChange>, StreakStarts) {
+    let record = state.alerts.for_workspace(workspace);
     let mut change = AlertsChange {
         workspace: workspace.to_owned(),
         expected: record.revision,
@@ -159,17 +160,18 @@ fn decide(
     };
     if let Some(deleted) = state.workspaces.get(workspace).filter(|w| is_closed(w)) {
         change.erase = deleted.state() == WorkspaceState::Erased && record.revision > 0;
-        return (change.erase.then_some(change), Streaks::default());
+        return (change.erase.then_some(change), StreakStarts::default());
     }
 
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     if view.position != state.position {
         // A journey that the view still lacks would look as if it had been deleted.
         return (None, streaks.clone());
     }
 
-    let (readings, baselines) = readings::take(&record, view.workspace(workspace), observation);
-    let outcome = transitions::advance(&record, &readings, streaks, observation.now);
+    let (readings, baselines) =
+        readings::take_readings(&record, view.workspace(workspace), observation);
+    let outcome = transitions::apply_readings(&record, &readings, streaks, observation.now);
 
     let is_same = record.baselines.clone().unwrap_or_default() == baselines;
     change.baselines = (!is_same).then_some(baselines);
@@ -180,5 +182,5 @@ fn decide(
 }
 
 fn micros(seconds: u64) -> i64 {
-    i64::try_from(seconds).map_or(i64::MAX, |seconds| seconds.saturating_mul(SECOND))
+    i64::try_from(seconds).map_or(i64::MAX, |seconds| seconds.saturating_mul(MICROS_PER_SECOND))
 }

@@ -1,9 +1,9 @@
 //! Compares what a check has observed in a workspace with the workspace's rules.
 
 use super::baselines::{learned_period, note_arrival, note_overrides};
-use super::counts::{Count, Subject};
-use super::rules::effective;
-use super::{SECOND, micros};
+use super::counts::{AlertSubject, SubjectCount};
+use super::rules::effective_rule;
+use super::{MICROS_PER_SECOND, micros};
 use crate::limits;
 use sojourn_engine::catalog::{JourneyView, WorkspaceView};
 use sojourn_journey::customers::plan::JourneyState;
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 /// What one check has found out about a workspace.
 pub(super) struct Observation<'a> {
     pub now: i64,
-    pub counts: BTreeMap<Subject, Count>,
+    pub counts: BTreeMap<AlertSubject, SubjectCount>,
     /// When a signal of a type last arrived.
     pub last_seen: &'a (dyn Fn(&str) -> Option<i64> + Sync),
     /// A node that is unreachable may have received signals until this time.
@@ -23,7 +23,7 @@ pub(super) struct Observation<'a> {
 
 /// Whether a subject has a problem.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Condition {
+pub(super) enum SubjectHealth {
     Problem,
     /// Not bad enough to fire, and not good enough to resolve.
     #[default]
@@ -34,7 +34,7 @@ pub(super) enum Condition {
 /// The state of one watched subject. The numbers are those of `v1::Alert`.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Reading {
-    pub condition: Condition,
+    pub condition: SubjectHealth,
     pub count: u64,
     pub threshold: u64,
     pub period_seconds: u64,
@@ -42,21 +42,21 @@ pub(super) struct Reading {
 }
 
 /// A subject that is missing is not watched, or has nothing to count and no firing alert.
-pub(super) type Readings = BTreeMap<Subject, Reading>;
+pub(super) type Readings = BTreeMap<AlertSubject, Reading>;
 
 /// A workspace's rules and journeys.
-struct Watch<'a> {
+struct WorkspaceRules<'a> {
     rules: &'a [AlertRule],
     view: Option<&'a WorkspaceView>,
 }
 
 /// Returns the readings and the updated baselines.
-pub(super) fn take(
+pub(super) fn take_readings(
     record: &WorkspaceAlerts,
     view: Option<&WorkspaceView>,
     observation: &Observation<'_>,
 ) -> (Readings, AlertBaselines) {
-    let watch = Watch::new(record, view);
+    let watch = WorkspaceRules::new(record, view);
     let now = observation.now;
     let mut old = record.baselines.clone().unwrap_or_default();
     let mut readings = Readings::new();
@@ -78,13 +78,13 @@ pub(super) fn take(
             _ => false,
         };
         if is_watched && let Some(rule) = watch.rule(subject.0, &subject.1) {
-            readings.insert(subject.clone(), compare(*count, &rule));
+            readings.insert(subject.clone(), compare_with_threshold(*count, &rule));
         }
     }
 
     for journey in watch.journeys() {
         let subject = (AlertKind::Overrides, journey.name.clone());
-        let rule = effective(watch.rules, subject.0, &subject.1);
+        let rule = effective_rule(watch.rules, subject.0, &subject.1);
         let period = micros(rule.period_seconds);
         let total = counts.get(&subject).map_or(0, |total| total.count);
         // The earlier overrides of a journey that is first seen at some age have unknown times.
@@ -93,11 +93,13 @@ pub(super) fn take(
             total: if is_new { 0 } else { total },
             increases: Vec::new(),
         });
-        let count =
-            Count { count: note_overrides(&mut history, total, period, now), unverified: false };
+        let count = SubjectCount {
+            count: note_overrides(&mut history, total, period, now),
+            unverified: false,
+        };
         baselines.overrides.insert(journey.name.clone(), history);
         if !rule.disabled {
-            readings.insert(subject, compare(count, &rule));
+            readings.insert(subject, compare_with_threshold(count, &rule));
         }
     }
 
@@ -114,13 +116,13 @@ pub(super) fn take(
         if let Some(period) = rule.and_then(|rule| allowed_silence(&rule, &cadence)) {
             let is_late = |since: i64| now - since >= period;
             let condition = match last_signal.unwrap_or(cadence.since) {
-                since if !is_late(since) => Condition::Healthy,
-                _ if observation.blind_until.is_none_or(is_late) => Condition::Problem,
-                _ => Condition::Unclear,
+                since if !is_late(since) => SubjectHealth::Healthy,
+                _ if observation.blind_until.is_none_or(is_late) => SubjectHealth::Problem,
+                _ => SubjectHealth::Unclear,
             };
             let reading = Reading {
                 condition,
-                period_seconds: (period / SECOND).unsigned_abs(),
+                period_seconds: (period / MICROS_PER_SECOND).unsigned_abs(),
                 last_signal,
                 ..Default::default()
             };
@@ -137,7 +139,7 @@ pub(crate) fn watched_signals(
     view: Option<&WorkspaceView>,
     last_seen: impl Fn(&str) -> Option<i64>,
 ) -> Vec<WatchedSignal> {
-    let watch = Watch::new(record, view);
+    let watch = WorkspaceRules::new(record, view);
     let watched =
         watch.signal_types().filter(|(_, is_needed)| *is_needed).filter_map(|(kind, _)| {
             let rule = watch.rule(AlertKind::Silence, kind)?;
@@ -151,7 +153,7 @@ pub(crate) fn watched_signals(
             Some(WatchedSignal {
                 r#type: kind.to_owned(),
                 last_seen: last_seen(kind).max(cadence.last_seen),
-                period_seconds: (period / SECOND).unsigned_abs(),
+                period_seconds: (period / MICROS_PER_SECOND).unsigned_abs(),
                 learned: rule.period_seconds == 0,
             })
         });
@@ -169,13 +171,16 @@ fn allowed_silence(rule: &AlertRule, cadence: &SignalCadence) -> Option<i64> {
 
 /// A count must fall to half the threshold to be healthy, so that one that hovers around it does
 /// not flap.
-fn compare(Count { count, unverified }: Count, rule: &AlertRule) -> Reading {
+fn compare_with_threshold(
+    SubjectCount { count, unverified }: SubjectCount,
+    rule: &AlertRule,
+) -> Reading {
     let condition = if count >= rule.threshold {
-        Condition::Problem
+        SubjectHealth::Problem
     } else if count > rule.threshold / 2 || unverified {
-        Condition::Unclear
+        SubjectHealth::Unclear
     } else {
-        Condition::Healthy
+        SubjectHealth::Healthy
     };
     Reading {
         condition,
@@ -190,15 +195,15 @@ fn is_running(journey: &JourneyView) -> bool {
     matches!(journey.state, JourneyState::Active | JourneyState::Draining)
 }
 
-impl<'a> Watch<'a> {
+impl<'a> WorkspaceRules<'a> {
     fn new(record: &'a WorkspaceAlerts, view: Option<&'a WorkspaceView>) -> Self {
         let rules = record.settings.as_ref().map(|s| s.rules.as_slice()).unwrap_or_default();
-        Watch { rules, view }
+        WorkspaceRules { rules, view }
     }
 
     /// The rule for a subject, unless its alert is disabled.
     fn rule(&self, kind: AlertKind, subject: &str) -> Option<AlertRule> {
-        Some(effective(self.rules, kind, subject)).filter(|rule| !rule.disabled)
+        Some(effective_rule(self.rules, kind, subject)).filter(|rule| !rule.disabled)
     }
 
     fn journeys(&self) -> impl Iterator<Item = &'a JourneyView> + use<'a> {
@@ -223,7 +228,8 @@ impl<'a> Watch<'a> {
                 }
             }
         }
-        let mut types: BTreeMap<_, _> = types.into_iter().take(limits::CATALOGUE_TYPES).collect();
+        let mut types: BTreeMap<_, _> =
+            types.into_iter().take(limits::MAX_CATALOGUE_TYPES).collect();
         let named =
             self.rules.iter().filter(|r| r.kind() == AlertKind::Silence && !r.subject.is_empty());
         types.extend(named.map(|rule| (rule.subject.as_str(), true)));

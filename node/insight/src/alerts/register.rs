@@ -10,14 +10,14 @@ use std::sync::Arc;
 pub(crate) fn register(registry: &mut Registry<'_>) {
     let api = registry.api.clone();
     rpcs!(registry, AlertsService::from(api.clone()) => alerts {
-        List => AlertsService::list, Receiver, ReportsRead, limit SMALL_MESSAGE_BYTES;
-        GetSettings => AlertsService::get_settings, CatalogOwner, ReportsRead, needs Alerts, limit SMALL_MESSAGE_BYTES;
+        List => AlertsService::list, Receiver, ReportsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        GetSettings => AlertsService::get_settings, CatalogOwner, ReportsRead, needs Alerts, limit MAX_SMALL_MESSAGE_BYTES;
         PutSettings => AlertsService::put_settings, CatalogOwner, JourneysPublish, needs Alerts;
-        SendTest => AlertsService::send_test, CatalogOwner, JourneysPublish, needs Alerts, limit SMALL_MESSAGE_BYTES;
-        GetShardCounts => AlertsService::get_shard_counts, Receiver, NodesOnly, limit SMALL_MESSAGE_BYTES;
+        SendTest => AlertsService::send_test, CatalogOwner, JourneysPublish, needs Alerts, limit MAX_SMALL_MESSAGE_BYTES;
+        GetShardCounts => AlertsService::get_shard_counts, Receiver, NodesOnly, limit MAX_SMALL_MESSAGE_BYTES;
     });
     registry.subscriptions.add(recipients::subscriptions);
-    let checks = Arc::<metrics::Checks>::default();
+    let checks = Arc::<metrics::CheckCounters>::default();
     registry.add_job(Job::restartable("alert_checks", &(api.clone(), checks.clone()), watch));
     registry.add_job(Job::restartable("alert_notifications", &api, deliver::run));
     registry.add_metrics(move |scrape| metrics::collect(scrape, &api, &checks));

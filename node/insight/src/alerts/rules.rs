@@ -39,7 +39,7 @@ pub(crate) fn defaults() -> AlertSettings {
 
 /// Combines the rules that match a subject, from the most general to the most specific. The result
 /// has the subject of the most specific one, which alone decides whether the alert is disabled.
-pub(super) fn effective(rules: &[AlertRule], kind: AlertKind, subject: &str) -> AlertRule {
+pub(super) fn effective_rule(rules: &[AlertRule], kind: AlertKind, subject: &str) -> AlertRule {
     let group = match kind {
         AlertKind::Silence => subject,
         _ => subject.split_once('/').map_or(subject, |(group, _)| group),

@@ -1,7 +1,7 @@
 //! The Alerts service. [`crate::alerts`] fires and resolves the alerts that it lists.
 
 use super::validate;
-use crate::alerts::deliver::Content;
+use crate::alerts::deliver::NotificationContent;
 use crate::alerts::{counts, readings, rules, text};
 use sojourn_engine::clock;
 use sojourn_node_runtime::errors::{self, with_reason};
@@ -24,7 +24,7 @@ impl AlertsService {
     ) -> Result<v1::ListAlertsResponse, Status> {
         let space = workspace(&request.workspace)?;
         let state = self.api.catalog.state();
-        let record = state.alerts.of(space);
+        let record = state.alerts.for_workspace(space);
         let mut alerts: Vec<_> = record
             .alerts
             .iter()
@@ -55,22 +55,23 @@ impl AlertsService {
             validate::settings(&self.api, space, request.settings.clone().ok_or_else(missing)?)?;
 
         let mut conflict = false;
-        let changed = self.api.catalog.change_unviewed(by, call.left(), |state| {
-            let record = state.alerts.of(space);
-            let mut old = record.settings.clone().unwrap_or_default();
-            let revision = std::mem::replace(&mut old.revision, new.revision);
-            // A retried save is not a conflict.
-            conflict = old != new && revision != new.revision;
-            Ok((old != new && !conflict).then(|| {
-                Change::Alerts(AlertsChange {
-                    workspace: space.to_owned(),
-                    expected: record.revision,
-                    settings: Some(new),
-                    ..Default::default()
-                })
-            }))
-        });
-        changed.await.map_err(errors::not_changed)?;
+        let changed =
+            self.api.catalog.change_without_awaiting_view(by, call.time_left(), |state| {
+                let record = state.alerts.for_workspace(space);
+                let mut old = record.settings.clone().unwrap_or_default();
+                let revision = std::mem::replace(&mut old.revision, new.revision);
+                // A retried save is not a conflict.
+                conflict = old != new && revision != new.revision;
+                Ok((old != new && !conflict).then(|| {
+                    Change::Alerts(AlertsChange {
+                        workspace: space.to_owned(),
+                        expected: record.revision,
+                        settings: Some(new),
+                        ..Default::default()
+                    })
+                }))
+            });
+        changed.await.map_err(errors::change_failed)?;
 
         if conflict {
             let why = "someone else has changed the alert settings; reload them and try again";
@@ -86,7 +87,7 @@ impl AlertsService {
     ) -> Result<v1::SendTestAlertResponse, Status> {
         let api = &*self.api;
         let space = workspace(&request.workspace)?;
-        let settings = api.catalog.state().alerts.of(space).settings.clone();
+        let settings = api.catalog.state().alerts.for_workspace(space).settings.clone();
         let recipients = settings.unwrap_or_default().recipients;
         if recipients.is_empty() {
             let why = "there are no recipients; add one with `sojourn alert recipient add`";
@@ -94,7 +95,7 @@ impl AlertsService {
         }
         api.require_sending(space, "the test notification")?;
 
-        let content = &Content::test(api, space);
+        let content = &NotificationContent::for_test(api, space);
         let now = clock::wall().0;
         let send = |(place, to): (usize, v1::AlertRecipient)| async move {
             let id = format!("alert-test-{now}-{place}");
@@ -124,12 +125,12 @@ impl AlertsService {
         call: CallContext,
         _: v1::GetAlertCountsRequest,
     ) -> Result<v1::GetAlertCountsResponse, Status> {
-        counts::of_shards(&self.api, &call).await
+        counts::count_in_shards(&self.api, &call).await
     }
 
     fn settings(&self, space: &str) -> v1::AlertSettingsResponse {
-        let record = self.api.catalog.state().alerts.of(space);
-        let view = self.api.catalog.newest();
+        let record = self.api.catalog.state().alerts.for_workspace(space);
+        let view = self.api.catalog.newest_view();
         let last_seen = |kind: &str| self.api.shards.signal_types.last_seen(space, kind);
         v1::AlertSettingsResponse {
             settings: Some(record.settings.clone().unwrap_or_default()),

@@ -15,7 +15,8 @@ pub(crate) fn kind_name(kind: AlertKind) -> String {
 pub(crate) fn describe(state: &CatalogState, workspace: &str, alert: &Alert) -> Alert {
     let subject = alert.subject.as_str();
     let (group, name) = subject.split_once('/').unwrap_or((subject, ""));
-    let broadcast = sojourn_journey::customers::broadcast::of_journey(subject).unwrap_or_default();
+    let broadcast =
+        sojourn_journey::customers::broadcast::broadcast_of_journey(subject).unwrap_or_default();
     let is_over = alert.recovering || alert.resolved_at.is_some();
     let period = Span(micros(alert.period_seconds));
     let count = if is_over { alert.peak } else { alert.count };

@@ -1,8 +1,8 @@
 //! Decides which alerts fire and resolve, and queues their notifications.
 
-use super::counts::Subject;
+use super::counts::AlertSubject;
 use super::micros;
-use super::readings::{Condition, Reading, Readings};
+use super::readings::{Reading, Readings, SubjectHealth};
 use super::rules::{FIRE_AFTER_SECONDS, RESOLVE_AFTER_SECONDS};
 use crate::limits;
 use sojourn_proto::stored::WorkspaceAlerts;
@@ -10,28 +10,28 @@ use sojourn_proto::v1::{Alert, AlertNotification, AlertRecipient, NotificationSt
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Since when each subject has had a problem without an alert, or has been healthy with one.
-pub(super) type Streaks = BTreeMap<Subject, i64>;
+pub(super) type StreakStarts = BTreeMap<AlertSubject, i64>;
 
 /// The changes that follow from one check.
 #[derive(Default)]
-pub(super) struct Outcome {
+pub(super) struct CheckOutcome {
     pub put: Vec<Alert>,
     pub remove: Vec<u64>,
-    pub streaks: Streaks,
+    pub streaks: StreakStarts,
 }
 
-pub(super) fn advance(
+pub(super) fn apply_readings(
     record: &WorkspaceAlerts,
     readings: &Readings,
-    earlier: &Streaks,
+    earlier: &StreakStarts,
     now: i64,
-) -> Outcome {
+) -> CheckOutcome {
     let settings = record.settings.clone().unwrap_or_default();
     let fire_after = settings.fire_after_seconds.unwrap_or(FIRE_AFTER_SECONDS);
     let resolve_after = settings.resolve_after_seconds.unwrap_or(RESOLVE_AFTER_SECONDS);
     let mut put = Vec::new();
-    let mut streaks = Streaks::new();
-    let mut has_lasted = |subject: &Subject, seconds: u32| {
+    let mut streaks = StreakStarts::new();
+    let mut has_lasted = |subject: &AlertSubject, seconds: u32| {
         let since = earlier.get(subject).copied().unwrap_or(now);
         let is_over = now - since >= micros(seconds.into());
         if !is_over {
@@ -64,7 +64,7 @@ pub(super) fn advance(
 
     let mut id = record.last_id;
     for (subject, reading) in readings {
-        let is_new = reading.condition == Condition::Problem && !firing.contains(subject);
+        let is_new = reading.condition == SubjectHealth::Problem && !firing.contains(subject);
         if is_new && firing.len() < limits::ALERTS_FIRING && has_lasted(subject, fire_after) {
             id += 1;
             let recipients = settings.recipients.iter();
@@ -73,7 +73,7 @@ pub(super) fn advance(
                 kind: subject.0.into(),
                 subject: subject.1.clone(),
                 fired_at: now,
-                notifications: recipients.map(|to| pending(to, false, now)).collect(),
+                notifications: recipients.map(|to| pending_notification(to, false, now)).collect(),
                 ..Default::default()
             };
             update(&mut alert, reading);
@@ -91,15 +91,15 @@ pub(super) fn advance(
         .collect();
     resolved.sort_unstable();
     resolved.truncate(resolved.len().saturating_sub(limits::ALERTS_RESOLVED));
-    Outcome { put, remove: resolved.into_iter().map(|(_, id)| id).collect(), streaks }
+    CheckOutcome { put, remove: resolved.into_iter().map(|(_, id)| id).collect(), streaks }
 }
 
 fn update(alert: &mut Alert, reading: &Reading) {
-    alert.recovering = reading.condition == Condition::Healthy;
+    alert.recovering = reading.condition == SubjectHealth::Healthy;
     alert.count = reading.count;
     alert.peak = alert.peak.max(reading.count);
     alert.threshold = reading.threshold;
-    if reading.condition == Condition::Problem {
+    if reading.condition == SubjectHealth::Problem {
         alert.period_seconds = reading.period_seconds;
         alert.last_signal = reading.last_signal;
     }
@@ -114,12 +114,12 @@ fn resolve(alert: &mut Alert, recipients: &[AlertRecipient], now: i64) {
         .iter()
         .flat_map(|n| &n.recipient)
         .filter(|to| recipients.contains(to))
-        .map(|to| pending(to, true, now))
+        .map(|to| pending_notification(to, true, now))
         .collect();
     alert.notifications.extend(notifications);
 }
 
-fn pending(recipient: &AlertRecipient, resolved: bool, now: i64) -> AlertNotification {
+fn pending_notification(recipient: &AlertRecipient, resolved: bool, now: i64) -> AlertNotification {
     AlertNotification {
         recipient: Some(recipient.clone()),
         resolved,
@@ -138,17 +138,17 @@ mod tests {
     /// minutes at which each alert fired and resolved.
     fn run(conditions: &str) -> Vec<(i64, Option<i64>)> {
         let mut record = WorkspaceAlerts::default();
-        let mut streaks = Streaks::new();
+        let mut streaks = StreakStarts::new();
         let minute = micros(60);
         for (at, letter) in (0..).zip(conditions.chars()) {
             let condition = match letter {
-                'P' => Condition::Problem,
-                '.' => Condition::Healthy,
-                _ => Condition::Unclear,
+                'P' => SubjectHealth::Problem,
+                '.' => SubjectHealth::Healthy,
+                _ => SubjectHealth::Unclear,
             };
             let reading = Reading { condition, ..Default::default() };
             let readings = Readings::from([((AlertKind::Failures, "email".into()), reading)]);
-            let outcome = advance(&record, &readings, &streaks, at * minute);
+            let outcome = apply_readings(&record, &readings, &streaks, at * minute);
             for alert in outcome.put {
                 record.last_id = record.last_id.max(alert.id);
                 record.alerts.retain(|old| old.id != alert.id);

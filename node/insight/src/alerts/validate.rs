@@ -1,7 +1,7 @@
 //! Validates alert settings. A rule or recipient that is already saved stays valid when what it
 //! names is deleted.
 
-use crate::alerts::deliver::Content;
+use crate::alerts::deliver::NotificationContent;
 use crate::alerts::rules::OVERRIDES_PERIOD_MAX_SECONDS;
 use crate::limits;
 use crate::notify;
@@ -40,9 +40,9 @@ pub(super) fn settings(
             return Err(invalid_field(field, "expected at most one day"));
         }
     }
-    let record = api.catalog.state().alerts.of(workspace);
+    let record = api.catalog.state().alerts.for_workspace(workspace);
     let old = record.settings.clone().unwrap_or_default();
-    let catalog = api.catalog.newest();
+    let catalog = api.catalog.newest_view();
     let view = catalog.workspace(workspace);
 
     for (i, rule) in new.rules.iter().enumerate() {
@@ -133,11 +133,11 @@ fn check_subject(view: Option<&WorkspaceView>, rule: &AlertRule) -> Result<(), S
             if view.is_some_and(|view| view.endpoints.contains_key(name)) {
                 Ok(())
             } else {
-                Err(notify::no_endpoint(name))
+                Err(notify::unknown_endpoint_message(name))
             }
         }
         (AlertKind::Failures, _) => {
-            let is_kind = ActionKind::named(subject).is_some_and(|kind| !kind.has_endpoint());
+            let is_kind = ActionKind::from_name(subject).is_some_and(|kind| !kind.has_endpoint());
             if is_kind || subject == "endpoint" {
                 Ok(())
             } else {
@@ -182,14 +182,14 @@ fn check_recipient(
 
     let endpoint = view
         .and_then(|view| view.endpoints.get(&to.endpoint))
-        .ok_or_else(|| notify::no_endpoint(&to.endpoint))?;
+        .ok_or_else(|| notify::unknown_endpoint_message(&to.endpoint))?;
     let operation = definition.and_then(|definition| definition.operation(&to.operation));
     if operation.is_some_and(|op| op.inputs.iter().any(|input| input.name == "text")) {
         to.inputs
             .entry("text".to_owned())
-            .or_insert_with(|| crate::alerts::deliver::TEXT.to_owned());
+            .or_insert_with(|| crate::alerts::deliver::TEXT_PLACEHOLDER.to_owned());
     }
 
-    let notice = Content::test(api, workspace).notice("test", to);
+    let notice = NotificationContent::for_test(api, workspace).endpoint_request("test", to);
     notice.preview(&api.endpoints.sender(workspace, endpoint)).map(drop)
 }

@@ -5,7 +5,7 @@ use super::comparison::{Compare, Comparison};
 use super::definition::{Card, Kind, Metric, PeriodOf};
 use super::emails;
 use super::formula::Term;
-use super::plan::{Plan, Setting};
+use super::plan::{CardPlan, RunContext};
 use super::unit::Unit;
 use sojourn_journey::language::expr::Formula;
 use sojourn_node_runtime::context::ApiContext;
@@ -13,36 +13,36 @@ use sojourn_proto::v1::{CardComparison, CardResult, PathReportRequest};
 use std::collections::BTreeSet;
 
 /// Everything that one card needs.
-pub(super) struct Calculation {
+pub(super) struct CardCalculation {
     kind: Kind,
     unit: Unit,
     /// The formula, and its text.
     formula: Option<(Formula, String)>,
     /// A plan for each term of the formula or part of an emails card, or else the card's own.
-    current: Vec<Plan>,
+    current: Vec<CardPlan>,
     /// The same plans for the earlier period. Empty without a comparison.
-    earlier: Vec<Plan>,
+    earlier: Vec<CardPlan>,
     /// Absent unless a comparison was asked for. The error says why there is none.
     comparison: Option<Result<Comparison, &'static str>>,
     /// Warnings about signals that were discarded.
     discarded: BTreeSet<String>,
 }
 
-impl Calculation {
+impl CardCalculation {
     /// `compare` is the dashboard's, which the card may override.
     pub fn new(
         api: &ApiContext,
         card: Card,
-        setting: &Setting,
+        setting: &RunContext,
         compare: Option<Compare>,
-    ) -> Result<Calculation, String> {
-        let mut plan = Plan::new(api, card, setting)?;
-        plan.is_among_events = plan.card.terms.values().any(Term::counts_events);
+    ) -> Result<CardCalculation, String> {
+        let mut plan = CardPlan::new(api, card, setting)?;
+        plan.formula_counts_events = plan.card.terms.values().any(Term::counts_events);
 
         let card = &plan.card;
         let formula = super::formula::read(card)?;
-        let current: Vec<Plan> = match &formula {
-            None if card.kind == Kind::Emails => emails::parts(&plan),
+        let current: Vec<CardPlan> = match &formula {
+            None if card.kind == Kind::Emails => emails::column_plans(&plan),
             None => vec![plan.clone()],
             Some(formula) => {
                 let terms: Vec<Card> = formula
@@ -70,22 +70,24 @@ impl Calculation {
         // A scheduled report that is late includes the events since it was due, so the cut follows
         // the real clock.
         let now = setting.zone.to_datetime(super::now());
-        let comparison = card.compared(compare).map(|compare| match card.kind {
+        let comparison = card.effective_comparison(compare).map(|compare| match card.kind {
             Kind::Cohort => Err("the rows of a cohort card are already successive periods"),
-            _ => Comparison::new(plan.setting.period, compare, now),
+            _ => Comparison::new(plan.context.period, compare, now),
         });
-        let earlier: Vec<Plan> = match &comparison {
-            Some(Ok(comparison)) => current.iter().map(|p| p.earlier(comparison)).collect(),
+        let earlier: Vec<CardPlan> = match &comparison {
+            Some(Ok(comparison)) => {
+                current.iter().map(|p| p.for_earlier_period(comparison)).collect()
+            }
             _ => Vec::new(),
         };
 
-        Ok(Calculation {
+        Ok(CardCalculation {
             discarded: current
                 .iter()
                 .chain(&earlier)
                 .flat_map(|plan| {
                     [
-                        super::recording::warning(api, plan),
+                        super::recording::discarded_signals_warning(api, plan),
                         super::recording::expiry_warning(api, plan),
                     ]
                 })
@@ -101,20 +103,21 @@ impl Calculation {
     }
 
     /// A card with the same data source and variables.
-    pub fn source(&self) -> Option<&Card> {
+    pub fn source_card(&self) -> Option<&Card> {
         self.current.first().map(|plan| &plan.card)
     }
 
     /// The number of requests.
-    pub fn reports(&self) -> usize {
+    pub fn report_count(&self) -> usize {
         self.current.len() + self.earlier.len()
     }
 
     pub fn requests(&self) -> Vec<PathReportRequest> {
-        self.current.iter().chain(&self.earlier).map(Plan::request).collect()
+        self.current.iter().chain(&self.earlier).map(CardPlan::request).collect()
     }
 
-    /// Builds the card from the JSON that each of its [`requests`](Calculation::requests) returned.
+    /// Builds the card from the JSON that each of its [`requests`](CardCalculation::requests)
+    /// returned.
     pub fn result(&self, reports: &[String]) -> Result<CardResult, String> {
         let (current, earlier) =
             reports.split_at_checked(self.current.len()).ok_or("a report is missing")?;
@@ -123,8 +126,8 @@ impl Calculation {
         match (&self.comparison, self.earlier.first()) {
             (Some(Ok(comparison)), Some(plan)) => {
                 let before = self.table(&self.earlier, earlier)?;
-                table = cards::compared(table, &before, comparison, plan)?;
-                let caveat = if !self.current.iter().any(Plan::awaits_later_events) {
+                table = cards::add_comparison(table, &before, comparison, plan)?;
+                let caveat = if !self.current.iter().any(CardPlan::awaits_later_events) {
                     ""
                 } else if self.kind == Kind::Emails {
                     ", whose emails have had more time"
@@ -153,12 +156,14 @@ impl Calculation {
     }
 
     /// The card's table in one period.
-    fn table(&self, plans: &[Plan], reports: &[String]) -> Result<Table, String> {
+    fn table(&self, plans: &[CardPlan], reports: &[String]) -> Result<Table, String> {
         let mut tables = plans.iter().zip(reports).map(|(plan, json)| cards::table(plan, json));
         match (&self.formula, plans.first()) {
-            (Some((formula, text)), Some(plan)) => cards::combined(formula, text, plan, tables),
+            (Some((formula, text)), Some(plan)) => {
+                cards::formula_table(formula, text, plan, tables)
+            }
             _ if self.kind == Kind::Emails => {
-                cards::emails(plans, &tables.collect::<Result<Vec<_>, _>>()?)
+                cards::emails_table(plans, &tables.collect::<Result<Vec<_>, _>>()?)
             }
             _ => tables.next().ok_or("a report is missing")?,
         }

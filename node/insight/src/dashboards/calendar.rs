@@ -6,7 +6,7 @@ use jiff::{Timestamp, ToSpan as _};
 use std::fmt;
 
 /// The longest period that can be given in days.
-const MAX_DAYS: i32 = 3_660;
+const MAX_PERIOD_DAYS: i32 = 3_660;
 
 /// Looks up a time zone.
 pub(super) fn zone(name: &str) -> Result<TimeZone, String> {
@@ -31,7 +31,7 @@ pub(super) enum Grain {
 }
 
 impl Grain {
-    pub fn named(name: &str) -> Option<Grain> {
+    pub fn from_name(name: &str) -> Option<Grain> {
         Some(match name {
             "day" => Grain::Day,
             "week" => Grain::Week,
@@ -68,7 +68,7 @@ impl Grain {
     }
 
     /// The number of units from the one that contains `from` to the one that contains `to`.
-    pub fn between(self, from: Date, to: Date) -> i32 {
+    pub fn units_between(self, from: Date, to: Date) -> i32 {
         let from = self.start(from);
         let to = self.start(to);
         let days = (to - from).get_days();
@@ -102,12 +102,12 @@ impl Grain {
 pub(super) struct Period {
     pub first: Option<Date>,
     pub last: Option<Date>,
-    pub basis: Basis,
+    pub basis: PeriodBasis,
 }
 
 /// How a period was given, which decides what it is compared with.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Basis {
+pub(super) enum PeriodBasis {
     #[default]
     Dates,
     Week,
@@ -132,8 +132,8 @@ impl Period {
             first: Some(grain.shift(today, offset)),
             last: grain.shift(today, offset + 1).yesterday().ok(),
             basis: match grain {
-                Grain::Week => Basis::Week,
-                _ => Basis::Dates,
+                Grain::Week => PeriodBasis::Week,
+                _ => PeriodBasis::Dates,
             },
         };
 
@@ -148,7 +148,7 @@ impl Period {
             let first = day(first)?;
             let last = day(last)?;
             let is_ordered = first.zip(last).is_none_or(|(first, last)| first <= last);
-            let basis = Basis::Dates;
+            let basis = PeriodBasis::Dates;
             return is_ordered.then_some(Period { first, last, basis });
         }
 
@@ -156,18 +156,18 @@ impl Period {
             ("all", _) => Period::default(),
             ("today", _) => unit(Grain::Day, 0),
             ("yesterday", _) => unit(Grain::Day, -1),
-            (_, Some(("this", name))) => unit(Grain::named(name)?, 0),
-            (_, Some(("last", name))) => unit(Grain::named(name)?, -1),
+            (_, Some(("this", name))) => unit(Grain::from_name(name)?, 0),
+            (_, Some(("last", name))) => unit(Grain::from_name(name)?, -1),
             _ => {
                 let days = text
                     .strip_suffix('d')?
                     .parse::<i32>()
                     .ok()
-                    .filter(|days| (1..=MAX_DAYS).contains(days))?;
+                    .filter(|days| (1..=MAX_PERIOD_DAYS).contains(days))?;
                 Period {
                     first: Some(Grain::Day.shift(today, 1 - days)),
                     last: Some(today),
-                    basis: Basis::Days,
+                    basis: PeriodBasis::Days,
                 }
             }
         })

@@ -14,16 +14,16 @@ mod remarks;
 mod table;
 mod text;
 
-pub(super) use emails::emails;
-pub(super) use formula::combined;
-pub(super) use previous::compared;
+pub(super) use emails::emails_table;
+pub(super) use formula::formula_table;
+pub(super) use previous::add_comparison;
 pub(super) use table::{TOO_MANY_CELLS, Table};
 pub(super) use text::format;
 
 use super::calendar::Period;
 use super::conditions::Step;
 use super::definition::{CohortsOf, Kind, PeriodOf};
-use super::plan::Plan;
+use super::plan::CardPlan;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use sojourn_paths::report::key::{self, Key};
@@ -31,38 +31,38 @@ use sojourn_paths::report::types::Funnel;
 use sojourn_proto::v1::{CardCell, CardHeading, CardHeadingKind, CardRecords, CardUnit};
 
 /// The error for a card that needs a goal and has none.
-const NO_GOAL: &str =
+const NO_GOAL_ERROR: &str =
     "this card needs a goal; set `goals` to the activities that count as a conversion";
 
 /// Builds a card's table from the JSON that its request returned.
-pub(super) fn table(plan: &Plan, json: &str) -> Result<Table, String> {
+pub(super) fn table(plan: &CardPlan, json: &str) -> Result<Table, String> {
     let reports: Value = serde_json::from_str(json).map_err(|error| error.to_string())?;
     let mut table = match plan.card.kind {
         Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot | Kind::Emails => {
-            pivot::table(plan, &read(&key::PIVOT, &reports)?)?
+            pivot::table(plan, &read_report(&key::PIVOT, &reports)?)?
         }
-        Kind::Funnel => funnel::table(plan, &only_mode(&reports)?),
-        Kind::TimeToConvert => histogram::table(plan, &only_mode(&reports)?)?,
-        Kind::Cohort => cohort::table(plan, &read(&key::RETENTION, &reports)?)?,
-        Kind::Attribution => attribution::table(plan, &read(&key::ATTRIBUTION, &reports)?),
+        Kind::Funnel => funnel::table(plan, &single_funnel(&reports)?),
+        Kind::TimeToConvert => histogram::table(plan, &single_funnel(&reports)?)?,
+        Kind::Cohort => cohort::table(plan, &read_report(&key::RETENTION, &reports)?)?,
+        Kind::Attribution => attribution::table(plan, &read_report(&key::ATTRIBUTION, &reports)?),
     };
-    remarks::add(&mut table, plan, read(&key::WARNINGS, &reports)?);
-    table.card.scope = scope(plan);
+    remarks::add_to_table(&mut table, plan, read_report(&key::WARNINGS, &reports)?);
+    table.card.scope = scope_text(plan);
     table.card.config = plan.config().to_string();
     Ok(table)
 }
 
-fn only_mode(reports: &Value) -> Result<Funnel, String> {
-    read(&key::FUNNEL, reports)?
+fn single_funnel(reports: &Value) -> Result<Funnel, String> {
+    read_report(&key::FUNNEL, reports)?
         .into_iter()
         .next()
         .ok_or_else(|| "the funnel report is empty".to_owned())
 }
 
 /// Says what the card's period selects, and whether a filter narrows that further.
-fn scope(plan: &Plan) -> String {
+fn scope_text(plan: &CardPlan) -> String {
     let card = &plan.card;
-    let period = plan.setting.period;
+    let period = plan.context.period;
     let selected = match (card.period_of(), card.kind) {
         _ if period == Period::default() => period.to_string(),
         (PeriodOf::Events, Kind::Attribution) => format!("converted {period}"),
@@ -74,19 +74,19 @@ fn scope(plan: &Plan) -> String {
         }
         (PeriodOf::Starts, _) => format!("started {period}"),
     };
-    if card.filter.is_empty() && card.conditions.is_empty() && plan.setting.filters.is_empty() {
+    if card.filter.is_empty() && card.conditions.is_empty() && plan.context.filters.is_empty() {
         selected
     } else {
         format!("{selected}, filtered")
     }
 }
 
-fn read<T: DeserializeOwned>(key: &Key<T>, reports: &Value) -> Result<T, String> {
+fn read_report<T: DeserializeOwned>(key: &Key<T>, reports: &Value) -> Result<T, String> {
     key.read(reports).map_err(|error| error.to_string())
 }
 
 /// What one path is called in a card's data source, in the plural.
-fn noun(plan: &Plan) -> &'static str {
+fn path_noun(plan: &CardPlan) -> &'static str {
     let card = &plan.card;
     let follows_customers = card.kind == Kind::Cohort && card.of != Some(CohortsOf::Paths);
     match (&card.stages_of, &card.paths) {
@@ -97,7 +97,7 @@ fn noun(plan: &Plan) -> &'static str {
 }
 
 /// A step in words, such as `paid (amount at least 100)`.
-fn step_title(plan: &Plan, step: &Step) -> String {
+fn step_title(plan: &CardPlan, step: &Step) -> String {
     let titles = Vec::from_iter(step.activities().iter().map(|name| plan.title(name)));
     let activities =
         if titles.is_empty() { "any activity".to_owned() } else { titles.join(" or ") };
@@ -111,16 +111,16 @@ fn heading(label: impl Into<String>, kind: CardHeadingKind) -> CardHeading {
     CardHeading { label: label.into(), kind: kind.into(), ..Default::default() }
 }
 
-fn named(label: impl Into<String>) -> CardHeading {
+fn plain_heading(label: impl Into<String>) -> CardHeading {
     heading(label, CardHeadingKind::Value)
 }
 
-fn total() -> CardHeading {
+fn total_heading() -> CardHeading {
     heading("All", CardHeadingKind::Total)
 }
 
 /// The paths that meet a condition, or `None` if it is known that there are none.
-fn records(count: Option<u64>, condition: &Value) -> Option<CardRecords> {
+fn drill_down_records(count: Option<u64>, condition: &Value) -> Option<CardRecords> {
     (count != Some(0)).then(|| CardRecords {
         count,
         condition: condition.to_string(),
@@ -133,16 +133,16 @@ fn cell(value: Option<f64>, unit: CardUnit, records: Option<CardRecords>) -> Car
 }
 
 /// A number of paths.
-fn count(paths: u64, condition: &Value) -> CardCell {
-    let records = records(Some(paths), condition);
+fn count_cell(paths: u64, condition: &Value) -> CardCell {
+    let records = drill_down_records(Some(paths), condition);
     cell(Some(paths as f64), CardUnit::Count, records)
 }
 
 /// One number of paths as a share of another.
-fn share((part, of_part): (u64, &Value), (base, of_base): (u64, &Value)) -> CardCell {
+fn share_cell((part, of_part): (u64, &Value), (base, of_base): (u64, &Value)) -> CardCell {
     let value = (base > 0).then(|| part as f64 / base as f64);
     CardCell {
-        base: records(Some(base), of_base),
-        ..cell(value, CardUnit::Share, records(Some(part), of_part))
+        base: drill_down_records(Some(base), of_base),
+        ..cell(value, CardUnit::Share, drill_down_records(Some(part), of_part))
     }
 }

@@ -1,6 +1,6 @@
 //! The earlier period that a card is compared with.
 
-use super::calendar::{Basis, Grain, Period};
+use super::calendar::{Grain, Period, PeriodBasis};
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, ToSpan as _};
@@ -24,7 +24,7 @@ pub(super) struct Comparison {
     earlier: (Date, Date),
     today: Date,
     /// The time on the last day at which the earlier period is cut.
-    cut: Option<DateTime>,
+    cutoff: Option<DateTime>,
     /// The distance between the periods, if it is whole years. Days are then matched by date, and
     /// weeks with the nearest one.
     years: Option<Span>,
@@ -48,18 +48,18 @@ impl Comparison {
         }
 
         let last = period.last.unwrap_or(today);
-        let is_months = period.basis == Basis::Dates
+        let is_months = period.basis == PeriodBasis::Dates
             && first.day() == 1
             && period.last == Some(last.last_of_month());
         let months = match compare {
             // A year has no whole number of weeks.
-            Compare::Year if period.basis != Basis::Week => Some(12),
-            _ => is_months.then(|| Grain::Month.between(first, last) + 1),
+            Compare::Year if period.basis != PeriodBasis::Week => Some(12),
+            _ => is_months.then(|| Grain::Month.units_between(first, last) + 1),
         };
         let distance = match (months, compare) {
             (Some(months), _) => months.months(),
             (None, Compare::Year) => 52.weeks(),
-            (None, _) => (Grain::Day.between(first, last) + 1).days(),
+            (None, _) => (Grain::Day.units_between(first, last) + 1).days(),
         };
 
         let end = last.saturating_sub(distance);
@@ -68,7 +68,7 @@ impl Comparison {
             current: (first, last),
             earlier: (first.saturating_sub(distance), end),
             today,
-            cut: None,
+            cutoff: None,
             years: months.filter(|months| months % 12 == 0).map(|_| distance),
         };
 
@@ -77,7 +77,7 @@ impl Comparison {
                 Some(day) => {
                     comparison.earlier.1 = day;
                     // Whole minutes let the reports be cached.
-                    comparison.cut = Some(day.at(now.hour(), now.minute(), 0, 0));
+                    comparison.cutoff = Some(day.at(now.hour(), now.minute(), 0, 0));
                 }
                 // On 29 February, all of the 28th has elapsed.
                 None if comparison.years.is_some() => {
@@ -92,12 +92,16 @@ impl Comparison {
 
     /// The days of the earlier period.
     pub fn period(&self) -> Period {
-        Period { first: Some(self.earlier.0), last: Some(self.earlier.1), basis: Basis::Dates }
+        Period {
+            first: Some(self.earlier.0),
+            last: Some(self.earlier.1),
+            basis: PeriodBasis::Dates,
+        }
     }
 
     /// The instant at which the earlier period is cut.
-    pub fn until(&self, zone: &TimeZone) -> Option<Timestamp> {
-        zone.to_timestamp(self.cut?).ok()
+    pub fn cutoff_time(&self, zone: &TimeZone) -> Option<Timestamp> {
+        zone.to_timestamp(self.cutoff?).ok()
     }
 
     /// The start of the day, week or other unit that has the same position in the earlier period as
@@ -112,9 +116,9 @@ impl Comparison {
                 Some(day.saturating_sub(years)).filter(|found| found.day() == day.day())?
             }
             Some(_) if grain == Grain::Week => {
-                grain.shift(day, -((Grain::Day.between(self.earlier.0, first) + 3) / 7))
+                grain.shift(day, -((Grain::Day.units_between(self.earlier.0, first) + 3) / 7))
             }
-            _ => grain.shift(self.earlier.0, grain.between(first, day)),
+            _ => grain.shift(self.earlier.0, grain.units_between(first, day)),
         };
         (grain.start(self.earlier.0)..=self.earlier.1).contains(&found).then_some(found)
     }
@@ -125,19 +129,19 @@ impl Comparison {
         // The number of days, and whether the last of them is cut short.
         let covered = |start: Date, (first, last): (Date, Date), is_cut: bool| {
             let end = Grain::Day.shift(grain.shift(start, 1), -1);
-            let days = Grain::Day.between(start.max(first), end.min(last)) + 1;
+            let days = Grain::Day.units_between(start.max(first), end.min(last)) + 1;
             (days, is_cut && end >= last)
         };
         let (first, last) = self.current;
         let current = covered(day, (first, last.min(self.today)), self.today <= last);
-        current == covered(before, self.earlier, self.cut.is_some())
+        current == covered(before, self.earlier, self.cutoff.is_some())
     }
 }
 
 impl fmt::Display for Comparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.period())?;
-        match self.cut {
+        match self.cutoff {
             Some(cut) => write!(f, " until {}", cut.strftime("%H:%M")),
             None => Ok(()),
         }
@@ -149,7 +153,11 @@ mod tests {
     use super::*;
     use jiff::civil::date;
 
-    fn compared(period: &str, compare: Compare, today: &str) -> Result<Comparison, &'static str> {
+    fn comparison_for(
+        period: &str,
+        compare: Compare,
+        today: &str,
+    ) -> Result<Comparison, &'static str> {
         let today: Date = today.parse().expect("a date");
         let period = Period::read(period, today).expect("a period");
         Comparison::new(period, compare, today.at(10, 30, 45, 0))
@@ -177,13 +185,14 @@ mod tests {
             2025-03-01 | yesterday | 2025-02-27 | 2024-02-28";
         for case in cases.trim().lines() {
             let parts: Vec<&str> = case.split('|').map(str::trim).collect();
-            let found = [Compare::Previous, Compare::Year]
-                .map(|compare| compared(parts[1], compare, parts[0]).expect(case).to_string());
+            let found = [Compare::Previous, Compare::Year].map(|compare| {
+                comparison_for(parts[1], compare, parts[0]).expect(case).to_string()
+            });
             assert_eq!(found[..], parts[2..], "{case}");
         }
 
         for period in ["all", "..2026-01-01", "2026-03-11..2026-03-12"] {
-            let found = compared(period, Compare::Previous, "2026-03-10");
+            let found = comparison_for(period, Compare::Previous, "2026-03-10");
             assert!(found.is_err(), "{period}");
         }
     }
@@ -194,14 +203,15 @@ mod tests {
         for (today, until) in
             [("2026-03-29", "2026-03-28T09:30:00Z"), ("2026-03-30", "2026-03-29T08:30:00Z")]
         {
-            let comparison = compared("today", Compare::Previous, today).expect(today);
-            assert_eq!(comparison.until(&zone), until.parse().ok());
+            let comparison = comparison_for("today", Compare::Previous, today).expect(today);
+            assert_eq!(comparison.cutoff_time(&zone), until.parse().ok());
         }
     }
 
     #[test]
     fn the_first_and_last_week_of_two_periods_can_differ_in_length() {
-        let comparison = compared("30d", Compare::Previous, "2026-04-30").expect("a comparison");
+        let comparison =
+            comparison_for("30d", Compare::Previous, "2026-04-30").expect("a comparison");
         for (grain, day, is_equal) in [
             (Grain::Week, date(2026, 3, 30), false),
             (Grain::Week, date(2026, 4, 6), true),
@@ -216,7 +226,7 @@ mod tests {
 
     #[test]
     fn days_of_different_years_are_matched_by_date() {
-        let year = compared("last_year", Compare::Year, "2025-01-01").expect("a comparison");
+        let year = comparison_for("last_year", Compare::Year, "2025-01-01").expect("a comparison");
         let day = |day| year.counterpart(Grain::Day, day);
         assert_eq!(day(date(2024, 2, 29)), None);
         assert_eq!(day(date(2024, 3, 1)), Some(date(2023, 3, 1)));

@@ -41,7 +41,7 @@ impl Conditions {
 }
 
 /// Reads a dashboard's `exclude`.
-pub(super) fn exclusions(written: &[Value]) -> Result<Vec<Conditions>, String> {
+pub(super) fn parse_exclusions(written: &[Value]) -> Result<Vec<Conditions>, String> {
     let read = |one: &Value| {
         let one = Conditions::deserialize(one)
             .ok()
@@ -91,7 +91,7 @@ pub(super) fn short_name(name: &str) -> String {
 }
 
 /// The property that the key `variable` names. A variable may be named without its prefix.
-pub(super) fn measured(name: &str) -> Property {
+pub(super) fn measured_property(name: &str) -> Property {
     let bare = |_| Property::Variable(name.to_owned());
     name.parse().unwrap_or_else(bare)
 }
@@ -142,7 +142,7 @@ impl Step {
 /// Replaces every `where` in `dashboard` with a reading of `text` in which `NO` and `007` are
 /// texts, as they are in journeys. The rest of the file keeps YAML's older rules, so that
 /// `wide: yes` stays valid.
-pub(super) fn keep_spelling(dashboard: &mut Value, text: &str) {
+pub(super) fn restore_literal_strings(dashboard: &mut Value, text: &str) {
     let mut options = serde_saphyr::Options::default();
     options.strict_booleans = true;
     options.leading_zero_numbers_as_strings = true;

@@ -1,9 +1,9 @@
 //! Writes the Path Finder configuration of a card. The lists of records behind its cells use the
 //! same one.
 
-use super::definition::{Kind, Metric, PeriodOf, is_set, seconds};
+use super::definition::{Kind, Metric, PeriodOf, is_set, parse_seconds};
 use super::emails;
-use super::plan::Plan;
+use super::plan::CardPlan;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use sojourn_paths::report::key;
@@ -13,7 +13,7 @@ use sojourn_proto::v1;
 /// can be cached.
 const CLOCK_STEP_SECONDS: i64 = 300;
 
-impl Plan {
+impl CardPlan {
     pub fn request(&self) -> v1::PathReportRequest {
         let report = match self.card.kind {
             Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot | Kind::Emails => key::PIVOT.name(),
@@ -24,43 +24,49 @@ impl Plan {
         v1::PathReportRequest {
             report: format!("{report},{}", key::WARNINGS.name()),
             config: self.config().to_string(),
-            ..super::plan::source(&self.card, &self.setting.workspace)
+            ..super::plan::source_request(&self.card, &self.context.workspace)
         }
     }
 
     pub fn config(&self) -> Value {
         let card = &self.card;
-        let setting = &self.setting;
+        let setting = &self.context;
         let mut config = json!({ "time_zone": setting.zone_name });
 
         let mut filter = card.filter.clone();
         match (card.kind, card.period_of()) {
             // These reports apply the period themselves, to the email or to the start event.
-            _ if self.follows_emails => {}
+            _ if self.credits_last_email => {}
             (Kind::Cohort, PeriodOf::Starts) => {}
-            (_, PeriodOf::Starts) => filter.extend(self.range().map(|r| json!({ "begun": r }))),
-            (_, PeriodOf::Counted) => set(&mut config, "when", json!(self.range())),
-            (_, PeriodOf::Events) => set(&mut config, "during", json!(self.range())),
+            (_, PeriodOf::Starts) => {
+                filter.extend(self.time_range().map(|r| json!({ "begun": r })))
+            }
+            (_, PeriodOf::Counted) => {
+                set_unless_empty(&mut config, "when", json!(self.time_range()))
+            }
+            (_, PeriodOf::Events) => {
+                set_unless_empty(&mut config, "during", json!(self.time_range()))
+            }
         }
-        set(&mut config, "filter", json!(filter));
-        set(&mut config, "where", self.conditions(false));
+        set_unless_empty(&mut config, "filter", json!(filter));
+        set_unless_empty(&mut config, "where", self.conditions(false));
 
         let mut exclude = Vec::from_iter(setting.exclude.iter().map(|one| json!(one)));
         // A receipt or a password reset earns no credit for a purchase.
-        if self.follows_emails || card.kind == Kind::Attribution && card.messages {
-            let required = emails::required();
+        if self.credits_last_email || card.kind == Kind::Attribution && card.messages {
+            let required = emails::required_email_property();
             exclude.push(json!({ required: "1" }));
         }
-        set(&mut config, "exclude", json!(exclude));
+        set_unless_empty(&mut config, "exclude", json!(exclude));
 
         if card.variable.is_some() && !self.unit.currency.is_empty() {
             config["currency"] = json!(self.unit.currency);
         }
-        set(&mut config, "hide", json!(card.hide));
-        set(&mut config, "goals", json!(card.goals));
-        set(&mut config, "variables", json!(card.variables));
-        set(&mut config, "measure", json!(card.variable));
-        set(&mut config, "details", json!(card.details));
+        set_unless_empty(&mut config, "hide", json!(card.hide));
+        set_unless_empty(&mut config, "goals", json!(card.goals));
+        set_unless_empty(&mut config, "variables", json!(card.variables));
+        set_unless_empty(&mut config, "measure", json!(card.variable));
+        set_unless_empty(&mut config, "details", json!(card.details));
         if self.counts_events() {
             config["counts"] = json!("events");
         }
@@ -74,13 +80,13 @@ impl Plan {
 
         let (key, report) = match card.kind {
             Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot | Kind::Emails => {
-                ("pivot", self.pivot())
+                ("pivot", self.pivot_config())
             }
-            Kind::Funnel | Kind::TimeToConvert => ("funnel", self.funnel_report()),
-            Kind::Cohort => ("cohorts", self.cohorts()),
+            Kind::Funnel | Kind::TimeToConvert => ("funnel", self.funnel_report_config()),
+            Kind::Cohort => ("cohorts", self.cohorts_config()),
             Kind::Attribution => {
-                let mut attribution = self.touches();
-                set(&mut attribution, "channel", json!(card.channel));
+                let mut attribution = self.attribution_config();
+                set_unless_empty(&mut attribution, "channel", json!(card.channel));
                 attribution["count_cases"] = json!(true);
                 ("attribution", attribution)
             }
@@ -90,11 +96,11 @@ impl Plan {
     }
 
     /// The card's period, unless it is all time.
-    fn range(&self) -> Option<Value> {
-        let (from, to) = self.setting.period.bounds(&self.setting.zone);
+    fn time_range(&self) -> Option<Value> {
+        let (from, to) = self.context.period.bounds(&self.context.zone);
         let mut range = json!({});
-        set(&mut range, "from", json!(from));
-        set(&mut range, "to", json!(self.setting.until.or(to)));
+        set_unless_empty(&mut range, "from", json!(from));
+        set_unless_empty(&mut range, "to", json!(self.context.until.or(to)));
         Some(range).filter(is_set)
     }
 
@@ -104,26 +110,26 @@ impl Plan {
         let own = [&self.card.conditions, &self.card.term_conditions]
             .into_iter()
             .filter(|one| !one.is_empty());
-        let filters = self.setting.filters.iter().map(|one| one.conditions());
+        let filters = self.context.filters.iter().map(|one| one.conditions());
         let each = own.map(|one| json!(one)).chain(filters).filter_map(|mut one| {
-            one.as_object_mut()?.retain(|name, _| self.is_of_purchases(name) == of_purchases);
+            one.as_object_mut()?.retain(|name, _| self.applies_to_purchases(name) == of_purchases);
             Some(one).filter(is_set)
         });
         each.collect()
     }
 
     /// Whether an emails card applies a condition on this property to its purchases.
-    pub fn is_of_purchases(&self, name: &str) -> bool {
-        self.has_purchases && name.starts_with("event.") && !emails::is_property(name)
+    pub fn applies_to_purchases(&self, name: &str) -> bool {
+        self.has_purchases && name.starts_with("event.") && !emails::is_email_property(name)
     }
 
-    fn pivot(&self) -> Value {
+    fn pivot_config(&self) -> Value {
         let card = &self.card;
-        let mut pivot = self.counted();
+        let mut pivot = self.counting_config();
         // A number is the grand total of any table, and this one has the fewest rows.
         pivot["rows"] = json!(card.by.as_deref().unwrap_or("version"));
         pivot["timings"] = json!(matches!(card.metric(), Metric::Wait | Metric::Duration));
-        set(&mut pivot, "columns", json!(card.split));
+        set_unless_empty(&mut pivot, "columns", json!(card.split));
         let metric = match self.rank.0 {
             _ if card.by.is_none() => return pivot,
             Metric::Paths => return pivot,
@@ -141,50 +147,51 @@ impl Plan {
     }
 
     /// The keys that a pivot table shares with its conditions.
-    pub fn counted(&self) -> Value {
+    pub fn counting_config(&self) -> Value {
         let mut counted = json!({});
-        set(&mut counted, "activities", json!(self.card.activities));
-        if self.follows_emails {
-            let mut after = json!({ "event": emails::SENT, "window_s": window(&self.card.window) });
-            set(&mut after, "at", json!(self.range()));
+        set_unless_empty(&mut counted, "activities", json!(self.card.activities));
+        if self.credits_last_email {
+            let mut after =
+                json!({ "event": emails::SENT, "window_s": window_seconds(&self.card.window) });
+            set_unless_empty(&mut after, "at", json!(self.time_range()));
             after["then"] = json!({ "where": self.conditions(true) });
             counted["after"] = after;
         }
         counted
     }
 
-    fn funnel_report(&self) -> Value {
+    fn funnel_report_config(&self) -> Value {
         let card = &self.card;
-        let mut funnel = self.funnel();
+        let mut funnel = self.funnel_config();
         funnel["mode"] = json!(match (card.strict, card.has_window()) {
             (true, _) => "strict",
             (false, true) => "window",
             (false, false) => "loose",
         });
-        set(&mut funnel, "by", json!(card.split));
-        set(&mut funnel, "over", json!(card.by));
+        set_unless_empty(&mut funnel, "by", json!(card.split));
+        set_unless_empty(&mut funnel, "over", json!(card.by));
         let has_histogram = card.kind == Kind::TimeToConvert;
-        set(&mut funnel, "histogram", json!(has_histogram));
+        set_unless_empty(&mut funnel, "histogram", json!(has_histogram));
         funnel
     }
 
     /// The keys that a funnel's report shares with its conditions.
-    fn funnel(&self) -> Value {
+    fn funnel_config(&self) -> Value {
         let mut funnel = json!({ "steps": self.card.steps });
-        set(&mut funnel, "window_s", window(&self.card.window));
-        let windows = self.card.step_windows.iter().map(window);
+        set_unless_empty(&mut funnel, "window_s", window_seconds(&self.card.window));
+        let windows = self.card.step_windows.iter().map(window_seconds);
         if self.card.has_window() {
-            set(&mut funnel, "step_windows_s", windows.collect());
+            set_unless_empty(&mut funnel, "step_windows_s", windows.collect());
         }
-        set(&mut funnel, "split_at", json!(self.card.split_at));
+        set_unless_empty(&mut funnel, "split_at", json!(self.card.split_at));
         funnel
     }
 
     /// The condition for paths in a `state` at a step of the funnel, counted from 0.
-    pub fn at_step(&self, state: &str, step: usize) -> Value {
-        let mut funnel = self.funnel();
+    pub fn step_condition(&self, state: &str, step: usize) -> Value {
+        let mut funnel = self.funnel_config();
         funnel[state] = json!(step + 1);
-        set(&mut funnel, "strict", json!(self.card.strict));
+        set_unless_empty(&mut funnel, "strict", json!(self.card.strict));
         json!({ "funnel": funnel })
     }
 
@@ -193,23 +200,23 @@ impl Plan {
     }
 
     /// The keys of a retention report, which its conditions repeat.
-    pub fn cohorts(&self) -> Value {
+    pub fn cohorts_config(&self) -> Value {
         let card = &self.card;
         let periods = card.periods.unwrap_or(8);
         let mut cohorts = json!({ "period": self.cohort_unit(), "periods": periods });
-        set(&mut cohorts, "of", json!(card.of));
-        set(&mut cohorts, "start", json!(card.start));
-        set(&mut cohorts, "return", json!(card.returning));
+        set_unless_empty(&mut cohorts, "of", json!(card.of));
+        set_unless_empty(&mut cohorts, "start", json!(card.start));
+        set_unless_empty(&mut cohorts, "return", json!(card.returning));
         if card.period_of() == PeriodOf::Starts {
-            set(&mut cohorts, "started", json!(self.range()));
+            set_unless_empty(&mut cohorts, "started", json!(self.time_range()));
         }
         cohorts
     }
 
     /// The keys that an attribution report shares with its conditions.
-    pub fn touches(&self) -> Value {
+    pub fn attribution_config(&self) -> Value {
         let mut touches = json!({});
-        set(&mut touches, "channels", json!(self.card.channels));
+        set_unless_empty(&mut touches, "channels", json!(self.card.channels));
         // Every event of an email has these properties, even if it bounced.
         let channel = self.card.channel.as_deref().filter(|_| self.card.messages);
         if self.card.channels.is_empty()
@@ -217,17 +224,17 @@ impl Plan {
         {
             touches["channels"] = json!([emails::CLICKED]);
         }
-        set(&mut touches, "window_s", window(&self.card.window));
+        set_unless_empty(&mut touches, "window_s", window_seconds(&self.card.window));
         touches
     }
 }
 
-fn window(text: &Option<String>) -> Value {
-    json!(text.as_deref().and_then(|text| seconds(text).ok()))
+fn window_seconds(text: &Option<String>) -> Value {
+    json!(text.as_deref().and_then(|text| parse_seconds(text).ok()))
 }
 
 /// Sets a key, unless the value is null, false or empty.
-pub(super) fn set(object: &mut Value, key: &str, value: Value) {
+pub(super) fn set_unless_empty(object: &mut Value, key: &str, value: Value) {
     if is_set(&value) {
         object[key] = value;
     }

@@ -13,7 +13,7 @@ use sojourn_paths::Property;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The attribution models that Path Finder computes, with their display names.
-pub(super) const MODELS: [(&str, &str); 7] = [
+pub(super) const ATTRIBUTION_MODELS: [(&str, &str); 7] = [
     ("first_touch", "first touch"),
     ("last_touch", "last touch"),
     ("linear", "linear"),
@@ -204,16 +204,17 @@ impl Dashboard {
         }
 
         let dashboard: Dashboard =
-            serde_saphyr::from_str(text).map_err(|error| syntax::explain(text, &error))?;
+            serde_saphyr::from_str(text).map_err(|error| syntax::describe_error(text, &error))?;
         let cards = dashboard.cards.len();
         let limit = limits::DASHBOARD_CARDS;
         if cards > limit {
             return Err(format!("the dashboard has {cards} cards; the limit is {limit}"));
         }
 
-        let periods = |card: &Card| 1 + usize::from(card.compared(dashboard.compare).is_some());
+        let periods =
+            |card: &Card| 1 + usize::from(card.effective_comparison(dashboard.compare).is_some());
         let reports = |card: &Card| match card.kind {
-            Kind::Emails => emails::reports(card) * periods(card),
+            Kind::Emails => emails::report_count(card) * periods(card),
             _ => card.terms.len().max(1) * periods(card),
         };
         let reports: usize = dashboard.cards.iter().map(reports).sum();
@@ -228,7 +229,7 @@ impl Dashboard {
             return Ok(dashboard);
         }
         let mut json = serde_json::json!(dashboard);
-        conditions::keep_spelling(&mut json, text);
+        conditions::restore_literal_strings(&mut json, text);
         serde_json::from_value(json).map_err(|error| error.to_string())
     }
 
@@ -298,7 +299,7 @@ impl Card {
     }
 
     /// What the card is compared with, given its dashboard's `compare`.
-    pub fn compared(&self, default: Option<Compare>) -> Option<Compare> {
+    pub fn effective_comparison(&self, default: Option<Compare>) -> Option<Compare> {
         let compare = self.compare.or(default);
         compare.filter(|compare| *compare != Compare::None)
     }
@@ -337,7 +338,7 @@ impl Card {
             .filter_map(|t| t.variable.as_deref())
             .chain(self.variable.as_deref());
         let mut all = self.selecting_properties();
-        all.extend(measured.map(conditions::measured));
+        all.extend(measured.map(conditions::measured_property));
         all
     }
 
@@ -373,7 +374,7 @@ impl Card {
 }
 
 /// Parses a duration such as `30d`.
-pub(super) fn seconds(text: &str) -> Result<f64, String> {
+pub(super) fn parse_seconds(text: &str) -> Result<f64, String> {
     let days = SpanRelativeTo::days_are_24_hours();
     let duration = text.parse::<Span>().and_then(|span| span.to_duration(days));
     let seconds = duration.ok().map(|duration| duration.as_secs_f64());

@@ -16,19 +16,19 @@ use sojourn_node_runtime::{errors, workspaces};
 use std::time::Duration;
 use tonic::Status;
 
-const INTERVAL: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// The actor of these changes.
 const ACTOR: &str = "sojourn";
 /// The number of dashboards, and of each one's recipients, that are handled at a time.
-const CONCURRENCY: usize = 4;
+const MAX_CONCURRENT_DELIVERIES: usize = 4;
 /// The number of attempts that wait for unavailable shards. Later ones send what there is, with a
 /// warning.
-const PATIENT_ATTEMPTS: usize = 3;
+const MAX_ATTEMPTS_AWAITING_SHARDS: usize = 3;
 /// What a claimed delivery reports until its result is recorded.
-const UNCONFIRMED: &str = "the email was being sent, and the relay has not confirmed it";
+const UNCONFIRMED_MESSAGE: &str = "the email was being sent, and the relay has not confirmed it";
 
 /// A dashboard as an email.
-pub(crate) struct Rendered {
+pub(crate) struct RenderedEmail {
     pub message: notify::Message,
     is_complete: bool,
 }
@@ -43,12 +43,12 @@ pub(crate) async fn render(
     (workspace, name): (&str, &str),
     overrides: Overrides<'_>,
     at: jiff::Timestamp,
-) -> Result<Rendered, Status> {
-    let dashboard = super::parse(super::saved(api, workspace, name)?).await?;
+) -> Result<RenderedEmail, Status> {
+    let dashboard = super::parse(super::saved_text(api, workspace, name)?).await?;
     let overrides = Overrides { only_selected: true, ..overrides };
     let result = super::run(api, call, workspace, dashboard, overrides, at).await?;
     let link = format!("{}/w/{workspace}/analytics/{name}", api.console_url);
-    Ok(Rendered {
+    Ok(RenderedEmail {
         message: email::message(&result, &link),
         is_complete: result.missing_shards.is_empty(),
     })
@@ -56,20 +56,21 @@ pub(crate) async fn render(
 
 /// Sends scheduled reports until the node stops.
 pub(crate) async fn run(api: PathsService) {
-    let mut owner = OwnerLoop::every(&api.membership, INTERVAL);
+    let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL);
     loop {
-        owner.turn().await;
-        let jobs = futures::stream::iter(due(&api));
-        let attempts = jobs.for_each_concurrent(CONCURRENCY, |job: Job| async move {
-            if let Err(status) = job.attempt().await {
-                job.warn(status.message());
-            }
-        });
+        owner.next_turn().await;
+        let jobs = futures::stream::iter(due_jobs(&api));
+        let attempts =
+            jobs.for_each_concurrent(MAX_CONCURRENT_DELIVERIES, |job: DeliveryJob| async move {
+                if let Err(status) = job.attempt().await {
+                    job.warn(status.message());
+                }
+            });
         attempts.await;
     }
 }
 
-fn due(api: &PathsService) -> Vec<Job> {
+fn due_jobs(api: &PathsService) -> Vec<DeliveryJob> {
     let state = api.catalog.state();
     let now = now();
     let due = state.dashboard_schedules.all().filter(|stored| {
@@ -77,7 +78,7 @@ fn due(api: &PathsService) -> Vec<Job> {
             && !state.sending.is_paused(&stored.workspace)
             && workspaces::require_open(api, &stored.workspace).is_ok()
     });
-    due.map(|stored| Job {
+    due.map(|stored| DeliveryJob {
         api: api.clone(),
         workspace: stored.workspace.clone(),
         name: stored.journey.clone(),
@@ -86,24 +87,26 @@ fn due(api: &PathsService) -> Vec<Job> {
 }
 
 /// A schedule that is due.
-struct Job {
+struct DeliveryJob {
     api: PathsService,
     workspace: String,
     name: String,
 }
 
-impl Job {
+impl DeliveryJob {
     async fn attempt(&self) -> Result<(), Status> {
-        let started = self.update(|schedule| schedule.start_attempt(now())).await?;
+        let started = self.update_schedule(|schedule| schedule.start_attempt(now())).await?;
         let Some(report) = started.and_then(|schedule| schedule.latest) else {
             return Ok(());
         };
 
-        let call = CallContext::internal().lasting(limits::DEADLINE_MAX);
+        let call = CallContext::internal().with_timeout(limits::MAX_REQUEST_DEADLINE);
         let dashboard = (self.workspace.as_str(), self.name.as_str());
         let rendered = render(&self.api, &call, dashboard, Overrides::default(), report.due_at);
         let message = match Box::pin(rendered).await {
-            Ok(rendered) if rendered.is_complete || report.attempts > PATIENT_ATTEMPTS => {
+            Ok(rendered)
+                if rendered.is_complete || report.attempts > MAX_ATTEMPTS_AWAITING_SHARDS =>
+            {
                 Ok(rendered.message)
             }
             Ok(_) => Err("some shards are unavailable, so the numbers are incomplete".to_owned()),
@@ -123,7 +126,7 @@ impl Job {
                 self.warn(status.message());
             }
         };
-        futures::stream::iter(pending).for_each_concurrent(CONCURRENCY, each).await;
+        futures::stream::iter(pending).for_each_concurrent(MAX_CONCURRENT_DELIVERIES, each).await;
         Ok(())
     }
 
@@ -139,7 +142,7 @@ impl Job {
         };
 
         let mut claimed = None;
-        let claim = self.update(|schedule| {
+        let claim = self.update_schedule(|schedule| {
             if self.api.catalog.state().sending.is_paused(&self.workspace) {
                 return;
             }
@@ -156,9 +159,10 @@ impl Job {
                     (Progress::Withheld, "this person can no longer view the workspace's reports")
                 }
                 Err(error) => (Progress::Pending, error.as_str()),
-                Ok(_) => (Progress::Claimed, UNCONFIRMED),
+                Ok(_) => (Progress::Claimed, UNCONFIRMED_MESSAGE),
             };
-            let moved = advance(schedule, report, to, [Progress::Pending, progress], error);
+            let moved =
+                transition_delivery(schedule, report, to, [Progress::Pending, progress], error);
             claimed = message.as_ref().ok().filter(|_| moved && is_allowed);
         });
         claim.await?;
@@ -169,7 +173,9 @@ impl Job {
         let workspace = &self.workspace;
         let name = &self.name;
         let id = format!("dashboard {workspace} {name} {} {to}", report.due_at);
-        let (progress, error) = match notify::email(&self.api, workspace, &id, to, message).await {
+        let (progress, error) = match notify::send_email(&self.api, workspace, &id, to, message)
+            .await
+        {
             Ok(()) => (Progress::Sent, String::new()),
             Err(error) => {
                 self.warn("the email relay did not accept it; `sojourn dashboard list` shows why");
@@ -178,14 +184,17 @@ impl Job {
         };
 
         let record = |schedule: &mut Schedule| {
-            advance(schedule, report, to, [Progress::Claimed, progress], &error);
+            transition_delivery(schedule, report, to, [Progress::Claimed, progress], &error);
         };
-        self.update(record).await.map(drop)
+        self.update_schedule(record).await.map(drop)
     }
 
     /// Edits the committed schedule and commits the result. Returns it, unless the edit changed
     /// nothing.
-    async fn update(&self, edit: impl FnOnce(&mut Schedule)) -> Result<Option<Schedule>, Status> {
+    async fn update_schedule(
+        &self,
+        edit: impl FnOnce(&mut Schedule),
+    ) -> Result<Option<Schedule>, Status> {
         let mut edited = None;
         let prepare = |all: &Texts| {
             let stored = all.get(&self.workspace, &self.name);
@@ -195,15 +204,15 @@ impl Job {
                 edit(&mut after);
                 edited = (after != before).then_some(after);
                 let after = edited.as_ref()?;
-                Some(after.change(&self.workspace, &self.name, stored.revision))
+                Some(after.to_catalog_change(&self.workspace, &self.name, stored.revision))
             }))
         };
         let catalog = &self.api.catalog;
         let kind = TextKind::DashboardSchedule;
         catalog
-            .change_texts(kind, ACTOR, limits::DEADLINE_MAX, prepare)
+            .change_texts(kind, ACTOR, limits::MAX_REQUEST_DEADLINE, prepare)
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
         Ok(edited)
     }
 
@@ -216,7 +225,7 @@ impl Job {
 
 /// Moves a delivery of `report` from one state to another. Returns false if it is no longer in the
 /// first.
-fn advance(
+fn transition_delivery(
     schedule: &mut Schedule,
     report: &Report,
     to: &str,

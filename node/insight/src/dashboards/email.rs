@@ -8,10 +8,10 @@ use sojourn_proto::v1::{
 };
 
 /// The most rows and columns of a card that an email shows, including totals.
-const ROWS: usize = 32;
-const COLUMNS: usize = 10;
+const MAX_CARD_ROWS: usize = 32;
+const MAX_CARD_COLUMNS: usize = 10;
 /// The width of the longest bar in pixels.
-const BAR_WIDTH: f64 = 160.0;
+const MAX_BAR_PIXELS: f64 = 160.0;
 
 const CELL_STYLE: &str = "padding:4px 8px;border-bottom:1px solid #e4e4e7";
 const NOTE_STYLE: &str = "margin:4px 0;color:#52525b;font-size:13px";
@@ -89,9 +89,9 @@ impl Body {
 
         let cell = card.rows.last().and_then(|row| row.cells.last());
         if card.r#type == "number" {
-            let number = cell.map(value).unwrap_or_default();
+            let number = cell.map(value_text).unwrap_or_default();
             self.line("p", "margin:0;font-size:28px;font-weight:600", &number);
-            if let Some(change) = cell.and_then(change) {
+            if let Some(change) = cell.and_then(format_cell_change) {
                 self.line("p", "margin:0", &change);
             }
         } else {
@@ -100,7 +100,7 @@ impl Body {
 
         for (term, total) in card.terms.iter().zip(cell.iter().flat_map(|c| &c.terms)) {
             let name = &term.name;
-            let total = value(total);
+            let total = value_text(total);
             self.note(&format!("{name}: {}, {total} in total", term.metric));
         }
         for remark in card.warnings.iter().chain(&card.notes) {
@@ -116,8 +116,8 @@ impl Body {
             .map(|row| row.heading.as_ref())
             .map(|one| one.unwrap_or(&blank))
             .collect();
-        let rows = selection(&headings, ROWS);
-        let columns = selection(&Vec::from_iter(&card.columns), COLUMNS);
+        let rows = visible_indexes(&headings, MAX_CARD_ROWS);
+        let columns = visible_indexes(&Vec::from_iter(&card.columns), MAX_CARD_COLUMNS);
         let has_bars = card.columns.len() == 1
             || card.r#type == "time_to_convert"
             || (card.r#type == "funnel" && card.row_heading == "Step");
@@ -137,7 +137,7 @@ impl Body {
         for at in rows.iter().copied() {
             let line = row(headings[at], &card.rows[at], &columns);
             let width = bar(at).filter(|value| *value > 0.0);
-            self.html_row("td", &line, width.map(|value| BAR_WIDTH * value / longest));
+            self.html_row("td", &line, width.map(|value| MAX_BAR_PIXELS * value / longest));
             lines.push(line);
         }
         self.html += "</table>\n";
@@ -182,7 +182,7 @@ impl Body {
                 .max()
                 .unwrap_or(0)
         };
-        let widths: Vec<usize> = (0..=COLUMNS).map(width).collect();
+        let widths: Vec<usize> = (0..=MAX_CARD_COLUMNS).map(width).collect();
         for line in lines {
             for (at, (cell, width)) in line.iter().zip(widths.iter().copied()).enumerate() {
                 self.text += &match at {
@@ -197,7 +197,7 @@ impl Body {
 
 /// The positions of at most `limit` rows or columns: the newest periods, or else the first ones and
 /// the last.
-fn selection(headings: &[&CardHeading], limit: usize) -> Vec<usize> {
+fn visible_indexes(headings: &[&CardHeading], limit: usize) -> Vec<usize> {
     let count = headings.len();
     if count <= limit {
         return (0..count).collect();
@@ -212,9 +212,9 @@ fn selection(headings: &[&CardHeading], limit: usize) -> Vec<usize> {
 fn row(heading: &CardHeading, row: &CardRow, columns: &[usize]) -> Vec<String> {
     let cells = columns.iter().filter_map(|at| row.cells.get(*at));
     std::iter::once(label(heading))
-        .chain(cells.map(|cell| match change(cell) {
-            Some(change) => format!("{} ({change})", value(cell)),
-            None => value(cell),
+        .chain(cells.map(|cell| match format_cell_change(cell) {
+            Some(change) => format!("{} ({change})", value_text(cell)),
+            None => value_text(cell),
         }))
         .collect()
 }
@@ -223,26 +223,26 @@ fn row(heading: &CardHeading, row: &CardRow, columns: &[usize]) -> Vec<String> {
 fn label(heading: &CardHeading) -> String {
     let characters = heading.label.chars().take(80);
     let line = characters.map(|c| if c.is_control() { ' ' } else { c });
-    marked(line.collect(), heading.incomplete)
+    mark_if_incomplete(line.collect(), heading.incomplete)
 }
 
-fn value(cell: &CardCell) -> String {
+fn value_text(cell: &CardCell) -> String {
     match cell.value {
-        Some(_) => marked(cell.text.clone(), cell.incomplete),
+        Some(_) => mark_if_incomplete(cell.text.clone(), cell.incomplete),
         None => "–".to_owned(),
     }
 }
 
 /// How a cell has changed, such as `+25.0% from 80`.
-fn change(cell: &CardCell) -> Option<String> {
+fn format_cell_change(cell: &CardCell) -> Option<String> {
     let previous = cell.previous.as_deref().filter(|one| one.value.is_some());
-    let previous = value(previous?);
+    let previous = value_text(previous?);
     Some(match cell.change_text.as_str() {
         "" => format!("was {previous}"),
         change => format!("{change} from {previous}"),
     })
 }
 
-fn marked(text: String, is_incomplete: bool) -> String {
+fn mark_if_incomplete(text: String, is_incomplete: bool) -> String {
     if is_incomplete { text + " *" } else { text }
 }

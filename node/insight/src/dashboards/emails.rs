@@ -2,7 +2,7 @@
 //! docs/messages/email.md describes.
 
 use super::definition::{Card, Metric};
-use super::plan::Plan;
+use super::plan::CardPlan;
 
 pub(super) const SENT: &str = "email.sent";
 const FAILED: &str = "email.failed";
@@ -17,12 +17,12 @@ pub(super) const PROPERTIES: [&str; 6] = [
     "event.template",
 ];
 /// The default time after an email in which a purchase counts.
-const WINDOW: &str = "7d";
+const DEFAULT_PURCHASE_WINDOW: &str = "7d";
 
 /// Each rate's heading, the property that is 1 for the emails that it counts, and the activities
 /// that it is a share of. An email can bounce when it is offered to the relay, or after it has been
 /// sent.
-pub(super) const RATES: [(&str, &str, &[&str]); 4] = [
+pub(super) const RATE_COLUMNS: [(&str, &str, &[&str]); 4] = [
     ("Open rate", "event.opened", &[SENT]),
     ("Click rate", "event.clicked", &[SENT]),
     ("Bounce rate", "event.bounced", &[SENT, FAILED]),
@@ -30,11 +30,11 @@ pub(super) const RATES: [(&str, &str, &[&str]); 4] = [
 ];
 
 /// The position of the column with the revenue, which follows `Sent`, the rates and `Conversions`.
-pub(super) const REVENUE_COLUMN: usize = RATES.len() + 2;
+pub(super) const REVENUE_COLUMN: usize = RATE_COLUMNS.len() + 2;
 
-/// A plan for each of [`RATES`] and, if the card has a `variable`, for the number and the sum of
-/// the purchases.
-pub(super) fn parts(plan: &Plan) -> Vec<Plan> {
+/// A plan for each of [`RATE_COLUMNS`] and, if the card has a `variable`, for the number and the
+/// sum of the purchases.
+pub(super) fn column_plans(plan: &CardPlan) -> Vec<CardPlan> {
     let card = &plan.card;
     let by = match card.by.as_deref() {
         None | Some("message") => "event.full_name",
@@ -45,18 +45,18 @@ pub(super) fn parts(plan: &Plan) -> Vec<Plan> {
         by: Some(by.to_owned()),
         metric: Some(Metric::Events),
         variable: None,
-        window: Some(window(card).to_owned()),
+        window: Some(purchase_window(card).to_owned()),
         ..card.clone()
     };
 
-    let rates = RATES.iter().map(|(_, outcome, activities)| {
+    let rates = RATE_COLUMNS.iter().map(|(_, outcome, activities)| {
         plan.with_card(Card {
             split: Some((*outcome).to_owned()),
             activities: activities.iter().map(|name| (*name).to_owned()).collect(),
             ..events.clone()
         })
     });
-    let mut parts: Vec<Plan> = rates.collect();
+    let mut parts: Vec<CardPlan> = rates.collect();
 
     if card.variable.is_some() {
         // Both have the same configuration, so their report is computed once.
@@ -66,30 +66,30 @@ pub(super) fn parts(plan: &Plan) -> Vec<Plan> {
                 variable: card.variable.clone(),
                 ..events.clone()
             });
-            part.follows_emails = true;
+            part.credits_last_email = true;
             parts.push(part);
         }
     }
     parts
 }
 
-/// The number of [`parts`].
-pub(super) fn reports(card: &Card) -> usize {
-    RATES.len() + 2 * usize::from(card.variable.is_some())
+/// The number of [`column_plans`].
+pub(super) fn report_count(card: &Card) -> usize {
+    RATE_COLUMNS.len() + 2 * usize::from(card.variable.is_some())
 }
 
-pub(super) fn window(card: &Card) -> &str {
-    card.window.as_deref().unwrap_or(WINDOW)
+pub(super) fn purchase_window(card: &Card) -> &str {
+    card.window.as_deref().unwrap_or(DEFAULT_PURCHASE_WINDOW)
 }
 
 /// Whether a property describes an email rather than a purchase.
-pub(super) fn is_property(name: &str) -> bool {
+pub(super) fn is_email_property(name: &str) -> bool {
     PROPERTIES.contains(&name)
-        || RATES.iter().any(|(_, outcome, _)| *outcome == name)
+        || RATE_COLUMNS.iter().any(|(_, outcome, _)| *outcome == name)
         || ["event.class", "event.complained"].contains(&name)
 }
 
 /// The property that marks required emails, which earn no credit for a purchase.
-pub(super) fn required() -> String {
+pub(super) fn required_email_property() -> String {
     format!("event.{}", crate::paths::REQUIRED_EMAIL)
 }

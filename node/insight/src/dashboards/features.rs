@@ -1,7 +1,7 @@
 //! The features that a dashboard needs before it can be saved, because older nodes could not read
 //! it.
 
-use super::conditions::{Step, measured};
+use super::conditions::{Step, measured_property};
 use super::definition::{Card, Dashboard, Kind, Metric};
 use serde_json::Value;
 use sojourn_journey::feature::Feature;
@@ -12,7 +12,7 @@ const PROPERTY_KEYS: [&str; 8] =
     ["filters", "where", "split_at", "channel", "of", "start", "return", "messages"];
 
 /// Older nodes reject a key even if it is empty, which only the dashboard's `text` shows.
-pub(super) fn needed(dashboard: &Dashboard, text: &str) -> Vec<Feature> {
+pub(super) fn required_features(dashboard: &Dashboard, text: &str) -> Vec<Feature> {
     let file = serde_saphyr::from_str::<Value>(text).ok();
     let has_any = |keys: &[&str]| {
         file.as_ref().is_none_or(|file| {
@@ -52,7 +52,7 @@ fn has_new_operator(value: &Value, is_condition: bool) -> bool {
 
 /// Whether a card has a new value in one of the older keys.
 fn uses_properties(card: &Card) -> bool {
-    let is_prefixed = |name: &String| measured(name) != Property::Variable(name.clone());
+    let is_prefixed = |name: &String| measured_property(name) != Property::Variable(name.clone());
     let is_new = |property: &Property| !matches!(property, Property::Variable(_));
     matches!(card.kind, Kind::TimeToConvert | Kind::Emails)
         || (card.kind == Kind::Cohort && card.by.as_deref() == Some("day"))
@@ -63,7 +63,8 @@ fn uses_properties(card: &Card) -> bool {
 }
 
 fn is_new_condition(condition: &Value) -> bool {
-    const KEYS: [&str; 7] = ["where", "cohort", "split_at", "took", "after", "by", "all"];
+    const NEW_CONDITION_KEYS: [&str; 7] =
+        ["where", "cohort", "split_at", "took", "after", "by", "all"];
     let is_new = |(key, value): (&String, &Value)| {
         let mut items = value.as_array().into_iter().flatten();
         match key.as_str() {
@@ -71,7 +72,7 @@ fn is_new_condition(condition: &Value) -> bool {
             "metric" => value == "customers",
             "steps" => items.any(Value::is_object),
             "at" => items.any(|pair| pair[0].as_str().is_some_and(is_new_axis)),
-            key => KEYS.contains(&key) || is_new_condition(value),
+            key => NEW_CONDITION_KEYS.contains(&key) || is_new_condition(value),
         }
     };
     match condition {

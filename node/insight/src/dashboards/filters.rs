@@ -1,7 +1,7 @@
 //! Dashboard-wide filters: the values that a run selects, and the values that their menus offer.
 
 use super::definition::{Card, Dashboard};
-use super::plan::source;
+use super::plan::source_request;
 use crate::limits;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -22,14 +22,14 @@ pub(crate) struct Filter {
 
 /// A filter in one run.
 #[derive(Clone, Debug)]
-pub(super) struct Selection {
+pub(super) struct FilterSelection {
     pub title: String,
     pub property: Property,
     /// Empty if the filter selects everything. The empty string stands for a missing value.
     pub values: BTreeSet<String>,
 }
 
-impl Selection {
+impl FilterSelection {
     /// The filter as a `where`.
     pub fn conditions(&self) -> Value {
         let values = self.values.iter().map(|value| Some(value).filter(|value| !value.is_empty()));
@@ -38,13 +38,13 @@ impl Selection {
 }
 
 /// Checks a dashboard's filters, and returns them with nothing selected.
-pub(super) fn read(dashboard: &Dashboard) -> Result<Vec<Selection>, String> {
+pub(super) fn read(dashboard: &Dashboard) -> Result<Vec<FilterSelection>, String> {
     let count = dashboard.filters.len();
     let limit = limits::DASHBOARD_FILTERS;
     if count > limit {
         return Err(format!("the dashboard has {count} filters; the limit is {limit}"));
     }
-    let mut all: Vec<Selection> = Vec::new();
+    let mut all: Vec<FilterSelection> = Vec::new();
     for (filter, number) in dashboard.filters.iter().zip(1..) {
         let to_error = |why: String| format!("filter {number}: {why}");
         super::validation::check_title(&filter.title).map_err(to_error)?;
@@ -52,7 +52,7 @@ pub(super) fn read(dashboard: &Dashboard) -> Result<Vec<Selection>, String> {
             let why = "the title must differ from those of the other filters, and cannot contain =";
             return Err(to_error(why.to_owned()));
         }
-        all.push(Selection {
+        all.push(FilterSelection {
             title: filter.title.clone(),
             property: filter.by.parse().map_err(to_error)?,
             values: BTreeSet::new(),
@@ -63,7 +63,7 @@ pub(super) fn read(dashboard: &Dashboard) -> Result<Vec<Selection>, String> {
 
 /// Adds a request's values to the filters that it names.
 pub(super) fn select(
-    filters: &mut [Selection],
+    filters: &mut [FilterSelection],
     chosen: &[v1::DashboardSelection],
 ) -> Result<(), String> {
     for one in chosen {
@@ -94,18 +94,18 @@ pub(super) fn select(
 
 /// The reports that list a filter's values: one for each data source, whatever the period and the
 /// other filters.
-pub(super) struct Menu {
-    filter: Selection,
+pub(super) struct FilterMenu {
+    filter: FilterSelection,
     pub requests: Vec<v1::PathReportRequest>,
     has_more_sources: bool,
 }
 
-impl Menu {
+impl FilterMenu {
     pub fn new<'a>(
-        filter: &Selection,
+        filter: &FilterSelection,
         workspace: &str,
         cards: impl Iterator<Item = &'a Card>,
-    ) -> Menu {
+    ) -> FilterMenu {
         let mut requests = Vec::new();
         for card in cards {
             let variables =
@@ -118,7 +118,7 @@ impl Menu {
             let request = v1::PathReportRequest {
                 report: key::PIVOT.name().to_owned(),
                 config: config.to_string(),
-                ..source(card, workspace)
+                ..source_request(card, workspace)
             };
             if !requests.contains(&request) {
                 requests.push(request);
@@ -126,7 +126,7 @@ impl Menu {
         }
         let has_more_sources = requests.len() > limits::FILTER_SOURCES;
         requests.truncate(limits::FILTER_SOURCES);
-        Menu { filter: filter.clone(), requests, has_more_sources }
+        FilterMenu { filter: filter.clone(), requests, has_more_sources }
     }
 
     /// `results` has an entry for each request. A source that cannot be read fails its cards, which

@@ -31,15 +31,15 @@ mod warming;
 pub(crate) use register::register;
 
 use crate::limits;
-use calculation::Calculation;
+use calculation::CardCalculation;
 use calendar::Period;
 use definition::Dashboard;
-use filters::Menu;
+use filters::FilterMenu;
 use jiff::Timestamp;
-use plan::Setting;
+use plan::RunContext;
 use prost::Message as _;
 use sojourn_engine::catalog::TextKind;
-use sojourn_node_journeys::executions::reading;
+use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -57,15 +57,15 @@ pub(crate) fn now() -> Timestamp {
 ///
 /// # Errors
 /// The dashboard does not exist.
-pub(crate) fn saved(api: &ApiContext, workspace: &str, name: &str) -> Result<String, Status> {
+pub(crate) fn saved_text(api: &ApiContext, workspace: &str, name: &str) -> Result<String, Status> {
     let all = api.catalog.texts(TextKind::Dashboard);
     all.get(workspace, name)
         .map(|one| one.text.clone())
-        .ok_or_else(|| errors::with_reason(Code::NotFound, "not_found", missing(name)))
+        .ok_or_else(|| errors::with_reason(Code::NotFound, "not_found", not_found_message(name)))
 }
 
 /// The message for a dashboard that does not exist.
-pub(crate) fn missing(name: &str) -> String {
+pub(crate) fn not_found_message(name: &str) -> String {
     format!("there is no dashboard {name:?}; list them with `sojourn dashboard list`")
 }
 
@@ -74,7 +74,10 @@ pub(crate) fn missing(name: &str) -> String {
 /// # Errors
 /// The text is not a dashboard.
 pub(crate) async fn parse(text: String) -> Result<Dashboard, Status> {
-    reading(move || Dashboard::read(&text).map_err(|why| errors::invalid_field("text", why))).await
+    run_blocking_read(move || {
+        Dashboard::read(&text).map_err(|why| errors::invalid_field("text", why))
+    })
+    .await
 }
 
 /// The name of a dashboard's time zone, which defaults to its workspace's.
@@ -134,7 +137,7 @@ pub(crate) async fn run(
         period: period.to_string(),
         ..Default::default()
     };
-    let setting = Setting {
+    let setting = RunContext {
         workspace: workspace.to_owned(),
         zone,
         zone_name,
@@ -142,14 +145,14 @@ pub(crate) async fn run(
         until: None,
         now,
         filters: selected.cloned().collect(),
-        exclude: conditions::exclusions(&dashboard.exclude)
+        exclude: conditions::parse_exclusions(&dashboard.exclude)
             .map_err(|why| errors::invalid_field("text", why))?,
     };
 
     // Another node may have discarded signals.
     signal_types::sync::refresh(&api.membership).await;
     let context = api.clone();
-    let planned = reading(move || {
+    let planned = run_blocking_read(move || {
         let compare = dashboard.compare;
         let plans = dashboard.cards.into_iter().map(|card| {
             let blank = v1::CardResult {
@@ -157,14 +160,14 @@ pub(crate) async fn run(
                 r#type: card.kind.name().to_owned(),
                 ..Default::default()
             };
-            (blank, Calculation::new(&context, card, &setting, compare))
+            (blank, CardCalculation::new(&context, card, &setting, compare))
         });
-        let planned: Vec<Planned> = plans.collect();
-        let menus: Vec<Menu> = filters
+        let planned: Vec<PlannedCard> = plans.collect();
+        let menus: Vec<FilterMenu> = filters
             .iter()
             .map(|filter| {
-                let cards = calculations(&planned).filter_map(Calculation::source);
-                Menu::new(filter, &setting.workspace, cards)
+                let cards = calculations(&planned).filter_map(CardCalculation::source_card);
+                FilterMenu::new(filter, &setting.workspace, cards)
             })
             .collect();
         Ok((planned, menus))
@@ -172,7 +175,7 @@ pub(crate) async fn run(
     let (planned, menus) = planned.await?;
 
     let mut results = Vec::new();
-    for mut reports in batches(&planned, &menus) {
+    for mut reports in request_batches(&planned, &menus) {
         for report in &mut reports {
             overrides.audience.clone_into(&mut report.audience);
         }
@@ -180,22 +183,25 @@ pub(crate) async fn run(
         let reports = crate::paths::reports(api, call, request);
         results.extend(Box::pin(reports).await?.results);
     }
-    reading(move || Ok(assemble(response, planned, menus, results))).await
+    run_blocking_read(move || Ok(assemble_response(response, planned, menus, results))).await
 }
 
 /// A card's title and type, and how to compute the rest.
-type Planned = (v1::CardResult, Result<Calculation, String>);
+type PlannedCard = (v1::CardResult, Result<CardCalculation, String>);
 
-fn calculations(planned: &[Planned]) -> impl Iterator<Item = &Calculation> {
+fn calculations(planned: &[PlannedCard]) -> impl Iterator<Item = &CardCalculation> {
     planned.iter().filter_map(|(_, one)| one.as_ref().ok())
 }
 
 /// The requests of the menus and then of the cards, in as few calls as possible. Those of one card
 /// stay together, so that they see the same events.
-fn batches(planned: &[Planned], menus: &[Menu]) -> Vec<Vec<v1::PathReportRequest>> {
+fn request_batches(
+    planned: &[PlannedCard],
+    menus: &[FilterMenu],
+) -> Vec<Vec<v1::PathReportRequest>> {
     let mut batches: Vec<Vec<_>> = Vec::new();
     let of_menus = menus.iter().map(|menu| menu.requests.clone());
-    for requests in of_menus.chain(calculations(planned).map(Calculation::requests)) {
+    for requests in of_menus.chain(calculations(planned).map(CardCalculation::requests)) {
         match batches.last_mut() {
             Some(batch) if batch.len() + requests.len() <= limits::REPORTS_PER_REQUEST => {
                 batch.extend(requests);
@@ -207,10 +213,10 @@ fn batches(planned: &[Planned], menus: &[Menu]) -> Vec<Vec<v1::PathReportRequest
 }
 
 /// Adds the filters and cards to a response. `results` has one entry for each of their requests.
-fn assemble(
+fn assemble_response(
     mut response: v1::RunDashboardResponse,
-    planned: Vec<Planned>,
-    menus: Vec<Menu>,
+    planned: Vec<PlannedCard>,
+    menus: Vec<FilterMenu>,
     results: Vec<v1::PathReportResult>,
 ) -> v1::RunDashboardResponse {
     let mut results = results.into_iter();
@@ -225,7 +231,7 @@ fn assemble(
         let card = calculation.and_then(|calculation| {
             // All of the card's results are taken first, so that an error leaves none for the next
             // card.
-            let own: Vec<_> = results.by_ref().take(calculation.reports()).collect();
+            let own: Vec<_> = results.by_ref().take(calculation.report_count()).collect();
             let mut reports = Vec::new();
             for result in own {
                 let report = result.response.ok_or(result.error)?;

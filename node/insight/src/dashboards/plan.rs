@@ -4,7 +4,7 @@ use super::calendar::Period;
 use super::comparison::Comparison;
 use super::conditions::Conditions;
 use super::definition::{Card, Kind, Metric, PeriodOf};
-use super::filters::Selection;
+use super::filters::FilterSelection;
 use super::unit::Unit;
 use crate::paths;
 use jiff::Timestamp;
@@ -19,7 +19,7 @@ use tonic::Status;
 
 /// What all cards of one run share.
 #[derive(Clone, Debug)]
-pub(super) struct Setting {
+pub(super) struct RunContext {
     pub workspace: String,
     pub zone: TimeZone,
     pub zone_name: String,
@@ -28,17 +28,17 @@ pub(super) struct Setting {
     pub until: Option<Timestamp>,
     pub now: Timestamp,
     /// The dashboard's filters in which a value is selected.
-    pub filters: Vec<Selection>,
+    pub filters: Vec<FilterSelection>,
     /// The dashboard's `exclude`.
     pub exclude: Vec<Conditions>,
 }
 
 /// A valid card, with everything needed to request its report and present the result.
 #[derive(Clone)]
-pub(super) struct Plan {
+pub(super) struct CardPlan {
     pub card: Card,
     /// The run's setting, with the card's own period if it has one.
-    pub setting: Setting,
+    pub context: RunContext,
     /// The titles of a journey's stages.
     titles: BTreeMap<String, String>,
     pub unit: Unit,
@@ -47,12 +47,12 @@ pub(super) struct Plan {
     pub rank: (Metric, Option<String>),
     /// Whether the card's `activities` are purchases, each of which counts in the row of the last
     /// email before it.
-    pub follows_emails: bool,
+    pub credits_last_email: bool,
     /// Whether it is a part of an emails card that shows revenue.
     pub has_purchases: bool,
     /// Whether it is a term of a formula in which some term counts events. All terms then read
     /// variables at each event.
-    pub is_among_events: bool,
+    pub formula_counts_events: bool,
 }
 
 /// Checks that a card's data source and variables exist in a workspace.
@@ -62,7 +62,7 @@ pub(super) struct Plan {
 pub(crate) fn check_source(api: &ApiContext, workspace: &str, card: &Card) -> Result<(), String> {
     let mut known: Vec<String> = card.variables.keys().cloned().collect();
     if let Some(name) = card.stages_of.as_ref().or(card.signals_of.as_ref()) {
-        let journey = journeys::published(api, workspace, name).map_err(message)?;
+        let journey = journeys::find_published(api, workspace, name).map_err(status_message)?;
         let versions =
             journey.versions.values().filter_map(|version| version.compiled.as_ref().ok());
         if card.stages_of.is_some() {
@@ -71,7 +71,7 @@ pub(crate) fn check_source(api: &ApiContext, workspace: &str, card: &Card) -> Re
         }
     }
     if let Some(name) = &card.paths {
-        let definition = paths::definitions::get(api, workspace, name).map_err(message)?;
+        let definition = paths::definitions::get(api, workspace, name).map_err(status_message)?;
         known.extend(definition.variables);
     }
     for property in card.properties() {
@@ -87,7 +87,7 @@ pub(crate) fn check_source(api: &ApiContext, workspace: &str, card: &Card) -> Re
 }
 
 /// A request that names only a card's data source.
-pub(super) fn source(card: &Card, workspace: &str) -> v1::PathReportRequest {
+pub(super) fn source_request(card: &Card, workspace: &str) -> v1::PathReportRequest {
     v1::PathReportRequest {
         workspace: workspace.to_owned(),
         definition: card.paths.clone().unwrap_or_default(),
@@ -99,46 +99,47 @@ pub(super) fn source(card: &Card, workspace: &str) -> v1::PathReportRequest {
     }
 }
 
-fn message(status: Status) -> String {
+fn status_message(status: Status) -> String {
     status.message().to_owned()
 }
 
-impl Plan {
+impl CardPlan {
     /// Validates a card and looks up its data source.
-    pub fn new(api: &ApiContext, card: Card, setting: &Setting) -> Result<Plan, String> {
+    pub fn new(api: &ApiContext, card: Card, setting: &RunContext) -> Result<CardPlan, String> {
         card.validate()?;
         check_source(api, &setting.workspace, &card)?;
-        let mut plan = Plan {
+        let mut plan = CardPlan {
             unit: Unit::read(card.unit.as_ref())?,
             rank: (card.metric(), card.variable.clone()),
             has_purchases: card.kind == Kind::Emails && card.variable.is_some(),
             card,
-            setting: setting.clone(),
+            context: setting.clone(),
             titles: BTreeMap::new(),
-            follows_emails: false,
-            is_among_events: false,
+            credits_last_email: false,
+            formula_counts_events: false,
         };
         if let Some(period) = &plan.card.period {
             let today = setting.zone.to_datetime(setting.now).date();
-            plan.setting.period = Period::read(period, today)?;
+            plan.context.period = Period::read(period, today)?;
         }
         if let Some(name) = &plan.card.stages_of {
-            let journey = journeys::published(api, &setting.workspace, name).map_err(message)?;
-            plan.learn_stages(&journey);
+            let journey =
+                journeys::find_published(api, &setting.workspace, name).map_err(status_message)?;
+            plan.load_stage_titles(&journey);
         }
         Ok(plan)
     }
 
     /// The plan for another card with the same data source and period.
-    pub fn with_card(&self, card: Card) -> Plan {
-        Plan { card, ..self.clone() }
+    pub fn with_card(&self, card: Card) -> CardPlan {
+        CardPlan { card, ..self.clone() }
     }
 
     /// The plan for the same card in the earlier period.
-    pub fn earlier(&self, comparison: &Comparison) -> Plan {
+    pub fn for_earlier_period(&self, comparison: &Comparison) -> CardPlan {
         let mut plan = self.clone();
-        plan.setting.period = comparison.period();
-        plan.setting.until = comparison.until(&self.setting.zone);
+        plan.context.period = comparison.period();
+        plan.context.until = comparison.cutoff_time(&self.context.zone);
         plan
     }
 
@@ -146,8 +147,8 @@ impl Plan {
     /// itself.
     pub fn counts_events(&self) -> bool {
         self.card.metric() == Metric::Events
-            || self.follows_emails
-            || (self.is_among_events && self.card.variable.is_none())
+            || self.credits_last_email
+            || (self.formula_counts_events && self.card.variable.is_none())
     }
 
     /// Whether the numbers may still change as the selected paths continue, which favours an
@@ -168,7 +169,7 @@ impl Plan {
         let counts_starts = matches!(card.metric(), Metric::Paths | Metric::Customers)
             && !matches!(card.kind, Kind::Funnel | Kind::TimeToConvert | Kind::Attribution)
             && card.all_conditions().all(|one| one.properties().all(|p| is_of_customer(&p)))
-            && self.setting.filters.iter().all(|one| is_of_customer(&one.property))
+            && self.context.filters.iter().all(|one| is_of_customer(&one.property))
             && card.activities.is_empty()
             && card.filter.is_empty()
             && card.axes().all(is_fixed);
@@ -176,7 +177,7 @@ impl Plan {
     }
 
     /// Takes the stage titles from all versions.
-    fn learn_stages(&mut self, journey: &JourneyView) {
+    fn load_stage_titles(&mut self, journey: &JourneyView) {
         for compiled in
             journey.versions.values().filter_map(|version| version.compiled.as_ref().ok())
         {

@@ -16,7 +16,7 @@ use sojourn_proto::stored::catalog_change::Change;
 use tonic::{Code, Status};
 
 /// What it takes to see a dashboard's numbers.
-const TO_READ: [Permission; 2] = [Permission::ReportsRead, Permission::PathsRead];
+const READ_PERMISSIONS: [Permission; 2] = [Permission::ReportsRead, Permission::PathsRead];
 
 /// Validates a list of addresses and removes repeats.
 ///
@@ -36,7 +36,7 @@ pub(crate) fn validate(to: &[String]) -> Result<Vec<String>, Status> {
             let why = "give each recipient as an address alone, without a name";
             return Err(errors::invalid_field("to", why));
         }
-        if !addresses.iter().any(|known| is_same(known, &address)) {
+        if !addresses.iter().any(|known| is_same_address(known, &address)) {
             addresses.push(address);
         }
     }
@@ -55,14 +55,14 @@ pub(crate) fn authorize(
     to: &[String],
     approved: &[String],
 ) -> Result<Vec<String>, Status> {
-    for permission in TO_READ {
+    for permission in READ_PERMISSIONS {
         caller.require(access, permission, workspace)?;
     }
     let guests: Vec<String> =
         to.iter().filter(|to| !is_reader(access, workspace, to)).cloned().collect();
     let permissions = caller.permissions(access, workspace);
     let mut added = guests.iter();
-    match added.find(|guest| !approved.iter().any(|known| is_same(known, guest))) {
+    match added.find(|guest| !approved.iter().any(|known| is_same_address(known, guest))) {
         Some(guest) if !permissions.contains(Permission::WorkspaceWrite) => {
             let text = format!(
                 "{guest} is not a member of workspace {workspace} who can view its reports; sending to other addresses \
@@ -80,10 +80,10 @@ pub(super) fn is_reader(access: &AccessState, workspace: &str, address: &str) ->
     let person = access
         .principals()
         .filter(|one| one.account.is_none())
-        .find(|person| is_same(&person.name, address));
+        .find(|person| is_same_address(&person.name, address));
     person.is_some_and(|person| {
         let held = access.permissions(person, None, workspace);
-        TO_READ.into_iter().all(|needed| held.contains(needed))
+        READ_PERMISSIONS.into_iter().all(|needed| held.contains(needed))
     })
 }
 
@@ -92,8 +92,10 @@ pub(super) fn is_reader(access: &AccessState, workspace: &str, address: &str) ->
 pub(super) fn subscriptions(state: &CatalogState, address: &str) -> Vec<Subscription> {
     let found = state.dashboard_schedules.all().filter_map(|stored| {
         let schedule = Schedule::read(stored).filter(|schedule| schedule.sends_to(address))?;
-        let change = match schedule.without(address) {
-            Some(rest) => rest.change(&stored.workspace, &stored.journey, stored.revision),
+        let change = match schedule.without_recipient(address) {
+            Some(rest) => {
+                rest.to_catalog_change(&stored.workspace, &stored.journey, stored.revision)
+            }
             None => deletion(stored),
         };
         Some(Subscription {
@@ -105,7 +107,7 @@ pub(super) fn subscriptions(state: &CatalogState, address: &str) -> Vec<Subscrip
     let external = state.dashboard_schedules.all().filter_map(|stored| {
         let mut guests = Schedule::read(stored)?.guests;
         guests.retain(|guest| {
-            !is_same(guest, address) && !is_reader(&state.access, &stored.workspace, guest)
+            !is_same_address(guest, address) && !is_reader(&state.access, &stored.workspace, guest)
         });
         (!guests.is_empty()).then(|| Subscription {
             workspace: stored.workspace.clone(),
@@ -116,6 +118,6 @@ pub(super) fn subscriptions(state: &CatalogState, address: &str) -> Vec<Subscrip
     found.chain(external).collect()
 }
 
-fn is_same(one: &str, other: &str) -> bool {
+fn is_same_address(one: &str, other: &str) -> bool {
     one.eq_ignore_ascii_case(other)
 }

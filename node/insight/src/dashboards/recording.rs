@@ -2,20 +2,20 @@
 //! warns about any that were discarded.
 
 use super::definition::{Card, Dashboard, Kind};
-use super::plan::Plan;
+use super::plan::CardPlan;
 use crate::paths;
 use serde::Deserialize;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::jobs::OwnerLoop;
-use sojourn_paths::definition::fits;
+use sojourn_paths::definition::matches_pattern;
 use sojourn_paths::{Definition, Filter};
 use sojourn_proto::stored::{CatalogDraft, catalog_change::Change};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// How often the catalog's owner looks for dashboards that lack their types.
-const TICK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Whether a card counts signals of customers who may be in no journey.
 fn reads_signals(card: &Card) -> bool {
@@ -23,14 +23,14 @@ fn reads_signals(card: &Card) -> bool {
 }
 
 /// The activities that a card names.
-fn named(card: &Card) -> BTreeSet<String> {
+fn named_activities(card: &Card) -> BTreeSet<String> {
     let filters =
         Vec::from_iter(card.filter.iter().filter_map(|filter| Filter::deserialize(filter).ok()));
     let names = [&card.activities, &card.goals, &card.channels].into_iter().flatten();
     names
         .chain(card.all_steps().flat_map(|step| step.activities()))
         .chain(card.terms.values().flat_map(|term| &term.activities))
-        .chain(filters.iter().flat_map(Filter::names))
+        .chain(filters.iter().flat_map(Filter::activity_names))
         // These cards read emails from their own records rather than from signals.
         .filter(|name| {
             !((card.messages || card.kind == Kind::Emails) && name.starts_with("email."))
@@ -42,17 +42,17 @@ fn named(card: &Card) -> BTreeSet<String> {
 /// The types to record for a dashboard. A path definition records its own.
 pub(super) fn signal_types(dashboard: &Dashboard) -> Vec<String> {
     let cards = dashboard.cards.iter().filter(|card| reads_signals(card) && card.paths.is_none());
-    Vec::from_iter(cards.flat_map(named).collect::<BTreeSet<_>>())
+    Vec::from_iter(cards.flat_map(named_activities).collect::<BTreeSet<_>>())
 }
 
 /// Adds the types to dashboards that were saved before feature level 10, without making a new
 /// revision.
-pub(super) async fn complete_earlier(service: paths::PathsService) {
+pub(super) async fn backfill_signal_types(service: paths::PathsService) {
     let api: &ApiContext = &service;
-    let mut owner = OwnerLoop::every(&api.membership, TICK);
+    let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL);
     let mut done = 0;
     loop {
-        owner.turn().await;
+        owner.next_turn().await;
         if !api.catalog.level().has(Feature::Recording) {
             continue;
         }
@@ -76,7 +76,7 @@ pub(super) async fn complete_earlier(service: paths::PathsService) {
             let change = (!new.signal_types.is_empty()).then_some(Change::DashboardTypes(new));
             if api
                 .catalog
-                .change("sojourn", sojourn_engine::limits::DEADLINE, |_| Ok(change))
+                .change("sojourn", sojourn_engine::limits::DEFAULT_REQUEST_DEADLINE, |_| Ok(change))
                 .await
                 .is_err()
             {
@@ -88,24 +88,24 @@ pub(super) async fn complete_earlier(service: paths::PathsService) {
 }
 
 /// A warning if signals that a plan would count have been discarded since its period began.
-pub(super) fn warning(api: &ApiContext, plan: &Plan) -> Option<String> {
+pub(super) fn discarded_signals_warning(api: &ApiContext, plan: &CardPlan) -> Option<String> {
     let card = Some(&plan.card).filter(|card| reads_signals(card))?;
-    let setting = &plan.setting;
-    let start = start_of(plan);
+    let setting = &plan.context;
+    let start = period_start_micros(plan);
     let definition = card.paths.as_ref().and_then(|name| {
         let saved = paths::definitions::get(api, &setting.workspace, name).ok()?;
         Definition::read(&saved.text).ok()
     });
-    let named = named(card);
+    let named = named_activities(card);
     let counts_all = card.signals_of.is_none()
         && card.activities.is_empty()
         && card.channels.is_empty()
         && card.all_steps().next().is_none();
     let counts = |kind: &str| match &definition {
-        Some(definition) => definition.names(kind),
+        Some(definition) => definition.uses_type(kind),
         None => {
-            named.iter().any(|pattern| fits(pattern, kind))
-                || (counts_all && card.hide.iter().all(|hidden| !fits(hidden, kind)))
+            named.iter().any(|pattern| matches_pattern(pattern, kind))
+                || (counts_all && card.hide.iter().all(|hidden| !matches_pattern(hidden, kind)))
         }
     };
     let catalogue = &api.shards.signal_types;
@@ -115,13 +115,13 @@ pub(super) fn warning(api: &ApiContext, plan: &Plan) -> Option<String> {
 }
 
 /// A warning if a plan's period begins before the history that the workspace keeps.
-pub(super) fn expiry_warning(api: &ApiContext, plan: &Plan) -> Option<String> {
-    paths::expiry_warning(api, &plan.setting.workspace, start_of(plan))
+pub(super) fn expiry_warning(api: &ApiContext, plan: &CardPlan) -> Option<String> {
+    paths::expiry_warning(api, &plan.context.workspace, period_start_micros(plan))
 }
 
-fn start_of(plan: &Plan) -> i64 {
-    let first = plan.setting.period.first;
-    let zone = &plan.setting.zone;
+fn period_start_micros(plan: &CardPlan) -> i64 {
+    let first = plan.context.period.first;
+    let zone = &plan.context.zone;
     let start = first.and_then(|day| day.to_zoned(zone.clone()).ok());
     start.map_or(i64::MIN, |start| start.timestamp().as_microsecond())
 }

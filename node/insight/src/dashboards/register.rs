@@ -10,15 +10,15 @@ use sojourn_node_runtime::rpcs;
 pub(crate) fn register(registry: &mut Registry<'_>, paths: PathsService) {
     registry.add_job(Job::restartable("scheduled_reports", &paths, delivery::run));
     registry.add_job(Job::restartable("dashboard_warming", &paths, warming::run));
-    registry.add_job(Job::restartable("dashboard_types", &paths, recording::complete_earlier));
+    registry.add_job(Job::restartable("dashboard_types", &paths, recording::backfill_signal_types));
     registry.subscriptions.add(recipients::subscriptions);
     let api = registry.api.clone();
     rpcs!(registry, DashboardsService { api, paths } => dashboards {
         Put => DashboardsService::put, CatalogOwner, ReportsWrite, needs Dashboards;
-        List => DashboardsService::list, Receiver, ReportsRead, limit SMALL_MESSAGE_BYTES;
-        Delete => DashboardsService::delete, CatalogOwner, ReportsWrite, needs Dashboards, limit SMALL_MESSAGE_BYTES;
+        List => DashboardsService::list, Receiver, ReportsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        Delete => DashboardsService::delete, CatalogOwner, ReportsWrite, needs Dashboards, limit MAX_SMALL_MESSAGE_BYTES;
         Run => DashboardsService::run, Receiver, PathsRead;
-        Send => DashboardsService::send, Receiver, ReportsWrite, needs Dashboards, limit SMALL_MESSAGE_BYTES;
-        Schedule => DashboardsService::schedule, CatalogOwner, ReportsWrite, needs Dashboards, limit SMALL_MESSAGE_BYTES;
+        Send => DashboardsService::send, Receiver, ReportsWrite, needs Dashboards, limit MAX_SMALL_MESSAGE_BYTES;
+        Schedule => DashboardsService::schedule, CatalogOwner, ReportsWrite, needs Dashboards, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }

@@ -11,7 +11,7 @@ use sojourn_proto::v1;
 use tonic::Status;
 
 /// The pauses between attempts at one report, in seconds.
-const RETRY_SECONDS: [i64; 6] = [15, 60, 240, 900, 3_600, 14_400];
+const RETRY_DELAYS_SECONDS: [i64; 6] = [15, 60, 240, 900, 3_600, 14_400];
 
 /// When a report is due.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,7 +56,7 @@ impl Timing {
     }
 
     fn grain(&self) -> Grain {
-        Grain::named(&self.every).unwrap_or(Grain::Day)
+        Grain::from_name(&self.every).unwrap_or(Grain::Day)
     }
 
     fn zone(&self) -> TimeZone {
@@ -65,7 +65,7 @@ impl Timing {
 
     /// When the report is due in the day, week or month that comes `offset` after the one that
     /// contains `time`.
-    fn due(&self, time: Timestamp, offset: i32) -> Timestamp {
+    fn due_time(&self, time: Timestamp, offset: i32) -> Timestamp {
         let zone = self.zone();
         let start: Date = self.grain().shift(zone.to_datetime(time).date(), offset);
         let days = self.day.min(start.days_in_month()) - 1;
@@ -74,11 +74,11 @@ impl Timing {
     }
 
     fn next_after(&self, time: Timestamp) -> Timestamp {
-        self.due(time, i32::from(self.due(time, 0) <= time))
+        self.due_time(time, i32::from(self.due_time(time, 0) <= time))
     }
 
-    fn latest_by(&self, time: Timestamp) -> Timestamp {
-        self.due(time, -i32::from(self.due(time, 0) > time))
+    fn last_due_by(&self, time: Timestamp) -> Timestamp {
+        self.due_time(time, -i32::from(self.due_time(time, 0) > time))
     }
 }
 
@@ -150,7 +150,7 @@ impl Schedule {
             } else if previous.timing.every == timing.every
                 && let Some(latest) = &previous.latest
             {
-                next_at = next_at.max(timing.due(latest.due_at, 1));
+                next_at = next_at.max(timing.due_time(latest.due_at, 1));
             }
         }
         let mut latest = previous.and_then(|previous| previous.latest);
@@ -166,7 +166,7 @@ impl Schedule {
     }
 
     /// The schedule without one recipient, or `None` if there is no other.
-    pub(super) fn without(mut self, address: &str) -> Option<Schedule> {
+    pub(super) fn without_recipient(mut self, address: &str) -> Option<Schedule> {
         let is_other = |to: &String| !to.eq_ignore_ascii_case(address);
         self.to.retain(is_other);
         self.guests.retain(is_other);
@@ -183,7 +183,7 @@ impl Schedule {
     }
 
     /// The change that stores this schedule in place of the one with the revision `expected`.
-    pub fn change(&self, workspace: &str, name: &str, expected: u64) -> DraftChange {
+    pub fn to_catalog_change(&self, workspace: &str, name: &str, expected: u64) -> DraftChange {
         DraftChange {
             workspace: workspace.to_owned(),
             journey: name.to_owned(),
@@ -209,7 +209,7 @@ impl Schedule {
 
     /// Whether the next report was scheduled by a clock that was ahead.
     fn is_misdated(&self, now: Timestamp) -> bool {
-        self.next_at > self.timing.due(now, 2)
+        self.next_at > self.timing.due_time(now, 2)
     }
 
     /// Starts the attempt that is due, and schedules the next in case this one never finishes.
@@ -219,7 +219,7 @@ impl Schedule {
             return;
         }
 
-        let due_at = self.timing.latest_by(now);
+        let due_at = self.timing.last_due_by(now);
         let has_report = self.latest.as_ref().is_some_and(|report| report.due_at == due_at);
         if self.is_misdated(now) || (has_report && self.next_at <= now) {
             self.next_at = self.timing.next_after(now);
@@ -239,7 +239,8 @@ impl Schedule {
         }
 
         if let Some(report) = &mut self.latest {
-            let pause = RETRY_SECONDS.get(report.attempts).copied().map(SignedDuration::from_secs);
+            let pause =
+                RETRY_DELAYS_SECONDS.get(report.attempts).copied().map(SignedDuration::from_secs);
             report.retry_at = pause.and_then(|pause| now.checked_add(pause).ok());
             report.attempts += 1;
         }

@@ -10,12 +10,12 @@ use futures::future::join_all;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{CatalogState, TextKind, Texts};
 use sojourn_journey::feature::Feature;
-use sojourn_node_journeys::executions::reading;
+use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::journeys::drafts;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_node_runtime::revised::{TextId, delete_revised, put_revised};
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
@@ -26,7 +26,7 @@ use tokio::time::Instant;
 use tonic::Status;
 
 /// How long a save waits for the shards to start recording its signal types.
-const SPREAD_TIME: Duration = Duration::from_secs(2);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(2);
 
 service!(DashboardsService {
     /// Computes the cards.
@@ -74,8 +74,10 @@ impl DashboardsService {
         let by = actor(&request.actor)?;
         let dashboard = dashboards::parse(request.text.clone()).await?;
         let text = request.text.clone();
-        let (features, dashboard) =
-            reading(move || Ok((features::needed(&dashboard, &text), dashboard))).await?;
+        let (features, dashboard) = run_blocking_read(move || {
+            Ok((features::required_features(&dashboard, &text), dashboard))
+        })
+        .await?;
         for feature in features {
             self.api.require(feature)?;
         }
@@ -97,7 +99,7 @@ impl DashboardsService {
 
         let api = self.api.clone();
         let of = space.to_owned();
-        let checked = reading(move || {
+        let checked = run_blocking_read(move || {
             dashboard.validate().map_err(|why| errors::invalid_field("text", why))?;
             let warnings =
                 dashboard.cards.iter().zip(1..).filter_map(|(card, number): (_, u32)| {
@@ -109,13 +111,13 @@ impl DashboardsService {
         let warnings = checked.await?;
         let id = TextId { kind: TextKind::Dashboard, workspace: space, name: &name };
         let save = |all: &Texts, revision: u64| {
-            if revision == 0 && all.of(space).count() >= limits::DASHBOARDS {
+            if revision == 0 && all.in_workspace(space).count() >= limits::DASHBOARDS {
                 return Err(format!(
                     "workspace {space} has reached the limit of {} dashboards; delete one first",
                     limits::DASHBOARDS
                 ));
             }
-            drafts::saving(all, draft, request.expected_revision.unwrap_or(revision))
+            drafts::prepare_save(all, draft, request.expected_revision.unwrap_or(revision))
         };
         let outcome = put_revised(&self.api, call, by, id, save).await?;
 
@@ -123,7 +125,12 @@ impl DashboardsService {
         let current = outcome.current.as_ref();
         let position = catalog.state().position;
         if current.is_some_and(|stored| stored.revision == position) {
-            lagging(&self.api, position, call.until.min(Instant::now() + SPREAD_TIME)).await;
+            wait_for_shards(
+                &self.api,
+                position,
+                call.until.min(Instant::now() + PROPAGATION_TIMEOUT),
+            )
+            .await;
         }
         Ok(v1::PutDashboardResponse {
             saved: !outcome.conflict,
@@ -138,8 +145,8 @@ impl DashboardsService {
         request: v1::ListDashboardsRequest,
     ) -> Result<v1::ListDashboardsResponse, Status> {
         let state = self.api.catalog.state();
-        reading(move || {
-            let stored = state.dashboards.of(workspace(&request.workspace)?);
+        run_blocking_read(move || {
+            let stored = state.dashboards.in_workspace(workspace(&request.workspace)?);
             let mut all: Vec<_> = stored.map(|stored| to_proto(&state, stored)).collect();
             all.sort_by_cached_key(|(position, one)| (*position, one.title.to_lowercase()));
             let dashboards = all.into_iter().map(|(_, one)| one).collect();
@@ -173,7 +180,7 @@ impl DashboardsService {
         let text = if request.text.is_empty() {
             let access = self.api.catalog.access();
             call.caller.require(&access, Permission::ReportsRead, space)?;
-            dashboards::saved(&self.api, space, &request.name)?
+            dashboards::saved_text(&self.api, space, &request.name)?
         } else {
             request.text.clone()
         };
@@ -221,7 +228,7 @@ impl DashboardsService {
         let now = dashboards::now();
         let send = |to: String| async move {
             let id = format!("dashboard {space} {name} {now} {to}");
-            let sending = notify::email(api, space, &id, &to, message);
+            let sending = notify::send_email(api, space, &id, &to, message);
             let sent = tokio::time::timeout_at(call.until, sending).await;
             let late = "the relay did not respond in time; the email may still arrive";
             let error = sent.unwrap_or_else(|_| Err(late.to_owned())).err();
@@ -239,7 +246,7 @@ impl DashboardsService {
         let name = request.name.as_str();
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
-        let dashboard = dashboards::parse(dashboards::saved(api, space, name)?).await?;
+        let dashboard = dashboards::parse(dashboards::saved_text(api, space, name)?).await?;
 
         let mut wanted = None;
         if let Some(asked) = &request.schedule {
@@ -258,7 +265,7 @@ impl DashboardsService {
 
         let prepare = |state: &CatalogState| {
             if state.dashboards.get(space, name).is_none() {
-                return Err(dashboards::missing(name));
+                return Err(dashboards::not_found_message(name));
             }
             let stored = state.dashboard_schedules.get(space, name);
             let change = match wanted {
@@ -266,12 +273,19 @@ impl DashboardsService {
                 Some((to, guests, timing)) => {
                     let previous = stored_schedule(state, space, name);
                     let schedule = Schedule::new(to, guests, timing, previous, dashboards::now());
-                    Some(schedule.change(space, name, stored.map_or(0, |one| one.revision)))
+                    Some(schedule.to_catalog_change(
+                        space,
+                        name,
+                        stored.map_or(0, |one| one.revision),
+                    ))
                 }
             };
             Ok(change.map(Change::DashboardSchedule))
         };
-        api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
+        api.catalog
+            .change_without_awaiting_view(by, call.time_left(), prepare)
+            .await
+            .map_err(errors::change_failed)?;
 
         let schedule = stored_schedule(&api.catalog.state(), space, name);
         Ok(v1::ScheduleDashboardResponse {

@@ -5,7 +5,7 @@ use serde_saphyr::Error;
 use sojourn_journey::language::document;
 
 /// The message for an error in `text`, starting with its line and column.
-pub(super) fn explain(text: &str, error: &Error) -> String {
+pub(super) fn describe_error(text: &str, error: &Error) -> String {
     let error = error.without_snippet();
     // A misspelt name is an error of its own, and the no-break space may be in a text or a comment.
     let is_misspelt = match error {
@@ -13,7 +13,7 @@ pub(super) fn explain(text: &str, error: &Error) -> String {
         | Error::SerdeUnknownVariant { variant: name, .. } => !name.contains('\u{a0}'),
         _ => false,
     };
-    if let Some(found) = document::no_break_space(text).filter(|_| !is_misspelt) {
+    if let Some(found) = document::find_no_break_space(text).filter(|_| !is_misspelt) {
         let line = found.line;
         let column = found.column;
         return format!("line {line}, column {column}: {}", found.message);

@@ -5,7 +5,7 @@ use serde_json::Value;
 use sojourn_journey::language::template::{amount, language};
 use sojourn_proto::v1::CardUnit;
 
-const FORMS: &str = "`unit` must be percent, duration, or a map such as { currency: EUR }, { suffix: kg } or { decimals: 1 }";
+const INVALID_UNIT_ERROR: &str = "`unit` must be percent, duration, or a map such as { currency: EUR }, { suffix: kg } or { decimals: 1 }";
 
 /// A card's unit. The default leaves every choice to the card.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -29,7 +29,7 @@ impl Unit {
                     unit.set(key, value)?;
                 }
             }
-            Some(_) => return Err(FORMS.to_owned()),
+            Some(_) => return Err(INVALID_UNIT_ERROR.to_owned()),
         }
         if !unit.currency.is_empty() {
             if !unit.suffix.is_empty() {
@@ -64,7 +64,7 @@ impl Unit {
                     return Err(format!("`decimals` must be between 0 and {limit}"));
                 }
             }
-            _ => return Err(FORMS.to_owned()),
+            _ => return Err(INVALID_UNIT_ERROR.to_owned()),
         }
         Ok(())
     }

@@ -2,16 +2,18 @@
 
 use super::calendar::{self, Grain, Period};
 use super::conditions::{Conditions, Step};
-use super::definition::{Card, CohortsOf, Dashboard, Kind, MODELS, Metric, seconds};
+use super::definition::{
+    ATTRIBUTION_MODELS, Card, CohortsOf, Dashboard, Kind, Metric, parse_seconds,
+};
 use super::unit::Unit;
 use super::{filters, formula};
 use crate::limits;
-use sojourn_journey::reports::marks::Sources;
-use sojourn_paths::{By, Property, Query};
+use sojourn_journey::reports::marks::VariableSources;
+use sojourn_paths::{GroupBy, Property, Query};
 use sojourn_proto::v1::CardUnit;
 
 /// Whether a period is valid, and whether it has a start, does not depend on the day.
-const ANY_DAY: jiff::civil::Date = jiff::civil::date(2000, 1, 1);
+const PLACEHOLDER_DATE: jiff::civil::Date = jiff::civil::date(2000, 1, 1);
 
 impl Dashboard {
     /// Checks everything that does not depend on the workspace.
@@ -22,7 +24,7 @@ impl Dashboard {
             calendar::zone(name)?;
         }
         filters::read(self)?;
-        super::conditions::exclusions(&self.exclude)?;
+        super::conditions::parse_exclusions(&self.exclude)?;
         self.cards.iter().zip(1..).try_for_each(|(card, number)| {
             let named = |why| format!("card {number} ({}): {why}", card.short_title());
             card.validate().map_err(named)
@@ -75,7 +77,7 @@ impl Card {
         self.all_conditions().try_for_each(Conditions::validate)?;
         let windows = self.step_windows.iter().flatten();
         for window in windows.chain(&self.window) {
-            seconds(window)?;
+            parse_seconds(window)?;
         }
 
         match self.kind {
@@ -87,7 +89,7 @@ impl Card {
                 if let Some(channel) = &self.channel {
                     channel.parse::<Property>().map_err(|why| format!("`channel`: {why}"))?;
                 }
-                let names = MODELS.map(|(name, _)| name);
+                let names = ATTRIBUTION_MODELS.map(|(name, _)| name);
                 require(
                     self.model.as_deref().is_none_or(|m| names.contains(&m)),
                     &format!("`model` must be one of {}", names.join(", ")),
@@ -110,22 +112,25 @@ impl Card {
         )?;
         let filter = serde_json::json!({ "filter": self.filter });
         serde_json::from_value::<Query>(filter).map_err(|error| error.to_string())?;
-        Sources::read(self.variables.iter().map(|(name, from)| (name.as_str(), from.as_str())))?;
+        VariableSources::read(
+            self.variables.iter().map(|(name, from)| (name.as_str(), from.as_str())),
+        )?;
         Ok(())
     }
 
     /// A dashboard's `compare` is not checked, because it applies only to the cards and periods
     /// that allow it.
     fn validate_comparison(&self) -> Result<(), String> {
-        if self.compared(None).is_none() {
+        if self.effective_comparison(None).is_none() {
             return Ok(());
         }
         require(
             self.kind != Kind::Cohort,
             "a cohort card cannot be compared, because its rows are already successive periods; remove `compare`",
         )?;
-        let has_start =
-            |period: &String| Period::read(period, ANY_DAY).is_ok_and(|p| p.first.is_some());
+        let has_start = |period: &String| {
+            Period::read(period, PLACEHOLDER_DATE).is_ok_and(|p| p.first.is_some())
+        };
         require(
             self.period.iter().all(has_start),
             "the card's period has no start, so there is no earlier one; change `period` or remove `compare`",
@@ -174,14 +179,15 @@ impl Card {
     fn validate_metric(&self) -> Result<(), String> {
         let axes = self
             .axes()
-            .map(|axis| By::try_from(axis.to_owned()))
-            .collect::<Result<Vec<By>, String>>()?;
+            .map(|axis| GroupBy::try_from(axis.to_owned()))
+            .collect::<Result<Vec<GroupBy>, String>>()?;
         require(
             self.kind == Kind::Number || self.by.is_some(),
             "`by` is missing; say what to group by, such as `week` or `activity`",
         )?;
         require(
-            self.kind != Kind::Line || matches!(axes.first(), Some(By::Time(_) | By::Begun(_))),
+            self.kind != Kind::Line
+                || matches!(axes.first(), Some(GroupBy::Time(_) | GroupBy::Begun(_))),
             "a line needs a unit of time in `by`, such as `day` or `begun_week`; use a bar card for categories",
         )?;
         self.validate_measure()
@@ -211,7 +217,7 @@ impl Card {
             "a funnel can have `by` or `split`, but not both",
         )?;
         require(
-            self.by.iter().all(|by| Grain::named(by).is_some()),
+            self.by.iter().all(|by| Grain::from_name(by).is_some()),
             "a funnel's `by` must be day, week, month, quarter or year",
         )?;
 
@@ -237,7 +243,8 @@ impl Card {
     }
 
     fn validate_emails(&self) -> Result<(), String> {
-        let is_row = |by: &String| by == "message" || by == "journey" || Grain::named(by).is_some();
+        let is_row =
+            |by: &String| by == "message" || by == "journey" || Grain::from_name(by).is_some();
         require(
             self.by.iter().all(is_row),
             "an emails card's `by` must be message, journey, day, week, month, quarter or year",
@@ -291,7 +298,7 @@ fn require(holds: bool, otherwise: &str) -> Result<(), String> {
 }
 
 pub(super) fn check_title(title: &str) -> Result<(), String> {
-    let limit = limits::TITLE_BYTES;
+    let limit = limits::MAX_TITLE_BYTES;
     require(
         !title.trim().is_empty() && title.len() <= limit && !title.contains(char::is_control),
         &format!("the title must be one line of 1 to {limit} bytes"),
@@ -299,5 +306,5 @@ pub(super) fn check_title(title: &str) -> Result<(), String> {
 }
 
 fn check_period(period: Option<&str>) -> Result<(), String> {
-    period.map_or(Ok(()), |period| Period::read(period, ANY_DAY).map(drop))
+    period.map_or(Ok(()), |period| Period::read(period, PLACEHOLDER_DATE).map(drop))
 }

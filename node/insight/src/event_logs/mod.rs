@@ -9,11 +9,11 @@ use crate::paths::definitions;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use prost::Message as _;
-use sojourn_engine::request::Input;
+use sojourn_engine::request::CustomerInput;
 use sojourn_formats::{
     LogUpload, Reader, Row, SignalConsent, Spool, Spooled, TypeNames, import_definition, read_until,
 };
-use sojourn_node_journeys::executions::reading;
+use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -26,20 +26,20 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tonic::Status;
 
 /// The events and the rejected rows that a preview lists.
-const FIRST_EVENTS: usize = 10;
-const REJECTIONS: usize = 100;
+const MAX_PREVIEW_EVENTS: usize = 10;
+const MAX_PREVIEW_REJECTIONS: usize = 100;
 /// The characters of a message that a preview shows. Messages quote cells, which may be huge.
-const MESSAGE_CHARACTERS: usize = 1_000;
+const MAX_MESSAGE_CHARS: usize = 1_000;
 /// A batch ends at this many signals or bytes, so that it is acknowledged quickly.
-const BATCH_SIGNALS: usize = 500;
-const BATCH_BYTES: usize = 1 << 20;
+const MAX_BATCH_SIGNALS: usize = 500;
+const MAX_BATCH_BYTES: usize = 1 << 20;
 /// How long a conversion waits for its client to take the next batch.
-const PATIENCE: Duration = Duration::from_secs(30);
+const CLIENT_READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 service!(EventLogsService);
 
 /// A request with what the workspace knows that affects it.
-struct Job {
+struct ConversionJob {
     request: v1::EventLogRequest,
     type_names: TypeNames,
     /// The text of the named definition, if it exists.
@@ -55,8 +55,8 @@ impl EventLogsService {
         call: CallContext,
         request: v1::EventLogRequest,
     ) -> Result<v1::EventLogPreview, Status> {
-        let job = self.job(&call, request).await?;
-        reading(move || Ok(job.read(None).0)).await
+        let job = self.prepare_job(&call, request).await?;
+        run_blocking_read(move || Ok(job.read(None).0)).await
     }
 
     pub(crate) async fn convert(
@@ -64,11 +64,13 @@ impl EventLogsService {
         call: CallContext,
         request: v1::EventLogRequest,
     ) -> Result<BoxStream<'static, Result<v1::ConvertEventLogResponse, Status>>, Status> {
-        let job = self.job(&call, request).await?;
+        let job = self.prepare_job(&call, request).await?;
         let (sender, receiver) = mpsc::channel(1);
         let runtime = tokio::runtime::Handle::current();
         tokio::task::spawn_blocking(move || {
-            let send = |response| runtime.block_on(sender.send_timeout(response, PATIENCE)).is_ok();
+            let send = |response| {
+                runtime.block_on(sender.send_timeout(response, CLIENT_READ_TIMEOUT)).is_ok()
+            };
             if let Err(error) = job.convert(&|response| send(Ok(response))) {
                 send(Err(Status::resource_exhausted(error.to_string())));
             }
@@ -78,7 +80,11 @@ impl EventLogsService {
         Ok(responses.take_until(closing).boxed())
     }
 
-    async fn job(&self, call: &CallContext, request: v1::EventLogRequest) -> Result<Job, Status> {
+    async fn prepare_job(
+        &self,
+        call: &CallContext,
+        request: v1::EventLogRequest,
+    ) -> Result<ConversionJob, Status> {
         let api = &self.api;
         let space = workspace(&request.workspace)?;
         if request.file.len() > limits::EVENT_LOG_BYTES {
@@ -96,7 +102,7 @@ impl EventLogsService {
         let Ok(Ok(turn)) = turn else {
             return Err(errors::overloaded("overloaded_trials", Duration::from_secs(1)));
         };
-        Ok(Job {
+        Ok(ConversionJob {
             request,
             type_names,
             published: published.map(|definition| definition.text),
@@ -106,7 +112,7 @@ impl EventLogsService {
     }
 }
 
-impl Job {
+impl ConversionJob {
     /// Reads the whole file, and puts its valid rows in `spool`. A file that takes too long is
     /// reported as a problem.
     fn read(&self, spool: Option<&mut Spool>) -> (v1::EventLogPreview, Option<SignalConsent>) {
@@ -130,7 +136,7 @@ impl Job {
         let consent = reader.as_ref().ok().and_then(Reader::consent).cloned();
         let preview = match reader.and_then(|reader| self.summarise(reader, spool, &mut preview)) {
             Ok(()) => preview,
-            Err(problem) => v1::EventLogPreview { problem: shortened(&problem), ..layout },
+            Err(problem) => v1::EventLogPreview { problem: truncate_message(&problem), ..layout },
         };
         (preview, consent)
     }
@@ -147,12 +153,12 @@ impl Job {
             if preview.events + preview.rejected == limits::EVENT_LOG_ROWS {
                 return Err("it has more than 500,000 rows: use `sojourn signal import`".to_owned());
             }
-            let (customer, signal) = match self.check(&row) {
+            let (customer, signal) = match self.validate_row(&row) {
                 Ok(checked) => checked,
                 Err(reason) => {
                     preview.rejected += 1;
-                    if preview.rejections.len() < REJECTIONS {
-                        let reason = shortened(&reason);
+                    if preview.rejections.len() < MAX_PREVIEW_REJECTIONS {
+                        let reason = truncate_message(&reason);
                         preview.rejections.push(v1::EventLogRejection { line: row.line, reason });
                     }
                     continue;
@@ -162,7 +168,7 @@ impl Job {
             preview.events += 1;
             customers.insert(customer);
             if !types.contains(&signal.r#type) {
-                if types.len() == limits::TITLES {
+                if types.len() == limits::MAX_TITLES_PER_WORKSPACE {
                     return Err(
                         "it has more than 4,096 activities: check that the right column names them"
                             .to_owned(),
@@ -170,7 +176,7 @@ impl Job {
                 }
                 types.insert(signal.r#type.clone());
             }
-            if preview.first_events.len() < FIRST_EVENTS {
+            if preview.first_events.len() < MAX_PREVIEW_EVENTS {
                 preview
                     .first_events
                     .push(v1::Signal { data: Default::default(), ..signal.clone() });
@@ -182,10 +188,10 @@ impl Job {
 
         preview.customers = customers.len() as u64;
         let routine = reader.routine_notes();
-        preview.routine_notes = routine.iter().map(|note| shortened(note)).collect();
-        preview.notes = reader.notes().iter().map(|note| shortened(note)).collect();
+        preview.routine_notes = routine.iter().map(|note| truncate_message(note)).collect();
+        preview.notes = reader.notes().iter().map(|note| truncate_message(note)).collect();
         if let Some(consent) = reader.consent() {
-            preview.notes.extend(consent.notes().iter().map(|note| shortened(note)));
+            preview.notes.extend(consent.notes().iter().map(|note| truncate_message(note)));
             let (opt_outs, suppressions) = consent.pending();
             preview.opt_outs = opt_outs as u64;
             preview.suppressions = suppressions as u64;
@@ -202,7 +208,7 @@ impl Job {
                     preview.definition_text =
                         text.or_else(|| self.published.clone()).unwrap_or_default()
                 }
-                Err(problem) => preview.definition_problem = shortened(&problem),
+                Err(problem) => preview.definition_problem = truncate_message(&problem),
             }
         }
         preview.types = types.into_iter().collect();
@@ -211,12 +217,12 @@ impl Job {
 
     /// A row's signal and the hash of its customer, if sending it will not be refused. A refused
     /// last row would leave the customer's history unfinished.
-    fn check<'r>(&self, row: &'r Row) -> Result<(u64, &'r v1::Signal), String> {
+    fn validate_row<'r>(&self, row: &'r Row) -> Result<(u64, &'r v1::Signal), String> {
         let signal = &row.signal.as_ref().map_err(ToString::to_string)?.wire;
         if signal.time.is_none() {
             return Err("it has no time".to_owned());
         }
-        let (customer, _) = Input::signal(&self.request.workspace, signal.clone())
+        let (customer, _) = CustomerInput::signal(&self.request.workspace, signal.clone())
             .map_err(|error| errors::invalid(&error).message().to_owned())?;
         Ok((customer.hash, signal))
     }
@@ -234,7 +240,7 @@ impl Job {
         }
 
         while let Some(consent) = consent.as_ref().filter(|consent| consent.pending().1 > 0) {
-            let suppressions = consent.take_suppressions(BATCH_SIGNALS);
+            let suppressions = consent.take_suppressions(MAX_BATCH_SIGNALS);
             if !send(v1::ConvertEventLogResponse { suppressions, ..Default::default() }) {
                 return Ok(());
             }
@@ -252,7 +258,7 @@ impl Job {
             });
             bytes += signal.encoded_len();
             signals.push(signal);
-            if signals.len() == BATCH_SIGNALS || bytes >= BATCH_BYTES || next.is_none() {
+            if signals.len() == MAX_BATCH_SIGNALS || bytes >= MAX_BATCH_BYTES || next.is_none() {
                 bytes = 0;
                 if !send(v1::ConvertEventLogResponse {
                     signals: std::mem::take(&mut signals),
@@ -266,7 +272,7 @@ impl Job {
         // These come last, so that a customer's history does not see an opt-out before its time.
         while let Some(consent) = consent.as_ref().filter(|consent| consent.pending().0 > 0) {
             let opt_outs = consent
-                .take_opt_outs(BATCH_SIGNALS)
+                .take_opt_outs(MAX_BATCH_SIGNALS)
                 .into_iter()
                 .map(|signal| v1::Signal { history: v1::History::Last.into(), ..signal.wire })
                 .collect();
@@ -282,6 +288,6 @@ fn next_signal(rows: &mut Spooled) -> std::io::Result<Option<(u64, v1::Signal)>>
     Ok(rows.next_row()?.and_then(|next| Some((next.customer, next.row.signal.ok()?.wire))))
 }
 
-fn shortened(message: &str) -> String {
-    message.chars().take(MESSAGE_CHARACTERS).collect()
+fn truncate_message(message: &str) -> String {
+    message.chars().take(MAX_MESSAGE_CHARS).collect()
 }

@@ -2,8 +2,8 @@
 //! each.
 
 use super::order::{self, Backlog};
-use super::status::{is_deleted, must_wait};
-use super::validate::notice;
+use super::status::{is_deleted, is_sending_blocked};
+use super::validate::post_request;
 use crate::{limits, notify};
 use bytes::Bytes;
 use serde_json::json;
@@ -24,39 +24,39 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 /// How often a stream that has caught up looks for new events.
-const POLL: Duration = Duration::from_secs(1);
-/// The same for a stream that is held up, or has had no events for [`QUIET`].
-const SLOW_POLL: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The same for a stream that is held up, or has had no events for [`IDLE_AFTER_MICROS`].
+const IDLE_POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// One minute, in microseconds.
-const QUIET: i64 = 60_000_000;
+const IDLE_AFTER_MICROS: i64 = 60_000_000;
 /// The least time between two rounds that find no backlog.
-const SHORTEST_PAUSE: Duration = Duration::from_millis(100);
+const MIN_ROUND_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a round sends before it stores the cursor and reads again, which also leaves out newly
 /// erased customers.
-const ROUND: Duration = Duration::from_secs(2);
+const MAX_ROUND_DURATION: Duration = Duration::from_secs(2);
 /// The longest wait before a retry, unless the endpoint asks for more.
-const LONGEST_WAIT: Duration = Duration::from_secs(300);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(300);
 /// The longest wait that an endpoint can ask for, with `Retry-After` or its rate.
-const LONGEST_ASKED: Duration = Duration::from_secs(3_600);
+const MAX_RETRY_AFTER: Duration = Duration::from_secs(3_600);
 /// The changes that one round reads from all shards together.
-const ROUND_CHANGES: u32 = 2_048;
+const MAX_CHANGES_PER_ROUND: u32 = 2_048;
 /// The fewest changes that are read from a shard. A stream that is not delivering reads only this
 /// many.
-const PAGE_CHANGES: u32 = 16;
+const MIN_CHANGES_PER_PAGE: u32 = 16;
 /// How often an idle stream stores the time up to which it is complete, in microseconds.
-const IDLE_SAVE: i64 = 600_000_000;
+const IDLE_SAVE_INTERVAL_MICROS: i64 = 600_000_000;
 const ACTOR: &str = "sojourn";
 
 /// A workspace and a stream's name.
-type Key = (String, String);
+type StreamKey = (String, String);
 
 /// Starts a task for each stream while this node owns the catalog.
 pub(super) async fn run(api: Arc<ApiContext>) {
-    let mut owner = OwnerLoop::every(&api.membership, POLL).and_on_catalog_changes();
-    let mut tasks = JoinSet::<Key>::new();
+    let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL).and_on_catalog_changes();
+    let mut tasks = JoinSet::<StreamKey>::new();
     let mut running = BTreeSet::new();
     loop {
-        owner.turn().await;
+        owner.next_turn().await;
         while let Some(ended) = tasks.try_join_next() {
             match ended {
                 Ok(key) => drop(running.remove(&key)),
@@ -70,7 +70,7 @@ pub(super) async fn run(api: Arc<ApiContext>) {
             if !is_deleted(&state, &key.0) && running.insert(key.clone()) {
                 let api = api.clone();
                 tasks.spawn(async move {
-                    Box::pin(follow(&api, &key)).await;
+                    Box::pin(deliver_stream(&api, &key)).await;
                     key
                 });
             }
@@ -79,18 +79,18 @@ pub(super) async fn run(api: Arc<ApiContext>) {
 }
 
 /// Delivers one stream until it is deleted, or this node no longer owns the catalog.
-async fn follow(api: &ApiContext, (workspace, name): &Key) {
+async fn deliver_stream(api: &ApiContext, (workspace, name): &StreamKey) {
     let mut delivery = Delivery::default();
     let mut views = api.catalog.watch();
-    while api.membership.coordinates() {
+    while api.membership.is_coordinator() {
         views.mark_unchanged();
         // A deposed owner must not send, and a new one must first apply what its predecessor
         // stored.
-        let until = Instant::now() + limits::DEADLINE;
+        let until = Instant::now() + limits::DEFAULT_REQUEST_DEADLINE;
         if api.catalog.group().read_index(until).await.is_err() {
             return;
         }
-        let Some(record) = current(&api.catalog.state(), workspace, name) else {
+        let Some(record) = current_record(&api.catalog.state(), workspace, name) else {
             return;
         };
 
@@ -101,19 +101,23 @@ async fn follow(api: &ApiContext, (workspace, name): &Key) {
             return;
         };
         let has_more = delivery.send(api, &record, backlog, read_at).await;
-        delivery.store(api, &record).await;
+        delivery.store_progress(api, &record).await;
         drop(sending);
 
         if !has_more {
-            let next = Instant::now() + delivery.pause(api, &record);
-            tokio::time::sleep(SHORTEST_PAUSE).await;
+            let next = Instant::now() + delivery.next_round_delay(api, &record);
+            tokio::time::sleep(MIN_ROUND_INTERVAL).await;
             // Resuming the stream or saving its endpoint changes the view.
             drop(tokio::time::timeout_at(next, views.changed()).await);
         }
     }
 }
 
-fn current(state: &CatalogState, workspace: &str, name: &str) -> Option<Arc<CatalogEventStream>> {
+fn current_record(
+    state: &CatalogState,
+    workspace: &str,
+    name: &str,
+) -> Option<Arc<CatalogEventStream>> {
     let record = state.event_streams.get(workspace, name);
     record.filter(|_| !is_deleted(state, workspace)).cloned()
 }
@@ -154,12 +158,12 @@ impl Delivery {
             self.failures = 0;
             self.not_before = None;
         }
-        let limit = if self.is_due(Instant::now() + ROUND) && may_send(api, record) {
-            PAGE_CHANGES.max(ROUND_CHANGES / u32::from(api.shards.count()))
+        let limit = if self.is_due(Instant::now() + MAX_ROUND_DURATION) && may_send(api, record) {
+            MIN_CHANGES_PER_PAGE.max(MAX_CHANGES_PER_ROUND / u32::from(api.shards.count()))
         } else {
-            PAGE_CHANGES
+            MIN_CHANGES_PER_PAGE
         };
-        order::read(api, record, &self.progress.cursor, limit).await
+        order::read_backlog(api, record, &self.progress.cursor, limit).await
     }
 
     fn is_due(&self, by: Instant) -> bool {
@@ -181,7 +185,7 @@ impl Delivery {
         };
 
         let mut has_advanced = false;
-        let until = Instant::now() + ROUND;
+        let until = Instant::now() + MAX_ROUND_DURATION;
         let mut expired = self.expired_period(&backlog, read_at);
         while Instant::now() < until && (expired.is_some() || !backlog.ready.is_empty()) {
             if let Some(at) = self.not_before.filter(|at| *at <= until) {
@@ -218,14 +222,14 @@ impl Delivery {
     /// Makes one request, and returns whether the endpoint accepted it.
     async fn post(&mut self, api: &ApiContext, record: &CatalogEventStream, batch: &Batch) -> bool {
         let endpoint = endpoint(api, record);
-        let request = notice(body(record, batch));
+        let request = post_request(request_body(record, batch));
         let started = Instant::now();
-        let sent = notify::endpoint(api, &record.workspace, &endpoint.name, &request).await;
+        let sent = notify::send_to_endpoint(api, &record.workspace, &endpoint.name, &request).await;
         let progress = &mut self.progress;
         let at = clock::wall().0;
         let spacing = (endpoint.rate > 0.0)
             .then(|| Duration::try_from_secs_f64(1.0 / endpoint.rate))
-            .map(|gap| gap.unwrap_or(LONGEST_ASKED).min(LONGEST_ASKED));
+            .map(|gap| gap.unwrap_or(MAX_RETRY_AFTER).min(MAX_RETRY_AFTER));
         self.not_before = spacing.map(|spacing| started + spacing);
         let Err(failed) = sent else {
             self.failures = 0;
@@ -234,8 +238,8 @@ impl Delivery {
             return true;
         };
         self.failures = self.failures.saturating_add(1);
-        let wait = Backoff::of(&endpoint).pause(self.failures, Duration::ZERO);
-        let wait = failed.retry_after.min(LONGEST_ASKED).max(wait.min(LONGEST_WAIT));
+        let wait = Backoff::for_endpoint(&endpoint).delay_after(self.failures, Duration::ZERO);
+        let wait = failed.retry_after.min(MAX_RETRY_AFTER).max(wait.min(MAX_RETRY_DELAY));
         self.not_before = self.not_before.max(Some(Instant::now() + wait));
         // A response may repeat customers' data, which an erasure would not find in the catalog.
         let message = without_quote(&failed.error).to_owned();
@@ -313,11 +317,13 @@ impl Delivery {
     }
 
     /// Stores the progress if it has changed. If that fails, the next round tries again.
-    async fn store(&self, api: &ApiContext, record: &CatalogEventStream) {
+    async fn store_progress(&self, api: &ApiContext, record: &CatalogEventStream) {
         let stored = record.progress.clone().unwrap_or_default();
         let mut compared = self.progress.clone();
         // Times that advance with the clock alone are not worth a write each second.
-        if compared.complete_until - stored.complete_until < IDLE_SAVE && !compared.has_backlog {
+        if compared.complete_until - stored.complete_until < IDLE_SAVE_INTERVAL_MICROS
+            && !compared.has_backlog
+        {
             compared.complete_until = stored.complete_until;
         }
         if compared == stored {
@@ -329,7 +335,10 @@ impl Delivery {
             progress: Some(self.progress.clone()),
         });
         let catalog = &api.catalog;
-        let changed = catalog.change_unviewed(ACTOR, limits::DEADLINE, |_| Ok(Some(change)));
+        let changed =
+            catalog.change_without_awaiting_view(ACTOR, limits::DEFAULT_REQUEST_DEADLINE, |_| {
+                Ok(Some(change))
+            });
         if let Err(error) = changed.await {
             let workspace = &record.workspace;
             let stream = &record.name;
@@ -338,15 +347,15 @@ impl Delivery {
     }
 
     /// How long to wait before the next round.
-    fn pause(&self, api: &ApiContext, record: &CatalogEventStream) -> Duration {
+    fn next_round_delay(&self, api: &ApiContext, record: &CatalogEventStream) -> Duration {
         let progress = &self.progress;
         let active_at = progress.delivered_at.unwrap_or(record.created_at);
         let wait = self.not_before.and_then(|at| at.checked_duration_since(Instant::now()));
         match (progress.has_backlog, wait) {
-            (true, _) if !may_send(api, record) => SLOW_POLL,
-            (true, Some(wait)) => wait.min(SLOW_POLL),
-            (false, _) if clock::wall().0 - active_at > QUIET => SLOW_POLL,
-            _ => POLL,
+            (true, _) if !may_send(api, record) => IDLE_POLL_INTERVAL,
+            (true, Some(wait)) => wait.min(IDLE_POLL_INTERVAL),
+            (false, _) if clock::wall().0 - active_at > IDLE_AFTER_MICROS => IDLE_POLL_INTERVAL,
+            _ => POLL_INTERVAL,
         }
     }
 }
@@ -354,7 +363,7 @@ impl Delivery {
 /// The settings of a stream's endpoint, or the defaults if it does not exist.
 fn endpoint(api: &ApiContext, record: &CatalogEventStream) -> v1::Endpoint {
     let name = record.settings.clone().unwrap_or_default().endpoint;
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let found = view.workspace_or_empty(&record.workspace).endpoints.get(&name);
     let missing = || v1::Endpoint { name: name.clone(), ..Default::default() };
     found.cloned().unwrap_or_else(missing)
@@ -364,14 +373,14 @@ fn endpoint(api: &ApiContext, record: &CatalogEventStream) -> v1::Endpoint {
 /// waiting.
 fn may_send(api: &ApiContext, record: &CatalogEventStream) -> bool {
     let state = api.catalog.state();
-    let now = current(&state, &record.workspace, &record.name);
+    let now = current_record(&state, &record.workspace, &record.name);
     now.is_some_and(|now| now.revision == record.revision && !now.paused)
-        && !must_wait(&state, &record.workspace)
-        && api.membership.coordinates()
+        && !is_sending_blocked(&state, &record.workspace)
+        && api.membership.is_coordinator()
         && api.membership.start_notice().is_some()
 }
 
-fn body(record: &CatalogEventStream, batch: &Batch) -> Vec<u8> {
+fn request_body(record: &CatalogEventStream, batch: &Batch) -> Vec<u8> {
     let gap = batch.gap.map(|gap| {
         let data =
             json!({ "since": Time(gap.since).to_string(), "until": Time(gap.until).to_string() });

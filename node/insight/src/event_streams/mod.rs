@@ -23,7 +23,7 @@ use sojourn_node_runtime::audit::downloads;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogEventStream, EventStreamChange, EventStreamProgress};
@@ -37,7 +37,7 @@ fn not_found(name: &str) -> Status {
     with_reason(Code::NotFound, "not_found", text)
 }
 
-fn save(record: CatalogEventStream) -> Change {
+fn save_change(record: CatalogEventStream) -> Change {
     Change::EventStream(EventStreamChange {
         workspace: record.workspace.clone(),
         name: record.name.clone(),
@@ -53,7 +53,7 @@ impl StreamsService {
         request: v1::ListEventStreamsRequest,
     ) -> Result<v1::ListEventStreamsResponse, Status> {
         let state = self.api.catalog.state();
-        let records = state.event_streams.of(workspace(&request.workspace)?);
+        let records = state.event_streams.in_workspace(workspace(&request.workspace)?);
         let streams = records.map(|one| status::describe(&state, one)).collect();
         Ok(v1::ListEventStreamsResponse { streams })
     }
@@ -69,7 +69,7 @@ impl StreamsService {
         let settings = validate::settings(api, space, request.stream.clone())?;
         self.require_export(call, space)?;
 
-        let obstacle = validate::obstacle(api, space, &settings.endpoint);
+        let obstacle = validate::undeliverable_reason(api, space, &settings.endpoint);
         let name = settings.name.clone();
         let now = clock::wall().0;
         let exists = api.catalog.state().event_streams.get(space, &name).is_some();
@@ -87,7 +87,9 @@ impl StreamsService {
                 }
                 Some(old) => CatalogEventStream::clone(old),
                 None if exists => return Err(format!("event stream {name} was just deleted")),
-                None if state.event_streams.of(space).count() >= limits::EVENT_STREAMS => {
+                None if state.event_streams.in_workspace(space).count()
+                    >= limits::EVENT_STREAMS =>
+                {
                     return Err(format!(
                         "workspace {space} has reached the limit of {} event streams; delete one first",
                         limits::EVENT_STREAMS
@@ -108,11 +110,12 @@ impl StreamsService {
                 },
             };
             let settings = Some(settings);
-            Ok(Some(save(CatalogEventStream { settings, ..record })))
+            Ok(Some(save_change(CatalogEventStream { settings, ..record })))
         };
 
-        let position = api.catalog.change(by, call.left(), prepare).await;
-        let behind = lagging(api, position.map_err(errors::not_changed)?, call.until).await;
+        let position = api.catalog.change(by, call.time_left(), prepare).await;
+        let behind =
+            wait_for_shards(api, position.map_err(errors::change_failed)?, call.until).await;
 
         let mut response = self.response(space, &name)?;
         response.warnings.extend(obstacle);
@@ -133,7 +136,7 @@ impl StreamsService {
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let mut deleted = false;
-        let changed = self.api.catalog.change(by, call.left(), |state| {
+        let changed = self.api.catalog.change(by, call.time_left(), |state| {
             let record = state.event_streams.get(space, &request.name);
             deleted = record.is_some();
             Ok(record.map(|record| {
@@ -145,7 +148,7 @@ impl StreamsService {
                 })
             }))
         });
-        changed.await.map_err(errors::not_changed)?;
+        changed.await.map_err(errors::change_failed)?;
         Ok(v1::DeleteEventStreamResponse { deleted })
     }
 
@@ -208,8 +211,8 @@ impl StreamsService {
             let progress = record.progress.get_or_insert_default();
             let limits = targets.iter().zip(&record.origin);
             for (cursor, (target, origin)) in progress.cursor.iter_mut().zip(limits) {
-                let target = std::cmp::max_by_key(*target, *origin, order::key);
-                *cursor = std::cmp::min_by_key(*cursor, target, order::key);
+                let target = std::cmp::max_by_key(*target, *origin, order::sort_key);
+                *cursor = std::cmp::min_by_key(*cursor, target, order::sort_key);
             }
             if let Some((cursor, first)) =
                 progress.cursor.get_mut(targets.len()).zip(listed.as_ref())
@@ -238,7 +241,7 @@ impl StreamsService {
         let caller = &call.caller;
         let access = self.api.catalog.access();
         caller.require(&access, Permission::ExecutionsRead, space)?;
-        downloads::require(&self.api, caller, space)
+        downloads::require_permission(&self.api, caller, space)
     }
 
     /// Saves a stream even if `edit` changes nothing, because a new revision ends the wait before a
@@ -250,14 +253,14 @@ impl StreamsService {
         by: &str,
         edit: &(dyn Fn(&mut CatalogEventStream) + Sync),
     ) -> Result<v1::EventStreamResponse, Status> {
-        let changed = self.api.catalog.change(by, call.left(), |state| {
+        let changed = self.api.catalog.change(by, call.time_left(), |state| {
             Ok(state.event_streams.get(space, name).map(|record| {
                 let mut record = CatalogEventStream::clone(record);
                 edit(&mut record);
-                save(record)
+                save_change(record)
             }))
         });
-        changed.await.map_err(errors::not_changed)?;
+        changed.await.map_err(errors::change_failed)?;
         self.response(space, name)
     }
 

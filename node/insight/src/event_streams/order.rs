@@ -5,7 +5,7 @@
 //! customer left. That point was committed before the merge was, so shards never wait for each
 //! other in a circle.
 
-use super::shard::{self, CONCURRENT_SHARDS};
+use super::shard::{self, MAX_CONCURRENT_SHARD_REQUESTS};
 use futures::StreamExt as _;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -14,7 +14,7 @@ use sojourn_proto::v1::{self, StreamChange, StreamPosition};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Sorts positions within a shard.
-pub(super) fn key(position: &StreamPosition) -> (u64, u64) {
+pub(super) fn sort_key(position: &StreamPosition) -> (u64, u64) {
     (position.index, position.customer)
 }
 
@@ -50,10 +50,10 @@ impl Page {
 
 /// For each merge, by customer hash and revision: the shard that the customer left, and the log
 /// index at which they did.
-type Departures = BTreeMap<(u64, u64), (usize, u64)>;
+type MergeOrigins = BTreeMap<(u64, u64), (usize, u64)>;
 
 /// Reads up to `limit` changes after each position of a cursor.
-pub(super) async fn read(
+pub(super) async fn read_backlog(
     api: &ApiContext,
     record: &CatalogEventStream,
     cursor: &[StreamPosition],
@@ -66,10 +66,10 @@ pub(super) async fn read(
             after: cursor.get(usize::from(number)).copied(),
             limit,
         };
-        let call = CallContext::internal().of_shard(number);
+        let call = CallContext::internal().for_shard(number);
         Box::pin(shard::events(api, call, request))
     });
-    let responses: Vec<_> = asked.buffered(CONCURRENT_SHARDS).collect().await;
+    let responses: Vec<_> = asked.buffered(MAX_CONCURRENT_SHARD_REQUESTS).collect().await;
 
     let mut backlog = Backlog::default();
     let mut pages = Vec::new();
@@ -77,13 +77,13 @@ pub(super) async fn read(
     let mut merges: BTreeMap<u16, Vec<v1::StreamMerge>> = BTreeMap::new();
     for (number, response) in responses.into_iter().enumerate() {
         let page = response.unwrap_or_else(|status| {
-            backlog.error = Some(unreadable(number, &status));
+            backlog.error = Some(unreadable_shard_message(number, &status));
             Default::default()
         });
         backlog.complete_since = backlog.complete_since.max(page.complete_since);
         rest.extend(page.changes.last().filter(|_| page.more).map(|c| c.at));
         for merge in page.changes.iter().flat_map(|change| &change.merges) {
-            let left = api.shards.of(merge.customer);
+            let left = api.shards.shard_of(merge.customer);
             merges.entry(left).or_default().push(*merge);
         }
         pages.push(Page { changes: page.changes.into(), read_up_to: page.read_up_to });
@@ -96,7 +96,7 @@ pub(super) async fn read(
     rest.extend(listed.last().filter(|_| listed.len() >= limit).map(|c| c.at));
     pages.push(Page { changes: listed.into(), read_up_to: 0 });
 
-    let mut departures = Departures::new();
+    let mut departures = MergeOrigins::new();
     for (number, merges) in merges {
         let left = usize::from(number);
         let request = v1::ListShardMergesRequest {
@@ -104,14 +104,14 @@ pub(super) async fn read(
             from: cursor.get(left).map_or(0, |position| position.index),
             merges: merges.clone(),
         };
-        let call = CallContext::internal().of_shard(number);
+        let call = CallContext::internal().for_shard(number);
         match Box::pin(shard::merges(api, call, request)).await {
             Ok(found) => {
                 for (merge, index) in merges.iter().zip(found.indexes) {
                     departures.insert((merge.customer, merge.revision), (left, index));
                 }
             }
-            Err(status) => backlog.error = Some(unreadable(left, &status)),
+            Err(status) => backlog.error = Some(unreadable_shard_message(left, &status)),
         }
     }
 
@@ -121,12 +121,12 @@ pub(super) async fn read(
     backlog
 }
 
-fn unreadable(shard: usize, status: &tonic::Status) -> String {
+fn unreadable_shard_message(shard: usize, status: &tonic::Status) -> String {
     format!("shard {shard} cannot be read: {}", status.message())
 }
 
 /// Takes changes from the pages, oldest first, until each page is empty or waits for a merge.
-fn interleave(pages: &mut [Page], departures: &Departures) -> VecDeque<(usize, StreamChange)> {
+fn interleave(pages: &mut [Page], departures: &MergeOrigins) -> VecDeque<(usize, StreamChange)> {
     let mut ordered = VecDeque::new();
     loop {
         let has_left = |merge: &v1::StreamMerge| {
@@ -159,7 +159,7 @@ mod tests {
         let customer = 7;
         let revision = 1;
         // The customer left shard 0 at index 5. The clock of shard 1 is behind.
-        let departures = Departures::from([((customer, revision), (0, 5))]);
+        let departures = MergeOrigins::from([((customer, revision), (0, 5))]);
         for (read_up_to, expected) in [(9, vec![10, 90, 20, 30]), (4, vec![10, 90])] {
             let merge = vec![v1::StreamMerge { customer, revision }];
             let adopting = [(1, 10, vec![]), (2, 20, merge), (3, 30, vec![])];

@@ -8,13 +8,13 @@ use sojourn_node_runtime::rpcs;
 pub(crate) fn register(registry: &mut Registry<'_>) {
     let api = registry.api.clone();
     rpcs!(registry, StreamsService::from(api.clone()) => eventstreams {
-        List => StreamsService::list, Receiver, EndpointsRead, limit SMALL_MESSAGE_BYTES;
-        Put => StreamsService::put, CatalogOwner, EndpointsWrite, needs EventStreams, limit SMALL_MESSAGE_BYTES;
-        Delete => StreamsService::delete, CatalogOwner, EndpointsWrite, needs EventStreams, limit SMALL_MESSAGE_BYTES;
-        Pause => StreamsService::pause, CatalogOwner, EndpointsWrite, needs EventStreams, limit SMALL_MESSAGE_BYTES;
-        Resume => StreamsService::resume, CatalogOwner, EndpointsWrite, needs EventStreams, limit SMALL_MESSAGE_BYTES;
-        Rewind => StreamsService::rewind, CatalogOwner, EndpointsWrite, needs EventStreams, limit SMALL_MESSAGE_BYTES;
-        GetShardPosition => shard::position, Receiver, NodesOnly, limit SMALL_MESSAGE_BYTES;
+        List => StreamsService::list, Receiver, EndpointsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        Put => StreamsService::put, CatalogOwner, EndpointsWrite, needs EventStreams, limit MAX_SMALL_MESSAGE_BYTES;
+        Delete => StreamsService::delete, CatalogOwner, EndpointsWrite, needs EventStreams, limit MAX_SMALL_MESSAGE_BYTES;
+        Pause => StreamsService::pause, CatalogOwner, EndpointsWrite, needs EventStreams, limit MAX_SMALL_MESSAGE_BYTES;
+        Resume => StreamsService::resume, CatalogOwner, EndpointsWrite, needs EventStreams, limit MAX_SMALL_MESSAGE_BYTES;
+        Rewind => StreamsService::rewind, CatalogOwner, EndpointsWrite, needs EventStreams, limit MAX_SMALL_MESSAGE_BYTES;
+        GetShardPosition => shard::position, Receiver, NodesOnly, limit MAX_SMALL_MESSAGE_BYTES;
         ListShardEvents => shard::events, Receiver, NodesOnly;
         ListShardMerges => shard::merges, Receiver, NodesOnly;
     });

@@ -1,7 +1,7 @@
 //! A stream's requests to the owners of shards. Each function also handles the request when another
 //! node forwards it.
 
-use crate::exports::shard::at_owner;
+use crate::exports::shard::read_on_owner;
 use futures::{StreamExt as _, TryStreamExt as _};
 use sojourn_engine::event_stream;
 use sojourn_node_runtime::context::ApiContext;
@@ -11,14 +11,14 @@ use sojourn_proto::v1;
 use tonic::Status;
 
 /// How many shards are asked at the same time.
-pub(super) const CONCURRENT_SHARDS: usize = 32;
+pub(super) const MAX_CONCURRENT_SHARD_REQUESTS: usize = 32;
 
 pub(super) async fn position(
     api: &ApiContext,
     call: CallContext,
     request: v1::GetStreamPositionRequest,
 ) -> Result<v1::GetStreamPositionResponse, Status> {
-    at_owner(api, call, GetShardPosition, request, |shard, request| {
+    read_on_owner(api, call, GetShardPosition, request, |shard, request| {
         event_stream::position(&shard.context, request)
     })
     .await
@@ -29,7 +29,7 @@ pub(super) async fn events(
     call: CallContext,
     request: v1::ListShardEventsRequest,
 ) -> Result<v1::ListShardEventsResponse, Status> {
-    at_owner(api, call, ListShardEvents, request, |shard, request| {
+    read_on_owner(api, call, ListShardEvents, request, |shard, request| {
         event_stream::changes(&shard.context, request)
     })
     .await
@@ -40,7 +40,7 @@ pub(super) async fn merges(
     call: CallContext,
     request: v1::ListShardMergesRequest,
 ) -> Result<v1::ListShardMergesResponse, Status> {
-    at_owner(api, call, ListShardMerges, request, |shard, request| {
+    read_on_owner(api, call, ListShardMerges, request, |shard, request| {
         event_stream::merges(&shard.context, request)
     })
     .await
@@ -55,14 +55,14 @@ pub(super) async fn positions(
     before: Option<i64>,
 ) -> Result<(Vec<v1::StreamPosition>, i64), Status> {
     // A request that was forwarded to the catalog's owner could not be forwarded again.
-    let call = CallContext::internal().lasting(call.left());
+    let call = CallContext::internal().with_timeout(call.time_left());
     let asked = futures::stream::iter(0..api.shards.count()).map(|number| {
         let workspace = workspace.to_owned();
         let request = v1::GetStreamPositionRequest { workspace, before };
-        Box::pin(position(api, call.of_shard(number), request))
+        Box::pin(position(api, call.for_shard(number), request))
     });
     let found: Vec<v1::GetStreamPositionResponse> =
-        asked.buffered(CONCURRENT_SHARDS).try_collect().await?;
+        asked.buffered(MAX_CONCURRENT_SHARD_REQUESTS).try_collect().await?;
     let complete_since = found.iter().map(|one| one.complete_since).max();
     let positions = found.iter().map(|one| one.position.unwrap_or_default());
     Ok((positions.collect(), complete_since.unwrap_or_default()))

@@ -12,7 +12,7 @@ pub(super) fn is_deleted(state: &CatalogState, workspace: &str) -> bool {
 }
 
 /// Whether a workspace may not send anything at the moment.
-pub(super) fn must_wait(state: &CatalogState, workspace: &str) -> bool {
+pub(super) fn is_sending_blocked(state: &CatalogState, workspace: &str) -> bool {
     state.sending.is_paused(workspace) || state.cluster.is_suspended()
 }
 
@@ -20,7 +20,7 @@ pub(super) fn describe(catalog: &CatalogState, record: &CatalogEventStream) -> E
     let progress = record.progress.clone().unwrap_or_default();
     let state = if record.paused {
         EventStreamState::Paused
-    } else if must_wait(catalog, &record.workspace) {
+    } else if is_sending_blocked(catalog, &record.workspace) {
         EventStreamState::Waiting
     } else if progress.is_failing {
         EventStreamState::Failing

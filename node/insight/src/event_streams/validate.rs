@@ -48,11 +48,11 @@ pub(super) fn settings(
         return invalid("journeys", expected);
     }
 
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let known = view.workspace_or_empty(workspace);
     let is_unknown = |name: &&String| {
         !known.journeys.contains_key(*name)
-            || sojourn_journey::customers::broadcast::of_journey(name).is_some()
+            || sojourn_journey::customers::broadcast::broadcast_of_journey(name).is_some()
     };
     if let Some(name) = stream.journeys.iter().find(is_unknown) {
         let why = format!("there is no journey {name:.64}; publish it first");
@@ -60,10 +60,10 @@ pub(super) fn settings(
     }
 
     let Some(endpoint) = known.endpoints.get(&stream.endpoint) else {
-        return invalid("endpoint", notify::no_endpoint(&stream.endpoint));
+        return invalid("endpoint", notify::unknown_endpoint_message(&stream.endpoint));
     };
     let sender = api.endpoints.sender(workspace, endpoint);
-    if let Err(why) = notice(b"{}".to_vec()).preview(&sender) {
+    if let Err(why) = post_request(b"{}".to_vec()).preview(&sender) {
         let why = format!("a stream needs an endpoint without operations: {why}");
         return invalid("endpoint", why);
     }
@@ -71,18 +71,22 @@ pub(super) fn settings(
 }
 
 /// Why nothing can be sent to an endpoint at the moment.
-pub(super) fn obstacle(api: &ApiContext, workspace: &str, name: &str) -> Option<String> {
-    let view = api.catalog.newest();
+pub(super) fn undeliverable_reason(
+    api: &ApiContext,
+    workspace: &str,
+    name: &str,
+) -> Option<String> {
+    let view = api.catalog.newest_view();
     let known = view.workspace(workspace).filter(|known| !known.sandbox)?;
     let endpoint = known.endpoints.get(name)?;
     if endpoint.disabled.is_some() {
-        return Some(notify::disabled(api, workspace, name));
+        return Some(notify::disabled_endpoint_message(api, workspace, name));
     }
     let url = endpoint.url.parse().ok()?;
     api.endpoints.check_destination(workspace, &url).err()
 }
 
 /// The request that posts a body.
-pub(super) fn notice(body: Vec<u8>) -> Notice {
+pub(super) fn post_request(body: Vec<u8>) -> Notice {
     Notice { id: sojourn_engine::event_stream::batch_id(&body), body, call: b"{}".to_vec() }
 }

@@ -1,10 +1,10 @@
 //! Computes the metrics of a split from its customers' signals.
 
-use crate::paths::{PathsService, assigned};
+use crate::paths::{PathsService, load_assignments};
 use sojourn_engine::catalog::JourneyView;
-use sojourn_engine::convert::split::difference_to;
+use sojourn_engine::convert::split::difference_to_proto;
 use sojourn_journey::executions::split::Metric;
-use sojourn_journey::reports::experiment::metric::Sample;
+use sojourn_journey::reports::experiment::metric::MetricSample;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_paths::{Case, Log};
 use sojourn_proto::v1;
@@ -14,15 +14,15 @@ use tokio::time::{Instant, timeout_at};
 use tonic::Status;
 
 /// The longest that a report waits for its metrics. The history goes on loading afterwards.
-const METRICS_WAIT: Duration = Duration::from_secs(20);
+const METRICS_TIMEOUT: Duration = Duration::from_secs(20);
 /// As in path reports, a larger amount is not a number, so that sums cannot overflow.
-const LARGEST_AMOUNT: f64 = 1e20;
+const MAX_AMOUNT: f64 = 1e20;
 /// A metric warns if more than one in this many of a group's customers are missing. A few erasures
 /// and merges are normal.
-const MISSING_ONE_IN: u64 = 20;
+const MISSING_WARNING_DENOMINATOR: u64 = 20;
 
 /// The metrics of a period: those of its last version.
-pub(super) fn of_period<'a>(
+pub(super) fn period_metrics<'a>(
     journey: &'a JourneyView,
     split: &str,
     period: &v1::ExperimentPeriod,
@@ -36,7 +36,7 @@ pub(super) fn of_period<'a>(
 }
 
 /// A metric without its results.
-pub(super) fn heading(metric: &Metric) -> v1::ExperimentMetric {
+pub(super) fn without_results(metric: &Metric) -> v1::ExperimentMetric {
     let within = metric.within.as_ref();
     v1::ExperimentMetric {
         title: metric.title.clone(),
@@ -48,17 +48,20 @@ pub(super) fn heading(metric: &Metric) -> v1::ExperimentMetric {
 
 /// Adds the results of the experiments' metrics, or the reason that they are unavailable, in time
 /// for the call's deadline.
-pub(super) async fn add(
+pub(super) async fn add_results(
     paths: &PathsService,
     call: &CallContext,
     space: &str,
     journey: &JourneyView,
     experiments: &mut [v1::Experiment],
 ) {
-    let deadline = Instant::now() + METRICS_WAIT.min(call.left() * 3 / 4);
+    let deadline = Instant::now() + METRICS_TIMEOUT.min(call.time_left() * 3 / 4);
     // Asking for the expressions of all splits each time lets them share one pass over the history.
     let defined = experiments.iter().flat_map(|experiment| {
-        experiment.periods.iter().flat_map(|period| of_period(journey, &experiment.split, period))
+        experiment
+            .periods
+            .iter()
+            .flat_map(|period| period_metrics(journey, &experiment.split, period))
     });
     let expressions: BTreeSet<&String> =
         defined.flat_map(|metric| metric.condition.iter().chain(&metric.sum)).collect();
@@ -97,10 +100,10 @@ async fn measure(
     let metrics: Vec<Vec<Metric>> = experiment
         .periods
         .iter()
-        .map(|period| of_period(journey, split, period).to_vec())
+        .map(|period| period_metrics(journey, split, period).to_vec())
         .collect();
 
-    let found = assigned(paths, call, space, &journey.name, split, expressions).await?;
+    let found = load_assignments(paths, call, space, &journey.name, split, expressions).await?;
     if !found.missing_shards.is_empty() {
         return Err(Status::unavailable(
             "some shards have no owner, so their customers' history cannot be read; try again later",
@@ -112,7 +115,7 @@ async fn measure(
             if metrics.is_empty() {
                 continue;
             }
-            compare(&found.log, period, metrics);
+            compare_groups(&found.log, period, metrics);
             period.metrics_warning = warnings(period, found.dropped).join("; ");
         }
         Ok(periods)
@@ -137,7 +140,7 @@ fn warnings(period: &v1::ExperimentPeriod, dropped: u64) -> Vec<String> {
     let measured = period.metrics.iter().take(1).flat_map(|m| &m.groups);
     for (group, measured) in period.groups.iter().zip(measured) {
         let missing = group.customers.saturating_sub(measured.customers);
-        if missing * MISSING_ONE_IN > group.customers {
+        if missing * MISSING_WARNING_DENOMINATOR > group.customers {
             found.push(format!(
                 "the metrics leave out {missing} of {} customers in {}, because of merges, erasures or expired history",
                 group.customers, group.group
@@ -155,19 +158,19 @@ fn warnings(period: &v1::ExperimentPeriod, dropped: u64) -> Vec<String> {
 
 /// One group's results on one metric.
 #[derive(Clone, Copy, Default)]
-struct Counts {
-    sample: Sample,
+struct GroupTotals {
+    sample: MetricSample,
     signals: u64,
     without_amount: u64,
 }
 
-fn compare(log: &Log, period: &mut v1::ExperimentPeriod, metrics: &[Metric]) {
+fn compare_groups(log: &Log, period: &mut v1::ExperimentPeriod, metrics: &[Metric]) {
     let values: Vec<&str> = log.values().collect();
-    let group_column = log.variable("group");
+    let group_column = log.property_column("group");
     let readers: Vec<_> =
-        (metrics.iter()).map(|metric| Reader::new(log, &values, metric)).collect();
-    let mut counts = vec![vec![Counts::default(); period.groups.len()]; metrics.len()];
-    log.each(|case| {
+        (metrics.iter()).map(|metric| MetricReader::new(log, &values, metric)).collect();
+    let mut counts = vec![vec![GroupTotals::default(); period.groups.len()]; metrics.len()];
+    log.for_each_case(|case| {
         if !period.versions.contains(&case.id.version) {
             return;
         }
@@ -180,14 +183,14 @@ fn compare(log: &Log, period: &mut v1::ExperimentPeriod, metrics: &[Metric]) {
         }
     });
     for (metric, counts) in period.metrics.iter_mut().zip(&counts) {
-        metric.groups = results(&period.groups, counts);
+        metric.groups = group_results(&period.groups, counts);
     }
-    let behind = period.metrics.iter().filter(|metric| is_behind(metric, &period.winner));
+    let behind = period.metrics.iter().filter(|metric| is_outperformed(metric, &period.winner));
     period.winner_behind_on = behind.map(|metric| metric.title.clone()).collect();
 }
 
 /// Reads one metric from the cases of a log.
-struct Reader<'a> {
+struct MetricReader<'a> {
     metric: &'a Metric,
     /// The texts of the log's values.
     values: &'a [&'a str],
@@ -197,11 +200,11 @@ struct Reader<'a> {
     sum: Option<usize>,
 }
 
-impl<'a> Reader<'a> {
-    fn new(log: &Log, values: &'a [&'a str], metric: &'a Metric) -> Reader<'a> {
-        let column = |source: &Option<String>| log.variable(source.as_ref()?);
+impl<'a> MetricReader<'a> {
+    fn new(log: &Log, values: &'a [&'a str], metric: &'a Metric) -> MetricReader<'a> {
+        let column = |source: &Option<String>| log.property_column(source.as_ref()?);
         let is_selected = |name: &str| metric.on.iter().any(|kind| kind == name);
-        Reader {
+        MetricReader {
             metric,
             values,
             is_selected: log.names().iter().map(|name| is_selected(name)).collect(),
@@ -211,7 +214,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Adds one customer, whose first event is their assignment.
-    fn add(&self, case: &Case<'_>, counts: &mut Counts) {
+    fn add(&self, case: &Case<'_>, counts: &mut GroupTotals) {
         let until = self
             .metric
             .within
@@ -235,7 +238,7 @@ impl<'a> Reader<'a> {
                 Some(_) => sojourn_journey::data::reading::decimal(text(self.sum)),
                 None => Some(1.0),
             };
-            match amount.filter(|amount| amount.abs() < LARGEST_AMOUNT) {
+            match amount.filter(|amount| amount.abs() < MAX_AMOUNT) {
                 Some(amount) => total += amount,
                 None => counts.without_amount += 1,
             }
@@ -244,9 +247,12 @@ impl<'a> Reader<'a> {
     }
 }
 
-fn results(groups: &[v1::ExperimentGroup], counts: &[Counts]) -> Vec<v1::ExperimentMetricGroup> {
+fn group_results(
+    groups: &[v1::ExperimentGroup],
+    counts: &[GroupTotals],
+) -> Vec<v1::ExperimentMetricGroup> {
     let baseline = groups.iter().position(|group| group.baseline);
-    let result = |(group, own): (&v1::ExperimentGroup, &Counts)| {
+    let result = |(group, own): (&v1::ExperimentGroup, &GroupTotals)| {
         let difference = baseline
             .filter(|_| !group.baseline)
             .and_then(|at| own.sample.difference(&counts[at].sample, groups.len() - 1));
@@ -257,7 +263,7 @@ fn results(groups: &[v1::ExperimentGroup], counts: &[Counts]) -> Vec<v1::Experim
             without_amount: own.without_amount,
             total: own.sample.total(),
             mean: own.sample.mean(),
-            difference: difference.map(difference_to),
+            difference: difference.map(difference_to_proto),
         }
     };
     groups.iter().zip(counts).map(result).collect()
@@ -265,7 +271,7 @@ fn results(groups: &[v1::ExperimentGroup], counts: &[Counts]) -> Vec<v1::Experim
 
 /// Whether another group has a better mean. The gap need not be significant: amounts vary so much
 /// that a real loss takes far longer to prove than a gain in the goal.
-fn is_behind(metric: &v1::ExperimentMetric, winner: &str) -> bool {
+fn is_outperformed(metric: &v1::ExperimentMetric, winner: &str) -> bool {
     let own = metric.groups.iter().find(|group| group.group == winner);
     let mut means = metric.groups.iter().filter_map(|group| group.mean);
     own.and_then(|own| own.mean).is_some_and(|own| {

@@ -8,11 +8,11 @@ pub(crate) use register::register;
 
 use crate::paths::PathsService;
 use sojourn_engine::catalog::JourneyView;
-use sojourn_engine::convert::split::period_to;
-use sojourn_journey::language::compiled::Compiled;
-use sojourn_journey::reports::experiment::{self, Period};
+use sojourn_engine::convert::split::period_to_proto;
+use sojourn_journey::language::compiled::CompiledJourney;
+use sojourn_journey::reports::experiment::{self, PeriodResults};
 use sojourn_journey::reports::tally::Tally;
-use sojourn_node_journeys::journeys::{figures, published};
+use sojourn_node_journeys::journeys::{figures, find_published};
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -33,7 +33,7 @@ impl ExperimentsService {
         request: v1::GetExperimentsRequest,
     ) -> Result<v1::GetExperimentsResponse, Status> {
         let space = workspace(&request.workspace)?;
-        let journey = published(&self.api, space, &request.journey)?;
+        let journey = find_published(&self.api, space, &request.journey)?;
         let mut names: BTreeSet<&str> = versions(&journey)
             .flat_map(|(_, compiled)| compiled.splits())
             .map(|split| split.name.as_str())
@@ -48,18 +48,18 @@ impl ExperimentsService {
             return Ok(v1::GetExperimentsResponse::default());
         }
 
-        let (counters, _) = figures::exact(&self.api, &call, space, &journey.name).await?;
+        let (counters, _) = figures::exact_counters(&self.api, &call, space, &journey.name).await?;
         let mut experiments: Vec<_> =
             names.into_iter().map(|name| report(space, &journey, name, &counters)).collect();
         if !request.skip_metrics {
-            metrics::add(&self.paths, &call, space, &journey, &mut experiments).await;
+            metrics::add_results(&self.paths, &call, space, &journey, &mut experiments).await;
         }
         Ok(v1::GetExperimentsResponse { experiments })
     }
 }
 
 /// All readable versions. Deleted ones are included, because their customers still count.
-fn versions(journey: &JourneyView) -> impl Iterator<Item = (u32, &Compiled)> {
+fn versions(journey: &JourneyView) -> impl Iterator<Item = (u32, &CompiledJourney)> {
     journey.versions.values().filter_map(|one| Some((one.version, one.compiled.as_deref().ok()?)))
 }
 
@@ -85,8 +85,8 @@ fn report(space: &str, journey: &JourneyView, name: &str, counters: &Tally) -> v
         .map(|period| describe(journey, period))
         .collect();
     for period in &mut periods {
-        let defined = metrics::of_period(journey, name, period);
-        period.metrics = defined.iter().map(metrics::heading).collect();
+        let defined = metrics::period_metrics(journey, name, period);
+        period.metrics = defined.iter().map(metrics::without_results).collect();
     }
     // A version can span two periods, and only the later one still gains customers.
     for index in 1..periods.len() {
@@ -97,12 +97,12 @@ fn report(space: &str, journey: &JourneyView, name: &str, counters: &Tally) -> v
     v1::Experiment { split: name.to_owned(), periods }
 }
 
-fn describe(journey: &JourneyView, period: Period) -> v1::ExperimentPeriod {
+fn describe(journey: &JourneyView, period: PeriodResults) -> v1::ExperimentPeriod {
     let version = |number: Option<&u32>| journey.versions.get(number?);
     let mut open = journey.open_versions();
     v1::ExperimentPeriod {
         published_at: version(period.versions.first()).map_or(0, |first| first.at),
         current: open.any(|open| period.versions.contains(&open.version)),
-        ..period_to(period)
+        ..period_to_proto(period)
     }
 }

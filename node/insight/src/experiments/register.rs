@@ -8,6 +8,6 @@ use sojourn_node_runtime::rpcs;
 pub(crate) fn register(registry: &mut Registry<'_>, paths: PathsService) {
     let api = registry.api.clone();
     rpcs!(registry, ExperimentsService { api, paths } => experiments {
-        Get => ExperimentsService::get, Receiver, ReportsRead, limit SMALL_MESSAGE_BYTES;
+        Get => ExperimentsService::get, Receiver, ReportsRead, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }

@@ -109,7 +109,7 @@ impl Download {
     async fn read(&self, cursor: Cursor) -> Result<pages::Page, Status> {
         let until = Instant::now() + STALL_TIMEOUT;
         loop {
-            let call = self.call.renewed(Instant::now());
+            let call = self.call.with_fresh_deadline(Instant::now());
             let page = pages::read(&self.api, &call, cursor.clone(), limits::EXPORT_PAGE_ROWS);
             let status = match page.await {
                 Ok(page) => return Ok(page),

@@ -39,12 +39,12 @@ impl ExportsService {
         let selection = validate(api, workspace, request.selection.unwrap_or_default())?;
         let previous = match request.after.as_str() {
             "" => Position::default(),
-            text => Position::decode(api, workspace, text)?.continued_by(&selection)?,
+            text => Position::decode(api, workspace, text)?.validate_continuation(&selection)?,
         };
 
         // A merge that had finished before the first round was adopted before the second.
-        let settled = shard::indexes(api, &call, workspace).await?;
-        let indexes = shard::indexes(api, &call, workspace).await?;
+        let settled = shard::last_log_indexes(api, &call, workspace).await?;
+        let indexes = shard::last_log_indexes(api, &call, workspace).await?;
         let position = Position {
             cluster: api.membership.cluster.clone(),
             workspace: workspace.to_owned(),
@@ -135,7 +135,7 @@ fn validate(
         return invalid("types", expected);
     }
 
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let known = view.workspace(workspace).map(|view| &view.journeys);
     let is_known = |name: &&String| known.is_some_and(|known| known.contains_key(*name));
     if let Some(name) = selection.journeys.iter().find(|name| !is_known(name)) {

@@ -5,7 +5,7 @@ use super::tokens::Cursor;
 use crate::limits;
 use prost::Message as _;
 use sojourn_cluster::ring::shard_of;
-use sojourn_engine::convert::value::identifier_from;
+use sojourn_engine::convert::value::identifier_from_proto;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -52,11 +52,11 @@ pub(super) async fn read(
             max_bytes,
             level: cursor.level,
         };
-        let part = shard::rows(api, call.of_shard(number), request).await?;
+        let part = shard::rows(api, call.for_shard(number), request).await?;
         max_rows = max_rows.saturating_sub(part.rows.len() as u32);
         max_bytes = max_bytes.saturating_sub(part.encoded_len() as u32);
 
-        let omitted = adopted(api, call, &cursor, part.unless).await?;
+        let omitted = rows_moved_by_merges(api, call, &cursor, part.unless).await?;
         for (mut row, at) in part.rows.into_iter().zip(0..) {
             if !omitted.contains(&at) {
                 row.values.push(exported_at.clone());
@@ -64,7 +64,7 @@ pub(super) async fn read(
             }
         }
 
-        let Some(place) = part.next.or_else(|| first_place(number + 1, shards)) else {
+        let Some(place) = part.next.or_else(|| shard_start(number + 1, shards)) else {
             return Ok(Page { rows, next: None });
         };
         cursor.place = place;
@@ -76,13 +76,13 @@ pub(super) async fn read(
 }
 
 /// The place of a shard's lowest hash, if there is such a shard.
-fn first_place(shard: u16, shards: u16) -> Option<v1::ExportPlace> {
+fn shard_start(shard: u16, shards: u16) -> Option<v1::ExportPlace> {
     let hash = (u128::from(shard) << 64).div_ceil(u128::from(shards));
     Some(v1::ExportPlace { customer: u64::try_from(hash).ok()?, ..Default::default() })
 }
 
 /// The rows whose executions belong to another customer in this export.
-async fn adopted(
+async fn rows_moved_by_merges(
     api: &ApiContext,
     call: &CallContext,
     cursor: &Cursor,
@@ -94,7 +94,7 @@ async fn adopted(
     while !open.is_empty() {
         let mut by_shard: BTreeMap<u16, (Vec<u32>, Vec<v1::ExecutionHandover>)> = BTreeMap::new();
         for (row, handover) in std::mem::take(&mut open) {
-            let to = identifier_from(handover.to.clone().unwrap_or_default());
+            let to = identifier_from_proto(handover.to.clone().unwrap_or_default());
             let number = shard_of(customer_hash(workspace, &to), api.shards.count()).0;
             let (rows, handovers) = by_shard.entry(number).or_default();
             rows.push(row);
@@ -107,7 +107,7 @@ async fn adopted(
                 handovers,
                 up_to: cursor.window(number).up_to,
             };
-            let response = shard::adoptions(api, call.of_shard(number), request).await?;
+            let response = shard::adoptions(api, call.for_shard(number), request).await?;
             for (row, adoption) in rows.into_iter().zip(response.adoptions) {
                 adopted.extend(adoption.adopted.then_some(row));
                 open.extend(adoption.onward.map(|onward| (row, onward)));

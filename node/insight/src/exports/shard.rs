@@ -5,10 +5,10 @@ use futures::{StreamExt as _, TryStreamExt as _};
 use sojourn_engine::export;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read::ReadError;
-use sojourn_node_journeys::executions::unreadable;
+use sojourn_node_journeys::executions::read_error_status;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::forward::context::{CallContext, SHARD};
+use sojourn_node_runtime::forward::context::{CallContext, SHARD_HEADER};
 use sojourn_proto::rpc::{self, Rpc, Unary};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -16,17 +16,17 @@ use std::time::{Duration, Instant};
 use tonic::Status;
 
 /// Shards whose index is requested at the same time.
-const CONCURRENT_SHARDS: usize = 64;
+const MAX_CONCURRENT_SHARD_REQUESTS: usize = 64;
 /// How long rows are collected before a page is returned as it is.
-const PAGE_TIME: Duration = Duration::from_secs(1);
+const PAGE_TIME_BUDGET: Duration = Duration::from_secs(1);
 
 /// When the collection of a page must stop.
 pub(super) fn page_deadline(call: &CallContext) -> Instant {
-    Instant::now() + PAGE_TIME.min(call.left() / 4)
+    Instant::now() + PAGE_TIME_BUDGET.min(call.time_left() / 4)
 }
 
 /// Runs `read` on the owner of the call's shard, once that has applied everything committed so far.
-pub(crate) async fn at_owner<R: Rpc<Shape = Unary>>(
+pub(crate) async fn read_on_owner<R: Rpc<Shape = Unary>>(
     api: &ApiContext,
     call: CallContext,
     method: R,
@@ -40,7 +40,7 @@ pub(crate) async fn at_owner<R: Rpc<Shape = Unary>>(
     let number = call
         .shard
         .filter(|number| *number < api.shards.count())
-        .ok_or_else(|| errors::invalid_field(SHARD, "expected a shard number"))?;
+        .ok_or_else(|| errors::invalid_field(SHARD_HEADER, "expected a shard number"))?;
     let shared = Arc::new(request);
     let copy = shared.clone();
     let here = move |shard: Arc<Shard>, _| {
@@ -49,18 +49,18 @@ pub(crate) async fn at_owner<R: Rpc<Shape = Unary>>(
             tokio::task::spawn_blocking(move || read(&shard, &request))
                 .await
                 .map_err(|error| Status::internal(error.to_string()))?
-                .map_err(|error| unreadable(&error))
+                .map_err(|error| read_error_status(&error))
         }
     };
     api.owners.read(&call, number, &*shared, None, here, method).await
 }
 
-pub(crate) async fn index(
+pub(crate) async fn last_log_index(
     api: &ApiContext,
     call: CallContext,
     request: v1::GetShardIndexRequest,
 ) -> Result<v1::GetShardIndexResponse, Status> {
-    at_owner(api, call, rpc::exports::GetShardIndex, request, |shard, _| {
+    read_on_owner(api, call, rpc::exports::GetShardIndex, request, |shard, _| {
         let index = shard.context.state.lock().applied;
         Ok(v1::GetShardIndexResponse { index })
     })
@@ -68,7 +68,7 @@ pub(crate) async fn index(
 }
 
 /// The last log index of every shard.
-pub(super) async fn indexes(
+pub(super) async fn last_log_indexes(
     api: &ApiContext,
     call: &CallContext,
     workspace: &str,
@@ -76,10 +76,10 @@ pub(super) async fn indexes(
     let asked = futures::stream::iter(0..api.shards.count()).map(|number| async move {
         let workspace = workspace.to_owned();
         let request = v1::GetShardIndexRequest { workspace };
-        let response = index(api, call.of_shard(number), request).await;
+        let response = last_log_index(api, call.for_shard(number), request).await;
         response.map(|response| response.index)
     });
-    asked.buffered(CONCURRENT_SHARDS).try_collect().await
+    asked.buffered(MAX_CONCURRENT_SHARD_REQUESTS).try_collect().await
 }
 
 pub(crate) async fn rows(
@@ -89,7 +89,7 @@ pub(crate) async fn rows(
 ) -> Result<v1::ListShardRowsResponse, Status> {
     let method = rpc::exports::ListShardRows;
     let until = page_deadline(&call);
-    at_owner(api, call, method, request, move |shard, request| {
+    read_on_owner(api, call, method, request, move |shard, request| {
         export::shard_rows(&shard.context, request, || Instant::now() >= until)
     })
     .await
@@ -101,7 +101,7 @@ pub(crate) async fn adoptions(
     request: v1::ListAdoptionsRequest,
 ) -> Result<v1::ListAdoptionsResponse, Status> {
     let method = rpc::exports::ListAdoptions;
-    at_owner(api, call, method, request, |shard, request| {
+    read_on_owner(api, call, method, request, |shard, request| {
         let adoptions = request
             .handovers
             .iter()

@@ -59,7 +59,7 @@ fn decode<M: prost::Message + Default>(prefix: &str, text: &str) -> Option<M> {
     M::decode(is_intact.then_some(body)?).ok()
 }
 
-fn mismatch(why: &str) -> Status {
+fn mismatch_error(why: &str) -> Status {
     let text = format!("cannot continue the earlier export: {why}; start a full export instead");
     errors::with_reason(Code::FailedPrecondition, "refused", text)
 }
@@ -80,28 +80,28 @@ impl Position {
     fn check(&self, api: &ApiContext, workspace: &str) -> Result<(), Status> {
         let shards = usize::from(api.shards.count());
         if self.cluster != api.membership.cluster || self.indexes.len() != shards {
-            return Err(mismatch(
+            return Err(mismatch_error(
                 "it was made on another cluster, or before this one was restored",
             ));
         }
         if self.workspace != workspace {
-            return Err(mismatch("it was made in another workspace"));
+            return Err(mismatch_error("it was made in another workspace"));
         }
         Ok(())
     }
 
     /// Refuses a selection that would need rows which the earlier export left out.
-    pub fn continued_by(self, next: &v1::ExportSelection) -> Result<Position, Status> {
+    pub fn validate_continuation(self, next: &v1::ExportSelection) -> Result<Position, Status> {
         let earlier = self.selection.clone().unwrap_or_default();
         if earlier.table != next.table {
-            return Err(mismatch("it was of another table"));
+            return Err(mismatch_error("it was of another table"));
         }
         if earlier.journeys != next.journeys || earlier.types != next.types {
-            return Err(mismatch("it selected other journeys or types"));
+            return Err(mismatch_error("it selected other journeys or types"));
         }
         let end = |selection: &v1::ExportSelection| selection.until.unwrap_or(i64::MAX);
         if next.since < earlier.since || end(next) > end(&earlier) {
-            return Err(mismatch("it did not cover all of this period"));
+            return Err(mismatch_error("it did not cover all of this period"));
         }
         Ok(self)
     }

@@ -1,6 +1,6 @@
 //! The event tables that a node keeps between reports, within its memory limit.
 
-use super::table::{Failure, Key, Needs, Table};
+use super::table::{RefreshError, Table, TableKey, TableRequirements};
 use super::{background, extras};
 use crate::limits;
 use parking_lot::Mutex;
@@ -17,20 +17,20 @@ use tonic::{Code, Status};
 type Tables = Mutex<Vec<(Instant, Arc<Table>)>>;
 
 /// A table that was too large or could not be read.
-struct Refusal {
+struct FailedLoad {
     at: Instant,
-    key: Key,
-    needs: Needs,
+    key: TableKey,
+    needs: TableRequirements,
     /// Why its rows could not be read, unless only its logs were too large.
-    failure: Option<Failure>,
+    failure: Option<RefreshError>,
 }
 
-impl Refusal {
+impl FailedLoad {
     /// Returns the failure if reading these needs would only repeat it.
-    fn failure_for(&self, needs: &Needs) -> Option<Failure> {
+    fn failure_for(&self, needs: &TableRequirements) -> Option<RefreshError> {
         self.failure.clone().filter(|failure| match failure {
-            Failure::TooLarge(_) => needs.covers(&self.needs),
-            _ => *needs == self.needs && self.at.elapsed() < limits::TABLE_RETRY,
+            RefreshError::TooLarge(_) => needs.covers(&self.needs),
+            _ => *needs == self.needs && self.at.elapsed() < limits::FAILED_TABLE_RETRY_DELAY,
         })
     }
 }
@@ -38,7 +38,7 @@ impl Refusal {
 /// A node's tables, and its permits to compute reports.
 pub struct PathCache {
     tables: Arc<Tables>,
-    refusals: Mutex<Vec<Refusal>>,
+    refusals: Mutex<Vec<FailedLoad>>,
     /// The workspaces that are too large for [extra columns](super::extras).
     without_extras: Mutex<HashSet<String>>,
     permits: Arc<Semaphore>,
@@ -54,7 +54,7 @@ impl PathCache {
             tables: Arc::default(),
             refusals: Mutex::default(),
             without_extras: Mutex::default(),
-            permits: Arc::new(Semaphore::new(limits::REPORTS_AT_ONCE)),
+            permits: Arc::new(Semaphore::new(limits::CONCURRENT_REPORTS)),
             memory_bytes: usize::try_from(memory_bytes).unwrap_or(usize::MAX),
             no_rows_at: Mutex::default(),
         }
@@ -65,12 +65,12 @@ impl PathCache {
     /// keep answering their own reports until it is loaded.
     pub(super) fn table(
         &self,
-        key: &Key,
-        needs: &Needs,
+        key: &TableKey,
+        needs: &TableRequirements,
         catalogue: &SignalTypes,
-    ) -> Result<Arc<Table>, Failure> {
+    ) -> Result<Arc<Table>, RefreshError> {
         let mut refusals = self.refusals.lock();
-        refusals.retain(|refusal| refusal.at.elapsed() < limits::TABLE_REFUSAL);
+        refusals.retain(|refusal| refusal.at.elapsed() < limits::OVERSIZED_TABLE_RETRY_DELAY);
         let mut refused = refusals.iter().filter(|refusal| refusal.key == *key);
         let narrow = refused.clone().next().is_some();
         if let Some(failure) = refused.find_map(|refusal| refusal.failure_for(needs)) {
@@ -89,20 +89,22 @@ impl PathCache {
                 let mut needs = needs.clone();
                 let mut has_extras = false;
                 all.retain(|(_, other)| {
-                    let is_taken_over = other.key == *key && !narrow && needs.widen(&other.needs);
+                    let is_taken_over =
+                        other.key == *key && !narrow && needs.try_merge(&other.needs);
                     has_extras |= is_taken_over && other.has_extras;
                     !is_taken_over || other.is_loaded()
                 });
                 let has_room = !narrow && !self.without_extras.lock().contains(&key.workspace);
                 if has_room && key.fallback.is_none() {
-                    has_extras |= extras::add(&mut needs, &catalogue.types(&key.workspace));
+                    has_extras |=
+                        extras::add_extra_columns(&mut needs, &catalogue.types(&key.workspace));
                 }
 
                 let workspace = key.workspace.as_str();
                 let columns = needs.columns.len();
                 tracing::debug!(workspace, columns, "loading an event table");
                 let table = Arc::new(Table::new(key.clone(), needs, has_extras));
-                tokio::spawn(expire(Arc::downgrade(&self.tables), Arc::downgrade(&table)));
+                tokio::spawn(evict_when_idle(Arc::downgrade(&self.tables), Arc::downgrade(&table)));
                 table
             }
         };
@@ -113,14 +115,14 @@ impl PathCache {
     }
 
     /// Drops a table, and remembers not to load it again soon.
-    pub(super) fn refuse(&self, table: &Arc<Table>, failure: Option<Failure>) {
+    pub(super) fn evict_and_back_off(&self, table: &Arc<Table>, failure: Option<RefreshError>) {
         self.remove(table);
         if failure.is_none() {
             self.stop_adding_extras(table);
         }
         let mut refusals = self.refusals.lock();
         refusals.retain(|other| other.key != table.key || other.needs != table.needs);
-        refusals.push(Refusal {
+        refusals.push(FailedLoad {
             at: Instant::now(),
             key: table.key.clone(),
             needs: table.needs.clone(),
@@ -129,7 +131,7 @@ impl PathCache {
     }
 
     /// Drops a workspace's tables that have extra columns, and gives its later tables none.
-    pub(super) fn refuse_extras(&self, workspace: &str) {
+    pub(super) fn evict_tables_with_extras(&self, workspace: &str) {
         let mut all = self.tables.lock();
         self.without_extras.lock().insert(workspace.to_owned());
         all.retain(|(_, table)| table.key.workspace != workspace || !table.has_extras);
@@ -145,8 +147,8 @@ impl PathCache {
     }
 
     /// Drops the tables that a loaded one makes unnecessary.
-    pub(super) fn supersede(&self, table: &Arc<Table>) {
-        if !self.holds(table) {
+    pub(super) fn evict_superseded_by(&self, table: &Arc<Table>) {
+        if !self.contains(table) {
             return;
         }
         self.tables.lock().retain(|(_, other)| {
@@ -159,7 +161,7 @@ impl PathCache {
         });
     }
 
-    pub(super) fn holds(&self, table: &Arc<Table>) -> bool {
+    pub(super) fn contains(&self, table: &Arc<Table>) -> bool {
         self.tables.lock().iter().any(|(_, other)| Arc::ptr_eq(other, table))
     }
 
@@ -167,7 +169,7 @@ impl PathCache {
         self.tables.lock().retain(|(_, other)| !Arc::ptr_eq(other, table));
     }
 
-    pub(super) fn of_workspace(&self, workspace: &str) -> Vec<Arc<Table>> {
+    pub(super) fn workspace_tables(&self, workspace: &str) -> Vec<Arc<Table>> {
         let all = self.tables.lock();
         all.iter()
             .map(|(_, table)| table)
@@ -182,7 +184,7 @@ impl PathCache {
     pub(super) fn trim(&self) {
         let mut all = self.tables.lock();
         let is_full = |all: &[(Instant, Arc<Table>)]| {
-            all.iter().map(|(_, table)| table.bytes()).sum::<usize>() > self.memory_bytes
+            all.iter().map(|(_, table)| table.memory_bytes()).sum::<usize>() > self.memory_bytes
         };
         for (_, table) in all.iter().rev() {
             if !is_full(&all) {
@@ -220,12 +222,12 @@ impl PathCache {
 }
 
 /// Drops a table once it has been unused for long enough.
-async fn expire(tables: Weak<Tables>, table: Weak<Table>) {
+async fn evict_when_idle(tables: Weak<Tables>, table: Weak<Table>) {
     let due = || {
         let tables = tables.upgrade()?;
         let mut all = tables.lock();
         let at = all.iter().position(|(_, other)| Arc::as_ptr(other) == table.as_ptr())?;
-        let due = all[at].0 + limits::JOURNAL_IDLE;
+        let due = all[at].0 + limits::JOURNAL_IDLE_TIMEOUT;
         if due <= Instant::now() {
             all.remove(at);
             return None;

@@ -6,7 +6,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_paths::Definition;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogPaths, PathsChange, PathsText, paths_change};
@@ -23,7 +23,7 @@ pub(crate) async fn publish(
     request: &v1::PublishDefinitionRequest,
 ) -> Result<v1::PublishDefinitionResponse, Status> {
     let space = workspace(&request.workspace)?;
-    let name = super::validate(&request.text, "text").await?.paths;
+    let name = super::parse_definition(&request.text, "text").await?.paths;
 
     let mut unchanged = false;
     let change = |change| {
@@ -33,7 +33,7 @@ pub(crate) async fn publish(
             change: Some(change),
         }))
     };
-    let commit = api.catalog.change(actor(&request.actor)?, call.left(), |now| {
+    let commit = api.catalog.change(actor(&request.actor)?, call.time_left(), |now| {
         let paths = now.paths.get(space, &name);
         let last = paths.and_then(|paths| paths.versions.last());
         if last.is_some_and(|last| last.text == request.text) {
@@ -41,7 +41,7 @@ pub(crate) async fn publish(
             let activate = || change(paths_change::Change::Active(true));
             return Ok((!unchanged).then(activate).flatten());
         }
-        if paths.is_none() && now.paths.of(space).count() >= PATH_DEFINITIONS {
+        if paths.is_none() && now.paths.in_workspace(space).count() >= PATH_DEFINITIONS {
             return Err(format!(
                 "workspace {space} has reached the limit of {PATH_DEFINITIONS} path definitions: delete some"
             ));
@@ -51,10 +51,10 @@ pub(crate) async fn publish(
             note: request.note.clone(),
         })))
     });
-    let position = commit.await.map_err(errors::not_changed)?;
+    let position = commit.await.map_err(errors::change_failed)?;
 
     // Wait for the shards, so that the caller's next signal is recorded.
-    lagging(api, position, call.until).await;
+    wait_for_shards(api, position, call.until).await;
     Ok(v1::PublishDefinitionResponse { definition: Some(get(api, space, &name)?), unchanged })
 }
 
@@ -80,7 +80,7 @@ pub(crate) async fn change(
     let deletes = matches!(change, paths_change::Change::Delete(_));
 
     let mut known = true;
-    let commit = api.catalog.change(actor(&request.actor)?, call.left(), |now| {
+    let commit = api.catalog.change(actor(&request.actor)?, call.time_left(), |now| {
         let paths = now.paths.get(space, name);
         known = paths.is_some();
         let same = |paths: &CatalogPaths| change == paths_change::Change::Active(paths.active);
@@ -93,12 +93,12 @@ pub(crate) async fn change(
             change: Some(change.clone()),
         })))
     });
-    let position = commit.await.map_err(errors::not_changed)?;
+    let position = commit.await.map_err(errors::change_failed)?;
     if !known {
-        return Err(missing(name));
+        return Err(definition_not_found(name));
     }
 
-    lagging(api, position, call.until).await;
+    wait_for_shards(api, position, call.until).await;
     Ok(v1::ChangeDefinitionResponse {
         definition: if deletes { None } else { Some(get(api, space, name)?) },
     })
@@ -107,7 +107,7 @@ pub(crate) async fn change(
 /// A workspace's definitions, without their texts.
 pub(crate) fn list(api: &ApiContext, space: &str) -> Vec<v1::PathDefinition> {
     let all = api.catalog.paths();
-    all.of(space)
+    all.in_workspace(space)
         .map(|paths| v1::PathDefinition { text: String::new(), ..to_proto(paths) })
         .collect()
 }
@@ -118,10 +118,10 @@ pub(crate) fn list(api: &ApiContext, space: &str) -> Vec<v1::PathDefinition> {
 /// There is none of this name.
 pub(crate) fn get(api: &ApiContext, space: &str, name: &str) -> Result<v1::PathDefinition, Status> {
     let all = api.catalog.paths();
-    all.get(space, name).map(|paths| to_proto(paths)).ok_or_else(|| missing(name))
+    all.get(space, name).map(|paths| to_proto(paths)).ok_or_else(|| definition_not_found(name))
 }
 
-fn missing(name: &str) -> Status {
+fn definition_not_found(name: &str) -> Status {
     let text = format!("there is no path definition {name:?}");
     with_reason(Code::NotFound, "not_found", text)
 }

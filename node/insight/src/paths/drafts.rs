@@ -34,7 +34,7 @@ pub(crate) async fn put(
     let outcome = if request.text.is_empty() {
         delete_revised(api, call, by, id, Some(expected)).await?
     } else {
-        put_revised(api, call, by, id, |all, _| drafts::saving(all, draft, expected)).await?
+        put_revised(api, call, by, id, |all, _| drafts::prepare_save(all, draft, expected)).await?
     };
 
     Ok(v1::PutDefinitionDraftResponse {
@@ -51,7 +51,7 @@ pub(crate) fn list(
     let space = workspace(&request.workspace)?;
     let all = api.catalog.texts(TextKind::PathsDraft);
     let drafts = if request.name.is_empty() {
-        all.of(space)
+        all.in_workspace(space)
             .map(|draft| v1::DefinitionDraft { text: String::new(), ..to_proto(draft) })
             .collect()
     } else {

@@ -2,20 +2,25 @@
 //! seldom reads history again. They are ordinary columns, so the choice affects only speed and
 //! memory.
 
-use super::table::{Column, Needs};
+use super::table::{Column, TableRequirements};
 use crate::limits;
 use sojourn_proto::v1::{ListSignalTypesResponse, SignalField};
 use std::cmp::Reverse;
 
 /// Adds the short properties in the signal catalogue, as far as there is room. Returns whether it
 /// added any.
-pub(super) fn add(needs: &mut Needs, catalogue: &ListSignalTypesResponse) -> bool {
+pub(super) fn add_extra_columns(
+    needs: &mut TableRequirements,
+    catalogue: &ListSignalTypesResponse,
+) -> bool {
     let reads_history =
         needs.stages || needs.messages || !needs.columns.iter().all(Column::is_constant);
     let mut found = Vec::new();
     if reads_history {
         let fields = catalogue.types.iter().flat_map(|seen| &seen.data);
-        found.extend(fields.filter_map(|field| Some((field, Column::Field(name(field)?)))));
+        found.extend(
+            fields.filter_map(|field| Some((field, Column::Field(short_scalar_name(field)?)))),
+        );
     }
     if reads_history || !needs.columns.is_empty() {
         // An attribute with an identifier's name takes decoding the whole customer.
@@ -23,10 +28,12 @@ pub(super) fn add(needs: &mut Needs, catalogue: &ListSignalTypesResponse) -> boo
         let plain = catalogue
             .attributes
             .iter()
-            .filter(|field| depth(field) == 0 && !is_identifier(&field.path));
-        found.extend(plain.filter_map(|field| Some((field, Column::Attribute(name(field)?)))));
+            .filter(|field| nesting_depth(field) == 0 && !is_identifier(&field.path));
+        found.extend(
+            plain.filter_map(|field| Some((field, Column::Attribute(short_scalar_name(field)?)))),
+        );
     }
-    found.sort_by_key(|(field, _)| (depth(field), Reverse(field.last_seen)));
+    found.sort_by_key(|(field, _)| (nesting_depth(field), Reverse(field.last_seen)));
     let before = needs.columns.len();
     for (_, column) in found {
         if needs.columns.len() < limits::TABLE_COLUMNS_WITH_EXTRAS {
@@ -36,13 +43,13 @@ pub(super) fn add(needs: &mut Needs, catalogue: &ListSignalTypesResponse) -> boo
     needs.columns.len() > before
 }
 
-fn depth(field: &SignalField) -> usize {
+fn nesting_depth(field: &SignalField) -> usize {
     field.path.matches('.').count()
 }
 
 /// Returns a field's name in reports, if its values are short scalars. The path `["Due date"]` has
 /// the name `Due date`.
-fn name(field: &SignalField) -> Option<String> {
+fn short_scalar_name(field: &SignalField) -> Option<String> {
     if matches!(field.kind.as_str(), "list" | "object") || field.example.ends_with('…') {
         return None;
     }
@@ -66,13 +73,16 @@ mod tests {
         }
     }
 
-    fn needs(fields: &[&str], attributes: &[&str]) -> Needs {
+    fn needs(fields: &[&str], attributes: &[&str]) -> TableRequirements {
         let fields = fields.iter().map(|name| Column::Field(name.to_string()));
         let attributes = attributes.iter().map(|name| Column::Attribute(name.to_string()));
-        Needs { columns: fields.chain(attributes).collect(), ..Needs::default() }
+        TableRequirements {
+            columns: fields.chain(attributes).collect(),
+            ..TableRequirements::default()
+        }
     }
 
-    fn extended(mut needs: Needs, data: Vec<SignalField>) -> Needs {
+    fn with_extras(mut needs: TableRequirements, data: Vec<SignalField>) -> TableRequirements {
         let email = field("email", "text", "ada@example.org");
         let catalogue = ListSignalTypesResponse {
             types: vec![SignalType { data, ..Default::default() }],
@@ -80,7 +90,7 @@ mod tests {
             identifiers: vec![email],
             ..Default::default()
         };
-        add(&mut needs, &catalogue);
+        add_extra_columns(&mut needs, &catalogue);
         needs
     }
 
@@ -100,7 +110,7 @@ mod tests {
             (needs(&[], &["plan"]), needs(&[], &["plan", "city"])),
             (needs(&["total"], &[]), needs(&all, &["city"])),
         ] {
-            assert_eq!(extended(asked, data.clone()).columns, expected.columns);
+            assert_eq!(with_extras(asked, data.clone()).columns, expected.columns);
         }
     }
 
@@ -110,7 +120,7 @@ mod tests {
             .map(|n| field(&format!("a.b{n}"), "number", "1"))
             .chain([field("device", "text", "phone")])
             .collect();
-        let found = extended(needs(&["total"], &[]), data);
+        let found = with_extras(needs(&["total"], &[]), data);
         assert_eq!(found.columns.len(), limits::TABLE_COLUMNS_WITH_EXTRAS);
         assert!(found.covers(&needs(&["total", "device"], &["city"])));
     }

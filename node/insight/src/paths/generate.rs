@@ -2,25 +2,25 @@
 
 use super::PathsService;
 use super::reports::columns;
-use super::snapshot::View;
-use super::table::{Current, Signals, Source, Wanted};
-use super::{keys, loading, not_made, query, sources};
+use super::snapshot::ViewSpec;
+use super::table::{LogRequest, LogSource, RefreshedLog, SignalSource};
+use super::{loading, parse_query, report_error_status, signal_keys, validate_variables};
 use sojourn_engine::catalog::JourneyView;
-use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::reports::conformance;
 use sojourn_journey::testing::replay;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signal_types::titles;
-use sojourn_paths::draft::{Along, Draft};
+use sojourn_paths::draft::{Draft, PathSelection};
 use sojourn_paths::{Log, Model, Query, report};
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::{Code, Status};
 
 /// The default number of paths that a draft follows.
-const TOP: usize = 4;
+const DEFAULT_DRAFT_PATHS: usize = 4;
 
 /// Generates a journey from the requested paths.
 ///
@@ -32,39 +32,45 @@ pub(crate) async fn draft(
     request: v1::PathDraftRequest,
 ) -> Result<v1::PathDraftResponse, Status> {
     let space = workspace(&request.workspace)?;
-    let query = query(&request.config)?;
-    sources(query.variables.clone().into_iter().collect(), "config").await?;
+    let query = parse_query(&request.config)?;
+    validate_variables(query.variables.clone().into_iter().collect(), "config").await?;
     let columns = columns(&query, None);
-    let wanted = Wanted {
-        source: Source::Signals(Signals { keys: keys(&query), ..Signals::default() }),
+    let wanted = LogRequest {
+        source: LogSource::Signals(SignalSource {
+            keys: signal_keys(&query),
+            ..SignalSource::default()
+        }),
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),
     };
-    let Current { snapshot, coverage } = loading::log(api, call, space, &wanted).await?;
-    let view = View {
+    let RefreshedLog { snapshot, coverage } = loading::log(api, call, space, &wanted).await?;
+    let view = ViewSpec {
         titles: titles::list(api, space).titles.into(),
         show_titles: false,
         prefixes: query.act_prefix.clone(),
-        exclude: View::exclusion(&query, &columns),
+        exclude: ViewSpec::exclusion(&query, &columns),
         definition: None,
     };
-    let write = move || written(&request, &query, &snapshot.view(&view, &columns));
+    let write = move || draft_from_log(&request, &query, &snapshot.view(&view, &columns));
     let mut drafted = api.cache.compute(call, write).await?;
     drafted.missing_shards = coverage.missing_shards;
     drafted.dropped = coverage.dropped;
     Ok(drafted)
 }
 
-fn written(
+fn draft_from_log(
     request: &v1::PathDraftRequest,
     query: &Query,
     all: &Log,
 ) -> Result<v1::PathDraftResponse, Status> {
-    let narrowed = report::narrowed(all, query).map_err(|error| not_made(&error))?;
+    let narrowed =
+        report::apply_filters(all, query).map_err(|error| report_error_status(&error))?;
     let log = narrowed.as_ref().unwrap_or(all);
     let along = match (&request.paths[..], request.top) {
-        ([], 0) => Along::Top(TOP),
-        ([], top) => Along::Top(top as usize),
-        (paths, _) => Along::These(paths.iter().map(|path| path.activities.clone()).collect()),
+        ([], 0) => PathSelection::Top(DEFAULT_DRAFT_PATHS),
+        ([], top) => PathSelection::Top(top as usize),
+        (paths, _) => {
+            PathSelection::Listed(paths.iter().map(|path| path.activities.clone()).collect())
+        }
     };
     let name = match request.journey.as_str() {
         "" => "draft",
@@ -76,20 +82,23 @@ fn written(
         errors::with_reason(Code::NotFound, "no_paths", text)
     })?;
 
-    let checked = Journey::compile(&draft.text, &Known::default()).map_err(|problems| {
-        let first = problems.first().map(ToString::to_string);
-        let text =
-            format!("cannot generate a journey from these paths: {}", first.unwrap_or_default());
-        errors::invalid_field("journey", text)
-    })?;
+    let checked =
+        Journey::compile(&draft.text, &CompileContext::default()).map_err(|problems| {
+            let first = problems.first().map(ToString::to_string);
+            let text = format!(
+                "cannot generate a journey from these paths: {}",
+                first.unwrap_or_default()
+            );
+            errors::invalid_field("journey", text)
+        })?;
     let compiled = Arc::new(checked.compiled);
-    let proof = draft.prove(log, |signals| replay::stages(&compiled, signals));
+    let proof = draft.replay_sample(log, |signals| replay::stages(&compiled, signals));
 
     Ok(v1::PathDraftResponse {
         text: draft.text,
         paths: u32::try_from(draft.paths).unwrap_or(u32::MAX),
         customers: draft.customers,
-        all_customers: draft.of,
+        all_customers: draft.all_customers,
         proof: Some(v1::DraftProof {
             customers: proof.customers,
             same: proof.same,
@@ -112,6 +121,6 @@ pub(crate) fn model(journey: &JourneyView) -> Result<Model, Status> {
                 "this version of Sojourn cannot read the journey's live version",
             )
         })?;
-    let order = conformance::order(compiled);
-    Ok(Model::open(order.starts, order.follows, order.kinds))
+    let order = conformance::expected_order(compiled);
+    Ok(Model::open_ended(order.starts, order.follows, order.kinds))
 }

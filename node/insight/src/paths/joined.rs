@@ -1,15 +1,15 @@
 //! Joins the traces of merged customers. Each piece stays on the shard where it was written.
 
-use sojourn_paths::{Step, packed, steps_with};
+use sojourn_paths::{Step, decode_steps, encode_steps};
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, HashMap};
 
 /// A trace, and the index of the shard whose type numbers it uses.
-type Piece = (usize, v1::CustomerTrace);
+type TraceFragment = (usize, v1::CustomerTrace);
 
 /// The customer that a record belongs to.
 #[derive(Clone)]
-struct Home {
+struct OwningCustomer {
     shard: usize,
     hash: u64,
     key: v1::Identifier,
@@ -18,11 +18,11 @@ struct Home {
 /// Replaces the pieces of each customer's signals, or of each execution's stages, with one trace on
 /// the customer's shard.
 pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
-    let mut homes: HashMap<u64, Home> = HashMap::new();
+    let mut homes: HashMap<u64, OwningCustomer> = HashMap::new();
     for (shard, traces) in shards.iter_mut().enumerate() {
         for v1::LinkedRecords { key, hash, linked } in std::mem::take(&mut traces.linked) {
             let key = key.unwrap_or_default();
-            let home = Home { shard, hash, key };
+            let home = OwningCustomer { shard, hash, key };
             homes.entry(hash).or_insert_with(|| home.clone());
             homes.extend(linked.into_iter().map(|record| (record, home.clone())));
         }
@@ -31,8 +31,8 @@ pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
         signals.hash = homes.get(&signals.hash).map_or(signals.hash, |home| home.hash);
     }
 
-    let mut groups: BTreeMap<(u64, String), Vec<Piece>> = BTreeMap::new();
-    let continued = continued(shards);
+    let mut groups: BTreeMap<(u64, String), Vec<TraceFragment>> = BTreeMap::new();
+    let continued = continued_executions(shards);
     for (shard, traces) in shards.iter_mut().enumerate() {
         for trace in std::mem::take(&mut traces.customers) {
             // An execution belongs to the customer who has its last piece, even after an unlink.
@@ -47,8 +47,8 @@ pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
         }
     }
 
-    let mut paths: BTreeMap<u64, Vec<(i64, Piece)>> = BTreeMap::new();
-    let mut names = Names::default();
+    let mut paths: BTreeMap<u64, Vec<(i64, TraceFragment)>> = BTreeMap::new();
+    let mut names = TypeTranslator::default();
     for ((hash, execution), pieces) in groups {
         let home = homes.get(&hash).or_else(|| continued.get(&execution));
         let joined =
@@ -77,16 +77,16 @@ pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
 
 /// The executions that continued on another record than they started on, and the last such record
 /// of each.
-fn continued(shards: &[v1::ShardTraces]) -> HashMap<String, Home> {
+fn continued_executions(shards: &[v1::ShardTraces]) -> HashMap<String, OwningCustomer> {
     let mut pieces = Vec::new();
     for (shard, traces) in shards.iter().enumerate() {
         let later = traces.customers.iter().filter(|trace| is_continuation(trace));
         pieces.extend(later.map(|trace| {
-            let time = steps_with(&trace.trace, false).last().map(|step| step.time);
+            let time = decode_steps(&trace.trace, false).last().map(|step| step.time);
             let key =
                 v1::Identifier { name: trace.identifier.clone(), value: trace.customer.clone() };
             let hash = trace.hash;
-            (time, trace.execution.clone(), Home { shard, hash, key })
+            (time, trace.execution.clone(), OwningCustomer { shard, hash, key })
         }));
     }
     pieces.sort_by_key(|(time, ..)| *time);
@@ -99,9 +99,9 @@ fn is_continuation(trace: &v1::CustomerTrace) -> bool {
 
 /// Translates type numbers from one shard to another.
 #[derive(Default)]
-struct Names(HashMap<(usize, u32, usize), u32>);
+struct TypeTranslator(HashMap<(usize, u32, usize), u32>);
 
-impl Names {
+impl TypeTranslator {
     fn translate(
         &mut self,
         shards: &mut [v1::ShardTraces],
@@ -130,13 +130,13 @@ impl Names {
 /// execution whose start is missing, because it was in another version or has expired.
 fn concatenate(
     shards: &mut [v1::ShardTraces],
-    names: &mut Names,
-    home: &Home,
-    mut pieces: Vec<Piece>,
+    names: &mut TypeTranslator,
+    home: &OwningCustomer,
+    mut pieces: Vec<TraceFragment>,
     with_start: bool,
-) -> Option<(i64, Piece)> {
+) -> Option<(i64, TraceFragment)> {
     let first_time =
-        |trace: &v1::CustomerTrace| steps_with(&trace.trace, with_start).next().map(|s| s.time);
+        |trace: &v1::CustomerTrace| decode_steps(&trace.trace, with_start).next().map(|s| s.time);
     pieces.sort_by_key(|(_, trace)| {
         (is_continuation(trace), trace.hash == home.hash, first_time(trace))
     });
@@ -148,7 +148,7 @@ fn concatenate(
     let mut changes = Vec::new();
     let mut ended_at = None;
     for (shard, piece) in pieces {
-        for mut step in steps_with(&piece.trace, with_start) {
+        for mut step in decode_steps(&piece.trace, with_start) {
             step.activity = names.translate(shards, shard, step.activity, home.shard);
             if is_execution {
                 // Stages keep the order in which they were entered, even if a late signal caused a
@@ -169,7 +169,7 @@ fn concatenate(
         identifier: home.key.name.clone(),
         hash: home.hash,
         version,
-        trace: packed(steps, with_start).into(),
+        trace: encode_steps(steps, with_start).into(),
         changes,
         ended_at,
         ..Default::default()

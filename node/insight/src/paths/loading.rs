@@ -1,10 +1,13 @@
 //! Provides the logs that a request needs, from as few tables as possible.
 
 use super::PathsService;
-use super::table::{Column, Current, Failure, Fallback, Key, Needs, Source, Wanted, is_lasting};
+use super::table::{
+    Column, LogRequest, LogSource, RefreshError, RefreshedLog, TableKey, TableRequirements,
+    TraceFallback, is_permanent_error,
+};
 use crate::limits;
 use futures::future::try_join_all;
-use sojourn_node_journeys::linking::is_on;
+use sojourn_node_journeys::linking::is_linking_enabled;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_paths::Log;
@@ -12,11 +15,11 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 /// The logs that one table provides.
-struct Group {
-    key: Key,
-    needs: Needs,
+struct TableGroup {
+    key: TableKey,
+    needs: TableRequirements,
     /// One per source, with the columns of all its reports.
-    wanted: Vec<Wanted>,
+    wanted: Vec<LogRequest>,
 }
 
 /// Returns an up-to-date log for each report.
@@ -24,25 +27,25 @@ pub(super) async fn logs(
     api: &PathsService,
     call: &CallContext,
     space: &str,
-    wanted: &[&Wanted],
-) -> Result<Vec<Current>, Status> {
+    wanted: &[&LogRequest],
+) -> Result<Vec<RefreshedLog>, Status> {
     // A table covers all shards, whatever the caller's metadata says.
     let call = &CallContext { shard: None, ..*call };
     let no_rows_at = *api.cache.no_rows_at.lock();
-    let use_traces = no_rows_at.is_some_and(|at| at.elapsed() < limits::TABLE_RETRY);
+    let use_traces = no_rows_at.is_some_and(|at| at.elapsed() < limits::FAILED_TABLE_RETRY_DELAY);
     let mut found = load(api, call, space, wanted, use_traces).await;
-    if let Err(Failure::NoRoomForExtras) = found {
+    if let Err(RefreshError::NoRoomForExtras) = found {
         found = load(api, call, space, wanted, use_traces).await;
     }
-    if let Err(Failure::NoRows) = found {
+    if let Err(RefreshError::NoRows) = found {
         *api.cache.no_rows_at.lock() = Some(Instant::now());
         found = load(api, call, space, wanted, true).await;
     }
     found.map_err(|failure| match failure {
-        Failure::NoRows => super::table::upgrading(),
-        Failure::TooLarge(bytes) => too_large(bytes, api.cache.memory_bytes),
-        Failure::NoRoomForExtras => Status::internal("a table kept its extra columns"),
-        Failure::Other(status) => status,
+        RefreshError::NoRows => super::table::upgrading_error(),
+        RefreshError::TooLarge(bytes) => too_large_error(bytes, api.cache.memory_bytes),
+        RefreshError::NoRoomForExtras => Status::internal("a table kept its extra columns"),
+        RefreshError::Other(status) => status,
     })
 }
 
@@ -51,8 +54,8 @@ pub(super) async fn log(
     api: &PathsService,
     call: &CallContext,
     space: &str,
-    wanted: &Wanted,
-) -> Result<Current, Status> {
+    wanted: &LogRequest,
+) -> Result<RefreshedLog, Status> {
     logs(api, call, space, &[wanted])
         .await?
         .pop()
@@ -63,23 +66,23 @@ async fn load(
     api: &PathsService,
     call: &CallContext,
     space: &str,
-    wanted: &[&Wanted],
+    wanted: &[&LogRequest],
     use_traces: bool,
-) -> Result<Vec<Current>, Failure> {
-    let mut groups: Vec<Group> = Vec::new();
+) -> Result<Vec<RefreshedLog>, RefreshError> {
+    let mut groups: Vec<TableGroup> = Vec::new();
     let mut places = Vec::new();
     for &one in wanted {
-        let needs = one.needs();
-        let key = Key {
+        let needs = one.requirements();
+        let key = TableKey {
             workspace: space.to_owned(),
-            links: is_on(api, space),
-            fallback: use_traces.then(|| Fallback::of(&one.source)),
+            links: is_linking_enabled(api, space),
+            fallback: use_traces.then(|| TraceFallback::for_source(&one.source)),
         };
         let at = groups
             .iter_mut()
-            .position(|group| group.key == key && group.needs.widen(&needs))
+            .position(|group| group.key == key && group.needs.try_merge(&needs))
             .unwrap_or_else(|| {
-                groups.push(Group { key, needs, wanted: Vec::new() });
+                groups.push(TableGroup { key, needs, wanted: Vec::new() });
                 groups.len() - 1
             });
 
@@ -100,8 +103,8 @@ async fn load(
 async fn refresh(
     api: &PathsService,
     call: &CallContext,
-    group: Group,
-) -> Result<Vec<Current>, Failure> {
+    group: TableGroup,
+) -> Result<Vec<RefreshedLog>, RefreshError> {
     if let Some(fallback) = &group.key.fallback {
         // Columns that traces cannot provide must not get into a table that other reports share.
         fallback.request(&group.needs)?;
@@ -110,9 +113,9 @@ async fn refresh(
     let table = api.cache.table(&group.key, &group.needs, catalogue)?;
     let found = table.refresh(api, call, group.wanted.clone()).await;
     let is_refused = match &found {
-        Err(Failure::TooLarge(_)) => true,
-        Err(Failure::Other(status)) => is_lasting(status),
-        Ok(_) | Err(Failure::NoRows | Failure::NoRoomForExtras) => false,
+        Err(RefreshError::TooLarge(_)) => true,
+        Err(RefreshError::Other(status)) => is_permanent_error(status),
+        Ok(_) | Err(RefreshError::NoRows | RefreshError::NoRoomForExtras) => false,
     };
     if !is_refused || table.needs == group.needs {
         return found;
@@ -123,7 +126,7 @@ async fn refresh(
     narrow.refresh(api, call, group.wanted).await
 }
 
-fn too_large(bytes: usize, limit: usize) -> Status {
+fn too_large_error(bytes: usize, limit: usize) -> Status {
     let text = format!(
         "these reports need about {} MiB of memory, but `reports.memory_bytes` allows {} MiB; raise it, or use fewer properties",
         bytes.div_ceil(1 << 20),
@@ -134,9 +137,9 @@ fn too_large(bytes: usize, limit: usize) -> Status {
 
 /// Removes erased customers from a workspace's tables in the background. A table that cannot be
 /// refreshed is dropped.
-pub(super) fn forget(api: &PathsService, workspace: &str) {
-    let tables = api.cache.of_workspace(workspace).into_iter();
-    for table in tables.filter(|table| table.forget()) {
+pub(super) fn purge_erased_customers(api: &PathsService, workspace: &str) {
+    let tables = api.cache.workspace_tables(workspace).into_iter();
+    for table in tables.filter(|table| table.note_erasure()) {
         let api = api.clone();
         tokio::spawn(async move {
             if !table.scrub(&api, CallContext::internal()).await {
@@ -147,7 +150,7 @@ pub(super) fn forget(api: &PathsService, workspace: &str) {
 }
 
 /// The customers whom a split counts.
-pub(crate) struct Assigned {
+pub(crate) struct AssignmentLog {
     /// Each case starts with the assignment and continues with the signals since. Its version is
     /// that of the assignment. The variables are `group` and the requested expressions.
     pub log: Log,
@@ -156,26 +159,26 @@ pub(crate) struct Assigned {
 }
 
 /// Returns the customers whom a split counts, with the values of expressions in their signals.
-pub(crate) async fn assigned(
+pub(crate) async fn load_assignments(
     api: &PathsService,
     call: &CallContext,
     space: &str,
     journey: &str,
     split: &str,
     expressions: &[String],
-) -> Result<Assigned, Status> {
+) -> Result<AssignmentLog, Status> {
     let columns: Vec<_> = expressions
         .iter()
-        .map(|text| (text.clone(), Column::of_expression(text)))
+        .map(|text| (text.clone(), Column::for_expression(text)))
         .chain([("group".to_owned(), Column::CountedGroup)])
         .collect();
-    let wanted = Wanted {
-        source: Source::Assigned(journey.to_owned(), split.to_owned()),
+    let wanted = LogRequest {
+        source: LogSource::Assigned(journey.to_owned(), split.to_owned()),
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),
     };
-    let Current { snapshot, coverage } = log(api, call, space, &wanted).await?;
-    Ok(Assigned {
-        log: snapshot.log.with_variables(snapshot.indexes(&columns)),
+    let RefreshedLog { snapshot, coverage } = log(api, call, space, &wanted).await?;
+    Ok(AssignmentLog {
+        log: snapshot.log.with_variables(snapshot.column_indexes(&columns)),
         missing_shards: coverage.missing_shards,
         dropped: coverage.dropped,
     })

@@ -19,29 +19,29 @@ use tonic::{Code, Status};
 
 /// The hashes of an audience's members.
 pub(super) type Members = Arc<HashSet<u64>>;
-type Reading = Shared<BoxFuture<'static, Result<Members, Status>>>;
+type MembersFuture = Shared<BoxFuture<'static, Result<Members, Status>>>;
 
 /// The lists that are being read or are still fresh, by the revision of their audience, which is
 /// unique in the cluster.
 #[derive(Default)]
-pub struct MemberLists(Mutex<HashMap<u64, Reading>>);
+pub struct MemberLists(Mutex<HashMap<u64, MembersFuture>>);
 
 /// Returns an audience's members.
-pub(super) async fn of(
+pub(super) async fn load(
     api: &PathsService,
     call: &CallContext,
     space: &str,
     audience: &str,
 ) -> Result<Members, Status> {
     api.require(Feature::Audiences)?;
-    let reading = start(api, space, audience)?;
+    let reading = start_loading(api, space, audience)?;
     timeout_at(call.until, reading).await.unwrap_or_else(|_| {
         let text = format!("the members of {audience} are still being read; try again shortly");
         Err(errors::with_reason(Code::Unavailable, "preparing", text))
     })
 }
 
-fn start(api: &PathsService, space: &str, audience: &str) -> Result<Reading, Status> {
+fn start_loading(api: &PathsService, space: &str, audience: &str) -> Result<MembersFuture, Status> {
     let revision = revision_of(api, space, audience)?;
     let mut lists = api.members.0.lock();
     if let Some(reading) = lists.get(&revision) {
@@ -64,7 +64,7 @@ fn start(api: &PathsService, space: &str, audience: &str) -> Result<Reading, Sta
     tokio::spawn(async move {
         let keep = async {
             if running.await.is_ok() {
-                sleep(limits::CACHED_AUDIENCE_TIME).await;
+                sleep(limits::AUDIENCE_CACHE_TTL).await;
             }
         };
         tokio::select! {
@@ -77,7 +77,10 @@ fn start(api: &PathsService, space: &str, audience: &str) -> Result<Reading, Sta
 }
 
 /// Returns a snapshot with only the members' paths.
-pub(super) async fn only(all: Arc<Snapshot>, members: Members) -> Result<Arc<Snapshot>, Status> {
-    let narrow = move || all.log.updated(|key| !members.contains(&key), |_| {});
+pub(super) async fn restrict_to_members(
+    all: Arc<Snapshot>,
+    members: Members,
+) -> Result<Arc<Snapshot>, Status> {
+    let narrow = move || all.log.with_replaced_cases(|key| !members.contains(&key), |_| {});
     background::run(move || Arc::new(Snapshot::new(narrow()))).await
 }

@@ -19,12 +19,12 @@ mod values;
 pub(crate) use register::register;
 
 pub use cache::PathCache;
-pub(crate) use loading::assigned;
+pub(crate) use loading::load_assignments;
 pub(crate) use reports::{expiry_warning, report, reports};
 pub(crate) use table::REQUIRED_EMAIL;
 
-use sojourn_journey::reports::marks::{Conditions, Sources};
-use sojourn_node_journeys::executions::reading;
+use sojourn_journey::reports::marks::{Conditions, VariableSources};
+use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -36,7 +36,7 @@ use std::sync::Arc;
 use tonic::Status;
 
 /// The standard key of an activity's lifecycle transition in event logs.
-const TRANSITION: &str = "lifecycle:transition";
+const LIFECYCLE_KEY: &str = "lifecycle:transition";
 
 service!(PathsService {
     /// The paths that reports have read.
@@ -49,19 +49,22 @@ service!(PathsService {
 ///
 /// # Errors
 /// What is wrong, as that of the field.
-pub(crate) async fn validate(text: &str, field: &'static str) -> Result<Definition, Status> {
+pub(crate) async fn parse_definition(
+    text: &str,
+    field: &'static str,
+) -> Result<Definition, Status> {
     let text = text.to_owned();
     let read = move || {
         let definition = Definition::read(&text)?;
         Conditions::read(definition.conditions())?;
-        let asked = definition.asked(Query::default()).variables;
+        let asked = definition.apply_defaults(Query::default()).variables;
         check_variables(&Vec::from_iter(asked))?;
         Ok(definition)
     };
-    reading(move || read().map_err(|why: String| errors::invalid_field(field, why))).await
+    run_blocking_read(move || read().map_err(|why: String| errors::invalid_field(field, why))).await
 }
 
-pub(crate) fn not_made(error: &ReportError) -> Status {
+pub(crate) fn report_error_status(error: &ReportError) -> Status {
     let field = match error {
         ReportError::Unknown { .. } => "report",
         _ => "config",
@@ -70,15 +73,17 @@ pub(crate) fn not_made(error: &ReportError) -> Status {
 }
 
 /// Parses the variables' expressions, which can be slow.
-pub(crate) async fn sources(
+pub(crate) async fn validate_variables(
     variables: Vec<(String, String)>,
     field: &'static str,
 ) -> Result<(), Status> {
     if variables.is_empty() {
         return Ok(());
     }
-    reading(move || check_variables(&variables).map_err(|why| errors::invalid_field(field, why)))
-        .await
+    run_blocking_read(move || {
+        check_variables(&variables).map_err(|why| errors::invalid_field(field, why))
+    })
+    .await
 }
 
 fn check_variables(variables: &[(String, String)]) -> Result<(), String> {
@@ -88,12 +93,12 @@ fn check_variables(variables: &[(String, String)]) -> Result<(), String> {
             "variables: {name}: write signal.data.FIELD here; event.FIELD needs no variable"
         ));
     }
-    Sources::read(variables.iter().map(|(name, text)| (&**name, &**text))).map(drop)
+    VariableSources::read(variables.iter().map(|(name, text)| (&**name, &**text))).map(drop)
 }
 
 /// Returns the fields that give the start and lifecycle transition of a query's events, if it uses
 /// any.
-fn keys(query: &Query) -> Option<v1::SignalKeys> {
+fn signal_keys(query: &Query) -> Option<v1::SignalKeys> {
     let start = query.columns.start.as_ref().or(query.start_key.as_ref());
     let keys = v1::SignalKeys {
         start: start.cloned().unwrap_or_default(),
@@ -102,13 +107,13 @@ fn keys(query: &Query) -> Option<v1::SignalKeys> {
         with_transition: query.suffix_lifecycle,
         variables: Vec::new(),
     };
-    let transition = query.columns.lifecycle.as_deref().unwrap_or(TRANSITION);
+    let transition = query.columns.lifecycle.as_deref().unwrap_or(LIFECYCLE_KEY);
     (keys != v1::SignalKeys::default())
         .then(|| v1::SignalKeys { transition: transition.to_owned(), ..keys })
 }
 
 /// Parses a report configuration.
-pub(crate) fn query(config: &str) -> Result<Query, Status> {
+pub(crate) fn parse_query(config: &str) -> Result<Query, Status> {
     match config.trim() {
         "" => Ok(Query::default()),
         text => {
@@ -141,18 +146,18 @@ impl PathsService {
     ) -> Result<v1::TracesResponse, Status> {
         request.workspace = workspace(&request.workspace)?.to_owned();
         if !call.forwarded && !request.definition_text.is_empty() {
-            validate(&request.definition_text, "definition_text").await?;
+            parse_definition(&request.definition_text, "definition_text").await?;
         }
         if !call.forwarded
             && let Some(keys) = &request.keys
         {
             let named = keys.variables.iter().map(|text| (text.clone(), text.clone()));
-            sources(named.collect(), "keys.variables").await?;
+            validate_variables(named.collect(), "keys.variables").await?;
         }
         let (shards, missing_shards) = if call.forwarded {
-            scan::pages(&self.api, &call, &request).await?
+            scan::read_pages(&self.api, &call, &request).await?
         } else {
-            scan::whole(&self.api, &call, request.clone()).await?
+            scan::read_all_traces(&self.api, &call, request.clone()).await?
         };
         Ok(v1::TracesResponse {
             shards,

@@ -24,6 +24,6 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> PathsService {
         ListDefinitionDrafts => PathsService::list_definition_drafts, Receiver, PathsRead;
     });
     let api = service.clone();
-    registry.caches.add(move |workspace| loading::forget(&api, workspace));
+    registry.caches.add(move |workspace| loading::purge_erased_customers(&api, workspace));
     service
 }

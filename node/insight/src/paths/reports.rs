@@ -1,19 +1,25 @@
 //! Validates requests for reports, and answers them from the event table.
 
 use super::PathsService;
-use super::snapshot::{Question, View};
-use super::table::{Column, Current, EMAIL_TYPES, Signals, Source, Stages, Wanted, upgrading};
-use super::{definitions, generate, keys, loading, members, query, sources, validate};
+use super::snapshot::{ReportSpec, ViewSpec};
+use super::table::{
+    Column, EMAIL_TYPES, LogRequest, LogSource, RefreshedLog, SignalSource, StageSource,
+    upgrading_error,
+};
+use super::{
+    definitions, generate, loading, members, parse_definition, parse_query, signal_keys,
+    validate_variables,
+};
 use crate::limits;
 use futures::future::join_all;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::JourneyView;
-use sojourn_engine::catalog::retention::{HISTORY, Period};
+use sojourn_engine::catalog::retention::{HISTORY_SETTING, RetentionPeriod};
 use sojourn_engine::clock;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::executions::split::CONVERTED;
 use sojourn_node_journeys::journeys;
-use sojourn_node_runtime::access::rule::refused;
+use sojourn_node_runtime::access::rule::record_refusal;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
@@ -26,12 +32,12 @@ use std::sync::Arc;
 use tonic::{Code, Status};
 
 /// The ways in which an execution can end outside an end stage.
-const EXITS: [&str; 3] = ["exited", "expired", "stopped"];
+const EXIT_STATUSES: [&str; 3] = ["exited", "expired", "stopped"];
 
 /// A valid request: the paths to read, and what to compute from them.
-struct Prepared {
-    wanted: Wanted,
-    question: Question,
+struct PreparedReport {
+    wanted: LogRequest,
+    question: ReportSpec,
     /// Empty for all customers.
     audience: String,
 }
@@ -49,7 +55,7 @@ pub(crate) async fn report(
     authorize(api, call, rpc::paths::Report::PATH, space, &request)?;
     let prepared = prepare(api, space, &request).await?;
     let current = loading::log(api, call, space, &prepared.wanted).await?;
-    answer(api, call, space, prepared, current).await
+    compute_response(api, call, space, prepared, current).await
 }
 
 /// Returns several reports. An invalid one gets an error in its place, and doesn't affect the
@@ -75,14 +81,14 @@ pub(crate) async fn reports(
     for one in &request.reports {
         all.push(prepare(api, space, one).await);
     }
-    let wanted: Vec<&Wanted> = all.iter().flatten().map(|one| &one.wanted).collect();
+    let wanted: Vec<&LogRequest> = all.iter().flatten().map(|one| &one.wanted).collect();
     let mut logs = loading::logs(api, call, space, &wanted).await?.into_iter();
     let answers = all.into_iter().map(|one| {
         let one = one.map(|prepared| (prepared, logs.next()));
         async move {
             let (prepared, current) = one?;
             let current = current.ok_or_else(|| Status::internal("a report has no log"))?;
-            answer(api, call, space, prepared, current).await
+            compute_response(api, call, space, prepared, current).await
         }
     });
     let answers: Vec<_> = answers.collect();
@@ -126,29 +132,29 @@ fn authorize(
     let caller = &call.caller;
     caller
         .require(&access, Permission::ExecutionsRead, space)
-        .map_err(|status| refused(api, caller, rpc, space, status))
+        .map_err(|status| record_refusal(api, caller, rpc, space, status))
 }
 
-async fn answer(
+async fn compute_response(
     api: &PathsService,
     call: &CallContext,
     space: &str,
-    Prepared { wanted, mut question, audience }: Prepared,
-    Current { mut snapshot, coverage }: Current,
+    PreparedReport { wanted, mut question, audience }: PreparedReport,
+    RefreshedLog { mut snapshot, coverage }: RefreshedLog,
 ) -> Result<v1::PathReportResponse, Status> {
     let (journey, names_events) = match wanted.source {
-        Source::Stages(stages) => (stages.journey, false),
-        source => (String::new(), source != Source::Signals(Signals::default())),
+        LogSource::Stages(stages) => (stages.journey, false),
+        source => (String::new(), source != LogSource::Signals(SignalSource::default())),
     };
     if !coverage.has_event_values && (names_events || question.query.measure.is_some()) {
-        return Err(upgrading());
+        return Err(upgrading_error());
     }
 
     // A person can stop an execution as converted, whatever its journey says.
     let query = &mut question.query;
-    for exit in EXITS.map(|how| format!("{how}: {CONVERTED}")) {
+    for exit in EXIT_STATUSES.map(|how| format!("{how}: {CONVERTED}")) {
         if query.goals_of_journey
-            && snapshot.log.number(&exit).is_some()
+            && snapshot.log.find_activity(&exit).is_some()
             && !query.goals.contains(&exit)
         {
             query.goals.push(exit);
@@ -156,10 +162,10 @@ async fn answer(
     }
 
     if !audience.is_empty() {
-        let members = members::of(api, call, space, &audience).await?;
-        snapshot = members::only(snapshot, members).await?;
+        let members = members::load(api, call, space, &audience).await?;
+        snapshot = members::restrict_to_members(snapshot, members).await?;
     }
-    let report = match snapshot.known(&question) {
+    let report = match snapshot.cached_report(&question) {
         Some(report) => report?,
         None => api.cache.compute(call, move || snapshot.report(&question)).await?,
     };
@@ -177,13 +183,13 @@ async fn prepare(
     api: &PathsService,
     space: &str,
     request: &v1::PathReportRequest,
-) -> Result<Prepared, Status> {
-    let mut query = query(&request.config)?;
+) -> Result<PreparedReport, Status> {
+    let mut query = parse_query(&request.config)?;
     let definition = load_definition(api, space, request).await?;
     if let Some(definition) = &definition {
-        query = definition.asked(query);
+        query = definition.apply_defaults(query);
     }
-    sources(query.variables.clone().into_iter().collect(), "config").await?;
+    validate_variables(query.variables.clone().into_iter().collect(), "config").await?;
 
     let is_stages = !request.journey.is_empty();
     if is_stages && (definition.is_some() || request.messages) {
@@ -191,21 +197,23 @@ async fn prepare(
         return Err(errors::invalid_field("journey", text));
     }
     let journey =
-        is_stages.then(|| journeys::published(api, space, &request.journey)).transpose()?;
+        is_stages.then(|| journeys::find_published(api, space, &request.journey)).transpose()?;
     let source = match &journey {
         Some(journey) => {
             if query.goals.is_empty() {
-                query.goals = goals(journey);
+                query.goals = journey_goals(journey);
                 query.goals_of_journey = true;
             }
             query.ends_of_journey = query.ends.is_none();
-            query.ends.get_or_insert_with(|| ends(journey));
-            Source::Stages(Stages::new(journey, request.version, query.details))
+            query.ends.get_or_insert_with(|| journey_ends(journey));
+            LogSource::Stages(StageSource::new(journey, request.version, query.details))
         }
-        None => Source::Signals(Signals {
-            keys: keys(&query),
-            marks: definition.clone().filter(|read| read.conditions().next().is_some()),
-            messages: request.messages,
+        None => LogSource::Signals(SignalSource {
+            keys: signal_keys(&query),
+            conditional_definition: definition
+                .clone()
+                .filter(|read| read.conditions().next().is_some()),
+            includes_emails: request.messages,
         }),
     };
 
@@ -214,7 +222,7 @@ async fn prepare(
             let text = "a journey can be the model for signals, but not for stages";
             return Err(errors::invalid_field("model", text));
         }
-        let journey = journeys::published(api, space, &request.model)?;
+        let journey = journeys::find_published(api, space, &request.model)?;
         query.model = Some(generate::model(&journey)?);
     }
 
@@ -222,7 +230,7 @@ async fn prepare(
         "" => "all",
         name => name,
     };
-    report::check(report).map_err(|error| super::not_made(&error))?;
+    report::validate_names(report).map_err(|error| super::report_error_status(&error))?;
 
     let mut columns = columns(&query, journey.as_deref());
     if is_stages && query.measure.is_some() {
@@ -231,7 +239,7 @@ async fn prepare(
     if request.messages {
         if let Some(kind) = EMAIL_TYPES
             .iter()
-            .find(|kind| definition.as_ref().is_some_and(|read| read.asks_for(kind)))
+            .find(|kind| definition.as_ref().is_some_and(|read| read.has_condition_on(kind)))
         {
             let text = format!(
                 "the path definition has a condition on {kind}, which cannot be applied to sent emails"
@@ -248,17 +256,17 @@ async fn prepare(
     }
 
     let wanted =
-        Wanted { source, columns: columns.iter().map(|(_, column)| column.clone()).collect() };
-    if !wanted.needs().fits() {
+        LogRequest { source, columns: columns.iter().map(|(_, column)| column.clone()).collect() };
+    if !wanted.requirements().fits_one_pass() {
         return Err(errors::invalid_field("config", "a report can use at most 100 properties"));
     }
 
-    let view = View {
+    let view = ViewSpec {
         titles: if is_stages { Vec::new().into() } else { titles::list(api, space).titles.into() },
         // A definition refers to types, and shows their titles itself.
         show_titles: definition.is_none() && !is_stages,
         prefixes: query.act_prefix.clone(),
-        exclude: View::exclusion(&query, &columns),
+        exclude: ViewSpec::exclusion(&query, &columns),
         definition,
     };
     // Filters on whole paths do not help, because a path that has lost its start seems to begin
@@ -268,14 +276,14 @@ async fn prepare(
     } else {
         query.during.resolve(&query.zone()).start
     };
-    let question = Question {
+    let question = ReportSpec {
         expiry_warning: expiry_warning(api, space, start),
         report: report.to_owned(),
         query,
         view,
         columns,
     };
-    Ok(Prepared { wanted, question, audience: request.audience.clone() })
+    Ok(PreparedReport { wanted, question, audience: request.audience.clone() })
 }
 
 /// The path definition that the request contains or names, if any.
@@ -291,12 +299,12 @@ async fn load_definition(
     } else {
         return Ok(None);
     };
-    Ok(Some(Arc::new(validate(&text, field).await?)))
+    Ok(Some(Arc::new(parse_definition(&text, field).await?)))
 }
 
 /// A warning if `start`, in microseconds since 1970, is before the history that a workspace keeps.
 pub(crate) fn expiry_warning(api: &ApiContext, space: &str, start: i64) -> Option<String> {
-    let days = Period::saved(&api.catalog.state(), space, HISTORY)?.days;
+    let days = RetentionPeriod::saved(&api.catalog.state(), space, HISTORY_SETTING)?.days;
     let kept = Span::from_seconds(i64::from(days) * 86_400);
     (start < clock::wall().0 - kept.0).then(|| {
         format!("the result may be incomplete: this workspace deletes history after {kept}")
@@ -309,12 +317,12 @@ pub(super) fn columns(query: &Query, journey: Option<&JourneyView>) -> Vec<(Stri
     query
         .properties()
         .into_iter()
-        .filter_map(|one| Some((one.key(), Column::of(&one, query, journey)?)))
+        .filter_map(|one| Some((one.key(), Column::for_property(&one, query, journey)?)))
         .collect()
 }
 
 /// Returns the steps with which any version of a journey ends as converted.
-fn goals(journey: &JourneyView) -> Vec<String> {
+fn journey_goals(journey: &JourneyView) -> Vec<String> {
     let converts = |outcome: &Option<String>| outcome.as_deref() == Some(CONVERTED);
     let mut goals = Vec::new();
     for compiled in journey.versions.values().filter_map(|version| version.compiled.as_ref().ok()) {
@@ -333,12 +341,12 @@ fn goals(journey: &JourneyView) -> Vec<String> {
 }
 
 /// Returns the steps with which executions end: an end stage, or an exit from any other.
-fn ends(journey: &JourneyView) -> PathEnds {
+fn journey_ends(journey: &JourneyView) -> PathEnds {
     let compiled = journey.versions.values().filter_map(|version| version.compiled.as_ref().ok());
     let names = compiled
         .flat_map(|compiled| &compiled.stages)
         .filter(|stage| stage.end.is_some())
         .map(|stage| stage.name.clone());
-    let exits = EXITS.map(|how| [how.to_owned(), format!("{how}: *")]);
+    let exits = EXIT_STATUSES.map(|how| [how.to_owned(), format!("{how}: *")]);
     PathEnds { at: names.chain(exits.into_iter().flatten()).collect(), after_s: None }
 }

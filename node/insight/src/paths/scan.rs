@@ -4,8 +4,8 @@ use super::table::traces;
 use super::{background, joined, values};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::table::table;
-use sojourn_node_journeys::executions::{reading, unreadable};
-use sojourn_node_journeys::linking::is_on;
+use sojourn_node_journeys::executions::{read_error_status, run_blocking_read};
+use sojourn_node_journeys::linking::is_linking_enabled;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::every_shard::every_shard;
@@ -27,16 +27,16 @@ fn variables(request: &v1::TracesRequest) -> &[String] {
 
 /// Returns all traces as clients see them: joined, and with the values of their variables. Also
 /// returns the shards without an owner.
-pub(super) async fn whole(
+pub(super) async fn read_all_traces(
     api: &ApiContext,
     call: &CallContext,
     mut request: v1::TracesRequest,
 ) -> Result<(Vec<v1::ShardTraces>, Vec<u32>), Status> {
-    let links = is_on(api, &request.workspace);
+    let links = is_linking_enabled(api, &request.workspace);
     request.table = None;
     request.paging = Some(v1::TracePaging { links, whole: true, ..Default::default() });
-    let (mut shards, missing) = pages(api, call, &request).await?;
-    reading(move || {
+    let (mut shards, missing) = read_pages(api, call, &request).await?;
+    run_blocking_read(move || {
         if links {
             joined::join(&mut shards, has_start(&request));
         }
@@ -47,7 +47,7 @@ pub(super) async fn whole(
 }
 
 /// Returns a page from each shard, and the shards without an owner.
-pub(super) async fn pages(
+pub(super) async fn read_pages(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::TracesRequest,
@@ -57,14 +57,16 @@ pub(super) async fn pages(
         let cursor =
             request.paging.as_ref().and_then(|paging| paging.cursors.get(&shard.number.into()));
         let only_changes = cursor.is_some_and(|cursor| cursor.next.is_none());
-        let read = move || page(&shard, request, until);
-        async move { if only_changes { reading(read).await } else { background::run(read).await? } }
+        let read = move || read_page(&shard, request, until);
+        async move {
+            if only_changes { run_blocking_read(read).await } else { background::run(read).await? }
+        }
     };
     let (parts, missing) = every_shard(api, call, request, here, rpc::paths::Traces).await?;
 
     // The asking node could not receive this, and one customer's rows cannot be divided.
     if call.forwarded
-        && parts.iter().any(|part| prost::Message::encoded_len(part) > rpc::RESPONSE_BYTES)
+        && parts.iter().any(|part| prost::Message::encoded_len(part) > rpc::MAX_RESPONSE_BYTES)
     {
         let text = "a shard's part of this report is larger than 64 MiB; use fewer properties";
         return Err(errors::with_reason(Code::OutOfRange, "too_large", text));
@@ -88,7 +90,7 @@ pub(super) async fn pages(
     Ok((shards, missing))
 }
 
-fn page(
+fn read_page(
     shard: &Shard,
     request: v1::TracesRequest,
     until: Instant,
@@ -96,7 +98,7 @@ fn page(
     let is_paged = request.paging.as_ref().is_some_and(|p| !p.whole);
     let read = |wanted: &v1::TableRequest| {
         table(shard, &request, wanted, is_paged.then_some(until))
-            .map_err(|error| unreadable(&error))
+            .map_err(|error| read_error_status(&error))
     };
     let mut shards = vec![match &request.table {
         Some(wanted) => read(wanted)?,

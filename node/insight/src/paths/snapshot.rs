@@ -1,6 +1,6 @@
 //! An unchanging log, with the views and reports that have been computed from it.
 
-use super::not_made;
+use super::report_error_status;
 use super::table::Column;
 use crate::limits;
 use parking_lot::Mutex;
@@ -15,13 +15,13 @@ use tonic::{Code, Status};
 /// A log between two changes. Activities are named by type, and properties by [`Column::key`].
 pub(super) struct Snapshot {
     pub log: Log,
-    views: Recent<View, Log>,
-    reports: Recent<Question, Result<String, Status>>,
+    views: RecentResults<ViewSpec, Log>,
+    reports: RecentResults<ReportSpec, Result<String, Status>>,
 }
 
 /// Determines the paths and activity names that a report sees.
 #[derive(Clone, PartialEq)]
-pub(super) struct View {
+pub(super) struct ViewSpec {
     pub titles: Arc<[v1::TypeTitle]>,
     /// Whether activities are named by title rather than by type.
     pub show_titles: bool,
@@ -34,10 +34,10 @@ pub(super) struct View {
 
 /// Everything that determines a report, apart from the log.
 #[derive(Clone, PartialEq)]
-pub(super) struct Question {
+pub(super) struct ReportSpec {
     pub report: String,
     pub query: Query,
-    pub view: View,
+    pub view: ViewSpec,
     /// The column of each property that the query uses, by [`sojourn_paths::Property::key`].
     pub columns: Vec<(String, Column)>,
     /// Set if the query reaches further back than history is kept.
@@ -45,9 +45,9 @@ pub(super) struct Question {
 }
 
 /// The most recently requested results. Concurrent requests for one key compute it once.
-struct Recent<K, V>(Mutex<VecDeque<(K, Arc<OnceLock<V>>)>>);
+struct RecentResults<K, V>(Mutex<VecDeque<(K, Arc<OnceLock<V>>)>>);
 
-impl<K: PartialEq + Clone, V> Recent<K, V> {
+impl<K: PartialEq + Clone, V> RecentResults<K, V> {
     fn slot(&self, key: &K, capacity: usize) -> Arc<OnceLock<V>> {
         let mut all = self.0.lock();
         let known = all.iter().position(|(other, _)| other == key);
@@ -59,7 +59,7 @@ impl<K: PartialEq + Clone, V> Recent<K, V> {
         slot
     }
 
-    fn bytes(&self, size: impl Fn(&V) -> usize) -> usize {
+    fn memory_bytes(&self, size: impl Fn(&V) -> usize) -> usize {
         let all = self.0.lock();
         all.iter().filter_map(|(_, slot)| slot.get()).map(size).sum()
     }
@@ -67,40 +67,44 @@ impl<K: PartialEq + Clone, V> Recent<K, V> {
 
 impl Snapshot {
     pub fn new(log: Log) -> Snapshot {
-        Snapshot { log, views: Recent(Mutex::default()), reports: Recent(Mutex::default()) }
+        Snapshot {
+            log,
+            views: RecentResults(Mutex::default()),
+            reports: RecentResults(Mutex::default()),
+        }
     }
 
     /// Returns a constructor for a snapshot of the same events with more columns. It keeps only the
     /// reports, which still hold, so that this log and its views can be freed first.
-    pub fn widener(&self) -> impl FnOnce(Log) -> Snapshot + use<> {
-        let reports = Recent(Mutex::new(self.reports.0.lock().clone()));
+    pub fn constructor_keeping_reports(&self) -> impl FnOnce(Log) -> Snapshot + use<> {
+        let reports = RecentResults(Mutex::new(self.reports.0.lock().clone()));
         move |log| Snapshot { reports, ..Snapshot::new(log) }
     }
 
     /// Estimates the memory that the log, its views and its reports occupy.
-    pub fn bytes(&self) -> usize {
-        let reports = self.reports.bytes(|report| report.as_ref().map_or(0, String::len));
-        self.log.bytes() + self.views.bytes(Log::bytes) + reports
+    pub fn memory_bytes(&self) -> usize {
+        let reports = self.reports.memory_bytes(|report| report.as_ref().map_or(0, String::len));
+        self.log.memory_bytes() + self.views.memory_bytes(Log::memory_bytes) + reports
     }
 
     /// Returns a report if it has been computed already.
-    pub fn known(&self, question: &Question) -> Option<Result<String, Status>> {
+    pub fn cached_report(&self, question: &ReportSpec) -> Option<Result<String, Status>> {
         self.reports.slot(question, limits::CACHED_REPORTS).get().cloned()
     }
 
     /// Computes a report, unless it is known. This blocks.
-    pub fn report(&self, question: &Question) -> Result<String, Status> {
+    pub fn report(&self, question: &ReportSpec) -> Result<String, Status> {
         let slot = self.reports.slot(question, limits::CACHED_REPORTS);
         let report = slot.get_or_init(|| {
-            let Question { report, query, view, columns, expiry_warning } = question;
+            let ReportSpec { report, query, view, columns, expiry_warning } = question;
             let found = match &view.definition {
-                None => report::make(report, &self.view(view, columns), query),
-                Some(definition) => report::make_with_definition(report, definition, query, |needed| {
+                None => report::compute(report, &self.view(view, columns), query),
+                Some(definition) => report::compute_with_definition(report, definition, query, |needed| {
                     let definition = Some(Arc::new(needed.clone()));
-                    self.view(&View { definition, ..view.clone() }, columns)
+                    self.view(&ViewSpec { definition, ..view.clone() }, columns)
                 }),
             };
-            let mut found = found.map_err(|error| not_made(&error))?;
+            let mut found = found.map_err(|error| report_error_status(&error))?;
 
             let warnings = match report.as_str() {
                 "warnings" => Some(&mut found),
@@ -125,38 +129,38 @@ impl Snapshot {
 
     /// Warns about properties in `exclude` that nothing has. Reports cannot, because they see only
     /// the remaining events.
-    fn unknown_exclusions(&self, view: &View) -> Vec<Value> {
+    fn unknown_exclusions(&self, view: &ViewSpec) -> Vec<Value> {
         let (exclude, columns) = &view.exclude;
         let each = exclude.iter().flat_map(|one| {
             let query = Query { where_: one.clone(), ..Query::default() };
-            report::warnings(&self.log.with_variables(self.indexes(columns)), &query)
+            report::warnings(&self.log.with_variables(self.column_indexes(columns)), &query)
         });
         each.map(|warning| json!(warning)).collect()
     }
 
     /// Finds the index of each named column in the log.
-    pub fn indexes(&self, columns: &[(String, Column)]) -> Vec<(String, usize)> {
+    pub fn column_indexes(&self, columns: &[(String, Column)]) -> Vec<(String, usize)> {
         let index = |(name, column): &(String, Column)| {
-            Some((name.clone(), self.log.variable(&column.key())?))
+            Some((name.clone(), self.log.property_column(&column.key())?))
         };
         columns.iter().filter_map(index).collect()
     }
 
     /// Returns the log as a query sees it. This blocks.
-    pub fn view(&self, view: &View, columns: &[(String, Column)]) -> Log {
-        let variables = self.indexes(columns);
+    pub fn view(&self, view: &ViewSpec, columns: &[(String, Column)]) -> Log {
+        let variables = self.column_indexes(columns);
         if view.definition.is_none() && view.prefixes.is_empty() && view.exclude.0.is_empty() {
             return view.apply(&self.log).with_variables(variables);
         }
         let slot = self.views.slot(view, limits::CACHED_VIEWS);
-        let tested = || self.log.with_variables(self.indexes(&view.exclude.1));
-        slot.get_or_init(|| view.apply(&report::excluding(&tested(), &view.exclude.0)))
+        let tested = || self.log.with_variables(self.column_indexes(&view.exclude.1));
+        slot.get_or_init(|| view.apply(&report::apply_exclusions(&tested(), &view.exclude.0)))
             .with_variables(variables)
     }
 }
 
-impl View {
-    /// Returns [`View::exclude`] for a query with these columns.
+impl ViewSpec {
+    /// Returns [`ViewSpec::exclude`] for a query with these columns.
     pub fn exclusion(
         query: &Query,
         columns: &[(String, Column)],
@@ -170,7 +174,7 @@ impl View {
         let titles = || self.titles.iter().map(|t| (&*t.r#type, &*t.title));
         let selected = (!self.prefixes.is_empty()).then(|| {
             let titles: HashMap<&str, &str> = titles().collect();
-            log.with_only(|name| {
+            log.with_only_activities(|name| {
                 let kind = name.split('+').next().unwrap_or(name);
                 [Some(name), titles.get(kind).copied()]
                     .into_iter()

@@ -13,15 +13,17 @@ mod stages;
 mod traces;
 mod writer;
 
-pub(super) use fallback::{Fallback, upgrading};
+pub(super) use fallback::{TraceFallback, upgrading_error};
 pub(super) use messages::EMAIL_TYPES;
 pub(crate) use messages::REQUIRED_EMAIL;
-pub(super) use source::{Column, Needs, Signals, Source, Stages, Wanted};
+pub(super) use source::{
+    Column, LogRequest, LogSource, SignalSource, StageSource, TableRequirements,
+};
 pub(super) use traces::traces;
 
 use super::snapshot::Snapshot;
 use super::{PathsService, background, scan};
-use logs::{Contents, Logs};
+use logs::{LogCache, TableContents};
 use records::Records;
 use sojourn_cluster::ring::shard_of;
 use sojourn_engine::catalog::View;
@@ -36,21 +38,21 @@ use tonic::{Code, Status};
 
 /// Tables with the same key differ only in what they have read.
 #[derive(Clone, PartialEq, Eq)]
-pub(super) struct Key {
+pub(super) struct TableKey {
     pub workspace: String,
     /// Whether merged customers are joined.
     pub links: bool,
-    pub fallback: Option<Fallback>,
+    pub fallback: Option<TraceFallback>,
 }
 
 pub(super) struct Table {
-    pub key: Key,
-    pub needs: Needs,
+    pub key: TableKey,
+    pub needs: TableRequirements,
     /// Whether `needs` includes [extra columns](super::extras).
     pub has_extras: bool,
     /// Locked for the duration of a refresh.
-    state: Arc<Mutex<State>>,
-    logs: Logs,
+    state: Arc<Mutex<TableState>>,
+    logs: LogCache,
     // These can be read during a refresh.
     record_bytes: AtomicUsize,
     percent_read: AtomicU64,
@@ -59,21 +61,21 @@ pub(super) struct Table {
 }
 
 #[derive(Default)]
-struct State {
+struct TableState {
     paging: v1::TracePaging,
     records: Records,
 }
 
 /// A log as of one refresh.
 #[derive(Clone)]
-pub(super) struct Current {
+pub(super) struct RefreshedLog {
     pub snapshot: Arc<Snapshot>,
-    pub coverage: Coverage,
+    pub coverage: RefreshCoverage,
 }
 
 /// What a refresh has seen.
 #[derive(Clone)]
-pub(super) struct Coverage {
+pub(super) struct RefreshCoverage {
     pub positions: Vec<v1::Position>,
     pub missing_shards: Vec<u32>,
     pub dropped: u64,
@@ -83,7 +85,7 @@ pub(super) struct Coverage {
 
 /// Why a refresh failed.
 #[derive(Clone)]
-pub(super) enum Failure {
+pub(super) enum RefreshError {
     /// A node sent traces instead of rows.
     NoRows,
     /// It needs about this many bytes, which is more than the limit.
@@ -93,20 +95,20 @@ pub(super) enum Failure {
     Other(Status),
 }
 
-impl From<Status> for Failure {
-    fn from(status: Status) -> Failure {
-        Failure::Other(status)
+impl From<Status> for RefreshError {
+    fn from(status: Status) -> RefreshError {
+        RefreshError::Other(status)
     }
 }
 
 impl Table {
-    pub fn new(key: Key, needs: Needs, has_extras: bool) -> Table {
+    pub fn new(key: TableKey, needs: TableRequirements, has_extras: bool) -> Table {
         Table {
             key,
             needs,
             has_extras,
             state: Arc::default(),
-            logs: Logs::default(),
+            logs: LogCache::default(),
             record_bytes: AtomicUsize::new(0),
             percent_read: AtomicU64::new(0),
             is_loaded: AtomicBool::new(false),
@@ -115,8 +117,8 @@ impl Table {
     }
 
     /// Estimates the memory that the table and its logs occupy.
-    pub fn bytes(&self) -> usize {
-        self.record_bytes.load(Relaxed) + self.logs.bytes()
+    pub fn memory_bytes(&self) -> usize {
+        self.record_bytes.load(Relaxed) + self.logs.memory_bytes()
     }
 
     pub fn is_refreshing(&self) -> bool {
@@ -138,8 +140,8 @@ impl Table {
         self: &Arc<Self>,
         api: &PathsService,
         call: &CallContext,
-        wanted: Vec<Wanted>,
-    ) -> Result<Vec<Current>, Failure> {
+        wanted: Vec<LogRequest>,
+    ) -> Result<Vec<RefreshedLog>, RefreshError> {
         let refreshed = async {
             let state = self.state.clone().lock_owned().await;
             let (sender, result) = oneshot::channel();
@@ -148,12 +150,13 @@ impl Table {
             let call = *call;
             tokio::spawn(async move {
                 let is_wanted = || {
-                    !api.closing.is_cancelled() && (!sender.is_closed() || api.cache.holds(&table))
+                    !api.closing.is_cancelled()
+                        && (!sender.is_closed() || api.cache.contains(&table))
                 };
                 let logs = match table.read(&api, call, state, is_wanted).await {
-                    Ok((state, coverage)) => table.build(&api, state, coverage, wanted).await,
+                    Ok((state, coverage)) => table.build_logs(&api, state, coverage, wanted).await,
                     Err(failure) => {
-                        table.give_up(&api, &failure);
+                        table.evict_after_failure(&api, &failure);
                         Err(failure)
                     }
                 };
@@ -162,24 +165,26 @@ impl Table {
             let lost = |_| Status::internal("reading the paths failed unexpectedly");
             result.await.map_err(lost)?
         };
-        let refreshed = timeout_at(call.answer_by(), refreshed).await;
-        refreshed.unwrap_or_else(|_| Err(self.preparing().into()))
+        let refreshed = timeout_at(call.response_deadline(), refreshed).await;
+        refreshed.unwrap_or_else(|_| Err(self.still_loading_error().into()))
     }
 
     /// Drops a table that cannot be read, so that reports that need less of it get one of their
     /// own.
-    fn give_up(self: &Arc<Self>, api: &PathsService, failure: &Failure) {
+    fn evict_after_failure(self: &Arc<Self>, api: &PathsService, failure: &RefreshError) {
         match failure {
-            Failure::NoRows => api.cache.remove(self),
-            Failure::NoRoomForExtras => api.cache.refuse_extras(&self.key.workspace),
-            Failure::Other(status) if !is_lasting(status) => {}
-            _ => api.cache.refuse(self, Some(failure.clone())),
+            RefreshError::NoRows => api.cache.remove(self),
+            RefreshError::NoRoomForExtras => {
+                api.cache.evict_tables_with_extras(&self.key.workspace)
+            }
+            RefreshError::Other(status) if !is_permanent_error(status) => {}
+            _ => api.cache.evict_and_back_off(self, Some(failure.clone())),
         }
     }
 
     /// Notes an erasure. Returns whether the caller must [`Self::scrub`] the table, which is
     /// unnecessary while an earlier scrub has yet to start.
-    pub fn forget(&self) -> bool {
+    pub fn note_erasure(&self) -> bool {
         !self.awaits_scrub.swap(true, Relaxed)
     }
 
@@ -188,12 +193,12 @@ impl Table {
     pub async fn scrub(self: &Arc<Self>, api: &PathsService, call: CallContext) -> bool {
         let state = self.state.clone().lock_owned().await;
         self.awaits_scrub.store(false, Relaxed);
-        let is_wanted = || !api.closing.is_cancelled() && api.cache.holds(self);
+        let is_wanted = || !api.closing.is_cancelled() && api.cache.contains(self);
         let Ok((mut state, coverage)) = self.read(api, call, state, is_wanted).await else {
             return false;
         };
         let table = self.clone();
-        let catalog = api.catalog.newest();
+        let catalog = api.catalog.newest_view();
         let scrubbed = background::run(move || {
             table.logs.update_all(table.contents(&state, &catalog));
             state.records.prune();
@@ -203,15 +208,15 @@ impl Table {
         is_scrubbed && coverage.missing_shards.is_empty()
     }
 
-    fn contents<'a>(&'a self, state: &'a State, catalog: &'a View) -> Contents<'a> {
-        Contents {
+    fn contents<'a>(&'a self, state: &'a TableState, catalog: &'a View) -> TableContents<'a> {
+        TableContents {
             records: &state.records,
             needs: &self.needs,
             workspace: catalog.workspace_or_empty(&self.key.workspace),
         }
     }
 
-    fn preparing(&self) -> Status {
+    fn still_loading_error(&self) -> Status {
         let percent = self.percent_read.load(Relaxed);
         let text = format!(
             "the paths for this report are still being read ({percent}% done); try again shortly"
@@ -224,9 +229,9 @@ impl Table {
         self: &Arc<Self>,
         api: &PathsService,
         mut call: CallContext,
-        mut state: OwnedMutexGuard<State>,
+        mut state: OwnedMutexGuard<TableState>,
         is_wanted: impl Fn() -> bool,
-    ) -> Result<(OwnedMutexGuard<State>, Coverage), Failure> {
+    ) -> Result<(OwnedMutexGuard<TableState>, RefreshCoverage), RefreshError> {
         let count = api.shards.count();
         let mut request = match &self.key.fallback {
             Some(fallback) => fallback.request(&self.needs)?,
@@ -238,19 +243,19 @@ impl Table {
 
         while is_wanted() {
             // With too little time, a shard would seem to have no owner.
-            if call.left() < call.within / 2 {
-                call = call.renewed(Instant::now());
+            if call.time_left() < call.timeout / 2 {
+                call = call.with_fresh_deadline(Instant::now());
             }
             let mut paging = state.paging.clone();
             request.paging = Some(paging.clone());
-            let (pages, missing_shards) = scan::pages(api, &call, &request).await?;
+            let (pages, missing_shards) = scan::read_pages(api, &call, &request).await?;
             if request.table.is_some() && pages.iter().any(|shard| shard.table.is_none()) {
-                return Err(Failure::NoRows);
+                return Err(RefreshError::NoRows);
             }
 
             let is_exact =
                 pages.iter().all(|shard| shard.page.as_ref().is_none_or(|page| page.last));
-            let coverage = Coverage {
+            let coverage = RefreshCoverage {
                 positions: pages.iter().filter_map(|shard| shard.position).collect(),
                 missing_shards,
                 dropped: pages.iter().map(|shard| shard.dropped).sum(),
@@ -258,12 +263,12 @@ impl Table {
             };
             for shard in &pages {
                 match shard.page.as_ref().and_then(|page| page.cursor) {
-                    Some(cursor) => paging.cursors.insert(number_of(shard), cursor),
-                    None => paging.cursors.remove(&number_of(shard)),
+                    Some(cursor) => paging.cursors.insert(shard_number(shard), cursor),
+                    None => paging.cursors.remove(&shard_number(shard)),
                 };
             }
 
-            if pages.iter().any(has_news) {
+            if pages.iter().any(has_changes) {
                 let table = self.clone();
                 state = background::run(move || {
                     // If the update fails halfway, the next refresh starts from the beginning.
@@ -275,19 +280,19 @@ impl Table {
             }
 
             let percent = percent_read(&paging, count);
-            let bytes = state.records.bytes();
+            let bytes = state.records.memory_bytes();
             state.paging = paging;
             self.percent_read.store(percent, Relaxed);
             self.record_bytes.store(bytes, Relaxed);
 
             let expected = bytes.saturating_mul(100) / percent.max(1) as usize;
             if self.has_extras && expected > api.cache.memory_bytes / 2 {
-                return Err(Failure::NoRoomForExtras);
+                return Err(RefreshError::NoRoomForExtras);
             }
             api.cache.trim();
             if bytes > api.cache.memory_bytes {
                 // Logs take about as much again, and as much once more while they are updated.
-                return Err(Failure::TooLarge(expected.saturating_mul(3)));
+                return Err(RefreshError::TooLarge(expected.saturating_mul(3)));
             }
 
             if is_exact {
@@ -295,12 +300,12 @@ impl Table {
                 return Ok((state, coverage));
             }
         }
-        Err(self.preparing().into())
+        Err(self.still_loading_error().into())
     }
 
     fn update(&self, records: &mut Records, pages: Vec<v1::ShardTraces>, count: u16) {
         let restarted: Vec<u32> =
-            pages.iter().filter(|shard| is_first(shard)).map(number_of).collect();
+            pages.iter().filter(|shard| is_first_page(shard)).map(shard_number).collect();
         let mut changed: Vec<u64> = pages
             .iter()
             .filter_map(|shard| shard.page.as_ref())
@@ -324,22 +329,24 @@ impl Table {
         self.logs.invalidate(&changed, records);
     }
 
-    async fn build(
+    async fn build_logs(
         self: &Arc<Self>,
         api: &PathsService,
-        state: OwnedMutexGuard<State>,
-        coverage: Coverage,
-        wanted: Vec<Wanted>,
-    ) -> Result<Vec<Current>, Failure> {
-        let mut needs = Needs::default();
-        let is_wider = wanted.iter().all(|one| needs.widen(&one.needs())) && needs != self.needs;
+        state: OwnedMutexGuard<TableState>,
+        coverage: RefreshCoverage,
+        wanted: Vec<LogRequest>,
+    ) -> Result<Vec<RefreshedLog>, RefreshError> {
+        let mut needs = TableRequirements::default();
+        let is_wider =
+            wanted.iter().all(|one| needs.try_merge(&one.requirements())) && needs != self.needs;
 
-        let known: Option<Vec<_>> = wanted.iter().map(|one| self.logs.current(one)).collect();
+        let known: Option<Vec<_>> =
+            wanted.iter().map(|one| self.logs.get_if_current(one)).collect();
         let snapshots = match known {
             Some(snapshots) => snapshots,
             None => {
                 let table = self.clone();
-                let catalog = api.catalog.newest();
+                let catalog = api.catalog.newest_view();
                 background::run(move || {
                     let contents = table.contents(&state, &catalog);
                     wanted.into_iter().map(|one| table.logs.build(one, contents)).collect()
@@ -348,7 +355,7 @@ impl Table {
             }
         };
 
-        let sizes = snapshots.iter().map(|snapshot| snapshot.log.bytes());
+        let sizes = snapshots.iter().map(|snapshot| snapshot.log.memory_bytes());
         // An update, a definition or a filter copies one log.
         let copy = sizes.clone().max().unwrap_or(0);
         let logs = sizes.sum::<usize>() + copy;
@@ -356,20 +363,25 @@ impl Table {
         if needed > api.cache.memory_bytes {
             self.logs.clear();
             if is_wider && logs < api.cache.memory_bytes {
-                api.cache.refuse(self, None);
+                api.cache.evict_and_back_off(self, None);
             }
-            return Err(Failure::TooLarge(needed));
+            return Err(RefreshError::TooLarge(needed));
         }
 
         if coverage.missing_shards.is_empty() {
-            api.cache.supersede(self);
+            api.cache.evict_superseded_by(self);
         }
         api.cache.trim();
 
         let mut all = Vec::new();
         for snapshot in snapshots {
-            all.push(Current {
-                snapshot: without(snapshot, &coverage.missing_shards, api.shards.count()).await?,
+            all.push(RefreshedLog {
+                snapshot: without_missing_shards(
+                    snapshot,
+                    &coverage.missing_shards,
+                    api.shards.count(),
+                )
+                .await?,
                 coverage: coverage.clone(),
             });
         }
@@ -378,21 +390,21 @@ impl Table {
 }
 
 /// Whether trying again would fail in the same way.
-pub(super) fn is_lasting(status: &Status) -> bool {
+pub(super) fn is_permanent_error(status: &Status) -> bool {
     !matches!(status.code(), Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled)
 }
 
-fn number_of(shard: &v1::ShardTraces) -> u32 {
+fn shard_number(shard: &v1::ShardTraces) -> u32 {
     shard.position.unwrap_or_default().shard
 }
 
 /// Whether a page supersedes everything from its shard. The first releases always send all traces.
-fn is_first(shard: &v1::ShardTraces) -> bool {
+fn is_first_page(shard: &v1::ShardTraces) -> bool {
     shard.page.as_ref().is_none_or(|page| page.first)
 }
 
-fn has_news(shard: &v1::ShardTraces) -> bool {
-    is_first(shard)
+fn has_changes(shard: &v1::ShardTraces) -> bool {
+    is_first_page(shard)
         || shard.page.as_ref().is_some_and(|page| !page.replaced.is_empty())
         || shard.table.as_ref().is_some_and(|page| !page.hashes.is_empty())
         || !(shard.customers.is_empty() && shard.linked.is_empty())
@@ -406,11 +418,18 @@ fn percent_read(paging: &v1::TracePaging, count: u16) -> u64 {
 }
 
 /// Leaves out the customers of shards without an owner, whose copy may be outdated or incomplete.
-async fn without(all: Arc<Snapshot>, missing: &[u32], count: u16) -> Result<Arc<Snapshot>, Status> {
+async fn without_missing_shards(
+    all: Arc<Snapshot>,
+    missing: &[u32],
+    count: u16,
+) -> Result<Arc<Snapshot>, Status> {
     if missing.is_empty() {
         return Ok(all);
     }
     let missing = missing.to_vec();
     let is_missing = move |key| missing.contains(&shard_of(key, count).0.into());
-    background::run(move || Arc::new(Snapshot::new(all.log.updated(is_missing, |_| {})))).await
+    background::run(move || {
+        Arc::new(Snapshot::new(all.log.with_replaced_cases(is_missing, |_| {})))
+    })
+    .await
 }

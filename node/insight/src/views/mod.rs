@@ -56,31 +56,35 @@ impl ViewsService {
         let by = actor(&request.actor)?;
 
         let mut conflict = false;
-        let changed = self.api.catalog.change_unviewed(by, call.left(), |state| {
-            let views = &state.views;
-            let now = views.get(space, &request.name);
-            // A retried save is not a conflict.
-            if now.is_some_and(|now| now.address == request.address && now.actor == by) {
-                return Ok(None);
-            }
-            if now.map_or(0, |view| view.revision) != request.expected_revision {
-                conflict = true;
-                return Ok(None);
-            }
-            if now.is_none() && views.of(space).count() >= limits::VIEWS {
-                return Err(format!(
-                    "workspace {space} has reached the limit of {} saved views: delete some",
-                    limits::VIEWS
-                ));
-            }
-            Ok(Some(Change::View(ViewChange {
-                workspace: space.to_owned(),
-                name: request.name.clone(),
-                expected: request.expected_revision,
-                save: Some(CatalogView { address: request.address.clone(), ..Default::default() }),
-            })))
-        });
-        changed.await.map_err(errors::not_changed)?;
+        let changed =
+            self.api.catalog.change_without_awaiting_view(by, call.time_left(), |state| {
+                let views = &state.views;
+                let now = views.get(space, &request.name);
+                // A retried save is not a conflict.
+                if now.is_some_and(|now| now.address == request.address && now.actor == by) {
+                    return Ok(None);
+                }
+                if now.map_or(0, |view| view.revision) != request.expected_revision {
+                    conflict = true;
+                    return Ok(None);
+                }
+                if now.is_none() && views.in_workspace(space).count() >= limits::VIEWS {
+                    return Err(format!(
+                        "workspace {space} has reached the limit of {} saved views: delete some",
+                        limits::VIEWS
+                    ));
+                }
+                Ok(Some(Change::View(ViewChange {
+                    workspace: space.to_owned(),
+                    name: request.name.clone(),
+                    expected: request.expected_revision,
+                    save: Some(CatalogView {
+                        address: request.address.clone(),
+                        ..Default::default()
+                    }),
+                })))
+            });
+        changed.await.map_err(errors::change_failed)?;
 
         let views = self.api.catalog.views();
         Ok(v1::PutViewResponse {
@@ -97,20 +101,21 @@ impl ViewsService {
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let mut deleted = false;
-        let changed = self.api.catalog.change_unviewed(by, call.left(), |state| {
-            let views = &state.views;
-            let now = views.get(space, &request.name);
-            deleted = now.is_some();
-            Ok(now.map(|now| {
-                Change::View(ViewChange {
-                    workspace: space.to_owned(),
-                    name: request.name.clone(),
-                    expected: now.revision,
-                    save: None,
-                })
-            }))
-        });
-        changed.await.map_err(errors::not_changed)?;
+        let changed =
+            self.api.catalog.change_without_awaiting_view(by, call.time_left(), |state| {
+                let views = &state.views;
+                let now = views.get(space, &request.name);
+                deleted = now.is_some();
+                Ok(now.map(|now| {
+                    Change::View(ViewChange {
+                        workspace: space.to_owned(),
+                        name: request.name.clone(),
+                        expected: now.revision,
+                        save: None,
+                    })
+                }))
+            });
+        changed.await.map_err(errors::change_failed)?;
         Ok(v1::DeleteViewResponse { deleted })
     }
 }
@@ -123,6 +128,8 @@ impl ViewsService {
     ) -> Result<v1::ListViewsResponse, Status> {
         let space = workspace(&request.workspace)?;
         let views = self.api.catalog.views();
-        Ok(v1::ListViewsResponse { views: views.of(space).map(|view| to_proto(view)).collect() })
+        Ok(v1::ListViewsResponse {
+            views: views.in_workspace(space).map(|view| to_proto(view)).collect(),
+        })
     }
 }

@@ -8,7 +8,7 @@ mod register;
 pub(crate) use register::register;
 
 use crate::limits;
-use crate::signals::answer::{self, Answered};
+use crate::signals::answer::{self, SignalResponses};
 use axum::body::Bytes;
 use axum::extract::rejection::BytesRejection;
 use axum::extract::{Extension, State};
@@ -29,11 +29,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The header that names the workspace.
-const WORKSPACE: &str = "sojourn-workspace";
+const WORKSPACE_HEADER: &str = "sojourn-workspace";
 
 /// The content mode of a request.
 #[derive(Clone, Copy)]
-enum Mode {
+enum ContentMode {
     Structured,
     Batch,
     /// The body is the data, and the attributes are in `ce-` headers.
@@ -47,7 +47,7 @@ fn bad_request(message: impl Into<String>) -> Refusal {
     (StatusCode::BAD_REQUEST, message.into())
 }
 
-fn not_json(error: serde_json::Error) -> Refusal {
+fn invalid_json_error(error: serde_json::Error) -> Refusal {
     bad_request(format!("the body is not valid JSON: {error}"))
 }
 
@@ -78,7 +78,7 @@ fn attribute_to(source: Option<&str>, mut signal: v1::Signal) -> v1::Signal {
 }
 
 /// Handles `POST /events`.
-pub async fn take(
+pub async fn receive_events(
     State(api): State<Arc<ApiContext>>,
     Extension(caller): Extension<Caller>,
     headers: HeaderMap,
@@ -86,33 +86,33 @@ pub async fn take(
 ) -> Response {
     let body = match body {
         Ok(body) => body,
-        Err(rejection) => return answer::unreadable(&rejection),
+        Err(rejection) => return answer::unreadable_body_response(&rejection),
     };
 
-    let named = headers.get(WORKSPACE).and_then(|v| v.to_str().ok());
+    let named = headers.get(WORKSPACE_HEADER).and_then(|v| v.to_str().ok());
     let state = api.catalog.access();
     let space = match workspace(named.unwrap_or_else(|| caller.own_workspace(&state))) {
         Ok(space) => space.to_owned(),
-        Err(status) => return answer::refused(StatusCode::BAD_REQUEST, status.message()),
+        Err(status) => return answer::error_response(StatusCode::BAD_REQUEST, status.message()),
     };
 
     let source = own_source(&state, &caller);
     let call = CallContext { caller, trace: trace_of(&headers), ..CallContext::internal() };
     let mut check = access::signals::SourceCheck::new(&api, &call, "/events");
     if let Err(status) = check.check(&api, &space, source.as_deref().unwrap_or_default()) {
-        return access::routes::refusal(&status);
+        return access::routes::refusal_response(&status);
     }
 
     let mode = match media_type(&headers).as_str() {
-        "application/cloudevents+json" => Mode::Structured,
-        "application/cloudevents-batch+json" => Mode::Batch,
-        _ if headers.contains_key("ce-specversion") => Mode::Binary,
+        "application/cloudevents+json" => ContentMode::Structured,
+        "application/cloudevents-batch+json" => ContentMode::Batch,
+        _ if headers.contains_key("ce-specversion") => ContentMode::Binary,
         other => {
             let text = format!(
                 "the content type {other:?} is not supported: expected application/cloudevents+json, \
                  application/cloudevents-batch+json, or the headers ce-specversion, ce-id, ce-source and ce-type"
             );
-            return answer::refused(StatusCode::UNSUPPORTED_MEDIA_TYPE, &text);
+            return answer::error_response(StatusCode::UNSUPPORTED_MEDIA_TYPE, &text);
         }
     };
 
@@ -122,18 +122,24 @@ pub async fn take(
         Ok::<_, String>(attribute_to(source.as_deref(), signal))
     };
     let signals = match mode {
-        Mode::Binary => binary(&headers, &body).map(|event| vec![convert(&event)]),
-        Mode::Structured => structured(&body).map(|event| vec![convert(event)]),
-        Mode::Batch => batch(&body).map(|events| events.into_iter().map(convert).collect()),
+        ContentMode::Binary => {
+            binary_to_structured(&headers, &body).map(|event| vec![convert(&event)])
+        }
+        ContentMode::Structured => parse_structured(&body).map(|event| vec![convert(event)]),
+        ContentMode::Batch => {
+            parse_batch(&body).map(|events| events.into_iter().map(convert).collect())
+        }
     };
     let signals = match signals {
         Ok(signals) => signals,
-        Err((code, text)) => return answer::refused(code, &text),
+        Err((code, text)) => return answer::error_response(code, &text),
     };
 
-    match (Answered::of(&api, &space, signals).await, mode) {
-        (Ok(answers), Mode::Batch) => answers.all(),
-        (Ok(answers), Mode::Structured | Mode::Binary) => answers.one(),
+    match (SignalResponses::send(&api, &space, signals).await, mode) {
+        (Ok(answers), ContentMode::Batch) => answers.into_batch_response(),
+        (Ok(answers), ContentMode::Structured | ContentMode::Binary) => {
+            answers.into_single_response()
+        }
         (Err(refused), _) => refused,
     }
 }
@@ -142,20 +148,20 @@ fn is_array(body: &[u8]) -> bool {
     body.trim_ascii_start().starts_with(b"[")
 }
 
-fn structured(body: &[u8]) -> Result<&RawValue, Refusal> {
+fn parse_structured(body: &[u8]) -> Result<&RawValue, Refusal> {
     if is_array(body) {
         return Err(bad_request(
             "the body is an array; send a batch with the content type application/cloudevents-batch+json",
         ));
     }
-    serde_json::from_slice(body).map_err(not_json)
+    serde_json::from_slice(body).map_err(invalid_json_error)
 }
 
 /// Splits a batch into its events, and stops reading at the first one past the limit.
-fn batch(body: &[u8]) -> Result<Vec<&RawValue>, Refusal> {
-    struct Collect<'v, 'de>(&'v mut Vec<&'de RawValue>);
+fn parse_batch(body: &[u8]) -> Result<Vec<&RawValue>, Refusal> {
+    struct BatchVisitor<'v, 'de>(&'v mut Vec<&'de RawValue>);
 
-    impl<'de> Visitor<'de> for Collect<'_, 'de> {
+    impl<'de> Visitor<'de> for BatchVisitor<'_, 'de> {
         type Value = ();
 
         fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -165,7 +171,7 @@ fn batch(body: &[u8]) -> Result<Vec<&RawValue>, Refusal> {
         fn visit_seq<A: SeqAccess<'de>>(self, mut events: A) -> Result<(), A::Error> {
             while let Some(event) = events.next_element()? {
                 self.0.push(event);
-                if self.0.len() > limits::BATCH_SIGNALS {
+                if self.0.len() > limits::MAX_BATCH_SIGNALS {
                     return Err(A::Error::custom("too many events"));
                 }
             }
@@ -178,19 +184,19 @@ fn batch(body: &[u8]) -> Result<Vec<&RawValue>, Refusal> {
     }
     let mut events = Vec::new();
     let mut reader = serde_json::Deserializer::from_slice(body);
-    let read = reader.deserialize_seq(Collect(&mut events));
-    if events.len() > limits::BATCH_SIGNALS {
-        let most = limits::BATCH_SIGNALS;
+    let read = reader.deserialize_seq(BatchVisitor(&mut events));
+    if events.len() > limits::MAX_BATCH_SIGNALS {
+        let most = limits::MAX_BATCH_SIGNALS;
         let text = format!("a batch may have at most {most} events; send several batches");
         return Err((StatusCode::PAYLOAD_TOO_LARGE, text));
     }
-    read.and_then(|()| reader.end()).map_err(not_json)?;
+    read.and_then(|()| reader.end()).map_err(invalid_json_error)?;
     Ok(events)
 }
 
 /// Converts a request in binary mode to the structured form of its event.
-fn binary(headers: &HeaderMap, body: &[u8]) -> Result<Box<RawValue>, Refusal> {
-    let string = |text: &str| to_raw_value(text).map_err(not_json);
+fn binary_to_structured(headers: &HeaderMap, body: &[u8]) -> Result<Box<RawValue>, Refusal> {
+    let string = |text: &str| to_raw_value(text).map_err(invalid_json_error);
     let mut event = BTreeMap::new();
     for (name, value) in headers {
         if let Some(attribute) = name.as_str().strip_prefix("ce-") {
@@ -208,11 +214,11 @@ fn binary(headers: &HeaderMap, body: &[u8]) -> Result<Box<RawValue>, Refusal> {
             let text = std::str::from_utf8(body);
             string(text.map_err(|_| bad_request("the body is not valid UTF-8"))?)?
         } else {
-            serde_json::from_slice(body).map_err(not_json)?
+            serde_json::from_slice(body).map_err(invalid_json_error)?
         };
         event.insert("data", data);
     }
-    to_raw_value(&event).map_err(not_json)
+    to_raw_value(&event).map_err(invalid_json_error)
 }
 
 /// Unescapes a header value that is one quoted string (RFC 9110, 5.6.4), and returns any other
@@ -256,7 +262,7 @@ fn percent_decode(text: &str) -> String {
 
 /// Handles the CloudEvents webhook validation handshake. Any origin and any requested rate are
 /// accepted.
-pub async fn may_send(headers: HeaderMap) -> Response {
+pub async fn validation_handshake(headers: HeaderMap) -> Response {
     let asked = |name: &str| headers.get(name).cloned();
     let mut response = Response::default();
     let sent = response.headers_mut();

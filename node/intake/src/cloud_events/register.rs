@@ -6,14 +6,14 @@ use axum::extract::DefaultBodyLimit;
 use axum::routing::post;
 use sojourn_engine::access::Permission;
 use sojourn_node_runtime::access::Rule;
-use sojourn_node_runtime::registry::{Audience, Registry};
+use sojourn_node_runtime::registry::{Registry, RouteAudience};
 
 pub(crate) fn register(registry: &mut Registry<'_>) {
     let routes = Router::new()
-        .route("/events", post(super::take).options(super::may_send))
-        .layer(DefaultBodyLimit::max(limits::BATCH_BYTES))
+        .route("/events", post(super::receive_events).options(super::validation_handshake))
+        .layer(DefaultBodyLimit::max(limits::MAX_BATCH_BYTES))
         .with_state(registry.api.clone());
     // The handler checks the workspace and the sources.
     let rule = ("/events", Rule::Needs(Permission::SignalsSend));
-    registry.add_routes(Audience::Programs, rule, routes);
+    registry.add_routes(RouteAudience::Programs, rule, routes);
 }

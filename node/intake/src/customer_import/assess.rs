@@ -1,10 +1,10 @@
 //! Works out, without changing anything, what importing one customer would do. The preview and the
 //! import both use it.
 
-use sojourn_engine::audience::caught_up;
+use sojourn_engine::audience::with_current_memberships;
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::clock;
-use sojourn_engine::convert::signal::signal_from;
+use sojourn_engine::convert::signal::validate_signal;
 use sojourn_engine::erasure::{RecordId, hashed_address};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
@@ -13,12 +13,12 @@ use sojourn_engine::shard::replica::customer::customer_of;
 use sojourn_journey::customers::contact::EMAIL;
 use sojourn_journey::customers::contact::consent::{self, UNSUBSCRIBED};
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::customers::import::effect;
+use sojourn_journey::customers::import::predict_effect;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::signal::{IMPORT_SOURCE, IMPORTED, Identifier};
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::data::value::Value;
-use sojourn_node_journeys::executions::unreadable;
+use sojourn_node_journeys::executions::read_error_status;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_proto::stored;
@@ -30,7 +30,7 @@ use tonic::{Code, Status};
 /// How much later than its date an opt-out may have happened. Files give days without times, and
 /// times without zones.
 const DATE_MARGIN: Span = Span::from_seconds(2 * 86_400);
-const ERASED: &str =
+const ERASED_MESSAGE: &str =
     "this customer was erased; if they have come back, send a signal for them first";
 
 pub(super) fn reject(result: &mut v1::ImportResult, reason: impl Into<String>) {
@@ -39,7 +39,7 @@ pub(super) fn reject(result: &mut v1::ImportResult, reason: impl Into<String>) {
 }
 
 /// The signal that carries out a result. For a rejected customer, it has only their opt-out.
-pub(super) fn signal(
+pub(super) fn import_signal(
     id: &str,
     row: &v1::ImportedCustomer,
     result: &v1::ImportResult,
@@ -68,7 +68,7 @@ pub(super) fn signal(
 }
 
 /// A result with those of a row's opt-outs that apply and are not recorded yet.
-pub(super) fn opt_outs(
+pub(super) fn assess_opt_outs(
     api: &ApiContext,
     space: &str,
     row: &v1::ImportedCustomer,
@@ -122,7 +122,7 @@ pub(super) fn opt_outs(
 
 /// Repeats a customer's own opt-out for their email address, unless their consent is only blank or
 /// pending.
-pub(super) fn list_email(row: &mut v1::ImportedCustomer) {
+pub(super) fn add_email_opt_out(row: &mut v1::ImportedCustomer) {
     let email = row.identifiers.iter().find(|given| given.name == EMAIL);
     let own = row
         .opt_outs
@@ -145,12 +145,13 @@ fn was_erased(api: &ApiContext, space: &str, row: &v1::ImportedCustomer) -> bool
         erasure.inactive_before.is_none() && !erasure.pseudonym.is_empty()
     };
     let had = |identifier: Identifier| {
-        let record = RecordId::of(space, &identifier).to_string();
+        let record = RecordId::from_key(space, &identifier).to_string();
         let address = hashed_address(space, &normalize(&identifier.value).unwrap_or_default());
         state.erasures.of_record(&record).any(is_requested)
             || (identifier.name == EMAIL && state.erasures.of_address(&address).any(is_requested))
     };
-    state.erasures.count() > 0 && row.identifiers.iter().flat_map(super::normalised).any(had)
+    state.erasures.count() > 0
+        && row.identifiers.iter().flat_map(super::normalise_identifier).any(had)
 }
 
 /// Runs on the owner of the customer's shard.
@@ -165,7 +166,7 @@ pub(super) fn assess(
     let now = clock::wall();
     let space = view.workspace_or_empty(workspace);
 
-    let (bucket, _) = read::bucket(shard, *hash).map_err(|e| unreadable(&e))?;
+    let (bucket, _) = read::bucket(shard, *hash).map_err(|e| read_error_status(&e))?;
     let state = customer_of(&bucket, workspace, key).filter(|state| !state.is_tombstone());
     let record = match state {
         Some(state) if state.pointer().is_some() => {
@@ -176,15 +177,21 @@ pub(super) fn assess(
             Some(state.customer.clone())
         }
         Some(state) => {
-            let current = caught_up(&shard.context, Catalog::audiences(space), *hash, state, now);
-            Some(Arc::new(current.map_err(|e| unreadable(&e))?))
+            let current = with_current_memberships(
+                &shard.context,
+                Catalog::audiences(space),
+                *hash,
+                state,
+                now,
+            );
+            Some(Arc::new(current.map_err(|e| read_error_status(&e))?))
         }
         None => None,
     };
 
     let known = record.as_deref();
     let rejected = |reason: String| {
-        let mut result = opt_outs(api, workspace, row, known, false);
+        let mut result = assess_opt_outs(api, workspace, row, known, false);
         reject(&mut result, reason);
         Ok(result)
     };
@@ -193,15 +200,15 @@ pub(super) fn assess(
         // A signal could create a record, so the opt-out goes to the suppression list, which keeps
         // only a hash.
         let mut by_address = row.clone();
-        list_email(&mut by_address);
+        add_email_opt_out(&mut by_address);
         by_address.opt_outs.retain(|opt_out| !opt_out.address.is_empty());
-        let mut result = opt_outs(api, workspace, &by_address, None, false);
-        reject(&mut result, ERASED);
+        let mut result = assess_opt_outs(api, workspace, &by_address, None, false);
+        reject(&mut result, ERASED_MESSAGE);
         return Ok(result);
     }
 
-    let mut result = opt_outs(api, workspace, row, known, known.is_none());
-    let mut signal = match signal_from(signal("preview", row, &result)) {
+    let mut result = assess_opt_outs(api, workspace, row, known, known.is_none());
+    let mut signal = match validate_signal(import_signal("preview", row, &result)) {
         Ok(checked) => checked.signal,
         Err(wrong) => {
             return rejected(Vec::from_iter(wrong.into_iter().map(|v| v.description)).join("; "));
@@ -211,7 +218,7 @@ pub(super) fn assess(
         return rejected(why);
     }
 
-    let effect = effect(space, record.as_ref(), key, &signal, now);
+    let effect = predict_effect(space, record.as_ref(), key, &signal, now);
     if !effect.left_out.is_empty() {
         return rejected(format!(
             "the customer's record has no room for {}",

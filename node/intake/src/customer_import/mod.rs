@@ -12,12 +12,12 @@ use assess::reject;
 use futures::future::try_join_all;
 use prost::Message;
 use sojourn_engine::clock;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
 use sojourn_journey::data::signal::{IMPORT_SOURCE, Identifier};
 use sojourn_journey::limits::SIGNAL_IDENTIFIERS;
-use sojourn_node_journeys::executions::reading;
+use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::linking::commands::resolve;
 use sojourn_node_messaging::suppressions;
 use sojourn_node_runtime::access::signals::SourceCheck;
@@ -38,12 +38,12 @@ service!(ImportService);
 /// The actor of the entries that an import adds to the suppression list.
 const ACTOR: &str = "import";
 /// The customers whose linked identifiers are looked up at the same time.
-const LOOKUPS: usize = 250;
+const MAX_CONCURRENT_LOOKUPS: usize = 250;
 /// The opt-outs of one customer.
-const OPT_OUTS: usize = 256;
+const MAX_OPT_OUTS_PER_CUSTOMER: usize = 256;
 
 /// A customer's position in the request, their record's key, and their row.
-type Located = (usize, CustomerKey, v1::ImportedCustomer);
+type KeyedRow = (usize, CustomerKey, v1::ImportedCustomer);
 
 impl ImportService {
     pub(crate) async fn import(
@@ -53,13 +53,13 @@ impl ImportService {
     ) -> Result<v1::ImportCustomersResponse, Status> {
         let space = workspace(&request.workspace)?;
         let rows = &request.customers;
-        let is_too_large = rows.len() > limits::BATCH_SIGNALS
-            || request.encoded_len() > limits::PAGE_BYTES
-            || rows.iter().any(|row| row.opt_outs.len() > OPT_OUTS);
+        let is_too_large = rows.len() > limits::MAX_BATCH_SIGNALS
+            || request.encoded_len() > limits::MAX_PAGE_BYTES
+            || rows.iter().any(|row| row.opt_outs.len() > MAX_OPT_OUTS_PER_CUSTOMER);
         if is_too_large && !call.forwarded {
             let text = format!(
-                "expected at most {} customers and 3 MiB, with up to {OPT_OUTS} opt-outs each",
-                limits::BATCH_SIGNALS
+                "expected at most {} customers and 3 MiB, with up to {MAX_OPT_OUTS_PER_CUSTOMER} opt-outs each",
+                limits::MAX_BATCH_SIGNALS
             );
             return Err(errors::invalid_field("customers", text));
         }
@@ -76,7 +76,7 @@ impl ImportService {
         let started = clock::wall().0;
         let rows = &mut request.customers;
         if !call.forwarded {
-            self.cover_other_keys(space, rows).await;
+            self.extend_opt_outs_to_email(space, rows).await;
         }
         let mut results = self.assess(call, space, rows).await?;
         if !request.dry_run {
@@ -90,21 +90,21 @@ impl ImportService {
 
     /// Adds the email address to a customer's opt-out if signals may know the same person under an
     /// unlinked key.
-    async fn cover_other_keys(&self, space: &str, rows: &mut [v1::ImportedCustomer]) {
+    async fn extend_opt_outs_to_email(&self, space: &str, rows: &mut [v1::ImportedCustomer]) {
         if rows.iter().all(|row| row.opt_outs.is_empty()) {
             return;
         }
         sync::refresh(&self.api.membership).await;
         let types = self.api.shards.signal_types.types(space).types;
         let keys: HashSet<String> = types.into_iter().map(|seen| seen.customer_key).collect();
-        let view = self.api.catalog.newest();
+        let view = self.api.catalog.newest_view();
         let is_linked =
             |name: &str| view.identity(space).is_some_and(|settings| settings.rank(name).is_some());
         for row in rows {
             let own = row.identifiers.first().map_or("", |key| key.name.as_str());
             let is_reached = |key: &String| key == own || (is_linked(key) && is_linked(own));
             if !keys.iter().all(is_reached) {
-                assess::list_email(row);
+                assess::add_email_opt_out(row);
             }
         }
     }
@@ -118,13 +118,13 @@ impl ImportService {
         rows: &mut [v1::ImportedCustomer],
     ) -> Result<Vec<v1::ImportResult>, Status> {
         let mut keys = Vec::new();
-        for chunk in rows.chunks(LOOKUPS) {
+        for chunk in rows.chunks(MAX_CONCURRENT_LOOKUPS) {
             let lookups = Vec::from_iter(chunk.iter().map(|row| self.key_of(&call, space, row)));
             keys.extend(try_join_all(lookups).await?);
         }
 
         let mut results = vec![v1::ImportResult::default(); rows.len()];
-        let mut shards: BTreeMap<u16, Vec<Located>> = BTreeMap::new();
+        let mut shards: BTreeMap<u16, Vec<KeyedRow>> = BTreeMap::new();
         let mut seen = HashSet::new();
         let mut repeats = Vec::new();
         for (index, (row, key)) in rows.iter().zip(keys.clone()).enumerate() {
@@ -138,12 +138,12 @@ impl ImportService {
                         repeats.push(index);
                     }
                     shards
-                        .entry(self.api.shards.of(customer.hash))
+                        .entry(self.api.shards.shard_of(customer.hash))
                         .or_default()
                         .push((index, customer, row));
                 }
                 Err(why) => {
-                    results[index] = assess::opt_outs(&self.api, space, row, None, false);
+                    results[index] = assess::assess_opt_outs(&self.api, space, row, None, false);
                     results[index].unsubscribed = false;
                     reject(&mut results[index], why);
                 }
@@ -152,7 +152,7 @@ impl ImportService {
 
         let parts = shards
             .into_iter()
-            .map(|(shard, rows)| self.ask_owner(call.of_shard(shard), shard, space, rows));
+            .map(|(shard, rows)| self.assess_at_owner(call.for_shard(shard), shard, space, rows));
         for (index, result) in try_join_all(Vec::from_iter(parts)).await?.into_iter().flatten() {
             results[index] = result;
         }
@@ -170,7 +170,7 @@ impl ImportService {
             if let Ok(key) = key
                 && result.status() == ImportStatus::Rejected
             {
-                row.identifiers = vec![identifier_to(&key)];
+                row.identifiers = vec![identifier_to_proto(&key)];
             }
         }
         Ok(results)
@@ -183,9 +183,9 @@ impl ImportService {
         space: &str,
         row: &v1::ImportedCustomer,
     ) -> Result<Result<Identifier, String>, Status> {
-        let mut given = row.identifiers.iter().take(SIGNAL_IDENTIFIERS).map(normalised);
+        let mut given = row.identifiers.iter().take(SIGNAL_IDENTIFIERS).map(normalise_identifier);
         let first = given.next().unwrap_or_else(|| Err("there is no identifier".to_owned()));
-        let view = self.api.catalog.newest();
+        let view = self.api.catalog.newest_view();
         let Ok(key) = &first else { return Ok(first) };
         let Some(settings) = view.identity(space).filter(|_| !call.forwarded) else {
             return Ok(first);
@@ -205,7 +205,7 @@ impl ImportService {
             let is_rival =
                 |owned: &Identifier| linked[..rank].iter().any(|own| own.name == owned.name);
             if let Some(customer) = resolve(&self.api, call, space, identifier).await?
-                && !customer.owned().any(is_rival)
+                && !customer.owned_identifiers().any(is_rival)
             {
                 return Ok(Ok(customer.key));
             }
@@ -213,17 +213,17 @@ impl ImportService {
         Ok(Ok(linked.swap_remove(0)))
     }
 
-    async fn ask_owner(
+    async fn assess_at_owner(
         &self,
         call: CallContext,
         shard: u16,
         space: &str,
-        rows: Vec<Located>,
+        rows: Vec<KeyedRow>,
     ) -> Result<Vec<(usize, v1::ImportResult)>, Status> {
         // A forwarded row has its record's key in front of its own identifiers.
         let customers = Vec::from_iter(rows.iter().map(|(_, customer, row)| {
             let mut row = row.clone();
-            row.identifiers.insert(0, identifier_to(&customer.key));
+            row.identifiers.insert(0, identifier_to_proto(&customer.key));
             row
         }));
         let request =
@@ -233,7 +233,7 @@ impl ImportService {
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
             let api = self.api.clone();
             let rows = rows.clone();
-            reading(move || {
+            run_blocking_read(move || {
                 let results = rows
                     .iter()
                     .map(|(_, customer, row)| assess::assess(&api, &shard, customer, row));
@@ -253,7 +253,7 @@ impl ImportService {
         results: &[v1::ImportResult],
     ) -> Result<(), Status> {
         let entries = Vec::from_iter(results.iter().flat_map(|result| result.suppressed.clone()));
-        for chunk in entries.chunks(limits::SUPPRESSIONS_AT_ONCE) {
+        for chunk in entries.chunks(limits::MAX_SUPPRESSIONS_PER_REQUEST) {
             let request = v1::AddSuppressionsRequest {
                 workspace: space.to_owned(),
                 suppressions: chunk.to_vec(),
@@ -288,7 +288,7 @@ impl ImportService {
         for (row, result) in rows.iter().zip(results) {
             if result.unsubscribed || result.status() != ImportStatus::Rejected {
                 let mut signal =
-                    assess::signal(&format!("{request_id:x}-{}", sent.len()), row, result);
+                    assess::import_signal(&format!("{request_id:x}-{}", sent.len()), row, result);
                 signal.unless_erased_since = Some(started);
                 signals.push(signal);
                 sent.push(result);
@@ -324,6 +324,6 @@ impl ImportService {
     }
 }
 
-fn normalised(given: &v1::Identifier) -> Result<Identifier, String> {
+fn normalise_identifier(given: &v1::Identifier) -> Result<Identifier, String> {
     Identifier::new(&given.name, &given.value)
 }

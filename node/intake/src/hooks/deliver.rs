@@ -1,12 +1,12 @@
 //! Sends the events of a request to their customers, and records what became of each. Hooks and
 //! write keys share this.
 
-use super::opt_outs::{self, Arrival, Numbered, Recorder, Unrecorded};
-use super::people::people;
+use super::opt_outs::{self, IncomingAddress, IndexedOptOut, OptOutRecorder, PendingOptOuts};
+use super::people::events_with_person;
 use super::records::RecordEvents;
-use super::results::{Delivered, EventResult, Incomplete, shorten};
+use super::results::{DeliveryResults, EventResult, IncompleteOptOut, shorten};
 use super::{HooksService, feedback};
-use crate::hooks::deliveries::{BODY_BYTES, Counts, Outcome};
+use crate::hooks::deliveries::{DeliveryOutcome, MAX_KEPT_BODY_BYTES, OutcomeCounts};
 use crate::limits;
 use crate::signals::answer;
 use axum::body::Bytes;
@@ -14,7 +14,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use prost::Message;
 use serde_json::json;
-use sojourn_engine::catalog::undecided::HOOK;
+use sojourn_engine::catalog::undecided::HOOK_KIND;
 use sojourn_engine::clock;
 use sojourn_formats::hook::{Items, Skip, Unreadable};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -28,45 +28,47 @@ use tonic::Status;
 
 /// How long identical requests without an ID or time count as retries of one event, in
 /// microseconds.
-const RETRY_WINDOW: i64 = 600_000_000;
+const RETRY_WINDOW_MICROS: i64 = 600_000_000;
 /// Bytes of the signals that are sent together. With one more signal, they still fit in a batch.
-const CHUNK_BYTES: usize = limits::BATCH_BYTES / 2;
+const MAX_CHUNK_BYTES: usize = limits::MAX_BATCH_BYTES / 2;
 /// Bytes of a signal beyond which it cannot be valid.
-const SIGNAL_BYTES: usize = limits::BATCH_BYTES / 4;
+const MAX_SIGNAL_BYTES: usize = limits::MAX_BATCH_BYTES / 4;
 
 /// Why a request is refused as a whole.
 #[derive(Debug)]
 pub struct Refusal {
     pub status: StatusCode,
     pub retry_after: Option<u64>,
-    outcome: Outcome,
+    outcome: DeliveryOutcome,
     /// For the list of deliveries.
     why: String,
 }
 
 impl Refusal {
-    pub fn new(status: StatusCode, outcome: Outcome, why: impl Into<String>) -> Refusal {
+    pub fn new(status: StatusCode, outcome: DeliveryOutcome, why: impl Into<String>) -> Refusal {
         Refusal { status, retry_after: None, outcome, why: why.into() }
     }
 
     pub fn unauthorized(why: impl Into<String>) -> Refusal {
-        Refusal::new(StatusCode::UNAUTHORIZED, Outcome::Unauthorized, why)
+        Refusal::new(StatusCode::UNAUTHORIZED, DeliveryOutcome::Unauthorized, why)
     }
 
     pub fn unavailable(why: impl Into<String>) -> Refusal {
         Refusal {
             retry_after: Some(1),
-            ..Refusal::new(StatusCode::SERVICE_UNAVAILABLE, Outcome::Unavailable, why)
+            ..Refusal::new(StatusCode::SERVICE_UNAVAILABLE, DeliveryOutcome::Unavailable, why)
         }
     }
 
     /// The message for the sender, who learns nothing about the server's secrets.
     pub fn message(&self) -> &str {
         match (self.status, self.outcome) {
-            (StatusCode::UNAUTHORIZED, Outcome::Unauthorized) => {
+            (StatusCode::UNAUTHORIZED, DeliveryOutcome::Unauthorized) => {
                 "the signature is missing or wrong"
             }
-            (_, Outcome::Unavailable) => "the request cannot be processed now; try again later",
+            (_, DeliveryOutcome::Unavailable) => {
+                "the request cannot be processed now; try again later"
+            }
             _ => &self.why,
         }
     }
@@ -84,33 +86,33 @@ impl From<Unreadable> for Refusal {
             Unreadable::TooLarge(_) => StatusCode::PAYLOAD_TOO_LARGE,
             Unreadable::Unsupported(_) => StatusCode::UNSUPPORTED_MEDIA_TYPE,
         };
-        Refusal::new(status, Outcome::Unreadable, error.to_string())
+        Refusal::new(status, DeliveryOutcome::Unreadable, error.to_string())
     }
 }
 
 /// Refuses an unknown token. Senders give up after that, so a node that may not know the hook yet
 /// asks for a retry.
-pub fn unknown(api: &HooksService, status: StatusCode, why: &str) -> Refusal {
-    match readiness::of_node(api) {
+pub fn unknown_token_refusal(api: &HooksService, status: StatusCode, why: &str) -> Refusal {
+    match readiness::check_node(api) {
         Ok(()) if !api.catalog.group().is_current() => {
             Refusal::unavailable("this node's catalog may be out of date")
         }
-        Ok(()) => Refusal::new(status, Outcome::Unreadable, why),
+        Ok(()) => Refusal::new(status, DeliveryOutcome::Unreadable, why),
         Err(why) => Refusal::unavailable(why),
     }
 }
 
 /// Waits for a turn to decode a request.
-pub async fn permit(api: &HooksService) -> Result<OwnedSemaphorePermit, Refusal> {
+pub async fn acquire_decode_permit(api: &HooksService) -> Result<OwnedSemaphorePermit, Refusal> {
     let turn = api.deliveries.decoders.clone().acquire_owned();
-    match tokio::time::timeout(limits::DEADLINE, turn).await {
+    match tokio::time::timeout(limits::DEFAULT_REQUEST_DEADLINE, turn).await {
         Ok(Ok(permit)) => Ok(permit),
         _ => Err(Refusal::unavailable("this node is decoding too many requests")),
     }
 }
 
 /// Runs work that would hold up the threads of the async runtime.
-pub async fn blocking<T: Send + 'static>(
+pub async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Refusal> + Send + 'static,
 ) -> Result<T, Refusal> {
     tokio::task::spawn_blocking(work)
@@ -118,13 +120,13 @@ pub async fn blocking<T: Send + 'static>(
         .map_err(|error| Refusal::unavailable(error.to_string()))?
 }
 
-/// Runs [`blocking`] work under a [`permit`].
+/// Runs [`run_blocking`] work under a [`acquire_decode_permit`].
 pub async fn decode<T: Send + 'static>(
     api: &HooksService,
     work: impl FnOnce() -> Result<T, Refusal> + Send + 'static,
 ) -> Result<T, Refusal> {
-    let permit = permit(api).await?;
-    blocking(move || {
+    let permit = acquire_decode_permit(api).await?;
+    run_blocking(move || {
         let _permit = permit;
         work()
     })
@@ -147,7 +149,7 @@ fn hold_back_unidentified(items: &mut Items) {
 }
 
 /// One request to a hook or write key.
-pub struct Intake {
+pub struct HookIntake {
     pub api: HooksService,
     pub hook: Arc<CatalogHook>,
     pub settings: v1::Hook,
@@ -158,9 +160,9 @@ pub struct Intake {
     body: Bytes,
 }
 
-impl Intake {
-    pub fn new(api: HooksService, hook: Arc<CatalogHook>, settings: v1::Hook) -> Intake {
-        Intake {
+impl HookIntake {
+    pub fn new(api: HooksService, hook: Arc<CatalogHook>, settings: v1::Hook) -> HookIntake {
+        HookIntake {
             api,
             hook,
             settings,
@@ -171,9 +173,9 @@ impl Intake {
     }
 
     /// Asks the sender to retry while the hook waits for a decision after a restore.
-    pub fn require_decided(&self) -> Result<(), Refusal> {
+    pub fn require_restore_decision(&self) -> Result<(), Refusal> {
         let cluster = &self.api.catalog.state().cluster;
-        if cluster.is_undecided(HOOK, &self.hook.workspace, &self.hook.name) {
+        if cluster.is_undecided(HOOK_KIND, &self.hook.workspace, &self.hook.name) {
             return Err(Refusal::unavailable(
                 "the hook was changed after the restored backup; see `sojourn cluster restored`",
             ));
@@ -183,13 +185,13 @@ impl Intake {
 
     /// Keeps the start of the body for the list of deliveries.
     pub fn keep_body(&mut self, body: &[u8]) {
-        self.body = Bytes::copy_from_slice(&body[..body.len().min(BODY_BYTES)]);
+        self.body = Bytes::copy_from_slice(&body[..body.len().min(MAX_KEPT_BODY_BYTES)]);
     }
 
     /// An ID that no other request has.
     pub fn unique_id(&self) -> String {
         let now = clock::wall().0;
-        let number = self.api.deliveries.number();
+        let number = self.api.deliveries.next_number();
         format!("{}-{now}-{number}", self.api.topology.me)
     }
 
@@ -203,15 +205,15 @@ impl Intake {
         }
     }
 
-    fn record_request(&self, status: StatusCode, outcome: Outcome, said: &str) {
-        let counts = Counts::from([(outcome, 1)]);
+    fn record_request(&self, status: StatusCode, outcome: DeliveryOutcome, said: &str) {
+        let counts = OutcomeCounts::from([(outcome, 1)]);
         let deliveries = &self.api.deliveries;
         deliveries.record(&self.hook, self.delivery(status, said), &counts);
     }
 
     /// Records a handshake.
-    pub fn handshake(&self) {
-        let outcome = Outcome::Handshake;
+    pub fn record_handshake(&self) {
+        let outcome = DeliveryOutcome::Handshake;
         self.record_request(StatusCode::OK, outcome, outcome.name());
     }
 
@@ -222,7 +224,7 @@ impl Intake {
     }
 
     /// Records the results of the request's events.
-    pub fn record(&self, delivered: &Delivered, status: StatusCode) {
+    pub fn record(&self, delivered: &DeliveryResults, status: StatusCode) {
         let counts = delivered.counts();
         let (said, customer) = match delivered.results.as_slice() {
             [] => ("no events".to_owned(), String::new()),
@@ -232,8 +234,11 @@ impl Intake {
                 (each.collect::<Vec<_>>().join(", "), String::new())
             }
         };
-        let mut delivery =
-            v1::Delivery { customer, events: delivered.listed(), ..self.delivery(status, &said) };
+        let mut delivery = v1::Delivery {
+            customer,
+            events: delivered.notable_events(),
+            ..self.delivery(status, &said)
+        };
         if delivered.results.iter().any(EventResult::is_erased) {
             delivery.body.clear();
         }
@@ -252,15 +257,15 @@ impl Intake {
                 retry_after: Some(seconds.max(1)),
                 ..Refusal::new(
                     StatusCode::TOO_MANY_REQUESTS,
-                    Outcome::RateLimited,
+                    DeliveryOutcome::RateLimited,
                     "this hook's rate limit was exceeded",
                 )
             }
         })
     }
 
-    fn unrecorded(&self, opt_outs: Vec<Numbered>) -> Unrecorded<'_> {
-        Unrecorded { backlog: &self.api.backlog, hook: &self.hook, opt_outs }
+    fn pending_opt_outs(&self, opt_outs: Vec<IndexedOptOut>) -> PendingOptOuts<'_> {
+        PendingOptOuts { backlog: &self.api.backlog, hook: &self.hook, opt_outs }
     }
 
     /// Records the opt-outs and sends the events in order. `is_hashed` says that their fallback ID
@@ -268,24 +273,34 @@ impl Intake {
     ///
     /// # Errors
     /// The request exceeds the hook's rate. Its opt-outs are recorded anyway.
-    pub async fn deliver(&self, mut items: Items, is_hashed: bool) -> Result<Delivered, Refusal> {
+    pub async fn deliver(
+        &self,
+        mut items: Items,
+        is_hashed: bool,
+    ) -> Result<DeliveryResults, Refusal> {
         hold_back_unidentified(&mut items);
         let admitted = self.admit(&items);
         self.process(items, is_hashed, admitted, clock::wall().0).await
     }
 
-    /// Like [`Intake::deliver`], for dropped events that have been given a time. The rate limit
+    /// Like [`HookIntake::deliver`], for dropped events that have been given a time. The rate limit
     /// does not apply.
-    pub(super) async fn replay(&self, items: Items) -> Result<Delivered, Refusal> {
+    pub(super) async fn replay(&self, items: Items) -> Result<DeliveryResults, Refusal> {
         self.process(items, false, Ok(()), self.arrived_at).await
     }
 
     /// Gives opt-outs the time that they had in an unacknowledged attempt, and returns whether
     /// there was one.
-    fn resume(&self, opt_outs: &mut [Numbered], items: &Items, is_hashed: bool, now: i64) -> bool {
+    fn restore_opt_out_times(
+        &self,
+        opt_outs: &mut [IndexedOptOut],
+        items: &Items,
+        is_hashed: bool,
+        now: i64,
+    ) -> bool {
         let mut is_retry = false;
         for (index, opt_out) in opt_outs {
-            let Some(first) = self.api.searched.first_time(&self.hook, opt_out) else {
+            let Some(first) = self.api.searched.first_attempt_time(&self.hook, opt_out) else {
                 continue;
             };
             is_retry = true;
@@ -293,7 +308,7 @@ impl Intake {
             let has_id = event.is_ok_and(|event| !(is_hashed && event.has_fallback_id));
             // Without an ID, this may be a second opt-out, which must override any consent given
             // since the first.
-            if has_id || now.saturating_sub(first) < RETRY_WINDOW {
+            if has_id || now.saturating_sub(first) < RETRY_WINDOW_MICROS {
                 opt_out.time = Some(first);
             }
         }
@@ -306,34 +321,34 @@ impl Intake {
         is_hashed: bool,
         admitted: Result<(), Refusal>,
         now: i64,
-    ) -> Result<Delivered, Refusal> {
-        let mut arrivals = Arrival::all(&items, now);
-        let mut all = opt_outs::take(&mut items, &arrivals, now);
+    ) -> Result<DeliveryResults, Refusal> {
+        let mut arrivals = IncomingAddress::from_items(&items, now);
+        let mut all = opt_outs::take_from_items(&mut items, &arrivals, now);
         let as_new = all.clone();
-        let is_retry = self.resume(&mut all, &items, is_hashed, now);
+        let is_retry = self.restore_opt_out_times(&mut all, &items, is_hashed, now);
 
         let (in_signals, separate): (Vec<_>, Vec<_>) =
             all.iter().cloned().partition(|(_, one)| one.is_in_signal && admitted.is_ok());
         let mut personal = separate.clone();
         personal.retain(|(_, one)| one.channel.is_some());
         let exceeded = Vec::from_iter(items.items.iter_mut().map(|item| item.exceeded.take()));
-        let mut in_signals = self.unrecorded(in_signals);
+        let mut in_signals = self.pending_opt_outs(in_signals);
 
-        let mut recorder = Recorder::new(&self.api, &self.hook);
+        let mut recorder = OptOutRecorder::new(&self.api, &self.hook);
         // These come first, so that no journey reacts to an event by writing to the same address.
-        self.unrecorded(separate).record(&mut recorder).await;
+        self.pending_opt_outs(separate).record(&mut recorder).await;
         admitted?;
 
-        let feedback = feedback::start(&self.api, &self.hook, &all);
-        recorder.withhold(&mut items, &personal).await;
+        let feedback = feedback::start_recording(&self.api, &self.hook, &all);
+        recorder.withhold_signals(&mut items, &personal).await;
 
-        match Box::pin(self.follow_people(&mut items)).await {
+        match Box::pin(self.link_people(&mut items)).await {
             Ok(moved) => arrivals.extend(moved),
             Err(status) => recorder.failure = Some(status),
         }
-        let followed = Vec::from_iter(people(&items));
+        let followed = Vec::from_iter(events_with_person(&items));
         recorder.resubscribe(&items, now).await;
-        recorder.follow(&arrivals).await;
+        recorder.suppress_incoming_addresses(&arrivals).await;
 
         // The retries that a search causes must not count as new events, however late they come.
         let may_repeat = is_hashed && !is_retry && recorder.searching.is_empty();
@@ -351,12 +366,12 @@ impl Intake {
         let results = &mut delivered.results;
         for (index, event) in followed {
             if results[index].has_conflict() && recorder.failure.is_none() {
-                recorder.failure = Box::pin(self.follow_again(event)).await.err();
+                recorder.failure = Box::pin(self.relink_address(event)).await.err();
             }
         }
 
         in_signals.opt_outs.retain(|(index, _)| {
-            let is_late = first_seen[*index].is_some_and(|at| now - at >= RETRY_WINDOW);
+            let is_late = first_seen[*index].is_some_and(|at| now - at >= RETRY_WINDOW_MICROS);
             !results[*index].is_settled() || (is_unsure[*index] && is_late)
         });
         in_signals.record(&mut recorder).await;
@@ -364,16 +379,17 @@ impl Intake {
         // An event that only shares its ID with an earlier one is not a retry, and its opt-outs
         // take effect now.
         let backdated = as_new.into_iter().zip(&all).filter_map(|(new, (index, kept))| {
-            (new.1.time != kept.time && results[*index].outcome == Outcome::Conflict).then_some(new)
+            (new.1.time != kept.time && results[*index].outcome == DeliveryOutcome::Conflict)
+                .then_some(new)
         });
-        let backdated = self.unrecorded(backdated.collect());
+        let backdated = self.pending_opt_outs(backdated.collect());
         backdated.record(&mut recorder).await;
 
         personal.retain(|(index, one)| one.address.is_some() && results[*index].is_settled());
         recorder.reapply(&personal).await;
         // Another request may have brought an opt-out just before the address was stored.
         arrivals.retain(|arrival| arrival.is_key);
-        recorder.follow(&arrivals).await;
+        recorder.suppress_incoming_addresses(&arrivals).await;
         recorder.searching.extend(feedback.await);
 
         for (index, note) in recorder.notes {
@@ -382,17 +398,17 @@ impl Intake {
             }
         }
         for (result, why) in results.iter_mut().zip(exceeded) {
-            result.incomplete = why.map(Incomplete::exceeded);
+            result.incomplete = why.map(IncompleteOptOut::limit_exceeded);
         }
         for index in recorder.searching {
-            results[index].incomplete = Some(Incomplete::searching());
+            results[index].incomplete = Some(IncompleteOptOut::still_searching());
         }
         if let Some(status) = recorder.failure {
             results.iter_mut().for_each(|result| result.defer(&status));
         }
 
         let is_incomplete = results.iter().any(|result| result.incomplete.is_some());
-        let is_acknowledged = delivered.retry().is_none();
+        let is_acknowledged = delivered.required_retry().is_none();
         for (_, opt_out) in &all {
             if is_acknowledged {
                 self.api.searched.remove(&self.hook, opt_out);
@@ -404,14 +420,14 @@ impl Intake {
     }
 
     /// Sends the events' signals, or defers all of them if an opt-out is `unrecorded`. With
-    /// `may_repeat`, those that have neither an ID nor a time count as new after [`RETRY_WINDOW`].
-    /// Also returns when each duplicate was first seen.
+    /// `may_repeat`, those that have neither an ID nor a time count as new after
+    /// [`RETRY_WINDOW_MICROS`]. Also returns when each duplicate was first seen.
     async fn send_events(
         &self,
         items: Items,
         may_repeat: bool,
         unrecorded: Option<Status>,
-    ) -> (Delivered, Vec<Option<i64>>) {
+    ) -> (DeliveryResults, Vec<Option<i64>>) {
         let is_batch = items.is_batch;
         let mut results = Vec::with_capacity(items.items.len());
         let mut signals = Vec::new();
@@ -422,7 +438,7 @@ impl Intake {
             let key = item.event.as_ref().ok().and_then(|e| e.signal.identifiers.first());
             let mut result = EventResult::unsent(key, item.excerpt);
             match item.event {
-                Ok(event) if event.signal.encoded_len() <= SIGNAL_BYTES => {
+                Ok(event) if event.signal.encoded_len() <= MAX_SIGNAL_BYTES => {
                     let is_repeatable =
                         may_repeat && event.has_fallback_id && event.signal.time.is_none();
                     records.add(index, &event, self.arrived_at, is_repeatable);
@@ -437,13 +453,15 @@ impl Intake {
                 other => {
                     result.withheld = matches!(other, Err(Skip::Erased(_)));
                     (result.outcome, result.message) = match other.err() {
-                        Some(Skip::Ignored(why) | Skip::Erased(why)) => (Outcome::Ignored, why),
-                        Some(Skip::NoCustomer(why)) => (Outcome::NoCustomer, why),
-                        Some(Skip::Invalid(why)) => (Outcome::Invalid, why),
-                        None => (Outcome::Invalid, "the signal is too large".to_owned()),
+                        Some(Skip::Ignored(why) | Skip::Erased(why)) => {
+                            (DeliveryOutcome::Ignored, why)
+                        }
+                        Some(Skip::NoCustomer(why)) => (DeliveryOutcome::NoCustomer, why),
+                        Some(Skip::Invalid(why)) => (DeliveryOutcome::Invalid, why),
+                        None => (DeliveryOutcome::Invalid, "the signal is too large".to_owned()),
                     };
                     if result.outcome.is_failure() {
-                        self.api.metrics.invalid();
+                        self.api.metrics.count_invalid();
                     }
                 }
             }
@@ -453,16 +471,17 @@ impl Intake {
         if let Some(status) = unrecorded {
             results.iter_mut().for_each(|result| result.defer(&status));
             let first_seen = vec![None; results.len()];
-            return (Delivered { results, is_batch }, first_seen);
+            return (DeliveryResults { results, is_batch }, first_seen);
         }
 
         let first_seen = self.send_all(signals, repeatable, &mut results).await;
         self.route(records, &mut results, &first_seen).await;
-        (Delivered { results, is_batch }, first_seen)
+        (DeliveryResults { results, is_batch }, first_seen)
     }
 
-    /// Like [`Intake::send`], except that the `repeatable` ones among the signals, which have
-    /// neither an ID nor a time of their own, count as new events once [`RETRY_WINDOW`] has passed.
+    /// Like [`HookIntake::send`], except that the `repeatable` ones among the signals, which have
+    /// neither an ID nor a time of their own, count as new events once [`RETRY_WINDOW_MICROS`] has
+    /// passed.
     pub(super) async fn send_all(
         &self,
         signals: Vec<(usize, v1::Signal)>,
@@ -474,7 +493,7 @@ impl Intake {
         let repeats: Vec<_> = repeatable
             .into_iter()
             .filter_map(|(index, mut signal)| {
-                let window = (now - first_seen[index]?) / RETRY_WINDOW;
+                let window = (now - first_seen[index]?) / RETRY_WINDOW_MICROS;
                 signal.id = format!("{}+{window}", signal.id);
                 (window > 0).then_some((index, signal))
             })
@@ -500,8 +519,8 @@ impl Intake {
             let mut indexes = Vec::new();
             let mut chunk = Vec::new();
             let mut bytes = 0;
-            while chunk.len() < limits::BATCH_SIGNALS
-                && bytes < CHUNK_BYTES
+            while chunk.len() < limits::MAX_BATCH_SIGNALS
+                && bytes < MAX_CHUNK_BYTES
                 && let Some((index, signal)) = signals.next()
             {
                 bytes += signal.encoded_len();
@@ -522,7 +541,7 @@ impl Intake {
                 }
                 Err(status) => indexes.iter().for_each(|&i| results[i].defer(&status)),
             }
-            if indexes.iter().any(|&i| results[i].outcome == Outcome::Deferred) {
+            if indexes.iter().any(|&i| results[i].outcome == DeliveryOutcome::Deferred) {
                 break;
             }
         }

@@ -14,25 +14,25 @@ use tokio::sync::{Notify, Semaphore};
 use tokio::time::Instant;
 
 /// Deliveries of a hook that are kept, and likewise its failed ones.
-pub const KEPT: usize = 32;
+pub const MAX_KEPT_DELIVERIES: usize = 32;
 /// Bytes of a body that are kept.
-pub const BODY_BYTES: usize = 4 << 10;
+pub const MAX_KEPT_BODY_BYTES: usize = 4 << 10;
 /// Signals per second of a hook that sets no rate.
-const RATE: f64 = 100.0;
+const DEFAULT_SIGNALS_PER_SECOND: f64 = 100.0;
 /// The same for a browser's write key.
-const BROWSER_KEY_RATE: f64 = 1_000.0;
+const BROWSER_KEY_SIGNALS_PER_SECOND: f64 = 1_000.0;
 /// The same for verified requests and a server's write key. Segment's Node library gives up after
 /// about 30 attempts.
-const VERIFIED_RATE: f64 = 10_000.0;
+const VERIFIED_SIGNALS_PER_SECOND: f64 = 10_000.0;
 /// Requests that a node decodes at the same time. A decoded body can be far larger than its text.
-const DECODERS: usize = 4;
+const MAX_CONCURRENT_DECODES: usize = 4;
 /// Replaces the details of a delivery after an erasure.
-const ERASED: &str = "details removed because a customer was erased";
+const ERASED_MESSAGE: &str = "details removed because a customer was erased";
 
 /// The result of an event, or of a request that was not split into events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
-pub enum Outcome {
+pub enum DeliveryOutcome {
     /// The event became a signal.
     Accepted,
     /// The signal was not stored, because its customer is unknown and no journey or path definition
@@ -64,7 +64,7 @@ pub enum Outcome {
     Unavailable,
 }
 
-impl Outcome {
+impl DeliveryOutcome {
     /// Its name in the API and in metrics.
     pub fn name(self) -> &'static str {
         self.into()
@@ -72,15 +72,15 @@ impl Outcome {
 
     /// Whether someone may need to look into it.
     pub fn is_failure(self) -> bool {
-        self >= Outcome::Conflict
+        self >= DeliveryOutcome::Conflict
     }
 }
 
 /// Events and requests by outcome.
-pub type Counts = BTreeMap<Outcome, u64>;
+pub type OutcomeCounts = BTreeMap<DeliveryOutcome, u64>;
 
 /// Converts counts for the API.
-pub fn counts_to_proto(counts: &Counts) -> Vec<HookCount> {
+pub fn counts_to_proto(counts: &OutcomeCounts) -> Vec<HookCount> {
     counts
         .iter()
         .map(|(outcome, count)| HookCount { outcome: outcome.name().to_owned(), count: *count })
@@ -88,7 +88,7 @@ pub fn counts_to_proto(counts: &Counts) -> Vec<HookCount> {
 }
 
 /// A hook's parsed document.
-pub struct Documents {
+pub struct ParsedDocuments {
     /// The stored one.
     pub own: Definition,
     /// The current version of the preset that it came from, if that differs. It decides which
@@ -96,7 +96,7 @@ pub struct Documents {
     pub newer: Option<Definition>,
 }
 
-impl Documents {
+impl ParsedDocuments {
     /// Maps the events of a request, as [`Definition::items`] does.
     ///
     /// # Errors
@@ -111,16 +111,16 @@ impl Documents {
 }
 
 #[derive(Default)]
-struct OfHook {
+struct HookState {
     recent: VecDeque<Delivery>,
     failures: VecDeque<Delivery>,
-    counts: Counts,
+    counts: OutcomeCounts,
     /// The signals that have not yet drained at the hook's rate, and when that was computed.
     backlog: Option<(f64, Instant)>,
-    parsed: Option<(String, Arc<Documents>)>,
+    parsed: Option<(String, Arc<ParsedDocuments>)>,
 }
 
-impl OfHook {
+impl HookState {
     fn backlog(&self, rate: f64, now: Instant) -> f64 {
         self.backlog.map_or(0.0, |(signals, at)| {
             (signals - now.saturating_duration_since(at).as_secs_f64() * rate).max(0.0)
@@ -130,7 +130,7 @@ impl OfHook {
 
 /// The state of all hooks, by workspace and name.
 pub struct Deliveries {
-    hooks: Mutex<BTreeMap<(String, String), OfHook>>,
+    hooks: Mutex<BTreeMap<(String, String), HookState>>,
     counter: AtomicU64,
     /// Permits to decode a request.
     pub decoders: Arc<Semaphore>,
@@ -145,7 +145,7 @@ impl Default for Deliveries {
         Deliveries {
             hooks: Mutex::default(),
             counter: AtomicU64::new(0),
-            decoders: Arc::new(Semaphore::new(DECODERS)),
+            decoders: Arc::new(Semaphore::new(MAX_CONCURRENT_DECODES)),
             data_changed: Arc::default(),
             key_sets: crate::hooks::verify::KeySets::default(),
         }
@@ -153,7 +153,11 @@ impl Default for Deliveries {
 }
 
 impl Deliveries {
-    fn with<T>(&self, hook: &CatalogHook, action: impl FnOnce(&mut OfHook) -> T) -> T {
+    fn with_hook_state<T>(
+        &self,
+        hook: &CatalogHook,
+        action: impl FnOnce(&mut HookState) -> T,
+    ) -> T {
         let key = (hook.workspace.clone(), hook.name.clone());
         action(self.hooks.lock().entry(key).or_default())
     }
@@ -172,13 +176,13 @@ impl Deliveries {
     ) -> Result<(), u64> {
         let rate = match &settings.write_key {
             _ if settings.rate > 0.0 => settings.rate,
-            Some(key) if key.browser => BROWSER_KEY_RATE,
-            Some(_) => VERIFIED_RATE,
-            None if is_verified => VERIFIED_RATE,
-            None => RATE,
+            Some(key) if key.browser => BROWSER_KEY_SIGNALS_PER_SECOND,
+            Some(_) => VERIFIED_SIGNALS_PER_SECOND,
+            None if is_verified => VERIFIED_SIGNALS_PER_SECOND,
+            None => DEFAULT_SIGNALS_PER_SECOND,
         };
         let now = Instant::now();
-        self.with(hook, |state| {
+        self.with_hook_state(hook, |state| {
             let backlog = state.backlog(rate, now);
             let excess = backlog + 1.0 - rate.max(1.0);
             if excess > 1e-6 {
@@ -198,8 +202,8 @@ impl Deliveries {
         hook: &CatalogHook,
         document: &str,
         newer: impl FnOnce() -> Option<String>,
-    ) -> Result<Arc<Documents>, String> {
-        let cached = self.with(hook, |state| {
+    ) -> Result<Arc<ParsedDocuments>, String> {
+        let cached = self.with_hook_state(hook, |state| {
             state
                 .parsed
                 .as_ref()
@@ -209,23 +213,23 @@ impl Deliveries {
         if let Some(definition) = cached {
             return Ok(definition);
         }
-        let definition = Arc::new(Documents {
-            own: allowance::waived(|| Definition::parse(document))?,
+        let definition = Arc::new(ParsedDocuments {
+            own: allowance::without_limits(|| Definition::parse(document))?,
             newer: newer().as_deref().map(Definition::parse).transpose()?,
         });
         let parsed = Some((document.to_owned(), definition.clone()));
-        self.with(hook, |state| state.parsed = parsed);
+        self.with_hook_state(hook, |state| state.parsed = parsed);
         Ok(definition)
     }
 
     /// A different number each time.
-    pub fn number(&self) -> u64 {
+    pub fn next_number(&self) -> u64 {
         self.counter.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Adds to a hook's counts.
-    pub fn count(&self, hook: &CatalogHook, counts: &Counts) {
-        self.with(hook, |state| {
+    pub fn count(&self, hook: &CatalogHook, counts: &OutcomeCounts) {
+        self.with_hook_state(hook, |state| {
             for (outcome, count) in counts {
                 *state.counts.entry(*outcome).or_default() += count;
             }
@@ -233,14 +237,14 @@ impl Deliveries {
     }
 
     /// Records a delivery.
-    pub fn record(&self, hook: &CatalogHook, mut delivery: Delivery, counts: &Counts) {
+    pub fn record(&self, hook: &CatalogHook, mut delivery: Delivery, counts: &OutcomeCounts) {
         delivery.counts = counts_to_proto(counts);
         let push = |list: &mut VecDeque<Delivery>, delivery| {
             list.push_front(delivery);
-            list.truncate(KEPT);
+            list.truncate(MAX_KEPT_DELIVERIES);
         };
         self.count(hook, counts);
-        self.with(hook, |state| {
+        self.with_hook_state(hook, |state| {
             if counts.keys().any(|outcome| outcome.is_failure()) {
                 push(&mut state.failures, delivery.clone());
             }
@@ -249,8 +253,8 @@ impl Deliveries {
     }
 
     /// This node's part of a hook's deliveries, failures and counts.
-    pub fn of(&self, hook: &CatalogHook) -> v1::GetHookResponse {
-        self.with(hook, |state| v1::GetHookResponse {
+    pub fn local_report(&self, hook: &CatalogHook) -> v1::GetHookResponse {
+        self.with_hook_state(hook, |state| v1::GetHookResponse {
             deliveries: state.recent.iter().cloned().collect(),
             failures: state.failures.iter().cloned().collect(),
             counts: counts_to_proto(&state.counts),
@@ -260,7 +264,7 @@ impl Deliveries {
 
     /// The times of a hook's latest delivery and failure on this node, if it has had any.
     pub fn activity(&self, hook: &CatalogHook) -> Option<v1::HookActivity> {
-        self.with(hook, |state| {
+        self.with_hook_state(hook, |state| {
             Some(v1::HookActivity {
                 last_delivery_at: Some(state.recent.front()?.at),
                 last_failure_at: state.failures.front().map(|delivery| delivery.at),
@@ -269,7 +273,7 @@ impl Deliveries {
     }
 
     /// The counts of every hook, by workspace and name.
-    pub fn counts(&self) -> Vec<((String, String), Counts)> {
+    pub fn counts(&self) -> Vec<((String, String), OutcomeCounts)> {
         let hooks = self.hooks.lock();
         hooks.iter().map(|(key, state)| (key.clone(), state.counts.clone())).collect()
     }
@@ -289,7 +293,7 @@ impl Deliveries {
                 *delivery = Delivery {
                     at: delivery.at,
                     status: delivery.status,
-                    said: ERASED.to_owned(),
+                    said: ERASED_MESSAGE.to_owned(),
                     counts: std::mem::take(&mut delivery.counts),
                     ..Delivery::default()
                 };

@@ -6,10 +6,10 @@ mod replay;
 pub(super) use replay::replay;
 
 use super::HooksService;
-use super::deliver::Intake;
+use super::deliver::HookIntake;
 use super::quotes;
-use super::records::exchange;
-use super::results::{Delivered, EventResult, shorten};
+use super::records::apply_and_route;
+use super::results::{DeliveryResults, EventResult, shorten};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::hook_data::{EventList, events_in};
 use sojourn_formats::hook::Request;
@@ -25,16 +25,16 @@ use tonic::Status;
 use xxhash_rust::xxh3::Xxh3;
 
 /// Bytes of the largest body that is kept.
-const BODY_BYTES: usize = 1 << 20;
+const MAX_KEPT_BODY_BYTES: usize = 1 << 20;
 /// How long a response waits for its request to be kept. Senders give up after about five seconds.
-const PATIENCE: Duration = Duration::from_secs(2);
+const STORE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Entries of each list that `Get` returns.
-const LISTED: usize = 20;
+const MAX_LISTED_EVENTS: usize = 20;
 /// Bytes of their excerpts.
-const EXCERPT_BYTES: usize = 1 << 10;
+const MAX_EXCERPT_BYTES: usize = 1 << 10;
 
 /// A verified request, without the credentials that its hook checks.
-pub(super) struct Original {
+pub(super) struct OriginalRequest {
     pub request: Request,
     /// The ID of its events that have none of their own.
     pub id: String,
@@ -42,9 +42,13 @@ pub(super) struct Original {
     pub is_hashed: bool,
 }
 
-impl Intake {
+impl HookIntake {
     /// Keeps a request if some of its events were dropped. If that fails, their messages say so.
-    pub(super) async fn keep_dropped(&self, original: Original, delivered: &mut Delivered) {
+    pub(super) async fn keep_dropped(
+        &self,
+        original: OriginalRequest,
+        delivered: &mut DeliveryResults,
+    ) {
         let results = &mut delivered.results;
         let Some(first) = results.iter().find(|result| result.is_dropped()) else {
             return;
@@ -55,14 +59,14 @@ impl Intake {
 
         let kept = if results.iter().any(EventResult::is_erased) {
             Err("the request also has data of an erased customer".to_owned())
-        } else if original.request.body.len() > BODY_BYTES {
-            Err(format!("the request is larger than {} MiB", BODY_BYTES >> 20))
+        } else if original.request.body.len() > MAX_KEPT_BODY_BYTES {
+            Err(format!("the request is larger than {} MiB", MAX_KEPT_BODY_BYTES >> 20))
         } else {
             let change = HookDataChange {
-                drop: vec![self.entry(original, results, shorten(&first.message))],
-                ..self.change()
+                drop: vec![self.kept_event(original, results, shorten(&first.message))],
+                ..self.empty_change()
             };
-            match tokio::time::timeout(PATIENCE, exchange(&self.api, &change)).await {
+            match tokio::time::timeout(STORE_TIMEOUT, apply_and_route(&self.api, &change)).await {
                 Ok(stored) => stored.map(drop).map_err(|e| e.message().to_owned()),
                 Err(_) => Err("the catalog did not respond in time".to_owned()),
             }
@@ -76,7 +80,12 @@ impl Intake {
         }
     }
 
-    fn entry(&self, original: Original, results: &[EventResult], reason: String) -> KeptEvent {
+    fn kept_event(
+        &self,
+        original: OriginalRequest,
+        results: &[EventResult],
+        reason: String,
+    ) -> KeptEvent {
         let mut request = original.request;
         let id = original.id;
         let headers = &mut request.headers;
@@ -114,15 +123,15 @@ impl Intake {
     }
 }
 
-fn latest(list: &EventList) -> Vec<v1::KeptHookEvent> {
-    let each = list.latest().take(LISTED).map(|event| {
+fn latest_events(list: &EventList) -> Vec<v1::KeptHookEvent> {
+    let each = list.latest().take(MAX_LISTED_EVENTS).map(|event| {
         let content: &[u8] = match (&event.request, &event.signal) {
             (Some(request), _) if request.body.is_empty() => request.query.as_bytes(),
             (Some(request), _) => &request.body,
             (None, Some(signal)) => &signal.data,
             (None, None) => &[],
         };
-        let start = &content[..content.len().min(EXCERPT_BYTES)];
+        let start = &content[..content.len().min(MAX_EXCERPT_BYTES)];
         v1::KeptHookEvent {
             at: event.at,
             events: events_in(&event) as u32,
@@ -140,15 +149,15 @@ pub(super) async fn get(
     request: &v1::GetHookEventsRequest,
 ) -> Result<v1::GetHookEventsResponse, Status> {
     let space = workspace(&request.workspace)?;
-    api.found(space, &request.name)?;
+    api.find_hook(space, &request.name)?;
     let state = api.catalog.state();
     let Some(data) = state.hook_data.get(space, &request.name) else {
         return Ok(v1::GetHookEventsResponse::default());
     };
-    let mut latest_dropped = latest(&data.dropped);
-    let mut latest_waiting = latest(&data.waiting);
-    if !call.caller.may_see_quotes(&state.access, space) {
-        latest_dropped.iter_mut().chain(&mut latest_waiting).for_each(quotes::hide_event);
+    let mut latest_dropped = latest_events(&data.dropped);
+    let mut latest_waiting = latest_events(&data.waiting);
+    if !call.caller.may_see_external_content(&state.access, space) {
+        latest_dropped.iter_mut().chain(&mut latest_waiting).for_each(quotes::redact_event);
     }
     Ok(v1::GetHookEventsResponse {
         dropped: data.dropped.events() as u64,
@@ -171,7 +180,7 @@ pub(super) async fn discard(
 ) -> Result<v1::DiscardHookEventsResponse, Status> {
     let space = workspace(&request.workspace)?;
     let by = actor(&request.actor)?;
-    api.found(space, &request.name)?;
+    api.find_hook(space, &request.name)?;
     let mut discarded = 0;
     let prepare = |state: &CatalogState| {
         let data = state.hook_data.get(space, &request.name);
@@ -183,6 +192,9 @@ pub(super) async fn discard(
             ..HookDataChange::default()
         })))
     };
-    api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
+    api.catalog
+        .change_without_awaiting_view(by, call.time_left(), prepare)
+        .await
+        .map_err(errors::change_failed)?;
     Ok(v1::DiscardHookEventsResponse { discarded })
 }

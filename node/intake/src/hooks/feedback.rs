@@ -5,23 +5,23 @@
 //! trying by itself.
 
 use super::HooksService;
-use super::opt_outs::Numbered;
+use super::opt_outs::IndexedOptOut;
 use futures::future::join_all;
 use serde_json::json;
 use sojourn_engine::actions::email::message_id;
 use sojourn_engine::catalog::address::{Recipients, normalize};
-use sojourn_engine::convert::value::identifier_from;
+use sojourn_engine::convert::value::identifier_from_proto;
 use sojourn_engine::messages::{events_of, fold, is_customer_email, past_of, signal_about};
-use sojourn_engine::request::{Input, Reply};
+use sojourn_engine::request::{CustomerInput, Reply};
 use sojourn_formats::hook::{OptOut, Reason};
 use sojourn_journey::customers::contact::EMAIL;
-use sojourn_journey::customers::contact::reader::bare;
+use sojourn_journey::customers::contact::reader::strip_display_name;
 use sojourn_journey::data::signal::{FEEDBACK, FEEDBACK_SOURCE, Identifier};
 use sojourn_journey::data::time::Span;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_node_journeys::customers::CustomersService;
-use sojourn_node_journeys::executions::unreadable;
+use sojourn_node_journeys::executions::read_error_status;
 use sojourn_node_journeys::linking::customer_or_empty;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
@@ -35,20 +35,20 @@ use tokio::sync::Semaphore;
 use tonic::{Code, Status};
 
 /// How long a request waits for its reports to be recorded.
-const WAIT: Duration = Duration::from_secs(4);
+const RECORD_TIMEOUT: Duration = Duration::from_secs(4);
 /// The seconds before each attempt.
-const PAUSES: [u64; 8] = [0, 1, 1, 3, 10, 30, 120, 600];
+const RETRY_DELAYS_SECONDS: [u64; 8] = [0, 1, 1, 3, 10, 30, 120, 600];
 /// The attempts that wait for an email whose acceptance may not have been recorded yet.
-const PATIENT_ATTEMPTS: usize = 2;
+const ATTEMPTS_AWAITING_SEND_RECORD: usize = 2;
 /// The reports that can wait on one node, and those that are looked up at the same time.
-const WAITING: usize = 100_000;
-const RUNNING: usize = 16;
+const MAX_QUEUED_REPORTS: usize = 100_000;
+const MAX_CONCURRENT_REPORTS: usize = 16;
 /// A search stops once it has found this many customers with the address.
-const CANDIDATES: usize = 1_000;
-const NOTE_CHARS: usize = 200;
+const MAX_CANDIDATE_CUSTOMERS: usize = 1_000;
+const MAX_NOTE_CHARS: usize = 200;
 /// How long after an email it can bounce, or cause a complaint.
-const BOUNCES_WITHIN: Span = Span::from_seconds(7 * 86_400);
-const COMPLAINTS_WITHIN: Span = Span::from_seconds(90 * 86_400);
+const BOUNCE_WINDOW: Span = Span::from_seconds(7 * 86_400);
+const COMPLAINT_WINDOW: Span = Span::from_seconds(90 * 86_400);
 /// How much a provider's time may lag, because it is rounded down to seconds and comes from another
 /// clock.
 const CLOCK_MARGIN: Span = Span::from_seconds(2);
@@ -56,26 +56,29 @@ const CLOCK_MARGIN: Span = Span::from_seconds(2);
 const RECORDING_MARGIN: Span = Span::from_seconds(60);
 
 /// Emails that are this close together belong to one mailing.
-const SAME_MAILING: Span = Span::from_seconds(3_600);
+const SAME_MAILING_WINDOW: Span = Span::from_seconds(3_600);
 const DAY: Span = Span::from_seconds(86_400);
 
 /// The event that sent an email, and its customer's key.
-type Email = (MessageEvent, Identifier);
+type SentEmail = (MessageEvent, Identifier);
 
 /// Bounds the reports on one node.
-pub struct Limits {
+pub struct FeedbackLimits {
     waiting: Arc<Semaphore>,
     running: Semaphore,
 }
 
-impl Default for Limits {
-    fn default() -> Limits {
-        Limits { waiting: Arc::new(Semaphore::new(WAITING)), running: Semaphore::new(RUNNING) }
+impl Default for FeedbackLimits {
+    fn default() -> FeedbackLimits {
+        FeedbackLimits {
+            waiting: Arc::new(Semaphore::new(MAX_QUEUED_REPORTS)),
+            running: Semaphore::new(MAX_CONCURRENT_REPORTS),
+        }
     }
 }
 
 /// A bounce or complaint.
-struct Report {
+struct FeedbackReport {
     /// In normalised form.
     address: String,
     time: i64,
@@ -85,15 +88,15 @@ struct Report {
 
 /// Starts recording a request's bounces and complaints, which continues even if the result is not
 /// awaited. The result has the positions of the events that the sender must deliver again.
-pub(super) fn start(
+pub(super) fn start_recording(
     service: &HooksService,
     hook: &CatalogHook,
-    opt_outs: &[Numbered],
+    opt_outs: &[IndexedOptOut],
 ) -> impl Future<Output = Vec<usize>> + use<> {
     let mut positions = Vec::new();
     let mut reports = Vec::new();
     for (position, opt_out) in opt_outs {
-        if let Some(report) = Report::of(opt_out)
+        if let Some(report) = FeedbackReport::from_opt_out(opt_out)
             && service.api.require(Feature::MessageRecords).is_ok()
             && !service.searched.is_reported(hook, opt_out)
         {
@@ -118,7 +121,7 @@ pub(super) fn start(
 
     async move {
         if let Some(task) = task
-            && let Ok(Ok(Some(true))) = tokio::time::timeout(WAIT, task).await
+            && let Ok(Ok(Some(true))) = tokio::time::timeout(RECORD_TIMEOUT, task).await
         {
             positions.clear();
         }
@@ -127,14 +130,23 @@ pub(super) fn start(
 }
 
 /// Returns whether every report was recorded.
-async fn record_all(service: &HooksService, hook: &CatalogHook, mut reports: Vec<Report>) -> bool {
-    for (attempt, pause) in PAUSES.into_iter().enumerate() {
+async fn record_all(
+    service: &HooksService,
+    hook: &CatalogHook,
+    mut reports: Vec<FeedbackReport>,
+) -> bool {
+    for (attempt, pause) in RETRY_DELAYS_SECONDS.into_iter().enumerate() {
         tokio::time::sleep(Duration::from_secs(pause)).await;
         let mut queue = std::mem::take(&mut reports);
         while !queue.is_empty() {
             let mut each = Vec::new();
-            for report in queue.drain(..queue.len().min(RUNNING)) {
-                each.push(try_once(service, hook, report, attempt < PATIENT_ATTEMPTS));
+            for report in queue.drain(..queue.len().min(MAX_CONCURRENT_REPORTS)) {
+                each.push(try_record_report(
+                    service,
+                    hook,
+                    report,
+                    attempt < ATTEMPTS_AWAITING_SEND_RECORD,
+                ));
             }
             let failed = join_all(each).await;
             reports.extend(failed.into_iter().flatten());
@@ -152,12 +164,12 @@ async fn record_all(service: &HooksService, hook: &CatalogHook, mut reports: Vec
 }
 
 /// Returns the report if it needs another attempt.
-async fn try_once(
+async fn try_record_report(
     service: &HooksService,
     hook: &CatalogHook,
-    report: Report,
+    report: FeedbackReport,
     is_patient: bool,
-) -> Option<Report> {
+) -> Option<FeedbackReport> {
     let _turn = service.feedback.running.acquire().await;
     // An earlier delivery of the request may have got here first.
     if service.searched.is_reported(hook, &report.opt_out) {
@@ -172,12 +184,12 @@ async fn try_once(
     None
 }
 
-impl Report {
-    fn of(opt_out: &OptOut) -> Option<Report> {
+impl FeedbackReport {
+    fn from_opt_out(opt_out: &OptOut) -> Option<FeedbackReport> {
         let address = normalize(opt_out.address.as_deref()?).ok()?;
         let is_report = address.contains('@')
             && matches!(opt_out.reason, Reason::HardBounce | Reason::Complaint);
-        is_report.then(|| Report {
+        is_report.then(|| FeedbackReport {
             address,
             time: opt_out.time.unwrap_or_default(),
             is_complaint: opt_out.reason == Reason::Complaint,
@@ -200,18 +212,18 @@ impl Report {
     }
 
     /// Whether it quotes the `Message-ID` of the email with this idempotency key.
-    fn names(&self, key: &str) -> bool {
+    fn quotes_message_id(&self, key: &str) -> bool {
         self.opt_out.message_ids.contains(&message_id(key))
     }
 
     /// Whether the report can be about a message, provided that it was sent. A report with a
     /// `Message-ID` fits no other email.
-    fn fits(&self, message: &MessageRecord) -> bool {
-        let within = if self.is_complaint { COMPLAINTS_WITHIN } else { BOUNCES_WITHIN };
+    fn may_concern(&self, message: &MessageRecord) -> bool {
+        let within = if self.is_complaint { COMPLAINT_WINDOW } else { BOUNCE_WINDOW };
         let period = self.time.saturating_sub(within.0)..=self.time + RECORDING_MARGIN.0;
         let is_timely = message.created_at <= self.time + CLOCK_MARGIN.0
             && message.sent_at.is_none_or(|at| period.contains(&at));
-        (self.names(&message.id) || (is_timely && !self.opt_out.has_message_id))
+        (self.quotes_message_id(&message.id) || (is_timely && !self.opt_out.has_message_id))
             && normalize(&message.address).is_ok_and(|address| address == self.address)
     }
 
@@ -236,11 +248,11 @@ impl Report {
                 let mut texts =
                     found.identifiers.iter().map(|one| &one.value).chain(found.matches.values());
                 if texts.any(|text| Recipients::read(text).addresses.contains(&self.address)) {
-                    keys.extend(found.identifiers.first().cloned().map(identifier_from));
+                    keys.extend(found.identifiers.first().cloned().map(identifier_from_proto));
                 }
             }
 
-            if page.next_page_token.is_empty() || keys.len() >= CANDIDATES {
+            if page.next_page_token.is_empty() || keys.len() >= MAX_CANDIDATE_CUSTOMERS {
                 return Ok(keys);
             }
             request.page_token = page.next_page_token;
@@ -250,21 +262,23 @@ impl Report {
     /// Finds the email that the report names, or else the latest that fits. In that case, a bounce
     /// also covers its copies for other customers who share the address, unless one of them was
     /// opened: then it is about mail that another system sent.
-    async fn emails(
+    async fn find_emails(
         &self,
         api: &Arc<ApiContext>,
         workspace: &str,
         is_patient: bool,
-    ) -> Result<Vec<Email>, Status> {
+    ) -> Result<Vec<SentEmail>, Status> {
         let mut keys = BTreeSet::from_iter(Identifier::new(EMAIL, &self.address));
         keys.extend(self.keys());
-        let mut found = self.latest_of(api, workspace, keys.clone(), is_patient).await?;
-        if !found.iter().any(|((sent, _), _)| self.names(&sent.id)) {
+        let mut found = self.latest_emails_of(api, workspace, keys.clone(), is_patient).await?;
+        if !found.iter().any(|((sent, _), _)| self.quotes_message_id(&sent.id)) {
             let others = BTreeSet::from_iter(self.search(api, workspace).await?);
-            found.extend(self.latest_of(api, workspace, &others - &keys, is_patient).await?);
+            found.extend(self.latest_emails_of(api, workspace, &others - &keys, is_patient).await?);
         }
 
-        if let Some((named, _)) = found.iter().find(|((sent, _), _)| self.names(&sent.id)) {
+        if let Some((named, _)) =
+            found.iter().find(|((sent, _), _)| self.quotes_message_id(&sent.id))
+        {
             return Ok(vec![named.clone()]);
         }
 
@@ -272,7 +286,7 @@ impl Report {
         if let Some(latest) = all.max_by_key(|sent| sent.time).cloned() {
             let is_copy = |sent: &MessageEvent| {
                 (&sent.journey, &sent.place) == (&latest.journey, &latest.place)
-                    && latest.time - sent.time <= SAME_MAILING.0
+                    && latest.time - sent.time <= SAME_MAILING_WINDOW.0
             };
             found.retain(|((sent, _), _)| {
                 sent.id == latest.id || (!self.is_complaint && is_copy(sent))
@@ -287,7 +301,7 @@ impl Report {
 
     /// Whether a live journey has the address as a fixed staff recipient.
     fn is_about_staff(&self, api: &ApiContext, workspace: &str) -> bool {
-        let view = api.catalog.newest();
+        let view = api.catalog.newest_view();
         view.workspace(workspace)
             .into_iter()
             .flat_map(|space| space.journeys.values())
@@ -301,30 +315,32 @@ impl Report {
                             && action.options.internal != Some(false)
                     })
                     .filter_map(|action| action.to.as_ref())
-                    .any(|to| normalize(bare(&to.source)).is_ok_and(|to| to == self.address))
+                    .any(|to| {
+                        normalize(strip_display_name(&to.source)).is_ok_and(|to| to == self.address)
+                    })
             })
     }
 
     /// Each of these customers' named or latest email that fits, and whether it was opened.
-    async fn latest_of(
+    async fn latest_emails_of(
         &self,
         api: &Arc<ApiContext>,
         workspace: &str,
         keys: BTreeSet<Identifier>,
         is_patient: bool,
-    ) -> Result<Vec<(Email, bool)>, Status> {
+    ) -> Result<Vec<(SentEmail, bool)>, Status> {
         let mut found = Vec::new();
         for key in keys {
             let call = CallContext::internal();
             let customer = Box::pin(customer_or_empty(api, &call, workspace, &key)).await?;
             let events = events_of(&*api.router, workspace, &customer, call.until)
                 .await
-                .map_err(|error| unreadable(&error))?;
+                .map_err(|error| read_error_status(&error))?;
 
             let mut fitting = fold(events.clone());
-            fitting.retain(|message| self.fits(message));
-            if fitting.iter().any(|message| self.names(&message.id)) {
-                fitting.retain(|message| self.names(&message.id));
+            fitting.retain(|message| self.may_concern(message));
+            if fitting.iter().any(|message| self.quotes_message_id(&message.id)) {
+                fitting.retain(|message| self.quotes_message_id(&message.id));
             }
             if is_patient
                 && fitting.iter().any(|message| message.status() == MessageStatus::Waiting)
@@ -350,7 +366,11 @@ impl Report {
 
     /// Whether a report without an email raises the common signal. Providers repeat reports,
     /// sometimes with another time.
-    async fn is_news(&self, api: &Arc<ApiContext>, workspace: &str) -> Result<bool, Status> {
+    async fn should_raise_signal(
+        &self,
+        api: &Arc<ApiContext>,
+        workspace: &str,
+    ) -> Result<bool, Status> {
         let is_wanted = self.opt_out.raises_signal && !self.is_about_staff(api, workspace);
         let Some(key) = self.keys().into_iter().next().filter(|_| is_wanted) else {
             return Ok(false);
@@ -363,18 +383,19 @@ impl Report {
         };
         let earlier = past_of(&*api.router, workspace, &customer, request, call.until)
             .await
-            .map_err(|error| unreadable(&error))?
+            .map_err(|error| read_error_status(&error))?
             .signals;
         Ok(earlier.iter().all(|one| one.occurred.abs_diff(self.time) >= DAY.0.unsigned_abs()))
     }
 
     /// The signal for the email's record, and the common one if the hook asks for it.
-    fn signals(&self, email: Option<Email>) -> Vec<v1::Signal> {
+    fn signals(&self, email: Option<SentEmail>) -> Vec<v1::Signal> {
         let kind = self.kind();
         let mut data = json!({ "to": self.address });
         if !self.is_complaint {
             data["hard"] = json!(true);
-            data["error"] = String::from_iter(self.opt_out.note.chars().take(NOTE_CHARS)).into();
+            data["error"] =
+                String::from_iter(self.opt_out.note.chars().take(MAX_NOTE_CHARS)).into();
         }
 
         let Some((email, key)) = email else {
@@ -408,8 +429,8 @@ impl Report {
         workspace: &str,
         is_patient: bool,
     ) -> Result<(), Status> {
-        let emails = self.emails(api, workspace, is_patient).await?;
-        if emails.is_empty() && self.is_news(api, workspace).await? {
+        let emails = self.find_emails(api, workspace, is_patient).await?;
+        if emails.is_empty() && self.should_raise_signal(api, workspace).await? {
             return self.send(api, workspace, None).await;
         }
         for email in emails {
@@ -422,14 +443,14 @@ impl Report {
         &self,
         api: &ApiContext,
         workspace: &str,
-        email: Option<Email>,
+        email: Option<SentEmail>,
     ) -> Result<(), Status> {
         let sent_at = email.as_ref().map_or(self.time, |(email, _)| email.time);
         for mut signal in self.signals(email) {
             signal.time = Some(self.time.max(sent_at));
             signal.unless_erased_since = Some(sent_at);
-            let (customer, input) =
-                Input::signal(workspace, signal).map_err(|wrong| errors::invalid(&wrong))?;
+            let (customer, input) = CustomerInput::signal(workspace, signal)
+                .map_err(|wrong| errors::invalid(&wrong))?;
             let status = match api.send(customer, input, &CallContext::internal()).await {
                 Reply::Receipt(_) => continue,
                 other => errors::status_of(other),

@@ -20,10 +20,10 @@ pub(crate) mod verify;
 
 pub(crate) use register::register;
 
-use crate::limits::HOOKS;
+use crate::limits::MAX_HOOKS_PER_WORKSPACE;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use deliveries::KEPT;
+use deliveries::MAX_KEPT_DELIVERIES;
 use prost::Message;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{CatalogState, Hooks};
@@ -43,7 +43,7 @@ use std::sync::Arc;
 use tonic::{Code, Status};
 
 /// How long a hook's old URL works after a renewal: one day, in microseconds.
-const OLD_WORKS: i64 = 86_400_000_000;
+const OLD_URL_GRACE_MICROS: i64 = 86_400_000_000;
 
 service!(HooksService {
     /// What this node's hooks have received.
@@ -51,13 +51,13 @@ service!(HooksService {
     /// The recent submissions of public forms.
     allowances: std::sync::Arc<forms::Allowances>,
     /// The opt-outs that they could not record yet.
-    backlog: opt_outs::Backlog,
+    backlog: opt_outs::OptOutBacklog,
     /// The results of the searches that senders' retries need.
-    searched: std::sync::Arc<opt_outs::Searched>,
+    searched: std::sync::Arc<opt_outs::SearchCache>,
     /// How long a sender waits for the searches of its request.
     search_time: std::time::Duration,
     /// Limits the work on bounces and complaints.
-    feedback: std::sync::Arc<feedback::Limits>,
+    feedback: std::sync::Arc<feedback::FeedbackLimits>,
 });
 
 /// A hook's settings.
@@ -66,7 +66,7 @@ pub fn definition(hook: &CatalogHook) -> v1::Hook {
 }
 
 /// The generated secret of a hook that uses Standard Webhooks signatures.
-pub fn own_secret(hooks: &Hooks, hook: &CatalogHook) -> String {
+pub fn generated_secret(hooks: &Hooks, hook: &CatalogHook) -> String {
     format!("whsec_{}", BASE64_STANDARD.encode(hooks.secret(hook)))
 }
 
@@ -74,12 +74,12 @@ pub fn own_secret(hooks: &Hooks, hook: &CatalogHook) -> String {
 async fn validate(service: &HooksService, hook: Option<v1::Hook>) -> Result<v1::Hook, Status> {
     let hook = hook.ok_or_else(|| errors::invalid_field("hook", "it is missing"))?;
     let api = service.api.clone();
-    blocking(move || {
-        let definition = validate::mapping(&hook)?;
+    run_blocking(move || {
+        let definition = validate::check_mapping(&hook)?;
         if hook.form.is_some() {
             api.require(Feature::SignUps)?;
         }
-        validate::secret(&hook, definition.as_ref())?;
+        validate::check_secret(&hook, definition.as_ref())?;
         for feature in definition.iter().flat_map(|definition| &definition.features) {
             api.require(*feature)?;
         }
@@ -88,7 +88,7 @@ async fn validate(service: &HooksService, hook: Option<v1::Hook>) -> Result<v1::
     .await
 }
 
-async fn blocking<T: Send + 'static>(
+async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Status> + Send + 'static,
 ) -> Result<T, Status> {
     tokio::task::spawn_blocking(work).await.map_err(|error| Status::internal(error.to_string()))?
@@ -103,13 +103,13 @@ fn first_generation() -> Result<u32, Status> {
 }
 
 /// Adds another node's deliveries and counts.
-fn merge(all: &mut v1::GetHookResponse, other: v1::GetHookResponse) {
+fn merge_deliveries(all: &mut v1::GetHookResponse, other: v1::GetHookResponse) {
     for (list, more) in
         [(&mut all.deliveries, other.deliveries), (&mut all.failures, other.failures)]
     {
         list.extend(more);
         list.sort_by_key(|delivery| std::cmp::Reverse(delivery.at));
-        list.truncate(KEPT);
+        list.truncate(MAX_KEPT_DELIVERIES);
     }
     for count in other.counts {
         match all.counts.iter_mut().find(|c| c.outcome == count.outcome) {
@@ -132,7 +132,7 @@ impl HooksService {
         }
     }
 
-    fn found(&self, space: &str, name: &str) -> Result<(Hooks, Arc<CatalogHook>), Status> {
+    fn find_hook(&self, space: &str, name: &str) -> Result<(Hooks, Arc<CatalogHook>), Status> {
         let all = self.api.catalog.hooks();
         let hook = all.get(space, name).cloned().ok_or_else(|| {
             let text = format!("there is no hook {name:?} in workspace {space}");
@@ -147,7 +147,7 @@ impl HooksService {
         request: v1::PutHookRequest,
     ) -> Result<v1::PutHookResponse, Status> {
         // An owner that has not been upgraded would drop the fields that it does not know.
-        if request.hook.as_ref().is_some_and(validate::is_general) {
+        if request.hook.as_ref().is_some_and(validate::needs_general_hooks) {
             self.api.require(Feature::GeneralHooks)?;
         }
         if request.hook.as_ref().is_some_and(|hook| hook.form.is_some()) {
@@ -173,8 +173,8 @@ impl HooksService {
         let Some(hook) = request.hook.clone() else { return Ok(()) };
 
         let stored = state.hooks.get(space, &hook.name).map(|h| definition(h));
-        blocking(move || {
-            let rule = |hook: &v1::Hook| validate::mapping(hook).ok()??.merge_rule();
+        run_blocking(move || {
+            let rule = |hook: &v1::Hook| validate::check_mapping(hook).ok()??.merge_rule();
             let new = rule(&hook);
             if new.is_some() && new != stored.as_ref().and_then(rule) {
                 return Err(refusal);
@@ -225,7 +225,7 @@ impl HooksService {
         let by = actor(&request.actor)?;
         let mut hook = self.check(call, request).await?;
         let is_current = self.api.require(Feature::GeneralHooks);
-        if validate::is_general(&hook) {
+        if validate::needs_general_hooks(&hook) {
             is_current.clone()?;
         }
 
@@ -240,23 +240,23 @@ impl HooksService {
             ));
         }
         if let Some(key) = &hook.write_key {
-            let view = self.api.catalog.newest();
+            let view = self.api.catalog.newest_view();
             warnings.extend(validate::identity_warning(key, view.identity(space)));
         }
 
         // Changing the IDs of an existing hook would make a retry count twice.
         hook.id_with_type |= before.map_or(is_current.is_ok(), |before| before.id_with_type);
         let first_generation = first_generation()?;
-        sojourn_node_runtime::cluster_key::cluster_key(&self.api, call).await?;
+        sojourn_node_runtime::cluster_key::ensure_cluster_key(&self.api, call).await?;
 
         let save = |state: &CatalogState| {
             let all = &state.hooks;
             let known = all.get(space, &hook.name);
             match known {
-                Some(known) => validate::same_kind(&definition(known), &hook)?,
-                None if all.of(space).count() >= HOOKS => {
+                Some(known) => validate::require_same_kind(&definition(known), &hook)?,
+                None if all.in_workspace(space).count() >= MAX_HOOKS_PER_WORKSPACE => {
                     return Err(format!(
-                        "workspace {space} has reached the limit of {HOOKS} hooks: delete some"
+                        "workspace {space} has reached the limit of {MAX_HOOKS_PER_WORKSPACE} hooks: delete some"
                     ));
                 }
                 None => {}
@@ -268,14 +268,14 @@ impl HooksService {
                 generation: known.map_or(first_generation, |known| known.generation),
                 old_until: known.map_or(0, |known| known.old_until),
             };
-            Ok(Some(change(space, &hook.name, Some(saved))))
+            Ok(Some(hook_change(space, &hook.name, Some(saved))))
         };
 
         self.api
             .catalog
-            .change_unviewed(by, call.left(), save)
+            .change_without_awaiting_view(by, call.time_left(), save)
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
 
         let all = self.api.catalog.hooks();
         let (address, write_key) = all
@@ -291,23 +291,24 @@ impl HooksService {
         request: v1::PreviewHookRequest,
     ) -> Result<v1::PreviewHookResponse, Status> {
         let space = workspace(&request.workspace)?;
-        let identity = self.api.catalog.newest().identity(space).cloned();
+        let identity = self.api.catalog.newest_view().identity(space).cloned();
         let permit = self.deliveries.decoders.clone().acquire_owned().await;
-        blocking(move || {
+        run_blocking(move || {
             let _permit = permit;
             preview::preview(request, identity.as_ref())
         })
         .await
     }
 
-    pub(super) async fn renewed(
+    pub(super) async fn renew(
         &self,
         call: &CallContext,
         request: &v1::RenewHookRequest,
     ) -> Result<v1::RenewHookResponse, Status> {
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
-        let old_until = if request.now { 0 } else { clock::wall().0.saturating_add(OLD_WORKS) };
+        let old_until =
+            if request.now { 0 } else { clock::wall().0.saturating_add(OLD_URL_GRACE_MICROS) };
 
         let renew = |state: &CatalogState| {
             let all = &state.hooks;
@@ -317,17 +318,17 @@ impl HooksService {
                     old_until,
                     ..(**hook).clone()
                 };
-                change(space, &request.name, Some(hook))
+                hook_change(space, &request.name, Some(hook))
             }))
         };
 
         self.api
             .catalog
-            .change_unviewed(by, call.left(), renew)
+            .change_without_awaiting_view(by, call.time_left(), renew)
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
 
-        let (all, hook) = self.found(space, &request.name)?;
+        let (all, hook) = self.find_hook(space, &request.name)?;
         let (address, write_key) = self.credentials(&all, &hook, hook.generation);
         Ok(v1::RenewHookResponse { address, write_key })
     }
@@ -343,13 +344,13 @@ impl HooksService {
         let remove = |state: &CatalogState| {
             let all = &state.hooks;
             deleted = all.get(space, &request.name).is_some();
-            Ok(deleted.then(|| change(space, &request.name, None)))
+            Ok(deleted.then(|| hook_change(space, &request.name, None)))
         };
         self.api
             .catalog
-            .change_unviewed(by, call.left(), remove)
+            .change_without_awaiting_view(by, call.time_left(), remove)
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
         if sojourn_engine::catalog::rehearsal::is_active() {
             return Ok(v1::DeleteHookResponse { deleted });
         }
@@ -366,7 +367,7 @@ impl HooksService {
         let all = self.api.catalog.hooks();
 
         let mut list = v1::ListHooksResponse::default();
-        for hook in all.of(space) {
+        for hook in all.in_workspace(space) {
             list.hooks.push(definition(hook));
             if request.activity
                 && let Some(activity) = self.deliveries.activity(hook)
@@ -400,9 +401,9 @@ impl HooksService {
         request: v1::GetHookRequest,
     ) -> Result<v1::GetHookResponse, Status> {
         let space = workspace(&request.workspace)?;
-        let (all, hook) = self.found(space, &request.name)?;
+        let (all, hook) = self.find_hook(space, &request.name)?;
 
-        let mut seen = self.deliveries.of(&hook);
+        let mut seen = self.deliveries.local_report(&hook);
         if !call.forwarded {
             let responses = every_node::forward(
                 &self.api,
@@ -414,11 +415,11 @@ impl HooksService {
             )
             .await;
             for response in responses {
-                merge(&mut seen, response);
+                merge_deliveries(&mut seen, response);
             }
         }
-        if !call.caller.may_see_quotes(&self.api.catalog.access(), space) {
-            seen.deliveries.iter_mut().chain(&mut seen.failures).for_each(quotes::hide_delivery);
+        if !call.caller.may_see_external_content(&self.api.catalog.access(), space) {
+            seen.deliveries.iter_mut().chain(&mut seen.failures).for_each(quotes::redact_delivery);
         }
 
         let definition = definition(&hook);
@@ -431,7 +432,7 @@ impl HooksService {
         let old = hook.generation.checked_sub(1).filter(|_| hook.old_until > clock::wall().0);
         let (address, write_key) = self.credentials(&all, &hook, hook.generation);
 
-        let view = self.api.catalog.newest();
+        let view = self.api.catalog.newest_view();
         let key = definition.write_key.as_ref();
         let setup_warning = key
             .and_then(|key| validate::identity_warning(key, view.identity(space)))
@@ -458,12 +459,16 @@ impl HooksService {
             address,
             write_key,
             old_until: old.map(|_| hook.old_until),
-            secret: if has_generated_secret { own_secret(&all, &hook) } else { String::new() },
+            secret: if has_generated_secret {
+                generated_secret(&all, &hook)
+            } else {
+                String::new()
+            },
             ..seen
         })
     }
 }
 
-fn change(space: &str, name: &str, save: Option<CatalogHook>) -> Change {
+fn hook_change(space: &str, name: &str, save: Option<CatalogHook>) -> Change {
     Change::Hook(HookChange { workspace: space.to_owned(), name: name.to_owned(), save })
 }

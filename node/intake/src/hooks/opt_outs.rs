@@ -7,13 +7,13 @@ mod customer;
 mod retry;
 mod searched;
 
-pub(crate) use retry::{Backlog, Unrecorded, retry_backlog};
-pub(crate) use searched::Searched;
+pub(crate) use retry::{OptOutBacklog, PendingOptOuts, retry_backlog};
+pub(crate) use searched::SearchCache;
 
 use super::HooksService;
 use crate::limits;
 use futures::future::join_all;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::erasure::hashed_address;
 use sojourn_formats::hook::{Items, OptOut, Reason};
 use sojourn_journey::data::signal::Identifier;
@@ -32,15 +32,15 @@ use xxhash_rust::xxh3::xxh3_64;
 
 const EMAIL: &str = "email";
 /// Customers that one request reads at the same time.
-const LOOKUPS: usize = 32;
+const MAX_CONCURRENT_LOOKUPS: usize = 32;
 /// The time for one hook's searches in each round of the backlog.
-const SEARCH_TIME: Duration = Duration::from_secs(3);
+const SEARCH_TIME_LIMIT: Duration = Duration::from_secs(3);
 
 /// An opt-out with the position of its event in the request.
-pub(super) type Numbered = (usize, OptOut);
+pub(super) type IndexedOptOut = (usize, OptOut);
 
 /// An email address that an event gives beside another identifier.
-pub(super) struct Arrival {
+pub(super) struct IncomingAddress {
     index: usize,
     owner: v1::Identifier,
     address: String,
@@ -49,21 +49,21 @@ pub(super) struct Arrival {
     pub is_key: bool,
 }
 
-impl Arrival {
+impl IncomingAddress {
     /// An address that has belonged to the customer of `owner` since `time`.
-    pub fn at(index: usize, owner: &Identifier, address: String, time: i64) -> Arrival {
-        Arrival { index, owner: identifier_to(owner), address, time, is_key: true }
+    pub fn new(index: usize, owner: &Identifier, address: String, time: i64) -> IncomingAddress {
+        IncomingAddress { index, owner: identifier_to_proto(owner), address, time, is_key: true }
     }
 
     /// The arrivals in a request, if its hook can receive opt-outs that have no address.
-    pub fn all(items: &Items, now: i64) -> Vec<Arrival> {
+    pub fn from_items(items: &Items, now: i64) -> Vec<IncomingAddress> {
         let arrivals =
             items.items.iter().enumerate().filter(|_| items.follows_addresses).filter_map(
                 |(index, item)| {
                     let signal = &item.event.as_ref().ok()?.signal;
                     let email = signal.identifiers.iter().find(|i| i.name == EMAIL)?;
                     let owner = signal.identifiers.iter().find(|i| identifies_person(i))?;
-                    Some(Arrival {
+                    Some(IncomingAddress {
                         index,
                         owner: owner.clone(),
                         address: email.value.clone(),
@@ -78,12 +78,16 @@ impl Arrival {
 
 /// Whether an identifier is an application's ID rather than an address, which people can share.
 fn identifies_person(identifier: &v1::Identifier) -> bool {
-    !sojourn_journey::customers::address::ADDRESSES.contains(&identifier.name.as_str())
+    !sojourn_journey::customers::address::ADDRESS_NAMES.contains(&identifier.name.as_str())
 }
 
 /// Removes the opt-outs from a request. One without an address gets any that another event gives
 /// for its customer.
-pub(super) fn take(items: &mut Items, arrivals: &[Arrival], now: i64) -> Vec<Numbered> {
+pub(super) fn take_from_items(
+    items: &mut Items,
+    arrivals: &[IncomingAddress],
+    now: i64,
+) -> Vec<IndexedOptOut> {
     let mut all = Vec::new();
     for (index, item) in items.items.iter_mut().enumerate() {
         for mut opt_out in item.opt_outs.drain(..) {
@@ -122,10 +126,10 @@ pub(super) fn take(items: &mut Items, arrivals: &[Arrival], now: i64) -> Vec<Num
 }
 
 /// Records the opt-outs of one hook. A step that fails does not stop the others.
-pub(super) struct Recorder<'a> {
+pub(super) struct OptOutRecorder<'a> {
     api: &'a Arc<ApiContext>,
     hook: &'a CatalogHook,
-    searched: &'a Searched,
+    search_cache: &'a SearchCache,
     search_until: Instant,
     /// The positions of the events whose search ran out of time. Their sender must deliver them
     /// again.
@@ -136,12 +140,12 @@ pub(super) struct Recorder<'a> {
     pub failure: Option<Status>,
 }
 
-impl<'a> Recorder<'a> {
-    pub fn new(service: &'a HooksService, hook: &'a CatalogHook) -> Recorder<'a> {
-        Recorder {
+impl<'a> OptOutRecorder<'a> {
+    pub fn new(service: &'a HooksService, hook: &'a CatalogHook) -> OptOutRecorder<'a> {
+        OptOutRecorder {
             api: &service.api,
             hook,
-            searched: &service.searched,
+            search_cache: &service.searched,
             search_until: Instant::now() + service.search_time,
             searching: Vec::new(),
             notes: Vec::new(),
@@ -149,46 +153,50 @@ impl<'a> Recorder<'a> {
         }
     }
 
-    fn check<T>(&mut self, result: Result<T, Status>) -> Option<T> {
+    fn ok_or_note_failure<T>(&mut self, result: Result<T, Status>) -> Option<T> {
         result.map_err(|status| self.failure = Some(status)).ok()
     }
 
     /// Lists the addresses, and unsubscribes the customers. Returns the opt-outs that need another
     /// attempt.
-    async fn record(&mut self, opt_outs: &[Numbered], sender_waits: bool) -> Vec<Numbered> {
+    async fn record(
+        &mut self,
+        opt_outs: &[IndexedOptOut],
+        sender_waits: bool,
+    ) -> Vec<IndexedOptOut> {
         if opt_outs.is_empty() || require_open(self.api, &self.hook.workspace).is_err() {
             return Vec::new();
         }
-        self.list(opt_outs).await;
+        self.suppress_addresses(opt_outs).await;
 
-        let (mut unknown, unapplied): (Vec<&Numbered>, Vec<&Numbered>) =
+        let (mut unknown, unapplied): (Vec<&IndexedOptOut>, Vec<&IndexedOptOut>) =
             opt_outs.iter().partition(|one| one.1.awaits_search);
         let mut found = Vec::new();
-        for chunk in unapplied.chunks(LOOKUPS) {
+        for chunk in unapplied.chunks(MAX_CONCURRENT_LOOKUPS) {
             let mut each = Vec::new();
             for one in chunk {
                 each.push(self.apply(&one.1));
             }
             let applied = join_all(each).await;
             for (&one, addresses) in chunk.iter().zip(applied) {
-                match self.check(addresses) {
-                    Some(Some(addresses)) => found.extend(at_addresses(one, addresses)),
+                match self.ok_or_note_failure(addresses) {
+                    Some(Some(addresses)) => found.extend(copy_for_addresses(one, addresses)),
                     Some(None) if one.1.skips_search => {}
                     Some(None) => unknown.push(one),
                     None => {}
                 }
             }
         }
-        self.list(&found).await;
+        self.suppress_addresses(&found).await;
 
         let unknown = self.reuse_searches(unknown).await;
         let has_failed = self.failure.is_some();
         if sender_waits {
             for one in &unknown {
-                self.searched.insert(self.hook, &one.1);
+                self.search_cache.insert(self.hook, &one.1);
             }
         } else {
-            self.search_until = Instant::now() + SEARCH_TIME;
+            self.search_until = Instant::now() + SEARCH_TIME_LIMIT;
         }
         let unfinished = self.search_all(&unknown, sender_waits).await;
 
@@ -204,42 +212,49 @@ impl<'a> Recorder<'a> {
 
     /// Applies opt-outs to the results of their earlier searches, and returns those that still need
     /// a search.
-    async fn reuse_searches<'o>(&mut self, opt_outs: Vec<&'o Numbered>) -> Vec<&'o Numbered> {
+    async fn reuse_searches<'o>(
+        &mut self,
+        opt_outs: Vec<&'o IndexedOptOut>,
+    ) -> Vec<&'o IndexedOptOut> {
         let mut known = Vec::new();
         let mut unknown = Vec::new();
         let mut found = Vec::new();
         for one in opt_outs {
-            match self.searched.found(self.hook, &one.1) {
+            match self.search_cache.found_customers(self.hook, &one.1) {
                 Some(keys) => known.push((one, keys)),
                 None => unknown.push(one),
             }
         }
-        for chunk in known.chunks(LOOKUPS) {
+        for chunk in known.chunks(MAX_CONCURRENT_LOOKUPS) {
             let mut each = Vec::new();
             for (one, keys) in chunk {
                 each.push(self.apply_to(keys, &one.1));
             }
             let applied = join_all(each).await;
             for ((one, _), addresses) in chunk.iter().zip(applied) {
-                match self.check(addresses).map(Option::unwrap_or_default) {
+                match self.ok_or_note_failure(addresses).map(Option::unwrap_or_default) {
                     Some(addresses) if addresses.is_empty() => self.note_no_address(one),
-                    Some(addresses) => found.extend(at_addresses(one, addresses)),
+                    Some(addresses) => found.extend(copy_for_addresses(one, addresses)),
                     None => {}
                 }
             }
         }
-        self.list(&found).await;
+        self.suppress_addresses(&found).await;
         unknown
     }
 
-    fn note_no_address(&mut self, (index, opt_out): &Numbered) {
+    fn note_no_address(&mut self, (index, opt_out): &IndexedOptOut) {
         let note = format!("no address was suppressed, because none was found for {opt_out}");
         self.notes.push((*index, note));
     }
 
     /// Lists the addresses that searches find, and returns the opt-outs whose search failed or ran
     /// out of time.
-    async fn search_all(&mut self, opt_outs: &[&Numbered], sender_waits: bool) -> Vec<Numbered> {
+    async fn search_all(
+        &mut self,
+        opt_outs: &[&IndexedOptOut],
+        sender_waits: bool,
+    ) -> Vec<IndexedOptOut> {
         let mut unfinished = Vec::new();
         let mut failed = Vec::new();
         for (position, &one) in opt_outs.iter().enumerate() {
@@ -247,9 +262,11 @@ impl<'a> Recorder<'a> {
             let until = (sender_waits || position > 0).then_some(self.search_until);
             let earlier = self.failure.take();
             let searched = self.search(until, &one.1).await;
-            match self.check(searched) {
+            match self.ok_or_note_failure(searched) {
                 Some(Some(addresses)) if addresses.is_empty() => self.note_no_address(one),
-                Some(Some(addresses)) => self.list(&at_addresses(one, addresses)).await,
+                Some(Some(addresses)) => {
+                    self.suppress_addresses(&copy_for_addresses(one, addresses)).await
+                }
                 Some(None) => {
                     let note = format!("still searching for the address of {}", one.1);
                     self.notes.push((one.0, note));
@@ -273,28 +290,28 @@ impl<'a> Recorder<'a> {
     }
 
     /// Applies recorded opt-outs to the customers that their own signals have created since.
-    pub async fn reapply(&mut self, opt_outs: &[Numbered]) {
-        for chunk in opt_outs.chunks(LOOKUPS) {
+    pub async fn reapply(&mut self, opt_outs: &[IndexedOptOut]) {
+        for chunk in opt_outs.chunks(MAX_CONCURRENT_LOOKUPS) {
             let applied = join_all(chunk.iter().map(|(_, one)| self.apply(one))).await;
             for result in applied {
-                self.check(result);
+                self.ok_or_note_failure(result);
             }
         }
     }
 
     /// Lists each address whose owner opted out or bounced before it arrived.
-    pub async fn follow(&mut self, arrivals: &[Arrival]) {
+    pub async fn suppress_incoming_addresses(&mut self, arrivals: &[IncomingAddress]) {
         let mut found = Vec::new();
-        for chunk in arrivals.chunks(LOOKUPS) {
-            let inherited = join_all(chunk.iter().map(|one| self.inherited(one))).await;
+        for chunk in arrivals.chunks(MAX_CONCURRENT_LOOKUPS) {
+            let inherited = join_all(chunk.iter().map(|one| self.inherited_opt_outs(one))).await;
             for opt_outs in inherited {
-                found.extend(self.check(opt_outs).unwrap_or_default());
+                found.extend(self.ok_or_note_failure(opt_outs).unwrap_or_default());
             }
         }
-        self.list(&found).await;
+        self.suppress_addresses(&found).await;
     }
 
-    fn entry(&self, opt_out: &OptOut) -> Option<v1::Suppression> {
+    fn suppression_entry(&self, opt_out: &OptOut) -> Option<v1::Suppression> {
         let mut entry = v1::Suppression {
             address: opt_out.address.clone()?,
             at: opt_out.time.unwrap_or_default(),
@@ -317,17 +334,18 @@ impl<'a> Recorder<'a> {
     }
 
     /// Adds the opt-outs that have an address to the suppression list.
-    async fn list(&mut self, opt_outs: &[Numbered]) {
-        let entries: Vec<_> =
-            (opt_outs.iter()).filter_map(|(index, one)| Some((*index, self.entry(one)?))).collect();
-        for chunk in entries.chunks(limits::SUPPRESSIONS_AT_ONCE) {
+    async fn suppress_addresses(&mut self, opt_outs: &[IndexedOptOut]) {
+        let entries: Vec<_> = (opt_outs.iter())
+            .filter_map(|(index, one)| Some((*index, self.suppression_entry(one)?)))
+            .collect();
+        for chunk in entries.chunks(limits::MAX_SUPPRESSIONS_PER_REQUEST) {
             let request = v1::AddSuppressionsRequest {
                 workspace: self.hook.workspace.clone(),
                 suppressions: chunk.iter().map(|(_, entry)| entry.clone()).collect(),
                 actor: format!("hook {}", self.hook.name),
             };
             let added = suppressions::add(self.api, &CallContext::internal(), &request).await;
-            for rejected in self.check(added).unwrap_or_default().rejected {
+            for rejected in self.ok_or_note_failure(added).unwrap_or_default().rejected {
                 if let Some((index, _)) = chunk.get(rejected.position as usize) {
                     let note = format!("the address was not suppressed: {}", rejected.error);
                     self.notes.push((*index, note));
@@ -337,7 +355,10 @@ impl<'a> Recorder<'a> {
     }
 }
 
-fn at_addresses((index, opt_out): &Numbered, addresses: Vec<String>) -> Vec<Numbered> {
+fn copy_for_addresses(
+    (index, opt_out): &IndexedOptOut,
+    addresses: Vec<String>,
+) -> Vec<IndexedOptOut> {
     addresses
         .into_iter()
         .map(|address| OptOut { address: Some(address), ..opt_out.clone() })

@@ -4,13 +4,13 @@
 //! Every step is safe to repeat, and the result does not depend on the order in which events
 //! arrive.
 
-use super::deliver::Intake;
-use super::opt_outs::Arrival;
+use super::deliver::HookIntake;
+use super::opt_outs::IncomingAddress;
 use futures::future::try_join_all;
-use sojourn_engine::convert::linking::cause_to;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::linking::cause_to_proto;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::erasure::RecordId;
-use sojourn_engine::linking::route::{Failure, Router};
+use sojourn_engine::linking::route::{LinkFailure, Router};
 use sojourn_formats::hook::{Event, Items, Person};
 use sojourn_journey::customers::address::UNDATED;
 use sojourn_journey::customers::contact::{EMAIL, consent};
@@ -20,16 +20,16 @@ use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::{LinkCause, Settings};
 use sojourn_node_journeys::linking::commands::resolve;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::router::merging;
+use sojourn_node_runtime::router::merging_status;
 use sojourn_proto::{stored, v1};
 use tonic::Status;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Events whose customers are read at the same time.
-const LOOKUPS: usize = 32;
+const MAX_CONCURRENT_LOOKUPS: usize = 32;
 /// The time of a copied address of unknown age. It replaces other such copies, but never a dated
 /// address.
-const UNKNOWN_AGE: i64 = UNDATED.0 + 1;
+const UNDATED_COPY_TIME: i64 = UNDATED.0 + 1;
 
 /// The ID in the cause of a duplicate's merge, by which its late events are recognised.
 fn duplicate_cause(id: &Identifier) -> String {
@@ -55,42 +55,45 @@ fn address_of(signal: &v1::Signal) -> Option<Identifier> {
 }
 
 /// Applies `person` to one event.
-struct Follower<'a> {
-    intake: &'a Intake,
+struct PersonLinker<'a> {
+    intake: &'a HookIntake,
     settings: &'a Settings,
     person: Person,
     event: &'a mut Event,
 }
 
-impl Intake {
-    fn identity(&self) -> Settings {
-        let view = self.api.catalog.newest();
+impl HookIntake {
+    fn identity_settings(&self) -> Settings {
+        let view = self.api.catalog.newest_view();
         view.identity(&self.hook.workspace).cloned().unwrap_or_default()
     }
 
     /// Makes the merges that a request's events imply, and dates their addresses. Returns the
     /// addresses that have come to belong to another ID, whose opt-out they must inherit.
-    pub(super) async fn follow_people(&self, items: &mut Items) -> Result<Vec<Arrival>, Status> {
-        if people(items).next().is_none() {
+    pub(super) async fn link_people(
+        &self,
+        items: &mut Items,
+    ) -> Result<Vec<IncomingAddress>, Status> {
+        if events_with_person(items).next().is_none() {
             return Ok(Vec::new());
         }
-        let settings = self.identity();
+        let settings = self.identity_settings();
         let mut arrivals = Vec::new();
         let mut followers = Vec::new();
         for (index, item) in items.items.iter_mut().enumerate() {
             let event = item.event.as_mut().ok();
             if let Some(mut follower) =
-                event.and_then(|event| Follower::new(self, &settings, event))
+                event.and_then(|event| PersonLinker::new(self, &settings, event))
             {
                 arrivals.extend(follower.add_identifiers(index));
                 arrivals.extend(follower.merge_ids(index).await?);
                 followers.push(follower);
             }
         }
-        for chunk in followers.chunks_mut(LOOKUPS) {
+        for chunk in followers.chunks_mut(MAX_CONCURRENT_LOOKUPS) {
             let mut each = Vec::new();
             for follower in chunk {
-                each.push(follower.follow_address());
+                each.push(follower.link_address());
             }
             try_join_all(each).await?;
         }
@@ -99,29 +102,29 @@ impl Intake {
 
     /// Follows an address again after its signal has met a conflict, which an event that arrived
     /// with it may have caused.
-    pub(super) async fn follow_again(&self, mut event: Event) -> Result<(), Status> {
-        let settings = self.identity();
-        let follower = Follower::new(self, &settings, &mut event);
+    pub(super) async fn relink_address(&self, mut event: Event) -> Result<(), Status> {
+        let settings = self.identity_settings();
+        let follower = PersonLinker::new(self, &settings, &mut event);
         match follower {
-            Some(mut follower) => follower.follow_address().await,
+            Some(mut follower) => follower.link_address().await,
             None => Ok(()),
         }
     }
 }
 
 /// The events that have a `person`, with their positions.
-pub(super) fn people(items: &Items) -> impl Iterator<Item = (usize, Event)> {
+pub(super) fn events_with_person(items: &Items) -> impl Iterator<Item = (usize, Event)> {
     items.items.iter().enumerate().filter_map(|(index, item)| {
         let event = item.event.as_ref().ok()?;
         event.person.is_some().then(|| (index, event.clone()))
     })
 }
 
-impl<'a> Follower<'a> {
-    fn new(intake: &'a Intake, settings: &'a Settings, event: &'a mut Event) -> Option<Self> {
+impl<'a> PersonLinker<'a> {
+    fn new(intake: &'a HookIntake, settings: &'a Settings, event: &'a mut Event) -> Option<Self> {
         let person = event.person.clone()?;
         let is_available = intake.api.catalog.level().has(Feature::HookPeople);
-        is_available.then_some(Follower { intake, settings, person, event })
+        is_available.then_some(PersonLinker { intake, settings, person, event })
     }
 
     fn time(&self) -> i64 {
@@ -141,7 +144,7 @@ impl<'a> Follower<'a> {
         let state = self.intake.api.catalog.state();
         let address = address_of(&self.event.signal);
         self.person.same.iter().chain(&self.person.duplicates).chain(&address).any(|id| {
-            let record = RecordId::of(&self.intake.hook.workspace, id).to_string();
+            let record = RecordId::from_key(&self.intake.hook.workspace, id).to_string();
             state.erasures.of_record(&record).any(|erasure| erasure.at >= self.time())
         })
     }
@@ -161,34 +164,34 @@ impl<'a> Follower<'a> {
             kind: signal.r#type.clone(),
         };
         let terms = stored::Freeze {
-            cause: Some(cause_to(&cause)),
-            target: is_duplicate.then(|| identifier_to(into)),
+            cause: Some(cause_to_proto(&cause)),
+            target: is_duplicate.then(|| identifier_to_proto(into)),
             occurred: signal.time,
             ..Default::default()
         };
 
         let until = CallContext::internal().until;
         let mut router = Router::new(&*intake.api.router, &intake.hook.workspace, until);
-        match Box::pin(router.merge_on(self.settings, (from, into), &terms)).await {
+        match Box::pin(router.merge_with_freeze(self.settings, (from, into), &terms)).await {
             Ok(_) => {}
-            Err(Failure::Refused(why)) => {
+            Err(LinkFailure::Refused(why)) => {
                 self.event.notes.push(format!("{from} was not merged: {why}"))
             }
-            Err(Failure::TimedOut) => return Err(merging()),
+            Err(LinkFailure::TimedOut) => return Err(merging_status()),
         }
         Ok(())
     }
 
-    fn add_identifiers(&mut self, index: usize) -> Option<Arrival> {
+    fn add_identifiers(&mut self, index: usize) -> Option<IncomingAddress> {
         let time = self.time();
         let person = &self.person;
         let signal = &mut self.event.signal;
         let address = person.email.as_ref().filter(|_| address_of(signal).is_none())?;
-        signal.identifiers.push(identifier_to(address));
-        Some(Arrival::at(index, &person.id, address.value.clone(), time))
+        signal.identifiers.push(identifier_to_proto(address));
+        Some(IncomingAddress::new(index, &person.id, address.value.clone(), time))
     }
 
-    async fn merge_ids(&mut self, index: usize) -> Result<Vec<Arrival>, Status> {
+    async fn merge_ids(&mut self, index: usize) -> Result<Vec<IncomingAddress>, Status> {
         let Person { id, same, duplicates, .. } = self.person.clone();
         if !self.person.is_merge() {
             return Ok(Vec::new());
@@ -203,7 +206,7 @@ impl<'a> Follower<'a> {
             let theirs = self.customer(from).await?;
             let ours = self.customer(into).await?;
             let refusal = if is_linked {
-                sojourn_journey::linking::were_unlinked(&ours, &theirs)
+                sojourn_journey::linking::unlink_conflict(&ours, &theirs)
             } else {
                 Some(format!("the workspace does not link `{}`", id.name))
             };
@@ -219,24 +222,24 @@ impl<'a> Follower<'a> {
 
         addresses.dedup();
         if !is_linked {
-            self.carry(&addresses);
+            self.copy_addresses(&addresses);
         }
         // These inherit an opt-out but not a bounce, which concerns only one of them.
         Ok(addresses
             .into_iter()
-            .map(|address| Arrival::at(index, &id, address, i64::MAX))
+            .map(|address| IncomingAddress::new(index, &id, address, i64::MAX))
             .collect())
     }
 
     /// Gives the event's customer the addresses of those who cannot be merged with them, so that an
     /// opt-out finds them.
-    fn carry(&mut self, addresses: &[String]) {
+    fn copy_addresses(&mut self, addresses: &[String]) {
         let signal = &mut self.event.signal;
         let Some(kept) = addresses.last().filter(|_| address_of(signal).is_none()) else {
             return;
         };
         let valid = addresses.iter().rev().flat_map(|one| Identifier::new(EMAIL, one));
-        signal.identifiers.extend(valid.map(|one| identifier_to(&one)));
+        signal.identifiers.extend(valid.map(|one| identifier_to_proto(&one)));
         signal.identifiers.truncate(sojourn_journey::limits::SIGNAL_IDENTIFIERS);
         signal.address_time = Some(UNDATED.0);
         // Without an attribute, a signal that nothing uses creates no record.
@@ -247,7 +250,7 @@ impl<'a> Follower<'a> {
 
     /// Joins the customers of the event's ID and address where the signal alone would leave one
     /// person split, and says from when the address counts.
-    async fn follow_address(&mut self) -> Result<(), Status> {
+    async fn link_address(&mut self) -> Result<(), Status> {
         let settings = self.settings;
         let id = self.person.id.clone();
         let address = address_of(&self.event.signal).filter(|one| settings.is_linkable(one));
@@ -258,13 +261,13 @@ impl<'a> Follower<'a> {
 
         let mut ours = self.customer(&id).await?;
         let is_duplicate = has_link_from(&ours, &duplicate_cause(&id));
-        let is_former_lead =
-            self.person.is_lead && ours.owned().any(|one| one.name == id.name && *one != id);
+        let is_former_lead = self.person.is_lead
+            && ours.owned_identifiers().any(|one| one.name == id.name && *one != id);
         let is_weaker = !settings.keeps_key(&id, &address);
 
         if !ours.owns(&address) {
             let theirs = self.customer(&address).await?;
-            let has_moved = is_weaker && ours.owned().any(|one| one.name == EMAIL);
+            let has_moved = is_weaker && ours.owned_identifiers().any(|one| one.name == EMAIL);
             // Colleagues can share an address, so it never joins two of the application's IDs.
             let mut rules = settings.clone();
             rules.names.retain(|name| *name != id.name);
@@ -294,7 +297,7 @@ impl<'a> Follower<'a> {
         let time = if is_duplicate || (is_known && (is_outranked || is_former_lead)) {
             UNDATED.0
         } else if self.person.is_copy {
-            self.copy_time(&ours, is_known).unwrap_or(UNDATED.0)
+            self.copied_address_time(&ours, is_known).unwrap_or(UNDATED.0)
         } else {
             self.person.as_of.unwrap_or_else(|| self.time())
         };
@@ -304,7 +307,7 @@ impl<'a> Follower<'a> {
 
     /// From when a copied address counts, or `None` if it only fills a gap. A change wins over a
     /// copy with the same time.
-    fn copy_time(&self, customer: &Customer, is_known: bool) -> Option<i64> {
+    fn copied_address_time(&self, customer: &Customer, is_known: bool) -> Option<i64> {
         let origin = self.address_origin(customer);
         match self.person.as_of {
             // The date orders this application's addresses, but it may not have heard of a change
@@ -312,7 +315,7 @@ impl<'a> Follower<'a> {
             Some(time) if time > UNDATED.0 => (!is_known || origin.is_some()).then_some(time - 1),
             _ if is_known => None,
             Some(_) if origin != Some(record_type(&self.event.signal.r#type)) => None,
-            Some(_) => Some(UNKNOWN_AGE),
+            Some(_) => Some(UNDATED_COPY_TIME),
             None => Some(self.time().saturating_sub(1)),
         }
     }

@@ -3,7 +3,7 @@
 use super::validate;
 use prost::Message;
 use sojourn_engine::clock;
-use sojourn_engine::convert::signal::signal_from;
+use sojourn_engine::convert::signal::validate_signal;
 use sojourn_formats::hook::preview::{DERIVED_ID, document_items, event, request};
 use sojourn_formats::hook::segment::{CALLS, Envelope, Source};
 use sojourn_formats::hook::{Items, Request, Unreadable, pointer_items, public_form};
@@ -19,7 +19,7 @@ pub(super) fn preview(
 ) -> Result<v1::PreviewHookResponse, Status> {
     let request = request(&sample);
     let hook = sample.hook.ok_or_else(|| invalid_field("hook", "it is missing"))?;
-    let mapped = match validate::mapping(&hook)? {
+    let mapped = match validate::check_mapping(&hook)? {
         Some(definition) => document_items(&hook.name, &definition, &request),
         None if hook.write_key.is_some() => segment_items(&hook, identity, &request),
         None if hook.form.is_some() => public_form::items(&hook, &request, DERIVED_ID),
@@ -28,7 +28,7 @@ pub(super) fn preview(
     let items = mapped.map_err(|why| invalid_field("body", why.to_string()))?.items.into_iter();
     let response =
         v1::PreviewHookResponse { events: items.map(|item| event(item, check_signal)).collect() };
-    if response.encoded_len() > crate::limits::PAGE_BYTES {
+    if response.encoded_len() > crate::limits::MAX_PAGE_BYTES {
         let why = "its signals are too large to show; use a sample with fewer events";
         return Err(invalid_field("body", why));
     }
@@ -47,15 +47,15 @@ fn segment_items(
     }
     // A sample has no URL, so its `type` names the call.
     #[derive(serde::Deserialize)]
-    struct Typed {
+    struct TypeField {
         r#type: String,
     }
-    let typed = serde_json::from_slice::<Typed>(&request.body).ok();
+    let typed = serde_json::from_slice::<TypeField>(&request.body).ok();
     let call = typed.as_ref().map_or(CALLS[0], |typed| typed.r#type.as_str());
     envelope.items(source, Some(call), DERIVED_ID)
 }
 
 pub(super) fn check_signal(signal: v1::Signal) -> Result<v1::Signal, String> {
-    let checked = signal_from(signal).map_err(|wrong| invalid(&wrong).message().to_owned())?;
+    let checked = validate_signal(signal).map_err(|wrong| invalid(&wrong).message().to_owned())?;
     Ok(checked.sent)
 }

@@ -1,12 +1,12 @@
 //! `/hooks/…`: accepts incoming webhooks.
 
 use super::HooksService;
-use super::deliver::{self, Intake, Refusal, decode};
-use super::dropped::Original;
-use super::verify::{self, Verified};
+use super::deliver::{self, HookIntake, Refusal, decode};
+use super::dropped::OriginalRequest;
+use super::verify::{self, VerifiedContent};
 use crate::cloud_events;
-use crate::hooks::deliveries::{Documents, Outcome};
-use crate::hooks::{definition, own_secret};
+use crate::hooks::deliveries::{DeliveryOutcome, ParsedDocuments};
+use crate::hooks::{definition, generated_secret};
 use crate::integrations::outdated;
 use crate::limits;
 use crate::signals::answer;
@@ -31,14 +31,14 @@ pub fn routes(api: HooksService) -> Router {
         .route("/hooks/{token}", any(receive))
         .route("/hooks/{token}/", any(receive))
         .route("/hooks/{token}/{*rest}", any(receive))
-        .layer(DefaultBodyLimit::max(limits::BATCH_BYTES))
+        .layer(DefaultBodyLimit::max(limits::MAX_BATCH_BYTES))
         .with_state(api)
 }
 
 /// How a request ends if it is not refused.
-enum Handled {
+enum RequestOutcome {
     Handshake(Reply),
-    Events { items: Items, original: Box<Original>, answer: Option<Reply> },
+    Events { items: Items, original: Box<OriginalRequest>, answer: Option<Reply> },
 }
 
 async fn receive(
@@ -49,7 +49,7 @@ async fn receive(
     body: Result<Bytes, BytesRejection>,
 ) -> Response {
     if method == Method::OPTIONS {
-        return cloud_events::may_send(headers).await;
+        return cloud_events::validation_handshake(headers).await;
     }
 
     let below = uri.path().strip_prefix("/hooks/").unwrap_or_default();
@@ -59,10 +59,15 @@ async fn receive(
         .map(|hook| (definition(&hook), hook))
         .filter(|(settings, _)| settings.write_key.is_none() && settings.form.is_none())
     else {
-        return deliver::unknown(&api, StatusCode::NOT_FOUND, "there is no such hook").response();
+        return deliver::unknown_token_refusal(
+            &api,
+            StatusCode::NOT_FOUND,
+            "there is no such hook",
+        )
+        .response();
     };
 
-    let mut intake = Intake::new(api, hook, settings);
+    let mut intake = HookIntake::new(api, hook, settings);
     let target = uri.path_and_query().map_or("", |target| target.as_str());
     let request = Request {
         method: method.as_str().to_owned(),
@@ -75,11 +80,11 @@ async fn receive(
 
     let (items, original, answer) = match handle(&mut intake, request, body).await {
         Err(refusal) => return intake.refuse(refusal).response(),
-        Ok(Handled::Handshake(reply)) => {
-            intake.handshake();
-            return custom(reply);
+        Ok(RequestOutcome::Handshake(reply)) => {
+            intake.record_handshake();
+            return custom_response(reply);
         }
-        Ok(Handled::Events { items, original, answer }) => (items, original, answer),
+        Ok(RequestOutcome::Events { items, original, answer }) => (items, original, answer),
     };
 
     // The notice of a deletion must leave no personal data behind.
@@ -96,7 +101,7 @@ async fn receive(
     // The senders of such hooks have always been told that a single event does not fit the mapping.
     let reports_invalid = intake.settings.document.is_empty() && intake.settings.each.is_none();
     let response = match answer {
-        Some(reply) if delivered.retry().is_none() => custom(reply),
+        Some(reply) if delivered.required_retry().is_none() => custom_response(reply),
         _ => delivered.response(reports_invalid),
     };
     intake.record(&delivered, response.status());
@@ -114,14 +119,14 @@ pub(super) fn sender_headers(headers: &HeaderMap) -> BTreeMap<String, String> {
 }
 
 async fn handle(
-    intake: &mut Intake,
+    intake: &mut HookIntake,
     mut request: Request,
     body: Result<Bytes, BytesRejection>,
-) -> Result<Handled, Refusal> {
-    intake.require_decided()?;
+) -> Result<RequestOutcome, Refusal> {
+    intake.require_restore_decision()?;
     let body = body.map_err(|rejection| {
         let why = answer::why_unreadable(&rejection);
-        Refusal::new(rejection.status(), Outcome::Unreadable, why)
+        Refusal::new(rejection.status(), DeliveryOutcome::Unreadable, why)
     })?;
 
     let api = intake.api.clone();
@@ -129,7 +134,7 @@ async fn handle(
     let document = intake.settings.document.clone();
     let (request, parsed) = decode(&intake.api, move || {
         let encoding = request.header("content-encoding");
-        request.body = decompress(encoding, &body, limits::BATCH_BYTES)?;
+        request.body = decompress(encoding, &body, limits::MAX_BATCH_BYTES)?;
         if document.is_empty() {
             return Ok((request, None));
         }
@@ -140,18 +145,22 @@ async fn handle(
     .await?;
 
     match parsed {
-        Some(definition) => with_document(intake, request, definition).await,
-        None => with_pointers(intake, request).await,
+        Some(definition) => handle_document_hook(intake, request, definition).await,
+        None => handle_pointer_hook(intake, request).await,
     }
 }
 
-fn probe() -> Handled {
-    Handled::Handshake(Reply { status: 200, content_type: "text/plain", body: String::new() })
+fn probe_outcome() -> RequestOutcome {
+    RequestOutcome::Handshake(Reply {
+        status: 200,
+        content_type: "text/plain",
+        body: String::new(),
+    })
 }
 
 fn wrong_method(request: &Request) -> Refusal {
     let why = format!("this hook does not accept events by {}", request.method);
-    Refusal::new(StatusCode::METHOD_NOT_ALLOWED, Outcome::Unreadable, why)
+    Refusal::new(StatusCode::METHOD_NOT_ALLOWED, DeliveryOutcome::Unreadable, why)
 }
 
 /// The ID of a request, and whether it is only a hash of these parts.
@@ -166,14 +175,17 @@ fn request_id(request: &Request, parts: &[&[u8]]) -> (String, bool) {
     }
 }
 
-async fn with_pointers(intake: &mut Intake, request: Request) -> Result<Handled, Refusal> {
+async fn handle_pointer_hook(
+    intake: &mut HookIntake,
+    request: Request,
+) -> Result<RequestOutcome, Refusal> {
     let content =
         if request.body.is_empty() { request.query.as_bytes() } else { request.body.as_slice() };
     intake.keep_body(content);
 
     let accepts = ["POST", "PUT", "PATCH", "DELETE"].contains(&request.method.as_str());
     if request.is_probe(accepts) {
-        return Ok(probe());
+        return Ok(probe_outcome());
     }
     if !accepts {
         return Err(wrong_method(&request));
@@ -184,9 +196,10 @@ async fn with_pointers(intake: &mut Intake, request: Request) -> Result<Handled,
         if request.body.is_empty() {
             return Err(Refusal::unauthorized("a signed request needs a body"));
         }
-        let generated = own_secret(&intake.api.catalog.state().hooks, &intake.hook);
+        let generated = generated_secret(&intake.api.catalog.state().hooks, &intake.hook);
         let secret = verify::named_secret(&intake.api, &intake.hook.workspace, check)?;
-        verify::check(check, secret, &generated, &request).map_err(Refusal::unauthorized)?;
+        verify::check_signature(check, secret, &generated, &request)
+            .map_err(Refusal::unauthorized)?;
         intake.is_verified = true;
     }
 
@@ -197,20 +210,20 @@ async fn with_pointers(intake: &mut Intake, request: Request) -> Result<Handled,
     };
     let settings = intake.settings.clone();
     decode(&intake.api, move || {
-        Ok(Handled::Events {
+        Ok(RequestOutcome::Events {
             items: pointer_items(&settings, &request, &id)?,
-            original: Box::new(Original { request, id, is_hashed }),
+            original: Box::new(OriginalRequest { request, id, is_hashed }),
             answer: None,
         })
     })
     .await
 }
 
-async fn with_document(
-    intake: &mut Intake,
+async fn handle_document_hook(
+    intake: &mut HookIntake,
     request: Request,
-    documents: Arc<Documents>,
-) -> Result<Handled, Refusal> {
+    documents: Arc<ParsedDocuments>,
+) -> Result<RequestOutcome, Refusal> {
     let definition = &documents.own;
     let verify = definition.verify.as_ref();
     let carries_secret = verify.is_some_and(Verify::carries_secret);
@@ -219,21 +232,21 @@ async fn with_document(
     }
 
     // The permit bounds the memory of decoded bodies, so it is held until the scope is dropped.
-    let permit = deliver::permit(&intake.api).await?;
+    let permit = deliver::acquire_decode_permit(&intake.api).await?;
     let parts = [request.path.as_bytes(), request.query.as_bytes(), &request.body];
     let (id, is_hashed) = request_id(&request, &parts);
-    let (mut request, mut scope) = deliver::blocking(move || {
+    let (mut request, mut scope) = deliver::run_blocking(move || {
         let scope = Scope::of(&request)?;
         Ok((request, scope))
     })
     .await?;
 
     if let Some(reply) = definition.handshake(&scope) {
-        return Ok(Handled::Handshake(reply));
+        return Ok(RequestOutcome::Handshake(reply));
     }
     let accepts = definition.accepts(&request.method);
     if request.is_probe(accepts) {
-        return Ok(probe());
+        return Ok(probe_outcome());
     }
     if !accepts {
         return Err(wrong_method(&request));
@@ -248,20 +261,20 @@ async fn with_document(
             intake.keep_body(&request.body);
         }
         let hook = (intake.hook.workspace.as_str(), &intake.settings);
-        let verified = verify::proof(&intake.api, hook, verify, &proof).await?;
-        if verified == Verified::Handshake {
-            return Ok(probe());
+        let verified = verify::check_proof(&intake.api, hook, verify, &proof).await?;
+        if verified == VerifiedContent::Handshake {
+            return Ok(probe_outcome());
         }
         intake.is_verified = true;
     }
 
     let name = intake.settings.name.clone();
     let answer = definition.answer.clone();
-    deliver::blocking(move || {
+    deliver::run_blocking(move || {
         let _permit = permit;
-        Ok(Handled::Events {
+        Ok(RequestOutcome::Events {
             items: documents.items(&name, &scope, &id)?,
-            original: Box::new(Original { request, id, is_hashed }),
+            original: Box::new(OriginalRequest { request, id, is_hashed }),
             answer,
         })
     })
@@ -270,7 +283,7 @@ async fn with_document(
 
 /// A handshake echoes its request, so browsers must not treat the response as a page of this
 /// origin.
-fn custom(reply: Reply) -> Response {
+fn custom_response(reply: Reply) -> Response {
     let status = StatusCode::from_u16(reply.status).unwrap_or(StatusCode::OK);
     let headers = [
         (header::CONTENT_TYPE, reply.content_type),

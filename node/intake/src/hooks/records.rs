@@ -4,16 +4,16 @@
 mod owner;
 mod waiting;
 
-pub(super) use owner::{exchange, peer_service};
+pub(super) use owner::{apply_and_route, peer_service};
 pub(super) use waiting::deliver_waiting;
 
-use super::deliver::Intake;
-use super::deliveries::Outcome;
+use super::deliver::HookIntake;
+use super::deliveries::DeliveryOutcome;
 use super::preview::check_signal;
 use super::results::EventResult;
 use prost::Message;
 use sha2::{Digest, Sha256};
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_formats::hook::preview::check_unaddressed;
 use sojourn_formats::hook::{Event, Link, Record};
 use sojourn_journey::data::signal::Identifier;
@@ -24,13 +24,13 @@ use tonic::Status;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// A change takes no further links or events once it has about this many bytes.
-const CHANGE_BYTES: usize = 256 << 10;
+const MAX_CHANGE_BYTES: usize = 256 << 10;
 
 /// An event with the links of the customers who get it.
-type Routed = (KeptEvent, Vec<RecordLink>);
+type RoutedEvent = (KeptEvent, Vec<RecordLink>);
 
 /// The links of one event.
-struct Linking {
+struct EventLinks {
     index: usize,
     identifiers: Vec<v1::Identifier>,
     time: Option<i64>,
@@ -38,7 +38,7 @@ struct Linking {
 }
 
 /// An event for the customer of a record.
-struct Unrouted {
+struct UnroutedEvent {
     index: usize,
     /// Whether the event also has a customer of its own, whose result is the event's.
     is_copy: bool,
@@ -49,8 +49,8 @@ struct Unrouted {
 /// What the events of one request say about records.
 #[derive(Default)]
 pub(super) struct RecordEvents {
-    linking: Vec<Linking>,
-    unrouted: Vec<Unrouted>,
+    linking: Vec<EventLinks>,
+    unrouted: Vec<UnroutedEvent>,
 }
 
 pub(super) fn key(record: &Record) -> axum::body::Bytes {
@@ -69,14 +69,14 @@ fn customer_key(identity: Option<&Settings>, sent: &[v1::Identifier]) -> Option<
         .ok()?;
     let route = identity.and_then(|settings| settings.route(&valid).ok().flatten());
     let by_strength = route.map_or(valid, |route| route.identifiers);
-    by_strength.first().map(identifier_to)
+    by_strength.first().map(identifier_to_proto)
 }
 
 /// Takes as many items from the front as fit in one change.
-fn take_part<T>(items: &mut Vec<T>, size: impl Fn(&T) -> usize) -> Vec<T> {
+fn take_chunk<T>(items: &mut Vec<T>, size: impl Fn(&T) -> usize) -> Vec<T> {
     let mut bytes = 0;
     let fitting = items.iter().take_while(|item| {
-        let fits = bytes < CHANGE_BYTES;
+        let fits = bytes < MAX_CHANGE_BYTES;
         bytes += size(item);
         fits
     });
@@ -89,7 +89,7 @@ impl RecordEvents {
     /// own.
     pub fn add(&mut self, index: usize, event: &Event, arrived_at: i64, is_repeatable: bool) {
         if !event.links.is_empty() {
-            self.linking.push(Linking {
+            self.linking.push(EventLinks {
                 index,
                 identifiers: event.signal.identifiers.clone(),
                 time: event.signal.time,
@@ -103,7 +103,7 @@ impl RecordEvents {
         let checked = check_unaddressed(about.signal(&dated.signal), check_signal);
         let is_copy = !event.signal.identifiers.is_empty();
 
-        self.unrouted.push(Unrouted {
+        self.unrouted.push(UnroutedEvent {
             index,
             is_copy,
             is_repeatable,
@@ -123,9 +123,9 @@ impl RecordEvents {
     }
 }
 
-impl Intake {
+impl HookIntake {
     /// An empty change to this hook's data.
-    pub(super) fn change(&self) -> HookDataChange {
+    pub(super) fn empty_change(&self) -> HookDataChange {
         HookDataChange {
             workspace: self.hook.workspace.clone(),
             hook: self.hook.name.clone(),
@@ -163,13 +163,13 @@ impl Intake {
                     events.push((event, one.is_repeatable));
                 }
                 Err(why) if one.is_copy => result.notes.push(format!("its copy is invalid: {why}")),
-                Err(why) => (result.outcome, result.message) = (Outcome::Invalid, why),
+                Err(why) => (result.outcome, result.message) = (DeliveryOutcome::Invalid, why),
             }
         }
 
         let mut places = places.into_iter();
         while !events.is_empty() {
-            let part = take_part(&mut events, |(event, _)| event.encoded_len());
+            let part = take_chunk(&mut events, |(event, _)| event.encoded_len());
             match self.send_or_keep(part).await {
                 Ok(routed) => {
                     for (result, (index, is_copy)) in routed.into_iter().zip(places.by_ref()) {
@@ -186,14 +186,14 @@ impl Intake {
 
     async fn link(
         &self,
-        linking: &[Linking],
+        linking: &[EventLinks],
         results: &[EventResult],
         first_seen: &[Option<i64>],
     ) -> Result<(), Status> {
         let mut records = Vec::new();
         for one in linking {
             let result = &results[one.index];
-            let view = self.api.catalog.newest();
+            let view = self.api.catalog.newest_view();
             let identity = view.identity(&self.hook.workspace);
             let customer = match customer_key(identity, &one.identifiers) {
                 _ if result.is_erased() => None,
@@ -219,9 +219,9 @@ impl Intake {
 
     async fn store_links(&self, mut records: Vec<HookRecord>) -> Result<(), Status> {
         while !records.is_empty() {
-            let links = take_part(&mut records, HookRecord::encoded_len);
-            let change = HookDataChange { links, ..self.change() };
-            exchange(&self.api, &change).await?;
+            let links = take_chunk(&mut records, HookRecord::encoded_len);
+            let change = HookDataChange { links, ..self.empty_change() };
+            apply_and_route(&self.api, &change).await?;
         }
         Ok(())
     }
@@ -232,9 +232,9 @@ impl Intake {
         events: Vec<(KeptEvent, bool)>,
     ) -> Result<Vec<EventResult>, Status> {
         let (wait, are_repeatable): (Vec<_>, Vec<_>) = events.into_iter().unzip();
-        let change = HookDataChange { wait, ..self.change() };
-        let routes = exchange(&self.api, &change).await?.routes.into_iter();
-        let routed: Vec<Routed> =
+        let change = HookDataChange { wait, ..self.empty_change() };
+        let routes = apply_and_route(&self.api, &change).await?.routes.into_iter();
+        let routed: Vec<RoutedEvent> =
             change.wait.into_iter().zip(routes.map(|route| route.links)).collect();
         Ok(self.send_routed(&routed, &are_repeatable).await)
     }
@@ -244,7 +244,7 @@ impl Intake {
     /// their own.
     pub(super) async fn send_routed(
         &self,
-        events: &[Routed],
+        events: &[RoutedEvent],
         are_repeatable: &[bool],
     ) -> Vec<EventResult> {
         let mut signals = Vec::new();
@@ -286,15 +286,15 @@ impl Intake {
 
         let mut sent = sent.into_iter();
         let each = events.iter().zip(counts).map(|((event, links), count)| {
-            let mut result = match sent.by_ref().take(count).max_by_key(EventResult::weight) {
+            let mut result = match sent.by_ref().take(count).max_by_key(EventResult::precedence) {
                 Some(result) => result,
                 None if links.is_empty() => EventResult::waiting(&event.reason),
-                None => EventResult::of_erased_record(),
+                None => EventResult::for_erased_record(),
             };
             // Each delivery of an event without a time gets its own time of arrival.
             let is_undated = event.signal.as_ref().and_then(|s| s.time) == Some(event.at);
-            if is_undated && result.outcome == Outcome::Conflict {
-                result.outcome = Outcome::Duplicate;
+            if is_undated && result.outcome == DeliveryOutcome::Conflict {
+                result.outcome = DeliveryOutcome::Duplicate;
                 result.message = "duplicate".to_owned();
             }
             result

@@ -3,7 +3,7 @@
 use super::{HooksService, dropped, forms, metrics, opt_outs, receive, records, segment};
 use sojourn_node_runtime::access::Rule;
 use sojourn_node_runtime::jobs::Job;
-use sojourn_node_runtime::registry::{Audience, Registry};
+use sojourn_node_runtime::registry::{Registry, RouteAudience};
 use sojourn_node_runtime::rpcs;
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
         Preview => HooksService::preview, Receiver, SignalsDefine;
         List => HooksService::list, Receiver, SignalsRead;
         Get => HooksService::get, Receiver, SignalsDefine;
-        Renew => HooksService::renewed, CatalogOwner, SignalsDefine, needs Hooks;
+        Renew => HooksService::renew, CatalogOwner, SignalsDefine, needs Hooks;
         Delete => HooksService::remove, CatalogOwner, SignalsDefine, needs Hooks;
     });
     rpcs!(registry, service.clone() => hookevents {
@@ -37,7 +37,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
 
     // A hook's URL contains its secret.
     let rule = ("/hooks/*", Rule::Public);
-    registry.add_routes(Audience::Programs, rule, receive::routes(service.clone()));
+    registry.add_routes(RouteAudience::Programs, rule, receive::routes(service.clone()));
     // The handlers check a write key or a form's token.
     let api = || service.clone();
     for (path, routes) in [
@@ -46,7 +46,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
         ("/sourceConfig*", segment::source_config_routes(api())),
         ("/beacon/*", segment::beacon_routes(api())),
     ] {
-        registry.add_routes(Audience::CrossSite, (path, Rule::Public), routes);
+        registry.add_routes(RouteAudience::CrossSite, (path, Rule::Public), routes);
     }
 
     registry.add_job(Job::restartable("hook_opt_outs", &service, opt_outs::retry_backlog));

@@ -1,6 +1,6 @@
 //! The results of a request's events, and the response that reports them.
 
-use super::deliveries::{Counts, Outcome};
+use super::deliveries::{DeliveryOutcome, OutcomeCounts};
 use crate::signals::answer;
 use axum::http::StatusCode;
 use axum::response::Response;
@@ -11,40 +11,40 @@ use sojourn_proto::v1;
 use tonic::{Code, Status};
 
 /// Events of a delivery that are listed.
-const LISTED: usize = 20;
+const MAX_LISTED_EVENTS: usize = 20;
 /// Bytes of a message or customer in the list of deliveries.
-const TEXT_BYTES: usize = 600;
+const MAX_TEXT_BYTES: usize = 600;
 
-const CONFLICT: &str = "dropped as a duplicate: an earlier event had the same ID but different content; if they are \
+const CONFLICT_MESSAGE: &str = "dropped as a duplicate: an earlier event had the same ID but different content; if they are \
                         different events, the ID needs another part, such as the event's type or time";
 
 pub(super) fn shorten(text: &str) -> String {
-    text[..text.floor_char_boundary(TEXT_BYTES)].to_owned()
+    text[..text.floor_char_boundary(MAX_TEXT_BYTES)].to_owned()
 }
 
 /// Seconds after which a sender should ask whether a search has finished.
-const SEARCH_RETRY: u64 = 5;
+const SEARCH_RETRY_SECONDS: u64 = 5;
 
 /// Why a request must not be acknowledged, whatever became of an event's signal: its opt-out may
 /// not be stored.
-pub(super) struct Incomplete {
+pub(super) struct IncompleteOptOut {
     status: StatusCode,
     retry_after: Option<u64>,
     pub(super) message: String,
 }
 
-impl Incomplete {
-    pub(super) fn searching() -> Incomplete {
-        Incomplete {
+impl IncompleteOptOut {
+    pub(super) fn still_searching() -> IncompleteOptOut {
+        IncompleteOptOut {
             status: StatusCode::SERVICE_UNAVAILABLE,
-            retry_after: Some(SEARCH_RETRY),
+            retry_after: Some(SEARCH_RETRY_SECONDS),
             message: "the search for the customer of an opt-out has not finished; try again later"
                 .to_owned(),
         }
     }
 
-    pub(super) fn exceeded(why: String) -> Incomplete {
-        Incomplete {
+    pub(super) fn limit_exceeded(why: String) -> IncompleteOptOut {
+        IncompleteOptOut {
             status: StatusCode::PAYLOAD_TOO_LARGE,
             retry_after: None,
             message: format!("some events or opt-outs could not be read: {why}"),
@@ -54,14 +54,14 @@ impl Incomplete {
 
 /// The result of one event.
 pub(super) struct EventResult {
-    pub(super) outcome: Outcome,
+    pub(super) outcome: DeliveryOutcome,
     pub(super) message: String,
     pub(super) notes: Vec<String>,
     pub(super) customer: String,
     pub(super) excerpt: String,
     /// The receipt or error of its signal, once that has been sent.
-    pub(super) reply: Option<answer::Item>,
-    pub(super) incomplete: Option<Incomplete>,
+    pub(super) reply: Option<answer::SignalResponse>,
+    pub(super) incomplete: Option<IncompleteOptOut>,
     /// Whether no signal was sent, because the customer has been erased.
     pub(super) withheld: bool,
 }
@@ -71,7 +71,7 @@ impl EventResult {
     pub(super) fn unsent(customer: Option<&v1::Identifier>, excerpt: String) -> EventResult {
         let customer = customer.map(|key| shorten(&format!("{}={}", key.name, key.value)));
         EventResult {
-            outcome: Outcome::Deferred,
+            outcome: DeliveryOutcome::Deferred,
             message: "not sent, because an earlier event must be delivered again".to_owned(),
             notes: Vec::new(),
             customer: customer.unwrap_or_default(),
@@ -86,8 +86,8 @@ impl EventResult {
     pub(super) fn waiting(reason: &str) -> EventResult {
         let message = format!("{reason} yet");
         EventResult {
-            outcome: Outcome::Waiting,
-            reply: Some(answer::Item {
+            outcome: DeliveryOutcome::Waiting,
+            reply: Some(answer::SignalResponse {
                 code: StatusCode::OK,
                 retry_after: None,
                 body: json!({ "message": message }),
@@ -98,9 +98,9 @@ impl EventResult {
     }
 
     /// The result of an event whose record belonged to an erased customer.
-    pub(super) fn of_erased_record() -> EventResult {
+    pub(super) fn for_erased_record() -> EventResult {
         EventResult {
-            outcome: Outcome::Ignored,
+            outcome: DeliveryOutcome::Ignored,
             message: "the record's customer has been erased".to_owned(),
             withheld: true,
             ..EventResult::unsent(None, String::new())
@@ -108,11 +108,11 @@ impl EventResult {
     }
 
     /// Among the results for a record's customers, the heaviest stands for the event.
-    pub(super) fn weight(&self) -> impl Ord + use<> {
+    pub(super) fn precedence(&self) -> impl Ord + use<> {
         (
             self.asks_for_retry(),
-            self.outcome == Outcome::Deferred,
-            self.outcome == Outcome::Accepted,
+            self.outcome == DeliveryOutcome::Deferred,
+            self.outcome == DeliveryOutcome::Accepted,
             self.has_arrived(),
             !self.is_erased(),
         )
@@ -120,10 +120,10 @@ impl EventResult {
 
     /// Takes over the result of sending the event, or a copy of it, to its record's customers.
     pub(super) fn take_routed(&mut self, mut routed: EventResult, is_copy: bool) {
-        if is_copy && routed.outcome != Outcome::Deferred {
+        if is_copy && routed.outcome != DeliveryOutcome::Deferred {
             let note = match routed.outcome {
-                Outcome::Accepted => format!("a copy went to {}", routed.customer),
-                Outcome::Waiting => format!("its copy waits: {}", routed.message),
+                DeliveryOutcome::Accepted => format!("a copy went to {}", routed.customer),
+                DeliveryOutcome::Waiting => format!("its copy waits: {}", routed.message),
                 _ if routed.outcome.is_failure() => format!("its copy failed: {}", routed.message),
                 _ => return,
             };
@@ -138,7 +138,10 @@ impl EventResult {
 
     /// Whether the signal has reached its customer, even if nothing uses it.
     pub(super) fn has_arrived(&self) -> bool {
-        matches!(self.outcome, Outcome::Accepted | Outcome::Unused | Outcome::Duplicate)
+        matches!(
+            self.outcome,
+            DeliveryOutcome::Accepted | DeliveryOutcome::Unused | DeliveryOutcome::Duplicate
+        )
     }
 
     /// Whether one of the signal's identifiers could not be linked.
@@ -148,17 +151,18 @@ impl EventResult {
 
     /// Whether the event is why the sender must deliver the request again.
     pub(super) fn asks_for_retry(&self) -> bool {
-        self.outcome == Outcome::Deferred && self.reply.is_some()
+        self.outcome == DeliveryOutcome::Deferred && self.reply.is_some()
     }
 
     /// Whether the event was dropped, and another mapping could deliver it.
     pub(super) fn is_dropped(&self) -> bool {
-        matches!(self.outcome, Outcome::NoCustomer | Outcome::Invalid) && !self.is_erased()
+        matches!(self.outcome, DeliveryOutcome::NoCustomer | DeliveryOutcome::Invalid)
+            && !self.is_erased()
     }
 
     /// Whether the event has become a signal, or may still do so without a replay.
     pub(super) fn may_have_been_sent(&self) -> bool {
-        !self.is_dropped() && self.outcome != Outcome::Ignored
+        !self.is_dropped() && self.outcome != DeliveryOutcome::Ignored
     }
 
     pub(super) fn set(&mut self, result: v1::ItemResult) {
@@ -166,24 +170,24 @@ impl EventResult {
             Some(v1::item_result::Result::Receipt(receipt)) => {
                 self.notes.extend(receipt.notes.iter().cloned());
                 Some(match (receipt.duplicate, receipt.content_differs) {
-                    (true, true) => Outcome::Conflict,
-                    (true, false) => Outcome::Duplicate,
+                    (true, true) => DeliveryOutcome::Conflict,
+                    (true, false) => DeliveryOutcome::Duplicate,
                     (false, _) if receipt.no_match && receipt.decision.is_empty() => {
-                        Outcome::Unused
+                        DeliveryOutcome::Unused
                     }
-                    (false, _) => Outcome::Accepted,
+                    (false, _) => DeliveryOutcome::Accepted,
                 })
             }
             _ => None,
         };
 
-        let reply = answer::item(result);
+        let reply = answer::signal_response(result);
         self.outcome = outcome.unwrap_or(match reply.code {
-            StatusCode::UNPROCESSABLE_ENTITY => Outcome::Invalid,
-            _ => Outcome::Deferred,
+            StatusCode::UNPROCESSABLE_ENTITY => DeliveryOutcome::Invalid,
+            _ => DeliveryOutcome::Deferred,
         });
         self.message = match self.outcome {
-            Outcome::Conflict => CONFLICT.to_owned(),
+            DeliveryOutcome::Conflict => CONFLICT_MESSAGE.to_owned(),
             _ => reply.summary().to_owned(),
         };
         self.reply = Some(reply);
@@ -205,7 +209,8 @@ impl EventResult {
 
     /// Whether the signal took effect, or belongs to a customer who has been erased.
     pub(super) fn is_settled(&self) -> bool {
-        matches!(self.outcome, Outcome::Accepted | Outcome::Duplicate) || self.is_erased()
+        matches!(self.outcome, DeliveryOutcome::Accepted | DeliveryOutcome::Duplicate)
+            || self.is_erased()
     }
 
     /// The whole batch was refused, for example by a quota. The sender keeps the event.
@@ -214,10 +219,10 @@ impl EventResult {
             Code::ResourceExhausted => StatusCode::TOO_MANY_REQUESTS,
             _ => StatusCode::SERVICE_UNAVAILABLE,
         };
-        self.outcome = Outcome::Deferred;
+        self.outcome = DeliveryOutcome::Deferred;
         self.withheld = false;
         self.message = status.message().to_owned();
-        self.reply = Some(answer::Item {
+        self.reply = Some(answer::SignalResponse {
             code,
             retry_after: Some(1),
             body: json!({ "error": status.message() }),
@@ -226,14 +231,14 @@ impl EventResult {
 }
 
 /// The results of a request's events, in order.
-pub struct Delivered {
+pub struct DeliveryResults {
     pub(super) results: Vec<EventResult>,
     pub(super) is_batch: bool,
 }
 
-impl Delivered {
-    pub(super) fn counts(&self) -> Counts {
-        let mut counts = Counts::new();
+impl DeliveryResults {
+    pub(super) fn counts(&self) -> OutcomeCounts {
+        let mut counts = OutcomeCounts::new();
         for result in &self.results {
             *counts.entry(result.outcome).or_default() += 1;
         }
@@ -241,18 +246,20 @@ impl Delivered {
     }
 
     /// The events that failed, were ignored, wait or have notes, failures first.
-    pub(super) fn listed(&self) -> Vec<v1::DeliveryEvent> {
+    pub(super) fn notable_events(&self) -> Vec<v1::DeliveryEvent> {
         let notable = |result: &EventResult| {
             result.outcome.is_failure()
-                || matches!(result.outcome, Outcome::Ignored | Outcome::Waiting)
+                || matches!(result.outcome, DeliveryOutcome::Ignored | DeliveryOutcome::Waiting)
                 || !result.notes.is_empty()
         };
         let mut listed: Vec<_> =
             (0u32..).zip(&self.results).filter(|(_, result)| notable(result)).collect();
         listed.sort_by_key(|(_, result)| !result.outcome.is_failure());
-        let each = listed.into_iter().take(LISTED).map(|(index, result)| {
+        let each = listed.into_iter().take(MAX_LISTED_EVENTS).map(|(index, result)| {
             let message = match result.outcome {
-                Outcome::Accepted | Outcome::Unused | Outcome::Duplicate => result.notes.join("; "),
+                DeliveryOutcome::Accepted
+                | DeliveryOutcome::Unused
+                | DeliveryOutcome::Duplicate => result.notes.join("; "),
                 _ => result.message.clone(),
             };
             v1::DeliveryEvent {
@@ -267,7 +274,7 @@ impl Delivered {
     }
 
     /// The incomplete event that decides the response. One that a retry can complete comes first.
-    fn incomplete(&self) -> Option<&Incomplete> {
+    fn first_incomplete(&self) -> Option<&IncompleteOptOut> {
         self.results
             .iter()
             .filter_map(|r| r.incomplete.as_ref())
@@ -276,16 +283,16 @@ impl Delivered {
 
     /// The status, delay and reason, if the sender must deliver the request again. With 413, it
     /// must send less at once.
-    pub fn retry(&self) -> Option<(StatusCode, Option<u64>, &str)> {
+    pub fn required_retry(&self) -> Option<(StatusCode, Option<u64>, &str)> {
         let replies = self
             .results
             .iter()
-            .filter(|r| r.outcome == Outcome::Deferred)
+            .filter(|r| r.outcome == DeliveryOutcome::Deferred)
             .filter_map(|result| result.reply.as_ref());
         if let Some(worst) = replies.max_by_key(|reply| (reply.retry_after, reply.code)) {
             return Some((worst.code, worst.retry_after, worst.summary()));
         }
-        let first = self.incomplete()?;
+        let first = self.first_incomplete()?;
         Some((first.status, first.retry_after, first.message.as_str()))
     }
 
@@ -298,11 +305,11 @@ impl Delivered {
             .collect();
         let failed =
             self.results.iter().enumerate().filter(|(_, result)| result.outcome.is_failure());
-        let failures = failed.take(LISTED).map(|(index, result)| {
+        let failures = failed.take(MAX_LISTED_EVENTS).map(|(index, result)| {
             json!({ "index": index, "outcome": result.outcome.name(), "error": shorten(&result.message) })
         });
         let mut summary = json!({ "counts": counts, "failures": failures.collect::<Vec<_>>() });
-        if let Some(incomplete) = self.incomplete() {
+        if let Some(incomplete) = self.first_incomplete() {
             summary["error"] = incomplete.message.as_str().into();
         }
         summary
@@ -311,7 +318,7 @@ impl Delivered {
     /// The response of a hook. An event that will never be accepted gets 200, because senders
     /// disable URLs that keep failing. With `reports_invalid`, an invalid one gets 422.
     pub fn response(&mut self, reports_invalid: bool) -> Response {
-        let (status, retry_after, _) = self.retry().unwrap_or((StatusCode::OK, None, ""));
+        let (status, retry_after, _) = self.required_retry().unwrap_or((StatusCode::OK, None, ""));
         let single = self.results.first_mut().filter(|_| !self.is_batch);
         let Some(result) = single else {
             return answer::respond(status, retry_after, self.summary());
@@ -325,7 +332,7 @@ impl Delivered {
             body["error"] = incomplete.message.as_str().into();
         }
         match result.outcome {
-            Outcome::Invalid if reports_invalid => {
+            DeliveryOutcome::Invalid if reports_invalid => {
                 answer::respond(StatusCode::UNPROCESSABLE_ENTITY, None, body)
             }
             _ => answer::respond(status, retry_after, body),

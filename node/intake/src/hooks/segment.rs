@@ -2,10 +2,10 @@
 //! need. A write key is the token of a hook.
 
 use super::HooksService;
-use super::deliver::{self, Intake, Refusal, decode};
+use super::deliver::{self, HookIntake, Refusal, decode};
 use super::verify::basic_credentials;
 use crate::hooks::definition;
-use crate::hooks::deliveries::Outcome;
+use crate::hooks::deliveries::DeliveryOutcome;
 use crate::signals::answer;
 use axum::Router;
 use axum::body::Bytes;
@@ -20,7 +20,7 @@ use sojourn_formats::hook::segment::{BATCH_BYTES, CALL_BYTES, CALLS, Envelope, S
 use sojourn_formats::hook::{Items, decompress};
 
 /// The headers that Segment's and RudderStack's libraries send from a browser.
-const REQUEST_HEADERS: &str = "authorization, content-encoding, content-type, x-retry-count, anonymousid, sentat, \
+const CORS_ALLOWED_HEADERS: &str = "authorization, content-encoding, content-type, x-retry-count, anonymousid, sentat, \
                                rsa-recovered, rsa-retry-attempt, rsa-retry-reason, rsa-since-first-attempt, \
                                rsa-since-last-attempt";
 
@@ -56,7 +56,7 @@ pub fn beacon_routes(api: HooksService) -> Router {
         .with_state(api)
 }
 
-fn text<'h>(headers: &'h HeaderMap, name: &header::HeaderName) -> Option<&'h str> {
+fn header_text<'h>(headers: &'h HeaderMap, name: &header::HeaderName) -> Option<&'h str> {
     let value = headers.get(name)?;
     Some(value.to_str().unwrap_or_default())
 }
@@ -66,7 +66,7 @@ fn text<'h>(headers: &'h HeaderMap, name: &header::HeaderName) -> Option<&'h str
 fn with_cors(api: &HooksService, headers: &HeaderMap, mut response: Response) -> Response {
     let workspaces = &api.catalog.state().workspaces;
     let is_allowed =
-        text(headers, &header::ORIGIN).is_some_and(|o| workspaces.any_allows_origin(o));
+        header_text(headers, &header::ORIGIN).is_some_and(|o| workspaces.any_allows_origin(o));
     let sent = response.headers_mut();
     sent.insert(header::VARY, HeaderValue::from_static("origin"));
     if let Some(origin) = headers.get(header::ORIGIN).filter(|_| is_allowed) {
@@ -80,28 +80,28 @@ fn with_cors(api: &HooksService, headers: &HeaderMap, mut response: Response) ->
 async fn preflight(State(api): State<HooksService>, headers: HeaderMap) -> Response {
     let allowed = [
         (header::ACCESS_CONTROL_ALLOW_METHODS, "GET, POST"),
-        (header::ACCESS_CONTROL_ALLOW_HEADERS, REQUEST_HEADERS),
+        (header::ACCESS_CONTROL_ALLOW_HEADERS, CORS_ALLOWED_HEADERS),
         (header::ACCESS_CONTROL_MAX_AGE, "600"),
     ];
     with_cors(&api, &headers, (StatusCode::NO_CONTENT, allowed).into_response())
 }
 
-fn failure(status: StatusCode, retry_after: Option<u64>, message: &str) -> Response {
+fn error_response(status: StatusCode, retry_after: Option<u64>, message: &str) -> Response {
     let code = status.canonical_reason().unwrap_or_default().to_ascii_lowercase().replace(' ', "_");
     let body = json!({ "success": false, "code": code, "message": message });
     answer::respond(status, retry_after, body)
 }
 
-fn refused(refusal: &Refusal) -> Response {
+fn refusal_response(refusal: &Refusal) -> Response {
     // Segment uses 400 for every request that must not be repeated as it is.
     let status = match refusal.status {
         StatusCode::PAYLOAD_TOO_LARGE => StatusCode::BAD_REQUEST,
         status => status,
     };
-    failure(status, refusal.retry_after, refusal.message())
+    error_response(status, refusal.retry_after, refusal.message())
 }
 
-fn find(api: &HooksService, key: &str) -> Result<Intake, Refusal> {
+fn find_write_key(api: &HooksService, key: &str) -> Result<HookIntake, Refusal> {
     let found = api
         .catalog
         .state()
@@ -111,11 +111,11 @@ fn find(api: &HooksService, key: &str) -> Result<Intake, Refusal> {
         .map(|hook| (definition(&hook), hook));
     match found.filter(|(settings, _)| settings.write_key.is_some()) {
         Some((settings, hook)) => {
-            let intake = Intake::new(api.clone(), hook, settings);
-            intake.require_decided().map_err(|refusal| intake.refuse(refusal))?;
+            let intake = HookIntake::new(api.clone(), hook, settings);
+            intake.require_restore_decision().map_err(|refusal| intake.refuse(refusal))?;
             Ok(intake)
         }
-        None => Err(deliver::unknown(
+        None => Err(deliver::unknown_token_refusal(
             api,
             StatusCode::UNAUTHORIZED,
             "the write key is missing or unknown; create one with `sojourn hook put NAME --segment server`",
@@ -123,13 +123,13 @@ fn find(api: &HooksService, key: &str) -> Result<Intake, Refusal> {
     }
 }
 
-fn is_browser_key(intake: &Intake) -> bool {
+fn is_browser_key(intake: &HookIntake) -> bool {
     let key = intake.settings.write_key.as_ref();
     key.is_some_and(|key| key.browser)
 }
 
-fn check_origin(intake: &Intake, headers: &HeaderMap) -> Result<(), Refusal> {
-    let Some(origin) = text(headers, &header::ORIGIN) else {
+fn check_origin(intake: &HookIntake, headers: &HeaderMap) -> Result<(), Refusal> {
+    let Some(origin) = header_text(headers, &header::ORIGIN) else {
         return Ok(());
     };
     let state = intake.api.catalog.state();
@@ -144,7 +144,7 @@ fn check_origin(intake: &Intake, headers: &HeaderMap) -> Result<(), Refusal> {
     } else {
         return Ok(());
     };
-    Err(Refusal::new(StatusCode::FORBIDDEN, Outcome::Unauthorized, why))
+    Err(Refusal::new(StatusCode::FORBIDDEN, DeliveryOutcome::Unauthorized, why))
 }
 
 /// Returns the settings that a library loads before it sends anything.
@@ -154,12 +154,13 @@ fn configuration(
     headers: &HeaderMap,
     body: impl FnOnce(&str) -> Value,
 ) -> Response {
-    let checked = find(api, key).and_then(|intake| match check_origin(&intake, headers) {
-        Ok(()) => Ok(intake),
-        Err(refusal) => Err(intake.refuse(refusal)),
-    });
+    let checked =
+        find_write_key(api, key).and_then(|intake| match check_origin(&intake, headers) {
+            Ok(()) => Ok(intake),
+            Err(refusal) => Err(intake.refuse(refusal)),
+        });
     let response = match checked {
-        Err(refusal) => refused(&refusal),
+        Err(refusal) => refusal_response(&refusal),
         Ok(intake) => answer::respond(StatusCode::OK, None, body(&intake.hook.name)),
     };
     with_cors(api, headers, response)
@@ -203,7 +204,7 @@ fn key_in_query(uri: &Uri) -> Option<String> {
 
 /// The user name of Basic authentication.
 fn basic_user(headers: &HeaderMap) -> Option<String> {
-    let credentials = basic_credentials(text(headers, &header::AUTHORIZATION)?)?;
+    let credentials = basic_credentials(header_text(headers, &header::AUTHORIZATION)?)?;
     let user = std::str::from_utf8(&credentials).ok()?.split(':').next()?;
     (!user.is_empty()).then(|| user.to_owned())
 }
@@ -217,21 +218,21 @@ async fn receive(
     let name = uri.path().trim_start_matches("/v1/");
     let call = CALLS.into_iter().find(|call| call.starts_with(name));
     let key = basic_user(&headers).or_else(|| key_in_query(&uri));
-    let response = match read(&api, call, key, &headers, body).await {
+    let response = match read_calls(&api, call, key, &headers, body).await {
         Ok((intake, items)) => send(&intake, items).await,
-        Err(refusal) => refused(&refusal),
+        Err(refusal) => refusal_response(&refusal),
     };
     with_cors(&api, &headers, response)
 }
 
 /// Finds the write key and maps the calls. A refusal is recorded if the key is known.
-async fn read(
+async fn read_calls(
     api: &HooksService,
     call: Option<&'static str>,
     key: Option<String>,
     headers: &HeaderMap,
     body: Result<Bytes, BytesRejection>,
-) -> Result<(Intake, Items), Refusal> {
+) -> Result<(HookIntake, Items), Refusal> {
     let limit = call.map_or(BATCH_BYTES, |_| CALL_BYTES);
     let body = body.map_err(|rejection| {
         let why = match rejection.status() {
@@ -240,28 +241,29 @@ async fn read(
             }
             _ => rejection.body_text(),
         };
-        Refusal::new(rejection.status(), Outcome::Unreadable, why)
+        Refusal::new(rejection.status(), DeliveryOutcome::Unreadable, why)
     });
 
     let shared = api.clone();
     let headers = headers.clone();
     decode(api, move || {
         let api = &shared;
-        let unreadable = |refusal: Refusal| match key.as_deref().map(|key| find(api, key)) {
+        let unreadable = |refusal: Refusal| match key.as_deref().map(|key| find_write_key(api, key))
+        {
             Some(Ok(intake)) => intake.refuse(refusal),
             _ => refusal,
         };
 
-        let encoding = text(&headers, &header::CONTENT_ENCODING).unwrap_or_default();
+        let encoding = header_text(&headers, &header::CONTENT_ENCODING).unwrap_or_default();
         let body =
             body.and_then(|body| Ok(decompress(encoding, &body, limit)?)).map_err(unreadable)?;
         let envelope = Envelope::parse(&body).map_err(|error| unreadable(error.into()))?;
 
         let key = key.as_deref().or(envelope.write_key.as_deref());
-        let mut intake = find(api, key.unwrap_or_default())?;
+        let mut intake = find_write_key(api, key.unwrap_or_default())?;
         intake.keep_body(&body);
 
-        let view = api.catalog.newest();
+        let view = api.catalog.newest_view();
         let source = Source {
             hook: &intake.settings,
             identity: view.identity(&intake.hook.workspace),
@@ -277,13 +279,13 @@ async fn read(
     .await
 }
 
-async fn send(intake: &Intake, items: Items) -> Response {
+async fn send(intake: &HookIntake, items: Items) -> Response {
     let delivered = match intake.deliver(items, false).await {
         Ok(delivered) => delivered,
-        Err(refusal) => return refused(&intake.refuse(refusal)),
+        Err(refusal) => return refusal_response(&intake.refuse(refusal)),
     };
-    let response = match delivered.retry() {
-        Some((status, retry_after, why)) => failure(status, retry_after, why),
+    let response = match delivered.required_retry() {
+        Some((status, retry_after, why)) => error_response(status, retry_after, why),
         // The public learns nothing about customers or earlier events.
         None if is_browser_key(intake) => {
             answer::respond(StatusCode::OK, None, json!({ "success": true }))

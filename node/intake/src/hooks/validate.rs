@@ -8,27 +8,27 @@ use sojourn_formats::hook::segment::{
 use sojourn_formats::hook::{Algorithm, Definition};
 use sojourn_journey::data::identifier::is_name;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::limits::{ATTRIBUTES, RESERVED_APPLICATIONS, SIGNAL_IDENTIFIERS};
+use sojourn_journey::limits::{ATTRIBUTES_PER_CUSTOMER, RESERVED_APPLICATIONS, SIGNAL_IDENTIFIERS};
 use sojourn_journey::linking::Settings;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1;
 use tonic::Status;
 
 /// Further parts of a composite ID.
-const ID_PARTS: usize = 8;
+const MAX_ID_PARTS: usize = 8;
 /// Bytes of a write key's type prefix.
-const PREFIX_BYTES: usize = 65;
+const MAX_PREFIX_BYTES: usize = 65;
 /// Fields of a public form.
-const FORM_FIELDS: usize = 32;
+const MAX_FORM_FIELDS: usize = 32;
 /// Bytes of the URL that a form redirects to.
-const REDIRECT_BYTES: usize = 2_000;
+const MAX_REDIRECT_URL_BYTES: usize = 2_000;
 
 fn ensure(holds: bool, field: &str, expected: &str) -> Result<(), Status> {
     if holds { Ok(()) } else { Err(invalid_field(field, expected)) }
 }
 
 /// Whether the hook uses anything that needs `Feature::GeneralHooks`.
-pub(super) fn is_general(hook: &v1::Hook) -> bool {
+pub(super) fn needs_general_hooks(hook: &v1::Hook) -> bool {
     !hook.document.is_empty()
         || hook.write_key.is_some()
         || hook.each.is_some()
@@ -43,7 +43,7 @@ fn names_secret(hook: &v1::Hook) -> bool {
 }
 
 /// Checks a hook, and returns its parsed document if it has one. Parsing blocks.
-pub(super) fn mapping(hook: &v1::Hook) -> Result<Option<Definition>, Status> {
+pub(super) fn check_mapping(hook: &v1::Hook) -> Result<Option<Definition>, Status> {
     ensure(
         Identifier::new(&hook.name, "x").is_ok(),
         "hook.name",
@@ -70,7 +70,7 @@ pub(super) fn mapping(hook: &v1::Hook) -> Result<Option<Definition>, Status> {
             "hook.form",
             "a form cannot have pointers, a document, a signature check or a write key",
         )?;
-        return public_form(hook, form).map(|()| None);
+        return check_public_form(hook, form).map(|()| None);
     }
     if let Some(key) = &hook.write_key {
         ensure(
@@ -78,10 +78,10 @@ pub(super) fn mapping(hook: &v1::Hook) -> Result<Option<Definition>, Status> {
             "hook.write_key",
             "a write key cannot have pointers, a document or a signature check",
         )?;
-        return write_key(hook, key).map(|()| None);
+        return check_write_key(hook, key).map(|()| None);
     }
     if hook.document.is_empty() {
-        return pointer_hook(hook).map(|()| None);
+        return check_pointer_hook(hook).map(|()| None);
     }
 
     let has_header = hook.check.as_ref().is_some_and(|c| !c.header.is_empty());
@@ -94,18 +94,18 @@ pub(super) fn mapping(hook: &v1::Hook) -> Result<Option<Definition>, Status> {
         Definition::parse(&hook.document).map_err(|why| invalid_field("hook.document", why))?;
 
     if let Some(url) = definition.verify.as_ref().and_then(|v| v.jwks.as_ref()) {
-        key_set_url(url)
+        check_key_set_url(url)
             .map_err(|why| invalid_field("hook.document", format!("verify.jwks: {why}")))?;
     }
     for topic in definition.verify.iter().flat_map(|verify| &verify.topics) {
-        key_set_url(&topic.service)
+        check_key_set_url(&topic.service)
             .map_err(|why| invalid_field("hook.document", format!("verify.service: {why}")))?;
     }
     Ok(Some(definition))
 }
 
 /// Checks that a hook names a secret exactly if it uses one.
-pub(super) fn secret(hook: &v1::Hook, definition: Option<&Definition>) -> Result<(), Status> {
+pub(super) fn check_secret(hook: &v1::Hook, definition: Option<&Definition>) -> Result<(), Status> {
     let Some(definition) = definition else {
         return Ok(());
     };
@@ -124,7 +124,7 @@ pub(super) fn secret(hook: &v1::Hook, definition: Option<&Definition>) -> Result
     }
 }
 
-fn key_set_url(text: &str) -> Result<(), String> {
+fn check_key_set_url(text: &str) -> Result<(), String> {
     let url = url::Url::parse(text).map_err(|error| format!("invalid URL: {error}"))?;
     let is_loopback = match url.host() {
         Some(url::Host::Ipv4(address)) => address.is_loopback(),
@@ -139,7 +139,7 @@ fn key_set_url(text: &str) -> Result<(), String> {
     }
 }
 
-fn public_form(hook: &v1::Hook, form: &v1::PublicForm) -> Result<(), Status> {
+fn check_public_form(hook: &v1::Hook, form: &v1::PublicForm) -> Result<(), Status> {
     let sample = v1::Signal {
         id: hook.name.clone(),
         source: hook.name.clone(),
@@ -154,23 +154,25 @@ fn public_form(hook: &v1::Hook, form: &v1::PublicForm) -> Result<(), Status> {
         "expected a signal type such as newsletter.requested; Sojourn's own types, such as email.subscribed, are not allowed",
     )?;
     ensure(
-        form.fields.len() <= FORM_FIELDS && form.fields.iter().all(|name| is_name(name)),
+        form.fields.len() <= MAX_FORM_FIELDS && form.fields.iter().all(|name| is_name(name)),
         "hook.form.fields",
         "expected up to 32 names made of letters, digits, _, . and -",
     )?;
     let is_web = ["https://", "http://"].iter().any(|scheme| form.redirect.starts_with(scheme));
     ensure(
-        is_web && form.redirect.len() <= REDIRECT_BYTES && url::Url::parse(&form.redirect).is_ok(),
+        is_web
+            && form.redirect.len() <= MAX_REDIRECT_URL_BYTES
+            && url::Url::parse(&form.redirect).is_ok(),
         "hook.form.redirect",
         "expected the full URL of the page to show afterwards, such as https://example.org/thanks",
     )
 }
 
-fn write_key(hook: &v1::Hook, key: &v1::WriteKey) -> Result<(), Status> {
+fn check_write_key(hook: &v1::Hook, key: &v1::WriteKey) -> Result<(), Status> {
     let prefix = type_prefix(hook);
     let application = prefix.split('.').next().unwrap_or_default();
     ensure(
-        is_name(&prefix) && prefix.len() <= PREFIX_BYTES && !application.is_empty(),
+        is_name(&prefix) && prefix.len() <= MAX_PREFIX_BYTES && !application.is_empty(),
         "hook.type",
         "expected a prefix of up to 64 letters, digits, _, . and -",
     )?;
@@ -193,7 +195,7 @@ fn write_key(hook: &v1::Hook, key: &v1::WriteKey) -> Result<(), Status> {
     )?;
 
     ensure(
-        key.traits.len() <= ATTRIBUTES && (key.browser || key.traits.is_empty()),
+        key.traits.len() <= ATTRIBUTES_PER_CUSTOMER && (key.browser || key.traits.is_empty()),
         "hook.write_key.traits",
         "expected up to 64 traits, and only for a browser key; a server key sets every trait",
     )?;
@@ -209,7 +211,7 @@ fn write_key(hook: &v1::Hook, key: &v1::WriteKey) -> Result<(), Status> {
     }
 }
 
-fn pointer_hook(hook: &v1::Hook) -> Result<(), Status> {
+fn check_pointer_hook(hook: &v1::Hook) -> Result<(), Status> {
     let prefix = hook.r#type.trim_end_matches('.');
     ensure(
         !hook.type_at.is_empty() || is_name(&hook.r#type),
@@ -249,7 +251,7 @@ fn pointer_hook(hook: &v1::Hook) -> Result<(), Status> {
     }
 
     ensure(
-        hook.id_parts.len() <= ID_PARTS && hook.id_parts.iter().all(|part| !part.is_empty()),
+        hook.id_parts.len() <= MAX_ID_PARTS && hook.id_parts.iter().all(|part| !part.is_empty()),
         "hook.id_parts",
         "expected at most 8 pointers or headers",
     )?;
@@ -281,7 +283,7 @@ fn pointer_hook(hook: &v1::Hook) -> Result<(), Status> {
 }
 
 /// Checks that an update does not give more rights to a token that may be public.
-pub(super) fn same_kind(before: &v1::Hook, after: &v1::Hook) -> Result<(), String> {
+pub(super) fn require_same_kind(before: &v1::Hook, after: &v1::Hook) -> Result<(), String> {
     let kind = |hook: &v1::Hook| match &hook.write_key {
         None if hook.form.is_some() => "a public form",
         None => "a webhook",

@@ -9,7 +9,7 @@ use super::HooksService;
 use super::deliver::Refusal;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD_NO_PAD;
-use public_key::Kind;
+use public_key::KeyKind;
 use ring::hmac;
 use ring::signature::{self, UnparsedPublicKey, VerificationAlgorithm};
 use sha2::{Digest, Sha256};
@@ -20,20 +20,20 @@ use sojourn_proto::v1;
 use subtle::ConstantTimeEq as _;
 
 /// How far the time of a Standard Webhooks signature may be from the server's clock, in seconds.
-const TOLERANCE: u64 = 300;
+const TIMESTAMP_TOLERANCE_SECONDS: u64 = 300;
 /// Secrets that are valid at the same time, one per line, so that they can be rotated.
-const SECRETS: usize = 4;
+const MAX_ACTIVE_SECRETS: usize = 4;
 
 /// The keys that this node has fetched.
 #[derive(Default)]
 pub struct KeySets {
-    jwks: fetch::Cache<serde_json::Value>,
-    certificates: fetch::Cache<Vec<u8>>,
+    jwks: fetch::KeyCache<serde_json::Value>,
+    certificates: fetch::KeyCache<Vec<u8>>,
 }
 
 /// The content of a request that has passed its check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Verified {
+pub(super) enum VerifiedContent {
     Events,
     /// The sender only manages its subscription, and needs no further action.
     Handshake,
@@ -60,7 +60,7 @@ pub(super) fn named_secret(
 
 /// Checks a request to a hook that has no document. `generated` is used if the check names no
 /// secret.
-pub(super) fn check(
+pub(super) fn check_signature(
     check: &v1::HookCheck,
     secret: Option<String>,
     generated: &str,
@@ -79,8 +79,10 @@ pub(super) fn check(
         return Err("webhook-timestamp is missing, expected seconds since 1970".to_owned());
     };
     let off = (clock::wall().0 / 1_000_000).saturating_sub(at);
-    if off.unsigned_abs() > TOLERANCE {
-        return Err(format!("webhook-timestamp is off by {off} s: expected at most {TOLERANCE}"));
+    if off.unsigned_abs() > TIMESTAMP_TOLERANCE_SECONDS {
+        return Err(format!(
+            "webhook-timestamp is off by {off} s: expected at most {TIMESTAMP_TOLERANCE_SECONDS}"
+        ));
     }
 
     let secret = secret.as_deref().unwrap_or(generated);
@@ -93,12 +95,12 @@ pub(super) fn check(
 }
 
 /// Checks a request against a document's `verify`.
-pub(super) async fn proof(
+pub(super) async fn check_proof(
     api: &HooksService,
     (workspace, hook): (&str, &v1::Hook),
     verify: &Verify,
     proof: &Proof,
-) -> Result<Verified, Refusal> {
+) -> Result<VerifiedContent, Refusal> {
     let now = clock::wall().0;
     if let Some(off) = proof.time.map(|time| time.abs_diff(now))
         && off > verify.tolerance.unsigned_abs()
@@ -110,11 +112,12 @@ pub(super) async fn proof(
         )));
     }
 
-    let fetcher = fetch::Fetcher { api, workspace };
+    let fetcher = fetch::KeyFetcher { api, workspace };
     let token = proof.given.first().map_or("", String::as_str);
     if let Some(url) = &verify.jwks {
-        jwt::verify(fetcher, token, jwt::Keys::Published(url), &verify.claims, now).await?;
-        return Ok(Verified::Events);
+        jwt::verify(fetcher, token, jwt::VerificationKeys::Published(url), &verify.claims, now)
+            .await?;
+        return Ok(VerifiedContent::Events);
     }
     if verify.by == Algorithm::Sns {
         return sns::verify(fetcher, &verify.topics, &proof.signed).await;
@@ -123,7 +126,7 @@ pub(super) async fn proof(
     let check = hook.check.clone().unwrap_or_default();
     let secret = named_secret(api, workspace, &check)?.unwrap_or_default();
     let mut secrets = secret_lines(&secret);
-    secrets.truncate(SECRETS);
+    secrets.truncate(MAX_ACTIVE_SECRETS);
     if secrets.is_empty() {
         return Err(Refusal::unavailable("the hook's secret is empty"));
     }
@@ -153,7 +156,14 @@ pub(super) async fn proof(
 
     let is_valid = match verify.by {
         Algorithm::Jwt => {
-            jwt::verify(fetcher, token, jwt::Keys::Shared(&secrets), &verify.claims, now).await?;
+            jwt::verify(
+                fetcher,
+                token,
+                jwt::VerificationKeys::Shared(&secrets),
+                &verify.claims,
+                now,
+            )
+            .await?;
             true
         }
         // It needs no secret, and was checked above.
@@ -172,15 +182,19 @@ pub(super) async fn proof(
             ));
         }
         Algorithm::Ecdsa => is_signed_by(
-            Kind::P256,
+            KeyKind::P256,
             &[&signature::ECDSA_P256_SHA256_ASN1, &signature::ECDSA_P256_SHA256_FIXED],
         )?,
-        Algorithm::RsaSha256 => is_signed_by(Kind::Rsa, &[&signature::RSA_PKCS1_2048_8192_SHA256])?,
-        Algorithm::RsaSha512 => is_signed_by(Kind::Rsa, &[&signature::RSA_PKCS1_2048_8192_SHA512])?,
-        Algorithm::Ed25519 => is_signed_by(Kind::Ed25519, &[&signature::ED25519])?,
+        Algorithm::RsaSha256 => {
+            is_signed_by(KeyKind::Rsa, &[&signature::RSA_PKCS1_2048_8192_SHA256])?
+        }
+        Algorithm::RsaSha512 => {
+            is_signed_by(KeyKind::Rsa, &[&signature::RSA_PKCS1_2048_8192_SHA512])?
+        }
+        Algorithm::Ed25519 => is_signed_by(KeyKind::Ed25519, &[&signature::ED25519])?,
     };
     if is_valid {
-        Ok(Verified::Events)
+        Ok(VerifiedContent::Events)
     } else {
         Err(Refusal::unauthorized(
             "the signature does not match; check the secret and, if the sender signs the URL, listen.public_url",
@@ -192,7 +206,7 @@ pub(super) async fn proof(
 fn is_signed_with_public_key(
     proof: &Proof,
     secret: &str,
-    kind: Kind,
+    kind: KeyKind,
     algorithms: &[&'static dyn VerificationAlgorithm],
 ) -> Result<bool, Refusal> {
     let keys = public_key::parse(secret, kind);
@@ -200,7 +214,7 @@ fn is_signed_with_public_key(
         let why = format!("the hook's secret is not {}", kind.describe());
         return Err(Refusal::unavailable(why));
     }
-    Ok(keys.iter().take(SECRETS).any(|key| {
+    Ok(keys.iter().take(MAX_ACTIVE_SECRETS).any(|key| {
         algorithms.iter().any(|algorithm| {
             let key = UnparsedPublicKey::new(*algorithm, key);
             proof
@@ -228,11 +242,11 @@ fn with_other_port(signed: &[u8], public_url: &str) -> Option<Vec<u8>> {
 /// The `USER:PASSWORD` in an `Authorization` header.
 pub(super) fn basic_credentials(header: &str) -> Option<Vec<u8>> {
     let (scheme, encoded) = header.split_once(' ')?;
-    base64(encoded.trim()).filter(|_| scheme.eq_ignore_ascii_case("basic"))
+    decode_base64(encoded.trim()).filter(|_| scheme.eq_ignore_ascii_case("basic"))
 }
 
 /// Decodes base64 in either alphabet, with or without padding.
-fn base64(text: &str) -> Option<Vec<u8>> {
+fn decode_base64(text: &str) -> Option<Vec<u8>> {
     let standard = text.trim_end_matches('=').replace('-', "+").replace('_', "/");
     BASE64_STANDARD_NO_PAD.decode(standard).ok()
 }
@@ -241,5 +255,5 @@ fn base64(text: &str) -> Option<Vec<u8>> {
 fn decodings(given: &str) -> impl Iterator<Item = Vec<u8>> + use<> {
     let unprefixed = ["sha256=", "sha512=", "sha1="].iter().find_map(|p| given.strip_prefix(p));
     let given = unprefixed.unwrap_or(given);
-    hex::decode(given).ok().into_iter().chain(base64(given))
+    hex::decode(given).ok().into_iter().chain(decode_base64(given))
 }

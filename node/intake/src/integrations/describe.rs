@@ -9,7 +9,7 @@ use sojourn_proto::v1;
 use std::sync::LazyLock;
 
 /// Describes the built-in presets, which are parsed once.
-pub(super) fn built_in() -> Result<Vec<v1::Preset>, String> {
+pub(super) fn built_in_presets() -> Result<Vec<v1::Preset>, String> {
     static ALL: LazyLock<Result<Vec<v1::Preset>, String>> = LazyLock::new(|| {
         let all = Files::built_in().map(|(name, files)| {
             let described = Preset::parse(files).and_then(|parsed| preset(&parsed));

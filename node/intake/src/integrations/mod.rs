@@ -12,7 +12,7 @@ mod register;
 pub(crate) use register::register;
 
 use crate::hooks::HooksService;
-use crate::limits::INTEGRATIONS;
+use crate::limits::MAX_INTEGRATIONS_PER_WORKSPACE;
 use serde::{Deserialize, Serialize};
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{TextKind, Texts};
@@ -40,7 +40,7 @@ service!(IntegrationsService {
 /// An integration as it is stored, in JSON.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-struct Record {
+struct IntegrationRecord {
     preset: String,
     custom: bool,
     files: Files,
@@ -53,14 +53,14 @@ struct Record {
     outgoing: bool,
 }
 
-impl Record {
-    fn of(saved: &CatalogDraft) -> Record {
+impl IntegrationRecord {
+    fn from_saved(saved: &CatalogDraft) -> IntegrationRecord {
         serde_json::from_str(&saved.text).unwrap_or_default()
     }
 }
 
 /// Runs work that parses expressions, which is too slow for an async thread.
-async fn blocking<T: Send + 'static>(
+async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Status> {
     tokio::task::spawn_blocking(work)
@@ -69,12 +69,12 @@ async fn blocking<T: Send + 'static>(
 }
 
 impl IntegrationsService {
-    fn saved(&self, space: &str, name: &str) -> Option<Arc<CatalogDraft>> {
+    fn find_saved(&self, space: &str, name: &str) -> Option<Arc<CatalogDraft>> {
         self.api.catalog.texts(TextKind::Integration).get(space, name).cloned()
     }
 
     fn endpoint(&self, space: &str, name: &str) -> Option<v1::Endpoint> {
-        let view = self.api.catalog.newest();
+        let view = self.api.catalog.newest_view();
         view.workspace(space)?.endpoints.get(name).cloned()
     }
 
@@ -87,15 +87,15 @@ impl IntegrationsService {
         &self,
         space: &str,
         name: &str,
-        record: Record,
+        record: IntegrationRecord,
     ) -> Result<v1::IntegrationOverrides, Status> {
         let hook = self.hook(space, name);
         let endpoint = self.endpoint(space, name);
-        blocking(move || overrides::find(&record, hook, endpoint)).await
+        run_blocking(move || overrides::find(&record, hook, endpoint)).await
     }
 
     /// The table requires only the permission for endpoints.
-    fn may_change_hooks(&self, call: &CallContext, space: &str) -> Result<(), Status> {
+    fn require_hook_permission(&self, call: &CallContext, space: &str) -> Result<(), Status> {
         let access = self.api.catalog.access();
         call.caller.require(&access, Permission::SignalsDefine, space)
     }
@@ -106,13 +106,15 @@ impl IntegrationsService {
         call: &CallContext,
         (space, name): (&str, &str),
         by: &str,
-        record: Option<&Record>,
+        record: Option<&IntegrationRecord>,
     ) -> Result<(), Status> {
         let id = TextId { kind: TextKind::Integration, workspace: space, name };
         let decide = |all: &Texts, _| {
-            if all.get(space, name).is_none() && all.of(space).count() >= INTEGRATIONS {
+            if all.get(space, name).is_none()
+                && all.in_workspace(space).count() >= MAX_INTEGRATIONS_PER_WORKSPACE
+            {
                 return Err(format!(
-                    "workspace {space} has reached the limit of {INTEGRATIONS} integrations; remove one first"
+                    "workspace {space} has reached the limit of {MAX_INTEGRATIONS_PER_WORKSPACE} integrations; remove one first"
                 ));
             }
             let Some(record) = record else {
@@ -134,7 +136,7 @@ impl IntegrationsService {
         (hook, endpoint): (bool, bool),
     ) -> Result<(), Status> {
         if hook {
-            self.may_change_hooks(call, space)?;
+            self.require_hook_permission(call, space)?;
         }
 
         if endpoint && self.endpoint(space, name).is_some() {
@@ -160,7 +162,7 @@ impl IntegrationsService {
     async fn describe(&self, saved: &CatalogDraft) -> Result<v1::Integration, Status> {
         let space = &saved.workspace;
         let name = &saved.journey;
-        let record = Record::of(saved);
+        let record = IntegrationRecord::from_saved(saved);
         let endpoint = self.endpoint(space, name).filter(|_| record.outgoing);
         let hook = self.hook(space, name).filter(|_| record.incoming);
         let incoming = hook.is_some();
@@ -188,7 +190,7 @@ impl IntegrationsService {
             signals: files.signals.clone(),
         });
 
-        let preset = blocking(move || describe::preset(&Preset::parse(files)?)).await?;
+        let preset = run_blocking(move || describe::preset(&Preset::parse(files)?)).await?;
         // One preset that this release cannot read must not hide the other integrations.
         let preset = preset.unwrap_or_else(|why| v1::Preset {
             title: record.preset.clone(),
@@ -220,7 +222,7 @@ impl IntegrationsService {
         request: v1::ListPresetsRequest,
     ) -> Result<v1::ListPresetsResponse, Status> {
         workspace(&request.workspace)?;
-        let presets = blocking(describe::built_in).await?;
+        let presets = run_blocking(describe::built_in_presets).await?;
         Ok(v1::ListPresetsResponse {
             presets: presets.map_err(|why| with_reason(Code::Internal, "internal", why))?,
         })
@@ -233,7 +235,7 @@ impl IntegrationsService {
     ) -> Result<v1::ListIntegrationsResponse, Status> {
         let space = workspace(&request.workspace)?;
         let all = self.api.catalog.texts(TextKind::Integration);
-        let all: Vec<_> = all.of(space).cloned().collect();
+        let all: Vec<_> = all.in_workspace(space).cloned().collect();
         let mut integrations = Vec::new();
         for saved in all {
             integrations.push(self.describe(&saved).await?);
@@ -248,7 +250,9 @@ impl IntegrationsService {
     ) -> Result<v1::DeleteIntegrationResponse, Status> {
         let key = (workspace(&request.workspace)?, request.name.as_str());
         let by = actor(&request.actor)?;
-        let Some(record) = self.saved(key.0, key.1).map(|saved| Record::of(&saved)) else {
+        let Some(record) =
+            self.find_saved(key.0, key.1).map(|saved| IntegrationRecord::from_saved(&saved))
+        else {
             return Ok(v1::DeleteIntegrationResponse { deleted: false });
         };
         self.delete_parts(call, key, by, (record.incoming, record.outgoing)).await?;

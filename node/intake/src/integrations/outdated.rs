@@ -4,7 +4,7 @@
 //! on them. Opt-outs cannot wait for that, so they are read with the current preset, as are merges
 //! and changes of address.
 
-use super::Record;
+use super::IntegrationRecord;
 use sojourn_engine::catalog::TextKind;
 use sojourn_formats::presets::{Files, Preset};
 use sojourn_journey::feature::Feature;
@@ -12,12 +12,16 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::stored::CatalogHook;
 
 /// A hook document without the optional `common_signals`, whose absence does not make it outdated.
-fn rules(document: &str) -> Option<&str> {
+fn without_common_signals(document: &str) -> Option<&str> {
     document.split("# If common_signals is set").next()
 }
 
 /// Adapts a built-in preset to the cluster's feature level, and to the integration that it updates.
-pub(super) fn adapt(api: &ApiContext, files: &mut Files, installed: Option<&Record>) {
+pub(super) fn adapt_preset(
+    api: &ApiContext,
+    files: &mut Files,
+    installed: Option<&IntegrationRecord>,
+) {
     if let Some(installed) = installed.filter(|record| record.incoming) {
         files.keep_identifiers(&installed.files);
     }
@@ -28,17 +32,18 @@ pub(super) fn adapt(api: &ApiContext, files: &mut Files, installed: Option<&Reco
     }
 }
 
-impl Record {
+impl IntegrationRecord {
     /// Whether saving it again would change it.
     pub(super) fn is_outdated(&self, api: &ApiContext) -> bool {
         self.newer_files().is_some_and(|mut files| {
-            adapt(api, &mut files, Some(self));
+            adapt_preset(api, &mut files, Some(self));
             self.differs_from(&files)
         })
     }
 
     fn differs_from(&self, files: &Files) -> bool {
-        (self.incoming && rules(&files.hook) != rules(&self.files.hook))
+        (self.incoming
+            && without_common_signals(&files.hook) != without_common_signals(&self.files.hook))
             || (self.outgoing && files.endpoint != self.files.endpoint)
     }
 
@@ -49,9 +54,9 @@ impl Record {
         (self.differs_from(&files) && !self.custom).then_some(files)
     }
 
-    fn owning(api: &ApiContext, hook: &CatalogHook) -> Option<Record> {
+    fn for_hook(api: &ApiContext, hook: &CatalogHook) -> Option<IntegrationRecord> {
         let all = api.catalog.texts(TextKind::Integration);
-        let record = Record::of(all.get(&hook.workspace, &hook.name)?);
+        let record = IntegrationRecord::from_saved(all.get(&hook.workspace, &hook.name)?);
         record.incoming.then_some(record)
     }
 
@@ -64,14 +69,14 @@ impl Record {
 
 /// The current preset's document, if the hook has an older one that nobody has edited.
 pub(crate) fn newer_document(api: &ApiContext, hook: &CatalogHook, stored: &str) -> Option<String> {
-    let record = Record::owning(api, hook)?;
+    let record = IntegrationRecord::for_hook(api, hook)?;
     let newer = record.document(record.newer_files()?)?;
     (record.document(record.files.clone())? == stored).then_some(newer)
 }
 
 /// A warning if the hook belongs to an outdated integration.
 pub(crate) fn warning(api: &ApiContext, hook: &CatalogHook) -> Option<String> {
-    Record::owning(api, hook).filter(|record| record.is_outdated(api))?;
+    IntegrationRecord::for_hook(api, hook).filter(|record| record.is_outdated(api))?;
     Some(format!(
         "this hook comes from an older preset, which may miss opt-outs or use the wrong address; update it with \
          `sojourn integration add {}`",

@@ -1,7 +1,7 @@
 //! Finds the changes that `hook put` and `endpoint put` have made to an integration, so that an
 //! update can keep them.
 
-use super::Record;
+use super::IntegrationRecord;
 use sojourn_formats::presets::Preset;
 use sojourn_proto::v1;
 
@@ -11,7 +11,7 @@ const NO_DEFINITION: &str = "{}";
 /// Compares an integration's hook and endpoint with what its record generates. Parsing the preset
 /// blocks.
 pub(super) fn find(
-    record: &Record,
+    record: &IntegrationRecord,
     hook: Option<v1::Hook>,
     endpoint: Option<v1::Endpoint>,
 ) -> v1::IntegrationOverrides {

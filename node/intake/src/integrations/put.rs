@@ -5,7 +5,9 @@
 //! preset and settings only afterwards, so that a part that is still old is not mistaken for an
 //! edited one.
 
-use super::{IntegrationsService, Record, WEBHOOK_SECRET, blocking, describe, overrides};
+use super::{
+    IntegrationRecord, IntegrationsService, WEBHOOK_SECRET, describe, overrides, run_blocking,
+};
 use sojourn_formats::presets::{Files, Preset, Values};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::Settings;
@@ -18,7 +20,10 @@ use sojourn_proto::v1::{self, IntegrationParts};
 use tonic::{Code, Status};
 
 /// Applies a request to the stored record, if there is one.
-fn updated(before: Option<&Record>, request: &v1::PutIntegrationRequest) -> Result<Record, Status> {
+fn updated_record(
+    before: Option<&IntegrationRecord>,
+    request: &v1::PutIntegrationRequest,
+) -> Result<IntegrationRecord, Status> {
     let mut record = before.cloned().unwrap_or_default();
     let names = [&request.preset, &record.preset, &request.name];
     let preset = names.into_iter().find(|name| !name.is_empty()).cloned().unwrap_or_default();
@@ -79,7 +84,7 @@ fn updated(before: Option<&Record>, request: &v1::PutIntegrationRequest) -> Resu
 /// Checks that each credential is needed, and that each needed one is given or stored.
 fn check_credentials(
     preset: &v1::Preset,
-    record: &Record,
+    record: &IntegrationRecord,
     given: &[v1::EndpointCredential],
     is_stored: impl Fn(&str) -> bool,
 ) -> Result<(), Status> {
@@ -216,10 +221,11 @@ impl IntegrationsService {
         let by = actor(&request.actor)?;
         Identifier::new(name, "x").map_err(|why| errors::invalid_field("name", why))?;
 
-        let before = self.saved(space, name).map(|saved| Record::of(&saved));
-        let mut record = updated(before.as_ref(), request)?;
+        let before =
+            self.find_saved(space, name).map(|saved| IntegrationRecord::from_saved(&saved));
+        let mut record = updated_record(before.as_ref(), request)?;
         if !record.custom {
-            super::outdated::adapt(&self.api, &mut record.files, before.as_ref());
+            super::outdated::adapt_preset(&self.api, &mut record.files, before.as_ref());
         }
         let before = before.unwrap_or_default();
 
@@ -252,7 +258,7 @@ impl IntegrationsService {
         let kept = overrides::warning(name, &edited).filter(|_| request.overrides.is_none());
 
         let files = record.files.clone();
-        let parsed = blocking(move || {
+        let parsed = run_blocking(move || {
             let preset = Preset::parse(files)?;
             describe::preset(&preset).map(|described| (preset, described))
         });
@@ -289,7 +295,7 @@ impl IntegrationsService {
         let mut put_hook =
             v1::PutHookRequest { workspace: space.to_owned(), actor: by.to_owned(), hook: None };
         if record.incoming {
-            self.may_change_hooks(call, space)?;
+            self.require_hook_permission(call, space)?;
             let needs_secret = described.credentials.iter().any(|c| c.incoming);
             let is_built_in = !record.custom && edited.hook.is_none();
             let earlier = (hook, edited.hook);
@@ -304,7 +310,7 @@ impl IntegrationsService {
         self.delete_parts(call, (space, name), by, dropped).await?;
         let is_new = before.preset.is_empty();
         if (before.incoming, before.outgoing) != (record.incoming, record.outgoing) {
-            let claim = Record {
+            let claim = IntegrationRecord {
                 incoming: record.incoming,
                 outgoing: record.outgoing,
                 ..if is_new { record.clone() } else { before }
@@ -321,7 +327,7 @@ impl IntegrationsService {
             let saved = hooks.save(call, &put_hook).await?;
             response.hook_url = saved.address;
             response.warnings.extend(saved.warnings);
-            let view = self.api.catalog.newest();
+            let view = self.api.catalog.newest_view();
             let unlinked = identity_warning(&preset, view.identity(space));
             response.warnings.extend(unlinked);
         }
@@ -329,7 +335,7 @@ impl IntegrationsService {
             self.store(call, (space, name), by, Some(&record)).await?;
         }
 
-        let saved = self.saved(space, name).unwrap_or_default();
+        let saved = self.find_saved(space, name).unwrap_or_default();
         let integration = self.describe(&saved).await?;
         self.warn_of_unreadable_secrets(space, &integration, &mut response);
         response.warnings.extend(kept);

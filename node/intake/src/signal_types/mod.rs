@@ -6,7 +6,7 @@ pub(crate) mod titles;
 pub(crate) use register::register;
 
 use crate::limits;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::limits::IDENTIFIER_VALUE_BYTES;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
@@ -19,9 +19,9 @@ use std::time::Duration;
 use tonic::Status;
 
 /// The longest wait for another node.
-const PEER_WAIT: Duration = Duration::from_secs(2);
-/// Room for a position on each of [`limits::NODES`] nodes.
-const CURSOR_BYTES: usize = 4 << 10;
+const PEER_TIMEOUT: Duration = Duration::from_secs(2);
+/// Room for a position on each of [`limits::MAX_NODES`] nodes.
+const MAX_CURSOR_BYTES: usize = 4 << 10;
 
 service!(SignalTypesService);
 
@@ -32,7 +32,8 @@ impl SignalTypesService {
         request: v1::ListSignalTypesRequest,
     ) -> Result<v1::ListSignalTypesResponse, Status> {
         let space = workspace(&request.workspace)?;
-        let missing_nodes = sync::pull(&self.api.membership, PEER_WAIT.min(call.left() / 2)).await;
+        let missing_nodes =
+            sync::pull(&self.api.membership, PEER_TIMEOUT.min(call.time_left() / 2)).await;
         let mut response = self.api.shards.signal_types.types(space);
         response.missing_nodes = missing_nodes;
 
@@ -51,7 +52,7 @@ impl SignalTypesService {
 
         types.retain(|seen| request.r#type.is_empty() || seen.r#type == request.r#type);
         for seen in types {
-            let users = journeys.iter().filter(|j| j.names(&seen.r#type));
+            let users = journeys.iter().filter(|j| j.uses_signal_type(&seen.r#type));
             seen.journeys = users.map(|journey| journey.name.clone()).collect();
             if request.r#type.is_empty() {
                 seen.example.clear();
@@ -69,26 +70,27 @@ impl SignalTypesService {
         for (field, text, most) in [
             ("type", &request.r#type, IDENTIFIER_VALUE_BYTES),
             ("customer", &request.customer, IDENTIFIER_VALUE_BYTES),
-            ("cursor", &request.cursor, CURSOR_BYTES),
+            ("cursor", &request.cursor, MAX_CURSOR_BYTES),
         ] {
             if text.len() > most {
                 let expected = format!("expected at most {most} bytes");
                 return Err(errors::invalid_field(field, expected));
             }
         }
-        if request.limit > limits::FEED_PAGE {
-            let expected = format!("{}: expected at most {}", request.limit, limits::FEED_PAGE);
+        if request.limit > limits::MAX_FEED_PAGE_SIGNALS {
+            let expected =
+                format!("{}: expected at most {}", request.limit, limits::MAX_FEED_PAGE_SIGNALS);
             return Err(errors::invalid_field("limit", expected));
         }
         if request.limit == 0 {
-            request.limit = limits::PAGE as u32;
+            request.limit = limits::DEFAULT_PAGE_SIZE as u32;
         }
-        let within = PEER_WAIT.min(call.left() / 2);
-        Ok(sync::recent(&self.api.membership, &request, within).await)
+        let within = PEER_TIMEOUT.min(call.time_left() / 2);
+        Ok(sync::recent_signals(&self.api.membership, &request, within).await)
     }
 
-    fn live_journeys(&self, space: &str) -> Vec<Arc<Compiled>> {
-        let view = self.api.catalog.newest();
+    fn live_journeys(&self, space: &str) -> Vec<Arc<CompiledJourney>> {
+        let view = self.api.catalog.newest_view();
         view.workspace(space)
             .into_iter()
             .flat_map(|workspace| workspace.journeys.values())

@@ -20,11 +20,11 @@ fn validate(titles: &[v1::TypeTitle]) -> Result<(), Status> {
         if !is_name(r#type) {
             return wrong(format!("{type:?} is not a valid signal type", type = r#type));
         }
-        let long = title.len() > limits::TITLE_BYTES;
+        let long = title.len() > limits::MAX_TITLE_BYTES;
         if long || title.trim() != title || title.chars().any(char::is_control) {
             return wrong(format!(
                 "{type}: expected a single-line title of at most {} bytes, without leading or trailing spaces",
-                limits::TITLE_BYTES,
+                limits::MAX_TITLE_BYTES,
                 type = r#type
             ));
         }
@@ -61,27 +61,31 @@ pub(crate) async fn put(
     validate(&request.titles)?;
 
     let mut changed = 0;
-    let applied = api.catalog.change_unviewed(actor(&request.actor)?, call.left(), |state| {
-        let titles = &state.titles;
-        let new = changes(titles, space, request);
-        changed = u32::try_from(new.len()).unwrap_or(u32::MAX);
+    let applied = api.catalog.change_without_awaiting_view(
+        actor(&request.actor)?,
+        call.time_left(),
+        |state| {
+            let titles = &state.titles;
+            let new = changes(titles, space, request);
+            changed = u32::try_from(new.len()).unwrap_or(u32::MAX);
 
-        let types: BTreeSet<&str> = titles
-            .of(space)
-            .map(|(kind, _)| kind)
-            .chain(new.iter().map(|one| &*one.r#type))
-            .collect();
-        if types.len() > limits::TITLES {
-            return Err(format!(
-                "workspace {space} would have titles for {} types; the limit is {}",
-                types.len(),
-                limits::TITLES
-            ));
-        }
-        Ok((!new.is_empty()).then_some(Change::Titles(TitlesChange { titles: new })))
-    });
+            let types: BTreeSet<&str> = titles
+                .in_workspace(space)
+                .map(|(kind, _)| kind)
+                .chain(new.iter().map(|one| &*one.r#type))
+                .collect();
+            if types.len() > limits::MAX_TITLES_PER_WORKSPACE {
+                return Err(format!(
+                    "workspace {space} would have titles for {} types; the limit is {}",
+                    types.len(),
+                    limits::MAX_TITLES_PER_WORKSPACE
+                ));
+            }
+            Ok((!new.is_empty()).then_some(Change::Titles(TitlesChange { titles: new })))
+        },
+    );
 
-    applied.await.map_err(errors::not_changed)?;
+    applied.await.map_err(errors::change_failed)?;
     Ok(v1::PutTitlesResponse { changed })
 }
 

@@ -14,13 +14,13 @@ use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::Code;
 
-pub fn refused(code: StatusCode, error: &str) -> Response {
+pub fn error_response(code: StatusCode, error: &str) -> Response {
     (code, Json(json!({ "error": error }))).into_response()
 }
 
 /// The response to a request whose body is too large or could not be read.
-pub fn unreadable(rejection: &BytesRejection) -> Response {
-    refused(rejection.status(), &why_unreadable(rejection))
+pub fn unreadable_body_response(rejection: &BytesRejection) -> Response {
+    error_response(rejection.status(), &why_unreadable(rejection))
 }
 
 /// Says why a body could not be read.
@@ -28,22 +28,22 @@ pub fn why_unreadable(rejection: &BytesRejection) -> String {
     match rejection.status() {
         StatusCode::PAYLOAD_TOO_LARGE => format!(
             "the body is too large: the limit is {} bytes ({} MiB)",
-            limits::BATCH_BYTES,
-            limits::BATCH_BYTES >> 20
+            limits::MAX_BATCH_BYTES,
+            limits::MAX_BATCH_BYTES >> 20
         ),
         _ => rejection.body_text(),
     }
 }
 
 /// The response to one signal.
-pub struct Item {
+pub struct SignalResponse {
     pub code: StatusCode,
     /// The retry delay, in seconds.
     pub retry_after: Option<u64>,
     pub body: Value,
 }
 
-impl Item {
+impl SignalResponse {
     /// The signal's result in one word, or the error.
     pub fn summary(&self) -> &str {
         let summary = self.body.get("fate").or_else(|| self.body.get("error"));
@@ -52,20 +52,20 @@ impl Item {
 }
 
 /// The results of a request's signals, in order.
-pub struct Answered(Vec<Item>);
+pub struct SignalResponses(Vec<SignalResponse>);
 
-impl Answered {
+impl SignalResponses {
     /// Sends the valid signals in order. Invalid ones keep their errors as results.
     ///
     /// # Errors
     /// The answer to all of them, where they cannot be sent together.
-    pub async fn of(
+    pub async fn send(
         api: &Arc<ApiContext>,
         space: &str,
         signals: Vec<Result<v1::Signal, String>>,
-    ) -> Result<Answered, Response> {
+    ) -> Result<SignalResponses, Response> {
         let mut valid = Vec::new();
-        let mut answers: Vec<Option<Item>> = Vec::new();
+        let mut answers: Vec<Option<SignalResponse>> = Vec::new();
         for signal in signals {
             answers.push(match signal {
                 Ok(signal) => {
@@ -73,8 +73,8 @@ impl Answered {
                     None
                 }
                 Err(error) => {
-                    api.metrics.invalid();
-                    Some(Item {
+                    api.metrics.count_invalid();
+                    Some(SignalResponse {
                         code: StatusCode::UNPROCESSABLE_ENTITY,
                         retry_after: None,
                         body: json!({ "error": error }),
@@ -86,28 +86,28 @@ impl Answered {
         let batch = v1::SendBatchRequest { workspace: space.to_owned(), signals: valid };
         let sent = send_batch(api, CallContext::internal(), batch)
             .await
-            .map_err(|status| refused(StatusCode::PAYLOAD_TOO_LARGE, status.message()))?;
+            .map_err(|status| error_response(StatusCode::PAYLOAD_TOO_LARGE, status.message()))?;
         let mut results = sent.results.into_iter();
 
         let answers = answers.into_iter().map(|invalid| {
             // there are as many results as signals
-            invalid.unwrap_or_else(|| item(results.next().unwrap_or_default()))
+            invalid.unwrap_or_else(|| signal_response(results.next().unwrap_or_default()))
         });
-        Ok(Answered(answers.collect()))
+        Ok(SignalResponses(answers.collect()))
     }
 
     /// The response to a single signal.
-    pub fn one(mut self) -> Response {
+    pub fn into_single_response(mut self) -> Response {
         match self.0.pop() {
             Some(item) => respond(item.code, item.retry_after, item.body),
-            None => refused(StatusCode::INTERNAL_SERVER_ERROR, "no answer"),
+            None => error_response(StatusCode::INTERNAL_SERVER_ERROR, "no answer"),
         }
     }
 
     /// The response to a batch, with a result for each signal. Senders may look only at the status,
     /// so it is 200 only if nothing needs to be sent again and at least one signal was accepted (or
     /// the batch was empty).
-    pub fn all(self) -> Response {
+    pub fn into_batch_response(self) -> Response {
         let none_accepted = self.0.iter().all(|item| item.code != StatusCode::OK);
         let worst = self
             .0
@@ -131,10 +131,10 @@ pub fn respond(code: StatusCode, retry_after: Option<u64>, body: Value) -> Respo
 }
 
 /// Converts the result of a signal.
-pub fn item(result: v1::ItemResult) -> Item {
+pub fn signal_response(result: v1::ItemResult) -> SignalResponse {
     let error = match result.result {
         Some(v1::item_result::Result::Receipt(receipt)) => {
-            return Item {
+            return SignalResponse {
                 code: StatusCode::OK,
                 retry_after: None,
                 body: receipt_json(&sojourn_types::Receipt::of_wire(receipt)),
@@ -155,5 +155,9 @@ pub fn item(result: v1::ItemResult) -> Item {
         Code::DeadlineExceeded => (StatusCode::GATEWAY_TIMEOUT, soon),
         _ => (StatusCode::INTERNAL_SERVER_ERROR, None),
     };
-    Item { code, retry_after, body: json!({ "error": error.message, "cause": error.cause }) }
+    SignalResponse {
+        code,
+        retry_after,
+        body: json!({ "error": error.message, "cause": error.cause }),
+    }
 }

@@ -7,16 +7,16 @@ pub mod unmatched;
 pub(crate) use register::register;
 
 use crate::limits;
-use sojourn_engine::request::{Input, Reply, Responder};
+use sojourn_engine::request::{CustomerInput, Reply, Responder};
 use sojourn_journey::customers::contact::consent::SUBSCRIBED_SIGNAL;
 use sojourn_node_runtime::access::signals::SourceCheck;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::errors::{self, item_of, status_of};
+use sojourn_node_runtime::errors::{self, status_of, to_item_result};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::router::peer;
 use sojourn_node_runtime::service;
 use sojourn_node_runtime::signals::{
-    admit_one, count, prepare, refused, send_batch, submit_in_turn,
+    admit_one, prepare, record_reply, rejected_item, send_batch, submit_with_backpressure,
 };
 use sojourn_node_runtime::workspaces::admit;
 use sojourn_proto::codec::{Encoded, encode_ack};
@@ -35,7 +35,7 @@ type AckSender = mpsc::Sender<Result<Encoded<v1::StreamResponse>, Status>>;
 type AckStream = Pin<Box<dyn Stream<Item = Result<Encoded<v1::StreamResponse>, Status>> + Send>>;
 
 /// Waits for room in a stream's window. Returns `None` if the stream or the node closes first.
-async fn take_room(
+async fn acquire_window_permits(
     api: &ApiContext,
     window: &Arc<Semaphore>,
     size: u32,
@@ -58,9 +58,9 @@ fn responder(
     acks: mpsc::UnboundedSender<Vec<u8>>,
 ) -> Responder {
     let metrics = api.metrics.clone();
-    Responder::in_turn(move |reply| {
-        count(&metrics, &call, &reply);
-        let result = Some(item_of(reply));
+    Responder::waiting_callback(move |reply| {
+        record_reply(&metrics, &call, &reply);
+        let result = Some(to_item_result(reply));
         // The client may have disconnected.
         let _ = acks.send(encode_ack(&v1::Ack { number, result }));
         drop(room);
@@ -81,14 +81,14 @@ impl SignalsService {
 
         let mut access = SourceCheck::new(&self.api, &call, signals::Send::PATH);
         let (customer, input) = prepare(&self.api, &mut access, &workspace, signal)
-            .inspect_err(|_| self.api.metrics.invalid())?;
+            .inspect_err(|_| self.api.metrics.count_invalid())?;
 
-        let shard = self.api.shards.of(customer.hash);
+        let shard = self.api.shards.shard_of(customer.hash);
         let reply = match admit_one(&self.api, &call, &customer.workspace, &input) {
             Ok(()) => self.api.send(customer, input, &call).await,
             Err(reply) => reply,
         };
-        count(&self.api.metrics, &call, &reply);
+        record_reply(&self.api.metrics, &call, &reply);
 
         match reply {
             Reply::Receipt(receipt) => Ok(v1::SendResponse { receipt: Some(receipt) }),
@@ -129,9 +129,9 @@ impl SignalsService {
 
         // A forwarding node uses one stream for all shards, and one stalled shard must not fill it.
         let (max_signals, max_bytes) = if opened.forwarded {
-            (limits::IN_FLIGHT_HOP, limits::HOP_BYTES)
+            (limits::MAX_FORWARDED_SIGNALS, limits::MAX_FORWARDED_BYTES)
         } else {
-            (limits::STREAM_WINDOW, limits::STREAM_BYTES)
+            (limits::MAX_STREAM_SIGNALS_IN_FLIGHT, limits::MAX_STREAM_BYTES_IN_FLIGHT)
         };
         let window = Arc::new(Semaphore::new(max_signals));
 
@@ -200,13 +200,13 @@ impl StreamReader {
             };
 
             // Apply backpressure once the client's window is full.
-            let Some(slot) = take_room(&api, &window, 1).await else {
+            let Some(slot) = acquire_window_permits(&api, &window, 1).await else {
                 return;
             };
             slot.forget();
             // A signal larger than the window waits until the window is empty.
             let size = request.signal.len().min(max_bytes) as u32;
-            let Some(room) = take_room(&api, &bytes, size).await else {
+            let Some(room) = acquire_window_permits(&api, &bytes, size).await else {
                 return;
             };
 
@@ -218,12 +218,12 @@ impl StreamReader {
             let mut prepared = decoded
                 .and_then(|signal| prepare(&api, &mut access, &request.workspace, Some(signal)));
             if opened.forwarded {
-                prepared = prepared.and_then(|signal| peer::routed(signal, request.signal));
+                prepared = prepared.and_then(|signal| peer::apply_routing(signal, request.signal));
             }
 
             match prepared {
                 Ok((customer, input)) => {
-                    let call = opened.renewed(Instant::now());
+                    let call = opened.with_fresh_deadline(Instant::now());
                     let responder = responder(&api, call, number, room, replies_tx.clone());
                     let admitted = if refused_consent {
                         admit(&api, &call, &customer.workspace, 1)
@@ -231,13 +231,15 @@ impl StreamReader {
                         admit_one(&api, &call, &customer.workspace, &input)
                     };
                     if admitted.is_err()
-                        && let Input::Signal { signal, .. } = &input
+                        && let CustomerInput::Signal { signal, .. } = &input
                     {
                         refused_consent |= signal.kind == SUBSCRIBED_SIGNAL;
                     }
                     match admitted {
-                        Ok(()) => submit_in_turn(&api, customer, input, responder, &call).await,
-                        Err(reply) => responder.give(reply),
+                        Ok(()) => {
+                            submit_with_backpressure(&api, customer, input, responder, &call).await
+                        }
+                        Err(reply) => responder.send(reply),
                     }
                 }
 
@@ -249,8 +251,8 @@ impl StreamReader {
                 }
 
                 Err(status) => {
-                    api.metrics.invalid();
-                    let result = Some(refused(&status));
+                    api.metrics.count_invalid();
+                    let result = Some(rejected_item(&status));
                     let ack = v1::Ack { number, result };
                     let response = v1::StreamResponse { acks: vec![ack] };
                     window.add_permits(1);
@@ -272,7 +274,7 @@ async fn write_acks(
     let mut batch = Vec::new();
     while replies.recv_many(&mut batch, 256).await > 0 {
         window.add_permits(batch.len());
-        let response = Encoded::joined(std::mem::take(&mut batch));
+        let response = Encoded::concat(std::mem::take(&mut batch));
         if acks_tx.send(Ok(response)).await.is_err() {
             break;
         }

@@ -5,15 +5,15 @@ use crate::limits;
 use prost::Message;
 use sojourn_engine::catalog::View;
 use sojourn_engine::convert::Unreadable;
-use sojourn_engine::convert::linking::origin_from;
-use sojourn_engine::convert::value::identifier_from;
+use sojourn_engine::convert::linking::origin_from_proto;
+use sojourn_engine::convert::value::identifier_from_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::decision::{Decision, DecisionPart};
 use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::identifier::{ExecutionId, Origin, customer_hash};
 use sojourn_journey::executions::event::EventKind;
-use sojourn_node_journeys::executions::unreadable;
+use sojourn_node_journeys::executions::read_error_status;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::every_node::{self, Peers};
 use sojourn_node_runtime::fields::workspace;
@@ -25,18 +25,18 @@ use std::time::{Duration, Instant};
 use tonic::Status;
 
 /// The time limit for filling a page. After it, a short page is returned with a token to continue.
-const PAGE_TIME: Duration = Duration::from_secs(1);
+const PAGE_TIME_LIMIT: Duration = Duration::from_secs(1);
 
 /// A log index, and a position within that entry.
 type RecordPosition = (u64, u32);
 /// The start of a newest-first scan.
-const NEWEST: RecordPosition = (u64::MAX, u32::MAX);
+const NEWEST_POSITION: RecordPosition = (u64::MAX, u32::MAX);
 /// How long to wait for another node's sample.
-const SAMPLE_WITHIN: Duration = Duration::from_secs(1);
+const SAMPLE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The minimum number of entries to examine before a page may time out.
-const LEAST: usize = 1_024;
+const MIN_ENTRIES_EXAMINED: usize = 1_024;
 /// The number of buffered entries to examine per lock acquisition.
-const AT_ONCE: usize = 1_024;
+const MAX_ENTRIES_PER_LOCK: usize = 1_024;
 
 sojourn_node_runtime::page_token! {
     /// The hash of a filter, and the shard and position before which the next page starts.
@@ -59,19 +59,19 @@ struct Filter {
 }
 
 impl Filter {
-    fn takes(&self, s: &stored::UnmatchedSignal) -> bool {
+    fn matches(&self, s: &stored::UnmatchedSignal) -> bool {
         let is = |wanted: &str, found: &str| wanted.is_empty() || wanted == found;
         s.workspace == self.workspace
-            && self.is_named(&s.r#type)
+            && self.is_used_by_journey(&s.r#type)
             && is(&self.journey, &s.journey)
             && is(&self.stage, &s.stage)
             && is(&self.kind, &s.r#type)
     }
 
-    fn is_named(&self, kind: &str) -> bool {
+    fn is_used_by_journey(&self, kind: &str) -> bool {
         self.named.as_ref().is_none_or(|view| {
             let workspace = view.workspace(&self.workspace);
-            workspace.is_some_and(|w| w.names(kind))
+            workspace.is_some_and(|w| w.mentions_signal_type(kind))
         })
     }
 }
@@ -85,7 +85,7 @@ pub async fn list(
     request: v1::ListUnmatchedRequest,
     call: &CallContext,
 ) -> Result<v1::ListUnmatchedResponse, Status> {
-    let page = sojourn_node_journeys::executions::list::page_of(request.page_size)?;
+    let page = sojourn_node_journeys::executions::list::resolve_page_size(request.page_size)?;
     let bare =
         v1::ListUnmatchedRequest { page_size: 0, page_token: String::new(), ..request.clone() };
     let hash = xxhash_rust::xxh3::xxh3_64(&bare.encode_to_vec());
@@ -95,7 +95,7 @@ pub async fn list(
         journey: request.journey,
         stage: request.stage,
         kind: request.r#type,
-        named: request.nothing_at_all.then(|| api.catalog.newest()),
+        named: request.nothing_at_all.then(|| api.catalog.newest_view()),
     });
 
     let mut answer = v1::ListUnmatchedResponse::default();
@@ -105,15 +105,15 @@ pub async fn list(
             // The forwarding node requests the remaining shards separately.
             return Ok(answer);
         }
-        answer.no_match.extend(samples_of_others(api, &bare, call).await);
+        answer.no_match.extend(fetch_peer_samples(api, &bare, call).await);
         answer.no_match.sort_by_key(|n| std::cmp::Reverse(n.at));
-        answer.no_match.truncate(limits::PAGE);
+        answer.no_match.truncate(limits::DEFAULT_PAGE_SIZE);
     }
 
-    let until = Instant::now() + PAGE_TIME.min(call.left() / 2);
+    let until = Instant::now() + PAGE_TIME_LIMIT.min(call.time_left() / 2);
     let (first, mut before) = token.map_or((0, None), |t| (t.shard, Some((t.index, t.sub))));
     for number in call.shards(first, api.shards.count()) {
-        let from = before.take().unwrap_or(NEWEST);
+        let from = before.take().unwrap_or(NEWEST_POSITION);
         let at = move |(index, sub): RecordPosition| Token {
             filter: Hex(hash),
             shard: number,
@@ -135,7 +135,7 @@ pub async fn list(
                 tokio::task::spawn_blocking(move || scan(&shard, &filter, from, room, until))
                     .await
                     .map_err(|e| Status::internal(e.to_string()))?
-                    .map_err(|e| unreadable(&e))?;
+                    .map_err(|e| read_error_status(&e))?;
             Ok(v1::ListUnmatchedResponse {
                 signals,
                 next_page_token: stopped.map(at).encode(),
@@ -148,7 +148,7 @@ pub async fn list(
             page_token: at(from).encode(),
             ..bare.clone()
         };
-        let of_shard = &call.of_shard(number);
+        let of_shard = &call.for_shard(number);
         let part = api
             .owners
             .read(of_shard, number, &part, None, here, rpc::signals::ListUnmatched)
@@ -164,12 +164,12 @@ pub async fn list(
 }
 
 /// The samples of the other nodes that respond promptly. A sample need not be complete.
-async fn samples_of_others(
+async fn fetch_peer_samples(
     api: &ApiContext,
     bare: &v1::ListUnmatchedRequest,
     call: &CallContext,
 ) -> Vec<v1::NoMatchSample> {
-    let timeout = Some(SAMPLE_WITHIN.min(call.left() / 4));
+    let timeout = Some(SAMPLE_TIMEOUT.min(call.time_left() / 4));
     every_node::forward(api, call, bare, rpc::signals::ListUnmatched, Peers::Members, timeout)
         .await
         .into_iter()
@@ -189,10 +189,10 @@ fn sample(api: &ApiContext, filter: &Filter) -> Vec<v1::NoMatchSample> {
         .flat_map(|s| s.context.no_match_sample())
         .filter(|n| n.workspace == filter.workspace)
         .filter(|n| filter.kind.is_empty() || n.signal.r#type == filter.kind)
-        .filter(|n| filter.is_named(&n.signal.r#type))
+        .filter(|n| filter.is_used_by_journey(&n.signal.r#type))
         .collect();
     newest.sort_by_key(|n| std::cmp::Reverse(n.at));
-    newest.truncate(limits::PAGE);
+    newest.truncate(limits::DEFAULT_PAGE_SIZE);
     newest.into_iter().map(|n| v1::NoMatchSample { at: n.at.0, signal: Some(n.signal) }).collect()
 }
 
@@ -215,14 +215,14 @@ fn scan(
         let position = (signal.index, signal.sub);
         if let Some(last) = last_position
             && last != position
-            && (found.len() >= room || (examined > LEAST && Instant::now() >= until))
+            && (found.len() >= room || (examined > MIN_ENTRIES_EXAMINED && Instant::now() >= until))
         {
             stopped = Some(last);
             return false;
         }
         last_position = Some(position);
         examined += 1;
-        if filter.takes(&signal) && !is_erased(shard, &signal) {
+        if filter.matches(&signal) && !is_erased(shard, &signal) {
             found.push(signal);
         }
         true
@@ -234,8 +234,9 @@ fn scan(
     // Read the buffer first, so that entries that a concurrent checkpoint moves are found in the
     // store.
     while more {
-        let waiting = shard.context.state.lock().waiting.unmatched_before(from, AT_ONCE);
-        let is_last_batch = waiting.len() < AT_ONCE;
+        let waiting =
+            shard.context.state.lock().history_buffer.unmatched_before(from, MAX_ENTRIES_PER_LOCK);
+        let is_last_batch = waiting.len() < MAX_ENTRIES_PER_LOCK;
         for note in waiting {
             let position = (note.index, note.sub);
             let signal = stored::UnmatchedSignal::decode(note.bytes)
@@ -253,16 +254,16 @@ fn scan(
 
     if more {
         let history = &shard.context.history;
-        history.unmatched(shard.number, from, &mut take)?;
+        history.visit_unmatched(shard.number, from, &mut take)?;
     }
 
     let found = match &filter.named {
-        Some(view) => expecting(found, view),
+        Some(view) => prefer_journeys_using_type(found, view),
         None => found,
     };
     let mut shown = Vec::with_capacity(found.len());
     for signal in found {
-        shown.extend(show(shard, signal, filter.named.is_some())?);
+        shown.extend(entry_to_proto(shard, signal, filter.named.is_some())?);
     }
     Ok((shown, stopped))
 }
@@ -270,16 +271,21 @@ fn scan(
 /// Whether a signal's customer has been erased since the last checkpoint, which would have deleted
 /// it.
 fn is_erased(shard: &Shard, signal: &stored::UnmatchedSignal) -> bool {
-    let key = identifier_from(signal.customer.clone().unwrap_or_default());
+    let key = identifier_from_proto(signal.customer.clone().unwrap_or_default());
     let hash = customer_hash(&signal.workspace, &key);
-    signal.index < shard.context.state.lock().waiting.erased_before(hash)
+    signal.index < shard.context.state.lock().history_buffer.erased_before(hash)
 }
 
 /// Keeps one signal's entries for the journeys that use its type, or all entries if none does.
-fn expecting(found: Vec<stored::UnmatchedSignal>, view: &View) -> Vec<stored::UnmatchedSignal> {
+fn prefer_journeys_using_type(
+    found: Vec<stored::UnmatchedSignal>,
+    view: &View,
+) -> Vec<stored::UnmatchedSignal> {
     let names = |s: &stored::UnmatchedSignal| {
         let workspace = view.workspace(&s.workspace);
-        workspace.and_then(|w| w.version(&s.journey, s.version)).is_some_and(|c| c.names(&s.r#type))
+        workspace
+            .and_then(|w| w.version(&s.journey, s.version))
+            .is_some_and(|c| c.uses_signal_type(&s.r#type))
     };
     let of_one = found.chunk_by(|a, b| (a.index, a.sub) == (b.index, b.sub));
     let expecting = of_one.flat_map(|signals| {
@@ -291,7 +297,7 @@ fn expecting(found: Vec<stored::UnmatchedSignal>, view: &View) -> Vec<stored::Un
 
 /// Whether a signal that moved nothing in one execution had another effect: on a different
 /// execution or on the customer.
-fn did_something(decision: &Decision) -> bool {
+fn had_other_effect(decision: &Decision) -> bool {
     let nothing = |part: &DecisionPart| {
         let mut events = part.events.iter();
         part.events.is_empty() || events.any(|e| matches!(e.what, EventKind::Unmatched { .. }))
@@ -301,16 +307,16 @@ fn did_something(decision: &Decision) -> bool {
 
 /// Converts an entry for the API. With `nothing_at_all`, skips a signal that had an effect
 /// elsewhere.
-fn show(
+fn entry_to_proto(
     shard: &Shard,
     from: stored::UnmatchedSignal,
     nothing_at_all: bool,
 ) -> Result<Option<v1::UnmatchedSignal>, ReadError> {
     let customer = from.customer.clone().unwrap_or_default();
-    let key = identifier_from(customer.clone());
+    let key = identifier_from_proto(customer.clone());
     let hash = customer_hash(&from.workspace, &key);
-    let origin = origin_from(from.origin.clone())?;
-    let (began, run) = Origin::or(origin.as_deref(), &key, from.run);
+    let origin = origin_from_proto(from.origin.clone())?;
+    let (began, run) = Origin::key_and_run(origin.as_deref(), &key, from.run);
     let id = ExecutionId::new(&from.workspace, began, &from.journey, from.instance.as_deref(), run);
 
     let decisions = read::decisions_at(shard, hash, from.index)?;
@@ -323,7 +329,7 @@ fn show(
         }
         _ => false,
     });
-    if nothing_at_all && decision.as_ref().is_some_and(did_something) {
+    if nothing_at_all && decision.as_ref().is_some_and(had_other_effect) {
         return Ok(None);
     }
 

@@ -1,12 +1,12 @@
 //! Works out, without changing anything, what enrolling one person would do.
 
-use crate::executions::unreadable;
+use crate::executions::read_error_status;
 use sha2::{Digest, Sha256};
 use sojourn_engine::actions::gate::Forecast;
-use sojourn_engine::audience::caught_up;
+use sojourn_engine::audience::with_current_memberships;
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::clock;
-use sojourn_engine::convert::signal::signal_from;
+use sojourn_engine::convert::signal::validate_signal;
 use sojourn_engine::history::id_hash;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::past::with_activity;
@@ -18,7 +18,7 @@ use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::Moment;
-use sojourn_journey::executions::enter::{self, Start};
+use sojourn_journey::executions::enter::{self, ExecutionStart};
 use sojourn_journey::executions::event::{Event, EventKind};
 use sojourn_journey::executions::execution::Execution;
 use sojourn_node_runtime::context::ApiContext;
@@ -30,12 +30,12 @@ use std::sync::Arc;
 use tonic::{Code, Status};
 
 /// The source of enrolment signals.
-const SOURCE: &str = "audience";
+const SIGNAL_SOURCE: &str = "audience";
 
-pub(super) const IN_PROGRESS: &str = "already in this journey";
-pub(super) const REPEATED: &str = "recently enrolled with the same data";
-pub(super) const NOT_ADMITTED: &str = "does not meet the journey's entry conditions";
-const FINISHED: &str = "has been in this journey before";
+pub(super) const IN_PROGRESS_REASON: &str = "already in this journey";
+pub(super) const REPEATED_REASON: &str = "recently enrolled with the same data";
+pub(super) const NOT_ADMITTED_REASON: &str = "does not meet the journey's entry conditions";
+const FINISHED_REASON: &str = "has been in this journey before";
 
 /// The parts of a request that apply to all members.
 pub(super) struct Campaign {
@@ -56,7 +56,10 @@ pub(super) struct Candidate {
     pub signal: Signal,
 }
 
-pub(super) fn result(status: v1::EnrolmentStatus, reason: impl Into<String>) -> v1::Enrolment {
+pub(super) fn enrolment_result(
+    status: v1::EnrolmentStatus,
+    reason: impl Into<String>,
+) -> v1::Enrolment {
     v1::Enrolment { status: status.into(), reason: reason.into(), ..v1::Enrolment::default() }
 }
 
@@ -67,11 +70,11 @@ impl Campaign {
         member: &v1::AudienceMember,
     ) -> Result<Candidate, String> {
         let mut data = self.data.clone();
-        data.extend(super::object(&member.data).map_err(|why| format!("data: {why}"))?);
+        data.extend(super::parse_json_object(&member.data).map_err(|why| format!("data: {why}"))?);
         let data = Value::Map(data).to_json();
         let sent = v1::Signal {
             id: self.signal_id(&data),
-            source: SOURCE.to_owned(),
+            source: SIGNAL_SOURCE.to_owned(),
             r#type: self.kind.clone(),
             identifiers: member.identifiers.clone(),
             data: data.into(),
@@ -79,7 +82,7 @@ impl Campaign {
             ..v1::Signal::default()
         };
 
-        let checked = signal_from(sent).map_err(|violations| {
+        let checked = validate_signal(sent).map_err(|violations| {
             let reasons = violations.iter().map(|violation| {
                 let field = violation.field.trim_start_matches("signal.");
                 format!("{field}: {}", violation.description)
@@ -116,7 +119,7 @@ impl Campaign {
             return Err(errors::with_reason(Code::Unavailable, "behind", text));
         };
         let CustomerKey { hash, key, .. } = &candidate.customer;
-        let (bucket, _) = read::bucket(shard, *hash).map_err(|e| unreadable(&e))?;
+        let (bucket, _) = read::bucket(shard, *hash).map_err(|e| read_error_status(&e))?;
         let record = customer_of(&bucket, &self.workspace, key);
         if record.is_some_and(|state| state.pointer().is_some()) {
             let text = "a customer was merged during the request; try again";
@@ -125,20 +128,27 @@ impl Campaign {
 
         let now = clock::wall();
         let current = |state: &CustomerState| {
-            let customer = caught_up(&shard.context, Catalog::audiences(space), *hash, state, now)?;
+            let customer = with_current_memberships(
+                &shard.context,
+                Catalog::audiences(space),
+                *hash,
+                state,
+                now,
+            )?;
             with_activity(&shard.context, *hash, state, Arc::new(customer))
         };
-        let record = record.map(current).transpose().map_err(|e| unreadable(&e))?;
+        let record = record.map(current).transpose().map_err(|e| read_error_status(&e))?;
 
         let plan = plan::plan(space, record.as_ref(), key, &candidate.signal, now);
-        if let Some(obstacle) = self.obstacle(&plan) {
+        if let Some(obstacle) = self.rejection(&plan) {
             return Ok(obstacle);
         }
         if self.again && record.is_some() {
-            let id = id_hash(*hash, SOURCE, &candidate.sent.id);
-            let first = read::first_answer(shard, *hash, id).map_err(|e| unreadable(&e))?;
+            let id = id_hash(*hash, SIGNAL_SOURCE, &candidate.sent.id);
+            let first =
+                read::original_decision(shard, *hash, id).map_err(|e| read_error_status(&e))?;
             if first.is_some() {
-                return Ok(result(AlreadyEnrolled, REPEATED));
+                return Ok(enrolment_result(AlreadyEnrolled, REPEATED_REASON));
             }
         }
 
@@ -149,11 +159,11 @@ impl Campaign {
             _ => None,
         });
         if let Some(incident) = incident {
-            return Ok(result(Rejected, format!("the journey would fail: {incident}")));
+            return Ok(enrolment_result(Rejected, format!("the journey would fail: {incident}")));
         }
 
         let before = record.map(|record| record.audiences.clone()).unwrap_or_default();
-        let affected = super::knock_on::affected(space, &self.kind, &before, &plan);
+        let affected = super::knock_on::affected_journeys(space, &self.kind, &before, &plan);
         let others = affected.iter().map(|journey| journey.name.clone());
         let scheduled = Catalog::audiences(space).scheduled_since(space, &before, &plan.customer);
         let others: BTreeSet<String> = others
@@ -173,8 +183,11 @@ impl Campaign {
         let mut messages = Vec::new();
         for journey in &affected {
             let started = Execution::replay(&events(&journey.name));
-            messages
-                .extend(forecast.messages(journey, started.as_ref()).map_err(|e| unreadable(&e))?);
+            messages.extend(
+                forecast
+                    .predict_messages(journey, started.as_ref())
+                    .map_err(|e| read_error_status(&e))?,
+            );
         }
 
         let contacted = messages.iter().any(Result::is_ok);
@@ -183,18 +196,18 @@ impl Campaign {
         Ok(v1::Enrolment {
             contacted,
             other_journeys: others.into_iter().collect(),
-            ..result(Enrolled, reason.unwrap_or_default())
+            ..enrolment_result(Enrolled, reason.unwrap_or_default())
         })
     }
 
     /// The result for someone whose signal must not be sent.
-    fn obstacle(&self, plan: &Plan) -> Option<v1::Enrolment> {
+    fn rejection(&self, plan: &Plan) -> Option<v1::Enrolment> {
         let mut entry = None;
         let mut refusal = None;
         for part in &plan.parts {
             match part {
                 PlanPart::Existing { journey, .. } if *journey == self.journey => {
-                    return Some(result(AlreadyEnrolled, IN_PROGRESS));
+                    return Some(enrolment_result(AlreadyEnrolled, IN_PROGRESS_REASON));
                 }
                 PlanPart::Enter { journey, instance, .. } if *journey == self.journey => {
                     entry = Some(instance)
@@ -206,13 +219,13 @@ impl Campaign {
             }
         }
         let Some(instance) = entry.or(refusal.map(|(instance, _)| instance)) else {
-            return Some(result(Rejected, NOT_ADMITTED));
+            return Some(enrolment_result(Rejected, NOT_ADMITTED_REASON));
         };
         let mut runs = plan.customer.runs.iter();
         if !self.again && runs.any(|run| run.journey == self.journey && run.instance == *instance) {
-            return Some(result(AlreadyEnrolled, FINISHED));
+            return Some(enrolment_result(AlreadyEnrolled, FINISHED_REASON));
         }
-        refusal.map(|(_, reason)| result(Rejected, reason.as_str()))
+        refusal.map(|(_, reason)| enrolment_result(Rejected, reason.as_str()))
     }
 }
 
@@ -226,8 +239,12 @@ fn first_events(
 ) -> Vec<Event> {
     let events = plan.parts.iter().find_map(|part| match part {
         PlanPart::Enter { journey, version, instance, run, stage, .. } if journey == name => {
-            let start =
-                Start { version: *version, instance: instance.clone(), run: *run, stage: *stage };
+            let start = ExecutionStart {
+                version: *version,
+                instance: instance.clone(),
+                run: *run,
+                stage: *stage,
+            };
             let compiled = space.version(name, *version)?;
             let moment = Moment::of(signal, now);
             Some(enter::start(&compiled, start, &plan.customer, signal, moment))

@@ -4,7 +4,7 @@
 use super::read::body_expressions;
 use sojourn_formats::AudienceChannels;
 use sojourn_journey::language::action_kind::Destination;
-use sojourn_journey::language::compiled::{Action, Compiled};
+use sojourn_journey::language::compiled::{Action, CompiledJourney};
 use sojourn_journey::language::expr::Expression;
 use sojourn_node_runtime::context::ApiContext;
 
@@ -13,8 +13,12 @@ use sojourn_node_runtime::context::ApiContext;
 const PHONE_WORDS: [&str; 5] = ["phone", "mobile", "sms", "whatsapp", "twilio"];
 
 /// The channels of a journey, and of the others that react to its entry signals.
-pub(super) fn of(api: &ApiContext, space: &str, journey: &Compiled) -> AudienceChannels {
-    let view = api.catalog.newest();
+pub(super) fn used_by_journey(
+    api: &ApiContext,
+    space: &str,
+    journey: &CompiledJourney,
+) -> AudienceChannels {
+    let view = api.catalog.newest_view();
     let live = view
         .workspace(space)
         .into_iter()

@@ -1,10 +1,10 @@
 //! Saves and deletes audiences, on the catalog's owner.
 
-use super::{AudiencesService, index, status, usage};
-use crate::executions::reading;
+use super::{AudiencesService, audience_index, status, usage};
+use crate::executions::run_blocking_read;
 use crate::position;
 use sojourn_engine::catalog::{CatalogState, View};
-use sojourn_engine::convert::api::problem_to;
+use sojourn_engine::convert::api::problem_to_proto;
 use sojourn_journey::customers::audience::Audience;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::language::seen::is_built_in;
@@ -12,8 +12,8 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::forward::to_owner::wait;
-use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::forward::to_owner::wait_before_retry;
+use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_node_runtime::signal_types;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogDraft, DraftChange};
@@ -24,7 +24,7 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 /// How long a change waits for the shards to receive it, so that the caller's next request sees it.
-const SPREAD_TIME: Duration = Duration::from_secs(2);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Parses a definition. The inner error lists its problems.
 pub(super) async fn parse(
@@ -33,19 +33,19 @@ pub(super) async fn parse(
 ) -> Result<Result<Arc<Audience>, Vec<v1::Problem>>, Status> {
     let text = text.to_owned();
     let rules = api.catalog.state().rules();
-    let parsed = reading(move || Ok(Audience::parse_with(&text, rules))).await?;
+    let parsed = run_blocking_read(move || Ok(Audience::parse_with(&text, rules))).await?;
     Ok(match parsed {
         Ok(audience) => {
             api.require(audience.feature)?;
             Ok(Arc::new(audience))
         }
-        Err(problems) => Err(problems.iter().map(problem_to).collect()),
+        Err(problems) => Err(problems.iter().map(problem_to_proto).collect()),
     })
 }
 
 /// The names in an audience's condition that the workspace has never received, or has not always
 /// recorded.
-pub(super) struct Unseen {
+pub(super) struct UnseenNames {
     pub types: Vec<String>,
     /// A message and advice for each attribute.
     attributes: Vec<(String, String)>,
@@ -53,8 +53,8 @@ pub(super) struct Unseen {
     expired: Option<(String, String)>,
 }
 
-impl Unseen {
-    pub(super) async fn find(api: &ApiContext, space: &str, audience: &Audience) -> Unseen {
+impl UnseenNames {
+    pub(super) async fn find(api: &ApiContext, space: &str, audience: &Audience) -> UnseenNames {
         let seen = &api.shards.signal_types;
         // Another node may have received them.
         signal_types::sync::refresh(&api.membership).await;
@@ -62,10 +62,10 @@ impl Unseen {
             .signal_types()
             .into_iter()
             .filter(|kind| !is_built_in(kind) && seen.last_seen(space, kind).is_none());
-        let days = api.catalog.newest().workspace_or_empty(space).history_days;
+        let days = api.catalog.newest_view().workspace_or_empty(space).history_days;
         let kept = days.map(|days| Span::from_seconds(i64::from(days) * 86_400));
         let expired = kept.and_then(|kept| audience.retention_warning(kept));
-        Unseen {
+        UnseenNames {
             expired: expired.map(|message| {
                 (message, "shorten its period, or keep history for longer".to_owned())
             }),
@@ -74,7 +74,7 @@ impl Unseen {
                 audience
                     .measures()
                     .iter()
-                    .any(|measure| measure.counts(kind, at, sojourn_engine::clock::wall()))
+                    .any(|measure| measure.still_counts(kind, at, sojourn_engine::clock::wall()))
             }),
             attributes: seen.names(space).unset_attributes([&audience.when]),
         }
@@ -82,7 +82,7 @@ impl Unseen {
 
     /// A warning for each name, at the condition in `text`.
     pub(super) fn warnings(&self, text: &str) -> Vec<v1::Problem> {
-        let (line, column) = position::of(text, "when", 0);
+        let (line, column) = position::line_and_column(text, "when", 0);
         let types = self.types.iter().map(|kind| {
             let help =
                 "check its spelling on the Signals page, or with `sojourn signal types`".to_owned();
@@ -107,7 +107,7 @@ impl Unseen {
 }
 
 /// What a request does with the catalog as it is now.
-enum Step {
+enum CommitStep {
     Change(Box<DraftChange>),
     Keep,
     /// The view lacks a change that matters to the request.
@@ -119,52 +119,53 @@ async fn commit(
     api: &ApiContext,
     call: &CallContext,
     by: &str,
-    decide: impl Fn(&CatalogState, &View) -> Result<Step, Status> + Sync,
+    decide: impl Fn(&CatalogState, &View) -> Result<CommitStep, Status> + Sync,
 ) -> Result<bool, Status> {
     let mut views = api.catalog.watch();
     loop {
         let mut is_changed = false;
         let mut must_retry = false;
         let mut refusal = None;
-        let changed = api.catalog.change(by, call.left(), |state| {
-            match decide(state, &api.catalog.newest()) {
-                Ok(Step::Change(change)) => {
+        let changed = api.catalog.change(by, call.time_left(), |state| {
+            match decide(state, &api.catalog.newest_view()) {
+                Ok(CommitStep::Change(change)) => {
                     is_changed = true;
                     return Ok(Some(Change::Audience(*change)));
                 }
-                Ok(Step::Keep) => {}
-                Ok(Step::Retry) => must_retry = true,
+                Ok(CommitStep::Keep) => {}
+                Ok(CommitStep::Retry) => must_retry = true,
                 Err(status) => refusal = Some(status),
             }
             Ok(None)
         });
-        let position = changed.await.map_err(errors::not_changed)?;
+        let position = changed.await.map_err(errors::change_failed)?;
 
         if let Some(status) = refusal {
             return Err(status);
         }
         if is_changed {
             // A shard that is still behind after this shows as computing.
-            lagging(api, position, call.until.min(Instant::now() + SPREAD_TIME)).await;
+            wait_for_shards(api, position, call.until.min(Instant::now() + PROPAGATION_TIMEOUT))
+                .await;
         }
 
         if !must_retry {
             return Ok(is_changed);
         }
-        if !wait(call, views.changed()).await {
+        if !wait_before_retry(call, views.changed()).await {
             let text = "another catalog update is in progress; try again";
             return Err(with_reason(Code::Unavailable, "lagging", text));
         }
     }
 }
 
-fn in_use(text: String) -> Status {
+fn in_use_error(text: String) -> Status {
     with_reason(Code::FailedPrecondition, "in_use", text)
 }
 
 fn require_no_broadcast(state: &CatalogState, space: &str, name: &str) -> Result<(), Status> {
     match state.broadcast_using(space, name) {
-        Some(broadcast) => Err(in_use(format!(
+        Some(broadcast) => Err(in_use_error(format!(
             "audience {name} cannot change until broadcast {broadcast} ends; wait for it, or run \
              `sojourn broadcast cancel {broadcast}`"
         ))),
@@ -188,15 +189,15 @@ pub(super) async fn put(
     };
 
     let name = audience.name.as_str();
-    let unseen = Unseen::find(api, space, &audience).await;
+    let unseen = UnseenNames::find(api, space, &audience).await;
     let decide = |state: &CatalogState, view: &View| {
-        let mut all = state.audiences.of(space);
+        let mut all = state.audiences.in_workspace(space);
         if all.any(|saved| saved.revision > view.position) {
-            return Ok(Step::Retry);
+            return Ok(CommitStep::Retry);
         }
         let saved = state.audiences.get(space, name);
         if saved.is_some_and(|saved| saved.text == request.text) {
-            return Ok(Step::Keep);
+            return Ok(CommitStep::Keep);
         }
 
         let revision = saved.map_or(0, |saved| saved.revision);
@@ -210,10 +211,10 @@ pub(super) async fn put(
         }
 
         require_no_broadcast(state, space, name)?;
-        index(view, space)
-            .check_room(&audience)
+        audience_index(view, space)
+            .check_capacity(&audience)
             .map_err(|why| with_reason(Code::FailedPrecondition, "refused", why))?;
-        Ok(Step::Change(Box::new(DraftChange {
+        Ok(CommitStep::Change(Box::new(DraftChange {
             workspace: space.to_owned(),
             journey: name.to_owned(),
             expected: revision,
@@ -239,31 +240,31 @@ pub(super) async fn delete(
     let space = workspace(&request.workspace)?;
     let by = actor(&request.actor)?;
 
-    let counted_at = api.catalog.newest();
+    let counted_at = api.catalog.newest_view();
     let running = usage::journeys_with_executions(api, call, &counted_at, space, name).await?;
     let decide = |state: &CatalogState, view: &View| {
         let Some(saved) = state.audiences.get(space, name) else {
-            return Ok(Step::Keep);
+            return Ok(CommitStep::Keep);
         };
         require_no_broadcast(state, space, name)?;
         if !usage::is_up_to_date(state, view, space) {
-            return Ok(Step::Retry);
+            return Ok(CommitStep::Retry);
         }
 
         if let Some(journeys) = usage::by_audience(view, space).get(name) {
-            return Err(in_use(format!(
+            return Err(in_use_error(format!(
                 "audience {name} is used by {}; publish a version that does not use it, or delete the journey",
                 journeys.join(", ")
             )));
         }
         if !running.is_empty() {
-            return Err(in_use(format!(
+            return Err(in_use_error(format!(
                 "audience {name} is used by executions on an earlier version of {}; let them finish, or migrate or stop them",
                 running.join(", ")
             )));
         }
-        if let Some(batch) = usage::migration_to(state, view, space, name) {
-            return Err(in_use(format!(
+        if let Some(batch) = usage::find_unfinished_migration(state, view, space, name) {
+            return Err(in_use_error(format!(
                 "batch {batch} is migrating executions to a version that uses audience {name}; let it finish, or run \
                  `sojourn batch cancel {batch}`"
             )));
@@ -273,7 +274,7 @@ pub(super) async fn delete(
             return Err(with_reason(Code::Unavailable, "lagging", text));
         }
 
-        Ok(Step::Change(Box::new(DraftChange {
+        Ok(CommitStep::Change(Box::new(DraftChange {
             workspace: space.to_owned(),
             journey: name.to_owned(),
             expected: saved.revision,

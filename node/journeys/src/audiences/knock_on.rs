@@ -5,31 +5,31 @@ use sojourn_journey::customers::audience::Memberships;
 use sojourn_journey::customers::plan::{self, Catalog, JourneyState, Plan, PlanPart};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::action_kind::Destination;
-use sojourn_journey::language::compiled::{Action, Body, Compiled};
+use sojourn_journey::language::compiled::{Action, Body, CompiledJourney};
 use std::sync::Arc;
 
 /// The journeys that get the signal or hear of the audiences that it changes, and those that any of
 /// them start with a signal of their own. `before` is the customer's memberships without the
 /// signal.
-pub(super) fn affected(
+pub(super) fn affected_journeys(
     space: &WorkspaceView,
     kind: &str,
     before: &Memberships,
     plan: &Plan,
-) -> Vec<Arc<Compiled>> {
+) -> Vec<Arc<CompiledJourney>> {
     let audiences = Catalog::audiences(space);
     let customer = &plan.customer;
-    let mut all = reached(space, kind, plan);
+    let mut all = receiving_journeys(space, kind, plan);
     for (notice, due) in audiences.notices_since(before, customer) {
         let later = plan::plan(space, Some(customer), &customer.key, &notice, due);
-        all.extend(reached(space, &notice.kind, &later));
+        all.extend(receiving_journeys(space, &notice.kind, &later));
     }
 
-    let started_by = |journey: &Arc<Compiled>| {
+    let started_by = |journey: &Arc<CompiledJourney>| {
         Vec::from_iter(
             journey
                 .actions()
-                .filter_map(signal_of)
+                .filter_map(emitted_signal_type)
                 .flat_map(|kind| Catalog::listening(space, kind)),
         )
     };
@@ -48,7 +48,7 @@ pub(super) fn affected(
     all
 }
 
-fn reached(space: &WorkspaceView, kind: &str, plan: &Plan) -> Vec<Arc<Compiled>> {
+fn receiving_journeys(space: &WorkspaceView, kind: &str, plan: &Plan) -> Vec<Arc<CompiledJourney>> {
     let journeys = plan.parts.iter().filter_map(|part| match part {
         PlanPart::Enter { journey, version, .. } => space.version(journey, *version),
         PlanPart::Existing { journey, version, .. }
@@ -62,7 +62,7 @@ fn reached(space: &WorkspaceView, kind: &str, plan: &Plan) -> Vec<Arc<Compiled>>
 }
 
 /// The type of the signal that an action causes.
-fn signal_of(action: &Action) -> Option<&str> {
+fn emitted_signal_type(action: &Action) -> Option<&str> {
     match (action.kind.destination(), &action.body) {
         (Destination::Relay, _) => Some("email.sent"),
         (Destination::Journeys, Body::Map(body)) => match body.get("type")? {

@@ -9,7 +9,7 @@ use sojourn_node_runtime::forward::context::CallContext;
 use tonic::Status;
 
 /// Candidates that are looked up at the same time.
-const AT_ONCE: usize = 64;
+const MAX_CONCURRENT_LOOKUPS: usize = 64;
 
 /// Points each candidate at the existing customer whom their signal would reach.
 pub(super) async fn resolve(
@@ -18,11 +18,11 @@ pub(super) async fn resolve(
     campaign: &Campaign,
     candidates: &mut [Candidate],
 ) -> Result<(), Status> {
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let Some(settings) = view.identity(&campaign.workspace) else {
         return Ok(());
     };
-    for chunk in candidates.chunks_mut(AT_ONCE) {
+    for chunk in candidates.chunks_mut(MAX_CONCURRENT_LOOKUPS) {
         let mut lookups = Vec::new();
         for candidate in chunk {
             lookups.push(resolve_one(api, call, campaign, settings, candidate));

@@ -7,7 +7,7 @@ use sojourn_node_runtime::errors::with_reason;
 use std::sync::Arc;
 use tonic::{Code, Status};
 
-pub(crate) fn index(view: &View, space: &str) -> Arc<Audiences> {
+pub(crate) fn audience_index(view: &View, space: &str) -> Arc<Audiences> {
     let workspace = view.workspace(space);
     workspace.map_or_else(Arc::default, |workspace| workspace.audiences.clone())
 }
@@ -22,7 +22,7 @@ pub(crate) fn not_found(space: &str, name: &str) -> Status {
 /// # Errors
 /// The audience does not exist.
 pub fn revision_of(api: &ApiContext, space: &str, name: &str) -> Result<u64, Status> {
-    let index = index(&api.catalog.newest(), space);
+    let index = audience_index(&api.catalog.newest_view(), space);
     let saved = index.get(name).ok_or_else(|| not_found(space, name))?;
     Ok(saved.revision)
 }

@@ -1,16 +1,16 @@
 //! Lists an audience's members.
 
-use super::membership::{consent_source, current, customer_to};
-use super::{AudiencesService, index, not_found};
-use crate::executions::list::page_of;
-use crate::executions::reading;
-use crate::walk::{PAGE_BYTES, Walk, progress};
+use super::membership::{consent_source, member_to_proto, refreshed_if_stale};
+use super::{AudiencesService, audience_index, not_found};
+use crate::executions::list::resolve_page_size;
+use crate::executions::run_blocking_read;
+use crate::walk::{CustomerWalk, MAX_PAGE_BYTES, progress};
 use prost::Message;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::queries::scan::Detail;
-use sojourn_journey::customers::audience::{Audiences, Key};
+use sojourn_engine::shard::queries::scan::RecordDetail;
+use sojourn_journey::customers::audience::{AudienceKey, Audiences};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -26,7 +26,7 @@ pub(super) async fn list(
     call: CallContext,
     request: v1::ListAudienceMembersRequest,
 ) -> Result<v1::ListAudienceMembersResponse, Status> {
-    page(&service.api, &call, &request).await
+    read_page(&service.api, &call, &request).await
 }
 
 /// The hashes of the keys of all of an audience's members. This reads every customer, so it can
@@ -47,7 +47,7 @@ pub async fn member_hashes(
     };
     let mut hashes = HashSet::new();
     loop {
-        let page = page(api, &CallContext::internal(), &request).await?;
+        let page = read_page(api, &CallContext::internal(), &request).await?;
         hashes.extend(page.hashes);
         if page.next_page_token.is_empty() {
             return Ok(hashes);
@@ -56,26 +56,28 @@ pub async fn member_hashes(
     }
 }
 
-async fn page(
+async fn read_page(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::ListAudienceMembersRequest,
 ) -> Result<v1::ListAudienceMembersResponse, Status> {
     let space = workspace(&request.workspace)?;
     let name = &request.name;
-    let size = page_of(request.page_size)?;
-    let index = index(&api.catalog.newest(), space);
+    let size = resolve_page_size(request.page_size)?;
+    let index = audience_index(&api.catalog.newest_view(), space);
     let saved = index.get(name).ok_or_else(|| not_found(space, name))?;
 
     let subject = format!("{space} {name} {}", saved.revision);
-    let start = Walk::new(call, &subject, &request.page_token)?;
-    let first = api.shards.of(start.from);
+    let start = CustomerWalk::new(call, &subject, &request.page_token)?;
+    let first = api.shards.shard_of(start.from);
     let count = api.shards.count();
     let mut page = v1::ListAudienceMembersResponse::default();
     for number in call.shards(first, count) {
         let walk = start.in_shard(number, count);
         let room = size.saturating_sub(page.members.len());
-        if number > first && (room == 0 || page.encoded_len() >= PAGE_BYTES || walk.is_late()) {
+        if number > first
+            && (room == 0 || page.encoded_len() >= MAX_PAGE_BYTES || walk.is_out_of_time())
+        {
             page.next_page_token = walk.token();
             break;
         }
@@ -90,9 +92,11 @@ async fn page(
             let index = index.clone();
             let request = request.clone();
             let catalog = consent_source(api);
-            reading(move || of_shard(&shard, &index, catalog.as_deref(), &request, walk))
+            run_blocking_read(move || {
+                list_in_shard(&shard, &index, catalog.as_deref(), &request, walk)
+            })
         };
-        let call = call.of_shard(number);
+        let call = call.for_shard(number);
         let method = rpc::audiences::ListMembers;
         let part = api.owners.read(&call, number, &request, None, here, method).await?;
 
@@ -108,19 +112,19 @@ async fn page(
     Ok(page)
 }
 
-fn of_shard(
+fn list_in_shard(
     shard: &Shard,
     index: &Audiences,
     catalog: Option<&CatalogState>,
     request: &v1::ListAudienceMembersRequest,
-    walk: Walk,
+    walk: CustomerWalk,
 ) -> Result<v1::ListAudienceMembersResponse, Status> {
-    let key = Key::of(&request.name);
+    let key = AudienceKey::from_name(&request.name);
     let now = clock::wall();
     let mut page = v1::ListAudienceMembersResponse::default();
     let mut bytes = 0;
-    let token = walk.visit(shard, &request.workspace, Detail::Whole, |hash, record| {
-        let customer = current(shard, index, hash, &record, now)?;
+    let token = walk.visit(shard, &request.workspace, RecordDetail::Whole, |hash, record| {
+        let customer = refreshed_if_stale(shard, index, hash, &record, now)?;
         let Some(membership) = customer.audiences.get(key).filter(|m| m.member) else {
             return Ok(ControlFlow::Continue(()));
         };
@@ -138,13 +142,13 @@ fn of_shard(
                 since: Some(membership.since.0),
                 leaves_at: membership.next.map(|next| next.0),
                 attributes: attributes.collect(),
-                ..customer_to(catalog, &request.workspace, &customer)
+                ..member_to_proto(catalog, &request.workspace, &customer)
             };
             bytes += member.encoded_len();
             page.members.push(member);
         }
 
-        let is_full = page.members.len() >= request.page_size as usize || bytes >= PAGE_BYTES;
+        let is_full = page.members.len() >= request.page_size as usize || bytes >= MAX_PAGE_BYTES;
         Ok(if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
     })?;
     page.next_page_token = token;

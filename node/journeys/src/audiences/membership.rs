@@ -1,13 +1,13 @@
 //! Reads a customer's memberships, and converts them to the public form.
 
-use crate::customers::list::{name, shorten};
-use sojourn_engine::audience::caught_up;
+use crate::customers::list::{display_name, shorten};
+use sojourn_engine::audience::with_current_memberships;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read::ReadError;
 use sojourn_engine::shard::replica::customer::CustomerState;
-use sojourn_journey::customers::audience::{Audiences, Cause, Membership};
+use sojourn_journey::customers::audience::{Audiences, ChangeCause, Membership};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
 use sojourn_node_runtime::context::ApiContext;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 /// The customer with their memberships as of `now`, even if the sweep or a due time has yet to
 /// reach them. This blocks.
-pub(crate) fn current<'a>(
+pub(crate) fn refreshed_if_stale<'a>(
     shard: &Shard,
     index: &Audiences,
     hash: u64,
@@ -34,18 +34,18 @@ pub(crate) fn current<'a>(
     if !is_due && (index.is_current(customer) || is_swept()) {
         return Ok(Cow::Borrowed(customer));
     }
-    caught_up(&shard.context, index, hash, record, now).map(Cow::Owned)
+    with_current_memberships(&shard.context, index, hash, record, now).map(Cow::Owned)
 }
 
 pub(super) fn to_proto(audience: &str, membership: &Membership) -> v1::AudienceMembership {
     let cause = match membership.cause {
-        Cause::Live => MembershipCause::Live,
-        Cause::Unheard => MembershipCause::Unheard,
-        Cause::Definition => MembershipCause::Definition,
-        Cause::Past => MembershipCause::Past,
-        Cause::Merge => MembershipCause::Merge,
-        Cause::Late => MembershipCause::Late,
-        Cause::Refused => MembershipCause::Refused,
+        ChangeCause::Live => MembershipCause::Live,
+        ChangeCause::Unheard => MembershipCause::Unheard,
+        ChangeCause::Definition => MembershipCause::Definition,
+        ChangeCause::Past => MembershipCause::Past,
+        ChangeCause::Merge => MembershipCause::Merge,
+        ChangeCause::Late => MembershipCause::Late,
+        ChangeCause::Refused => MembershipCause::Refused,
     };
     v1::AudienceMembership {
         audience: audience.to_owned(),
@@ -79,14 +79,14 @@ pub(super) fn consent_source(api: &ApiContext) -> Option<Arc<CatalogState>> {
 }
 
 /// A member without their times and attributes.
-pub(super) fn customer_to(
+pub(super) fn member_to_proto(
     catalog: Option<&CatalogState>,
     workspace: &str,
     customer: &Customer,
 ) -> v1::AudienceCustomer {
     v1::AudienceCustomer {
-        identifiers: customer.identifiers.iter().map(identifier_to).collect(),
-        name: shorten(&name(customer)),
+        identifiers: customer.identifiers.iter().map(identifier_to_proto).collect(),
+        name: shorten(&display_name(customer)),
         consent: catalog.map(|catalog| catalog.consent(workspace, customer)),
         ..Default::default()
     }

@@ -17,19 +17,19 @@ pub(crate) mod usage;
 mod why;
 
 pub use lookup::revision_of;
-pub(crate) use lookup::{index, not_found};
+pub(crate) use lookup::{audience_index, not_found};
 pub use members::member_hashes;
 pub(crate) use register::register;
 
-use crate::executions::reading;
-use crate::journeys::published;
+use crate::executions::run_blocking_read;
+use crate::journeys::find_published;
 use crate::limits;
-use assess::{Campaign, Candidate, result};
+use assess::{Campaign, Candidate, enrolment_result};
 use prost::Message;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::limits::SIGNAL_IDENTIFIERS;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
@@ -73,17 +73,17 @@ impl AudiencesService {
         call: CallContext,
         request: v1::EnrolRequest,
     ) -> Result<v1::EnrolResponse, Status> {
-        let campaign = Arc::new(campaign(&self.api, &request)?);
+        let campaign = Arc::new(validate_campaign(&self.api, &request)?);
         let mut results = vec![v1::Enrolment::default(); request.members.len()];
         let mut candidates = Vec::new();
         for (index, member) in request.members.iter().enumerate() {
             match campaign.candidate(index, member) {
                 Ok(candidate) => candidates.push(candidate),
-                Err(reason) => results[index] = result(Rejected, reason),
+                Err(reason) => results[index] = enrolment_result(Rejected, reason),
             }
         }
         let bytes: usize = candidates.iter().map(|c| c.sent.encoded_len()).sum();
-        if bytes > limits::PAGE_BYTES {
+        if bytes > limits::MAX_PAGE_BYTES {
             let text = "their signals exceed 3 MiB: send fewer members at a time";
             return Err(errors::invalid_field("members", text));
         }
@@ -95,16 +95,17 @@ impl AudiencesService {
         let mut keys = HashSet::new();
         for candidate in candidates {
             if keys.insert(candidate.customer.clone()) {
-                let shard = self.api.shards.of(candidate.customer.hash);
+                let shard = self.api.shards.shard_of(candidate.customer.hash);
                 shards.entry(shard).or_default().push(candidate);
             } else {
-                results[candidate.index] = result(AlreadyEnrolled, "listed more than once");
+                results[candidate.index] =
+                    enrolment_result(AlreadyEnrolled, "listed more than once");
             }
         }
 
         let mut parts = Vec::new();
         for (shard, candidates) in shards {
-            let call = call.of_shard(shard);
+            let call = call.for_shard(shard);
             parts.push(self.assess(call, shard, &request, &campaign, candidates));
         }
         let mut indices = Vec::new();
@@ -123,7 +124,7 @@ impl AudiencesService {
             let batch = v1::SendBatchRequest { workspace: request.workspace.clone(), signals };
             let sent = send_batch(&self.api, call, batch).await?;
             for (index, item) in indices.into_iter().zip(sent.results) {
-                if let Some(other) = unless_started(&request.journey, item) {
+                if let Some(other) = result_if_not_started(&request.journey, item) {
                     results[index] = other;
                 }
             }
@@ -145,7 +146,7 @@ impl AudiencesService {
         // resolved here.
         let members = candidates.iter().map(|candidate| {
             let mut member = request.members[candidate.index].clone();
-            member.identifiers.insert(0, identifier_to(&candidate.customer.key));
+            member.identifiers.insert(0, identifier_to_proto(&candidate.customer.key));
             member.identifiers.truncate(SIGNAL_IDENTIFIERS);
             member
         });
@@ -164,7 +165,7 @@ impl AudiencesService {
             let api = self.api.clone();
             let campaign = campaign.clone();
             let candidates = candidates.clone();
-            reading(move || {
+            run_blocking_read(move || {
                 let results = candidates.iter().map(|c| campaign.assess(&api, &shard, c));
                 Ok(v1::EnrolResponse {
                     results: results.collect::<Result<_, Status>>()?,
@@ -183,8 +184,12 @@ impl AudiencesService {
 }
 
 /// A journey's live version and its number.
-fn live(api: &ApiContext, space: &str, name: &str) -> Result<(u32, Arc<Compiled>), Status> {
-    let journey = published(api, space, name)?;
+fn live_version(
+    api: &ApiContext,
+    space: &str,
+    name: &str,
+) -> Result<(u32, Arc<CompiledJourney>), Status> {
+    let journey = find_published(api, space, name)?;
     let live = journey.live().filter(|_| !journey.deleted);
     live.and_then(|live| Some((live.version, live.compiled.clone().ok()?))).ok_or_else(|| {
         let text = format!("journey {name} has no live version; publish it first");
@@ -193,19 +198,20 @@ fn live(api: &ApiContext, space: &str, name: &str) -> Result<(u32, Arc<Compiled>
 }
 
 /// Validates the parts of a request that apply to all members.
-fn campaign(api: &ApiContext, request: &v1::EnrolRequest) -> Result<Campaign, Status> {
+fn validate_campaign(api: &ApiContext, request: &v1::EnrolRequest) -> Result<Campaign, Status> {
     let space = workspace(&request.workspace)?;
-    if request.members.len() > limits::BATCH_SIGNALS {
-        let text = format!("expected at most {}", limits::BATCH_SIGNALS);
+    if request.members.len() > limits::MAX_BATCH_SIGNALS {
+        let text = format!("expected at most {}", limits::MAX_BATCH_SIGNALS);
         return Err(errors::invalid_field("members", text));
     }
-    if request.data.len() > limits::AUDIENCE_DATA_BYTES {
-        let text = format!("expected at most {} bytes", limits::AUDIENCE_DATA_BYTES);
+    if request.data.len() > limits::MAX_AUDIENCE_DATA_BYTES {
+        let text = format!("expected at most {} bytes", limits::MAX_AUDIENCE_DATA_BYTES);
         return Err(errors::invalid_field("data", text));
     }
-    let data = object(&request.data).map_err(|why| errors::invalid_field("data", why))?;
+    let data =
+        parse_json_object(&request.data).map_err(|why| errors::invalid_field("data", why))?;
 
-    let (version, journey) = live(api, space, &request.journey)?;
+    let (version, journey) = live_version(api, space, &request.journey)?;
     let mut entries: BTreeSet<&str> =
         journey.entry.iter().flat_map(|r| &r.on).map(String::as_str).collect();
     entries.retain(|kind| !sojourn_journey::customers::notice::is_internal(kind));
@@ -233,7 +239,7 @@ fn campaign(api: &ApiContext, request: &v1::EnrolRequest) -> Result<Campaign, St
     })
 }
 
-fn object(json: &[u8]) -> Result<BTreeMap<String, Value>, String> {
+fn parse_json_object(json: &[u8]) -> Result<BTreeMap<String, Value>, String> {
     if json.is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -244,7 +250,7 @@ fn object(json: &[u8]) -> Result<BTreeMap<String, Value>, String> {
 }
 
 /// The result of a signal that did not start the journey after all, as when a cap was reached.
-fn unless_started(journey: &str, item: v1::ItemResult) -> Option<v1::Enrolment> {
+fn result_if_not_started(journey: &str, item: v1::ItemResult) -> Option<v1::Enrolment> {
     use v1::fate::Fate;
     use v1::item_result::Result::{Error, Receipt};
     let receipt = match item.result {
@@ -254,9 +260,9 @@ fn unless_started(journey: &str, item: v1::ItemResult) -> Option<v1::Enrolment> 
                 Code::InvalidArgument | Code::FailedPrecondition => Rejected,
                 _ => Retry,
             };
-            return Some(result(status, error.message));
+            return Some(enrolment_result(status, error.message));
         }
-        None => return Some(result(Retry, "the outcome is unknown")),
+        None => return Some(enrolment_result(Retry, "the outcome is unknown")),
     };
 
     let mut fates: Vec<Fate> = receipt
@@ -266,12 +272,12 @@ fn unless_started(journey: &str, item: v1::ItemResult) -> Option<v1::Enrolment> 
         .filter_map(|part| part.fate?.fate)
         .collect();
     if fates.iter().any(|fate| matches!(fate, Fate::Started(_))) {
-        let repeated = || result(AlreadyEnrolled, assess::REPEATED);
+        let repeated = || enrolment_result(AlreadyEnrolled, assess::REPEATED_REASON);
         return receipt.duplicate.then(repeated);
     }
     Some(match fates.pop() {
-        Some(Fate::Refused(refused)) => result(Rejected, refused.reason),
-        Some(Fate::Ended(_)) | None => result(Rejected, assess::NOT_ADMITTED),
-        Some(_) => result(AlreadyEnrolled, assess::IN_PROGRESS),
+        Some(Fate::Refused(refused)) => enrolment_result(Rejected, refused.reason),
+        Some(Fate::Ended(_)) | None => enrolment_result(Rejected, assess::NOT_ADMITTED_REASON),
+        Some(_) => enrolment_result(AlreadyEnrolled, assess::IN_PROGRESS_REASON),
     })
 }

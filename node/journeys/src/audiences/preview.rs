@@ -1,22 +1,22 @@
 //! Counts the members that a definition would have, without storing anything.
 
-use super::definitions::{Unseen, parse};
-use super::membership::{consent_source, current, customer_to};
-use super::{AudiencesService, index};
+use super::definitions::{UnseenNames, parse};
+use super::membership::{consent_source, member_to_proto, refreshed_if_stale};
+use super::{AudiencesService, audience_index};
 use crate::customers::texts;
-use crate::executions::reading;
+use crate::executions::run_blocking_read;
 use crate::limits;
-use crate::walk::{Walk, progress};
-use sojourn_engine::audience::{caught_up, filled};
+use crate::walk::{CustomerWalk, progress};
+use sojourn_engine::audience::{fill_from_history, with_current_memberships};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read;
-use sojourn_engine::shard::queries::scan::Detail;
+use sojourn_engine::shard::queries::scan::RecordDetail;
 use sojourn_journey::customers::audience::{
-    Audience, Audiences, Departure, DepartureKind, Verdict,
+    Audience, Audiences, Departure, DepartureKind, MembershipVerdict,
 };
-use sojourn_journey::data::reading::Rules;
+use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::data::time::Time;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
@@ -44,8 +44,8 @@ pub(super) async fn preview(
 ) -> Result<v1::PreviewAudienceResponse, Status> {
     let api = &*service.api;
     let space = workspace(&request.workspace)?;
-    if request.samples > limits::AUDIENCE_SAMPLES {
-        let why = format!("expected at most {}", limits::AUDIENCE_SAMPLES);
+    if request.samples > limits::MAX_AUDIENCE_SAMPLES {
+        let why = format!("expected at most {}", limits::MAX_AUDIENCE_SAMPLES);
         return Err(errors::invalid_field("samples", why));
     }
 
@@ -54,15 +54,15 @@ pub(super) async fn preview(
         Ok(audience) => audience,
         Err(problems) => return Ok(invalid(problems)),
     };
-    let before = index(&api.catalog.newest(), space);
-    if let Err(message) = before.check_room(&audience) {
+    let before = audience_index(&api.catalog.newest_view(), space);
+    if let Err(message) = before.check_capacity(&audience) {
         return Ok(invalid(vec![v1::Problem { message, ..Default::default() }]));
     }
 
     let mut page =
         v1::PreviewAudienceResponse { name: audience.name.clone(), ..Default::default() };
     if request.page_token.is_empty() {
-        let unseen = Unseen::find(api, space, &audience).await;
+        let unseen = UnseenNames::find(api, space, &audience).await;
         page.problems = unseen.warnings(&request.text);
         page.unseen_types = unseen.types;
     }
@@ -70,7 +70,7 @@ pub(super) async fn preview(
     let now = clock::wall();
     let comparison = Arc::new(Comparison {
         workspace: space.to_owned(),
-        after: before.with(audience.clone(), now),
+        after: before.with_audience(audience.clone(), now),
         audience,
         before,
         now,
@@ -78,12 +78,12 @@ pub(super) async fn preview(
     });
 
     let subject = format!("{space} {}", request.text);
-    let start = Walk::new(&call, &subject, &request.page_token)?;
-    let first = api.shards.of(start.from);
+    let start = CustomerWalk::new(&call, &subject, &request.page_token)?;
+    let first = api.shards.shard_of(start.from);
     let count = api.shards.count();
     for number in call.shards(first, count) {
         let walk = start.in_shard(number, count);
-        if number > first && walk.is_late() {
+        if number > first && walk.is_out_of_time() {
             page.next_page_token = walk.token();
             break;
         }
@@ -93,12 +93,12 @@ pub(super) async fn preview(
             v1::PreviewAudienceRequest { samples, page_token: walk.token(), ..request.clone() };
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
             let comparison = comparison.clone();
-            reading(move || comparison.of_shard(&shard, walk, samples as usize))
+            run_blocking_read(move || comparison.preview_shard(&shard, walk, samples as usize))
         };
-        let call = call.of_shard(number);
+        let call = call.for_shard(number);
         let method = rpc::audiences::Preview;
         let part = api.owners.read(&call, number, &request, None, here, method);
-        add(&mut page, part.await?)?;
+        merge_page(&mut page, part.await?)?;
         if !page.next_page_token.is_empty() {
             break;
         }
@@ -108,7 +108,7 @@ pub(super) async fn preview(
     Ok(page)
 }
 
-fn add(
+fn merge_page(
     page: &mut v1::PreviewAudienceResponse,
     part: v1::PreviewAudienceResponse,
 ) -> Result<(), Status> {
@@ -136,10 +136,10 @@ fn add(
 }
 
 impl Comparison {
-    fn of_shard(
+    fn preview_shard(
         &self,
         shard: &Shard,
-        walk: Walk,
+        walk: CustomerWalk,
         samples: usize,
     ) -> Result<v1::PreviewAudienceResponse, Status> {
         let key = self.audience.key();
@@ -149,61 +149,63 @@ impl Comparison {
         let view = shard.context.view();
         let departure = Departure { key, at: now, kind: DepartureKind::Redefined };
         let reads_history = !self.audience.measures().is_empty();
-        let detail = if is_saved { Detail::Whole } else { Detail::Verdict(&self.audience) };
+        let detail =
+            if is_saved { RecordDetail::Whole } else { RecordDetail::Verdict(&self.audience) };
 
         let token = walk.visit(shard, &self.workspace, detail, |hash, record| {
             let was_member = is_saved && {
-                let before = current(shard, &self.before, hash, &record, now)?;
+                let before = refreshed_if_stale(shard, &self.before, hash, &record, now)?;
                 before.audiences.is_member(key, now)
             };
 
             let fill = reads_history.then(|| {
-                let fill = self.after.fill_for(&self.audience, &record.customer);
-                filled(&shard.context, fill, hash, &record)
+                let fill = self.after.start_backfill_for(&self.audience, &record.customer);
+                fill_from_history(&shard.context, fill, hash, &record)
             });
             let member = was_member.then(|| record.clone());
             // Unless the customer is shared, adding the tallies does not copy it.
             let mut customer = record.customer;
             if let Some(fill) = fill.transpose()? {
-                self.after.take_fill(Arc::make_mut(&mut customer), fill, now);
+                self.after.apply_backfill(Arc::make_mut(&mut customer), fill, now);
             }
 
             let verdict = self.audience.verdict(&customer, now);
-            let is_member = verdict == Verdict::Member;
+            let is_member = verdict == MembershipVerdict::Member;
             page.customers += 1;
             page.members += u64::from(is_member);
             page.added += u64::from(is_member && !was_member);
 
             if !is_member && let Some(record) = member {
-                let customer = caught_up(&shard.context, &self.after, hash, &record, now)?;
+                let customer =
+                    with_current_memberships(&shard.context, &self.after, hash, &record, now)?;
                 let exits = record.executions.iter().filter_map(|e| {
-                    departure.exit(view.version_of(&self.workspace, e)?, &customer, e, now)
+                    departure.exit_rule(view.version_of(&self.workspace, e)?, &customer, e, now)
                 });
                 page.removed += 1;
-                if view.rules == Rules::Current {
+                if view.rules == ParsingRules::Current {
                     page.exits += exits.count() as u64;
                 }
             }
 
             match verdict {
-                Verdict::Member if page.samples.len() < samples => {
+                MembershipVerdict::Member if page.samples.len() < samples => {
                     // The scan may have skipped the attributes that hold the name and consent.
                     let (bucket, _) = read::bucket(shard, hash)?;
-                    let whole = texts::of(&bucket, &self.workspace)
+                    let whole = texts::customers_in(&bucket, &self.workspace)
                         .find(|whole| whole.customer.key == customer.key);
                     page.samples.extend(whole.map(|whole| {
-                        customer_to(self.catalog.as_deref(), &self.workspace, &whole.customer)
+                        member_to_proto(self.catalog.as_deref(), &self.workspace, &whole.customer)
                     }));
                 }
-                Verdict::Member | Verdict::NotMember => {}
-                Verdict::Unknown(_) => {
+                MembershipVerdict::Member | MembershipVerdict::NotMember => {}
+                MembershipVerdict::Unknown(_) => {
                     page.unknown += 1;
                     if let Some(measure) = self.audience.failed_measure(&customer, now) {
                         page.unreadable += 1;
                         measure.clone_into(&mut page.unreadable_in);
                     }
                 }
-                Verdict::Error(error) => {
+                MembershipVerdict::Error(error) => {
                     page.errors += 1;
                     page.error = error;
                 }

@@ -1,14 +1,14 @@
 //! Reads an uploaded audience file, with column names proposed from the journey and the signal
 //! catalogue.
 
-use crate::executions::reading;
+use crate::executions::run_blocking_read;
 use crate::limits;
 use prost::Message;
 use sojourn_formats::{
     AudienceChannels, AudienceFile, ColumnHints, ConsentAnswers, ListOptions, read_until,
 };
 use sojourn_journey::data::signal::IMPORTED;
-use sojourn_journey::language::compiled::{Body, Compiled, FactPath};
+use sojourn_journey::language::compiled::{Body, CompiledJourney, FactPath};
 use sojourn_journey::language::expr::Expression;
 use sojourn_journey::language::seen::is_built_in;
 use sojourn_node_runtime::context::ApiContext;
@@ -27,22 +27,23 @@ pub(super) async fn read(
     request: v1::ReadAudienceRequest,
 ) -> Result<v1::ReadAudienceResponse, Status> {
     let space = workspace(&request.workspace)?;
-    if request.file.len() > limits::AUDIENCE_FILE_BYTES {
+    if request.file.len() > limits::MAX_AUDIENCE_FILE_BYTES {
         let text = "it is larger than 8 MiB: remove unused columns, or split it";
         return Err(errors::invalid_field("file", text));
     }
 
     let journey = match request.journey.as_str() {
         "" => None,
-        name => Some(super::live(api, space, name)?.1),
+        name => Some(super::live_version(api, space, name)?.1),
     };
     let hints = if request.purpose() == v1::ListPurpose::Import {
         import_hints(api, space).await
     } else {
         sync::refresh(&api.membership).await;
-        hints(api.shards.signal_types.types(space), journey.as_deref())
+        column_hints(api.shards.signal_types.types(space), journey.as_deref())
     };
-    let channels = journey.as_ref().map(|journey| super::channels::of(api, space, journey));
+    let channels =
+        journey.as_ref().map(|journey| super::channels::used_by_journey(api, space, journey));
 
     let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
     let Ok(Ok(turn)) = turn else {
@@ -50,15 +51,15 @@ pub(super) async fn read(
         return Err(errors::overloaded("overloaded_trials", retry_after));
     };
     let until = call.for_upload().until.into_std();
-    reading(move || {
+    run_blocking_read(move || {
         let _turn = turn;
-        let read = || page(request, &hints, channels.unwrap_or_default());
+        let read = || read_page(request, &hints, channels.unwrap_or_default());
         read_until(until, read).map_err(|timeout| Status::deadline_exceeded(timeout.to_string()))?
     })
     .await
 }
 
-fn page(
+fn read_page(
     request: v1::ReadAudienceRequest,
     hints: &ColumnHints,
     channels: AudienceChannels,
@@ -92,7 +93,7 @@ fn page(
     let mut index = 0;
     let read = file.each_row(&columns, &request.time_zone, |row| {
         response.rejected += u32::from(!row.error.is_empty());
-        let is_full = bytes >= limits::PAGE_BYTES
+        let is_full = bytes >= limits::MAX_PAGE_BYTES
             || (request.page_size > 0 && response.rows.len() >= request.page_size as usize);
         if index >= request.offset && !is_full {
             bytes += row.encoded_len() + 4;
@@ -109,15 +110,18 @@ fn page(
 /// has used them.
 pub(super) async fn import_hints(api: &ApiContext, space: &str) -> ColumnHints {
     sync::refresh(&api.membership).await;
-    let mut hints = hints(api.shards.signal_types.types(space), None);
-    if let Some(settings) = api.catalog.newest().identity(space) {
+    let mut hints = column_hints(api.shards.signal_types.types(space), None);
+    if let Some(settings) = api.catalog.newest_view().identity(space) {
         hints.keys.splice(..0, settings.names.iter().cloned());
         hints.identifiers.extend(settings.names.iter().cloned());
     }
     hints
 }
 
-fn hints(mut seen: v1::ListSignalTypesResponse, journey: Option<&Compiled>) -> ColumnHints {
+fn column_hints(
+    mut seen: v1::ListSignalTypesResponse,
+    journey: Option<&CompiledJourney>,
+) -> ColumnHints {
     let is_entry =
         |kind: &String| journey.is_some_and(|j| j.entry.iter().any(|r| r.on.contains(kind)));
     seen.types.retain(|seen| !is_built_in(&seen.r#type) || seen.r#type == IMPORTED);
@@ -127,13 +131,13 @@ fn hints(mut seen: v1::ListSignalTypesResponse, journey: Option<&Compiled>) -> C
 
     let mut hints = ColumnHints {
         keys: seen.types.iter().map(|t| t.customer_key.clone()).collect(),
-        identifiers: top_level(&seen.identifiers).into_keys().collect(),
-        attributes: top_level(&seen.attributes),
+        identifiers: top_level_fields(&seen.identifiers).into_keys().collect(),
+        attributes: top_level_fields(&seen.attributes),
         data: BTreeMap::new(),
     };
 
     let entries = seen.types.iter().filter(|seen| is_entry(&seen.r#type));
-    let kinds = top_level(entries.flat_map(|seen| &seen.data));
+    let kinds = top_level_fields(entries.flat_map(|seen| &seen.data));
     let expressions = journey.map(entry_expressions).unwrap_or_default();
     for path in expressions.into_iter().flat_map(Expression::builtins) {
         match path.0.as_slice() {
@@ -151,7 +155,7 @@ fn hints(mut seen: v1::ListSignalTypesResponse, journey: Option<&Compiled>) -> C
 }
 
 /// The names and kinds of the fields that are not nested in others.
-fn top_level<'a>(
+fn top_level_fields<'a>(
     fields: impl IntoIterator<Item = &'a v1::SignalField>,
 ) -> BTreeMap<String, String> {
     let fields = fields.into_iter().filter_map(|field| {
@@ -163,7 +167,7 @@ fn top_level<'a>(
 }
 
 /// The expressions that can read a journey's entry signal.
-fn entry_expressions(journey: &Compiled) -> Vec<&Expression> {
+fn entry_expressions(journey: &CompiledJourney) -> Vec<&Expression> {
     let mut all: Vec<&Expression> =
         journey.entry.iter().flat_map(|r| r.where_.iter().chain(&r.when)).collect();
     all.extend(&journey.instance_key);

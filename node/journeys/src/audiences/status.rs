@@ -1,10 +1,10 @@
 //! Describes audiences, with the member counts that the shards' owners keep.
 
-use super::{AudiencesService, index, not_found, usage};
+use super::{AudiencesService, audience_index, not_found, usage};
 use sojourn_engine::audience::summary;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::owner::Shard;
-use sojourn_journey::customers::audience::Saved;
+use sojourn_journey::customers::audience::SavedAudience;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::every_shard::every_shard;
@@ -19,7 +19,7 @@ use tonic::{Code, Status};
 fn to_proto(
     state: &CatalogState,
     space: &str,
-    saved: &Saved,
+    saved: &SavedAudience,
     journeys: Option<Vec<String>>,
 ) -> v1::Audience {
     let audience = &*saved.audience;
@@ -46,9 +46,9 @@ pub(super) fn definition(
     space: &str,
     name: &str,
 ) -> Result<v1::Audience, Status> {
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let state = api.catalog.state();
-    let index = index(&view, space);
+    let index = audience_index(&view, space);
     let (saved, stored) = index
         .get(name)
         .zip(state.audiences.get(space, name))
@@ -57,18 +57,18 @@ pub(super) fn definition(
     Ok(v1::Audience { text: stored.text.clone(), ..to_proto(&state, space, saved, journeys) })
 }
 
-fn state_to(is_ready: bool) -> i32 {
+fn state_to_proto(is_ready: bool) -> i32 {
     if is_ready { AudienceState::Ready.into() } else { AudienceState::Computing.into() }
 }
 
 /// One shard's count for each audience.
-fn of_shard(shard: &Shard, space: &str) -> v1::ListAudiencesResponse {
-    let index = index(&shard.context.view(), space);
+fn count_in_shard(shard: &Shard, space: &str) -> v1::ListAudiencesResponse {
+    let index = audience_index(&shard.context.view(), space);
     let summary = summary(&shard.context, space);
-    let count = |saved: &Saved| v1::Audience {
+    let count = |saved: &SavedAudience| v1::Audience {
         name: saved.audience.name.clone(),
         revision: saved.revision,
-        state: state_to(saved.revision <= summary.computed),
+        state: state_to_proto(saved.revision <= summary.computed),
         members: *summary.members.get(&saved.audience.key()).unwrap_or(&0),
         ..Default::default()
     };
@@ -79,7 +79,7 @@ fn of_shard(shard: &Shard, space: &str) -> v1::ListAudiencesResponse {
 }
 
 /// Sets the state and members of audiences, and returns the shards that have no owner.
-async fn count(
+async fn count_members(
     api: &ApiContext,
     call: &CallContext,
     space: &str,
@@ -89,7 +89,7 @@ async fn count(
         return Ok(Vec::new());
     }
     let request = v1::ListAudiencesRequest { workspace: space.to_owned() };
-    let here = |shard: Arc<Shard>, _| std::future::ready(Ok(of_shard(&shard, space)));
+    let here = |shard: Arc<Shard>, _| std::future::ready(Ok(count_in_shard(&shard, space)));
     let (parts, missing) = every_shard(api, call, &request, here, rpc::audiences::List).await?;
     for audience in audiences {
         let mut is_ready = missing.is_empty();
@@ -100,7 +100,7 @@ async fn count(
                 part.revision == audience.revision && part.state() == AudienceState::Ready
             });
         }
-        audience.state = state_to(is_ready);
+        audience.state = state_to_proto(is_ready);
     }
     Ok(missing)
 }
@@ -113,7 +113,8 @@ pub(super) async fn get(
     let api = &*service.api;
     let space = workspace(&request.workspace)?;
     let mut audience = definition(api, space, &request.name)?;
-    let missing_shards = count(api, &call, space, std::slice::from_mut(&mut audience)).await?;
+    let missing_shards =
+        count_members(api, &call, space, std::slice::from_mut(&mut audience)).await?;
     Ok(v1::GetAudienceResponse { audience: Some(audience), missing_shards })
 }
 
@@ -124,11 +125,11 @@ pub(super) async fn list(
 ) -> Result<v1::ListAudiencesResponse, Status> {
     let api = &*service.api;
     let space = workspace(&request.workspace)?;
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let state = api.catalog.state();
     let mut users = usage::by_audience(&view, space);
     let mut audiences = Vec::new();
-    for saved in index(&view, space).all() {
+    for saved in audience_index(&view, space).all() {
         audiences.push(if call.forwarded {
             // The node that asks has the definitions already.
             v1::Audience {
@@ -141,7 +142,7 @@ pub(super) async fn list(
         });
     }
     audiences.sort_by(|a, b| a.name.cmp(&b.name));
-    let missing_shards = count(api, &call, space, &mut audiences).await?;
+    let missing_shards = count_members(api, &call, space, &mut audiences).await?;
     Ok(v1::ListAudiencesResponse { audiences, missing_shards })
 }
 
@@ -164,7 +165,7 @@ pub(crate) async fn require_ready(
     for name in filter.into_iter().flat_map(|filter| &filter.audiences) {
         audiences.push(definition(api, space, name)?);
     }
-    count(api, call, space, &mut audiences).await?;
+    count_members(api, call, space, &mut audiences).await?;
     match audiences.iter().find(|a| a.state() != AudienceState::Ready) {
         Some(v1::Audience { name, .. }) => {
             let text = format!(

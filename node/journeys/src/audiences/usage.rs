@@ -4,12 +4,12 @@
 use crate::journeys::figures;
 use sojourn_engine::catalog::batches::{has_ended, operation};
 use sojourn_engine::catalog::{CatalogState, JourneyView, View};
-use sojourn_journey::customers::broadcast::of_journey;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::customers::broadcast::broadcast_of_journey;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_proto::v1::batch_operation::Operation;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -45,10 +45,14 @@ pub(super) fn by_audience(view: &View, space: &str) -> BTreeMap<String, Vec<Stri
 /// The versions of each published journey that name an audience, for the journeys that have any. A
 /// journey counts even if it is deleted, because a deletion is undone if somebody has entered in
 /// the meantime.
-fn versions_naming<'a>(view: &'a View, space: &str, audience: &str) -> Vec<(&'a str, Vec<u32>)> {
+fn versions_using_audience<'a>(
+    view: &'a View,
+    space: &str,
+    audience: &str,
+) -> Vec<(&'a str, Vec<u32>)> {
     let all = view.workspace(space).into_iter().flat_map(|workspace| workspace.journeys.values());
     let mut found = Vec::new();
-    for journey in all.filter(|journey| of_journey(&journey.name).is_none()) {
+    for journey in all.filter(|journey| broadcast_of_journey(&journey.name).is_none()) {
         let naming = journey.versions.values().filter(|version| {
             let mut compiled = version.compiled.iter();
             compiled.any(|compiled| compiled.audiences().contains(audience))
@@ -69,11 +73,11 @@ pub(super) async fn journeys_with_executions(
     space: &str,
     audience: &str,
 ) -> Result<Vec<String>, Status> {
-    let naming = versions_naming(view, space, audience);
+    let naming = versions_using_audience(view, space, audience);
     // A shard that is behind may still admit customers to such a version.
-    let until = Instant::now() + call.left() / 3;
+    let until = Instant::now() + call.time_left() / 3;
     if !naming.is_empty()
-        && let Some(behind) = lagging(api, view.position, until).await.first()
+        && let Some(behind) = wait_for_shards(api, view.position, until).await.first()
     {
         let text =
             format!("shard {} has not received the latest journeys yet; try again", behind.shard);
@@ -81,7 +85,7 @@ pub(super) async fn journeys_with_executions(
     }
     let mut found = Vec::new();
     for (journey, versions) in naming {
-        let (tally, _) = figures::exact(api, call, space, journey).await?;
+        let (tally, _) = figures::exact_counters(api, call, space, journey).await?;
         let is_active = |version: u32| tally.total(space, journey, version).active() > 0;
         if versions.into_iter().any(is_active) {
             found.push(journey.to_owned());
@@ -99,21 +103,21 @@ pub(super) fn may_have_gained_executions(
     space: &str,
     audience: &str,
 ) -> bool {
-    versions_naming(view, space, audience).into_iter().any(|(journey, _)| {
+    versions_using_audience(view, space, audience).into_iter().any(|(journey, _)| {
         let stored = state.journeys.get(&(space.to_owned(), journey.to_owned()));
         stored.is_some_and(|stored| stored.live_position > position)
     })
 }
 
 /// An unfinished batch that migrates executions to a version that names an audience.
-pub(super) fn migration_to(
+pub(super) fn find_unfinished_migration(
     state: &CatalogState,
     view: &View,
     space: &str,
     audience: &str,
 ) -> Option<u64> {
-    let naming = versions_naming(view, space, audience);
-    let found = state.batches.of(space).filter(|batch| !has_ended(batch)).find(|batch| {
+    let naming = versions_using_audience(view, space, audience);
+    let found = state.batches.in_workspace(space).filter(|batch| !has_ended(batch)).find(|batch| {
         let Some(Operation::Migrate(migration)) = operation(batch) else { return false };
         let Some(filter) = &batch.filter else { return false };
         naming.iter().any(|(journey, versions)| {
@@ -143,7 +147,7 @@ pub(super) fn is_up_to_date(state: &CatalogState, view: &View, space: &str) -> b
 pub(crate) fn require_existing(
     state: &CatalogState,
     space: &str,
-    journey: &Compiled,
+    journey: &CompiledJourney,
 ) -> Result<(), String> {
     let mut named = journey.audiences().into_iter();
     match named.find(|name| state.audiences.get(space, name).is_none()) {

@@ -1,16 +1,16 @@
 //! Explains why a customer is or is not a member of an audience.
 
-use super::{AudiencesService, index, membership, not_found};
-use crate::executions::target::Known;
-use crate::executions::{Target, find_customer, read_target, unreadable};
-use sojourn_engine::audience::caught_up;
+use super::{AudiencesService, audience_index, membership, not_found};
+use crate::executions::target::FoundCustomer;
+use crate::executions::{LookupTarget, find_customer, read_error_status, read_target};
+use sojourn_engine::audience::with_current_memberships;
 use sojourn_engine::clock;
-use sojourn_engine::convert::api::condition_to;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::api::condition_to_proto;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_journey::customers::audience::{
-    Audience, Cause, Explanation, Membership, Verdict, notice_of,
+    Audience, ChangeCause, Membership, MembershipExplanation, MembershipVerdict, parse_notice_type,
 };
 use sojourn_journey::executions::receipt::Fate;
 use sojourn_node_runtime::fields::{identifier, workspace};
@@ -27,36 +27,37 @@ pub(super) async fn why(
 ) -> Result<v1::WhyAudienceResponse, Status> {
     let api = &*service.api;
     let space = workspace(&request.workspace)?;
-    let target = Target::of_customer(space, identifier("customer", request.customer.clone())?);
+    let target =
+        LookupTarget::for_customer(space, identifier("customer", request.customer.clone())?);
     super::revision_of(api, space, &request.name)?;
     let name = request.name.clone();
-    let read = move |shard, seen: ReadFreshness, target: &Target| {
+    let read = move |shard, seen: ReadFreshness, target: &LookupTarget| {
         explain(&find_customer(shard, &seen, target)?, &name)
     };
     let method = rpc::audiences::Why;
     read_target(api, &call, &target, (method, &request), None, read).await
 }
 
-fn explain(known: &Known, name: &str) -> Result<v1::WhyAudienceResponse, Status> {
+fn explain(known: &FoundCustomer, name: &str) -> Result<v1::WhyAudienceResponse, Status> {
     let context = &known.shard.context;
     let now = clock::wall();
-    let index = index(&context.view(), &known.workspace);
-    let customer = caught_up(context, &index, known.hash, &known.customer, now)
-        .map_err(|error| unreadable(&error))?;
+    let index = audience_index(&context.view(), &known.workspace);
+    let customer = with_current_memberships(context, &index, known.hash, &known.customer, now)
+        .map_err(|error| read_error_status(&error))?;
     let (saved, explanation) = index
         .get(name)
         .zip(index.explain(name, &customer, now))
         .ok_or_else(|| not_found(&known.workspace, name))?;
 
     let (state, missing, error) = match explanation.verdict.clone() {
-        Verdict::Member => (State::Holds, Vec::new(), String::new()),
-        Verdict::NotMember => (State::DoesNotHold, Vec::new(), String::new()),
-        Verdict::Unknown(missing) => (State::Unknown, missing, String::new()),
-        Verdict::Error(error) => (State::Error, Vec::new(), error),
+        MembershipVerdict::Member => (State::Holds, Vec::new(), String::new()),
+        MembershipVerdict::NotMember => (State::DoesNotHold, Vec::new(), String::new()),
+        MembershipVerdict::Unknown(missing) => (State::Unknown, missing, String::new()),
+        MembershipVerdict::Error(error) => (State::Error, Vec::new(), error),
     };
     let membership = explanation.membership.as_ref();
     Ok(v1::WhyAudienceResponse {
-        customer: Some(identifier_to(&customer.key)),
+        customer: Some(identifier_to_proto(&customer.key)),
         member: state == State::Holds,
         condition: Some(v1::Condition {
             source: saved.audience.when.source.clone(),
@@ -65,30 +66,35 @@ fn explain(known: &Known, name: &str) -> Result<v1::WhyAudienceResponse, Status>
             error,
             ..Default::default()
         }),
-        parts: explanation.parts.iter().map(condition_to).collect(),
+        parts: explanation.parts.iter().map(condition_to_proto).collect(),
         any_part_is_enough: explanation.any_part_is_enough,
         membership: membership.map(|membership| membership::to_proto(name, membership)),
         known_since: explanation.known_since.map(|since| since.0),
         summary: summary(&saved.audience, &explanation),
-        refused_entry: refused_entry(known, name).map_err(|error| unreadable(&error))?,
+        refused_entry: describe_refused_entries(known, name)
+            .map_err(|error| read_error_status(&error))?,
     })
 }
 
-fn summary(audience: &Audience, explanation: &Explanation) -> String {
+fn summary(audience: &Audience, explanation: &MembershipExplanation) -> String {
     let membership = explanation.membership.as_ref();
     let mut sentences = vec![match (&explanation.verdict, membership) {
-        (Verdict::Member, Some(membership)) => format!("A member since {}.", membership.since),
-        (Verdict::Member, None) => "A member.".to_owned(),
-        (Verdict::NotMember, _) => "Not a member, because the condition is false.".to_owned(),
-        (Verdict::Unknown(missing), _) => {
+        (MembershipVerdict::Member, Some(membership)) => {
+            format!("A member since {}.", membership.since)
+        }
+        (MembershipVerdict::Member, None) => "A member.".to_owned(),
+        (MembershipVerdict::NotMember, _) => {
+            "Not a member, because the condition is false.".to_owned()
+        }
+        (MembershipVerdict::Unknown(missing), _) => {
             format!("Not a member, because this is not known yet: {}.", missing.join(", "))
         }
-        (Verdict::Error(error), _) => {
+        (MembershipVerdict::Error(error), _) => {
             format!("Not a member, because the condition failed: {error}.")
         }
     }];
     if let Some(membership) = membership {
-        sentences.extend(announcement(audience, membership));
+        sentences.extend(describe_announcement(audience, membership));
         if let Some(next) = membership.next {
             let verb = if membership.member { "Leaves" } else { "Joins" };
             sentences.push(format!("{verb} at {next}, unless a signal changes that."));
@@ -98,7 +104,7 @@ fn summary(audience: &Audience, explanation: &Explanation) -> String {
 }
 
 /// Whether journeys heard of the last change, and if not, why.
-fn announcement(audience: &Audience, membership: &Membership) -> Option<String> {
+fn describe_announcement(audience: &Audience, membership: &Membership) -> Option<String> {
     if membership.member != membership.announced {
         return Some(format!(
             "Journeys will be notified of the change once it has lasted {}.",
@@ -110,19 +116,21 @@ fn announcement(audience: &Audience, membership: &Membership) -> Option<String> 
         return None;
     }
     let reason = match membership.cause {
-        Cause::Live => return Some("Journeys heard of the join.".to_owned()),
-        Cause::Refused => return Some("Journeys heard of the join, but refused entry.".to_owned()),
-        Cause::Unheard => "none was listening",
-        Cause::Past => "it came from an import or a signal over a day old",
-        Cause::Definition => "it came from saving the audience, a restore or an upgrade",
-        Cause::Merge => "it came from a manual or backfilled merge",
-        Cause::Late => "its notice was overdue after an outage or a restore",
+        ChangeCause::Live => return Some("Journeys heard of the join.".to_owned()),
+        ChangeCause::Refused => {
+            return Some("Journeys heard of the join, but refused entry.".to_owned());
+        }
+        ChangeCause::Unheard => "none was listening",
+        ChangeCause::Past => "it came from an import or a signal over a day old",
+        ChangeCause::Definition => "it came from saving the audience, a restore or an upgrade",
+        ChangeCause::Merge => "it came from a manual or backfilled merge",
+        ChangeCause::Late => "its notice was overdue after an outage or a restore",
     };
     Some(format!("No journey heard of the join, because {reason}."))
 }
 
 /// The journeys that refused the customer's latest notice from an audience, and why.
-fn refused_entry(known: &Known, audience: &str) -> Result<String, ReadError> {
+fn describe_refused_entries(known: &FoundCustomer, audience: &str) -> Result<String, ReadError> {
     let record = &known.customer;
     let mut refusals = Vec::new();
     read::records_while(&*known.shard, known.hash, record.first_index, |stored| {
@@ -132,7 +140,7 @@ fn refused_entry(known: &Known, audience: &str) -> Result<String, ReadError> {
         };
         if decision.workspace != record.workspace
             || decision.customer != record.customer.key
-            || notice_of(&signal.r#type).is_none_or(|(name, _)| name != audience)
+            || parse_notice_type(&signal.r#type).is_none_or(|(name, _)| name != audience)
         {
             return Ok(true);
         }

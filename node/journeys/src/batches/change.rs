@@ -6,13 +6,13 @@ use crate::audiences::status::require_ready;
 use crate::executions::filter::require_level;
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::batches::{Control, enrolment, has_ended, operation};
+use sojourn_engine::catalog::batches::{BatchControl, enrolment, has_ended, operation};
 use sojourn_engine::clock;
-use sojourn_node_runtime::context::SUSPENDED;
+use sojourn_node_runtime::context::SUSPENDED_REPLY;
 use sojourn_node_runtime::errors::{self, invalid_field};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::stored::{CatalogBatch, catalog_change::Change};
 use sojourn_proto::v1::{self, batch_operation::Operation};
@@ -22,7 +22,7 @@ use tokio::time::Instant;
 use tonic::Status;
 
 /// Runs on the receiving node, because the catalog's owner may run an earlier release.
-pub(crate) async fn can_start(
+pub(crate) async fn check_start(
     api: &BatchesService,
     call: &CallContext,
     request: &v1::StartBatchRequest,
@@ -43,7 +43,7 @@ pub(crate) async fn start(
     for (field, text, most) in [
         ("id", &request.id, 128),
         ("actor", &request.actor, 256),
-        ("reason", &request.reason, limits::NOTE_BYTES),
+        ("reason", &request.reason, limits::MAX_NOTE_BYTES),
     ] {
         if text.is_empty() || text.len() > most {
             let text = format!("it has {} bytes: expected 1 to {most}", text.len());
@@ -51,7 +51,7 @@ pub(crate) async fn start(
         }
     }
 
-    let selected = validate::record(v1::PreviewBatchRequest {
+    let selected = validate::build_record(v1::PreviewBatchRequest {
         workspace: space.to_owned(),
         operation: request.operation.clone(),
         filter: request.filter.clone(),
@@ -68,10 +68,10 @@ pub(crate) async fn start(
     };
 
     // A repetition finds its batch even if it would not be valid any more.
-    let checked = accepts_work(api).and_then(|()| validate::against_catalog(api, &batch));
+    let checked = require_accepting_work(api).and_then(|()| validate::against_catalog(api, &batch));
     let mut earlier = None;
     let prepare = |state: &CatalogState| {
-        earlier = state.batches.of(space).find(|b| b.id == batch.id).cloned();
+        earlier = state.batches.in_workspace(space).find(|b| b.id == batch.id).cloned();
         if earlier.is_some() || checked.is_err() {
             return Ok(None);
         }
@@ -80,15 +80,18 @@ pub(crate) async fn start(
         if let Some(Operation::Migrate(_)) = operation(&batch) {
             validate::against_catalog(api, &batch).map_err(|status| status.message().to_owned())?;
         }
-        batch.number = state.batches.last() + 1;
+        batch.number = state.batches.last_number() + 1;
         Ok(Some(Change::Batch(batch.clone())))
     };
-    api.catalog.change(&request.actor, call.left(), prepare).await.map_err(errors::not_changed)?;
+    api.catalog
+        .change(&request.actor, call.time_left(), prepare)
+        .await
+        .map_err(errors::change_failed)?;
 
     if earlier.is_none() {
         checked?;
     }
-    let shown = read::one(api, call, earlier.as_ref().unwrap_or(&batch)).await;
+    let shown = read::with_progress(api, call, earlier.as_ref().unwrap_or(&batch)).await;
     Ok(v1::StartBatchResponse {
         batch: Some(shown),
         duplicate: earlier.is_some(),
@@ -96,9 +99,9 @@ pub(crate) async fn start(
     })
 }
 
-fn rate(rate: u32) -> Result<u32, Status> {
-    if rate > limits::BATCH_RATE_MAX {
-        let text = format!("expected at most {} per second", limits::BATCH_RATE_MAX);
+fn validate_rate(rate: u32) -> Result<u32, Status> {
+    if rate > limits::MAX_BATCH_RATE_PER_SECOND {
+        let text = format!("expected at most {} per second", limits::MAX_BATCH_RATE_PER_SECOND);
         return Err(invalid_field("rate", text));
     }
     Ok(rate)
@@ -106,16 +109,16 @@ fn rate(rate: u32) -> Result<u32, Status> {
 
 /// Validates the rate of a new batch.
 pub(crate) fn rate_or_default(given: u32) -> Result<u32, Status> {
-    Ok(match rate(given)? {
-        0 => limits::BATCH_RATE,
+    Ok(match validate_rate(given)? {
+        0 => limits::DEFAULT_BATCH_RATE_PER_SECOND,
         given => given,
     })
 }
 
 /// Fails while the cluster would not accept a single command either.
-pub(crate) fn accepts_work(api: &BatchesService) -> Result<(), Status> {
+pub(crate) fn require_accepting_work(api: &BatchesService) -> Result<(), Status> {
     if api.topology.is_suspended() {
-        return Err(errors::status_of(SUSPENDED));
+        return Err(errors::status_of(SUSPENDED_REPLY));
     }
     if api.disk_full.load(Ordering::Relaxed) {
         let retry_after = Duration::from_secs(5);
@@ -126,11 +129,11 @@ pub(crate) fn accepts_work(api: &BatchesService) -> Result<(), Status> {
 
 /// Checks a new batch against the committed catalog.
 pub(super) fn admit(state: &CatalogState, batch: &CatalogBatch) -> Result<(), String> {
-    let unfinished = state.batches.of(&batch.workspace).filter(|b| !has_ended(b));
-    if unfinished.count() >= limits::UNFINISHED_BATCHES {
+    let unfinished = state.batches.in_workspace(&batch.workspace).filter(|b| !has_ended(b));
+    if unfinished.count() >= limits::MAX_UNFINISHED_BATCHES {
         return Err(format!(
             "the workspace already has {} unfinished batches; wait for one, or cancel it",
-            limits::UNFINISHED_BATCHES
+            limits::MAX_UNFINISHED_BATCHES
         ));
     }
     let named = batch.filter.as_ref().and_then(|f| f.journeys.first());
@@ -152,7 +155,7 @@ pub(crate) async fn pause(
     call: &CallContext,
     request: &v1::ChangeBatchRequest,
 ) -> Result<v1::Batch, Status> {
-    control(api, call, request, Control::Pause).await
+    control(api, call, request, BatchControl::Pause).await
 }
 
 pub(crate) async fn cancel(
@@ -160,7 +163,7 @@ pub(crate) async fn cancel(
     call: &CallContext,
     request: &v1::ChangeBatchRequest,
 ) -> Result<v1::Batch, Status> {
-    control(api, call, request, Control::Cancel).await
+    control(api, call, request, BatchControl::Cancel).await
 }
 
 pub(crate) async fn resume(
@@ -170,22 +173,22 @@ pub(crate) async fn resume(
 ) -> Result<v1::Batch, Status> {
     let space = workspace(&request.workspace)?;
     let rpc = rpc::batches::Resume::PATH;
-    let batch = read::current(api, call, space, request.number).await?;
+    let batch = read::current_record(api, call, space, request.number).await?;
     validate::authorize(api, call, rpc, space, operation(&batch))?;
-    accepts_work(api)?;
+    require_accepting_work(api)?;
     let change = v1::ChangeBatchRequest {
         workspace: space.to_owned(),
         number: request.number,
         actor: request.actor.clone(),
     };
-    control(api, call, &change, Control::Resume(rate(request.rate)?)).await
+    control(api, call, &change, BatchControl::Resume(validate_rate(request.rate)?)).await
 }
 
 async fn control(
     api: &BatchesService,
     call: &CallContext,
     request: &v1::ChangeBatchRequest,
-    control: Control,
+    control: BatchControl,
 ) -> Result<v1::Batch, Status> {
     let space = workspace(&request.workspace)?;
     let actor = actor(&request.actor)?;
@@ -199,10 +202,13 @@ async fn control(
         },
         Err(_) => Ok(None),
     };
-    let position =
-        api.catalog.change(actor, call.left(), prepare).await.map_err(errors::not_changed)?;
+    let position = api
+        .catalog
+        .change(actor, call.time_left(), prepare)
+        .await
+        .map_err(errors::change_failed)?;
     let batch = find(&api.catalog.state(), space, request.number)?.clone();
     // A shard that does not have the change by then has no owner, and is reported as missing.
-    lagging(api, position, Instant::now() + call.left() / 3).await;
-    Ok(read::one(api, call, &batch).await)
+    wait_for_shards(api, position, Instant::now() + call.time_left() / 3).await;
+    Ok(read::with_progress(api, call, &batch).await)
 }

@@ -7,7 +7,7 @@ use futures::future::BoxFuture;
 use sojourn_engine::batch::coordinator::{self, Cluster, Update};
 use sojourn_engine::batch::owner;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::linking::Pauses;
+use sojourn_engine::linking::JitteredBackoff;
 use sojourn_engine::owner::Shard;
 use sojourn_journey::data::time::Time;
 use sojourn_node_runtime::errors::{self, with_reason};
@@ -29,16 +29,16 @@ use tokio::time::Instant;
 use tonic::{Code, Request, Response, Status};
 
 /// How often running batches are checked for completion.
-const POLL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How often an idle node checks whether it has become the catalog's owner.
-const IDLE: Duration = Duration::from_secs(1);
+const IDLE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest pause between two attempts to list a batch.
-const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy)]
-struct Ask;
+struct AskRpc;
 
-impl Rpc for Ask {
+impl Rpc for AskRpc {
     const PATH: &'static str = "/sojourn.cluster.v1.BatchLists/Ask";
     type Shape = Unary;
     type Request = BatchRequest;
@@ -46,22 +46,24 @@ impl Rpc for Ask {
 }
 
 /// Sends a request to its shard's owner.
-pub(crate) async fn ask(
+pub(crate) async fn ask_shard_owner(
     api: &BatchesService,
     call: &CallContext,
     request: &BatchRequest,
 ) -> Result<BatchAnswer, Status> {
-    let number = sojourn_node_runtime::fields::shard_of(&api.membership, request.shard)?;
+    let number = sojourn_node_runtime::fields::validate_shard(&api.membership, request.shard)?;
     let here = |shard: Arc<Shard>, _| async move {
         let answer = match &request.step {
-            Some(Step::Members(wanted)) => reach::of_shard(api, shard, wanted, call.until).await,
-            Some(Step::Unsent(broadcast)) => reach::unsent(shard, broadcast).await,
+            Some(Step::Members(wanted)) => {
+                reach::count_in_shard(api, shard, wanted, call.until).await
+            }
+            Some(Step::Unsent(broadcast)) => reach::count_unsent_emails(shard, broadcast).await,
             _ => owner::answer(&shard, request, &api.scans, call.until).await,
         };
         answer.map_err(|why| with_reason(Code::Unavailable, "busy", why))
     };
     let owners = &api.owners;
-    owners.read(call, number, request, None, here, Ask).await
+    owners.read(call, number, request, None, here, AskRpc).await
 }
 
 impl Cluster for BatchesService {
@@ -84,8 +86,15 @@ impl Cluster for BatchesService {
     ) -> BoxFuture<'_, Result<BatchAnswer, String>> {
         Box::pin(async move {
             let until = Instant::now() + within;
-            let call = CallContext { within, last: until, until, ..CallContext::internal() };
-            ask(self, &call, &request).await.map_err(|status| status.message().to_owned())
+            let call = CallContext {
+                timeout: within,
+                caller_deadline: until,
+                until,
+                ..CallContext::internal()
+            };
+            ask_shard_owner(self, &call, &request)
+                .await
+                .map_err(|status| status.message().to_owned())
         })
     }
 
@@ -94,7 +103,7 @@ impl Cluster for BatchesService {
         batch: &'a CatalogBatch,
     ) -> BoxFuture<'a, Result<Vec<Vec<u64>>, String>> {
         Box::pin(async move {
-            reach::choices(self, batch)
+            reach::choose_once_per_address(self, batch)
                 .await
                 .map_err(|status| format!("looking for shared addresses: {}", status.message()))
         })
@@ -109,7 +118,7 @@ impl Cluster for BatchesService {
                 Ok(batch.map(Change::Batch))
             };
             self.catalog
-                .change("sojourn", limits::DEADLINE, prepare)
+                .change("sojourn", limits::DEFAULT_REQUEST_DEADLINE, prepare)
                 .await
                 .map_err(|error| error.to_string())?;
             Ok(has_changed)
@@ -118,27 +127,28 @@ impl Cluster for BatchesService {
 }
 
 /// Lists the executions of new batches, each in its own task.
-pub(super) async fn make_lists(api: BatchesService) {
-    let mut owner = OwnerLoop::every(&api.membership, IDLE).and_on_catalog_changes();
+pub(super) async fn list_new_batches(api: BatchesService) {
+    let mut owner = OwnerLoop::every(&api.membership, IDLE_POLL_INTERVAL).and_on_catalog_changes();
     let turns = Arc::new(Mutex::new(()));
     let mut tasks = JoinSet::<()>::new();
     let mut listing = HashMap::<u64, AbortHandle>::new();
     loop {
-        owner.turn().await;
+        owner.next_turn().await;
         while tasks.try_join_next().is_some() {}
         listing.retain(|_, task| !task.is_finished());
         let state = api.catalog.state();
         for batch in state.batches.in_state(BatchState::Listing) {
-            let start = || tasks.spawn(make_list(api.clone(), batch.number, turns.clone()));
+            let start =
+                || tasks.spawn(list_batch_executions(api.clone(), batch.number, turns.clone()));
             listing.entry(batch.number).or_insert_with(start);
         }
     }
 }
 
 /// Tries to list a batch for as long as it needs a list and this node coordinates.
-async fn make_list(api: BatchesService, number: u64, turns: Arc<Mutex<()>>) {
-    let mut pauses = Pauses::up_to(LONGEST_PAUSE);
-    while api.membership.coordinates() {
+async fn list_batch_executions(api: BatchesService, number: u64, turns: Arc<Mutex<()>>) {
+    let mut pauses = JitteredBackoff::up_to(MAX_RETRY_DELAY);
+    while api.membership.is_coordinator() {
         let batch = api.catalog.state().batches.get(number).cloned();
         let Some(batch) = batch.filter(|batch| batch.state() == BatchState::Listing) else {
             return;
@@ -146,19 +156,19 @@ async fn make_list(api: BatchesService, number: u64, turns: Arc<Mutex<()>>) {
         if coordinator::make_list(&api, batch, &turns).await {
             return;
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         pauses.wait().await;
     }
 }
 
 /// Ends the batches whose shards have all finished.
-pub(super) async fn finish(api: BatchesService) {
+pub(super) async fn finish_completed_batches(api: BatchesService) {
     let mut views = api.catalog.watch();
-    let mut owner = OwnerLoop::every(&api.membership, IDLE).and_on_catalog_changes();
+    let mut owner = OwnerLoop::every(&api.membership, IDLE_POLL_INTERVAL).and_on_catalog_changes();
     loop {
-        owner.turn().await;
-        while api.membership.coordinates() && coordinator::finish(&api).await {
-            drop(tokio::time::timeout(POLL, views.changed()).await);
+        owner.next_turn().await;
+        while api.membership.is_coordinator() && coordinator::finish(&api).await {
+            drop(tokio::time::timeout(POLL_INTERVAL, views.changed()).await);
         }
     }
 }
@@ -166,7 +176,7 @@ pub(super) async fn finish(api: BatchesService) {
 /// Returns the BatchLists service, for the peer port.
 pub(crate) fn service(api: &BatchesService) -> BatchListsServer<BatchListsService> {
     BatchListsServer::new(BatchListsService { api: api.clone() })
-        .max_decoding_message_size(limits::MESSAGE_BYTES)
+        .max_decoding_message_size(limits::MAX_MESSAGE_BYTES)
 }
 
 /// The handler of the BatchLists service.
@@ -177,12 +187,12 @@ pub(crate) struct BatchListsService {
 
 impl BatchListsService {
     async fn ask(&self, request: Request<BatchRequest>) -> Result<Response<BatchAnswer>, Status> {
-        let call = CallContext::of(&request)?;
+        let call = CallContext::from_request(&request)?;
         if request.get_ref().step.is_none() {
             return Err(errors::invalid_field("step", "it is missing"));
         }
         let request = request.into_inner();
-        ask(&self.api, &call, &request).await.map(Response::new)
+        ask_shard_owner(&self.api, &call, &request).await.map(Response::new)
     }
 }
 

@@ -13,14 +13,14 @@ use tokio::time::Instant;
 
 /// The unfinished counts, by [`key`], each with the time of its last request.
 #[derive(Default)]
-pub(crate) struct Counts(Mutex<HashMap<Vec<u8>, (Instant, Totals)>>);
+pub(crate) struct UnfinishedCounts(Mutex<HashMap<Vec<u8>, (Instant, ShardTotals)>>);
 
 /// What each shard has counted so far, and where it continues.
-type Totals = Vec<BatchAnswer>;
+type ShardTotals = Vec<BatchAnswer>;
 
 /// Why a count has no result yet.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Unfinished {
+pub(super) enum UnfinishedReason {
     /// A shard has not computed the audience.
     Computing,
     /// A shard has more customers to read.
@@ -30,7 +30,12 @@ pub(super) enum Unfinished {
 }
 
 /// Counts members under a reason. Of the errors in rendering, the first stands for all.
-pub(super) fn add(all: &mut Vec<AudienceExclusion>, code: &str, reason: &str, count: u64) {
+pub(super) fn add_to_reason(
+    all: &mut Vec<AudienceExclusion>,
+    code: &str,
+    reason: &str,
+    count: u64,
+) {
     let mut of_code = all.iter_mut().filter(|one| one.code == code);
     match of_code.find(|one| one.reason == reason || code == Refusal::UNRENDERABLE) {
         Some(known) => known.count += count,
@@ -50,7 +55,7 @@ fn key(wanted: &CountMembers) -> Vec<u8> {
     wanted.encode_to_vec()
 }
 
-impl Counts {
+impl UnfinishedCounts {
     /// Starts or continues a count, and returns each shard's total once all are complete. `ask` has
     /// a shard count from a hash on.
     pub(super) async fn advance<F: Future<Output = Result<BatchAnswer, String>>>(
@@ -58,7 +63,7 @@ impl Counts {
         wanted: &CountMembers,
         shards: u16,
         ask: impl Fn(u32, u64) -> F,
-    ) -> Result<Totals, Unfinished> {
+    ) -> Result<ShardTotals, UnfinishedReason> {
         let key = key(wanted);
         let mut totals = self.take(&key).await.unwrap_or_else(|| {
             let unread = BatchAnswer { next: Some(0), ..BatchAnswer::default() };
@@ -78,7 +83,9 @@ impl Counts {
         let mut obstacle = None;
         for (total, answer) in open.into_iter().zip(answers) {
             match answer {
-                Ok(part) if part.computing => obstacle = obstacle.or(Some(Unfinished::Computing)),
+                Ok(part) if part.computing => {
+                    obstacle = obstacle.or(Some(UnfinishedReason::Computing))
+                }
                 Ok(part) => {
                     total.total += part.total;
                     total.excluded.extend(part.excluded);
@@ -87,7 +94,7 @@ impl Counts {
                     total.records.extend(part.records);
                     total.next = part.next;
                 }
-                Err(why) => obstacle = Some(Unfinished::Failed(why)),
+                Err(why) => obstacle = Some(UnfinishedReason::Failed(why)),
             }
         }
         if totals.iter().all(|total| total.next.is_none()) {
@@ -98,17 +105,17 @@ impl Counts {
         let is_scan = wanted.enrol.is_some() || wanted.broadcast.is_some();
         let mut all = self.0.lock().await;
         if is_scan
-            && obstacle != Some(Unfinished::Computing)
-            && all.len() < limits::UNFINISHED_COUNTS
+            && obstacle != Some(UnfinishedReason::Computing)
+            && all.len() < limits::MAX_UNFINISHED_COUNTS
         {
             all.insert(key, (Instant::now(), totals));
         }
-        Err(obstacle.unwrap_or(Unfinished::Counting))
+        Err(obstacle.unwrap_or(UnfinishedReason::Counting))
     }
 
-    async fn take(&self, key: &[u8]) -> Option<Totals> {
+    async fn take(&self, key: &[u8]) -> Option<ShardTotals> {
         let mut all = self.0.lock().await;
-        all.retain(|_, (used, _)| used.elapsed() < limits::UNFINISHED_COUNT_TIME);
+        all.retain(|_, (used, _)| used.elapsed() < limits::UNFINISHED_COUNT_LIFETIME);
         all.remove(key).map(|(_, totals)| totals)
     }
 }
@@ -120,7 +127,11 @@ mod tests {
 
     /// Makes a request in which each shard reads one customer. Shard 0 has one, and shard 1 has
     /// three.
-    async fn request(counts: &Counts, now: i64, is_down: bool) -> Result<Vec<u64>, Unfinished> {
+    async fn request(
+        counts: &UnfinishedCounts,
+        now: i64,
+        is_down: bool,
+    ) -> Result<Vec<u64>, UnfinishedReason> {
         let wanted = CountMembers {
             broadcast: Some(CatalogBroadcast {
                 created_at: now,
@@ -143,12 +154,12 @@ mod tests {
 
     #[tokio::test]
     async fn a_repeated_request_continues_a_count_until_it_is_complete() {
-        let counts = Counts::default();
-        assert_eq!(request(&counts, 1, false).await, Err(Unfinished::Counting));
-        let down = Unfinished::Failed("down".to_owned());
+        let counts = UnfinishedCounts::default();
+        assert_eq!(request(&counts, 1, false).await, Err(UnfinishedReason::Counting));
+        let down = UnfinishedReason::Failed("down".to_owned());
         assert_eq!(request(&counts, 2, true).await, Err(down));
-        assert_eq!(request(&counts, 3, false).await, Err(Unfinished::Counting));
+        assert_eq!(request(&counts, 3, false).await, Err(UnfinishedReason::Counting));
         assert_eq!(request(&counts, 4, false).await, Ok(vec![1, 3]));
-        assert_eq!(request(&counts, 5, false).await, Err(Unfinished::Counting));
+        assert_eq!(request(&counts, 5, false).await, Err(UnfinishedReason::Counting));
     }
 }

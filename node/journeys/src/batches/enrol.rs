@@ -1,12 +1,12 @@
 //! `Audiences.EnrolAudience`, which starts a batch over an audience's members. It runs on the
 //! catalog's owner.
 
-use super::change::{accepts_work, admit, rate_or_default};
+use super::change::{admit, rate_or_default, require_accepting_work};
 use super::validate::authorize_sending;
 use super::{BatchesService, reach, read};
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::batches::{enrolling, enrolment};
-use sojourn_engine::catalog::view::state_from;
+use sojourn_engine::catalog::batches::{enrolment, new_enrolment_batch};
+use sojourn_engine::catalog::view::journey_state_from_proto;
 use sojourn_engine::clock;
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
@@ -31,9 +31,9 @@ pub(super) async fn enrol(
         broadcast: String::new(),
     };
 
-    let state = read::committed(api, call).await?;
+    let state = read::committed_catalog(api, call).await?;
     if request.at_most.is_none() {
-        let mut wanted = reach::request(&state, space, &enrol.audience)?;
+        let mut wanted = reach::audience_request(&state, space, &enrol.audience)?;
         require_active(&state, space, &enrol.journey)?;
         wanted.enrol = Some(enrol);
         return Ok(v1::EnrolAudienceResponse {
@@ -51,17 +51,18 @@ pub(super) async fn enrol(
         actor: actor(&request.actor)?.to_owned(),
         reason: format!("enrolment of audience {}", enrol.audience),
         rate: rate_or_default(request.rate)?,
-        ..enrolling(space, enrol.clone(), clock::wall())
+        ..new_enrolment_batch(space, enrol.clone(), clock::wall())
     };
 
-    let with_id =
-        |state: &CatalogState| state.batches.of(space).find(|b| b.id == request.id).cloned();
+    let with_id = |state: &CatalogState| {
+        state.batches.in_workspace(space).find(|b| b.id == request.id).cloned()
+    };
     // A repetition finds its batch even if it would not be valid any more.
     let mut earlier = with_id(&state);
     if earlier.is_none() {
-        let wanted = reach::request(&state, space, &enrol.audience)?;
+        let wanted = reach::audience_request(&state, space, &enrol.audience)?;
         require_active(&state, space, &enrol.journey)?;
-        accepts_work(api)?;
+        require_accepting_work(api)?;
         reach::check_ceiling(api, call, wanted, enrol.at_most).await?;
         let prepare = |state: &CatalogState| {
             earlier = with_id(state);
@@ -69,13 +70,13 @@ pub(super) async fn enrol(
                 return Ok(None);
             }
             admit(state, &batch)?;
-            batch.number = state.batches.last() + 1;
+            batch.number = state.batches.last_number() + 1;
             Ok(Some(Change::Batch(batch.clone())))
         };
         api.catalog
-            .change(&request.actor, call.left(), prepare)
+            .change(&request.actor, call.time_left(), prepare)
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
     }
 
     if let Some(other) = earlier.as_ref().filter(|b| enrolment(b) != Some(&enrol)) {
@@ -87,7 +88,7 @@ pub(super) async fn enrol(
     }
     Ok(v1::EnrolAudienceResponse {
         reach: None,
-        batch: Some(read::one(api, call, earlier.as_ref().unwrap_or(&batch)).await),
+        batch: Some(read::with_progress(api, call, earlier.as_ref().unwrap_or(&batch)).await),
         duplicate: earlier.is_some(),
     })
 }
@@ -98,7 +99,7 @@ fn require_active(state: &CatalogState, space: &str, name: &str) -> Result<(), S
         let text = format!("there is no journey {name:?} in workspace {space}");
         return Err(with_reason(Code::NotFound, "not_found", text));
     };
-    if state_from(journey.state) != JourneyState::Active {
+    if journey_state_from_proto(journey.state) != JourneyState::Active {
         let text =
             format!("journey {name} is deactivated, so nobody can enter it; activate it first");
         return Err(with_reason(Code::FailedPrecondition, "inactive", text));

@@ -24,7 +24,7 @@ service!(BatchesService {
     /// signals.
     scans: std::sync::Arc<tokio::sync::Semaphore>,
     /// The counts of members that a repeated request continues.
-    counts: std::sync::Arc<counts::Counts>,
+    counts: std::sync::Arc<counts::UnfinishedCounts>,
 });
 
 /// Finds one of a workspace's batches.

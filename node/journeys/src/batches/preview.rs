@@ -3,7 +3,7 @@
 use super::validate;
 use crate::audiences::status::require_ready;
 use crate::executions::filter::require_level;
-use crate::executions::{reading, unreadable};
+use crate::executions::{read_error_status, run_blocking_read};
 use sojourn_engine::batch::selection::{Selection, Snapshot};
 use sojourn_engine::owner::Shard;
 use sojourn_node_runtime::context::ApiContext;
@@ -26,15 +26,15 @@ pub(crate) async fn preview(
 ) -> Result<v1::PreviewBatchResponse, Status> {
     require_level(api, request.filter.as_ref())?;
     require_ready(api, &call, &request.workspace, request.filter.as_ref()).await?;
-    let batch = validate::record(request.clone()).await?;
+    let batch = validate::build_record(request.clone()).await?;
     if !call.forwarded {
         validate::against_catalog(api, &batch)?;
     }
     let parse = move || Selection::new(&batch).map_err(|why| errors::invalid_field("filter", why));
-    let selection = &Arc::new(reading(parse).await?);
+    let selection = &Arc::new(run_blocking_read(parse).await?);
     let here = |shard: Arc<Shard>, until| {
         let selection = selection.clone();
-        reading(move || count(&shard, &selection, until))
+        run_blocking_read(move || count(&shard, &selection, until))
     };
     let (parts, missing_shards) =
         every_shard(api, &call, &request, here, rpc::batches::Preview).await?;
@@ -51,14 +51,14 @@ fn count(
     selection: &Selection,
     until: Instant,
 ) -> Result<v1::PreviewBatchResponse, Status> {
-    let snapshot = Snapshot::of(&shard.context.state.lock());
+    let snapshot = Snapshot::capture(&shard.context.state.lock());
     let mut counts = Counts::new();
     let is_late = || Instant::now() >= until;
     let finished = selection.scan(&shard.context, snapshot, is_late, |_, e| {
         let place = (e.journey.clone(), e.visit.stage.clone());
         *counts.entry(place).or_default() += 1;
     });
-    Ok(response(counts, !finished.map_err(|e| unreadable(&e))?))
+    Ok(response(counts, !finished.map_err(|e| read_error_status(&e))?))
 }
 
 fn response(counts: Counts, at_least: bool) -> v1::PreviewBatchResponse {

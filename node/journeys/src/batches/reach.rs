@@ -2,11 +2,11 @@
 //! them.
 
 use super::BatchesService;
-use super::counts::{Unfinished, add};
+use super::counts::{UnfinishedReason, add_to_reason};
 use super::review::scan;
-use crate::executions::target::reading;
+use crate::executions::target::run_blocking_read;
 use crate::limits;
-use sojourn_engine::batch::coordinator::{Cluster, excess};
+use sojourn_engine::batch::coordinator::{Cluster, member_limit_error};
 use sojourn_engine::batch::members;
 use sojourn_engine::batch::once::{self, is_once_per_address};
 use sojourn_engine::batch::recipients::Recipients;
@@ -27,14 +27,14 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 /// How long a request waits for an audience that is being computed.
-const READY_WITHIN: Duration = Duration::from_secs(1);
-const POLL: Duration = Duration::from_millis(100);
+const AUDIENCE_READY_TIMEOUT: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a batch's comparison of addresses reads one shard before it lets the node's other scans
 /// run.
-const SLICE: Duration = Duration::from_millis(250);
+const SCAN_TIME_SLICE: Duration = Duration::from_millis(250);
 
 /// A request to count the members of an audience's newest revision.
-pub(crate) fn request(
+pub(crate) fn audience_request(
     state: &CatalogState,
     space: &str,
     audience: &str,
@@ -52,13 +52,13 @@ pub(crate) fn request(
 }
 
 /// A request to review a broadcast's recipients.
-pub(crate) fn of_broadcast(
+pub(crate) fn broadcast_request(
     state: &CatalogState,
     broadcast: &CatalogBroadcast,
 ) -> Result<CountMembers, Status> {
     let mut revision = 0;
-    for audience in Recipients::of(broadcast).audiences() {
-        revision = request(state, &broadcast.workspace, audience)?.revision.max(revision);
+    for audience in Recipients::for_broadcast(broadcast).audiences() {
+        revision = audience_request(state, &broadcast.workspace, audience)?.revision.max(revision);
     }
     Ok(CountMembers {
         workspace: broadcast.workspace.clone(),
@@ -83,18 +83,21 @@ pub(crate) async fn count(
     call: &CallContext,
     wanted: CountMembers,
 ) -> Result<v1::AudienceReach, Status> {
-    let answers = gather(api, &wanted, call.left()).await?;
-    reading(move || Ok(total(answers, wanted.broadcast.iter().any(is_once_per_address)))).await
+    let answers = gather_shard_counts(api, &wanted, call.time_left()).await?;
+    run_blocking_read(move || {
+        Ok(sum_reach(answers, wanted.broadcast.iter().any(is_once_per_address)))
+    })
+    .await
 }
 
 /// Collects each shard's count, and fails as [`count`] does.
-async fn gather(
+async fn gather_shard_counts(
     api: &BatchesService,
     wanted: &CountMembers,
     within: Duration,
 ) -> Result<Vec<BatchAnswer>, Status> {
     let start = Instant::now();
-    let give_up = start + READY_WITHIN.min(within / 3);
+    let give_up = start + AUDIENCE_READY_TIMEOUT.min(within / 3);
     let unfinished = |state: &str| {
         let text = format!("{} is still being {state}", recipients(wanted).name());
         with_reason(Code::FailedPrecondition, "computing", text)
@@ -109,15 +112,17 @@ async fn gather(
     loop {
         match api.counts.advance(wanted, api.shards.count(), &ask).await {
             Ok(answers) => return Ok(answers),
-            Err(Unfinished::Computing) if Instant::now() < give_up => {
-                tokio::time::sleep(POLL).await;
+            Err(UnfinishedReason::Computing) if Instant::now() < give_up => {
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
-            Err(Unfinished::Computing) => {
+            Err(UnfinishedReason::Computing) => {
                 return Err(unfinished("computed; try again when it is ready"));
             }
-            Err(Unfinished::Counting) if start.elapsed() < within / 3 => {}
-            Err(Unfinished::Counting) => return Err(unfinished("counted; try again to continue")),
-            Err(Unfinished::Failed(why)) => {
+            Err(UnfinishedReason::Counting) if start.elapsed() < within / 3 => {}
+            Err(UnfinishedReason::Counting) => {
+                return Err(unfinished("counted; try again to continue"));
+            }
+            Err(UnfinishedReason::Failed(why)) => {
                 let text = format!("the members could not be counted: {why}");
                 return Err(with_reason(Code::Unavailable, "busy", text));
             }
@@ -125,7 +130,7 @@ async fn gather(
     }
 }
 
-fn total(answers: Vec<BatchAnswer>, once_per_address: bool) -> v1::AudienceReach {
+fn sum_reach(answers: Vec<BatchAnswer>, once_per_address: bool) -> v1::AudienceReach {
     let mut reach = v1::AudienceReach::default();
     let mut addresses = Vec::new();
     for answer in answers {
@@ -135,19 +140,19 @@ fn total(answers: Vec<BatchAnswer>, once_per_address: bool) -> v1::AudienceReach
             [(&mut reach.excluded, answer.excluded), (&mut reach.notes, answer.notes)]
         {
             for one in more {
-                add(all, &one.code, &one.reason, one.count);
+                add_to_reason(all, &one.code, &one.reason, one.count);
             }
         }
     }
 
-    let copies = once::surplus(addresses);
+    let copies = once::count_duplicates(addresses);
     if copies > 0 {
         let (all, reason) = if once_per_address {
             (&mut reach.excluded, SHARED_ADDRESS)
         } else {
             (&mut reach.notes, "extra copy to a shared address")
         };
-        add(all, "shared_address", reason, copies as u64);
+        add_to_reason(all, "shared_address", reason, copies as u64);
     }
 
     for all in [&mut reach.excluded, &mut reach.notes] {
@@ -158,8 +163,9 @@ fn total(answers: Vec<BatchAnswer>, once_per_address: bool) -> v1::AudienceReach
     reach
 }
 
-/// Each shard's [choices](once::choose), if a batch's broadcast goes to each address once.
-pub(super) async fn choices(
+/// Each shard's [choices](once::assign_addresses), if a batch's broadcast goes to each address
+/// once.
+pub(super) async fn choose_once_per_address(
     api: &BatchesService,
     batch: &CatalogBatch,
 ) -> Result<Vec<Vec<u64>>, Status> {
@@ -172,22 +178,23 @@ pub(super) async fn choices(
         return Ok(Vec::new());
     };
 
-    let wanted = CountMembers { batch: batch.number, ..of_broadcast(&state, broadcast)? };
+    let wanted = CountMembers { batch: batch.number, ..broadcast_request(&state, broadcast)? };
     // Another attempt would commit the lists again, so the count continues for as long as it is
     // needed.
     let may_continue = || {
         let state = api.catalog.state();
-        api.membership.coordinates()
+        api.membership.is_coordinator()
             && state.batches.get(batch.number).is_some_and(|now| now.state == batch.state)
     };
     let answers = loop {
-        match gather(api, &wanted, sojourn_engine::limits::DEADLINE_MAX).await {
+        match gather_shard_counts(api, &wanted, sojourn_engine::limits::MAX_REQUEST_DEADLINE).await
+        {
             Err(status) if status.code() == Code::FailedPrecondition && may_continue() => {}
             result => break result?,
         }
     };
 
-    reading(move || Ok(once::choose(answers))).await
+    run_blocking_read(move || Ok(once::assign_addresses(answers))).await
 }
 
 /// Fails if an audience has more members than a ceiling or a batch allows. The batch checks its
@@ -205,7 +212,8 @@ pub(crate) async fn check_ceiling(
         wanted.only_total = true;
     }
     let members = count(api, call, wanted).await?.members;
-    let Some(why) = excess(&name, members, at_most, api.catalog.state().cluster.level) else {
+    let Some(why) = member_limit_error(&name, members, at_most, api.catalog.state().cluster.level)
+    else {
         return Ok(());
     };
     let text = format!("{why}; nothing was changed");
@@ -213,7 +221,7 @@ pub(crate) async fn check_ceiling(
 }
 
 /// Answers for one shard, which this node owns, or for as much of it as can be read in time.
-pub(super) async fn of_shard(
+pub(super) async fn count_in_shard(
     api: &BatchesService,
     shard: Arc<Shard>,
     wanted: &CountMembers,
@@ -236,7 +244,7 @@ pub(super) async fn of_shard(
     };
     let until = match wanted.batch {
         0 => until,
-        _ => until.min(Instant::now() + SLICE),
+        _ => until.min(Instant::now() + SCAN_TIME_SLICE),
     };
 
     let api = api.api.clone();
@@ -248,14 +256,14 @@ pub(super) async fn of_shard(
 
 /// Counts a broadcast's pending emails on one shard. Emails with its template that are being sent
 /// count too.
-pub(super) async fn unsent(
+pub(super) async fn count_unsent_emails(
     shard: Arc<Shard>,
     broadcast: &CatalogBroadcast,
 ) -> Result<BatchAnswer, String> {
     let space = broadcast.workspace.clone();
     let journey = journey_name(&broadcast.name);
     let template = broadcast.content.clone().unwrap_or_default().template;
-    let until = Instant::now() + limits::DEADLINE / 2;
+    let until = Instant::now() + limits::DEFAULT_REQUEST_DEADLINE / 2;
     let count = move || shard.count_messages(&space, Some(&template), until);
     let status = tokio::task::spawn_blocking(count).await.map_err(|error| error.to_string())?;
     let waiting: u64 = status

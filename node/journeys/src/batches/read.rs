@@ -2,7 +2,7 @@
 
 use super::BatchesService;
 use super::find;
-use crate::executions::list::page_of;
+use crate::executions::list::resolve_page_size;
 use sojourn_engine::batch::{coordinator, summarise};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::has_ended;
@@ -28,7 +28,7 @@ fn is_in_progress(batch: &CatalogBatch) -> bool {
 }
 
 async fn progress(api: &BatchesService, call: &CallContext) -> Progress {
-    let answers = coordinator::ask_each(api, 0, Step::Progress(true), call.left() / 3).await;
+    let answers = coordinator::ask_each(api, 0, Step::Progress(true), call.time_left() / 3).await;
     let mut progress = Progress::default();
     for (shard, answer) in (0..).zip(answers) {
         match answer {
@@ -74,7 +74,7 @@ fn to_proto(batch: &CatalogBatch, progress: &Progress) -> v1::Batch {
 }
 
 /// A batch with its current progress.
-pub(crate) async fn one(
+pub(crate) async fn with_progress(
     api: &BatchesService,
     call: &CallContext,
     batch: &CatalogBatch,
@@ -87,7 +87,7 @@ pub(crate) async fn one(
 }
 
 /// The catalog with every committed change. This node must own it.
-pub(crate) async fn committed(
+pub(crate) async fn committed_catalog(
     api: &BatchesService,
     call: &CallContext,
 ) -> Result<Arc<CatalogState>, Status> {
@@ -100,13 +100,13 @@ pub(crate) async fn committed(
 }
 
 /// A batch's latest record. This node must own the catalog.
-pub(super) async fn current(
+pub(super) async fn current_record(
     api: &BatchesService,
     call: &CallContext,
     workspace: &str,
     number: u64,
 ) -> Result<CatalogBatch, Status> {
-    let state = committed(api, call).await?;
+    let state = committed_catalog(api, call).await?;
     find(&state, workspace, number).cloned()
 }
 
@@ -115,8 +115,8 @@ pub(crate) async fn get(
     call: &CallContext,
     request: &v1::GetBatchRequest,
 ) -> Result<v1::Batch, Status> {
-    let batch = current(api, call, workspace(&request.workspace)?, request.number).await?;
-    Ok(one(api, call, &batch).await)
+    let batch = current_record(api, call, workspace(&request.workspace)?, request.number).await?;
+    Ok(with_progress(api, call, &batch).await)
 }
 
 pub(crate) async fn list(
@@ -125,8 +125,8 @@ pub(crate) async fn list(
     request: &v1::ListBatchesRequest,
 ) -> Result<v1::ListBatchesResponse, Status> {
     let space = workspace(&request.workspace)?;
-    let state = committed(api, call).await?;
-    let batches: Vec<&CatalogBatch> = state.batches.of(space).collect();
+    let state = committed_catalog(api, call).await?;
+    let batches: Vec<&CatalogBatch> = state.batches.in_workspace(space).collect();
     let needs_progress = batches.iter().any(|batch| is_in_progress(batch));
     let progress = if needs_progress { progress(api, call).await } else { Progress::default() };
     let batches = batches.iter().map(|batch| to_proto(batch, &progress));
@@ -148,7 +148,7 @@ pub(crate) async fn results(
 ) -> Result<v1::ListBatchResultsResponse, Status> {
     let space = workspace(&request.workspace)?;
     let number = request.number;
-    let size = page_of(request.page_size)?;
+    let size = resolve_page_size(request.page_size)?;
     let token = page_token::read::<Token>(&request.page_token)?;
     let (first, mut from) = token.map_or((0, 0), |token| (token.shard, token.index));
     if v1::BatchOutcome::try_from(request.outcome).is_err() {
@@ -156,7 +156,7 @@ pub(crate) async fn results(
         return Err(invalid_field("outcome", expected));
     }
 
-    let batch = current(api, call, space, number).await?;
+    let batch = current_record(api, call, space, number).await?;
     if batch.total.is_none() || batch.results_dropped {
         let text = match batch.total {
             None => {
@@ -180,7 +180,7 @@ pub(crate) async fn results(
                 outcome: request.outcome,
             })),
         };
-        let answer = crate::batches::coordinator::ask(api, &onward, &read).await?;
+        let answer = crate::batches::coordinator::ask_shard_owner(api, &onward, &read).await?;
         response.results.extend(answer.results);
         if let Some(index) = answer.next {
             response.next_page_token = Token { shard, index }.encode();

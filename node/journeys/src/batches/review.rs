@@ -1,11 +1,11 @@
 //! Predicts what an enrolment or a broadcast would do for each member on one shard, by starting
 //! their execution in memory and taking its messages through the gate.
 
-use super::counts::add;
+use super::counts::add_to_reason;
 use super::reach::recipients;
 use crate::limits;
 use sojourn_engine::actions::gate::{Forecast, Prediction, Refusal};
-use sojourn_engine::batch::recipients::{Choice, Recipients};
+use sojourn_engine::batch::recipients::{RecipientVerdict, Recipients};
 use sojourn_engine::batch::{members, once};
 use sojourn_engine::catalog::broadcasts::{deadline, schedule};
 use sojourn_engine::clock;
@@ -16,12 +16,12 @@ use sojourn_engine::shard::queries::read::ReadError;
 use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::broadcast::{Exclusion, Schedule};
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::customers::plan::{Catalog, Enrolment, Obstacle, PlanPart};
+use sojourn_journey::customers::plan::{Catalog, Enrolment, EnrolmentObstacle, PlanPart};
 use sojourn_journey::data::reading;
 use sojourn_journey::executions::decide::Moment;
-use sojourn_journey::executions::enter::{self, Start};
+use sojourn_journey::executions::enter::{self, ExecutionStart};
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::template::language;
 use sojourn_journey::limits::ACTIVE_EXECUTIONS;
 use sojourn_node_runtime::context::ApiContext;
@@ -39,8 +39,11 @@ pub(super) fn scan(
     wanted: &CountMembers,
     until: Instant,
 ) -> Result<BatchAnswer, String> {
-    let broadcast =
-        wanted.broadcast.as_ref().map(|record| Broadcast::new(api, shard, record)).transpose()?;
+    let broadcast = wanted
+        .broadcast
+        .as_ref()
+        .map(|record| BroadcastReview::new(api, shard, record))
+        .transpose()?;
     let list = shard.context.state.lock().batches.get(wanted.batch).cloned();
     let compares_addresses =
         !wanted.only_total && wanted.broadcast.iter().any(once::is_once_per_address);
@@ -48,12 +51,15 @@ pub(super) fn scan(
     let mut from = wanted.from;
 
     loop {
-        let review = |hash: u64, record: &CustomerState, choice: Choice| -> Result<(), ReadError> {
+        let review = |hash: u64,
+                      record: &CustomerState,
+                      choice: RecipientVerdict|
+         -> Result<(), ReadError> {
             if compares_addresses
                 && choice.bars_address
                 && let Some(address) = once::address_hash(&record.customer)
             {
-                answer.addresses.push(address | once::BARRED);
+                answer.addresses.push(address | once::BARRED_ADDRESS_FLAGS);
                 answer.records.extend(list.as_ref().map(|_| hash));
             }
 
@@ -93,7 +99,7 @@ pub(super) fn scan(
         match members::visit(&shard.context, audience, from, Instant::now(), review)? {
             Some(next)
                 if Instant::now() < until
-                    && answer.addresses.len() < limits::REVIEWED_ADDRESSES =>
+                    && answer.addresses.len() < limits::MAX_ADDRESSES_PER_REVIEW_PAGE =>
             {
                 from = next
             }
@@ -103,16 +109,16 @@ pub(super) fn scan(
 }
 
 /// Predicts the messages of a member's new execution.
-fn messages(
+fn predict_messages(
     member: &Forecast<'_>,
     audience: &str,
-    journey: &Compiled,
-    start: Start,
+    journey: &CompiledJourney,
+    start: ExecutionStart,
 ) -> Result<Vec<Prediction>, ReadError> {
     let due = member.deadline.map(|_| member.at);
     let signal = signal_from_stored(members::entry_signal(0, audience, &member.customer.key, due))?;
     let events = enter::start(journey, start, member.customer, &signal, Moment::now(member.at));
-    member.messages(journey, Execution::replay(&events).as_ref())
+    member.predict_messages(journey, Execution::replay(&events).as_ref())
 }
 
 fn review_enrolment(
@@ -126,35 +132,40 @@ fn review_enrolment(
     let space = view.workspace_or_empty(member.workspace);
     let planned = enrolment.plan(space, member.customer, member.at, &|_, _| false);
     if let Err(why) = planned {
-        add(&mut answer.excluded, why.code(), why.reason(), 1);
+        add_to_reason(&mut answer.excluded, why.code(), why.reason(), 1);
     } else if let Ok(PlanPart::Enter { version, instance, run, stage, .. }) = planned
         && let Some(journey) = Catalog::version(space, &enrol.journey, version)
     {
-        let start = Start { version, instance, run, stage };
-        let all = messages(member, &enrol.audience, &journey, start)?;
+        let start = ExecutionStart { version, instance, run, stage };
+        let all = predict_messages(member, &enrol.audience, &journey, start)?;
         if let Some(Err(why)) = all.iter().min_by_key(|one| one.is_err()) {
-            add(&mut answer.notes, why.code, &format!("not contacted ({})", why.reason), 1);
+            add_to_reason(
+                &mut answer.notes,
+                why.code,
+                &format!("not contacted ({})", why.reason),
+                1,
+            );
         }
     }
     Ok(())
 }
 
 /// A broadcast under review.
-struct Broadcast<'a> {
+struct BroadcastReview<'a> {
     record: &'a CatalogBroadcast,
     content: BroadcastContent,
     schedule: Schedule,
-    journey: Arc<Compiled>,
+    journey: Arc<CompiledJourney>,
     /// Whether its template has language variants.
     is_translated: bool,
 }
 
-impl<'a> Broadcast<'a> {
+impl<'a> BroadcastReview<'a> {
     fn new(api: &ApiContext, shard: &Shard, record: &'a CatalogBroadcast) -> Result<Self, String> {
         let content = record.content.clone().unwrap_or_default();
         let templates = api.actions.templates(&record.workspace);
         let is_translated = templates.with_variants(&content.template).count() > 1;
-        Ok(Broadcast {
+        Ok(BroadcastReview {
             record,
             content,
             schedule: schedule(record),
@@ -169,33 +180,38 @@ impl<'a> Broadcast<'a> {
         let due = self.schedule.due(member.customer);
         let at = due.max(member.at);
         let active = customer.runs.iter().filter(|run| run.is_active());
-        let prediction = if Recipients::of(self.record).excludes(customer, member.at) {
+        let prediction = if Recipients::for_broadcast(self.record).excludes(customer, member.at) {
             Err(Exclusion::Excluded.into())
         } else if let Some(why) = self.schedule.exclusion(customer, member.at) {
             Err(why.into())
         } else if active.count() >= ACTIVE_EXECUTIONS {
-            let why = Obstacle::TooManyExecutions;
+            let why = EnrolmentObstacle::TooManyExecutions;
             Err(Refusal::new(why.code(), why.reason()))
         } else {
             let deadline = Some(deadline(self.record, due));
             // The last stage sends the email.
-            let start =
-                Start { version: 1, instance: None, run: 1, stage: self.journey.stages.len() - 1 };
+            let start = ExecutionStart {
+                version: 1,
+                instance: None,
+                run: 1,
+                stage: self.journey.stages.len() - 1,
+            };
             let member = Forecast { at, deadline, ..*member };
-            let email = messages(&member, &self.content.audience, &self.journey, start)?.pop();
+            let email =
+                predict_messages(&member, &self.content.audience, &self.journey, start)?.pop();
             email.unwrap_or_else(|| Err(Exclusion::NoAddress.into()))
         };
         match &prediction {
-            Ok(leaves) => self.note(customer, *leaves > at, answer),
-            Err(why) => add(&mut answer.excluded, why.code, &why.reason, 1),
+            Ok(leaves) => self.add_delivery_notes(customer, *leaves > at, answer),
+            Err(why) => add_to_reason(&mut answer.excluded, why.code, &why.reason, 1),
         }
         Ok(prediction.is_ok())
     }
 
     /// Notes why a recipient's email may not arrive at the time or in the language that the sender
     /// expects.
-    fn note(&self, customer: &Customer, is_delayed: bool, answer: &mut BatchAnswer) {
-        let mut note = |code, reason| add(&mut answer.notes, code, reason, 1);
+    fn add_delivery_notes(&self, customer: &Customer, is_delayed: bool, answer: &mut BatchAnswer) {
+        let mut note = |code, reason| add_to_reason(&mut answer.notes, code, reason, 1);
         if is_delayed {
             note("delayed", "delayed by quiet hours or a frequency cap");
         }

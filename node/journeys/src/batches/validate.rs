@@ -2,15 +2,15 @@
 //! needs.
 
 use crate::executions::filter::Filter;
-use crate::journeys::published;
+use crate::journeys::find_published;
 use crate::limits;
 use prost::Message;
 use sojourn_engine::access::Permission;
 use sojourn_engine::batch::selection::{self, SOURCE};
 use sojourn_engine::catalog::JourneyView;
-use sojourn_engine::request::Input;
+use sojourn_engine::request::CustomerInput;
 use sojourn_journey::data::identifier::{ExecutionId, customer_hash};
-use sojourn_node_runtime::access::rule::refused;
+use sojourn_node_runtime::access::rule::record_refusal;
 use sojourn_node_runtime::access::signals::SourceCheck;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, invalid_field};
@@ -43,7 +43,7 @@ pub(super) fn authorize(
         Some(Operation::Enrol(_)) => return authorize_sending(api, call, rpc, workspace),
         _ => &[],
     };
-    require(api, call, rpc, workspace, needed)
+    require_permission(api, call, rpc, workspace, needed)
 }
 
 /// Checks that the caller may enrol an audience or send a broadcast.
@@ -54,10 +54,10 @@ pub(crate) fn authorize_sending(
     workspace: &str,
 ) -> Result<(), Status> {
     let needed = [Permission::ExecutionsAct, Permission::JourneysPublish];
-    require(api, call, rpc, workspace, &needed)
+    require_permission(api, call, rpc, workspace, &needed)
 }
 
-fn require(
+fn require_permission(
     api: &ApiContext,
     call: &CallContext,
     rpc: &'static str,
@@ -68,29 +68,29 @@ fn require(
     for permission in needed {
         call.caller
             .require(&access, *permission, workspace)
-            .map_err(|status| refused(api, &call.caller, rpc, workspace, status))?;
+            .map_err(|status| record_refusal(api, &call.caller, rpc, workspace, status))?;
     }
     Ok(())
 }
 
 /// Checks the form of a request, and returns the part of a batch's record that describes its
 /// operation and selection.
-pub(super) async fn record(request: v1::PreviewBatchRequest) -> Result<CatalogBatch, Status> {
+pub(super) async fn build_record(request: v1::PreviewBatchRequest) -> Result<CatalogBatch, Status> {
     let space = workspace(&request.workspace)?;
-    if request.executions.len() > limits::BATCH_NAMED_EXECUTIONS {
-        let most = limits::BATCH_NAMED_EXECUTIONS;
+    if request.executions.len() > limits::MAX_BATCH_EXECUTION_IDS {
+        let most = limits::MAX_BATCH_EXECUTION_IDS;
         let text = format!("expected at most {most} IDs; select more with a filter");
         return Err(invalid_field("executions", text));
     }
-    if request.encoded_len() > limits::BATCH_REQUEST_BYTES {
-        let most = limits::BATCH_REQUEST_BYTES;
+    if request.encoded_len() > limits::MAX_BATCH_REQUEST_BYTES {
+        let most = limits::MAX_BATCH_REQUEST_BYTES;
         let text = format!("the operation and the selection together exceed {most} bytes");
         return Err(invalid_field("filter", text));
     }
     for (i, id) in request.executions.iter().enumerate() {
         id.parse::<ExecutionId>().map_err(|why| invalid_field(&format!("executions[{i}]"), why))?;
     }
-    Filter::of(space, request.filter.clone()).await?;
+    Filter::from_proto(space, request.filter.clone()).await?;
 
     let mut filter = request.filter.unwrap_or_default();
     let mut customers = Vec::new();
@@ -118,10 +118,10 @@ pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<
     let filter = batch.filter.clone().unwrap_or_default();
     let mut journeys = Vec::new();
     for name in &filter.journeys {
-        journeys.push(published(api, space, name)?);
+        journeys.push(find_published(api, space, name)?);
     }
     if journeys.is_empty()
-        && let Some(all) = api.catalog.newest().workspace(space)
+        && let Some(all) = api.catalog.newest_view().workspace(space)
     {
         journeys.extend(all.journeys.values().cloned());
     }
@@ -129,9 +129,9 @@ pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<
         require_stage(&journeys, "filter.stages", stage)?;
     }
 
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     for number in &filter.batches {
-        if !view.batches.of(space).any(|known| known.number == *number) {
+        if !view.batches.in_workspace(space).any(|known| known.number == *number) {
             let text = format!(
                 "the workspace has no batch {number}; `sojourn batch list` shows those that are kept"
             );
@@ -154,7 +154,7 @@ pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<
         },
         Some(Operation::Signal(signal)) => {
             let anyone = v1::Identifier { name: "id".to_owned(), value: "1".to_owned() };
-            let checked = Input::signal(space, selection::signal(1, signal, anyone));
+            let checked = CustomerInput::signal(space, selection::signal(1, signal, anyone));
             checked.map(drop).map_err(|mut wrong| {
                 for violation in &mut wrong {
                     violation.field.insert_str(0, "operation.");

@@ -1,8 +1,8 @@
 //! Previews, sends, reschedules, pauses, resumes and cancels broadcasts, on the catalog's owner.
 
 use super::{find, read, resend};
-use crate::batches::change::{accepts_work, rate_or_default};
-use crate::batches::read::committed;
+use crate::batches::change::{rate_or_default, require_accepting_work};
+use crate::batches::read::committed_catalog;
 use crate::batches::validate::authorize_sending;
 use crate::batches::{BatchesService, reach};
 use crate::journeys::JourneysService;
@@ -12,12 +12,12 @@ use sojourn_engine::batch::recipients::Recipients;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::broadcasts::BroadcastStep;
 use sojourn_engine::clock;
-use sojourn_journey::customers::broadcast::{self, NAME_BYTES, Schedule};
+use sojourn_journey::customers::broadcast::{self, MAX_BROADCAST_NAME_BYTES, Schedule};
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::stored::{BroadcastChange, CatalogBroadcast, catalog_change::Change};
 use sojourn_proto::v1;
@@ -29,14 +29,14 @@ fn check_name(name: &str) -> Result<(), Status> {
         return Ok(());
     }
     let expected = format!(
-        "expected up to {NAME_BYTES} lower-case letters, digits, `_` and `-`, starting with a letter"
+        "expected up to {MAX_BROADCAST_NAME_BYTES} lower-case letters, digits, `_` and `-`, starting with a letter"
     );
     Err(invalid_field("name", expected))
 }
 
 /// Checks that a broadcast's audiences and template exist, and returns the field that names a
 /// missing one.
-fn check_names(
+fn check_references(
     state: &CatalogState,
     space: &str,
     content: &v1::BroadcastContent,
@@ -78,7 +78,7 @@ async fn prepare(
     name: &str,
     content: &v1::BroadcastContent,
 ) -> Result<(CatalogBroadcast, Vec<String>), Status> {
-    check_names(state, space, content).map_err(|(field, why)| invalid_field(field, why))?;
+    check_references(state, space, content).map_err(|(field, why)| invalid_field(field, why))?;
     if content.once_per_address {
         api.require(Feature::OncePerAddress)?;
     }
@@ -136,10 +136,10 @@ pub(super) async fn preview(
     request: &v1::PreviewBroadcastRequest,
 ) -> Result<v1::PreviewBroadcastResponse, Status> {
     let space = workspace(&request.workspace)?;
-    let state = committed(api, call).await?;
-    let content = resend::complete(&state, space, request.content.as_ref())?;
+    let state = committed_catalog(api, call).await?;
+    let content = resend::content_with_defaults(&state, space, request.content.as_ref())?;
     let (record, warnings) = prepare(api, call, &state, space, "preview", &content).await?;
-    let wanted = reach::of_broadcast(&state, &record)?;
+    let wanted = reach::broadcast_request(&state, &record)?;
     let starts_at = record.starts_at;
     let time_zone = record.time_zone;
     Ok(v1::PreviewBroadcastResponse {
@@ -159,19 +159,21 @@ pub(super) async fn send(
     let name = &request.name;
     check_name(name)?;
     authorize_sending(api, call, rpc::audiences::SendBroadcast::PATH, space)?;
-    let state = committed(api, call).await?;
+    let state = committed_catalog(api, call).await?;
     // A repetition finds its broadcast even if it would not be valid any more.
     let is_new =
         state.broadcasts.get(space, name).is_none() && create(api, call, &state, request).await?;
     let state = api.catalog.state();
     let found = find(&state, space, name)?;
-    if found.content != Some(resend::complete(&state, space, request.content.as_ref())?) {
+    if found.content
+        != Some(resend::content_with_defaults(&state, space, request.content.as_ref())?)
+    {
         let text = format!(
             "broadcast {name} already exists with another audience, message or time, and a name is sent only once; choose a new name"
         );
         return Err(with_reason(Code::AlreadyExists, "exists", text));
     }
-    let mut shown = read::one(api, call, &state, found).await?;
+    let mut shown = read::with_counts(api, call, &state, found).await?;
     if is_new && api.actions.relay_for(space).is_none() {
         shown.note = "no email relay is configured, so its emails will be skipped".to_owned();
     }
@@ -187,7 +189,7 @@ async fn create(
 ) -> Result<bool, Status> {
     let space = workspace(&request.workspace)?;
     let by = actor(&request.actor)?;
-    let content = resend::complete(state, space, request.content.as_ref())?;
+    let content = resend::content_with_defaults(state, space, request.content.as_ref())?;
     let (record, _) = prepare(api, call, state, space, &request.name, &content).await?;
     let record = CatalogBroadcast {
         at_most: request.at_most,
@@ -196,8 +198,8 @@ async fn create(
         ..record
     };
 
-    accepts_work(api)?;
-    let wanted = reach::of_broadcast(state, &record)?;
+    require_accepting_work(api)?;
+    let wanted = reach::broadcast_request(state, &record)?;
     reach::check_ceiling(api, call, wanted, request.at_most).await?;
 
     let mut is_new = false;
@@ -205,29 +207,29 @@ async fn create(
         if state.broadcasts.get(space, &record.name).is_some() {
             return Ok(None);
         }
-        check_names(state, space, &content).map_err(|(_, why)| why)?;
-        check_room(state, space)?;
+        check_references(state, space, &content).map_err(|(_, why)| why)?;
+        check_broadcast_limits(state, space)?;
         is_new = true;
         Ok(Some(Change::Broadcast(BroadcastChange {
             broadcast: Some(record.clone()),
             batch: None,
         })))
     };
-    api.catalog.change(by, call.left(), add).await.map_err(errors::not_changed)?;
+    api.catalog.change(by, call.time_left(), add).await.map_err(errors::change_failed)?;
     Ok(is_new)
 }
 
-fn check_room(state: &CatalogState, space: &str) -> Result<(), String> {
-    if state.broadcasts.unfinished(space).count() >= limits::UNFINISHED_BROADCASTS {
+fn check_broadcast_limits(state: &CatalogState, space: &str) -> Result<(), String> {
+    if state.broadcasts.unfinished(space).count() >= limits::MAX_UNFINISHED_BROADCASTS {
         return Err(format!(
             "the workspace already has {} unfinished broadcasts; wait for one, or cancel it",
-            limits::UNFINISHED_BROADCASTS
+            limits::MAX_UNFINISHED_BROADCASTS
         ));
     }
-    if state.broadcasts.of(space).count() >= limits::BROADCASTS {
+    if state.broadcasts.in_workspace(space).count() >= limits::MAX_BROADCASTS_PER_WORKSPACE {
         return Err(format!(
             "the workspace has reached the limit of {} broadcasts; use another workspace",
-            limits::BROADCASTS
+            limits::MAX_BROADCASTS_PER_WORKSPACE
         ));
     }
     Ok(())
@@ -246,9 +248,9 @@ pub(super) async fn reschedule(
     if request.now != request.at.is_empty() {
         return Err(invalid_field("at", "expected either a time or `now`"));
     }
-    accepts_work(api)?;
+    require_accepting_work(api)?;
 
-    let state = committed(api, call).await?;
+    let state = committed_catalog(api, call).await?;
     let content = v1::BroadcastContent {
         at: request.at.clone(),
         local: request.local,
@@ -274,10 +276,10 @@ pub(super) async fn reschedule(
         // A repeated request may find that the first one has started it.
         _ => Ok(None),
     };
-    api.catalog.change(by, call.left(), replace).await.map_err(errors::not_changed)?;
+    api.catalog.change(by, call.time_left(), replace).await.map_err(errors::change_failed)?;
 
     let state = api.catalog.state();
-    read::one(api, call, &state, find(&state, space, name)?).await
+    read::with_counts(api, call, &state, find(&state, space, name)?).await
 }
 
 pub(super) async fn pause(
@@ -304,7 +306,7 @@ pub(super) async fn resume(
     let space = workspace(&request.workspace)?;
     check_name(&request.name)?;
     authorize_sending(api, call, rpc::audiences::ResumeBroadcast::PATH, space)?;
-    accepts_work(api)?;
+    require_accepting_work(api)?;
     let change = v1::ChangeBroadcastRequest {
         workspace: space.to_owned(),
         name: request.name.clone(),
@@ -325,11 +327,12 @@ async fn control(
         Some(old) => Ok(step.apply(old, &state.batches, clock::wall())?.map(Change::Broadcast)),
         None => Ok(None),
     };
-    let position = api.catalog.change(by, call.left(), take).await.map_err(errors::not_changed)?;
+    let position =
+        api.catalog.change(by, call.time_left(), take).await.map_err(errors::change_failed)?;
     let state = api.catalog.state();
     let found = find(&state, space, &request.name)?;
-    let behind = lagging(api, position, Instant::now() + call.left() / 3).await;
-    let mut shown = read::one(api, call, &state, found).await?;
+    let behind = wait_for_shards(api, position, Instant::now() + call.time_left() / 3).await;
+    let mut shown = read::with_counts(api, call, &state, found).await?;
     // A shard that does not have the change yet may still be sending.
     shown.missing_shards.extend(behind.iter().map(|behind| behind.shard));
     shown.missing_shards.sort_unstable();

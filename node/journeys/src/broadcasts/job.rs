@@ -1,7 +1,7 @@
 //! Starts broadcasts when they are due and ends them, while this node owns the catalog. Every step
 //! starts from the catalog, so a new owner simply continues.
 
-use super::progress::Progress;
+use super::progress::BroadcastProgress;
 use crate::batches::BatchesService;
 use crate::journeys::figures;
 use crate::limits;
@@ -21,25 +21,25 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How often broadcasts are checked.
-const INTERVAL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the number of waiting emails must stay the same before the shards are scanned for them.
 const RECOUNT_AFTER: Duration = Duration::from_secs(30);
 
 /// By batch, the number of waiting emails and since when it has been the same.
-type Waiting = HashMap<u64, (u64, Instant)>;
+type WaitingEmailCounts = HashMap<u64, (u64, Instant)>;
 
 pub(super) async fn run(api: BatchesService) {
-    let mut owner = OwnerLoop::every(&api.membership, INTERVAL).and_on_catalog_changes();
-    let mut waiting = Waiting::new();
+    let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL).and_on_catalog_changes();
+    let mut waiting = WaitingEmailCounts::new();
     loop {
-        owner.turn().await;
+        owner.next_turn().await;
         let all = api.catalog.state().broadcasts.clone();
         let sending: Vec<_> =
             all.all().filter(|b| b.state() == BroadcastState::Sending).cloned().collect();
         waiting.retain(|batch, _| sending.iter().any(|b| b.batch == *batch));
         for broadcast in sending {
             if let Some(step) = next_step(&api, &broadcast, &mut waiting).await {
-                take(&api, &broadcast, step).await;
+                commit_step(&api, &broadcast, step).await;
             }
         }
     }
@@ -48,7 +48,7 @@ pub(super) async fn run(api: BatchesService) {
 async fn next_step(
     api: &BatchesService,
     broadcast: &CatalogBroadcast,
-    waiting: &mut Waiting,
+    waiting: &mut WaitingEmailCounts,
 ) -> Option<BroadcastStep> {
     let now = clock::wall();
     if broadcast.listed.is_none() && is_late(broadcast, Time(broadcast.starts_at), now) {
@@ -64,8 +64,8 @@ async fn next_step(
 
     let call = CallContext::internal();
     let journey = journey_name(&broadcast.name);
-    let counted = figures::exact(api, &call, &broadcast.workspace, &journey).await;
-    let progress = Progress::of(broadcast, None, &counted.ok()?.0);
+    let counted = figures::exact_counters(api, &call, &broadcast.workspace, &journey).await;
+    let progress = BroadcastProgress::new(broadcast, None, &counted.ok()?.0);
     let count = progress.counts.waiting;
     let is_done = count == 0
         || (progress.before_email == 0
@@ -78,7 +78,7 @@ async fn next_step(
 }
 
 /// Whether a count has stayed the same for [`RECOUNT_AFTER`]. If so, the period starts again.
-fn has_stalled(waiting: &mut Waiting, batch: u64, count: u64) -> bool {
+fn has_stalled(waiting: &mut WaitingEmailCounts, batch: u64, count: u64) -> bool {
     let seen = waiting.entry(batch).or_insert((count, Instant::now()));
     let has_stalled = seen.0 == count && seen.1.elapsed() >= RECOUNT_AFTER;
     if has_stalled || seen.0 != count {
@@ -91,14 +91,14 @@ fn has_stalled(waiting: &mut Waiting, batch: u64, count: u64) -> bool {
 /// never add up.
 async fn has_no_emails(api: &BatchesService, broadcast: &CatalogBroadcast) -> bool {
     let step = batch_request::Step::Unsent(broadcast.clone());
-    let answers = ask_each(api, 0, step, limits::DEADLINE).await;
+    let answers = ask_each(api, 0, step, limits::DEFAULT_REQUEST_DEADLINE).await;
     answers.iter().all(|answer| answer.as_ref().is_ok_and(|answer| answer.total == 0))
 }
 
 /// Takes a step, unless the broadcast has changed since it was read.
-async fn take(api: &BatchesService, read: &CatalogBroadcast, step: BroadcastStep) {
+async fn commit_step(api: &BatchesService, read: &CatalogBroadcast, step: BroadcastStep) {
     let tracked = api.require(Feature::BroadcastChoices).is_ok()
-        && api.actions.relay_for(&read.workspace).is_some_and(|relay| relay.tracks());
+        && api.actions.relay_for(&read.workspace).is_some_and(|relay| relay.is_tracking_enabled());
     let prepare = |state: &CatalogState| {
         let stored = state.broadcasts.get(&read.workspace, &read.name);
         if stored.is_none_or(|stored| **stored != *read) {
@@ -110,7 +110,9 @@ async fn take(api: &BatchesService, read: &CatalogBroadcast, step: BroadcastStep
         }
         Ok(step.apply(&broadcast, &state.batches, clock::wall())?.map(Change::Broadcast))
     };
-    if let Err(error) = api.catalog.change("sojourn", limits::DEADLINE, prepare).await {
+    if let Err(error) =
+        api.catalog.change("sojourn", limits::DEFAULT_REQUEST_DEADLINE, prepare).await
+    {
         tracing::warn!(workspace = read.workspace, name = read.name, %error, "a broadcast could not be updated; trying again");
     }
 }

@@ -7,7 +7,7 @@ use sojourn_proto::stored::CatalogBroadcast;
 use sojourn_proto::v1;
 
 /// How far a broadcast has got.
-pub(super) struct Progress {
+pub(super) struct BroadcastProgress {
     /// The counts. Nobody is waiting for a broadcast that has ended.
     pub counts: v1::BroadcastCounts,
     /// Members who have yet to enter, or are waiting for their local time.
@@ -16,9 +16,13 @@ pub(super) struct Progress {
     pub was_late: bool,
 }
 
-impl Progress {
+impl BroadcastProgress {
     /// `batch` is the broadcast's batch with its current results, unless it has ended.
-    pub fn of(broadcast: &CatalogBroadcast, batch: Option<&v1::Batch>, tally: &Tally) -> Progress {
+    pub fn new(
+        broadcast: &CatalogBroadcast,
+        batch: Option<&v1::Batch>,
+        tally: &Tally,
+    ) -> BroadcastProgress {
         let key = (broadcast.workspace.clone(), journey_name(&broadcast.name), 1);
         let journey = tally.0.get(&key).cloned().unwrap_or_default();
         let mut emails = MessageTally::default();
@@ -50,7 +54,7 @@ impl Progress {
             None => before_email + unsettled,
         };
 
-        Progress {
+        BroadcastProgress {
             counts: v1::BroadcastCounts {
                 entered: journey.started,
                 waiting,

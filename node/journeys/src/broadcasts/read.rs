@@ -1,9 +1,9 @@
 //! Reads broadcasts with their progress, on the catalog's owner.
 
 use super::find;
-use super::progress::Progress;
+use super::progress::BroadcastProgress;
 use crate::batches::BatchesService;
-use crate::batches::read::{self as batches, committed};
+use crate::batches::read::{self as batches, committed_catalog};
 use crate::journeys::figures;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::has_ended;
@@ -25,7 +25,7 @@ async fn to_proto(
     (tally, missing_shards): (&Tally, &[u32]),
 ) -> v1::Broadcast {
     let batch = match state.batches.get(broadcast.batch).filter(|b| !has_ended(b)) {
-        Some(batch) => Some(batches::one(api, call, batch).await),
+        Some(batch) => Some(batches::with_progress(api, call, batch).await),
         None => None,
     };
     let is_scheduled = broadcast.batch == 0 && broadcast.starts_at > clock::wall().0;
@@ -50,20 +50,21 @@ async fn to_proto(
         time_zone: broadcast.time_zone.clone(),
         journey: journey_name(&broadcast.name),
         listed: broadcast.listed,
-        counts: Some(Progress::of(broadcast, batch.as_ref(), tally).counts),
+        counts: Some(BroadcastProgress::new(broadcast, batch.as_ref(), tally).counts),
         missing_shards: missing_shards.to_vec(),
     }
 }
 
 /// A broadcast with its current counts.
-pub(super) async fn one(
+pub(super) async fn with_counts(
     api: &BatchesService,
     call: &CallContext,
     state: &CatalogState,
     broadcast: &CatalogBroadcast,
 ) -> Result<v1::Broadcast, Status> {
     let journey = journey_name(&broadcast.name);
-    let (tally, _, missing) = figures::present(api, call, &broadcast.workspace, &journey).await?;
+    let (tally, _, missing) =
+        figures::available_counters(api, call, &broadcast.workspace, &journey).await?;
     Ok(to_proto(api, call, state, broadcast, (&tally, &missing)).await)
 }
 
@@ -73,8 +74,8 @@ pub(super) async fn get(
     request: &v1::GetBroadcastRequest,
 ) -> Result<v1::Broadcast, Status> {
     let space = workspace(&request.workspace)?;
-    let state = committed(api, call).await?;
-    one(api, call, &state, find(&state, space, &request.name)?).await
+    let state = committed_catalog(api, call).await?;
+    with_counts(api, call, &state, find(&state, space, &request.name)?).await
 }
 
 pub(super) async fn list(
@@ -83,9 +84,9 @@ pub(super) async fn list(
     request: &v1::ListBroadcastsRequest,
 ) -> Result<v1::ListBroadcastsResponse, Status> {
     let space = workspace(&request.workspace)?;
-    let state = committed(api, call).await?;
-    let (tally, _, missing) = figures::present(api, call, space, "").await?;
-    let mut all: Vec<&CatalogBroadcast> = state.broadcasts.of(space).collect();
+    let state = committed_catalog(api, call).await?;
+    let (tally, _, missing) = figures::available_counters(api, call, space, "").await?;
+    let mut all: Vec<&CatalogBroadcast> = state.broadcasts.in_workspace(space).collect();
     all.sort_by_key(|broadcast| Reverse(broadcast.created_at));
     let mut broadcasts = Vec::with_capacity(all.len());
     for broadcast in all {

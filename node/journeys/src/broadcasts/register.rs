@@ -8,14 +8,14 @@ use sojourn_node_runtime::rpcs;
 
 pub(crate) fn register(registry: &mut Registry<'_>, service: &BatchesService) {
     rpcs!(registry, service.clone() => audiences {
-        PreviewBroadcast => change::preview, CatalogOwner, ExecutionsRead, needs Audiences, limit SMALL_MESSAGE_BYTES;
-        SendBroadcast => change::send, CatalogOwner, ExecutionsAct, needs Audiences, limit SMALL_MESSAGE_BYTES;
-        GetBroadcast => read::get, CatalogOwner, JourneysRead, needs Audiences, limit SMALL_MESSAGE_BYTES;
-        ListBroadcasts => read::list, CatalogOwner, JourneysRead, needs Audiences, limit SMALL_MESSAGE_BYTES;
-        PauseBroadcast => change::pause, CatalogOwner, ExecutionsAct, needs Audiences, limit SMALL_MESSAGE_BYTES;
-        ResumeBroadcast => change::resume, CatalogOwner, ExecutionsAct, needs Audiences, limit SMALL_MESSAGE_BYTES;
-        RescheduleBroadcast => change::reschedule, CatalogOwner, ExecutionsAct, needs BroadcastChoices, limit SMALL_MESSAGE_BYTES;
-        CancelBroadcast => change::cancel, CatalogOwner, ExecutionsAct, needs Audiences, limit SMALL_MESSAGE_BYTES;
+        PreviewBroadcast => change::preview, CatalogOwner, ExecutionsRead, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
+        SendBroadcast => change::send, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
+        GetBroadcast => read::get, CatalogOwner, JourneysRead, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
+        ListBroadcasts => read::list, CatalogOwner, JourneysRead, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
+        PauseBroadcast => change::pause, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
+        ResumeBroadcast => change::resume, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
+        RescheduleBroadcast => change::reschedule, CatalogOwner, ExecutionsAct, needs BroadcastChoices, limit MAX_SMALL_MESSAGE_BYTES;
+        CancelBroadcast => change::cancel, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
     });
     registry.add_job(Job::restartable("broadcasts", service, job::run));
 }

@@ -10,7 +10,7 @@ use tonic::Status;
 
 /// A request's content, with the defaults that a resend takes from its original, and its exclusions
 /// in order.
-pub(super) fn complete(
+pub(super) fn content_with_defaults(
     state: &CatalogState,
     space: &str,
     given: Option<&BroadcastContent>,
@@ -58,7 +58,8 @@ pub(super) async fn check(
         return Ok(None);
     }
     let original = find(state, space, name)?;
-    let opened = read::one(api, call, state, original).await?.counts.unwrap_or_default().opened;
+    let opened =
+        read::with_counts(api, call, state, original).await?.counts.unwrap_or_default().opened;
     let refuse =
         |why: &str| Err(invalid_field("content.resend_of", format!("broadcast {name} {why}")));
     let warn = |why: &str| Ok(Some(format!("broadcast {name} {why}")));

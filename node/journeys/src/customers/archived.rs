@@ -1,11 +1,11 @@
 //! Lists the runs of the broadcasts in a customer's archive.
 
-use crate::executions::target::Known;
+use crate::executions::target::FoundCustomer;
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_journey::customers::broadcast::{SENDING_STAGE, journey_name};
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::limits::RUNS;
+use sojourn_journey::limits::RUNS_PER_CUSTOMER;
 use sojourn_proto::v1;
 
 /// The latest archived runs, oldest first, with the times of their broadcasts.
@@ -13,12 +13,12 @@ pub(super) fn runs(space: &WorkspaceView, customer: &Customer) -> Vec<v1::Custom
     let broadcasts = space.broadcasts.values();
     let mut archived = Vec::from_iter(broadcasts.filter_map(|broadcast| {
         let journey = journey_name(&broadcast.name);
-        let id = customer.archived(broadcast.batch, &journey)?;
+        let id = customer.archived_execution(broadcast.batch, &journey)?;
         let is_listed = customer.runs.iter().any(|run| run.journey == journey);
         (!is_listed).then_some((broadcast, journey, id))
     }));
     archived.sort_by_key(|(broadcast, ..)| broadcast.batch);
-    let excess = (archived.len() + customer.runs.len()).saturating_sub(RUNS);
+    let excess = (archived.len() + customer.runs.len()).saturating_sub(RUNS_PER_CUSTOMER);
     let runs = archived.into_iter().skip(excess).map(|(broadcast, journey, id)| v1::CustomerRun {
         execution: id.to_string(),
         journey,
@@ -34,11 +34,14 @@ pub(super) fn runs(space: &WorkspaceView, customer: &Customer) -> Vec<v1::Custom
 
 /// Gives the archived ones among a customer's runs their own times, if this record's history has
 /// them. This blocks.
-pub(super) fn read_times(known: &Known, runs: &mut [v1::CustomerRun]) -> Result<(), ReadError> {
+pub(super) fn read_times(
+    known: &FoundCustomer,
+    runs: &mut [v1::CustomerRun],
+) -> Result<(), ReadError> {
     let listed = known.customer.customer.runs.len();
     for run in runs.iter_mut().rev().skip(listed) {
         if let Ok(id) = run.execution.parse()
-            && let Some(stored) = read::by_id(&*known.shard, &known.customer, id)?
+            && let Some(stored) = read::execution_by_id(&*known.shard, &known.customer, id)?
         {
             run.started_at = stored.started.at.0;
             run.ended_at = Some(stored.visit.began.at.0);

@@ -1,10 +1,10 @@
 //! Finds customers by the start of an identifier, for the search box.
 
-use super::texts::{self, Searched, identifiers};
-use crate::executions::{reading, unreadable};
-use crate::index::{Block, Indexes, Part, Tables};
+use super::texts::{self, SearchColumn, identifiers};
+use crate::executions::{read_error_status, run_blocking_read};
+use crate::index::{Block, IndexPart, Indexes, Tables};
 use memchr::memmem::Finder;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::history::stream_index::workspace_hash;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read::{self, ReadError};
@@ -21,8 +21,8 @@ use std::time::Instant;
 use tonic::Status;
 
 /// The default and the largest number of customers in a response.
-const FOUND: usize = 20;
-const FOUND_MAX: usize = 100;
+const DEFAULT_RESULT_LIMIT: usize = 20;
+const MAX_RESULT_LIMIT: usize = 100;
 
 /// Searches every shard.
 pub(super) async fn find(
@@ -30,10 +30,12 @@ pub(super) async fn find(
     call: &CallContext,
     request: &v1::FindCustomersRequest,
 ) -> Result<v1::FindCustomersResponse, Status> {
-    let wanted = Wanted::of(request)?;
+    let wanted = PrefixQuery::from_request(request)?;
     let here = |shard: Arc<Shard>, until| {
         let wanted = wanted.clone();
-        reading(move || of_shard(&shard, &wanted, until).map_err(|e| unreadable(&e)))
+        run_blocking_read(move || {
+            find_in_shard(&shard, &wanted, until).map_err(|e| read_error_status(&e))
+        })
     };
     let (parts, missing_shards) =
         every_shard(api, call, request, here, rpc::customers::Find).await?;
@@ -44,38 +46,38 @@ pub(super) async fn find(
 }
 
 #[derive(Clone)]
-struct Wanted {
+struct PrefixQuery {
     workspace: String,
     prefix: String,
     limit: usize,
 }
 
-impl Wanted {
-    fn of(request: &v1::FindCustomersRequest) -> Result<Wanted, Status> {
+impl PrefixQuery {
+    fn from_request(request: &v1::FindCustomersRequest) -> Result<PrefixQuery, Status> {
         let prefix = request.prefix.trim().to_lowercase();
         if prefix.is_empty() {
             let text = "it is missing: expected the start of an identifier";
             return Err(errors::invalid_field("prefix", text));
         }
         let limit = match request.limit as usize {
-            0 => FOUND,
-            n if n > FOUND_MAX => {
-                let text = format!("{n}: expected at most {FOUND_MAX}");
+            0 => DEFAULT_RESULT_LIMIT,
+            n if n > MAX_RESULT_LIMIT => {
+                let text = format!("{n}: expected at most {MAX_RESULT_LIMIT}");
                 return Err(errors::invalid_field("limit", text));
             }
             n => n,
         };
-        Ok(Wanted { workspace: workspace(&request.workspace)?.to_owned(), prefix, limit })
+        Ok(PrefixQuery { workspace: workspace(&request.workspace)?.to_owned(), prefix, limit })
     }
 
     /// The hashes of the first matching customers by key, and whether there may be more.
-    fn first(&self, tables: &Tables) -> (Vec<u64>, bool) {
+    fn first_matches(&self, tables: &Tables) -> (Vec<u64>, bool) {
         let workspace = workspace_hash(self.workspace.as_bytes());
         let needle = Finder::new(&self.prefix);
         // One more than the limit shows that there are more.
         let mut first = BinaryHeap::<(&str, u64)>::new();
         for block in &tables.customers.blocks {
-            block.search(workspace, Searched::Identifiers, &needle, |row, text| {
+            block.search(workspace, SearchColumn::Identifiers, &needle, |row, text| {
                 let is_full = first.len() > self.limit;
                 let is_late = is_full && first.peek().is_some_and(|last| text > last.0);
                 if !is_late && self.matches(text) {
@@ -91,7 +93,7 @@ impl Wanted {
             first.pop();
         }
         let hashes = first.into_iter().map(|(_, hash)| hash).collect();
-        (hashes, has_more || tables.unread(Part::Customers).is_some())
+        (hashes, has_more || tables.first_unread_hash(IndexPart::Customers).is_some())
     }
 
     /// Tests a text from [`identifiers`].
@@ -106,23 +108,23 @@ impl Wanted {
     }
 }
 
-fn of_shard(
+fn find_in_shard(
     shard: &Shard,
-    wanted: &Wanted,
+    wanted: &PrefixQuery,
     until: Instant,
 ) -> Result<v1::FindCustomersResponse, ReadError> {
-    let indexes = Indexes::of(shard);
-    let tables = indexes.current(shard, Part::Customers, until);
-    let (mut hashes, more) = tables.map(|tables| wanted.first(&tables))?;
+    let indexes = Indexes::for_shard(shard);
+    let tables = indexes.refresh_tables(shard, IndexPart::Customers, until);
+    let (mut hashes, more) = tables.map(|tables| wanted.first_matches(&tables))?;
     hashes.sort_unstable();
     hashes.dedup();
     let mut customers = Vec::new();
     for hash in hashes {
         let (bucket, _) = read::bucket(shard, hash)?;
-        let matching = texts::of(&bucket, &wanted.workspace)
+        let matching = texts::customers_in(&bucket, &wanted.workspace)
             .map(|state| &*state.customer)
             .filter(|customer| wanted.matches(&identifiers(customer)));
-        customers.extend(matching.map(found));
+        customers.extend(matching.map(customer_to_proto));
     }
     Ok(v1::FindCustomersResponse {
         more: keep_first(&mut customers, wanted.limit) || more,
@@ -142,10 +144,10 @@ fn keep_first(customers: &mut Vec<v1::FoundCustomer>, limit: usize) -> bool {
     more
 }
 
-fn found(customer: &Customer) -> v1::FoundCustomer {
+fn customer_to_proto(customer: &Customer) -> v1::FoundCustomer {
     let inside = customer.runs.iter().filter(|run| run.is_active()).count();
     v1::FoundCustomer {
-        identifiers: customer.identifiers.iter().map(identifier_to).collect(),
+        identifiers: customer.identifiers.iter().map(identifier_to_proto).collect(),
         inside: u32::try_from(inside).unwrap_or(u32::MAX),
     }
 }

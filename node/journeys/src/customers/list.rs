@@ -2,21 +2,21 @@
 //! time is up, and its token holds the next hash.
 
 use super::texts;
-use crate::executions::list::page_of;
-use crate::executions::{reading, unreadable};
-use crate::index::{Block, Indexes, Part, Tables};
-use crate::walk::{PAGE_BYTES, Walk, progress};
+use crate::executions::list::resolve_page_size;
+use crate::executions::{read_error_status, run_blocking_read};
+use crate::index::{Block, IndexPart, Indexes, Tables};
+use crate::walk::{CustomerWalk, MAX_PAGE_BYTES, progress};
 use memchr::memmem::Finder;
 use prost::Message;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::history::stream_index::workspace_hash;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read;
-use sojourn_engine::shard::queries::scan::Detail;
+use sojourn_engine::shard::queries::scan::RecordDetail;
 use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_formats::{fold, squash};
-use sojourn_journey::customers::broadcast::{ENROLLED, of_journey};
+use sojourn_journey::customers::broadcast::{ENROLLED, broadcast_of_journey};
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_node_runtime::context::ApiContext;
@@ -31,9 +31,9 @@ use std::sync::Arc;
 use std::time::Instant;
 use tonic::Status;
 
-const SEARCH_BYTES: usize = 512;
+const MAX_SEARCH_BYTES: usize = 512;
 /// Characters shown of a name or an attribute's value.
-const SHOWN: usize = 80;
+const MAX_SHOWN_CHARS: usize = 80;
 
 struct Search {
     workspace: String,
@@ -50,17 +50,17 @@ pub(super) async fn list(
     call: &CallContext,
     request: &v1::ListCustomersRequest,
 ) -> Result<v1::ListCustomersResponse, Status> {
-    let size = page_of(request.page_size)?;
+    let size = resolve_page_size(request.page_size)?;
     let search = Arc::new(Search::new(request)?);
-    let start = Walk::new(call, &search.subject, &request.page_token)?;
-    let first = api.shards.of(start.from);
+    let start = CustomerWalk::new(call, &search.subject, &request.page_token)?;
+    let first = api.shards.shard_of(start.from);
     let count = api.shards.count();
 
     let mut page = v1::ListCustomersResponse::default();
     for number in call.shards(first, count) {
         let walk = start.in_shard(number, count);
         let room = size.saturating_sub(page.customers.len());
-        let is_over = room == 0 || page.encoded_len() >= PAGE_BYTES || walk.is_late();
+        let is_over = room == 0 || page.encoded_len() >= MAX_PAGE_BYTES || walk.is_out_of_time();
         if number > first && is_over {
             page.next_page_token = walk.token();
             break;
@@ -75,9 +75,9 @@ pub(super) async fn list(
             let search = search.clone();
             // A replica that is out of touch could miss any number of opt-outs.
             let catalog = api.catalog.group().is_current().then(|| api.catalog.state());
-            reading(move || scan(&shard, &search, catalog.as_deref(), walk, room))
+            run_blocking_read(move || scan(&shard, &search, catalog.as_deref(), walk, room))
         };
-        let call = call.of_shard(number);
+        let call = call.for_shard(number);
         let part = api.owners.read(&call, number, &part, None, here, rpc::customers::List).await?;
 
         if request.count_only {
@@ -101,7 +101,7 @@ fn scan(
     shard: &Shard,
     search: &Search,
     catalog: Option<&CatalogState>,
-    walk: Walk,
+    walk: CustomerWalk,
     room: usize,
 ) -> Result<v1::ListCustomersResponse, Status> {
     let mut page = v1::ListCustomersResponse::default();
@@ -117,7 +117,7 @@ fn scan(
                 page.customers.push(summary);
             }
         }
-        if page.customers.len() >= room || bytes >= PAGE_BYTES {
+        if page.customers.len() >= room || bytes >= MAX_PAGE_BYTES {
             ControlFlow::Break(())
         } else {
             ControlFlow::Continue(())
@@ -132,19 +132,19 @@ fn scan(
             continue;
         }
         if is_over {
-            page.next_page_token = walk.at(hash).token();
+            page.next_page_token = walk.starting_at(hash).token();
             return Ok(page);
         }
-        let (bucket, _) = read::bucket(shard, hash).map_err(|e| unreadable(&e))?;
-        for state in texts::of(&bucket, &search.workspace) {
-            is_over |= add(&mut page, state).is_break() || walk.is_late();
+        let (bucket, _) = read::bucket(shard, hash).map_err(|e| read_error_status(&e))?;
+        for state in texts::customers_in(&bucket, &search.workspace) {
+            is_over |= add(&mut page, state).is_break() || walk.is_out_of_time();
         }
     }
 
-    page.next_page_token = match unread.map(|hash| walk.at(hash)) {
+    page.next_page_token = match unread.map(|hash| walk.starting_at(hash)) {
         None => String::new(),
         Some(rest) if is_over => rest.token(),
-        Some(rest) => rest.visit(shard, &search.workspace, Detail::Whole, |_, state| {
+        Some(rest) => rest.visit(shard, &search.workspace, RecordDetail::Whole, |_, state| {
             Ok(add(&mut page, &state))
         })?,
     };
@@ -157,8 +157,8 @@ type Candidates = (Vec<(u64, bool)>, Option<u64>);
 
 impl Search {
     fn new(request: &v1::ListCustomersRequest) -> Result<Search, Status> {
-        if request.search.len() > SEARCH_BYTES {
-            let expected = format!("expected at most {SEARCH_BYTES} bytes");
+        if request.search.len() > MAX_SEARCH_BYTES {
+            let expected = format!("expected at most {MAX_SEARCH_BYTES} bytes");
             return Err(errors::invalid_field("search", expected));
         }
         let space = workspace(&request.workspace)?;
@@ -172,19 +172,22 @@ impl Search {
         })
     }
 
-    fn candidates(&self, shard: &Shard, walk: Walk) -> Candidates {
+    fn candidates(&self, shard: &Shard, walk: CustomerWalk) -> Candidates {
         if self.words.is_empty() && !self.count_only {
             return (Vec::new(), Some(walk.from));
         }
         // Updating the index must leave time to fill the page.
         let now = Instant::now();
-        let indexes = Indexes::of(shard);
-        match indexes.current(
+        let indexes = Indexes::for_shard(shard);
+        match indexes.refresh_tables(
             shard,
-            Part::Customers,
+            IndexPart::Customers,
             now + walk.until.saturating_duration_since(now) / 2,
         ) {
-            Ok(tables) => (self.candidates_in(&tables, walk.from), tables.unread(Part::Customers)),
+            Ok(tables) => (
+                self.candidates_in(&tables, walk.from),
+                tables.first_unread_hash(IndexPart::Customers),
+            ),
             // The scan reports the error when it reaches that customer.
             Err(_) => (Vec::new(), Some(walk.from)),
         }
@@ -206,19 +209,22 @@ impl Search {
         let mut found = Vec::new();
         for block in blocks.skip_while(|block| block.hashes().last() < Some(&from)) {
             let start = found.len();
-            block.search(workspace, texts::Searched::Values, &needle, |row, values| {
+            block.search(workspace, texts::SearchColumn::Values, &needle, |row, values| {
                 let has_all = parts.iter().all(|part| part.find(values.as_bytes()).is_some());
                 if has_all || block.is_abridged(row) {
-                    found.push((block.hashes()[row], has_all && is_exact && block.is_alone(row)));
+                    found.push((
+                        block.hashes()[row],
+                        has_all && is_exact && block.has_unique_hash(row),
+                    ));
                 }
             });
             if address.is_none() && !parts.is_empty() {
-                found.extend(block.abridged(workspace).map(|hash| (hash, false)));
+                found.extend(block.abridged_hashes(workspace).map(|hash| (hash, false)));
                 found[start..].sort_unstable();
             }
         }
 
-        let unread = tables.unread(Part::Customers);
+        let unread = tables.first_unread_hash(IndexPart::Customers);
         found.dedup_by_key(|(hash, _)| *hash);
         found.retain(|(hash, _)| *hash >= from && unread.is_none_or(|end| *hash < end));
         found
@@ -282,11 +288,12 @@ fn summary(
         None => consent::unsubscribed_at(customer).is_some(),
     };
     // The signal that starts a broadcast is not in the trace.
-    let broadcasts = customer.runs.iter().filter(|run| of_journey(&run.journey).is_some());
+    let broadcasts =
+        customer.runs.iter().filter(|run| broadcast_of_journey(&run.journey).is_some());
 
     v1::CustomerSummary {
-        identifiers: customer.identifiers.iter().map(identifier_to).collect(),
-        name: shorten(&name(customer)),
+        identifiers: customer.identifiers.iter().map(identifier_to_proto).collect(),
+        name: shorten(&display_name(customer)),
         journeys: journeys.into_iter().collect(),
         unsubscribed,
         matches,
@@ -316,7 +323,7 @@ fn last_activity(state: &CustomerState, ignored: &[u32]) -> Option<i64> {
     signals.chain(attributes).max()
 }
 
-pub(crate) fn name(customer: &Customer) -> String {
+pub(crate) fn display_name(customer: &Customer) -> String {
     let attribute = |names: &[&str]| {
         customer
             .attributes
@@ -333,7 +340,7 @@ pub(crate) fn name(customer: &Customer) -> String {
 }
 
 pub(crate) fn shorten(text: &str) -> String {
-    match text.char_indices().nth(SHOWN) {
+    match text.char_indices().nth(MAX_SHOWN_CHARS) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),
     }
@@ -349,8 +356,9 @@ mod tests {
             v1::ListCustomersRequest { workspace: "default".into(), ..Default::default() };
         let search = Search::new(&request).unwrap();
         let text = "4fb1b99e534a7b1d.51becc81d6e0209f";
-        let walk = |token| Walk::new(&CallContext::internal(), &search.subject, token).unwrap();
-        assert_eq!(walk("").at(0x51becc81d6e0209f).token(), text);
+        let walk =
+            |token| CustomerWalk::new(&CallContext::internal(), &search.subject, token).unwrap();
+        assert_eq!(walk("").starting_at(0x51becc81d6e0209f).token(), text);
         assert_eq!(walk(text).from, 0x51becc81d6e0209f);
         assert_eq!(walk("").token(), "4fb1b99e534a7b1d.0000000000000000");
     }

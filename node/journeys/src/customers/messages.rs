@@ -2,12 +2,12 @@
 
 use super::CustomersService;
 use crate::batches::{BatchesService, read};
-use crate::executions::list::{self, page_of};
-use crate::executions::unreadable;
+use crate::executions::list::{self, resolve_page_size};
+use crate::executions::read_error_status;
 use crate::linking::customer_or_empty;
 use futures::{StreamExt, TryStreamExt, stream};
-use sojourn_engine::convert::value::{identifier_from, identifier_to};
-use sojourn_engine::messages::{events_of, fold, left_out_id};
+use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
+use sojourn_engine::messages::{events_of, exclusion_message_id, fold};
 use sojourn_journey::customers::broadcast::journey_name;
 use sojourn_journey::customers::contact::EMAIL;
 use sojourn_journey::customers::contact::class::MessageClass;
@@ -26,11 +26,11 @@ use tonic::{Code, Status};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The recipients whose history is read for one page, and at the same time.
-const PAGE_RECIPIENTS: usize = 64;
-const CONCURRENCY: usize = 16;
+const MAX_RECIPIENTS_PER_PAGE: usize = 64;
+const MAX_CONCURRENT_READS: usize = 16;
 /// After those who entered, a broadcast's list has the members with these results. Each has a
 /// prefix for its page tokens.
-const LEFT_OUT: [(&str, BatchOutcome); 3] = [
+const LEFT_OUT_OUTCOMES: [(&str, BatchOutcome); 3] = [
     ("skipped:", BatchOutcome::Skipped),
     ("refused:", BatchOutcome::Refused),
     ("cancelled:", BatchOutcome::Cancelled),
@@ -49,7 +49,7 @@ sojourn_node_runtime::page_token! {
     } joined by "."
 }
 
-fn place(message: &MessageRecord) -> (u64, u64) {
+fn sort_key(message: &MessageRecord) -> (u64, u64) {
     (message.created_at.cast_unsigned(), xxh3_64(message.id.as_bytes()))
 }
 
@@ -69,7 +69,7 @@ fn matches(message: &MessageRecord, only: MessageStatus) -> bool {
 }
 
 /// The record of a broadcast's recipient for whom no email has been created.
-fn without_email(execution: v1::Execution) -> MessageRecord {
+fn record_without_email(execution: v1::Execution) -> MessageRecord {
     let (status, reason) = match execution.status() {
         v1::Status::Active | v1::Status::Held => (MessageStatus::Waiting, ""),
         v1::Status::Exited => (MessageStatus::Skipped, "no longer in the audience"),
@@ -101,12 +101,12 @@ impl MessagesService {
         request: v1::ListMessagesRequest,
     ) -> Result<v1::ListMessagesResponse, Status> {
         let space = workspace(&request.workspace)?;
-        let size = page_of(request.page_size)?;
+        let size = resolve_page_size(request.page_size)?;
         if request.customer.is_some() != request.broadcast.is_empty() {
             return Err(invalid_field("customer", "expected either a customer or a broadcast"));
         }
         if request.customer.is_none() {
-            return Box::pin(self.recipients(&call, space, &request, size)).await;
+            return Box::pin(self.list_recipients(&call, space, &request, size)).await;
         }
 
         let key = identifier("customer", request.customer.clone())?;
@@ -124,10 +124,11 @@ impl MessagesService {
         }
 
         messages.retain(|one| {
-            matches(one, request.only()) && from.is_none_or(|from| place(one) <= from)
+            matches(one, request.only()) && from.is_none_or(|from| sort_key(one) <= from)
         });
-        messages.sort_by_key(|one| std::cmp::Reverse(place(one)));
-        let next = messages.get(size).map(place).map(|(created_at, id)| Token { created_at, id });
+        messages.sort_by_key(|one| std::cmp::Reverse(sort_key(one)));
+        let next =
+            messages.get(size).map(sort_key).map(|(created_at, id)| Token { created_at, id });
         messages.truncate(size);
         Ok(v1::ListMessagesResponse { messages, next_page_token: next.encode() })
     }
@@ -140,14 +141,14 @@ impl MessagesService {
     ) -> Result<Vec<MessageRecord>, Status> {
         let customer = customer_or_empty(&self.api, call, space, key).await?;
         let events = events_of(&*self.api.router, space, &customer, call.until).await;
-        let mut messages = fold(events.map_err(|error| unreadable(&error))?);
+        let mut messages = fold(events.map_err(|error| read_error_status(&error))?);
         for message in &mut messages {
-            message.customer = Some(identifier_to(&customer.key));
+            message.customer = Some(identifier_to_proto(&customer.key));
         }
         Ok(messages)
     }
 
-    async fn recipients(
+    async fn list_recipients(
         &self,
         call: &CallContext,
         space: &str,
@@ -163,9 +164,9 @@ impl MessagesService {
             return Err(with_reason(Code::NotFound, "not_found", text));
         };
         if let Some(part) =
-            LEFT_OUT.iter().position(|(prefix, _)| request.page_token.starts_with(prefix))
+            LEFT_OUT_OUTCOMES.iter().position(|(prefix, _)| request.page_token.starts_with(prefix))
         {
-            return self.left_out(call, broadcast, request, part).await;
+            return self.list_left_out(call, broadcast, request, part).await;
         }
 
         let has_results = state
@@ -177,43 +178,44 @@ impl MessagesService {
         let entered = v1::ListExecutionsRequest {
             workspace: space.to_owned(),
             journey: journey_name(name),
-            page_size: size.min(PAGE_RECIPIENTS) as u32,
+            page_size: size.min(MAX_RECIPIENTS_PER_PAGE) as u32,
             page_token: request.page_token.clone(),
             ..Default::default()
         };
         let page = list::list(&self.api, entered, call).await?;
 
         let reads = stream::iter(page.executions).map(|execution| async move {
-            let key = identifier_from(execution.customer.clone().unwrap_or_default());
+            let key = identifier_from_proto(execution.customer.clone().unwrap_or_default());
             let all = Box::pin(self.messages(call, space, &key)).await?;
             let own = all.into_iter().rfind(|one| one.execution == execution.id);
-            Ok::<_, Status>(own.unwrap_or_else(|| without_email(execution)))
+            Ok::<_, Status>(own.unwrap_or_else(|| record_without_email(execution)))
         });
-        let mut messages: Vec<MessageRecord> = reads.buffered(CONCURRENCY).try_collect().await?;
+        let mut messages: Vec<MessageRecord> =
+            reads.buffered(MAX_CONCURRENT_READS).try_collect().await?;
         messages.retain(|one| matches(one, request.only()));
         Ok(v1::ListMessagesResponse {
             messages,
             next_page_token: match page.next_page_token {
-                token if token.is_empty() && continues => LEFT_OUT[0].0.to_owned(),
+                token if token.is_empty() && continues => LEFT_OUT_OUTCOMES[0].0.to_owned(),
                 token => token,
             },
         })
     }
 
-    /// A page of the members who never entered. `part` is an index in [`LEFT_OUT`].
-    async fn left_out(
+    /// A page of the members who never entered. `part` is an index in [`LEFT_OUT_OUTCOMES`].
+    async fn list_left_out(
         &self,
         call: &CallContext,
         broadcast: &CatalogBroadcast,
         request: &v1::ListMessagesRequest,
         part: usize,
     ) -> Result<v1::ListMessagesResponse, Status> {
-        let (prefix, outcome) = LEFT_OUT[part];
+        let (prefix, outcome) = LEFT_OUT_OUTCOMES[part];
         let wanted = v1::ListBatchResultsRequest {
             workspace: broadcast.workspace.clone(),
             number: broadcast.batch,
             outcome: outcome.into(),
-            page_size: page_of(request.page_size)?.min(PAGE_RECIPIENTS) as u32,
+            page_size: resolve_page_size(request.page_size)?.min(MAX_RECIPIENTS_PER_PAGE) as u32,
             page_token: request.page_token[prefix.len()..].to_owned(),
         };
         let here = || read::results(&self.batches, call, &wanted);
@@ -241,15 +243,15 @@ impl MessagesService {
 
         // History has the full record, except after a cancellation or below feature level 10.
         let reads = stream::iter(Vec::from_iter(messages)).map(|listed| async move {
-            let key = identifier_from(listed.customer.clone().unwrap_or_default());
+            let key = identifier_from_proto(listed.customer.clone().unwrap_or_default());
             let all = Box::pin(self.messages(call, &broadcast.workspace, &key)).await?;
-            let own = all.into_iter().find(|one| one.id == left_out_id(broadcast, &key));
+            let own = all.into_iter().find(|one| one.id == exclusion_message_id(broadcast, &key));
             Ok::<_, Status>(own.unwrap_or(listed))
         });
         Ok(v1::ListMessagesResponse {
-            messages: reads.buffered(CONCURRENCY).try_collect().await?,
+            messages: reads.buffered(MAX_CONCURRENT_READS).try_collect().await?,
             next_page_token: match page.next_page_token.as_str() {
-                "" => LEFT_OUT.get(part + 1).map_or("", |next| next.0).to_owned(),
+                "" => LEFT_OUT_OUTCOMES.get(part + 1).map_or("", |next| next.0).to_owned(),
                 token => format!("{prefix}{token}"),
             },
         })

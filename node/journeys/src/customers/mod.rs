@@ -9,13 +9,13 @@ pub(crate) mod texts;
 
 pub(crate) use register::register;
 
-use crate::audiences::{index, membership};
-use crate::executions::target::Known;
-use crate::executions::{Target, find_customer, read_target, unreadable};
-use crate::linking::convert::{conflict_to, link_to};
+use crate::audiences::{audience_index, membership};
+use crate::executions::target::FoundCustomer;
+use crate::executions::{LookupTarget, find_customer, read_error_status, read_target};
+use crate::linking::convert::{conflict_to_proto, link_to_proto};
 use sojourn_engine::actions::gate::Forecast;
-use sojourn_engine::convert::event::status_to;
-use sojourn_engine::convert::value::{identifier_to, value_to};
+use sojourn_engine::convert::event::status_to_proto;
+use sojourn_engine::convert::value::{identifier_to_proto, value_to_proto};
 use sojourn_journey::customers::customer::{Customer, Run};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::{identifier, workspace};
@@ -27,18 +27,18 @@ use tonic::Status;
 
 service!(CustomersService);
 
-fn shown(
+fn customer_response(
     api: &ApiContext,
-    known: &Known,
+    known: &FoundCustomer,
     seen: &ReadFreshness,
 ) -> Result<v1::GetCustomerResponse, Status> {
     let record = &known.customer;
     let now = sojourn_engine::clock::wall();
-    let index = index(&known.shard.context.view(), &known.workspace);
-    let current = membership::current(&known.shard, &index, known.hash, record, now)
-        .map_err(|e| unreadable(&e))?;
-    let mut customer = customer_to(api, &known.workspace, &record.customer);
-    archived::read_times(known, &mut customer.runs).map_err(|e| unreadable(&e))?;
+    let index = audience_index(&known.shard.context.view(), &known.workspace);
+    let current = membership::refreshed_if_stale(&known.shard, &index, known.hash, record, now)
+        .map_err(|e| read_error_status(&e))?;
+    let mut customer = customer_to_proto(api, &known.workspace, &record.customer);
+    archived::read_times(known, &mut customer.runs).map_err(|e| read_error_status(&e))?;
     Ok(v1::GetCustomerResponse {
         email_check: customer.consent.as_ref().and_then(|_| email_check(api, known)),
         position: Some(seen.position),
@@ -48,7 +48,7 @@ fn shown(
     })
 }
 
-fn email_check(api: &ApiContext, known: &Known) -> Option<v1::EmailCheck> {
+fn email_check(api: &ApiContext, known: &FoundCustomer) -> Option<v1::EmailCheck> {
     let forecast = Forecast {
         context: &api.actions,
         shard: &known.shard.context,
@@ -59,7 +59,7 @@ fn email_check(api: &ApiContext, known: &Known) -> Option<v1::EmailCheck> {
         deadline: None,
     };
     let mut check = v1::EmailCheck::default();
-    match forecast.any_email().ok()? {
+    match forecast.predict_generic_email().ok()? {
         Ok(leaves) => check.delayed_until = (leaves > forecast.at).then_some(leaves.0),
         Err(why) => (check.code, check.reason) = (why.code.to_owned(), why.reason),
     }
@@ -67,7 +67,7 @@ fn email_check(api: &ApiContext, known: &Known) -> Option<v1::EmailCheck> {
 }
 
 /// Converts a customer to the public form, without a position or memberships.
-pub(crate) fn customer_to(
+pub(crate) fn customer_to_proto(
     api: &ApiContext,
     workspace: &str,
     customer: &Customer,
@@ -75,7 +75,7 @@ pub(crate) fn customer_to(
     let conflicts = customer.links.conflicts.iter();
     let attributes = customer.attributes.iter().map(|(name, attribute)| {
         let info = v1::FactInfo {
-            value: Some(value_to(&attribute.value)),
+            value: Some(value_to_proto(&attribute.value)),
             occurred: attribute.occurred.0,
         };
         (name.clone(), info)
@@ -86,12 +86,13 @@ pub(crate) fn customer_to(
         journey: r.journey.clone(),
         version: r.version,
         instance: r.instance.clone(),
-        status: status_to(r.status) as i32,
+        status: status_to_proto(r.status) as i32,
         outcome: r.outcome.clone(),
         started_at: r.started.0,
         ended_at: r.ended.map(|t| t.0),
     };
-    let mut runs = archived::runs(api.catalog.newest().workspace_or_empty(workspace), customer);
+    let mut runs =
+        archived::runs(api.catalog.newest_view().workspace_or_empty(workspace), customer);
     runs.extend(customer.runs.iter().map(run));
 
     let waiting = customer.awaited_journeys().into_iter().filter_map(|journey| {
@@ -101,11 +102,11 @@ pub(crate) fn customer_to(
 
     v1::GetCustomerResponse {
         waiting_entries: waiting.collect(),
-        identifiers: customer.identifiers.iter().map(identifier_to).collect(),
+        identifiers: customer.identifiers.iter().map(identifier_to_proto).collect(),
         attributes: attributes.collect(),
         runs,
-        links: customer.links.linked.iter().map(link_to).collect(),
-        conflicts: conflicts.map(|c| conflict_to(customer, c)).collect(),
+        links: customer.links.linked.iter().map(link_to_proto).collect(),
+        conflicts: conflicts.map(|c| conflict_to_proto(customer, c)).collect(),
         // A replica that is out of touch could miss any number of opt-outs.
         consent: (api.catalog.group().is_current())
             .then(|| api.catalog.state().consent(workspace, customer)),
@@ -139,10 +140,10 @@ impl CustomersService {
         request: v1::GetCustomerRequest,
     ) -> Result<v1::GetCustomerResponse, Status> {
         let key = identifier("customer", request.customer.clone())?;
-        let target = Target::of_customer(workspace(&request.workspace)?, key);
+        let target = LookupTarget::for_customer(workspace(&request.workspace)?, key);
         let api = self.api.clone();
-        let read = move |shard, seen: ReadFreshness, target: &Target| {
-            shown(&api, &find_customer(shard, &seen, target)?, &seen)
+        let read = move |shard, seen: ReadFreshness, target: &LookupTarget| {
+            customer_response(&api, &find_customer(shard, &seen, target)?, &seen)
         };
         let options = request.options.as_ref();
         let method = rpc::customers::Get;

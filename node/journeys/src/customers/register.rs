@@ -14,6 +14,6 @@ pub(crate) fn register(registry: &mut Registry<'_>, batches: &BatchesService) {
     });
     let messages = MessagesService { api: registry.api.clone(), batches: batches.clone() };
     rpcs!(registry, messages => customers {
-        ListMessages => MessagesService::list, Receiver, ExecutionsRead, needs MessageRecords, limit SMALL_MESSAGE_BYTES;
+        ListMessages => MessagesService::list, Receiver, ExecutionsRead, needs MessageRecords, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }

@@ -5,7 +5,7 @@ use memchr::memmem::{self, Finder};
 use sojourn_engine::history::stream_index::workspace_hash;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read::ReadError;
-use sojourn_engine::shard::queries::scan::{self, Detail};
+use sojourn_engine::shard::queries::scan::{self, RecordDetail};
 use sojourn_engine::shard::replica::customer::{Bucket, CustomerState};
 use sojourn_formats::fold;
 use sojourn_journey::customers::customer::Customer;
@@ -13,10 +13,10 @@ use std::collections::BTreeSet;
 use std::ops::{Range, RangeInclusive};
 
 /// If a customer's values are longer than this, the index keeps only the words that have an `@`.
-const INDEXED_BYTES: usize = 2 << 10;
+const MAX_INDEXED_BYTES: usize = 2 << 10;
 
 /// A customer's row before it is added to a block.
-pub(crate) struct Entry {
+pub(crate) struct TextEntry {
     workspace: u64,
     identifiers: String,
     /// A line for each value of an identifier or attribute, in folded form.
@@ -25,19 +25,19 @@ pub(crate) struct Entry {
     is_abridged: bool,
 }
 
-impl Entry {
-    pub fn new(workspace: &str, customer: &Customer) -> Entry {
+impl TextEntry {
+    pub fn new(workspace: &str, customer: &Customer) -> TextEntry {
         let own = customer.identifiers.iter().map(|one| fold(&one.value));
         let attributes = customer.attributes.values().map(|one| fold(&one.value.to_text()));
         let mut values = Vec::from_iter(own.chain(attributes)).join("\n");
-        let is_abridged = values.len() > INDEXED_BYTES;
+        let is_abridged = values.len() > MAX_INDEXED_BYTES;
         if is_abridged {
             values = Vec::from_iter(addresses(&values)).join("\n");
         }
         let identifiers = identifiers(customer);
         let all = fingerprints(identifiers.as_bytes()).chain(fingerprints(values.as_bytes()));
         let fingerprints = BTreeSet::from_iter(all).into_iter().collect();
-        Entry {
+        TextEntry {
             workspace: workspace_hash(workspace.as_bytes()),
             identifiers,
             values,
@@ -105,7 +105,7 @@ impl Column {
 
 /// The text that a search reads.
 #[derive(Clone, Copy)]
-pub(crate) enum Searched {
+pub(crate) enum SearchColumn {
     /// The result of [`identifiers`].
     Identifiers,
     /// The folded values of identifiers and attributes.
@@ -130,7 +130,7 @@ impl TextBlock {
     pub fn search<'a>(
         &'a self,
         workspace: u64,
-        searched: Searched,
+        searched: SearchColumn,
         needle: &Finder<'_>,
         mut visit: impl FnMut(usize, &'a str),
     ) {
@@ -140,8 +140,8 @@ impl TextBlock {
         }
 
         let column = match searched {
-            Searched::Identifiers => &self.identifiers,
-            Searched::Values => &self.values,
+            SearchColumn::Identifiers => &self.identifiers,
+            SearchColumn::Values => &self.values,
         };
         let bytes = column.buffer.as_bytes();
         let mut row = 0;
@@ -160,7 +160,7 @@ impl TextBlock {
     }
 
     /// The hashes of a workspace's abridged rows.
-    pub fn abridged(&self, workspace: u64) -> impl Iterator<Item = u64> {
+    pub fn abridged_hashes(&self, workspace: u64) -> impl Iterator<Item = u64> {
         (0..self.hashes.len())
             .filter(move |row| self.abridged[*row] && self.workspaces[*row] == workspace)
             .map(move |row| self.hashes[row])
@@ -171,14 +171,14 @@ impl TextBlock {
     }
 
     /// Whether no other row has this row's hash.
-    pub fn is_alone(&self, row: usize) -> bool {
+    pub fn has_unique_hash(&self, row: usize) -> bool {
         let hash = self.hashes[row];
         (row == 0 || self.hashes[row - 1] != hash) && self.hashes.get(row + 1) != Some(&hash)
     }
 }
 
 impl Block for TextBlock {
-    type Entry = Entry;
+    type Entry = TextEntry;
     type Shared = ();
 
     fn hashes(&self) -> &[u64] {
@@ -190,7 +190,7 @@ impl Block for TextBlock {
         texts + self.hashes.len() * (size_of::<(u64, u64)>() + size_of::<bool>())
     }
 
-    fn add(&mut self, hash: u64, entry: Entry, _: &mut ()) {
+    fn add(&mut self, hash: u64, entry: TextEntry, _: &mut ()) {
         self.hashes.push(hash);
         self.workspaces.push(entry.workspace);
         self.abridged.push(entry.is_abridged);
@@ -213,18 +213,18 @@ impl Block for TextBlock {
 pub(crate) fn read(
     shard: &Shard,
     hashes: RangeInclusive<u64>,
-    to: &mut Vec<(u64, Entry)>,
+    to: &mut Vec<(u64, TextEntry)>,
 ) -> Result<(), ReadError> {
-    for found in scan::buckets(shard, hashes, Detail::Profile) {
+    for found in scan::buckets(shard, hashes, RecordDetail::Profile) {
         let (hash, bucket) = found?;
         let all = bucket.iter().filter(|state| is_customer(state));
-        to.extend(all.map(|state| (hash, Entry::new(&state.workspace, &state.customer))));
+        to.extend(all.map(|state| (hash, TextEntry::new(&state.workspace, &state.customer))));
     }
     Ok(())
 }
 
 /// A workspace's customers in a bucket.
-pub(crate) fn of<'a>(
+pub(crate) fn customers_in<'a>(
     bucket: &'a Bucket,
     workspace: &'a str,
 ) -> impl Iterator<Item = &'a CustomerState> {
@@ -246,11 +246,11 @@ mod tests {
         let address = "ada.lovelace@example.org";
         let mut block = TextBlock::default();
         let customer = Customer::new(Identifier::new("email", address).unwrap());
-        block.add(1, Entry::new("other", &customer), &mut ());
-        block.add(2, Entry::new("shop", &customer), &mut ());
+        block.add(1, TextEntry::new("other", &customer), &mut ());
+        block.add(2, TextEntry::new("shop", &customer), &mut ());
         for end in 0..=address.len() {
             for start in 0..=end {
-                for searched in [Searched::Identifiers, Searched::Values] {
+                for searched in [SearchColumn::Identifiers, SearchColumn::Values] {
                     let needle = Finder::new(&address[start..end]);
                     let mut rows = Vec::new();
                     block.search(workspace_hash(b"shop"), searched, &needle, |row, _| {

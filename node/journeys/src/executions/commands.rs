@@ -1,15 +1,17 @@
 //! Manual operations: override, hold, resume, stop, and retrying or skipping a failed action.
 
-use super::{ExecutionsService, Found, Target, find, target, unreadable};
+use super::{
+    ExecutionsService, FoundExecution, LookupTarget, find, parse_target, read_error_status,
+};
 use prost::Message;
 use sojourn_engine::history::command_hash;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::request::{CustomerKey, ExecutionKey, Input, Reply};
+use sojourn_engine::request::{CustomerInput, CustomerKey, ExecutionKey, Reply};
 use sojourn_engine::shard::queries::read;
 use sojourn_journey::executions::decide::{Command, CommandKind};
 use sojourn_node_runtime::errors::{self, status_of};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::forward::to_owner::{Kind, ReadFreshness, applied};
+use sojourn_node_runtime::forward::to_owner::{CallKind, ReadFreshness, wait_until_applied};
 use sojourn_node_runtime::router::{follow, is_redirect};
 use sojourn_proto::rpc::{Rpc, Unary};
 use sojourn_proto::v1;
@@ -17,27 +19,30 @@ use std::sync::Arc;
 use tonic::{Code, Status};
 
 /// Bytes of an actor's name, or of a reason.
-const TEXT_BYTES: usize = 1_024;
+const MAX_TEXT_BYTES: usize = 1_024;
 
 /// A validated command.
-pub(crate) struct Order {
+pub(crate) struct ValidatedCommand {
     reference: v1::ExecutionRef,
-    target: Target,
+    target: LookupTarget,
     command: Command,
     content: u64,
 }
 
-impl Order {
+impl ValidatedCommand {
     /// # Errors
     /// A field is missing or too long.
-    pub fn of(request: Option<v1::CommandRequest>, what: CommandKind) -> Result<Order, Status> {
+    pub fn from_request(
+        request: Option<v1::CommandRequest>,
+        what: CommandKind,
+    ) -> Result<ValidatedCommand, Status> {
         let Some(request) = request else {
             return Err(errors::invalid_field("command", "it is missing"));
         };
         for (field, text, least) in
             [("id", &request.id, 1), ("actor", &request.actor, 1), ("reason", &request.reason, 1)]
         {
-            let most = if field == "id" { 128 } else { TEXT_BYTES };
+            let most = if field == "id" { 128 } else { MAX_TEXT_BYTES };
             if text.len() < least || text.len() > most {
                 return Err(errors::invalid_field(
                     field,
@@ -47,11 +52,11 @@ impl Order {
         }
 
         let reference = request.execution.clone().unwrap_or_default();
-        let target = target(request.execution)?;
+        let target = parse_target(request.execution)?;
         // Use the reference as it was given, so that a retry has the same content.
         let mut content = format!("{what:?}").into_bytes();
         content.extend(reference.encode_to_vec());
-        Ok(Order {
+        Ok(ValidatedCommand {
             reference,
             target,
             content: xxhash_rust::xxh3::xxh3_64(&content),
@@ -71,15 +76,15 @@ impl ExecutionsService {
     pub(crate) async fn command<R: Rpc<Shape = Unary, Response = v1::CommandResponse>>(
         &self,
         call: &CallContext,
-        order: &Order,
+        order: &ValidatedCommand,
         request: &R::Request,
         method: R,
     ) -> Result<v1::CommandResponse, Status> {
         let attempt = |call: CallContext, hash| async move {
-            let here = |shard| self.command_here(shard, &call, order);
+            let here = |shard| self.run_command_locally(shard, &call, order);
             let owners = &self.api.owners;
-            let shard = self.api.shards.of(hash);
-            owners.at_owner(&call, Kind::Change, shard, request, here, method).await
+            let shard = self.api.shards.shard_of(hash);
+            owners.at_owner(&call, CallKind::Change, shard, request, here, method).await
         };
         let mut response = follow(call, order.target.hash, attempt).await?;
         if response.execution.is_none() && !call.forwarded {
@@ -88,28 +93,28 @@ impl ExecutionsService {
                 ..Default::default()
             };
             let found = self.get(*call, request).await;
-            response.execution = found.map_err(|s| errors::unknown(s.message()))?.execution;
+            response.execution = found.map_err(|s| errors::unknown_outcome(s.message()))?.execution;
         }
         Ok(response)
     }
 
     /// The response has no execution if that has moved to another record since the command.
-    async fn command_here(
+    async fn run_command_locally(
         &self,
         shard: Arc<Shard>,
         call: &CallContext,
-        order: &Order,
+        order: &ValidatedCommand,
     ) -> Result<v1::CommandResponse, Status> {
         shard.group.read_index(call.until).await.map_err(|e| {
             errors::with_reason(Code::Unavailable, errors::NOT_OWNER, e.to_string())
         })?;
 
-        let target = order.target.at(call);
-        let found = match as_it_is(&shard, &target) {
+        let target = order.target.redirected_by(call);
+        let found = match read_applied(&shard, &target) {
             Err(status) if is_redirect(&status) => {
                 let id = command_hash(target.hash, &order.command.id);
-                let first = read::first_answer(&*shard, target.hash, id)
-                    .map_err(|e| unreadable(&e))?
+                let first = read::original_decision(&*shard, target.hash, id)
+                    .map_err(|e| read_error_status(&e))?
                     .ok_or(status)?;
                 return Ok(v1::CommandResponse {
                     execution: None,
@@ -128,7 +133,7 @@ impl ExecutionsService {
         }
 
         let customer = CustomerKey::new(&found.workspace, found.customer.customer.key.clone());
-        let input = Input::Command {
+        let input = CustomerInput::Command {
             execution: ExecutionKey {
                 journey: found.execution.journey.clone(),
                 instance: found.execution.instance.clone(),
@@ -137,22 +142,22 @@ impl ExecutionsService {
             command: Box::new(order.command.clone()),
             content: order.content,
         };
-        let receipt = match self.api.ask_here(customer, input, call).await {
+        let receipt = match self.api.send_locally(customer, input, call).await {
             Reply::Receipt(receipt) => receipt,
             other => return Err(status_of(other)),
         };
 
         if let Some(at) = receipt.position
-            && !applied(&shard, at.index, call.answer_by()).await
+            && !wait_until_applied(&shard, at.index, call.response_deadline()).await
         {
-            return Err(errors::unknown(&format!(
+            return Err(errors::unknown_outcome(&format!(
                 "entry {} of shard {} has not been applied on this node yet",
                 at.index, shard.number
             )));
         }
-        let after = match as_it_is(&shard, &target) {
+        let after = match read_applied(&shard, &target) {
             Err(status) if is_redirect(&status) => None,
-            after => Some(after?.shown()),
+            after => Some(after?.to_proto()),
         };
         Ok(v1::CommandResponse {
             execution: after,
@@ -165,7 +170,7 @@ impl ExecutionsService {
 }
 
 /// Reads the execution from this replica's applied state.
-fn as_it_is(shard: &Arc<Shard>, target: &Target) -> Result<Found, Status> {
+fn read_applied(shard: &Arc<Shard>, target: &LookupTarget) -> Result<FoundExecution, Status> {
     let seen = ReadFreshness {
         position: v1::Position {
             shard: shard.number.into(),

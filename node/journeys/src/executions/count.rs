@@ -1,10 +1,10 @@
 //! Counts the executions that match a filter, optionally by stage.
 
 use super::filter::{Filter, require_audiences, require_level};
-use super::reading;
 use super::rows::{Selection, select};
+use super::run_blocking_read;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::queries::filter::Standing;
+use sojourn_engine::shard::queries::filter::FilterableState;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Status as Stands;
 use sojourn_journey::reports::tally::Sketch;
@@ -27,12 +27,14 @@ pub(crate) async fn count(
 ) -> Result<v1::CountExecutionsResponse, Status> {
     require_level(api, request.filter.as_ref())?;
     require_audiences(api, &request.workspace, request.filter.as_ref())?;
-    let filter = Filter::of(&request.workspace, request.filter.clone()).await?;
-    let filter = &Arc::new(filter.with_linked(api, call).await?);
+    let filter = Filter::from_proto(&request.workspace, request.filter.clone()).await?;
+    let filter = &Arc::new(filter.with_linked_identifiers(api, call).await?);
     let by_stage = request.by_stage;
     let here = |shard: Arc<Shard>, until| {
         let filter = filter.clone();
-        reading(move || select(&shard, &filter, until, |found| of_shard(found, by_stage)))
+        run_blocking_read(move || {
+            select(&shard, &filter, until, |found| count_selection(found, by_stage))
+        })
     };
     let (parts, missing_shards) =
         every_shard(api, call, request, here, rpc::executions::Count).await?;
@@ -41,24 +43,24 @@ pub(crate) async fn count(
         all.count += part.count;
         all.at_least |= part.at_least;
     }
-    all.stages = summed(parts.into_iter().flat_map(|part| part.stages));
+    all.stages = sum_by_stage(parts.into_iter().flat_map(|part| part.stages));
     Ok(all)
 }
 
 /// Adds up the counts of each stage.
-fn summed(parts: impl Iterator<Item = v1::StageCount>) -> Vec<v1::StageCount> {
+fn sum_by_stage(parts: impl Iterator<Item = v1::StageCount>) -> Vec<v1::StageCount> {
     let mut stages: BTreeMap<(String, String), v1::StageCount> = BTreeMap::new();
     for part in parts {
         let key = (part.journey.clone(), part.stage.clone());
         match stages.get_mut(&key) {
-            Some(sum) => add(sum, &part),
+            Some(sum) => add_stage_count(sum, &part),
             None => drop(stages.insert(key, part)),
         }
     }
     stages.into_values().collect()
 }
 
-fn add(sum: &mut v1::StageCount, part: &v1::StageCount) {
+fn add_stage_count(sum: &mut v1::StageCount, part: &v1::StageCount) {
     sum.count += part.count;
     sum.held += part.held;
     sum.overdue += part.overdue;
@@ -71,22 +73,22 @@ fn add(sum: &mut v1::StageCount, part: &v1::StageCount) {
 }
 
 /// The median time that the running executions have spent in a stage, in seconds.
-pub(crate) fn median(stage: &v1::StageCount) -> f64 {
+pub(crate) fn median_seconds(stage: &v1::StageCount) -> f64 {
     let mut buckets = stage.times.clone();
     let zero = buckets.remove(&0).unwrap_or_default();
     Sketch { zero, buckets }.median()
 }
 
-fn of_shard(found: &Selection<'_>, by_stage: bool) -> v1::CountExecutionsResponse {
+fn count_selection(found: &Selection<'_>, by_stage: bool) -> v1::CountExecutionsResponse {
     let mut response =
         v1::CountExecutionsResponse { at_least: found.is_partial, ..Default::default() };
     if !by_stage {
-        found.each(|_| response.count += 1);
+        found.for_each(|_| response.count += 1);
         return response;
     }
     let now = sojourn_engine::clock::wall();
-    let mut groups = vec![Group::default(); found.standings().len()];
-    found.each(|row| {
+    let mut groups = vec![StandingGroup::default(); found.standings().len()];
+    found.for_each(|row| {
         let group = &mut groups[row.standing];
         group.count += 1;
         if row.times.ended().is_none() {
@@ -97,13 +99,13 @@ fn of_shard(found: &Selection<'_>, by_stage: bool) -> v1::CountExecutionsRespons
     });
     response.count = groups.iter().map(|group| group.count).sum();
     let used = groups.into_iter().zip(found.standings()).filter(|(group, _)| group.count > 0);
-    response.stages = summed(used.map(|(group, standing)| group.into_proto(standing)));
+    response.stages = sum_by_stage(used.map(|(group, standing)| group.into_proto(standing)));
     response
 }
 
 /// The executions that have one standing.
 #[derive(Clone, Default)]
-struct Group {
+struct StandingGroup {
     count: u64,
     longest: i64,
     times: Histogram,
@@ -113,27 +115,28 @@ struct Group {
 #[derive(Clone, Default)]
 struct Histogram {
     /// Consecutive runs of buckets. A run is allocated when it is first used.
-    runs: Vec<Option<Box<[u32; RUN]>>>,
+    runs: Vec<Option<Box<[u32; BUCKETS_PER_DOUBLING]>>>,
 }
 
 /// The buckets that cover a doubling of the duration.
-const RUN: usize = 256;
+const BUCKETS_PER_DOUBLING: usize = 256;
 
 impl Histogram {
     fn add(&mut self, micros: i64) {
         let bucket = Sketch::bucket(micros) as usize;
-        if self.runs.len() <= bucket / RUN {
-            self.runs.resize(bucket / RUN + 1, None);
+        if self.runs.len() <= bucket / BUCKETS_PER_DOUBLING {
+            self.runs.resize(bucket / BUCKETS_PER_DOUBLING + 1, None);
         }
-        let run = self.runs[bucket / RUN].get_or_insert_with(|| Box::new([0; RUN]));
-        run[bucket % RUN] += 1;
+        let run = self.runs[bucket / BUCKETS_PER_DOUBLING]
+            .get_or_insert_with(|| Box::new([0; BUCKETS_PER_DOUBLING]));
+        run[bucket % BUCKETS_PER_DOUBLING] += 1;
     }
 
     fn buckets(&self) -> BTreeMap<i32, u64> {
         self.runs
             .iter()
             .enumerate()
-            .filter_map(|(number, run)| Some((number * RUN, run.as_deref()?)))
+            .filter_map(|(number, run)| Some((number * BUCKETS_PER_DOUBLING, run.as_deref()?)))
             .flat_map(|(first, run)| (first as i32..).zip(run))
             .filter(|(_, count)| **count > 0)
             .map(|(bucket, n)| (bucket, u64::from(*n)))
@@ -141,8 +144,8 @@ impl Histogram {
     }
 }
 
-impl Group {
-    fn into_proto(self, standing: &Standing<String>) -> v1::StageCount {
+impl StandingGroup {
+    fn into_proto(self, standing: &FilterableState<String>) -> v1::StageCount {
         let all_if = |is: bool| if is { self.count } else { 0 };
         v1::StageCount {
             journey: standing.journey.clone(),

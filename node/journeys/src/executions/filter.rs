@@ -1,13 +1,13 @@
 //! Filters for executions.
 
-use crate::audiences::{index, membership, revision_of};
-use crate::linking::{customer_or_empty, is_on};
+use crate::audiences::{audience_index, membership, revision_of};
+use crate::linking::{customer_or_empty, is_linking_enabled};
 use sojourn_engine::batch::mark::was_changed_by;
-use sojourn_engine::convert::event::status_from;
+use sojourn_engine::convert::event::status_from_proto;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::queries::filter::{Criteria, Standing, Times};
+use sojourn_engine::shard::queries::filter::{Criteria, ExecutionTimes, FilterableState};
 use sojourn_engine::shard::queries::read::{self, ReadError};
-use sojourn_engine::shard::queries::read_visits::went;
+use sojourn_engine::shard::queries::read_visits::path_matches;
 use sojourn_engine::shard::replica::customer::{Bucket, customer_of};
 use sojourn_journey::executions::execution::{Execution, Status as Stands};
 use sojourn_journey::feature::Feature;
@@ -46,7 +46,7 @@ impl Filter {
         }
     }
 
-    pub fn covers(&self, workspace: &str) -> bool {
+    pub fn covers_workspace(&self, workspace: &str) -> bool {
         self.workspace.is_empty() || self.workspace == workspace
     }
 
@@ -54,8 +54,11 @@ impl Filter {
     ///
     /// # Errors
     /// A field is wrong.
-    pub async fn of(name: &str, filter: Option<v1::ExecutionFilter>) -> Result<Filter, Status> {
-        let parts = filter.map(part).into_iter();
+    pub async fn from_proto(
+        name: &str,
+        filter: Option<v1::ExecutionFilter>,
+    ) -> Result<Filter, Status> {
+        let parts = filter.map(parse_criteria).into_iter();
         Ok(Filter {
             workspace: workspace(name)?.to_owned(),
             parts: futures::future::try_join_all(parts).await?,
@@ -66,15 +69,15 @@ impl Filter {
     ///
     /// # Errors
     /// A field is wrong.
-    pub async fn of_list(request: v1::ListExecutionsRequest) -> Result<Filter, Status> {
-        let mut filter = Filter::of(&request.workspace, request.filter).await?;
+    pub async fn from_list_request(request: v1::ListExecutionsRequest) -> Result<Filter, Status> {
+        let mut filter = Filter::from_proto(&request.workspace, request.filter).await?;
         let customer = match request.customer {
             None => None,
             some => Some(identifier("customer", some)?),
         };
         let given = |text: String| Some(text).filter(|t| !t.is_empty()).into_iter().collect();
         filter.parts.push(Criteria {
-            statuses: statuses("statuses", &request.statuses)?,
+            statuses: parse_statuses("statuses", &request.statuses)?,
             customers: customer.into_iter().collect(),
             keys: Vec::new(),
             condition: None,
@@ -96,35 +99,35 @@ impl Filter {
     ///
     /// # Errors
     /// A customer cannot be read.
-    pub async fn with_linked(
+    pub async fn with_linked_identifiers(
         mut self,
         api: &ApiContext,
         call: &CallContext,
     ) -> Result<Filter, Status> {
-        if !is_on(api, &self.workspace) {
+        if !is_linking_enabled(api, &self.workspace) {
             return Ok(self);
         }
         for part in &mut self.parts {
             for named in &part.customers {
                 let customer = customer_or_empty(api, call, &self.workspace, named).await?;
-                part.keys.extend(customer.owned().cloned());
+                part.keys.extend(customer.owned_identifiers().cloned());
             }
         }
         Ok(self)
     }
 
     /// Checks the criteria that do not need the execution's customer.
-    pub fn execution(&self, e: &Execution) -> bool {
-        self.parts.iter().all(|part| part.execution(e))
+    pub fn matches_execution(&self, e: &Execution) -> bool {
+        self.parts.iter().all(|part| part.matches_execution(e))
     }
 
     /// Whether an execution's [row](super::rows) has every field that the filter checks.
-    pub fn fits_rows(&self) -> bool {
+    pub fn can_use_index(&self) -> bool {
         self.parts.iter().all(Criteria::needs_only_executions)
     }
 
-    pub fn standing(&self, standing: &Standing<String>) -> bool {
-        self.parts.iter().all(|part| part.standing(standing))
+    pub fn matches_standing(&self, standing: &FilterableState<String>) -> bool {
+        self.parts.iter().all(|part| part.matches_state(standing))
     }
 
     /// Whether it asks about earlier stages, which an adopted execution has on other shards.
@@ -136,8 +139,8 @@ impl Filter {
         self.parts.iter().any(Criteria::has_times)
     }
 
-    pub fn times(&self, times: &Times) -> bool {
-        self.parts.iter().all(|part| part.times(times))
+    pub fn matches_times(&self, times: &ExecutionTimes) -> bool {
+        self.parts.iter().all(|part| part.matches_times(times))
     }
 
     /// Whether the filter can match an ended execution.
@@ -148,15 +151,15 @@ impl Filter {
 
     /// Checks the remaining criteria: any of the customer's identifiers, the stages visited and the
     /// condition. `known` caches the most recently read customers.
-    pub fn customer(
+    pub fn matches_customer(
         &self,
         shard: &Shard,
         hash: u64,
         e: &Execution,
         known: &mut Option<(u64, Arc<Bucket>)>,
     ) -> Result<bool, ReadError> {
-        let test = |stages: &[String]| self.parts.iter().all(|part| part.went(stages));
-        if self.needs_stages() && !went(&shard.context, (&self.workspace, hash), e, test)? {
+        let test = |stages: &[String]| self.parts.iter().all(|part| part.matches_path(stages));
+        if self.needs_stages() && !path_matches(&shard.context, (&self.workspace, hash), e, test)? {
             return Ok(false);
         }
         if !self.parts.iter().any(|part| part.needs_customer(e)) {
@@ -177,12 +180,18 @@ impl Filter {
         let customer = if self.parts.iter().all(|part| part.wire.audiences.is_empty()) {
             Cow::Borrowed(&*found.customer)
         } else {
-            membership::current(shard, &index(&view, &self.workspace), hash, found, now)?
+            membership::refreshed_if_stale(
+                shard,
+                &audience_index(&view, &self.workspace),
+                hash,
+                found,
+                now,
+            )?
         };
         Ok(self.parts.iter().all(|part| {
             let batches = &part.wire.batches;
             let record = (hash, &*found.customer);
-            part.customer(&customer, e, view.version_of(&self.workspace, e), now)
+            part.matches_customer(&customer, e, view.version_of(&self.workspace, e), now)
                 && (batches.is_empty()
                     || was_changed_by(batches, &shard.context, record, e.id(&self.workspace)))
         }))
@@ -229,10 +238,10 @@ pub(crate) fn require_audiences(
     names.try_for_each(|name| revision_of(api, workspace(space)?, name).map(drop))
 }
 
-fn statuses(field: &str, given: &[i32]) -> Result<Vec<Stands>, Status> {
+fn parse_statuses(field: &str, given: &[i32]) -> Result<Vec<Stands>, Status> {
     let mut statuses = Vec::new();
     for (i, status) in given.iter().enumerate() {
-        let status = status_from(*status);
+        let status = status_from_proto(*status);
         let wrong = |e: sojourn_engine::convert::Unreadable| {
             errors::invalid_field(&format!("{field}[{i}]"), e.to_string())
         };
@@ -241,7 +250,7 @@ fn statuses(field: &str, given: &[i32]) -> Result<Vec<Stands>, Status> {
     Ok(statuses)
 }
 
-async fn part(wire: v1::ExecutionFilter) -> Result<Criteria, Status> {
+async fn parse_criteria(wire: v1::ExecutionFilter) -> Result<Criteria, Status> {
     let mut customers = Vec::new();
     for (i, customer) in wire.customers.iter().enumerate() {
         let field = format!("filter.customers[{i}]");
@@ -249,10 +258,10 @@ async fn part(wire: v1::ExecutionFilter) -> Result<Criteria, Status> {
     }
     let condition = match wire.r#where.trim() {
         "" => None,
-        text => Some(condition(text.to_owned()).await?),
+        text => Some(compile_condition(text.to_owned()).await?),
     };
     Ok(Criteria {
-        statuses: statuses("filter.statuses", &wire.statuses)?,
+        statuses: parse_statuses("filter.statuses", &wire.statuses)?,
         customers,
         keys: Vec::new(),
         condition,
@@ -260,7 +269,7 @@ async fn part(wire: v1::ExecutionFilter) -> Result<Criteria, Status> {
     })
 }
 
-async fn condition(text: String) -> Result<Expression, Status> {
+async fn compile_condition(text: String) -> Result<Expression, Status> {
     let wrong = |why: String| errors::invalid_field("filter.where", why);
     let parsed = tokio::task::spawn_blocking(move || Expression::parse(&text))
         .await
@@ -271,7 +280,7 @@ async fn condition(text: String) -> Result<Expression, Status> {
             "a filter cannot read a signal: use vars, customer, execution, now or a fact".into(),
         ));
     }
-    if !parsed.happened().is_empty() {
+    if !parsed.happened_signal_types().is_empty() {
         return Err(wrong("`happened` can be used only in a journey".into()));
     }
     if !parsed.audiences().is_empty() {
@@ -279,7 +288,7 @@ async fn condition(text: String) -> Result<Expression, Status> {
             "`in_audience` can be used only in a journey; filter by audience instead".into(),
         ));
     }
-    if let Some(name) = parsed.names_alone().first() {
+    if let Some(name) = parsed.bare_names().first() {
         return Err(wrong(format!("unknown name {name}; did you mean vars.{name}?")));
     }
     Ok(parsed)

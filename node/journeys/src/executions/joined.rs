@@ -5,11 +5,11 @@
 //! one position for each record.
 
 use super::ExecutionsService;
-use super::timeline::{Asked, read};
+use super::timeline::{TimelineQuery, read};
 use crate::limits;
 use crate::linking::customer_or_empty;
 use prost::Message;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_node_runtime::context::ApiContext;
@@ -37,7 +37,7 @@ sojourn_node_runtime::page_token! {
 }
 
 /// The unread part of one record's page.
-struct Source {
+struct RecordPage {
     hash: u64,
     /// Each with the token that continues after it.
     entries: VecDeque<(v1::TimelineEntry, String)>,
@@ -50,20 +50,21 @@ pub(super) async fn timeline(
     service: &ExecutionsService,
     call: CallContext,
     request: &v1::TimelineRequest,
-    asked: &Asked,
+    asked: &TimelineQuery,
 ) -> Result<v1::TimelineResponse, Status> {
     let api = &*service.api;
     let workspace = &asked.target.workspace;
-    let token = page_token::read_if(&request.page_token, |t: &Token| t.filter.0 == asked.filter)?;
+    let token =
+        page_token::read_if(&request.page_token, |t: &Token| t.filter.0 == asked.filter_hash)?;
     let positions = token.into_iter().flat_map(|token| token.records.0);
     let mut tokens: BTreeMap<u64, String> = positions.map(|at| (at.hash.0, at.token)).collect();
-    let (id, records) = records(service, call, request, asked).await?;
+    let (id, records) = records_to_read(service, call, request, asked).await?;
 
     let page_of = |record: &Identifier| {
         let hash = customer_hash(workspace, record);
         let mut options = request.options;
         if let Some(options) = &mut options {
-            let shard = u32::from(api.shards.of(hash));
+            let shard = u32::from(api.shards.shard_of(hash));
             options.at_least = options.at_least.filter(|at| at.shard == shard);
         }
         let part = v1::TimelineRequest {
@@ -72,7 +73,7 @@ pub(super) async fn timeline(
             options,
             newest_first: request.newest_first,
             kinds: request.kinds.clone(),
-            ..of_record(workspace, record, &id)
+            ..record_request(workspace, record, &id)
         };
         async move { (hash, read(api, &call, &part).await) }
     };
@@ -86,18 +87,18 @@ pub(super) async fn timeline(
             page => page?,
         };
         position = position.or(page.position);
-        sources.push(Source {
+        sources.push(RecordPage {
             hash,
             has_more: !page.next_page_token.is_empty(),
             entries: page.entries.into_iter().zip(page.entry_tokens).collect(),
         });
     }
 
-    let entries = merge(&mut sources, &mut tokens, asked.page, request.newest_first);
+    let entries = merge(&mut sources, &mut tokens, asked.page_size, request.newest_first);
     let has_more = sources.iter().any(|s| s.has_more || !s.entries.is_empty());
     let positions = tokens.into_iter().map(|(hash, token)| RecordToken { hash: Hex(hash), token });
-    let next =
-        has_more.then(|| Token { filter: Hex(asked.filter), records: List(positions.collect()) });
+    let next = has_more
+        .then(|| Token { filter: Hex(asked.filter_hash), records: List(positions.collect()) });
     Ok(v1::TimelineResponse {
         entries,
         next_page_token: next.encode(),
@@ -108,49 +109,49 @@ pub(super) async fn timeline(
 
 /// The execution's ID (empty for a whole customer) and the records to read, the customer's own
 /// first.
-async fn records(
+async fn records_to_read(
     service: &ExecutionsService,
     call: CallContext,
     request: &v1::TimelineRequest,
-    asked: &Asked,
+    asked: &TimelineQuery,
 ) -> Result<(String, Vec<Identifier>), Status> {
     let workspace = &asked.target.workspace;
     if let Some(named) = asked.target.customer.as_ref().filter(|_| asked.whole_customer) {
         let customer = customer_or_empty(&service.api, &call, workspace, &named.key).await?;
-        return Ok((String::new(), customer.owned().cloned().collect()));
+        return Ok((String::new(), customer.owned_identifiers().cloned().collect()));
     }
     let get = v1::GetExecutionRequest { execution: request.execution.clone(), options: None };
     let execution = service.get(call, get).await?.execution.unwrap_or_default();
     let home = identifier("execution.customer", execution.customer)?;
     let customer = customer_or_empty(&service.api, &call, workspace, &home).await?;
     // The execution may have started under an identifier that has been unlinked since.
-    let records = customer.owned().chain(&customer.links.separated);
+    let records = customer.owned_identifiers().chain(&customer.links.separated);
     Ok((execution.id, records.cloned().collect()))
 }
 
-fn of_record(workspace: &str, record: &Identifier, execution: &str) -> v1::TimelineRequest {
+fn record_request(workspace: &str, record: &Identifier, execution: &str) -> v1::TimelineRequest {
     v1::TimelineRequest {
         execution: Some(v1::ExecutionRef {
             workspace: workspace.to_owned(),
             id: execution.to_owned(),
-            customer: Some(identifier_to(record)),
+            customer: Some(identifier_to_proto(record)),
             ..Default::default()
         }),
-        record: Some(identifier_to(record)),
+        record: Some(identifier_to_proto(record)),
         ..Default::default()
     }
 }
 
 /// Takes entries in time order for as long as every record's next entry is known.
 fn merge(
-    sources: &mut [Source],
+    sources: &mut [RecordPage],
     tokens: &mut BTreeMap<u64, String>,
     page: usize,
     newest_first: bool,
 ) -> Vec<v1::TimelineEntry> {
     let mut entries = Vec::new();
     let mut bytes = 0;
-    while entries.len() < page && bytes < limits::PAGE_BYTES {
+    while entries.len() < page && bytes < limits::MAX_PAGE_BYTES {
         if sources.iter().any(|s| s.has_more && s.entries.is_empty()) {
             break;
         }
@@ -185,9 +186,9 @@ pub(crate) async fn all_entries(
     let call = CallContext { forwarded: false, shard: None, record: None, ..*call };
     let mut all = Vec::new();
     for record in records.iter().rev() {
-        let mut request = of_record(workspace, record, "");
+        let mut request = record_request(workspace, record, "");
         let before = all.len();
-        request.page_size = u32::try_from(limits::PAGE_MAX).unwrap_or(u32::MAX);
+        request.page_size = u32::try_from(limits::MAX_PAGE_SIZE).unwrap_or(u32::MAX);
         loop {
             let page = read(api, &call, &request).await?;
             all.extend(page.entries);

@@ -2,13 +2,13 @@
 //! paging.
 
 use super::filter::{Filter, require_audiences, require_level};
-use super::ordered::{Order, ordered};
-use super::unreadable;
+use super::ordered::{SortOrder, list_ordered};
+use super::read_error_status;
 use crate::limits;
 use prost::Message;
-use sojourn_engine::convert::api::execution_to;
+use sojourn_engine::convert::api::execution_to_proto;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::queries::read::{self, Ended, ReadError, Wanted};
+use sojourn_engine::shard::queries::read::{self, EndedRun, ExecutionSelector, ReadError};
 use sojourn_engine::shard::queries::scan::slots;
 use sojourn_engine::shard::replica::customer::{Bucket, CustomerState};
 use sojourn_journey::customers::plan::Catalog;
@@ -26,17 +26,17 @@ use std::time::{Duration, Instant};
 use tonic::Status;
 
 /// The number of buckets to examine per lock acquisition.
-const SCAN: usize = 1_024;
+const MAX_BUCKETS_PER_LOCK: usize = 1_024;
 /// Ended executions read at once.
-const ENDED: usize = 1_024;
+const MAX_ENDED_PER_READ: usize = 1_024;
 /// The time limit for filling a page. After it, a short page is returned with a token to continue.
-const PAGE_TIME: Duration = Duration::from_secs(1);
+const PAGE_TIME_LIMIT: Duration = Duration::from_secs(1);
 
 /// The place of an execution in the list: customers by hash, the executions of each by journey and
 /// run.
 pub(crate) type ListPosition = (u64, u64, u32);
 
-fn place(hash: u64, e: &Execution) -> ListPosition {
+fn list_position(hash: u64, e: &Execution) -> ListPosition {
     (hash, slot_hash(&e.journey, e.instance.as_deref()), e.run)
 }
 
@@ -53,12 +53,12 @@ sojourn_node_runtime::page_token! {
 ///
 /// # Errors
 /// More than allowed are asked for.
-pub fn page_of(size: u32) -> Result<usize, Status> {
+pub fn resolve_page_size(size: u32) -> Result<usize, Status> {
     match size as usize {
-        0 => Ok(limits::PAGE),
-        n if n > limits::PAGE_MAX => Err(errors::invalid_field(
+        0 => Ok(limits::DEFAULT_PAGE_SIZE),
+        n if n > limits::MAX_PAGE_SIZE => Err(errors::invalid_field(
             "page_size",
-            format!("{n}: expected at most {}", limits::PAGE_MAX),
+            format!("{n}: expected at most {}", limits::MAX_PAGE_SIZE),
         )),
         n => Ok(n),
     }
@@ -73,22 +73,22 @@ pub async fn list(
     request: v1::ListExecutionsRequest,
     call: &CallContext,
 ) -> Result<v1::ListExecutionsResponse, Status> {
-    let page = page_of(request.page_size)?;
+    let page = resolve_page_size(request.page_size)?;
     let bare =
         v1::ListExecutionsRequest { page_size: 0, page_token: String::new(), ..request.clone() };
     let filter_hash = xxhash_rust::xxh3::xxh3_64(&bare.encode_to_vec());
 
     require_level(api, request.filter.as_ref())?;
     require_audiences(api, &request.workspace, request.filter.as_ref())?;
-    let filter = Filter::of_list(request.clone()).await?;
-    let filter = &Arc::new(filter.with_linked(api, call).await?);
+    let filter = Filter::from_list_request(request.clone()).await?;
+    let filter = &Arc::new(filter.with_linked_identifiers(api, call).await?);
 
     let by = v1::ExecutionOrder::try_from(request.order)
         .map_err(|_| errors::invalid_field("order", "expected started, entered, ended or due"))?;
     let descending = request.descending;
     if by != v1::ExecutionOrder::Unspecified {
-        let order = Order { by, descending };
-        return ordered(api, &request, call, filter, order, (page, filter_hash)).await;
+        let order = SortOrder { by, descending };
+        return list_ordered(api, &request, call, filter, order, (page, filter_hash)).await;
     }
     if descending {
         return Err(errors::invalid_field(
@@ -99,7 +99,7 @@ pub async fn list(
 
     let token = page_token::read_if(&request.page_token, |t: &Token| t.filter == filter_hash)?;
     let (first, mut after) = token.map_or((0, None), |t| (t.shard, Some(t.after)));
-    let until = Instant::now() + PAGE_TIME.min(call.left() / 2);
+    let until = Instant::now() + PAGE_TIME_LIMIT.min(call.time_left() / 2);
     let mut executions = Vec::new();
     let mut bytes = 0;
     for number in call.shards(first, api.shards.count()) {
@@ -122,7 +122,7 @@ pub async fn list(
                 tokio::task::spawn_blocking(move || scan(&shard, &filter, from, room, until))
                     .await
                     .map_err(|e| Status::internal(e.to_string()))?
-                    .map_err(|e| unreadable(&e))?;
+                    .map_err(|e| read_error_status(&e))?;
             let token = scanned.stopped.map(at);
             Ok(v1::ListExecutionsResponse {
                 executions: scanned.found,
@@ -136,11 +136,11 @@ pub async fn list(
             page_token: from.map(at).encode(),
             ..bare.clone()
         };
-        let call = &call.of_shard(number);
+        let call = &call.for_shard(number);
         let part = api.owners.read(call, number, &part, None, here, rpc::executions::List).await?;
 
-        bytes += bytes_of(&part.executions);
-        if !executions.is_empty() && bytes > limits::PAGE_BYTES {
+        bytes += encoded_size(&part.executions);
+        if !executions.is_empty() && bytes > limits::MAX_PAGE_BYTES {
             // The next page reads this shard again.
             return Ok(v1::ListExecutionsResponse {
                 executions,
@@ -161,12 +161,12 @@ pub async fn list(
 }
 
 /// The approximate encoded size of these executions.
-pub(crate) fn bytes_of(executions: &[v1::Execution]) -> usize {
+pub(crate) fn encoded_size(executions: &[v1::Execution]) -> usize {
     executions.iter().map(Message::encoded_len).sum()
 }
 
 /// One shard's contribution to a page.
-struct Scanned {
+struct ShardPage {
     found: Vec<v1::Execution>,
     /// Where the scan stopped, if the page filled up or timed out.
     stopped: Option<ListPosition>,
@@ -178,20 +178,20 @@ fn scan(
     after: Option<ListPosition>,
     room: usize,
     until: Instant,
-) -> Result<Scanned, ReadError> {
+) -> Result<ShardPage, ReadError> {
     let view = shard.view();
     let workspace = view.workspace(&filter.workspace);
     let mut found = Vec::new();
     let mut bytes = 0;
     let stopped = walk(shard, filter, after, until, |_, e| {
         let state = workspace.map_or_else(Default::default, |w| w.state(&e.journey));
-        let shown = execution_to(&filter.workspace, e, state);
+        let shown = execution_to_proto(&filter.workspace, e, state);
         // The page may exceed its size by one execution, which is small in comparison.
         bytes += shown.encoded_len();
         found.push(shown);
-        found.len() < room && bytes < limits::PAGE_BYTES
+        found.len() < room && bytes < limits::MAX_PAGE_BYTES
     })?;
-    Ok(Scanned { found, stopped })
+    Ok(ShardPage { found, stopped })
 }
 
 /// Visits the executions that match the filter, in order, until `each` stops or time runs out.
@@ -231,7 +231,8 @@ fn walk_to(
 ) -> Result<Option<ListPosition>, ReadError> {
     let mut known: Option<(u64, Arc<Bucket>)> = None;
     loop {
-        let (slots, next) = slots(shard, after.unwrap_or_default().0..=last_hash, SCAN);
+        let (slots, next) =
+            slots(shard, after.unwrap_or_default().0..=last_hash, MAX_BUCKETS_PER_LOCK);
         let Some(&(first, _)) = slots.first() else { return Ok(None) };
         let last = slots.last().map_or(first, |(hash, _)| *hash);
 
@@ -239,35 +240,35 @@ fn walk_to(
         let mut end = (last, u64::MAX, u32::MAX);
         let mut executions = Vec::new();
         if filter.may_have_ended() {
-            executions = read::ended(shard, lowest, end, ENDED)?;
-            if executions.len() == ENDED {
+            executions = read::ended_executions(shard, lowest, end, MAX_ENDED_PER_READ)?;
+            if executions.len() == MAX_ENDED_PER_READ {
                 // The next iteration reads the rest of these customers.
                 end = executions.last().map_or(end, |e| e.key);
             }
-            executions.retain(|e| filter.covers(&e.workspace));
+            executions.retain(|e| filter.covers_workspace(&e.workspace));
         }
 
         let wanted = |place: &ListPosition| after.is_none_or(|a| *place > a) && *place <= end;
         let mut places: HashSet<ListPosition> = executions.iter().map(|e| e.key).collect();
         for (hash, slot) in slots.into_iter().take_while(|(hash, _)| *hash <= end.0) {
             let bucket = slot.open()?.unwrap_or_default();
-            for customer in bucket.iter().filter(|c| filter.covers(&c.workspace)) {
+            for customer in bucket.iter().filter(|c| filter.covers_workspace(&c.workspace)) {
                 let mut own = customer.executions.clone();
                 if filter.may_have_ended() {
-                    places.extend(own.iter().map(|e| place(hash, e)));
+                    places.extend(own.iter().map(|e| list_position(hash, e)));
                     let is_missing =
                         |place: &ListPosition| wanted(place) && !places.contains(place);
-                    own.extend(unindexed(shard, hash, customer, is_missing)?);
+                    own.extend(replay_unindexed_runs(shard, hash, customer, is_missing)?);
                 }
-                executions.extend(own.into_iter().map(|execution| Ended {
-                    key: place(hash, &execution),
+                executions.extend(own.into_iter().map(|execution| EndedRun {
+                    key: list_position(hash, &execution),
                     workspace: customer.workspace.clone(),
                     execution,
                 }));
             }
         }
 
-        executions.retain(|e| wanted(&e.key) && filter.execution(&e.execution));
+        executions.retain(|e| wanted(&e.key) && filter.matches_execution(&e.execution));
         // An execution that ended between the two reads appears twice. Keep the ended copy.
         executions.sort_by_key(|e| e.key);
         executions.dedup_by(|b, a| a.key == b.key && a.execution.customer == b.execution.customer);
@@ -275,7 +276,7 @@ fn walk_to(
         for found in executions {
             let place = found.key;
             let e = found.execution;
-            if filter.customer(shard, place.0, &e, &mut known)?
+            if filter.matches_customer(shard, place.0, &e, &mut known)?
                 && !each(&found.workspace, place, &e)
             {
                 return Ok(Some(place));
@@ -298,7 +299,7 @@ fn walk_to(
 }
 
 /// Replays the runs that ended before history had an index of them.
-fn unindexed(
+fn replay_unindexed_runs(
     shard: &Shard,
     hash: u64,
     customer: &CustomerState,
@@ -307,7 +308,11 @@ fn unindexed(
     let mut found = Vec::new();
     let own = customer.customer.runs.iter().filter(|r| r.origin.is_none());
     for run in own.filter(|r| !r.is_active()) {
-        let run = Wanted { journey: &run.journey, instance: run.instance.as_deref(), run: run.run };
+        let run = ExecutionSelector {
+            journey: &run.journey,
+            instance: run.instance.as_deref(),
+            run: run.run,
+        };
         if is_missing(&(hash, slot_hash(run.journey, run.instance), run.run)) {
             found.extend(read::execution(shard, customer, hash, &run)?);
         }

@@ -15,21 +15,21 @@ pub mod timeline;
 pub mod watch;
 mod weeks;
 
-pub use queries::reached_by;
+pub use queries::customers_reached_by;
 
 pub(crate) use register::register;
 
-pub use target::{Found, unreadable};
-pub use target::{Target, find, find_customer, read_target, reading, target};
+pub use target::{FoundExecution, read_error_status};
+pub use target::{LookupTarget, find, find_customer, parse_target, read_target, run_blocking_read};
 
-use commands::Order;
-use sojourn_engine::convert::api::why_to;
+use commands::ValidatedCommand;
+use sojourn_engine::convert::api::why_to_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read;
 use sojourn_engine::shard::receipt;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::executions::decide::CommandKind;
-use sojourn_journey::executions::why::why_after;
+use sojourn_journey::executions::why::why_with_earlier_signals;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{identifier, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -42,12 +42,12 @@ use tonic::{Code, Status};
 service!(ExecutionsService);
 
 /// Explains an execution that was found.
-fn why(found: &Found) -> Result<v1::WhyResponse, Status> {
+fn why(found: &FoundExecution) -> Result<v1::WhyResponse, Status> {
     let compiled = found.compiled()?;
     let now = sojourn_engine::clock::wall();
     let explain = |before: &[Signal]| {
         let customer = &found.customer.customer;
-        why_after(&compiled, &found.execution, customer, now, before)
+        why_with_earlier_signals(&compiled, &found.execution, customer, now, before)
     };
     let mut why = explain(&[]);
     let mut ways = why.ways.iter().chain(&why.exits);
@@ -55,22 +55,23 @@ fn why(found: &Found) -> Result<v1::WhyResponse, Status> {
         let shard = &*found.shard;
         let customer = &found.customer;
         let before = read::signals_before(shard, customer, found.hash, &found.execution);
-        why = explain(&before.map_err(|e| unreadable(&e))?);
+        why = explain(&before.map_err(|e| read_error_status(&e))?);
     }
 
-    let mut response = why_to(&found.workspace, &found.execution, found.journey_state(), &why);
+    let mut response =
+        why_to_proto(&found.workspace, &found.execution, found.journey_state(), &why);
     if found.execution.is_ended() {
         let journey = &found.execution.journey;
         let instance = found.execution.instance.as_deref();
         let refusal =
             refusal::reasons(&found.shard, found.hash, &found.customer, journey, instance);
-        response.refused_entry = refusal.map_err(|e| unreadable(&e))?.unwrap_or_default();
+        response.refused_entry = refusal.map_err(|e| read_error_status(&e))?.unwrap_or_default();
     }
 
     let view = found.shard.view();
     let workspace = view.workspace(&found.workspace);
     if let Some(allowance) = workspace.and_then(|w| w.allowance.as_ref()) {
-        response.quota = allowance.delays(&found.execution, now).unwrap_or_default();
+        response.quota = allowance.delay_reason(&found.execution, now).unwrap_or_default();
     }
     response.position = Some(found.position);
     Ok(response)
@@ -79,11 +80,12 @@ fn why(found: &Found) -> Result<v1::WhyResponse, Status> {
 /// The receipt of a signal that was sent before.
 fn receipt_of(
     shard: &Shard,
-    target: &Target,
+    target: &LookupTarget,
     request: &v1::GetReceiptRequest,
 ) -> Result<v1::GetReceiptResponse, Status> {
     let hash = sojourn_engine::history::id_hash(target.hash, &request.source, &request.signal_id);
-    let first = read::first_answer(shard, target.hash, hash).map_err(|e| unreadable(&e))?;
+    let first =
+        read::original_decision(shard, target.hash, hash).map_err(|e| read_error_status(&e))?;
     let Some(first) = first else {
         target.bucket(shard)?;
         let customer = target.customer.as_ref().map(|c| c.key.to_string());
@@ -99,7 +101,7 @@ fn receipt_of(
         ));
     };
     Ok(v1::GetReceiptResponse {
-        receipt: Some(receipt::of(&first.decision, shard.number, first.index)),
+        receipt: Some(receipt::from_decision(&first.decision, shard.number, first.index)),
     })
 }
 
@@ -110,11 +112,11 @@ impl ExecutionsService {
         call: CallContext,
         request: v1::GetExecutionRequest,
     ) -> Result<v1::GetExecutionResponse, Status> {
-        let target = target(request.execution.clone())?;
-        let read = |shard, seen: ReadFreshness, target: &Target| {
+        let target = parse_target(request.execution.clone())?;
+        let read = |shard, seen: ReadFreshness, target: &LookupTarget| {
             let found = find(shard, &seen, target)?;
             Ok(v1::GetExecutionResponse {
-                execution: Some(found.shown()),
+                execution: Some(found.to_proto()),
                 position: Some(found.position),
                 age_ms: seen.age_ms,
             })
@@ -130,8 +132,8 @@ impl ExecutionsService {
         call: CallContext,
         request: v1::TimelineRequest,
     ) -> Result<v1::TimelineResponse, Status> {
-        let asked = timeline::Asked::of(&request)?;
-        let is_linked = crate::linking::is_on(&self.api, &asked.target.workspace);
+        let asked = timeline::TimelineQuery::from_request(&request)?;
+        let is_linked = crate::linking::is_linking_enabled(&self.api, &asked.target.workspace);
         if is_linked && request.record.is_none() && !call.forwarded {
             return Box::pin(joined::timeline(self, call, &request, &asked)).await;
         }
@@ -143,8 +145,8 @@ impl ExecutionsService {
         call: CallContext,
         request: v1::WhyRequest,
     ) -> Result<v1::WhyResponse, Status> {
-        let target = target(request.execution.clone())?;
-        let read = |shard, seen: ReadFreshness, target: &Target| match find(
+        let target = parse_target(request.execution.clone())?;
+        let read = |shard, seen: ReadFreshness, target: &LookupTarget| match find(
             Arc::clone(&shard),
             &seen,
             target,
@@ -167,7 +169,10 @@ impl ExecutionsService {
         if to.is_empty() {
             return Err(errors::invalid_field("to", "it is missing: expected the name of a stage"));
         }
-        let order = Order::of(request.command.clone(), CommandKind::Override { to, run_actions })?;
+        let order = ValidatedCommand::from_request(
+            request.command.clone(),
+            CommandKind::Override { to, run_actions },
+        )?;
         self.command(&call, &order, &request, rpc::executions::Override).await
     }
 
@@ -176,7 +181,7 @@ impl ExecutionsService {
         call: CallContext,
         request: v1::CommandRequest,
     ) -> Result<v1::CommandResponse, Status> {
-        let order = Order::of(Some(request.clone()), CommandKind::Hold)?;
+        let order = ValidatedCommand::from_request(Some(request.clone()), CommandKind::Hold)?;
         self.command(&call, &order, &request, rpc::executions::Hold).await
     }
 
@@ -185,7 +190,7 @@ impl ExecutionsService {
         call: CallContext,
         request: v1::CommandRequest,
     ) -> Result<v1::CommandResponse, Status> {
-        let order = Order::of(Some(request.clone()), CommandKind::Resume)?;
+        let order = ValidatedCommand::from_request(Some(request.clone()), CommandKind::Resume)?;
         self.command(&call, &order, &request, rpc::executions::Resume).await
     }
 
@@ -195,7 +200,8 @@ impl ExecutionsService {
         request: v1::StopRequest,
     ) -> Result<v1::CommandResponse, Status> {
         let outcome = request.outcome.clone();
-        let order = Order::of(request.command.clone(), CommandKind::Stop { outcome })?;
+        let order =
+            ValidatedCommand::from_request(request.command.clone(), CommandKind::Stop { outcome })?;
         self.command(&call, &order, &request, rpc::executions::Stop).await
     }
 
@@ -206,8 +212,10 @@ impl ExecutionsService {
     ) -> Result<v1::CommandResponse, Status> {
         let action = request.action;
         let new_key = request.new_key;
-        let order =
-            Order::of(request.command.clone(), CommandKind::RetryAction { action, new_key })?;
+        let order = ValidatedCommand::from_request(
+            request.command.clone(),
+            CommandKind::RetryAction { action, new_key },
+        )?;
         self.command(&call, &order, &request, rpc::executions::RetryAction).await
     }
 
@@ -217,7 +225,10 @@ impl ExecutionsService {
         request: v1::SkipActionRequest,
     ) -> Result<v1::CommandResponse, Status> {
         let action = request.action;
-        let order = Order::of(request.command.clone(), CommandKind::SkipAction { action })?;
+        let order = ValidatedCommand::from_request(
+            request.command.clone(),
+            CommandKind::SkipAction { action },
+        )?;
         self.command(&call, &order, &request, rpc::executions::SkipAction).await
     }
 
@@ -226,7 +237,8 @@ impl ExecutionsService {
         call: CallContext,
         request: v1::CommandRequest,
     ) -> Result<v1::CommandResponse, Status> {
-        let order = Order::of(Some(request.clone()), CommandKind::ClearIncident)?;
+        let order =
+            ValidatedCommand::from_request(Some(request.clone()), CommandKind::ClearIncident)?;
         self.command(&call, &order, &request, rpc::executions::ClearIncident).await
     }
 
@@ -236,9 +248,9 @@ impl ExecutionsService {
         request: v1::GetReceiptRequest,
     ) -> Result<v1::GetReceiptResponse, Status> {
         let key = identifier("customer", request.customer.clone())?;
-        let target = Target::of_customer(workspace(&request.workspace)?, key);
+        let target = LookupTarget::for_customer(workspace(&request.workspace)?, key);
         let wanted = request.clone();
-        let read = move |shard: Arc<Shard>, _: ReadFreshness, target: &Target| {
+        let read = move |shard: Arc<Shard>, _: ReadFreshness, target: &LookupTarget| {
             receipt_of(&shard, target, &wanted)
         };
         let method = rpc::executions::GetReceipt;

@@ -3,13 +3,13 @@
 use super::filter::Filter;
 use super::list::{ListPosition, walk_between};
 use super::rows::{Selection, id_of, select};
-use super::{reading, unreadable};
+use super::{read_error_status, run_blocking_read};
 use crate::limits;
 use parking_lot::Mutex;
 use prost::Message;
-use sojourn_engine::convert::api::execution_to;
+use sojourn_engine::convert::api::execution_to_proto;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::queries::filter::Times;
+use sojourn_engine::shard::queries::filter::ExecutionTimes;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_node_runtime::context::ApiContext;
@@ -25,38 +25,38 @@ use std::time::Instant;
 use tonic::{Code, Status};
 
 /// Extra executions to rank, as replacements for any that change before they are read.
-const SPARE: usize = 8;
+const SPARE_EXECUTIONS: usize = 8;
 /// The most consecutive empty pages. With the default deadline, they give the shards about five
 /// minutes.
-const EMPTY_PAGES: u32 = 100;
+const MAX_EMPTY_PAGES: u32 = 100;
 
 /// Where an execution is in an ordered list. Those without the time come last, in both directions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
-    without: bool,
+    lacks_time: bool,
     time: i64,
     place: ListPosition,
 }
 
 /// The timestamp to sort by, and the direction.
 #[derive(Clone, Copy)]
-pub(crate) struct Order {
+pub(crate) struct SortOrder {
     pub by: v1::ExecutionOrder,
     pub descending: bool,
 }
 
-impl Order {
+impl SortOrder {
     fn rank(self, time: Option<i64>, place: ListPosition) -> Rank {
         let forward = time.unwrap_or_default();
         Rank {
-            without: time.is_none(),
+            lacks_time: time.is_none(),
             // Bitwise NOT reverses the order and, unlike negation, cannot overflow.
             time: if self.descending { !forward } else { forward },
             place,
         }
     }
 
-    fn of(self, place: ListPosition, times: &Times) -> Rank {
+    fn rank_by_times(self, place: ListPosition, times: &ExecutionTimes) -> Rank {
         use v1::ExecutionOrder as By;
         let time = match self.by {
             By::Unspecified => None,
@@ -85,19 +85,19 @@ sojourn_node_runtime::page_token! {
 /// # Errors
 /// The token is of another request; there are too many; a shard has no owner, unless the request
 /// allows that.
-pub(crate) async fn ordered(
+pub(crate) async fn list_ordered(
     api: &ApiContext,
     request: &v1::ListExecutionsRequest,
     call: &CallContext,
     filter: &Arc<Filter>,
-    order: Order,
+    order: SortOrder,
     (page, filter_hash): (usize, u64),
 ) -> Result<v1::ListExecutionsResponse, Status> {
     let (empty_pages, token) = split_token(&request.page_token);
     let request = &v1::ListExecutionsRequest { page_token: token.to_owned(), ..request.clone() };
     let token = page_token::read_if(&request.page_token, |t: &Token| t.filter == filter_hash)?;
     let after =
-        token.map(|token| Rank { without: token.without, time: token.time, place: token.place });
+        token.map(|token| Rank { lacks_time: token.without, time: token.time, place: token.place });
 
     // Once this node's shards have a page between them, the rest need to read only executions that
     // can displace those.
@@ -105,9 +105,9 @@ pub(crate) async fn ordered(
     let here = |shard: Arc<Shard>, until| {
         let filter = filter.clone();
         let best = best.clone();
-        reading(move || {
+        run_blocking_read(move || {
             let cutoff = best.lock().get(page - 1).copied();
-            let first = first(&shard, &filter, order, (after, cutoff), page, until)?;
+            let first = first_in_shard(&shard, &filter, order, (after, cutoff), page, until)?;
             let mut best = best.lock();
             best.extend(first.keys());
             best.sort();
@@ -123,8 +123,8 @@ pub(crate) async fn ordered(
     let (parts, missing_shards) = match parts {
         Err(status)
             if !call.forwarded
-                && PeerError::of(status.message()) == Some(PeerError::Indexing)
-                && empty_pages < EMPTY_PAGES =>
+                && PeerError::parse(status.message()) == Some(PeerError::Indexing)
+                && empty_pages < MAX_EMPTY_PAGES =>
         {
             return Ok(v1::ListExecutionsResponse {
                 next_page_token: format!("{}.{}", empty_pages + 1, request.page_token),
@@ -140,21 +140,21 @@ pub(crate) async fn ordered(
 
     let mut all = Vec::new();
     for e in parts.into_iter().flat_map(|part| part.executions) {
-        all.push((shown_rank(order, &e)?, e));
+        all.push((rank_of_proto(order, &e)?, e));
     }
     all.sort_by_key(|(rank, _)| *rank);
 
     let mut bytes = 0;
     let room = all.iter().take(page).take_while(|(_, e)| {
         bytes += e.encoded_len();
-        bytes <= limits::PAGE_BYTES
+        bytes <= limits::MAX_PAGE_BYTES
     });
     let shown = room.count().max(1).min(all.len());
     let more = shown < all.len() || shown == page;
     all.truncate(shown);
 
     let token = all.last().filter(|_| more).map(|(rank, _)| Token {
-        without: rank.without,
+        without: rank.lacks_time,
         time: rank.time,
         place: rank.place,
         filter: filter_hash,
@@ -175,8 +175,8 @@ fn split_token(text: &str) -> (u32, &str) {
         .unwrap_or((0, text))
 }
 
-/// Like [`Order::of`], for an execution in its API form.
-fn shown_rank(order: Order, e: &v1::Execution) -> Result<Rank, Status> {
+/// Like [`SortOrder::rank_by_times`], for an execution in its API form.
+fn rank_of_proto(order: SortOrder, e: &v1::Execution) -> Result<Rank, Status> {
     use v1::ExecutionOrder as By;
     let id: ExecutionId = e.id.parse().map_err(|e: String| Status::internal(e))?;
     let time = match order.by {
@@ -198,10 +198,10 @@ fn shown_rank(order: Order, e: &v1::Execution) -> Result<Rank, Status> {
 
 /// A shard's first executions after a rank, up to a limit. It may omit those that rank after the
 /// cutoff.
-fn first(
+fn first_in_shard(
     shard: &Arc<Shard>,
     filter: &Filter,
-    order: Order,
+    order: SortOrder,
     (after, cutoff): (Option<Rank>, Option<Rank>),
     room: usize,
     until: Instant,
@@ -212,23 +212,27 @@ fn first(
     let mut first = BTreeMap::new();
     let mut after = after;
     while first.len() < room {
-        let wanted = room - first.len() + SPARE;
-        let ranked =
-            select(shard, filter, until, |found| lowest(found, order, (after, cutoff), wanted));
-        let mut ranked = ranked?.ok_or_else(|| unfinished(shard, filter))?;
+        let wanted = room - first.len() + SPARE_EXECUTIONS;
+        let ranked = select(shard, filter, until, |found| {
+            lowest_ranks(found, order, (after, cutoff), wanted)
+        });
+        let mut ranked = ranked?.ok_or_else(|| incomplete_scan_error(shard, filter))?;
         after = ranked.iter().map(|(rank, _)| *rank).max();
 
         ranked.sort_unstable_by_key(|(rank, hash)| (*hash, *rank));
         for same in ranked.chunk_by(|a, b| a.1 == b.1) {
             let hash = same[0].1;
             let read = walk_between(shard, filter, hash..=hash, |_, place, e| {
-                let rank = order.of(id_of(&filter.workspace, place, e), &Times::of(e));
+                let rank = order.rank_by_times(
+                    id_of(&filter.workspace, place, e),
+                    &ExecutionTimes::from_execution(e),
+                );
                 if same.binary_search(&(rank, hash)).is_ok() {
                     let state = workspace.map_or_else(Default::default, |w| w.state(&e.journey));
-                    first.insert(rank, execution_to(&filter.workspace, e, state));
+                    first.insert(rank, execution_to_proto(&filter.workspace, e, state));
                 }
             });
-            read.map_err(|e| unreadable(&e))?;
+            read.map_err(|e| read_error_status(&e))?;
         }
         if ranked.len() < wanted {
             break;
@@ -239,9 +243,9 @@ fn first(
 
 /// The lowest ranks after a given one, each with its customer's hash. Returns `None` if the
 /// selection is incomplete.
-fn lowest(
+fn lowest_ranks(
     found: &Selection<'_>,
-    order: Order,
+    order: SortOrder,
     (after, cutoff): (Option<Rank>, Option<Rank>),
     count: usize,
 ) -> Option<Vec<(Rank, u64)>> {
@@ -249,11 +253,11 @@ fn lowest(
         return None;
     }
     let mut lowest = BinaryHeap::with_capacity(count);
-    let mut bar = cutoff.map_or((true, i64::MAX), |rank| (rank.without, rank.time));
-    found.each(|row| {
+    let mut bar = cutoff.map_or((true, i64::MAX), |rank| (rank.lacks_time, rank.time));
+    found.for_each(|row| {
         // Most rows are ruled out by their time alone.
-        let timed = order.of(ListPosition::default(), row.times);
-        if (timed.without, timed.time) > bar {
+        let timed = order.rank_by_times(ListPosition::default(), row.times);
+        if (timed.lacks_time, timed.time) > bar {
             return;
         }
 
@@ -271,15 +275,15 @@ fn lowest(
             *highest = one;
         }
         if let Some((highest, _)) = lowest.peek() {
-            bar = (highest.without, highest.time);
+            bar = (highest.lacks_time, highest.time);
         }
     });
     Some(lowest.into_vec())
 }
 
-fn unfinished(shard: &Shard, filter: &Filter) -> Status {
+fn incomplete_scan_error(shard: &Shard, filter: &Filter) -> Status {
     let number = shard.number;
-    let text = if filter.fits_rows() {
+    let text = if filter.can_use_index() {
         format!("shard {number} {INDEXING}")
     } else {
         format!(

@@ -4,8 +4,8 @@
 
 use super::target::unknown_journey;
 use super::{ExecutionsService, count, list};
-use crate::linking::{customer_or_empty, identifiers};
-use sojourn_engine::convert::value::identifier_to;
+use crate::linking::{customer_or_empty, parse_identifiers};
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::limits::SIGNAL_IDENTIFIERS;
 use sojourn_node_runtime::context::ApiContext;
@@ -16,7 +16,7 @@ use sojourn_proto::v1;
 use tonic::{Code, Status};
 
 /// The most warnings in one response.
-const WARNINGS: usize = 10;
+const MAX_WARNINGS: usize = 10;
 
 pub(super) async fn get(
     service: &ExecutionsService,
@@ -25,7 +25,7 @@ pub(super) async fn get(
 ) -> Result<v1::GetExecutionResponse, Status> {
     let v1::GetExecutionRequest { execution, options } = request;
     let read = |execution| service.get(call, v1::GetExecutionRequest { execution, options });
-    first_found(service, &call, execution, read).await
+    read_first_match(service, &call, execution, read).await
 }
 
 pub(super) async fn why(
@@ -35,7 +35,7 @@ pub(super) async fn why(
 ) -> Result<v1::WhyResponse, Status> {
     let v1::WhyRequest { execution, options } = request;
     let read = |execution| service.why(call, v1::WhyRequest { execution, options });
-    first_found(service, &call, execution, read).await
+    read_first_match(service, &call, execution, read).await
 }
 
 pub(super) async fn list(
@@ -51,7 +51,7 @@ pub(super) async fn list(
     }
 
     let sent = std::mem::take(&mut request.identifiers);
-    let reached = reached_by(api, &call, space, "identifiers", &sent).await?;
+    let reached = customers_reached_by(api, &call, space, "identifiers", &sent).await?;
     if !reached.is_empty() {
         let customers = &mut request.filter.get_or_insert_default().customers;
         if !customers.is_empty() {
@@ -60,14 +60,18 @@ pub(super) async fn list(
                 "cannot be combined with `identifiers`",
             ));
         }
-        customers.extend(reached.iter().map(|customer| identifier_to(&customer.key)));
+        customers.extend(reached.iter().map(|customer| identifier_to_proto(&customer.key)));
     }
 
     let mut page = list::list(api, request, &call).await?;
     if !reached.is_empty() {
         // The filter also matches other customers whose signals have carried one of these keys.
-        let keys =
-            Vec::from_iter(reached.iter().flat_map(|customer| customer.owned()).map(identifier_to));
+        let keys = Vec::from_iter(
+            reached
+                .iter()
+                .flat_map(|customer| customer.owned_identifiers())
+                .map(identifier_to_proto),
+        );
         page.executions.retain(|e| e.customer.as_ref().is_some_and(|key| keys.contains(key)));
     }
     page.warnings = warnings;
@@ -90,14 +94,14 @@ fn unknown_journeys<'a>(
     workspace: &str,
     journeys: impl Iterator<Item = &'a String>,
 ) -> Vec<String> {
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let unknown = journeys.filter_map(|journey| unknown_journey(&view, workspace, journey));
-    unknown.take(WARNINGS).collect()
+    unknown.take(MAX_WARNINGS).collect()
 }
 
 /// Reads an execution. If the reference has `identifiers`, tries each customer that they reach
 /// until one has it.
-async fn first_found<T, F: Future<Output = Result<T, Status>>>(
+async fn read_first_match<T, F: Future<Output = Result<T, Status>>>(
     api: &ApiContext,
     call: &CallContext,
     reference: Option<v1::ExecutionRef>,
@@ -109,10 +113,10 @@ async fn first_found<T, F: Future<Output = Result<T, Status>>>(
     };
     let sent = std::mem::take(&mut reference.identifiers);
     let space = workspace(&reference.workspace)?;
-    let reached = reached_by(api, call, space, "execution.identifiers", &sent).await?;
+    let reached = customers_reached_by(api, call, space, "execution.identifiers", &sent).await?;
     let mut missing = None;
     for customer in reached {
-        reference.customer = Some(identifier_to(&customer.key));
+        reference.customer = Some(identifier_to_proto(&customer.key));
         match read(Some(reference.clone())).await {
             Err(status) if status.code() == Code::NotFound => missing = missing.or(Some(status)),
             result => return result,
@@ -123,7 +127,7 @@ async fn first_found<T, F: Future<Output = Result<T, Status>>>(
 
 /// The customer to whom a signal with these identifiers belongs, followed by those that it would
 /// merge with them.
-pub async fn reached_by(
+pub async fn customers_reached_by(
     api: &ApiContext,
     call: &CallContext,
     workspace: &str,
@@ -134,12 +138,12 @@ pub async fn reached_by(
         let why = format!("expected at most {SIGNAL_IDENTIFIERS} identifiers");
         return Err(errors::invalid_field(&format!("{field}[{SIGNAL_IDENTIFIERS}]"), why));
     }
-    let sent = identifiers(field, sent)?;
+    let sent = parse_identifiers(field, sent)?;
     let Some(first) = sent.first() else {
         return Ok(Vec::new());
     };
 
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let Some(settings) = view.identity(workspace) else {
         return Ok(vec![Customer::new(first.clone())]);
     };

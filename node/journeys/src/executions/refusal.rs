@@ -1,7 +1,7 @@
 //! Finds out why a customer has not entered a journey, for `Executions.Why`: the last refusal, and
 //! dates that cannot be read.
 
-use super::Target;
+use super::LookupTarget;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::queries::read::{self, ReadError};
@@ -15,10 +15,10 @@ use tonic::{Code, Status};
 
 /// Adds the reason to the error that a customer has no execution, if they were refused entry or
 /// have an unreadable date.
-pub(super) fn explain(shard: &Shard, target: &Target, status: Status) -> Status {
+pub(super) fn explain(shard: &Shard, target: &LookupTarget, status: Status) -> Status {
     let refusal = || {
         let (bucket, _) = read::bucket(shard, target.hash).ok()?;
-        let customer = bucket.iter().find(|customer| target.is(customer))?;
+        let customer = bucket.iter().find(|customer| target.matches_customer(customer))?;
         let instance = target.instance.as_deref();
         reasons(shard, target.hash, customer, &target.journey, instance).ok()?
     };
@@ -40,7 +40,7 @@ pub(super) fn reasons(
     journey: &str,
     instance: Option<&str>,
 ) -> Result<Option<String>, ReadError> {
-    let mut all = Vec::from_iter(latest(shard, hash, customer, journey, instance)?);
+    let mut all = Vec::from_iter(latest_refusal(shard, hash, customer, journey, instance)?);
     all.extend(unreadable_dates(shard, customer, journey));
     Ok((!all.is_empty()).then(|| all.join("; ")))
 }
@@ -70,7 +70,7 @@ fn unreadable_dates(shard: &Shard, record: &CustomerState, journey: &str) -> BTr
 
 /// Describes the customer's latest refused entry into a journey (empty: any), unless they have
 /// entered since.
-fn latest(
+fn latest_refusal(
     shard: &Shard,
     hash: u64,
     customer: &CustomerState,

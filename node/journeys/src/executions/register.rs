@@ -30,7 +30,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
 
     let watches = WatchService {
         api: registry.api.clone(),
-        forwarded: Arc::new(Semaphore::new(limits::WATCHES_HANDED)),
+        forwarded: Arc::new(Semaphore::new(limits::MAX_FORWARDED_WATCHES)),
     };
     rpcs!(registry, watches => executions {
         Watch => watch::watch, Receiver, ExecutionsRead;

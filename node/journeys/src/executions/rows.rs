@@ -2,10 +2,10 @@
 
 use super::filter::Filter;
 use super::list::{ListPosition, walk, walk_between};
-use super::unreadable;
-use crate::index::{Block, Indexes, Part, Table};
+use super::read_error_status;
+use crate::index::{Block, IndexPart, Indexes, Table};
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::queries::filter::{Standing, Times};
+use sojourn_engine::shard::queries::filter::{ExecutionTimes, FilterableState};
 use sojourn_engine::shard::queries::read::ReadError;
 use sojourn_journey::executions::execution::Execution;
 use std::collections::HashMap;
@@ -16,25 +16,25 @@ use tonic::Status;
 
 /// The rows of consecutive executions.
 #[derive(Default)]
-pub(crate) struct Executions {
+pub(crate) struct ExecutionBlock {
     hashes: Vec<u64>,
     ids: Vec<ListPosition>,
     standings: Vec<u32>,
-    times: Vec<Times>,
+    times: Vec<ExecutionTimes>,
 }
 
 /// An execution's row before it is added to a block.
-pub(crate) struct Entry {
+pub(crate) struct ExecutionEntry {
     id: ListPosition,
-    standing: (String, Standing<String>),
-    times: Times,
+    standing: (String, FilterableState<String>),
+    times: ExecutionTimes,
 }
 
-fn entry(workspace: &str, place: ListPosition, e: &Execution) -> (u64, Entry) {
-    let entry = Entry {
+fn entry(workspace: &str, place: ListPosition, e: &Execution) -> (u64, ExecutionEntry) {
+    let entry = ExecutionEntry {
         id: id_of(workspace, place, e),
-        standing: (workspace.to_owned(), Standing::of(e)),
-        times: Times::of(e),
+        standing: (workspace.to_owned(), FilterableState::from_execution(e)),
+        times: ExecutionTimes::from_execution(e),
     };
     (place.0, entry)
 }
@@ -44,20 +44,20 @@ pub(crate) fn read(
     shard: &Shard,
     filter: &Filter,
     hashes: RangeInclusive<u64>,
-    to: &mut Vec<(u64, Entry)>,
+    to: &mut Vec<(u64, ExecutionEntry)>,
 ) -> Result<(), ReadError> {
     walk_between(shard, filter, hashes, |workspace, place, e| to.push(entry(workspace, place, e)))
 }
 
-impl Block for Executions {
-    type Entry = Entry;
+impl Block for ExecutionBlock {
+    type Entry = ExecutionEntry;
     type Shared = Standings;
 
     fn bytes(&self) -> usize {
-        self.hashes.len() * size_of::<(u64, ListPosition, u32, Times)>()
+        self.hashes.len() * size_of::<(u64, ListPosition, u32, ExecutionTimes)>()
     }
 
-    fn add(&mut self, hash: u64, entry: Entry, known: &mut Standings) {
+    fn add(&mut self, hash: u64, entry: ExecutionEntry, known: &mut Standings) {
         let number =
             known.numbers.entry(entry.standing).or_insert_with_key(|(workspace, standing)| {
                 known.workspaces.push(workspace.clone());
@@ -74,7 +74,7 @@ impl Block for Executions {
         &self.hashes
     }
 
-    fn copy_rows(&mut self, from: &Executions, rows: Range<usize>) {
+    fn copy_rows(&mut self, from: &ExecutionBlock, rows: Range<usize>) {
         self.hashes.extend_from_slice(&from.hashes[rows.clone()]);
         self.ids.extend_from_slice(&from.ids[rows.clone()]);
         self.times.extend_from_slice(&from.times[rows.clone()]);
@@ -85,11 +85,11 @@ impl Block for Executions {
 /// One execution.
 #[derive(Clone, Copy)]
 pub(super) struct Row<'a> {
-    block: &'a Executions,
+    block: &'a ExecutionBlock,
     number: usize,
     /// An index into [`Selection::standings`].
     pub standing: usize,
-    pub times: &'a Times,
+    pub times: &'a ExecutionTimes,
 }
 
 impl Row<'_> {
@@ -106,10 +106,10 @@ impl Row<'_> {
 /// The distinct standings in a table. There are few, however many executions there are.
 #[derive(Default)]
 pub(crate) struct Standings {
-    all: Vec<Standing<String>>,
+    all: Vec<FilterableState<String>>,
     /// The workspace of each standing.
     workspaces: Vec<String>,
-    numbers: HashMap<(String, Standing<String>), u32>,
+    numbers: HashMap<(String, FilterableState<String>), u32>,
 }
 
 /// An execution's ID as a list position.
@@ -120,7 +120,7 @@ pub(super) fn id_of(workspace: &str, place: ListPosition, execution: &Execution)
 
 /// The executions of one shard that match a filter.
 pub(super) struct Selection<'a> {
-    table: &'a Table<Executions>,
+    table: &'a Table<ExecutionBlock>,
     filter: &'a Filter,
     /// Whether time ran out before all executions were read.
     pub is_partial: bool,
@@ -128,17 +128,19 @@ pub(super) struct Selection<'a> {
 
 impl Selection<'_> {
     /// The standings that rows refer to, including those of other workspaces.
-    pub fn standings(&self) -> &[Standing<String>] {
+    pub fn standings(&self) -> &[FilterableState<String>] {
         &self.table.shared.all
     }
 
     /// Visits the matching executions.
-    pub fn each(&self, mut visit: impl FnMut(Row<'_>)) {
+    pub fn for_each(&self, mut visit: impl FnMut(Row<'_>)) {
         let is_wanted: Vec<bool> = self
             .standings()
             .iter()
             .zip(&self.table.shared.workspaces)
-            .map(|(one, workspace)| self.filter.covers(workspace) && self.filter.standing(one))
+            .map(|(one, workspace)| {
+                self.filter.covers_workspace(workspace) && self.filter.matches_standing(one)
+            })
             .collect();
         if !is_wanted.contains(&true) {
             return;
@@ -148,7 +150,7 @@ impl Selection<'_> {
             for (number, standing) in block.standings.iter().enumerate() {
                 let standing = *standing as usize;
                 let times = &block.times[number];
-                if is_wanted[standing] && (!has_times || self.filter.times(times)) {
+                if is_wanted[standing] && (!has_times || self.filter.matches_times(times)) {
                     visit(Row { block, number, standing, times });
                 }
             }
@@ -166,21 +168,21 @@ pub(super) fn select<T>(
     until: Instant,
     query: impl FnOnce(&Selection<'_>) -> T,
 ) -> Result<T, Status> {
-    let indexes = Indexes::of(shard);
-    let part = if filter.may_have_ended() { Part::Executions } else { Part::Running };
+    let indexes = Indexes::for_shard(shard);
+    let part = if filter.may_have_ended() { IndexPart::Executions } else { IndexPart::Running };
     // The scan reports any error, unless it concerns only another workspace.
-    if filter.fits_rows()
-        && let Ok(tables) = indexes.current(shard, part, until)
+    if filter.can_use_index()
+        && let Ok(tables) = indexes.refresh_tables(shard, part, until)
     {
         return Ok(query(&Selection {
             table: &tables.executions,
             filter,
-            is_partial: tables.unread(part).is_some(),
+            is_partial: tables.first_unread_hash(part).is_some(),
         }));
     }
 
-    let mut table = Table::<Executions>::default();
-    let mut rows = Executions::default();
+    let mut table = Table::<ExecutionBlock>::default();
+    let mut rows = ExecutionBlock::default();
     let stopped = walk(shard, filter, None, until, |place, execution| {
         let (hash, entry) = entry(&filter.workspace, place, execution);
         rows.add(hash, entry, &mut table.shared);
@@ -190,6 +192,6 @@ pub(super) fn select<T>(
     Ok(query(&Selection {
         table: &table,
         filter,
-        is_partial: stopped.map_err(|e| unreadable(&e))?.is_some(),
+        is_partial: stopped.map_err(|e| read_error_status(&e))?.is_some(),
     }))
 }

@@ -2,30 +2,30 @@
 //! customers.
 
 use sojourn_engine::catalog::View;
-use sojourn_engine::convert::api::execution_to;
+use sojourn_engine::convert::api::execution_to_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
-use sojourn_engine::shard::queries::read::{self, ReadError, Wanted};
+use sojourn_engine::shard::queries::read::{self, ExecutionSelector, ReadError};
 use sojourn_engine::shard::replica::customer::{Bucket, CustomerState};
-use sojourn_journey::customers::broadcast::of_journey;
+use sojourn_journey::customers::broadcast::broadcast_of_journey;
 use sojourn_journey::customers::customer::Run;
 use sojourn_journey::customers::plan::{Catalog, JourneyState};
 use sojourn_journey::data::identifier::{ExecutionId, customer_hash, slot_hash};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{identifier, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
-use sojourn_node_runtime::router::{Location, follow, merging, moved};
+use sojourn_node_runtime::router::{RecordLocation, follow, merging_status, moved_status};
 use sojourn_proto::rpc::{Rpc, Unary};
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::{Code, Status};
 
-pub struct Found {
+pub struct FoundExecution {
     pub shard: Arc<Shard>,
     /// The hash of its customer.
     pub hash: u64,
@@ -36,9 +36,9 @@ pub struct Found {
     pub position: v1::Position,
 }
 
-impl Found {
+impl FoundExecution {
     /// The version of the journey that the execution is on.
-    pub(crate) fn compiled(&self) -> Result<Arc<Compiled>, Status> {
+    pub(crate) fn compiled(&self) -> Result<Arc<CompiledJourney>, Status> {
         let journey = &self.execution.journey;
         let version = self.execution.version;
         let view = self.shard.view();
@@ -57,13 +57,13 @@ impl Found {
         workspace.map_or_else(Default::default, |w| w.state(&self.execution.journey))
     }
 
-    pub fn shown(&self) -> v1::Execution {
-        execution_to(&self.workspace, &self.execution, self.journey_state())
+    pub fn to_proto(&self) -> v1::Execution {
+        execution_to_proto(&self.workspace, &self.execution, self.journey_state())
     }
 }
 
 /// A customer that was found, with or without executions.
-pub struct Known {
+pub struct FoundCustomer {
     /// The replica that holds the customer.
     pub shard: Arc<Shard>,
     /// The hash of the customer's key.
@@ -74,9 +74,9 @@ pub struct Known {
     pub position: v1::Position,
 }
 
-impl From<Found> for Known {
-    fn from(found: Found) -> Known {
-        Known {
+impl From<FoundExecution> for FoundCustomer {
+    fn from(found: FoundExecution) -> FoundCustomer {
+        FoundCustomer {
             shard: found.shard,
             hash: found.hash,
             workspace: found.workspace,
@@ -87,7 +87,7 @@ impl From<Found> for Known {
 }
 
 /// Converts a read error to a gRPC status.
-pub fn unreadable(error: &ReadError) -> Status {
+pub fn read_error_status(error: &ReadError) -> Status {
     if let ReadError::Behind { .. } = error {
         return with_reason(Code::Unavailable, "behind", error.to_string());
     }
@@ -100,7 +100,7 @@ pub fn unreadable(error: &ReadError) -> Status {
 
 /// Which customers and runs a reference names.
 #[derive(Clone)]
-pub struct Target {
+pub struct LookupTarget {
     pub workspace: String,
     /// The hash that selects the customer's record.
     pub hash: u64,
@@ -116,7 +116,7 @@ pub struct Target {
     pub redirected: bool,
 }
 
-pub fn target(reference: Option<v1::ExecutionRef>) -> Result<Target, Status> {
+pub fn parse_target(reference: Option<v1::ExecutionRef>) -> Result<LookupTarget, Status> {
     let Some(r) = reference else {
         return Err(errors::invalid_field("execution", "it is missing"));
     };
@@ -128,7 +128,7 @@ pub fn target(reference: Option<v1::ExecutionRef>) -> Result<Target, Status> {
     if !r.id.is_empty() {
         let id: ExecutionId =
             r.id.parse().map_err(|e: String| errors::invalid_field("execution.id", e))?;
-        return Ok(Target {
+        return Ok(LookupTarget {
             workspace: space,
             hash: id.customer,
             id: Some(id),
@@ -139,14 +139,18 @@ pub fn target(reference: Option<v1::ExecutionRef>) -> Result<Target, Status> {
         });
     }
     let key = identifier("execution.customer", r.customer)?;
-    Ok(Target { journey: r.journey, instance: r.instance, ..Target::of_customer(&space, key) })
+    Ok(LookupTarget {
+        journey: r.journey,
+        instance: r.instance,
+        ..LookupTarget::for_customer(&space, key)
+    })
 }
 
-impl Target {
+impl LookupTarget {
     /// Targets a customer rather than one of their executions.
-    pub fn of_customer(workspace: &str, key: Identifier) -> Target {
+    pub fn for_customer(workspace: &str, key: Identifier) -> LookupTarget {
         let customer = CustomerKey::new(workspace, key);
-        Target {
+        LookupTarget {
             workspace: workspace.to_owned(),
             hash: customer.hash,
             id: None,
@@ -158,7 +162,7 @@ impl Target {
     }
 
     /// The same reference, at the record to which the call has been redirected.
-    pub fn at(&self, call: &CallContext) -> Arc<Target> {
+    pub fn redirected_by(&self, call: &CallContext) -> Arc<LookupTarget> {
         let mut target = self.clone();
         if let Some(record) = call.record {
             target.hash = record.hash;
@@ -168,15 +172,15 @@ impl Target {
         Arc::new(target)
     }
 
-    pub(super) fn is(&self, c: &CustomerState) -> bool {
+    pub(super) fn matches_customer(&self, c: &CustomerState) -> bool {
         let mut named = self.customer.iter();
         c.workspace == self.workspace && (self.redirected || named.all(|k| k.key == c.customer.key))
     }
 
     /// Reads the target's bucket, unless the customer or execution has moved or is moving.
     pub(super) fn bucket(&self, shard: &Shard) -> Result<Arc<Bucket>, Status> {
-        let (bucket, _) = read::bucket(shard, self.hash).map_err(|e| unreadable(&e))?;
-        for record in bucket.iter().filter(|c| self.is(c)) {
+        let (bucket, _) = read::bucket(shard, self.hash).map_err(|e| read_error_status(&e))?;
+        for record in bucket.iter().filter(|c| self.matches_customer(c)) {
             let next = match self.id {
                 Some(id) => record.linking.moved_to(id),
                 None => record.pointer(),
@@ -184,11 +188,11 @@ impl Target {
             if let Some(next) = next {
                 let hash = customer_hash(&self.workspace, next);
                 let execution = self.id;
-                return Err(moved(Location { hash, execution }));
+                return Err(moved_status(RecordLocation { hash, execution }));
             }
             let mut named = self.customer.iter().filter(|_| self.id.is_none());
             if record.linking.is_frozen() || named.any(|k| !record.customer.owns(&k.key)) {
-                return Err(merging());
+                return Err(merging_status());
             }
         }
         Ok(bucket)
@@ -196,25 +200,25 @@ impl Target {
 
     /// Redirects to the history of the run that is meant, if that is archived or ended before it
     /// was adopted.
-    fn ended_elsewhere(&self, shard: &Shard, bucket: &Bucket) -> Option<Status> {
-        let record = bucket.iter().find(|c| self.id.is_none() && self.is(c))?;
+    fn redirect_to_history(&self, shard: &Shard, bucket: &Bucket) -> Option<Status> {
+        let record = bucket.iter().find(|c| self.id.is_none() && self.matches_customer(c))?;
         let id = match self.latest_run(record) {
             Some(run) if run.origin.is_some() => run.id(&self.workspace, &record.customer.key),
             Some(_) => return None,
             None => {
                 let view = shard.view();
                 let broadcasts = &view.workspace(&self.workspace)?.broadcasts;
-                let batch = broadcasts.get(of_journey(&self.journey)?)?.batch;
-                record.customer.archived(batch, &self.journey)?
+                let batch = broadcasts.get(broadcast_of_journey(&self.journey)?)?.batch;
+                record.customer.archived_execution(batch, &self.journey)?
             }
         };
         let hash = id.customer;
         let execution = Some(id);
-        Some(moved(Location { hash, execution }))
+        Some(moved_status(RecordLocation { hash, execution }))
     }
 
     /// The latest run of the journey that is named.
-    fn latest(&self, c: &CustomerState) -> Option<(String, Option<String>, u32)> {
+    fn latest_run_key(&self, c: &CustomerState) -> Option<(String, Option<String>, u32)> {
         let run = self.latest_run(c)?;
         Some((run.journey.clone(), run.instance.clone(), run.run))
     }
@@ -229,19 +233,20 @@ impl Target {
     }
 
     /// Finds the target execution in one of the customers that share its hash.
-    fn of<'a>(
+    fn find_in_bucket<'a>(
         &self,
         shard: &Shard,
         bucket: &'a Bucket,
     ) -> Result<Option<(&'a CustomerState, Arc<Execution>)>, ReadError> {
-        for customer in bucket.iter().filter(|c| self.is(c)) {
+        for customer in bucket.iter().filter(|c| self.matches_customer(c)) {
             let found = match self.id {
-                Some(id) => read::by_id(shard, customer, id)?,
+                Some(id) => read::execution_by_id(shard, customer, id)?,
                 None => {
-                    let Some((journey, instance, run)) = self.latest(customer) else {
+                    let Some((journey, instance, run)) = self.latest_run_key(customer) else {
                         continue;
                     };
-                    let wanted = Wanted { journey: &journey, instance: instance.as_deref(), run };
+                    let wanted =
+                        ExecutionSelector { journey: &journey, instance: instance.as_deref(), run };
                     read::execution(shard, customer, self.hash, &wanted)?
                 }
             };
@@ -260,12 +265,12 @@ impl Target {
                 slot_hash(&r.journey, r.instance.as_deref()) == id.slot
                     && (1..=r.run).contains(&id.run)
             }),
-            None => self.latest(c).is_some(),
+            None => self.latest_run_key(c).is_some(),
         }
     }
 
     fn not_found(&self, bucket: &Bucket) -> Status {
-        if let Some(c) = bucket.iter().find(|c| self.is(c) && self.is_listed(c))
+        if let Some(c) = bucket.iter().find(|c| self.matches_customer(c) && self.is_listed(c))
             && c.quarantined.is_empty()
         {
             let text = format!(
@@ -298,7 +303,7 @@ pub(super) fn unknown_journey(view: &View, workspace: &str, journey: &str) -> Op
 
 /// Runs a read that may block on disk, because evicted customers and ended executions are in
 /// history.
-pub async fn reading<T: Send + 'static>(
+pub async fn run_blocking_read<T: Send + 'static>(
     read: impl FnOnce() -> Result<T, Status> + Send + 'static,
 ) -> Result<T, Status> {
     let read = sojourn_engine::catalog::rehearsal::inherit(read);
@@ -310,10 +315,10 @@ pub async fn reading<T: Send + 'static>(
 pub async fn read_target<R: Rpc<Shape = Unary>>(
     api: &ApiContext,
     call: &CallContext,
-    target: &Target,
+    target: &LookupTarget,
     (method, request): (R, &R::Request),
     options: Option<&v1::ReadOptions>,
-    read: impl Fn(Arc<Shard>, ReadFreshness, &Target) -> Result<R::Response, Status>
+    read: impl Fn(Arc<Shard>, ReadFreshness, &LookupTarget) -> Result<R::Response, Status>
     + Clone
     + Send
     + Sync
@@ -323,28 +328,32 @@ pub async fn read_target<R: Rpc<Shape = Unary>>(
     let attempt = |call: CallContext, hash| async move {
         let here = |shard, seen| {
             let read = read.clone();
-            let target = target.at(&call);
-            reading(move || read(shard, seen, &target))
+            let target = target.redirected_by(&call);
+            run_blocking_read(move || read(shard, seen, &target))
         };
-        let shard = api.shards.of(hash);
+        let shard = api.shards.shard_of(hash);
         api.owners.read(&call, shard, request, options, here, method).await
     };
     follow(call, target.hash, attempt).await
 }
 
 /// Finds an execution in this node's replica, whose freshness is `seen`.
-pub fn find(shard: Arc<Shard>, seen: &ReadFreshness, target: &Target) -> Result<Found, Status> {
+pub fn find(
+    shard: Arc<Shard>,
+    seen: &ReadFreshness,
+    target: &LookupTarget,
+) -> Result<FoundExecution, Status> {
     let bucket = target.bucket(&shard)?;
-    let found = target.of(&shard, &bucket).map_err(|e| unreadable(&e))?;
+    let found = target.find_in_bucket(&shard, &bucket).map_err(|e| read_error_status(&e))?;
     let Some((customer, execution)) = found else {
-        let elsewhere = target.ended_elsewhere(&shard, &bucket);
+        let elsewhere = target.redirect_to_history(&shard, &bucket);
         let status = elsewhere.or_else(|| {
             let text = unknown_journey(&shard.view(), &target.workspace, &target.journey)?;
             Some(errors::unknown_name("execution.journey", &text))
         });
         return Err(status.unwrap_or_else(|| target.not_found(&bucket)));
     };
-    Ok(Found {
+    Ok(FoundExecution {
         hash: target.hash,
         workspace: target.workspace.clone(),
         customer: customer.clone(),
@@ -359,15 +368,15 @@ pub fn find(shard: Arc<Shard>, seen: &ReadFreshness, target: &Target) -> Result<
 pub fn find_customer(
     shard: Arc<Shard>,
     seen: &ReadFreshness,
-    target: &Target,
-) -> Result<Known, Status> {
+    target: &LookupTarget,
+) -> Result<FoundCustomer, Status> {
     let bucket = target.bucket(&shard)?;
-    let Some(customer) = bucket.iter().find(|c| target.is(c)).cloned() else {
+    let Some(customer) = bucket.iter().find(|c| target.matches_customer(c)).cloned() else {
         let who = target.customer.as_ref().map_or_else(String::new, |c| format!(" {}", c.key));
         let text = format!("no customer{who} exists in workspace {}", target.workspace);
         return Err(with_reason(Code::NotFound, "not_found", text));
     };
-    Ok(Known {
+    Ok(FoundCustomer {
         shard,
         hash: target.hash,
         workspace: target.workspace.clone(),

@@ -1,11 +1,13 @@
 //! Reads timelines in pages, oldest or newest first.
 
-use super::target::Known;
-use super::{Target, find, find_customer, reading, target, unreadable};
+use super::target::FoundCustomer;
+use super::{
+    LookupTarget, find, find_customer, parse_target, read_error_status, run_blocking_read,
+};
 use crate::limits;
 use crate::linking::convert::{describe, is_manual};
 use prost::Message;
-use sojourn_engine::convert::event::{event_to, fate_to};
+use sojourn_engine::convert::event::{event_to_proto, fate_to_proto};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
 use sojourn_engine::shard::decision::{Decision, DecisionPart};
@@ -33,25 +35,25 @@ sojourn_node_runtime::page_token! {
 }
 
 /// A validated timeline request.
-pub(crate) struct Asked {
-    pub target: Target,
+pub(crate) struct TimelineQuery {
+    pub target: LookupTarget,
     /// The only record to read, whether or not it is a pointer.
     record: Option<CustomerKey>,
     pub whole_customer: bool,
-    pub page: usize,
+    pub page_size: usize,
     newest_first: bool,
     kinds: Vec<v1::TimelineKind>,
     /// The hash that ties a page token to this request.
-    pub filter: u64,
+    pub filter_hash: u64,
 }
 
-impl Asked {
+impl TimelineQuery {
     /// # Errors
     /// A field is invalid.
-    pub fn of(request: &v1::TimelineRequest) -> Result<Asked, Status> {
+    pub fn from_request(request: &v1::TimelineRequest) -> Result<TimelineQuery, Status> {
         let page = match request.page_size as usize {
-            0 => limits::PAGE,
-            n => n.min(limits::PAGE_MAX),
+            0 => limits::DEFAULT_PAGE_SIZE,
+            n => n.min(limits::MAX_PAGE_SIZE),
         };
 
         let reference = request.execution.clone().unwrap_or_default();
@@ -76,7 +78,7 @@ impl Asked {
             })?);
         }
 
-        let target = target(request.execution.clone())?;
+        let target = parse_target(request.execution.clone())?;
         let record = request
             .record
             .clone()
@@ -87,14 +89,14 @@ impl Asked {
             return Err(errors::invalid_field("record", "select the execution by its ID"));
         }
 
-        Ok(Asked {
+        Ok(TimelineQuery {
             whole_customer: reference.id.is_empty() && reference.journey.is_empty(),
             target,
             record,
-            page,
+            page_size: page,
             newest_first: request.newest_first,
             kinds,
-            filter,
+            filter_hash: filter,
         })
     }
 }
@@ -108,17 +110,18 @@ pub(crate) async fn read(
     call: &CallContext,
     request: &v1::TimelineRequest,
 ) -> Result<v1::TimelineResponse, Status> {
-    let asked = Arc::new(Asked::of(request)?);
-    let token = page_token::read_if(&request.page_token, |t: &Token| t.filter.0 == asked.filter)?;
+    let asked = Arc::new(TimelineQuery::from_request(request)?);
+    let token =
+        page_token::read_if(&request.page_token, |t: &Token| t.filter.0 == asked.filter_hash)?;
     let after = token.map(|token| (token.index, token.sub));
     let hash = asked.record.as_ref().map_or(asked.target.hash, |r| r.hash);
     let here = |shard, seen: ReadFreshness| {
         let asked = asked.clone();
-        reading(move || timeline(shard, &seen, &asked, after))
+        run_blocking_read(move || read_local_page(shard, &seen, &asked, after))
     };
     let options = request.options.as_ref();
     let method = rpc::executions::Timeline;
-    api.owners.read(call, api.shards.of(hash), request, options, here, method).await
+    api.owners.read(call, api.shards.shard_of(hash), request, options, here, method).await
 }
 
 fn find_record(
@@ -126,13 +129,13 @@ fn find_record(
     seen: &ReadFreshness,
     record: &CustomerKey,
     workspace: &str,
-) -> Result<Known, Status> {
-    let (bucket, _) = read::bucket(&*shard, record.hash).map_err(|e| unreadable(&e))?;
+) -> Result<FoundCustomer, Status> {
+    let (bucket, _) = read::bucket(&*shard, record.hash).map_err(|e| read_error_status(&e))?;
     let Some(customer) = customer_of(&bucket, workspace, &record.key).cloned() else {
         let text = format!("no customer {} is known in workspace {workspace}", record.key);
         return Err(errors::with_reason(Code::NotFound, "not_found", text));
     };
-    Ok(Known {
+    Ok(FoundCustomer {
         shard,
         hash: record.hash,
         workspace: workspace.to_owned(),
@@ -142,14 +145,14 @@ fn find_record(
 }
 
 /// Reads a page from this node's replica.
-fn timeline(
+fn read_local_page(
     shard: Arc<Shard>,
     seen: &ReadFreshness,
-    asked: &Asked,
+    asked: &TimelineQuery,
     after: Option<(u64, u32)>,
 ) -> Result<v1::TimelineResponse, Status> {
-    let page_size = asked.page;
-    let filter = asked.filter;
+    let page_size = asked.page_size;
+    let filter = asked.filter_hash;
     let target = &asked.target;
     let (found, execution) = match &asked.record {
         Some(record) => (find_record(shard, seen, record, &target.workspace)?, target.id),
@@ -192,13 +195,13 @@ fn timeline(
         if execution.is_some() && !decision.parts.iter().any(concerns) {
             return Ok(true);
         }
-        let is = |kind: &v1::TimelineKind| is_of(*kind, &decision, concerns);
+        let is = |kind: &v1::TimelineKind| is_of_kind(*kind, &decision, concerns);
         if !asked.kinds.is_empty() && !asked.kinds.iter().any(is) {
             return Ok(true);
         }
 
         let size = record.bytes.len();
-        if !asked.newest_first && !decisions.is_empty() && bytes + size > limits::PAGE_BYTES {
+        if !asked.newest_first && !decisions.is_empty() && bytes + size > limits::MAX_PAGE_BYTES {
             more = true;
             return Ok(false);
         }
@@ -206,7 +209,8 @@ fn timeline(
         decisions.push_back((place, size, decision));
         if asked.newest_first {
             // Records can only be read oldest first, so keep just the last page.
-            while decisions.len() > page_size || (decisions.len() > 1 && bytes > limits::PAGE_BYTES)
+            while decisions.len() > page_size
+                || (decisions.len() > 1 && bytes > limits::MAX_PAGE_BYTES)
             {
                 bytes -= decisions.pop_front().map_or(0, |(_, size, _)| size);
                 more = true;
@@ -216,7 +220,7 @@ fn timeline(
         more = decisions.len() >= page_size;
         Ok(!more)
     });
-    read.map_err(|e| unreadable(&e))?;
+    read.map_err(|e| read_error_status(&e))?;
     if asked.newest_first {
         decisions.make_contiguous().reverse();
     }
@@ -227,7 +231,7 @@ fn timeline(
     };
     let shard = found.shard.number;
     let entries = decisions.iter().map(|((index, _), _, decision)| {
-        entry(decision, shard, *index, |part| is_wanted(decision, part))
+        timeline_entry(decision, shard, *index, |part| is_wanted(decision, part))
     });
     Ok(v1::TimelineResponse {
         entries: entries.collect(),
@@ -250,7 +254,7 @@ fn is_bookkeeping(decision: &Decision) -> bool {
 }
 
 /// Whether the requested part of a decision is of this kind.
-fn is_of(
+fn is_of_kind(
     kind: v1::TimelineKind,
     decision: &Decision,
     concerns: impl Fn(&DecisionPart) -> bool,
@@ -289,7 +293,7 @@ fn is_of(
 }
 
 /// Converts a decision to a timeline entry.
-pub fn entry(
+pub fn timeline_entry(
     decision: &Decision,
     shard: u16,
     index: u64,
@@ -306,8 +310,8 @@ pub fn entry(
                 execution_id(decision, p).to_string()
             },
             journey: p.journey.clone(),
-            events: p.events.iter().map(event_to).collect(),
-            fate: Some(fate_to(p.fate())),
+            events: p.events.iter().map(event_to_proto).collect(),
+            fate: Some(fate_to_proto(p.fate())),
         })
         .collect();
 
@@ -316,7 +320,7 @@ pub fn entry(
         decision: decision.id.to_string(),
         at: decision.at.0,
         occurred: decision.occurred.0,
-        cause: Some(cause(&decision.cause)),
+        cause: Some(cause_to_proto(&decision.cause)),
         parts,
     }
 }
@@ -326,7 +330,7 @@ pub fn execution_id(decision: &Decision, part: &DecisionPart) -> ExecutionId {
     decision.execution_id(part)
 }
 
-fn cause(cause: &stored::cause::Cause) -> v1::timeline_entry::Cause {
+fn cause_to_proto(cause: &stored::cause::Cause) -> v1::timeline_entry::Cause {
     use stored::cause::Cause as From;
     use v1::timeline_entry::cause::Cause as To;
     let to = match cause {

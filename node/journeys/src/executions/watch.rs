@@ -4,7 +4,7 @@
 //! If a source ends because its replica is removed or its node is lost, the watch switches to
 //! another and uses `missed` to report a possible gap.
 
-use super::timeline::{entry, execution_id};
+use super::timeline::{execution_id, timeline_entry};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::decision::{Decision, DecisionPart};
 use sojourn_engine::shard::replica::customer::customer_of;
@@ -30,11 +30,11 @@ use v1::watch_response::What;
 type WatchStream = Pin<Box<dyn Stream<Item = Result<v1::WatchResponse, Status>> + Send>>;
 
 /// The number of responses buffered for a slow client.
-const AHEAD: usize = 64;
+const MAX_BUFFERED_RESPONSES: usize = 64;
 /// The suggested retry delay when the limit on watches is reached.
-const WATCH_AGAIN: Duration = Duration::from_secs(1);
+const OVERLOAD_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The retry delay for a shard without a source. A change of owner ends it early.
-const AGAIN: Duration = Duration::from_millis(100);
+const RECONNECT_DELAY: Duration = Duration::from_millis(100);
 
 struct Filter {
     workspace: String,
@@ -61,7 +61,7 @@ impl Filter {
     /// The shard of the only customer that is watched. With linking, a merge can move them to any
     /// shard.
     fn shard(&self, api: &ApiContext) -> Option<u16> {
-        if crate::linking::is_on(api, &self.workspace) {
+        if crate::linking::is_linking_enabled(api, &self.workspace) {
             return None;
         }
         let hash = self
@@ -69,7 +69,7 @@ impl Filter {
             .as_ref()
             .map(|c| customer_hash(&self.workspace, c))
             .or(self.execution.map(|id| id.customer))?;
-        Some(api.shards.of(hash))
+        Some(api.shards.shard_of(hash))
     }
 }
 
@@ -107,17 +107,17 @@ pub(super) async fn watch(
 
     let room = if call.forwarded { &service.forwarded } else { &api.watches };
     let Ok(place) = room.clone().try_acquire_owned() else {
-        return Err(errors::overloaded("overloaded_watches", WATCH_AGAIN));
+        return Err(errors::overloaded("overloaded_watches", OVERLOAD_RETRY_DELAY));
     };
 
-    let (tx, rx) = mpsc::channel(AHEAD);
+    let (tx, rx) = mpsc::channel(MAX_BUFFERED_RESPONSES);
     let shards: Vec<u16> = match call.shard.or_else(|| filter.shard(api)) {
         Some(shard) if shard < api.shards.count() => vec![shard],
         Some(_) => Vec::new(),
         None => (0..api.shards.count()).collect(),
     };
     let watch =
-        Arc::new(Watch { api: api.clone(), filter, request, call: *call, _place: place, tx });
+        Arc::new(Watch { api: api.clone(), filter, request, call: *call, _permit: place, tx });
     for shard in shards {
         // The task ends when the stream is dropped, which closes its sender.
         tokio::spawn(watch.clone().follow(shard));
@@ -140,14 +140,14 @@ struct Watch {
     filter: Filter,
     request: v1::WatchRequest,
     call: CallContext,
-    _place: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
     tx: mpsc::Sender<Result<v1::WatchResponse, Status>>,
 }
 
 /// Why a source ended.
-enum Ended {
+enum SourceEnd {
     /// The client has gone.
-    Unwanted,
+    ClientGone,
     /// The source is unavailable. The flag says whether it had started.
     Lost(bool),
 }
@@ -160,60 +160,60 @@ impl Watch {
         loop {
             version.borrow_and_update();
             let ended = match self.api.shards.local(shard) {
-                Some(replica) => self.local(&replica, first).await,
+                Some(replica) => self.follow_local(&replica, first).await,
                 None if self.call.forwarded => {
                     // The forwarding node finds another source.
                     let elsewhere = self.api.owners.not_owner(shard);
                     drop(self.tx.send(Err(elsewhere)).await);
                     return;
                 }
-                None => self.remote(shard, first).await,
+                None => self.follow_remote(shard, first).await,
             };
             match ended {
-                Ended::Unwanted => return,
-                Ended::Lost(followed) => first &= !followed,
+                SourceEnd::ClientGone => return,
+                SourceEnd::Lost(followed) => first &= !followed,
             }
             tokio::select! {
                 _ = version.changed() => {}
-                () = tokio::time::sleep(AGAIN) => {}
+                () = tokio::time::sleep(RECONNECT_DELAY) => {}
                 () = self.tx.closed() => return,
             }
         }
     }
 
-    async fn say(&self, what: What) -> bool {
+    async fn send(&self, what: What) -> bool {
         let response = v1::WatchResponse { what: Some(what) };
         self.tx.send(Ok(response)).await.is_ok()
     }
 
     /// Announces the first source's start position. For a later source, reports a possible gap
     /// instead.
-    async fn begin(&self, started: v1::Position, first: bool) -> bool {
+    async fn announce_start(&self, started: v1::Position, first: bool) -> bool {
         if first {
-            return self.say(What::Started(started)).await;
+            return self.send(What::Started(started)).await;
         }
         // The number of missed events is unknown.
-        self.say(What::Missed(0)).await
+        self.send(What::Missed(0)).await
     }
 
-    async fn local(&self, shard: &Shard, first: bool) -> Ended {
+    async fn follow_local(&self, shard: &Shard, first: bool) -> SourceEnd {
         let mut seen = shard.machine.watchers.subscribe();
         let started =
             v1::Position { shard: shard.number.into(), index: shard.context.state.lock().applied };
-        if !self.begin(started, first).await {
-            return Ended::Unwanted;
+        if !self.announce_start(started, first).await {
+            return SourceEnd::ClientGone;
         }
 
         let mut version = self.api.topology.version();
         loop {
             let received = tokio::select! {
                 received = seen.recv() => received,
-                () = self.tx.closed() => return Ended::Unwanted,
+                () = self.tx.closed() => return SourceEnd::ClientGone,
                 _ = version.changed() => {
                     // A removed replica sends no more events.
                     match self.api.shards.local(shard.number) {
                         Some(still) if std::ptr::eq(&*still, shard) => continue,
-                        _ => return Ended::Lost(true),
+                        _ => return SourceEnd::Lost(true),
                     }
                 }
             };
@@ -232,19 +232,19 @@ impl Watch {
                     {
                         continue;
                     }
-                    What::Entry(entry(d, seen.shard, seen.index, concerns))
+                    What::Entry(timeline_entry(d, seen.shard, seen.index, concerns))
                 }
                 Err(broadcast::error::RecvError::Lagged(n)) => What::Missed(n),
-                Err(broadcast::error::RecvError::Closed) => return Ended::Lost(true),
+                Err(broadcast::error::RecvError::Closed) => return SourceEnd::Lost(true),
             };
-            if !self.say(what).await {
-                return Ended::Unwanted;
+            if !self.send(what).await {
+                return SourceEnd::ClientGone;
             }
         }
     }
 
     /// Follows a shard on its owner or, if that is unknown, on a node from the layout.
-    async fn remote(&self, shard: u16, first: bool) -> Ended {
+    async fn follow_remote(&self, shard: u16, first: bool) -> SourceEnd {
         let node = match self.api.topology.owner(shard) {
             Owner::There(node) => Some(node),
             Owner::Here(_) | Owner::Unknown => {
@@ -256,23 +256,23 @@ impl Watch {
                 })
             }
         };
-        let connection = node.and_then(|node| self.api.owners.connections.to(node).ok());
+        let connection = node.and_then(|node| self.api.owners.connections.connect_to(node).ok());
         let Some(connection) = connection else {
-            return Ended::Lost(false);
+            return SourceEnd::Lost(false);
         };
 
-        let call = self.call.of_shard(shard);
-        let mut onward = call.onward(self.api.topology.me, self.request.clone());
+        let call = self.call.for_shard(shard);
+        let mut onward = call.forwarded_request(self.api.topology.me, self.request.clone());
         // A watch has no deadline.
         onward.metadata_mut().remove("grpc-timeout");
         let mut client = ExecutionsClient::new(connection.channel)
-            .max_decoding_message_size(rpc::RESPONSE_BYTES);
+            .max_decoding_message_size(rpc::MAX_RESPONSE_BYTES);
         let opened = tokio::select! {
             opened = client.watch(onward) => opened,
-            () = self.tx.closed() => return Ended::Unwanted,
+            () = self.tx.closed() => return SourceEnd::ClientGone,
         };
         let Ok(opened) = opened else {
-            return Ended::Lost(false);
+            return SourceEnd::Lost(false);
         };
 
         let mut source = opened.into_inner();
@@ -280,20 +280,20 @@ impl Watch {
         loop {
             let next = tokio::select! {
                 next = source.message() => next,
-                () = self.tx.closed() => return Ended::Unwanted,
+                () = self.tx.closed() => return SourceEnd::ClientGone,
             };
             let Ok(Some(v1::WatchResponse { what: Some(what) })) = next else {
-                return Ended::Lost(followed);
+                return SourceEnd::Lost(followed);
             };
             let wanted = match what {
                 What::Started(at) if !followed => {
                     followed = true;
-                    self.begin(at, first).await
+                    self.announce_start(at, first).await
                 }
-                what => self.say(what).await,
+                what => self.send(what).await,
             };
             if !wanted {
-                return Ended::Unwanted;
+                return SourceEnd::ClientGone;
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use super::filter::Filter;
 use super::rows::{Selection, select};
-use super::{ExecutionsService, reading};
+use super::{ExecutionsService, run_blocking_read};
 use crate::limits;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan};
@@ -29,7 +29,7 @@ impl ExecutionsService {
         let api = &*self.api;
         let selected =
             v1::ExecutionFilter { journeys: request.journeys.clone(), ..Default::default() };
-        let filter = Arc::new(Filter::of(&request.workspace, Some(selected)).await?);
+        let filter = Arc::new(Filter::from_proto(&request.workspace, Some(selected)).await?);
         // Every shard must use the same weeks.
         request.at.get_or_insert(clock::wall().0);
         if request.time_zone.is_empty() {
@@ -41,12 +41,12 @@ impl ExecutionsService {
             request.time_zone = found?.time_zone;
         }
 
-        let mut all = empty(&request)?;
+        let mut all = empty_response(&request)?;
         let by_event_time = api.catalog.level().has(Feature::Corrections);
         let here = |shard: Arc<Shard>, until| {
             let filter = filter.clone();
             let counts = all.clone();
-            reading(move || {
+            run_blocking_read(move || {
                 select(&shard, &filter, until, |found| count(counts, found, by_event_time))
             })
         };
@@ -58,7 +58,7 @@ impl ExecutionsService {
             all.at_least |= part.at_least;
             for (sum, period) in periods(&mut all).zip(periods(&mut part)) {
                 for (journey, counts) in &period.journeys {
-                    add(sum, journey, counts);
+                    add_counts(sum, journey, counts);
                 }
             }
         }
@@ -95,7 +95,7 @@ fn count(
         .collect();
 
     let mut counts = vec![vec![ActivityCounts::default(); bounds.len() + 1]; journeys.len()];
-    found.each(|row| {
+    found.for_each(|row| {
         let (journey, is_converted) = standings[row.standing];
         let counts = &mut counts[journey];
         counts[slice(row.times.started)].entered += 1;
@@ -114,14 +114,14 @@ fn count(
         for (journey, number) in &journeys {
             let slices = counts[*number].get(within.clone()).unwrap_or_default();
             for one in slices.iter().filter(|c| **c != ActivityCounts::default()) {
-                add(period, journey, one);
+                add_counts(period, journey, one);
             }
         }
     }
     all
 }
 
-fn add(period: &mut PeriodCounts, journey: &str, counts: &ActivityCounts) {
+fn add_counts(period: &mut PeriodCounts, journey: &str, counts: &ActivityCounts) {
     let own = period.journeys.entry(journey.to_owned()).or_default();
     for sum in [own, period.total.get_or_insert_default()] {
         sum.entered += counts.entered;
@@ -132,24 +132,24 @@ fn add(period: &mut PeriodCounts, journey: &str, counts: &ActivityCounts) {
 }
 
 /// The response with its periods and no counts.
-fn empty(request: &v1::CountByWeekRequest) -> Result<CountByWeekResponse, Status> {
+fn empty_response(request: &v1::CountByWeekRequest) -> Result<CountByWeekResponse, Status> {
     let zone = sojourn_journey::data::reading::zone(&request.time_zone)
         .map_err(|why| errors::invalid_field("time_zone", why))?;
     let weeks = match request.weeks {
         0 => DEFAULT_WEEKS,
-        weeks if weeks <= limits::WEEKS => weeks,
+        weeks if weeks <= limits::MAX_WEEKS_PER_REQUEST => weeks,
         _ => {
-            let why = format!("expected at most {}", limits::WEEKS);
+            let why = format!("expected at most {}", limits::MAX_WEEKS_PER_REQUEST);
             return Err(errors::invalid_field("weeks", why));
         }
     };
-    let mut all = lay_out(request.at(), &zone, weeks.into())
+    let mut all = build_periods(request.at(), &zone, weeks.into())
         .map_err(|_| errors::invalid_field("at", "the time is out of range"))?;
     all.time_zone.clone_from(&request.time_zone);
     Ok(all)
 }
 
-fn lay_out(at: i64, zone: &TimeZone, weeks: i64) -> Result<CountByWeekResponse, jiff::Error> {
+fn build_periods(at: i64, zone: &TimeZone, weeks: i64) -> Result<CountByWeekResponse, jiff::Error> {
     let now = Timestamp::from_microsecond(at)?.to_zoned(zone.clone());
     let weekday = i64::from(now.weekday().to_monday_zero_offset());
     let monday = now.date().checked_sub(weekday.days())?;

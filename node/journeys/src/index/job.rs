@@ -2,7 +2,7 @@
 //! thread with a low priority.
 
 use super::Indexes;
-use crate::executions::reading;
+use crate::executions::run_blocking_read;
 use parking_lot::{Mutex, MutexGuard};
 use sojourn_cluster::{Role, background};
 use sojourn_engine::owner::Shard;
@@ -14,18 +14,18 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// The interval between rounds, and the longest that one works.
-const ROUND: Duration = Duration::from_secs(1);
+const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a round spends on changes while signals keep arriving.
-const BUSY_ROUND: Duration = Duration::from_millis(20);
+const BUSY_ROUND_BUDGET: Duration = Duration::from_millis(20);
 /// It then leaves them for this many times as long, because a single batch can take more than its
 /// share.
-const REST: u32 = 49;
+const REST_TO_WORK_RATIO: u32 = 49;
 /// Signals have subsided once the backlog is this many times a round's changes, as it is after an
 /// import.
-const SUBSIDED: usize = 1_000;
+const QUIET_BACKLOG_RATIO: usize = 1_000;
 /// A backlog of up to this many customers is left to the next query, so that light traffic does not
 /// pay for rereading.
-const SMALL_BACKLOG: usize = 1_024;
+const MAX_DEFERRED_CUSTOMERS: usize = 1_024;
 
 struct Indexer {
     api: Arc<ApiContext>,
@@ -56,9 +56,9 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
 
 async fn run(indexer: Arc<Indexer>) {
     loop {
-        let next = tokio::time::sleep(ROUND);
+        let next = tokio::time::sleep(ROUND_INTERVAL);
         let indexer = indexer.clone();
-        if let Err(error) = reading(move || Ok(indexer.round()?)).await {
+        if let Err(error) = run_blocking_read(move || Ok(indexer.run_round()?)).await {
             tracing::error!(%error, "cannot update the indexes");
         }
         next.await;
@@ -66,7 +66,7 @@ async fn run(indexer: Arc<Indexer>) {
 }
 
 impl Indexer {
-    fn round(&self) -> std::io::Result<()> {
+    fn run_round(&self) -> std::io::Result<()> {
         let mut behind = Vec::new();
         let mut changed = 0;
         let mut stale = 0;
@@ -79,18 +79,18 @@ impl Indexer {
                 let _freed_after_unlocking = shard.context.state.lock().indexes.take();
                 continue;
             }
-            let indexes = Indexes::of(&shard);
+            let indexes = Indexes::for_shard(&shard);
             let mut tables = indexes.tables.lock();
             changed += indexes.take_changes(&mut tables);
             stale += tables.backlog();
             built += u64::from(tables.is_built());
             bytes += (tables.executions.bytes() + tables.customers.bytes()) as u64;
-            if tables.unread(tables.furthest_behind()).is_some() && !tables.has_failed {
+            if tables.first_unread_hash(tables.furthest_behind()).is_some() && !tables.has_failed {
                 behind.push((shard, indexes.clone()));
             }
         }
 
-        if stale <= SMALL_BACKLOG {
+        if stale <= MAX_DEFERRED_CUSTOMERS {
             behind.retain(|(_, indexes)| !indexes.tables.lock().is_built());
         }
         *self.status.lock() = (built, bytes);
@@ -100,11 +100,13 @@ impl Indexer {
 
         behind.sort_by_cached_key(|(_, indexes)| Reverse(indexes.tables.lock().backlog()));
         let start = Instant::now();
-        let is_busy = stale < changed * SUBSIDED;
+        let is_busy = stale < changed * QUIET_BACKLOG_RATIO;
         let is_rested = start >= *self.rests_until.lock();
         let has_time = |is_built: bool| {
-            let may_reread = !is_busy || (is_rested && start.elapsed() < BUSY_ROUND);
-            (may_reread || !is_built) && start.elapsed() < ROUND && !self.api.closing.is_cancelled()
+            let may_reread = !is_busy || (is_rested && start.elapsed() < BUSY_ROUND_BUDGET);
+            (may_reread || !is_built)
+                && start.elapsed() < ROUND_INTERVAL
+                && !self.api.closing.is_cancelled()
         };
 
         background::run(|| {
@@ -112,7 +114,7 @@ impl Indexer {
                 advance(shard, indexes, has_time);
             }
             if is_busy && is_rested {
-                *self.rests_until.lock() = start + start.elapsed() * REST;
+                *self.rests_until.lock() = start + start.elapsed() * REST_TO_WORK_RATIO;
             }
         })
     }
@@ -123,7 +125,7 @@ impl Indexer {
 fn advance(shard: &Shard, indexes: &Indexes, has_time: impl Fn(bool) -> bool) {
     let mut tables = indexes.tables.lock();
     while has_time(tables.is_built())
-        && let Some(work) = tables.work(tables.furthest_behind())
+        && let Some(work) = tables.next_work(tables.furthest_behind())
     {
         let part = tables.furthest_behind();
         let version = tables.version;

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 /// A block with more rows is split. A change copies one block, so its cost doesn't depend on the
 /// size of the table.
-const BLOCK_ROWS: usize = 512;
+const MAX_ROWS_PER_BLOCK: usize = 512;
 
 /// Consecutive rows of a table. They are stored by column, so that a query reads only the fields
 /// that it needs.
@@ -77,7 +77,7 @@ impl<B: Block> Table<B> {
 /// Copies rows into blocks of similar size that have no spare capacity.
 fn split<B: Block>(rows: &B) -> Vec<B> {
     let hashes = rows.hashes();
-    let count = hashes.len().div_ceil(BLOCK_ROWS);
+    let count = hashes.len().div_ceil(MAX_ROWS_PER_BLOCK);
     let size = hashes.len().div_ceil(count.max(1));
     let mut blocks = Vec::with_capacity(count);
     let mut start = 0;
@@ -136,7 +136,7 @@ mod tests {
             let expected = counts.iter().flat_map(|(hash, n)| (0..*n).map(|_| *hash));
             assert_eq!(table.blocks.concat(), Vec::from_iter(expected));
             let mut sizes = table.blocks.iter().map(Vec::len);
-            assert!(sizes.all(|size| (1..BLOCK_ROWS + 9).contains(&size)));
+            assert!(sizes.all(|size| (1..MAX_ROWS_PER_BLOCK + 9).contains(&size)));
             let mut neighbours = table.blocks.windows(2);
             assert!(neighbours.all(|two| two[0].last() < two[1].first()));
         }

@@ -2,16 +2,16 @@
 //! on the catalog's owner.
 
 use super::drafts;
-use super::{JourneysService, copy_templates, published};
+use super::{JourneysService, copy_templates, find_published};
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::TextKind;
-use sojourn_engine::convert::api::problem_to;
+use sojourn_engine::convert::api::problem_to_proto;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compile::Journey;
-use sojourn_journey::language::compiled::{Action, Body, Compiled};
-use sojourn_node_runtime::access::no_workspace;
-use sojourn_node_runtime::access::rule::refused;
+use sojourn_journey::language::compiled::{Action, Body, CompiledJourney};
+use sojourn_node_runtime::access::rule::record_refusal;
+use sojourn_node_runtime::access::workspace_not_found;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -33,12 +33,12 @@ impl JourneysService {
         let from = self.readable_source(call, space, &request.from_workspace)?;
         // An open cluster would otherwise create a workspace for a mistyped name.
         if !workspaces::exists(&self.api, &self.api.catalog.state(), space) {
-            return Err(no_workspace(space));
+            return Err(workspace_not_found(space));
         }
 
         let (text, tests) = self.source_texts(from, request)?;
         let name = &request.journey;
-        let target = published(&self.api, space, name).ok();
+        let target = find_published(&self.api, space, name).ok();
         let draft = stored::CatalogDraft {
             workspace: space.to_owned(),
             journey: name.clone(),
@@ -55,7 +55,7 @@ impl JourneysService {
         let journey = compile_offline(text.clone()).await?;
         let id = TextId { kind: TextKind::JourneyDraft, workspace: space, name };
         let outcome = put_revised(&self.api, call, by, id, |all, revision| {
-            drafts::saving(all, draft, if request.replace { revision } else { 0 })
+            drafts::prepare_save(all, draft, if request.replace { revision } else { 0 })
         })
         .await?;
         if outcome.conflict {
@@ -73,7 +73,7 @@ impl JourneysService {
         };
         let mut response = self.check_copy(space, text, journey.as_deref()).await?;
         (response.copied_templates, response.kept_templates) = templates;
-        response.draft = outcome.current.as_deref().map(drafts::head_to);
+        response.draft = outcome.current.as_deref().map(drafts::summary_to_proto);
         Ok(response)
     }
 
@@ -96,7 +96,8 @@ impl JourneysService {
         let access = self.api.catalog.access();
         let allowed = call.caller.require(&access, Permission::JourneysRead, from);
         let operation = rpc::journeys::CopyJourney::PATH;
-        allowed.map_err(|status| refused(&self.api, &call.caller, operation, from, status))?;
+        allowed
+            .map_err(|status| record_refusal(&self.api, &call.caller, operation, from, status))?;
         workspaces::require_open(&self.api, from)?;
         Ok(from)
     }
@@ -123,7 +124,7 @@ impl JourneysService {
             return Ok((draft.text.clone(), draft.tests.clone()));
         }
 
-        let journey = published(&self.api, from, name)?;
+        let journey = find_published(&self.api, from, name)?;
         let number = match request.version {
             0 => journey.live,
             number => number,
@@ -138,21 +139,21 @@ impl JourneysService {
         &self,
         space: &str,
         text: String,
-        journey: Option<&Compiled>,
+        journey: Option<&CompiledJourney>,
     ) -> Result<v1::CopyJourneyResponse, Status> {
         let problems = match self.compile(space, text).await? {
             Ok(checked) => checked.warnings,
             Err(problems) => problems,
         };
         let mut response = v1::CopyJourneyResponse {
-            problems: problems.iter().map(problem_to).collect(),
+            problems: problems.iter().map(problem_to_proto).collect(),
             ..Default::default()
         };
         if let Some(journey) = journey {
-            let known = self.known(space);
-            response.missing_endpoints = missing(journey, endpoint_of, known.endpoints);
-            response.missing_templates = missing(journey, template_of, known.templates);
-            let saved = crate::audiences::index(&self.api.catalog.newest(), space);
+            let known = self.compile_context(space);
+            response.missing_endpoints = missing_names(journey, endpoint_of, known.endpoints);
+            response.missing_templates = missing_names(journey, template_of, known.templates);
+            let saved = crate::audiences::audience_index(&self.api.catalog.newest_view(), space);
             let absent = journey.audiences().into_iter().filter(|name| saved.get(name).is_none());
             response.missing_audiences = absent.map(str::to_owned).collect();
         }
@@ -161,7 +162,7 @@ impl JourneysService {
 }
 
 /// Compiles a journey without its workspace, in which a missing endpoint could be an error.
-async fn compile_offline(text: String) -> Result<Option<Box<Compiled>>, Status> {
+async fn compile_offline(text: String) -> Result<Option<Box<CompiledJourney>>, Status> {
     let compile = move || {
         let checked = Journey::compile_published(&text).ok()?;
         Some(Box::new(checked.compiled))
@@ -172,8 +173,8 @@ async fn compile_offline(text: String) -> Result<Option<Box<Compiled>>, Status> 
 }
 
 /// The fixed names that the journey's actions use and that do not exist.
-fn missing(
-    journey: &Compiled,
+fn missing_names(
+    journey: &CompiledJourney,
     name_of: fn(&Action) -> Option<&str>,
     existing: Option<BTreeSet<String>>,
 ) -> Vec<String> {

@@ -7,7 +7,7 @@ use sojourn_engine::actions::email::pictures::SCHEME;
 use sojourn_engine::actions::email::template::{Library, is_layout, layout_name, split_name};
 use sojourn_engine::catalog::{TextKind, Texts};
 use sojourn_journey::feature::Feature;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -25,7 +25,7 @@ pub(super) async fn copy(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::CopyJourneyRequest,
-    journey: &Compiled,
+    journey: &CompiledJourney,
     text: &str,
 ) -> Result<(Vec<String>, Vec<String>), Status> {
     let space = workspace(&request.workspace)?;
@@ -41,7 +41,7 @@ pub(super) async fn copy(
     if may_save {
         kept.extend(copy_pictures(api, call, request, text).await?);
     }
-    for original in needed(journey, &source) {
+    for original in needed_templates(journey, &source) {
         let name = &original.journey;
         let existing = before.get(name);
         let is_current = existing.is_some_and(|old| is_same(old, original));
@@ -67,7 +67,7 @@ pub(super) async fn copy(
         let id = TextId { kind: TextKind::Template, workspace: space, name };
         let save = |all: &Texts, _| {
             let expected = existing.map_or(0, |old| old.revision);
-            templates::saving(all, new, expected, with_history)
+            templates::prepare_save(all, new, expected, with_history)
                 .map_err(|why| format!("the draft was saved, but template `{name}` was not: {why}"))
         };
         if put_revised(api, call, by, id, save).await?.conflict {
@@ -95,7 +95,7 @@ async fn copy_pictures(
     let by = actor(&request.actor)?;
     let before = api.catalog.texts(TextKind::Picture);
     let used: Vec<_> = before
-        .of(workspace(&request.from_workspace)?)
+        .in_workspace(workspace(&request.from_workspace)?)
         .filter(|picture| text.contains(&format!("{SCHEME}{}", picture.journey)))
         .collect();
 
@@ -113,7 +113,7 @@ async fn copy_pictures(
         }
         let id = TextId { kind: TextKind::Picture, workspace: space, name: &put.name };
         let save = |all: &Texts, _| {
-            pictures::saving(all, &put, space)
+            pictures::prepare_save(all, &put, space)
                 .map_err(|why| format!("the draft was saved, but {why}"))
         };
         put_revised(api, call, by, id, save).await?;
@@ -127,7 +127,7 @@ fn is_same(one: &CatalogDraft, other: &CatalogDraft) -> bool {
 
 /// Layouts come first. A default follows its variants, so that repeating an interrupted copy
 /// completes it.
-fn needed<'a>(journey: &Compiled, source: &'a Library) -> Vec<&'a CatalogDraft> {
+fn needed_templates<'a>(journey: &CompiledJourney, source: &'a Library) -> Vec<&'a CatalogDraft> {
     let with_variants = |names: Vec<&str>| -> Vec<&'a CatalogDraft> {
         let defaults: BTreeSet<&str> = names.into_iter().map(|name| split_name(name).0).collect();
         source

@@ -5,21 +5,21 @@ use sojourn_journey::customers::customer::{Attribute, Customer};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::language::compile::Checked;
+use sojourn_journey::language::compile::CheckedJourney;
 use sojourn_journey::problem::{Problem, Severity};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1;
 
 /// Adds the warnings to a journey that was compiled from `text`. They quote no value, because the
 /// author may not be allowed to read customers' data.
-pub(super) fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Checked) {
-    let Checked { compiled, warnings } = checked;
+pub(super) fn add(api: &ApiContext, space: &str, text: &str, checked: &mut CheckedJourney) {
+    let CheckedJourney { compiled, warnings } = checked;
     if !compiled.has_date_entries() {
         return;
     }
 
     let types = api.shards.signal_types.types(space).types;
-    let examples = Vec::from_iter(types.iter().map(|seen| (&seen.r#type, example(seen))));
+    let examples = Vec::from_iter(types.iter().map(|seen| (&seen.r#type, example_customer(seen))));
     for (index, rule) in compiled.entry.iter().enumerate() {
         let Some(date) = &rule.date else { continue };
         let Some((kind, _)) =
@@ -28,7 +28,7 @@ pub(super) fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Check
             continue;
         };
 
-        let (line, column) = position::of(text, "entry", index);
+        let (line, column) = position::line_and_column(text, "entry", index);
         warnings.push(Problem {
             path: format!("entry[{index}].date"),
             line,
@@ -38,7 +38,7 @@ pub(super) fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Check
                  enter",
                 date.source()
             ),
-            help: Some(sojourn_journey::data::reading::DATE_FORMS.to_owned()),
+            help: Some(sojourn_journey::data::reading::DATE_FORMATS_ADVICE.to_owned()),
             severity: Severity::Warning,
             code: None,
         });
@@ -46,7 +46,7 @@ pub(super) fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Check
 }
 
 /// A customer with the recent text attributes of a signal type.
-fn example(seen: &v1::SignalType) -> Customer {
+fn example_customer(seen: &v1::SignalType) -> Customer {
     let mut customer = Customer::new(Identifier { name: "id".to_owned(), value: String::new() });
     for field in seen.attributes.iter().filter(|field| field.kind == "text") {
         let attribute = Attribute {

@@ -31,7 +31,7 @@ impl JourneysService {
         if request.time_zone.is_empty() {
             request.time_zone = workspaces::find(api, &api.catalog.state(), &space)?.time_zone;
         }
-        let mut all = empty(&request)?;
+        let mut all = empty_response(&request)?;
         let here = |shard: Arc<Shard>, _| {
             std::future::ready(Ok(count(&shard, &space, &request.journey, all.clone())))
         };
@@ -65,7 +65,7 @@ fn count(
         }
         for period in all.days.iter_mut().chain(&mut all.previous) {
             let sum = sum_of(counts, period);
-            add(period, name, &sum);
+            add_counts(period, name, &sum);
         }
         let imported = all.imported.entry(name.clone()).or_default();
         imported.skipped = counts.imported;
@@ -88,7 +88,7 @@ fn sum_of(counts: &JourneyHours, period: &DailyPeriod) -> DailyCounts {
     sum
 }
 
-fn add(period: &mut DailyPeriod, journey: &str, counts: &DailyCounts) {
+fn add_counts(period: &mut DailyPeriod, journey: &str, counts: &DailyCounts) {
     if *counts == DailyCounts::default() {
         return;
     }
@@ -108,7 +108,7 @@ fn merge(all: &mut GetDailyCountsResponse, part: GetDailyCountsResponse) {
     let sums = all.days.iter_mut().chain(&mut all.previous);
     for (sum, period) in sums.zip(part.days.iter().chain(&part.previous)) {
         for (journey, counts) in &period.journeys {
-            add(sum, journey, counts);
+            add_counts(sum, journey, counts);
         }
     }
     for (journey, theirs) in part.imported {
@@ -122,7 +122,7 @@ fn merge(all: &mut GetDailyCountsResponse, part: GetDailyCountsResponse) {
 fn finish(all: &mut GetDailyCountsResponse) {
     if let Some(current) = &mut all.current {
         for (journey, counts) in all.days.iter().flat_map(|day| &day.journeys) {
-            add(current, journey, counts);
+            add_counts(current, journey, counts);
         }
     }
     all.imported.retain(|_, imported| imported.skipped > 0);
@@ -137,24 +137,28 @@ fn finish(all: &mut GetDailyCountsResponse) {
 }
 
 /// The response with its periods and no counts.
-fn empty(request: &GetDailyCountsRequest) -> Result<GetDailyCountsResponse, Status> {
+fn empty_response(request: &GetDailyCountsRequest) -> Result<GetDailyCountsResponse, Status> {
     let zone = sojourn_journey::data::reading::zone(&request.time_zone)
         .map_err(|why| errors::invalid_field("time_zone", why))?;
     let days = match request.days {
         0 => DEFAULT_DAYS,
-        days if days <= limits::DAYS => days,
+        days if days <= limits::MAX_DAYS_PER_REQUEST => days,
         _ => {
-            let why = format!("expected at most {}", limits::DAYS);
+            let why = format!("expected at most {}", limits::MAX_DAYS_PER_REQUEST);
             return Err(errors::invalid_field("days", why));
         }
     };
-    let mut all = lay_out(request.at(), &zone, days.into())
+    let mut all = build_periods(request.at(), &zone, days.into())
         .map_err(|_| errors::invalid_field("at", "the time is out of range"))?;
     all.time_zone.clone_from(&request.time_zone);
     Ok(all)
 }
 
-fn lay_out(at: i64, zone: &TimeZone, days: i64) -> Result<GetDailyCountsResponse, jiff::Error> {
+fn build_periods(
+    at: i64,
+    zone: &TimeZone,
+    days: i64,
+) -> Result<GetDailyCountsResponse, jiff::Error> {
     let full_hour = |time: i64| time + (-time).rem_euclid(HOUR);
     let now = Timestamp::from_microsecond(at)?.to_zoned(zone.clone());
     let start = |day: i64| -> Result<i64, jiff::Error> {

@@ -1,12 +1,12 @@
 //! `Journeys.Delete`, which runs on the catalog's owner. It hides a journey that has no active
 //! executions, but keeps its definitions and version numbers so that old timelines stay readable.
 
-use super::{JourneysService, published, refuse_generated};
-use sojourn_engine::catalog::view::{JourneyView, state_to};
+use super::{JourneysService, find_published, refuse_generated};
+use sojourn_engine::catalog::view::{JourneyView, journey_state_to_proto};
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1::JourneyState::Draining;
 use sojourn_proto::{stored, v1};
@@ -22,11 +22,11 @@ impl JourneysService {
         let space = workspace(&request.workspace)?;
         let name = &request.journey;
         refuse_generated(name)?;
-        let journey = published(&self.api, space, name)?;
+        let journey = find_published(&self.api, space, name)?;
         if journey.deleted {
             return Ok(v1::DeleteJourneyResponse {});
         }
-        self.nobody_inside(call, space, request).await?;
+        self.require_no_executions(call, space, request).await?;
 
         if request.version > 0 {
             if journey.open_versions().any(|v| v.version == request.version) {
@@ -39,17 +39,17 @@ impl JourneysService {
                 return Err(with_reason(Code::NotFound, "not_found", text));
             }
             // Customers cannot enter a version that is not live.
-            self.mark(call, space, request, None).await?;
+            self.set_deleted(call, space, request, None).await?;
             return Ok(v1::DeleteJourneyResponse {});
         }
 
-        let position = self.mark(call, space, request, None).await?;
+        let position = self.set_deleted(call, space, request, None).await?;
         // A customer may have entered since the count. Keep half of the time for undoing the
         // deletion.
-        let until = Instant::now() + call.left() / 2;
-        let behind = lagging(&self.api, position, until).await;
+        let until = Instant::now() + call.time_left() / 2;
+        let behind = wait_for_shards(&self.api, position, until).await;
         let empty = match behind.first() {
-            None => self.nobody_inside(call, space, request).await,
+            None => self.require_no_executions(call, space, request).await,
             Some(shard) => {
                 let text =
                     format!("shard {} has not received the change yet: try again", shard.shard);
@@ -57,32 +57,32 @@ impl JourneysService {
             }
         };
         if let Err(inside) = empty {
-            self.mark(call, space, request, Some(&*journey)).await?;
+            self.set_deleted(call, space, request, Some(&*journey)).await?;
             return Err(inside);
         }
         Ok(v1::DeleteJourneyResponse {})
     }
 
     /// Marks the journey or version as deleted, or returns the journey to an earlier state.
-    async fn mark(
+    async fn set_deleted(
         &self,
         call: &CallContext,
         space: &str,
         request: &v1::DeleteJourneyRequest,
         earlier: Option<&JourneyView>,
     ) -> Result<u64, Status> {
-        let state = earlier.map_or(Draining, |j| state_to(j.state));
+        let state = earlier.map_or(Draining, |j| journey_state_to_proto(j.state));
         let deleted = earlier.is_none();
         let key = (space.to_owned(), request.journey.clone());
 
-        let changed = self.api.catalog.change(actor(&request.actor)?, call.left(), |now| {
+        let changed = self.api.catalog.change(actor(&request.actor)?, call.time_left(), |now| {
             if !now.journeys.contains_key(&key) {
                 return Err(format!("no journey {} was published", key.1));
             }
             if deleted {
                 now.batches.may_delete(space, &key.1, request.version)?;
             } else {
-                self.check_return(now, &key)?;
+                self.check_restorable(now, &key)?;
             }
             Ok(Some(Change::State(stored::SetJourneyState {
                 workspace: key.0.clone(),
@@ -94,17 +94,17 @@ impl JourneysService {
                 discard_entries: false,
             })))
         });
-        changed.await.map_err(errors::not_changed)
+        changed.await.map_err(errors::change_failed)
     }
 
-    async fn nobody_inside(
+    async fn require_no_executions(
         &self,
         call: &CallContext,
         space: &str,
         request: &v1::DeleteJourneyRequest,
     ) -> Result<(), Status> {
         let name = &request.journey;
-        let (counters, _) = super::figures::exact(&self.api, call, space, name).await?;
+        let (counters, _) = super::figures::exact_counters(&self.api, call, space, name).await?;
         let total = counters.total(space, name, request.version);
         let inside = total.active();
         let waiting = total.entries.waiting;

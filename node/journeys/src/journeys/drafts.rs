@@ -16,27 +16,32 @@ use tonic::{Code, Status};
 ///
 /// # Errors
 /// Names those that do not.
-pub(crate) fn can_be_kept(api: &ApiContext) -> Result<(), Status> {
-    updated(api, &api.topology.without_drafts())
+pub(crate) fn require_cluster_support(api: &ApiContext) -> Result<(), Status> {
+    require_upgraded(api, &api.topology.nodes_without_drafts())
 }
 
-/// [`can_be_kept`], as the check of an RPC.
-pub(crate) async fn check<R>(api: &ApiContext, _: &CallContext, _: &R) -> Result<(), Status> {
-    can_be_kept(api)
+/// [`require_cluster_support`], as the check of an RPC.
+pub(crate) async fn check_drafts_supported<R>(
+    api: &ApiContext,
+    _: &CallContext,
+    _: &R,
+) -> Result<(), Status> {
+    require_cluster_support(api)
 }
 
-/// Like [`can_be_kept`], but checks only the catalog's owner, which would ignore unknown fields.
+/// Like [`require_cluster_support`], but checks only the catalog's owner, which would ignore
+/// unknown fields.
 ///
 /// # Errors
 /// Names it.
-pub(crate) fn owner_knows(api: &ApiContext) -> Result<(), Status> {
+pub(crate) fn require_owner_support(api: &ApiContext) -> Result<(), Status> {
     let owner = api.membership.catalog_owner();
-    let mut earlier = api.topology.without_drafts();
+    let mut earlier = api.topology.nodes_without_drafts();
     earlier.retain(|node| Some(*node) == owner);
-    updated(api, &earlier)
+    require_upgraded(api, &earlier)
 }
 
-fn updated(api: &ApiContext, earlier: &[NodeId]) -> Result<(), Status> {
+fn require_upgraded(api: &ApiContext, earlier: &[NodeId]) -> Result<(), Status> {
     if earlier.is_empty() {
         return Ok(());
     }
@@ -70,11 +75,11 @@ pub(crate) async fn put(
     };
     validate(&draft, "journey")?;
     let id = TextId { kind: TextKind::JourneyDraft, workspace: space, name: journey };
-    let save = |all: &Texts, _| saving(all, draft, request.expected_revision);
+    let save = |all: &Texts, _| prepare_save(all, draft, request.expected_revision);
     let outcome = put_revised(api, call, by, id, save).await?;
     Ok(v1::PutDraftResponse {
         saved: !outcome.conflict,
-        draft: outcome.current.as_deref().map(draft_to),
+        draft: outcome.current.as_deref().map(draft_to_proto),
     })
 }
 
@@ -82,33 +87,33 @@ pub(crate) async fn put(
 ///
 /// # Errors
 /// There is no room.
-pub fn saving(
+pub fn prepare_save(
     drafts: &Texts,
     draft: stored::CatalogDraft,
     expected: u64,
 ) -> Result<TextEdit, String> {
     let bytes = |draft: &stored::CatalogDraft| draft.text.len() + draft.tests.len();
     let now = drafts.get(&draft.workspace, &draft.journey);
-    if now.is_some_and(|now| says_the_same(now, &draft)) {
+    if now.is_some_and(|now| has_same_content(now, &draft)) {
         return Ok(TextEdit::Unchanged);
     }
     if now.map_or(0, |now| now.revision) != expected {
         return Ok(TextEdit::Conflict);
     }
 
-    let count = drafts.of(&draft.workspace).count();
-    if now.is_none() && count >= limits::DRAFTS {
+    let count = drafts.in_workspace(&draft.workspace).count();
+    if now.is_none() && count >= limits::MAX_DRAFTS_PER_WORKSPACE {
         return Err(format!(
             "workspace {} has {count} drafts, at most {} are allowed: delete some",
             draft.workspace,
-            limits::DRAFTS
+            limits::MAX_DRAFTS_PER_WORKSPACE
         ));
     }
     let others = drafts.bytes() - now.map_or(0, |now| bytes(now));
-    if others + bytes(&draft) > limits::DRAFTS_BYTES {
+    if others + bytes(&draft) > limits::MAX_TOTAL_DRAFT_BYTES {
         return Err(format!(
             "the drafts would exceed {} bytes in total: delete some",
-            limits::DRAFTS_BYTES
+            limits::MAX_TOTAL_DRAFT_BYTES
         ));
     }
     Ok(TextEdit::Save(Box::new(draft)))
@@ -130,10 +135,10 @@ pub(crate) async fn delete(
 
     let outcome = delete_revised(api, call, by, id, expected).await?;
     let remaining = outcome.current.as_deref().filter(|_| !outcome.deleted);
-    Ok(v1::DeleteDraftResponse { deleted: outcome.deleted, draft: remaining.map(draft_to) })
+    Ok(v1::DeleteDraftResponse { deleted: outcome.deleted, draft: remaining.map(draft_to_proto) })
 }
 
-fn says_the_same(now: &stored::CatalogDraft, new: &stored::CatalogDraft) -> bool {
+fn has_same_content(now: &stored::CatalogDraft, new: &stored::CatalogDraft) -> bool {
     now.text == new.text
         && now.tests == new.tests
         && now.liquid == new.liquid
@@ -156,20 +161,20 @@ pub fn validate(draft: &stored::CatalogDraft, field: &'static str) -> Result<(),
         return Err(errors::invalid_field(field, expected));
     }
     let bytes = draft.text.len() + draft.tests.len();
-    if bytes > limits::DRAFT_BYTES {
-        let most = limits::DRAFT_BYTES;
+    if bytes > limits::MAX_DRAFT_BYTES {
+        let most = limits::MAX_DRAFT_BYTES;
         let text = format!("{bytes} bytes including the tests: expected at most {most}");
         return Err(errors::invalid_field("text", text));
     }
     Ok(())
 }
 
-pub(crate) fn draft_to(draft: &stored::CatalogDraft) -> v1::Draft {
-    v1::Draft { text: draft.text.clone(), tests: draft.tests.clone(), ..head_to(draft) }
+pub(crate) fn draft_to_proto(draft: &stored::CatalogDraft) -> v1::Draft {
+    v1::Draft { text: draft.text.clone(), tests: draft.tests.clone(), ..summary_to_proto(draft) }
 }
 
-/// Like [`draft_to`], without the texts.
-pub(crate) fn head_to(draft: &stored::CatalogDraft) -> v1::Draft {
+/// Like [`draft_to_proto`], without the texts.
+pub(crate) fn summary_to_proto(draft: &stored::CatalogDraft) -> v1::Draft {
     v1::Draft {
         journey: draft.journey.clone(),
         text: String::new(),

@@ -5,7 +5,7 @@ pub(super) mod trial;
 
 use super::JourneysService;
 use prost::Message;
-use sojourn_engine::actions::endpoints::{BACKOFF_FIRST_MS, Gone, secret_problem};
+use sojourn_engine::actions::endpoints::{BACKOFF_FIRST_MS, GoneEndpoint, secret_problem};
 use sojourn_engine::actions::outgoing;
 use sojourn_engine::catalog::{CatalogState, WorkspaceView};
 use sojourn_engine::clock;
@@ -24,26 +24,26 @@ use tokio::sync::mpsc;
 use tonic::Status;
 
 /// The minimum rate, in attempts per second.
-const RATE_LEAST: f64 = 0.001;
+const MIN_RATE_PER_SECOND: f64 = 0.001;
 /// The maximum rate, in attempts per second.
-const RATE_MOST: f64 = 100_000.0;
+const MAX_RATE_PER_SECOND: f64 = 100_000.0;
 /// The most attempts to one endpoint at once.
-const CONCURRENCY_MOST: u32 = 10_000;
+const MAX_CONCURRENCY: u32 = 10_000;
 /// The highest failure threshold of a circuit breaker.
-const BREAKER_FAILURES_MOST: u32 = 1_000_000;
+const MAX_BREAKER_FAILURES: u32 = 1_000_000;
 /// The longest pause of a breaker: an hour.
-const BREAKER_PAUSE_MS_MOST: u32 = 3_600_000;
+const MAX_BREAKER_PAUSE_MS: u32 = 3_600_000;
 
 /// Characters of the reason why an endpoint is disabled.
-const WHY_MOST: usize = 500;
+const MAX_REASON_CHARS: usize = 500;
 /// The retry delay for recording a disabled endpoint in the catalog.
-const AGAIN: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// How long to wait for the other nodes' endpoint states.
-const OTHERS_WITHIN: Duration = Duration::from_secs(1);
+const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The journeys of a workspace whose live version sends to an endpoint.
-pub(crate) fn users(workspace: &WorkspaceView, endpoint: &str) -> Vec<String> {
+pub(crate) fn journeys_using(workspace: &WorkspaceView, endpoint: &str) -> Vec<String> {
     let there = |action: &Action| {
         let to = action.to.as_ref().map(|to| to.source.as_str());
         action.kind.has_endpoint() && to == Some(endpoint)
@@ -114,30 +114,30 @@ fn validate(secrets: &SecretReader, endpoint: v1::Endpoint) -> Result<v1::Endpoi
     }
 
     let rate = endpoint.rate;
-    if rate != 0.0 && !(RATE_LEAST..=RATE_MOST).contains(&rate) {
+    if rate != 0.0 && !(MIN_RATE_PER_SECOND..=MAX_RATE_PER_SECOND).contains(&rate) {
         return Err(errors::invalid_field(
             "endpoint.rate",
             format!(
-                "it is {rate} per second: expected {RATE_LEAST} to {RATE_MOST}, or 0 for no limit"
+                "it is {rate} per second: expected {MIN_RATE_PER_SECOND} to {MAX_RATE_PER_SECOND}, or 0 for no limit"
             ),
         ));
     }
-    if endpoint.concurrency > CONCURRENCY_MOST {
+    if endpoint.concurrency > MAX_CONCURRENCY {
         return Err(errors::invalid_field(
             "endpoint.concurrency",
-            format!("expected at most {CONCURRENCY_MOST}"),
+            format!("expected at most {MAX_CONCURRENCY}"),
         ));
     }
-    if endpoint.breaker_failures > BREAKER_FAILURES_MOST {
+    if endpoint.breaker_failures > MAX_BREAKER_FAILURES {
         return Err(errors::invalid_field(
             "endpoint.breaker_failures",
-            format!("expected at most {BREAKER_FAILURES_MOST}"),
+            format!("expected at most {MAX_BREAKER_FAILURES}"),
         ));
     }
-    if endpoint.breaker_pause_ms > BREAKER_PAUSE_MS_MOST {
+    if endpoint.breaker_pause_ms > MAX_BREAKER_PAUSE_MS {
         return Err(errors::invalid_field(
             "endpoint.breaker_pause_ms",
-            format!("expected at most {BREAKER_PAUSE_MS_MOST}"),
+            format!("expected at most {MAX_BREAKER_PAUSE_MS}"),
         ));
     }
 
@@ -158,12 +158,12 @@ pub(crate) async fn states(
     }
     let method = rpc::journeys::ListEndpoints;
     let responses =
-        every_node::forward(api, call, request, method, Peers::Responding, Some(OTHERS_WITHIN))
+        every_node::forward(api, call, request, method, Peers::Responding, Some(PEER_TIMEOUT))
             .await;
     for response in responses {
         for state in response.states {
             if let Some(known) = states.iter_mut().find(|s| s.name == state.name) {
-                add(known, state);
+                merge_state(known, state);
             }
         }
     }
@@ -171,7 +171,7 @@ pub(crate) async fn states(
 }
 
 /// Merges in another node's state of an endpoint.
-pub fn add(known: &mut v1::EndpointState, other: v1::EndpointState) {
+pub fn merge_state(known: &mut v1::EndpointState, other: v1::EndpointState) {
     let trouble = |s: &v1::EndpointState| {
         let breaker = match s.breaker() {
             v1::Breaker::Unspecified | v1::Breaker::Closed => 0,
@@ -199,7 +199,7 @@ pub fn add(known: &mut v1::EndpointState, other: v1::EndpointState) {
 }
 
 /// The change that disables an endpoint after 410 Gone; `None` if the endpoint has changed since.
-pub(crate) fn disabled(
+pub(crate) fn disabling_change(
     now: &CatalogState,
     workspace: &str,
     given: &v1::Endpoint,
@@ -214,7 +214,7 @@ pub(crate) fn disabled(
     let endpoint = v1::Endpoint {
         disabled: Some(v1::EndpointDisabled {
             at: clock::wall().0,
-            why: why.chars().take(WHY_MOST).collect(),
+            why: why.chars().take(MAX_REASON_CHARS).collect(),
         }),
         ..endpoint
     };
@@ -223,13 +223,16 @@ pub(crate) fn disabled(
 
 /// Disables endpoints that respond with 410 Gone, until the node stops. It records that in the
 /// catalog, so that every node knows, even after a restart.
-pub(super) async fn disable_gone(api: Arc<ApiContext>, gone: &mut mpsc::UnboundedReceiver<Gone>) {
+pub(super) async fn disable_gone(
+    api: Arc<ApiContext>,
+    gone: &mut mpsc::UnboundedReceiver<GoneEndpoint>,
+) {
     while let Some(gone) = gone.recv().await {
         // An older owner would save the endpoint again instead of disabling it.
         api.catalog.level().wait_for(Feature::DisabledEndpoints).await;
 
         let is_as_it_was = || {
-            let view = api.catalog.newest();
+            let view = api.catalog.newest_view();
             let workspace = view.workspace(&gone.workspace);
             workspace.and_then(|w| w.endpoints.get(&gone.endpoint.name)) == Some(&gone.endpoint)
         };
@@ -253,7 +256,7 @@ pub(super) async fn disable_gone(api: Arc<ApiContext>, gone: &mut mpsc::Unbounde
                     tracing::debug!(endpoint = gone.endpoint.name, %error, "not disabled yet")
                 }
             }
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 }

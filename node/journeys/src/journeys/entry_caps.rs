@@ -14,22 +14,26 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long a signal waits for its reservation, during which the customer's other inputs wait too.
-const WITHIN: Duration = Duration::from_secs(5);
+const RESERVATION_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause between attempts, for example while the catalog elects an owner.
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Whether a reservation has a place, or why that is unknown.
-type Outcome = Result<bool, String>;
+type ReservationResult = Result<bool, String>;
 
 /// This node's reservations on their way to the catalog's owner.
 #[derive(Default)]
-pub struct Reservations(Batcher<EntryReservation, Outcome>);
+pub struct Reservations(Batcher<EntryReservation, ReservationResult>);
 
 impl Reservations {
     /// Returns whether the reservation has a place. Repeating it is safe, because its ticket takes
     /// at most one.
-    pub async fn reserve(&self, api: &Arc<ApiContext>, wanted: EntryReservation) -> Outcome {
-        let until = Instant::now() + WITHIN;
+    pub async fn reserve(
+        &self,
+        api: &Arc<ApiContext>,
+        wanted: EntryReservation,
+    ) -> ReservationResult {
+        let until = Instant::now() + RESERVATION_TIMEOUT;
         loop {
             let known = api.catalog.state().entry_caps.known_result(&wanted);
             if let Some(granted) = known {
@@ -45,18 +49,18 @@ impl Reservations {
                 let forwarded = self.0.submit(wanted.clone(), until, serve).await;
                 forwarded.unwrap_or_else(|error| Err(error.to_string()))
             };
-            if outcome.is_ok() || Instant::now() + PAUSE >= until {
+            if outcome.is_ok() || Instant::now() + RETRY_DELAY >= until {
                 return outcome;
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 }
 
-async fn forward(api: Arc<ApiContext>, mut backlog: Backlog<EntryReservation, Outcome>) {
+async fn forward(api: Arc<ApiContext>, mut backlog: Backlog<EntryReservation, ReservationResult>) {
     while backlog.has_more() {
         let mut batch = Vec::new();
-        for waiter in backlog.take(api.catalog.reservations_at_once(), |_| Some(1)) {
+        for waiter in backlog.take(api.catalog.max_reservations_in_flight(), |_| Some(1)) {
             match api.catalog.state().entry_caps.known_result(&waiter.request) {
                 Some(granted) => waiter.respond(Ok(granted)),
                 None => batch.push(waiter),
@@ -71,7 +75,7 @@ async fn forward(api: Arc<ApiContext>, mut backlog: Backlog<EntryReservation, Ou
         let owner = api.membership.catalog_owner();
         let given_up = async {
             while Instant::now() < until && api.membership.catalog_owner() == owner {
-                tokio::time::sleep(PAUSE).await;
+                tokio::time::sleep(RETRY_DELAY).await;
             }
         };
         let response = tokio::select! {
@@ -88,8 +92,8 @@ async fn forward(api: Arc<ApiContext>, mut backlog: Backlog<EntryReservation, Ou
 
 async fn ask_owner(
     api: &ApiContext,
-    batch: &[Waiter<EntryReservation, Outcome>],
-) -> Result<Vec<Outcome>, String> {
+    batch: &[Waiter<EntryReservation, ReservationResult>],
+) -> Result<Vec<ReservationResult>, String> {
     let membership = &api.membership;
     let owner = membership.catalog_owner().ok_or("the catalog has no owner")?;
     let channel = membership.transport.channel(owner);

@@ -4,13 +4,13 @@
 use crate::limits;
 use prost::Message;
 use sojourn_cluster::NodeId;
-use sojourn_engine::convert::tally::tally_from;
+use sojourn_engine::convert::tally::tally_from_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::forward::to_owner::wait;
+use sojourn_node_runtime::forward::to_owner::wait_before_retry;
 use sojourn_node_runtime::membership::topology::Owner;
 use sojourn_proto::cluster as wire;
 use sojourn_proto::cluster::nodes_client::NodesClient;
@@ -20,21 +20,21 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 /// How long an approximate count waits for shards without a local replica.
-const LOOSE_WITHIN: Duration = Duration::from_secs(1);
+const APPROXIMATE_COUNT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The counters of a journey in every shard, linearizable, and the positions that they are exact
 /// for.
 ///
 /// # Errors
 /// A shard that no node answers for within the deadline.
-pub async fn exact(
+pub async fn exact_counters(
     api: &ApiContext,
     call: &CallContext,
     workspace: &str,
     journey: &str,
 ) -> Result<(Tally, Vec<v1::Position>), Status> {
     let shards = 0..api.shards.count();
-    let asked = shards.map(|shard| of_shard(api, call, shard, workspace, journey));
+    let asked = shards.map(|shard| shard_counters(api, call, shard, workspace, journey));
     let mut all = Tally::default();
     let mut positions = Vec::new();
     for (counters, position) in futures::future::try_join_all(asked).await? {
@@ -44,11 +44,11 @@ pub async fn exact(
     Ok((all, positions))
 }
 
-/// Like [`exact`], but skips and lists the shards that have no owner.
+/// Like [`exact_counters`], but skips and lists the shards that have no owner.
 ///
 /// # Errors
 /// An answer cannot be read.
-pub async fn present(
+pub async fn available_counters(
     api: &ApiContext,
     call: &CallContext,
     workspace: &str,
@@ -58,7 +58,7 @@ pub async fn present(
     let call = &CallContext { until, ..*call };
     let shards = 0..api.shards.count();
     let asked = shards.map(|shard| async move {
-        let counters = of_shard(api, call, shard, workspace, journey).await;
+        let counters = shard_counters(api, call, shard, workspace, journey).await;
         (shard, counters)
     });
 
@@ -80,15 +80,20 @@ pub async fn present(
 
 /// Approximate counters for a journey, or for all if its name is empty. They come from local
 /// replicas, or else from owners that respond promptly.
-pub async fn loose(api: &ApiContext, call: &CallContext, workspace: &str, journey: &str) -> Tally {
-    let until = call.until.min(Instant::now() + LOOSE_WITHIN);
+pub async fn approximate_counters(
+    api: &ApiContext,
+    call: &CallContext,
+    workspace: &str,
+    journey: &str,
+) -> Tally {
+    let until = call.until.min(Instant::now() + APPROXIMATE_COUNT_TIMEOUT);
     let call = &CallContext { until, ..*call };
     let mut all = Tally::default();
     let mut elsewhere = Vec::new();
     for shard in 0..api.shards.count() {
         match api.shards.local(shard) {
-            Some(replica) => all.merge(&taken(&replica, workspace, journey).0),
-            None => elsewhere.push(of_shard(api, call, shard, workspace, journey)),
+            Some(replica) => all.merge(&replica_counters(&replica, workspace, journey).0),
+            None => elsewhere.push(shard_counters(api, call, shard, workspace, journey)),
         }
     }
     for (counters, _) in futures::future::join_all(elsewhere).await.into_iter().flatten() {
@@ -97,13 +102,13 @@ pub async fn loose(api: &ApiContext, call: &CallContext, workspace: &str, journe
     all
 }
 
-fn taken(replica: &Shard, workspace: &str, journey: &str) -> (Tally, v1::Position) {
+fn replica_counters(replica: &Shard, workspace: &str, journey: &str) -> (Tally, v1::Position) {
     let state = replica.context.state.lock();
     let position = v1::Position { shard: replica.number.into(), index: state.applied };
     (state.counters.of_journey(workspace, journey), position)
 }
 
-async fn of_shard(
+async fn shard_counters(
     api: &ApiContext,
     call: &CallContext,
     shard: u16,
@@ -116,7 +121,7 @@ async fn of_shard(
         match api.topology.owner(shard) {
             Owner::Here(replica) => {
                 if replica.group.read_index(call.until).await.is_ok() {
-                    return Ok(taken(&replica, workspace, journey));
+                    return Ok(replica_counters(&replica, workspace, journey));
                 }
             }
             Owner::There(node) => {
@@ -125,21 +130,21 @@ async fn of_shard(
                     workspace: workspace.to_owned(),
                     journey: journey.to_owned(),
                 };
-                if let Some(found) = ask(api, call, node, request).await? {
+                if let Some(found) = fetch_counters(api, call, node, request).await? {
                     return Ok(found);
                 }
             }
             Owner::Unknown => {}
         }
 
-        if !wait(call, version.changed()).await {
+        if !wait_before_retry(call, version.changed()).await {
             return Err(api.owners.not_owner(shard));
         }
     }
 }
 
 /// Returns `None` if the node does not respond or does not own the shard.
-async fn ask(
+async fn fetch_counters(
     api: &ApiContext,
     call: &CallContext,
     node: NodeId,
@@ -149,7 +154,8 @@ async fn ask(
         return Ok(None);
     };
     let shard = request.shard;
-    let mut client = NodesClient::new(channel).max_decoding_message_size(limits::ANSWER_BYTES);
+    let mut client =
+        NodesClient::new(channel).max_decoding_message_size(limits::MAX_PEER_RESPONSE_BYTES);
     let answer = tokio::time::timeout_at(call.until, client.counters(request)).await;
     let Ok(Ok(answer)) = answer else {
         return Ok(None);
@@ -164,7 +170,7 @@ async fn ask(
         errors::with_reason(Code::Internal, "internal", text)
     };
     let meta = stored::ShardMeta::decode(answer.counters).map_err(|e| unreadable(e.to_string()))?;
-    let counters = tally_from(meta.counters).map_err(|e| unreadable(e.to_string()))?;
+    let counters = tally_from_proto(meta.counters).map_err(|e| unreadable(e.to_string()))?;
     let position = v1::Position { shard, index: answer.applied };
     Ok(Some((counters, position)))
 }

@@ -3,7 +3,7 @@
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::catalog::entry_caps::EntryCaps;
 use sojourn_journey::customers::contact::message::action_at;
-use sojourn_journey::language::compiled::{Action, Body, Compiled};
+use sojourn_journey::language::compiled::{Action, Body, CompiledJourney};
 use sojourn_journey::language::place::Place;
 use sojourn_journey::reports::tally::{MessageTally, Tally};
 use sojourn_proto::v1;
@@ -18,7 +18,7 @@ struct Message {
 }
 
 impl Message {
-    fn of(action: &Action) -> Message {
+    fn from_action(action: &Action) -> Message {
         let key = |name: &str| match &action.body {
             Body::Map(keys) => match keys.get(name)? {
                 Body::Text(text) => Some(text.source.clone()),
@@ -56,17 +56,17 @@ impl Message {
     }
 }
 
-fn compiled(journey: &JourneyView, version: u32) -> Option<&Compiled> {
+fn compiled_version(journey: &JourneyView, version: u32) -> Option<&CompiledJourney> {
     let version = if version == 0 { journey.live } else { version };
     journey.versions.get(&version)?.compiled.as_deref().ok()
 }
 
 fn messages(journey: &JourneyView, version: u32) -> Vec<Message> {
-    compiled(journey, version)
+    compiled_version(journey, version)
         .into_iter()
-        .flat_map(Compiled::actions)
+        .flat_map(CompiledJourney::actions)
         .filter(|action| action.kind.can_be_message())
-        .map(Message::of)
+        .map(Message::from_action)
         .collect()
 }
 
@@ -76,7 +76,7 @@ pub fn stage_and_label(
     version: u32,
     place: &str,
 ) -> Option<(String, String)> {
-    let message = Message::of(action_at(compiled(journey, version)?, place)?);
+    let message = Message::from_action(action_at(compiled_version(journey, version)?, place)?);
     Some((message.stage, message.label))
 }
 
@@ -131,14 +131,15 @@ pub(super) fn entry_caps(
     caps: &EntryCaps,
     version: u32,
 ) -> Vec<v1::EntryCapReport> {
-    let capped = compiled(journey, version).into_iter().flat_map(|c| &c.entry).filter_map(|rule| {
-        let cap = rule.cap.as_ref()?;
-        let taken = caps.taken(workspace, &journey.name, &cap.counter);
-        Some(v1::EntryCapReport {
-            place: rule.place.clone(),
-            at_most: cap.at_most,
-            taken: u32::try_from(taken).unwrap_or(u32::MAX),
-        })
-    });
+    let capped =
+        compiled_version(journey, version).into_iter().flat_map(|c| &c.entry).filter_map(|rule| {
+            let cap = rule.cap.as_ref()?;
+            let taken = caps.places_taken(workspace, &journey.name, &cap.counter);
+            Some(v1::EntryCapReport {
+                place: rule.place.clone(),
+                at_most: cap.at_most,
+                taken: u32::try_from(taken).unwrap_or(u32::MAX),
+            })
+        });
     capped.collect()
 }

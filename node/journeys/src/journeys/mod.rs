@@ -30,16 +30,16 @@ pub(crate) mod ways;
 
 pub(crate) use register::register;
 
-use endpoints::definition::{self, Prepared};
-use endpoints::{disabled, users};
+use endpoints::definition::{self, PreparedEndpoint};
+use endpoints::{disabling_change, journeys_using};
 use prost::Message;
-use report::{look_inside, report};
+use report::{add_active_execution_metrics, report};
 use sojourn_engine::actions::email::template::is_layout;
-use sojourn_engine::catalog::view::state_to;
+use sojourn_engine::catalog::view::journey_state_to_proto;
 use sojourn_engine::catalog::{CatalogState, JourneyView, TextKind};
-use sojourn_engine::convert::api::problem_to;
+use sojourn_engine::convert::api::problem_to_proto;
 use sojourn_engine::erasure::quotes::remove_quote;
-use sojourn_journey::language::compile::{Checked, Journey, Known};
+use sojourn_journey::language::compile::{CheckedJourney, CompileContext, Journey};
 use sojourn_journey::language::document;
 use sojourn_journey::language::template::Syntax;
 use sojourn_journey::problem::Problem;
@@ -54,17 +54,17 @@ use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{stored, v1};
 use std::sync::Arc;
 use tonic::{Code, Status};
-use ways::add_ways;
+use ways::add_transition_counts;
 
 service!(JourneysService);
 
 impl JourneysService {
-    fn known(&self, space: &str) -> Known {
-        let view = self.api.catalog.newest();
+    fn compile_context(&self, space: &str) -> CompileContext {
+        let view = self.api.catalog.newest_view();
         let endpoints = view.workspace(space).map(|w| w.endpoints.keys().cloned().collect());
         let texts = self.api.catalog.texts(TextKind::Template);
         let templates = texts
-            .of(space)
+            .in_workspace(space)
             .filter(|saved| !is_layout(saved))
             .map(|template| template.journey.clone());
 
@@ -74,7 +74,7 @@ impl JourneysService {
         let record = state.workspaces.get(space);
         let audiences = view.workspace(space).into_iter().flat_map(|w| w.audiences.all());
 
-        Known {
+        CompileContext {
             time_zone: record.map(|w| w.time_zone.clone()).unwrap_or_default(),
             locale: record.map(|w| w.locale.clone()).unwrap_or_default(),
             without_relay: relay.is_none(),
@@ -86,14 +86,14 @@ impl JourneysService {
             audiences: Some(audiences.map(|saved| saved.audience.name.clone()).collect()),
             identity: view.identity(space).cloned(),
             contact: Some(contact.unwrap_or_default()),
-            ..Known::default()
+            ..CompileContext::default()
         }
     }
 
     /// A file keeps the syntax of its newest published version, so that publishing it again does
     /// not change its meaning.
     fn syntax_of(&self, space: &str, text: &str) -> Syntax {
-        let view = self.api.catalog.newest();
+        let view = self.api.catalog.newest_view();
         let same = view
             .workspace(space)
             .into_iter()
@@ -111,10 +111,10 @@ impl JourneysService {
         &self,
         space: &str,
         text: String,
-    ) -> Result<Result<Checked, Vec<Problem>>, Status> {
+    ) -> Result<Result<CheckedJourney, Vec<Problem>>, Status> {
         let mut compiled = self.compile_text(space, text.clone()).await?;
         if let Ok(checked) = &mut compiled {
-            template_values::add(&self.api, space, &text, checked).await;
+            template_values::add_warnings(&self.api, space, &text, checked).await;
         }
         Ok(compiled)
     }
@@ -123,19 +123,19 @@ impl JourneysService {
         &self,
         space: &str,
         text: String,
-    ) -> Result<Result<Checked, Vec<Problem>>, Status> {
+    ) -> Result<Result<CheckedJourney, Vec<Problem>>, Status> {
         sojourn_node_runtime::signal_types::sync::refresh(&self.api.membership).await;
-        let mut known = Known {
+        let mut known = CompileContext {
             seen: Some(self.api.shards.signal_types.names(space)),
             now: Some(sojourn_engine::clock::wall()),
             syntax: self.syntax_of(space, &text),
-            ..self.known(space)
+            ..self.compile_context(space)
         };
 
         let templates = self.api.actions.templates(space);
         let api = self.api.clone();
         let space = space.to_owned();
-        let compile = move || -> Result<Checked, Vec<Problem>> {
+        let compile = move || -> Result<CheckedJourney, Vec<Problem>> {
             let lacking = templates
                 .all()
                 .filter(|t| text.contains(&t.journey))
@@ -157,7 +157,7 @@ impl JourneysService {
         space: &str,
         journey: &JourneyView,
     ) -> v1::JourneyInfo {
-        let counters = figures::loose(&self.api, call, space, &journey.name).await;
+        let counters = figures::approximate_counters(&self.api, call, space, &journey.name).await;
         info(space, journey, &counters)
     }
 
@@ -168,16 +168,16 @@ impl JourneysService {
         r: &v1::PutEndpointRequest,
     ) -> Result<v1::PutEndpointResponse, Status> {
         let space = workspace(&r.workspace)?;
-        let Prepared { endpoint, warnings } = match &r.endpoint {
+        let PreparedEndpoint { endpoint, warnings } = match &r.endpoint {
             Some(endpoint) if !r.disable.is_empty() => {
-                Prepared { endpoint: endpoint.clone(), warnings: Vec::new() }
+                PreparedEndpoint { endpoint: endpoint.clone(), warnings: Vec::new() }
             }
             _ => definition::prepare(&self.api, call, space, r.endpoint.clone()).await?,
         };
 
         let put = |now: &CatalogState| {
             if !r.disable.is_empty() {
-                return disabled(now, space, &endpoint, &r.disable);
+                return disabling_change(now, space, &endpoint, &r.disable);
             }
             Some(stored::PutEndpoint {
                 workspace: space.to_owned(),
@@ -187,9 +187,9 @@ impl JourneysService {
         };
         self.api
             .catalog
-            .change(actor(&r.actor)?, call.left(), |now| Ok(put(now).map(Change::PutEndpoint)))
+            .change(actor(&r.actor)?, call.time_left(), |now| Ok(put(now).map(Change::PutEndpoint)))
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
         Ok(v1::PutEndpointResponse { endpoint: Some(endpoint), warnings })
     }
 
@@ -201,8 +201,8 @@ impl JourneysService {
     ) -> Result<v1::DeleteEndpointResponse, Status> {
         let space = workspace(&r.workspace)?;
         let key = (space.to_owned(), r.name.clone());
-        let view = self.api.catalog.newest();
-        let users = view.workspace(space).map(|w| users(w, &key.1));
+        let view = self.api.catalog.newest_view();
+        let users = view.workspace(space).map(|w| journeys_using(w, &key.1));
         if let Some(users) = users.filter(|users| !users.is_empty()) {
             return Err(errors::with_reason(
                 tonic::Code::FailedPrecondition,
@@ -218,11 +218,11 @@ impl JourneysService {
 
         self.api
             .catalog
-            .change(actor(&r.actor)?, call.left(), |now| {
+            .change(actor(&r.actor)?, call.time_left(), |now| {
                 if !now.endpoints.contains_key(&key) {
                     return Err(format!("no endpoint {} exists in workspace {}", key.1, key.0));
                 }
-                let mut streams = now.event_streams.of(space).flat_map(|s| &s.settings);
+                let mut streams = now.event_streams.in_workspace(space).flat_map(|s| &s.settings);
                 if let Some(stream) = streams.find(|stream| stream.endpoint == key.1) {
                     return Err(format!(
                         "endpoint {} is used by event stream {}; change or delete the stream first",
@@ -233,7 +233,7 @@ impl JourneysService {
                 Ok(Some(Change::DeleteEndpoint(stored::DeleteEndpoint { workspace, name })))
             })
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
         Ok(v1::DeleteEndpointResponse {})
     }
 }
@@ -242,8 +242,12 @@ impl JourneysService {
 ///
 /// # Errors
 /// There is none of this name.
-pub fn published(api: &ApiContext, space: &str, name: &str) -> Result<Arc<JourneyView>, Status> {
-    let view = api.catalog.newest();
+pub fn find_published(
+    api: &ApiContext,
+    space: &str,
+    name: &str,
+) -> Result<Arc<JourneyView>, Status> {
+    let view = api.catalog.newest_view();
     view.workspace(space).and_then(|w| w.journeys.get(name)).cloned().ok_or_else(|| {
         let text = format!("no journey {name} was published in workspace {space}");
         with_reason(Code::NotFound, "not_found", text)
@@ -252,7 +256,7 @@ pub fn published(api: &ApiContext, space: &str, name: &str) -> Result<Arc<Journe
 
 /// Fails for the journey of a broadcast, which only the broadcast controls.
 pub(crate) fn refuse_generated(name: &str) -> Result<(), Status> {
-    let Some(broadcast) = sojourn_journey::customers::broadcast::of_journey(name) else {
+    let Some(broadcast) = sojourn_journey::customers::broadcast::broadcast_of_journey(name) else {
         return Ok(());
     };
     let text = format!(
@@ -270,7 +274,7 @@ fn info(space: &str, journey: &JourneyView, counters: &Tally) -> v1::JourneyInfo
     v1::JourneyInfo {
         name: journey.name.clone(),
         title: live.map_or_else(|| journey.name.clone(), |c| c.title.clone()),
-        state: state_to(journey.state) as i32,
+        state: journey_state_to_proto(journey.state) as i32,
         live_version: journey.live,
         rollout: journey.rollout,
         deleted: journey.deleted,
@@ -303,12 +307,12 @@ impl JourneysService {
         let space = workspace(&request.workspace)?;
         let response = match self.compile(space, request.text).await? {
             Ok(checked) => v1::ValidateResponse {
-                problems: checked.warnings.iter().map(problem_to).collect(),
+                problems: checked.warnings.iter().map(problem_to_proto).collect(),
                 journey: checked.compiled.name,
                 valid: true,
             },
             Err(problems) => v1::ValidateResponse {
-                problems: problems.iter().map(problem_to).collect(),
+                problems: problems.iter().map(problem_to_proto).collect(),
                 journey: String::new(),
                 valid: false,
             },
@@ -322,8 +326,8 @@ impl JourneysService {
         request: v1::ListJourneysRequest,
     ) -> Result<v1::ListJourneysResponse, Status> {
         let space = workspace(&request.workspace)?;
-        let view = self.api.catalog.newest();
-        let counters = figures::loose(&self.api, &call, space, "").await;
+        let view = self.api.catalog.newest_view();
+        let counters = figures::approximate_counters(&self.api, &call, space, "").await;
         let journeys = view.workspace(space).map(|w| {
             w.journeys
                 .values()
@@ -340,7 +344,7 @@ impl JourneysService {
         request: v1::GetJourneyRequest,
     ) -> Result<v1::GetJourneyResponse, Status> {
         let space = workspace(&request.workspace)?;
-        let journey = published(&self.api, space, &request.journey)?;
+        let journey = find_published(&self.api, space, &request.journey)?;
         let version = if request.version == 0 { journey.live } else { request.version };
         let Some(found) = journey.versions.get(&version) else {
             return Err(with_reason(
@@ -374,23 +378,23 @@ impl JourneysService {
         request: v1::ReportRequest,
     ) -> Result<v1::ReportResponse, Status> {
         let space = workspace(&request.workspace)?;
-        let journey = published(&self.api, space, &request.journey)?;
+        let journey = find_published(&self.api, space, &request.journey)?;
         let (counters, positions, missing) = if request.partial {
-            figures::present(&self.api, &call, space, &request.journey).await?
+            figures::available_counters(&self.api, &call, space, &request.journey).await?
         } else {
             let (counters, positions) =
-                figures::exact(&self.api, &call, space, &request.journey).await?;
+                figures::exact_counters(&self.api, &call, space, &request.journey).await?;
             (counters, positions, Vec::new())
         };
         let total = counters.total(space, &request.journey, request.version);
         let mut report = report(&journey, request.version, &total, positions);
-        add_ways(&mut report, &journey, &counters, request.version);
+        add_transition_counts(&mut report, &journey, &counters, request.version);
         report.messages = messages::message_counts(&journey, &counters, request.version);
         let caps = self.api.catalog.state().entry_caps.clone();
         report.entry_caps = messages::entry_caps(space, &journey, &caps, request.version);
         report.missing_shards = missing;
         if request.inside {
-            look_inside(&self.api, &call, &request, &mut report).await?;
+            add_active_execution_metrics(&self.api, &call, &request, &mut report).await?;
         }
         Ok(report)
     }
@@ -402,12 +406,12 @@ impl JourneysService {
     ) -> Result<v1::ListEndpointsResponse, Status> {
         let space = workspace(&request.workspace)?;
         let mut states = endpoints::states(&self.api, &call, &request, space).await;
-        let view = self.api.catalog.newest();
+        let view = self.api.catalog.newest_view();
         let mut endpoints: Vec<v1::Endpoint> = view
             .workspace(space)
             .map(|w| w.endpoints.values().cloned().collect())
             .unwrap_or_default();
-        if !call.caller.may_see_quotes(&self.api.catalog.access(), space) {
+        if !call.caller.may_see_external_content(&self.api.catalog.access(), space) {
             let errors = states.iter_mut().map(|state| &mut state.error);
             let disabled = endpoints.iter_mut().filter_map(|one| one.disabled.as_mut());
             errors.chain(disabled.map(|one| &mut one.why)).for_each(remove_quote);
@@ -426,8 +430,11 @@ impl JourneysService {
         request: v1::TryRequest,
     ) -> Result<v1::TryResponse, Status> {
         let space = workspace(&request.workspace)?.to_owned();
-        let known = Known { syntax: self.syntax_of(&space, &request.text), ..self.known(&space) };
-        trial::try_out_text(&self.api, &call, &space, known, request).await
+        let known = CompileContext {
+            syntax: self.syntax_of(&space, &request.text),
+            ..self.compile_context(&space)
+        };
+        trial::run_test_file(&self.api, &call, &space, known, request).await
     }
 
     /// Runs on the catalog's owner, because another node may not know yet which version is live.
@@ -442,7 +449,7 @@ impl JourneysService {
                 plan_publish::plan(&self.api, call, space, &checked, &request.text).await
             }
             Err(problems) => Ok(v1::PlanPublishResponse {
-                problems: problems.iter().map(problem_to).collect(),
+                problems: problems.iter().map(problem_to_proto).collect(),
                 ..Default::default()
             }),
         }
@@ -458,14 +465,14 @@ impl JourneysService {
             Ok(checked) => checked,
             Err(problems) => {
                 return Ok(v1::ReplayResponse {
-                    problems: problems.iter().map(problem_to).collect(),
+                    problems: problems.iter().map(problem_to_proto).collect(),
                     ..Default::default()
                 });
             }
         };
         let journey = match request.journey.as_str() {
-            "" => published(&self.api, space, &compiled.compiled.name)?,
-            name => published(&self.api, space, name)?,
+            "" => find_published(&self.api, space, &compiled.compiled.name)?,
+            name => find_published(&self.api, space, name)?,
         };
         replay::replay(&self.api, &call, &request, &journey, compiled).await
     }
@@ -478,7 +485,7 @@ impl JourneysService {
         let space = workspace(&request.workspace)?;
         let drafts = self.api.catalog.texts(TextKind::JourneyDraft);
         Ok(v1::GetDraftResponse {
-            draft: drafts.get(space, &request.journey).map(|d| drafts::draft_to(d)),
+            draft: drafts.get(space, &request.journey).map(|d| drafts::draft_to_proto(d)),
         })
     }
 
@@ -490,7 +497,7 @@ impl JourneysService {
         let space = workspace(&request.workspace)?;
         let drafts = self.api.catalog.texts(TextKind::JourneyDraft);
         Ok(v1::ListDraftsResponse {
-            drafts: drafts.of(space).map(|d| drafts::head_to(d)).collect(),
+            drafts: drafts.in_workspace(space).map(|d| drafts::summary_to_proto(d)).collect(),
         })
     }
 }

@@ -1,6 +1,8 @@
 //! Saves pictures within their limits, for uploads and for copies of journeys.
 
-use crate::limits::{CLUSTER_PICTURE_BYTES, PICTURES, WORKSPACE_PICTURE_BYTES};
+use crate::limits::{
+    MAX_CLUSTER_PICTURE_BYTES, MAX_PICTURES_PER_WORKSPACE, MAX_WORKSPACE_PICTURE_BYTES,
+};
 use sojourn_engine::actions::email::pictures;
 use sojourn_engine::catalog::Texts;
 use sojourn_node_runtime::revised::TextEdit;
@@ -11,7 +13,7 @@ use sojourn_proto::v1;
 ///
 /// # Errors
 /// The name is taken, or there is no room.
-pub fn saving(
+pub fn prepare_save(
     all: &Texts,
     request: &v1::PutPictureRequest,
     space: &str,
@@ -28,7 +30,7 @@ pub fn saving(
         ));
     }
 
-    check_room(all, space, name, data.len())?;
+    check_picture_limits(all, space, name, data.len())?;
     Ok(TextEdit::Save(Box::new(CatalogDraft {
         // The URLs in sent emails keep working.
         text: old.map_or_else(|| pictures::token(data), |old| old.text.clone()),
@@ -37,16 +39,16 @@ pub fn saving(
     })))
 }
 
-fn check_room(all: &Texts, space: &str, name: &str, size: usize) -> Result<(), String> {
+fn check_picture_limits(all: &Texts, space: &str, name: &str, size: usize) -> Result<(), String> {
     let replaced = all.get(space, name).map_or(0, |old| old.data.len());
-    let own: usize = all.of(space).map(|one| one.data.len()).sum();
+    let own: usize = all.in_workspace(space).map(|one| one.data.len()).sum();
     let total: usize = all.all().map(|one| one.data.len()).sum();
-    let limit = if replaced == 0 && all.of(space).count() >= PICTURES {
-        format!("a workspace can have {PICTURES}")
-    } else if own - replaced + size > WORKSPACE_PICTURE_BYTES {
-        format!("a workspace can have {} MiB of", WORKSPACE_PICTURE_BYTES >> 20)
-    } else if total - replaced + size > CLUSTER_PICTURE_BYTES {
-        format!("a cluster can have {} MiB of", CLUSTER_PICTURE_BYTES >> 20)
+    let limit = if replaced == 0 && all.in_workspace(space).count() >= MAX_PICTURES_PER_WORKSPACE {
+        format!("a workspace can have {MAX_PICTURES_PER_WORKSPACE}")
+    } else if own - replaced + size > MAX_WORKSPACE_PICTURE_BYTES {
+        format!("a workspace can have {} MiB of", MAX_WORKSPACE_PICTURE_BYTES >> 20)
+    } else if total - replaced + size > MAX_CLUSTER_PICTURE_BYTES {
+        format!("a cluster can have {} MiB of", MAX_CLUSTER_PICTURE_BYTES >> 20)
     } else {
         return Ok(());
     };

@@ -4,10 +4,10 @@
 use super::figures;
 use sha2::Digest;
 use sojourn_engine::catalog::JourneyView;
-use sojourn_engine::convert::api::problem_to;
+use sojourn_engine::convert::api::problem_to_proto;
 use sojourn_journey::executions::execution::Status;
 use sojourn_journey::language::changes::{Change, ChangeKind, Changes, changes};
-use sojourn_journey::language::compile::Checked;
+use sojourn_journey::language::compile::CheckedJourney;
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Which version a text is, or would be, and whether it is live.
-pub(crate) struct Numbered {
+pub(crate) struct VersionAssignment {
     pub(crate) version: u32,
     pub(crate) exists: bool,
     pub(crate) unchanged: bool,
@@ -24,11 +24,11 @@ pub(crate) struct Numbered {
 
 /// Numbers a text among the published `versions`, each with its hash. The same text is the same
 /// version. If 0.3.0 published it a second time, as Liquid, the later version counts.
-pub(crate) fn numbered<'a>(
+pub(crate) fn assign_version<'a>(
     versions: impl Iterator<Item = (u32, &'a [u8])>,
     live: u32,
     sha256: &[u8],
-) -> Numbered {
+) -> VersionAssignment {
     let mut last = 0;
     let mut same = None;
     for (version, published) in versions {
@@ -37,7 +37,7 @@ pub(crate) fn numbered<'a>(
             same = same.max(Some(version));
         }
     }
-    Numbered {
+    VersionAssignment {
         version: same.unwrap_or(last + 1),
         exists: same.is_some(),
         unchanged: same == Some(live),
@@ -52,11 +52,11 @@ pub(crate) async fn plan(
     api: &ApiContext,
     call: &CallContext,
     space: &str,
-    checked: &Checked,
+    checked: &CheckedJourney,
     text: &str,
 ) -> Result<v1::PlanPublishResponse, tonic::Status> {
     let name = &checked.compiled.name;
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let journey = view.workspace(space).and_then(|w| w.journeys.get(name));
     let live = journey.map_or(0, |j| j.live);
     let sha = sha2::Sha256::digest(text.as_bytes());
@@ -64,13 +64,14 @@ pub(crate) async fn plan(
         .into_iter()
         .flat_map(|j| j.versions.values())
         .map(|v| (v.version, v.sha256.as_slice()));
-    let number = numbered(versions, live, &sha);
+    let number = assign_version(versions, live, &sha);
 
     let (inside, missing) = match journey {
-        None => (Inside::default(), Vec::new()),
+        None => (ActiveCounts::default(), Vec::new()),
         Some(journey) => {
-            let (counters, _, missing) = figures::present(api, call, space, name).await?;
-            (Inside::of(space, journey, &counters), missing)
+            let (counters, _, missing) =
+                figures::available_counters(api, call, space, name).await?;
+            (ActiveCounts::from_counters(space, journey, &counters), missing)
         }
     };
     let compiled = journey.and_then(|j| j.live()).and_then(|v| v.compiled.as_ref().ok());
@@ -88,7 +89,7 @@ pub(crate) async fn plan(
 
     Ok(v1::PlanPublishResponse {
         journey: name.clone(),
-        problems: checked.warnings.iter().map(problem_to).collect(),
+        problems: checked.warnings.iter().map(problem_to_proto).collect(),
         valid: true,
         unchanged: number.unchanged,
         version: number.version,
@@ -97,8 +98,8 @@ pub(crate) async fn plan(
         summary,
         rollout,
         inside: inside.versions.values().sum(),
-        versions: versions_to(&inside.versions),
-        changes: changes.journey.iter().map(change_to).collect(),
+        versions: versions_to_proto(&inside.versions),
+        changes: changes.journey.iter().map(change_to_proto).collect(),
         stages: inside.stages(&changes),
         missing_shards: missing,
     })
@@ -106,15 +107,15 @@ pub(crate) async fn plan(
 
 /// The counts of active executions.
 #[derive(Default)]
-struct Inside {
+struct ActiveCounts {
     versions: BTreeMap<u32, u64>,
     /// By stage and version.
     stages: BTreeMap<String, BTreeMap<u32, u64>>,
 }
 
-impl Inside {
-    fn of(space: &str, journey: &JourneyView, counters: &Tally) -> Inside {
-        let mut inside = Inside::default();
+impl ActiveCounts {
+    fn from_counters(space: &str, journey: &JourneyView, counters: &Tally) -> ActiveCounts {
+        let mut inside = ActiveCounts::default();
         for version in journey.versions.keys() {
             let of_version = counters.total(space, &journey.name, *version);
             if of_version.active() > 0 {
@@ -138,11 +139,13 @@ impl Inside {
         inside
     }
 
-    fn summary(&self, number: &Numbered) -> String {
+    fn summary(&self, number: &VersionAssignment) -> String {
         let all: u64 = self.versions.values().sum();
         let new = match number {
-            Numbered { unchanged: true, .. } => "this definition is already live".to_owned(),
-            Numbered { version, .. } => {
+            VersionAssignment { unchanged: true, .. } => {
+                "this definition is already live".to_owned()
+            }
+            VersionAssignment { version, .. } => {
                 format!("customers who enter from now on get version {version}")
             }
         };
@@ -165,7 +168,7 @@ impl Inside {
         let here = |stage: &str| {
             let versions = self.stages.get(stage);
             let inside = versions.map_or(0, |v| v.values().sum());
-            (inside, versions.map_or(Vec::new(), versions_to))
+            (inside, versions.map_or(Vec::new(), versions_to_proto))
         };
 
         let mut planned: Vec<v1::PlannedStage> = changes
@@ -176,8 +179,8 @@ impl Inside {
                 v1::PlannedStage {
                     stage: stage.stage.clone(),
                     title: stage.title.clone(),
-                    change: stage.kind.map_or(0, kind_to),
-                    changes: stage.changes.iter().map(change_to).collect(),
+                    change: stage.kind.map_or(0, kind_to_proto),
+                    changes: stage.changes.iter().map(change_to_proto).collect(),
                     inside,
                     versions,
                 }
@@ -190,7 +193,7 @@ impl Inside {
                 planned.push(v1::PlannedStage {
                     stage: stage.clone(),
                     title: stage.clone(),
-                    change: kind_to(ChangeKind::Removed),
+                    change: kind_to_proto(ChangeKind::Removed),
                     changes: Vec::new(),
                     inside,
                     versions,
@@ -201,7 +204,7 @@ impl Inside {
     }
 }
 
-fn versions_to(versions: &BTreeMap<u32, u64>) -> Vec<v1::VersionInside> {
+fn versions_to_proto(versions: &BTreeMap<u32, u64>) -> Vec<v1::VersionInside> {
     versions
         .iter()
         .rev()
@@ -209,7 +212,7 @@ fn versions_to(versions: &BTreeMap<u32, u64>) -> Vec<v1::VersionInside> {
         .collect()
 }
 
-fn kind_to(kind: ChangeKind) -> i32 {
+fn kind_to_proto(kind: ChangeKind) -> i32 {
     match kind {
         ChangeKind::Added => v1::ChangeKind::Added as i32,
         ChangeKind::Removed => v1::ChangeKind::Removed as i32,
@@ -217,9 +220,9 @@ fn kind_to(kind: ChangeKind) -> i32 {
     }
 }
 
-fn change_to(change: &Change) -> v1::JourneyChange {
+fn change_to_proto(change: &Change) -> v1::JourneyChange {
     v1::JourneyChange {
-        kind: kind_to(change.kind),
+        kind: kind_to_proto(change.kind),
         place: change.place.clone(),
         text: change.text.clone(),
     }

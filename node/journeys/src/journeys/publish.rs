@@ -2,20 +2,20 @@
 
 use super::JourneysService;
 use super::drafts;
-use super::plan_publish::numbered;
+use super::plan_publish::assign_version;
 use super::rollout;
 use crate::audiences::usage;
 use crate::limits;
 use sha2::Digest;
-use sojourn_engine::convert::api::problem_to;
+use sojourn_engine::convert::api::problem_to_proto;
 use sojourn_engine::convert::signal::Violation;
 use sojourn_journey::feature::{Feature, NEWEST_LEVEL};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::problem::Problem;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{stored, v1};
 use tonic::{Code, Status};
@@ -26,14 +26,14 @@ impl JourneysService {
     /// # Errors
     /// Something is too long, or a node of an earlier version would ignore it or could not run the
     /// journey.
-    pub(crate) async fn can_publish(
+    pub(crate) async fn check_publish(
         &self,
         _: &CallContext,
         request: &v1::PublishRequest,
     ) -> Result<(), Status> {
         for (field, text, most) in [
-            ("note", &request.note, limits::NOTE_BYTES),
-            ("tests", &request.tests, limits::DRAFT_BYTES),
+            ("note", &request.note, limits::MAX_NOTE_BYTES),
+            ("tests", &request.tests, limits::MAX_DRAFT_BYTES),
         ] {
             if text.len() > most {
                 let text = format!("{} bytes: expected at most {most}", text.len());
@@ -42,7 +42,7 @@ impl JourneysService {
         }
 
         if !request.note.is_empty() || !request.tests.is_empty() {
-            drafts::can_be_kept(&self.api)?;
+            drafts::require_cluster_support(&self.api)?;
         }
         match request.share {
             Some(0..100) => self.api.require(Feature::Rollouts)?,
@@ -53,7 +53,7 @@ impl JourneysService {
             }
         }
         if request.expected_live.is_some() {
-            drafts::owner_knows(&self.api)?;
+            drafts::require_owner_support(&self.api)?;
         }
 
         // During an upgrade the owner of the catalog may run a release that knows nothing of
@@ -67,7 +67,7 @@ impl JourneysService {
         Ok(())
     }
 
-    fn require_features(&self, journey: &Compiled) -> Result<(), Status> {
+    fn require_features(&self, journey: &CompiledJourney) -> Result<(), Status> {
         // A cluster without Liquid sends every tag as written anyway.
         let has_liquid = self.api.require(Feature::Liquid).is_ok();
         let is_needed = |feature: &&Feature| has_liquid || **feature != Feature::RelayTags;
@@ -98,12 +98,12 @@ impl JourneysService {
         let position = self
             .api
             .catalog
-            .change(actor(&request.actor)?, call.left(), |state| {
+            .change(actor(&request.actor)?, call.time_left(), |state| {
                 let journey = state.journeys.get(&key);
                 let versions = journey.map_or(&[][..], |j| &j.versions);
                 let live = journey.map_or(0, |j| j.live);
                 let known = versions.iter().map(|v| (v.version, &*v.sha256));
-                let number = numbered(known, live, &sha);
+                let number = assign_version(known, live, &sha);
                 let deleted = journey.is_some_and(|j| j.deleted);
 
                 version = number.version;
@@ -122,7 +122,7 @@ impl JourneysService {
                 }
 
                 if let Some(expected) = request.expected_live.filter(|e| *e != live && !unchanged) {
-                    let text = not_live(&key.1, live, expected);
+                    let text = live_conflict_message(&key.1, live, expected);
                     live_conflict = Some(text.clone());
                     return Err(text);
                 }
@@ -131,11 +131,11 @@ impl JourneysService {
                     sojourn_node_runtime::workspaces::check_journey_quota(state, space)?;
                 }
                 let journeys = state.journeys.keys().filter(|(w, _)| *w == key.0).count();
-                if journey.is_none() && journeys >= limits::JOURNEYS {
+                if journey.is_none() && journeys >= limits::MAX_JOURNEYS_PER_WORKSPACE {
                     return Err(format!(
                         "workspace {} has {journeys} journeys, at most {} are allowed",
                         key.0,
-                        limits::JOURNEYS
+                        limits::MAX_JOURNEYS_PER_WORKSPACE
                     ));
                 }
 
@@ -156,7 +156,8 @@ impl JourneysService {
         if let Some(text) = live_conflict {
             return Err(with_reason(Code::FailedPrecondition, "other_live", text));
         }
-        let lagging = lagging(&self.api, position.map_err(errors::not_changed)?, call.until).await;
+        let lagging =
+            wait_for_shards(&self.api, position.map_err(errors::change_failed)?, call.until).await;
         Ok(v1::PublishResponse {
             journey: name,
             version,
@@ -165,12 +166,12 @@ impl JourneysService {
             ended_rollout: earlier_rollout.filter(|_| rollout.is_none()),
             live: lagging.is_empty(),
             lagging,
-            problems: checked.warnings.iter().map(problem_to).collect(),
+            problems: checked.warnings.iter().map(problem_to_proto).collect(),
         })
     }
 }
 
-fn not_live(journey: &str, live: u32, expected: u32) -> String {
+fn live_conflict_message(journey: &str, live: u32, expected: u32) -> String {
     let now = match live {
         0 => format!("journey {journey} has never been published"),
         live => format!("version {live} of journey {journey} is live"),

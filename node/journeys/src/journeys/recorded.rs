@@ -2,7 +2,7 @@
 
 use crate::limits;
 use sojourn_engine::convert::event::event_from_stored;
-use sojourn_engine::convert::signal::signal_from;
+use sojourn_engine::convert::signal::validate_signal;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::queries::read::{self, ReadError};
@@ -20,21 +20,21 @@ use sojourn_proto::v1;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-const MANUAL: &str = "a manual operation, which is not replayed";
+const MANUAL_OPERATION_REASON: &str = "a manual operation, which is not replayed";
 
 /// A customer's replayable steps, in time order.
 #[derive(Default)]
-pub(crate) struct Recorded {
+pub(crate) struct RecordedSteps {
     pub(crate) steps: Vec<ReplayStep>,
     /// The counts of inputs that cannot be replayed, by reason.
-    pub(crate) without: BTreeMap<String, u64>,
+    pub(crate) left_out: BTreeMap<String, u64>,
     /// The actions without a result so far, by execution ID and number.
-    awaited: HashMap<(String, u64), Awaited>,
+    awaited: HashMap<(String, u64), AwaitedAction>,
     entries: usize,
 }
 
 /// An action whose result is awaited.
-struct Awaited {
+struct AwaitedAction {
     name: String,
     at: Time,
     occurred: Time,
@@ -45,17 +45,17 @@ struct Awaited {
 ///
 /// # Errors
 /// It cannot be read.
-pub(crate) fn recorded(
+pub(crate) fn steps_from_history(
     shard: &Arc<Shard>,
     hash: u64,
     workspace: &str,
     customer: &Identifier,
     journey: &str,
-) -> Result<Recorded, ReadError> {
+) -> Result<RecordedSteps, ReadError> {
     let (bucket, _) = read::bucket(&**shard, hash)?;
     let from = customer_of(&bucket, workspace, customer).map_or(0, |c| c.first_index);
 
-    let mut found = Recorded::default();
+    let mut found = RecordedSteps::default();
     read::records_while(&**shard, hash, from, |record| {
         let decision = Decision::decode(&record.bytes)?;
         if decision.customer != *customer || decision.workspace != workspace {
@@ -67,12 +67,12 @@ pub(crate) fn recorded(
 
         for part in decision.parts.iter().filter(|p| p.journey == journey) {
             let execution = decision.execution_id(part).to_string();
-            found.results(&execution, &part.events, decision.at, decision.occurred);
+            found.add_results(&execution, &part.events, decision.at, decision.occurred);
         }
         match decision.cause {
-            Cause::Signal(signal) => found.signal(signal, decision.occurred, customer),
+            Cause::Signal(signal) => found.add_signal(signal, decision.occurred, customer),
             Cause::Command(_) if decision.parts.iter().any(|p| p.journey == journey) => {
-                found.leave(MANUAL);
+                found.leave_out(MANUAL_OPERATION_REASON);
             }
             _ => {}
         }
@@ -84,17 +84,17 @@ pub(crate) fn recorded(
     Ok(found)
 }
 
-/// Like [`recorded`], for the joined timeline of a customer who has linked identifiers.
+/// Like [`steps_from_history`], for the joined timeline of a customer who has linked identifiers.
 ///
 /// # Errors
 /// An event cannot be read.
-pub(crate) fn of_timeline(
+pub(crate) fn steps_from_timeline(
     entries: Vec<v1::TimelineEntry>,
     customer: &Identifier,
     journey: &str,
-) -> Result<Recorded, ReadError> {
+) -> Result<RecordedSteps, ReadError> {
     use v1::timeline_entry::cause::Cause as EntryCause;
-    let mut found = Recorded::default();
+    let mut found = RecordedSteps::default();
     for mut entry in entries {
         if !found.has_room() {
             break;
@@ -109,11 +109,13 @@ pub(crate) fn of_timeline(
                 .iter()
                 .map(|e| event_from_stored(e.clone(), e.number, at, occurred))
                 .collect::<Result<Vec<Event>, _>>()?;
-            found.results(&part.execution, &events, at, occurred);
+            found.add_results(&part.execution, &events, at, occurred);
         }
         match entry.cause.and_then(|cause| cause.cause) {
-            Some(EntryCause::Signal(signal)) => found.signal(signal, occurred, customer),
-            Some(EntryCause::Command(_)) if !entry.parts.is_empty() => found.leave(MANUAL),
+            Some(EntryCause::Signal(signal)) => found.add_signal(signal, occurred, customer),
+            Some(EntryCause::Command(_)) if !entry.parts.is_empty() => {
+                found.leave_out(MANUAL_OPERATION_REASON)
+            }
             _ => {}
         }
     }
@@ -122,22 +124,22 @@ pub(crate) fn of_timeline(
     Ok(found)
 }
 
-impl Recorded {
-    fn leave(&mut self, why: &str) {
-        *self.without.entry(why.to_owned()).or_default() += 1;
+impl RecordedSteps {
+    fn leave_out(&mut self, why: &str) {
+        *self.left_out.entry(why.to_owned()).or_default() += 1;
     }
 
     /// Counts an entry, and returns whether it is within the limit.
     fn has_room(&mut self) -> bool {
         self.entries += 1;
-        let most = limits::REPLAYED_RECORDS;
+        let most = limits::MAX_REPLAY_DECISIONS_PER_CUSTOMER;
         if self.entries > most {
-            self.leave(&format!("only a customer's first {most} entries are replayed"));
+            self.leave_out(&format!("only a customer's first {most} entries are replayed"));
         }
         self.entries <= most
     }
 
-    fn signal(&mut self, mut sent: v1::Signal, occurred: Time, customer: &Identifier) {
+    fn add_signal(&mut self, mut sent: v1::Signal, occurred: Time, customer: &Identifier) {
         // A replay makes its own notices and dates.
         if is_internal(&sent.r#type) && sent.r#type != sojourn_journey::data::signal::IMPORTED {
             return;
@@ -145,8 +147,8 @@ impl Recorded {
         sent.time = Some(occurred.0);
         // A replay has a clock of its own, on which imported history is live.
         sent.set_history(v1::History::Unspecified);
-        let Ok(checked) = signal_from(sent) else {
-            return self.leave("a signal that this version no longer accepts");
+        let Ok(checked) = validate_signal(sent) else {
+            return self.leave_out("a signal that this version no longer accepts");
         };
         let mut signal = checked.signal;
         if signal.identifiers.first() != Some(customer) {
@@ -157,12 +159,12 @@ impl Recorded {
 
     /// Records the results of awaited actions. Each comes as long after its action as it originally
     /// did.
-    fn results(&mut self, execution: &str, events: &[Event], at: Time, occurred: Time) {
+    fn add_results(&mut self, execution: &str, events: &[Event], at: Time, occurred: Time) {
         for event in events {
             match &event.what {
                 EventKind::Action(action) => {
                     if let Some(name) = action.awaited.clone() {
-                        let made = Awaited { name, at, occurred };
+                        let made = AwaitedAction { name, at, occurred };
                         self.awaited.insert((execution.to_owned(), event.number), made);
                     }
                 }
@@ -184,7 +186,7 @@ impl Recorded {
                     self.steps.push(ReplayStep::Result {
                         at: made.occurred.plus(at.since(made.at)),
                         action: made.name,
-                        result: with_result(result(outcome), given),
+                        result: with_result(attempt_result(outcome), given),
                     });
                 }
                 _ => {}
@@ -202,7 +204,7 @@ fn with_result(result: AttemptResult, given: Option<&Value>) -> AttemptResult {
     }
 }
 
-fn result(outcome: &ActionOutcome) -> AttemptResult {
+fn attempt_result(outcome: &ActionOutcome) -> AttemptResult {
     match outcome.clone() {
         ActionOutcome::Done { detail } => AttemptResult::Done { detail },
         ActionOutcome::Failed { error } => AttemptResult::Failed { error },

@@ -1,6 +1,6 @@
 //! Registers the RPCs for journeys, drafts and endpoints.
 
-use super::endpoints::trial::{CONCURRENCY, EndpointsService};
+use super::endpoints::trial::{EndpointsService, MAX_CONCURRENT_TRIALS};
 use super::{JourneysService, drafts, endpoints};
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
@@ -9,7 +9,7 @@ use sojourn_node_runtime::rpcs;
 pub(crate) fn register(registry: &mut Registry<'_>) {
     rpcs!(registry, JourneysService::from(registry.api.clone()) => journeys {
         Validate => JourneysService::validate, Receiver, JourneysDraft;
-        Publish => JourneysService::publish, CatalogOwner, JourneysPublish, check JourneysService::can_publish;
+        Publish => JourneysService::publish, CatalogOwner, JourneysPublish, check JourneysService::check_publish;
         List => JourneysService::list, Receiver, JourneysRead;
         Get => JourneysService::get, Receiver, JourneysRead;
         Activate => JourneysService::activate, CatalogOwner, JourneysPublish;
@@ -24,14 +24,14 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         PlanPublish => JourneysService::plan_publish, CatalogOwner, JourneysDraft;
         PlanMigration => JourneysService::plan_migration, Receiver, ExecutionsRead, needs Migration;
         Replay => JourneysService::replay, Receiver, ExecutionsRead;
-        PutDraft => drafts::put, CatalogOwner, JourneysDraft, check drafts::check;
-        CopyJourney => JourneysService::copy, CatalogOwner, JourneysDraft, needs Workspaces, limit SMALL_MESSAGE_BYTES;
+        PutDraft => drafts::put, CatalogOwner, JourneysDraft, check drafts::check_drafts_supported;
+        CopyJourney => JourneysService::copy, CatalogOwner, JourneysDraft, needs Workspaces, limit MAX_SMALL_MESSAGE_BYTES;
         GetDraft => JourneysService::get_draft, Receiver, JourneysRead;
         ListDrafts => JourneysService::list_drafts, Receiver, JourneysRead;
-        DeleteDraft => drafts::delete, CatalogOwner, JourneysDraft, check drafts::check;
+        DeleteDraft => drafts::delete, CatalogOwner, JourneysDraft, check drafts::check_drafts_supported;
     });
 
-    let turns = std::sync::Arc::new(tokio::sync::Semaphore::new(CONCURRENCY));
+    let turns = std::sync::Arc::new(tokio::sync::Semaphore::new(MAX_CONCURRENT_TRIALS));
     rpcs!(registry, EndpointsService { api: registry.api.clone(), turns } => endpoints {
         Preview => EndpointsService::preview, Receiver, EndpointsRead;
         Try => EndpointsService::send, Receiver, EndpointsWrite;

@@ -1,18 +1,18 @@
 //! `Journeys.Replay`, which runs recorded inputs through the live version and a new definition.
 //! Each shard's owner replays its own customers, and nothing is changed.
 
-use super::recorded::{Recorded, of_timeline, recorded};
-use super::trial::{audiences, room};
+use super::recorded::{RecordedSteps, steps_from_history, steps_from_timeline};
+use super::trial::{acquire_trial_permit, audiences};
 use crate::executions::filter::Filter;
 use crate::executions::joined::all_entries;
 use crate::executions::list::walk;
-use crate::executions::{reading, unreadable};
+use crate::executions::{read_error_status, run_blocking_read};
 use crate::limits;
-use crate::linking::{customer_or_empty, is_on};
+use crate::linking::{customer_or_empty, is_linking_enabled};
 use sojourn_engine::catalog::JourneyView;
-use sojourn_engine::convert::api::problem_to;
-use sojourn_engine::convert::event::status_to;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::api::problem_to_proto;
+use sojourn_engine::convert::event::status_to_proto;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_engine::shard::replica::customer::customer_of;
@@ -20,9 +20,9 @@ use sojourn_journey::customers::audience::Audience;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::executions::execution::Status as Stands;
-use sojourn_journey::language::compile::Checked;
-use sojourn_journey::language::compiled::Compiled;
-use sojourn_journey::testing::replay::{Replay, Replayed};
+use sojourn_journey::language::compile::CheckedJourney;
+use sojourn_journey::language::compiled::CompiledJourney;
+use sojourn_journey::testing::replay::{Replay, ReplayResult};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::every_shard::every_shard;
@@ -35,10 +35,10 @@ use std::time::Instant;
 use tonic::{Code, Status};
 
 /// The two definitions to compare, and the customers to replay.
-struct Asked {
+struct ReplayQuery {
     filter: Filter,
-    live: Arc<Compiled>,
-    text: Arc<Compiled>,
+    live: Arc<CompiledJourney>,
+    text: Arc<CompiledJourney>,
     audiences: Vec<Arc<Audience>>,
     limit: usize,
     span: Option<v1::TimeRange>,
@@ -55,7 +55,7 @@ pub(crate) async fn replay(
     call: &CallContext,
     request: &v1::ReplayRequest,
     journey: &JourneyView,
-    checked: Checked,
+    checked: CheckedJourney,
 ) -> Result<v1::ReplayResponse, Status> {
     let live = journey.live().and_then(|v| v.compiled.as_ref().ok());
     let Some(live) = live.cloned() else {
@@ -71,32 +71,32 @@ pub(crate) async fn replay(
         started: request.span.into_iter().collect(),
         ..Default::default()
     };
-    let asked = &Arc::new(Asked {
+    let asked = &Arc::new(ReplayQuery {
         span: request.span,
         audiences: audiences(api, workspace(&request.workspace)?),
         api: api.clone(),
         call: *call,
-        filter: Filter::of(workspace(&request.workspace)?, Some(filter)).await?,
+        filter: Filter::from_proto(workspace(&request.workspace)?, Some(filter)).await?,
         live,
         text: Arc::new(checked.compiled.in_workspace(workspace(&request.workspace)?)),
         limit: match request.limit as usize {
-            0 => limits::REPLAYED,
-            limit => limit.min(limits::REPLAYED_MAX),
+            0 => limits::DEFAULT_REPLAY_CUSTOMERS,
+            limit => limit.min(limits::MAX_REPLAY_CUSTOMERS),
         },
     });
 
     let here = |shard: Arc<Shard>, until| async move {
-        let _room = room(api, call).await?;
+        let _room = acquire_trial_permit(api, call).await?;
         let asked = asked.clone();
-        let limit = quota(asked.limit, shard.number, api.shards.count());
-        reading(move || of_shard(&shard, &asked, limit, until)).await
+        let limit = shard_quota(asked.limit, shard.number, api.shards.count());
+        run_blocking_read(move || replay_shard(&shard, &asked, limit, until)).await
     };
     let (parts, missing_shards) =
         every_shard(api, call, request, here, rpc::journeys::Replay).await?;
 
     let mut all = v1::ReplayResponse {
         journey: journey.name.clone(),
-        problems: checked.warnings.iter().map(problem_to).collect(),
+        problems: checked.warnings.iter().map(problem_to_proto).collect(),
         live_version: journey.live,
         live: Some(report(&Replay::new(asked.live.clone()))),
         text: Some(report(&Replay::new(asked.text.clone()))),
@@ -104,7 +104,7 @@ pub(crate) async fn replay(
         ..Default::default()
     };
     for part in parts {
-        add(&mut all, part);
+        merge_response(&mut all, part);
     }
 
     let key = |d: &v1::ReplayDifference| {
@@ -112,37 +112,37 @@ pub(crate) async fn replay(
         (customer.name, customer.value)
     };
     all.differences.sort_by_key(key);
-    all.differences.truncate(limits::REPLAY_NAMED);
+    all.differences.truncate(limits::MAX_REPLAY_DIFFERENCES);
     Ok(all)
 }
 
 /// One shard's share of the customer limit.
-fn quota(limit: usize, shard: u16, shards: u16) -> usize {
+fn shard_quota(limit: usize, shard: u16, shards: u16) -> usize {
     let shards = usize::from(shards.max(1));
     limit / shards + usize::from(usize::from(shard) < limit % shards)
 }
 
-fn of_shard(
+fn replay_shard(
     shard: &Arc<Shard>,
-    asked: &Asked,
+    asked: &ReplayQuery,
     limit: usize,
     until: Instant,
 ) -> Result<v1::ReplayResponse, Status> {
-    let (customers, mut more) = customers(shard, asked, limit, until)?;
+    let (customers, mut more) = recent_customers(shard, asked, limit, until)?;
     let now = sojourn_engine::clock::wall();
     let late = || (Instant::now() >= until).then(|| "the replay ran out of time".to_owned());
     let mut live = Replay::new(asked.live.clone()).with_audiences(&asked.audiences);
     let mut text = Replay::new(asked.text.clone()).with_audiences(&asked.audiences);
     let mut response = v1::ReplayResponse::default();
-    let mut left_out = LeftOut::default();
+    let mut left_out = Omissions::default();
 
     for (hash, customer) in customers {
         if late().is_some() {
             more = true;
             break;
         }
-        let Some((customer, Recorded { steps, without, .. })) =
-            inputs(shard, asked, hash, customer)?
+        let Some((customer, RecordedSteps { steps, left_out: without, .. })) =
+            customer_inputs(shard, asked, hash, customer)?
         else {
             continue;
         };
@@ -150,8 +150,9 @@ fn of_shard(
             left_out.add(why, count, &customer);
         }
 
-        let before = live.customer(&steps, now, late);
-        let after = before.and_then(|before| Ok((before, text.customer(&steps, now, late)?)));
+        let before = live.replay_customer(&steps, now, late);
+        let after =
+            before.and_then(|before| Ok((before, text.replay_customer(&steps, now, late)?)));
         let (before, after) = match after {
             Ok(both) => both,
             Err(_) if late().is_some() => {
@@ -172,11 +173,11 @@ fn of_shard(
         }
         if before.end != after.end {
             response.differ += 1;
-            if response.differences.len() < limits::REPLAY_NAMED {
+            if response.differences.len() < limits::MAX_REPLAY_DIFFERENCES {
                 response.differences.push(v1::ReplayDifference {
-                    customer: Some(identifier_to(&customer)),
-                    live: Some(end(&before)),
-                    text: Some(end(&after)),
+                    customer: Some(identifier_to_proto(&customer)),
+                    live: Some(end_to_proto(&before)),
+                    text: Some(end_to_proto(&after)),
                 });
             }
         }
@@ -191,44 +192,45 @@ fn of_shard(
 
 /// The key and inputs of the customer that a record belongs to; `None` if another of their records
 /// replays them. This blocks while it reads linked records from other shards.
-fn inputs(
+fn customer_inputs(
     shard: &Arc<Shard>,
-    asked: &Asked,
+    asked: &ReplayQuery,
     hash: u64,
     record: Identifier,
-) -> Result<Option<(Identifier, Recorded)>, Status> {
+) -> Result<Option<(Identifier, RecordedSteps)>, Status> {
     let api = &*asked.api;
     let call = &asked.call;
     let workspace = &asked.filter.workspace;
     let journey = &asked.live.name;
 
-    if is_on(api, workspace) {
+    if is_linking_enabled(api, workspace) {
         let runtime = tokio::runtime::Handle::current();
         let customer = runtime.block_on(customer_or_empty(api, call, workspace, &record))?;
         if !customer.links.linked.is_empty() {
-            let records: Vec<Identifier> = customer.owned().cloned().collect();
-            let most = limits::REPLAYED_RECORDS;
+            let records: Vec<Identifier> = customer.owned_identifiers().cloned().collect();
+            let most = limits::MAX_REPLAY_DECISIONS_PER_CUSTOMER;
             let entries = runtime.block_on(all_entries(api, call, workspace, &records, most))?;
             let is_ours = match latest_started(&entries, asked) {
-                Some(id) => {
-                    holds(shard, hash, workspace, &record, id).map_err(|e| unreadable(&e))?
-                }
+                Some(id) => holds_execution(shard, hash, workspace, &record, id)
+                    .map_err(|e| read_error_status(&e))?,
                 None => record == customer.key,
             };
             if !is_ours {
                 return Ok(None);
             }
-            let found = of_timeline(entries, &customer.key, journey).map_err(|e| unreadable(&e))?;
+            let found = steps_from_timeline(entries, &customer.key, journey)
+                .map_err(|e| read_error_status(&e))?;
             return Ok(Some((customer.key, found)));
         }
     }
 
-    let found = recorded(shard, hash, workspace, &record, journey).map_err(|e| unreadable(&e))?;
+    let found = steps_from_history(shard, hash, workspace, &record, journey)
+        .map_err(|e| read_error_status(&e))?;
     Ok(Some((record, found)))
 }
 
 /// The last selected execution in a joined timeline. The record that holds it replays the customer.
-fn latest_started(entries: &[v1::TimelineEntry], asked: &Asked) -> Option<ExecutionId> {
+fn latest_started(entries: &[v1::TimelineEntry], asked: &ReplayQuery) -> Option<ExecutionId> {
     let v1::TimeRange { from, to } = asked.span.unwrap_or_default();
     let is_selected = |event: &v1::Event| {
         matches!(event.what, Some(v1::event::What::Started(_)))
@@ -243,7 +245,7 @@ fn latest_started(entries: &[v1::TimelineEntry], asked: &Asked) -> Option<Execut
     part.execution.parse().ok()
 }
 
-fn holds(
+fn holds_execution(
     shard: &Shard,
     hash: u64,
     workspace: &str,
@@ -254,7 +256,7 @@ fn holds(
     let Some(record) = customer_of(&bucket, workspace, record) else {
         return Ok(false);
     };
-    let found = read::by_id(shard, record, id)?;
+    let found = read::execution_by_id(shard, record, id)?;
     Ok(found.is_some_and(|execution| execution.id(workspace) == id))
 }
 
@@ -262,9 +264,9 @@ type CustomerPosition = (u64, Identifier);
 
 /// Returns the customers whose executions started most recently, up to a limit, and whether there
 /// are more.
-fn customers(
+fn recent_customers(
     shard: &Arc<Shard>,
-    asked: &Asked,
+    asked: &ReplayQuery,
     limit: usize,
     until: Instant,
 ) -> Result<(Vec<CustomerPosition>, bool), Status> {
@@ -292,27 +294,27 @@ fn customers(
         true
     });
 
-    let stopped = stopped.map_err(|e| unreadable(&e))?;
+    let stopped = stopped.map_err(|e| read_error_status(&e))?;
     let customers = started.into_keys().collect();
     Ok((customers, more || stopped.is_some()))
 }
 
 /// What could not be replayed, by reason.
 #[derive(Default)]
-struct LeftOut(BTreeMap<String, (u64, Option<v1::Identifier>)>);
+struct Omissions(BTreeMap<String, (u64, Option<v1::Identifier>)>);
 
 /// The maximum number of distinct reasons per shard. Errors about endless loops name the customer,
 /// so each is distinct.
-const REASONS: usize = 20;
+const MAX_REASONS_PER_SHARD: usize = 20;
 
-impl LeftOut {
+impl Omissions {
     fn add(&mut self, why: String, count: u64, example: &Identifier) {
-        if self.0.len() >= REASONS && !self.0.contains_key(&why) {
+        if self.0.len() >= MAX_REASONS_PER_SHARD && !self.0.contains_key(&why) {
             return;
         }
         let (sum, known) = self.0.entry(why).or_default();
         *sum += count;
-        known.get_or_insert_with(|| identifier_to(example));
+        known.get_or_insert_with(|| identifier_to_proto(example));
     }
 
     fn into_list(self) -> Vec<v1::ReplayLeftOut> {
@@ -323,12 +325,12 @@ impl LeftOut {
     }
 }
 
-fn end(replayed: &Replayed) -> v1::ReplayEnd {
+fn end_to_proto(replayed: &ReplayResult) -> v1::ReplayEnd {
     let Some(end) = &replayed.end else {
         return v1::ReplayEnd::default();
     };
     v1::ReplayEnd {
-        status: status_to(end.status) as i32,
+        status: status_to_proto(end.status) as i32,
         stage: end.stage.clone(),
         outcome: end.outcome.clone().unwrap_or_default(),
         entered_at: replayed.entered.0,
@@ -337,7 +339,7 @@ fn end(replayed: &Replayed) -> v1::ReplayEnd {
 }
 
 fn report(replay: &Replay) -> v1::ReplayReport {
-    let figures = replay.figures();
+    let figures = replay.metrics();
     let stages = replay.compiled().stages.iter().map(|stage| {
         let counted = figures.stages.get(&stage.name);
         let ended: u64 = figures
@@ -362,7 +364,7 @@ fn report(replay: &Replay) -> v1::ReplayReport {
             .outcomes
             .iter()
             .map(|((status, outcome, stage), count)| v1::OutcomeReport {
-                status: status_to(*status) as i32,
+                status: status_to_proto(*status) as i32,
                 outcome: outcome.clone(),
                 stage: stage.clone(),
                 count: *count,
@@ -373,7 +375,7 @@ fn report(replay: &Replay) -> v1::ReplayReport {
 }
 
 /// Adds what another shard found.
-fn add(all: &mut v1::ReplayResponse, part: v1::ReplayResponse) {
+fn merge_response(all: &mut v1::ReplayResponse, part: v1::ReplayResponse) {
     all.customers += part.customers;
     all.signals += part.signals;
     all.more |= part.more;

@@ -1,7 +1,7 @@
 //! Builds the response of `Journeys.Report`.
 
 use sojourn_engine::catalog::JourneyView;
-use sojourn_engine::convert::event::status_to;
+use sojourn_engine::convert::event::status_to_proto;
 use sojourn_journey::reports::tally::JourneyTally;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -9,7 +9,7 @@ use sojourn_proto::v1;
 use tonic::Status;
 
 /// Adds the metrics that have no counters, by scanning the active executions.
-pub(crate) async fn look_inside(
+pub(crate) async fn add_active_execution_metrics(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::ReportRequest,
@@ -46,7 +46,7 @@ pub(crate) async fn look_inside(
         stage.overdue = inside.overdue;
         stage.stalled = inside.stalled;
         stage.incidents = inside.incidents;
-        stage.here_median_seconds = crate::executions::count::median(&inside);
+        stage.here_median_seconds = crate::executions::count::median_seconds(&inside);
         stage.here_longest_seconds = inside.longest as f64 / 1e6;
     }
     Ok(())
@@ -105,7 +105,7 @@ pub(crate) fn report(
             .outcomes
             .iter()
             .map(|((status, outcome, stage), count)| v1::OutcomeReport {
-                status: status_to(*status) as i32,
+                status: status_to_proto(*status) as i32,
                 outcome: outcome.clone(),
                 stage: stage.clone(),
                 count: *count,

@@ -3,7 +3,7 @@
 use super::templates;
 use sojourn_engine::actions::email::template::Library;
 use sojourn_journey::language::action_kind::Destination;
-use sojourn_journey::language::compile::Checked;
+use sojourn_journey::language::compile::CheckedJourney;
 use sojourn_journey::language::compiled::Body;
 use sojourn_journey::problem::{Problem, Severity};
 use sojourn_node_runtime::context::ApiContext;
@@ -14,7 +14,7 @@ pub(super) fn add(
     space: &str,
     text: &str,
     library: &Library,
-    checked: &mut Checked,
+    checked: &mut CheckedJourney,
 ) {
     let senders = api.actions.senders(space);
     let relay = api.actions.relay_for(space);
@@ -22,7 +22,7 @@ pub(super) fn add(
         return;
     }
 
-    let Checked { compiled, warnings } = checked;
+    let CheckedJourney { compiled, warnings } = checked;
     let mut warn = |near: &str, what: String, why: String| {
         let line = (1..)
             .zip(text.lines())
@@ -52,7 +52,7 @@ pub(super) fn add(
     if compiled
         .actions()
         .any(|action| action.kind.goes_to(Destination::Relay) && !has_template(&action.body))
-        && let Some(why) = senders.default_problem(relay.as_deref())
+        && let Some(why) = senders.default_sender_problem(relay.as_deref())
     {
         warn("subject", "emails without a template".to_owned(), why);
     }

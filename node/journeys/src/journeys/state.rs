@@ -1,24 +1,24 @@
 //! `Journeys.Activate` and `Journeys.Deactivate`, which run on the catalog's owner. Both bring a
 //! deleted journey back.
 
-use super::{JourneysService, published, refuse_generated};
+use super::{JourneysService, find_published, refuse_generated};
 use crate::audiences::usage;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::batches::{Control, enrolment, has_ended};
-use sojourn_engine::catalog::view::{state_from, state_to};
+use sojourn_engine::catalog::batches::{BatchControl, enrolment, has_ended};
+use sojourn_engine::catalog::view::{journey_state_from_proto, journey_state_to_proto};
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{stored, v1};
 use tonic::Status;
 
 /// The state that a request asks for.
 #[derive(Clone, Copy)]
-struct Target {
+struct TargetState {
     state: v1::JourneyState,
     entries_wait: bool,
     discard_entries: bool,
@@ -31,13 +31,13 @@ impl JourneysService {
         request: &v1::ActivateRequest,
     ) -> Result<v1::ActivateResponse, Status> {
         let space = workspace(&request.workspace)?;
-        let before = match published(&self.api, space, &request.journey) {
+        let before = match find_published(&self.api, space, &request.journey) {
             Ok(journey) => self.info(call, space, &journey).await,
             Err(_) => v1::JourneyInfo::default(),
         };
         let key = (space.to_owned(), request.journey.clone());
         let enrolments = waiting_enrolments(&self.api.catalog.state(), &key).len() as u32;
-        let target = Target {
+        let target = TargetState {
             state: v1::JourneyState::Active,
             entries_wait: false,
             discard_entries: request.discard_entries,
@@ -80,8 +80,11 @@ impl JourneysService {
                 "entries can wait only in HELD mode",
             ));
         }
-        let target =
-            Target { state: mode, entries_wait: request.entries_wait, discard_entries: !is_held };
+        let target = TargetState {
+            state: mode,
+            entries_wait: request.entries_wait,
+            discard_entries: !is_held,
+        };
         let info = self.set_state(call, space, &request.journey, target, &request.actor);
         Ok(v1::DeactivateResponse { journey: Some(info.await?) })
     }
@@ -91,11 +94,11 @@ impl JourneysService {
         call: &CallContext,
         space: &str,
         name: &str,
-        target: Target,
+        target: TargetState,
         actor_name: &str,
     ) -> Result<v1::JourneyInfo, Status> {
         refuse_generated(name)?;
-        let Target { state, entries_wait, .. } = target;
+        let TargetState { state, entries_wait, .. } = target;
         let discard_entries =
             target.discard_entries && self.api.catalog.level().has(Feature::WaitingEntries);
         let key = (space.to_owned(), name.to_owned());
@@ -106,11 +109,12 @@ impl JourneysService {
         let position = self
             .api
             .catalog
-            .change(actor(actor_name)?, call.left(), |now| {
+            .change(actor(actor_name)?, call.time_left(), |now| {
                 let Some(journey) = now.journeys.get(&key) else {
                     return Err(format!("no journey {} was published", key.1));
                 };
-                let is_same = state_to(state_from(journey.state)) == state
+                let is_same = journey_state_to_proto(journey_state_from_proto(journey.state))
+                    == state
                     && journey.entries_wait == entries_wait
                     && (!discard_entries || journey.discarded_position == journey.state_position);
                 if is_same && !journey.deleted {
@@ -119,7 +123,7 @@ impl JourneysService {
 
                 if journey.deleted {
                     sojourn_node_runtime::workspaces::check_journey_quota(now, space)?;
-                    self.check_return(now, &key)?;
+                    self.check_restorable(now, &key)?;
                 }
                 Ok(Some(Change::State(stored::SetJourneyState {
                     workspace: key.0.clone(),
@@ -132,10 +136,10 @@ impl JourneysService {
                 })))
             })
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
 
-        lagging(&self.api, position, call.until).await;
-        let journey = published(&self.api, space, name)?;
+        wait_for_shards(&self.api, position, call.until).await;
+        let journey = find_published(&self.api, space, name)?;
         Ok(self.info(call, space, &journey).await)
     }
 
@@ -151,24 +155,28 @@ impl JourneysService {
         for number in numbers {
             let prepare = |state: &CatalogState| match state.batches.get(number) {
                 Some(batch) if !has_ended(batch) => {
-                    Ok(Control::Cancel.apply(batch, clock::wall())?.map(Change::Batch))
+                    Ok(BatchControl::Cancel.apply(batch, clock::wall())?.map(Change::Batch))
                 }
                 _ => Ok(None),
             };
-            self.api.catalog.change(by, call.left(), prepare).await.map_err(errors::not_changed)?;
+            self.api
+                .catalog
+                .change(by, call.time_left(), prepare)
+                .await
+                .map_err(errors::change_failed)?;
         }
         Ok(())
     }
 
     /// Checks that a deleted journey's audiences still exist. They may have been deleted in the
     /// meantime.
-    pub(super) fn check_return(
+    pub(super) fn check_restorable(
         &self,
         state: &CatalogState,
         key: &(String, String),
     ) -> Result<(), String> {
         let stored = state.journeys.get(key).map(|j| (j.live, j.rollout));
-        let viewed = published(&self.api, &key.0, &key.1)
+        let viewed = find_published(&self.api, &key.0, &key.1)
             .ok()
             .filter(|j| Some((j.live, j.rollout)) == stored)
             .ok_or("the journey has just been published; try again")?;
@@ -181,7 +189,7 @@ fn waiting_enrolments(state: &CatalogState, key: &(String, String)) -> Vec<u64> 
     let is_paused = state.journeys.get(key).is_some_and(|j| j.entries_wait);
     state
         .batches
-        .of(&key.0)
+        .in_workspace(&key.0)
         .filter(|batch| is_paused && !has_ended(batch))
         .filter(|batch| enrolment(batch).is_some_and(|enrol| enrol.journey == key.1))
         .map(|batch| batch.number)

@@ -5,8 +5,8 @@ use super::{figures, templates};
 use sojourn_engine::actions::email::template::{Library, layout_name};
 use sojourn_engine::catalog::{VersionView, View};
 use sojourn_journey::data::value::Value;
-use sojourn_journey::language::compile::Checked;
-use sojourn_journey::language::compiled::{Body, Compiled, FactPath};
+use sojourn_journey::language::compile::CheckedJourney;
+use sojourn_journey::language::compiled::{Body, CompiledJourney, FactPath};
 use sojourn_journey::language::document::{self, Node, NodeKind};
 use sojourn_journey::problem::{Problem, Severity};
 use sojourn_journey::reports::tally::Tally;
@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A value that an email would lack.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Gap {
+struct MissingValue {
     /// The template or variant that is sent.
     template: String,
     /// Its layout, if that is what reads the value.
@@ -24,7 +24,7 @@ struct Gap {
     value: String,
 }
 
-impl Gap {
+impl MissingValue {
     fn describe(&self, journey: &str) -> String {
         let reader = match &self.layout {
             Some(layout) => format!("layout `{layout}`"),
@@ -33,7 +33,7 @@ impl Gap {
         format!("{reader} reads `{}`, which {journey} does not provide", self.value)
     }
 
-    fn in_version(&self, journey: &str, version: u32) -> String {
+    fn describe_in_version(&self, journey: &str, version: u32) -> String {
         let gap = self.describe(&format!("version {version} of journey `{journey}`"));
         format!(
             "{gap}, so its emails may fail or be incomplete: add a default, or move its customers to a version that has the value"
@@ -43,7 +43,11 @@ impl Gap {
 
 /// Names the variable, action result or fact that a path needs, unless the journey or the email's
 /// `with` provides it.
-fn lacks(journey: &Compiled, with: Option<&Body>, path: &FactPath) -> Option<String> {
+fn missing_value_name(
+    journey: &CompiledJourney,
+    with: Option<&Body>,
+    path: &FactPath,
+) -> Option<String> {
     let [root, name, ..] = path.0.as_slice() else {
         return None;
     };
@@ -68,10 +72,10 @@ fn lacks(journey: &Compiled, with: Option<&Body>, path: &FactPath) -> Option<Str
     (!is_provided).then(|| FactPath(path.0[..2].to_vec()).to_string())
 }
 
-fn gaps(journey: &Compiled, library: &Library) -> BTreeSet<Gap> {
+fn missing_values(journey: &CompiledJourney, library: &Library) -> BTreeSet<MissingValue> {
     let mut found = BTreeSet::new();
-    for email in templates::emails(journey) {
-        let lacking = |path: &FactPath| lacks(journey, email.get("with"), path);
+    for email in templates::email_actions(journey) {
+        let lacking = |path: &FactPath| missing_value_name(journey, email.get("with"), path);
         let names = templates::sent_by(email, library);
         for sent in names.iter().flat_map(|name| library.with_variants(name)) {
             let layouts =
@@ -81,7 +85,7 @@ fn gaps(journey: &Compiled, library: &Library) -> BTreeSet<Gap> {
                     continue;
                 };
                 let values = source.parts().into_iter().flat_map(|part| part.unmet_needs(&lacking));
-                found.extend(values.map(|value| Gap {
+                found.extend(values.map(|value| MissingValue {
                     template: sent.journey.clone(),
                     layout: (text.journey != sent.journey).then(|| text.journey.clone()),
                     value,
@@ -93,7 +97,7 @@ fn gaps(journey: &Compiled, library: &Library) -> BTreeSet<Gap> {
 }
 
 /// The warnings about each template and layout, for all journey versions in use.
-pub fn by_template(
+pub fn warnings_by_template(
     view: &View,
     space: &str,
     library: &Library,
@@ -102,12 +106,12 @@ pub fn by_template(
     let mut warnings: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for journey in view.workspace(space).into_iter().flat_map(|w| w.journeys.values()) {
         for (number, compiled) in templates::versions_in_use(space, journey, counters) {
-            for gap in gaps(compiled, library) {
+            for gap in missing_values(compiled, library) {
                 for name in gap.layout.iter().chain([&gap.template]) {
                     warnings
                         .entry(name.clone())
                         .or_default()
-                        .insert(gap.in_version(&journey.name, number));
+                        .insert(gap.describe_in_version(&journey.name, number));
                 }
             }
         }
@@ -117,32 +121,41 @@ pub fn by_template(
 
 /// Adds warnings about a journey that was compiled from `text`, and about its other versions that
 /// still have customers.
-pub(super) async fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Checked) {
+pub(super) async fn add_warnings(
+    api: &ApiContext,
+    space: &str,
+    text: &str,
+    checked: &mut CheckedJourney,
+) {
     let library = api.actions.templates(space);
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let name = &checked.compiled.name;
     let mut found = BTreeMap::new();
-    for gap in gaps(&checked.compiled, &library) {
+    for gap in missing_values(&checked.compiled, &library) {
         let help = "declare a variable, pass the value in the email's `with`, or give it a default in the template";
         found.insert(gap.describe("this journey"), (gap, Some(help.to_owned())));
     }
 
     // Counting customers may involve other nodes, so it is done only if it matters.
     let has_gaps = |version: &VersionView| {
-        version.compiled.as_deref().is_ok_and(|compiled| !gaps(compiled, &library).is_empty())
+        version
+            .compiled
+            .as_deref()
+            .is_ok_and(|compiled| !missing_values(compiled, &library).is_empty())
     };
     if let Some(journey) = view.workspace(space).and_then(|w| w.journeys.get(name))
         && journey.versions.values().any(|version| has_gaps(version))
     {
-        let counters = figures::loose(api, &CallContext::internal(), space, name).await;
+        let counters =
+            figures::approximate_counters(api, &CallContext::internal(), space, name).await;
         for (number, compiled) in templates::versions_in_use(space, journey, &counters) {
             if counters.total(space, name, number).active() > 0
                 && journey.versions[&number].text != text
             {
                 found.extend(
-                    gaps(compiled, &library)
+                    missing_values(compiled, &library)
                         .into_iter()
-                        .map(|gap| (gap.in_version(name, number), (gap, None))),
+                        .map(|gap| (gap.describe_in_version(name, number), (gap, None))),
                 );
             }
         }
@@ -150,8 +163,10 @@ pub(super) async fn add(api: &ApiContext, space: &str, text: &str, checked: &mut
 
     let root = (!found.is_empty()).then(|| document::read(text).ok()).flatten();
     for (message, (gap, help)) in found {
-        let (path, line, column) =
-            root.as_ref().and_then(|root| find(root, &gap)).unwrap_or((String::new(), 1, 1));
+        let (path, line, column) = root
+            .as_ref()
+            .and_then(|root| find_email_position(root, &gap))
+            .unwrap_or((String::new(), 1, 1));
         let path = path.trim_start_matches('.').to_owned();
         checked.warnings.push(Problem {
             path,
@@ -165,7 +180,7 @@ pub(super) async fn add(api: &ApiContext, space: &str, text: &str, checked: &mut
     }
 }
 
-fn entry<'a>(node: &'a Node, key: &str) -> Option<&'a Node> {
+fn map_value<'a>(node: &'a Node, key: &str) -> Option<&'a Node> {
     let NodeKind::Map(entries) = &node.kind else {
         return None;
     };
@@ -173,15 +188,17 @@ fn entry<'a>(node: &'a Node, key: &str) -> Option<&'a Node> {
 }
 
 /// The path, line and column of the first email that names the template without passing the value.
-fn find(node: &Node, gap: &Gap) -> Option<(String, u32, u32)> {
-    if let Some(Node { kind: NodeKind::Text(name), line, column, .. }) = entry(node, "template") {
-        let passed =
-            entry(node, "with").and_then(|with| entry(with, gap.value.strip_prefix("vars.")?));
+fn find_email_position(node: &Node, gap: &MissingValue) -> Option<(String, u32, u32)> {
+    if let Some(Node { kind: NodeKind::Text(name), line, column, .. }) = map_value(node, "template")
+    {
+        let passed = map_value(node, "with")
+            .and_then(|with| map_value(with, gap.value.strip_prefix("vars.")?));
         let is_named = name.split('.').next() == gap.template.split('.').next();
         return (is_named && passed.is_none()).then(|| (".template".to_owned(), *line, *column));
     }
     let below = |step: String, child: &Node| {
-        find(child, gap).map(|(path, line, column)| (format!("{step}{path}"), line, column))
+        find_email_position(child, gap)
+            .map(|(path, line, column)| (format!("{step}{path}"), line, column))
     };
     match &node.kind {
         NodeKind::List(items) => {

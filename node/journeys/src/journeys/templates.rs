@@ -9,20 +9,22 @@ use sojourn_engine::actions::email::template::{
 use sojourn_engine::catalog::{JourneyView, Texts};
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::language::action_kind::Destination;
-use sojourn_journey::language::compiled::{Body, Compiled};
-use sojourn_journey::language::template::{CLOSE, OPEN, Template, has_tags};
+use sojourn_journey::language::compiled::{Body, CompiledJourney};
+use sojourn_journey::language::template::{MARKER_CLOSE, MARKER_OPEN, Template, has_tags};
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_runtime::revised::TextEdit;
 use sojourn_proto::stored::CatalogDraft;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The templates that a journey names, and the saved ones that its computed names can produce.
-pub fn used_by(journey: &Compiled, saved: &Library) -> BTreeSet<String> {
-    emails(journey).flat_map(|email| sent_by(email, saved)).collect()
+pub fn used_by(journey: &CompiledJourney, saved: &Library) -> BTreeSet<String> {
+    email_actions(journey).flat_map(|email| sent_by(email, saved)).collect()
 }
 
 /// The keys of each email action.
-pub(super) fn emails(journey: &Compiled) -> impl Iterator<Item = &BTreeMap<String, Body>> {
+pub(super) fn email_actions(
+    journey: &CompiledJourney,
+) -> impl Iterator<Item = &BTreeMap<String, Body>> {
     journey.actions().filter_map(|action| match &action.body {
         Body::Map(keys) if action.kind.goes_to(Destination::Relay) => Some(keys),
         _ => None,
@@ -47,7 +49,7 @@ pub fn versions_in_use<'a>(
     workspace: &str,
     journey: &'a JourneyView,
     counters: &Tally,
-) -> Vec<(u32, &'a Compiled)> {
+) -> Vec<(u32, &'a CompiledJourney)> {
     let is_in_use = |number: u32| {
         accepts_entries(journey, number)
             || counters.total(workspace, &journey.name, number).active() > 0
@@ -71,8 +73,8 @@ fn accepts_entries(journey: &JourneyView, version: u32) -> bool {
 /// `offer_{{ vars.plan }}` has for `offer_pro`.
 fn can_produce(computed: &Template, name: &str) -> bool {
     let source = &computed.source;
-    let written = computed.written().text;
-    let pieces = || written.trim().split([OPEN, CLOSE]);
+    let written = computed.marked_source().text;
+    let pieces = || written.trim().split([MARKER_OPEN, MARKER_CLOSE]);
     let start = pieces().next().unwrap_or_default();
     let end = pieces().next_back().unwrap_or_default();
     if start.is_empty() && end.is_empty() {
@@ -91,7 +93,7 @@ fn can_produce(computed: &Template, name: &str) -> bool {
 ///
 /// # Errors
 /// Its layout does not exist, a template would become a layout or the reverse, or there is no room.
-pub fn saving(
+pub fn prepare_save(
     all: &Texts,
     mut new: CatalogDraft,
     expected: u64,
@@ -101,7 +103,7 @@ pub fn saving(
     if with_history && let Some(replaced) = all.get(&new.workspace, &new.journey) {
         new.keep_earlier = revisions_to_keep(all, replaced);
     }
-    drafts::saving(all, new, expected)
+    drafts::prepare_save(all, new, expected)
 }
 
 fn check_kinds(all: &Texts, new: &CatalogDraft) -> Result<(), String> {
@@ -109,7 +111,8 @@ fn check_kinds(all: &Texts, new: &CatalogDraft) -> Result<(), String> {
         if is_layout(text) { "layout" } else { "template" }
     };
     let default = split_name(&new.journey).0;
-    let relative = all.of(&new.workspace).find(|saved| split_name(&saved.journey).0 == default);
+    let relative =
+        all.in_workspace(&new.workspace).find(|saved| split_name(&saved.journey).0 == default);
     if let Some(saved) = relative.filter(|saved| kind(saved) != kind(new)) {
         let name = &saved.journey;
         let old = kind(saved);
@@ -139,11 +142,12 @@ fn earlier_bytes(saved: &CatalogDraft) -> usize {
 
 fn revisions_to_keep(all: &Texts, replaced: &CatalogDraft) -> u32 {
     let others = history_bytes(all) - earlier_bytes(replaced);
-    let room =
-        limits::TEMPLATE_HISTORIES_BYTES.saturating_sub(others).min(limits::TEMPLATE_HISTORY_BYTES);
+    let room = limits::MAX_TOTAL_TEMPLATE_HISTORY_BYTES
+        .saturating_sub(others)
+        .min(limits::MAX_TEMPLATE_HISTORY_BYTES);
     let mut bytes = 0;
     let revisions = std::iter::once(replaced).chain(&replaced.earlier);
-    let kept = revisions.take(limits::TEMPLATE_REVISIONS).take_while(|revision| {
+    let kept = revisions.take(limits::MAX_TEMPLATE_REVISIONS).take_while(|revision| {
         bytes += revision.text.len();
         bytes <= room
     });

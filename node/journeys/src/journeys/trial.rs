@@ -6,18 +6,18 @@ use crate::limits;
 use prost::Message;
 use sojourn_engine::actions::email::preview;
 use sojourn_engine::actions::email::template::{Library, Recipient};
-use sojourn_engine::convert::api::problem_to;
-use sojourn_engine::convert::trial::{next_to, step_to};
+use sojourn_engine::convert::api::problem_to_proto;
+use sojourn_engine::convert::trial::{next_to_proto, step_to_proto};
 use sojourn_journey::customers::audience::Audience;
 use sojourn_journey::customers::contact::{consent, message};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::language::action_kind::Destination;
-use sojourn_journey::language::compile::{Journey, Known};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::expr::allowance;
-use sojourn_journey::testing::simulate::{ActionCheck, Recorded};
-use sojourn_journey::testing::testfile::try_out_checked;
+use sojourn_journey::testing::simulate::{ActionCheck, RecordedAction};
+use sojourn_journey::testing::testfile::run_trial;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -31,25 +31,25 @@ use tokio::sync::SemaphorePermit;
 use tonic::{Code, Status};
 
 /// The suggested retry delay when no permit is free.
-const RETRY: Duration = Duration::from_millis(500);
+const OVERLOAD_RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// Acquires a permit, which keeps test runs from crowding out the node's other work.
 ///
 /// # Errors
 /// There is none for as long as the call may take.
-pub async fn room<'a>(
+pub async fn acquire_trial_permit<'a>(
     api: &'a ApiContext,
     call: &CallContext,
 ) -> Result<SemaphorePermit<'a>, Status> {
     match tokio::time::timeout_at(call.until, api.trials.acquire()).await {
         Ok(Ok(permit)) => Ok(permit),
-        _ => Err(errors::overloaded("overloaded_trials", RETRY)),
+        _ => Err(errors::overloaded("overloaded_trials", OVERLOAD_RETRY_DELAY)),
     }
 }
 
 /// The newest definitions of a workspace's audiences.
 pub(super) fn audiences(api: &ApiContext, workspace: &str) -> Vec<Arc<Audience>> {
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let saved =
         view.workspace(workspace).map(|space| space.audiences.all()).unwrap_or_default().iter();
     saved.map(|saved| saved.audience.clone()).collect()
@@ -59,42 +59,42 @@ pub(super) fn audiences(api: &ApiContext, workspace: &str) -> Vec<Arc<Audience>>
 ///
 /// # Errors
 /// There is no room, or it takes longer than the call may.
-pub(crate) async fn try_out_text(
+pub(crate) async fn run_test_file(
     api: &ApiContext,
     call: &CallContext,
     workspace: &str,
-    known: Known,
+    known: CompileContext,
     request: v1::TryRequest,
 ) -> Result<v1::TryResponse, Status> {
-    let _room = room(api, call).await?;
+    let _room = acquire_trial_permit(api, call).await?;
     let until = call.until.into_std();
     let workspace = workspace.to_owned();
     let templates = api.actions.templates(&workspace);
     let audiences = audiences(api, &workspace);
     let run = move || run(&workspace, &known, templates, &audiences, &request, until);
     // A test file can define any number of audiences and versions.
-    tokio::task::spawn_blocking(|| allowance::limited(run))
+    tokio::task::spawn_blocking(|| allowance::with_limits(run))
         .await
         .map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))?
         .map_err(|why| errors::invalid_field("text", why))
 }
 
 /// An email's subject and warnings, or the error with which it fails.
-type Rehearsal = Result<(String, Vec<String>), String>;
+type RenderResult = Result<(String, Vec<String>), String>;
 
 /// Renders the emails of a trial, and keeps each result until its step is shown.
-struct Emails {
+struct EmailRenderer {
     workspace: String,
-    journey: Arc<Compiled>,
+    journey: Arc<CompiledJourney>,
     templates: Library,
     /// By execution id and action number.
-    rendered: RefCell<HashMap<(String, u64), Rehearsal>>,
+    rendered: RefCell<HashMap<(String, u64), RenderResult>>,
 }
 
-impl Emails {
+impl EmailRenderer {
     fn check(
         &self,
-        recorded: &Recorded,
+        recorded: &RecordedAction,
         customer: &Customer,
         execution: &Execution,
     ) -> Result<(), String> {
@@ -105,13 +105,13 @@ impl Emails {
         let is_staff = message::action_at(&self.journey, &action.place)
             .is_some_and(|a| message::is_internal(a, customer));
         let to = Recipient::new(customer, execution, &self.journey.base, recorded.at);
-        let mut rendered = preview::rehearse(action, &self.templates, to.staff(is_staff));
+        let mut rendered = preview::dry_run(action, &self.templates, to.staff(is_staff));
         let needs_consent = message::action_at(&self.journey, &action.place)
             .is_some_and(|a| !a.options.required && !message::is_internal(a, customer));
         if needs_consent && consent::unsubscribed_at(customer).is_some() {
             // Production skips this message before it renders it, so it cannot fail.
             let (subject, _) = rendered.unwrap_or_default();
-            rendered = Ok((subject, vec![preview::UNSUBSCRIBED.to_owned()]));
+            rendered = Ok((subject, vec![preview::UNSUBSCRIBED_WARNING.to_owned()]));
         }
         let id = recorded.execution.id(&self.workspace).to_string();
         let mut all = self.rendered.borrow_mut();
@@ -133,7 +133,7 @@ impl Emails {
 
 fn run(
     workspace: &str,
-    known: &Known,
+    known: &CompileContext,
     templates: Library,
     audiences: &[Arc<Audience>],
     request: &v1::TryRequest,
@@ -143,7 +143,7 @@ fn run(
         Ok(checked) => checked,
         Err(problems) => {
             return v1::TryResponse {
-                problems: problems.iter().map(problem_to).collect(),
+                problems: problems.iter().map(problem_to_proto).collect(),
                 ..Default::default()
             };
         }
@@ -155,7 +155,7 @@ fn run(
     let mut bytes = 0;
 
     let compiled = Arc::new(checked.compiled);
-    let emails = Rc::new(Emails {
+    let emails = Rc::new(EmailRenderer {
         workspace: workspace.to_owned(),
         journey: compiled.clone(),
         templates,
@@ -166,15 +166,15 @@ fn run(
         Rc::new(move |action, customer, execution| checker.check(action, customer, execution));
 
     let tests = &request.tests;
-    let trial = try_out_checked(tests, &compiled, audiences, late, Some(&check), |step| {
-        let mut step = step_to(workspace, step);
+    let trial = run_trial(tests, &compiled, audiences, late, Some(&check), |step| {
+        let mut step = step_to_proto(workspace, step);
         emails.add_to(&mut step);
         bytes += step.encoded_len();
         match late() {
             Some(late) => Err(late),
-            None if bytes > limits::TRIED_BYTES => Err(format!(
+            None if bytes > limits::MAX_TEST_OUTPUT_BYTES => Err(format!(
                 "the output up to this step exceeds {} bytes; shorten the tests",
-                limits::TRIED_BYTES
+                limits::MAX_TEST_OUTPUT_BYTES
             )),
             None => Ok(step),
         }
@@ -185,8 +185,8 @@ fn run(
         trial.problems.is_empty() && trial.tests.iter().flat_map(|t| &t.steps).all(as_expected);
     v1::TryResponse {
         journey: compiled.name.clone(),
-        problems: checked.warnings.iter().map(problem_to).collect(),
-        test_problems: trial.problems.iter().map(problem_to).collect(),
+        problems: checked.warnings.iter().map(problem_to_proto).collect(),
+        test_problems: trial.problems.iter().map(problem_to_proto).collect(),
         tests: trial
             .tests
             .into_iter()
@@ -194,7 +194,7 @@ fn run(
                 name: test.name,
                 line: test.line,
                 start: test.start.0,
-                next: Some(next_to(workspace, &test.next)),
+                next: Some(next_to_proto(workspace, &test.next)),
                 steps: test.steps,
             })
             .collect(),

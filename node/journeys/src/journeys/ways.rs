@@ -2,7 +2,7 @@
 
 use sojourn_engine::catalog::JourneyView;
 use sojourn_journey::language::changes;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::reports::tally::Tally;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
@@ -10,14 +10,14 @@ use std::sync::Arc;
 
 /// Adds transition counts to a report on one version, or on all for version 0. Each version numbers
 /// its own transitions, so those of other versions are matched to the live one's.
-pub(crate) fn add_ways(
+pub(crate) fn add_transition_counts(
     report: &mut v1::ReportResponse,
     journey: &JourneyView,
     tally: &Tally,
     version: u32,
 ) {
     let shown = if version == 0 { journey.live } else { version };
-    let compiled = |version: u32| -> Option<&Arc<Compiled>> {
+    let compiled = |version: u32| -> Option<&Arc<CompiledJourney>> {
         journey.versions.get(&version)?.compiled.as_ref().ok()
     };
 
@@ -27,8 +27,9 @@ pub(crate) fn add_ways(
         if counted.ways.is_empty() || (version != 0 && version != *of) {
             continue;
         }
-        let found =
-            (*of != shown).then(|| Some(changes::ways(compiled(*of)?, compiled(shown)?))).flatten();
+        let found = (*of != shown)
+            .then(|| Some(changes::map_transition_places(compiled(*of)?, compiled(shown)?)))
+            .flatten();
         for ((from, to), by) in &counted.ways {
             for (place, count) in by {
                 let place_shown = match &found {

@@ -1,21 +1,21 @@
 //! Resolves, links, merges and unlinks identifiers through the node's router.
 
-use sojourn_engine::linking::route::{Failure, Router};
+use sojourn_engine::linking::route::{LinkFailure, Router};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::executions::event::By;
+use sojourn_journey::executions::event::Attribution;
 use sojourn_journey::linking::{Conflict, LinkCause, Settings};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::router::merging;
+use sojourn_node_runtime::router::merging_status;
 use std::sync::Arc;
 use tonic::{Code, Status};
 
 /// The result of linking identifiers.
 #[derive(Clone, Debug)]
-pub struct Linked {
+pub struct LinkOutcome {
     /// The key of the strongest identifier's customer.
     pub key: Identifier,
     /// A note for each identifier that was dropped or not linked.
@@ -35,7 +35,7 @@ pub async fn resolve(
     identifier: &Identifier,
 ) -> Result<Option<Customer>, Status> {
     let mut router = Router::new(&*api.router, workspace, call.until);
-    let found = router.resolve(identifier).await.map_err(|_| merging())?;
+    let found = router.resolve(identifier).await.map_err(|_| merging_status())?;
     let is_known = found.revision > 0 || *found.customer != Customer::new(identifier.clone());
     Ok(is_known.then(|| Arc::unwrap_or_clone(found.customer)))
 }
@@ -50,18 +50,18 @@ pub async fn link(
     workspace: &str,
     identifiers: &[Identifier],
     cause: LinkCause,
-) -> Result<Linked, Status> {
+) -> Result<LinkOutcome, Status> {
     let settings = settings(api, workspace, identifiers)?;
     let route = settings
         .route(identifiers)
-        .map_err(refused)?
-        .ok_or_else(|| refused("there is no identifier to link".into()))?;
+        .map_err(refusal_status)?
+        .ok_or_else(|| refusal_status("there is no identifier to link".into()))?;
     let mut router = Router::new(&*api.router, workspace, call.until);
     let (key, conflicts) =
-        router.link(&settings, &route.identifiers, &cause).await.map_err(failed)?;
+        router.link(&settings, &route.identifiers, &cause).await.map_err(failure_status)?;
     let mut notes = route.notes;
     notes.extend(conflicts.iter().map(Conflict::note));
-    Ok(Linked { key, notes, conflicts })
+    Ok(LinkOutcome { key, notes, conflicts })
 }
 
 /// Merges two customers even if they conflict, and returns the surviving key.
@@ -75,12 +75,12 @@ pub async fn merge(
     workspace: &str,
     from: &Identifier,
     into: &Identifier,
-    by: By,
+    by: Attribution,
     command_id: &str,
 ) -> Result<Identifier, Status> {
     let settings = settings(api, workspace, &[from.clone(), into.clone()])?;
     let mut router = Router::new(&*api.router, workspace, call.until);
-    router.merge(&settings, (from, into), by, command_id).await.map_err(failed)
+    router.merge(&settings, (from, into), by, command_id).await.map_err(failure_status)
 }
 
 /// Makes a linked identifier a customer again. Returns the key of the customer that it left, or the
@@ -93,7 +93,7 @@ pub async fn unlink(
     call: &CallContext,
     workspace: &str,
     identifier: &Identifier,
-    by: By,
+    by: Attribution,
     command_id: &str,
 ) -> Result<Identifier, Status> {
     if command_id.is_empty() {
@@ -101,7 +101,7 @@ pub async fn unlink(
     }
     settings(api, workspace, std::slice::from_ref(identifier))?;
     let mut router = Router::new(&*api.router, workspace, call.until);
-    router.unlink(identifier, &by, command_id).await.map_err(failed)
+    router.unlink(identifier, &by, command_id).await.map_err(failure_status)
 }
 
 /// The workspace's settings, if this node may change the links of these identifiers now.
@@ -111,16 +111,16 @@ fn settings(
     identifiers: &[Identifier],
 ) -> Result<Settings, Status> {
     if api.topology.is_suspended() {
-        return Err(errors::status_of(sojourn_node_runtime::context::SUSPENDED));
+        return Err(errors::status_of(sojourn_node_runtime::context::SUSPENDED_REPLY));
     }
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let Some(settings) = view.workspace(workspace).and_then(|w| w.identity()) else {
-        return Err(refused(format!(
+        return Err(refusal_status(format!(
             "workspace {workspace} does not link identifiers; turn that on with `sojourn identity put`"
         )));
     };
     match identifiers.iter().find(|i| settings.rank(&i.name).is_none()) {
-        Some(unlisted) => Err(refused(format!(
+        Some(unlisted) => Err(refusal_status(format!(
             "`{}` is not one of the workspace's linked identifiers ({}); append it with `sojourn identity put`",
             unlisted.name,
             settings.names.join(", ")
@@ -129,13 +129,15 @@ fn settings(
     }
 }
 
-fn refused(reason: String) -> Status {
+fn refusal_status(reason: String) -> Status {
     errors::with_reason(Code::FailedPrecondition, "refused", reason)
 }
 
-fn failed(failure: Failure) -> Status {
+fn failure_status(failure: LinkFailure) -> Status {
     match failure {
-        Failure::Refused(reason) => refused(reason),
-        Failure::TimedOut => errors::unknown("a customer's shard did not respond in time"),
+        LinkFailure::Refused(reason) => refusal_status(reason),
+        LinkFailure::TimedOut => {
+            errors::unknown_outcome("a customer's shard did not respond in time")
+        }
     }
 }

@@ -1,33 +1,33 @@
 //! Converts links, conflicts and the steps of merges to their public forms.
 
-use sojourn_engine::convert::event::by_to;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::event::author_to_proto;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::linking::{Conflict, Link, LinkCause};
 use sojourn_proto::stored::{self, link_step::Step};
 use sojourn_proto::v1::{self, identifier_link::Cause};
 
-pub(crate) fn link_to(link: &Link) -> v1::IdentifierLink {
+pub(crate) fn link_to_proto(link: &Link) -> v1::IdentifierLink {
     let cause = match link.cause.clone() {
         LinkCause::Signal { source, id, kind } => {
             Cause::Signal(v1::SignalRef { source, id, r#type: kind })
         }
-        LinkCause::Manual(by) => Cause::Manual(by_to(&by)),
+        LinkCause::Manual(by) => Cause::Manual(author_to_proto(&by)),
         LinkCause::Backfill => Cause::Backfill(true),
     };
     v1::IdentifierLink {
-        identifier: Some(identifier_to(&link.identifier)),
-        through: Some(identifier_to(&link.into)),
+        identifier: Some(identifier_to_proto(&link.identifier)),
+        through: Some(identifier_to_proto(&link.into)),
         at: link.at.0,
         cause: Some(cause),
     }
 }
 
-pub(crate) fn conflict_to(customer: &Customer, conflict: &Conflict) -> v1::IdentityConflict {
+pub(crate) fn conflict_to_proto(customer: &Customer, conflict: &Conflict) -> v1::IdentityConflict {
     v1::IdentityConflict {
-        identifier: Some(identifier_to(&conflict.identifier)),
-        customer: Some(identifier_to(&customer.key)),
-        owner: Some(identifier_to(&conflict.owner)),
+        identifier: Some(identifier_to_proto(&conflict.identifier)),
+        customer: Some(identifier_to_proto(&customer.key)),
+        owner: Some(identifier_to_proto(&conflict.owner)),
         reason: conflict.reason.clone(),
         at: conflict.at.0,
     }

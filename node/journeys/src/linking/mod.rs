@@ -9,19 +9,19 @@ pub(crate) mod scan;
 
 pub(crate) use register::register;
 
-use crate::customers::{CustomersService, customer_to};
-use sojourn_engine::catalog::identities::{settings_from, settings_to};
-use sojourn_engine::convert::value::identifier_to;
+use crate::customers::{CustomersService, customer_to_proto};
+use sojourn_engine::catalog::identities::{settings_from_proto, settings_to_proto};
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::executions::event::By;
+use sojourn_journey::executions::event::Attribution;
 use sojourn_journey::linking::{LinkCause, Settings};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, identifier, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::{self, catalog_change::Change};
 use sojourn_proto::v1;
@@ -30,15 +30,15 @@ use tonic::{Code, Status};
 service!(LinkingService);
 
 /// The most identifiers in one `Resolve` request.
-const RESOLVED_MAX: usize = 1_000;
+const MAX_RESOLVE_IDENTIFIERS: usize = 1_000;
 /// The number of customers that one request reads or links concurrently.
-const CONCURRENCY: usize = 32;
+const MAX_CONCURRENT_CUSTOMERS: usize = 32;
 /// The most bytes in a reason.
-const REASON_BYTES: usize = 1_024;
+const MAX_REASON_BYTES: usize = 1_024;
 
 /// Whether a workspace links identifiers, as far as this node knows.
-pub fn is_on(api: &ApiContext, workspace: &str) -> bool {
-    api.catalog.newest().identity(workspace).is_some()
+pub fn is_linking_enabled(api: &ApiContext, workspace: &str) -> bool {
+    api.catalog.newest_view().identity(workspace).is_some()
 }
 
 /// The customer that an identifier leads to, which is empty if nothing is known about it.
@@ -53,7 +53,7 @@ pub async fn customer_or_empty(
 }
 
 fn settings(api: &ApiContext, workspace: &str) -> Result<Settings, Status> {
-    api.catalog.newest().identity(workspace).cloned().ok_or_else(|| {
+    api.catalog.newest_view().identity(workspace).cloned().ok_or_else(|| {
         let text = format!(
             "workspace {workspace} does not link identifiers; list them first with `sojourn identity put`"
         );
@@ -61,7 +61,10 @@ fn settings(api: &ApiContext, workspace: &str) -> Result<Settings, Status> {
     })
 }
 
-pub(crate) fn identifiers(field: &str, sent: &[v1::Identifier]) -> Result<Vec<Identifier>, Status> {
+pub(crate) fn parse_identifiers(
+    field: &str,
+    sent: &[v1::Identifier],
+) -> Result<Vec<Identifier>, Status> {
     sent.iter()
         .enumerate()
         .map(|(index, sent)| identifier(&format!("{field}[{index}]"), Some(sent.clone())))
@@ -81,18 +84,18 @@ fn require_linkable(settings: &Settings, field: &str, sent: &Identifier) -> Resu
 }
 
 /// Validates the fields that every manual change has.
-fn author(id: &str, actor: String, reason: String) -> Result<By, Status> {
+fn validate_author(id: &str, actor: String, reason: String) -> Result<Attribution, Status> {
     for (field, text, most) in [
         ("id", id, sojourn_journey::limits::SIGNAL_ID_BYTES),
         ("actor", actor.as_str(), 256),
-        ("reason", reason.as_str(), REASON_BYTES),
+        ("reason", reason.as_str(), MAX_REASON_BYTES),
     ] {
         if text.trim().is_empty() || text.len() > most {
             let why = format!("expected 1 to {most} bytes");
             return Err(errors::invalid_field(field, why));
         }
     }
-    Ok(By { actor, reason })
+    Ok(Attribution { actor, reason })
 }
 
 impl LinkingService {
@@ -104,37 +107,37 @@ impl LinkingService {
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let sent = request.settings.clone().unwrap_or_default();
-        let ignored = identifiers("settings.ignored", &sent.ignored)?;
+        let ignored = parse_identifiers("settings.ignored", &sent.ignored)?;
         let new = Settings::new(sent.names, sent.shared, ignored)
             .map_err(|why| errors::invalid_field("settings", why))?;
 
         let mut unchanged = false;
-        let changed = self.api.catalog.change(by, call.left(), |state| {
+        let changed = self.api.catalog.change(by, call.time_left(), |state| {
             let stored = state.identities.get(space).and_then(|i| i.settings.clone());
-            if let Some(current) = stored.map(settings_from) {
+            if let Some(current) = stored.map(settings_from_proto) {
                 new.may_replace(&current)?;
                 unchanged = new == current;
             }
             Ok((!unchanged).then(|| {
                 Change::Identity(stored::CatalogIdentity {
                     workspace: space.to_owned(),
-                    settings: Some(settings_to(&new)),
+                    settings: Some(settings_to_proto(&new)),
                     ..Default::default()
                 })
             }))
         });
-        let position = changed.await.map_err(errors::not_changed)?;
+        let position = changed.await.map_err(errors::change_failed)?;
 
         Ok(v1::PutIdentitySettingsResponse {
-            settings: Some(settings_to(&new)),
+            settings: Some(settings_to_proto(&new)),
             unchanged,
             warnings: self.journey_warnings(space, &new),
-            lagging: lagging(&self.api, position, call.until).await,
+            lagging: wait_for_shards(&self.api, position, call.until).await,
         })
     }
 
     fn journey_warnings(&self, workspace: &str, settings: &Settings) -> Vec<String> {
-        let view = self.api.catalog.newest();
+        let view = self.api.catalog.newest_view();
         let Some(space) = view.workspace(workspace) else {
             return Vec::new();
         };
@@ -157,7 +160,7 @@ impl LinkingService {
         // Any permission will do, because senders need the settings to keep a customer's signals in
         // order.
         if call.caller.permissions(&state.access, space).is_empty() {
-            return Err(sojourn_node_runtime::access::no_workspace(space));
+            return Err(sojourn_node_runtime::access::workspace_not_found(space));
         }
         let saved = state.identities.get(space).cloned().unwrap_or_default();
         Ok(v1::GetIdentitySettingsResponse {
@@ -174,8 +177,8 @@ impl LinkingService {
     ) -> Result<v1::LinkResponse, Status> {
         let space = workspace(&request.workspace)?;
         let settings = settings(&self.api, space)?;
-        let mut sent = identifiers("identifiers", &request.identifiers)?;
-        let by = author(&request.id, request.actor, request.reason)?;
+        let mut sent = parse_identifiers("identifiers", &request.identifiers)?;
+        let by = validate_author(&request.id, request.actor, request.reason)?;
 
         for one in &sent {
             require_linkable(&settings, "identifiers", one)?;
@@ -197,10 +200,10 @@ impl LinkingService {
             .conflicts
             .iter()
             .filter(|conflict| sent.contains(&conflict.identifier))
-            .map(|conflict| convert::conflict_to(&customer, conflict));
+            .map(|conflict| convert::conflict_to_proto(&customer, conflict));
         Ok(v1::LinkResponse {
             conflicts: conflicts.collect(),
-            customer: Some(customer_to(&self.api, space, &customer)),
+            customer: Some(customer_to_proto(&self.api, space, &customer)),
         })
     }
 
@@ -220,11 +223,11 @@ impl LinkingService {
             }
         }
         let by = (!request.preview)
-            .then(|| author(&request.id, request.actor, request.reason))
+            .then(|| validate_author(&request.id, request.actor, request.reason))
             .transpose()?;
 
-        let ours = self.existing(&call, space, &into).await?;
-        let theirs = self.existing(&call, space, &from).await?;
+        let ours = self.require_customer(&call, space, &into).await?;
+        let theirs = self.require_customer(&call, space, &from).await?;
         let mut response =
             preview::merge(&self.api, &call, space, &settings, [&ours, &theirs]).await?;
 
@@ -238,7 +241,7 @@ impl LinkingService {
                     format!("nothing was merged, because the command ID {id} has been used before");
                 return Err(with_reason(Code::FailedPrecondition, "id_used", text));
             }
-            response.customer = Some(customer_to(&self.api, space, &merged));
+            response.customer = Some(customer_to_proto(&self.api, space, &merged));
         }
         Ok(response)
     }
@@ -251,11 +254,11 @@ impl LinkingService {
         let space = workspace(&request.workspace)?;
         settings(&self.api, space)?;
         let sent = identifier("identifier", request.identifier)?;
-        let by = author(&request.id, request.actor, request.reason)?;
-        self.existing(&call, space, &sent).await?;
+        let by = validate_author(&request.id, request.actor, request.reason)?;
+        self.require_customer(&call, space, &sent).await?;
         commands::unlink(&self.api, &call, space, &sent, by, &request.id).await?;
         let customer = customer_or_empty(&self.api, &call, space, &sent).await?;
-        Ok(v1::UnlinkResponse { customer: Some(customer_to(&self.api, space, &customer)) })
+        Ok(v1::UnlinkResponse { customer: Some(customer_to_proto(&self.api, space, &customer)) })
     }
 
     pub(crate) async fn resolve(
@@ -264,21 +267,21 @@ impl LinkingService {
         request: v1::ResolveRequest,
     ) -> Result<v1::ResolveResponse, Status> {
         let space = workspace(&request.workspace)?;
-        if request.identifiers.len() > RESOLVED_MAX {
-            let why = format!("expected at most {RESOLVED_MAX}");
+        if request.identifiers.len() > MAX_RESOLVE_IDENTIFIERS {
+            let why = format!("expected at most {MAX_RESOLVE_IDENTIFIERS}");
             return Err(errors::invalid_field("identifiers", why));
         }
-        let sent = identifiers("identifiers", &request.identifiers)?;
-        let keys = if is_on(&self.api, space) {
+        let sent = parse_identifiers("identifiers", &request.identifiers)?;
+        let keys = if is_linking_enabled(&self.api, space) {
             resolve::keys(&self.api, &call, space, sent).await?
         } else {
-            sent.iter().map(identifier_to).collect()
+            sent.iter().map(identifier_to_proto).collect()
         };
         Ok(v1::ResolveResponse { keys })
     }
 
     /// The customer that an identifier leads to, or `NOT_FOUND`.
-    async fn existing(
+    async fn require_customer(
         &self,
         call: &CallContext,
         workspace: &str,
@@ -286,7 +289,7 @@ impl LinkingService {
     ) -> Result<Customer, Status> {
         let request = v1::GetCustomerRequest {
             workspace: workspace.to_owned(),
-            customer: Some(identifier_to(identifier)),
+            customer: Some(identifier_to_proto(identifier)),
             options: None,
         };
         let customers = CustomersService::from(self.api.clone());

@@ -1,11 +1,13 @@
 //! Computes the result of a merge with the rules that the merge itself uses.
 
-use crate::customers::customer_to;
+use crate::customers::customer_to_proto;
 use crate::executions::ExecutionsService;
 use sojourn_engine::clock;
-use sojourn_engine::convert::value::value_to;
-use sojourn_journey::customers::address::ADDRESSES;
-use sojourn_journey::customers::adoption::{Merge, Position, Superseded, adopt};
+use sojourn_engine::convert::value::value_to_proto;
+use sojourn_journey::customers::address::ADDRESS_NAMES;
+use sojourn_journey::customers::adoption::{
+    MergeParameters, RunPosition, Superseded, merge_customer_runs,
+};
 use sojourn_journey::customers::customer::{Customer, Run};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::linking::{Link, LinkCause, Settings, exceeds_limits};
@@ -28,7 +30,7 @@ pub(super) async fn merge(
 ) -> Result<v1::MergeResponse, Status> {
     if ours.key == theirs.key {
         return Ok(v1::MergeResponse {
-            customer: Some(customer_to(api, workspace, ours)),
+            customer: Some(customer_to_proto(api, workspace, ours)),
             unchanged: true,
             ..Default::default()
         });
@@ -47,24 +49,24 @@ pub(super) async fn merge(
         at: clock::wall(),
         cause: LinkCause::Backfill,
     };
-    let merge = Merge {
+    let merge = MergeParameters {
         workspace,
         link,
         level: api.catalog.level().get(),
         history: None,
         target: Some(&ours.key),
-        positions: &positions(api, call, workspace, sides).await?,
+        positions: &contested_positions(api, call, workspace, sides).await?,
     };
 
     let mut merged = into.clone();
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let catalog = view.workspace_or_empty(workspace);
-    let adoption = adopt(catalog, &mut merged, from, &[], &merge);
-    let superseded: Vec<_> = adoption.superseded.into_iter().map(superseded).collect();
+    let adoption = merge_customer_runs(catalog, &mut merged, from, &[], &merge);
+    let superseded: Vec<_> = adoption.superseded.into_iter().map(superseded_to_proto).collect();
 
     // The new link does not exist yet.
     merged.links.linked.retain(|l| l.identifier != from.key);
-    let mut customer = customer_to(api, workspace, &merged);
+    let mut customer = customer_to_proto(api, workspace, &merged);
     let runs = &mut customer.runs;
     runs.retain(|run| superseded.iter().all(|s| s.ends != run.execution));
     Ok(v1::MergeResponse {
@@ -78,12 +80,12 @@ pub(super) async fn merge(
 }
 
 /// The positions of the active runs that the other customer has a rival for.
-async fn positions(
+async fn contested_positions(
     api: &Arc<ApiContext>,
     call: &CallContext,
     workspace: &str,
     [ours, theirs]: [&Customer; 2],
-) -> Result<Vec<Position>, Status> {
+) -> Result<Vec<RunPosition>, Status> {
     let mut contested = Vec::new();
     for (side, other) in [(ours, theirs), (theirs, ours)] {
         let competes = |run: &Run, rival: &Run| {
@@ -109,7 +111,7 @@ async fn positions(
             ..Default::default()
         };
         let found = executions.get(*call, request).await?.execution;
-        positions.extend(found.map(|execution| Position {
+        positions.extend(found.map(|execution| RunPosition {
             id,
             stage: execution.stage,
             since: Time(execution.entered_at),
@@ -122,14 +124,14 @@ async fn positions(
 /// The attributes and addresses for which the customers have different values.
 fn attribute_choices(sides: [&Customer; 2], merged: &Customer) -> Vec<v1::AttributeChoice> {
     let value = |customer: &Customer, name: &str| {
-        if ADDRESSES.contains(&name) {
+        if ADDRESS_NAMES.contains(&name) {
             customer.field(name).map(Cow::into_owned)
         } else {
             customer.attributes.get(name).map(|a| a.value.clone())
         }
     };
     let names: BTreeSet<&str> =
-        merged.attributes.keys().map(String::as_str).chain(ADDRESSES).collect();
+        merged.attributes.keys().map(String::as_str).chain(ADDRESS_NAMES).collect();
     let choices = names.into_iter().filter_map(|name| {
         let kept = value(merged, name)?;
         let discarded = sides
@@ -138,14 +140,14 @@ fn attribute_choices(sides: [&Customer; 2], merged: &Customer) -> Vec<v1::Attrib
             .find(|value| !value.same(&kept))?;
         Some(v1::AttributeChoice {
             name: name.to_owned(),
-            kept: Some(value_to(&kept)),
-            discarded: Some(value_to(&discarded)),
+            kept: Some(value_to_proto(&kept)),
+            discarded: Some(value_to_proto(&discarded)),
         })
     });
     choices.collect()
 }
 
-fn superseded(run: Superseded) -> v1::SupersededRun {
+fn superseded_to_proto(run: Superseded) -> v1::SupersededRun {
     v1::SupersededRun {
         journey: run.journey,
         instance: run.instance,
@@ -157,7 +159,7 @@ fn superseded(run: Superseded) -> v1::SupersededRun {
 /// Names the strongest identifier that both customers have, with different values.
 fn warnings(settings: &Settings, sides: [&Customer; 2]) -> Vec<String> {
     let mut differing = settings.names.iter().filter(|n| !settings.shared.contains(*n)).filter_map(|name| {
-        let [ours, theirs] = sides.map(|side| side.owned().find(|i| i.name == *name));
+        let [ours, theirs] = sides.map(|side| side.owned_identifiers().find(|i| i.name == *name));
         let ours = &ours?.value;
         let theirs = &theirs?.value;
         Some(format!(

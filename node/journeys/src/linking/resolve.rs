@@ -1,9 +1,9 @@
 //! Finds the customers of many identifiers, with one leadership check for each shard.
 
-use super::{CONCURRENCY, customer_or_empty};
-use crate::executions::unreadable;
+use super::{MAX_CONCURRENT_CUSTOMERS, customer_or_empty};
+use crate::executions::read_error_status;
 use futures::{StreamExt, TryStreamExt, stream};
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read_links::is_own_key;
 use sojourn_journey::data::identifier::customer_hash;
@@ -25,7 +25,7 @@ pub(super) async fn keys(
     let mut keys = vec![v1::Identifier::default(); identifiers.len()];
     let mut by_shard: BTreeMap<u16, (Vec<usize>, Vec<Identifier>)> = BTreeMap::new();
     for (place, identifier) in identifiers.into_iter().enumerate() {
-        let shard = api.shards.of(customer_hash(workspace, &identifier));
+        let shard = api.shards.shard_of(customer_hash(workspace, &identifier));
         let (places, group) = by_shard.entry(shard).or_default();
         places.push(place);
         group.push(identifier);
@@ -34,7 +34,7 @@ pub(super) async fn keys(
         let found = keys_in_shard(api, call, workspace, shard, &group).await;
         found.map(|found| (places, found))
     });
-    let found: Vec<_> = reads.buffer_unordered(CONCURRENCY).try_collect().await?;
+    let found: Vec<_> = reads.buffer_unordered(MAX_CONCURRENT_CUSTOMERS).try_collect().await?;
     for (places, found) in found {
         for (place, key) in places.into_iter().zip(found) {
             keys[place] = key;
@@ -52,20 +52,20 @@ async fn keys_in_shard(
 ) -> Result<Vec<v1::Identifier>, Status> {
     let request = v1::ResolveRequest {
         workspace: workspace.to_owned(),
-        identifiers: identifiers.iter().map(identifier_to).collect(),
+        identifiers: identifiers.iter().map(identifier_to_proto).collect(),
     };
 
     let here = |shard: Arc<Shard>, _| async move {
         let shard = &*shard;
         let keys = stream::iter(0..identifiers.len()).map(|place| async move {
             let identifier = &identifiers[place];
-            if is_own_key(shard, workspace, identifier).map_err(|e| unreadable(&e))? {
-                return Ok(identifier_to(identifier));
+            if is_own_key(shard, workspace, identifier).map_err(|e| read_error_status(&e))? {
+                return Ok(identifier_to_proto(identifier));
             }
             let customer = Box::pin(customer_or_empty(api, call, workspace, identifier)).await;
-            customer.map(|customer| identifier_to(&customer.key))
+            customer.map(|customer| identifier_to_proto(&customer.key))
         });
-        let keys = keys.buffered(CONCURRENCY).try_collect().await?;
+        let keys = keys.buffered(MAX_CONCURRENT_CUSTOMERS).try_collect().await?;
         Ok(v1::ResolveResponse { keys })
     };
 

@@ -1,9 +1,11 @@
 //! `ListConflicts` and `Backfill`, which scan all customers. Each page covers part of one shard, on
 //! its owner.
 
-use super::convert::conflict_to;
-use super::{CONCURRENCY, LinkingService, customer_or_empty, is_on, settings};
-use crate::executions::{reading, unreadable};
+use super::convert::conflict_to_proto;
+use super::{
+    LinkingService, MAX_CONCURRENT_CUSTOMERS, customer_or_empty, is_linking_enabled, settings,
+};
+use crate::executions::{read_error_status, run_blocking_read};
 use futures::{StreamExt, TryStreamExt};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read_links::each_customer;
@@ -21,9 +23,9 @@ use std::time::{Duration, Instant};
 use tonic::Status;
 
 /// The longest that one page scans.
-const PAGE_TIME: Duration = Duration::from_secs(1);
+const PAGE_TIME_LIMIT: Duration = Duration::from_secs(1);
 /// The most matching customers in one page.
-const PAGE_CUSTOMERS: usize = 128;
+const MAX_CUSTOMERS_PER_PAGE: usize = 128;
 
 sojourn_node_runtime::page_token! {
     /// The position at which a page starts.
@@ -41,7 +43,7 @@ impl Cursor {
     }
 
     /// Reads the page's matching customers. Also returns the token of the next page.
-    async fn page(
+    async fn read_page(
         self,
         api: &ApiContext,
         shard: Arc<Shard>,
@@ -50,9 +52,9 @@ impl Cursor {
     ) -> Result<(Vec<Arc<Customer>>, String), Status> {
         let workspace = workspace.to_owned();
         let shards = api.shards.count();
-        reading(move || {
+        run_blocking_read(move || {
             let mut found = Vec::new();
-            let until = Instant::now() + PAGE_TIME;
+            let until = Instant::now() + PAGE_TIME_LIMIT;
             let is_late = || Instant::now() >= until;
             let after = self.after.map(|hash| hash.0);
             let stopped = each_customer(&*shard, &workspace, after, is_late, |_, customer| {
@@ -60,12 +62,12 @@ impl Cursor {
                     found.push(customer.clone());
                 }
                 match found.len() {
-                    ..PAGE_CUSTOMERS => ControlFlow::Continue(()),
+                    ..MAX_CUSTOMERS_PER_PAGE => ControlFlow::Continue(()),
                     _ => ControlFlow::Break(()),
                 }
             });
 
-            let next = match stopped.map_err(|e| unreadable(&e))? {
+            let next = match stopped.map_err(|e| read_error_status(&e))? {
                 Some(hash) => Some(Cursor { shard: self.shard, after: Some(Hex(hash)) }),
                 None => (self.shard + 1 < shards)
                     .then_some(Cursor { shard: self.shard + 1, after: None }),
@@ -84,16 +86,17 @@ pub(crate) async fn conflicts(
     let api = &*service.api;
     let space = workspace(&request.workspace)?;
     let cursor = Cursor::parse(api, &request.page_token)?;
-    if !is_on(api, space) {
+    if !is_linking_enabled(api, space) {
         return Ok(v1::ListConflictsResponse::default());
     }
     let here = |shard: Arc<Shard>, _| async move {
         let has_conflicts = |customer: &Customer| !customer.links.conflicts.is_empty();
-        let (customers, next_page_token) = cursor.page(api, shard, space, has_conflicts).await?;
+        let (customers, next_page_token) =
+            cursor.read_page(api, shard, space, has_conflicts).await?;
         let mut conflicts = Vec::new();
         for customer in &customers {
             let recorded = customer.links.conflicts.iter();
-            conflicts.extend(recorded.map(|conflict| conflict_to(customer, conflict)));
+            conflicts.extend(recorded.map(|conflict| conflict_to_proto(customer, conflict)));
         }
         Ok(v1::ListConflictsResponse { conflicts, next_page_token })
     };
@@ -116,7 +119,8 @@ pub(crate) async fn backfill(
     let here = |shard: Arc<Shard>, _| async move {
         let rules = settings.clone();
         let has_unlinked = move |customer: &Customer| !rules.unlinked(customer).is_empty();
-        let (customers, next_page_token) = cursor.page(api, shard, space, has_unlinked).await?;
+        let (customers, next_page_token) =
+            cursor.read_page(api, shard, space, has_unlinked).await?;
         let unlinked = customers.iter().map(|c| settings.unlinked(c).len() as u64);
         let mut page = v1::BackfillResponse {
             customers: customers.len() as u64,
@@ -130,7 +134,7 @@ pub(crate) async fn backfill(
             let work = |key: Identifier| link_all(api, call, space, settings, key);
             let results: Vec<(u64, u64)> = futures::stream::iter(keys)
                 .map(work)
-                .buffer_unordered(CONCURRENCY)
+                .buffer_unordered(MAX_CONCURRENT_CUSTOMERS)
                 .try_collect()
                 .await?;
             page.linked = results.iter().map(|(linked, _)| linked).sum();

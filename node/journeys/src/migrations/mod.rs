@@ -5,13 +5,13 @@ mod summary;
 
 use crate::audiences::usage;
 use crate::executions::ExecutionsService;
-use crate::executions::commands::Order;
-use crate::journeys::{published, refuse_generated};
+use crate::executions::commands::ValidatedCommand;
+use crate::journeys::{find_published, refuse_generated};
 use sojourn_engine::catalog::JourneyView;
-use sojourn_engine::convert::migration::migration_from;
+use sojourn_engine::convert::migration::migration_from_proto;
 use sojourn_journey::executions::decide::CommandKind;
-use sojourn_journey::executions::migration::{Migration, Versions};
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::executions::migration::{Migration, MigrationVersions};
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -22,23 +22,23 @@ use tonic::{Code, Status};
 /// A valid migration, with both of its versions.
 pub(crate) struct CheckedMigration {
     pub migration: Migration,
-    old: Arc<Compiled>,
-    new: Arc<Compiled>,
+    old: Arc<CompiledJourney>,
+    new: Arc<CompiledJourney>,
 }
 
 impl CheckedMigration {
-    fn of(
+    fn new(
         journey: &JourneyView,
         migration: &v1::Migration,
-        new: Arc<Compiled>,
+        new: Arc<CompiledJourney>,
     ) -> Result<CheckedMigration, Status> {
         if migration.share > 100 {
             let why = "expected a percentage from 1 to 100, or 0 for all executions";
             return Err(errors::invalid_field("migration.share", why));
         }
         let checked = CheckedMigration {
-            migration: migration_from(migration),
-            old: version(journey, migration.from_version)?,
+            migration: migration_from_proto(migration),
+            old: compiled_version(journey, migration.from_version)?,
             new,
         };
         checked
@@ -48,8 +48,8 @@ impl CheckedMigration {
         Ok(checked)
     }
 
-    fn versions(&self) -> Versions<'_> {
-        Versions { migration: &self.migration, old: &self.old, new: &self.new }
+    fn versions(&self) -> MigrationVersions<'_> {
+        MigrationVersions { migration: &self.migration, old: &self.old, new: &self.new }
     }
 }
 
@@ -65,14 +65,14 @@ pub(crate) fn validate(
     migration: &v1::Migration,
 ) -> Result<CheckedMigration, Status> {
     refuse_generated(journey)?;
-    let journey = published(api, workspace, journey)?;
-    let new = version(&journey, migration.to_version)?;
+    let journey = find_published(api, workspace, journey)?;
+    let new = compiled_version(&journey, migration.to_version)?;
     let complete = usage::require_existing(&api.catalog.state(), workspace, &new);
     complete.map_err(|why| with_reason(Code::FailedPrecondition, "no_audience", why))?;
-    CheckedMigration::of(&journey, migration, new)
+    CheckedMigration::new(&journey, migration, new)
 }
 
-fn version(journey: &JourneyView, number: u32) -> Result<Arc<Compiled>, Status> {
+fn compiled_version(journey: &JourneyView, number: u32) -> Result<Arc<CompiledJourney>, Status> {
     let name = &journey.name;
     let Some(version) = journey.versions.get(&number).filter(|v| !v.deleted) else {
         let text = format!("{name} has no version {number}");
@@ -84,7 +84,7 @@ fn version(journey: &JourneyView, number: u32) -> Result<Arc<Compiled>, Status> 
     })
 }
 
-fn required(migration: Option<&v1::Migration>) -> Result<&v1::Migration, Status> {
+fn require_migration(migration: Option<&v1::Migration>) -> Result<&v1::Migration, Status> {
     migration.ok_or_else(|| errors::invalid_field("migration", "it is missing"))
 }
 
@@ -94,9 +94,9 @@ impl ExecutionsService {
         call: CallContext,
         request: v1::MigrateRequest,
     ) -> Result<v1::CommandResponse, Status> {
-        let migration = required(request.migration.as_ref())?;
-        let what = CommandKind::Migrate(Box::new(migration_from(migration)));
-        let order = Order::of(request.command.clone(), what)?;
+        let migration = require_migration(request.migration.as_ref())?;
+        let what = CommandKind::Migrate(Box::new(migration_from_proto(migration)));
+        let order = ValidatedCommand::from_request(request.command.clone(), what)?;
         if !call.forwarded {
             let execution = request.command.as_ref().and_then(|c| c.execution.clone());
             let workspace = execution.as_ref().map(|e| e.workspace.clone());

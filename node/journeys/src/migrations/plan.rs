@@ -1,13 +1,13 @@
 //! `Journeys.PlanMigration`, which tries a migration on copies of the executions. It changes
 //! nothing.
 
-use super::summary::{self, Summary};
-use super::{CheckedMigration, required, validate};
-use crate::audiences::{index, membership};
+use super::summary::{self, MigrationSummary};
+use super::{CheckedMigration, require_migration, validate};
+use crate::audiences::{audience_index, membership};
 use crate::executions::filter::{Filter, require_audiences, require_level};
 use crate::executions::list::walk;
-use crate::executions::{reading, unreadable};
-use crate::journeys::{JourneysService, published, refuse_generated};
+use crate::executions::{read_error_status, run_blocking_read};
+use crate::journeys::{JourneysService, find_published, refuse_generated};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::past::with_activity;
 use sojourn_engine::shard::queries::read::{self, ReadError};
@@ -16,10 +16,10 @@ use sojourn_engine::shard::replica::customer::{CustomerState, customer_of};
 use sojourn_journey::customers::contact::message::{action_at, is_internal};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::{Catalog, JourneyState};
-use sojourn_journey::executions::decide::{Gate, Moment};
+use sojourn_journey::executions::decide::{JourneyGate, Moment};
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::{Execution, Status as ExecutionStatus};
-use sojourn_journey::executions::migration::{Backfill, Filled, preview};
+use sojourn_journey::executions::migration::{Backfill, BackfilledValues, preview};
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::every_shard::every_shard;
 use sojourn_node_runtime::fields::workspace;
@@ -45,19 +45,19 @@ impl JourneysService {
         if wanted.statuses.is_empty() {
             wanted.statuses = vec![v1::Status::Active as i32, v1::Status::Held as i32];
         }
-        let filter = Filter::of(space, Some(wanted)).await?;
-        let filter = &Arc::new(filter.with_linked(&self.api, &call).await?);
+        let filter = Filter::from_proto(space, Some(wanted)).await?;
+        let filter = &Arc::new(filter.with_linked_identifiers(&self.api, &call).await?);
 
         // Shards take turns, so each gets only part of the time for trying its executions. Counting
         // them is cheap.
         let shards = call.shards(0, self.api.shards.count()).count();
-        let slice = call.left() / u32::try_from(shards.max(4)).unwrap_or(u32::MAX) * 3 / 4;
+        let slice = call.time_left() / u32::try_from(shards.max(4)).unwrap_or(u32::MAX) * 3 / 4;
         let here = |shard: Arc<Shard>, until| {
             let checked = checked.clone();
             let filter = filter.clone();
-            reading(move || {
-                of_shard(&shard, &checked, &filter, Instant::now() + slice, until)
-                    .map_err(|e| unreadable(&e))
+            run_blocking_read(move || {
+                plan_shard(&shard, &checked, &filter, Instant::now() + slice, until)
+                    .map_err(|e| read_error_status(&e))
             })
         };
         let method = rpc::journeys::PlanMigration;
@@ -70,12 +70,12 @@ impl JourneysService {
         space: &str,
         request: &v1::PlanMigrationRequest,
     ) -> Result<CheckedMigration, Status> {
-        let migration = required(request.migration.as_ref())?;
+        let migration = require_migration(request.migration.as_ref())?;
         if request.text.is_empty() {
             return validate(&self.api, space, &request.journey, migration);
         }
         refuse_generated(&request.journey)?;
-        let journey = published(&self.api, space, &request.journey)?;
+        let journey = find_published(&self.api, space, &request.journey)?;
         let invalid = |why: String| errors::invalid_field("text", why);
         let new = match self.compile(space, request.text.clone()).await? {
             Ok(checked) => checked.compiled,
@@ -88,12 +88,12 @@ impl JourneysService {
             let why = format!("it defines {}, not {}", new.name, journey.name);
             return Err(invalid(why));
         }
-        CheckedMigration::of(&journey, migration, Arc::new(new))
+        CheckedMigration::new(&journey, migration, Arc::new(new))
     }
 }
 
 /// Counts a shard's executions until `until`, and tries those that it reaches before `try_until`.
-fn of_shard(
+fn plan_shard(
     shard: &Arc<Shard>,
     checked: &CheckedMigration,
     filter: &Filter,
@@ -106,10 +106,10 @@ fn of_shard(
     let state = view.workspace(workspace).map(|w| w.state(journey));
     let mut moment = Moment::now(sojourn_engine::clock::wall());
     if matches!(state, Some(JourneyState::Held | JourneyState::Dropped)) {
-        moment.gate = Gate::Held;
+        moment.gate = JourneyGate::Held;
     }
 
-    let mut summary = Summary::default();
+    let mut summary = MigrationSummary::default();
     let mut result = Ok(());
     let stopped = walk(shard, filter, None, until, |(hash, ..), execution| {
         if execution.journey == *journey && checked.migration.selects(workspace, execution) {
@@ -133,7 +133,12 @@ struct Trial<'a> {
 }
 
 impl Trial<'_> {
-    fn run(&self, hash: u64, execution: &Execution, into: &mut Summary) -> Result<(), ReadError> {
+    fn run(
+        &self,
+        hash: u64,
+        execution: &Execution,
+        into: &mut MigrationSummary,
+    ) -> Result<(), ReadError> {
         let (bucket, _) = read::bucket(self.shard, hash)?;
         let Some(known) = customer_of(&bucket, self.workspace, &execution.customer) else {
             return Ok(());
@@ -143,7 +148,7 @@ impl Trial<'_> {
         let customer = self.customer(hash, known)?;
         let id = execution.id(self.workspace);
         let filled = match Backfill::new(migration, (old, new), execution, &customer) {
-            None => Ok(Filled::default()),
+            None => Ok(BackfilledValues::default()),
             Some(mut backfill) => {
                 read_backfill::from_history(self.shard, (hash, known), id, &mut backfill)?;
                 // An adopted execution's earlier signals are on another shard, so it counts as not
@@ -164,8 +169,8 @@ impl Trial<'_> {
                         && !defined.is_some_and(|defined| is_internal(defined, &customer))
                 };
                 let contacts = preview.actions.iter().any(reaches_customer);
-                let is_held =
-                    execution.status == ExecutionStatus::Held || self.moment.gate == Gate::Held;
+                let is_held = execution.status == ExecutionStatus::Held
+                    || self.moment.gate == JourneyGate::Held;
                 into.add(preview, contacts, is_held);
             }
             Err(refusal) => into.refuse(refusal.text, id),
@@ -175,9 +180,9 @@ impl Trial<'_> {
 
     /// The customer, with their current memberships and activity.
     fn customer(&self, hash: u64, known: &CustomerState) -> Result<Arc<Customer>, ReadError> {
-        let index = index(&self.shard.view(), self.workspace);
+        let index = audience_index(&self.shard.view(), self.workspace);
         let now = self.moment.at;
-        let customer = match membership::current(self.shard, &index, hash, known, now)? {
+        let customer = match membership::refreshed_if_stale(self.shard, &index, hash, known, now)? {
             Cow::Borrowed(_) => known.customer.clone(),
             Cow::Owned(updated) => Arc::new(updated),
         };

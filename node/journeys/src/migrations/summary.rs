@@ -2,17 +2,17 @@
 
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::executions::migration::{
-    Preview, TimerFate, Versions, can_wait_in, describe_timer, losses,
+    MigrationVersions, Preview, TimerFate, can_wait_in, describe_timer, losses,
 };
 use sojourn_proto::v1;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 /// The most reasons for refusal that a plan lists.
-const REFUSAL_REASONS: usize = 20;
+const MAX_REFUSAL_REASONS: usize = 20;
 
 #[derive(Default)]
-pub(super) struct Summary {
+pub(super) struct MigrationSummary {
     totals: v1::PlanMigrationResponse,
     stages: BTreeMap<String, u64>,
     /// By whether they are dropped, and by place.
@@ -20,7 +20,7 @@ pub(super) struct Summary {
     refusals: BTreeMap<String, v1::MigrationRefusal>,
 }
 
-impl Summary {
+impl MigrationSummary {
     /// Counts a selected execution.
     pub fn count(&mut self, stage: &str) {
         self.totals.executions += 1;
@@ -75,7 +75,7 @@ impl Summary {
         };
         let mut refusals: Vec<v1::MigrationRefusal> = self.refusals.into_values().collect();
         refusals.sort_by_key(|refusal| Reverse(refusal.executions));
-        refusals.truncate(REFUSAL_REASONS);
+        refusals.truncate(MAX_REFUSAL_REASONS);
         v1::PlanMigrationResponse {
             stages: self.stages.into_iter().map(stage).collect(),
             timers: self.timers.into_iter().map(timer).collect(),
@@ -88,12 +88,12 @@ impl Summary {
 
 /// The plan for the whole journey, from those of its shards.
 pub(super) fn merge(
-    versions: Versions<'_>,
+    versions: MigrationVersions<'_>,
     parts: Vec<v1::PlanMigrationResponse>,
     missing_shards: Vec<u32>,
 ) -> v1::PlanMigrationResponse {
     let at_least = parts.iter().any(|part| part.at_least);
-    let mut all = Summary::default();
+    let mut all = MigrationSummary::default();
     for part in parts {
         all.totals.executions += part.executions;
         all.totals.examined += part.examined;

@@ -6,8 +6,8 @@ mod stream;
 
 pub(crate) use register::register;
 
-use crate::executions::{reading, unreadable};
-use crate::tasks::{owed, result};
+use crate::executions::{read_error_status, run_blocking_read};
+use crate::tasks::{parse_result, pending_action};
 use sojourn_cluster::NodeId;
 use sojourn_engine::access::Permission;
 use sojourn_engine::actions::attempt::{Attempt, retry_after};
@@ -15,10 +15,10 @@ use sojourn_engine::actions::backoff::Backoff;
 use sojourn_engine::actions::gate;
 use sojourn_engine::actions::work_board::WorkItem;
 use sojourn_engine::clock;
-use sojourn_engine::convert::signal::trace_to;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::signal::format_traceparent;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::request::{Input, Reply};
+use sojourn_engine::request::{CustomerInput, Reply};
 use sojourn_engine::shard::queries::read;
 use sojourn_journey::data::identifier::{ExecutionId, customer_hash};
 use sojourn_journey::data::time::{Span, Time};
@@ -27,8 +27,8 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::forward::to_owner::Kind;
-use sojourn_node_runtime::router::{Location, follow, moved};
+use sojourn_node_runtime::forward::to_owner::CallKind;
+use sojourn_node_runtime::router::{RecordLocation, follow, moved_status};
 use sojourn_node_runtime::service;
 use sojourn_proto::rpc;
 use sojourn_proto::v1;
@@ -39,20 +39,20 @@ use tonic::Status;
 use v1::call_result::What as WorkerOutcome;
 
 /// The default lease.
-const LEASE_MS: u32 = 60_000;
+const DEFAULT_LEASE_MS: u32 = 60_000;
 /// The longest lease: one day.
-const LEASE_MS_MOST: u32 = 86_400_000;
+const MAX_LEASE_MS: u32 = 86_400_000;
 /// The maximum number of calls that a worker takes at once.
-const MOST: usize = 1_000;
+const MAX_CALLS_PER_TAKE: usize = 1_000;
 /// How long to wait for a notification before polling for calls anyway.
-const LOOK_AGAIN: Duration = Duration::from_secs(20);
+const POLL_INTERVAL: Duration = Duration::from_secs(20);
 /// The retry delay after a request to another node fails.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 service!(WorkersService);
 
 fn lease(ms: u32) -> Span {
-    let ms = if ms == 0 { LEASE_MS } else { ms.min(LEASE_MS_MOST) };
+    let ms = if ms == 0 { DEFAULT_LEASE_MS } else { ms.min(MAX_LEASE_MS) };
     Span(i64::from(ms) * 1_000)
 }
 
@@ -64,7 +64,7 @@ struct CallId {
 }
 
 impl CallId {
-    fn read(text: &str) -> Result<CallId, Status> {
+    fn parse(text: &str) -> Result<CallId, Status> {
         let read = || {
             let (rest, attempt) = text.rsplit_once('.')?;
             let (execution, number) = rest.rsplit_once('.')?;
@@ -87,27 +87,31 @@ async fn find_call(
     hash: u64,
     id: &CallId,
 ) -> Result<Option<WorkItem>, Status> {
-    let here = shard.context.state.lock().here(hash).ok().flatten();
+    let here = shard.context.state.lock().bucket_in_memory(hash).ok().flatten();
     let bucket = match here {
         Some(bucket) => bucket,
         // A pointer may have been evicted.
         None => {
             let shard = shard.clone();
-            reading(move || read::bucket(&*shard, hash).map_err(|e| unreadable(&e))).await?.0
+            run_blocking_read(move || {
+                read::bucket(&*shard, hash).map_err(|e| read_error_status(&e))
+            })
+            .await?
+            .0
         }
     };
     let mut records = bucket.iter().filter(|c| c.workspace == workspace);
     if let Some(to) = records.clone().find_map(|c| c.linking.moved_to(id.execution)) {
         let hash = customer_hash(workspace, to);
         let execution = Some(id.execution);
-        return Err(moved(Location { hash, execution }));
+        return Err(moved_status(RecordLocation { hash, execution }));
     }
     Ok(records.find_map(|record| WorkItem::find(record, id.execution, id.number)))
 }
 
 /// The current attempt at a call, if the call is still pending.
-fn attempt_at(shard: &Shard, item: &WorkItem) -> Option<Attempt> {
-    let owed = owed(shard, item)?;
+fn current_attempt(shard: &Shard, item: &WorkItem) -> Option<Attempt> {
+    let owed = pending_action(shard, item)?;
     Some(Attempt {
         priority: Default::default(),
         customer: item.customer.clone(),
@@ -116,7 +120,7 @@ fn attempt_at(shard: &Shard, item: &WorkItem) -> Option<Attempt> {
         number: item.number,
         id: owed.key,
         attempt: item.attempt,
-        in_row: item.in_row,
+        counted_attempt: item.counted_attempt,
         action: owed.action,
         shard: Some(shard.context.clone()),
     })
@@ -124,15 +128,15 @@ fn attempt_at(shard: &Shard, item: &WorkItem) -> Option<Attempt> {
 
 /// A call as its worker gets it. This is the moment of sending, so a call that contacts the
 /// customer is checked here.
-async fn hand_out(
+async fn prepare_call_for_worker(
     api: &Arc<ApiContext>,
     shard: Arc<Shard>,
     item: WorkItem,
     until: Time,
 ) -> Option<v1::Call> {
-    let attempt = attempt_at(&shard, &item)?;
+    let attempt = current_attempt(&shard, &item)?;
     if let Err(result) = gate::admit(&api.actions, &attempt).await {
-        let input = Input::ActionResult {
+        let input = CustomerInput::ActionResult {
             execution: item.key,
             action: item.number,
             attempt: item.attempt,
@@ -140,7 +144,7 @@ async fn hand_out(
         };
         // If the result is lost, the call is offered and checked again when its lease ends.
         let call = CallContext::internal();
-        api.ask_here(item.customer, input, &call).await;
+        api.send_locally(item.customer, input, &call).await;
         return None;
     }
 
@@ -151,21 +155,21 @@ async fn hand_out(
         key: attempt.idempotency_key(),
         attempt: attempt.attempt,
         until: until.0,
-        customer: Some(identifier_to(&attempt.customer.key)),
+        customer: Some(identifier_to_proto(&attempt.customer.key)),
         journey: attempt.key.journey,
         execution,
-        traceparent: trace_to(attempt.action.trace.as_deref()),
+        traceparent: format_traceparent(attempt.action.trace.as_deref()),
         data: attempt.action.body.into(),
     })
 }
 
 impl WorkersService {
-    fn owned(&self) -> impl Iterator<Item = Arc<Shard>> {
+    fn owned_shards(&self) -> impl Iterator<Item = Arc<Shard>> {
         let all = self.api.shards.all();
-        all.into_iter().filter(|shard| *shard.open().borrow())
+        all.into_iter().filter(|shard| *shard.watch_open().borrow())
     }
 
-    async fn take_here(
+    async fn take_local_calls(
         &self,
         request: &v1::TakeCallsRequest,
         space: &str,
@@ -173,25 +177,27 @@ impl WorkersService {
     ) -> Vec<v1::Call> {
         let until = clock::wall().plus(lease(request.lease_ms));
         let mut taken = Vec::new();
-        for shard in self.owned() {
+        for shard in self.owned_shards() {
             let room = most - taken.len();
-            let take = || shard.work.take(space, &request.names, room, until);
-            let items = shard.context.if_sending(space, take).unwrap_or_default();
+            let take = || shard.work.lease_calls(space, &request.names, room, until);
+            let items = shard.context.run_if_sending_allowed(space, take).unwrap_or_default();
             taken.extend(
-                items.into_iter().map(|item| hand_out(&self.api, shard.clone(), item, until)),
+                items
+                    .into_iter()
+                    .map(|item| prepare_call_for_worker(&self.api, shard.clone(), item, until)),
             );
         }
         let calls = futures::future::join_all(taken).await;
         calls.into_iter().flatten().collect()
     }
 
-    fn has_here(&self, request: &v1::TakeCallsRequest, space: &str) -> bool {
-        self.owned()
+    fn has_local_calls(&self, request: &v1::TakeCallsRequest, space: &str) -> bool {
+        self.owned_shards()
             .filter(|shard| shard.context.may_send(space))
-            .any(|shard| shard.work.has_free(space, &request.names))
+            .any(|shard| shard.work.has_unleased_calls(space, &request.names))
     }
 
-    async fn ask(
+    async fn take_from_node(
         &self,
         node: NodeId,
         call: &CallContext,
@@ -207,13 +213,13 @@ impl WorkersService {
         request: &v1::TakeCallsRequest,
         space: &str,
     ) -> Vec<v1::Call> {
-        let most = (request.most as usize).clamp(1, MOST);
-        let mut calls = self.take_here(request, space, most).await;
+        let most = (request.most as usize).clamp(1, MAX_CALLS_PER_TAKE);
+        let mut calls = self.take_local_calls(request, space, most).await;
         if call.forwarded {
             return calls;
         }
 
-        for node in self.api.owners.others() {
+        for node in self.api.owners.reachable_peers() {
             let left = most - calls.len();
             if left == 0 {
                 break;
@@ -225,7 +231,7 @@ impl WorkersService {
                 ..request.clone()
             };
             // If a node's response is lost, its calls are offered again when their leases expire.
-            if let Ok(answer) = self.ask(node, call, &asked).await {
+            if let Ok(answer) = self.take_from_node(node, call, &asked).await {
                 calls.extend(answer.calls);
             }
         }
@@ -233,7 +239,7 @@ impl WorkersService {
     }
 
     /// Waits until calls may be available.
-    async fn wait(
+    async fn wait_for_calls(
         &self,
         call: &CallContext,
         request: &v1::TakeCallsRequest,
@@ -244,7 +250,7 @@ impl WorkersService {
         let here = async {
             loop {
                 offered.borrow_and_update();
-                if self.has_here(request, space) || offered.changed().await.is_err() {
+                if self.has_local_calls(request, space) || offered.changed().await.is_err() {
                     return;
                 }
             }
@@ -256,18 +262,18 @@ impl WorkersService {
 
         let look = v1::TakeCallsRequest {
             look: true,
-            wait_ms: u32::try_from(LOOK_AGAIN.as_millis()).unwrap_or(u32::MAX),
+            wait_ms: u32::try_from(POLL_INTERVAL.as_millis()).unwrap_or(u32::MAX),
             ..request.clone()
         };
-        let others = self.api.owners.others().into_iter().map(|node| {
+        let others = self.api.owners.reachable_peers().into_iter().map(|node| {
             let look = &look;
             Box::pin(async move {
-                let waiting = CallContext { until: until + PAUSE, ..*call };
-                match self.ask(node, &waiting, look).await {
+                let waiting = CallContext { until: until + RETRY_DELAY, ..*call };
+                match self.take_from_node(node, &waiting, look).await {
                     Ok(answer) if answer.some => {}
                     Ok(_) => std::future::pending().await,
                     // The next wait retries this node.
-                    Err(_) => tokio::time::sleep(PAUSE).await,
+                    Err(_) => tokio::time::sleep(RETRY_DELAY).await,
                 }
             })
         });
@@ -293,15 +299,15 @@ impl WorkersService {
         request: v1::TakeCallsRequest,
     ) -> Result<v1::TakeCallsResponse, Status> {
         let space = workspace(&request.workspace)?.to_owned();
-        checked(&request.names)?;
+        validate_names(&request.names)?;
 
         let wait = Duration::from_millis(request.wait_ms.into());
         let until = (Instant::now() + wait).min(call.until);
         if request.look {
-            self.wait(&call, &request, &space, until).await;
+            self.wait_for_calls(&call, &request, &space, until).await;
             return Ok(v1::TakeCallsResponse {
                 calls: Vec::new(),
-                some: self.has_here(&request, &space),
+                some: self.has_local_calls(&request, &space),
             });
         }
 
@@ -311,7 +317,7 @@ impl WorkersService {
             if !calls.is_empty() || over {
                 return Ok(v1::TakeCallsResponse { calls, some: false });
             }
-            self.wait(&call, &request, &space, until).await;
+            self.wait_for_calls(&call, &request, &space, until).await;
             if !call.forwarded {
                 // The caller may have lost access while it waited.
                 let state = self.api.catalog.access();
@@ -327,30 +333,30 @@ impl WorkersService {
         call: CallContext,
         request: v1::SettleCallRequest,
     ) -> Result<v1::SettleCallResponse, Status> {
-        self.settled(&call, &request).await
+        self.settle_at_owner(&call, &request).await
     }
 
-    async fn settled(
+    async fn settle_at_owner(
         &self,
         call: &CallContext,
         request: &v1::SettleCallRequest,
     ) -> Result<v1::SettleCallResponse, Status> {
         let given = request.result.clone().unwrap_or_default();
-        let id = CallId::read(&given.id)?;
+        let id = CallId::parse(&given.id)?;
         if let Some(WorkerOutcome::Done(json)) = &given.what {
-            result(json, "result.done")?;
+            parse_result(json, "result.done")?;
         }
         let attempt = |call: CallContext, hash| async move {
-            let here = |shard| self.settle_here(shard, hash, &call, request);
-            let shard = self.api.shards.of(hash);
+            let here = |shard| self.settle_locally(shard, hash, &call, request);
+            let shard = self.api.shards.shard_of(hash);
             let method = rpc::workers::Settle;
             let owners = &self.api.owners;
-            owners.at_owner(&call, Kind::Change, shard, request, here, method).await
+            owners.at_owner(&call, CallKind::Change, shard, request, here, method).await
         };
         follow(call, id.execution.customer, attempt).await
     }
 
-    async fn settle_here(
+    async fn settle_locally(
         &self,
         shard: Arc<Shard>,
         hash: u64,
@@ -358,7 +364,7 @@ impl WorkersService {
         request: &v1::SettleCallRequest,
     ) -> Result<v1::SettleCallResponse, Status> {
         let given = request.result.clone().unwrap_or_default();
-        let id = CallId::read(&given.id)?;
+        let id = CallId::parse(&given.id)?;
         let answer = |accepted: bool, why: &str| v1::SettleCallResponse {
             id: given.id.clone(),
             accepted,
@@ -370,22 +376,22 @@ impl WorkersService {
         let space = workspace(&request.workspace)?;
         let found = find_call(&shard, space, hash, &id).await?;
         if let Some(WorkerOutcome::ExtendMs(ms)) = given.what {
-            let until = clock::wall().plus(Span(i64::from(ms.min(LEASE_MS_MOST)) * 1_000));
+            let until = clock::wall().plus(Span(i64::from(ms.min(MAX_LEASE_MS)) * 1_000));
             let work = &shard.work;
             // A call that was taken before a handover or a merge has no lease here, but is not
             // offered until it is due.
             if let Some(item) = found.filter(|item| item.attempt == id.attempt)
-                && let Some(due) = owed(&shard, &item).and_then(|owed| owed.next)
+                && let Some(due) = pending_action(&shard, &item).and_then(|owed| owed.next)
                 && due > clock::wall()
             {
-                work.adopt(item, due);
+                work.adopt_lease(item, due);
             }
-            let kept = work.extend(hash, id.execution, id.number, id.attempt, until);
-            return Ok(answer(kept, if kept { "" } else { LATE }));
+            let kept = work.extend_lease(hash, id.execution, id.number, id.attempt, until);
+            return Ok(answer(kept, if kept { "" } else { LATE_RESULT_MESSAGE }));
         }
 
         let Some(item) = found.filter(|item| item.attempt == id.attempt) else {
-            return Ok(answer(false, LATE));
+            return Ok(answer(false, LATE_RESULT_MESSAGE));
         };
         let worker = match request.worker.as_str() {
             "" => "a worker",
@@ -394,7 +400,7 @@ impl WorkersService {
         let outcome = match given.what {
             Some(WorkerOutcome::Done(json)) => AttemptResult::Completed {
                 detail: worker.to_owned(),
-                result: result(&json, "result.done")?,
+                result: parse_result(&json, "result.done")?,
             },
             Some(WorkerOutcome::Failed(failure)) => {
                 self.fail_attempt(&shard, &item, worker, &failure)
@@ -404,13 +410,13 @@ impl WorkersService {
             }
         };
 
-        let input = Input::ActionResult {
+        let input = CustomerInput::ActionResult {
             execution: item.key,
             action: item.number,
             attempt: item.attempt,
             result: outcome,
         };
-        match self.api.ask_here(item.customer, input, call).await {
+        match self.api.send_locally(item.customer, input, call).await {
             Reply::Receipt(_) => Ok(answer(true, "")),
             other => Err(errors::status_of(other)),
         }
@@ -424,28 +430,28 @@ impl WorkersService {
         worker: &str,
         failure: &v1::CallFailure,
     ) -> AttemptResult {
-        if let Some(attempt) = attempt_at(shard, item) {
+        if let Some(attempt) = current_attempt(shard, item) {
             gate::release(&self.api.actions, &attempt);
         }
 
         let error = format!("{worker}: {}", failure.error);
-        let backoff = Backoff::of(&v1::Endpoint::default());
+        let backoff = Backoff::for_endpoint(&v1::Endpoint::default());
         let pause = match failure.retry_after_ms {
-            0 => backoff.pause(item.in_row, Duration::ZERO),
+            0 => backoff.delay_after(item.counted_attempt, Duration::ZERO),
             ms => Duration::from_millis(ms.into()),
         };
         if failure.r#final {
             AttemptResult::Failed { error }
         } else {
-            retry_after(item.in_row, error, &backoff, pause)
+            retry_after(item.counted_attempt, error, &backoff, pause)
         }
     }
 }
 
 /// Why a result changes nothing.
-const LATE: &str = "it has already been settled, or another worker holds it";
+const LATE_RESULT_MESSAGE: &str = "it has already been settled, or another worker holds it";
 
-fn checked(names: &[String]) -> Result<(), Status> {
+fn validate_names(names: &[String]) -> Result<(), Status> {
     if names.is_empty() || names.len() > 100 {
         let text = format!("{} names: expected 1 to 100", names.len());
         return Err(errors::invalid_field("names", text));

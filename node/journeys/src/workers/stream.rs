@@ -1,10 +1,10 @@
 //! Serves a worker's stream: delivers calls up to its capacity and takes its results.
 
-use super::{LOOK_AGAIN, MOST, WorkerOutcome, WorkersService, checked};
+use super::{MAX_CALLS_PER_TAKE, POLL_INTERVAL, WorkerOutcome, WorkersService, validate_names};
 use sojourn_engine::access::Permission;
 use sojourn_node_runtime::access::Admission;
 use sojourn_node_runtime::access::rule::Rule;
-use sojourn_node_runtime::dispatch::until_lapsed;
+use sojourn_node_runtime::dispatch::end_when_access_lapses;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -42,14 +42,14 @@ impl WorkersService {
             workspace: Some(workspace(&subscribe.workspace)?.to_owned()),
         };
         admission.admit(&self.api, &subscribe.worker)?;
-        checked(&subscribe.names)?;
+        validate_names(&subscribe.names)?;
 
         let (answers, stream) = mpsc::channel(16);
         let service = self.clone();
         tokio::spawn(async move { service.serve_worker(call, subscribe, incoming, answers).await });
         let stream = tokio_stream::wrappers::ReceiverStream::new(stream)
             .map(|response| response.map(Encoded::from));
-        Ok(until_lapsed(Box::pin(stream), &self.api, admission))
+        Ok(end_when_access_lapses(Box::pin(stream), &self.api, admission))
     }
 
     /// Delivers calls to a worker and records its results, until it disconnects.
@@ -60,7 +60,7 @@ impl WorkersService {
         mut incoming: Streaming<v1::WorkRequest>,
         answers: mpsc::Sender<Result<v1::WorkResponse, Status>>,
     ) {
-        let capacity = (subscribe.capacity as usize).clamp(1, MOST);
+        let capacity = (subscribe.capacity as usize).clamp(1, MAX_CALLS_PER_TAKE);
         // Unanswered calls count even after their leases expire, since the worker is still busy
         // with them or hung.
         let mut held: HashSet<String> = HashSet::new();
@@ -69,7 +69,7 @@ impl WorkersService {
         let mut busy = None;
 
         loop {
-            busy.get_or_insert_with(|| membership.handover.busy_worker());
+            busy.get_or_insert_with(|| membership.handover.busy_worker_guard());
             // A stopping node waits for the calls that its workers hold, and gives them no more.
             let free = if membership.stopping.is_cancelled() {
                 0
@@ -84,7 +84,7 @@ impl WorkersService {
                 ..Default::default()
             };
             let space = workspace(&subscribe.workspace).unwrap_or("default");
-            let call = opened.renewed(Instant::now());
+            let call = opened.with_fresh_deadline(Instant::now());
 
             if free > 0 {
                 // Do not cancel this: calls already taken would be stuck until their leases expire.
@@ -93,7 +93,7 @@ impl WorkersService {
                 for one in taken {
                     held.insert(one.id.clone());
                     if respond(v1::work_response::What::Call(one)).await.is_err() {
-                        return self.give_back(&call, &subscribe, held).await;
+                        return self.release_calls(&call, &subscribe, held).await;
                     }
                 }
                 if took_any {
@@ -108,9 +108,9 @@ impl WorkersService {
                 if free == 0 {
                     std::future::pending::<()>().await;
                 }
-                let call = opened.renewed(Instant::now());
-                let until = Instant::now() + LOOK_AGAIN;
-                self.wait(&call, &take_request, space, until).await;
+                let call = opened.with_fresh_deadline(Instant::now());
+                let until = Instant::now() + POLL_INTERVAL;
+                self.wait_for_calls(&call, &take_request, space, until).await;
             };
             let message = tokio::select! {
                 // The worker has gone or has lost access.
@@ -121,12 +121,16 @@ impl WorkersService {
             };
             let Some(Ok(v1::WorkRequest { what: Some(what) })) = message else {
                 // The worker has disconnected or sent an invalid message.
-                return self.give_back(&opened.renewed(Instant::now()), &subscribe, held).await;
+                return self
+                    .release_calls(&opened.with_fresh_deadline(Instant::now()), &subscribe, held)
+                    .await;
             };
             let v1::work_request::What::Result(given) = what else {
                 let again = errors::invalid_field("subscribe", "it was already sent");
                 let _ = answers.send(Err(again)).await;
-                return self.give_back(&opened.renewed(Instant::now()), &subscribe, held).await;
+                return self
+                    .release_calls(&opened.with_fresh_deadline(Instant::now()), &subscribe, held)
+                    .await;
             };
 
             if !matches!(given.what, Some(WorkerOutcome::ExtendMs(_))) {
@@ -138,21 +142,26 @@ impl WorkersService {
                 result: Some(given),
                 worker: subscribe.worker.clone(),
             };
-            let call = opened.renewed(Instant::now());
-            let settled = match self.settled(&call, &request).await {
+            let call = opened.with_fresh_deadline(Instant::now());
+            let settled = match self.settle_at_owner(&call, &request).await {
                 Ok(settled) => settled,
                 Err(status) => {
                     v1::SettleCallResponse { id, accepted: false, why: status.message().to_owned() }
                 }
             };
             if respond(v1::work_response::What::Settled(settled)).await.is_err() {
-                return self.give_back(&call, &subscribe, held).await;
+                return self.release_calls(&call, &subscribe, held).await;
             }
         }
     }
 
     /// Releases a disconnected worker's calls to other workers immediately.
-    async fn give_back(&self, call: &CallContext, subscribe: &v1::Subscribe, has: HashSet<String>) {
+    async fn release_calls(
+        &self,
+        call: &CallContext,
+        subscribe: &v1::Subscribe,
+        has: HashSet<String>,
+    ) {
         for id in has {
             let request = v1::SettleCallRequest {
                 workspace: subscribe.workspace.clone(),
@@ -160,7 +169,7 @@ impl WorkersService {
                 worker: subscribe.worker.clone(),
             };
             // If this fails, the lease expires anyway.
-            let _ = self.settled(call, &request).await;
+            let _ = self.settle_at_owner(call, &request).await;
         }
     }
 }

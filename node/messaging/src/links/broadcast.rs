@@ -1,17 +1,17 @@
 //! Counts the readers who unsubscribe from a broadcast's email.
 
-use super::visit::Visit;
-use sojourn_engine::convert::value::identifier_to;
+use super::visit::LinkVisit;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_journey::customers::broadcast::{self, OPTED_OUT};
 use sojourn_journey::data::value::Value;
-use sojourn_node_runtime::signals::send_own;
+use sojourn_node_runtime::signals::send_internal;
 use sojourn_proto::v1;
 
-impl Visit {
+impl LinkVisit {
     /// Counts the reader's opt-out, once per email, if the email is a broadcast's. A failure
     /// affects only the count.
     pub async fn count_opt_out(&self) {
-        let is_broadcast = broadcast::of_journey(&self.link.text("journey")).is_some();
+        let is_broadcast = broadcast::broadcast_of_journey(&self.link.text("journey")).is_some();
         let recipient = self.recipient.as_ref();
         let Some(recipient) = recipient.filter(|r| is_broadcast && r.customer.is_some()) else {
             return;
@@ -20,11 +20,11 @@ impl Visit {
             id: format!("{}.{OPTED_OUT}", self.link.key),
             source: "sojourn".to_owned(),
             r#type: OPTED_OUT.to_owned(),
-            identifiers: vec![identifier_to(&recipient.key)],
+            identifiers: vec![identifier_to_proto(&recipient.key)],
             data: Value::Map(self.link.about.clone()).to_json().into(),
             unless_erased_since: Some(recipient.known_since.0),
             ..v1::Signal::default()
         };
-        send_own(&self.api, &self.link.workspace, signal).await;
+        send_internal(&self.api, &self.link.workspace, signal).await;
     }
 }

@@ -2,8 +2,8 @@
 //! the link too.
 
 use super::page::Page;
-use super::visit::Visit;
-use super::{notice, read};
+use super::visit::LinkVisit;
+use super::{notice_page, read_link};
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Method, StatusCode};
@@ -14,7 +14,7 @@ use sojourn_node_runtime::context::ApiContext;
 use std::sync::Arc;
 use tonic::Status;
 
-enum Standing {
+enum SubscriptionState {
     Unconfirmed,
     Subscribed,
     /// The reader has opted out of everything, has been erased, or is not the customer.
@@ -28,12 +28,12 @@ pub(super) async fn page(
     headers: HeaderMap,
     body: Bytes,
 ) -> Response {
-    let Some(link) = read(&api, LinkKind::Unsubscribe, &token) else {
-        return notice(StatusCode::NOT_FOUND, "This link is incomplete", "");
+    let Some(link) = read_link(&api, LinkKind::Unsubscribe, &token) else {
+        return notice_page(StatusCode::NOT_FOUND, "This link is incomplete", "");
     };
-    let visit = Visit::of(api, link).await;
+    let visit = LinkVisit::from_link(api, link).await;
     let Some(topic) = visit.policy.topic(&topic) else {
-        return notice(StatusCode::NOT_FOUND, "This subscription is not available", "");
+        return notice_page(StatusCode::NOT_FOUND, "This subscription is not available", "");
     };
 
     let confirms = method == Method::POST && body.trim_ascii() == b"action=confirm";
@@ -41,38 +41,42 @@ pub(super) async fn page(
     page.has_footnote = false;
     let words = page.words;
     let fields = [("action".to_owned(), "confirm".to_owned())];
-    let (status, heading) = match standing(&visit, topic, confirms).await {
-        Ok(Standing::Subscribed) => (StatusCode::OK, words.joined_topic),
-        Ok(Standing::Refused) => (StatusCode::CONFLICT, words.unchanged),
+    let (status, heading) = match resolve_subscription(&visit, topic, confirms).await {
+        Ok(SubscriptionState::Subscribed) => (StatusCode::OK, words.joined_topic),
+        Ok(SubscriptionState::Refused) => (StatusCode::CONFLICT, words.unchanged),
         Err(_) if confirms => {
-            page.button(words.retry, &fields);
+            page.add_button(words.retry, &fields);
             (StatusCode::SERVICE_UNAVAILABLE, words.failed)
         }
-        Ok(Standing::Unconfirmed) | Err(_) => {
-            page.button(words.confirm, &fields);
+        Ok(SubscriptionState::Unconfirmed) | Err(_) => {
+            page.add_button(words.confirm, &fields);
             (StatusCode::OK, words.ask_join)
         }
     };
 
-    let heading = page.about(heading, topic);
+    let heading = page.with_topic_title(heading, topic);
     page.respond(status, &heading)
 }
 
-async fn standing(visit: &Visit, topic: &Topic, confirms: bool) -> Result<Standing, Status> {
+async fn resolve_subscription(
+    visit: &LinkVisit,
+    topic: &Topic,
+    confirms: bool,
+) -> Result<SubscriptionState, Status> {
     if !visit.is_complete {
         return Err(Status::unavailable("the customer could not be looked up"));
     }
     if visit.customer().is_none() || visit.consent(visit.customer()).await?.is_unsubscribed {
-        return Ok(Standing::Refused);
+        return Ok(SubscriptionState::Refused);
     }
     if !confirms {
-        return Ok(Standing::Unconfirmed);
+        return Ok(SubscriptionState::Unconfirmed);
     }
     // Existing subscribers confirm too, so that a journey that waits for them continues.
     visit.join(std::slice::from_ref(&topic.topic)).await?;
     Ok(if visit.topics().await?.contains(&(topic, true)) {
-        Standing::Subscribed
+        SubscriptionState::Subscribed
     } else {
-        Standing::Refused
+        SubscriptionState::Refused
     })
 }

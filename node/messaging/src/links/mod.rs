@@ -16,11 +16,11 @@ pub(crate) use register::register;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, HeaderName, Method, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
-use origin::Origin;
+use origin::EmailOrigin;
 use sojourn_engine::actions::email::links::{LinkKind, MailLink};
 use sojourn_engine::clock;
-use sojourn_engine::convert::value::identifier_to;
-use sojourn_journey::customers::contact::reader::Reader;
+use sojourn_engine::convert::value::identifier_to_proto;
+use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::template::{escape_html, url};
 use sojourn_journey::reports::tally::FROM_CLICK;
@@ -32,9 +32,9 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The maximum number of characters that are kept of a user agent.
-const USER_AGENT_CHARS: usize = 512;
+const MAX_USER_AGENT_CHARS: usize = 512;
 /// Link scanners visit within this many seconds of a message's arrival.
-const SCANNER_SECONDS: i64 = 60;
+const SCANNER_WINDOW_SECONDS: i64 = 60;
 
 /// A transparent image of one pixel.
 const PIXEL: &[u8] = &[
@@ -51,39 +51,39 @@ const HEADERS: [(HeaderName, &str); 4] = [
     ),
 ];
 
-pub(super) fn read(api: &ApiContext, kind: LinkKind, token: &str) -> Option<MailLink> {
+pub(super) fn read_link(api: &ApiContext, kind: LinkKind, token: &str) -> Option<MailLink> {
     MailLink::read(api.catalog.hooks().key()?, kind, token)
 }
 
 /// The image in an email is loaded.
-pub async fn opened(
+pub async fn handle_open(
     State(api): State<Arc<ApiContext>>,
     Path(token): Path<String>,
     method: Method,
     headers: HeaderMap,
 ) -> Response {
-    if let Some(link) = read(&api, LinkKind::Opened, &token)
+    if let Some(link) = read_link(&api, LinkKind::Opened, &token)
         && method == Method::GET
     {
-        report(&api, link, LinkKind::Opened, &headers).await;
+        send_tracking_signals(&api, link, LinkKind::Opened, &headers).await;
     }
     (HEADERS, [(header::CONTENT_TYPE, "image/gif")], PIXEL).into_response()
 }
 
 /// A tracked link is followed. Mail filters check links with HEAD, which is redirected but not
 /// counted.
-pub async fn clicked(
+pub async fn handle_click(
     State(api): State<Arc<ApiContext>>,
     Path(token): Path<String>,
     method: Method,
     headers: HeaderMap,
 ) -> Response {
-    let Some(link) = read(&api, LinkKind::Clicked, &token) else {
-        return notice(StatusCode::NOT_FOUND, "This link is incomplete", "");
+    let Some(link) = read_link(&api, LinkKind::Clicked, &token) else {
+        return notice_page(StatusCode::NOT_FOUND, "This link is incomplete", "");
     };
     let to = [(header::LOCATION, url::normalize(&link.destination()))];
     if method == Method::GET {
-        report(&api, link, LinkKind::Clicked, &headers).await;
+        send_tracking_signals(&api, link, LinkKind::Clicked, &headers).await;
     }
     (StatusCode::FOUND, HEADERS, to).into_response()
 }
@@ -91,19 +91,24 @@ pub async fn clicked(
 /// The unsubscribe link of a preview or a test message.
 pub async fn preview() -> Response {
     let body = "<p>In a real email, this link lets the reader unsubscribe, subscribe or choose topics. Nobody was unsubscribed or subscribed.</p>";
-    notice(StatusCode::OK, "This was a test email", body)
+    notice_page(StatusCode::OK, "This was a test email", body)
 }
 
 /// Sends the signals for an open or a click. The reader gets their answer even if that fails.
-async fn report(api: &Arc<ApiContext>, link: MailLink, kind: LinkKind, headers: &HeaderMap) {
+async fn send_tracking_signals(
+    api: &Arc<ApiContext>,
+    link: MailLink,
+    kind: LinkKind,
+    headers: &HeaderMap,
+) {
     let (provenance, sender) = match link.provenance {
         Some(provenance) => (provenance, None),
-        None => match Origin::of(api, &link).await {
+        None => match EmailOrigin::look_up(api, &link).await {
             Ok(origin) => (origin.provenance(api, &link), origin.sender),
             Err(_) => return,
         },
     };
-    if provenance.reader == Reader::Other {
+    if provenance.reader == EmailReader::Other {
         return;
     }
 
@@ -116,7 +121,7 @@ async fn report(api: &Arc<ApiContext>, link: MailLink, kind: LinkKind, headers: 
     if let Some(sent_at) = link.sent_at() {
         let seconds = clock::wall().since(sent_at).0.max(0) / 1_000_000;
         data.insert("seconds_since_sent".to_owned(), Value::Int(seconds));
-        visitor = format!("\n{agent}\n{}", seconds < SCANNER_SECONDS);
+        visitor = format!("\n{agent}\n{}", seconds < SCANNER_WINDOW_SECONDS);
     } else if let Some(sender) = sender {
         let instance = sender.instance.map_or(Value::Null, Value::String);
         data.insert("instance".to_owned(), instance);
@@ -131,7 +136,7 @@ async fn report(api: &Arc<ApiContext>, link: MailLink, kind: LinkKind, headers: 
         },
         source: "sojourn".to_owned(),
         r#type: kind.to_owned(),
-        identifiers: vec![identifier_to(&link.customer)],
+        identifiers: vec![identifier_to_proto(&link.customer)],
         data: Value::Map(data).to_json().into_bytes().into(),
         unless_erased_since: Some(provenance.known_since.0),
         ..v1::Signal::default()
@@ -158,11 +163,11 @@ async fn report(api: &Arc<ApiContext>, link: MailLink, kind: LinkKind, headers: 
 fn user_agent(headers: &HeaderMap) -> String {
     let value = headers.get(header::USER_AGENT);
     let agent = String::from_utf8_lossy(value.map_or(&[][..], |value| value.as_bytes()));
-    agent.chars().take(USER_AGENT_CHARS).collect()
+    agent.chars().take(MAX_USER_AGENT_CHARS).collect()
 }
 
 /// A plain page for a visitor who is not known. `body` is HTML.
-pub fn notice(status: StatusCode, title: &str, body: &str) -> Response {
+pub fn notice_page(status: StatusCode, title: &str, body: &str) -> Response {
     let title = escape_html(title);
     let html = format!(
         "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"><meta name=\"viewport\" content=\"width=device-width\">\

@@ -4,7 +4,7 @@
 use crate::suppressions::topics::resolve;
 use sojourn_engine::actions::email::links::{MailLink, Provenance};
 use sojourn_journey::customers::contact::message::action_at;
-use sojourn_journey::customers::contact::reader::{Reader, is_own_address};
+use sojourn_journey::customers::contact::reader::{EmailReader, is_own_address};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::time::Time;
@@ -16,22 +16,22 @@ use std::sync::Arc;
 use tonic::{Code, Status};
 
 /// Where an email came from.
-pub(super) struct Origin {
+pub(super) struct EmailOrigin {
     /// Empty if the customer has been erased.
     pub customer: Arc<Customer>,
     /// `None` if it has been erased or has expired.
     pub sender: Option<v1::Execution>,
 }
 
-impl Origin {
-    pub async fn of(api: &Arc<ApiContext>, link: &MailLink) -> Result<Origin, Status> {
+impl EmailOrigin {
+    pub async fn look_up(api: &Arc<ApiContext>, link: &MailLink) -> Result<EmailOrigin, Status> {
         let customer = resolve(api, &link.workspace, &link.customer);
-        let (customer, sender) = tokio::try_join!(customer, sender(api, link))?;
-        Ok(Origin { customer, sender })
+        let (customer, sender) = tokio::try_join!(customer, sending_execution(api, link))?;
+        Ok(EmailOrigin { customer, sender })
     }
 
     /// A time no later than the sending of the email.
-    pub fn issued(&self, link: &MailLink) -> Time {
+    pub fn earliest_send_time(&self, link: &MailLink) -> Time {
         let started = self.sender.as_ref().map_or(0, |sender| sender.started_at);
         link.sent_at().unwrap_or(Time(started))
     }
@@ -41,27 +41,27 @@ impl Origin {
         link.provenance.unwrap_or_else(|| {
             let by_address = || {
                 if is_own_address(&link.text("to"), &self.customer) {
-                    Reader::Customer
+                    EmailReader::Customer
                 } else {
-                    Reader::Unconfirmed
+                    EmailReader::Unconfirmed
                 }
             };
             Provenance {
                 reader: self.reader(api, link).unwrap_or_else(by_address),
-                known_since: self.issued(link),
+                known_since: self.earliest_send_time(link),
             }
         })
     }
 
     /// The reader according to the action that sent the email, if its version still exists.
-    fn reader(&self, api: &ApiContext, link: &MailLink) -> Option<Reader> {
+    fn reader(&self, api: &ApiContext, link: &MailLink) -> Option<EmailReader> {
         let current = self.sender.as_ref().map(|sender| sender.version);
         let version = link.text("version").parse().ok().or(current)?;
-        let view = api.catalog.newest();
+        let view = api.catalog.newest_view();
         let compiled =
             Catalog::version(view.workspace(&link.workspace)?, &link.text("journey"), version)?;
         let action = action_at(&compiled, &link.text("place"))?;
-        Some(Reader::of(action, &self.customer, &link.text("to")))
+        Some(EmailReader::infer(action, &self.customer, &link.text("to")))
     }
 }
 
@@ -98,7 +98,10 @@ fn execution_of(link: &MailLink) -> v1::ExecutionRef {
     }
 }
 
-async fn sender(api: &Arc<ApiContext>, link: &MailLink) -> Result<Option<v1::Execution>, Status> {
+async fn sending_execution(
+    api: &Arc<ApiContext>,
+    link: &MailLink,
+) -> Result<Option<v1::Execution>, Status> {
     let request = v1::GetExecutionRequest { execution: Some(execution_of(link)), options: None };
     let service = ExecutionsService { api: api.clone() };
     match service.get(CallContext::internal(), request).await {

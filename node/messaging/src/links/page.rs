@@ -1,8 +1,8 @@
 //! Renders the preference page in the sender's brand and the reader's language. It has no scripts.
 
 use super::HEADERS;
-use super::visit::Visit;
-use super::wording::{Wording, accepted};
+use super::visit::LinkVisit;
+use super::wording::{Wording, accepted_languages};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use sojourn_journey::customers::contact::topic::Topic;
@@ -15,7 +15,7 @@ const DEFAULT_COLOUR: &str = "#2563eb";
 
 /// A page that is being put together.
 pub(super) struct Page<'a> {
-    visit: &'a Visit,
+    visit: &'a LinkVisit,
     /// The reader's first language. Topics may be translated into it even if the page is not.
     language: String,
     pub words: &'static Wording,
@@ -25,11 +25,11 @@ pub(super) struct Page<'a> {
 }
 
 impl<'a> Page<'a> {
-    pub fn new(visit: &'a Visit, headers: &HeaderMap) -> Page<'a> {
+    pub fn new(visit: &'a LinkVisit, headers: &HeaderMap) -> Page<'a> {
         let own = visit.customer().and_then(language::of_customer);
         let browser = headers.get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
         let mut tags = Vec::from_iter(own);
-        tags.extend(accepted(browser.unwrap_or_default()));
+        tags.extend(accepted_languages(browser.unwrap_or_default()));
         tags.extend(default_language(visit));
         Page {
             visit,
@@ -47,25 +47,28 @@ impl<'a> Page<'a> {
     }
 
     /// A sentence with the title of a topic in it.
-    pub fn about(&self, sentence: &str, topic: &Topic) -> String {
+    pub fn with_topic_title(&self, sentence: &str, topic: &Topic) -> String {
         sentence.replace("{}", &topic.title(self.language_of(topic)))
     }
 
     /// Adds a button that posts these fields.
-    pub fn button(&mut self, label: &str, fields: &[(String, String)]) {
-        let inputs: String = fields.iter().map(|(name, value)| hidden(name, value)).collect();
-        self.form(&inputs, label);
+    pub fn add_button(&mut self, label: &str, fields: &[(String, String)]) {
+        let inputs: String = fields.iter().map(|(name, value)| hidden_input(name, value)).collect();
+        self.add_form(&inputs, label);
     }
 
     /// Adds a checkbox for each topic. The form says which were ticked, so that saving changes only
     /// what the reader changed.
-    pub fn topics(&mut self, topics: &[(&Topic, bool)]) {
-        let mut html =
-            format!("{}<fieldset><legend>{}</legend>", hidden("action", "save"), self.words.choose);
+    pub fn add_topic_checkboxes(&mut self, topics: &[(&Topic, bool)]) {
+        let mut html = format!(
+            "{}<fieldset><legend>{}</legend>",
+            hidden_input("action", "save"),
+            self.words.choose
+        );
         for (topic, is_subscribed) in topics {
             let language = self.language_of(topic);
             if *is_subscribed {
-                html += &hidden("was", &topic.topic);
+                html += &hidden_input("was", &topic.topic);
             }
             html += &format!(
                 "<label><input type=\"checkbox\" name=\"topic\" value=\"{}\"{}><span dir=\"auto\">{}<small>{}</small></span></label>",
@@ -75,10 +78,10 @@ impl<'a> Page<'a> {
                 escape_html(topic.description(language)),
             );
         }
-        self.form(&(html + "</fieldset>"), self.words.save);
+        self.add_form(&(html + "</fieldset>"), self.words.save);
     }
 
-    fn form(&mut self, content: &str, label: &str) {
+    fn add_form(&mut self, content: &str, label: &str) {
         let class = if self.forms.is_empty() { " class=\"primary\"" } else { "" };
         self.forms +=
             &format!("<form method=\"post\">{content}<button{class}>{label}</button></form>\n");
@@ -111,7 +114,7 @@ impl<'a> Page<'a> {
     }
 }
 
-fn hidden(name: &str, value: &str) -> String {
+fn hidden_input(name: &str, value: &str) -> String {
     format!(
         "<input type=\"hidden\" name=\"{}\" value=\"{}\">",
         escape_html(name),
@@ -120,11 +123,11 @@ fn hidden(name: &str, value: &str) -> String {
 }
 
 /// The language of the journey that sent the email, or else the workspace's.
-fn default_language(visit: &Visit) -> Option<String> {
+fn default_language(visit: &LinkVisit) -> Option<String> {
     let catalog = &visit.api.catalog;
     let link = &visit.link;
     let of_journey = || {
-        let view = catalog.newest();
+        let view = catalog.newest_view();
         let version = link.text("version").parse().ok()?;
         let compiled =
             Catalog::version(view.workspace(&link.workspace)?, &link.text("journey"), version)?;

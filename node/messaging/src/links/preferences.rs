@@ -1,22 +1,22 @@
 //! `/mail/u/…`: the page behind an email's unsubscribe and preference links.
 
 use super::page::Page;
-use super::visit::Visit;
-use super::{notice, read};
+use super::visit::LinkVisit;
+use super::{notice_page, read_link};
 use axum::body::Bytes;
 use axum::extract::{Path, RawQuery, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use sojourn_engine::actions::email::links::{LinkKind, PREFERENCES_QUERY};
 use sojourn_journey::customers::contact::topic::Topic;
-use sojourn_journey::limits::TOPICS;
+use sojourn_journey::limits::TOPICS_PER_POLICY;
 use sojourn_node_runtime::context::ApiContext;
 use std::sync::Arc;
 use tonic::Status;
 
-const INCOMPLETE: &str = "This link is incomplete";
+const INCOMPLETE_LINK_TITLE: &str = "This link is incomplete";
 /// The most fields that one of the page's forms has.
-const FORM_FIELDS: usize = 2 * TOPICS + 2;
+const MAX_FORM_FIELDS: usize = 2 * TOPICS_PER_POLICY + 2;
 
 /// The fields of a form. The page's own names and values never need URL encoding.
 struct Form(Vec<(String, String)>);
@@ -28,7 +28,7 @@ impl Form {
 
     fn read(body: &[u8]) -> Form {
         let text = String::from_utf8_lossy(body);
-        let pairs = text.split('&').filter_map(|pair| pair.split_once('=')).take(FORM_FIELDS);
+        let pairs = text.split('&').filter_map(|pair| pair.split_once('=')).take(MAX_FORM_FIELDS);
         Form(pairs.map(|(name, value)| (name.to_owned(), value.trim().to_owned())).collect())
     }
 
@@ -47,7 +47,7 @@ impl Form {
 }
 
 /// The names of the topics that pass a test of their name and of whether the reader gets them.
-fn select(topics: &[(&Topic, bool)], test: impl Fn(&str, bool) -> bool) -> Vec<String> {
+fn select_topics(topics: &[(&Topic, bool)], test: impl Fn(&str, bool) -> bool) -> Vec<String> {
     topics
         .iter()
         .filter(|(topic, gets)| test(&topic.topic, *gets))
@@ -62,10 +62,10 @@ pub async fn show(
     RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Response {
-    let Some(link) = read(&api, LinkKind::Unsubscribe, &token) else {
-        return notice(StatusCode::NOT_FOUND, INCOMPLETE, "");
+    let Some(link) = read_link(&api, LinkKind::Unsubscribe, &token) else {
+        return notice_page(StatusCode::NOT_FOUND, INCOMPLETE_LINK_TITLE, "");
     };
-    let visit = Visit::of(api, link).await;
+    let visit = LinkVisit::from_link(api, link).await;
     let mut page = Page::new(&visit, &headers);
     let words = page.words;
 
@@ -74,9 +74,9 @@ pub async fn show(
     let (consent, topics) = known.ok().filter(|_| visit.is_complete).unwrap_or_default();
     if consent.is_unsubscribed {
         match consent.undoable {
-            Some(_) => page.button(words.undo, &Form::new("undo_all").0),
+            Some(_) => page.add_button(words.undo, &Form::new("undo_all").0),
             // The opt-out may cover only the address, or only the customer.
-            None => page.button(words.unsubscribe_all, &Form::new("all").0),
+            None => page.add_button(words.unsubscribe_all, &Form::new("all").0),
         }
         return page.respond(StatusCode::OK, words.left_all);
     }
@@ -85,22 +85,24 @@ pub async fn show(
         query.is_some_and(|query| query.split('&').any(|part| part == PREFERENCES_QUERY));
     let heading = match visit.topic() {
         _ if wants_preferences => words.preferences.to_owned(),
-        Some(topic) if topics.contains(&(topic, false)) => page.about(words.left_topic, topic),
+        Some(topic) if topics.contains(&(topic, false)) => {
+            page.with_topic_title(words.left_topic, topic)
+        }
         Some(topic) => {
-            page.button(words.unsubscribe, &[]);
-            page.about(words.ask_topic, topic)
+            page.add_button(words.unsubscribe, &[]);
+            page.with_topic_title(words.ask_topic, topic)
         }
         None => {
-            page.button(words.unsubscribe, &[]);
+            page.add_button(words.unsubscribe, &[]);
             words.ask_all.to_owned()
         }
     };
 
     if !topics.is_empty() {
-        page.topics(&topics);
+        page.add_topic_checkboxes(&topics);
     }
     if wants_preferences || visit.topic().is_some() {
-        page.button(words.unsubscribe_all, &Form::new("all").0);
+        page.add_button(words.unsubscribe_all, &Form::new("all").0);
     }
     page.respond(StatusCode::OK, &heading)
 }
@@ -113,10 +115,10 @@ pub async fn submit(
     headers: HeaderMap,
     body: Bytes,
 ) -> Response {
-    let Some(link) = read(&api, LinkKind::Unsubscribe, &token) else {
-        return notice(StatusCode::NOT_FOUND, INCOMPLETE, "");
+    let Some(link) = read_link(&api, LinkKind::Unsubscribe, &token) else {
+        return notice_page(StatusCode::NOT_FOUND, INCOMPLETE_LINK_TITLE, "");
     };
-    let visit = Visit::of(api, link).await;
+    let visit = LinkVisit::from_link(api, link).await;
     let form = Form::read(&body);
     let mut page = Page::new(&visit, &headers);
 
@@ -130,7 +132,7 @@ pub async fn submit(
         (Some("all"), _) | (_, None) => {
             visit.opt_out().await.map(|()| outcome(&page, true, page.words.left_all))
         }
-        (_, Some(topic)) => leave(&visit, topic, &mut page).await,
+        (_, Some(topic)) => leave_topic(&visit, topic, &mut page).await,
     };
 
     match result.and_then(|done| visit.is_complete.then_some(done).ok_or_else(unknown_customer)) {
@@ -143,7 +145,7 @@ pub async fn submit(
             tracing::warn!(%status, "a reader's opt-out or change of preferences was not saved");
             let mut page = Page::new(&visit, &headers);
             let words = page.words;
-            page.button(words.retry, &form.0);
+            page.add_button(words.retry, &form.0);
             page.respond(StatusCode::SERVICE_UNAVAILABLE, words.failed)
         }
     }
@@ -154,9 +156,9 @@ fn unknown_customer() -> Status {
 }
 
 /// The status and heading of a response.
-type Outcome = (StatusCode, String);
+type StatusAndHeading = (StatusCode, String);
 
-fn outcome(page: &Page<'_>, is_done: bool, heading: &str) -> Outcome {
+fn outcome(page: &Page<'_>, is_done: bool, heading: &str) -> StatusAndHeading {
     if is_done {
         (StatusCode::OK, heading.to_owned())
     } else {
@@ -165,16 +167,16 @@ fn outcome(page: &Page<'_>, is_done: bool, heading: &str) -> Outcome {
 }
 
 /// Adds the forms that fit the reader's settings after a change.
-async fn add_settings(visit: &Visit, page: &mut Page<'_>) -> Result<(), Status> {
-    let customer = visit.current().await?;
+async fn add_settings(visit: &LinkVisit, page: &mut Page<'_>) -> Result<(), Status> {
+    let customer = visit.current_customer().await?;
     let (consent, topics) = tokio::try_join!(visit.consent(customer.as_deref()), visit.topics())?;
     if consent.undoable.is_some() {
-        page.button(page.words.undo, &Form::new("undo_all").0);
+        page.add_button(page.words.undo, &Form::new("undo_all").0);
     } else if !consent.is_unsubscribed {
         if !topics.is_empty() {
-            page.topics(&topics);
+            page.add_topic_checkboxes(&topics);
         }
-        page.button(page.words.unsubscribe_all, &Form::new("all").0);
+        page.add_button(page.words.unsubscribe_all, &Form::new("all").0);
     }
     Ok(())
 }
@@ -185,42 +187,58 @@ fn add_undo(page: &mut Page<'_>, left: Vec<String>, at: Option<i64>, joined: Vec
             .with("at", at.map(|at| at.to_string()))
             .with("left", left)
             .with("joined", joined);
-        page.button(page.words.undo, &form.0);
+        page.add_button(page.words.undo, &form.0);
     }
 }
 
-async fn leave(visit: &Visit, topic: &Topic, page: &mut Page<'_>) -> Result<Outcome, Status> {
+async fn leave_topic(
+    visit: &LinkVisit,
+    topic: &Topic,
+    page: &mut Page<'_>,
+) -> Result<StatusAndHeading, Status> {
     let before = visit.topics().await.unwrap_or_default();
     let at = visit.leave(std::slice::from_ref(&topic.topic)).await?;
     // If they had already left, an undo would lift that earlier opt-out.
-    add_undo(page, select(&before, |name, gets| gets && name == topic.topic), at, Vec::new());
-    Ok((StatusCode::OK, page.about(page.words.left_topic, topic)))
+    add_undo(
+        page,
+        select_topics(&before, |name, gets| gets && name == topic.topic),
+        at,
+        Vec::new(),
+    );
+    Ok((StatusCode::OK, page.with_topic_title(page.words.left_topic, topic)))
 }
 
-async fn save(visit: &Visit, form: &Form, page: &mut Page<'_>) -> Result<Outcome, Status> {
+async fn save(
+    visit: &LinkVisit,
+    form: &Form,
+    page: &mut Page<'_>,
+) -> Result<StatusAndHeading, Status> {
     let before = visit.topics().await?;
-    let left =
-        select(&before, |name, gets| gets && form.has("was", name) && !form.has("topic", name));
-    let wanted =
-        select(&before, |name, gets| !gets && !form.has("was", name) && form.has("topic", name));
+    let left = select_topics(&before, |name, gets| {
+        gets && form.has("was", name) && !form.has("topic", name)
+    });
+    let wanted = select_topics(&before, |name, gets| {
+        !gets && !form.has("was", name) && form.has("topic", name)
+    });
     let at = visit.leave(&left).await?;
     visit.join(&wanted).await?;
     let after = visit.topics().await?;
-    let joined = select(&after, |name, gets| gets && wanted.iter().any(|topic| topic == name));
+    let joined =
+        select_topics(&after, |name, gets| gets && wanted.iter().any(|topic| topic == name));
     let is_done = joined.len() == wanted.len();
     add_undo(page, left, at, joined);
     Ok(outcome(page, is_done, page.words.saved))
 }
 
-async fn undo(visit: &Visit, form: &Form, page: &Page<'_>) -> Result<Outcome, Status> {
+async fn undo(visit: &LinkVisit, form: &Form, page: &Page<'_>) -> Result<StatusAndHeading, Status> {
     let before = visit.topics().await?;
-    let joined = select(&before, |name, gets| gets && form.has("joined", name));
-    let left = select(&before, |name, gets| !gets && form.has("left", name));
+    let joined = select_topics(&before, |name, gets| gets && form.has("joined", name));
+    let left = select_topics(&before, |name, gets| !gets && form.has("left", name));
     visit.leave(&joined).await?;
     if let Some(at) = form.get("at").and_then(|at| at.parse::<i64>().ok()) {
         visit.undo_leave(&left, at).await?;
     }
     let after = visit.topics().await?;
-    let is_done = select(&after, |name, gets| !gets && form.has("left", name)).is_empty();
+    let is_done = select_topics(&after, |name, gets| !gets && form.has("left", name)).is_empty();
     Ok(outcome(page, is_done, page.words.undone))
 }

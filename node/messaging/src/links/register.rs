@@ -1,19 +1,19 @@
 //! Registers the routes behind the links in emails.
 
-use super::{clicked, confirm, opened, preferences, preview};
+use super::{confirm, handle_click, handle_open, preferences, preview};
 use axum::Router;
 use axum::routing::get;
 use sojourn_engine::actions::email::links::PREVIEW_PATH;
 use sojourn_node_runtime::access::Rule;
-use sojourn_node_runtime::cluster_key::keep_cluster_key;
+use sojourn_node_runtime::cluster_key::create_key_when_supported;
 use sojourn_node_runtime::jobs::Job;
-use sojourn_node_runtime::registry::{Audience, Registry};
+use sojourn_node_runtime::registry::{Registry, RouteAudience};
 
 pub(crate) fn register(registry: &mut Registry<'_>) {
     let api = registry.api.clone();
     let routes = Router::new()
-        .route("/mail/o/{token}", get(opened))
-        .route("/mail/c/{token}", get(clicked))
+        .route("/mail/o/{token}", get(handle_open))
+        .route("/mail/c/{token}", get(handle_click))
         .route("/mail/i/{workspace}/{token}/{name}", get(crate::pictures::serve))
         .route(PREVIEW_PATH, get(preview).post(preview))
         .route("/mail/u/{token}", get(preferences::show).post(preferences::submit))
@@ -22,8 +22,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         .with_state(api.clone());
     // Each link is signed, and only someone who has a picture can guess its URL.
     let rule = ("/mail/*", Rule::Public);
-    registry.add_routes(Audience::CrossSite, rule, routes);
+    registry.add_routes(RouteAudience::CrossSite, rule, routes);
     if registry.config.has_email_links() && api.actions.relays.real().is_some() {
-        registry.add_job(Job::restartable("cluster_key", &api, keep_cluster_key));
+        registry.add_job(Job::restartable("cluster_key", &api, create_key_when_supported));
     }
 }

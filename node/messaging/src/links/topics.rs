@@ -1,7 +1,7 @@
 //! A reader's topics.
 
-use super::visit::Visit;
-use crate::suppressions::READER;
+use super::visit::LinkVisit;
+use crate::suppressions::READER_ACTOR;
 use crate::suppressions::topics::{announce, choices, set};
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::catalog::topics::Subscriber;
@@ -12,13 +12,13 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::{SetTopicsRequest, TopicChoice};
 use tonic::Status;
 
-impl Visit {
+impl LinkVisit {
     /// The topics that the page offers, and whether the reader gets each.
     pub async fn topics(&self) -> Result<Vec<(&Topic, bool)>, Status> {
         if self.policy.topics().is_empty() {
             return Ok(Vec::new());
         }
-        let mut who = self.customer().map(Subscriber::of).unwrap_or_default();
+        let mut who = self.customer().map(Subscriber::from_customer).unwrap_or_default();
         who.addresses.extend(self.address.clone());
         let all = choices(&self.api, &CallContext::internal(), &self.link.workspace, &who).await?;
         let offered = all.iter().filter_map(|choice| {
@@ -45,7 +45,7 @@ impl Visit {
         Ok(left.filter_map(|choice| choice.unsubscribed_at).min())
     }
 
-    /// Lifts the opt-outs that [`Visit::leave`] recorded, and no others.
+    /// Lifts the opt-outs that [`LinkVisit::leave`] recorded, and no others.
     pub async fn undo_leave(&self, topics: &[String], at: i64) -> Result<(), Status> {
         let request = SetTopicsRequest {
             subscribe: topics.to_vec(),
@@ -64,7 +64,8 @@ impl Visit {
                 if customer.address(EMAIL).is_none()
                     || is_own_address(&self.link.text("to"), customer) =>
             {
-                let linked = customer.owned().filter(|identifier| identifier.name == EMAIL);
+                let linked =
+                    customer.owned_identifiers().filter(|identifier| identifier.name == EMAIL);
                 who.addresses
                     .extend(linked.filter_map(|identifier| normalize(&identifier.value).ok()));
             }
@@ -76,7 +77,8 @@ impl Visit {
 
     /// The address that received the email, and the customer's identifiers if it went to them.
     fn reader(&self) -> Subscriber {
-        let identifiers = self.customer().into_iter().flat_map(|customer| customer.owned());
+        let identifiers =
+            self.customer().into_iter().flat_map(|customer| customer.owned_identifiers());
         Subscriber {
             identifiers: identifiers.cloned().collect(),
             addresses: self.listed_address.iter().cloned().collect(),
@@ -92,7 +94,7 @@ impl Visit {
             return Ok(Vec::new());
         }
         request.workspace.clone_from(&self.link.workspace);
-        READER.clone_into(&mut request.actor);
+        READER_ACTOR.clone_into(&mut request.actor);
         let after = set(&self.api, &CallContext::internal(), &who, &request).await?;
         if let Some(recipient) = self.recipient.as_ref().filter(|_| !who.identifiers.is_empty()) {
             announce(&self.api, (&recipient.key, recipient.known_since), &request, &after).await;

@@ -5,16 +5,16 @@
 //! of the customer's consent and identifiers. A later opt-out replaces the note or changes the
 //! fingerprint, as does a merge.
 
-use super::visit::{Recipient, Visit};
-use crate::suppressions::READER;
+use super::visit::{LinkVisit, Recipient};
+use crate::suppressions::READER_ACTOR;
 use crate::suppressions::consent::opt_out_with_note;
 use crate::suppressions::listing;
 use crate::suppressions::topics::resolve;
 use sojourn_engine::catalog::address::normalize;
-use sojourn_engine::catalog::consent::{Inquiry, addresses_of, is_in_force};
+use sojourn_engine::catalog::consent::{ConsentQuery, addresses_of, is_in_force};
 use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_engine::clock;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_journey::customers::contact::EMAIL;
 use sojourn_journey::customers::contact::consent::{
     SUBSCRIBED_SIGNAL, UNSUBSCRIBED_SIGNAL, resubscribed_at, unsubscribed_at,
@@ -23,7 +23,7 @@ use sojourn_journey::customers::contact::reader::is_own_address;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::value::Value;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::signals::send_own;
+use sojourn_node_runtime::signals::send_internal;
 use sojourn_proto::v1::{self, Suppression, SuppressionReason};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -40,15 +40,15 @@ pub(super) struct Consent {
     is_locked: bool,
 }
 
-impl Visit {
+impl LinkVisit {
     /// Reads the consent of the reader, whose record is `customer`.
     pub async fn consent(&self, customer: Option<&Customer>) -> Result<Consent, Status> {
         let call = CallContext::internal();
         let space = &self.link.workspace;
-        let mut who = customer.map(Subscriber::of).unwrap_or_default();
+        let mut who = customer.map(Subscriber::from_customer).unwrap_or_default();
         who.addresses = customer.map(covered_addresses).unwrap_or_default();
         who.addresses.extend(self.address.clone());
-        let listing = listing::of(&self.api, &call, space, &who, false).await?;
+        let listing = listing::fetch(&self.api, &call, space, &who, false).await?;
 
         let mut consent = Consent::default();
         for entry in &listing.entries {
@@ -57,7 +57,10 @@ impl Visit {
                 consent.is_locked |= is_readers;
             } else if customer.is_none_or(|customer| is_in_force(entry, customer)) {
                 consent.is_unsubscribed |= is_readers;
-                if is_readers && entry.actor == READER && entry.note == self.note(customer) {
+                if is_readers
+                    && entry.actor == READER_ACTOR
+                    && entry.note == self.opt_out_note(customer)
+                {
                     consent.undoable = Some(entry.clone());
                 } else {
                     consent.is_locked = true;
@@ -65,7 +68,9 @@ impl Visit {
             }
         }
 
-        if customer.is_some_and(|one| Inquiry::new(one, None, None).objection(&listing).is_some()) {
+        if customer
+            .is_some_and(|one| ConsentQuery::new(one, None, None).objection(&listing).is_some())
+        {
             consent.is_unsubscribed = true;
             consent.is_locked |= consent.undoable.is_none();
         }
@@ -75,20 +80,20 @@ impl Visit {
         Ok(consent)
     }
 
-    fn note(&self, customer: Option<&Customer>) -> String {
+    fn opt_out_note(&self, customer: Option<&Customer>) -> String {
         let mut facts = vec![self.link.customer.to_string()];
         if let Some(customer) = customer {
             // An undo gives its consent the opt-out's time, so one that failed halfway can be
             // repeated.
             let stated = unsubscribed_at(customer).or(resubscribed_at(customer));
             facts.extend(stated.map(|at| at.0.to_string()));
-            facts.extend(customer.owned().map(ToString::to_string));
+            facts.extend(customer.owned_identifiers().map(ToString::to_string));
         }
         format!("made by the reader (ref. {:08x})", xxh3_64(facts.join("\n").as_bytes()) as u32)
     }
 
     /// The receiving customer as they are now.
-    pub async fn current(&self) -> Result<Option<Arc<Customer>>, Status> {
+    pub async fn current_customer(&self) -> Result<Option<Arc<Customer>>, Status> {
         match self.customer() {
             Some(customer) => {
                 resolve(&self.api, &self.link.workspace, &customer.key).await.map(Some)
@@ -103,7 +108,7 @@ impl Visit {
     pub async fn opt_out(&self) -> Result<(), Status> {
         let record = async {
             match &self.recipient {
-                Some(recipient) => self.tell(recipient, None).await,
+                Some(recipient) => self.send_consent_signal(recipient, None).await,
                 None => Ok(()),
             }
         };
@@ -113,13 +118,13 @@ impl Visit {
             && recorded.is_ok()
             && before.is_ok_and(|before| !before.is_locked)
             && self.listed_address == self.address
-            && let Ok(customer) = self.current().await
+            && let Ok(customer) = self.current_customer().await
         {
-            note = self.note(customer.as_deref());
+            note = self.opt_out_note(customer.as_deref());
         }
         if let Some(address) = &self.listed_address {
             let call = CallContext::internal();
-            opt_out_with_note(&self.api, &call, &self.link.workspace, address, READER, note)
+            opt_out_with_note(&self.api, &call, &self.link.workspace, address, READER_ACTOR, note)
                 .await?;
         }
         self.count_opt_out().await;
@@ -136,9 +141,9 @@ impl Visit {
         if let Some(recipient) = &self.recipient
             && let Some(at) = self.customer().and_then(unsubscribed_at)
         {
-            self.tell(recipient, Some(at.0)).await?;
+            self.send_consent_signal(recipient, Some(at.0)).await?;
         }
-        let customer = self.current().await?;
+        let customer = self.current_customer().await?;
         if customer.as_deref().and_then(unsubscribed_at).is_some() {
             return Ok(false);
         }
@@ -146,7 +151,7 @@ impl Visit {
             workspace: self.link.workspace.clone(),
             address: entry.address,
             reason: entry.reason,
-            actor: READER.to_owned(),
+            actor: READER_ACTOR.to_owned(),
             not_after: Some(entry.at),
             topic: String::new(),
         };
@@ -156,7 +161,11 @@ impl Visit {
 
     /// Records an opt-out on the customer, or undoes the one with the time `undone`. Any later
     /// opt-out overrides the undo.
-    async fn tell(&self, recipient: &Recipient, undone: Option<i64>) -> Result<(), Status> {
+    async fn send_consent_signal(
+        &self,
+        recipient: &Recipient,
+        undone: Option<i64>,
+    ) -> Result<(), Status> {
         let (kind, word) = match undone {
             None => (UNSUBSCRIBED_SIGNAL, "unsubscribed"),
             Some(_) => (SUBSCRIBED_SIGNAL, "subscribed"),
@@ -168,13 +177,13 @@ impl Visit {
             source: "sojourn".to_owned(),
             r#type: kind.to_owned(),
             time: undone,
-            identifiers: vec![identifier_to(&recipient.key)],
+            identifiers: vec![identifier_to_proto(&recipient.key)],
             data: Value::Map(self.link.about.clone()).to_json().into(),
             attributes: serde_json::json!({ "unsubscribed": undone.is_none() }).to_string().into(),
             unless_erased_since: Some(recipient.known_since.0),
             ..v1::Signal::default()
         };
-        if send_own(&self.api, &self.link.workspace, signal).await {
+        if send_internal(&self.api, &self.link.workspace, signal).await {
             Ok(())
         } else {
             Err(Status::unavailable("the customer's record could not be updated"))

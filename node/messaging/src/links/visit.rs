@@ -1,12 +1,14 @@
 //! Whom a visit to an unsubscribe link acts for.
 
-use super::origin::{Origin, recorded_address};
+use super::origin::{EmailOrigin, recorded_address};
 use crate::suppressions::topics::{policy, resolve};
 use sojourn_engine::actions::email::links::MailLink;
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::erasure::{RecordId, hashed_address};
 use sojourn_journey::customers::contact::ContactPolicy;
-use sojourn_journey::customers::contact::reader::{Reader, bare, is_own_address};
+use sojourn_journey::customers::contact::reader::{
+    EmailReader, is_own_address, strip_display_name,
+};
 use sojourn_journey::customers::contact::topic::Topic;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
@@ -17,7 +19,7 @@ use sojourn_node_runtime::context::ApiContext;
 use std::sync::Arc;
 use tonic::Status;
 
-pub(super) struct Visit {
+pub(super) struct LinkVisit {
     pub api: Arc<ApiContext>,
     pub link: MailLink,
     pub policy: Arc<ContactPolicy>,
@@ -39,15 +41,15 @@ pub(super) struct Recipient {
     pub customer: Option<Arc<Customer>>,
 }
 
-impl Visit {
-    pub async fn of(api: Arc<ApiContext>, mut link: MailLink) -> Visit {
+impl LinkVisit {
+    pub async fn from_link(api: Arc<ApiContext>, mut link: MailLink) -> LinkVisit {
         if !link.about.contains_key("to")
             && let Some(address) = recorded_address(&api, &link).await
         {
             link.about.insert("to".to_owned(), Value::String(address));
         }
         let address = normalize(&link.text("to")).ok();
-        let mut visit = Visit {
+        let mut visit = LinkVisit {
             policy: policy(&api, &link.workspace),
             api,
             link,
@@ -72,7 +74,7 @@ impl Visit {
     }
 
     async fn look_up(&mut self) -> Result<(), Status> {
-        let origin = Origin::of(&self.api, &self.link).await?;
+        let origin = EmailOrigin::look_up(&self.api, &self.link).await?;
         // The list also hashes the addresses that it knows to be erased, which covers an erasure
         // that is in progress.
         if origin.sender.is_none() && self.was_erased(&self.link.customer, Time(0)) {
@@ -94,28 +96,28 @@ impl Visit {
     }
 
     fn was_erased(&self, key: &Identifier, since: Time) -> bool {
-        let record = RecordId::of(&self.link.workspace, key).to_string();
+        let record = RecordId::from_key(&self.link.workspace, key).to_string();
         let state = self.api.catalog.state();
         state.erasures.of_record(&record).any(|erasure| erasure.at >= since.0)
     }
 
-    fn receiving_customer(&self, origin: &Origin) -> Option<(Identifier, Time)> {
+    fn receiving_customer(&self, origin: &EmailOrigin) -> Option<(Identifier, Time)> {
         let link = &self.link;
         let customer = &origin.customer;
         let to = link.text("to");
         // An address that has been unlinked since is a customer of its own.
-        if let Ok(address) = Identifier::new("email", bare(&to))
+        if let Ok(address) = Identifier::new("email", strip_display_name(&to))
             && customer.links.separated.contains(&address)
             && !customer.owns(&address)
         {
-            return Some((address, origin.issued(link)));
+            return Some((address, origin.earliest_send_time(link)));
         }
         let provenance = origin.provenance(&self.api, link);
         // Without a list, or an address to put on it, only the customer's record can stop these
         // emails.
         let can_list =
             self.api.catalog.level().has(Feature::Suppressions) && self.address.is_some();
-        (provenance.reader == Reader::Customer || is_own_address(&to, customer) || !can_list)
+        (provenance.reader == EmailReader::Customer || is_own_address(&to, customer) || !can_list)
             .then(|| (link.customer.clone(), provenance.known_since))
     }
 }

@@ -30,20 +30,20 @@ impl Wording {
     pub fn choose(tags: &[String]) -> &'static Wording {
         let found = tags.iter().find_map(|tag| {
             let language = tag.split('-').next()?;
-            ALL.iter().find(|wording| wording.language.eq_ignore_ascii_case(language))
+            TRANSLATIONS.iter().find(|wording| wording.language.eq_ignore_ascii_case(language))
         });
-        found.unwrap_or(&ALL[0])
+        found.unwrap_or(&TRANSLATIONS[0])
     }
 }
 
 /// The most languages that are read from a request.
-const ACCEPTED_LANGUAGES: usize = 16;
+const MAX_ACCEPTED_LANGUAGES: usize = 16;
 
 /// The tags of an `Accept-Language` header, best first.
-pub(super) fn accepted(header: &str) -> Vec<String> {
+pub(super) fn accepted_languages(header: &str) -> Vec<String> {
     let mut ranges: Vec<(f32, String)> = header
         .split(',')
-        .take(ACCEPTED_LANGUAGES)
+        .take(MAX_ACCEPTED_LANGUAGES)
         .filter_map(|range| {
             let (tag, weight) = range.split_once(';').unwrap_or((range, "q=1"));
             let weight: f32 = weight.trim().strip_prefix("q=")?.parse().ok()?;
@@ -55,7 +55,7 @@ pub(super) fn accepted(header: &str) -> Vec<String> {
     ranges.into_iter().map(|(_, tag)| tag).collect()
 }
 
-static ALL: &[Wording] = &[
+static TRANSLATIONS: &[Wording] = &[
     Wording {
         language: "en",
         direction: "ltr",

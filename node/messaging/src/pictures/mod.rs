@@ -5,15 +5,15 @@ mod register;
 
 pub(crate) use register::register;
 
-use crate::limits::PICTURE_BYTES;
+use crate::limits::MAX_PICTURE_BYTES;
 use axum::extract::{Path, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use sojourn_engine::actions::email::pictures;
 use sojourn_engine::catalog::workspaces::is_closed;
 use sojourn_engine::catalog::{TextKind, Texts};
-use sojourn_node_journeys::journeys::pictures::saving;
-use sojourn_node_journeys::limits::WORKSPACE_PICTURE_BYTES;
+use sojourn_node_journeys::journeys::pictures::prepare_save;
+use sojourn_node_journeys::limits::MAX_WORKSPACE_PICTURE_BYTES;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{invalid_field, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
@@ -26,7 +26,7 @@ use std::sync::Arc;
 use tonic::{Code, Status};
 
 /// The maximum length of a name, without its extension.
-const NAME_BYTES: usize = 100;
+const MAX_NAME_BYTES: usize = 100;
 
 service!(PicturesService);
 
@@ -45,18 +45,19 @@ fn validate(name: &str, data: &[u8]) -> Result<(), Status> {
     if media_type(data).is_none() {
         return Err(invalid_field("data", "expected a PNG, JPEG or GIF picture"));
     }
-    if data.len() > PICTURE_BYTES {
-        let why = format!("the picture is larger than {} MiB; scale it down", PICTURE_BYTES >> 20);
+    if data.len() > MAX_PICTURE_BYTES {
+        let why =
+            format!("the picture is larger than {} MiB; scale it down", MAX_PICTURE_BYTES >> 20);
         return Err(invalid_field("data", why));
     }
     let (stem, extension) = name.split_once('.').unwrap_or_default();
-    if stem.len() > NAME_BYTES
+    if stem.len() > MAX_NAME_BYTES
         || !stem.starts_with(char::is_alphanumeric)
         || !stem.bytes().all(|b| matches!(b, b'a'..=b'z' | b'0'..=b'9' | b'_' | b'-'))
         || !matches!(extension, "png" | "jpg" | "jpeg" | "gif")
     {
         let why = format!(
-            "expected a name such as logo.png: up to {NAME_BYTES} lowercase letters, digits, `_` and `-`, then .png, .jpg, .jpeg or .gif"
+            "expected a name such as logo.png: up to {MAX_NAME_BYTES} lowercase letters, digits, `_` and `-`, then .png, .jpg, .jpeg or .gif"
         );
         return Err(invalid_field("name", why));
     }
@@ -86,7 +87,7 @@ impl PicturesService {
         let data = &request.data;
         validate(name, data)?;
         let id = TextId { kind: TextKind::Picture, workspace: space, name };
-        let save = |all: &Texts, _| saving(all, request, space);
+        let save = |all: &Texts, _| prepare_save(all, request, space);
         let outcome = put_revised(&self.api, call, by, id, save).await?;
         Ok(outcome.current.as_ref().map(to_proto).unwrap_or_default())
     }
@@ -97,11 +98,11 @@ impl PicturesService {
         request: v1::ListPicturesRequest,
     ) -> Result<v1::ListPicturesResponse, Status> {
         let all = self.api.catalog.texts(TextKind::Picture);
-        let pictures = all.of(workspace(&request.workspace)?).map(to_proto).collect();
+        let pictures = all.in_workspace(workspace(&request.workspace)?).map(to_proto).collect();
         Ok(v1::ListPicturesResponse {
             pictures,
-            size_limit: PICTURE_BYTES as u32,
-            workspace_limit: WORKSPACE_PICTURE_BYTES as u32,
+            size_limit: MAX_PICTURE_BYTES as u32,
+            workspace_limit: MAX_WORKSPACE_PICTURE_BYTES as u32,
         })
     }
 
@@ -134,7 +135,9 @@ impl PicturesService {
 
             let reference = format!("{}{name}", pictures::SCHEME);
             let templates = catalog.texts(TextKind::Template);
-            if let Some(user) = templates.of(space).find(|one| one.text.contains(&reference)) {
+            if let Some(user) =
+                templates.in_workspace(space).find(|one| one.text.contains(&reference))
+            {
                 return Err(format!(
                     "template `{}` uses {name}; remove the picture from it first",
                     user.journey

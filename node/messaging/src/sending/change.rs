@@ -1,7 +1,7 @@
 //! Changes pauses, on the catalog's owner.
 
-use super::{Outcome, SendingService, status};
-use sojourn_engine::access::EVERYWHERE;
+use super::{SendingResult, SendingService, status};
+use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::sending::running_discard;
 use sojourn_journey::feature::Feature;
@@ -14,9 +14,9 @@ use std::time::Duration;
 use tonic::{Code, Status};
 
 /// The longest reason for a pause.
-const REASON_BYTES: usize = 500;
+const MAX_REASON_BYTES: usize = 500;
 /// How often running discards are checked for completion.
-const POLL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Commits the step that `choose` returns, if any.
 async fn commit(
@@ -27,7 +27,7 @@ async fn commit(
     choose: impl FnOnce(&CatalogState) -> Result<Option<Step>, String> + Send,
 ) -> Result<(), Status> {
     let prepare = |state: &CatalogState| {
-        let is_known = scope == EVERYWHERE
+        let is_known = scope == ALL_WORKSPACES
             || state.sending.get(scope).is_some()
             || state.workspace_names().contains(scope);
         // A misspelt name must not look like a successful pause.
@@ -39,10 +39,10 @@ async fn commit(
         Ok(step.is_some().then_some(Change::Sending(SendingChange { scope, step })))
     };
     api.catalog
-        .change(fields::actor(actor)?, call.left(), prepare)
+        .change(fields::actor(actor)?, call.time_left(), prepare)
         .await
         .map(drop)
-        .map_err(errors::not_changed)
+        .map_err(errors::change_failed)
 }
 
 pub(super) async fn pause(
@@ -51,9 +51,9 @@ pub(super) async fn pause(
     scope: &str,
     actor: &str,
     reason: &str,
-) -> Outcome {
-    if reason.len() > REASON_BYTES || reason.contains(char::is_control) {
-        let expected = format!("expected one line of at most {REASON_BYTES} bytes");
+) -> SendingResult {
+    if reason.len() > MAX_REASON_BYTES || reason.contains(char::is_control) {
+        let expected = format!("expected one line of at most {MAX_REASON_BYTES} bytes");
         return Err(errors::invalid_field("reason", expected));
     }
     commit(api, call, scope, actor, |state| {
@@ -69,7 +69,7 @@ pub(super) async fn resume(
     call: &CallContext,
     scope: &str,
     actor: &str,
-) -> Outcome {
+) -> SendingResult {
     commit(api, call, scope, actor, |state| {
         Ok(state.sending.get(scope).map(|_| Step::Resume(true)))
     })
@@ -83,9 +83,9 @@ pub(super) async fn set_hold(
     call: &CallContext,
     actor: &str,
     hold: bool,
-) -> Outcome {
+) -> SendingResult {
     api.require(Feature::RestoreHold)?;
-    commit(api, call, EVERYWHERE, actor, |state| {
+    commit(api, call, ALL_WORKSPACES, actor, |state| {
         let is_change = state.sending.holds_timers() != hold;
         if is_change && hold && !state.cluster.is_suspended() {
             return Err("only a restored cluster that has not begun can be held".to_owned());
@@ -93,7 +93,7 @@ pub(super) async fn set_hold(
         Ok(is_change.then_some(Step::Hold(hold)))
     })
     .await?;
-    Ok(status::collect(api, call, EVERYWHERE, false).await)
+    Ok(status::collect(api, call, ALL_WORKSPACES, false).await)
 }
 
 pub(super) async fn discard(
@@ -103,7 +103,7 @@ pub(super) async fn discard(
     actor: &str,
     revision: u64,
     journey: &str,
-) -> Outcome {
+) -> SendingResult {
     // A discard that cannot finish would keep everyone from resuming.
     let missing = status::collect(api, call, scope, false).await.unconfirmed_shards;
     if !missing.is_empty() {
@@ -132,10 +132,10 @@ pub(super) async fn discard(
 
 /// Marks each discard as finished once every shard has carried it out.
 pub(super) async fn finish_discards(api: SendingService) {
-    let mut turns = OwnerLoop::every(&api.membership, POLL);
+    let mut turns = OwnerLoop::every(&api.membership, POLL_INTERVAL);
     loop {
-        turns.turn().await;
-        let view = api.catalog.newest();
+        turns.next_turn().await;
+        let view = api.catalog.newest_view();
         for pause in view.sending.all() {
             if running_discard(pause).is_some()
                 && let Err(error) = finish_discard(&api, pause).await

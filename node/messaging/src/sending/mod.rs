@@ -11,7 +11,7 @@ mod status;
 pub(crate) use register::register;
 pub(crate) use status::{WaitingEmails, emails_with_template};
 
-use sojourn_engine::access::EVERYWHERE;
+use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
@@ -20,7 +20,7 @@ use std::sync::Arc;
 use tokio::sync::Semaphore;
 use tonic::Status;
 
-type Outcome = Result<v1::SendingStatus, Status>;
+type SendingResult = Result<v1::SendingStatus, Status>;
 
 service!(SendingService {
     /// Limits how many shards this node counts at once.
@@ -28,22 +28,30 @@ service!(SendingService {
 });
 
 impl SendingService {
-    async fn get(&self, call: &CallContext, request: &v1::GetSendingRequest) -> Outcome {
+    async fn get(&self, call: &CallContext, request: &v1::GetSendingRequest) -> SendingResult {
         let scope = workspace(&request.workspace)?;
         status::get(self, call, scope, request.count).await
     }
 
-    async fn pause(&self, call: &CallContext, request: &v1::PauseSendingRequest) -> Outcome {
+    async fn pause(&self, call: &CallContext, request: &v1::PauseSendingRequest) -> SendingResult {
         let scope = workspace(&request.workspace)?;
         change::pause(self, call, scope, &request.actor, &request.reason).await
     }
 
-    async fn resume(&self, call: &CallContext, request: &v1::ResumeSendingRequest) -> Outcome {
+    async fn resume(
+        &self,
+        call: &CallContext,
+        request: &v1::ResumeSendingRequest,
+    ) -> SendingResult {
         let scope = workspace(&request.workspace)?;
         change::resume(self, call, scope, &request.actor).await
     }
 
-    async fn discard(&self, call: &CallContext, request: &v1::DiscardMessagesRequest) -> Outcome {
+    async fn discard(
+        &self,
+        call: &CallContext,
+        request: &v1::DiscardMessagesRequest,
+    ) -> SendingResult {
         let scope = workspace(&request.workspace)?;
         let actor = &request.actor;
         let journey = &request.journey;
@@ -54,37 +62,37 @@ impl SendingService {
         &self,
         call: &CallContext,
         request: &v1::GetClusterSendingRequest,
-    ) -> Outcome {
-        status::get(self, call, EVERYWHERE, request.count).await
+    ) -> SendingResult {
+        status::get(self, call, ALL_WORKSPACES, request.count).await
     }
 
     async fn pause_cluster(
         &self,
         call: &CallContext,
         request: &v1::PauseClusterSendingRequest,
-    ) -> Outcome {
+    ) -> SendingResult {
         if request.hold {
             return change::set_hold(self, call, &request.actor, true).await;
         }
-        change::pause(self, call, EVERYWHERE, &request.actor, &request.reason).await
+        change::pause(self, call, ALL_WORKSPACES, &request.actor, &request.reason).await
     }
 
     async fn resume_cluster(
         &self,
         call: &CallContext,
         request: &v1::ResumeClusterSendingRequest,
-    ) -> Outcome {
+    ) -> SendingResult {
         if request.only_hold {
             return change::set_hold(self, call, &request.actor, false).await;
         }
-        change::resume(self, call, EVERYWHERE, &request.actor).await
+        change::resume(self, call, ALL_WORKSPACES, &request.actor).await
     }
 
     async fn discard_cluster(
         &self,
         call: &CallContext,
         request: &v1::DiscardClusterMessagesRequest,
-    ) -> Outcome {
-        change::discard(self, call, EVERYWHERE, &request.actor, request.revision, "").await
+    ) -> SendingResult {
+        change::discard(self, call, ALL_WORKSPACES, &request.actor, request.revision, "").await
     }
 }

@@ -7,12 +7,12 @@ use sojourn_node_runtime::rpcs;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
-const SCANS_AT_ONCE: usize = 2;
+const MAX_CONCURRENT_SCANS: usize = 2;
 
 pub(crate) fn register(registry: &mut Registry<'_>) -> SendingService {
     let service = SendingService {
         api: registry.api.clone(),
-        scans: Arc::new(Semaphore::new(SCANS_AT_ONCE)),
+        scans: Arc::new(Semaphore::new(MAX_CONCURRENT_SCANS)),
     };
     rpcs!(registry, service.clone() => sending {
         Get => SendingService::get, CatalogOwner, JourneysRead, needs SendingPause;

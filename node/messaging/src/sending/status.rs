@@ -1,6 +1,6 @@
 //! Reads pauses, confirms that the shards know of them, and counts waiting messages.
 
-use super::{Outcome, SendingService};
+use super::{SendingResult, SendingService};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::sending::covers;
 use sojourn_engine::owner::Shard;
@@ -18,7 +18,7 @@ pub(super) async fn get(
     call: &CallContext,
     scope: &str,
     count: bool,
-) -> Outcome {
+) -> SendingResult {
     api.catalog
         .group()
         .read_index(call.until)
@@ -86,7 +86,7 @@ pub(super) async fn ask_shards(
         count,
         template: String::new(),
     };
-    ask_all(api, request, call.left() * 3 / 4).await
+    ask_all(api, request, call.time_left() * 3 / 4).await
 }
 
 /// The unsent emails that name a template.
@@ -112,7 +112,7 @@ pub(crate) async fn emails_with_template(
         template: template.to_owned(),
     };
     let mut emails = WaitingEmails::default();
-    for shard in ask_all(api, &request, call.left() * 3 / 4).await {
+    for shard in ask_all(api, &request, call.time_left() * 3 / 4).await {
         let Some(part) = shard.and_then(|shard| shard.status) else {
             emails.is_partial = true;
             continue;
@@ -128,10 +128,10 @@ async fn ask_all(
     request: &v1::GetShardSendingRequest,
     within: Duration,
 ) -> Vec<Option<v1::ShardSending>> {
-    let call = CallContext::internal().lasting(within);
+    let call = CallContext::internal().with_timeout(within);
     let each = (0..api.shards.count()).map(|number| async move {
-        let response = ask_shard(api, call.of_shard(number), number, request);
-        timeout_at(call.last, response).await.ok()?.ok()
+        let response = ask_shard(api, call.for_shard(number), number, request);
+        timeout_at(call.caller_deadline, response).await.ok()?.ok()
     });
     futures::future::join_all(each).await
 }
@@ -161,10 +161,10 @@ async fn ask_shard(
         }
 
         let mut response =
-            v1::ShardSending { status: None, discarded: shard.discarded(&request.scope) };
+            v1::ShardSending { status: None, discarded: shard.discarded_count(&request.scope) };
         if request.count {
             let scope = request.scope.clone();
-            let until = Instant::now() + call.left() * 3 / 4;
+            let until = Instant::now() + call.time_left() * 3 / 4;
             let template = Some(request.template.clone()).filter(|name| !name.is_empty());
             // Without a permit by the deadline, the count returns at once as partial.
             let permit = timeout_at(until, api.scans.clone().acquire_owned()).await;

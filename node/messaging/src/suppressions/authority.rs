@@ -12,7 +12,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use tonic::Status;
 
 /// The actor of the changes that Sojourn makes itself.
-pub(super) const SOJOURN: &str = "sojourn";
+pub(super) const SYSTEM_ACTOR: &str = "sojourn";
 
 /// Answers through the node's services. Those are built later than the shards, which hold this, and
 /// are not kept alive by it.
@@ -28,7 +28,7 @@ impl ClusterAuthority {
         self.api.get_or_init(|| Arc::downgrade(api));
     }
 
-    fn call(&self) -> Result<(Arc<ApiContext>, CallContext), String> {
+    fn internal_call(&self) -> Result<(Arc<ApiContext>, CallContext), String> {
         let api =
             self.api.get().and_then(Weak::upgrade).ok_or("the node is starting or stopping")?;
         Ok((api, CallContext::internal()))
@@ -42,7 +42,7 @@ fn message(status: Status) -> String {
 impl Authority for ClusterAuthority {
     fn confirm_ownership(&self, shard: u16) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async move {
-            let (api, call) = self.call()?;
+            let (api, call) = self.internal_call()?;
             let replica = api.shards.local(shard).ok_or("the shard has moved to another node")?;
             let confirmed = replica.group.read_index(call.until).await;
             confirmed.map(drop).map_err(|error| error.to_string())
@@ -56,14 +56,14 @@ impl Authority for ClusterAuthority {
         with_topics: bool,
     ) -> BoxFuture<'a, Result<v1::ConsentListing, String>> {
         Box::pin(async move {
-            let (api, call) = self.call()?;
-            super::listing::of(&api, &call, workspace, &who, with_topics).await.map_err(message)
+            let (api, call) = self.internal_call()?;
+            super::listing::fetch(&api, &call, workspace, &who, with_topics).await.map_err(message)
         })
     }
 
     fn reserve_entry(&self, wanted: EntryReservation) -> BoxFuture<'_, Result<bool, String>> {
         Box::pin(async move {
-            let (api, _) = self.call()?;
+            let (api, _) = self.internal_call()?;
             self.reservations.reserve(&api, wanted).await
         })
     }
@@ -74,11 +74,11 @@ impl Authority for ClusterAuthority {
         entry: Suppression,
     ) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async move {
-            let (api, call) = self.call()?;
+            let (api, call) = self.internal_call()?;
             let request = v1::AddSuppressionsRequest {
                 workspace: workspace.to_owned(),
                 suppressions: vec![entry],
-                actor: SOJOURN.to_owned(),
+                actor: SYSTEM_ACTOR.to_owned(),
             };
             let mut added = super::add(&api, &call, &request).await.map_err(message)?;
             added.rejected.pop().map_or(Ok(()), |rejected| Err(rejected.error))
@@ -91,12 +91,12 @@ impl Authority for ClusterAuthority {
         entry: Suppression,
     ) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async move {
-            let (api, call) = self.call()?;
+            let (api, call) = self.internal_call()?;
             let request = v1::RemoveSuppressionRequest {
                 workspace: workspace.to_owned(),
                 address: entry.address,
                 reason: entry.reason,
-                actor: SOJOURN.to_owned(),
+                actor: SYSTEM_ACTOR.to_owned(),
                 not_after: Some(entry.at),
                 topic: entry.topic,
             };

@@ -1,14 +1,14 @@
 //! The size limit of the suppression lists. It never applies to opt-outs, complaints or bounces,
 //! however they arrive.
 
-use crate::limits::SUPPRESSIONS;
+use crate::limits::MAX_SUPPRESSIONS;
 use sojourn_proto::v1::SuppressionReason;
 
 /// Checks that a new entry may be added to lists that have `total` entries.
 pub(super) fn admit(reason: SuppressionReason, total: usize) -> Result<(), String> {
-    if reason == SuppressionReason::Manual && total >= SUPPRESSIONS {
+    if reason == SuppressionReason::Manual && total >= MAX_SUPPRESSIONS {
         return Err(format!(
-            "the cluster has reached {SUPPRESSIONS} suppressions, and now accepts only opt-outs, complaints and bounces; \
+            "the cluster has reached {MAX_SUPPRESSIONS} suppressions, and now accepts only opt-outs, complaints and bounces; \
              give one of those reasons, or remove entries that you no longer need"
         ));
     }
@@ -22,8 +22,8 @@ mod tests {
 
     #[test]
     fn a_full_list_rejects_only_manual_entries() {
-        assert!(admit(Manual, SUPPRESSIONS - 1).is_ok());
-        assert!(admit(Manual, SUPPRESSIONS).is_err());
+        assert!(admit(Manual, MAX_SUPPRESSIONS - 1).is_ok());
+        assert!(admit(Manual, MAX_SUPPRESSIONS).is_err());
         for reason in [Unsubscribed, HardBounce, Complaint] {
             assert!(admit(reason, usize::MAX).is_ok());
         }

@@ -6,10 +6,10 @@ use super::{listing, topics};
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_engine::clock;
-use sojourn_engine::convert::value::identifier_to;
-use sojourn_engine::erasure::late::met_erasure;
-use sojourn_engine::request::{Input, Reply};
-use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_engine::convert::value::identifier_to_proto;
+use sojourn_engine::erasure::late::is_customer_erased;
+use sojourn_engine::request::{CustomerInput, Reply};
+use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::EMAIL;
 use sojourn_journey::customers::contact::consent::{
     SUBSCRIBED_SIGNAL, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL,
@@ -57,7 +57,7 @@ pub(crate) async fn opt_out_with_note(
         }],
         actor: by.to_owned(),
     };
-    super::or_empty(super::add(api, call, &request).await).map(drop)
+    super::default_if_unsupported(super::add(api, call, &request).await).map(drop)
 }
 
 pub(super) async fn set(
@@ -68,7 +68,7 @@ pub(super) async fn set(
     let space = workspace(&request.workspace)?;
     let by = actor(&request.actor)?;
     let named = identifier("customer", request.customer.clone())?;
-    let key = identifier_to(&named);
+    let key = identifier_to_proto(&named);
 
     let signal = v1::Signal {
         id: format!("consent.{}", clock::wall().0),
@@ -81,21 +81,21 @@ pub(super) async fn set(
         ..v1::Signal::default()
     };
     let (customer, input) =
-        Input::signal(space, signal).map_err(|wrong| errors::invalid(&wrong))?;
+        CustomerInput::signal(space, signal).map_err(|wrong| errors::invalid(&wrong))?;
     let receipt = match api.send(customer, input, call).await {
         // The addresses are on the list as hashes now, and there is no record to read.
-        reply @ Reply::Receipt(_) if met_erasure(&reply) => return Ok(Default::default()),
+        reply @ Reply::Receipt(_) if is_customer_erased(&reply) => return Ok(Default::default()),
         Reply::Receipt(receipt) => receipt,
         other => return Err(errors::status_of(other)),
     };
     if request.subscribed {
-        Box::pin(end_inherited(api, space, &named)).await?;
+        Box::pin(lift_inherited_opt_out(api, space, &named)).await?;
     }
 
     let mut response = v1::SetConsentResponse::default();
     // The record's own flag stops text messages, and a later `email.subscribed` could not lift a
     // number's entry.
-    let names: &[&str] = if request.subscribed { &ADDRESSES } else { &[EMAIL] };
+    let names: &[&str] = if request.subscribed { &ADDRESS_NAMES } else { &[EMAIL] };
     for address in addresses(api, space, key, names).await? {
         if !request.subscribed {
             opt_out_address(api, call, space, &address, by).await?;
@@ -108,7 +108,7 @@ pub(super) async fn set(
                 not_after: Some(receipt.at),
                 topic: String::new(),
             };
-            super::or_empty(super::remove(api, call, &removal).await)?;
+            super::default_if_unsupported(super::remove(api, call, &removal).await)?;
         }
         response.suppressions.extend(entries_of(api, call, space, &address).await?);
     }
@@ -116,11 +116,15 @@ pub(super) async fn set(
 }
 
 /// Makes a customer's consent lasting, if they have inherited an opt-out from an erased record.
-async fn end_inherited(api: &ApiContext, space: &str, key: &Identifier) -> Result<(), Status> {
+async fn lift_inherited_opt_out(
+    api: &ApiContext,
+    space: &str,
+    key: &Identifier,
+) -> Result<(), Status> {
     let customer = topics::resolve(api, space, key).await?;
     let call = CallContext::internal();
-    let who = Subscriber::of(&customer);
-    let listing = listing::of(api, &call, space, &who, false).await?;
+    let who = Subscriber::from_customer(&customer);
+    let listing = listing::fetch(api, &call, space, &who, false).await?;
     if !listing.inherited.is_empty() {
         let entries = api.catalog.state().lasting_consent(space, &customer);
         for entry in entries {

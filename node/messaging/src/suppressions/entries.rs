@@ -5,13 +5,13 @@ use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::catalog::change::ListRequest;
-use sojourn_engine::catalog::consent::is_lasting;
+use sojourn_engine::catalog::consent::outlasts_erasure;
 use sojourn_engine::catalog::suppressions::{EntryKey, entry_key};
 use sojourn_engine::catalog::topics::is_choice;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::{hashed_address, is_hashed};
 use sojourn_journey::customers::contact::topic::check_name;
-use sojourn_node_runtime::access::Via;
+use sojourn_node_runtime::access::AuthMethod;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{actor, workspace};
@@ -23,14 +23,14 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use tonic::{Code, Status};
 
-const NOTE_BYTES: usize = 200;
-const PAGE: usize = 100;
-const PAGE_MAX: usize = 1_000;
+const MAX_NOTE_BYTES: usize = 200;
+const DEFAULT_PAGE_SIZE: usize = 100;
+const MAX_PAGE_SIZE: usize = 1_000;
 
 /// Whether a node is adding an erased customer's opt-out or consent, which clients can neither see
 /// nor change.
 fn is_internal(call: &CallContext, entry: &Suppression) -> bool {
-    call.caller.via == Via::Node && is_lasting(entry)
+    call.caller.via == AuthMethod::Node && outlasts_erasure(entry)
 }
 
 fn validate(
@@ -52,17 +52,17 @@ fn validate(
         // This catches typos. An exported opt-out, which has a time, is kept even if its topic is
         // not defined yet.
         if given.at <= 0 {
-            super::topics::check_known(api, space, &given.topic)?;
+            super::topics::require_known_topic(api, space, &given.topic)?;
         }
     }
 
     let note = given.note.replace(char::is_control, " ");
     Ok(Suppression {
-        address: listed_form(&given.address)?,
+        address: normalise_address(&given.address)?,
         reason: given.reason,
         at: if given.at > 0 { given.at.min(now) } else { now },
         actor: actor.to_owned(),
-        note: note[..note.floor_char_boundary(NOTE_BYTES)].to_owned(),
+        note: note[..note.floor_char_boundary(MAX_NOTE_BYTES)].to_owned(),
         topic: given.topic.clone(),
     })
 }
@@ -87,8 +87,8 @@ pub(crate) async fn add(
     call: &CallContext,
     request: &v1::AddSuppressionsRequest,
 ) -> Result<v1::AddSuppressionsResponse, Status> {
-    if request.suppressions.len() > limits::SUPPRESSIONS_AT_ONCE {
-        let text = format!("expected at most {} entries", limits::SUPPRESSIONS_AT_ONCE);
+    if request.suppressions.len() > limits::MAX_SUPPRESSIONS_PER_REQUEST {
+        let text = format!("expected at most {} entries", limits::MAX_SUPPRESSIONS_PER_REQUEST);
         return Err(errors::invalid_field("suppressions", text));
     }
     let space = workspace(&request.workspace)?;
@@ -136,7 +136,9 @@ pub(crate) async fn add(
             if since.is_none_or(|since| since < entry.at) {
                 changed.insert(key, entry);
             } else if let Some(own) = known.filter(|known| {
-                known.actor == super::READER && known.at > entry.at && by != super::READER
+                known.actor == super::READER_ACTOR
+                    && known.at > entry.at
+                    && by != super::READER_ACTOR
             }) {
                 // The reader's entry now stands for this opt-out too, so they can no longer undo
                 // it.
@@ -153,7 +155,7 @@ pub(crate) async fn add(
         removes: false,
         addresses: request.suppressions.len(),
     };
-    api.catalog.change_list(list, call.until, prepare).await.map_err(errors::not_changed)?;
+    api.catalog.change_list(list, call.until, prepare).await.map_err(errors::change_failed)?;
     Ok(response)
 }
 
@@ -165,27 +167,31 @@ pub(crate) async fn remove(
     let space = workspace(&request.workspace)?;
     actor(&request.actor)?;
     let address =
-        listed_form(&request.address).map_err(|why| errors::invalid_field("address", why))?;
+        normalise_address(&request.address).map_err(|why| errors::invalid_field("address", why))?;
     let mut removed = 0;
     let prepare = |state: &CatalogState| {
-        let mut entries = matching(state, space, &address);
+        let mut entries = matching_entries(state, space, &address);
         entries.retain(|entry| {
             has_reason(entry, request.reason)
                 && (entry.topic == request.topic
                     || (request.reason == 0 && request.topic.is_empty()))
                 && request.not_after.is_none_or(|time| entry.at <= time)
         });
-        let entries = of_one_number(state, space, &address, entries)?;
+        let entries = narrow_to_one_number(state, space, &address, entries)?;
         removed = entries.len() as u32;
         Ok(change(space, Vec::new(), entries))
     };
     let list = ListRequest { workspace: space.to_owned(), removes: true, addresses: 1 };
-    api.catalog.change_list(list, call.until, prepare).await.map_err(errors::not_changed)?;
+    api.catalog.change_list(list, call.until, prepare).await.map_err(errors::change_failed)?;
     Ok(v1::RemoveSuppressionResponse { removed })
 }
 
 /// The entries for every spelling of an address, or those with a given hash.
-pub(super) fn matching(state: &CatalogState, space: &str, address: &str) -> Vec<Suppression> {
+pub(super) fn matching_entries(
+    state: &CatalogState,
+    space: &str,
+    address: &str,
+) -> Vec<Suppression> {
     if is_hashed(address) {
         state.suppressions.listed_as(space, address).collect()
     } else {
@@ -195,7 +201,7 @@ pub(super) fn matching(state: &CatalogState, space: &str, address: &str) -> Vec<
 
 /// Narrows the matches of a number without a calling code, so that removing it cannot lift the
 /// opt-outs of several people.
-pub(super) fn of_one_number(
+pub(super) fn narrow_to_one_number(
     state: &CatalogState,
     space: &str,
     address: &str,
@@ -238,7 +244,7 @@ pub(super) fn change(
 }
 
 /// Normalises an address, or accepts the hash that stands for an erased customer's.
-pub(super) fn listed_form(address: &str) -> Result<String, String> {
+pub(super) fn normalise_address(address: &str) -> Result<String, String> {
     if is_hashed(address) { Ok(address.to_ascii_lowercase()) } else { normalize(address) }
 }
 
@@ -256,7 +262,10 @@ fn has_reason(entry: &Suppression, wanted: i32) -> bool {
 }
 
 /// Waits until this node's catalog has every acknowledged change.
-pub(super) async fn catch_up(api: &ApiContext, call: &CallContext) -> Result<(), Status> {
+pub(super) async fn wait_for_current_catalog(
+    api: &ApiContext,
+    call: &CallContext,
+) -> Result<(), Status> {
     let confirmed = api.catalog.group().read_index(call.until).await;
     confirmed.map(drop).map_err(|error| {
         errors::with_reason(Code::Unavailable, errors::NOT_OWNER, error.to_string())
@@ -270,19 +279,21 @@ pub(super) async fn list(
 ) -> Result<v1::ListSuppressionsResponse, Status> {
     let space = workspace(&request.workspace)?;
     let size = match request.page_size as usize {
-        0 => PAGE,
-        size => size.min(PAGE_MAX),
+        0 => DEFAULT_PAGE_SIZE,
+        size => size.min(MAX_PAGE_SIZE),
     };
     let address = match request.address.as_str() {
         "" => None,
-        address => Some(listed_form(address).map_err(|why| errors::invalid_field("address", why))?),
+        address => {
+            Some(normalise_address(address).map_err(|why| errors::invalid_field("address", why))?)
+        }
     };
     let from = match page_token::read::<Token>(&request.page_token)? {
         Some(token) => token.key(),
         None => (address.clone().unwrap_or_default(), 0, String::new()),
     };
 
-    catch_up(api, call).await?;
+    wait_for_current_catalog(api, call).await?;
     let state = api.catalog.state();
     let search = search_text(&request.search);
     let list = &state.suppressions;
@@ -295,7 +306,7 @@ pub(super) async fn list(
     let total = list.count_for_addresses(space) as u64;
     let has_topics = list.has_topics(space);
     let to_page = move |mut entries: Vec<Suppression>| {
-        let next = entries.get(size).map(Token::at);
+        let next = entries.get(size).map(Token::from_entry);
         entries.truncate(size);
         v1::ListSuppressionsResponse {
             suppressions: entries,
@@ -307,7 +318,7 @@ pub(super) async fn list(
 
     if let Some(address) = address {
         // The caller knows the address, so a hashed entry is shown with it.
-        let mut entries = matching(&state, space, &address);
+        let mut entries = matching_entries(&state, space, &address);
         entries.retain(|entry| {
             is_wanted(entry)
                 && (entry.reason, &entry.topic) >= (from.1, &from.2)
@@ -357,7 +368,7 @@ sojourn_node_runtime::page_token! {
 }
 
 impl Token {
-    fn at(entry: &Suppression) -> Token {
+    fn from_entry(entry: &Suppression) -> Token {
         Token {
             reason: entry.reason,
             address: match entry.topic.as_str() {

@@ -14,7 +14,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use tonic::Status;
 
 /// The most rejected rows that an import reports one by one.
-const REJECTED_SHOWN: usize = 100;
+const MAX_REPORTED_REJECTIONS: usize = 100;
 
 pub(super) async fn import(
     api: &ApiContext,
@@ -23,7 +23,7 @@ pub(super) async fn import(
 ) -> Result<v1::ImportSuppressionsResponse, Status> {
     let call = &call.for_upload();
     workspace(&request.workspace)?;
-    if request.file.len() > limits::SUPPRESSION_FILE_BYTES {
+    if request.file.len() > limits::MAX_SUPPRESSION_FILE_BYTES {
         let text = "the file is larger than 8 MiB: split it, or use `sojourn suppression import`";
         return Err(errors::invalid_field("file", text));
     }
@@ -41,7 +41,8 @@ pub(super) async fn import(
     };
     let turn = Arc::new(turn);
     let mut file =
-        reading(call, &turn, move || SuppressionFile::from_bytes(bytes, &options)).await?;
+        read_with_deadline(call, &turn, move || SuppressionFile::from_bytes(bytes, &options))
+            .await?;
 
     let mut response = v1::ImportSuppressionsResponse {
         consent_columns: file.consent_columns(),
@@ -62,8 +63,8 @@ pub(super) async fn import(
 
     loop {
         let batch;
-        (batch, file) = reading(call, &turn, move || {
-            Ok((file.next_batch(limits::SUPPRESSIONS_AT_ONCE)?, file))
+        (batch, file) = read_with_deadline(call, &turn, move || {
+            Ok((file.next_batch(limits::MAX_SUPPRESSIONS_PER_REQUEST)?, file))
         })
         .await?;
         let Some(batch) = batch else {
@@ -86,7 +87,7 @@ pub(super) async fn import(
         rejected.extend(added.rejected.into_iter().map(|r| (line(r.position), r.error)));
         rejected.sort();
         response.rejected_count += rejected.len() as u32;
-        let shown = rejected.into_iter().take(REJECTED_SHOWN - response.rejected.len());
+        let shown = rejected.into_iter().take(MAX_REPORTED_REJECTIONS - response.rejected.len());
         response
             .rejected
             .extend(shown.map(|(position, error)| v1::RejectedSuppression { position, error }));
@@ -95,7 +96,7 @@ pub(super) async fn import(
 
 /// Reads until the call's deadline at most, and keeps the turn meanwhile even if the caller gives
 /// up.
-async fn reading<T: Send + 'static>(
+async fn read_with_deadline<T: Send + 'static>(
     call: &CallContext,
     turn: &Arc<OwnedSemaphorePermit>,
     read: impl FnOnce() -> Result<T, String> + Send + 'static,

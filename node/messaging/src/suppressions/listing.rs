@@ -3,7 +3,7 @@
 use super::authority::entries_of;
 use super::{entries, topics};
 use sojourn_engine::catalog::topics::Subscriber;
-use sojourn_engine::convert::value::{identifier_from, identifier_to};
+use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::dispatch::at_catalog_owner;
@@ -13,7 +13,7 @@ use sojourn_proto::v1::{ConsentListing, ConsentListingRequest};
 use tonic::Status;
 
 /// A person's listing, including every acknowledged change.
-pub(crate) async fn of(
+pub(crate) async fn fetch(
     api: &ApiContext,
     call: &CallContext,
     space: &str,
@@ -24,12 +24,12 @@ pub(crate) async fn of(
         return Ok(ConsentListing::default());
     }
     if !api.catalog.level().has(Feature::LastingOptOuts) {
-        return Box::pin(from_earlier_release(api, call, space, who, with_topics)).await;
+        return Box::pin(fetch_from_older_owner(api, call, space, who, with_topics)).await;
     }
     let request = ConsentListingRequest {
         workspace: space.to_owned(),
         addresses: who.addresses.iter().cloned().collect(),
-        identifiers: who.identifiers.iter().map(identifier_to).collect(),
+        identifiers: who.identifiers.iter().map(identifier_to_proto).collect(),
         topics: with_topics,
     };
     let here = || get(api, call, &request);
@@ -42,26 +42,26 @@ pub(super) async fn get(
     call: &CallContext,
     request: &ConsentListingRequest,
 ) -> Result<ConsentListing, Status> {
-    entries::catch_up(api, call).await?;
+    entries::wait_for_current_catalog(api, call).await?;
     let who = Subscriber {
-        identifiers: request.identifiers.iter().cloned().map(identifier_from).collect(),
+        identifiers: request.identifiers.iter().cloned().map(identifier_from_proto).collect(),
         addresses: request.addresses.iter().cloned().collect(),
     };
     let space = &request.workspace;
     let policy = request.topics.then(|| topics::policy(api, space));
-    Ok(api.catalog.state().listing(space, &who, policy.as_deref()))
+    Ok(api.catalog.state().consent_listing(space, &who, policy.as_deref()))
 }
 
 /// Asks an owner that may not have `GetListing`. Only inherited opt-outs come from this node's
 /// copy.
-async fn from_earlier_release(
+async fn fetch_from_older_owner(
     api: &ApiContext,
     call: &CallContext,
     space: &str,
     who: &Subscriber,
     with_topics: bool,
 ) -> Result<ConsentListing, Status> {
-    let mut listing = api.catalog.state().listing(space, who, None);
+    let mut listing = api.catalog.state().consent_listing(space, who, None);
     listing.entries.clear();
     for address in &who.addresses {
         listing.entries.extend(entries_of(api, call, space, address).await?);

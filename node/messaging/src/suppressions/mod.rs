@@ -28,11 +28,11 @@ use tonic::Status;
 service!(SuppressionsService);
 
 /// The actor of the changes that readers make through the links in their emails.
-pub(crate) const READER: &str = "unsubscribe link";
-const NEEDS: Option<Feature> = Some(Feature::Suppressions);
+pub(crate) const READER_ACTOR: &str = "unsubscribe link";
+const REQUIRED_FEATURE: Option<Feature> = Some(Feature::Suppressions);
 
 /// Treats a cluster that has no list yet as having an empty one.
-fn or_empty<T: Default>(result: Result<T, Status>) -> Result<T, Status> {
+fn default_if_unsupported<T: Default>(result: Result<T, Status>) -> Result<T, Status> {
     match result {
         Err(status) if errors::reason(&status).as_deref() == Some("earlier_version") => {
             Ok(T::default())
@@ -55,7 +55,7 @@ pub async fn add(
 ) -> Result<v1::AddSuppressionsResponse, Status> {
     require_topics(api, request.suppressions.iter().any(|entry| !entry.topic.is_empty()))?;
     let here = || entries::add(api, call, request);
-    at_catalog_owner(api, call, rpc::suppressions::Add, NEEDS, request, here).await
+    at_catalog_owner(api, call, rpc::suppressions::Add, REQUIRED_FEATURE, request, here).await
 }
 
 /// Removes an address's entries, through the catalog's owner, and returns their number.
@@ -65,7 +65,8 @@ pub async fn remove(
     request: &v1::RemoveSuppressionRequest,
 ) -> Result<u32, Status> {
     let here = || entries::remove(api, call, request);
-    let response = at_catalog_owner(api, call, rpc::suppressions::Remove, NEEDS, request, here);
+    let response =
+        at_catalog_owner(api, call, rpc::suppressions::Remove, REQUIRED_FEATURE, request, here);
     Ok(response.await?.removed)
 }
 
@@ -75,7 +76,9 @@ async fn list(
     request: &v1::ListSuppressionsRequest,
 ) -> Result<v1::ListSuppressionsResponse, Status> {
     let here = || entries::list(api, call, request);
-    or_empty(at_catalog_owner(api, call, rpc::suppressions::List, NEEDS, request, here).await)
+    default_if_unsupported(
+        at_catalog_owner(api, call, rpc::suppressions::List, REQUIRED_FEATURE, request, here).await,
+    )
 }
 
 impl SuppressionsService {

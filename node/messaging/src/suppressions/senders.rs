@@ -5,7 +5,7 @@
 //! same holds here.
 
 use super::{SuppressionsService, add};
-use crate::limits::SUPPRESSIONS_AT_ONCE;
+use crate::limits::MAX_SUPPRESSIONS_PER_REQUEST;
 use sojourn_engine::access::Permission;
 use sojourn_engine::erasure::is_hashed;
 use sojourn_node_runtime::errors;
@@ -16,7 +16,7 @@ use sojourn_proto::v1;
 use sojourn_proto::v1::SuppressionReason::{Complaint, HardBounce, Unsubscribed};
 use tonic::Status;
 
-const LISTED_AS_OPT_OUTS: &str = "bounces and complaints were listed as `unsubscribed`, which stops every channel but not \
+const LISTED_AS_OPT_OUTS_MESSAGE: &str = "bounces and complaints were listed as `unsubscribed`, which stops every channel but not \
     `required` messages; to keep their reasons, import them with the permission `executions.act`";
 
 fn is_allowed(entry: &v1::Suppression) -> bool {
@@ -34,9 +34,9 @@ impl SuppressionsService {
     ) -> Result<v1::AddOptOutsResponse, Status> {
         let space = workspace(&request.workspace)?;
         let entries = &mut request.suppressions;
-        if entries.len() > SUPPRESSIONS_AT_ONCE || !entries.iter().all(is_allowed) {
+        if entries.len() > MAX_SUPPRESSIONS_PER_REQUEST || !entries.iter().all(is_allowed) {
             let why = format!(
-                "expected at most {SUPPRESSIONS_AT_ONCE} opt-outs, bounces or complaints; use Suppressions.Add for manual \
+                "expected at most {MAX_SUPPRESSIONS_PER_REQUEST} opt-outs, bounces or complaints; use Suppressions.Add for manual \
                  entries, topics, notes and hashed addresses"
             );
             return Err(errors::invalid_field("suppressions", why));
@@ -47,7 +47,7 @@ impl SuppressionsService {
         for entry in entries {
             if entry.reason() != Unsubscribed && !held.contains(Permission::ExecutionsAct) {
                 entry.set_reason(Unsubscribed);
-                warning = LISTED_AS_OPT_OUTS;
+                warning = LISTED_AS_OPT_OUTS_MESSAGE;
             }
             entry.note = self.listed_note(space, entry).unwrap_or_default();
         }

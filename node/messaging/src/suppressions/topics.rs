@@ -1,13 +1,13 @@
 //! Reads and changes a person's topics. The receiving node looks up the customer, and the catalog's
 //! owner does the rest.
 
-use super::{SuppressionsService, entries, or_empty};
+use super::{SuppressionsService, default_if_unsupported, entries};
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::change::ListRequest;
-use sojourn_engine::catalog::topics::{JOINED, LEFT, Subscriber};
+use sojourn_engine::catalog::topics::{REASON_JOINED, REASON_LEFT, Subscriber};
 use sojourn_engine::clock;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::erasure::is_hashed;
 use sojourn_engine::linking::route::Router;
 use sojourn_journey::customers::contact::ContactPolicy;
@@ -21,15 +21,15 @@ use sojourn_node_runtime::dispatch::at_catalog_owner;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{actor, identifier, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::router::merging;
-use sojourn_node_runtime::signals::send_own;
+use sojourn_node_runtime::router::merging_status;
+use sojourn_node_runtime::signals::send_internal;
 use sojourn_proto::rpc;
 use sojourn_proto::stored::{SuppressionChange, catalog_change::Change};
 use sojourn_proto::v1::{self, Suppression, SuppressionReason, TopicChoice};
 use std::sync::Arc;
 use tonic::Status;
 
-const NEEDS: Option<Feature> = Some(Feature::Topics);
+const REQUIRED_FEATURE: Option<Feature> = Some(Feature::Topics);
 
 /// A workspace's contact policy, which is empty if none has been saved.
 pub(crate) fn policy(api: &ApiContext, space: &str) -> Arc<ContactPolicy> {
@@ -49,7 +49,7 @@ pub(crate) async fn resolve(
     let records = api.actions.signals.records();
     let mut router = Router::new(&*records, space, CallContext::internal().until);
     let resolved = router.resolve(key).await;
-    resolved.map(|found| found.customer).map_err(|_| merging())
+    resolved.map(|found| found.customer).map_err(|_| merging_status())
 }
 
 /// A person's topics, including every acknowledged change.
@@ -60,16 +60,17 @@ pub(crate) async fn choices(
     who: &Subscriber,
 ) -> Result<Vec<TopicChoice>, Status> {
     let here = || async {
-        entries::catch_up(api, call).await?;
+        entries::wait_for_current_catalog(api, call).await?;
         Ok(v1::GetTopicsResponse { topics: local_choices(api, space, who) })
     };
     let request = who.request(space);
     let response =
-        at_catalog_owner(api, call, rpc::suppressions::GetTopics, NEEDS, &request, here).await;
+        at_catalog_owner(api, call, rpc::suppressions::GetTopics, REQUIRED_FEATURE, &request, here)
+            .await;
     if api.catalog.level().has(Feature::Topics) {
         Ok(response?.topics)
     } else {
-        Ok(or_empty(response)?.topics)
+        Ok(default_if_unsupported(response)?.topics)
     }
 }
 
@@ -93,9 +94,10 @@ pub(crate) async fn set(
         identifiers: named.identifiers,
         ..request.clone()
     };
-    let here = || set_here(api, call, who, &request);
+    let here = || set_locally(api, call, who, &request);
     let response =
-        at_catalog_owner(api, call, rpc::suppressions::SetTopics, NEEDS, &request, here).await?;
+        at_catalog_owner(api, call, rpc::suppressions::SetTopics, REQUIRED_FEATURE, &request, here)
+            .await?;
     Ok(response.topics)
 }
 
@@ -106,7 +108,7 @@ fn journey_using(
     policy: &ContactPolicy,
     topic: &str,
 ) -> Option<String> {
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let user = view.workspace(space)?.journeys.values().find(|journey| {
         let mut actions = journey
             .versions
@@ -121,7 +123,11 @@ fn journey_using(
 
 /// Refuses a misspelt topic. A topic that has left the policy is accepted for as long as a journey
 /// can send it.
-pub(super) fn check_known(api: &ApiContext, space: &str, topic: &str) -> Result<(), String> {
+pub(super) fn require_known_topic(
+    api: &ApiContext,
+    space: &str,
+    topic: &str,
+) -> Result<(), String> {
     let policy = policy(api, space);
     match policy.require_topic(topic) {
         Err(why) if journey_using(api, space, &policy, topic).is_none() => Err(why),
@@ -139,11 +145,12 @@ fn validate(
         return Err(errors::invalid_field("customer", "expected a customer or an address"));
     }
     for name in &request.unsubscribe {
-        check_known(api, space, name).map_err(|why| errors::invalid_field("unsubscribe", why))?;
+        require_known_topic(api, space, name)
+            .map_err(|why| errors::invalid_field("unsubscribe", why))?;
     }
     for name in &request.subscribe {
         let invalid = |why: String| errors::invalid_field("subscribe", why);
-        check_known(api, space, name).map_err(invalid)?;
+        require_known_topic(api, space, name).map_err(invalid)?;
         if request.unsubscribe.contains(name) {
             return Err(invalid(format!("`{name}` is also in `unsubscribe`")));
         }
@@ -151,7 +158,7 @@ fn validate(
     Ok(())
 }
 
-async fn set_here(
+async fn set_locally(
     api: &ApiContext,
     call: &CallContext,
     who: &Subscriber,
@@ -179,7 +186,7 @@ async fn set_here(
         let is_listed =
             |address: &&String| keys.is_empty() || address.contains('@') || is_hashed(address);
         for topic in &request.unsubscribe {
-            add.extend(keys.iter().map(|key| entry(key, LEFT, topic)));
+            add.extend(keys.iter().map(|key| entry(key, REASON_LEFT, topic)));
             for address in who.addresses.iter().filter(is_listed) {
                 let opt_out = entry(address, SuppressionReason::Unsubscribed.into(), topic);
                 add.push(entries::to_stored(state, space, opt_out));
@@ -188,20 +195,20 @@ async fn set_here(
         for topic in request.subscribe.iter().filter(|_| request.undo_at.is_none()) {
             // Only the customer's key gets the subscription, so that an unlink cannot pass it to
             // someone else.
-            add.extend(keys.first().map(|key| entry(key, JOINED, topic)));
+            add.extend(keys.first().map(|key| entry(key, REASON_JOINED, topic)));
         }
 
         let is_lifted = |entry: &Suppression| {
-            entry.reason != JOINED
+            entry.reason != REASON_JOINED
                 && request.subscribe.contains(&entry.topic)
                 && request.undo_at.is_none_or(|at| at == entry.at)
         };
         let mut remove = state.own_choices(space, who);
         remove.retain(is_lifted);
         for address in &who.addresses {
-            let mut listed = entries::matching(state, space, address);
+            let mut listed = entries::matching_entries(state, space, address);
             listed.retain(is_lifted);
-            remove.extend(entries::of_one_number(state, space, address, listed)?);
+            remove.extend(entries::narrow_to_one_number(state, space, address, listed)?);
         }
         Ok(entries::change(space, add, remove))
     };
@@ -214,9 +221,9 @@ async fn set_here(
     } else {
         let prepare =
             |state: &CatalogState| prepare(state).map(|change| change.map(Change::Suppressions));
-        api.catalog.change_unviewed(by, call.left(), prepare).await
+        api.catalog.change_without_awaiting_view(by, call.time_left(), prepare).await
     };
-    changed.map_err(errors::not_changed)?;
+    changed.map_err(errors::change_failed)?;
     Ok(v1::SetTopicsResponse { topics: local_choices(api, space, who) })
 }
 
@@ -238,12 +245,12 @@ pub(crate) async fn announce(
         id: format!("topics.{}", clock::wall().0),
         source: "sojourn".to_owned(),
         r#type: CHANGED_SIGNAL.to_owned(),
-        identifiers: vec![identifier_to(key)],
+        identifiers: vec![identifier_to_proto(key)],
         data: data.to_string().into(),
         unless_erased_since: Some(known_since.0),
         ..v1::Signal::default()
     };
-    send_own(api, &request.workspace, signal).await;
+    send_internal(api, &request.workspace, signal).await;
 }
 
 /// The person whom a request describes.
@@ -254,9 +261,11 @@ async fn subscriber(
     identifiers: &[v1::Identifier],
     addresses: &[String],
 ) -> Result<Subscriber, Status> {
-    if identifiers.len() + addresses.len() > limits::SUPPRESSIONS_AT_ONCE {
-        let text =
-            format!("expected at most {} addresses and identifiers", limits::SUPPRESSIONS_AT_ONCE);
+    if identifiers.len() + addresses.len() > limits::MAX_SUPPRESSIONS_PER_REQUEST {
+        let text = format!(
+            "expected at most {} addresses and identifiers",
+            limits::MAX_SUPPRESSIONS_PER_REQUEST
+        );
         return Err(errors::invalid_field("addresses", text));
     }
 
@@ -264,14 +273,14 @@ async fn subscriber(
     if customer.is_some() {
         let key = identifier("customer", customer)?;
         let found = resolve(api, space, &key).await?;
-        who = Subscriber::of(&found);
+        who = Subscriber::from_customer(&found);
     }
     for given in identifiers {
         who.identifiers.push(identifier("identifiers", Some(given.clone()))?);
     }
     for given in addresses {
-        let address =
-            entries::listed_form(given).map_err(|why| errors::invalid_field("addresses", why))?;
+        let address = entries::normalise_address(given)
+            .map_err(|why| errors::invalid_field("addresses", why))?;
         who.addresses.insert(address);
     }
     Ok(who)
@@ -304,8 +313,11 @@ impl SuppressionsService {
         for (field, names) in
             [("subscribe", &mut request.subscribe), ("unsubscribe", &mut request.unsubscribe)]
         {
-            if names.len() > sojourn_journey::limits::TOPICS {
-                let text = format!("expected at most {} topics", sojourn_journey::limits::TOPICS);
+            if names.len() > sojourn_journey::limits::TOPICS_PER_POLICY {
+                let text = format!(
+                    "expected at most {} topics",
+                    sojourn_journey::limits::TOPICS_PER_POLICY
+                );
                 return Err(errors::invalid_field(field, text));
             }
             names.sort();

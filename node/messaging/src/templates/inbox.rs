@@ -13,9 +13,9 @@ use std::cmp::Reverse;
 use tonic::{Code, Status};
 
 /// The default number of messages in a list.
-const LISTED: usize = 100;
+const DEFAULT_LIST_LIMIT: usize = 100;
 /// The maximum number of messages in a list.
-const LISTED_MAX: usize = 1_000;
+const MAX_LIST_LIMIT: usize = 1_000;
 
 pub(super) async fn list(
     api: &ApiContext,
@@ -24,10 +24,10 @@ pub(super) async fn list(
 ) -> Result<v1::ListInboxResponse, Status> {
     let space = workspace(&request.workspace)?;
     let limit = match request.limit as usize {
-        0 => LISTED,
-        limit if limit <= LISTED_MAX => limit,
+        0 => DEFAULT_LIST_LIMIT,
+        limit if limit <= MAX_LIST_LIMIT => limit,
         limit => {
-            let why = format!("{limit} is too large: the maximum is {LISTED_MAX}");
+            let why = format!("{limit} is too large: the maximum is {MAX_LIST_LIMIT}");
             return Err(errors::invalid_field("limit", why));
         }
     };

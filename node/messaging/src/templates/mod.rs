@@ -9,13 +9,13 @@ mod usage;
 
 pub(crate) use register::register;
 
-use sojourn_engine::actions::contact::POLICY;
+use sojourn_engine::actions::contact::CONTACT_POLICY_NAME;
 use sojourn_engine::catalog::TextKind;
 use sojourn_engine::catalog::address::dialling::Country;
 use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::action_kind::Destination;
-use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -31,7 +31,7 @@ service!(TemplatesService {
     sending: crate::sending::SendingService,
 });
 
-fn policy_to(policy: &CatalogDraft) -> v1::ContactPolicy {
+fn policy_to_proto(policy: &CatalogDraft) -> v1::ContactPolicy {
     v1::ContactPolicy {
         text: policy.text.clone(),
         revision: policy.revision,
@@ -58,7 +58,7 @@ impl TemplatesService {
         }
         if let Some(country) = &policy.country {
             self.api.require(Feature::Country)?;
-            if Country::named(country).is_none() {
+            if Country::by_iso_code(country).is_none() {
                 let why = format!(
                     "`country` is {country:?}: expected a two-letter ISO 3166 code, such as US, GB or DE"
                 );
@@ -66,7 +66,7 @@ impl TemplatesService {
             }
         }
 
-        let view = self.api.catalog.newest();
+        let view = self.api.catalog.newest_view();
         let mut known = BTreeSet::new();
         if let Some(space) = view.workspace(space) {
             let calls = space
@@ -74,7 +74,7 @@ impl TemplatesService {
                 .values()
                 .filter_map(|journey| journey.live())
                 .filter_map(|version| version.compiled.as_deref().ok())
-                .flat_map(Compiled::actions)
+                .flat_map(CompiledJourney::actions)
                 .filter(|action| action.kind.goes_to(Destination::Worker));
             known.extend(calls.filter_map(|call| Some(call.to.as_ref()?.source.as_str())));
             known.extend(space.endpoints.keys().map(String::as_str));
@@ -94,7 +94,8 @@ impl TemplatesService {
         let by = actor(&request.actor)?;
         let warnings = self.validate_policy(space, &request.text)?;
 
-        let id = TextId { kind: TextKind::ContactPolicy, workspace: space, name: POLICY };
+        let id =
+            TextId { kind: TextKind::ContactPolicy, workspace: space, name: CONTACT_POLICY_NAME };
         let outcome = if request.text.trim().is_empty() {
             delete_revised(&self.api, call, by, id, None).await?
         } else {
@@ -103,7 +104,7 @@ impl TemplatesService {
             put_revised(&self.api, call, by, id, |_, _| Ok(TextEdit::Save(policy))).await?
         };
         Ok(v1::PutContactPolicyResponse {
-            policy: outcome.current.as_deref().map(policy_to),
+            policy: outcome.current.as_deref().map(policy_to_proto),
             warnings,
         })
     }
@@ -128,7 +129,7 @@ impl TemplatesService {
         let space = workspace(&request.workspace)?;
         let all = self.api.catalog.texts(TextKind::ContactPolicy);
         Ok(v1::GetContactPolicyResponse {
-            policy: all.get(space, POLICY).map(|policy| policy_to(policy)),
+            policy: all.get(space, CONTACT_POLICY_NAME).map(|policy| policy_to_proto(policy)),
         })
     }
 

@@ -17,9 +17,11 @@ use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::language::expr::Base;
-use sojourn_node_journeys::executions::{Target, find, find_customer, reading, target};
-use sojourn_node_journeys::journeys::trial::room;
+use sojourn_journey::language::expr::EvalSettings;
+use sojourn_node_journeys::executions::{
+    LookupTarget, find, find_customer, parse_target, run_blocking_read,
+};
+use sojourn_node_journeys::journeys::trial::acquire_trial_permit;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{identifier, workspace};
@@ -63,7 +65,7 @@ pub(super) async fn render(
 
     let templates = api.actions.templates(space);
     let text = unsaved_text(&templates, request)?;
-    let mut attributes = object("attributes", &request.attributes)?;
+    let mut attributes = parse_json_object("attributes", &request.attributes)?;
     let mut name = match text {
         Some(_) => split_name(&request.name).0.to_owned(),
         None => request.name.clone(),
@@ -85,14 +87,14 @@ pub(super) async fn render(
         name,
         text,
         attributes,
-        vars: object("vars", &request.vars)?,
+        vars: parse_json_object("vars", &request.vars)?,
     });
 
     let Some(target) = recipient(space, request)? else {
-        let _room = room(api, call).await?;
+        let _room = acquire_trial_permit(api, call).await?;
         let sample =
             Customer::new(Identifier { name: "id".to_owned(), value: "sample".to_owned() });
-        return reading(move || Ok(preview.render(sample, None))).await;
+        return run_blocking_read(move || Ok(preview.render(sample, None))).await;
     };
 
     let target = &target;
@@ -100,13 +102,13 @@ pub(super) async fn render(
     let attempt = |call: CallContext, hash| async move {
         let here = |shard, seen: ReadFreshness| {
             let preview = Arc::clone(preview);
-            let target = target.at(&call);
+            let target = target.redirected_by(&call);
             async move {
-                let _room = room(api, &call).await?;
-                reading(move || preview.render_stored(shard, &seen, &target)).await
+                let _room = acquire_trial_permit(api, &call).await?;
+                run_blocking_read(move || preview.render_stored(shard, &seen, &target)).await
             }
         };
-        let shard = api.shards.of(hash);
+        let shard = api.shards.shard_of(hash);
         let method = rpc::templates::Preview;
         api.owners.read(&call, shard, request, None, here, method).await
     };
@@ -155,7 +157,7 @@ pub(super) async fn send_test(
     match tokio::time::timeout_at(call.until, Box::pin(sending)).await {
         Ok(Ok(sent)) => Ok(v1::SendTestEmailResponse { warnings: rendered.warnings, ..sent }),
         Ok(Err(error)) => Err(not_sent("relay_failed", &error)),
-        Err(_) => Err(errors::unknown("the relay did not answer in time")),
+        Err(_) => Err(errors::unknown_outcome("the relay did not answer in time")),
     }
 }
 
@@ -164,7 +166,7 @@ impl Preview {
         &self,
         shard: Arc<Shard>,
         seen: &ReadFreshness,
-        target: &Target,
+        target: &LookupTarget,
     ) -> Result<v1::PreviewTemplateResponse, Status> {
         let any_execution = target.id.is_none() && target.journey.is_empty();
         match find(shard.clone(), seen, target) {
@@ -195,7 +197,7 @@ impl Preview {
         }
         let id = execution.map(|e| e.id(&self.workspace).to_string());
         let blank = preview::blank_execution(&customer, now);
-        let base = self.base(execution);
+        let base = self.base_settings(execution);
         let to = Recipient::new(&customer, execution.unwrap_or(&blank), &base, now);
 
         let relay = self.api.actions.relay_for(&self.workspace);
@@ -209,7 +211,7 @@ impl Preview {
         // the list.
         let is_unsubscribed = is_stopped || consent::unsubscribed_at(&customer).is_some();
         if is_unsubscribed && rendered.email.is_some() {
-            rendered.warnings.push(preview::UNSUBSCRIBED.to_owned());
+            rendered.warnings.push(preview::UNSUBSCRIBED_WARNING.to_owned());
         }
         if let Some(email) = rendered.email.as_ref().filter(|e| e.from.contains('@')) {
             let senders = self.api.actions.senders(&self.workspace);
@@ -231,8 +233,8 @@ impl Preview {
     }
 
     /// The settings of the execution's journey, or else of the workspace.
-    fn base(&self, execution: Option<&Execution>) -> Base {
-        let view = self.api.catalog.newest();
+    fn base_settings(&self, execution: Option<&Execution>) -> EvalSettings {
+        let view = self.api.catalog.newest_view();
         let journey = execution.and_then(|e| {
             Catalog::version(view.workspace(&self.workspace)?, &e.journey, e.version)
         });
@@ -241,7 +243,7 @@ impl Preview {
         }
         let stored = self.api.catalog.state().workspaces.get(&self.workspace).cloned();
         let settings = stored.unwrap_or_else(|| with_defaults(&self.workspace));
-        Base::default().in_workspace(&settings.time_zone, &settings.locale)
+        EvalSettings::default().in_workspace(&settings.time_zone, &settings.locale)
     }
 }
 
@@ -250,9 +252,9 @@ fn unsaved_text(
     templates: &Library,
     request: &v1::PreviewTemplateRequest,
 ) -> Result<Option<String>, Status> {
-    if request.text.len() > limits::DRAFT_BYTES {
+    if request.text.len() > limits::MAX_DRAFT_BYTES {
         let found = request.text.len();
-        let limit = limits::DRAFT_BYTES;
+        let limit = limits::MAX_DRAFT_BYTES;
         let why = format!("the template has {found} bytes; the limit is {limit}");
         return Err(errors::invalid_field("text", why));
     }
@@ -268,9 +270,12 @@ fn unsaved_text(
 }
 
 /// The customer or execution that a request names; `None` for a sample customer.
-fn recipient(space: &str, request: &v1::PreviewTemplateRequest) -> Result<Option<Target>, Status> {
+fn recipient(
+    space: &str,
+    request: &v1::PreviewTemplateRequest,
+) -> Result<Option<LookupTarget>, Status> {
     if !request.execution.is_empty() {
-        return target(Some(v1::ExecutionRef {
+        return parse_target(Some(v1::ExecutionRef {
             workspace: space.to_owned(),
             id: request.execution.clone(),
             ..Default::default()
@@ -280,14 +285,14 @@ fn recipient(space: &str, request: &v1::PreviewTemplateRequest) -> Result<Option
     if request.customer.is_none() && request.journey.is_empty() && request.instance.is_none() {
         return Ok(None);
     }
-    Ok(Some(Target {
+    Ok(Some(LookupTarget {
         journey: request.journey.clone(),
         instance: request.instance.clone(),
-        ..Target::of_customer(space, identifier("customer", request.customer.clone())?)
+        ..LookupTarget::for_customer(space, identifier("customer", request.customer.clone())?)
     }))
 }
 
-fn object(field: &'static str, json: &str) -> Result<BTreeMap<String, Value>, Status> {
+fn parse_json_object(field: &'static str, json: &str) -> Result<BTreeMap<String, Value>, Status> {
     if json.trim().is_empty() {
         return Ok(BTreeMap::new());
     }

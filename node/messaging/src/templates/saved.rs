@@ -9,7 +9,7 @@ use sojourn_journey::customers::contact::message::{
 };
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::template::Syntax;
-use sojourn_node_journeys::executions::reading;
+use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::journeys::drafts;
 use sojourn_node_journeys::journeys::{figures, template_values, templates};
 use sojourn_node_runtime::context::ApiContext;
@@ -43,7 +43,7 @@ impl TemplatesService {
             Source::read(&request.text, syntax).map_err(|why| errors::invalid_field("text", why))
         };
         let source = read(Syntax::Liquid)?;
-        if let Some(feature) = source.feature() {
+        if let Some(feature) = source.required_feature() {
             self.api.require(feature)?;
         }
         if has_preferences_link(&request.text) {
@@ -56,7 +56,7 @@ impl TemplatesService {
         let liquid = self.api.require(Feature::Liquid).is_ok();
         if !liquid {
             read(Syntax::Placeholders)?;
-        } else if source.relay_tag().is_some() {
+        } else if source.relay_tag_warning().is_some() {
             self.api.require(Feature::RelayTags)?;
         }
         Ok(liquid)
@@ -68,7 +68,7 @@ impl TemplatesService {
         call: &CallContext,
         request: &v1::PutTemplateRequest,
     ) -> Result<(), Status> {
-        if !call.forwarded && request.text.len() <= limits::DRAFT_BYTES {
+        if !call.forwarded && request.text.len() <= limits::MAX_DRAFT_BYTES {
             self.validate(request)?;
         }
         Ok(())
@@ -96,7 +96,12 @@ impl TemplatesService {
         let with_history = self.api.require(Feature::TemplateHistory).is_ok();
         let id = TextId { kind: TextKind::Template, workspace: space, name: &name };
         let save = |all: &Texts, revision: u64| {
-            templates::saving(all, new, request.expected_revision.unwrap_or(revision), with_history)
+            templates::prepare_save(
+                all,
+                new,
+                request.expected_revision.unwrap_or(revision),
+                with_history,
+            )
         };
         let outcome = put_revised(&self.api, call, by, id, save).await?;
         let saved = !outcome.conflict;
@@ -107,9 +112,9 @@ impl TemplatesService {
         let mut warnings = Vec::new();
         if let Some((template, stored)) = template.as_mut().zip(current).filter(|_| saved) {
             signal_types::sync::refresh(&self.api.membership).await;
-            let counters = figures::loose(&self.api, call, space, "").await;
-            let mut gaps = template_values::by_template(
-                &self.api.catalog.newest(),
+            let counters = figures::approximate_counters(&self.api, call, space, "").await;
+            let mut gaps = template_values::warnings_by_template(
+                &self.api.catalog.newest_view(),
                 space,
                 &library,
                 &counters,
@@ -139,7 +144,7 @@ impl TemplatesService {
         let name = stored_name(&request.name);
 
         let call = &call.for_upload();
-        let (counters, _) = figures::exact(&self.api, call, space, "").await?;
+        let (counters, _) = figures::exact_counters(&self.api, call, space, "").await?;
         let library = self.api.actions.templates(space);
         let mut waiting = sending::WaitingEmails::default();
         // Nodes of earlier levels cannot count messages.
@@ -176,9 +181,9 @@ impl TemplatesService {
         let mut uses = std::collections::BTreeMap::new();
         let mut gaps = std::collections::BTreeMap::new();
         if request.usage {
-            let counters = figures::loose(&self.api, &call, space, "").await;
-            gaps = template_values::by_template(
-                &self.api.catalog.newest(),
+            let counters = figures::approximate_counters(&self.api, &call, space, "").await;
+            gaps = template_values::warnings_by_template(
+                &self.api.catalog.newest_view(),
                 space,
                 &library,
                 &counters,
@@ -188,7 +193,7 @@ impl TemplatesService {
 
         let api = self.api.clone();
         let name = request.name.clone();
-        let read = reading(move || {
+        let read = run_blocking_read(move || {
             let whole = |saved| to_proto(&api, &library, saved);
             let head =
                 |saved| v1::Template { text: String::new(), html: String::new(), ..whole(saved) };
@@ -249,7 +254,7 @@ fn to_proto(api: &ApiContext, library: &Library, saved: &Arc<CatalogDraft>) -> v
         .map(|source| (source.unfilled_html(), source.warnings()))
         .unwrap_or_else(|error| (String::new(), vec![error]));
 
-    let outdated = template::outdated(saved);
+    let outdated = template::outdated_syntax_warning(saved);
     let space = &saved.workspace;
     let actions = &api.actions;
     let refused = (actions.senders(space)).template_problem(

@@ -11,7 +11,7 @@ use sojourn_proto::v1::TemplateUse;
 use std::collections::BTreeMap;
 
 /// The number of dependants that an error names.
-const NAMED: usize = 5;
+const MAX_NAMED_DEPENDANTS: usize = 5;
 
 /// The journeys that can still send each template, sorted by name.
 pub(super) fn by_template(
@@ -20,7 +20,7 @@ pub(super) fn by_template(
     saved: &Library,
     counters: &Tally,
 ) -> BTreeMap<String, Vec<TemplateUse>> {
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let mut uses: BTreeMap<String, Vec<TemplateUse>> = BTreeMap::new();
     let Some(space) = view.workspace(workspace) else {
         return uses;
@@ -55,8 +55,8 @@ pub(super) fn check_delete(
     waiting: WaitingEmails,
 ) -> Result<(), String> {
     let name = text.journey.as_str();
-    let others = || all.of(&text.workspace).filter(|t| t.journey != name);
-    if let Some(journeys) = listed(uses.iter().map(|one| &one.journey)) {
+    let others = || all.in_workspace(&text.workspace).filter(|t| t.journey != name);
+    if let Some(journeys) = join_names(uses.iter().map(|one| &one.journey)) {
         let plural = if uses.len() == 1 { "" } else { "s" };
         return Err(format!(
             "template `{name}` is used by journey{plural} {journeys}: publish a version without it or deactivate the journey, then let its customers finish or migrate them"
@@ -73,14 +73,14 @@ pub(super) fn check_delete(
     }
 
     let users = others().filter(|t| layout_name(t) == Some(name));
-    if let Some(users) = listed(users.map(|t| &t.journey)) {
+    if let Some(users) = join_names(users.map(|t| &t.journey)) {
         return Err(format!(
             "layout `{name}` is used by {users}: change or delete those templates first"
         ));
     }
 
     let variants = others().filter(|t| split_name(&t.journey).0 == name);
-    match listed(variants.map(|t| &t.journey)) {
+    match join_names(variants.map(|t| &t.journey)) {
         Some(variants) => Err(format!(
             "`{name}` is the default for {variants}: delete its language variants first"
         )),
@@ -91,8 +91,8 @@ pub(super) fn check_delete(
     }
 }
 
-fn listed<'a>(mut names: impl Iterator<Item = &'a String>) -> Option<String> {
-    let first: Vec<_> = names.by_ref().take(NAMED).map(String::as_str).collect();
+fn join_names<'a>(mut names: impl Iterator<Item = &'a String>) -> Option<String> {
+    let first: Vec<_> = names.by_ref().take(MAX_NAMED_DEPENDANTS).map(String::as_str).collect();
     match (first.join(", "), names.count()) {
         (first, 0) => Some(first).filter(|first| !first.is_empty()),
         (first, more) => Some(format!("{first} and {more} more")),

@@ -10,11 +10,11 @@ use std::net::IpAddr;
 
 /// How many distinct callers a node remembers. When it is full, the one that called least recently
 /// is forgotten.
-const CALLERS: usize = 256;
+const MAX_CALLERS: usize = 256;
 /// How much of a user agent or workspace name is kept.
-const TEXT_CHARS: usize = 100;
+const MAX_TEXT_CHARS: usize = 100;
 /// How long a caller is listed, in microseconds.
-const DAY: i64 = 86_400_000_000;
+const RETENTION_MICROS: i64 = 86_400_000_000;
 
 /// Recent callers, by a hash of their address, program and workspace.
 #[derive(Default)]
@@ -26,7 +26,7 @@ impl AnonymousCallers {
         let now = clock::wall().0;
         let mut callers = self.0.lock();
         let key = callers.hasher().hash_one((address, program, workspace));
-        if callers.len() >= CALLERS && !callers.contains_key(&key) {
+        if callers.len() >= MAX_CALLERS && !callers.contains_key(&key) {
             let oldest = callers.iter().min_by_key(|(_, caller)| caller.last_at);
             if let Some(oldest) = oldest.map(|(key, _)| *key) {
                 callers.remove(&oldest);
@@ -34,7 +34,7 @@ impl AnonymousCallers {
         }
         let printable = |text: &str| {
             let chars = text.chars().filter(|c| !c.is_control());
-            chars.take(TEXT_CHARS).collect::<String>()
+            chars.take(MAX_TEXT_CHARS).collect::<String>()
         };
         let caller = callers.entry(key).or_insert_with(|| AnonymousCaller {
             address: address.map(|ip| ip.to_string()).unwrap_or_default(),
@@ -48,7 +48,7 @@ impl AnonymousCallers {
 
     /// Those that called in the last day.
     pub fn recent(&self) -> Vec<AnonymousCaller> {
-        let since = clock::wall().0 - DAY;
+        let since = clock::wall().0 - RETENTION_MICROS;
         let callers = self.0.lock();
         callers.values().filter(|caller| caller.last_at > since).cloned().collect()
     }

@@ -3,7 +3,8 @@
 use crate::errors::{self, with_reason};
 use sojourn_engine::access::token::{CredentialId, TokenKind};
 use sojourn_engine::access::{
-    AccessState, BUILT_IN, EVERYWHERE, Permission, Permissions, Rejection, SUPER_ADMIN,
+    ALL_WORKSPACES, AccessState, BUILT_IN_PROFILES, Permission, Permissions, SUPER_ADMIN,
+    TokenRejection,
 };
 use sojourn_proto::stored::{Credential, Principal};
 use sojourn_proto::v1::Grant;
@@ -11,7 +12,7 @@ use std::net::IpAddr;
 use tonic::{Code, Status};
 
 /// The maximum length of an actor in bytes.
-const ACTOR_BYTES: usize = 256;
+const MAX_ACTOR_BYTES: usize = 256;
 
 /// The authenticated origin of a request. It holds no permissions, because they can change while a
 /// request runs.
@@ -20,14 +21,14 @@ pub struct Caller {
     /// The ID of the person or service account, or 0 if the caller is neither.
     pub principal: u64,
     /// How the caller authenticated.
-    pub via: Via,
+    pub via: AuthMethod,
     /// Where the request came from.
     pub address: Option<IpAddr>,
 }
 
 /// How a caller authenticated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Via {
+pub enum AuthMethod {
     /// It did not. It may do everything in an open cluster, and nothing in a guarded one.
     Anonymous,
     /// It is a node of this cluster, acting for itself.
@@ -42,9 +43,10 @@ pub enum Via {
 
 impl Caller {
     /// A node that acts for itself.
-    pub const NODE: Caller = Caller { via: Via::Node, ..Caller::ANONYMOUS };
+    pub const NODE: Caller = Caller { via: AuthMethod::Node, ..Caller::ANONYMOUS };
     /// A caller about whom nothing is known.
-    pub const ANONYMOUS: Caller = Caller { principal: 0, via: Via::Anonymous, address: None };
+    pub const ANONYMOUS: Caller =
+        Caller { principal: 0, via: AuthMethod::Anonymous, address: None };
 
     /// The caller's person or service account.
     pub fn record<'a>(&self, state: &'a AccessState) -> Option<&'a Principal> {
@@ -53,7 +55,7 @@ impl Caller {
 
     /// The token or session that the caller used.
     pub fn credential<'a>(&self, state: &'a AccessState) -> Option<&'a Credential> {
-        let Via::Credential(id) = self.via else {
+        let AuthMethod::Credential(id) = self.via else {
             return None;
         };
         state.credential(id.as_str()).map(|found| &**found)
@@ -62,7 +64,7 @@ impl Caller {
     /// The caller's display name, if it has an identity.
     pub fn name(&self, state: &AccessState) -> Option<String> {
         match self.via {
-            Via::Socket => Some("local administrator".to_owned()),
+            AuthMethod::Socket => Some("local administrator".to_owned()),
             _ => self.record(state).map(|principal| principal.name.clone()),
         }
     }
@@ -85,7 +87,7 @@ impl Caller {
         let is_person = self.record(state).is_some_and(|p| p.account.is_none());
         if !is_person && !actor.is_empty() && *actor != name {
             name = format!("{name} for {actor}");
-            while name.len() > ACTOR_BYTES {
+            while name.len() > MAX_ACTOR_BYTES {
                 name.pop();
             }
         }
@@ -100,18 +102,18 @@ impl Caller {
     pub fn check(&self, state: &AccessState, now: i64) -> Result<(), Status> {
         let unauthenticated = |reason, text: &str| with_reason(Code::Unauthenticated, reason, text);
         match self.via {
-            Via::Anonymous if state.guarded => {
+            AuthMethod::Anonymous if state.guarded => {
                 return Err(unauthenticated(
                     "no_credentials",
                     "this cluster requires credentials; run `sojourn login`, set SOJOURN_TOKEN or SOJOURN_TOKEN_FILE, \
                      or send the header `Authorization: Bearer TOKEN`",
                 ));
             }
-            Via::Anonymous | Via::Node | Via::Socket => return Ok(()),
-            Via::Credential(id) => {
-                state.current(id, now).map_err(rejected)?;
+            AuthMethod::Anonymous | AuthMethod::Node | AuthMethod::Socket => return Ok(()),
+            AuthMethod::Credential(id) => {
+                state.current_credential(id, now).map_err(rejection_status)?;
             }
-            Via::Certificate => {}
+            AuthMethod::Certificate => {}
         }
 
         match self.record(state) {
@@ -135,9 +137,11 @@ impl Caller {
     pub fn permissions(&self, state: &AccessState, workspace: &str) -> Permissions {
         let credential = self.credential(state);
         match (self.via, self.record(state)) {
-            (Via::Anonymous, _) if state.guarded => Permissions::NONE,
-            (Via::Anonymous | Via::Node | Via::Socket, _) => Permissions::possible_in(workspace),
-            (Via::Credential(_), _) if credential.is_none() => Permissions::NONE,
+            (AuthMethod::Anonymous, _) if state.guarded => Permissions::NONE,
+            (AuthMethod::Anonymous | AuthMethod::Node | AuthMethod::Socket, _) => {
+                Permissions::possible_in(workspace)
+            }
+            (AuthMethod::Credential(_), _) if credential.is_none() => Permissions::NONE,
             (_, Some(principal)) => state.permissions(principal, credential, workspace),
             (_, None) => Permissions::NONE,
         }
@@ -145,21 +149,21 @@ impl Caller {
 
     /// Whether the caller may see what other systems have sent or replied, which can contain
     /// customer data.
-    pub fn may_see_quotes(&self, state: &AccessState, workspace: &str) -> bool {
+    pub fn may_see_external_content(&self, state: &AccessState, workspace: &str) -> bool {
         let held = self.permissions(state, workspace);
         held.contains(Permission::ExecutionsRead) || held.contains(Permission::SignalsRead)
     }
 
     /// The places in which the caller has permissions, in order. `*` stands for all workspaces that
     /// are not listed.
-    pub fn places<'a>(&self, state: &'a AccessState) -> Vec<&'a str> {
+    pub fn permitted_workspaces<'a>(&self, state: &'a AccessState) -> Vec<&'a str> {
         let grants = self.record(state).into_iter().flat_map(|p| &p.grants);
         let scope = self.credential(state).and_then(|c| c.scope.as_ref());
         let mut places: Vec<&str> = grants
             .map(|grant| &grant.workspace)
             .chain(scope.into_iter().flat_map(|scope| &scope.workspaces))
             .map(String::as_str)
-            .chain([EVERYWHERE])
+            .chain([ALL_WORKSPACES])
             .filter(|place| !self.permissions(state, place).is_empty())
             .collect();
         places.sort_unstable();
@@ -170,8 +174,8 @@ impl Caller {
     /// The workspace of a request that names none: the caller's only one, or else an empty name,
     /// which means `default`.
     pub fn own_workspace<'a>(&self, state: &'a AccessState) -> &'a str {
-        match self.places(state)[..] {
-            [only] if only != EVERYWHERE && only != "default" => only,
+        match self.permitted_workspaces(state)[..] {
+            [only] if only != ALL_WORKSPACES && only != "default" => only,
             _ => "",
         }
     }
@@ -203,46 +207,46 @@ impl Caller {
         workspace: &str,
     ) -> Result<(), Status> {
         let place = match workspace {
-            _ if permission.is_cluster_wide() => EVERYWHERE,
+            _ if permission.is_cluster_wide() => ALL_WORKSPACES,
             "" => "default",
             named => named,
         };
         let held = self.permissions(state, place);
         if held.contains(permission) {
             Ok(())
-        } else if let Some(revoked) = self.revoked(state) {
+        } else if let Some(revoked) = self.revocation_error(state) {
             Err(revoked)
-        } else if held.is_empty() && place != EVERYWHERE {
-            Err(no_workspace(place))
+        } else if held.is_empty() && place != ALL_WORKSPACES {
+            Err(workspace_not_found(place))
         } else {
-            Err(self.lacks(state, permission, Some(place)))
+            Err(self.missing_permission_error(state, permission, Some(place)))
         }
     }
 
     /// Returns the error for a credential that was revoked after the request was authenticated.
     /// Unlike a missing permission, it tells the client to try its new token.
-    fn revoked(&self, state: &AccessState) -> Option<Status> {
-        let Via::Credential(id) = self.via else {
+    fn revocation_error(&self, state: &AccessState) -> Option<Status> {
+        let AuthMethod::Credential(id) = self.via else {
             return None;
         };
         let is_gone = self.credential(state).is_none();
-        is_gone.then(|| rejected(Rejection::Unknown(id)))
+        is_gone.then(|| rejection_status(TokenRejection::Unknown(id)))
     }
 
     /// Explains that the caller lacks a permission in `place`, or anywhere.
-    pub(super) fn lacks(
+    pub(super) fn missing_permission_error(
         &self,
         state: &AccessState,
         permission: Permission,
         place: Option<&str>,
     ) -> Status {
-        if let Some(revoked) = self.revoked(state) {
+        if let Some(revoked) = self.revocation_error(state) {
             return revoked;
         }
         let name = self.name(state).unwrap_or_else(|| "the caller".to_owned());
         let within = match place {
             None => String::new(),
-            Some(EVERYWHERE) => " for the whole cluster (*)".to_owned(),
+            Some(ALL_WORKSPACES) => " for the whole cluster (*)".to_owned(),
             Some(workspace) => format!(" in workspace {workspace}"),
         };
 
@@ -251,7 +255,7 @@ impl Caller {
         let remedy = if unrestricted.is_some_and(|held| held.contains(permission)) {
             "the account has it, but this token is restricted; use another token".to_owned()
         } else {
-            let mut profiles: Vec<_> = BUILT_IN
+            let mut profiles: Vec<_> = BUILT_IN_PROFILES
                 .iter()
                 .filter(|p| p.name != SUPER_ADMIN && p.permissions.contains(permission))
                 .map(|profile| profile.name)
@@ -280,7 +284,7 @@ impl Caller {
                 );
                 return Err(errors::invalid_field("profile", text));
             }
-            self.may_delegate(state, state.granted(grant), &grant.workspace)?;
+            self.may_delegate(state, state.granted_permissions(grant), &grant.workspace)?;
         }
         Ok(())
     }
@@ -314,11 +318,11 @@ impl Caller {
     /// The form in which a node passes the caller on with a forwarded request.
     pub fn encode(&self) -> String {
         let via = match &self.via {
-            Via::Anonymous => "anonymous",
-            Via::Node => "node",
-            Via::Socket => "socket",
-            Via::Certificate => "certificate",
-            Via::Credential(id) => id.as_str(),
+            AuthMethod::Anonymous => "anonymous",
+            AuthMethod::Node => "node",
+            AuthMethod::Socket => "socket",
+            AuthMethod::Certificate => "certificate",
+            AuthMethod::Credential(id) => id.as_str(),
         };
         let address = self.address.map(|ip| ip.to_string()).unwrap_or_default();
         format!("{},{via},{address}", self.principal)
@@ -330,11 +334,11 @@ impl Caller {
         Some(Caller {
             principal: parts.next()?.parse().ok()?,
             via: match parts.next()? {
-                "anonymous" => Via::Anonymous,
-                "node" => Via::Node,
-                "socket" => Via::Socket,
-                "certificate" => Via::Certificate,
-                id => Via::Credential(CredentialId::new(id)?),
+                "anonymous" => AuthMethod::Anonymous,
+                "node" => AuthMethod::Node,
+                "socket" => AuthMethod::Socket,
+                "certificate" => AuthMethod::Certificate,
+                id => AuthMethod::Credential(CredentialId::new(id)?),
             },
             address: parts.next()?.parse().ok(),
         })
@@ -343,24 +347,26 @@ impl Caller {
 
 /// The error for a workspace that does not exist, which is also the error for one that the caller
 /// has no grant in.
-pub fn no_workspace(name: &str) -> Status {
+pub fn workspace_not_found(name: &str) -> Status {
     let text = format!("workspace {name} does not exist, or you do not have access to it");
     with_reason(Code::PermissionDenied, "no_workspace", text)
 }
 
 /// Explains why a token is not accepted.
-pub(super) fn rejected(rejection: Rejection) -> Status {
+pub(super) fn rejection_status(rejection: TokenRejection) -> Status {
     let credential = match rejection {
-        Rejection::Unknown(id) | Rejection::Expired(id, _) => {
+        TokenRejection::Unknown(id) | TokenRejection::Expired(id, _) => {
             (id.kind() == TokenKind::Service).then(|| id.to_string())
         }
-        Rejection::Malformed | Rejection::Altered => None,
+        TokenRejection::Malformed | TokenRejection::Altered => None,
     };
     let (reason, text) = match rejection {
-        Rejection::Unknown(id) | Rejection::Expired(id, _) if id.kind() != TokenKind::Service => {
+        TokenRejection::Unknown(id) | TokenRejection::Expired(id, _)
+            if id.kind() != TokenKind::Service =>
+        {
             ("session_ended", "your session has ended; log in again".to_owned())
         }
-        Rejection::Expired(id, at) => {
+        TokenRejection::Expired(id, at) => {
             let at = jiff::Timestamp::from_microsecond(at).unwrap_or_default();
             let text = format!(
                 "token {id} expired at {at:.0}; an administrator can replace it with `sojourn token rotate`"

@@ -21,9 +21,9 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 /// How long a change waits for the other nodes.
-const CONFIRM_WITHIN: Duration = Duration::from_secs(2);
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a service account's token stays listed after it has expired, in microseconds.
-const KEEP_EXPIRED: i64 = 30 * 86_400_000_000;
+const EXPIRED_TOKEN_RETENTION_MICROS: i64 = 30 * 86_400_000_000;
 
 /// Prepares a change from the committed state, applies it, and returns the new state. `prepare`
 /// returns `None` if there is nothing to change. Expired credentials are purged in the same entry.
@@ -41,7 +41,7 @@ pub async fn change(
     let keeps_names = api.catalog.level().has(Feature::Offboarding);
 
     let mut refusal = None;
-    let changed = api.catalog.change_unviewed(actor, call.left(), |state| {
+    let changed = api.catalog.change_without_awaiting_view(actor, call.time_left(), |state| {
         let check = |mut change: AccessChange| {
             if keeps_names && !change.delete_principals.is_empty() {
                 change.deleted_at = Some(clock::wall().0);
@@ -52,7 +52,7 @@ pub async fn change(
                 change.departures.clear()
             }
             crate::workspaces::check_people_quota(state, &change)?;
-            complete(&state.access, change)
+            purge_and_validate(&state.access, change)
         };
 
         let prepared = prepare(&state.access).and_then(|change| change.map(check).transpose());
@@ -65,7 +65,7 @@ pub async fn change(
         })
     });
 
-    changed.await.map_err(errors::not_changed)?;
+    changed.await.map_err(errors::change_failed)?;
     refusal.map_or_else(|| Ok(api.catalog.access()), Err)
 }
 
@@ -73,11 +73,14 @@ pub async fn change(
 ///
 /// # Errors
 /// The change would exceed a limit or remove the last super administrator.
-pub fn complete(before: &AccessState, mut change: AccessChange) -> Result<AccessChange, Status> {
+pub fn purge_and_validate(
+    before: &AccessState,
+    mut change: AccessChange,
+) -> Result<AccessChange, Status> {
     let now = clock::wall().0;
     let is_stale = |credential: &&Arc<Credential>| {
         let keep = match TokenKind::of(&credential.id) {
-            Some(TokenKind::Service) => KEEP_EXPIRED,
+            Some(TokenKind::Service) => EXPIRED_TOKEN_RETENTION_MICROS,
             _ => 0,
         };
         expiry(credential).is_some_and(|at| at.saturating_add(keep) <= now)
@@ -89,8 +92,8 @@ pub fn complete(before: &AccessState, mut change: AccessChange) -> Result<Access
     after.apply(before.position, change.clone());
     let refused = |text: String| Err(with_reason(Code::FailedPrecondition, "refused", text));
     for (count, limit, what) in [
-        (after.principals().len(), limits::PRINCIPALS, "people and service accounts"),
-        (after.credentials().len(), limits::CREDENTIALS, "tokens and sessions"),
+        (after.principals().len(), limits::MAX_PRINCIPALS, "people and service accounts"),
+        (after.credentials().len(), limits::MAX_CREDENTIALS, "tokens and sessions"),
     ] {
         if count > limit {
             return refused(format!(
@@ -116,7 +119,7 @@ pub fn complete(before: &AccessState, mut change: AccessChange) -> Result<Access
 
 /// Waits until the other nodes have this node's access state, and returns those that did not
 /// confirm it in time.
-pub async fn confirm(api: &ApiContext, call: &CallContext) -> Vec<NodeId> {
+pub async fn wait_for_propagation(api: &ApiContext, call: &CallContext) -> Vec<NodeId> {
     let request =
         v1::GetNodeAccessRequest { position: api.catalog.access().position, details: false };
     ask_nodes(api, call, request)
@@ -134,7 +137,7 @@ pub async fn ask_nodes(
     call: &CallContext,
     request: v1::GetNodeAccessRequest,
 ) -> Vec<(NodeId, Option<v1::GetNodeAccessResponse>)> {
-    let until = call.until.min(Instant::now() + CONFIRM_WITHIN);
+    let until = call.until.min(Instant::now() + CONFIRM_TIMEOUT);
     let call = &CallContext { until, ..*call };
     let timeout = until.saturating_duration_since(Instant::now());
     every_node::poll_members(api, call, &request, rpc::access::GetNodeState, timeout).await

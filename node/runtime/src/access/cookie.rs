@@ -20,9 +20,9 @@ tokio::task_local! {
     static OUTGOING: Arc<Mutex<Option<HeaderValue>>>;
 }
 
-/// Middleware that must run inside [`crate::http::OwnPages`], which has refused POST requests from
-/// other sites' pages.
-pub async fn exchange(mut request: Request, next: Next) -> Response {
+/// Middleware that must run inside [`crate::http::SameOriginLayer`], which has refused POST
+/// requests from other sites' pages.
+pub async fn session_middleware(mut request: Request, next: Next) -> Response {
     let headers = request.headers();
     let from_page = headers.contains_key(header::ORIGIN) || headers.contains_key("sec-fetch-site");
     if request.method() != Method::POST || !from_page {

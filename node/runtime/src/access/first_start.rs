@@ -7,7 +7,7 @@ use crate::limits;
 use crate::node_error::NodeError;
 use sojourn_cluster::NodeId;
 use sojourn_engine::access::token::{self, TokenKind};
-use sojourn_engine::access::{AccessState, EVERYWHERE, SUPER_ADMIN};
+use sojourn_engine::access::{ALL_WORKSPACES, AccessState, SUPER_ADMIN};
 use sojourn_engine::catalog::Catalog;
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
@@ -18,11 +18,11 @@ use std::path::Path;
 
 /// The file that remembers `cluster init --secure` until the catalog does, in case the node crashes
 /// in between.
-const MARKER: &str = "begin-guarded";
+const GUARD_MARKER_FILE: &str = "begin-guarded";
 /// The service account of the first token.
-const ACCOUNT: &str = "bootstrap";
+const BOOTSTRAP_ACCOUNT: &str = "bootstrap";
 /// How long the first token is valid, in microseconds.
-const FIRST_TOKEN_LIFETIME: i64 = 86_400_000_000;
+const FIRST_TOKEN_LIFETIME_MICROS: i64 = 86_400_000_000;
 /// The actor of changes that the configuration asks for.
 pub const ACTOR: &str = "configuration";
 
@@ -31,7 +31,7 @@ pub const ACTOR: &str = "configuration";
 /// # Errors
 /// The directory cannot be written.
 pub fn request_guard(dir: &Path) -> Result<(), NodeError> {
-    write_durably(dir, MARKER, "").map_err(|error| NodeError::other(&error))
+    write_durably(dir, GUARD_MARKER_FILE, "").map_err(|error| NodeError::other(&error))
 }
 
 /// Reads `access.first_token_file`.
@@ -55,20 +55,20 @@ fn add_administrator(
     secret: &str,
     change: &mut AccessChange,
 ) -> Result<(), String> {
-    let id = state.next_principal();
+    let id = state.next_principal_id();
     let now = clock::wall().0;
     change.put_principals.push(Principal {
         id,
-        name: ACCOUNT.to_owned(),
+        name: BOOTSTRAP_ACCOUNT.to_owned(),
         grants: vec![v1::Grant {
-            workspace: EVERYWHERE.to_owned(),
+            workspace: ALL_WORKSPACES.to_owned(),
             profile: SUPER_ADMIN.to_owned(),
             ..v1::Grant::default()
         }],
         created_at: now,
         created_by: ACTOR.to_owned(),
         account: Some(Account {
-            workspace: EVERYWHERE.to_owned(),
+            workspace: ALL_WORKSPACES.to_owned(),
             description: "Created for access.first_token_file".to_owned(),
             ..Account::default()
         }),
@@ -77,7 +77,7 @@ fn add_administrator(
 
     change.put_credentials.push(Credential {
         created_by: ACTOR.to_owned(),
-        expires_at: Some(now + FIRST_TOKEN_LIFETIME),
+        expires_at: Some(now + FIRST_TOKEN_LIFETIME_MICROS),
         ..token::credential(secret, id, now).map_err(|error| error.to_string())?
     });
     Ok(())
@@ -90,8 +90,8 @@ fn add_administrator(
 /// The first token is invalid, or the catalog cannot be changed.
 pub async fn apply(catalog: &Catalog, config: &Config, me: NodeId) -> Result<(), NodeError> {
     let state = catalog.state();
-    let marker = config.data.dir.join(MARKER);
-    let is_alone = state.cluster.present().count() == 1
+    let marker = config.data.dir.join(GUARD_MARKER_FILE);
+    let is_alone = state.cluster.members().count() == 1
         && catalog.group().members().voters.iter().eq([&me])
         && Feature::AccessControl.is_available_at(catalog.level().get());
 
@@ -108,7 +108,9 @@ pub async fn apply(catalog: &Catalog, config: &Config, me: NodeId) -> Result<(),
         }
         if change != AccessChange::default() {
             catalog
-                .change_unviewed(ACTOR, limits::DEADLINE_MAX, |_| Ok(Some(Change::Access(change))))
+                .change_without_awaiting_view(ACTOR, limits::MAX_REQUEST_DEADLINE, |_| {
+                    Ok(Some(Change::Access(change)))
+                })
                 .await
                 .map_err(|error| NodeError::other(&error))?;
         }

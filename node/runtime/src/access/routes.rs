@@ -22,7 +22,7 @@ pub(crate) fn guard(api: &Arc<ApiContext>, rules: Rules, router: Router) -> Rout
     router.route_layer(from_fn_with_state((api.clone(), rules), check))
 }
 
-fn row(rules: &Rules, path: &str) -> Option<(&'static str, Rule)> {
+fn find_rule(rules: &Rules, path: &str) -> Option<(&'static str, Rule)> {
     let matches = |pattern: &str| match pattern.strip_suffix('*') {
         Some(prefix) => path.starts_with(prefix),
         None => path == pattern,
@@ -36,14 +36,14 @@ async fn check(
     next: Next,
 ) -> Response {
     let path = request.extensions().get::<MatchedPath>().map_or("", MatchedPath::as_str);
-    let Some((operation, rule)) = row(&rules, path) else {
+    let Some((operation, rule)) = find_rule(&rules, path) else {
         let text = format!("the route {path} has no access rule; please report this bug");
-        return refusal(&errors::with_reason(Code::PermissionDenied, "no_rule", text));
+        return refusal_response(&errors::with_reason(Code::PermissionDenied, "no_rule", text));
     };
     if rule != Rule::Public {
         match admit(&api, rule, operation, &request) {
             Ok(caller) => request.extensions_mut().insert(caller),
-            Err(status) => return refusal(&status),
+            Err(status) => return refusal_response(&status),
         };
     }
     next.run(request).await
@@ -64,7 +64,7 @@ fn admit(
 }
 
 /// The HTTP response to a request that lacks credentials or a permission.
-pub fn refusal(status: &Status) -> Response {
+pub fn refusal_response(status: &Status) -> Response {
     let body = Json(json!({ "error": status.message(), "cause": errors::reason(status) }));
     if status.code() != Code::Unauthenticated {
         return (StatusCode::FORBIDDEN, body).into_response();

@@ -1,7 +1,7 @@
 //! Applies the rule of an RPC or HTTP route to a request, and to a stream for as long as it runs.
 
-use super::authenticate::anonymous;
-use super::{Caller, Via, authenticate};
+use super::authenticate::anonymous_caller;
+use super::{AuthMethod, Caller, authenticate};
 use crate::context::ApiContext;
 use crate::errors::with_reason;
 use crate::forward::context::FromPeer;
@@ -15,7 +15,7 @@ use std::time::Duration;
 use tonic::{Code, Status};
 
 /// How often a stream is checked again even if nothing has changed, in case the clock has jumped.
-const RECHECK_EVERY: Duration = Duration::from_secs(60);
+const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Who may call an RPC or route.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub enum Rule {
 
 impl Rule {
     /// Whether the rule can be applied to requests of this scope.
-    pub const fn fits(self, scope: Scope) -> bool {
+    pub const fn applies_to_scope(self, scope: Scope) -> bool {
         match (self, scope) {
             (Rule::Needs(permission), Scope::Cluster) => permission.is_cluster_wide(),
             _ => true,
@@ -56,10 +56,10 @@ pub fn admit_identity(
         // The node that received the request has already checked it.
         return authenticated;
     }
-    let caller = *authenticated.as_ref().unwrap_or(&anonymous(extensions));
+    let caller = *authenticated.as_ref().unwrap_or(&anonymous_caller(extensions));
     let valid = authenticated.and_then(|_| caller.check(&api.catalog.access(), clock::wall().0));
     let refusal = match (rule, valid) {
-        (Rule::Public, Err(_)) => return Ok(anonymous(extensions)),
+        (Rule::Public, Err(_)) => return Ok(anonymous_caller(extensions)),
         (_, Err(status)) => status,
         (Rule::NodesOnly, Ok(())) => {
             let text = format!("{operation} is only for the cluster's nodes");
@@ -67,7 +67,7 @@ pub fn admit_identity(
         }
         (_, Ok(())) => return Ok(caller),
     };
-    Err(refused(api, &caller, operation, "", refusal))
+    Err(record_refusal(api, &caller, operation, "", refusal))
 }
 
 /// Checks a caller's permission in a workspace. Without one, it checks that the caller has the
@@ -85,16 +85,16 @@ pub fn authorize(
     if workspace.is_some() || permission.is_cluster_wide() {
         return caller.require(state, permission, workspace.unwrap_or_default());
     }
-    let mut places = caller.places(state).into_iter();
+    let mut places = caller.permitted_workspaces(state).into_iter();
     if places.any(|place| caller.permissions(state, place).contains(permission)) {
         return Ok(());
     }
-    Err(caller.lacks(state, permission, None))
+    Err(caller.missing_permission_error(state, permission, None))
 }
 
 /// Notes that a request was refused for lack of credentials or permissions, and returns the
 /// refusal.
-pub fn refused(
+pub fn record_refusal(
     api: &ApiContext,
     caller: &Caller,
     operation: &str,
@@ -103,7 +103,7 @@ pub fn refused(
 ) -> Status {
     let why = status.message();
     tracing::debug!(?caller, operation, workspace, why, "refused a request");
-    crate::audit::refused(api, caller, operation, workspace, &status);
+    crate::audit::note_refusal(api, caller, operation, workspace, &status);
     status
 }
 
@@ -133,7 +133,7 @@ impl Admission {
 
     fn note_if_anonymous(&self, api: &ApiContext, program: &str) {
         // Preparing for `access enable` is not worth listing.
-        if self.caller.via == Via::Anonymous
+        if self.caller.via == AuthMethod::Anonymous
             && matches!(self.rule, Rule::Needs(_))
             && !self.operation.starts_with("/sojourn.v1.Access/")
         {
@@ -150,12 +150,12 @@ impl Admission {
         let workspace = self.workspace.as_deref();
         authorize(state, &self.caller, permission, workspace).map_err(|status| {
             let workspace = workspace.unwrap_or_default();
-            refused(api, &self.caller, self.operation, workspace, status)
+            record_refusal(api, &self.caller, self.operation, workspace, status)
         })
     }
 
     /// Waits until the caller is no longer allowed to make this request, and returns the reason.
-    pub async fn lapsed(self, api: Arc<ApiContext>) -> Status {
+    pub async fn wait_until_lapsed(self, api: Arc<ApiContext>) -> Status {
         if self.rule == Rule::Public {
             return std::future::pending().await;
         }
@@ -171,7 +171,7 @@ impl Admission {
 
             let credential = self.caller.credential(&state);
             // An open stream counts as using a token, but does not keep an idle person logged in.
-            if let Via::Credential(id) = self.caller.via
+            if let AuthMethod::Credential(id) = self.caller.via
                 && let Some(credential) = credential
                 && id.kind() == TokenKind::Service
             {
@@ -181,11 +181,11 @@ impl Admission {
             let pause = credential
                 .and_then(expiry)
                 .map(|at| at.abs_diff(now))
-                .map_or(RECHECK_EVERY, Duration::from_micros);
+                .map_or(RECHECK_INTERVAL, Duration::from_micros);
             drop(state);
             // `api` keeps the channel's sender alive, so this ends only with a change or the
             // timeout.
-            let changed = tokio::time::timeout(pause.min(RECHECK_EVERY), changes.changed());
+            let changed = tokio::time::timeout(pause.min(RECHECK_INTERVAL), changes.changed());
             if changed.await.is_err() {
                 // A stream may stay open for longer than the day that `access enable` looks back.
                 self.note_if_anonymous(&api, &format!("open stream {}", self.operation));

@@ -2,8 +2,8 @@
 //! workspace or the access state changes, so a signal in a stream costs an atomic load and a few
 //! string comparisons.
 
-use super::rule::{authorize, refused};
-use super::{Caller, Via};
+use super::rule::{authorize, record_refusal};
+use super::{AuthMethod, Caller};
 use crate::context::ApiContext;
 use crate::errors::with_reason;
 use crate::forward::context::CallContext;
@@ -48,7 +48,7 @@ impl SourceCheck {
         };
         let caller = self.caller;
         let operation = self.operation;
-        let refuse = |status| refused(api, &caller, operation, workspace, status);
+        let refuse = |status| record_refusal(api, &caller, operation, workspace, status);
 
         if self.allowed.as_deref() != Some(workspace) || changes.has_changed().unwrap_or(true) {
             self.allowed = None;
@@ -59,7 +59,7 @@ impl SourceCheck {
             // Opening the stream named no workspace, and a source says more about a program than
             // its user agent.
             let is_stream = [signals::Stream::PATH, signals::SendStream::PATH].contains(&operation);
-            if caller.via == Via::Anonymous && is_stream {
+            if caller.via == AuthMethod::Anonymous && is_stream {
                 let callers = &api.observed.anonymous;
                 let program = format!("source {source}");
                 callers.note(caller.address, &program, workspace);

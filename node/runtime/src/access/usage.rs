@@ -12,12 +12,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
 
-const MINUTE: i64 = 60_000_000;
+const MINUTE_MICROS: i64 = 60_000_000;
 /// How old the recorded use of a service account's token may become.
-const TOKEN_PRECISION: i64 = 60 * MINUTE;
+const TOKEN_PRECISION_MICROS: i64 = 60 * MINUTE_MICROS;
 /// The same for a session, whose idle timeout depends on it.
-const SESSION_PRECISION: i64 = 10 * MINUTE;
-const REPORT_EVERY: Duration = Duration::from_secs(2);
+const SESSION_PRECISION_MICROS: i64 = 10 * MINUTE_MICROS;
+const REPORT_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The uses that are due to be recorded. There is at most one per credential in the catalog.
 #[derive(Default)]
@@ -27,9 +27,9 @@ impl PendingUses {
     /// Notes a use, unless the catalog already has a recent one.
     pub fn note(&self, id: CredentialId, credential: &Credential, now: i64) {
         let precision = match id.kind() {
-            TokenKind::Service => TOKEN_PRECISION,
+            TokenKind::Service => TOKEN_PRECISION_MICROS,
             _ => (credential.idle_timeout)
-                .map_or(SESSION_PRECISION, |idle| SESSION_PRECISION.min(idle / 6)),
+                .map_or(SESSION_PRECISION_MICROS, |idle| SESSION_PRECISION_MICROS.min(idle / 6)),
         };
         let recorded = credential.last_used_at;
         if recorded.is_none_or(|at| now - at >= precision) {
@@ -41,7 +41,7 @@ impl PendingUses {
 /// Reports this node's pending uses to the catalog's owner, until the node stops.
 pub async fn report(api: Arc<ApiContext>) {
     loop {
-        tokio::time::sleep(REPORT_EVERY).await;
+        tokio::time::sleep(REPORT_INTERVAL).await;
         let pending = std::mem::take(&mut *api.observed.uses.0.lock());
         if pending.is_empty() {
             continue;

@@ -1,9 +1,9 @@
 //! Reads and appends to audit chains on whichever node owns them.
 
-use super::collector::BATCH_ROWS;
+use super::collector::MAX_ROWS_PER_BATCH;
 use crate::context::ApiContext;
 use crate::errors::{self, with_reason};
-use crate::fields::shard_of;
+use crate::fields::validate_shard;
 use crate::forward::context::CallContext;
 use crate::forward::to_owner::Owners;
 use crate::serve;
@@ -20,9 +20,9 @@ use std::sync::Arc;
 use tonic::{Code, Request, Response, Status};
 
 #[derive(Clone, Copy)]
-struct Read;
+struct ReadRpc;
 
-impl Rpc for Read {
+impl Rpc for ReadRpc {
     const PATH: &'static str = "/sojourn.cluster.v1.AuditChains/Read";
     type Shape = Unary;
     type Request = ReadChainRequest;
@@ -30,9 +30,9 @@ impl Rpc for Read {
 }
 
 #[derive(Clone, Copy)]
-struct Append;
+struct AppendRpc;
 
-impl Rpc for Append {
+impl Rpc for AppendRpc {
     const PATH: &'static str = "/sojourn.cluster.v1.AuditChains/Append";
     type Shape = Unary;
     type Request = AppendRowsRequest;
@@ -54,16 +54,16 @@ pub async fn read(
                 api.catalog.group().read_index(call.until).await.map_err(|e| {
                     with_reason(Code::Unavailable, errors::NOT_OWNER, e.to_string())
                 })?;
-                read_here(api, None, request).await
+                read_locally(api, None, request).await
             };
-        return api.owners.at_catalog_owner(call, request, here, Read).await;
+        return api.owners.at_catalog_owner(call, request, here, ReadRpc).await;
     };
-    let shard = shard_of(&api.membership, shard)?;
-    let here = |_, _| read_here(api, Some(shard), request);
-    api.owners.read(call, shard, request, None, here, Read).await
+    let shard = validate_shard(&api.membership, shard)?;
+    let here = |_, _| read_locally(api, Some(shard), request);
+    api.owners.read(call, shard, request, None, here, ReadRpc).await
 }
 
-async fn read_here(
+async fn read_locally(
     api: &ApiContext,
     shard: Option<u16>,
     request: &ReadChainRequest,
@@ -76,7 +76,7 @@ async fn read_here(
         .map_err(|e| with_reason(Code::DataLoss, "unreadable", e.to_string()))
 }
 
-pub(super) type Outgoing = Batcher<Vec<AuditRow>, Result<(), Status>>;
+pub(super) type AppendBatcher = Batcher<Vec<AuditRow>, Result<(), Status>>;
 
 /// Appends rows to the catalog's chain. Concurrent calls share a request to its owner.
 ///
@@ -90,12 +90,12 @@ pub async fn append(api: &ApiContext, rows: Vec<AuditRow>) -> Result<(), Status>
         .outgoing
         .submit(rows, until, serve)
         .await
-        .map_err(|error| errors::not_changed(error.into()))?
+        .map_err(|error| errors::change_failed(error.into()))?
 }
 
 async fn forward(owners: Owners, mut backlog: Backlog<Vec<AuditRow>, Result<(), Status>>) {
     while backlog.has_more() {
-        let batch = backlog.take(BATCH_ROWS, |rows| Some(rows.len()));
+        let batch = backlog.take(MAX_ROWS_PER_BATCH, |rows| Some(rows.len()));
         let Some(until) = batch.iter().map(|waiter| waiter.until).max() else {
             continue;
         };
@@ -118,10 +118,10 @@ async fn append_at_owner(
         catalog
             .append_audit(request.rows.clone(), call.until)
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
         Ok(AppendRowsResponse {})
     };
-    owners.at_catalog_owner(call, request, here, Append).await
+    owners.at_catalog_owner(call, request, here, AppendRpc).await
 }
 
 /// Returns the AuditChains service, for the peer port.
@@ -140,7 +140,7 @@ impl ChainsService {
         &self,
         request: Request<ReadChainRequest>,
     ) -> Result<Response<ReadChainResponse>, Status> {
-        let call = CallContext::of(&request)?;
+        let call = CallContext::from_request(&request)?;
         let response = read(&self.api, &call, request.get_ref()).await;
         response.map(Response::new)
     }
@@ -149,7 +149,7 @@ impl ChainsService {
         &self,
         request: Request<AppendRowsRequest>,
     ) -> Result<Response<AppendRowsResponse>, Status> {
-        let call = CallContext::of(&request)?;
+        let call = CallContext::from_request(&request)?;
         self.api.require(Feature::Audit)?;
         let response = append_at_owner(&self.api.owners, &call, request.get_ref()).await;
         response.map(Response::new)

@@ -20,37 +20,37 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-const FLUSH_EVERY: Duration = Duration::from_secs(60);
+const FLUSH_INTERVAL: Duration = Duration::from_secs(60);
 /// The most distinct refusals a minute that get a row of their own. As many more rows count the
 /// rest by cause and network.
-const REFUSAL_ROWS: usize = 100;
+const MAX_REFUSAL_ROWS_PER_MINUTE: usize = 100;
 /// With this many rows waiting, they are appended early.
-const FLUSH_ROWS: usize = 1_000;
+const FLUSH_THRESHOLD_ROWS: usize = 1_000;
 /// With this many rows waiting, further reads are only counted by operation.
-const WAITING_ROWS: usize = 10_000;
+const MAX_PENDING_ROWS: usize = 10_000;
 /// The number of rows that fills a request to the catalog's owner.
-pub(super) const BATCH_ROWS: usize = 200;
+pub(super) const MAX_ROWS_PER_BATCH: usize = 200;
 
 /// The rows that this node has yet to append.
 #[derive(Default)]
 pub struct Collector {
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<PendingRows>,
     /// Held while rows are being appended.
     flushing: tokio::sync::Mutex<()>,
     full: Notify,
     /// Rows on their way to the catalog's owner.
-    pub(super) outgoing: chains::Outgoing,
+    pub(super) outgoing: chains::AppendBatcher,
 }
 
 #[derive(Default)]
-struct Waiting {
+struct PendingRows {
     /// By content. Each has the time of its first call.
     rows: HashMap<String, AuditRow>,
     /// How many rows refusals have taken this minute.
     refusals: usize,
 }
 
-impl Waiting {
+impl PendingRows {
     /// Counts a call in an identical row that is waiting, or adds its row if `has_room`. Returns
     /// whether it did either.
     fn add(&mut self, row: &AuditRow, has_room: bool) -> bool {
@@ -69,7 +69,7 @@ impl Waiting {
 
     fn add_refusal(&mut self, row: &AuditRow, address: Option<IpAddr>) {
         let before = self.rows.len();
-        if !self.add(row, self.refusals < REFUSAL_ROWS) {
+        if !self.add(row, self.refusals < MAX_REFUSAL_ROWS_PER_MINUTE) {
             let mut summary = AuditRow {
                 via: "anonymous".to_owned(),
                 address: address.map(network).unwrap_or_default(),
@@ -78,7 +78,7 @@ impl Waiting {
                 detail: row.detail.clone(),
                 ..AuditRow::default()
             };
-            if !self.add(&summary, self.refusals < 2 * REFUSAL_ROWS) {
+            if !self.add(&summary, self.refusals < 2 * MAX_REFUSAL_ROWS_PER_MINUTE) {
                 summary.address.clear();
                 self.add(&summary, true);
             }
@@ -97,7 +97,7 @@ fn network(address: IpAddr) -> String {
 impl Collector {
     /// Notes a failed login. `principal` is the person that it was for, or 0. The name that was
     /// typed is never recorded, because it may be a password.
-    pub fn failed_login(&self, cause: &'static str, principal: u64, address: Option<IpAddr>) {
+    pub fn note_failed_login(&self, cause: &'static str, principal: u64, address: Option<IpAddr>) {
         let caller = Caller { address, ..Caller::ANONYMOUS };
         let mut row = row(&caller, "People.Login", "");
         row.outcome = "unauthenticated".to_owned();
@@ -113,7 +113,7 @@ impl Collector {
     pub(super) fn note(&self, row: AuditRow) {
         let mut waiting = self.waiting.lock();
         let count = waiting.rows.len();
-        if !waiting.add(&row, count < WAITING_ROWS) {
+        if !waiting.add(&row, count < MAX_PENDING_ROWS) {
             let summary = AuditRow {
                 via: "system".to_owned(),
                 operation: row.operation,
@@ -122,14 +122,14 @@ impl Collector {
             };
             waiting.add(&summary, true);
         }
-        if count >= FLUSH_ROWS {
+        if count >= FLUSH_THRESHOLD_ROWS {
             self.full.notify_one();
         }
     }
 }
 
 /// Notes a request that was refused for lack of credentials or permissions.
-pub fn refused(
+pub fn note_refusal(
     api: &ApiContext,
     caller: &Caller,
     operation: &str,
@@ -145,7 +145,7 @@ pub fn refused(
     // Any other name is text that the caller made up.
     let exists = workspace == "default"
         || api.catalog.state().workspaces.get(workspace).is_some()
-        || api.catalog.newest().workspace(workspace).is_some();
+        || api.catalog.newest_view().workspace(workspace).is_some();
     let mut row = row(caller, operation, if exists { workspace } else { "" });
     let is_unknown = status.code() == Code::Unauthenticated;
     row.outcome = if is_unknown { "unauthenticated" } else { "denied" }.to_owned();
@@ -169,8 +169,9 @@ pub async fn flush(api: &ApiContext) -> Result<(), Status> {
     }
     api.require(Feature::Audit)?;
     rows.sort_by_key(|(_, row)| row.at);
-    for batch in rows.chunks(BATCH_ROWS) {
-        chains::append(api, batch.iter().map(|(_, row)| dated(row)).collect()).await?;
+    for batch in rows.chunks(MAX_ROWS_PER_BATCH) {
+        chains::append(api, batch.iter().map(|(_, row)| with_time_in_detail(row)).collect())
+            .await?;
         let mut waiting = collector.waiting.lock();
         for (key, appended) in batch {
             // More calls may have been counted meanwhile.
@@ -187,7 +188,7 @@ pub async fn flush(api: &ApiContext) -> Result<(), Status> {
 }
 
 /// A row's time becomes that of its batch, so its detail keeps the time of the first call.
-fn dated(row: &AuditRow) -> AuditRow {
+fn with_time_in_detail(row: &AuditRow) -> AuditRow {
     let first = Time(row.at - row.at % 1_000_000);
     let separator = if row.detail.is_empty() { "" } else { "; " };
     AuditRow { detail: format!("{}{separator}first at {first}", row.detail), ..row.clone() }
@@ -197,13 +198,13 @@ fn dated(row: &AuditRow) -> AuditRow {
 pub async fn run(api: Arc<ApiContext>) {
     api.catalog.level().wait_for(Feature::Audit).await;
     // Pseudonyms need the key.
-    crate::cluster_key::keep_cluster_key(api.clone()).await;
-    let mut due = Instant::now() + FLUSH_EVERY;
+    crate::cluster_key::create_key_when_supported(api.clone()).await;
+    let mut due = Instant::now() + FLUSH_INTERVAL;
     loop {
         let is_due = tokio::time::timeout_at(due, api.audit.full.notified()).await.is_err();
         let flushed = flush(&api).await;
         if is_due {
-            due = Instant::now() + FLUSH_EVERY;
+            due = Instant::now() + FLUSH_INTERVAL;
         }
         match flushed {
             Ok(()) if is_due => api.audit.waiting.lock().refusals = 0,
@@ -228,10 +229,10 @@ mod tests {
         let collector = Collector::default();
         for n in 0..50_000 {
             let address = Ipv4Addr::from_bits(0x0a00_0000 + n * 64);
-            collector.failed_login("wrong_password", 0, Some(address.into()));
+            collector.note_failed_login("wrong_password", 0, Some(address.into()));
         }
         let rows = &collector.waiting.lock().rows;
-        assert_eq!(rows.len(), 2 * REFUSAL_ROWS + 1);
+        assert_eq!(rows.len(), 2 * MAX_REFUSAL_ROWS_PER_MINUTE + 1);
         assert_eq!(rows.values().map(|row| row.count).sum::<u32>(), 50_000);
         assert!(rows.values().any(|row| row.address == "10.0.30.0/24" && row.count == 4));
     }

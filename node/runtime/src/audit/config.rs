@@ -1,10 +1,10 @@
 //! The `[audit]` section of the configuration.
 
 use serde::{Deserialize, Serialize};
-use sojourn_engine::audit::KEEP_DAYS;
+use sojourn_engine::audit::DEFAULT_RETENTION_DAYS;
 use std::ops::RangeInclusive;
 
-const KEEP_DAYS_ALLOWED: RangeInclusive<u32> = 90..=36_500;
+const KEEP_DAYS_RANGE: RangeInclusive<u32> = 90..=36_500;
 
 /// The audit trail. The node that proposes a row sets its expiry, so configure all nodes alike.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -16,17 +16,17 @@ pub struct AuditConfig {
 
 impl Default for AuditConfig {
     fn default() -> Self {
-        AuditConfig { keep_days: KEEP_DAYS }
+        AuditConfig { keep_days: DEFAULT_RETENTION_DAYS }
     }
 }
 
 impl AuditConfig {
     pub(crate) fn check(&self) -> Result<(), String> {
-        if KEEP_DAYS_ALLOWED.contains(&self.keep_days) {
+        if KEEP_DAYS_RANGE.contains(&self.keep_days) {
             return Ok(());
         }
         let days = self.keep_days;
-        let (least, most) = KEEP_DAYS_ALLOWED.into_inner();
+        let (least, most) = KEEP_DAYS_RANGE.into_inner();
         Err(format!("audit.keep_days is {days}: expected {least} to {most}"))
     }
 }

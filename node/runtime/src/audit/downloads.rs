@@ -21,15 +21,15 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 /// The name of the privacy setting that exists while a workspace restricts downloads.
-pub const SETTING: &str = sojourn_engine::actions::restrictions::DOWNLOADS;
-/// Listing more distinct customers than this within [`WINDOW`] is a download.
-const CUSTOMERS: usize = 2_000;
-const WINDOW: Duration = Duration::from_secs(3_600);
+pub const RESTRICTION_SETTING: &str = sojourn_engine::actions::restrictions::DOWNLOADS_SETTING;
+/// Listing more distinct customers than this within [`COUNTING_WINDOW`] is a download.
+const DOWNLOAD_THRESHOLD_CUSTOMERS: usize = 2_000;
+const COUNTING_WINDOW: Duration = Duration::from_secs(3_600);
 /// The most callers whose lists are counted at once. The one who has seen the fewest customers
 /// makes room.
-const CALLERS: usize = 2_000;
+const MAX_TRACKED_CALLERS: usize = 2_000;
 /// The RPCs whose only purpose is to return customers in bulk.
-const BULK: [&str; 6] = [
+const BULK_RPCS: [&str; 6] = [
     rpc::eventstreams::Put::PATH,
     rpc::eventstreams::Rewind::PATH,
     rpc::exports::Start::PATH,
@@ -40,7 +40,7 @@ const BULK: [&str; 6] = [
 
 /// The customers that this node has recently listed, by principal and workspace.
 #[derive(Default)]
-pub struct Listings(Mutex<HashMap<(u64, String), Listing>>);
+pub struct RecentListings(Mutex<HashMap<(u64, String), Listing>>);
 
 struct Listing {
     since: Instant,
@@ -59,24 +59,24 @@ enum Volume {
     },
 }
 
-impl Listings {
+impl RecentListings {
     /// Counts a response. One that is going to be refused is not counted, so that smaller lists
     /// still work.
     fn add(&self, key: (u64, String), customers: Vec<u64>, may_download: bool) -> Volume {
         let mut all = self.0.lock();
         if !all.contains_key(&key) {
-            all.retain(|_, listing| listing.since.elapsed() < WINDOW);
+            all.retain(|_, listing| listing.since.elapsed() < COUNTING_WINDOW);
             let smallest = all
                 .iter()
                 .min_by_key(|(_, one)| one.customers.len())
-                .filter(|_| all.len() >= CALLERS);
+                .filter(|_| all.len() >= MAX_TRACKED_CALLERS);
             if let Some(smallest) = smallest.map(|(key, _)| key.clone()) {
                 all.remove(&smallest);
             }
         }
 
         let listing = all.entry(key).or_insert_with(Listing::new);
-        if listing.since.elapsed() >= WINDOW {
+        if listing.since.elapsed() >= COUNTING_WINDOW {
             *listing = Listing::new();
         }
 
@@ -84,7 +84,7 @@ impl Listings {
             .into_iter()
             .filter(|customer| !listing.customers.contains(customer))
             .collect();
-        if listing.customers.len() + new.len() <= CUSTOMERS {
+        if listing.customers.len() + new.len() <= DOWNLOAD_THRESHOLD_CUSTOMERS {
             listing.customers.extend(new);
             return Volume::Small;
         }
@@ -103,7 +103,7 @@ impl Listing {
 
 /// Whether downloads from a workspace need `customers.download`.
 pub fn is_restricted(state: &CatalogState, workspace: &str) -> bool {
-    state.privacy_settings.get(workspace, SETTING).is_some()
+    state.privacy_settings.get(workspace, RESTRICTION_SETTING).is_some()
 }
 
 fn may_download(api: &ApiContext, caller: &Caller, workspace: &str) -> bool {
@@ -112,7 +112,7 @@ fn may_download(api: &ApiContext, caller: &Caller, workspace: &str) -> bool {
     held.contains(Permission::CustomersDownload) || !is_restricted(&state, workspace)
 }
 
-fn denied(what: &str, workspace: &str) -> Status {
+fn denied_error(what: &str, workspace: &str) -> Status {
     let text = format!(
         "{what} needs the permission customers.download, because workspace {workspace} restricts downloads; ask an \
          administrator for it"
@@ -124,11 +124,15 @@ fn denied(what: &str, workspace: &str) -> Status {
 ///
 /// # Errors
 /// The workspace restricts downloads, and the caller lacks `customers.download`.
-pub fn require(api: &ApiContext, caller: &Caller, workspace: &str) -> Result<(), Status> {
+pub fn require_permission(
+    api: &ApiContext,
+    caller: &Caller,
+    workspace: &str,
+) -> Result<(), Status> {
     if may_download(api, caller, workspace) {
         Ok(())
     } else {
-        Err(denied("downloading customers", workspace))
+        Err(denied_error("downloading customers", workspace))
     }
 }
 
@@ -143,7 +147,7 @@ pub async fn start(
     list: &str,
     name: &str,
 ) -> Result<(), Status> {
-    require(api, caller, workspace)?;
+    require_permission(api, caller, workspace)?;
     let Some(operation) = operation(api, caller, path, workspace) else {
         return Ok(());
     };
@@ -162,12 +166,12 @@ pub(crate) fn admit(
     caller: &Caller,
     (path, workspace): (&str, &str),
 ) -> Result<(), Status> {
-    if BULK.contains(&path) { require(api, caller, workspace) } else { Ok(()) }
+    if BULK_RPCS.contains(&path) { require_permission(api, caller, workspace) } else { Ok(()) }
 }
 
 /// Counts the customers in an encoded response to a client. Past the limit, the response is audited
 /// or withheld.
-pub(crate) fn count(
+pub(crate) fn count_listed_customers(
     api: &ApiContext,
     caller: &Caller,
     (path, workspace): (&str, &str),
@@ -184,9 +188,9 @@ pub(crate) fn count(
         return Ok(());
     };
 
-    let what = format!("listing more than {CUSTOMERS} customers in an hour");
+    let what = format!("listing more than {DOWNLOAD_THRESHOLD_CUSTOMERS} customers in an hour");
     if !may_download {
-        return Err(denied(&what, workspace));
+        return Err(denied_error(&what, workspace));
     }
 
     if is_new && let Some(operation) = operation(api, caller, path, workspace) {
@@ -207,7 +211,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn only_distinct_customers_within_an_hour_make_a_download() {
-        let listings = Listings::default();
+        let listings = RecentListings::default();
         let add = |principal, customers: std::ops::Range<u64>, may_download| {
             listings.add((principal, "shop".into()), customers.collect(), may_download)
         };
@@ -219,7 +223,7 @@ mod tests {
         assert_eq!(add(2, 5_000..6_000, false), Volume::Small);
         assert_eq!(add(1, 2_000..2_001, true), Volume::Bulk { is_new: true });
         assert_eq!(add(1, 2_001..2_002, true), Volume::Bulk { is_new: false });
-        tokio::time::advance(WINDOW).await;
+        tokio::time::advance(COUNTING_WINDOW).await;
         assert_eq!(add(1, 3_000..5_000, false), Volume::Small);
     }
 }

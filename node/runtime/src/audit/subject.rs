@@ -10,7 +10,7 @@ use sojourn_proto::v1::{self, AuditRow};
 use std::sync::LazyLock;
 
 /// How many levels of messages are searched for a customer.
-const DEPTH: usize = 3;
+const MAX_SEARCH_DEPTH: usize = 3;
 
 static SCHEMAS: LazyLock<DescriptorPool> =
     LazyLock::new(|| DescriptorPool::decode(sojourn_proto::BARE_DESCRIPTORS).unwrap_or_default());
@@ -36,9 +36,9 @@ pub(super) fn describe(
         return None;
     }
 
-    let customer = customer_in(&request, DEPTH).or_else(|| {
+    let customer = customer_in(&request, MAX_SEARCH_DEPTH).or_else(|| {
         let response = DynamicMessage::decode(method.output(), response).ok()?;
-        customer_in(&response, DEPTH)
+        customer_in(&response, MAX_SEARCH_DEPTH)
     });
     if let Some(customer) = customer {
         row.object_type = "customer".to_owned();
@@ -70,7 +70,7 @@ pub(super) fn describe(
         "Exports.Start" => {
             let request: v1::StartExportRequest = request.transcode_to().ok()?;
             row.object_type = "export".to_owned();
-            (row.object, row.detail) = export(request);
+            (row.object, row.detail) = describe_export(request);
         }
         "Suppressions.SetTopics" => {
             let request: v1::SetTopicsRequest = request.transcode_to().ok()?;
@@ -86,7 +86,7 @@ pub(super) fn describe(
 }
 
 /// The table of an export, and a summary of its selection.
-fn export(request: v1::StartExportRequest) -> (String, String) {
+fn describe_export(request: v1::StartExportRequest) -> (String, String) {
     let selection = request.selection.unwrap_or_default();
     let name = selection.table().as_str_name();
     let table = name.trim_start_matches("EXPORT_TABLE_").to_lowercase();

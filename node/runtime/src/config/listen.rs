@@ -8,25 +8,25 @@ use std::path::PathBuf;
 use url::Url;
 
 /// The maximum of `listen.linger_seconds`.
-const LINGER_SECONDS_MAX: u64 = 300;
+const MAX_LINGER_SECONDS: u64 = 300;
 /// The default of `listen.hsts_seconds`: one year.
-const HSTS_SECONDS: u32 = 365 * 86_400;
+const DEFAULT_HSTS_SECONDS: u32 = 365 * 86_400;
 
 /// Where the node listens: loopback unless configured. Port 0 takes a free one, which is printed.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Listen {
     /// gRPC and gRPC-Web. Default: `127.0.0.1:7410`. Since 0.1.
-    #[serde(deserialize_with = "reading::address_in_file")]
+    #[serde(deserialize_with = "reading::deserialize_address")]
     pub grpc: SocketAddr,
     /// HTTP: health, readiness, metrics. Default: `127.0.0.1:7411`. Since 0.1.
-    #[serde(deserialize_with = "reading::address_in_file")]
+    #[serde(deserialize_with = "reading::deserialize_address")]
     pub http: SocketAddr,
     /// Other nodes. Default: `127.0.0.1:7412`. Since 0.1.
-    #[serde(deserialize_with = "reading::address_in_file")]
+    #[serde(deserialize_with = "reading::deserialize_address")]
     pub peer: SocketAddr,
     /// An HTTP port that serves only signal intake and email links. Default: none. Since 0.2.
-    #[serde(default, deserialize_with = "reading::optional_address_in_file")]
+    #[serde(default, deserialize_with = "reading::deserialize_optional_address")]
     pub public: Option<SocketAddr>,
     /// The host at which clients and other nodes reach this one. Default: the listening address, or
     /// the host name when listening on all interfaces. Since 0.1.
@@ -98,7 +98,7 @@ impl Default for Listen {
             public_url: None,
             console_url: None,
             trusted_proxies: Vec::new(),
-            hsts_seconds: HSTS_SECONDS,
+            hsts_seconds: DEFAULT_HSTS_SECONDS,
             tls: None,
             plain: false,
             public_tls: None,
@@ -180,9 +180,9 @@ impl Listen {
         if self.public.is_none() && self.public_tls.is_some() {
             return Err("listen.public_tls has no effect without listen.public".into());
         }
-        if self.linger_seconds > LINGER_SECONDS_MAX {
+        if self.linger_seconds > MAX_LINGER_SECONDS {
             return Err(format!(
-                "listen.linger_seconds is {}: expected at most {LINGER_SECONDS_MAX}",
+                "listen.linger_seconds is {}: expected at most {MAX_LINGER_SECONDS}",
                 self.linger_seconds
             ));
         }

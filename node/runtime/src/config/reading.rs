@@ -23,7 +23,7 @@ impl figment::providers::Format for Toml {
 }
 
 /// Resolves an address to listen on, preferring IPv4.
-pub(super) fn address(text: &str) -> Result<SocketAddr, String> {
+pub(super) fn resolve_address(text: &str) -> Result<SocketAddr, String> {
     let found = text.to_socket_addrs().ok().and_then(|all| all.min_by_key(SocketAddr::is_ipv6));
     found.ok_or_else(|| {
         format!(
@@ -32,15 +32,17 @@ pub(super) fn address(text: &str) -> Result<SocketAddr, String> {
     })
 }
 
-pub(super) fn address_in_file<'de, D: Deserializer<'de>>(from: D) -> Result<SocketAddr, D::Error> {
-    address(&String::deserialize(from)?).map_err(serde::de::Error::custom)
+pub(super) fn deserialize_address<'de, D: Deserializer<'de>>(
+    from: D,
+) -> Result<SocketAddr, D::Error> {
+    resolve_address(&String::deserialize(from)?).map_err(serde::de::Error::custom)
 }
 
-pub(super) fn optional_address_in_file<'de, D: Deserializer<'de>>(
+pub(super) fn deserialize_optional_address<'de, D: Deserializer<'de>>(
     from: D,
 ) -> Result<Option<SocketAddr>, D::Error> {
     Option::<String>::deserialize(from)?
-        .map(|text| address(&text))
+        .map(|text| resolve_address(&text))
         .transpose()
         .map_err(serde::de::Error::custom)
 }

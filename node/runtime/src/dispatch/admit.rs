@@ -1,7 +1,7 @@
 //! Decides whether a request may run, and ends a stream when its caller loses that right.
 
 use super::Responses;
-use super::table::{HttpResponse, Row, Spec};
+use super::table::{HttpResponse, Row, RpcSpec};
 use crate::access::rule::admit_identity;
 use crate::access::{Admission, Rule};
 use crate::context::ApiContext;
@@ -21,7 +21,7 @@ pub(super) fn authenticate_and_serve(
     row: &Row,
     mut request: http::Request<Body>,
 ) -> HttpResponse {
-    let Spec { rule, path, .. } = row.spec;
+    let RpcSpec { rule, path, .. } = row.spec;
     match admit_identity(api, rule, path, request.headers(), request.extensions()) {
         Ok(caller) => {
             request.extensions_mut().insert(caller);
@@ -36,7 +36,7 @@ pub(super) fn authenticate_and_serve(
 pub(super) fn default_workspace(
     api: &ApiContext,
     call: &CallContext,
-    spec: &Spec,
+    spec: &RpcSpec,
     field: Option<&mut String>,
 ) {
     if let Some(field) = field.filter(|name| name.is_empty() && !call.forwarded)
@@ -54,7 +54,7 @@ pub(super) fn default_workspace(
 pub(super) fn authorise(
     api: &ApiContext,
     call: &CallContext,
-    spec: &Spec,
+    spec: &RpcSpec,
     (metadata, extensions): (&MetadataMap, &Extensions),
     workspace: Option<&str>,
 ) -> Result<Option<Admission>, Status> {
@@ -78,18 +78,18 @@ pub(super) fn authorise(
 }
 
 /// The workspace that a request concerns, given the one that it names.
-pub(super) fn workspace_of<'a>(spec: &Spec, named: Option<&'a str>) -> Option<&'a str> {
+pub(super) fn workspace_of<'a>(spec: &RpcSpec, named: Option<&'a str>) -> Option<&'a str> {
     let named = named.filter(|name| !name.is_empty());
     (spec.scope == Scope::Workspace).then(|| named.unwrap_or("default"))
 }
 
 /// Ends a stream of responses with an error once its admission has lapsed.
-pub fn until_lapsed<T: 'static>(
+pub fn end_when_access_lapses<T: 'static>(
     responses: Responses<T>,
     api: &Arc<ApiContext>,
     admission: Admission,
 ) -> Responses<T> {
-    let lapsed: BoxFuture<'static, Status> = Box::pin(admission.lapsed(api.clone()));
+    let lapsed: BoxFuture<'static, Status> = Box::pin(admission.wait_until_lapsed(api.clone()));
     let mut running = Some((responses, lapsed));
     Box::pin(futures::stream::poll_fn(move |cx| {
         let Some((responses, lapsed)) = &mut running else {

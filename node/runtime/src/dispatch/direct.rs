@@ -1,8 +1,8 @@
 //! Serves signals and workers with their own types, which saves boxing and copying each message.
 
 use super::Responses;
-use super::admit::{authorise, default_workspace, until_lapsed};
-use super::table::{Conditions, HttpResponse, Outcome, Row, Spec};
+use super::admit::{authorise, default_workspace, end_when_access_lapses};
+use super::table::{HttpResponse, Row, RpcFuture, RpcRequirements, RpcSpec};
 use crate::access::Admission;
 use crate::context::ApiContext;
 use crate::forward::context::CallContext;
@@ -32,7 +32,7 @@ pub trait Transport<R: Rpc> {
     fn serve(
         server: Server<R, Self::Sent>,
         request: http::Request<Body>,
-        handler: impl Fn(Request<Self::Input>) -> Outcome<'static, Response<Self::Output>>
+        handler: impl Fn(Request<Self::Input>) -> RpcFuture<'static, Response<Self::Output>>
         + Send
         + 'static,
     ) -> HttpResponse;
@@ -49,7 +49,7 @@ impl<R: Rpc<Request: Scoped>> Transport<R> for Unary {
     fn serve(
         mut server: Server<R, Self::Sent>,
         request: http::Request<Body>,
-        handler: impl Fn(Request<Self::Input>) -> Outcome<'static, Response<Self::Output>>
+        handler: impl Fn(Request<Self::Input>) -> RpcFuture<'static, Response<Self::Output>>
         + Send
         + 'static,
     ) -> HttpResponse {
@@ -69,7 +69,7 @@ impl<R: Rpc> Transport<R> for Bidirectional {
     fn serve(
         mut server: Server<R, Self::Sent>,
         request: http::Request<Body>,
-        handler: impl Fn(Request<Self::Input>) -> Outcome<'static, Response<Self::Output>>
+        handler: impl Fn(Request<Self::Input>) -> RpcFuture<'static, Response<Self::Output>>
         + Send
         + 'static,
     ) -> HttpResponse {
@@ -77,19 +77,19 @@ impl<R: Rpc> Transport<R> for Bidirectional {
     }
 
     fn guard(responses: Self::Output, api: &Arc<ApiContext>, admission: Admission) -> Self::Output {
-        until_lapsed(responses, api, admission)
+        end_when_access_lapses(responses, api, admission)
     }
 }
 
 impl Row {
     /// Creates the row of an RPC whose route is `Direct`.
-    pub fn direct<R, H, F>(conditions: Conditions, handler: H) -> Row
+    pub fn direct<R, H, F>(conditions: RpcRequirements, handler: H) -> Row
     where
         R: Rpc<Shape: Transport<R>>,
         H: Fn(CallContext, Input<R>) -> F + Clone + Send + Sync + 'static,
         F: Future<Output = Result<Output<R>, Status>> + Send + 'static,
     {
-        let spec = Spec::new(R::PATH, Input::<R>::SCOPE, conditions);
+        let spec = RpcSpec::new(R::PATH, Input::<R>::SCOPE, conditions);
         let serve = move |api: Arc<ApiContext>, request| {
             let server = Grpc::new(NamingCodec::default())
                 .accept_compressed(Gzip)
@@ -99,7 +99,7 @@ impl Row {
                 let api = api.clone();
                 let handler = handler.clone();
                 Box::pin(async move {
-                    let call = CallContext::of(&request)?;
+                    let call = CallContext::from_request(&request)?;
                     let (metadata, extensions, mut input) = request.into_parts();
 
                     default_workspace(&api, &call, &spec, input.workspace_mut());

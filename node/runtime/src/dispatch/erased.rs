@@ -1,12 +1,12 @@
 //! Serves every RPC that has a single request message, without knowing its types.
 
-use super::admit::{authorise, default_workspace, until_lapsed, workspace_of};
-use super::table::{Decoded, HttpResponse, Prepared, Reply, Row, Spec};
+use super::admit::{authorise, default_workspace, end_when_access_lapses, workspace_of};
+use super::table::{DecodedRequest, HttpResponse, PreparedCall, Reply, Row, RpcSpec};
 use super::{Responses, gated_at_catalog_owner};
 use crate::audit::{AuditedCall, downloads};
 use crate::context::ApiContext;
 use crate::forward::context::CallContext;
-use crate::forward::erased::{Handling, Outgoing, Response};
+use crate::forward::erased::{HandlerFuture, OutgoingRequest, Response};
 use axum::body::Body;
 use bytes::Bytes;
 use sojourn_proto::codec::RawCodec;
@@ -15,10 +15,11 @@ use tonic::codec::CompressionEncoding::Gzip;
 use tonic::server::Grpc;
 use tonic::{Request, Status};
 
-pub(super) type Decode = Arc<dyn Fn(Bytes) -> Result<Box<dyn Decoded>, Status> + Send + Sync>;
+pub(super) type RequestDecoder =
+    Arc<dyn Fn(Bytes) -> Result<Box<dyn DecodedRequest>, Status> + Send + Sync>;
 
 /// Creates the row of an RPC whose requests `decode` reads.
-pub(super) fn row(spec: Spec, decode: Decode) -> Row {
+pub(super) fn row(spec: RpcSpec, decode: RequestDecoder) -> Row {
     let rehearse = Some(decode.clone());
     let serve = move |api: Arc<ApiContext>, request: http::Request<Body>| -> HttpResponse {
         let decode = decode.clone();
@@ -36,11 +37,11 @@ pub(super) fn row(spec: Spec, decode: Decode) -> Row {
 
 async fn handle(
     api: Arc<ApiContext>,
-    spec: Spec,
-    decode: Decode,
+    spec: RpcSpec,
+    decode: RequestDecoder,
     request: Request<Bytes>,
 ) -> Result<tonic::Response<Responses<Bytes>>, Status> {
-    let call = CallContext::of(&request);
+    let call = CallContext::from_request(&request);
     let (metadata, extensions, encoded) = request.into_parts();
     let mut request = decode(encoded)?;
     let call = call?;
@@ -59,30 +60,34 @@ async fn handle(
     let workspace = workspace_of(&spec, request.workspace()).unwrap_or_default();
     let encode = || request.encode().into();
     let audited = AuditedCall::begin(&api, &call, (spec.path, spec.rule), workspace, &encode);
-    let denied = |status| audited.failed(&api, &call, status);
+    let denied = |status| audited.record_failure(&api, &call, status);
     let client_workspace = admission.as_ref().and_then(|a| a.workspace.as_deref());
     if let Some(workspace) = client_workspace {
         downloads::admit(&api, &call.caller, (spec.path, workspace)).map_err(denied)?;
     }
     let handled = run(&api, &call, &spec, request.prepare(call));
-    let reply =
-        sojourn_engine::audit::within(audited.operation.clone(), handled).await.map_err(denied)?;
+    let reply = sojourn_engine::audit::with_operation(audited.operation.clone(), handled)
+        .await
+        .map_err(denied)?;
     if let Some(workspace) = client_workspace
         && let Reply::Message(encoded) = &reply
     {
-        downloads::count(&api, &call.caller, (spec.path, workspace), encoded).map_err(denied)?;
+        downloads::count_listed_customers(&api, &call.caller, (spec.path, workspace), encoded)
+            .map_err(denied)?;
     }
     if audited.needs_row() {
         let inspected = match &reply {
             Reply::Message(encoded) => encoded.to_vec(),
             Reply::Stream(_) => Vec::new(),
         };
-        audited.succeeded(&api, inspected).await?;
+        audited.record_success(&api, inspected).await?;
     }
 
     Ok(tonic::Response::new(match (reply, admission) {
         (Reply::Message(encoded), _) => Box::pin(tokio_stream::once(Ok(encoded))),
-        (Reply::Stream(responses), Some(admission)) => until_lapsed(responses, &api, admission),
+        (Reply::Stream(responses), Some(admission)) => {
+            end_when_access_lapses(responses, &api, admission)
+        }
         (Reply::Stream(responses), None) => responses,
     }))
 }
@@ -91,22 +96,22 @@ async fn handle(
 pub(super) async fn run(
     api: &ApiContext,
     call: &CallContext,
-    spec: &Spec,
-    prepared: Prepared,
+    spec: &RpcSpec,
+    prepared: PreparedCall,
 ) -> Result<Reply, Status> {
     match prepared {
-        Prepared::Receiver(handler) => {
+        PreparedCall::Receiver(handler) => {
             spec.needs.map_or(Ok(()), |feature| api.require(feature))?;
             handler.await
         }
-        Prepared::CatalogOwner { encoded, attempt } => {
+        PreparedCall::CatalogOwner { encoded, attempt } => {
             let path = spec.path;
             let encode = &|| encoded.clone();
-            let here = || -> Handling<'static> {
+            let here = || -> HandlerFuture<'static> {
                 let attempt = attempt();
                 Box::pin(async move { attempt.await.map(Response::Encoded) })
             };
-            let request = Outgoing { path, encode };
+            let request = OutgoingRequest { path, encode };
             let response = gated_at_catalog_owner(api, call, spec.needs, request, &here).await?;
             response.into_encoded().map(Reply::Message)
         }

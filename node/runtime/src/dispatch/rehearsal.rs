@@ -15,9 +15,9 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 /// The most steps in one rehearsal.
-const STEPS: usize = 10_000;
+const MAX_STEPS: usize = 10_000;
 /// The most bytes in the responses of all steps, which must fit into one message.
-const RESPONSES_BYTES: usize = 48 << 20;
+const MAX_TOTAL_RESPONSE_BYTES: usize = 48 << 20;
 
 /// Rehearses a fixed set of RPCs.
 #[derive(Clone)]
@@ -42,8 +42,8 @@ impl Rehearser {
         request: &v1::RehearseRequest,
     ) -> Result<v1::RehearseResponse, Status> {
         let space = fields::workspace(&request.workspace)?;
-        if request.steps.len() > STEPS {
-            let why = format!("expected at most {STEPS}");
+        if request.steps.len() > MAX_STEPS {
+            let why = format!("expected at most {MAX_STEPS}");
             return Err(errors::invalid_field("steps", why));
         }
 
@@ -61,8 +61,8 @@ impl Rehearser {
                 let error = result.as_ref().err().map(errors::item_error);
                 let response = result.unwrap_or_default();
                 bytes += response.len();
-                if bytes > RESPONSES_BYTES {
-                    let why = format!("their responses exceed {RESPONSES_BYTES} bytes");
+                if bytes > MAX_TOTAL_RESPONSE_BYTES {
+                    let why = format!("their responses exceed {MAX_TOTAL_RESPONSE_BYTES} bytes");
                     return Err(errors::invalid_field("steps", why));
                 }
                 results.push(v1::RehearsalResult { response, error });
@@ -70,7 +70,7 @@ impl Rehearser {
             Ok(v1::RehearseResponse { results })
         };
 
-        api.catalog.rehearse(call.until, Box::pin(steps)).await.map_err(errors::not_changed)?
+        api.catalog.rehearse(call.until, Box::pin(steps)).await.map_err(errors::change_failed)?
     }
 
     async fn step(

@@ -29,7 +29,7 @@ use tonic::Status;
 /// - `needs Feature`: refuse the request until the cluster's feature level has this feature.
 /// - `check function`: run this first, on the receiving node. Use it for whatever an older owner
 ///   would not check.
-/// - `limit BYTES`: the size limit for a request message, if it is not `MESSAGE_BYTES`.
+/// - `limit BYTES`: the size limit for a request message, if it is not `MAX_MESSAGE_BYTES`.
 ///
 /// | Route | The handler runs on | Its arguments after the service |
 /// | --- | --- | --- |
@@ -48,7 +48,7 @@ macro_rules! rpcs {
             type Method = rpc::$module::$method;
             const RULE: Rule = $crate::rpcs!(@rule $rule);
             let needs = $crate::rpcs!(@or None $(, Some(Feature::$feature))?);
-            let limit = $crate::rpcs!(@or MESSAGE_BYTES $(, $limit)?);
+            let limit = $crate::rpcs!(@or MAX_MESSAGE_BYTES $(, $limit)?);
             let row = $crate::rpcs!(@row $route, Method, RULE, needs, limit, service, $handler $(, $check)?);
             $registry.add_rpc(row);
         })*
@@ -66,7 +66,7 @@ macro_rules! rpcs {
     }};
     (@row $route:ident, $method:ty, $rule:ident, $needs:ident, $limit:ident, $service:ident, $handler:path $(, $check:path)?) => {{
         const _: () = assert!(
-            $rule.fits($crate::dispatch::Row::scope_of::<$method>()),
+            $rule.applies_to_scope($crate::dispatch::Row::scope_of::<$method>()),
             "a workspace permission needs a request with a `workspace` field",
         );
         $crate::dispatch::Row::new::<$method, _>(
@@ -101,17 +101,17 @@ macro_rules! rpcs {
 }
 
 /// The eventual result of a handler or a check.
-pub type Outcome<'a, T> = BoxFuture<'a, Result<T, Status>>;
+pub type RpcFuture<'a, T> = BoxFuture<'a, Result<T, Status>>;
 /// A row's access rule, required feature and size limit.
-pub(super) type Conditions = (Rule, Option<Feature>, usize);
+pub(super) type RpcRequirements = (Rule, Option<Feature>, usize);
 pub(super) type HttpResponse = BoxFuture<'static, http::Response<tonic::body::Body>>;
-pub(super) type Serve =
+pub(super) type ServeFn =
     Arc<dyn Fn(Arc<ApiContext>, http::Request<Body>) -> HttpResponse + Send + Sync>;
-type Check<S, Q> = for<'a> fn(&'a S, &'a CallContext, &'a Q) -> Outcome<'a, ()>;
+type CheckFn<S, Q> = for<'a> fn(&'a S, &'a CallContext, &'a Q) -> RpcFuture<'a, ()>;
 
 /// Everything about an RPC except its code.
 #[derive(Clone, Copy)]
-pub(crate) struct Spec {
+pub(crate) struct RpcSpec {
     pub path: &'static str,
     pub rule: Rule,
     pub scope: Scope,
@@ -120,31 +120,35 @@ pub(crate) struct Spec {
     pub limit: usize,
 }
 
-impl Spec {
-    pub(super) fn new(path: &'static str, scope: Scope, (rule, needs, limit): Conditions) -> Spec {
-        Spec { path, rule, scope, needs, limit }
+impl RpcSpec {
+    pub(super) fn new(
+        path: &'static str,
+        scope: Scope,
+        (rule, needs, limit): RpcRequirements,
+    ) -> RpcSpec {
+        RpcSpec { path, rule, scope, needs, limit }
     }
 }
 
 /// One public RPC. [`rpcs!`](crate::rpcs) creates these.
 #[derive(Clone)]
 pub struct Row {
-    pub(crate) spec: Spec,
-    pub(super) serve: Serve,
+    pub(crate) spec: RpcSpec,
+    pub(super) serve: ServeFn,
     /// Decodes a request for a rehearsal; `None` for a direct RPC.
-    pub(super) decode: Option<super::erased::Decode>,
+    pub(super) decode: Option<super::erased::RequestDecoder>,
 }
 
 impl Row {
     /// Creates the row of an RPC with a single request message.
     pub fn new<R: Rpc<Request: Scoped>, S: Send + Sync + 'static>(
-        conditions: Conditions,
+        conditions: RpcRequirements,
         service: &Arc<S>,
-        check: Option<Check<S, R::Request>>,
+        check: Option<CheckFn<S, R::Request>>,
         handler: Handler<S, R::Request>,
     ) -> Row {
         let service = service.clone();
-        let decode = move |encoded| -> Result<Box<dyn Decoded>, Status> {
+        let decode = move |encoded| -> Result<Box<dyn DecodedRequest>, Status> {
             Ok(Box::new(Call::<R, S> {
                 request: R::decode_request(encoded)?,
                 service: service.clone(),
@@ -152,7 +156,7 @@ impl Row {
                 handler,
             }))
         };
-        let spec = Spec::new(R::PATH, Row::scope_of::<R>(), conditions);
+        let spec = RpcSpec::new(R::PATH, Row::scope_of::<R>(), conditions);
         super::erased::row(spec, Arc::new(decode))
     }
 
@@ -165,9 +169,9 @@ impl Row {
 /// The handler of a request `Q` on the service `S`, by where it runs.
 pub enum Handler<S, Q> {
     /// It runs once, on the node that received the request.
-    Receiver(fn(Arc<S>, CallContext, Q) -> Outcome<'static, Reply>),
+    Receiver(fn(Arc<S>, CallContext, Q) -> RpcFuture<'static, Reply>),
     /// It runs on the catalog's owner, perhaps several times.
-    CatalogOwner(fn(Arc<S>, CallContext, Arc<Q>) -> Outcome<'static, Bytes>),
+    CatalogOwner(fn(Arc<S>, CallContext, Arc<Q>) -> RpcFuture<'static, Bytes>),
 }
 
 // The unused argument tells the compiler the type of the service before it checks the closure.
@@ -175,7 +179,7 @@ impl<S, Q> Handler<S, Q> {
     /// Creates a [`Handler::Receiver`].
     pub fn receiver(
         _: &Arc<S>,
-        run: fn(Arc<S>, CallContext, Q) -> Outcome<'static, Reply>,
+        run: fn(Arc<S>, CallContext, Q) -> RpcFuture<'static, Reply>,
     ) -> Self {
         Handler::Receiver(run)
     }
@@ -183,7 +187,7 @@ impl<S, Q> Handler<S, Q> {
     /// Creates a [`Handler::CatalogOwner`].
     pub fn catalog_owner(
         _: &Arc<S>,
-        run: fn(Arc<S>, CallContext, Arc<Q>) -> Outcome<'static, Bytes>,
+        run: fn(Arc<S>, CallContext, Arc<Q>) -> RpcFuture<'static, Bytes>,
     ) -> Self {
         Handler::CatalogOwner(run)
     }
@@ -231,7 +235,7 @@ impl<R: Rpc> Respond<R> for ServerStreaming {
 }
 
 /// A decoded request of any RPC, together with its handler.
-pub(super) trait Decoded: Send + Sync {
+pub(super) trait DecodedRequest: Send + Sync {
     /// The workspace that the request names.
     fn workspace(&self) -> Option<&str>;
     /// The request's `workspace` field.
@@ -241,29 +245,29 @@ pub(super) trait Decoded: Send + Sync {
     /// Encodes the request as it is now.
     fn encode(&self) -> Bytes;
     /// Runs the row's check, if it has one.
-    fn check<'a>(&'a self, call: &'a CallContext) -> Option<Outcome<'a, ()>>;
+    fn check<'a>(&'a self, call: &'a CallContext) -> Option<RpcFuture<'a, ()>>;
     /// Passes the request to its handler. Nothing runs until the result is awaited.
-    fn prepare(self: Box<Self>, call: CallContext) -> Prepared;
+    fn prepare(self: Box<Self>, call: CallContext) -> PreparedCall;
 }
 
 /// A handler with its request.
-pub(super) enum Prepared {
-    Receiver(Outcome<'static, Reply>),
+pub(super) enum PreparedCall {
+    Receiver(RpcFuture<'static, Reply>),
     CatalogOwner {
         /// The request, in case it must be forwarded.
         encoded: Bytes,
-        attempt: Box<dyn Fn() -> Outcome<'static, Bytes> + Send + Sync>,
+        attempt: Box<dyn Fn() -> RpcFuture<'static, Bytes> + Send + Sync>,
     },
 }
 
 struct Call<R: Rpc, S> {
     request: R::Request,
     service: Arc<S>,
-    check: Option<Check<S, R::Request>>,
+    check: Option<CheckFn<S, R::Request>>,
     handler: Handler<S, R::Request>,
 }
 
-impl<R: Rpc<Request: Scoped>, S: Send + Sync + 'static> Decoded for Call<R, S> {
+impl<R: Rpc<Request: Scoped>, S: Send + Sync + 'static> DecodedRequest for Call<R, S> {
     fn workspace(&self) -> Option<&str> {
         self.request.workspace()
     }
@@ -280,20 +284,20 @@ impl<R: Rpc<Request: Scoped>, S: Send + Sync + 'static> Decoded for Call<R, S> {
         R::encode_request(&self.request)
     }
 
-    fn check<'a>(&'a self, call: &'a CallContext) -> Option<Outcome<'a, ()>> {
+    fn check<'a>(&'a self, call: &'a CallContext) -> Option<RpcFuture<'a, ()>> {
         Some((self.check?)(&self.service, call, &self.request))
     }
 
-    fn prepare(self: Box<Self>, call: CallContext) -> Prepared {
+    fn prepare(self: Box<Self>, call: CallContext) -> PreparedCall {
         let service = self.service;
         let request = self.request;
         match self.handler {
-            Handler::Receiver(run) => Prepared::Receiver(run(service, call, request)),
+            Handler::Receiver(run) => PreparedCall::Receiver(run(service, call, request)),
             Handler::CatalogOwner(run) => {
                 let encoded = R::encode_request(&request);
                 let request = Arc::new(request);
                 let attempt = Box::new(move || run(service.clone(), call, request.clone()));
-                Prepared::CatalogOwner { encoded, attempt }
+                PreparedCall::CatalogOwner { encoded, attempt }
             }
         }
     }

@@ -6,7 +6,7 @@ use tonic::Status;
 use tonic_types::{ErrorDetails, StatusExt};
 
 /// The default limit on trailers in gRPC clients.
-const TRAILERS: usize = 8_192;
+const CLIENT_TRAILER_LIMIT_BYTES: usize = 8_192;
 
 fn trailer_bytes(status: &Status) -> usize {
     let headers = status.clone().into_http::<()>();
@@ -46,7 +46,7 @@ fn an_owners_error_keeps_its_code_message_and_details_when_forwarded() {
 fn a_long_error_message_is_truncated_to_fit_client_limits() {
     for text in ["a long reason ".repeat(900), "é".repeat(9_000)] {
         let refused = status_of(Reply::Refused(text.clone()));
-        assert!(trailer_bytes(&refused) < TRAILERS);
+        assert!(trailer_bytes(&refused) < CLIENT_TRAILER_LIMIT_BYTES);
         let shown = refused.message().trim_end_matches('…');
         assert!(text.starts_with(shown) && shown.len() > 400, "{shown}");
         assert_eq!(reason(&refused).as_deref(), Some("refused"));
@@ -62,7 +62,7 @@ fn an_error_with_many_invalid_fields_fits_in_the_trailers() {
         })
         .collect();
     let status = invalid(&violations);
-    assert!(trailer_bytes(&status) < TRAILERS);
+    assert!(trailer_bytes(&status) < CLIENT_TRAILER_LIMIT_BYTES);
     let details = status.get_error_details();
     let violations = &details.bad_request().unwrap().field_violations;
     let (last, shown) = violations.split_last().unwrap();

@@ -8,40 +8,40 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-pub(super) const NOTE: &str = "damage-found";
+pub(super) const NOTE_FILE: &str = "damage-found";
 
-/// Starts the line that holds [`Note::witness`].
+/// Starts the line that holds [`DamageNote::witness`].
 const WITNESS_PREFIX: &str = "\nwitness ";
 
 /// Why a node has stopped.
-pub struct Note {
+pub struct DamageNote {
     pub what: String,
     /// The peer address of the node that exposed the damage, in case the directory remembers none.
     pub witness: Option<String>,
 }
 
-impl Note {
+impl DamageNote {
     /// # Errors
     /// The directory cannot be written.
     pub fn write(&self, dir: &Path) -> io::Result<()> {
         let witness = self.witness.as_ref().map(|address| format!("{WITNESS_PREFIX}{address}"));
-        write_durably(dir, NOTE, &format!("{}{}", self.what, witness.unwrap_or_default()))
+        write_durably(dir, NOTE_FILE, &format!("{}{}", self.what, witness.unwrap_or_default()))
     }
 
     /// Reads the note, unless the node has started since it was written.
-    pub fn read(dir: &Path) -> Option<Note> {
-        let text = fs::read_to_string(dir.join(NOTE)).ok()?;
+    pub fn read(dir: &Path) -> Option<DamageNote> {
+        let text = fs::read_to_string(dir.join(NOTE_FILE)).ok()?;
         let (what, witness) = match text.trim().rsplit_once(WITNESS_PREFIX) {
             Some((what, address)) => (what, Some(address.to_owned())),
             None => (text.trim(), None),
         };
-        Some(Note { what: what.to_owned(), witness })
+        Some(DamageNote { what: what.to_owned(), witness })
     }
 }
 
 /// Deletes the note, if there is one.
 pub fn clear(dir: &Path) -> io::Result<()> {
-    match fs::remove_file(dir.join(NOTE)) {
+    match fs::remove_file(dir.join(NOTE_FILE)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         removed => removed,
     }

@@ -49,13 +49,13 @@ pub(super) fn is_from_later_version(dir: &Path) -> bool {
 pub struct FolderLevel {
     dir: PathBuf,
     /// Async code reads this, so it is not locked while a file is written.
-    recorded: Mutex<Recorded>,
+    recorded: Mutex<RecordedLevels>,
     /// Held while a file is written, so that a lower level cannot overwrite a higher one.
     writing: DiskMutex<()>,
 }
 
 #[derive(Default)]
-struct Recorded {
+struct RecordedLevels {
     /// The level in `FORMAT`.
     locked: u32,
     /// The level in `level`.
@@ -85,7 +85,7 @@ impl FolderLevel {
         // The node can learn the level again, so a missing or damaged file is harmless.
         let reached =
             read_text(&dir.join(LEVEL_FILE)).ok().and_then(|text| text.parse::<u32>().ok());
-        let recorded = Recorded {
+        let recorded = RecordedLevels {
             locked,
             reached: reached.unwrap_or(0).min(locked.max(LAST_AUTOMATIC_LEVEL)),
             predates_levels: reached == Some(0),

@@ -8,14 +8,14 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::Path;
 
-const PRIVATE: u32 = 0o700;
+const PRIVATE_MODE: u32 = 0o700;
 /// The permissions to list or enter a directory.
-const GROUP_READS: u32 = 0o050;
-const OTHERS_READ: u32 = 0o005;
+const GROUP_READ_BITS: u32 = 0o050;
+const OTHER_READ_BITS: u32 = 0o005;
 /// The entries of a data directory that a node must be able to write to.
-const WRITTEN: [&str; 4] = ["lock", "log", "checkpoints", "history"];
+const WRITABLE_ENTRIES: [&str; 4] = ["lock", "log", "checkpoints", "history"];
 
-fn is_ours(metadata: &Metadata) -> bool {
+fn is_owned_by_current_user(metadata: &Metadata) -> bool {
     metadata.uid() == geteuid().as_raw()
 }
 
@@ -28,14 +28,14 @@ pub fn create_private(dir: &Path) -> io::Result<()> {
     if let Some(parent) = dir.parent() {
         fs::create_dir_all(parent)?;
     }
-    DirBuilder::new().recursive(true).mode(PRIVATE).create(dir)
+    DirBuilder::new().recursive(true).mode(PRIVATE_MODE).create(dir)
 }
 
 /// Closes an existing directory to other users, if it belongs to this one.
 pub(super) fn make_private(dir: &Path) {
-    if fs::metadata(dir).is_ok_and(|metadata| is_ours(&metadata)) {
+    if fs::metadata(dir).is_ok_and(|metadata| is_owned_by_current_user(&metadata)) {
         // Some file systems have no permissions. The node then starts with a warning.
-        let _ = fs::set_permissions(dir, Permissions::from_mode(PRIVATE));
+        let _ = fs::set_permissions(dir, Permissions::from_mode(PRIVATE_MODE));
     }
 }
 
@@ -44,10 +44,10 @@ pub fn warning(dir: &Path) -> Option<String> {
     let metadata = fs::metadata(dir).ok()?;
     // In a directory of another user, such as a Kubernetes volume, the node needs the group's
     // access.
-    let (unwanted, mode) = if is_ours(&metadata) {
-        (GROUP_READS | OTHERS_READ, "700")
+    let (unwanted, mode) = if is_owned_by_current_user(&metadata) {
+        (GROUP_READ_BITS | OTHER_READ_BITS, "700")
     } else {
-        (OTHERS_READ, "o-rwx")
+        (OTHER_READ_BITS, "o-rwx")
     };
     let dir = dir.display();
     (metadata.mode() & unwanted != 0).then(|| {
@@ -65,7 +65,7 @@ pub(super) fn ownership_problem(dir: &Path) -> Option<String> {
 
     // `chown -R` is dangerous in a directory that is not Sojourn's, so the advice is conditional
     // unless the contents can be seen.
-    if let Some(owner) = owner_who_denies(dir, Access::EXEC_OK) {
+    if let Some(owner) = owner_if_inaccessible(dir, Access::EXEC_OK) {
         return Some(format!(
             "it cannot be written, because it belongs to {owner}; if that user created it with `restore`, give this user \
              write access with `{chown}`, and otherwise choose another with --data"
@@ -75,8 +75,8 @@ pub(super) fn ownership_problem(dir: &Path) -> Option<String> {
         return None;
     }
 
-    WRITTEN.into_iter().find_map(|name| {
-        let owner = owner_who_denies(&dir.join(name), Access::WRITE_OK)?;
+    WRITABLE_ENTRIES.into_iter().find_map(|name| {
+        let owner = owner_if_inaccessible(&dir.join(name), Access::WRITE_OK)?;
         Some(format!(
             "it cannot be written, because `{name}` belongs to {owner}, as happens when that user runs `restore` or \
              `repair`; give this user write access with `{chown}`"
@@ -85,10 +85,10 @@ pub(super) fn ownership_problem(dir: &Path) -> Option<String> {
 }
 
 /// Names the owner of `path`, if that is another user and this one lacks `access`.
-fn owner_who_denies(path: &Path, access: Access) -> Option<String> {
+fn owner_if_inaccessible(path: &Path, access: Access) -> Option<String> {
     let metadata = fs::metadata(path).ok()?;
     let is_denied = rustix::fs::access(path, access) == Err(Errno::ACCESS);
-    (is_denied && !is_ours(&metadata)).then(|| match metadata.uid() {
+    (is_denied && !is_owned_by_current_user(&metadata)).then(|| match metadata.uid() {
         0 => "root".to_owned(),
         uid => format!("user {uid}"),
     })

@@ -15,9 +15,9 @@ use std::time::Duration;
 use tonic::transport::{Channel, Endpoint};
 
 /// The connection timeout.
-const CONNECT_WITHIN: Duration = Duration::from_secs(1);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Both the idle time before a keep-alive ping and the ping's timeout.
-const KEEP_ALIVE: Duration = Duration::from_secs(1);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(1);
 
 pub struct Connections {
     topology: Arc<Topology>,
@@ -51,12 +51,12 @@ impl Connections {
     ///
     /// # Errors
     /// If the node's address is unknown or invalid.
-    pub fn to(&self, node: NodeId) -> Result<Connection, String> {
+    pub fn connect_to(&self, node: NodeId) -> Result<Connection, String> {
         let Some(address) = self.address(node) else {
             self.public.lock().remove(&node);
             return Err(format!("the address of node {node} is unknown"));
         };
-        if self.topology.takes_calls(node) {
+        if self.topology.accepts_forwarded_calls(node) {
             self.public.lock().remove(&node);
             let channel = self.transport.channel(node).map_err(|e| e.to_string())?;
             return Ok(Connection { address, channel });
@@ -72,10 +72,10 @@ impl Connections {
         let endpoint = Endpoint::from_shared(format!("http://{address}"))
             .map_err(|e| format!("the address {address:?} of node {node} cannot be used: {e}"))?;
         let channel = endpoint
-            .connect_timeout(CONNECT_WITHIN)
+            .connect_timeout(CONNECT_TIMEOUT)
             .tcp_nodelay(true)
-            .http2_keep_alive_interval(KEEP_ALIVE)
-            .keep_alive_timeout(KEEP_ALIVE)
+            .http2_keep_alive_interval(KEEP_ALIVE_INTERVAL)
+            .keep_alive_timeout(KEEP_ALIVE_INTERVAL)
             .keep_alive_while_idle(true)
             .initial_stream_window_size(4 << 20)
             .initial_connection_window_size(16 << 20)

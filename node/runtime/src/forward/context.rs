@@ -1,9 +1,9 @@
 //! The context of a request: its caller, its deadline, and whether another node forwarded it.
 
-use crate::access::{Caller, Via};
+use crate::access::{AuthMethod, Caller};
 use crate::errors;
 use crate::limits;
-use crate::router::Location;
+use crate::router::RecordLocation;
 use sojourn_cluster::NodeId;
 use sojourn_journey::data::trace_parent::TraceParent;
 use sojourn_proto::v1;
@@ -14,17 +14,17 @@ use tonic::{Extensions, Request, Status};
 
 /// The metadata key with the forwarding node's ID, which prevents a second hop. It is trusted only
 /// on the peer port; see [`FromPeer`].
-pub const FORWARDED: &str = "sojourn-forwarded";
+pub const FORWARDED_HEADER: &str = "sojourn-forwarded";
 /// The metadata key that identifies the original caller of a forwarded call. Without it, the node
 /// acts for itself.
-pub const CALLER: &str = "sojourn-caller";
+pub const CALLER_HEADER: &str = "sojourn-caller";
 /// The metadata key of a call that concerns one shard only.
-pub const SHARD: &str = "sojourn-shard";
+pub const SHARD_HEADER: &str = "sojourn-shard";
 /// The metadata key of a forwarded call that has followed a pointer.
-const RECORD: &str = "sojourn-record";
+const RECORD_HEADER: &str = "sojourn-record";
 /// How long before the caller's deadline we stop waiting, so that the response arrives in time even
 /// on a busy machine. It is capped at a tenth of the call's timeout.
-const MARGIN: Duration = Duration::from_millis(250);
+const DEADLINE_MARGIN: Duration = Duration::from_millis(250);
 
 /// Marks requests that came over the peer port. Only these may claim to be from a node, since any
 /// program can reach the public port.
@@ -36,19 +36,19 @@ pub struct CallContext {
     /// Who made it.
     pub caller: Caller,
     /// The call's timeout, counted from its arrival.
-    pub within: Duration,
+    pub timeout: Duration,
     /// Whether the caller set a deadline.
     pub has_deadline: bool,
     /// The caller's deadline.
-    pub last: Instant,
-    /// The deadline for waits and retries, slightly before `last`.
+    pub caller_deadline: Instant,
+    /// The deadline for waits and retries, slightly before `caller_deadline`.
     pub until: Instant,
     /// Whether another node forwarded the call.
     pub forwarded: bool,
     /// It concerns this shard only.
     pub shard: Option<u16>,
     /// The record to look at, after a redirect.
-    pub record: Option<Location>,
+    pub record: Option<RecordLocation>,
     /// The request's `traceparent` header.
     pub trace: Option<TraceParent>,
 }
@@ -58,7 +58,7 @@ impl CallContext {
     ///
     /// # Errors
     /// If the shard is not a number.
-    pub fn of<T>(request: &Request<T>) -> Result<CallContext, Status> {
+    pub fn from_request<T>(request: &Request<T>) -> Result<CallContext, Status> {
         CallContext::from_headers(request.metadata(), request.extensions())
     }
 
@@ -67,36 +67,36 @@ impl CallContext {
         extensions: &Extensions,
     ) -> Result<CallContext, Status> {
         let within = deadline(metadata);
-        let shard = match metadata.get(SHARD) {
+        let shard = match metadata.get(SHARD_HEADER) {
             None => None,
             Some(text) => {
                 let number = text.to_str().ok().and_then(|t| t.parse().ok());
-                let wrong = || errors::invalid_field(SHARD, "expected a shard number");
+                let wrong = || errors::invalid_field(SHARD_HEADER, "expected a shard number");
                 Some(number.ok_or_else(wrong)?)
             }
         };
 
         let from_peer = extensions.get::<FromPeer>().is_some();
-        let forwarded = from_peer && metadata.contains_key(FORWARDED);
+        let forwarded = from_peer && metadata.contains_key(FORWARDED_HEADER);
         let caller = match extensions.get::<Caller>() {
             Some(caller) => *caller,
             None if from_peer => Caller::NODE,
             None => Caller::ANONYMOUS,
         };
-        let record = forwarded.then(|| metadata.get(RECORD)?.to_str().ok()?.parse().ok());
+        let record = forwarded.then(|| metadata.get(RECORD_HEADER)?.to_str().ok()?.parse().ok());
 
         let call = CallContext {
             caller,
-            within: within.unwrap_or(limits::DEADLINE),
+            timeout: within.unwrap_or(limits::DEFAULT_REQUEST_DEADLINE),
             has_deadline: within.is_some(),
-            last: Instant::now(),
+            caller_deadline: Instant::now(),
             until: Instant::now(),
             forwarded,
             record: record.flatten(),
             trace: trace_of(metadata.as_ref()),
             shard,
         };
-        Ok(call.begun(Instant::now()))
+        Ok(call.starting_at(Instant::now()))
     }
 
     /// Returns the context of a call that this node makes itself, with the default deadline.
@@ -104,52 +104,52 @@ impl CallContext {
         let now = Instant::now();
         let call = CallContext {
             caller: Caller::NODE,
-            within: limits::DEADLINE,
+            timeout: limits::DEFAULT_REQUEST_DEADLINE,
             has_deadline: false,
-            last: now,
+            caller_deadline: now,
             until: now,
             forwarded: false,
             shard: None,
             record: None,
             trace: None,
         };
-        call.begun(now)
+        call.starting_at(now)
     }
 
-    fn begun(self, now: Instant) -> CallContext {
+    fn starting_at(self, now: Instant) -> CallContext {
         CallContext {
-            last: now + self.within,
-            until: now + self.within - MARGIN.min(self.within / 10),
+            caller_deadline: now + self.timeout,
+            until: now + self.timeout - DEADLINE_MARGIN.min(self.timeout / 10),
             ..self
         }
     }
 
     /// The latest time to respond: after `until`, so that a timeout can be reported, but before the
     /// caller's deadline.
-    pub fn answer_by(&self) -> Instant {
-        self.until + self.last.saturating_duration_since(self.until) / 4
+    pub fn response_deadline(&self) -> Instant {
+        self.until + self.caller_deadline.saturating_duration_since(self.until) / 4
     }
 
     /// The context for a later signal on a stream, with a fresh default deadline.
-    pub fn renewed(self, now: Instant) -> CallContext {
-        let within = limits::DEADLINE;
-        CallContext { within, ..self }.begun(now)
+    pub fn with_fresh_deadline(self, now: Instant) -> CallContext {
+        let within = limits::DEFAULT_REQUEST_DEADLINE;
+        CallContext { timeout: within, ..self }.starting_at(now)
     }
 
     /// The same call with another deadline, counted from now.
-    pub fn lasting(self, within: Duration) -> CallContext {
-        CallContext { within, ..self }.begun(Instant::now())
+    pub fn with_timeout(self, within: Duration) -> CallContext {
+        CallContext { timeout: within, ..self }.starting_at(Instant::now())
     }
 
     /// The same call with the longest deadline, unless the caller set one. The default is too short
     /// for a large file.
     pub fn for_upload(self) -> CallContext {
-        if self.has_deadline { self } else { self.lasting(limits::DEADLINE_MAX) }
+        if self.has_deadline { self } else { self.with_timeout(limits::MAX_REQUEST_DEADLINE) }
     }
 
     /// The remaining time for work, allowing for the response to arrive.
-    pub fn left(&self) -> Duration {
-        self.answer_by().saturating_duration_since(Instant::now())
+    pub fn time_left(&self) -> Duration {
+        self.response_deadline().saturating_duration_since(Instant::now())
     }
 
     /// The shards that the call concerns, starting at `first`, out of `count`.
@@ -171,31 +171,31 @@ impl CallContext {
     }
 
     /// Restricts the call to one shard.
-    pub fn of_shard(self, shard: u16) -> CallContext {
+    pub fn for_shard(self, shard: u16) -> CallContext {
         CallContext { shard: Some(shard), ..self }
     }
 
     /// Wraps a message for another node, with the caller and the remaining time.
-    pub fn onward<T>(&self, me: NodeId, message: T) -> Request<T> {
-        let (metadata, extensions, ()) = self.onward_headers(me).into_parts();
+    pub fn forwarded_request<T>(&self, me: NodeId, message: T) -> Request<T> {
+        let (metadata, extensions, ()) = self.forwarded_headers(me).into_parts();
         Request::from_parts(metadata, extensions, message)
     }
 
-    fn onward_headers(&self, me: NodeId) -> Request<()> {
+    fn forwarded_headers(&self, me: NodeId) -> Request<()> {
         let mut request = Request::new(());
         request.set_timeout(self.until.saturating_duration_since(Instant::now()));
         let metadata = request.metadata_mut();
-        metadata.insert(FORWARDED, MetadataValue::from(me));
-        if self.caller.via != Via::Node
+        metadata.insert(FORWARDED_HEADER, MetadataValue::from(me));
+        if self.caller.via != AuthMethod::Node
             && let Ok(caller) = self.caller.encode().parse()
         {
-            metadata.insert(CALLER, caller);
+            metadata.insert(CALLER_HEADER, caller);
         }
         if let Some(shard) = self.shard {
-            metadata.insert(SHARD, MetadataValue::from(shard));
+            metadata.insert(SHARD_HEADER, MetadataValue::from(shard));
         }
         if let Some(record) = self.record.and_then(|r| r.to_string().parse().ok()) {
-            metadata.insert(RECORD, record);
+            metadata.insert(RECORD_HEADER, record);
         }
         request
     }
@@ -214,7 +214,7 @@ fn deadline(metadata: &MetadataMap) -> Option<Duration> {
         .get("grpc-timeout")
         .and_then(|v| v.to_str().ok())
         .and_then(parse_timeout)
-        .map(|d| d.min(limits::DEADLINE_MAX))
+        .map(|d| d.min(limits::MAX_REQUEST_DEADLINE))
 }
 
 fn parse_timeout(text: &str) -> Option<Duration> {
@@ -238,11 +238,11 @@ mod tests {
     #[test]
     fn an_upload_gets_the_longest_deadline_unless_its_caller_sets_one() {
         let mut request = Request::new(());
-        let call = CallContext::of(&request).expect("a context");
-        assert_eq!(call.within, limits::DEADLINE);
-        assert_eq!(call.for_upload().within, limits::DEADLINE_MAX);
-        request.set_timeout(limits::DEADLINE);
-        let call = CallContext::of(&request).expect("a context");
+        let call = CallContext::from_request(&request).expect("a context");
+        assert_eq!(call.timeout, limits::DEFAULT_REQUEST_DEADLINE);
+        assert_eq!(call.for_upload().timeout, limits::MAX_REQUEST_DEADLINE);
+        request.set_timeout(limits::DEFAULT_REQUEST_DEADLINE);
+        let call = CallContext::from_request(&request).expect("a context");
         assert_eq!(call.for_upload().until, call.until);
     }
 }

@@ -2,7 +2,7 @@
 //! calls [`super::to_owner`] behind a box, so that an RPC adds only its conversions to the build.
 
 use super::context::CallContext;
-use super::to_owner::{Kind, Owners, ReadFreshness};
+use super::to_owner::{CallKind, Owners, ReadFreshness};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use sojourn_cluster::NodeId;
@@ -15,7 +15,7 @@ use tonic::Status;
 
 /// A request that may have to be forwarded. It is encoded only then.
 #[derive(Clone, Copy)]
-pub(crate) struct Outgoing<'a> {
+pub(crate) struct OutgoingRequest<'a> {
     pub path: &'static str,
     pub encode: &'a (dyn Fn() -> Bytes + Sync),
 }
@@ -32,7 +32,9 @@ impl Response {
     /// Recovers the response of `R`.
     pub fn into_typed<R: Rpc>(self) -> Result<R::Response, Status> {
         match self {
-            Response::Typed(any) => any.downcast().map(|typed| *typed).map_err(|_| mistyped()),
+            Response::Typed(any) => {
+                any.downcast().map(|typed| *typed).map_err(|_| wrong_type_error())
+            }
             Response::Encoded(encoded) => R::decode_response(encoded),
         }
     }
@@ -40,23 +42,23 @@ impl Response {
     /// Returns the response of a handler that encodes its own.
     pub fn into_encoded(self) -> Result<Bytes, Status> {
         match self {
-            Response::Typed(_) => Err(mistyped()),
+            Response::Typed(_) => Err(wrong_type_error()),
             Response::Encoded(encoded) => Ok(encoded),
         }
     }
 }
 
-fn mistyped() -> Status {
+fn wrong_type_error() -> Status {
     Status::internal("a handler returned the wrong type of response; please report this bug")
 }
 
 /// A running handler.
-pub(crate) type Handling<'a> = BoxFuture<'a, Result<Response, Status>>;
+pub(crate) type HandlerFuture<'a> = BoxFuture<'a, Result<Response, Status>>;
 
 /// Erases the type of a running handler.
 pub(crate) fn erase<'a, T: Send + 'static>(
     handler: impl Future<Output = Result<T, Status>> + Send + 'a,
-) -> Handling<'a> {
+) -> HandlerFuture<'a> {
     Box::pin(async move { Ok(Response::Typed(Box::new(handler.await?))) })
 }
 
@@ -70,7 +72,7 @@ impl Owners {
     pub async fn at_owner<R: Rpc<Shape = Unary>, H>(
         &self,
         call: &CallContext,
-        kind: Kind,
+        kind: CallKind,
         shard: u16,
         request: &R::Request,
         here: impl Fn(Arc<Shard>) -> H + Sync,
@@ -82,7 +84,7 @@ impl Owners {
         let path = R::PATH;
         let encode = &|| R::encode_request(request);
         let here = |shard| erase(here(shard));
-        self.boxed_at_owner(call, kind, shard, Outgoing { path, encode }, &here)
+        self.boxed_at_owner(call, kind, shard, OutgoingRequest { path, encode }, &here)
             .await?
             .into_typed::<R>()
     }
@@ -104,7 +106,9 @@ impl Owners {
         let path = R::PATH;
         let encode = &|| R::encode_request(request);
         let here = || erase(here());
-        self.boxed_at_catalog_owner(call, Outgoing { path, encode }, &here).await?.into_typed::<R>()
+        self.boxed_at_catalog_owner(call, OutgoingRequest { path, encode }, &here)
+            .await?
+            .into_typed::<R>()
     }
 
     /// Reads from a shard. By default, the read is linearizable and runs on the owner. With
@@ -129,7 +133,7 @@ impl Owners {
         let path = R::PATH;
         let encode = &|| R::encode_request(request);
         let here = |shard, freshness| erase(here(shard, freshness));
-        self.boxed_read(call, shard, Outgoing { path, encode }, options, &here)
+        self.boxed_read(call, shard, OutgoingRequest { path, encode }, options, &here)
             .await?
             .into_typed::<R>()
     }
@@ -147,26 +151,26 @@ impl Owners {
     ) -> Result<R::Response, Status> {
         let path = R::PATH;
         let encode = &|| R::encode_request(request);
-        self.send(node, call, Outgoing { path, encode }).await?.into_typed::<R>()
+        self.send(node, call, OutgoingRequest { path, encode }).await?.into_typed::<R>()
     }
 
     fn boxed_at_owner<'a, 'h: 'a>(
         &'a self,
         call: &'a CallContext,
-        kind: Kind,
+        kind: CallKind,
         shard: u16,
-        request: Outgoing<'a>,
-        here: &'a (dyn Fn(Arc<Shard>) -> Handling<'h> + Sync),
-    ) -> Handling<'a> {
+        request: OutgoingRequest<'a>,
+        here: &'a (dyn Fn(Arc<Shard>) -> HandlerFuture<'h> + Sync),
+    ) -> HandlerFuture<'a> {
         Box::pin(self.run_at_owner(call, kind, shard, request, here))
     }
 
     pub(crate) fn boxed_at_catalog_owner<'a, 'h: 'a>(
         &'a self,
         call: &'a CallContext,
-        request: Outgoing<'a>,
-        here: &'a (dyn Fn() -> Handling<'h> + Sync),
-    ) -> Handling<'a> {
+        request: OutgoingRequest<'a>,
+        here: &'a (dyn Fn() -> HandlerFuture<'h> + Sync),
+    ) -> HandlerFuture<'a> {
         Box::pin(self.run_at_catalog_owner(call, request, here))
     }
 
@@ -174,10 +178,10 @@ impl Owners {
         &'a self,
         call: &'a CallContext,
         shard: u16,
-        request: Outgoing<'a>,
+        request: OutgoingRequest<'a>,
         options: Option<&'a v1::ReadOptions>,
-        here: &'a (dyn Fn(Arc<Shard>, ReadFreshness) -> Handling<'h> + Sync),
-    ) -> Handling<'a> {
+        here: &'a (dyn Fn(Arc<Shard>, ReadFreshness) -> HandlerFuture<'h> + Sync),
+    ) -> HandlerFuture<'a> {
         Box::pin(self.run_read(call, shard, request, options, here))
     }
 }

@@ -1,7 +1,7 @@
 //! Adds services to the peer port after it has opened. They depend on components that in turn
 //! depend on the port.
 
-use crate::forward::context::{FORWARDED, FromPeer};
+use crate::forward::context::{FORWARDED_HEADER, FromPeer};
 use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
 use std::sync::{Arc, OnceLock};
@@ -11,9 +11,9 @@ use tower::ServiceExt;
 
 /// Until the services are set, every call gets an error saying that the node is starting.
 #[derive(Clone, Default)]
-pub struct LateRoutes(Arc<OnceLock<axum::Router>>);
+pub struct DeferredRoutes(Arc<OnceLock<axum::Router>>);
 
-impl LateRoutes {
+impl DeferredRoutes {
     /// The routes to serve as soon as the port opens.
     pub fn routes(&self) -> Routes {
         let late = self.clone();
@@ -32,7 +32,7 @@ impl LateRoutes {
         let path = request.uri().path();
         let of_programs =
             path.starts_with("/sojourn.v1.") && !path.starts_with("/sojourn.v1.Cluster/");
-        if of_programs && !request.headers().contains_key(FORWARDED) {
+        if of_programs && !request.headers().contains_key(FORWARDED_HEADER) {
             return Status::unimplemented("").into_http::<axum::body::Body>().into_response();
         }
         let Some(services) = self.0.get() else {

@@ -7,47 +7,47 @@ use futures::future::BoxFuture;
 use sojourn_engine::actions::signal::SignalSender;
 use sojourn_engine::catalog::Catalog;
 use sojourn_engine::linking::Records;
-use sojourn_engine::request::{CustomerKey, Input, Reply, Responder, Undelivered};
+use sojourn_engine::request::{CustomerInput, CustomerKey, RejectedRequest, Reply, Responder};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 /// How long a signal may wait for its shard to have an owner.
-const WITHIN: Duration = Duration::from_secs(10);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(10);
 
-pub struct OwnSignals {
+pub struct InternalSignalSender {
     /// Weak to avoid a cycle: the queue holds the shards, which hold this.
     queue: Weak<ForwardQueue>,
     router: Arc<SignalRouter>,
     catalog: Arc<Catalog>,
 }
 
-impl OwnSignals {
+impl InternalSignalSender {
     pub fn new(
         queue: &Arc<ForwardQueue>,
         router: &Arc<SignalRouter>,
         catalog: Arc<Catalog>,
-    ) -> OwnSignals {
-        OwnSignals { queue: Arc::downgrade(queue), router: router.clone(), catalog }
+    ) -> InternalSignalSender {
+        InternalSignalSender { queue: Arc::downgrade(queue), router: router.clone(), catalog }
     }
 }
 
-impl SignalSender for OwnSignals {
-    fn send(&self, customer: CustomerKey, input: Input) -> BoxFuture<'_, Reply> {
+impl SignalSender for InternalSignalSender {
+    fn send(&self, customer: CustomerKey, input: CustomerInput) -> BoxFuture<'_, Reply> {
         async move {
             let Some(queue) = self.queue.upgrade() else {
                 return Reply::NotOwner;
             };
             let (tx, answer) = oneshot::channel();
-            let until = Instant::now() + WITHIN;
+            let until = Instant::now() + DELIVERY_TIMEOUT;
             let signal = (customer, Arc::new(input));
             let sent = self.router.submit(&queue, signal, Responder::once(tx), until);
-            if let Err(Undelivered { responder, reply, .. }) = sent {
+            if let Err(RejectedRequest { responder, reply, .. }) = sent {
                 responder.withdraw();
                 return reply;
             }
-            match tokio::time::timeout_at(until + WITHIN, answer).await {
+            match tokio::time::timeout_at(until + DELIVERY_TIMEOUT, answer).await {
                 Ok(Ok(reply)) => reply,
                 Ok(Err(_)) | Err(_) => Reply::Unknown("no answer".into()),
             }
@@ -60,9 +60,11 @@ impl SignalSender for OwnSignals {
     }
 
     fn is_wanted(&self, workspace: &str, kind: &str) -> bool {
-        let view = self.catalog.newest();
+        let view = self.catalog.newest_view();
         view.workspace(workspace).is_some_and(|space| {
-            space.names(kind) || space.is_touchpoint(kind) || space.audiences.asks_about(kind)
+            space.mentions_signal_type(kind)
+                || space.is_touchpoint(kind)
+                || space.audiences.uses_signal_type(kind)
         })
     }
 }

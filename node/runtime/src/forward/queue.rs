@@ -17,7 +17,7 @@ use crate::membership::shards::Shards;
 use parking_lot::Mutex;
 use prost::Message;
 use sojourn_engine::request::{
-    CustomerKey, Input, Reply, Responder, ReturnPath, TakeBack, Undelivered,
+    CustomerInput, CustomerKey, RejectedRequest, Reply, Requeue, Responder, ReturnPath,
 };
 use sojourn_proto::v1;
 use std::collections::{HashMap, HashSet};
@@ -30,9 +30,9 @@ use tokio::time::Instant;
 /// The suggested retry delay when a limit is reached.
 const RETRY_AFTER: Duration = Duration::from_millis(20);
 
-pub(super) enum Event {
+pub(super) enum QueueEvent {
     /// A signal was submitted.
-    Handed(Item),
+    Queued(QueuedSignal),
     /// Another node answers.
     Acks(Vec<v1::Ack>),
     /// A stream broke.
@@ -46,24 +46,24 @@ pub(super) enum Event {
     },
 }
 
-pub(super) struct Item {
+pub(super) struct QueuedSignal {
     number: u64,
     customer: Arc<CustomerKey>,
-    input: Arc<Input>,
+    input: Arc<CustomerInput>,
     responder: Responder,
     until: Instant,
     bytes: usize,
     /// Whether it is in flight to a local customer or another node.
-    under_way: bool,
+    in_flight: bool,
     /// Whether another node may have processed it without responding.
-    maybe: bool,
+    may_be_applied: bool,
     /// Whether a local customer returned it. Earlier signals may still be returned after it.
-    came_back: bool,
+    was_returned: bool,
 }
 
 /// The number and size of the queued signals.
 #[derive(Default)]
-struct Held {
+struct QueueUsage {
     signals: usize,
     bytes: usize,
     /// By the hash of the customer.
@@ -77,40 +77,43 @@ pub struct ForwardQueue {
     /// The number of queued signals per shard. At zero, nothing can be overtaken, so the customer
     /// lookup is skipped.
     waiting: Vec<AtomicUsize>,
-    numbers: AtomicU64,
-    held: Mutex<Held>,
+    next_number: AtomicU64,
+    usage: Mutex<QueueUsage>,
     freed: Notify,
-    events: mpsc::UnboundedSender<Event>,
+    events: mpsc::UnboundedSender<QueueEvent>,
 }
 
 impl ForwardQueue {
     /// Creates empty queues, and the receiving end that a [`Forwarder`] serves them from.
-    pub fn new(shards: Arc<Shards>, disk_full: Arc<AtomicBool>) -> (Arc<ForwardQueue>, Handed) {
+    pub fn new(
+        shards: Arc<Shards>,
+        disk_full: Arc<AtomicBool>,
+    ) -> (Arc<ForwardQueue>, QueueReceiver) {
         let (events, handed) = mpsc::unbounded_channel();
         let count = usize::from(shards.count());
         let queue = ForwardQueue {
             shards,
             disk_full,
             waiting: std::iter::repeat_with(AtomicUsize::default).take(count).collect(),
-            numbers: AtomicU64::new(1),
-            held: Mutex::default(),
+            next_number: AtomicU64::new(1),
+            usage: Mutex::default(),
             freed: Notify::new(),
             events,
         };
-        (Arc::new(queue), Handed(handed))
+        (Arc::new(queue), QueueReceiver(handed))
     }
 
     /// How many signals wait in the queues.
     pub fn count(&self) -> usize {
-        self.held.lock().signals
+        self.usage.lock().signals
     }
 
     /// Waits until one of them is answered after this future is first polled (or `enable`d).
-    pub fn freed(&self) -> tokio::sync::futures::Notified<'_> {
+    pub fn capacity_freed(&self) -> tokio::sync::futures::Notified<'_> {
         self.freed.notified()
     }
 
-    /// Wakes those who wait for [`ForwardQueue::freed`].
+    /// Wakes those who wait for [`ForwardQueue::capacity_freed`].
     pub fn notify_freed(&self) {
         self.freed.notify_waiters();
     }
@@ -120,20 +123,20 @@ impl ForwardQueue {
     pub fn submit(
         self: &Arc<Self>,
         customer: CustomerKey,
-        input: Arc<Input>,
+        input: Arc<CustomerInput>,
         responder: Responder,
         until: Instant,
-    ) -> Result<(), Undelivered> {
-        let number = self.numbers.fetch_add(1, Ordering::Relaxed);
+    ) -> Result<(), RejectedRequest> {
+        let number = self.next_number.fetch_add(1, Ordering::Relaxed);
         let to: Weak<ForwardQueue> = Arc::downgrade(self);
-        let back = ReturnPath { to, number, until };
-        let responder = responder.returning(Some(back));
+        let back = ReturnPath { queue: to, number, until };
+        let responder = responder.with_return_path(Some(back));
 
-        let undelivered = if self.waits_of(customer.hash) {
+        let undelivered = if self.has_queued_signals(customer.hash) {
             let reply = Reply::NotOwner;
-            Undelivered { customer, input, responder, reply }
+            RejectedRequest { customer, input, responder, reply }
         } else {
-            match submit_here(&self.shards, &self.disk_full, customer, input, responder) {
+            match submit_locally(&self.shards, &self.disk_full, customer, input, responder) {
                 Ok(()) => return Ok(()),
                 Err(undelivered) => undelivered,
             }
@@ -142,31 +145,36 @@ impl ForwardQueue {
             return Err(undelivered);
         }
 
-        let bytes = bytes_of(&undelivered.input);
-        if let Err(cause) = self.hold(undelivered.customer.hash, bytes, false) {
+        let bytes = signal_size(&undelivered.input);
+        if let Err(cause) = self.reserve_capacity(undelivered.customer.hash, bytes, false) {
             let reply = Reply::Overloaded { cause, retry_after: RETRY_AFTER };
-            return Err(Undelivered { reply, ..undelivered });
+            return Err(RejectedRequest { reply, ..undelivered });
         }
-        self.hand_over(undelivered, number, until, bytes, false);
+        self.enqueue(undelivered, number, until, bytes, false);
         Ok(())
     }
 
     /// Whether signals of a customer wait here.
-    pub fn waits_of(&self, hash: u64) -> bool {
-        let shard = usize::from(self.shards.of(hash));
+    pub fn has_queued_signals(&self, hash: u64) -> bool {
+        let shard = usize::from(self.shards.shard_of(hash));
         let waiting = self.waiting.get(shard);
         waiting.is_some_and(|n| n.load(Ordering::Acquire) > 0)
             // Order matters only per customer. If the whole shard queued behind these signals, the
             // queues would never drain under load.
-            && self.held.lock().customers.contains_key(&hash)
+            && self.usage.lock().customers.contains_key(&hash)
     }
 
-    fn hold(&self, customer: u64, bytes: usize, all_the_same: bool) -> Result<(), &'static str> {
-        let mut held = self.held.lock();
-        let full = held.signals >= limits::IN_FLIGHT_HOP
-            || (held.signals > 0 && held.bytes + bytes > limits::HOP_BYTES);
+    fn reserve_capacity(
+        &self,
+        customer: u64,
+        bytes: usize,
+        all_the_same: bool,
+    ) -> Result<(), &'static str> {
+        let mut held = self.usage.lock();
+        let full = held.signals >= limits::MAX_FORWARDED_SIGNALS
+            || (held.signals > 0 && held.bytes + bytes > limits::MAX_FORWARDED_BYTES);
         let of_customer = held.customers.entry(customer).or_default();
-        if !all_the_same && *of_customer >= limits::IN_FLIGHT_CUSTOMER {
+        if !all_the_same && *of_customer >= limits::MAX_INPUTS_PER_CUSTOMER {
             return Err("overloaded_customer");
         }
         if !all_the_same && full {
@@ -181,38 +189,38 @@ impl ForwardQueue {
         Ok(())
     }
 
-    fn hand_over(
+    fn enqueue(
         &self,
-        request: Undelivered,
+        request: RejectedRequest,
         number: u64,
         until: Instant,
         bytes: usize,
         came_back: bool,
     ) {
-        let Undelivered { customer, input, responder, .. } = request;
-        if let Some(waiting) = self.waiting.get(usize::from(self.shards.of(customer.hash))) {
+        let RejectedRequest { customer, input, responder, .. } = request;
+        if let Some(waiting) = self.waiting.get(usize::from(self.shards.shard_of(customer.hash))) {
             waiting.fetch_add(1, Ordering::AcqRel);
         }
-        let item = Item {
+        let item = QueuedSignal {
             number,
             customer: Arc::new(customer),
             input,
-            responder: responder.returning(None),
+            responder: responder.with_return_path(None),
             until,
             bytes,
-            under_way: false,
-            maybe: false,
-            came_back,
+            in_flight: false,
+            may_be_applied: false,
+            was_returned: came_back,
         };
         // The forwarder is gone only when the node is stopping. A dropped signal reports an unknown
         // outcome.
-        let _ = self.events.send(Event::Handed(item));
+        let _ = self.events.send(QueueEvent::Queued(item));
     }
 
     /// Replies to a signal and releases its share of the limits.
-    fn reply(&self, item: Item, reply: Reply) {
+    fn reply(&self, item: QueuedSignal, reply: Reply) {
         {
-            let mut held = self.held.lock();
+            let mut held = self.usage.lock();
             held.signals = held.signals.saturating_sub(1);
             held.bytes = held.bytes.saturating_sub(item.bytes);
             if let Some(n) = held.customers.get_mut(&item.customer.hash) {
@@ -222,8 +230,8 @@ impl ForwardQueue {
                 }
             }
         }
-        let shard = usize::from(self.shards.of(item.customer.hash));
-        item.responder.give(reply);
+        let shard = usize::from(self.shards.shard_of(item.customer.hash));
+        item.responder.send(reply);
         if let Some(waiting) = self.waiting.get(shard) {
             waiting.fetch_sub(1, Ordering::AcqRel);
         }
@@ -231,22 +239,22 @@ impl ForwardQueue {
     }
 }
 
-impl TakeBack for ForwardQueue {
-    fn take_back(&self, request: Undelivered, number: u64, until: Instant) {
-        let bytes = bytes_of(&request.input);
+impl Requeue for ForwardQueue {
+    fn take_back(&self, request: RejectedRequest, number: u64, until: Instant) {
+        let bytes = signal_size(&request.input);
         // The signal was already admitted, so the limits do not apply.
-        let _ = self.hold(request.customer.hash, bytes, true);
-        self.hand_over(request, number, until, bytes, true);
+        let _ = self.reserve_capacity(request.customer.hash, bytes, true);
+        self.enqueue(request, number, until, bytes, true);
     }
 }
 
 /// The forwarder's end of the queues.
-pub struct Handed(mpsc::UnboundedReceiver<Event>);
+pub struct QueueReceiver(mpsc::UnboundedReceiver<QueueEvent>);
 
 /// The encoded size of a signal.
-pub fn bytes_of(input: &Input) -> usize {
+pub fn signal_size(input: &CustomerInput) -> usize {
     match input {
-        Input::Signal { sent, .. } => sent.encoded_len(),
+        CustomerInput::Signal { sent, .. } => sent.encoded_len(),
         _ => 0,
     }
 }
@@ -255,14 +263,14 @@ pub fn bytes_of(input: &Input) -> usize {
 ///
 /// # Errors
 /// This node does not own the shard, or too much is under way.
-pub fn submit_here(
+pub fn submit_locally(
     shards: &Shards,
     disk_full: &AtomicBool,
     customer: CustomerKey,
-    input: Arc<Input>,
+    input: Arc<CustomerInput>,
     responder: Responder,
-) -> Result<(), Undelivered> {
-    let reply = match shards.local(shards.of(customer.hash)) {
+) -> Result<(), RejectedRequest> {
+    let reply = match shards.local(shards.shard_of(customer.hash)) {
         None => Reply::NotOwner,
         Some(shard) => {
             let cause = if disk_full.load(Ordering::Relaxed) {
@@ -284,7 +292,7 @@ pub fn submit_here(
         }
     };
 
-    Err(Undelivered { customer, input, responder, reply })
+    Err(RejectedRequest { customer, input, responder, reply })
 }
 
 #[cfg(test)]

@@ -4,8 +4,8 @@
 //! and the rest are known not to have been sent. The queue decides the order.
 
 use super::connections::Connection;
-use super::context::FORWARDED;
-use super::queue::Event;
+use super::context::FORWARDED_HEADER;
+use super::queue::QueueEvent;
 use crate::limits;
 use parking_lot::Mutex;
 use sojourn_cluster::NodeId;
@@ -22,23 +22,23 @@ use tonic::metadata::MetadataValue;
 use tonic::{Request, Streaming};
 
 /// The timeout for opening a stream.
-const OPEN_WITHIN: Duration = Duration::from_secs(2);
+const OPEN_TIMEOUT: Duration = Duration::from_secs(2);
 /// The error of an abandoned stream.
-const LOST: &str = "the node cannot be reached";
+const UNREACHABLE_MESSAGE: &str = "the node cannot be reached";
 /// The maximum number of signals written to the stream at once.
-const AT_ONCE: usize = 256;
+const MAX_SIGNALS_PER_WRITE: usize = 256;
 
-struct Open {
+struct OpenStream {
     /// The in-flight limit bounds this channel. Blocking on it would stop acks from being read, and
     /// so stall the other node.
     requests: mpsc::UnboundedSender<v1::StreamRequest>,
     acks: Streaming<v1::StreamResponse>,
-    given: Arc<Mutex<Given>>,
+    written: Arc<Mutex<WrittenSignals>>,
 }
 
 /// The signals that have been written to the connection.
 #[derive(Default)]
-struct Given {
+struct WrittenSignals {
     /// The numbers of its signals that are not answered.
     numbers: HashSet<u64>,
     /// Once this is set, the remaining signals are known not to have been sent.
@@ -51,21 +51,21 @@ pub(super) async fn run(
     me: NodeId,
     connection: Connection,
     mut signals: mpsc::UnboundedReceiver<v1::StreamRequest>,
-    events: mpsc::UnboundedSender<Event>,
+    events: mpsc::UnboundedSender<QueueEvent>,
     given_up: CancellationToken,
 ) {
-    let mut batch = Vec::with_capacity(AT_ONCE);
-    while signals.recv_many(&mut batch, AT_ONCE).await > 0 {
+    let mut batch = Vec::with_capacity(MAX_SIGNALS_PER_WRITE);
+    while signals.recv_many(&mut batch, MAX_SIGNALS_PER_WRITE).await > 0 {
         let waiting: HashSet<u64> = batch.iter().map(|s| s.number).collect();
 
         let opened = tokio::select! {
-            opened = tokio::time::timeout(OPEN_WITHIN, open(me, &connection)) => opened
-                .unwrap_or_else(|_| Err(format!("no stream within {} s", OPEN_WITHIN.as_secs()))),
-            () = given_up.cancelled() => Err(LOST.into()),
+            opened = tokio::time::timeout(OPEN_TIMEOUT, open(me, &connection)) => opened
+                .unwrap_or_else(|_| Err(format!("no stream within {} s", OPEN_TIMEOUT.as_secs()))),
+            () = given_up.cancelled() => Err(UNREACHABLE_MESSAGE.into()),
         };
         let failure = match opened {
             Ok(stream) => {
-                carry(stream, &mut batch, waiting, &mut signals, &events, &given_up).await
+                relay_signals(stream, &mut batch, waiting, &mut signals, &events, &given_up).await
             }
             Err(why) => Some((why, HashSet::new(), waiting)),
         };
@@ -74,7 +74,7 @@ pub(super) async fn run(
         let Some((why, unknown, unsent)) = failure else {
             return;
         };
-        let broken = Event::Broken {
+        let broken = QueueEvent::Broken {
             why: format!("the stream to {} broke: {why}", connection.address),
             unknown,
             unsent,
@@ -85,9 +85,9 @@ pub(super) async fn run(
     }
 }
 
-async fn open(me: NodeId, connection: &Connection) -> Result<Open, String> {
+async fn open(me: NodeId, connection: &Connection) -> Result<OpenStream, String> {
     let (requests, outgoing) = mpsc::unbounded_channel::<v1::StreamRequest>();
-    let given: Arc<Mutex<Given>> = Arc::default();
+    let given: Arc<Mutex<WrittenSignals>> = Arc::default();
     let notes = given.clone();
     let outgoing = UnboundedReceiverStream::new(outgoing).map_while(move |signal| {
         let mut given = notes.lock();
@@ -98,31 +98,31 @@ async fn open(me: NodeId, connection: &Connection) -> Result<Open, String> {
     });
     let mut request = Request::new(outgoing);
     let metadata = request.metadata_mut();
-    metadata.insert(FORWARDED, MetadataValue::from(me));
+    metadata.insert(FORWARDED_HEADER, MetadataValue::from(me));
     let mut client = SignalsClient::new(connection.channel.clone())
-        .max_decoding_message_size(limits::ANSWER_BYTES)
-        .max_encoding_message_size(limits::MESSAGE_BYTES);
+        .max_decoding_message_size(limits::MAX_PEER_RESPONSE_BYTES)
+        .max_encoding_message_size(limits::MAX_MESSAGE_BYTES);
     // Write nothing until the stream is open, so that a failure here leaves no outcome unknown.
     let acks = client.stream(request).await;
-    Ok(Open {
+    Ok(OpenStream {
         requests,
         acks: acks.map_err(|status| status.message().to_owned())?.into_inner(),
-        given,
+        written: given,
     })
 }
 
 /// Why a stream broke, the signals with an unknown outcome, and those that were never sent.
-type Broken = (String, HashSet<u64>, HashSet<u64>);
+type StreamFailure = (String, HashSet<u64>, HashSet<u64>);
 
 /// Carries signals on one stream; `None` when there are no more and all are answered.
-async fn carry(
-    mut stream: Open,
+async fn relay_signals(
+    mut stream: OpenStream,
     batch: &mut Vec<v1::StreamRequest>,
     mut waiting: HashSet<u64>,
     signals: &mut mpsc::UnboundedReceiver<v1::StreamRequest>,
-    events: &mpsc::UnboundedSender<Event>,
+    events: &mpsc::UnboundedSender<QueueEvent>,
     given_up: &CancellationToken,
-) -> Option<Broken> {
+) -> Option<StreamFailure> {
     let mut more = true;
     let why = loop {
         for signal in batch.drain(..) {
@@ -137,26 +137,26 @@ async fn carry(
         tokio::select! {
             answer = stream.acks.message() => match answer {
                 Ok(Some(answer)) => {
-                    let mut given = stream.given.lock();
+                    let mut given = stream.written.lock();
                     for ack in &answer.acks {
                         waiting.remove(&ack.number);
                         given.numbers.remove(&ack.number);
                     }
                     drop(given);
-                    if events.send(Event::Acks(answer.acks)).is_err() {
+                    if events.send(QueueEvent::Acks(answer.acks)).is_err() {
                         return None;
                     }
                 }
                 Ok(None) => break "the other side closed it".to_owned(),
                 Err(status) => break status.message().to_owned(),
             },
-            n = signals.recv_many(batch, AT_ONCE), if more => more = n > 0,
-            () = given_up.cancelled() => break LOST.to_owned(),
+            n = signals.recv_many(batch, MAX_SIGNALS_PER_WRITE), if more => more = n > 0,
+            () = given_up.cancelled() => break UNREACHABLE_MESSAGE.to_owned(),
         }
     };
 
     let given = {
-        let mut given = stream.given.lock();
+        let mut given = stream.written.lock();
         given.closed = true;
         std::mem::take(&mut given.numbers)
     };

@@ -7,8 +7,8 @@
 
 use super::connections::Connections;
 use super::context::CallContext;
-use super::erased::{Handling, Outgoing, Response};
-use crate::errors::{self, Moved};
+use super::erased::{HandlerFuture, OutgoingRequest, Response};
+use crate::errors::{self, OwnerHint};
 use crate::membership::topology::Owner;
 use crate::membership::{ClusterContext, auto_rebalance, changes};
 use bytes::Bytes;
@@ -26,13 +26,13 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 /// The delay between attempts. A change of owner ends it early.
-const AGAIN: Duration = Duration::from_millis(25);
+const RETRY_DELAY: Duration = Duration::from_millis(25);
 /// A read waits for a follower for the remaining time divided by this, and then asks the owner.
-const PATIENCE_PART: u32 = 2;
+const FOLLOWER_WAIT_DIVISOR: u32 = 2;
 
 /// Whether a call may be made twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum CallKind {
     /// It has no side effects, so it is retried if there is no response.
     Read,
     /// It has side effects, so a missing response leaves its outcome unknown.
@@ -62,10 +62,10 @@ impl Owners {
     pub(super) async fn run_at_owner<'a>(
         &self,
         call: &CallContext,
-        kind: Kind,
+        kind: CallKind,
         shard: u16,
-        request: Outgoing<'_>,
-        here: &(dyn Fn(Arc<Shard>) -> Handling<'a> + Sync),
+        request: OutgoingRequest<'_>,
+        here: &(dyn Fn(Arc<Shard>) -> HandlerFuture<'a> + Sync),
     ) -> Result<Response, Status> {
         let mut version = self.membership.topology.version();
         loop {
@@ -88,10 +88,10 @@ impl Owners {
                 Err(status) if call.forwarded && errors::is_not_owner(&status) => {
                     return Err(self.not_owner(shard));
                 }
-                Err(status) => again(call, kind, forwarded, status)?,
+                Err(status) => check_retryable(call, kind, forwarded, status)?,
                 done => return done,
             }
-            if !wait(call, version.changed()).await {
+            if !wait_before_retry(call, version.changed()).await {
                 return Err(self.not_owner(shard));
             }
         }
@@ -101,8 +101,8 @@ impl Owners {
     pub(crate) async fn run_at_catalog_owner<'a>(
         &self,
         call: &CallContext,
-        request: Outgoing<'_>,
-        here: &(dyn Fn() -> Handling<'a> + Sync),
+        request: OutgoingRequest<'_>,
+        here: &(dyn Fn() -> HandlerFuture<'a> + Sync),
     ) -> Result<Response, Status> {
         // Another node would make the change for real.
         if sojourn_engine::catalog::rehearsal::is_active() {
@@ -118,18 +118,18 @@ impl Owners {
             let owner = self.membership.catalog_owner();
             let (answer, forwarded) = match owner {
                 _ if self.membership.owns_catalog() => (here().await, false),
-                owner if call.forwarded => return Err(self.moved(None, owner)),
+                owner if call.forwarded => return Err(self.not_owner_status(None, owner)),
                 Some(node) if node != self.membership.topology.me => {
                     (self.send(node, call, request).await, true)
                 }
-                Some(_) | None => (Err(self.moved(None, None)), false),
+                Some(_) | None => (Err(self.not_owner_status(None, None)), false),
             };
 
             match answer {
                 Err(status) if call.forwarded && errors::is_not_owner(&status) => {
-                    return Err(self.moved(None, owner));
+                    return Err(self.not_owner_status(None, owner));
                 }
-                Err(status) => again(call, Kind::Change, forwarded, status)?,
+                Err(status) => check_retryable(call, CallKind::Change, forwarded, status)?,
                 done => return done,
             }
 
@@ -139,17 +139,17 @@ impl Owners {
                     _ = role.changed() => {}
                 }
             };
-            if !wait(call, news).await {
+            if !wait_before_retry(call, news).await {
                 // The missing leader is only a symptom, so report its cause, which the operator can
                 // act on.
-                let lost = changes::catalog_lost(
+                let lost = changes::catalog_quorum_error(
                     &self.membership.topology.cluster().names(),
                     &self.membership.catalog.group().members().voters,
-                    &auto_rebalance::away(&self.membership),
+                    &auto_rebalance::unreachable_nodes(&self.membership),
                 );
                 return Err(match lost {
                     Some(why) => errors::with_reason(Code::Unavailable, errors::NOT_OWNER, why),
-                    None => self.moved(None, self.membership.catalog_owner()),
+                    None => self.not_owner_status(None, self.membership.catalog_owner()),
                 });
             }
         }
@@ -160,9 +160,9 @@ impl Owners {
         &self,
         call: &CallContext,
         shard: u16,
-        request: Outgoing<'_>,
+        request: OutgoingRequest<'_>,
         options: Option<&v1::ReadOptions>,
-        here: &(dyn Fn(Arc<Shard>, ReadFreshness) -> Handling<'a> + Sync),
+        here: &(dyn Fn(Arc<Shard>, ReadFreshness) -> HandlerFuture<'a> + Sync),
     ) -> Result<Response, Status> {
         let at_least =
             options.and_then(|o| o.at_least.as_ref()).filter(|p| p.shard == u32::from(shard));
@@ -171,13 +171,13 @@ impl Owners {
         if (stale || at_least.is_some())
             && let Some(replica) = self.membership.shards.local(shard)
         {
-            let patience = Instant::now() + call.left() / PATIENCE_PART;
+            let patience = Instant::now() + call.time_left() / FOLLOWER_WAIT_DIVISOR;
             let is_caught_up = match at_least {
-                Some(at) => applied(&replica, at.index, patience).await,
+                Some(at) => wait_until_applied(&replica, at.index, patience).await,
                 None => true,
             };
             if is_caught_up {
-                let seen = seen(&replica);
+                let seen = read_freshness(&replica);
                 match here(replica, seen).await {
                     Err(status) if errors::reason(&status).as_deref() == Some("behind") => {}
                     answer => return answer,
@@ -187,7 +187,7 @@ impl Owners {
 
         if stale && !call.forwarded && self.membership.shards.local(shard).is_none() {
             for node in self.replicas_elsewhere(shard) {
-                let within = call.left() / PATIENCE_PART;
+                let within = call.time_left() / FOLLOWER_WAIT_DIVISOR;
                 let response = tokio::time::timeout(within, self.send(node, call, request)).await;
                 match response {
                     // Try another replica, or the owner.
@@ -213,11 +213,11 @@ impl Owners {
                 return Err(errors::with_reason(Code::FailedPrecondition, "refused", text));
             }
 
-            let seen = ReadFreshness { age_ms: 0, ..seen(&replica) };
+            let seen = ReadFreshness { age_ms: 0, ..read_freshness(&replica) };
             here(replica, seen).await
         };
-        let confirmed = |replica| -> Handling<'_> { Box::pin(confirmed(replica)) };
-        self.run_at_owner(call, Kind::Read, shard, request, &confirmed).await
+        let confirmed = |replica| -> HandlerFuture<'_> { Box::pin(confirmed(replica)) };
+        self.run_at_owner(call, CallKind::Read, shard, request, &confirmed).await
     }
 
     /// Nothing was done: this node does not own the shard. Names the node that does, as far as is
@@ -227,18 +227,19 @@ impl Owners {
             Owner::There(node) => Some(node),
             Owner::Here(_) | Owner::Unknown => None,
         };
-        self.moved(Some(shard), owner)
+        self.not_owner_status(Some(shard), owner)
     }
 
     /// Nothing was done: `owner` owns the shard, or the catalog.
-    fn moved(&self, shard: Option<u16>, owner: Option<NodeId>) -> Status {
+    fn not_owner_status(&self, shard: Option<u16>, owner: Option<NodeId>) -> Status {
         let address = owner.and_then(|node| self.connections.address(node));
-        errors::not_owner(&Moved {
+        errors::not_owner(&OwnerHint {
             names: self.membership.topology.cluster().names(),
             shard,
             owner,
             address,
-            away: shard.map_or_else(Vec::new, |shard| self.membership.topology.away_of(shard)),
+            away: shard
+                .map_or_else(Vec::new, |shard| self.membership.topology.unreachable_voters(shard)),
         })
     }
 
@@ -255,29 +256,29 @@ impl Owners {
             .layout()
             .ok()
             .map(|l| l.voters(ShardId(shard)).to_vec());
-        let heard = self.membership.topology.heard();
+        let heard = self.membership.topology.peer_statuses();
         let mut nodes: Vec<NodeId> = owner.into_iter().collect();
         for node in voters.into_iter().flatten() {
             if node != self.membership.topology.me && !nodes.contains(&node) {
                 nodes.push(node);
             }
         }
-        nodes.retain(|node| heard.get(node).is_some_and(|h| h.why.is_none()));
+        nodes.retain(|node| heard.get(node).is_some_and(|h| h.unreachable_reason.is_none()));
         nodes
     }
 
     /// The other nodes that can be reached.
-    pub fn others(&self) -> Vec<NodeId> {
+    pub fn reachable_peers(&self) -> Vec<NodeId> {
         let cluster = self.membership.topology.cluster();
         let me = self.membership.topology.me;
         let members = cluster
             .nodes
             .iter()
             .filter(|(id, node)| **id != me && state_of(node) != v1::NodeState::Removed);
-        let heard = self.membership.topology.heard();
+        let heard = self.membership.topology.peer_statuses();
         members
             .map(|(id, _)| *id)
-            .filter(|node| heard.get(node).is_some_and(|h| h.why.is_none()))
+            .filter(|node| heard.get(node).is_some_and(|h| h.unreachable_reason.is_none()))
             .collect()
     }
 
@@ -286,12 +287,12 @@ impl Owners {
         &self,
         node: NodeId,
         call: &CallContext,
-        request: Outgoing<'_>,
+        request: OutgoingRequest<'_>,
     ) -> BoxFuture<'static, Result<Response, Status>> {
         let path = request.path;
-        let prepared = self.connections.to(node).map(|to| {
+        let prepared = self.connections.connect_to(node).map(|to| {
             let encoded: Bytes = (request.encode)();
-            (to.channel, call.onward(self.membership.topology.me, encoded))
+            (to.channel, call.forwarded_request(self.membership.topology.me, encoded))
         });
         Box::pin(async move {
             let unreachable = |why| errors::with_reason(Code::Unavailable, errors::NOT_OWNER, why);
@@ -303,7 +304,7 @@ impl Owners {
 }
 
 /// The freshness of this replica's state.
-fn seen(replica: &Shard) -> ReadFreshness {
+fn read_freshness(replica: &Shard) -> ReadFreshness {
     let age = replica.group.age();
     ReadFreshness {
         position: v1::Position {
@@ -316,14 +317,19 @@ fn seen(replica: &Shard) -> ReadFreshness {
 }
 
 /// Waits until a replica has applied an entry; says whether it has.
-pub async fn applied(replica: &Shard, index: u64, until: Instant) -> bool {
+pub async fn wait_until_applied(replica: &Shard, index: u64, until: Instant) -> bool {
     let mut applied = replica.group.applied();
     let reached = applied.wait_for(|p| p.is_some_and(|p| p.index >= index));
     matches!(tokio::time::timeout_at(until, reached).await, Ok(Ok(_)))
 }
 
 /// Decides whether to retry a failed call, and otherwise returns its error.
-fn again(call: &CallContext, kind: Kind, forwarded: bool, status: Status) -> Result<(), Status> {
+fn check_retryable(
+    call: &CallContext,
+    kind: CallKind,
+    forwarded: bool,
+    status: Status,
+) -> Result<(), Status> {
     if call.forwarded {
         return Err(status);
     }
@@ -334,10 +340,11 @@ fn again(call: &CallContext, kind: Kind, forwarded: bool, status: Status) -> Res
         return Err(status);
     }
     match kind {
-        Kind::Read => Ok(()),
-        Kind::Change => {
-            Err(errors::unknown(&format!("the owner did not respond: {}", status.message())))
-        }
+        CallKind::Read => Ok(()),
+        CallKind::Change => Err(errors::unknown_outcome(&format!(
+            "the owner did not respond: {}",
+            status.message()
+        ))),
     }
 }
 
@@ -367,12 +374,12 @@ fn was_not_sent(status: &Status) -> bool {
 }
 
 /// Waits for a change or a short delay, and returns whether any time remains.
-pub async fn wait<T>(call: &CallContext, news: impl Future<Output = T>) -> bool {
+pub async fn wait_before_retry<T>(call: &CallContext, news: impl Future<Output = T>) -> bool {
     let now = Instant::now();
     if now >= call.until {
         return false;
     }
     // Retry even without a change, because nothing announces the end of some refusals.
-    drop(tokio::time::timeout_at((now + AGAIN).min(call.until), news).await);
+    drop(tokio::time::timeout_at((now + RETRY_DELAY).min(call.until), news).await);
     Instant::now() < call.until
 }

@@ -12,19 +12,22 @@ use tower::util::Oneshot;
 use tower::{Service, ServiceExt};
 
 /// The standard gRPC services. Many tools know only the older version of reflection.
-const STANDARD: [&str; 3] = [
+const STANDARD_SERVICES: [&str; 3] = [
     "grpc.health.v1.Health",
     "grpc.reflection.v1.ServerReflection",
     "grpc.reflection.v1alpha.ServerReflection",
 ];
-const VALID: &str = "the embedded schemas are valid";
+const VALID_SCHEMAS_MESSAGE: &str = "the embedded schemas are valid";
 
-pub(super) fn v1() -> Lazy<v1::ServerReflectionServer<impl v1::ServerReflection>> {
-    Lazy::new(|| builder().build_v1().expect(VALID).accept_compressed(Gzip))
+pub(super) fn v1() -> LazyService<v1::ServerReflectionServer<impl v1::ServerReflection>> {
+    LazyService::new(|| builder().build_v1().expect(VALID_SCHEMAS_MESSAGE).accept_compressed(Gzip))
 }
 
-pub(super) fn v1alpha() -> Lazy<v1alpha::ServerReflectionServer<impl v1alpha::ServerReflection>> {
-    Lazy::new(|| builder().build_v1alpha().expect(VALID).accept_compressed(Gzip))
+pub(super) fn v1alpha()
+-> LazyService<v1alpha::ServerReflectionServer<impl v1alpha::ServerReflection>> {
+    LazyService::new(|| {
+        builder().build_v1alpha().expect(VALID_SCHEMAS_MESSAGE).accept_compressed(Gzip)
+    })
 }
 
 /// Lists only the services of this port, although the schemas have others.
@@ -34,24 +37,27 @@ fn builder() -> Builder<'static> {
         .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
         .register_encoded_file_descriptor_set(tonic_reflection::pb::v1::FILE_DESCRIPTOR_SET)
         .register_encoded_file_descriptor_set(tonic_reflection::pb::v1alpha::FILE_DESCRIPTOR_SET);
-    SERVICES.iter().chain(&STANDARD).fold(builder, |builder, name| builder.with_service_name(*name))
+    SERVICES
+        .iter()
+        .chain(&STANDARD_SERVICES)
+        .fold(builder, |builder, name| builder.with_service_name(*name))
 }
 
 /// A service that is built when it is first called.
 #[derive(Clone)]
-pub(super) struct Lazy<S>(Arc<LazyLock<S>>);
+pub(super) struct LazyService<S>(Arc<LazyLock<S>>);
 
-impl<S> Lazy<S> {
-    fn new(build: fn() -> S) -> Lazy<S> {
-        Lazy(Arc::new(LazyLock::new(build)))
+impl<S> LazyService<S> {
+    fn new(build: fn() -> S) -> LazyService<S> {
+        LazyService(Arc::new(LazyLock::new(build)))
     }
 }
 
-impl<S: NamedService> NamedService for Lazy<S> {
+impl<S: NamedService> NamedService for LazyService<S> {
     const NAME: &'static str = S::NAME;
 }
 
-impl<S: Service<R> + Clone, R> Service<R> for Lazy<S> {
+impl<S: Service<R> + Clone, R> Service<R> for LazyService<S> {
     type Response = S::Response;
     type Error = S::Error;
     type Future = Oneshot<S, R>;

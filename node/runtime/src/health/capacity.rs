@@ -36,7 +36,7 @@ pub enum Usage {
 }
 
 /// The current usage of a limit.
-pub(crate) struct Reading {
+pub(crate) struct CapacityReading {
     pub capacity: Capacity,
     /// Empty unless the limit applies to each workspace.
     pub workspace: String,
@@ -44,14 +44,17 @@ pub(crate) struct Reading {
 }
 
 /// Measures all registered limits. A workspace has readings only for what it uses.
-pub(crate) fn measure(membership: &ClusterContext) -> Vec<Reading> {
+pub(crate) fn measure(membership: &ClusterContext) -> Vec<CapacityReading> {
     let state = membership.catalog.state();
     let mut workspaces = state.workspace_names();
     workspaces.retain(|name| (state.workspaces.get(name)).is_none_or(|w| w.deleted_at.is_none()));
     let mut readings = Vec::new();
     for &capacity in membership.capacities.read().iter() {
-        let reading =
-            |workspace: &str, used| Reading { capacity, workspace: workspace.to_owned(), used };
+        let reading = |workspace: &str, used| CapacityReading {
+            capacity,
+            workspace: workspace.to_owned(),
+            used,
+        };
         match capacity.usage {
             Usage::Cluster(used) => readings.push(reading("", used(&state))),
             Usage::Node(used) => readings.push(reading("", used(membership))),
@@ -64,7 +67,7 @@ pub(crate) fn measure(membership: &ClusterContext) -> Vec<Reading> {
     readings
 }
 
-impl Reading {
+impl CapacityReading {
     /// The warning, if one is due. It is a notice, so that a full workspace cannot fail an
     /// operator's health checks.
     pub fn problem(&self, node_label: &str) -> Option<HealthProblem> {

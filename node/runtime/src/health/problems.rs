@@ -1,7 +1,7 @@
 //! Derives a cluster's problems and their remedies from its status. This module is pure.
 
-use super::listed;
-use crate::membership::status::{differs, wanted_replicas};
+use super::format_numbered_list;
+use crate::membership::status::{differs_from_layout, wanted_replicas};
 use sojourn_cluster::REBUILD_ADVICE;
 use sojourn_proto::node_names::{NodeNames, node_label};
 use sojourn_proto::v1::HealthLevel::{Degraded, Notice, Unavailable};
@@ -61,7 +61,7 @@ impl Kind {
 /// The names of all kinds; each has a line in the metrics.
 pub const KINDS: &[&str] = <Kind as strum::VariantNames>::VARIANTS;
 /// How many microseconds before its expiry a certificate is reported.
-const CERTIFICATE_WARNING: i64 = 14 * 86_400_000_000;
+const CERTIFICATE_WARNING_MICROS: i64 = 14 * 86_400_000_000;
 
 #[derive(Default)]
 pub(super) struct Problems(Vec<HealthProblem>);
@@ -84,18 +84,18 @@ impl Problems {
 }
 
 /// The worst first.
-pub fn of(status: &ClusterStatus) -> Vec<HealthProblem> {
+pub fn find_all(status: &ClusterStatus) -> Vec<HealthProblem> {
     let mut problems = Problems::default();
-    of_cluster(status, &mut problems);
+    check_cluster(status, &mut problems);
     super::serving::check(status, &mut problems);
     for node in &status.nodes {
-        of_node(node, status, &mut problems);
-        of_history(node, status, &mut problems);
-        of_failures(node, &mut problems);
+        check_node(node, status, &mut problems);
+        check_history(node, status, &mut problems);
+        check_failures(node, &mut problems);
         super::rebuilding::check(node, &mut problems);
     }
-    of_shards(status, &mut problems);
-    of_time(status, &mut problems);
+    check_shards(status, &mut problems);
+    check_time(status, &mut problems);
     problems.0.sort_by_key(|problem| std::cmp::Reverse(problem.level));
     problems.0
 }
@@ -115,7 +115,7 @@ pub(super) fn date(micros: i64) -> impl std::fmt::Display {
         .strftime("%Y-%m-%d, %H:%M UTC")
 }
 
-fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
+fn check_cluster(status: &ClusterStatus, problems: &mut Problems) {
     if let Some(restored) = status.restored.as_ref().filter(|restored| restored.suspended) {
         let mut text = format!(
             "the cluster is suspended: it was restored from {}, as of {}",
@@ -133,8 +133,10 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
     }
 
     if status.catalog_owner == 0 {
-        let advice =
-            format!("start a majority of {}", NodeNames::of(status).nodes(&status.catalog_voters));
+        let advice = format!(
+            "start a majority of {}",
+            NodeNames::from_status(status).nodes(&status.catalog_voters)
+        );
         problems.add(
             Kind::NoCatalogOwner,
             Degraded,
@@ -174,7 +176,7 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
     }
 }
 
-fn of_history(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
+fn check_history(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
     let id = id(node);
     let damage = &node.history_damage;
     if damage.is_empty() || !node.reachable {
@@ -191,7 +193,7 @@ fn of_history(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems
     problems.add(Kind::HistoryDamaged, Degraded, text, advice);
 }
 
-fn of_failures(node: &NodeStatus, problems: &mut Problems) {
+fn check_failures(node: &NodeStatus, problems: &mut Problems) {
     if !node.reachable {
         return;
     }
@@ -229,7 +231,7 @@ fn is_impaired(node: &NodeStatus) -> bool {
     node.cut_off || node.disk_stalled
 }
 
-fn of_node(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
+fn check_node(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
     let id = id(node);
     let label = label(node);
     if !node.reachable {
@@ -256,7 +258,7 @@ fn of_node(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
         );
     }
 
-    of_certificates(node, status.at, problems);
+    check_certificates(node, status.at, problems);
     if let Some(relay) = &node.relay
         && let Some(since) = relay.failing_since
     {
@@ -283,7 +285,7 @@ fn of_node(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
     }
 }
 
-fn of_certificates(node: &NodeStatus, now: i64, problems: &mut Problems) {
+fn check_certificates(node: &NodeStatus, now: i64, problems: &mut Problems) {
     let certificates = [
         (
             "the certificate",
@@ -299,7 +301,7 @@ fn of_certificates(node: &NodeStatus, now: i64, problems: &mut Problems) {
         ),
     ];
     for (what, until, level_before_expiry, advice) in certificates {
-        if until == 0 || until >= now + CERTIFICATE_WARNING {
+        if until == 0 || until >= now + CERTIFICATE_WARNING_MICROS {
             continue;
         }
         let expires = if until < now { "expired" } else { "expires" };
@@ -310,7 +312,7 @@ fn of_certificates(node: &NodeStatus, now: i64, problems: &mut Problems) {
 }
 
 /// The number of running voters with a complete replica.
-fn sound(shard: &ShardStatus) -> usize {
+fn healthy_replica_count(shard: &ShardStatus) -> usize {
     let voting = shard.replicas.iter().filter(|replica| shard.voters.contains(&replica.node));
     // Without an owner, every replica reports that it is behind.
     voting
@@ -325,10 +327,10 @@ fn sound(shard: &ShardStatus) -> usize {
 /// The shards with fewer sound replicas than the cluster has room for.
 pub fn under_replicated(status: &ClusterStatus) -> impl Iterator<Item = &ShardStatus> {
     let wanted = wanted_replicas(status);
-    status.shards.iter().filter(move |shard| sound(shard) < wanted)
+    status.shards.iter().filter(move |shard| healthy_replica_count(shard) < wanted)
 }
 
-fn of_time(status: &ClusterStatus, problems: &mut Problems) {
+fn check_time(status: &ClusterStatus, problems: &mut Problems) {
     let ahead = || status.shards.iter().filter(|shard| shard.time_ahead_us > 0);
     let Some(furthest) = ahead().map(|shard| shard.time_ahead_us).max() else {
         return;
@@ -336,14 +338,14 @@ fn of_time(status: &ClusterStatus, problems: &mut Problems) {
     let shards: Vec<u32> = ahead().map(|shard| shard.shard).collect();
     let text = format!(
         "the time of {} is ahead, as far as {}, so new timers there will fire late",
-        listed("shard", &shards),
+        format_numbered_list("shard", &shards),
         date(status.at.saturating_add(furthest))
     );
     let advice = "check that the nodes' clocks are right, then run `sojourn cluster repair-time`";
     problems.add(Kind::TimeAhead, Degraded, text, advice);
 }
 
-fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
+fn check_shards(status: &ClusterStatus, problems: &mut Problems) {
     let shards = |is: &dyn Fn(&ShardStatus) -> bool| list_shards(status, is);
     let nodes = |is: fn(&NodeStatus) -> bool| -> Vec<u64> {
         status.nodes.iter().filter(|node| is(node)).map(id).collect()
@@ -357,7 +359,7 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
         } else {
             format!(
                 "start {}; if a majority is permanently lost, create a new cluster with `sojourn restore`",
-                NodeNames::of(status).nodes(&away)
+                NodeNames::from_status(status).nodes(&away)
             )
         };
         problems.add(
@@ -377,12 +379,13 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
         );
     }
 
-    let lacks_room =
-        |shard: &ShardStatus| crate::membership::disk::lacks_room(&shard.voters, &short, &away);
+    let lacks_room = |shard: &ShardStatus| {
+        crate::membership::disk::quorum_lacks_space(&shard.voters, &short, &away)
+    };
     if let Some(full) = shards(&lacks_room) {
         let text = format!(
             "the disk is nearly full on {}: signals for shards {full} are rejected",
-            NodeNames::of(status).nodes(&short)
+            NodeNames::from_status(status).nodes(&short)
         );
         problems.add(Kind::NoRoom, Unavailable, text, "free some space, or enlarge the disks");
     }
@@ -407,10 +410,10 @@ fn check_replication(status: &ClusterStatus, away: &[u64], problems: &mut Proble
         .change
         .as_ref()
         .is_some_and(|c| matches!(c.state(), v1::ChangeState::Running | v1::ChangeState::Paused));
-    const APPLY: &str =
+    const APPLY_ADVICE: &str =
         "preview the repair with `sojourn cluster plan`, and start it with `sojourn cluster apply`";
 
-    if let Some(least) = under_replicated(status).map(sound).min() {
+    if let Some(least) = under_replicated(status).map(healthy_replica_count).min() {
         let count = under_replicated(status).count();
         let wanted = wanted_replicas(status);
         let text = format!(
@@ -424,7 +427,7 @@ fn check_replication(status: &ClusterStatus, away: &[u64], problems: &mut Proble
         } else if is_changing {
             "the change in progress is adding replicas"
         } else if status.shards.iter().any(|shard| shard.voters.len() < wanted) {
-            APPLY
+            APPLY_ADVICE
         } else {
             "replicas are catching up or closed; `sojourn cluster shards` shows which"
         };
@@ -443,12 +446,12 @@ fn check_replication(status: &ClusterStatus, away: &[u64], problems: &mut Proble
         );
     }
 
-    if let Some(differing) = list_shards(status, &differs).filter(|_| !is_changing) {
+    if let Some(differing) = list_shards(status, &differs_from_layout).filter(|_| !is_changing) {
         problems.add(
             Kind::LayoutDiffers,
             Degraded,
             format!("shards whose members differ from the layout: {differing}"),
-            APPLY,
+            APPLY_ADVICE,
         );
     }
 }

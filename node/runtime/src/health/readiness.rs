@@ -1,6 +1,6 @@
 //! Determines whether this node and the cluster are ready to serve requests.
 
-use super::listed;
+use super::format_numbered_list;
 use crate::context::ApiContext;
 use crate::membership::auto_rebalance::shares_address;
 use crate::membership::changes;
@@ -16,20 +16,20 @@ use std::sync::atomic::{AtomicBool, Ordering};
 /// Whether this node has caught up since it started or was last cut off. From then on, elections
 /// and membership changes do not affect its readiness.
 #[derive(Default)]
-pub struct Arrival(AtomicBool);
+pub struct CatchUpState(AtomicBool);
 
 /// Whether a load balancer should send requests to this node, and a rolling update may stop the
 /// next one.
 ///
 /// # Errors
 /// Why not.
-pub fn of_node(api: &ApiContext) -> Result<(), String> {
+pub fn check_node(api: &ApiContext) -> Result<(), String> {
     let arrived = &api.arrival.0;
     let serves = can_serve(api).and_then(|()| reaches_majority(api));
     serves.inspect_err(|_| arrived.store(false, Ordering::Relaxed))?;
     if !arrived.load(Ordering::Relaxed) {
-        caught_up(api)?;
-        holds_its_replicas(api)?;
+        check_caught_up(api)?;
+        check_replicas_received(api)?;
         arrived.store(true, Ordering::Relaxed);
     }
     Ok(())
@@ -39,7 +39,8 @@ fn can_serve(api: &ApiContext) -> Result<(), String> {
     let node = &api.membership;
     let fitness = node.fitness();
     let is_fit = |peer: &PeerStatus| {
-        peer.why.is_none() && peer.status.as_ref().is_some_and(|status| !status.stopping)
+        peer.unreachable_reason.is_none()
+            && peer.status.as_ref().is_some_and(|status| !status.stopping)
     };
     let why = if node.stopping.is_cancelled() {
         "this node is stopping"
@@ -47,7 +48,7 @@ fn can_serve(api: &ApiContext) -> Result<(), String> {
         "this node's disk has stalled"
     } else if fitness.cut_off && !node.catalog.group().is_current() {
         "this node is cut off from the majority, so its replicas are falling behind"
-    } else if node.disk.is_short() && api.topology.heard().values().any(is_fit) {
+    } else if node.disk.is_low_on_space() && api.topology.peer_statuses().values().any(is_fit) {
         // The last nodes stay ready, because reads still work.
         "the disk is nearly full, and other nodes can serve requests"
     } else {
@@ -59,9 +60,9 @@ fn can_serve(api: &ApiContext) -> Result<(), String> {
 /// Whether this node can call a majority of the catalog's voters or of all nodes. In a large
 /// cluster, most shards can still be served without the former.
 fn reaches_majority(api: &ApiContext) -> Result<(), String> {
-    let mut reached = BTreeSet::from_iter(api.owners.others());
+    let mut reached = BTreeSet::from_iter(api.owners.reachable_peers());
     reached.insert(api.membership.me);
-    let all: BTreeSet<NodeId> = api.topology.cluster().present().map(|node| node.id).collect();
+    let all: BTreeSet<NodeId> = api.topology.cluster().members().map(|node| node.id).collect();
     let is_majority =
         |nodes: &BTreeSet<NodeId>| nodes.intersection(&reached).count() * 2 > nodes.len();
     if is_majority(&all) || is_majority(&api.catalog.group().members().voters) {
@@ -75,11 +76,11 @@ fn reaches_majority(api: &ApiContext) -> Result<(), String> {
 
 /// Whether a new node has taken over from the one that it replaces. Until then, the cluster cannot
 /// afford to lose another.
-fn holds_its_replicas(api: &ApiContext) -> Result<(), String> {
+fn check_replicas_received(api: &ApiContext) -> Result<(), String> {
     let me = api.membership.me;
     let cluster = api.topology.cluster();
     let in_state = |state: NodeState| -> BTreeSet<NodeId> {
-        cluster.present().filter(|node| state_of(node) == state).map(|node| node.id).collect()
+        cluster.members().filter(|node| state_of(node) == state).map(|node| node.id).collect()
     };
 
     if in_state(NodeState::Draining).contains(&me) {
@@ -91,7 +92,7 @@ fn holds_its_replicas(api: &ApiContext) -> Result<(), String> {
     }
 
     let holders = cluster.layout()?.nodes();
-    let before = cluster.changing().and_then(|change| change.before.as_ref());
+    let before = cluster.change_in_progress().and_then(|change| change.before.as_ref());
     let held_before = |node: NodeId| {
         before.is_some_and(|layout| layout.shards.iter().any(|shard| shard.voters.contains(&node)))
     };
@@ -121,7 +122,7 @@ fn holds_its_replicas(api: &ApiContext) -> Result<(), String> {
             return Err("this node has no replicas yet, and the shards have too few".to_owned());
         }
 
-        let reached = api.owners.others();
+        let reached = api.owners.reachable_peers();
         let lost: Vec<NodeId> =
             holders.into_iter().filter(|node| !reached.contains(node)).collect();
         if !lost.is_empty() {
@@ -136,7 +137,7 @@ fn holds_its_replicas(api: &ApiContext) -> Result<(), String> {
 
     let catalog = api.catalog.group().members();
     let lacks_voters =
-        catalog.voters.intersection(&active).count() < changes::catalog_voters(active.len());
+        catalog.voters.intersection(&active).count() < changes::catalog_voter_count(active.len());
     if catalog.changing || (lacks_voters && !catalog.voters.contains(&me)) {
         return Err("this node is waiting for the catalog's voters to change".to_owned());
     }
@@ -154,10 +155,10 @@ fn predecessors(cluster: &ClusterState, me: NodeId) -> impl Iterator<Item = Node
 }
 
 /// Whether this node's voting replicas have caught up with their owners.
-fn caught_up(api: &ApiContext) -> Result<(), String> {
+fn check_caught_up(api: &ApiContext) -> Result<(), String> {
     let me = api.membership.me;
-    let heard = api.topology.heard();
-    if api.topology.cluster().present().any(|node| node.id != me && !heard.contains_key(&node.id))
+    let heard = api.topology.peer_statuses();
+    if api.topology.cluster().members().any(|node| node.id != me && !heard.contains_key(&node.id))
         && !api.arrival.0.load(Ordering::Relaxed)
     {
         return Err("this node is starting: it has not contacted all other nodes yet".to_owned());
@@ -167,11 +168,13 @@ fn caught_up(api: &ApiContext) -> Result<(), String> {
         let group = &shard.group;
         !group.is_current()
             && group.members().voters.contains(&me)
-            && api.topology.claimed(group.id()).is_some()
+            && api.topology.claimed_owner(group.id()).is_some()
     });
     match behind.iter().map(|shard| shard.number).collect::<Vec<_>>().as_slice() {
         [] => Ok(()),
-        behind => Err(format!("this node is catching up on {}", listed("shard", behind))),
+        behind => {
+            Err(format!("this node is catching up on {}", format_numbered_list("shard", behind)))
+        }
     }
 }
 
@@ -179,9 +182,10 @@ fn caught_up(api: &ApiContext) -> Result<(), String> {
 ///
 /// # Errors
 /// Why not.
-pub fn of_cluster(api: &ApiContext) -> Result<String, String> {
+pub fn check_cluster(api: &ApiContext) -> Result<String, String> {
     // Capacity does not affect readiness, so probes do not measure it.
-    let problems = super::problems::of(&crate::membership::status::of(&api.membership));
+    let problems =
+        super::problems::find_all(&crate::membership::status::cluster_status(&api.membership));
     if let Some(worst) = problems.first().filter(|worst| worst.level() == HealthLevel::Unavailable)
     {
         return Err(format!("{}; {}", worst.text, worst.advice));
@@ -191,7 +195,9 @@ pub fn of_cluster(api: &ApiContext) -> Result<String, String> {
     for shard in api.shards.all() {
         match &*shard.group.role().borrow() {
             Role::Closed { .. } => closed.push(shard.number.to_string()),
-            Role::Owner { .. } if !*shard.open().borrow() => opening.push(shard.number.to_string()),
+            Role::Owner { .. } if !*shard.watch_open().borrow() => {
+                opening.push(shard.number.to_string())
+            }
             _ => {}
         }
     }
@@ -202,7 +208,7 @@ pub fn of_cluster(api: &ApiContext) -> Result<String, String> {
         return Err(format!("replicas that are closed here: {}", closed.join(", ")));
     }
     can_serve(api)?;
-    caught_up(api)?;
+    check_caught_up(api)?;
     let degraded = problems.iter().filter(|problem| problem.level() == HealthLevel::Degraded);
     Ok(degraded.map(|problem| format!("degraded: {}\n", problem.text)).collect())
 }

@@ -1,14 +1,14 @@
 //! Reports what is still paused after a restore, so that nothing is forgotten.
 
 use super::problems::Kind;
-use sojourn_engine::catalog::view::state_from;
+use sojourn_engine::catalog::view::journey_state_from_proto;
 use sojourn_engine::catalog::{CatalogState, batches};
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_proto::v1::{
     BatchState, BroadcastState, ChangeSinceBackup, ChangedDefinition, HealthProblem,
 };
 
-pub(super) fn paused(state: &CatalogState) -> Vec<HealthProblem> {
+pub(super) fn paused_notices(state: &CatalogState) -> Vec<HealthProblem> {
     let Some(restored) = &state.restored_consent else {
         return Vec::new();
     };
@@ -44,7 +44,7 @@ pub(super) fn paused(state: &CatalogState) -> Vec<HealthProblem> {
     for one in state.journeys.values().filter(|journey| !journey.deleted) {
         if one.entries_wait && (is_resending || one.state_position <= restored.catalog_start) {
             add("journey", &one.journey, &one.workspace, "", "activate");
-        } else if is_resending && state_from(one.state) != JourneyState::Active {
+        } else if is_resending && journey_state_from_proto(one.state) != JourneyState::Active {
             let note = "it refuses entries, including resent ones";
             add("journey", &one.journey, &one.workspace, note, "activate");
         }
@@ -56,11 +56,11 @@ pub(super) fn paused(state: &CatalogState) -> Vec<HealthProblem> {
         }
     }
 
-    found.extend(state.cluster.undecided().map(undecided));
+    found.extend(state.cluster.undecided().map(undecided_notice));
     found
 }
 
-fn undecided(definition: &ChangedDefinition) -> HealthProblem {
+fn undecided_notice(definition: &ChangedDefinition) -> HealthProblem {
     let ChangedDefinition { kind, workspace, name, .. } = definition;
     let (what, remedy) = match definition.change() {
         ChangeSinceBackup::Deleted => ("deleted", "delete"),

@@ -1,7 +1,7 @@
 //! Reports pauses of outgoing messages, so that none is forgotten.
 
 use super::problems::Kind;
-use sojourn_engine::access::EVERYWHERE;
+use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::catalog::sending::describe;
 use sojourn_proto::v1::{HealthProblem, SendingPause};
 
@@ -20,7 +20,7 @@ pub(super) fn problem(pause: &SendingPause) -> HealthProblem {
         );
     }
     let flag = match pause.workspace.as_str() {
-        EVERYWHERE => "--cluster".to_owned(),
+        ALL_WORKSPACES => "--cluster".to_owned(),
         workspace => format!("--workspace {workspace}"),
     };
     Kind::SendingPaused.notice(

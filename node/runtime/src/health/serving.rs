@@ -1,7 +1,7 @@
 //! Problems of nodes that are running but cannot serve well: slow or stalled disks, broken links
 //! and owners that requests cannot reach.
 
-use super::listed;
+use super::format_numbered_list;
 use super::problems::{Kind, Problems, id, label};
 use sojourn_proto::node_names::NodeNames;
 use sojourn_proto::v1::HealthLevel::{Degraded, Notice, Unavailable};
@@ -20,18 +20,18 @@ pub(super) fn check(status: &ClusterStatus, problems: &mut Problems) {
                 "check its disk and kernel log; the node exits after `limits.disk_stall_seconds`",
             );
         } else if node.slow || node.lagging {
-            slow(node, problems);
+            check_slow(node, problems);
         }
         if node.cut_off {
-            cut_off(node, status, problems);
+            check_cut_off(node, status, problems);
         } else {
-            broken_links(node, status, problems);
+            check_broken_links(node, status, problems);
         }
-        unreachable_owner(node, status, problems);
+        check_unreachable_owner(node, status, problems);
     }
 }
 
-fn slow(node: &NodeStatus, problems: &mut Problems) {
+fn check_slow(node: &NodeStatus, problems: &mut Problems) {
     let (level, how) = if node.lagging {
         (Degraded, "much slower than the others, so it hands over its shards")
     } else {
@@ -47,14 +47,14 @@ fn address(node: &NodeStatus) -> &str {
     node.info.as_ref().map_or("", |info| &info.peer)
 }
 
-fn cut_off(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
+fn check_cut_off(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
     let callers: Vec<u64> = status
         .nodes
         .iter()
         .filter(|other| other.broken_links.contains(&id(node)))
         .map(id)
         .collect();
-    let names = NodeNames::of(status);
+    let names = NodeNames::from_status(status);
 
     let mut text = format!("{} is running but cut off from the majority", label(node));
     if !callers.is_empty() {
@@ -67,7 +67,7 @@ fn cut_off(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
     problems.add(Kind::NodeCutOff, Degraded, text, advice);
 }
 
-fn broken_links(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
+fn check_broken_links(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
     for other in status.nodes.iter().filter(|other| !other.cut_off) {
         let has_detour = node.detours.contains(&id(other));
         if !has_detour && !node.broken_links.contains(&id(other)) {
@@ -83,7 +83,7 @@ fn broken_links(node: &NodeStatus, status: &ClusterStatus, problems: &mut Proble
     }
 }
 
-fn unreachable_owner(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
+fn check_unreachable_owner(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
     let why = match (node.disk_stalled, node.reachable) {
         (true, _) => "its disk has stalled",
         (false, false) => "this node cannot forward requests to it",
@@ -96,7 +96,7 @@ fn unreachable_owner(node: &NodeStatus, status: &ClusterStatus, problems: &mut P
         .map(|shard| shard.shard)
         .collect();
     let (level, what) = if !owned.is_empty() {
-        (Unavailable, listed("shard", &owned))
+        (Unavailable, format_numbered_list("shard", &owned))
     } else if status.catalog_owner == id(node) {
         (Degraded, "the catalog".to_owned())
     } else {

@@ -1,19 +1,19 @@
 //! Warns before an application's token expires.
 
 use super::problems::{Kind, date};
-use sojourn_engine::access::{AccessState, EVERYWHERE};
+use sojourn_engine::access::{ALL_WORKSPACES, AccessState};
 use sojourn_proto::stored::Credential;
 use sojourn_proto::v1::HealthProblem;
 use std::collections::BTreeMap;
 
-const DAY: i64 = 86_400_000_000;
+const DAY_MICROS: i64 = 86_400_000_000;
 /// A token is reported for this long before and after its expiry.
-const WARNING: i64 = 14 * DAY;
+const WARNING_WINDOW_MICROS: i64 = 14 * DAY_MICROS;
 /// A token counts as in use for this long, which covers a quarterly job.
-const IN_USE: i64 = 100 * DAY;
+const IN_USE_WINDOW_MICROS: i64 = 100 * DAY_MICROS;
 
 /// These are notices, so that a workspace's token cannot fail an operator's health checks.
-pub(super) fn expiring(access: &AccessState, now: i64) -> Vec<HealthProblem> {
+pub(super) fn expiry_notices(access: &AccessState, now: i64) -> Vec<HealthProblem> {
     // A pipeline that creates a token for each run gives them all the same label.
     let mut newest = BTreeMap::<(u64, &str), i64>::new();
     for token in access.credentials().filter(|token| token.last_used_at.is_some()) {
@@ -22,12 +22,13 @@ pub(super) fn expiring(access: &AccessState, now: i64) -> Vec<HealthProblem> {
     }
 
     let warn = |token: &Credential| {
-        let expires_at =
-            token.expires_at.filter(|at| (now - WARNING..now + WARNING).contains(at))?;
-        let used_at = token.last_used_at.filter(|at| now - at < IN_USE)?;
+        let expires_at = token
+            .expires_at
+            .filter(|at| (now - WARNING_WINDOW_MICROS..now + WARNING_WINDOW_MICROS).contains(at))?;
+        let used_at = token.last_used_at.filter(|at| now - at < IN_USE_WINDOW_MICROS)?;
         let principal = access.principal(token.principal).filter(|p| !p.disabled)?;
         let scope = match principal.account.as_ref()?.workspace.as_str() {
-            EVERYWHERE => "--cluster".to_owned(),
+            ALL_WORKSPACES => "--cluster".to_owned(),
             workspace => format!("--workspace {workspace}"),
         };
 
@@ -67,9 +68,9 @@ mod tests {
     fn an_expiring_token_is_reported_until_its_replacement_takes_over() {
         let token = |created: i64, used: Option<i64>| Credential {
             id: created.to_string(),
-            created_at: created * DAY,
-            expires_at: Some((created + 90) * DAY),
-            last_used_at: used.map(|day| day * DAY),
+            created_at: created * DAY_MICROS,
+            expires_at: Some((created + 90) * DAY_MICROS),
+            last_used_at: used.map(|day| day * DAY_MICROS),
             ..Default::default()
         };
 
@@ -92,7 +93,11 @@ mod tests {
                 credentials: vec![token(0, old), token(80, new)],
                 ..Default::default()
             }));
-            assert_eq!(expiring(&access, today * DAY).len(), expected, "{old:?} {new:?} {today}");
+            assert_eq!(
+                expiry_notices(&access, today * DAY_MICROS).len(),
+                expected,
+                "{old:?} {new:?} {today}"
+            );
         }
     }
 }

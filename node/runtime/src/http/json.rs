@@ -29,12 +29,12 @@ use std::sync::{Arc, OnceLock};
 use tonic::{Code, Status};
 use tower::ServiceExt;
 
-const DOCUMENT: &str = "/api/v1/openapi.json";
+const OPENAPI_PATH: &str = "/api/v1/openapi.json";
 
 /// The size limit for a request body.
-const BODY_BYTES: usize = limits::BATCH_BYTES;
+const MAX_BODY_BYTES: usize = limits::MAX_BATCH_BYTES;
 /// Larger messages are converted on a blocking thread, so that they cannot delay heartbeats.
-const INLINE_BYTES: usize = 64 << 10;
+const MAX_INLINE_CONVERSION_BYTES: usize = 64 << 10;
 /// A gRPC message starts with a compression flag and its length.
 const FRAME_HEADER_BYTES: usize = 5;
 
@@ -57,8 +57,8 @@ pub fn routes(registry: &Registry<'_>) -> Router {
         document: OnceLock::new(),
     };
     Router::new()
-        .route(DOCUMENT, get(document))
-        .route("/api/{*operation}", any(call))
+        .route(OPENAPI_PATH, get(document))
+        .route("/api/{*operation}", any(handle_call))
         .with_state(Arc::new(state))
 }
 
@@ -68,9 +68,9 @@ async fn document(State(json): State<Arc<JsonApi>>) -> Response {
     ([(header::CONTENT_TYPE, JSON)], document).into_response()
 }
 
-async fn call(State(json): State<Arc<JsonApi>>, request: Request) -> Response {
+async fn handle_call(State(json): State<Arc<JsonApi>>, request: Request) -> Response {
     let (parts, body) = request.into_parts();
-    let Some(operation) = json.operations.at(parts.uri.path()) else {
+    let Some(operation) = json.operations.find(parts.uri.path()) else {
         return error::response(&unknown_operation(&json.operations, parts.uri.path()));
     };
     if parts.method != Method::POST {
@@ -86,10 +86,10 @@ async fn call(State(json): State<Arc<JsonApi>>, request: Request) -> Response {
         return error::response(&status);
     }
 
-    let body = match Limited::new(body, BODY_BYTES).collect().await {
+    let body = match Limited::new(body, MAX_BODY_BYTES).collect().await {
         Ok(body) => body.to_bytes(),
         Err(error) if error.is::<LengthLimitError>() => {
-            let text = format!("the body is larger than {} MiB", BODY_BYTES >> 20);
+            let text = format!("the body is larger than {} MiB", MAX_BODY_BYTES >> 20);
             let status = errors::with_reason(Code::InvalidArgument, "too_large", text);
             return (StatusCode::PAYLOAD_TOO_LARGE, error::response(&status)).into_response();
         }
@@ -111,12 +111,12 @@ async fn transcode(
 
     let Ok(response) = services.oneshot(grpc_request(operation, parts, &message)?).await;
     let (head, body) = response.into_parts();
-    let body = body.collect().await.map_err(internal)?;
+    let body = body.collect().await.map_err(internal_error)?;
 
     // An error arrives in the headers, and success in the trailers.
     let status = Status::from_header_map(&head.headers)
         .or_else(|| Status::from_header_map(body.trailers()?))
-        .ok_or_else(|| internal("the RPC returned no status"))?;
+        .ok_or_else(|| internal_error("the RPC returned no status"))?;
     if status.code() != Code::Ok {
         return Err(status);
     }
@@ -124,7 +124,7 @@ async fn transcode(
     let output = operation.method.output();
     let json = convert(body.to_bytes(), move |frame| {
         let message = frame.get(FRAME_HEADER_BYTES..).unwrap_or_default();
-        response::to_json(output, message).map_err(internal)
+        response::to_json(output, message).map_err(internal_error)
     });
     let mut headers = HeaderMap::new();
     headers.insert(header::CONTENT_TYPE, JSON);
@@ -136,10 +136,10 @@ async fn convert(
     input: Bytes,
     conversion: impl FnOnce(&[u8]) -> Result<Vec<u8>, Status> + Send + 'static,
 ) -> Result<Vec<u8>, Status> {
-    if input.len() <= INLINE_BYTES {
+    if input.len() <= MAX_INLINE_CONVERSION_BYTES {
         return conversion(&input);
     }
-    tokio::task::spawn_blocking(move || conversion(&input)).await.map_err(internal)?
+    tokio::task::spawn_blocking(move || conversion(&input)).await.map_err(internal_error)?
 }
 
 fn grpc_request(
@@ -153,24 +153,24 @@ fn grpc_request(
     }
     let grpc = HeaderValue::from_static("application/grpc");
     headers.insert(header::CONTENT_TYPE, grpc);
-    if let Some(seconds) = timeout(parts.uri.query().unwrap_or_default())? {
-        let timeout = HeaderValue::try_from(format!("{seconds}S")).map_err(internal)?;
+    if let Some(seconds) = parse_timeout(parts.uri.query().unwrap_or_default())? {
+        let timeout = HeaderValue::try_from(format!("{seconds}S")).map_err(internal_error)?;
         headers.insert("grpc-timeout", timeout);
     }
     // HTTP/2 carries the host in the URI, so only the path is replaced.
     let mut uri = parts.uri.into_parts();
-    uri.path_and_query = Some(operation.grpc_path.parse().map_err(internal)?);
-    parts.uri = uri.try_into().map_err(internal)?;
+    uri.path_and_query = Some(operation.grpc_path.parse().map_err(internal_error)?);
+    parts.uri = uri.try_into().map_err(internal_error)?;
 
-    let length = u32::try_from(message.len()).map_err(internal)?;
+    let length = u32::try_from(message.len()).map_err(internal_error)?;
     let frame = [&[0][..], &length.to_be_bytes(), message].concat();
     Ok(Request::from_parts(parts, Body::from(frame)))
 }
 
 /// Reads `timeout`, the only query parameter. Others are refused, because ignoring `?workspace=`
 /// would act on the wrong one.
-fn timeout(query: &str) -> Result<Option<u64>, Status> {
-    let allowed = 1..=limits::DEADLINE_MAX.as_secs();
+fn parse_timeout(query: &str) -> Result<Option<u64>, Status> {
+    let allowed = 1..=limits::MAX_REQUEST_DEADLINE.as_secs();
     let mut timeout = None;
     for (name, value) in form_urlencoded::parse(query.as_bytes()) {
         if name != "timeout" {
@@ -188,14 +188,14 @@ fn timeout(query: &str) -> Result<Option<u64>, Status> {
 
 fn unknown_operation(operations: &Operations, path: &str) -> Status {
     let paths = operations.all().map(|operation| operation.path.as_str());
-    let hint = match schema::closest(path, paths) {
-        Some(path) => format!("did you mean {path}? {DOCUMENT} lists them all"),
-        None => format!("{DOCUMENT} lists them all"),
+    let hint = match schema::closest_name(path, paths) {
+        Some(path) => format!("did you mean {path}? {OPENAPI_PATH} lists them all"),
+        None => format!("{OPENAPI_PATH} lists them all"),
     };
     let text = format!("unknown operation; {hint}");
     errors::with_reason(Code::NotFound, "unknown_operation", text)
 }
 
-fn internal(error: impl std::fmt::Display) -> Status {
+fn internal_error(error: impl std::fmt::Display) -> Status {
     Status::internal(format!("cannot convert between JSON and gRPC: {error}"))
 }

@@ -12,12 +12,12 @@ use tower::ServiceExt;
 /// Until the pages are set, `/health` succeeds and every other path reports that the node is
 /// starting.
 #[derive(Clone, Default)]
-pub struct LatePages {
+pub struct DeferredPages {
     pages: Arc<OnceLock<Router>>,
     waits: Arc<AtomicBool>,
 }
 
-impl LatePages {
+impl DeferredPages {
     /// The routes to serve as soon as the port opens.
     pub fn routes(&self) -> Router {
         let late = self.clone();
@@ -40,11 +40,11 @@ impl LatePages {
             return answered.unwrap_or_else(|never| match never {});
         }
         if request.uri().path() == "/health" {
-            return super::ALIVE.into_response();
+            return super::HEALTH_BODY.into_response();
         }
         let again = [(header::RETRY_AFTER, "1")];
         let text = if self.waits.load(Ordering::Relaxed) {
-            format!("{}\n", crate::identity::newcomer::WAITS)
+            format!("{}\n", crate::identity::newcomer::WAITING_MESSAGE)
         } else {
             "this node is starting\n".to_owned()
         };

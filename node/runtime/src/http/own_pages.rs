@@ -16,32 +16,35 @@ use url::{Origin, Url};
 
 /// The refusal's message. The page may well be the console, opened at an address that this server
 /// does not know.
-const REFUSED: &str = "this request came from another site's page, or from an address that this server does not \
+const CROSS_SITE_MESSAGE: &str = "this request came from another site's page, or from an address that this server does not \
                        recognise: set listen.console_url to the console's exact URL, including its scheme and port, or \
                        open the console at localhost or at one of this server's IP addresses";
 
 /// Refuses cross-site requests with 403.
 #[derive(Clone, Debug)]
-pub struct OwnPages {
+pub struct SameOriginLayer {
     /// This server's host names, in addition to loopback and IP addresses.
     names: Arc<[String]>,
     /// The origin of the console's configured URL. A proxy in front of it may send any `Host`.
     console: Option<Arc<str>>,
 }
 
-impl OwnPages {
+impl SameOriginLayer {
     /// With the host names or URLs under which this server is known.
-    pub fn new<'a>(named: impl IntoIterator<Item = Option<&'a str>>) -> OwnPages {
+    pub fn new<'a>(named: impl IntoIterator<Item = Option<&'a str>>) -> SameOriginLayer {
         let host = |name: &str| {
             let name = name.split_once("://").map_or(name, |(_, rest)| rest);
             let authority = name.split('/').next()?.parse::<Authority>().ok()?;
             Some(authority.host().to_ascii_lowercase())
         };
-        OwnPages { names: named.into_iter().flatten().filter_map(host).collect(), console: None }
+        SameOriginLayer {
+            names: named.into_iter().flatten().filter_map(host).collect(),
+            console: None,
+        }
     }
 
     /// Also admits the pages at this URL.
-    pub fn with_console(mut self, url: Option<&str>) -> OwnPages {
+    pub fn with_console(mut self, url: Option<&str>) -> SameOriginLayer {
         let url = url.and_then(|url| Url::parse(url).ok());
         let origin = url.map(|url| url.origin()).filter(Origin::is_tuple);
         self.console = origin.map(|origin| origin.ascii_serialization().into());
@@ -60,7 +63,7 @@ impl OwnPages {
         let Some(origin) = headers.get(header::ORIGIN) else {
             // The request is not from a browser, or the browser reports it as our own. In that
             // case, the host name must be ours too.
-            return site.is_none() || host.is_some_and(|host| self.is_own(host));
+            return site.is_none() || host.is_some_and(|host| self.is_own_host(host));
         };
         let origin = origin.to_str().unwrap_or_default();
         if self.console.as_deref() == Some(origin) {
@@ -70,13 +73,13 @@ impl OwnPages {
         // The origin must match the host, and the host must be one of our names, to prevent DNS
         // rebinding.
         match (from, host) {
-            (Some(from), Some(host)) => from.eq_ignore_ascii_case(host) && self.is_own(host),
+            (Some(from), Some(host)) => from.eq_ignore_ascii_case(host) && self.is_own_host(host),
             _ => false,
         }
     }
 
     /// Whether host:port is this server: a loopback name, a bare IP address, or what is advertised.
-    fn is_own(&self, host: &str) -> bool {
+    fn is_own_host(&self, host: &str) -> bool {
         let Ok(authority) = host.parse::<Authority>() else {
             return false;
         };
@@ -89,22 +92,22 @@ impl OwnPages {
     }
 }
 
-impl<S> Layer<S> for OwnPages {
-    type Service = Guarded<S>;
+impl<S> Layer<S> for SameOriginLayer {
+    type Service = SameOriginService<S>;
 
-    fn layer(&self, inner: S) -> Guarded<S> {
-        Guarded { inner, pages: self.clone() }
+    fn layer(&self, inner: S) -> SameOriginService<S> {
+        SameOriginService { inner, pages: self.clone() }
     }
 }
 
-/// A service behind [`OwnPages`].
+/// A service behind [`SameOriginLayer`].
 #[derive(Clone, Debug)]
-pub struct Guarded<S> {
+pub struct SameOriginService<S> {
     inner: S,
-    pages: OwnPages,
+    pages: SameOriginLayer,
 }
 
-impl<S, B, R: Default> Service<Request<B>> for Guarded<S>
+impl<S, B, R: Default> Service<Request<B>> for SameOriginService<S>
 where
     S: Service<Request<B>, Response = Response<R>>,
 {
@@ -128,7 +131,7 @@ where
         *refused.status_mut() = StatusCode::FORBIDDEN;
         // gRPC's PERMISSION_DENIED
         let status = HeaderValue::from_static("7");
-        let why = HeaderValue::from_static(REFUSED);
+        let why = HeaderValue::from_static(CROSS_SITE_MESSAGE);
         refused.headers_mut().insert("grpc-status", status);
         refused.headers_mut().insert("grpc-message", why);
         Either::Right(ready(Ok(refused)))

@@ -64,7 +64,7 @@ pub fn open(
 ) -> Result<(Arc<Introductions>, Arc<PeerTransport>), NodeError> {
     let mut file = peers_file::read(&folder.dir);
     if !file.refusal.is_empty() {
-        return Err(NodeError::of_refusal(file.refusal, NodeError::Refused));
+        return Err(NodeError::from_refusal(file.refusal, NodeError::Refused));
     }
     peers_file::check_identity(&file, folder)?;
     file.node = folder.node;
@@ -73,17 +73,17 @@ pub fn open(
     // Real processes get random IDs. Simulations number theirs.
     #[allow(clippy::disallowed_methods)]
     let start = rand::random::<u64>().max(1);
-    let admission = Arc::new(Admission::of(start));
+    let admission = Arc::new(Admission::new(start));
     let config = PeerConfig {
         node: folder.node,
         cluster: folder.cluster.clone(),
         admission: admission.clone(),
         ..config
     };
-    let transport = PeerTransport::on(config, listener).map_err(NodeError::Open)?;
+    let transport = PeerTransport::from_listener(config, listener).map_err(NodeError::Open)?;
     peers_file::add_start(&mut file.starts, start, address.to_owned());
-    peers_file::write(&folder.dir, &file).map_err(|e| folder.not_written(&e))?;
-    let env = Arc::new(Real {
+    peers_file::write(&folder.dir, &file).map_err(|e| folder.write_error(&e))?;
+    let env = Arc::new(RealEnv {
         transport: transport.clone(),
         dir: folder.dir.clone(),
         level: folder.level.clone(),
@@ -98,13 +98,13 @@ pub fn open(
     Ok((Introductions::new(process, file, env), transport))
 }
 
-struct Real {
+struct RealEnv {
     transport: Arc<PeerTransport>,
     dir: PathBuf,
     level: Arc<FolderLevel>,
 }
 
-impl Env for Real {
+impl Env for RealEnv {
     fn connect(&self, address: &str) -> Option<Arc<dyn Connection>> {
         Some(Arc::new(self.transport.channel_to(address).ok()?))
     }
@@ -153,6 +153,6 @@ impl Roster for Catalog {
     }
 
     fn is_unused(&self) -> bool {
-        self.newest().workspaces.is_empty()
+        self.newest_view().workspaces.is_empty()
     }
 }

@@ -2,7 +2,7 @@
 //! any sign of an existing one.
 
 use super::env::Connection;
-use super::{address_of, cause, who_is};
+use super::{address_of, describe_failure, fetch_identity};
 use parking_lot::Mutex;
 use sojourn_proto::cluster::{self as wire, Introduction};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,26 +12,26 @@ use tonic::Code;
 
 /// How long a node listens before it creates a cluster. An existing cluster calls a missing member
 /// four times a second, with a one-second connection timeout.
-const LISTEN_FOR: Duration = Duration::from_millis(1_500);
+const LISTEN_PERIOD: Duration = Duration::from_millis(1_500);
 
 /// A process without a cluster.
 pub struct Founder {
     /// Lets the process recognise itself among the seed addresses.
     id: u64,
-    beginning: AtomicBool,
+    is_creating_cluster: AtomicBool,
     /// When a cluster last looked for a member here, and the peer address of the caller if it gave
     /// one.
-    called: Mutex<(Option<Instant>, Option<String>)>,
+    last_member_call: Mutex<(Option<Instant>, Option<String>)>,
     /// The end of the listening period.
-    listened: Instant,
+    listen_until: Instant,
 }
 
 /// The reason why a cluster cannot be created.
-pub enum Obstacle {
+pub enum FoundingError {
     /// A cluster already exists.
-    Cluster(String),
+    ClusterExists(String),
     /// A cluster may already exist.
-    Unknown(String),
+    ClusterMayExist(String),
 }
 
 impl Founder {
@@ -39,15 +39,15 @@ impl Founder {
     pub fn new(id: u64) -> Founder {
         Founder {
             id,
-            beginning: AtomicBool::new(false),
-            called: Mutex::default(),
-            listened: Instant::now() + LISTEN_FOR,
+            is_creating_cluster: AtomicBool::new(false),
+            last_member_call: Mutex::default(),
+            listen_until: Instant::now() + LISTEN_PERIOD,
         }
     }
 
     /// A cluster has asked for the status of a member at this address.
-    pub fn called_as_member(&self) {
-        self.called.lock().0 = Some(Instant::now());
+    pub fn note_member_call(&self) {
+        self.last_member_call.lock().0 = Some(Instant::now());
     }
 
     /// Each node declares its intent before it asks the others, so at most one of two concurrent
@@ -55,17 +55,24 @@ impl Founder {
     ///
     /// # Errors
     /// There is a cluster, or may be one.
-    pub async fn may_begin(&self, seeds: &[(String, impl Connection)]) -> Result<(), Obstacle> {
-        tokio::time::sleep_until(self.listened).await;
-        self.beginning.store(true, Ordering::SeqCst);
-        let found = self.look_around(seeds).await;
-        self.beginning.store(found.is_ok(), Ordering::SeqCst);
+    pub async fn check_may_create_cluster(
+        &self,
+        seeds: &[(String, impl Connection)],
+    ) -> Result<(), FoundingError> {
+        tokio::time::sleep_until(self.listen_until).await;
+        self.is_creating_cluster.store(true, Ordering::SeqCst);
+        let found = self.check_no_cluster_exists(seeds).await;
+        self.is_creating_cluster.store(found.is_ok(), Ordering::SeqCst);
         found
     }
 
-    async fn look_around(&self, seeds: &[(String, impl Connection)]) -> Result<(), Obstacle> {
+    async fn check_no_cluster_exists(
+        &self,
+        seeds: &[(String, impl Connection)],
+    ) -> Result<(), FoundingError> {
         let answers =
-            futures::future::join_all(seeds.iter().map(|(_, channel)| who_is(channel))).await;
+            futures::future::join_all(seeds.iter().map(|(_, channel)| fetch_identity(channel)))
+                .await;
 
         let mut found = Ok(());
         for ((address, _), answer) in seeds.iter().zip(answers) {
@@ -80,22 +87,24 @@ impl Founder {
                     format!("{address} runs an earlier version")
                 }
                 Err(status) => {
-                    found = Err(Obstacle::Unknown(format!(
+                    found = Err(FoundingError::ClusterMayExist(format!(
                         "{address} is not responding, and may belong to a cluster ({})",
-                        cause(&status)
+                        describe_failure(&status)
                     )));
                     continue;
                 }
             };
-            return Err(Obstacle::Cluster(why));
+            return Err(FoundingError::ClusterExists(why));
         }
 
-        match &*self.called.lock() {
-            (Some(at), from) if at.elapsed() < LISTEN_FOR * 2 => Err(Obstacle::Cluster(format!(
-                "a running cluster expects one of its nodes at this address; if this node has lost its disk, start it \
+        match &*self.last_member_call.lock() {
+            (Some(at), from) if at.elapsed() < LISTEN_PERIOD * 2 => {
+                Err(FoundingError::ClusterExists(format!(
+                    "a running cluster expects one of its nodes at this address; if this node has lost its disk, start it \
                  with --join {}",
-                from.as_deref().unwrap_or("and the peer address of another node")
-            ))),
+                    from.as_deref().unwrap_or("and the peer address of another node")
+                )))
+            }
             _ => found,
         }
     }
@@ -103,11 +112,12 @@ impl Founder {
     /// Answers a process that introduces itself.
     pub fn answer(&self, other: &Introduction) -> Introduction {
         if other.expected != 0 {
-            *self.called.lock() = (Some(Instant::now()), Some(address_of(other).to_owned()));
+            *self.last_member_call.lock() =
+                (Some(Instant::now()), Some(address_of(other).to_owned()));
         }
         Introduction {
             starts: vec![wire::Start { id: self.id, ..Default::default() }],
-            beginning: self.beginning.load(Ordering::SeqCst),
+            beginning: self.is_creating_cluster.load(Ordering::SeqCst),
             ..Introduction::default()
         }
     }

@@ -4,7 +4,7 @@
 //! Both sides reach the same verdict, whichever one called.
 
 use super::env::Env;
-use super::{address_of, peers_file, who_is};
+use super::{address_of, fetch_identity, peers_file};
 use crate::membership::{join, level};
 use crate::node_error::NodeError;
 use crate::serve;
@@ -83,7 +83,7 @@ fn start_of(known: &[KnownNode], node: NodeId) -> Option<&Start> {
     known.iter().find(|known| known.node == node)?.start.as_ref()
 }
 
-fn runs_already(node: NodeId, address: &str) -> String {
+fn already_running_message(node: NodeId, address: &str) -> String {
     format!(
         "node {node} is already running at {address}, and this directory is a copy of its data; to test a copy, restore \
          it as a separate cluster: `sojourn restore COPY --data NEW`"
@@ -110,26 +110,28 @@ impl Introductions {
     }
 
     /// Waits until this process is refused, for example as a stale copy.
-    pub async fn refused(&self) -> NodeError {
+    pub async fn wait_for_refusal(&self) -> NodeError {
         let mut refusals = self.refusal.subscribe();
         let refusal = refusals.wait_for(Option::is_some).await;
         match refusal.ok().and_then(|refusal| refusal.clone()) {
             Some(Refusal { why, witness: Some(witness) }) => NodeError::OlderCopy { why, witness },
-            Some(Refusal { why, witness: None }) => NodeError::of_refusal(why, NodeError::Refused),
+            Some(Refusal { why, witness: None }) => {
+                NodeError::from_refusal(why, NodeError::Refused)
+            }
             None => NodeError::Refused(String::new()),
         }
     }
 
     /// Records a node's address from the catalog. An address at which it was met takes precedence,
     /// because the catalog cannot be updated until a majority has reconnected.
-    pub fn listed_at(&self, node: NodeId, address: String) {
+    pub fn set_catalog_address(&self, node: NodeId, address: String) {
         let seen = self.seen.lock();
         let address = seen.met.get(&node).cloned().unwrap_or(address);
         self.env.set_address(node, Some(address));
     }
 
     /// Marks a node as unreachable, so that the search looks for it.
-    pub fn lost(&self, node: NodeId) {
+    pub fn mark_unreachable(&self, node: NodeId) {
         if self.seen.lock().lost.insert(node) {
             self.news.notify_one();
         }
@@ -141,7 +143,7 @@ impl Introductions {
     }
 
     /// This process's introduction.
-    pub(super) fn own(&self) -> Introduction {
+    pub(super) fn own_introduction(&self) -> Introduction {
         let file = self.file.lock();
         Introduction {
             cluster: self.cluster.clone(),
@@ -156,26 +158,27 @@ impl Introductions {
 
     /// Checks a process of this cluster, and its record of this one. Returns why it must stop, if
     /// only this side can tell.
-    pub(super) async fn meet(&self, other: &Introduction) -> Option<String> {
+    pub(super) async fn check_peer(&self, other: &Introduction) -> Option<String> {
         let start = other.starts.last()?;
         if start.id == self.start {
             return None;
         }
         // Tell it now, because it may be unable to open its catalog without the other nodes.
         if self.seen.lock().removed.contains(&other.node) {
-            return Some(join::removed(other.node));
+            return Some(join::removal_message(other.node));
         }
 
-        let own = self.own();
+        let own = self.own_introduction();
         let is_elder = other.uptime_ms > own.uptime_ms;
         if other.node == self.me {
             if is_elder {
-                self.refuse(runs_already(self.me, &start.peer), false).await;
+                self.refuse(already_running_message(self.me, &start.peer), false).await;
             }
             return None;
         }
 
-        if let Err(why) = level::admit(level::supported_by(other.level), self.env.required_level())
+        if let Err(why) =
+            level::admit(level::supported_level(other.level), self.env.required_level())
         {
             tracing::warn!(
                 node = other.node,
@@ -188,14 +191,14 @@ impl Introductions {
         let seen = start_of(&own.known, other.node);
         let twin = match seen {
             Some(seen) if seen.id != start.id && seen.peer != start.peer => {
-                self.twin_at(&seen.peer, other.node, start.id).await
+                self.detect_duplicate_at(&seen.peer, other.node, start.id).await
             }
             _ => None,
         };
-        let is_sound =
-            twin.is_none() && seen.is_none_or(|seen| peers_file::continues(&other.starts, seen));
+        let is_sound = twin.is_none()
+            && seen.is_none_or(|seen| peers_file::includes_start(&other.starts, seen));
 
-        match self.objection_of(other, &own) {
+        match self.refusal_from(other, &own) {
             // Copies that meet each other first disagree with the live nodes about their starts.
             // The live nodes have run for longer, so they win.
             Some(refusal) if is_sound || is_elder => self.stop(refusal, false).await,
@@ -210,12 +213,12 @@ impl Introductions {
     }
 
     /// Why another process would refuse this one.
-    fn objection_of(&self, other: &Introduction, own: &Introduction) -> Option<Refusal> {
+    fn refusal_from(&self, other: &Introduction, own: &Introduction) -> Option<Refusal> {
         if !other.refusal.is_empty() {
             return Some(Refusal { why: other.refusal.clone(), witness: None });
         }
         let seen = start_of(&other.known, self.me)?;
-        if peers_file::continues(&own.starts, seen) {
+        if peers_file::includes_start(&own.starts, seen) {
             return None;
         }
 
@@ -230,11 +233,16 @@ impl Introductions {
     }
 
     /// The refusal for a process of `node`, if another one answers at this address.
-    pub(super) async fn twin_at(&self, address: &str, node: NodeId, start: u64) -> Option<String> {
-        let there = who_is(&*self.env.connect(address)?).await.ok()?;
+    pub(super) async fn detect_duplicate_at(
+        &self,
+        address: &str,
+        node: NodeId,
+        start: u64,
+    ) -> Option<String> {
+        let there = fetch_identity(&*self.env.connect(address)?).await.ok()?;
         let is_twin =
             there.cluster == self.cluster && there.node == node && there.starts.last()?.id != start;
-        is_twin.then(|| runs_already(node, address))
+        is_twin.then(|| already_running_message(node, address))
     }
 
     async fn admit(&self, other: &Introduction, start: &Start) {
@@ -243,7 +251,7 @@ impl Introductions {
         let before = start_of(&file.known, other.node).cloned();
         // Another process may have been admitted during the check.
         let is_overtaken =
-            before.as_ref().is_some_and(|seen| !peers_file::continues(&other.starts, seen));
+            before.as_ref().is_some_and(|seen| !peers_file::includes_start(&other.starts, seen));
         if is_overtaken || self.refusal.borrow().is_some() {
             return;
         }
@@ -287,7 +295,7 @@ impl Introductions {
 
     /// Increments the beat count, so that even a copy taken while this process ran can be told from
     /// the original.
-    pub(super) async fn beat(&self) {
+    pub(super) async fn record_heartbeat(&self) {
         let _writing = self.writing.lock().await;
         let mut file = self.file.lock().clone();
         if file.known.is_empty() || self.refusal.borrow().is_some() {
@@ -326,12 +334,16 @@ impl IdentityService {
         let mut refusal = None;
         if other.cluster == this.cluster {
             // Spawned so that a disconnecting caller cannot interrupt the file write.
-            refusal = tokio::spawn(async move { this.meet(&other).await }).await.ok().flatten();
+            refusal =
+                tokio::spawn(async move { this.check_peer(&other).await }).await.ok().flatten();
         } else if other.expected != 0 {
             this.seen.lock().claimed = Some((other, Instant::now()));
             this.news.notify_one();
         }
-        Ok(Response::new(Introduction { refusal: refusal.unwrap_or_default(), ..self.0.own() }))
+        Ok(Response::new(Introduction {
+            refusal: refusal.unwrap_or_default(),
+            ..self.0.own_introduction()
+        }))
     }
 }
 

@@ -2,7 +2,7 @@
 //! `sojourn cluster init` if they have none, or creates one with `--bootstrap` if no other is
 //! detected.
 
-use super::founder::{Founder, Obstacle};
+use super::founder::{Founder, FoundingError};
 use crate::access::first_start;
 use crate::bootstrap::{NodeInfo, Seeds, peer_config};
 use crate::config::Config;
@@ -28,19 +28,19 @@ use tonic::service::Routes;
 use tonic::{Code, Request, Response, Status};
 
 /// The pause between rounds of attempts.
-const PAUSE: Duration = Duration::from_millis(250);
+const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// How long a node tries to join while none of the addresses answers at all.
-const JOIN_WITHIN: Duration = Duration::from_secs(60);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// The response of a node without a cluster. Earlier releases recognise it by these words.
-pub const WAITS: &str = "this node is starting: it is waiting to join a cluster; create a new one with `sojourn cluster init`";
+pub const WAITING_MESSAGE: &str = "this node is starting: it is waiting to join a cluster; create a new one with `sojourn cluster init`";
 
-type InitAnswer = oneshot::Sender<Result<v1::InitResponse, Status>>;
+type InitResponder = oneshot::Sender<Result<v1::InitResponse, Status>>;
 
 /// What a node without a cluster serves.
 #[derive(Clone)]
 struct Newcomer {
     founder: Arc<Founder>,
-    inits: mpsc::Sender<(v1::InitRequest, InitAnswer)>,
+    inits: mpsc::Sender<(v1::InitRequest, InitResponder)>,
 }
 
 /// Assigns the folder to a node. Also returns the join response if it joined an existing cluster.
@@ -48,7 +48,7 @@ struct Newcomer {
 /// # Errors
 /// Nothing says what the folder is for; it would begin a second cluster; no node lets it join; it
 /// cannot be written.
-pub(crate) async fn settle(
+pub(crate) async fn join_or_create_cluster(
     config: &Config,
     new: NewFolder,
     me: &NodeInfo,
@@ -70,8 +70,8 @@ pub(crate) async fn settle(
         )));
     }
 
-    if seeds.is_empty() && !config.may_be_known() {
-        return Ok((new.begin(None, 1, NEWEST_LEVEL)?, None));
+    if seeds.is_empty() && !config.may_be_known_to_cluster() {
+        return Ok((new.initialise(None, 1, NEWEST_LEVEL)?, None));
     }
 
     let (inits, mut asked) = mpsc::channel(1);
@@ -82,42 +82,45 @@ pub(crate) async fn settle(
     let _served = this.serve(config, grpc, peer)?;
     if !seeds.is_empty() {
         // `systemctl start` must return before anyone can run `cluster init`.
-        crate::service_manager::ready("Waiting to join a cluster, or for `sojourn cluster init`");
+        crate::service_manager::notify_ready(
+            "Waiting to join a cluster, or for `sojourn cluster init`",
+        );
     }
 
-    let mut request = me.request(new.join_token()?);
-    let mut until = Instant::now() + JOIN_WITHIN;
+    let mut request = me.join_request(new.join_token()?);
+    let mut until = Instant::now() + JOIN_TIMEOUT;
     let mut reported = String::new();
     loop {
         if config.cluster.bootstrap && !was_member {
-            match this.founder.may_begin(seeds).await {
-                Ok(()) => return Ok((new.begin(None, 1, NEWEST_LEVEL)?, None)),
-                Err(Obstacle::Cluster(why)) if seeds.is_empty() => {
+            match this.founder.check_may_create_cluster(seeds).await {
+                Ok(()) => return Ok((new.initialise(None, 1, NEWEST_LEVEL)?, None)),
+                Err(FoundingError::ClusterExists(why)) if seeds.is_empty() => {
                     return Err(NodeError::Refused(format!(
                         "the data directory {dir} is new, and --bootstrap would create a second cluster: {why}"
                     )));
                 }
                 // The first node often starts alone. The search detects any cluster that responds
                 // later.
-                Err(Obstacle::Unknown(why)) => {
+                Err(FoundingError::ClusterMayExist(why)) => {
                     tracing::warn!(why, "creating a cluster anyway, because of --bootstrap");
-                    return Ok((new.begin(None, 1, NEWEST_LEVEL)?, None));
+                    return Ok((new.initialise(None, 1, NEWEST_LEVEL)?, None));
                 }
-                Err(Obstacle::Cluster(_)) => {}
+                Err(FoundingError::ClusterExists(_)) => {}
             }
         }
 
         let joined = match join::join(seeds, &request).await {
             // An interrupted start was given an ID that has expired since. It has no data to lose.
             Err(error) if error.is_removal() => {
-                request = me.request(new.renew_join_token()?);
+                request = me.join_request(new.renew_join_token()?);
                 continue;
             }
             joined => joined?,
         };
-        let join::NotJoined { why, awaits_cluster } = match joined {
+        let join::JoinFailure { why, awaits_cluster } = match joined {
             Ok(answer) => {
-                let folder = new.begin(Some(answer.cluster.clone()), answer.node, answer.level)?;
+                let folder =
+                    new.initialise(Some(answer.cluster.clone()), answer.node, answer.level)?;
                 tracing::info!(
                     node = answer.node,
                     cluster = answer.cluster,
@@ -129,9 +132,9 @@ pub(crate) async fn settle(
         };
 
         if awaits_cluster {
-            until = Instant::now() + JOIN_WITHIN;
+            until = Instant::now() + JOIN_TIMEOUT;
         } else if Instant::now() > until {
-            let seconds = JOIN_WITHIN.as_secs();
+            let seconds = JOIN_TIMEOUT.as_secs();
             return Err(NodeError::Other(format!(
                 "no node accepted this one within {seconds} s; the last response was: {why}"
             )));
@@ -144,17 +147,17 @@ pub(crate) async fn settle(
             reported = why;
         }
 
-        let Ok(Some((init, answer))) = tokio::time::timeout(PAUSE, asked.recv()).await else {
+        let Ok(Some((init, answer))) = tokio::time::timeout(RETRY_DELAY, asked.recv()).await else {
             continue;
         };
         if init.secure
-            && let Err(why) = rules::enforce(&rules::obstacles(config))
+            && let Err(why) = rules::enforce(&rules::security_problems(config))
         {
             drop(answer.send(Err(with_reason(Code::FailedPrecondition, "refused", why))));
             continue;
         }
 
-        if let Err(obstacle) = this.founder.may_begin(seeds).await {
+        if let Err(obstacle) = this.founder.check_may_create_cluster(seeds).await {
             drop(answer.send(Err(init_error(obstacle))));
             continue;
         }
@@ -162,7 +165,7 @@ pub(crate) async fn settle(
         if init.secure {
             first_start::request_guard(new.dir())?;
         }
-        let folder = new.begin(None, 1, NEWEST_LEVEL)?;
+        let folder = new.initialise(None, 1, NEWEST_LEVEL)?;
         let response = v1::InitResponse {
             cluster: folder.cluster.clone(),
             shards: config.cluster.shards.into(),
@@ -174,14 +177,14 @@ pub(crate) async fn settle(
 }
 
 /// The error that `sojourn cluster init` returns when this node may not create a cluster.
-fn init_error(obstacle: Obstacle) -> Status {
+fn init_error(obstacle: FoundingError) -> Status {
     match obstacle {
-        Obstacle::Cluster(why) => with_reason(
+        FoundingError::ClusterExists(why) => with_reason(
             Code::FailedPrecondition,
             "refused",
             format!("cannot create a cluster: {why}"),
         ),
-        Obstacle::Unknown(why) => {
+        FoundingError::ClusterMayExist(why) => {
             let text =
                 format!("cannot create a cluster until all nodes in --join are running: {why}");
             with_reason(Code::Unavailable, "waiting", text)
@@ -190,13 +193,13 @@ fn init_error(obstacle: Obstacle) -> Status {
 }
 
 /// Duplicates the socket, so that the node can keep serving it afterwards.
-fn share(listener: &TcpListener) -> Result<TcpListener, NodeError> {
+fn duplicate_listener(listener: &TcpListener) -> Result<TcpListener, NodeError> {
     let shared = listener.as_fd().try_clone_to_owned();
     shared.and_then(|fd| TcpListener::from_std(fd.into())).map_err(|e| NodeError::other(&e))
 }
 
-fn waits() -> http::Response<axum::body::Body> {
-    with_reason(Code::Unavailable, "waiting", WAITS).into_http()
+fn waiting_response() -> http::Response<axum::body::Body> {
+    with_reason(Code::Unavailable, "waiting", WAITING_MESSAGE).into_http()
 }
 
 impl Newcomer {
@@ -211,16 +214,17 @@ impl Newcomer {
         let others = move |request: axum::extract::Request| {
             // Nodes of every version poll their members with this RPC.
             if request.uri().path() == "/sojourn.cluster.v1.Nodes/Status" {
-                founder.called_as_member();
+                founder.note_member_call();
             }
-            async { waits() }
+            async { waiting_response() }
         };
         let transport =
-            PeerTransport::on(peer_config(config), share(peer)?).map_err(NodeError::Open)?;
+            PeerTransport::from_listener(peer_config(config), duplicate_listener(peer)?)
+                .map_err(NodeError::Open)?;
         let routes = Routes::from(axum::Router::new().fallback(others));
         transport.serve_only(routes.add_service(IdentityServer::new(self.clone())));
         let settled = CancellationToken::new();
-        let routes = Routes::from(axum::Router::new().fallback(async || waits()))
+        let routes = Routes::from(axum::Router::new().fallback(async || waiting_response()))
             .add_service(v1::setup_server::SetupServer::new(self.clone()));
         let server = tonic::transport::Server::builder().layer(grpc.admission).add_routes(routes);
         let closing = settled.clone().cancelled_owned();
@@ -252,14 +256,14 @@ impl Newcomer {
         &self,
         _: Request<v1::BeginRestoredRequest>,
     ) -> Result<Response<v1::BeginRestoredResponse>, Status> {
-        Err(with_reason(Code::Unavailable, "waiting", WAITS))
+        Err(with_reason(Code::Unavailable, "waiting", WAITING_MESSAGE))
     }
 
     async fn accept_restored(
         &self,
         _: Request<v1::AcceptRestoredRequest>,
     ) -> Result<Response<v1::AcceptRestoredResponse>, Status> {
-        Err(with_reason(Code::Unavailable, "waiting", WAITS))
+        Err(with_reason(Code::Unavailable, "waiting", WAITING_MESSAGE))
     }
 }
 

@@ -11,14 +11,14 @@ use sojourn_proto::cluster::{PeersFile, Start};
 use std::collections::BTreeSet;
 use std::path::Path;
 
-const NAME: &str = "peers";
+const FILE_NAME: &str = "peers";
 /// The number of starts to remember.
-const STARTS: usize = 32;
+const MAX_REMEMBERED_STARTS: usize = 32;
 
 /// Reads the file, which older versions did not write. If it has been lost, nodes that knew this
 /// one refuse it.
 pub fn read(dir: &Path) -> PeersFile {
-    let Ok(text) = std::fs::read(dir.join(NAME)) else {
+    let Ok(text) = std::fs::read(dir.join(FILE_NAME)) else {
         return PeersFile::default();
     };
     let bytes = hex::decode(text.trim_ascii()).unwrap_or_default();
@@ -27,7 +27,7 @@ pub fn read(dir: &Path) -> PeersFile {
         .filter(|(sum, body)| crc32c::crc32c(body).to_be_bytes() == **sum)
         .and_then(|(_, body)| PeersFile::decode(body).ok());
     file.unwrap_or_else(|| {
-        tracing::warn!(file = %dir.join(NAME).display(), "the file is damaged; ignoring it");
+        tracing::warn!(file = %dir.join(FILE_NAME).display(), "the file is damaged; ignoring it");
         PeersFile::default()
     })
 }
@@ -39,7 +39,7 @@ pub fn read(dir: &Path) -> PeersFile {
 pub fn write(dir: &Path, file: &PeersFile) -> std::io::Result<()> {
     let body = file.encode_to_vec();
     let text = format!("{:08x}{}", crc32c::crc32c(&body), hex::encode(&body));
-    write_durably(dir, NAME, &text)
+    write_durably(dir, FILE_NAME, &text)
 }
 
 /// The last known peer addresses of the other nodes.
@@ -62,7 +62,7 @@ pub fn check_identity(file: &PeersFile, folder: &Folder) -> Result<(), NodeError
     }
     Err(NodeError::Open(OpenError::Damaged {
         what: format!(
-            "the files cluster-id and node-id name cluster {:?} and node {}, but the file {NAME} belongs to cluster {:?} \
+            "the files cluster-id and node-id name cluster {:?} and node {}, but the file {FILE_NAME} belongs to cluster {:?} \
              and node {}",
             folder.cluster, folder.node, file.cluster, file.node
         ),
@@ -74,12 +74,12 @@ pub fn check_identity(file: &PeersFile, folder: &Folder) -> Result<(), NodeError
 
 pub fn add_start(starts: &mut Vec<Start>, id: u64, peer: String) {
     let number = starts.last().map_or(1, |last| last.number + 1);
-    starts.drain(..starts.len().saturating_sub(STARTS - 1));
+    starts.drain(..starts.len().saturating_sub(MAX_REMEMBERED_STARTS - 1));
     starts.push(Start { number, id, beats: 0, peer });
 }
 
 /// Whether a folder with these starts still has everything that it had at `seen`.
-pub fn continues(starts: &[Start], seen: &Start) -> bool {
+pub fn includes_start(starts: &[Start], seen: &Start) -> bool {
     // A running process's messages may arrive out of order.
     if starts.last().is_some_and(|running| running.id == seen.id) {
         return true;

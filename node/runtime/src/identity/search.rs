@@ -3,7 +3,7 @@
 
 use super::env::{Connection, Roster};
 use super::introductions::Introductions;
-use super::{ANSWER_WITHIN, address_of, introduce};
+use super::{INTRODUCTION_TIMEOUT, address_of, introduce};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use sojourn_cluster::NodeId;
@@ -15,11 +15,11 @@ use tokio::time::Instant;
 
 /// The polling interval while a node is missing. It must be well below the time that a new node
 /// listens before creating a cluster.
-const MISSING_EVERY: Duration = Duration::from_millis(250);
+const MISSING_NODE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The normal polling interval, which is also the interval between beats.
-const EVERY: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
-pub struct Search {
+pub struct PeerSearch {
     /// Checks the processes that are found.
     pub introductions: Arc<Introductions>,
     /// `cluster.join`.
@@ -35,23 +35,23 @@ pub struct Search {
 struct Candidate {
     /// The member that should be there; 0: any.
     expected: NodeId,
-    every: Duration,
+    interval: Duration,
 }
 
-impl Search {
+impl PeerSearch {
     /// Tries every address once before any replica opens, which catches most stale copies.
-    pub async fn first(&self) {
+    pub async fn probe_all_once(&self) {
         let this = &self.introductions;
         let starts = this.file.lock().starts.clone();
         if let [.., before, now] = starts.as_slice()
             && before.peer != now.peer
-            && let Some(why) = this.twin_at(&before.peer, this.me, this.start).await
+            && let Some(why) = this.detect_duplicate_at(&before.peer, this.me, this.start).await
         {
             return this.refuse(why, false).await;
         }
         let asks = self.candidates().into_iter().filter_map(|(address, candidate)| {
             let channel = this.env.connect(&address)?;
-            Some(self.ask(address, channel, candidate.expected))
+            Some(self.introduce_at(address, channel, candidate.expected))
         });
         futures::future::join_all(asks).await;
     }
@@ -60,35 +60,38 @@ impl Search {
     ///
     /// # Errors
     /// This node should not be a cluster by itself.
-    pub async fn know(&self, catalog: Arc<dyn Roster>) -> Result<(), crate::node_error::NodeError> {
+    pub async fn set_catalog(
+        &self,
+        catalog: Arc<dyn Roster>,
+    ) -> Result<(), crate::node_error::NodeError> {
         self.catalog.get_or_init(|| catalog);
         self.introductions.news.notify_one();
-        let Some((why, forever)) = self.mistake() else {
+        let Some((why, forever)) = self.mistaken_bootstrap_reason() else {
             return Ok(());
         };
         self.introductions.refuse(why, forever).await;
-        Err(self.introductions.refused().await)
+        Err(self.introductions.wait_for_refusal().await)
     }
 
     /// Keeps polling. Never returns.
     pub async fn run(self: Arc<Self>) {
         let beats = async {
             loop {
-                tokio::time::sleep(EVERY).await;
-                self.introductions.beat().await;
+                tokio::time::sleep(POLL_INTERVAL).await;
+                self.introductions.record_heartbeat().await;
             }
         };
-        tokio::join!(beats, self.keep_asking());
+        tokio::join!(beats, self.poll_peers());
     }
 
-    async fn keep_asking(&self) {
+    async fn poll_peers(&self) {
         let this = &self.introductions;
         // Each connection has the time of its last response, or `None` while a request is in
         // flight.
         let mut asked: BTreeMap<String, (Arc<dyn Connection>, Option<Instant>)> = BTreeMap::new();
         let mut asking = FuturesUnordered::new();
         loop {
-            if let Some((why, forever)) = self.mistake() {
+            if let Some((why, forever)) = self.mistaken_bootstrap_reason() {
                 // Keep polling the requests in flight, since they may hold the file's lock.
                 tokio::join!(this.refuse(why, forever), asking.count());
                 return;
@@ -97,12 +100,12 @@ impl Search {
             let candidates = self.candidates();
             asked.retain(|address, _| candidates.contains_key(address));
 
-            let mut pause = EVERY;
+            let mut pause = POLL_INTERVAL;
             for (address, candidate) in candidates {
                 let channel = match asked.get(&address) {
                     Some((_, None)) => continue,
-                    Some((_, Some(at))) if at.elapsed() < candidate.every => {
-                        pause = pause.min(candidate.every.saturating_sub(at.elapsed()));
+                    Some((_, Some(at))) if at.elapsed() < candidate.interval => {
+                        pause = pause.min(candidate.interval.saturating_sub(at.elapsed()));
                         continue;
                     }
                     Some((channel, _)) => Some(channel.clone()),
@@ -110,7 +113,7 @@ impl Search {
                 };
                 if let Some(channel) = channel {
                     asked.insert(address.clone(), (channel.clone(), None));
-                    asking.push(self.ask(address, channel, candidate.expected));
+                    asking.push(self.introduce_at(address, channel, candidate.expected));
                 }
             }
 
@@ -126,7 +129,7 @@ impl Search {
 
     fn candidates(&self) -> BTreeMap<String, Candidate> {
         let this = &self.introductions;
-        let known = this.own().known.into_iter();
+        let known = this.own_introduction().known.into_iter();
         let mut members: Vec<(NodeId, String)> =
             known.filter_map(|known| Some((known.node, known.start?.peer))).collect();
         members.extend(this.env.addresses());
@@ -144,28 +147,36 @@ impl Search {
         members.retain(|(node, _)| *node != this.me && !seen.removed.contains(node));
 
         let found = |node: &NodeId| seen.met.get(node).filter(|_| !seen.lost.contains(node));
-        let every = |is_missing| if is_missing { MISSING_EVERY } else { EVERY };
+        let every =
+            |is_missing| if is_missing { MISSING_NODE_POLL_INTERVAL } else { POLL_INTERVAL };
         let any_missing = members.iter().any(|(node, _)| found(node).is_none());
 
         let mut candidates = BTreeMap::new();
         for seed in &self.seeds {
-            candidates.insert(seed.clone(), Candidate { expected: 0, every: every(any_missing) });
+            candidates
+                .insert(seed.clone(), Candidate { expected: 0, interval: every(any_missing) });
         }
         for (expected, address) in members {
             let found = found(&expected);
             let every = every(found.is_none());
-            candidates.insert(found.cloned().unwrap_or(address), Candidate { expected, every });
+            candidates
+                .insert(found.cloned().unwrap_or(address), Candidate { expected, interval: every });
         }
         candidates
     }
 
     /// Introduces this process at an address, and returns that address.
-    async fn ask(&self, address: String, channel: Arc<dyn Connection>, expected: NodeId) -> String {
+    async fn introduce_at(
+        &self,
+        address: String,
+        channel: Arc<dyn Connection>,
+        expected: NodeId,
+    ) -> String {
         let this = &self.introductions;
-        let own = Introduction { expected, ..this.own() };
+        let own = Introduction { expected, ..this.own_introduction() };
         // The peer may have to ask a third node first.
-        match introduce(&*channel, own, ANSWER_WITHIN * 2).await {
-            Ok(other) if other.cluster == this.cluster => drop(this.meet(&other).await),
+        match introduce(&*channel, own, INTRODUCTION_TIMEOUT * 2).await {
+            Ok(other) if other.cluster == this.cluster => drop(this.check_peer(&other).await),
             Ok(other) if !other.cluster.is_empty() && self.seeds.contains(&address) => {
                 let before = this.seen.lock().foreign.insert(address.clone(), other.cluster);
                 if before.is_none() {
@@ -181,7 +192,7 @@ impl Search {
 
     /// Why this single-node cluster should not exist, and whether that is permanent. A node with
     /// peers keeps running, because the other side is more likely to be wrong.
-    fn mistake(&self) -> Option<(String, bool)> {
+    fn mistaken_bootstrap_reason(&self) -> Option<(String, bool)> {
         let catalog = self.catalog.get()?;
         if catalog.nodes().values().flatten().count() > 1 {
             return None;
@@ -214,7 +225,7 @@ impl Search {
             format!("cluster.join names {address}, which belongs to another cluster, {cluster}")
         });
         let claimed =
-            seen.claimed.iter().filter(|(_, at)| at.elapsed() < EVERY).map(|(other, _)| {
+            seen.claimed.iter().filter(|(_, at)| at.elapsed() < POLL_INTERVAL).map(|(other, _)| {
                 format!(
                     "another cluster, {} at {}, expects its node {} at this address",
                     other.cluster,

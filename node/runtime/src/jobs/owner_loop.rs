@@ -8,18 +8,18 @@ use std::time::Duration;
 use tokio::sync::{Notify, watch};
 
 /// Lets a loop take a turn at regular intervals, but only while this node
-/// [coordinates](ClusterContext::coordinates).
+/// [coordinates](ClusterContext::is_coordinator).
 ///
 /// Ownership can change during a turn, so the work must be safe to repeat on another node.
 pub struct OwnerLoop {
     membership: Arc<ClusterContext>,
     /// The pause between two turns.
     interval: Duration,
-    wake: Wake,
+    wake: WakeSource,
 }
 
 /// What else ends a pause.
-enum Wake {
+enum WakeSource {
     Nothing,
     CatalogChange(watch::Receiver<Arc<View>>),
     Notice(Arc<Notify>),
@@ -28,31 +28,31 @@ enum Wake {
 impl OwnerLoop {
     /// Takes a turn after each `interval`.
     pub fn every(membership: &Arc<ClusterContext>, interval: Duration) -> OwnerLoop {
-        OwnerLoop { membership: membership.clone(), interval, wake: Wake::Nothing }
+        OwnerLoop { membership: membership.clone(), interval, wake: WakeSource::Nothing }
     }
 
     /// Also takes a turn at once, and whenever the catalog's view changes.
     pub fn and_on_catalog_changes(mut self) -> OwnerLoop {
         let mut views = self.membership.catalog.watch();
         views.mark_changed();
-        self.wake = Wake::CatalogChange(views);
+        self.wake = WakeSource::CatalogChange(views);
         self
     }
 
     /// Also takes a turn whenever `notify` is notified.
-    pub fn and_on(mut self, notify: Arc<Notify>) -> OwnerLoop {
-        self.wake = Wake::Notice(notify);
+    pub fn and_on_notify(mut self, notify: Arc<Notify>) -> OwnerLoop {
+        self.wake = WakeSource::Notice(notify);
         self
     }
 
     /// Waits for the next turn.
-    pub async fn turn(&mut self) {
-        self.turn_or(|| ()).await;
+    pub async fn next_turn(&mut self) {
+        self.next_turn_or_else(|| ()).await;
     }
 
     /// Waits for the next turn, and calls `skipped` for each one that is not this node's. Use it to
     /// drop whatever a former owner must not rely on.
-    pub async fn turn_or(&mut self, mut skipped: impl FnMut()) {
+    pub async fn next_turn_or_else(&mut self, mut skipped: impl FnMut()) {
         while !self.pause().await {
             skipped();
         }
@@ -63,9 +63,9 @@ impl OwnerLoop {
         Box::pin(async move {
             let woken = async {
                 match &mut self.wake {
-                    Wake::Nothing => false,
-                    Wake::CatalogChange(views) => views.changed().await.is_ok(),
-                    Wake::Notice(notify) => {
+                    WakeSource::Nothing => false,
+                    WakeSource::CatalogChange(views) => views.changed().await.is_ok(),
+                    WakeSource::Notice(notify) => {
                         notify.notified().await;
                         true
                     }
@@ -75,7 +75,7 @@ impl OwnerLoop {
                 () = tokio::time::sleep(self.interval) => {}
                 true = woken => {}
             }
-            self.membership.coordinates()
+            self.membership.is_coordinator()
         })
     }
 }

@@ -1,6 +1,6 @@
 //! The admin socket, which gives the node's own user and root full access without a token.
 
-use super::Accepted;
+use super::AcceptedConnection;
 use crate::access::Connection;
 use futures::Stream;
 use sojourn_sdk::internal::SocketPath;
@@ -59,11 +59,13 @@ impl AdminSocket {
     }
 
     /// Returns the address to give the SDK.
-    pub fn server(&self) -> Option<String> {
+    pub fn server_address(&self) -> Option<String> {
         self.path.to_str().map(|path| format!("unix:{path}"))
     }
 
-    pub(super) fn incoming(&self) -> io::Result<impl Stream<Item = Accepted> + Send + use<>> {
+    pub(super) fn incoming(
+        &self,
+    ) -> io::Result<impl Stream<Item = AcceptedConnection> + Send + use<>> {
         let listener = UnixListener::from_std(self.listener.try_clone()?)?;
         Ok(futures::stream::unfold(listener, |mut listener| async move {
             Some((accept_owner(&mut listener).await, listener))
@@ -72,14 +74,14 @@ impl AdminSocket {
 }
 
 /// The file's mode keeps other users out, but it is set only after binding, and can be changed.
-async fn accept_owner(listener: &mut UnixListener) -> Accepted {
+async fn accept_owner(listener: &mut UnixListener) -> AcceptedConnection {
     let own = rustix::process::geteuid().as_raw();
     loop {
         let (stream, _) = axum::serve::Listener::accept(listener).await;
         let user = stream.peer_cred().ok().map(|peer| peer.uid());
         if user == Some(own) || user == Some(0) {
             let connection = Connection { socket_owner: true, ..Connection::default() };
-            return Accepted::new(stream, connection);
+            return AcceptedConnection::new(stream, connection);
         }
         tracing::warn!(user, "refused another user's connection to {ADMIN_SOCKET}");
     }

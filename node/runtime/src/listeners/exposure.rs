@@ -101,7 +101,7 @@ impl Exposure {
     /// The warning that the configuration alone calls for, if the cluster requires no login.
     pub(super) fn startup_warning(&self) -> Option<String> {
         let entrance = self.entrance(None)?.describe("this node");
-        Some(one_line(&self.problem(&entrance)))
+        Some(format_problem(&self.problem(&entrance)))
     }
 }
 
@@ -128,21 +128,21 @@ pub(crate) fn notice(membership: &ClusterContext) -> Option<HealthProblem> {
 /// The same notice as one line with its advice, or an empty string.
 pub fn warning(membership: &ClusterContext) -> String {
     let notice = notice(membership);
-    notice.as_ref().map(one_line).unwrap_or_default()
+    notice.as_ref().map(format_problem).unwrap_or_default()
 }
 
 fn peer_entrance(membership: &ClusterContext) -> Option<String> {
-    let heard = membership.topology.heard();
+    let heard = membership.topology.peer_statuses();
     let cluster = membership.topology.cluster();
     cluster
-        .present()
+        .members()
         .filter_map(|node| heard.get(&node.id)?.status.as_ref())
         .map(|report| &report.open_entrance)
         .find(|entrance| !entrance.is_empty())
         .cloned()
 }
 
-fn one_line(problem: &HealthProblem) -> String {
+fn format_problem(problem: &HealthProblem) -> String {
     format!("{}; {}", problem.text, problem.advice)
 }
 

@@ -1,6 +1,6 @@
 //! Accepts TCP connections, and tells TLS from plain traffic by the first byte.
 
-use super::Security;
+use super::PortSecurity;
 use crate::access::Connection;
 use crate::connections::{self, Connections};
 use crate::node_error::NodeError;
@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 use tonic::transport::server::Connected;
 
 /// How long a client has to complete the TLS handshake.
-const HANDSHAKE_WITHIN: Duration = Duration::from_secs(10);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The first byte of every TLS connection: the record type of a handshake.
 const TLS_HANDSHAKE: u8 = 0x16;
 
@@ -26,17 +26,17 @@ const TLS_HANDSHAKE: u8 = 0x16;
 pub(crate) struct Port {
     listener: TcpListener,
     address: SocketAddr,
-    security: Security,
+    security: PortSecurity,
     connections: Arc<Connections>,
     /// These count towards the port's connection limit, and are evicted like any other quiet
     /// connection.
-    handshakes: JoinSet<Option<Accepted>>,
+    handshakes: JoinSet<Option<AcceptedConnection>>,
 }
 
 impl Port {
     pub(super) fn new(
         listener: TcpListener,
-        security: Security,
+        security: PortSecurity,
         connections: Arc<Connections>,
     ) -> Result<Port, NodeError> {
         Ok(Port {
@@ -52,12 +52,12 @@ impl Port {
         self.address
     }
 
-    pub(super) fn security(&self) -> Security {
+    pub(super) fn security(&self) -> PortSecurity {
         self.security.clone()
     }
 
     /// Returns a second handle to the same socket.
-    pub(super) fn share(&self) -> Result<Port, NodeError> {
+    pub(super) fn try_clone(&self) -> Result<Port, NodeError> {
         let shared = self.listener.as_fd().try_clone_to_owned();
         let listener = shared
             .and_then(|fd| TcpListener::from_std(fd.into()))
@@ -66,7 +66,7 @@ impl Port {
     }
 
     /// Waits for the next connection. Cancel safe.
-    pub(super) async fn next(&mut self) -> Accepted {
+    pub(super) async fn next(&mut self) -> AcceptedConnection {
         loop {
             let (stream, address) = tokio::select! {
                 accepted = axum::serve::Listener::accept(&mut self.listener) => accepted,
@@ -79,11 +79,11 @@ impl Port {
             let _ = stream.set_nodelay(true);
             let stream = self.connections.admit(stream);
             if self.security.keys.is_none() {
-                return Accepted::plain(stream, address);
+                return AcceptedConnection::plain(stream, address);
             }
             let handshake = negotiate(self.security.clone(), stream, address);
             self.handshakes.spawn(async move {
-                let finished = tokio::time::timeout(HANDSHAKE_WITHIN, handshake).await;
+                let finished = tokio::time::timeout(HANDSHAKE_TIMEOUT, handshake).await;
                 let accepted = finished.unwrap_or_else(|elapsed| Err(elapsed.into()));
                 accepted
                     .inspect_err(
@@ -98,14 +98,14 @@ impl Port {
 /// Also accepts a plain connection to a port that requires TLS, so that its requests can be refused
 /// with an explanation.
 async fn negotiate(
-    security: Security,
+    security: PortSecurity,
     mut stream: connections::Connection,
     address: SocketAddr,
-) -> io::Result<Accepted> {
+) -> io::Result<AcceptedConnection> {
     let is_tls = stream.peek().await? == TLS_HANDSHAKE;
     let Some(keys) = security.keys.as_ref().filter(|_| is_tls) else {
         security.plain_connections.fetch_add(1, Ordering::Relaxed);
-        return Ok(Accepted::plain(stream, address));
+        return Ok(AcceptedConnection::plain(stream, address));
     };
     let (stream, names) = keys.accept(stream).await?;
     let connection = Connection {
@@ -114,14 +114,14 @@ async fn negotiate(
         certificate_names: names.into(),
         socket_owner: false,
     };
-    Ok(Accepted::new(stream, connection))
+    Ok(AcceptedConnection::new(stream, connection))
 }
 
 impl axum::serve::Listener for Port {
-    type Io = Accepted;
+    type Io = AcceptedConnection;
     type Addr = ();
 
-    async fn accept(&mut self) -> (Accepted, ()) {
+    async fn accept(&mut self) -> (AcceptedConnection, ()) {
         (self.next().await, ())
     }
 
@@ -135,28 +135,28 @@ trait Io: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Io for T {}
 
 /// An established connection, and what is known about its client.
-pub(crate) struct Accepted {
+pub(crate) struct AcceptedConnection {
     io: Box<dyn Io>,
     connection: Connection,
 }
 
-impl Accepted {
+impl AcceptedConnection {
     pub(super) fn new(
         io: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
         connection: Connection,
-    ) -> Accepted {
+    ) -> AcceptedConnection {
         let io = Box::new(io);
-        Accepted { io, connection }
+        AcceptedConnection { io, connection }
     }
 
-    fn plain(stream: connections::Connection, address: SocketAddr) -> Accepted {
+    fn plain(stream: connections::Connection, address: SocketAddr) -> AcceptedConnection {
         let connection = Connection { address: Some(address), ..Connection::default() };
-        Accepted::new(stream, connection)
+        AcceptedConnection::new(stream, connection)
     }
 }
 
 /// tonic adds this to the extensions of every request.
-impl Connected for Accepted {
+impl Connected for AcceptedConnection {
     type ConnectInfo = Connection;
 
     fn connect_info(&self) -> Connection {
@@ -164,7 +164,7 @@ impl Connected for Accepted {
     }
 }
 
-impl AsyncRead for Accepted {
+impl AsyncRead for AcceptedConnection {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -174,7 +174,7 @@ impl AsyncRead for Accepted {
     }
 }
 
-impl AsyncWrite for Accepted {
+impl AsyncWrite for AcceptedConnection {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

@@ -38,7 +38,7 @@ impl TrustedProxies {
     ///
     /// Each proxy appends its own peer to the header, so it is read from the right, up to the first
     /// address that is not a trusted proxy's. Anything further left was written by the client.
-    pub fn client(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
+    pub fn client_address(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
         if !self.contains(peer) {
             return peer;
         }
@@ -122,7 +122,7 @@ mod tests {
             for line in lines {
                 headers.append("x-forwarded-for", line.as_bytes().try_into().unwrap());
             }
-            let client = proxies.client(peer.parse().unwrap(), &headers);
+            let client = proxies.client_address(peer.parse().unwrap(), &headers);
             assert_eq!(client.to_string(), expected, "{peer} {lines:?}");
         }
 

@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 /// Marks the data directory of a guarded cluster, so that the rules can be checked before any port
 /// opens.
-const MARKER: &str = "rules";
+const GUARD_MARKER_FILE: &str = "rules";
 
 fn is_exposed(address: SocketAddr) -> bool {
     !address.ip().to_canonical().is_loopback()
@@ -26,7 +26,7 @@ pub(super) fn exposed_address(listen: &Listen) -> Option<SocketAddr> {
 }
 
 /// Lists what would keep this node from starting in a guarded cluster.
-pub fn obstacles(config: &Config) -> Vec<String> {
+pub fn security_problems(config: &Config) -> Vec<String> {
     let listen = &config.listen;
     let mut found = Vec::new();
 
@@ -79,7 +79,7 @@ pub fn is_known_guarded(config: &Config) -> bool {
 
 /// Returns whether this node has seen access control enabled, which cannot be undone.
 pub fn was_guarded(config: &Config) -> bool {
-    config.data.dir.join(MARKER).exists()
+    config.data.dir.join(GUARD_MARKER_FILE).exists()
 }
 
 /// Applies the rules, and returns the warnings for an open cluster.
@@ -87,7 +87,7 @@ pub fn was_guarded(config: &Config) -> bool {
 /// # Errors
 /// The node must not start.
 pub fn check(config: &Config, guarded: bool) -> Result<Vec<String>, String> {
-    let mut found = obstacles(config);
+    let mut found = security_problems(config);
     if guarded {
         return enforce(&found).map(|()| Vec::new());
     }
@@ -114,17 +114,17 @@ pub fn check_console_url(config: &Config) -> Result<Option<String>, String> {
 }
 
 /// Keeps the marker in the data directory in step with the catalog.
-pub(crate) async fn follow(catalog: Arc<Catalog>, data: PathBuf) {
+pub(crate) async fn sync_marker(catalog: Arc<Catalog>, data: PathBuf) {
     let mut access = catalog.watch_access();
     let mut recorded = None;
     loop {
         let guarded = access.borrow_and_update().guarded;
         if recorded != Some(guarded) {
             let data = data.clone();
-            match tokio::task::spawn_blocking(move || mark(&data, guarded)).await {
+            match tokio::task::spawn_blocking(move || write_marker(&data, guarded)).await {
                 Ok(Ok(())) => recorded = Some(guarded),
                 Ok(Err(error)) => {
-                    tracing::warn!(%error, "cannot update the file `{MARKER}` in the data directory");
+                    tracing::warn!(%error, "cannot update the file `{GUARD_MARKER_FILE}` in the data directory");
                 }
                 Err(_) => return,
             }
@@ -135,10 +135,12 @@ pub(crate) async fn follow(catalog: Arc<Catalog>, data: PathBuf) {
     }
 }
 
-fn mark(data: &Path, guarded: bool) -> std::io::Result<()> {
-    let path = data.join(MARKER);
+fn write_marker(data: &Path, guarded: bool) -> std::io::Result<()> {
+    let path = data.join(GUARD_MARKER_FILE);
     match (guarded, path.exists()) {
-        (true, false) => write_durably(data, MARKER, "This cluster uses access control."),
+        (true, false) => {
+            write_durably(data, GUARD_MARKER_FILE, "This cluster uses access control.")
+        }
         (false, true) => std::fs::remove_file(path),
         _ => Ok(()),
     }

@@ -1,9 +1,9 @@
 //! Connects the ports to the gRPC and HTTP servers. Every request gets its [`Connection`], and a
 //! port that requires TLS refuses plain requests before anything else sees them.
 
-use super::{Accepted, AdminSocket, Port, Security, is_localhost};
+use super::{AcceptedConnection, AdminSocket, Port, PortSecurity, is_localhost};
 use crate::access::Connection;
-use crate::coalescing::Coalescing;
+use crate::coalescing::CoalescingStream;
 use crate::node_error::NodeError;
 use axum::Router;
 use axum::extract::connect_info::Connected as HttpConnected;
@@ -20,11 +20,11 @@ use tonic::service::{Interceptor, InterceptorLayer};
 use tonic::transport::server::Connected as _;
 use tower::ServiceExt as _;
 
-const TLS_REQUIRED: &str = "this port requires TLS; connect with https://";
+const TLS_REQUIRED_MESSAGE: &str = "this port requires TLS; connect with https://";
 
 /// The gRPC port and the admin socket, which serve the same services.
 pub(crate) struct GrpcPorts {
-    pub incoming: BoxStream<'static, io::Result<Coalescing<Accepted>>>,
+    pub incoming: BoxStream<'static, io::Result<CoalescingStream<AcceptedConnection>>>,
     /// Must be the server's outermost layer.
     pub admission: InterceptorLayer<Admission>,
 }
@@ -34,7 +34,7 @@ impl GrpcPorts {
     pub fn new(port: &Port, socket: Option<&AdminSocket>) -> Result<GrpcPorts, NodeError> {
         let tcp =
             stream::unfold(
-                port.share()?,
+                port.try_clone()?,
                 |mut port| async move { Some((port.next().await, port)) },
             );
         let local =
@@ -44,7 +44,7 @@ impl GrpcPorts {
             None => tcp.boxed(),
         };
         Ok(GrpcPorts {
-            incoming: accepted.map(|io| Ok(Coalescing::new(io))).boxed(),
+            incoming: accepted.map(|io| Ok(CoalescingStream::new(io))).boxed(),
             admission: InterceptorLayer::new(Admission(port.security())),
         })
     }
@@ -52,7 +52,7 @@ impl GrpcPorts {
 
 /// Applies a port's settings to each of its requests.
 #[derive(Clone)]
-pub(crate) struct Admission(Security);
+pub(crate) struct Admission(PortSecurity);
 
 impl Admission {
     /// Returns the connection as handlers see it, or `None` if it lacks the required TLS.
@@ -64,7 +64,7 @@ impl Admission {
             exposure.observe(headers);
         }
         if let Some(address) = &mut connection.address {
-            address.set_ip(self.0.proxies.client(address.ip(), headers));
+            address.set_ip(self.0.proxies.client_address(address.ip(), headers));
         }
         Some(connection)
     }
@@ -76,7 +76,8 @@ impl Interceptor for Admission {
         let headers = metadata.into_headers();
         let connection = extensions.get_or_insert_default::<Connection>();
         let admitted = self.admit(connection.clone(), &headers);
-        *connection = admitted.ok_or_else(|| tonic::Status::permission_denied(TLS_REQUIRED))?;
+        *connection =
+            admitted.ok_or_else(|| tonic::Status::permission_denied(TLS_REQUIRED_MESSAGE))?;
         let metadata = MetadataMap::from_headers(headers);
         Ok(tonic::Request::from_parts(metadata, extensions, ()))
     }
@@ -107,7 +108,7 @@ async fn respond(
     mut request: Request,
 ) -> Response {
     let Some(connection) = admission.admit(connection, request.headers()) else {
-        return (StatusCode::BAD_REQUEST, format!("{TLS_REQUIRED}\n")).into_response();
+        return (StatusCode::BAD_REQUEST, format!("{TLS_REQUIRED_MESSAGE}\n")).into_response();
     };
     let has_tls = connection.tls;
     request.extensions_mut().insert(connection);

@@ -13,14 +13,14 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use webpki::EndEntityCert;
 
-struct Loaded {
+struct LoadedKeys {
     config: Arc<ServerConfig>,
     names: Vec<String>,
 }
 
 /// A port's certificate, which follows changes to its files.
 #[derive(Clone)]
-pub(super) struct ServerKeys(Arc<Reloading<Loaded>>);
+pub(super) struct ServerKeys(Arc<Reloading<LoadedKeys>>);
 
 impl ServerKeys {
     /// `peer_ca` is the authority of the peer port, which must not also vouch for clients.
@@ -28,7 +28,7 @@ impl ServerKeys {
         Reloading::open(move |reader| load(reader, &files, peer_ca.as_deref())).map(ServerKeys)
     }
 
-    pub fn figures(&self) -> TlsFigures {
+    pub fn stats(&self) -> TlsFigures {
         self.0.figures()
     }
 
@@ -58,7 +58,11 @@ fn names(chain: &[CertificateDer<'_>]) -> Vec<String> {
     cert.valid_uri_names().chain(cert.valid_dns_names()).map(str::to_owned).collect()
 }
 
-fn load(reader: &mut Reader, files: &ClientTls, peer_ca: Option<&Path>) -> Result<Loaded, String> {
+fn load(
+    reader: &mut Reader,
+    files: &ClientTls,
+    peer_ca: Option<&Path>,
+) -> Result<LoadedKeys, String> {
     let (chain, key) = reader.identity(&files.cert, &files.key)?;
     #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let crypto = Arc::new(rustls::crypto::ring::default_provider());
@@ -68,7 +72,7 @@ fn load(reader: &mut Reader, files: &ClientTls, peer_ca: Option<&Path>) -> Resul
         Some(path) => {
             let authorities = reader.authorities(path, &chain)?;
             if let Some(peer_ca) = peer_ca
-                && are_related(&authorities, &reader.certificates("CA certificate", peer_ca)?)
+                && share_authority(&authorities, &reader.certificates("CA certificate", peer_ca)?)
             {
                 return Err(format!(
                     "client_ca ({}) shares an authority with listen.peer_tls.ca ({}), so a client could pose as a node; \
@@ -100,11 +104,11 @@ fn load(reader: &mut Reader, files: &ClientTls, peer_ca: Option<&Path>) -> Resul
         .with_single_cert(chain, key)
         .map_err(unusable)?;
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-    Ok(Loaded { config: Arc::new(config), names })
+    Ok(LoadedKeys { config: Arc::new(config), names })
 }
 
 /// Returns whether an authority in one list is the same as one in the other, or issued it.
-fn are_related(one: &[CertificateDer<'_>], other: &[CertificateDer<'_>]) -> bool {
+fn share_authority(one: &[CertificateDer<'_>], other: &[CertificateDer<'_>]) -> bool {
     let is_same_or_issuer = |parent: &CertificateDer<'_>, child: &CertificateDer<'_>| {
         let anchors =
             (webpki::anchor_from_trusted_cert(parent), webpki::anchor_from_trusted_cert(child));

@@ -19,22 +19,22 @@ use stored::catalog_change::Change;
 use tokio::time::Instant;
 
 /// How long to wait after a node joins, in case more are joining.
-const SETTLE: Duration = Duration::from_secs(2);
+const JOIN_SETTLE_DELAY: Duration = Duration::from_secs(2);
 /// The delay before repairing under-replicated shards. An operator who has cancelled a change may
 /// be about to start another.
-const HEAL_AFTER: Duration = Duration::from_secs(10);
+const HEAL_DELAY: Duration = Duration::from_secs(10);
 /// The polling interval.
-const LOOK: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The timeout for starting a change.
-const WITHIN: Duration = Duration::from_secs(5);
+const START_TIMEOUT: Duration = Duration::from_secs(5);
 /// The retry delay for a failed change when nothing else has changed.
-const ANYWAY: Duration = Duration::from_secs(30);
+const RETRY_DELAY: Duration = Duration::from_secs(30);
 /// The actor of automatic changes.
 const ACTOR: &str = "sojourn";
 
 /// An automatic change.
 #[derive(Clone, Debug, PartialEq)]
-enum Wanted {
+enum AutomaticChange {
     /// These nodes are removed, each for its reason.
     Remove(Vec<(NodeId, String)>),
     /// Rebalance the shards.
@@ -45,23 +45,23 @@ enum Wanted {
 
 /// The last attempt and the state that it saw, so that it is not repeated until something changes.
 #[derive(PartialEq)]
-struct Tried {
-    wanted: Wanted,
+struct LastAttempt {
+    wanted: AutomaticChange,
     position: u64,
     away: BTreeSet<NodeId>,
 }
 
 /// Nodes whose replacement was cancelled. They are exempt until they have been reachable again.
 #[derive(Default)]
-pub struct Spared {
+pub struct ExemptNodes {
     pub nodes: BTreeSet<NodeId>,
     /// The last cancelled change that was processed.
     change: String,
 }
 
-impl Spared {
+impl ExemptNodes {
     /// Updates the set from the latest change and the unreachable nodes.
-    pub fn look(&mut self, cluster: &ClusterState, away: &BTreeSet<NodeId>) {
+    pub fn update(&mut self, cluster: &ClusterState, away: &BTreeSet<NodeId>) {
         self.nodes.retain(|node| away.contains(node));
         let Some(cancelled) = cluster
             .change
@@ -82,16 +82,16 @@ impl Spared {
 
 /// Starts rebalances and replacements when they are needed, until the node stops.
 pub async fn run(membership: Arc<ClusterContext>, config: config::Cluster) {
-    let mut ticker = tokio::time::interval(LOOK);
+    let mut ticker = tokio::time::interval(POLL_INTERVAL);
     ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut members: (Vec<NodeId>, Instant) = (Vec::new(), Instant::now());
     let mut reported = String::new();
-    let mut spared = Spared::default();
-    let mut last_attempt: Option<(Tried, Instant)> = None;
+    let mut spared = ExemptNodes::default();
+    let mut last_attempt: Option<(LastAttempt, Instant)> = None;
     let owner_since = OwnerSince::default();
     let mut last_heal_check = Instant::now();
     let mut lacking_at = None;
-    let mut grace = replacement::Grace::default();
+    let mut grace = replacement::GracePeriod::default();
     let replace_after = Duration::from_secs(config.replace_after_seconds);
 
     loop {
@@ -101,29 +101,29 @@ pub async fn run(membership: Arc<ClusterContext>, config: config::Cluster) {
         }
 
         let cluster = membership.topology.cluster();
-        let present: Vec<NodeId> = cluster.present().map(|n| n.id).collect();
+        let present: Vec<NodeId> = cluster.members().map(|n| n.id).collect();
         if members.0 != present {
             members = (present, Instant::now());
         }
-        let lost: BTreeSet<NodeId> = away(&membership).into_keys().collect();
-        spared.look(&cluster, &lost);
+        let lost: BTreeSet<NodeId> = unreachable_nodes(&membership).into_keys().collect();
+        spared.update(&cluster, &lost);
         let in_grace = grace.applies(&cluster, &lost, replace_after, Instant::now());
 
-        let Some(since) = owner_since.of(&membership) else {
+        let Some(since) = owner_since.observe(&membership) else {
             continue;
         };
-        if cluster.changing().is_some() {
+        if cluster.change_in_progress().is_some() {
             continue;
         }
 
-        let settled = members.1.elapsed() > SETTLE;
+        let settled = members.1.elapsed() > JOIN_SETTLE_DELAY;
         let is_overdue = |lost: Instant| !in_grace && lost.max(since).elapsed() > replace_after;
-        let remove = to_remove(&membership, &cluster, &spared, is_overdue);
+        let remove = nodes_to_remove(&membership, &cluster, &spared, is_overdue);
         let wanted = if settled && !replace_after.is_zero() && !remove.is_empty() {
-            Wanted::Remove(remove)
-        } else if config.rebalance && settled && has_joined(&cluster) {
-            Wanted::Spread
-        } else if config.rebalance && lost.is_empty() && last_heal_check.elapsed() > HEAL_AFTER {
+            AutomaticChange::Remove(remove)
+        } else if config.rebalance && settled && has_node_without_replicas(&cluster) {
+            AutomaticChange::Spread
+        } else if config.rebalance && lost.is_empty() && last_heal_check.elapsed() > HEAL_DELAY {
             last_heal_check = Instant::now();
             let before = std::mem::replace(
                 &mut lacking_at,
@@ -132,19 +132,20 @@ pub async fn run(membership: Arc<ClusterContext>, config: config::Cluster) {
             if lacking_at.is_none() || before != lacking_at {
                 continue;
             }
-            Wanted::Heal
+            AutomaticChange::Heal
         } else {
             continue;
         };
 
-        let attempt = Tried { wanted: wanted.clone(), position: cluster.position, away: lost };
+        let attempt =
+            LastAttempt { wanted: wanted.clone(), position: cluster.position, away: lost };
         let should_retry =
-            |(last, at): &(Tried, Instant)| *last != attempt || at.elapsed() > ANYWAY;
+            |(last, at): &(LastAttempt, Instant)| *last != attempt || at.elapsed() > RETRY_DELAY;
         if !last_attempt.as_ref().is_none_or(should_retry) {
             continue;
         }
 
-        let begun = begin(&membership, cluster, wanted).await;
+        let begun = start_change(&membership, cluster, wanted).await;
         last_attempt = Some((attempt, Instant::now()));
         match begun {
             Ok(()) => reported.clear(),
@@ -162,7 +163,7 @@ pub async fn run(membership: Arc<ClusterContext>, config: config::Cluster) {
 struct OwnerSince(parking_lot::Mutex<Option<Instant>>);
 
 impl OwnerSince {
-    fn of(&self, membership: &ClusterContext) -> Option<Instant> {
+    fn observe(&self, membership: &ClusterContext) -> Option<Instant> {
         let mut since = self.0.lock();
         if membership.owns_catalog() {
             Some(*since.get_or_insert_with(Instant::now))
@@ -175,13 +176,16 @@ impl OwnerSince {
 
 /// Whether a shard's members differ from the layout, or it is under-replicated.
 fn lacks_members(membership: &ClusterContext) -> bool {
-    let status = super::status::of(membership);
+    let status = super::status::cluster_status(membership);
     let wanted = super::status::wanted_replicas(&status);
-    status.shards.iter().any(|shard| super::status::differs(shard) || shard.layout.len() < wanted)
+    status
+        .shards
+        .iter()
+        .any(|shard| super::status::differs_from_layout(shard) || shard.layout.len() < wanted)
 }
 
 /// Whether an active node has no replicas, other than because its rebalance was cancelled.
-fn has_joined(cluster: &ClusterState) -> bool {
+fn has_node_without_replicas(cluster: &ClusterState) -> bool {
     let Ok(layout) = cluster.layout() else {
         return false;
     };
@@ -191,7 +195,7 @@ fn has_joined(cluster: &ClusterState) -> bool {
         .as_ref()
         .filter(|c| change_state(c) == v1::ChangeState::Cancelled)
         .map_or(i64::MIN, |c| c.ended_at);
-    cluster.present().any(|node| {
+    cluster.members().any(|node| {
         state_of(node) == v1::NodeState::Active
             && !votes.contains(&node.id)
             && node.joined_at > cancelled
@@ -200,47 +204,47 @@ fn has_joined(cluster: &ClusterState) -> bool {
 
 /// Returns the nodes to replace. `is_overdue` is given the time since which a node has been
 /// unreachable.
-fn to_remove(
+fn nodes_to_remove(
     membership: &ClusterContext,
     cluster: &ClusterState,
-    spared: &Spared,
+    spared: &ExemptNodes,
     is_overdue: impl Fn(Instant) -> bool,
 ) -> Vec<(NodeId, String)> {
     let mut reachable = BTreeSet::from([membership.me]);
     let mut away = BTreeMap::new();
-    for (node, peer) in membership.topology.heard() {
-        if peer.why.is_none() {
+    for (node, peer) in membership.topology.peer_statuses() {
+        if peer.unreachable_reason.is_none() {
             reachable.insert(node);
         } else if !spared.nodes.contains(&node) {
             away.insert(node, is_overdue(peer.since));
         }
     }
-    replacement::to_remove(cluster, &reachable, &away)
+    replacement::nodes_to_remove(cluster, &reachable, &away)
 }
 
 /// The unreachable nodes, with the reasons.
-pub fn away(membership: &ClusterContext) -> BTreeMap<NodeId, String> {
-    let heard = membership.topology.heard();
-    heard.into_iter().filter_map(|(node, heard)| Some((node, heard.why?))).collect()
+pub fn unreachable_nodes(membership: &ClusterContext) -> BTreeMap<NodeId, String> {
+    let heard = membership.topology.peer_statuses();
+    heard.into_iter().filter_map(|(node, heard)| Some((node, heard.unreachable_reason?))).collect()
 }
 
 /// Starts a change, unless it would have no effect.
-async fn begin(
+async fn start_change(
     membership: &ClusterContext,
     cluster: Arc<ClusterState>,
-    wanted: Wanted,
+    wanted: AutomaticChange,
 ) -> Result<(), String> {
     let (wishes, reason) = match wanted {
-        Wanted::Remove(nodes) => {
+        AutomaticChange::Remove(nodes) => {
             let (nodes, reasons): (Vec<NodeId>, Vec<String>) = nodes.into_iter().unzip();
             let remove = |node| v1::Wish { wish: Some(v1::wish::Wish::Remove(node)) };
             (nodes.into_iter().map(remove).collect(), reasons.join("; "))
         }
-        Wanted::Heal => (Vec::new(), "shards have too few members".to_owned()),
-        Wanted::Spread => (Vec::new(), "a node has joined".to_owned()),
+        AutomaticChange::Heal => (Vec::new(), "shards have too few members".to_owned()),
+        AutomaticChange::Spread => (Vec::new(), "a node has joined".to_owned()),
     };
 
-    let away = away(membership);
+    let away = unreachable_nodes(membership);
     let voters = membership.catalog.group().members().voters;
     let position = cluster.position;
     let id = change_id();
@@ -251,14 +255,14 @@ async fn begin(
         tokio::task::spawn_blocking(move || changes::plan(&cluster, &asked, &away, &voters))
             .await
             .map_err(|e| e.to_string())??
-            .healing(&super::status::of(membership));
+            .with_repairs(&super::status::cluster_status(membership));
     if planned.is_empty() {
         return Ok(());
     }
 
     let moves = planned.plan.moves.len();
-    let change = planned.begin(id.clone(), wishes, ACTOR.to_owned(), reason.clone());
-    let begun = membership.catalog.change_cluster(ACTOR, WITHIN, |cluster| {
+    let change = planned.into_request(id.clone(), wishes, ACTOR.to_owned(), reason.clone());
+    let begun = membership.catalog.change_cluster(ACTOR, START_TIMEOUT, |cluster| {
         if cluster.position != position {
             return Err("the cluster changed during planning; planning again".into());
         }

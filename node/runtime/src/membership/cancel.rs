@@ -2,7 +2,7 @@
 //! is set to the resulting membership.
 
 use super::ClusterContext;
-use super::executor::{AGAIN, For, take, truth};
+use super::executor::{RETRY_DELAY, StepReason, fetch_membership, request_step};
 use futures::StreamExt;
 use sojourn_cluster::layout::MAX_VOTERS;
 use sojourn_cluster::{NodeId, ShardId};
@@ -20,16 +20,16 @@ use wire::step_request::Step;
 // shows. No replica is lost, because a node removes one only after leaving its group.
 
 /// Shards that are asked at the same time.
-const AT_ONCE: usize = 8;
+const MAX_CONCURRENT_SHARDS: usize = 8;
 
 /// The state that a cancelled change leaves.
-pub struct AsItIs {
+pub struct SettledLayout {
     /// The layout that the groups really have.
     pub layout: stored::Layout,
     /// The cluster position that it was made from.
     pub from: u64,
     /// Shards that did not respond. The layout lists all of their possible voters.
-    pub unasked: Vec<u16>,
+    pub unsettled_shards: Vec<u16>,
 }
 
 /// Settles the groups of a paused change, and returns their membership. Shards that do not respond
@@ -37,13 +37,13 @@ pub struct AsItIs {
 ///
 /// # Errors
 /// There is no layout, or what was found cannot be one.
-pub async fn as_it_is(
+pub async fn settle_layout(
     membership: &Arc<ClusterContext>,
     cluster: &ClusterState,
     until: Instant,
-) -> Result<AsItIs, String> {
+) -> Result<SettledLayout, String> {
     let current = cluster.layout()?;
-    let change = cluster.changing();
+    let change = cluster.change_in_progress();
     let (id, before) = change.map_or((String::new(), None), |c| (c.id.clone(), c.before.clone()));
     let before: Vec<stored::ShardVoters> = before.map_or_else(Vec::new, |b| b.shards);
     let moving: Vec<u16> = change
@@ -58,10 +58,10 @@ pub async fn as_it_is(
 
     let settling = moving.into_iter().map(|shard| {
         let id = &id;
-        async move { (shard, settle(membership, id, shard, until).await) }
+        async move { (shard, settle_shard(membership, id, shard, until).await) }
     });
     let mut settled: BTreeMap<u16, Result<BTreeSet<NodeId>, String>> =
-        futures::stream::iter(settling).buffer_unordered(AT_ONCE).collect().await;
+        futures::stream::iter(settling).buffer_unordered(MAX_CONCURRENT_SHARDS).collect().await;
 
     let mut unasked = Vec::new();
     let mut shards = Vec::new();
@@ -97,19 +97,23 @@ pub async fn as_it_is(
         shards.push(ordered);
     }
 
-    let layout = current.follow(current.version() + 1, shards).map_err(|e| e.to_string())?;
-    Ok(AsItIs { layout: layout_to_stored(&layout), from: cluster.position, unasked })
+    let layout = current.successor(current.version() + 1, shards).map_err(|e| e.to_string())?;
+    Ok(SettledLayout {
+        layout: layout_to_stored(&layout),
+        from: cluster.position,
+        unsettled_shards: unasked,
+    })
 }
 
 /// Completes any change of voters in progress, removes the learners and returns the voters.
-async fn settle(
+async fn settle_shard(
     membership: &ClusterContext,
     change: &str,
     shard: u16,
     until: Instant,
 ) -> Result<BTreeSet<NodeId>, String> {
     let step = async |owner: NodeId, step: Step| {
-        let taken = take(membership, owner, shard, step, For::Cancelling(change));
+        let taken = request_step(membership, owner, shard, step, StepReason::Cancelling(change));
         match tokio::time::timeout_at(until, taken).await {
             Ok(taken) => taken,
             Err(_) => Err("timed out".to_owned()),
@@ -117,7 +121,7 @@ async fn settle(
     };
 
     loop {
-        let tried = match truth(membership, shard).await {
+        let tried = match fetch_membership(membership, shard).await {
             Err(why) => Err(why),
             // Joint consensus needs both majorities, so the change can only be completed.
             Ok(truth) if !truth.target.is_empty() => {
@@ -131,10 +135,10 @@ async fn settle(
             },
         };
         if let Err(why) = tried {
-            if Instant::now() + AGAIN >= until {
+            if Instant::now() + RETRY_DELAY >= until {
                 return Err(why);
             }
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 }

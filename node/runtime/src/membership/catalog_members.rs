@@ -12,14 +12,14 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long one step may take.
-const STEP_WITHIN: Duration = Duration::from_secs(20);
+const STEP_TIMEOUT: Duration = Duration::from_secs(20);
 /// The pause before the next step.
-const AGAIN: Duration = Duration::from_millis(100);
+const STEP_DELAY: Duration = Duration::from_millis(100);
 /// The longer pause when the same obstacle persists.
-const AGAIN_SAME: Duration = Duration::from_secs(1);
+const BLOCKED_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Maintains the catalog's membership while this node owns it.
-pub async fn keep_catalog(membership: Arc<ClusterContext>) {
+pub async fn maintain_members(membership: Arc<ClusterContext>) {
     let mut version = membership.topology.version();
     let mut reported = String::new();
     loop {
@@ -28,7 +28,7 @@ pub async fn keep_catalog(membership: Arc<ClusterContext>) {
             && let Err(why) = adjust_catalog(&membership).await
         {
             tracing::info!(why, "the catalog's members do not match the plan yet");
-            let again = if why == reported { AGAIN_SAME } else { AGAIN };
+            let again = if why == reported { BLOCKED_RETRY_DELAY } else { STEP_DELAY };
             reported = why;
             tokio::select! {
                 () = tokio::time::sleep(again) => continue,
@@ -44,8 +44,8 @@ pub async fn keep_catalog(membership: Arc<ClusterContext>) {
 }
 
 /// Whether a node's last status shows that it could own the catalog.
-fn takes_over(heard: Option<&PeerStatus>) -> bool {
-    let status = heard.filter(|h| h.why.is_none()).and_then(|h| h.status.as_ref());
+fn can_take_over(heard: Option<&PeerStatus>) -> bool {
+    let status = heard.filter(|h| h.unreachable_reason.is_none()).and_then(|h| h.status.as_ref());
     status.filter(|s| !s.stopping).is_some_and(|status| {
         let catalog = |g: &GroupStatus| g.group == GroupId::CATALOG.0 && g.role == "follower";
         status.groups.iter().any(catalog)
@@ -57,7 +57,7 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
     // Read the members first: a node is always in the catalog before it becomes a member.
     let members = group.members();
     let cluster = membership.topology.cluster();
-    let until = Instant::now() + STEP_WITHIN;
+    let until = Instant::now() + STEP_TIMEOUT;
     let text = |e: sojourn_cluster::MemberError| e.to_string();
 
     if members.changing {
@@ -65,7 +65,7 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
         return Err("its voters were being changed".into());
     }
 
-    let present: BTreeSet<NodeId> = cluster.present().map(|n| n.id).collect();
+    let present: BTreeSet<NodeId> = cluster.members().map(|n| n.id).collect();
     if let Some(node) = members.learners.iter().find(|n| !present.contains(n)) {
         group.remove_learner(*node, until).await.map_err(text)?;
         return Err("removed a learner".into());
@@ -77,12 +77,13 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
         return Err("added a learner".into());
     }
 
-    let heard = membership.topology.heard();
-    let reached =
-        |id: &NodeId| *id == membership.me || heard.get(id).is_some_and(|h| h.why.is_none());
+    let heard = membership.topology.peer_statuses();
+    let reached = |id: &NodeId| {
+        *id == membership.me || heard.get(id).is_some_and(|h| h.unreachable_reason.is_none())
+    };
     let active: Vec<NodeId> =
-        cluster.present().filter(|n| state_of(n) == v1::NodeState::Active).map(|n| n.id).collect();
-    let count = changes::catalog_voters(active.len()).max(1);
+        cluster.members().filter(|n| state_of(n) == v1::NodeState::Active).map(|n| n.id).collect();
+    let count = changes::catalog_voter_count(active.len()).max(1);
     // Prefer the current voters, and then reachable nodes.
     let mut ranked: Vec<NodeId> = active.clone();
     ranked.sort_by_key(|id| (!members.voters.contains(id), !reached(id), *id));
@@ -95,15 +96,15 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
         return Err(format!("node {node} should be a voter but cannot be reached"));
     }
     for node in wanted.iter().filter(|id| !members.voters.contains(id)) {
-        group.caught_up(*node, until).await.map_err(text)?;
+        group.wait_until_caught_up(*node, until).await.map_err(text)?;
     }
 
     if !wanted.contains(&membership.me) {
         let mut heirs = wanted.iter().filter(|id| members.voters.contains(id));
-        if let Some(heir) = heirs.find(|id| takes_over(heard.get(id))) {
+        if let Some(heir) = heirs.find(|id| can_take_over(heard.get(id))) {
             let _notices = membership.handover.hold_notices(until).await;
             group
-                .transfer_to(*heir, Instant::now() + STEP_WITHIN)
+                .transfer_to(*heir, Instant::now() + STEP_TIMEOUT)
                 .await
                 .map_err(|e| e.to_string())?;
             return Ok(());

@@ -15,13 +15,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use v1::wish::Wish as Kind;
 
 /// With fewer replicas than this, losing one node makes its shards unavailable.
-const FEW: usize = 3;
+const MIN_FAULT_TOLERANT_REPLICAS: usize = 3;
 /// The advice for a group whose majority cannot return.
-const IF_LOST: &str = "if their disks are lost, stop the other nodes and create a new cluster from \
+const LOST_DISKS_ADVICE: &str = "if their disks are lost, stop the other nodes and create a new cluster from \
     all their data directories with `sojourn restore DIR... --data NEW`";
 
 /// A validated change.
-pub struct Planned {
+pub struct PlannedChange {
     /// The layout now.
     pub before: Layout,
     pub plan: Plan,
@@ -29,7 +29,7 @@ pub struct Planned {
     pub nodes: Vec<stored::NodeStateChange>,
 }
 
-impl Planned {
+impl PlannedChange {
     /// Whether it changes nothing.
     pub fn is_empty(&self) -> bool {
         self.plan.is_empty() && self.nodes.is_empty()
@@ -38,14 +38,15 @@ impl Planned {
     /// Also moves the shards whose members are not those of the layout, as after a change that was
     /// cancelled.
     #[must_use]
-    pub fn healing(mut self, status: &v1::ClusterStatus) -> Planned {
+    pub fn with_repairs(mut self, status: &v1::ClusterStatus) -> PlannedChange {
         let is_there = |id: &NodeId| {
             status
                 .nodes
                 .iter()
                 .any(|n| n.reachable && n.info.as_ref().is_some_and(|info| info.id == *id))
         };
-        for found in status.shards.iter().filter(|shard| super::status::differs(shard)) {
+        for found in status.shards.iter().filter(|shard| super::status::differs_from_layout(shard))
+        {
             let shard = ShardId(found.shard as u16);
             let voters = self.plan.target.voters(shard).to_vec();
             let add: Vec<NodeId> =
@@ -66,7 +67,7 @@ impl Planned {
     }
 
     /// Builds the catalog request that starts the change.
-    pub fn begin(
+    pub fn into_request(
         self,
         id: String,
         wishes: Vec<v1::Wish>,
@@ -98,7 +99,7 @@ impl Planned {
 }
 
 /// The requested state of each named node.
-fn wished(
+fn requested_states(
     cluster: &ClusterState,
     wishes: &[v1::Wish],
 ) -> Result<BTreeMap<NodeId, v1::NodeState>, String> {
@@ -123,7 +124,7 @@ fn wished(
             let was_replaced = cluster
                 .nodes
                 .get(&node)
-                .is_some_and(|old| cluster.present().any(|new| shares_address(old, new)));
+                .is_some_and(|old| cluster.members().any(|new| shares_address(old, new)));
             if was_replaced && state == v1::NodeState::Removed {
                 continue;
             }
@@ -132,7 +133,7 @@ fn wished(
             } else {
                 format!("there is no node {node}")
             };
-            let present = names.nodes(cluster.present().map(|n| n.id));
+            let present = names.nodes(cluster.members().map(|n| n.id));
             return Err(format!("{why}; the cluster has {present}"));
         };
 
@@ -163,12 +164,12 @@ pub fn plan(
     wishes: &[v1::Wish],
     away: &BTreeMap<NodeId, String>,
     catalog: &BTreeSet<NodeId>,
-) -> Result<Planned, String> {
-    let wished = wished(cluster, wishes)?;
+) -> Result<PlannedChange, String> {
+    let wished = requested_states(cluster, wishes)?;
     let before = cluster.layout()?;
     let votes = before.nodes();
     let names = cluster.names();
-    if let Some(why) = is_used(&names, &before, wishes, away) {
+    if let Some(why) = node_in_use_error(&names, &before, wishes, away) {
         return Err(why);
     }
 
@@ -190,16 +191,16 @@ pub fn plan(
         })
         .collect();
     let plan = planner::plan(&before, &nodes, PlacementPolicy::default())
-        .and_then(Plan::whole)
-        .map_err(|error| explain(&names, &error))?;
+        .and_then(Plan::require_no_stuck_shards)
+        .map_err(|error| describe_plan_error(&names, &error))?;
 
-    if let Some(why) = has_no_majority(&names, &before, &plan.moves, away) {
+    if let Some(why) = no_quorum_error(&names, &before, &plan.moves, away) {
         return Err(why);
     }
-    if let Some(why) = loses_too_much(&before, &plan.moves) {
+    if let Some(why) = excessive_shrink_error(&before, &plan.moves) {
         return Err(why);
     }
-    if let Some((node, why)) = gets_some(&plan.moves, away) {
+    if let Some((node, why)) = unreachable_recipient(&plan.moves, away) {
         return Err(format!(
             "{} would receive replicas but cannot be reached ({why}); start it, or remove it",
             names.node(node)
@@ -220,23 +221,27 @@ pub fn plan(
             stored::NodeStateChange { node, state: state as u32 }
         })
         .collect();
-    Ok(Planned { before, plan, nodes })
+    Ok(PlannedChange { before, plan, nodes })
 }
 
 /// Rewords the planner's errors that call for action on a machine, because it knows only IDs.
-fn explain(names: &NodeNames, error: &PlanError) -> String {
+fn describe_plan_error(names: &NodeNames, error: &PlanError) -> String {
     let PlanError::MajorityLost { shard, dead, shards, .. } = error else {
         return error.to_string();
     };
     let others =
         if *shards > 1 { format!(" (this affects {shards} shards)") } else { String::new() };
     format!(
-        "{}{others}; bring one of them back, or wait until their replicas have moved before removing them; {IF_LOST}",
-        majority_lost(names, shard, dead)
+        "{}{others}; bring one of them back, or wait until their replicas have moved before removing them; {LOST_DISKS_ADVICE}",
+        majority_lost_message(names, shard, dead)
     )
 }
 
-fn majority_lost(names: &NodeNames, group: impl std::fmt::Display, gone: &[NodeId]) -> String {
+fn majority_lost_message(
+    names: &NodeNames,
+    group: impl std::fmt::Display,
+    gone: &[NodeId],
+) -> String {
     format!(
         "{group} cannot be changed without a majority of its voters, and {} cannot be reached",
         names.nodes(gone)
@@ -244,7 +249,7 @@ fn majority_lost(names: &NodeNames, group: impl std::fmt::Display, gone: &[NodeI
 }
 
 /// Finds a node that may be removed only if unused, but is running and holds replicas.
-fn is_used(
+fn node_in_use_error(
     names: &NodeNames,
     before: &Layout,
     wishes: &[v1::Wish],
@@ -268,7 +273,7 @@ fn is_used(
 
 /// Finds a shard that would lose at least half of its voters at once and shrink by more than one.
 /// The remaining voters would take over in a single step, with no check in between.
-fn loses_too_much(before: &Layout, moves: &[Move]) -> Option<String> {
+fn excessive_shrink_error(before: &Layout, moves: &[Move]) -> Option<String> {
     moves.iter().find_map(|m| {
         let voters = before.voters(m.shard).len();
         let fewer = voters.saturating_sub(m.voters.len());
@@ -283,14 +288,14 @@ fn loses_too_much(before: &Layout, moves: &[Move]) -> Option<String> {
 }
 
 /// Warnings to show before a plan is applied.
-pub fn notes(planned: &Planned) -> Vec<String> {
+pub fn plan_warnings(planned: &PlannedChange) -> Vec<String> {
     let least = |layout: &Layout| {
         let shards = 0..layout.shards();
         shards.map(|n| layout.voters(ShardId(n)).len()).min().unwrap_or(0)
     };
     let before = least(&planned.before);
     let after = least(&planned.plan.target);
-    let fewer = after < before && after < FEW;
+    let fewer = after < before && after < MIN_FAULT_TOLERANT_REPLICAS;
     let mut notes = Vec::new();
     if fewer {
         notes.push(format!(
@@ -305,7 +310,7 @@ pub fn notes(planned: &Planned) -> Vec<String> {
 }
 
 /// Finds a shard that the plan would change but that has no quorum.
-fn has_no_majority(
+fn no_quorum_error(
     names: &NodeNames,
     before: &Layout,
     moves: &[Move],
@@ -315,26 +320,26 @@ fn has_no_majority(
         let voters = before.voters(m.shard);
         let gone: Vec<NodeId> = voters.iter().filter(|v| away.contains_key(v)).copied().collect();
         (gone.len() * 2 >= voters.len()).then(|| {
-            let why = majority_lost(names, m.shard, &gone);
-            format!("{why}; bring one of them back first; {IF_LOST}")
+            let why = majority_lost_message(names, m.shard, &gone);
+            format!("{why}; bring one of them back first; {LOST_DISKS_ADVICE}")
         })
     })
 }
 
 /// Explains why the catalog cannot be changed, if a majority of its voters is unreachable.
-pub fn catalog_lost(
+pub fn catalog_quorum_error(
     names: &NodeNames,
     voters: &BTreeSet<NodeId>,
     away: &BTreeMap<NodeId, String>,
 ) -> Option<String> {
     let gone: Vec<NodeId> = voters.iter().filter(|v| away.contains_key(v)).copied().collect();
     (!gone.is_empty() && gone.len() * 2 >= voters.len()).then(|| {
-        let why = majority_lost(names, "the catalog", &gone);
-        format!("{why}; bring one of them back first; {IF_LOST}")
+        let why = majority_lost_message(names, "the catalog", &gone);
+        format!("{why}; bring one of them back first; {LOST_DISKS_ADVICE}")
     })
 }
 
-fn gets_some<'a>(
+fn unreachable_recipient<'a>(
     moves: &[Move],
     away: &'a BTreeMap<NodeId, String>,
 ) -> Option<(NodeId, &'a String)> {
@@ -343,9 +348,9 @@ fn gets_some<'a>(
 }
 
 /// How many shards each node owns and holds by a layout.
-pub fn loads(cluster: &ClusterState, layout: &Layout) -> Vec<v1::NodeLoad> {
+pub fn node_loads(cluster: &ClusterState, layout: &Layout) -> Vec<v1::NodeLoad> {
     let mut loads: BTreeMap<NodeId, v1::NodeLoad> = cluster
-        .present()
+        .members()
         .map(|node| (node.id, v1::NodeLoad { node: node.id, ..Default::default() }))
         .collect();
     for shard in 0..layout.shards() {
@@ -361,7 +366,7 @@ pub fn loads(cluster: &ClusterState, layout: &Layout) -> Vec<v1::NodeLoad> {
 }
 
 /// The number of catalog voters: an odd number up to five, except that both nodes of a pair vote.
-pub fn catalog_voters(nodes: usize) -> usize {
+pub fn catalog_voter_count(nodes: usize) -> usize {
     match nodes {
         0..=2 => nodes,
         3 | 4 => 3,

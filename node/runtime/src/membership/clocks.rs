@@ -1,4 +1,4 @@
-//! Keeps this node's time confirmed: reads its peers' clocks, lets [`Trust`] judge them, and
+//! Keeps this node's time confirmed: reads its peers' clocks, lets [`ClockTrust`] judge them, and
 //! remembers the result.
 
 mod file;
@@ -7,7 +7,9 @@ use super::ClusterContext;
 use crate::every_node;
 use sojourn_cluster::NodeId;
 use sojourn_engine::clock;
-use sojourn_engine::clock::trust::{NEGLIGIBLE, Quorum, Sample, TOLERANCE, Trust, is_within};
+use sojourn_engine::clock::trust::{
+    ClockTrust, NEGLIGIBLE_DRIFT, Quorum, Sample, TOLERANCE, is_within,
+};
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::cluster::{self as wire, nodes_client::NodesClient};
@@ -19,20 +21,20 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 /// The pause between two comparisons.
-const PAUSE: Duration = Duration::from_secs(1);
+const COMPARE_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause while the time is not confirmed.
-const SHORT_PAUSE: Duration = Duration::from_millis(100);
+const UNCONFIRMED_COMPARE_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a peer may take to respond.
-const RESPOND_WITHIN: Duration = Duration::from_secs(1);
+const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often the confirmed time is saved.
-const SAVE_EVERY: Duration = Duration::from_secs(600);
+const SAVE_INTERVAL: Duration = Duration::from_secs(600);
 /// How long the time may be unconfirmed before that is logged.
-const REPORT_AFTER: Duration = Duration::from_secs(2);
+const REPORT_UNCONFIRMED_AFTER: Duration = Duration::from_secs(2);
 
 /// Sets the time of this process.
 pub struct Timekeeper {
-    trust: Trust,
-    control: clock::Control,
+    trust: ClockTrust,
+    control: clock::ClockControl,
     confirmed: watch::Sender<bool>,
     dir: PathBuf,
     /// When the time was last saved, its offset, and the task that writes it.
@@ -43,8 +45,8 @@ impl Timekeeper {
     /// Continues from the time that the data directory remembers. Call it before anything can
     /// expire.
     pub fn open(dir: &Path) -> Timekeeper {
-        let trust = Trust::new(clock::read(), file::read(dir));
-        let control = clock::Control::acquire();
+        let trust = ClockTrust::new(clock::read(), file::read(dir));
+        let control = clock::ClockControl::acquire();
         control.follow(&trust);
         Timekeeper {
             confirmed: watch::channel(trust.is_confirmed()).0,
@@ -56,7 +58,7 @@ impl Timekeeper {
     }
 
     /// Receives whether the time is confirmed.
-    pub fn confirmed(&self) -> watch::Receiver<bool> {
+    pub fn watch_confirmed(&self) -> watch::Receiver<bool> {
         self.confirmed.subscribe()
     }
 
@@ -68,7 +70,7 @@ impl Timekeeper {
             if self.trust.is_confirmed() {
                 last_confirmed = Some(Instant::now());
                 self.save();
-                tokio::time::sleep(PAUSE).await;
+                tokio::time::sleep(COMPARE_INTERVAL).await;
                 // After the pause, the decisions that were made before a correction of the time
                 // have been applied.
                 for shard in membership.shards.all() {
@@ -76,14 +78,14 @@ impl Timekeeper {
                 }
                 continue;
             }
-            if last_confirmed.take_if(|at| at.elapsed() > REPORT_AFTER).is_some() {
+            if last_confirmed.take_if(|at| at.elapsed() > REPORT_UNCONFIRMED_AFTER).is_some() {
                 tracing::warn!(
                     system_clock = %clock::system(),
                     expected = %clock::wall(),
                     "waiting for the time to be confirmed; a majority's clocks must agree, and a jump must last ten seconds"
                 );
             }
-            tokio::time::sleep(SHORT_PAUSE).await;
+            tokio::time::sleep(UNCONFIRMED_COMPARE_INTERVAL).await;
         }
     }
 
@@ -91,7 +93,8 @@ impl Timekeeper {
         let me = membership.me;
         let peers = every_node::other_members(&membership.topology);
         let responses =
-            every_node::ask(&peers, Some(RESPOND_WITHIN), |peer| ask(membership, peer)).await;
+            every_node::ask(&peers, Some(PEER_TIMEOUT), |peer| sample_peer_clock(membership, peer))
+                .await;
         let samples: Vec<Sample> = responses.into_iter().filter_map(|(_, sample)| sample).collect();
 
         // A start needs no more nodes than the catalog does, and only its sole voter may rely on
@@ -121,7 +124,8 @@ impl Timekeeper {
     fn save(&mut self) {
         let offset = self.trust.offset();
         if let Some((at, saved, writing)) = &self.saved {
-            let is_current = at.elapsed() < SAVE_EVERY && is_within(*saved, offset, NEGLIGIBLE);
+            let is_current =
+                at.elapsed() < SAVE_INTERVAL && is_within(*saved, offset, NEGLIGIBLE_DRIFT);
             if is_current || !writing.is_finished() {
                 return;
             }
@@ -138,7 +142,7 @@ impl Timekeeper {
 }
 
 /// Reads a peer's clocks.
-async fn ask(membership: &ClusterContext, peer: NodeId) -> Option<Sample> {
+async fn sample_peer_clock(membership: &ClusterContext, peer: NodeId) -> Option<Sample> {
     let mut client = NodesClient::new(membership.transport.channel(peer).ok()?);
     let cluster = membership.cluster.clone();
     let asked = clock::read().steady;
@@ -169,7 +173,7 @@ pub(super) fn report(membership: &ClusterContext) -> wire::ReadClockResponse {
     wire::ReadClockResponse {
         node: membership.me,
         system: clock::system().0,
-        confirmed: clock::confirmed().map(|time| time.0),
+        confirmed: clock::confirmed_now().map(|time| time.0),
     }
 }
 
@@ -186,7 +190,7 @@ pub(super) fn warning(membership: &ClusterContext) -> Option<String> {
     }
     let size = Span::from_seconds((error.abs() + 500_000) / 1_000_000);
     let direction = if error > 0 { "ahead of" } else { "behind" };
-    let remedy = match membership.topology.cluster().present().count() {
+    let remedy = match membership.topology.cluster().members().count() {
         1 => {
             "correct the clock, or the node will follow it within an hour; if it is right, restart the node"
         }

@@ -15,14 +15,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 /// How often the disk is checked.
-const CHECK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a scrape waits for the history's size.
-const MEASURE_WITHIN: Duration = Duration::from_secs(1);
+const MEASURE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The disk of the data folder.
 pub struct Disk {
     dir: PathBuf,
-    least: u64,
+    min_free_bytes: u64,
     free: AtomicU64,
     history_bytes: AtomicU64,
     measuring: parking_lot::Mutex<()>,
@@ -30,11 +30,11 @@ pub struct Disk {
 
 impl Disk {
     /// Measures the disk, which counts as low on space below `least` bytes.
-    pub fn of(dir: PathBuf, least: u64) -> Disk {
+    pub fn new(dir: PathBuf, least: u64) -> Disk {
         let free = AtomicU64::new(free_bytes(&dir).unwrap_or(least));
         Disk {
             dir,
-            least,
+            min_free_bytes: least,
             free,
             history_bytes: AtomicU64::new(0),
             measuring: parking_lot::Mutex::new(()),
@@ -47,28 +47,28 @@ impl Disk {
     }
 
     /// The free bytes, as measured within the last second.
-    pub fn free(&self) -> u64 {
+    pub fn free_bytes(&self) -> u64 {
         self.free.load(Ordering::Relaxed)
     }
 
     /// Whether that is below the limit.
-    pub fn is_short(&self) -> bool {
-        self.free() < self.least
+    pub fn is_low_on_space(&self) -> bool {
+        self.free_bytes() < self.min_free_bytes
     }
 }
 
 /// Checks the disk every second and updates `refusing`.
 pub async fn watch(membership: Arc<ClusterContext>, refusing: Arc<AtomicBool>) {
     let disk = &membership.disk;
-    let mut tick = tokio::time::interval(CHECK_EVERY);
+    let mut tick = tokio::time::interval(CHECK_INTERVAL);
     tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut was_short = false;
     loop {
         tick.tick().await;
-        let free = check(&membership).await.unwrap_or(disk.free());
-        let least = disk.least;
+        let free = check(&membership).await.unwrap_or(disk.free_bytes());
+        let least = disk.min_free_bytes;
         disk.free.store(free, Ordering::Relaxed);
-        let is_short = disk.is_short();
+        let is_short = disk.is_low_on_space();
         if std::mem::replace(&mut was_short, is_short) != is_short {
             if is_short {
                 tracing::error!(
@@ -79,9 +79,9 @@ pub async fn watch(membership: Arc<ClusterContext>, refusing: Arc<AtomicBool>) {
             } else {
                 tracing::info!(free, least, "the disk has enough free space again");
             }
-            membership.topology.own_changed();
+            membership.topology.notify_own_change();
         }
-        refusing.store(any_lacks_room(&membership), Ordering::Relaxed);
+        refusing.store(any_quorum_lacks_space(&membership), Ordering::Relaxed);
     }
 }
 
@@ -91,7 +91,7 @@ async fn check(membership: &ClusterContext) -> Option<u64> {
     let dir = membership.disk.dir.clone();
     let watch = membership.host.disk().clone();
     // A single node has nobody to hand over to, and may be a laptop whose disk should rest.
-    let has_peers = membership.topology.cluster().present().count() > 1;
+    let has_peers = membership.topology.cluster().members().count() > 1;
     let checked = tokio::task::spawn_blocking(move || {
         let _running = watch.begin();
         if has_peers {
@@ -124,30 +124,28 @@ pub async fn measure_history(membership: Arc<ClusterContext>) {
             membership.disk.history_bytes.store(bytes, Ordering::Relaxed);
         }
     });
-    drop(tokio::time::timeout(MEASURE_WITHIN, measured).await);
+    drop(tokio::time::timeout(MEASURE_TIMEOUT, measured).await);
 }
 
 /// Whether a shard with these voters needs a node that is short of disk for its majority.
-pub fn lacks_room(voters: &[NodeId], short: &[NodeId], away: &[NodeId]) -> bool {
+pub fn quorum_lacks_space(voters: &[NodeId], short: &[NodeId], away: &[NodeId]) -> bool {
     let with_room = voters.iter().filter(|node| !short.contains(node) && !away.contains(node));
     voters.iter().any(|node| short.contains(node)) && with_room.count() * 2 <= voters.len()
 }
 
-fn any_lacks_room(membership: &ClusterContext) -> bool {
-    let heard = membership.topology.heard();
+fn any_quorum_lacks_space(membership: &ClusterContext) -> bool {
+    let heard = membership.topology.peer_statuses();
     let short: Vec<NodeId> = heard
         .iter()
         .filter(|(_, heard)| heard.status.as_ref().is_some_and(|status| status.disk_short))
         .map(|(node, _)| *node)
-        .chain(membership.disk.is_short().then_some(membership.me))
+        .chain(membership.disk.is_low_on_space().then_some(membership.me))
         .collect();
     if short.is_empty() {
         return false;
     }
-    let away = Vec::from_iter(super::auto_rebalance::away(membership).into_keys());
-    membership
-        .shards
-        .all()
-        .iter()
-        .any(|shard| lacks_room(&Vec::from_iter(shard.group.members().voters), &short, &away))
+    let away = Vec::from_iter(super::auto_rebalance::unreachable_nodes(membership).into_keys());
+    membership.shards.all().iter().any(|shard| {
+        quorum_lacks_space(&Vec::from_iter(shard.group.members().voters), &short, &away)
+    })
 }

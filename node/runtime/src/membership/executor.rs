@@ -3,7 +3,9 @@
 //! membership first and is recorded before and after it runs, so that a new catalog owner can
 //! continue.
 
-use super::step::{Around, Next, Truth, Waits, describe, next_step};
+use super::step::{
+    GroupMembership, MoveBlocker, NextAction, NodeAvailability, describe, next_step,
+};
 use super::{ClusterContext, own_groups};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -27,27 +29,27 @@ use wire::step_request::Step;
 
 /// The maximum number of concurrent shard moves, since snapshots compete with requests for disk and
 /// network.
-const AT_ONCE: usize = 4;
+const MAX_CONCURRENT_MOVES: usize = 4;
 /// The timeout of one step, after which the shard is checked again.
-const STEP_WITHIN: Duration = Duration::from_secs(20);
+const STEP_TIMEOUT: Duration = Duration::from_secs(20);
 /// The extra time allowed for another node's response to arrive.
-const LATE: Duration = Duration::from_secs(1);
+const RESPONSE_GRACE: Duration = Duration::from_secs(1);
 /// The retry delay for a blocked shard.
-pub(super) const AGAIN: Duration = Duration::from_millis(200);
+pub(super) const RETRY_DELAY: Duration = Duration::from_millis(200);
 /// The longer pause when the same obstacle persists.
-const AGAIN_SAME: Duration = Duration::from_secs(1);
+const BLOCKED_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// A learner that catches up may keep its shard's turn for this long.
-const TURN_MAX: Duration = Duration::from_secs(120);
+const MAX_TURN_DURATION: Duration = Duration::from_secs(120);
 /// A node that has been away for this long is named in the note of the change that waits for it.
-const AWAY_FOR: Duration = Duration::from_secs(5);
+const REPORT_UNREACHABLE_AFTER: Duration = Duration::from_secs(5);
 /// How long recording a step may take.
-const RECORD_WITHIN: Duration = Duration::from_secs(10);
+const RECORD_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The reason for a step.
 #[derive(Clone, Copy)]
-pub enum For<'a> {
+pub enum StepReason<'a> {
     /// A manual request.
-    Hand,
+    Manual,
     /// The change in progress.
     Change(&'a str),
     /// Cleaning up a paused change in order to cancel it.
@@ -61,11 +63,12 @@ pub async fn run(membership: Arc<ClusterContext>) {
     loop {
         let now = cluster.borrow_and_update().clone();
         role.borrow_and_update();
-        let running = now.changing().is_some_and(|c| change_state(c) == v1::ChangeState::Running);
+        let running =
+            now.change_in_progress().is_some_and(|c| change_state(c) == v1::ChangeState::Running);
 
         let work = async {
             if membership.owns_catalog() && running {
-                carry_out(&membership, &now).await;
+                execute_change(&membership, &now).await;
             } else {
                 std::future::pending::<()>().await;
             }
@@ -88,18 +91,18 @@ pub async fn run(membership: Arc<ClusterContext>) {
 }
 
 /// One shard that moves.
-struct Moving {
+struct ShardMove {
     shard: u16,
     target: Vec<NodeId>,
     recorded: String,
     reported: String,
     caught_up: BTreeSet<NodeId>,
     /// The earliest time for the next attempt.
-    after: Instant,
+    next_attempt_at: Instant,
 }
 
 /// The change in progress.
-struct Carrying<'a> {
+struct RunningChange<'a> {
     membership: &'a Arc<ClusterContext>,
     id: &'a str,
     /// Its note: every record of a step repeats it.
@@ -108,43 +111,45 @@ struct Carrying<'a> {
 
 /// Moves the remaining shards, and then ends the change. A blocked shard does not hold up the
 /// others.
-async fn carry_out(membership: &Arc<ClusterContext>, cluster: &ClusterState) {
+async fn execute_change(membership: &Arc<ClusterContext>, cluster: &ClusterState) {
     let Some(change) = &cluster.change else { return };
     let Ok(layout) = cluster.layout() else { return };
 
-    let carrying = Carrying { membership, id: &change.id, note: Mutex::new(change.note.clone()) };
-    let mut left: VecDeque<Moving> = change
+    let carrying =
+        RunningChange { membership, id: &change.id, note: Mutex::new(change.note.clone()) };
+    let mut left: VecDeque<ShardMove> = change
         .shards
         .iter()
         .filter(|s| !change.moved.contains(s))
         .filter_map(|s| u16::try_from(*s).ok())
-        .map(|shard| Moving {
+        .map(|shard| ShardMove {
             shard,
             target: layout.voters(ShardId(shard)).to_vec(),
             recorded: String::new(),
             reported: String::new(),
             caught_up: BTreeSet::new(),
-            after: Instant::now(),
+            next_attempt_at: Instant::now(),
         })
         .collect();
 
     let mut waiting: BTreeMap<u16, NodeId> = BTreeMap::new();
     let mut moving = FuturesUnordered::new();
     loop {
-        while moving.len() < AT_ONCE
-            && left.front().is_some_and(|m| m.after <= Instant::now())
+        while moving.len() < MAX_CONCURRENT_MOVES
+            && left.front().is_some_and(|m| m.next_attempt_at <= Instant::now())
             && let Some(next) = left.pop_front()
         {
-            moving.push(carrying.move_on(next));
+            moving.push(carrying.advance_move(next));
         }
         if moving.is_empty() && left.is_empty() {
             break;
         }
 
-        let after = left.front().filter(|_| moving.len() < AT_ONCE).map(|m| m.after);
+        let after =
+            left.front().filter(|_| moving.len() < MAX_CONCURRENT_MOVES).map(|m| m.next_attempt_at);
         tokio::select! {
             Some((mut moved, waits)) = moving.next() => {
-                let Some(Waits { why, node }) = waits else {
+                let Some(MoveBlocker { why, node }) = waits else {
                     waiting.remove(&moved.shard);
                     continue;
                 };
@@ -152,30 +157,32 @@ async fn carry_out(membership: &Arc<ClusterContext>, cluster: &ClusterState) {
                     Some(node) => waiting.insert(moved.shard, node),
                     None => waiting.remove(&moved.shard),
                 };
-                let mut again = AGAIN;
+                let mut again = RETRY_DELAY;
                 if why == moved.reported {
-                    again = AGAIN_SAME;
+                    again = BLOCKED_RETRY_DELAY;
                 } else {
                     tracing::info!(shard = moved.shard, why, "a move has to wait");
                     moved.reported = why;
                 }
-                moved.after = Instant::now() + again;
+                moved.next_attempt_at = Instant::now() + again;
                 left.push_back(moved);
             }
             () = tokio::time::sleep_until(after.unwrap_or_else(Instant::now)), if after.is_some() => {}
         }
-        carrying.note(&waiting).await;
+        carrying.note_blockers(&waiting).await;
     }
 
-    end(membership, &change.id).await;
+    finish_change(membership, &change.id).await;
 }
 
 /// Describes the long-unreachable nodes that are blocking a change.
-fn waits_for(membership: &ClusterContext, waiting: &BTreeMap<u16, NodeId>) -> String {
-    let heard = membership.topology.heard();
+fn describe_blockers(membership: &ClusterContext, waiting: &BTreeMap<u16, NodeId>) -> String {
+    let heard = membership.topology.peer_statuses();
     let nodes: BTreeSet<NodeId> = waiting.values().copied().collect();
     let lost = nodes.into_iter().filter(|node| {
-        heard.get(node).is_some_and(|h| h.why.is_some() && h.since.elapsed() > AWAY_FOR)
+        heard.get(node).is_some_and(|h| {
+            h.unreachable_reason.is_some() && h.since.elapsed() > REPORT_UNREACHABLE_AFTER
+        })
     });
     let texts: Vec<String> = lost
         .map(|node| {
@@ -190,10 +197,10 @@ fn waits_for(membership: &ClusterContext, waiting: &BTreeMap<u16, NodeId>) -> St
     texts.join("; ")
 }
 
-impl Carrying<'_> {
+impl RunningChange<'_> {
     /// Records the blocking nodes in the change's note.
-    async fn note(&self, waiting: &BTreeMap<u16, NodeId>) {
-        let note = waits_for(self.membership, waiting);
+    async fn note_blockers(&self, waiting: &BTreeMap<u16, NodeId>) {
+        let note = describe_blockers(self.membership, waiting);
         if *self.note.lock() == note {
             return;
         }
@@ -208,7 +215,7 @@ impl Carrying<'_> {
         let id = self.id.to_owned();
         let note = self.note.lock().clone();
         let catalog = &self.membership.catalog;
-        let recorded = catalog.change_cluster("", RECORD_WITHIN, |_| {
+        let recorded = catalog.change_cluster("", RECORD_TIMEOUT, |_| {
             Ok(Some(Change::ChangeProgress(stored::ChangeProgress {
                 id,
                 progress,
@@ -220,17 +227,18 @@ impl Carrying<'_> {
     }
 
     /// Advances a shard until it has moved or is blocked.
-    async fn move_on(&self, mut moving: Moving) -> (Moving, Option<Waits>) {
+    async fn advance_move(&self, mut moving: ShardMove) -> (ShardMove, Option<MoveBlocker>) {
         // A live learner that is receiving a snapshot keeps its turn, since more transfers would
         // only share the bandwidth.
-        let turn = Instant::now() + TURN_MAX;
+        let turn = Instant::now() + MAX_TURN_DURATION;
         loop {
             let awaited = match self.step(&mut moving).await {
                 Ok(true) => return (moving, None),
                 Ok(false) => continue,
                 Err((waits, awaited)) => match awaited {
                     Some(node)
-                        if Instant::now() < turn && !away(self.membership).contains(&node) =>
+                        if Instant::now() < turn
+                            && !unreachable_nodes(self.membership).contains(&node) =>
                     {
                         node
                     }
@@ -242,28 +250,28 @@ impl Carrying<'_> {
                 node = awaited,
                 "the move is still waiting for this node"
             );
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 
     /// Takes one step, and returns whether the move is complete. An error includes the node that
     /// was awaited.
-    async fn step(&self, moving: &mut Moving) -> Result<bool, (Waits, Option<NodeId>)> {
+    async fn step(&self, moving: &mut ShardMove) -> Result<bool, (MoveBlocker, Option<NodeId>)> {
         let membership = self.membership;
         let shard = moving.shard;
-        let wait_for_retry = |why: String| (Waits::from(why), None);
+        let wait_for_retry = |why: String| (MoveBlocker::from(why), None);
 
-        let truth = truth(membership, shard).await.map_err(wait_for_retry)?;
-        let around = Around::of(membership, shard, &truth);
+        let truth = fetch_membership(membership, shard).await.map_err(wait_for_retry)?;
+        let around = NodeAvailability::for_shard(membership, shard, &truth);
         // An unreachable node may have fallen behind again.
-        moving.caught_up.retain(|node| !around.away.contains(node));
+        moving.caught_up.retain(|node| !around.unreachable.contains(node));
         let step = match next_step(&truth, &moving.target, &moving.caught_up, &around) {
-            Next::Wait(waits) => return Err((waits, None)),
-            Next::Moved => {
+            NextAction::Wait(waits) => return Err((waits, None)),
+            NextAction::Moved => {
                 let moved = self.record(Some(Progress::Moved(shard.into()))).await;
                 return moved.map(|()| true).map_err(wait_for_retry);
             }
-            Next::Take(step) => step,
+            NextAction::Take(step) => step,
         };
 
         let name = describe(&step);
@@ -282,9 +290,9 @@ impl Carrying<'_> {
             _ => None,
         };
         let mut taken = tokio::select! {
-            taken = take(membership, truth.owner, shard, step, For::Change(self.id)) => taken,
+            taken = request_step(membership, truth.owner, shard, step, StepReason::Change(self.id)) => taken,
             // waiting for a learner changes nothing, so it may end early
-            Some(node) = lost(membership, awaited) => Err(format!("node {node} cannot be reached")),
+            Some(node) = wait_until_unreachable(membership, awaited) => Err(format!("node {node} cannot be reached")),
         };
         if taken.is_ok()
             && let Some(node) = awaited
@@ -296,29 +304,32 @@ impl Carrying<'_> {
         taken.map(|()| false).map_err(|why| {
             // The shard keeps its turn, because its owner holds new messages only briefly between
             // two tries.
-            let is_sending = PeerError::of(&why) == Some(PeerError::StillSending);
+            let is_sending = PeerError::parse(&why) == Some(PeerError::StillSending);
             let sender = is_sending.then_some(truth.owner);
-            (Waits::from(why), awaited.or(sender))
+            (MoveBlocker::from(why), awaited.or(sender))
         })
     }
 }
 
 /// The unreachable nodes.
-fn away(membership: &ClusterContext) -> BTreeSet<NodeId> {
-    super::auto_rebalance::away(membership).into_keys().collect()
+fn unreachable_nodes(membership: &ClusterContext) -> BTreeSet<NodeId> {
+    super::auto_rebalance::unreachable_nodes(membership).into_keys().collect()
 }
 
 /// Waits until a node cannot be reached.
-async fn lost(membership: &ClusterContext, node: Option<NodeId>) -> Option<NodeId> {
-    while !away(membership).contains(&node?) {
-        tokio::time::sleep(AGAIN).await;
+async fn wait_until_unreachable(
+    membership: &ClusterContext,
+    node: Option<NodeId>,
+) -> Option<NodeId> {
+    while !unreachable_nodes(membership).contains(&node?) {
+        tokio::time::sleep(RETRY_DELAY).await;
     }
     node
 }
 
 /// Asks a node whether its replica has the full history.
 async fn has_history(membership: &ClusterContext, node: NodeId, shard: u16) -> Result<(), String> {
-    let groups = groups_of(membership, node).await?;
+    let groups = fetch_group_statuses(membership, node).await?;
     let id = own_groups::group_of(shard).0;
     match groups.into_iter().find(|g| g.group == id) {
         Some(group) if group.history_whole => Ok(()),
@@ -328,7 +339,7 @@ async fn has_history(membership: &ClusterContext, node: NodeId, shard: u16) -> R
 }
 
 /// Asks a node for the status of its groups.
-pub async fn groups_of(
+pub async fn fetch_group_statuses(
     membership: &ClusterContext,
     node: NodeId,
 ) -> Result<Vec<wire::GroupStatus>, String> {
@@ -344,7 +355,7 @@ pub async fn groups_of(
         level: NEWEST_LEVEL,
     };
     let mut client = NodesClient::new(channel);
-    let status = tokio::time::timeout(LATE, client.status(request))
+    let status = tokio::time::timeout(RESPONSE_GRACE, client.status(request))
         .await
         .map_err(|_| format!("{} is not responding", membership.node_label(node)))?
         .map_err(|e| format!("{}: {}", membership.node_label(node), e.message()))?;
@@ -355,20 +366,23 @@ pub async fn groups_of(
 ///
 /// # Errors
 /// No owner is known, or its owner does not answer.
-pub async fn truth(membership: &ClusterContext, shard: u16) -> Result<Truth, String> {
+pub async fn fetch_membership(
+    membership: &ClusterContext,
+    shard: u16,
+) -> Result<GroupMembership, String> {
     let owner = match membership.topology.owner(shard) {
         super::topology::Owner::Here(_) => membership.me,
         super::topology::Owner::There(owner) => owner,
         super::topology::Owner::Unknown => return Err("it has no known owner at the moment".into()),
     };
-    let groups = groups_of(membership, owner).await?;
+    let groups = fetch_group_statuses(membership, owner).await?;
     let id = own_groups::group_of(shard).0;
     let group = groups
         .into_iter()
         .find(|g| g.group == id)
         .filter(|g| g.role == "owner")
         .ok_or_else(|| format!("{} no longer owns it", membership.node_label(owner)))?;
-    Ok(Truth {
+    Ok(GroupMembership {
         owner,
         voters: group.voters.into_iter().collect(),
         learners: group.learners.into_iter().collect(),
@@ -382,23 +396,23 @@ pub async fn truth(membership: &ClusterContext, shard: u16) -> Result<Truth, Str
 ///
 /// # Errors
 /// It was not, or may not have been, taken: why.
-pub async fn take(
+pub async fn request_step(
     membership: &ClusterContext,
     owner: NodeId,
     shard: u16,
     step: Step,
-    why: For<'_>,
+    why: StepReason<'_>,
 ) -> Result<(), String> {
     let name = describe(&step);
     let (change, cancelling) = match why {
-        For::Hand => ("", false),
-        For::Change(id) => (id, false),
-        For::Cancelling(id) => (id, true),
+        StepReason::Manual => ("", false),
+        StepReason::Change(id) => (id, false),
+        StepReason::Cancelling(id) => (id, true),
     };
     let request = wire::StepRequest {
         shard: shard.into(),
         step: Some(step),
-        within_ms: STEP_WITHIN.as_millis() as u32,
+        within_ms: STEP_TIMEOUT.as_millis() as u32,
         change: change.to_owned(),
         cancelling,
     };
@@ -408,7 +422,7 @@ pub async fn take(
     } else {
         let channel = membership.transport.channel(owner).map_err(|e| e.to_string())?;
         let mut client = NodesClient::new(channel);
-        tokio::time::timeout(STEP_WITHIN + LATE, client.step(request))
+        tokio::time::timeout(STEP_TIMEOUT + RESPONSE_GRACE, client.step(request))
             .await
             .map_err(|_| format!("{name}: {} is not responding", membership.node_label(owner)))?
             .map_err(|e| format!("{name}: {}", e.message()))?
@@ -426,7 +440,7 @@ pub async fn take(
 }
 
 /// The nodes to remove when a change ends.
-fn removed(change: &stored::ClusterChange) -> Vec<NodeId> {
+fn nodes_to_remove(change: &stored::ClusterChange) -> Vec<NodeId> {
     change
         .wishes
         .iter()
@@ -440,9 +454,10 @@ fn removed(change: &stored::ClusterChange) -> Vec<NodeId> {
 /// Ends a change whose shards have all moved, and marks the departing nodes as removed. They must
 /// leave the catalog's group first: that may need their votes, and a removed node's address is
 /// forgotten.
-async fn end(membership: &ClusterContext, id: &str) {
+async fn finish_change(membership: &ClusterContext, id: &str) {
     let members = membership.catalog.group().members();
-    let leaving = membership.topology.cluster().changing().map_or_else(Vec::new, removed);
+    let leaving =
+        membership.topology.cluster().change_in_progress().map_or_else(Vec::new, nodes_to_remove);
     let votes: Vec<NodeId> =
         leaving.into_iter().filter(|node| members.voters.contains(node)).collect();
     if members.changing || !votes.is_empty() {
@@ -451,15 +466,15 @@ async fn end(membership: &ClusterContext, id: &str) {
             ?votes,
             "waiting for nodes to leave the catalog before the change ends"
         );
-        tokio::time::sleep(AGAIN).await;
+        tokio::time::sleep(RETRY_DELAY).await;
         return;
     }
 
-    let ended = membership.catalog.change_cluster("", RECORD_WITHIN, |cluster| {
-        let Some(change) = cluster.changing().filter(|c| c.id == id) else {
+    let ended = membership.catalog.change_cluster("", RECORD_TIMEOUT, |cluster| {
+        let Some(change) = cluster.change_in_progress().filter(|c| c.id == id) else {
             return Ok(None);
         };
-        let removed = removed(change)
+        let removed = nodes_to_remove(change)
             .into_iter()
             .map(|node| stored::NodeStateChange { node, state: v1::NodeState::Removed as u32 });
         Ok(Some(Change::ChangeProgress(stored::ChangeProgress {
@@ -475,7 +490,7 @@ async fn end(membership: &ClusterContext, id: &str) {
         Ok(_) => tracing::info!(change = id, "the change has ended"),
         Err(error) => {
             tracing::warn!(change = id, %error, "could not record the end of a change; retrying");
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 }

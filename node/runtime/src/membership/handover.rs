@@ -8,7 +8,7 @@ use super::ClusterContext;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use sojourn_cluster::{Group, NodeId, Role, TransferError};
-use sojourn_engine::owner::{RECORD_LEASES_WITHIN, SendingHold, Shard};
+use sojourn_engine::owner::{LEASE_COMMIT_TIMEOUT, SendingHold, Shard};
 use sojourn_proto::cluster::{PrepareStopRequest, nodes_client::NodesClient};
 use sojourn_proto::legacy::STILL_SENDING;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,19 +19,19 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 /// How long a planned change of owner waits for running attempts. This is the default timeout of a
 /// webhook.
-pub const SETTLE_WITHIN: Duration = Duration::from_secs(15);
+pub const SETTLE_TIMEOUT: Duration = Duration::from_secs(15);
 /// The longest that [`settle_for_stop`] takes.
-pub const LONGEST_SETTLE: Duration = SETTLE_WITHIN.saturating_add(RECORD_LEASES_WITHIN);
+pub const MAX_SETTLE_DURATION: Duration = SETTLE_TIMEOUT.saturating_add(LEASE_COMMIT_TIMEOUT);
 /// How long a change of the layout waits for a shard's running attempts, over all of its tries.
-const CHANGE_WAITS: Duration = Duration::from_secs(60);
+const LAYOUT_CHANGE_SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a shard stays held after a transfer that did not finish.
-const LINGER: Duration = Duration::from_secs(3);
+const HOLD_EXTENSION: Duration = Duration::from_secs(3);
 /// How long a node's status may lag behind its announcement that it is stopping.
-const STATUS_LAG: Duration = Duration::from_secs(2);
+const MAX_STATUS_LAG: Duration = Duration::from_secs(2);
 /// How long that announcement holds up sending at most.
-const ANNOUNCEMENT_LASTS: Duration = Duration::from_secs(120);
+const ANNOUNCEMENT_LIFETIME: Duration = Duration::from_secs(120);
 /// How often the other nodes' status is checked.
-const POLL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// What a node tracks in order to hand over cleanly.
 #[derive(Default)]
@@ -49,7 +49,7 @@ pub struct Handover {
 impl Handover {
     /// Delays this node's stop while the returned guard lives, because closing a worker's stream
     /// would lose its results.
-    pub fn busy_worker(&self) -> watch::Receiver<()> {
+    pub fn busy_worker_guard(&self) -> watch::Receiver<()> {
         self.busy_workers.subscribe()
     }
 
@@ -101,8 +101,8 @@ pub async fn transfer(
     }
 
     // Sending continues while the target is too far behind to take over.
-    while *shard.open().borrow() && !group.is_near(to) {
-        if timeout_at(until - SETTLE_WITHIN, sleep(POLL)).await.is_err() {
+    while *shard.watch_open().borrow() && !group.is_nearly_caught_up(to) {
+        if timeout_at(until - SETTLE_TIMEOUT, sleep(POLL_INTERVAL)).await.is_err() {
             let why = format!(
                 "{} is too many entries behind, or is not responding",
                 membership.node_label(to)
@@ -114,10 +114,10 @@ pub async fn transfer(
     let (hold, since) = membership.handover.hold(shard);
     // The transfer itself needs some of the time.
     let now = Instant::now();
-    let within = SETTLE_WITHIN.min(until.saturating_duration_since(now) * 3 / 4);
-    let is_settled = hold.settled(now + within).await;
+    let within = SETTLE_TIMEOUT.min(until.saturating_duration_since(now) * 3 / 4);
+    let is_settled = hold.wait_until_settled(now + within).await;
 
-    let may_wait = since.elapsed() < CHANGE_WAITS;
+    let may_wait = since.elapsed() < LAYOUT_CHANGE_SETTLE_TIMEOUT;
     let outcome = if !is_settled && will_retry && may_wait {
         let why = STILL_SENDING.to_owned();
         Err(TransferError::Late { why })
@@ -129,24 +129,24 @@ pub async fn transfer(
     };
 
     if may_wait {
-        linger(membership, hold);
+        extend_hold(membership, hold);
     }
     outcome
 }
 
 /// Keeps a hold briefly while this node still owns the shard. A transfer that has timed out may yet
 /// succeed or be retried.
-pub(super) fn linger(membership: &ClusterContext, hold: Arc<SendingHold>) {
+pub(super) fn extend_hold(membership: &ClusterContext, hold: Arc<SendingHold>) {
     let stopping = membership.stopping.clone();
-    let until = Instant::now() + LINGER;
+    let until = Instant::now() + HOLD_EXTENSION;
     tokio::spawn(async move {
         let shard = hold.shard();
         let is_owner = || matches!(&*shard.group.role().borrow(), Role::Owner { .. });
-        while (is_owner() || *shard.open().borrow())
+        while (is_owner() || *shard.watch_open().borrow())
             && Instant::now() < until
             && !stopping.is_cancelled()
         {
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         }
     });
 }
@@ -163,14 +163,14 @@ pub(super) fn warn_unsettled(shard: &Shard) {
 pub async fn settle_for_stop(membership: &ClusterContext) -> Vec<SendingHold> {
     let shards = membership.shards.all();
     let holds: Vec<_> = shards.iter().map(Shard::hold_sending).collect();
-    let until = Instant::now() + SETTLE_WITHIN;
-    let peers = membership.topology.heard().into_keys();
-    let peers = join_all(peers.map(|node| announce(membership, node)));
+    let until = Instant::now() + SETTLE_TIMEOUT;
+    let peers = membership.topology.peer_statuses().into_keys();
+    let peers = join_all(peers.map(|node| announce_stop(membership, node)));
     let workers = membership.handover.busy_workers.closed();
     // Whatever has not finished by the deadline is left to the next owner.
     let _ = tokio::join!(
         finish(&holds, until),
-        timeout_at(until + RECORD_LEASES_WITHIN, peers),
+        timeout_at(until + LEASE_COMMIT_TIMEOUT, peers),
         timeout_at(until, workers),
         async { drop(membership.handover.hold_notices(until).await) },
     );
@@ -178,7 +178,7 @@ pub async fn settle_for_stop(membership: &ClusterContext) -> Vec<SendingHold> {
 }
 
 async fn finish(holds: &[SendingHold], until: Instant) {
-    let finished = join_all(holds.iter().map(|hold| hold.finished(until))).await;
+    let finished = join_all(holds.iter().map(|hold| hold.wait_until_finished(until))).await;
     for (hold, is_finished) in holds.iter().zip(finished) {
         if !is_finished {
             warn_unsettled(hold.shard());
@@ -187,17 +187,17 @@ async fn finish(holds: &[SendingHold], until: Instant) {
 }
 
 /// Tells a node that this one is stopping, and waits until it is prepared or unreachable.
-async fn announce(membership: &ClusterContext, node: NodeId) {
+async fn announce_stop(membership: &ClusterContext, node: NodeId) {
     let Ok(channel) = membership.transport.channel(node) else {
         return;
     };
     let is_reachable = || {
-        let heard = membership.topology.heard();
-        heard.get(&node).is_some_and(|peer| peer.why.is_none())
+        let heard = membership.topology.peer_statuses();
+        heard.get(&node).is_some_and(|peer| peer.unreachable_reason.is_none())
     };
     let unreachable = async {
         while is_reachable() {
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         }
     };
     let mut client = NodesClient::new(channel);
@@ -217,14 +217,14 @@ pub(super) async fn prepare_for_stop(membership: Arc<ClusterContext>, node: Node
     let mut shards = membership.shards.all();
     shards.retain(|shard| lacks_majority(&shard.group, &absent));
     let mut holds: Vec<_> = shards.iter().map(Shard::hold_sending).collect();
-    finish(&holds, now + SETTLE_WITHIN).await;
+    finish(&holds, now + SETTLE_TIMEOUT).await;
     if lacks_majority(membership.catalog.group(), &absent) {
-        drop(membership.handover.hold_notices(now + SETTLE_WITHIN).await);
+        drop(membership.handover.hold_notices(now + SETTLE_TIMEOUT).await);
     }
     tokio::spawn(async move {
-        while !holds.is_empty() && now.elapsed() < ANNOUNCEMENT_LASTS {
+        while !holds.is_empty() && now.elapsed() < ANNOUNCEMENT_LIFETIME {
             tokio::select! {
-                () = sleep(POLL) => {}
+                () = sleep(POLL_INTERVAL) => {}
                 // A stopping node has holds of its own.
                 () = membership.stopping.cancelled() => return,
             }
@@ -236,13 +236,13 @@ pub(super) async fn prepare_for_stop(membership: Arc<ClusterContext>, node: Node
 
 /// The other nodes that are unreachable or about to stop.
 fn absent_nodes(membership: &ClusterContext) -> BTreeSet<NodeId> {
-    let mut heard = membership.topology.heard();
+    let mut heard = membership.topology.peer_statuses();
     let mut announced = membership.handover.announced.lock();
-    announced.retain(|_, at| at.elapsed() < ANNOUNCEMENT_LASTS);
+    announced.retain(|_, at| at.elapsed() < ANNOUNCEMENT_LIFETIME);
     heard.retain(|node, peer| {
         let is_stopping = peer.status.as_ref().is_some_and(|status| status.stopping);
-        let is_leaving = |at: &Instant| is_stopping || at.elapsed() < STATUS_LAG;
-        peer.why.is_some() || announced.get(node).is_some_and(is_leaving)
+        let is_leaving = |at: &Instant| is_stopping || at.elapsed() < MAX_STATUS_LAG;
+        peer.unreachable_reason.is_some() || announced.get(node).is_some_and(is_leaving)
     });
     heard.into_keys().collect()
 }

@@ -13,9 +13,9 @@ use std::time::Duration;
 
 const INTERVAL: Duration = Duration::from_secs(24 * 3_600);
 /// The pause after a pass that could not be completed.
-const RETRY: Duration = Duration::from_secs(60);
+const RETRY_DELAY: Duration = Duration::from_secs(60);
 /// The average read rate, which leaves the disk to the log.
-const BYTES_PER_SECOND: f64 = (32 << 20) as f64;
+const READ_BYTES_PER_SECOND: f64 = (32 << 20) as f64;
 
 /// Runs until the node stops.
 pub async fn run(membership: Arc<ClusterContext>) {
@@ -28,7 +28,7 @@ pub async fn run(membership: Arc<ClusterContext>) {
             }
             Err(error) => {
                 tracing::warn!(%error, "cannot verify the history files; retrying in a minute");
-                RETRY
+                RETRY_DELAY
             }
         };
         tokio::time::sleep(pause).await;
@@ -40,7 +40,8 @@ async fn verify(history: &Store) -> io::Result<()> {
         let read = file.clone();
         match tokio::task::spawn_blocking(move || read.verify()).await? {
             Ok(size) => {
-                tokio::time::sleep(Duration::from_secs_f64(size as f64 / BYTES_PER_SECOND)).await;
+                tokio::time::sleep(Duration::from_secs_f64(size as f64 / READ_BYTES_PER_SECOND))
+                    .await;
             }
             Err(error) => history.verification_failed(&file, error)?,
         }

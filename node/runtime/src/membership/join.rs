@@ -16,12 +16,12 @@ use std::time::Duration;
 use tonic::transport::Channel;
 
 /// The timeout of one attempt, which includes a catalog commit.
-const TRY_WITHIN: Duration = Duration::from_secs(10);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause between rounds of attempts.
-const PAUSE: Duration = Duration::from_millis(500);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// Why no node has accepted this one yet.
-pub struct NotJoined {
+pub struct JoinFailure {
     /// Each node's response.
     pub why: String,
     /// Whether one of them is itself waiting for a cluster.
@@ -35,13 +35,13 @@ pub struct NotJoined {
 pub async fn join(
     seeds: &[(String, Channel)],
     request: &wire::JoinRequest,
-) -> Result<Result<wire::JoinResponse, NotJoined>, NodeError> {
+) -> Result<Result<wire::JoinResponse, JoinFailure>, NodeError> {
     let mut answers = Vec::new();
     let mut awaits_cluster = false;
 
     for (address, channel) in seeds {
         let mut client = NodesClient::new(channel.clone());
-        let why = match tokio::time::timeout(TRY_WITHIN, client.join(request.clone())).await {
+        let why = match tokio::time::timeout(ATTEMPT_TIMEOUT, client.join(request.clone())).await {
             Ok(Ok(response)) => return Ok(Ok(response.into_inner())),
             Ok(Err(status)) => match status.code() {
                 tonic::Code::Unimplemented => {
@@ -52,7 +52,7 @@ pub async fn join(
                 }
                 tonic::Code::FailedPrecondition | tonic::Code::InvalidArgument => {
                     let why = format!("{address} refused: {}", status.message());
-                    return Err(NodeError::of_refusal(why, NodeError::Other));
+                    return Err(NodeError::from_refusal(why, NodeError::Other));
                 }
                 _ if errors::reason(&status).as_deref() == Some("waiting") => {
                     awaits_cluster = true;
@@ -60,12 +60,12 @@ pub async fn join(
                 }
                 _ => status.message().to_owned(),
             },
-            Err(_) => format!("no response within {} s", TRY_WITHIN.as_secs()),
+            Err(_) => format!("no response within {} s", ATTEMPT_TIMEOUT.as_secs()),
         };
         answers.push(format!("{address}: {why}"));
     }
 
-    Ok(Err(NotJoined { why: answers.join("; "), awaits_cluster }))
+    Ok(Err(JoinFailure { why: answers.join("; "), awaits_cluster }))
 }
 
 /// Announces this node's addresses to the reachable nodes, until one accepts them.
@@ -86,15 +86,15 @@ pub async fn announce(
         for (address, channel) in members.chain(seeds.iter().cloned()) {
             let mut client = NodesClient::new(channel);
             let asked = client.announce(request.clone());
-            match tokio::time::timeout(TRY_WITHIN, asked).await {
+            match tokio::time::timeout(ATTEMPT_TIMEOUT, asked).await {
                 Ok(Ok(_)) => return Ok(()),
                 Ok(Err(status)) if status.code() == tonic::Code::FailedPrecondition => {
                     let why = status.message().to_owned();
-                    return Err(NodeError::of_refusal(why, NodeError::Other));
+                    return Err(NodeError::from_refusal(why, NodeError::Other));
                 }
                 Ok(Err(status)) => last = format!("{address}: {}", status.message()),
                 Err(_) => {
-                    last = format!("{address}: no response within {} s", TRY_WITHIN.as_secs())
+                    last = format!("{address}: no response within {} s", ATTEMPT_TIMEOUT.as_secs())
                 }
             }
         }
@@ -103,19 +103,19 @@ pub async fn announce(
             reported = true;
             tracing::warn!(last, "no node has recorded this node's address yet; retrying");
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
 }
 
 /// The answer to a node that the cluster has removed.
-pub(crate) fn removed(node: NodeId) -> String {
+pub(crate) fn removal_message(node: NodeId) -> String {
     format!(
         "node {node} {REMOVED}, start it with --join and either --rejoin or an empty data directory"
     )
 }
 
 /// The update that a node's announcement requires; `None` if its record is current.
-pub fn announced(
+pub fn change_for_announcement(
     cluster: &ClusterState,
     request: &wire::AnnounceRequest,
 ) -> Result<Option<Change>, String> {
@@ -138,7 +138,7 @@ pub fn announced(
         return Err(format!("there is no node {}", request.node));
     };
     if state_of(known) == v1::NodeState::Removed {
-        return Err(removed(request.node));
+        return Err(removal_message(request.node));
     }
 
     let same = stored::CatalogNode {

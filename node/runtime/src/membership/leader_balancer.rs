@@ -1,7 +1,7 @@
 //! Transfers shards to their preferred owners, one at a time and only to a reachable, caught-up
 //! voter. On shutdown, it transfers all shards to any nodes that can take them.
 
-use super::handover::{SETTLE_WITHIN, linger, warn_unsettled};
+use super::handover::{SETTLE_TIMEOUT, extend_hold, warn_unsettled};
 use super::{ClusterContext, own_groups};
 use sojourn_cluster::{Group, GroupId, NodeId, Role, ShardId};
 use sojourn_engine::owner::Shard;
@@ -11,19 +11,19 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long one transfer may take.
-const WITHIN: Duration = Duration::from_secs(5);
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 /// A shard whose transfer failed is left alone for this long.
-const PAUSE: Duration = Duration::from_secs(10);
+const FAILED_TRANSFER_BACKOFF: Duration = Duration::from_secs(10);
 /// A shard whose attempts did not finish in time is left alone for this long.
-const BUSY_PAUSE: Duration = Duration::from_secs(120);
+const BUSY_SHARD_BACKOFF: Duration = Duration::from_secs(120);
 /// How often the preferred owners are checked.
-const LOOK: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Transfers shards to their preferred owners, until the node stops.
 pub async fn run(membership: Arc<ClusterContext>) {
     let mut version = membership.topology.version();
     let mut paused_until: HashMap<u16, Instant> = HashMap::new();
-    let mut ticker = tokio::time::interval(LOOK);
+    let mut ticker = tokio::time::interval(POLL_INTERVAL);
     ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut may_own = membership.may_own.clone();
 
@@ -34,29 +34,29 @@ pub async fn run(membership: Arc<ClusterContext>) {
         if is_only_slow(&membership) {
             // It still serves, so its running attempts have time to finish.
             tokio::select! {
-                _ = leave(&membership, SETTLE_WITHIN * 2) => {}
+                _ = hand_over_all(&membership, SETTLE_TIMEOUT * 2) => {}
                 () = wait_while(|| is_only_slow(&membership)) => continue,
             }
         } else if !membership.is_fit_to_own() {
-            leave(&membership, WITHIN).await;
+            hand_over_all(&membership, TRANSFER_TIMEOUT).await;
         }
 
         paused_until.retain(|_, until| *until > Instant::now());
-        if let Some((replica, heir)) = misplaced(&membership, &paused_until) {
+        if let Some((replica, heir)) = find_misplaced_shard(&membership, &paused_until) {
             let shard = replica.number;
             let group = &replica.group;
             let hold = replica.hold_sending();
             let is_settled = tokio::select! {
-                is_settled = hold.settled(Instant::now() + SETTLE_WITHIN) => is_settled,
+                is_settled = hold.wait_until_settled(Instant::now() + SETTLE_TIMEOUT) => is_settled,
                 () = wait_while(|| membership.wants_to_own()) => continue,
             };
             // Balancing can wait, so it is never worth a repeated message.
             if !is_settled {
-                paused_until.insert(shard, Instant::now() + BUSY_PAUSE);
+                paused_until.insert(shard, Instant::now() + BUSY_SHARD_BACKOFF);
                 continue;
             }
 
-            match group.transfer_to(heir, Instant::now() + WITHIN).await {
+            match group.transfer_to(heir, Instant::now() + TRANSFER_TIMEOUT).await {
                 Ok(()) => tracing::info!(
                     shard,
                     node = heir,
@@ -64,10 +64,10 @@ pub async fn run(membership: Arc<ClusterContext>) {
                 ),
                 Err(error) => {
                     tracing::info!(shard, node = heir, %error, "the preferred owner cannot take over yet");
-                    paused_until.insert(shard, Instant::now() + PAUSE);
+                    paused_until.insert(shard, Instant::now() + FAILED_TRANSFER_BACKOFF);
                 }
             }
-            linger(&membership, Arc::new(hold));
+            extend_hold(&membership, Arc::new(hold));
             continue;
         }
 
@@ -86,12 +86,12 @@ fn is_only_slow(membership: &ClusterContext) -> bool {
 
 async fn wait_while(condition: impl Fn() -> bool) {
     while condition() {
-        tokio::time::sleep(super::executor::AGAIN).await;
+        tokio::time::sleep(super::executor::RETRY_DELAY).await;
     }
 }
 
 /// A shard that this node owns and another one should.
-fn misplaced(
+fn find_misplaced_shard(
     membership: &ClusterContext,
     left_alone: &HashMap<u16, Instant>,
 ) -> Option<(Arc<Shard>, NodeId)> {
@@ -101,7 +101,7 @@ fn misplaced(
     let cluster = membership.topology.cluster();
     let layout = cluster.layout().ok()?;
     let moving: Vec<u32> = cluster
-        .changing()
+        .change_in_progress()
         .map(|c| c.shards.iter().filter(|s| !c.moved.contains(s)).copied().collect())
         .unwrap_or_default();
     membership.shards.all().into_iter().find_map(|shard| {
@@ -113,7 +113,7 @@ fn misplaced(
         }
         let catalog = *shard.machine.catalog.borrow();
         let takes = shard.group.members().voters.contains(&heir)
-            && shard.group.is_near(heir)
+            && shard.group.is_nearly_caught_up(heir)
             && can_own(membership, heir, shard.number, catalog);
         takes.then(|| (shard.clone(), heir))
     })
@@ -131,8 +131,11 @@ pub fn can_own(membership: &ClusterContext, node: NodeId, shard: u16, catalog: u
         mine = own_groups::statuses(membership);
         &mine
     } else {
-        heard = membership.topology.heard().remove(&node);
-        let status = heard.as_ref().filter(|h| h.why.is_none()).and_then(|h| h.status.as_ref());
+        heard = membership.topology.peer_statuses().remove(&node);
+        let status = heard
+            .as_ref()
+            .filter(|h| h.unreachable_reason.is_none())
+            .and_then(|h| h.status.as_ref());
         let Some(status) = status.filter(|s| !s.stopping) else {
             return false;
         };
@@ -146,7 +149,7 @@ pub fn can_own(membership: &ClusterContext, node: NodeId, shard: u16, catalog: u
 
 /// Hands over every group that another node can take, the catalog last, and returns how many of
 /// them this node still owns. Running attempts get up to half of the time.
-pub async fn leave(membership: &Arc<ClusterContext>, within: Duration) -> usize {
+pub async fn hand_over_all(membership: &Arc<ClusterContext>, within: Duration) -> usize {
     let until = Instant::now() + within;
     let shards = membership.shards.all();
     let mut leaving = tokio::task::JoinSet::new();
@@ -157,7 +160,7 @@ pub async fn leave(membership: &Arc<ClusterContext>, within: Duration) -> usize 
 
     for shard in &shards {
         // A shard that has to stay here keeps sending.
-        if heirs(membership, &shard.group).is_empty() {
+        if eligible_successors(membership, &shard.group).is_empty() {
             continue;
         }
 
@@ -167,14 +170,16 @@ pub async fn leave(membership: &Arc<ClusterContext>, within: Duration) -> usize 
         let hold = shard.hold_sending();
         leaving.spawn(async move {
             // A stopping node has already waited.
-            if !membership.stopping.is_cancelled() && !hold.settled(until - within / 2).await {
+            if !membership.stopping.is_cancelled()
+                && !hold.wait_until_settled(until - within / 2).await
+            {
                 warn_unsettled(hold.shard());
             }
             let Ok(_turn) = turns.acquire_owned().await else {
                 return;
             };
             hand_over(&membership, &group, until).await;
-            linger(&membership, Arc::new(hold));
+            extend_hold(&membership, Arc::new(hold));
         });
     }
     while leaving.join_next().await.is_some() {}
@@ -184,19 +189,19 @@ pub async fn leave(membership: &Arc<ClusterContext>, within: Duration) -> usize 
 
     let owned = |group: &Group| {
         matches!(&*group.role().borrow(), Role::Owner { .. })
-            && !heirs(membership, group).is_empty()
+            && !eligible_successors(membership, group).is_empty()
     };
     shards.iter().filter(|s| owned(&s.group)).count()
         + usize::from(owned(membership.catalog.group()))
 }
 
 /// The other voters that can be reached and would take a group.
-fn heirs(membership: &ClusterContext, group: &Group) -> Vec<NodeId> {
-    let heard = membership.topology.heard();
+fn eligible_successors(membership: &ClusterContext, group: &Group) -> Vec<NodeId> {
+    let heard = membership.topology.peer_statuses();
     let there = |node: &NodeId| {
-        heard
-            .get(node)
-            .is_some_and(|h| h.why.is_none() && h.status.as_ref().is_some_and(|s| !s.stopping))
+        heard.get(node).is_some_and(|h| {
+            h.unreachable_reason.is_none() && h.status.as_ref().is_some_and(|s| !s.stopping)
+        })
     };
     let voters = group.members().voters;
     voters
@@ -213,7 +218,7 @@ async fn hand_over(membership: &ClusterContext, group: &Group, until: Instant) {
             return;
         }
         let progress = group.progress();
-        let mut heirs = heirs(membership, group);
+        let mut heirs = eligible_successors(membership, group);
         heirs.retain(|node| !refused.contains(node));
         // Groups break ties differently, so that no single node inherits all the load.
         let first = group.id().0 as usize % heirs.len().max(1);
@@ -222,8 +227,11 @@ async fn hand_over(membership: &ClusterContext, group: &Group, until: Instant) {
         let Some(heir) = heirs.into_iter().rev().max_by_key(index) else {
             return;
         };
-        let deadline =
-            if is_only_slow(membership) { until } else { until.min(Instant::now() + WITHIN) };
+        let deadline = if is_only_slow(membership) {
+            until
+        } else {
+            until.min(Instant::now() + TRANSFER_TIMEOUT)
+        };
         match group.transfer_to(heir, deadline).await {
             Ok(()) => return,
             Err(error) => {

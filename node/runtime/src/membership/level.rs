@@ -12,11 +12,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The pause before another attempt to record the level.
-const RETRY: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_secs(5);
 
 /// The level that a peer supports, given the one in its request. Requests carry a level from level
 /// 8 on.
-pub fn supported_by(stated: u32) -> u32 {
+pub fn supported_level(stated: u32) -> u32 {
     stated.max(LAST_AUTOMATIC_LEVEL)
 }
 
@@ -45,8 +45,8 @@ pub(super) fn admit_member(
 ) -> Result<(), String> {
     // Only a node's own status tells the level 7 release from the one before it.
     let reported = || {
-        let heard = membership.topology.heard().remove(&node)?;
-        Some(heard.status.filter(|_| heard.why.is_none())?.events)
+        let heard = membership.topology.peer_statuses().remove(&node)?;
+        Some(heard.status.filter(|_| heard.unreachable_reason.is_none())?.events)
     };
     let supported = match stated {
         0 => reported().map_or(LAST_AUTOMATIC_LEVEL, |n| n.min(LAST_AUTOMATIC_LEVEL)),
@@ -57,7 +57,7 @@ pub(super) fn admit_member(
 
 /// Whether every member is known to support the last automatic level.
 fn reached_automatic_level(membership: &ClusterContext) -> bool {
-    let heard = membership.topology.heard();
+    let heard = membership.topology.peer_statuses();
     let supports = |node: NodeId| match heard.get(&node).map(|heard| &heard.status) {
         Some(Some(status)) => status.events >= LAST_AUTOMATIC_LEVEL,
         // The peer may have been rolled back since the two last met, so give it the chance to
@@ -67,13 +67,13 @@ fn reached_automatic_level(membership: &ClusterContext) -> bool {
         Some(None) | None => membership.search.introductions.has_met(node),
     };
     let cluster = membership.topology.cluster();
-    cluster.present().map(|node| node.id).all(|node| node == membership.me || supports(node))
+    cluster.members().map(|node| node.id).all(|node| node == membership.me || supports(node))
 }
 
 /// The highest level that the cluster is known to have reached.
 fn known_level(membership: &ClusterContext) -> u32 {
     let own = membership.catalog.level().get().max(membership.folder_level.reached());
-    let heard = membership.topology.heard();
+    let heard = membership.topology.peer_statuses();
     let level = heard
         .values()
         .filter_map(|heard| heard.status.as_ref())
@@ -111,19 +111,19 @@ pub async fn mark_folder(membership: &ClusterContext, level: u32) -> std::io::Re
 }
 
 /// Keeps the level up to date, and tells the other nodes when it rises.
-pub async fn follow(membership: Arc<ClusterContext>) {
+pub async fn keep_up_to_date(membership: Arc<ClusterContext>) {
     let mut version = membership.topology.version();
     let mut announced = 0;
     loop {
         if !refresh(&membership).await {
-            tokio::time::sleep(RETRY).await;
+            tokio::time::sleep(RETRY_DELAY).await;
             continue;
         }
         let level = membership.catalog.level().get();
         if level > announced {
             announced = level;
             tracing::info!("the cluster is at feature level {level}");
-            membership.topology.own_changed();
+            membership.topology.notify_own_change();
         }
         if version.changed().await.is_err() {
             return;

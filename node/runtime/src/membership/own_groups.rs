@@ -2,7 +2,7 @@
 //! and by other nodes through [`super::peer_api`].
 
 use super::ClusterContext;
-use super::peer_api::wait;
+use super::peer_api::request_deadline;
 use crate::listeners::exposure;
 use sojourn_cluster::transport::Transport;
 use sojourn_cluster::{
@@ -11,7 +11,7 @@ use sojourn_cluster::{
 };
 use sojourn_engine::catalog::ClusterState;
 use sojourn_engine::catalog::cluster::change_state;
-use sojourn_engine::limits::MERGE_STUCK;
+use sojourn_engine::limits::STUCK_MERGE_THRESHOLD;
 use sojourn_engine::secrets::key_problem;
 use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::cluster as wire;
@@ -54,7 +54,7 @@ pub fn group_status(group: &Group, catalog: u64, history_whole: bool) -> wire::G
 /// This node's status, as reported to its peers.
 pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
     let peer_tls = membership.transport.figures().tls;
-    let tls = membership.listeners.tls_figures(peer_tls).unwrap_or_default();
+    let tls = membership.listeners.tls_stats(peer_tls).unwrap_or_default();
 
     let mut warnings = membership.search.warnings();
     warnings.extend(tls.refused);
@@ -81,8 +81,8 @@ pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
         cluster_level: membership.catalog.level().get(),
         // Builds between releases share a version number but may support different levels.
         program: format!("{}+{NEWEST_LEVEL}", env!("CARGO_PKG_VERSION")),
-        disk_free: membership.disk.free(),
-        disk_short: membership.disk.is_short(),
+        disk_free: membership.disk.free_bytes(),
+        disk_short: membership.disk.is_low_on_space(),
         certificate_until: tls.expires.map_or(0, microseconds),
         ca_certificate_until: tls.ca_expires.map_or(0, microseconds),
         open_entrance: exposure::own_entrance(membership).unwrap_or_default(),
@@ -103,19 +103,20 @@ fn operational_warnings(membership: &ClusterContext) -> Vec<String> {
     let failed = shards.iter().find_map(|shard| shard.group.figures().checkpoint_failed);
     warnings.extend(failed.map(|why| format!("checkpoints are failing: {why}")));
 
-    for (name, workspace) in &membership.catalog.newest().workspaces {
+    for (name, workspace) in &membership.catalog.newest_view().workspaces {
         warnings.extend(workspace.unreadable().iter().map(|journey| {
             let why = journey.unreadable_message();
             format!("it rejects signals in workspace {name}: {why}")
         }));
     }
 
-    let stuck: usize = shards.iter().map(|shard| shard.context.merges.stuck(MERGE_STUCK)).sum();
+    let stuck: usize =
+        shards.iter().map(|shard| shard.context.merges.count_stuck(STUCK_MERGE_THRESHOLD)).sum();
     if stuck > 0 {
         warnings.push(format!(
             "{stuck} of its customers have waited more than {} s for a merge, and accept no signals until it \
              finishes; restore the shards that have no owner",
-            MERGE_STUCK.as_secs()
+            STUCK_MERGE_THRESHOLD.as_secs()
         ));
     }
 
@@ -142,7 +143,8 @@ fn microseconds(seconds: u64) -> i64 {
 
 /// The kinds of actor that have panicked recently.
 fn actor_failures(membership: &ClusterContext) -> Vec<v1::ActorFailure> {
-    let since = sojourn_engine::clock::wall().0 - crate::jobs::REPORTED_FOR.as_micros() as i64;
+    let since =
+        sojourn_engine::clock::wall().0 - crate::jobs::PANIC_REPORT_PERIOD.as_micros() as i64;
     let recent = membership.actor_failures.panics().into_iter().filter_map(|(actor, count)| {
         let (panics, latest) = count.get();
         let at = latest.filter(|at| at.0 > since)?.0;
@@ -162,7 +164,7 @@ fn replica_failures(membership: &ClusterContext) -> Vec<v1::ReplicaFailure> {
 /// The status of every group on this node.
 pub fn statuses(membership: &ClusterContext) -> Vec<wire::GroupStatus> {
     let catalog = membership.catalog.group();
-    let mut all = vec![group_status(catalog, membership.catalog.newest().position, true)];
+    let mut all = vec![group_status(catalog, membership.catalog.newest_view().position, true)];
     for shard in membership.shards.all() {
         let at = *shard.machine.catalog.borrow();
         let whole = sojourn_cluster::Machine::history_is_whole(&*shard.machine);
@@ -213,7 +215,7 @@ pub async fn propose_verify(
         answer.not_owner = true;
         return answer;
     };
-    let until = Instant::now() + crate::limits::DEADLINE;
+    let until = Instant::now() + crate::limits::DEFAULT_REQUEST_DEADLINE;
     let proposed = shard.group.propose(EntryKind::Verify, bytes::Bytes::new(), until).await;
     match proposed {
         Ok(proposed) => answer.index = proposed.at.index,
@@ -225,8 +227,8 @@ pub async fn propose_verify(
 
 /// Whether a step belongs to the change in progress, as far as this node knows. A late step would
 /// invalidate a layout that has been derived since.
-fn is_of_its_change(cluster: &ClusterState, request: &wire::StepRequest) -> bool {
-    let change = cluster.changing().filter(|c| c.id == request.change);
+fn belongs_to_current_change(cluster: &ClusterState, request: &wire::StepRequest) -> bool {
+    let change = cluster.change_in_progress().filter(|c| c.id == request.change);
     // Manual steps and those from older versions name no change.
     request.change.is_empty()
         || change.is_some_and(|change| {
@@ -246,7 +248,7 @@ pub async fn take_step(
     let Some(shard) = shard.and_then(|n| membership.shards.local(n)) else {
         return wire::StepResponse { not_owner: true, ..Default::default() };
     };
-    if !is_of_its_change(&membership.topology.cluster(), &request) {
+    if !belongs_to_current_change(&membership.topology.cluster(), &request) {
         return refused(format!(
             "change {} is not running, as far as node {} knows",
             request.change, membership.me
@@ -257,10 +259,10 @@ pub async fn take_step(
     };
 
     let group = &shard.group;
-    let until = wait(request.within_ms);
+    let until = request_deadline(request.within_ms);
     let changed = match step {
         Step::AddLearner(node) => group.add_learner(node, until).await,
-        Step::AwaitCaughtUp(node) => group.caught_up(node, until).await,
+        Step::AwaitCaughtUp(node) => group.wait_until_caught_up(node, until).await,
         Step::ChangeVoters(set) => {
             group.change_voters(set.voters.into_iter().collect(), until).await
         }
@@ -268,7 +270,7 @@ pub async fn take_step(
         Step::Transfer(node) => {
             let will_retry = !request.change.is_empty();
             let transfer = super::handover::transfer(membership, &shard, node, until, will_retry);
-            return transferred(transfer.await);
+            return transfer_response(transfer.await);
         }
     };
 
@@ -287,7 +289,7 @@ pub async fn take_step(
     answer
 }
 
-fn transferred(outcome: Result<(), TransferError>) -> wire::StepResponse {
+fn transfer_response(outcome: Result<(), TransferError>) -> wire::StepResponse {
     let mut answer = wire::StepResponse::default();
     match outcome {
         Ok(()) => {}
@@ -305,6 +307,6 @@ pub fn group_of(shard: u16) -> GroupId {
     GroupId::of_shard(ShardId(shard))
 }
 
-pub fn shown(node: Option<NodeId>) -> String {
+pub fn format_node(node: Option<NodeId>) -> String {
     node.map_or_else(|| "an unknown node".to_owned(), |node| format!("node {node}"))
 }

@@ -8,7 +8,7 @@ use sojourn_cluster::Role;
 use sojourn_engine::catalog::cluster::state_of;
 use sojourn_journey::feature::NEWEST_LEVEL;
 
-use sojourn_engine::convert::tally::tally_to;
+use sojourn_engine::convert::tally::tally_to_proto;
 use sojourn_proto::cluster as wire;
 use sojourn_proto::cluster::nodes_client::NodesClient;
 use sojourn_proto::{stored, v1};
@@ -19,14 +19,14 @@ use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 /// How long adding a node may take.
-const JOIN_WITHIN: Duration = Duration::from_secs(5);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout for asking an owner for its group's members.
-const MEMBERS_WITHIN: Duration = Duration::from_secs(2);
+const MEMBERS_TIMEOUT: Duration = Duration::from_secs(2);
 /// The longest wait that a peer can request.
-const WAIT_MAX: Duration = Duration::from_secs(60);
+const MAX_REQUESTED_WAIT: Duration = Duration::from_secs(60);
 /// A request is forwarded at most once: the next node either owns the catalog or does not know the
 /// owner.
-const HOPS_MAX: u32 = 1;
+const MAX_HOPS: u32 = 1;
 
 #[derive(Clone)]
 pub struct PeerApi {
@@ -48,13 +48,13 @@ impl PeerApi {
 }
 
 /// A client for the catalog's owner, unless the request has already been forwarded.
-fn owner_of_catalog(
+fn catalog_owner_client(
     membership: &ClusterContext,
     hops: u32,
 ) -> Result<NodesClient<tonic::transport::Channel>, Status> {
     let unknown = || Status::unavailable("the catalog has no known owner at the moment; try again");
     let owner = membership.catalog_owner().filter(|o| *o != membership.me).ok_or_else(unknown)?;
-    if hops >= HOPS_MAX {
+    if hops >= MAX_HOPS {
         return Err(Status::unavailable(format!(
             "node {owner} owns the catalog, not this one; try again"
         )));
@@ -65,8 +65,8 @@ fn owner_of_catalog(
 }
 
 /// The deadline of a peer's request.
-pub(super) fn wait(ms: u32) -> Instant {
-    Instant::now() + Duration::from_millis(u64::from(ms)).min(WAIT_MAX)
+pub(super) fn request_deadline(ms: u32) -> Instant {
+    Instant::now() + Duration::from_millis(u64::from(ms)).min(MAX_REQUESTED_WAIT)
 }
 
 impl PeerApi {
@@ -74,7 +74,7 @@ impl PeerApi {
         let membership = self.membership.clone();
         let mut request = request.into_inner();
         if !membership.owns_catalog() {
-            let mut owner = owner_of_catalog(&membership, request.hops)?;
+            let mut owner = catalog_owner_client(&membership, request.hops)?;
             request.hops += 1;
             return owner.join(request).await;
         }
@@ -84,16 +84,16 @@ impl PeerApi {
         let token = request.token.clone();
         let peer = request.peer.clone();
         let folder_level = membership.folder_level.clone();
-        let changed = membership.catalog.change_cluster("", JOIN_WITHIN, move |cluster| {
+        let changed = membership.catalog.change_cluster("", JOIN_TIMEOUT, move |cluster| {
             let required = cluster.level.max(folder_level.required());
-            level::admit(level::supported_by(request.level), required)?;
+            level::admit(level::supported_level(request.level), required)?;
             if cluster.nodes.values().any(|n| n.token == request.token) {
                 return Ok(None);
             }
-            if cluster.present().count() >= crate::limits::NODES {
+            if cluster.members().count() >= crate::limits::MAX_NODES {
                 return Err(format!(
                     "the cluster has reached the limit of {} nodes; remove one first",
-                    crate::limits::NODES
+                    crate::limits::MAX_NODES
                 ));
             }
 
@@ -109,7 +109,7 @@ impl PeerApi {
                 token: request.token,
             })))
         });
-        let cluster = changed.await.map_err(errors::not_changed)?;
+        let cluster = changed.await.map_err(errors::change_failed)?;
 
         let node = cluster
             .nodes
@@ -117,11 +117,11 @@ impl PeerApi {
             .find(|n| n.token == token)
             .ok_or_else(|| Status::unavailable("the node was not added; try again"))?;
         if state_of(node) == v1::NodeState::Removed {
-            return Err(Status::failed_precondition(join::removed(node.id)));
+            return Err(Status::failed_precondition(join::removal_message(node.id)));
         }
 
         membership.transport.set_address(node.id, Some(peer));
-        let until = Instant::now() + JOIN_WITHIN;
+        let until = Instant::now() + JOIN_TIMEOUT;
         let at = membership
             .catalog
             .group()
@@ -130,7 +130,7 @@ impl PeerApi {
             .map_err(|e| Status::unavailable(e.to_string()))?;
         tracing::info!(node = node.id, peer = node.peer, "a node is joining");
 
-        let members = cluster.present().map(|n| wire::Member { node: n.id, peer: n.peer.clone() });
+        let members = cluster.members().map(|n| wire::Member { node: n.id, peer: n.peer.clone() });
         Ok(Response::new(wire::JoinResponse {
             cluster: membership.cluster.clone(),
             node: node.id,
@@ -155,15 +155,17 @@ impl PeerApi {
             return Err(Status::unavailable("this process has not been introduced yet"));
         }
         if !membership.owns_catalog() {
-            let mut owner = owner_of_catalog(&membership, request.hops)?;
+            let mut owner = catalog_owner_client(&membership, request.hops)?;
             request.hops += 1;
             return owner.announce(request).await;
         }
         membership
             .catalog
-            .change_cluster("", JOIN_WITHIN, |cluster| join::announced(cluster, &request))
+            .change_cluster("", JOIN_TIMEOUT, |cluster| {
+                join::change_for_announcement(cluster, &request)
+            })
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
         Ok(Response::new(wire::AnnounceResponse {}))
     }
 
@@ -179,12 +181,12 @@ impl PeerApi {
         let cluster = membership.topology.cluster();
         let asks = cluster.nodes.get(&request.from);
         if asks.is_some_and(|n| state_of(n) == v1::NodeState::Removed) {
-            return Err(Status::failed_precondition(join::removed(request.from)));
+            return Err(Status::failed_precondition(join::removal_message(request.from)));
         }
         level::admit_member(&membership, request.from, request.level)
             .map_err(Status::failed_precondition)?;
         let mut version = membership.topology.own_version();
-        let until = wait(request.within_ms);
+        let until = request_deadline(request.within_ms);
         let news = version.wait_for(|version| *version != request.seen);
         // Respond even if nothing has changed, to show that this node is alive.
         drop(tokio::time::timeout_at(until, news).await);
@@ -208,7 +210,7 @@ impl PeerApi {
     ) -> RpcResult<wire::AwaitCatalogResponse> {
         let membership = self.membership.clone();
         let request = request.into_inner();
-        let until = wait(request.within_ms);
+        let until = request_deadline(request.within_ms);
         let mut shards = Vec::new();
         for shard in membership.shards.all() {
             if !matches!(&*shard.group.role().borrow(), Role::Owner { .. }) {
@@ -243,7 +245,7 @@ impl PeerApi {
         request: Request<wire::MembersRequest>,
     ) -> RpcResult<wire::MembersResponse> {
         let (_, shard) = self.group(request.into_inner().shard)?;
-        let until = Instant::now() + MEMBERS_WITHIN;
+        let until = Instant::now() + MEMBERS_TIMEOUT;
         // A deposed owner's view of the membership may be stale.
         let confirmed = match &shard {
             Some(shard) => shard.group.read_index(until).await.ok(),
@@ -269,7 +271,7 @@ impl PeerApi {
     ) -> RpcResult<wire::CountersResponse> {
         let request = request.into_inner();
         let (_, shard) = self.group(request.shard)?;
-        let until = Instant::now() + crate::limits::DEADLINE;
+        let until = Instant::now() + crate::limits::DEFAULT_REQUEST_DEADLINE;
         let confirmed = match &shard {
             Some(shard) => shard.group.read_index(until).await.ok(),
             None => None,
@@ -281,9 +283,12 @@ impl PeerApi {
         let state = shard.context.state.lock();
         let counters = state.counters.of_journey(&request.workspace, &request.journey);
         Ok(Response::new(wire::CountersResponse {
-            counters: stored::ShardMeta { counters: tally_to(&counters), ..Default::default() }
-                .encode_to_vec()
-                .into(),
+            counters: stored::ShardMeta {
+                counters: tally_to_proto(&counters),
+                ..Default::default()
+            }
+            .encode_to_vec()
+            .into(),
             applied: state.applied,
             not_owner: false,
         }))
@@ -294,7 +299,7 @@ impl PeerApi {
         request: Request<wire::HashAtRequest>,
     ) -> RpcResult<wire::HashAtResponse> {
         let request = request.into_inner();
-        let until = wait(request.within_ms);
+        let until = request_deadline(request.within_ms);
         let membership = self.membership.clone();
         let answer = own_groups::hash_at(&membership, request.shard, request.index, until).await;
         Ok(Response::new(answer))
@@ -322,7 +327,7 @@ impl PeerApi {
     ) -> RpcResult<wire::ReserveEntryResponse> {
         let reservation = stored::EntryReservation::decode(request.into_inner().reservation)
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
-        let until = Instant::now() + crate::limits::DEADLINE;
+        let until = Instant::now() + crate::limits::DEFAULT_REQUEST_DEADLINE;
         let catalog = &self.membership.catalog;
         let granted = catalog
             .reserve_entry(reservation, until)
@@ -376,7 +381,7 @@ impl PeerApi {
         request: Request<v1::ListRecentSignalsRequest>,
     ) -> RpcResult<v1::ListRecentSignalsResponse> {
         let signal_types = &self.membership.shards.signal_types;
-        Ok(Response::new(signal_types.recent(self.membership.me, request.get_ref())))
+        Ok(Response::new(signal_types.recent_signals(self.membership.me, request.get_ref())))
     }
 
     async fn propose_verify(
@@ -405,7 +410,7 @@ fn validate_join(membership: &ClusterContext, request: &wire::JoinRequest) -> Re
         )));
     }
 
-    let format = membership.catalog.facts().map_or(0, |facts| facts.format);
+    let format = membership.catalog.bootstrap_record().map_or(0, |facts| facts.format);
     if request.format < format {
         return Err(Status::failed_precondition(format!(
             "the node writes format {}, but the cluster has format {format}: join with the same version as the other nodes",

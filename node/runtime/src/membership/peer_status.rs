@@ -18,14 +18,14 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 /// How long a poll waits for a change.
-const WAIT: Duration = Duration::from_millis(1_000);
+const LONG_POLL_TIMEOUT: Duration = Duration::from_millis(1_000);
 /// The extra time allowed for another node's response to arrive.
-const LATE: Duration = Duration::from_millis(1_500);
+const RESPONSE_GRACE: Duration = Duration::from_millis(1_500);
 /// The retry delay after a failed poll.
-const PAUSE: Duration = Duration::from_millis(200);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// Polls every node in the catalog and updates the transport's addresses, until this node stops.
-pub async fn hear(
+pub async fn poll_peers(
     topology: Arc<Topology>,
     introductions: Arc<Introductions>,
     transport: Arc<PeerTransport>,
@@ -39,7 +39,7 @@ pub async fn hear(
     loop {
         let now = cluster.borrow_and_update().clone();
         let present: HashMap<NodeId, String> =
-            now.present().filter(|n| n.id != topology.me).map(|n| (n.id, n.peer.clone())).collect();
+            now.members().filter(|n| n.id != topology.me).map(|n| (n.id, n.peer.clone())).collect();
 
         asking.retain(|node, stop| {
             let stays = present.contains_key(node);
@@ -52,7 +52,7 @@ pub async fn hear(
         });
 
         for (node, address) in present {
-            introductions.listed_at(node, address);
+            introductions.set_catalog_address(node, address);
             asking.entry(node).or_insert_with(|| {
                 let stop = stop.child_token();
                 let topology = topology.clone();
@@ -63,14 +63,14 @@ pub async fn hear(
                 let transport = transport.clone();
                 polls.spawn(async move {
                     tokio::select! {
-                        () = ask(node, topology, introductions, transport, id, unwanted) => {}
+                        () = poll_peer(node, topology, introductions, transport, id, unwanted) => {}
                         () = ended.cancelled() => {}
                     }
                 });
                 stop
             });
         }
-        topology.changed();
+        topology.notify_changed();
 
         tokio::select! {
             changed = cluster.changed() => if changed.is_err() { return },
@@ -85,7 +85,7 @@ pub async fn hear(
     }
 }
 
-async fn ask(
+async fn poll_peer(
     node: NodeId,
     topology: Arc<Topology>,
     introductions: Arc<Introductions>,
@@ -101,18 +101,23 @@ async fn ask(
                     cluster: cluster.clone(),
                     from: topology.me,
                     seen,
-                    within_ms: WAIT.as_millis() as u32,
+                    within_ms: LONG_POLL_TIMEOUT.as_millis() as u32,
                     level: NEWEST_LEVEL,
                 };
 
                 let mut client = NodesClient::new(channel);
-                match tokio::time::timeout(WAIT + LATE, client.status(request)).await {
+                match tokio::time::timeout(
+                    LONG_POLL_TIMEOUT + RESPONSE_GRACE,
+                    client.status(request),
+                )
+                .await
+                {
                     Ok(Ok(answer)) => {
                         let status = answer.into_inner();
                         if status.node == node {
                             seen = status.version;
                             let offset = status.clock - clock::wall().0;
-                            topology.hear(node, status, offset);
+                            topology.record_status(node, status, offset);
                             continue;
                         }
                         // it lost its disk and joined again, or another one got its address
@@ -124,15 +129,18 @@ async fn ask(
                         }
                         status.message().to_owned()
                     }
-                    Err(_) => format!("no response within {} ms", (WAIT + LATE).as_millis()),
+                    Err(_) => format!(
+                        "no response within {} ms",
+                        (LONG_POLL_TIMEOUT + RESPONSE_GRACE).as_millis()
+                    ),
                 }
             }
             Err(error) => error.to_string(),
         };
 
         seen = 0;
-        topology.lost(node, why);
-        introductions.lost(node);
-        tokio::time::sleep(PAUSE).await;
+        topology.mark_unreachable(node, why);
+        introductions.mark_unreachable(node);
+        tokio::time::sleep(RETRY_DELAY).await;
     }
 }

@@ -14,9 +14,9 @@ use sojourn_engine::actions::attempt::ActionContext;
 use sojourn_engine::actors::active_customers::ActiveCustomers;
 use sojourn_engine::actors::node::Supervisor;
 use sojourn_engine::catalog::{Catalog, ClusterState};
-use sojourn_engine::history::{Keep, Store};
+use sojourn_engine::history::{RetentionLimits, Store};
 use sojourn_engine::owner::{Shard, ShardParts};
-use sojourn_engine::request::InFlight;
+use sojourn_engine::request::InFlightCounter;
 use sojourn_engine::shard::env::ShardEnv;
 use sojourn_engine::shard::replica::machine::ShardMachine;
 use sojourn_proto::cluster as wire;
@@ -30,12 +30,12 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 /// The timeout for asking an owner for its group's members.
-const ASK_WITHIN: Duration = Duration::from_secs(2);
+const MEMBERS_TIMEOUT: Duration = Duration::from_secs(2);
 /// The retry delay for opening or removing a replica.
-const AGAIN: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The minimum interval between reopenings of a replica that keeps closing itself. It may be
 /// damaged, and each attempt reads its checkpoint.
-const REOPEN_AFTER: Duration = Duration::from_secs(10);
+const MIN_REOPEN_INTERVAL: Duration = Duration::from_secs(10);
 
 // Only shard replicas are reopened. If the catalog's replica, which `bootstrap` opens, closes
 // itself, the node must be restarted.
@@ -51,11 +51,11 @@ pub struct ReplicaManager {
     /// The node's history.
     pub history: Arc<Store>,
     /// How long receipts are kept.
-    pub keep: Keep,
+    pub receipt_retention: RetentionLimits,
     pub catalog: Arc<Catalog>,
     pub actions: Arc<ActionContext>,
     /// Tracks the node's requests in flight.
-    pub in_flight: Arc<InFlight>,
+    pub in_flight: Arc<InFlightCounter>,
     /// The root of the supervision tree.
     pub supervisor: Supervisor,
     pub shards: Arc<Shards>,
@@ -91,9 +91,9 @@ enum Mismatch {
 
 /// Whether a replica belongs on a node: the layout names it, or it is being moved away and has not
 /// been yet.
-fn is_wanted(cluster: &ClusterState, layout: &Layout, shard: u16, me: NodeId) -> bool {
+fn belongs_on_node(cluster: &ClusterState, layout: &Layout, shard: u16, me: NodeId) -> bool {
     layout.voters(ShardId(shard)).contains(&me)
-        || cluster.changing().is_some_and(|change| {
+        || cluster.change_in_progress().is_some_and(|change| {
             let number = u32::from(shard);
             // If the previous layout did not name this node either, the change does not involve it.
             let before = change.before.as_ref().and_then(|l| l.shards.get(usize::from(shard)));
@@ -114,16 +114,16 @@ impl ReplicaManager {
         let layout = cluster.layout().map_err(NodeError::Other)?;
 
         // First finish any removals that were interrupted, regardless of the current layout.
-        for id in self.host.half_forgotten() {
+        for id in self.host.partly_deleted_groups() {
             let Some(ShardId(number)) = id.shard() else {
                 continue;
             };
-            if let Err(error) = self.forget(id, number).await {
+            if let Err(error) = self.delete_replica(id, number).await {
                 tracing::warn!(shard = number, %error, "could not remove a replica; retrying");
                 self.leaving.lock().insert(number);
             }
         }
-        for shard in self.history.half_forgotten()? {
+        for shard in self.history.partly_deleted_shards()? {
             self.history.forget_shard(shard)?;
         }
 
@@ -162,7 +162,7 @@ impl ReplicaManager {
     }
 
     /// Follows the layout until the node stops.
-    pub async fn follow(self: Arc<Self>) {
+    pub async fn follow_layout(self: Arc<Self>) {
         let mut cluster = self.catalog.cluster();
         let mut reported: HashMap<u16, String> = HashMap::new();
         loop {
@@ -179,8 +179,8 @@ impl ReplicaManager {
                         if !named(&number) && cluster.has_changed().unwrap_or(true) {
                             break;
                         }
-                        let adjusted = self.adjust(&now, &layout, number).await;
-                        self.record(number, adjusted.as_ref().err());
+                        let adjusted = self.reconcile(&now, &layout, number).await;
+                        self.record_mismatch(number, adjusted.as_ref().err());
                         match adjusted {
                             Ok(()) => drop(reported.remove(&number)),
                             Err(mismatch) => {
@@ -206,7 +206,7 @@ impl ReplicaManager {
                 } else {
                     // Retry on a timer too, since nothing announces that a file system has
                     // recovered, for example.
-                    let _ = tokio::time::timeout(AGAIN, cluster.changed()).await;
+                    let _ = tokio::time::timeout(RETRY_DELAY, cluster.changed()).await;
                     true
                 }
             };
@@ -221,7 +221,7 @@ impl ReplicaManager {
     /// The catalog may be out of date, so this includes the nodes that have introduced themselves.
     fn other_nodes(&self, cluster: &ClusterState) -> BTreeSet<NodeId> {
         cluster
-            .present()
+            .members()
             .map(|node| node.id)
             .chain(self.transport.addresses().into_keys())
             .filter(|node| *node != self.me)
@@ -229,7 +229,7 @@ impl ReplicaManager {
     }
 
     /// Updates a replica's entry in the node's status.
-    fn record(&self, number: u16, mismatch: Option<&Mismatch>) {
+    fn record_mismatch(&self, number: u16, mismatch: Option<&Mismatch>) {
         let mut failures = self.failures.lock();
         match mismatch {
             Some(Mismatch::Failed(error)) => failures.insert(number, error.to_string()),
@@ -237,27 +237,27 @@ impl ReplicaManager {
         };
     }
 
-    async fn adjust(
+    async fn reconcile(
         self: &Arc<Self>,
         cluster: &ClusterState,
         layout: &Layout,
         number: u16,
     ) -> Result<(), Mismatch> {
         let is_in_layout = layout.voters(ShardId(number)).contains(&self.me);
-        let wanted = is_wanted(cluster, layout, number, self.me);
+        let wanted = belongs_on_node(cluster, layout, number, self.me);
         let id = GroupId::of_shard(ShardId(number));
         if self.leaving.lock().contains(&number) {
-            self.end_leaving(id, number, wanted).await?;
+            self.finish_removal(id, number, wanted).await?;
         }
 
         let is_stored = match self.shards.local(number) {
             None if is_in_layout => {
                 let shard = self.open(number, layout).await?;
                 self.run(shard);
-                self.topology.own_changed();
+                self.topology.notify_own_change();
                 return Ok(());
             }
-            Some(shard) if wanted => return Ok(self.open_again(shard, layout).await?),
+            Some(shard) if wanted => return Ok(self.reopen_if_closed(shard, layout).await?),
             Some(_) => true,
             None => self.host.stored_groups().contains(&id),
         };
@@ -265,24 +265,24 @@ impl ReplicaManager {
             return Ok(());
         }
 
-        self.belongs_no_more(number).await.map_err(Mismatch::StillNeeded)?;
+        self.confirm_left_group(number).await.map_err(Mismatch::StillNeeded)?;
         tracing::info!(shard = number, "this node is no longer a member; removing its replica");
         self.leaving.lock().insert(number);
 
         // Hide the replica from the API, then stop it, then delete its data.
         let shard = self.shards.take(number);
-        self.topology.own_changed();
+        self.topology.notify_own_change();
         if let Some(running) = self.running.lock().remove(&number) {
             running.cancel();
         }
         drop(shard);
-        Ok(self.end_leaving(id, number, false).await?)
+        Ok(self.finish_removal(id, number, false).await?)
     }
 
     /// Reopens a replica if it has closed itself. A race in openraft can end a group's task
     /// although its data is intact, and a state machine that failed to apply an entry may succeed
     /// after a restart.
-    async fn open_again(&self, shard: Arc<Shard>, layout: &Layout) -> Result<(), NodeError> {
+    async fn reopen_if_closed(&self, shard: Arc<Shard>, layout: &Layout) -> Result<(), NodeError> {
         let number = shard.number;
         let role = shard.group.role().borrow().clone();
         let Role::Closed { reason } = role else {
@@ -292,7 +292,7 @@ impl ReplicaManager {
             return Ok(()); // the node ends, and says why
         }
         let last = self.reopened.lock().get(&number).copied();
-        if last.is_some_and(|last| last.elapsed() < REOPEN_AFTER) {
+        if last.is_some_and(|last| last.elapsed() < MIN_REOPEN_INTERVAL) {
             return Err(NodeError::Other(format!("it closed itself again: {reason}")));
         }
         tracing::warn!(shard = number, reason, "a replica closed itself; reopening it");
@@ -305,17 +305,22 @@ impl ReplicaManager {
         if !self.stop.is_cancelled() {
             // The closed replica stays registered until this succeeds, so a failure is retried.
             self.run(self.open(number, layout).await?);
-            self.topology.own_changed();
+            self.topology.notify_own_change();
         }
         Ok(())
     }
 
     /// Finishes a removal. A replica that is wanted again and still intact is only closed.
-    async fn end_leaving(&self, id: GroupId, number: u16, wanted: bool) -> Result<(), NodeError> {
-        if wanted && !self.host.half_forgotten().contains(&id) {
+    async fn finish_removal(
+        &self,
+        id: GroupId,
+        number: u16,
+        wanted: bool,
+    ) -> Result<(), NodeError> {
+        if wanted && !self.host.partly_deleted_groups().contains(&id) {
             self.host.close_group(id).await.map_err(|e| NodeError::other(&e))?;
         } else {
-            self.forget(id, number).await?;
+            self.delete_replica(id, number).await?;
         }
         self.leaving.lock().remove(&number);
         Ok(())
@@ -324,7 +329,7 @@ impl ReplicaManager {
     /// Asks the shard's owner whether this node has left the group. The catalog records only the
     /// intent: a late step may still have made this node a voter, and a voter that deletes its log
     /// and vote can lose acknowledged data.
-    async fn belongs_no_more(&self, number: u16) -> Result<(), String> {
+    async fn confirm_left_group(&self, number: u16) -> Result<(), String> {
         let owner = match self.topology.owner(number) {
             Owner::There(owner) => owner,
             Owner::Here(_) => {
@@ -340,7 +345,7 @@ impl ReplicaManager {
         let channel = self.transport.channel(owner).map_err(|e| e.to_string())?;
         let request = wire::MembersRequest { shard: number.into() };
         let mut client = NodesClient::new(channel);
-        let members = tokio::time::timeout(ASK_WITHIN, client.members(request))
+        let members = tokio::time::timeout(MEMBERS_TIMEOUT, client.members(request))
             .await
             .map_err(|_| format!("node {owner} is not responding"))?
             .map_err(|e| format!("node {owner}: {}", e.message()))?
@@ -358,7 +363,7 @@ impl ReplicaManager {
         Ok(())
     }
 
-    async fn forget(&self, id: GroupId, number: u16) -> Result<(), NodeError> {
+    async fn delete_replica(&self, id: GroupId, number: u16) -> Result<(), NodeError> {
         let other = |e: &dyn std::error::Error| NodeError::other(e);
         // Write the marker first, so that after a crash the partial replica is not opened and its
         // removal resumes.
@@ -373,8 +378,12 @@ impl ReplicaManager {
 
     /// Opens this node's replica of one shard: its checkpoint is read and its log replayed.
     async fn open(&self, number: u16, layout: &Layout) -> Result<Arc<Shard>, NodeError> {
-        let machine =
-            Arc::new(ShardMachine::new(number, self.history.clone(), self.keep, ShardEnv::real()));
+        let machine = Arc::new(ShardMachine::new(
+            number,
+            self.history.clone(),
+            self.receipt_retention,
+            ShardEnv::real(),
+        ));
         let id = GroupId::of_shard(ShardId(number));
         let voters = layout.voters(ShardId(number)).to_vec();
 
@@ -388,7 +397,7 @@ impl ReplicaManager {
         let group = group.map_err(NodeError::Open)?;
 
         report_rebuild(&group, self.history.mark(number)?.is_some());
-        self.history.sound()?;
+        self.history.ensure_not_corrupt()?;
         Ok(Shard::new(ShardParts {
             machine,
             group,
@@ -396,10 +405,11 @@ impl ReplicaManager {
             catalog: self.catalog.watch(),
             runner: self.actions.clone(),
             supervisor: self.supervisor.clone(),
-            awake: sojourn_engine::limits::AWAKE_CUSTOMERS / usize::from(layout.shards()).max(1),
+            awake: sojourn_engine::limits::MAX_AWAKE_CUSTOMERS
+                / usize::from(layout.shards()).max(1),
             may_own: self.may_own.clone(),
             level: self.catalog.level().clone(),
-            deadline: crate::limits::DEADLINE,
+            deadline: crate::limits::DEFAULT_REQUEST_DEADLINE,
         }))
     }
 
@@ -425,7 +435,7 @@ impl ReplicaManager {
                     changed = role.changed() => if changed.is_err() { return },
                     () = ended.cancelled() => return,
                 }
-                topology.own_changed();
+                topology.notify_own_change();
             }
         });
         tokio::spawn(shard.run(stop));

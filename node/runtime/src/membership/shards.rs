@@ -26,7 +26,7 @@ impl Shards {
     }
 
     /// The shard of a customer's hash.
-    pub fn of(&self, hash: u64) -> u16 {
+    pub fn shard_of(&self, hash: u64) -> u16 {
         ring::shard_of(hash, self.count).0
     }
 

@@ -13,7 +13,7 @@ use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::{cluster as wire, stored, v1};
 use std::collections::{BTreeMap, BTreeSet};
 
-fn node_to(node: &stored::CatalogNode) -> v1::NodeInfo {
+fn node_to_proto(node: &stored::CatalogNode) -> v1::NodeInfo {
     v1::NodeInfo {
         id: node.id,
         name: node.name.clone(),
@@ -26,7 +26,7 @@ fn node_to(node: &stored::CatalogNode) -> v1::NodeInfo {
     }
 }
 
-pub fn change_to(change: &stored::ClusterChange) -> v1::Change {
+pub fn change_to_proto(change: &stored::ClusterChange) -> v1::Change {
     v1::Change {
         id: change.id.clone(),
         state: change_state(change) as i32,
@@ -64,13 +64,13 @@ fn owner_of(membership: &ClusterContext, shard: u16) -> NodeId {
 pub fn topology(membership: &ClusterContext) -> v1::Topology {
     let cluster = membership.topology.cluster();
     let askable = cluster
-        .present()
+        .members()
         .filter(|n| matches!(state_of(n), v1::NodeState::Active | v1::NodeState::Draining));
     v1::Topology {
         cluster: membership.cluster.clone(),
         shards: membership.shards.count().into(),
         node: membership.me,
-        nodes: askable.map(node_to).collect(),
+        nodes: askable.map(node_to_proto).collect(),
         owners: (0..membership.shards.count()).map(|n| owner_of(membership, n)).collect(),
         layout: cluster.layout.as_ref().map_or(0, |l| l.version),
         tls: membership.listeners.requires_tls(),
@@ -78,23 +78,23 @@ pub fn topology(membership: &ClusterContext) -> v1::Topology {
 }
 
 /// The cluster's status, without its health problems.
-pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
+pub fn cluster_status(membership: &ClusterContext) -> v1::ClusterStatus {
     let cluster = membership.topology.cluster();
-    let heard = membership.topology.heard();
+    let heard = membership.topology.peer_statuses();
     let mine = own_groups::status(membership);
     let layout = cluster.layout().ok();
     let owners: Vec<NodeId> =
-        (0..membership.shards.count()).map(|n| living_owner(membership, n)).collect();
+        (0..membership.shards.count()).map(|n| confirmed_owner(membership, n)).collect();
     let at = clock::wall().0;
     let probes = membership.host.fitness_reports();
 
-    let nodes = cluster.present().map(|node| {
+    let nodes = cluster.members().map(|node| {
         let probe = probes.get(&node.id);
         let uncalled = probes
             .iter()
             .filter(|(_, other)| other.not_called_by.contains(&node.id) && !other.disk_stalled);
         let heard = heard.get(&node.id);
-        let lost = heard.and_then(|h| Some((h.why.clone()?, h.since)));
+        let lost = heard.and_then(|h| Some((h.unreachable_reason.clone()?, h.since)));
         let held = layout.as_ref().map_or(0, |l| l.shards_of(node.id).count());
         let reported = if node.id == membership.me {
             Some(&mine)
@@ -123,8 +123,9 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
             replicas_rebuilding: reported.map_or(0, |s| s.replicas_rebuilding),
             replicas_rebuilt: reported.map_or(0, |s| s.replicas_rebuilt),
             relay: reported.and_then(|s| s.relay.clone()),
-            info: Some(node_to(node)),
-            reachable: node.id == membership.me || heard.is_some_and(|h| h.why.is_none()),
+            info: Some(node_to_proto(node)),
+            reachable: node.id == membership.me
+                || heard.is_some_and(|h| h.unreachable_reason.is_none()),
             why: lost.as_ref().map_or_else(String::new, |(why, _)| why.clone()),
             owns: owners.iter().filter(|o| **o == node.id).count() as u32,
             replicas: held as u32,
@@ -146,18 +147,18 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
         cluster: membership.cluster.clone(),
         node: membership.me,
         at,
-        catalog_owner: living(
+        catalog_owner: owner_if_leading(
             membership,
             membership.catalog_owner().unwrap_or(0),
             GroupId::CATALOG,
             Some(membership.catalog.group()),
         ),
         catalog_voters: membership.catalog.group().members().voters.into_iter().collect(),
-        catalog_position: membership.catalog.newest().position,
+        catalog_position: membership.catalog.newest_view().position,
         layout: cluster.layout.as_ref().map_or(0, |l| l.version),
         nodes: nodes.collect(),
         shards,
-        change: cluster.change.as_ref().map(change_to),
+        change: cluster.change.as_ref().map(change_to_proto),
         problems: Vec::new(),
         last_backup: cluster.last_backup.clone(),
         restored: cluster.restored.clone(),
@@ -177,7 +178,7 @@ fn shard_statuses(
         if node == membership.me {
             return Some(&mine.groups);
         }
-        let heard = heard.get(&node).filter(|h| h.why.is_none())?;
+        let heard = heard.get(&node).filter(|h| h.unreachable_reason.is_none())?;
         Some(&heard.status.as_ref()?.groups)
     };
 
@@ -188,7 +189,7 @@ fn shard_statuses(
         // Prefer the owner's report.
         let best = of(owner).or_else(|| of(membership.me));
 
-        let replicas = cluster.present().filter_map(|node| {
+        let replicas = cluster.members().filter_map(|node| {
             let group = of(node.id)?;
             Some(v1::ReplicaStatus {
                 node: node.id,
@@ -225,9 +226,9 @@ fn shard_statuses(
 }
 
 /// A shard's owner, or 0 without evidence that it still leads.
-pub fn living_owner(membership: &ClusterContext, shard: u16) -> NodeId {
+pub fn confirmed_owner(membership: &ClusterContext, shard: u16) -> NodeId {
     let replica = membership.shards.local(shard);
-    living(
+    owner_if_leading(
         membership,
         owner_of(membership, shard),
         own_groups::group_of(shard),
@@ -236,7 +237,7 @@ pub fn living_owner(membership: &ClusterContext, shard: u16) -> NodeId {
 }
 
 /// A replica remembers its last leader even across restarts, long after that leader has gone.
-fn living(
+fn owner_if_leading(
     membership: &ClusterContext,
     owner: NodeId,
     id: GroupId,
@@ -245,11 +246,11 @@ fn living(
     if owner == membership.me || replica.is_some_and(Group::is_current) {
         return owner;
     }
-    membership.topology.claimed(id).unwrap_or(0)
+    membership.topology.claimed_owner(id).unwrap_or(0)
 }
 
 /// Whether the members that the owner reports differ from the layout.
-pub fn differs(shard: &v1::ShardStatus) -> bool {
+pub fn differs_from_layout(shard: &v1::ShardStatus) -> bool {
     let is_known = shard.replicas.iter().any(|replica| replica.node == shard.owner);
     is_known
         && (BTreeSet::from_iter(&shard.voters) != BTreeSet::from_iter(&shard.layout)

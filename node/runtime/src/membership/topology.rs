@@ -30,7 +30,7 @@ pub struct PeerStatus {
     /// The node's last response.
     pub status: Option<Arc<wire::StatusResponse>>,
     /// Why the node is unreachable, if it is.
-    pub why: Option<String>,
+    pub unreachable_reason: Option<String>,
     /// When the node last became reachable or unreachable.
     pub since: Instant,
     /// The node's clock minus this node's, in microseconds.
@@ -44,7 +44,7 @@ pub struct Topology {
     pub divergence: Divergence,
     shards: Arc<Shards>,
     cluster: watch::Receiver<Arc<ClusterState>>,
-    heard: Mutex<BTreeMap<NodeId, PeerStatus>>,
+    peers: Mutex<BTreeMap<NodeId, PeerStatus>>,
     version: watch::Sender<u64>,
     own: watch::Sender<u64>,
 }
@@ -61,7 +61,7 @@ impl Topology {
             shards,
             cluster,
             divergence: Divergence::default(),
-            heard: Mutex::default(),
+            peers: Mutex::default(),
             version: watch::channel(1).0,
             own: watch::channel(1).0,
         }
@@ -79,14 +79,14 @@ impl Topology {
     }
 
     /// Notifies watchers of a change that came from outside this node.
-    pub fn changed(&self) {
+    pub fn notify_changed(&self) {
         self.version.send_modify(|version| *version += 1);
     }
 
     /// Notes a change in this node's own status, which completes pending polls.
-    pub fn own_changed(&self) {
+    pub fn notify_own_change(&self) {
         self.own.send_modify(|version| *version += 1);
-        self.changed();
+        self.notify_changed();
     }
 
     /// Nodes, layout and change.
@@ -100,15 +100,15 @@ impl Topology {
     }
 
     /// The voters of a shard that cannot be reached, by the layout.
-    pub fn away_of(&self, shard: u16) -> Vec<NodeId> {
+    pub fn unreachable_voters(&self, shard: u16) -> Vec<NodeId> {
         let cluster = self.cluster();
         let voters =
             cluster.layout.as_ref().and_then(|layout| layout.shards.get(usize::from(shard)));
-        let heard = self.heard.lock();
+        let heard = self.peers.lock();
         let mut away: Vec<NodeId> = voters
             .into_iter()
             .flat_map(|shard| shard.voters.iter().copied())
-            .filter(|node| heard.get(node).is_some_and(|h| h.why.is_some()))
+            .filter(|node| heard.get(node).is_some_and(|h| h.unreachable_reason.is_some()))
             .collect();
         away.sort_unstable();
         away
@@ -116,15 +116,15 @@ impl Topology {
 
     /// Whether a node accepts forwarded calls on its peer port. One that has not responded yet is
     /// assumed to.
-    pub fn takes_calls(&self, node: NodeId) -> bool {
-        let heard = self.heard.lock();
+    pub fn accepts_forwarded_calls(&self, node: NodeId) -> bool {
+        let heard = self.peers.lock();
         heard.get(&node).and_then(|h| h.status.as_ref()).is_none_or(|s| s.takes_calls)
     }
 
     /// The nodes that are too old to store drafts, version notes and tests. One that has not
     /// responded yet is assumed to be current.
-    pub fn without_drafts(&self) -> Vec<NodeId> {
-        let heard = self.heard.lock();
+    pub fn nodes_without_drafts(&self) -> Vec<NodeId> {
+        let heard = self.peers.lock();
         let earlier = heard
             .iter()
             .filter(|(_, heard)| heard.status.as_ref().is_some_and(|s| !s.knows_drafts));
@@ -145,26 +145,26 @@ impl Topology {
                 Role::Leading | Role::Follower { .. } | Role::Closed { .. } => {}
             }
         }
-        self.claimed(group).map_or(Owner::Unknown, Owner::There)
+        self.claimed_owner(group).map_or(Owner::Unknown, Owner::There)
     }
 
     /// The node that says that it owns a group, in the highest term.
-    pub fn claimed(&self, group: GroupId) -> Option<NodeId> {
-        self.claim(group).map(|(_, node)| node)
+    pub fn claimed_owner(&self, group: GroupId) -> Option<NodeId> {
+        self.latest_claim(group).map(|(_, node)| node)
     }
 
     /// The node that owns a group in a later term than this node's replica has heard of.
     pub fn later_owner(&self, replica: &Group) -> Option<NodeId> {
-        let (term, node) = self.claim(replica.id())?;
+        let (term, node) = self.latest_claim(replica.id())?;
         (term > replica.term()).then_some(node)
     }
 
     /// The highest term in which a node claims to own a group, and that node.
-    fn claim(&self, group: GroupId) -> Option<(u64, NodeId)> {
-        let heard = self.heard.lock();
+    fn latest_claim(&self, group: GroupId) -> Option<(u64, NodeId)> {
+        let heard = self.peers.lock();
         heard
             .iter()
-            .filter(|(_, h)| h.why.is_none())
+            .filter(|(_, h)| h.unreachable_reason.is_none())
             .filter_map(|(node, heard)| {
                 let groups = &heard.status.as_ref()?.groups;
                 let claim = groups.iter().find(|g| g.group == group.0 && g.role == "owner")?;
@@ -174,29 +174,30 @@ impl Topology {
     }
 
     /// What is known of the other nodes.
-    pub fn heard(&self) -> BTreeMap<NodeId, PeerStatus> {
-        self.heard.lock().clone()
+    pub fn peer_statuses(&self) -> BTreeMap<NodeId, PeerStatus> {
+        self.peers.lock().clone()
     }
 
     /// Records a peer's status.
-    pub fn hear(&self, node: NodeId, status: wire::StatusResponse, clock_offset: i64) {
+    pub fn record_status(&self, node: NodeId, status: wire::StatusResponse, clock_offset: i64) {
         self.divergence.merge(&status.comparisons);
 
-        let mut heard = self.heard.lock();
+        let mut heard = self.peers.lock();
         let old = heard.remove(&node);
         let news = old.as_ref().is_none_or(|old| {
-            old.why.is_some() || old.status.as_ref().is_none_or(|old| differs(old, &status))
+            old.unreachable_reason.is_some()
+                || old.status.as_ref().is_none_or(|old| has_relevant_change(old, &status))
         });
-        let back = old.as_ref().is_some_and(|old| old.why.is_some());
+        let back = old.as_ref().is_some_and(|old| old.unreachable_reason.is_some());
         let since = match old {
-            Some(old) if old.why.is_none() => old.since,
+            Some(old) if old.unreachable_reason.is_none() => old.since,
             _ => Instant::now(),
         };
         heard.insert(
             node,
             PeerStatus {
                 status: Some(Arc::new(status)),
-                why: None,
+                unreachable_reason: None,
                 since,
                 clock_offset: Some(clock_offset),
             },
@@ -207,17 +208,17 @@ impl Topology {
             tracing::info!(node, "the node is reachable again");
         }
         if news {
-            self.changed();
+            self.notify_changed();
         }
     }
 
     /// Marks a peer as unreachable.
-    pub fn lost(&self, node: NodeId, why: String) {
-        let mut heard = self.heard.lock();
+    pub fn mark_unreachable(&self, node: NodeId, why: String) {
+        let mut heard = self.peers.lock();
         let old = heard.remove(&node);
-        let news = old.as_ref().is_none_or(|old| old.why.is_none());
+        let news = old.as_ref().is_none_or(|old| old.unreachable_reason.is_none());
         match &old {
-            Some(old) if old.why.is_none() => {
+            Some(old) if old.unreachable_reason.is_none() => {
                 tracing::warn!(node, why, "the node cannot be reached");
             }
             None => tracing::info!(node, why, "the node cannot be reached yet"),
@@ -225,14 +226,14 @@ impl Topology {
         }
 
         let since = match &old {
-            Some(old) if old.why.is_some() => old.since,
+            Some(old) if old.unreachable_reason.is_some() => old.since,
             _ => Instant::now(),
         };
         heard.insert(
             node,
             PeerStatus {
                 status: old.and_then(|old| old.status),
-                why: Some(why),
+                unreachable_reason: Some(why),
                 since,
                 clock_offset: None,
             },
@@ -240,21 +241,21 @@ impl Topology {
         drop(heard);
 
         if news {
-            self.changed();
+            self.notify_changed();
         }
     }
 
     /// Forgets a node that has left the cluster.
     pub fn forget(&self, node: NodeId) {
-        if self.heard.lock().remove(&node).is_some() {
-            self.changed();
+        if self.peers.lock().remove(&node).is_some() {
+            self.notify_changed();
         }
     }
 }
 
 /// Whether a status has changed in a way that callers wait for. Clocks and log positions always
 /// change, so they are ignored.
-fn differs(old: &wire::StatusResponse, new: &wire::StatusResponse) -> bool {
+fn has_relevant_change(old: &wire::StatusResponse, new: &wire::StatusResponse) -> bool {
     let same = |(old, new): (&wire::GroupStatus, &wire::GroupStatus)| {
         let applied = new.applied;
         let last = new.last;

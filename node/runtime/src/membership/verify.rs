@@ -14,9 +14,9 @@ use tokio::time::Instant;
 use tonic::transport::Channel;
 
 /// The maximum number of shards to hash at once. Hashing a large shard delays applying its entries.
-const AT_ONCE: usize = 4;
+const MAX_CONCURRENT_SHARDS: usize = 4;
 /// The pause before a shard without an owner is asked again.
-const AGAIN: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 pub async fn verify(
     membership: &Arc<ClusterContext>,
@@ -25,8 +25,8 @@ pub async fn verify(
 ) -> Vec<v1::ShardVerdict> {
     let until = Instant::now() + within;
     let verdicts = futures::stream::iter(shards.iter().copied())
-        .map(|shard| one(membership, shard, until))
-        .buffered(AT_ONCE);
+        .map(|shard| verify_shard(membership, shard, until))
+        .buffered(MAX_CONCURRENT_SHARDS);
     verdicts.collect().await
 }
 
@@ -36,7 +36,10 @@ fn client(membership: &ClusterContext, node: NodeId) -> Result<NodesClient<Chann
 }
 
 /// Has the owner propose a verification entry, and returns its position and the group's members.
-async fn begin(membership: &ClusterContext, shard: u16) -> Result<(u64, BTreeSet<NodeId>), String> {
+async fn propose_verification(
+    membership: &ClusterContext,
+    shard: u16,
+) -> Result<(u64, BTreeSet<NodeId>), String> {
     let owner = match membership.topology.owner(shard) {
         Owner::Here(_) => membership.me,
         Owner::There(node) => node,
@@ -61,7 +64,7 @@ async fn begin(membership: &ClusterContext, shard: u16) -> Result<(u64, BTreeSet
     }
 
     let id = own_groups::group_of(shard).0;
-    let groups = executor::groups_of(membership, owner).await?;
+    let groups = executor::fetch_group_statuses(membership, owner).await?;
     let group = groups
         .into_iter()
         .find(|g| g.group == id)
@@ -69,12 +72,16 @@ async fn begin(membership: &ClusterContext, shard: u16) -> Result<(u64, BTreeSet
     Ok((answer.index, group.voters.into_iter().chain(group.learners).collect()))
 }
 
-async fn one(membership: &Arc<ClusterContext>, shard: u16, until: Instant) -> v1::ShardVerdict {
+async fn verify_shard(
+    membership: &Arc<ClusterContext>,
+    shard: u16,
+    until: Instant,
+) -> v1::ShardVerdict {
     let begun = loop {
-        match begin(membership, shard).await {
+        match propose_verification(membership, shard).await {
             Ok(begun) => break Ok(begun),
             Err(why) if Instant::now() >= until => break Err(why),
-            Err(_) => tokio::time::sleep(AGAIN).await,
+            Err(_) => tokio::time::sleep(RETRY_DELAY).await,
         }
     };
     let (index, members) = match begun {
@@ -89,7 +96,8 @@ async fn one(membership: &Arc<ClusterContext>, shard: u16, until: Instant) -> v1
         }
     };
 
-    let asking = members.into_iter().map(|node| hash_of(membership, node, shard, index, until));
+    let asking =
+        members.into_iter().map(|node| replica_hash(membership, node, shard, index, until));
     let replicas: Vec<v1::ReplicaHash> = futures::future::join_all(asking).await;
     record(membership, shard, index, &replicas);
 
@@ -107,12 +115,12 @@ async fn one(membership: &Arc<ClusterContext>, shard: u16, until: Instant) -> v1
 pub fn record(membership: &ClusterContext, shard: u16, index: u64, replicas: &[v1::ReplicaHash]) {
     let topology = &membership.topology;
     if topology.divergence.record(shard.into(), index, replicas) {
-        topology.own_changed();
+        topology.notify_own_change();
     }
 }
 
 /// The state hash that a node's replica computed at a verification entry.
-pub async fn hash_of(
+pub async fn replica_hash(
     membership: &ClusterContext,
     node: NodeId,
     shard: u16,
@@ -137,7 +145,7 @@ pub async fn hash_of(
         Ok::<_, String>(answer.map_err(|e| e.message().to_owned())?.into_inner())
     };
 
-    let (hash, why) = match tokio::time::timeout_at(until + AGAIN, asked).await {
+    let (hash, why) = match tokio::time::timeout_at(until + RETRY_DELAY, asked).await {
         Ok(Ok(answer)) => (answer.hash, answer.why),
         Ok(Err(why)) => (String::new(), why),
         Err(_) => (String::new(), "it did not respond in time".to_owned()),

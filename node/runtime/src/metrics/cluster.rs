@@ -9,22 +9,22 @@ use sojourn_engine::owner::Shard;
 use std::sync::atomic::Ordering;
 
 pub fn collect(scrape: &mut Scrape, api: &ApiContext, stats: &HostStats) {
-    node(scrape, api);
-    storage(scrape, stats);
+    collect_node(scrape, api);
+    collect_storage(scrape, stats);
     for shard in api.shards.all() {
-        replica(scrape, &shard, stats);
+        collect_replica(scrape, &shard, stats);
     }
-    peers(scrape, api);
+    collect_peers(scrape, api);
 }
 
 #[rustfmt::skip]
-fn node(scrape: &mut Scrape, api: &ApiContext) {
+fn collect_node(scrape: &mut Scrape, api: &ApiContext) {
     let shards = api.shards.all();
     let sum = |of: fn(&Shard) -> u64| shards.iter().map(|shard| of(shard)).sum();
-    let unowned = (0..api.shards.count()).filter(|n| status::living_owner(&api.membership, *n) == 0).count();
+    let unowned = (0..api.shards.count()).filter(|n| status::confirmed_owner(&api.membership, *n) == 0).count();
     // All shards share one history store.
     let history = shards.first().map(|shard| &shard.context.history);
-    let catalog_position = api.catalog.newest().position;
+    let catalog_position = api.catalog.newest_view().position;
     let may_own = *api.membership.may_own.borrow();
 
     scrape.add(&[], &[
@@ -33,21 +33,21 @@ fn node(scrape: &mut Scrape, api: &ApiContext) {
         ("sojourn_customers_evicted", "Inactive customers evicted from memory", sum(|s| s.context.state.lock().evicted)),
         ("sojourn_signals_in_flight", "Inputs being decided or replicated", sum(|s| s.customers.in_flight().count() as u64)),
         ("sojourn_signals_forwarding", "Signals waiting for a shard's owner or its response", api.queue.count() as u64),
-        ("sojourn_signals_without_match_total", "Signals for unknown customers that started nothing", sum(|s| s.no_matches())),
+        ("sojourn_signals_without_match_total", "Signals for unknown customers that started nothing", sum(|s| s.no_match_count())),
         ("sojourn_replicas", "Shard replicas on this node", shards.len() as u64),
         ("sojourn_replicas_closed", "Replicas closed by damage or an invalid state", sum(|s| u64::from(role(s).0 == 0))),
-        ("sojourn_shards_owned", "Shards that this node owns", sum(|s| u64::from(*s.open().borrow()))),
+        ("sojourn_shards_owned", "Shards that this node owns", sum(|s| u64::from(*s.watch_open().borrow()))),
         ("sojourn_shards_without_owner", "Shards without an owner, as seen by this node", unowned as u64),
         ("sojourn_owner_conflicts_total", "Entries decided by a node that did not own the shard, which is a bug",
             sum(|s| s.machine.owner_conflicts.load(Ordering::Relaxed))),
         ("sojourn_decisions_ignored_total", "Decisions repeated because another came first",
             sum(|s| s.context.state.lock().ignored)),
-        ("sojourn_dedup_shortened", "Days cut from the deduplication window", history.map_or(0, |h| h.shortened())),
+        ("sojourn_dedup_shortened", "Days cut from the deduplication window", history.map_or(0, |h| h.dedup_window_reductions())),
         ("sojourn_history_disk_bytes", "Disk space used by the history", api.membership.disk.history_bytes()),
         ("sojourn_history_checks_total", "Completed verifications of the history files",
             api.membership.history_checks.load(Ordering::Relaxed)),
         ("sojourn_history_waiting_bytes", "History in memory that is waiting for a checkpoint",
-            sum(|s| s.context.state.lock().waiting.bytes())),
+            sum(|s| s.context.state.lock().history_buffer.bytes())),
         ("sojourn_catalog_position", "Position of the catalog on this node", catalog_position),
         ("sojourn_catalog_owner", "1 if this node owns the catalog", api.membership.owns_catalog().into()),
         ("sojourn_may_own", "0 while this node cannot own shards because its time is not confirmed", may_own.into()),
@@ -59,7 +59,7 @@ fn node(scrape: &mut Scrape, api: &ApiContext) {
 }
 
 #[rustfmt::skip]
-fn storage(scrape: &mut Scrape, stats: &HostStats) {
+fn collect_storage(scrape: &mut Scrape, stats: &HostStats) {
     let log = &stats.log;
     let failing = stats.groups.iter().filter(|group| group.checkpoint_failed.is_some()).count();
     scrape.add(&[], &[
@@ -86,7 +86,7 @@ fn role(shard: &Shard) -> (u64, Option<u64>) {
 }
 
 #[rustfmt::skip]
-fn replica(scrape: &mut Scrape, shard: &Shard, stats: &HostStats) {
+fn collect_replica(scrape: &mut Scrape, shard: &Shard, stats: &HostStats) {
     let number = shard.number.to_string();
     let labels = [("shard", number.as_str())];
     let (role, term) = role(shard);
@@ -120,11 +120,11 @@ fn replica(scrape: &mut Scrape, shard: &Shard, stats: &HostStats) {
 }
 
 #[rustfmt::skip]
-fn peers(scrape: &mut Scrape, api: &ApiContext) {
-    for (node, status) in api.topology.heard() {
+fn collect_peers(scrape: &mut Scrape, api: &ApiContext) {
+    for (node, status) in api.topology.peer_statuses() {
         let node = node.to_string();
         let labels = [("node", node.as_str())];
-        scrape.add(&labels, &[("sojourn_peer_reachable", "1 if the peer responds", status.why.is_none().into())]);
+        scrape.add(&labels, &[("sojourn_peer_reachable", "1 if the peer responds", status.unreachable_reason.is_none().into())]);
         if let Some(offset) = status.clock_offset {
             let help = "The peer's clock minus this node's";
             scrape.add_one("sojourn_peer_clock_offset_microseconds", help, &labels, offset as f64);

@@ -46,11 +46,11 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
 
     let is_own = |node: &&NodeStatus| node.info.as_ref().is_some_and(|info| info.id == status.node);
     if let Some(own) = status.nodes.iter().find(is_own) {
-        node(scrape, own);
+        collect_node(scrape, own);
     }
     let stalled = api.membership.host.disk().stalled_for().unwrap_or_default().as_secs();
     scrape.add(&[], &[("sojourn_disk_stalled_seconds", "How long a stalled write has been running, or 0", stalled)]);
-    endpoints(scrape, api);
+    collect_endpoints(scrape, api);
 }
 
 fn seconds(microseconds: i64) -> u64 {
@@ -58,7 +58,7 @@ fn seconds(microseconds: i64) -> u64 {
 }
 
 #[rustfmt::skip]
-fn node(scrape: &mut Scrape, own: &NodeStatus) {
+fn collect_node(scrape: &mut Scrape, own: &NodeStatus) {
     scrape.add(&[("version", own.program.as_str())], &[("sojourn_build_info", "The program's version", 1)]);
     scrape.add(&[], &[("sojourn_disk_free_bytes", "Free space on the disk of the data directory", own.disk_free)]);
     scrape.add(&[], &[("sojourn_replicas_failing", "Replicas that this node cannot open or remove", own.replica_failures.len() as u64)]);
@@ -87,7 +87,7 @@ fn node(scrape: &mut Scrape, own: &NodeStatus) {
 }
 
 #[rustfmt::skip]
-fn endpoints(scrape: &mut Scrape, api: &ApiContext) {
+fn collect_endpoints(scrape: &mut Scrape, api: &ApiContext) {
     for (workspace, state) in api.endpoints.all_states() {
         let breaker = match state.breaker() {
             Breaker::Closed | Breaker::Unspecified => 0,

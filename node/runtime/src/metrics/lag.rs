@@ -21,7 +21,7 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext, fired: &mut Lateness) {
         .collect();
 
     for shard in api.shards.all() {
-        let is_owned = *shard.open().borrow();
+        let is_owned = *shard.watch_open().borrow();
         let mut lag = shard.context.lag.lock();
         fired.add(&std::mem::take(&mut lag.fired));
         if is_owned {

@@ -16,7 +16,7 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
         let help = "Unencrypted connections to a port that serves TLS";
         scrape.add(&[("port", port)], &[("sojourn_plain_connections_total", help, count)]);
     }
-    if let Some(tls) = listeners.tls_figures(transport.tls) {
+    if let Some(tls) = listeners.tls_stats(transport.tls) {
         scrape.add(&[], &[
             ("sojourn_tls_reloads_total", "Times that changed certificates were reloaded", tls.reloads),
             ("sojourn_tls_failing", "1 if a changed certificate could not be read", tls.refused.is_some().into()),

@@ -9,8 +9,8 @@ pub fn collect(scrape: &mut Scrape) {
     let status = read("/proc/self/status");
     for (name, help, bytes) in [
         // Prometheus' client libraries use this name, so general dashboards know it.
-        ("process_resident_memory_bytes", "Resident memory", bytes_of(&status, "VmRSS:")),
-        ("sojourn_memory_peak_bytes", "Highest resident memory since the process started", bytes_of(&status, "VmHWM:")),
+        ("process_resident_memory_bytes", "Resident memory", parse_size_line(&status, "VmRSS:")),
+        ("sojourn_memory_peak_bytes", "Highest resident memory since the process started", parse_size_line(&status, "VmHWM:")),
         ("sojourn_memory_limit_bytes", "Memory of the container, service or machine, whichever is least", memory_limit()),
     ] {
         if let Some(bytes) = bytes {
@@ -21,7 +21,7 @@ pub fn collect(scrape: &mut Scrape) {
 
 /// The memory of the container, service or machine, whichever is least.
 pub(crate) fn memory_limit() -> Option<u64> {
-    let machine = bytes_of(&read("/proc/meminfo"), "MemTotal:");
+    let machine = parse_size_line(&read("/proc/meminfo"), "MemTotal:");
     let group = cgroup_limit(&read("/proc/self/cgroup"), Path::new("/sys/fs/cgroup"));
     machine.into_iter().chain(group).min()
 }
@@ -31,7 +31,7 @@ fn read(path: impl AsRef<Path>) -> String {
 }
 
 /// Reads a line such as `VmRSS:   1024 kB`.
-fn bytes_of(text: &str, key: &str) -> Option<u64> {
+fn parse_size_line(text: &str, key: &str) -> Option<u64> {
     let value = text.lines().find_map(|line| line.strip_prefix(key))?;
     let kibibytes: u64 = value.split_whitespace().next()?.parse().ok()?;
     kibibytes.checked_mul(1_024)

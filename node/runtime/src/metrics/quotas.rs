@@ -9,10 +9,10 @@ use sojourn_engine::clock;
 #[rustfmt::skip]
 pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
     let state = api.catalog.state();
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let limited = state.workspaces.all().filter(|w| !is_closed(w) && w.quotas != Some(Default::default()));
     for workspace in limited {
-        let usage = usage::of(&state, &view, &workspace.name, clock::wall());
+        let usage = usage::quota_usage(&state, &view, &workspace.name, clock::wall());
         for one in usage.iter().filter(|one| one.limit > 0) {
             scrape.add(&[("workspace", workspace.name.as_str()), ("quota", one.quota.as_str())], &[
                 ("sojourn_quota_limit", "A workspace's quota", one.limit),

@@ -10,21 +10,22 @@ use tokio::time::Instant;
 use tonic::Code;
 
 /// The upper bounds of the latency buckets, in seconds.
-const BUCKETS: [f64; 14] =
+const LATENCY_BUCKETS_SECONDS: [f64; 14] =
     [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 60.0];
 /// The prefixes of HTTP routes that are measured as RPCs, or are probes.
-const UNMEASURED: [&str; 5] = ["/sojourn.v1.", "/api/", "/health", "/ready", "/metrics"];
+const UNMEASURED_PREFIXES: [&str; 5] = ["/sojourn.v1.", "/api/", "/health", "/ready", "/metrics"];
 
-pub(super) struct Requests {
+pub(super) struct RequestMetrics {
     pub(super) signals: Histogram,
     durations: HistogramVec,
     results: IntCounterVec,
 }
 
-impl Requests {
-    pub(super) fn new(registry: &Registry) -> Result<Requests, prometheus::Error> {
-        let latency =
-            |name: &str, help: &str| HistogramOpts::new(name, help).buckets(BUCKETS.into());
+impl RequestMetrics {
+    pub(super) fn new(registry: &Registry) -> Result<RequestMetrics, prometheus::Error> {
+        let latency = |name: &str, help: &str| {
+            HistogramOpts::new(name, help).buckets(LATENCY_BUCKETS_SECONDS.into())
+        };
         let help = "Time from the arrival of a signal until its receipt or error";
         let signals = Histogram::with_opts(latency("sojourn_signal_duration_seconds", help))?;
         let help = "Time from the arrival of a request until its response begins";
@@ -35,7 +36,7 @@ impl Requests {
         registry.register(Box::new(signals.clone()))?;
         registry.register(Box::new(durations.clone()))?;
         registry.register(Box::new(results.clone()))?;
-        Ok(Requests { signals, durations, results })
+        Ok(RequestMetrics { signals, durations, results })
     }
 
     fn start<'a>(&'a self, method: &'a str) -> Timer<'a> {
@@ -46,7 +47,7 @@ impl Requests {
 /// Measures one request, even if its client gives up. Otherwise, the slowest requests would be
 /// missing.
 struct Timer<'a> {
-    requests: &'a Requests,
+    requests: &'a RequestMetrics,
     method: &'a str,
     started: Option<Instant>,
 }
@@ -91,7 +92,7 @@ pub(crate) async fn measure_route(
     next: Next,
 ) -> Response {
     let route = route.as_str();
-    if UNMEASURED.iter().any(|prefix| route.starts_with(prefix)) {
+    if UNMEASURED_PREFIXES.iter().any(|prefix| route.starts_with(prefix)) {
         return next.run(request).await;
     }
     let mut timer = metrics.requests.start(route);

@@ -10,18 +10,18 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
 /// How long the start waits for the peers to confirm that they have no part in these shards.
-const CONFIRMED_WITHIN: Duration = Duration::from_secs(15);
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Waits until this node owns the shards for which it is the only voter, and checks that their
 /// history matches their log.
-pub(super) async fn own_what_nobody_else_can(
+pub(super) async fn wait_for_sole_voter_shards(
     host: &Host,
     shards: &Shards,
     history: &Store,
     (me, layout): (NodeId, &Layout),
 ) -> Result<(), NodeError> {
     let mut failed = host.failed();
-    let deadline = Instant::now() + CONFIRMED_WITHIN;
+    let deadline = Instant::now() + CONFIRM_TIMEOUT;
     for shard in shards.all() {
         let named = layout.voters(ShardId(shard.number));
         // A newly created group has no members yet.
@@ -36,7 +36,7 @@ pub(super) async fn own_what_nobody_else_can(
             continue;
         }
 
-        let mut open = shard.open();
+        let mut open = shard.watch_open();
         let mut role = shard.group.role();
         tokio::select! {
             _ = open.wait_for(|open| *open) => {}
@@ -51,10 +51,10 @@ pub(super) async fn own_what_nobody_else_can(
         }
         // the group's own index: entries without decisions never reach the shard's state
         let applied = shard.group.applied().borrow().map_or(0, |p| p.index);
-        if let Some(why) = shard.machine.beyond_log(applied)? {
+        if let Some(why) = shard.machine.history_ahead_of_log(applied)? {
             // New decisions would not be written to this history.
             history.mark_corrupt(why);
-            history.sound()?;
+            history.ensure_not_corrupt()?;
         }
     }
     Ok(())

@@ -5,15 +5,15 @@ use super::{Features, MakeEnv, Node, NodeError, sole_owner};
 use crate::bootstrap::{self, NodeInfo, Seeds};
 use crate::config::Config;
 use crate::context::ApiContext;
-use crate::folder::{Folder, Found, damage, truncation};
+use crate::folder::{Folder, OpenedFolder, damage, truncation};
 use crate::forward::connections::Connections;
-use crate::forward::late_routes::LateRoutes;
-use crate::forward::own_signals::OwnSignals;
-use crate::forward::queue::{ForwardQueue, Forwarder, Handed};
+use crate::forward::late_routes::DeferredRoutes;
+use crate::forward::own_signals::InternalSignalSender;
+use crate::forward::queue::{ForwardQueue, Forwarder, QueueReceiver};
 use crate::forward::to_owner::Owners;
-use crate::http::{self, LatePages, OwnPages};
+use crate::http::{self, DeferredPages, SameOriginLayer};
 use crate::identity::introductions::{IdentityService, Introductions};
-use crate::identity::search::Search;
+use crate::identity::search::PeerSearch;
 use crate::identity::{newcomer, peers_file};
 use crate::jobs::{Job, Jobs};
 use crate::listeners::{AdminSocket, GrpcPorts, Listeners, Port, Ports, rules, serve_http};
@@ -32,11 +32,11 @@ use parking_lot::Mutex;
 use sojourn_cluster::transport::peers::PeerTransport;
 use sojourn_cluster::{Host, HostConfig};
 use sojourn_engine::actions::attempt::ActionContext;
-use sojourn_engine::actions::endpoints::{Endpoints, Gone};
+use sojourn_engine::actions::endpoints::{Endpoints, GoneEndpoint};
 use sojourn_engine::actions::gate::Authority;
 use sojourn_engine::actors::node::Supervisor;
 use sojourn_engine::catalog::Catalog;
-use sojourn_engine::history::{Keep, Store};
+use sojourn_engine::history::{RetentionLimits, Store};
 use sojourn_journey::data::time::Span;
 use sojourn_proto::cluster::JoinResponse;
 use sojourn_proto::cluster::identity_server::IdentityServer;
@@ -66,7 +66,7 @@ struct Storage {
     host: Arc<Host>,
     transport: Arc<PeerTransport>,
     introductions: Arc<Introductions>,
-    peer_services: LateRoutes,
+    peer_services: DeferredRoutes,
     /// Read before the transport opens, because that writes the file.
     ran_without_peers_file: bool,
 }
@@ -81,11 +81,11 @@ struct Replicas {
 /// open.
 struct Intake {
     queue: Arc<ForwardQueue>,
-    handed: Handed,
+    queue_receiver: QueueReceiver,
     router: Arc<SignalRouter>,
     disk_full: Arc<AtomicBool>,
     /// Endpoints that responded with 410 Gone.
-    gone: mpsc::UnboundedReceiver<Gone>,
+    gone_endpoints: mpsc::UnboundedReceiver<GoneEndpoint>,
 }
 
 pub(super) async fn start(
@@ -98,7 +98,7 @@ pub(super) async fn start(
     // Start-up waits for some of the jobs, and would wait forever for one that has panicked.
     tokio::select! {
         started = Box::pin(run_phases(config, env, features, jobs)) => started,
-        why = monitor.fatal() => Err(NodeError::Other(why)),
+        why = monitor.wait_for_fatal_panic() => Err(NodeError::Other(why)),
     }
 }
 
@@ -129,13 +129,13 @@ async fn run_phases(
     let ports = Ports::bind(config, &security).await?;
     let admin_socket = AdminSocket::bind(&config.data.dir);
     let seeds = bootstrap::seeds(config)?;
-    let me = NodeInfo::of(config, &ports)?;
+    let me = NodeInfo::from_config(config, &ports)?;
     let Ports { grpc, http, public, peer } = ports;
 
     let http_address = http.address();
-    let pages = LatePages::default();
+    let pages = DeferredPages::default();
     let public_address = public.as_ref().map(Port::address);
-    let public_pages = LatePages::default();
+    let public_pages = DeferredPages::default();
     let unlisten = CancellationToken::new();
     let mut listeners = JoinSet::new();
     listeners.spawn(serve_http(http, pages.routes(), unlisten.clone()));
@@ -143,19 +143,19 @@ async fn run_phases(
         listeners.spawn(serve_http(public, public_pages.routes(), unlisten.clone()));
     }
 
-    pages.set_waiting(matches!(found, Found::New(_)));
+    pages.set_waiting(matches!(found, OpenedFolder::New(_)));
     let (folder, joined) = match found {
-        Found::Node(folder) => (folder, None),
-        Found::New(new) => {
+        OpenedFolder::Node(folder) => (folder, None),
+        OpenedFolder::New(new) => {
             let grpc = GrpcPorts::new(&grpc, admin_socket.as_ref())?;
-            newcomer::settle(config, new, &me, &seeds, grpc, &peer).await?
+            newcomer::join_or_create_cluster(config, new, &me, &seeds, grpc, &peer).await?
         }
     };
     pages.set_waiting(false);
 
     let timekeeper = Timekeeper::open(&folder.dir);
     let mut startup = Startup {
-        time_confirmed: timekeeper.confirmed(),
+        time_confirmed: timekeeper.watch_confirmed(),
         config,
         me,
         listeners: security,
@@ -170,7 +170,7 @@ async fn run_phases(
     }
 
     let context = (catalog.clone(), config.data.dir.clone());
-    let follow = |(catalog, dir)| rules::follow(catalog, dir);
+    let follow = |(catalog, dir)| rules::sync_marker(catalog, dir);
     startup.jobs.spawn(Job::restartable("guarded_marker", &context, follow));
 
     let (replicas, intake) =
@@ -181,7 +181,7 @@ async fn run_phases(
     let closing = CancellationToken::new();
     let own_address = admin_socket
         .as_ref()
-        .and_then(AdminSocket::server)
+        .and_then(AdminSocket::server_address)
         .unwrap_or_else(|| format!("http://{}", grpc.address()));
     let mut registry = startup.build_api(&replicas.membership, intake, &closing, own_address)?;
     let api = registry.api.clone();
@@ -196,9 +196,9 @@ async fn run_phases(
     let grpc_ports = GrpcPorts::new(&grpc, admin_socket.as_ref())?;
     let unwanted = startup.start_jobs(&storage, replicas, &mut registry, seeds).await?;
 
-    damage::clear(&config.data.dir).map_err(|error| startup.folder.not_written(&error))?;
+    damage::clear(&config.data.dir).map_err(|error| startup.folder.write_error(&error))?;
 
-    let own_pages = own_pages(config, &startup.listeners);
+    let own_pages = same_origin_layer(config, &startup.listeners);
     public_pages.set(http::public_routes(&registry, own_pages.clone()));
     pages.set(http::routes(&registry, own_pages.clone()));
     listeners.spawn(grpc::listen(&registry, grpc_ports, own_pages, unlisten.clone()));
@@ -215,13 +215,13 @@ async fn run_phases(
         membership: api.membership.clone(),
         stop: startup.stop,
         closing,
-        unlisten,
+        stop_listening: unlisten,
         listeners,
         jobs: startup.jobs,
         flushes: std::mem::take(&mut registry.flushes),
         supervisor,
         failed: storage.host.failed(),
-        unwanted,
+        rejection: unwanted,
         history: storage.history,
         linger: Duration::from_secs(config.listen.linger_seconds),
         _admin_socket: admin_socket,
@@ -229,12 +229,12 @@ async fn run_phases(
     })
 }
 
-fn own_pages(config: &Config, listeners: &Listeners) -> OwnPages {
+fn same_origin_layer(config: &Config, listeners: &Listeners) -> SameOriginLayer {
     let listen = &config.listen;
     let configured = [&listen.advertise, &listen.public_url, &listen.console_url];
     let certificate_names = listeners.certificate_names();
     let certified = certificate_names.iter().map(|name| Some(name.as_str()));
-    OwnPages::new(configured.into_iter().map(Option::as_deref).chain(certified))
+    SameOriginLayer::new(configured.into_iter().map(Option::as_deref).chain(certified))
         .with_console(listen.configured_console_url())
 }
 
@@ -279,7 +279,7 @@ impl<'a> Startup<'a> {
 
         let (introductions, transport) =
             crate::identity::env::open(folder, &me.peer, bootstrap::peer_config(config), peer)?;
-        let peer_services = LateRoutes::default();
+        let peer_services = DeferredRoutes::default();
         let identity = IdentityServer::new(IdentityService(introductions.clone()));
         transport.serve_also(peer_services.routes().add_service(identity));
         for member in joined.into_iter().flat_map(|j| &j.members) {
@@ -289,7 +289,9 @@ impl<'a> Startup<'a> {
         let log = log.map_err(NodeError::Open)?;
         let env = env.map(|make| make(&host_config)).transpose();
         let host = match env.map_err(NodeError::Open)? {
-            Some(env) => Host::open_with_among(host_config, env, transport.clone()).await,
+            Some(env) => {
+                Host::open_with_env_and_transport(host_config, env, transport.clone()).await
+            }
             None => Host::open_with_log(host_config, log, transport.clone()).await,
         };
         let host = Arc::new(host.map_err(NodeError::Open)?);
@@ -322,38 +324,38 @@ impl<'a> Startup<'a> {
         &mut self,
         storage: &Storage,
         joined: Option<&JoinResponse>,
-    ) -> Result<(Arc<Search>, Arc<Catalog>), NodeError> {
+    ) -> Result<(Arc<PeerSearch>, Arc<Catalog>), NodeError> {
         let config = self.config;
         let folder = &self.folder;
         let me = &self.me;
         let Storage { history, host, introductions, .. } = storage;
 
-        let search = Arc::new(Search {
+        let search = Arc::new(PeerSearch {
             introductions: introductions.clone(),
             seeds: config.cluster.join.clone(),
-            bootstraps: config.cluster.bootstrap && config.may_be_known(),
+            bootstraps: config.cluster.bootstrap && config.may_be_known_to_cluster(),
             catalog: Default::default(),
         });
-        search.first().await;
+        search.probe_all_once().await;
         self.jobs.spawn(Job::essential("node_identity", search.clone().run()));
 
         let catalog = bootstrap::open_catalog(host, folder, config, history.clone(), me, joined);
         let catalog = tokio::select! {
             biased;
-            refusal = introductions.refused() => return Err(refusal),
+            refusal = introductions.wait_for_refusal() => return Err(refusal),
             catalog = catalog => catalog?,
         };
 
-        folder.note_log()?;
+        folder.write_log_marker()?;
         let keys = config.secrets.key_source(&folder.dir, config.is_trial);
-        catalog.use_secret_keys(keys.map_err(|error| folder.not_written(&error))?);
+        catalog.use_secret_keys(keys.map_err(|error| folder.write_error(&error))?);
         catalog.level().raise(folder.level.reached());
         // A restore does not leave a `peers` file either.
         if storage.ran_without_peers_file && catalog.state().cluster.restored.is_none() {
-            folder.level.note_predates_levels().map_err(|error| folder.not_written(&error))?;
+            folder.level.note_predates_levels().map_err(|error| folder.write_error(&error))?;
         }
 
-        search.know(catalog.clone()).await?;
+        search.set_catalog(catalog.clone()).await?;
         crate::access::first_start::apply(&catalog, config, folder.node).await?;
         Ok((search, catalog))
     }
@@ -363,7 +365,7 @@ impl<'a> Startup<'a> {
     async fn open_replicas(
         &mut self,
         storage: &Storage,
-        search: Arc<Search>,
+        search: Arc<PeerSearch>,
         catalog: Arc<Catalog>,
         authority: Arc<dyn Authority>,
     ) -> Result<(Replicas, Intake), NodeError> {
@@ -374,10 +376,10 @@ impl<'a> Startup<'a> {
 
         let retention = config.retention.ended().map_err(NodeError::Usage)?;
         let shards = Arc::new(Shards::new(
-            bootstrap::shards_of(&catalog, folder, config)?,
+            bootstrap::shard_count(&catalog, folder, config)?,
             SignalTypes::open(&folder.dir, retention),
         ));
-        self.jobs.spawn(Job::restartable("catalog_views", &catalog, Catalog::follow));
+        self.jobs.spawn(Job::restartable("catalog_views", &catalog, Catalog::keep_view_current));
         let topology = Arc::new(Topology::new(folder.node, shards.clone(), catalog.cluster()));
 
         let supervisor = Supervisor::start().await.map_err(|e| NodeError::other(&e))?;
@@ -385,7 +387,7 @@ impl<'a> Startup<'a> {
         let endpoints =
             Endpoints::new(catalog.clone(), gone_tx).map_err(|e| NodeError::other(&e))?;
         let window = i64::try_from(config.limits.dedup_seconds).unwrap_or(i64::MAX / 1_000_000);
-        let keep = Keep {
+        let keep = RetentionLimits {
             window: Span::from_seconds(window),
             bytes: config.limits.dedup_bytes,
             ended: retention,
@@ -394,8 +396,8 @@ impl<'a> Startup<'a> {
         let may_own = self.time_confirmed.clone();
         catalog.require_confirmed_time(may_own.clone());
 
-        let disk = Disk::of(folder.dir.clone(), config.limits.disk_free_min);
-        let disk_full = Arc::new(AtomicBool::new(disk.is_short()));
+        let disk = Disk::new(folder.dir.clone(), config.limits.disk_free_min);
+        let disk_full = Arc::new(AtomicBool::new(disk.is_low_on_space()));
         let (queue, handed) = ForwardQueue::new(shards.clone(), disk_full.clone());
 
         let link_url = config.has_email_links().then(|| me.public_url(config));
@@ -407,10 +409,10 @@ impl<'a> Startup<'a> {
             authority,
             endpoints,
             relays: relays.map_err(NodeError::Other)?,
-            signals: Arc::new(OwnSignals::new(&queue, &router, catalog.clone())),
+            signals: Arc::new(InternalSignalSender::new(&queue, &router, catalog.clone())),
             contacts: Default::default(),
             parsed_templates: Default::default(),
-            turns: sojourn_engine::actions::scheduler::turns::of_machine(),
+            turns: sojourn_engine::actions::scheduler::turns::node_semaphore(),
             offered: watch::channel(0).0,
         });
 
@@ -418,7 +420,7 @@ impl<'a> Startup<'a> {
             me: folder.node,
             host: host.clone(),
             history: history.clone(),
-            keep,
+            receipt_retention: keep,
             catalog: catalog.clone(),
             actions: actions.clone(),
             in_flight: Arc::default(),
@@ -462,7 +464,10 @@ impl<'a> Startup<'a> {
             folder_level: folder.level.clone(),
         });
         level::refresh(&membership).await;
-        Ok((Replicas { replicas, membership }, Intake { queue, handed, router, disk_full, gone }))
+        Ok((
+            Replicas { replicas, membership },
+            Intake { queue, queue_receiver: handed, router, disk_full, gone_endpoints: gone },
+        ))
     }
 
     /// Builds the services that all features share, and a registry for the features.
@@ -473,7 +478,8 @@ impl<'a> Startup<'a> {
         closing: &CancellationToken,
         own_address: String,
     ) -> Result<Registry<'a>, NodeError> {
-        let Intake { queue, handed, router, disk_full, gone } = intake;
+        let Intake { queue, queue_receiver: handed, router, disk_full, gone_endpoints: gone } =
+            intake;
         let topology = &membership.topology;
         let metrics = Metrics::new().map_err(|e| NodeError::other(&e))?;
 
@@ -492,8 +498,8 @@ impl<'a> Startup<'a> {
             queue,
             router,
             disk_full,
-            watches: Arc::new(tokio::sync::Semaphore::new(limits::WATCHES)),
-            trials: Arc::new(tokio::sync::Semaphore::new(limits::TRIALS)),
+            watches: Arc::new(tokio::sync::Semaphore::new(limits::MAX_WATCHES_PER_NODE)),
+            trials: Arc::new(tokio::sync::Semaphore::new(limits::MAX_CONCURRENT_TRIALS)),
             endpoints: membership.actions.endpoints.clone(),
             actions: membership.actions.clone(),
             public_url: self.me.public_url(self.config),
@@ -527,7 +533,7 @@ impl<'a> Startup<'a> {
         // Start listening to peers before waiting for anything. Without their addresses, this node
         // could not be elected, although its log may be the longest.
         let (unwanted_tx, unwanted) = watch::channel(None);
-        let hear = peer_status::hear(
+        let hear = peer_status::poll_peers(
             topology.clone(),
             storage.introductions.clone(),
             storage.transport.clone(),
@@ -537,7 +543,7 @@ impl<'a> Startup<'a> {
             self.stop.clone(),
         );
         self.jobs.spawn(Job::essential("peer_status", hear));
-        sole_owner::own_what_nobody_else_can(
+        sole_owner::wait_for_sole_voter_shards(
             &storage.host,
             &membership.shards,
             &storage.history,
@@ -547,7 +553,7 @@ impl<'a> Startup<'a> {
 
         let announcement = bootstrap::announcement(me, folder);
         let announce = move |membership| {
-            bootstrap::say_where(
+            bootstrap::announce_addresses(
                 membership,
                 announcement.clone(),
                 seeds.clone(),
@@ -556,7 +562,7 @@ impl<'a> Startup<'a> {
         };
         let own = [
             // A restart could find a replica half opened or half removed.
-            Job::essential("replicas", replicas.follow()),
+            Job::essential("replicas", replicas.follow_layout()),
             Job::restartable("announcement", &membership, announce),
         ];
         for job in own.into_iter().chain(registry.take_jobs()) {

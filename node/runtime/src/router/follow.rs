@@ -1,12 +1,12 @@
 //! Repeats a call at the record where its customer or execution lives now.
 //!
-//! A handler on the owner returns [`moved`] or [`merging`]. The node that received the call acts on
-//! both, so owners never forward, clients never see a redirect, and a call that meets no pointer
-//! takes no extra hop.
+//! A handler on the owner returns [`moved_status`] or [`merging_status`]. The node that received
+//! the call acts on both, so owners never forward, clients never see a redirect, and a call that
+//! meets no pointer takes no extra hop.
 
 use crate::errors;
 use crate::forward::context::CallContext;
-use sojourn_engine::linking::{MERGING, Pauses};
+use sojourn_engine::linking::{JitteredBackoff, MERGE_IN_PROGRESS};
 use sojourn_journey::data::identifier::ExecutionId;
 use std::fmt;
 use std::str::FromStr;
@@ -14,51 +14,51 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-const MOVED: &str = "moved";
-const LONGEST_PAUSE: Duration = Duration::from_millis(100);
+const MOVED_REASON: &str = "moved";
+const MAX_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// The record at which a call continues.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Location {
+pub struct RecordLocation {
     /// The record's hash.
     pub hash: u64,
     /// The execution to look for there, once it is known.
     pub execution: Option<ExecutionId>,
 }
 
-impl fmt::Display for Location {
+impl fmt::Display for RecordLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:016x}", self.hash)?;
         self.execution.map_or(Ok(()), |id| write!(f, "/{id}"))
     }
 }
 
-impl FromStr for Location {
+impl FromStr for RecordLocation {
     type Err = String;
 
-    fn from_str(text: &str) -> Result<Location, String> {
+    fn from_str(text: &str) -> Result<RecordLocation, String> {
         let (hash, execution) = match text.split_once('/') {
             Some((hash, id)) => (hash, Some(id.parse()?)),
             None => (text, None),
         };
         let hash = u64::from_str_radix(hash, 16).map_err(|error| error.to_string())?;
-        Ok(Location { hash, execution })
+        Ok(RecordLocation { hash, execution })
     }
 }
 
 /// Tells [`follow`] to continue at another record.
-pub fn moved(to: Location) -> Status {
-    errors::with_reason(Code::Unavailable, MOVED, to.to_string())
+pub fn moved_status(to: RecordLocation) -> Status {
+    errors::with_reason(Code::Unavailable, MOVED_REASON, to.to_string())
 }
 
 /// Tells [`follow`] to start again once a merge or unlink has finished.
-pub fn merging() -> Status {
-    errors::status_of(MERGING)
+pub fn merging_status() -> Status {
+    errors::status_of(MERGE_IN_PROGRESS)
 }
 
-/// Whether a status is [`moved`] or [`merging`].
+/// Whether a status is [`moved_status`] or [`merging_status`].
 pub fn is_redirect(status: &Status) -> bool {
-    matches!(errors::reason(status).as_deref(), Some(MOVED | "merging"))
+    matches!(errors::reason(status).as_deref(), Some(MOVED_REASON | "merging"))
 }
 
 /// Makes a call at the record with the hash `start`, and again wherever that redirects it.
@@ -66,7 +66,7 @@ pub fn is_redirect(status: &Status) -> bool {
 /// ask.
 ///
 /// # Errors
-/// Those of `attempt`, or [`merging`] if a merge does not finish before the deadline.
+/// Those of `attempt`, or [`merging_status`] if a merge does not finish before the deadline.
 pub async fn follow<T, F>(
     call: &CallContext,
     start: u64,
@@ -76,7 +76,7 @@ where
     F: Future<Output = Result<T, Status>>,
 {
     let mut call = *call;
-    let mut pauses = Pauses::up_to(LONGEST_PAUSE);
+    let mut pauses = JitteredBackoff::up_to(MAX_RETRY_DELAY);
     loop {
         let hash = call.record.map_or(start, |record| record.hash);
         let status = match attempt(call, hash).await {
@@ -87,8 +87,8 @@ where
         if call.record.is_none() {
             pauses.wait().await;
         }
-        if Instant::now() + LONGEST_PAUSE >= call.until {
-            return Err(merging());
+        if Instant::now() + MAX_RETRY_DELAY >= call.until {
+            return Err(merging_status());
         }
     }
 }

@@ -3,7 +3,7 @@
 use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
-use crate::forward::to_owner::Kind;
+use crate::forward::to_owner::CallKind;
 use crate::membership::topology::Owner;
 use crate::serve;
 use base64::Engine;
@@ -12,11 +12,13 @@ use bytes::Bytes;
 use futures::TryFutureExt;
 use prost::Message;
 use sojourn_engine::audit;
-use sojourn_engine::convert::linking::{answer_from, answer_to, routing_from, routing_to};
-use sojourn_engine::convert::value::{identifier_from, identifier_to};
+use sojourn_engine::convert::linking::{
+    answer_from_proto, answer_to_proto, routing_from_proto, routing_to_proto,
+};
+use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
 use sojourn_engine::linking::{Answer, Routing};
 use sojourn_engine::owner::Shard;
-use sojourn_engine::request::{CustomerKey, Input, Reply, Responder};
+use sojourn_engine::request::{CustomerInput, CustomerKey, Reply, Responder};
 use sojourn_proto::cluster::records_server::{Records, RecordsServer};
 use sojourn_proto::rpc::{Rpc, Unary};
 use sojourn_proto::stored::{RecordAnswer, RecordRequest, RoutedSignal};
@@ -26,12 +28,12 @@ use tokio::sync::oneshot;
 use tonic::{Code, Request, Response, Status};
 
 /// The cause of an error that wraps an answer.
-const ANSWER: &str = "record_answer";
+const RECORD_ANSWER_CAUSE: &str = "record_answer";
 
 #[derive(Clone, Copy)]
-struct Ask;
+struct AskRpc;
 
-impl Rpc for Ask {
+impl Rpc for AskRpc {
     const PATH: &'static str = "/sojourn.cluster.v1.Records/Ask";
     type Shape = Unary;
     type Request = RecordRequest;
@@ -43,14 +45,14 @@ pub(super) async fn ask(
     api: &ApiContext,
     call: &CallContext,
     record: &CustomerKey,
-    input: &Arc<Input>,
+    input: &Arc<CustomerInput>,
 ) -> Result<Answer, Status> {
     if !input.is_record_step() {
         return Err(Status::internal("the input is not a step"));
     }
     // A local owner needs neither the encoding nor the large future of a forwarded call.
-    if let Owner::Here(shard) = api.topology.owner(api.shards.of(record.hash)) {
-        match ask_here(shard, call, record.clone(), input.clone()).await {
+    if let Owner::Here(shard) = api.topology.owner(api.shards.shard_of(record.hash)) {
+        match ask_locally(shard, call, record.clone(), input.clone()).await {
             Err(status) if errors::is_not_owner(&status) => {}
             answer => return answer,
         }
@@ -62,19 +64,19 @@ async fn ask_anywhere(
     api: &ApiContext,
     call: &CallContext,
     record: &CustomerKey,
-    input: &Input,
+    input: &CustomerInput,
 ) -> Result<Answer, Status> {
     let request = RecordRequest {
         workspace: record.workspace.to_string(),
-        key: Some(identifier_to(&record.key)),
+        key: Some(identifier_to_proto(&record.key)),
         step: input.to_record_step(),
-        audit: audit::current().map(|operation| operation.row.clone()),
+        audit: audit::current_operation().map(|operation| operation.row.clone()),
     };
-    let answer = at_owner(api, call, &request).await?;
-    answer_from(answer).map_err(|error| Status::internal(error.to_string()))
+    let answer = ask_at_owner(api, call, &request).await?;
+    answer_from_proto(answer).map_err(|error| Status::internal(error.to_string()))
 }
 
-async fn at_owner(
+async fn ask_at_owner(
     api: &ApiContext,
     call: &CallContext,
     request: &RecordRequest,
@@ -82,35 +84,35 @@ async fn at_owner(
     let (Some(key), Some(step)) = (&request.key, &request.step) else {
         return Err(errors::invalid_field("step", "it is missing"));
     };
-    let record = CustomerKey::new(&request.workspace, identifier_from(key.clone()));
+    let record = CustomerKey::new(&request.workspace, identifier_from_proto(key.clone()));
     let here = |shard| {
-        let input = Arc::new(Input::from(step.clone()));
-        ask_here(shard, call, record.clone(), input).map_ok(answer_to)
+        let input = Arc::new(CustomerInput::from(step.clone()));
+        ask_locally(shard, call, record.clone(), input).map_ok(answer_to_proto)
     };
-    let shard = api.shards.of(record.hash);
+    let shard = api.shards.shard_of(record.hash);
     // Every step is safe to repeat, like a read.
     let owners = &api.owners;
-    owners.at_owner(call, Kind::Read, shard, request, here, Ask).await
+    owners.at_owner(call, CallKind::Read, shard, request, here, AskRpc).await
 }
 
 /// Steps are not subject to admission control, because signals may be waiting for the merge that
 /// they complete.
-async fn ask_here(
+async fn ask_locally(
     shard: Arc<Shard>,
     call: &CallContext,
     record: CustomerKey,
-    input: Arc<Input>,
+    input: Arc<CustomerInput>,
 ) -> Result<Answer, Status> {
     let (tx, reply) = oneshot::channel();
     let customers = &shard.customers;
-    if let Err(undelivered) = customers.submit_inner(record, input, Responder::once(tx)) {
-        undelivered.responder.give(undelivered.reply);
+    if let Err(undelivered) = customers.submit_internal(record, input, Responder::once(tx)) {
+        undelivered.responder.send(undelivered.reply);
     }
     match tokio::time::timeout_at(call.until, reply).await {
         Ok(Ok(Reply::Link(answer))) => Ok(answer),
         Ok(Ok(Reply::Receipt(_))) => Ok(Answer::Done),
         Ok(Ok(reply)) => Err(errors::status_of(reply)),
-        Ok(Err(_)) | Err(_) => Err(errors::unknown("the record did not answer in time")),
+        Ok(Err(_)) | Err(_) => Err(errors::unknown_outcome("the record did not answer in time")),
     }
 }
 
@@ -118,7 +120,7 @@ async fn ask_here(
 pub fn encode_signal(sent: &v1::Signal, routing: Option<&Routing>, to: &CustomerKey) -> Vec<u8> {
     let mut encoded = sent.encode_to_vec();
     if let Some(routing) = routing {
-        let routing = Some(routing_to(routing, &to.key));
+        let routing = Some(routing_to_proto(routing, &to.key));
         encoded.extend(RoutedSignal { routing }.encode_to_vec());
     }
     encoded
@@ -128,15 +130,16 @@ pub fn encode_signal(sent: &v1::Signal, routing: Option<&Routing>, to: &Customer
 ///
 /// # Errors
 /// The routing is malformed.
-pub fn routed(
-    (mut record, mut input): (CustomerKey, Input),
+pub fn apply_routing(
+    (mut record, mut input): (CustomerKey, CustomerInput),
     encoded: Bytes,
-) -> Result<(CustomerKey, Input), Status> {
-    let found = RoutedSignal::decode(encoded).map_err(|error| codec::refuse(&error))?;
+) -> Result<(CustomerKey, CustomerInput), Status> {
+    let found =
+        RoutedSignal::decode(encoded).map_err(|error| codec::decode_error_status(&error))?;
     if let Some(found) = found.routing
-        && let Input::Signal { routing, .. } = &mut input
+        && let CustomerInput::Signal { routing, .. } = &mut input
     {
-        let (found, to) = routing_from(found).map_err(|e| Status::internal(e.to_string()))?;
+        let (found, to) = routing_from_proto(found).map_err(|e| Status::internal(e.to_string()))?;
         *routing = Some(Box::new(found));
         record = CustomerKey::new(&record.workspace, to);
     }
@@ -148,22 +151,22 @@ pub fn routed(
 pub fn answer_as_error(answer: Answer) -> v1::ItemError {
     v1::ItemError {
         code: Code::Unavailable as i32,
-        message: STANDARD.encode(answer_to(answer).encode_to_vec()),
-        cause: ANSWER.to_owned(),
+        message: STANDARD.encode(answer_to_proto(answer).encode_to_vec()),
+        cause: RECORD_ANSWER_CAUSE.to_owned(),
         ..Default::default()
     }
 }
 
 /// Unwraps the result of [`answer_as_error`].
 pub fn answer_in_error(error: &v1::ItemError) -> Option<Answer> {
-    let encoded = (error.cause == ANSWER).then(|| STANDARD.decode(&error.message))?;
-    answer_from(RecordAnswer::decode(encoded.ok()?.as_slice()).ok()?).ok()
+    let encoded = (error.cause == RECORD_ANSWER_CAUSE).then(|| STANDARD.decode(&error.message))?;
+    answer_from_proto(RecordAnswer::decode(encoded.ok()?.as_slice()).ok()?).ok()
 }
 
 /// Returns the Records service, for the peer port.
 pub fn service(api: &Arc<ApiContext>) -> RecordsServer<RecordsService> {
     RecordsServer::new(RecordsService { api: api.clone() })
-        .max_decoding_message_size(crate::limits::MESSAGE_BYTES)
+        .max_decoding_message_size(crate::limits::MAX_MESSAGE_BYTES)
 }
 
 /// The handler of the Records service.
@@ -174,13 +177,14 @@ pub struct RecordsService {
 
 impl RecordsService {
     async fn ask(&self, request: Request<RecordRequest>) -> Result<Response<RecordAnswer>, Status> {
-        let call = CallContext::of(&request)?;
+        let call = CallContext::from_request(&request)?;
         let request = request.into_inner();
         let operation = request.audit.clone().map(|row| {
             let key = self.api.catalog.state().hooks.key().map(<[u8]>::to_vec);
             Arc::new(audit::Operation { row, key })
         });
-        let answer = audit::within(operation, at_owner(&self.api, &call, &request)).await;
+        let answer =
+            audit::with_operation(operation, ask_at_owner(&self.api, &call, &request)).await;
         answer.map(Response::new)
     }
 }

@@ -4,17 +4,17 @@
 
 use super::peer;
 use crate::context::ApiContext;
-use crate::dispatch::Outcome;
+use crate::dispatch::RpcFuture;
 use crate::errors;
 use crate::forward::context::CallContext;
-use crate::forward::queue::{ForwardQueue, bytes_of};
+use crate::forward::queue::{ForwardQueue, signal_size};
 use crate::limits;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use sojourn_engine::catalog::{Catalog, View};
 use sojourn_engine::linking::Records;
 use sojourn_engine::linking::route::{self, Router};
-use sojourn_engine::request::{CustomerKey, Input, Reply, Responder, Undelivered};
+use sojourn_engine::request::{CustomerInput, CustomerKey, RejectedRequest, Reply, Responder};
 use sojourn_journey::customers::plan::Catalog as _;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;
@@ -31,11 +31,11 @@ use tokio::time::Instant;
 const RETRY_AFTER: Duration = Duration::from_millis(20);
 
 /// A signal that waits for its turn.
-struct Job {
+struct PendingSignal {
     workspace: Arc<str>,
     view: Arc<View>,
     route: Route,
-    signal: Arc<Input>,
+    signal: Arc<CustomerInput>,
     bytes: usize,
     responder: Responder,
     until: Instant,
@@ -44,7 +44,7 @@ struct Job {
 #[derive(Default)]
 struct Lanes {
     /// The signals behind the one that is being routed, by the hash of their first identifier.
-    waiting: HashMap<u64, VecDeque<Job>>,
+    waiting: HashMap<u64, VecDeque<PendingSignal>>,
     /// The number and size of the signals that are waiting or being routed.
     count: usize,
     bytes: usize,
@@ -52,7 +52,7 @@ struct Lanes {
 
 /// Reads a page of an execution's timeline, wherever it is.
 pub type ReadTimeline =
-    fn(Arc<ApiContext>, v1::TimelineRequest) -> Outcome<'static, v1::TimelineResponse>;
+    fn(Arc<ApiContext>, v1::TimelineRequest) -> RpcFuture<'static, v1::TimelineResponse>;
 
 /// Routes signals to their customers. The shards hold this, so it keeps neither the queue nor the
 /// services alive.
@@ -64,11 +64,11 @@ pub struct SignalRouter {
     lanes: Mutex<Lanes>,
 }
 
-fn settings<'a>(view: &'a View, workspace: &str) -> Option<&'a Settings> {
+fn identity_settings<'a>(view: &'a View, workspace: &str) -> Option<&'a Settings> {
     view.workspace(workspace)?.identity()
 }
 
-fn overloaded(cause: &'static str) -> Reply {
+fn overloaded_reply(cause: &'static str) -> Reply {
     Reply::Overloaded { cause, retry_after: RETRY_AFTER }
 }
 
@@ -102,13 +102,15 @@ impl SignalRouter {
     pub fn submit(
         self: &Arc<Self>,
         queue: &Arc<ForwardQueue>,
-        (customer, input): (CustomerKey, Arc<Input>),
+        (customer, input): (CustomerKey, Arc<CustomerInput>),
         responder: Responder,
         until: Instant,
-    ) -> Result<(), Undelivered> {
-        let view = self.catalog.newest();
-        let routed = match (settings(&view, &customer.workspace), &*input) {
-            (Some(settings), Input::Signal { signal, .. }) => settings.route(&signal.identifiers),
+    ) -> Result<(), RejectedRequest> {
+        let view = self.catalog.newest_view();
+        let routed = match (identity_settings(&view, &customer.workspace), &*input) {
+            (Some(settings), CustomerInput::Signal { signal, .. }) => {
+                settings.route(&signal.identifiers)
+            }
             _ => Ok(None),
         };
 
@@ -118,24 +120,26 @@ impl SignalRouter {
             Err(junk) => {
                 let status = errors::invalid_field("signal.identifiers", junk);
                 let reply = Reply::Error(errors::item_error(&status));
-                return Err(Undelivered { customer, input, responder, reply });
+                return Err(RejectedRequest { customer, input, responder, reply });
             }
         };
 
         let lane = customer_hash(&customer.workspace, &route.first);
-        let bytes = bytes_of(&input);
+        let bytes = signal_size(&input);
         let mut lanes = self.lanes.lock();
         let queued = lanes.waiting.get(&lane).map_or(0, VecDeque::len);
-        if queued >= sojourn_engine::limits::IN_FLIGHT_CUSTOMER {
-            let reply = overloaded("overloaded_customer");
-            return Err(Undelivered { customer, input, responder, reply });
+        if queued >= sojourn_engine::limits::MAX_INPUTS_PER_CUSTOMER {
+            let reply = overloaded_reply("overloaded_customer");
+            return Err(RejectedRequest { customer, input, responder, reply });
         }
-        if lanes.count >= limits::IN_FLIGHT_HOP || lanes.bytes + bytes > limits::HOP_BYTES {
-            let reply = overloaded("overloaded_hop");
-            return Err(Undelivered { customer, input, responder, reply });
+        if lanes.count >= limits::MAX_FORWARDED_SIGNALS
+            || lanes.bytes + bytes > limits::MAX_FORWARDED_BYTES
+        {
+            let reply = overloaded_reply("overloaded_hop");
+            return Err(RejectedRequest { customer, input, responder, reply });
         }
 
-        let job = Job {
+        let job = PendingSignal {
             workspace: customer.workspace,
             view,
             route,
@@ -151,18 +155,18 @@ impl SignalRouter {
             Entry::Vacant(idle) => {
                 idle.insert(VecDeque::new());
                 drop(lanes);
-                self.ask_first(queue, lane, job, customer.key);
+                self.send_to_first_record(queue, lane, job, customer.key);
             }
         }
         Ok(())
     }
 
     /// Sends a signal to its first record. That is usually enough, and then no task is needed.
-    fn ask_first(
+    fn send_to_first_record(
         self: &Arc<Self>,
         queue: &Arc<ForwardQueue>,
         lane: u64,
-        mut job: Job,
+        mut job: PendingSignal,
         sent: Identifier,
     ) {
         route::address_to_first(&job.route, &mut job.signal);
@@ -190,34 +194,39 @@ impl SignalRouter {
         });
 
         if let Err(undelivered) = queue.submit(record, signal, responder, until) {
-            undelivered.responder.give(undelivered.reply);
+            undelivered.responder.send(undelivered.reply);
         }
     }
 
     /// Routes a lane's signals until it is empty. The first may already have a reply from its first
     /// record.
-    async fn run_lane(self: Arc<Self>, lane: u64, first: Job, mut first_reply: Option<Reply>) {
+    async fn run_lane(
+        self: Arc<Self>,
+        lane: u64,
+        first: PendingSignal,
+        mut first_reply: Option<Reply>,
+    ) {
         let mut next = Some(first);
         while let Some(job) = next {
             let is_timely = first_reply.is_some() || Instant::now() + RETRY_AFTER < job.until;
-            let reply = match settings(&job.view, &job.workspace) {
+            let reply = match identity_settings(&job.view, &job.workspace) {
                 Some(settings) if is_timely => {
-                    let mut router =
-                        Router::new(&*self, &job.workspace, job.until).after(first_reply.take());
+                    let mut router = Router::new(&*self, &job.workspace, job.until)
+                        .with_first_reply(first_reply.take());
                     router.send(settings, &job.route, job.signal.clone()).await
                 }
-                _ => overloaded("overloaded_customer"),
+                _ => overloaded_reply("overloaded_customer"),
             };
             next = self.finish(lane, job, reply);
         }
     }
 
     /// Answers a signal, and returns the next one in its lane.
-    fn finish(&self, lane: u64, job: Job, reply: Reply) -> Option<Job> {
+    fn finish(&self, lane: u64, job: PendingSignal, reply: Reply) -> Option<PendingSignal> {
         let (next, returned) = self.advance(lane, job.bytes, will_be_repeated(&reply));
-        job.responder.give(reply);
+        job.responder.send(reply);
         for job in returned {
-            job.responder.give(overloaded("overloaded_customer"));
+            job.responder.send(overloaded_reply("overloaded_customer"));
         }
         if let Some(queue) = self.queue.upgrade() {
             queue.notify_freed();
@@ -227,7 +236,12 @@ impl SignalRouter {
 
     /// Releases a signal of this size. Takes the lane's next signal, or all of them if they must go
     /// back to their senders so as not to overtake.
-    fn advance(&self, lane: u64, bytes: usize, return_all: bool) -> (Option<Job>, VecDeque<Job>) {
+    fn advance(
+        &self,
+        lane: u64,
+        bytes: usize,
+        return_all: bool,
+    ) -> (Option<PendingSignal>, VecDeque<PendingSignal>) {
         let mut lanes = self.lanes.lock();
         let next =
             lanes.waiting.get_mut(&lane).filter(|_| !return_all).and_then(VecDeque::pop_front);
@@ -240,7 +254,12 @@ impl SignalRouter {
         (next, returned)
     }
 
-    async fn deliver(&self, record: CustomerKey, signal: Arc<Input>, until: Instant) -> Reply {
+    async fn deliver(
+        &self,
+        record: CustomerKey,
+        signal: Arc<CustomerInput>,
+        until: Instant,
+    ) -> Reply {
         let (tx, reply) = oneshot::channel();
         let submitted = match self.queue.upgrade() {
             Some(queue) => queue.submit(record, signal, Responder::once(tx), until),
@@ -270,7 +289,12 @@ fn will_be_repeated(reply: &Reply) -> bool {
 }
 
 impl Records for SignalRouter {
-    fn ask(&self, record: CustomerKey, input: Arc<Input>, until: Instant) -> BoxFuture<'_, Reply> {
+    fn ask(
+        &self,
+        record: CustomerKey,
+        input: Arc<CustomerInput>,
+        until: Instant,
+    ) -> BoxFuture<'_, Reply> {
         if !input.is_record_step() {
             return Box::pin(self.deliver(record, input, until));
         }

@@ -4,7 +4,7 @@ use crate::limits;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::compiled::FactPath;
-use sojourn_journey::language::seen::DEPTH;
+use sojourn_journey::language::seen::MAX_FIELD_DEPTH;
 use sojourn_proto::{stored, v1};
 use std::collections::{BTreeMap, VecDeque};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -16,14 +16,14 @@ type Object = BTreeMap<String, Value>;
 
 /// A hash of a signal's names and kinds of values. It runs for every signal, so it does not
 /// allocate.
-pub(super) fn shape(space: &str, signal: &Signal) -> u64 {
+pub(super) fn shape_hash(space: &str, signal: &Signal) -> u64 {
     let names = signal.identifiers.iter().map(|i| i.name.as_str());
     let hash = [space, &signal.kind, &signal.source]
         .into_iter()
         .chain(names)
         .fold(0, |hash, name| xxh3_64_with_seed(name.as_bytes(), hash));
-    let hash = object_shape(&signal.data, DEPTH, hash);
-    object_shape(&signal.attributes, DEPTH, hash)
+    let hash = object_shape(&signal.data, MAX_FIELD_DEPTH, hash);
+    object_shape(&signal.attributes, MAX_FIELD_DEPTH, hash)
 }
 
 fn object_shape(object: &Object, depth: usize, mut hash: u64) -> u64 {
@@ -51,7 +51,7 @@ pub(super) fn signal(signal: &Signal, sent: &v1::Signal, now: i64) -> stored::Se
     let key = signal.identifiers.first();
     let example = match sent.data.len() {
         0 => "{}".to_owned(),
-        length if length > limits::CATALOGUE_EXAMPLE_BYTES => String::new(),
+        length if length > limits::MAX_CATALOGUE_EXAMPLE_BYTES => String::new(),
         _ => String::from_utf8_lossy(&sent.data).into_owned(),
     };
 
@@ -79,13 +79,13 @@ fn fields(object: &Object, now: i64) -> (Vec<v1::SignalField>, bool) {
 
     while let Some((parent, object)) = objects.pop_front() {
         for (name, value) in object {
-            if fields.len() == limits::CATALOGUE_FIELDS {
+            if fields.len() == limits::MAX_CATALOGUE_FIELDS_PER_TYPE {
                 return (fields, false);
             }
             let mut path = parent.clone();
             path.0.push(name.clone());
             let text = path.to_string();
-            if text.len() > limits::CATALOGUE_PATH_BYTES {
+            if text.len() > limits::MAX_CATALOGUE_PATH_BYTES {
                 complete = false;
                 continue;
             }
@@ -97,7 +97,7 @@ fn fields(object: &Object, now: i64) -> (Vec<v1::SignalField>, bool) {
                 last_seen: now,
             });
             if let Value::Map(inner) = value
-                && path.0.len() < DEPTH
+                && path.0.len() < MAX_FIELD_DEPTH
             {
                 objects.push_back((path, inner));
             }
@@ -126,7 +126,7 @@ fn example(value: &Value) -> String {
 }
 
 fn shorten(text: &str) -> String {
-    let mut end = limits::CATALOGUE_VALUE_BYTES;
+    let mut end = limits::MAX_CATALOGUE_VALUE_BYTES;
     if text.len() <= end {
         return text.to_owned();
     }

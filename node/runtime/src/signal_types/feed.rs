@@ -3,7 +3,7 @@
 use crate::limits;
 use parking_lot::Mutex;
 use prost::Message;
-use sojourn_engine::request::Receipted;
+use sojourn_engine::request::SignalWithReceipt;
 use sojourn_engine::shard::receipt::with_signal;
 use sojourn_proto::v1;
 use std::collections::VecDeque;
@@ -38,12 +38,12 @@ enum Content {
 }
 
 impl Content {
-    fn of(receipted: Receipted<'_>) -> Content {
+    fn from_receipted(receipted: SignalWithReceipt<'_>) -> Content {
         let sent = receipted.sent;
         let receipt = receipted.receipt;
         if let Some(record) = receipted.record
             && let Some(position) = receipt.position
-            && record.len() <= limits::FEED_DATA_BYTES
+            && record.len() <= limits::MAX_FEED_DATA_BYTES
         {
             return Content::Record {
                 record: record.to_vec(),
@@ -51,7 +51,7 @@ impl Content {
                 exact_time: sent.exact_time,
             };
         }
-        let shortened = sent.data.len() + sent.attributes.len() > limits::FEED_DATA_BYTES;
+        let shortened = sent.data.len() + sent.attributes.len() > limits::MAX_FEED_DATA_BYTES;
         let signal = if shortened {
             let mut bare = sent.clone();
             bare.data.clear();
@@ -92,11 +92,14 @@ impl Feed {
         Feed(Mutex::new(Ring { items: VecDeque::new(), next: started.unsigned_abs() }))
     }
 
-    pub fn push(&self, receipted: Receipted<'_>, at: i64) {
-        let item =
-            Item { workspace: receipted.workspace.clone(), at, content: Content::of(receipted) };
+    pub fn push(&self, receipted: SignalWithReceipt<'_>, at: i64) {
+        let item = Item {
+            workspace: receipted.workspace.clone(),
+            at,
+            content: Content::from_receipted(receipted),
+        };
         let mut ring = self.0.lock();
-        if ring.items.len() == limits::FEED_SIGNALS {
+        if ring.items.len() == limits::MAX_FEED_SIGNALS {
             ring.items.pop_front();
         }
         ring.items.push_back(item);

@@ -1,7 +1,7 @@
 //! Rebuilds the catalogue from the history of a restored cluster, because backups do not contain
 //! it.
 
-use super::{SHAPES, SignalTypes, describe};
+use super::{SHAPE_CACHE_SLOTS, SignalTypes, describe};
 use prost::Message;
 use sojourn_engine::convert::signal::signal_from_stored;
 use sojourn_engine::shard::queries::read::records_while;
@@ -22,7 +22,7 @@ pub struct Rebuild {
 impl Rebuild {
     /// Starts the catalogue of a new data directory.
     pub fn new(dir: &Path) -> Rebuild {
-        Rebuild { catalogue: SignalTypes::open(dir, None), newest: vec![(0, 0); SHAPES] }
+        Rebuild { catalogue: SignalTypes::open(dir, None), newest: vec![(0, 0); SHAPE_CACHE_SLOTS] }
     }
 
     /// Adds a shard's recorded signals. Blocks. Damaged history is skipped, because it must not
@@ -53,8 +53,8 @@ impl Rebuild {
             && let Ok(signal) = signal_from_stored(sent.clone())
             && (!is_internal(&signal.kind) || !signal.attributes.is_empty())
         {
-            let shape = describe::shape(&decision.workspace, &signal);
-            let newest = &mut self.newest[shape as usize % SHAPES];
+            let shape = describe::shape_hash(&decision.workspace, &signal);
+            let newest = &mut self.newest[shape as usize % SHAPE_CACHE_SLOTS];
             if newest.0 != shape || newest.1 < decision.at {
                 *newest = (shape, decision.at);
                 let seen = describe::signal(&signal, &sent, decision.at);

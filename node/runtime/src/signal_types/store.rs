@@ -9,7 +9,7 @@ use sojourn_proto::{stored, v1};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How long a list counts as incomplete after something was dropped from it, in microseconds.
-const INCOMPLETE_FOR: i64 = 7 * 86_400 * 1_000_000;
+const INCOMPLETE_PERIOD_MICROS: i64 = 7 * 86_400 * 1_000_000;
 
 pub(super) struct Store {
     workspaces: BTreeMap<String, Workspace>,
@@ -57,7 +57,7 @@ impl Store {
         self.revision
     }
 
-    pub fn layout(&self) -> u64 {
+    pub fn layout_revision(&self) -> u64 {
         self.layout
     }
 
@@ -70,7 +70,7 @@ impl Store {
     }
 
     /// The types of which a signal has been discarded, and when that last happened.
-    pub fn discarded(&self, space: &str) -> Vec<(String, i64)> {
+    pub fn discarded_types(&self, space: &str) -> Vec<(String, i64)> {
         self.workspaces
             .get(space)
             .into_iter()
@@ -94,7 +94,7 @@ impl Store {
         let Some(mut seen) = new.seen else { return };
         // An address that is used as a key is a customer's data. Older files and nodes may still
         // list it.
-        for fields in lists(&mut seen) {
+        for fields in field_lists(&mut seen) {
             fields.retain(|field| !has_address(&field.path));
         }
         if let Some(until) = self.forgotten.get(space) {
@@ -108,19 +108,19 @@ impl Store {
         let workspace = self.workspaces.entry(space.to_owned()).or_default();
         let entry = workspace.types.entry(seen.r#type.clone()).or_default();
         let bytes = entry.bytes();
-        let names = entry.names();
+        let names = entry.name_count();
         if entry.merge(seen, new.overflowed_at) {
             self.revision += 1;
             entry.revision = self.revision;
         }
-        self.layout += u64::from(entry.names() != names);
+        self.layout += u64::from(entry.name_count() != names);
         self.bytes -= workspace.bytes;
         workspace.bytes = workspace.bytes - bytes + entry.bytes();
         workspace.last_seen = workspace.last_seen.max(at);
         workspace.make_room();
         self.bytes += workspace.bytes;
 
-        while self.bytes > limits::CATALOGUE_BYTES {
+        while self.bytes > limits::MAX_TOTAL_CATALOGUE_BYTES {
             let oldest = self.workspaces.iter().min_by_key(|(_, w)| w.last_seen);
             let name = oldest.map(|(name, _)| name.clone());
             let Some(dropped) = name.and_then(|name| self.workspaces.remove(&name)) else {
@@ -178,7 +178,7 @@ impl Store {
         for workspace in self.workspaces.values_mut() {
             workspace.types.retain(|_, e| keep(e.seen.last_seen()));
             for entry in workspace.types.values_mut() {
-                for fields in lists(&mut entry.seen) {
+                for fields in field_lists(&mut entry.seen) {
                     fields.retain(|field| keep(field.last_seen));
                 }
             }
@@ -218,7 +218,7 @@ impl Store {
         let Some(workspace) = self.workspaces.get(space) else {
             return v1::ListSignalTypesResponse::default();
         };
-        let is_recent = |at: i64| at > now - INCOMPLETE_FOR;
+        let is_recent = |at: i64| at > now - INCOMPLETE_PERIOD_MICROS;
         let types: Vec<_> = workspace
             .types
             .values()
@@ -228,8 +228,8 @@ impl Store {
             })
             .collect();
         v1::ListSignalTypesResponse {
-            identifiers: newest(types.iter().flat_map(|seen| &seen.identifiers)),
-            attributes: newest(types.iter().flat_map(|seen| &seen.attributes)),
+            identifiers: newest_fields(types.iter().flat_map(|seen| &seen.identifiers)),
+            attributes: newest_fields(types.iter().flat_map(|seen| &seen.attributes)),
             types,
             incomplete: is_recent(workspace.overflowed_at),
             missing_nodes: Vec::new(),
@@ -239,8 +239,8 @@ impl Store {
 
 impl Workspace {
     fn make_room(&mut self) {
-        while self.types.len() > limits::CATALOGUE_TYPES
-            || self.bytes > limits::CATALOGUE_WORKSPACE_BYTES
+        while self.types.len() > limits::MAX_CATALOGUE_TYPES
+            || self.bytes > limits::MAX_CATALOGUE_BYTES_PER_WORKSPACE
         {
             let oldest = self.types.iter().min_by_key(|(_, e)| e.seen.last_seen);
             let name = oldest.map(|(name, _)| name.clone());
@@ -258,7 +258,7 @@ impl Entry {
         self.seen.encoded_len()
     }
 
-    fn names(&self) -> usize {
+    fn name_count(&self) -> usize {
         usize::from(self.seen.last_discarded.is_some())
             + self.seen.data.len()
             + self.seen.identifiers.len()
@@ -272,7 +272,7 @@ impl Entry {
         self.seen.last_discarded = self.seen.last_discarded.max(new.last_discarded);
         self.overflowed_at = self.overflowed_at.max(overflowed_at);
 
-        for (ours, theirs) in lists(&mut self.seen).into_iter().zip(lists(&mut new)) {
+        for (ours, theirs) in field_lists(&mut self.seen).into_iter().zip(field_lists(&mut new)) {
             for field in theirs.drain(..) {
                 let at = field.last_seen;
                 match ours.binary_search_by(|known| known.path.cmp(&field.path)) {
@@ -281,7 +281,7 @@ impl Entry {
                     Err(index) => ours.insert(index, field),
                 }
                 changed = true;
-                if ours.len() > limits::CATALOGUE_FIELDS {
+                if ours.len() > limits::MAX_CATALOGUE_FIELDS_PER_TYPE {
                     let oldest = (0..ours.len()).min_by_key(|index| ours[*index].last_seen);
                     ours.remove(oldest.unwrap_or(0));
                     self.overflowed_at = self.overflowed_at.max(at);
@@ -305,13 +305,13 @@ fn drop_examples(seen: &mut v1::SignalType, until: i64) {
     if seen.last_seen() <= until {
         seen.example.clear();
     }
-    let fields = lists(seen).into_iter().flatten();
+    let fields = field_lists(seen).into_iter().flatten();
     for field in fields.filter(|field| field.last_seen <= until) {
         field.example.clear();
     }
 }
 
-fn lists(seen: &mut v1::SignalType) -> [&mut Vec<v1::SignalField>; 3] {
+fn field_lists(seen: &mut v1::SignalType) -> [&mut Vec<v1::SignalField>; 3] {
     [&mut seen.data, &mut seen.identifiers, &mut seen.attributes]
 }
 
@@ -320,7 +320,7 @@ fn rank(field: &v1::SignalField) -> (bool, i64) {
     (field.kind != NULL, field.last_seen)
 }
 
-fn newest<'a>(fields: impl Iterator<Item = &'a v1::SignalField>) -> Vec<v1::SignalField> {
+fn newest_fields<'a>(fields: impl Iterator<Item = &'a v1::SignalField>) -> Vec<v1::SignalField> {
     let mut newest: BTreeMap<&str, &v1::SignalField> = BTreeMap::new();
     for field in fields {
         let known = newest.entry(&field.path).or_insert(field);

@@ -16,17 +16,17 @@ use tonic::transport::Channel;
 use tonic::{Response, Status};
 
 /// How soon a new type or field is saved.
-const TICK: Duration = Duration::from_secs(5);
+const SAVE_INTERVAL: Duration = Duration::from_secs(5);
 /// How often other nodes are asked without a reader, and newer times and examples are saved.
-const ROUND: Duration = Duration::from_secs(30);
+const SYNC_INTERVAL: Duration = Duration::from_secs(30);
 /// Lint runs on every edit, so it asks other nodes at most this often and does not wait long for
 /// them.
-const LINT_EVERY: Duration = Duration::from_secs(2);
-const LINT_WAIT: Duration = Duration::from_millis(500);
+const LINT_SYNC_INTERVAL: Duration = Duration::from_secs(2);
+const LINT_SYNC_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How far this node has read the others' catalogues.
 #[derive(Default)]
-pub(super) struct Peers {
+pub(super) struct PeerProgress {
     revisions: HashMap<NodeId, i64>,
     asked_at: Option<Instant>,
 }
@@ -40,7 +40,11 @@ async fn ask_all<T, F: Future<Output = Result<Response<T>, Status>>>(
 ) -> Vec<(NodeId, Option<T>)> {
     let send = move |node: NodeId| {
         let response = cluster.transport.channel(node).ok().map(|channel| {
-            ask(node, NodesClient::new(channel).max_decoding_message_size(limits::ANSWER_BYTES))
+            ask(
+                node,
+                NodesClient::new(channel)
+                    .max_decoding_message_size(limits::MAX_PEER_RESPONSE_BYTES),
+            )
         });
         async move { response?.await.ok().map(Response::into_inner) }
     };
@@ -76,13 +80,13 @@ pub async fn pull(cluster: &ClusterContext, within: Duration) -> Vec<NodeId> {
 /// Like [`pull`], unless that happened a moment ago.
 pub async fn refresh(cluster: &ClusterContext) {
     let asked_at = cluster.shards.signal_types.peers.lock().asked_at;
-    if asked_at.is_none_or(|at| at.elapsed() >= LINT_EVERY) {
-        pull(cluster, LINT_WAIT).await;
+    if asked_at.is_none_or(|at| at.elapsed() >= LINT_SYNC_INTERVAL) {
+        pull(cluster, LINT_SYNC_TIMEOUT).await;
     }
 }
 
 /// The live feed of all nodes. The request's workspace and limit must be filled in.
-pub async fn recent(
+pub async fn recent_signals(
     cluster: &ClusterContext,
     request: &v1::ListRecentSignalsRequest,
     within: Duration,
@@ -94,7 +98,7 @@ pub async fn recent(
     };
     let parts = ask_all(cluster, within, ask).await;
 
-    let mut all = cluster.shards.signal_types.recent(cluster.me, request);
+    let mut all = cluster.shards.signal_types.recent_signals(cluster.me, request);
     for (node, part) in parts {
         match part {
             Some(part) => {
@@ -121,23 +125,23 @@ pub async fn recent(
 /// Keeps the catalogue merged, within retention and on disk while the node runs.
 pub async fn run(cluster: Arc<ClusterContext>) {
     let signal_types = &cluster.shards.signal_types;
-    let mut saved_layout = signal_types.store.lock().layout();
+    let mut saved_layout = signal_types.store.lock().layout_revision();
     let mut round = Instant::now();
     let mut failing = false;
 
     loop {
-        tokio::time::sleep(TICK).await;
+        tokio::time::sleep(SAVE_INTERVAL).await;
         let is_round = Instant::now() >= round;
         if is_round {
-            round = Instant::now() + ROUND;
-            pull(&cluster, TICK).await;
+            round = Instant::now() + SYNC_INTERVAL;
+            pull(&cluster, SAVE_INTERVAL).await;
         }
 
-        signal_types.feed.expire(signal_types.cutoff());
+        signal_types.feed.expire(signal_types.retention_cutoff());
         let layout = {
             let mut store = signal_types.store.lock();
-            store.expire(signal_types.cutoff());
-            store.layout()
+            store.expire(signal_types.retention_cutoff());
+            store.layout_revision()
         };
         if !is_round && layout == saved_layout {
             continue;

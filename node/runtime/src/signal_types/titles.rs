@@ -7,7 +7,7 @@ use sojourn_proto::v1;
 pub fn list(api: &ApiContext, space: &str) -> v1::ListTitlesResponse {
     let titles = api.catalog.titles();
     let shown = titles
-        .of(space)
+        .in_workspace(space)
         .map(|(kind, title)| v1::TypeTitle { r#type: kind.to_owned(), title: title.to_owned() });
     v1::ListTitlesResponse { titles: shown.collect() }
 }

@@ -14,7 +14,7 @@ use std::time::Duration;
 /// twice this time.
 pub const INTERVAL: Duration = Duration::from_secs(2);
 /// The time between attempts while quotas wait for the first exchange.
-const FIRST_RETRY: Duration = Duration::from_millis(100);
+const INITIAL_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Exchanges usage once at the start, and then regularly while any workspace has a quota that needs
 /// it.
@@ -26,7 +26,7 @@ pub async fn run(cluster: Arc<ClusterContext>) {
         if is_metered || !meters.is_synced() {
             exchange(&cluster).await;
         }
-        let pause = if is_metered && !meters.is_synced() { FIRST_RETRY } else { INTERVAL };
+        let pause = if is_metered && !meters.is_synced() { INITIAL_RETRY_DELAY } else { INTERVAL };
         tokio::select! {
             () = tokio::time::sleep(pause) => {}
             Ok(()) = views.changed(), if !is_metered => {}
@@ -42,7 +42,7 @@ pub async fn flush(cluster: &ClusterContext) {
 }
 
 fn is_metered(cluster: &ClusterContext) -> bool {
-    let view = cluster.catalog.newest();
+    let view = cluster.catalog.newest_view();
     view.workspaces.values().flat_map(|w| &w.allowance).any(|allowance| allowance.is_metered())
 }
 
@@ -52,10 +52,10 @@ async fn exchange(cluster: &ClusterContext) {
     if !cluster.catalog.level().has(Feature::Workspaces) || !*cluster.may_own.borrow() {
         return;
     }
-    let meters = cluster.catalog.newest().meters.clone();
+    let meters = cluster.catalog.newest_view().meters.clone();
     let report = meters.report(clock::wall());
     match tokio::time::timeout(INTERVAL, send(cluster, report)).await {
-        Ok(Ok(usage)) => meters.learn(&usage, clock::wall()),
+        Ok(Ok(usage)) => meters.update_from_cluster(&usage, clock::wall()),
         Ok(Err(error)) => tracing::debug!(error, "quota usage could not be exchanged"),
         Err(_) => tracing::debug!("the exchange of quota usage timed out"),
     }
@@ -67,7 +67,8 @@ async fn send(cluster: &ClusterContext, report: UsageReport) -> Result<UsageRepo
     }
     let owner = cluster.catalog_owner().ok_or("the catalog has no owner")?;
     let channel = cluster.transport.channel(owner).map_err(|error| error.to_string())?;
-    let mut peer = NodesClient::new(channel).max_decoding_message_size(limits::ANSWER_BYTES);
+    let mut peer =
+        NodesClient::new(channel).max_decoding_message_size(limits::MAX_PEER_RESPONSE_BYTES);
     let response =
         peer.exchange_usage(report).await.map_err(|status| status.message().to_owned())?;
     Ok(response.into_inner())
@@ -84,7 +85,7 @@ pub(crate) async fn store(
     let change = (!report.workspaces.is_empty()).then_some(Change::QuotaUsage(report));
     cluster
         .catalog
-        .change_unviewed("", INTERVAL, |_| Ok(change))
+        .change_without_awaiting_view("", INTERVAL, |_| Ok(change))
         .await
         .map_err(|error| error.to_string())?;
     Ok(cluster.catalog.state().workspaces.usage())

@@ -14,35 +14,41 @@ pub(crate) fn quotas(state: &CatalogState, workspace: &str) -> v1::Quotas {
 }
 
 /// Published journeys that have not been deleted.
-pub(crate) fn journeys(state: &CatalogState, workspace: &str) -> u64 {
+pub(crate) fn count_journeys(state: &CatalogState, workspace: &str) -> u64 {
     let all = state.journeys.values();
     all.filter(|journey| journey.workspace == workspace && !journey.deleted).count() as u64
 }
 
 /// People with a grant in the workspace itself, including those who have not accepted their
 /// invitation.
-pub(crate) fn people(access: &AccessState, workspace: &str) -> u64 {
+pub(crate) fn count_people(access: &AccessState, workspace: &str) -> u64 {
     let people = access.principals().filter(|one| one.account.is_none());
     people.filter(|person| person.grants.iter().any(|g| g.workspace == workspace)).count() as u64
 }
 
 /// The use of each quota, as far as this node knows.
-pub fn of(state: &CatalogState, view: &View, workspace: &str, now: Time) -> Vec<v1::QuotaUsage> {
+pub fn quota_usage(
+    state: &CatalogState,
+    view: &View,
+    workspace: &str,
+    now: Time,
+) -> Vec<v1::QuotaUsage> {
     let quotas = quotas(state, workspace);
     let allowance = view
         .workspace(workspace)
         .and_then(|w| w.allowance.as_ref())
         .filter(|_| view.meters.is_synced());
-    let daily = allowance.filter(|a| a.has_daily_quota()).map(|a| a.used(now));
-    let rate =
-        allowance.filter(|_| quotas.signals_per_second > 0).map(|a| a.used(now).signals_per_second);
+    let daily = allowance.filter(|a| a.has_daily_quota()).map(|a| a.usage(now));
+    let rate = allowance
+        .filter(|_| quotas.signals_per_second > 0)
+        .map(|a| a.usage(now).signals_per_second);
 
     let each = [
         ("moves_per_day", quotas.moves_per_day, daily.map(|u| u.moves)),
         ("actions_per_day", quotas.actions_per_day, daily.map(|u| u.actions)),
         ("signals_per_second", quotas.signals_per_second, rate),
-        ("journeys", quotas.journeys, Some(journeys(state, workspace))),
-        ("people", quotas.people, Some(people(&state.access, workspace))),
+        ("journeys", quotas.journeys, Some(count_journeys(state, workspace))),
+        ("people", quotas.people, Some(count_people(&state.access, workspace))),
     ];
 
     let usage = each.map(|(quota, limit, used)| {

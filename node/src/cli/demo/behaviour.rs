@@ -1,13 +1,14 @@
 //! How the sample company's customers behave. This decides only which signals they send: the engine
 //! does the rest.
 //!
-//! Each delay, plus [`RECENT`](super::story::RECENT), is shorter than the journey's timeout for
-//! that step. Otherwise the import would fire the timeout before a recent signal arrived.
+//! Each delay, plus [`MAX_LIVE_SIGNAL_AGE_SECONDS`](super::story::MAX_LIVE_SIGNAL_AGE_SECONDS), is
+//! shorter than the journey's timeout for that step. Otherwise the import would fire the timeout
+//! before a recent signal arrived.
 
-use super::calendar::{self, DAY, FIRST_TIMERS, HOUR, MINUTE};
+use super::calendar::{self, DAY, FIRST_TIMER_DELAY_SECONDS, HOUR, MINUTE};
 use super::people::{Person, is_german};
 use super::products::{self, Product};
-use super::story::{Step, Story};
+use super::story::{CustomerScript, ScriptStep};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
@@ -26,7 +27,7 @@ const STREETS: [&str; 6] =
 
 /// Returns the stories of `count` customers who arrived before `now`. Those with imminent timers
 /// come first.
-pub(super) fn population(count: usize, now: i64) -> Vec<Story> {
+pub(super) fn population(count: usize, now: i64) -> Vec<CustomerScript> {
     let story = |number| {
         let mut customer = Customer::new(number, now);
         match number % 400 {
@@ -39,19 +40,19 @@ pub(super) fn population(count: usize, now: i64) -> Vec<Story> {
             9 => customer.setup_due_for_reminder(),
             10..13 => customer.buyer_about_to_lapse(),
             _ => {
-                customer.at = calendar::arrival(&mut customer.rng, now);
+                customer.at = calendar::random_arrival_time(&mut customer.rng, now);
                 customer.arrive();
             }
         }
         customer.finish()
     };
-    let mut stories: Vec<Story> = (0..count).map(story).collect();
+    let mut stories: Vec<CustomerScript> = (0..count).map(story).collect();
     stories.sort_by_key(|story| !story.imminent);
     stories
 }
 
 /// Returns the story of a customer who arrives at `at`, in a demo that started at `started`.
-pub(super) fn newcomer(number: usize, at: i64, started: i64) -> Story {
+pub(super) fn newcomer(number: usize, at: i64, started: i64) -> CustomerScript {
     let mut customer = Customer::new(number, started);
     customer.at = at;
     customer.arrive();
@@ -67,7 +68,7 @@ struct Customer {
     /// The time of the next step.
     at: i64,
     channel: (&'static str, f64),
-    steps: Vec<Step>,
+    steps: Vec<ScriptStep>,
     imminent: bool,
 }
 
@@ -85,8 +86,8 @@ impl Customer {
         }
     }
 
-    fn finish(self) -> Story {
-        Story::new(Person::new(self.number), self.steps, self.imminent)
+    fn finish(self) -> CustomerScript {
+        CustomerScript::new(Person::new(self.number), self.steps, self.imminent)
     }
 
     fn chance(&mut self, probability: f64) -> bool {
@@ -102,23 +103,23 @@ impl Customer {
         let share = self.rng.random_range(0.0..1.0_f64).powi(2);
         self.at += least + (share * (most - least) as f64) as i64;
         if most >= DAY {
-            self.at = calendar::waking_hours(self.at);
+            self.at = calendar::shift_to_waking_hours(self.at);
         }
         self
     }
 
     fn wait_for_staff(&mut self, least: i64, most: i64) -> &mut Self {
-        self.at = calendar::office_hours(self.wait(least, most).at);
+        self.at = calendar::shift_to_office_hours(self.wait(least, most).at);
         self
     }
 
-    fn send(&mut self, kind: &'static str, data: Value) -> &mut Step {
+    fn send(&mut self, kind: &'static str, data: Value) -> &mut ScriptStep {
         let index = self.steps.len();
-        self.steps.push(Step { at: self.at, kind, data, imported: false, scheduled: false });
+        self.steps.push(ScriptStep { at: self.at, kind, data, imported: false, scheduled: false });
         &mut self.steps[index]
     }
 
-    fn event(&mut self, kind: &'static str) -> &mut Step {
+    fn event(&mut self, kind: &'static str) -> &mut ScriptStep {
         self.send(kind, json!({}))
     }
 
@@ -172,7 +173,7 @@ impl Customer {
 
     /// Goes back in time, so that a timer of this length is due just after the demo starts.
     fn rewind_for_timer(&mut self, length: i64) {
-        self.wait(FIRST_TIMERS, 2 * MINUTE);
+        self.wait(FIRST_TIMER_DELAY_SECONDS, 2 * MINUTE);
         self.at -= length;
         self.imminent = true;
     }
@@ -265,10 +266,10 @@ impl Customer {
         }
         self.send("web.enquiry.submitted", details);
 
-        if !self.chance(viewing_rate) || !self.view() {
+        if !self.chance(viewing_rate) || !self.book_viewings() {
             return;
         }
-        if (self.chance(0.25) && !self.view()) || !self.chance(0.55) {
+        if (self.chance(0.25) && !self.book_viewings()) || !self.chance(0.55) {
             return;
         }
 
@@ -299,7 +300,7 @@ impl Customer {
     }
 
     /// Books viewings until one takes place, and returns false if the customer gives up.
-    fn view(&mut self) -> bool {
+    fn book_viewings(&mut self) -> bool {
         loop {
             self.wait(HOUR, 5 * DAY);
             let days: i64 = self.rng.random_range(2..7);
@@ -361,7 +362,7 @@ impl Customer {
     /// A landlord signs up for the company's lettings service.
     fn onboard(&mut self) {
         let plan = self.pick(&["Essential", "Essential", "Plus", "Portfolio"]);
-        self.at = calendar::office_hours(self.at);
+        self.at = calendar::shift_to_office_hours(self.at);
         self.send("crm.deal.won", json!({ "plan": plan }));
 
         if !self.chance(0.93) {

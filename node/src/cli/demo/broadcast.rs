@@ -6,8 +6,8 @@ use std::time::Duration;
 
 const NAME: &str = "new_listings";
 /// How long loading waits for the emails. Any that are left are sent afterwards.
-const SENT_WITHIN: Duration = Duration::from_secs(10);
-const POLL: Duration = Duration::from_millis(200);
+const SEND_TIMEOUT: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Sends the newsletter to the house hunters, of whom there are at most `customers`.
 pub(super) async fn send(client: &Client, customers: usize) -> Result<(), Error> {
@@ -28,9 +28,9 @@ pub(super) async fn send(client: &Client, customers: usize) -> Result<(), Error>
         if error.cause() != "computing" {
             return Err(error);
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
-    match tokio::time::timeout(SENT_WITHIN, client.follow_broadcast(NAME, |_| {})).await {
+    match tokio::time::timeout(SEND_TIMEOUT, client.follow_broadcast(NAME, |_| {})).await {
         Ok(followed) => followed.map(drop),
         Err(_) => Ok(()),
     }

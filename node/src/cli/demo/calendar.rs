@@ -9,15 +9,16 @@ pub(super) const HOUR: i64 = 60 * MINUTE;
 pub(super) const DAY: i64 = 24 * HOUR;
 
 /// The length of the sample's history.
-pub(super) const PAST_DAYS: i64 = 90;
+pub(super) const HISTORY_DAYS: i64 = 90;
 /// Seconds after the start at which the first sample timers are due. Their customers are imported
 /// by then.
-pub(super) const FIRST_TIMERS: i64 = 8;
+pub(super) const FIRST_TIMER_DELAY_SECONDS: i64 = 8;
 
 /// Relative traffic from Monday to Sunday.
-const WEEKDAYS: [f64; 7] = [0.95, 1.0, 0.95, 0.9, 0.75, 0.45, 0.55];
+const TRAFFIC_BY_WEEKDAY: [f64; 7] = [0.95, 1.0, 0.95, 0.9, 0.75, 0.45, 0.55];
 /// Relative traffic in each two hours of the day.
-const HOURS: [f64; 12] = [0.08, 0.03, 0.05, 0.3, 0.7, 0.85, 1.0, 0.75, 0.7, 0.95, 0.9, 0.35];
+const TRAFFIC_BY_TIME_OF_DAY: [f64; 12] =
+    [0.08, 0.03, 0.05, 0.3, 0.7, 0.85, 1.0, 0.75, 0.7, 0.95, 0.9, 0.35];
 const THURSDAY: usize = 3;
 
 const TOPICS: [&str; 4] = [
@@ -41,14 +42,14 @@ fn weekday(at: i64) -> usize {
 }
 
 fn traffic(at: i64) -> f64 {
-    WEEKDAYS[weekday(at)] * HOURS[(at % DAY / (2 * HOUR)) as usize]
+    TRAFFIC_BY_WEEKDAY[weekday(at)] * TRAFFIC_BY_TIME_OF_DAY[(at % DAY / (2 * HOUR)) as usize]
 }
 
 /// Picks the time of a customer's first contact. Business grows by about half over the period.
-pub(super) fn arrival(rng: &mut StdRng, now: i64) -> i64 {
+pub(super) fn random_arrival_time(rng: &mut StdRng, now: i64) -> i64 {
     loop {
-        let age = rng.random_range(0..PAST_DAYS * DAY);
-        let growth = 1.0 - 0.35 * age as f64 / (PAST_DAYS * DAY) as f64;
+        let age = rng.random_range(0..HISTORY_DAYS * DAY);
+        let growth = 1.0 - 0.35 * age as f64 / (HISTORY_DAYS * DAY) as f64;
         if rng.random_bool(growth * traffic(now - age)) {
             return now - age;
         }
@@ -56,12 +57,12 @@ pub(super) fn arrival(rng: &mut StdRng, now: i64) -> i64 {
 }
 
 /// Moves a time out of the night.
-pub(super) fn waking_hours(at: i64) -> i64 {
+pub(super) fn shift_to_waking_hours(at: i64) -> i64 {
     if at % DAY < 7 * HOUR { at + 9 * HOUR } else { at }
 }
 
 /// Moves a time forward to a weekday between 09:00 and 17:00.
-pub(super) fn office_hours(mut at: i64) -> i64 {
+pub(super) fn shift_to_office_hours(mut at: i64) -> i64 {
     while weekday(at) > 4 || !(9 * HOUR..17 * HOUR).contains(&(at % DAY)) {
         at += 8 * HOUR;
     }
@@ -84,7 +85,7 @@ pub(super) fn next_webinar(at: i64, now: i64) -> Webinar {
         .map(|day| day * DAY + 17 * HOUR)
         .find(|&t| t > at && weekday(t) == THURSDAY && (t - now).abs() > 4 * DAY)
         .unwrap_or(at);
-    let soon = now + FIRST_TIMERS;
+    let soon = now + FIRST_TIMER_DELAY_SECONDS;
     let special = [soon - 2 * HOUR, soon + DAY].into_iter().find(|&t| t > at && t < thursday);
     let starts = special.unwrap_or(thursday);
     Webinar {

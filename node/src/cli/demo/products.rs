@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 use std::sync::LazyLock;
 
 /// The number of main products. Accessories follow them.
-const MAIN: usize = 8;
+const MAIN_PRODUCT_COUNT: usize = 8;
 
-static ALL: LazyLock<Vec<Product>> = LazyLock::new(|| {
+static PRODUCTS: LazyLock<Vec<Product>> = LazyLock::new(|| {
     serde_json::from_str(include_str!("products.json")).expect("the sample products are valid")
 });
 
@@ -27,13 +27,13 @@ impl Product {
 }
 
 pub(super) fn main_products() -> Vec<&'static Product> {
-    ALL[..MAIN].iter().collect()
+    PRODUCTS[..MAIN_PRODUCT_COUNT].iter().collect()
 }
 
 /// The data of `shop.cart.updated` for a product and the accessories that this customer adds.
 pub(super) fn cart(product: &Product, customer: usize, in_german: bool) -> Value {
     let mut lines: Vec<(&Product, u32)> =
-        ALL[MAIN..].iter().zip([3, 2]).skip(customer % 3).collect();
+        PRODUCTS[MAIN_PRODUCT_COUNT..].iter().zip([3, 2]).skip(customer % 3).collect();
     lines.insert(0, (product, 1));
     let pence = lines.iter().map(|(p, n)| (p.price * 100.0).round() * f64::from(*n));
     let items = lines.iter().map(|(p, quantity)| {

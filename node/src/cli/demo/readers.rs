@@ -10,15 +10,15 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// Of 100 emails, how many are opened, how many of those are clicked, and how many end in an
 /// opt-out.
-const OPENED: u64 = 54;
-const CLICKED: u64 = 17;
-const UNSUBSCRIBED: u64 = 2;
+const OPENED_PERCENT: u64 = 54;
+const CLICKED_PERCENT: u64 = 17;
+const UNSUBSCRIBED_PERCENT: u64 = 2;
 
-const CHECK_EVERY: Duration = Duration::from_secs(4);
+const INBOX_POLL_INTERVAL: Duration = Duration::from_secs(4);
 const TIMEOUT: Duration = Duration::from_secs(10);
 const CONCURRENT_READERS: usize = 8;
 /// The most messages that the inbox lists.
-const INBOX_LIMIT: u32 = 1_000;
+const MAX_INBOX_MESSAGES: u32 = 1_000;
 
 /// Reads new mail forever. `http` is the address of the demo's own HTTP port, and the only one that
 /// is contacted.
@@ -42,7 +42,7 @@ pub(super) async fn run(client: &Client, http: &str) {
 
     let mut seen = HashSet::new();
     loop {
-        if let Ok(inbox) = client.inbox("", INBOX_LIMIT).await {
+        if let Ok(inbox) = client.inbox("", MAX_INBOX_MESSAGES).await {
             let unread = inbox.messages.iter().filter(|m| !seen.contains(&m.id));
             stream::iter(unread)
                 .for_each_concurrent(CONCURRENT_READERS, |message| {
@@ -51,7 +51,7 @@ pub(super) async fn run(client: &Client, http: &str) {
                 .await;
             seen = inbox.messages.into_iter().map(|m| m.id).collect();
         }
-        tokio::time::sleep(CHECK_EVERY).await;
+        tokio::time::sleep(INBOX_POLL_INTERVAL).await;
     }
 }
 
@@ -64,7 +64,9 @@ async fn read(
 ) {
     let interest = xxh3_64(summary.id.as_bytes()) % 100;
     let customer = summary.customer.as_ref();
-    if interest >= OPENED || !customer.is_some_and(|customer| people::is_sample(&customer.value)) {
+    if interest >= OPENED_PERCENT
+        || !customer.is_some_and(|customer| people::is_sample(&customer.value))
+    {
         return;
     }
     let Ok(message) = client.inbox_message(&summary.id).await else {
@@ -74,9 +76,9 @@ async fn read(
     let url = |text, route| link(text, route).map(|path| format!("http://{http}{path}"));
     let mut requests = Vec::new();
     requests.extend(url(email.html(), "/mail/o/").map(|url| browser.get(url)));
-    if interest < UNSUBSCRIBED {
+    if interest < UNSUBSCRIBED_PERCENT {
         requests.extend(url(&email.unsubscribe_url, "/mail/u/").map(|url| browser.post(url)));
-    } else if interest < UNSUBSCRIBED + CLICKED {
+    } else if interest < UNSUBSCRIBED_PERCENT + CLICKED_PERCENT {
         requests.extend(url(email.html(), "/mail/c/").map(|url| browser.get(url)));
     }
     for request in requests {

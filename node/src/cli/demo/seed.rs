@@ -3,7 +3,7 @@
 use super::behaviour;
 use super::calendar::{self, DAY, HOUR};
 use super::people::Person;
-use super::story::Story;
+use super::story::CustomerScript;
 use super::workspace::{self, ACTOR, WELCOME};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use sojourn_sdk::{Client, Error, History, Outcome, Signal, wire};
@@ -11,11 +11,11 @@ use sojourn_sdk::{Client, Error, History, Outcome, Signal, wire};
 /// The number of customers whose signals are in flight together.
 const CONCURRENT_CUSTOMERS: usize = 256;
 /// The most entries that one request can add to the suppression list.
-const SUPPRESSION_BATCH: usize = 1_000;
+const MAX_SUPPRESSIONS_PER_REQUEST: usize = 1_000;
 
 /// What a workspace holds before the demo changes it.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Contents {
+pub(super) enum WorkspaceContents {
     /// No journeys, or only `welcome`.
     Empty,
     /// The sample company, from an earlier run.
@@ -24,14 +24,14 @@ pub(super) enum Contents {
     Other,
 }
 
-pub(super) fn contents(journeys: &[wire::JourneyInfo]) -> Contents {
+pub(super) fn contents(journeys: &[wire::JourneyInfo]) -> WorkspaceContents {
     let mut versions = journeys.iter().flat_map(|journey| &journey.versions);
     if versions.any(|version| version.actor == ACTOR) {
-        Contents::Sample
+        WorkspaceContents::Sample
     } else if journeys.iter().all(|journey| journey.name == "welcome") {
-        Contents::Empty
+        WorkspaceContents::Empty
     } else {
-        Contents::Other
+        WorkspaceContents::Other
     }
 }
 
@@ -65,7 +65,10 @@ pub(super) async fn welcome(client: &Client) -> Result<(), Error> {
 
 /// Installs the sample company and sends its customers' signals up to the present. Returns the
 /// stories that continue.
-pub(super) async fn company(client: &Client, customers: usize) -> Result<Vec<Story>, Error> {
+pub(super) async fn company(
+    client: &Client,
+    customers: usize,
+) -> Result<Vec<CustomerScript>, Error> {
     workspace::install(client).await?;
     let now = calendar::now();
     let mut stories = behaviour::population(customers, now);
@@ -82,8 +85,8 @@ pub(super) async fn company(client: &Client, customers: usize) -> Result<Vec<Sto
 /// Suppresses the addresses of the first `customers` sample customers, so that a real relay never
 /// gets their email.
 pub(super) async fn suppress(client: &Client, customers: usize) -> Result<(), Error> {
-    for first in (0..customers).step_by(SUPPRESSION_BATCH) {
-        let batch = first..customers.min(first + SUPPRESSION_BATCH);
+    for first in (0..customers).step_by(MAX_SUPPRESSIONS_PER_REQUEST) {
+        let batch = first..customers.min(first + MAX_SUPPRESSIONS_PER_REQUEST);
         let entries = batch.map(|number| wire::Suppression {
             address: Person::new(number).email,
             reason: wire::SuppressionReason::Manual.into(),

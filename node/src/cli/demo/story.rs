@@ -8,9 +8,9 @@ use std::collections::VecDeque;
 
 /// Imported history causes no actions. Signals up to this old are sent as live signals instead, so
 /// that the demo starts with emails in the inbox and open tasks.
-pub(super) const RECENT: i64 = 3 * DAY;
+pub(super) const MAX_LIVE_SIGNAL_AGE_SECONDS: i64 = 3 * DAY;
 
-pub(super) struct Step {
+pub(super) struct ScriptStep {
     pub at: i64,
     pub kind: &'static str,
     pub data: Value,
@@ -20,28 +20,30 @@ pub(super) struct Step {
     pub scheduled: bool,
 }
 
-pub(super) struct Story {
+pub(super) struct CustomerScript {
     pub person: Person,
     /// The steps that have not been sent, oldest first.
-    pub steps: VecDeque<Step>,
+    pub steps: VecDeque<ScriptStep>,
     /// Whether one of the customer's timers is due just after the demo starts.
     pub imminent: bool,
     sent: usize,
 }
 
-impl Story {
-    pub fn new(person: Person, mut steps: Vec<Step>, imminent: bool) -> Story {
+impl CustomerScript {
+    pub fn new(person: Person, mut steps: Vec<ScriptStep>, imminent: bool) -> CustomerScript {
         steps.sort_by_key(|step| step.at);
-        Story { person, steps: steps.into(), imminent, sent: 0 }
+        CustomerScript { person, steps: steps.into(), imminent, sent: 0 }
     }
 
     /// Removes the steps up to `now` and returns their signals: history first, then the recent
     /// ones.
     pub fn take_past(&mut self, now: i64) -> Vec<Signal> {
         let count = self.steps.partition_point(|step| step.at <= now);
-        let past: Vec<Step> = self.steps.drain(..count).collect();
-        let history =
-            past.iter().take_while(|step| step.imported || step.at < now - RECENT).count();
+        let past: Vec<ScriptStep> = self.steps.drain(..count).collect();
+        let history = past
+            .iter()
+            .take_while(|step| step.imported || step.at < now - MAX_LIVE_SIGNAL_AGE_SECONDS)
+            .count();
         let signals = past.iter().enumerate().map(|(index, step)| {
             let signal = self.signal(step).time(calendar::timestamp(step.at));
             match history.saturating_sub(index) {
@@ -60,7 +62,7 @@ impl Story {
         Some(self.signal(&step))
     }
 
-    fn signal(&mut self, step: &Step) -> Signal {
+    fn signal(&mut self, step: &ScriptStep) -> Signal {
         self.sent += 1;
         let person = &self.person;
         let source = step.kind.split('.').next().unwrap_or_default();

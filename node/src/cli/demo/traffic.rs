@@ -1,6 +1,6 @@
 //! Live traffic: sample customers take their next steps, and new ones arrive.
 
-use super::story::Story;
+use super::story::CustomerScript;
 use super::{behaviour, calendar};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -10,18 +10,18 @@ use tokio::time::Instant;
 
 /// The pause between signals starts short, so that there is something to watch. It grows by a
 /// second each minute, so that a demo that is left running does not dwarf its own history.
-const FIRST_PAUSE: Duration = Duration::from_secs(2);
-const LONGEST_PAUSE: Duration = Duration::from_secs(120);
+const INITIAL_SIGNAL_INTERVAL: Duration = Duration::from_secs(2);
+const MAX_SIGNAL_INTERVAL: Duration = Duration::from_secs(120);
 /// The share of signals that come from new customers.
-const NEWCOMERS: f64 = 0.3;
+const NEW_CUSTOMER_SHARE: f64 = 0.3;
 
 /// Continues `stories` forever. New customers are numbered from `next_number`.
-pub(super) async fn run(client: &Client, mut stories: Vec<Story>, mut next_number: usize) {
+pub(super) async fn run(client: &Client, mut stories: Vec<CustomerScript>, mut next_number: usize) {
     let started = Instant::now();
     let started_at = calendar::now();
     let mut rng = StdRng::seed_from_u64(next_number as u64);
     loop {
-        let mut story = if stories.is_empty() || rng.random_bool(NEWCOMERS) {
+        let mut story = if stories.is_empty() || rng.random_bool(NEW_CUSTOMER_SHARE) {
             next_number += 1;
             behaviour::newcomer(next_number - 1, calendar::now(), started_at)
         } else {
@@ -35,6 +35,9 @@ pub(super) async fn run(client: &Client, mut stories: Vec<Story>, mut next_numbe
         if client.send(signal).await.is_ok() {
             stories.push(story);
         }
-        tokio::time::sleep((FIRST_PAUSE + started.elapsed() / 60).min(LONGEST_PAUSE)).await;
+        tokio::time::sleep(
+            (INITIAL_SIGNAL_INTERVAL + started.elapsed() / 60).min(MAX_SIGNAL_INTERVAL),
+        )
+        .await;
     }
 }

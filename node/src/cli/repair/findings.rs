@@ -1,12 +1,12 @@
 //! Inspects a data directory without changing it.
 
 use super::peers::PeerCopies;
-use super::stores::{self, Checkpoints, History};
+use super::stores::{self, CheckpointFindings, HistoryFindings};
 use serde::Serialize;
 use sojourn_cluster::repair::{self, Report};
 use sojourn_cluster::{FileTail, GroupId, ShardId};
-use sojourn_node_runtime::folder::damage::Note;
-use sojourn_node_runtime::folder::{Folder, Found};
+use sojourn_node_runtime::folder::damage::DamageNote;
+use sojourn_node_runtime::folder::{Folder, OpenedFolder};
 use sojourn_node_runtime::identity::peers_file;
 use sojourn_node_runtime::node_error::NodeError;
 use sojourn_proto::cluster::PeersFile;
@@ -27,9 +27,9 @@ pub(super) struct Findings {
     pub identity_damage: Option<String>,
     /// The damage that stopped the node's last start. Set only on a node with peers.
     pub stopped_by: Option<String>,
-    pub log: Log,
-    pub checkpoints: Checkpoints,
-    pub history: History,
+    pub log: LogFindings,
+    pub checkpoints: CheckpointFindings,
+    pub history: HistoryFindings,
     /// Whether the peers can replace this node's data. Set only if they are needed.
     pub peers: Option<PeerCopies>,
     /// What was done, with `--apply`.
@@ -37,17 +37,17 @@ pub(super) struct Findings {
 }
 
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Log {
+pub(super) struct LogFindings {
     pub files: usize,
     pub good_bytes: u64,
     /// Incomplete last records, which the next start truncates. A crash and disk damage look the
     /// same here.
-    pub torn: Vec<Torn>,
+    pub torn: Vec<TornRecord>,
     pub damage: Option<LogDamage>,
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct Torn {
+pub(super) struct TornRecord {
     pub file: PathBuf,
     pub offset: u64,
     pub bytes: u64,
@@ -59,11 +59,11 @@ pub(super) struct LogDamage {
     pub offset: u64,
     pub what: String,
     pub can_be_cut: bool,
-    pub losses: Vec<Loss>,
+    pub losses: Vec<GroupLoss>,
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct Loss {
+pub(super) struct GroupLoss {
     pub group: String,
     /// The last entry that is kept, in the log or in a checkpoint.
     pub kept_to: Option<u64>,
@@ -71,7 +71,7 @@ pub(super) struct Loss {
     pub lost_to: u64,
 }
 
-impl Loss {
+impl GroupLoss {
     pub(super) fn is_empty(&self) -> bool {
         self.kept_to >= Some(self.lost_to)
     }
@@ -88,7 +88,7 @@ impl Findings {
     }
 
     /// Whether the log is damaged, and the node could start once it has been truncated.
-    pub(super) fn is_mended_by_truncation(&self) -> bool {
+    pub(super) fn is_repairable_by_truncation(&self) -> bool {
         self.log.damage.as_ref().is_some_and(|damage| damage.can_be_cut)
             && self.history.damage.is_none()
             && self.identity_damage.is_none()
@@ -108,7 +108,7 @@ impl Findings {
 pub(super) fn inspect(
     dir: &Path,
     peers: &PeersFile,
-    note: Option<Note>,
+    note: Option<DamageNote>,
     has_peers: bool,
 ) -> Result<(Option<Folder>, Findings), NodeError> {
     let (folder, identity_damage) = match open(dir, peers) {
@@ -154,7 +154,7 @@ fn open(dir: &Path, peers: &PeersFile) -> Result<Folder, NodeError> {
             dir.display()
         )));
     }
-    let Found::Node(folder) = Folder::open(dir)? else {
+    let OpenedFolder::Node(folder) = Folder::open(dir)? else {
         return Err(NodeError::Other(format!(
             "{} is an empty data directory: no node has run there",
             dir.display()
@@ -165,9 +165,9 @@ fn open(dir: &Path, peers: &PeersFile) -> Result<Folder, NodeError> {
 }
 
 /// Reads the checkpoints and the history, and compares them with each other.
-fn inspect_stores(dir: &Path) -> (Checkpoints, History) {
-    let mut checkpoints = stores::checkpoints(dir);
-    let mut history = stores::history(dir);
+fn inspect_stores(dir: &Path) -> (CheckpointFindings, HistoryFindings) {
+    let mut checkpoints = stores::inspect_checkpoints(dir);
+    let mut history = stores::inspect_history(dir);
     if checkpoints.damage.is_some() {
         checkpoints.covered.clear();
     }
@@ -197,12 +197,16 @@ fn inspect_stores(dir: &Path) -> (Checkpoints, History) {
 }
 
 /// Scans the log. `covered` has the last index in each group's checkpoint.
-fn inspect_log(dir: &Path, had_log: bool, covered: &BTreeMap<u64, u64>) -> Result<Log, NodeError> {
+fn inspect_log(
+    dir: &Path,
+    had_log: bool,
+    covered: &BTreeMap<u64, u64>,
+) -> Result<LogFindings, NodeError> {
     let log_dir = dir.join("log");
     let report = log_dir.exists().then(|| repair::inspect(dir)).transpose();
     match report.map_err(NodeError::Open)? {
         Some(report) if !report.files.is_empty() => Ok(summarise(&report, covered)),
-        _ => Ok(Log {
+        _ => Ok(LogFindings {
             damage: had_log.then(|| LogDamage {
                 file: log_dir,
                 offset: 0,
@@ -210,26 +214,26 @@ fn inspect_log(dir: &Path, had_log: bool, covered: &BTreeMap<u64, u64>) -> Resul
                 can_be_cut: false,
                 losses: Vec::new(),
             }),
-            ..Log::default()
+            ..LogFindings::default()
         }),
     }
 }
 
-fn summarise(report: &Report, covered: &BTreeMap<u64, u64>) -> Log {
+fn summarise(report: &Report, covered: &BTreeMap<u64, u64>) -> LogFindings {
     let torn = report.files.iter().filter_map(|file| match file.rest {
         FileTail::Torn { bytes } if report.damage.is_none() => {
-            Some(Torn { file: file.path.clone(), offset: file.good_bytes, bytes })
+            Some(TornRecord { file: file.path.clone(), offset: file.good_bytes, bytes })
         }
         _ => None,
     });
-    let losses = report.losses.iter().map(|loss| Loss {
+    let losses = report.losses.iter().map(|loss| GroupLoss {
         group: loss.group.to_string(),
         // Entries that a checkpoint covers are not needed.
         kept_to: loss.kept_to.max(covered.get(&loss.group.0).copied()),
         lost_to: loss.lost_to,
     });
 
-    Log {
+    LogFindings {
         files: report.files.len(),
         good_bytes: report.files.iter().map(|file| file.good_bytes).sum(),
         torn: torn.collect(),

@@ -3,12 +3,12 @@
 use super::findings::Findings;
 use futures::future::join_all;
 use serde::Serialize;
-use sojourn_cluster::transport::dial::{Dialer, chain};
+use sojourn_cluster::transport::dial::{Dialer, describe_error_chain};
 use sojourn_cluster::{GroupId, ShardId};
 use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_node_runtime::bootstrap::peer_config;
 use sojourn_node_runtime::config::Config;
-use sojourn_node_runtime::health::listed;
+use sojourn_node_runtime::health::format_numbered_list;
 use sojourn_node_runtime::node_error::NodeError;
 use sojourn_proto::cluster::identity_client::IdentityClient;
 use sojourn_proto::cluster::nodes_client::NodesClient;
@@ -18,10 +18,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long a peer has to answer.
-const ANSWER_WITHIN: Duration = Duration::from_secs(3);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long the peers have to elect new owners, in case the damaged node has only just stopped.
-const ELECTIONS_WITHIN: Duration = Duration::from_secs(10);
-const POLL_EVERY: Duration = Duration::from_millis(200);
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// What the other nodes hold. This is part of the `--json` output.
 #[derive(Debug, Serialize)]
@@ -49,7 +49,7 @@ pub(super) async fn check_copies(
     let mut addresses = addresses.clone();
     addresses.extend(join_all(known).await.into_iter().flatten().flatten());
 
-    let deadline = Instant::now() + ELECTIONS_WITHIN;
+    let deadline = Instant::now() + ELECTION_TIMEOUT;
     loop {
         let calls = addresses.iter().map(async |address| {
             (address.clone(), ask_status(&dialer, address, &findings.cluster).await)
@@ -58,7 +58,7 @@ pub(super) async fn check_copies(
         if copies.healthy || copies.answered.is_empty() || Instant::now() >= deadline {
             return Ok(copies);
         }
-        tokio::time::sleep(POLL_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -69,7 +69,7 @@ async fn ask_known_peers(
     findings: &Findings,
 ) -> Option<Vec<String>> {
     let mut client = IdentityClient::new(dialer.channel_to(address).ok()?);
-    let peer = tokio::time::timeout(ANSWER_WITHIN, client.introduce(Introduction::default()))
+    let peer = tokio::time::timeout(RESPONSE_TIMEOUT, client.introduce(Introduction::default()))
         .await
         .ok()?
         .ok()?
@@ -94,13 +94,11 @@ async fn ask_status(
         ..StatusRequest::default()
     };
 
-    match tokio::time::timeout(ANSWER_WITHIN, NodesClient::new(channel).status(request)).await {
+    match tokio::time::timeout(RESPONSE_TIMEOUT, NodesClient::new(channel).status(request)).await {
         Ok(Ok(response)) => Ok(response.into_inner()),
-        Ok(Err(status)) => {
-            Err(std::error::Error::source(&status)
-                .map_or_else(|| status.message().to_owned(), chain))
-        }
-        Err(_) => Err(format!("no response within {} s", ANSWER_WITHIN.as_secs())),
+        Ok(Err(status)) => Err(std::error::Error::source(&status)
+            .map_or_else(|| status.message().to_owned(), describe_error_chain)),
+        Err(_) => Err(format!("no response within {} s", RESPONSE_TIMEOUT.as_secs())),
     }
 }
 
@@ -148,7 +146,7 @@ fn assess(answers: Vec<(String, Result<StatusResponse, String>)>, damaged_node: 
     if !unowned.is_empty() {
         problems.push(format!(
             "a majority, or an owner with intact data, is lacking for {}",
-            listed("shard", &unowned)
+            format_numbered_list("shard", &unowned)
         ));
     }
     PeerCopies { healthy: false, answered, problems }

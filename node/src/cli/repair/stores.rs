@@ -11,11 +11,11 @@ use std::path::Path;
 use tempfile::TempDir;
 
 /// The maximum number of shards, plus the catalog.
-const GROUPS: u64 = 1_025;
+const MAX_GROUPS: u64 = 1_025;
 
 /// What is wrong with the checkpoints.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Checkpoints {
+pub(super) struct CheckpointFindings {
     pub damage: Option<String>,
     /// Why the check was skipped.
     pub unchecked: Option<String>,
@@ -27,7 +27,7 @@ pub(super) struct Checkpoints {
 
 /// What is wrong with the history.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct History {
+pub(super) struct HistoryFindings {
     pub damage: Option<String>,
     /// Why the check was skipped.
     pub unchecked: Option<String>,
@@ -37,7 +37,7 @@ pub(super) struct History {
     pub up_to: BTreeMap<u16, u64>,
 }
 
-impl History {
+impl HistoryFindings {
     pub(super) fn checked(&self) -> bool {
         self.unchecked.is_none() && self.damage.is_none()
     }
@@ -48,8 +48,8 @@ pub(super) fn shard_of(group: u64) -> Option<u16> {
 }
 
 /// Reads all checkpoints in a data folder.
-pub(super) fn checkpoints(dir: &Path) -> Checkpoints {
-    let mut found = Checkpoints::default();
+pub(super) fn inspect_checkpoints(dir: &Path) -> CheckpointFindings {
+    let mut found = CheckpointFindings::default();
     match copy(dir, "checkpoints") {
         Ok(None) => {}
         Ok(Some(temporary)) => {
@@ -67,7 +67,7 @@ fn read_checkpoints(dir: &Path, covered: &mut BTreeMap<u64, u64>) -> Result<(), 
     if let Some(aside) = aside {
         return Err(aside.why);
     }
-    for group in (0..GROUPS).map(GroupId) {
+    for group in (0..MAX_GROUPS).map(GroupId) {
         read_checkpoint(&*store, group, covered).map_err(|why| format!("{group}: {why}"))?;
     }
     Ok(())
@@ -112,13 +112,13 @@ fn read_checkpoint(
 }
 
 /// Reads all of the history in a data folder.
-pub(super) fn history(dir: &Path) -> History {
-    let mut found = History::default();
+pub(super) fn inspect_history(dir: &Path) -> HistoryFindings {
+    let mut found = HistoryFindings::default();
     match copy(dir, "history") {
         Ok(None) => {}
         Ok(Some(temporary)) => {
             if let Err(error) = read_history(&temporary.path().join("history"), &mut found) {
-                found.damage = Some(error.what());
+                found.damage = Some(error.description());
             }
         }
         Err(why) => found.unchecked = Some(why),
@@ -126,7 +126,10 @@ pub(super) fn history(dir: &Path) -> History {
     found
 }
 
-fn read_history(dir: &Path, found: &mut History) -> Result<(), sojourn_engine::history::Damaged> {
+fn read_history(
+    dir: &Path,
+    found: &mut HistoryFindings,
+) -> Result<(), sojourn_engine::history::HistoryError> {
     let store = Store::open(dir)?;
     store.read_catalog(|_| Ok(()))?;
     for shard in store.shards()? {

@@ -1,8 +1,8 @@
 //! Writes the findings of `repair` for a person.
 
-use super::findings::{Findings, Log};
+use super::findings::{Findings, LogFindings};
 use super::peers::PeerCopies;
-use super::stores::{Checkpoints, History};
+use super::stores::{CheckpointFindings, HistoryFindings};
 use std::fmt::{Result, Write};
 
 /// The whole report. `apply_command` is the command that performs the repair.
@@ -36,7 +36,7 @@ fn write_report(findings: &Findings, apply_command: &str, out: &mut String) -> R
     }
 }
 
-fn write_log(log: &Log, would_truncate: bool, out: &mut String) -> Result {
+fn write_log(log: &LogFindings, would_truncate: bool, out: &mut String) -> Result {
     writeln!(out, "log: {} files, {} bytes of valid records", log.files, log.good_bytes)?;
     for torn in &log.torn {
         writeln!(
@@ -77,7 +77,7 @@ fn write_log(log: &Log, would_truncate: bool, out: &mut String) -> Result {
     writeln!(out, "    and anything in the damaged record itself that no checkpoint covers")
 }
 
-fn write_checkpoints(checkpoints: &Checkpoints, is_alone: bool, out: &mut String) -> Result {
+fn write_checkpoints(checkpoints: &CheckpointFindings, is_alone: bool, out: &mut String) -> Result {
     match (&checkpoints.unchecked, &checkpoints.damage) {
         (Some(why), _) => writeln!(out, "checkpoints: not checked: {why}")?,
         (_, Some(what)) => writeln!(out, "checkpoints: damaged: {what}")?,
@@ -103,7 +103,7 @@ fn write_checkpoints(checkpoints: &Checkpoints, is_alone: bool, out: &mut String
     Ok(())
 }
 
-fn write_history(history: &History, is_alone: bool, out: &mut String) -> Result {
+fn write_history(history: &HistoryFindings, is_alone: bool, out: &mut String) -> Result {
     match (&history.unchecked, &history.damage) {
         (Some(why), _) => writeln!(out, "history: not checked: {why}")?,
         (_, Some(what)) => writeln!(out, "history: damaged: {what}")?,

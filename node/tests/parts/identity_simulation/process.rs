@@ -6,10 +6,10 @@ use parking_lot::Mutex;
 use sojourn_cluster::NodeId;
 use sojourn_cluster::sim::Dice;
 use sojourn_node::identity::env::{Connection, Env, Roster};
-use sojourn_node::identity::founder::{Founder, Obstacle};
+use sojourn_node::identity::founder::{Founder, FoundingError};
 use sojourn_node::identity::introductions::{self, IdentityService, Introductions};
 use sojourn_node::identity::peers_file::add_start;
-use sojourn_node::identity::search::Search;
+use sojourn_node::identity::search::PeerSearch;
 use sojourn_proto::cluster::identity_server::Identity;
 use sojourn_proto::cluster::{Introduction, PeersFile};
 use std::collections::BTreeMap;
@@ -39,7 +39,7 @@ pub struct Net {
     dice: Mutex<Dice>,
     slowest_ms: u64,
     /// One in this many calls fails.
-    fails: u64,
+    fail_one_in: u64,
     listeners: Mutex<BTreeMap<String, Listener>>,
     /// Every admission, as the admitting and the admitted process.
     pub admissions: Mutex<Vec<(u64, u64)>>,
@@ -50,40 +50,41 @@ impl Net {
         let mut dice = Dice::new(seed);
         Arc::new(Net {
             slowest_ms: [2, 30, 200][dice.below(3) as usize],
-            fails: [u64::MAX, 10][dice.below(2) as usize],
+            fail_one_in: [u64::MAX, 10][dice.below(2) as usize],
             dice: Mutex::new(dice),
             listeners: Mutex::default(),
             admissions: Mutex::default(),
         })
     }
 
-    pub fn below(&self, bound: u64) -> u64 {
+    pub fn random_below(&self, bound: u64) -> u64 {
         self.dice.lock().below(bound)
     }
 
     pub async fn wait_up_to(&self, millis: u64) {
-        tokio::time::sleep(Duration::from_millis(self.below(millis))).await;
+        tokio::time::sleep(Duration::from_millis(self.random_below(millis))).await;
     }
 
     fn listener(&self, address: &str) -> Option<Listener> {
         let listener = self.listeners.lock().get(address).cloned();
-        listener.filter(|found| !matches!(found, Listener::Member(process, _) if !process.runs()))
+        listener
+            .filter(|found| !matches!(found, Listener::Member(process, _) if !process.is_running()))
     }
 
     /// Starts a process on an empty folder, and asks it to create a cluster within the given number
     /// of milliseconds.
-    pub async fn found(
+    pub async fn try_create_cluster(
         self: &Arc<Net>,
         address: &str,
         seeds: &[String],
         within: u64,
-    ) -> Result<(), Obstacle> {
-        let founder = Arc::new(Founder::new(self.below(u64::MAX)));
+    ) -> Result<(), FoundingError> {
+        let founder = Arc::new(Founder::new(self.random_below(u64::MAX)));
         self.listeners.lock().insert(address.to_owned(), Listener::New(founder.clone()));
         let seeds: Vec<_> =
             seeds.iter().map(|seed| (seed.clone(), Link(self.clone(), seed.clone()))).collect();
         self.wait_up_to(within).await;
-        founder.may_begin(&seeds).await
+        founder.check_may_create_cluster(&seeds).await
     }
 
     /// Starts a process with `--bootstrap`, and `seeds` for `--join`.
@@ -93,7 +94,7 @@ impl Net {
         address: &str,
         seeds: Vec<String>,
     ) -> Arc<Process> {
-        let start = 1 + self.below(u64::MAX - 1);
+        let start = 1 + self.random_below(u64::MAX - 1);
         add_start(&mut folder.peers.starts, start, address.to_owned());
         let process = Arc::new(Process {
             net: self.clone(),
@@ -101,7 +102,7 @@ impl Net {
             address: address.to_owned(),
             folder: Mutex::new(folder.clone()),
             admitted: Mutex::default(),
-            book: Mutex::default(),
+            address_book: Mutex::default(),
             refusal: Mutex::default(),
             ended: CancellationToken::new(),
         });
@@ -118,7 +119,8 @@ impl Net {
             .lock()
             .insert(address.to_owned(), Listener::Member(process.clone(), introductions.clone()));
 
-        let search = Search { introductions, seeds, bootstraps: true, catalog: Default::default() };
+        let search =
+            PeerSearch { introductions, seeds, bootstraps: true, catalog: Default::default() };
         tokio::spawn(process.clone().run(Arc::new(search)));
         process
     }
@@ -131,17 +133,18 @@ impl Connection for Link {
         let Link(net, address) = self;
         let call = async move {
             net.wait_up_to(net.slowest_ms).await;
-            let answer = match net.listener(address).filter(|_| net.below(net.fails) > 0)? {
-                Listener::New(founder) => founder.answer(&own),
-                Listener::Member(process, introductions) => {
-                    let answer =
-                        Identity::introduce(&IdentityService(introductions), Request::new(own))
-                            .await;
-                    answer.ok().filter(|_| process.runs())?.into_inner()
-                }
-            };
+            let answer =
+                match net.listener(address).filter(|_| net.random_below(net.fail_one_in) > 0)? {
+                    Listener::New(founder) => founder.answer(&own),
+                    Listener::Member(process, introductions) => {
+                        let answer =
+                            Identity::introduce(&IdentityService(introductions), Request::new(own))
+                                .await;
+                        answer.ok().filter(|_| process.is_running())?.into_inner()
+                    }
+                };
             net.wait_up_to(net.slowest_ms).await;
-            (net.below(net.fails) > 0).then_some(answer)
+            (net.random_below(net.fail_one_in) > 0).then_some(answer)
         };
         Box::pin(async { call.await.ok_or_else(|| Status::unavailable("no connection")) })
     }
@@ -154,12 +157,12 @@ pub struct Process {
     pub folder: Mutex<Folder>,
     pub refusal: Mutex<Option<String>>,
     admitted: Mutex<BTreeMap<NodeId, u64>>,
-    book: Mutex<BTreeMap<NodeId, String>>,
+    address_book: Mutex<BTreeMap<NodeId, String>>,
     ended: CancellationToken,
 }
 
 impl Process {
-    pub fn runs(&self) -> bool {
+    pub fn is_running(&self) -> bool {
         !self.ended.is_cancelled()
     }
 
@@ -173,16 +176,16 @@ impl Process {
     pub fn reaches(&self, other: &Process) -> bool {
         let node = other.folder.lock().node;
         self.admitted.lock().get(&node) == Some(&other.start)
-            && self.book.lock().get(&node) == Some(&other.address)
+            && self.address_book.lock().get(&node) == Some(&other.address)
     }
 
     /// In the order of `Node::start`.
-    async fn run(self: Arc<Self>, search: Arc<Search>) {
+    async fn run(self: Arc<Self>, search: Arc<PeerSearch>) {
         let work = async {
-            search.first().await;
+            search.probe_all_once().await;
             tokio::join!(search.clone().run(), async {
                 self.net.wait_up_to(500).await;
-                if search.know(self.clone()).await.is_ok() {
+                if search.set_catalog(self.clone()).await.is_ok() {
                     self.watch_peers(&search.introductions).await;
                 }
             })
@@ -190,7 +193,7 @@ impl Process {
         tokio::select! {
             biased;
             () = self.ended.cancelled() => {}
-            refusal = search.introductions.refused() => *self.refusal.lock() = Some(refusal.to_string()),
+            refusal = search.introductions.wait_for_refusal() => *self.refusal.lock() = Some(refusal.to_string()),
             _ = work => {}
         }
         self.ended.cancel();
@@ -204,19 +207,21 @@ impl Process {
                 let Some(listed) = listed.filter(|_| node != me) else {
                     continue;
                 };
-                introductions.listed_at(node, listed);
-                match self.net.listener(&self.book.lock()[&node]) {
-                    Some(Listener::Member(other, _)) if other.is(&cluster, node) => continue,
-                    Some(Listener::New(founder)) => founder.called_as_member(),
+                introductions.set_catalog_address(node, listed);
+                match self.net.listener(&self.address_book.lock()[&node]) {
+                    Some(Listener::Member(other, _)) if other.has_identity(&cluster, node) => {
+                        continue;
+                    }
+                    Some(Listener::New(founder)) => founder.note_member_call(),
                     _ => {}
                 }
-                introductions.lost(node);
+                introductions.mark_unreachable(node);
             }
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
     }
 
-    fn is(&self, cluster: &str, node: NodeId) -> bool {
+    fn has_identity(&self, cluster: &str, node: NodeId) -> bool {
         let folder = self.folder.lock();
         folder.cluster == cluster && folder.node == node
     }
@@ -234,7 +239,7 @@ impl Env for Process {
     fn write(&self, file: PeersFile) -> BoxFuture<'_, std::io::Result<()>> {
         Box::pin(async {
             self.net.wait_up_to(self.net.slowest_ms).await;
-            if self.runs() {
+            if self.is_running() {
                 self.folder.lock().peers = file;
             }
             Ok(())
@@ -242,11 +247,11 @@ impl Env for Process {
     }
 
     fn addresses(&self) -> BTreeMap<NodeId, String> {
-        self.book.lock().clone()
+        self.address_book.lock().clone()
     }
 
     fn set_address(&self, node: NodeId, address: Option<String>) {
-        let mut book = self.book.lock();
+        let mut book = self.address_book.lock();
         match address {
             Some(address) => book.insert(node, address),
             None => book.remove(&node),

@@ -1,6 +1,6 @@
 //! The object names and attribute types that are kept in memory while events are read.
 
-use super::{Part, Parts, Wanted};
+use super::{ItemReader, OcelItem, ReadPass};
 use crate::read::{Attribute, Error, Kind, Value};
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -25,21 +25,21 @@ pub struct ObjectType {
     pub objects: u64,
 }
 
-/// Why [`Objects::choose`] failed.
+/// Why [`Objects::select_case_type`] failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ObjectTypeError {
     /// There are no objects.
     #[error("the file has no objects, so no event belongs to a case")]
     None,
     /// There are several types, and none was named.
-    #[error("the objects have several types, and only one type can represent the cases: {}", listed(.0))]
+    #[error("the objects have several types, and only one type can represent the cases: {}", format_types(.0))]
     Several(Vec<ObjectType>),
     /// No object has the type that was named.
-    #[error("no object has the type {name:?}; the types are {}", listed(.types))]
+    #[error("no object has the type {name:?}; the types are {}", format_types(.types))]
     Unknown { name: String, types: Vec<ObjectType> },
 }
 
-fn listed(types: &[ObjectType]) -> String {
+fn format_types(types: &[ObjectType]) -> String {
     let one = |t: &ObjectType| format!("{:?} ({})", t.name, t.objects);
     types.iter().map(one).collect::<Vec<_>>().join(", ")
 }
@@ -51,14 +51,14 @@ impl Objects {
     /// The file is truncated or is not valid OCEL 2.0.
     pub fn read(reader: impl BufRead) -> Result<Objects, Error> {
         let mut objects = Objects::default();
-        let mut parts = Parts::new(reader, Wanted::Objects);
+        let mut parts = ItemReader::new(reader, ReadPass::Objects);
         while let Some(part) = parts.next()? {
             match part {
-                Part::Object { id, kind, line } => objects.add(&id, kind, line)?,
-                Part::Declared { event, name, kind } if kind != Kind::Text => {
+                OcelItem::Object { id, kind, line } => objects.add(&id, kind, line)?,
+                OcelItem::Declared { event, name, kind } if kind != Kind::Text => {
                     objects.declared.entry(event).or_default().insert(name, kind);
                 }
-                Part::Declared { .. } | Part::Event(_) => {}
+                OcelItem::Declared { .. } | OcelItem::Event(_) => {}
             }
         }
         Ok(objects)
@@ -68,21 +68,22 @@ impl Objects {
     ///
     /// # Errors
     /// No type matches, or the choice is ambiguous.
-    pub fn choose(&mut self, name: Option<&str>) -> Result<(), ObjectTypeError> {
+    pub fn select_case_type(&mut self, name: Option<&str>) -> Result<(), ObjectTypeError> {
         let position = |same: &dyn Fn(&str) -> bool| {
             let mut found = (0..).zip(&self.types).filter(|(_, t)| same(&t.name));
             found.next().map(|(at, _)| at).filter(|_| found.next().is_none())
         };
         let chosen = match name {
             None if self.types.is_empty() => return Err(ObjectTypeError::None),
-            None => position(&|_| true).ok_or_else(|| ObjectTypeError::Several(self.sorted()))?,
+            None => position(&|_| true)
+                .ok_or_else(|| ObjectTypeError::Several(self.types_by_frequency()))?,
             Some(name) => {
                 let small = name.trim().to_lowercase();
                 position(&|other| other == name)
                     .or_else(|| position(&|other| other.trim().to_lowercase() == small))
                     .ok_or_else(|| ObjectTypeError::Unknown {
                         name: name.to_owned(),
-                        types: self.sorted(),
+                        types: self.types_by_frequency(),
                     })?
             }
         };
@@ -91,7 +92,7 @@ impl Objects {
     }
 
     /// The object types, most common first.
-    fn sorted(&self) -> Vec<ObjectType> {
+    fn types_by_frequency(&self) -> Vec<ObjectType> {
         let mut types = self.types.clone();
         types.sort_by(|a, b| b.objects.cmp(&a.objects).then_with(|| a.name.cmp(&b.name)));
         types
@@ -125,7 +126,7 @@ impl Objects {
     }
 
     /// Gives a text the type that the file declares for it, if it can be read as such.
-    pub(super) fn type_of(&self, event: &str, attribute: &mut Attribute) {
+    pub(super) fn apply_declared_type(&self, event: &str, attribute: &mut Attribute) {
         let Attribute { key, value } = attribute;
         let declared = self.declared.get(event).and_then(|types| types.get(key));
         if value.kind == Kind::Text

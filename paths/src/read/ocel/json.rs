@@ -1,7 +1,7 @@
 //! Reads OCEL's JSON format.
 
-use super::{EventPart, Part, Wanted, kind};
-use crate::read::values::Values;
+use super::{OcelItem, RawEvent, ReadPass, attribute_kind};
+use crate::read::values::JsonScanner;
 use crate::read::{Attribute, Error, Kind};
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -9,17 +9,17 @@ use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::io::BufRead;
 
-pub(super) struct JsonParts<R> {
-    values: Values<R>,
-    wanted: Wanted,
+pub(super) struct JsonItemReader<R> {
+    values: JsonScanner<R>,
+    wanted: ReadPass,
     /// The top-level array being read.
-    list: Option<List>,
+    list: Option<Section>,
     /// Attribute declarations from the last event type that have not been returned yet.
-    declared: VecDeque<Part>,
+    declared: VecDeque<OcelItem>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum List {
+enum Section {
     Objects,
     Events,
     EventTypes,
@@ -77,30 +77,35 @@ struct TypeAttribute {
 
 /// Whether the start of a JSON file has one of OCEL's top-level keys.
 pub(super) fn is_ocel(begin: &[u8]) -> bool {
-    let mut values = Values::new(begin);
+    let mut values = JsonScanner::new(begin);
     loop {
-        match values.key() {
-            Ok(Some(key)) if is_part(&key) => return true,
+        match values.next_key() {
+            Ok(Some(key)) if is_section_key(&key) => return true,
             Ok(Some(_)) => {}
             Ok(None) | Err(_) => return false,
         }
-        if values.pass().is_err() {
+        if values.skip_value().is_err() {
             return false;
         }
     }
 }
 
-fn is_part(key: &str) -> bool {
+fn is_section_key(key: &str) -> bool {
     let key = key.strip_prefix("ocel:").unwrap_or(key);
     matches!(key, "objectTypes" | "eventTypes" | "objects" | "events" | "global-log")
 }
 
-impl<R: BufRead> JsonParts<R> {
-    pub fn new(reader: R, wanted: Wanted) -> JsonParts<R> {
-        JsonParts { values: Values::new(reader), wanted, list: None, declared: VecDeque::new() }
+impl<R: BufRead> JsonItemReader<R> {
+    pub fn new(reader: R, wanted: ReadPass) -> JsonItemReader<R> {
+        JsonItemReader {
+            values: JsonScanner::new(reader),
+            wanted,
+            list: None,
+            declared: VecDeque::new(),
+        }
     }
 
-    pub fn next(&mut self) -> Result<Option<Part>, Error> {
+    pub fn next(&mut self) -> Result<Option<OcelItem>, Error> {
         loop {
             if let Some(part) = self.declared.pop_front() {
                 return Ok(Some(part));
@@ -112,54 +117,54 @@ impl<R: BufRead> JsonParts<R> {
                 }
                 continue;
             };
-            if !self.values.element()? {
+            if !self.values.next_element()? {
                 self.list = None;
                 continue;
             }
 
             match (list, self.wanted) {
-                (List::Objects, Wanted::Objects) => {
-                    let (line, text) = self.values.value()?;
-                    let object: ObjectValue<'_> = parsed(line, text, "object")?;
-                    return Ok(Some(Part::Object {
-                        id: text_of(object.id).0,
+                (Section::Objects, ReadPass::Objects) => {
+                    let (line, text) = self.values.next_value()?;
+                    let object: ObjectValue<'_> = parse_value(line, text, "object")?;
+                    return Ok(Some(OcelItem::Object {
+                        id: text_and_kind(object.id).0,
                         kind: object.kind.into_owned(),
                         line,
                     }));
                 }
-                (List::Events, Wanted::Events) => {
-                    let (line, text) = self.values.value()?;
-                    let event = parsed(line, text, "event")?;
-                    return event_part(line, event).map(|event| Some(Part::Event(event)));
+                (Section::Events, ReadPass::Events) => {
+                    let (line, text) = self.values.next_value()?;
+                    let event = parse_value(line, text, "event")?;
+                    return to_raw_event(line, event).map(|event| Some(OcelItem::Event(event)));
                 }
-                (List::EventTypes, Wanted::Objects) => {
-                    let (line, text) = self.values.value()?;
-                    let event: TypeValue = parsed(line, text, "event type")?;
+                (Section::EventTypes, ReadPass::Objects) => {
+                    let (line, text) = self.values.next_value()?;
+                    let event: TypeValue = parse_value(line, text, "event type")?;
                     let attributes = event.attributes.into_iter().flatten();
-                    self.declared.extend(attributes.map(|one| Part::Declared {
+                    self.declared.extend(attributes.map(|one| OcelItem::Declared {
                         event: event.name.clone(),
                         name: one.name,
-                        kind: kind(&one.kind),
+                        kind: attribute_kind(&one.kind),
                     }));
                 }
-                _ => self.values.pass()?,
+                _ => self.values.skip_value()?,
             }
         }
     }
 
     /// Goes to the next list; `false` at the end of the file.
     fn next_list(&mut self) -> Result<bool, Error> {
-        while let Some(key) = self.values.key()? {
+        while let Some(key) = self.values.next_key()? {
             let list = match key.as_str() {
-                "objects" => List::Objects,
-                "events" => List::Events,
-                "eventTypes" => List::EventTypes,
+                "objects" => Section::Objects,
+                "events" => Section::Events,
+                "eventTypes" => Section::EventTypes,
                 "ocel:events" | "ocel:objects" | "ocel:global-log" => {
                     let text = "the file is OCEL 1.0, expected OCEL 2.0";
                     return Err(Error::new(self.values.line(), text));
                 }
                 _ => {
-                    self.values.pass()?;
+                    self.values.skip_value()?;
                     continue;
                 }
             };
@@ -171,7 +176,7 @@ impl<R: BufRead> JsonParts<R> {
     }
 }
 
-fn parsed<'a, T: Deserialize<'a>>(line: u64, text: &'a [u8], what: &str) -> Result<T, Error> {
+fn parse_value<'a, T: Deserialize<'a>>(line: u64, text: &'a [u8], what: &str) -> Result<T, Error> {
     serde_json::from_slice(text).map_err(|e| {
         let line = line + (e.line() as u64).saturating_sub(1);
         // Drop serde's position, which is relative to this value rather than to the file.
@@ -181,26 +186,26 @@ fn parsed<'a, T: Deserialize<'a>>(line: u64, text: &'a [u8], what: &str) -> Resu
     })
 }
 
-fn event_part(line: u64, event: EventValue<'_>) -> Result<EventPart, Error> {
-    let text = |value: Option<&RawValue>| value.map_or_else(String::new, |v| text_of(v).0);
-    let mut part = EventPart {
+fn to_raw_event(line: u64, event: EventValue<'_>) -> Result<RawEvent, Error> {
+    let text = |value: Option<&RawValue>| value.map_or_else(String::new, |v| text_and_kind(v).0);
+    let mut part = RawEvent {
         line,
         id: text(event.id),
         kind: event.kind.map_or_else(String::new, Cow::into_owned),
         time: text(event.time),
-        ..EventPart::default()
+        ..RawEvent::default()
     };
     for attribute in event.attributes.into_iter().flatten() {
-        let (text, kind) = attribute.value.map(text_of).unwrap_or_default();
+        let (text, kind) = attribute.value.map(text_and_kind).unwrap_or_default();
         part.attributes.push(Attribute::new(attribute.name, kind, text), line)?;
     }
     let objects = event.relationships.into_iter().flatten();
-    part.objects = objects.map(|one| text_of(one.object).0).collect();
+    part.objects = objects.map(|one| text_and_kind(one.object).0).collect();
     Ok(part)
 }
 
 /// A JSON value's text and data type. Numbers keep all their digits.
-fn text_of(value: &RawValue) -> (String, Kind) {
+fn text_and_kind(value: &RawValue) -> (String, Kind) {
     let json = value.get();
     let kind = match json.as_bytes().first() {
         Some(b'"') => {

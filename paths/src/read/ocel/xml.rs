@@ -1,74 +1,74 @@
 //! Reads OCEL's XML format.
 
-use super::{EventPart, Part, Wanted, kind};
-use crate::read::markup::{Markup, Piece};
+use super::{OcelItem, RawEvent, ReadPass, attribute_kind};
+use crate::read::markup::{XmlToken, XmlTokenizer};
 use crate::read::tag::Tag;
-use crate::read::{Attribute, Error, Kind, no_markup};
+use crate::read::{Attribute, Error, Kind, not_xml_error};
 use std::io::BufRead;
 
 /// The nesting depths inside `<log>`, and inside one of its lists such as `<events>`.
-const LOG: usize = 1;
-const LIST: usize = 2;
+const LOG_DEPTH: usize = 1;
+const SECTION_DEPTH: usize = 2;
 
-pub(super) struct XmlParts<R> {
-    markup: Markup<R>,
-    wanted: Wanted,
+pub(super) struct XmlItemReader<R> {
+    markup: XmlTokenizer<R>,
+    wanted: ReadPass,
     /// The child of `<log>` being read.
-    list: List,
+    list: Section,
     /// The event type whose attribute declarations are being read.
     event: String,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum List {
+enum Section {
     Objects,
     Events,
     EventTypes,
     Other,
 }
 
-fn list(name: &str) -> Option<List> {
+fn section_named(name: &str) -> Option<Section> {
     Some(match name {
-        "objects" => List::Objects,
-        "events" => List::Events,
-        "event-types" => List::EventTypes,
-        "object-types" => List::Other,
+        "objects" => Section::Objects,
+        "events" => Section::Events,
+        "event-types" => Section::EventTypes,
+        "object-types" => Section::Other,
         _ => return None,
     })
 }
 
 /// Whether the root element's first child is one of OCEL's lists, such as `<object-types>`.
 pub(super) fn is_ocel(begin: &[u8]) -> bool {
-    let mut markup = Markup::new(begin);
+    let mut markup = XmlTokenizer::new(begin);
     loop {
         let depth = markup.depth();
         match markup.next() {
-            Ok(Piece::Open(tag) | Piece::Empty(tag)) if depth == LOG => {
-                return list(tag.name()).is_some();
+            Ok(XmlToken::Open(tag) | XmlToken::Empty(tag)) if depth == LOG_DEPTH => {
+                return section_named(tag.name()).is_some();
             }
-            Ok(Piece::End) | Err(_) => return false,
+            Ok(XmlToken::End) | Err(_) => return false,
             Ok(_) => {}
         }
     }
 }
 
-impl<R: BufRead> XmlParts<R> {
-    pub fn new(markup: Markup<R>, wanted: Wanted) -> XmlParts<R> {
-        XmlParts { markup, wanted, list: List::Other, event: String::new() }
+impl<R: BufRead> XmlItemReader<R> {
+    pub fn new(markup: XmlTokenizer<R>, wanted: ReadPass) -> XmlItemReader<R> {
+        XmlItemReader { markup, wanted, list: Section::Other, event: String::new() }
     }
 
-    pub fn next(&mut self) -> Result<Option<Part>, Error> {
+    pub fn next(&mut self) -> Result<Option<OcelItem>, Error> {
         loop {
             let depth = self.markup.depth();
             let line = self.markup.line();
             let (tag, empty) = match self.markup.next()? {
-                Piece::Open(tag) => (tag, false),
-                Piece::Empty(tag) => (tag, true),
-                Piece::Text(text) if depth == 0 && !text.trim().is_empty() => {
-                    return Err(no_markup(&text, line, "not a valid OCEL file", "<log>"));
+                XmlToken::Open(tag) => (tag, false),
+                XmlToken::Empty(tag) => (tag, true),
+                XmlToken::Text(text) if depth == 0 && !text.trim().is_empty() => {
+                    return Err(not_xml_error(&text, line, "not a valid OCEL file", "<log>"));
                 }
-                Piece::Text(_) | Piece::Close | Piece::Other => continue,
-                Piece::End => return Ok(None),
+                XmlToken::Text(_) | XmlToken::Close | XmlToken::Other => continue,
+                XmlToken::End => return Ok(None),
             };
 
             let to_error = |text: String| Err(Error::new(tag.line, text));
@@ -79,81 +79,85 @@ impl<R: BufRead> XmlParts<R> {
                         "not a valid OCEL file: found <{other}>, expected <log>"
                     ));
                 }
-                (LOG, _, "trace" | "extension" | "classifier") => {
+                (LOG_DEPTH, _, "trace" | "extension" | "classifier") => {
                     return to_error("expected an OCEL file but found XES".to_owned());
                 }
-                (LOG, _, "global") => {
+                (LOG_DEPTH, _, "global") => {
                     return to_error("the file is OCEL 1.0 or XES, expected OCEL 2.0".to_owned());
                 }
-                (LOG, _, name) => match list(name) {
+                (LOG_DEPTH, _, name) => match section_named(name) {
                     Some(list) if !empty => self.list = list,
-                    _ => self.markup.leave(LOG)?,
+                    _ => self.markup.skip_to_depth(LOG_DEPTH)?,
                 },
-                (LIST, List::Objects, "object") if self.wanted == Wanted::Objects => {
+                (SECTION_DEPTH, Section::Objects, "object") if self.wanted == ReadPass::Objects => {
                     let line = tag.line;
-                    let [id, kind] = tag.values(["id", "type"])?.map(Option::unwrap_or_default);
-                    self.markup.leave(LIST)?;
-                    return Ok(Some(Part::Object { id, kind, line }));
+                    let [id, kind] =
+                        tag.attribute_values(["id", "type"])?.map(Option::unwrap_or_default);
+                    self.markup.skip_to_depth(SECTION_DEPTH)?;
+                    return Ok(Some(OcelItem::Object { id, kind, line }));
                 }
-                (LIST, List::Events, "event") if self.wanted == Wanted::Events => {
-                    let event = begun(&tag)?;
-                    let event = if empty { event } else { self.event(event)? };
-                    return Ok(Some(Part::Event(event)));
+                (SECTION_DEPTH, Section::Events, "event") if self.wanted == ReadPass::Events => {
+                    let event = event_from_start_tag(&tag)?;
+                    let event = if empty { event } else { self.read_event_body(event)? };
+                    return Ok(Some(OcelItem::Event(event)));
                 }
-                (LIST, List::EventTypes, "event-type") if self.wanted == Wanted::Objects => {
-                    let [name] = tag.values(["name"])?;
+                (SECTION_DEPTH, Section::EventTypes, "event-type")
+                    if self.wanted == ReadPass::Objects =>
+                {
+                    let [name] = tag.attribute_values(["name"])?;
                     self.event = name.unwrap_or_default();
                 }
-                (_, List::EventTypes, "attributes") => {}
-                (_, List::EventTypes, "attribute") => {
-                    let [name, text] = tag.values(["name", "type"])?.map(Option::unwrap_or_default);
-                    self.markup.leave(depth)?;
+                (_, Section::EventTypes, "attributes") => {}
+                (_, Section::EventTypes, "attribute") => {
+                    let [name, text] =
+                        tag.attribute_values(["name", "type"])?.map(Option::unwrap_or_default);
+                    self.markup.skip_to_depth(depth)?;
                     let event = self.event.clone();
-                    let kind = kind(&text);
-                    return Ok(Some(Part::Declared { event, name, kind }));
+                    let kind = attribute_kind(&text);
+                    return Ok(Some(OcelItem::Declared { event, name, kind }));
                 }
-                _ => self.markup.leave(depth)?,
+                _ => self.markup.skip_to_depth(depth)?,
             }
         }
     }
 
     /// Reads an event's attributes and object references, up to its end tag.
-    fn event(&mut self, mut event: EventPart) -> Result<EventPart, Error> {
+    fn read_event_body(&mut self, mut event: RawEvent) -> Result<RawEvent, Error> {
         let line = event.line;
         // The attribute whose text is being read.
         let mut open: Option<Attribute> = None;
 
-        while self.markup.depth() > LIST {
+        while self.markup.depth() > SECTION_DEPTH {
             match self.markup.next()? {
-                Piece::Open(tag) | Piece::Empty(tag) => {
-                    let [name, object] = tag.values(["name", "object-id"])?;
+                XmlToken::Open(tag) | XmlToken::Empty(tag) => {
+                    let [name, object] = tag.attribute_values(["name", "object-id"])?;
                     event.objects.extend(object);
                     if let Some(attribute) = open.take() {
                         event.attributes.push(attribute, line)?;
                     }
                     open = name.map(|name| Attribute::new(name, Kind::Text, ""));
                 }
-                Piece::Text(text) => {
+                XmlToken::Text(text) => {
                     if let Some(attribute) = &mut open {
                         attribute.value.text.push_str(&text);
                         // Entities split a text into pieces, each of which can be within the limit.
                         event.attributes.check_size(attribute, line)?;
                     }
                 }
-                Piece::Close => {
+                XmlToken::Close => {
                     if let Some(attribute) = open.take() {
                         event.attributes.push(attribute, line)?;
                     }
                 }
-                Piece::Other | Piece::End => {}
+                XmlToken::Other | XmlToken::End => {}
             }
         }
         Ok(event)
     }
 }
 
-fn begun(tag: &Tag<'_>) -> Result<EventPart, Error> {
-    let texts = tag.values(["id", "type", "time"])?;
+fn event_from_start_tag(tag: &Tag<'_>) -> Result<RawEvent, Error> {
+    let texts = tag.attribute_values(["id", "type", "time"])?;
     let [id, kind, time] = texts.map(Option::unwrap_or_default);
-    Ok(EventPart { line: tag.line, id, kind, time, ..EventPart::default() })
+    Ok(RawEvent { line: tag.line, id, kind, time, ..RawEvent::default() })
 }

@@ -1,6 +1,6 @@
 //! Tests the same OCEL log in JSON and XML, and invalid input.
 
-use super::shown;
+use super::format_event;
 use crate::read::{ObjectTypeError, Objects, Ocel, is_ocel};
 
 /// The events come before both the objects and the attribute declarations.
@@ -50,13 +50,13 @@ fn read_all(log: &str, object_type: Option<&str>) -> Vec<String> {
         Ok(objects) => objects,
         Err(e) => return vec![e.to_string()],
     };
-    if let Err(e) = objects.choose(object_type) {
+    if let Err(e) = objects.select_case_type(object_type) {
         return vec![e.to_string()];
     }
     let mut reader = Ocel::new(log.as_bytes(), objects);
     loop {
         match reader.next_event() {
-            Ok(Some(event)) => found.push(shown(&event)),
+            Ok(Some(event)) => found.push(format_event(&event)),
             Ok(None) => break,
             Err(e) => {
                 found.push(e.to_string());
@@ -139,7 +139,7 @@ fn invalid_or_truncated_ocel_is_rejected_with_a_line_number() {
     }
 
     let mut objects = Objects::default();
-    assert_eq!(objects.choose(None), Err(ObjectTypeError::None));
+    assert_eq!(objects.select_case_type(None), Err(ObjectTypeError::None));
     let error = Ocel::new(long.as_bytes(), objects).next_event().expect_err("it is too long");
     assert_eq!(error.to_string(), "line 2: a value is larger than 16 MiB");
 

@@ -5,14 +5,14 @@ use crate::report::ReportError;
 use crate::report::statistics::{micros, quantile, seconds};
 use crate::report::types::{DurationBin, TimeToConvert};
 
-const MAX_BOUNDS: usize = 100;
+const MAX_BIN_BOUNDS: usize = 100;
 
 const MINUTE: f64 = 60.0;
 const HOUR: f64 = 60.0 * MINUTE;
 const DAY: f64 = 24.0 * HOUR;
 
 /// Conversions take anything from seconds to months, so the bins widen.
-const STANDARD: [f64; 17] = [
+const DEFAULT_BOUNDS_SECONDS: [f64; 17] = [
     MINUTE,
     5.0 * MINUTE,
     15.0 * MINUTE,
@@ -39,14 +39,14 @@ pub(super) fn report(
 ) -> Result<Option<TimeToConvert>, ReportError> {
     let bounds = match options {
         Histogram::Standard(false) => return Ok(None),
-        Histogram::Standard(true) => &STANDARD[..],
+        Histogram::Standard(true) => &DEFAULT_BOUNDS_SECONDS[..],
         Histogram::Bounds(bounds) => bounds,
     };
 
     let starts: Vec<i64> = std::iter::once(0).chain(bounds.iter().copied().map(micros)).collect();
-    if bounds.len() > MAX_BOUNDS || !starts.is_sorted_by(|a, b| a < b) {
+    if bounds.len() > MAX_BIN_BOUNDS || !starts.is_sorted_by(|a, b| a < b) {
         return Err(ReportError::Invalid(format!(
-            "funnel: `histogram` needs at most {MAX_BOUNDS} positive bounds, in ascending order"
+            "funnel: `histogram` needs at most {MAX_BIN_BOUNDS} positive bounds, in ascending order"
         )));
     }
 

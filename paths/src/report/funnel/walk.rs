@@ -1,9 +1,9 @@
 //! Matches the events of one case against the steps of a funnel.
 
 use crate::log::Case;
-use crate::query::{By, Funnel, FunnelMode, SplitAt};
-use crate::report::scope::Exits;
-use crate::report::values::Events;
+use crate::query::{Funnel, FunnelMode, GroupBy, SplitAt};
+use crate::report::scope::ExitRules;
+use crate::report::values::EventSelector;
 use crate::report::{ReportError, Scope};
 use std::cmp::Reverse;
 
@@ -18,9 +18,9 @@ struct Attempt {
 }
 
 /// Finds a case's best attempt at a funnel. Its buffers are reused from case to case.
-pub(crate) struct Walker {
+pub(crate) struct FunnelMatcher {
     /// The events that match each step.
-    steps: Vec<Events>,
+    steps: Vec<EventSelector>,
     /// Whether each event of the current case may start an attempt.
     starts: Vec<bool>,
     strict: bool,
@@ -30,7 +30,7 @@ pub(crate) struct Walker {
     /// The time allowed for each step after the first.
     step_windows: Vec<Option<i64>>,
     /// `None` if neither a window nor the end of a path tells cases in progress from lost ones.
-    exits: Option<Exits>,
+    exits: Option<ExitRules>,
     as_of: i64,
     /// The positions of the events in the attempt that counts.
     best: Vec<usize>,
@@ -43,12 +43,12 @@ pub(crate) struct Walker {
     viable: Vec<Vec<usize>>,
 }
 
-impl Walker {
+impl FunnelMatcher {
     pub fn new(
         scope: Scope<'_>,
         options: &Funnel,
         mode: FunnelMode,
-    ) -> Result<Walker, ReportError> {
+    ) -> Result<FunnelMatcher, ReportError> {
         let count = options.steps.len();
         let windows = options.step_windows_s.len();
 
@@ -73,7 +73,8 @@ impl Walker {
         if matches!(options.split_at, SplitAt::Step(step) if step > count) {
             return invalid(format!("`split_at` is beyond the last step, which is {count}"));
         }
-        if options.split_at != SplitAt::First && !matches!(options.by, None | Some(By::Property(_)))
+        if options.split_at != SplitAt::First
+            && !matches!(options.by, None | Some(GroupBy::Property(_)))
         {
             return invalid("`split_at` needs a property in `by`, such as event.source".to_owned());
         }
@@ -85,10 +86,10 @@ impl Walker {
         let micros = |seconds: &Option<f64>| seconds.map(|seconds| (seconds * 1e6) as i64);
         let step_windows = options.step_windows_s.iter().filter(|_| timed);
         let steps = options.steps.iter().enumerate().map(|(at, step)| match at {
-            0 => Events::new(scope.log, step).selected(scope),
-            _ => Events::new(scope.log, step),
+            0 => EventSelector::new(scope.log, step).with_query_conditions(scope),
+            _ => EventSelector::new(scope.log, step),
         });
-        Ok(Walker {
+        Ok(FunnelMatcher {
             steps: steps.collect(),
             starts: Vec::new(),
             strict: mode == FunnelMode::Strict,
@@ -123,7 +124,7 @@ impl Walker {
 
     /// The positions of the events that match the steps, as far as the case got from the entries
     /// that `counts` accepts.
-    pub fn walk(&mut self, case: &Case<'_>, counts: impl Fn(usize) -> bool) -> &[usize] {
+    pub fn best_attempt(&mut self, case: &Case<'_>, counts: impl Fn(usize) -> bool) -> &[usize] {
         self.best.clear();
         self.starts.clear();
         for at in 0..case.times.len() {
@@ -133,12 +134,12 @@ impl Walker {
             return &self.best;
         }
         if self.strict {
-            self.consecutive(case);
+            self.match_consecutive(case);
         } else if self.step_windows.is_empty() {
-            self.earliest(case);
+            self.match_earliest(case);
         } else {
-            self.latest(case);
-            self.earliest_within_steps(case);
+            self.match_latest(case);
+            self.match_earliest_in_step_windows(case);
         }
         &self.best
     }
@@ -146,19 +147,19 @@ impl Walker {
     /// Whether the case that was just walked can still take its next step in time.
     pub fn is_in_progress(&mut self, case: &Case<'_>) -> bool {
         let depth = self.best.len();
-        let is_open = |exits: &Exits| exits.is_open(case);
+        let is_open = |exits: &ExitRules| exits.is_open(case);
         if depth == 0 || depth == self.steps.len() || !self.exits.as_ref().is_some_and(is_open) {
             return false;
         }
         if self.strict {
-            let from = self.moves(case, 0).nth_back(depth - 1);
+            let from = self.unmerged_positions(case, 0).nth_back(depth - 1);
             return from.is_some_and(|from| self.run(case, from).count() == depth);
         }
         if self.step_windows.is_empty() {
             if self.window.is_none() {
                 return true;
             }
-            self.latest(case);
+            self.match_latest(case);
         }
         let attempt = self.attempts.get(depth - 1);
         attempt.is_some_and(|attempt| self.deadline(*attempt, depth) >= self.as_of)
@@ -175,7 +176,7 @@ impl Walker {
 
     /// Takes the earliest match of each step. With a window, it tries every start and keeps the
     /// first of the deepest.
-    fn earliest(&mut self, case: &Case<'_>) {
+    fn match_earliest(&mut self, case: &Case<'_>) {
         let steps = &self.steps;
         let places = &mut self.places;
         let matches = |step: usize, at: usize| steps[step].contains(case, at);
@@ -212,7 +213,7 @@ impl Walker {
     }
 
     /// Keeps the latest attempt for each step, since it has the most time left in every window.
-    fn latest(&mut self, case: &Case<'_>) {
+    fn match_latest(&mut self, case: &Case<'_>) {
         let count = self.steps.len();
         self.attempts.clear();
         for (at, time) in case.times.iter().enumerate() {
@@ -236,9 +237,9 @@ impl Walker {
         }
     }
 
-    /// Finds the earliest attempt that reaches the depth found by [`Self::latest`]. Successful and
-    /// failed cases are then both grouped by their earliest qualifying events.
-    fn earliest_within_steps(&mut self, case: &Case<'_>) {
+    /// Finds the earliest attempt that reaches the depth found by [`Self::match_latest`].
+    /// Successful and failed cases are then both grouped by their earliest qualifying events.
+    fn match_earliest_in_step_windows(&mut self, case: &Case<'_>) {
         let depth = self.attempts.len();
         let next = |events: &[usize], at: usize| {
             let later = events.partition_point(|event| *event <= at);
@@ -278,7 +279,11 @@ impl Walker {
 
     /// The positions, starting at this one, of the events that are not merged into the previous
     /// one.
-    fn moves(&self, case: &Case<'_>, from: usize) -> impl DoubleEndedIterator<Item = usize> {
+    fn unmerged_positions(
+        &self,
+        case: &Case<'_>,
+        from: usize,
+    ) -> impl DoubleEndedIterator<Item = usize> {
         (from..case.times.len()).filter(move |at| !self.is_merged(case, *at))
     }
 
@@ -289,17 +294,20 @@ impl Walker {
     /// The consecutive events, starting at this position, that match the steps. Any of several
     /// merged events may match.
     fn run(&self, case: &Case<'_>, from: usize) -> impl Iterator<Item = usize> {
-        self.moves(case, from).zip(0..self.steps.len()).map_while(move |(first, step)| {
-            let events = first..case.times.len();
-            events
-                .take_while(|at| *at == first || self.is_merged(case, *at))
-                .find(|at| self.matches(case, step, *at))
-        })
+        self.unmerged_positions(case, from).zip(0..self.steps.len()).map_while(
+            move |(first, step)| {
+                let events = first..case.times.len();
+                events
+                    .take_while(|at| *at == first || self.is_merged(case, *at))
+                    .find(|at| self.matches(case, step, *at))
+            },
+        )
     }
 
     /// Finds the first of the longest runs of consecutive events that match.
-    fn consecutive(&mut self, case: &Case<'_>) {
-        let longest = self.moves(case, 0).min_by_key(|at| Reverse(self.run(case, *at).count()));
+    fn match_consecutive(&mut self, case: &Case<'_>) {
+        let longest =
+            self.unmerged_positions(case, 0).min_by_key(|at| Reverse(self.run(case, *at).count()));
         let mut best = std::mem::take(&mut self.best);
         best.extend(self.run(case, longest.unwrap_or_default()));
         self.best = best;

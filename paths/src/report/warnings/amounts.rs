@@ -1,83 +1,85 @@
 //! Warns about the amounts that sums leave out or may count twice.
 
-use super::{Warning, have};
+use super::{Warning, count_have_phrase};
 use crate::log::Case;
-use crate::query::{By, Counting};
-use crate::report::amounts::{Amount, Audit, Measure};
-use crate::report::counter::Counter;
-use crate::report::parts::Parts;
-use crate::report::touches::Channels;
+use crate::query::{CountingRules, GroupBy};
+use crate::report::amounts::{Amount, AmountAudit, Measure};
+use crate::report::counter::EventCounter;
+use crate::report::parts::FilteredLogs;
+use crate::report::touches::TouchFinder;
 use crate::report::{ReportError, Scope};
 use std::collections::BTreeSet;
 
 /// `is_wanted` says whether a report was requested.
 pub(super) fn warnings(
-    parts: &Parts<'_>,
+    parts: &FilteredLogs<'_>,
     is_wanted: impl Fn(&str) -> bool,
     has_attribution: bool,
 ) -> Result<Vec<Warning>, ReportError> {
-    let query = parts.whole().query;
+    let query = parts.unfiltered().query;
     let mut found = Vec::new();
     let name = query.measure.as_deref().unwrap_or_default();
 
-    let pivot = query.pivot.as_ref().map(|_| ("pivot", query.pivot_counting()));
-    let sums = pivot.into_iter().chain([("totals", query.totals_counting())]);
+    let pivot = query.pivot.as_ref().map(|_| ("pivot", query.pivot_counting_rules()));
+    let sums = pivot.into_iter().chain([("totals", query.totals_counting_rules())]);
     for (report, counting) in
         sums.filter(|(report, _)| query.measure.is_some() && is_wanted(report))
     {
         let scope = parts.scope(report)?;
-        let counter = Counter::new(scope, counting)?;
+        let counter = EventCounter::new(scope, counting)?;
         let Some(measure) = &counter.measure else {
             continue;
         };
 
-        let by_activity = report == "pivot" && query.pivot_axes().any(|by| *by == By::Activity);
+        let by_activity =
+            report == "pivot" && query.pivot_axes().any(|by| *by == GroupBy::Activity);
         found.extend(if counter.sums_events {
-            of_counted(scope, (&counter, measure), counting, by_activity)
+            event_sum_warnings(scope, (&counter, measure), counting, by_activity)
         } else {
-            of_paths(scope, &counter, measure, name)
+            path_sum_warnings(scope, &counter, measure, name)
         });
 
-        found.extend(other_currencies(scope, |case, summed| {
+        found.extend(currency_warning(scope, |case, summed| {
             if counter.path_amount(case).and_then(Amount::number).is_some() {
                 summed.extend(counter.events(case).next().map(|_| case.times.len() - 1));
             }
-            counter
-                .each_amount(case, |one, amount| summed.extend(amount.number().map(|_| one.event)));
+            counter.for_each_amount(case, |one, amount| {
+                summed.extend(amount.number().map(|_| one.event))
+            });
         }));
     }
 
     if has_attribution {
-        found.extend(of_conversions(parts.scope("attribution")?, name)?);
+        found.extend(conversion_warnings(parts.scope("attribution")?, name)?);
     }
     Ok(found)
 }
 
-fn of_counted(
+fn event_sum_warnings(
     scope: Scope<'_>,
-    (counter, measure): (&Counter, &Measure),
-    counting: Counting<'_>,
+    (counter, measure): (&EventCounter, &Measure),
+    counting: CountingRules<'_>,
     by_activity: bool,
 ) -> Vec<Warning> {
     let name = scope.query.measure.as_deref().unwrap_or_default();
-    let mut audits = vec![Audit::default(); scope.log.names().len()];
-    scope.each(|case| {
-        counter.each_amount(case, |one, amount| {
+    let mut audits = vec![AmountAudit::default(); scope.log.names().len()];
+    scope.for_each_case(|case| {
+        counter.for_each_amount(case, |one, amount| {
             audits[case.activities[one.event] as usize].add(measure, case, one.event, amount);
         });
     });
 
     // Activities that never have an amount deserve a warning only if the query lists them.
     let is_named = !counting.activities.is_empty();
-    let (audits, activities): (Vec<Audit>, Vec<&str>) = audits
+    let (audits, activities): (Vec<AmountAudit>, Vec<&str>) = audits
         .into_iter()
         .zip(scope.log.names())
         .filter(|(audit, _)| is_named || audit.has_values())
         .map(|(audit, activity)| (audit, &**activity))
         .unzip();
-    let audit = audits.into_iter().fold(Audit::default(), Audit::plus);
+    let audit = audits.into_iter().fold(AmountAudit::default(), AmountAudit::merge);
 
-    let mut found = of_events(audit, name, is_named);
+    let mut found = audit_warnings(audit, name, is_named);
     if !is_named
         && !by_activity
         && let [first, second, ..] = &activities[..]
@@ -87,40 +89,40 @@ fn of_counted(
              list them in `activities`",
             activities.len()
         );
-        found.push(Warning::new("several_activities", message).about(name, false));
+        found.push(Warning::new("several_activities", message).with_subject(name, false));
     }
     found
 }
 
-fn of_events(audit: Audit, name: &str, is_named: bool) -> Vec<Warning> {
+fn audit_warnings(audit: AmountAudit, name: &str, is_named: bool) -> Vec<Warning> {
     let mut found = Vec::new();
     let mut warn = |kind: &'static str, count: u64, message: String| {
         if count > 0 {
-            found.push(Warning::new(kind, message).about(name, false));
+            found.push(Warning::new(kind, message).with_subject(name, false));
         }
     };
 
     let message = format!(
         "{} no value of {name:?}; each event adds only its own, so these are left out of sums and means",
-        have(audit.missing, "event")
+        count_have_phrase(audit.missing, "event")
     );
     warn("missing_amount", audit.missing, message);
 
     let message = format!(
         "{} a value of {name:?} that is not a number and is left out of sums",
-        have(audit.texts, "event")
+        count_have_phrase(audit.texts, "event")
     );
     warn("not_numeric", audit.texts, message);
 
     let message = format!(
         "{} a value of {name:?} from earlier in the path; each amount counts once",
-        have(audit.carried, "event")
+        count_have_phrase(audit.carried, "event")
     );
     warn("carried_amount", audit.carried, message);
 
     let message = format!(
         "{} a value of {name:?} that an earlier event has already added; each amount counts once",
-        have(audit.repeated, "event")
+        count_have_phrase(audit.repeated, "event")
     );
     warn("repeated_amount", audit.repeated, message);
 
@@ -128,25 +130,30 @@ fn of_events(audit: Audit, name: &str, is_named: bool) -> Vec<Warning> {
         let message = format!(
             "{} no amount, because no event of that activity carries {name:?}, and the path's value was missing or \
              already counted",
-            have(audit.empty, "event")
+            count_have_phrase(audit.empty, "event")
         );
         warn("missing_amount", audit.empty, message);
     }
     found
 }
 
-fn of_paths(scope: Scope<'_>, counter: &Counter, measure: &Measure, name: &str) -> Vec<Warning> {
+fn path_sum_warnings(
+    scope: Scope<'_>,
+    counter: &EventCounter,
+    measure: &Measure,
+    name: &str,
+) -> Vec<Warning> {
     let goals = scope.goals();
     let mut texts = 0_u64;
     let mut repeats = 0_u64;
     let mut inherited = 0_u64;
     let mut previous = (0, None);
 
-    scope.each(|case| {
+    scope.for_each_case(|case| {
         if counter.events(case).next().is_none() {
             return;
         }
-        let amount = measure.of_path(case);
+        let amount = measure.path_amount(case);
         texts += u64::from(amount == Amount::Text);
 
         let is_goal = |activity: &&u32| goals.as_ref().is_some_and(|g| g.contains(**activity));
@@ -166,36 +173,36 @@ fn of_paths(scope: Scope<'_>, counter: &Counter, measure: &Measure, name: &str) 
     if texts > 0 {
         let message = format!(
             "{} a value of {name:?} that is not a number and is left out of sums",
-            have(texts, "path")
+            count_have_phrase(texts, "path")
         );
-        found.push(Warning::new("not_numeric", message).about(name, false));
+        found.push(Warning::new("not_numeric", message).with_subject(name, false));
     }
-    found.extend(repeat_conversions(repeats));
+    found.extend(repeat_conversions_warning(repeats));
     if inherited > 0 {
         let message = format!(
             "sums may be too high, because {} a value of {name:?} that may be left over from the customer's previous path; \
              to avoid this, include only converted paths, or those with the activity that sets it",
-            have(inherited, "path")
+            count_have_phrase(inherited, "path")
         );
-        found.push(Warning::new("inherited_values", message).about(name, false));
+        found.push(Warning::new("inherited_values", message).with_subject(name, false));
     }
     found
 }
 
-fn of_conversions(scope: Scope<'_>, name: &str) -> Result<Vec<Warning>, ReportError> {
+fn conversion_warnings(scope: Scope<'_>, name: &str) -> Result<Vec<Warning>, ReportError> {
     let options = scope.query.attribution.clone().unwrap_or_default();
-    let channels = Channels::new(scope, &options)?;
-    let Some(channels @ Channels { measure: Some(measure), .. }) = &channels else {
+    let channels = TouchFinder::new(scope, &options)?;
+    let Some(channels @ TouchFinder { measure: Some(measure), .. }) = &channels else {
         return Ok(Vec::new());
     };
-    let mut audit = Audit::default();
-    scope.each(|case| {
+    let mut audit = AmountAudit::default();
+    scope.for_each_case(|case| {
         for (goal, amount) in channels.conversions(case) {
             audit.add(measure, case, goal, amount);
         }
     });
-    let mut found = of_events(audit, name, true);
-    found.extend(other_currencies(scope, |case, summed| {
+    let mut found = audit_warnings(audit, name, true);
+    found.extend(currency_warning(scope, |case, summed| {
         summed.extend(
             channels
                 .conversions(case)
@@ -208,7 +215,7 @@ fn of_conversions(scope: Scope<'_>, name: &str) -> Result<Vec<Warning>, ReportEr
 
 /// Warns about amounts that are not in the query's `currency`. `find` lists the events of a case
 /// that added one.
-fn other_currencies(
+fn currency_warning(
     scope: Scope<'_>,
     find: impl Fn(&Case<'_>, &mut Vec<usize>),
 ) -> Option<Warning> {
@@ -222,13 +229,13 @@ fn other_currencies(
     let columns: Vec<usize> = query
         .currency_fields()
         .into_iter()
-        .filter_map(|field| log.variable(&field.key()))
+        .filter_map(|field| log.property_column(&field.key()))
         .collect();
     let texts: Vec<&str> = log.values().collect();
     let mut summed = Vec::new();
     let mut others = BTreeSet::<&str>::new();
 
-    scope.each(|case| {
+    scope.for_each_case(|case| {
         find(case, &mut summed);
         for event in summed.drain(..) {
             let mut stated = columns
@@ -267,11 +274,11 @@ fn has_word(name: &str, wanted: &str) -> bool {
         .any(|word| word.eq_ignore_ascii_case(wanted))
 }
 
-fn repeat_conversions(paths: u64) -> Option<Warning> {
+fn repeat_conversions_warning(paths: u64) -> Option<Warning> {
     let message = format!(
         "{} several conversions, but each path counts once; to count every conversion, limit a sum to the goal's \
          `activities`, or use a path definition that ends paths at the goal",
-        have(paths, "path")
+        count_have_phrase(paths, "path")
     );
     (paths > 0).then(|| Warning::new("repeat_conversions", message))
 }

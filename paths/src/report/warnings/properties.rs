@@ -5,9 +5,9 @@ use super::Warning;
 use crate::filter::Filter;
 use crate::log::Log;
 use crate::property::Property;
-use crate::query::{By, Counts, EventFilter, Query, is_of_event};
-use crate::report::values::{Reader, activities, carriers};
-use crate::report::{chosen, matching_or_all};
+use crate::query::{Counts, EventFilter, GroupBy, Query, is_event_property};
+use crate::report::values::{PropertyReader, accepted_activities, activities_with_values};
+use crate::report::{matching_or_all, named_activities};
 use std::collections::BTreeMap;
 
 /// Considers only the properties that the query uses, because a definition may have many more.
@@ -18,27 +18,27 @@ pub(super) fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
     let selecting = query
         .filter
         .iter()
-        .flat_map(Filter::parts)
+        .flat_map(Filter::with_nested)
         .flat_map(Filter::properties)
         .chain(query.where_.properties().cloned());
     used.extend(selecting.map(|name| (name, true)));
 
-    let reader = |property: &Property| Reader::new(log, property, Counts::Events);
-    let readers: Vec<Reader> = used.keys().map(reader).collect();
+    let reader = |property: &Property| PropertyReader::new(log, property, Counts::Events);
+    let readers: Vec<PropertyReader> = used.keys().map(reader).collect();
     // A variable may get its value only after the last event of a path.
     let mut has_newest = vec![false; readers.len()];
-    if !used.keys().all(is_of_event) {
-        log.each(|case| {
+    if !used.keys().all(is_event_property) {
+        log.for_each_case(|case| {
             for (has_value, reader) in has_newest.iter_mut().zip(&readers) {
-                if let Reader::Latest(column) | Reader::Newest(column) = reader {
-                    *has_value |= Reader::Newest(*column).read(case, 0) != 0;
+                if let PropertyReader::Latest(column) | PropertyReader::Newest(column) = reader {
+                    *has_value |= PropertyReader::Newest(*column).read(case, 0) != 0;
                 }
             }
         });
     }
 
-    let carriers = carriers(log, &readers);
-    let expected = expected(log, query);
+    let carriers = activities_with_values(log, &readers);
+    let expected = expected_properties(log, query);
     let found = used.iter().enumerate().filter_map(|(at, (property, in_filter))| {
         let name = property.key();
         if has_newest[at] || carriers[at].contains(&true) {
@@ -47,14 +47,14 @@ pub(super) fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
                 .filter(|one| one.property == property)
                 .find_map(|one| one.problem(log, &carriers[at]))
                 .filter(|_| readers[at].is_per_event())?;
-            return Some(Warning::new("missing_property", message).about(&name, *in_filter));
+            return Some(Warning::new("missing_property", message).with_subject(&name, *in_filter));
         }
 
         let message = match (property, readers[at]) {
             (Property::Event(_), _) => {
                 format!("no event in this report has the property {name}; check its name")
             }
-            (Property::Variable(_), Reader::Unknown) => {
+            (Property::Variable(_), PropertyReader::Unknown) => {
                 format!("there is no variable called {name:?}; define it in `variables`")
             }
             (Property::Variable(_), _) => {
@@ -62,13 +62,13 @@ pub(super) fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
             }
             _ => format!("no customer has the property {name}; check its name"),
         };
-        Some(Warning::new("unknown_variable", message).about(&name, *in_filter))
+        Some(Warning::new("unknown_variable", message).with_subject(&name, *in_filter))
     });
     found.collect()
 }
 
 /// A property that the query reads from the events of certain activities.
-struct Expected<'a> {
+struct ExpectedProperty<'a> {
     property: &'a Property,
     activities: Vec<bool>,
     /// The wording for such an event in the warning, such as "start event".
@@ -77,17 +77,19 @@ struct Expected<'a> {
     of_each: bool,
 }
 
-impl Expected<'_> {
+impl ExpectedProperty<'_> {
     /// `carries` says whether each activity ever has the property.
     fn problem(&self, log: &Log, carries: &[bool]) -> Option<String> {
-        let Expected { property, event, .. } = self;
+        let ExpectedProperty { property, event, .. } = self;
         let (having, lacking): (Vec<u32>, Vec<u32>) = (0..)
             .zip(&self.activities)
-            .filter(|(at, is_read)| **is_read && ![log.start(), log.end()].contains(at))
+            .filter(|(at, is_read)| {
+                **is_read && ![log.start_marker(), log.end_marker()].contains(at)
+            })
             .map(|(at, _)| at)
             .partition(|at| carries[*at as usize]);
         let lacking = log.name(*lacking.first()?);
-        let hint = if is_of_event(property) {
+        let hint = if is_event_property(property) {
             "to carry it over from an earlier event, use a variable"
         } else {
             "the variable is not set until later"
@@ -101,16 +103,16 @@ impl Expected<'_> {
     }
 }
 
-fn expected<'a>(log: &Log, query: &'a Query) -> Vec<Expected<'a>> {
-    const COUNTED: &str = "counted event";
+fn expected_properties<'a>(log: &Log, query: &'a Query) -> Vec<ExpectedProperty<'a>> {
+    const COUNTED_EVENT_LABEL: &str = "counted event";
     let names_activities = query.pivot.iter().any(|pivot| !pivot.activities.is_empty());
     let mut all = Vec::new();
     let mut expect = |properties: Vec<&'a Property>, activities: Vec<bool>, event: &str| {
-        all.extend(properties.into_iter().map(|property| Expected {
+        all.extend(properties.into_iter().map(|property| ExpectedProperty {
             property,
             activities: activities.clone(),
             event: event.to_owned(),
-            of_each: event == COUNTED && names_activities,
+            of_each: event == COUNTED_EVENT_LABEL && names_activities,
         }));
     };
 
@@ -121,21 +123,21 @@ fn expected<'a>(log: &Log, query: &'a Query) -> Vec<Expected<'a>> {
     };
 
     if let Some(pivot) = &query.pivot {
-        let properties = query.pivot_axes().filter_map(By::property).chain(shared());
+        let properties = query.pivot_axes().filter_map(GroupBy::property).chain(shared());
         let (read, event) = match &pivot.after {
-            Some(after) => (activities(log, &after.event), "credited event"),
-            None => (matching_or_all(log, &pivot.activities), COUNTED),
+            Some(after) => (accepted_activities(log, &after.event), "credited event"),
+            None => (matching_or_all(log, &pivot.activities), COUNTED_EVENT_LABEL),
         };
         // A table of paths reads a variable's newest value, whichever events it counts.
         let properties =
-            properties.filter(|property| is_of_event(property) || query.counts_events());
+            properties.filter(|property| is_event_property(property) || query.counts_events());
         expect(properties.collect(), read, event);
     }
 
     if let Some(funnel) = &query.funnel {
         let mut any_step = vec![false; log.names().len()];
         for (step, number) in funnel.steps.iter().zip(1..) {
-            let activities = activities(log, step);
+            let activities = accepted_activities(log, step);
             for (any, own) in any_step.iter_mut().zip(&activities) {
                 *any |= own;
             }
@@ -143,21 +145,21 @@ fn expected<'a>(log: &Log, query: &'a Query) -> Vec<Expected<'a>> {
             expect(tested(step, number == 1), activities, &event);
         }
 
-        let split = funnel.by.iter().filter_map(By::property);
+        let split = funnel.by.iter().filter_map(GroupBy::property);
         expect(split.collect(), any_step, "step of the funnel");
     }
 
     if let Some(cohorts) = &query.cohorts {
         if let Some(start) = &cohorts.start {
-            expect(tested(start, true), activities(log, start), "start event");
+            expect(tested(start, true), accepted_activities(log, start), "start event");
         }
         if let Some(again) = &cohorts.return_ {
-            expect(tested(again, false), activities(log, again), "return event");
+            expect(tested(again, false), accepted_activities(log, again), "return event");
         }
     }
 
     if let Some(attribution) = &query.attribution {
-        let goals = chosen(log, &query.goals);
+        let goals = named_activities(log, &query.goals);
         let touches = matching_or_all(log, &attribution.channels);
         let channel = attribution.channel.iter().collect();
         expect(channel, touches, "event before a conversion");

@@ -1,9 +1,9 @@
 //! Measures the cost of audiences in a large workspace: CPU per signal, memory, previews, computing
 //! the members, and the delay before joining an audience starts a journey.
 
-use super::resources::resident;
-use super::{Args, Page, Target, median};
-use crate::machine::cpu;
+use super::resources::resident_bytes;
+use super::{Args, ResultsTable, Target, median};
+use crate::machine::process_cpu_seconds;
 use anyhow::{Context, Result, ensure};
 use jiff::Timestamp;
 use serde_json::json;
@@ -16,14 +16,14 @@ use std::time::{Duration, Instant};
 use tokio::time::{sleep, sleep_until, timeout_at};
 
 /// The number of customers who receive the measured signals.
-const ACTIVE: u64 = 10_000;
-const IN_FLIGHT: usize = 256;
-const WITHIN: Duration = Duration::from_secs(1_800);
+const ACTIVE_CUSTOMERS: u64 = 10_000;
+const MAX_IN_FLIGHT: usize = 256;
+const WAIT_TIMEOUT: Duration = Duration::from_secs(1_800);
 /// How long to measure the baseline latency.
-const CALM: Duration = Duration::from_secs(5);
+const BASELINE_TIME: Duration = Duration::from_secs(5);
 
 /// A journey with one short timer.
-const TIMER: &str = "
+const TIMER_JOURNEY: &str = "
 journey: timer
 entry: [{ on: t.armed }]
 stages:
@@ -31,11 +31,11 @@ stages:
   - { stage: fired, end: done }
 ";
 
-pub(super) async fn run(args: &Args, page: &mut Page) -> Result<()> {
+pub(super) async fn run(args: &Args, page: &mut ResultsTable) -> Result<()> {
     let mut servers = Vec::new();
     for setup in args.builds().into_iter().rev() {
         let server = Server::start(setup).await?;
-        for journey in [JOURNEY, TIMER] {
+        for journey in [JOURNEY, TIMER_JOURNEY] {
             server.client()?.publish(journey, "trial").await?;
         }
         let customers = (0..args.executions).map(|n| {
@@ -47,16 +47,16 @@ pub(super) async fn run(args: &Args, page: &mut Page) -> Result<()> {
     }
     let ours = &servers[0];
     sleep(Duration::from_secs(args.idle)).await;
-    let without = resident(ours)?;
-    sweep(ours, args.executions, page).await?;
+    let without = resident_bytes(ours)?;
+    measure_sweep(ours, args.executions, page).await?;
     sleep(Duration::from_secs(args.idle)).await;
-    let bytes = (resident(ours)? - without) / args.executions as f64;
+    let bytes = (resident_bytes(ours)? - without) / args.executions as f64;
     let what = "A customer in ten audiences: additional bytes of memory";
     page.row(what, &[bytes], Target::AtMost(150.0))?;
-    signals(args, &servers, page).await?;
-    preview(ours, page).await?;
-    due_together(ours, args.executions.div_ceil(10), page).await?;
-    notice(args, page).await
+    measure_signal_cost(args, &servers, page).await?;
+    measure_preview(ours, page).await?;
+    measure_simultaneous_joins(ours, args.executions.div_ceil(10), page).await?;
+    measure_entry_delay(args, page).await
 }
 
 fn tick(customer: u64) -> Signal {
@@ -70,18 +70,18 @@ async fn send_all(
     signals: impl Iterator<Item = Result<Signal, sojourn_client::Error>>,
 ) -> Result<f64> {
     let client = server.client()?.with_deadline(DEADLINE_MAX);
-    let before = cpu(server.process())?;
+    let before = process_cpu_seconds(server.process())?;
     let mut count = 0.0;
     let mut signals = signals.fuse();
     let mut pending = VecDeque::new();
     loop {
-        while pending.len() < IN_FLIGHT
+        while pending.len() < MAX_IN_FLIGHT
             && let Some(signal) = signals.next()
         {
             pending.push_back(client.enqueue(signal?).await?);
         }
         let Some(oldest) = pending.pop_front() else {
-            return Ok((cpu(server.process())? - before) * 1e6 / count);
+            return Ok((process_cpu_seconds(server.process())? - before) * 1e6 / count);
         };
         let outcome = oldest.await?;
         ensure!(matches!(outcome, Outcome::Done(_)), "{outcome:?}");
@@ -98,7 +98,7 @@ async fn put(client: &Client, name: &str, when: &str) -> Result<()> {
 
 /// Waits until an audience is ready and has this many members.
 async fn until_members(client: &Client, name: &str, members: u64) -> Result<()> {
-    until("the audience has its members", WITHIN, async || {
+    until("the audience has its members", WAIT_TIMEOUT, async || {
         let found = client.audience(name).await?.audience;
         Ok(found
             .filter(|a| a.state() == wire::AudienceState::Ready && a.members == members)
@@ -124,11 +124,11 @@ async fn watch_timers(client: Client, latest: &mut Duration) -> Result<()> {
 
 /// Runs `work` while sending 200 signals per second. Adds rows for its rate and its effect on
 /// signals and timers.
-async fn beside_signals(
+async fn measure_under_signal_load(
     what: &str,
     changes: u64,
     server: &Server,
-    page: &mut Page,
+    page: &mut ResultsTable,
     work: impl AsyncFnOnce() -> Result<()>,
 ) -> Result<()> {
     let plan = Plan {
@@ -140,7 +140,7 @@ async fn beside_signals(
     };
     let load = Load::start(server.client()?, plan);
     let calm = Instant::now();
-    sleep(CALM).await;
+    sleep(BASELINE_TIME).await;
 
     let start = Instant::now();
     let mut lateness = Duration::ZERO;
@@ -167,7 +167,7 @@ async fn beside_signals(
 }
 
 /// Saves 90 audiences that nobody is in, and then ten that every customer joins.
-async fn sweep(server: &Server, customers: u64, page: &mut Page) -> Result<()> {
+async fn measure_sweep(server: &Server, customers: u64, page: &mut ResultsTable) -> Result<()> {
     let client = server.client()?.with_deadline(DEADLINE_MAX);
     for n in 0..45 {
         let plan = format!("plan_{n}");
@@ -176,7 +176,7 @@ async fn sweep(server: &Server, customers: u64, page: &mut Page) -> Result<()> {
         put(&client, &recent, &format!("happened(shop.{recent}, 30d)")).await?;
     }
     let what = format!("{customers} customers join ten of 100 new audiences");
-    beside_signals(&what, customers, server, page, async || {
+    measure_under_signal_load(&what, customers, server, page, async || {
         for n in 0..10 {
             let when = format!("customer.score > {n}");
             put(&client, &format!("score_{n}"), &when).await?;
@@ -188,8 +188,12 @@ async fn sweep(server: &Server, customers: u64, page: &mut Page) -> Result<()> {
 
 /// Measures the CPU cost of signals with 100 audiences. The `--against` build's server has none,
 /// and provides the baseline.
-async fn signals(args: &Args, servers: &[Server], page: &mut Page) -> Result<()> {
-    let active = ACTIVE.min(args.executions);
+async fn measure_signal_cost(
+    args: &Args,
+    servers: &[Server],
+    page: &mut ResultsTable,
+) -> Result<()> {
+    let active = ACTIVE_CUSTOMERS.min(args.executions);
     for (what, attribute, target) in
         [("touches no audience", "visits", 1.02), ("touches ten audiences", "score", 1.25)]
     {
@@ -209,7 +213,7 @@ async fn signals(args: &Args, servers: &[Server], page: &mut Page) -> Result<()>
     Ok(())
 }
 
-async fn preview(server: &Server, page: &mut Page) -> Result<()> {
+async fn measure_preview(server: &Server, page: &mut ResultsTable) -> Result<()> {
     let client = server.client()?.with_deadline(DEADLINE_MAX);
     let text = "audience: draft\nwhen: customer.plan == 'pro' && customer.group < 5\n";
     let start = Instant::now();
@@ -227,26 +231,30 @@ async fn preview(server: &Server, page: &mut Page) -> Result<()> {
 
 /// Measures a tenth of the customers joining a time-based audience at the same instant. That
 /// instant is far enough ahead for the audience's initial computation to finish first.
-async fn due_together(server: &Server, members: u64, page: &mut Page) -> Result<()> {
+async fn measure_simultaneous_joins(
+    server: &Server,
+    members: u64,
+    page: &mut ResultsTable,
+) -> Result<()> {
     let client = server.client()?.with_deadline(DEADLINE_MAX);
-    let lead = 3 * CALM + Duration::from_micros(members * 750);
+    let lead = 3 * BASELINE_TIME + Duration::from_micros(members * 750);
     let due = Instant::now() + lead;
     let at = Timestamp::now() + lead;
     let when = format!("customer.group == 0 && now > timestamp(\"{at:.3}\")");
     put(&client, "later", &when).await?;
-    let calm = tokio::time::Instant::from_std(due) - CALM;
+    let calm = tokio::time::Instant::from_std(due) - BASELINE_TIME;
     timeout_at(calm, until_members(&client, "later", 0))
         .await
         .context("the sweep was not done in time")??;
     sleep_until(calm).await;
     let what = format!("{members} memberships change at one moment");
     let work = async || until_members(&client, "later", members).await;
-    beside_signals(&what, members, server, page, work).await
+    measure_under_signal_load(&what, members, server, page, work).await
 }
 
 /// Measures how late an idle node starts a journey for a new audience member, counted from the end
 /// of the audience's `settle` period.
-async fn notice(args: &Args, page: &mut Page) -> Result<()> {
+async fn measure_entry_delay(args: &Args, page: &mut ResultsTable) -> Result<()> {
     let server = Server::start(args.cluster.setup()).await?;
     let client = server.client()?;
     put(&client, "pro", "customer.plan == \"pro\"").await?;
@@ -260,7 +268,7 @@ async fn notice(args: &Args, page: &mut Page) -> Result<()> {
         let joins = tick(n).attributes(&json!({ "plan": "pro" }))?;
         client.send(joins).await?;
         sleep_until(due.into()).await;
-        until("the journey starts", WITHIN, async || {
+        until("the journey starts", WAIT_TIMEOUT, async || {
             let counted = cli.json(&["execution", "count"]).await?;
             Ok((counted["count"] == n).then_some(()))
         })

@@ -1,7 +1,7 @@
 //! Runs `sojourn bench signals` against the nodes of one build.
 
 use super::{Args, median};
-use crate::machine::cpu;
+use crate::machine::process_cpu_seconds;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use sojourn_chaos_tests::cli::Cli;
@@ -10,7 +10,7 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use std::time::Duration;
 
 /// A cluster that runs one of the builds being measured.
-pub(super) struct Subject {
+pub(super) struct MeasuredCluster {
     pub cluster: Cluster,
     pub cli: Cli,
 }
@@ -27,29 +27,29 @@ pub(super) struct Round {
     pub echo: f64,
 }
 
-impl Subject {
+impl MeasuredCluster {
     /// Starts nodes with access control and identifier linking turned off.
-    pub async fn plain(nodes: usize, setup: Setup) -> Result<Subject> {
+    pub async fn start_plain(nodes: usize, setup: Setup) -> Result<MeasuredCluster> {
         let cluster = Cluster::start(nodes, setup).await?;
         let cli = cluster.commands();
-        Ok(Subject { cluster, cli })
+        Ok(MeasuredCluster { cluster, cli })
     }
 
     /// Starts nodes that run as in production, with access control and linking.
-    pub async fn start(nodes: usize, setup: Setup) -> Result<Subject> {
-        let mut subject = Subject::plain(nodes, setup).await?;
+    pub async fn start(nodes: usize, setup: Setup) -> Result<MeasuredCluster> {
+        let mut subject = MeasuredCluster::start_plain(nodes, setup).await?;
         let linking = ["identity", "put", "bench_id", "visitor"];
-        subject.cli.ends(0, &linking).await?;
+        subject.cli.expect_exit(0, &linking).await?;
         let token = crate::access::enable(subject.cluster.node(0), "admin").await?;
         subject.cli = subject.cli.with_token(token);
         Ok(subject)
     }
 
     /// Starts a cluster for each build being measured.
-    pub async fn all(args: &Args, nodes: usize) -> Result<Vec<Subject>> {
+    pub async fn start_for_each_build(args: &Args, nodes: usize) -> Result<Vec<MeasuredCluster>> {
         let mut subjects = Vec::new();
         for setup in args.builds() {
-            subjects.push(Subject::start(nodes, setup).await?);
+            subjects.push(MeasuredCluster::start(nodes, setup).await?);
         }
         Ok(subjects)
     }
@@ -62,7 +62,11 @@ impl Subject {
 
     /// The total CPU time of the running nodes, in seconds.
     pub fn cpu(&self) -> Result<f64> {
-        self.cluster.running().into_iter().map(|n| cpu(self.cluster.node(n).process())).sum()
+        self.cluster
+            .running()
+            .into_iter()
+            .map(|n| process_cpu_seconds(self.cluster.node(n).process()))
+            .sum()
     }
 
     /// Waits until each node uses less than a tenth of a core, for at most ten seconds.
@@ -111,7 +115,7 @@ pub(super) struct Rounds(Vec<Vec<Round>>);
 
 impl Rounds {
     /// Runs the rounds, alternating between the builds so that machine noise affects them equally.
-    pub async fn measure(args: &Args, subjects: &[Subject], flags: &str) -> Result<Rounds> {
+    pub async fn measure(args: &Args, subjects: &[MeasuredCluster], flags: &str) -> Result<Rounds> {
         let mut all: Vec<Vec<Round>> = subjects.iter().map(|_| Vec::new()).collect();
         for _ in 0..args.rounds {
             for (subject, rounds) in subjects.iter().zip(&mut all) {
@@ -122,7 +126,7 @@ impl Rounds {
     }
 
     /// The median for each build.
-    pub fn of(&self, value: impl Fn(&Round) -> f64) -> Vec<f64> {
+    pub fn medians_by(&self, value: impl Fn(&Round) -> f64) -> Vec<f64> {
         let of_build = |rounds: &Vec<Round>| median(rounds.iter().map(&value));
         self.0.iter().map(of_build).collect()
     }

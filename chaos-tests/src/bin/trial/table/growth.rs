@@ -1,19 +1,22 @@
 //! How the cost of a signal changes with the length of a customer's history, and the numbers of
 //! journeys and stages.
 
-use super::bench::Subject;
-use super::rates::STREAMED;
-use super::{Args, Page, Target};
-use crate::machine::cpu;
+use super::bench::MeasuredCluster;
+use super::rates::STREAMED_FLAGS;
+use super::{Args, ResultsTable, Target};
+use crate::machine::process_cpu_seconds;
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::process::Server;
 use sojourn_client::{Outcome, Signal};
 
-pub(super) async fn run(args: &Args, page: &mut Page) -> Result<()> {
+pub(super) async fn run(args: &Args, page: &mut ResultsTable) -> Result<()> {
     for (what, times) in [
-        ("after 10000 signals of a customer, as a multiple of that after 10", history(args).await?),
-        ("with 1000 journeys, as a multiple of that with one", journeys(args).await?),
-        ("with 500 stages, as a multiple of that with 5", stages(args).await?),
+        (
+            "after 10000 signals of a customer, as a multiple of that after 10",
+            measure_history_growth(args).await?,
+        ),
+        ("with 1000 journeys, as a multiple of that with one", measure_journey_growth(args).await?),
+        ("with 500 stages, as a multiple of that with 5", measure_stage_growth(args).await?),
     ] {
         page.row(&format!("CPU per signal {what}"), &[times], Target::AtMost(1.2))?;
     }
@@ -21,9 +24,9 @@ pub(super) async fn run(args: &Args, page: &mut Page) -> Result<()> {
 }
 
 /// Sends one customer signals that each cause a transition. Returns the CPU seconds per 10,000.
-async fn of_one(server: &Server, numbers: std::ops::Range<u32>) -> Result<f64> {
+async fn measure_one_customer(server: &Server, numbers: std::ops::Range<u32>) -> Result<f64> {
     let client = server.client()?;
-    let before = cpu(server.process())?;
+    let before = process_cpu_seconds(server.process())?;
     let count = numbers.len();
     let mut pending = Vec::with_capacity(count);
     for number in numbers {
@@ -36,21 +39,21 @@ async fn of_one(server: &Server, numbers: std::ops::Range<u32>) -> Result<f64> {
         let answer = answer.await?;
         ensure!(matches!(answer, Outcome::Done(_)), "{answer:?}");
     }
-    Ok((cpu(server.process())? - before) / count as f64 * 1e4)
+    Ok((process_cpu_seconds(server.process())? - before) / count as f64 * 1e4)
 }
 
-async fn history(args: &Args) -> Result<f64> {
+async fn measure_history_growth(args: &Args) -> Result<f64> {
     let server = Server::start(args.cluster.setup()).await?;
-    server.client()?.publish(&ring(2), "trial").await?;
-    of_one(&server, 0..10).await?;
-    let short = of_one(&server, 10..2_010).await?;
-    of_one(&server, 2_010..10_000).await?;
-    let long = of_one(&server, 10_000..12_000).await?;
+    server.client()?.publish(&ring_journey(2), "trial").await?;
+    measure_one_customer(&server, 0..10).await?;
+    let short = measure_one_customer(&server, 10..2_010).await?;
+    measure_one_customer(&server, 2_010..10_000).await?;
+    let long = measure_one_customer(&server, 10_000..12_000).await?;
     Ok(long / short)
 }
 
 /// The benchmark's journey with this many stages, connected in a ring.
-fn ring(stages: usize) -> String {
+fn ring_journey(stages: usize) -> String {
     let head = "journey: bench\nidentify_by: [bench_id]\nentry: [{ on: bench.start }]\nstages:\n";
     let stage = |n: usize| {
         let next = (n + 1) % stages;
@@ -59,10 +62,10 @@ fn ring(stages: usize) -> String {
     head.to_owned() + &(0..stages).map(stage).collect::<String>()
 }
 
-async fn journeys(args: &Args) -> Result<f64> {
-    let subject = Subject::plain(1, args.cluster.setup()).await?;
+async fn measure_journey_growth(args: &Args) -> Result<f64> {
+    let subject = MeasuredCluster::start_plain(1, args.cluster.setup()).await?;
     let client = subject.cluster.client()?;
-    let one = subject.round(args.seconds, STREAMED).await?.cpu;
+    let one = subject.round(args.seconds, STREAMED_FLAGS).await?.cpu;
     for n in 1..1_000 {
         let text = format!(
             "journey: other_{n}\nentry: [{{ on: other.start.{n} }}]\nstages:\n  - stage: one\n    transitions: [{{ to: two, on: \
@@ -70,15 +73,15 @@ async fn journeys(args: &Args) -> Result<f64> {
         );
         client.publish(&text, "trial").await?;
     }
-    Ok(subject.round(args.seconds, STREAMED).await?.cpu / one)
+    Ok(subject.round(args.seconds, STREAMED_FLAGS).await?.cpu / one)
 }
 
-async fn stages(args: &Args) -> Result<f64> {
+async fn measure_stage_growth(args: &Args) -> Result<f64> {
     let mut costs = Vec::new();
     for count in [5, 500] {
-        let subject = Subject::plain(1, args.cluster.setup()).await?;
-        subject.cluster.client()?.publish(&ring(count), "trial").await?;
-        costs.push(subject.round(args.seconds, STREAMED).await?.cpu);
+        let subject = MeasuredCluster::start_plain(1, args.cluster.setup()).await?;
+        subject.cluster.client()?.publish(&ring_journey(count), "trial").await?;
+        costs.push(subject.round(args.seconds, STREAMED_FLAGS).await?.cpu);
     }
     Ok(costs[1] / costs[0])
 }

@@ -1,8 +1,8 @@
 //! Imports of new customers: plain, with two identifiers, and into a journey with `at_most`.
 
-use super::bench::Subject;
-use super::resources::peak;
-use super::{Args, Page, Target, size};
+use super::bench::MeasuredCluster;
+use super::resources::peak_resident_bytes;
+use super::{Args, ResultsTable, Target, cluster_size_label};
 use anyhow::{Context, Result, ensure};
 use std::io::{BufWriter, Write};
 use std::ops::Range;
@@ -29,12 +29,12 @@ stages:
 }
 
 /// A CSV file with one row for each customer.
-pub(super) struct People {
+pub(super) struct CustomerFile {
     file: NamedTempFile,
 }
 
 /// The result of an import.
-struct Imported {
+struct ImportMetrics {
     /// Rows per second.
     rate: f64,
     /// Microseconds of all nodes' CPU per row, including the work that immediately follows the
@@ -42,9 +42,9 @@ struct Imported {
     cpu: f64,
 }
 
-impl People {
+impl CustomerFile {
     /// Each row has two identifiers, four attributes and two data fields, of which `when` is one.
-    pub fn write(numbers: Range<u32>, when: &str) -> Result<People> {
+    pub fn write(numbers: Range<u32>, when: &str) -> Result<CustomerFile> {
         let file = NamedTempFile::with_suffix(".csv")?;
         let mut out = BufWriter::new(file.as_file());
         writeln!(out, "email,user_id,name,city,plan,country,product,when")?;
@@ -61,31 +61,36 @@ impl People {
         }
         out.flush()?;
         drop(out);
-        Ok(People { file })
+        Ok(CustomerFile { file })
     }
 
     /// Imports each row as a signal of type `kind`, passing `flags` to `signal import`.
-    pub async fn import(&self, subject: &Subject, kind: &str, flags: &[&str]) -> Result<()> {
+    pub async fn import(
+        &self,
+        subject: &MeasuredCluster,
+        kind: &str,
+        flags: &[&str],
+    ) -> Result<()> {
         let path = self.file.path().to_str().context("the path is not UTF-8")?;
         let mut words = vec!["signal", "import", path, "--type-const", kind];
         words.extend(["--source", "trial", "--customer", "email=email"]);
         words.extend(["--attributes", "name,city,plan,country"]);
         words.extend(["--data", "product,when", "--no-resume", "--yes"]);
         words.extend(flags);
-        subject.cli.ends(0, &words).await.map(drop)
+        subject.cli.expect_exit(0, &words).await.map(drop)
     }
 }
 
 /// Publishes a journey, and imports these customers into it.
-async fn enter(
-    subject: &Subject,
+async fn import_into_journey(
+    subject: &MeasuredCluster,
     (name, entry): (&str, &str),
     numbers: Range<u32>,
     flags: &[&str],
-) -> Result<Imported> {
+) -> Result<ImportMetrics> {
     subject.publish(&journey(name, entry)).await?;
     let rows = numbers.len() as u64;
-    let people = People::write(numbers, "today")?;
+    let people = CustomerFile::write(numbers, "today")?;
     let kind = format!("{name}.opened");
     let before = subject.cpu()?;
     let begun = Instant::now();
@@ -95,43 +100,51 @@ async fn enter(
     let cpu = (subject.cpu()? - before) * 1e6 / rows as f64;
     let active = subject.cluster.client()?.report(name, None).await?.active;
     ensure!(active == rows, "{active} of {rows} rows entered {name}");
-    Ok(Imported { rate, cpu })
+    Ok(ImportMetrics { rate, cpu })
 }
 
-pub(super) async fn plain(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
+pub(super) async fn measure_plain_import(
+    args: &Args,
+    nodes: usize,
+    page: &mut ResultsTable,
+) -> Result<()> {
     let rows = args.rows.unwrap_or(200_000);
     let job = async |setup| {
-        let subject = Subject::plain(nodes, setup).await?;
-        let imported = enter(&subject, ("cart", ""), 0..rows, &[]).await?;
-        let mib = subject.mean(peak)? / f64::from(1 << 20);
+        let subject = MeasuredCluster::start_plain(nodes, setup).await?;
+        let imported = import_into_journey(&subject, ("cart", ""), 0..rows, &[]).await?;
+        let mib = subject.mean(peak_resident_bytes)? / f64::from(1 << 20);
         Ok([imported.rate, imported.cpu, mib])
     };
     let [rate, cpu, mib] = args.alternate(job).await?;
-    let what = format!("{}, importing {rows} new customers: rows/s", size(nodes));
+    let what = format!("{}, importing {rows} new customers: rows/s", cluster_size_label(nodes));
     page.row(&what, &rate, Target::None)?;
     page.row("The same, µs of CPU per row", &cpu, Target::None)?;
     let target = Target::RatioAtMost(0.6).if_single(nodes);
     page.row("The same, a node's peak memory in MiB", &mib, target)
 }
 
-pub(super) async fn identifiers(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
+pub(super) async fn measure_linked_import(
+    args: &Args,
+    nodes: usize,
+    page: &mut ResultsTable,
+) -> Result<()> {
     let rows = args.rows.unwrap_or(ROWS);
     let job = async |setup| {
-        let subject = Subject::plain(nodes, setup).await?;
+        let subject = MeasuredCluster::start_plain(nodes, setup).await?;
         let linking = ["identity", "put", "email", "user_id"];
-        subject.cli.ends(0, &linking).await?;
-        let one = enter(&subject, ("one", ""), 0..rows, &[]).await?;
+        subject.cli.expect_exit(0, &linking).await?;
+        let one = import_into_journey(&subject, ("one", ""), 0..rows, &[]).await?;
         let second = ["--customer", "user_id=user_id"];
-        let two = enter(&subject, ("two", ""), rows..2 * rows, &second).await?;
+        let two = import_into_journey(&subject, ("two", ""), rows..2 * rows, &second).await?;
         let last = 2 * rows - 1;
         let show = ["customer", "show", &format!("user_id=u{last}")];
-        let shown = subject.cli.ends(0, &show).await?;
+        let shown = subject.cli.expect_exit(0, &show).await?;
         let is_linked = shown.contains(&format!("customer{last}@example.org"));
         ensure!(is_linked, "the last row was not linked: {shown}");
         Ok([two.cpu, two.cpu / one.cpu, two.rate])
     };
     let [cpu, times, rate] = args.alternate(job).await?;
-    let size = size(nodes);
+    let size = cluster_size_label(nodes);
     let what = format!("{size}, importing {rows} new customers with two identifiers: rows/s");
     page.row(&what, &rate, Target::None)?;
     let target = Target::RatioAtMost(0.5).if_single(nodes);
@@ -140,18 +153,22 @@ pub(super) async fn identifiers(args: &Args, nodes: usize, page: &mut Page) -> R
     page.row(what, &times, Target::None)
 }
 
-pub(super) async fn capped(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
+pub(super) async fn measure_capped_import(
+    args: &Args,
+    nodes: usize,
+    page: &mut ResultsTable,
+) -> Result<()> {
     let rows = args.rows.unwrap_or(ROWS);
     // The cap is high enough that no row is refused.
     let cap = format!(", at_most: {}", 5 * rows);
     let job = async |setup| {
-        let subject = Subject::plain(nodes, setup).await?;
-        let free = enter(&subject, ("free", ""), 0..rows, &[]).await?;
-        let capped = enter(&subject, ("capped", &cap), rows..2 * rows, &[]).await?;
+        let subject = MeasuredCluster::start_plain(nodes, setup).await?;
+        let free = import_into_journey(&subject, ("free", ""), 0..rows, &[]).await?;
+        let capped = import_into_journey(&subject, ("capped", &cap), rows..2 * rows, &[]).await?;
         Ok([capped.rate, capped.rate / free.rate])
     };
     let [rate, share] = args.alternate(job).await?;
-    let size = size(nodes);
+    let size = cluster_size_label(nodes);
     let what = format!("{size}, importing {rows} rows into a journey with `at_most`: rows/s");
     page.row(&what, &rate, Target::None)?;
     let what = "The same, as a share of the rate without it";

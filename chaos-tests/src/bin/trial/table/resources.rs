@@ -1,7 +1,7 @@
 //! Memory, idle CPU, and recovery from a crash.
 
-use super::bench::Subject;
-use super::{Args, Page, Target, medians, size};
+use super::bench::MeasuredCluster;
+use super::{Args, ResultsTable, Target, cluster_size_label, medians};
 use crate::gaps;
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
@@ -10,15 +10,15 @@ use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 
 /// How long to watch idle nodes.
-const WATCHED: Duration = Duration::from_secs(20);
+const IDLE_OBSERVATION_TIME: Duration = Duration::from_secs(20);
 
 /// A server's resident memory, in bytes.
-pub(super) fn resident(server: &Server) -> Result<f64> {
+pub(super) fn resident_bytes(server: &Server) -> Result<f64> {
     bytes(server, "VmRSS:")
 }
 
 /// The most resident memory that a server has had, in bytes.
-pub(super) fn peak(server: &Server) -> Result<f64> {
+pub(super) fn peak_resident_bytes(server: &Server) -> Result<f64> {
     bytes(server, "VmHWM:")
 }
 
@@ -33,20 +33,24 @@ fn bytes(server: &Server, field: &str) -> Result<f64> {
     Ok(kib * 1024.0)
 }
 
-pub(super) async fn memory(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
+pub(super) async fn measure_memory(
+    args: &Args,
+    nodes: usize,
+    page: &mut ResultsTable,
+) -> Result<()> {
     let count = args.executions.to_string();
     // Create the executions on one build at a time. Each cluster then idles for the same time
     // before its memory is read.
     let turns = Mutex::new(());
-    let fill = async |setup| -> Result<(Subject, f64)> {
+    let fill = async |setup| -> Result<(MeasuredCluster, f64)> {
         let turn = turns.lock().await;
-        let subject = Subject::plain(nodes, setup).await?;
-        let empty = subject.mean(resident)?;
+        let subject = MeasuredCluster::start_plain(nodes, setup).await?;
+        let empty = subject.mean(resident_bytes)?;
         let create = ["bench", "executions", "--count", &count];
-        subject.cli.ends(0, &create).await?;
+        subject.cli.expect_exit(0, &create).await?;
         drop(turn);
         tokio::time::sleep(Duration::from_secs(args.idle)).await;
-        let bytes = (subject.mean(resident)? - empty) / args.executions as f64;
+        let bytes = (subject.mean(resident_bytes)? - empty) / args.executions as f64;
         Ok((subject, bytes))
     };
     let mut subjects = try_join_all(args.builds().into_iter().map(&fill)).await?;
@@ -62,32 +66,33 @@ pub(super) async fn memory(args: &Args, nodes: usize, page: &mut Page) -> Result
     for _ in 0..args.rounds {
         for ((subject, _), starts) in subjects.iter_mut().zip(&mut starts) {
             let begun = Instant::now();
-            subject.cluster.again(last).await?;
+            subject.cluster.restart(last).await?;
             starts.push(begun.elapsed().as_secs_f64());
             subject.cluster.kill(last)?;
         }
     }
 
-    let size = size(nodes);
+    let size = cluster_size_label(nodes);
     let what = format!("{size}, {count} idle executions: bytes of a node's memory for each");
     page.row(&what, &bytes, Target::NO_WORSE)?;
     let what = "The same, seconds for a node to start after `kill -9`";
     page.row(what, &medians(starts), Target::NO_WORSE)
 }
 
-pub(super) async fn idle(args: &Args, page: &mut Page) -> Result<()> {
-    let subjects = Subject::all(args, 3).await?;
+pub(super) async fn measure_idle_nodes(args: &Args, page: &mut ResultsTable) -> Result<()> {
+    let subjects = MeasuredCluster::start_for_each_build(args, 3).await?;
     tokio::time::sleep(Duration::from_secs(args.idle)).await;
-    let cpu = || -> Result<Vec<f64>> { subjects.iter().map(Subject::cpu).collect() };
+    let cpu = || -> Result<Vec<f64>> { subjects.iter().map(MeasuredCluster::cpu).collect() };
     let before = cpu()?;
-    tokio::time::sleep(WATCHED).await;
-    let percent =
-        |(after, before): (f64, f64)| (after - before) / 3.0 / WATCHED.as_secs_f64() * 100.0;
+    tokio::time::sleep(IDLE_OBSERVATION_TIME).await;
+    let percent = |(after, before): (f64, f64)| {
+        (after - before) / 3.0 / IDLE_OBSERVATION_TIME.as_secs_f64() * 100.0
+    };
     let idle: Vec<f64> = cpu()?.into_iter().zip(before).map(percent).collect();
     page.row("Each of 3 idle nodes: % of a core", &idle, Target::None)
 }
 
-pub(super) async fn failover(args: &Args, page: &mut Page) -> Result<()> {
+pub(super) async fn measure_failover(args: &Args, page: &mut ResultsTable) -> Result<()> {
     let mut middle = Vec::new();
     let mut worst = Vec::new();
     for setup in args.builds() {

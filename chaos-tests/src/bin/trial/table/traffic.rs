@@ -1,15 +1,19 @@
 //! Measures realistic traffic: fixed rates, passivated customers, bursts of timers and linked
 //! identifiers.
 
-use super::bench::Subject;
-use super::imports::People;
-use super::rates::STREAMED;
-use super::{Args, Page, Target, median, size};
+use super::bench::MeasuredCluster;
+use super::imports::CustomerFile;
+use super::rates::STREAMED_FLAGS;
+use super::{Args, ResultsTable, Target, cluster_size_label, median};
 use crate::{cost, timers};
 use anyhow::{Result, bail};
 
-pub(super) async fn latency(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
-    let subjects = Subject::all(args, nodes).await?;
+pub(super) async fn measure_latency(
+    args: &Args,
+    nodes: usize,
+    page: &mut ResultsTable,
+) -> Result<()> {
+    let subjects = MeasuredCluster::start_for_each_build(args, nodes).await?;
     for rate in &args.rates {
         let flags = format!("--open {rate} --no-echo");
         let mut p50 = Vec::new();
@@ -19,7 +23,7 @@ pub(super) async fn latency(args: &Args, nodes: usize, page: &mut Page) -> Resul
             p50.push(round.p50_ms);
             p99.push(round.p99_ms);
         }
-        let size = size(nodes);
+        let size = cluster_size_label(nodes);
         let seconds = args.sustain;
         let what = format!("{size}, {rate} unary signals/s for {seconds} s: p50 in ms");
         page.row(&what, &p50, Target::None)?;
@@ -28,14 +32,14 @@ pub(super) async fn latency(args: &Args, nodes: usize, page: &mut Page) -> Resul
     Ok(())
 }
 
-pub(super) async fn cold(args: &Args, page: &mut Page) -> Result<()> {
+pub(super) async fn measure_cold_traffic(args: &Args, page: &mut ResultsTable) -> Result<()> {
     // `bench signals` begins by starting an execution for every customer, so each measurement needs
     // a fresh node. The rounds are longer than usual so that they include checkpoints.
     let seconds = 3 * args.seconds;
-    let flags = format!("{STREAMED} --customers {}", args.executions);
+    let flags = format!("{STREAMED_FLAGS} --customers {}", args.executions);
     let job = async |setup| {
-        let subject = Subject::start(1, setup).await?;
-        let warm = subject.round(seconds, STREAMED).await?;
+        let subject = MeasuredCluster::start(1, setup).await?;
+        let warm = subject.round(seconds, STREAMED_FLAGS).await?;
         let cold = subject.round(seconds, &flags).await?;
         Ok([cold.cpu, cold.cpu / warm.cpu])
     };
@@ -46,7 +50,11 @@ pub(super) async fn cold(args: &Args, page: &mut Page) -> Result<()> {
     page.row(what, &times, Target::None)
 }
 
-pub(super) async fn timers(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
+pub(super) async fn measure_timer_burst(
+    args: &Args,
+    nodes: usize,
+    page: &mut ResultsTable,
+) -> Result<()> {
     let rows = args.rows.unwrap_or(100_000);
     let burst = timers::Args {
         timers: rows as usize,
@@ -56,12 +64,12 @@ pub(super) async fn timers(args: &Args, nodes: usize, page: &mut Page) -> Result
     };
 
     let job = async |setup| {
-        let subject = Subject::plain(nodes, setup).await?;
+        let subject = MeasuredCluster::start_plain(nodes, setup).await?;
         let create = async |when: &str| {
-            let people = People::write(0..rows, when)?;
+            let people = CustomerFile::write(0..rows, when)?;
             people.import(&subject, "t.now", &[]).await
         };
-        let fired = timers::together(&subject.cluster.client()?, &burst, create).await?;
+        let fired = timers::run_timer_burst(&subject.cluster.client()?, &burst, create).await?;
         let seconds = fired.took.as_secs_f64();
         let (p50, p99) = fired.latency;
         Ok([
@@ -73,7 +81,7 @@ pub(super) async fn timers(args: &Args, nodes: usize, page: &mut Page) -> Result
     };
 
     let [seconds, rate, p50, p99] = args.alternate(job).await?;
-    let size = size(nodes);
+    let size = cluster_size_label(nodes);
     let what = format!("{size}, {rows} timers due together: seconds until all have fired");
     page.row(&what, &seconds, Target::RatioAtMost(0.6).if_single(nodes))?;
     page.row("The same, timers/s", &rate, Target::None)?;
@@ -82,7 +90,7 @@ pub(super) async fn timers(args: &Args, nodes: usize, page: &mut Page) -> Result
     page.row("The same, p99 of signals meanwhile in ms", &p99, Target::None)
 }
 
-pub(super) async fn links(args: &Args, page: &mut Page) -> Result<()> {
+pub(super) async fn measure_linking_cost(args: &Args, page: &mut ResultsTable) -> Result<()> {
     let measured = cost::measure(&cost::Args {
         against: args.against.clone(),
         signals: 10_000,

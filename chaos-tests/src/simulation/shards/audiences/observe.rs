@@ -2,7 +2,8 @@
 
 use super::{DEFINITIONS, WORKSPACE, text};
 use crate::invariants::simulation::audiences::{
-    self as invariants, Condition, Definition, Entry, Observed, Person, Raised, Sent,
+    self as invariants, Condition, Definition, Entry, ObservedAudiences, Person, RaisedSignal,
+    SentSignal,
 };
 use crate::simulation::Simulation;
 use crate::simulation::shards::catalog::Catalog;
@@ -11,7 +12,7 @@ use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_engine::shard::replica::customer::CustomerState;
-use sojourn_journey::customers::audience::{Key, notice_of};
+use sojourn_journey::customers::audience::{AudienceKey, parse_notice_type};
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
@@ -24,7 +25,7 @@ use std::sync::Arc;
 
 /// How long a membership update may be overdue, in microseconds. This allows for one retry, which
 /// comes after a second.
-const GRACE: i64 = 1_500_000;
+const UPDATE_GRACE_MICROS: i64 = 1_500_000;
 
 /// Reads a shard's customer records in the audience workspace, with the hashes of their keys.
 fn records(shard: &Shard) -> Result<Vec<(u64, CustomerState)>, ReadError> {
@@ -60,8 +61,8 @@ fn entry(decision: &Decision, catalog: &Catalog) -> Option<Entry> {
 
     match &decision.cause {
         Cause::Signal(signal) if is_internal(&signal.r#type) => {
-            let audience = notice_of(&signal.r#type);
-            Some(Entry::Raised(Raised {
+            let audience = parse_notice_type(&signal.r#type);
+            Some(Entry::Raised(RaisedSignal {
                 id: signal.id.clone(),
                 kind: signal.r#type.clone(),
                 at: decision.at,
@@ -75,7 +76,7 @@ fn entry(decision: &Decision, catalog: &Catalog) -> Option<Entry> {
             let data = json(&signal.data).unwrap_or_default();
             let attributes = json(&signal.attributes).unwrap_or_default();
             let renews = attributes["renews"].as_str();
-            Some(Entry::Sent(Sent {
+            Some(Entry::Sent(SentSignal {
                 kind: signal.r#type.clone(),
                 at: decision.occurred,
                 amount: data["amount"].as_i64().unwrap_or(0),
@@ -90,7 +91,7 @@ fn entry(decision: &Decision, catalog: &Catalog) -> Option<Entry> {
 }
 
 /// Counts the decisions that reloaded an evicted customer only to update their audiences.
-fn wakes(decisions: &[Decision]) -> u64 {
+fn count_audience_wakeups(decisions: &[Decision]) -> u64 {
     let is_wake = |pair: &&[Decision]| {
         let is_notice = matches!(&pair[1].cause, Cause::Signal(s) if is_internal(&s.r#type));
         matches!(pair[0].cause, Cause::Leave(_)) && (is_notice || pair[1].is_passive())
@@ -107,10 +108,10 @@ impl Simulation {
             .collect()
     }
 
-    /// The current time, as a range that allows for clock skew and [`GRACE`].
-    fn present(&self) -> RangeInclusive<Time> {
+    /// The current time, as a range that allows for clock skew and [`UPDATE_GRACE_MICROS`].
+    fn current_time_range(&self) -> RangeInclusive<Time> {
         let bounds = self.bounds();
-        Time(bounds.end.1 - bounds.skew - GRACE)..=Time(bounds.end.1 + bounds.skew)
+        Time(bounds.end.1 - bounds.skew - UPDATE_GRACE_MICROS)..=Time(bounds.end.1 + bounds.skew)
     }
 
     /// Lists the unfinished work: audiences that are still being computed, overdue membership
@@ -132,10 +133,10 @@ impl Simulation {
             for (_, record) in found.unwrap_or_default() {
                 let key = &record.customer.key;
                 let due = record.customer.audiences.due();
-                if let Some(due) = due.filter(|due| due < self.present().start()) {
+                if let Some(due) = due.filter(|due| due < self.current_time_range().start()) {
                     left.push(format!("the audiences of {key} have been due since {due}"));
                 }
-                if record.linking.owes() {
+                if record.linking.has_unfinished_steps() {
                     left.push(format!("{key} is still being merged"));
                 }
             }
@@ -145,7 +146,7 @@ impl Simulation {
 
     /// Returns the violations of the audience invariants. Call this only after the shards have
     /// finished their pending work.
-    pub(in crate::simulation) fn judge_audiences(&mut self) -> Vec<String> {
+    pub(in crate::simulation) fn audience_violations(&mut self) -> Vec<String> {
         let Some(common) = self.common.clone().filter(|_| self.plan.audiences > 0) else {
             return Vec::new();
         };
@@ -155,8 +156,8 @@ impl Simulation {
         }
     }
 
-    fn observe_audiences(&mut self, catalog: &Catalog) -> Result<Observed, ReadError> {
-        let mut counts: BTreeMap<Key, u64> = BTreeMap::new();
+    fn observe_audiences(&mut self, catalog: &Catalog) -> Result<ObservedAudiences, ReadError> {
+        let mut counts: BTreeMap<AudienceKey, u64> = BTreeMap::new();
         let mut all: BTreeMap<Identifier, (CustomerState, Vec<Entry>)> = BTreeMap::new();
         for shard in self.shards_with_audiences() {
             for (key, count) in summary(&shard.context, WORKSPACE).members {
@@ -173,7 +174,7 @@ impl Simulation {
                 let raised = entries.iter().filter(|e| matches!(e, Entry::Raised(_)));
                 for (what, count) in [
                     ("notice or date", raised.count() as u64),
-                    ("woken for audiences", wakes(&decisions)),
+                    ("woken for audiences", count_audience_wakeups(&decisions)),
                     ("merged with audiences", record.pointer().is_some().into()),
                 ] {
                     *self.faults.entry(what).or_default() += count;
@@ -200,11 +201,11 @@ impl Simulation {
             let mut conditions = definition.conditions.iter();
             Some((*definition, *conditions.find(|c| text(definition, **c) == saved.text)?))
         };
-        Ok(Observed {
+        Ok(ObservedAudiences {
             audiences: DEFINITIONS.iter().filter_map(last).collect(),
             people: people.into_values().collect(),
             counts,
-            end: self.present(),
+            end: self.current_time_range(),
         })
     }
 }

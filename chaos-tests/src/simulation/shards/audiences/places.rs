@@ -8,9 +8,9 @@ use std::time::Duration;
 
 /// The IDs of the granted reservations, by journey and counter.
 #[derive(Default)]
-pub struct Places(Mutex<BTreeMap<(String, String), BTreeSet<u64>>>);
+pub struct EntryReservations(Mutex<BTreeMap<(String, String), BTreeSet<u64>>>);
 
-impl Places {
+impl EntryReservations {
     /// Reserves an entry if the limit allows it, and returns whether the ticket holds a
     /// reservation. Until the faults end (`is_calm`), one call in ten fails as if its response were
     /// lost, even if the reservation was made.

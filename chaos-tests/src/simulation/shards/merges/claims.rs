@@ -5,7 +5,7 @@ use super::exchange::Exchange;
 use futures::future::BoxFuture;
 use sojourn_cluster::{GroupId, NodeId};
 use sojourn_engine::linking::Records;
-use sojourn_engine::request::{CustomerKey, Input, MergeStep, Reply};
+use sojourn_engine::request::{CustomerInput, CustomerKey, MergeStep, Reply};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -27,7 +27,7 @@ pub enum Victim {
 
 /// Wraps the [`Exchange`] for one router, and sometimes crashes a node while that router is
 /// claiming an identifier.
-pub struct Crashing {
+pub struct CrashingExchange {
     pub exchange: Arc<Exchange>,
     /// The router's node.
     pub node: NodeId,
@@ -35,13 +35,13 @@ pub struct Crashing {
 
 /// If the request was a successful step of a claim, returns the label under which a crash at this
 /// point is counted.
-fn crash_after(input: &Input, reply: &Reply) -> Option<&'static str> {
+fn crash_after(input: &CustomerInput, reply: &Reply) -> Option<&'static str> {
     match (input, reply) {
-        (Input::Link(step), Reply::Receipt(_)) => {
+        (CustomerInput::Link(step), Reply::Receipt(_)) => {
             matches!(&**step, MergeStep::Freeze(freeze) if freeze.claim)
                 .then_some("crash after a claim")
         }
-        (Input::Signal { routing, .. }, Reply::Receipt(_)) => {
+        (CustomerInput::Signal { routing, .. }, Reply::Receipt(_)) => {
             let claim = routing.as_ref()?.claim.as_ref();
             claim.map(|_| "crash before a claim's finish")
         }
@@ -49,8 +49,13 @@ fn crash_after(input: &Input, reply: &Reply) -> Option<&'static str> {
     }
 }
 
-impl Records for Crashing {
-    fn ask(&self, record: CustomerKey, input: Arc<Input>, until: Instant) -> BoxFuture<'_, Reply> {
+impl Records for CrashingExchange {
+    fn ask(
+        &self,
+        record: CustomerKey,
+        input: Arc<CustomerInput>,
+        until: Instant,
+    ) -> BoxFuture<'_, Reply> {
         Box::pin(async move {
             let exchange = &self.exchange;
             let group = exchange.group_of(&record);

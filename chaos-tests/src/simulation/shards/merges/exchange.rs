@@ -3,8 +3,8 @@
 //! may be stale owners.
 
 use super::claims::Victim;
-use crate::invariants::simulation::merges::Acknowledged;
-use crate::simulation::PATIENCE;
+use crate::invariants::simulation::merges::AcknowledgedSignal;
+use crate::simulation::CALL_TIMEOUT;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -13,7 +13,7 @@ use sojourn_cluster::ring::shard_of;
 use sojourn_cluster::runtime::Rng;
 use sojourn_engine::linking::Records;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::request::{CustomerKey, Input, Reply, Responder};
+use sojourn_engine::request::{CustomerInput, CustomerKey, Reply, Responder};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,15 +21,16 @@ use tokio::sync::mpsc::error::TryRecvError;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-/// The maximum delay of a request, in microseconds. `LATE_DELAY` applies to duplicates.
-const DELAY: u64 = 15_000;
-const LATE_DELAY: u64 = 2_500_000;
+/// The maximum delay of a request, in microseconds. `MAX_DUPLICATE_DELAY_MICROS` applies to
+/// duplicates.
+const MAX_DELAY_MICROS: u64 = 15_000;
+const MAX_DUPLICATE_DELAY_MICROS: u64 = 2_500_000;
 
 type Handler = Arc<dyn Fn(Arc<Shard>) -> BoxFuture<'static, ()> + Send + Sync>;
 
 /// Polls for one call's reply, and forwards the reply or its loss to the caller. Returns `true`
 /// while the reply is pending.
-type Caller = Box<dyn FnMut() -> bool + Send>;
+type ReplyPoller = Box<dyn FnMut() -> bool + Send>;
 
 /// A request on its way to a shard.
 pub struct Request {
@@ -43,9 +44,9 @@ pub struct Request {
 
 /// The results that the merge workload's clients have received.
 #[derive(Clone, Default)]
-pub struct Books {
+pub struct MergeResults {
     /// The signals that have a receipt.
-    pub acknowledged: Vec<Acknowledged>,
+    pub acknowledged: Vec<AcknowledgedSignal>,
     /// The numbers of successful manual merges, unlinks and backups.
     pub counts: BTreeMap<&'static str, u64>,
 }
@@ -59,8 +60,8 @@ pub struct Exchange {
     /// The pending calls, which are polled in order at each step. A crashing node drops its tasks
     /// in a nondeterministic order, so letting those tasks wake their callers directly would make
     /// runs irreproducible.
-    callers: Mutex<Vec<Caller>>,
-    books: Mutex<Books>,
+    callers: Mutex<Vec<ReplyPoller>>,
+    books: Mutex<MergeResults>,
     crashes: Mutex<Vec<(Victim, &'static str)>>,
 }
 
@@ -101,7 +102,7 @@ impl Exchange {
         T: Send + 'static,
         F: Future<Output = Option<T>> + Send + 'static,
     {
-        self.call(group, false, Instant::now() + PATIENCE, handle).await
+        self.call(group, false, Instant::now() + CALL_TIMEOUT, handle).await
     }
 
     /// Like [`Exchange::call_once`], but if `may_repeat` is set, the request may also be lost or
@@ -138,10 +139,10 @@ impl Exchange {
             transit.1.push(request);
         };
         if may_repeat && is_unlucky(&self.calm, 10) {
-            post(LATE_DELAY);
+            post(MAX_DUPLICATE_DELAY_MICROS);
         }
         if !(may_repeat && is_unlucky(&self.calm, 25)) {
-            post(DELAY);
+            post(MAX_DELAY_MICROS);
         }
         drop(handle);
 
@@ -181,7 +182,7 @@ impl Exchange {
     }
 
     /// Records that a signal was acknowledged.
-    pub fn acknowledge(&self, signal: Acknowledged) {
+    pub fn acknowledge(&self, signal: AcknowledgedSignal) {
         self.books.lock().acknowledged.push(signal);
     }
 
@@ -190,13 +191,18 @@ impl Exchange {
         *self.books.lock().counts.entry(kind).or_default() += 1;
     }
 
-    pub fn books(&self) -> Books {
+    pub fn results(&self) -> MergeResults {
         self.books.lock().clone()
     }
 }
 
 impl Records for Exchange {
-    fn ask(&self, record: CustomerKey, input: Arc<Input>, until: Instant) -> BoxFuture<'_, Reply> {
+    fn ask(
+        &self,
+        record: CustomerKey,
+        input: Arc<CustomerInput>,
+        until: Instant,
+    ) -> BoxFuture<'_, Reply> {
         let group = self.group_of(&record);
         let handle = move |shard: Arc<Shard>| {
             let record = record.clone();
@@ -204,14 +210,15 @@ impl Records for Exchange {
             async move {
                 let (tx, reply) = oneshot::channel();
                 let customers = &shard.customers;
-                if let Err(undelivered) = customers.submit_inner(record, input, Responder::once(tx))
+                if let Err(undelivered) =
+                    customers.submit_internal(record, input, Responder::once(tx))
                 {
-                    undelivered.responder.give(undelivered.reply);
+                    undelivered.responder.send(undelivered.reply);
                 }
                 reply.await.ok()
             }
         };
-        let reply = self.call(group, true, until.min(Instant::now() + PATIENCE), handle);
+        let reply = self.call(group, true, until.min(Instant::now() + CALL_TIMEOUT), handle);
         Box::pin(reply.map(|reply| reply.unwrap_or_else(|| Reply::Unknown("no reply".into()))))
     }
 }

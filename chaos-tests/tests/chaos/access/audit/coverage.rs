@@ -1,12 +1,12 @@
 //! Runs `operations.txt`, which must account for every RPC that changes something.
 
 use super::rows;
-use crate::support::guarded::{self, Guarded};
+use crate::support::guarded::{self, GuardedCluster};
 use anyhow::{Result, ensure};
 use serde_json::Value;
 use sojourn_chaos_tests::binary;
 use sojourn_chaos_tests::cli::Cli;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,7 +26,7 @@ async fn perform(server: &Server, token: &str, line: &str) -> Result<Result<Stri
         return Ok(if status == 200 { Ok(body) } else { Err(body) });
     }
     let args: Vec<_> = line.split(' ').chain(["--json"]).collect();
-    let output = guarded::run(&Cli::of(server.url()), token, &args).await?;
+    let output = guarded::run(&Cli::new(server.url()), token, &args).await?;
     Ok(if output.status.success() {
         Ok(String::from_utf8(output.stdout)?)
     } else {
@@ -39,7 +39,7 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
     let script =
         std::fs::read_to_string(binary::workspace().join(DIRECTORY).join("operations.txt"))?;
     let setup = Setup::default().env("SOJOURN_SECRETS__KEY_ENV", "KEYS");
-    let guarded = Guarded::start_with(2, setup.env("KEYS", &"5a".repeat(32))).await?;
+    let guarded = GuardedCluster::start_with(2, setup.env("KEYS", &"5a".repeat(32))).await?;
     // This node forwards catalog changes, and some commands, to the other.
     let server = guarded.cluster.node(1);
     let admin = guarded::connect(&server.url(), &guarded.root)?;
@@ -71,7 +71,7 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
         }
 
         let (name, pointer) = capture.split_once('=').unwrap_or_default();
-        let captured = until(&line, WHOLE, async || {
+        let captured = until(&line, HEALTHY_TIMEOUT, async || {
             let output = perform(server, &token, &line).await?;
             ensure!(output.is_ok() != (operation == "fails"), "{line}: {output:?}");
             let json: Value = serde_json::from_str(&output.unwrap_or_default()).unwrap_or_default();

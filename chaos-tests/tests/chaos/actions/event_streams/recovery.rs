@@ -1,13 +1,13 @@
 //! A stream's cursor and order survive outages, failovers, merges and restores, and expired history
 //! is reported.
 
-use super::{ORDER, Receiver, WHOLE_ORDER, order, run, status, summaries, summary};
-use crate::support::{customer, publish, says, send, signal};
+use super::{ORDER_JOURNEY, Receiver, WHOLE_ORDER, order, run, status, summaries, summary};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::invariants::records;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Signal;
 use sojourn_client::wire::EventStreamState;
@@ -23,8 +23,8 @@ async fn merged_customers_stay_in_order_through_an_outage_and_a_failover() -> Re
     let cli = cluster.commands();
     let sink = Receiver::start(&cli, "").await?;
     run(&cli, 0, "identity put email id").await?;
-    publish(&client, ORDER).await?;
-    let owner = cluster.place_of(cluster.view().await?.catalog_owner)?;
+    publish(&client, ORDER_JOURNEY).await?;
+    let owner = cluster.index_of(cluster.any_status().await?.catalog_owner)?;
     let other = cluster.node((owner + 1) % 3).commands();
     run(&other, 0, "stream put all --endpoint sink --batch-size 5").await?;
     run(&other, 0, "stream rewind all --all").await?;
@@ -46,7 +46,7 @@ async fn merged_customers_stay_in_order_through_an_outage_and_a_failover() -> Re
         send(&client, by_email("order.paid", n).customer("id", who)).await?;
     }
     status(&client, "all", |i| i.state() == EventStreamState::Failing).await?;
-    cluster.kill(cluster.place_of(cluster.view().await?.catalog_owner)?)?;
+    cluster.kill(cluster.index_of(cluster.any_status().await?.catalog_owner)?)?;
     sink.set_down(false);
     for n in 0..CUSTOMERS {
         send(&client, by_email("order.shipped", n)).await?;
@@ -75,7 +75,7 @@ async fn a_backlog_survives_a_crash_and_a_restore() -> Result<()> {
     let client = server.client()?;
     let cli = server.commands();
     let sink = Receiver::start(&cli, "").await?;
-    publish(&client, ORDER).await?;
+    publish(&client, ORDER_JOURNEY).await?;
     run(&cli, 0, "stream put all --endpoint sink").await?;
     order(&client, "ann", &["placed"]).await?;
     status(&client, "all", |info| info.delivered == 1).await?;
@@ -83,16 +83,16 @@ async fn a_backlog_survives_a_crash_and_a_restore() -> Result<()> {
     order(&client, "ann", &["paid"]).await?;
     status(&client, "all", |i| i.state() == EventStreamState::Failing).await?;
     let place = server.scratch().join("backups").display().to_string();
-    cli.ends(0, &["backup", "now", "--to", &place]).await?;
+    cli.expect_exit(0, &["backup", "now", "--to", &place]).await?;
     order(&client, "ann", &["shipped"]).await?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
     sink.set_down(false);
     status(&server.client()?, "all", |info| info.delivered == 4).await?;
     let original = sink.all("all");
     ensure!(summaries(&original, "ann") == WHOLE_ORDER, "{original:#?}");
     server.kill()?;
 
-    let (copy, _) = restored(&place, Setup::default()).await?;
+    let (copy, _) = restore_server(&place, Setup::default()).await?;
     let client = copy.client()?;
     status(&client, "all", |i| i.state() == EventStreamState::Waiting).await?;
     client.cluster_begin_restored("test").await?;
@@ -117,21 +117,21 @@ async fn history_that_expired_undelivered_is_reported() -> Result<()> {
     let client = server.client()?;
     let cli = server.commands();
     let sink = Receiver::start(&cli, "").await?;
-    publish(&client, ORDER).await?;
+    publish(&client, ORDER_JOURNEY).await?;
     run(&cli, 0, "stream put all --endpoint sink").await?;
     run(&cli, 0, "stream pause all").await?;
     order(&client, "gone", &["placed", "paid", "shipped"]).await?;
-    until("the history expires", WHOLE, async || {
+    until("the history expires", HEALTHY_TIMEOUT, async || {
         let left = records(&client, &customer("gone")).await?;
         Ok(left.is_empty().then_some(()))
     })
     .await?;
     status(&client, "all", |info| info.last_gap.is_some()).await?;
-    says(&run(&cli, 0, "stream show all").await?, "may have expired")?;
+    ensure_contains(&run(&cli, 0, "stream show all").await?, "may have expired")?;
 
     send(&client, signal("order.placed", &customer("new"), "1")).await?;
     run(&cli, 0, "stream resume all").await?;
-    let events = until("the new event", WHOLE, async || {
+    let events = until("the new event", HEALTHY_TIMEOUT, async || {
         let events = sink.all("all");
         Ok((!summaries(&events, "new").is_empty()).then_some(events))
     })
@@ -139,5 +139,5 @@ async fn history_that_expired_undelivered_is_reported() -> Result<()> {
     let first = events.first().context("an event")?;
     ensure!(first["type"] == "stream.gap", "{events:#?}");
     let refused = client.rewind_event_stream("all", Some(0), "test").await;
-    says(&format!("{refused:?}"), "may have expired")
+    ensure_contains(&format!("{refused:?}"), "may have expired")
 }

@@ -2,9 +2,9 @@
 //! raw events.
 
 use super::rows;
-use crate::compatibility::upgrade::start_on_kept;
+use crate::compatibility::upgrade::start_on_fixture;
 use crate::support::mailing::Shop;
-use crate::support::{customer, says, send, signal};
+use crate::support::{customer, ensure_contains, send, signal};
 use anyhow::{Context, Result};
 use jiff::civil::{Date, date};
 use jiff::{SignedDuration, Timestamp, ToSpan as _};
@@ -16,7 +16,7 @@ use std::ops::RangeInclusive;
 
 const ZONE: &str = "Europe/Amsterdam";
 
-const TILL: &str = "
+const TILL_DASHBOARD: &str = "
 dashboard: till
 period: 2024-03-01..2024-03-31
 time_zone: Europe/Amsterdam
@@ -58,7 +58,7 @@ type Days = RangeInclusive<Date>;
 
 /// Sends sales just after and just before midnight, around 29 February and the change of the clocks
 /// on 31 March. The plan `old` ends with February 2024, and `new` starts in March.
-async fn sell(client: &Client) -> Result<Vec<Sale>> {
+async fn send_sales(client: &Client) -> Result<Vec<Sale>> {
     let days =
         date(2023, 2, 26).series(1.day()).take(6).chain(date(2024, 1, 28).series(1.day()).take(65));
     let mut sales = Vec::new();
@@ -91,7 +91,7 @@ async fn sell(client: &Client) -> Result<Vec<Sale>> {
 }
 
 /// The formula's value, followed by those of its terms.
-fn net<'a>(sales: impl Iterator<Item = &'a Sale>) -> [Option<f64>; 4] {
+fn expected_formula_values<'a>(sales: impl Iterator<Item = &'a Sale>) -> [Option<f64>; 4] {
     let (refunds, payments): (Vec<&Sale>, Vec<&Sale>) = sales.partition(|sale| sale.is_refund);
     let sum = |sales: &[&Sale]| f64::from(sales.iter().map(|s| s.cents).sum::<i32>()) / 100.0;
     let buyers = BTreeSet::from_iter(payments.iter().map(|sale| &sale.who)).len() as f64;
@@ -112,7 +112,9 @@ fn check(
     let found = |cell: &CardCell| -> Vec<_> {
         std::iter::once(cell).chain(&cell.terms).map(|cell| rounded(cell.value)).collect()
     };
-    let of = |days: &Days| net(sales.iter().filter(|s| days.contains(&s.day) && selects(s)));
+    let of = |days: &Days| {
+        expected_formula_values(sales.iter().filter(|s| days.contains(&s.day) && selects(s)))
+    };
     let now = of(current);
     let then = earlier.map(of);
     assert_eq!(found(cell), now.map(rounded), "{current:?}");
@@ -148,7 +150,7 @@ fn check_days(
 }
 
 /// The customers who are listed when a user drills down into a cell.
-async fn opened<'a>(
+async fn drill_down_customers<'a>(
     client: &Client,
     sales: &'a [Sale],
     cell: &CardCell,
@@ -168,13 +170,13 @@ async fn run(client: &Client, text: String) -> Result<Vec<CardResult>> {
     Ok(client.run_dashboard(request).await?.cards)
 }
 
-pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
+pub(super) async fn check_against_raw_events(shop: &Shop) -> Result<()> {
     let client = &shop.client;
     // Signals are recorded only if a definition or journey uses them.
     let recorded = "paths: till\ntouchpoints: [till.*, door.*]";
     client.publish_paths(recorded, "", "test").await?;
-    let sales = &sell(client).await?;
-    let cards = run(client, TILL.to_owned()).await?;
+    let sales = &send_sales(client).await?;
+    let cards = run(client, TILL_DASHBOARD.to_owned()).await?;
     let month = |month| date(2024, month, 1)..=date(2024, month, 1).last_of_month();
     let january = &month(1);
     let february = &month(2);
@@ -186,7 +188,7 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     let same_day = |month| move |day: Date| Date::new(2024, month, day.day()).ok();
     check_days(&cards[1], sales, months, same_day(2));
     check_days(&cards[3], sales, (february, Some(january)), same_day(1));
-    says(&cards[3].warnings.concat(), "has 2 more rows")?;
+    ensure_contains(&cards[3].warnings.concat(), "has 2 more rows")?;
     let leap = |year| date(year, 2, 27)..=date(year, 3, 2);
     let last_year = |day: Date| Date::new(2023, day.month(), day.day()).ok();
     check_days(&cards[4], sales, (&leap(2024), Some(&leap(2023))), last_year);
@@ -199,7 +201,7 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     let is_compared: Vec<bool> =
         cards[9].rows.iter().map(|row| row.cells[0].previous.is_some()).collect();
     assert_eq!(is_compared, [false, true, true, true, false, true]);
-    says(&cards[9].warnings.concat(), "a different length")?;
+    ensure_contains(&cards[9].warnings.concat(), "a different length")?;
 
     // A plan with sales in only one period has a row too.
     let table = &cards[2];
@@ -236,7 +238,7 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     for (cell, config, days) in
         [(cell, &refunded.config, march), (previous, &refunded.previous_config, february)]
     {
-        let found = opened(client, sales, &cell.terms[1], config).await?;
+        let found = drill_down_customers(client, sales, &cell.terms[1], config).await?;
         assert_eq!(found, customers(days, "pro", true));
     }
 
@@ -257,41 +259,42 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     assert_eq!((new.change, &new.change_text), (None, &difference));
     let previous = old.previous.as_deref().context("no previous value")?;
     let config = funnel.comparison.clone().unwrap_or_default().config;
-    let found = opened(client, sales, previous, &config).await?;
+    let found = drill_down_customers(client, sales, previous, &config).await?;
     assert_eq!(found, customers(february, "old", false));
 
-    let in_month = |days: &Days| net(sales.iter().filter(|sale| days.contains(&sale.day)));
+    let in_month =
+        |days: &Days| expected_formula_values(sales.iter().filter(|sale| days.contains(&sale.day)));
     let [now, _, _, buyers] = in_month(march).map(Option::unwrap_or_default);
     assert_eq!(rows(&cards[7]), [format!("All: {buyers} buyers")]);
     assert_eq!(cards[7].comparison, None);
     for (card, why) in [(5, "has no start"), (8, "already successive periods"), (10, "more time")] {
-        says(&cards[card].comparison.clone().unwrap_or_default().text, why)?;
+        ensure_contains(&cards[card].comparison.clone().unwrap_or_default().text, why)?;
     }
 
     let then = in_month(february)[0].unwrap_or_default();
     let change = format!("{:+.1}% from €{then:.2}", (now - then) / then * 100.0);
-    client.put_dashboard(TILL, None, "test").await?;
+    client.put_dashboard(TILL_DASHBOARD, None, "test").await?;
     let command = ["dashboard", "run", "till"];
-    says(&shop.run(&command).await?, &format!("€{now:.2} ({change})"))?;
+    ensure_contains(&shop.run(&command).await?, &format!("€{now:.2} ({change})"))?;
     let printed = shop.server.commands().json(&command).await?;
     let cell = &printed["cards"][0]["rows"][0]["cells"][0];
     assert_eq!(cell["previous"]["text"], format!("€{then:.2}"));
     assert_eq!(cell["terms"][2]["value"], buyers);
     shop.run(&["dashboard", "send", "till", "--to", "till@example.org"]).await?;
-    let got = shop.relay.got();
+    let got = shop.relay.received();
     for part in ["text/plain", "text/html"] {
         let body = got.last().context("no email")?.part(part);
-        says(&body, &change)?;
-        says(&body, "Compared with 2024-02-01 to 2024-02-29")?;
+        ensure_contains(&body, &change)?;
+        ensure_contains(&body, "Compared with 2024-02-01 to 2024-02-29")?;
     }
     yesterday_is_cut_at_this_time(client).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn saving_newer_dashboard_keys_requires_their_feature_level() -> Result<()> {
-    let server = start_on_kept("0.2.0").await?;
+    let server = start_on_fixture("0.2.0").await?;
     let client = server.client()?;
-    client.put_dashboard(super::SALES, None, "test").await?;
+    client.put_dashboard(super::SALES_DASHBOARD, None, "test").await?;
 
     for keys in [
         "compare: year",
@@ -317,7 +320,7 @@ async fn saving_newer_dashboard_keys_requires_their_feature_level() -> Result<()
     ] {
         let text = format!("dashboard: a\n{keys}");
         let refusal = client.put_dashboard(&text, None, "test").await.err();
-        says(&refusal.context(keys)?.to_string(), "feature level 9")?;
+        ensure_contains(&refusal.context(keys)?.to_string(), "feature level 9")?;
     }
 
     for keys in
@@ -325,7 +328,7 @@ async fn saving_newer_dashboard_keys_requires_their_feature_level() -> Result<()
     {
         let text = format!("dashboard: a\n{keys}");
         let refusal = client.put_dashboard(&text, None, "test").await.err();
-        says(&refusal.context(keys)?.to_string(), "feature level 10")?;
+        ensure_contains(&refusal.context(keys)?.to_string(), "feature level 10")?;
     }
     Ok(())
 }

@@ -3,7 +3,7 @@
 
 use super::rows;
 use crate::support::mailing::Shop;
-use crate::support::{customer, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
@@ -22,7 +22,7 @@ stages: [{ stage: visit, on: store.visit }, { stage: paid, on: store.paid }]
 variables: { amount: signal.data.amount, currency: signal.data.currency }
 ";
 
-const ORDER: &str = "
+const ORDER_JOURNEY: &str = "
 journey: parcel
 entry: [{ on: store.visit }]
 stages:
@@ -31,7 +31,7 @@ stages:
   - { stage: closed, end: lost }
 ";
 
-const STORE: &str = "
+const STORE_DASHBOARD: &str = "
 dashboard: store
 filters: [{ title: Country, by: customer.country }, { title: Source, by: event.source }]
 cards:
@@ -64,9 +64,9 @@ cards:
     terms: { paid: { metric: sum, variable: amount, activities: paid }, buyers: { metric: customers, activities: paid } }
 ";
 
-async fn fill(client: &Client) -> Result<()> {
+async fn send_sample_events(client: &Client) -> Result<()> {
     client.publish_paths(PATHS, "", "test").await?;
-    publish(client, ORDER).await?;
+    publish(client, ORDER_JOURNEY).await?;
 
     let paid = |amount: Value, currency: &str| json!({ "amount": amount, "currency": currency });
     let from = |source: &str| json!({ "source": source });
@@ -117,7 +117,7 @@ async fn run(
 
     for card in &result.cards {
         ensure!(card.error.is_empty(), "{}: {}", card.title, card.error);
-        let (requests, counts): (Vec<_>, Vec<_>) = links(card)?.into_iter().unzip();
+        let (requests, counts): (Vec<_>, Vec<_>) = drill_down_requests(card)?.into_iter().unzip();
         for (requests, counts) in requests.chunks(50).zip(counts.chunks(50)) {
             let results = client.path_reports(requests.to_vec()).await?;
             for ((result, request), count) in results.into_iter().zip(requests).zip(counts) {
@@ -133,7 +133,7 @@ async fn run(
 
 /// The request for each list of records on a card, and the number of paths that the card expects in
 /// it.
-fn links(card: &CardResult) -> Result<Vec<(PathReportRequest, Option<u64>)>> {
+fn drill_down_requests(card: &CardResult) -> Result<Vec<(PathReportRequest, Option<u64>)>> {
     let mut source = PathReportRequest::default();
     match (card.r#type.as_str(), card.title.as_str()) {
         ("emails", _) | (_, "Sent") => source.messages = true,
@@ -168,10 +168,10 @@ fn links(card: &CardResult) -> Result<Vec<(PathReportRequest, Option<u64>)>> {
     Ok(links)
 }
 
-pub(super) async fn are_those_of_each_event(shop: &Shop) -> Result<()> {
+pub(super) async fn check_per_event_properties(shop: &Shop) -> Result<()> {
     let client = &shop.client;
-    fill(client).await?;
-    let result = run(client, STORE, &[]).await?;
+    send_sample_events(client).await?;
+    let result = run(client, STORE_DASHBOARD, &[]).await?;
     let cards = &result.cards;
 
     let expected: [&[&str]; 14] = [
@@ -208,10 +208,10 @@ pub(super) async fn are_those_of_each_event(shop: &Shop) -> Result<()> {
     }
 
     let warnings = cards[0].warnings.join("\n");
-    says(&warnings, "1 event has no value")?;
-    says(&warnings, "1 event has a value of \"amount\" that is not a number")?;
-    says(&cards[0].notes.concat(), "each event adds its own amount")?;
-    says(&cards[3].notes.concat(), "present value")?;
+    ensure_contains(&warnings, "1 event has no value")?;
+    ensure_contains(&warnings, "1 event has a value of \"amount\" that is not a number")?;
+    ensure_contains(&cards[0].notes.concat(), "each event adds its own amount")?;
+    ensure_contains(&cards[3].notes.concat(), "present value")?;
     assert_eq!(cards[4].columns[1].label, "paid (amount at least 100)");
     assert_eq!(cards[8].scope, "converted 2021-02-01 to 2021-02-28");
     assert_eq!(cards[9].rows[1].cells[0].change_text, "+1");
@@ -219,38 +219,38 @@ pub(super) async fn are_those_of_each_event(shop: &Shop) -> Result<()> {
     assert_eq!(result.filters[0].values, ["NL", "NO"]);
     assert_eq!(result.filters[1].values, ["", "ads", "mail", "search"]);
 
-    let dutch = run(client, STORE, &[("Country", "NL")]).await?;
+    let dutch = run(client, STORE_DASHBOARD, &[("Country", "NL")]).await?;
     assert_eq!(dutch.filters[0].values, ["NL", "NO"]);
     assert_eq!(rows(&dutch.cards[0]), ["EUR: 150", "All: 150"]);
     // The card's own `where` applies in addition to the dashboard's filter.
     assert_eq!(rows(&dutch.cards[3]), ["All: 0"]);
 
     let two = [("Source", "mail"), ("Source", "search")];
-    let cards = run(client, STORE, &two).await?.cards;
+    let cards = run(client, STORE_DASHBOARD, &two).await?.cards;
     assert_eq!(rows(&cards[4])[2], "All: 2, 1, 50%, 1");
-    says(&cards[0].warnings.concat(), "the filter Source needs")?;
-    says(&cards[12].warnings.concat(), "only paths with an event")?;
-    says(&cards[7].notes.concat(), "the selected event.source")?;
-    let cards = run(client, STORE, &[("Country", "nl")]).await?.cards;
-    says(&cards[0].warnings.concat(), "does not occur")?;
+    ensure_contains(&cards[0].warnings.concat(), "the filter Source needs")?;
+    ensure_contains(&cards[12].warnings.concat(), "only paths with an event")?;
+    ensure_contains(&cards[7].notes.concat(), "the selected event.source")?;
+    let cards = run(client, STORE_DASHBOARD, &[("Country", "nl")]).await?.cards;
+    ensure_contains(&cards[0].warnings.concat(), "does not occur")?;
 
-    client.put_dashboard(STORE, None, "test").await?;
+    client.put_dashboard(STORE_DASHBOARD, None, "test").await?;
     let printed = shop.run(&["dashboard", "run", "store", "--filter", "Country=NO"]);
-    says(&printed.await?, "16,060")?;
+    ensure_contains(&printed.await?, "16,060")?;
     let unknown = ["dashboard", "run", "store", "--filter", "Plan=pro"];
-    let printed = shop.server.commands().ends(1, &unknown).await?;
-    says(&printed, "use one of Country, Source")?;
+    let printed = shop.server.commands().expect_exit(1, &unknown).await?;
+    ensure_contains(&printed, "use one of Country, Source")?;
 
     let to = "store@example.org";
     shop.run(&["dashboard", "send", "store", "--to", to, "--filter", "Country=NO"]).await?;
-    let body = shop.relay.got().last().context("no email")?.part("text/plain");
+    let body = shop.relay.received().last().context("no email")?.part("text/plain");
     for words in ["Country: NO", "16,060", "Average", "1 h to 3 h", "present value"] {
-        says(&body, words)?;
+        ensure_contains(&body, words)?;
     }
     emails_get_the_revenue_that_followed(shop).await
 }
 
-const NEWS: &str = r#"
+const NEWS_JOURNEY: &str = r#"
 journey: letter
 entry: [{ on: letter.wanted }]
 stages:
@@ -258,7 +258,7 @@ stages:
   - { stage: done, end: done }
 "#;
 
-const EMAILS: &str = "
+const EMAILS_DASHBOARD: &str = "
 dashboard: emails
 period: 2d
 compare: previous
@@ -272,11 +272,11 @@ cards:
 
 async fn emails_get_the_revenue_that_followed(shop: &Shop) -> Result<()> {
     let client = &shop.client;
-    publish(client, NEWS).await?;
+    publish(client, NEWS_JOURNEY).await?;
     shop.relay.refuse("lost", "550 5.1.1 no such user");
     for who in ["eda", "fin", "gil", "lost"] {
-        shop.start("letter.wanted", who).await?;
-        shop.settled(who, "letter").await?;
+        shop.send_with_address("letter.wanted", who).await?;
+        shop.wait_until_settled(who, "letter").await?;
     }
     // Only Eda's second and third orders follow an email that was sent.
     let now = Timestamp::now();
@@ -287,7 +287,7 @@ async fn emails_get_the_revenue_that_followed(shop: &Shop) -> Result<()> {
         let paid = signal("store.paid", &customer(who), &format!("order-{amount}"));
         send(client, paid.time(time).data(&json!({ "amount": amount }))?).await?;
     }
-    let cards = run(client, EMAILS, &[]).await?.cards;
+    let cards = run(client, EMAILS_DASHBOARD, &[]).await?.cards;
     let numbers = "3, 0%, 0%, 25%, 0%";
     assert_eq!(rows(&cards[0])[0], format!("letter: News: {numbers}, 2, 320 EUR"));
     assert_eq!(cards[0].rows[0].cells[0].change_text, "+3");
@@ -300,15 +300,15 @@ async fn emails_get_the_revenue_that_followed(shop: &Shop) -> Result<()> {
 
     // A `required` email between the newsletter and the purchase does not take the newsletter's
     // credit for it.
-    let reset = NEWS.replace("letter", "reset").replace("News", "Password, required: true");
+    let reset = NEWS_JOURNEY.replace("letter", "reset").replace("News", "Password, required: true");
     publish(client, &reset).await?;
-    shop.start("reset.wanted", "fin").await?;
-    shop.settled("fin", "reset").await?;
+    shop.send_with_address("reset.wanted", "fin").await?;
+    shop.wait_until_settled("fin", "reset").await?;
     let paid = signal("store.paid", &customer("fin"), "order-5");
     // A `class` field in the purchase's data must not be confused with the `class` of an email.
     let data = json!({ "amount": 5, "class": "required" });
     send(client, paid.data(&data)?).await?;
-    let cards = run(client, EMAILS, &[]).await?.cards;
+    let cards = run(client, EMAILS_DASHBOARD, &[]).await?.cards;
     assert_eq!(rows(&cards[0])[0], format!("letter: News: {numbers}, 3, 325 EUR"));
     Ok(())
 }

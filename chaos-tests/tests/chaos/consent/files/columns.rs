@@ -7,11 +7,11 @@ use sojourn_client::input::{
 
 /// The names of the people who must not be emailed, or an error that asks the user how to interpret
 /// a column.
-type Refused = Result<String, String>;
+type ExcludedNames = Result<String, String>;
 
 /// Builds a CSV file with rows for `a@example.org`, `b@example.org` and so on. `values` has each
 /// row's other cells, separated by `|`.
-fn people(headings: &str, values: &str) -> String {
+fn people_csv(headings: &str, values: &str) -> String {
     let rows =
         ('a'..).zip(values.split('|')).map(|(name, cells)| format!("{name}@example.org,{cells}\n"));
     format!("Email,{headings}\n{}", String::from_iter(rows))
@@ -22,7 +22,7 @@ fn names(addresses: impl IntoIterator<Item = String>) -> String {
     String::from_iter(std::collections::BTreeSet::from_iter(names))
 }
 
-fn enrolment(file: &str, answers: &[String]) -> Refused {
+fn excluded_by_enrolment(file: &str, answers: &[String]) -> ExcludedNames {
     let channels = AudienceChannels { email: true, phone: false };
     let file =
         AudienceFile::with_consent(file.into(), "", &ConsentAnswers::parse(answers)?, channels)?;
@@ -53,11 +53,11 @@ fn entries(file: &str, answers: &[String]) -> Result<Vec<(String, String)>, Stri
     Ok(all)
 }
 
-fn suppression(file: &str, answers: &[String]) -> Refused {
+fn excluded_by_suppression(file: &str, answers: &[String]) -> ExcludedNames {
     Ok(names(entries(file, answers)?.into_iter().map(|(address, _)| address)))
 }
 
-fn signals(file: &str, answers: &[String]) -> Refused {
+fn excluded_by_signal_import(file: &str, answers: &[String]) -> ExcludedNames {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join(if file.starts_with(['{', '[']) { "a.jsonl" } else { "a.csv" });
     std::fs::write(&path, file).expect("a file");
@@ -71,12 +71,13 @@ fn signals(file: &str, answers: &[String]) -> Refused {
     Ok(names(opt_outs.chain(consent.take_suppressions(100).into_iter().map(|entry| entry.address))))
 }
 
-fn all(file: &str, answers: &[String]) -> [Refused; 3] {
-    [enrolment, suppression, signals].map(|read| read(file, answers))
+fn excluded_by_each_import(file: &str, answers: &[String]) -> [ExcludedNames; 3] {
+    [excluded_by_enrolment, excluded_by_suppression, excluded_by_signal_import]
+        .map(|read| read(file, answers))
 }
 
 #[rustfmt::skip]
-const UNDERSTOOD: &[(&str, &str, &str)] = &[
+const RECOGNISED_COLUMNS: &[(&str, &str, &str)] = &[
     // Klaviyo, Shopify, HubSpot, Salesforce, Zoho, Mailchimp, Brevo and Customer.io
     ("Email Marketing Consent,Email Marketing Consent Timestamp", "SUBSCRIBED,|UNSUBSCRIBED,2026-01-05|NEVER_SUBSCRIBED,", "bc"),
     ("Email Marketing Consent,Email Suppressions", r#"SUBSCRIBED,[]|SUBSCRIBED,"[{""reason"": ""HARD_BOUNCE""}]""#, "b"),
@@ -122,15 +123,21 @@ const UNDERSTOOD: &[(&str, &str, &str)] = &[
 #[test]
 fn all_three_imports_leave_out_the_same_people() {
     let mut files = Vec::from_iter(
-        UNDERSTOOD.iter().map(|(headings, values, refused)| (people(headings, values), *refused)),
+        RECOGNISED_COLUMNS
+            .iter()
+            .map(|(headings, values, refused)| (people_csv(headings, values), *refused)),
     );
     let late = format!("{}b@example.org,unsubscribed", "a@example.org,\n".repeat(3_000));
-    assert_eq!(signals(&format!("email,remark\n{late}"), &[]), Ok("b".to_owned()));
+    assert_eq!(
+        excluded_by_signal_import(&format!("email,remark\n{late}"), &[]),
+        Ok("b".to_owned())
+    );
     let records = r#"{"email": "a@example.org", "email_marketing_consent": {"state": "subscribed", "opt_in_level": "unknown"}}
                      {"email": "b@example.org", "email_marketing_consent": {"state": "subscribed"}, "traits": {"doNotEmail": true}}"#;
     files.push((records.to_owned(), "b"));
     files.push((format!("[{}]", records.replace('\n', ",")), "b"));
-    let wrong = files.iter().map(|(file, refused)| (file, refused, all(file, &[])));
+    let wrong =
+        files.iter().map(|(file, refused)| (file, refused, excluded_by_each_import(file, &[])));
     let wrong = Vec::from_iter(
         wrong.filter(|(_, refused, found)| found.iter().any(|one| one.as_deref() != Ok(**refused))),
     );
@@ -153,38 +160,39 @@ fn ordinary_columns_are_not_consent() {
         ("No. Telefono,consent_updated_at", "5005550006,2026-01-05|,"),
         ("Consent,Country,Priority", ",NO,baja|,SI,alta"),
     ] {
-        let file = people(headings, values);
+        let file = people_csv(headings, values);
         assert_eq!(
-            [enrolment(&file, &[]), signals(&file, &[])],
+            [excluded_by_enrolment(&file, &[]), excluded_by_signal_import(&file, &[])],
             [Ok(String::new()), Ok(String::new())],
             "{file}"
         );
     }
 
-    let visits = people(
+    let visits = people_csv(
         "mobile,bounce,page,Accepts Marketing",
         "false,true,unsubscribe,|true,false,home,yes",
     );
-    assert_eq!(signals(&visits, &[]), Ok(String::new()));
-    let orders = people("is_promotional,status,Review status", "true,valid,ok|false,invalid,spam");
-    assert_eq!(signals(&orders, &[]), Ok(String::new()));
-    let others = people("No-contact delivery,unsubscribes", "yes,12|no,0");
-    assert_eq!(signals(&others, &[]), Ok(String::new()));
+    assert_eq!(excluded_by_signal_import(&visits, &[]), Ok(String::new()));
+    let orders =
+        people_csv("is_promotional,status,Review status", "true,valid,ok|false,invalid,spam");
+    assert_eq!(excluded_by_signal_import(&orders, &[]), Ok(String::new()));
+    let others = people_csv("No-contact delivery,unsubscribes", "yes,12|no,0");
+    assert_eq!(excluded_by_signal_import(&others, &[]), Ok(String::new()));
 }
 
 #[test]
 fn unrelated_values_in_a_column_do_not_hide_opt_outs() {
-    let file = people("Status", "active|cancelled|bounced|complained");
-    assert!(enrolment(&file, &[]).is_err_and(|why| why.contains("\"cancelled\"")));
-    assert!(signals(&file, &[]).is_err_and(|why| why.contains("\"cancelled\"")));
-    let file = people("Status", "Active|Unconfirmed");
-    assert_eq!(enrolment(&file, &[]).as_deref(), Ok("b"));
-    let file = people("Contact permission", "given|withdrawn");
-    assert_eq!(signals(&file, &[]).as_deref(), Ok("b"));
-    assert_eq!(enrolment(&file, &[]).as_deref(), Ok("b"));
+    let file = people_csv("Status", "active|cancelled|bounced|complained");
+    assert!(excluded_by_enrolment(&file, &[]).is_err_and(|why| why.contains("\"cancelled\"")));
+    assert!(excluded_by_signal_import(&file, &[]).is_err_and(|why| why.contains("\"cancelled\"")));
+    let file = people_csv("Status", "Active|Unconfirmed");
+    assert_eq!(excluded_by_enrolment(&file, &[]).as_deref(), Ok("b"));
+    let file = people_csv("Contact permission", "given|withdrawn");
+    assert_eq!(excluded_by_signal_import(&file, &[]).as_deref(), Ok("b"));
+    assert_eq!(excluded_by_enrolment(&file, &[]).as_deref(), Ok("b"));
     let tags = String::from_iter((0..22).map(|n| format!("tag {n}|")));
-    let file = people("Tags", &format!("{tags}vip; Do-Not-Email"));
-    assert!(signals(&file, &[]).is_err_and(|why| why.contains("Tags=labels")));
+    let file = people_csv("Tags", &format!("{tags}vip; Do-Not-Email"));
+    assert!(excluded_by_signal_import(&file, &[]).is_err_and(|why| why.contains("Tags=labels")));
 }
 
 #[test]
@@ -198,11 +206,17 @@ fn a_list_of_opt_outs_is_not_mistaken_for_subscribers() {
         ("Reason,Newsletter", "moved,yes|too many,yes", "Newsletter", "opt-in", ""),
     ];
     for (headings, values, column, meaning, listed) in files {
-        let file = people(headings, values);
+        let file = people_csv(headings, values);
         let answer = format!("{column}={meaning}");
-        assert!(suppression(&file, &[]).is_err_and(|why| why.contains(&answer)), "{file}");
-        assert_eq!(suppression(&file, &[answer]).as_deref(), Ok(listed));
-        assert_eq!(suppression(&file, &[format!("{column}=ignore")]).as_deref(), Ok("ab"));
+        assert!(
+            excluded_by_suppression(&file, &[]).is_err_and(|why| why.contains(&answer)),
+            "{file}"
+        );
+        assert_eq!(excluded_by_suppression(&file, &[answer]).as_deref(), Ok(listed));
+        assert_eq!(
+            excluded_by_suppression(&file, &[format!("{column}=ignore")]).as_deref(),
+            Ok("ab")
+        );
     }
 }
 
@@ -210,8 +224,8 @@ fn a_list_of_opt_outs_is_not_mistaken_for_subscribers() {
 fn files_with_the_same_name_are_read_separately() -> anyhow::Result<()> {
     let folders = [tempfile::tempdir()?, tempfile::tempdir()?];
     let paths = folders.each_ref().map(|folder| folder.path().join("export.csv"));
-    std::fs::write(&paths[0], people("status", "unsubscribed"))?;
-    std::fs::write(&paths[1], people("status", "pending|pending"))?;
+    std::fs::write(&paths[0], people_csv("status", "unsubscribed"))?;
+    std::fs::write(&paths[1], people_csv("status", "pending|pending"))?;
     let (mapping, mut settings) =
         ReadSettings::parse_toml("customer = ['email=email']\ntype_const = 'listed'")
             .expect("valid TOML");
@@ -238,30 +252,33 @@ fn an_unclear_column_raises_a_question_that_can_be_answered() {
         ("Double opt-in", "yes|no", "Double opt-in=opt-in"),
         ("Status", "gold|unsubscribed", "Status=labels"),
     ] {
-        let file = people(heading, values);
-        for result in all(&file, &[]) {
+        let file = people_csv(heading, values);
+        for result in excluded_by_each_import(&file, &[]) {
             assert!(
                 result.as_ref().is_err_and(|why| why.contains(&format!("--consent '{heading}"))),
                 "{file}{result:?}"
             );
         }
         assert_eq!(
-            all(&file, &[answer.to_owned()]),
+            excluded_by_each_import(&file, &[answer.to_owned()]),
             ["b"; 3].map(|name| Ok(name.to_owned())),
             "{file}"
         );
-        assert_eq!(enrolment(&file, &[format!("{heading}=ignore")]), Ok(String::new()));
+        assert_eq!(excluded_by_enrolment(&file, &[format!("{heading}=ignore")]), Ok(String::new()));
     }
 
     for (answer, expected) in [("Flog=opt-out", "matches no column"), ("Flag=yes", "is not valid")]
     {
-        for result in all(&people("Flag", "0|1"), &[answer.to_owned()]) {
+        for result in excluded_by_each_import(&people_csv("Flag", "0|1"), &[answer.to_owned()]) {
             assert!(result.as_ref().is_err_and(|why| why.contains(expected)), "{result:?}");
         }
     }
 
-    let without_numbers = people("SMS opt-out", "no|yes");
-    for result in [suppression(&without_numbers, &[]), signals(&without_numbers, &[])] {
+    let without_numbers = people_csv("SMS opt-out", "no|yes");
+    for result in [
+        excluded_by_suppression(&without_numbers, &[]),
+        excluded_by_signal_import(&without_numbers, &[]),
+    ] {
         assert!(
             result.as_ref().is_err_and(|why| why.contains("no column of phone numbers")),
             "{result:?}"
@@ -291,13 +308,13 @@ fn suppression_files_can_hold_phone_numbers() {
     let damaged = entries("phone\r\n\r\n1.50056E+10\r\n", &[]).expect("a readable file");
     assert!(damaged[0].0 == "3" && damaged[0].1.contains("spreadsheet has rounded"), "{damaged:?}");
 
-    let both = entries(&people("Unsubscribed,CLEAN_TIME", "yes,2026-01-05"), &[])
+    let both = entries(&people_csv("Unsubscribed,CLEAN_TIME", "yes,2026-01-05"), &[])
         .expect("a readable file");
     assert_eq!(
         Vec::from_iter(both.iter().map(|(_, reason)| reason)),
         ["Unsubscribed", "HardBounce"]
     );
 
-    let shifted = entries(&people("Name,Unsubscribed", "Lee,,yes"), &[]);
+    let shifted = entries(&people_csv("Name,Unsubscribed", "Lee,,yes"), &[]);
     assert!(shifted.is_err_and(|why| why.contains("line 2 has more columns")));
 }

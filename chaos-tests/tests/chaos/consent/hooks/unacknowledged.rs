@@ -1,9 +1,9 @@
 //! A hook acknowledges a request only when all of its opt-outs are stored.
 
-use super::{covered, is_unsubscribed, run};
-use crate::consent::vendors::Covers;
+use super::{blocked_message_kinds, is_unsubscribed, run};
+use crate::consent::vendors::OptOutScope;
 use crate::support::senders::{post, put_hook};
-use crate::support::{execution, publish, says, send};
+use crate::support::{ensure_contains, execution, publish, send};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::faults::micros;
@@ -52,12 +52,12 @@ async fn a_slow_search_or_an_exceeded_limit_is_not_acknowledged() -> Result<()> 
         { "event": 2, "id": "cy", "plan": "platinum" },
     ]);
     let response = post(&url, &[], &batch).await?.with_status(503)?;
-    says(&response.head, "retry-after")?;
-    says(&response.body, "has not finished")?;
-    says(&run(&server, "customer show crm_id=cy").await?, "platinum")?;
+    ensure_contains(&response.head, "retry-after")?;
+    ensure_contains(&response.body, "has not finished")?;
+    ensure_contains(&run(&server, "customer show crm_id=cy").await?, "platinum")?;
     until("the address is listed", patience, async || {
-        let found = covered(&client, "ann@example.org", "+15005550100").await?;
-        Ok((found == [Covers::Email]).then_some(()))
+        let found = blocked_message_kinds(&client, "ann@example.org", "+15005550100").await?;
+        Ok((found == [OptOutScope::Email]).then_some(()))
     })
     .await?;
 
@@ -65,14 +65,17 @@ async fn a_slow_search_or_an_exceeded_limit_is_not_acknowledged() -> Result<()> 
     // eventually succeeds.
     let batch = json!([{ "event": 3, "id": "bo", "why": "unsubscribed" }]);
     post(&url, &[], &batch).await?.with_status(503)?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
     post(&url, &[], &batch).await?.with_status(503)?;
     until("a retry succeeds", patience, async || {
         Ok((post(&url, &[], &batch).await?.status == 200).then_some(()))
     })
     .await?;
     let client = server.client()?;
-    ensure!(covered(&client, "bo@example.org", "+15005550100").await? == [Covers::Email]);
+    ensure!(
+        blocked_message_kinds(&client, "bo@example.org", "+15005550100").await?
+            == [OptOutScope::Email]
+    );
     ensure!(is_unsubscribed(&client, "email", "bo@example.org").await?);
 
     // One event's rule exceeds its budget. The other event's opt-out is still recorded.
@@ -83,15 +86,18 @@ async fn a_slow_search_or_an_exceeded_limit_is_not_acknowledged() -> Result<()> 
     ]);
     let response = post(&url, &[], &batch).await?.with_status(413)?;
     let why = "suppress.reason: the expression is too expensive";
-    says(&response.body, why)?;
-    says(&response.body, "not sent, because it has no ID")?;
-    ensure!(covered(&client, "ed@example.org", "+15005550100").await? == [Covers::Email]);
-    says(&run(&server, "hook events crm").await?, "suppress.reason")
+    ensure_contains(&response.body, why)?;
+    ensure_contains(&response.body, "not sent, because it has no ID")?;
+    ensure!(
+        blocked_message_kinds(&client, "ed@example.org", "+15005550100").await?
+            == [OptOutScope::Email]
+    );
+    ensure_contains(&run(&server, "hook events crm").await?, "suppress.reason")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_second_opt_out_is_not_mistaken_for_a_retry() -> Result<()> {
-    const UNIDENTIFIED: &str = r#"
+    const HOOK_WITHOUT_EVENT_ID: &str = r#"
 type: '"crm.changed"'
 customer: { crm_id: body.id }
 attributes: { unsubscribed: body.off }
@@ -102,7 +108,7 @@ suppress: [{ channel: phone, reason: body.sms }]
     let client = server.client()?;
     let patience = Duration::from_secs(30);
     let mut urls = Vec::new();
-    for (name, document) in [("crm", DOCUMENT), ("sms", UNIDENTIFIED)] {
+    for (name, document) in [("crm", DOCUMENT), ("sms", HOOK_WITHOUT_EVENT_ID)] {
         let file = server.scratch().join("hook.yaml");
         std::fs::write(&file, document)?;
         let flags = format!("{name} --file {}", file.display());
@@ -142,7 +148,7 @@ suppress: [{ channel: phone, reason: body.sms }]
     let event = json!({ "id": "bo", "off": true, "sms": "unsubscribed" });
     deliver(&urls[1], &event).await?;
     resubscribe("crm_id", "bo").await?;
-    server.faults()?.clock(micros(Duration::from_secs(3_600)))?;
+    server.faults()?.set_clock_ahead(micros(Duration::from_secs(3_600)))?;
     deliver(&urls[1], &event).await?;
     ensure!(is_unsubscribed(&client, "crm_id", "bo").await?);
     Ok(())

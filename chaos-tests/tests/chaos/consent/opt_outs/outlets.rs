@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use parking_lot::Mutex;
 use serde_json::json;
 use sojourn_chaos_tests::process::{Addresses, Setup};
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Identifier, Read, Signal};
 use std::collections::BTreeSet;
@@ -15,16 +15,16 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinHandle;
 
-pub const EMAILS: [&str; 2] = ["relay", "provider"];
+pub const EMAIL_CHANNELS: [&str; 2] = ["relay", "provider"];
 /// The channels that an SMS opt-out blocks. A push message has no address, so it is checked against
 /// the customer's phone number.
-pub const TEXTS: [&str; 4] = ["operation", "webhook", "call", "push"];
+pub const TEXT_CHANNELS: [&str; 4] = ["operation", "webhook", "call", "push"];
 pub const EMAIL_RECEIPT: &str = "email-receipt";
 pub const TEXT_RECEIPT: &str = "text-receipt";
 
 /// Sends a message on every channel, labelled with the channel and the signal's tag. The actions
 /// spell the address in different ways.
-const CAMPAIGN: &str = r#"
+const CAMPAIGN_JOURNEY: &str = r#"
 journey: campaign
 entry: [{ on: shop.campaign }]
 reentry: { mode: concurrent }
@@ -46,7 +46,7 @@ stages:
     end: done
 "#;
 
-const APP: &str = r#"
+const APP_JOURNEY: &str = r#"
 journey: app
 entry: [{ on: app.opened }]
 reentry: { mode: concurrent }
@@ -98,7 +98,7 @@ impl Person {
     }
 }
 
-pub struct Outlets {
+pub struct ChannelFixture {
     pub shop: Shop,
     api: MockApi,
     calls: Arc<Mutex<Vec<String>>>,
@@ -114,7 +114,7 @@ fn setup() -> Setup {
     setup.env("SOJOURN_LISTEN__PUBLIC_URL", &format!("http://{}", addresses.http))
 }
 
-fn work(shop: &Shop, calls: &Arc<Mutex<Vec<String>>>) -> JoinHandle<()> {
+fn spawn_worker(shop: &Shop, calls: &Arc<Mutex<Vec<String>>>) -> JoinHandle<()> {
     let calls = calls.clone();
     let working = shop.client.worker(["sms"]).run(move |call| {
         calls.lock().push(String::from_utf8_lossy(&call.data).into());
@@ -123,13 +123,13 @@ fn work(shop: &Shop, calls: &Arc<Mutex<Vec<String>>>) -> JoinHandle<()> {
     tokio::spawn(async { drop(working.await) })
 }
 
-impl Outlets {
-    pub async fn open() -> Result<Outlets> {
+impl ChannelFixture {
+    pub async fn open() -> Result<ChannelFixture> {
         let shop = Shop::open(setup()).await?;
         let calls = Arc::default();
-        let outlets = Outlets {
+        let outlets = ChannelFixture {
             api: MockApi::start(|_| (200, json!({}))).await?,
-            worker: work(&shop, &calls),
+            worker: spawn_worker(&shop, &calls),
             shop,
             calls,
         };
@@ -140,8 +140,8 @@ impl Outlets {
         outlets.run(&format!("endpoint put api --url {url} --file {file}")).await?;
         outlets.run(&format!("endpoint put gateway --url {url}")).await?;
         client.put_contact_policy("channels: [gateway, sms]\ncountry: US", "test").await?;
-        publish(client, CAMPAIGN).await?;
-        publish(client, APP).await?;
+        publish(client, CAMPAIGN_JOURNEY).await?;
+        publish(client, APP_JOURNEY).await?;
         Ok(outlets)
     }
 
@@ -161,11 +161,11 @@ impl Outlets {
         self.worker.abort();
         self.shop.server.kill()?;
         let setup = with_relay(setup().with_faults(), &self.shop.relay.url());
-        (self.shop.server, _) = restored(from, setup).await?;
+        (self.shop.server, _) = restore_server(from, setup).await?;
         self.run("cluster begin-restored").await?;
-        self.shop.server.ready().await?;
+        self.shop.server.wait_until_ready().await?;
         self.shop.client = self.shop.server.client()?;
-        self.worker = work(&self.shop, &self.calls);
+        self.worker = spawn_worker(&self.shop, &self.calls);
         Ok(())
     }
 
@@ -220,12 +220,12 @@ impl Outlets {
     }
 }
 
-impl Drop for Outlets {
+impl Drop for ChannelFixture {
     fn drop(&mut self) {
         self.worker.abort();
     }
 }
 
 pub fn channels() -> impl Iterator<Item = &'static str> {
-    EMAILS.into_iter().chain(TEXTS).chain([EMAIL_RECEIPT, TEXT_RECEIPT])
+    EMAIL_CHANNELS.into_iter().chain(TEXT_CHANNELS).chain([EMAIL_RECEIPT, TEXT_RECEIPT])
 }

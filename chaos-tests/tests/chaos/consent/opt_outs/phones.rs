@@ -2,13 +2,13 @@
 //! messages.
 
 use super::outlets::API;
-use crate::support::mock_api::{Bench, MockApi};
-use crate::support::{customer, publish, says, send, until_execution};
+use crate::support::mock_api::{EndpointFixture, MockApi};
+use crate::support::{customer, ensure_contains, publish, send, until_execution};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_client::Signal;
 
-const TEXT: &str = r#"
+const TEXT_JOURNEY: &str = r#"
 journey: text
 entry: [{ on: shop.text }]
 reentry: { mode: concurrent }
@@ -18,11 +18,11 @@ stages:
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_suppressed_number_is_recognised_however_it_is_written() -> Result<()> {
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     let api = MockApi::start(|_| (200, json!({}))).await?;
     let client = &bench.client;
     bench.endpoint(&api.url, API, "").await?;
-    publish(client, TEXT).await?;
+    publish(client, TEXT_JOURNEY).await?;
 
     let signal = |kind| Signal::new(kind).source("shop").customer("id", "ann");
     let expect = async |is_sent: bool, recipients: Value| {
@@ -54,18 +54,18 @@ async fn a_suppressed_number_is_recognised_however_it_is_written() -> Result<()>
         ["15005550101\r\n"],
     ]);
     expect(false, blocked).await?;
-    says(&bench.timeline("ann").await?, "not a readable phone number")?;
+    ensure_contains(&bench.timeline("ann").await?, "not a readable phone number")?;
     expect(true, json!(["(500) 555-0102", "+445005550101", "fcm:APA91b15005550101"])).await?;
-    says(&bench.run(0, "suppression list 0612345678").await?, "+31612345678")?;
+    ensure_contains(&bench.run(0, "suppression list 0612345678").await?, "+31612345678")?;
 
     // Without a country code, this number matches two suppressions, so removing it must be refused.
     bench.run(0, "suppression add +33612345678").await?;
-    says(&bench.run(1, "suppression remove 0612345678").await?, "calling code")?;
+    ensure_contains(&bench.run(1, "suppression remove 0612345678").await?, "calling code")?;
     ensure!(client.put_contact_policy("country: France", "test").await.is_err());
     client.put_contact_policy("country: FR", "test").await?;
     bench.run(0, "suppression remove 0612345678").await?;
     bench.run(0, "suppression add 06.99.99.99.99").await?;
-    says(&bench.run(0, "suppression list").await?, "+33699999999")?;
+    ensure_contains(&bench.run(0, "suppression list").await?, "+33699999999")?;
     expect(true, json!(["06 12 34 56 78"])).await?;
     expect(false, json!(["31612345678", "+447700900123"])).await?;
 
@@ -78,7 +78,7 @@ async fn a_suppressed_number_is_recognised_however_it_is_written() -> Result<()>
     let addresses = json!({ "email": "ann@example.org", "phone": "1 500 555 0101" });
     send(client, signal("email.subscribed").attributes(&addresses)?).await?;
     expect(false, json!(["+15005550101", "555-0101"])).await?;
-    says(&bench.run(0, "customer show id=ann").await?, "from texts")?;
+    ensure_contains(&bench.run(0, "customer show id=ann").await?, "from texts")?;
     bench.run(0, "customer subscribe id=ann").await?;
     expect(true, json!(["+15005550101"])).await
 }

@@ -1,9 +1,9 @@
 //! An erased customer's opt-out holds until they consent again, whichever address they return with.
 
-use crate::compatibility::upgrade::start_on_kept_with;
+use crate::compatibility::upgrade::start_on_fixture_with;
 use crate::consent::vendors::{Vendors, new_id};
-use crate::support::mailing::{OFFER, Shop, with_relay};
-use crate::support::{publish, says};
+use crate::support::mailing::{OFFER_JOURNEY, Shop, with_relay};
+use crate::support::{ensure_contains, publish};
 use anyhow::{Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::mail::MailRelay;
@@ -20,14 +20,14 @@ async fn only_their_own_consent_ends_an_erased_customers_opt_out() -> Result<()>
     let erase = async |key: Identifier| {
         client.erase_customer(&key, &command(), EraseOptions::default()).await
     };
-    let is_reached = async |who: &str| shop.offer(who, &format!("{who}@example.net")).await;
-    publish(client, OFFER).await?;
+    let is_reached = async |who: &str| shop.send_offer(who, &format!("{who}@example.net")).await;
+    publish(client, OFFER_JOURNEY).await?;
     run("identity put id").await?;
     client.put_contact_policy("topics: [{ topic: news }, { topic: offers }]", "test").await?;
     run("customer unsubscribe id=ann --topic news").await?;
     let topics = run("customer topics id=ann --json").await?;
     for who in ["ann", "bo", "cy"] {
-        shop.tell("email.unsubscribed", who, json!({})).await?;
+        shop.send_with_attributes("email.unsubscribed", who, json!({})).await?;
         erase(id(who)).await?;
         ensure!(!is_reached(who).await?, "{who}");
     }
@@ -35,7 +35,7 @@ async fn only_their_own_consent_ends_an_erased_customers_opt_out() -> Result<()>
     ensure!(client.suppressions(Default::default()).await?.total == 0);
 
     run("customer subscribe id=ann").await?;
-    shop.tell("email.subscribed", "bo", json!({})).await?;
+    shop.send_with_attributes("email.subscribed", "bo", json!({})).await?;
     ensure!(is_reached("bo").await?);
     for who in ["ann", "bo"] {
         erase(id(who)).await?;
@@ -44,12 +44,12 @@ async fn only_their_own_consent_ends_an_erased_customers_opt_out() -> Result<()>
     ensure!(run("customer topics id=ann --json").await? == topics);
 
     // Merging with a customer who has consented does not lift the opt-out.
-    shop.tell("email.subscribed", "other", json!({})).await?;
+    shop.send_with_attributes("email.subscribed", "other", json!({})).await?;
     client.merge(&id("cy"), &id("other"), &command()).await?;
     ensure!(!is_reached("other").await?);
 
     // An opt-out for an erased customer's ID applies when they return.
-    shop.start("shop.joined", "di").await?;
+    shop.send_with_address("shop.joined", "di").await?;
     erase(id("di")).await?;
     run("customer unsubscribe id=di").await?;
     ensure!(!is_reached("di").await?);
@@ -65,7 +65,7 @@ async fn only_their_own_consent_ends_an_erased_customers_opt_out() -> Result<()>
         "body": { "customer_id": "$ID", "email_address": email, "email_marketing_consent": consent },
     });
     vendors.send("shopify", &event, (new_id(), email, "")).await?;
-    says(
+    ensure_contains(
         &run(&format!("customer show email={email} --json")).await?.replace(' ', ""),
         "\"unsubscribed_at\":null",
     )
@@ -86,16 +86,16 @@ async fn list(shop: &Shop, address: &str) -> Result<String> {
 /// Whether an offer reaches a customer at `WHO@DOMAIN`. The customer list must agree.
 async fn is_reached(shop: &Shop, who: &str, domain: &str) -> Result<bool> {
     let address = format!("{who}@{domain}");
-    let is_sent = shop.offer(who, &address).await?;
+    let is_sent = shop.send_offer(who, &address).await?;
     let listed = run(shop, &format!("customer list {address} --json")).await?;
-    says(&listed.replace(' ', ""), &format!("\"unsubscribed\":{}", !is_sent))?;
+    ensure_contains(&listed.replace(' ', ""), &format!("\"unsubscribed\":{}", !is_sent))?;
     Ok(is_sent)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_erasure_does_not_change_who_may_be_contacted() -> Result<()> {
     let shop = &Shop::open(Setup::default()).await?;
-    publish(&shop.client, OFFER).await?;
+    publish(&shop.client, OFFER_JOURNEY).await?;
 
     // The opt-out of an email address follows the person until it is removed.
     list(shop, "ann@example.org").await?;
@@ -110,8 +110,8 @@ async fn an_erasure_does_not_change_who_may_be_contacted() -> Result<()> {
     // An SMS opt-out and the opt-out of a former address do not block Bo's email, and erasing him
     // must not change that.
     let addresses = json!({ "email": "old@example.org", "phone": "+447700900101" });
-    shop.tell("shop.offer", "bo", addresses).await?;
-    shop.settled("bo", "offer").await?;
+    shop.send_with_attributes("shop.offer", "bo", addresses).await?;
+    shop.wait_until_settled("bo", "offer").await?;
     list(shop, "+447700900101").await?;
     list(shop, "old@example.org").await?;
     ensure!(is_reached(shop, "bo", "example.org").await?);
@@ -120,13 +120,13 @@ async fn an_erasure_does_not_change_who_may_be_contacted() -> Result<()> {
 
     // Consent outlives a second erasure, even if no message was sent in between.
     for (who, domain) in [("cy", "example.org"), ("di", "example.net")] {
-        shop.start("email.unsubscribed", who).await?;
+        shop.send_with_address("email.unsubscribed", who).await?;
         erase(shop, who).await?;
         ensure!(!is_reached(shop, who, domain).await?);
-        shop.tell("email.subscribed", who, json!({})).await?;
+        shop.send_with_attributes("email.subscribed", who, json!({})).await?;
         erase(shop, who).await?;
         ensure!(is_reached(shop, who, domain).await?, "{who}");
-        shop.tell("email.unsubscribed", who, json!({})).await?;
+        shop.send_with_attributes("email.unsubscribed", who, json!({})).await?;
         erase(shop, who).await?;
         ensure!(!is_reached(shop, who, "example.com").await?, "{who}");
     }
@@ -136,11 +136,11 @@ async fn an_erasure_does_not_change_who_may_be_contacted() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_opt_out_erased_at_level_9_covers_a_new_address() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
-    let server = start_on_kept_with("0.3.0", with_relay(Setup::default(), &relay.url())).await?;
+    let server = start_on_fixture_with("0.3.0", with_relay(Setup::default(), &relay.url())).await?;
     let client = server.client()?;
     let shop = &Shop { server, relay, client };
-    publish(&shop.client, OFFER).await?;
-    shop.start("email.unsubscribed", "zed").await?;
+    publish(&shop.client, OFFER_JOURNEY).await?;
+    shop.send_with_address("email.unsubscribed", "zed").await?;
     erase(shop, "zed").await?;
     ensure!(!is_reached(shop, "zed", "example.net").await?);
     run(shop, "cluster upgrade --finish").await?;

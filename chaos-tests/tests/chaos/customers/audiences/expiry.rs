@@ -1,18 +1,18 @@
 //! How expired history affects journeys, audiences and reports.
 
-use super::{event, file, has_members, put};
-use crate::compatibility::upgrade::start_on_kept;
+use super::{event, save_audience, wait_for_members, write_audience_file};
+use crate::compatibility::upgrade::start_on_fixture;
 use crate::journeys::batches::{count, words};
 use crate::privacy::erasure::erase;
 use crate::privacy::growth::keep_history;
-use crate::support::{customer, execution, publish, says, send, signal};
+use crate::support::{customer, ensure_contains, execution, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::cli::Cli;
-use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::invariants::records;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::{has_hashes_of, restored};
+use sojourn_chaos_tests::restore::{check_hashes_match, restore_server};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Identifier};
 use std::time::Duration;
@@ -27,7 +27,7 @@ fn journey(name: &str, entry: &str, end: &str) -> String {
 }
 
 async fn until_expired(client: &Client) -> Result<()> {
-    until("the old history has expired", WHOLE, async || {
+    until("the old history has expired", HEALTHY_TIMEOUT, async || {
         let counts = client.preview_history_retention(30).await?.counts;
         Ok(counts.is_some_and(|counts| counts.history.is_none()).then_some(()))
     })
@@ -37,7 +37,7 @@ async fn until_expired(client: &Client) -> Result<()> {
 /// Waits until the cluster has accepted the test's clock jump, then sets a 30-day retention period
 /// and waits for history to expire.
 async fn expire(client: &Client) -> Result<()> {
-    until("some history is old", WHOLE, async || {
+    until("some history is old", HEALTHY_TIMEOUT, async || {
         Ok(client.preview_history_retention(30).await?.counts.and_then(|counts| counts.history))
     })
     .await?;
@@ -46,7 +46,7 @@ async fn expire(client: &Client) -> Result<()> {
 }
 
 async fn exported(cli: &Cli, table: &str) -> Result<String> {
-    cli.ends(0, &["export", table, "--json"]).await
+    cli.expect_exit(0, &["export", table, "--json"]).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -55,7 +55,7 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
     let client = server.client()?;
     let cli = server.commands();
     let ann = customer("ann");
-    put(&server, "regulars", "count(shop.order, 365d) >= 2").await?;
+    save_audience(&server, "regulars", "count(shop.order, 365d) >= 2").await?;
     publish(&client, &journey("member", "on: web.signup", "web.left")).await?;
     publish(&client, &journey("welcome", "on: web.signup", "shop.order")).await?;
     publish(&client, &journey("lapsed", "leaves: regulars, per_day: 9", "web.left")).await?;
@@ -64,40 +64,47 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
     send(&client, first_order.clone()).await?;
     send(&client, event("shop.order", "ann")).await?;
     send(&client, event("shop.order", "bo")).await?;
-    has_members(&cli, "regulars", &["id=ann"]).await?;
+    wait_for_members(&cli, "regulars", &["id=ann"]).await?;
     let place = server.scratch().join("backups").display().to_string();
-    cli.ends(0, &["backup", "now", "--to", &place]).await?;
+    cli.expect_exit(0, &["backup", "now", "--to", &place]).await?;
     server.faults()?.skip(40 * DAY)?;
     let recent = event("web.seen", "ann");
     send(&client, recent.clone()).await?;
     let report = words("path report --report variants");
-    says(&cli.ends(0, &report).await?, "shop.order")?;
+    ensure_contains(&cli.expect_exit(0, &report).await?, "shop.order")?;
 
     let dry_run = cli.json(&words("customer history-retention set 30 --dry-run")).await?;
     ensure!(
         json!([dry_run["records"], dry_run["signals"], dry_run["executions"]]) == json!([2, 4, 1]),
         "{dry_run}"
     );
-    says(&dry_run["warnings"].to_string(), "audience regulars")?;
+    ensure_contains(&dry_run["warnings"].to_string(), "audience regulars")?;
     let code = dry_run["confirmation"].as_str().context("a code")?;
     for refused in [
         "history-retention set 30",
         "history-retention set 20 --confirm CODE",
         "retention set 30 --confirm CODE",
     ] {
-        cli.ends(1, &words(&format!("customer {refused}").replace("CODE", code))).await?;
+        cli.expect_exit(1, &words(&format!("customer {refused}").replace("CODE", code))).await?;
     }
-    cli.ends(0, &words(&format!("customer history-retention set 30 --confirm {code}"))).await?;
-    says(&cli.ends(0, &words("audit list --json")).await?, "Retention.SetHistory")?;
+    cli.expect_exit(0, &words(&format!("customer history-retention set 30 --confirm {code}")))
+        .await?;
+    ensure_contains(
+        &cli.expect_exit(0, &words("audit list --json")).await?,
+        "Retention.SetHistory",
+    )?;
     until_expired(&client).await?;
-    has_members(&cli, "regulars", &["id=ann"]).await?;
+    wait_for_members(&cli, "regulars", &["id=ann"]).await?;
     let path = server.scratch().join("all.yaml").display().to_string();
     std::fs::write(
         &path,
         "{ dashboard: all, cards: [{ title: All, type: number, metric: events, period: all }] }",
     )?;
-    cli.ends(0, &["dashboard", "put", &path]).await?;
-    says(&cli.ends(0, &words("dashboard run all --json")).await?, "deletes history after 30d")?;
+    cli.expect_exit(0, &["dashboard", "put", &path]).await?;
+    ensure_contains(
+        &cli.expect_exit(0, &words("dashboard run all --json")).await?,
+        "deletes history after 30d",
+    )?;
     for (flags, warns) in [("", true), (" --events-since 2200-01-01", false)] {
         let command = format!("path report --report totals,warnings{flags}");
         let found = cli.json(&words(&command)).await?.to_string();
@@ -113,34 +120,37 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
         ensure!(client.count(Default::default(), false).await?.count == 1);
         let rows = exported(&cli, "executions").await?;
         ensure!(rows.contains("member") && !rows.contains("welcome"), "{rows}");
-        let paths = cli.ends(0, &report).await?;
+        let paths = cli.expect_exit(0, &report).await?;
         ensure!(!paths.contains("shop.order") && !paths.contains("web.signup"), "{paths}");
-        says(&paths, "web.seen")
+        ensure_contains(&paths, "web.seen")
     };
     has_expired(&server).await?;
     let backup = cli.json(&["backup", "now", "--to", &place]).await?;
-    let (mut copy, _) = restored(&place, Setup::default()).await?;
+    let (mut copy, _) = restore_server(&place, Setup::default()).await?;
     copy.kill()?;
     std::fs::remove_dir_all(copy.data().join("checkpoints"))?;
     copy.launch()?;
-    copy.listening().await?;
-    has_hashes_of(&copy, &backup).await?;
+    copy.wait_until_listening().await?;
+    check_hashes_match(&copy, &backup).await?;
     ensure!(records(&copy.client()?, &ann).await?.len() == 2);
     ensure!(copy.client()?.history_retention().await?.paused);
     server.stop().await?;
-    server.again().await?;
+    server.restart().await?;
     has_expired(&server).await?;
 
     // A customer whose orders have expired must not be treated as never having ordered.
     let client = server.client()?;
     let cli = server.commands();
-    ensure!(put(&server, "buyers", "happened(shop.order, 90d)").await? == 2);
-    ensure!(put(&server, "quiet", "count(shop.order, 30d) == 0").await? == 2);
-    ensure!(put(&server, "small", "!happened(shop.order, signal.data.total > 100)").await? == 0);
-    let few = file(&server, "few", "count(shop.order, 90d) < 2")?;
+    ensure!(save_audience(&server, "buyers", "happened(shop.order, 90d)").await? == 2);
+    ensure!(save_audience(&server, "quiet", "count(shop.order, 30d) == 0").await? == 2);
+    ensure!(
+        save_audience(&server, "small", "!happened(shop.order, signal.data.total > 100)").await?
+            == 0
+    );
+    let few = write_audience_file(&server, "few", "count(shop.order, 90d) < 2")?;
     let few = cli.json(&["audience", "preview", &few]).await?;
     ensure!(few["members"] == 0 && few["unknown"] == 2, "{few}");
-    says(&few["problems"].to_string(), "history is kept for")?;
+    ensure_contains(&few["problems"].to_string(), "history is kept for")?;
     ensure!(send(&client, recent).await?.duplicate);
     ensure!(!send(&client, first_order.clone()).await?.duplicate);
     ensure!(send(&client, first_order).await?.duplicate);
@@ -157,8 +167,11 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
             "execution migrate --journey member --customer id=ann --from 1 --to {to} --reason test"
         )
     };
-    says(&cli.ends(1, &words(&migrate(2))).await?, "needs values from earlier signals")?;
-    cli.ends(0, &words(&migrate(3))).await?;
+    ensure_contains(
+        &cli.expect_exit(1, &words(&migrate(2))).await?,
+        "needs values from earlier signals",
+    )?;
+    cli.expect_exit(0, &words(&migrate(3))).await?;
     send(&client, event("web.left", "ann")).await?;
     ensure!(execution(&client, &ann, "member").await?.stage == "done");
     ensure!(count(&cli, "--journey lapsed").await? == 0);
@@ -172,7 +185,7 @@ async fn a_merged_record_keeps_the_start_of_a_held_execution_until_that_expires(
     let server = Server::start(Setup::default().with_faults()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    cli.ends(0, &words("identity put id device")).await?;
+    cli.expect_exit(0, &words("identity put id device")).await?;
     publish(&client, &journey("member", "on: web.signup", "web.left")).await?;
     for kind in ["web.signup", "shop.order"] {
         send(&client, signal(kind, &Identifier::new("device", "d"), kind)).await?;
@@ -182,7 +195,8 @@ async fn a_merged_record_keeps_the_start_of_a_held_execution_until_that_expires(
         send(&client, signal(kind, &Identifier::new("device", "e"), kind)).await?;
     }
     let command = async |name: &str| {
-        cli.ends(0, &words(&format!("execution {name} --journey member --customer id=ann"))).await
+        cli.expect_exit(0, &words(&format!("execution {name} --journey member --customer id=ann")))
+            .await
     };
     command("hold --reason checking").await?;
     send(&client, event("web.left", "ann")).await?;
@@ -190,30 +204,30 @@ async fn a_merged_record_keeps_the_start_of_a_held_execution_until_that_expires(
     expire(&client).await?;
     let timeline = command("timeline --json").await?;
     for kept in ["web.signup", "checking", "web.left"] {
-        says(&timeline, kept)?;
+        ensure_contains(&timeline, kept)?;
     }
     ensure!(!exported(&cli, "signals").await?.contains("shop.order"));
     ensure!(exported(&cli, "executions").await?.matches("member").count() == 1);
 
     command("resume --reason checked").await?;
-    until("the waiting signal has ended it", WHOLE, async || {
+    until("the waiting signal has ended it", HEALTHY_TIMEOUT, async || {
         Ok((execution(&client, &customer("ann"), "member").await?.stage == "done").then_some(()))
     })
     .await?;
     server.faults()?.skip(40 * DAY)?;
-    until("no signal is left", WHOLE, async || {
+    until("no signal is left", HEALTHY_TIMEOUT, async || {
         Ok((!exported(&cli, "signals").await?.contains("web.")).then_some(()))
     })
     .await?;
-    put(&server, "buyers", "happened(shop.order)").await?;
-    has_members(&cli, "buyers", &["id=ann"]).await?;
-    cli.ends(0, &words("customer unlink device=d --reason shared")).await?;
-    has_members(&cli, "buyers", &["device=d"]).await?;
+    save_audience(&server, "buyers", "happened(shop.order)").await?;
+    wait_for_members(&cli, "buyers", &["id=ann"]).await?;
+    cli.expect_exit(0, &words("customer unlink device=d --reason shared")).await?;
+    wait_for_members(&cli, "buyers", &["device=d"]).await?;
     // A record whose history has expired still knows when each signal type occurred, and a merge
     // carries that over.
     send(&client, event("web.login", "cy").customer("device", "e")).await?;
-    put(&server, "guests", "happened(web.signup)").await?;
-    has_members(&cli, "guests", &["device=d", "id=cy"]).await
+    save_audience(&server, "guests", "happened(web.signup)").await?;
+    wait_for_members(&cli, "guests", &["device=d", "id=cy"]).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -237,13 +251,13 @@ async fn a_replica_that_was_down_deletes_the_same_history() -> Result<()> {
 
     // Each node accepts the clock jump separately, so poll the timelines instead of relying on a
     // preview.
-    until("only the running execution is left", WHOLE, async || {
+    until("only the running execution is left", HEALTHY_TIMEOUT, async || {
         let left = records(&client, &customer("ann")).await?.len()
             + records(&client, &customer("bo")).await?.len();
         Ok((left == 1).then_some(()))
     })
     .await?;
-    cluster.again(2).await?;
+    cluster.restart(2).await?;
     cluster.verify().await?;
     cluster.kill(0)?;
     ensure!(records(&client, &customer("ann")).await?.len() == 1);
@@ -254,13 +268,13 @@ async fn a_replica_that_was_down_deletes_the_same_history() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn history_retention_requires_the_upgrade_and_is_never_shorter_than_a_frequency_cap()
 -> Result<()> {
-    let server = start_on_kept("0.3.0").await?;
+    let server = start_on_fixture("0.3.0").await?;
     let cli = server.commands();
     let dry_run = words("customer history-retention set 30 --dry-run");
-    says(&cli.ends(1, &dry_run).await?, "cluster upgrade --finish")?;
-    cli.ends(0, &words("cluster upgrade --finish")).await?;
+    ensure_contains(&cli.expect_exit(1, &dry_run).await?, "cluster upgrade --finish")?;
+    cli.expect_exit(0, &words("cluster upgrade --finish")).await?;
     let policy = server.scratch().join("contact.yaml").display().to_string();
     std::fs::write(&policy, "caps: [{ of: email, at_most: 3, within: 60d }]")?;
-    cli.ends(0, &["contact", "put", &policy]).await?;
-    says(&cli.ends(0, &dry_run).await?, "kept for 60d instead")
+    cli.expect_exit(0, &["contact", "put", &policy]).await?;
+    ensure_contains(&cli.expect_exit(0, &dry_run).await?, "kept for 60d instead")
 }

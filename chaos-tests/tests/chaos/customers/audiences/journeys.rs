@@ -1,21 +1,24 @@
 //! Which changes of membership start a journey, and which do not.
 
-use super::{EVERYONE, PRO, days_ago, event, has_members, put, set_plan, why};
+use super::{
+    EVERYONE_JOURNEY, PRO_CONDITION, days_ago, event, save_audience, set_plan, wait_for_members,
+    why,
+};
 use crate::customers::merges::{self, link_identifiers};
 use crate::journeys::batches::{count, words};
-use crate::support::{publish, says, send};
+use crate::support::{ensure_contains, publish, send};
 use anyhow::{Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::cli::Cli;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::{has_hashes_of, restored};
+use sojourn_chaos_tests::restore::{check_hashes_match, restore_server};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{History, wire};
 use std::time::Duration;
 
 /// A journey that an audience's new members enter, any number of times.
-fn greeting(audience: &str, per_day: u32) -> String {
+fn greeting_journey(audience: &str, per_day: u32) -> String {
     format!(
         "journey: greeting
 reentry: {{ mode: after_exit }}
@@ -29,8 +32,8 @@ stages:
 
 /// Waits until the journey has had at least this many executions, and checks that it has had no
 /// more.
-async fn has_greeted(cli: &Cli, expected: u64) -> Result<()> {
-    let found = until("the journey has started", WHOLE, async || {
+async fn expect_greeting_count(cli: &Cli, expected: u64) -> Result<()> {
+    let found = until("the journey has started", HEALTHY_TIMEOUT, async || {
         let found = count(cli, "--journey greeting").await?.as_u64();
         Ok(found.filter(|found| *found >= expected))
     })
@@ -46,28 +49,28 @@ async fn an_evicted_customer_joins_a_time_based_audience_once_despite_a_crash() 
     let mut server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
     let client = server.client()?;
     let cli = server.commands();
-    ensure!(put(&server, "dormant", "!happened(app.login, 10m)").await? == 0);
-    publish(&client, &greeting("dormant", 10)).await?;
+    ensure!(save_audience(&server, "dormant", "!happened(app.login, 10m)").await? == 0);
+    publish(&client, &greeting_journey("dormant", 10)).await?;
     send(&client, event("app.login", "ann")).await?;
-    server.evicts_all_but(0).await?;
+    server.wait_for_eviction(0).await?;
     let before = why(&cli, "dormant", "id=ann").await?;
     ensure!(before["member"] == false, "{before}");
     ensure!(before["membership"]["changes_at"].is_string(), "{before}");
-    has_greeted(&cli, 0).await?;
+    expect_greeting_count(&cli, 0).await?;
 
-    server.crash().await?;
+    server.kill_and_restart().await?;
     server.faults()?.skip(Duration::from_mins(10))?;
-    has_greeted(&cli, 1).await?;
-    has_members(&cli, "dormant", &["id=ann"]).await?;
+    expect_greeting_count(&cli, 1).await?;
+    wait_for_members(&cli, "dormant", &["id=ann"]).await?;
     send(&client, event("app.thanked", "ann")).await?;
-    server.crash().await?;
+    server.kill_and_restart().await?;
     let after = why(&cli, "dormant", "id=ann").await?;
-    says(&after["summary"].to_string(), "Journeys heard of the join.")?;
+    ensure_contains(&after["summary"].to_string(), "Journeys heard of the join.")?;
     let timeline = words("execution timeline --customer id=ann");
-    let timeline = cli.ends(0, &timeline).await?;
+    let timeline = cli.expect_exit(0, &timeline).await?;
     let notices = timeline.matches("signal customer.dormant.joined").count();
     ensure!(notices == 1, "{timeline}");
-    has_greeted(&cli, 1).await
+    expect_greeting_count(&cli, 1).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -75,14 +78,14 @@ async fn audience_edits_and_history_imports_start_no_executions() -> Result<()> 
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, EVERYONE).await?;
+    publish(&client, EVERYONE_JOURNEY).await?;
     set_plan(&client, "ann", "pro").await?;
     set_plan(&client, "bob", "team").await?;
-    ensure!(put(&server, "paying", PRO).await? == 1);
-    publish(&client, &greeting("paying", 10)).await?;
+    ensure!(save_audience(&server, "paying", PRO_CONDITION).await? == 1);
+    publish(&client, &greeting_journey("paying", 10)).await?;
 
     let wider = "customer.plan in [\"pro\", \"team\"] || happened(shop.paid, 30d)";
-    ensure!(put(&server, "paying", wider).await? == 2);
+    ensure!(save_audience(&server, "paying", wider).await? == 2);
     let imported = event("shop.paid", "cem").time(days_ago(3)?);
     send(&client, imported.history(History::Last)).await?;
     send(&client, event("shop.paid", "dee").time(days_ago(2)?)).await?;
@@ -91,8 +94,8 @@ async fn audience_edits_and_history_imports_start_no_executions() -> Result<()> 
     send(&client, event("shop.paid", "eve")).await?;
 
     let all = ["id=ann", "id=bob", "id=cem", "id=dee", "id=eve"];
-    has_members(&cli, "paying", &all).await?;
-    has_greeted(&cli, 1).await?;
+    wait_for_members(&cli, "paying", &all).await?;
+    expect_greeting_count(&cli, 1).await?;
     ensure!(count(&cli, "--journey greeting --customer id=eve").await? == 1);
     for (who, cause) in all.iter().zip(["definition", "definition", "past", "past", "live"]) {
         let membership = &why(&cli, "paying", who).await?["membership"];
@@ -107,23 +110,24 @@ async fn entries_beyond_per_day_are_refused_explained_and_raise_an_alert() -> Re
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    put(&server, "pro", PRO).await?;
-    publish(&client, &greeting("pro", 2)).await?;
-    cli.ends(0, &words("alert delay --fire 0s")).await?;
+    save_audience(&server, "pro", PRO_CONDITION).await?;
+    publish(&client, &greeting_journey("pro", 2)).await?;
+    cli.expect_exit(0, &words("alert delay --fire 0s")).await?;
     set_plan(&client, "ann", "pro").await?;
     set_plan(&client, "bob", "pro").await?;
-    has_greeted(&cli, 2).await?;
+    expect_greeting_count(&cli, 2).await?;
     ensure!(client.alerts(true).await?.is_empty());
     set_plan(&client, "cem", "pro").await?;
-    let alert = until("the alert", WHOLE, async || Ok(client.alerts(false).await?.pop())).await?;
+    let alert =
+        until("the alert", HEALTHY_TIMEOUT, async || Ok(client.alerts(false).await?.pop())).await?;
     ensure!(alert.kind() == wire::AlertKind::Ceiling, "{alert:?}");
     ensure!(alert.subject == "greeting" && alert.count == 2, "{alert:?}");
-    let refusal = until("the refusal", WHOLE, async || {
+    let refusal = until("the refusal", HEALTHY_TIMEOUT, async || {
         let why = why(&cli, "pro", "id=cem").await?;
         Ok(why["refused_entry"].as_str().map(str::to_owned))
     });
-    says(&refusal.await?, "journey greeting refused entry")?;
-    has_greeted(&cli, 2).await
+    ensure_contains(&refusal.await?, "journey greeting refused entry")?;
+    expect_greeting_count(&cli, 2).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -131,24 +135,24 @@ async fn an_audience_cannot_be_deleted_while_a_journey_needs_it() -> Result<()> 
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    put(&server, "pro", PRO).await?;
-    publish(&client, &greeting("pro", 10)).await?;
+    save_audience(&server, "pro", PRO_CONDITION).await?;
+    publish(&client, &greeting_journey("pro", 10)).await?;
     set_plan(&client, "ann", "pro").await?;
-    has_greeted(&cli, 1).await?;
-    cli.ends(0, &words("workspace create rehearsal --sandbox")).await?;
+    expect_greeting_count(&cli, 1).await?;
+    cli.expect_exit(0, &words("workspace create rehearsal --sandbox")).await?;
     let copy = words("journey copy greeting --to rehearsal");
     ensure!(cli.json(&copy).await?["missing_audiences"] == json!(["pro"]));
 
     let delete = words("audience delete pro");
-    says(&cli.ends(1, &delete).await?, "is used by greeting")?;
-    let by_signal = greeting("pro", 10).replace("joins: pro", "on: app.invited");
+    ensure_contains(&cli.expect_exit(1, &delete).await?, "is used by greeting")?;
+    let by_signal = greeting_journey("pro", 10).replace("joins: pro", "on: app.invited");
     publish(&client, &by_signal).await?;
-    says(&cli.ends(1, &delete).await?, "earlier version of greeting")?;
+    ensure_contains(&cli.expect_exit(1, &delete).await?, "earlier version of greeting")?;
     send(&client, event("app.thanked", "ann")).await?;
-    cli.ends(0, &delete).await?;
+    cli.expect_exit(0, &delete).await?;
     ensure!(cli.json(&words("customer show id=ann")).await?["audiences"] == json!([]));
     // A new audience with the same name does not inherit the deleted one's members.
-    ensure!(put(&server, "pro", "customer.plan == \"team\"").await? == 0);
+    ensure!(save_audience(&server, "pro", "customer.plan == \"team\"").await? == 0);
     Ok(())
 }
 
@@ -158,30 +162,30 @@ async fn a_restore_keeps_members_and_drops_the_notices_that_are_overdue() -> Res
     let client = server.client()?;
     let cli = server.commands();
     let when = "customer.plan == \"pro\" || !happened(app.login, 10m)";
-    put(&server, "due", when).await?;
-    publish(&client, &greeting("due", 10)).await?;
+    save_audience(&server, "due", when).await?;
+    publish(&client, &greeting_journey("due", 10)).await?;
     set_plan(&client, "ann", "pro").await?;
-    has_greeted(&cli, 1).await?;
+    expect_greeting_count(&cli, 1).await?;
     send(&client, event("app.login", "bob")).await?;
     let place = server.scratch().join("backups").display().to_string();
     let backup = cli.json(&["backup", "now", "--to", &place]).await?;
-    has_greeted(&cli, 1).await?;
+    expect_greeting_count(&cli, 1).await?;
     server.kill()?;
 
-    let (new, _) = restored(&place, Setup::default().with_faults()).await?;
-    has_hashes_of(&new, &backup).await?;
+    let (new, _) = restore_server(&place, Setup::default().with_faults()).await?;
+    check_hashes_match(&new, &backup).await?;
     new.faults()?.skip(Duration::from_mins(11))?;
     let client = new.client()?;
     let cli = new.commands();
-    cli.ends(0, &words("cluster begin-restored")).await?;
-    cli.ends(0, &words("alert delay --fire 0s")).await?;
-    has_members(&cli, "due", &["id=ann", "id=bob"]).await?;
+    cli.expect_exit(0, &words("cluster begin-restored")).await?;
+    cli.expect_exit(0, &words("alert delay --fire 0s")).await?;
+    wait_for_members(&cli, "due", &["id=ann", "id=bob"]).await?;
     set_plan(&client, "cem", "pro").await?;
-    has_greeted(&cli, 2).await?;
+    expect_greeting_count(&cli, 2).await?;
     let bob = &why(&cli, "due", "id=bob").await?["membership"];
     ensure!(bob["cause"] == "late", "{bob}");
     ensure!(count(&cli, "--journey greeting --customer id=bob").await? == 0);
-    until("the alert", WHOLE, async || {
+    until("the alert", HEALTHY_TIMEOUT, async || {
         let mut alerts = client.alerts(false).await?.into_iter();
         Ok(alerts.find(|alert| alert.kind() == wire::AlertKind::Late))
     })
@@ -195,9 +199,9 @@ async fn a_merge_triggers_no_audience_entry_before_its_linking_signal_is_applied
     let client = server.client()?;
     let cli = server.commands();
     link_identifiers(&client).await?;
-    let undecided = format!("{PRO} && customer.cart == \"full\"");
-    put(&server, "undecided", &undecided).await?;
-    publish(&client, &greeting("undecided", 100)).await?;
+    let undecided = format!("{PRO_CONDITION} && customer.cart == \"full\"");
+    save_audience(&server, "undecided", &undecided).await?;
+    publish(&client, &greeting_journey("undecided", 100)).await?;
 
     for n in 100..=120 {
         let known = format!("crm={n}");
@@ -215,8 +219,8 @@ async fn a_merge_triggers_no_audience_entry_before_its_linking_signal_is_applied
         }
     }
 
-    has_members(&cli, "undecided", &["crm=120"]).await?;
-    has_greeted(&cli, 1).await?;
+    wait_for_members(&cli, "undecided", &["crm=120"]).await?;
+    expect_greeting_count(&cli, 1).await?;
     ensure!(count(&cli, "--journey greeting --customer crm=120").await? == 1);
     Ok(())
 }

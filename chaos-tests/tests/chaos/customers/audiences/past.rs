@@ -1,6 +1,6 @@
 //! Audiences, `idle` and imports read all retained history of all of a customer's records.
 
-use super::{DAY, days_ago, event, has_members, preview, put};
+use super::{DAY, days_ago, event, preview, save_audience, wait_for_members};
 use crate::journeys::batches::words;
 use crate::privacy::erasure::erase;
 use crate::support::senders::{post, upload};
@@ -9,12 +9,12 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_client::Identifier;
 use std::fmt::Write;
 use std::time::Duration;
 
-const LAPSING: &str = "
+const LAPSING_JOURNEY: &str = "
 journey: lapsing
 entry: [{ on: web.signup }]
 stages:
@@ -36,7 +36,7 @@ async fn new_definitions_read_merged_records_on_other_nodes() -> Result<()> {
     let cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
     let cli = cluster.commands();
-    cli.ends(0, &words("identity put id device")).await?;
+    cli.expect_exit(0, &words("identity put id device")).await?;
     let names = ["ann", "bo", "cy", "di", "ed", "flo"];
     let large = days_ago(20)?;
     let mut signups = String::new();
@@ -52,9 +52,9 @@ async fn new_definitions_read_merged_records_on_other_nodes() -> Result<()> {
     }
     let spent = "sum(shop.order, 90d, signal.data.total) == 550";
     ensure!(preview(cluster.node(1), "spent", spent).await? == json!([6, 0, 6, 0]));
-    ensure!(put(cluster.node(2), "spent", spent).await? == 6);
+    ensure!(save_audience(cluster.node(2), "spent", spent).await? == 6);
 
-    publish(&client, LAPSING).await?;
+    publish(&client, LAPSING_JOURNEY).await?;
     import(cluster.node(0), "id", &signups).await?;
     for name in names {
         let run = execution(&client, &customer(name), "lapsing").await?;
@@ -63,22 +63,22 @@ async fn new_definitions_read_merged_records_on_other_nodes() -> Result<()> {
     }
 
     // An unlinked record takes its history with it, and an erased one has none.
-    cli.ends(0, &words("customer unlink device=ann --reason shared")).await?;
+    cli.expect_exit(0, &words("customer unlink device=ann --reason shared")).await?;
     erase(&cli, "id=bo").await?;
     send(&client, event("shop.order", "bo").customer("device", "bo")).await?;
-    put(cluster.node(0), "orders", "count(shop.order, 90d) >= 3").await?;
+    save_audience(cluster.node(0), "orders", "count(shop.order, 90d) >= 3").await?;
     let members = ["device=ann", "id=cy", "id=di", "id=ed", "id=flo"];
-    has_members(&cli, "orders", &members).await?;
-    has_members(&cli, "spent", &members).await
+    wait_for_members(&cli, "orders", &members).await?;
+    wait_for_members(&cli, "spent", &members).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_imported_row_counts_once_after_the_dedup_window_a_merge_and_a_restore() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
     let cli = server.commands();
-    cli.ends(0, &words("identity put id device")).await?;
+    cli.expect_exit(0, &words("identity put id device")).await?;
     let spent = |days: u32| format!("sum(shop.order, {days}d, signal.data.total) == 2000");
-    put(&server, "spent", &spent(90)).await?;
+    save_audience(&server, "spent", &spent(90)).await?;
     let mut rows = String::new();
     for n in 0..20 {
         writeln!(rows, "o{n},shop.order,{},ann,100", days_ago(30 - n)?)?;
@@ -86,24 +86,24 @@ async fn an_imported_row_counts_once_after_the_dedup_window_a_merge_and_a_restor
     import(&server, "device", &rows).await?;
     let link = words("customer link id=ann device=ann --reason known");
     let backups = server.scratch().join("backups").display().to_string();
-    cli.ends(0, &["backup", "now", "--to", &backups]).await?;
+    cli.expect_exit(0, &["backup", "now", "--to", &backups]).await?;
 
     // Skip past the deduplication window and stop cleanly, so that the final checkpoint drops the
     // old receipts.
     server.faults()?.skip(Duration::from_hours(240))?;
     send(&server.client()?, signal("web.seen", &Identifier::new("device", "ann"), "1")).await?;
     server.stop().await?;
-    server.again().await?;
-    let (copy, _) = restored(&backups, Setup::default()).await?;
-    copy.commands().ends(0, &words("cluster begin-restored")).await?;
-    copy.ready().await?;
+    server.restart().await?;
+    let (copy, _) = restore_server(&backups, Setup::default()).await?;
+    copy.commands().expect_exit(0, &words("cluster begin-restored")).await?;
+    copy.wait_until_ready().await?;
     for server in [&server, &copy] {
         let again = import(server, "device", &rows.replacen(",100\n", ",999\n", 1)).await?;
         ensure!(again["content_differs"] == 1, "{again}");
-        server.commands().ends(0, &link).await?;
+        server.commands().expect_exit(0, &link).await?;
         import(server, "id", &rows).await?;
-        ensure!(put(server, "spent", &spent(90)).await? == 1);
-        ensure!(put(server, "later", &spent(91)).await? == 1);
+        ensure!(save_audience(server, "spent", &spent(90)).await? == 1);
+        ensure!(save_audience(server, "later", &spent(91)).await? == 1);
     }
     Ok(())
 }
@@ -114,7 +114,7 @@ async fn signals_count_after_the_trace_has_dropped_them() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    cli.ends(0, &words("identity put id device")).await?;
+    cli.expect_exit(0, &words("identity put id device")).await?;
 
     let ordered = days_ago(20)?;
     let viewed = days_ago(10)?;
@@ -132,9 +132,9 @@ async fn signals_count_after_the_trace_has_dropped_them() -> Result<()> {
     send(&client, event("web.opened", "bo").customer("device", "bo")).await?;
 
     let busy = "happened(shop.order) && count(web.viewed, 90d) == 4200";
-    ensure!(put(&server, "busy", busy).await? == 2);
+    ensure!(save_audience(&server, "busy", busy).await? == 2);
 
-    publish(&client, LAPSING).await?;
+    publish(&client, LAPSING_JOURNEY).await?;
     for name in ["ann", "bo"] {
         import(&server, "id", &format!("s,web.signup,{},{name},0\n", days_ago(70)?)).await?;
         let run = execution(&client, &customer(name), "lapsing").await?;
@@ -161,13 +161,13 @@ async fn every_route_gives_the_same_attributes_and_memberships() -> Result<()> {
     let cli = server.commands();
     let path = |name: &str| server.scratch().join(name).display().to_string();
     std::fs::write(path("hook.yaml"), HOOK)?;
-    cli.ends(0, &["hook", "put", "shop", "--file", &path("hook.yaml")]).await?;
+    cli.expect_exit(0, &["hook", "put", "shop", "--file", &path("hook.yaml")]).await?;
     let hook = cli.json(&words("hook show shop")).await?;
     let url = hook["address"].as_str().context("an address")?;
     let when = |days: u32| {
         format!("customer.seats == 7 && sum(shop.order, {days}d, signal.data.total) == 30.5")
     };
-    put(&server, "before", &when(30)).await?;
+    save_audience(&server, "before", &when(30)).await?;
 
     // The newest order comes first and is repeated, and one is outside the period.
     let mut rows = "id,time,who,total,seats\n".to_owned();
@@ -191,17 +191,17 @@ async fn every_route_gives_the_same_attributes_and_memberships() -> Result<()> {
             "signal import {} {flag} --type-const shop.order {columns}",
             path("orders.csv")
         );
-        cli.ends(0, &words(&line)).await?;
+        cli.expect_exit(0, &words(&line)).await?;
     }
-    ensure!(put(&server, "before", &when(30)).await? == 4);
-    ensure!(put(&server, "after", &when(31)).await? == 4);
+    ensure!(save_audience(&server, "before", &when(30)).await? == 4);
+    ensure!(save_audience(&server, "after", &when(31)).await? == 4);
 
     // Uploaded event logs cannot set attributes, so this condition uses only the orders.
     let spent = |days: u32| format!("sum(shop.order, {days}d, signal.data.total) == 30.5");
-    put(&server, "before", &spent(30)).await?;
+    save_audience(&server, "before", &spent(30)).await?;
     upload(&server, "", "id", rows.replace("WHO", "upload,shop.order").replace("who", "who,type"))
         .await?;
-    ensure!(put(&server, "before", &spent(30)).await? == 5);
-    ensure!(put(&server, "after", &spent(32)).await? == 5);
+    ensure!(save_audience(&server, "before", &spent(30)).await? == 5);
+    ensure!(save_audience(&server, "after", &spent(32)).await? == 5);
     Ok(())
 }

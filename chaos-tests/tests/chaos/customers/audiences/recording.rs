@@ -1,17 +1,17 @@
 //! Which signals from unknown customers are stored, and the warnings about those that are not.
 
-use super::file;
-use crate::compatibility::upgrade::start_on_kept;
+use super::write_audience_file;
+use crate::compatibility::upgrade::start_on_fixture;
 use crate::journeys::batches::words;
-use crate::support::{customer, says, send, signal};
+use crate::support::{customer, ensure_contains, send, signal};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 
-const SALES: &str = "
+const SALES_DASHBOARD: &str = "
 dashboard: sales
 cards:
   - { title: Orders, type: number, metric: events, activities: shop.paid }
@@ -19,7 +19,7 @@ cards:
 ";
 
 async fn preview(server: &Server, kind: &str) -> Result<Value> {
-    let file = file(server, "some", &format!("happened({kind}, 30d)"))?;
+    let file = write_audience_file(server, "some", &format!("happened({kind}, 30d)"))?;
     server.commands().json(&["audience", "preview", &file]).await
 }
 
@@ -31,11 +31,11 @@ async fn signals_are_counted_or_their_loss_is_reported() -> Result<()> {
     let sent =
         async |kind: &str, name: &str| send(&client, signal(kind, &customer(name), "1")).await;
     sent("shop.paid", "ann").await?;
-    says(&preview(&server, "shop.paid").await?["problems"].to_string(), "discarded")?;
+    ensure_contains(&preview(&server, "shop.paid").await?["problems"].to_string(), "discarded")?;
 
     let path = server.scratch().join("sales.yaml").display().to_string();
-    std::fs::write(&path, SALES)?;
-    cli.ends(0, &["dashboard", "put", &path]).await?;
+    std::fs::write(&path, SALES_DASHBOARD)?;
+    cli.expect_exit(0, &["dashboard", "put", &path]).await?;
     sent("shop.paid", "bob").await?;
     sent("shop.refunded", "cy").await?;
     let report = cli.json(&words("dashboard run sales")).await?;
@@ -48,9 +48,9 @@ async fn signals_are_counted_or_their_loss_is_reported() -> Result<()> {
     sent("web.viewed", "di").await?;
     let place = server.scratch().join("backups").display().to_string();
     cli.json(&["backup", "now", "--to", &place]).await?;
-    let (copy, _) = restored(&place, Setup::default()).await?;
+    let (copy, _) = restore_server(&place, Setup::default()).await?;
     for server in [&server, &copy] {
-        says(&preview(server, "shop.paid").await?["problems"].to_string(), "discarded")?;
+        ensure_contains(&preview(server, "shop.paid").await?["problems"].to_string(), "discarded")?;
         let found = preview(server, "web.viewed").await?;
         ensure!(found["members"] == 1 && found["problems"] == json!([]), "{found}");
     }
@@ -59,20 +59,20 @@ async fn signals_are_counted_or_their_loss_is_reported() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_dashboard_from_before_the_upgrade_records_its_types() -> Result<()> {
-    let server = start_on_kept("0.3.0").await?;
+    let server = start_on_fixture("0.3.0").await?;
     let client = server.client()?;
     let cli = server.commands();
     let path = server.scratch().join("sales.yaml").display().to_string();
-    std::fs::write(&path, SALES)?;
-    cli.ends(0, &["dashboard", "put", &path]).await?;
+    std::fs::write(&path, SALES_DASHBOARD)?;
+    cli.expect_exit(0, &["dashboard", "put", &path]).await?;
     let saved = cli.json(&words("dashboard list")).await?;
     let is_recorded = async || {
         let receipt = send(&client, signal("shop.refunded", &customer("new"), "1")).await?;
         anyhow::Ok((!receipt.decision.is_empty()).then_some(()))
     };
     ensure!(is_recorded().await?.is_none());
-    cli.ends(0, &words("cluster upgrade --finish")).await?;
-    until("a refund is recorded", WHOLE, is_recorded).await?;
+    cli.expect_exit(0, &words("cluster upgrade --finish")).await?;
+    until("a refund is recorded", HEALTHY_TIMEOUT, is_recorded).await?;
     ensure!(cli.json(&words("dashboard list")).await? == saved);
     Ok(())
 }

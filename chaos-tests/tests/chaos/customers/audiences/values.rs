@@ -3,7 +3,7 @@
 
 use super::*;
 
-const LARGE: &str = "count(till.sale, 90d, signal.data.total > 100) >= 1";
+const LARGE_SALE_CONDITION: &str = "count(till.sale, 90d, signal.data.total > 100) >= 1";
 
 async fn buy(client: &Client, who: &str, total: &str) -> Result<()> {
     let sale = event("till.sale", who).data(&json!({ "total": total }))?;
@@ -19,10 +19,16 @@ async fn previews_report_unreadable_values_and_unset_attributes() -> Result<()> 
         set_plan(&client, who, "pro").await?;
         buy(&client, who, total).await?;
     }
-    let found = cli.json(&["audience", "preview", &file(&server, "large", LARGE)?]).await?;
+    let found = cli
+        .json(&[
+            "audience",
+            "preview",
+            &write_audience_file(&server, "large", LARGE_SALE_CONDITION)?,
+        ])
+        .await?;
     ensure!(found["members"] == 1 && found["unknown"] == 1 && found["unreadable"] == 1, "{found}");
 
-    let audience = file(&server, "typo", "has(customer.plna)")?;
+    let audience = write_audience_file(&server, "typo", "has(customer.plna)")?;
     let template = server.scratch().join("typo.md").display().to_string();
     std::fs::write(&template, "Subject: Hi\n\n{% if customer.plna %}Thanks!{% endif %}")?;
     for command in [
@@ -32,35 +38,35 @@ async fn previews_report_unreadable_values_and_unset_attributes() -> Result<()> 
         &["template", "put", "typo", &template],
         &["template", "preview", "typo"],
     ] {
-        says(&cli.ends(0, command).await?, "did you mean `customer.plan`?")?;
+        ensure_contains(&cli.expect_exit(0, command).await?, "did you mean `customer.plan`?")?;
     }
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn finishing_the_upgrade_corrects_audiences_and_starts_no_journey() -> Result<()> {
-    let server = start_on_kept("0.3.0").await?;
+    let server = start_on_fixture("0.3.0").await?;
     let client = server.client()?;
     let cli = server.commands();
-    put(&server, "large", LARGE).await?;
+    save_audience(&server, "large", LARGE_SALE_CONDITION).await?;
     let thanks = "{ journey: thanks, entry: [{ joins: large, per_day: 9 }], stages: [{ stage: a, end: done }] }";
     publish(&client, thanks).await?;
     for who in ["ada", "bob"] {
         buy(&client, who, "150.00").await?;
     }
-    has_members(&cli, "large", &[]).await?;
+    wait_for_members(&cli, "large", &[]).await?;
     let with_key = "{ audience: fresh, when: 'true', new_customers: include }";
     ensure!(client.put_audience(with_key, None, "test").await.is_err());
 
-    cli.ends(0, &words("cluster upgrade --finish")).await?;
+    cli.expect_exit(0, &words("cluster upgrade --finish")).await?;
     buy(&client, "ada", "200.00").await?;
-    has_members(&cli, "large", &["id=ada", "id=bob"]).await?;
+    wait_for_members(&cli, "large", &["id=ada", "id=bob"]).await?;
     for who in ["id=ada", "id=bob"] {
-        says(&why(&cli, "large", who).await?.to_string(), "No journey heard")?;
+        ensure_contains(&why(&cli, "large", who).await?.to_string(), "No journey heard")?;
     }
     ensure!(client.put_audience(with_key, None, "test").await?.changed);
     buy(&client, "cy", "150.00").await?;
-    until("only the new member to enter", WHOLE, async || {
+    until("only the new member to enter", HEALTHY_TIMEOUT, async || {
         Ok((count(&cli, "--journey thanks").await? == 1).then_some(()))
     })
     .await

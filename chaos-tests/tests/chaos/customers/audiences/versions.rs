@@ -1,16 +1,16 @@
 //! Migrations of journeys that use audiences, and deletions of audiences that a version names.
 
-use super::{PRO, event, put, set_plan};
+use super::{PRO_CONDITION, event, save_audience, set_plan};
 use crate::journeys::batches::words;
-use crate::support::{customer, execution, publish, says, send};
+use crate::support::{customer, ensure_contains, execution, publish, send};
 use anyhow::{Result, ensure};
 use serde_json::json;
-use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Client;
 
-const FIRST: &str = "
+const JOURNEY_V1: &str = "
 journey: care
 entry: [{ on: app.started }]
 stages:
@@ -20,7 +20,7 @@ stages:
 ";
 
 /// Renames a stage, and adds rules with a second audience.
-const SECOND: &str = "
+const JOURNEY_V2: &str = "
 journey: care
 entry: [{ on: app.started }]
 exit: [{ joins: teams, outcome: team }]
@@ -32,15 +32,20 @@ stages:
   - { stage: lost, end: lost }
 ";
 
-const TEAMS: &str = "customer.seats > 5";
+const TEAMS_CONDITION: &str = "customer.seats > 5";
 
 async fn add_seats(client: &Client, who: &str) -> Result<()> {
     let synced = event("crm.synced", who).attributes(&json!({ "seats": 9 }))?;
     send(client, synced).await.map(drop)
 }
 
-async fn until_in(client: &Client, who: &str, stage: &str, outcome: Option<&str>) -> Result<()> {
-    until(&format!("{who} is in {stage}"), WHOLE, async || {
+async fn until_in_stage(
+    client: &Client,
+    who: &str,
+    stage: &str,
+    outcome: Option<&str>,
+) -> Result<()> {
+    until(&format!("{who} is in {stage}"), HEALTHY_TIMEOUT, async || {
         let found = execution(client, &customer(who), "care").await?;
         Ok((found.stage == stage && found.outcome.as_deref() == outcome).then_some(()))
     })
@@ -54,59 +59,59 @@ async fn migrated_executions_receive_audience_changes_and_versions_require_their
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    let run = async |code: i32, line: &str| cli.ends(code, &words(line)).await;
-    put(&server, "pro", PRO).await?;
-    put(&server, "teams", TEAMS).await?;
-    publish(&client, FIRST).await?;
+    let run = async |code: i32, line: &str| cli.expect_exit(code, &words(line)).await;
+    save_audience(&server, "pro", PRO_CONDITION).await?;
+    save_audience(&server, "teams", TEAMS_CONDITION).await?;
+    publish(&client, JOURNEY_V1).await?;
     for who in ["ann", "bob", "cem", "dee"] {
         send(&client, event("app.started", who)).await?;
     }
     set_plan(&client, "ann", "pro").await?;
     add_seats(&client, "cem").await?;
-    until_in(&client, "ann", "upgraded", None).await?;
+    until_in_stage(&client, "ann", "upgraded", None).await?;
 
     // The second version is not live and has no executions, so its audience can be deleted.
-    publish(&client, SECOND).await?;
-    publish(&client, FIRST).await?;
+    publish(&client, JOURNEY_V2).await?;
+    publish(&client, JOURNEY_V1).await?;
     run(0, "audience delete teams").await?;
     let migrate = "journey migrate care --from 1 --to 2 --map upgraded=paying";
     let single = "execution migrate --customer id=bob --journey care --from 1 --to 2 --reason test";
     for line in [migrate, single, "journey rollback care --to 2"] {
-        says(&run(1, line).await?, "audience teams, which has been deleted")?;
+        ensure_contains(&run(1, line).await?, "audience teams, which has been deleted")?;
     }
-    put(&server, "teams", TEAMS).await?;
+    save_audience(&server, "teams", TEAMS_CONDITION).await?;
 
     let plan = cli.json(&words(migrate)).await?;
     ensure!(plan["executions"] == 4 && plan["move_at_once"] == 1, "{plan}");
-    says(&plan["losses"].to_string(), "`joins: teams` is new")?;
-    says(&plan["losses"].to_string(), "already in the audience")?;
+    ensure_contains(&plan["losses"].to_string(), "`joins: teams` is new")?;
+    ensure_contains(&plan["losses"].to_string(), "already in the audience")?;
     ensure!(plan["losses"].as_array().map(Vec::len) == Some(1), "{plan}");
     let line = format!("{migrate} --yes --reason test --wait");
     ensure!(cli.json(&words(&line)).await?["done"] == 4);
-    until_in(&client, "cem", "large", Some("large")).await?;
-    says(&run(1, "audience delete teams").await?, "version of care")?;
+    until_in_stage(&client, "cem", "large", Some("large")).await?;
+    ensure_contains(&run(1, "audience delete teams").await?, "version of care")?;
     set_plan(&client, "ann", "free").await?;
     set_plan(&client, "bob", "pro").await?;
-    until_in(&client, "ann", "lost", Some("lost")).await?;
-    until_in(&client, "bob", "paying", None).await?;
+    until_in_stage(&client, "ann", "lost", Some("lost")).await?;
+    until_in_stage(&client, "bob", "paying", None).await?;
     set_plan(&client, "dee", "pro").await?;
-    until_in(&client, "dee", "paying", None).await?;
+    until_in_stage(&client, "dee", "paying", None).await?;
     add_seats(&client, "dee").await?;
-    until_in(&client, "dee", "paying", Some("team")).await?;
+    until_in_stage(&client, "dee", "paying", Some("team")).await?;
     ensure!(crate::journeys::batches::run(&cli, "stop").await? == json!([1, 1, 0, 0]));
 
     run(0, "journey delete care").await?;
     run(0, "audience delete pro").await?;
     for line in ["journey activate care", "journey deactivate care --mode hold"] {
-        says(&run(1, line).await?, "audience pro, which has been deleted")?;
+        ensure_contains(&run(1, line).await?, "audience pro, which has been deleted")?;
     }
     for round in 0..5 {
-        put(&server, "pro", PRO).await?;
+        save_audience(&server, "pro", PRO_CONDITION).await?;
         let (published, deleted) =
-            tokio::join!(client.publish(FIRST, "test"), client.delete_audience("pro", "test"));
+            tokio::join!(client.publish(JOURNEY_V1, "test"), client.delete_audience("pro", "test"));
         ensure!(published.is_ok() != deleted.is_ok(), "round {round}: {published:?}, {deleted:?}");
         run(0, "journey delete care").await?;
     }
-    put(&server, "pro", PRO).await?;
+    save_audience(&server, "pro", PRO_CONDITION).await?;
     run(0, "journey activate care").await.map(drop)
 }

@@ -1,13 +1,13 @@
 //! Linking identifiers that have no record yet: before and after level 9, and with audiences,
 //! imported history, an erasure and a restore.
 
-use super::{LEAD, PUT, emit, id, key_of, run, signal};
-use crate::compatibility::upgrade::start_on_kept;
+use super::{IDENTITY_PUT_COMMAND, LEAD, emit, id, key_of, run, signal};
+use crate::compatibility::upgrade::start_on_fixture;
 use crate::privacy::erasure::{erase, is_refused};
 use crate::support::{execution, publish, send};
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::process::Setup;
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Read};
 use std::time::Duration;
@@ -17,7 +17,7 @@ const AUDIENCE: &str = "audience: pro
 when: customer.plan == 'pro'
 settle: 0s
 ";
-const JOINED: &str = "journey: joined
+const JOINED_JOURNEY: &str = "journey: joined
 entry: [{ joins: pro, per_day: 100 }]
 stages:
   - { stage: open, transitions: [{ to: done, after: 30d }] }
@@ -46,11 +46,11 @@ async fn is_unknown(client: &Client, identifier: &str) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn new_identifiers_link_across_an_upgrade_an_import_an_erasure_and_a_restore() -> Result<()> {
-    let server = start_on_kept("0.2.0").await?;
+    let server = start_on_fixture("0.2.0").await?;
     let client = server.client()?;
     let cli = server.commands();
     let scratch = server.scratch().display().to_string();
-    run(&cli, 0, PUT).await?;
+    run(&cli, 0, IDENTITY_PUT_COMMAND).await?;
     publish(&client, LEAD).await?;
     emit(&client, VIEWED, "crm_id=early visitor=early").await?;
     is_linked(&client, "early", "browsing").await?;
@@ -60,7 +60,7 @@ async fn new_identifiers_link_across_an_upgrade_an_import_an_erasure_and_a_resto
     std::fs::write(format!("{scratch}/pro.yaml"), AUDIENCE)?;
     std::fs::write(format!("{scratch}/rows.csv"), HISTORY)?;
     run(&cli, 0, &format!("audience put {scratch}/pro.yaml --wait")).await?;
-    publish(&client, JOINED).await?;
+    publish(&client, JOINED_JOURNEY).await?;
     let import = format!("signal import {scratch}/rows.csv --type-const {VIEWED} {COLUMNS}");
     run(&cli, 0, &format!("{import} --history --no-resume")).await?;
     let live = format!("signal send {VIEWED} --customer crm_id=live --customer visitor=live");
@@ -86,7 +86,7 @@ async fn new_identifiers_link_across_an_upgrade_an_import_an_erasure_and_a_resto
 
     let place = format!("{scratch}/backups");
     run(&cli, 0, &format!("backup now --to {place}")).await?;
-    let (copy, _) = restored(&place, Setup::default()).await?;
+    let (copy, _) = restore_server(&place, Setup::default()).await?;
     run(&copy.commands(), 0, "cluster begin-restored").await?;
     let client = copy.client()?;
     for (name, stage) in [("early", "browsing"), ("past", "lost"), ("live", "browsing")] {

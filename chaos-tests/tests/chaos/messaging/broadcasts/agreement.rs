@@ -4,20 +4,20 @@
 mod feedback;
 mod world;
 
-use super::{SEND, address, run, sent, set};
+use super::{SEND_COMMAND, address, run, set_attributes, wait_until_sent};
 use crate::consent::restores::backup;
-use crate::customers::merges::{signal, who};
+use crate::customers::merges::{parse_identifier, signal};
 use crate::journeys::batches::words;
-use crate::support::{execution, publish, says, send, until_execution};
+use crate::support::{ensure_contains, execution, publish, send, until_execution};
 use anyhow::{Result, ensure};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use serde_json::{Value, json};
-use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Command, EraseOptions};
-use world::{RESULTS, World, agrees, column, key, sorted};
+use world::{MessagingFixture, RESULTS, column, key, sorted, wait_until_equal};
 
 const MEMBERS: usize = 24;
 const POLICY: &str =
@@ -48,51 +48,51 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
     ] = std::array::from_fn(|_| groups.next().unwrap_or_default());
     let of = |groups: &[&[usize]]| super::addresses(groups.concat());
 
-    let world = World::start().await?;
+    let world = MessagingFixture::start().await?;
     let client = &world.shop.client;
     let cli = &world.cli;
     let relay = &world.shop.relay;
     client.put_contact_policy(POLICY, "ann").await?;
 
     for n in 0..MEMBERS {
-        world.add(n).await?;
+        world.add_member(n).await?;
     }
     for at in 0..2 {
         run(cli, 0, &format!("customer unsubscribe {}", key(opted_out[at]))).await?;
         run(cli, 0, &format!("customer unsubscribe {} --topic letters", key(left_topic[at])))
             .await?;
-        world.welcome(capped[at]).await?;
+        world.send_welcome(capped[at]).await?;
         relay.refuse(&address(refused[at]), "550 5.1.1 no such user");
     }
     for &n in &merged[..8] {
         world.merge(n).await?;
     }
 
-    let send = format!("{SEND} --topic letters");
+    let send = format!("{SEND_COMMAND} --topic letters");
     let review = cli.json(&words(&send)).await?;
-    let asked_before = relay.asked().len();
+    let asked_before = relay.attempted_recipients().len();
 
     run(cli, 0, "sending pause --reason test").await?;
     run(cli, 0, &format!("{send} --at-most {MEMBERS}")).await?;
-    super::until_news(client, "all have entered", |_, counts| counts.entered == 22).await?;
+    super::until_broadcast(client, "all have entered", |_, counts| counts.entered == 22).await?;
     for &n in &merged[8..16] {
         world.merge(n).await?;
     }
     run(cli, 0, "sending resume").await?;
-    sent(client).await?;
+    wait_until_sent(client).await?;
 
-    let offered = relay.asked().len() - asked_before;
-    let mut accepted = world.relayed("News");
+    let offered = relay.attempted_recipients().len() - asked_before;
+    let mut accepted = world.relayed_addresses("News");
     ensure!(accepted == of(&[&all[8..]]), "{accepted:?}");
 
     for &n in &merged[16..] {
         world.merge(n).await?;
     }
     for at in 0..2 {
-        world.report("", bounced[at], "hard_bounce").await?;
-        world.report("", complained[at], "complaint").await?;
-        world.react(clicked[at], true).await?;
-        world.react(unsubscribed[at], false).await?;
+        world.post_provider_report("", bounced[at], "hard_bounce").await?;
+        world.post_provider_report("", complained[at], "complaint").await?;
+        world.click_or_unsubscribe(clicked[at], true).await?;
+        world.click_or_unsubscribe(unsubscribed[at], false).await?;
     }
 
     let mut expected = [
@@ -105,8 +105,8 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
         of(&[unsubscribed]),
     ];
     for (result, expected) in RESULTS.iter().zip(&expected) {
-        agrees(&format!("the stream's {result}"), expected, async || {
-            let events = world.streamed(&format!("message.{result}"));
+        wait_until_equal(&format!("the stream's {result}"), expected, async || {
+            let events = world.streamed_events(&format!("message.{result}"));
             Ok(column(
                 events.iter().filter(|event| event["data"]["broadcast"] == "news"),
                 "/data/address",
@@ -115,14 +115,18 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
         .await?;
     }
 
-    super::until_news(client, "the totals agree", |_, c| {
+    super::until_broadcast(client, "the totals agree", |_, c| {
         (c.failed, c.bounced_later, c.complained) == (2, 2, 2)
     })
     .await?;
 
     for &n in erased {
         client
-            .erase_customer(&who(&key(n)), &Command::new("ann", "test"), EraseOptions::default())
+            .erase_customer(
+                &parse_identifier(&key(n)),
+                &Command::new("ann", "test"),
+                EraseOptions::default(),
+            )
             .await?;
         accepted.retain(|to| *to != address(n));
     }
@@ -149,12 +153,12 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
         (
             "got_one",
             "count(email.sent, 1d) == 1".to_owned(),
-            sorted([accepted.clone(), world.relayed("Welcome")].concat()),
+            sorted([accepted.clone(), world.relayed_addresses("Welcome")].concat()),
         ),
         ("got_none", "!happened(email.sent)".to_owned(), of(&[opted_out, left_topic, refused])),
         ("opened", format!("happened(email.opened, 1d, {news})"), of(&[clicked])),
     ] {
-        world.save(name, &when).await?;
+        world.save_audience(name, &when).await?;
         world.has_members(name, &expected).await?;
     }
 
@@ -178,17 +182,19 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn common_email_signals_and_streamed_consent_events_are_opt_in() -> Result<()> {
-    let world = World::start().await?;
+    let world = MessagingFixture::start().await?;
     let cli = &world.cli;
     world.shop.client.put_contact_policy("topics: [{ topic: letters }]", "ann").await?;
 
     // The second email raises `email.sent`, and must not count twice in an audience that is saved
     // later.
     for (n, keys) in [(0, ""), (1, "common_signals: true")] {
-        world.add(n).await?;
-        world.welcome(n).await?;
-        world.save(&format!("once{n}"), &format!("count(email.sent, {}d) == 1", n + 1)).await?;
-        world.report(keys, n, "hard_bounce").await?;
+        world.add_member(n).await?;
+        world.send_welcome(n).await?;
+        world
+            .save_audience(&format!("once{n}"), &format!("count(email.sent, {}d) == 1", n + 1))
+            .await?;
+        world.post_provider_report(keys, n, "hard_bounce").await?;
     }
     let both = [address(0), address(1)];
     world.has_members("once0", &both).await?;
@@ -218,7 +224,10 @@ async fn common_email_signals_and_streamed_consent_events_are_opt_in() -> Result
         ),
     ] {
         let expected = Vec::from_iter(expected.split(' ').map(str::to_owned));
-        agrees(kind, &expected, async || Ok(column(&world.streamed(kind), pointer))).await?;
+        wait_until_equal(kind, &expected, async || {
+            Ok(column(&world.streamed_events(kind), pointer))
+        })
+        .await?;
     }
     let plain =
         column(world.events.lock().iter().filter(|event| event["stream"] == "plain"), "/type");
@@ -226,27 +235,31 @@ async fn common_email_signals_and_streamed_consent_events_are_opt_in() -> Result
 
     // Rewinding a stream must not redeliver an erased customer's events.
     let command = Command::new("ann", "test");
-    world.shop.client.erase_customer(&who(&key(0)), &command, EraseOptions::default()).await?;
+    world
+        .shop
+        .client
+        .erase_customer(&parse_identifier(&key(0)), &command, EraseOptions::default())
+        .await?;
     world.events.lock().clear();
     run(cli, 0, "stream rewind mail --all").await?;
     let left = [address(1), "stranger@example.org".to_owned()];
-    agrees("the rewound stream", &left, async || {
-        Ok(column(&world.streamed("suppression.added"), "/data/address"))
+    wait_until_equal("the rewound stream", &left, async || {
+        Ok(column(&world.streamed_events("suppression.added"), "/data/address"))
     })
     .await?;
-    says(&run(cli, 1, "customer messages visitor=m0").await?, "no customer")?;
-    says(&run(cli, 1, "broadcast recipients nwes").await?, "no broadcast")
+    ensure_contains(&run(cli, 1, "customer messages visitor=m0").await?, "no customer")?;
+    ensure_contains(&run(cli, 1, "broadcast recipients nwes").await?, "no broadcast")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bounce_covers_everyone_who_shares_the_address() -> Result<()> {
-    let world = World::start().await?;
+    let world = MessagingFixture::start().await?;
     for (n, to) in [address(0), address(0), format!("x{}", address(0))].iter().enumerate() {
-        set(&world.shop.client, &key(n), json!({ "plan": "pro", "email": to })).await?;
+        set_attributes(&world.shop.client, &key(n), json!({ "plan": "pro", "email": to })).await?;
     }
     let keyed = format!("email={}", address(0));
-    set(&world.shop.client, &keyed, json!({ "plan": "pro" })).await?;
-    run(&world.cli, 0, &format!("{SEND} --at-most 4 --wait")).await?;
+    set_attributes(&world.shop.client, &keyed, json!({ "plan": "pro" })).await?;
+    run(&world.cli, 0, &format!("{SEND_COMMAND} --at-most 4 --wait")).await?;
     // Being emailed is not the customer's own activity.
     for row in world.rows("customer list").await? {
         ensure!(
@@ -255,8 +268,8 @@ async fn a_bounce_covers_everyone_who_shares_the_address() -> Result<()> {
             "{row}"
         );
     }
-    world.report("", 0, "hard_bounce").await?;
-    agrees("the bounces", &[address(0), "m0".into(), "m1".into()], async || {
+    world.post_provider_report("", 0, "hard_bounce").await?;
+    wait_until_equal("the bounces", &[address(0), "m0".into(), "m1".into()], async || {
         Ok(column(
             &world.rows("broadcast recipients news --only bounced").await?,
             "/customer/value",
@@ -265,7 +278,7 @@ async fn a_bounce_covers_everyone_who_shares_the_address() -> Result<()> {
     .await
 }
 
-const ORDER: &str = r#"
+const ORDER_JOURNEY: &str = r#"
 journey: order
 entry: [{ on: shop.ordered }]
 stages:
@@ -281,24 +294,24 @@ stages:
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bounce_spares_opened_emails_and_staff() -> Result<()> {
-    let world = World::start().await?;
-    publish(&world.shop.client, ORDER).await?;
-    world.add(0).await?;
-    run(&world.cli, 0, &format!("{SEND} --at-most 1 --wait")).await?;
-    world.react(0, true).await?;
+    let world = MessagingFixture::start().await?;
+    publish(&world.shop.client, ORDER_JOURNEY).await?;
+    world.add_member(0).await?;
+    run(&world.cli, 0, &format!("{SEND_COMMAND} --at-most 1 --wait")).await?;
+    world.click_or_unsubscribe(0, true).await?;
     let with = async |result: &str| -> Result<Vec<String>> {
         let command = format!("broadcast recipients news --only {result}");
         Ok(column(&world.rows(&command).await?, "/address"))
     };
-    agrees("the click", &[address(0)], async || with("clicked").await).await?;
+    wait_until_equal("the click", &[address(0)], async || with("clicked").await).await?;
     let journey =
         "{ journey: dead, entry: [{ on: email.bounced }], stages: [{ stage: dead, end: lost }] }";
     publish(&world.shop.client, journey).await?;
     for n in [9, 0] {
-        world.report("common_signals: true", n, "hard_bounce").await?;
+        world.post_provider_report("common_signals: true", n, "hard_bounce").await?;
     }
-    let [staff, reader] = [9, 0].map(|n| who(&format!("email={}", address(n))));
-    until("the bounce is raised", super::WITHIN, async || {
+    let [staff, reader] = [9, 0].map(|n| parse_identifier(&format!("email={}", address(n))));
+    until("the bounce is raised", super::WAIT_TIMEOUT, async || {
         Ok(execution(&world.shop.client, &reader, "dead").await.ok())
     })
     .await?;
@@ -309,17 +322,22 @@ async fn a_bounce_spares_opened_emails_and_staff() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn message_records_survive_a_policy_change_and_a_restore() -> Result<()> {
-    let world = World::start().await?;
+    let world = MessagingFixture::start().await?;
     let client = &world.shop.client;
     let cli = &world.cli;
     client.put_contact_policy("caps: [{ of: [sink], at_most: 5, within: 7d }]", "ann").await?;
-    publish(client, ORDER).await?;
+    publish(client, ORDER_JOURNEY).await?;
     world.shop.relay.refuse(&address(9), "450 4.2.0 mailbox busy");
-    set(client, &key(0), json!({ "email": address(0), "manager_email": address(8) })).await?;
+    set_attributes(client, &key(0), json!({ "email": address(0), "manager_email": address(8) }))
+        .await?;
     send(client, signal("shop.ordered", "1", &key(0))).await?;
-    let order = until_execution(client, &who(&key(0)), "order", "has tried the last email", |e| {
-        e.owed.len() == 1 && e.owed[0].attempts > 0
-    })
+    let order = until_execution(
+        client,
+        &parse_identifier(&key(0)),
+        "order",
+        "has tried the last email",
+        |e| e.owed.len() == 1 && e.owed[0].attempts > 0,
+    )
     .await?;
     run(cli, 0, &format!("execution skip {} {} --reason test", order.id, order.owed[0].number))
         .await?;
@@ -338,7 +356,7 @@ async fn message_records_survive_a_policy_change_and_a_restore() -> Result<()> {
 
     let place = world.shop.server.scratch().join("backups").display().to_string();
     backup(&world.shop.server, &place).await?;
-    let (new, _) = restored(&place, super::setup()).await?;
+    let (new, _) = restore_server(&place, super::setup()).await?;
     run(&new.commands(), 0, "cluster begin-restored").await?;
     let list = format!("{list} --json");
     ensure!(run(&new.commands(), 0, &list).await? == run(cli, 0, &list).await?);

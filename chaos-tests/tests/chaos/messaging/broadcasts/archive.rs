@@ -1,26 +1,29 @@
 //! Earlier broadcasts, whose executions are archived so that a customer's record keeps only a
 //! number for each.
 
-use super::{WITHIN, addresses, link_identifiers, recipients, run, setup, shop, who};
-use crate::support::says;
+use super::{
+    WAIT_TIMEOUT, addresses, link_identifiers, open_shop_with_members, parse_identifier,
+    recipients, run, setup,
+};
+use crate::support::ensure_contains;
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Read;
 
-fn send(name: &str) -> String {
+fn send_command(name: &str) -> String {
     format!("broadcast send {name} --audience pro --template news --at-most 2 --wait")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn earlier_broadcasts_can_be_queried_after_a_crash_and_a_merge() -> Result<()> {
-    let (mut shop, cli) = shop(setup(), 1).await?;
+    let (mut shop, cli) = open_shop_with_members(setup(), 1).await?;
     link_identifiers(&shop.client).await?;
-    let reader = who("email=c0@example.org");
-    run(&cli, 0, &send("one")).await?;
+    let reader = parse_identifier("email=c0@example.org");
+    run(&cli, 0, &send_command("one")).await?;
     let first = shop.client.customer(&reader, Read::default()).await?.runs;
     super::add_members(&shop.client, 1..2).await?;
-    run(&cli, 0, &send("two")).await?;
-    shop.server.crash().await?;
+    run(&cli, 0, &send_command("two")).await?;
+    shop.server.kill_and_restart().await?;
     let runs = shop.client.customer(&reader, Read::default()).await?.runs;
     ensure!(runs.len() == 2 && runs[0] == first[0], "{runs:?}");
 
@@ -33,7 +36,7 @@ async fn earlier_broadcasts_can_be_queried_after_a_crash_and_a_merge() -> Result
             format!("execution show {id}"),
             "execution list --journey broadcast.one".to_owned(),
         ] {
-            says(&run(&cli, 0, &format!("{line} --json")).await?, id)?;
+            ensure_contains(&run(&cli, 0, &format!("{line} --json")).await?, id)?;
         }
         anyhow::Ok(())
     };
@@ -41,7 +44,7 @@ async fn earlier_broadcasts_can_be_queried_after_a_crash_and_a_merge() -> Result
     run(&cli, 1, "execution show --customer email=c1@example.org --journey broadcast.one").await?;
     run(&cli, 0, "customer merge email=c0@example.org --into email=c1@example.org --reason test")
         .await?;
-    run(&cli, 0, &send("three")).await?;
+    run(&cli, 0, &send_command("three")).await?;
     check(1).await?;
     let runs = shop.client.customer(&reader, Read::default()).await?.runs;
     ensure!(runs.len() == 3 && runs[0].execution == *id, "{runs:?}");
@@ -52,13 +55,16 @@ async fn earlier_broadcasts_can_be_queried_after_a_crash_and_a_merge() -> Result
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_failed_email_is_not_retried_after_a_merge_with_someone_who_has_had_it() -> Result<()> {
     for (from, into) in [(0, 1), (1, 0)] {
-        let (shop, cli) = shop(setup(), 2).await?;
+        let (shop, cli) = open_shop_with_members(setup(), 2).await?;
         link_identifiers(&shop.client).await?;
         shop.relay.refuse("c1", "552 5.2.2 mailbox full");
-        run(&cli, 1, &send("one")).await?;
+        run(&cli, 1, &send_command("one")).await?;
         shop.relay.accept_all();
-        run(&cli, 0, &send("two")).await?;
-        let failed = shop.client.customer(&who("email=c1@example.org"), Read::default()).await?;
+        run(&cli, 0, &send_command("two")).await?;
+        let failed = shop
+            .client
+            .customer(&parse_identifier("email=c1@example.org"), Read::default())
+            .await?;
         let merge = format!(
             "customer merge email=c{from}@example.org --into email=c{into}@example.org --reason test"
         );
@@ -67,7 +73,7 @@ async fn a_failed_email_is_not_retried_after_a_merge_with_someone_who_has_had_it
         let shown = cli.json(&["execution", "show", id]).await?;
         let action = &shown["failed"][0]["number"];
         run(&cli, 0, &format!("execution retry {id} {action} --reason test")).await?;
-        until("the email is withdrawn", WITHIN, async || {
+        until("the email is withdrawn", WAIT_TIMEOUT, async || {
             let timeline = run(&cli, 0, &format!("execution timeline {id}")).await?;
             Ok(timeline.contains("merged with another recipient").then_some(()))
         })

@@ -1,6 +1,6 @@
 //! A card that is saved after broadcasts agrees with one that was saved before them.
 
-use super::{add_members, run, set, setup, shop};
+use super::{add_members, open_shop_with_members, run, set_attributes, setup};
 use crate::customers::merges::{link_identifiers, signal};
 use crate::support::send;
 use anyhow::{Result, ensure};
@@ -14,7 +14,7 @@ cards:
 ";
 
 /// The first and last value in each row of a saved dashboard.
-async fn figures(client: &Client, name: &str) -> Result<Value> {
+async fn dashboard_values(client: &Client, name: &str) -> Result<Value> {
     let request = wire::RunDashboardRequest { name: name.to_owned(), ..Default::default() };
     let mut rows = Vec::new();
     for card in client.run_dashboard(request).await?.cards {
@@ -30,13 +30,13 @@ async fn figures(client: &Client, name: &str) -> Result<Value> {
 async fn a_card_counts_broadcasts_whenever_it_was_saved() -> Result<()> {
     for is_early in [true, false] {
         let public = setup().env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
-        let (shop, cli) = shop(public, 0).await?;
+        let (shop, cli) = open_shop_with_members(public, 0).await?;
         let client = &shop.client;
         let text = format!("dashboard: mail{CARDS}");
         link_identifiers(client).await?;
         client.publish_paths("paths: all\ntouchpoints: [paid]", "", "ann").await?;
         add_members(client, 0..3).await?;
-        set(client, "crm=7", json!({ "seats": 1 })).await?;
+        set_attributes(client, "crm=7", json!({ "seats": 1 })).await?;
         if is_early {
             client.put_dashboard(&text, None, "ann").await?;
         }
@@ -52,14 +52,14 @@ async fn a_card_counts_broadcasts_whenever_it_was_saved() -> Result<()> {
             let paid = signal("paid", name, buyer).data(&json!({ "amount": amount }))?;
             send(client, paid).await?;
             if is_early {
-                figures(client, "mail").await?;
+                dashboard_values(client, "mail").await?;
             }
         }
         if !is_early {
             client.put_dashboard(&text, None, "ann").await?;
         }
 
-        let found = figures(client, "mail").await?;
+        let found = dashboard_values(client, "mail").await?;
         let expected = json!([[3.0, 30.0], [3.0, 5.0], [6.0, 35.0], [1.0, 1.0]]);
         ensure!(found == expected, "saved early: {is_early}: {found}");
     }

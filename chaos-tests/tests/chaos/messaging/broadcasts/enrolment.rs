@@ -1,18 +1,21 @@
 //! `audience enrol`, and the permissions that it shares with broadcasts.
 
-use super::{SEND, WITHIN, address, addresses, prepare, recipients, run, set, setup, shop};
+use super::{
+    SEND_COMMAND, WAIT_TIMEOUT, address, addresses, open_shop_with_members, prepare, recipients,
+    run, set_attributes, setup,
+};
 use crate::customers::merges::{link_identifiers, signal};
 use crate::journeys::batches::words;
-use crate::support::guarded::Guarded;
+use crate::support::guarded::GuardedCluster;
 use crate::support::mailing::eventually;
-use crate::support::{publish, says, send};
+use crate::support::{ensure_contains, publish, send};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Paths;
 
-const WIN_BACK: &str = r#"
+const WIN_BACK_JOURNEY: &str = r#"
 journey: win_back
 reentry: { mode: after_exit }
 entry: [{ joins: pro, when: "!has(customer.vip)", per_day: 1 }]
@@ -34,33 +37,36 @@ async fn enrol(cli: &Cli, options: &str) -> Result<Value> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn enrolling_reaches_evicted_members_once_and_ignores_per_day() -> Result<()> {
     let evicting = setup().many_checkpoints().env("SOJOURN_LIMITS__DEDUP_SECONDS", "1");
-    let (shop, cli) = shop(evicting, 6).await?;
+    let (shop, cli) = open_shop_with_members(evicting, 6).await?;
     let client = &shop.client;
-    set(client, "email=c5@example.org", json!({ "vip": true })).await?;
-    publish(client, WIN_BACK).await?;
-    shop.server.evicts_all_but(0).await?;
+    set_attributes(client, "email=c5@example.org", json!({ "vip": true })).await?;
+    publish(client, WIN_BACK_JOURNEY).await?;
+    shop.server.wait_for_eviction(0).await?;
     let dry = cli.json(&words("audience enrol pro win_back")).await?;
     ensure!(dry["members"] == 6 && dry["reached"] == 5, "{dry}");
-    says(&run(&cli, 1, "audience enrol pro win_back --at-most 5").await?, "has 6 members")?;
+    ensure_contains(
+        &run(&cli, 1, "audience enrol pro win_back --at-most 5").await?,
+        "has 6 members",
+    )?;
     ensure!(client.batches().await?.is_empty());
 
     for _ in 0..2 {
         ensure!(enrol(&cli, "--at-most 6 --command-id first").await? == json!([6, 5, 1]));
     }
     ensure!(crate::journeys::batches::count(&cli, "--batch 1").await? == 5);
-    eventually("five emails arrive", || shop.relay.got().len() == 5).await?;
+    eventually("five emails arrive", || shop.relay.received().len() == 5).await?;
     send(client, signal("shop.paid", "1", "email=c0@example.org")).await?;
     ensure!(enrol(&cli, "--at-most 6").await? == json!([6, 0, 6]));
     ensure!(enrol(&cli, "--at-most 6 --again").await? == json!([6, 1, 5]));
-    crate::cluster::handovers::all_settled(client).await?;
+    crate::cluster::handovers::wait_until_all_settled(client).await?;
     ensure!(recipients(&shop.relay) == addresses([0, 0, 1, 2, 3, 4]));
     run(&cli, 0, "journey deactivate win_back --mode hold").await?;
-    says(&run(&cli, 1, "audience enrol pro win_back --at-most 6").await?, "deactivated")
+    ensure_contains(&run(&cli, 1, "audience enrol pro win_back --at-most 6").await?, "deactivated")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_who_is_merged_during_an_enrolment_enters_once() -> Result<()> {
-    let (shop, cli) = shop(setup(), 12).await?;
+    let (shop, cli) = open_shop_with_members(setup(), 12).await?;
     let client = &shop.client;
     link_identifiers(client).await?;
     // This journey ends immediately and allows re-entry, so only the batch's marker on the customer
@@ -69,7 +75,7 @@ async fn a_member_who_is_merged_during_an_enrolment_enters_once() -> Result<()> 
     publish(client, once).await?;
 
     run(&cli, 0, "audience enrol pro once --at-most 12 --again --rate 1").await?;
-    until("one has entered", WITHIN, async || {
+    until("one has entered", WAIT_TIMEOUT, async || {
         Ok((client.report("once", None).await?.started > 0).then_some(()))
     })
     .await?;
@@ -94,19 +100,19 @@ async fn a_member_who_is_merged_during_an_enrolment_enters_once() -> Result<()> 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sending_and_member_reports_need_two_permissions_and_stopping_only_one() -> Result<()> {
-    let guarded = Guarded::start().await?;
+    let guarded = GuardedCluster::start().await?;
     let admin = guarded.admin()?;
     prepare(&admin, 1).await?;
-    publish(&admin, WIN_BACK).await?;
+    publish(&admin, WIN_BACK_JOURNEY).await?;
 
     let agent = guarded.token_with("default", &["executions.read", "executions.act"]).await?;
-    let send = format!("{SEND} --at 2099-01-01T09:00 --at-most 1");
-    guarded.ends(&agent, 0, &words(SEND)).await?;
+    let send = format!("{SEND_COMMAND} --at 2099-01-01T09:00 --at-most 1");
+    guarded.expect_exit(&agent, 0, &words(SEND_COMMAND)).await?;
     for line in [send.as_str(), "audience enrol pro win_back --at-most 1", "broadcast resume news"]
     {
-        says(&guarded.ends(&agent, 1, &words(line)).await?, "journeys.publish")?;
+        ensure_contains(&guarded.expect_exit(&agent, 1, &words(line)).await?, "journeys.publish")?;
     }
-    guarded.ends(&guarded.root, 0, &words(&send)).await?;
+    guarded.expect_exit(&guarded.root, 0, &words(&send)).await?;
 
     // A report on an audience reveals its members.
     for (held, is_allowed) in
@@ -118,7 +124,7 @@ async fn sending_and_member_reports_need_two_permissions_and_stopping_only_one()
         match report(Some("pro")).await {
             Ok(_) => ensure!(is_allowed),
             Err(error) if is_allowed => return Err(error.into()),
-            Err(error) => says(&error.to_string(), "executions.read")?,
+            Err(error) => ensure_contains(&error.to_string(), "executions.read")?,
         }
     }
 
@@ -126,18 +132,21 @@ async fn sending_and_member_reports_need_two_permissions_and_stopping_only_one()
     let elsewhere = admin.with_workspace("other");
     ensure!(elsewhere.broadcasts().await?.is_empty());
     ensure!(elsewhere.cancel_broadcast("news", "ann").await.is_err());
-    says(&guarded.ends(&agent, 0, &words("broadcast cancel news")).await?, "cancelled")
+    ensure_contains(
+        &guarded.expect_exit(&agent, 0, &words("broadcast cancel news")).await?,
+        "cancelled",
+    )
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn discarding_entries_cancels_a_waiting_enrolment() -> Result<()> {
-    let (shop, cli) = shop(setup(), 30).await?;
-    publish(&shop.client, WIN_BACK).await?;
+    let (shop, cli) = open_shop_with_members(setup(), 30).await?;
+    publish(&shop.client, WIN_BACK_JOURNEY).await?;
     run(&cli, 0, "audience enrol pro win_back --at-most 30 --rate 1").await?;
     run(&cli, 0, "journey deactivate win_back --mode pause").await?;
     let said = run(&cli, 0, "journey activate win_back --discard-entries").await?;
-    says(&said, "cancelled 1 waiting enrolment")?;
-    until("the enrolment is cancelled", WITHIN, async || {
+    ensure_contains(&said, "cancelled 1 waiting enrolment")?;
+    until("the enrolment is cancelled", WAIT_TIMEOUT, async || {
         let state = shop.client.batches().await?[0].state();
         Ok((state == sojourn_client::wire::BatchState::Cancelled).then_some(()))
     })

@@ -1,6 +1,6 @@
 //! The `messages` source of reports, compared with the journey's message counts.
 
-use super::{ORDER, THANKS, visit};
+use super::{ORDER_JOURNEY, THANKS_TEMPLATE, visit};
 use crate::journeys::batches::words;
 use crate::support::mailing::{email_events, messages_report};
 use crate::support::{customer, publish, send, signal, until_execution};
@@ -40,7 +40,7 @@ pub(super) async fn agrees_with_the_counts(
     client: &Client,
 ) -> Result<()> {
     let cli = server.commands();
-    let run = async |line: &str| cli.ends(0, &words(line)).await;
+    let run = async |line: &str| cli.expect_exit(0, &words(line)).await;
     expect_totals(client, [4, 3, 2, 0]).await?;
 
     run("identity put id").await?;
@@ -61,8 +61,8 @@ pub(super) async fn agrees_with_the_counts(
 
     // Eve's email is sent after a migration and a merge, with a new key and a new name, and still
     // belongs to version 2.
-    client.put_template("receipt", THANKS, None, "test").await?;
-    publish(client, &ORDER.replace("thanks", "receipt")).await?;
+    client.put_template("receipt", THANKS_TEMPLATE, None, "test").await?;
+    publish(client, &ORDER_JOURNEY.replace("thanks", "receipt")).await?;
     run("execution migrate --customer id=eve --journey order --instance a --from 2 --to 3 --reason test").await?;
     let zed = customer("zed");
     let known = signal("shop.browsed", &zed, "1").attributes(&json!({ "name": "Zed" }))?;
@@ -75,7 +75,7 @@ pub(super) async fn agrees_with_the_counts(
     run(&format!("execution retry {id} {number} --new-key --reason test")).await?;
     until_execution(client, &zed, "order", "is sent", |e| e.owed.is_empty() && e.failed.is_empty())
         .await?;
-    let mail = relay.got().pop().context("no email")?;
+    let mail = relay.received().pop().context("no email")?;
     visit(server, &mail, "GET", "c", "Phone").await?;
     let unsubscribe = mail
         .header("List-Unsubscribe")

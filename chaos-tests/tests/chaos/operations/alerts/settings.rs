@@ -1,9 +1,11 @@
 //! Alert rules and recipients.
 
-use super::{TRIAL, alert, is_resolved, next_check, pager, run, tell};
+use super::{
+    TRIAL_JOURNEY, is_resolved, next_check, run, send_to_each, start_pager, wait_for_alert,
+};
 use crate::support::mailing::with_relay;
-use crate::support::mock_api::{Bench, MockApi};
-use crate::support::{publish, says};
+use crate::support::mock_api::{EndpointFixture, MockApi};
+use crate::support::{ensure_contains, publish};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::mail::MailRelay;
@@ -16,8 +18,8 @@ async fn the_most_specific_rule_applies_and_mistakes_are_refused() -> Result<()>
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, TRIAL).await?;
-    let _api = pager(&cli).await?;
+    publish(&client, TRIAL_JOURNEY).await?;
+    let _api = start_pager(&cli).await?;
     for (command, why) in [
         ("set stalled trail --off", "no journey \"trail\""),
         ("set stalled trial/paid --off", "no stage \"paid\""),
@@ -28,11 +30,11 @@ async fn the_most_specific_rule_applies_and_mistakes_are_refused() -> Result<()>
         ("recipient add --email ops", "one email address"),
         ("recipient add --endpoint slack", "no endpoint \"slack\""),
     ] {
-        says(&run(&cli, 1, &format!("alert {command}")).await?, why)?;
+        ensure_contains(&run(&cli, 1, &format!("alert {command}")).await?, why)?;
     }
 
     let named = ["alert", "recipient", "add", "--email", "Ops <Ops@example.org>"];
-    cli.ends(0, &named).await?;
+    cli.expect_exit(0, &named).await?;
     run(&cli, 0, "alert recipient remove --email ops@example.org").await?;
     ensure!(!run(&cli, 0, "alert settings").await?.contains('@'));
 
@@ -41,17 +43,17 @@ async fn the_most_specific_rule_applies_and_mistakes_are_refused() -> Result<()>
     let conflict = client.put_alert_settings(stale, "test").await.err();
     ensure!(conflict.is_some_and(|error| error.code() == Code::Conflict));
 
-    tell(&client, "trial.started", 0..3).await?;
+    send_to_each(&client, "trial.started", 0..3).await?;
     next_check(&server, "complete").await?;
     ensure!(client.alerts(true).await?.is_empty());
     run(&cli, 0, "alert set stalled trial --on").await?;
-    ensure!(alert(&client, 1, |a| a.count == 3).await?.threshold == 2);
+    ensure!(wait_for_alert(&client, 1, |a| a.count == 3).await?.threshold == 2);
     run(&cli, 0, "alert set stalled trial/waiting --threshold 4").await?;
-    alert(&client, 1, is_resolved).await?;
+    wait_for_alert(&client, 1, is_resolved).await?;
     run(&cli, 0, "alert reset stalled trial/waiting").await?;
-    alert(&client, 2, |_| true).await?;
+    wait_for_alert(&client, 2, |_| true).await?;
     run(&cli, 0, "journey deactivate trial --mode hold").await?;
-    alert(&client, 2, is_resolved).await.map(drop)
+    wait_for_alert(&client, 2, is_resolved).await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -61,21 +63,21 @@ async fn a_recipient_can_be_an_operation_of_an_endpoint() -> Result<()> {
         (200, json!({ "ok": is_known, "error": "channel_not_found" }))
     })
     .await?;
-    let bench = Bench::start().await?;
+    let bench = EndpointFixture::start().await?;
     let definition = include_str!("../../../../../formats/presets/slack/endpoint.yaml");
     let token = "--credential token=token";
     bench.endpoint(&slack.url, definition, token).await?;
     let add = "alert recipient add --endpoint api --operation post_message";
-    says(&bench.run(1, add).await?, "needs the input `channel`")?;
+    ensure_contains(&bench.run(1, add).await?, "needs the input `channel`")?;
     bench.run(0, &format!("{add} --input channel=#ops")).await?;
     bench.run(0, "alert test").await?;
     let request = slack.until("/api/chat.postMessage", 1).await?.remove(0);
     ensure!(request.header("authorization") == "Bearer secret-token");
     let body: Value = serde_json::from_str(&request.body)?;
-    says(&body["text"].to_string(), "[default] Test notification")?;
+    ensure_contains(&body["text"].to_string(), "[default] Test notification")?;
 
     bench.run(0, &format!("{add} --input channel=#typo")).await?;
-    says(&bench.run(1, "alert test").await?, "channel_not_found")
+    ensure_contains(&bench.run(1, "alert test").await?, "channel_not_found")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -95,10 +97,10 @@ async fn a_sandbox_captures_its_notifications() -> Result<()> {
     ] {
         run(&cli, 0, &format!("{command} --workspace play")).await?;
     }
-    alert(&server.client()?.with_workspace("play"), 1, |_| true).await?;
+    wait_for_alert(&server.client()?.with_workspace("play"), 1, |_| true).await?;
     let inbox = cli.json(&["inbox", "list", "--workspace", "play"]).await?;
     ensure!(inbox.as_array().is_some_and(|all| all.len() == 4), "{inbox}");
-    ensure!(api.requests("").is_empty() && relay.got().is_empty());
+    ensure!(api.requests("").is_empty() && relay.received().is_empty());
     ensure!(server.client()?.alerts(true).await?.is_empty());
     Ok(())
 }

@@ -17,7 +17,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use tempfile::TempDir;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Runs before each script. A busy test machine may need longer than the default deadline.
 const PRELUDE: &str = r#"exec 2>&1; sojourn() { command sojourn --deadline 30s "$@"; }"#;
 
@@ -195,7 +195,7 @@ impl Reader {
             .stderr(log)
             .spawn()?;
         let mut reader = Reader { server, url: String::new(), directory, home };
-        let printed = until("the server is ready", PATIENCE, async || {
+        let printed = until("the server is ready", WAIT_TIMEOUT, async || {
             let printed = fs::read_to_string(&log_path)?;
             ensure!(!printed.contains("error: "), "{printed}");
             Ok(printed.contains("Ctrl-C").then_some(printed))
@@ -231,7 +231,7 @@ impl Reader {
     /// Repeats a script that changes nothing until it prints what is expected.
     async fn wait_for(&self, script: &str, expected: &str) -> Result<()> {
         let mut last = String::new();
-        let waited = until(script, PATIENCE, async || {
+        let waited = until(script, WAIT_TIMEOUT, async || {
             last = self.run(script).unwrap_or_else(|error| error.to_string());
             Ok(matches(expected, &last).then_some(()))
         })

@@ -25,7 +25,7 @@ pub enum FileKind {
 impl FileKind {
     /// `path` is relative to the data directory. Fails for an unknown file, so that no kind is
     /// missed.
-    fn of(path: &Path) -> Result<Option<FileKind>> {
+    fn from_path(path: &Path) -> Result<Option<FileKind>> {
         let path = path.to_string_lossy();
         let name = path.rsplit('/').next().unwrap_or_default();
         let is_leftover = path.starts_with("removed-node/") || path.contains(".damaged");
@@ -61,7 +61,7 @@ impl FileKind {
                 let relative = path.strip_prefix(data)?.to_owned();
                 if path.is_dir() {
                     folders.push(path);
-                } else if path.is_file() && FileKind::of(&relative)? == Some(self) {
+                } else if path.is_file() && FileKind::from_path(&relative)? == Some(self) {
                     files.push(relative);
                 }
             }

@@ -1,7 +1,7 @@
 //! Generates closed-loop or open-loop load on one stream.
 
-use super::{LAST_ANSWERS, Load, OPEN_MAX, Target, Turn, signal};
-use crate::bench::measure::Run;
+use super::{CustomerCycle, DRAIN_TIMEOUT, LoadSettings, MAX_OPEN_LOOP_IN_FLIGHT, Target, signal};
+use crate::bench::measure::RunStats;
 use prost::Message as _;
 use sojourn_proto::v1::{self, echo_client::EchoClient, signals_client::SignalsClient};
 use sojourn_sdk::Error;
@@ -14,11 +14,11 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::Status;
 
-pub(super) struct OneStream {
+pub(super) struct StreamDriver {
     pub target: Target,
     pub channel: Channel,
     pub ids: Arc<AtomicU64>,
-    pub load: Load,
+    pub load: LoadSettings,
     /// This stream's virtual clients, numbered among its node's `step` clients.
     pub slots: Vec<usize>,
     pub step: usize,
@@ -26,10 +26,12 @@ pub(super) struct OneStream {
     pub customers: Arc<Vec<usize>>,
 }
 
-type Requests = mpsc::UnboundedSender<v1::StreamRequest>;
+type RequestSender = mpsc::UnboundedSender<v1::StreamRequest>;
 
-impl OneStream {
-    async fn begin(&self) -> Result<(Requests, tonic::Streaming<v1::StreamResponse>), Status> {
+impl StreamDriver {
+    async fn open_stream(
+        &self,
+    ) -> Result<(RequestSender, tonic::Streaming<v1::StreamResponse>), Status> {
         let (requests, receiver) = mpsc::unbounded_channel();
         let outgoing = UnboundedReceiverStream::new(receiver);
         let answers = match self.target {
@@ -49,16 +51,19 @@ impl OneStream {
     }
 
     /// Runs a closed loop. A signal's number identifies the virtual client that sent it.
-    pub async fn closed(self) -> Result<Run, Status> {
-        let (requests, mut answers) = self.begin().await?;
+    pub async fn run_closed_loop(self) -> Result<RunStats, Status> {
+        let (requests, mut answers) = self.open_stream().await?;
         let begin = Instant::now() + self.load.warm_up;
         let end = begin + self.load.measured;
-        let mut run = Run::new();
+        let mut run = RunStats::new();
 
-        let mut turns: Vec<Turn> =
-            self.slots.iter().map(|s| Turn::new(*s, self.step, self.customers.len())).collect();
+        let mut turns: Vec<CustomerCycle> = self
+            .slots
+            .iter()
+            .map(|s| CustomerCycle::new(*s, self.step, self.customers.len()))
+            .collect();
         let mut started = vec![Instant::now(); turns.len()];
-        let send = |number: usize, turn: &mut Turn| {
+        let send = |number: usize, turn: &mut CustomerCycle| {
             // A failed send can be ignored, because the response stream reports the failure.
             let customer = self.customers[turn.next()];
             let _ = requests.send(self.request(number as u64, customer));
@@ -70,16 +75,16 @@ impl OneStream {
         let mut under_way = turns.len();
         while under_way > 0 {
             let waiting =
-                tokio::time::timeout_at((end + LAST_ANSWERS).into(), answers.message()).await;
+                tokio::time::timeout_at((end + DRAIN_TIMEOUT).into(), answers.message()).await;
             let Ok(message) = waiting else {
-                run.failed(format!(
+                run.record_failure(format!(
                     "{under_way} signals got no response within {} s",
-                    LAST_ANSWERS.as_secs()
+                    DRAIN_TIMEOUT.as_secs()
                 ));
                 break;
             };
             let Some(message) = message? else {
-                run.failed("the server closed the stream");
+                run.record_failure("the server closed the stream");
                 break;
             };
 
@@ -87,13 +92,13 @@ impl OneStream {
             for ack in message.acks {
                 let number = usize::try_from(ack.number).unwrap_or(usize::MAX);
                 let Some(turn) = turns.get_mut(number) else {
-                    run.failed(format!(
+                    run.record_failure(format!(
                         "received a response to signal {number}, which was not sent"
                     ));
                     continue;
                 };
                 if started[number] >= begin && started[number] < end {
-                    count(&mut run, ack.result, now - started[number]);
+                    record_ack(&mut run, ack.result, now - started[number]);
                 }
                 if now < end {
                     started[number] = now;
@@ -107,17 +112,17 @@ impl OneStream {
     }
 
     /// Runs an open loop: sends signals on schedule, and reads the responses concurrently.
-    pub async fn open(
+    pub async fn run_open_loop(
         self,
         rate: f64,
         place: usize,
         count_of_streams: usize,
-    ) -> Result<Run, Status> {
-        let (requests, mut answers) = self.begin().await?;
+    ) -> Result<RunStats, Status> {
+        let (requests, mut answers) = self.open_stream().await?;
         let first = Instant::now();
         let begin = first + self.load.warm_up;
         let end = begin + self.load.measured;
-        let mut run = Run::new();
+        let mut run = RunStats::new();
         let mut under_way: HashMap<u64, Instant> = HashMap::new();
         let mut sent = 0_u64;
 
@@ -127,7 +132,7 @@ impl OneStream {
             if !sending && under_way.is_empty() {
                 return Ok(run);
             }
-            let room = under_way.len() < OPEN_MAX;
+            let room = under_way.len() < MAX_OPEN_LOOP_IN_FLIGHT;
             tokio::select! {
                 biased;
                 () = tokio::time::sleep_until(intended.into()), if sending && room => {
@@ -148,18 +153,18 @@ impl OneStream {
                 }
                 message = answers.message() => {
                     let Some(message) = message? else {
-                        run.failed("the server closed the stream");
+                        run.record_failure("the server closed the stream");
                         return Ok(run);
                     };
                     for ack in message.acks {
                         let Some(intended) = under_way.remove(&ack.number) else { continue };
                         if intended >= begin {
-                            count(&mut run, ack.result, intended.elapsed());
+                            record_ack(&mut run, ack.result, intended.elapsed());
                         }
                     }
                 }
-                () = tokio::time::sleep_until((end + LAST_ANSWERS).into()) => {
-                    run.failed(format!("{} signals got no response within {} s", under_way.len(), LAST_ANSWERS.as_secs()));
+                () = tokio::time::sleep_until((end + DRAIN_TIMEOUT).into()) => {
+                    run.record_failure(format!("{} signals got no response within {} s", under_way.len(), DRAIN_TIMEOUT.as_secs()));
                     return Ok(run);
                 }
             }
@@ -167,10 +172,12 @@ impl OneStream {
     }
 }
 
-fn count(run: &mut Run, result: Option<v1::ItemResult>, latency: Duration) {
+fn record_ack(run: &mut RunStats, result: Option<v1::ItemResult>, latency: Duration) {
     match result.and_then(|r| r.result) {
-        Some(v1::item_result::Result::Receipt(_)) => run.answered(latency),
-        Some(v1::item_result::Result::Error(e)) => run.failed(Error::of_item(&e).to_string()),
-        None => run.failed("received a response without a result"),
+        Some(v1::item_result::Result::Receipt(_)) => run.record_response(latency),
+        Some(v1::item_result::Result::Error(e)) => {
+            run.record_failure(Error::of_item(&e).to_string())
+        }
+        None => run.record_failure("received a response without a result"),
     }
 }

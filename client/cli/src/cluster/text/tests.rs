@@ -37,7 +37,7 @@ fn shard(number: u32, owner: u64, layout: &[u64], voters: &[u64]) -> v1::ShardSt
     }
 }
 
-fn calm() -> v1::ClusterStatus {
+fn healthy_status() -> v1::ClusterStatus {
     v1::ClusterStatus {
         problems: Vec::new(),
         last_backup: None,
@@ -69,12 +69,12 @@ fn the_status_of_a_healthy_cluster_lists_its_nodes_and_no_problems() {
         "",
         "2 shards, all well",
     ];
-    assert_eq!(status(&calm()), expected.join("\n"));
+    assert_eq!(status(&healthy_status()), expected.join("\n"));
 }
 
 #[test]
 fn the_status_shows_every_problem_of_a_shard() {
-    let mut status = calm();
+    let mut status = healthy_status();
     let mut closed = shard(0, 1, &[1, 2], &[1, 2]);
     closed.replicas[1].role = "closed".into();
     closed.replicas[1].why = "damaged".into();
@@ -91,7 +91,7 @@ fn the_status_shows_every_problem_of_a_shard() {
     for (shard, reachable, expected) in cases {
         status.nodes[1].reachable = reachable;
         let expected: Vec<&str> = expected.into_iter().collect();
-        assert_eq!(troubles(&status, &shard), expected, "{shard:?}");
+        assert_eq!(shard_problems(&status, &shard), expected, "{shard:?}");
     }
 }
 
@@ -118,9 +118,12 @@ fn a_plan_shows_its_moves_in_order_and_node_loads_before_and_after() {
         "",
         "Note: fewer",
     ];
-    assert_eq!(plan(&with_moves, &NodeNames::of(&calm())), expected.join("\n"));
+    assert_eq!(plan(&with_moves, &NodeNames::from_status(&healthy_status())), expected.join("\n"));
     let empty = v1::PlanResponse { node: 2, ..Default::default() };
-    assert_eq!(plan(&empty, &NodeNames::of(&calm())), "nothing to do, as node 2 (host2) sees it");
+    assert_eq!(
+        plan(&empty, &NodeNames::from_status(&healthy_status())),
+        "nothing to do, as node 2 (host2) sees it"
+    );
 }
 
 #[test]
@@ -155,19 +158,22 @@ fn verification_distinguishes_differing_replicas_from_unresponsive_ones() {
         "    2         5  NOT KNOWN     1  host1  aa",
         "                               2  host2  none: no answer",
     ];
-    assert_eq!(verify(&answer, &NodeNames::of(&calm())).to_string(), expected.join("\n"));
     assert_eq!(
-        verdict(&answer),
+        replica_hash_table(&answer, &NodeNames::from_status(&healthy_status())).to_string(),
+        expected.join("\n")
+    );
+    assert_eq!(
+        verification_summary(&answer),
         "NOT equal: of 3 shards, 1 differ and 1 have replicas that did not respond"
     );
 }
 
 #[test]
 fn a_status_diff_lists_only_the_changes() {
-    let old = calm();
+    let old = healthy_status();
     assert_eq!(differences(&old, &old), Vec::<String>::new());
 
-    let mut new = calm();
+    let mut new = healthy_status();
     new.nodes[0].reachable = false;
     new.nodes[0].why = "no route".into();
     new.catalog_owner = 2;
@@ -200,5 +206,5 @@ fn a_status_diff_lists_only_the_changes() {
         "shard 0 is now owned by node 1 (host1), previously by no node (term 7)",
         "shard 0 is healthy",
     ];
-    assert_eq!(differences(&new, &calm()), expected);
+    assert_eq!(differences(&new, &healthy_status()), expected);
 }

@@ -12,18 +12,18 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::Path;
 
-/// The maximum number of rejected rows, and of warnings, to list in text output (`SHOWN`) and with
-/// `--json` (`KEPT`).
-const SHOWN: usize = 20;
-const KEPT: usize = 1_000;
+/// The maximum number of rejected rows, and of warnings, to list in text output
+/// (`MAX_ROWS_IN_TEXT`) and with `--json` (`MAX_ROWS_IN_JSON`).
+const MAX_ROWS_IN_TEXT: usize = 20;
+const MAX_ROWS_IN_JSON: usize = 1_000;
 
 #[derive(Default)]
 pub(super) struct Summary {
     new: u64,
     changed: u64,
     unchanged: u64,
-    pub rejected: Remarks,
-    warnings: Remarks,
+    pub rejected: ProblemRows,
+    warnings: ProblemRows,
     unsubscribed: u64,
     suppressed: u64,
     stay_unsubscribed: u64,
@@ -38,26 +38,26 @@ pub(super) struct Summary {
 /// A count of rows that were rejected or have a warning, with the first few. Each row's message is
 /// in its `error` field.
 #[derive(Default)]
-pub(super) struct Remarks {
+pub(super) struct ProblemRows {
     pub count: u64,
     first: Vec<v1::AudienceRow>,
 }
 
-fn unwritable(error: std::io::Error) -> CliError {
-    CliError::no(format!("the file of rejected rows cannot be written: {error}"))
+fn write_error(error: std::io::Error) -> CliError {
+    CliError::failure(format!("the file of rejected rows cannot be written: {error}"))
 }
 
-fn place(row: &v1::AudienceRow) -> String {
+fn row_location(row: &v1::AudienceRow) -> String {
     match row.file.as_str() {
         "" => row.line.to_string(),
         file => format!("{file}:{}", row.line),
     }
 }
 
-impl Remarks {
+impl ProblemRows {
     fn add(&mut self, row: v1::AudienceRow) {
         self.count += 1;
-        if self.first.len() < KEPT {
+        if self.first.len() < MAX_ROWS_IN_JSON {
             self.first.push(row);
         }
     }
@@ -65,10 +65,10 @@ impl Remarks {
     fn table(&self, heading: &'static str, more: &str) -> Option<String> {
         let mut table =
             Table::new(&[("line", Align::Right), ("person", Align::Left), (heading, Align::Left)]);
-        for row in self.first.iter().take(SHOWN) {
-            table.row([place(row), row.key.clone(), row.error.clone()]);
+        for row in self.first.iter().take(MAX_ROWS_IN_TEXT) {
+            table.row([row_location(row), row.key.clone(), row.error.clone()]);
         }
-        if self.first.len() > SHOWN {
+        if self.first.len() > MAX_ROWS_IN_TEXT {
             table.row(["…", "", more]);
         }
         (self.count > 0).then(|| format!("\n{table}"))
@@ -84,7 +84,7 @@ impl Summary {
         let columns = ["line", "person", "reason"].map(|name| Column::new(name, ColumnType::Text));
         let writer = rejected
             .map(|path| TableWriter::new(TableFormat::Csv, columns.into(), File::create(path)?));
-        Ok(Summary { writer: writer.transpose().map_err(unwritable)?, ..Summary::default() })
+        Ok(Summary { writer: writer.transpose().map_err(write_error)?, ..Summary::default() })
     }
 
     pub fn add(
@@ -116,8 +116,8 @@ impl Summary {
             ImportStatus::Rejected | ImportStatus::Retry | ImportStatus::Unspecified => {
                 if let Some(writer) = &mut self.writer {
                     writer
-                        .write(&[place(&row).as_str(), &row.key, &row.error].map(Cell::Text))
-                        .map_err(unwritable)?;
+                        .write(&[row_location(&row).as_str(), &row.key, &row.error].map(Cell::Text))
+                        .map_err(write_error)?;
                 }
                 self.rejected.add(row);
                 return Ok(());
@@ -131,7 +131,7 @@ impl Summary {
     }
 
     pub fn finish(mut self) -> Result<Summary, CliError> {
-        self.writer.take().map(TableWriter::finish).transpose().map_err(unwritable)?;
+        self.writer.take().map(TableWriter::finish).transpose().map_err(write_error)?;
         Ok(self)
     }
 

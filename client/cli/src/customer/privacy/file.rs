@@ -13,8 +13,8 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 /// How many rows are erased at once.
-const CONCURRENCY: usize = 8;
-const FILE_BYTES: u64 = 64 << 20;
+const MAX_CONCURRENT_ERASURES: usize = 8;
+const MAX_FILE_BYTES: u64 = 64 << 20;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct FileArgs {
@@ -35,20 +35,20 @@ pub(super) struct FileArgs {
 }
 
 /// The result of one row.
-struct Report {
-    word: &'static str,
+struct RowResult {
+    outcome: &'static str,
     /// Whether someone must look at the row.
     needs_attention: bool,
     response: v1::EraseRowResponse,
 }
 
-impl Report {
-    fn local(word: &'static str, needs_attention: bool, detail: String) -> Report {
+impl RowResult {
+    fn without_request(word: &'static str, needs_attention: bool, detail: String) -> RowResult {
         let response = v1::EraseRowResponse { detail, ..Default::default() };
-        Report { word, needs_attention, response }
+        RowResult { outcome: word, needs_attention, response }
     }
 
-    fn of(response: v1::EraseRowResponse) -> Report {
+    fn from_response(response: v1::EraseRowResponse) -> RowResult {
         let (word, is_settled) = match response.outcome() {
             RowOutcome::Erased => ("erased", true),
             RowOutcome::WouldErase => ("would_erase", true),
@@ -59,11 +59,11 @@ impl Report {
             RowOutcome::Erasing => ("erasing", false),
             RowOutcome::Unspecified => ("unknown", false),
         };
-        Report { word, needs_attention: !is_settled || response.needs_review, response }
+        RowResult { outcome: word, needs_attention: !is_settled || response.needs_review, response }
     }
 
     fn print(&self, row: &ErasureRow, output: &mut Output) {
-        let word = self.word;
+        let word = self.outcome;
         let response = &self.response;
         if output.json() {
             return output.line(&json!({
@@ -96,14 +96,14 @@ impl Report {
     }
 }
 
-fn read(path: &Path, args: &FileArgs) -> Result<v1::ErasureList, String> {
+fn read_erasure_list(path: &Path, args: &FileArgs) -> Result<v1::ErasureList, String> {
     let source: Box<dyn Read> = match path.to_str() {
         Some("-") => Box::new(std::io::stdin()),
         _ => Box::new(std::fs::File::open(path).map_err(|e| e.to_string())?),
     };
     let mut file = Vec::new();
-    let length = source.take(FILE_BYTES + 1).read_to_end(&mut file);
-    if length.map_err(|e| e.to_string())? as u64 > FILE_BYTES {
+    let length = source.take(MAX_FILE_BYTES + 1).read_to_end(&mut file);
+    if length.map_err(|e| e.to_string())? as u64 > MAX_FILE_BYTES {
         return Err("it is larger than 64 MiB: split it".to_owned());
     }
     let list = sojourn_formats::read_identifiers(&v1::ReadErasureListRequest {
@@ -121,13 +121,17 @@ fn read(path: &Path, args: &FileArgs) -> Result<v1::ErasureList, String> {
 
 /// Erases one row's customer. Returns `Err` only for a failure that would affect the remaining rows
 /// too.
-async fn erase_row(client: &Client, args: &EraseArgs, row: &ErasureRow) -> Result<Report, Error> {
+async fn erase_row(
+    client: &Client,
+    args: &EraseArgs,
+    row: &ErasureRow,
+) -> Result<RowResult, Error> {
     if row.customer.is_none() {
-        return Ok(Report::local("invalid", true, row.error.clone()));
+        return Ok(RowResult::without_request("invalid", true, row.error.clone()));
     }
     if row.repeats > 0 {
         let detail = format!("same as line {}", row.repeats);
-        return Ok(Report::local("duplicate", false, detail));
+        return Ok(RowResult::without_request("duplicate", false, detail));
     }
     let request = v1::EraseRowRequest {
         customer: row.customer.clone(),
@@ -139,9 +143,9 @@ async fn erase_row(client: &Client, args: &EraseArgs, row: &ErasureRow) -> Resul
         ..Default::default()
     };
     match client.erase_row(request).await {
-        Ok(response) => Ok(Report::of(response)),
+        Ok(response) => Ok(RowResult::from_response(response)),
         Err(error) if matches!(error.code(), Code::Invalid | Code::NotFound) => {
-            Ok(Report::local("failed", true, error.to_string()))
+            Ok(RowResult::without_request("failed", true, error.to_string()))
         }
         Err(error) => Err(error),
     }
@@ -153,7 +157,7 @@ pub(super) async fn erase(
     path: &Path,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let list = read(path, &args.list)
+    let list = read_erasure_list(path, &args.list)
         .map_err(|why| CliError::usage(format!("{}: {why}", path.display())))?;
     for note in &list.notes {
         output.talk(format_args!("note: {note}"));
@@ -164,7 +168,7 @@ pub(super) async fn erase(
         let question = format!("Erase the customers in {rows} rows? This cannot be undone.");
         match output.confirm(&question) {
             Some(true) => {}
-            Some(false) => return Err(CliError::no("nothing was erased")),
+            Some(false) => return Err(CliError::failure("nothing was erased")),
             None => {
                 let text = "nothing was erased; check the file with --dry-run, then add --yes";
                 return Err(CliError::usage(text));
@@ -174,9 +178,9 @@ pub(super) async fn erase(
 
     let mut totals = BTreeMap::<&str, u64>::new();
     let mut unsettled = 0;
-    for rows in list.rows.chunks(CONCURRENCY * 32) {
+    for rows in list.rows.chunks(MAX_CONCURRENT_ERASURES * 32) {
         let each: Vec<_> = rows.iter().map(|row| erase_row(client, args, row)).collect();
-        let mut reports = futures_util::stream::iter(each).buffered(CONCURRENCY);
+        let mut reports = futures_util::stream::iter(each).buffered(MAX_CONCURRENT_ERASURES);
         for row in rows {
             let Some(report) = reports.next().await else {
                 break;
@@ -188,7 +192,7 @@ pub(super) async fn erase(
                 ));
             })?;
             report.print(row, output);
-            *totals.entry(report.word).or_default() += 1;
+            *totals.entry(report.outcome).or_default() += 1;
             unsettled += u64::from(report.needs_attention);
         }
     }
@@ -204,7 +208,7 @@ pub(super) async fn erase(
     }
     match unsettled {
         0 => Ok(()),
-        1 => Err(CliError::no("1 row needs attention")),
-        rows => Err(CliError::no(format!("{} rows need attention", count(rows)))),
+        1 => Err(CliError::failure("1 row needs attention")),
+        rows => Err(CliError::failure(format!("{} rows need attention", count(rows)))),
     }
 }

@@ -26,7 +26,7 @@ impl ScopeArgs {
 }
 
 /// Whether the search found any record besides the customer that the identifier resolves to.
-pub(super) fn has_others(records: &[FoundRecord]) -> bool {
+pub(super) fn has_other_records(records: &[FoundRecord]) -> bool {
     records.iter().any(|one| one.relation() != RecordMatch::Key)
 }
 
@@ -62,8 +62,8 @@ pub(super) fn to_json(records: &[FoundRecord]) -> Value {
     each.collect()
 }
 
-pub(super) fn question(records: &[FoundRecord]) -> String {
-    if !has_others(records) {
+pub(super) fn confirmation_question(records: &[FoundRecord]) -> String {
+    if !has_other_records(records) {
         return "Erase this customer and all of their records? This cannot be undone.".to_owned();
     }
     let list = text(records, ["erase", "keep"]);
@@ -72,7 +72,7 @@ pub(super) fn question(records: &[FoundRecord]) -> String {
     )
 }
 
-pub(super) fn preview(found: &ListRecordsResponse, output: &mut Output) {
+pub(super) fn print_preview(found: &ListRecordsResponse, output: &mut Output) {
     if output.json() {
         return output.value(&json!({ "records": to_json(&found.records), "notes": found.notes }));
     }

@@ -20,18 +20,18 @@ pub(super) fn text(
         count(plan.executions)
     )];
     if plan.executions > 0 {
-        sections.push(stages(plan));
+        sections.push(stages_text(plan));
         // Show timers and effects only if every stage with executions maps to a stage of the new
         // version.
         if plan.stages.iter().all(|stage| stage.problem.is_empty()) {
-            sections.extend([timers(plan), effects(plan)]);
+            sections.extend([timers_text(plan), effects_text(plan)]);
         }
     }
     sections.retain(|section| !section.is_empty());
     sections.join("\n\n")
 }
 
-fn stages(plan: &v1::PlanMigrationResponse) -> String {
+fn stages_text(plan: &v1::PlanMigrationResponse) -> String {
     let mut table = Table::new(&[
         ("stage", Align::Left),
         ("continues in", Align::Left),
@@ -48,7 +48,7 @@ fn stages(plan: &v1::PlanMigrationResponse) -> String {
     table.to_string()
 }
 
-fn timers(plan: &v1::PlanMigrationResponse) -> String {
+fn timers_text(plan: &v1::PlanMigrationResponse) -> String {
     if plan.timers.is_empty() {
         return String::new();
     }
@@ -73,7 +73,7 @@ fn timers(plan: &v1::PlanMigrationResponse) -> String {
     table.to_string()
 }
 
-fn effects(plan: &v1::PlanMigrationResponse) -> String {
+fn effects_text(plan: &v1::PlanMigrationResponse) -> String {
     let mut lines = vec![format!(
         "at once: {} would move, {} would run actions, {} would be contacted",
         count(plan.move_at_once),

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 /// The longest socket path that every Unix accepts.
-const PATH_BYTES: usize = 103;
+const MAX_PATH_BYTES: usize = 103;
 
 /// A socket path that fits in a socket address, valid until this value is dropped. On Linux, a long
 /// path is shortened by opening its directory and going through `/proc/self/fd`.
@@ -22,7 +22,7 @@ impl SocketPath {
     /// # Errors
     /// If the directory cannot be opened.
     pub fn new(path: &Path) -> io::Result<SocketPath> {
-        let is_long = path.as_os_str().len() > PATH_BYTES;
+        let is_long = path.as_os_str().len() > MAX_PATH_BYTES;
         #[cfg(target_os = "linux")]
         if is_long
             && let Some(directory) = path.parent()
@@ -37,7 +37,7 @@ impl SocketPath {
             });
         }
         if is_long {
-            let text = format!("the path of a socket is limited to {PATH_BYTES} bytes");
+            let text = format!("the path of a socket is limited to {MAX_PATH_BYTES} bytes");
             return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
         }
         Ok(SocketPath { path: path.to_owned(), _directory: None })
@@ -52,7 +52,7 @@ impl SocketPath {
 #[cfg(unix)]
 pub(super) async fn connect(
     path: &Path,
-) -> Result<tokio::net::UnixStream, sojourn_types::internal::Advice> {
+) -> Result<tokio::net::UnixStream, sojourn_types::internal::ExplainedError> {
     let connected = async {
         let short = SocketPath::new(path)?;
         tokio::net::UnixStream::connect(short.path()).await
@@ -62,7 +62,7 @@ pub(super) async fn connect(
             io::ErrorKind::PermissionDenied => "run this as root or as the user that runs the node",
             _ => "check that a node is running with this data directory",
         };
-        sojourn_types::internal::Advice(format!("{error}; {advice}"))
+        sojourn_types::internal::ExplainedError(format!("{error}; {advice}"))
     })
 }
 

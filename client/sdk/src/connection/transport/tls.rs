@@ -1,11 +1,11 @@
 //! TLS for `https://` addresses. The files are read for each new connection, so they can be renewed
 //! in place.
 
-use super::variable;
+use super::env_var;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{CertificateError, ClientConfig, RootCertStore};
-use sojourn_types::internal::Advice;
+use sojourn_types::internal::ExplainedError;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
@@ -32,7 +32,7 @@ pub(crate) struct TlsFiles {
 impl TlsFiles {
     pub fn or_from_environment(&self) -> TlsFiles {
         let or =
-            |set: &Option<PathBuf>, name| set.clone().or_else(|| variable(name).map(PathBuf::from));
+            |set: &Option<PathBuf>, name| set.clone().or_else(|| env_var(name).map(PathBuf::from));
         TlsFiles {
             ca: or(&self.ca, "SOJOURN_CA"),
             cert: or(&self.cert, "SOJOURN_CERT"),
@@ -50,7 +50,7 @@ impl TlsFiles {
         let mut config = match (&self.cert, &self.key) {
             (None, None) => builder.with_no_client_auth(),
             (Some(cert), Some(key)) => {
-                let chain = certificates("client certificate", cert)?;
+                let chain = read_certificates("client certificate", cert)?;
                 let unusable = |error: &dyn std::error::Error| {
                     format!("cannot use the private key {}: {error}", key.display())
                 };
@@ -68,7 +68,7 @@ impl TlsFiles {
             return Ok(SYSTEM_ROOTS.clone());
         };
         let mut roots = RootCertStore::empty();
-        for root in certificates("CA certificate", ca)? {
+        for root in read_certificates("CA certificate", ca)? {
             roots.add(root).map_err(|error| {
                 format!("cannot use the CA certificate {}: {error}", ca.display())
             })?;
@@ -80,9 +80,9 @@ impl TlsFiles {
         let name = ServerName::try_from(host.to_owned())?;
         let stream = TcpStream::connect((host, port)).await?;
         stream.set_nodelay(true)?;
-        let connector = TlsConnector::from(Arc::new(self.config().map_err(Advice)?));
+        let connector = TlsConnector::from(Arc::new(self.config().map_err(ExplainedError)?));
         let connected = connector.connect(name, stream).await;
-        Ok(connected.map_err(|error| Advice(explain(&error)))?)
+        Ok(connected.map_err(|error| ExplainedError(explain_handshake_error(&error)))?)
     }
 }
 
@@ -91,14 +91,14 @@ impl TlsFiles {
 /// For the program that it runs, `sojourn worker` sets `SOJOURN_KEY` to the call's idempotency key,
 /// which is not a file.
 pub fn private_key_file() -> Option<PathBuf> {
-    let idempotency_key = variable("SOJOURN_IDEMPOTENCY_KEY");
-    variable("SOJOURN_KEY")
+    let idempotency_key = env_var("SOJOURN_IDEMPOTENCY_KEY");
+    env_var("SOJOURN_KEY")
         .filter(|key| Some(key) != idempotency_key.as_ref())
-        .or_else(|| variable("SOJOURN_KEY_FILE"))
+        .or_else(|| env_var("SOJOURN_KEY_FILE"))
         .map(PathBuf::from)
 }
 
-fn certificates(what: &str, path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
+fn read_certificates(what: &str, path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let found = CertificateDer::pem_file_iter(path)
         .and_then(|all| all.collect::<Result<Vec<_>, _>>())
         .map_err(|error| format!("cannot read the {what} {}: {error}", path.display()))?;
@@ -109,7 +109,7 @@ fn certificates(what: &str, path: &Path) -> Result<Vec<CertificateDer<'static>>,
     Ok(found)
 }
 
-fn explain(error: &io::Error) -> String {
+fn explain_handshake_error(error: &io::Error) -> String {
     let cause = error.get_ref();
     let why = match cause.and_then(|cause| cause.downcast_ref::<rustls::Error>()) {
         Some(rustls::Error::InvalidCertificate(

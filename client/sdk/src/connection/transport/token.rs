@@ -1,6 +1,6 @@
 //! Finds the client's token, and follows changes to a token file.
 
-use super::variable;
+use super::env_var;
 use crate::connection::credentials;
 use sojourn_types::{Code, Error};
 use std::fmt;
@@ -11,14 +11,14 @@ use std::time::{Duration, Instant};
 use tonic::metadata::AsciiMetadataValue;
 
 /// The maximum size of a token.
-const TOKEN_BYTES: usize = 4_096;
+const MAX_TOKEN_BYTES: usize = 4_096;
 /// How often a token file is read while the client is in use.
-const READ_EVERY: Duration = Duration::from_secs(1);
+const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// How long calls are retried after a file's token is first rejected. The old token may be revoked
 /// just before the file is rewritten, and the new one takes a moment to reach every node.
-const GRACE: Duration = Duration::from_secs(2);
+const ROTATION_GRACE_PERIOD: Duration = Duration::from_secs(2);
 /// Rejections this far apart are unrelated, so each gets its own grace period.
-const UNRELATED_AFTER: Duration = Duration::from_secs(10);
+const GRACE_RESET_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Where the caller wants the token to come from.
 #[derive(Clone, Default)]
@@ -46,10 +46,10 @@ pub(super) struct Token {
     /// Where it came from, for error messages.
     source: Option<String>,
     file: Option<PathBuf>,
-    state: Mutex<State>,
+    state: Mutex<TokenState>,
 }
 
-struct State {
+struct TokenState {
     header: AsciiMetadataValue,
     read_at: Instant,
     /// The first and the latest rejection of this token.
@@ -67,11 +67,11 @@ impl Token {
     }
 
     fn discover(server: &str) -> Result<Option<Token>, Error> {
-        if let Some(token) = variable("SOJOURN_TOKEN") {
+        if let Some(token) = env_var("SOJOURN_TOKEN") {
             let source = Some("SOJOURN_TOKEN".to_owned());
             return Token::new(header(&token.to_string_lossy()), source, None).map(Some);
         }
-        if let Some(path) = variable("SOJOURN_TOKEN_FILE") {
+        if let Some(path) = env_var("SOJOURN_TOKEN_FILE") {
             return Token::from_file(Path::new(&path)).map(Some);
         }
         let source = credentials::path().map(|path| path.display().to_string());
@@ -97,7 +97,7 @@ impl Token {
             };
             Error::new(Code::Invalid, text)
         })?;
-        let state = Mutex::new(State { header, read_at: Instant::now(), rejected: None });
+        let state = Mutex::new(TokenState { header, read_at: Instant::now(), rejected: None });
         Ok(Token { source, file, state })
     }
 
@@ -109,7 +109,7 @@ impl Token {
     pub fn header(&self) -> AsciiMetadataValue {
         let mut state = self.state();
         if let Some(file) = &self.file
-            && state.read_at.elapsed() >= READ_EVERY
+            && state.read_at.elapsed() >= RELOAD_INTERVAL
         {
             state.reload(file);
         }
@@ -117,25 +117,25 @@ impl Token {
     }
 
     /// Records a rejection, and returns whether the call is worth retrying.
-    pub fn may_change(&self) -> bool {
+    pub fn retry_after_rejection(&self) -> bool {
         let Some(file) = &self.file else { return false };
         let mut state = self.state();
         state.reload(file);
         let now = Instant::now();
         let first = match state.rejected {
-            Some((first, latest)) if now - latest < UNRELATED_AFTER => first,
+            Some((first, latest)) if now - latest < GRACE_RESET_INTERVAL => first,
             _ => now,
         };
         state.rejected = Some((first, now));
-        now - first < GRACE
+        now - first < ROTATION_GRACE_PERIOD
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, TokenState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl State {
+impl TokenState {
     /// Rereads the token file. Keeps the current token if the file is missing or empty, as it
     /// briefly is while being replaced.
     fn reload(&mut self, file: &Path) {
@@ -152,14 +152,14 @@ impl State {
 fn read(path: &Path) -> Result<AsciiMetadataValue, String> {
     let mut text = String::new();
     std::fs::File::open(path)
-        .and_then(|file| file.take(TOKEN_BYTES as u64 + 1).read_to_string(&mut text))
+        .and_then(|file| file.take(MAX_TOKEN_BYTES as u64 + 1).read_to_string(&mut text))
         .map_err(|error| error.to_string())?;
     header(&text)
 }
 
 fn header(token: &str) -> Result<AsciiMetadataValue, String> {
-    if token.len() > TOKEN_BYTES {
-        return Err(format!("it is longer than {TOKEN_BYTES} bytes"));
+    if token.len() > MAX_TOKEN_BYTES {
+        return Err(format!("it is longer than {MAX_TOKEN_BYTES} bytes"));
     }
     let token = token.trim();
     if token.is_empty() {

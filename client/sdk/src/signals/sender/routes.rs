@@ -45,7 +45,7 @@ impl Routes {
     }
 
     /// Whether a signal could go to another link.
-    pub fn has_choice(&self) -> bool {
+    pub fn has_several_links(&self) -> bool {
         self.open.len() > 1
     }
 }
@@ -53,7 +53,7 @@ impl Routes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::connection::nodes::address;
+    use crate::connection::nodes::normalise_address;
     use sojourn_proto::v1;
 
     fn view(owners: &[u64]) -> View {
@@ -66,9 +66,10 @@ mod tests {
         })
     }
 
-    fn open(nodes: &[u64]) -> BTreeMap<LinkId, Address> {
-        let link =
-            |id: &u64| (LinkId::try_from(*id).unwrap_or_default(), address(&format!("n{id}:1")));
+    fn open_links(nodes: &[u64]) -> BTreeMap<LinkId, Address> {
+        let link = |id: &u64| {
+            (LinkId::try_from(*id).unwrap_or_default(), normalise_address(&format!("n{id}:1")))
+        };
         nodes.iter().map(link).collect()
     }
 
@@ -85,7 +86,7 @@ mod tests {
             (&[1, 2, 3, 1], &[], [None; 4]),
         ];
         for (owners, links, expected) in cases {
-            let routes = Routes::new(&view(owners), &open(links));
+            let routes = Routes::new(&view(owners), &open_links(links));
             let found = [0_u64, 1, 2, 3].map(|quarter| routes.link(quarter << 62, None));
             assert_eq!(found, expected, "{owners:?} {links:?}");
         }
@@ -93,10 +94,10 @@ mod tests {
 
     #[test]
     fn an_avoided_link_is_used_only_when_no_other_is_open() {
-        let two = Routes::new(&view(&[1, 2]), &open(&[1, 2]));
+        let two = Routes::new(&view(&[1, 2]), &open_links(&[1, 2]));
         assert_eq!((two.link(0, Some(1)), two.link(0, Some(2))), (Some(2), Some(1)));
-        let one = Routes::new(&view(&[1, 2]), &open(&[1]));
+        let one = Routes::new(&view(&[1, 2]), &open_links(&[1]));
         assert_eq!(one.link(0, Some(1)), Some(1));
-        assert!(two.has_choice() && !one.has_choice());
+        assert!(two.has_several_links() && !one.has_several_links());
     }
 }

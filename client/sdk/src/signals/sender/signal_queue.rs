@@ -19,24 +19,24 @@ use std::time::{Duration, Instant};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 /// The maximum number of signals in flight per link.
-pub(crate) const WINDOW: usize = 1_024;
+pub(crate) const MAX_IN_FLIGHT_SIGNALS: usize = 1_024;
 /// The maximum bytes in flight per link. A single signal may exceed it.
-pub(crate) const WINDOW_BYTES: usize = 4 << 20;
+pub(crate) const MAX_IN_FLIGHT_BYTES: usize = 4 << 20;
 /// The maximum number of pending signals. Beyond it, callers wait.
-pub(crate) const QUEUE: usize = 16_384;
+pub(crate) const MAX_QUEUED_SIGNALS: usize = 16_384;
 /// The maximum total size of pending signals.
-pub(crate) const QUEUE_BYTES: usize = 64 << 20;
+pub(crate) const MAX_QUEUED_BYTES: usize = 64 << 20;
 /// How long to keep retrying a signal after reporting its outcome as unknown.
-pub(crate) const GHOST: Duration = Duration::from_secs(60);
-/// The first pause before a signal is sent again; it doubles up to [`PAUSE_MAX`].
-const PAUSE_FIRST: Duration = Duration::from_millis(20);
-const PAUSE_MAX: Duration = Duration::from_secs(2);
+pub(crate) const UNKNOWN_OUTCOME_RETRY_PERIOD: Duration = Duration::from_secs(60);
+/// The first pause before a signal is sent again; it doubles up to [`MAX_BACKOFF`].
+const INITIAL_BACKOFF: Duration = Duration::from_millis(20);
+const MAX_BACKOFF: Duration = Duration::from_secs(2);
 /// How long to wait for a response before trying another link, if there is one. It doubles each
 /// time.
-pub(crate) const TRY: Duration = Duration::from_secs(2);
+pub(crate) const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How often to check for unresponsive links. It is also the timeout on a link that the signal's
 /// shard has moved away from.
-const TRY_LOOK: Duration = Duration::from_millis(500);
+const TIMEOUT_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The sender's latest error, shared with its clients. A response clears it.
 #[derive(Clone, Default)]
@@ -52,16 +52,16 @@ impl LinkError {
     }
 }
 
-pub(crate) type Answer = Result<Outcome, Error>;
+pub(crate) type SendResult = Result<Outcome, Error>;
 
 /// A signal as a caller submits it.
-pub(crate) struct Submit {
+pub(crate) struct Submission {
     pub workspace: Arc<str>,
     pub signal: v1::Signal,
     /// The signal's ordering keys (see [`Lanes`]). If empty, it is ordered by its first identifier.
     pub lanes: Vec<u64>,
     pub deadline: Instant,
-    pub reply: oneshot::Sender<Answer>,
+    pub reply: oneshot::Sender<SendResult>,
     /// The signal's share of the queue's byte budget, released with its final result.
     pub room: Option<OwnedSemaphorePermit>,
 }
@@ -75,16 +75,16 @@ struct QueuedSignal {
     lanes: Vec<u64>,
     deadline: Instant,
     /// `None` once the caller has been told that the outcome is unknown, while retries continue.
-    reply: Option<oneshot::Sender<Answer>>,
-    state: State,
+    reply: Option<oneshot::Sender<SendResult>>,
+    state: SendState,
     attempts: u32,
     /// The number of attempts that timed out.
-    mute: u32,
+    timeouts: u32,
     /// The link that failed to process it, which the next attempt avoids if possible.
     avoid: Option<LinkId>,
     /// Whether a server may have processed it without confirming that.
-    maybe: bool,
-    last: Option<Error>,
+    may_be_processed: bool,
+    last_error: Option<Error>,
     _room: Option<OwnedSemaphorePermit>,
 }
 
@@ -98,10 +98,10 @@ impl QueuedSignal {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum State {
+enum SendState {
     /// Behind an earlier signal of the same customer.
     Queued,
-    /// In `ready` under this link, or in `homeless` while no link is open.
+    /// In `ready` under this link, or in `unrouted` while no link is open.
     Ready(Option<LinkId>),
     /// The link that it was sent on, and when.
     Sent(LinkId, Instant),
@@ -111,7 +111,7 @@ enum State {
 
 /// The signals in flight on a link.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Load {
+struct LinkLoad {
     signals: usize,
     bytes: usize,
 }
@@ -126,25 +126,25 @@ pub(crate) struct SignalQueue {
     /// results in order.
     ready: HashMap<LinkId, BinaryHeap<Reverse<u64>>>,
     /// Signals that are ready while no link is open. Like `ready`, this may have stale entries.
-    homeless: Vec<u64>,
+    unrouted: Vec<u64>,
     delayed: BinaryHeap<Reverse<(Instant, u64)>>,
     deadlines: BinaryHeap<Reverse<(Instant, u64)>>,
     next_number: u64,
-    sent: HashMap<LinkId, Load>,
-    look_at: Option<Instant>,
+    sent: HashMap<LinkId, LinkLoad>,
+    next_timeout_check: Option<Instant>,
     /// The reason that signals are waiting, such as overload or a lost connection.
-    pub trouble: LinkError,
+    pub link_error: LinkError,
 }
 
 impl SignalQueue {
     /// Creates an empty queue that publishes its latest error to `trouble`.
     pub fn new(trouble: LinkError) -> SignalQueue {
-        SignalQueue { trouble, ..SignalQueue::default() }
+        SignalQueue { link_error: trouble, ..SignalQueue::default() }
     }
 
     /// How many more signals may be taken from callers.
-    pub fn room(&self) -> usize {
-        QUEUE.saturating_sub(self.entries.len())
+    pub fn free_capacity(&self) -> usize {
+        MAX_QUEUED_SIGNALS.saturating_sub(self.entries.len())
     }
 
     /// Whether no caller is waiting for a result. Takes linear time.
@@ -158,7 +158,7 @@ impl SignalQueue {
     }
 
     /// Whether a link has no signals in flight.
-    pub fn is_calm(&self, link: LinkId) -> bool {
+    pub fn is_link_idle(&self, link: LinkId) -> bool {
         self.sent.get(&link).is_none_or(|load| load.signals == 0)
     }
 
@@ -174,7 +174,7 @@ impl SignalQueue {
             .entries
             .iter()
             .filter(|(_, e)| {
-                matches!(e.state, State::Pausing(_))
+                matches!(e.state, SendState::Pausing(_))
                     && e.avoid.is_some()
                     && before.link(e.customer, None) != self.routes.link(e.customer, None)
             })
@@ -189,9 +189,10 @@ impl SignalQueue {
             .flatten()
             .map(|Reverse(number)| number)
             .collect();
-        numbers.append(&mut self.homeless);
+        numbers.append(&mut self.unrouted);
         for number in numbers {
-            if matches!(self.entries.get(&number), Some(e) if matches!(e.state, State::Ready(_))) {
+            if matches!(self.entries.get(&number), Some(e) if matches!(e.state, SendState::Ready(_)))
+            {
                 self.make_ready(number);
             }
         }
@@ -203,17 +204,17 @@ impl SignalQueue {
             return;
         };
         let link = self.routes.link(entry.customer, entry.avoid);
-        entry.state = State::Ready(link);
+        entry.state = SendState::Ready(link);
         match link {
             Some(link) => self.ready.entry(link).or_default().push(Reverse(number)),
-            None => self.homeless.push(number),
+            None => self.unrouted.push(number),
         }
     }
 
     /// Removes a signal from its link's in-flight totals.
-    fn take_back(&mut self, number: u64) {
+    fn remove_from_flight(&mut self, number: u64) {
         if let Some(entry) = self.entries.get(&number)
-            && let State::Sent(link, _) = entry.state
+            && let SendState::Sent(link, _) = entry.state
             && let Some(load) = self.sent.get_mut(&link)
         {
             load.signals -= 1;
@@ -221,7 +222,7 @@ impl SignalQueue {
         }
     }
 
-    pub fn add(&mut self, mut submit: Submit) {
+    pub fn add(&mut self, mut submit: Submission) {
         let number = self.next_number;
         self.next_number += 1;
 
@@ -238,12 +239,12 @@ impl SignalQueue {
             lanes: submit.lanes,
             deadline: submit.deadline,
             reply: Some(submit.reply),
-            state: State::Queued,
+            state: SendState::Queued,
             attempts: 0,
-            mute: 0,
+            timeouts: 0,
             avoid: None,
-            maybe: false,
-            last: None,
+            may_be_processed: false,
+            last_error: None,
             _room: submit.room,
         };
 
@@ -263,25 +264,25 @@ impl SignalQueue {
         loop {
             let Reverse(number) = *ready.peek()?;
             let Some(entry) =
-                self.entries.get_mut(&number).filter(|e| e.state == State::Ready(Some(link)))
+                self.entries.get_mut(&number).filter(|e| e.state == SendState::Ready(Some(link)))
             else {
                 ready.pop();
                 continue;
             };
 
-            if load.signals >= WINDOW
-                || (load.signals > 0 && load.bytes + entry.bytes > WINDOW_BYTES)
+            if load.signals >= MAX_IN_FLIGHT_SIGNALS
+                || (load.signals > 0 && load.bytes + entry.bytes > MAX_IN_FLIGHT_BYTES)
             {
                 return None;
             }
 
             ready.pop();
-            entry.state = State::Sent(link, now);
+            entry.state = SendState::Sent(link, now);
             load.signals += 1;
             load.bytes += entry.bytes;
             // Schedule the timeout check even if this is the only link, since another may open
             // before the response arrives.
-            self.look_at.get_or_insert(now + TRY_LOOK);
+            self.next_timeout_check.get_or_insert(now + TIMEOUT_CHECK_INTERVAL);
             return Some(v1::StreamRequest {
                 number,
                 workspace: entry.workspace.to_string(),
@@ -291,7 +292,7 @@ impl SignalQueue {
     }
 
     /// Handles the response to signal `number` that arrived on `link`.
-    pub fn answer(
+    pub fn handle_response(
         &mut self,
         link: LinkId,
         number: u64,
@@ -302,16 +303,16 @@ impl SignalQueue {
         let Some(entry) = self.entries.get_mut(&number) else {
             return;
         };
-        let expected = matches!(entry.state, State::Sent(to, _) if to == link);
-        if !expected && !entry.maybe {
+        let expected = matches!(entry.state, SendState::Sent(to, _) if to == link);
+        if !expected && !entry.may_be_processed {
             return;
         }
 
         let error = match result {
             Some(v1::item_result::Result::Receipt(receipt)) => {
                 // A receipt from any link is final, even from one that had timed out.
-                self.take_back(number);
-                self.trouble.set(None);
+                self.remove_from_flight(number);
+                self.link_error.set(None);
                 self.finish(number, Ok(Outcome::Done(Receipt::of_wire(receipt))));
                 return;
             }
@@ -325,20 +326,20 @@ impl SignalQueue {
             .unknown(),
         };
 
-        entry.maybe |= error.is_unknown();
-        let maybe = entry.maybe;
+        entry.may_be_processed |= error.is_unknown();
+        let maybe = entry.may_be_processed;
         if error.is_retryable() {
-            let pause = pause(entry.attempts, error.retry_after());
+            let pause = backoff_delay(entry.attempts, error.retry_after());
             entry.attempts += 1;
             // A node that knows no owner may be out of date, so try another. Retry an overloaded
             // node.
             entry.avoid = (error.code() == Code::Unreachable).then_some(link);
-            self.trouble.set(Some(error.clone()));
-            entry.last = Some(error);
-            self.take_back(number);
+            self.link_error.set(Some(error.clone()));
+            entry.last_error = Some(error);
+            self.remove_from_flight(number);
             self.delay(number, now + pause);
         } else {
-            self.take_back(number);
+            self.remove_from_flight(number);
             // An earlier attempt may have succeeded even though this one failed.
             let outcome =
                 if maybe { Outcome::Unknown(error.unknown()) } else { Outcome::Refused(error) };
@@ -348,21 +349,21 @@ impl SignalQueue {
 
     fn delay(&mut self, number: u64, until: Instant) {
         if let Some(entry) = self.entries.get_mut(&number) {
-            entry.state = State::Pausing(until);
+            entry.state = SendState::Pausing(until);
             self.delayed.push(Reverse((until, number)));
         }
     }
 
     /// Resends a broken link's signals in their original order. They may already have been
     /// processed.
-    pub fn broke(&mut self, link: LinkId) {
+    pub fn handle_broken_link(&mut self, link: LinkId) {
         self.sent.remove(&link);
         let lost: Vec<u64> = self
             .entries
             .iter_mut()
-            .filter(|(_, e)| matches!(e.state, State::Sent(to, _) if to == link))
+            .filter(|(_, e)| matches!(e.state, SendState::Sent(to, _) if to == link))
             .map(|(number, entry)| {
-                entry.maybe = true;
+                entry.may_be_processed = true;
                 *number
             })
             .collect();
@@ -373,38 +374,41 @@ impl SignalQueue {
 
     /// Resends timed-out signals on another link, if there is one, since their node may be hung or
     /// partitioned.
-    fn ask_others(&mut self, now: Instant) {
+    fn reroute_timed_out(&mut self, now: Instant) {
         let mut mute = Vec::new();
         for (number, entry) in &mut self.entries {
-            let State::Sent(link, since) = entry.state else {
+            let SendState::Sent(link, since) = entry.state else {
                 continue;
             };
             let moved = self.routes.link(entry.customer, entry.avoid) != Some(link);
-            let patience =
-                if moved { TRY_LOOK } else { TRY.saturating_mul(1 << entry.mute.min(5)) };
+            let patience = if moved {
+                TIMEOUT_CHECK_INTERVAL
+            } else {
+                ATTEMPT_TIMEOUT.saturating_mul(1 << entry.timeouts.min(5))
+            };
             if now >= since + patience {
-                entry.maybe = true;
-                entry.mute += 1;
+                entry.may_be_processed = true;
+                entry.timeouts += 1;
                 entry.avoid = Some(link);
                 mute.push(*number);
             }
         }
         for number in mute {
-            self.take_back(number);
+            self.remove_from_flight(number);
             self.make_ready(number);
         }
     }
 
     /// Fails every signal after a permanent connection error.
-    pub fn give_up(&mut self, error: &Error) {
+    pub fn fail_all(&mut self, error: &Error) {
         let mut numbers: Vec<u64> = self.entries.keys().copied().collect();
         numbers.sort_unstable();
         for number in numbers {
             let maybe = self
                 .entries
                 .get(&number)
-                .is_some_and(|e| e.maybe || matches!(e.state, State::Sent(..)));
-            self.take_back(number);
+                .is_some_and(|e| e.may_be_processed || matches!(e.state, SendState::Sent(..)));
+            self.remove_from_flight(number);
             let answer = if maybe {
                 Ok(Outcome::Unknown(error.clone().unknown()))
             } else {
@@ -417,7 +421,8 @@ impl SignalQueue {
     /// Handles expired backoffs and deadlines.
     pub fn tick(&mut self, now: Instant) {
         while let Some(Reverse((due, number))) = self.delayed.peek().copied() {
-            let pausing = self.entries.get(&number).is_some_and(|e| e.state == State::Pausing(due));
+            let pausing =
+                self.entries.get(&number).is_some_and(|e| e.state == SendState::Pausing(due));
             if pausing && due > now {
                 break;
             }
@@ -427,13 +432,13 @@ impl SignalQueue {
             }
         }
 
-        if self.look_at.is_some_and(|at| at <= now) {
-            self.look_at = None;
-            if self.routes.has_choice() {
-                self.ask_others(now);
+        if self.next_timeout_check.is_some_and(|at| at <= now) {
+            self.next_timeout_check = None;
+            if self.routes.has_several_links() {
+                self.reroute_timed_out(now);
             }
             let under_way = self.sent.values().any(|load| load.signals > 0);
-            self.look_at = under_way.then(|| now + TRY_LOOK);
+            self.next_timeout_check = under_way.then(|| now + TIMEOUT_CHECK_INTERVAL);
         }
 
         while let Some(Reverse((due, number))) = self.deadlines.peek().copied() {
@@ -449,31 +454,31 @@ impl SignalQueue {
     }
 
     /// When [`SignalQueue::tick`] has something to do next.
-    pub fn wake(&self) -> Option<Instant> {
+    pub fn next_tick_at(&self) -> Option<Instant> {
         let first =
             |heap: &BinaryHeap<Reverse<(Instant, u64)>>| heap.peek().map(|Reverse((due, _))| *due);
-        let heaps = [first(&self.delayed), first(&self.deadlines), self.look_at];
+        let heaps = [first(&self.delayed), first(&self.deadlines), self.next_timeout_check];
         heaps.into_iter().flatten().min()
     }
 
     /// Handles an expired deadline. A signal that a server may have processed is reported as
-    /// unknown, and retried for [`GHOST`] longer. Any other signal fails.
+    /// unknown, and retried for [`UNKNOWN_OUTCOME_RETRY_PERIOD`] longer. Any other signal fails.
     fn expire(&mut self, number: u64) {
         let Some(entry) = self.entries.get_mut(&number) else {
             return;
         };
 
-        let sent = matches!(entry.state, State::Sent(..));
-        if entry.reply.is_none() || !(entry.maybe || sent) {
+        let sent = matches!(entry.state, SendState::Sent(..));
+        if entry.reply.is_none() || !(entry.may_be_processed || sent) {
             // Either the retries after an unknown outcome have run out, or no server has seen the
             // signal.
-            self.take_back(number);
-            let error = self.not_sent(number);
+            self.remove_from_flight(number);
+            let error = self.not_sent_error(number);
             self.finish(number, Err(error));
             return;
         }
 
-        let error = entry.last.take().or_else(|| self.trouble.get()).map_or_else(
+        let error = entry.last_error.take().or_else(|| self.link_error.get()).map_or_else(
             || Error::new(Code::Deadline, "no response arrived in time"),
             |last| {
                 Error::new(
@@ -483,8 +488,8 @@ impl SignalQueue {
             },
         );
 
-        entry.maybe = true;
-        entry.deadline += GHOST;
+        entry.may_be_processed = true;
+        entry.deadline += UNKNOWN_OUTCOME_RETRY_PERIOD;
         self.deadlines.push(Reverse((entry.deadline, number)));
         if let Some(reply) = entry.reply.take() {
             // The caller may have stopped waiting.
@@ -493,15 +498,15 @@ impl SignalQueue {
     }
 
     /// The error for an abandoned signal that no server has processed.
-    fn not_sent(&self, number: u64) -> Error {
+    fn not_sent_error(&self, number: u64) -> Error {
         let entry = self.entries.get(&number);
-        if let Some(last) = entry.and_then(|e| e.last.clone()) {
+        if let Some(last) = entry.and_then(|e| e.last_error.clone()) {
             return last;
         }
-        if let Some(trouble) = self.trouble.get() {
+        if let Some(trouble) = self.link_error.get() {
             return trouble;
         }
-        let behind = entry.is_some_and(|e| e.state == State::Queued);
+        let behind = entry.is_some_and(|e| e.state == SendState::Queued);
         let why = if behind {
             "it was not sent in time: an earlier signal for the same customer is still waiting for a response"
         } else {
@@ -512,7 +517,7 @@ impl SignalQueue {
 
     /// Delivers a signal's final result. `Ok` unblocks the customer's next signal. `Err` also fails
     /// the signals queued behind this one, so that they cannot overtake it.
-    fn finish(&mut self, number: u64, answer: Answer) {
+    fn finish(&mut self, number: u64, answer: SendResult) {
         if answer.is_err() {
             let mut behind = BTreeSet::new();
             let mut unvisited = vec![number];
@@ -532,20 +537,20 @@ impl SignalQueue {
         self.remove_and_answer(number, answer);
     }
 
-    fn remove_and_answer(&mut self, number: u64, answer: Answer) {
+    fn remove_and_answer(&mut self, number: u64, answer: SendResult) {
         if let Some(reply) = self.remove(number) {
             // The caller may have stopped waiting.
             let _ = reply.send(answer);
         }
     }
 
-    fn remove(&mut self, number: u64) -> Option<oneshot::Sender<Answer>> {
+    fn remove(&mut self, number: u64) -> Option<oneshot::Sender<SendResult>> {
         let entry = self.entries.remove(&number)?;
         self.customers.leave(entry.lanes(), number);
         for lane in entry.lanes() {
             if let Some(next) = self.customers.front(*lane)
                 && let Some(waiting) = self.entries.get(&next)
-                && waiting.state == State::Queued
+                && waiting.state == SendState::Queued
                 && self.customers.is_first(waiting.lanes(), next)
             {
                 self.make_ready(next);
@@ -556,8 +561,8 @@ impl SignalQueue {
 }
 
 /// Exponential backoff with jitter, never shorter than the server requested.
-pub(crate) fn pause(attempts: u32, asked: Option<Duration>) -> Duration {
-    let full = PAUSE_FIRST.saturating_mul(1 << attempts.min(10)).min(PAUSE_MAX);
+pub(crate) fn backoff_delay(attempts: u32, asked: Option<Duration>) -> Duration {
+    let full = INITIAL_BACKOFF.saturating_mul(1 << attempts.min(10)).min(MAX_BACKOFF);
     // A hasher's random keys are good enough for jitter.
     let chance = RandomState::new().hash_one(attempts) as f64 / u64::MAX as f64;
     let jitter = full.mul_f64(0.5 + chance / 2.0);

@@ -26,12 +26,12 @@ fn follower(last: Option<LogId>) -> Presence {
     }
 }
 
-fn inquiry() -> Inquiry {
-    Inquiry::new(1, &BTreeSet::from([2, 3]))
+fn inquiry() -> RecoveryInquiry {
+    RecoveryInquiry::new(1, &BTreeSet::from([2, 3]))
 }
 
 /// Records a round of one second. A peer without an answer is down.
-fn round(inquiry: &mut Inquiry, second: Option<Presence>, third: Option<Presence>) {
+fn run_round(inquiry: &mut RecoveryInquiry, second: Option<Presence>, third: Option<Presence>) {
     let reply =
         |answer: Option<Presence>| answer.map_or(RollCallReply::Absent, RollCallReply::Present);
     let replies = [(2, reply(second)), (3, reply(third))];
@@ -42,7 +42,7 @@ fn round(inquiry: &mut Inquiry, second: Option<Presence>, third: Option<Presence
 fn a_replica_that_is_behind_one_peer_supports_only_that_peer() {
     let mut inquiry = inquiry();
     for _ in 0..100 {
-        round(&mut inquiry, Some(follower(entry(10))), Some(follower(entry(9))));
+        run_round(&mut inquiry, Some(follower(entry(10))), Some(follower(entry(9))));
     }
 
     assert!(inquiry.vote_condition(2).is_met_by(entry(10)));
@@ -57,26 +57,26 @@ fn recovery_waits_five_seconds_for_a_peer_that_is_down() {
     for _ in 0..5 {
         assert!(!inquiry.vote_condition(3).is_met_by(entry(9)));
         assert!(!inquiry.is_complete(own_vote(), entry(9)));
-        round(&mut inquiry, None, Some(follower(entry(9))));
+        run_round(&mut inquiry, None, Some(follower(entry(9))));
     }
 
     assert!(inquiry.vote_condition(3).is_met_by(entry(9)));
     assert!(inquiry.is_complete(own_vote(), entry(9)));
-    assert_eq!(inquiry.given_up_on(entry(9)), [2]);
+    assert_eq!(inquiry.timed_out_peers(entry(9)), [2]);
 }
 
 #[test]
 fn a_replica_with_a_truncated_log_follows_a_leader_elected_without_the_absent_node() {
-    let mut inquiry = Inquiry::new(1, &BTreeSet::from([2, 3, 4]));
+    let mut inquiry = RecoveryInquiry::new(1, &BTreeSet::from([2, 3, 4]));
     inquiry.wait_without_limit();
-    round(&mut inquiry, Some(follower(entry(9))), Some(follower(entry(9))));
+    run_round(&mut inquiry, Some(follower(entry(9))), Some(follower(entry(9))));
     assert_eq!(inquiry.peers_to_ask(entry(9)), [2, 3, 4]);
 
     let vote = Vote::new_committed(5, 2);
     assert!(!inquiry.may_follow(vote.leader_id));
 
     let supporter = || Some(Presence { vote, ..follower(entry(9)) });
-    round(&mut inquiry, supporter(), supporter());
+    run_round(&mut inquiry, supporter(), supporter());
     assert!(inquiry.may_follow(vote.leader_id));
 }
 
@@ -85,12 +85,12 @@ fn a_replica_with_a_truncated_log_waits_until_an_absent_peer_returns() {
     let mut inquiry = inquiry();
     inquiry.wait_without_limit();
     for _ in 0..100 {
-        round(&mut inquiry, None, Some(follower(entry(9))));
+        run_round(&mut inquiry, None, Some(follower(entry(9))));
     }
     assert!(!inquiry.vote_condition(3).is_met_by(entry(9)));
     assert!(!inquiry.is_complete(own_vote(), entry(9)));
 
-    round(&mut inquiry, Some(follower(entry(10))), Some(follower(entry(9))));
+    run_round(&mut inquiry, Some(follower(entry(10))), Some(follower(entry(9))));
     assert!(inquiry.vote_condition(2).is_met_by(entry(10)));
     assert!(inquiry.is_complete(own_vote(), entry(10)));
 }
@@ -99,9 +99,9 @@ fn a_replica_with_a_truncated_log_waits_until_an_absent_peer_returns() {
 fn time_without_a_majority_does_not_count_as_waiting() {
     let mut inquiry = inquiry();
     for _ in 0..100 {
-        round(&mut inquiry, None, None);
+        run_round(&mut inquiry, None, None);
     }
-    round(&mut inquiry, None, Some(follower(entry(9))));
+    run_round(&mut inquiry, None, Some(follower(entry(9))));
 
     assert!(!inquiry.vote_condition(3).is_met_by(entry(9)));
     assert!(!inquiry.is_complete(own_vote(), entry(9)));
@@ -112,7 +112,7 @@ fn a_peer_that_is_ahead_but_cannot_lead_does_not_block_the_group() {
     let mut inquiry = inquiry();
     for _ in 0..5 {
         let unable = Presence { cannot_stand: true, ..follower(entry(10)) };
-        round(&mut inquiry, Some(unable), Some(follower(entry(9))));
+        run_round(&mut inquiry, Some(unable), Some(follower(entry(9))));
     }
 
     assert!(inquiry.is_complete(own_vote(), entry(9)));
@@ -136,7 +136,7 @@ fn a_leader_is_not_followed_at_once_while_the_third_voter_may_have_replaced_it()
     let vote = Vote::new_committed(5, 3);
     for _ in 0..5 {
         assert!(!inquiry.may_follow(vote.leader_id));
-        round(&mut inquiry, None, Some(Presence { vote, leads: true, ..follower(entry(10)) }));
+        run_round(&mut inquiry, None, Some(Presence { vote, leads: true, ..follower(entry(10)) }));
     }
 
     assert!(inquiry.may_follow(vote.leader_id));
@@ -144,7 +144,7 @@ fn a_leader_is_not_followed_at_once_while_the_third_voter_may_have_replaced_it()
 
 #[test]
 fn recovery_skips_a_silent_node_if_the_leader_has_a_majority_without_this_replica() {
-    let mut inquiry = Inquiry::new(1, &BTreeSet::from([2, 3, 4]));
+    let mut inquiry = RecoveryInquiry::new(1, &BTreeSet::from([2, 3, 4]));
     let vote = Vote::new_committed(5, 3);
     let supporter = || RollCallReply::Present(Presence { vote, ..follower(entry(10)) });
     let replies = [(2, supporter()), (3, supporter()), (4, RollCallReply::Late)];
@@ -162,7 +162,7 @@ fn a_leader_older_than_a_peers_vote_is_ignored() {
 
     let second = Presence { vote: deposed, ..follower(entry(9)) };
     let third = Presence { vote: Vote::new(6, 3), ..follower(entry(9)) };
-    round(&mut inquiry, Some(second), Some(third));
+    run_round(&mut inquiry, Some(second), Some(third));
 
     assert!(!inquiry.may_follow(deposed.leader_id));
     assert!(!inquiry.is_complete(own_vote(), entry(9)));

@@ -2,7 +2,7 @@
 //! feature level 9, is readable base64 followed by a dot and a signature.
 
 use super::LinkKind;
-use crate::catalog::hooks::keyed;
+use crate::catalog::hooks::keyed_hash;
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
@@ -14,14 +14,14 @@ const PADDING_BYTES: usize = 16;
 
 pub(super) fn sign(cluster_key: &[u8], kind: LinkKind, json: &str) -> String {
     let payload = BASE64.encode(json);
-    let signature = keyed(cluster_key, &["mail", kind.word(), &payload]);
+    let signature = keyed_hash(cluster_key, &["mail", kind.path_segment(), &payload]);
     format!("{payload}.{}", BASE64.encode(&signature[..SIGNATURE_BYTES]))
 }
 
 /// Encrypts JSON into a token. Returns `None` only if the input exceeds the cipher's limit of 256
 /// GiB.
 pub(super) fn seal(cluster_key: &[u8], kind: LinkKind, json: &str) -> Option<String> {
-    let salt = &keyed(cluster_key, &["mail salt", kind.word(), json])[..SALT_BYTES];
+    let salt = &keyed_hash(cluster_key, &["mail salt", kind.path_segment(), json])[..SALT_BYTES];
     let mut data = json.as_bytes().to_vec();
     data.resize(data.len().next_multiple_of(PADDING_BYTES), b' ');
     let (key, nonce) = cipher(cluster_key, kind, salt)?;
@@ -40,7 +40,7 @@ pub(super) fn open(cluster_key: &[u8], kind: LinkKind, token: &str) -> Option<Ve
         return Some(json.trim_ascii_end().to_vec());
     };
     let given = BASE64.decode(signature).ok()?;
-    let expected = keyed(cluster_key, &["mail", kind.word(), payload]);
+    let expected = keyed_hash(cluster_key, &["mail", kind.path_segment(), payload]);
     // Compare in constant time.
     let differs = given.iter().zip(&expected).fold(0, |all, (a, b)| all | (a ^ b));
     if given.len() != SIGNATURE_BYTES || differs != 0 {
@@ -52,7 +52,7 @@ pub(super) fn open(cluster_key: &[u8], kind: LinkKind, token: &str) -> Option<Ve
 /// Derives the encryption key for one token from its salt. The salt is a MAC of the plaintext, so
 /// each key encrypts only one plaintext and a fixed nonce is safe.
 fn cipher(cluster_key: &[u8], kind: LinkKind, salt: &[u8]) -> Option<(LessSafeKey, Nonce)> {
-    let key = keyed(cluster_key, &["mail key", kind.word(), &hex::encode(salt)]);
+    let key = keyed_hash(cluster_key, &["mail key", kind.path_segment(), &hex::encode(salt)]);
     let key = UnboundKey::new(&CHACHA20_POLY1305, &key).ok()?;
     Some((LessSafeKey::new(key), Nonce::assume_unique_for_key([0; NONCE_LEN])))
 }

@@ -1,7 +1,7 @@
 //! Follows the relay's replies, to slow down when it throttles and to report when it fails or goes
 //! silent.
 
-use super::{Fault, Relay, SendError, Turn};
+use super::{AttemptPermit, Fault, Relay, SendError};
 use crate::actions::breaker::EndpointHealth;
 use crate::clock;
 use sojourn_journey::data::time::{Span, Time};
@@ -11,11 +11,11 @@ use tokio::time::Instant;
 
 /// A failure is no longer reported after this long, which exceeds the longest pause between two
 /// attempts.
-const FAILURE_REPORTED: Span = Span::from_seconds(2 * 3_600);
+const FAILURE_REPORT_PERIOD: Span = Span::from_seconds(2 * 3_600);
 /// A silent or throttling relay is reported once the queue has not moved for this long.
-const STUCK: Duration = Duration::from_secs(20);
+const STUCK_QUEUE_THRESHOLD: Duration = Duration::from_secs(20);
 /// A relay that defers this many new messages in a row is throttling, even if it does not say so.
-const DEFERRALS: u32 = 3;
+const DEFERRALS_BEFORE_SLOWDOWN: u32 = 3;
 
 #[derive(Default)]
 pub(super) struct Health {
@@ -38,11 +38,13 @@ impl Relay {
         let stuck = self.limiter.stuck_for();
         let health = self.health.lock();
 
-        let failing =
-            health.failing.as_ref().filter(|(_, latest, _)| now.since(*latest) < FAILURE_REPORTED);
+        let failing = health
+            .failing
+            .as_ref()
+            .filter(|(_, latest, _)| now.since(*latest) < FAILURE_REPORT_PERIOD);
         let (failing_since, error) = match failing {
             Some((first, _, error)) => (Some(first.0), error.clone()),
-            None if stuck >= STUCK => (
+            None if stuck >= STUCK_QUEUE_THRESHOLD => (
                 Some(now.0 - clock::micros(stuck)),
                 format!(
                     "the relay is not responding, and the queue has not moved for {} s",
@@ -66,28 +68,28 @@ impl Relay {
 
     /// Removes the relay's quoted reply from the last error, because it may contain an erased
     /// customer's address.
-    pub fn forget_quote(&self) {
-        self.limiter.forget_quote();
+    pub fn redact_last_error(&self) {
+        self.limiter.redact_last_error();
         if let Some((_, _, error)) = &mut self.health.lock().failing {
             *error = crate::erasure::quotes::without_quote(error).to_owned();
         }
     }
 
     /// Records that the relay accepted a message, and frees the message's slot in the limiter.
-    pub(in crate::actions::email) fn accepted(&self, turn: Turn) {
+    pub(in crate::actions::email) fn record_success(&self, turn: AttemptPermit) {
         let mut health = self.health.lock();
         health.sent += 1;
         health.last_sent = Some(Instant::now());
         health.deferrals = 0;
         health.failing = None;
-        turn.ended(EndpointHealth::Done);
+        turn.finish(EndpointHealth::Done);
     }
 
     /// Records a failed attempt, frees its slot in the limiter, and returns the error text for the
     /// timeline.
-    pub(in crate::actions::email) fn failed(
+    pub(in crate::actions::email) fn record_failure(
         &self,
-        turn: Turn,
+        turn: AttemptPermit,
         error: &SendError,
         attempt: u32,
     ) -> String {
@@ -99,7 +101,7 @@ impl Relay {
             Fault::Throttled | Fault::RelayDown => is_temporary,
             Fault::Relay if is_temporary && attempt == 1 => {
                 health.deferrals += 1;
-                health.deferrals >= DEFERRALS
+                health.deferrals >= DEFERRALS_BEFORE_SLOWDOWN
             }
             _ => false,
         };
@@ -107,7 +109,7 @@ impl Relay {
             self.limiter.slow_down();
         }
 
-        let is_moving = health.last_sent.is_some_and(|at| at.elapsed() < STUCK);
+        let is_moving = health.last_sent.is_some_and(|at| at.elapsed() < STUCK_QUEUE_THRESHOLD);
         match error.fault {
             Fault::HardBounce | Fault::SoftBounce => health.bounced += 1,
             Fault::Message | Fault::RecipientBusy => {}
@@ -122,7 +124,7 @@ impl Relay {
 
         // Only failures that affect every message open the breaker, so a few bad messages cannot
         // hold up the rest.
-        turn.ended(match error.fault {
+        turn.finish(match error.fault {
             Fault::Throttled | Fault::RelayDown => {
                 EndpointHealth::Failing { error: text.clone(), rest: Duration::ZERO }
             }
@@ -137,8 +139,8 @@ mod tests {
     use super::super::{Priority, RelayConfig};
     use super::*;
 
-    async fn turn(relay: &Relay) -> Turn {
-        relay.turn("key", Priority::Normal).await
+    async fn turn(relay: &Relay) -> AttemptPermit {
+        relay.acquire_permit("key", Priority::Normal).await
     }
 
     fn deferral(fault: Fault) -> SendError {
@@ -150,13 +152,13 @@ mod tests {
         let relay = Relay::with_inbox(RelayConfig::default()).unwrap();
         let silent = turn(&relay).await;
         assert_eq!(relay.state().failing_since, None);
-        tokio::time::advance(STUCK).await;
+        tokio::time::advance(STUCK_QUEUE_THRESHOLD).await;
         assert!(relay.state().error.contains("has not moved for 20 s"));
-        relay.accepted(silent);
-        relay.failed(turn(&relay).await, &deferral(Fault::Throttled), 1);
-        tokio::time::advance(STUCK).await;
+        relay.record_success(silent);
+        relay.record_failure(turn(&relay).await, &deferral(Fault::Throttled), 1);
+        tokio::time::advance(STUCK_QUEUE_THRESHOLD).await;
         assert_eq!(relay.state().failing_since, None);
-        relay.failed(turn(&relay).await, &deferral(Fault::Throttled), 2);
+        relay.record_failure(turn(&relay).await, &deferral(Fault::Throttled), 2);
         assert_eq!(relay.state().error, "later");
     }
 
@@ -173,7 +175,7 @@ mod tests {
             let relay = Relay::with_inbox(RelayConfig::default()).unwrap();
             let start = Instant::now();
             for _ in 0..times {
-                relay.failed(turn(&relay).await, &deferral(fault), attempt);
+                relay.record_failure(turn(&relay).await, &deferral(fault), attempt);
             }
             turn(&relay).await;
             assert_eq!(!start.elapsed().is_zero(), slows, "{fault:?}, {times}");

@@ -2,7 +2,7 @@
 //! the catalog.
 
 use super::{Destination, Relay, RelayConfig};
-use crate::access::EVERYWHERE;
+use crate::access::ALL_WORKSPACES;
 use crate::catalog::{Catalog, CatalogState};
 use crate::secrets::SecretReader;
 use parking_lot::{Mutex, MutexGuard};
@@ -39,10 +39,10 @@ pub struct Relays {
     config: RelayConfig,
     /// Whether the node ignores the saved settings.
     is_fixed: bool,
-    current: Mutex<Current>,
+    current: Mutex<CurrentRelays>,
 }
 
-struct Current {
+struct CurrentRelays {
     settings: Option<EmailSettings>,
     password: Option<CatalogSecret>,
     real: Option<Arc<Relay>>,
@@ -64,7 +64,7 @@ impl Relays {
             catalog,
             config,
             is_fixed: fixed.is_some(),
-            current: Mutex::new(Current {
+            current: Mutex::new(CurrentRelays {
                 settings: None,
                 password: None,
                 sandbox: Arc::new(Relay::for_sandboxes(fixed.as_ref())?),
@@ -112,7 +112,7 @@ impl Relays {
     /// The password that belongs to the settings in `state`.
     pub fn stored_password(&self, state: &CatalogState) -> Password {
         let keys = self.catalog.secret_keys().clone();
-        Password::Stored(SecretReader::new(EVERYWHERE, state.secrets.clone(), keys))
+        Password::Stored(SecretReader::new(ALL_WORKSPACES, state.secrets.clone(), keys))
     }
 
     /// Builds the relay that this node would use with these settings.
@@ -135,13 +135,13 @@ impl Relays {
         Ok(relay)
     }
 
-    fn current(&self) -> MutexGuard<'_, Current> {
+    fn current(&self) -> MutexGuard<'_, CurrentRelays> {
         let mut current = self.current.lock();
         if self.is_fixed {
             return current;
         }
         let state = self.catalog.state();
-        let password = state.secrets.get(EVERYWHERE, PASSWORD_SECRET);
+        let password = state.secrets.get(ALL_WORKSPACES, PASSWORD_SECRET);
         if current.settings != state.email_settings || current.password.as_ref() != password {
             current.settings.clone_from(&state.email_settings);
             current.password = password.cloned();
@@ -152,18 +152,19 @@ impl Relays {
         current
     }
 
-    fn replace(&self, current: &mut Current, state: &CatalogState) -> Result<(), String> {
+    fn replace(&self, current: &mut CurrentRelays, state: &CatalogState) -> Result<(), String> {
         let build = |settings: &EmailSettings| self.build(settings, self.stored_password(state));
         let real = state.email_settings.as_ref().map(build).transpose()?;
-        current.sandbox = Relay::for_sandboxes(real.as_ref())?.succeed(Some(&*current.sandbox));
-        current.real = real.map(|real| real.succeed(current.real.as_deref()));
+        current.sandbox =
+            Relay::for_sandboxes(real.as_ref())?.inherit_state_from(Some(&*current.sandbox));
+        current.real = real.map(|real| real.inherit_state_from(current.real.as_deref()));
         Ok(())
     }
 }
 
 impl Relay {
     /// Takes over another relay's queue, counters and inbox, but not its connections.
-    fn succeed(mut self, old: Option<&Relay>) -> Arc<Relay> {
+    fn inherit_state_from(mut self, old: Option<&Relay>) -> Arc<Relay> {
         if let Some(old) = old {
             self.limiter = old.limiter.clone();
             self.health = old.health.clone();

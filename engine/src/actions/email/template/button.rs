@@ -5,12 +5,12 @@ use super::colour::Colour;
 use pulldown_cmark::{Event, Tag, TagEnd, html};
 
 /// Follows a link to make it a button.
-pub(super) const MARK: &str = "{.button}";
+pub(super) const LINK_SUFFIX: &str = "{.button}";
 /// Identifies a button in the generated HTML.
 pub(super) const CLASS: &str = "sojourn-button";
 /// The approximate memory that one button takes during rendering, which is charged to the message's
 /// budget.
-pub(super) const BYTES: usize = 1_500;
+pub(super) const RENDER_COST_BYTES: usize = 1_500;
 
 // Outlook for Windows ignores a link's padding. There, wide spaces and raised text give the button
 // the same size.
@@ -35,7 +35,7 @@ pub(super) fn convert_last_link(events: &mut Vec<Event<'_>>, colour: Colour) -> 
          background-color:{colour};color:{};font-family:Arial,Helvetica,sans-serif;font-size:16px;\
          font-weight:bold;text-align:center;text-decoration:none;mso-padding-alt:0\">{BEFORE_LABEL}",
         tag.trim_end_matches('>'),
-        colour.label(),
+        colour.text_colour(),
     );
     *start = Event::InlineHtml(html.into());
     events.pop();

@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// The lowest contrast that WCAG 2 accepts for normal text.
-const READABLE: f64 = 4.5;
+const MIN_CONTRAST_RATIO: f64 = 4.5;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Colour([u8; 3]);
@@ -33,13 +33,13 @@ impl Colour {
     }
 
     /// The text colour, white or black, that is readable on this background.
-    pub fn label(self) -> Colour {
-        if self.contrast_with_white() >= READABLE { Colour::WHITE } else { Colour::BLACK }
+    pub fn text_colour(self) -> Colour {
+        if self.contrast_with_white() >= MIN_CONTRAST_RATIO { Colour::WHITE } else { Colour::BLACK }
     }
 
     /// This colour, darkened as far as is needed to read it on white.
-    pub fn on_white(mut self) -> Colour {
-        while self.contrast_with_white() < READABLE {
+    pub fn readable_on_white(mut self) -> Colour {
+        while self.contrast_with_white() < MIN_CONTRAST_RATIO {
             self.0 = self.0.map(|channel| channel - channel.div_ceil(16));
         }
         self

@@ -2,7 +2,7 @@
 
 use super::language::{is_right_to_left, primary};
 use sojourn_journey::language::template::html::{self, Token};
-use sojourn_journey::language::template::{CLOSE, OPEN};
+use sojourn_journey::language::template::{MARKER_CLOSE, MARKER_OPEN};
 
 /// Whether `text` is a whole HTML document. Comments and placeholders for Liquid tags may precede
 /// its first tag.
@@ -21,8 +21,8 @@ pub(super) fn is_document(text: &str) -> bool {
             }
             Token::Tag(_) => at_start = false,
             Token::Text(text) if !text.trim().is_empty() => {
-                after_liquid |= text.trim_start().starts_with(OPEN);
-                at_start = after_liquid && text.trim_end().ends_with(CLOSE);
+                after_liquid |= text.trim_start().starts_with(MARKER_OPEN);
+                at_start = after_liquid && text.trim_end().ends_with(MARKER_CLOSE);
             }
             _ => {}
         }

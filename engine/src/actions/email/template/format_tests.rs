@@ -18,10 +18,10 @@ fn a_legacy_template_keeps_its_syntax_and_gets_a_warning() {
             let saved = CatalogDraft { text: text.clone(), liquid, ..Default::default() };
             let content = fill_as(source::syntax_of(&saved), &text, "", "").expect(body);
             assert_eq!(content.text.as_deref(), Some(expected));
-            assert_eq!(outdated(&saved).is_some(), !liquid);
+            assert_eq!(outdated_syntax_warning(&saved).is_some(), !liquid);
         }
         let source = Source::read(&text, Syntax::Liquid).expect(body);
-        assert_eq!(source.feature(), Some(feature));
+        assert_eq!(source.required_feature(), Some(feature));
     }
 }
 
@@ -51,7 +51,7 @@ fn a_revision_is_parsed_once() {
 fn a_pure_html_document_can_be_saved_at_any_feature_level() {
     let text = "Subject: Hi\n\n<!DOCTYPE html>\n<html>\n    <body>*A*</body>\n</html>";
     let source = Source::read(text, Syntax::Liquid).expect(text);
-    assert_eq!(source.feature(), None);
+    assert_eq!(source.required_feature(), None);
 }
 
 #[test]

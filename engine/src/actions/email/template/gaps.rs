@@ -24,11 +24,11 @@ pub(super) fn close_in_tables_and_lists(text: &str, budget: &Budget) -> Result<S
         in_fence ^= content.starts_with("```") || content.starts_with("~~~");
         let mut following = lines.clone().filter(|line| !line.trim().is_empty());
         let is_row = !in_fence && content.starts_with('|');
-        let is_heading = is_row && following.next().is_some_and(is_rule);
+        let is_heading = is_row && following.next().is_some_and(is_delimiter_row);
         let is_item = !in_fence && is_item(content);
 
         if let Some(indentation) = table.filter(|_| is_row && !is_heading) {
-            budget.write(indentation.len())?;
+            budget.spend_on_output(indentation.len())?;
             closed.extend([indentation, content]);
         } else {
             if !(is_item && after_item) {
@@ -45,7 +45,7 @@ pub(super) fn close_in_tables_and_lists(text: &str, budget: &Budget) -> Result<S
 }
 
 /// Whether a line is a table's delimiter row, such as `|---|---|`.
-fn is_rule(line: &str) -> bool {
+fn is_delimiter_row(line: &str) -> bool {
     line.contains('|') && line.contains('-') && line.trim().chars().all(|c| "|:- \t".contains(c))
 }
 

@@ -6,7 +6,7 @@ use sojourn_journey::language::template::{Syntax, Template};
 use std::collections::BTreeMap;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Key {
+pub(super) enum HeaderName {
     Layout,
     Language,
     From,
@@ -16,16 +16,16 @@ pub(super) enum Key {
     Subject,
 }
 
-impl Key {
+impl HeaderName {
     pub fn name(self) -> &'static str {
         match self {
-            Key::Layout => "Layout",
-            Key::Language => "Language",
-            Key::From => "From",
-            Key::ReplyTo => "Reply-To",
-            Key::Colour => "Colour",
-            Key::Preheader => "Preheader",
-            Key::Subject => "Subject",
+            HeaderName::Layout => "Layout",
+            HeaderName::Language => "Language",
+            HeaderName::From => "From",
+            HeaderName::ReplyTo => "Reply-To",
+            HeaderName::Colour => "Colour",
+            HeaderName::Preheader => "Preheader",
+            HeaderName::Subject => "Subject",
         }
     }
 }
@@ -34,7 +34,7 @@ impl Key {
 pub(super) struct Sections<'a> {
     pub syntax: Syntax,
     text: &'a str,
-    values: BTreeMap<Key, &'a str>,
+    values: BTreeMap<HeaderName, &'a str>,
     body: &'a str,
 }
 
@@ -49,7 +49,7 @@ impl<'a> Sections<'a> {
             let (line, rest) = body.split_once('\n').unwrap_or((body, ""));
             // `Language:` is a header only in Liquid texts. An older layout may start with that
             // word as ordinary text.
-            let is_known = |key| key != Key::Language || syntax == Syntax::Liquid;
+            let is_known = |key| key != HeaderName::Language || syntax == Syntax::Liquid;
             let Some((key, value)) = header_line(line).filter(|(key, _)| is_known(*key)) else {
                 if values.is_empty() || line.trim().is_empty() {
                     break;
@@ -63,7 +63,7 @@ impl<'a> Sections<'a> {
                 return Err(format!("there are two `{}:` lines", key.name()));
             }
             body = rest;
-            if key == Key::Subject && values.len() == 1 {
+            if key == HeaderName::Subject && values.len() == 1 {
                 break;
             }
         }
@@ -71,13 +71,13 @@ impl<'a> Sections<'a> {
     }
 
     /// The value of a header line, unless it is missing or empty.
-    pub fn get(&self, key: Key) -> Option<&'a str> {
+    pub fn get(&self, key: HeaderName) -> Option<&'a str> {
         let value = self.values.get(&key).copied();
         value.filter(|value| !value.is_empty())
     }
 
     pub fn has_only_subject(&self) -> bool {
-        self.values.keys().all(|key| *key == Key::Subject)
+        self.values.keys().all(|key| *key == HeaderName::Subject)
     }
 
     pub fn body(&self) -> String {
@@ -98,7 +98,7 @@ impl<'a> Sections<'a> {
     }
 
     pub fn colour(&self) -> Result<Option<Colour>, SyntaxError> {
-        self.get(Key::Colour)
+        self.get(HeaderName::Colour)
             .map(Colour::parse)
             .transpose()
             .map_err(|why| SyntaxError::new(Part::Colour, why))
@@ -123,7 +123,7 @@ impl<'a> Sections<'a> {
     }
 
     /// A warning if the message starts with a line that was probably meant as a header.
-    pub fn misplaced(&self) -> Option<String> {
+    pub fn misplaced_header_warning(&self) -> Option<String> {
         let (key, _) = header_line(self.body.lines().next()?)?;
         Some(format!(
             "the `{}:` line is part of the message: to make it a header, move it above `Subject:`",
@@ -132,16 +132,16 @@ impl<'a> Sections<'a> {
     }
 }
 
-fn header_line(line: &str) -> Option<(Key, &str)> {
+fn header_line(line: &str) -> Option<(HeaderName, &str)> {
     let (name, value) = line.split_once(':')?;
     let key = match name.trim().to_ascii_lowercase().as_str() {
-        "layout" => Key::Layout,
-        "language" => Key::Language,
-        "from" => Key::From,
-        "reply-to" | "reply_to" | "reply to" => Key::ReplyTo,
-        "colour" | "color" => Key::Colour,
-        "preheader" => Key::Preheader,
-        "subject" => Key::Subject,
+        "layout" => HeaderName::Layout,
+        "language" => HeaderName::Language,
+        "from" => HeaderName::From,
+        "reply-to" | "reply_to" | "reply to" => HeaderName::ReplyTo,
+        "colour" | "color" => HeaderName::Colour,
+        "preheader" => HeaderName::Preheader,
+        "subject" => HeaderName::Subject,
         _ => return None,
     };
     Some((key, value.trim()))

@@ -1,18 +1,18 @@
 //! Layouts: the header, footer, colour and sender that several templates share.
 
-use super::Values;
+use super::PartEvaluator;
 use super::colour::Colour;
 use super::error::{Part, SyntaxError};
-use super::header::{Key, Sections};
+use super::header::{HeaderName, Sections};
 use super::markdown::Format;
 use super::sender::Addresses;
 use sojourn_journey::language::template::html::{self, Token};
-use sojourn_journey::language::template::{Marked, Syntax, Template, escape_html, has_tags};
+use sojourn_journey::language::template::{MarkedText, Syntax, Template, escape_html, has_tags};
 
 /// The placeholder that authors write for the message.
-const SLOT: &str = "{{ content }}";
+const CONTENT_PLACEHOLDER: &str = "{{ content }}";
 /// Stands for the message in a rendered layout. Unicode reserves this character for internal use.
-const CONTENT: &str = "\u{FDD2}";
+const CONTENT_MARKER: &str = "\u{FDD2}";
 const FONT: &str = "font-family:Arial,Helvetica,sans-serif";
 const TABLE: &str = "table role=\"presentation\" cellpadding=\"0\" cellspacing=\"0\" border=\"0\"";
 
@@ -40,13 +40,13 @@ impl Layout {
         let body = sections.body();
         let Some((before, after)) = split_at_slot(&body) else {
             return Err(format!(
-                "there is no `Subject: …` line at the top, which a template needs, and no `{SLOT}`, which a layout needs"
+                "there is no `Subject: …` line at the top, which a template needs, and no `{CONTENT_PLACEHOLDER}`, which a layout needs"
             ).into());
         };
         if split_at_slot(after).is_some() && !has_tags(&body) {
-            return Err(format!("a layout can have `{SLOT}` only once").into());
+            return Err(format!("a layout can have `{CONTENT_PLACEHOLDER}` only once").into());
         }
-        for key in [Key::Layout, Key::Language, Key::Preheader] {
+        for key in [HeaderName::Layout, HeaderName::Language, HeaderName::Preheader] {
             if sections.get(key).is_some() {
                 return Err(format!("a layout cannot have a `{}:` line", key.name()).into());
             }
@@ -95,15 +95,15 @@ impl Layout {
     /// The HTML of the header and the footer, with expressions left unevaluated.
     pub(super) fn unfilled_halves(&self) -> [String; 2] {
         let colour = self.colour.unwrap_or_default();
-        let render = |marked: &Marked, text: &str| {
+        let render = |marked: &MarkedText, text: &str| {
             self.format.render(marked, text, colour).unwrap_or_default().html
         };
         match &self.body {
             Body::Halves(halves) => {
-                halves.each_ref().map(Template::written).map(|half| render(&half, &half.text))
+                halves.each_ref().map(Template::marked_source).map(|half| render(&half, &half.text))
             }
             Body::Whole(whole) => {
-                let marked = whole.written();
+                let marked = whole.marked_source();
                 let slot =
                     super::markers(&marked).find(|(_, written)| split_at_slot(written).is_some());
                 let (before, after) = slot
@@ -118,7 +118,7 @@ impl Layout {
     pub fn unfilled_html(&self) -> String {
         let style = Style { colour: self.colour.unwrap_or_default(), right_to_left: false };
         let [before, after] = self.unfilled_halves();
-        self.assemble(&before, SLOT, &after, style)
+        self.assemble(&before, CONTENT_PLACEHOLDER, &after, style)
     }
 
     /// The HTML document around a message.
@@ -126,20 +126,23 @@ impl Layout {
         &self,
         content: &str,
         style: Style,
-        values: &mut Values<'_>,
+        values: &mut PartEvaluator<'_>,
     ) -> Result<String, String> {
-        let render = |marked: &Marked, text: &str| self.format.render(marked, text, style.colour);
+        let render =
+            |marked: &MarkedText, text: &str| self.format.render(marked, text, style.colour);
         let [before, after] = match &self.body {
             Body::Halves([before, after]) => {
-                [values.mark(before)?, values.mark(after)?].map(|half| render(&half, &half.text))
+                [values.render_marked(before)?, values.render_marked(after)?]
+                    .map(|half| render(&half, &half.text))
             }
             Body::Whole(whole) => {
-                let marked = values.mark_with(whole, &[("content", CONTENT)])?;
-                let halves = marked.text.split_once(CONTENT);
-                let Some((before, after)) = halves.filter(|(_, after)| !after.contains(CONTENT))
+                let marked = values.render_marked_with(whole, &[("content", CONTENT_MARKER)])?;
+                let halves = marked.text.split_once(CONTENT_MARKER);
+                let Some((before, after)) =
+                    halves.filter(|(_, after)| !after.contains(CONTENT_MARKER))
                 else {
                     return Err(format!(
-                        "the layout must print `{SLOT}` exactly once: check the tags around it"
+                        "the layout must print `{CONTENT_PLACEHOLDER}` exactly once: check the tags around it"
                     ));
                 };
                 [before, after].map(|half| render(&marked, half))
@@ -155,7 +158,7 @@ impl Layout {
 
     fn assemble(&self, before: &str, content: &str, after: &str, style: Style) -> String {
         if self.format == Format::Document {
-            [before, &style.directed(content), after].concat()
+            [before, &style.wrap_with_direction(content), after].concat()
         } else {
             frame(before, content, after, style)
         }
@@ -172,7 +175,7 @@ pub(super) struct Style {
 impl Style {
     /// Wraps right-to-left content in a `<div dir="rtl">`, because webmail clients strip the root
     /// element along with its `dir`.
-    fn directed(self, content: &str) -> String {
+    fn wrap_with_direction(self, content: &str) -> String {
         if self.right_to_left {
             format!("<div dir=\"rtl\">\n{content}</div>\n")
         } else {
@@ -182,8 +185,8 @@ impl Style {
 }
 
 /// The document of a message without a layout.
-pub(super) fn bare(content: &str, style: Style) -> String {
-    let content = style.directed(content);
+pub(super) fn default_document(content: &str, style: Style) -> String {
+    let content = style.wrap_with_direction(content);
     format!("<!DOCTYPE html>\n<html><body>\n{content}</body></html>\n")
 }
 
@@ -197,7 +200,7 @@ fn frame(header: &str, content: &str, footer: &str, style: Style) -> String {
     } else {
         ("", "left", "6px 16px 6px 0")
     };
-    let ink = colour.on_white();
+    let ink = colour.readable_on_white();
 
     let row = |class: &str, style: &str, html: &str| match html.trim() {
         "" => String::new(),

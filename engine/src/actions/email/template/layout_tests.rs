@@ -1,7 +1,7 @@
 //! Header lines, buttons and layouts.
 
 use super::*;
-use crate::actions::email::compose::Header;
+use crate::actions::email::compose::AddressHeaders;
 use sojourn_journey::language::template::Syntax;
 use sojourn_proto::v1::Email;
 
@@ -9,17 +9,17 @@ const BRAND: &str = "From: Acme <hello@acme.test>\nReply-To: help@acme.test\nCol
                      # Acme\n\n{{content}}\n\n1 Main St\n[Unsubscribe](unsubscribe:)";
 
 /// Renders a template and its layout, in which `$` stands for a variable with this value.
-fn fill(text: &str, layout: &str, value: &str) -> Result<Content, String> {
+fn fill(text: &str, layout: &str, value: &str) -> Result<RenderedContent, String> {
     let content = tests::fill_as(Syntax::Liquid, text, layout, value);
     assert_eq!(content, tests::fill_as(Syntax::Placeholders, text, layout, value));
     content
 }
 
 fn email(text: &str, layout: &str, value: &str) -> Email {
-    let header = Header {
+    let header = AddressHeaders {
         from: "Shop <shop@x.test>".parse().ok(),
         unsubscribe: Some("https://u.test/".into()),
-        ..Header::default()
+        ..AddressHeaders::default()
     };
     let content = fill(text, layout, value).expect(text);
     content.into_email(header, None, &Budget::default()).expect(text)
@@ -33,7 +33,7 @@ fn a_template_that_starts_with_its_subject_has_no_other_headers() {
     assert_eq!((email.html(), &*email.from), (expected, "Shop <shop@x.test>"));
     let warnings = fill(text, BRAND, "Ann").expect("content").warnings();
     assert!(warnings[0].contains("move it above"), "{warnings:?}");
-    assert_eq!(Source::read(text, Syntax::Liquid).expect("a template").feature(), None);
+    assert_eq!(Source::read(text, Syntax::Liquid).expect("a template").required_feature(), None);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use super::language::{are_siblings, candidates, primary, split_name, stored_name};
 use super::source::{is_layout, layout_name, syntax_of};
 use super::{Language, Layout, Recipient, Source, Template, missing_layout};
-use crate::actions::email::compose::Content;
+use crate::actions::email::compose::RenderedContent;
 use crate::actions::email::entities::decode;
 use crate::actions::email::pictures;
 use crate::catalog::Texts;
@@ -64,7 +64,7 @@ impl Library {
 
     /// All templates and layouts, sorted by name.
     pub fn all(&self) -> impl Iterator<Item = &Arc<CatalogDraft>> {
-        self.texts.of(&self.workspace)
+        self.texts.in_workspace(&self.workspace)
     }
 
     /// Finds a template or layout by name.
@@ -158,7 +158,9 @@ impl Library {
             });
         drop(entries);
         parsed
-            .get_or_init(|| allowance::waived(|| Source::read(&saved.text, syntax_of(saved))))
+            .get_or_init(|| {
+                allowance::without_limits(|| Source::read(&saved.text, syntax_of(saved)))
+            })
             .clone()
     }
 
@@ -176,7 +178,7 @@ impl Library {
         template: &Template,
         to: &Recipient<'_>,
         budget: &Budget,
-    ) -> Result<Content, String> {
+    ) -> Result<RenderedContent, String> {
         let language = self.language(name, template, to);
         let wanted = match &language {
             // Choose the layout by the reader's regional tag if the language matches: a reader in
@@ -252,7 +254,7 @@ impl Library {
         let colour = template.and_then(|t| t.colour).or_else(|| layout?.colour);
         Brand {
             name: name.or_else(|| template?.addresses.fixed_name()),
-            colour: colour.map(|colour| colour.on_white().to_string()),
+            colour: colour.map(|colour| colour.readable_on_white().to_string()),
             logo: layout.and_then(|layout| first_image(self, &layout.unfilled_halves()[0])),
         }
     }

@@ -8,7 +8,8 @@ use crate::actions::email::compose::bare_address;
 use pulldown_cmark::{CodeBlockKind, Event, Tag, TagEnd, html};
 use sojourn_journey::language::template::html::{Token, tokens};
 use sojourn_journey::language::template::{
-    Budget, CLOSE, Filled, Marked, OPEN, OverBudget, Syntax, Template, escape_html, has_tags, url,
+    Budget, FilledHtml, MARKER_CLOSE, MARKER_OPEN, MarkedText, OverBudget, Syntax, Template,
+    escape_html, has_tags, url,
 };
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -34,21 +35,26 @@ impl Format {
     pub fn of(body: &Template, syntax: Syntax) -> Format {
         match syntax {
             Syntax::Placeholders => Format::EarlierMarkdown,
-            Syntax::Liquid if document::is_document(&body.written().text) => Format::Document,
+            Syntax::Liquid if document::is_document(&body.marked_source().text) => Format::Document,
             Syntax::Liquid if has_tags(&body.source) => Format::TaggedMarkdown,
             Syntax::Liquid => Format::Markdown,
         }
     }
 
     /// The HTML of `text`, which is all or part of `marked`, with buttons in `colour`.
-    pub fn render(self, marked: &Marked, text: &str, colour: Colour) -> Result<Filled, OverBudget> {
+    pub fn render(
+        self,
+        marked: &MarkedText,
+        text: &str,
+        colour: Colour,
+    ) -> Result<FilledHtml, OverBudget> {
         marked.fill_html(&self.markup(marked, text, colour)?)
     }
 
     /// Like [`Self::render`], but leaves markers in place of the values.
     pub fn markup<'a>(
         self,
-        marked: &Marked,
+        marked: &MarkedText,
         text: &'a str,
         colour: Colour,
     ) -> Result<Cow<'a, str>, OverBudget> {
@@ -142,10 +148,14 @@ fn containers_opened(event: &Event<'_>) -> isize {
 
 /// Renders Markdown events as HTML, with buttons and autolinks. Unlike CommonMark, this keeps every
 /// line break, as people expect in an email.
-fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<String, OverBudget> {
+fn to_html(
+    marked: &MarkedText,
+    parsed: Vec<Event<'_>>,
+    colour: Colour,
+) -> Result<String, OverBudget> {
     // Collect autolinks from the source text, so that brackets which the author escaped are
     // excluded.
-    let autolinks = bracketed(&marked.text).map(|(_, inner)| inner).collect();
+    let autolinks = autolink_candidates(&marked.text).map(|(_, inner)| inner).collect();
 
     let mut events = Vec::with_capacity(parsed.len());
     // The number of open elements that cannot contain a link.
@@ -160,9 +170,9 @@ fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<St
             Event::SoftBreak => events.push(Event::HardBreak),
             Event::Text(text) if no_links == 0 => {
                 let after_button = text
-                    .strip_prefix(button::MARK)
+                    .strip_prefix(button::LINK_SUFFIX)
                     .filter(|_| button::convert_last_link(&mut events, colour));
-                marked.budget.spend(after_button.map_or(0, |_| button::BYTES))?;
+                marked.budget.spend(after_button.map_or(0, |_| button::RENDER_COST_BYTES))?;
                 push_autolinks(marked, &autolinks, after_button.unwrap_or(&text), &mut events)?;
             }
             other => events.push(other),
@@ -173,7 +183,7 @@ fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<St
     html::push_html(&mut body, events.into_iter());
     // Restore the markers in link destinations, which the HTML writer has percent-encoded.
     if body.contains('%') {
-        for marker in [OPEN, CLOSE].map(String::from) {
+        for marker in [MARKER_OPEN, MARKER_CLOSE].map(String::from) {
             body = body.replace(&url::normalize(&marker), &marker);
         }
     }
@@ -182,12 +192,12 @@ fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<St
 
 /// Finds possible autolinks such as `<{{ vars.url }}>`: words in angle brackets that contain a
 /// value's marker. Yields the offset of each `<` and the word.
-fn bracketed(text: &str) -> impl Iterator<Item = (usize, &str)> {
+fn autolink_candidates(text: &str) -> impl Iterator<Item = (usize, &str)> {
     text.match_indices('<').filter_map(|(start, _)| {
         let rest = &text[start + 1..];
         let end = rest.find(|c: char| c == '<' || c == '>' || c.is_whitespace())?;
         let (inner, after) = rest.split_at(end);
-        (after.starts_with('>') && inner.contains(OPEN)).then_some((start, inner))
+        (after.starts_with('>') && inner.contains(MARKER_OPEN)).then_some((start, inner))
     })
 }
 
@@ -195,14 +205,14 @@ fn bracketed(text: &str) -> impl Iterator<Item = (usize, &str)> {
 /// this itself: it recognises an autolink by its scheme, and sees only a marker in place of the
 /// URL.
 fn push_autolinks(
-    marked: &Marked,
+    marked: &MarkedText,
     autolinks: &BTreeSet<&str>,
     text: &str,
     events: &mut Vec<Event<'_>>,
 ) -> Result<(), OverBudget> {
     let plain = |text: &str| Event::Text(text.to_owned().into());
     let mut copied = 0;
-    for (start, inner) in bracketed(text).filter(|(_, inner)| autolinks.contains(inner)) {
+    for (start, inner) in autolink_candidates(text).filter(|(_, inner)| autolinks.contains(inner)) {
         let label = escape_html(inner);
         let href = if url::is_link(&marked.fill_url(inner)?) {
             label.clone()

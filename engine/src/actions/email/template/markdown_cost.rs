@@ -13,7 +13,7 @@ const EVENT_BYTES: usize = 160;
 const LEVEL_BYTES: usize = 4;
 
 pub(super) fn parse<'a>(text: &'a str, budget: &Budget) -> Result<Vec<Event<'a>>, OverBudget> {
-    pay_for_tree(text, budget)?;
+    charge_for_parse_tree(text, budget)?;
     let events = TextMergeStream::new(Parser::new_ext(text, OPTIONS)).map(|event| {
         // Charge for every link's URL and title, because each reference-style link copies them from
         // its definition.
@@ -21,14 +21,14 @@ pub(super) fn parse<'a>(text: &'a str, budget: &Budget) -> Result<Vec<Event<'a>>
             Tag::Link { dest_url, title, .. } | Tag::Image { dest_url, title, .. },
         ) = &event
         {
-            budget.write(dest_url.len() + title.len())?;
+            budget.spend_on_output(dest_url.len() + title.len())?;
         }
         budget.spend(EVENT_BYTES).map(|()| event)
     });
     events.collect()
 }
 
-fn pay_for_tree(text: &str, budget: &Budget) -> Result<(), OverBudget> {
+fn charge_for_parse_tree(text: &str, budget: &Budget) -> Result<(), OverBudget> {
     // Upper bounds for the open table's width, to which the parser pads every row, and for the
     // depth of lists.
     let mut columns = 0;

@@ -8,14 +8,14 @@ use sojourn_journey::language::template::html::{self, Tag, Token};
 use sojourn_journey::language::template::{Budget, OverBudget, url};
 
 /// Elements that are followed by an empty line.
-const PARAGRAPHS: [&str; 9] = ["p", "h1", "h2", "h3", "h4", "h5", "h6", "table", "dl"];
+const PARAGRAPH_ELEMENTS: [&str; 9] = ["p", "h1", "h2", "h3", "h4", "h5", "h6", "table", "dl"];
 /// Elements that take their own lines.
-const LINES: [&str; 11] = [
+const LINE_ELEMENTS: [&str; 11] = [
     "div", "tr", "dt", "dd", "center", "address", "header", "footer", "section", "article",
     "caption",
 ];
 /// Elements without an end tag.
-const VOID: [&str; 7] = ["br", "hr", "img", "meta", "link", "input", "col"];
+const VOID_ELEMENTS: [&str; 7] = ["br", "hr", "img", "meta", "link", "input", "col"];
 
 pub(super) fn from_html(html: &str, budget: &Budget) -> Result<String, OverBudget> {
     let mut writer = Writer { budget: budget.clone(), ..Writer::default() };
@@ -32,8 +32,8 @@ pub(super) fn from_html(html: &str, budget: &Budget) -> Result<String, OverBudge
             }
             _ if writer.outlook_only => {}
             Token::Tag(tag) if writer.hides(&tag) => {}
-            Token::Tag(tag) => writer.tag(&tag)?,
-            Token::Text(text) if writer.hidden.is_none() => writer.text(&decode(text))?,
+            Token::Tag(tag) => writer.write_tag(&tag)?,
+            Token::Text(text) if writer.hidden.is_none() => writer.write_text(&decode(text))?,
             Token::Text(_) | Token::RawText(_) => {}
         }
     }
@@ -97,22 +97,22 @@ impl Writer {
         }
         let hidden = tag.attribute("style").is_some_and(is_hiding_style)
             || tag.attribute("hidden").is_some();
-        if hidden && !VOID.contains(&tag.name.as_str()) {
+        if hidden && !VOID_ELEMENTS.contains(&tag.name.as_str()) {
             self.hidden = Some((tag.name.clone(), 1));
         }
         hidden
     }
 
-    fn tag(&mut self, tag: &Tag<'_>) -> Result<(), OverBudget> {
+    fn write_tag(&mut self, tag: &Tag<'_>) -> Result<(), OverBudget> {
         match (tag.name.as_str(), tag.closing) {
             ("br", _) if self.after_button => self.after_button = false,
             ("br", _) => self.breaks += 1,
             ("hr", _) => {
                 self.break_lines(2);
-                self.word("---")?;
+                self.write_word("---")?;
                 self.break_lines(2);
             }
-            ("img", _) => self.text(&decode(tag.attribute("alt").unwrap_or_default()))?,
+            ("img", _) => self.write_text(&decode(tag.attribute("alt").unwrap_or_default()))?,
             ("a", false) => {
                 self.end_link()?;
                 // Separate adjacent links, as in a row of icons, so that a label does not run into
@@ -156,8 +156,8 @@ impl Writer {
                 self.break_lines(2);
                 self.preformatted = !closing;
             }
-            (name, _) if PARAGRAPHS.contains(&name) => self.break_lines(2),
-            (name, _) if LINES.contains(&name) => self.break_lines(1),
+            (name, _) if PARAGRAPH_ELEMENTS.contains(&name) => self.break_lines(2),
+            (name, _) if LINE_ELEMENTS.contains(&name) => self.break_lines(1),
             _ => {}
         }
         Ok(())
@@ -167,7 +167,7 @@ impl Writer {
         self.breaks = self.breaks.max(count);
     }
 
-    fn text(&mut self, text: &str) -> Result<(), OverBudget> {
+    fn write_text(&mut self, text: &str) -> Result<(), OverBudget> {
         let preformatted = self.preformatted;
         let is_separator = |c: char| c == '\n' || (!preformatted && c.is_ascii_whitespace());
         for (n, word) in text.split(is_separator).enumerate() {
@@ -181,16 +181,16 @@ impl Writer {
                     self.gap = " ";
                 }
             } else if !word.is_empty() {
-                self.word(word)?;
+                self.write_word(word)?;
             }
         }
         Ok(())
     }
 
-    fn word(&mut self, word: &str) -> Result<(), OverBudget> {
+    fn write_word(&mut self, word: &str) -> Result<(), OverBudget> {
         let breaks = std::mem::take(&mut self.breaks);
         let gap = std::mem::take(&mut self.gap);
-        self.budget.write(breaks + gap.len() + word.len())?;
+        self.budget.spend_on_output(breaks + gap.len() + word.len())?;
         self.after_button = false;
         let label_starts = self.link.as_ref().is_some_and(|l| l.1 == self.out.len());
         if breaks > 0 || self.out.is_empty() {
@@ -199,8 +199,9 @@ impl Writer {
             }
             let bullet = self.bullet.take();
             let depth = self.lists.len().saturating_sub(bullet.iter().len());
-            self.budget
-                .write(2 * (self.quotes + depth) + bullet.as_ref().map_or(0, String::len))?;
+            self.budget.spend_on_output(
+                2 * (self.quotes + depth) + bullet.as_ref().map_or(0, String::len),
+            )?;
             self.out.push_str(&"> ".repeat(self.quotes));
             self.out.push_str(&"  ".repeat(depth));
             self.out.push_str(&bullet.unwrap_or_default());
@@ -220,7 +221,7 @@ impl Writer {
         let Some((href, start)) = self.link.take() else {
             return Ok(());
         };
-        self.budget.write(href.len())?;
+        self.budget.spend_on_output(href.len())?;
         let label = &self.out[start..];
         let says_it = |scheme: &str| url::normalize(&format!("{scheme}{label}")) == href;
         // Placeholder links must keep their brackets, by which they are found and replaced later.
@@ -230,7 +231,7 @@ impl Writer {
             self.out.truncate(start);
             self.out.push_str(&href);
         } else if label.is_empty() {
-            self.word(&format!("({href})"))?;
+            self.write_word(&format!("({href})"))?;
         } else if self.button && !is_placeholder {
             // The URL ends its line, so nothing can be mistaken for a part of it.
             let colon = if label.ends_with([':', '.', '!', '?']) { "" } else { ":" };

@@ -3,13 +3,13 @@
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::language::expr::{Base, Scope};
+use sojourn_journey::language::expr::{EvalSettings, Scope};
 
 /// The customer, execution and language for which a message is rendered.
 pub struct Recipient<'a> {
     pub(in crate::actions::email) customer: &'a Customer,
     pub(in crate::actions::email) execution: Execution,
-    pub(super) base: &'a Base,
+    pub(super) base: &'a EvalSettings,
     /// The reader's language.
     pub(in crate::actions::email) language: Option<String>,
     pub(super) is_staff: bool,
@@ -18,7 +18,12 @@ pub struct Recipient<'a> {
 
 impl<'a> Recipient<'a> {
     /// Creates the recipient for an execution's customer. `base` holds the journey's settings.
-    pub fn new(customer: &'a Customer, execution: &Execution, base: &'a Base, now: Time) -> Self {
+    pub fn new(
+        customer: &'a Customer,
+        execution: &Execution,
+        base: &'a EvalSettings,
+        now: Time,
+    ) -> Self {
         Recipient {
             customer,
             execution: execution.clone(),

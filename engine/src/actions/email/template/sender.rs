@@ -1,13 +1,13 @@
 //! The `From:` and `Reply-To:` lines. The author's text decides which part is the name and which
 //! the address, so a value in a name can never change the address.
 
-use super::Values;
+use super::PartEvaluator;
 use super::error::{Part, SyntaxError};
-use super::header::{Key, Sections};
+use super::header::{HeaderName, Sections};
 use crate::actions::email::compose::{Sender, mailbox, one_line, unquote};
 use lettre::Address;
 use lettre::message::Mailbox;
-use sojourn_journey::language::template::{Marked, Template, has_tags};
+use sojourn_journey::language::template::{MarkedText, Template, has_tags};
 
 #[derive(Debug)]
 pub(super) struct Addresses {
@@ -18,19 +18,19 @@ pub(super) struct Addresses {
 impl Addresses {
     /// Parses both lines, and validates those without expressions.
     pub fn read(sections: &Sections<'_>) -> Result<Addresses, SyntaxError> {
-        let read = |key: Key, part: Part| -> Result<Option<Template>, SyntaxError> {
+        let read = |key: HeaderName, part: Part| -> Result<Option<Template>, SyntaxError> {
             let Some(text) = sections.get(key) else {
                 return Ok(None);
             };
             let line = sections.parse_line(part, &format!("`{}`", key.name()), text)?;
-            if line.is_plain() && (key == Key::ReplyTo || has_address(text)) {
+            if line.is_plain() && (key == HeaderName::ReplyTo || has_address(text)) {
                 mailbox(key.name(), text).map_err(|why| SyntaxError::new(part, why))?;
             }
             Ok(Some(line))
         };
         Ok(Addresses {
-            from: read(Key::From, Part::From)?,
-            reply_to: read(Key::ReplyTo, Part::ReplyTo)?,
+            from: read(HeaderName::From, Part::From)?,
+            reply_to: read(HeaderName::ReplyTo, Part::ReplyTo)?,
         })
     }
 
@@ -41,32 +41,33 @@ impl Addresses {
     /// The sender's name, unless it has expressions.
     pub fn fixed_name(&self) -> Option<String> {
         let line = self.from.as_ref().filter(|line| line.is_plain())?;
-        Some(name_and_address(Key::From, &line.written()).ok()?.0).filter(|name| !name.is_empty())
+        Some(name_and_address(HeaderName::From, &line.marked_source()).ok()?.0)
+            .filter(|name| !name.is_empty())
     }
 
     /// Whether the `From:` line has an address, rather than only a name.
     pub fn has_sender(&self) -> bool {
         let line = self.from.as_ref();
-        line.is_some_and(|line| has_address(&line.written().text))
+        line.is_some_and(|line| has_address(&line.marked_source().text))
     }
 
     /// The sender's address, unless it contains expressions. Expressions in the display name don't
     /// matter.
     pub fn fixed_sender(&self) -> Option<Address> {
         let line = self.from.as_ref().filter(|line| !has_tags(&line.source))?;
-        let (_, address) = name_and_address(Key::From, &line.written()).ok()?;
-        mailbox(Key::From.name(), &address)
+        let (_, address) = name_and_address(HeaderName::From, &line.marked_source()).ok()?;
+        mailbox(HeaderName::From.name(), &address)
             .ok()
             .filter(|_| !address.contains("{{"))
             .map(|from| from.email)
     }
 
-    pub fn sender(&self, values: &mut Values<'_>) -> Result<Option<Sender>, String> {
-        fill(Key::From, self.from.as_ref(), values)
+    pub fn sender(&self, values: &mut PartEvaluator<'_>) -> Result<Option<Sender>, String> {
+        fill(HeaderName::From, self.from.as_ref(), values)
     }
 
-    pub fn reply_to(&self, values: &mut Values<'_>) -> Result<Option<Mailbox>, String> {
-        let filled = fill(Key::ReplyTo, self.reply_to.as_ref(), values)?;
+    pub fn reply_to(&self, values: &mut PartEvaluator<'_>) -> Result<Option<Mailbox>, String> {
+        let filled = fill(HeaderName::ReplyTo, self.reply_to.as_ref(), values)?;
         Ok(match filled {
             Some(Sender::Mailbox(mailbox)) => Some(mailbox),
             Some(Sender::Name(_)) | None => None,
@@ -79,14 +80,14 @@ fn has_address(text: &str) -> bool {
 }
 
 fn fill(
-    key: Key,
+    key: HeaderName,
     line: Option<&Template>,
-    values: &mut Values<'_>,
+    values: &mut PartEvaluator<'_>,
 ) -> Result<Option<Sender>, String> {
     let Some(line) = line else {
         return Ok(None);
     };
-    let marked = values.mark(line)?;
+    let marked = values.render_marked(line)?;
     let (name, address) = name_and_address(key, &marked)?;
     let name = Some(name).filter(|name| !name.is_empty());
     // A missing value is reported as missing, not as an invalid address.
@@ -98,11 +99,11 @@ fn fill(
     Ok(Some(Sender::Mailbox(named)))
 }
 
-fn name_and_address(key: Key, marked: &Marked) -> Result<(String, String), String> {
+fn name_and_address(key: HeaderName, marked: &MarkedText) -> Result<(String, String), String> {
     let text = marked.text.trim();
     let (name, address) = match text.strip_suffix('>').and_then(|t| t.rsplit_once('<')) {
         Some((name, address)) => (name.trim(), address),
-        None if key == Key::ReplyTo || has_address(text) => ("", text),
+        None if key == HeaderName::ReplyTo || has_address(text) => ("", text),
         None => (text, ""),
     };
     let name = unquote(name).unwrap_or_else(|| name.to_owned());

@@ -2,14 +2,14 @@
 //! its likely mistakes.
 
 use super::error::SyntaxError;
-use super::header::{Key, Sections};
+use super::header::{HeaderName, Sections};
 use super::markdown::{Format, is_only_html};
 use super::sender::Addresses;
 use super::{Layout, Template, button, distinct, document, link_warning, link_warnings};
 use sojourn_journey::executions::execution::ROUND;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::allowance;
-use sojourn_journey::language::seen::Seen;
+use sojourn_journey::language::seen::SeenNames;
 use sojourn_journey::language::template::{self, Syntax, has_tags};
 use sojourn_proto::stored::CatalogDraft;
 use std::sync::Arc;
@@ -43,8 +43,8 @@ impl Source {
             .into());
         }
         let sections = Sections::split(text, syntax)?;
-        allowance::limited(|| -> Result<Source, SyntaxError> {
-            Ok(match sections.get(Key::Subject) {
+        allowance::with_limits(|| -> Result<Source, SyntaxError> {
+            Ok(match sections.get(HeaderName::Subject) {
                 Some(subject) => Source::Template(Arc::new(Template::parse(subject, &sections)?)),
                 None => Source::Layout(Arc::new(Layout::read(&sections)?)),
             })
@@ -53,7 +53,7 @@ impl Source {
 
     /// The newest cluster feature that this template or layout uses, which every node must support
     /// to render it.
-    pub fn feature(&self) -> Option<Feature> {
+    pub fn required_feature(&self) -> Option<Feature> {
         let t = match self {
             Source::Template(t) => t,
             Source::Layout(layout) => {
@@ -73,7 +73,7 @@ impl Source {
                 .chain(t.addresses.lines())
                 .any(has)
         };
-        let has_button = t.body.source.contains(button::MARK);
+        let has_button = t.body.source.contains(button::LINK_SUFFIX);
 
         let needs = [
             (any(template::Template::needs_liquid), Feature::Liquid),
@@ -99,14 +99,14 @@ impl Source {
     }
 
     /// Warnings about the attributes that the text reads, but no signal has set.
-    pub fn unset_attributes(&self, seen: &Seen) -> Vec<String> {
+    pub fn unset_attributes(&self, seen: &SeenNames) -> Vec<String> {
         let found =
             seen.unset_attributes(self.parts().into_iter().flat_map(|part| part.expressions()));
         found.into_iter().map(|(message, help)| format!("{message}: {help}")).collect()
     }
 
     /// A warning if the text has a tag that only some relays replace.
-    pub fn relay_tag(&self) -> Option<String> {
+    pub fn relay_tag_warning(&self) -> Option<String> {
         let (message, help) = self.parts().into_iter().find_map(template::Template::relay_tag)?;
         Some(format!("{message}: {help}"))
     }
@@ -145,14 +145,14 @@ impl Source {
             Source::Layout(layout) => (layout.parts(), layout.format, None),
         };
         let mut warnings = Vec::from_iter(misplaced);
-        warnings.extend(self.relay_tag());
+        warnings.extend(self.relay_tag_warning());
 
         let subject = match self {
             Source::Template(t) => Some(&t.subject),
             Source::Layout(_) => None,
         };
         for expression in parts.iter().chain(subject).flat_map(template::Template::expressions) {
-            for name in expression.names_alone() {
+            for name in expression.bare_names() {
                 if name != ROUND && (name != "content" || subject.is_some()) {
                     warnings.push(format!(
                         "`{name}` is not defined: did you mean `customer.{name}` or `vars.{name}`?"
@@ -163,7 +163,7 @@ impl Source {
         warnings.extend(parts.iter().chain(subject).flat_map(unavailable_values));
 
         for part in parts {
-            let marked = part.written();
+            let marked = part.marked_source();
             if format.shows_html_as_code(&marked.text) {
                 warnings.push("indented HTML is shown as code: remove the indentation, or start a whole document with <!DOCTYPE html>".to_owned());
             }
@@ -181,7 +181,9 @@ impl Source {
                 warnings.push("the HTML document is read as Markdown, because it is not at the start of the message: remove the text before it".to_owned());
             }
             warnings.extend(link_warnings(&html));
-            warnings.extend(part.joined_links(&marked, &html).into_iter().map(link_warning));
+            warnings.extend(
+                part.concatenated_link_warnings(&marked, &html).into_iter().map(link_warning),
+            );
         }
         distinct(warnings.into_iter())
     }
@@ -209,13 +211,13 @@ pub(super) fn syntax_of(saved: &CatalogDraft) -> Syntax {
     if saved.liquid { Syntax::Liquid } else { Syntax::Placeholders }
 }
 
-fn header(saved: &CatalogDraft, key: Key) -> Option<&str> {
+fn header(saved: &CatalogDraft, key: HeaderName) -> Option<&str> {
     Sections::split(&saved.text, syntax_of(saved)).ok()?.get(key)
 }
 
 /// The subject of a saved template, as it is written.
 pub fn subject(saved: &CatalogDraft) -> Option<&str> {
-    header(saved, Key::Subject)
+    header(saved, HeaderName::Subject)
 }
 
 /// Whether a saved text is a layout.
@@ -225,12 +227,12 @@ pub fn is_layout(saved: &CatalogDraft) -> bool {
 
 /// The layout that a saved template uses.
 pub fn layout_name(saved: &CatalogDraft) -> Option<&str> {
-    header(saved, Key::Layout)
+    header(saved, HeaderName::Layout)
 }
 
 /// Warns if a template saved before feature level 9 contains Liquid tags or a whole HTML document,
 /// which its older syntax does not support.
-pub fn outdated(saved: &CatalogDraft) -> Option<&'static str> {
+pub fn outdated_syntax_warning(saved: &CatalogDraft) -> Option<&'static str> {
     if saved.liquid {
         return None;
     }

@@ -14,12 +14,12 @@ pub(super) fn fill_as(
     text: &str,
     layout: &str,
     value: &str,
-) -> Result<Content, String> {
+) -> Result<RenderedContent, String> {
     let read = |text: &str| Source::read(&text.replace('$', "{{ vars.v }}"), syntax);
     let customer = Customer::new(Identifier::new("id", "ann").expect("an identifier"));
     let mut execution = preview::blank_execution(&customer, Time(0));
     execution.vars.insert("v".into(), Value::String(value.into()));
-    let base = Base::default();
+    let base = EvalSettings::default();
     let library = Library::default();
     let to = Recipient::new(&customer, &execution, &base, Time(0));
 
@@ -40,7 +40,7 @@ pub(super) fn fill_as(
 }
 
 /// Renders a body that means the same in both syntaxes.
-fn render(body: &str, value: &str) -> Content {
+fn render(body: &str, value: &str) -> RenderedContent {
     let text = format!("Subject: Hi\n\n{body}");
     let content = fill_as(Syntax::Liquid, &text, "", value).expect(body);
     let earlier = fill_as(Syntax::Placeholders, &text, "", value).expect(body);
@@ -48,16 +48,16 @@ fn render(body: &str, value: &str) -> Content {
     content
 }
 
-fn html(content: &Content) -> &str {
+fn html(content: &RenderedContent) -> &str {
     content.html.as_deref().unwrap_or_default()
 }
 
-fn text(content: &Content) -> &str {
+fn text(content: &RenderedContent) -> &str {
     content.text.as_deref().unwrap_or_default().trim_end()
 }
 
 /// Where the first link leads in a browser.
-fn href(content: &Content) -> Option<String> {
+fn href(content: &RenderedContent) -> Option<String> {
     html::tokens(html(content)).find_map(|token| match token {
         Token::Tag(tag) => tag.attribute("href").map(decode),
         _ => None,

@@ -2,13 +2,13 @@
 //! resulting customers recount their signals from history.
 
 use super::{Linker, Response};
-use crate::actors::customer::past::unread;
-use crate::convert::linking::{link_to, merge_from, merge_to, packed_to};
-use crate::convert::value::identifier_from;
-use crate::convert::{Unreadable, need};
+use crate::actors::customer::past::read_error_reply;
+use crate::convert::linking::{link_to_proto, merge_from_proto, merge_to_proto, pack_for_merge};
+use crate::convert::value::identifier_from_proto;
+use crate::convert::{Unreadable, require_field};
 use crate::linking::Answer;
 use crate::linking::record::RecordState;
-use crate::past::Reading;
+use crate::past::PastSignalScan;
 use crate::request::Reply;
 use sojourn_journey::customers::activity::{Activity, Occurrences};
 use sojourn_journey::customers::customer::Customer;
@@ -21,10 +21,12 @@ impl Linker<'_> {
         &mut self,
         request: &stored::UnlinkIdentifier,
     ) -> Result<Response, Reply> {
-        let identifier = identifier_from(
-            need(request.identifier.clone(), "an identifier").map_err(Reply::internal)?,
+        let identifier = identifier_from_proto(
+            require_field(request.identifier.clone(), "an identifier").map_err(Reply::internal)?,
         );
-        if self.state.elsewhere().is_some() || !self.record.customer.owns(&identifier) {
+        if self.state.answer_if_frozen_or_merged().is_some()
+            || !self.record.customer.owns(&identifier)
+        {
             return Ok(Answer::No.into());
         }
 
@@ -32,17 +34,21 @@ impl Linker<'_> {
             Ok(links) => links,
             Err(reason) => return Ok(Answer::Refused(reason).into()),
         };
-        let revision =
-            need(links.first(), "the link of an identifier").map_err(Reply::internal)?.revision;
-        let merge = Some(merge_to(&identifier, revision));
-        let stored_links = links.iter().map(link_to).collect();
-        let detached = Customer::detached(identifier, links, self.record.customer.consent());
+        let revision = require_field(links.first(), "the link of an identifier")
+            .map_err(Reply::internal)?
+            .revision;
+        let merge = Some(merge_to_proto(&identifier, revision));
+        let stored_links = links.iter().map(link_to_proto).collect();
+        let detached = Customer::from_unlinked(identifier, links, self.record.customer.consent());
 
-        let mut leaving = Reading::for_types(&self.state.context, &detached);
+        let mut leaving = PastSignalScan::for_types(&self.state.context, &detached);
         if self.state.context.has(Feature::WholeHistory) {
             leaving.include(detached.key.clone());
         }
-        leaving.read_others(&self.state.context, &self.state.me.workspace).await.map_err(unread)?;
+        leaving
+            .read_others(&self.state.context, &self.state.customer_key.workspace)
+            .await
+            .map_err(read_error_reply)?;
 
         // A first or last signal time outside the range of the unlinked records' signals must
         // belong to the remaining customer. Keep it, since `retention.ended` may have deleted the
@@ -64,7 +70,7 @@ impl Linker<'_> {
             by: request.by.clone(),
             detach: Some(stored::Detach {
                 merge,
-                packed: packed_to(Arc::new(detached), Vec::new(), self.state.now()),
+                packed: pack_for_merge(Arc::new(detached), Vec::new(), self.state.now()),
                 command_id: request.command_id.clone(),
             }),
         };
@@ -77,7 +83,7 @@ impl Linker<'_> {
     }
 
     pub(super) async fn detach(&mut self, detach: &stored::Detach) -> Result<Response, Reply> {
-        let (_, merge) = merge_from(detach.merge.clone()).map_err(Reply::internal)?;
+        let (_, merge) = merge_from_proto(detach.merge.clone()).map_err(Reply::internal)?;
         match self.record.linking.state {
             RecordState::Pointer { revision, .. } if revision == merge => {
                 let step = link_step::Step::Detach(detach.clone());
@@ -90,7 +96,7 @@ impl Linker<'_> {
         }
     }
 
-    pub(super) fn detached(&self, merge: &stored::MergeId) -> Result<Response, Unreadable> {
+    pub(super) fn confirm_detach(&self, merge: &stored::MergeId) -> Result<Response, Unreadable> {
         let mut owed = self.record.linking.detaches.iter();
         if !owed.any(|detach| detach.merge.as_ref() == Some(merge)) {
             return Ok(Answer::No.into());
@@ -111,46 +117,46 @@ impl Linker<'_> {
             return Ok(response);
         };
 
-        self.state.recalled = None;
+        self.state.cached_activity = None;
         let context = &*self.state.context;
         let view = self.state.context.view();
         let changes = &mut draft.changes;
-        let workspace = view.workspace_or_empty(&self.state.me.workspace);
+        let workspace = view.workspace_or_empty(&self.state.customer_key.workspace);
         let watchers = &workspace.watchers;
         let audiences = &workspace.audiences;
         let now = changes.moment.at;
 
         if types.is_none() {
-            audiences.begin(Arc::make_mut(&mut changes.customer));
+            audiences.initialize_record(Arc::make_mut(&mut changes.customer));
         }
 
         if context.has(Feature::WholeHistory) {
             let is_wanted = |kind: &String| types.is_none_or(|types| types.contains(kind));
             let mut record = self.state.traced_record()?;
 
-            let reading = Reading::for_types(context, &changes.customer);
-            let mut seen = self.state.past().read_all(reading, &record).await?.collector.0;
+            let reading = PastSignalScan::for_types(context, &changes.customer);
+            let mut seen = self.state.past_reader().read_all(reading, &record).await?.collector.0;
             seen.signals.retain(|kind, _| is_wanted(kind));
             changes.add_activity(&seen);
 
             if !watchers.is_current(&changes.customer.activity) {
-                let reading = Reading::for_activity(context, watchers, &changes.customer);
+                let reading = PastSignalScan::for_activity(context, watchers, &changes.customer);
                 changes.add_activity(
-                    &self.state.past().read_all(reading, &record).await?.collector.activity,
+                    &self.state.past_reader().read_all(reading, &record).await?.collector.activity,
                 );
             }
 
             record.customer = changes.customer.clone();
             record.last_at = now;
-            let fill =
-                audiences.refill(&record.customer, now, |measure| is_wanted(&measure.signal_type));
-            let fill = self.state.past().refill(fill, &record).await?;
+            let fill = audiences
+                .start_recount(&record.customer, now, |measure| is_wanted(&measure.signal_type));
+            let fill = self.state.past_reader().refill(fill, &record).await?;
             audiences.recount(Arc::make_mut(&mut changes.customer), fill);
         }
 
         // The definitions may have changed during the reads.
         let newest = context.view();
-        let audiences = &newest.workspace_or_empty(&self.state.me.workspace).audiences;
+        let audiences = &newest.workspace_or_empty(&self.state.customer_key.workspace).audiences;
         Ok(if audiences.is_empty() || audiences.is_current(&changes.customer) {
             Response::Decision(draft)
         } else {

@@ -17,9 +17,9 @@ pub enum Slot {
     Awake(Arc<Bucket>),
     /// Encoded, to save memory.
     Packed(Arc<[u8]>),
-    /// Moved to history after a long idle period. The slot keeps the chain hash ([`chain_of`]), so
-    /// that a decision applies only to the state that it was made on, and the time at which the
-    /// customers' audiences are due.
+    /// Moved to history after a long idle period. The slot keeps the chain hash
+    /// ([`bucket_chain_hash`]), so that a decision applies only to the state that it was made on,
+    /// and the time at which the customers' audiences are due.
     Evicted(u64, Option<NonZeroI64>),
 }
 
@@ -29,33 +29,34 @@ const _: () = assert!(size_of::<Slot>() <= 24);
 
 /// The header, `format u8 | flags u8 | i64 LE`, lets an owner scan buckets without decoding them.
 /// The flags say what the number means.
-const HEAD: usize = 10;
+const HEADER_BYTES: usize = 10;
 const FORMAT: u8 = 1;
 /// Most customers fit in this many bytes, apart from their trace.
-const USUAL_BYTES: usize = 1_024;
+const TYPICAL_CUSTOMER_BYTES: usize = 1_024;
 /// The header's number is the next due time.
-const HAS_DUE: u8 = 1;
+const HAS_DUE_FLAG: u8 = 1;
 /// Nothing can become due, and the header's number is the time of the last decision.
-const IDLE: u8 = 2;
+const IDLE_FLAG: u8 = 2;
 /// The header is followed by another `i64 LE`: when the customers' audiences are due. Used from
 /// feature level 9.
-const AUDIENCES_DUE: u8 = 4;
+const AUDIENCES_DUE_FLAG: u8 = 4;
 /// The format of an evicted bucket. It has no messages, and the header's number is its chain hash.
-const EVICTED: u8 = 2;
+const EVICTED_FORMAT: u8 = 2;
 
-fn head(format: u8, flags: u8, number: i64, audiences_due: Option<Time>) -> Vec<u8> {
+fn encode_header(format: u8, flags: u8, number: i64, audiences_due: Option<Time>) -> Vec<u8> {
     let mut out = vec![format, flags];
     out.extend_from_slice(&number.to_le_bytes());
     if let Some(due) = audiences_due {
-        out[1] |= AUDIENCES_DUE;
+        out[1] |= AUDIENCES_DUE_FLAG;
         out.extend_from_slice(&due.0.to_le_bytes());
     }
     out
 }
 
 fn audiences_due_of(packed: &[u8]) -> Option<Time> {
-    let (flags, _) = head_of(packed)?;
-    let due = packed.get(HEAD..HEAD + 8).filter(|_| flags & AUDIENCES_DUE != 0)?;
+    let (flags, _) = decode_header(packed)?;
+    let due =
+        packed.get(HEADER_BYTES..HEADER_BYTES + 8).filter(|_| flags & AUDIENCES_DUE_FLAG != 0)?;
     Some(Time(i64::from_le_bytes(due.try_into().ok()?)))
 }
 
@@ -65,21 +66,21 @@ fn audiences_due(bucket: &Bucket) -> Option<Time> {
 
 /// The length-delimited protobuf messages after a packed bucket's header, one per customer.
 pub(crate) fn messages(packed: &[u8]) -> &[u8] {
-    let start = HEAD + audiences_due_of(packed).map_or(0, |_| 8);
+    let start = HEADER_BYTES + audiences_due_of(packed).map_or(0, |_| 8);
     packed.get(start..).unwrap_or_default()
 }
 
 /// The flags and number in a packed bucket's header.
-fn head_of(packed: &[u8]) -> Option<(u8, i64)> {
-    let number = packed.get(2..HEAD)?.try_into().ok()?;
+fn decode_header(packed: &[u8]) -> Option<(u8, i64)> {
+    let number = packed.get(2..HEADER_BYTES)?.try_into().ok()?;
     Some((packed[1], i64::from_le_bytes(number)))
 }
 
-/// A slot's [`chain_of`], even if it is evicted.
-pub fn chain_of_slot(slot: &Slot) -> Result<u64, Unreadable> {
+/// A slot's [`bucket_chain_hash`], even if it is evicted.
+pub fn slot_chain_hash(slot: &Slot) -> Result<u64, Unreadable> {
     match slot {
-        Slot::Awake(bucket) => Ok(chain_of(bucket)),
-        Slot::Packed(packed) => chain_of_packed(packed),
+        Slot::Awake(bucket) => Ok(bucket_chain_hash(bucket)),
+        Slot::Packed(packed) => packed_chain_hash(packed),
         Slot::Evicted(chain, _) => Ok(*chain),
     }
 }
@@ -87,12 +88,12 @@ pub fn chain_of_slot(slot: &Slot) -> Result<u64, Unreadable> {
 /// The *chain hash*: a hash of the last decision ID of each customer in a bucket, which identifies
 /// the bucket's version. A decision that reloads an evicted bucket applies only if its copy has the
 /// expected chain hash.
-pub fn chain_of(bucket: &Bucket) -> u64 {
-    chain(bucket.iter().filter_map(|c| c.last))
+pub fn bucket_chain_hash(bucket: &Bucket) -> u64 {
+    hash_decision_ids(bucket.iter().filter_map(|c| c.last))
 }
 
-/// A packed bucket's [`chain_of`], without decoding the rest of it.
-pub fn chain_of_packed(packed: &[u8]) -> Result<u64, Unreadable> {
+/// A packed bucket's [`bucket_chain_hash`], without decoding the rest of it.
+pub fn packed_chain_hash(packed: &[u8]) -> Result<u64, Unreadable> {
     let mut rest = messages(packed);
     let mut ids = Vec::with_capacity(1);
     while !rest.is_empty() {
@@ -101,10 +102,10 @@ pub fn chain_of_packed(packed: &[u8]) -> Result<u64, Unreadable> {
         })?;
         ids.extend(customer.last.map(DecisionId::from));
     }
-    Ok(chain(ids.into_iter()))
+    Ok(hash_decision_ids(ids.into_iter()))
 }
 
-pub(crate) fn chain(ids: impl Iterator<Item = DecisionId>) -> u64 {
+pub(crate) fn hash_decision_ids(ids: impl Iterator<Item = DecisionId>) -> u64 {
     let mut bytes = Vec::with_capacity(32);
     for id in ids {
         for part in [id.term, id.node, id.epoch, id.counter] {
@@ -126,13 +127,13 @@ pub fn idle_since(bucket: &Bucket) -> Option<Time> {
 pub fn pack(bucket: &Bucket) -> Vec<u8> {
     let due = bucket.iter().filter_map(CustomerState::next_due).min();
     let (flags, number) = match (due, idle_since(bucket)) {
-        (Some(due), _) => (HAS_DUE, due.0),
-        (None, Some(since)) => (IDLE, since.0),
+        (Some(due), _) => (HAS_DUE_FLAG, due.0),
+        (None, Some(since)) => (IDLE_FLAG, since.0),
         (None, None) => (0, 0),
     };
-    let mut out = head(FORMAT, flags, number, audiences_due(bucket));
+    let mut out = encode_header(FORMAT, flags, number, audiences_due(bucket));
     for customer in bucket {
-        out.reserve(USUAL_BYTES + customer.trace.bytes().len());
+        out.reserve(TYPICAL_CUSTOMER_BYTES + customer.trace.bytes().len());
         // Encoding into a `Vec` cannot fail.
         customer.to_stored().encode_length_delimited(&mut out).unwrap_or_default();
     }
@@ -149,7 +150,7 @@ pub(crate) fn unpack_part(
     select: impl Fn(&[u8]) -> bytes::Bytes,
 ) -> Result<Bucket, Unreadable> {
     let unreadable = |why: String| Unreadable { what: "a packed customer", why };
-    if packed.first() != Some(&FORMAT) || packed.len() < HEAD {
+    if packed.first() != Some(&FORMAT) || packed.len() < HEADER_BYTES {
         return Err(unreadable(format!(
             "format {:?}, this version reads {FORMAT}",
             packed.first()
@@ -170,7 +171,7 @@ pub(crate) fn unpack_part(
 impl Slot {
     /// The stub that stays in memory when `bucket` is evicted.
     pub fn evicted(bucket: &Bucket) -> Slot {
-        Slot::evicted_until(chain_of(bucket), audiences_due(bucket))
+        Slot::evicted_until(bucket_chain_hash(bucket), audiences_due(bucket))
     }
 
     fn evicted_until(chain: u64, audiences_due: Option<Time>) -> Slot {
@@ -189,15 +190,15 @@ impl Slot {
 
     /// Reads the output of [`Self::bytes`]. Fails if this release does not know its format.
     pub fn from_bytes(bytes: &[u8]) -> Result<Slot, Unreadable> {
-        match (bytes.first(), head_of(bytes)) {
+        match (bytes.first(), decode_header(bytes)) {
             (Some(&FORMAT), Some(_)) => Ok(Slot::Packed(bytes.into())),
-            (Some(&EVICTED), Some((_, chain))) => {
+            (Some(&EVICTED_FORMAT), Some((_, chain))) => {
                 Ok(Slot::evicted_until(chain.cast_unsigned(), audiences_due_of(bytes)))
             }
             (format, _) => Err(Unreadable {
                 what: "a packed customer",
                 why: format!(
-                    "format {format:?} in {} bytes, this version reads {FORMAT} and {EVICTED}",
+                    "format {format:?} in {} bytes, this version reads {FORMAT} and {EVICTED_FORMAT}",
                     bytes.len()
                 ),
             }),
@@ -209,8 +210,8 @@ impl Slot {
         match self {
             Slot::Awake(bucket) => bucket.iter().filter_map(CustomerState::next_due).min(),
             Slot::Packed(bytes) => {
-                let (flags, number) = head_of(bytes)?;
-                (flags & HAS_DUE != 0).then_some(Time(number))
+                let (flags, number) = decode_header(bytes)?;
+                (flags & HAS_DUE_FLAG != 0).then_some(Time(number))
             }
             Slot::Evicted(..) => None,
         }
@@ -220,8 +221,8 @@ impl Slot {
     pub fn idle_since(&self) -> Option<Time> {
         match self {
             Slot::Packed(bytes) => {
-                let (flags, number) = head_of(bytes)?;
-                (flags & IDLE != 0).then_some(Time(number))
+                let (flags, number) = decode_header(bytes)?;
+                (flags & IDLE_FLAG != 0).then_some(Time(number))
             }
             Slot::Awake(bucket) => idle_since(bucket),
             Slot::Evicted(..) => None,
@@ -244,7 +245,7 @@ impl Slot {
             Slot::Awake(bucket) => pack(bucket).into(),
             Slot::Packed(bytes) => bytes.clone(),
             Slot::Evicted(chain, _) => {
-                head(EVICTED, 0, chain.cast_signed(), self.audiences_due()).into()
+                encode_header(EVICTED_FORMAT, 0, chain.cast_signed(), self.audiences_due()).into()
             }
         }
     }

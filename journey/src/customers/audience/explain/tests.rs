@@ -8,21 +8,21 @@ use xxhash_rust::xxh3::xxh3_64;
 const DAY: i64 = 86_400_000_000;
 const NOW: Time = Time(20_000 * DAY);
 
-/// A brute-force version of `Audience::assess`, which evaluates the condition whenever a count or
-/// sum can change.
-fn exhaustively(audience: &Audience, customer: &Customer) -> (bool, Option<Time>) {
-    let is_member = |time| audience.verdict(customer, time) == Verdict::Member;
+/// A brute-force version of `Audience::membership_and_next_change`, which evaluates the condition
+/// whenever a count or sum can change.
+fn assess_by_brute_force(audience: &Audience, customer: &Customer) -> (bool, Option<Time>) {
+    let is_member = |time| audience.verdict(customer, time) == MembershipVerdict::Member;
     let member = is_member(NOW);
     let mut times = Vec::new();
     for measure in audience.measures() {
-        measure.turning_points(&customer.audiences, None, &mut times);
+        measure.collect_change_times(&customer.audiences, None, &mut times);
     }
     let changes = times.into_iter().filter(|time| *time > NOW && is_member(*time) != member);
     (member, changes.min())
 }
 
 /// A customer whose tallies may have refunds, overflows, gaps and failed signals.
-fn customer(audience: &Audience, below: &mut impl FnMut(u64) -> i64) -> Customer {
+fn random_customer(audience: &Audience, below: &mut impl FnMut(u64) -> i64) -> Customer {
     let mut customer = Customer::new(Identifier::new("id", "ann").unwrap());
     let limit = Attribute { value: Value::Int(below(6)), occurred: NOW };
     customer.attributes.insert("limit".to_owned(), limit);
@@ -78,9 +78,13 @@ fn running_totals_find_the_same_change_as_trying_every_slot() {
                 .replace("SUM", "sum(shop.order, 20d, signal.data.total)");
             let audience = Audience::parse(&format!("audience: a\nwhen: '{when}'")).unwrap();
             for _ in 0..100 {
-                let customer = customer(&audience, &mut below);
-                let expected = exhaustively(&audience, &customer);
-                assert_eq!(audience.assess(&customer, NOW), expected, "{when}: {customer:?}");
+                let customer = random_customer(&audience, &mut below);
+                let expected = assess_by_brute_force(&audience, &customer);
+                assert_eq!(
+                    audience.membership_and_next_change(&customer, NOW),
+                    expected,
+                    "{when}: {customer:?}"
+                );
                 changes += usize::from(expected.1.is_some());
             }
         }

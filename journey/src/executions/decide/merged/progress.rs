@@ -3,9 +3,9 @@
 use crate::executions::decide::DecisionBuilder;
 use crate::executions::execution::{Execution, RecentSignal};
 use crate::executions::migration::counterparts::{self, is_same_trigger};
-use crate::executions::migration::{Migration, Versions, stage_named};
+use crate::executions::migration::{Migration, MigrationVersions, stage_named};
 use crate::executions::notes::Progress;
-use crate::language::compiled::{Action, Compiled, Stage, Transition, Trigger};
+use crate::language::compiled::{Action, CompiledJourney, Stage, Transition, Trigger};
 use crate::language::place::acted_key;
 use crate::language::wait::Wait;
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ impl DecisionBuilder<'_> {
     pub(super) fn inherit_progress(
         &mut self,
         other: &Execution,
-        version: &Compiled,
+        version: &CompiledJourney,
     ) -> BTreeMap<String, Vec<RecentSignal>> {
         let mut patterns = BTreeMap::new();
         let Some(ours) = self.stage() else { return patterns };
@@ -25,9 +25,12 @@ impl DecisionBuilder<'_> {
             return patterns;
         }
 
-        let versions =
-            Versions { migration: &Migration::default(), old: version, new: self.compiled };
-        for (theirs, ours) in versions.transitions(&theirs.transitions, &ours.transitions) {
+        let versions = MigrationVersions {
+            migration: &Migration::default(),
+            old: version,
+            new: self.compiled,
+        };
+        for (theirs, ours) in versions.pair_transitions(&theirs.transitions, &ours.transitions) {
             let Some(theirs) = theirs.filter(|_| !self.state.has_acted(&ours.place)) else {
                 continue;
             };
@@ -39,7 +42,7 @@ impl DecisionBuilder<'_> {
                 }
             } else if let Some(seen) = other.patterns.get(&theirs.place)
                 && is_same_trigger(theirs, ours)
-                && let Some(combined) = self.combined(ours, seen)
+                && let Some(combined) = self.combine_progress(ours, seen)
             {
                 patterns.insert(ours.place.clone(), combined);
             }
@@ -51,17 +54,23 @@ impl DecisionBuilder<'_> {
 
     /// Combines this run's progress on a trigger with the other run's. Returns `None` if `theirs`
     /// adds nothing.
-    fn combined(&mut self, way: &Transition, theirs: &[RecentSignal]) -> Option<Vec<RecentSignal>> {
+    fn combine_progress(
+        &mut self,
+        way: &Transition,
+        theirs: &[RecentSignal],
+    ) -> Option<Vec<RecentSignal>> {
         let mut ours = self.state.patterns.get(&way.place).cloned().unwrap_or_default();
         let before = ours.len();
         match &way.trigger {
             Trigger::All { within, .. } => {
-                let mut added = self.in_window(within.as_ref(), theirs);
+                let mut added = self.signals_in_window(within.as_ref(), theirs);
                 added.retain(|seen| ours.iter().all(|own| own.step != seen.step));
-                self.shorten_note(&way.place, before, !added.is_empty());
+                self.truncate_matched_note(&way.place, before, !added.is_empty());
                 ours.extend(added);
             }
-            Trigger::Sequence { within, .. } => ours = self.in_window(within.as_ref(), theirs),
+            Trigger::Sequence { within, .. } => {
+                ours = self.signals_in_window(within.as_ref(), theirs)
+            }
             // Step 0 records that the signal arrived, which cancels the `absent` trigger. Inherit
             // it even if this run's timer has already fired.
             Trigger::Absent { after: None, .. } => {
@@ -72,7 +81,7 @@ impl DecisionBuilder<'_> {
             // With `after`, step 0 is the signal that starts the `absent` period, and step 1 is the
             // signal that cancels it.
             Trigger::Absent { .. } => {
-                let started = *ours.last().filter(|_| self.armed(&way.place))?;
+                let started = *ours.last().filter(|_| self.is_armed(&way.place))?;
                 let cancels = |seen: &&RecentSignal| seen.step == 1 && seen.at >= started.at;
                 ours.extend(theirs.iter().find(cancels));
             }
@@ -83,7 +92,7 @@ impl DecisionBuilder<'_> {
 
     /// The signals in `seen` that arrived before the trigger's `within` window closed for this
     /// visit.
-    fn in_window(&self, within: Option<&Wait>, seen: &[RecentSignal]) -> Vec<RecentSignal> {
+    fn signals_in_window(&self, within: Option<&Wait>, seen: &[RecentSignal]) -> Vec<RecentSignal> {
         let began = self.state.visit.began.at;
         let base = &self.compiled.base;
         let end = within.map(|wait| wait.due(began, base, &self.scope(None)).ok());
@@ -94,37 +103,37 @@ impl DecisionBuilder<'_> {
     /// Truncates an `all` trigger's [`Progress::Matched`] list to the `own` signals of this visit.
     /// Any further items are left over from an earlier visit, and would be taken to describe the
     /// inherited signals.
-    fn shorten_note(&mut self, place: &str, own: usize, inherits: bool) {
+    fn truncate_matched_note(&mut self, place: &str, own: usize, inherits: bool) {
         if let Some(Progress::Matched(noted)) = self.state.progress(place)
             && inherits
             && noted.len() > own
         {
-            self.emit(Progress::Matched(noted[..own].to_vec()).note(place));
+            self.emit(Progress::Matched(noted[..own].to_vec()).to_event(place));
         }
     }
 
     /// Marks a reminder round as sent if `other` has sent it for the same date, unless this run has
     /// sent that round or a later one.
     fn inherit_reminders(&mut self, other: &Execution, theirs: &Stage, ours: &Stage) {
-        for (theirs, ours) in counterparts::reminders(&theirs.reminders, &ours.reminders) {
+        for (theirs, ours) in counterparts::pair_reminders(&theirs.reminders, &ours.reminders) {
             let (Some(theirs), Some(schedule)) = (theirs, self.schedule(ours)) else {
                 continue;
             };
-            if is_withdrawn_whole(other, &theirs.actions) {
+            if is_round_fully_withdrawn(other, &theirs.actions) {
                 self.catch_up(ours, &schedule);
                 continue;
             }
-            let mut sent = ours.sent(&self.state, schedule.date);
+            let mut sent = ours.sent_rounds(&self.state, schedule.date);
             let by_other: Vec<u32> = theirs
-                .sent(other, schedule.date)
+                .sent_rounds(other, schedule.date)
                 .into_iter()
-                .filter_map(|round| counterparts::round(theirs, ours, round))
+                .filter_map(|round| counterparts::map_round(theirs, ours, round))
                 .collect();
             let mut rounds = schedule.rounds.iter().map(|(_, round)| *round);
             let latest = rounds.rfind(|round| sent.contains(round) || by_other.contains(round));
             if let Some(latest) = latest.filter(|round| !sent.contains(round)) {
                 sent.push(latest);
-                self.emit(Progress::Reminded(schedule.date, sent).note(&ours.place));
+                self.emit(Progress::Reminded(schedule.date, sent).to_event(&ours.place));
             }
         }
     }
@@ -139,7 +148,7 @@ fn has_unsent(state: &Execution, way: &Transition) -> bool {
 
 /// Whether all of a reminder round's messages are still pending and will be withdrawn by the merge.
 /// The surviving run can then send the round without duplicates.
-fn is_withdrawn_whole(state: &Execution, round: &[Action]) -> bool {
+fn is_round_fully_withdrawn(state: &Execution, round: &[Action]) -> bool {
     let is_withdrawn = |message: &Action| {
         (!message.options.required || message.options.only_in_stage == Some(true))
             && state.owed.iter().any(|o| o.action.place == message.place)

@@ -3,10 +3,10 @@
 use crate::customers::contact::message::action_at;
 use crate::data::value::Value;
 use crate::executions::decide::DecisionBuilder;
-use crate::executions::decide::render::fill;
+use crate::executions::decide::render::render_body;
 use crate::executions::event::Action;
 use crate::executions::execution::Execution;
-use crate::executions::migration::{Versions, counterparts};
+use crate::executions::migration::{MigrationVersions, counterparts};
 use crate::executions::task::{OUTCOMES, Task};
 use crate::language::changes::actions_text;
 use crate::language::compiled::{self, Body};
@@ -14,7 +14,10 @@ use crate::language::place::Place;
 use std::collections::BTreeMap;
 
 /// Maps old places to new ones for the repeats in each stage where a repeat has a pending action.
-pub(super) fn repeats(versions: Versions<'_>, before: &Execution) -> BTreeMap<String, String> {
+pub(super) fn map_repeat_places(
+    versions: MigrationVersions<'_>,
+    before: &Execution,
+) -> BTreeMap<String, String> {
     let is_pending = |place: &str| before.owed.iter().any(|o| o.is_round_of(place));
     let mut places = BTreeMap::new();
     for old in &versions.old.stages {
@@ -22,7 +25,7 @@ pub(super) fn repeats(versions: Versions<'_>, before: &Execution) -> BTreeMap<St
         let Some(new) = new.filter(|_| old.repeats.iter().any(|r| is_pending(&r.place))) else {
             continue;
         };
-        for (old, new) in counterparts::repeats(&old.repeats, &new.repeats) {
+        for (old, new) in counterparts::pair_repeats(&old.repeats, &new.repeats) {
             places.extend(old.map(|old| (old.place.clone(), new.place.clone())));
         }
     }
@@ -35,13 +38,16 @@ fn stage_of(place: &str) -> Option<&str> {
 
 impl DecisionBuilder<'_> {
     /// The pending and failed actions that the migration rewrites, by action number.
-    pub(super) fn redefined(&self, versions: Versions<'_>) -> BTreeMap<u64, Action> {
+    pub(super) fn redefined_actions(
+        &self,
+        versions: MigrationVersions<'_>,
+    ) -> BTreeMap<u64, Action> {
         let tasks =
             self.state.owed.iter().map(|o| (o.number, self.with_new_outcomes(versions, &o.action)));
         let failed = self.state.failed.iter().map(|failed| {
             let action = match (&failed.unrendered, &failed.carried) {
                 (None, _) => self.with_new_outcomes(versions, &failed.action),
-                (Some(_), None) => relocated(versions, &failed.action),
+                (Some(_), None) => relocate_action(versions, &failed.action),
                 (Some(_), Some(_)) => None,
             };
             (failed.number, action)
@@ -51,8 +57,12 @@ impl DecisionBuilder<'_> {
 
     /// Updates an open task to the outcomes of the new version's task with the same `await` name.
     /// Returns `None` if nothing changes.
-    fn with_new_outcomes(&self, versions: Versions<'_>, action: &Action) -> Option<Action> {
-        let name = Task::of(action).and(action.awaited.as_ref())?;
+    fn with_new_outcomes(
+        &self,
+        versions: MigrationVersions<'_>,
+        action: &Action,
+    ) -> Option<Action> {
+        let name = Task::from_action(action).and(action.awaited.as_ref())?;
         let stage = stage_of(&action.place).map(|stage| versions.migration.rename(stage));
         let all = versions.new.actions();
         let defined = all
@@ -62,7 +72,9 @@ impl DecisionBuilder<'_> {
         let Ok(Value::Map(mut body)) = Value::from_json(&action.body) else { return None };
         let outcomes = keys
             .get(OUTCOMES)
-            .map(|list| fill(list, &versions.new.base, &self.scope(None), &Default::default()))
+            .map(|list| {
+                render_body(list, &versions.new.base, &self.scope(None), &Default::default())
+            })
             .transpose()
             .ok()?;
         if body.remove(OUTCOMES) == outcomes {
@@ -76,7 +88,7 @@ impl DecisionBuilder<'_> {
 /// Points an action that could not be rendered at its definition in the new version: an equal
 /// action in the same stage or, if the stage has as many actions as before, the one at the same
 /// position.
-fn relocated(versions: Versions<'_>, action: &Action) -> Option<Action> {
+fn relocate_action(versions: MigrationVersions<'_>, action: &Action) -> Option<Action> {
     let old = action_at(versions.old, &action.place)?;
     let from = stage_of(&old.place);
     let to = from.map(|stage| versions.migration.rename(stage));

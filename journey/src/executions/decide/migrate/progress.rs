@@ -6,13 +6,13 @@ use crate::data::time::Time;
 use crate::executions::decide::{DecisionBuilder, Moment};
 use crate::executions::event::EventKind;
 use crate::executions::execution::{Execution, RecentSignal};
-use crate::language::compiled::{Compiled, Transition, Trigger};
+use crate::language::compiled::{CompiledJourney, Transition, Trigger};
 use std::mem::discriminant;
 
 /// Gives `state` the facts and variables of a signal that arrived at `at`, and counts the signal
 /// towards the triggers at `places`. Nothing moves or acts, and no period of absence runs out.
 pub(crate) fn replay_signal(
-    compiled: &Compiled,
+    compiled: &CompiledJourney,
     customer: &Customer,
     state: Execution,
     places: &[String],
@@ -20,20 +20,20 @@ pub(crate) fn replay_signal(
     at: Time,
 ) -> Execution {
     let mut deciding = DecisionBuilder::new(compiled, customer, state, Moment::of(signal, at));
-    deciding.take_facts(signal);
+    deciding.update_facts(signal);
 
     let ways = deciding.stage().into_iter().flat_map(|s| &s.transitions);
     for way in ways.filter(|way| places.contains(&way.place)) {
         deciding.observe_activity(way, signal);
         let Trigger::Absent { kind, after: None, .. } = &way.trigger else {
-            deciding.observe(way, signal);
+            deciding.advance_trigger(way, signal);
             continue;
         };
 
         let tests = [way.where_.as_ref(), None];
         if *kind == signal.kind
             && !deciding.state.patterns.contains_key(&way.place)
-            && matches!(deciding.holds(&way.place, Some(signal), tests), Ok(true))
+            && matches!(deciding.conditions_hold(&way.place, Some(signal), tests), Ok(true))
         {
             let place = way.place.clone();
             deciding.emit(EventKind::Seen { place, step: 0 });
@@ -46,7 +46,7 @@ pub(crate) fn replay_signal(
 /// Adds to the `replayed` progress of a changed `all` or `sequence` the steps that the `old`
 /// trigger inherited in a merge. Those signals went to another execution, so replaying this one's
 /// timeline misses them.
-pub(super) fn with_inherited(
+pub(super) fn add_inherited_steps(
     replayed: &[RecentSignal],
     new: &Transition,
     (old, seen): (&Transition, &[RecentSignal]),

@@ -1,23 +1,23 @@
 //! Transfers an execution's timers and the progress of its patterns to their counterparts in the
 //! new version.
 
-use super::progress::with_inherited;
+use super::progress::add_inherited_steps;
 use crate::data::reason::uncomputable;
 use crate::data::time::Time;
 use crate::executions::decide::stalled_place;
 use crate::executions::execution::{Execution, RecentSignal, Timer, TimerKind};
-use crate::executions::migration::{Filled, Versions, counterparts, pins};
+use crate::executions::migration::{BackfilledValues, MigrationVersions, counterparts, pins};
 use crate::executions::reminder::Reminder;
-use crate::executions::satisfied::STAYED_AWAY;
+use crate::executions::satisfied::ABSENCE_TIMED_OUT_STEP;
 use crate::language::compiled::{Deadline, Repeat, Stage, Transition, Trigger};
-use crate::language::expr::{Base, Expression, Miss, Scope};
+use crate::language::expr::{EvalFailure, EvalSettings, Expression, Scope};
 use crate::language::place::{acted_key, pinned_key};
 use crate::language::wait::Wait;
 use std::collections::BTreeMap;
 
 /// The timers and patterns of an execution on the new version.
 #[derive(Default)]
-pub(super) struct Transfer {
+pub(super) struct TimerTransfer {
     pub timers: Vec<Timer>,
     pub patterns: BTreeMap<String, Vec<RecentSignal>>,
     /// Whether the execution stays overdue, because a stage deadline that has passed also exists in
@@ -35,7 +35,7 @@ pub(super) struct Transfer {
 /// A transition, deadline, repeat or `stalled_after`, reduced to what is needed to compute its
 /// timer.
 #[derive(Clone, Copy)]
-struct Timed<'a> {
+struct TimedRule<'a> {
     place: &'a str,
     kind: TimerKind,
     timing: Timing<'a>,
@@ -49,19 +49,19 @@ enum Timing<'a> {
 
 /// Whether a timer had been armed, or had already fired, before the migration.
 #[derive(Clone, Copy)]
-enum Progress<'a> {
+enum TimerState<'a> {
     NotStarted,
     Pending(&'a Timer),
     Over,
 }
 
-impl<'a> Timed<'a> {
-    fn wait(place: &'a str, kind: TimerKind, wait: &'a Wait) -> Timed<'a> {
+impl<'a> TimedRule<'a> {
+    fn from_wait(place: &'a str, kind: TimerKind, wait: &'a Wait) -> TimedRule<'a> {
         let timing = Timing::Wait(wait);
-        Timed { place, kind, timing }
+        TimedRule { place, kind, timing }
     }
 
-    fn of(transition: &'a Transition) -> Option<Timed<'a>> {
+    fn from_transition(transition: &'a Transition) -> Option<TimedRule<'a>> {
         let (kind, timing) = match &transition.trigger {
             Trigger::After(wait) => (TimerKind::Delay, Timing::Wait(wait)),
             Trigger::At(time) => (TimerKind::Delay, Timing::At(transition, time)),
@@ -69,7 +69,7 @@ impl<'a> Timed<'a> {
             Trigger::Idle { period, .. } => (TimerKind::Absent, Timing::Wait(period)),
             _ => return None,
         };
-        Some(Timed { place: &transition.place, kind, timing })
+        Some(TimedRule { place: &transition.place, kind, timing })
     }
 
     fn follows_data(&self) -> bool {
@@ -90,7 +90,7 @@ impl<'a> Timed<'a> {
         }
     }
 
-    fn due(&self, from: Time, base: &Base, scope: &Scope<'_>) -> Result<Time, Miss> {
+    fn due(&self, from: Time, base: &EvalSettings, scope: &Scope<'_>) -> Result<Time, EvalFailure> {
         match self.timing {
             Timing::Wait(wait) => wait.due(from, base, scope),
             Timing::At(way, time) => way.date(time, base, scope),
@@ -98,19 +98,20 @@ impl<'a> Timed<'a> {
     }
 }
 
-impl Transfer {
+impl TimerTransfer {
     /// Computes the execution's timers and patterns on the new version. `scope` has the values that
     /// were filled in for the new version.
-    pub(super) fn of(
-        versions: Versions<'_>,
+    pub(super) fn compute(
+        versions: MigrationVersions<'_>,
         before: &Execution,
         scope: Scope<'_>,
         (old, new): (&Stage, &Stage),
-        filled: &Filled,
-    ) -> Transfer {
-        let mut mover = Mover { versions, before, scope, filled, result: Transfer::default() };
+        filled: &BackfilledValues,
+    ) -> TimerTransfer {
+        let mut mover =
+            TimerMigrator { versions, before, scope, filled, result: TimerTransfer::default() };
 
-        mover.deadlines(
+        mover.migrate_deadlines(
             TimerKind::JourneyDeadline,
             &versions.old.deadlines,
             &versions.new.deadlines,
@@ -120,21 +121,21 @@ impl Transfer {
             .transitions
             .iter()
             .filter_map(|way| Some((way, before.patterns.get(&way.place)?.as_slice())));
-        for (old, new) in versions.transitions(&old.transitions, &new.transitions) {
+        for (old, new) in versions.pair_transitions(&old.transitions, &new.transitions) {
             // Signals inherited in a merge are not in the replayed timeline. Look for them in the
             // progress of all the old stage's triggers, not only in this trigger's counterpart.
             let replayed = filled.progress.get(&new.place).map(|replayed| {
-                let add = |progress: Vec<_>, other| with_inherited(&progress, new, other);
+                let add = |progress: Vec<_>, other| add_inherited_steps(&progress, new, other);
                 begun.clone().fold(replayed.clone(), add)
             });
-            mover.transition(old, new, replayed.as_ref());
+            mover.migrate_transition(old, new, replayed.as_ref());
         }
 
-        for (old, new) in counterparts::repeats(&old.repeats, &new.repeats) {
-            mover.repeat(old, new);
+        for (old, new) in counterparts::pair_repeats(&old.repeats, &new.repeats) {
+            mover.migrate_repeat(old, new);
         }
-        for (old, new) in counterparts::reminders(&old.reminders, &new.reminders) {
-            mover.reminder(old, new);
+        for (old, new) in counterparts::pair_reminders(&old.reminders, &new.reminders) {
+            mover.migrate_reminder(old, new);
         }
 
         if let Some(wait) = &new.stalled_after {
@@ -143,12 +144,12 @@ impl Transfer {
             let old = old
                 .stalled_after
                 .as_ref()
-                .map(|wait| Timed::wait(&old_place, TimerKind::Stalled, wait));
-            let new = Timed::wait(&new_place, TimerKind::Stalled, wait);
-            mover.wait(new, mover.progress(old), before.visit.began.at);
+                .map(|wait| TimedRule::from_wait(&old_place, TimerKind::Stalled, wait));
+            let new = TimedRule::from_wait(&new_place, TimerKind::Stalled, wait);
+            mover.migrate_wait(new, mover.timer_state(old), before.visit.began.at);
         }
 
-        mover.deadlines(TimerKind::StageDeadline, &old.deadlines, &new.deadlines);
+        mover.migrate_deadlines(TimerKind::StageDeadline, &old.deadlines, &new.deadlines);
 
         // Restore the original order, because timers with the same due time fire in the order in
         // which they were armed.
@@ -164,25 +165,25 @@ impl Transfer {
     }
 }
 
-struct Mover<'a> {
-    versions: Versions<'a>,
+struct TimerMigrator<'a> {
+    versions: MigrationVersions<'a>,
     before: &'a Execution,
     scope: Scope<'a>,
-    filled: &'a Filled,
-    result: Transfer,
+    filled: &'a BackfilledValues,
+    result: TimerTransfer,
 }
 
-impl<'a> Mover<'a> {
-    fn timer(&self, place: &str) -> Option<&'a Timer> {
+impl<'a> TimerMigrator<'a> {
+    fn old_timer(&self, place: &str) -> Option<&'a Timer> {
         self.before.timers.iter().find(|timer| timer.place == place)
     }
 
-    fn progress(&self, old: Option<Timed<'_>>) -> Progress<'a> {
+    fn timer_state(&self, old: Option<TimedRule<'_>>) -> TimerState<'a> {
         let Some(old) = old else {
-            return Progress::NotStarted;
+            return TimerState::NotStarted;
         };
-        if let Some(timer) = self.timer(old.place) {
-            return Progress::Pending(timer);
+        if let Some(timer) = self.old_timer(old.place) {
+            return TimerState::Pending(timer);
         }
         let before = self.before;
         let is_over = match old.kind {
@@ -191,16 +192,18 @@ impl<'a> Mover<'a> {
             TimerKind::JourneyDeadline => {
                 let scope = Scope { execution: Some(before), ..self.scope };
                 let due = old.due(before.started.at, &self.versions.old.base, &scope);
-                due.is_ok_and(|due| due <= scope.now || pins::holds(before, old.place, due))
+                due.is_ok_and(|due| {
+                    due <= scope.now || pins::blocks_rescheduling(before, old.place, due)
+                })
             }
             _ => before.patterns.contains_key(old.place),
         };
-        if is_over { Progress::Over } else { Progress::NotStarted }
+        if is_over { TimerState::Over } else { TimerState::NotStarted }
     }
 
     /// Transfers a transition's timer and progress. `replayed` is the rebuilt progress of a trigger
     /// that has changed.
-    fn transition(
+    fn migrate_transition(
         &mut self,
         old: Option<&Transition>,
         new: &Transition,
@@ -214,28 +217,30 @@ impl<'a> Mover<'a> {
         }
 
         if new.idle().is_some() {
-            return self.idle(old.filter(|_| replayed.is_none()), new);
+            return self.migrate_idle(old.filter(|_| replayed.is_none()), new);
         }
 
         let kept = old.and_then(|old| before.patterns.get(&old.place));
         let seen = replayed.or(kept).cloned().unwrap_or_default();
         let was_cancelled = kept.is_some_and(|kept| kept.iter().any(|signal| signal.step == 0));
-        let progress = match self.progress(old.and_then(Timed::of)) {
+        let progress = match self.timer_state(old.and_then(TimedRule::from_transition)) {
             // The trigger has changed, so the signal that cancelled the old `absent` wait may no
             // longer match. Start again.
-            Progress::Over if replayed.is_some() && was_cancelled => Progress::NotStarted,
+            TimerState::Over if replayed.is_some() && was_cancelled => TimerState::NotStarted,
             progress => progress,
         };
 
-        let keeps_pattern = match (&new.trigger, Timed::of(new)) {
+        let keeps_pattern = match (&new.trigger, TimedRule::from_transition(new)) {
             // With `after`, the `absent` period starts at a signal. It needs a timer only if it had
             // one before, or if replaying the timeline found that signal.
             (Trigger::Absent { after: Some(_), .. }, Some(timed)) => {
                 let start = seen.last().filter(|signal| signal.step == 0);
                 match (progress, start) {
-                    (Progress::Pending(_), Some(start)) => self.wait(timed, progress, start.at),
+                    (TimerState::Pending(_), Some(start)) => {
+                        self.migrate_wait(timed, progress, start.at)
+                    }
                     (_, Some(start)) if replayed.is_some() => {
-                        self.wait(timed, Progress::NotStarted, start.at);
+                        self.migrate_wait(timed, TimerState::NotStarted, start.at);
                     }
                     _ => {}
                 }
@@ -244,11 +249,10 @@ impl<'a> Mover<'a> {
             // The awaited signal has arrived, so this `absent` trigger needs no timer.
             (Trigger::Absent { .. }, _) if seen.iter().any(|signal| signal.step == 0) => true,
             (_, Some(timed)) => {
-                self.wait(timed, progress, before.visit.began.at);
-                let was_due =
-                    |timer: &Timer| matches!(progress, Progress::Pending(t) if t.due == timer.due);
+                self.migrate_wait(timed, progress, before.visit.began.at);
+                let was_due = |timer: &Timer| matches!(progress, TimerState::Pending(t) if t.due == timer.due);
                 let is_skipped =
-                    |t: &Timer| t.place == new.place && new.skips(t.due, self.scope.now);
+                    |t: &Timer| t.place == new.place && new.skips_due_time(t.due, self.scope.now);
                 self.result.timers.retain(|timer| !is_skipped(timer) || was_due(timer));
                 false
             }
@@ -265,7 +269,7 @@ impl<'a> Mover<'a> {
 
     /// Transfers an `idle` timer. The latest activity comes from `old`, the same trigger in the old
     /// version, or else from the backfill.
-    fn idle(&mut self, old: Option<&Transition>, new: &Transition) {
+    fn migrate_idle(&mut self, old: Option<&Transition>, new: &Transition) {
         let visit = &self.before.visit;
         let active = match old {
             Some(old) => self.before.last_activity(&old.place),
@@ -274,25 +278,26 @@ impl<'a> Mover<'a> {
                 note.and_then(|note| note.activity_in(visit.number))
             }
         };
-        if let Some(timed) = Timed::of(new) {
-            let progress = self.progress(old.and_then(Timed::of));
-            self.wait(timed, progress, active.unwrap_or(visit.began.at));
+        if let Some(timed) = TimedRule::from_transition(new) {
+            let progress = self.timer_state(old.and_then(TimedRule::from_transition));
+            self.migrate_wait(timed, progress, active.unwrap_or(visit.began.at));
         }
     }
 
-    fn deadlines(&mut self, kind: TimerKind, old: &[Deadline], new: &[Deadline]) {
+    fn migrate_deadlines(&mut self, kind: TimerKind, old: &[Deadline], new: &[Deadline]) {
         let of_stage = kind == TimerKind::StageDeadline;
         let start = if of_stage { self.before.visit.began.at } else { self.before.started.at };
-        for (old, new) in self.versions.deadlines(old, new) {
-            let progress = self.progress(old.map(|old| Timed::wait(&old.place, kind, &old.after)));
-            self.result.overdue |= of_stage && matches!(progress, Progress::Over);
-            self.wait(Timed::wait(&new.place, kind, &new.after), progress, start);
+        for (old, new) in self.versions.pair_deadlines(old, new) {
+            let progress =
+                self.timer_state(old.map(|old| TimedRule::from_wait(&old.place, kind, &old.after)));
+            self.result.overdue |= of_stage && matches!(progress, TimerState::Over);
+            self.migrate_wait(TimedRule::from_wait(&new.place, kind, &new.after), progress, start);
         }
     }
 
     /// Carries one timer over to the new version. `start` is when its wait would have begun had the
     /// execution always been on that version.
-    fn wait(&mut self, new: Timed<'_>, progress: Progress<'_>, start: Time) {
+    fn migrate_wait(&mut self, new: TimedRule<'_>, progress: TimerState<'_>, start: Time) {
         let base = &self.versions.new.base;
         let now = self.scope.now;
         let recompute = self.versions.migration.recompute;
@@ -305,35 +310,35 @@ impl<'a> Mover<'a> {
             || matches!(new.kind, TimerKind::Delay | TimerKind::Absent);
 
         match progress {
-            Progress::NotStarted if recompute => self.start(new, computed),
-            Progress::NotStarted => {
+            TimerState::NotStarted if recompute => self.start_timer(new, computed),
+            TimerState::NotStarted => {
                 let due = new.due(now, base, &self.scope);
                 if let Ok(computed) = &computed
                     && let Ok(due) = &due
                     && new.follows_zone()
                     && computed != due
                 {
-                    self.pin(new.place, *computed, Some(*due));
+                    self.pin_due_time(new.place, *computed, Some(*due));
                 }
-                self.start(new, due);
+                self.start_timer(new, due);
             }
-            Progress::Pending(timer) => {
+            TimerState::Pending(timer) => {
                 let computed = computed.ok();
                 let due = computed
                     .filter(|_| recompute && timer.replay_at.is_none())
                     .unwrap_or(timer.due);
-                self.keep(timer, new.place, due, timer.round);
+                self.keep_timer(timer, new.place, due, timer.round);
                 if let Some(computed) = computed.filter(|time| needs_pin && *time != due) {
-                    self.pin(new.place, computed, Some(due));
+                    self.pin_due_time(new.place, computed, Some(due));
                 }
             }
-            Progress::Over => {
+            TimerState::Over => {
                 if let Some(computed) = computed.ok().filter(|time| needs_pin && *time > now) {
-                    self.pin(new.place, computed, None);
+                    self.pin_due_time(new.place, computed, None);
                 }
 
                 let step = match new.kind {
-                    TimerKind::Absent => STAYED_AWAY,
+                    TimerKind::Absent => ABSENCE_TIMED_OUT_STEP,
                     TimerKind::Delay | TimerKind::StageDeadline => 0,
                     _ => return,
                 };
@@ -345,22 +350,22 @@ impl<'a> Mover<'a> {
         }
     }
 
-    fn repeat(&mut self, old: Option<&Repeat>, new: &Repeat) {
+    fn migrate_repeat(&mut self, old: Option<&Repeat>, new: &Repeat) {
         let base = &self.versions.new.base;
         let now = self.scope.now;
         let began = self.before.visit.began.at;
         let recompute = self.versions.migration.recompute;
-        let timed = Timed::wait(&new.place, TimerKind::Repeat, &new.every);
+        let timed = TimedRule::from_wait(&new.place, TimerKind::Repeat, &new.every);
 
         let Some(old) = old else {
             let start = if recompute { began } else { now };
-            self.start(timed, timed.due(start, base, &self.scope));
+            self.start_timer(timed, timed.due(start, base, &self.scope));
             self.count_rounds_from(new, start);
             return;
         };
 
         // A repeat without a pending timer has no rounds left.
-        let timer = self.timer(&old.place);
+        let timer = self.old_timer(&old.place);
         let Some(timer) = timer.filter(|t| new.at_most.is_none_or(|most| t.round <= most)) else {
             return;
         };
@@ -369,15 +374,15 @@ impl<'a> Mover<'a> {
             _ if !recompute || timer.replay_at.is_some() => None,
             1 => timed.due(began, base, &self.scope).ok(),
             _ if timer.due <= now => Some(timer.due),
-            _ => new.every.next_in_rhythm(began, (began, now), base, &self.scope).ok(),
+            _ => new.every.next_round_due(began, (began, now), base, &self.scope).ok(),
         };
         let due = recomputed.unwrap_or(timer.due);
-        self.keep(timer, &new.place, due, timer.round);
+        self.keep_timer(timer, &new.place, due, timer.round);
 
         let start = match recomputed {
             Some(_) => began,
             None if old.every.source == new.every.source => {
-                pins::rhythm_start(self.before, &old.place)
+                pins::repeat_start(self.before, &old.place)
             }
             None => due,
         };
@@ -386,20 +391,20 @@ impl<'a> Mover<'a> {
 
     fn count_rounds_from(&mut self, repeat: &Repeat, start: Time) {
         if start != self.before.visit.began.at {
-            self.pin(&repeat.place, start, None);
+            self.pin_due_time(&repeat.place, start, None);
         }
     }
 
-    fn reminder(&mut self, old: Option<&Reminder>, new: &Reminder) {
+    fn migrate_reminder(&mut self, old: Option<&Reminder>, new: &Reminder) {
         if let Some(old) = old
-            && let Some(timer) = self.timer(&old.place)
+            && let Some(timer) = self.old_timer(&old.place)
         {
-            let round = counterparts::round(old, new, timer.round);
-            self.keep(timer, &new.place, timer.due, round.unwrap_or(timer.round));
+            let round = counterparts::map_round(old, new, timer.round);
+            self.keep_timer(timer, &new.place, timer.due, round.unwrap_or(timer.round));
         }
     }
 
-    fn keep(&mut self, timer: &Timer, place: &str, due: Time, round: u32) {
+    fn keep_timer(&mut self, timer: &Timer, place: &str, due: Time, round: u32) {
         // A timer that came due during a hold keeps its position in the queue, unless it is
         // postponed.
         let waits = timer.waits && due <= self.scope.now;
@@ -415,7 +420,7 @@ impl<'a> Mover<'a> {
         places.insert(timer.place.clone(), place.to_owned());
     }
 
-    fn start(&mut self, new: Timed<'_>, due: Result<Time, Miss>) {
+    fn start_timer(&mut self, new: TimedRule<'_>, due: Result<Time, EvalFailure>) {
         let place = new.place.to_owned();
         match due {
             Ok(due) => self.result.timers.push(Timer {
@@ -431,15 +436,15 @@ impl<'a> Mover<'a> {
                 behind: 0,
                 replay_at: None,
             }),
-            Err(Miss::Unknown(_)) => self.result.unscheduled.push(place),
-            Err(Miss::Error(error)) => {
+            Err(EvalFailure::Unknown(_)) => self.result.unscheduled.push(place),
+            Err(EvalFailure::Error(error)) => {
                 let message = uncomputable(new.source(), &error);
                 self.result.errors.push((place, message));
             }
         }
     }
 
-    fn pin(&mut self, place: &str, time: Time, kept: Option<Time>) {
+    fn pin_due_time(&mut self, place: &str, time: Time, kept: Option<Time>) {
         let patterns = &mut self.result.patterns;
         patterns.insert(pinned_key(place), pins::pin(time, kept));
     }

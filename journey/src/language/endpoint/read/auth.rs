@@ -1,6 +1,8 @@
 //! Parses the `auth` of a definition.
 
-use super::{Entries, Fields, at, check_header_name, constant, entries, text, typed};
+use super::{
+    Entries, Fields, check_header_name, constant, deserialize_value, entries, error_at, text,
+};
 use crate::data::value::Value;
 use crate::language::document::Node;
 use crate::language::endpoint::{Auth, BasicAuth, Grant, HeaderAuth, OAuth2};
@@ -24,13 +26,13 @@ pub(super) fn read(node: &Node) -> Result<Auth, String> {
     let fields = Fields::read(node, &["header", "basic", "oauth2"])?;
     match fields.0.as_slice() {
         [("header", node)] => {
-            let header: HeaderAuth = texts(node, entries(node)?)?;
-            check_header_name(&header.name).map_err(|why| at(node, why))?;
+            let header: HeaderAuth = deserialize_text_entries(node, entries(node)?)?;
+            check_header_name(&header.name).map_err(|why| error_at(node, why))?;
             Ok(Auth::Header(header))
         }
         [("basic", node)] => basic(node).map(Auth::Basic),
         [(_, node)] => oauth2(node).map(|oauth| Auth::OAuth2(Box::new(oauth))),
-        _ => Err(at(node, "`auth` needs exactly one of header, basic and oauth2")),
+        _ => Err(error_at(node, "`auth` needs exactly one of header, basic and oauth2")),
     }
 }
 
@@ -47,23 +49,26 @@ pub(super) fn has_options(node: &Node) -> bool {
 }
 
 /// Deserializes entries whose values are all text.
-fn texts<T: DeserializeOwned>(node: &Node, entries: Entries<'_>) -> Result<T, String> {
+fn deserialize_text_entries<T: DeserializeOwned>(
+    node: &Node,
+    entries: Entries<'_>,
+) -> Result<T, String> {
     let mut map = BTreeMap::new();
     for (key, value) in entries {
         map.insert(key.to_owned(), Value::String(text(value)?));
     }
-    typed(node, &Value::Map(map))
+    deserialize_value(node, &Value::Map(map))
 }
 
 fn basic(node: &Node) -> Result<BasicAuth, String> {
-    let basic: BasicAuth = texts(node, entries(node)?)?;
+    let basic: BasicAuth = deserialize_text_entries(node, entries(node)?)?;
     match (&basic.username, &basic.password) {
-        (Some(_), Some(_)) => Err(at(
+        (Some(_), Some(_)) => Err(error_at(
             node,
             "leave out whichever of `username` and `password` is secret, and give it as a credential",
         )),
         (Some(name), None) if name.contains(':') => {
-            Err(at(node, "a user name cannot contain a colon"))
+            Err(error_at(node, "a user name cannot contain a colon"))
         }
         _ => Ok(basic),
     }
@@ -72,32 +77,32 @@ fn basic(node: &Node) -> Result<BasicAuth, String> {
 fn oauth2(node: &Node) -> Result<OAuth2, String> {
     let fields = Fields(entries(node)?);
     let plain = fields.0.iter().filter(|(key, _)| *key != "params");
-    let mut oauth: OAuth2 = texts(node, plain.copied().collect())?;
+    let mut oauth: OAuth2 = deserialize_text_entries(node, plain.copied().collect())?;
     if let Some(name) = &oauth.header {
-        check_header_name(name).map_err(|why| at(node, why))?;
+        check_header_name(name).map_err(|why| error_at(node, why))?;
     }
 
     let is_jwt = oauth.grant == Grant::JwtBearer;
     if !is_jwt && fields.get("client_id").is_none() {
-        return Err(at(node, "missing field `client_id`"));
+        return Err(error_at(node, "missing field `client_id`"));
     }
     if let Some(node) = fields.get("client_auth").filter(|_| is_jwt) {
         let why = "`client_auth` does not apply to `grant: jwt_bearer`, which has no client secret";
-        return Err(at(node, why));
+        return Err(error_at(node, why));
     }
     for key in JWT_KEYS {
         if let Some(node) = fields.get(key).filter(|_| !is_jwt) {
             let why = format!(
                 "`{key}` needs `grant: jwt_bearer`; to send it with the token request, put it under `params`"
             );
-            return Err(at(node, why));
+            return Err(error_at(node, why));
         }
     }
 
     for (name, node) in fields.entries("params")? {
         let is_repeated = name == "scope" && oauth.scope.is_some() && !is_jwt;
         if is_repeated || RESERVED_PARAMS.contains(&name) {
-            return Err(at(node, format!("`{name}` cannot be set under `params`")));
+            return Err(error_at(node, format!("`{name}` cannot be set under `params`")));
         }
         oauth.params.insert(name.to_owned(), constant(node)?);
     }

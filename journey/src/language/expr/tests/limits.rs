@@ -23,23 +23,23 @@ fn hostile_texts_are_refused_fast() {
     let columns = format!("{} ==", "a".repeat(70_000));
     let macros = "[0,1,2,3,4,5,6,7,8,9].map(a, ".repeat(6) + "a" + &")".repeat(6);
     let worst = [
-        "!".repeat(MAX_SOURCE),
-        "-".repeat(MAX_SOURCE),
-        "(".repeat(MAX_SOURCE),
-        "[".repeat(MAX_SOURCE),
-        "{".repeat(MAX_SOURCE),
-        "a?".repeat(MAX_SOURCE / 2),
-        "a.".repeat(MAX_SOURCE / 2),
-        "a(".repeat(MAX_SOURCE / 2),
-        "1+".repeat(MAX_SOURCE / 2 - 1) + "1",
-        "a&&".repeat(MAX_SOURCE / 3 - 1) + "a",
-        "a||b&&".repeat(MAX_SOURCE / 6 - 1) + "a",
-        "a[".repeat(MAX_SOURCE / 2),
-        ")".repeat(MAX_SOURCE),
-        "\u{0}".repeat(MAX_SOURCE),
-        "\u{1F600}".repeat(MAX_SOURCE / 4),
-        "'".repeat(MAX_SOURCE),
-        "\"\\".repeat(MAX_SOURCE / 2),
+        "!".repeat(MAX_SOURCE_BYTES),
+        "-".repeat(MAX_SOURCE_BYTES),
+        "(".repeat(MAX_SOURCE_BYTES),
+        "[".repeat(MAX_SOURCE_BYTES),
+        "{".repeat(MAX_SOURCE_BYTES),
+        "a?".repeat(MAX_SOURCE_BYTES / 2),
+        "a.".repeat(MAX_SOURCE_BYTES / 2),
+        "a(".repeat(MAX_SOURCE_BYTES / 2),
+        "1+".repeat(MAX_SOURCE_BYTES / 2 - 1) + "1",
+        "a&&".repeat(MAX_SOURCE_BYTES / 3 - 1) + "a",
+        "a||b&&".repeat(MAX_SOURCE_BYTES / 6 - 1) + "a",
+        "a[".repeat(MAX_SOURCE_BYTES / 2),
+        ")".repeat(MAX_SOURCE_BYTES),
+        "\u{0}".repeat(MAX_SOURCE_BYTES),
+        "\u{1F600}".repeat(MAX_SOURCE_BYTES / 4),
+        "'".repeat(MAX_SOURCE_BYTES),
+        "\"\\".repeat(MAX_SOURCE_BYTES / 2),
     ];
 
     for text in [terms, columns, macros].iter().chain(&worst) {
@@ -61,7 +61,8 @@ fn hostile_texts_are_refused_fast() {
 
 #[test]
 fn an_evaluation_that_exceeds_its_budget_fails() {
-    let list = format!("[{}]", (0..MAX_LIST).map(|i| i.to_string()).collect::<Vec<_>>().join(","));
+    let list =
+        format!("[{}]", (0..MAX_LIST_LENGTH).map(|i| i.to_string()).collect::<Vec<_>>().join(","));
     let text = "x".repeat(200_000);
     let mut signal = signal();
     signal.data.insert("list".to_owned(), json(&list));
@@ -83,10 +84,10 @@ fn an_evaluation_that_exceeds_its_budget_fails() {
 
     for (source, expected) in cases {
         let began = cpu_time();
-        let found = Expression::parse(source).unwrap().holds(&Base::default(), &scope);
+        let found = Expression::parse(source).unwrap().holds(&EvalSettings::default(), &scope);
         match (&found, expected) {
             (Ok(held), Ok(wanted)) => assert_eq!(*held, wanted, "{source}"),
-            (Err(Miss::Error(error)), Err(part)) => {
+            (Err(EvalFailure::Error(error)), Err(part)) => {
                 assert!(error.contains(part), "{source}: {error}")
             }
             _ => panic!("{source}: {found:?}"),

@@ -1,6 +1,6 @@
 //! Parses and evaluates conditions. A missing value is `nil`, and only `nil` and `false` are false.
 
-use super::operand::Operands;
+use super::operand::OperandParser;
 use super::render::Renderer;
 use super::tree::Operand;
 use super::{scan, values};
@@ -20,9 +20,11 @@ pub(super) enum Condition {
     Chain(Vec<(Condition, bool)>),
 }
 
-impl Operands<'_> {
+impl OperandParser<'_> {
     pub fn condition(&mut self, text: &str) -> Result<Condition, String> {
-        if scan::cut(text, &["and", "or"]).is_some() && scan::cut(text, &["&&", "||"]).is_some() {
+        if scan::split_at_separator(text, &["and", "or"]).is_some()
+            && scan::split_at_separator(text, &["&&", "||"]).is_some()
+        {
             return Err(
                 "mixes `and` or `or` with `&&` or `||`, which group differently; use one kind"
                     .to_owned(),
@@ -36,7 +38,7 @@ impl Operands<'_> {
 
     fn alternatives(&mut self, text: &str) -> Result<Condition, String> {
         // `a ? b : c` binds more loosely than any operator here.
-        if scan::cut(text, &[":"]).is_some() {
+        if scan::split_at_separator(text, &[":"]).is_some() {
             return self.operand(text).map(Condition::Value);
         }
         self.chain(text, &["||"], |this, text| this.chain(text, &["&&"], Self::comparison))
@@ -49,7 +51,7 @@ impl Operands<'_> {
         part: fn(&mut Self, &str) -> Result<Condition, String>,
     ) -> Result<Condition, String> {
         let mut links = Vec::new();
-        while let Some((first, joint, rest)) = scan::cut(text, joints) {
+        while let Some((first, joint, rest)) = scan::split_at_separator(text, joints) {
             links.push((part(self, first)?, matches!(joint, "or" | "||")));
             text = rest;
         }
@@ -62,24 +64,24 @@ impl Operands<'_> {
     }
 
     fn comparison(&mut self, text: &str) -> Result<Condition, String> {
-        if let Some((left, operator, right)) = scan::cut(text, &COMPARISONS)
+        if let Some((left, operator, right)) = scan::split_at_separator(text, &COMPARISONS)
             && !(left.is_empty() && operator == "contains")
         {
-            if scan::cut(right, &COMPARISONS).is_some() {
+            if scan::split_at_separator(right, &COMPARISONS).is_some() {
                 return Err("has two comparisons in a row; join them with `and`".to_owned());
             }
             return Ok(Condition::Compare(self.operand(left)?, operator, self.operand(right)?));
         }
         if let Some(negated) = text.strip_prefix('!') {
             return Ok(Condition::Not(Box::new(
-                self.nested(|this| this.comparison(negated.trim()))?,
+                self.parse_nested(|this| this.comparison(negated.trim()))?,
             )));
         }
-        match scan::bracketed(text, '(', ')') {
-            Some((inner, "")) if scan::cut(inner, &["and", "or"]).is_some() => {
+        match scan::split_bracketed(text, '(', ')') {
+            Some((inner, "")) if scan::split_at_separator(inner, &["and", "or"]).is_some() => {
                 Err("groups `and` or `or` in parentheses, which Liquid ignores; nest two `if` tags, or use `&&` and `||`".to_owned())
             }
-            Some((inner, "")) if scan::cut(inner, &[".."]).is_none() => self.nested(|this| this.alternatives(inner)),
+            Some((inner, "")) if scan::split_at_separator(inner, &[".."]).is_none() => self.parse_nested(|this| this.alternatives(inner)),
             _ => self.operand(text).map(Condition::Value),
         }
     }
@@ -88,7 +90,7 @@ impl Operands<'_> {
 impl Renderer<'_> {
     pub fn holds(&mut self, condition: &Condition) -> Result<bool, String> {
         match condition {
-            Condition::Value(operand) => Ok(values::is_truthy(&self.tested(operand)?)),
+            Condition::Value(operand) => Ok(values::is_truthy(&self.eval_for_condition(operand)?)),
             Condition::Compare(left, operator, right) => self.compare(left, operator, right),
             Condition::Not(condition) => Ok(!self.holds(condition)?),
             Condition::Chain(links) => {
@@ -102,7 +104,7 @@ impl Renderer<'_> {
         }
     }
 
-    fn tested(&mut self, operand: &Operand) -> Result<Value, String> {
+    fn eval_for_condition(&mut self, operand: &Operand) -> Result<Value, String> {
         let datum = self.operand(operand)?;
         let read = datum.origin.read.iter();
         self.signal_tests.extend(read.filter(|at| self.program.expressions[**at].uses("signal")));
@@ -116,8 +118,8 @@ impl Renderer<'_> {
         right: &Operand,
     ) -> Result<bool, String> {
         use Operand::{Blank, Empty};
-        let a = self.tested(left)?;
-        let b = self.tested(right)?;
+        let a = self.eval_for_condition(left)?;
+        let b = self.eval_for_condition(right)?;
 
         let keyword = match ((left, &a), (right, &b)) {
             ((Blank | Empty, _), (Blank | Empty, _)) => Some(false),

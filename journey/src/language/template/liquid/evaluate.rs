@@ -5,13 +5,13 @@ use super::filters::{self, Arguments};
 use super::render::Renderer;
 use super::tree::{Call, Operand, Path, PathStep, Pipeline};
 use super::{BYTES_PER_STEP, FILTER_GROWTH, MAX_ITERATIONS, values};
-use crate::data::reading::{self, Unreadable};
+use crate::data::reading::{self, DateError};
 use crate::data::value::{MAX_JSON_DEPTH, Value};
-use crate::language::expr::Miss;
+use crate::language::expr::EvalFailure;
 use crate::language::expr::embedded::{descend, member};
 use crate::language::template::placeholder::is_blank;
-use crate::language::template::printed::{Encoded, Printed};
-use crate::problem::short;
+use crate::language::template::printed::{AppliedEncodings, PrintedValue};
+use crate::problem::shorten;
 use jiff::tz::TimeZone;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -22,12 +22,12 @@ use std::rc::Rc;
 pub(in crate::language::template) enum Fragment {
     /// Literal text from the template, which may contain markup.
     Text(String),
-    Value(Printed),
+    Value(PrintedValue),
 }
 
 impl Fragment {
     pub fn text(&self) -> &str {
-        let (Fragment::Text(text) | Fragment::Value(Printed { text, .. })) = self;
+        let (Fragment::Text(text) | Fragment::Value(PrintedValue { text, .. })) = self;
         text
     }
 
@@ -63,7 +63,7 @@ pub(super) struct Origin {
     pub missing: BTreeSet<Rc<str>>,
     /// The expressions that the value was computed from, as indexes into `Program::expressions`.
     pub read: BTreeSet<usize>,
-    pub encoded: Encoded,
+    pub encoded: AppliedEncodings,
     /// The filter or expression that turned a URL into a plain string, so that the values inserted
     /// into it can no longer be found and percent-encoded.
     pub flattened_by: Option<Rc<str>>,
@@ -88,7 +88,7 @@ impl Origin {
 
 /// A value during rendering.
 #[derive(Clone)]
-pub(super) struct Datum {
+pub(super) struct TrackedValue {
     pub value: Value,
     pub origin: Origin,
     /// The literal text and values to print instead of `value`. Set for captures, ranges, and
@@ -98,25 +98,25 @@ pub(super) struct Datum {
     pub is_joined: bool,
 }
 
-impl From<Value> for Datum {
-    fn from(value: Value) -> Datum {
-        Datum::new(value, Origin::default(), None)
+impl From<Value> for TrackedValue {
+    fn from(value: Value) -> TrackedValue {
+        TrackedValue::new(value, Origin::default(), None)
     }
 }
 
-impl Datum {
-    pub fn new(value: Value, origin: Origin, fragments: Option<Vec<Fragment>>) -> Datum {
-        Datum { value, origin, fragments, is_joined: false }
+impl TrackedValue {
+    pub fn new(value: Value, origin: Origin, fragments: Option<Vec<Fragment>>) -> TrackedValue {
+        TrackedValue { value, origin, fragments, is_joined: false }
     }
 
-    pub fn printed(&self) -> Vec<Fragment> {
+    pub fn to_fragments(&self) -> Vec<Fragment> {
         let encoded = self.origin.encoded;
         let value = match &self.fragments {
-            Some(parts) if self.is_joined => Printed::join(parts, encoded),
+            Some(parts) if self.is_joined => PrintedValue::join(parts, encoded),
             Some(parts) => return parts.clone(),
             None => {
                 let items = values::items(&self.value).into_iter();
-                Printed::new(items.map(values::text).collect(), encoded)
+                PrintedValue::new(items.map(values::text).collect(), encoded)
             }
         };
         vec![Fragment::Value(value)]
@@ -133,7 +133,7 @@ impl Datum {
     /// The string with its inserted values percent-encoded, for use as a URL; `None` if none needs
     /// encoding.
     pub fn link(&self) -> Option<String> {
-        Printed::join(self.fragments.as_ref()?, self.origin.encoded).link
+        PrintedValue::join(self.fragments.as_ref()?, self.origin.encoded).link
     }
 
     fn weight(&self) -> usize {
@@ -145,7 +145,7 @@ impl Datum {
 
 impl Renderer<'_> {
     /// Charges the budget for copying a value, and checks that there is room to filter or print it.
-    fn pay_for(&mut self, datum: &Datum) -> Result<(), String> {
+    fn charge_for(&mut self, datum: &TrackedValue) -> Result<(), String> {
         let weight = datum.weight();
         self.charge(weight)?;
         let parts: usize = datum.fragments.iter().flatten().map(Fragment::overhead).sum();
@@ -154,15 +154,15 @@ impl Renderer<'_> {
         Ok(self.budget.require(bytes * FILTER_GROWTH)?)
     }
 
-    pub fn pipeline(&mut self, pipeline: &Pipeline) -> Result<Datum, String> {
+    pub fn pipeline(&mut self, pipeline: &Pipeline) -> Result<TrackedValue, String> {
         let mut run = || {
             let input = self.operand(&pipeline.input)?;
             pipeline.calls.iter().try_fold(input, |input, call| self.call(input, call))
         };
-        run().map_err(|why| format!("in `{}`: {why}", short(&pipeline.source)))
+        run().map_err(|why| format!("in `{}`: {why}", shorten(&pipeline.source)))
     }
 
-    fn call(&mut self, input: Datum, call: &Call) -> Result<Datum, String> {
+    fn call(&mut self, input: TrackedValue, call: &Call) -> Result<TrackedValue, String> {
         let option = call
             .option
             .as_ref()
@@ -202,9 +202,9 @@ impl Renderer<'_> {
         if name == "date"
             && self.date_warning.is_none()
             && value == input.value
-            && matches!(reading::date(&value, &TimeZone::UTC), Err(Unreadable::Ambiguous))
+            && matches!(reading::date(&value, &TimeZone::UTC), Err(DateError::Ambiguous))
         {
-            let why = Unreadable::Ambiguous.explain(&value);
+            let why = DateError::Ambiguous.explain(&value);
             self.date_warning = Some(format!("`date` leaves a value unchanged, because {why}"));
         }
 
@@ -217,18 +217,18 @@ impl Renderer<'_> {
             origin.flattened_by = Some(name.into());
         }
 
-        let datum = Datum { value, origin, fragments, is_joined: is_joined == Some(true) };
-        self.pay_for(&datum)?;
+        let datum = TrackedValue { value, origin, fragments, is_joined: is_joined == Some(true) };
+        self.charge_for(&datum)?;
         Ok(datum)
     }
 
     /// The filter `default`.
     fn fall_back(
         &mut self,
-        input: Datum,
+        input: TrackedValue,
         fallback: &Operand,
         allow_false: Option<Value>,
-    ) -> Result<Datum, String> {
+    ) -> Result<TrackedValue, String> {
         self.charge(1)?;
         let replaces_false = allow_false.is_some_and(|allowed| !values::is_truthy(&allowed));
         if is_blank(&input.value) || (replaces_false && input.value == Value::Bool(false)) {
@@ -239,7 +239,7 @@ impl Renderer<'_> {
         Ok(input)
     }
 
-    pub fn operand(&mut self, operand: &Operand) -> Result<Datum, String> {
+    pub fn operand(&mut self, operand: &Operand) -> Result<TrackedValue, String> {
         let datum = match operand {
             Operand::Literal(value) => value.clone().into(),
             Operand::Blank | Operand::Empty => Value::String(String::new()).into(),
@@ -247,14 +247,14 @@ impl Renderer<'_> {
             Operand::Path(path) => self.path(path)?,
             Operand::Expression(index, variables) => self.expression(*index, variables)?,
         };
-        self.pay_for(&datum)?;
+        self.charge_for(&datum)?;
         Ok(datum)
     }
 
-    fn range(&mut self, from: &Operand, to: &Operand) -> Result<Datum, String> {
+    fn range(&mut self, from: &Operand, to: &Operand) -> Result<TrackedValue, String> {
         let from = self.operand(from)?;
         let to = self.operand(to)?;
-        let end = |end: &Datum| {
+        let end = |end: &TrackedValue| {
             values::leading_integer(&end.value).map_err(|why| format!("a range {why}"))
         };
         let first = end(&from)?;
@@ -266,16 +266,16 @@ impl Renderer<'_> {
         origin.add(&to.origin);
         let numbers = Value::List((first..=last).map(Value::Int).collect());
         let printed = Fragment::Value(format!("{first}..{last}").into());
-        Ok(Datum::new(numbers, origin, Some(vec![printed])))
+        Ok(TrackedValue::new(numbers, origin, Some(vec![printed])))
     }
 
-    fn expression(&mut self, index: usize, names: &[String]) -> Result<Datum, String> {
-        let mut datum = Datum::from(Value::Null);
+    fn expression(&mut self, index: usize, names: &[String]) -> Result<TrackedValue, String> {
+        let mut datum = TrackedValue::from(Value::Null);
         let cost = names
             .iter()
             .filter_map(|name| self.variables.get(name))
             .filter(|variable| variable.fragments.is_some())
-            .map(Datum::weight)
+            .map(TrackedValue::weight)
             .sum();
         self.charge(cost)?;
 
@@ -309,15 +309,15 @@ impl Renderer<'_> {
                 return Err(format!("a value nests more than {MAX_JSON_DEPTH} levels"));
             }
             Ok(value) => datum.value = value,
-            Err(Miss::Unknown(paths)) => {
+            Err(EvalFailure::Unknown(paths)) => {
                 datum.origin.missing.extend(paths.into_iter().map(Rc::from))
             }
-            Err(Miss::Error(why)) => return Err(why),
+            Err(EvalFailure::Error(why)) => return Err(why),
         }
         Ok(datum)
     }
 
-    fn path(&mut self, path: &Path) -> Result<Datum, String> {
+    fn path(&mut self, path: &Path) -> Result<TrackedValue, String> {
         let keys = path
             .steps
             .iter()
@@ -349,9 +349,8 @@ impl Renderer<'_> {
                     Cow::Borrowed(_) => 1,
                 };
                 descend(value, |value| match step {
-                    PathStep::Member(name) if path.measures_maps => {
-                        member(value, name).or_else(|| measure_map(value, name).map(Cow::Owned))
-                    }
+                    PathStep::Member(name) if path.measures_maps => member(value, name)
+                        .or_else(|| computed_map_member(value, name).map(Cow::Owned)),
                     PathStep::Member(name) => member(value, name),
                     PathStep::Index(_) => element(value, key).map(Cow::Borrowed),
                 })
@@ -363,11 +362,11 @@ impl Renderer<'_> {
         }
         let value = found.map_or(Value::Null, Cow::into_owned);
         self.charge(cost)?;
-        Ok(Datum::new(value, origin, None))
+        Ok(TrackedValue::new(value, origin, None))
     }
 }
 
-fn measure_map(value: &Value, name: &str) -> Option<Value> {
+fn computed_map_member(value: &Value, name: &str) -> Option<Value> {
     match (value, name) {
         (Value::Map(map), "size") => Some(Value::Int(map.len() as i64)),
         (Value::Map(map), "first") => Some(map.iter().next().map_or(Value::Null, values::pair)),

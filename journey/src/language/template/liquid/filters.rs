@@ -12,18 +12,18 @@ mod text;
 
 pub(super) use parts::{keep_parts, note_encoding};
 
-use super::evaluate::Datum;
+use super::evaluate::TrackedValue;
 use super::tree::{Call, Operand};
 use super::values;
 use crate::data::value::Value;
-use crate::language::expr::{Base, Expression, Scope};
-use crate::language::template::{MAX_VALUES, language};
-use crate::problem::{nearest, short};
+use crate::language::expr::{EvalSettings, Expression, Scope};
+use crate::language::template::{MAX_VALUE_BYTES, language};
+use crate::problem::{nearest, shorten};
 use std::borrow::Cow;
 
 /// A filter's result. Error messages are written to follow the filter's name, as in "needs a list".
-type Filtered = Result<Value, String>;
-type Apply = fn(&Arguments<'_>) -> Filtered;
+type FilterResult = Result<Value, String>;
+type FilterFn = fn(&Arguments<'_>) -> FilterResult;
 
 #[derive(Debug)]
 pub(super) struct Filter {
@@ -32,14 +32,18 @@ pub(super) struct Filter {
     parameters: &'static [&'static str],
     /// The filter's implementation; `None` for `default`, which evaluates its argument only if it
     /// is needed.
-    pub apply: Option<Apply>,
+    pub apply: Option<FilterFn>,
 }
 
-const fn filter(name: &'static str, parameters: &'static [&'static str], apply: Apply) -> Filter {
+const fn filter(
+    name: &'static str,
+    parameters: &'static [&'static str],
+    apply: FilterFn,
+) -> Filter {
     Filter { name, parameters, apply: Some(apply) }
 }
 
-static GENERAL: &[Filter] = &[
+static GENERAL_FILTERS: &[Filter] = &[
     Filter { name: "default", parameters: &["VALUE"], apply: None },
     filter("json", &[], |a| string(a.input.value.to_json())),
     filter("date", &["FORMAT", "[ZONE]"], date::date),
@@ -48,12 +52,12 @@ static GENERAL: &[Filter] = &[
 ];
 
 pub(super) struct Arguments<'a> {
-    pub input: &'a Datum,
-    pub rest: &'a [Datum],
+    pub input: &'a TrackedValue,
+    pub rest: &'a [TrackedValue],
     pub option: Option<Value>,
     /// The template's expressions, which `Origin::read` refers to by index.
     pub expressions: &'a [Expression],
-    pub base: &'a Base,
+    pub base: &'a EvalSettings,
     pub scope: &'a Scope<'a>,
 }
 
@@ -64,7 +68,7 @@ impl Arguments<'_> {
     }
 
     /// The argument at this index, unless it is omitted or `nil`.
-    fn given(&self, at: usize) -> Option<&Value> {
+    fn non_nil(&self, at: usize) -> Option<&Value> {
         Some(self.value(at)).filter(|value| **value != Value::Null)
     }
 
@@ -73,7 +77,7 @@ impl Arguments<'_> {
     }
 
     fn text_or(&self, at: usize, default: &'static str) -> Cow<'_, str> {
-        self.rest.get(at).map_or(Cow::Borrowed(default), Datum::text)
+        self.rest.get(at).map_or(Cow::Borrowed(default), TrackedValue::text)
     }
 
     fn integer_or(&self, at: usize, default: i64) -> Result<i64, String> {
@@ -91,7 +95,7 @@ impl Filter {
         }
     }
 
-    pub fn misused(&self) -> String {
+    pub fn usage_error(&self) -> String {
         let name = self.name;
         let parameters = self.parameters.join(", ");
         let colon = if parameters.is_empty() { "" } else { ": " };
@@ -100,7 +104,8 @@ impl Filter {
 }
 
 pub(super) fn find(name: &str) -> Result<&'static Filter, String> {
-    let all = || [GENERAL, text::FILTERS, math::FILTERS, list::FILTERS].into_iter().flatten();
+    let all =
+        || [GENERAL_FILTERS, text::FILTERS, math::FILTERS, list::FILTERS].into_iter().flatten();
     all().find(|filter| filter.name == name).ok_or_else(|| {
         let similar = match name {
             "upper" | "uppercase" => Some("upcase"),
@@ -119,7 +124,7 @@ pub(super) fn find(name: &str) -> Result<&'static Filter, String> {
             (_, Some(similar)) => format!("did you mean `| {similar}`?"),
             (_, None) => "use one from docs/reference/liquid.md, such as `default`, `date` or `replace`, or send the value in the signal".to_owned(),
         };
-        format!("has an unknown filter, `{}`; {advice}", short(name))
+        format!("has an unknown filter, `{}`; {advice}", shorten(name))
     })
 }
 
@@ -128,14 +133,14 @@ pub(super) fn check(call: &Call) -> Result<(), String> {
     let Filter { name, parameters, .. } = call.filter;
     let required = parameters.iter().filter(|p| !p.starts_with('[')).count();
     if !(required..=parameters.len()).contains(&call.arguments.len()) {
-        return Err(call.filter.misused());
+        return Err(call.filter.usage_error());
     }
 
     let positional = parameters.iter().copied().zip(&call.arguments);
     for (parameter, argument) in positional.chain(call.filter.option().zip(call.option.as_ref())) {
         let value = match argument {
             Operand::Literal(value) if *value != Value::Null => value,
-            Operand::Range(_) if parameter == "LIST" => return Err(call.filter.misused()),
+            Operand::Range(_) if parameter == "LIST" => return Err(call.filter.usage_error()),
             _ => continue,
         };
         let text = values::text(value);
@@ -162,7 +167,7 @@ pub(super) fn check(call: &Call) -> Result<(), String> {
     Ok(())
 }
 
-fn string(text: impl Into<String>) -> Filtered {
+fn string(text: impl Into<String>) -> FilterResult {
     let text = text.into();
     check_size(text.len()).map(|()| Value::String(text))
 }
@@ -170,8 +175,8 @@ fn string(text: impl Into<String>) -> Filtered {
 /// Fails if a result would exceed the size limit. Filters that can multiply their input call this
 /// before they allocate.
 fn check_size(bytes: usize) -> Result<(), String> {
-    if bytes > MAX_VALUES {
-        Err(format!("would produce more than {MAX_VALUES} bytes"))
+    if bytes > MAX_VALUE_BYTES {
+        Err(format!("would produce more than {MAX_VALUE_BYTES} bytes"))
     } else {
         Ok(())
     }

@@ -2,13 +2,13 @@
 //! `{% liquid %}`.
 
 use super::values::is_space;
-use super::{MAX_TAGS, Mistake, scan};
-use crate::language::template::closing;
-use crate::problem::short;
+use super::{MAX_TAGS, ParseError, scan};
+use crate::language::template::find_closing_braces;
+use crate::problem::shorten;
 
 /// The name of the synthetic tag that marks the end of a `{% liquid %}` block. No real tag can have
 /// this name.
-pub(super) const END_OF_LINES: &str = "%}";
+pub(super) const LIQUID_BLOCK_END: &str = "%}";
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum TokenKind<'s> {
@@ -35,7 +35,7 @@ impl<'s> Token<'s> {
         Token { at, kind: TokenKind::Tag(&text[..text.len() - rest.len()]), content: rest.trim() }
     }
 
-    pub fn written(&self) -> String {
+    pub fn source_text(&self) -> String {
         match (self.kind, self.content) {
             (TokenKind::Text | TokenKind::Raw, text) => text.to_owned(),
             (TokenKind::Output, content) => format!("{{{{ {content} }}}}"),
@@ -44,22 +44,20 @@ impl<'s> Token<'s> {
         }
     }
 
-    pub fn mistake(&self, why: impl AsRef<str>) -> Mistake {
-        let content = &short(self.content);
-        (self.at, format!("`{}` {}", Token { content, ..*self }.written(), why.as_ref()))
+    pub fn error(&self, why: impl AsRef<str>) -> ParseError {
+        let content = &shorten(self.content);
+        (self.at, format!("`{}` {}", Token { content, ..*self }.source_text(), why.as_ref()))
     }
 
-    pub fn unclosed(&self, name: &str) -> Mistake {
-        self.mistake(format!("is never closed; add `{{% end{name} %}}`"))
+    pub fn unclosed_error(&self, name: &str) -> ParseError {
+        self.error(format!("is never closed; add `{{% end{name} %}}`"))
     }
 
-    pub fn expect_no_arguments(&self) -> Result<(), Mistake> {
+    pub fn expect_no_arguments(&self) -> Result<(), ParseError> {
         match self.kind {
             _ if self.content.is_empty() => Ok(()),
-            TokenKind::Tag("else") => {
-                Err(self.mistake("takes no condition; write `{% elsif … %}`"))
-            }
-            _ => Err(self.mistake("takes no arguments; remove them")),
+            TokenKind::Tag("else") => Err(self.error("takes no condition; write `{% elsif … %}`")),
+            _ => Err(self.error("takes no arguments; remove them")),
         }
     }
 }
@@ -74,7 +72,7 @@ struct Lexer<'s> {
 
 /// Splits a template into tokens. Without `whitespace_control`, the hyphen in `{{-x}}` is a minus
 /// sign.
-pub(super) fn tokens(source: &str, whitespace_control: bool) -> Result<Vec<Token<'_>>, Mistake> {
+pub(super) fn tokens(source: &str, whitespace_control: bool) -> Result<Vec<Token<'_>>, ParseError> {
     let mut lexer = Lexer { source, at: 0, trims_next: false, tokens: Vec::new() };
     loop {
         let next = lexer.next_opening();
@@ -124,15 +122,17 @@ impl<'s> Lexer<'s> {
         content.strip_suffix('-').unwrap_or(content)
     }
 
-    fn output(&mut self, at: usize, trims: bool) -> Result<(), Mistake> {
+    fn output(&mut self, at: usize, trims: bool) -> Result<(), ParseError> {
         let start = at + 2 + usize::from(trims);
         let rest = &self.source[start..];
         // The first `}}` closes the output, unless it is in a string or a map of a journey
         // expression.
         let is_outside = |end: &usize| {
-            !rest[..*end].contains('{') && scan::outermost(&rest[..=*end]).any(|at| at == *end)
+            !rest[..*end].contains('{')
+                && scan::top_level_offsets(&rest[..=*end]).any(|at| at == *end)
         };
-        let Some(length) = rest.find("}}").filter(is_outside).or_else(|| closing(rest)) else {
+        let Some(length) = rest.find("}}").filter(is_outside).or_else(|| find_closing_braces(rest))
+        else {
             return Err((
                 at,
                 "has `{{` without `}}` after it; check its quotes and braces".to_owned(),
@@ -143,7 +143,7 @@ impl<'s> Lexer<'s> {
         Ok(())
     }
 
-    fn read_tag(&mut self, at: usize) -> Result<Token<'s>, Mistake> {
+    fn read_tag(&mut self, at: usize) -> Result<Token<'s>, ParseError> {
         let Some(length) = self.source[at + 2..].find("%}") else {
             return Err((at, "has `{%` without `%}` after it; close the tag, or write `{{ \"{%\" }}` to print it".to_owned()));
         };
@@ -151,42 +151,43 @@ impl<'s> Lexer<'s> {
         Ok(Token::tag(at, text.strip_prefix('-').unwrap_or(text)))
     }
 
-    fn tag(&mut self, at: usize) -> Result<(), Mistake> {
+    fn tag(&mut self, at: usize) -> Result<(), ParseError> {
         let token = self.read_tag(at)?;
         match token.kind {
             TokenKind::Tag("raw") => {
-                let content = self.verbatim(token, "raw")?;
+                let content = self.read_verbatim(token, "raw")?;
                 self.tokens.push(Token { at, kind: TokenKind::Raw, content });
             }
             TokenKind::Tag("doc") => {
-                if find_tag(self.verbatim(token, "doc")?, "doc").is_some() {
-                    return Err(token.mistake("cannot be nested; use `{% comment %}`"));
+                if find_tag(self.read_verbatim(token, "doc")?, "doc").is_some() {
+                    return Err(token.error("cannot be nested; use `{% comment %}`"));
                 }
             }
             TokenKind::Tag("comment") => self.skip_comment(token)?,
             TokenKind::Tag("#") => {
                 let mut lines = token.content.lines().skip(1).map(str::trim);
                 if lines.any(|line| !line.is_empty() && !line.starts_with('#')) {
-                    return Err(token.mistake("needs `#` at the start of every line"));
+                    return Err(token.error("needs `#` at the start of every line"));
                 }
             }
-            TokenKind::Tag("liquid") => self.lines(token)?,
+            TokenKind::Tag("liquid") => self.read_liquid_block(token)?,
             _ => self.tokens.push(token),
         }
         Ok(())
     }
 
     /// The unparsed text up to a block's end tag.
-    fn verbatim(&mut self, open: Token<'s>, name: &str) -> Result<&'s str, Mistake> {
+    fn read_verbatim(&mut self, open: Token<'s>, name: &str) -> Result<&'s str, ParseError> {
         open.expect_no_arguments()?;
         let rest = &self.source[self.at..];
-        let length = find_tag(rest, &format!("end{name}")).ok_or_else(|| open.unclosed(name))?;
+        let length =
+            find_tag(rest, &format!("end{name}")).ok_or_else(|| open.unclosed_error(name))?;
         self.read_tag(self.at + length)?;
         Ok(&rest[..length])
     }
 
-    fn skip_comment(&mut self, open: Token<'s>) -> Result<(), Mistake> {
-        let unclosed = || open.unclosed("comment");
+    fn skip_comment(&mut self, open: Token<'s>) -> Result<(), ParseError> {
+        let unclosed = || open.unclosed_error("comment");
         let mut depth = 1;
         while depth > 0 {
             let at = self.next_opening().ok_or_else(unclosed)?;
@@ -198,7 +199,7 @@ impl<'s> Lexer<'s> {
             match token.kind {
                 TokenKind::Tag("comment") => depth += 1,
                 TokenKind::Tag("endcomment") => depth -= 1,
-                TokenKind::Tag("raw") => _ = self.verbatim(token, "raw")?,
+                TokenKind::Tag("raw") => _ = self.read_verbatim(token, "raw")?,
                 _ => {}
             }
         }
@@ -206,7 +207,7 @@ impl<'s> Lexer<'s> {
     }
 
     /// Each line of `{% liquid %}` is a tag.
-    fn lines(&mut self, open: Token<'s>) -> Result<(), Mistake> {
+    fn read_liquid_block(&mut self, open: Token<'s>) -> Result<(), ParseError> {
         let mut at = open.at + self.source[open.at..self.at].rfind(open.content).unwrap_or(0);
         let mut comments = 0;
         self.tokens.push(Token { content: "", ..open });
@@ -227,22 +228,22 @@ impl<'s> Lexer<'s> {
                 _ if is_nested => self.tokens.extend([
                     Token { content: "", ..open },
                     token,
-                    end_of_lines(token.at),
+                    liquid_block_end(token.at),
                 ]),
                 _ => self.tokens.push(token),
             }
         }
 
         if comments > 0 {
-            return Err(open.mistake("has a comment that is never closed; add `endcomment`"));
+            return Err(open.error("has a comment that is never closed; add `endcomment`"));
         }
-        self.tokens.push(end_of_lines(open.at));
+        self.tokens.push(liquid_block_end(open.at));
         Ok(())
     }
 }
 
-fn end_of_lines<'s>(at: usize) -> Token<'s> {
-    Token { at, kind: TokenKind::Tag(END_OF_LINES), content: "" }
+fn liquid_block_end<'s>(at: usize) -> Token<'s> {
+    Token { at, kind: TokenKind::Tag(LIQUID_BLOCK_END), content: "" }
 }
 
 fn find_tag(text: &str, name: &str) -> Option<usize> {

@@ -1,6 +1,6 @@
 //! Runs `for` and `tablerow`.
 
-use super::evaluate::{Datum, Origin};
+use super::evaluate::{Origin, TrackedValue};
 use super::render::{Flow, Renderer};
 use super::tree::{Loop, Operand};
 use super::{MAX_ITERATIONS, values};
@@ -18,8 +18,8 @@ impl<'a> Renderer<'a> {
         };
         let offset = requested.unwrap_or(0);
         let limit = self.option("limit", each.limit.as_ref(), values::integer)?;
-        let Datum { value, origin, .. } = self.collection(each)?;
-        let mut items = segment(value, offset, limit);
+        let TrackedValue { value, origin, .. } = self.collection(each)?;
+        let mut items = loop_items(value, offset, limit);
         let length = items.len() as i64;
         self.offsets.insert(&each.name, offset.saturating_add(length));
 
@@ -37,7 +37,7 @@ impl<'a> Renderer<'a> {
             .rfind(|(name, _)| *name == "forloop")
             .map_or(Value::Null, |(_, parent)| parent.value.clone());
         for (index, item) in (0..).zip(items) {
-            let mut fields = position(index, length);
+            let mut fields = position_fields(index, length);
             fields.insert("name".to_owned(), Value::String(each.name.clone()));
             fields.insert("parentloop".to_owned(), parent.clone());
             if self.iteration(each, item, &origin, ("forloop", fields))? == Flow::Break {
@@ -48,7 +48,7 @@ impl<'a> Renderer<'a> {
     }
 
     pub fn table_rows(&mut self, each: &'a Loop) -> Result<(), String> {
-        let Datum { value, origin, .. } = self.collection(each)?;
+        let TrackedValue { value, origin, .. } = self.collection(each)?;
         if !values::is_truthy(&value) {
             return Ok(());
         }
@@ -59,7 +59,7 @@ impl<'a> Renderer<'a> {
                 .map(|number| number.or(given.map(|_| 0)))
         };
         let offset = option("offset", each.offset.as_ref())?.unwrap_or(0);
-        let items = segment(value, offset, option("limit", each.limit.as_ref())?);
+        let items = loop_items(value, offset, option("limit", each.limit.as_ref())?);
         let length = items.len() as i64;
         let columns = option("cols", each.columns.as_ref())?.unwrap_or(length);
 
@@ -74,8 +74,8 @@ impl<'a> Renderer<'a> {
             }
             column += 1;
 
-            let mut fields = position(index, length);
-            fields.extend(named([
+            let mut fields = position_fields(index, length);
+            fields.extend(to_fields([
                 ("row", Value::Int(row)),
                 ("col", Value::Int(column)),
                 ("col0", Value::Int(column - 1)),
@@ -95,7 +95,7 @@ impl<'a> Renderer<'a> {
 
     /// Evaluates a loop's collection. Looping over a string discards its fragments, so if it is a
     /// URL, this records that its values can no longer be percent-encoded.
-    fn collection(&mut self, each: &Loop) -> Result<Datum, String> {
+    fn collection(&mut self, each: &Loop) -> Result<TrackedValue, String> {
         let mut datum = self.operand(&each.collection)?;
         if datum.link().is_some() {
             datum.origin.flattened_by = Some("for".into());
@@ -133,7 +133,7 @@ impl<'a> Renderer<'a> {
         }
         let fields = Value::Map(fields);
         self.charge(values::weight(&fields) + origin.weight())?;
-        let item = Datum::new(value, origin.clone(), None);
+        let item = TrackedValue::new(value, origin.clone(), None);
         let outer = self.variables.bound.len();
         self.variables.bound.extend([(name, fields.into()), (each.variable.as_str(), item)]);
         let flow = self.nodes(&each.body);
@@ -143,7 +143,7 @@ impl<'a> Renderer<'a> {
 }
 
 /// The items that a loop visits.
-fn segment(collection: Value, offset: i64, limit: Option<i64>) -> Vec<Value> {
+fn loop_items(collection: Value, offset: i64, limit: Option<i64>) -> Vec<Value> {
     let items = match collection {
         Value::List(list) => list,
         Value::Map(map) => map.iter().map(values::pair).collect(),
@@ -155,8 +155,8 @@ fn segment(collection: Value, offset: i64, limit: Option<i64>) -> Vec<Value> {
     items.into_iter().take(count(end)).skip(count(offset)).collect()
 }
 
-fn position(index: i64, length: i64) -> Fields {
-    named([
+fn position_fields(index: i64, length: i64) -> Fields {
+    to_fields([
         ("length", Value::Int(length)),
         ("index", Value::Int(index + 1)),
         ("index0", Value::Int(index)),
@@ -167,6 +167,6 @@ fn position(index: i64, length: i64) -> Fields {
     ])
 }
 
-fn named<const N: usize>(fields: [(&str, Value); N]) -> Fields {
+fn to_fields<const N: usize>(fields: [(&str, Value); N]) -> Fields {
     fields.map(|(name, value)| (name.to_owned(), value)).into()
 }

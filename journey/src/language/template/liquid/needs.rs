@@ -15,12 +15,15 @@ impl Template {
     /// whether it is set.
     pub fn unmet_needs(&self, lacks: &dyn Fn(&FactPath) -> Option<String>) -> Vec<String> {
         let program = self.program();
-        let search =
-            Search { expressions: program.map_or(&[][..], |p| p.expressions.as_slice()), lacks };
+        let search = NeedsSearch {
+            expressions: program.map_or(&[][..], |p| p.expressions.as_slice()),
+            lacks,
+        };
         let mut found = program.map(|p| search.nodes(&p.nodes)).unwrap_or_default();
         for placeholder in self.placeholders() {
-            found
-                .extend(unless_any_is_met(placeholder.expressions().map(|e| search.expression(e))));
+            found.extend(missing_after_fallbacks(
+                placeholder.expressions().map(|e| search.expression(e)),
+            ));
         }
         found
     }
@@ -28,23 +31,23 @@ impl Template {
 
 /// Given the unavailable values of an expression and of each of its fallbacks, returns those of the
 /// expression, or nothing if a fallback has all that it needs.
-fn unless_any_is_met(mut alternatives: impl Iterator<Item = Vec<String>>) -> Vec<String> {
+fn missing_after_fallbacks(mut alternatives: impl Iterator<Item = Vec<String>>) -> Vec<String> {
     let first = alternatives.next();
     first.filter(|_| alternatives.all(|unmet| !unmet.is_empty())).unwrap_or_default()
 }
 
-struct Search<'a> {
+struct NeedsSearch<'a> {
     expressions: &'a [Expression],
     lacks: &'a dyn Fn(&FactPath) -> Option<String>,
 }
 
-impl Search<'_> {
-    fn lacking(&self, expression: &Expression) -> Vec<String> {
+impl NeedsSearch<'_> {
+    fn unavailable_values(&self, expression: &Expression) -> Vec<String> {
         expression.builtins().iter().chain(expression.mentions()).filter_map(self.lacks).collect()
     }
 
     fn expression(&self, expression: &Expression) -> Vec<String> {
-        let mut found = self.lacking(expression);
+        let mut found = self.unavailable_values(expression);
         found.retain(|name| !expression.source.contains(&format!("has({name})")));
         found
     }
@@ -59,8 +62,10 @@ impl Search<'_> {
             Operand::Range(ends) => self.operands(ends.iter()),
             Operand::Expression(at, _) => self.expression(&self.expressions[*at]),
             Operand::Path(path) => {
-                let mut found = unless_any_is_met(
-                    path.globals.iter().map(|(at, _)| self.lacking(&self.expressions[*at])),
+                let mut found = missing_after_fallbacks(
+                    path.globals
+                        .iter()
+                        .map(|(at, _)| self.unavailable_values(&self.expressions[*at])),
                 );
                 for step in &path.steps {
                     if let PathStep::Index(index) = step {
@@ -92,7 +97,7 @@ impl Search<'_> {
             Condition::Value(tested)
             | Condition::Compare(tested, _, Operand::Blank | Operand::Literal(Value::Null)) => {
                 optional.extend(match tested {
-                    Operand::Expression(at, _) => self.lacking(&self.expressions[*at]),
+                    Operand::Expression(at, _) => self.unavailable_values(&self.expressions[*at]),
                     _ => self.operand(tested),
                 });
                 Vec::new()

@@ -8,7 +8,7 @@ use crate::executions::execution::ROUND;
 use crate::language::expr::embedded::COMPUTED_MEMBERS;
 use crate::language::expr::{Expression, MAX_DEPTH};
 use crate::language::template::placeholder::Placeholder;
-use crate::problem::short;
+use crate::problem::shorten;
 use std::collections::BTreeSet;
 
 const BUILT_IN: [&str; 7] = ["signal", "customer", "vars", "execution", "now", "action", ROUND];
@@ -16,7 +16,7 @@ const BUILT_IN: [&str; 7] = ["signal", "customer", "vars", "execution", "now", "
 /// The state of operand parsing: the variables in scope, and the expressions and filters found so
 /// far.
 #[derive(Default)]
-pub(super) struct Operands<'s> {
+pub(super) struct OperandParser<'s> {
     /// The variables that the template sets anywhere.
     pub declared: BTreeSet<&'s str>,
     /// The variables that the template sets before this point.
@@ -30,7 +30,7 @@ pub(super) struct Operands<'s> {
     depth: usize,
 }
 
-impl Operands<'_> {
+impl OperandParser<'_> {
     fn is_variable(&self, name: &str) -> bool {
         self.declared.contains(name) || self.bound.contains(&name)
     }
@@ -43,7 +43,7 @@ impl Operands<'_> {
         self.bound.contains(&name) || (names.contains(name) && !BUILT_IN.contains(&name))
     }
 
-    pub fn nested<T>(
+    pub fn parse_nested<T>(
         &mut self,
         parse: impl FnOnce(&mut Self) -> Result<T, String>,
     ) -> Result<T, String> {
@@ -64,14 +64,14 @@ impl Operands<'_> {
         if source.is_empty() {
             return Err("is empty; name a value, as in `{{ customer.name }}`".to_owned());
         }
-        if let Some(why) = quoted_name(source) {
+        if let Some(why) = quoted_name_error(source) {
             return Err(why.to_owned());
         }
 
         let starts_with_variable =
-            scan::name(source).is_some_and(|(name, _)| self.is_variable(name));
+            scan::split_name(source).is_some_and(|(name, _)| self.is_variable(name));
         let has_liquid_filter = scan::split(source, &["|"]).iter().skip(1).any(|call| {
-            scan::name(call).is_some_and(|(name, _)| name != "default" && name != "json")
+            scan::split_name(call).is_some_and(|(name, _)| name != "default" && name != "json")
         });
         if starts_with_variable || (has_liquid_filter && !source.contains('\\')) {
             return self.pipeline(source);
@@ -128,23 +128,24 @@ impl Operands<'_> {
     }
 
     fn call(&mut self, text: &str) -> Result<Call, String> {
-        let (name, rest) = scan::name(text).ok_or("needs a filter after `|`, as in `| upcase`")?;
+        let (name, rest) =
+            scan::split_name(text).ok_or("needs a filter after `|`, as in `| upcase`")?;
         let filter = self.filter(name)?;
         let mut call = Call { filter, arguments: Vec::new(), option: None };
         let arguments = match rest.strip_prefix(':') {
             Some(arguments) => scan::split(arguments, &[","]),
             None if rest.is_empty() => Vec::new(),
-            None => return Err(filter.misused()),
+            None => return Err(filter.usage_error()),
         };
         for argument in arguments {
-            let named =
-                scan::name(argument).and_then(|(name, rest)| Some((name, rest.strip_prefix(':')?)));
+            let named = scan::split_name(argument)
+                .and_then(|(name, rest)| Some((name, rest.strip_prefix(':')?)));
             match named {
                 None => call.arguments.push(self.operand(argument)?),
                 Some((name, value)) if filter.option() == Some(name) => {
                     call.option = Some(self.operand(value)?)
                 }
-                Some(_) => return Err(filter.misused()),
+                Some(_) => return Err(filter.usage_error()),
             }
         }
         filters::check(&call)?;
@@ -160,28 +161,28 @@ impl Operands<'_> {
         if let Some(literal) = literal(text) {
             return Ok(literal);
         }
-        if let Some((inner, "")) = scan::bracketed(text, '(', ')')
-            && let Some((from, _, to)) = scan::cut(inner, &[".."])
+        if let Some((inner, "")) = scan::split_bracketed(text, '(', ')')
+            && let Some((from, _, to)) = scan::split_at_separator(inner, &[".."])
         {
-            return self.nested(|this| {
+            return self.parse_nested(|this| {
                 Ok(Operand::Range(Box::new([this.operand(from)?, this.operand(to)?])))
             });
         }
         if let Some((root, steps)) = segments(text) {
-            return self.nested(|this| this.path(text, root, &steps));
+            return self.parse_nested(|this| this.path(text, root, &steps));
         }
 
         // `[x]` is ambiguous: Liquid would look up the variable that `x` names, while CEL would
         // build a list.
-        if scan::bracketed(text, '[', ']')
-            .is_some_and(|(inner, _)| !inner.is_empty() && scan::cut(inner, &[","]).is_none())
-        {
+        if scan::split_bracketed(text, '[', ']').is_some_and(|(inner, _)| {
+            !inner.is_empty() && scan::split_at_separator(inner, &[","]).is_none()
+        }) {
             return Err("starts a name with `[`; write `vars[…]` or `customer[…]`".to_owned());
         }
-        if scan::cut(text, &["|"]).is_some() {
+        if scan::split_at_separator(text, &["|"]).is_some() {
             return Err("cannot have a filter here; compute the value first with `{% assign name = … | … %}`".to_owned());
         }
-        if scan::cut(text, &["not"]).is_some() {
+        if scan::split_at_separator(text, &["not"]).is_some() {
             return Err("has `not`; use `{% unless … %}` or `!=`".to_owned());
         }
 
@@ -191,10 +192,10 @@ impl Operands<'_> {
             if is_typeset {
                 "has curly quotes or HTML entities; write plain `\"`, `<` and `>`".to_owned()
             } else {
-                format!("has `{}`, which {why}", short(text), why = why.message)
+                format!("has `{}`, which {why}", shorten(text), why = why.message)
             }
         })?;
-        if let Some(word) = expression.names_alone().iter().find(|name| literal(name).is_some()) {
+        if let Some(word) = expression.bare_names().iter().find(|name| literal(name).is_some()) {
             return Err(format!(
                 "has `{word}` inside an expression; test it in `{{% if value == {word} %}}`"
             ));
@@ -210,7 +211,7 @@ impl Operands<'_> {
             .map(str::to_owned)
             .collect();
         for name in &variables {
-            if self.hides_global(name, expression.names_alone().contains(name)) {
+            if self.hides_global(name, expression.bare_names().contains(name)) {
                 expression.treat_as_variable(name);
             }
         }
@@ -243,7 +244,7 @@ impl Operands<'_> {
         let globals = if self.hides_global(root, steps.is_empty()) {
             Vec::new()
         } else {
-            self.globals(root, &steps)
+            self.register_globals(root, &steps)
         };
         Ok(Operand::Path(Box::new(Path {
             source: source.to_owned(),
@@ -256,7 +257,7 @@ impl Operands<'_> {
 
     /// Registers expressions that look up a path's constant prefix in the journey's data. Returns
     /// each expression's index and the number of steps that it covers.
-    fn globals(&mut self, root: &str, steps: &[PathStep]) -> Vec<(usize, usize)> {
+    fn register_globals(&mut self, root: &str, steps: &[PathStep]) -> Vec<(usize, usize)> {
         let mut names = vec![root.to_owned()];
         names.extend(steps.iter().map_while(|step| match step {
             PathStep::Member(name) | PathStep::Index(Operand::Literal(Value::String(name))) => {
@@ -283,7 +284,7 @@ impl Operands<'_> {
 /// Whether an expression is a path that may have a value only in Liquid, such as `vars.items.size`,
 /// `vars.items[-1]`, `customer.first-name` or `nil`.
 pub fn is_liquid_path(expression: &Expression) -> bool {
-    let has_unknown_name = expression.names_alone().iter().any(|name| name != ROUND);
+    let has_unknown_name = expression.bare_names().iter().any(|name| name != ROUND);
     let is_liquid = |segment: &Segment<'_>| match segment {
         Segment::Member(name) => COMPUTED_MEMBERS.contains(name),
         Segment::Index(index) => index.parse::<i64>().is_ok_and(i64::is_negative),
@@ -297,8 +298,8 @@ pub fn is_liquid_path(expression: &Expression) -> bool {
 
 /// Why an output such as `{{ ["first name"] }}` is refused. Liquid would look up that name, and an
 /// expression would print a list.
-pub fn quoted_name(source: &str) -> Option<&'static str> {
-    let (inner, rest) = scan::bracketed(source, '[', ']')?;
+pub fn quoted_name_error(source: &str) -> Option<&'static str> {
+    let (inner, rest) = scan::split_bracketed(source, '[', ']')?;
     let is_name = matches!(literal(inner), Some(Operand::Literal(Value::String(_))));
     (is_name && rest.is_empty()).then_some(
         "starts a name with `[`; write `vars[…]` or `customer[…]`, or add `| json` to print a list",
@@ -312,15 +313,15 @@ enum Segment<'s> {
 
 /// The root and the steps of a text that is only a path.
 fn segments(text: &str) -> Option<(&str, Vec<Segment<'_>>)> {
-    let (root, mut rest) = scan::name(text)?;
+    let (root, mut rest) = scan::split_name(text)?;
     let mut steps = Vec::new();
     while !rest.is_empty() {
-        if let Some((index, after)) = scan::bracketed(rest, '[', ']') {
+        if let Some((index, after)) = scan::split_bracketed(rest, '[', ']') {
             steps.push(Segment::Index(index));
             rest = after.trim_start();
             continue;
         }
-        let (name, after) = scan::name(rest.strip_prefix('.')?.trim_start())?;
+        let (name, after) = scan::split_name(rest.strip_prefix('.')?.trim_start())?;
         // `vars.total-vars.paid` is a subtraction.
         if after.starts_with('.')
             && name

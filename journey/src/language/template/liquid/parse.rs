@@ -2,16 +2,16 @@
 
 use super::condition::Condition;
 use super::evaluate::Fragment;
-use super::lex::{self, END_OF_LINES, Token, TokenKind};
-use super::operand::Operands;
+use super::lex::{self, LIQUID_BLOCK_END, Token, TokenKind};
+use super::operand::OperandParser;
 use super::tree::{Loop, Node, Operand, Program};
-use super::{MAX_NESTING, Mistake, scan};
+use super::{MAX_NESTING, ParseError, scan};
 use crate::data::value::Value;
-use crate::language::expr::MAX_SOURCE;
+use crate::language::expr::MAX_SOURCE_BYTES;
 use crate::language::template::foreign;
 use crate::problem::nearest;
 
-const BLOCKS: [&str; 9] =
+const BLOCK_TAGS: [&str; 9] =
     ["if", "unless", "case", "for", "capture", "comment", "raw", "tablerow", "ifchanged"];
 const OTHER_TAGS: [&str; 11] = [
     "assign",
@@ -29,7 +29,7 @@ const OTHER_TAGS: [&str; 11] = [
 
 struct Parser<'s> {
     tokens: std::vec::IntoIter<Token<'s>>,
-    operands: Operands<'s>,
+    operands: OperandParser<'s>,
     depth: usize,
     loops: usize,
 }
@@ -41,9 +41,9 @@ pub(in crate::language::template) fn parse<'s>(
     source: &'s str,
     slots: &[&'s str],
     only_placeholders: bool,
-) -> Result<Program, Mistake> {
+) -> Result<Program, ParseError> {
     let tokens = lex::tokens(source, !only_placeholders)?;
-    let mut operands = Operands::default();
+    let mut operands = OperandParser::default();
     operands.bound.extend(slots);
     let mut written = Vec::new();
     for token in &tokens {
@@ -53,12 +53,12 @@ pub(in crate::language::template) fn parse<'s>(
                     return Err((token.at + at, why));
                 }
             }
-            TokenKind::Tag(END_OF_LINES | "liquid") => continue,
+            TokenKind::Tag(LIQUID_BLOCK_END | "liquid") => continue,
             TokenKind::Tag(_) | TokenKind::Output
-                if !only_placeholders && token.content.len() > MAX_SOURCE =>
+                if !only_placeholders && token.content.len() > MAX_SOURCE_BYTES =>
             {
-                return Err(token.mistake(format!(
-                    "has more than {MAX_SOURCE} bytes; use `capture` for long text"
+                return Err(token.error(format!(
+                    "has more than {MAX_SOURCE_BYTES} bytes; use `capture` for long text"
                 )));
             }
             TokenKind::Tag("assign" | "capture" | "increment" | "decrement") => {
@@ -67,15 +67,17 @@ pub(in crate::language::template) fn parse<'s>(
             _ => {}
         }
         written.push(match token.kind {
-            TokenKind::Text | TokenKind::Raw => Fragment::Text(token.written()),
-            TokenKind::Output | TokenKind::Tag(_) => Fragment::Value(token.written().into()),
+            TokenKind::Text | TokenKind::Raw => Fragment::Text(token.source_text()),
+            TokenKind::Output | TokenKind::Tag(_) => Fragment::Value(token.source_text().into()),
         });
     }
 
     let mut parser = Parser { tokens: tokens.into_iter(), operands, depth: 0, loops: 0 };
     match parser.nodes()? {
-        (_, Some(stray)) => Err(stray
-            .mistake("does not belong to an open tag; remove it, or add the tag that opens it")),
+        (_, Some(stray)) => {
+            Err(stray
+                .error("does not belong to an open tag; remove it, or add the tag that opens it"))
+        }
         (nodes, None) => Ok(Program {
             nodes,
             expressions: parser.operands.expressions,
@@ -99,8 +101,8 @@ pub(in crate::language::template) fn relay_tag(source: &str) -> Option<&str> {
 /// one.
 pub(in crate::language::template) fn resembles_tag_name(text: &str) -> bool {
     let text = text.trim_start_matches('-').trim_start();
-    let name = scan::name(text).map_or("", |(name, _)| name.trim_start_matches("end"));
-    let known = BLOCKS.into_iter().chain(OTHER_TAGS).chain(["doc"]);
+    let name = scan::split_name(text).map_or("", |(name, _)| name.trim_start_matches("end"));
+    let known = BLOCK_TAGS.into_iter().chain(OTHER_TAGS).chain(["doc"]);
     // Allow only one edit in a short name, or unrelated words would match, such as `now` and `raw`.
     let is_typo =
         |near: &str| name.len() > 3 || strsim::damerau_levenshtein(&name.to_lowercase(), near) <= 1;
@@ -112,7 +114,7 @@ pub(in crate::language::template) fn resembles_tag_name(text: &str) -> bool {
 impl<'s> Parser<'s> {
     /// Parses up to the next tag that divides or ends a block, such as `else` or `endif`. Returns
     /// the nodes and that tag.
-    fn nodes(&mut self) -> Result<(Vec<Node>, Option<Token<'s>>), Mistake> {
+    fn nodes(&mut self) -> Result<(Vec<Node>, Option<Token<'s>>), ParseError> {
         let mut nodes = Vec::new();
         while let Some(token) = self.tokens.next() {
             match token.kind {
@@ -120,19 +122,19 @@ impl<'s> Parser<'s> {
                 TokenKind::Raw => nodes.push(Node::Raw(token.content.to_owned())),
                 TokenKind::Output => {
                     let explain =
-                        |why| token.mistake(foreign::in_braces(token.content).unwrap_or(why));
+                        |why| token.error(foreign::advice_for_braces(token.content).unwrap_or(why));
                     nodes.push(Node::Output(self.operands.output(token.content).map_err(explain)?));
                 }
-                TokenKind::Tag("else" | "elsif" | "when" | END_OF_LINES) => {
+                TokenKind::Tag("else" | "elsif" | "when" | LIQUID_BLOCK_END) => {
                     return Ok((nodes, Some(token)));
                 }
                 TokenKind::Tag(name) if name.starts_with("end") => return Ok((nodes, Some(token))),
                 TokenKind::Tag("liquid") => {
-                    nodes.extend(self.section(token, "liquid", &[END_OF_LINES])?.0)
+                    nodes.extend(self.section(token, "liquid", &[LIQUID_BLOCK_END])?.0)
                 }
                 TokenKind::Tag(name) => {
                     let mut node = self.tag(token, name)?;
-                    node.drop_idle_whitespace();
+                    node.strip_blank_block_whitespace();
                     nodes.push(node);
                 }
             }
@@ -147,18 +149,17 @@ impl<'s> Parser<'s> {
         open: Token<'s>,
         name: &str,
         dividers: &[&str],
-    ) -> Result<(Vec<Node>, Option<Token<'s>>), Mistake> {
+    ) -> Result<(Vec<Node>, Option<Token<'s>>), ParseError> {
         if self.depth == MAX_NESTING {
-            return Err(open.mistake(format!(
-                "nests deeper than {MAX_NESTING} levels; use `elsif` or `case`"
-            )));
+            return Err(open
+                .error(format!("nests deeper than {MAX_NESTING} levels; use `elsif` or `case`")));
         }
 
         self.depth += 1;
         let (nodes, next) = self.nodes()?;
         self.depth -= 1;
 
-        let next = next.ok_or_else(|| open.unclosed(name))?;
+        let next = next.ok_or_else(|| open.unclosed_error(name))?;
         match next.kind {
             TokenKind::Tag(found) if dividers.contains(&found) => {
                 if found == "else" {
@@ -166,17 +167,17 @@ impl<'s> Parser<'s> {
                 }
                 Ok((nodes, Some(next)))
             }
-            TokenKind::Tag(END_OF_LINES) => Err(open.unclosed(name)),
+            TokenKind::Tag(LIQUID_BLOCK_END) => Err(open.unclosed_error(name)),
             _ if name == "liquid" => {
-                Err(next.mistake("must be in the same `{% liquid %}` as the tag that opens it"))
+                Err(next.error("must be in the same `{% liquid %}` as the tag that opens it"))
             }
             TokenKind::Tag(found) if found.strip_prefix("end") == Some(name) => Ok((nodes, None)),
-            _ => Err(next.mistake(format!("is out of place; expected `{{% end{name} %}}`"))),
+            _ => Err(next.error(format!("is out of place; expected `{{% end{name} %}}`"))),
         }
     }
 
-    fn tag(&mut self, token: Token<'s>, name: &str) -> Result<Node, Mistake> {
-        let refuse = |why: String| token.mistake(why);
+    fn tag(&mut self, token: Token<'s>, name: &str) -> Result<Node, ParseError> {
+        let refuse = |why: String| token.error(why);
         let named = || {
             variable(token.content)
                 .ok_or_else(|| refuse(format!("needs a name, as in `{{% {name} total %}}`")))
@@ -185,15 +186,15 @@ impl<'s> Parser<'s> {
         Ok(match name {
             "if" | "unless" => self.conditional(token, name)?,
             "case" => self.case(token)?,
-            "for" => Node::For(self.each(token, name)?),
-            "tablerow" => Node::TableRow(self.each(token, name)?),
+            "for" => Node::For(self.parse_loop(token, name)?),
+            "tablerow" => Node::TableRow(self.parse_loop(token, name)?),
             "assign" => {
                 let (name, value) = token
                     .content
                     .split_once('=')
                     .and_then(|(name, value)| Some((variable(name)?, value)))
                     .ok_or_else(|| {
-                        token.mistake("needs a name and a value, as in `{% assign total = 0 %}`")
+                        token.error("needs a name and a value, as in `{% assign total = 0 %}`")
                     })?;
                 let value = self.operands.pipeline(value.trim()).map_err(refuse)?;
                 self.operands.assigned.insert(name);
@@ -210,7 +211,7 @@ impl<'s> Parser<'s> {
             }
             "echo" => Node::Output(self.operands.pipeline(token.content).map_err(refuse)?),
             "break" | "continue" if self.loops == 0 => {
-                return Err(token.mistake("is outside a loop; use `{% if … %}` to leave text out"));
+                return Err(token.error("is outside a loop; use `{% if … %}` to leave text out"));
             }
             "break" => token.expect_no_arguments().map(|()| Node::Break)?,
             "continue" => token.expect_no_arguments().map(|()| Node::Continue)?,
@@ -222,17 +223,17 @@ impl<'s> Parser<'s> {
                 Node::IfChanged(self.section(token, name, &[])?.0)
             }
             _ => {
-                return Err(refuse(format!("is not a supported tag; {}", alternative(name))));
+                return Err(refuse(format!("is not a supported tag; {}", suggest_tag(name))));
             }
         })
     }
 
-    fn conditional(&mut self, open: Token<'s>, name: &str) -> Result<Node, Mistake> {
+    fn conditional(&mut self, open: Token<'s>, name: &str) -> Result<Node, ParseError> {
         let mut branches = Vec::new();
         let mut next = Some(open);
         while let Some(token) = next {
             let mut read =
-                || self.operands.condition(token.content).map_err(|why| token.mistake(why));
+                || self.operands.condition(token.content).map_err(|why| token.error(why));
             let condition = match token.kind {
                 TokenKind::Tag("else") => None,
                 TokenKind::Tag("unless") => Some(Condition::Not(Box::new(read()?))),
@@ -246,22 +247,22 @@ impl<'s> Parser<'s> {
         Ok(Node::If(branches))
     }
 
-    fn case(&mut self, open: Token<'s>) -> Result<Node, Mistake> {
-        let subject = self.operands.operand(open.content).map_err(|why| open.mistake(why))?;
+    fn case(&mut self, open: Token<'s>) -> Result<Node, ParseError> {
+        let subject = self.operands.operand(open.content).map_err(|why| open.error(why))?;
         let (before, mut next) = self.section(open, "case", &["when", "else"])?;
         if !before.iter().all(|node| matches!(node, Node::Text(_)) && node.is_blank()) {
             return Err(
-                open.mistake("has content before its first `{% when %}`; move it above the `case`")
+                open.error("has content before its first `{% when %}`; move it above the `case`")
             );
         }
         let mut branches = Vec::new();
         while let Some(token) = next {
             let values = match token.kind {
                 TokenKind::Tag("else") => Vec::new(),
-                _ if scan::cut(token.content, &["and", "&&", "||"]).is_some() => {
-                    return Err(token.mistake("must separate its values with commas or `or`"));
+                _ if scan::split_at_separator(token.content, &["and", "&&", "||"]).is_some() => {
+                    return Err(token.error("must separate its values with commas or `or`"));
                 }
-                _ => self.list(token.content, &[",", "or"]).map_err(|why| token.mistake(why))?,
+                _ => self.list(token.content, &[",", "or"]).map_err(|why| token.error(why))?,
             };
             let (body, divider) = self.section(open, "case", &["when", "else"])?;
             branches.push((values, body));
@@ -275,7 +276,7 @@ impl<'s> Parser<'s> {
     }
 
     fn cycle(&mut self, token: Token<'s>) -> Result<Node, String> {
-        if let Some((group, _, values)) = scan::cut(token.content, &[":"]) {
+        if let Some((group, _, values)) = scan::split_at_separator(token.content, &[":"]) {
             return Ok(Node::Cycle {
                 group: self.operands.operand(group)?,
                 values: self.list(values, &[","])?,
@@ -290,16 +291,16 @@ impl<'s> Parser<'s> {
         Ok(Node::Cycle { group: Operand::Literal(Value::List(key.collect())), values })
     }
 
-    fn each(&mut self, open: Token<'s>, name: &str) -> Result<Box<Loop>, Mistake> {
+    fn parse_loop(&mut self, open: Token<'s>, name: &str) -> Result<Box<Loop>, ParseError> {
         let is_table = name == "tablerow";
-        let (item, _, rest) = scan::cut(open.content, &["in"])
-            .filter(|(item, ..)| scan::name(item) == Some((item, "")))
+        let (item, _, rest) = scan::split_at_separator(open.content, &["in"])
+            .filter(|(item, ..)| scan::split_name(item) == Some((item, "")))
             .ok_or_else(|| {
-                open.mistake(format!(
+                open.error(format!(
                     "needs a name and a list, as in `{{% {name} item in vars.items %}}`"
                 ))
             })?;
-        let mut each = self.loop_options(item, rest, is_table).map_err(|why| open.mistake(why))?;
+        let mut each = self.loop_options(item, rest, is_table).map_err(|why| open.error(why))?;
         let outer = self.operands.bound.len();
         self.operands.bound.extend([item, if is_table { "tablerowloop" } else { "forloop" }]);
         self.loops += 1;
@@ -316,14 +317,15 @@ impl<'s> Parser<'s> {
     fn loop_options(&mut self, item: &str, text: &str, is_table: bool) -> Result<Loop, String> {
         let is_gap = |c: char| c == ',' || c.is_whitespace();
         let option_at = |at: usize| {
-            let (name, rest) = text[..at].ends_with(is_gap).then(|| scan::name(&text[at..]))??;
+            let (name, rest) =
+                text[..at].ends_with(is_gap).then(|| scan::split_name(&text[at..]))??;
             (name == "reversed" || rest.starts_with(':')).then_some((at, name))
         };
-        if scan::cut(text, &["|"]).is_some() {
+        if scan::split_at_separator(text, &["|"]).is_some() {
             return Err("cannot have a filter here; compute the list first with `{% assign name = … | … %}`".to_owned());
         }
 
-        let options: Vec<_> = scan::outermost(text).filter_map(option_at).collect();
+        let options: Vec<_> = scan::top_level_offsets(text).filter_map(option_at).collect();
         let start = |n: usize| options.get(n).map_or(text.len(), |(at, _)| *at);
         let collection = text[..start(0)].trim_end_matches(is_gap);
         let mut each = Loop {
@@ -383,7 +385,7 @@ fn unsupported_logic(tag: &str) -> Option<&'static str> {
     })
 }
 
-fn alternative(tag: &str) -> String {
+fn suggest_tag(tag: &str) -> String {
     if let Some(advice) = unsupported_logic(tag) {
         return advice.to_owned();
     }
@@ -391,7 +393,7 @@ fn alternative(tag: &str) -> String {
         "raw" | "doc" => "move it out of `{% liquid %}`",
         _ if tag.contains("unsubscribe") => "link to `unsubscribe:`",
         _ if tag.contains("preferences") => "link to `preferences:`",
-        _ => match nearest(tag, BLOCKS.into_iter().chain(OTHER_TAGS)) {
+        _ => match nearest(tag, BLOCK_TAGS.into_iter().chain(OTHER_TAGS)) {
             Some(near) => return format!("did you mean `{near}`?"),
             None => {
                 "use `if`, `unless`, `case`, `for`, `assign` or `capture`, or `{% raw %}` to send it unchanged"
@@ -402,6 +404,7 @@ fn alternative(tag: &str) -> String {
 }
 
 pub fn starts_with_tag_name(text: &str) -> bool {
-    let name = scan::name(text.trim_start_matches('-').trim_start()).map_or("", |(name, _)| name);
-    BLOCKS.contains(&name.trim_start_matches("end")) || OTHER_TAGS.contains(&name)
+    let name =
+        scan::split_name(text.trim_start_matches('-').trim_start()).map_or("", |(name, _)| name);
+    BLOCK_TAGS.contains(&name.trim_start_matches("end")) || OTHER_TAGS.contains(&name)
 }

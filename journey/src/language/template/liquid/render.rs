@@ -1,17 +1,17 @@
 //! Renders a parsed Liquid template within its step and memory limits.
 
-use super::evaluate::{Datum, Fragment, Origin};
+use super::evaluate::{Fragment, Origin, TrackedValue};
 use super::tree::{Node, Operand, Pipeline, Program};
 use super::{BYTES_PER_STEP, MAX_STEPS};
 use crate::data::value::Value;
-use crate::language::expr::{Base, Miss, Scope};
+use crate::language::expr::{EvalFailure, EvalSettings, Scope};
 use crate::language::template::placeholder::is_bare_name;
 use crate::language::template::printed::mark_components;
-use crate::language::template::{Budget, Reading, url};
+use crate::language::template::{Budget, EvaluatedOutput, url};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-pub(in crate::language::template) struct Rendered<'p> {
+pub(in crate::language::template) struct RenderOutput<'p> {
     pub fragments: Vec<Fragment>,
     /// The names of the missing values that prevent the message from being sent.
     pub missing: Vec<String>,
@@ -19,7 +19,7 @@ pub(in crate::language::template) struct Rendered<'p> {
     pub empty: BTreeSet<&'p str>,
     /// A warning about the first ambiguous date that `date` left unchanged.
     pub date_warning: Option<String>,
-    pub readings: Vec<Reading<'p>>,
+    pub readings: Vec<EvaluatedOutput<'p>>,
     /// The filter or expression that turned a printed URL into a plain string, so that its values
     /// cannot be percent-encoded.
     pub flattened_by: Option<Rc<str>>,
@@ -35,13 +35,13 @@ pub(super) enum Flow {
 #[derive(Default)]
 pub(super) struct Variables<'a> {
     /// The variables of the running loops, innermost last.
-    pub bound: Vec<(&'a str, Datum)>,
-    assigned: BTreeMap<&'a str, Datum>,
-    counters: BTreeMap<&'a str, Datum>,
+    pub bound: Vec<(&'a str, TrackedValue)>,
+    assigned: BTreeMap<&'a str, TrackedValue>,
+    counters: BTreeMap<&'a str, TrackedValue>,
 }
 
 impl Variables<'_> {
-    pub fn get(&self, name: &str) -> Option<&Datum> {
+    pub fn get(&self, name: &str) -> Option<&TrackedValue> {
         let bound = self.bound.iter().rfind(|(bound, _)| *bound == name);
         bound
             .map(|(_, datum)| datum)
@@ -60,7 +60,7 @@ struct Output {
 
 pub(super) struct Renderer<'a> {
     pub program: &'a Program,
-    pub base: &'a Base,
+    pub base: &'a EvalSettings,
     pub scope: &'a Scope<'a>,
     pub variables: Variables<'a>,
     /// The remaining budget of evaluation steps.
@@ -79,7 +79,7 @@ pub(super) struct Renderer<'a> {
     last_changed: Option<Value>,
     output: Output,
     empty: BTreeSet<&'a str>,
-    readings: Vec<Reading<'a>>,
+    readings: Vec<EvaluatedOutput<'a>>,
 }
 
 impl Program {
@@ -87,11 +87,11 @@ impl Program {
     /// markup, without escaping.
     pub fn render<'a>(
         &'a self,
-        base: &'a Base,
+        base: &'a EvalSettings,
         scope: &'a Scope<'a>,
         slots: &[(&'a str, &str)],
         budget: &Budget,
-    ) -> Result<Rendered<'a>, String> {
+    ) -> Result<RenderOutput<'a>, String> {
         let mut renderer = Renderer {
             program: self,
             base,
@@ -111,14 +111,14 @@ impl Program {
             readings: Vec::new(),
         };
         for &(name, text) in slots {
-            let mut slot = Datum::from(Value::String(text.to_owned()));
+            let mut slot = TrackedValue::from(Value::String(text.to_owned()));
             slot.fragments = Some(vec![Fragment::Text(text.to_owned())]);
             renderer.variables.assigned.insert(name, slot);
         }
 
         renderer.nodes(&self.nodes)?;
         renderer.blocking.add(&renderer.output.origin);
-        Ok(Rendered {
+        Ok(RenderOutput {
             fragments: renderer.output.fragments,
             missing: renderer.blocking.missing.iter().map(ToString::to_string).collect(),
             empty: renderer.empty,
@@ -177,7 +177,7 @@ impl<'a> Renderer<'a> {
             Node::Break => return Ok(Flow::Break),
             Node::Continue => return Ok(Flow::Continue),
             Node::Cycle { group, values } => self.cycle(group, values)?,
-            Node::Count(name, step) => self.count(name, *step)?,
+            Node::Count(name, step) => self.step_counter(name, *step)?,
             Node::IfChanged(body) => {
                 let (datum, flow) = self.capture(body)?;
                 if self.last_changed.as_ref() != Some(&datum.value) {
@@ -200,8 +200,8 @@ impl<'a> Renderer<'a> {
         Ok(())
     }
 
-    fn print(&mut self, datum: &Datum) -> Result<(), String> {
-        let printed = datum.printed();
+    fn print(&mut self, datum: &TrackedValue) -> Result<(), String> {
+        let printed = datum.to_fragments();
         let size = |part: &Fragment| part.text().len() + part.overhead();
         self.budget.spend(printed.iter().map(size).sum())?;
         self.output.origin.add(&datum.origin);
@@ -242,14 +242,14 @@ impl<'a> Renderer<'a> {
         self.print(&datum)?;
 
         let read = datum.origin.read.iter().chain(&self.signal_tests);
-        self.readings.push(Reading {
+        self.readings.push(EvaluatedOutput {
             expressions: read.map(|index| &self.program.expressions[*index]).collect(),
-            value: if is_missing { Err(Miss::Unknown(Vec::new())) } else { Ok(datum.value) },
+            value: if is_missing { Err(EvalFailure::Unknown(Vec::new())) } else { Ok(datum.value) },
         });
         Ok(())
     }
 
-    fn assign(&mut self, name: &'a str, mut datum: Datum) {
+    fn assign(&mut self, name: &'a str, mut datum: TrackedValue) {
         // In `{% assign total = total | plus: 1 %}`, an unset `total` does not count as a missing
         // value.
         if datum.value != Value::Null {
@@ -258,14 +258,14 @@ impl<'a> Renderer<'a> {
         self.variables.assigned.insert(name, datum);
     }
 
-    fn capture(&mut self, body: &'a [Node]) -> Result<(Datum, Flow), String> {
+    fn capture(&mut self, body: &'a [Node]) -> Result<(TrackedValue, Flow), String> {
         let outer = std::mem::take(&mut self.output);
         self.output.is_captured = true;
         let flow = self.nodes(body)?;
         let Output { mut fragments, origin, .. } = std::mem::replace(&mut self.output, outer);
         mark_components(&mut fragments);
         let value = Value::String(fragments.iter().map(Fragment::text).collect());
-        Ok((Datum::new(value, origin, Some(fragments)), flow))
+        Ok((TrackedValue::new(value, origin, Some(fragments)), flow))
     }
 
     /// Runs a `case` tag. As in Liquid, a branch runs once for every value that matches.
@@ -308,7 +308,7 @@ impl<'a> Renderer<'a> {
 
     /// Runs `increment`, which prints the counter's old value, or `decrement`, which prints its new
     /// value.
-    fn count(&mut self, name: &'a str, step: i64) -> Result<(), String> {
+    fn step_counter(&mut self, name: &'a str, step: i64) -> Result<(), String> {
         let before = match self.variables.counters.get(name).map(|counter| &counter.value) {
             Some(Value::Int(count)) => *count,
             _ => 0,

@@ -3,7 +3,7 @@
 /// The offsets of the characters outside strings and brackets, including the outermost brackets
 /// themselves. Backslash escapes apply only to strings inside brackets, because those belong to CEL
 /// expressions; Liquid's own strings have no escapes.
-pub(super) fn outermost(text: &str) -> impl Iterator<Item = usize> {
+pub(super) fn top_level_offsets(text: &str) -> impl Iterator<Item = usize> {
     let mut depth = 0_usize;
     let mut quote = None;
     let mut escaped = false;
@@ -27,11 +27,11 @@ pub(super) fn outermost(text: &str) -> impl Iterator<Item = usize> {
 
 /// Splits at the first separator, and returns `(before, separator, after)` with both sides trimmed.
 /// A separator such as `or` matches only a whole word, and `|` does not match within `||`.
-pub(super) fn cut<'t>(
+pub(super) fn split_at_separator<'t>(
     text: &'t str,
     separators: &[&'static str],
 ) -> Option<(&'t str, &'static str, &'t str)> {
-    outermost(text).find_map(|at| {
+    top_level_offsets(text).find_map(|at| {
         let (before, rest) = text.split_at(at);
         separators.iter().find_map(|&separator| {
             let after = rest.strip_prefix(separator)?;
@@ -47,7 +47,7 @@ pub(super) fn cut<'t>(
 
 pub(super) fn split<'t>(mut text: &'t str, separators: &[&'static str]) -> Vec<&'t str> {
     let mut parts = Vec::new();
-    while let Some((part, _, rest)) = cut(text, separators) {
+    while let Some((part, _, rest)) = split_at_separator(text, separators) {
         parts.push(part);
         text = rest;
     }
@@ -56,9 +56,9 @@ pub(super) fn split<'t>(mut text: &'t str, separators: &[&'static str]) -> Vec<&
 }
 
 /// The content of the brackets that a text starts with, and what follows them.
-pub(super) fn bracketed(text: &str, open: char, close: char) -> Option<(&str, &str)> {
+pub(super) fn split_bracketed(text: &str, open: char, close: char) -> Option<(&str, &str)> {
     let inner = text.strip_prefix(open)?;
-    let (inner, rest) = inner.split_at(outermost(text).nth(1)? - 1);
+    let (inner, rest) = inner.split_at(top_level_offsets(text).nth(1)? - 1);
     Some((inner.trim(), rest.strip_prefix(close)?))
 }
 
@@ -67,7 +67,7 @@ pub(super) fn is_name_part(c: char) -> bool {
 }
 
 /// The name that a text starts with, and what follows it.
-pub(super) fn name(text: &str) -> Option<(&str, &str)> {
+pub(super) fn split_name(text: &str) -> Option<(&str, &str)> {
     let after_first = text.strip_prefix(|c: char| c.is_ascii_alphabetic() || c == '_')?;
     let after_name = after_first.trim_start_matches(is_name_part);
     let rest = after_name.strip_prefix('?').unwrap_or(after_name);

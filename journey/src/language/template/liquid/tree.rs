@@ -135,7 +135,7 @@ impl Node {
     }
 
     /// Liquid drops the whitespace in a block that has nothing else to print.
-    pub fn drop_idle_whitespace(&mut self) {
+    pub fn strip_blank_block_whitespace(&mut self) {
         if !self.is_blank() {
             return;
         }

@@ -8,7 +8,7 @@ use std::cmp::Ordering;
 /// The assumed minimum allocation of a map: one B-tree node, however few entries it holds.
 const MAP_BYTES: usize = 512;
 /// Numbers print without an exponent, so an extreme one has this many digits.
-const LONGEST_NUMBER: usize = 320;
+const MAX_NUMBER_DIGITS: usize = 320;
 
 /// Liquid's whitespace, which excludes no-break spaces.
 pub(super) fn is_space(c: char) -> bool {
@@ -84,7 +84,7 @@ pub(super) fn weight(value: &Value) -> usize {
 /// The bytes that a value takes in memory or in print, beyond those that its [`weight`] counts.
 pub(super) fn overhead(value: &Value) -> usize {
     match value {
-        Value::Double(n) if *n != 0.0 && !(1e-20..1e20).contains(&n.abs()) => LONGEST_NUMBER,
+        Value::Double(n) if *n != 0.0 && !(1e-20..1e20).contains(&n.abs()) => MAX_NUMBER_DIGITS,
         Value::List(list) => list.iter().map(overhead).sum(),
         Value::Map(map) => {
             let unused = MAP_BYTES.saturating_sub(2 * BYTES_PER_STEP * map.len());

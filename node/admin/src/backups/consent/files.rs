@@ -6,8 +6,8 @@ use crate::backups::BackupError;
 use crate::backups::archive::Archive;
 use jiff::{SignedDuration, Timestamp};
 
-pub(crate) const CONSENT: &str = "consent";
-pub(crate) const STOPS: &str = "stops";
+pub(crate) const CONSENT_FOLDER: &str = "consent";
+pub(crate) const STOPS_FOLDER: &str = "stops";
 /// How far the storage's clock may be behind the cluster's.
 const CLOCK_MARGIN: SignedDuration = SignedDuration::from_hours(24);
 
@@ -32,7 +32,7 @@ pub(super) fn new_name(origin: &str, cluster: &str, node: u64) -> String {
     // Simulations write no files.
     #[allow(clippy::disallowed_methods)]
     let unique: u64 = rand::random();
-    format!("{CONSENT}/{origin}.{cluster}.{node}.{unique:016x}")
+    format!("{CONSENT_FOLDER}/{origin}.{cluster}.{node}.{unique:016x}")
 }
 
 /// The files of all clusters, oldest first.
@@ -61,8 +61,8 @@ pub(crate) async fn prune(archive: &Archive, cluster: &str) -> Result<(), Backup
     let Some(oldest) = archive.oldest_of(cluster).await? else {
         return Ok(());
     };
-    let consent = list(archive, CONSENT).await?;
-    let stops = list(archive, STOPS).await?;
+    let consent = list(archive, CONSENT_FOLDER).await?;
+    let stops = list(archive, STOPS_FOLDER).await?;
     for file in consent.into_iter().chain(stops) {
         if file.cluster == cluster && file.precedes(oldest.at) {
             archive.delete(&file.name).await?;

@@ -5,14 +5,14 @@ use crate::backups::archive::Archive;
 use crate::backups::manifest::Manifest;
 use crate::backups::{BackupError, READS_AT_ONCE};
 use futures::StreamExt;
-use sojourn_engine::backup::consent::Logs;
-use sojourn_node_runtime::health::listed;
+use sojourn_engine::backup::consent::ConsentLogs;
+use sojourn_node_runtime::health::format_numbered_list;
 use sojourn_proto::stored::{ConsentFile, ConsentSpan};
 use std::collections::BTreeMap;
 
 /// What a location has for one backup.
-pub struct Found {
-    pub logs: Logs,
+pub struct RecoveredConsent {
+    pub logs: ConsentLogs,
     /// The backup and the log together have every change up to this time.
     pub until: i64,
     /// What is missing or damaged.
@@ -20,8 +20,8 @@ pub struct Found {
 }
 
 /// Reads the log that a restore of this backup would apply.
-pub async fn check(archive: &Archive, backup: &Manifest) -> Result<Found, BackupError> {
-    let own = files::list(archive, files::CONSENT)
+pub async fn check(archive: &Archive, backup: &Manifest) -> Result<RecoveredConsent, BackupError> {
+    let own = files::list(archive, files::CONSENT_FOLDER)
         .await?
         .into_iter()
         .find(|file| file.cluster == backup.cluster);
@@ -33,8 +33,8 @@ pub async fn read(
     archive: &Archive,
     backup: &Manifest,
     origin: &str,
-) -> Result<Found, BackupError> {
-    let mut wanted = files::list(archive, files::CONSENT).await?;
+) -> Result<RecoveredConsent, BackupError> {
+    let mut wanted = files::list(archive, files::CONSENT_FOLDER).await?;
     wanted.retain(|file| file.origin == origin && !file.precedes(backup.at));
     let mut reads = futures::stream::iter(&wanted)
         .map(async |file| (file, archive.read_message::<ConsentFile>(&file.name).await))
@@ -56,7 +56,8 @@ pub async fn read(
     let mut incomplete = Vec::new();
     for (group, position) in positions_of(backup) {
         let spans = own[own.partition_point(|span| span.shard < group)..].iter();
-        let (current_at, is_whole) = follow(spans.take_while(|s| s.shard == group), position);
+        let (current_at, is_whole) =
+            check_continuity(spans.take_while(|s| s.shard == group), position);
         until = until.min(current_at.max(backup_at));
         incomplete.extend((!is_whole).then_some(group));
     }
@@ -75,19 +76,22 @@ pub async fn read(
         }
         let shards: Vec<u32> = incomplete.into_iter().flatten().collect();
         if !shards.is_empty() {
-            let shards = listed("shard", &shards);
+            let shards = format_numbered_list("shard", &shards);
             gaps.push(format!("the consent log is incomplete for {shards}"));
         }
     }
 
     let related = by_cluster.into_values().collect();
-    let logs = Logs { backup_at, own, related };
-    Ok(Found { logs, until, gaps })
+    let logs = ConsentLogs { backup_at, own, related };
+    Ok(RecoveredConsent { logs, until, gaps })
 }
 
 /// Follows a group's spans, ordered by their starts, from a backup's position. Returns the time up
 /// to which they continue it, and whether there are any and they have no gap.
-fn follow<'a>(spans: impl Iterator<Item = &'a ConsentSpan>, mut reached: u64) -> (i64, bool) {
+fn check_continuity<'a>(
+    spans: impl Iterator<Item = &'a ConsentSpan>,
+    mut reached: u64,
+) -> (i64, bool) {
     let mut until = 0;
     let mut is_whole = false;
     for span in spans {
@@ -113,8 +117,8 @@ mod tests {
             current_at: up_to.cast_signed() * 100,
             ..Default::default()
         });
-        assert_eq!(follow(spans.iter(), 9), (800, false));
-        assert_eq!(follow(spans.iter(), 10), (1_200, true));
-        assert_eq!(follow([].iter(), 10), (0, false));
+        assert_eq!(check_continuity(spans.iter(), 9), (800, false));
+        assert_eq!(check_continuity(spans.iter(), 10), (1_200, true));
+        assert_eq!(check_continuity([].iter(), 10), (0, false));
     }
 }

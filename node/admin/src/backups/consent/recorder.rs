@@ -18,16 +18,16 @@ use tokio::sync::OwnedMutexGuard;
 use tokio::time::{Instant, MissedTickBehavior};
 
 /// How often a node looks for changes.
-const TICK: Duration = Duration::from_millis(500);
-/// The delay after a first failure. It doubles up to [`LONGEST_RETRY`] for a location that is not
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The delay after a first failure. It doubles up to [`MAX_RETRY_DELAY`] for a location that is not
 /// expected to work.
-const RETRY: Duration = Duration::from_secs(1);
-const LONGEST_RETRY: Duration = Duration::from_secs(60);
+const FIRST_RETRY_DELAY: Duration = Duration::from_secs(1);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 /// A write that takes longer than this is reported.
-const SLOW_WRITE: Duration = Duration::from_secs(20);
+const SLOW_WRITE_THRESHOLD: Duration = Duration::from_secs(20);
 /// After this long out of reach, a location of `backup now` is assumed to have been removed on
 /// purpose.
-const MISSED_FOR: Duration = Duration::from_secs(24 * 3_600);
+const ASSUME_REMOVED_AFTER: Duration = Duration::from_secs(24 * 3_600);
 
 pub(crate) struct Recorder {
     node: Arc<ClusterContext>,
@@ -60,11 +60,11 @@ impl Progress {
     /// Whether failures are a problem. `backup now` may have written to a machine that no node can
     /// reach.
     fn is_expected(&self) -> bool {
-        self.is_required || self.reached_at.is_some_and(|at| at.elapsed() < MISSED_FOR)
+        self.is_required || self.reached_at.is_some_and(|at| at.elapsed() < ASSUME_REMOVED_AFTER)
     }
 
     fn is_due(&self) -> bool {
-        let delay = if self.is_expected() { RETRY } else { self.retry_after };
+        let delay = if self.is_expected() { FIRST_RETRY_DELAY } else { self.retry_after };
         self.failure.as_ref().is_none_or(|(_, at)| at.elapsed() >= delay)
     }
 
@@ -113,7 +113,7 @@ impl Recorder {
     /// Writes to all locations, each at its own pace, until the node stops.
     pub(crate) async fn run(self: Arc<Self>) {
         let mut writes = FuturesUnordered::new();
-        let mut ticks = tokio::time::interval(TICK);
+        let mut ticks = tokio::time::interval(POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
@@ -181,17 +181,20 @@ impl Recorder {
                     tracing::warn!(place, %error, "opt-outs cannot be written to a backup location");
                 }
                 progress.failure = Some((error.to_string(), Instant::now()));
-                progress.retry_after = (progress.retry_after * 2).clamp(RETRY, LONGEST_RETRY);
+                progress.retry_after =
+                    (progress.retry_after * 2).clamp(FIRST_RETRY_DELAY, MAX_RETRY_DELAY);
             }
         }
     }
 
     fn problem(&self, target: &Target) -> Option<String> {
         let progress = target.progress.lock();
-        let is_slow = progress.writing_since.is_some_and(|at| at.elapsed() > SLOW_WRITE);
+        let is_slow = progress.writing_since.is_some_and(|at| at.elapsed() > SLOW_WRITE_THRESHOLD);
         let why = match &progress.failure {
             Some((error, _)) => error.clone(),
-            None if is_slow => format!("a write has taken more than {} s", SLOW_WRITE.as_secs()),
+            None if is_slow => {
+                format!("a write has taken more than {} s", SLOW_WRITE_THRESHOLD.as_secs())
+            }
             None => return None,
         };
         let matters =
@@ -206,7 +209,7 @@ impl Recorder {
 
     /// The number of locations that lack a change which this node has applied, apart from those out
     /// of its reach.
-    pub(crate) fn behind(&self) -> u64 {
+    pub(crate) fn lagging_locations(&self) -> u64 {
         let stops = super::stops::position(&self.node.catalog.state());
         let is_behind = |target: &&Arc<Target>| {
             let progress = target.progress.lock();

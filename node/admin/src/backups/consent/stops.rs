@@ -1,7 +1,7 @@
 //! Writes and reads the snapshots of a catalog's [`stops`]. Each node replaces its own file, and a
 //! restore uses the newest.
 
-use super::files::{self, STOPS};
+use super::files::{self, STOPS_FOLDER};
 use crate::backups::BackupError;
 use crate::backups::archive::Archive;
 use crate::backups::manifest::Manifest;
@@ -20,7 +20,7 @@ pub(super) fn position(state: &CatalogState) -> u64 {
 
 /// What this node last wrote to one location.
 #[derive(Default)]
-pub(super) struct Written {
+pub(super) struct StopsWriter {
     /// The catalog's log index at which the stops were last compared.
     index: u64,
     stops: Option<Stops>,
@@ -29,7 +29,7 @@ pub(super) struct Written {
     may_be_ahead: bool,
 }
 
-impl Written {
+impl StopsWriter {
     /// Replaces this node's file if the stops have changed. The catalog has applied its log up to
     /// `applied`.
     pub(super) async fn update(
@@ -55,11 +55,11 @@ impl Written {
             }
             // A write that fails may still have replaced the file.
             self.stops = None;
-            let name = format!("{STOPS}/{origin}.{}.{}.0", node.cluster, node.me);
+            let name = format!("{STOPS_FOLDER}/{origin}.{}.{}.0", node.cluster, node.me);
             let file = Stops { index, ..stops.clone() };
             archive.write_message(&name, &file).await?;
         }
-        *self = Written { index, stops: Some(stops), may_be_ahead: has_changed };
+        *self = StopsWriter { index, stops: Some(stops), may_be_ahead: has_changed };
         Ok(())
     }
 }
@@ -73,7 +73,7 @@ pub(crate) async fn read(
 ) -> Result<Option<Stops>, BackupError> {
     let mut found = Vec::new();
     let mut doubts = BTreeSet::new();
-    for file in files::list(archive, STOPS).await? {
+    for file in files::list(archive, STOPS_FOLDER).await? {
         if file.cluster == backup.cluster && !file.precedes(backup.at) {
             match archive.read_message::<Stops>(&file.name).await? {
                 Some(stops) => found.push(stops),

@@ -17,7 +17,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// A file is full once it has this many bytes of changes.
-const FILE_BYTES: usize = 32 << 10;
+const MAX_FILE_BYTES: usize = 32 << 10;
 /// How often the file is written when nothing changes, to show that the log is up to date.
 const HEARTBEAT: Duration = Duration::from_secs(30);
 
@@ -37,7 +37,7 @@ pub(super) struct Writer {
     /// The content of the current file. The last span of each group says how far this writer has
     /// read.
     file: ConsentFile,
-    stops: stops::Written,
+    stops: stops::StopsWriter,
     change_bytes: usize,
     has_unsaved_changes: bool,
     saved_at: Instant,
@@ -93,7 +93,7 @@ impl Writer {
             name: files::new_name(&origin, &node.cluster, node.me),
             origin,
             file: ConsentFile::default(),
-            stops: stops::Written::default(),
+            stops: stops::StopsWriter::default(),
             change_bytes: 0,
             has_unsaved_changes: false,
             saved_at: Instant::now(),
@@ -110,7 +110,7 @@ impl Writer {
     /// How far the location has each group, according to the newest file of each node.
     async fn stored_positions(&self, cluster: &str) -> Result<Positions, BackupError> {
         let mut newest = BTreeMap::new();
-        for file in files::list(&self.archive, files::CONSENT).await? {
+        for file in files::list(&self.archive, files::CONSENT_FOLDER).await? {
             if file.cluster == cluster {
                 newest.insert(file.node, file.name);
             }
@@ -142,7 +142,7 @@ impl Writer {
             self.archive.adopt_key(self.is_scheduled).await?;
             self.key_as_of = last_backup;
             self.has_unsaved_changes = true;
-            self.stops = stops::Written::default();
+            self.stops = stops::StopsWriter::default();
         }
         if self.has_unsaved_changes {
             self.save(node).await?;
@@ -172,7 +172,7 @@ impl Writer {
                 // One unreadable shard must not hold up the others.
                 Err(error) => outcome = Err(error),
             }
-            if self.change_bytes >= FILE_BYTES {
+            if self.change_bytes >= MAX_FILE_BYTES {
                 self.save(node).await?;
             }
         }
@@ -217,7 +217,7 @@ impl Writer {
         self.anchor.clone_from(&self.name);
         self.has_unsaved_changes = false;
         self.saved_at = Instant::now();
-        if self.change_bytes >= FILE_BYTES {
+        if self.change_bytes >= MAX_FILE_BYTES {
             let empty = |(shard, position)| ConsentSpan {
                 shard,
                 after: position,

@@ -6,8 +6,8 @@
 use sojourn_cluster::NodeId;
 use sojourn_engine::catalog::ClusterState;
 use sojourn_engine::catalog::cluster::state_of;
-use sojourn_node_runtime::health::listed;
-use sojourn_node_runtime::membership::changes::catalog_voters;
+use sojourn_node_runtime::health::format_numbered_list;
+use sojourn_node_runtime::membership::changes::catalog_voter_count;
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeSet;
 
@@ -78,9 +78,9 @@ pub(super) fn find(cluster: &ClusterState, coverage: &Coverage) -> Gaps {
         }
     }
 
-    let survivors = listed("node", &Vec::from_iter(&coverage.survivors));
+    let survivors = format_numbered_list("node", &Vec::from_iter(&coverage.survivors));
     if !missing.is_empty() {
-        let shards = listed("shard", &missing);
+        let shards = format_numbered_list("shard", &missing);
         gaps.lacks.push(format!(
             "all customers of {shards} of {}, for which {survivors} had no replica",
             coverage.shards.len()
@@ -93,12 +93,12 @@ pub(super) fn find(cluster: &ClusterState, coverage: &Coverage) -> Gaps {
     if !outdated.is_empty() {
         gaps.lacks.push(format!(
             "the later changes in {}, of which only a former replica survived",
-            listed("shard", &outdated)
+            format_numbered_list("shard", &outdated)
         ));
     }
 
     if coverage.survivors.len() == 1 {
-        if cluster.present().count() > 1 {
+        if cluster.members().count() > 1 {
             gaps.lacks.push(format!(
                 "anything that the other nodes acknowledged but {survivors} had not received"
             ));
@@ -109,7 +109,7 @@ pub(super) fn find(cluster: &ClusterState, coverage: &Coverage) -> Gaps {
         gaps.lacks.push(format!(
             "anything in {} that the surviving replicas had not received, because a majority was \
              lost or damaged",
-            listed("shard", &doubtful)
+            format_numbered_list("shard", &doubtful)
         ));
     }
     if !Voters::of_catalog(cluster).are_covered_by(&coverage.catalog) {
@@ -132,7 +132,7 @@ struct Voters {
 impl Voters {
     fn of_shard(cluster: &ClusterState, shard: usize) -> Voters {
         // Until a shard has finished moving, its voters may still be those of the previous layout.
-        let moving = cluster.changing().filter(|change| {
+        let moving = cluster.change_in_progress().filter(|change| {
             let shard = shard as u32;
             change.shards.contains(&shard) && !change.moved.contains(&shard)
         });
@@ -152,10 +152,10 @@ impl Voters {
     /// The catalog does not record its own voters, so any node may have been one.
     fn of_catalog(cluster: &ClusterState) -> Voters {
         let is_active = |node: &&stored::CatalogNode| state_of(node) == v1::NodeState::Active;
-        let active = cluster.present().filter(is_active).count();
+        let active = cluster.members().filter(is_active).count();
         Voters {
-            all: cluster.present().map(|node| node.id).collect(),
-            majority: catalog_voters(active) / 2 + 1,
+            all: cluster.members().map(|node| node.id).collect(),
+            majority: catalog_voter_count(active) / 2 + 1,
         }
     }
 
@@ -181,7 +181,7 @@ fn other_nodes(cluster: &ClusterState, coverage: &Coverage, shards: &[usize]) ->
         format!(
             "the missing shards were on {}; if any of their data directories survived, restore \
              again from all directories together",
-            listed("node", &others)
+            format_numbered_list("node", &others)
         )
     })
 }

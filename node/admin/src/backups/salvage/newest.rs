@@ -4,7 +4,7 @@
 //! A longer log from an earlier term may end in entries that were never committed.
 
 use super::gaps::Holder;
-use super::survivor::{Replayed, Survivor};
+use super::survivor::{ReplayedState, Survivor};
 use crate::backups::BackupError::{self, Damaged};
 use sojourn_cluster::{Machine, NodeId, Position};
 use sojourn_engine::backup::import::empty_shard;
@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The replica from which a group is restored.
-pub(super) struct Chosen<M> {
+pub(super) struct ChosenReplica<M> {
     pub machine: Arc<M>,
     pub position: Position,
     /// The node that had it.
@@ -33,7 +33,7 @@ struct Candidate<M> {
 }
 
 /// Chooses replicas one group at a time, and remembers what it had to skip.
-pub(super) struct Selection<'a> {
+pub(super) struct ReplicaSelector<'a> {
     survivors: &'a [Survivor],
     /// The new cluster's history.
     history: Arc<Store>,
@@ -45,13 +45,13 @@ pub(super) struct Selection<'a> {
     skipped: Vec<String>,
 }
 
-impl<'a> Selection<'a> {
+impl<'a> ReplicaSelector<'a> {
     pub(super) fn new(
         survivors: &'a [Survivor],
         history: Arc<Store>,
         unreadable: Vec<String>,
-    ) -> Selection<'a> {
-        Selection {
+    ) -> ReplicaSelector<'a> {
+        ReplicaSelector {
             survivors,
             history,
             heard_at: vec![None; survivors.len()],
@@ -61,7 +61,7 @@ impl<'a> Selection<'a> {
     }
 
     /// The newest catalog, whose audit trail is then in the new cluster's history.
-    pub(super) fn catalog(&mut self) -> Result<Chosen<CatalogMachine>, BackupError> {
+    pub(super) fn catalog(&mut self) -> Result<ChosenReplica<CatalogMachine>, BackupError> {
         const GROUP: &str = "the catalog";
         let history = self.history.clone();
         let copy_audit_trail = |_: &Survivor, candidate: &Candidate<CatalogMachine>| {
@@ -77,8 +77,11 @@ impl<'a> Selection<'a> {
         let mut damage = Vec::new();
         let candidates = self.replay(GROUP, Survivor::catalog, &mut damage);
         let chosen = self.choose(GROUP, &candidates, copy_audit_trail, &mut damage)?;
-        self.tolerate(GROUP, chosen, damage)?.ok_or_else(|| {
-            let nodes = sojourn_node_runtime::health::listed("node", &Vec::from_iter(self.nodes()));
+        self.tolerate_damage(GROUP, chosen, damage)?.ok_or_else(|| {
+            let nodes = sojourn_node_runtime::health::format_numbered_list(
+                "node",
+                &Vec::from_iter(self.nodes()),
+            );
             Damaged(format!("{nodes} never received the cluster's catalog"))
         })
     }
@@ -88,12 +91,12 @@ impl<'a> Selection<'a> {
     pub(super) fn shard(
         &mut self,
         shard: u16,
-    ) -> Result<Option<Chosen<ShardMachine>>, BackupError> {
+    ) -> Result<Option<ChosenReplica<ShardMachine>>, BackupError> {
         let group = format!("shard {shard}");
         let history = self.history.clone();
         let transfer = |survivor: &Survivor, candidate: &Candidate<ShardMachine>| {
             // An attempt with another replica may have left part of its history.
-            if history.reach(shard).map_err(|e| e.to_string())? > 0 {
+            if history.highest_possible_index(shard).map_err(|e| e.to_string())? > 0 {
                 history.forget_shard(shard).map_err(|e| e.to_string())?;
             }
             copy_history(&candidate.machine, &history)?;
@@ -113,7 +116,7 @@ impl<'a> Selection<'a> {
         }
 
         let chosen = self.choose(&group, &candidates, transfer, &mut damage)?;
-        let chosen = self.tolerate(&group, chosen, damage)?;
+        let chosen = self.tolerate_damage(&group, chosen, damage)?;
         if chosen.is_none() {
             history.forget_shard(shard).map_err(BackupError::store)?;
         }
@@ -124,7 +127,7 @@ impl<'a> Selection<'a> {
     fn replay<M>(
         &self,
         group: &str,
-        replay: impl Fn(&Survivor) -> Result<Option<Replayed<M>>, String>,
+        replay: impl Fn(&Survivor) -> Result<Option<ReplayedState<M>>, String>,
         damage: &mut Vec<String>,
     ) -> Vec<Candidate<M>> {
         let mut candidates = Vec::new();
@@ -134,7 +137,7 @@ impl<'a> Selection<'a> {
                     candidates.push(Candidate { survivor: number, machine, position })
                 }
                 Ok(None) => {}
-                Err(why) => damage.push(unusable(group, survivor, &why)),
+                Err(why) => damage.push(unusable_replica_message(group, survivor, &why)),
             }
         }
         candidates.sort_by_key(|candidate| std::cmp::Reverse(candidate.position));
@@ -148,7 +151,7 @@ impl<'a> Selection<'a> {
         candidates: &[Candidate<M>],
         transfer: impl Fn(&Survivor, &Candidate<M>) -> Result<Arc<M>, String>,
         damage: &mut Vec<String>,
-    ) -> Result<Option<Chosen<M>>, BackupError> {
+    ) -> Result<Option<ChosenReplica<M>>, BackupError> {
         for candidate in candidates {
             let survivor = &self.survivors[candidate.survivor];
             let transferred = if Arc::ptr_eq(&survivor.history, &self.history) {
@@ -161,7 +164,7 @@ impl<'a> Selection<'a> {
                 Ok(machine) => {
                     let position = candidate.position;
                     let covered = candidates.iter().filter(|other| other.position <= position);
-                    return Ok(Some(Chosen {
+                    return Ok(Some(ChosenReplica {
                         machine,
                         position,
                         node: survivor.node,
@@ -170,8 +173,8 @@ impl<'a> Selection<'a> {
                 }
                 Err(why) => {
                     // A failure of the new store says nothing about the replica.
-                    self.history.sound().map_err(BackupError::store)?;
-                    damage.push(unusable(group, survivor, &why));
+                    self.history.ensure_not_corrupt().map_err(BackupError::store)?;
+                    damage.push(unusable_replica_message(group, survivor, &why));
                 }
             }
         }
@@ -180,12 +183,12 @@ impl<'a> Selection<'a> {
 
     /// Accepts damage if the group has a usable replica anyway. Otherwise the damaged data may be
     /// its only copy, and only the operator may decide to do without it.
-    fn tolerate<M>(
+    fn tolerate_damage<M>(
         &mut self,
         group: &str,
-        chosen: Option<Chosen<M>>,
+        chosen: Option<ChosenReplica<M>>,
         mut damage: Vec<String>,
-    ) -> Result<Option<Chosen<M>>, BackupError> {
+    ) -> Result<Option<ChosenReplica<M>>, BackupError> {
         if chosen.is_some() {
             self.skipped.append(&mut damage);
             return Ok(chosen);
@@ -237,7 +240,7 @@ impl<'a> Selection<'a> {
     }
 }
 
-fn unusable(group: &str, survivor: &Survivor, why: &str) -> String {
+fn unusable_replica_message(group: &str, survivor: &Survivor, why: &str) -> String {
     let dir = survivor.dir.display();
     format!("{group} in {dir} cannot be used: {why}")
 }

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// A group's state after the last entry of a replica's log, and that entry's position.
-pub(super) type Replayed<M> = (Arc<M>, Position);
+pub(super) type ReplayedState<M> = (Arc<M>, Position);
 
 /// An open copy of a node's data directory.
 pub(super) struct Survivor {
@@ -71,7 +71,7 @@ impl Survivor {
     }
 
     /// Replays the catalog; `None` if the node never received it.
-    pub(super) fn catalog(&self) -> Result<Option<Replayed<CatalogMachine>>, String> {
+    pub(super) fn catalog(&self) -> Result<Option<ReplayedState<CatalogMachine>>, String> {
         let machine = Arc::new(CatalogMachine::new(self.history.clone()));
         let position = self
             .host
@@ -86,22 +86,22 @@ impl Survivor {
         &self,
         shard: u16,
         history: &Arc<Store>,
-    ) -> Result<Option<Replayed<ShardMachine>>, String> {
+    ) -> Result<Option<ReplayedState<ShardMachine>>, String> {
         let group = GroupId::of_shard(ShardId(shard));
-        if self.host.half_forgotten().contains(&group) {
+        if self.host.partly_deleted_groups().contains(&group) {
             return Ok(None);
         }
 
         let machine = Arc::new(empty_shard(shard, history.clone()));
         let mut position = self.host.replay_all(group, machine.clone())?;
-        history.sound().map_err(|e| e.to_string())?;
+        history.ensure_not_corrupt().map_err(|e| e.to_string())?;
         // The replica was receiving a snapshot, whose history arrives before its state.
         if machine.history_upto() > position {
             machine.rebuild()?;
             position = machine.history_upto();
         }
 
-        let reach = history.reach(shard).map_err(|e| e.to_string())?;
+        let reach = history.highest_possible_index(shard).map_err(|e| e.to_string())?;
         if position.is_some_and(|position| reach > position.index) {
             return Err("the node stopped while receiving its history".to_owned());
         }

@@ -253,7 +253,7 @@ mod tests {
 
     const KIM: &str = "kim@example.org";
 
-    fn reported(id_token: &Value, user_info: &Value) -> Claims {
+    fn claims_from(id_token: &Value, user_info: &Value) -> Claims {
         let mut claims = Claims::new("1".into(), id_token.as_object().unwrap().clone());
         claims.user_info = user_info.as_object().unwrap().clone();
         claims
@@ -284,7 +284,7 @@ mod tests {
             for (claim, token, info) in cases {
                 let provider =
                     LoginProvider { email_claim: claim.to_owned(), ..Default::default() };
-                let mut claims = reported(&token, &info);
+                let mut claims = claims_from(&token, &info);
                 claims.chosen_claim.clone_from(&provider.email_claim);
                 let found = [claims.email(&provider).is_ok(), claims.matches(claim, KIM)];
                 assert_eq!(found, [trusted.contains(verdict); 2], "{token} {info}");
@@ -297,7 +297,7 @@ mod tests {
         for email in [json!(KIM), json!(["a", KIM]), json!({ KIM: true })] {
             let token =
                 json!({ "sub": KIM, "email": email, "upn": "bo@example.org", "groups": ["staff"] });
-            let claims = reported(&token, &json!({ "email_verified": false }));
+            let claims = claims_from(&token, &json!({ "email_verified": false }));
             assert!(!claims.matches("email", KIM));
             assert!(claims.mismatch("email", KIM).contains("not verified"));
             assert!(claims.matches("groups", "staff") && claims.matches("sub", KIM));
@@ -310,7 +310,7 @@ mod tests {
         let provider = LoginProvider { email_claim: "upn".to_owned(), ..Default::default() };
         for email in [Value::Null, json!("")] {
             let token = json!({ "upn": KIM, "email": email, "groups": ["staff@example.org"] });
-            let mut claims = reported(&token, &json!({ "email_verified": false }));
+            let mut claims = claims_from(&token, &json!({ "email_verified": false }));
             assert!(claims.matches("groups", "staff@example.org"));
             assert!(!claims.matches("upn", KIM));
 

@@ -3,7 +3,7 @@
 use reqwest::header::{ACCEPT, CONTENT_TYPE};
 use reqwest::{Client, Method, RequestBuilder, StatusCode};
 use serde_json::{Map, Value};
-use sojourn_cluster::transport::dial::chain;
+use sojourn_cluster::transport::dial::describe_error_chain;
 use std::sync::OnceLock;
 use std::time::Duration;
 use tokio::sync::Semaphore;
@@ -12,16 +12,16 @@ use url::{Host, Url};
 /// The timeout of each request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 /// The largest response that is read.
-const RESPONSE_BYTES: usize = 1 << 20;
+const MAX_RESPONSE_BYTES: usize = 1 << 20;
 /// Requests that a node makes at once.
 const CONCURRENT_REQUESTS: usize = 32;
 /// How much of a provider's error message is quoted.
-const QUOTED_CHARS: usize = 300;
+const MAX_QUOTED_ERROR_CHARS: usize = 300;
 
 pub(super) type Object = Map<String, Value>;
 
 /// Whether secrets may be sent to a URL: it uses HTTPS, or stays on this machine.
-pub fn is_private(url: &Url) -> bool {
+pub fn is_safe_for_secrets(url: &Url) -> bool {
     let loopback = match url.host() {
         Some(Host::Domain(name)) => name == "localhost",
         Some(Host::Ipv4(address)) => address.is_loopback(),
@@ -51,12 +51,12 @@ impl Default for Http {
 
 impl Http {
     pub fn request(&self, method: Method, url: Url) -> Result<RequestBuilder, String> {
-        if !is_private(&url) {
+        if !is_safe_for_secrets(&url) {
             return Err(format!("{url} does not use HTTPS"));
         }
         let request = self
             .client(url.scheme() == "https")
-            .map_err(|error| chain(&error))?
+            .map_err(|error| describe_error_chain(&error))?
             .request(method, url);
         Ok(request.header(ACCEPT, "application/json"))
     }
@@ -66,14 +66,14 @@ impl Http {
     }
 
     pub async fn send(&self, request: RequestBuilder) -> Result<Response, String> {
-        let failed = |error: reqwest::Error| chain(&error);
+        let failed = |error: reqwest::Error| describe_error_chain(&error);
         let _permit = (self.requests.try_acquire())
             .map_err(|_| "too many logins are in progress; try again")?;
         let mut response = request.send().await.map_err(failed)?;
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(failed)? {
             body.extend_from_slice(&chunk);
-            if body.len() > RESPONSE_BYTES {
+            if body.len() > MAX_RESPONSE_BYTES {
                 return Err("the response is larger than 1 MiB".to_owned());
             }
         }
@@ -121,7 +121,7 @@ impl Response {
                 Some(description) => format!("{error}: {description}"),
                 None => error.to_owned(),
             };
-            let message: String = message.chars().take(QUOTED_CHARS).collect();
+            let message: String = message.chars().take(MAX_QUOTED_ERROR_CHARS).collect();
             return Err(format!("it responded with {message:?}"));
         }
         match json {

@@ -10,9 +10,9 @@ use sojourn_engine::access::jws::Jwt;
 use sojourn_proto::v1::LoginProvider;
 
 /// How far a token's `iat` and `nbf` may be in the future, in seconds.
-const START_SKEW: f64 = 300.0;
+const MAX_CLOCK_SKEW_SECONDS: f64 = 300.0;
 /// The longest subject.
-const SUBJECT_BYTES: usize = 1_024;
+const MAX_SUBJECT_BYTES: usize = 1_024;
 
 #[derive(Clone, Copy)]
 pub(super) struct Verifier<'a> {
@@ -23,25 +23,26 @@ pub(super) struct Verifier<'a> {
 impl Verifier<'_> {
     /// Verifies an ID token. `now` is in seconds since 1970.
     pub fn id_token(&self, token: &str, nonce: &str, now: f64) -> Result<Claims, String> {
-        let token = self.signed(token, "id_token_signing_alg_values_supported")?;
+        let token = self.verify_signature(token, "id_token_signing_alg_values_supported")?;
         self.check_issuer(&token.claims)?;
         self.check_audience(&token.claims)?;
-        token.check_lifetime(now, START_SKEW)?;
-        token.check_start("iat", now, START_SKEW)?;
+        token.check_lifetime(now, MAX_CLOCK_SKEW_SECONDS)?;
+        token.check_start("iat", now, MAX_CLOCK_SKEW_SECONDS)?;
         let claims = token.claims;
-        if text(&claims, "nonce")? != nonce {
+        if string_claim(&claims, "nonce")? != nonce {
             return Err("its nonce belongs to another login".to_owned());
         }
-        let subject = text(&claims, "sub")?.to_owned();
-        if subject.is_empty() || subject.len() > SUBJECT_BYTES {
-            return Err(format!("`sub` must have 1 to {SUBJECT_BYTES} bytes"));
+        let subject = string_claim(&claims, "sub")?.to_owned();
+        if subject.is_empty() || subject.len() > MAX_SUBJECT_BYTES {
+            return Err(format!("`sub` must have 1 to {MAX_SUBJECT_BYTES} bytes"));
         }
         Ok(Claims::new(subject, claims))
     }
 
     /// Verifies user info that came as a signed token.
     pub fn user_info(&self, token: &str) -> Result<Object, String> {
-        let Jwt { claims, .. } = self.signed(token, "userinfo_signing_alg_values_supported")?;
+        let Jwt { claims, .. } =
+            self.verify_signature(token, "userinfo_signing_alg_values_supported")?;
         if claims.contains_key("iss") {
             self.check_issuer(&claims)?;
         }
@@ -52,7 +53,7 @@ impl Verifier<'_> {
     }
 
     /// Checks the signature, whose algorithm must be in the named list of the discovery document.
-    fn signed<'t>(&self, token: &'t str, algorithms: &str) -> Result<Jwt<'t>, String> {
+    fn verify_signature<'t>(&self, token: &'t str, algorithms: &str) -> Result<Jwt<'t>, String> {
         let token = Jwt::parse(token)?;
         let algorithm = token.algorithm();
         let configuration = self.configuration;
@@ -78,7 +79,7 @@ impl Verifier<'_> {
     }
 
     fn check_issuer(&self, claims: &Object) -> Result<(), String> {
-        let found = text(claims, "iss")?;
+        let found = string_claim(claims, "iss")?;
         let expected = self.provider.issuer.as_str();
         // Google may leave out the scheme.
         let bare = expected.split_once("://").map_or(expected, |(_, rest)| rest);
@@ -117,7 +118,7 @@ impl Verifier<'_> {
     }
 }
 
-fn text<'a>(claims: &'a Object, name: &str) -> Result<&'a str, String> {
+fn string_claim<'a>(claims: &'a Object, name: &str) -> Result<&'a str, String> {
     claims
         .get(name)
         .and_then(Value::as_str)

@@ -1,11 +1,11 @@
 //! Logs people in through a provider, and turns its claims into accounts and grants.
 
-use super::{named, required, within};
+use super::{find_provider, require_provider, with_provider_timeout};
 use crate::people::oidc::{Attempt, Claims};
-use crate::people::record::Record;
+use crate::people::record::PersonRecord;
 use crate::people::sessions::{self, Device};
 use crate::people::{PeopleService, codes, commit, fields, invitations, login, refused};
-use sojourn_engine::access::{AccessState, EVERYWHERE, EXTERNAL, Permissions};
+use sojourn_engine::access::{ALL_WORKSPACES, AccessState, EXTERNAL, Permissions};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::ExternalIdentity;
 use sojourn_proto::v1::{self, LoginProvider};
@@ -18,12 +18,13 @@ pub(crate) async fn begin_login(
     call: CallContext,
     request: v1::BeginLoginRequest,
 ) -> Result<v1::BeginLoginResponse, Status> {
-    let provider = required(&service.api, &request.provider)?;
+    let provider = require_provider(&service.api, &request.provider)?;
     let secret = codes::generate();
     let attempt = Attempt { provider: &provider, secret: &secret, is_test: false };
-    let secrets = service.api.catalog.secrets(EVERYWHERE);
-    let url =
-        within(&call, service.logins.providers.begin(attempt, secrets)).await.map_err(|why| {
+    let secrets = service.api.catalog.secrets(ALL_WORKSPACES);
+    let url = with_provider_timeout(&call, service.logins.providers.begin(attempt, secrets))
+        .await
+        .map_err(|why| {
             tracing::warn!(provider = provider.name, why, "cannot start a login");
             let text = format!(
                 "{} is unavailable; try again, or ask an administrator to check the server's log",
@@ -40,11 +41,11 @@ pub(in crate::people) async fn finish_login(
     request: &v1::FinishLoginRequest,
     device: Device<'_>,
 ) -> Result<v1::LoginResponse, Status> {
-    let provider = required(api, &request.provider)?;
+    let provider = require_provider(api, &request.provider)?;
     let attempt = Attempt { provider: &provider, secret: &request.secret, is_test: false };
     if !attempt.has_state(&request.state) {
         let text = "this login was not started in this browser; start again";
-        return Err(login::failed(api, call, "wrong_state", 0, text));
+        return Err(login::record_failure(api, call, "wrong_state", 0, text));
     }
 
     let provider_failed = || {
@@ -52,7 +53,7 @@ pub(in crate::people) async fn finish_login(
             "{} did not confirm the login; try again, or ask an administrator to check the server's log",
             provider.title
         );
-        login::failed(api, call, "provider_failed", 0, text)
+        login::record_failure(api, call, "provider_failed", 0, text)
     };
     let claims = fetch_claims(api, call, attempt, &request.code).await.map_err(|why| {
         tracing::warn!(provider = provider.name, why, "cannot finish a login");
@@ -64,13 +65,13 @@ pub(in crate::people) async fn finish_login(
 
     let no_access = |person| {
         let text = explain_no_access(&provider, &claims);
-        login::failed(api, call, "no_access", person, text)
+        login::record_failure(api, call, "no_access", person, text)
     };
     // If missing user info may be why the login fails, the account is left as it was.
     let is_inconclusive = claims.user_info_error.is_some() && claims.overage(&provider).is_none();
 
     let started = commit(api, call, |state, change| {
-        let provider = named(state, &provider.name)
+        let provider = find_provider(state, &provider.name)
             .filter(|now| now.issuer == provider.issuer)
             .ok_or_else(|| no_access(0))?;
         let mut record = match identify(state, provider, &claims, &request.invitation) {
@@ -105,10 +106,10 @@ pub(super) async fn fetch_claims(
     code: &str,
 ) -> Result<Claims, String> {
     // Slow user info must be given up on before the whole login is.
-    let deadline = Instant::now() + call.left() * 2 / 3;
-    let secrets = service.api.catalog.secrets(EVERYWHERE);
+    let deadline = Instant::now() + call.time_left() * 2 / 3;
+    let secrets = service.api.catalog.secrets(ALL_WORKSPACES);
     let providers = &service.logins.providers;
-    within(call, providers.finish(attempt, secrets, code, deadline)).await
+    with_provider_timeout(call, providers.finish(attempt, secrets, code, deadline)).await
 }
 
 /// What an administrator should know about claims that are missing or unusable.
@@ -137,7 +138,7 @@ pub(super) fn explain_no_access(provider: &LoginProvider, claims: &Claims) -> St
 /// The person's address as it is stored, or the reason why there is none.
 pub(super) fn address(provider: &LoginProvider, claims: &Claims) -> Result<String, String> {
     let given = claims.email(provider)?;
-    fields::email(given).map_err(|_| format!("{given:?} is not a valid email address"))
+    fields::validate_email(given).map_err(|_| format!("{given:?} is not a valid email address"))
 }
 
 /// Finds or creates the person. The key is the issuer and subject, because addresses change and get
@@ -147,7 +148,7 @@ pub(super) fn identify(
     provider: &LoginProvider,
     claims: &Claims,
     invitation: &str,
-) -> Result<Record, Status> {
+) -> Result<PersonRecord, Status> {
     let identity = ExternalIdentity {
         provider: provider.name.clone(),
         issuer: provider.issuer.clone(),
@@ -155,9 +156,10 @@ pub(super) fn identify(
     };
     let is_same =
         |id: &ExternalIdentity| id.issuer == identity.issuer && id.subject == identity.subject;
-    let known = Record::find(state, |_, person| person.identity.as_ref().is_some_and(is_same));
+    let known =
+        PersonRecord::find(state, |_, person| person.identity.as_ref().is_some_and(is_same));
     let email = address(provider, claims).ok();
-    let holder = email.as_ref().and_then(|email| Record::by_email(state, email));
+    let holder = email.as_ref().and_then(|email| PersonRecord::by_email(state, email));
 
     let mut record = match (known, &email) {
         (Some(known), _) if !invitation.is_empty() => {
@@ -170,7 +172,9 @@ pub(super) fn identify(
         }
         (Some(known), _) => known,
         (None, _) if !invitation.is_empty() => invitations::redeem(state, invitation)?,
-        (None, Some(email)) if holder.is_none() => Record::new(state, email, "", &provider.name),
+        (None, Some(email)) if holder.is_none() => {
+            PersonRecord::new(state, email, "", &provider.name)
+        }
         (None, Some(email)) => {
             let text = format!(
                 "{email} already has an account that is not connected to {}; to connect it, open your invitation or a \
@@ -196,7 +200,7 @@ pub(super) fn identify(
         record.person.confirmed = true;
     }
     if record.name().is_empty() {
-        record.set_name(&fields::clipped(&claims.name()));
+        record.set_name(&fields::truncate_to_line(&claims.name()));
     }
     record.person.identity = Some(identity);
     Ok(record)
@@ -208,7 +212,7 @@ pub(super) fn apply_rules(
     state: &AccessState,
     provider: &LoginProvider,
     claims: &Claims,
-    record: &mut Record,
+    record: &mut PersonRecord,
 ) {
     record.principal.grants.retain(|grant| grant.profile != EXTERNAL);
     let mut mapped: BTreeMap<&str, Permissions> = BTreeMap::new();

@@ -1,11 +1,11 @@
 //! Test logins, which show an administrator what a provider sends and what a real login would make
 //! of it.
 
-use super::{log_in, required, within};
+use super::{log_in, require_provider, with_provider_timeout};
 use crate::people::oidc::{Attempt, Claims};
 use crate::people::sessions::{self, Device};
 use crate::people::{PeopleService, codes, refused};
-use sojourn_engine::access::{AccessState, EVERYWHERE};
+use sojourn_engine::access::{ALL_WORKSPACES, AccessState};
 use sojourn_node_runtime::access::Caller;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -19,13 +19,13 @@ pub(crate) async fn begin(
     call: CallContext,
     request: v1::BeginLoginTestRequest,
 ) -> Result<v1::BeginLoginTestResponse, Status> {
-    let provider = required(&service.api, &request.provider)?;
+    let provider = require_provider(&service.api, &request.provider)?;
     let secret = codes::generate();
     let attempt = Attempt { provider: &provider, secret: &secret, is_test: true };
-    let secrets = service.api.catalog.secrets(EVERYWHERE);
-    let url = within(&call, service.logins.providers.begin(attempt, secrets))
+    let secrets = service.api.catalog.secrets(ALL_WORKSPACES);
+    let url = with_provider_timeout(&call, service.logins.providers.begin(attempt, secrets))
         .await
-        .map_err(|why| failed(&provider, &why))?;
+        .map_err(|why| provider_error(&provider, &why))?;
     Ok(v1::BeginLoginTestResponse { url, secret })
 }
 
@@ -34,16 +34,16 @@ pub(crate) async fn finish(
     call: CallContext,
     request: v1::FinishLoginTestRequest,
 ) -> Result<v1::LoginTest, Status> {
-    let provider = required(&service.api, &request.provider)?;
+    let provider = require_provider(&service.api, &request.provider)?;
     let attempt = Attempt { provider: &provider, secret: &request.secret, is_test: true };
     let code = code_in(attempt, &request.redirected_url)?;
     let claims = log_in::fetch_claims(service, &call, attempt, &code)
         .await
-        .map_err(|why| failed(&provider, &why))?;
+        .map_err(|why| provider_error(&provider, &why))?;
     Ok(evaluate(&service.api.catalog.access(), &provider, &claims))
 }
 
-fn failed(provider: &LoginProvider, why: &str) -> Status {
+fn provider_error(provider: &LoginProvider, why: &str) -> Status {
     let text = format!("cannot log in with {}: {why}", provider.title);
     refused("provider_failed", text)
 }
@@ -59,7 +59,7 @@ fn code_in(attempt: Attempt<'_>, redirected_url: &str) -> Result<String, Status>
     };
     if let Some(error) = parameter("error_description").or_else(|| parameter("error")) {
         let why = format!("it responded with {error:?}");
-        return Err(failed(attempt.provider, &why));
+        return Err(provider_error(attempt.provider, &why));
     }
     if !attempt.has_state(&parameter("state").unwrap_or_default()) {
         return Err(invalid("this URL is not from this test; start again"));

@@ -3,16 +3,16 @@
 
 use serde_json::{Value as Json, json};
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::erasure::matcher::{Content, Match, Person};
+use sojourn_engine::erasure::matcher::{MatchStrength, PersonMatcher, SearchableContent};
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::KeptEvent;
 
 /// The most bytes of hook events in an export.
-const EXPORTED_BYTES: usize = 1 << 20;
+const MAX_EXPORTED_BYTES: usize = 1 << 20;
 
 pub(super) struct HookExport {
     pub workspace: String,
-    pub person: Person,
+    pub person: PersonMatcher,
     /// Whether other customers have the person's address too.
     pub is_shared: bool,
 }
@@ -22,7 +22,7 @@ impl HookExport {
     pub fn run(&self, state: &CatalogState) -> (Vec<String>, Vec<String>) {
         let mut lines = Vec::new();
         let mut left_out = Vec::new();
-        let mut room = EXPORTED_BYTES;
+        let mut room = MAX_EXPORTED_BYTES;
         let mut shortened = 0;
 
         for kept in state.hook_data.events(&self.workspace) {
@@ -31,7 +31,7 @@ impl HookExport {
             };
             // A request can be doubtful as a whole, and still have an item that is clearly theirs.
             let content = self.content(&kept.event).filter(|(part, _)| {
-                self.is_theirs(how) || (kept.event.request.is_some() && self.is_in(part))
+                self.is_theirs(how) || (kept.event.request.is_some() && self.mentions_person(part))
             });
             let line = content.map(|(mut line, is_whole)| {
                 line["kind"] = "hook_event".into();
@@ -67,15 +67,15 @@ impl HookExport {
         (lines, notes.chain(shortened).collect())
     }
 
-    fn is_theirs(&self, how: Match) -> bool {
-        how == Match::Identifier || (how == Match::Address && !self.is_shared)
+    fn is_theirs(&self, how: MatchStrength) -> bool {
+        how == MatchStrength::Identifier || (how == MatchStrength::Address && !self.is_shared)
     }
 
-    fn read(&self, json: &Json) -> Content {
-        Content::of(&self.workspace, &json.to_string())
+    fn read(&self, json: &Json) -> SearchableContent {
+        SearchableContent::extract(&self.workspace, &json.to_string())
     }
 
-    fn is_in(&self, json: &Json) -> bool {
+    fn mentions_person(&self, json: &Json) -> bool {
         self.person.find_in(&self.read(json)).is_some_and(|how| self.is_theirs(how))
     }
 
@@ -86,7 +86,7 @@ impl HookExport {
             (Some(request), _) => {
                 let mut body = parse(&request.body);
                 let has_rows = body.as_str().is_some_and(|text| text.trim().contains('\n'));
-                if !self.narrow(&mut body) && (request.events > 1 || has_rows) {
+                if !self.keep_own_items(&mut body) && (request.events > 1 || has_rows) {
                     return None;
                 }
                 (body == parse(&request.body), json!({ "query": request.query, "body": body }))
@@ -94,7 +94,7 @@ impl HookExport {
             (None, signal) => {
                 let signal = signal.as_ref()?;
                 let mut data = parse(&signal.data);
-                self.narrow(&mut data);
+                self.keep_own_items(&mut data);
                 (
                     data == parse(&signal.data),
                     json!({ "id": signal.id, "type": signal.r#type, "data": data, "attributes": parse(&signal.attributes) }),
@@ -106,21 +106,23 @@ impl HookExport {
 
     /// Reduces each list that has the person to their items. Returns whether one was a batch,
     /// rather than plain values such as recipients. The lists beside a batch are dropped.
-    fn narrow(&self, json: &mut Json) -> bool {
+    fn keep_own_items(&self, json: &mut Json) -> bool {
         match json {
-            Json::Array(items) if items.iter().any(|item| self.is_in(item)) => {
-                items.retain(|item| self.is_in(item));
+            Json::Array(items) if items.iter().any(|item| self.mentions_person(item)) => {
+                items.retain(|item| self.mentions_person(item));
                 for item in items.iter_mut() {
-                    self.narrow(item);
+                    self.keep_own_items(item);
                 }
                 items.iter().any(|item| item.is_object() || item.is_array())
             }
             Json::Object(object) => {
                 let mut is_batch = false;
                 for value in object.values_mut() {
-                    is_batch |= self.narrow(value);
+                    is_batch |= self.keep_own_items(value);
                 }
-                object.retain(|_, value| !is_batch || !value.is_array() || self.is_in(value));
+                object.retain(|_, value| {
+                    !is_batch || !value.is_array() || self.mentions_person(value)
+                });
                 is_batch
             }
             _ => false,

@@ -4,9 +4,9 @@
 use super::audiences::{measures, memberships};
 use serde_json::{Map, Value as Json, json};
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::topics::{JOINED, choice_key};
+use sojourn_engine::catalog::topics::{REASON_JOINED, choice_key};
 use sojourn_engine::erasure::{RecordId, hashed_address};
-use sojourn_engine::messages::{ON_CHANNEL, left_out_event};
+use sojourn_engine::messages::{CHANNEL_DELIVERY_MARKER, exclusion_event};
 use sojourn_engine::shard::decision::Decision;
 use sojourn_journey::customers::audience::Audiences;
 use sojourn_journey::customers::customer::Customer;
@@ -128,7 +128,7 @@ pub(super) fn topics<'a>(
         Vec::from_iter(keys.flat_map(|key| catalog.suppressions.listed_as(workspace, &key)));
     // Leaving a topic overrides a subscription to it. Without a topic, the later choice counts.
     choices.sort_by_key(|choice| {
-        let has_left = choice.reason != JOINED;
+        let has_left = choice.reason != REASON_JOINED;
         (has_left && !choice.topic.is_empty(), choice.at, has_left)
     });
     let mut lines = BTreeMap::new();
@@ -136,7 +136,7 @@ pub(super) fn topics<'a>(
         let line = json!({
             "kind": "topic",
             "topic": choice.topic,
-            "subscribed": choice.reason == JOINED,
+            "subscribed": choice.reason == REASON_JOINED,
             "at": time(Time(choice.at)),
         });
         lines.insert(choice.topic, line.to_string());
@@ -200,12 +200,13 @@ pub(super) fn decision(decision: &Decision) -> Vec<String> {
     match &decision.cause {
         Cause::Signal(sent) => lines.push(signal(decision.at, sent)),
         Cause::Action(cause)
-            if !cause.delivery.is_empty() && cause.delivery != ON_CHANNEL.as_bytes() =>
+            if !cause.delivery.is_empty()
+                && cause.delivery != CHANNEL_DELIVERY_MARKER.as_bytes() =>
         {
             let head = json!({ "kind": "email", "at": at, "execution": cause.execution, "action_number": cause.action });
             lines.push(with_raw(&head, &[("details", &cause.delivery[..])]));
         }
-        Cause::Sweep(_) => lines.extend(left_out_event(decision).map(|email| {
+        Cause::Sweep(_) => lines.extend(exclusion_event(decision).map(|email| {
             let details =
                 json!({ "to": email.to, "journey": email.journey, "skipped": email.reason });
             json!({ "kind": "email", "at": at, "details": details }).to_string()

@@ -4,14 +4,14 @@ use super::lines;
 use crate::privacy::service::PrivacyService;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::consent::addresses_of;
-use sojourn_engine::convert::value::identifier_from;
+use sojourn_engine::convert::value::identifier_from_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_engine::shard::replica::customer::{CustomerState, customer_of};
-use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::data::identifier::customer_hash;
-use sojourn_node_journeys::executions::{reading, unreadable};
+use sojourn_node_journeys::executions::{read_error_status, run_blocking_read};
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::page_token::{self, PageToken};
 use sojourn_proto::cluster::{ExportRecord, ExportedPage};
@@ -21,7 +21,7 @@ use tonic::{Code, Status};
 /// A page ends once it has this many bytes.
 const PAGE_BYTES: usize = 1 << 20;
 /// How many ended executions are read at once.
-const ENDED_AT_ONCE: usize = 16;
+const ENDED_EXECUTIONS_PER_READ: usize = 16;
 
 /// Where a record's next page starts.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -64,13 +64,13 @@ pub(crate) async fn page(
     request: &ExportRecord,
 ) -> Result<ExportedPage, Status> {
     let cursor = Cursor::decode(&request.cursor).ok_or_else(page_token::invalid)?;
-    let key = identifier_from(request.key.clone().unwrap_or_default());
+    let key = identifier_from_proto(request.key.clone().unwrap_or_default());
     let workspace = workspace.to_owned();
     // A node of an earlier release expects the suppressions from here.
     let catalog = (!request.without_suppressions).then(|| api.catalog.state());
-    reading(move || {
+    run_blocking_read(move || {
         let hash = customer_hash(&workspace, &key);
-        let (bucket, _) = read::bucket(&*shard, hash).map_err(|e| unreadable(&e))?;
+        let (bucket, _) = read::bucket(&*shard, hash).map_err(|e| read_error_status(&e))?;
         let Some(record) = customer_of(&bucket, &workspace, &key) else {
             let text = format!("no customer {key} exists in workspace {workspace}");
             return Err(with_reason(Code::NotFound, "not_found", text));
@@ -78,7 +78,7 @@ pub(crate) async fn page(
         let mut page = Page { shard: &shard, hash, record, lines: Vec::new(), bytes: 0 };
         let mut next = Some(cursor);
         while let Some(cursor) = next.filter(|_| !page.is_full()) {
-            next = page.step(cursor, catalog.as_deref()).map_err(|e| unreadable(&e))?;
+            next = page.step(cursor, catalog.as_deref()).map_err(|e| read_error_status(&e))?;
         }
         Ok(ExportedPage { lines: page.lines, cursor: next.encode() })
     })
@@ -123,8 +123,9 @@ impl Page<'_> {
                         view.workspace(workspace).map(|w| w.audiences.clone()).unwrap_or_default();
                     self.push(lines::customer(workspace, &record.customer, &audiences));
                     if let Some(catalog) = catalog {
-                        let addresses =
-                            ADDRESSES.iter().flat_map(|name| addresses_of(&record.customer, name));
+                        let addresses = ADDRESS_NAMES
+                            .iter()
+                            .flat_map(|name| addresses_of(&record.customer, name));
                         self.lines.extend(lines::suppressions(catalog, workspace, addresses));
                     }
                 }
@@ -142,13 +143,14 @@ impl Page<'_> {
             Cursor::Ended(slot, run) => {
                 let first = (hash, slot, run);
                 let last = (hash, u64::MAX, u32::MAX);
-                let found = read::ended(shard, first, last, ENDED_AT_ONCE + 1)?;
-                for ended in found.iter().take(ENDED_AT_ONCE) {
+                let found =
+                    read::ended_executions(shard, first, last, ENDED_EXECUTIONS_PER_READ + 1)?;
+                for ended in found.iter().take(ENDED_EXECUTIONS_PER_READ) {
                     if ended.workspace == workspace && ended.execution.customer == *key {
                         self.push(lines::execution(workspace, &ended.execution));
                     }
                 }
-                match found.get(ENDED_AT_ONCE) {
+                match found.get(ENDED_EXECUTIONS_PER_READ) {
                     Some(next) => Cursor::Ended(next.key.1, next.key.2),
                     None => Cursor::History(0, 0),
                 }

@@ -4,24 +4,24 @@
 //! Each customer's actor then decides whether they are still inactive. Only those who were erased
 //! become part of the erasure, so a restore never omits a customer who came back in time.
 
-use super::{CUSTOMERS, Period, cutoff};
+use super::{CUSTOMERS_SETTING, RetentionPeriod, cutoff};
 use crate::limits;
 use crate::privacy::service::PrivacyService;
 use crate::privacy::{coordinator, peer, records, request};
 use futures::{StreamExt, TryStreamExt};
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::consent::is_lasting;
+use sojourn_engine::catalog::consent::outlasts_erasure;
 use sojourn_engine::clock;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::router::merging;
+use sojourn_node_runtime::router::merging_status;
 use sojourn_proto::cluster::erasure_request::Step;
 use sojourn_proto::stored::{EraseRecord, Erasure, ErasureChange, catalog_change::Change};
 use sojourn_proto::v1::SuppressionReason;
 use tonic::Status;
 
 /// How many customers are inspected or erased at once.
-pub(super) const CONCURRENCY: usize = 32;
+pub(super) const MAX_CONCURRENT_CUSTOMERS: usize = 32;
 /// Stands in for the pseudonym, because an erasure without one is of a whole workspace.
 const PSEUDONYM: &str = "inactive";
 pub(super) const ACTOR: &str = "sojourn";
@@ -46,7 +46,7 @@ pub(super) async fn candidate(
         at: i64::MAX,
         ..Erasure::default()
     };
-    records::absorb(&mut candidate, &found, &api.catalog.state());
+    records::copy_into_erasure(&mut candidate, &found, &api.catalog.state());
     candidate.records.sort_by_key(|record| *record != id);
     Ok(Some(candidate))
 }
@@ -55,12 +55,12 @@ pub(super) async fn candidate(
 pub(super) async fn start(
     api: &PrivacyService,
     workspace: &str,
-    (period, before): (Period, i64),
+    (period, before): (RetentionPeriod, i64),
     candidates: Vec<Erasure>,
 ) -> Result<String, Status> {
     let mut id = String::new();
     let prepare = |state: &CatalogState| {
-        if Period::of(state, workspace, CUSTOMERS) != Some(period) {
+        if RetentionPeriod::in_force(state, workspace, CUSTOMERS_SETTING) != Some(period) {
             return Err("the retention period has been changed".to_owned());
         }
 
@@ -70,8 +70,9 @@ pub(super) async fn start(
         for candidate in &candidates {
             suppress.extend(records::hide_addresses(&mut candidate.clone(), state).suppress);
         }
-        suppress
-            .retain(|entry| entry.reason() == SuppressionReason::Unsubscribed || is_lasting(entry));
+        suppress.retain(|entry| {
+            entry.reason() == SuppressionReason::Unsubscribed || outlasts_erasure(entry)
+        });
 
         let mut erasure = Erasure {
             workspace: workspace.to_owned(),
@@ -94,9 +95,9 @@ pub(super) async fn start(
     };
 
     api.catalog
-        .change_unviewed(ACTOR, limits::DEADLINE, prepare)
+        .change_without_awaiting_view(ACTOR, limits::DEFAULT_REQUEST_DEADLINE, prepare)
         .await
-        .map_err(errors::not_changed)?;
+        .map_err(errors::change_failed)?;
     api.privacy.requested.notify_one();
     Ok(id)
 }
@@ -113,7 +114,7 @@ pub(in crate::privacy) async fn remove(
     for candidate in &batch.candidates {
         each.push(erase(api, batch, candidate));
     }
-    let each = futures::stream::iter(each).buffered(CONCURRENCY);
+    let each = futures::stream::iter(each).buffered(MAX_CONCURRENT_CUSTOMERS);
     let erased: Vec<bool> = each.try_collect().await?;
     let finish = |stored: &mut Erasure, state: &CatalogState| finish(stored, &erased, state);
     coordinator::update(api, std::slice::from_ref(&batch.id), finish).await
@@ -134,7 +135,7 @@ async fn erase(api: &PrivacyService, batch: &Erasure, candidate: &Erasure) -> Re
     };
 
     // The period may have been lengthened or removed while a shard was unavailable.
-    let period = Period::of(&api.catalog.state(), workspace, CUSTOMERS);
+    let period = RetentionPeriod::in_force(&api.catalog.state(), workspace, CUSTOMERS_SETTING);
     let applies = period.is_some_and(|period| before <= cutoff(period.days, clock::wall().0));
     // Unlike in other erasures, the customer's own record goes first: only it can tell whether they
     // are still inactive.
@@ -143,7 +144,7 @@ async fn erase(api: &PrivacyService, batch: &Erasure, candidate: &Erasure) -> Re
         let found = records::inspect(api, &CallContext::internal(), workspace, own.clone()).await?;
         if found.erased_at < batch.at {
             let was_busy = applies && found.inactive_since.is_some_and(|since| since < before);
-            return if was_busy { Err(merging()) } else { Ok(false) };
+            return if was_busy { Err(merging_status()) } else { Ok(false) };
         }
     }
 
@@ -152,14 +153,15 @@ async fn erase(api: &PrivacyService, batch: &Erasure, candidate: &Erasure) -> Re
         let as_inspected = EraseRecord { revision: Some(found.revision), ..step(id) };
         let is_due = found.erased_at < batch.at && !found.pointer.is_empty();
         if is_due && !submit(api, workspace, as_inspected).await? {
-            return Err(merging());
+            return Err(merging_status());
         }
     }
     Ok(true)
 }
 
 async fn submit(api: &PrivacyService, workspace: &str, step: EraseRecord) -> Result<bool, Status> {
-    let answer = peer::ask(api, &CallContext::internal(), workspace, Step::Erase(step)).await?;
+    let answer =
+        peer::run_step(api, &CallContext::internal(), workspace, Step::Erase(step)).await?;
     Ok(answer.erased)
 }
 

@@ -1,8 +1,8 @@
 //! The retention period for history. Each shard's owner applies it; see [`sojourn_engine::expiry`].
 
-use super::{DAY, change, policy, preview::dry_run};
+use super::{DAY_MICROS, change, policy, preview::dry_run};
 use crate::privacy::service::PrivacyService;
-use sojourn_engine::catalog::retention::HISTORY;
+use sojourn_engine::catalog::retention::HISTORY_SETTING;
 use sojourn_engine::clock;
 use sojourn_journey::data::time::Span;
 use sojourn_node_runtime::fields::workspace;
@@ -15,7 +15,7 @@ pub(in crate::privacy) async fn get(
     _: &CallContext,
     request: &v1::GetRetentionRequest,
 ) -> Result<v1::RetentionPolicy, Status> {
-    Ok(policy(&api.catalog.state(), workspace(&request.workspace)?, HISTORY))
+    Ok(policy(&api.catalog.state(), workspace(&request.workspace)?, HISTORY_SETTING))
 }
 
 pub(in crate::privacy) async fn set(
@@ -23,7 +23,7 @@ pub(in crate::privacy) async fn set(
     call: &CallContext,
     request: &v1::SetRetentionRequest,
 ) -> Result<v1::RetentionPolicy, Status> {
-    change(api, call, request, HISTORY).await
+    change(api, call, request, HISTORY_SETTING).await
 }
 
 pub(in crate::privacy) async fn preview(
@@ -31,7 +31,7 @@ pub(in crate::privacy) async fn preview(
     call: CallContext,
     request: v1::PreviewRetentionRequest,
 ) -> Result<v1::PreviewRetentionResponse, Status> {
-    dry_run(api, call, request, HISTORY).await
+    dry_run(api, call, request, HISTORY_SETTING).await
 }
 
 /// Sets a dry run's cutoff and warnings. `period` is how long a shard would keep history, in
@@ -43,8 +43,8 @@ pub(super) fn describe(
     period: i64,
     response: &mut v1::PreviewRetentionResponse,
 ) {
-    let view = api.catalog.newest();
-    let asked = Span(i64::from(days) * DAY);
+    let view = api.catalog.newest_view();
+    let asked = Span(i64::from(days) * DAY_MICROS);
     let longer = (period > asked.0).then(|| {
         format!("history is kept for {} instead, because the deduplication window, a frequency cap or an event stream needs it", Span(period))
     });

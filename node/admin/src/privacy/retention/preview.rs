@@ -1,7 +1,7 @@
 //! The dry run of a retention period, and the confirmation that lets it be set.
 
-use super::search::{self, EXAMPLES};
-use super::{CUSTOMERS, DAY, cutoff, history, validate};
+use super::search::{self, MAX_EXAMPLES};
+use super::{CUSTOMERS_SETTING, DAY_MICROS, cutoff, history, validate};
 use crate::privacy::service::PrivacyService;
 use sojourn_engine::clock;
 use sojourn_node_runtime::fields::workspace;
@@ -42,13 +42,13 @@ fn seal(
     let cluster = &api.membership.cluster;
     let at = started_at.0;
     // Nodes of earlier releases know only the period for customers.
-    let setting = if setting == CUSTOMERS { "" } else { setting };
+    let setting = if setting == CUSTOMERS_SETTING { "" } else { setting };
     let text = format!("{cluster} {workspace} {days} {at}{setting}");
     Hex(xxhash_rust::xxh3::xxh3_64(text.as_bytes()))
 }
 
 /// Whether `text` is the confirmation of a recent dry run of this period.
-pub(super) fn confirms(
+pub(super) fn is_valid_confirmation(
     api: &PrivacyService,
     workspace: &str,
     setting: &str,
@@ -57,7 +57,7 @@ pub(super) fn confirms(
 ) -> bool {
     Confirmation::decode(text).is_some_and(|found| {
         let age = clock::wall().0.abs_diff(found.started_at.0.cast_signed());
-        age < DAY.unsigned_abs()
+        age < DAY_MICROS.unsigned_abs()
             && found.seal == seal(api, workspace, setting, days, found.started_at)
     })
 }
@@ -81,7 +81,7 @@ pub(in crate::privacy) async fn preview(
     call: CallContext,
     request: v1::PreviewRetentionRequest,
 ) -> Result<v1::PreviewRetentionResponse, Status> {
-    dry_run(api, call, request, CUSTOMERS).await
+    dry_run(api, call, request, CUSTOMERS_SETTING).await
 }
 
 pub(super) async fn dry_run(
@@ -111,22 +111,22 @@ pub(super) async fn dry_run(
         ..Default::default()
     };
 
-    let until = Instant::now() + call.left() / 2;
+    let until = Instant::now() + call.time_left() / 2;
     while progress.shard < api.shards.count() {
         let part = FindInactive {
             shard: progress.shard.into(),
             after: progress.after.map(|hash| hash.0),
             before: response.inactive_before,
             list: false,
-            history_days: if setting == CUSTOMERS { 0 } else { days },
+            history_days: if setting == CUSTOMERS_SETTING { 0 } else { days },
         };
-        let found = search::ask(api, &call, space, part).await?;
-        if setting != CUSTOMERS {
+        let found = search::find_inactive(api, &call, space, part).await?;
+        if setting != CUSTOMERS_SETTING {
             history::describe(api, space, days, found.history_period, &mut response);
         }
 
         let named = usize::try_from(progress.counts.0.inactive).unwrap_or(usize::MAX);
-        let room = EXAMPLES.saturating_sub(named);
+        let room = MAX_EXAMPLES.saturating_sub(named);
         response.examples.extend(found.examples.into_iter().take(room));
         add(&mut progress.counts.0, found.counts.unwrap_or_default());
         progress.after = found.next.map(Hex);

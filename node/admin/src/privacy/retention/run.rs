@@ -1,7 +1,7 @@
 //! Applies each workspace's retention period once a day, on the catalog's owner.
 
-use super::batch::{self, ACTOR, CONCURRENCY};
-use super::{CUSTOMERS, DAY, Period, cutoff, search};
+use super::batch::{self, ACTOR, MAX_CONCURRENT_CUSTOMERS};
+use super::{CUSTOMERS_SETTING, DAY_MICROS, RetentionPeriod, cutoff, search};
 use crate::limits;
 use crate::privacy::service::PrivacyService;
 use crate::privacy::settings;
@@ -22,21 +22,21 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Status;
 
-const TICK: Duration = Duration::from_secs(1);
-const POLL: Duration = Duration::from_millis(20);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const BATCH_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long a workspace is left alone after its run has failed.
-const RETRY: Duration = Duration::from_secs(60);
+const RETRY_DELAY: Duration = Duration::from_secs(60);
 /// How long a run waits for a batch to be erased.
-const BATCH_WITHIN: Duration = Duration::from_secs(60);
+const BATCH_TIMEOUT: Duration = Duration::from_secs(60);
 /// A batch is full at this many customers, or once they have this many records and addresses.
 const BATCH_CUSTOMERS: usize = 250;
 const BATCH_HASHES: usize = 2_000;
 /// The most batches in the cluster that may wait for the nodes to purge. Every node keeps them
 /// decoded until then.
-const UNPURGED_BATCHES: usize = 2_000;
+const MAX_UNPURGED_BATCHES: usize = 2_000;
 /// A run's cutoff is at most this far past the previous one, which limits what a wrong clock or a
 /// long outage can erase.
-const LONGEST_STEP: i64 = 7 * DAY;
+const MAX_CUTOFF_ADVANCE_MICROS: i64 = 7 * DAY_MICROS;
 
 /// The progress of one search for inactive customers in a workspace.
 #[derive(Clone, Copy, Default, Deserialize, Serialize)]
@@ -67,10 +67,10 @@ impl Run {
     }
 
     /// The run that follows this one, if it is due.
-    fn next(self, period: Period, now: i64) -> Option<Run> {
-        let is_due =
-            self.revision != period.revision || now.abs_diff(self.started_at) >= DAY.unsigned_abs();
-        let as_of = now.min(self.as_of.max(period.set_at) + LONGEST_STEP);
+    fn next(self, period: RetentionPeriod, now: i64) -> Option<Run> {
+        let is_due = self.revision != period.revision
+            || now.abs_diff(self.started_at) >= DAY_MICROS.unsigned_abs();
+        let as_of = now.min(self.as_of.max(period.set_at) + MAX_CUTOFF_ADVANCE_MICROS);
         is_due.then_some(Run {
             revision: period.revision,
             started_at: now,
@@ -85,15 +85,16 @@ impl Run {
 pub(in crate::privacy) async fn run(service: PrivacyService) {
     let api = &service;
     let mut failed: HashMap<String, Instant> = HashMap::new();
-    let mut owner = OwnerLoop::every(&api.membership, TICK);
+    let mut owner = OwnerLoop::every(&api.membership, CHECK_INTERVAL);
     loop {
-        owner.turn().await;
-        failed.retain(|_, at| at.elapsed() < RETRY);
-        for (workspace, period, run) in due(api) {
+        owner.next_turn().await;
+        failed.retain(|_, at| at.elapsed() < RETRY_DELAY);
+        for (workspace, period, run) in due_runs(api) {
             if failed.contains_key(&workspace) {
                 continue;
             }
-            let pass = Pass { api, workspace: &workspace, period, run, candidates: Vec::new() };
+            let pass =
+                ActiveRun { api, workspace: &workspace, period, run, candidates: Vec::new() };
             if let Err(status) = Box::pin(pass.complete()).await {
                 let why = status.message();
                 tracing::warn!(workspace, why, "a retention run stopped and will be repeated");
@@ -103,34 +104,35 @@ pub(in crate::privacy) async fn run(service: PrivacyService) {
     }
 }
 
-fn due(api: &PrivacyService) -> Vec<(String, Period, Run)> {
+fn due_runs(api: &PrivacyService) -> Vec<(String, RetentionPeriod, Run)> {
     let state = api.catalog.state();
     let now = clock::wall().0;
-    let each = state.privacy_settings.all().filter(|saved| saved.journey == CUSTOMERS).filter_map(
-        |saved| {
-            let name = saved.workspace.as_str();
-            require_open(api, name).ok()?;
-            let period = Period::of(&state, name, CUSTOMERS)?;
-            let run = Run::latest(&state, name).unwrap_or_default().next(period, now)?;
-            let mut open = state.erasures.open();
-            let is_busy = open.any(|e| e.workspace == name && !e.candidates.is_empty());
-            (!is_busy).then(|| (name.to_owned(), period, run))
-        },
-    );
+    let each =
+        state.privacy_settings.all().filter(|saved| saved.journey == CUSTOMERS_SETTING).filter_map(
+            |saved| {
+                let name = saved.workspace.as_str();
+                require_open(api, name).ok()?;
+                let period = RetentionPeriod::in_force(&state, name, CUSTOMERS_SETTING)?;
+                let run = Run::latest(&state, name).unwrap_or_default().next(period, now)?;
+                let mut open = state.erasures.unfinished();
+                let is_busy = open.any(|e| e.workspace == name && !e.candidates.is_empty());
+                (!is_busy).then(|| (name.to_owned(), period, run))
+            },
+        );
     each.collect()
 }
 
 /// A run in progress.
-struct Pass<'a> {
+struct ActiveRun<'a> {
     api: &'a PrivacyService,
     workspace: &'a str,
-    period: Period,
+    period: RetentionPeriod,
     run: Run,
     /// The next batch.
     candidates: Vec<Erasure>,
 }
 
-impl Pass<'_> {
+impl ActiveRun<'_> {
     async fn complete(mut self) -> Result<(), Status> {
         let api = self.api;
         let workspace = self.workspace;
@@ -144,10 +146,12 @@ impl Pass<'_> {
                 list: true,
             };
             loop {
-                if !self.is_wanted() {
+                if !self.should_continue() {
                     return Ok(());
                 }
-                let found = search::ask(api, &CallContext::internal(), workspace, request).await?;
+                let found =
+                    search::find_inactive(api, &CallContext::internal(), workspace, request)
+                        .await?;
                 self.add(found.records).await?;
                 request.after = found.next;
                 if found.next.is_none() {
@@ -161,25 +165,29 @@ impl Pass<'_> {
         let prepare =
             |state: &CatalogState| Ok(settings::change(state, workspace, LATEST_RUN, text));
         api.catalog
-            .change_unviewed(ACTOR, limits::DEADLINE, prepare)
+            .change_without_awaiting_view(ACTOR, limits::DEFAULT_REQUEST_DEADLINE, prepare)
             .await
-            .map_err(errors::not_changed)?;
+            .map_err(errors::change_failed)?;
         let Run { erased, postponed, .. } = self.run;
         tracing::info!(workspace, erased, postponed, "applied the retention period");
         Ok(())
     }
 
     /// Whether this node still coordinates, and the period is still the same.
-    fn is_wanted(&self) -> bool {
+    fn should_continue(&self) -> bool {
         self.api.membership.owns_catalog()
-            && Period::of(&self.api.catalog.state(), self.workspace, CUSTOMERS) == Some(self.period)
+            && RetentionPeriod::in_force(
+                &self.api.catalog.state(),
+                self.workspace,
+                CUSTOMERS_SETTING,
+            ) == Some(self.period)
     }
 
     fn has_room(&self) -> bool {
         let state = self.api.catalog.state();
-        let open = state.erasures.open();
+        let open = state.erasures.unfinished();
         let unpurged = open.filter(|e| e.inactive_before.is_some() && e.settled_at == 0);
-        unpurged.count() < UNPURGED_BATCHES
+        unpurged.count() < MAX_UNPURGED_BATCHES
     }
 
     async fn add(&mut self, records: Vec<String>) -> Result<(), Status> {
@@ -194,7 +202,7 @@ impl Pass<'_> {
         for id in records {
             each.push(batch::candidate(api, workspace, id, self.run.inactive_before));
         }
-        let each = futures::stream::iter(each).buffered(CONCURRENCY);
+        let each = futures::stream::iter(each).buffered(MAX_CONCURRENT_CUSTOMERS);
 
         for inspected in each.collect::<Vec<_>>().await {
             match inspected {
@@ -217,21 +225,21 @@ impl Pass<'_> {
 
     async fn erase_batch(&mut self) -> Result<(), Status> {
         let candidates = std::mem::take(&mut self.candidates);
-        if candidates.is_empty() || !self.is_wanted() {
+        if candidates.is_empty() || !self.should_continue() {
             return Ok(());
         }
         let terms = (self.period, self.run.inactive_before);
         let id = batch::start(self.api, self.workspace, terms, candidates).await?;
-        let until = Instant::now() + BATCH_WITHIN;
+        let until = Instant::now() + BATCH_TIMEOUT;
         while Instant::now() < until {
             let stored = self.api.catalog.state().erasures.get(&id);
             if let Some(done) = stored.filter(|batch| batch.removed_at > 0) {
                 self.run.erased += done.record_counts.len() as u64;
                 return Ok(());
             }
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(BATCH_POLL_INTERVAL).await;
         }
-        Err(errors::unknown("a shard is slow or unavailable"))
+        Err(errors::unknown_outcome("a shard is slow or unavailable"))
     }
 }
 
@@ -241,13 +249,13 @@ mod tests {
 
     #[test]
     fn runs_are_daily_and_a_jump_of_the_clock_moves_the_cutoff_by_a_week_at_most() {
-        let period = Period { days: 30, revision: 5, set_at: 100 * DAY };
-        let first = Run::default().next(period, 100 * DAY).unwrap();
-        assert_eq!(first.inactive_before, 70 * DAY);
-        assert!(first.next(period, 101 * DAY - 1).is_none());
-        assert_eq!(first.next(period, 101 * DAY).unwrap().inactive_before, 71 * DAY);
-        let jumped = first.next(period, 5_000 * DAY).unwrap();
-        assert_eq!(jumped.inactive_before, 77 * DAY);
-        assert_eq!(jumped.next(period, 102 * DAY).unwrap().inactive_before, 72 * DAY);
+        let period = RetentionPeriod { days: 30, revision: 5, set_at: 100 * DAY_MICROS };
+        let first = Run::default().next(period, 100 * DAY_MICROS).unwrap();
+        assert_eq!(first.inactive_before, 70 * DAY_MICROS);
+        assert!(first.next(period, 101 * DAY_MICROS - 1).is_none());
+        assert_eq!(first.next(period, 101 * DAY_MICROS).unwrap().inactive_before, 71 * DAY_MICROS);
+        let jumped = first.next(period, 5_000 * DAY_MICROS).unwrap();
+        assert_eq!(jumped.inactive_before, 77 * DAY_MICROS);
+        assert_eq!(jumped.next(period, 102 * DAY_MICROS).unwrap().inactive_before, 72 * DAY_MICROS);
     }
 }

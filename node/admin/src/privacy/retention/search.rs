@@ -4,7 +4,7 @@ use crate::privacy::peer;
 use crate::privacy::service::PrivacyService;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::topics::choice_key;
-use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::erasure::RecordId;
 use sojourn_engine::erasure::inactivity::{Exemption, exemption};
 use sojourn_engine::owner::Shard;
@@ -13,7 +13,7 @@ use sojourn_engine::shard::queries::read_links;
 use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_engine::{clock, expiry};
 use sojourn_journey::data::time::Time;
-use sojourn_node_journeys::executions::{reading, unreadable};
+use sojourn_node_journeys::executions::{read_error_status, run_blocking_read};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::cluster::{FindInactive, InactiveFound, erasure_request::Step};
 use sojourn_proto::v1::{InactiveCustomer, RetentionCounts};
@@ -23,20 +23,20 @@ use std::time::{Duration, Instant};
 use tonic::Status;
 
 /// How many inactive customers a dry run names.
-pub(super) const EXAMPLES: usize = 20;
+pub(super) const MAX_EXAMPLES: usize = 20;
 /// A response ends once it lists this many records.
-const RECORDS: usize = 1_000;
+const MAX_RECORDS_PER_RESPONSE: usize = 1_000;
 /// How long a shard's owner scans before it responds.
-const SLICE: Duration = Duration::from_millis(250);
+const SCAN_TIME_SLICE: Duration = Duration::from_millis(250);
 
 /// Scans the next part of a shard, on its owner.
-pub(super) async fn ask(
+pub(super) async fn find_inactive(
     api: &PrivacyService,
     call: &CallContext,
     workspace: &str,
     request: FindInactive,
 ) -> Result<InactiveFound, Status> {
-    let answer = peer::ask(api, call, workspace, Step::Inactive(request)).await?;
+    let answer = peer::run_step(api, call, workspace, Step::Inactive(request)).await?;
     Ok(answer.inactive.unwrap_or_default())
 }
 
@@ -44,8 +44,8 @@ pub(super) async fn ask(
 /// than their record.
 fn has_chosen_topics(state: &CatalogState, record: &CustomerState, since: i64) -> bool {
     let workspace = record.workspace.as_str();
-    record.customer.owned().any(|identifier| {
-        let key = choice_key(workspace, RecordId::of(workspace, identifier));
+    record.customer.owned_identifiers().any(|identifier| {
+        let key = choice_key(workspace, RecordId::from_key(workspace, identifier));
         let mut choices = state.suppressions.listed_as(workspace, &key);
         choices.any(|choice| choice.at >= since)
     })
@@ -59,11 +59,11 @@ pub(in crate::privacy) async fn at_owner(
     request: FindInactive,
 ) -> Result<InactiveFound, Status> {
     let state = api.catalog.state();
-    let view = api.catalog.newest();
-    reading(move || {
+    let view = api.catalog.newest_view();
+    run_blocking_read(move || {
         let mut found = InactiveFound::default();
         let mut counts = RetentionCounts::default();
-        let until = Instant::now() + SLICE;
+        let until = Instant::now() + SCAN_TIME_SLICE;
         let is_late = || Instant::now() >= until;
         let cutoff = (request.history_days > 0).then(|| {
             found.history_period =
@@ -98,20 +98,20 @@ pub(in crate::privacy) async fn at_owner(
                     counts.inactive += 1;
                     if request.list {
                         found.records.push(record.id().to_string());
-                    } else if found.examples.len() < EXAMPLES {
-                        let key = Some(identifier_to(&record.customer.key));
+                    } else if found.examples.len() < MAX_EXAMPLES {
+                        let key = Some(identifier_to_proto(&record.customer.key));
                         found.examples.push(InactiveCustomer { key, active_at });
                     }
                 }
             }
             Ok(match found.records.len() {
-                RECORDS.. => ControlFlow::Break(()),
+                MAX_RECORDS_PER_RESPONSE.. => ControlFlow::Break(()),
                 _ => ControlFlow::Continue(()),
             })
         };
 
         let next = read_links::each_record(&*shard, &workspace, request.after, is_late, visit);
-        found.next = next.map_err(|error| unreadable(&error))?;
+        found.next = next.map_err(|error| read_error_status(&error))?;
         found.counts = Some(counts);
         Ok(found)
     })

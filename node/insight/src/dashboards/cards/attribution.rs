@@ -1,21 +1,21 @@
 //! Attribution cards: the conversions, and optionally their value, that one model credits to each
 //! channel.
 
-use super::table::{Key, Table};
-use super::{cell, heading, named, records, total};
+use super::table::{AxisKey, Table};
+use super::{cell, drill_down_records, heading, plain_heading, total_heading};
 use crate::dashboards::conditions::short_name;
-use crate::dashboards::config::set;
-use crate::dashboards::definition::MODELS;
-use crate::dashboards::plan::Plan;
+use crate::dashboards::config::set_unless_empty;
+use crate::dashboards::definition::ATTRIBUTION_MODELS;
+use crate::dashboards::plan::CardPlan;
 use serde_json::{Value, json};
 use sojourn_paths::report::types::Attribution;
 use sojourn_proto::v1::{CardCell, CardHeading, CardHeadingKind, CardResult, CardRow, CardUnit};
 
-pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
+pub(super) fn table(plan: &CardPlan, report: &Attribution) -> Table {
     let model = plan.card.model.as_deref().unwrap_or("linear");
     let credited = |channel: Option<&str>| {
-        let mut credited = plan.touches();
-        set(&mut credited, "by", json!(plan.card.channel));
+        let mut credited = plan.attribution_config();
+        set_unless_empty(&mut credited, "by", json!(plan.card.channel));
         credited["channel"] = json!(channel);
         credited["model"] = json!(model);
         json!({ "credited": credited })
@@ -28,7 +28,7 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
                 let mut condition = condition.clone();
                 condition["converted_with_value"] = true.into();
                 let value = value.unwrap_or_default();
-                let records = records(None, &condition).filter(|_| value != 0.0);
+                let records = drill_down_records(None, &condition).filter(|_| value != 0.0);
                 cells.push(cell(Some(value), CardUnit::Number, records));
             }
             let heading = Some(heading);
@@ -49,15 +49,15 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
         |model: &str, channel: &str| report.cases.as_ref()?.get(model)?.get(channel).copied();
     let count = |conversions: u64, key: &str, condition: &Value| {
         let paths = cases("total", key).unwrap_or_default();
-        cell(Some(conversions as f64), CardUnit::Count, records(Some(paths), condition))
+        cell(Some(conversions as f64), CardUnit::Count, drill_down_records(Some(paths), condition))
     };
 
     let mut rows = Vec::new();
     let mut keys = Vec::new();
     for (channel, credit) in credits {
-        keys.push(Key::Value(channel.clone()));
+        keys.push(AxisKey::Value(channel.clone()));
         let mut condition = credited(Some(channel.as_str()));
-        let paths = records(cases(model, channel), &condition);
+        let paths = drill_down_records(cases(model, channel), &condition);
         let value = values.and_then(|values| values.models.get(model)?.get(channel).copied());
         if model == "markov_order1"
             && let Some((value, all)) = value.zip(values)
@@ -65,7 +65,7 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
             condition["credited"]["share"] = json!(value / all.total);
         }
         rows.push(row(
-            named(match plan.card.channel {
+            plain_heading(match plan.card.channel {
                 Some(_) => channel.as_str(),
                 None => plan.title(channel),
             }),
@@ -77,7 +77,7 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
 
     let unattributed = report.unattributed.unwrap_or_default();
     if unattributed > 0 {
-        keys.push(Key::Unattributed);
+        keys.push(AxisKey::Unattributed);
         let condition = credited(None);
         rows.push(row(
             heading("No channel", CardHeadingKind::Remainder),
@@ -92,20 +92,23 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
     let attributed = report.conversions as u64;
     let conversions = count(attributed + unattributed, "all", &converted);
     let value = values.map(|values| values.total + values.unattributed.unwrap_or_default());
-    rows.push(row(total(), conversions, &converted, value));
-    keys.push(Key::Total);
+    rows.push(row(total_heading(), conversions, &converted, value));
+    keys.push(AxisKey::Total);
 
-    let value_column =
-        plan.card.variable.iter().map(|variable| named(format!("Sum of {}", short_name(variable))));
-    let name = MODELS.iter().find(|(key, _)| *key == model);
+    let value_column = plan
+        .card
+        .variable
+        .iter()
+        .map(|variable| plain_heading(format!("Sum of {}", short_name(variable))));
+    let name = ATTRIBUTION_MODELS.iter().find(|(key, _)| *key == model);
     let card = CardResult {
         metric: format!("Conversions by channel, {} model", name.map_or(model, |(_, name)| *name)),
         row_heading: plan.card.channel.as_deref().map_or_else(|| "Channel".to_owned(), short_name),
-        columns: std::iter::once(named("Conversions")).chain(value_column).collect(),
+        columns: std::iter::once(plain_heading("Conversions")).chain(value_column).collect(),
         rows,
         ..Default::default()
     };
-    let columns = Key::ordinals(card.columns.len());
+    let columns = AxisKey::ordinals(card.columns.len());
     let empty = vec![cell(Some(0.0), CardUnit::Number, None)];
     Table::new(card, (keys, columns), empty)
 }

@@ -2,12 +2,12 @@
 //! converts in each later one.
 
 use super::headings;
-use super::table::{Key, Table};
-use super::{NO_GOAL, count, heading, named, noun, share, step_title};
+use super::table::{AxisKey, Table};
+use super::{NO_GOAL_ERROR, count_cell, heading, path_noun, plain_heading, share_cell, step_title};
 use crate::dashboards::calendar::Grain;
-use crate::dashboards::config::set;
+use crate::dashboards::config::set_unless_empty;
 use crate::dashboards::definition::{CohortsOf, Metric};
-use crate::dashboards::plan::Plan;
+use crate::dashboards::plan::CardPlan;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use sojourn_paths::Property;
@@ -15,24 +15,24 @@ use sojourn_paths::report::types::{Cohort, Retention};
 use sojourn_proto::v1::{CardCell, CardHeadingKind, CardResult, CardRow};
 
 /// A cohort's counts and bounds for the periods that have started.
-struct Progress<'a> {
+struct CohortProgress<'a> {
     size: u64,
     counts: &'a [u64],
     bounds: &'a [Option<String>],
     complete: usize,
 }
 
-impl<'a> Progress<'a> {
-    fn new(cohort: &'a Cohort, metric: Metric) -> Result<Progress<'a>, &'static str> {
+impl<'a> CohortProgress<'a> {
+    fn new(cohort: &'a Cohort, metric: Metric) -> Result<CohortProgress<'a>, &'static str> {
         let counts = match metric {
-            Metric::Conversion => Some(cohort.converted_in().ok_or(NO_GOAL)?),
+            Metric::Conversion => Some(cohort.converted_in().ok_or(NO_GOAL_ERROR)?),
             _ => cohort.active_in(),
         };
         match (counts, &cohort.bounds, cohort.started, cohort.complete) {
             (Some(counts), Some(bounds), Some(started), Some(complete))
                 if !counts.is_empty() && bounds.len() > counts.len() =>
             {
-                Ok(Progress {
+                Ok(CohortProgress {
                     size: cohort.size,
                     counts: &counts[..started.min(counts.len())],
                     bounds,
@@ -44,38 +44,42 @@ impl<'a> Progress<'a> {
     }
 }
 
-pub(super) fn table(plan: &Plan, report: &Retention) -> Result<Table, String> {
+pub(super) fn table(plan: &CardPlan, report: &Retention) -> Result<Table, String> {
     let unit = plan.cohort_unit();
     let metric = plan.card.metric();
     let cohorts = report
         .cohorts
         .iter()
-        .map(|cohort| Progress::new(cohort, metric))
+        .map(|cohort| CohortProgress::new(cohort, metric))
         .collect::<Result<Vec<_>, _>>()?;
     let periods = cohorts.iter().map(|cohort| cohort.counts.len()).max().unwrap_or_default();
 
-    let row = |cohort: &Progress<'_>| {
+    let row = |cohort: &CohortProgress<'_>| {
         let bounds = cohort.bounds;
-        let members = members(plan, json!({ "from": bounds[0], "to": bounds[1] }));
+        let members = membership_condition(plan, json!({ "from": bounds[0], "to": bounds[1] }));
         let cell = |at: usize| match cohort.counts.get(at) {
             Some(paths) => CardCell {
                 incomplete: at >= cohort.complete,
-                ..returned(plan, at, *paths, (cohort.size, &members))
+                ..retention_cell(plan, at, *paths, (cohort.size, &members))
             },
             None => CardCell::default(),
         };
         let start =
             bounds[0].as_ref().and_then(|time| time.parse::<Timestamp>().ok()).unwrap_or_default();
-        let day = plan.setting.zone.to_datetime(start).date();
-        let grain = Grain::named(unit).unwrap_or(Grain::Week);
-        let cells = std::iter::once(count(cohort.size, &members)).chain((0..periods).map(cell));
-        CardRow { heading: Some(headings::period(plan, grain, day)), cells: cells.collect() }
+        let day = plan.context.zone.to_datetime(start).date();
+        let grain = Grain::from_name(unit).unwrap_or(Grain::Week);
+        let cells =
+            std::iter::once(count_cell(cohort.size, &members)).chain((0..periods).map(cell));
+        CardRow {
+            heading: Some(headings::period_heading(plan, grain, day)),
+            cells: cells.collect(),
+        }
     };
 
     let mut rows: Vec<CardRow> = cohorts.iter().map(row).collect();
     let mut notes = Vec::new();
     if !rows.is_empty() {
-        rows.push(average(plan, report, periods));
+        rows.push(average_row(plan, report, periods));
         notes.push(format!("the average for each {unit} pools the cohorts that have completed it"));
     }
     if plan.card.paths.is_some() && plan.card.of == Some(CohortsOf::Paths) {
@@ -83,22 +87,22 @@ pub(super) fn table(plan: &Plan, report: &Retention) -> Result<Table, String> {
             "a customer who returns after their path has ended joins a new cohort".to_owned(),
         );
     }
-    let filters = plan.setting.filters.iter().map(|one| one.property.clone());
+    let filters = plan.context.filters.iter().map(|one| one.property.clone());
     for property in plan.card.conditions.properties().chain(filters) {
         if matches!(property, Property::Event(_) | Property::Variable(_)) {
             notes.push(format!(
                 "{} start at their first event with the selected {property}, even if they were active earlier",
-                noun(plan).to_lowercase()
+                path_noun(plan).to_lowercase()
             ));
         }
     }
 
-    let later = (0..periods).map(|at| named(format!("{} {at}", headings::title(unit))));
-    let keys = (Key::ordinals(rows.len()), Key::ordinals(1 + periods));
+    let later = (0..periods).map(|at| plain_heading(format!("{} {at}", headings::title(unit))));
+    let keys = (AxisKey::ordinals(rows.len()), AxisKey::ordinals(1 + periods));
     let card = CardResult {
-        metric: label(plan),
+        metric: metric_label(plan),
         row_heading: headings::title(&format!("begun_{unit}")),
-        columns: std::iter::once(named(noun(plan))).chain(later).collect(),
+        columns: std::iter::once(plain_heading(path_noun(plan))).chain(later).collect(),
         rows,
         notes,
         ..Default::default()
@@ -106,7 +110,7 @@ pub(super) fn table(plan: &Plan, report: &Retention) -> Result<Table, String> {
     Ok(Table::new(card, keys, Vec::new()))
 }
 
-fn label(plan: &Plan) -> String {
+fn metric_label(plan: &CardPlan) -> String {
     let card = &plan.card;
     let counted = match (card.metric(), &card.returning) {
         (Metric::Conversion, _) => "converting".to_owned(),
@@ -117,13 +121,13 @@ fn label(plan: &Plan) -> String {
         Some(step) => format!("start ({})", step_title(plan, step)),
         None => "start".to_owned(),
     };
-    let noun = noun(plan);
+    let noun = path_noun(plan);
     let unit = plan.cohort_unit();
     format!("{noun} {counted} in each {unit} after their {start}")
 }
 
 /// The last row: everyone, and each period's share among the cohorts that the report pools for it.
-fn average(plan: &Plan, report: &Retention, periods: usize) -> CardRow {
+fn average_row(plan: &CardPlan, report: &Retention, periods: usize) -> CardRow {
     let cell = |at: usize| {
         let Some(period) = report.average.get(at) else {
             return CardCell::default();
@@ -132,14 +136,14 @@ fn average(plan: &Plan, report: &Retention, periods: usize) -> CardRow {
             Metric::Conversion => period.converted.unwrap_or_default(),
             _ => period.active,
         };
-        let members = members(plan, json!({ "to": period.started_before }));
+        let members = membership_condition(plan, json!({ "to": period.started_before }));
         CardCell {
             incomplete: !period.complete,
-            ..returned(plan, at, paths, (period.size, &members))
+            ..retention_cell(plan, at, paths, (period.size, &members))
         }
     };
     let everyone = report.cohorts.iter().map(|cohort| cohort.size).sum();
-    let everyone = count(everyone, &members(plan, Value::Null));
+    let everyone = count_cell(everyone, &membership_condition(plan, Value::Null));
     CardRow {
         heading: Some(heading("Average", CardHeadingKind::Total)),
         cells: std::iter::once(everyone).chain((0..periods).map(cell)).collect(),
@@ -147,19 +151,19 @@ fn average(plan: &Plan, report: &Retention, periods: usize) -> CardRow {
 }
 
 /// The condition for those whose start event is in a time range.
-fn members(plan: &Plan, range: Value) -> Value {
-    let mut cohort = plan.cohorts();
-    set(&mut cohort, "in", range);
+fn membership_condition(plan: &CardPlan, range: Value) -> Value {
+    let mut cohort = plan.cohorts_config();
+    set_unless_empty(&mut cohort, "in", range);
     json!({ "cohort": cohort })
 }
 
 /// The share of some members that counts in a later period.
-fn returned(plan: &Plan, period: usize, paths: u64, members: (u64, &Value)) -> CardCell {
+fn retention_cell(plan: &CardPlan, period: usize, paths: u64, members: (u64, &Value)) -> CardCell {
     let key = match plan.card.metric() {
         Metric::Conversion => "converted_in",
         _ => "active_in",
     };
     let mut condition = members.1.clone();
     condition["cohort"][key] = json!(period);
-    share((paths, &condition), members)
+    share_cell((paths, &condition), members)
 }

@@ -1,18 +1,22 @@
 //! Emails cards: how many emails were sent, what became of them, and the revenue that followed.
 
-use super::formula::UNKNOWN;
-use super::table::{Axis, Key, Place, Table};
-use super::{cell, headings, named};
+use super::formula::BLANK_CELLS_WARNING;
+use super::table::{Axis, AxisKey, AxisPosition, Table};
+use super::{cell, headings, plain_heading};
 use crate::dashboards::conditions::short_name;
-use crate::dashboards::emails::{RATES, window};
-use crate::dashboards::plan::Plan;
+use crate::dashboards::emails::{RATE_COLUMNS, purchase_window};
+use crate::dashboards::plan::CardPlan;
 use sojourn_proto::v1::{CardCell, CardResult, CardUnit};
 
-const UNOPENED: &str = "no opens or clicks were recorded; check that `email.tracking` is on";
+const NO_OPENS_WARNING: &str =
+    "no opens or clicks were recorded; check that `email.tracking` is on";
 
-/// `tables` has the table of each of the card's [`parts`](crate::dashboards::emails::parts), whose
-/// plans are `plans`.
-pub(in crate::dashboards) fn emails(plans: &[Plan], tables: &[Table]) -> Result<Table, String> {
+/// `tables` has the table of each of the card's
+/// [`column_plans`](crate::dashboards::emails::column_plans), whose plans are `plans`.
+pub(in crate::dashboards) fn emails_table(
+    plans: &[CardPlan],
+    tables: &[Table],
+) -> Result<Table, String> {
     let (Some(plan), Some(sent), Some(last)) = (plans.last(), tables.first(), tables.last()) else {
         return Err("a report is missing".to_owned());
     };
@@ -22,23 +26,23 @@ pub(in crate::dashboards) fn emails(plans: &[Plan], tables: &[Table]) -> Result<
     for table in tables {
         rows.merge(table.rows.0.iter().cloned());
     }
-    let places = Vec::from_iter(tables.iter().map(|table| table.rows.places(&rows)));
-    let row = |at: usize| cells(tables, |part| places[part][at]);
+    let places = Vec::from_iter(tables.iter().map(|table| table.rows.positions_of(&rows)));
+    let row = |at: usize| row_cells(tables, |part| places[part][at]);
     let all: Vec<Vec<CardCell>> = (0..rows.0.len()).map(row).collect();
 
-    let mut columns = vec![named("Sent")];
-    columns.extend(RATES.iter().map(|(heading, ..)| named(*heading)));
+    let mut columns = vec![plain_heading("Sent")];
+    columns.extend(RATE_COLUMNS.iter().map(|(heading, ..)| plain_heading(*heading)));
     let mut notes = vec![
         "rates are shares of the emails that were sent, except that the bounce rate also includes those that failed"
             .to_owned(),
     ];
     if let Some(variable) = &card.variable {
-        columns.extend([named("Conversions"), named("Revenue")]);
+        columns.extend([plain_heading("Conversions"), plain_heading("Revenue")]);
         notes.push(format!(
             "revenue is the {} of each {}, credited to the customer's last email if that was at most {} earlier, whether or not they opened it",
             short_name(variable),
             card.activities.join(" or "),
-            window(card)
+            purchase_window(card)
         ));
     }
     notes.extend(last.card.notes.iter().cloned());
@@ -47,11 +51,11 @@ pub(in crate::dashboards) fn emails(plans: &[Plan], tables: &[Table]) -> Result<
     let mut warnings = sent.card.warnings.clone();
     let of_revenue = last.card.warnings.iter();
     warnings.extend(of_revenue.filter(|one| !sent.card.warnings.contains(one)).cloned());
-    if places.iter().flatten().any(|at| *at == Place::Unknown) {
-        warnings.push(UNKNOWN.to_owned());
+    if places.iter().flatten().any(|at| *at == AxisPosition::Unknown) {
+        warnings.push(BLANK_CELLS_WARNING.to_owned());
     }
     if all.last().is_some_and(|total| total[1].value == Some(0.0)) {
-        warnings.push(UNOPENED.to_owned());
+        warnings.push(NO_OPENS_WARNING.to_owned());
     }
 
     let row_heading = match card.by.as_deref().unwrap_or_default() {
@@ -67,25 +71,25 @@ pub(in crate::dashboards) fn emails(plans: &[Plan], tables: &[Table]) -> Result<
             notes,
             ..sent.card.clone()
         },
-        columns: Axis(Key::ordinals(columns.len()).into_iter().zip(columns).collect()),
+        columns: Axis(AxisKey::ordinals(columns.len()).into_iter().zip(columns).collect()),
         rows,
         cells: all,
-        empty: cells(tables, |_| Place::Empty),
+        empty: row_cells(tables, |_| AxisPosition::Empty),
     })
 }
 
 /// One row, given its place in each table.
-fn cells(tables: &[Table], row: impl Fn(usize) -> Place) -> Vec<CardCell> {
-    let find = |part: usize, column: &Key| {
+fn row_cells(tables: &[Table], row: impl Fn(usize) -> AxisPosition) -> Vec<CardCell> {
+    let find = |part: usize, column: &AxisKey| {
         let table = &tables[part];
-        let found = table.cell(row(part), table.columns.finder()(column));
+        let found = table.cell(row(part), table.columns.position_lookup()(column));
         found.cloned().unwrap_or_default()
     };
 
-    let mut cells = vec![find(0, &Key::Total)];
+    let mut cells = vec![find(0, &AxisKey::Total)];
     for (part, table) in tables.iter().enumerate() {
-        let mut total = find(part, &Key::Total);
-        if part >= RATES.len() {
+        let mut total = find(part, &AxisKey::Total);
+        if part >= RATE_COLUMNS.len() {
             // A purchase may come after the card's period, where the card's own configuration would
             // not find it.
             if let Some(records) = &mut total.records {
@@ -95,7 +99,7 @@ fn cells(tables: &[Table], row: impl Fn(usize) -> Place) -> Vec<CardCell> {
             continue;
         }
 
-        let counted = find(part, &Key::Value("1".to_owned()));
+        let counted = find(part, &AxisKey::Value("1".to_owned()));
         let rate = counted
             .value
             .zip(total.value.filter(|all| *all > 0.0))

@@ -1,20 +1,20 @@
 //! Combines the tables of a formula's terms, cell by cell. A total is the formula of the terms'
 //! totals.
 
-use super::table::{Axis, Key, Place, Table, check_size};
-use super::{cell, headings, named};
-use crate::dashboards::plan::Plan;
+use super::table::{Axis, AxisKey, AxisPosition, Table, check_size};
+use super::{cell, headings, plain_heading};
+use crate::dashboards::plan::CardPlan;
 use crate::limits;
 use sojourn_journey::language::expr::Formula;
 use sojourn_proto::v1::{CardCell, CardHeading, CardResult, CardTerm, CardUnit};
 
-pub(super) const UNKNOWN: &str = "some cells are blank, because there are too many groups to list them all; add a filter or shorten the period";
+pub(super) const BLANK_CELLS_WARNING: &str = "some cells are blank, because there are too many groups to list them all; add a filter or shorten the period";
 
 /// `terms` has a table for each name in the formula, and `plan` is that of any term.
-pub(in crate::dashboards) fn combined(
+pub(in crate::dashboards) fn formula_table(
     formula: &Formula,
     text: &str,
-    plan: &Plan,
+    plan: &CardPlan,
     terms: impl Iterator<Item = Result<Table, String>>,
 ) -> Result<Table, String> {
     let mut rows = Axis::default();
@@ -24,7 +24,7 @@ pub(in crate::dashboards) fn combined(
         let table = table?;
         for (axis, of_term) in [(&mut rows, &table.rows), (&mut columns, &table.columns)] {
             axis.merge(of_term.0.iter().cloned());
-            let missing = gaps(axis, plan);
+            let missing = missing_periods(axis, plan);
             axis.merge(missing);
         }
         check_size(&rows, &columns, 1 + formula.names().len())?;
@@ -33,12 +33,12 @@ pub(in crate::dashboards) fn combined(
 
     let text = Vec::from_iter(text.split_whitespace()).join(" ");
     if plan.card.split.is_none() {
-        columns = Axis(vec![(Key::Total, named(&text))]);
+        columns = Axis(vec![(AxisKey::Total, plain_heading(&text))]);
     }
 
-    let places: Vec<(Vec<Place>, Vec<Place>)> = tables
+    let places: Vec<(Vec<AxisPosition>, Vec<AxisPosition>)> = tables
         .iter()
-        .map(|table| (table.rows.places(&rows), table.columns.places(&columns)))
+        .map(|table| (table.rows.positions_of(&rows), table.columns.positions_of(&columns)))
         .collect();
     let at = |row: usize, column: usize| {
         let terms = tables
@@ -54,15 +54,15 @@ pub(in crate::dashboards) fn combined(
     let size =
         |cells: &[CardCell]| cells.last().and_then(|total| total.value).map_or(-1.0, f64::abs);
     ranked.sort_by(|((a, _), left), ((b, _), right)| match (a, b) {
-        (Key::Value(_), Key::Value(_)) => size(right).total_cmp(&size(left)),
+        (AxisKey::Value(_), AxisKey::Value(_)) => size(right).total_cmp(&size(left)),
         _ => a.cmp(b),
     });
     let (rows, cells) = ranked.into_iter().unzip();
 
-    let mut warnings = remarks(formula, &tables, |card| &card.warnings);
+    let mut warnings = merge_term_remarks(formula, &tables, |card| &card.warnings);
     let mut all = places.iter().flat_map(|(a, b)| a.iter().chain(b));
-    if all.any(|place| *place == Place::Unknown) {
-        warnings.push(UNKNOWN.to_owned());
+    if all.any(|place| *place == AxisPosition::Unknown) {
+        warnings.push(BLANK_CELLS_WARNING.to_owned());
     }
     let terms = formula.names().iter().zip(&tables).map(|(name, table)| CardTerm {
         name: name.clone(),
@@ -75,7 +75,7 @@ pub(in crate::dashboards) fn combined(
         card: CardResult {
             metric: text,
             warnings,
-            notes: remarks(formula, &tables, |card| &card.notes),
+            notes: merge_term_remarks(formula, &tables, |card| &card.notes),
             terms: terms.collect(),
             ..shared.unwrap_or_default()
         },
@@ -93,14 +93,15 @@ fn evaluate<'a>(formula: &Formula, terms: impl Iterator<Item = Option<&'a CardCe
 }
 
 /// The periods that are missing where one term's events end before another's begin.
-fn gaps(axis: &Axis, plan: &Plan) -> Vec<(Key, CardHeading)> {
+fn missing_periods(axis: &Axis, plan: &CardPlan) -> Vec<(AxisKey, CardHeading)> {
     let mut missing = Vec::new();
     for (before, after) in axis.keys().zip(axis.keys().skip(1)) {
-        if let Key::Period(grain, first) = before
-            && let Key::Period(_, end) = after
+        if let AxisKey::Period(grain, first) = before
+            && let AxisKey::Period(_, end) = after
         {
             let days = (1..).map(|count| grain.shift(*first, count)).take_while(|day| day < end);
-            let entry = |day| (Key::Period(*grain, day), headings::period(plan, *grain, day));
+            let entry =
+                |day| (AxisKey::Period(*grain, day), headings::period_heading(plan, *grain, day));
             missing.extend(days.take(limits::CARD_EMPTY_PERIODS).map(entry));
         }
     }
@@ -108,7 +109,11 @@ fn gaps(axis: &Axis, plan: &Plan) -> Vec<(Key, CardHeading)> {
 }
 
 /// The terms' warnings or notes. Each names the terms that have it, unless all do.
-fn remarks(formula: &Formula, tables: &[Table], of: fn(&CardResult) -> &[String]) -> Vec<String> {
+fn merge_term_remarks(
+    formula: &Formula,
+    tables: &[Table],
+    of: fn(&CardResult) -> &[String],
+) -> Vec<String> {
     let mut found = Vec::new();
     for remark in tables.iter().flat_map(|table| of(&table.card)) {
         let terms = formula

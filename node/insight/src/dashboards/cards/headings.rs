@@ -1,10 +1,10 @@
 //! The headings of grouped rows and columns.
 
-use super::table::Key;
-use super::{heading, named};
+use super::table::AxisKey;
+use super::{heading, plain_heading};
 use crate::dashboards::calendar::{Grain, midnight};
 use crate::dashboards::conditions::short_name;
-use crate::dashboards::plan::Plan;
+use crate::dashboards::plan::CardPlan;
 use crate::limits;
 use jiff::Timestamp;
 use jiff::civil::Date;
@@ -17,8 +17,8 @@ const WEEKDAYS: [&str; 7] =
     ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
 
 /// One row or column.
-pub(super) struct Group {
-    pub key: Key,
+pub(super) struct AxisGroup {
+    pub key: AxisKey,
     pub heading: CardHeading,
     /// Its position in the report, or `None` for an empty period that the report omits.
     pub index: Option<usize>,
@@ -50,31 +50,31 @@ pub(super) fn title(axis: &str) -> String {
 
 /// The groups for a report's keys. A time axis covers the whole period, and its remainder, which is
 /// older, comes first.
-pub(super) fn groups(plan: &Plan, axis: &str, keys: &[AxisEntry]) -> Vec<Group> {
-    let grain = Grain::named(axis.strip_prefix("begun_").unwrap_or(axis));
+pub(super) fn groups(plan: &CardPlan, axis: &str, keys: &[AxisEntry]) -> Vec<AxisGroup> {
+    let grain = Grain::from_name(axis.strip_prefix("begun_").unwrap_or(axis));
     let day_of = |key: &AxisEntry| {
         let from = key.from.as_ref()?.as_ref()?.parse::<Timestamp>().ok()?;
-        Some(plan.setting.zone.to_datetime(from).date())
+        Some(plan.context.zone.to_datetime(from).date())
     };
     let days: Vec<Date> = keys.iter().filter_map(day_of).collect();
     let is_ordinal = matches!(axis.trim_start_matches("begun_"), "hour" | "weekday" | "version");
     let key_of = |entry: &AxisEntry| match (&entry.key, grain.zip(day_of(entry))) {
-        (_, Some((grain, day))) => Key::Period(grain, day),
+        (_, Some((grain, day))) => AxisKey::Period(grain, day),
         (Some(name), _) => match name.parse() {
-            Ok(number) if is_ordinal => Key::Ordinal(number),
-            _ => Key::Value(name.clone()),
+            Ok(number) if is_ordinal => AxisKey::Ordinal(number),
+            _ => AxisKey::Value(name.clone()),
         },
-        (None, _) if grain.is_some() => Key::Earlier(days.first().copied()),
-        (None, _) => Key::Others(keys.iter().filter_map(|one| one.key.clone()).collect()),
+        (None, _) if grain.is_some() => AxisKey::Earlier(days.first().copied()),
+        (None, _) => AxisKey::Others(keys.iter().filter_map(|one| one.key.clone()).collect()),
     };
 
     let mut groups = Vec::new();
     for (index, key) in keys.iter().enumerate() {
-        let group = Group {
+        let group = AxisGroup {
             key: key_of(key),
             heading: match grain.zip(day_of(key)) {
-                Some((grain, day)) => period(plan, grain, day),
-                None => category(plan, axis, key),
+                Some((grain, day)) => period_heading(plan, grain, day),
+                None => category_heading(plan, axis, key),
             },
             index: Some(index),
             at: match &key.select {
@@ -91,10 +91,10 @@ pub(super) fn groups(plan: &Plan, axis: &str, keys: &[AxisEntry]) -> Vec<Group> 
     let Some(grain) = grain else {
         return groups;
     };
-    let (before, after) = padding(plan, grain, &days);
-    let empty = |day: Date| Group {
-        key: Key::Period(grain, day),
-        heading: period(plan, grain, day),
+    let (before, after) = padding_periods(plan, grain, &days);
+    let empty = |day: Date| AxisGroup {
+        key: AxisKey::Period(grain, day),
+        heading: period_heading(plan, grain, day),
         index: None,
         at: Value::Null,
     };
@@ -105,14 +105,14 @@ pub(super) fn groups(plan: &Plan, axis: &str, keys: &[AxisEntry]) -> Vec<Group> 
 }
 
 /// The keys of these groups and of their total.
-pub(super) fn keys(groups: &[Group]) -> Vec<Key> {
-    groups.iter().map(|group| group.key.clone()).chain([Key::Total]).collect()
+pub(super) fn keys(groups: &[AxisGroup]) -> Vec<AxisKey> {
+    groups.iter().map(|group| group.key.clone()).chain([AxisKey::Total]).collect()
 }
 
 /// The empty periods that extend an axis to both ends of the dashboard's period, but not into the
 /// future.
-fn padding(plan: &Plan, grain: Grain, days: &[Date]) -> (Vec<Date>, Vec<Date>) {
-    let setting = &plan.setting;
+fn padding_periods(plan: &CardPlan, grain: Grain, days: &[Date]) -> (Vec<Date>, Vec<Date>) {
+    let setting = &plan.context;
     let today = setting.zone.to_datetime(setting.now).date();
     let first = setting.period.first;
     let last = setting.period.last;
@@ -134,8 +134,8 @@ fn padding(plan: &Plan, grain: Grain, days: &[Date]) -> (Vec<Date>, Vec<Date>) {
 }
 
 /// The heading of the period that starts on `day`.
-pub(super) fn period(plan: &Plan, grain: Grain, day: Date) -> CardHeading {
-    let setting = &plan.setting;
+pub(super) fn period_heading(plan: &CardPlan, grain: Grain, day: Date) -> CardHeading {
+    let setting = &plan.context;
     let next = grain.shift(day, 1);
     let first = setting.period.first;
     let last = setting.period.last;
@@ -148,9 +148,9 @@ pub(super) fn period(plan: &Plan, grain: Grain, day: Date) -> CardHeading {
     }
 }
 
-fn category(plan: &Plan, axis: &str, key: &AxisEntry) -> CardHeading {
+fn category_heading(plan: &CardPlan, axis: &str, key: &AxisEntry) -> CardHeading {
     let Some(name) = key.key.as_deref() else {
-        let is_time = Grain::named(axis.strip_prefix("begun_").unwrap_or(axis)).is_some();
+        let is_time = Grain::from_name(axis.strip_prefix("begun_").unwrap_or(axis)).is_some();
         let label = if is_time {
             "Earlier".to_owned()
         } else {
@@ -158,7 +158,7 @@ fn category(plan: &Plan, axis: &str, key: &AxisEntry) -> CardHeading {
         };
         return heading(label, CardHeadingKind::Remainder);
     };
-    named(match axis {
+    plain_heading(match axis {
         _ if is_property(axis) && name.is_empty() => "Not set".to_owned(),
         _ if is_property(axis) => name.to_owned(),
         "version" => format!("Version {name}"),

@@ -1,21 +1,24 @@
 //! Number, bar, line and pivot cards, which show one metric of a pivot table.
 
-use super::headings::{self, Group};
+use super::headings::{self, AxisGroup};
 use super::table::Table;
-use super::{NO_GOAL, cell, count, named, noun, records, share, total};
+use super::{
+    NO_GOAL_ERROR, cell, count_cell, drill_down_records, path_noun, plain_heading, share_cell,
+    total_heading,
+};
 use crate::dashboards::conditions::{Conditions, short_name};
 use crate::dashboards::definition::Metric;
-use crate::dashboards::plan::Plan;
+use crate::dashboards::plan::CardPlan;
 use serde_json::{Value, json};
 use sojourn_paths::Property;
 use sojourn_paths::report::types::{AmountRule, AxisEntry, Pivot, PivotCell};
 use sojourn_proto::v1::{CardCell, CardResult, CardRow, CardUnit};
 
-pub(super) fn table(plan: &Plan, report: &Pivot) -> Result<Table, String> {
+pub(super) fn table(plan: &CardPlan, report: &Pivot) -> Result<Table, String> {
     let card = &plan.card;
     let overall = report.all.all.as_ref();
     if card.metric() == Metric::Conversion && overall.is_some_and(|cell| cell.converted.is_none()) {
-        return Err(NO_GOAL.to_owned());
+        return Err(NO_GOAL_ERROR.to_owned());
     }
 
     let groups = |axis: &Option<String>, keys: &[AxisEntry]| match axis {
@@ -24,45 +27,48 @@ pub(super) fn table(plan: &Plan, report: &Pivot) -> Result<Table, String> {
     };
     let rows = groups(&card.by, &report.rows);
     let columns = groups(&card.split, &report.columns);
-    let row = |group: Option<&Group>| {
+    let row = |group: Option<&AxisGroup>| {
         let found = match group {
             Some(group) => group.index.and_then(|at| report.table.get(at)),
             None => Some(&report.all),
         };
         let split = columns.iter().map(|column| {
             let found = column.index.and_then(|at| found?.cells.get(at)?.as_ref());
-            measure(plan, found, [group, Some(column)])
+            metric_cell(plan, found, [group, Some(column)])
         });
-        let all = measure(plan, found.and_then(|row| row.all.as_ref()), [group, None]);
+        let all = metric_cell(plan, found.and_then(|row| row.all.as_ref()), [group, None]);
         CardRow {
-            heading: Some(group.map_or_else(total, |group| group.heading.clone())),
+            heading: Some(group.map_or_else(total_heading, |group| group.heading.clone())),
             cells: split.chain([all]).collect(),
         }
     };
 
-    let metric = label(plan);
+    let metric = metric_label(plan);
     let last = match card.split {
-        Some(_) => total(),
-        None => named(&metric),
+        Some(_) => total_heading(),
+        None => plain_heading(&metric),
     };
     let headings = columns.iter().map(|column| column.heading.clone());
     let result = CardResult {
         row_heading: card.by.as_deref().map(headings::title).unwrap_or_default(),
         columns: headings.chain([last]).collect(),
         rows: rows.iter().map(Some).chain([None]).map(row).collect(),
-        warnings: without_amounts(plan, report).into_iter().chain(narrowed(plan)).collect(),
+        warnings: missing_amounts_warning(plan, report)
+            .into_iter()
+            .chain(dropped_paths_warning(plan))
+            .collect(),
         notes: notes(plan, report),
         metric,
         ..Default::default()
     };
     let keys = (headings::keys(&rows), headings::keys(&columns));
-    Ok(Table::new(result, keys, vec![measure(plan, None, [None, None])]))
+    Ok(Table::new(result, keys, vec![metric_cell(plan, None, [None, None])]))
 }
 
-fn label(plan: &Plan) -> String {
+fn metric_label(plan: &CardPlan) -> String {
     let variable = short_name(plan.card.variable.as_deref().unwrap_or_default());
     let (mut label, link) = match plan.card.metric() {
-        Metric::Paths => (noun(plan).to_owned(), "reaching"),
+        Metric::Paths => (path_noun(plan).to_owned(), "reaching"),
         Metric::Customers => ("Customers".to_owned(), "reaching"),
         Metric::Events => ("Events".to_owned(), "of type"),
         Metric::DropOffs => ("Drop-offs".to_owned(), "at"),
@@ -84,13 +90,17 @@ fn label(plan: &Plan) -> String {
 }
 
 /// The card's metric in one cell of the report, which is `None` if nothing was counted there.
-fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) -> CardCell {
+fn metric_cell(
+    plan: &CardPlan,
+    found: Option<&PivotCell>,
+    groups: [Option<&AxisGroup>; 2],
+) -> CardCell {
     let condition = |metric: &str| {
         if found.is_none() {
             return Value::Null;
         }
         let at: Vec<&Value> = groups.iter().flatten().map(|group| &group.at).collect();
-        let mut cell = plan.counted();
+        let mut cell = plan.counting_config();
         cell["at"] = json!(at);
         cell["metric"] = json!(metric);
         json!({ "cell": cell })
@@ -98,21 +108,22 @@ fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) 
 
     let paths = found.map_or(0, |found| found.cases);
     let amounts = found.and_then(|found| found.value.as_ref());
-    let valued = || records(Some(amounts.map_or(0, |amounts| amounts.n)), &condition("value"));
+    let valued =
+        || drill_down_records(Some(amounts.map_or(0, |amounts| amounts.n)), &condition("value"));
 
     match plan.card.metric() {
-        Metric::Paths => count(paths, &condition("cases")),
+        Metric::Paths => count_cell(paths, &condition("cases")),
         Metric::Customers => {
-            let records = records(Some(paths), &condition("cases"));
+            let records = drill_down_records(Some(paths), &condition("cases"));
             let customers = found.map_or(0, |found| found.customers) as f64;
             cell(Some(customers), CardUnit::Count, records)
         }
         Metric::Events => {
-            let records = records(Some(paths), &condition("times"));
+            let records = drill_down_records(Some(paths), &condition("times"));
             let events = found.map_or(0, |found| found.times) as f64;
             cell(Some(events), CardUnit::Count, records)
         }
-        Metric::DropOffs => count(
+        Metric::DropOffs => count_cell(
             found.map_or(0, |found| found.dropped.unwrap_or(found.ended)),
             &condition("dropped"),
         ),
@@ -123,15 +134,15 @@ fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) 
             if merged > 0 {
                 rated["merged"] = json!(false);
             }
-            share((converted, &condition("converted")), (paths - merged, &rated))
+            share_cell((converted, &condition("converted")), (paths - merged, &rated))
         }
         Metric::Wait => {
             let median = found.and_then(|found| found.wait.as_ref()?.median);
-            let records = median.and_then(|_| records(None, &condition("wait")));
+            let records = median.and_then(|_| drill_down_records(None, &condition("wait")));
             cell(median, CardUnit::Seconds, records)
         }
         Metric::Duration => {
-            let records = records(Some(paths), &condition("duration"));
+            let records = drill_down_records(Some(paths), &condition("duration"));
             let median = found.and_then(|found| found.duration.as_ref()?.median);
             cell(median, CardUnit::Seconds, records)
         }
@@ -145,7 +156,7 @@ fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) 
 
 /// Warns about the paths that a sum or mean leaves out. If it adds up events, the report counts
 /// those itself.
-fn without_amounts(plan: &Plan, report: &Pivot) -> Option<String> {
+fn missing_amounts_warning(plan: &CardPlan, report: &Pivot) -> Option<String> {
     let variable = plan.card.variable.as_ref()?;
     let overall = report.all.all.as_ref()?;
     let paths = overall.cases;
@@ -154,21 +165,21 @@ fn without_amounts(plan: &Plan, report: &Pivot) -> Option<String> {
         format!(
             "{variable} is missing or not a number for {} of {paths} {}, which are left out",
             paths - valued,
-            noun(plan).to_lowercase()
+            path_noun(plan).to_lowercase()
         )
     })
 }
 
 /// Warns that a condition on events drops whole paths. If only purchases have a currency, selecting
 /// one leaves only buyers, all of whom have converted.
-fn narrowed(plan: &Plan) -> Option<String> {
+fn dropped_paths_warning(plan: &CardPlan) -> Option<String> {
     let card = &plan.card;
     let metric = plan.card.metric();
     if matches!(metric, Metric::Events | Metric::Sum | Metric::Mean) || !card.activities.is_empty()
     {
         return None;
     }
-    let filters = plan.setting.filters.iter().map(|one| one.property.clone());
+    let filters = plan.context.filters.iter().map(|one| one.property.clone());
     // A card that counts paths with its own `where` is meant to do this.
     let own = card
         .all_conditions()
@@ -177,15 +188,18 @@ fn narrowed(plan: &Plan) -> Option<String> {
     let property = filters.chain(own).find(|property| matches!(property, Property::Event(_)))?;
     let event =
         if metric == Metric::DropOffs { "whose last event has" } else { "with an event that has" };
-    Some(format!("only {} {event} the selected {property} are counted", noun(plan).to_lowercase()))
+    Some(format!(
+        "only {} {event} the selected {property} are counted",
+        path_noun(plan).to_lowercase()
+    ))
 }
 
 /// Says where amounts come from, when variables are read, and how many executions are not drop-offs
 /// yet.
-fn notes(plan: &Plan, report: &Pivot) -> Vec<String> {
+fn notes(plan: &CardPlan, report: &Pivot) -> Vec<String> {
     let card = &plan.card;
     let mut notes = Vec::new();
-    if let Some(name) = card.variable.as_deref().filter(|_| !plan.follows_emails) {
+    if let Some(name) = card.variable.as_deref().filter(|_| !plan.credits_last_email) {
         notes.extend(match report.amount_rule {
             Some(AmountRule::Path) => Some(format!("each path adds its newest {name} once")),
             Some(AmountRule::Own) => Some(format!("each event adds its own {name}")),
@@ -198,7 +212,7 @@ fn notes(plan: &Plan, report: &Pivot) -> Vec<String> {
     let counts_events =
         plan.counts_events() || report.amount_rule.is_some_and(|rule| rule != AmountRule::Path);
     let mut properties = card.selecting_properties();
-    properties.extend(plan.setting.filters.iter().map(|filter| filter.property.clone()));
+    properties.extend(plan.context.filters.iter().map(|filter| filter.property.clone()));
     properties.retain(|property| matches!(property, Property::Variable(_)));
     notes.extend(properties.iter().map(|variable| {
         if counts_events {
@@ -212,7 +226,7 @@ fn notes(plan: &Plan, report: &Pivot) -> Vec<String> {
         return notes;
     };
     if card.metric() == Metric::DropOffs {
-        let noun = noun(plan).to_lowercase();
+        let noun = path_noun(plan).to_lowercase();
         notes.extend(match all.in_progress {
             Some(0) => None,
             Some(running) => {

@@ -4,30 +4,30 @@ use super::table::Table;
 use crate::dashboards::calendar::Period;
 use crate::dashboards::definition::{Kind, PeriodOf};
 use crate::dashboards::emails;
-use crate::dashboards::filters::Selection;
-use crate::dashboards::plan::Plan;
+use crate::dashboards::filters::FilterSelection;
+use crate::dashboards::plan::CardPlan;
 use sojourn_paths::Property;
 use sojourn_paths::report::types::WarningRow;
 
-const CUT_OFF: &str = "events outside the period are ignored, so this card and its filters see only part of some paths";
+const PERIOD_CUTOFF_WARNING: &str = "events outside the period are ignored, so this card and its filters see only part of some paths";
 
 /// `reported` are the warnings of the card's report.
-pub(super) fn add(table: &mut Table, plan: &Plan, reported: Vec<WarningRow>) {
+pub(super) fn add_to_table(table: &mut Table, plan: &CardPlan, reported: Vec<WarningRow>) {
     let is_empty =
         table.cells.iter().flatten().all(|cell| cell.records.is_none() && cell.base.is_none());
     let card = &mut table.card;
-    let filters = &plan.setting.filters;
+    let filters = &plan.context.filters;
     for warning in reported {
         let is_about = |name: &str| warning.name.as_deref() == Some(name);
         // Names that the user did not write are not typos, even if the log does not have them yet.
         let is_built_in = plan.card.kind == Kind::Emails
             && (is_about(emails::SENT) || plan.card.axes().any(is_about));
         let filter = filters.iter().find(|one| is_about(&one.property.key()));
-        let lacking = |whose: &str, filter: &Selection| {
+        let lacking = |whose: &str, filter: &FilterSelection| {
             format!("the filter {} needs {}, but {whose}", filter.title, filter.property)
         };
         match (warning.kind.as_str(), filter) {
-            _ if is_built_in || is_about(&emails::required()) => {}
+            _ if is_built_in || is_about(&emails::required_email_property()) => {}
             // A card judges this by its own period.
             ("expired_history", _) => {}
             ("carried_amount", _) => card.notes.push(warning.message),
@@ -36,19 +36,23 @@ pub(super) fn add(table: &mut Table, plan: &Plan, reported: Vec<WarningRow>) {
                 card.warnings.push(lacking(whose, filter));
             }
             ("missing_property", Some(filter)) => {
-                card.warnings.push(lacking(tested(plan.card.kind), filter));
+                card.warnings.push(lacking(missing_property_phrase(plan.card.kind), filter));
             }
             _ => card.warnings.push(warning.message),
         }
     }
     let is_cut =
-        plan.card.period_of() == PeriodOf::Events && plan.setting.period != Period::default();
+        plan.card.period_of() == PeriodOf::Events && plan.context.period != Period::default();
     if is_cut && plan.card.kind != Kind::Attribution && plan.card.needs_whole_paths() {
-        card.warnings.push(CUT_OFF.to_owned());
+        card.warnings.push(PERIOD_CUTOFF_WARNING.to_owned());
     }
 
     // No opens or bounces is an ordinary result, not a sign of a misspelt value.
-    if is_empty && !plan.follows_emails && !plan.card.messages && !plan.card.conditions.is_empty() {
+    if is_empty
+        && !plan.credits_last_email
+        && !plan.card.messages
+        && !plan.card.conditions.is_empty()
+    {
         card.notes.push(format!(
             "nothing was counted with {}; values must match exactly",
             plan.card.conditions.describe()
@@ -59,11 +63,11 @@ pub(super) fn add(table: &mut Table, plan: &Plan, reported: Vec<WarningRow>) {
         .conditions
         .properties()
         .chain(filters.iter().map(|filter| filter.property.clone()));
-    for property in tested.filter(|property| plan.is_of_purchases(&property.key())) {
+    for property in tested.filter(|property| plan.applies_to_purchases(&property.key())) {
         card.notes
             .push(format!("{property} selects only purchases, because emails do not have it"));
     }
-    for excluded in &plan.setting.exclude {
+    for excluded in &plan.context.exclude {
         let whole = if plan.card.stages_of.is_some() { "entries" } else { "events" };
         card.notes.push(format!("{whole} with {} are left out", excluded.describe()));
     }
@@ -79,7 +83,7 @@ pub(super) fn add(table: &mut Table, plan: &Plan, reported: Vec<WarningRow>) {
 }
 
 /// Says that the events to which a card applies its filters lack a property.
-fn tested(kind: Kind) -> &'static str {
+fn missing_property_phrase(kind: Kind) -> &'static str {
     match kind {
         Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot => "the counted events do not have it",
         Kind::Funnel | Kind::TimeToConvert => "the first step does not have it",

@@ -15,7 +15,7 @@ pub(in crate::dashboards) const TOO_MANY_CELLS: &str =
 /// Identifies a row or column. Labels cannot, because two stages may have the same title. Variants
 /// are in display order.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Key {
+pub(super) enum AxisKey {
     /// All periods before this day.
     Earlier(Option<Date>),
     /// The period that starts on this day.
@@ -30,19 +30,19 @@ pub(super) enum Key {
     Total,
 }
 
-impl Key {
+impl AxisKey {
     pub fn is_remainder(&self) -> bool {
-        matches!(self, Key::Earlier(_) | Key::Others(_))
+        matches!(self, AxisKey::Earlier(_) | AxisKey::Others(_))
     }
 
-    pub fn ordinals(count: usize) -> Vec<Key> {
-        (0..count).map(Key::Ordinal).collect()
+    pub fn ordinals(count: usize) -> Vec<AxisKey> {
+        (0..count).map(AxisKey::Ordinal).collect()
     }
 }
 
 /// Where a table has the numbers for a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum AxisPosition {
     At(usize),
     /// Nothing was counted for it.
     Empty,
@@ -52,54 +52,54 @@ pub(super) enum Place {
 
 /// The rows or the columns of a table.
 #[derive(Clone, Default)]
-pub(super) struct Axis(pub Vec<(Key, CardHeading)>);
+pub(super) struct Axis(pub Vec<(AxisKey, CardHeading)>);
 
 impl Axis {
-    pub fn keys(&self) -> impl Iterator<Item = &Key> {
+    pub fn keys(&self) -> impl Iterator<Item = &AxisKey> {
         self.0.iter().map(|(key, _)| key)
     }
 
     pub fn has_remainder(&self) -> bool {
-        self.keys().any(Key::is_remainder)
+        self.keys().any(AxisKey::is_remainder)
     }
 
     /// Adds the entries that are new, except a second remainder. Values follow those that are
     /// already there.
-    pub fn merge(&mut self, entries: impl IntoIterator<Item = (Key, CardHeading)>) {
-        let known: BTreeSet<Key> = self.keys().cloned().collect();
+    pub fn merge(&mut self, entries: impl IntoIterator<Item = (AxisKey, CardHeading)>) {
+        let known: BTreeSet<AxisKey> = self.keys().cloned().collect();
         let has_remainder = self.has_remainder();
-        let is_known = |key: &Key| known.contains(key) || (has_remainder && key.is_remainder());
+        let is_known = |key: &AxisKey| known.contains(key) || (has_remainder && key.is_remainder());
         self.0.extend(entries.into_iter().filter(|(key, _)| !is_known(key)));
         self.0.sort_by(|(a, _), (b, _)| match (a, b) {
-            (Key::Value(_), Key::Value(_)) => Ordering::Equal,
+            (AxisKey::Value(_), AxisKey::Value(_)) => Ordering::Equal,
             _ => a.cmp(b),
         });
     }
 
     /// Returns a function that finds a key on this axis.
-    pub fn finder(&self) -> impl Fn(&Key) -> Place {
-        let places: BTreeMap<&Key, usize> = self.keys().zip(0..).collect();
+    pub fn position_lookup(&self) -> impl Fn(&AxisKey) -> AxisPosition {
+        let places: BTreeMap<&AxisKey, usize> = self.keys().zip(0..).collect();
         let remainder = self.keys().find(|key| key.is_remainder());
         let lacks_others = move |named: &BTreeSet<String>| {
             self.keys().all(|key| match key {
-                Key::Value(value) => named.contains(value),
-                other => *other == Key::Total,
+                AxisKey::Value(value) => named.contains(value),
+                other => *other == AxisKey::Total,
             })
         };
-        move |key: &Key| match (places.get(key), key, remainder) {
-            (Some(at), ..) => Place::At(*at),
-            (None, Key::Others(named), None) if lacks_others(named) => Place::Empty,
-            (None, Key::Period(_, day), Some(Key::Earlier(Some(end)))) if day >= end => {
-                Place::Empty
+        move |key: &AxisKey| match (places.get(key), key, remainder) {
+            (Some(at), ..) => AxisPosition::At(*at),
+            (None, AxisKey::Others(named), None) if lacks_others(named) => AxisPosition::Empty,
+            (None, AxisKey::Period(_, day), Some(AxisKey::Earlier(Some(end)))) if day >= end => {
+                AxisPosition::Empty
             }
-            (None, _, None) if !key.is_remainder() => Place::Empty,
-            _ => Place::Unknown,
+            (None, _, None) if !key.is_remainder() => AxisPosition::Empty,
+            _ => AxisPosition::Unknown,
         }
     }
 
     /// The place on this axis of each key of another.
-    pub fn places(&self, of: &Axis) -> Vec<Place> {
-        of.keys().map(self.finder()).collect()
+    pub fn positions_of(&self, of: &Axis) -> Vec<AxisPosition> {
+        of.keys().map(self.position_lookup()).collect()
     }
 }
 
@@ -118,7 +118,7 @@ pub(in crate::dashboards) struct Table {
 impl Table {
     pub(super) fn new(
         mut card: CardResult,
-        (rows, columns): (Vec<Key>, Vec<Key>),
+        (rows, columns): (Vec<AxisKey>, Vec<AxisKey>),
         empty: Vec<CardCell>,
     ) -> Table {
         let (headings, cells): (Vec<CardHeading>, _) = std::mem::take(&mut card.rows)
@@ -136,18 +136,18 @@ impl Table {
     }
 
     /// The cell in a row and column, unless one of them is unknown.
-    pub(super) fn cell(&self, row: Place, column: Place) -> Option<&CardCell> {
+    pub(super) fn cell(&self, row: AxisPosition, column: AxisPosition) -> Option<&CardCell> {
         match (row, column) {
-            (Place::Unknown, _) | (_, Place::Unknown) => None,
-            (Place::At(row), Place::At(column)) => self.cells.get(row)?.get(column),
-            (_, Place::At(column)) => self.empty.get(column).or(self.empty.last()),
-            (_, Place::Empty) => self.empty.last(),
+            (AxisPosition::Unknown, _) | (_, AxisPosition::Unknown) => None,
+            (AxisPosition::At(row), AxisPosition::At(column)) => self.cells.get(row)?.get(column),
+            (_, AxisPosition::At(column)) => self.empty.get(column).or(self.empty.last()),
+            (_, AxisPosition::Empty) => self.empty.last(),
         }
     }
 
     pub fn into_card(self) -> CardResult {
         let rows = self.rows.0.into_iter().zip(self.cells);
-        let row = |((_, heading), cells): ((Key, CardHeading), Vec<CardCell>)| CardRow {
+        let row = |((_, heading), cells): ((AxisKey, CardHeading), Vec<CardCell>)| CardRow {
             heading: Some(heading),
             cells,
         };
@@ -161,7 +161,7 @@ impl Table {
 
 /// Checks that a table with `each` numbers in every cell is small enough to be matched with others.
 pub(super) fn check_size(rows: &Axis, columns: &Axis, each: usize) -> Result<(), String> {
-    if rows.0.len() * columns.0.len() * each <= limits::MATCHED_CARD_NUMBERS {
+    if rows.0.len() * columns.0.len() * each <= limits::NUMBERS_PER_CALCULATED_CARD {
         Ok(())
     } else {
         Err(TOO_MANY_CELLS.to_owned())
@@ -175,21 +175,21 @@ mod tests {
 
     #[test]
     fn a_key_that_may_be_in_the_remainder_is_unknown_rather_than_zero() {
-        let value = |name: &str| Key::Value(name.to_owned());
-        let others = |name: &str| Key::Others(BTreeSet::from([name.to_owned()]));
-        let day = |day: i8| Key::Period(Grain::Day, date(2026, 3, day));
-        let earlier = || Key::Earlier(Some(date(2026, 3, 5)));
+        let value = |name: &str| AxisKey::Value(name.to_owned());
+        let others = |name: &str| AxisKey::Others(BTreeSet::from([name.to_owned()]));
+        let day = |day: i8| AxisKey::Period(Grain::Day, date(2026, 3, day));
+        let earlier = || AxisKey::Earlier(Some(date(2026, 3, 5)));
         for (keys, key, place) in [
-            ([value("a"), Key::Total], value("a"), Place::At(0)),
-            ([value("a"), Key::Total], value("b"), Place::Empty),
-            ([value("a"), Key::Total], others("a"), Place::Empty),
-            ([value("a"), Key::Total], others("b"), Place::Unknown),
-            ([value("a"), others("a")], value("b"), Place::Unknown),
-            ([earlier(), day(5)], day(4), Place::Unknown),
-            ([earlier(), day(5)], day(6), Place::Empty),
+            ([value("a"), AxisKey::Total], value("a"), AxisPosition::At(0)),
+            ([value("a"), AxisKey::Total], value("b"), AxisPosition::Empty),
+            ([value("a"), AxisKey::Total], others("a"), AxisPosition::Empty),
+            ([value("a"), AxisKey::Total], others("b"), AxisPosition::Unknown),
+            ([value("a"), others("a")], value("b"), AxisPosition::Unknown),
+            ([earlier(), day(5)], day(4), AxisPosition::Unknown),
+            ([earlier(), day(5)], day(6), AxisPosition::Empty),
         ] {
             let axis = Axis(Vec::from(keys.map(|key| (key, CardHeading::default()))));
-            let found = axis.finder()(&key);
+            let found = axis.position_lookup()(&key);
             assert_eq!(found, place, "{key:?}");
         }
     }

@@ -21,11 +21,11 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
     // Programs read these texts, so cards that use neither keep writing each number on its own.
     let is_plain = *unit == Unit::default() && card.terms.is_empty();
 
-    let mut columns = vec![Values::default(); card.columns.len()];
-    let mut terms = vec![Values::default(); card.terms.len()];
+    let mut columns = vec![NumberSummary::default(); card.columns.len()];
+    let mut terms = vec![NumberSummary::default(); card.terms.len()];
     for row in &mut card.rows {
         for (column, (cell, values)) in row.cells.iter_mut().zip(&mut columns).enumerate() {
-            both_periods(cell, |cell| {
+            visit_both_periods(cell, |cell| {
                 if let Some(kind) = unit.kind.filter(|_| has_unit(column)) {
                     cell.set_unit(kind);
                 }
@@ -40,7 +40,7 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
         |column: usize| (columns[column].unit, (kind == Kind::Attribution).then_some(column));
     let mut decimals = BTreeMap::new();
     for (column, values) in columns.iter().enumerate() {
-        let shared: &mut Values = decimals.entry(group(column)).or_default();
+        let shared: &mut NumberSummary = decimals.entry(group(column)).or_default();
         shared.merge(*values);
     }
     let formats = (0..columns.len()).map(|column| {
@@ -56,18 +56,18 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
         }
     });
     let formats: Vec<CardFormat> = formats.collect();
-    let of_terms: Vec<CardFormat> = terms.iter().map(Values::format).collect();
+    let of_terms: Vec<CardFormat> = terms.iter().map(NumberSummary::format).collect();
 
     for row in &mut card.rows {
         for (cell, format) in row.cells.iter_mut().zip(&formats) {
-            both_periods(cell, |cell| {
+            visit_both_periods(cell, |cell| {
                 set_text(cell, (!is_plain).then_some(format));
                 cell.terms
                     .iter_mut()
                     .zip(&of_terms)
                     .for_each(|(term, format)| set_text(term, Some(format)));
             });
-            cell.change_text = change(cell, format).unwrap_or_default();
+            cell.change_text = format_change(cell, format).unwrap_or_default();
         }
     }
 
@@ -79,7 +79,7 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
     }
 }
 
-fn both_periods(cell: &mut CardCell, mut visit: impl FnMut(&mut CardCell)) {
+fn visit_both_periods(cell: &mut CardCell, mut visit: impl FnMut(&mut CardCell)) {
     visit(cell);
     if let Some(previous) = &mut cell.previous {
         visit(previous);
@@ -88,27 +88,27 @@ fn both_periods(cell: &mut CardCell, mut visit: impl FnMut(&mut CardCell)) {
 
 /// A summary of some numbers, from which their decimals are chosen. Shares count as percentages.
 #[derive(Clone, Copy, Default)]
-struct Values {
+struct NumberSummary {
     unit: CardUnit,
     largest: f64,
     has_fractions: bool,
 }
 
-impl Values {
+impl NumberSummary {
     fn add(&mut self, cell: &CardCell) {
         let Some(value) = cell.value else {
             return;
         };
         let unit = cell.unit();
         let size = value.abs() * if unit == CardUnit::Share { 100.0 } else { 1.0 };
-        self.merge(Values {
+        self.merge(NumberSummary {
             unit,
             largest: size,
             has_fractions: (size - size.round()).abs() > 1e-9,
         });
     }
 
-    fn merge(&mut self, other: Values) {
+    fn merge(&mut self, other: NumberSummary) {
         self.unit = other.unit;
         self.largest = self.largest.max(other.largest);
         self.has_fractions |= other.has_fractions;
@@ -133,7 +133,7 @@ impl Values {
 fn set_text(cell: &mut CardCell, format: Option<&CardFormat>) {
     let unit = cell.unit();
     let written = cell.value.map(|value| match format {
-        Some(format) => text(value, unit, format),
+        Some(format) => format_value(value, unit, format),
         None => plain_text(value, unit),
     });
     cell.text = written.unwrap_or_default();
@@ -152,13 +152,13 @@ pub(super) fn plain_text(value: f64, unit: CardUnit) -> String {
     }
 }
 
-fn text(value: f64, unit: CardUnit, format: &CardFormat) -> String {
+fn format_value(value: f64, unit: CardUnit, format: &CardFormat) -> String {
     let decimals = u8::try_from(format.decimals).unwrap_or_default();
     match unit {
-        CardUnit::Share => format!("{}%", amount::english(value * 100.0, decimals, "")),
+        CardUnit::Share => format!("{}%", amount::format_english(value * 100.0, decimals, "")),
         CardUnit::Seconds => plain_text(value, unit),
         CardUnit::Count | CardUnit::Number | CardUnit::Unspecified => {
-            let number = amount::english(value, decimals, &format.currency);
+            let number = amount::format_english(value, decimals, &format.currency);
             match format.suffix.as_str() {
                 "" => number,
                 suffix => format!("{number} {suffix}"),
@@ -185,12 +185,14 @@ fn decimal(value: f64, decimals: usize) -> String {
     text
 }
 
-fn change(cell: &CardCell, format: &CardFormat) -> Option<String> {
+fn format_change(cell: &CardCell, format: &CardFormat) -> Option<String> {
     let difference = cell.value? - cell.previous.as_ref()?.value?;
     let size = match (cell.unit(), cell.change) {
-        (CardUnit::Share, _) => format!("{} pp", amount::english(difference.abs() * 100.0, 1, "")),
-        (_, Some(change)) => format!("{}%", amount::english(change.abs() * 100.0, 1, "")),
-        (unit, None) => text(difference.abs(), unit, format),
+        (CardUnit::Share, _) => {
+            format!("{} pp", amount::format_english(difference.abs() * 100.0, 1, ""))
+        }
+        (_, Some(change)) => format!("{}%", amount::format_english(change.abs() * 100.0, 1, "")),
+        (unit, None) => format_value(difference.abs(), unit, format),
     };
     let sign = match difference {
         0.0 => "",

@@ -6,15 +6,15 @@ use sojourn_engine::hashing::HashMap;
 use sojourn_engine::table::rows::{Row, Rows, Values};
 
 /// A merge may be seen halfway, when a record that has been merged still lists its own links.
-const LONGEST_CHAIN: usize = 8;
+const MAX_MERGE_CHAIN_LENGTH: usize = 8;
 /// How many members are fetched into the processor's cache together, and the most bytes of each.
-const FETCHED_MEMBERS: usize = 32;
-const FETCHED_BYTES: usize = 1_024;
-const CACHE_LINE: usize = 64;
+const PREFETCH_RECORDS: usize = 32;
+const PREFETCH_BYTES_PER_RECORD: usize = 1_024;
+const CACHE_LINE_BYTES: usize = 64;
 
 /// The rows of one customer key.
 #[derive(Clone, Copy)]
-pub(super) struct Member<'a> {
+pub(super) struct CustomerRecord<'a> {
     pub hash: u64,
     /// The record's [`Record::names`].
     names: &'a [u32],
@@ -22,20 +22,20 @@ pub(super) struct Member<'a> {
     rows: Rows<'a>,
 }
 
-impl<'a> Member<'a> {
+impl<'a> CustomerRecord<'a> {
     /// Converts a name in these rows to its index among the table's names.
-    pub fn name(self, number: u32) -> usize {
+    pub fn name_index(self, number: u32) -> usize {
         self.names.get(number as usize).map_or(0, |at| *at as usize)
     }
 
     /// The first bytes of the key's value, as a number that sorts in the same order.
-    fn prefix(self) -> u128 {
+    fn sort_prefix(self) -> u128 {
         let mut bytes = self.key().1.bytes();
         u128::from_be_bytes(std::array::from_fn(|_| bytes.next().unwrap_or(0)))
     }
 
     fn links(self) -> impl Iterator<Item = u64> {
-        self.head().filter_map(|row| match row {
+        self.header_rows().filter_map(|row| match row {
             Row::Linked(hash) => Some(hash),
             _ => None,
         })
@@ -57,13 +57,13 @@ impl<'a> Member<'a> {
     }
 
     /// The rows before the first event.
-    pub fn head(self) -> impl Iterator<Item = Row<'a>> {
+    pub fn header_rows(self) -> impl Iterator<Item = Row<'a>> {
         let is_head = |row: &Row<'_>| matches!(row, Row::Linked(_) | Row::Constants(_));
         self.rows().take_while(is_head)
     }
 
     pub fn constants(self) -> Values<'a> {
-        let constants = self.head().find_map(|row| match row {
+        let constants = self.header_rows().find_map(|row| match row {
             Row::Constants(values) => Some(values),
             _ => None,
         });
@@ -73,7 +73,7 @@ impl<'a> Member<'a> {
 
 /// Customers in the order of a log, which is by name and hash.
 pub(super) struct Customers<'a> {
-    members: Vec<Member<'a>>,
+    members: Vec<CustomerRecord<'a>>,
     /// For each member, the index of the member that it was merged into, or its own. Then its own
     /// index.
     order: Vec<(u32, u32)>,
@@ -82,18 +82,18 @@ pub(super) struct Customers<'a> {
 /// The records of one customer.
 #[derive(Clone, Copy)]
 pub(super) struct Customer<'a, 'b> {
-    all: &'b [Member<'a>],
+    all: &'b [CustomerRecord<'a>],
     order: &'b [(u32, u32)],
 }
 
 impl<'a> Customer<'a, '_> {
     /// The record that has the customer's key and attributes.
-    pub fn home(self) -> Member<'a> {
+    pub fn primary_record(self) -> CustomerRecord<'a> {
         self.all[self.order[0].0 as usize]
     }
 
     /// All records, the home last.
-    pub fn members(self) -> impl ExactSizeIterator<Item = Member<'a>> {
+    pub fn records(self) -> impl ExactSizeIterator<Item = CustomerRecord<'a>> {
         self.order.iter().map(move |(_, at)| self.all[*at as usize])
     }
 }
@@ -106,10 +106,10 @@ impl<'a> Customers<'a> {
         let mut sorted = Vec::with_capacity(records.size_hint().0);
         for (hash, record) in records {
             let mut add = |rows| {
-                let member = Member { hash, names: &record.names, rows };
-                sorted.push((member.prefix(), member.links().next().is_some(), member));
+                let member = CustomerRecord { hash, names: &record.names, rows };
+                sorted.push((member.sort_prefix(), member.links().next().is_some(), member));
             };
-            if record.has_one_key { add(record.rows()) } else { split(record.rows(), add) }
+            if record.has_one_key { add(record.rows()) } else { split_by_key(record.rows(), add) }
         }
 
         sorted.sort_unstable_by_key(|(prefix, ..)| *prefix);
@@ -127,9 +127,9 @@ impl<'a> Customers<'a> {
         let members = Vec::from_iter(sorted.into_iter().map(|(.., member)| member));
         let home = |at: u32| {
             let next = |at: &u32| merged_into.get(&members[*at as usize].hash).copied();
-            let chain = std::iter::successors(Some(at), next).take(LONGEST_CHAIN);
+            let chain = std::iter::successors(Some(at), next).take(MAX_MERGE_CHAIN_LENGTH);
             let (length, last) = chain.enumerate().last().unwrap_or((0, at));
-            if length + 1 < LONGEST_CHAIN { last } else { at }
+            if length + 1 < MAX_MERGE_CHAIN_LENGTH { last } else { at }
         };
         let mut order: Vec<(u32, u32)> =
             (0..members.len() as u32).map(|at| (home(at), at)).collect();
@@ -143,8 +143,8 @@ impl<'a> Customers<'a> {
         let mut fetched = 0;
         groups.map(move |order| {
             if next >= fetched {
-                self.fetch(next);
-                fetched = next + FETCHED_MEMBERS;
+                self.prefetch(next);
+                fetched = next + PREFETCH_RECORDS;
             }
             next += order.len();
             Customer { all: &self.members, order }
@@ -153,10 +153,10 @@ impl<'a> Customers<'a> {
 
     /// Touches the rows of the next members. Their cache misses then overlap, which nearly halves
     /// the time to read them.
-    fn fetch(&self, from: usize) {
-        for (_, at) in self.order[from..].iter().take(FETCHED_MEMBERS) {
-            let bytes = self.members[*at as usize].rows.0.iter().take(FETCHED_BYTES);
-            for byte in bytes.step_by(CACHE_LINE) {
+    fn prefetch(&self, from: usize) {
+        for (_, at) in self.order[from..].iter().take(PREFETCH_RECORDS) {
+            let bytes = self.members[*at as usize].rows.0.iter().take(PREFETCH_BYTES_PER_RECORD);
+            for byte in bytes.step_by(CACHE_LINE_BYTES) {
                 std::hint::black_box(*byte);
             }
         }
@@ -164,7 +164,7 @@ impl<'a> Customers<'a> {
 }
 
 /// Splits the rows of a hash by customer key. Almost always there is only one.
-pub(super) fn split<'a>(mut rows: Rows<'a>, mut found: impl FnMut(Rows<'a>)) {
+pub(super) fn split_by_key<'a>(mut rows: Rows<'a>, mut found: impl FnMut(Rows<'a>)) {
     let mut start = rows.0;
     rows.next();
     loop {
@@ -207,7 +207,7 @@ mod tests {
         let customers = Customers::new(records.all.iter().map(|(hash, record)| (*hash, record)));
         let names = customers
             .iter()
-            .map(|one| Vec::from_iter(one.members().map(|member| member.key().1)).join("+"));
+            .map(|one| Vec::from_iter(one.records().map(|member| member.key().1)).join("+"));
         assert_eq!(
             Vec::from_iter(names),
             [

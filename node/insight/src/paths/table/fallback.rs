@@ -3,7 +3,7 @@
 //! Traces have either signals or the stages of one journey, so each needs its own table. They don't
 //! say which signals reached an execution, so it sees all that arrived on its record while it ran.
 
-use super::source::{Column, Needs, Source};
+use super::source::{Column, LogSource, TableRequirements};
 use sojourn_engine::table::rows::{Row, Values, put_value};
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_node_runtime::errors;
@@ -14,29 +14,29 @@ use tonic::{Code, Status};
 
 /// The traces that fill a table.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(in crate::paths) struct Fallback {
+pub(in crate::paths) struct TraceFallback {
     /// Empty for signals.
     journey: String,
     details: bool,
 }
 
-pub(in crate::paths) fn upgrading() -> Status {
+pub(in crate::paths) fn upgrading_error() -> Status {
     let text = "a node runs an earlier version, which cannot provide what this report needs; try again after the upgrade";
     errors::with_reason(Code::Unavailable, "upgrading", text)
 }
 
-impl Fallback {
-    pub fn of(source: &Source) -> Fallback {
+impl TraceFallback {
+    pub fn for_source(source: &LogSource) -> TraceFallback {
         match source {
-            Source::Stages(stages) => {
-                Fallback { journey: stages.journey.clone(), details: stages.details }
+            LogSource::Stages(stages) => {
+                TraceFallback { journey: stages.journey.clone(), details: stages.details }
             }
-            _ => Fallback::default(),
+            _ => TraceFallback::default(),
         }
     }
 
     /// Returns the request for the traces, without its workspace and paging.
-    pub fn request(&self, needs: &Needs) -> Result<v1::TracesRequest, Status> {
+    pub fn request(&self, needs: &TableRequirements) -> Result<v1::TracesRequest, Status> {
         let expression = |column: &Column| match column {
             Column::Field(field) => Some(field_expression(field)),
             Column::Expression(text) | Column::Condition(text, _) => Some(text.clone()),
@@ -45,7 +45,7 @@ impl Fallback {
         let variables: Option<Vec<String>> = needs.columns.iter().map(expression).collect();
         let variables = variables
             .filter(|_| !needs.messages && needs.stages != self.journey.is_empty())
-            .ok_or_else(upgrading)?;
+            .ok_or_else(upgrading_error)?;
         Ok(v1::TracesRequest {
             journey: self.journey.clone(),
             details: self.details,
@@ -60,7 +60,7 @@ impl Fallback {
         let mut records: BTreeMap<u64, Vec<u8>> = BTreeMap::new();
         for links in std::mem::take(&mut shard.linked).iter().filter(|_| with_links) {
             let key = links.key.clone().unwrap_or_default();
-            let rows = record(&mut records, links.hash, &key.name, &key.value);
+            let rows = record_buffer(&mut records, links.hash, &key.name, &key.value);
             links.linked.iter().for_each(|hash| Row::Linked(*hash).write(rows));
         }
         let changes: BTreeMap<u64, _> = std::mem::take(&mut shard.signals)
@@ -69,7 +69,7 @@ impl Fallback {
             .collect();
         shard.types.push(self.journey.clone());
         for trace in std::mem::take(&mut shard.customers) {
-            let rows = record(&mut records, trace.hash, &trace.identifier, &trace.customer);
+            let rows = record_buffer(&mut records, trace.hash, &trace.identifier, &trace.customer);
             if self.journey.is_empty() {
                 signal_rows(&trace, rows)
             } else {
@@ -95,7 +95,7 @@ fn field_expression(field: &str) -> String {
     format!("{key} in signal.data ? {whole} : signal.data{nested}")
 }
 
-fn record<'a>(
+fn record_buffer<'a>(
     records: &'a mut BTreeMap<u64, Vec<u8>>,
     hash: u64,
     identifier: &str,
@@ -108,14 +108,14 @@ fn record<'a>(
     })
 }
 
-fn values<'a>(changes: impl Iterator<Item = &'a v1::VariableChange>) -> Vec<u8> {
+fn encode_values<'a>(changes: impl Iterator<Item = &'a v1::VariableChange>) -> Vec<u8> {
     let mut values = Vec::new();
     changes.for_each(|change| put_value(&mut values, change.variable as usize, &change.value));
     values
 }
 
 /// The values of a release that sends only the newest.
-fn newest(trace: &v1::CustomerTrace) -> Vec<u8> {
+fn encode_newest_values(trace: &v1::CustomerTrace) -> Vec<u8> {
     let mut values = Vec::new();
     for (column, text) in trace.values.iter().enumerate() {
         put_value(&mut values, column, text);
@@ -125,19 +125,21 @@ fn newest(trace: &v1::CustomerTrace) -> Vec<u8> {
 
 fn signal_rows(trace: &v1::CustomerTrace, rows: &mut Vec<u8>) {
     let mut changes = trace.changes.iter().peekable();
-    let mut earlier = newest(trace);
+    let mut earlier = encode_newest_values(trace);
     let mut moment = (i64::MIN, 0);
     for step in steps(&trace.trace) {
         let name = step.activity;
         let time = step.time;
         moment = (time, if moment.0 == time { moment.1 + 1 } else { 1 });
-        earlier
-            .extend(values(std::iter::from_fn(|| changes.next_if(|c| (c.time, c.rank) < moment))));
+        earlier.extend(encode_values(std::iter::from_fn(|| {
+            changes.next_if(|c| (c.time, c.rank) < moment)
+        })));
         if !earlier.is_empty() {
             Row::Omitted { time, values: Values(&earlier) }.write(rows);
             earlier.clear();
         }
-        let own = values(std::iter::from_fn(|| changes.next_if(|c| (c.time, c.rank) == moment)));
+        let own =
+            encode_values(std::iter::from_fn(|| changes.next_if(|c| (c.time, c.rank) == moment)));
         Row::Signal { name, time, values: Values(&own) }.write(rows);
     }
 }
@@ -162,7 +164,7 @@ fn execution_rows(
     let input = |time, values: Vec<u8>, rows: &mut Vec<u8>| {
         Row::Input { time, values: Values(&values) }.write(rows)
     };
-    input(i64::MIN, newest(trace), rows);
+    input(i64::MIN, encode_newest_values(trace), rows);
 
     // A continuation may have received signals before its first move.
     let since = if trace.version == 0 { i64::MIN } else { started };
@@ -176,10 +178,10 @@ fn execution_rows(
             continue;
         }
         for until in [time - 1, time] {
-            let due = values(std::iter::from_fn(|| changes.next_if(|c| c.time <= until)));
+            let due = encode_values(std::iter::from_fn(|| changes.next_if(|c| c.time <= until)));
             input(until, due, rows);
         }
         Row::Visit { name, time, is_caused: true }.write(rows);
     }
-    input(i64::MAX, values(changes), rows);
+    input(i64::MAX, encode_values(changes), rows);
 }

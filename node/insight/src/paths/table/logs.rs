@@ -4,9 +4,9 @@
 use super::customers::Customers;
 use super::records::Records;
 use super::signals;
-use super::source::{Column, Needs, Source, Wanted};
+use super::source::{Column, LogRequest, LogSource, TableRequirements};
 use super::stages::{self, Renames};
-use super::writer::{Writer, ordered};
+use super::writer::{LogWriter, partition_columns};
 use crate::limits;
 use crate::paths::snapshot::Snapshot;
 use parking_lot::Mutex;
@@ -15,8 +15,8 @@ use sojourn_paths::LogBuilder;
 use std::collections::HashSet;
 use std::sync::Arc;
 
-struct Built {
-    wanted: Wanted,
+struct CachedLog {
+    wanted: LogRequest,
     renames: Renames,
     snapshot: Arc<Snapshot>,
     /// The hashes that have changed since.
@@ -26,20 +26,20 @@ struct Built {
 /// A table's logs, the most recently used last. Only the holder of the table's lock may add or
 /// update one.
 #[derive(Default)]
-pub(super) struct Logs(Mutex<Vec<Built>>);
+pub(super) struct LogCache(Mutex<Vec<CachedLog>>);
 
 /// What logs are built from.
 #[derive(Clone, Copy)]
-pub(super) struct Contents<'a> {
+pub(super) struct TableContents<'a> {
     pub records: &'a Records,
-    pub needs: &'a Needs,
+    pub needs: &'a TableRequirements,
     pub workspace: &'a WorkspaceView,
 }
 
-impl Logs {
+impl LogCache {
     /// Estimates the memory that they occupy.
-    pub fn bytes(&self) -> usize {
-        self.0.lock().iter().map(|built| built.snapshot.bytes()).sum()
+    pub fn memory_bytes(&self) -> usize {
+        self.0.lock().iter().map(|built| built.snapshot.memory_bytes()).sum()
     }
 
     /// Drops the logs that no request is using.
@@ -60,7 +60,7 @@ impl Logs {
     }
 
     /// Returns a log if it is up to date.
-    pub fn current(&self, wanted: &Wanted) -> Option<Arc<Snapshot>> {
+    pub fn get_if_current(&self, wanted: &LogRequest) -> Option<Arc<Snapshot>> {
         let mut all = self.0.lock();
         let at = all.iter().position(|built| {
             built.changed.is_empty()
@@ -72,9 +72,9 @@ impl Logs {
     }
 
     /// Brings every log up to date, which leaves nothing of the records that are gone. This blocks.
-    pub fn update_all(&self, contents: Contents<'_>) {
+    pub fn update_all(&self, contents: TableContents<'_>) {
         let all = self.0.lock();
-        let wanted: Vec<Wanted> = all.iter().map(|built| built.wanted.clone()).collect();
+        let wanted: Vec<LogRequest> = all.iter().map(|built| built.wanted.clone()).collect();
         drop(all);
         for one in wanted {
             self.build(one, contents);
@@ -82,21 +82,23 @@ impl Logs {
     }
 
     /// Returns an up-to-date log. This blocks.
-    pub fn build(&self, mut wanted: Wanted, contents: Contents<'_>) -> Arc<Snapshot> {
-        if let Some(snapshot) = self.current(&wanted) {
+    pub fn build(&self, mut wanted: LogRequest, contents: TableContents<'_>) -> Arc<Snapshot> {
+        if let Some(snapshot) = self.get_if_current(&wanted) {
             return snapshot;
         }
 
         let records = contents.records;
         let renames = match &wanted.source {
-            Source::Stages(source) => stages::renames(records, source),
+            LogSource::Stages(source) => stages::renames(records, source),
             _ => Renames::new(),
         };
 
-        let is_same = |built: &mut Built| built.wanted.source == wanted.source;
+        let is_same = |built: &mut CachedLog| built.wanted.source == wanted.source;
         let old = self.0.lock().extract_if(.., is_same).next();
-        let widen =
-            old.as_ref().filter(|old| old.changed.is_empty()).map(|old| old.snapshot.widener());
+        let widen = old
+            .as_ref()
+            .filter(|old| old.changed.is_empty())
+            .map(|old| old.snapshot.constructor_keeping_reports());
         let old = old.filter(|old| {
             let is_usable =
                 old.wanted.columns.is_superset(&wanted.columns) && old.renames == renames;
@@ -107,19 +109,20 @@ impl Logs {
         // The old views and reports are freed before the log is copied.
         let log = match old.map(|old| (old.snapshot.log.clone(), old.changed)) {
             Some((old, changed)) => {
-                let affected = records.connected(changed.into_iter().collect());
+                let affected = records.connected_hashes(changed.into_iter().collect());
                 let present =
                     affected.iter().filter_map(|hash| Some((*hash, records.all.get(hash)?)));
                 let customers = Customers::new(present);
-                let add =
-                    |log: &mut LogBuilder| write(log, &wanted, &renames, &customers, contents);
-                old.updated(|key| affected.contains(&key), add)
+                let add = |log: &mut LogBuilder| {
+                    write_cases(log, &wanted, &renames, &customers, contents)
+                };
+                old.with_replaced_cases(|key| affected.contains(&key), add)
             }
             None => {
-                let mut log = empty(&wanted);
+                let mut log = empty_builder(&wanted);
                 let customers =
                     Customers::new(records.all.iter().map(|(hash, record)| (*hash, record)));
-                write(&mut log, &wanted, &renames, &customers, contents);
+                write_cases(&mut log, &wanted, &renames, &customers, contents);
                 log.build()
             }
         };
@@ -132,35 +135,40 @@ impl Logs {
         if all.len() >= limits::CACHED_LOGS {
             all.remove(0);
         }
-        all.push(Built { wanted, renames, snapshot: snapshot.clone(), changed: HashSet::new() });
+        all.push(CachedLog {
+            wanted,
+            renames,
+            snapshot: snapshot.clone(),
+            changed: HashSet::new(),
+        });
         snapshot
     }
 }
 
-fn empty(wanted: &Wanted) -> LogBuilder {
+fn empty_builder(wanted: &LogRequest) -> LogBuilder {
     let mut log = match &wanted.source {
-        Source::Signals(signals) if signals.start().is_some() => LogBuilder::with_start(),
+        LogSource::Signals(signals) if signals.start_column().is_some() => LogBuilder::with_start(),
         _ => LogBuilder::default(),
     };
-    let (events, constants) = ordered(&wanted.columns);
-    log.variables(events.into_iter().map(Column::key));
-    log.constants(constants.into_iter().map(Column::key));
+    let (events, constants) = partition_columns(&wanted.columns);
+    log.declare_event_properties(events.into_iter().map(Column::key));
+    log.declare_customer_properties(constants.into_iter().map(Column::key));
     log
 }
 
-fn write(
+fn write_cases(
     log: &mut LogBuilder,
-    wanted: &Wanted,
+    wanted: &LogRequest,
     renames: &Renames,
     customers: &Customers<'_>,
-    contents: Contents<'_>,
+    contents: TableContents<'_>,
 ) {
-    let writer = &mut Writer::new(log, contents.records, contents.needs, &wanted.columns);
+    let writer = &mut LogWriter::new(log, contents.records, contents.needs, &wanted.columns);
     match &wanted.source {
-        Source::Signals(source) => signals::write(writer, customers, source, contents.workspace),
-        Source::Stages(source) => stages::write(writer, customers, source, renames),
-        Source::Assigned(journey, split) => {
-            signals::write_assigned(writer, customers, journey, split)
+        LogSource::Signals(source) => signals::write(writer, customers, source, contents.workspace),
+        LogSource::Stages(source) => stages::write(writer, customers, source, renames),
+        LogSource::Assigned(journey, split) => {
+            signals::write_split_assignments(writer, customers, journey, split)
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Turns what happened to a customer's emails into the events of the `messages` source.
 
 use sojourn_engine::catalog::WorkspaceView;
-use sojourn_engine::messages::{OTHER_READER, classify, fold};
+use sojourn_engine::messages::{OTHER_RECIPIENT_CLASS, classify, fold};
 use sojourn_journey::customers::broadcast;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_node_journeys::journeys::messages::stage_and_label;
@@ -18,7 +18,7 @@ pub(in crate::paths) const EMAIL_TYPES: [&str; 4] = [SENT, FAILED, OPENED, CLICK
 pub(crate) const REQUIRED_EMAIL: &str = "__REQUIRED_EMAIL__";
 
 /// One event of the source.
-pub(super) struct Row {
+pub(super) struct EmailRow {
     pub activity: &'static str,
     pub time: i64,
     /// The field `journey` becomes the property `event.journey`.
@@ -27,29 +27,28 @@ pub(super) struct Row {
 
 /// Whether the source leaves out signals of this type, because it has events of its own with that
 /// name.
-pub(super) fn replaces(signal_type: &str) -> bool {
+pub(super) fn replaces_signal_type(signal_type: &str) -> bool {
     EMAIL_TYPES.contains(&signal_type)
 }
 
 /// Returns one customer's events in order of time, given those of all their records. Emails to
 /// anyone else are left out.
-pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView) -> Vec<Row> {
+pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView) -> Vec<EmailRow> {
     for event in &mut events {
         classify(event, workspace);
     }
 
     let mut rows = Vec::new();
-    for email in fold(events)
-        .iter()
-        .filter(|email| email.class != MessageClass::Staff.word() && email.class != OTHER_READER)
-    {
+    for email in fold(events).iter().filter(|email| {
+        email.class != MessageClass::Staff.word() && email.class != OTHER_RECIPIENT_CLASS
+    }) {
         let mut add = |activity, time: Option<i64>, outcomes: &[(_, Option<i64>)]| {
             let Some(time) = time else { return };
-            let mut fields = identity(email, workspace);
+            let mut fields = identifying_fields(email, workspace);
             fields.extend(
                 outcomes.iter().map(|&(name, at)| (name, u8::from(at.is_some()).to_string())),
             );
-            rows.push(Row {
+            rows.push(EmailRow {
                 activity,
                 // A quick reader can open an email before the relay's reply has been recorded.
                 time: time.max(email.sent_at.unwrap_or(time)),
@@ -76,7 +75,10 @@ pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView)
 
 /// The fields that say which message an event is about. They come from the version that sent it,
 /// which never changes.
-fn identity(event: &v1::MessageRecord, workspace: &WorkspaceView) -> Vec<(&'static str, String)> {
+fn identifying_fields(
+    event: &v1::MessageRecord,
+    workspace: &WorkspaceView,
+) -> Vec<(&'static str, String)> {
     let journey = workspace.journeys.get(&event.journey);
     let (stage, message) = journey
         .and_then(|journey| stage_and_label(journey, event.version, &event.place))
@@ -84,7 +86,7 @@ fn identity(event: &v1::MessageRecord, workspace: &WorkspaceView) -> Vec<(&'stat
             "" => (String::new(), event.place.clone()),
             template => (String::new(), template.to_owned()),
         });
-    let broadcast = broadcast::of_journey(&event.journey).unwrap_or_default();
+    let broadcast = broadcast::broadcast_of_journey(&event.journey).unwrap_or_default();
     let mut fields = vec![
         ("journey", event.journey.clone()),
         ("broadcast", broadcast.to_owned()),

@@ -21,22 +21,22 @@ impl Record {
     }
 
     /// Converts a name in these rows to its index in [`Records::names`].
-    fn name(&self, number: u32) -> usize {
+    fn name_index(&self, number: u32) -> usize {
         self.names.get(number as usize).map_or(0, |at| *at as usize)
     }
 
-    fn mappings(&self) -> impl Iterator<Item = Mapping> {
+    fn mappings(&self) -> impl Iterator<Item = StageMapping> {
         let mut current = 0;
         self.rows().filter_map(move |row| match row {
             Row::Execution { journey, .. } => {
-                current = self.name(journey);
+                current = self.name_index(journey);
                 None
             }
-            Row::Mapped { version, from, to } => Some(Mapping {
+            Row::Mapped { version, from, to } => Some(StageMapping {
                 journey: current,
                 version,
-                from: self.name(from),
-                to: self.name(to),
+                from: self.name_index(from),
+                to: self.name_index(to),
             }),
             _ => None,
         })
@@ -45,7 +45,7 @@ impl Record {
 
 /// A migration mapped one stage to another. The names are indexes in [`Records::names`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Mapping {
+pub(super) struct StageMapping {
     pub journey: usize,
     pub version: u32,
     pub from: usize,
@@ -59,7 +59,7 @@ pub(super) struct Records {
     pub names: Vec<String>,
     numbers: HashMap<String, u32>,
     /// Each with the number of rows that have it.
-    pub mappings: BTreeMap<Mapping, usize>,
+    pub mappings: BTreeMap<StageMapping, usize>,
     /// Both directions of every link and adoption seen so far. One that no longer holds only causes
     /// extra work.
     connections: BTreeSet<(u64, u64)>,
@@ -81,7 +81,7 @@ impl Default for Records {
 
 impl Records {
     /// Estimates the memory that the records occupy.
-    pub fn bytes(&self) -> usize {
+    pub fn memory_bytes(&self) -> usize {
         self.row_bytes
             + size_of::<(u64, Record)>() * self.all.capacity()
             + 28 * self.connections.len()
@@ -104,7 +104,7 @@ impl Records {
 
     /// Adds or replaces the records on a page.
     pub fn add(&mut self, names: Vec<String>, page: v1::TablePage) {
-        let numbers = names.into_iter().map(|name| self.number(name));
+        let numbers = names.into_iter().map(|name| self.intern_name(name));
         let names: Arc<[u32]> = std::iter::once(0).chain(numbers).collect();
         for (hash, bytes) in page.hashes.into_iter().zip(page.rows) {
             self.remove(hash);
@@ -118,7 +118,7 @@ impl Records {
         }
     }
 
-    fn number(&mut self, name: String) -> u32 {
+    fn intern_name(&mut self, name: String) -> u32 {
         *self.numbers.entry(name).or_insert_with_key(|name| {
             self.names.push(name.clone());
             self.names.len() as u32 - 1
@@ -149,7 +149,7 @@ impl Records {
     }
 
     /// Returns these hashes and all that are connected to them.
-    pub fn connected(&self, mut pending: Vec<u64>) -> BTreeSet<u64> {
+    pub fn connected_hashes(&self, mut pending: Vec<u64>) -> BTreeSet<u64> {
         let mut found = BTreeSet::new();
         while let Some(hash) = pending.pop() {
             if found.insert(hash) {

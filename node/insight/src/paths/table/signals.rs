@@ -2,30 +2,30 @@
 
 use super::customers::{Customer, Customers};
 use super::messages;
-use super::source::{Column, Needs, Signals};
-use super::writer::Writer;
+use super::source::{Column, SignalSource, TableRequirements};
+use super::writer::LogWriter;
 use prost::Message;
 use sojourn_engine::catalog::WorkspaceView;
-use sojourn_engine::table::rows::{AFTER_SPLIT, Row, Values};
+use sojourn_engine::table::rows::{AFTER_SPLIT_COLUMN, Row, Values};
 use sojourn_journey::data::time::Time;
 use sojourn_paths::{Activity, Step};
 use sojourn_proto::v1;
 use std::borrow::Cow;
 
 /// The first event of each case in a log of assignments.
-const ASSIGNED: &str = "(assigned)";
+const ASSIGNMENT_ACTIVITY: &str = "(assigned)";
 
 /// A signal's time, its index among the table's names unless it is omitted, and its values.
 type Signal<'a> = (i64, Option<usize>, Values<'a>);
 
 /// Collects the signals of all of a customer's records, in time order.
-fn collect<'a>(customer: Customer<'a, '_>, signals: &mut Vec<Signal<'a>>) {
+fn collect_signals<'a>(customer: Customer<'a, '_>, signals: &mut Vec<Signal<'a>>) {
     signals.clear();
-    for member in customer.members() {
+    for member in customer.records() {
         for row in member.rows() {
             match row {
                 Row::Signal { name, time, values } => {
-                    signals.push((time, Some(member.name(name)), values));
+                    signals.push((time, Some(member.name_index(name)), values));
                 }
                 Row::Omitted { time, values } => signals.push((time, None, values)),
                 Row::Message(_) | Row::Execution { .. } => break,
@@ -42,19 +42,21 @@ pub(super) fn step(activity: Activity, time: i64) -> Step {
 
 /// Adds a case for each customer who has events.
 pub(super) fn write(
-    writer: &mut Writer<'_>,
+    writer: &mut LogWriter<'_>,
     customers: &Customers<'_>,
-    source: &Signals,
+    source: &SignalSource,
     workspace: &WorkspaceView,
 ) {
-    let naming = Naming::new(source, writer.needs);
-    let is_replaced = |name: &String| source.messages && messages::replaces(name);
+    let naming = EventNamer::new(source, writer.needs);
+    let is_replaced =
+        |name: &String| source.includes_emails && messages::replaces_signal_type(name);
     let replaced: Vec<bool> = writer.names.iter().map(is_replaced).collect();
 
     let mut signals = Vec::new();
     for customer in customers.iter() {
-        collect(customer, &mut signals);
-        let email_rows = if source.messages { emails(customer, workspace) } else { Vec::new() };
+        collect_signals(customer, &mut signals);
+        let email_rows =
+            if source.includes_emails { emails(customer, workspace) } else { Vec::new() };
         let mut emails = email_rows.iter().peekable();
 
         writer.start_case();
@@ -65,19 +67,19 @@ pub(super) fn write(
             if name.is_some_and(|name| replaced[name]) {
                 continue;
             }
-            writer.set(values);
+            writer.set_signal_values(values);
             if let Some(step) = name.and_then(|name| naming.step(writer, name, time, values)) {
                 writer.rows.add(step);
             }
             writer.rows.end_signal();
         }
         emails.for_each(|email| add_email(writer, email));
-        writer.finish_case(customer.home(), 1, 0);
+        writer.finish_case(customer.primary_record(), 1, 0);
     }
 }
 
-fn emails(customer: Customer<'_, '_>, workspace: &WorkspaceView) -> Vec<messages::Row> {
-    let rows = customer.members().flat_map(|member| member.rows());
+fn emails(customer: Customer<'_, '_>, workspace: &WorkspaceView) -> Vec<messages::EmailRow> {
+    let rows = customer.records().flat_map(|member| member.rows());
     let events = rows.filter_map(|row| match row {
         Row::Message(bytes) => v1::MessageEvent::decode(bytes).ok(),
         _ => None,
@@ -85,14 +87,14 @@ fn emails(customer: Customer<'_, '_>, workspace: &WorkspaceView) -> Vec<messages
     messages::rows(events.collect(), workspace)
 }
 
-fn add_email(writer: &mut Writer<'_>, email: &messages::Row) {
+fn add_email(writer: &mut LogWriter<'_>, email: &messages::EmailRow) {
     for (name, text) in &email.fields {
         let is_match = |column: &&Column| matches!(column, Column::Field(field) if field == name);
         if let Some(column) = writer.event_columns.iter().position(is_match) {
-            writer.rows.set(column, writer.log.value(text));
+            writer.rows.set(column, writer.log.intern_value(text));
         }
     }
-    if let Ok(activity) = writer.log.activity(email.activity) {
+    if let Ok(activity) = writer.log.intern_activity(email.activity) {
         writer.rows.add(step(activity, email.time));
     }
     writer.rows.end_signal();
@@ -100,22 +102,22 @@ fn add_email(writer: &mut Writer<'_>, email: &messages::Row) {
 
 /// Adds a case for each customer whom a split counts. Customers who were merged later count once,
 /// where they were first.
-pub(super) fn write_assigned(
-    writer: &mut Writer<'_>,
+pub(super) fn write_split_assignments(
+    writer: &mut LogWriter<'_>,
     customers: &Customers<'_>,
     journey: &str,
     split: &str,
 ) {
     let column = writer.event_columns.iter().position(|column| **column == Column::CountedGroup);
-    let Ok(assigned) = writer.log.activity(ASSIGNED) else { return };
+    let Ok(assigned) = writer.log.intern_activity(ASSIGNMENT_ACTIVITY) else { return };
     let Some(column) = column else { return };
 
     let names = writer.names;
     let mut signals = Vec::new();
     let mark = format!("{journey} {split}");
     for customer in customers.iter() {
-        let counted = customer.members().flat_map(|member| {
-            let name = move |number| names[member.name(number)].as_str();
+        let counted = customer.records().flat_map(|member| {
+            let name = move |number| names[member.name_index(number)].as_str();
             let mut current = "";
             member.rows().filter_map(move |row| match row {
                 Row::Execution { journey, .. } => {
@@ -134,29 +136,31 @@ pub(super) fn write_assigned(
             continue;
         };
 
-        collect(customer, &mut signals);
+        collect_signals(customer, &mut signals);
         writer.start_case();
-        writer.rows.set(column, writer.log.value(group));
+        writer.rows.set(column, writer.log.intern_value(group));
         writer.rows.add(step(assigned, since));
         writer.rows.end_signal();
 
         for &(time, name, values) in &signals {
-            if time <= since && !{ values }.any(|value| value == (AFTER_SPLIT, mark.as_str())) {
+            if time <= since
+                && !{ values }.any(|value| value == (AFTER_SPLIT_COLUMN, mark.as_str()))
+            {
                 continue;
             }
             if let Some(activity) = name.and_then(|name| writer.activity(name)) {
-                writer.set(values);
+                writer.set_signal_values(values);
                 writer.rows.add(step(activity, time.max(since)));
                 writer.rows.end_signal();
             }
         }
-        writer.finish_case(customer.home(), 1, version);
+        writer.finish_case(customer.primary_record(), 1, version);
     }
 }
 
 /// Names events, using the table's columns at these indexes.
-pub(super) struct Naming<'a> {
-    source: &'a Signals,
+pub(super) struct EventNamer<'a> {
+    source: &'a SignalSource,
     start: Option<usize>,
     transition: Option<usize>,
     /// By the number of their stage.
@@ -166,15 +170,15 @@ pub(super) struct Naming<'a> {
     with_transition: bool,
 }
 
-impl<'a> Naming<'a> {
-    pub fn new(source: &'a Signals, needs: &Needs) -> Naming<'a> {
+impl<'a> EventNamer<'a> {
+    pub fn new(source: &'a SignalSource, needs: &TableRequirements) -> EventNamer<'a> {
         let index = |column: Column| needs.index(&column);
         let conditions = source.conditions().into_iter();
         let keys = source.keys.clone().unwrap_or_default();
-        Naming {
+        EventNamer {
             source,
-            start: source.start().and_then(index),
-            transition: source.transition().and_then(index),
+            start: source.start_column().and_then(index),
+            transition: source.transition_column().and_then(index),
             conditions: conditions.map(|(stage, column)| (stage, index(column))).collect(),
             only: (!keys.only.is_empty()).then(|| keys.only.to_lowercase()),
             with_transition: keys.with_transition,
@@ -184,7 +188,7 @@ impl<'a> Naming<'a> {
     /// Returns `None` if the signal doesn't count.
     fn step(
         &self,
-        writer: &mut Writer<'_>,
+        writer: &mut LogWriter<'_>,
         name: usize,
         time: i64,
         values: Values<'_>,
@@ -193,7 +197,7 @@ impl<'a> Naming<'a> {
         let (marked, start) = self.name(&names[name], values)?;
         let activity = match marked {
             Cow::Borrowed(_) => writer.activity(name)?,
-            Cow::Owned(marked) => writer.log.activity(&marked).ok()?,
+            Cow::Owned(marked) => writer.log.intern_activity(&marked).ok()?,
         };
         Some(Step { start: start.unwrap_or(time), ..step(activity, time) })
     }
@@ -224,11 +228,12 @@ impl<'a> Naming<'a> {
                 .iter()
                 .any(|&(other, index)| other == stage && text(index) == Some("true"))
         };
-        let marked =
-            self.source.marks.as_ref().and_then(|marks| match marks.marked(&kind, holds) {
+        let marked = self.source.conditional_definition.as_ref().and_then(|marks| {
+            match marks.tag_with_conditions(&kind, holds) {
                 Cow::Owned(marked) => Some(marked),
                 Cow::Borrowed(_) => None,
-            });
+            }
+        });
 
         let start = text(self.start).and_then(|text| Time::parse(text).ok());
         Some((marked.map_or(kind, Cow::Owned), start.map(|start| start.0)))

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The most columns of each kind that a shard reads in one pass.
-const COLUMNS: usize = 100;
+const MAX_COLUMNS_PER_KIND: usize = 100;
 
 /// A value that the table holds for each signal, execution or customer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,7 +22,7 @@ pub(in crate::paths) enum Column {
     Attribute(String),
     /// A journey and its split.
     Group(String, String),
-    /// The group of an assignment in [`Source::Assigned`], which is in its row rather than in a
+    /// The group of an assignment in [`LogSource::Assigned`], which is in its row rather than in a
     /// column.
     CountedGroup,
     /// Identifies a signal that moved several executions. Shards send it unasked.
@@ -32,7 +32,7 @@ pub(in crate::paths) enum Column {
 }
 
 impl Column {
-    pub fn of_expression(text: &str) -> Column {
+    pub fn for_expression(text: &str) -> Column {
         match field_of(text) {
             Some(field) => Column::Field(field.to_owned()),
             None => Column::Expression(text.to_owned()),
@@ -40,13 +40,17 @@ impl Column {
     }
 
     /// Returns `None` for a variable that neither the query nor the journey declares.
-    pub fn of(property: &Property, query: &Query, journey: Option<&JourneyView>) -> Option<Column> {
+    pub fn for_property(
+        property: &Property,
+        query: &Query,
+        journey: Option<&JourneyView>,
+    ) -> Option<Column> {
         Some(match property {
             Property::Event(field) => Column::Field(field.clone()),
             Property::Customer(attribute) => Column::Attribute(attribute.clone()),
             Property::Group { journey, split } => Column::Group(journey.clone(), split.clone()),
             Property::Variable(name) => match query.variables.get(name) {
-                Some(text) => Column::of_expression(text),
+                Some(text) => Column::for_expression(text),
                 None => {
                     let compiled = journey?
                         .versions
@@ -87,29 +91,29 @@ impl Column {
 
 /// Determines the cases and events of a log.
 #[derive(Clone, PartialEq)]
-pub(in crate::paths) enum Source {
+pub(in crate::paths) enum LogSource {
     /// A case for each customer.
-    Signals(Signals),
+    Signals(SignalSource),
     /// A case for each execution of a journey.
-    Stages(Stages),
+    Stages(StageSource),
     /// A case for each customer whom a journey's split counts, from their assignment on.
     Assigned(String, String),
 }
 
 /// How signals become events.
 #[derive(Clone, Default, PartialEq)]
-pub(in crate::paths) struct Signals {
+pub(in crate::paths) struct SignalSource {
     /// The fields that give an event's start and lifecycle transition.
     pub keys: Option<v1::SignalKeys>,
     /// A definition whose stages have conditions, which become part of the events' names.
-    pub marks: Option<Arc<Definition>>,
+    pub conditional_definition: Option<Arc<Definition>>,
     /// Whether sent emails are events too.
-    pub messages: bool,
+    pub includes_emails: bool,
 }
 
 /// Which executions become cases.
 #[derive(Clone, PartialEq)]
-pub(in crate::paths) struct Stages {
+pub(in crate::paths) struct StageSource {
     pub journey: String,
     /// Only those that started in this version, unless it is 0.
     pub version: u32,
@@ -120,13 +124,13 @@ pub(in crate::paths) struct Stages {
     pub names: BTreeMap<u32, BTreeSet<String>>,
 }
 
-impl Stages {
-    pub fn new(journey: &JourneyView, version: u32, details: bool) -> Stages {
+impl StageSource {
+    pub fn new(journey: &JourneyView, version: u32, details: bool) -> StageSource {
         let names = journey.versions.values().filter_map(|version| {
             let stages = version.compiled.as_ref().ok()?.stages.iter();
             Some((version.version, stages.map(|s| s.name.clone()).collect()))
         });
-        Stages {
+        StageSource {
             journey: journey.name.clone(),
             version,
             details,
@@ -136,13 +140,13 @@ impl Stages {
     }
 }
 
-impl Signals {
-    pub fn start(&self) -> Option<Column> {
+impl SignalSource {
+    pub fn start_column(&self) -> Option<Column> {
         let keys = self.keys.as_ref().filter(|keys| !keys.start.is_empty())?;
         Some(Column::Field(keys.start.clone()))
     }
 
-    pub fn transition(&self) -> Option<Column> {
+    pub fn transition_column(&self) -> Option<Column> {
         let keys = self.keys.as_ref()?;
         (keys.with_transition || !keys.only.is_empty())
             .then(|| Column::Field(keys.transition.clone()))
@@ -150,7 +154,7 @@ impl Signals {
 
     /// The conditions, each with the number of its stage.
     pub fn conditions(&self) -> Vec<(u32, Column)> {
-        let each = self.marks.iter().flat_map(|definition| {
+        let each = self.conditional_definition.iter().flat_map(|definition| {
             definition.conditions().map(|(number, _, text)| {
                 let stage = &definition.stages[number as usize];
                 let types = stage.on.iter().chain(&stage.all).chain(&stage.sequence);
@@ -163,26 +167,27 @@ impl Signals {
 
 /// A log that a report needs.
 #[derive(Clone)]
-pub(in crate::paths) struct Wanted {
-    pub source: Source,
+pub(in crate::paths) struct LogRequest {
+    pub source: LogSource,
     pub columns: BTreeSet<Column>,
 }
 
-impl Wanted {
-    pub fn needs(&self) -> Needs {
-        let mut needs = Needs { columns: self.columns.clone(), ..Needs::default() };
+impl LogRequest {
+    pub fn requirements(&self) -> TableRequirements {
+        let mut needs =
+            TableRequirements { columns: self.columns.clone(), ..TableRequirements::default() };
         match &self.source {
-            Source::Signals(signals) => {
+            LogSource::Signals(signals) => {
                 let conditions = signals.conditions().into_iter().map(|(_, column)| column);
-                let keys = signals.start().into_iter().chain(signals.transition());
+                let keys = signals.start_column().into_iter().chain(signals.transition_column());
                 needs.columns.extend(conditions.chain(keys));
-                needs.messages = signals.messages;
+                needs.messages = signals.includes_emails;
             }
-            Source::Stages(_) => {
+            LogSource::Stages(_) => {
                 needs.stages = true;
                 needs.columns.remove(&Column::Shared);
             }
-            Source::Assigned(..) => {
+            LogSource::Assigned(..) => {
                 needs.stages = true;
                 needs.columns.remove(&Column::CountedGroup);
             }
@@ -193,33 +198,34 @@ impl Wanted {
 
 /// What a table reads from the shards. Rows refer to columns by their position in this order.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(in crate::paths) struct Needs {
+pub(in crate::paths) struct TableRequirements {
     pub columns: BTreeSet<Column>,
     pub stages: bool,
     pub messages: bool,
 }
 
-impl Needs {
-    pub fn covers(&self, other: &Needs) -> bool {
+impl TableRequirements {
+    pub fn covers(&self, other: &TableRequirements) -> bool {
         self.stages >= other.stages
             && self.messages >= other.messages
             && self.columns.is_superset(&other.columns)
     }
 
     /// Whether a shard can read all of it in one pass.
-    pub fn fits(&self) -> bool {
+    pub fn fits_one_pass(&self) -> bool {
         let conditions = self.columns.iter().filter(|c| matches!(c, Column::Condition(..))).count();
-        conditions <= COLUMNS && self.columns.len() - conditions <= COLUMNS
+        conditions <= MAX_COLUMNS_PER_KIND
+            && self.columns.len() - conditions <= MAX_COLUMNS_PER_KIND
     }
 
     /// Adds what another needs, unless that would be too much. Returns whether it did.
-    pub fn widen(&mut self, other: &Needs) -> bool {
-        let both = Needs {
+    pub fn try_merge(&mut self, other: &TableRequirements) -> bool {
+        let both = TableRequirements {
             columns: &self.columns | &other.columns,
             stages: self.stages || other.stages,
             messages: self.messages || other.messages,
         };
-        let fits = both.fits();
+        let fits = both.fits_one_pass();
         if fits {
             *self = both;
         }

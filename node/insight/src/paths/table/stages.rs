@@ -1,10 +1,10 @@
 //! Builds the log that has a case for each execution of a journey.
 
-use super::customers::{Customers, Member};
+use super::customers::{CustomerRecord, Customers};
 use super::records::Records;
-use super::source::Stages;
-use super::writer::Writer;
-use sojourn_engine::table::rows::{ENDING, ENDINGS, Row, Rows, Values};
+use super::source::StageSource;
+use super::writer::LogWriter;
+use sojourn_engine::table::rows::{ENDING_COLUMN, ENDINGS, Row, Rows, Values};
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_paths::{Ending, Step};
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
@@ -15,7 +15,7 @@ pub(super) type Renames = BTreeMap<usize, usize>;
 /// Finds the stages that migrations have renamed: the old name is gone from the live version, and
 /// the new one didn't exist next to it. Executions that were moved into an existing stage keep
 /// their earlier visits as they were.
-pub(super) fn renames(records: &Records, source: &Stages) -> Renames {
+pub(super) fn renames(records: &Records, source: &StageSource) -> Renames {
     let has = |version: u32, name: usize| {
         let stages = source.names.get(&version);
         stages.is_some_and(|stages| stages.contains(&records.names[name]))
@@ -51,8 +51,8 @@ pub(super) fn renames(records: &Records, source: &Stages) -> Renames {
 
 /// The part of an execution that ran on one record.
 #[derive(Clone, Copy)]
-struct Piece<'a> {
-    member: Member<'a>,
+struct ExecutionFragment<'a> {
+    member: CustomerRecord<'a>,
     id: ExecutionId,
     /// 0 for a continuation.
     version: u32,
@@ -61,7 +61,7 @@ struct Piece<'a> {
     rows: Rows<'a>,
 }
 
-impl<'a> Piece<'a> {
+impl<'a> ExecutionFragment<'a> {
     fn rows(&self) -> impl Iterator<Item = Row<'a>> + use<'a> {
         self.rows.take_while(|row| !matches!(row, Row::Execution { .. }))
     }
@@ -74,14 +74,17 @@ impl<'a> Piece<'a> {
     }
 }
 
-fn pieces(member: Member<'_>, of: usize) -> impl Iterator<Item = Piece<'_>> {
+fn execution_fragments(
+    member: CustomerRecord<'_>,
+    of: usize,
+) -> impl Iterator<Item = ExecutionFragment<'_>> {
     let mut rows = member.rows();
     std::iter::from_fn(move || {
         loop {
             if let Row::Execution { journey, id, version, time } = rows.next()?
-                && member.name(journey) == of
+                && member.name_index(journey) == of
             {
-                return Some(Piece { member, id, version, time, rows });
+                return Some(ExecutionFragment { member, id, version, time, rows });
             }
         }
     })
@@ -89,9 +92,9 @@ fn pieces(member: Member<'_>, of: usize) -> impl Iterator<Item = Piece<'_>> {
 
 /// Adds a case for each execution.
 pub(super) fn write(
-    writer: &mut Writer<'_>,
+    writer: &mut LogWriter<'_>,
     customers: &Customers<'_>,
-    source: &Stages,
+    source: &StageSource,
     renames: &Renames,
 ) {
     let Some(journey) = writer.names.iter().position(|name| *name == source.journey) else {
@@ -101,10 +104,10 @@ pub(super) fn write(
         writer.rename(*from, *to);
     }
 
-    let members = || customers.iter().flat_map(|customer| customer.members());
-    let all = || members().flat_map(|member| pieces(member, journey));
+    let members = || customers.iter().flat_map(|customer| customer.records());
+    let all = || members().flat_map(|member| execution_fragments(member, journey));
     // The pieces of the executions that moved to another record in a merge, in order.
-    let mut adopted: HashMap<ExecutionId, Vec<Piece<'_>>> = HashMap::new();
+    let mut adopted: HashMap<ExecutionId, Vec<ExecutionFragment<'_>>> = HashMap::new();
     for piece in all().filter(|piece| piece.version == 0) {
         adopted.entry(piece.id).or_default().push(piece);
     }
@@ -117,10 +120,10 @@ pub(super) fn write(
         }
     }
 
-    let mut executions: Vec<Piece<'_>> = Vec::new();
+    let mut executions: Vec<ExecutionFragment<'_>> = Vec::new();
     for customer in customers.iter() {
         executions.clear();
-        for piece in customer.members().flat_map(|member| pieces(member, journey)) {
+        for piece in customer.records().flat_map(|member| execution_fragments(member, journey)) {
             match adopted.get(&piece.id).map(Vec::as_slice) {
                 None => executions.push(piece),
                 // It belongs to the customer who has its last piece, even after an unlink. Its
@@ -133,16 +136,16 @@ pub(super) fn write(
                 Some(_) => {}
             }
         }
-        if customer.members().len() > 1 {
-            executions.sort_by_key(Piece::first_visit);
+        if customer.records().len() > 1 {
+            executions.sort_by_key(ExecutionFragment::first_visit);
         }
 
         for (path, first) in (1..).zip(&executions) {
             if [0, first.version].contains(&source.version) {
                 let pieces =
                     adopted.get(&first.id).map_or(std::slice::from_ref(first), Vec::as_slice);
-                visits(writer, pieces, source.details);
-                writer.finish_case(customer.home(), path, first.version);
+                write_visits(writer, pieces, source.details);
+                writer.finish_case(customer.primary_record(), path, first.version);
             }
         }
     }
@@ -151,12 +154,12 @@ pub(super) fn write(
 /// The ending that a `Variable` row states, if any.
 pub(super) fn ending(mut values: Values<'_>) -> Ending {
     let value = values.next();
-    let found = ENDINGS.iter().find(|(text, _)| value == Some((ENDING, *text)));
+    let found = ENDINGS.iter().find(|(text, _)| value == Some((ENDING_COLUMN, *text)));
     found.map_or(Ending::Unknown, |(_, ending)| *ending)
 }
 
 /// Writes the events of one execution.
-fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
+fn write_visits(writer: &mut LogWriter<'_>, pieces: &[ExecutionFragment<'_>], with_details: bool) {
     writer.start_case();
     let mut waiting: VecDeque<(i64, Values<'_>)> = VecDeque::new();
     // Details come after all visits of their time.
@@ -166,8 +169,8 @@ fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
     let mut current = None;
 
     for piece in pieces {
-        let step = |writer: &mut Writer<'_>, name, time| {
-            let activity = writer.activity(piece.member.name(name))?;
+        let step = |writer: &mut LogWriter<'_>, name, time| {
+            let activity = writer.activity(piece.member.name_index(name))?;
             Some(Step { activity, time, start: time })
         };
         for row in piece.rows() {
@@ -180,7 +183,7 @@ fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
                     writer.start_signal(time, values);
                 }
                 Row::Variable(values) => {
-                    writer.set(values);
+                    writer.set_signal_values(values);
                     writer.ending = writer.ending.max(ending(values));
                 }
                 Row::Repeated(column) => {
@@ -197,10 +200,14 @@ fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
                         continue;
                     };
                     while let Some(detail) = details.pop_front_if(|detail| detail.time < latest) {
-                        writer.rows.add_aside(detail);
+                        writer.rows.add_without_values(detail);
                     }
                     current = Some(writer.rows.steps_mut().len());
-                    if is_caused { writer.rows.add(step) } else { writer.rows.add_aside(step) }
+                    if is_caused {
+                        writer.rows.add(step)
+                    } else {
+                        writer.rows.add_without_values(step)
+                    }
                 }
                 Row::Detail { name, time } if with_details => {
                     let earliest = details.back().map_or(latest, |last| last.time);
@@ -219,5 +226,5 @@ fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
     }
 
     writer.rows.end_signal();
-    details.into_iter().for_each(|detail| writer.rows.add_aside(detail));
+    details.into_iter().for_each(|detail| writer.rows.add_without_values(detail));
 }

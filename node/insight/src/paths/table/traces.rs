@@ -1,13 +1,13 @@
 //! Converts a shard's rows to traces, for `Paths.Traces` and for nodes of releases that cannot read
 //! rows.
 
-use super::customers::split;
-use super::signals::{Naming, step};
-use super::source::{Column, Signals, Source, Wanted};
+use super::customers::split_by_key;
+use super::signals::{EventNamer, step};
+use super::source::{Column, LogRequest, LogSource, SignalSource};
 use super::stages::ending;
 use sojourn_engine::table::rows::{Row, Rows};
 use sojourn_node_runtime::errors;
-use sojourn_paths::{Definition, Ending, Step, packed};
+use sojourn_paths::{Definition, Ending, Step, encode_steps};
 use sojourn_proto::v1;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -23,41 +23,44 @@ pub(in crate::paths) fn traces(
         .map(Definition::read)
         .transpose()
         .map_err(|why| errors::invalid_field("definition_text", why))?;
-    let source =
-        Signals { keys: request.keys.clone(), marks: marks.map(Arc::new), messages: false };
+    let source = SignalSource {
+        keys: request.keys.clone(),
+        conditional_definition: marks.map(Arc::new),
+        includes_emails: false,
+    };
     let variables = request.keys.iter().flat_map(|keys| &keys.variables);
-    let variables = Vec::from_iter(variables.map(|text| Column::of_expression(text)));
-    let wanted = Wanted {
-        source: Source::Signals(source.clone()),
+    let variables = Vec::from_iter(variables.map(|text| Column::for_expression(text)));
+    let wanted = LogRequest {
+        source: LogSource::Signals(source.clone()),
         columns: variables.iter().cloned().collect(),
     };
-    let mut needs = wanted.needs();
+    let mut needs = wanted.requirements();
     needs.stages = !request.journey.is_empty();
 
     let mut shard = read(&needs.to_wire())?;
     let page = shard.table.take().unwrap_or_default();
     let names = std::mem::take(&mut shard.types);
 
-    let mut converter = Converter {
+    let mut converter = TraceConverter {
         request,
         names: &names,
-        naming: Naming::new(&source, &needs),
-        with_start: source.start().is_some(),
+        naming: EventNamer::new(&source, &needs),
+        with_start: source.start_column().is_some(),
         variables: variables.iter().map(|column| needs.index(column)).collect(),
         numbers: HashMap::new(),
         shard,
     };
     for (hash, rows) in page.hashes.iter().zip(&page.rows) {
-        split(Rows(rows), |rows| converter.record(*hash, rows));
+        split_by_key(Rows(rows), |rows| converter.convert_record(*hash, rows));
     }
     Ok(converter.shard)
 }
 
-struct Converter<'a> {
+struct TraceConverter<'a> {
     request: &'a v1::TracesRequest,
     /// The names in the rows.
     names: &'a [String],
-    naming: Naming<'a>,
+    naming: EventNamer<'a>,
     with_start: bool,
     /// The column of each requested variable.
     variables: Vec<Option<usize>>,
@@ -66,19 +69,19 @@ struct Converter<'a> {
     shard: v1::ShardTraces,
 }
 
-impl<'a> Converter<'a> {
+impl<'a> TraceConverter<'a> {
     fn name(&self, number: u32) -> &'a str {
         self.names.get((number as usize).wrapping_sub(1)).map_or("", String::as_str)
     }
 
-    fn number(&mut self, name: &str) -> u32 {
+    fn intern_name(&mut self, name: &str) -> u32 {
         *self.numbers.entry(name.to_owned()).or_insert_with(|| {
             self.shard.types.push(name.to_owned());
             self.shard.types.len() as u32
         })
     }
 
-    fn record(&mut self, hash: u64, mut rows: Rows<'_>) {
+    fn convert_record(&mut self, hash: u64, mut rows: Rows<'_>) {
         let Some(Row::Customer { identifier, name }) = rows.next() else {
             return;
         };
@@ -106,7 +109,7 @@ impl<'a> Converter<'a> {
                     {
                         steps.push(Step {
                             start: start.unwrap_or(time),
-                            ..step(self.number(&name), time)
+                            ..step(self.intern_name(&name), time)
                         });
                     }
                     let rank =
@@ -130,7 +133,7 @@ impl<'a> Converter<'a> {
                         trace.execution = id.to_string();
                     }
                     if request.version == 0 || [0, request.version].contains(&version) {
-                        self.execution(trace, rows);
+                        self.convert_execution(trace, rows);
                     }
                 }
                 _ => {}
@@ -141,7 +144,7 @@ impl<'a> Converter<'a> {
             let key = Some(v1::Identifier { name: blank.identifier, value: blank.customer });
             self.shard.linked.push(v1::LinkedRecords { key, hash, linked });
         }
-        signals.trace = packed(steps, self.with_start).into();
+        signals.trace = encode_steps(steps, self.with_start).into();
         if request.journey.is_empty() {
             if has_signals {
                 self.shard.customers.push(signals);
@@ -151,7 +154,7 @@ impl<'a> Converter<'a> {
         }
     }
 
-    fn execution(&mut self, mut trace: v1::CustomerTrace, rows: Rows<'_>) {
+    fn convert_execution(&mut self, mut trace: v1::CustomerTrace, rows: Rows<'_>) {
         let mut visits = Vec::<Step>::new();
         let mut details = Vec::new();
         let mut moved_at = None;
@@ -178,9 +181,9 @@ impl<'a> Converter<'a> {
         visits.append(&mut details);
         visits.sort_by_key(|step| step.time);
         for step in &mut visits {
-            step.activity = self.number(self.name(step.activity));
+            step.activity = self.intern_name(self.name(step.activity));
         }
-        trace.trace = packed(visits, false).into();
+        trace.trace = encode_steps(visits, false).into();
         self.shard.customers.push(trace);
     }
 }

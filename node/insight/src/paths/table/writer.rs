@@ -1,20 +1,20 @@
 //! Writes cases to a log, converting the table's names and columns to those of the log.
 
-use super::customers::Member;
+use super::customers::CustomerRecord;
 use super::records::Records;
-use super::source::{Column, Needs};
-use sojourn_engine::table::rows::{SHARED, Values};
+use super::source::{Column, TableRequirements};
+use sojourn_engine::table::rows::{SHARED_SIGNAL_COLUMN, Values};
 use sojourn_paths::{Activity, CaseId, CaseRows, Ending, LogBuilder};
 use std::collections::BTreeSet;
 
 /// A log's columns in its own order: those of events, and then those of customers.
-pub(super) fn ordered(columns: &BTreeSet<Column>) -> (Vec<&Column>, Vec<&Column>) {
+pub(super) fn partition_columns(columns: &BTreeSet<Column>) -> (Vec<&Column>, Vec<&Column>) {
     columns.iter().partition(|column| !column.is_constant())
 }
 
-pub(super) struct Writer<'a> {
+pub(super) struct LogWriter<'a> {
     pub log: &'a mut LogBuilder,
-    pub needs: &'a Needs,
+    pub needs: &'a TableRequirements,
     pub names: &'a [String],
     /// The case that is being written.
     pub rows: CaseRows,
@@ -30,16 +30,16 @@ pub(super) struct Writer<'a> {
     times: Vec<i64>,
 }
 
-impl<'a> Writer<'a> {
+impl<'a> LogWriter<'a> {
     pub fn new(
         log: &'a mut LogBuilder,
         records: &'a Records,
-        needs: &'a Needs,
+        needs: &'a TableRequirements,
         columns: &'a BTreeSet<Column>,
-    ) -> Writer<'a> {
-        let (events, constants) = ordered(columns);
+    ) -> LogWriter<'a> {
+        let (events, constants) = partition_columns(columns);
         let position = |column| events.iter().chain(&constants).position(|c| *c == column);
-        Writer {
+        LogWriter {
             log,
             needs,
             names: &records.names,
@@ -57,7 +57,7 @@ impl<'a> Writer<'a> {
     /// as in a file.
     pub fn activity(&mut self, name: usize) -> Option<Activity> {
         if self.activities[name].is_none() {
-            self.activities[name] = self.log.activity(&self.names[name]).ok();
+            self.activities[name] = self.log.intern_activity(&self.names[name]).ok();
         }
         self.activities[name]
     }
@@ -66,7 +66,7 @@ impl<'a> Writer<'a> {
     pub fn rename(&mut self, from: usize, to: usize) {
         self.activities[from] = self.activity(to);
         if let Some(activity) = self.activities[from] {
-            self.log.also(activity, &self.names[from]);
+            self.log.add_alias(activity, &self.names[from]);
         }
     }
 
@@ -77,12 +77,12 @@ impl<'a> Writer<'a> {
     }
 
     /// Adds values to the current signal.
-    pub fn set(&mut self, mut values: Values<'_>) {
+    pub fn set_signal_values(&mut self, mut values: Values<'_>) {
         if self.event_columns.is_empty() {
             return;
         }
         while let Some((column, text)) = values.next_selected(|column| self.column(column)) {
-            self.rows.set(column, self.log.value(text));
+            self.rows.set(column, self.log.intern_value(text));
         }
     }
 
@@ -90,7 +90,7 @@ impl<'a> Writer<'a> {
     pub fn start_signal(&mut self, time: i64, mut values: Values<'_>) {
         self.rows.end_signal();
         while let Some((column, text)) = values.next_selected(|column| self.column(column)) {
-            let value = self.log.value(text);
+            let value = self.log.intern_value(text);
             if time < self.times[column] {
                 self.rows.set_late(column, value)
             } else {
@@ -103,17 +103,19 @@ impl<'a> Writer<'a> {
     /// Returns the log's column for one of the table's.
     pub fn column(&self, column: usize) -> Option<usize> {
         match column {
-            SHARED => self.event_columns.iter().position(|column| **column == Column::Shared),
+            SHARED_SIGNAL_COLUMN => {
+                self.event_columns.iter().position(|column| **column == Column::Shared)
+            }
             _ => *self.columns.get(column)?,
         }
     }
 
-    pub fn finish_case(&mut self, home: Member<'_>, path: u32, version: u32) {
+    pub fn finish_case(&mut self, home: CustomerRecord<'_>, path: u32, version: u32) {
         if !self.constants.is_empty() {
             self.constants.fill(0);
             for (column, text) in home.constants() {
                 if let Some(column) = self.column(column) {
-                    self.constants[column - self.event_columns.len()] = self.log.value(text);
+                    self.constants[column - self.event_columns.len()] = self.log.intern_value(text);
                 }
             }
         }

@@ -1,11 +1,11 @@
 //! Predicts what a replay would do, by planning each signal against its customer's current record.
 
-use crate::hooks::deliver::Intake;
+use crate::hooks::deliver::HookIntake;
 use sojourn_engine::clock;
-use sojourn_engine::convert::signal::signal_from;
+use sojourn_engine::convert::signal::validate_signal;
 use sojourn_journey::customers::plan::{PlanPart, plan};
 use sojourn_journey::data::signal::Identifier;
-use sojourn_node_journeys::executions::reached_by;
+use sojourn_node_journeys::executions::customers_reached_by;
 use sojourn_node_journeys::linking::commands::resolve;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
@@ -14,11 +14,11 @@ use std::sync::Arc;
 use tonic::Status;
 
 /// Customers that are read at the same time.
-const LOOKUPS: usize = 64;
+const MAX_CONCURRENT_LOOKUPS: usize = 64;
 
 /// Adds the signals' times, and the journeys that they would start, to the response of a dry run.
 pub(super) async fn describe(
-    intake: &Intake,
+    intake: &HookIntake,
     call: &CallContext,
     signals: &[v1::Signal],
     response: &mut v1::ReplayHookEventsResponse,
@@ -26,8 +26,10 @@ pub(super) async fn describe(
     response.oldest_at = signals.iter().filter_map(|signal| signal.time).min();
     response.newest_at = signals.iter().filter_map(|signal| signal.time).max();
     let mut all = BTreeSet::new();
-    for chunk in signals.chunks(LOOKUPS) {
-        let each = Vec::from_iter(chunk.iter().map(|signal| entries(intake, call, signal)));
+    for chunk in signals.chunks(MAX_CONCURRENT_LOOKUPS) {
+        let each = Vec::from_iter(
+            chunk.iter().map(|signal| predict_journey_entries(intake, call, signal)),
+        );
         let found = futures::future::try_join_all(each).await?;
         all.extend(found.into_iter().flatten());
     }
@@ -38,19 +40,20 @@ pub(super) async fn describe(
 }
 
 /// The journeys that a signal would start, each with the key of its customer.
-async fn entries(
-    intake: &Intake,
+async fn predict_journey_entries(
+    intake: &HookIntake,
     call: &CallContext,
     sent: &v1::Signal,
 ) -> Result<Vec<(String, Identifier)>, Status> {
     let space = &intake.hook.workspace;
-    let view = intake.api.catalog.newest();
-    let Ok(mut signal) = signal_from(sent.clone()).map(|checked| checked.signal) else {
+    let view = intake.api.catalog.newest_view();
+    let Ok(mut signal) = validate_signal(sent.clone()).map(|checked| checked.signal) else {
         return Ok(Vec::new());
     };
 
     let cleaned = view.identity(space).map(|settings| settings.clean(&mut signal));
-    let reached = reached_by(&intake.api, call, space, "identifiers", &sent.identifiers).await?;
+    let reached =
+        customers_reached_by(&intake.api, call, space, "identifiers", &sent.identifiers).await?;
     if matches!(cleaned, Some(Err(_))) {
         return Ok(Vec::new());
     }

@@ -5,8 +5,8 @@
 //! effect.
 
 use super::{catalog_change, forecast};
-use crate::hooks::deliver::{Intake, Refusal, decode};
-use crate::hooks::deliveries::Outcome;
+use crate::hooks::deliver::{HookIntake, Refusal, decode};
+use crate::hooks::deliveries::DeliveryOutcome;
 use crate::hooks::preview::check_signal;
 use crate::hooks::quotes;
 use crate::hooks::results::{EventResult, shorten};
@@ -16,7 +16,7 @@ use prost::Message;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::hook_data::events_in;
 use sojourn_formats::hook::{Item, Items, Request, Scope, pointer_items, preview};
-use sojourn_node_runtime::errors::not_changed;
+use sojourn_node_runtime::errors::change_failed;
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{KeptEvent, KeptRequest, RecordLink};
@@ -25,32 +25,36 @@ use tokio::time::Instant;
 use tonic::Status;
 
 /// Entries that one call replays.
-const PAGE_ENTRIES: usize = 200;
+const MAX_PAGE_ENTRIES: usize = 200;
 /// A call takes no further entries once it has read this many bytes.
-const PAGE_BYTES: usize = 2 << 20;
+const MAX_PAGE_BYTES: usize = 2 << 20;
 /// Different reasons in a response.
-const REASONS: usize = 5;
+const MAX_REPORTED_REASONS: usize = 5;
 
-const SPLIT_DIFFERENTLY: &str = "the hook now splits this request into different events, and some of the earlier ones \
+const SPLIT_DIFFERENTLY_MESSAGE: &str = "the hook now splits this request into different events, and some of the earlier ones \
                                  were delivered, so a replay could deliver them twice";
 
 /// What became of one event.
-enum Fate {
+enum ReplayOutcome {
     Delivered,
     Skipped,
     Failed(String),
 }
 
-impl From<EventResult> for Fate {
-    fn from(result: EventResult) -> Fate {
+impl From<EventResult> for ReplayOutcome {
+    fn from(result: EventResult) -> ReplayOutcome {
         if let Some(incomplete) = result.incomplete {
-            return Fate::Failed(incomplete.message);
+            return ReplayOutcome::Failed(incomplete.message);
         }
         match result.outcome {
-            _ if result.is_erased() => Fate::Skipped,
-            Outcome::Accepted | Outcome::Unused | Outcome::Waiting => Fate::Delivered,
-            Outcome::Duplicate | Outcome::Ignored | Outcome::Conflict => Fate::Skipped,
-            _ => Fate::Failed(result.message),
+            _ if result.is_erased() => ReplayOutcome::Skipped,
+            DeliveryOutcome::Accepted | DeliveryOutcome::Unused | DeliveryOutcome::Waiting => {
+                ReplayOutcome::Delivered
+            }
+            DeliveryOutcome::Duplicate | DeliveryOutcome::Ignored | DeliveryOutcome::Conflict => {
+                ReplayOutcome::Skipped
+            }
+            _ => ReplayOutcome::Failed(result.message),
         }
     }
 }
@@ -64,14 +68,14 @@ pub(in crate::hooks) async fn replay(
     let space = workspace(&request.workspace)?;
     let by = actor(&request.actor)?;
 
-    api.catalog.await_committed(call.until).await.map_err(not_changed)?;
-    let (_, hook) = api.found(space, &request.name)?;
+    api.catalog.await_committed(call.until).await.map_err(change_failed)?;
+    let (_, hook) = api.find_hook(space, &request.name)?;
     let settings = definition(&hook);
-    let mut intake = Intake::new(api.clone(), hook, settings);
+    let mut intake = HookIntake::new(api.clone(), hook, settings);
 
     let mut response = v1::ReplayHookEventsResponse::default();
-    let mut change = intake.change();
-    let stop_at = Instant::now() + call.left() / 3;
+    let mut change = intake.empty_change();
+    let stop_at = Instant::now() + call.time_left() / 3;
     let mut after = request.after;
     let mut entries = 0;
     let mut bytes = 0;
@@ -81,7 +85,7 @@ pub(in crate::hooks) async fn replay(
     // Each entry is read just before it is replayed, because an erasure may delete it at any time.
     while let Some(entry) = next_entry(&intake, after) {
         if entries > 0
-            && (entries == PAGE_ENTRIES || bytes > PAGE_BYTES || Instant::now() > stop_at)
+            && (entries == MAX_PAGE_ENTRIES || bytes > MAX_PAGE_BYTES || Instant::now() > stop_at)
         {
             response.next = Some(after);
             break;
@@ -99,9 +103,9 @@ pub(in crate::hooks) async fn replay(
         };
 
         let all_failed =
-            |why: String| (0..events_in(&entry)).map(move |_| Fate::Failed(why.clone()));
+            |why: String| (0..events_in(&entry)).map(move |_| ReplayOutcome::Failed(why.clone()));
         let fates = fates.unwrap_or_else(|why| all_failed(why).collect());
-        match count(fates, &mut response) {
+        match count_outcomes(fates, &mut response) {
             None => change.remove.push(entry.number),
             Some(reason) => {
                 left.reason = reason;
@@ -114,16 +118,19 @@ pub(in crate::hooks) async fn replay(
         Box::pin(forecast::describe(&intake, call, &signals, &mut response)).await?;
     } else {
         let prepare = |_: &CatalogState| Ok(Some(catalog_change(change)));
-        api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(not_changed)?;
+        api.catalog
+            .change_without_awaiting_view(by, call.time_left(), prepare)
+            .await
+            .map_err(change_failed)?;
     }
 
-    if response.failed > 0 && !call.caller.may_see_quotes(&api.catalog.access(), space) {
-        response.reasons = vec![quotes::HIDDEN.to_owned()];
+    if response.failed > 0 && !call.caller.may_see_external_content(&api.catalog.access(), space) {
+        response.reasons = vec![quotes::HIDDEN_DETAILS_MESSAGE.to_owned()];
     }
     Ok(response)
 }
 
-fn next_entry(intake: &Intake, after: u64) -> Option<KeptEvent> {
+fn next_entry(intake: &HookIntake, after: u64) -> Option<KeptEvent> {
     let state = intake.api.catalog.state();
     let hook = &intake.hook;
     let data = state.hook_data.get(&hook.workspace, &hook.name)?;
@@ -131,16 +138,20 @@ fn next_entry(intake: &Intake, after: u64) -> Option<KeptEvent> {
 }
 
 /// Adds an entry's events to the response, and returns the reason for its first failure.
-fn count(fates: Vec<Fate>, response: &mut v1::ReplayHookEventsResponse) -> Option<String> {
+fn count_outcomes(
+    fates: Vec<ReplayOutcome>,
+    response: &mut v1::ReplayHookEventsResponse,
+) -> Option<String> {
     let mut first = None;
     for fate in fates {
         match fate {
-            Fate::Delivered => response.delivered += 1,
-            Fate::Skipped => response.skipped += 1,
-            Fate::Failed(why) => {
+            ReplayOutcome::Delivered => response.delivered += 1,
+            ReplayOutcome::Skipped => response.skipped += 1,
+            ReplayOutcome::Failed(why) => {
                 let why = shorten(&why);
                 response.failed += 1;
-                if response.reasons.len() < REASONS && !response.reasons.contains(&why) {
+                if response.reasons.len() < MAX_REPORTED_REASONS && !response.reasons.contains(&why)
+                {
                     response.reasons.push(why.clone());
                 }
                 first.get_or_insert(why);
@@ -150,7 +161,7 @@ fn count(fates: Vec<Fate>, response: &mut v1::ReplayHookEventsResponse) -> Optio
     first
 }
 
-fn route(intake: &Intake, event: &KeptEvent) -> Vec<RecordLink> {
+fn route(intake: &HookIntake, event: &KeptEvent) -> Vec<RecordLink> {
     let state = intake.api.catalog.state();
     let hook = &intake.hook;
     let data = state.hook_data.get(&hook.workspace, &hook.name);
@@ -158,14 +169,17 @@ fn route(intake: &Intake, event: &KeptEvent) -> Vec<RecordLink> {
 }
 
 /// An event's signal for each customer of its record.
-fn addressed(event: &KeptEvent, links: Vec<RecordLink>) -> impl Iterator<Item = v1::Signal> {
+fn signals_for_links(
+    event: &KeptEvent,
+    links: Vec<RecordLink>,
+) -> impl Iterator<Item = v1::Signal> {
     links.into_iter().filter_map(|link| {
         Some(v1::Signal { identifiers: vec![link.customer?], ..event.signal.clone()? })
     })
 }
 
 /// Adds the signals that an event would send to `unsent`.
-fn rehearse(intake: &Intake, item: Item, unsent: &mut Vec<v1::Signal>) -> Fate {
+fn rehearse(intake: &HookIntake, item: Item, unsent: &mut Vec<v1::Signal>) -> ReplayOutcome {
     if let Ok(event) = &item.event
         && let Some(about) = &event.about
     {
@@ -175,37 +189,37 @@ fn rehearse(intake: &Intake, item: Item, unsent: &mut Vec<v1::Signal>) -> Fate {
             records: about.records.iter().map(records::key).collect(),
             ..KeptEvent::default()
         };
-        unsent.extend(addressed(&event, route(intake, &event)));
+        unsent.extend(signals_for_links(&event, route(intake, &event)));
     }
     let event = preview::event(item, check_signal);
     unsent.extend(event.signal);
     match event.outcome.as_str() {
-        "accepted" => Fate::Delivered,
-        "ignored" => Fate::Skipped,
-        _ => Fate::Failed(event.message),
+        "accepted" => ReplayOutcome::Delivered,
+        "ignored" => ReplayOutcome::Skipped,
+        _ => ReplayOutcome::Failed(event.message),
     }
 }
 
 /// Replays an event that has stopped waiting for its record's customer.
 async fn replay_signal(
-    intake: &Intake,
+    intake: &HookIntake,
     event: &KeptEvent,
     unsent: Option<&mut Vec<v1::Signal>>,
-) -> Fate {
+) -> ReplayOutcome {
     let links = route(intake, event);
     if links.is_empty() {
-        return Fate::Failed(event.reason.clone());
+        return ReplayOutcome::Failed(event.reason.clone());
     }
     if let Some(unsent) = unsent {
-        unsent.extend(addressed(event, links));
-        return Fate::Delivered;
+        unsent.extend(signals_for_links(event, links));
+        return ReplayOutcome::Delivered;
     }
     let mut results = intake.send_routed(&[(event.clone(), links)], &[]).await;
-    results.pop().map_or(Fate::Skipped, Fate::from)
+    results.pop().map_or(ReplayOutcome::Skipped, ReplayOutcome::from)
 }
 
 /// Maps a request with the hook's current settings.
-async fn map(intake: &Intake, kept: &KeptRequest) -> Result<Items, Refusal> {
+async fn map_request(intake: &HookIntake, kept: &KeptRequest) -> Result<Items, Refusal> {
     let request = Request {
         method: kept.method.clone(),
         url: kept.url.clone(),
@@ -233,15 +247,16 @@ async fn map(intake: &Intake, kept: &KeptRequest) -> Result<Items, Refusal> {
 
 /// Replays a request's dropped events, and leaves those that fail again in it.
 async fn replay_request(
-    intake: &Intake,
+    intake: &HookIntake,
     kept: &mut KeptRequest,
     unsent: Option<&mut Vec<v1::Signal>>,
-) -> Result<Vec<Fate>, String> {
-    let mut items = map(intake, kept).await.map_err(|refusal| refusal.message().to_owned())?;
+) -> Result<Vec<ReplayOutcome>, String> {
+    let mut items =
+        map_request(intake, kept).await.map_err(|refusal| refusal.message().to_owned())?;
     let count = items.items.len() as u32;
     if count != kept.events {
         if kept.any_sent {
-            return Err(SPLIT_DIFFERENTLY.to_owned());
+            return Err(SPLIT_DIFFERENTLY_MESSAGE.to_owned());
         }
         kept.events = count;
         kept.dropped = (0..count).collect();
@@ -263,8 +278,8 @@ async fn replay_request(
 
     let results = intake.replay(items).await.map_err(|r| r.message().to_owned())?.results;
     kept.any_sent |= results.iter().any(EventResult::may_have_been_sent);
-    let fates: Vec<Fate> = results.into_iter().map(Fate::from).collect();
-    let mut has_failed = fates.iter().map(|fate| matches!(fate, Fate::Failed(_)));
+    let fates: Vec<ReplayOutcome> = results.into_iter().map(ReplayOutcome::from).collect();
+    let mut has_failed = fates.iter().map(|fate| matches!(fate, ReplayOutcome::Failed(_)));
     kept.dropped.retain(|_| has_failed.next() == Some(true));
     Ok(fates)
 }

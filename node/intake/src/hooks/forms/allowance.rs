@@ -11,52 +11,66 @@ use std::net::IpAddr;
 use std::time::Duration;
 use tokio::time::Instant;
 
-const PER_ADDRESS: u32 = 3;
-const PER_SOURCE: u32 = 20;
+const DEFAULT_SUBMISSIONS_PER_ADDRESS: u32 = 3;
+const DEFAULT_SUBMISSIONS_PER_SOURCE: u32 = 20;
 const HOUR: Duration = Duration::from_secs(3_600);
 /// The most addresses and sources that are tracked.
-const MAX_ENTRIES: usize = 100_000;
+const MAX_TRACKED_KEYS: usize = 100_000;
 
 type Key = [u8; 32];
 
 /// The limit of one address or source.
-pub(super) struct Limit {
+pub(super) struct SubmissionLimit {
     key: Key,
-    most: u32,
+    max_submissions: u32,
     period: Duration,
 }
 
-impl Limit {
+impl SubmissionLimit {
     fn new(
         hook: &CatalogHook,
         subject: &str,
         (most, default): (u32, u32),
         period: Duration,
-    ) -> Limit {
-        Limit {
+    ) -> SubmissionLimit {
+        SubmissionLimit {
             key: Sha256::digest(format!("{} {} {subject}", hook.workspace, hook.name)).into(),
-            most: if most == 0 { default } else { most },
+            max_submissions: if most == 0 { default } else { most },
             period,
         }
     }
 
     /// Addresses that differ only in a `+tag` or in dots usually reach the same mailbox, so they
     /// count together.
-    pub fn of_address(hook: &CatalogHook, form: &PublicForm, address: &str) -> Limit {
+    pub fn for_address(hook: &CatalogHook, form: &PublicForm, address: &str) -> SubmissionLimit {
         let address = normalize(address).unwrap_or_default();
         let (local, domain) = address.split_once('@').unwrap_or_default();
         let mailbox = local.split('+').next().unwrap_or_default().replace('.', "");
-        Limit::new(hook, &format!("{mailbox}@{domain}"), (form.per_address, PER_ADDRESS), 24 * HOUR)
+        SubmissionLimit::new(
+            hook,
+            &format!("{mailbox}@{domain}"),
+            (form.per_address, DEFAULT_SUBMISSIONS_PER_ADDRESS),
+            24 * HOUR,
+        )
     }
 
     /// An IPv6 client can choose any address in its /64.
-    pub fn of_source(hook: &CatalogHook, form: &PublicForm, source: Option<IpAddr>) -> Limit {
+    pub fn for_source(
+        hook: &CatalogHook,
+        form: &PublicForm,
+        source: Option<IpAddr>,
+    ) -> SubmissionLimit {
         let network = match source.map(|address| address.to_canonical()) {
             Some(IpAddr::V4(address)) => address.to_string(),
             Some(IpAddr::V6(address)) => hex::encode(&address.octets()[..8]),
             None => String::new(),
         };
-        Limit::new(hook, &network, (form.per_source, PER_SOURCE), HOUR)
+        SubmissionLimit::new(
+            hook,
+            &network,
+            (form.per_source, DEFAULT_SUBMISSIONS_PER_SOURCE),
+            HOUR,
+        )
     }
 }
 
@@ -66,14 +80,14 @@ pub struct Allowances(Mutex<HashMap<Key, (u32, Instant)>>);
 
 impl Allowances {
     /// Counts a submission, unless one of the limits has been reached.
-    pub(super) fn take(&self, limits: &[Limit]) -> bool {
+    pub(super) fn take(&self, limits: &[SubmissionLimit]) -> bool {
         let mut all = self.0.lock();
         let now = Instant::now();
-        if all.len() >= MAX_ENTRIES {
+        if all.len() >= MAX_TRACKED_KEYS {
             // The highest counts stay, so that submitting many addresses once does not reset them.
             let mut live = Vec::from_iter(all.drain().filter(|(_, (_, until))| *until > now));
             live.sort_unstable_by_key(|(_, entry)| std::cmp::Reverse(*entry));
-            all.extend(live.into_iter().take(MAX_ENTRIES / 2));
+            all.extend(live.into_iter().take(MAX_TRACKED_KEYS / 2));
         }
         let mut counted = Vec::new();
         for limit in limits {
@@ -82,7 +96,7 @@ impl Allowances {
                 .filter(|(_, until)| *until > now)
                 .copied()
                 .unwrap_or((0, now + limit.period));
-            if count >= limit.most {
+            if count >= limit.max_submissions {
                 return false;
             }
             counted.push((limit.key, (count + 1, until)));
@@ -92,7 +106,7 @@ impl Allowances {
     }
 
     /// Takes back a submission that had no effect.
-    pub(super) fn refund(&self, limits: &[Limit]) {
+    pub(super) fn refund(&self, limits: &[SubmissionLimit]) {
         for limit in limits {
             self.0
                 .lock()

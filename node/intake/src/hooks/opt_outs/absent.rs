@@ -1,14 +1,14 @@
 //! Keeps an application's notice of a deletion or opt-out from creating a record of someone who
 //! wanted to be forgotten.
 
-use super::{Numbered, Recorder};
+use super::{IndexedOptOut, OptOutRecorder};
 use sojourn_formats::hook::{Items, OptOut, Reason, Skip};
 use sojourn_proto::v1;
 use tonic::Status;
 
-impl Recorder<'_> {
+impl OptOutRecorder<'_> {
     /// Drops the signals of these opt-outs that would create such a record.
-    pub async fn withhold(&mut self, items: &mut Items, opt_outs: &[Numbered]) {
+    pub async fn withhold_signals(&mut self, items: &mut Items, opt_outs: &[IndexedOptOut]) {
         for (index, opt_out) in opt_outs {
             let item = &mut items.items[*index];
             let Ok(event) = &item.event else { continue };
@@ -17,7 +17,7 @@ impl Recorder<'_> {
             }
 
             let is_unwanted = self.is_unwanted(&event.signal, opt_out).await;
-            if self.check(is_unwanted) == Some(true) {
+            if self.ok_or_note_failure(is_unwanted) == Some(true) {
                 let why = "no customer was created, because the person has had their data deleted";
                 item.event = Err(Skip::Erased(why.to_owned()));
                 item.excerpt.clear();
@@ -35,9 +35,9 @@ impl Recorder<'_> {
         });
         // A journey may handle deletions, and a returning customer's order can carry a copy of
         // their opt-out.
-        let view = self.api.catalog.newest();
+        let view = self.api.catalog.newest_view();
         let applies = match view.workspace(space) {
-            Some(space) if space.names(&signal.r#type) => is_deleted && is_erased,
+            Some(space) if space.mentions_signal_type(&signal.r#type) => is_deleted && is_erased,
             _ => is_deleted || is_erased,
         };
         if !applies {

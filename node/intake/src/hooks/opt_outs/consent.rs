@@ -1,6 +1,6 @@
 //! Lifts the opt-outs that are older than a person's explicit consent.
 
-use super::Recorder;
+use super::OptOutRecorder;
 use super::customer::{addresses, true_since};
 use serde_json::json;
 use sojourn_engine::catalog::topics::Subscriber;
@@ -15,9 +15,9 @@ use tonic::{Code, Status};
 
 /// How far ahead a sender's clock may be, in microseconds. Consent from the future would beat every
 /// opt-out until then.
-const CLOCK_SKEW: i64 = 5_000_000;
+const MAX_CLOCK_SKEW_MICROS: i64 = 5_000_000;
 
-impl Recorder<'_> {
+impl OptOutRecorder<'_> {
     /// Applies the consent in a request's events. Unlike an opt-out, it is retried only by its
     /// sender.
     pub async fn resubscribe(&mut self, items: &Items, now: i64) {
@@ -27,7 +27,8 @@ impl Recorder<'_> {
                 if self.failure.is_some() {
                     return;
                 }
-                let Err(status) = self.lift(consent, &event.signal.identifiers, now).await else {
+                let Err(status) = self.lift_opt_outs(consent, &event.signal.identifiers, now).await
+                else {
                     continue;
                 };
                 match status.code() {
@@ -43,7 +44,7 @@ impl Recorder<'_> {
 
     /// Whether an erasure has kept an older opt-out for this key, and the consent is for an address
     /// that is or was theirs.
-    fn answers_erased_opt_out(
+    fn supersedes_erased_opt_out(
         &self,
         key: &v1::Identifier,
         consent: &Consent,
@@ -54,20 +55,20 @@ impl Recorder<'_> {
         let Ok(key) = Identifier::new(&key.name, &key.value) else { return false };
         let Ok(address) = state.listed_form(space, &consent.address) else { return false };
 
-        let erased = state.erasures.addresses_of(&RecordId::of(space, &key).to_string());
+        let erased = state.erasures.addresses_of(&RecordId::from_key(space, &key).to_string());
         let who = Subscriber { identifiers: vec![key], ..Subscriber::default() };
-        let kept = state.inheritance(space, &who).opt_outs;
+        let kept = state.inherited_opt_outs(space, &who).opt_outs;
         kept.iter().any(|entry| entry.at < consent.time)
             && (is_own || erased.contains(&hashed_address(space, &address)))
     }
 
-    async fn lift(
+    async fn lift_opt_outs(
         &self,
         consent: &Consent,
         keys: &[v1::Identifier],
         now: i64,
     ) -> Result<(), Status> {
-        if consent.time > now + CLOCK_SKEW {
+        if consent.time > now + MAX_CLOCK_SKEW_MICROS {
             return Err(Status::invalid_argument("its time is in the future"));
         }
 
@@ -90,13 +91,13 @@ impl Recorder<'_> {
             let is_needed = match record.and_then(|record| true_since(&record, UNSUBSCRIBED)) {
                 Some(at) => is_own && at < time,
                 None => {
-                    (is_own && removed > 0) || self.answers_erased_opt_out(key, consent, is_own)
+                    (is_own && removed > 0) || self.supersedes_erased_opt_out(key, consent, is_own)
                 }
             };
             if is_needed {
                 let key = std::slice::from_ref(key);
                 let none = json!({});
-                self.signal(key, SUBSCRIBED_SIGNAL, Some(time), &none, &none).await?;
+                self.send_signal(key, SUBSCRIBED_SIGNAL, Some(time), &none, &none).await?;
             }
         }
         Ok(())

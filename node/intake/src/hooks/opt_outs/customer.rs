@@ -1,10 +1,10 @@
 //! Applies an opt-out to the records of its customer, and finds their addresses.
 
-use super::{Arrival, EMAIL, Numbered, Recorder, identifies_person, searched};
+use super::{EMAIL, IncomingAddress, IndexedOptOut, OptOutRecorder, identifies_person, searched};
 use serde_json::{Value, json};
 use sojourn_engine::clock;
-use sojourn_engine::convert::value::identifier_to;
-use sojourn_engine::request::{Input, Reply};
+use sojourn_engine::convert::value::identifier_to_proto;
+use sojourn_engine::request::{CustomerInput, Reply};
 use sojourn_formats::hook::{OptOut, Reason};
 use sojourn_journey::customers::contact::consent::{
     RESUBSCRIBED_AT, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL,
@@ -18,11 +18,11 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 /// The attribute that remembers a hard bounce until the address arrives.
-const BOUNCED: &str = "email_bounced";
+const BOUNCED_ATTRIBUTE: &str = "email_bounced";
 /// Customers on one page of a search.
-const PAGE: u32 = 1_000;
+const SEARCH_PAGE_SIZE: u32 = 1_000;
 /// A search uses only the start of an identifier, because its text has a limit.
-const SEARCHED_CHARACTERS: usize = 100;
+const MAX_SEARCH_CHARS: usize = 100;
 
 /// An attribute's value and time.
 fn attribute<'r>(record: &'r Record, name: &str) -> Option<(&'r Kind, i64)> {
@@ -62,7 +62,7 @@ pub(super) fn addresses(record: &Record, opt_out: &OptOut) -> Vec<String> {
     if is_bounce { Vec::from_iter(all.pop()) } else { all }
 }
 
-impl Recorder<'_> {
+impl OptOutRecorder<'_> {
     pub(super) async fn get(&self, key: &v1::Identifier) -> Result<Option<Record>, Status> {
         let request = v1::GetCustomerRequest {
             workspace: self.hook.workspace.clone(),
@@ -79,17 +79,21 @@ impl Recorder<'_> {
     }
 
     /// Sends the signal that stores an opt-out or bounce in a customer's record.
-    async fn mark(&self, identifiers: &[v1::Identifier], opt_out: &OptOut) -> Result<(), Status> {
+    async fn mark_customer(
+        &self,
+        identifiers: &[v1::Identifier],
+        opt_out: &OptOut,
+    ) -> Result<(), Status> {
         let (kind, flag, data) = match opt_out.reason {
-            Reason::HardBounce => ("email.bounced", BOUNCED, json!({ "hard": true })),
+            Reason::HardBounce => ("email.bounced", BOUNCED_ATTRIBUTE, json!({ "hard": true })),
             _ => (UNSUBSCRIBED_SIGNAL, UNSUBSCRIBED, json!({})),
         };
         let attributes = json!({ flag: true });
-        self.signal(identifiers, kind, opt_out.time, &data, &attributes).await
+        self.send_signal(identifiers, kind, opt_out.time, &data, &attributes).await
     }
 
     /// Sends a signal that counts once for its type and time.
-    pub(super) async fn signal(
+    pub(super) async fn send_signal(
         &self,
         identifiers: &[v1::Identifier],
         kind: &str,
@@ -111,7 +115,7 @@ impl Recorder<'_> {
         };
 
         // Without a valid identifier there is no customer, and the event is reported as invalid.
-        let Ok((customer, input)) = Input::signal(&self.hook.workspace, signal) else {
+        let Ok((customer, input)) = CustomerInput::signal(&self.hook.workspace, signal) else {
             return Ok(());
         };
 
@@ -149,7 +153,7 @@ impl Recorder<'_> {
             let is_new = true_since(&record, UNSUBSCRIBED)
                 .is_none_or(|since| opt_out.address.is_none() && Some(since) < opt_out.time);
             if unsubscribes && is_new {
-                self.mark(std::slice::from_ref(key), opt_out).await?;
+                self.mark_customer(std::slice::from_ref(key), opt_out).await?;
                 // An address that arrives at this moment either sees the mark or is seen here.
                 record = self.get(key).await?.unwrap_or(record);
             }
@@ -166,7 +170,7 @@ impl Recorder<'_> {
     pub(super) async fn apply(&self, opt_out: &OptOut) -> Result<Option<Vec<String>>, Status> {
         let keys = opt_out.identifiers.as_slice();
         if opt_out.is_in_signal {
-            self.mark(keys, opt_out).await?;
+            self.mark_customer(keys, opt_out).await?;
         }
         if opt_out.channel.is_none() {
             return Ok(Some(Vec::new()));
@@ -179,7 +183,7 @@ impl Recorder<'_> {
             return Ok(found);
         }
         // The record keeps the opt-out until an address arrives.
-        self.mark(keys, opt_out).await?;
+        self.mark_customer(keys, opt_out).await?;
         self.apply_to(keys, opt_out).await
     }
 
@@ -191,27 +195,27 @@ impl Recorder<'_> {
         opt_out: &OptOut,
     ) -> Result<Option<Vec<String>>, Status> {
         let space = &self.hook.workspace;
-        let identity = self.api.catalog.newest().identity(space).cloned();
+        let identity = self.api.catalog.newest_view().identity(space).cloned();
         let customers = CustomersService::from(self.api.clone());
         let mut addresses = Vec::new();
         let mut found = Vec::new();
-        let erasures = self.searched.erasures(space);
+        let erasures = self.search_cache.erasure_count(space);
 
         for given in &opt_out.identifiers {
             let Ok(stored) = Identifier::new(&given.name, &given.value) else {
                 continue;
             };
-            let wanted = &identifier_to(&stored);
+            let wanted = &identifier_to_proto(&stored);
             let is_linked = (identity.as_ref()).is_some_and(|i| i.rank(&wanted.name).is_some());
             if is_linked || !identifies_person(wanted) {
                 continue;
             }
 
-            let start: String = wanted.value.chars().take(SEARCHED_CHARACTERS).collect();
+            let start: String = wanted.value.chars().take(MAX_SEARCH_CHARS).collect();
             let mut request = v1::ListCustomersRequest {
                 workspace: space.clone(),
                 search: format!("{}={start}", wanted.name),
-                page_size: PAGE,
+                page_size: SEARCH_PAGE_SIZE,
                 ..v1::ListCustomersRequest::default()
             };
             loop {
@@ -240,16 +244,19 @@ impl Recorder<'_> {
         }
 
         let key = searched::key(self.hook, opt_out);
-        self.searched.finish(key, erasures, found);
+        self.search_cache.store_result(key, erasures, found);
         Ok(Some(addresses))
     }
 
     /// The opt-out and bounce that an address inherits from its owner's record.
-    pub(super) async fn inherited(&self, arrival: &Arrival) -> Result<Vec<Numbered>, Status> {
+    pub(super) async fn inherited_opt_outs(
+        &self,
+        arrival: &IncomingAddress,
+    ) -> Result<Vec<IndexedOptOut>, Status> {
         let Some(record) = self.get(&arrival.owner).await? else {
             return Ok(Vec::new());
         };
-        let bounced = true_since(&record, BOUNCED).filter(|time| *time >= arrival.time);
+        let bounced = true_since(&record, BOUNCED_ATTRIBUTE).filter(|time| *time >= arrival.time);
         let marks = [
             (Reason::Unsubscribed, true_since(&record, UNSUBSCRIBED)),
             (Reason::HardBounce, bounced),

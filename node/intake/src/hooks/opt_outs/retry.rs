@@ -4,7 +4,7 @@
 //! The backlog does not survive a restart, so a request that adds to it is not acknowledged. A
 //! later delivery of the request can be, if it records the opt-outs itself.
 
-use super::{Numbered, Recorder, searched};
+use super::{IndexedOptOut, OptOutRecorder, searched};
 use crate::hooks::HooksService;
 use parking_lot::Mutex;
 use sojourn_proto::stored::CatalogHook;
@@ -13,43 +13,43 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Bytes of the opt-outs that wait on one node.
-const BACKLOG_BYTES: usize = 64 << 20;
+const MAX_BACKLOG_BYTES: usize = 64 << 20;
 /// The delay between attempts.
-const INTERVAL: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
-struct Waiting {
-    by_hook: BTreeMap<(String, String), Vec<Numbered>>,
+struct BacklogState {
+    by_hook: BTreeMap<(String, String), Vec<IndexedOptOut>>,
     /// The key and time of each, so that a sender's retries add no copies.
-    keys: BTreeSet<(searched::Key, Option<i64>)>,
+    keys: BTreeSet<(searched::SearchKey, Option<i64>)>,
     bytes: usize,
 }
 
 /// The opt-outs that wait for another attempt, in memory.
 #[derive(Clone, Default)]
-pub struct Backlog(Arc<Mutex<Waiting>>);
+pub struct OptOutBacklog(Arc<Mutex<BacklogState>>);
 
 /// Opt-outs that are being recorded. Any that are left when this is dropped join the backlog, even
 /// if the sender hung up.
-pub struct Unrecorded<'a> {
-    pub backlog: &'a Backlog,
+pub struct PendingOptOuts<'a> {
+    pub backlog: &'a OptOutBacklog,
     pub hook: &'a CatalogHook,
-    pub opt_outs: Vec<Numbered>,
+    pub opt_outs: Vec<IndexedOptOut>,
 }
 
-impl Unrecorded<'_> {
+impl PendingOptOuts<'_> {
     /// Makes one attempt while the sender waits. Searches that take too long continue in the
     /// backlog.
-    pub(in crate::hooks) async fn record(mut self, recorder: &mut Recorder<'_>) {
+    pub(in crate::hooks) async fn record(mut self, recorder: &mut OptOutRecorder<'_>) {
         self.opt_outs = recorder.record(&self.opt_outs, true).await;
     }
 
-    async fn retry(mut self, recorder: &mut Recorder<'_>) {
+    async fn retry(mut self, recorder: &mut OptOutRecorder<'_>) {
         self.opt_outs = recorder.record(&self.opt_outs, false).await;
     }
 }
 
-impl Drop for Unrecorded<'_> {
+impl Drop for PendingOptOuts<'_> {
     fn drop(&mut self) {
         if self.opt_outs.is_empty() {
             return;
@@ -57,7 +57,7 @@ impl Drop for Unrecorded<'_> {
         let workspace = self.hook.workspace.clone();
         let hook = self.hook.name.clone();
         let mut waiting = self.backlog.0.lock();
-        if waiting.bytes >= BACKLOG_BYTES {
+        if waiting.bytes >= MAX_BACKLOG_BYTES {
             tracing::error!(
                 workspace,
                 hook,
@@ -83,13 +83,13 @@ impl Drop for Unrecorded<'_> {
 pub async fn retry_backlog(service: HooksService) {
     let backlog = &service.backlog;
     loop {
-        tokio::time::sleep(INTERVAL).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
         service.searched.expire();
         let waiting = std::mem::take(&mut *backlog.0.lock());
         for ((workspace, name), opt_outs) in waiting.by_hook {
             let hook = &CatalogHook { workspace, name, ..CatalogHook::default() };
-            let mut recorder = Recorder::new(&service, hook);
-            let unrecorded = Unrecorded { backlog, hook, opt_outs };
+            let mut recorder = OptOutRecorder::new(&service, hook);
+            let unrecorded = PendingOptOuts { backlog, hook, opt_outs };
             unrecorded.retry(&mut recorder).await;
             if let Some(status) = recorder.failure {
                 tracing::warn!(

@@ -14,13 +14,13 @@ use xxhash_rust::xxh3::xxh3_128;
 
 /// A generation ends after this time, or at this many opt-outs and customers. An entry lasts for
 /// one or two generations.
-const GENERATION_TIME: Duration = Duration::from_secs(86_400);
-const GENERATION_SIZE: usize = 100_000;
+const MAX_GENERATION_AGE: Duration = Duration::from_secs(86_400);
+const MAX_GENERATION_ENTRIES: usize = 100_000;
 
 /// A workspace, and a hash that is the same for each delivery of an opt-out.
-pub(super) type Key = (String, u128);
+pub(super) type SearchKey = (String, u128);
 
-pub(super) fn key(hook: &CatalogHook, opt_out: &OptOut) -> Key {
+pub(super) fn key(hook: &CatalogHook, opt_out: &OptOut) -> SearchKey {
     let who = (&opt_out.identifiers, &opt_out.address, opt_out.channel);
     let what = (opt_out.reason, opt_out.is_in_signal, opt_out.fingerprint);
     let hash = xxh3_128(format!("{:?}", (&hook.name, who, what, &opt_out.message_ids)).as_bytes());
@@ -45,7 +45,7 @@ impl Entry {
 #[derive(Default)]
 struct Generations {
     /// The current one, and the one before it.
-    both: [BTreeMap<Key, Entry>; 2],
+    both: [BTreeMap<SearchKey, Entry>; 2],
     started: Option<Instant>,
     /// The size of the current one.
     size: usize,
@@ -54,18 +54,18 @@ struct Generations {
 }
 
 impl Generations {
-    fn get(&self, key: &Key) -> Option<&Entry> {
+    fn get(&self, key: &SearchKey) -> Option<&Entry> {
         self.both.iter().find_map(|one| one.get(key))
     }
 
-    fn take(&mut self, key: &Key) -> Option<Entry> {
+    fn take(&mut self, key: &SearchKey) -> Option<Entry> {
         let current = self.both[0].remove(key);
         self.size -= current.as_ref().map_or(0, Entry::size);
         current.or_else(|| self.both[1].remove(key))
     }
 
     /// Adds an entry that neither generation has.
-    fn put(&mut self, key: Key, entry: Entry) {
+    fn put(&mut self, key: SearchKey, entry: Entry) {
         self.expire();
         self.started.get_or_insert_with(Instant::now);
         self.size += entry.size();
@@ -73,8 +73,8 @@ impl Generations {
     }
 
     fn expire(&mut self) {
-        let is_old = (self.started).is_some_and(|at| at.elapsed() > GENERATION_TIME);
-        if is_old || self.size >= GENERATION_SIZE {
+        let is_old = (self.started).is_some_and(|at| at.elapsed() > MAX_GENERATION_AGE);
+        if is_old || self.size >= MAX_GENERATION_ENTRIES {
             self.both[1] = std::mem::take(&mut self.both[0]);
             self.started = Some(Instant::now());
             self.size = 0;
@@ -85,9 +85,9 @@ impl Generations {
 /// The opt-outs of the requests that this node has not acknowledged, with the results of their
 /// searches.
 #[derive(Default)]
-pub struct Searched(Mutex<Generations>);
+pub struct SearchCache(Mutex<Generations>);
 
-impl Searched {
+impl SearchCache {
     /// Remembers an opt-out, unless an earlier attempt has done so.
     pub(in crate::hooks) fn insert(&self, hook: &CatalogHook, opt_out: &OptOut) {
         let key = key(hook, opt_out);
@@ -99,12 +99,20 @@ impl Searched {
     }
 
     /// The time that an opt-out had in its first attempt.
-    pub(in crate::hooks) fn first_time(&self, hook: &CatalogHook, opt_out: &OptOut) -> Option<i64> {
+    pub(in crate::hooks) fn first_attempt_time(
+        &self,
+        hook: &CatalogHook,
+        opt_out: &OptOut,
+    ) -> Option<i64> {
         let key = key(hook, opt_out);
         self.0.lock().get(&key)?.time
     }
 
-    pub(super) fn found(&self, hook: &CatalogHook, opt_out: &OptOut) -> Option<Vec<Identifier>> {
+    pub(super) fn found_customers(
+        &self,
+        hook: &CatalogHook,
+        opt_out: &OptOut,
+    ) -> Option<Vec<Identifier>> {
         let key = key(hook, opt_out);
         self.0.lock().get(&key)?.found.clone()
     }
@@ -122,14 +130,19 @@ impl Searched {
         }
     }
 
-    /// The count to read before a search, and to pass to [`Searched::finish`].
-    pub(super) fn erasures(&self, workspace: &str) -> Option<u64> {
+    /// The count to read before a search, and to pass to [`SearchCache::store_result`].
+    pub(super) fn erasure_count(&self, workspace: &str) -> Option<u64> {
         self.0.lock().erasures.get(workspace).copied()
     }
 
     /// Stores a search's result, unless its request was acknowledged or a customer was erased in
     /// the meantime.
-    pub(super) fn finish(&self, key: Key, erasures: Option<u64>, found: Vec<Identifier>) {
+    pub(super) fn store_result(
+        &self,
+        key: SearchKey,
+        erasures: Option<u64>,
+        found: Vec<Identifier>,
+    ) {
         let mut all = self.0.lock();
         if all.erasures.get(&key.0).copied() == erasures
             && let Some(mut entry) = all.take(&key)
@@ -171,29 +184,29 @@ mod tests {
 
     #[test]
     fn a_search_result_is_discarded_after_an_erasure_or_acknowledgement() {
-        let searched = Searched::default();
+        let searched = SearchCache::default();
         let hook = &CatalogHook::default();
         let at = |time| OptOut { time: Some(time), ..OptOut::default() };
         let first = &at(1);
         let retry = &at(2);
         let found = vec![Identifier::default()];
-        let finish = |erasures| searched.finish(key(hook, first), erasures, found.clone());
+        let finish = |erasures| searched.store_result(key(hook, first), erasures, found.clone());
         searched.insert(hook, first);
         searched.insert(hook, retry);
 
-        let before = searched.erasures(&hook.workspace);
+        let before = searched.erasure_count(&hook.workspace);
         finish(before);
         searched.erase(&hook.workspace);
         finish(before);
-        assert_eq!(searched.found(hook, retry), None);
-        assert_eq!(searched.first_time(hook, retry), Some(1));
+        assert_eq!(searched.found_customers(hook, retry), None);
+        assert_eq!(searched.first_attempt_time(hook, retry), Some(1));
 
-        let after = searched.erasures(&hook.workspace);
+        let after = searched.erasure_count(&hook.workspace);
         finish(after);
-        assert_eq!(searched.found(hook, retry), Some(found.clone()));
+        assert_eq!(searched.found_customers(hook, retry), Some(found.clone()));
         searched.remove(hook, retry);
         finish(after);
-        assert_eq!(searched.first_time(hook, retry), None);
+        assert_eq!(searched.first_attempt_time(hook, retry), None);
         assert_eq!(searched.0.lock().size, 0);
     }
 }

@@ -5,7 +5,7 @@ use crate::hooks::HooksService;
 use crate::limits;
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
-use sojourn_node_runtime::errors::not_changed;
+use sojourn_node_runtime::errors::change_failed;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::serve;
 use sojourn_proto::cluster::hook_routing_server::{HookRouting, HookRoutingServer};
@@ -15,9 +15,9 @@ use sojourn_proto::stored::HookDataChange;
 use tonic::{Request, Response, Status};
 
 #[derive(Clone, Copy)]
-struct Route;
+struct RouteRpc;
 
-impl Rpc for Route {
+impl Rpc for RouteRpc {
     const PATH: &'static str = "/sojourn.cluster.v1.HookRouting/Route";
     type Shape = Unary;
     type Request = HookDataChange;
@@ -26,20 +26,20 @@ impl Rpc for Route {
 
 /// Applies a change, and returns a route for each event of its `wait`. Only those without a route
 /// are stored. Its own links do not count for these routes.
-pub(in crate::hooks) async fn exchange(
+pub(in crate::hooks) async fn apply_and_route(
     api: &HooksService,
     change: &HookDataChange,
 ) -> Result<HookRoutes, Status> {
-    at_owner(api, &CallContext::internal(), change).await
+    apply_at_owner(api, &CallContext::internal(), change).await
 }
 
-async fn at_owner(
+async fn apply_at_owner(
     api: &HooksService,
     call: &CallContext,
     change: &HookDataChange,
 ) -> Result<HookRoutes, Status> {
     let here = || apply(api, call, change.clone());
-    api.owners.at_catalog_owner(call, change, here, Route).await
+    api.owners.at_catalog_owner(call, change, here, RouteRpc).await
 }
 
 async fn apply(
@@ -51,7 +51,7 @@ async fn apply(
 
     let mut routes = Vec::new();
     if !change.wait.is_empty() {
-        api.catalog.await_committed(call.until).await.map_err(not_changed)?;
+        api.catalog.await_committed(call.until).await.map_err(change_failed)?;
         let state = api.catalog.state();
         let data = state.hook_data.get(&change.workspace, &change.hook);
         change.wait.retain(|event| {
@@ -68,7 +68,7 @@ async fn apply(
     }
 
     if !(change.links.is_empty() && change.wait.is_empty() && change.drop.is_empty()) {
-        api.catalog.change_hook_data(change, call.until).await.map_err(not_changed)?;
+        api.catalog.change_hook_data(change, call.until).await.map_err(change_failed)?;
         api.deliveries.data_changed.notify_one();
     }
     Ok(HookRoutes { routes })
@@ -77,7 +77,7 @@ async fn apply(
 /// The HookRouting service, for the peer port.
 pub(in crate::hooks) fn peer_service(api: &HooksService) -> HookRoutingServer<RoutingService> {
     HookRoutingServer::new(RoutingService { api: api.clone() })
-        .max_decoding_message_size(limits::MESSAGE_BYTES)
+        .max_decoding_message_size(limits::MAX_MESSAGE_BYTES)
 }
 
 /// The handler of the HookRouting service.
@@ -91,8 +91,8 @@ impl RoutingService {
         &self,
         request: Request<HookDataChange>,
     ) -> Result<Response<HookRoutes>, Status> {
-        let call = CallContext::of(&request)?;
-        let routes = at_owner(&self.api, &call, request.get_ref()).await;
+        let call = CallContext::from_request(&request)?;
+        let routes = apply_at_owner(&self.api, &call, request.get_ref()).await;
         routes.map(Response::new)
     }
 }

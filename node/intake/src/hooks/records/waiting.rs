@@ -4,10 +4,10 @@
 //! An event is removed only after it has been sent. If the owner fails in between, the next one
 //! sends it again, and its ID makes that a duplicate.
 
-use super::Routed;
+use super::RoutedEvent;
 use crate::hooks::HooksService;
-use crate::hooks::deliver::Intake;
-use crate::hooks::deliveries::{Counts, Outcome};
+use crate::hooks::deliver::HookIntake;
+use crate::hooks::deliveries::{DeliveryOutcome, OutcomeCounts};
 use crate::limits;
 use futures::future::join_all;
 use sojourn_engine::catalog::workspaces::is_closed;
@@ -18,15 +18,15 @@ use sojourn_proto::v1;
 use std::time::Duration;
 use tokio::time::Instant;
 
-const TICK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Events of one hook that are sent in one turn.
-const AT_ONCE: usize = 500;
+const MAX_EVENTS_PER_TURN: usize = 500;
 
 pub(in crate::hooks) async fn deliver_waiting(api: HooksService) {
     let changed = api.deliveries.data_changed.clone();
-    let mut owner = OwnerLoop::every(&api.membership, TICK).and_on(changed);
+    let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL).and_on_notify(changed);
     loop {
-        owner.turn().await;
+        owner.next_turn().await;
         let (due, has_expired) = find_due(&api);
         let each = due.into_iter().map(|(intake, events)| deliver(intake, events));
         let has_failed = join_all(each).await.contains(&false);
@@ -35,13 +35,13 @@ pub(in crate::hooks) async fn deliver_waiting(api: HooksService) {
         }
         if has_failed {
             // Other hooks' traffic would otherwise repeat the failed attempts without a pause.
-            tokio::time::sleep(TICK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 }
 
 /// The events that can be delivered, and whether anything has expired.
-fn find_due(api: &HooksService) -> (Vec<(Intake, Vec<Routed>)>, bool) {
+fn find_due(api: &HooksService) -> (Vec<(HookIntake, Vec<RoutedEvent>)>, bool) {
     let state = api.catalog.state();
     let mut due = Vec::new();
     let now = clock::wall().0;
@@ -51,13 +51,13 @@ fn find_due(api: &HooksService) -> (Vec<(Intake, Vec<Routed>)>, bool) {
             continue;
         }
         let settled = data.waiting.ready().filter(|e| !data.is_settling(e, now));
-        let ready = settled.take(AT_ONCE).map(|event| {
+        let ready = settled.take(MAX_EVENTS_PER_TURN).map(|event| {
             let links = data.route(&event);
             (event, links)
         });
-        let events: Vec<Routed> = ready.collect();
+        let events: Vec<RoutedEvent> = ready.collect();
         if let Some(hook) = state.hooks.get(workspace, name).filter(|_| !events.is_empty()) {
-            let intake = Intake::new(api.clone(), hook.clone(), v1::Hook::default());
+            let intake = HookIntake::new(api.clone(), hook.clone(), v1::Hook::default());
             due.push((intake, events));
         }
     }
@@ -65,13 +65,13 @@ fn find_due(api: &HooksService) -> (Vec<(Intake, Vec<Routed>)>, bool) {
 }
 
 /// Returns whether all of the events have left the waiting list.
-async fn deliver(intake: Intake, events: Vec<Routed>) -> bool {
+async fn deliver(intake: HookIntake, events: Vec<RoutedEvent>) -> bool {
     let results = intake.send_routed(&events, &[]).await;
-    let mut change = intake.change();
-    let mut counts = Counts::new();
+    let mut change = intake.empty_change();
+    let mut counts = OutcomeCounts::new();
     let all = events.len();
     for ((mut event, _), result) in events.into_iter().zip(results) {
-        if matches!(result.outcome, Outcome::Deferred | Outcome::Waiting) {
+        if matches!(result.outcome, DeliveryOutcome::Deferred | DeliveryOutcome::Waiting) {
             continue;
         }
         change.remove.push(event.number);
@@ -92,7 +92,7 @@ async fn deliver(intake: Intake, events: Vec<Routed>) -> bool {
 }
 
 async fn commit(api: &HooksService, change: HookDataChange) -> bool {
-    let until = Instant::now() + limits::DEADLINE;
+    let until = Instant::now() + limits::DEFAULT_REQUEST_DEADLINE;
     let changed = api.catalog.change_hook_data(change, until).await;
     changed
         .inspect_err(|error| tracing::debug!(%error, "cannot update a hook's waiting events yet"))

@@ -8,18 +8,18 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long keys are used before they are fetched again.
-const MAX_AGE: Duration = Duration::from_secs(3_600);
+const MAX_KEY_SET_AGE: Duration = Duration::from_secs(3_600);
 /// The least time between two fetches of a URL, whatever keys requests name.
-const REFETCH_PAUSE: Duration = Duration::from_secs(30);
+const MIN_REFETCH_INTERVAL: Duration = Duration::from_secs(30);
 /// The time limit of a fetch. Senders wait for about five seconds.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(3);
 /// Bytes of a response.
-const RESPONSE_BYTES: usize = 64 << 10;
+const MAX_RESPONSE_BYTES: usize = 64 << 10;
 /// URLs in a cache.
-const URLS: usize = 256;
+const MAX_CACHED_URLS: usize = 256;
 /// URLs in one directory that may be pending or failing. An SNS message chooses its certificate's
 /// name before it is verified.
-const UNRESOLVED: usize = 2;
+const MAX_UNRESOLVED_URLS: usize = 2;
 
 struct KeySet<K> {
     keys: Vec<K>,
@@ -37,27 +37,27 @@ fn directory(url: &str) -> &str {
     url.rsplit_once('/').map_or(url, |(directory, _)| directory)
 }
 
-type Shared<K> = Arc<tokio::sync::Mutex<KeySet<K>>>;
+type SharedKeySet<K> = Arc<tokio::sync::Mutex<KeySet<K>>>;
 
 /// The hook's workspace, whose allow list limits what may be fetched.
 #[derive(Clone, Copy)]
-pub(super) struct Fetcher<'a> {
+pub(super) struct KeyFetcher<'a> {
     pub api: &'a HooksService,
     pub workspace: &'a str,
 }
 
 /// Fetched keys by workspace and URL.
-pub(super) struct Cache<K>(Mutex<BTreeMap<(String, String), Shared<K>>>);
+pub(super) struct KeyCache<K>(Mutex<BTreeMap<(String, String), SharedKeySet<K>>>);
 
-impl<K> Default for Cache<K> {
-    fn default() -> Cache<K> {
-        Cache(Mutex::default())
+impl<K> Default for KeyCache<K> {
+    fn default() -> KeyCache<K> {
+        KeyCache(Mutex::default())
     }
 }
 
-impl<K: Clone> Cache<K> {
+impl<K: Clone> KeyCache<K> {
     /// Returns `None` for a new URL while too many of its neighbours are unresolved.
-    fn entry(&self, workspace: &str, url: &str) -> Option<Shared<K>> {
+    fn entry(&self, workspace: &str, url: &str) -> Option<SharedKeySet<K>> {
         let key = (workspace.to_owned(), url.to_owned());
         let mut sets = self.0.lock();
         if let Some(set) = sets.get(&key) {
@@ -66,19 +66,19 @@ impl<K: Clone> Cache<K> {
 
         let unresolved = sets.iter().filter(|((space, other), set)| {
             let is_settled =
-                |set: &KeySet<K>| !set.keys.is_empty() || is_older(set.tried, REFETCH_PAUSE);
+                |set: &KeySet<K>| !set.keys.is_empty() || is_older(set.tried, MIN_REFETCH_INTERVAL);
             space == workspace
                 && directory(other) == directory(url)
                 && !set.try_lock().is_ok_and(|set| is_settled(&set))
         });
-        if unresolved.count() >= UNRESOLVED {
+        if unresolved.count() >= MAX_UNRESOLVED_URLS {
             return None;
         }
 
-        if sets.len() >= URLS {
+        if sets.len() >= MAX_CACHED_URLS {
             // URLs that gave no keys must not push out those that did.
             sets.retain(|_, set| !set.try_lock().is_ok_and(|set| set.keys.is_empty()));
-            if sets.len() >= URLS {
+            if sets.len() >= MAX_CACHED_URLS {
                 sets.pop_first();
             }
         }
@@ -96,7 +96,7 @@ impl<K: Clone> Cache<K> {
     /// The keys at a URL that match. Requests that arrive during a fetch wait for it.
     pub async fn keys(
         &self,
-        fetcher: Fetcher<'_>,
+        fetcher: KeyFetcher<'_>,
         url: &str,
         parse: fn(&[u8]) -> Result<Vec<K>, String>,
         matches: impl Fn(&K) -> bool,
@@ -106,8 +106,8 @@ impl<K: Clone> Cache<K> {
         })?;
         let mut set = entry.lock().await;
 
-        let is_due = is_older(set.fetched, MAX_AGE) || !set.keys.iter().any(&matches);
-        if is_due && is_older(set.tried, REFETCH_PAUSE) {
+        let is_due = is_older(set.fetched, MAX_KEY_SET_AGE) || !set.keys.iter().any(&matches);
+        if is_due && is_older(set.tried, MIN_REFETCH_INTERVAL) {
             let fetched = get(fetcher, url).await.and_then(|body| parse(&body));
             set.tried = Some(Instant::now());
             set.error = fetched.as_ref().err().cloned();
@@ -128,7 +128,7 @@ impl<K: Clone> Cache<K> {
 }
 
 /// The body of a successful response. Redirects are not followed.
-pub(super) async fn get(fetcher: Fetcher<'_>, url: &str) -> Result<Vec<u8>, String> {
+pub(super) async fn get(fetcher: KeyFetcher<'_>, url: &str) -> Result<Vec<u8>, String> {
     let url = reqwest::Url::parse(url).map_err(|error| error.to_string())?;
     let client = fetcher.api.endpoints.client(fetcher.workspace, &url)?;
     let describe = |error: reqwest::Error| error.without_url().to_string();
@@ -139,8 +139,8 @@ pub(super) async fn get(fetcher: Fetcher<'_>, url: &str) -> Result<Vec<u8>, Stri
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(describe)? {
         body.extend_from_slice(&chunk);
-        if body.len() > RESPONSE_BYTES {
-            return Err(format!("the response has more than {RESPONSE_BYTES} bytes"));
+        if body.len() > MAX_RESPONSE_BYTES {
+            return Err(format!("the response has more than {MAX_RESPONSE_BYTES} bytes"));
         }
     }
     Ok(body)

@@ -1,17 +1,17 @@
 //! Verifies the JSON Web Tokens (RFC 7519) that some senders attach to their requests.
 
-use super::fetch::Fetcher;
+use super::fetch::KeyFetcher;
 use crate::hooks::deliver::Refusal;
 use serde::Deserialize;
 use serde_json::Value;
 use sojourn_engine::access::jws::Jwt;
 
 /// How far a token's `nbf` may be in the future, in seconds.
-const START_SKEW: f64 = 60.0;
+const NOT_BEFORE_SKEW_SECONDS: f64 = 60.0;
 
 /// The keys that may have signed a token. They decide the algorithm, which the token's header must
 /// match.
-pub(super) enum Keys<'a> {
+pub(super) enum VerificationKeys<'a> {
     /// The URL of a key set, for RS256 and ES256.
     Published(&'a str),
     /// Secrets, for HS256.
@@ -31,9 +31,9 @@ fn key_set(body: &[u8]) -> Result<Vec<Value>, String> {
 
 /// Checks a token's signature, lifetime and claims. `now` is in microseconds.
 pub(super) async fn verify(
-    fetcher: Fetcher<'_>,
+    fetcher: KeyFetcher<'_>,
     token: &str,
-    keys: Keys<'_>,
+    keys: VerificationKeys<'_>,
     claims: &[(String, String)],
     now: i64,
 ) -> Result<(), Refusal> {
@@ -41,10 +41,10 @@ pub(super) async fn verify(
     let mut token = Jwt::parse(token.strip_prefix("Bearer ").unwrap_or(token)).map_err(invalid)?;
 
     let is_signed = match (keys, token.algorithm()) {
-        (Keys::Shared(secrets), "HS256") => {
+        (VerificationKeys::Shared(secrets), "HS256") => {
             (secrets.iter()).any(|secret| token.is_signed_with_secret(secret.as_bytes()))
         }
-        (Keys::Published(url), "RS256" | "ES256") => {
+        (VerificationKeys::Published(url), "RS256" | "ES256") => {
             let id = token.header.get("kid").and_then(Value::as_str);
             let matches = |key: &Value| id.is_none_or(|id| key["kid"] == id);
             let sets = &fetcher.api.deliveries.key_sets.jwks;
@@ -66,7 +66,7 @@ pub(super) async fn verify(
     {
         *start = Value::Number(seconds);
     }
-    token.check_lifetime(now as f64 / 1e6, START_SKEW).map_err(|why| invalid(&why))?;
+    token.check_lifetime(now as f64 / 1e6, NOT_BEFORE_SKEW_SECONDS).map_err(|why| invalid(&why))?;
 
     for (name, expected) in claims {
         let found = token.claims.get(name).unwrap_or(&Value::Null);

@@ -4,9 +4,9 @@
 //! ever fetched from a host that a request chooses: both URLs must belong to the service of a topic
 //! that the document lists.
 
-use super::fetch::{self, Fetcher};
-use super::public_key::{self, Kind};
-use super::{Verified, base64};
+use super::fetch::{self, KeyFetcher};
+use super::public_key::{self, KeyKind};
+use super::{VerifiedContent, decode_base64};
 use crate::hooks::deliver::Refusal;
 use ring::signature::{self, UnparsedPublicKey};
 use serde::Deserialize;
@@ -75,17 +75,18 @@ fn is_certificate_url(url: &str, service: &str) -> bool {
 
 fn certificate_key(body: &[u8]) -> Result<Vec<Vec<u8>>, String> {
     // Any further certificates belong to the issuers of the first.
-    let key =
-        pem::parse(body).ok().and_then(|block| public_key::from_der(block.contents(), Kind::Rsa));
+    let key = pem::parse(body)
+        .ok()
+        .and_then(|block| public_key::from_der(block.contents(), KeyKind::Rsa));
     Ok(vec![key.ok_or("the response is not an RSA certificate")?])
 }
 
 /// Checks the signature of a request's body.
 pub(super) async fn verify(
-    fetcher: Fetcher<'_>,
+    fetcher: KeyFetcher<'_>,
     topics: &[Topic],
     body: &[u8],
-) -> Result<Verified, Refusal> {
+) -> Result<VerifiedContent, Refusal> {
     let envelope: Envelope = serde_json::from_slice(body).map_err(|error| {
         Refusal::unauthorized(format!("the body is not an Amazon SNS message: {error}"))
     })?;
@@ -111,7 +112,7 @@ pub(super) async fn verify(
     };
     let certificates = &fetcher.api.deliveries.key_sets.certificates;
     let keys = certificates.keys(fetcher, url, certificate_key, |_| true).await;
-    let given = base64(&envelope.signature).unwrap_or_default();
+    let given = decode_base64(&envelope.signature).unwrap_or_default();
     let signed = envelope.signed_text();
     let is_signed = keys.map_err(Refusal::unavailable)?.iter().any(|key| {
         let key = UnparsedPublicKey::new(algorithm, key);
@@ -122,17 +123,17 @@ pub(super) async fn verify(
     }
 
     match envelope.r#type {
-        MessageType::Notification => Ok(Verified::Events),
+        MessageType::Notification => Ok(VerifiedContent::Events),
         // Its token would restore the subscription that someone has just deleted.
-        MessageType::UnsubscribeConfirmation => Ok(Verified::Handshake),
+        MessageType::UnsubscribeConfirmation => Ok(VerifiedContent::Handshake),
         MessageType::SubscriptionConfirmation => {
             confirm(fetcher, topic, envelope.token.as_deref().unwrap_or_default()).await?;
-            Ok(Verified::Handshake)
+            Ok(VerifiedContent::Handshake)
         }
     }
 }
 
-async fn confirm(fetcher: Fetcher<'_>, topic: &Topic, token: &str) -> Result<(), Refusal> {
+async fn confirm(fetcher: KeyFetcher<'_>, topic: &Topic, token: &str) -> Result<(), Refusal> {
     let query = url::form_urlencoded::Serializer::new(String::new())
         .append_pair("Action", "ConfirmSubscription")
         .append_pair("TopicArn", &topic.arn)

@@ -16,10 +16,10 @@ use tonic::{Code, Status};
 /// The definition that removes the stored one.
 const NO_DEFINITION: &str = "{}";
 
-const TOKEN_URL: &str = "endpoint.definition.auth.oauth2.token_url";
+const TOKEN_URL_FIELD: &str = "endpoint.definition.auth.oauth2.token_url";
 
 /// An endpoint that is ready to be stored.
-pub struct Prepared {
+pub struct PreparedEndpoint {
     pub endpoint: v1::Endpoint,
     /// Warnings about its definition.
     pub warnings: Vec<String>,
@@ -53,7 +53,7 @@ async fn parse(text: String) -> Result<Definition, Status> {
         .map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))?
         .map_err(|why| errors::invalid_field("endpoint.definition", why))?;
     if let Some(Auth::OAuth2(oauth)) = &definition.auth {
-        validate_url(TOKEN_URL, &oauth.token_url)?;
+        validate_url(TOKEN_URL_FIELD, &oauth.token_url)?;
     }
     Ok(definition)
 }
@@ -64,9 +64,9 @@ pub async fn prepare(
     call: &CallContext,
     space: &str,
     given: Option<v1::Endpoint>,
-) -> Result<Prepared, Status> {
+) -> Result<PreparedEndpoint, Status> {
     let mut endpoint = given.ok_or_else(|| errors::invalid_field("endpoint", "it is missing"))?;
-    let view = api.catalog.newest();
+    let view = api.catalog.newest_view();
     let workspace = view.workspace(space);
     let stored =
         workspace.and_then(|w| w.endpoints.get(&endpoint.name)).cloned().unwrap_or_default();
@@ -86,7 +86,8 @@ pub async fn prepare(
         api.require(Feature::EndpointOptions)?;
     }
     let given = std::mem::take(&mut endpoint.credentials);
-    endpoint.credentials = merge(given, &stored, &definition, endpoint.url == stored.url)?;
+    endpoint.credentials =
+        merge_credentials(given, &stored, &definition, endpoint.url == stored.url)?;
 
     let is_same_host = origin(&endpoint.url) == origin(&stored.url);
     let is_same_auth = definition.auth.as_ref() == before.and_then(|d| d.auth.as_ref());
@@ -116,7 +117,7 @@ pub async fn prepare(
             .endpoints
             .check_destination(space, &url)
             .map_err(|why| errors::invalid_field(field, why))?;
-        warnings.extend(allowed.and_then(|allowed| allowed.doubt(&url)));
+        warnings.extend(allowed.and_then(|allowed| allowed.unresolved_host_warning(&url)));
     }
     let is_signed = |e: &v1::Endpoint| !e.secret_env.is_empty() || !e.secret_file.is_empty();
     if is_signed(&stored) && !is_signed(&endpoint) {
@@ -129,7 +130,7 @@ pub async fn prepare(
     if let Some(workspace) = workspace {
         warnings.extend(broken_journeys(workspace, &endpoint.name, &definition));
     }
-    Ok(Prepared { endpoint, warnings })
+    Ok(PreparedEndpoint { endpoint, warnings })
 }
 
 /// The URLs that an endpoint's requests go to, with the fields that hold them.
@@ -139,13 +140,13 @@ pub fn destinations(
 ) -> Vec<(&'static str, reqwest::Url)> {
     let mut urls = vec![("endpoint.url", &endpoint.url)];
     if let Some(Auth::OAuth2(oauth)) = &definition.auth {
-        urls.push((TOKEN_URL, &oauth.token_url));
+        urls.push((TOKEN_URL_FIELD, &oauth.token_url));
     }
     urls.into_iter().filter_map(|(field, url)| Some((field, url.parse().ok()?))).collect()
 }
 
 /// The given credentials, with the stored ones that are still needed.
-fn merge(
+fn merge_credentials(
     mut credentials: Vec<v1::EndpointCredential>,
     stored: &v1::Endpoint,
     definition: &Definition,

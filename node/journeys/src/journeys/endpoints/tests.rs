@@ -1,4 +1,4 @@
-use crate::journeys::endpoints::add;
+use crate::journeys::endpoints::merge_state;
 use sojourn_proto::v1::{Breaker, EndpointState};
 
 #[test]
@@ -11,8 +11,8 @@ fn merging_endpoint_states_keeps_the_worst_and_sums_webhook_counts() {
         ..EndpointState::default()
     };
     let mut known = state(Breaker::Closed, 3, 1);
-    add(&mut known, state(Breaker::Open, 12, 40));
-    add(&mut known, state(Breaker::Closed, 0, 2));
+    merge_state(&mut known, state(Breaker::Open, 12, 40));
+    merge_state(&mut known, state(Breaker::Closed, 0, 2));
     assert_eq!((known.breaker(), known.waiting), (Breaker::Open, 43));
     assert_eq!(known.error, "12 failures");
 }

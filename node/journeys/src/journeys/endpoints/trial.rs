@@ -1,12 +1,12 @@
 //! The Endpoints service, which previews or makes one call outside any journey.
 
 use super::definition::destinations;
-use sojourn_engine::actions::Trial;
+use sojourn_engine::actions::EndpointTestCall;
 use sojourn_engine::catalog::View;
 use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::endpoint::Definition;
-use sojourn_journey::problem::short;
+use sojourn_journey::problem::shorten;
 use sojourn_node_runtime::errors::{invalid_field, overloaded, with_reason};
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -19,36 +19,36 @@ use tokio::sync::Semaphore;
 use tonic::{Code, Status};
 
 /// The most bytes of a call's inputs.
-const INPUT_BYTES: usize = 256 * 1024;
+const MAX_INPUT_BYTES: usize = 256 * 1024;
 /// A call stops waiting this long before its deadline, so that it is still audited and answered.
-const MARGIN: Duration = Duration::from_millis(500);
+const DEADLINE_MARGIN: Duration = Duration::from_millis(500);
 
 /// The most real requests that a node tries at once.
-pub(crate) const CONCURRENCY: usize = 8;
+pub(crate) const MAX_CONCURRENT_TRIALS: usize = 8;
 /// When a caller that got no turn should try again.
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 service!(EndpointsService {
     /// Limits the requests that are tried at once.
     turns: Arc<Semaphore>,
 });
 
-fn not_sent(why: impl std::fmt::Display) -> Status {
+fn not_sent_error(why: impl std::fmt::Display) -> Status {
     let text = format!("the request was not sent: {why}");
     with_reason(Code::FailedPrecondition, "refused", text)
 }
 
 fn find<'a>(view: &'a View, space: &str, name: &str) -> Result<&'a v1::Endpoint, Status> {
     view.workspace(space).and_then(|w| w.endpoints.get(name)).ok_or_else(|| {
-        let name = short(name);
+        let name = shorten(name);
         let text = format!("there is no endpoint {name}; `sojourn endpoint list` shows them");
         with_reason(Code::NotFound, "not_found", text)
     })
 }
 
-fn inputs(json: &str) -> Result<BTreeMap<String, Value>, String> {
-    if json.len() > INPUT_BYTES {
-        return Err(format!("expected at most {INPUT_BYTES} bytes"));
+fn parse_inputs(json: &str) -> Result<BTreeMap<String, Value>, String> {
+    if json.len() > MAX_INPUT_BYTES {
+        return Err(format!("expected at most {MAX_INPUT_BYTES} bytes"));
     }
     if json.trim().is_empty() {
         return Ok(BTreeMap::new());
@@ -66,14 +66,14 @@ impl EndpointsService {
         space: &'a str,
         endpoint: &'a v1::Endpoint,
         request: &v1::TryEndpointRequest,
-    ) -> Result<Trial<'a>, Status> {
-        let inputs = inputs(&request.inputs).map_err(|why| invalid_field("inputs", why))?;
-        Trial::new(&self.api.actions, space, endpoint, &request.operation, inputs)
+    ) -> Result<EndpointTestCall<'a>, Status> {
+        let inputs = parse_inputs(&request.inputs).map_err(|why| invalid_field("inputs", why))?;
+        EndpointTestCall::new(&self.api.actions, space, endpoint, &request.operation, inputs)
             .map_err(|why| invalid_field("operation", why))
     }
 
     /// Why nothing may be sent to an endpoint, whatever the call.
-    fn obstacle(&self, view: &View, space: &str, endpoint: &v1::Endpoint) -> Option<String> {
+    fn blocking_reason(&self, view: &View, space: &str, endpoint: &v1::Endpoint) -> Option<String> {
         if self.api.actions.is_sandbox(space) {
             return None;
         }
@@ -94,10 +94,10 @@ impl EndpointsService {
         request: v1::TryEndpointRequest,
     ) -> Result<v1::TryEndpointResponse, Status> {
         let space = workspace(&request.workspace)?;
-        let view = self.api.catalog.newest();
+        let view = self.api.catalog.newest_view();
         let endpoint = find(&view, space, &request.endpoint)?;
         Ok(v1::TryEndpointResponse {
-            warnings: Vec::from_iter(self.obstacle(&view, space, endpoint)),
+            warnings: Vec::from_iter(self.blocking_reason(&view, space, endpoint)),
             ..self.trial(space, endpoint, &request)?.preview()
         })
     }
@@ -108,33 +108,34 @@ impl EndpointsService {
         request: v1::TryEndpointRequest,
     ) -> Result<v1::TryEndpointResponse, Status> {
         let space = workspace(&request.workspace)?;
-        let view = self.api.catalog.newest();
+        let view = self.api.catalog.newest_view();
         let endpoint = find(&view, space, &request.endpoint)?;
         let trial = self.trial(space, endpoint, &request)?;
 
-        let _turn = self.turns.try_acquire().map_err(|_| overloaded("overloaded_trials", RETRY))?;
+        let _turn =
+            self.turns.try_acquire().map_err(|_| overloaded("overloaded_trials", RETRY_DELAY))?;
         if self.api.topology.is_suspended() {
             let why = "the cluster was restored and is suspended until you run `sojourn cluster begin-restored`";
-            return Err(not_sent(why));
+            return Err(not_sent_error(why));
         }
-        if let Some(why) = self.obstacle(&view, space, endpoint) {
-            return Err(not_sent(why));
+        if let Some(why) = self.blocking_reason(&view, space, endpoint) {
+            return Err(not_sent_error(why));
         }
 
         let mut who = Subscriber::default();
-        who.addresses.extend(trial.recipients().map_err(not_sent)?);
+        who.addresses.extend(trial.recipients().map_err(not_sent_error)?);
         let listing =
             self.api.actions.authority.listing(space, who, false).await.map_err(|why| {
-                not_sent(format_args!("the suppression list cannot be read: {why}"))
+                not_sent_error(format_args!("the suppression list cannot be read: {why}"))
             })?;
         if let Some(v1::Suppression { address, .. }) = listing.entries.first() {
-            return Err(not_sent(format_args!("{address} is on the suppression list")));
+            return Err(not_sent_error(format_args!("{address} is on the suppression list")));
         }
 
         self.api.require_sending(space, "the request")?;
-        if call.left() <= MARGIN {
-            return Err(not_sent("the deadline leaves no time for a response"));
+        if call.time_left() <= DEADLINE_MARGIN {
+            return Err(not_sent_error("the deadline leaves no time for a response"));
         }
-        Ok(trial.send(call.until - MARGIN).await)
+        Ok(trial.send(call.until - DEADLINE_MARGIN).await)
     }
 }

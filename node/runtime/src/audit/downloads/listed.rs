@@ -30,11 +30,11 @@ fn decode<M: Message + Default>(response: &[u8]) -> M {
     M::decode(response).unwrap_or_default()
 }
 
-fn keys<T>(rows: &[T], key: impl Fn(&T) -> Option<&v1::Identifier>) -> Vec<u64> {
+fn key_hashes<T>(rows: &[T], key: impl Fn(&T) -> Option<&v1::Identifier>) -> Vec<u64> {
     rows.iter().filter_map(key).map(|key| xxh3_64(key.value.as_bytes())).collect()
 }
 
-fn in_report(response: &v1::PathReportResponse) -> Vec<u64> {
+fn customers_in_report(response: &v1::PathReportResponse) -> Vec<u64> {
     let text = &response.report;
     if !text.contains("\"case\"") && !text.contains("\"journeys\"") {
         return Vec::new();
@@ -54,36 +54,40 @@ pub(super) fn customers(path: &str, response: &[u8]) -> Vec<u64> {
     match path {
         rpc::audiences::ListMembers::PATH => {
             let page: v1::ListAudienceMembersResponse = decode(response);
-            keys(&page.members, |row| row.identifiers.first())
+            key_hashes(&page.members, |row| row.identifiers.first())
         }
         rpc::batches::ListResults::PATH => {
             let page: v1::ListBatchResultsResponse = decode(response);
-            keys(&page.results, |row| row.customer.as_ref())
+            key_hashes(&page.results, |row| row.customer.as_ref())
         }
         rpc::customers::Find::PATH => {
             let page: v1::FindCustomersResponse = decode(response);
-            keys(&page.customers, |row| row.identifiers.first())
+            key_hashes(&page.customers, |row| row.identifiers.first())
         }
         rpc::customers::List::PATH => {
             let page: v1::ListCustomersResponse = decode(response);
-            keys(&page.customers, |row| row.identifiers.first())
+            key_hashes(&page.customers, |row| row.identifiers.first())
         }
         rpc::customers::ListMessages::PATH => {
             let page: v1::ListMessagesResponse = decode(response);
-            keys(&page.messages, |row| row.customer.as_ref())
+            key_hashes(&page.messages, |row| row.customer.as_ref())
         }
         rpc::executions::List::PATH => {
             let page: v1::ListExecutionsResponse = decode(response);
-            keys(&page.executions, |row| row.customer.as_ref())
+            key_hashes(&page.executions, |row| row.customer.as_ref())
         }
         rpc::linking::ListConflicts::PATH => {
             let page: v1::ListConflictsResponse = decode(response);
-            keys(&page.conflicts, |row| row.customer.as_ref())
+            key_hashes(&page.conflicts, |row| row.customer.as_ref())
         }
-        rpc::paths::Report::PATH => in_report(&decode(response)),
+        rpc::paths::Report::PATH => customers_in_report(&decode(response)),
         rpc::paths::Reports::PATH => {
             let page: v1::PathReportsResponse = decode(response);
-            page.results.iter().flat_map(|one| &one.response).flat_map(in_report).collect()
+            page.results
+                .iter()
+                .flat_map(|one| &one.response)
+                .flat_map(customers_in_report)
+                .collect()
         }
         rpc::suppressions::List::PATH => {
             let page: v1::ListSuppressionsResponse = decode(response);
@@ -91,7 +95,7 @@ pub(super) fn customers(path: &str, response: &[u8]) -> Vec<u64> {
         }
         rpc::tasks::List::PATH => {
             let page: v1::ListTasksResponse = decode(response);
-            keys(&page.tasks, |row| row.customer.as_ref())
+            key_hashes(&page.tasks, |row| row.customer.as_ref())
         }
         _ => Vec::new(),
     }

@@ -1,15 +1,15 @@
 //! Drives the queues: tracks each shard's owner, sends the signals that are ready, collects
 //! responses and expires signals that have waited too long.
 
-use super::{Event, ForwardQueue, Handed, Item, RETRY_AFTER, submit_here};
-use crate::errors::{self, Moved, NOT_OWNER};
+use super::{ForwardQueue, QueueEvent, QueueReceiver, QueuedSignal, RETRY_AFTER, submit_locally};
+use crate::errors::{self, NOT_OWNER, OwnerHint};
 use crate::forward::connections::Connections;
 use crate::forward::stream;
 use crate::jobs::Job;
 use crate::membership::topology::{Owner, Topology};
 use crate::router::peer;
 use sojourn_cluster::NodeId;
-use sojourn_engine::request::{CustomerKey, Input, Reply, Responder, Undelivered};
+use sojourn_engine::request::{CustomerInput, CustomerKey, RejectedRequest, Reply, Responder};
 use sojourn_proto::v1;
 use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
@@ -19,32 +19,32 @@ use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// The retry delay for a blocked queue. A change of owner ends it early.
-const AGAIN: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// A signal that is this close to its deadline is not sent.
-const LAST_MOMENT: Duration = Duration::from_millis(10);
+const MIN_TIME_TO_SEND: Duration = Duration::from_millis(10);
 /// The maximum number of messages to receive from a channel at once.
-const AT_ONCE: usize = 256;
+const MAX_RECEIVE_BATCH: usize = 256;
 
 /// The signals of one customer, in order.
 #[derive(Default)]
 struct CustomerQueue {
-    items: VecDeque<Item>,
-    under_way: usize,
+    items: VecDeque<QueuedSignal>,
+    in_flight: usize,
     /// Whether the signals in flight are on this node.
-    here: bool,
+    is_local: bool,
     /// One of the signals in flight was returned, so nothing is sent until all are back.
-    came_back: bool,
+    has_returned_signal: bool,
     /// Whether the customer had requests left behind on this node at the last check.
     left_behind: bool,
     /// The earliest time for the next attempt.
-    pause: Option<Instant>,
+    paused_until: Option<Instant>,
 }
 
 struct NodeStream {
     address: String,
     signals: mpsc::UnboundedSender<v1::StreamRequest>,
     /// Dropping this ends the stream and returns its pending signals.
-    _carries: DropGuard,
+    _cancel_on_drop: DropGuard,
 }
 
 /// Owns and drives a node's queues.
@@ -52,7 +52,7 @@ pub struct Forwarder {
     queue: Arc<ForwardQueue>,
     topology: Arc<Topology>,
     connections: Arc<Connections>,
-    events: mpsc::UnboundedReceiver<Event>,
+    events: mpsc::UnboundedReceiver<QueueEvent>,
     /// Carries the replies of local customers.
     replies: mpsc::UnboundedSender<(u64, Reply)>,
     answered: mpsc::UnboundedReceiver<(u64, Reply)>,
@@ -67,7 +67,7 @@ impl Forwarder {
     /// Creates the forwarder for these queues.
     pub fn new(
         queue: Arc<ForwardQueue>,
-        handed: Handed,
+        handed: QueueReceiver,
         topology: Arc<Topology>,
         connections: Arc<Connections>,
     ) -> Forwarder {
@@ -95,41 +95,41 @@ impl Forwarder {
     /// Forwards signals until the node stops, and then answers those that still wait.
     pub(crate) async fn run(mut self, stop: CancellationToken) {
         let mut version = self.topology.version();
-        let mut events = Vec::with_capacity(AT_ONCE);
-        let mut replies = Vec::with_capacity(AT_ONCE);
+        let mut events = Vec::with_capacity(MAX_RECEIVE_BATCH);
+        let mut replies = Vec::with_capacity(MAX_RECEIVE_BATCH);
         let mut next_retry: Option<Instant> = None;
 
         loop {
             if self.paused.is_empty() {
                 next_retry = None;
             } else if next_retry.is_none() {
-                next_retry = Some(Instant::now() + AGAIN);
+                next_retry = Some(Instant::now() + RETRY_DELAY);
             }
             let deadline = self.deadlines.first().map(|(until, _)| *until);
             let wake = next_retry.into_iter().chain(deadline).min();
 
             tokio::select! {
-                _ = self.events.recv_many(&mut events, AT_ONCE) => {
+                _ = self.events.recv_many(&mut events, MAX_RECEIVE_BATCH) => {
                     for event in events.drain(..) {
-                        self.take(event);
+                        self.handle_event(event);
                     }
                 }
-                _ = self.answered.recv_many(&mut replies, AT_ONCE) => {
+                _ = self.answered.recv_many(&mut replies, MAX_RECEIVE_BATCH) => {
                     for (number, reply) in replies.drain(..) {
-                        self.answered(number, reply);
+                        self.handle_reply(number, reply);
                     }
                 }
                 changed = version.changed() => {
                     if changed.is_err() {
                         break;
                     }
-                    self.leave_lost();
-                    self.go_on_with_all(true);
+                    self.drop_unreachable_streams();
+                    self.advance_all(true);
                 }
                 () = sleep_until(wake) => {
                     next_retry = None;
                     self.expire();
-                    self.go_on_with_all(false);
+                    self.advance_all(false);
                 }
                 () = stop.cancelled() => break,
             }
@@ -142,7 +142,7 @@ impl Forwarder {
     fn fail_pending(&mut self) {
         for queue in std::mem::take(&mut self.customers).into_values() {
             for item in queue.items {
-                let reply = if item.under_way || item.maybe {
+                let reply = if item.in_flight || item.may_be_applied {
                     Reply::Unknown("this node is stopping".into())
                 } else {
                     Reply::NotOwner
@@ -153,66 +153,67 @@ impl Forwarder {
     }
 
     /// Abandons the streams to unreachable nodes, whose shards may soon have new owners.
-    fn leave_lost(&mut self) {
+    fn drop_unreachable_streams(&mut self) {
         if self.streams.is_empty() {
             return;
         }
-        let heard = self.topology.heard();
-        let is_lost = |node: &NodeId| heard.get(node).is_some_and(|h| h.why.is_some());
+        let heard = self.topology.peer_statuses();
+        let is_lost =
+            |node: &NodeId| heard.get(node).is_some_and(|h| h.unreachable_reason.is_some());
         self.streams.retain(|node, _| !is_lost(node));
     }
 
-    fn take(&mut self, event: Event) {
+    fn handle_event(&mut self, event: QueueEvent) {
         match event {
-            Event::Handed(item) => {
+            QueueEvent::Queued(item) => {
                 let customer = item.customer.clone();
                 self.numbers.insert(item.number, customer.clone());
                 self.deadlines.insert((item.until, item.number));
 
                 let queue = self.customers.entry(customer.clone()).or_default();
-                if item.came_back {
-                    queue.came_back = true;
-                    queue.pause = Some(Instant::now() + AGAIN);
+                if item.was_returned {
+                    queue.has_returned_signal = true;
+                    queue.paused_until = Some(Instant::now() + RETRY_DELAY);
                 }
                 // A returned signal goes ahead of those that arrived after it.
                 let at = queue.items.partition_point(|i| i.number < item.number);
                 queue.items.insert(at, item);
 
-                self.go_on(&customer);
+                self.advance_customer(&customer);
             }
-            Event::Acks(acks) => {
+            QueueEvent::Acks(acks) => {
                 for ack in acks {
                     let reply = match ack.result.and_then(|r| r.result) {
                         Some(v1::item_result::Result::Receipt(receipt)) => Reply::Receipt(receipt),
-                        Some(v1::item_result::Result::Error(error)) => answer_of(error),
+                        Some(v1::item_result::Result::Error(error)) => reply_from_error(error),
                         None => Reply::Unknown("the owner's response is empty".into()),
                     };
-                    self.answered(ack.number, reply);
+                    self.handle_reply(ack.number, reply);
                 }
             }
-            Event::Broken { why, unknown, unsent } => {
+            QueueEvent::Broken { why, unknown, unsent } => {
                 tracing::debug!(why, unknown = unknown.len(), unsent = unsent.len());
                 for number in unknown {
                     if let Some(item) = self.item(number) {
-                        item.maybe = true;
+                        item.may_be_applied = true;
                     }
-                    self.answered(number, Reply::NotOwner);
+                    self.handle_reply(number, Reply::NotOwner);
                 }
                 for number in unsent {
-                    self.answered(number, Reply::NotOwner);
+                    self.handle_reply(number, Reply::NotOwner);
                 }
             }
         }
     }
 
-    fn item(&mut self, number: u64) -> Option<&mut Item> {
+    fn item(&mut self, number: u64) -> Option<&mut QueuedSignal> {
         let queue = self.customers.get_mut(self.numbers.get(&number)?)?;
         let at = queue.items.binary_search_by_key(&number, |i| i.number);
         queue.items.get_mut(at.ok()?)
     }
 
     /// Handles the reply to a signal in flight, which either completes or requeues it.
-    fn answered(&mut self, number: u64, reply: Reply) {
+    fn handle_reply(&mut self, number: u64, reply: Reply) {
         // Ignore a reply to a signal that is no longer pending.
         let Some(customer) = self.numbers.get(&number).cloned() else {
             return;
@@ -223,60 +224,60 @@ impl Forwarder {
         let Ok(at) = queue.items.binary_search_by_key(&number, |i| i.number) else {
             return;
         };
-        let Some(item) = queue.items.get_mut(at).filter(|i| i.under_way) else {
+        let Some(item) = queue.items.get_mut(at).filter(|i| i.in_flight) else {
             return;
         };
 
-        queue.under_way -= 1;
-        item.under_way = false;
+        queue.in_flight -= 1;
+        item.in_flight = false;
 
         let retry_delay = match &reply {
-            Reply::NotOwner => Some(AGAIN),
-            Reply::Overloaded { retry_after, .. } if waits(&reply, &item.responder) => {
+            Reply::NotOwner => Some(RETRY_DELAY),
+            Reply::Overloaded { retry_after, .. } if should_retry(&reply, &item.responder) => {
                 Some(*retry_after)
             }
             _ => None,
         };
         match retry_delay {
             Some(pause) if Instant::now() < item.until => {
-                queue.came_back = true;
-                queue.pause = Some(Instant::now() + pause);
+                queue.has_returned_signal = true;
+                queue.paused_until = Some(Instant::now() + pause);
                 self.paused.insert(customer.clone());
             }
             _ => {
                 if let Some(item) = queue.items.remove(at) {
-                    self.close(item, reply);
+                    self.complete(item, reply);
                 }
             }
         }
 
-        self.go_on(&customer);
+        self.advance_customer(&customer);
     }
 
-    fn close(&mut self, item: Item, reply: Reply) {
+    fn complete(&mut self, item: QueuedSignal, reply: Reply) {
         self.numbers.remove(&item.number);
         self.deadlines.remove(&(item.until, item.number));
         let reply = match reply {
             Reply::Receipt(_) | Reply::Unknown(_) | Reply::Link(_) => reply,
             // An earlier attempt may have succeeded, regardless of this error.
-            _ if item.maybe => {
+            _ if item.may_be_applied => {
                 Reply::Unknown("the connection to the owner broke before it responded".into())
             }
-            Reply::NotOwner => self.nowhere(&item.customer),
+            Reply::NotOwner => self.not_owner_reply(&item.customer),
             other => other,
         };
         self.queue.reply(item, reply);
     }
 
     /// The reply for an unprocessed signal, naming the shard's owner if it is known.
-    fn nowhere(&self, customer: &CustomerKey) -> Reply {
-        let shard = self.queue.shards.of(customer.hash);
+    fn not_owner_reply(&self, customer: &CustomerKey) -> Reply {
+        let shard = self.queue.shards.shard_of(customer.hash);
         let owner = match self.topology.owner(shard) {
             Owner::There(node) => Some(node),
             Owner::Here(_) | Owner::Unknown => None,
         };
-        let moved = Moved {
-            away: self.topology.away_of(shard),
+        let moved = OwnerHint {
+            away: self.topology.unreachable_voters(shard),
             names: self.topology.cluster().names(),
             shard: Some(shard),
             owner,
@@ -305,78 +306,78 @@ impl Forwarder {
             };
 
             if let Some(item) = queue.items.remove(at) {
-                let reply = if item.under_way {
-                    queue.under_way -= 1;
+                let reply = if item.in_flight {
+                    queue.in_flight -= 1;
                     Reply::Unknown("the owner did not respond before the deadline".into())
                 } else {
                     Reply::NotOwner
                 };
-                self.close(item, reply);
+                self.complete(item, reply);
             }
-            self.go_on(&customer);
+            self.advance_customer(&customer);
         }
     }
 
-    fn go_on_with_all(&mut self, at_once: bool) {
+    fn advance_all(&mut self, at_once: bool) {
         for customer in std::mem::take(&mut self.paused) {
             if at_once && let Some(queue) = self.customers.get_mut(&customer) {
-                queue.pause = None;
+                queue.paused_until = None;
             }
-            self.go_on(&customer);
+            self.advance_customer(&customer);
         }
     }
 
-    fn go_on(&mut self, customer: &Arc<CustomerKey>) {
+    fn advance_customer(&mut self, customer: &Arc<CustomerKey>) {
         let Some(mut queue) = self.customers.remove(customer) else {
             return;
         };
-        self.send_what_may_go(customer, &mut queue);
+        self.send_ready_signals(customer, &mut queue);
         if queue.items.is_empty() {
             self.paused.remove(customer);
             return;
         }
-        if queue.pause.is_some() {
+        if queue.paused_until.is_some() {
             self.paused.insert(customer.clone());
         }
         self.customers.insert(customer.clone(), queue);
     }
 
-    fn send_what_may_go(&mut self, customer: &Arc<CustomerKey>, queue: &mut CustomerQueue) {
+    fn send_ready_signals(&mut self, customer: &Arc<CustomerKey>, queue: &mut CustomerQueue) {
         let now = Instant::now();
-        if queue.pause.is_some_and(|until| until > now) {
+        if queue.paused_until.is_some_and(|until| until > now) {
             return;
         }
-        queue.pause = None;
+        queue.paused_until = None;
 
-        if queue.under_way > 0 && (!queue.here || queue.came_back) {
+        if queue.in_flight > 0 && (!queue.is_local || queue.has_returned_signal) {
             return;
         }
-        let next = queue.items.iter().find(|item| !item.under_way);
+        let next = queue.items.iter().find(|item| !item.in_flight);
         // Sending a signal that is about to expire would only make its outcome unknown.
-        if next.is_none_or(|item| item.until <= now + LAST_MOMENT) {
+        if next.is_none_or(|item| item.until <= now + MIN_TIME_TO_SEND) {
             return;
         }
 
-        let again = Some(now + AGAIN);
-        let shard = self.queue.shards.of(customer.hash);
+        let again = Some(now + RETRY_DELAY);
+        let shard = self.queue.shards.shard_of(customer.hash);
         let left_behind = self
             .queue
             .shards
             .local(shard)
-            .is_some_and(|shard| shard.customers.is_left_behind(customer));
+            .is_some_and(|shard| shard.customers.is_draining(customer));
         // Requests that were left behind are returned just before the flag clears, so they may
         // still be in the channel.
         if left_behind || queue.left_behind {
             queue.left_behind = left_behind;
-            queue.pause = again;
+            queue.paused_until = again;
             return;
         }
 
         match self.topology.owner(shard) {
-            Owner::Here(_) => self.send_here(customer, queue),
-            Owner::There(node) if queue.under_way == 0 => {
-                queue.came_back = false;
-                queue.here = false;
+            Owner::Here(_) => self.send_locally(customer, queue),
+            Owner::There(node) if queue.in_flight == 0 => {
+                queue.has_returned_signal = false;
+                queue.is_local = false;
                 let sent = queue.items.front_mut().is_some_and(|item| {
                     let stream = stream_to(
                         &mut self.streams,
@@ -385,32 +386,33 @@ impl Forwarder {
                         &self.topology,
                         node,
                     );
-                    item.under_way = stream.is_some_and(|stream| stream.send(frame(item)).is_ok());
-                    item.under_way
+                    item.in_flight =
+                        stream.is_some_and(|stream| stream.send(stream_request(item)).is_ok());
+                    item.in_flight
                 });
 
                 if sent {
-                    queue.under_way = 1;
+                    queue.in_flight = 1;
                 } else {
                     self.streams.remove(&node);
-                    queue.pause = again;
+                    queue.paused_until = again;
                 }
             }
             Owner::There(_) => {}
-            Owner::Unknown => queue.pause = again,
+            Owner::Unknown => queue.paused_until = again,
         }
     }
 
     /// Submits all waiting signals to the local customer, in order.
-    fn send_here(&mut self, customer: &Arc<CustomerKey>, queue: &mut CustomerQueue) {
-        if queue.under_way == 0 {
-            queue.came_back = false;
-            queue.here = true;
+    fn send_locally(&mut self, customer: &Arc<CustomerKey>, queue: &mut CustomerQueue) {
+        if queue.in_flight == 0 {
+            queue.has_returned_signal = false;
+            queue.is_local = true;
         }
 
         let mut at = 0;
         while let Some(item) = queue.items.get_mut(at) {
-            if item.under_way {
+            if item.in_flight {
                 at += 1;
                 continue;
             }
@@ -419,21 +421,21 @@ impl Forwarder {
             let who = CustomerKey::clone(customer);
             let input = item.input.clone();
             let handed =
-                submit_here(&self.queue.shards, &self.queue.disk_full, who, input, responder);
-            let Err(Undelivered { responder, reply, .. }) = handed else {
-                item.under_way = true;
-                queue.under_way += 1;
+                submit_locally(&self.queue.shards, &self.queue.disk_full, who, input, responder);
+            let Err(RejectedRequest { responder, reply, .. }) = handed else {
+                item.in_flight = true;
+                queue.in_flight += 1;
                 at += 1;
                 continue;
             };
 
             responder.withdraw();
-            if matches!(reply, Reply::NotOwner) || waits(&reply, &item.responder) {
-                queue.pause = Some(Instant::now() + AGAIN);
+            if matches!(reply, Reply::NotOwner) || should_retry(&reply, &item.responder) {
+                queue.paused_until = Some(Instant::now() + RETRY_DELAY);
                 return;
             }
             if let Some(item) = queue.items.remove(at) {
-                self.close(item, reply);
+                self.complete(item, reply);
             }
         }
     }
@@ -447,16 +449,17 @@ async fn sleep_until(wake: Option<Instant>) {
 }
 
 /// Whether a signal with this refusal should stay queued and be retried.
-fn waits(reply: &Reply, responder: &Responder) -> bool {
-    const OF_TURNS: [&str; 3] = ["overloaded_customer", "overloaded_shard", "overloaded_node"];
+fn should_retry(reply: &Reply, responder: &Responder) -> bool {
+    const IN_FLIGHT_LIMIT_CAUSES: [&str; 3] =
+        ["overloaded_customer", "overloaded_shard", "overloaded_node"];
     let Reply::Overloaded { cause, .. } = reply else {
         return false;
     };
-    responder.waits_its_turn() && OF_TURNS.contains(cause)
+    responder.waits_for_capacity() && IN_FLIGHT_LIMIT_CAUSES.contains(cause)
 }
 
 /// Converts another node's error to a reply.
-fn answer_of(error: v1::ItemError) -> Reply {
+fn reply_from_error(error: v1::ItemError) -> Reply {
     if error.cause == NOT_OWNER {
         return Reply::NotOwner;
     }
@@ -474,9 +477,9 @@ fn answer_of(error: v1::ItemError) -> Reply {
 }
 
 /// Encodes a signal for another node.
-fn frame(item: &Item) -> v1::StreamRequest {
+fn stream_request(item: &QueuedSignal) -> v1::StreamRequest {
     let signal = match &*item.input {
-        Input::Signal { sent, routing, .. } => {
+        CustomerInput::Signal { sent, routing, .. } => {
             peer::encode_signal(sent, routing.as_deref(), &item.customer).into()
         }
         // only signals are handed to the queues
@@ -496,7 +499,7 @@ fn stream_to<'a>(
     topology: &Topology,
     node: NodeId,
 ) -> Option<&'a mpsc::UnboundedSender<v1::StreamRequest>> {
-    let connection = match connections.to(node) {
+    let connection = match connections.connect_to(node) {
         Ok(connection) => connection,
         Err(why) => {
             tracing::debug!(node, why, "signals wait");
@@ -510,7 +513,7 @@ fn stream_to<'a>(
         let stream =
             stream::run(topology.me, connection, waiting, queue.events.clone(), given_up.clone());
         tokio::spawn(stream);
-        let stream = NodeStream { address, signals, _carries: given_up.drop_guard() };
+        let stream = NodeStream { address, signals, _cancel_on_drop: given_up.drop_guard() };
         streams.insert(node, stream);
     }
     streams.get(&node).map(|stream| &stream.signals)

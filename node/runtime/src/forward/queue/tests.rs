@@ -2,7 +2,9 @@
 
 use crate::forward::queue::ForwardQueue;
 use crate::membership::shards::Shards;
-use sojourn_engine::request::{CustomerKey, Input, Reply, Responder, TakeBack, Undelivered};
+use sojourn_engine::request::{
+    CustomerInput, CustomerKey, RejectedRequest, Reply, Requeue, Responder,
+};
 use sojourn_journey::data::signal::Identifier;
 use std::sync::Arc;
 use tokio::time::Instant;
@@ -20,14 +22,14 @@ fn a_queued_signal_holds_back_only_its_own_customer() {
     };
     let first = key("first");
     let other = key("other");
-    assert!(!queue.waits_of(first.hash));
-    let back = Undelivered {
+    assert!(!queue.has_queued_signals(first.hash));
+    let back = RejectedRequest {
         customer: first.clone(),
-        input: Arc::new(Input::Evict),
+        input: Arc::new(CustomerInput::Evict),
         responder: Responder::none(),
         reply: Reply::NotOwner,
     };
     queue.take_back(back, 1, Instant::now());
-    assert!(queue.waits_of(first.hash));
-    assert!(!queue.waits_of(other.hash), "of the same shard");
+    assert!(queue.has_queued_signals(first.hash));
+    assert!(!queue.has_queued_signals(other.hash), "of the same shard");
 }

@@ -48,8 +48,8 @@ pub fn document(operations: &Operations) -> Value {
                 "schema": {
                     "type": "integer",
                     "minimum": 1,
-                    "maximum": limits::DEADLINE_MAX.as_secs(),
-                    "default": limits::DEADLINE.as_secs(),
+                    "maximum": limits::MAX_REQUEST_DEADLINE.as_secs(),
+                    "default": limits::DEFAULT_REQUEST_DEADLINE.as_secs(),
                 },
             } },
         },
@@ -133,7 +133,7 @@ impl Schemas {
                 object["required"] = required.into();
             }
             let description = comment(&message.parent_file(), message.path());
-            self.by_name[name] = described(object, description);
+            self.by_name[name] = with_description(object, description);
         }
         json!({ "$ref": format!("#/components/schemas/{name}") })
     }
@@ -162,7 +162,7 @@ impl Schemas {
             let names: Vec<_> = oneof.fields().map(|f| f.name().to_owned()).collect();
             description = format!("{description} (at most one of: {})", names.join(", "));
         }
-        described(schema, description.trim_start().to_owned())
+        with_description(schema, description.trim_start().to_owned())
     }
 
     fn value(&mut self, kind: &Kind) -> Value {
@@ -193,7 +193,7 @@ impl Schemas {
     }
 }
 
-fn described(mut schema: Value, description: String) -> Value {
+fn with_description(mut schema: Value, description: String) -> Value {
     if !description.is_empty() {
         schema["description"] = description.into();
     }

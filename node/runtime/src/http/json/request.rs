@@ -14,7 +14,7 @@ use prost_reflect::{
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use sojourn_journey::data::time::Time;
-use sojourn_proto::list_limits::REQUEST_ITEMS;
+use sojourn_proto::list_limits::MAX_REQUEST_ITEMS;
 use std::collections::{BTreeMap, HashMap};
 use std::str::FromStr;
 use tonic::Status;
@@ -36,25 +36,25 @@ pub fn to_protobuf(schema: MessageDescriptor, body: &[u8]) -> Result<Vec<u8>, St
         .map_err(|error| errors::invalid_field("body", format!("invalid JSON: {error}")))?;
     match Reader::default().message(schema, json, 0) {
         Ok(message) => Ok(message.encode_to_vec()),
-        Err(Invalid { path, problem }) => {
+        Err(InvalidField { path, problem }) => {
             let field = path.strip_prefix('.').unwrap_or("body");
             Err(errors::invalid_field(field, problem))
         }
     }
 }
 
-struct Invalid {
+struct InvalidField {
     /// Such as `.signals[2].type`.
     path: String,
     problem: String,
 }
 
-impl Invalid {
-    fn new(problem: impl Into<String>) -> Invalid {
-        Invalid { path: String::new(), problem: problem.into() }
+impl InvalidField {
+    fn new(problem: impl Into<String>) -> InvalidField {
+        InvalidField { path: String::new(), problem: problem.into() }
     }
 
-    fn within(mut self, parent: std::fmt::Arguments<'_>) -> Invalid {
+    fn nested_in(mut self, parent: std::fmt::Arguments<'_>) -> InvalidField {
         self.path = format!("{parent}{}", self.path);
         self
     }
@@ -73,26 +73,26 @@ impl Reader {
         schema: MessageDescriptor,
         json: &RawValue,
         depth: usize,
-    ) -> Result<DynamicMessage, Invalid> {
+    ) -> Result<DynamicMessage, InvalidField> {
         if depth > MAX_DEPTH {
-            return Err(Invalid::new("nested too deeply"));
+            return Err(InvalidField::new("nested too deeply"));
         }
         let mut message = DynamicMessage::new(schema.clone());
         for (key, json) in parse::<Object<'_>>(json, "an object")? {
-            self.set(&mut message, &schema, &key, json, depth)
-                .map_err(|invalid| invalid.within(format_args!(".{key}")))?;
+            self.set_field(&mut message, &schema, &key, json, depth)
+                .map_err(|invalid| invalid.nested_in(format_args!(".{key}")))?;
         }
         Ok(message)
     }
 
-    fn set(
+    fn set_field(
         &mut self,
         message: &mut DynamicMessage,
         schema: &MessageDescriptor,
         key: &str,
         json: &RawValue,
         depth: usize,
-    ) -> Result<(), Invalid> {
+    ) -> Result<(), InvalidField> {
         let field = schema
             .get_field_by_name(key)
             .or_else(|| schema.get_field_by_json_name(key))
@@ -113,10 +113,10 @@ impl Reader {
         };
         if let Some(rival) = rivals.iter().find(|rival| message.has_field(rival)) {
             let problem = format!("cannot be combined with {}", rival.name());
-            return Err(Invalid::new(problem));
+            return Err(InvalidField::new(problem));
         }
 
-        message.try_set_field(&field, value).map_err(|error| Invalid::new(error.to_string()))
+        message.try_set_field(&field, value).map_err(|error| InvalidField::new(error.to_string()))
     }
 
     fn field(
@@ -124,7 +124,7 @@ impl Reader {
         field: &FieldDescriptor,
         json: &RawValue,
         depth: usize,
-    ) -> Result<Value, Invalid> {
+    ) -> Result<Value, InvalidField> {
         match field.kind() {
             Kind::Message(entry) if field.is_map() => self.map(&entry, json, depth),
             kind if field.is_list() => {
@@ -132,7 +132,7 @@ impl Reader {
                 self.count(items.len())?;
                 let values = items.into_iter().enumerate().map(|(index, item)| {
                     self.value(kind.clone(), item, depth)
-                        .map_err(|invalid| invalid.within(format_args!("[{index}]")))
+                        .map_err(|invalid| invalid.nested_in(format_args!("[{index}]")))
                 });
                 values.collect::<Result<_, _>>().map(Value::List)
             }
@@ -145,12 +145,12 @@ impl Reader {
         entry: &MessageDescriptor,
         json: &RawValue,
         depth: usize,
-    ) -> Result<Value, Invalid> {
+    ) -> Result<Value, InvalidField> {
         let entries: Object<'_> = parse(json, "an object")?;
         self.count(entries.len())?;
         let mut map = HashMap::new();
         for (name, json) in entries {
-            let within = |invalid: Invalid| invalid.within(format_args!(".{name}"));
+            let within = |invalid: InvalidField| invalid.nested_in(format_args!(".{name}"));
             let key = map_key(&entry.map_entry_key_field().kind(), &name).map_err(within)?;
             let value = self.value(entry.map_entry_value_field().kind(), json, depth);
             map.insert(key, value.map_err(within)?);
@@ -158,7 +158,7 @@ impl Reader {
         Ok(Value::Map(map))
     }
 
-    fn value(&mut self, kind: Kind, json: &RawValue, depth: usize) -> Result<Value, Invalid> {
+    fn value(&mut self, kind: Kind, json: &RawValue, depth: usize) -> Result<Value, InvalidField> {
         Ok(match kind {
             Kind::Message(schema) => Value::Message(self.message(schema, json, depth + 1)?),
             Kind::Enum(schema) => Value::EnumNumber(enum_number(&schema, json)?),
@@ -169,81 +169,85 @@ impl Reader {
             Kind::Bytes => {
                 let bytes = BASE64_STANDARD
                     .decode(parse::<String>(json, "a base64 string")?)
-                    .map_err(|_| Invalid::new("expected a base64 string"))?;
+                    .map_err(|_| InvalidField::new("expected a base64 string"))?;
                 Value::Bytes(bytes.into())
             }
             _ => integer(&kind, json.get().trim_matches('"'))?,
         })
     }
 
-    fn count(&mut self, items: usize) -> Result<(), Invalid> {
+    fn count(&mut self, items: usize) -> Result<(), InvalidField> {
         self.items += items;
-        if self.items > REQUEST_ITEMS {
-            return Err(Invalid::new(format!(
-                "too many items: expected at most {REQUEST_ITEMS} in all lists of a request"
+        if self.items > MAX_REQUEST_ITEMS {
+            return Err(InvalidField::new(format!(
+                "too many items: expected at most {MAX_REQUEST_ITEMS} in all lists of a request"
             )));
         }
         Ok(())
     }
 }
 
-fn parse<'a, T: Deserialize<'a>>(json: &'a RawValue, expected: &str) -> Result<T, Invalid> {
-    serde_json::from_str(json.get()).map_err(|_| Invalid::new(format!("expected {expected}")))
+fn parse<'a, T: Deserialize<'a>>(json: &'a RawValue, expected: &str) -> Result<T, InvalidField> {
+    serde_json::from_str(json.get()).map_err(|_| InvalidField::new(format!("expected {expected}")))
 }
 
 /// Reads a signal's time. A date has no unit to guess, so it also sets the signal's `exact_time`.
-fn signal_time(signal: &mut DynamicMessage, json: &RawValue) -> Result<Value, Invalid> {
+fn signal_time(signal: &mut DynamicMessage, json: &RawValue) -> Result<Value, InvalidField> {
     if let Ok(number) = integer(&Kind::Int64, json.get().trim_matches('"')) {
         return Ok(number);
     }
     let text = serde_json::from_str::<String>(json.get()).unwrap_or_default();
     let time = Time::parse(&text).map_err(|_| {
-        Invalid::new(
+        InvalidField::new(
             "expected an integer of microseconds since 1970, or an RFC 3339 time such as 2026-03-01T09:30:00Z",
         )
     })?;
     signal
         .try_set_field_by_name("exact_time", Value::Bool(true))
-        .map_err(|error| Invalid::new(error.to_string()))?;
+        .map_err(|error| InvalidField::new(error.to_string()))?;
     Ok(Value::I64(time.0))
 }
 
-fn integer(kind: &Kind, digits: &str) -> Result<Value, Invalid> {
-    fn within<T: FromStr + std::fmt::Display>(digits: &str, min: T, max: T) -> Result<T, Invalid> {
-        let problem = |_| Invalid::new(format!("expected an integer from {min} to {max}"));
+fn integer(kind: &Kind, digits: &str) -> Result<Value, InvalidField> {
+    fn parse_in_range<T: FromStr + std::fmt::Display>(
+        digits: &str,
+        min: T,
+        max: T,
+    ) -> Result<T, InvalidField> {
+        let problem = |_| InvalidField::new(format!("expected an integer from {min} to {max}"));
         digits.parse().map_err(problem)
     }
     Ok(match kind {
-        Kind::Uint32 | Kind::Fixed32 => Value::U32(within(digits, 0, u32::MAX)?),
-        Kind::Uint64 | Kind::Fixed64 => Value::U64(within(digits, 0, u64::MAX)?),
+        Kind::Uint32 | Kind::Fixed32 => Value::U32(parse_in_range(digits, 0, u32::MAX)?),
+        Kind::Uint64 | Kind::Fixed64 => Value::U64(parse_in_range(digits, 0, u64::MAX)?),
         Kind::Int32 | Kind::Sint32 | Kind::Sfixed32 => {
-            Value::I32(within(digits, i32::MIN, i32::MAX)?)
+            Value::I32(parse_in_range(digits, i32::MIN, i32::MAX)?)
         }
-        _ => Value::I64(within(digits, i64::MIN, i64::MAX)?),
+        _ => Value::I64(parse_in_range(digits, i64::MIN, i64::MAX)?),
     })
 }
 
-fn map_key(kind: &Kind, name: &str) -> Result<MapKey, Invalid> {
+fn map_key(kind: &Kind, name: &str) -> Result<MapKey, InvalidField> {
     let key = match kind {
         Kind::String => Some(MapKey::String(name.to_owned())),
         Kind::Bool => name.parse().ok().map(MapKey::Bool),
         _ => integer(kind, name)?.into_map_key(),
     };
-    key.ok_or_else(|| Invalid::new("invalid key"))
+    key.ok_or_else(|| InvalidField::new("invalid key"))
 }
 
-fn enum_number(schema: &EnumDescriptor, json: &RawValue) -> Result<i32, Invalid> {
+fn enum_number(schema: &EnumDescriptor, json: &RawValue) -> Result<i32, InvalidField> {
     let name = serde_json::from_str::<String>(json.get()).unwrap_or_default();
     let value = schema.get_value_by_name(&name).ok_or_else(|| {
         let names: Vec<_> = schema.values().map(|v| v.name().to_owned()).collect();
-        Invalid::new(format!("expected one of {}", names.join(", ")))
+        InvalidField::new(format!("expected one of {}", names.join(", ")))
     })?;
     Ok(value.number())
 }
 
-fn unknown_field(schema: &MessageDescriptor, key: &str) -> Invalid {
+fn unknown_field(schema: &MessageDescriptor, key: &str) -> InvalidField {
     let names: Vec<_> = schema.fields().map(|f| f.name().to_owned()).collect();
-    Invalid::new(match schema::closest(key, names.iter()) {
+    InvalidField::new(match schema::closest_name(key, names.iter()) {
         Some(name) => format!("unknown field; did you mean {name}?"),
         None if names.is_empty() => "unknown field; this object has no fields".to_owned(),
         None => format!("unknown field; expected one of {}", names.join(", ")),

@@ -7,7 +7,7 @@ use prost_reflect::FieldDescriptor;
 ///
 /// This table only describes the API. Each RPC validates its own request.
 #[rustfmt::skip]
-const REQUIRED: &[(&str, &[&str])] = &[
+const REQUIRED_FIELDS: &[(&str, &[&str])] = &[
     ("AcceptInvitationRequest", &["code", "password"]),
     ("ActivateRequest", &["journey"]),
     ("AnswerWorkspaceInvitationRequest", &["name"]),
@@ -184,7 +184,8 @@ const REQUIRED: &[(&str, &[&str])] = &[
 pub fn is_listed(field: &FieldDescriptor) -> bool {
     let parent = field.parent_message();
     let name = parent.full_name().trim_start_matches("sojourn.v1.");
-    (REQUIRED.iter()).any(|(message, fields)| *message == name && fields.contains(&field.name()))
+    (REQUIRED_FIELDS.iter())
+        .any(|(message, fields)| *message == name && fields.contains(&field.name()))
 }
 
 #[cfg(test)]
@@ -195,7 +196,7 @@ mod tests {
     #[test]
     fn every_required_field_exists() {
         let pool = DescriptorPool::decode(sojourn_proto::DESCRIPTORS).unwrap();
-        for (name, fields) in REQUIRED {
+        for (name, fields) in REQUIRED_FIELDS {
             let message = pool.get_message_by_name(&format!("sojourn.v1.{name}"));
             for field in *fields {
                 let found = message.as_ref().and_then(|m| m.get_field_by_name(field));

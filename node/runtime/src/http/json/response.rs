@@ -10,7 +10,7 @@ use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 
 /// The largest integer that JavaScript and jq read exactly. Larger ones are written as strings.
-const MAX_EXACT: u64 = (1 << 53) - 1;
+const MAX_SAFE_INTEGER: u64 = (1 << 53) - 1;
 
 /// Converts an encoded message.
 ///
@@ -58,8 +58,8 @@ impl Serialize for Field<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let Field(field, value) = *self;
         match value {
-            Value::I64(n) if n.unsigned_abs() > MAX_EXACT => serializer.collect_str(n),
-            Value::U64(n) if *n > MAX_EXACT => serializer.collect_str(n),
+            Value::I64(n) if n.unsigned_abs() > MAX_SAFE_INTEGER => serializer.collect_str(n),
+            Value::U64(n) if *n > MAX_SAFE_INTEGER => serializer.collect_str(n),
             Value::I64(n) => n.serialize(serializer),
             Value::U64(n) => n.serialize(serializer),
             Value::I32(n) => n.serialize(serializer),
@@ -68,7 +68,9 @@ impl Serialize for Field<'_> {
             Value::F64(n) => n.serialize(serializer),
             Value::Bool(value) => value.serialize(serializer),
             Value::String(text) => text.serialize(serializer),
-            Value::Bytes(json) if schema::holds_json(field) => embedded(json, serializer),
+            Value::Bytes(json) if schema::holds_json(field) => {
+                serialize_embedded_json(json, serializer)
+            }
             Value::Bytes(bytes) => BASE64_STANDARD.encode(bytes).serialize(serializer),
             Value::Message(message) => Message(message).serialize(serializer),
             Value::List(items) => serializer.collect_seq(items.iter().map(|i| Field(field, i))),
@@ -93,7 +95,7 @@ impl Serialize for Field<'_> {
     }
 }
 
-fn embedded<S: Serializer>(json: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+fn serialize_embedded_json<S: Serializer>(json: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
     match serde_json::from_slice::<&RawValue>(json) {
         Ok(json) => json.serialize(serializer),
         Err(_) if json.is_empty() => serializer.serialize_none(),

@@ -54,7 +54,7 @@ impl Operations {
     }
 
     /// The operation at an HTTP path.
-    pub fn at(&self, path: &str) -> Option<&Operation> {
+    pub fn find(&self, path: &str) -> Option<&Operation> {
         self.by_path().get(path)
     }
 
@@ -73,7 +73,7 @@ fn describe(rules: &[(&'static str, Rule)]) -> BTreeMap<String, Operation> {
         if method.is_client_streaming() || method.is_server_streaming() || rule == Rule::NodesOnly {
             return None;
         }
-        let path = format!("/api/v1/{}/{}", kebab(service.name()), kebab(name));
+        let path = format!("/api/v1/{}/{}", to_kebab_case(service.name()), to_kebab_case(name));
         let operation = Operation { path: path.clone(), grpc_path, rule, method };
         Some((path, operation))
     });
@@ -92,20 +92,20 @@ pub fn is_signal_time(field: &FieldDescriptor) -> bool {
 }
 
 /// The known name that a mistyped one most resembles.
-pub fn closest<S: AsRef<str>>(given: &str, known: impl Iterator<Item = S>) -> Option<S> {
-    const MAX_LENGTH: usize = 100;
-    const MAX_EDITS: usize = 3;
-    if given.len() > MAX_LENGTH {
+pub fn closest_name<S: AsRef<str>>(given: &str, known: impl Iterator<Item = S>) -> Option<S> {
+    const MAX_NAME_LENGTH: usize = 100;
+    const MAX_EDIT_DISTANCE: usize = 3;
+    if given.len() > MAX_NAME_LENGTH {
         return None;
     }
     let given = given.to_lowercase();
     let (edits, name) = known
         .map(|name| (strsim::osa_distance(name.as_ref(), &given), name))
         .min_by_key(|(edits, _)| *edits)?;
-    (edits <= MAX_EDITS && edits <= given.len() / 2).then_some(name)
+    (edits <= MAX_EDIT_DISTANCE && edits <= given.len() / 2).then_some(name)
 }
 
-fn kebab(name: &str) -> String {
+fn to_kebab_case(name: &str) -> String {
     let mut words = String::new();
     for letter in name.chars() {
         if letter.is_ascii_uppercase() && !words.is_empty() {

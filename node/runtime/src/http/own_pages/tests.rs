@@ -1,9 +1,9 @@
-use crate::http::OwnPages;
+use crate::http::SameOriginLayer;
 use http::{HeaderMap, HeaderValue, Method, header};
 
 #[test]
 fn only_non_browser_clients_and_same_origin_pages_may_post() {
-    let pages = OwnPages::new([Some("Crm.example"), Some("https://Public.example/x")]);
+    let pages = SameOriginLayer::new([Some("Crm.example"), Some("https://Public.example/x")]);
     let none: Option<&str> = None;
     let cases = [
         // host, origin, sec-fetch-site, admitted
@@ -45,7 +45,7 @@ fn only_non_browser_clients_and_same_origin_pages_may_post() {
 #[test]
 fn the_configured_origin_is_admitted_whatever_host_a_proxy_sends() {
     let url = Some("https://Console.example:443/");
-    let pages = OwnPages::new([url]).with_console(url);
+    let pages = SameOriginLayer::new([url]).with_console(url);
     for (origin, site, admitted) in [
         ("https://console.example", "same-origin", true),
         ("https://console.example", "same-site", false),

@@ -1,7 +1,7 @@
 //! Starts, copies and restores folders at random, and checks that the recorded starts expose
 //! exactly those that have lost writes.
 
-use crate::identity::peers_file::{add_start, continues};
+use crate::identity::peers_file::{add_start, includes_start};
 use sojourn_cluster::sim::Dice;
 use sojourn_proto::cluster::Start;
 
@@ -30,7 +30,7 @@ fn a_data_directory_is_admitted_only_if_it_has_every_write_that_a_peer_has_seen(
 
             let peer_runs = !dice.once_in(8);
             if let Some((start, write)) = seen.as_ref().filter(|_| peer_runs) {
-                let admitted = continues(&folder.starts, start);
+                let admitted = includes_start(&folder.starts, start);
                 assert_eq!(admitted, folder.writes.contains(write), "seed {seed}");
                 verdicts[usize::from(admitted)] += 1;
                 if !admitted {

@@ -23,8 +23,8 @@ fn holds_replicas(cluster: &ClusterState, node: NodeId) -> bool {
 /// shares the name of `old`.
 fn successor<'a>(cluster: &'a ClusterState, old: &CatalogNode) -> Option<&'a CatalogNode> {
     // By default, all nodes on one machine have the same name.
-    let namesakes = cluster.present().filter(|n| n.id != old.id && n.name == old.name).count();
-    cluster.present().find(|new| {
+    let namesakes = cluster.members().filter(|n| n.id != old.id && n.name == old.name).count();
+    cluster.members().find(|new| {
         let took_name = new.name == old.name && namesakes == 1;
         shares_address(old, new) && (took_name || !holds_replicas(cluster, new.id))
     })
@@ -41,12 +41,12 @@ pub(crate) fn shares_address(old: &CatalogNode, new: &CatalogNode) -> bool {
 /// The delay is no longer than the outage, so brief restarts of one node cannot keep a dead one in
 /// the cluster.
 #[derive(Default)]
-pub(super) struct Grace {
+pub(super) struct GracePeriod {
     outage_since: Option<Instant>,
     until: Option<Instant>,
 }
 
-impl Grace {
+impl GracePeriod {
     /// Records which nodes are `away` at `now`, and returns whether replacements must wait.
     pub(super) fn applies(
         &mut self,
@@ -71,7 +71,7 @@ impl Grace {
 /// without one of them could give replicas to another.
 ///
 /// `away` has the unreachable nodes that may be replaced, and whether each has used up its time.
-pub(super) fn to_remove(
+pub(super) fn nodes_to_remove(
     cluster: &ClusterState,
     reachable: &BTreeSet<NodeId>,
     away: &BTreeMap<NodeId, bool>,
@@ -79,7 +79,7 @@ pub(super) fn to_remove(
     let serves =
         |node: &&CatalogNode| state_of(node) == NodeState::Active && reachable.contains(&node.id);
     let replicas = voters(cluster).map(Vec::len).max().unwrap_or(0);
-    let has_room = cluster.present().filter(serves).count() >= replicas;
+    let has_room = cluster.members().filter(serves).count() >= replicas;
     let names = cluster.names();
 
     let reason = |node: &CatalogNode| {
@@ -98,5 +98,5 @@ pub(super) fn to_remove(
         }
     };
 
-    cluster.present().filter_map(|node| Some((node.id, reason(node)?))).collect()
+    cluster.members().filter_map(|node| Some((node.id, reason(node)?))).collect()
 }

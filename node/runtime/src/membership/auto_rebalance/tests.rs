@@ -1,5 +1,5 @@
-use super::replacement::{Grace, to_remove};
-use crate::membership::auto_rebalance::Spared;
+use super::replacement::{GracePeriod, nodes_to_remove};
+use crate::membership::auto_rebalance::ExemptNodes;
 use sojourn_engine::catalog::ClusterState;
 use sojourn_proto::{stored, v1};
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,14 +17,14 @@ fn a_node_whose_replacement_was_cancelled_is_left_alone_until_it_is_reached_agai
     let mut cluster = ClusterState { change: Some(change("a")), ..Default::default() };
     let away = BTreeSet::from([3]);
     let none = BTreeSet::new();
-    let mut spared = Spared::default();
+    let mut spared = ExemptNodes::default();
     for (away, expected) in [(&away, true), (&away, true), (&none, false), (&away, false)] {
-        spared.look(&cluster, away);
+        spared.update(&cluster, away);
         assert_eq!(spared.nodes.contains(&3), expected);
     }
     // and once more
     cluster.change = Some(change("b"));
-    spared.look(&cluster, &away);
+    spared.update(&cluster, &away);
     assert!(spared.nodes.contains(&3));
 }
 
@@ -49,7 +49,7 @@ fn cluster_of(nodes: u64) -> ClusterState {
 fn the_grace_period_after_an_outage_equals_its_length_up_to_the_replacement_delay() {
     let cluster = cluster_of(5);
     let start = Instant::now();
-    let mut grace = Grace::default();
+    let mut grace = GracePeriod::default();
     for (second, away, waits) in [
         (0, vec![1, 5], false),
         (10, vec![4, 5], true),
@@ -79,7 +79,7 @@ fn a_node_is_not_replaced_when_another_member_on_its_machine_takes_its_port() {
     cluster.nodes.get_mut(&4).expect("a node").peer = "pod-1:7412".into();
     let reachable = (2..=5).collect();
     let away = BTreeMap::from([(1, false)]);
-    assert!(to_remove(&cluster, &reachable, &away).is_empty());
+    assert!(nodes_to_remove(&cluster, &reachable, &away).is_empty());
 }
 
 #[test]
@@ -98,8 +98,10 @@ fn only_a_new_node_at_the_same_address_shortens_the_replacement_delay() {
         cluster.nodes.get_mut(&at_address).expect("a node").peer = "pod-1:7412".into();
         let away = BTreeMap::from_iter(away);
         let reachable = (1..=6).filter(|node| !away.contains_key(node)).collect();
-        let removed: Vec<u64> =
-            to_remove(&cluster, &reachable, &away).into_iter().map(|(node, _)| node).collect();
+        let removed: Vec<u64> = nodes_to_remove(&cluster, &reachable, &away)
+            .into_iter()
+            .map(|(node, _)| node)
+            .collect();
         assert_eq!(removed, expected, "{at_address}, {away:?}");
     }
 }

@@ -1,4 +1,4 @@
-use crate::membership::changes::{notes, plan};
+use crate::membership::changes::{plan, plan_warnings};
 use sojourn_cluster::NodeId;
 use sojourn_engine::catalog::ClusterState;
 use sojourn_proto::{stored, v1};
@@ -103,7 +103,7 @@ fn a_running_node_with_replicas_is_removed_only_by_force() {
     {
         let planned = plan(&four, &wishes, away, &voters).expect("a plan");
         let text = String::new;
-        let begun = planned.begin(text(), wishes.to_vec(), text(), text());
+        let begun = planned.into_request(text(), wishes.to_vec(), text(), text());
         let recorded = begun.change.expect("a change").wishes;
         assert!(matches!(recorded[0].wish, Some(Kind::Remove(2 | 4))), "{recorded:?}");
     }
@@ -143,7 +143,7 @@ fn a_plan_warns_if_it_leaves_fewer_than_three_replicas() {
         let states = vec![Active; usize::try_from(nodes).expect("few")];
         let cluster = cluster(&states, &[&all, &all]);
         let planned = plan(&cluster, &[wish(Kind::Remove(remove))], &none, &voters);
-        let notes = notes(&planned.expect("a plan"));
+        let notes = plan_warnings(&planned.expect("a plan"));
         match expected {
             None => assert!(notes.is_empty(), "{notes:?}"),
             Some(says) => assert!(notes[0].contains(says), "{notes:?}"),
@@ -173,8 +173,8 @@ fn a_plan_heals_a_shard_with_fewer_voters_than_the_layout_names() {
         ..Default::default()
     };
     assert!(planned().is_empty());
-    assert_eq!(crate::health::problems::of(&status)[0].kind, "layout_differs");
-    assert_eq!(planned().healing(&status).plan.moves[0].add, [3]);
+    assert_eq!(crate::health::problems::find_all(&status)[0].kind, "layout_differs");
+    assert_eq!(planned().with_repairs(&status).plan.moves[0].add, [3]);
     status.nodes[2].reachable = false;
-    assert!(planned().healing(&status).is_empty());
+    assert!(planned().with_repairs(&status).is_empty());
 }

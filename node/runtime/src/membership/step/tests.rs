@@ -1,4 +1,4 @@
-use crate::membership::step::{Around, Next, Truth, describe, next_step};
+use crate::membership::step::{GroupMembership, NextAction, NodeAvailability, describe, next_step};
 use sojourn_cluster::NodeId;
 use std::collections::BTreeSet;
 
@@ -6,9 +6,9 @@ fn set(nodes: &[NodeId]) -> BTreeSet<NodeId> {
     nodes.iter().copied().collect()
 }
 
-fn truth(owner: NodeId, voters: &[NodeId], target: &[NodeId]) -> Truth {
+fn group_membership(owner: NodeId, voters: &[NodeId], target: &[NodeId]) -> GroupMembership {
     let new = target.iter().filter(|n| !voters.contains(n));
-    Truth {
+    GroupMembership {
         owner,
         voters: set(voters),
         learners: new.copied().collect(),
@@ -29,11 +29,14 @@ fn a_departing_owner_transfers_leadership_to_an_eligible_node() {
         (vec![1, 3], vec![1], "to node 1", "wait for 1"),
         (vec![1, 2, 3], vec![1], "to node 1", "wait for 1"),
     ] {
-        let truth = truth(3, &voters, &target);
+        let truth = group_membership(3, &voters, &target);
         let caught_up = set(&[4]);
         for (away, expected) in [(vec![], all_able), (vec![1], without_1)] {
             let away = set(&away);
-            let around = Around { able: truth.voters.difference(&away).copied().collect(), away };
+            let around = NodeAvailability {
+                can_own: truth.voters.difference(&away).copied().collect(),
+                unreachable: away,
+            };
             let step = text_of(next_step(&truth, &target, &caught_up, &around));
             assert!(step.contains(expected), "{voters:?} to {target:?}: {step}");
         }
@@ -51,8 +54,8 @@ fn an_unreachable_node_is_not_made_a_voter() {
         (vec![1, 2, 3], vec![1, 2, 4], vec![4], vec![2], "make [1, 2, 4]"),
         (vec![1, 2, 3], vec![1, 2], vec![], vec![2], "wait for 2"),
     ] {
-        let truth = truth(1, &voters, &target);
-        let around = Around { able: BTreeSet::new(), away: set(&away) };
+        let truth = group_membership(1, &voters, &target);
+        let around = NodeAvailability { can_own: BTreeSet::new(), unreachable: set(&away) };
         let mut caught_up = set(&caught_up);
         caught_up.retain(|n| !away.contains(n));
         let step = text_of(next_step(&truth, &target, &caught_up, &around));
@@ -60,10 +63,10 @@ fn an_unreachable_node_is_not_made_a_voter() {
     }
 }
 
-fn text_of(next: Next) -> String {
+fn text_of(next: NextAction) -> String {
     match next {
-        Next::Moved => "moved".to_owned(),
-        Next::Take(step) => describe(&step),
-        Next::Wait(waits) => format!("wait for {}: {}", waits.node.unwrap_or(0), waits.why),
+        NextAction::Moved => "moved".to_owned(),
+        NextAction::Take(step) => describe(&step),
+        NextAction::Wait(waits) => format!("wait for {}: {}", waits.node.unwrap_or(0), waits.why),
     }
 }

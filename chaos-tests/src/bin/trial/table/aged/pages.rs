@@ -1,8 +1,8 @@
 //! Times the console's queries until their results are complete, and checks those that are known in
 //! advance.
 
-use super::{Figures, company, send};
-use crate::machine::cpu;
+use super::{RoundResults, company, send};
+use crate::machine::process_cpu_seconds;
 use anyhow::{Context, Result, bail, ensure};
 use futures::future::try_join_all;
 use serde_json::{Value, json};
@@ -10,11 +10,11 @@ use sojourn_chaos_tests::process::Server;
 use sojourn_chaos_tests::{binary, http};
 use std::time::{Duration, Instant};
 
-const WITHIN: Duration = Duration::from_secs(900);
-const RETRY: Duration = Duration::from_millis(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(900);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 
 const DEMO_DASHBOARD: &str = "node/src/cli/demo/workspace/dashboards/sales.yaml";
-const SIX_CARDS: &str = "
+const SIX_CARDS_DASHBOARD: &str = "
 dashboard: shop
 cards:
   - { title: Revenue, type: number, metric: sum, variable: event.total, activities: shop.order.placed }
@@ -26,10 +26,10 @@ cards:
 ";
 
 /// Measures Home's counts, searches and previews.
-pub(super) async fn customers(
+pub(super) async fn measure_customer_pages(
     server: &Server,
     customers: u64,
-    figures: &mut Figures,
+    figures: &mut RoundResults,
 ) -> Result<()> {
     let running = ["STATUS_ACTIVE", "STATUS_HELD"];
     let counts = [
@@ -65,10 +65,10 @@ pub(super) async fn customers(
 }
 
 /// Measures dashboards. This sends signals, so the known results no longer hold afterwards.
-pub(super) async fn dashboards(
+pub(super) async fn measure_dashboards(
     server: &Server,
     customers: u64,
-    figures: &mut Figures,
+    figures: &mut RoundResults,
 ) -> Result<()> {
     let mut run = async |what: &str, text: &str| -> Result<f64> {
         let query = [("dashboards/run", json!({ "text": text }))];
@@ -80,15 +80,16 @@ pub(super) async fn dashboards(
         Ok(number(&cards[0]["rows"][0]["cells"][0]["value"]))
     };
 
-    let revenue = run("Six cards' first load", SIX_CARDS).await?;
+    let revenue = run("Six cards' first load", SIX_CARDS_DASHBOARD).await?;
     let expected = company::revenue(customers) as f64;
     ensure!(revenue == expected, "the revenue is {revenue} instead of {expected}");
 
     send(server, company::traffic(customers).take(100)).await?;
-    run("Six cards after 100 signals", SIX_CARDS).await?;
+    run("Six cards after 100 signals", SIX_CARDS_DASHBOARD).await?;
     for property in ["event.device", "customer.tier"] {
-        let text =
-            format!("{SIX_CARDS}  - {{ title: New, type: bar, metric: events, by: {property} }}\n");
+        let text = format!(
+            "{SIX_CARDS_DASHBOARD}  - {{ title: New, type: bar, metric: events, by: {property} }}\n"
+        );
         run(&format!("With another card, by `{property}`"), &text).await?;
     }
 
@@ -102,14 +103,14 @@ async fn load(
     server: &Server,
     what: &str,
     queries: &[(&str, Value)],
-    figures: &mut Figures,
+    figures: &mut RoundResults,
 ) -> Result<Vec<Value>> {
-    let before = cpu(server.process())?;
+    let before = process_cpu_seconds(server.process())?;
     let start = Instant::now();
     let all = queries.iter().map(|(method, request)| pages(server, method, request.clone()));
     let pages = try_join_all(all).await?;
     figures.add(&format!("{what}: ms"), start.elapsed().as_secs_f64() * 1e3);
-    figures.add("The same, ms of CPU", (cpu(server.process())? - before) * 1e3);
+    figures.add("The same, ms of CPU", (process_cpu_seconds(server.process())? - before) * 1e3);
     Ok(pages.concat())
 }
 
@@ -119,7 +120,7 @@ async fn pages(server: &Server, method: &str, mut request: Value) -> Result<Vec<
     let headers = [("content-type", "application/json")];
     let start = Instant::now();
     let mut pages = Vec::new();
-    while start.elapsed() < WITHIN {
+    while start.elapsed() < WAIT_TIMEOUT {
         let response = http::post(&url, &headers, &request.to_string()).await?;
         let page: Value = match response.status {
             200 => serde_json::from_str(&response.body)?,
@@ -127,7 +128,7 @@ async fn pages(server: &Server, method: &str, mut request: Value) -> Result<Vec<
             _ => bail!("{method} failed: {}", response.body),
         };
         if page.is_null() || page["at_least"] == true || page["more"] == true {
-            tokio::time::sleep(RETRY).await;
+            tokio::time::sleep(RETRY_DELAY).await;
             continue;
         }
         let token = page["next_page_token"].clone();
@@ -137,7 +138,7 @@ async fn pages(server: &Server, method: &str, mut request: Value) -> Result<Vec<
         }
         request["page_token"] = token;
     }
-    bail!("{method} did not finish within {WITHIN:?}")
+    bail!("{method} did not finish within {WAIT_TIMEOUT:?}")
 }
 
 /// Reads a number, which the JSON API may write as text, or omit if it is zero.

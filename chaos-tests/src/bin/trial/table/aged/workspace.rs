@@ -15,7 +15,7 @@ const IDLE_SECONDS: u64 = 10;
 /// The minimum rate at which a shard checks customers for eviction.
 const CHECKED_PER_SECOND: u64 = 1_000;
 /// The time allowed for the last checkpoint.
-const STOP: Duration = Duration::from_secs(300);
+const STOP_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// An aged data directory, and the build that runs on it.
 pub(super) struct Workspace {
@@ -53,23 +53,23 @@ async fn fill(setup: &Setup, customers: u64) -> Result<Server> {
     let window = IDLE_SECONDS.to_string();
     let mut server = Server::new(setup.clone().env("SOJOURN_LIMITS__DEDUP_SECONDS", &window))?;
     install_demo(setup, &server.data()).await?;
-    server.again().await?;
+    server.restart().await?;
     // A node computes saved dashboards when it starts, which would hide the cost of their first
     // load.
-    server.commands().ends(0, &["dashboard", "delete", "sales"]).await?;
+    server.commands().expect_exit(0, &["dashboard", "delete", "sales"]).await?;
     let signals: f64 = send(&server, company::history(customers)).await?.iter().sum();
     eprintln!("Imported {signals} signals; waiting for idle customers to be evicted");
     let sweep = 2 * IDLE_SECONDS + customers / u64::from(setup.shards) / CHECKED_PER_SECOND;
     loop {
-        let before = evicted(&server).await?;
+        let before = evicted_record_count(&server).await?;
         tokio::time::sleep(Duration::from_secs(sweep)).await;
         // Timers keep ending a few executions, so the number never quite settles.
-        if evicted(&server).await? - before <= customers as f64 / 5_000.0 {
+        if evicted_record_count(&server).await? - before <= customers as f64 / 5_000.0 {
             break;
         }
     }
     server.terminate()?;
-    ensure!(server.ended(STOP).await?.success(), "{}", server.stderr());
+    ensure!(server.wait_for_exit(STOP_TIMEOUT).await?.success(), "{}", server.stderr());
     Ok(server)
 }
 
@@ -93,7 +93,7 @@ async fn install_demo(setup: &Setup, data: &Path) -> Result<()> {
 }
 
 /// The number of records that are not in memory.
-pub(super) async fn evicted(server: &Server) -> Result<f64> {
+pub(super) async fn evicted_record_count(server: &Server) -> Result<f64> {
     let (_, metrics) = server.http("/metrics").await?;
     let values = metrics
         .lines()

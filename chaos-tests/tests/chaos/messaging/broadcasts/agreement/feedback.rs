@@ -1,26 +1,26 @@
 //! An email provider's bounce report is recorded once, against the right email, before it is
 //! acknowledged.
 
-use super::world::{World, agrees, column};
-use super::{SEND, address, run, set};
+use super::world::{MessagingFixture, column, wait_until_equal};
+use super::{SEND_COMMAND, address, run, set_attributes};
 use anyhow::{Result, ensure};
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bounce_goes_to_the_email_that_it_names_and_survives_a_crash() -> Result<()> {
-    let mut world = World::start().await?;
-    world.add(0).await?;
-    world.welcome(0).await?;
-    run(&world.cli, 0, &format!("{SEND} --at-most 1 --wait")).await?;
-    let mails = world.shop.relay.got();
+    let mut world = MessagingFixture::start().await?;
+    world.add_member(0).await?;
+    world.send_welcome(0).await?;
+    run(&world.cli, 0, &format!("{SEND_COMMAND} --at-most 1 --wait")).await?;
+    let mails = world.shop.relay.received();
     let welcome = mails.iter().find(|mail| mail.header("Subject") == "Welcome");
     let id = welcome.map(|mail| mail.header("Message-ID"));
     world.post("", json!({ "to": address(0), "why": "hard_bounce", "smtp-id": id })).await?;
     // Some providers also report that they have suppressed the address.
-    world.report("", 0, "hard_bounce").await?;
-    world.shop.server.crash().await?;
+    world.post_provider_report("", 0, "hard_bounce").await?;
+    world.shop.server.kill_and_restart().await?;
     world.cli = world.shop.server.commands();
-    agrees("the bounces", &["Welcome".to_owned()], async || {
+    wait_until_equal("the bounces", &["Welcome".to_owned()], async || {
         let rows = world.rows("customer messages visitor=m0 --only bounced").await;
         Ok(column(&rows.unwrap_or_default(), "/subject"))
     })
@@ -29,9 +29,9 @@ async fn a_bounce_goes_to_the_email_that_it_names_and_survives_a_crash() -> Resu
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bounce_repeated_just_after_midnight_raises_no_second_signal() -> Result<()> {
-    let world = World::start().await?;
+    let world = MessagingFixture::start().await?;
     let who = format!("email={}", address(0));
-    set(&world.shop.client, &who, json!({ "plan": "pro" })).await?;
+    set_attributes(&world.shop.client, &who, json!({ "plan": "pro" })).await?;
     for (at, expected) in [("01T23:59:59", 1), ("02T00:00:01", 1), ("04T12:00:00", 2)] {
         let event =
             json!({ "to": address(0), "why": "hard_bounce", "at": format!("2025-03-{at}Z") });
@@ -46,9 +46,9 @@ async fn a_bounce_repeated_just_after_midnight_raises_no_second_signal() -> Resu
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_report_about_another_senders_email_only_suppresses_the_address() -> Result<()> {
-    let world = World::start().await?;
-    world.add(0).await?;
-    world.welcome(0).await?;
+    let world = MessagingFixture::start().await?;
+    world.add_member(0).await?;
+    world.send_welcome(0).await?;
     for id in ["invoice.7", "0123456789abcdef0123456789abcdef"] {
         let id = format!("<{id}@billing.example>");
         world.post("", json!({ "to": address(0), "why": "hard_bounce", "smtp-id": id })).await?;

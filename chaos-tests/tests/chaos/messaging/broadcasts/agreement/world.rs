@@ -1,7 +1,7 @@
 //! A test server with a mail relay, an email provider's hook and two event streams, and helpers
 //! that query its messages.
 
-use super::super::{WITHIN, address, run, set, setup, shop};
+use super::super::{WAIT_TIMEOUT, address, open_shop_with_members, run, set_attributes, setup};
 use crate::customers::merges::{link_identifiers, signal};
 use crate::journeys::batches::words;
 use crate::support::mailing::Shop;
@@ -14,7 +14,7 @@ use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::wait::until;
 use std::sync::Arc;
 
-const WELCOME: &str = r#"
+const WELCOME_JOURNEY: &str = r#"
 journey: welcome
 entry: [{ on: shop.joined }]
 stages:
@@ -34,7 +34,7 @@ pub const RESULTS: [&str; 7] =
     ["sent", "skipped", "bounced", "opened", "clicked", "complained", "unsubscribed"];
 
 /// A server, and the events that its streams have delivered.
-pub struct World {
+pub struct MessagingFixture {
     pub shop: Shop,
     pub cli: Cli,
     pub events: Arc<parking_lot::Mutex<Vec<Value>>>,
@@ -53,25 +53,25 @@ pub fn sorted(texts: impl IntoIterator<Item = String>) -> Vec<String> {
 }
 
 /// Polls `read` until it returns `expected`.
-pub async fn agrees(
+pub async fn wait_until_equal(
     what: &str,
     expected: &[String],
     read: impl AsyncFn() -> Result<Vec<String>>,
 ) -> Result<()> {
     let mut last = Vec::new();
-    let agreed = until(what, WITHIN / 4, async || {
+    let agreed = until(what, WAIT_TIMEOUT / 4, async || {
         last = read().await?;
         Ok((last == expected).then_some(()))
     });
     agreed.await.with_context(|| format!("expected {expected:?}, found {last:?}"))
 }
 
-impl World {
-    pub async fn start() -> Result<World> {
+impl MessagingFixture {
+    pub async fn start() -> Result<MessagingFixture> {
         let tracked = setup()
             .env("SOJOURN_EMAIL__TRACKING", "true")
             .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
-        let (shop, cli) = shop(tracked, 0).await?;
+        let (shop, cli) = open_shop_with_members(tracked, 0).await?;
 
         let events = Arc::<parking_lot::Mutex<Vec<Value>>>::default();
         let kept = events.clone();
@@ -88,7 +88,7 @@ impl World {
         .await?;
 
         link_identifiers(&shop.client).await?;
-        publish(&shop.client, WELCOME).await?;
+        publish(&shop.client, WELCOME_JOURNEY).await?;
 
         run(&cli, 0, &format!("endpoint put sink --url {}", sink.url)).await?;
         run(&cli, 0, "stream put plain --endpoint sink").await?;
@@ -103,7 +103,7 @@ impl World {
         .join(" --type ");
         run(&cli, 0, &format!("stream put mail --endpoint sink {messages} --type {consent}"))
             .await?;
-        Ok(World { shop, cli, events, _sink: sink })
+        Ok(MessagingFixture { shop, cli, events, _sink: sink })
     }
 
     /// Runs a command that prints JSON Lines.
@@ -112,19 +112,19 @@ impl World {
         Ok(output.lines().filter_map(|line| serde_json::from_str(line).ok()).collect())
     }
 
-    pub fn streamed(&self, kind: &str) -> Vec<Value> {
+    pub fn streamed_events(&self, kind: &str) -> Vec<Value> {
         self.events.lock().iter().filter(|event| event["type"] == kind).cloned().collect()
     }
 
     /// The addresses for which the relay has accepted an email with this subject.
-    pub fn relayed(&self, subject: &str) -> Vec<String> {
-        let all = self.shop.relay.got().into_iter();
+    pub fn relayed_addresses(&self, subject: &str) -> Vec<String> {
+        let all = self.shop.relay.received().into_iter();
         sorted(all.filter(|mail| mail.header("Subject") == subject).map(|mail| mail.to))
     }
 
-    pub async fn welcome(&self, n: usize) -> Result<()> {
+    pub async fn send_welcome(&self, n: usize) -> Result<()> {
         send(&self.shop.client, signal("shop.joined", "1", &key(n))).await?;
-        agrees("both emails are sent", &["journey".into(), "staff".into()], async || {
+        wait_until_equal("both emails are sent", &["journey".into(), "staff".into()], async || {
             Ok(column(
                 &self.rows(&format!("customer messages {} --only sent", key(n))).await?,
                 "/class",
@@ -135,7 +135,7 @@ impl World {
 
     /// Posts an email provider's report, such as a bounce, for member `n`. `keys` is extra YAML for
     /// the hook's definition.
-    pub async fn report(&self, keys: &str, n: usize, why: &str) -> Result<()> {
+    pub async fn post_provider_report(&self, keys: &str, n: usize, why: &str) -> Result<()> {
         self.post(keys, json!({ "to": address(n), "why": why })).await
     }
 
@@ -152,7 +152,7 @@ impl World {
         let url = format!("http://{}/hooks/{path}", self.shop.server.http_address());
         let body = event.to_string();
         for _ in 0..2 {
-            let answer = until("the hook is ready", WITHIN, async || {
+            let answer = until("the hook is ready", WAIT_TIMEOUT, async || {
                 let answer =
                     http::post(&url, &[("content-type", "application/json")], &body).await?;
                 Ok((answer.status != 503).then_some(answer))
@@ -164,14 +164,14 @@ impl World {
     }
 
     /// Makes recipient `n` click the email's link if `clicks` is set, and unsubscribe otherwise.
-    pub async fn react(&self, n: usize, clicks: bool) -> Result<()> {
-        let mails = self.shop.relay.got();
+    pub async fn click_or_unsubscribe(&self, n: usize, clicks: bool) -> Result<()> {
+        let mails = self.shop.relay.received();
         let site = self.shop.server.http_address();
         let mail = mails.iter().find(|mail| mail.to == address(n)).context("an email")?;
         if clicks {
             let html = mail.part("text/html");
             let link = &html[html.find("/mail/c/").context("a tracked link")?..];
-            return http::ask(site, link.split('"').next().unwrap_or_default()).await.map(drop);
+            return http::get(site, link.split('"').next().unwrap_or_default()).await.map(drop);
         }
         let link = mail
             .header("List-Unsubscribe")
@@ -180,7 +180,7 @@ impl World {
         http::post(&link, &[], "List-Unsubscribe=One-Click").await.map(drop)
     }
 
-    pub async fn save(&self, audience: &str, when: &str) -> Result<()> {
+    pub async fn save_audience(&self, audience: &str, when: &str) -> Result<()> {
         let text = json!({ "audience": audience, "when": when }).to_string();
         let saved = self.shop.client.put_audience(&text, None, "ann").await?;
         ensure!(saved.audience.is_some(), "{saved:?}");
@@ -189,7 +189,7 @@ impl World {
 
     /// Checks the addresses of an audience's members, whose keys end in their numbers.
     pub async fn has_members(&self, audience: &str, expected: &[String]) -> Result<()> {
-        agrees(audience, expected, async || {
+        wait_until_equal(audience, expected, async || {
             let output = self.cli.run(["audience", "members", audience]).await?;
             let text = String::from_utf8_lossy(&output.stdout);
             Ok(sorted(
@@ -227,8 +227,8 @@ impl World {
 
     /// Adds a member whose address is only an attribute, so that a provider's report has to search
     /// for them.
-    pub async fn add(&self, n: usize) -> Result<()> {
-        set(&self.shop.client, &key(n), json!({ "plan": "pro", "email": address(n) }))
+    pub async fn add_member(&self, n: usize) -> Result<()> {
+        set_attributes(&self.shop.client, &key(n), json!({ "plan": "pro", "email": address(n) }))
             .await
             .map(drop)
     }
@@ -236,8 +236,10 @@ impl World {
     /// Merges a member into a new customer whose identifier has a higher priority.
     pub async fn merge(&self, n: usize) -> Result<()> {
         let client = &self.shop.client;
-        set(client, &format!("crm=m{n}"), json!({ "seats": 1 })).await?;
-        set(client, &format!("crm=m{n} {}", key(n)), json!({ "seats": 2 })).await.map(drop)
+        set_attributes(client, &format!("crm=m{n}"), json!({ "seats": 1 })).await?;
+        set_attributes(client, &format!("crm=m{n} {}", key(n)), json!({ "seats": 2 }))
+            .await
+            .map(drop)
     }
 }
 

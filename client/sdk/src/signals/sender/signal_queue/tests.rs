@@ -1,11 +1,11 @@
 //! Tests the queue in isolation, with scripted server responses.
 
 use super::*;
-use crate::connection::nodes::address;
+use crate::connection::nodes::normalise_address;
 use crate::connection::topology::View;
 
 /// The link for tests that need only one.
-const ONE: LinkId = 1;
+const ONLY_LINK: LinkId = 1;
 
 fn signal(customer: &str, id: &str) -> v1::Signal {
     v1::Signal {
@@ -25,28 +25,33 @@ struct Fixture {
 impl Fixture {
     fn new() -> Fixture {
         let mut fixture = Fixture { queue: SignalQueue::default(), now: Instant::now() };
-        fixture.links(&[ONE]);
+        fixture.open_links(&[ONLY_LINK]);
         fixture
     }
 
     /// Opens these links, with an unknown topology.
-    fn links(&mut self, open: &[LinkId]) {
-        self.routes(&View::default(), open);
+    fn open_links(&mut self, open: &[LinkId]) {
+        self.set_routes(&View::default(), open);
     }
 
     /// Opens these links with the given topology. Link N leads to node N.
-    fn routes(&mut self, view: &View, open: &[LinkId]) {
-        let open = open.iter().map(|id| (*id, address(&format!("n{id}:1"))));
+    fn set_routes(&mut self, view: &View, open: &[LinkId]) {
+        let open = open.iter().map(|id| (*id, normalise_address(&format!("n{id}:1"))));
         self.queue.set_routes(Routes::new(view, &open.collect()));
     }
 
-    fn add(&mut self, customer: &str, id: &str) -> oneshot::Receiver<Answer> {
-        self.add_for(customer, id, Duration::from_secs(5))
+    fn add(&mut self, customer: &str, id: &str) -> oneshot::Receiver<SendResult> {
+        self.add_with_deadline(customer, id, Duration::from_secs(5))
     }
 
-    fn add_for(&mut self, customer: &str, id: &str, within: Duration) -> oneshot::Receiver<Answer> {
+    fn add_with_deadline(
+        &mut self,
+        customer: &str,
+        id: &str,
+        within: Duration,
+    ) -> oneshot::Receiver<SendResult> {
         let (reply, answer) = oneshot::channel();
-        self.queue.add(Submit {
+        self.queue.add(Submission {
             workspace: "w".into(),
             signal: signal(customer, id),
             lanes: Vec::new(),
@@ -59,7 +64,7 @@ impl Fixture {
 
     /// Sends all ready signals, and returns their IDs in order.
     fn send(&mut self) -> Vec<(u64, String)> {
-        self.send_on(ONE)
+        self.send_on(ONLY_LINK)
     }
 
     fn send_on(&mut self, link: LinkId) -> Vec<(u64, String)> {
@@ -76,26 +81,31 @@ impl Fixture {
         self.send_on(link).into_iter().map(|(_, id)| id).collect()
     }
 
-    fn receipt(&mut self, number: u64) {
-        self.receipt_on(ONE, number);
+    fn deliver_receipt(&mut self, number: u64) {
+        self.deliver_receipt_on(ONLY_LINK, number);
     }
 
-    fn receipt_on(&mut self, link: LinkId, number: u64) {
+    fn deliver_receipt_on(&mut self, link: LinkId, number: u64) {
         let receipt = v1::Receipt { no_match: true, ..Default::default() };
-        self.queue.answer(link, number, Some(v1::item_result::Result::Receipt(receipt)), self.now);
+        self.queue.handle_response(
+            link,
+            number,
+            Some(v1::item_result::Result::Receipt(receipt)),
+            self.now,
+        );
     }
 
-    fn error(&mut self, number: u64, code: tonic::Code) {
-        self.error_on(ONE, number, code);
+    fn deliver_error(&mut self, number: u64, code: tonic::Code) {
+        self.deliver_error_on(ONLY_LINK, number, code);
     }
 
-    fn error_on(&mut self, link: LinkId, number: u64, code: tonic::Code) {
+    fn deliver_error_on(&mut self, link: LinkId, number: u64, code: tonic::Code) {
         let item = v1::ItemError { code: code as i32, message: "no".into(), ..Default::default() };
         let result = Some(v1::item_result::Result::Error(item));
-        self.queue.answer(link, number, result, self.now);
+        self.queue.handle_response(link, number, result, self.now);
     }
 
-    fn pass(&mut self, time: Duration) {
+    fn advance_time(&mut self, time: Duration) {
         self.now += time;
         self.queue.tick(self.now);
     }
@@ -109,7 +119,7 @@ fn a_customer_has_only_one_signal_in_flight_at_a_time() {
     let _other = fixture.add("bob", "3");
     let sent = fixture.send();
     assert_eq!(sent.iter().map(|(_, id)| id.as_str()).collect::<Vec<_>>(), ["1", "3"]);
-    fixture.receipt(sent[0].0);
+    fixture.deliver_receipt(sent[0].0);
     assert!(matches!(first.try_recv(), Ok(Ok(Outcome::Done(_)))));
     assert_eq!(fixture.ids(), ["2"]);
 }
@@ -128,12 +138,12 @@ fn a_signal_rejected_for_overload_is_resent_before_the_customers_next() {
     let _first = fixture.add("ada", "1");
     let _second = fixture.add("ada", "2");
     let sent = fixture.send();
-    fixture.error(sent[0].0, tonic::Code::ResourceExhausted);
+    fixture.deliver_error(sent[0].0, tonic::Code::ResourceExhausted);
     assert_eq!(fixture.ids(), Vec::<String>::new(), "its pause is not over");
-    fixture.pass(PAUSE_MAX);
+    fixture.advance_time(MAX_BACKOFF);
     let again = fixture.send();
     assert_eq!(again[0].1, "1");
-    fixture.receipt(again[0].0);
+    fixture.deliver_receipt(again[0].0);
     assert_eq!(fixture.ids(), ["2"]);
 }
 
@@ -141,10 +151,10 @@ fn a_signal_rejected_for_overload_is_resent_before_the_customers_next() {
 fn a_retry_waits_for_the_delay_that_the_server_requested() {
     let asked = Duration::from_millis(700);
     for attempts in [0, 3, 30] {
-        let length = pause(attempts, Some(asked));
-        assert!(length > asked && length <= asked + PAUSE_MAX, "{attempts}: {length:?}");
+        let length = backoff_delay(attempts, Some(asked));
+        assert!(length > asked && length <= asked + MAX_BACKOFF, "{attempts}: {length:?}");
     }
-    assert!(pause(40, None) <= PAUSE_MAX);
+    assert!(backoff_delay(40, None) <= MAX_BACKOFF);
 }
 
 #[test]
@@ -153,8 +163,8 @@ fn in_flight_signals_are_resent_in_order_after_a_connection_breaks() {
     let answers: Vec<_> =
         ["a", "b", "c"].iter().map(|customer| fixture.add(customer, customer)).collect();
     let sent = fixture.send();
-    fixture.receipt(sent[1].0);
-    fixture.queue.broke(ONE);
+    fixture.deliver_receipt(sent[1].0);
+    fixture.queue.handle_broken_link(ONLY_LINK);
     assert_eq!(fixture.ids(), ["a", "c"]);
     drop(answers);
 }
@@ -164,14 +174,14 @@ fn a_timeout_after_sending_reports_an_unknown_outcome_and_preserves_order() {
     let mut fixture = Fixture::new();
     let mut first = fixture.add("ada", "1");
     assert_eq!(fixture.ids(), ["1"]);
-    fixture.queue.broke(ONE);
-    fixture.pass(Duration::from_secs(6));
+    fixture.queue.handle_broken_link(ONLY_LINK);
+    fixture.advance_time(Duration::from_secs(6));
     assert!(matches!(first.try_recv(), Ok(Ok(Outcome::Unknown(e))) if e.is_unknown()));
     let _second = fixture.add("ada", "2");
     let sent = fixture.send();
     assert_eq!(sent[0].1, "1", "the unknown one is resolved first");
     assert_eq!(sent.len(), 1);
-    fixture.receipt(sent[0].0);
+    fixture.deliver_receipt(sent[0].0);
     assert_eq!(fixture.ids(), ["2"]);
 }
 
@@ -179,14 +189,14 @@ fn a_timeout_after_sending_reports_an_unknown_outcome_and_preserves_order() {
 fn a_queued_signals_timeout_fails_later_signals_but_not_earlier_ones() {
     let mut fixture = Fixture::new();
     let mut first = fixture.add("ada", "1");
-    let mut second = fixture.add_for("ada", "2", Duration::from_secs(1));
+    let mut second = fixture.add_with_deadline("ada", "2", Duration::from_secs(1));
     let mut third = fixture.add("ada", "3");
     let sent = fixture.send();
-    fixture.pass(Duration::from_secs(2));
+    fixture.advance_time(Duration::from_secs(2));
     assert!(matches!(second.try_recv(), Ok(Err(_))), "it was not sent");
     assert!(matches!(third.try_recv(), Ok(Err(_))), "nor what follows it");
     assert!(first.try_recv().is_err(), "it is under way");
-    fixture.receipt(sent[0].0);
+    fixture.deliver_receipt(sent[0].0);
     assert!(matches!(first.try_recv(), Ok(Ok(Outcome::Done(_)))));
 }
 
@@ -195,26 +205,26 @@ fn a_signal_with_an_unknown_outcome_is_retried_for_a_minute_then_dropped() {
     let mut fixture = Fixture::new();
     let _first = fixture.add("ada", "1");
     fixture.send();
-    fixture.queue.broke(ONE);
-    fixture.pass(Duration::from_secs(6));
+    fixture.queue.handle_broken_link(ONLY_LINK);
+    fixture.advance_time(Duration::from_secs(6));
     assert!(fixture.queue.is_idle());
-    fixture.pass(GHOST);
+    fixture.advance_time(UNKNOWN_OUTCOME_RETRY_PERIOD);
     assert!(fixture.queue.entries.is_empty() && fixture.queue.customers.is_empty());
-    assert!(fixture.queue.is_calm(ONE));
+    assert!(fixture.queue.is_link_idle(ONLY_LINK));
 }
 
 #[test]
 fn a_deadline_before_sending_is_an_error_and_the_signal_is_not_sent() {
     let mut fixture = Fixture::new();
     let mut first = fixture.add("ada", "1");
-    fixture.queue.trouble.set(Some(Error::new(Code::Unreachable, "no server there")));
-    fixture.pass(Duration::from_secs(6));
+    fixture.queue.link_error.set(Some(Error::new(Code::Unreachable, "no server there")));
+    fixture.advance_time(Duration::from_secs(6));
     let answer = first.try_recv();
     assert!(
         matches!(&answer, Ok(Err(e)) if e.code() == Code::Unreachable && !e.is_unknown()),
         "{answer:?}"
     );
-    fixture.queue.trouble.set(None);
+    fixture.queue.link_error.set(None);
     assert_eq!(fixture.ids(), Vec::<String>::new());
 }
 
@@ -235,12 +245,12 @@ fn a_final_error_is_a_refusal_unless_an_attempt_may_have_succeeded() {
         let mut answer = fixture.add("ada", "1");
         let mut sent = fixture.send();
         if let Some(before) = before {
-            fixture.error(sent[0].0, before);
-            fixture.pass(PAUSE_MAX);
+            fixture.deliver_error(sent[0].0, before);
+            fixture.advance_time(MAX_BACKOFF);
             sent = fixture.send();
         }
 
-        fixture.error(sent[0].0, code);
+        fixture.deliver_error(sent[0].0, code);
         let found = match answer.try_recv() {
             Ok(Ok(Outcome::Refused(_))) => "refused",
             Ok(Ok(Outcome::Unknown(_))) => "unknown",
@@ -255,31 +265,32 @@ fn overload_until_the_deadline_returns_an_overloaded_error() {
     let mut fixture = Fixture::new();
     let mut answer = fixture.add("ada", "1");
     let sent = fixture.send();
-    fixture.error(sent[0].0, tonic::Code::ResourceExhausted);
-    fixture.pass(Duration::from_secs(6));
+    fixture.deliver_error(sent[0].0, tonic::Code::ResourceExhausted);
+    fixture.advance_time(Duration::from_secs(6));
     assert!(matches!(answer.try_recv(), Ok(Err(e)) if e.code() == Code::Overloaded));
 }
 
 #[test]
 fn the_window_limits_the_number_and_size_of_in_flight_signals() {
     let mut fixture = Fixture::new();
-    let answers: Vec<_> =
-        (0..WINDOW + 10).map(|n| fixture.add(&n.to_string(), &n.to_string())).collect();
+    let answers: Vec<_> = (0..MAX_IN_FLIGHT_SIGNALS + 10)
+        .map(|n| fixture.add(&n.to_string(), &n.to_string()))
+        .collect();
     let sent = fixture.send();
-    assert_eq!(sent.len(), WINDOW);
-    fixture.receipt(sent[0].0);
+    assert_eq!(sent.len(), MAX_IN_FLIGHT_SIGNALS);
+    fixture.deliver_receipt(sent[0].0);
     assert_eq!(fixture.send().len(), 1);
     drop(answers);
 
     let mut fixture = Fixture::new();
     let mut big = signal("x", "1");
-    big.data = vec![b' '; WINDOW_BYTES + 1].into();
+    big.data = vec![b' '; MAX_IN_FLIGHT_BYTES + 1].into();
     let mut receivers = Vec::new();
     for customer in ["x", "y"] {
         let (reply, answer) = oneshot::channel();
         let mut signal = big.clone();
         signal.identifiers[0].value = customer.into();
-        fixture.queue.add(Submit {
+        fixture.queue.add(Submission {
             workspace: "w".into(),
             signal,
             lanes: Vec::new(),
@@ -299,7 +310,7 @@ fn a_signal_whose_caller_has_gone_keeps_its_place() {
     let _second = fixture.add("ada", "2");
     let sent = fixture.send();
     assert_eq!(sent[0].1, "1");
-    fixture.receipt(sent[0].0);
+    fixture.deliver_receipt(sent[0].0);
     assert_eq!(fixture.ids(), ["2"]);
 }
 
@@ -307,10 +318,10 @@ fn a_signal_whose_caller_has_gone_keeps_its_place() {
 fn signals_queued_behind_a_failed_signal_are_not_sent() {
     let mut fixture = Fixture::new();
     let mut first = fixture.add("ada", "1");
-    fixture.pass(Duration::from_secs(4));
+    fixture.advance_time(Duration::from_secs(4));
     let mut second = fixture.add("ada", "2");
     let _other = fixture.add("bob", "3");
-    fixture.pass(Duration::from_secs(2));
+    fixture.advance_time(Duration::from_secs(2));
     for answer in [&mut first, &mut second] {
         assert!(matches!(answer.try_recv(), Ok(Err(e)) if e.is_retryable()));
     }
@@ -324,11 +335,11 @@ fn signals_queued_behind_a_failed_signal_are_not_sent() {
 fn ready_signals_are_sent_in_submission_order() {
     let mut fixture = Fixture::new();
     let answers: Vec<_> =
-        (0..WINDOW).map(|n| fixture.add(&n.to_string(), &n.to_string())).collect();
+        (0..MAX_IN_FLIGHT_SIGNALS).map(|n| fixture.add(&n.to_string(), &n.to_string())).collect();
     let _chained = fixture.add("0", "chained");
     let _late = fixture.add("late", "late");
     let sent = fixture.send();
-    fixture.receipt(sent[0].0);
+    fixture.deliver_receipt(sent[0].0);
     assert_eq!(fixture.ids(), ["chained"]);
     drop(answers);
 }
@@ -337,14 +348,14 @@ fn ready_signals_are_sent_in_submission_order() {
 fn a_receipt_for_an_unknown_or_unsent_signal_is_ignored() {
     let mut fixture = Fixture::new();
     let _first = fixture.add("ada", "1");
-    fixture.receipt(7);
-    fixture.receipt(0);
+    fixture.deliver_receipt(7);
+    fixture.deliver_receipt(0);
     assert_eq!(fixture.ids(), ["1"]);
-    assert_eq!(fixture.queue.sent[&ONE].signals, 1);
+    assert_eq!(fixture.queue.sent[&ONLY_LINK].signals, 1);
 }
 
 /// Returns a topology of two shards, owned by nodes 1 and 2, and one customer in each shard.
-fn halves() -> (View, String, String) {
+fn two_shard_topology() -> (View, String, String) {
     let node = |id: u64| v1::NodeInfo { id, grpc: format!("n{id}:1"), ..Default::default() };
     let view = View::of_wire(&v1::Topology {
         shards: 2,
@@ -364,28 +375,28 @@ fn halves() -> (View, String, String) {
 
 #[test]
 fn signals_go_to_the_owner_or_through_another_node_if_it_is_unreachable() {
-    let (view, low, high) = halves();
+    let (view, low, high) = two_shard_topology();
     let mut fixture = Fixture::new();
-    fixture.routes(&view, &[1, 2]);
+    fixture.set_routes(&view, &[1, 2]);
     let _a = fixture.add(&low, "a");
     let _b = fixture.add(&high, "b");
     assert_eq!((fixture.ids_on(1), fixture.ids_on(2)), (vec!["a".into()], vec!["b".into()]));
-    fixture.routes(&view, &[1]);
-    fixture.queue.broke(2);
-    fixture.routes(&view, &[1]);
+    fixture.set_routes(&view, &[1]);
+    fixture.queue.handle_broken_link(2);
+    fixture.set_routes(&view, &[1]);
     assert_eq!(fixture.ids_on(1), ["b"], "the only one left forwards it");
-    fixture.queue.broke(1);
-    fixture.routes(&view, &[]);
+    fixture.queue.handle_broken_link(1);
+    fixture.set_routes(&view, &[]);
     assert_eq!((fixture.ids_on(1).len(), fixture.ids_on(2).len()), (0, 0));
-    fixture.routes(&view, &[2]);
+    fixture.set_routes(&view, &[2]);
     assert_eq!(fixture.ids_on(2), ["a", "b"], "in the old order");
 }
 
 #[test]
 fn a_customers_signals_stay_in_order_when_their_shard_moves() {
-    let (view, low, _) = halves();
+    let (view, low, _) = two_shard_topology();
     let mut fixture = Fixture::new();
-    fixture.routes(&view, &[1, 2]);
+    fixture.set_routes(&view, &[1, 2]);
     let _first = fixture.add(&low, "1");
     let _second = fixture.add(&low, "2");
     let sent = fixture.send_on(1);
@@ -395,58 +406,58 @@ fn a_customers_signals_stay_in_order_when_their_shard_moves() {
         nodes: vec![v1::NodeInfo { id: 2, grpc: "n2:1".into(), ..Default::default() }],
         ..Default::default()
     });
-    fixture.routes(&moved, &[1, 2]);
+    fixture.set_routes(&moved, &[1, 2]);
     assert_eq!(fixture.ids_on(2), Vec::<String>::new());
-    fixture.routes(&view, &[1, 2]);
-    fixture.error_on(1, sent[0].0, tonic::Code::Unavailable);
+    fixture.set_routes(&view, &[1, 2]);
+    fixture.deliver_error_on(1, sent[0].0, tonic::Code::Unavailable);
     assert_eq!(fixture.ids_on(2), Vec::<String>::new(), "its pause is not over");
     // The backoff ends early once another node is available.
-    fixture.routes(&moved, &[1, 2]);
+    fixture.set_routes(&moved, &[1, 2]);
     let again = fixture.send_on(2);
     assert_eq!(again[0].1, "1");
-    fixture.receipt_on(2, again[0].0);
+    fixture.deliver_receipt_on(2, again[0].0);
     assert_eq!(fixture.ids_on(2), ["2"]);
 }
 
 #[test]
 fn a_retry_avoids_a_non_owner_while_another_link_is_open() {
-    let (view, low, _) = halves();
+    let (view, low, _) = two_shard_topology();
     let mut fixture = Fixture::new();
-    fixture.routes(&view, &[1, 2]);
+    fixture.set_routes(&view, &[1, 2]);
     let _first = fixture.add(&low, "1");
     let sent = fixture.send_on(1);
-    fixture.error_on(1, sent[0].0, tonic::Code::Unavailable);
-    fixture.pass(PAUSE_MAX);
+    fixture.deliver_error_on(1, sent[0].0, tonic::Code::Unavailable);
+    fixture.advance_time(MAX_BACKOFF);
     assert_eq!((fixture.ids_on(1).len(), fixture.ids_on(2)), (0, vec!["1".into()]));
     // An overload error does not make the signal avoid a link, so it returns to its shard's owner.
-    fixture.error_on(2, sent[0].0, tonic::Code::ResourceExhausted);
-    fixture.pass(PAUSE_MAX);
+    fixture.deliver_error_on(2, sent[0].0, tonic::Code::ResourceExhausted);
+    fixture.advance_time(MAX_BACKOFF);
     assert_eq!(fixture.ids_on(1), ["1"]);
 }
 
 #[test]
 fn an_unresponsive_link_is_bypassed_but_its_late_receipt_is_accepted() {
-    let (view, low, _) = halves();
+    let (view, low, _) = two_shard_topology();
     let mut fixture = Fixture::new();
-    fixture.routes(&view, &[1, 2]);
+    fixture.set_routes(&view, &[1, 2]);
     let mut first = fixture.add(&low, "1");
     let _second = fixture.add(&low, "2");
     let sent = fixture.send_on(1);
-    fixture.pass(TRY - Duration::from_millis(1));
+    fixture.advance_time(ATTEMPT_TIMEOUT - Duration::from_millis(1));
     assert_eq!(fixture.ids_on(2), Vec::<String>::new(), "not yet");
-    fixture.pass(TRY_LOOK);
+    fixture.advance_time(TIMEOUT_CHECK_INTERVAL);
     assert_eq!(fixture.ids_on(2), ["1"]);
-    assert!(fixture.queue.is_calm(1) && !fixture.queue.is_calm(2));
+    assert!(fixture.queue.is_link_idle(1) && !fixture.queue.is_link_idle(2));
     // A refusal of the abandoned attempt does not affect the current one.
-    fixture.error_on(1, sent[0].0, tonic::Code::InvalidArgument);
+    fixture.deliver_error_on(1, sent[0].0, tonic::Code::InvalidArgument);
     assert!(first.try_recv().is_err());
-    fixture.receipt_on(1, sent[0].0);
+    fixture.deliver_receipt_on(1, sent[0].0);
     assert!(matches!(first.try_recv(), Ok(Ok(Outcome::Done(_)))));
-    assert!(fixture.queue.is_calm(2));
+    assert!(fixture.queue.is_link_idle(2));
     assert_eq!(fixture.ids_on(1), ["2"]);
     // The only link never times out.
-    fixture.links(&[1]);
-    fixture.pass(TRY);
+    fixture.open_links(&[1]);
+    fixture.advance_time(ATTEMPT_TIMEOUT);
     assert_eq!(fixture.ids_on(1), Vec::<String>::new());
 }
 
@@ -455,21 +466,21 @@ fn a_signal_on_an_unresponsive_link_is_resent_on_a_newly_opened_one() {
     let mut fixture = Fixture::new();
     let _first = fixture.add("ada", "1");
     assert_eq!(fixture.ids_on(1), ["1"]);
-    fixture.links(&[1, 2]);
+    fixture.open_links(&[1, 2]);
     let mut waited = Duration::ZERO;
     while fixture.ids_on(2) != ["1"] {
-        let wake = fixture.queue.wake().expect("it will be looked at again");
+        let wake = fixture.queue.next_tick_at().expect("it will be looked at again");
         waited += wake - fixture.now;
-        assert!(waited <= TRY + TRY_LOOK, "not asked after {waited:?}");
-        fixture.pass(wake - fixture.now);
+        assert!(waited <= ATTEMPT_TIMEOUT + TIMEOUT_CHECK_INTERVAL, "not asked after {waited:?}");
+        fixture.advance_time(wake - fixture.now);
     }
 }
 
 #[test]
 fn an_unanswered_signal_is_resent_promptly_to_the_shards_new_owner() {
-    let (view, low, high) = halves();
+    let (view, low, high) = two_shard_topology();
     let mut fixture = Fixture::new();
-    fixture.routes(&view, &[1, 2]);
+    fixture.set_routes(&view, &[1, 2]);
     let _answers = [fixture.add(&low, "1"), fixture.add(&low, "2"), fixture.add(&high, "3")];
     assert_eq!((fixture.ids_on(1), fixture.ids_on(2)), (vec!["1".into()], vec!["3".into()]));
     // both shards are owned by the second node now
@@ -481,26 +492,26 @@ fn an_unanswered_signal_is_resent_promptly_to_the_shards_new_owner() {
             .to_vec(),
         ..Default::default()
     });
-    fixture.routes(&moved, &[1, 2]);
-    fixture.pass(TRY_LOOK);
+    fixture.set_routes(&moved, &[1, 2]);
+    fixture.advance_time(TIMEOUT_CHECK_INTERVAL);
     assert_eq!(fixture.ids_on(2), ["1"], "the later one waits for it");
-    assert!(fixture.ids_on(1).is_empty() && fixture.queue.is_calm(1));
+    assert!(fixture.ids_on(1).is_empty() && fixture.queue.is_link_idle(1));
 }
 
 #[test]
 fn each_link_has_a_window_of_its_own() {
-    let (view, low, high) = halves();
+    let (view, low, high) = two_shard_topology();
     let mut fixture = Fixture::new();
-    fixture.routes(&view, &[1, 2]);
+    fixture.set_routes(&view, &[1, 2]);
     let mut answers = Vec::new();
     let names = (0..).map(|n| format!("x{n}")).filter(|name| {
         topology::place("w", "id", name).is_some_and(|p| topology::slice(p, 2) == 0)
     });
-    for name in names.take(WINDOW) {
+    for name in names.take(MAX_IN_FLIGHT_SIGNALS) {
         answers.push(fixture.add(&name, &name));
     }
     answers.push(fixture.add(&low, "late"));
     answers.push(fixture.add(&high, "other"));
-    assert_eq!(fixture.send_on(1).len(), WINDOW);
+    assert_eq!(fixture.send_on(1).len(), MAX_IN_FLIGHT_SIGNALS);
     assert_eq!(fixture.ids_on(2), ["other"], "a full link holds up no other");
 }

@@ -2,7 +2,7 @@
 //! never its currency.
 
 use super::locale::Locale;
-use super::{Arguments, Filtered, math, string};
+use super::{Arguments, FilterResult, math, string};
 use crate::data::value::Value;
 use crate::language::template::language;
 use crate::language::template::liquid::values;
@@ -24,16 +24,19 @@ pub(super) fn currency(code: &str) -> Result<String, String> {
         .map_err(|_| "needs a currency code such as \"EUR\" or \"USD\"".to_owned())
 }
 
-pub(super) fn number(a: &Arguments<'_>) -> Filtered {
+pub(super) fn number(a: &Arguments<'_>) -> FilterResult {
     if is_blank(&a.input.value) {
         return Ok(Value::Null);
     }
-    let (sign, digits) =
-        write(&a.input.value, a.given(0).map(decimals).transpose()?, Locale::of(a))?;
+    let (sign, digits) = format_digits(
+        &a.input.value,
+        a.non_nil(0).map(decimals).transpose()?,
+        Locale::from_arguments(a),
+    )?;
     string(format!("{sign}{digits}"))
 }
 
-pub(super) fn money(a: &Arguments<'_>) -> Filtered {
+pub(super) fn money(a: &Arguments<'_>) -> FilterResult {
     if is_blank(&a.input.value) {
         return Ok(Value::Null);
     }
@@ -41,15 +44,15 @@ pub(super) fn money(a: &Arguments<'_>) -> Filtered {
         Some(code) => currency(&code.text())?,
         None => a.base.formats.currency.clone().unwrap_or_default(),
     };
-    let locale = Locale::of(a);
-    let (sign, digits) = write(&a.input.value, Some(minor_digits(&code)), locale)?;
+    let locale = Locale::from_arguments(a);
+    let (sign, digits) = format_digits(&a.input.value, Some(minor_digits(&code)), locale)?;
     string(with_symbol(sign, &digits, &code, locale))
 }
 
 /// Writes a number as `money` does for an English reader, but with these decimals. `currency` may
 /// be empty.
-pub fn english(value: f64, decimals: u8, currency: &str) -> String {
-    let written = write(&Value::Double(value), Some(decimals), Locale::ENGLISH);
+pub fn format_english(value: f64, decimals: u8, currency: &str) -> String {
+    let written = format_digits(&Value::Double(value), Some(decimals), Locale::ENGLISH);
     let (sign, digits) = written.unwrap_or_else(|_| ("", format!("{value:e}")));
     with_symbol(sign, &digits, currency, Locale::ENGLISH)
 }
@@ -93,7 +96,7 @@ fn symbol(code: &str, locale: Locale) -> &str {
 }
 
 /// The sign and the grouped digits of a number.
-fn write(
+fn format_digits(
     value: &Value,
     decimals: Option<u8>,
     locale: Locale,

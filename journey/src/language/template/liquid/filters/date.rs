@@ -2,8 +2,8 @@
 
 use super::locale::Locale;
 use super::strftime::strftime;
-use super::{Arguments, Filtered, string};
-use crate::data::reading::{self, Rules};
+use super::{Arguments, FilterResult, string};
+use crate::data::reading::{self, ParsingRules};
 use crate::data::time::Time;
 use crate::data::value::Value;
 use jiff::Timestamp;
@@ -11,7 +11,7 @@ use jiff::civil::Date;
 use jiff::tz::{Offset, TimeZone};
 
 /// The longest format, in bytes.
-const MAX_FORMAT: usize = 256;
+const MAX_FORMAT_BYTES: usize = 256;
 
 pub(super) fn zone(name: &str) -> Result<TimeZone, String> {
     reading::zone_or_offset(name)
@@ -30,14 +30,14 @@ pub(super) fn check_format(format: &str) -> Result<(), String> {
 }
 
 /// The `date` filter. As in Liquid, a value that is not a date passes through unchanged.
-pub(super) fn date(a: &Arguments<'_>) -> Filtered {
-    let zone = match a.given(1) {
+pub(super) fn date(a: &Arguments<'_>) -> FilterResult {
+    let zone = match a.non_nil(1) {
         Some(name) => zone(&name.to_text())?,
         None => a.base.zone_for(a.scope.customer),
     };
     let format = a.text(0);
     let value = &a.input.value;
-    let locale = Locale::of(a);
+    let locale = Locale::from_arguments(a);
     let format = expand(&format, locale)?;
     if format.is_empty() {
         return Ok(value.clone());
@@ -95,8 +95,8 @@ fn expand(format: &str, locale: Locale) -> Result<&str, String> {
             "%-I:%M %p"
         }
         "time" => "%H:%M",
-        _ if format.len() > MAX_FORMAT => {
-            return Err(format!("takes a format of at most {MAX_FORMAT} bytes"));
+        _ if format.len() > MAX_FORMAT_BYTES => {
+            return Err(format!("takes a format of at most {MAX_FORMAT_BYTES} bytes"));
         }
         _ => format,
     })
@@ -105,7 +105,7 @@ fn expand(format: &str, locale: Locale) -> Result<&str, String> {
 fn read(a: &Arguments<'_>, shown_in: &TimeZone) -> Option<Time> {
     let value = &a.input.value;
     let Value::String(text) = value else {
-        return Rules::Current.timestamp(value, shown_in).ok();
+        return ParsingRules::Current.timestamp(value, shown_in).ok();
     };
     if ["now", "today"].iter().any(|word| text.trim().eq_ignore_ascii_case(word)) {
         return Some(a.scope.now);
@@ -114,7 +114,7 @@ fn read(a: &Arguments<'_>, shown_in: &TimeZone) -> Option<Time> {
     // so that it does not shift to another day.
     let of_journey = a.base.formats.zone.as_ref().filter(|_| text.contains(':'));
     let number = reading::number(value);
-    let time =
-        Rules::Current.timestamp(number.as_ref().unwrap_or(value), of_journey.unwrap_or(shown_in));
+    let time = ParsingRules::Current
+        .timestamp(number.as_ref().unwrap_or(value), of_journey.unwrap_or(shown_in));
     time.ok()
 }

@@ -6,7 +6,7 @@ use super::text::capitalize;
 use crate::data::value::Value;
 use crate::language::template::liquid::evaluate::Fragment;
 use crate::language::template::liquid::values::is_space;
-use crate::language::template::printed::{Printed, leaves};
+use crate::language::template::printed::{PrintedValue, flatten_fragments};
 use std::ops::Range;
 
 /// The maximum number of replacements per filter call for which fragments are tracked.
@@ -17,7 +17,11 @@ type Edit = (Range<usize>, Fragment);
 
 /// Splits a filter's result into literal text and values. Returns `None` if it is a single plain
 /// value, or the split cannot be determined.
-pub(super) fn trace(filter: &str, a: &Arguments<'_>, result: &Value) -> Option<Vec<Fragment>> {
+pub(super) fn trace_fragments(
+    filter: &str,
+    a: &Arguments<'_>,
+    result: &Value,
+) -> Option<Vec<Fragment>> {
     let Value::String(result) = result else {
         return None;
     };
@@ -25,12 +29,12 @@ pub(super) fn trace(filter: &str, a: &Arguments<'_>, result: &Value) -> Option<V
     let inserts_value =
         filter.starts_with("replace") && matches!(argument(a, 1), Fragment::Value(_));
     let mut parts = match &a.input.fragments {
-        Some(parts) => leaves(parts),
+        Some(parts) => flatten_fragments(parts),
         None if !inserts_value => return None,
         None if a.input.origin.read.is_empty() => vec![Fragment::Text(a.input.text().into_owned())],
         None => {
             let text = a.input.text().into_owned();
-            vec![Fragment::Value(Printed::new(text, a.input.origin.encoded))]
+            vec![Fragment::Value(PrintedValue::new(text, a.input.origin.encoded))]
         }
     };
     let has_unknown_parts = |part: &Fragment| matches!(part, Fragment::Value(value) if value.link.as_ref().is_some_and(|link| *link != value.text));
@@ -65,7 +69,7 @@ pub(super) fn push(parts: &mut Vec<Fragment>, part: Fragment) {
 fn argument(a: &Arguments<'_>, at: usize) -> Fragment {
     let text = a.text(at).into_owned();
     match a.rest.get(at).filter(|datum| !datum.origin.read.is_empty()) {
-        Some(datum) => Fragment::Value(Printed::new(text, datum.origin.encoded)),
+        Some(datum) => Fragment::Value(PrintedValue::new(text, datum.origin.encoded)),
         None => Fragment::Text(text),
     }
 }

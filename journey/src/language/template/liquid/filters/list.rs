@@ -1,12 +1,12 @@
 //! Filters for lists.
 
-use super::{Arguments, Filter, Filtered, check_size, filter, math, string};
+use super::{Arguments, Filter, FilterResult, check_size, filter, math, string};
 use crate::data::value::Value;
 use crate::language::template::liquid::values::{self, items};
 use std::collections::BTreeSet;
 
-const TEST: &[&str] = &["PROPERTY", "[VALUE]"];
-const KEY: &[&str] = &["[PROPERTY]"];
+const PREDICATE_PARAMETERS: &[&str] = &["PROPERTY", "[VALUE]"];
+const KEY_PARAMETERS: &[&str] = &["[PROPERTY]"];
 
 pub(super) static FILTERS: &[Filter] = &[
     filter("size", &[], |a| match &a.input.value {
@@ -31,24 +31,26 @@ pub(super) static FILTERS: &[Filter] = &[
         collect(items(&a.input.value).into_iter().chain(list(a.value(0))?))
     }),
     filter("map", &["PROPERTY"], |a| map(&a.input.value, a.value(0))),
-    filter("sum", KEY, sum),
-    filter("compact", KEY, |a| {
+    filter("sum", KEY_PARAMETERS, sum),
+    filter("compact", KEY_PARAMETERS, |a| {
         with_keys(a, |all| {
             collect(all.iter().filter(|(key, _)| **key != Value::Null).map(|(_, item)| *item))
         })
     }),
-    filter("uniq", KEY, |a| with_keys(a, unique)),
-    filter("sort", KEY, |a| with_keys(a, sort)),
-    filter("sort_natural", KEY, |a| with_keys(a, sort_natural)),
-    filter("where", TEST, |a| select(a, true)),
-    filter("reject", TEST, |a| select(a, false)),
-    filter("find", TEST, |a| search(a, Value::Null, |_, item| item.clone())),
-    filter("find_index", TEST, |a| search(a, Value::Null, |at, _| Value::Int(at))),
-    filter("has", TEST, |a| search(a, Value::Bool(false), |_, _| Value::Bool(true))),
+    filter("uniq", KEY_PARAMETERS, |a| with_keys(a, unique)),
+    filter("sort", KEY_PARAMETERS, |a| with_keys(a, sort)),
+    filter("sort_natural", KEY_PARAMETERS, |a| with_keys(a, sort_natural)),
+    filter("where", PREDICATE_PARAMETERS, |a| select(a, true)),
+    filter("reject", PREDICATE_PARAMETERS, |a| select(a, false)),
+    filter("find", PREDICATE_PARAMETERS, |a| search(a, Value::Null, |_, item| item.clone())),
+    filter("find_index", PREDICATE_PARAMETERS, |a| search(a, Value::Null, |at, _| Value::Int(at))),
+    filter("has", PREDICATE_PARAMETERS, |a| {
+        search(a, Value::Bool(false), |_, _| Value::Bool(true))
+    }),
 ];
 
 /// Pairs of a comparison key and its item.
-type Keyed<'v> = Vec<(&'v Value, &'v Value)>;
+type KeyedItems<'v> = Vec<(&'v Value, &'v Value)>;
 
 pub(super) fn list(value: &Value) -> Result<&[Value], String> {
     match value {
@@ -57,7 +59,7 @@ pub(super) fn list(value: &Value) -> Result<&[Value], String> {
     }
 }
 
-fn collect<'v>(items: impl IntoIterator<Item = &'v Value>) -> Filtered {
+fn collect<'v>(items: impl IntoIterator<Item = &'v Value>) -> FilterResult {
     Ok(Value::List(items.into_iter().cloned().collect()))
 }
 
@@ -79,14 +81,14 @@ fn property<'v>(item: &'v Value, name: &'v Value) -> Result<Option<&'v Value>, S
     }))
 }
 
-fn join(a: &Arguments<'_>) -> Filtered {
+fn join(a: &Arguments<'_>) -> FilterResult {
     let parts: Vec<_> = items(&a.input.value).into_iter().map(values::text).collect();
     let separator = a.text_or(0, " ");
     check_size(parts.len().saturating_mul(separator.len()))?;
     string(parts.join(&separator))
 }
 
-fn slice(a: &Arguments<'_>) -> Filtered {
+fn slice(a: &Arguments<'_>) -> FilterResult {
     let start = values::integer(a.value(0))?;
     let length = Some(a.value(1)).filter(|length| values::is_truthy(length));
     let length = usize::try_from(length.map_or(Ok(1), values::integer)?).unwrap_or(0);
@@ -102,21 +104,21 @@ fn slice(a: &Arguments<'_>) -> Filtered {
     string(text.chars().skip(skipped(text.chars().count())).take(length).collect::<String>())
 }
 
-fn map(input: &Value, name: &Value) -> Filtered {
+fn map(input: &Value, name: &Value) -> FilterResult {
     let read = |item| Ok(property(item, name)?.cloned().unwrap_or(Value::Null));
     items(input).into_iter().map(read).collect::<Result<_, _>>().map(Value::List)
 }
 
-fn sum(a: &Arguments<'_>) -> Filtered {
-    let mapped = a.given(0).map(|name| map(&a.input.value, name)).transpose()?;
+fn sum(a: &Arguments<'_>) -> FilterResult {
+    let mapped = a.non_nil(0).map(|name| map(&a.input.value, name)).transpose()?;
     let terms = items(mapped.as_ref().unwrap_or(&a.input.value));
     terms.into_iter().try_fold(Value::Int(0), |sum, term| math::add(&sum, term))
 }
 
-fn with_keys(a: &Arguments<'_>, apply: fn(Keyed<'_>) -> Filtered) -> Filtered {
+fn with_keys(a: &Arguments<'_>, apply: fn(KeyedItems<'_>) -> FilterResult) -> FilterResult {
     let mut keyed = Vec::new();
     for item in items(&a.input.value) {
-        match a.given(0).map_or(Ok(Some(item)), |name| property(item, name))? {
+        match a.non_nil(0).map_or(Ok(Some(item)), |name| property(item, name))? {
             Some(key) => keyed.push((key, item)),
             None => return Ok(Value::Null),
         }
@@ -124,13 +126,13 @@ fn with_keys(a: &Arguments<'_>, apply: fn(Keyed<'_>) -> Filtered) -> Filtered {
     apply(keyed)
 }
 
-fn unique(mut all: Keyed<'_>) -> Filtered {
+fn unique(mut all: KeyedItems<'_>) -> FilterResult {
     let mut seen = BTreeSet::new();
     all.retain(|(key, _)| seen.insert((key.kind(), key.to_json())));
     collect(all.into_iter().map(|(_, item)| item))
 }
 
-fn sort(all: Keyed<'_>) -> Filtered {
+fn sort(all: KeyedItems<'_>) -> FilterResult {
     let (unset, mut set): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|(key, _)| **key == Value::Null);
     for ((a, _), (b, _)) in set.iter().zip(set.iter().skip(1)) {
@@ -142,7 +144,7 @@ fn sort(all: Keyed<'_>) -> Filtered {
     collect(set.into_iter().chain(unset).map(|(_, item)| item))
 }
 
-fn sort_natural(mut all: Keyed<'_>) -> Filtered {
+fn sort_natural(mut all: KeyedItems<'_>) -> FilterResult {
     all.sort_by_cached_key(|(key, _)| {
         (**key == Value::Null, values::text(key).to_ascii_lowercase())
     });
@@ -150,15 +152,15 @@ fn sort_natural(mut all: Keyed<'_>) -> Filtered {
 }
 
 /// Whether an item's property has the given value or, without one, is true.
-fn passes(item: &Value, a: &Arguments<'_>) -> Result<Option<bool>, String> {
-    let test = |found| a.given(1).map_or(values::is_truthy(found), |wanted| wanted.same(found));
+fn matches_predicate(item: &Value, a: &Arguments<'_>) -> Result<Option<bool>, String> {
+    let test = |found| a.non_nil(1).map_or(values::is_truthy(found), |wanted| wanted.same(found));
     Ok(property(item, a.value(0))?.map(test))
 }
 
-fn select(a: &Arguments<'_>, wanted: bool) -> Filtered {
+fn select(a: &Arguments<'_>, wanted: bool) -> FilterResult {
     let mut selected = Vec::new();
     for item in items(&a.input.value) {
-        match passes(item, a)? {
+        match matches_predicate(item, a)? {
             None => return Ok(Value::Null),
             Some(passed) => selected.extend((passed == wanted).then_some(item)),
         }
@@ -166,9 +168,9 @@ fn select(a: &Arguments<'_>, wanted: bool) -> Filtered {
     collect(selected)
 }
 
-fn search(a: &Arguments<'_>, otherwise: Value, found: fn(i64, &Value) -> Value) -> Filtered {
+fn search(a: &Arguments<'_>, otherwise: Value, found: fn(i64, &Value) -> Value) -> FilterResult {
     for (at, item) in (0..).zip(items(&a.input.value)) {
-        match passes(item, a)? {
+        match matches_predicate(item, a)? {
             None => return Ok(Value::Null),
             Some(true) => return Ok(found(at, item)),
             Some(false) => {}

@@ -46,7 +46,7 @@ impl Locale {
     pub const ENGLISH: Locale = Locale(Id::en_US);
 
     /// The locale of a filter's `language`, or else of the reader.
-    pub fn of(a: &Arguments<'_>) -> Locale {
+    pub fn from_arguments(a: &Arguments<'_>) -> Locale {
         a.option
             .as_ref()
             .and_then(|tag| language::normalize(&tag.to_text()))

@@ -1,13 +1,13 @@
 //! Filters for numbers. As in Liquid, they compute in decimal, so `19.9 | times: 3` is exactly
 //! 59.7.
 
-use super::{Arguments, Filter, Filtered, filter};
+use super::{Arguments, Filter, FilterResult, filter};
 use crate::data::value::Value;
 use crate::language::template::liquid::values;
 use std::cmp::Ordering;
 
 const TOO_LARGE: &str = "gives a number that is too large";
-const AMBIGUOUS: &str =
+const AMBIGUOUS_NUMBER: &str =
     "needs a plain number such as 1299.50, found text with separators or symbols";
 
 pub(super) static FILTERS: &[Filter] = &[
@@ -34,25 +34,25 @@ pub(super) static FILTERS: &[Filter] = &[
         let input = number(&a.input.value)?;
         multiply(&input, &Value::Int(if float(&input) < 0.0 { -1 } else { 1 }))
     }),
-    filter("ceil", &[], |a| whole(&a.input.value, f64::ceil)),
-    filter("floor", &[], |a| whole(&a.input.value, f64::floor)),
+    filter("ceil", &[], |a| round_to_integer(&a.input.value, f64::ceil)),
+    filter("floor", &[], |a| round_to_integer(&a.input.value, f64::floor)),
     filter("round", &["[PLACES]"], |a| {
         round(&number(&a.input.value)?, float(&number(a.value(0))?) as i32)
     }),
-    filter("at_least", &["NUMBER"], |a| bound(a, Ordering::Less)),
-    filter("at_most", &["NUMBER"], |a| bound(a, Ordering::Greater)),
+    filter("at_least", &["NUMBER"], |a| clamp_to_argument(a, Ordering::Less)),
+    filter("at_most", &["NUMBER"], |a| clamp_to_argument(a, Ordering::Greater)),
 ];
 
 /// A decimal number as its digits and scale: 19.9 is `(199, 1)`.
 type Decimal = (i128, u32);
 
 /// Converts a value as Liquid does, where anything that is not a number counts as 0.
-fn number(value: &Value) -> Filtered {
+fn number(value: &Value) -> FilterResult {
     match value {
         Value::Int(_) | Value::Double(_) => Ok(value.clone()),
         Value::String(text) => match values::parse_number(text.trim()) {
             Some(number) => Ok(number),
-            None if has_later_digits(text) => Err(AMBIGUOUS.to_owned()),
+            None if has_later_digits(text) => Err(AMBIGUOUS_NUMBER.to_owned()),
             None => values::leading_integer(value).map(Value::Int),
         },
         Value::Timestamp(_) | Value::Duration(_) => Err(format!(
@@ -75,7 +75,7 @@ fn has_later_digits(text: &str) -> bool {
     rest.contains(char::is_numeric)
 }
 
-pub(super) fn divisor(value: &Value) -> Filtered {
+pub(super) fn divisor(value: &Value) -> FilterResult {
     Some(number(value)?)
         .filter(|n| float(n) != 0.0)
         .ok_or_else(|| "cannot divide by zero".to_owned())
@@ -108,11 +108,11 @@ fn align(a: &Value, b: &Value) -> Option<(i128, i128, u32)> {
     Some((widen(a)?, widen(b)?, scale))
 }
 
-fn integer(digits: Option<i128>) -> Filtered {
+fn integer(digits: Option<i128>) -> FilterResult {
     Ok(Value::Int(digits.and_then(|n| n.try_into().ok()).ok_or(TOO_LARGE)?))
 }
 
-fn finite(number: f64) -> Filtered {
+fn require_finite(number: f64) -> FilterResult {
     Ok(number.is_finite().then_some(Value::Double(number)).ok_or(TOO_LARGE)?)
 }
 
@@ -123,23 +123,23 @@ fn compute(
     b: &Value,
     exact: fn(i128, i128, u32) -> Option<Decimal>,
     approximate: fn(f64, f64) -> f64,
-) -> Filtered {
+) -> FilterResult {
     let a = number(a)?;
     let b = number(b)?;
     let result = align(&a, &b).and_then(|(a, b, scale)| exact(a, b, scale));
     match (&a, &b) {
         (Value::Int(_), Value::Int(_)) => integer(result.map(|(digits, _)| digits)),
-        _ => finite(
+        _ => require_finite(
             result.and_then(from_decimal).unwrap_or_else(|| approximate(float(&a), float(&b))),
         ),
     }
 }
 
-pub(super) fn add(a: &Value, b: &Value) -> Filtered {
+pub(super) fn add(a: &Value, b: &Value) -> FilterResult {
     compute(a, b, |a, b, scale| Some((a.checked_add(b)?, scale)), |a, b| a + b)
 }
 
-fn multiply(a: &Value, b: &Value) -> Filtered {
+fn multiply(a: &Value, b: &Value) -> FilterResult {
     compute(a, b, |a, b, scale| Some((a.checked_mul(b)?, 2 * scale)), |a, b| a * b)
 }
 
@@ -148,19 +148,19 @@ fn modulo(a: i128, b: i128) -> Option<i128> {
     a.checked_rem(b)?.checked_add(b)?.checked_rem(b)
 }
 
-fn divide(arguments: &Arguments<'_>) -> Filtered {
+fn divide(arguments: &Arguments<'_>) -> FilterResult {
     let a = number(&arguments.input.value)?;
     let b = divisor(arguments.value(0))?;
     match (align(&a, &b), &a, &b) {
         (Some((a, b, _)), Value::Int(_), Value::Int(_)) => {
             integer(modulo(a, b).map(|rest| (a - rest) / b))
         }
-        (Some((a, b, _)), ..) => finite(a as f64 / b as f64),
-        (None, ..) => finite(float(&a) / float(&b)),
+        (Some((a, b, _)), ..) => require_finite(a as f64 / b as f64),
+        (None, ..) => require_finite(float(&a) / float(&b)),
     }
 }
 
-fn whole(value: &Value, round: fn(f64) -> f64) -> Filtered {
+fn round_to_integer(value: &Value, round: fn(f64) -> f64) -> FilterResult {
     match number(value)? {
         Value::Double(number) => integer(Some(round(number) as i128)),
         whole => Ok(whole),
@@ -168,7 +168,7 @@ fn whole(value: &Value, round: fn(f64) -> f64) -> Filtered {
 }
 
 /// Rounds halves away from zero. Without decimal places, the result is a whole number.
-pub(super) fn round(number: &Value, places: i32) -> Filtered {
+pub(super) fn round(number: &Value, places: i32) -> FilterResult {
     let (digits, scale) = decimal(number).ok_or(TOO_LARGE)?;
     let Ok(dropped) = u32::try_from(i64::from(scale) - i64::from(places)) else {
         return Ok(number.clone());
@@ -177,12 +177,12 @@ pub(super) fn round(number: &Value, places: i32) -> Filtered {
         .checked_pow(dropped)
         .map_or(0, |unit| digits.saturating_add(digits.signum() * (unit / 2)) / unit);
     match places {
-        1.. => finite(from_decimal((kept, places.unsigned_abs())).ok_or(TOO_LARGE)?),
+        1.. => require_finite(from_decimal((kept, places.unsigned_abs())).ok_or(TOO_LARGE)?),
         _ => integer(kept.checked_mul(10_i128.saturating_pow(places.unsigned_abs()))),
     }
 }
 
-fn bound(a: &Arguments<'_>, beyond: Ordering) -> Filtered {
+fn clamp_to_argument(a: &Arguments<'_>, beyond: Ordering) -> FilterResult {
     let input = number(&a.input.value)?;
     let limit = number(a.value(0))?;
     Ok(if values::order(&input, &limit) == Some(beyond) { limit } else { input })

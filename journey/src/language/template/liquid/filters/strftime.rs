@@ -13,8 +13,8 @@ pub(super) fn strftime(time: &Zoned, format: &str, locale: Locale) -> Result<Str
     let mut rest = format;
     while let Some((before, field)) = rest.split_once('%') {
         written.push_str(before);
-        let (flags, after) = leading(field, |c| "-_0^#:".contains(c));
-        let (width, after) = leading(after, |c| c.is_ascii_digit());
+        let (flags, after) = split_leading(field, |c| "-_0^#:".contains(c));
+        let (width, after) = split_leading(after, |c| c.is_ascii_digit());
         let mut characters = after.chars();
         let code = characters.next().unwrap_or('%');
         rest = characters.as_str();
@@ -29,7 +29,7 @@ pub(super) fn strftime(time: &Zoned, format: &str, locale: Locale) -> Result<Str
         }
 
         let width = width.parse().ok().map(|width: usize| width.min(MAX_WIDTH));
-        let (text, usual_width, usual_padding) = match (code, numeric(time, code)) {
+        let (text, usual_width, usual_padding) = match (code, numeric_field(time, code)) {
             (_, Some((number, width, padding))) => (number.to_string(), width, padding),
             ('L' | 'N', _) => {
                 let digits = width.unwrap_or(if code == 'L' { 3 } else { 9 });
@@ -40,7 +40,7 @@ pub(super) fn strftime(time: &Zoned, format: &str, locale: Locale) -> Result<Str
                 let format = ["%z", "%:z", "%::z", "%:::z"][flags.matches(':').count().min(3)];
                 (time.strftime(format).to_string(), 0, ' ')
             }
-            _ => (textual(time, code, locale, has_day)?, 0, ' '),
+            _ => (text_field(time, code, locale, has_day)?, 0, ' '),
         };
 
         let padding = match flags.chars().rfind(|flag| "_0".contains(*flag)) {
@@ -60,12 +60,12 @@ pub(super) fn strftime(time: &Zoned, format: &str, locale: Locale) -> Result<Str
     Ok(written + rest)
 }
 
-fn leading(text: &str, belongs: fn(char) -> bool) -> (&str, &str) {
+fn split_leading(text: &str, belongs: fn(char) -> bool) -> (&str, &str) {
     text.split_at(text.len() - text.trim_start_matches(belongs).len())
 }
 
 /// A numeric field with its usual width and padding.
-fn numeric(time: &Zoned, code: char) -> Option<(i64, usize, char)> {
+fn numeric_field(time: &Zoned, code: char) -> Option<(i64, usize, char)> {
     let year = i64::from(time.year());
     let week = |weekday: i8| (i64::from(time.day_of_year()) + 6 - i64::from(weekday)) / 7;
     let (number, width) = match code {
@@ -92,7 +92,7 @@ fn numeric(time: &Zoned, code: char) -> Option<(i64, usize, char)> {
     Some((number, width, if "ekl".contains(code) { ' ' } else { '0' }))
 }
 
-fn textual(time: &Zoned, code: char, locale: Locale, has_day: bool) -> Result<String, String> {
+fn text_field(time: &Zoned, code: char, locale: Locale, has_day: bool) -> Result<String, String> {
     let name =
         |names: &[&str], at: i8| names.get(at as usize).map_or("", |name| name.trim()).to_owned();
     let month = time.month() - 1;

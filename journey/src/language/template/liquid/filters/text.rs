@@ -1,6 +1,6 @@
 //! Filters for text.
 
-use super::{Arguments, Filter, Filtered, check_size, filter, string};
+use super::{Arguments, Filter, FilterResult, check_size, filter, string};
 use crate::data::value::Value;
 use crate::language::template::liquid::MAX_STEPS;
 use crate::language::template::liquid::values::{self, is_space};
@@ -58,7 +58,7 @@ pub(super) static FILTERS: &[Filter] = &[
     }),
 ];
 
-fn unless_nil(a: &Arguments<'_>, apply: impl FnOnce(&str) -> Filtered) -> Filtered {
+fn unless_nil(a: &Arguments<'_>, apply: impl FnOnce(&str) -> FilterResult) -> FilterResult {
     match a.input.value {
         Value::Null => Ok(Value::Null),
         _ => apply(&a.input.text()),
@@ -98,7 +98,7 @@ pub(super) fn check_replacement(text: &str) -> Result<(), String> {
     }
 }
 
-fn replace(a: &Arguments<'_>) -> Filtered {
+fn replace(a: &Arguments<'_>) -> FilterResult {
     let text = a.input.text();
     let old = a.text(0);
     let new = a.text(1);
@@ -106,11 +106,11 @@ fn replace(a: &Arguments<'_>) -> Filtered {
     string(text.replace(&*old, &new))
 }
 
-fn replace_first(a: &Arguments<'_>) -> Filtered {
+fn replace_first(a: &Arguments<'_>) -> FilterResult {
     string(a.input.text().replacen(&*a.text(0), &a.text(1), 1))
 }
 
-fn replace_last(a: &Arguments<'_>) -> Filtered {
+fn replace_last(a: &Arguments<'_>) -> FilterResult {
     let text = a.input.text();
     match text.rsplit_once(&*a.text(0)) {
         Some((before, after)) => string([before, &a.text(1), after].concat()),
@@ -118,7 +118,7 @@ fn replace_last(a: &Arguments<'_>) -> Filtered {
     }
 }
 
-fn split(a: &Arguments<'_>) -> Filtered {
+fn split(a: &Arguments<'_>) -> FilterResult {
     let text = a.input.text();
     let mut parts = match &*a.text(0) {
         " " => words(&text),
@@ -134,7 +134,7 @@ fn split(a: &Arguments<'_>) -> Filtered {
     parts.into_iter().map(string).collect::<Result<_, _>>().map(Value::List)
 }
 
-fn truncate(text: &str, a: &Arguments<'_>) -> Filtered {
+fn truncate(text: &str, a: &Arguments<'_>) -> FilterResult {
     let length = a.integer_or(0, 50)?;
     let ending = a.text_or(1, "...");
     if text.chars().count() as i64 <= length {
@@ -144,7 +144,7 @@ fn truncate(text: &str, a: &Arguments<'_>) -> Filtered {
     string(text.chars().take(kept).collect::<String>() + &ending)
 }
 
-fn truncate_words(text: &str, a: &Arguments<'_>) -> Filtered {
+fn truncate_words(text: &str, a: &Arguments<'_>) -> FilterResult {
     let kept = usize::try_from(a.integer_or(0, 15)?).unwrap_or(0).max(1);
     let words = words(text);
     // Liquid counts trailing whitespace as the start of another word.
@@ -154,7 +154,7 @@ fn truncate_words(text: &str, a: &Arguments<'_>) -> Filtered {
     string(words[..kept].join(" ") + &a.text_or(1, "..."))
 }
 
-fn strip_html(a: &Arguments<'_>) -> Filtered {
+fn strip_html(a: &Arguments<'_>) -> FilterResult {
     let blocks = vec![("<script", "</script>"), ("<!--", "-->"), ("<style", "</style>")];
     string(remove_spans(&remove_spans(&a.input.text(), blocks), vec![("<", ">")]))
 }
@@ -183,7 +183,7 @@ fn to_base64(text: &str) -> String {
     Value::Bytes(text.into()).to_text()
 }
 
-fn from_base64(text: &str) -> Filtered {
+fn from_base64(text: &str) -> FilterResult {
     let mut bytes = Vec::new();
     let mut bits = 0_u32;
     let mut count = 0;

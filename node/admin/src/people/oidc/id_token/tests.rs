@@ -94,7 +94,7 @@ fn a_token_for_another_issuer_client_login_or_time_is_refused() {
         ("nbf", json!(NOW + 301.0), "not valid for another"),
         ("nonce", json!("N"), "another login"),
         ("sub", json!(""), "`sub`"),
-        ("sub", json!("a".repeat(SUBJECT_BYTES + 1)), "`sub`"),
+        ("sub", json!("a".repeat(MAX_SUBJECT_BYTES + 1)), "`sub`"),
     ] {
         let [why, as_user_info] = refusals(&token_with(name, &value));
         assert!(why.expect(name).contains(expected), "{name}: {value}");
